@@ -11,6 +11,7 @@ import (
 	"github.com/twmb/franz-go/pkg/kerr"
 	"github.com/twmb/franz-go/pkg/kmsg"
 
+	"balsa/internal/deadletter"
 	"balsa/internal/timers"
 	"balsa/log/batch"
 	"balsa/raft"
@@ -26,11 +27,8 @@ const (
 	// Batches are smaller if the topic's max.message.bytes requires it. A single dead letter may be
 	// larger.
 	deadLetterBytes = 256 << 10
-	// truncatedHeader marks a dead letter without its record's key and value, because the record
-	// was too large for the dead-letter topic.
-	truncatedHeader = "__dlq.errors.truncated"
-	// maxKeptHeader is the largest header that such a dead letter keeps. balsa's own headers are
-	// smaller.
+	// maxKeptHeader is the largest header that a truncated dead letter keeps. balsa's own headers
+	// are smaller.
 	maxKeptHeader = 256
 )
 
@@ -98,9 +96,9 @@ func codecFor(records []batch.Record) batch.Codec {
 }
 
 func truncated(r batch.Record) batch.Record {
-	headers := []batch.RecordHeader{{Key: []byte(truncatedHeader), Value: []byte("true")}}
+	headers := []batch.RecordHeader{{Key: []byte(deadletter.TruncatedHeader), Value: []byte("true")}}
 	for _, h := range r.Headers {
-		if len(h.Key) > len(truncatedHeader) || len(h.Value) > maxKeptHeader {
+		if len(h.Key) > len(deadletter.TruncatedHeader) || len(h.Value) > maxKeptHeader {
 			continue
 		}
 		headers = append(headers, h)

@@ -41,6 +41,7 @@ func (s *Server) Run(ctx context.Context) error {
 	wg.Go(func() { s.reassigner.run(background) })
 	wg.Go(func() { s.members.run(background) })
 	wg.Go(func() { s.queues.run(background) })
+	wg.Go(func() { s.keepOwners(background) })
 	wg.Go(func() { s.security.run(background) })
 	wg.Go(func() { s.tracer.Run(background, s.Version) })
 	wg.Go(func() { s.createAdmin(background) })

@@ -32,6 +32,7 @@ import (
 	"balsa/server/delivery"
 	"balsa/server/gateway"
 	"balsa/server/handler"
+	"balsa/server/internal/ownership"
 	"balsa/server/network"
 	"balsa/server/partition"
 	"balsa/server/peer"
@@ -84,6 +85,7 @@ type Server struct {
 	security    *security
 	requests    *handler.Dispatcher
 	authorizer  func() *acl.Authorizer // nil: ACLs are not enforced
+	owners      *ownership.Registry    // likewise
 	gateway     *gateway.Gateway
 	identity    identity // read from the data directory at the start
 	descriptors descriptors
@@ -209,7 +211,7 @@ func (s *Server) openReplicas(fs vfs.FS) error {
 	s.coordinator, err = coordinator.New(coordinator.Config{
 		Node: s.node, Group: groupConfig(s.config.Groups, s.config.Log), Image: s.machine.Image, Resolver: s.resolver,
 		Txn: transactionConfig(s.config.Transactions), ProducerIDs: s.producerIDs, Complete: s.markers.complete,
-		Shares: shares, CreateTopics: createTopics, CommitTimeout: coordinator.DefaultCommitTimeout, Logger: s.logger,
+		Shares: shares, CreateTopics: createTopics, Keeps: s.keeps, CommitTimeout: coordinator.DefaultCommitTimeout, Logger: s.logger,
 	})
 	if err != nil {
 		return err
@@ -222,6 +224,7 @@ func (s *Server) openReplicas(fs vfs.FS) error {
 		Node: s.node, Dir: s.config.DataDir, FS: fs, OpenFiles: log.NewOpenFiles(s.descriptors.segments), Syncer: s.syncer, Journal: s.journal, Host: s.host, Resolver: s.resolver,
 		Shards: s.coordinator, DeadLetters: letters, Logger: s.logger, Now: time.Now, RetentionCheck: s.config.RetentionCheck,
 		Rejoining: s.identity.Joining, QueueSegmentBytes: s.disk.queueSegment(), OnLeadership: s.leadershipChanged,
+		Verdict: s.verdict,
 	})
 	if err != nil {
 		return err
@@ -256,8 +259,9 @@ func (s *Server) openListener() error {
 		return err
 	}
 	s.authorizer = authorizer
+	s.owners = s.newOwners()
 	s.requests = handler.NewDispatcher(&handler.Broker{
-		Authorizer: authorizer, Audit: audit,
+		Authorizer: authorizer, Audit: audit, Owners: s.owners,
 		SASL: authentication,
 		Node: s.node, Metadata: s, Controller: awaitingController{s.controller, s}, Coordinator: s.coordinator,
 		Elections: s.elections, Quorum: s.quorum,

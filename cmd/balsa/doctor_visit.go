@@ -58,6 +58,9 @@ type checkup struct {
 	balsa     bool
 	supported map[string]int16 // the highest levels of features
 	finalized map[string]int16 // the levels that the cluster uses
+
+	knowsOwners   bool // it enforces ACLs, and has told ownerProblems
+	ownerProblems []protocol.OwnerProblem
 }
 
 // served says whether the client can use the address.
@@ -202,12 +205,14 @@ func (c *checkup) ask(ctx context.Context, broker *kgo.Broker) {
 	request := kmsg.NewPtrDescribeLogDirsRequest()
 	request.Topics = []kmsg.DescribeLogDirsRequestTopic{}
 	request.UnknownTags.Set(protocol.TagWantHealth, nil)
+	request.UnknownTags.Set(protocol.TagWantOwnerProblems, nil)
 	sent := time.Now()
 	answer, err := request.RequestWith(ctx, broker)
 	if err != nil {
 		return
 	}
 	c.disks, c.forbidden = answer.Dirs, answer.ErrorCode == kerr.ClusterAuthorizationFailed.Code
+	c.ownerProblems, c.knowsOwners = protocol.OwnerProblemsTag(&answer.UnknownTags)
 	if c.health = protocol.HealthTag(&answer.UnknownTags); c.health != nil {
 		c.ahead = clockAhead(c.health.Now, sent, time.Now())
 		c.balsa, c.release = true, "balsa "+c.health.Version

@@ -28,6 +28,7 @@ type queueCmd struct {
 	Redrive     queueRedriveCmd     `cmd:"" help:"Move dead letters back to their queue."`
 	Subscribe   queueSubscribeCmd   `cmd:"" help:"Give a queue messages of another topic."`
 	Unsubscribe queueUnsubscribeCmd `cmd:"" help:"End a subscription of a queue."`
+	Adopt       queueAdoptCmd       `cmd:"" help:"Become the user with whose rights a queue serves a group."`
 	Delete      queueDeleteCmd      `cmd:"" help:"Delete a queue with its groups."`
 }
 

@@ -18,7 +18,9 @@ type queueDeleteCmd struct {
 // Help is shown below the flags.
 func (c *queueDeleteCmd) Help() string {
 	return `Groups that read no other topic are deleted with the queue. Nothing is deleted while one of them has members. If a member
-joins at that very moment, some groups may be deleted already: after that they would get all messages again.`
+joins at that very moment, some groups may be deleted already: after that they would get all messages again.
+
+With ACLs, the dead-letter topic stays if the user who named it may not delete it: it may be the queue of another team.`
 }
 
 // Run prints the deleted queues, also if the command fails half-way.

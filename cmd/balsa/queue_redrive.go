@@ -1,6 +1,7 @@
 package main
 
 import (
+	"cmp"
 	"context"
 	"fmt"
 	"slices"
@@ -14,6 +15,7 @@ type queueRedriveCmd struct {
 	output
 	letterFilter
 	Name  string  `arg:"" help:"Queue whose dead letters to move back."`
+	To    string  `placeholder:"QUEUE" help:"Move them to this queue instead."`
 	Limit int     `short:"n" placeholder:"N" help:"Move N at most."`
 	Rate  float64 `placeholder:"N" help:"Move N a second at most."`
 	Plan  bool    `help:"Only show which would be moved."`
@@ -47,7 +49,9 @@ func (c *queueRedriveCmd) Run(ctx context.Context, std *streams) error {
 	if c.Plan {
 		return c.plan(ctx, std, q, filter)
 	}
-	report, err := q.Redrive(ctx, c.Name, queue.RedriveOptions{Filter: filter, Limit: c.Limit, Rate: c.Rate, Progress: c.progress(std)})
+	report, err := q.Redrive(ctx, c.Name, queue.RedriveOptions{
+		Filter: filter, To: c.To, Limit: c.Limit, Rate: c.Rate, Progress: c.progress(std),
+	})
 	if len(report.From) == 0 { // nothing was begun
 		return q.explain(ctx, err)
 	}
@@ -75,7 +79,7 @@ func (c *queueRedriveCmd) progress(std *streams) func(moved int, total int64) {
 }
 
 func (c *queueRedriveCmd) print(std *streams, report queue.Redriven) {
-	fmt.Fprintf(std.err, "moved %s to %s in %.1f s", plural(int64(report.Moved), "dead letter"), c.Name, report.Seconds)
+	fmt.Fprintf(std.err, "moved %s to %s in %.1f s", plural(int64(report.Moved), "dead letter"), cmp.Or(c.To, c.Name), report.Seconds)
 	if report.Left > 0 {
 		fmt.Fprintf(std.err, ", left %d", report.Left)
 	}
@@ -84,6 +88,7 @@ func (c *queueRedriveCmd) print(std *streams, report queue.Redriven) {
 	}
 	fmt.Fprintln(std.err)
 	tellTruncated(std, report.Truncated)
+	tellHomeless(std, report.Homeless)
 }
 
 // plan prints the dead letters that would be moved.
@@ -97,6 +102,8 @@ func (c *queueRedriveCmd) plan(ctx context.Context, std *streams, q *queueClient
 	all := len(letters)
 	letters = slices.DeleteFunc(letters, func(l queue.DeadLetter) bool { return l.Truncated })
 	truncated := all - len(letters)
+	letters = slices.DeleteFunc(letters, func(l queue.DeadLetter) bool { return cmp.Or(c.To, l.Queue) == "" })
+	homeless := all - truncated - len(letters)
 	if c.Limit > 0 {
 		letters = letters[:min(len(letters), c.Limit)]
 	}
@@ -112,13 +119,20 @@ func (c *queueRedriveCmd) plan(ctx context.Context, std *streams, q *queueClient
 			return fmt.Errorf("write output: %w", err)
 		}
 	}
-	fmt.Fprintf(std.err, "%s would be moved to %s\n", plural(int64(len(letters)), "dead letter"), c.Name)
+	fmt.Fprintf(std.err, "%s would be moved to %s\n", plural(int64(len(letters)), "dead letter"), cmp.Or(c.To, c.Name))
 	tellTruncated(std, truncated)
+	tellHomeless(std, homeless)
 	return nil
 }
 
 func tellTruncated(std *streams, n int) {
 	if n > 0 {
 		fmt.Fprintf(std.err, "%s cannot be moved: too large for the dead-letter topic, so without key and value there\n", plural(int64(n), "dead letter"))
+	}
+}
+
+func tellHomeless(std *streams, n int) {
+	if n > 0 {
+		fmt.Fprintf(std.err, "%s cannot be moved without --to: the broker names no queue that they may go back to\n", plural(int64(n), "dead letter"))
 	}
 }

@@ -18,6 +18,9 @@ type Limits struct {
 	MaxBytes   int   // of the batch as sent (max.message.bytes)
 	MaxRecords int   // in one batch
 	MaxInflate int64 // bytes of a compressed batch's records after decompression; zero means DefaultMaxInflate
+	// HeaderPrefix is no limit: Summary.HasHeaderPrefix tells whether a header's key begins with it.
+	// It has at most 64 bytes.
+	HeaderPrefix string
 }
 
 // Summary is the result of validating a batch.
@@ -31,6 +34,9 @@ type Summary struct {
 	MinTimestamp int64
 	// WithoutKey is the number of records without a key. A compacted topic refuses them.
 	WithoutKey int32
+	// HasHeaderPrefix says that the key of some header begins with Limits.HeaderPrefix. It is false
+	// if that is empty.
+	HasHeaderPrefix bool
 }
 
 // Validate checks a batch from a producer, and trusts nothing in it. These are the requirements:
@@ -61,7 +67,7 @@ func Validate(b []byte, limits Limits) (Summary, error) {
 	if err := checkProduced(h, limits); err != nil {
 		return Summary{}, err
 	}
-	w := walk{base: h.BaseTimestamp, count: h.Count, minTimestamp: math.MaxInt64, maxTimestamp: NoTimestamp}
+	w := walk{base: h.BaseTimestamp, count: h.Count, minTimestamp: math.MaxInt64, maxTimestamp: NoTimestamp, prefix: limits.HeaderPrefix}
 	if h.Codec() == CodecNone {
 		err = w.slice(b[HeaderLen:])
 	} else {
@@ -77,7 +83,9 @@ func Validate(b []byte, limits Limits) (Summary, error) {
 	if w.minTimestamp == math.MaxInt64 {
 		w.minTimestamp = NoTimestamp
 	}
-	return Summary{Header: h, MaxTimestamp: w.maxTimestamp, MinTimestamp: w.minTimestamp, WithoutKey: w.withoutKey}, nil
+	return Summary{
+		Header: h, MaxTimestamp: w.maxTimestamp, MinTimestamp: w.minTimestamp, WithoutKey: w.withoutKey, HasHeaderPrefix: w.hasPrefix,
+	}, nil
 }
 
 // checkProduced checks the header fields of a client's batch.

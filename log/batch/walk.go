@@ -16,6 +16,15 @@ type walk struct {
 	withoutKey   int32
 	minTimestamp int64
 	maxTimestamp int64
+	prefix       string // Limits.HeaderPrefix
+	hasPrefix    bool
+}
+
+// headerKey looks at a header. p begins with its key, including the length.
+func (w *walk) headerKey(p []byte) {
+	if n, at := varint(p, 0); at >= 0 && n >= int64(len(w.prefix)) && len(p)-at >= len(w.prefix) {
+		w.hasPrefix = w.hasPrefix || string(p[at:at+len(w.prefix)]) == w.prefix
+	}
 }
 
 // slice checks uncompressed records, which must fill p.
@@ -57,6 +66,9 @@ func (w *walk) record(p []byte, seq int32) error {
 		return fmt.Errorf("%w: record %d is malformed", ErrInvalidRecord, seq)
 	}
 	for ; headers > 0; headers-- {
+		if w.prefix != "" {
+			w.headerKey(p[i:])
+		}
 		i = skipBytes(p, i, false)
 		i = skipBytes(p, i, true)
 		if i < 0 {
@@ -195,6 +207,10 @@ func (w *walk) large(b *bounded, seq int32) error {
 		return fmt.Errorf("%w: record %d claims %d headers", ErrInvalidRecord, seq, headers)
 	}
 	for ; headers > 0 && b.err == nil; headers-- {
+		if w.prefix != "" {
+			p, _ := b.r.Peek(binary.MaxVarintLen64 + len(w.prefix)) // b.bytes reports what is missing
+			w.headerKey(p)
+		}
 		b.bytes(false)
 		b.bytes(true)
 	}

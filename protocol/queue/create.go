@@ -103,15 +103,16 @@ func (q *Queues) prepare(ctx context.Context, spec Spec) (*creation, error) {
 	if spec.DeadLetters == spec.Name {
 		return nil, fmt.Errorf("queue %s cannot hold its own dead letters", spec.Name)
 	}
-	if err := q.chooseDeadLetters(ctx, &spec); err != nil {
+	c := &creation{Queues: q, spec: spec}
+	if err := c.chooseDeadLetters(ctx); err != nil {
 		return nil, err
 	}
-	c := &creation{Queues: q, spec: spec}
 	return c, c.validate(ctx)
 }
 
 // chooseDeadLetters sets the dead-letter topic of a queue; it stays empty if the queue has none.
-func (q *Queues) chooseDeadLetters(ctx context.Context, spec *Spec) error {
+func (c *creation) chooseDeadLetters(ctx context.Context) error {
+	spec := &c.spec
 	switch {
 	case spec.NoDeadLetters:
 		spec.DeadLetters = ""
@@ -121,7 +122,7 @@ func (q *Queues) chooseDeadLetters(ctx context.Context, spec *Spec) error {
 	case strings.HasSuffix(spec.Name, DeadLetterSuffix): // holds dead letters itself
 		return nil
 	}
-	topics, err := q.deadLetterTopics(ctx, spec.Groups...)
+	topics, err := c.deadLetterTopics(ctx, spec.Groups...)
 	if err != nil {
 		return err
 	}
@@ -129,7 +130,7 @@ func (q *Queues) chooseDeadLetters(ctx context.Context, spec *Spec) error {
 	case 0:
 		spec.DeadLetters = spec.Name + DeadLetterSuffix
 	case 1:
-		spec.DeadLetters = found[0]
+		spec.DeadLetters, c.routed = found[0], topics
 	default:
 		return &AmbiguousError{found}
 	}
@@ -150,6 +151,9 @@ type creation struct {
 
 	spec Spec
 	made []string // topics that did not exist before
+	// routed has the groups that name the dead-letter topic already, if the caller has named none.
+	// Another user may have chosen it, and must stay its owner.
+	routed map[string]string
 }
 
 // policy returns the cleanup policy of the queue.
@@ -160,8 +164,8 @@ func (c *creation) policy() string {
 	return AckPolicy
 }
 
-// groupConfigs returns the configs of the queue's groups. The brokers' defaults apply to others.
-func (c *creation) groupConfigs() map[string]string {
+// groupConfigs returns the configs to set for a group. The brokers' defaults apply to others.
+func (c *creation) groupConfigs(group string) map[string]string {
 	configs := map[string]string{
 		ConfigVisibility: strconv.FormatInt(c.spec.Visibility.Milliseconds(), 10), ConfigMaxDeliveries: strconv.Itoa(c.spec.MaxDeliveries),
 		ConfigMaxInFlight: strconv.Itoa(c.spec.MaxInFlight),
@@ -170,7 +174,7 @@ func (c *creation) groupConfigs() map[string]string {
 	if c.spec.Ordered {
 		configs[ConfigOrdering] = "key"
 	}
-	if c.spec.DeadLetters != "" {
+	if c.spec.DeadLetters != "" && c.routed[group] == "" {
 		configs[ConfigDeadLetters] = c.spec.DeadLetters
 	}
 	if c.spec.Filter != "" {
@@ -197,7 +201,7 @@ func (c *creation) validate(ctx context.Context) error {
 		}
 	}
 	for _, group := range c.spec.Groups {
-		if err := c.setGroupConfigs(ctx, group, c.groupConfigs(), true); err != nil {
+		if err := c.setGroupConfigs(ctx, group, c.groupConfigs(group), true); err != nil {
 			return err
 		}
 	}
@@ -209,10 +213,12 @@ func (c *creation) validate(ctx context.Context) error {
 func (c *creation) create(ctx context.Context) (created Created, err error) {
 	created = Created{Name: c.spec.Name, Groups: c.spec.Groups, DeadLetters: c.spec.DeadLetters}
 	if c.spec.DeadLetters != "" {
-		if _, err := c.createTopic(ctx, c.spec.DeadLetters, AckPolicy, true, false); err != nil {
-			return created, err
+		letters, err := c.createTopic(ctx, c.spec.DeadLetters, AckPolicy, true, false)
+		// A topic that another user has chosen may be a queue with workers: its group stays as it is.
+		if err == nil && (!letters.Existed || c.routed == nil || c.spec.DeadLetters == c.spec.Name+DeadLetterSuffix) {
+			err = c.subscribeDeadLetters(ctx, c.spec.DeadLetters)
 		}
-		if err := c.subscribeDeadLetters(ctx, c.spec.DeadLetters); err != nil {
+		if err != nil {
 			return created, err
 		}
 	}
@@ -229,7 +235,7 @@ func (c *creation) create(ctx context.Context) (created Created, err error) {
 		created.Partitions, created.Replicas = int32(len(t.partitions)), int16(t.replicas())
 	}
 	for _, group := range c.spec.Groups {
-		if err := c.subscribeFromStart(ctx, c.spec.Name, group, c.groupConfigs()); err != nil {
+		if err := c.subscribeFromStart(ctx, c.spec.Name, group, c.groupConfigs(group)); err != nil {
 			return created, err
 		}
 	}

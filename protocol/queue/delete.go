@@ -9,16 +9,19 @@ import (
 
 	"github.com/twmb/franz-go/pkg/kerr"
 	"github.com/twmb/franz-go/pkg/kmsg"
+
+	"balsa/protocol"
 )
 
 // Deleted is the result of Delete.
 type Deleted struct {
 	Queues []string // that are gone: the queue, and dead-letter topics
-	Kept   []string // dead-letter topics that still have dead letters
+	Kept   []string // dead-letter topics that still have dead letters, or may belong to somebody else
 }
 
 // Delete deletes a queue with its messages, and the groups that read nothing else. With letters it
-// also deletes its dead letters; without, their topic is deleted only if it is empty.
+// also deletes its dead letters; without, their topic is deleted only if it is empty. It stays in
+// any case if the brokers enforce ACLs and the user who named it may not delete it.
 //
 // Nothing is deleted while one of the groups has members (NON_EMPTY_GROUP). After any other error,
 // Deleted lists the queues that were deleted before it.
@@ -31,7 +34,11 @@ func (q *Queues) Delete(ctx context.Context, queue string, letters bool) (Delete
 	if err != nil {
 		return done, err
 	}
-	topics, err := q.ownDeadLetters(ctx, queue, groups)
+	foreign, err := q.foreignDeadLetters(ctx, groups.of(queue))
+	if err != nil {
+		return done, err
+	}
+	topics, err := q.ownDeadLetters(ctx, queue, groups, foreign)
 	if err != nil && letters {
 		return done, err
 	}
@@ -50,9 +57,11 @@ func (q *Queues) Delete(ctx context.Context, queue string, letters bool) (Delete
 		}
 		done.Queues = append(done.Queues, name)
 	}
-	if !letters {
-		err = q.deleteEmpty(ctx, queue, topics, groups, &done)
+	done.Kept = foreign
+	if letters {
+		return done, nil
 	}
+	err = q.deleteEmpty(ctx, queue, topics, groups, &done)
 	return done, err
 }
 
@@ -86,14 +95,33 @@ func (e *SharedLettersError) Error() string {
 	return fmt.Sprintf("nothing deleted: the dead letters of group %s are in %s too", e.Group, e.Topic)
 }
 
-// ownDeadLetters returns the dead-letter topics of a queue. The error is a *SharedLettersError if a
-// group that is not deleted with the queue uses one of them.
-func (q *Queues) ownDeadLetters(ctx context.Context, queue string, groups shareGroups) ([]string, error) {
+// foreignDeadLetters returns the dead-letter topics of groups that may belong to somebody else,
+// according to the brokers.
+func (q *Queues) foreignDeadLetters(ctx context.Context, groups []string) (topics []string, err error) {
+	if len(groups) == 0 {
+		return nil, nil
+	}
+	resources, err := q.describeConfigs(ctx, kmsg.ConfigResourceTypeGroupConfig, groups, []string{ConfigDeadLetters})
+	for _, r := range resources {
+		for _, c := range r.Configs {
+			if c.Name == ConfigDeadLetters && c.Value != nil && protocol.HasTag(&r.UnknownTags, protocol.TagForeignTopic) {
+				topics = append(topics, *c.Value)
+			}
+		}
+	}
+	slices.Sort(topics)
+	return slices.Compact(topics), err
+}
+
+// ownDeadLetters returns the dead-letter topics of a queue, except the foreign ones. The error is a
+// *SharedLettersError if a group that is not deleted with the queue uses one of them.
+func (q *Queues) ownDeadLetters(ctx context.Context, queue string, groups shareGroups, foreign []string) ([]string, error) {
 	topics, err := q.allDeadLetterTopics(ctx, groups)
 	if err != nil {
 		return nil, err
 	}
-	found, own := distinct(topics, groups.of(queue)), groups.only(queue)
+	found := slices.DeleteFunc(distinct(topics, groups.of(queue)), func(topic string) bool { return slices.Contains(foreign, topic) })
+	own := groups.only(queue)
 	for _, group := range slices.Sorted(maps.Keys(topics)) {
 		if slices.Contains(found, topics[group]) && !slices.Contains(own, group) {
 			return nil, &SharedLettersError{topics[group], group}

@@ -16,7 +16,7 @@ type letterHomes struct {
 // were sent to its topic again, all others that read the topic would get it, too.
 func (h *letterHomes) parse(ctx context.Context, record *kgo.Record) (DeadLetter, error) {
 	l := ParseDeadLetter(record)
-	if l.Group == "" || l.Group == l.Topic {
+	if l.redirected || l.Group == "" || l.Group == l.Topic {
 		return l, nil
 	}
 	topics, known := h.topics[l.Group]

@@ -1,6 +1,7 @@
 package queue
 
 import (
+	"cmp"
 	"context"
 	"fmt"
 	"regexp"
@@ -11,25 +12,17 @@ import (
 	"github.com/twmb/franz-go/pkg/kerr"
 	"github.com/twmb/franz-go/pkg/kgo"
 	"github.com/twmb/franz-go/pkg/kmsg"
+
+	"balsa/internal/deadletter"
 )
 
-// Headers of a dead letter (KIP-1191); the last two are balsa's.
-const (
-	letterHeaders    = "__dlq."
-	letterTopic      = letterHeaders + "errors.topic"
-	letterPartition  = letterHeaders + "errors.partition"
-	letterOffset     = letterHeaders + "errors.offset"
-	letterGroup      = letterHeaders + "errors.group"
-	letterDeliveries = letterHeaders + "errors.delivery.count"
-	letterReason     = letterHeaders + "errors.message"
-	letterTime       = letterHeaders + "errors.timestamp" // milliseconds since 1970, in decimal digits
-	letterTruncated  = letterHeaders + "errors.truncated"
-)
+// letterHeaders begins the names of the headers of a dead letter.
+const letterHeaders = "__dlq."
 
 // DeadLetter is a message that a group has given up. A missing number is -1.
 type DeadLetter struct {
 	Record     *kgo.Record // in the dead-letter topic
-	Queue      string      // that the message belongs to: Topic, or a queue that subscribes to Topic
+	Queue      string      // that a redrive sends the message to: Topic, a queue that reads Topic, or none
 	Topic      string      // where the message was: its topic, partition and offset
 	Partition  int64
 	Offset     int64
@@ -38,34 +31,35 @@ type DeadLetter struct {
 	Reason     string    // such as: rejected, delivery count limit reached, expired
 	At         time.Time // when it was given up
 	Truncated  bool      // key and value were too large for the dead-letter topic, so they are gone
+
+	redirected bool // the broker has named Queue
 }
 
-// ParseDeadLetter reads the headers of a record of a dead-letter topic.
+// ParseDeadLetter reads the headers that a broker has written at the beginning of a record of a
+// dead-letter topic. Later headers of the same names come from the message's sender, and do not
+// count. A record that only poses as a dead letter has no topic and no queue.
 func ParseDeadLetter(record *kgo.Record) DeadLetter {
-	l := DeadLetter{Record: record, Partition: -1, Offset: -1, Deliveries: -1, At: record.Timestamp}
+	headers := map[string]string{}
 	for _, header := range record.Headers {
-		value := string(header.Value)
-		switch header.Key {
-		case letterTopic:
-			l.Topic, l.Queue = value, value
-		case letterPartition:
-			l.Partition = letterNumber(value)
-		case letterOffset:
-			l.Offset = letterNumber(value)
-		case letterGroup:
-			l.Group = value
-		case letterDeliveries:
-			l.Deliveries = letterNumber(value)
-		case letterReason:
-			l.Reason = value
-		case letterTruncated:
-			l.Truncated = true
-		case letterTime:
-			if ms := letterNumber(value); ms >= 0 {
-				l.At = time.UnixMilli(ms)
-			}
+		if _, again := headers[header.Key]; !again && strings.HasPrefix(header.Key, letterHeaders) {
+			headers[header.Key] = string(header.Value)
+		}
+		if header.Key == deadletter.TimeHeader || header.Key == deadletter.UnverifiedHeader {
+			break
 		}
 	}
+	l := DeadLetter{
+		Record: record, Topic: headers[deadletter.TopicHeader], Group: headers[deadletter.GroupHeader],
+		Partition: letterNumber(headers[deadletter.PartitionHeader]), Offset: letterNumber(headers[deadletter.OffsetHeader]),
+		Deliveries: letterNumber(headers[deadletter.DeliveriesHeader]), Reason: headers[deadletter.ReasonHeader], At: record.Timestamp,
+	}
+	if l.Queue, l.redirected = headers[deadletter.QueueHeader]; !l.redirected {
+		l.Queue = l.Topic
+	}
+	if ms := letterNumber(headers[deadletter.TimeHeader]); ms >= 0 {
+		l.At = time.UnixMilli(ms)
+	}
+	_, l.Truncated = headers[deadletter.TruncatedHeader]
 	return l
 }
 
@@ -100,7 +94,7 @@ type LetterFilter struct {
 // matches says whether the filter accepts a dead letter of a queue. Several queues can share a
 // dead-letter topic. If queue is a dead-letter topic itself, it has those of all queues.
 func (f *LetterFilter) matches(queue string, l *DeadLetter) bool {
-	return (l.Queue == queue || l.Record.Topic == queue) && strings.Contains(l.Reason, f.Reason) &&
+	return (cmp.Or(l.Queue, l.Topic) == queue || l.Record.Topic == queue) && strings.Contains(l.Reason, f.Reason) &&
 		(f.Group == "" || l.Group == f.Group) && (f.Key == nil || f.Key.Match(l.Record.Key)) &&
 		(f.At == nil || *f.At == l.place())
 }

@@ -44,9 +44,10 @@ type Redriven struct {
 	Queue     string   `json:"queue"`
 	From      []string `json:"dead_letter_topics"`
 	Moved     int      `json:"moved"`
-	Left      int      `json:"left"`      // not chosen
-	Truncated int      `json:"truncated"` // of Left: without key and value, which were too large for the dead-letter topic
-	Held      int64    `json:"in_flight"` // locked by others, for example by a redrive that was killed
+	Left      int      `json:"left"`               // not chosen
+	Truncated int      `json:"truncated"`          // of Left: without key and value, which were too large for the dead-letter topic
+	Homeless  int      `json:"homeless,omitempty"` // of Left: without DeadLetter.Queue, so they need RedriveOptions.To
+	Held      int64    `json:"in_flight"`          // locked by others, for example by a redrive that was killed
 	Failed    int      `json:"failed"`
 	Seconds   float64  `json:"seconds"`
 }
@@ -175,8 +176,11 @@ func (r *redrive) choose(ctx context.Context, l *letters, messages []Message) (c
 			continue
 		}
 		l.left = append(l.left, place)
-		if letter.Truncated && matches {
+		switch {
+		case matches && letter.Truncated:
 			r.report.Truncated++
+		case matches && !r.Discard && cmp.Or(r.To, letter.Queue) == "":
+			r.report.Homeless++
 		}
 	}
 	return chosen, unknown

@@ -103,7 +103,7 @@ func (d *Decider) incrementalAlterConfigs(img *Image, req *kmsg.IncrementalAlter
 	}
 	var records []Record
 	for r, times := range eachOnce(req.Resources, keyOf) {
-		changes, f := d.alter(img, keyOf(r), times, func(res resource) (map[string]string, *failure) {
+		changes, f := d.alter(img, keyOf(r), times, &r.UnknownTags, func(res resource) (map[string]string, *failure) {
 			return d.applyOperations(res, r.Configs)
 		})
 		records = append(records, changes...)
@@ -127,7 +127,7 @@ func (d *Decider) alterConfigs(img *Image, req *kmsg.AlterConfigsRequest) Decisi
 	}
 	var records []Record
 	for r, times := range eachOnce(req.Resources, keyOf) {
-		changes, f := d.alter(img, keyOf(r), times, func(resource) (map[string]string, *failure) {
+		changes, f := d.alter(img, keyOf(r), times, &r.UnknownTags, func(resource) (map[string]string, *failure) {
 			return replaceConfigs(r.Configs)
 		})
 		records = append(records, changes...)
@@ -141,8 +141,11 @@ func (d *Decider) alterConfigs(img *Image, req *kmsg.AlterConfigsRequest) Decisi
 	return Decision{Records: records, Response: resp}
 }
 
-// alter returns the records that change the configs of a resource to those returned by next.
-func (d *Decider) alter(img *Image, key resourceKey, times int, next func(resource) (map[string]string, *failure)) ([]Record, *failure) {
+// alter returns the records that change the configs of a resource to those returned by next. tags
+// are the tagged fields of the resource in the request.
+func (d *Decider) alter(
+	img *Image, key resourceKey, times int, tags *kmsg.Tags, next func(resource) (map[string]string, *failure),
+) ([]Record, *failure) {
 	if times > 1 {
 		return nil, failf(kerr.InvalidRequest, "Each resource must appear at most once.")
 	}
@@ -160,7 +163,17 @@ func (d *Decider) alter(img *Image, key resourceKey, times int, next func(resour
 	for name, value := range configs {
 		configs[name] = strings.TrimSpace(value)
 	}
-	return res.changes(configs), nil
+	if res.scope != ScopeGroup {
+		return res.changes(configs), nil
+	}
+	if f := img.checkDeadLetterTopic(res.group, configs[ConfigDeadLetterTopic]); f != nil {
+		return nil, f
+	}
+	owners, f := img.ownerChanges(res.group, configs, tags)
+	if f != nil {
+		return nil, f
+	}
+	return append(res.changes(configs), owners...), nil
 }
 
 // changes returns the records that change r.set to configs.

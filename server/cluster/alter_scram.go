@@ -85,15 +85,16 @@ func (d *Decider) alterSCRAM(img *Image, req *kmsg.AlterUserSCRAMCredentialsRequ
 		resp.Results = append(resp.Results, r)
 		if c.failed == nil {
 			records = append(records, c.records...)
-			records = append(records, img.tokensAfter(user, c.records)...)
+			records = append(records, img.afterDeletion(user, c.records)...)
 		}
 	}
 	return Decision{Records: records, Response: resp}
 }
 
-// tokensAfter returns records that remove a user's delegation tokens if the changes take away the last
-// credential. Kafka keeps the tokens, so a deleted user could go on for days.
-func (img *Image) tokensAfter(user string, changes []Record) []Record {
+// afterDeletion returns the records that end a user's delegation tokens and ownerships, if the
+// changes take away the last credential. Kafka keeps the tokens, so a deleted user could go on for
+// days.
+func (img *Image) afterDeletion(user string, changes []Record) []Record {
 	left := maps.Clone(img.SCRAM[user])
 	for _, r := range changes {
 		c, ok := r.(SCRAMChanged)
@@ -105,7 +106,7 @@ func (img *Image) tokensAfter(user string, changes []Record) []Record {
 	if len(left) > 0 {
 		return nil
 	}
-	var records []Record
+	records := img.disown(acl.User(user))
 	for _, id := range sortedKeys(img.Tokens) {
 		if img.Tokens[id].Owner == acl.User(user) {
 			records = append(records, TokenDeleted{id})

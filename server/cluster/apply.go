@@ -44,6 +44,8 @@ type builder struct {
 	ownSCRAM           bool
 	ownSCRAMOf         map[string]bool
 	ownTokens          bool
+	ownOwners          bool
+	ownOwnersOf        map[string]bool
 }
 
 func newBuilder(from *Image) *builder {
@@ -56,6 +58,7 @@ func newBuilder(from *Image) *builder {
 		ownPartitions:      map[TopicID]bool{},
 		ownQuotasOf:        map[QuotaEntity]bool{},
 		ownSCRAMOf:         map[string]bool{},
+		ownOwnersOf:        map[string]bool{},
 	}
 }
 
@@ -106,6 +109,9 @@ func (b *builder) apply(r Record) {
 	case TokenDeleted:
 		own(&b.image.Tokens, &b.ownTokens)
 		delete(b.image.Tokens, r.ID)
+	case ownerChanged:
+		own(&b.image.Owners, &b.ownOwners)
+		change(b.image.Owners, b.ownOwnersOf, r.group, r.key, r.owner)
 	default:
 		invariant.Check(false, "unknown record %T", r)
 	}

@@ -228,7 +228,7 @@ func (d *Decider) Bootstrap(img *Image) []Record {
 	var records []Record
 	if img.ClusterID == "" {
 		records = append(records, ClusterIDSet{ID: TopicID(d.uuid()).String()})
-		records = append(records, bootstrapFeatures()...)
+		records = append(records, bootstrapFeatures(d.Config.Authorize)...)
 	}
 	if img.Topics[CoordinatorTopic] == nil {
 		bare := *img

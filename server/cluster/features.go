@@ -24,7 +24,7 @@ const (
 	FeatureStreams = "streams.version"
 	// FeatureSecurity is security.version, which only balsa has. Level 1 allows ACLs, SCRAM
 	// credentials, delegation tokens and several listeners in the metadata. A request that needs it
-	// raises it, if all brokers support it.
+	// raises it, if all brokers support it. For level 2 see OwnersLevel.
 	FeatureSecurity = "security.version"
 	// FeatureQueue is queue.version, which only balsa has. It allows the configs that name it as their
 	// ConfigDef.Feature: level 1 those of topics, and level 2 the filters of share groups. A request
@@ -50,7 +50,7 @@ func SupportedFeatures() []Feature {
 		{FeatureGroup, 0, 1, 1},
 		{FeatureMetadata, 7, 30, 30},
 		{FeatureQueue, 0, 2, 2},
-		{FeatureSecurity, 0, 1, 1},
+		{FeatureSecurity, 0, OwnersLevel, 1},
 		{FeatureShare, 0, 1, 1},
 		{FeatureStreams, 0, 1, 1},
 		{FeatureTransaction, 0, 2, 2},
@@ -176,10 +176,14 @@ func (img *Image) Feature(name string) int16 {
 // ChecksDeliveries reports whether all brokers check protocol.TagDelivery.
 func (img *Image) ChecksDeliveries() bool { return img.Feature(FeatureQueue) >= 2 }
 
-// bootstrapFeatures returns the records with the features of a new cluster.
-func bootstrapFeatures() []Record {
+// bootstrapFeatures returns the records with the features of a new cluster. Only a cluster that
+// enforces ACLs needs owners.
+func bootstrapFeatures(authorize bool) []Record {
 	var records []Record
 	for _, f := range SupportedFeatures() {
+		if authorize && f.Name == FeatureSecurity {
+			f.Default = OwnersLevel
+		}
 		records = append(records, FeatureSet{Name: f.Name, Level: f.Default})
 	}
 	return records

@@ -16,6 +16,7 @@ import (
 
 	"balsa/raft"
 	"balsa/server/acl"
+	"balsa/server/internal/owner"
 )
 
 // TopicID is a topic's UUID.
@@ -81,6 +82,8 @@ type Image struct {
 	ACLs         *acl.Set                            // never nil
 	SCRAM        map[string]map[int8]SCRAMCredential // by user and mechanism, such as SCRAMSHA256
 	Tokens       map[string]DelegationToken          // by id; includes expired ones, until they are removed
+	// Owners has the users for whom the broker acts on the holds and routes of groups, by group.
+	Owners map[string]map[owner.Key]owner.Owner
 
 	last *history // what the last entry changed; nil: unknown
 }
@@ -100,6 +103,7 @@ func NewImage() *Image {
 		ACLs:          new(acl.Set),
 		SCRAM:         map[string]map[int8]SCRAMCredential{},
 		Tokens:        map[string]DelegationToken{},
+		Owners:        map[string]map[owner.Key]owner.Owner{},
 	}
 }
 

@@ -3,6 +3,7 @@ package cluster
 import (
 	"balsa/raft"
 	"balsa/server/acl"
+	"balsa/server/internal/owner"
 )
 
 // Record is a change of the cluster metadata. The encoding of each kind is in record_codec.go and
@@ -31,6 +32,9 @@ const (
 	kindSCRAMChanged recordKind = 14
 	kindTokenSet     recordKind = 15
 	kindTokenDeleted recordKind = 16
+
+	// Written only with OwnersLevel.
+	kindOwnerChanged recordKind = 17
 )
 
 // ClusterIDSet sets the id of the cluster. The first leader does that, once.
@@ -124,6 +128,13 @@ type TokenSet struct{ Token DelegationToken }
 // TokenDeleted removes a delegation token.
 type TokenDeleted struct{ ID string }
 
+// ownerChanged sets the owner of a group's hold or route, or removes it if owner is nil.
+type ownerChanged struct {
+	group string
+	key   owner.Key
+	owner *owner.Owner
+}
+
 func (ClusterIDSet) kind() recordKind         { return kindClusterIDSet }
 func (BrokerRegistered) kind() recordKind     { return kindBrokerRegistered }
 func (TopicCreated) kind() recordKind         { return kindTopicCreated }
@@ -140,3 +151,4 @@ func (ACLsDeleted) kind() recordKind          { return kindACLsDeleted }
 func (SCRAMChanged) kind() recordKind         { return kindSCRAMChanged }
 func (TokenSet) kind() recordKind             { return kindTokenSet }
 func (TokenDeleted) kind() recordKind         { return kindTokenDeleted }
+func (ownerChanged) kind() recordKind         { return kindOwnerChanged }

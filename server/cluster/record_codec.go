@@ -118,6 +118,8 @@ func (e *encoder) record(r Record) {
 		e.token(r.Token)
 	case TokenDeleted:
 		e.Str(r.ID)
+	case ownerChanged:
+		e.ownerChanged(r)
 	default:
 		invariant.Check(false, "unknown record %T", r)
 	}
@@ -161,6 +163,8 @@ func (d *decoder) readRecord(kind recordKind, version byte) Record {
 		return TokenSet{d.token()}
 	case kindTokenDeleted:
 		return TokenDeleted{ID: d.Str()}
+	case kindOwnerChanged:
+		return d.ownerChanged()
 	}
 	d.Fail(errors.New("kind is not known to this release"))
 	return nil

@@ -6,6 +6,7 @@ import (
 	"github.com/twmb/franz-go/pkg/kmsg"
 
 	"balsa/server/acl"
+	"balsa/server/internal/owner"
 )
 
 func (e *encoder) endpoints(endpoints []Endpoint) {
@@ -95,6 +96,23 @@ func (d *decoder) token() DelegationToken {
 	}
 	t.IssueTime, t.ExpiryTime, t.MaxTime = d.Varint(), d.Varint(), d.Varint()
 	return t
+}
+
+func (e *encoder) ownerChanged(r ownerChanged) {
+	e.Str(r.group)
+	r.key.Encode(&e.Encoder)
+	e.flag(r.owner != nil)
+	if r.owner != nil {
+		r.owner.Encode(&e.Encoder)
+	}
+}
+
+func (d *decoder) ownerChanged() ownerChanged {
+	r := ownerChanged{group: d.Str(), key: owner.DecodeKey(&d.Decoder)}
+	if d.flag("owner") {
+		r.owner = new(owner.DecodeOwner(&d.Decoder))
+	}
+	return r
 }
 
 func (e *encoder) principal(p acl.Principal) {

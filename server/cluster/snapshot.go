@@ -84,7 +84,7 @@ func (img *Image) records() []Record {
 	return img.securityRecords(records)
 }
 
-// securityRecords appends the records of ACLs, SCRAM credentials and delegation tokens.
+// securityRecords appends the records of ACLs, SCRAM credentials, delegation tokens and owners.
 func (img *Image) securityRecords(records []Record) []Record {
 	if img.ACLs.Len() > 0 {
 		records = append(records, ACLsCreated{slices.Collect(img.ACLs.All())})
@@ -98,6 +98,9 @@ func (img *Image) securityRecords(records []Record) []Record {
 	}
 	for _, id := range slices.Sorted(maps.Keys(img.Tokens)) {
 		records = append(records, TokenSet{img.Tokens[id]})
+	}
+	for _, group := range sortedKeys(img.Owners) {
+		records = append(records, ownerRecords(group, nil, img.Owners[group])...)
 	}
 	return records
 }
@@ -141,7 +144,7 @@ func restorable(records []Record) error {
 			if r.Scope == ScopeTopic {
 				return fmt.Errorf("%w: a topic's config apart from its topic", ErrCorrupt)
 			}
-		case BrokerRegistered, BrokerUnregistered, FeatureSet, QuotaChanged, ACLsCreated, SCRAMChanged, TokenSet:
+		case BrokerRegistered, BrokerUnregistered, FeatureSet, QuotaChanged, ACLsCreated, SCRAMChanged, TokenSet, ownerChanged:
 		default:
 			return fmt.Errorf("%w: a %T in a snapshot", ErrCorrupt, r)
 		}

@@ -45,6 +45,13 @@ type TopicConfig struct {
 // FlushEveryAppend reports whether a replica must fsync a record before it acknowledges it.
 func (c *TopicConfig) FlushEveryAppend() bool { return c.FlushMessages <= 1 }
 
+// IsQueue says whether a topic exists and has cleanup.policy=ack. It costs much less than
+// TopicConfig.
+func (r *Resolver) IsQueue(img *Image, topic string) bool {
+	t := img.TopicsByName[topic]
+	return t != nil && slices.Contains(splitList(r.topicValue(img, t, "cleanup.policy")), "ack")
+}
+
 // TopicConfig returns the effective configuration of t on the resolver's broker.
 func (r *Resolver) TopicConfig(img *Image, t *Topic) TopicConfig {
 	get := func(name string) string { return r.topicValue(img, t, name) }

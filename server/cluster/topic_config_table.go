@@ -4,6 +4,8 @@ import (
 	"time"
 
 	"github.com/twmb/franz-go/pkg/kmsg"
+
+	"balsa/internal/deadletter"
 )
 
 // DefaultFlushMessages is the default of flush.messages: a majority fsyncs every record before it
@@ -177,7 +179,7 @@ var topicConfigs = newConfigTable([]ConfigDef{
 		Doc: "The age, in ms, at which a segment file is closed even if it is not full.",
 	},
 	{
-		Name: "sqs.attributes", Type: typeString, Default: "", Hidden: true, Feature: FeatureQueue, Level: 2, check: jsonObject,
+		Name: deadletter.ExtrasConfig, Type: typeString, Default: "", Hidden: true, Feature: FeatureQueue, Level: 2, check: jsonObject,
 		Doc: "The tags of a queue, and those of its SQS attributes that have no config of their own, as a JSON object. Set by the SQS protocol.",
 	},
 	{

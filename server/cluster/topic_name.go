@@ -19,6 +19,16 @@ func ValidateTopicName(name string) error {
 	return nil
 }
 
+// ReservedTopic says whether Kafka keeps internal state in a topic of this name.
+func ReservedTopic(name string) bool {
+	switch name {
+	case OffsetsTopic, "__transaction_state", "__share_group_state", MetadataTopic:
+		return true
+	default:
+		return false
+	}
+}
+
 func checkTopicName(name string) *failure {
 	switch {
 	case name == "":

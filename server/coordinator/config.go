@@ -44,7 +44,9 @@ type Config struct {
 	// applications. If it is nil, requests about streams groups are answered with
 	// UNSUPPORTED_VERSION.
 	CreateTopics func(ctx context.Context, req kmsg.Request) (kmsg.Response, error)
-	Logger       *slog.Logger
+	// Keeps is group.Environment.Keeps. It may be nil.
+	Keeps  func(group, topic string) bool
+	Logger *slog.Logger
 }
 
 // ProducerIDs is the part of *controller.ProducerIDs that a coordinator uses.
@@ -89,6 +91,7 @@ func (c Config) environments() environments {
 				value, ok := c.Image().GroupConfigs[group][name]
 				return value, ok
 			},
+			Keeps:  c.Keeps,
 			NewID:  newUUID,
 			Logger: c.Logger,
 		},

@@ -1,21 +1,12 @@
 package delivery
 
 import (
+	"bytes"
 	"strconv"
 
+	"balsa/internal/deadletter"
 	"balsa/log/batch"
 	"balsa/server/share"
-)
-
-// Headers of a dead letter (KIP-1191). The headers of the record follow them.
-const (
-	deadLetterTopicHeader     = "__dlq.errors.topic"
-	deadLetterPartitionHeader = "__dlq.errors.partition"
-	deadLetterOffsetHeader    = "__dlq.errors.offset"
-	deadLetterGroupHeader     = "__dlq.errors.group"
-	deadLetterCountHeader     = "__dlq.errors.delivery.count"
-	deadLetterMessageHeader   = "__dlq.errors.message"
-	deadLetterTimeHeader      = "__dlq.errors.timestamp" // ms since 1970; not in KIP-1191
 )
 
 // letter returns the dead letter for a record. It copies the record, whose memory is reused.
@@ -26,14 +17,17 @@ func (w *deadLetterBatch) letter(rec *batch.Record, run *share.Run) batch.Record
 		return batch.RecordHeader{Key: []byte(key), Value: []byte(value)}
 	}
 	letter := batch.Record{Timestamp: now, Headers: []batch.RecordHeader{
-		header(deadLetterTopicHeader, e.Topic),
-		header(deadLetterPartitionHeader, strconv.Itoa(int(e.Partition))),
-		header(deadLetterOffsetHeader, strconv.FormatInt(int64(rec.Offset), 10)),
-		header(deadLetterGroupHeader, w.group),
-		header(deadLetterCountHeader, strconv.Itoa(int(run.DeliveryCount))),
-		header(deadLetterMessageHeader, run.Reason.String()),
-		header(deadLetterTimeHeader, strconv.FormatInt(now, 10)),
+		header(deadletter.TopicHeader, e.Topic),
+		header(deadletter.PartitionHeader, strconv.Itoa(int(e.Partition))),
+		header(deadletter.OffsetHeader, strconv.FormatInt(int64(rec.Offset), 10)),
+		header(deadletter.GroupHeader, w.group),
+		header(deadletter.DeliveriesHeader, strconv.Itoa(int(run.DeliveryCount))),
+		header(deadletter.ReasonHeader, run.Reason.String()),
 	}}
+	if v := &w.config.Verdict; v.Redirected {
+		letter.Headers = append(letter.Headers, header(deadletter.QueueHeader, v.Queue))
+	}
+	letter.Headers = append(letter.Headers, header(deadletter.TimeHeader, strconv.FormatInt(now, 10)))
 	if !w.config.DeadLetterCopies {
 		return letter
 	}
@@ -41,6 +35,9 @@ func (w *deadLetterBatch) letter(rec *batch.Record, run *share.Run) batch.Record
 	for _, h := range rec.Headers {
 		if h := string(h.Key); h == DeliverAtHeader || h == DelayHeader {
 			continue // a delay must not apply to the dead letter, nor to the record if it is sent back
+		}
+		if bytes.HasPrefix(h.Key, []byte(deadletter.HeaderPrefix)) {
+			continue // only the broker says where a dead letter comes from
 		}
 		letter.Headers = append(letter.Headers, batch.RecordHeader{Key: clone(h.Key), Value: clone(h.Value)})
 	}

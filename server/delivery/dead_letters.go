@@ -22,10 +22,18 @@ const (
 	deadLetterPause = time.Second
 )
 
-// startDeadLetters starts writeDeadLetters in the background if a group has records to write, and
-// it does not run yet. The caller holds e.mu.
+// startDeadLetters starts writeDeadLetters in the background if a group has records to write and
+// may write them, and if it does not run yet. The caller holds e.mu.
 func (e *Engine) startDeadLetters(s *sharePartition) {
 	if s.writingDeadLetters || s.leader.Counts().Archiving == 0 || e.life.Err() != nil {
+		return
+	}
+	blocked := s.config.Verdict.Blocked
+	if blocked != "" && blocked != s.blocked {
+		e.Logger.Warn("dead letters wait because their owner lacks a right: see `balsa doctor`", "group", s.group, "topic", e.Topic,
+			"partition", e.Partition, "dead-letter topic", s.config.DeadLetterTopic, "reason", blocked)
+	}
+	if s.blocked = blocked; blocked != "" {
 		return
 	}
 	s.writingDeadLetters = true
@@ -61,7 +69,7 @@ func (e *Engine) nextDeadLetters(s *sharePartition) (due deadRecords, ok bool) {
 	defer e.mu.Unlock()
 	var runs []share.Run
 	if e.partitions[s.group] == s {
-		if now, err := e.update(s.group); err == nil && now == s { // in a new term, Tick starts again
+		if now, err := e.update(s.group); err == nil && now == s && s.config.Verdict.Blocked == "" { // otherwise Tick starts again
 			// A record that is not committed may be lost, and then needs no dead letter.
 			runs = runsBelow(s.leader.Archiving(maxDeadLetters), e.Log.HighWatermark())
 		}

@@ -29,7 +29,7 @@
 //	sharePartition.acquiring  one acquisition of a group at a time; held while records are read
 //	Engine.mu                 from a decision to its proposal, so that entries have the order of decisions
 //	offer.mu                  the offer of a waiting fetch
-//	replicatedState.mu, waitingFetches.mu, Memory.mu
+//	replicatedState.mu, waitingFetches.mu, verdicts.mu, Memory.mu
 //
 // HandOff is the exception: it takes Engine.mu before sharePartition.acquiring. It only tries to
 // take the first three locks, and gives up if one of them is taken. So it cannot cause a deadlock,

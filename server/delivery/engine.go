@@ -10,6 +10,7 @@ import (
 
 	"balsa/log/batch"
 	"balsa/raft"
+	"balsa/server/internal/owner"
 	"balsa/server/share"
 )
 
@@ -43,6 +44,8 @@ type GroupConfig struct {
 	DeadLetterTopic  string // errors.deadletterqueue.topic.name; empty: none
 	DeadLetterCopies bool   // errors.deadletterqueue.copy.record.enable
 	Filter           string // share.filter.TOPIC: a policy of package filter; empty: the group wants all records
+	// Verdict says what the broker may do for the owners of the group.
+	Verdict owner.Verdict
 }
 
 // Engine delivers the records of one partition to share groups. Unless this replica leads, the
@@ -53,6 +56,7 @@ type Engine struct {
 	replicated replicatedState
 	waiting    waitingFetches
 	expiry     expiry // used by Expire only
+	verdicts   verdicts
 
 	// life ends when the replica closes. background counts the goroutines that then stop.
 	life       context.Context //nolint:containedctx // it is the replica's

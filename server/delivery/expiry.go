@@ -35,8 +35,8 @@ type ExpireArgs struct {
 
 // Expire makes all share groups give up the records of a queue that are below Excess, or that have
 // been available since before Oldest. It returns the offset below which the partition can delete
-// records. A group first writes its dead letters, so later calls return higher offsets. Only one
-// goroutine may call Expire.
+// records. A group first writes its dead letters, so later calls return higher offsets. Expire does
+// not wait for a group whose owners may not read the records. Only one goroutine may call it.
 func (e *Engine) Expire(a ExpireArgs) log.Offset {
 	term, err := e.Log.Leadership()
 	if err != nil {
@@ -51,13 +51,19 @@ func (e *Engine) Expire(a ExpireArgs) log.Offset {
 	if to <= e.Log.LogStart() {
 		return 0
 	}
-	e.giveUpBelow(to, delayed)
-	starts := e.Starts()
-	if len(starts) == 0 && len(delayed) > 0 {
-		to = min(to, delayed[0].Offset) // a group that is created later gets it
+	groups := slices.DeleteFunc(e.replicated.ids(), func(group string) bool {
+		v := e.verdict(group)
+		return v.Dormant || v.Unreadable
+	})
+	e.giveUpBelow(groups, to, delayed)
+	starts := e.replicated.starts()
+	if len(delayed) > 0 && (len(groups) == 0 || len(groups) < len(starts)) {
+		to = min(to, delayed[0].Offset) // for a later group, or for one that was left out above
 	}
-	for _, start := range starts {
-		to = min(to, start) // the group has written all dead letters below its start
+	for group, start := range starts {
+		if v := e.verdict(group); !v.Dormant && !v.Unreadable {
+			to = min(to, start) // the group has written all dead letters below its start
+		}
 	}
 	return to
 }
@@ -87,9 +93,9 @@ func (e *Engine) learnDelays(term raft.Leadership, a ExpireArgs) log.Offset {
 	return min(a.Old, x.next)
 }
 
-// giveUpBelow makes all share groups give up the records below an offset, except delayed ones.
-func (e *Engine) giveUpBelow(to log.Offset, delayed []share.Record) {
-	for _, group := range e.replicated.ids() {
+// giveUpBelow makes share groups give up the records below an offset, except delayed ones.
+func (e *Engine) giveUpBelow(groups []string, to log.Offset, delayed []share.Record) {
+	for _, group := range groups {
 		e.enter(group, to, math.MaxInt)
 		e.mu.Lock()
 		if s, err := e.update(group); err == nil {

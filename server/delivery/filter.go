@@ -115,7 +115,7 @@ func (e *Engine) unreadSpan(group string, to log.Offset, limit int) (*shareParti
 	e.mu.Lock()
 	defer e.mu.Unlock()
 	s, err := e.update(group)
-	if err != nil || s.filter == nil || s.leader.Counts().Undecided() >= int64(limit) {
+	if err != nil || s.filter == nil || s.config.Verdict.Dormant || s.leader.Counts().Undecided() >= int64(limit) {
 		return nil, raft.Leadership{}, readSpan{}
 	}
 	span := e.spanOf(s, s.leader.End())
@@ -150,10 +150,10 @@ const maxCountBytes = 4 << 20
 // only if some can be delayed or unwanted. After maxCountBytes, or at an error, it estimates the
 // number of wanted records in the rest, and counts no more delayed ones.
 func (e *Engine) countUnread(group string, from, to log.Offset) (n unread) {
-	first, text := from, e.GroupConfig(group).Filter
+	first, config := from, e.GroupConfig(group)
 	span := e.findDelays(readSpan{from: from, to: to, unread: from})
-	if text != "" {
-		span.filter, _ = filter.Parse(text) // see setFilter
+	if config.Filter != "" && !config.Verdict.Dormant { // the count would tell what the records contain
+		span.filter, _ = filter.Parse(config.Filter) // see setFilter
 	}
 	if span.filter == nil && !span.delays {
 		n.records = max(0, int64(to-from))

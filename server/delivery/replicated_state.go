@@ -91,15 +91,13 @@ func (e *Engine) AdvanceStart(logStart log.Offset) {
 	}
 }
 
-// Starts returns the share-partition start offset (SPSO) of each group. A queue must keep all
-// records from the lowest one on.
-func (e *Engine) Starts() []log.Offset {
-	r := &e.replicated
+// starts returns the share-partition start offset (SPSO) of each group.
+func (r *replicatedState) starts() map[string]log.Offset {
 	r.mu.Lock()
 	defer r.mu.Unlock()
-	starts := make([]log.Offset, 0, len(r.groups))
-	for _, s := range r.groups {
-		starts = append(starts, s.Start())
+	starts := make(map[string]log.Offset, len(r.groups))
+	for group, s := range r.groups {
+		starts[group] = s.Start()
 	}
 	return starts
 }

@@ -40,8 +40,9 @@ type sharePartition struct {
 	snapshot Proposal           // the last opSnapshot; nil: none
 
 	timer              *time.Timer
-	timerAt            int64 // when it fires, in ms since 1970; 0: it is not set
-	writingDeadLetters bool  // a goroutine writes them
+	timerAt            int64  // when it fires, in ms since 1970; 0: it is not set
+	writingDeadLetters bool   // a goroutine writes them
+	blocked            string // the last logged reason why they may not be written
 
 	configured    bool
 	configVersion uint64

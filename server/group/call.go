@@ -14,6 +14,9 @@ type Client struct {
 	// Rights limit the topics that the client may describe and create; nil: all topics. They are
 	// not part of a member's state.
 	Rights Rights
+	// Keeper is the client's user; nil: it may make every queue keep its records. It is not part of
+	// a member's state either.
+	Keeper Keeper
 }
 
 // Rights say which topics a client may describe and create. Safe for concurrent use.

@@ -29,6 +29,9 @@ func (l *Leader) checkRetention(now time.Time) {
 			l.expireOffsets(id, unused, func(topic string, o Offset) bool { return l.expired(g, topic, o, now) })
 		}
 	}
+	for id := range l.keepers {
+		l.forgetKeepers(id)
+	}
 	for id, g := range sorted(l.classics) {
 		// An empty group need not stay in memory: State has it unless it never had a member.
 		if g.state == stateEmpty && len(g.pending) == 0 && l.writing[id] == 0 {

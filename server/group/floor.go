@@ -32,6 +32,9 @@ type floorTopic struct {
 //   - A share group needs all records of a partition until its share partition exists there. From
 //     then on, the share partition knows which records are needed. This also holds for the new
 //     partitions of a topic that has grown while the group had no members.
+//
+// A subscription counts only if the user of a member allows it (Keeper). Offsets and share groups
+// count only if Environment.Keeps says so.
 func (l *Leader) Floors(now time.Time, topics [][16]byte) []Floor {
 	var held []floorTopic
 	known := l.env.Topics()
@@ -47,16 +50,25 @@ func (l *Leader) Floors(now time.Time, topics [][16]byte) []Floor {
 	for group := range l.ids() {
 		if g := l.shares[group]; g != nil {
 			for i := range held {
-				floors = g.appendFloors(floors, &held[i])
+				if l.keeps(group, held[i].name) {
+					floors = g.appendFloors(floors, &held[i])
+				}
 			}
 			continue
 		}
 		s, reads := l.state.groups[group], l.reads(group, now)
 		for i := range held {
-			floors = s.appendFloors(floors, &held[i], reads(held[i].name))
+			topic := held[i].name
+			if subscribes := reads(topic) && l.membersMayKeep(group, topic); subscribes || l.keeps(group, topic) {
+				floors = s.appendFloors(floors, &held[i], subscribes)
+			}
 		}
 	}
 	return floors
+}
+
+func (l *Leader) keeps(group, topic string) bool {
+	return l.env.Keeps == nil || l.env.Keeps(group, topic)
 }
 
 // ids iterates over the ids of all groups, including new ones that State does not have yet.

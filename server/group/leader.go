@@ -34,6 +34,9 @@ type Environment struct {
 	ProducerIDExpiration func() time.Duration
 	// GroupConfig returns a config that was set for a single group; ok is false if it was not set.
 	GroupConfig func(group, name string) (value string, ok bool)
+	// Keeps says whether the offsets or share partitions of a group count for what a queue keeps.
+	// Nil: they always do.
+	Keeps func(group, topic string) bool
 	// NewID returns a random UUID in its text form.
 	NewID  func() string
 	Logger *slog.Logger
@@ -77,8 +80,9 @@ type Leader struct {
 	parked     map[*altering]struct{} // AlterShareGroupOffsets requests that wait for the partitions' leaders
 	timers     timers.Heap
 	retention  timers.Timer
-	closed     *kerr.Error // error for all later responses; nil before Close
-	rights     Rights      // of the client whose request is being handled
+	closed     *kerr.Error         // error for all later responses; nil before Close
+	rights     Rights              // of the client whose request is being handled
+	keepers    map[string][]Keeper // by group: the users of its members
 }
 
 // NewLeader returns a Leader for the groups of state. The host continues to replay records into
@@ -97,6 +101,7 @@ func NewLeader(env Environment, state *State, now time.Time) *Leader {
 		committing: map[int64]int{},
 		ending:     map[int64]int{},
 		parked:     map[*altering]struct{}{},
+		keepers:    map[string][]Keeper{},
 	}
 	for id, s := range sorted(state.groups) {
 		if s.consumer != nil {
@@ -134,7 +139,11 @@ func NewLeader(env Environment, state *State, now time.Time) *Leader {
 // the host splits larger requests. The Leader keeps the strings of the request, which must not
 // change, and copies its byte slices. It panics if req is not a group request.
 func (l *Leader) Handle(now time.Time, client Client, req kmsg.Request, reply Reply) {
-	l.rights, client.Rights = client.Rights, nil
+	if group := memberGroup(req); group != "" && client.Keeper != nil {
+		l.forgetKeepers(group)
+		defer l.addKeeper(group, client.Keeper)
+	}
+	l.rights, client.Rights, client.Keeper = client.Rights, nil, nil
 	version := req.GetVersion()
 	versioned := func(r kmsg.Response) {
 		r.SetVersion(version)

@@ -7,18 +7,34 @@ import (
 )
 
 // alterConfigs answers AlterConfigs.
-func (b *Broker) alterConfigs(ctx context.Context, _ *Request, req *kmsg.AlterConfigsRequest) kmsg.Response {
-	resp, err := control[*kmsg.AlterConfigsResponse](ctx, b, req, 0)
+func (b *Broker) alterConfigs(ctx context.Context, r *Request, req *kmsg.AlterConfigsRequest) kmsg.Response {
+	resp := newResponse[*kmsg.AlterConfigsResponse](req)
+	resp.Resources = []kmsg.AlterConfigsResponseResource{}
+	fail := func(asked *kmsg.AlterConfigsRequestResource, code int16, message *string) {
+		resp.Resources = append(resp.Resources, kmsg.AlterConfigsResponseResource{
+			ResourceType: asked.ResourceType, ResourceName: asked.ResourceName, ErrorCode: code, ErrorMessage: message,
+		})
+	}
+	admitted := &kmsg.AlterConfigsRequest{Version: 2, ValidateOnly: req.ValidateOnly} // the first with tagged fields
+	for _, asked := range req.Resources {
+		asked.UnknownTags = kmsg.Tags{} // the controller trusts them
+		if b.Owners != nil && asked.ResourceType == kmsg.ConfigResourceTypeGroupConfig {
+			change := wholeChange(&asked, b.Metadata.Image().GroupConfigs[asked.ResourceName])
+			if err := b.admitGroupChange(ctx, r, change, &asked.UnknownTags); err != nil {
+				fail(&asked, errorCode(err), errorMessage(err))
+				continue
+			}
+		}
+		admitted.Resources = append(admitted.Resources, asked)
+	}
+	answered, err := control[*kmsg.AlterConfigsResponse](ctx, b, admitted, 0)
 	if err == nil {
+		resp.Resources = append(resp.Resources, answered.Resources...)
 		return resp
 	}
-	resp = newResponse[*kmsg.AlterConfigsResponse](req)
-	resp.Resources = make([]kmsg.AlterConfigsResponseResource, len(req.Resources))
-	for i, asked := range req.Resources {
-		r := kmsg.NewAlterConfigsResponseResource()
-		r.ResourceType, r.ResourceName = asked.ResourceType, asked.ResourceName
-		r.ErrorCode, r.ErrorMessage = controlError(err)
-		resp.Resources[i] = r
+	code, message := controlError(err)
+	for i := range admitted.Resources {
+		fail(&admitted.Resources[i], code, message)
 	}
 	return resp
 }

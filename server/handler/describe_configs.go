@@ -5,6 +5,8 @@ import (
 
 	"github.com/twmb/franz-go/pkg/kerr"
 	"github.com/twmb/franz-go/pkg/kmsg"
+
+	"balsa/protocol"
 )
 
 // maxDescribedBytes bounds the memory for one answer. It suffices for 8,000 topics with all
@@ -33,6 +35,9 @@ func (b *Broker) describeConfigs(_ context.Context, _ *Request, req *kmsg.Descri
 		default:
 			one.Resources = []kmsg.DescribeConfigsRequestResource{asked}
 			answer = b.Configs.DescribeConfigs(img, &one).Resources[0]
+			if b.Owners != nil && asked.ResourceType == kmsg.ConfigResourceTypeGroupConfig && b.Owners.RuleAt(img).ForeignTarget(asked.ResourceName) {
+				answer.UnknownTags.Set(protocol.TagForeignTopic, nil)
+			}
 		}
 		described += configsSize(answer.Configs)
 		resp.Resources = append(resp.Resources, answer)

@@ -42,6 +42,11 @@ func (b *Broker) describeLogDirs(_ context.Context, _ *Request, req *kmsg.Descri
 			resp.ErrorCode = kerr.UnknownServerError.Code
 		}
 	}
+	if b.Owners != nil && protocol.HasTag(&req.UnknownTags, protocol.TagWantOwnerProblems) {
+		if err := protocol.SetOwnerProblemsTag(&resp.UnknownTags, b.Owners.Problems()); err != nil {
+			resp.ErrorCode = kerr.UnknownServerError.Code
+		}
+	}
 	return resp
 }
 

@@ -18,6 +18,7 @@ import (
 	"balsa/server/cluster"
 	"balsa/server/delivery"
 	"balsa/server/group"
+	"balsa/server/internal/ownership"
 	"balsa/server/offsets"
 	"balsa/server/quota"
 	"balsa/server/trace"
@@ -159,6 +160,8 @@ type Broker struct {
 	// change. If Authorizer is nil, or returns nil, everybody may do everything.
 	Authorizer func() *acl.Authorizer
 	Audit      *access.Audit // nil: no audit log
+	// Owners knows for whom the broker acts on groups. It is nil if Authorizer is.
+	Owners *ownership.Registry
 	// DiskUsage returns the size of LogDir's file system and its free bytes. May be nil.
 	DiskUsage func() (total, usable int64, err error)
 	// Health returns the state of this broker, for TagWantHealth. Nil: the broker does not tell.

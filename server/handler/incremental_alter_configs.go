@@ -4,48 +4,64 @@ import (
 	"context"
 
 	"github.com/twmb/franz-go/pkg/kmsg"
+
+	"balsa/protocol"
 )
 
 // incrementalAlterConfigs answers IncrementalAlterConfigs. The levels of this broker's loggers are
 // changed here, all other configs by the controller.
-func (b *Broker) incrementalAlterConfigs(ctx context.Context, _ *Request, req *kmsg.IncrementalAlterConfigsRequest) kmsg.Response {
-	var loggers []kmsg.IncrementalAlterConfigsRequestResource
-	replicated := *req
-	replicated.Resources = nil
+func (b *Broker) incrementalAlterConfigs(ctx context.Context, r *Request, req *kmsg.IncrementalAlterConfigsRequest) kmsg.Response {
+	var local []kmsg.IncrementalAlterConfigsResponseResource
+	adopted := map[string]bool{}                                                                   // by group
+	replicated := &kmsg.IncrementalAlterConfigsRequest{Version: 1, ValidateOnly: req.ValidateOnly} // the first with tagged fields
 	for _, asked := range req.Resources {
-		if asked.ResourceType == kmsg.ConfigResourceTypeBrokerLogger {
-			loggers = append(loggers, asked)
-		} else {
-			replicated.Resources = append(replicated.Resources, asked)
+		var err error
+		var tags kmsg.Tags // in place of the client's, because the controller trusts them
+		logger := asked.ResourceType == kmsg.ConfigResourceTypeBrokerLogger
+		switch {
+		case logger:
+			err = b.alterLoggers(&asked, req.ValidateOnly)
+		case b.Owners != nil && asked.ResourceType == kmsg.ConfigResourceTypeGroupConfig:
+			change := incrementalChange(&asked)
+			adopted[change.Group] = change.Adopt != ""
+			err = b.admitGroupChange(ctx, r, change, &tags)
 		}
+		if logger || err != nil {
+			local = append(local, incrementalAnswer(&asked, errorCode(err), errorMessage(err)))
+			continue
+		}
+		asked.UnknownTags = tags
+		replicated.Resources = append(replicated.Resources, asked)
 	}
 	resp := newResponse[*kmsg.IncrementalAlterConfigsResponse](req)
-	if len(replicated.Resources) > 0 || len(loggers) == 0 {
-		resp = b.alterReplicated(ctx, &replicated)
+	if len(replicated.Resources) > 0 || len(local) == 0 {
+		resp.Resources = b.alterReplicated(ctx, replicated)
 	}
-	for i := range loggers {
-		r := kmsg.NewIncrementalAlterConfigsResponseResource()
-		r.ResourceType, r.ResourceName = loggers[i].ResourceType, loggers[i].ResourceName
-		err := b.alterLoggers(&loggers[i], req.ValidateOnly)
-		r.ErrorCode, r.ErrorMessage = errorCode(err), errorMessage(err)
-		resp.Resources = append(resp.Resources, r)
+	for i := range resp.Resources {
+		if answer := &resp.Resources[i]; answer.ErrorCode == 0 && adopted[answer.ResourceName] {
+			answer.UnknownTags.Set(protocol.TagAdopted, nil)
+		}
 	}
+	resp.Resources = append(resp.Resources, local...)
 	return resp
 }
 
 // alterReplicated has the controller change the configs that are part of the cluster's metadata.
-func (b *Broker) alterReplicated(ctx context.Context, req *kmsg.IncrementalAlterConfigsRequest) *kmsg.IncrementalAlterConfigsResponse {
+func (b *Broker) alterReplicated(ctx context.Context, req *kmsg.IncrementalAlterConfigsRequest) []kmsg.IncrementalAlterConfigsResponseResource {
 	resp, err := control[*kmsg.IncrementalAlterConfigsResponse](ctx, b, req, 0)
 	if err == nil {
-		return resp
+		return resp.Resources
 	}
-	resp = newResponse[*kmsg.IncrementalAlterConfigsResponse](req)
-	resp.Resources = make([]kmsg.IncrementalAlterConfigsResponseResource, len(req.Resources))
-	for i, asked := range req.Resources {
-		r := kmsg.NewIncrementalAlterConfigsResponseResource()
-		r.ResourceType, r.ResourceName = asked.ResourceType, asked.ResourceName
-		r.ErrorCode, r.ErrorMessage = controlError(err)
-		resp.Resources[i] = r
+	code, message := controlError(err)
+	answers := make([]kmsg.IncrementalAlterConfigsResponseResource, len(req.Resources))
+	for i := range req.Resources {
+		answers[i] = incrementalAnswer(&req.Resources[i], code, message)
 	}
-	return resp
+	return answers
+}
+
+func incrementalAnswer(asked *kmsg.IncrementalAlterConfigsRequestResource, code int16, message *string) kmsg.IncrementalAlterConfigsResponseResource {
+	return kmsg.IncrementalAlterConfigsResponseResource{
+		ResourceType: asked.ResourceType, ResourceName: asked.ResourceName, ErrorCode: code, ErrorMessage: message,
+	}
 }

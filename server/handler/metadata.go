@@ -195,7 +195,7 @@ func (b *Broker) createMissing(ctx context.Context, topics []kmsg.MetadataReques
 	failed := make(map[string]error)
 	for _, t := range topics {
 		if t.Topic == nil || asked[*t.Topic] || img.TopicsByName[*t.Topic] != nil || cluster.ValidateTopicName(*t.Topic) != nil ||
-			isKafkaInternal(*t.Topic) {
+			cluster.ReservedTopic(*t.Topic) { // tools ask for these, and they would always be empty
 			continue
 		}
 		if !mayCreate(rights, *t.Topic) {
@@ -231,17 +231,6 @@ func (b *Broker) createMissing(ctx context.Context, topics []kmsg.MetadataReques
 		}
 	}
 	return failed
-}
-
-// isKafkaInternal says whether Kafka keeps internal state in a topic of this name. Tools ask for
-// the metadata of these topics. That must not create them, because they would always be empty.
-func isKafkaInternal(name string) bool {
-	switch name {
-	case cluster.OffsetsTopic, "__transaction_state", "__share_group_state", cluster.MetadataTopic:
-		return true
-	default:
-		return false
-	}
 }
 
 // autoCreateTimeoutMillis bounds how long a Metadata request waits for the creation of topics.

@@ -121,7 +121,10 @@ func (localPartitions) NewWaitingFetch(minBytes int64) Waiter {
 type localReplica struct{ *partition.Partition }
 
 func (r localReplica) Produce(b batch.Batch, v *partition.Verification) (Append, error) {
-	a, err := r.Partition.Produce(b, v)
+	return asAppend(r.Partition.Produce(b, v))
+}
+
+func asAppend(a *partition.Append, err error) (Append, error) {
 	if err != nil {
 		return nil, err // not a nil *partition.Append in a non-nil interface
 	}

@@ -13,6 +13,7 @@ import (
 
 	"balsa/log/batch"
 	"balsa/protocol"
+	"balsa/server/access"
 	"balsa/server/cluster"
 	"balsa/server/partition"
 	"balsa/server/trace"
@@ -35,6 +36,7 @@ type producing struct {
 	img      *cluster.Image
 	req      *kmsg.ProduceRequest
 	clientID string
+	rights   *access.Rights // nil: the client may do everything; used by startProduce only
 	began    time.Time
 	resp     *kmsg.ProduceResponse
 	deadline time.Time
@@ -63,7 +65,7 @@ func (b *Broker) startProduce(r *Request) started {
 	req.Topics = slices.DeleteFunc(req.Topics, func(t kmsg.ProduceRequestTopic) bool { return len(t.Partitions) == 0 })
 	img := b.Metadata.Image()
 	p := &producing{
-		broker: b, img: img, req: req, clientID: r.Caller.ClientID, began: r.began, resp: newResponse[*kmsg.ProduceResponse](req),
+		broker: b, img: img, req: req, clientID: r.Caller.ClientID, rights: r.Rights, began: r.began, resp: newResponse[*kmsg.ProduceResponse](req),
 		deadline: time.Now().Add(produceWaitTime(req)), waiting: r.Waiting, election: electionWait{work: &r.work}, order: &r.session.order,
 		leaders: leaders{broker: b, listener: r.Caller.Listener},
 	}
@@ -168,14 +170,22 @@ func (p *producing) propose(t *cluster.Topic, rp *kmsg.ProduceRequestTopicPartit
 	if err := p.checkInSync(t, rp.Partition, replica.MinInsyncReplicas()); err != nil {
 		return nil, err
 	}
-	check := p.checks[at]
-	if check == nil {
-		return replica.Produce(batch.Batch(rp.Records), nil)
+	var verification *partition.Verification
+	if check := p.checks[at]; check != nil {
+		if check.err != nil {
+			return nil, check.err
+		}
+		verification = check.verification
 	}
-	if check.err != nil {
-		return nil, check.err
+	if local, ok := replica.(localReplica); ok && p.rights != nil {
+		return asAppend(local.ProduceAs(batch.Batch(rp.Records), verification, p.mayWrite))
 	}
-	return replica.Produce(batch.Batch(rp.Records), check.verification)
+	return replica.Produce(batch.Batch(rp.Records), verification)
+}
+
+// mayWrite says whether the client may write to a topic that a record names.
+func (p *producing) mayWrite(topic string) bool {
+	return cluster.ValidateTopicName(topic) == nil && p.rights.May(kmsg.ACLOperationWrite, kmsg.ACLResourceTypeTopic, topic)
 }
 
 // awaitReplica returns this broker's replica of a partition. If the replica was just elected

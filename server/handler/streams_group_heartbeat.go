@@ -32,7 +32,7 @@ func checkTopicsOf(t *kmsg.StreamsGroupHeartbeatRequestTopology) string {
 	check := func(name string) {
 		switch {
 		case seen[name]:
-		case isKafkaInternal(name):
+		case cluster.ReservedTopic(name):
 			prohibited = append(prohibited, name)
 		case cluster.ValidateTopicName(name) != nil:
 			invalid = append(invalid, name)

@@ -54,7 +54,7 @@ func apis() []api { //nolint:funlen // a table: a row for each API
 		{key: kmsg.Fetch, min: 4, max: 18, needs: access.ByHandler, answer: (*Broker).fetch},
 		{key: kmsg.ListOffsets, min: 1, max: 11, needs: access.ListOffsets, answer: message((*Broker).listOffsets)},
 		{key: kmsg.Metadata, min: 0, max: 13, needs: access.Metadata, answer: message((*Broker).metadata)},
-		{key: kmsg.OffsetCommit, min: 2, max: 10, needs: access.OffsetCommit, answer: (*Broker).coordinate},
+		{key: kmsg.OffsetCommit, min: 2, max: 10, needs: access.OffsetCommit, answer: holding((*Broker).coordinate)},
 		{key: kmsg.OffsetFetch, min: 1, max: 10, needs: access.OffsetFetch, answer: (*Broker).coordinate},
 		{key: kmsg.FindCoordinator, min: 0, max: 6, needs: access.FindCoordinator, answer: message((*Broker).findCoordinator)},
 		{key: kmsg.JoinGroup, min: 0, max: 9, needs: access.JoinGroup, answer: (*Broker).coordinateWaiting},
@@ -74,7 +74,7 @@ func apis() []api { //nolint:funlen // a table: a row for each API
 		{key: kmsg.AddOffsetsToTxn, min: 0, max: 4, needs: access.AddOffsetsToTxn, answer: (*Broker).coordinate},
 		{key: kmsg.EndTxn, min: 0, max: 5, needs: access.EndTxn, answer: (*Broker).coordinate},
 		{key: kmsg.WriteTxnMarkers, min: 1, max: 2, needs: access.WriteTxnMarkers, answer: untimed(message((*Broker).writeTxnMarkers))},
-		{key: kmsg.TxnOffsetCommit, min: 0, max: 5, needs: access.TxnOffsetCommit, answer: untimed(message((*Broker).txnOffsetCommit))},
+		{key: kmsg.TxnOffsetCommit, min: 0, max: 5, needs: access.TxnOffsetCommit, answer: holding(untimed(message((*Broker).txnOffsetCommit)))},
 		{key: kmsg.DescribeACLs, min: 1, max: 3, needs: access.Cluster(describe), answer: message((*Broker).describeACLs)},
 		{key: kmsg.CreateACLs, min: 1, max: 3, needs: access.Cluster(alter), answer: message((*Broker).createACLs)},
 		{key: kmsg.DeleteACLs, min: 1, max: 3, needs: access.Cluster(alter), answer: message((*Broker).deleteACLs)},
@@ -88,7 +88,7 @@ func apis() []api { //nolint:funlen // a table: a row for each API
 		{key: kmsg.RenewDelegationToken, min: 1, max: 2, needs: access.Anyone, answer: message((*Broker).renewDelegationToken)},
 		{key: kmsg.ExpireDelegationToken, min: 1, max: 2, needs: access.Anyone, answer: message((*Broker).expireDelegationToken)},
 		{key: kmsg.DescribeDelegationToken, min: 1, max: 3, needs: access.DescribeDelegationToken, answer: message((*Broker).describeDelegationToken)},
-		{key: kmsg.DeleteGroups, min: 0, max: 2, needs: access.DeleteGroups, answer: (*Broker).coordinate},
+		{key: kmsg.DeleteGroups, min: 0, max: 2, needs: access.DeleteGroups, answer: (*Broker).deleteGroups},
 		{key: kmsg.ElectLeaders, min: 0, max: 2, needs: access.Cluster(alter), answer: untimed(message((*Broker).electLeaders))},
 		{key: kmsg.IncrementalAlterConfigs, min: 0, max: 1, needs: access.IncrementalAlterConfigs, answer: message((*Broker).incrementalAlterConfigs)},
 		{key: kmsg.AlterPartitionAssignments, min: 0, max: 1, needs: access.Cluster(alter), answer: message((*Broker).alterPartitionReassignments)},
@@ -111,14 +111,14 @@ func apis() []api { //nolint:funlen // a table: a row for each API
 		{key: kmsg.PushTelemetry, min: 0, max: 0, needs: access.Anyone, answer: message((*Broker).pushTelemetry)},
 		{key: kmsg.ListConfigResources, min: 0, max: 1, needs: access.Cluster(describeConfigs), answer: message((*Broker).listConfigResources)},
 		{key: kmsg.DescribeTopicPartitions, min: 0, max: 0, needs: access.DescribeTopicPartitions, answer: message((*Broker).describeTopicPartitions)},
-		{key: kmsg.ShareGroupHeartbeat, min: 1, max: 1, needs: access.ShareGroupHeartbeat, answer: requires(shares, (*Broker).shareGroupHeartbeat)},
+		{key: kmsg.ShareGroupHeartbeat, min: 1, max: 1, needs: access.ShareGroupHeartbeat, answer: requires(shares, holding((*Broker).shareGroupHeartbeat))},
 		{key: kmsg.ShareGroupDescribe, min: 1, max: 1, needs: access.ShareGroupDescribe, answer: requires(shares, (*Broker).coordinate)},
-		{key: kmsg.ShareFetch, min: 1, max: 2, needs: access.ShareFetch, answer: (*Broker).shareFetch},
+		{key: kmsg.ShareFetch, min: 1, max: 2, needs: access.ShareFetch, answer: working((*Broker).shareFetch)},
 		{key: kmsg.ShareAcknowledge, min: 1, max: 2, needs: access.ShareAcknowledge, answer: (*Broker).shareAcknowledge},
 		{key: kmsg.StreamsGroupHeartbeat, min: 0, max: 0, needs: access.StreamsGroupHeartbeat, answer: requires(streams, (*Broker).streamsGroupHeartbeat)},
 		{key: kmsg.StreamsGroupDescribe, min: 0, max: 0, needs: access.StreamsGroupDescribe, answer: requires(streams, (*Broker).coordinate)},
 		{key: kmsg.DescribeShareGroupOffsets, min: 0, max: 1, needs: access.DescribeShareGroupOffsets, answer: requires(shares, (*Broker).coordinate)},
-		{key: kmsg.AlterShareGroupOffsets, min: 0, max: 0, needs: access.AlterShareGroupOffsets, answer: requires(shares, (*Broker).coordinate)},
+		{key: kmsg.AlterShareGroupOffsets, min: 0, max: 0, needs: access.AlterShareGroupOffsets, answer: requires(shares, holding((*Broker).coordinate))},
 		{key: kmsg.DeleteShareGroupOffsets, min: 0, max: 0, needs: access.DeleteShareGroupOffsets, answer: requires(shares, (*Broker).coordinate)},
 	}
 }
@@ -157,6 +157,9 @@ func (b *Broker) coordinate(ctx context.Context, r *Request) Reply {
 	client := r.Client
 	if r.Rights != nil {
 		client.Rights = r.Rights.Topics()
+	}
+	if b.Owners != nil {
+		client.Keeper = b.Owners.Member(b.asOwner(r))
 	}
 	return Reply{Message: b.Coordinator.Handle(ctx, client, r.Body)}
 }

@@ -28,7 +28,8 @@ func (p *Partition) Delivery() *delivery.Engine { return p.delivery }
 func (m *Manager) newDelivery(p *Partition) *delivery.Engine {
 	return delivery.New(p.life, delivery.Config{
 		Topic: p.Topic, Partition: p.ID.Partition, Log: deliveryLog{p},
-		IsQueue: p.IsQueue, Delay: func() time.Duration { return milliseconds(p.config.Load().DelayMs) }, GroupConfig: p.groupConfig,
+		IsQueue: p.IsQueue, Delay: func() time.Duration { return milliseconds(p.config.Load().DelayMs) },
+		GroupConfig:   func(group string) delivery.GroupConfig { return m.groupConfig(p, group) },
 		ConfigVersion: func() uint64 { return p.image().Version + p.configured.Load() },
 		WriteDeadLetters: func(ctx context.Context, topic string, records []batch.Record) (int, error) {
 			return m.DeadLetters.WriteDeadLetters(ctx, topic, p.TopicPartition(), records)
@@ -37,22 +38,24 @@ func (m *Manager) newDelivery(p *Partition) *delivery.Engine {
 	})
 }
 
-func (p *Partition) shareConfig(group string) cluster.ShareConfig {
-	return p.resolver.ShareConfig(p.image(), group, p.config.Load().CleanupAck)
-}
-
-// groupConfig returns the settings of a share group in the form that package delivery needs.
-func (p *Partition) groupConfig(group string) delivery.GroupConfig {
-	c := p.shareConfig(group)
-	return delivery.GroupConfig{
+// groupConfig returns the settings of a share group for a partition, in the form that package
+// delivery needs.
+func (m *Manager) groupConfig(p *Partition, group string) delivery.GroupConfig {
+	image := p.image()
+	c := p.resolver.ShareConfig(image, group, p.IsQueue())
+	config := delivery.GroupConfig{
 		Policy: share.Policy{
 			LockMs: c.LockDuration.Milliseconds(), DeliveryLimit: c.DeliveryLimit, MaxLocks: c.MaxLocks,
-			Renew: c.Renew, Ordered: c.KeyOrder, KeepFirst: p.image().Feature(cluster.FeatureQueue) >= 2,
+			Renew: c.Renew, Ordered: c.KeyOrder, KeepFirst: image.Feature(cluster.FeatureQueue) >= 2,
 		},
 		ReadCommitted:   c.ReadCommitted,
 		DeadLetterTopic: c.DeadLetterTopic, DeadLetterCopies: c.DeadLetterCopies,
-		Filter: p.image().ShareFilter(group, p.Topic),
+		Filter: image.ShareFilter(group, p.Topic),
 	}
+	if m.Verdict != nil {
+		config.Verdict = m.Verdict(image, group, p.Topic)
+	}
+	return config
 }
 
 // deliveryLog shows a Partition as a delivery.Log.
@@ -116,7 +119,7 @@ func (p *Partition) ShareInitialize(ctx context.Context, group string, epoch sha
 // initialShareStart returns the offset at which a new group starts, as share.auto.offset.reset
 // says.
 func (p *Partition) initialShareStart(group string) (log.Offset, error) {
-	c := p.shareConfig(group)
+	c := p.resolver.ShareConfig(p.image(), group, p.IsQueue())
 	start, end := p.logStartOffset(), p.highWatermark()
 	if c.ReadCommitted {
 		end = min(end, p.lastStableOffset())

@@ -22,6 +22,7 @@ import (
 	"balsa/log/vfs"
 	"balsa/raft"
 	"balsa/server/cluster"
+	"balsa/server/internal/owner"
 	"balsa/server/peer"
 )
 
@@ -32,8 +33,8 @@ type Shards interface {
 	Detach(shard int32)
 }
 
-// ManagerConfig configures a Manager. All fields but OpenFiles, Journal, QueueSegmentBytes and
-// OnLeadership are required.
+// ManagerConfig configures a Manager. All fields but OpenFiles, Journal, QueueSegmentBytes,
+// OnLeadership and Verdict are required.
 type ManagerConfig struct {
 	Node           raft.NodeID
 	Dir            string // the data directory
@@ -58,6 +59,8 @@ type ManagerConfig struct {
 	// OnLeadership is called for every leadership change of a local replica, in order for each
 	// replica. It must not block.
 	OnLeadership func(raft.GroupID, raft.Leadership)
+	// Verdict returns what the broker may do for a share group on a topic. Nil: everything.
+	Verdict func(image *cluster.Image, group, topic string) owner.Verdict
 }
 
 // Manager holds the replicas of one node. It opens, configures, closes and deletes them as the

@@ -47,7 +47,13 @@ type Produced struct {
 // INVALID_TIMESTAMP, OUT_OF_ORDER_SEQUENCE_NUMBER, INVALID_PRODUCER_EPOCH, INVALID_TXN_STATE,
 // KAFKA_STORAGE_ERROR.
 func (p *Partition) Produce(b batch.Batch, v *Verification) (*Append, error) {
-	return p.produce(b, v, produceLimits{space: raft.SpaceAmple, bytes: p.config.Load().MaxMessageBytes})
+	return p.ProduceAs(b, v, nil)
+}
+
+// ProduceAs is Produce for a client that may write only to some topics. It marks the records that
+// pose as dead letters of other topics. If mayWrite is nil, the client may write to all.
+func (p *Partition) ProduceAs(b batch.Batch, v *Verification, mayWrite func(topic string) bool) (*Append, error) {
+	return p.produce(b, v, produceLimits{space: raft.SpaceAmple, bytes: p.config.Load().MaxMessageBytes, mayWrite: mayWrite})
 }
 
 // largestDeadLetter bounds a batch of dead letters, in bytes. Clients must be able to fetch it.
@@ -71,6 +77,8 @@ type produceLimits struct {
 	space  raft.Space // refuse the batch when less space than this is left
 	bytes  int        // the largest batch
 	repeat bool       // store records even if they repeat earlier ones (queue.deduplication)
+	// mayWrite says to which topics the client may write; nil: to all.
+	mayWrite func(topic string) bool
 }
 
 func (p *Partition) produce(b batch.Batch, v *Verification, rules produceLimits) (*Append, error) {
@@ -81,7 +89,7 @@ func (p *Partition) produce(b batch.Batch, v *Verification, rules produceLimits)
 	if g.Space() > rules.space {
 		return nil, &FullDiskError{Nodes: g.FullDisks()}
 	}
-	b, h, err := p.validate(b, rules.bytes)
+	b, h, err := p.validate(b, rules)
 	if err != nil {
 		return nil, err
 	}

@@ -1,18 +1,23 @@
 package partition
 
 import (
+	"balsa/internal/deadletter"
 	"balsa/internal/invariant"
 	"balsa/log/batch"
 	"balsa/server/cluster"
 )
 
-// validate checks a produced batch of at most maxBytes against the format and the topic's
+// validate checks a produced batch against the limits, the format and the topic's
 // configuration. Then it sets the timestamps that are the broker's to set, and applies
 // compression.type. It returns the batch to store: b itself, or a copy. Errors are those of package
 // batch, and *RecordErrors.
-func (p *Partition) validate(b batch.Batch, maxBytes int) (batch.Batch, batch.Header, error) {
+func (p *Partition) validate(b batch.Batch, rules produceLimits) (batch.Batch, batch.Header, error) {
 	c := p.config.Load()
-	s, err := batch.Validate(b, batch.Limits{MaxBytes: maxBytes})
+	limits := batch.Limits{MaxBytes: rules.bytes}
+	if rules.mayWrite != nil {
+		limits.HeaderPrefix = deadletter.HeaderPrefix
+	}
+	s, err := batch.Validate(b, limits)
 	if err != nil {
 		return nil, batch.Header{}, err
 	}
@@ -23,7 +28,12 @@ func (p *Partition) validate(b batch.Batch, maxBytes int) (batch.Batch, batch.He
 	if err := newRecordRules(c, now).check(b, &s); err != nil {
 		return nil, batch.Header{}, err
 	}
-	if b, err = p.compress(b, maxBytes); err != nil {
+	if s.HasHeaderPrefix {
+		if b, err = p.markPosing(b, &s.Header, rules.mayWrite); err != nil {
+			return nil, batch.Header{}, err
+		}
+	}
+	if b, err = p.compress(b, rules.bytes); err != nil {
 		return nil, batch.Header{}, err
 	}
 	switch {

@@ -8,6 +8,7 @@ import (
 	"strconv"
 	"strings"
 
+	"balsa/internal/deadletter"
 	"balsa/protocol/queue"
 	"balsa/server/sqs/wire"
 )
@@ -20,7 +21,7 @@ const (
 	attrMaxSize       = "MaximumMessageSize"
 	attrWait          = "ReceiveMessageWaitTimeSeconds"
 	attrRedrive       = "RedrivePolicy"
-	attrRedriveAllow  = "RedriveAllowPolicy"
+	attrRedriveAllow  = deadletter.AllowAttribute
 	attrSSE           = "SqsManagedSseEnabled"
 	attrVisible       = "ApproximateNumberOfMessages"
 	attrNotVisible    = "ApproximateNumberOfMessagesNotVisible"
@@ -80,8 +81,8 @@ func (c *change) set(name, value string) *wire.Error {
 	case attrRedrive:
 		return c.setRedrive(value)
 	case attrRedriveAllow:
-		if _, err := parseAllow(value); err != nil {
-			return err
+		if _, err := deadletter.ParseAllowPolicy(value); err != nil {
+			return wire.InvalidParameterValue.With("Value %s for parameter RedriveAllowPolicy is invalid. Reason: %v.", value, err)
 		}
 		c.attributes[name] = value
 	case attrFifo, attrContentBased, attrScope, attrThroughput:
@@ -131,7 +132,7 @@ func (c *change) setRedrive(value string) *wire.Error {
 	if err := json.Unmarshal([]byte(value), &policy); err != nil {
 		return wire.InvalidParameterValue.With("Value %s for parameter RedrivePolicy is invalid. Reason: Redrive policy is not a valid JSON map.", value)
 	}
-	target, ok := nameInARN(policy.Target)
+	target, ok := deadletter.QueueInARN(policy.Target)
 	if !ok {
 		return wire.InvalidParameterValue.With("Value %s for parameter RedrivePolicy is invalid. Reason: deadLetterTargetArn must be the ARN of a queue, such as %sNAME.", value, arnPrefix)
 	}
@@ -142,40 +143,6 @@ func (c *change) setRedrive(value string) *wire.Error {
 	}
 	c.Group[queue.ConfigDeadLetters], c.Group[queue.ConfigMaxDeliveries] = target, strconv.Itoa(n)
 	return nil
-}
-
-// allowPolicy is the value of RedriveAllowPolicy: which queues may use this one for dead letters.
-type allowPolicy struct {
-	Permission string   `json:"redrivePermission"` // allowAll, denyAll or byQueue
-	Sources    []string `json:"sourceQueueArns,omitempty"`
-}
-
-// maxAllowedSources is how many queues a RedriveAllowPolicy can name.
-const maxAllowedSources = 10
-
-func parseAllow(value string) (allowPolicy, *wire.Error) {
-	policy := allowPolicy{Permission: "allowAll"}
-	if value == "" || value == "{}" {
-		return policy, nil
-	}
-	err := json.Unmarshal([]byte(value), &policy)
-	byQueue := policy.Permission == "byQueue"
-	valid := byQueue || policy.Permission == "allowAll" || policy.Permission == "denyAll"
-	if err != nil || !valid || byQueue != (len(policy.Sources) > 0) || len(policy.Sources) > maxAllowedSources {
-		return policy, wire.InvalidParameterValue.With("Value %s for parameter RedriveAllowPolicy is invalid. Reason: want {\"redrivePermission\":\"allowAll\"}, denyAll, or byQueue with 1 to %d sourceQueueArns.",
-			value, maxAllowedSources)
-	}
-	return policy, nil
-}
-
-// allows says whether a queue may have its dead letters here.
-func (p *allowPolicy) allows(source string) bool {
-	for _, arn := range p.Sources {
-		if name, ok := nameInARN(arn); ok && name == source {
-			return true
-		}
-	}
-	return p.Permission == "allowAll"
 }
 
 // withDefaults returns the change for a new queue: attributes that it does not set get SQS's

@@ -30,15 +30,6 @@ func queueName(url string) string {
 	return url[strings.LastIndexByte(url, '/')+1:]
 }
 
-// nameInARN returns the name of the queue that an ARN identifies.
-func nameInARN(arn string) (name string, ok bool) {
-	parts := strings.Split(arn, ":")
-	if len(parts) != 6 || parts[0] != "arn" || parts[2] != "sqs" || parts[5] == "" {
-		return "", false
-	}
-	return parts[5], true
-}
-
 // hostName matches a host with an optional port.
 var hostName = regexp.MustCompile(`^(\[[0-9A-Fa-f:.]+\]|[A-Za-z0-9._-]+)(:[0-9]{1,5})?$`)
 

@@ -11,6 +11,7 @@ import (
 
 	"github.com/twmb/franz-go/pkg/kerr"
 
+	"balsa/internal/deadletter"
 	"balsa/protocol/queue"
 	"balsa/server/sqs/wire"
 )
@@ -109,7 +110,7 @@ func (c *call) checkRedrive(ctx context.Context, name string, wanted change) err
 	if !ok {
 		return wire.InvalidParameterValue.With("Value for parameter RedrivePolicy is invalid. Reason: Dead letter target does not exist: %s.", target)
 	}
-	if policy, refused := parseAllow(found.extras.Attributes[attrRedriveAllow]); refused != nil || !policy.allows(name) {
+	if policy, _ := deadletter.ParseAllowPolicy(found.extras.Attributes[attrRedriveAllow]); !policy.Allows(name) {
 		return wire.InvalidParameterValue.With("Value for parameter RedrivePolicy is invalid. Reason: the RedriveAllowPolicy of %s does not allow it.", target)
 	}
 	return nil

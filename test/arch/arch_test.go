@@ -53,6 +53,9 @@ var layers = map[string]int{
 	// The rights that each request needs.
 	"server/access": 5,
 
+	// With whose rights the broker acts on what users have stored.
+	"server/internal/ownership": 5,
+
 	// Hosts: they have goroutines, clocks and files.
 	"server/peer/peertest": 5, // only for tests
 	"server/partition":     5,
@@ -87,6 +90,9 @@ var layers = map[string]int{
 	// Spans for OpenTelemetry. It knows records and settings, not requests.
 	"server/trace": 2,
 
+	// The owners of groups, as the metadata stores them.
+	"server/internal/owner": 2,
+
 	"log":              2,
 	"log/journal":      1,
 	"server/config":    1,
@@ -105,6 +111,7 @@ var layers = map[string]int{
 	"log/vfs":              0,
 	"internal/balance":     0,
 	"internal/bytepool":    0,
+	"internal/deadletter":  0,
 	"internal/distinct":    0,
 	"internal/histogram":   0,
 	"internal/httpserver":  0,
@@ -131,7 +138,7 @@ var only = []struct {
 	},
 	{
 		"github.com/twmb/franz-go/pkg/kmsg",
-		[]string{"protocol", "server", "server/handler", "server/gateway", "server/group", "server/offsets", "server/txn", "server/cluster", "server/coordinator", "server/controller", "server/access", "server/acl", "server/admin", "cmd/balsa", "protocol/queue", "server/console"},
+		[]string{"protocol", "server", "server/handler", "server/gateway", "server/group", "server/offsets", "server/txn", "server/cluster", "server/coordinator", "server/controller", "server/access", "server/acl", "server/admin", "cmd/balsa", "protocol/queue", "server/console", "server/internal/owner", "server/internal/ownership"},
 		"the log, replication and partitions know no protocol messages",
 	},
 	{
@@ -170,7 +177,7 @@ var only = []struct {
 // or replaced without the rest.
 var narrow = map[string][]string{
 	// It must work with a cluster that it knows only by Kafka's requests.
-	"protocol/queue": {"protocol", "log/batch", "internal/timers", "server/share"},
+	"protocol/queue": {"protocol", "log/batch", "internal/deadletter", "internal/timers", "server/share"},
 	// It knows the handlers only as interfaces that answer requests.
 	"server/gateway": {"internal/timers", "raft", "server/access", "server/cluster", "server/group", "server/txn", "server/peer"},
 }

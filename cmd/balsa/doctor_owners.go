@@ -1,0 +1,67 @@
+package main
+
+import (
+	"cmp"
+	"fmt"
+	"slices"
+	"strings"
+
+	"balsa/protocol"
+)
+
+// maxOwnerFindings is how many groups get a line of their own.
+const maxOwnerFindings = 20
+
+// judgeOwners names the groups for which the brokers act without an owner, or no longer act. It only
+// warns, because a right may have been removed on purpose. Brokers without ACLs know no owners.
+func (e *examination) judgeOwners() []finding {
+	var problems []protocol.OwnerProblem
+	known := false
+	for _, c := range e.checkups() {
+		problems, known = append(problems, c.ownerProblems...), known || c.knowsOwners
+	}
+	if !known {
+		return nil
+	}
+	slices.SortFunc(problems, func(a, b protocol.OwnerProblem) int {
+		return cmp.Or(strings.Compare(a.Kind, b.Kind), strings.Compare(a.Group, b.Group), strings.Compare(a.Topic, b.Topic))
+	})
+	problems = slices.Compact(problems) // a group may move to another coordinator between two answers
+	var found []finding
+	for _, p := range problems[:min(len(problems), maxOwnerFindings)] {
+		found = append(found, ownerFinding(p))
+	}
+	if rest := problems[len(found):]; len(rest) > 0 {
+		groups := make([]string, len(rest))
+		for i, p := range rest {
+			groups[i] = p.Group
+		}
+		found = append(found, warningf("mend those above, and run `balsa doctor` again",
+			"more groups have no owner, or one who lacks a right: %s", strings.Join(slices.Compact(groups), ", ")))
+	}
+	return conclude("owners", "all groups of queues have an owner with the rights that they need", found)
+}
+
+func ownerFinding(p protocol.OwnerProblem) finding {
+	adopt := "`balsa queue adopt " + p.Topic
+	if p.Group != p.Topic {
+		adopt += " --group " + quoteWord(p.Group)
+	}
+	if adopt += "` makes you its owner"; !p.Shared {
+		adopt = "start a consumer of the group: its next commit makes its user the owner"
+	}
+	letters := ""
+	if p.DeadLetters != "" {
+		letters = fmt.Sprintf(", with its dead letters in %s,", p.DeadLetters)
+	}
+	switch p.Kind {
+	case protocol.OwnerEnded:
+		return warningf("if the group should go on, give the right back, or "+adopt,
+			"%s keeps no messages for group %s: %s", p.Topic, p.Group, p.Reason)
+	case protocol.OwnerBlocked:
+		return warningf("give the right back or name another dead-letter topic, or "+adopt,
+			"the dead letters of group %s wait in %s, and are not written to %s: %s", p.Group, p.Topic, p.DeadLetters, p.Reason)
+	}
+	return warningf("if the group is as it should be, "+adopt,
+		"group %s of %s%s has no owner, so no rights are checked for it", p.Group, p.Topic, letters)
+}

@@ -1,0 +1,32 @@
+// Package deadletter has the rules about dead letters that brokers, front ends and clients share:
+// the headers of a dead letter, and the policy by which a queue accepts dead letters.
+package deadletter
+
+// HeaderPrefix begins the names of all headers below.
+const HeaderPrefix = "__dlq.errors."
+
+// The headers that a broker writes at the beginning of a dead letter (KIP-1191), in this order. The
+// headers of the record follow them.
+const (
+	TopicHeader      = HeaderPrefix + "topic"
+	PartitionHeader  = HeaderPrefix + "partition"
+	OffsetHeader     = HeaderPrefix + "offset"
+	GroupHeader      = HeaderPrefix + "group"
+	DeliveriesHeader = HeaderPrefix + "delivery.count"
+	ReasonHeader     = HeaderPrefix + "message"
+	// QueueHeader names the queue that a redrive sends the message to, in place of the topic. An
+	// empty value means none. Most dead letters lack it. It is not in KIP-1191.
+	QueueHeader = HeaderPrefix + "queue"
+	// TimeHeader says when the record was given up, in ms since 1970. It is not in KIP-1191.
+	TimeHeader = HeaderPrefix + "timestamp"
+)
+
+// Marks that a broker puts before all other headers. They are not in KIP-1191.
+const (
+	// TruncatedHeader marks a dead letter without key and value, because its record was too large
+	// for the dead-letter topic.
+	TruncatedHeader = HeaderPrefix + "truncated"
+	// UnverifiedHeader marks a client's record that poses as a dead letter of a topic to which that
+	// client may not write.
+	UnverifiedHeader = HeaderPrefix + "unverified"
+)

@@ -1,0 +1,66 @@
+package protocol
+
+import (
+	"encoding/json"
+	"fmt"
+
+	"github.com/twmb/franz-go/pkg/kmsg"
+)
+
+// These tagged fields are about the owners of groups: the users with whose rights a broker keeps
+// records for a group and writes its dead letters. Only brokers that enforce ACLs know owners.
+const (
+	// TagOwnerProblems, in a DescribeLogDirs response, lists the problems of the groups that the
+	// broker coordinates: OwnerProblems as JSON. The response has it if the request has
+	// TagWantOwnerProblems, which has no value.
+	TagOwnerProblems     = 10020
+	TagWantOwnerProblems = 10020
+
+	// TagAdopt, in a group of an IncrementalAlterConfigs request, is the name of a topic. The caller
+	// becomes the owner of the group's hold on that topic, and of its dead-letter topic. Then the
+	// group in the response has TagAdopted, which has no value.
+	TagAdopt   = 10020
+	TagAdopted = 10020
+
+	// TagForeignTopic, in a group of a DescribeConfigs response, means that the group's dead-letter
+	// topic may belong to somebody else. It has no value.
+	TagForeignTopic = 10020
+)
+
+// OwnerProblem is a group that reads a topic without an owner, or whose owner has lost a right.
+type OwnerProblem struct {
+	Kind        string `json:"kind"` // OwnerMissing, OwnerEnded or OwnerBlocked
+	Group       string `json:"group"`
+	Topic       string `json:"topic"`
+	Shared      bool   `json:"shared,omitempty"`       // it is a share group
+	DeadLetters string `json:"dead_letters,omitempty"` // the group's dead-letter topic
+	Reason      string `json:"reason,omitempty"`       // which right is lacking
+}
+
+// The kinds of an OwnerProblem.
+const (
+	OwnerMissing = "missing" // the broker acts for the group without checking any rights
+	OwnerEnded   = "ended"   // the group has no effect on the topic any more
+	OwnerBlocked = "blocked" // the group's dead letters are not written
+)
+
+// SetOwnerProblemsTag adds TagOwnerProblems.
+func SetOwnerProblemsTag(tags *kmsg.Tags, problems []OwnerProblem) error {
+	value, err := json.Marshal(problems)
+	if err != nil {
+		return fmt.Errorf("encode the problems of owners: %w", err)
+	}
+	tags.Set(TagOwnerProblems, value)
+	return nil
+}
+
+// OwnerProblemsTag returns the value of TagOwnerProblems. ok is false if there is no such field or
+// it is malformed.
+func OwnerProblemsTag(tags *kmsg.Tags) (problems []OwnerProblem, ok bool) {
+	tags.Each(func(t uint32, value []byte) {
+		if t == TagOwnerProblems {
+			ok = json.Unmarshal(value, &problems) == nil
+		}
+	})
+	return problems, ok
+}

@@ -1,0 +1,57 @@
+package queue
+
+import (
+	"context"
+	"errors"
+	"fmt"
+
+	"github.com/twmb/franz-go/pkg/kmsg"
+
+	"balsa/protocol"
+)
+
+// ErrNoOwners means that the brokers keep no owners: they do not enforce ACLs, or run an earlier
+// release.
+var ErrNoOwners = errors.New("the brokers keep no owners of groups")
+
+// Adopt makes the client's user the owner of a share group's hold on a topic, and of the group's
+// dead-letter topic. From then on the brokers keep the topic's messages for the group, and write its
+// dead letters, with the rights of that user. Adopt returns the dead-letter topic, or "" if the
+// group has none.
+//
+// Errors: *NotFoundError, *GroupError if the group does not read the topic, ErrNoOwners.
+func (q *Queues) Adopt(ctx context.Context, group, topic string) (deadLetters string, err error) {
+	if _, err := q.topic(ctx, topic); err != nil {
+		return "", err
+	}
+	described, err := q.Describe(ctx, group)
+	if err != nil {
+		return "", err
+	}
+	if len(shareGroups(described).of(topic)) == 0 {
+		all, err := q.shareGroups(ctx)
+		if err != nil {
+			return "", err
+		}
+		return "", &GroupError{Queue: topic, Group: group, Groups: all.of(topic)}
+	}
+	resource := kmsg.NewIncrementalAlterConfigsRequestResource()
+	resource.ResourceType, resource.ResourceName = kmsg.ConfigResourceTypeGroupConfig, group
+	resource.UnknownTags.Set(protocol.TagAdopt, []byte(topic))
+	req := kmsg.NewPtrIncrementalAlterConfigsRequest()
+	req.Resources = append(req.Resources, resource)
+	resp, err := request[*kmsg.IncrementalAlterConfigsResponse](ctx, q.client, req)
+	adopted := false
+	if err == nil && len(resp.Resources) == 1 {
+		answer := &resp.Resources[0]
+		err, adopted = codeError(answer.ErrorCode, answer.ErrorMessage), protocol.HasTag(&answer.UnknownTags, protocol.TagAdopted)
+	}
+	if err != nil {
+		return "", fmt.Errorf("adopt group %s: %w", group, err)
+	}
+	if !adopted {
+		return "", ErrNoOwners
+	}
+	topics, err := q.deadLetterTopics(ctx, group)
+	return topics[group], err
+}

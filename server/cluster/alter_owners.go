@@ -1,0 +1,106 @@
+package cluster
+
+import (
+	"maps"
+	"slices"
+
+	"github.com/twmb/franz-go/pkg/kerr"
+	"github.com/twmb/franz-go/pkg/kmsg"
+
+	"balsa/server/acl"
+	"balsa/server/internal/owner"
+)
+
+// OwnersLevel is the level of security.version from which the metadata keeps owners.
+const OwnersLevel = 2
+
+// maxOwned bounds the holds, workers and routes of one group.
+const maxOwned = 20_000
+
+// ownerChanges returns the records that change the owners of a group along with its configs. tags
+// are those of the group's resource in the request, and configs are the configs after it.
+//
+// Without OwnersLevel there are no such records, because some broker may not be able to read them.
+func (img *Image) ownerChanges(group string, configs map[string]string, tags *kmsg.Tags) ([]Record, *failure) {
+	if img.Feature(FeatureSecurity) < OwnersLevel {
+		return nil, nil
+	}
+	edit, err := owner.EditIn(tags)
+	if err != nil {
+		return nil, failf(kerr.InvalidRequest, "%v", err)
+	}
+	before := img.Owners[group]
+	after := map[owner.Key]owner.Owner{}
+	maps.Copy(after, before)
+	route := configs[ConfigDeadLetterTopic]
+	rerouted := route != img.GroupConfigs[group][ConfigDeadLetterTopic]
+	if edit != nil {
+		if rerouted {
+			edit.Take = append(edit.Take, owner.TheRoute())
+		}
+		edit.By.Since = img.Version + 1
+		applyEdit(after, edit)
+	}
+	if route == "" || rerouted && edit == nil {
+		delete(after, owner.TheRoute())
+	}
+	if len(after) > max(maxOwned, len(before)) {
+		return nil, failf(kerr.PolicyViolation, "Group %s would have more than %d topics and workers.", group, maxOwned)
+	}
+	return ownerRecords(group, before, after), nil
+}
+
+// applyEdit changes the owners of a group. A hold loses its workers when it gets a new owner,
+// because they may be left from an earlier hold on the same topic.
+func applyEdit(owners map[owner.Key]owner.Owner, edit *owner.Edit) {
+	withoutWorkers := map[string]bool{} // by topic
+	for _, key := range edit.Forget {
+		if owners[key].Since <= edit.Seen {
+			delete(owners, key)
+			withoutWorkers[key.Topic] = true
+		}
+	}
+	for _, key := range edit.Take {
+		if _, held := owners[owner.HoldOn(key.Topic)]; key.Kind == owner.Worker && !held {
+			continue
+		}
+		owners[key] = edit.By
+		if key.Kind == owner.Hold {
+			withoutWorkers[key.Topic] = true
+		}
+	}
+	maps.DeleteFunc(owners, func(key owner.Key, _ owner.Owner) bool {
+		return key.Kind == owner.Worker && withoutWorkers[key.Topic]
+	})
+}
+
+// ownerRecords returns the records that turn the owners of a group from before into after.
+func ownerRecords(group string, before, after map[owner.Key]owner.Owner) (records []Record) {
+	for _, key := range slices.SortedFunc(maps.Keys(before), owner.Key.Compare) {
+		if _, kept := after[key]; !kept {
+			records = append(records, ownerChanged{group: group, key: key})
+		}
+	}
+	for _, key := range slices.SortedFunc(maps.Keys(after), owner.Key.Compare) {
+		if o := after[key]; o != before[key] {
+			records = append(records, ownerChanged{group: group, key: key, owner: &o})
+		}
+	}
+	return records
+}
+
+// disown returns the records that mark a deleted user wherever it is an owner. ACLs outlive their
+// user, so the broker would otherwise go on acting for it.
+func (img *Image) disown(user acl.Principal) (records []Record) {
+	for _, group := range sortedKeys(img.Owners) {
+		changed := map[owner.Key]owner.Owner{}
+		for key, o := range img.Owners[group] {
+			if o.User == user && !o.Super && !o.Deleted {
+				o.Deleted = true
+				changed[key] = o
+			}
+		}
+		records = append(records, ownerRecords(group, nil, changed)...)
+	}
+	return records
+}

@@ -1,0 +1,133 @@
+package ownership
+
+import (
+	"maps"
+	"slices"
+	"strings"
+
+	"github.com/twmb/franz-go/pkg/kmsg"
+
+	"balsa/server/cluster"
+	"balsa/server/internal/owner"
+)
+
+// GroupChange is a client's change to the configs of a group.
+type GroupChange struct {
+	Group   string
+	Set     map[string]string
+	Removed []string
+	// Adopt is a topic whose hold the caller takes over, together with the group's route; empty:
+	// none.
+	Adopt string
+}
+
+// AlterGroup checks a change to the configs of a group, beyond Kafka's AlterConfigs on the group.
+// It returns the edit that goes to the controller with the change.
+func (r *Rule) AlterGroup(by owner.Owner, c *GroupChange) (*owner.Edit, *Refusal) {
+	if refused := r.mayChange(by, c.Group, alterConfigs); refused != nil {
+		return nil, refused
+	}
+	if refused := r.mayFilter(by, c); refused != nil {
+		return nil, refused
+	}
+	edit := &owner.Edit{By: by}
+	target, named := c.Set[cluster.ConfigDeadLetterTopic]
+	target = strings.TrimSpace(target)
+	if c.Adopt != "" {
+		if !r.may(by, read, c.Adopt) {
+			return nil, refusef(read, c.Adopt, "To adopt a group needs READ on topic %s.", c.Adopt)
+		}
+		edit.Take = append(edit.Take, owner.HoldOn(c.Adopt))
+		if !named {
+			target = r.route(c.Group)
+		}
+	}
+	if target == "" {
+		return edit, nil
+	}
+	// Tools write all configs back when they change one. So a caller may repeat a route that it
+	// could not set, and the route keeps its owner.
+	switch refused := r.mayRoute(by, c.Group, target); {
+	case refused == nil:
+		edit.Take = append(edit.Take, owner.TheRoute())
+	case c.Adopt != "" || target != r.route(c.Group):
+		return nil, refused
+	}
+	return edit, nil
+}
+
+// mayRoute refuses a route whose dead letters the broker could not write for this owner.
+func (r *Rule) mayRoute(by owner.Owner, group, target string) *Refusal {
+	if op, lacking := r.lackingOnTarget(by, target); lacking {
+		return refusef(op, target, "Dead letters are written with the rights of the user who names their topic. That needs %s on topic %s.",
+			op, target)
+	}
+	if r.isQueue(group) && !r.may(by, read, group) {
+		return refusef(read, group, "Dead letters are copied with the rights of the user who names their topic. That needs READ on topic %s.",
+			group)
+	}
+	return nil
+}
+
+// mayFilter refuses changes to the filters for topics that the caller may not read. The counts of a
+// group with a filter tell what the records contain. Anybody may remove the filter of a hold that
+// has ended.
+func (r *Rule) mayFilter(by owner.Owner, c *GroupChange) *Refusal {
+	current := r.image.GroupConfigs[c.Group]
+	for _, name := range slices.Concat(slices.Sorted(maps.Keys(c.Set)), c.Removed) {
+		topic, isFilter := strings.CutPrefix(name, cluster.ShareFilterPrefix)
+		value, set := c.Set[name]
+		switch {
+		case !isFilter || strings.TrimSpace(value) == current[name] || r.may(by, read, topic):
+		case set || r.isQueue(topic) && r.Keeps(c.Group, topic) && r.standing(by, topic) == noStanding:
+			return refusef(read, topic, "To change %s needs READ on that topic.", name)
+		}
+	}
+	return nil
+}
+
+// DeleteGroup checks the deletion of a group, beyond Kafka's Delete on the group.
+func (r *Rule) DeleteGroup(by owner.Owner, group string) *Refusal {
+	return r.mayChange(by, group, remove)
+}
+
+// mayChange refuses to change or delete a group that decides what a queue keeps, unless the caller
+// may read that queue or run op on it. A group with the name of a queue belongs to that queue,
+// whatever else it subscribes to.
+func (r *Rule) mayChange(by owner.Owner, group string, op kmsg.ACLOperation) *Refusal {
+	queues := []string{group}
+	if !r.isQueue(group) {
+		queues = r.heldTopics(group)
+	}
+	for _, queue := range queues {
+		if r.isQueue(queue) && r.standing(by, queue) == noStanding && !r.may(by, op, queue) && r.Keeps(group, queue) {
+			return refusef(read, queue, "Group %s decides what a queue keeps. To change the group needs READ or %s on that queue.", group, op)
+		}
+	}
+	return nil
+}
+
+// heldTopics returns the topics on which a group has a hold with an owner, sorted.
+func (r *Rule) heldTopics(group string) (topics []string) {
+	for key := range r.image.Owners[group] {
+		if key.Kind == owner.Hold {
+			topics = append(topics, key.Topic)
+		}
+	}
+	slices.Sort(topics)
+	return topics
+}
+
+// ForeignTarget says whether the dead-letter topic of a group may belong to somebody else. Then it
+// must not be deleted along with the group's queue, because the route's owner chose it.
+func (r *Rule) ForeignTarget(group string) bool {
+	target := r.route(group)
+	if target == "" {
+		return false
+	}
+	if router, owned := r.image.Owners[group][owner.TheRoute()]; owned {
+		return !r.may(router, remove, target)
+	}
+	source, usual := strings.CutSuffix(target, ".dead")
+	return !usual || source != group && r.isQueue(group)
+}

@@ -1,0 +1,173 @@
+// Package ownership is the home of one rule: the broker acts for the owner of a stored thing, with
+// the rights that this owner has at that moment. A Rule decides, and a Registry has the controller
+// store who owns what. Package owner explains the words; docs/adr/0022-owners.md has the reasons.
+//
+// A thing without an owner is not restricted. It was stored by an earlier release, or while ACLs
+// were not enforced.
+package ownership
+
+import (
+	"fmt"
+
+	"github.com/twmb/franz-go/pkg/kmsg"
+
+	"balsa/internal/deadletter"
+	"balsa/server/acl"
+	"balsa/server/cluster"
+	"balsa/server/internal/owner"
+)
+
+// The operations on topics that the rule asks about.
+const (
+	read         = kmsg.ACLOperationRead
+	write        = kmsg.ACLOperationWrite
+	create       = kmsg.ACLOperationCreate
+	remove       = kmsg.ACLOperationDelete
+	alterConfigs = kmsg.ACLOperationAlterConfigs
+)
+
+// Rule decides by one version of the metadata. It is immutable.
+type Rule struct {
+	image   *cluster.Image
+	by      acl.Authorizer // with the ACLs of image
+	configs *cluster.Resolver
+}
+
+// may says whether an owner may run an operation on a topic now.
+func (r *Rule) may(o owner.Owner, op kmsg.ACLOperation, topic string) bool {
+	if o.Super || o.Deleted {
+		return o.Super
+	}
+	if op == create && r.by.Decide(o.User, o.Host, op, kmsg.ACLResourceTypeCluster, acl.ClusterName).Allowed {
+		return true
+	}
+	return r.by.Decide(o.User, o.Host, op, kmsg.ACLResourceTypeTopic, topic).Allowed
+}
+
+func (r *Rule) isQueue(topic string) bool { return r.configs.IsQueue(r.image, topic) }
+
+// standing is how much a user may do with a topic by way of a group. More is better.
+type standing int
+
+const (
+	noStanding standing = iota
+	// mayKeep: the user may decide what the topic keeps, because it may set the retention anyway.
+	mayKeep
+	// mayRead: the user may also get the records.
+	mayRead
+)
+
+func (r *Rule) standing(o owner.Owner, topic string) standing {
+	switch {
+	case r.may(o, read, topic):
+		return mayRead
+	case r.may(o, alterConfigs, topic):
+		return mayKeep
+	}
+	return noStanding
+}
+
+// Keeps says whether a group has an effect on what a queue keeps and deletes. It has while the
+// owner of its hold, or one of its workers, may read the queue.
+func (r *Rule) Keeps(group, topic string) bool {
+	holder, owned := r.image.Owners[group][owner.HoldOn(topic)]
+	return !owned || r.standing(holder, topic) != noStanding || r.workers(group, topic) > 0
+}
+
+// workers counts the workers of a hold that may still read the topic.
+func (r *Rule) workers(group, topic string) (n int) {
+	for key, o := range r.image.Owners[group] {
+		if key.Kind == owner.Worker && key.Topic == topic && r.may(o, read, topic) {
+			n++
+		}
+	}
+	return n
+}
+
+// route returns the dead-letter topic of a group, or "" if it has none.
+func (r *Rule) route(group string) string {
+	return r.image.GroupConfigs[group][cluster.ConfigDeadLetterTopic]
+}
+
+// Verdict returns what the broker may do for a share group on a topic.
+func (r *Rule) Verdict(group, topic string) owner.Verdict {
+	v := owner.Verdict{Dormant: !r.Keeps(group, topic)}
+	target := r.route(group)
+	if target == "" {
+		return v
+	}
+	owners := r.image.Owners[group]
+	for _, key := range []owner.Key{owner.HoldOn(topic), owner.TheRoute()} {
+		if o, owned := owners[key]; owned && !r.may(o, read, topic) {
+			v.Blocked, v.Unreadable = lacks(o, read, topic), true
+			return v
+		}
+	}
+	if router, owned := owners[owner.TheRoute()]; owned {
+		v.Blocked = r.blocked(router, group, topic, target)
+	}
+	v.Queue, v.Redirected = r.redirect(group, topic)
+	return v
+}
+
+// blocked returns the reason why the owner of a route may not write the dead letters of a group and
+// topic to the target, or "" if it may.
+func (r *Rule) blocked(router owner.Owner, group, topic, target string) string {
+	if op, lacking := r.lackingOnTarget(router, target); lacking {
+		return lacks(router, op, target)
+	}
+	if t := r.image.TopicsByName[target]; t != nil {
+		policy := deadletter.AllowPolicyOf(t.Configs)
+		if !policy.Allows(topic) && !(r.isQueue(group) && policy.Allows(group)) {
+			return fmt.Sprintf("the %s of %s does not allow %s", deadletter.AllowAttribute, target, topic)
+		}
+	}
+	return ""
+}
+
+// lackingOnTarget returns an operation that an owner needs on a dead-letter topic but may not run.
+func (r *Rule) lackingOnTarget(o owner.Owner, target string) (op kmsg.ACLOperation, lacking bool) {
+	if !r.may(o, write, target) {
+		return write, true
+	}
+	return create, r.image.TopicsByName[target] == nil && !r.may(o, create, target)
+}
+
+// redirect returns where a redrive may send the dead letters of a group, if not back to their
+// topic. Otherwise a mere reader of the topic could have an administrator write to it.
+func (r *Rule) redirect(group, topic string) (queue string, redirected bool) {
+	mayWrite := func(key owner.Key) bool {
+		o, owned := r.image.Owners[group][key]
+		return !owned || r.may(o, write, topic)
+	}
+	switch {
+	case group == topic:
+		return "", false
+	case !r.isQueue(group):
+		return "", !mayWrite(owner.TheRoute())
+	case r.image.ShareFilter(group, topic) != "" || !mayWrite(owner.TheRoute()) || !mayWrite(owner.HoldOn(topic)):
+		return group, true
+	}
+	return "", false
+}
+
+// lacks says in words that an owner may not run an operation on a topic.
+func lacks(o owner.Owner, op kmsg.ACLOperation, topic string) string {
+	if o.Deleted {
+		return fmt.Sprintf("%s was deleted", o.User)
+	}
+	return fmt.Sprintf("%s has no right to %s topic %s", o.User, op, topic)
+}
+
+// Refusal means that a request needs an operation on a topic that its caller may not run.
+type Refusal struct {
+	Operation kmsg.ACLOperation
+	Topic     string
+	message   string // for the caller; names only topics that the request names
+}
+
+func (r *Refusal) Error() string { return r.message }
+
+func refusef(op kmsg.ACLOperation, topic, format string, args ...any) *Refusal {
+	return &Refusal{op, topic, fmt.Sprintf(format, args...)}
+}
