@@ -64,9 +64,9 @@ test: ## run every Go test
 	cd test/console && go vet ./...
 	cd test/embedding && go test ./...
 
-# Not test/e2e: what it tests are processes, built without the detector.
+# Not test/e2e and test/teams: they test processes, which are built without the detector.
 race: ## run the Go tests under the race detector, the long random ones with fewer seeds
-	go test -race -short $$(go list $(PACKAGES) | grep -v '/test/e2e$$')
+	go test -race -short $$(go list $(PACKAGES) | grep -vE '/test/(e2e|teams)$$')
 
 lint: ## check format, vet, staticcheck, the shell scripts; the tools are pinned in scripts/tools/go.mod
 	@unformatted=$$($(TOOL) gofumpt -l $$(git ls-files -co --exclude-standard '*.go')); \
