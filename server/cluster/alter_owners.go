@@ -89,13 +89,16 @@ func ownerRecords(group string, before, after map[owner.Key]owner.Owner) (record
 	return records
 }
 
-// disown returns the records that mark a deleted user wherever it is an owner. ACLs outlive their
+// disown returns the records that mark deleted users wherever they are owners. ACLs outlive their
 // user, so the broker would otherwise go on acting for it.
-func (img *Image) disown(user acl.Principal) (records []Record) {
+func (img *Image) disown(deleted map[acl.Principal]bool) (records []Record) {
+	if len(deleted) == 0 {
+		return nil
+	}
 	for _, group := range sortedKeys(img.Owners) {
 		changed := map[owner.Key]owner.Owner{}
 		for key, o := range img.Owners[group] {
-			if o.User == user && !o.Super && !o.Deleted {
+			if deleted[o.User] && !o.Super && !o.Deleted {
 				o.Deleted = true
 				changed[key] = o
 			}

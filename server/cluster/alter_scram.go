@@ -2,6 +2,7 @@ package cluster
 
 import (
 	"maps"
+	"slices"
 
 	"github.com/twmb/franz-go/pkg/kerr"
 	"github.com/twmb/franz-go/pkg/kmsg"
@@ -78,6 +79,7 @@ func (d *Decider) alterSCRAM(img *Image, req *kmsg.AlterUserSCRAMCredentialsRequ
 	}
 	resp := req.ResponseKind().(*kmsg.AlterUserSCRAMCredentialsResponse)
 	var records []Record
+	deleted := map[acl.Principal]bool{}
 	for _, user := range users {
 		c := changes[user]
 		r := kmsg.NewAlterUserSCRAMCredentialsResponseResult()
@@ -85,31 +87,46 @@ func (d *Decider) alterSCRAM(img *Image, req *kmsg.AlterUserSCRAMCredentialsRequ
 		resp.Results = append(resp.Results, r)
 		if c.failed == nil {
 			records = append(records, c.records...)
-			records = append(records, img.afterDeletion(user, c.records)...)
+			if img.deletesUser(user, c.records) {
+				deleted[acl.User(user)] = true
+			}
 		}
 	}
-	return Decision{Records: records, Response: resp}
+	return Decision{Records: slices.Concat(records, img.tokensWithout(deleted), img.disown(deleted)), Response: resp}
 }
 
-// afterDeletion returns the records that end a user's delegation tokens and ownerships, if the
-// changes take away the last credential. Kafka keeps the tokens, so a deleted user could go on for
-// days.
-func (img *Image) afterDeletion(user string, changes []Record) []Record {
+// deletesUser says whether changes take away the last credential of a user.
+func (img *Image) deletesUser(user string, changes []Record) bool {
 	left := maps.Clone(img.SCRAM[user])
 	for _, r := range changes {
 		c, ok := r.(SCRAMChanged)
 		if !ok || c.Credential != nil {
-			return nil
+			return false
 		}
 		delete(left, c.Mechanism)
 	}
-	if len(left) > 0 {
+	return len(left) == 0
+}
+
+// tokensWithout returns records that remove deleted users from the delegation tokens. Kafka keeps
+// their tokens, so a deleted user could go on for days.
+//
+// A token also ends with the user who requested it for another owner, because that user knows its
+// secret. An access key does not: it stays like a password that the user has set for a service. A
+// deleted user is no renewer any longer, because a later user of that name could read the secret.
+func (img *Image) tokensWithout(deleted map[acl.Principal]bool) []Record {
+	if len(deleted) == 0 {
 		return nil
 	}
-	records := img.disown(acl.User(user))
+	gone := func(p acl.Principal) bool { return deleted[p] }
+	var records []Record
 	for _, id := range sortedKeys(img.Tokens) {
-		if img.Tokens[id].Owner == acl.User(user) {
+		switch t := img.Tokens[id]; {
+		case gone(t.Owner), gone(t.Requester) && !t.IsAccessKey():
 			records = append(records, TokenDeleted{id})
+		case slices.ContainsFunc(t.Renewers, gone):
+			t.Renewers = append([]acl.Principal(nil), slices.DeleteFunc(slices.Clone(t.Renewers), gone)...)
+			records = append(records, TokenSet{t})
 		}
 	}
 	return records
