@@ -14,6 +14,7 @@ import (
 type Machine struct {
 	images      *latest[*Image]
 	leaderships *latest[raft.Leadership]
+	observers   []Observer
 
 	mu       sync.Mutex
 	outcomes map[uint64]chan<- Outcome // by nonce: the entries that callers of Expect wait for
@@ -97,6 +98,9 @@ func (m *Machine) Apply(entries []raft.Entry) {
 		applied := e.Base == img.Version
 		if applied {
 			img = img.Apply(uint64(raw.Index), e.Records)
+			for _, o := range m.observers {
+				o.Applied(img, e.Records)
+			}
 		}
 		results = append(results, result{e.Nonce, Outcome{Applied: applied, Version: img.Version}})
 	}
@@ -125,6 +129,9 @@ func (m *Machine) Restore(state []byte) error {
 		if img, err = RestoreImage(state); err != nil {
 			return err
 		}
+	}
+	for _, o := range m.observers {
+		o.Restored(img)
 	}
 	m.images.publish(img)
 	return nil

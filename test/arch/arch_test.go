@@ -56,6 +56,9 @@ var layers = map[string]int{
 	// With whose rights the broker acts on what users have stored.
 	"server/internal/ownership": 5,
 
+	// Tells the doors when a login ends.
+	"server/internal/logins": 5,
+
 	// Hosts: they have goroutines, clocks and files.
 	"server/peer/peertest": 5, // only for tests
 	"server/partition":     5,
