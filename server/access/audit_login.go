@@ -10,14 +10,20 @@ import (
 
 // LoginFailed notes that a client could not authenticate as a user. A client that repeats it gets one
 // line for each refusalWindow. Use an Audit of its own for this: clients that are not authenticated
-// could fill the lines of others.
+// could fill the lines of others. A nil Audit notes nothing.
 func (a *Audit) LoginFailed(c Caller, mechanism, user, reason string) {
+	if a == nil {
+		return
+	}
 	times, ok := a.admit(repeated{origin{acl.User(short(user)), c.Host}, int16(kmsg.SASLAuthenticate), Refusal{Name: reason}})
 	if !ok {
 		return
 	}
 	attributes := []any{
 		"user", short(user), "host", strings.TrimPrefix(c.Host, "/"), "listener", c.Listener, "mechanism", short(mechanism), "reason", reason,
+	}
+	if c.ClientID != "" { // a front end
+		attributes = append(attributes, "client", short(c.ClientID))
 	}
 	if times > 0 {
 		attributes = append(attributes, "repeated", times)
