@@ -294,7 +294,7 @@ type userDeleteCmd struct {
 	Names []string `arg:"" name:"user" help:"Users to delete."`
 }
 
-// Run deletes the users and reports each. Connections that they have stay open.
+// Run deletes the users and reports each. The brokers close their connections.
 func (c *userDeleteCmd) Run(ctx context.Context, std *streams) error {
 	client, ctx, done, err := c.kafka(ctx)
 	if err != nil {

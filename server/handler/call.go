@@ -11,6 +11,7 @@ import (
 	"balsa/log"
 	"balsa/protocol"
 	"balsa/server/access"
+	"balsa/server/acl"
 )
 
 // Request is one decoded request.
@@ -31,6 +32,9 @@ type Request struct {
 	began   time.Time // when the broker had read the request
 	work    stopwatch
 	charged bool // the handler has already charged the client's quotas
+
+	login      login
+	authorizer *acl.Authorizer // of Rights
 }
 
 // Reply is the answer to a request. Call Release after it was written, or if it will not be.
@@ -122,6 +126,9 @@ func (c *call) handle(ctx context.Context, b *Broker) Reply {
 	if c.started != nil {
 		return c.started.finish(ctx)
 	}
+	if err := c.login.ended(); err != nil { // while the request waited behind others
+		return Reply{Close: err}
+	}
 	if c.verdict.Refused == nil && c.api.start == nil {
 		c.work.resume()
 		if c.admit(b) {
@@ -138,14 +145,9 @@ func (c *call) handle(ctx context.Context, b *Broker) Reply {
 // refused. It runs just before the handler, so a request sees the changes that earlier requests of
 // its connection made to the ACLs.
 func (c *call) admit(b *Broker) bool {
-	if b.Authorizer == nil {
-		return true
+	if !c.renewRights(b) {
+		return true // authorisation is off
 	}
-	by := b.Authorizer()
-	if by == nil {
-		return true
-	}
-	c.Rights = b.rights.Rights(c.Caller, by, b.Metadata.Image())
 	c.verdict = c.api.needs(c.Rights, c.Body)
 	return c.verdict.Refused == nil
 }

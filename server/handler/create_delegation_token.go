@@ -27,6 +27,11 @@ func controlTokens[R kmsg.Response](ctx context.Context, b *Broker, caller acces
 // createDelegationToken answers CreateDelegationToken.
 func (b *Broker) createDelegationToken(ctx context.Context, r *Request, req *kmsg.CreateDelegationTokenRequest) kmsg.Response {
 	resp, err := controlTokens[*kmsg.CreateDelegationTokenResponse](ctx, b, r.Caller, req)
+	if r.login.ended() != nil {
+		// The token may be younger than the deletion of its user, which then has not removed it. Its
+		// secret must not leave the broker.
+		err = kerr.DelegationTokenRequestNotAllowed
+	}
 	if err == nil {
 		return resp
 	}

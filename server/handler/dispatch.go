@@ -74,7 +74,10 @@ func (d *Dispatcher) NewSession(host string) *Session {
 
 // Close ends the share sessions of the connection. It must be called once, after the last request
 // was answered.
-func (s *Session) Close() { s.dispatcher.broker.closeShares(s) }
+func (s *Session) Close() {
+	s.sasl.unfollow()
+	s.dispatcher.broker.closeShares(s)
+}
 
 // Software returns the client's software. It is empty before the client has sent ApiVersions.
 func (s *Session) Software() Software {
@@ -119,6 +122,9 @@ func (s *Session) Start(waiting context.Context, frame *protocol.Frame) (*Pendin
 		Client: Client{ID: h.ClientID, Host: s.host}, Caller: s.note(s.Caller(h.ClientID)), Header: h, Waiting: waiting, Size: len(frame.Bytes()),
 		session: s, began: work.since, work: work,
 	}}
+	if s.sasl != nil {
+		p.call.login = s.sasl.login
+	}
 	if h.Version < api.min || h.Version > api.max {
 		if h.Key != int16(kmsg.ApiVersions) {
 			return nil, fmt.Errorf("%w: %s v%d", ErrUnsupportedVersion, kmsg.NameForKey(h.Key), h.Version)

@@ -68,22 +68,29 @@ func (b *Broker) fetch(_ context.Context, r *Request) Reply {
 		max: min(max(int(req.MaxBytes), 0), most),
 	}
 	f.min = int64(min(max(int(req.MinBytes), 0), f.max))
-	f.run()
-	f.trace(r)
+	f.run(r)
 	defer f.rest()
+	if err := r.login.ended(); err != nil {
+		f.release()
+		return Reply{Close: err}
+	}
+	f.trace(r)
 	return f.reply(r)
 }
 
 // run evaluates the request until it can be answered.
-func (f *fetching) run() {
+func (f *fetching) run(r *Request) {
 	f.evaluate()
 	if f.enough() || f.req.MaxWaitMillis <= 0 {
 		return
 	}
-	timer := time.NewTimer(time.Duration(f.req.MaxWaitMillis) * time.Millisecond)
+	timer := time.NewTimer(r.login.maxWait(f.req.MaxWaitMillis))
 	defer timer.Stop()
 	for again := true; again && !f.enough(); {
 		again = f.wait(timer.C)
+		if r.renewRights(f.broker) {
+			f.rights = r.Rights
+		}
 		f.evaluate()
 	}
 }

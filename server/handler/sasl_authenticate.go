@@ -77,6 +77,12 @@ func (a *authentication) step(waiting context.Context, message []byte) (answer [
 		err = &sasl.Error{User: who.User, Reason: "another principal", Message: fmt.Sprintf(
 			"Cannot change principals during re-authentication from User.%s: User.%s", a.who.User, who.User)}
 	}
+	var lasts context.Context
+	if err == nil && who != nil {
+		if lasts = a.lifeOf(who); lasts != nil && lasts.Err() != nil { // it ended between two messages
+			err = &sasl.Error{User: who.User, Reason: context.Cause(lasts).Error()}
+		}
+	}
 	switch {
 	case err != nil:
 		if failed := (*sasl.Error)(nil); errors.As(err, &failed) {
@@ -95,6 +101,7 @@ func (a *authentication) step(waiting context.Context, message []byte) (answer [
 		lifetime = max(a.expires.Sub(now), time.Millisecond) // 0 would mean that it has no end
 	}
 	a.who, a.mechanism, a.running = *who, a.running.mechanism, nil
+	a.follow(lasts)
 	a.done.Store(true)
 	return answer, lifetime, nil
 }

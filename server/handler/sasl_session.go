@@ -33,6 +33,8 @@ type SASL struct {
 	Now        func() time.Time
 	// Audit gets a line for failed authentications. It must be an Audit of their own.
 	Audit *access.Audit
+	// Logins ends the connections of users and tokens that are gone. Nil: they stay open.
+	Logins Logins
 }
 
 // Kafka's defaults for SASL.
@@ -66,24 +68,27 @@ var (
 // Session.Start owns it, except for done. That goroutine also checks the passwords, so a request
 // that follows an authentication without waiting for the answer is treated like any other.
 type authentication struct {
-	config  *SASL
-	client  Connection
-	done    atomic.Bool  // the client is authenticated
-	running *saslAttempt // nil: the client has not begun, or is authenticated
-	count   int          // requests of this authentication
-	ended   error        // the connection must be closed because of this
+	config   *SASL
+	metadata Metadata
+	client   Connection
+	done     atomic.Bool  // the client is authenticated
+	running  *saslAttempt // nil: the client has not begun, or is authenticated
+	count    int          // requests of this authentication
+	ended    error        // the connection must be closed because of this
 
 	// Of the last authentication that succeeded:
 	who       sasl.Identity
 	mechanism string
-	expires   time.Time // end of the session; zero: never
 	restarted time.Time // when the client last began to authenticate again
+	login
+	stopFollowing func() bool // see follow; may be nil
 }
 
 // saslAttempt is an authentication in progress.
 type saslAttempt struct {
 	mechanism    string
 	conversation sasl.Conversation
+	seen         uint64 // version of the metadata when the attempt began
 	// bare says that the client's messages have no request header around them: it has sent
 	// SaslHandshake v0.
 	bare bool
@@ -98,6 +103,9 @@ type Connection struct {
 	// Mechanisms are those of SASL that the listener offers. If there are any, the client must
 	// authenticate with one of them.
 	Mechanisms []string
+	// Drain ends the connection: it stops reading, and ends the requests that wait. It is called on
+	// a goroutine of its own when the login ends. May be nil.
+	Drain func()
 }
 
 // Open returns the Session for a connection.
@@ -106,7 +114,7 @@ func (d *Dispatcher) Open(c Connection) *Session {
 	s.connection = c
 	if len(c.Mechanisms) > 0 {
 		invariant.Check(d.broker.SASL != nil, "listener %s offers SASL, but the broker has none", c.Listener)
-		s.sasl = &authentication{config: d.broker.SASL, client: c}
+		s.sasl = &authentication{config: d.broker.SASL, metadata: d.broker.Metadata, client: c}
 	}
 	return s
 }
@@ -157,6 +165,9 @@ func (s *Session) Ended() error {
 func (a *authentication) start(waiting context.Context, frame *protocol.Frame) (*Pending, error) {
 	if a.ended != nil {
 		return nil, a.ended
+	}
+	if err := a.login.ended(); err != nil {
+		return nil, err
 	}
 	if a.running != nil && a.running.bare {
 		return a.bareMessage(waiting, frame)

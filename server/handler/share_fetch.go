@@ -22,6 +22,7 @@ const (
 // shareFetching is the state of one ShareFetch request.
 type shareFetching struct {
 	broker        *Broker
+	request       *Request
 	req           *kmsg.ShareFetchRequest
 	work          *stopwatch
 	election      electionWait
@@ -92,7 +93,7 @@ func (b *Broker) beginShareFetch(r *Request) (*shareFetching, error) {
 		return nil, err
 	}
 	f := &shareFetching{
-		broker: b, req: req, work: &r.work, election: electionWait{work: &r.work}, group: *req.GroupID, member: *req.MemberID,
+		broker: b, request: r, req: req, work: &r.work, election: electionWait{work: &r.work}, group: *req.GroupID, member: *req.MemberID,
 	}
 	f.acks = acknowledging{broker: b, listener: r.Caller.Listener, group: f.group, member: f.member, rights: r.Rights, renew: req.IsRenewAck, election: &f.election}
 	f.readAcks()
@@ -149,7 +150,7 @@ func (f *shareFetching) run(waiting context.Context) {
 		f.acquire(0)
 		return
 	}
-	timer := time.NewTimer(time.Duration(f.req.MaxWaitMillis) * time.Millisecond)
+	timer := time.NewTimer(f.request.login.maxWait(f.req.MaxWaitMillis))
 	defer timer.Stop()
 	for !f.acquireOrWait(waiting, timer.C) {
 	}
@@ -175,7 +176,12 @@ func (f *shareFetching) acquireOrWait(waiting context.Context, timeout <-chan ti
 		return true
 	}
 	reason := f.park(waiting, timeout, w)
-	if f.takeHanded(w) {
+	handed := f.takeHanded(w)
+	if f.lostRights() {
+		f.returnAcquired()
+		return true
+	}
+	if handed {
 		return true
 	}
 	if reason == parkedTimeout {
@@ -277,8 +283,8 @@ func (f *shareFetching) takeHanded(w Waiter) bool {
 	return false
 }
 
-// returnAcquired returns the acquired records to their partitions, because the client or its
-// session is gone. The end of a session releases only the records that were acquired before it.
+// returnAcquired returns the acquired records to their partitions, because the client, its session
+// or its right is gone. The end of a session releases only the records that were acquired before it.
 func (f *shareFetching) returnAcquired() {
 	for i := range f.results {
 		if r := &f.results[i]; r.acquiring != nil {

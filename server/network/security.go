@@ -32,7 +32,7 @@ var errLate = errors.New("the client did not authenticate in time")
 
 // open does the TLS handshake and opens the session.
 func (c *conn) open() error {
-	client := handler.Connection{Host: c.ip, Listener: c.security.Listener, Mechanisms: c.security.Mechanisms}
+	client := handler.Connection{Host: c.ip, Listener: c.security.Listener, Mechanisms: c.security.Mechanisms, Drain: c.drain}
 	if c.tls != nil {
 		if err := c.tls.Handshake(); err != nil {
 			return err

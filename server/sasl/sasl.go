@@ -30,6 +30,8 @@ func Mechanisms() []string { return []string{SCRAMSHA256, SCRAMSHA512, Plain, OA
 type Identity struct {
 	User  string // the name of the principal User:name
 	Token bool   // authenticated with a delegation token
+	// TokenID is the id of that token.
+	TokenID string
 	// Expires is the end of the token that the client has used; zero for a password.
 	Expires time.Time
 }

@@ -149,7 +149,7 @@ func (c *scramExchange) lookUp() {
 	users, name := c.server.config.Users, c.first.user
 	if c.first.token {
 		token, known := users.Token(name, c.mechanism)
-		c.who, c.credential = Identity{User: token.Owner, Token: true, Expires: token.Expires}, token.Credential
+		c.who, c.credential = Identity{User: token.Owner, Token: true, TokenID: name, Expires: token.Expires}, token.Credential
 		switch {
 		case !known:
 			c.unknown = "unknown delegation token"
