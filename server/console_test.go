@@ -55,7 +55,7 @@ func TestConsole(t *testing.T) {
 	}
 	login := func(password string) *httptest.ResponseRecorder {
 		form := url.Values{"user": {"alice"}, "password": {password}}
-		r := httptest.NewRequest(http.MethodPost, "/login", strings.NewReader(form.Encode()))
+		r := httptest.NewRequest(http.MethodPost, "https://balsa/login", strings.NewReader(form.Encode()))
 		r.Header.Set("Content-Type", "application/x-www-form-urlencoded")
 		w := httptest.NewRecorder()
 		web.ServeHTTP(w, r)

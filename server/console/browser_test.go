@@ -84,7 +84,7 @@ func (b *browser) send(r *http.Request) *httptest.ResponseRecorder {
 
 func request(method, target string, form url.Values) *http.Request {
 	r := httptest.NewRequest(method, target, strings.NewReader(form.Encode()))
-	r.Host = "localhost:9292"
+	r.Host, r.RemoteAddr = "localhost:9292", "127.0.0.1:999"
 	if method == http.MethodPost {
 		r.Header.Set("Content-Type", "application/x-www-form-urlencoded")
 		r.Header.Set("Sec-Fetch-Site", "same-origin")

@@ -14,12 +14,12 @@ import (
 	"errors"
 	"html/template"
 	"log/slog"
-	"net"
 	"net/http"
 	"time"
 
 	"github.com/twmb/franz-go/pkg/kmsg"
 
+	"balsa/internal/httpserver"
 	"balsa/protocol/queue"
 	"balsa/server/access"
 	"balsa/server/acl"
@@ -39,6 +39,12 @@ type Config struct {
 	Cluster func(access.Caller) Cluster
 	// Login returns the principal of a user with this password. If it is nil, nobody needs to log in.
 	Login func(ctx context.Context, client access.Caller, user, password string) (acl.Principal, error)
+	// Lasts returns a context that ends when the present password of a user does. The sessions of
+	// the user end with it. Nil: they end by time and logout only.
+	Lasts func(user string) context.Context
+	// Strangers gets a line for each request that the console refuses by itself. The brokers note the
+	// refusals by ACLs. May be nil.
+	Strangers *access.Audit
 	// OwnHost says whether a name is one of this broker's. It matters only without Login, see guard.
 	OwnHost func(name string) bool
 	// Connections returns those of Kafka clients to this node, whose id is Node.
@@ -141,21 +147,26 @@ type visit struct {
 	w       http.ResponseWriter
 	r       *http.Request
 	caller  access.Caller
+	lasts   context.Context // ends with the session
 	cluster Cluster
 }
 
 // page returns the handler of a page. It sends people who have to log in to the login first.
 func (c *Console) page(answer func(*visit) error) http.Handler {
 	return http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
-		caller, ok := c.identify(r)
+		caller, lasts, ok := c.identify(r)
 		if !ok {
+			if r.Method == http.MethodPost {
+				c.config.Strangers.Refused(caller, r.Pattern, "no login")
+			}
 			askLogin(w, r)
 			return
 		}
-		r.Body = http.MaxBytesReader(w, r.Body, maxFormBytes)
+		r.Body = http.MaxBytesReader(w, sessionBody{r.Body, lasts}, maxFormBytes)
 		ctx, cancel := context.WithTimeout(r.Context(), pageTime)
 		defer cancel()
-		v := &visit{Console: c, w: w, r: r.WithContext(ctx), caller: caller, cluster: c.config.Cluster(caller)}
+		defer context.AfterFunc(lasts, cancel)()
+		v := &visit{Console: c, w: w, r: r.WithContext(ctx), caller: caller, lasts: lasts, cluster: c.config.Cluster(caller)}
 		if err := answer(v); err != nil {
 			v.fail(err)
 		}
@@ -164,11 +175,7 @@ func (c *Console) page(answer func(*visit) error) http.Handler {
 
 // callerOf returns the caller of a request that nobody has logged in for.
 func callerOf(r *http.Request) access.Caller {
-	host, _, err := net.SplitHostPort(r.RemoteAddr)
-	if err != nil {
-		host = r.RemoteAddr
-	}
-	return access.Caller{Principal: acl.Anonymous, Host: "/" + host, ClientID: clientID}
+	return access.Caller{Principal: acl.Anonymous, Host: "/" + httpserver.ClientHost(r), ClientID: clientID}
 }
 
 // begin waits until a limit allows this request. The caller calls done afterwards.

@@ -57,6 +57,9 @@ func badInput(title, help string) error { return &plainError{http.StatusBadReque
 
 // fail answers with a page that shows an error.
 func (v *visit) fail(err error) {
+	if v.loggedOut() {
+		return
+	}
 	if v.r.Context().Err() == context.Canceled {
 		return // the browser is gone
 	}

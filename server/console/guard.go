@@ -21,7 +21,9 @@ const policy = "default-src 'none'; script-src 'self'; style-src 'self'; img-src
 //     stranger can have.
 func (c *Console) guard(next http.Handler) http.Handler {
 	protection := http.NewCrossOriginProtection()
-	protection.SetDenyHandler(http.HandlerFunc(func(w http.ResponseWriter, _ *http.Request) {
+	protection.SetDenyHandler(http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
+		caller, _, _ := c.identify(r)
+		c.config.Strangers.Refused(caller, "form", "sent by a page of another site")
 		http.Error(w, "This form was sent from a page of another site. Open the console itself and try again.", http.StatusForbidden)
 	}))
 	protected := protection.Handler(next)
@@ -34,6 +36,7 @@ func (c *Console) guard(next http.Handler) http.Handler {
 			w.Header().Set(name, value)
 		}
 		if c.config.Login == nil && !c.isOwnHost(r.Host) {
+			c.config.Strangers.Refused(callerOf(r), "page", "asked for under a foreign host name")
 			http.Error(w, "This console needs no login, so it answers only to addresses and to names of this machine, not to "+
 				strings.ToValidUTF8(r.Host, "?")+". Open it by the broker's IP address.", http.StatusMisdirectedRequest)
 			return

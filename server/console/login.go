@@ -1,12 +1,15 @@
 package console
 
 import (
+	"context"
+	"io"
 	"net"
 	"net/http"
 	"net/url"
 	"strings"
 	"time"
 
+	"balsa/internal/httpserver"
 	"balsa/internal/timers"
 	"balsa/server/access"
 )
@@ -17,18 +20,47 @@ const (
 	failedLogin = time.Second
 )
 
-// identify returns the caller of a request; ok is false if somebody has to log in first.
-func (c *Console) identify(r *http.Request) (caller access.Caller, ok bool) {
+// identify returns the caller of a request, and a context that ends with its session; ok is false if
+// somebody has to log in first.
+func (c *Console) identify(r *http.Request) (caller access.Caller, lasts context.Context, ok bool) {
 	caller = callerOf(r)
 	if c.config.Login == nil {
-		return caller, true
+		return caller, context.Background(), true
 	}
 	cookie, err := r.Cookie(cookieName(r))
 	if err != nil {
-		return caller, false
+		return caller, nil, false
 	}
-	caller.Principal, ok = c.sessions.find(cookie.Value)
-	return caller, ok
+	principal, lasts, ok := c.sessions.find(cookie.Value)
+	if ok {
+		caller.Principal = principal
+	}
+	return caller, lasts, ok
+}
+
+// loggedOut sends the person to the login if the session has ended during the visit. A live page
+// waits for many seconds, and must not show the messages that came after the end.
+func (v *visit) loggedOut() bool {
+	if v.lasts.Err() == nil {
+		return false
+	}
+	askLogin(v.w, v.r)
+	return true
+}
+
+// sessionBody is the body of a request, which fails when the session ends. Otherwise a client could
+// hold back the end of a form, and send it when a later user of its name has rights.
+type sessionBody struct {
+	io.ReadCloser
+	lasts context.Context
+}
+
+func (b sessionBody) Read(p []byte) (int, error) {
+	n, err := b.ReadCloser.Read(p)
+	if ended := b.lasts.Err(); ended != nil {
+		return 0, ended
+	}
+	return n, err
 }
 
 // cookieName has the port, because browsers send cookies to all ports of a host: without it, the
@@ -55,11 +87,34 @@ func askLogin(w http.ResponseWriter, r *http.Request) {
 }
 
 // loginForm is what the login page shows.
-type loginForm struct{ Next, User, Problem string }
+type loginForm struct {
+	Next, User, Problem string
+	Closed              bool // the page has no fields
+}
+
+// refuseClearText answers with a page without fields if a password would cross the network without
+// TLS. So a browser does not send one.
+func (c *Console) refuseClearText(w http.ResponseWriter, r *http.Request) bool {
+	if httpserver.CheckPasswordPath(r) == nil {
+		return false
+	}
+	form := loginForm{Closed: true, Problem: "This connection is not encrypted, so the console takes no password over it."}
+	c.render(w, http.StatusForbidden, "login", &frame{Title: "Log in", Data: form})
+	return true
+}
+
+// isEncrypted says whether the browser uses TLS, to this node or to a proxy before it. The header of
+// the proxy needs no trust, because it only restricts the cookie of its sender.
+func isEncrypted(r *http.Request) bool {
+	return r.TLS != nil || r.Header.Get("X-Forwarded-Proto") == "https"
+}
 
 func (c *Console) showLogin(w http.ResponseWriter, r *http.Request) {
-	if _, ok := c.identify(r); ok {
+	if _, _, ok := c.identify(r); ok {
 		http.Redirect(w, r, "/", http.StatusSeeOther)
+		return
+	}
+	if c.refuseClearText(w, r) {
 		return
 	}
 	c.render(w, http.StatusOK, "login", &frame{Title: "Log in", Data: loginForm{Next: r.URL.Query().Get("next")}})
@@ -72,6 +127,14 @@ func (c *Console) login(w http.ResponseWriter, r *http.Request) {
 	}
 	r.Body = http.MaxBytesReader(w, r.Body, maxLoginBytes)
 	form := loginForm{Next: r.PostFormValue("next"), User: r.PostFormValue("user")}
+	if c.refuseClearText(w, r) {
+		c.config.Strangers.LoginFailed(callerOf(r), "form", form.User, "password without TLS")
+		return
+	}
+	password := context.Background()
+	if c.config.Lasts != nil { // before the check, so that no change of the password is missed
+		password = c.config.Lasts(form.User)
+	}
 	principal, err := c.config.Login(r.Context(), callerOf(r), form.User, r.PostFormValue("password"))
 	if err != nil {
 		timers.Sleep(r.Context(), failedLogin)
@@ -80,7 +143,7 @@ func (c *Console) login(w http.ResponseWriter, r *http.Request) {
 		return
 	}
 	http.SetCookie(w, &http.Cookie{
-		Name: cookieName(r), Value: c.sessions.begin(principal), Path: "/", HttpOnly: true, Secure: r.TLS != nil,
+		Name: cookieName(r), Value: c.sessions.begin(password, principal), Path: "/", HttpOnly: true, Secure: isEncrypted(r),
 		SameSite: http.SameSiteLaxMode, MaxAge: int(sessionTime.Seconds()),
 	})
 	http.Redirect(w, r, ownPath(form.Next), http.StatusSeeOther)
@@ -99,6 +162,6 @@ func (c *Console) logout(w http.ResponseWriter, r *http.Request) {
 	if cookie, err := r.Cookie(cookieName(r)); err == nil {
 		c.sessions.end(cookie.Value)
 	}
-	http.SetCookie(w, &http.Cookie{Name: cookieName(r), Path: "/", HttpOnly: true, Secure: r.TLS != nil, SameSite: http.SameSiteLaxMode, MaxAge: -1})
+	http.SetCookie(w, &http.Cookie{Name: cookieName(r), Path: "/", HttpOnly: true, Secure: isEncrypted(r), SameSite: http.SameSiteLaxMode, MaxAge: -1})
 	http.Redirect(w, r, "/login", http.StatusSeeOther)
 }

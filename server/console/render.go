@@ -52,6 +52,9 @@ func parseTemplates() (map[string]*template.Template, error) {
 
 // show answers with a page.
 func (v *visit) show(status int, page, section, title string, data any) {
+	if v.loggedOut() {
+		return
+	}
 	f := &frame{Title: title, Section: section, Zone: v.config.Now().Format("MST"), Data: data}
 	if v.config.Login != nil {
 		f.User = v.caller.Principal.Name
@@ -66,11 +69,12 @@ func (c *Console) render(w http.ResponseWriter, status int, page string, f *fram
 
 // answer shows a page, or only a part of it.
 func (v *visit) answer(part, page, section, title string, data any) {
-	if part != "" {
+	switch {
+	case part == "":
+		v.show(http.StatusOK, page, section, title, data)
+	case !v.loggedOut():
 		v.execute(v.w, http.StatusOK, page, part, data)
-		return
 	}
-	v.show(http.StatusOK, page, section, title, data)
 }
 
 func (c *Console) execute(w http.ResponseWriter, status int, page, name string, data any) {

@@ -1,6 +1,7 @@
 package console
 
 import (
+	"context"
 	"crypto/rand"
 	"crypto/sha256"
 	"sync"
@@ -10,8 +11,8 @@ import (
 )
 
 const (
-	maxSessions     = 1000
-	maxUserSessions = 20
+	maxSessions     = 10_000
+	maxUserSessions = 500 // a team may share an account
 	sessionTime     = 12 * time.Hour
 	sessionIdle     = 2 * time.Hour
 )
@@ -27,30 +28,34 @@ type sessions struct {
 type session struct {
 	principal   acl.Principal
 	begun, used time.Time
+	lasts       context.Context // ends with the password, and when the session is removed
+	end         context.CancelFunc
 }
 
 func (s *session) expired(now time.Time) bool {
-	return now.Sub(s.begun) >= sessionTime || now.Sub(s.used) >= sessionIdle
+	return s.lasts.Err() != nil || now.Sub(s.begun) >= sessionTime || now.Sub(s.used) >= sessionIdle
 }
 
 func newSessions(now func() time.Time) *sessions {
 	return &sessions{now: now, all: map[[sha256.Size]byte]*session{}}
 }
 
-// begin starts a session and returns its token. If the user has maxUserSessions already, the least
-// recently used one ends. If the node has maxSessions, its least recently used one ends.
-func (s *sessions) begin(p acl.Principal) string {
+// begin starts a session that ends with password, and returns its token. If the user has
+// maxUserSessions already, the least recently used one ends. If the node has maxSessions, its least
+// recently used one ends.
+func (s *sessions) begin(password context.Context, p acl.Principal) string {
 	token, now := rand.Text(), s.now()
 	s.mu.Lock()
 	defer s.mu.Unlock()
 	for key, old := range s.all {
 		if old.expired(now) {
-			delete(s.all, key)
+			s.remove(key)
 		}
 	}
 	s.makeRoom(maxUserSessions, func(other *session) bool { return other.principal == p })
 	s.makeRoom(maxSessions, func(*session) bool { return true })
-	s.all[sha256.Sum256([]byte(token))] = &session{principal: p, begun: now, used: now}
+	lasts, end := context.WithCancel(password)
+	s.all[sha256.Sum256([]byte(token))] = &session{principal: p, begun: now, used: now, lasts: lasts, end: end}
 	return token
 }
 
@@ -68,25 +73,33 @@ func (s *sessions) makeRoom(limit int, counts func(*session) bool) {
 		}
 	}
 	if n >= limit {
-		delete(s.all, oldest)
+		s.remove(oldest)
 	}
 }
 
-// find returns the principal of a session.
-func (s *sessions) find(token string) (acl.Principal, bool) {
+// remove ends a session, if there is one. The caller holds s.mu.
+func (s *sessions) remove(key [sha256.Size]byte) {
+	if found := s.all[key]; found != nil {
+		found.end()
+		delete(s.all, key)
+	}
+}
+
+// find returns the principal of a session, and a context that ends with the session.
+func (s *sessions) find(token string) (acl.Principal, context.Context, bool) {
 	now := s.now()
 	s.mu.Lock()
 	defer s.mu.Unlock()
 	found := s.all[sha256.Sum256([]byte(token))]
 	if found == nil || found.expired(now) {
-		return acl.Principal{}, false
+		return acl.Principal{}, nil, false
 	}
 	found.used = now
-	return found.principal, true
+	return found.principal, found.lasts, true
 }
 
 func (s *sessions) end(token string) {
 	s.mu.Lock()
 	defer s.mu.Unlock()
-	delete(s.all, sha256.Sum256([]byte(token)))
+	s.remove(sha256.Sum256([]byte(token)))
 }
