@@ -6,7 +6,6 @@ import (
 	"fmt"
 	"io"
 	"log/slog"
-	"net"
 	"net/http"
 	"strings"
 	"sync"
@@ -18,7 +17,6 @@ import (
 	"balsa/protocol/queue"
 	"balsa/server/access"
 	"balsa/server/acl"
-	"balsa/server/sigv4"
 	"balsa/server/sqs/wire"
 )
 
@@ -50,10 +48,17 @@ type Config struct {
 	// Topic finds the topic of a queue in this node's metadata; ok is false if there is none.
 	Topic func(ctx context.Context, name string) (t Topic, ok bool)
 	// Key finds an access key by its id. If it is nil, clients need no valid credentials.
-	Key    func(id string) (key Key, ok bool)
-	Limits Limits
-	Logger *slog.Logger
-	Now    func() time.Time
+	Key func(id string) (key Key, ok bool)
+	// Lasts returns a context that ends with an access key. Calls that wait, and move tasks, end with
+	// it. May be nil.
+	Lasts func(id string) context.Context
+	// MayDescribe says whether a caller may know that a queue exists. Nil: every caller may.
+	MayDescribe func(caller access.Caller, action, queue string) bool
+	// Strangers gets a line for each request without a valid signature. May be nil.
+	Strangers *access.Audit
+	Limits    Limits
+	Logger    *slog.Logger
+	Now       func() time.Time
 }
 
 // Topic is the topic of a queue.
@@ -131,7 +136,11 @@ type call struct {
 	*Handler
 
 	http   *http.Request
+	action string
+	caller access.Caller
+	lasts  context.Context // ends with the caller's access key
 	queues Queues
+	hidden atomic.Bool // the caller has named a queue that it may not describe
 }
 
 func (h *Handler) now() time.Time { return h.config.Now() }
@@ -139,6 +148,7 @@ func (h *Handler) now() time.Time { return h.config.Now() }
 // ServeHTTP answers one request.
 func (h *Handler) ServeHTTP(w http.ResponseWriter, r *http.Request) {
 	if isForeign(r) {
+		h.config.Strangers.Refused(strangerOf(r), "call", "sent by a page of another site")
 		http.Error(w, "web pages of other sites may not use this port", http.StatusForbidden)
 		return
 	}
@@ -158,7 +168,7 @@ func (h *Handler) ServeHTTP(w http.ResponseWriter, r *http.Request) {
 		return
 	}
 	began := time.Now()
-	response, err := h.serve(r, body, decoded.Request)
+	response, err := h.serve(r, body, decoded.Action, decoded.Request)
 	h.meter(decoded.Action).answered(began, err)
 	if err != nil {
 		decoded.Refuse(w, refusal(err))
@@ -168,15 +178,22 @@ func (h *Handler) ServeHTTP(w http.ResponseWriter, r *http.Request) {
 }
 
 // serve carries out a request for the caller who signed it.
-func (h *Handler) serve(r *http.Request, body []byte, request any) (response any, err error) {
-	caller, err := h.authenticate(r, body)
+func (h *Handler) serve(r *http.Request, body []byte, action string, request any) (response any, err error) {
+	c, err := h.authenticate(r, body)
+	if err == nil {
+		err = c.checkKey()
+	}
 	if err != nil {
 		return nil, err
 	}
 	ctx, cancel := context.WithTimeout(r.Context(), callTime)
 	defer cancel()
-	c := &call{Handler: h, http: r, queues: h.config.Queues(caller)}
-	return c.answer(ctx, request)
+	c.action, c.queues = action, h.config.Queues(c.caller)
+	response, err = c.answer(ctx, request)
+	if err != nil && c.hidden.Load() {
+		return nil, errHidden
+	}
+	return response, err
 }
 
 // readBody reads a request within the limits of time and memory. The caller gives the capacity of
@@ -212,32 +229,6 @@ func (h *Handler) readBody(w http.ResponseWriter, r *http.Request) (body []byte,
 	}
 }
 
-// authenticate returns the caller of a request. It has no listener: the listener of a caller decides
-// which addresses of brokers it sees.
-func (h *Handler) authenticate(r *http.Request, body []byte) (access.Caller, error) {
-	host, _, err := net.SplitHostPort(r.RemoteAddr)
-	if err != nil {
-		host = r.RemoteAddr
-	}
-	caller := access.Caller{Principal: acl.Anonymous, Host: "/" + host, ClientID: "sqs"}
-	if h.config.Key == nil {
-		return caller, nil
-	}
-	id, err := sigv4.Verify(r, body, func(id string) (string, bool) {
-		key, ok := h.config.Key(id)
-		return key.Secret, ok
-	}, h.now())
-	if err != nil {
-		return caller, err
-	}
-	key, ok := h.config.Key(id)
-	if !ok { // it was deleted in this moment
-		return caller, wire.AccessDenied.With("The access key does not exist any more.")
-	}
-	caller.Principal, caller.Token = key.Owner, true
-	return caller, nil
-}
-
 // isForeign says whether a browser sends the request for a page of another site. Such a page can send
 // forms to any address that the browser reaches, and this port may need no credentials.
 func isForeign(r *http.Request) bool {
@@ -258,7 +249,8 @@ type topic struct {
 	extras  extras
 }
 
-func (h *Handler) topic(ctx context.Context, name string) (topic, bool) {
+// anyTopic finds the topic of a queue, whatever the rights of the caller are.
+func (h *Handler) anyTopic(ctx context.Context, name string) (topic, bool) {
 	t, ok := h.config.Topic(ctx, name)
 	if !ok {
 		return topic{}, false

@@ -110,10 +110,12 @@ func (c *call) startMove(ctx context.Context, r *wire.StartMessageMoveTaskReques
 	return &wire.StartMessageMoveTaskResult{TaskHandle: m.handle(source)}, nil
 }
 
-// runMove moves messages until there are no more, the move is cancelled, or the node stops.
+// runMove moves messages until there are no more, the move is cancelled, its access key ends,
+// or the node stops.
 func (c *call) runMove(source string, m move) {
 	ctx, cancel := context.WithCancel(c.stopping)
 	defer cancel()
+	defer context.AfterFunc(c.lasts, cancel)()
 	type progress struct{ moved, total int64 }
 	latest, ended := make(chan progress, 1), make(chan error, 1)
 	go func() {
@@ -134,6 +136,8 @@ func (c *call) runMove(source string, m move) {
 			switch {
 			case m.Status == moveCancelling:
 				m.Status = moveCancelled
+			case err != nil && c.lasts.Err() != nil:
+				m.Status, m.Failures = moveFailed, "The access key that started the task does not exist any more."
 			case err != nil:
 				m.Status, m.Failures = moveFailed, err.Error()
 			default:

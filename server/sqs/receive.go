@@ -53,11 +53,7 @@ func (c *call) receiveMessage(ctx context.Context, r *wire.ReceiveMessageRequest
 		return nil, err
 	}
 	if visibility == 0 && len(messages) > 0 {
-		receipts := make([]queue.Receipt, len(messages))
-		for i := range messages {
-			receipts[i] = messages[i].Receipt
-		}
-		c.queues.Settle(ctx, queue.Release, 0, receipts...) // if it fails, their locks end soon
+		c.queues.Settle(ctx, queue.Release, 0, receiptsOf(messages)...) // if it fails, their locks end soon
 	}
 	result := &wire.ReceiveMessageResult{}
 	for i := range messages {
@@ -66,7 +62,15 @@ func (c *call) receiveMessage(ctx context.Context, r *wire.ReceiveMessageRequest
 	return result, nil
 }
 
-// receive waits for messages. A node that stops ends the wait.
+func receiptsOf(messages []queue.Message) []queue.Receipt {
+	receipts := make([]queue.Receipt, len(messages))
+	for i := range messages {
+		receipts[i] = messages[i].Receipt
+	}
+	return receipts
+}
+
+// receive waits for messages. The wait ends when the node stops, or when the access key ends.
 func (c *call) receive(ctx context.Context, name string, o queue.ReceiveOptions) ([]queue.Message, error) {
 	if o.Wait > 0 {
 		if c.waiting.Add(1) > int64(c.config.Limits.Waiting) {
@@ -75,10 +79,17 @@ func (c *call) receive(ctx context.Context, name string, o queue.ReceiveOptions)
 		}
 		defer c.waiting.Add(-1)
 	}
-	ctx, cancel := context.WithCancel(ctx)
+	waiting, cancel := context.WithCancel(ctx)
 	defer cancel()
 	defer context.AfterFunc(c.stopping, cancel)()
-	messages, err := c.queues.Receive(ctx, name, o)
+	defer context.AfterFunc(c.lasts, cancel)()
+	messages, err := c.queues.Receive(waiting, name, o)
+	if ended := c.checkKey(); ended != nil {
+		if len(messages) > 0 { // they came at the same moment
+			c.queues.Settle(ctx, queue.Return, 0, receiptsOf(messages)...) // if it fails, their locks end
+		}
+		return nil, ended
+	}
 	if err != nil && c.stopping.Err() != nil && errors.Is(err, context.Canceled) {
 		return nil, nil
 	}
@@ -87,7 +98,7 @@ func (c *call) receive(ctx context.Context, name string, o queue.ReceiveOptions)
 
 // messageOf returns a received message with the attributes that the client wants.
 func (c *call) messageOf(ctx context.Context, m *queue.Message, r *wire.ReceiveMessageRequest) wire.Message {
-	from, _ := c.topic(ctx, m.Topic)
+	from, _ := c.anyTopic(ctx, m.Topic)
 	body, encoded := bodyOf(m.Record)
 	answer := wire.Message{
 		MessageId: messageID(from.id, m.Partition, m.Offset), ReceiptHandle: m.Receipt.String(), Body: body, MD5OfBody: wire.MD5OfBody(body),
