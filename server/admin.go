@@ -45,14 +45,18 @@ func (s *Server) openAdmin() error {
 
 // gate lets the users of the cluster in, with the rights that they have for Kafka's requests.
 func (s *Server) gate() (admin.Gate, error) {
+	strangers := s.newAudit()
 	if !s.needsLogin() {
-		return admin.Gate{Open: true}, nil
+		return admin.Gate{Open: true, Strangers: strangers}, nil
 	}
-	users, err := s.newLogin()
+	users, err := s.newLogin(strangers)
 	if err != nil {
 		return admin.Gate{}, err
 	}
-	return admin.Gate{Login: users.check, Authorizer: s.authorizer}, nil
+	return admin.Gate{
+		Anonymous: s.admitsAnonymous(), Login: users.check, Lasts: s.passwordLasts, Authorizer: s.authorizer,
+		Audit: s.audit, Strangers: strangers,
+	}, nil
 }
 
 // AdminAddr returns the address of the admin port; empty if there is none.

@@ -24,13 +24,14 @@ func (s *Server) console() (*console.Console, error) {
 	})
 	c := console.Config{
 		Cluster: clusters.of, OwnHost: s.isOwnHost, Connections: s.kafkaClients, Node: int32(s.node), Logger: s.logger, Now: time.Now,
+		Strangers: s.newAudit(),
 	}
 	if s.needsLogin() {
-		people, err := s.newLogin()
+		people, err := s.newLogin(c.Strangers)
 		if err != nil {
 			return nil, err
 		}
-		c.Login = people.check
+		c.Login, c.Lasts = people.check, s.passwordLasts
 	}
 	return console.New(c)
 }

@@ -18,18 +18,32 @@ type login struct {
 	audit  *access.Audit
 }
 
-func (s *Server) newLogin() (*login, error) {
+// newLogin returns a login that notes wrong passwords in audit.
+func (s *Server) newLogin(audit *access.Audit) (*login, error) {
 	server, err := s.newSASL(nil)
 	if err != nil {
 		return nil, err
 	}
-	return &login{server, access.NewAudit(s.logger, time.Now)}, nil
+	return &login{server, audit}, nil
 }
+
+// newAudit returns an audit log with its own limit of lines. Each door has one for the clients that
+// have not logged in.
+func (s *Server) newAudit() *access.Audit { return access.NewAudit(s.logger, time.Now) }
 
 // needsLogin says whether a front end must know who its callers are. It need not if Kafka clients can
 // do everything without a user.
-func (s *Server) needsLogin() bool {
-	return s.config.Authorize || !slices.ContainsFunc(s.config.ClientListeners(), func(l config.Listener) bool { return !l.Authenticates() })
+func (s *Server) needsLogin() bool { return s.config.Authorize || !s.admitsAnonymous() }
+
+// admitsAnonymous says whether a listener serves Kafka clients without a login.
+func (s *Server) admitsAnonymous() bool {
+	return slices.ContainsFunc(s.config.ClientListeners(), func(l config.Listener) bool { return !l.Authenticates() })
+}
+
+// passwordLasts returns a context that ends with the present password of a user. Call it before the
+// password is checked.
+func (s *Server) passwordLasts(user string) context.Context {
+	return s.logins.Password(user, s.Image().Version)
 }
 
 // check returns the principal of a user with this password. client is where the request comes from.

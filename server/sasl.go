@@ -5,7 +5,6 @@ import (
 	"slices"
 	"time"
 
-	"balsa/server/access"
 	"balsa/server/config"
 	"balsa/server/handler"
 	"balsa/server/sasl"
@@ -30,7 +29,7 @@ func (s *Server) authentication() (*handler.SASL, error) {
 	}
 	return &handler.SASL{
 		Server: server, MaxReauth: s.config.ConnectionsMaxReauth, FailureDelay: handler.DefaultFailureDelay,
-		MaxReceive: handler.DefaultMaxReceive, Now: time.Now, Audit: access.NewAudit(s.logger, time.Now),
+		MaxReceive: handler.DefaultMaxReceive, Now: time.Now, Audit: s.newAudit(), Logins: s.logins,
 	}, nil
 }
 

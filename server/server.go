@@ -32,6 +32,7 @@ import (
 	"balsa/server/delivery"
 	"balsa/server/gateway"
 	"balsa/server/handler"
+	"balsa/server/internal/logins"
 	"balsa/server/internal/ownership"
 	"balsa/server/network"
 	"balsa/server/partition"
@@ -86,6 +87,8 @@ type Server struct {
 	requests    *handler.Dispatcher
 	authorizer  func() *acl.Authorizer // nil: ACLs are not enforced
 	owners      *ownership.Registry    // likewise
+	audit       *access.Audit          // of users; nil without authorizer
+	logins      *logins.Ledger
 	gateway     *gateway.Gateway
 	identity    identity // read from the data directory at the start
 	descriptors descriptors
@@ -115,12 +118,13 @@ func New(c config.Config, logger *slog.Logger) (*Server, error) {
 		return nil, err
 	}
 	s := &Server{
-		security: security,
-		config:   c, logger: logger, node: raft.NodeID(c.NodeID), machine: cluster.NewMachine(),
+		security: security, logins: logins.New(),
+		config: c, logger: logger, node: raft.NodeID(c.NodeID), machine: cluster.NewMachine(),
 		resolver: cluster.NewResolver(&c), leaders: newLeaderTable(raft.NodeID(c.NodeID)),
 		disk: &diskGuard{dir: c.DataDir, logger: logger.With("node", c.NodeID)}, ready: make(chan struct{}), hasAdmin: make(chan struct{}), hasInitial: make(chan struct{}),
 		descriptors: divideDescriptors(descriptorLimit()), names: newNames(logger), tracer: tracer,
 	}
+	s.machine.Observe(s.logins)
 	s.descriptors.warn(descriptorLimit(), c.MaxConnections, logger)
 	if err := s.open(); err != nil {
 		return nil, errors.Join(err, s.Close())
@@ -258,7 +262,7 @@ func (s *Server) openListener() error {
 	if err != nil {
 		return err
 	}
-	s.authorizer = authorizer
+	s.authorizer, s.audit = authorizer, audit
 	s.owners = s.newOwners()
 	s.requests = handler.NewDispatcher(&handler.Broker{
 		Authorizer: authorizer, Audit: audit, Owners: s.owners,
@@ -365,6 +369,7 @@ func (s *Server) Close() error {
 		errs = errors.Join(errs, s.host.Close())
 	}
 	errs = errors.Join(errs, s.closeListeners(), s.sqs.Close(), s.admin.Close())
+	s.logins.Close()
 	if s.lock != nil {
 		errs = errors.Join(errs, s.lock.Close())
 	}

@@ -7,6 +7,8 @@ import (
 	"fmt"
 	"time"
 
+	"github.com/twmb/franz-go/pkg/kmsg"
+
 	"balsa/protocol/queue"
 	"balsa/server/access"
 	"balsa/server/sqs"
@@ -34,9 +36,13 @@ func (s *Server) openSQS() error {
 	topics := &queueTopics{server: s}
 	c := sqs.Config{
 		Queues: queues, Topic: topics.find, Limits: sqs.DefaultLimits(), Logger: s.logger, Now: time.Now,
+		Strangers: s.newAudit(),
 	}
 	if s.needsLogin() {
-		c.Key = s.accessKey
+		c.Key, c.Lasts = s.accessKey, s.logins.Token
+	}
+	if s.authorizer != nil {
+		c.MayDescribe = s.mayDescribe(new(access.Cache))
 	}
 	s.sqsHandler = sqs.New(c)
 	s.sqs = sqs.NewServer(sqs.ServerConfig{
@@ -74,6 +80,18 @@ func (s *Server) accessKey(id string) (sqs.Key, bool) {
 		return sqs.Key{}, false
 	}
 	return sqs.Key{Secret: base64.StdEncoding.EncodeToString(token.HMAC), Owner: token.Owner}, true
+}
+
+// mayDescribe returns sqs.Config.MayDescribe. It notes refusals in the audit log.
+func (s *Server) mayDescribe(cache *access.Cache) func(caller access.Caller, action, queue string) bool {
+	return func(caller access.Caller, action, queue string) bool {
+		rights := cache.Rights(caller, s.authorizer(), s.Image())
+		if rights.Need(kmsg.ACLOperationDescribe, kmsg.ACLResourceTypeTopic, queue) {
+			return true
+		}
+		s.audit.Refused(caller, action, rights.Refused()[0].String())
+		return false
+	}
 }
 
 // anyHost returns the caller that sends, receives and deletes messages for a client. Calls share
