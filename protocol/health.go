@@ -25,6 +25,15 @@ type Health struct {
 	MaxOpenFiles   int `json:"max_open_files"`
 	Connections    int `json:"connections"` // of Kafka clients
 	MaxConnections int `json:"max_connections"`
+
+	Unguarded Unguarded `json:"unguarded,omitzero"`
+}
+
+// Unguarded is the security that a broker has in its data, but does not enforce.
+type Unguarded struct {
+	WasSecure bool `json:"was_secure,omitempty"` // its data directory has the authority of a secure cluster
+	ACLs      int  `json:"acls,omitempty"`       // that it ignores
+	Users     int  `json:"users,omitempty"`      // who need not log in
 }
 
 // SetHealthTag adds TagHealth.

@@ -18,7 +18,7 @@ func (s *Server) health() protocol.Health {
 	return protocol.Health{
 		Node: int32(s.node), Version: s.Version, Now: time.Now(), Sync: s.syncs.Quantile(0.99), DiskFullIn: left,
 		OpenFiles: openDescriptors(), MaxOpenFiles: int(min(descriptorLimit(), math.MaxInt32)),
-		Connections: s.listener.Connections(), MaxConnections: s.connectionLimits().All,
+		Connections: s.listener.Connections(), MaxConnections: s.connectionLimits().All, Unguarded: s.unguarded(),
 	}
 }
 

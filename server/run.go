@@ -124,6 +124,7 @@ func (s *Server) serve(ctx, background context.Context) error {
 	s.laggards.update(starting, s.brokers(), s.peers)
 	s.awaitAdmin(starting)
 	s.awaitInitial(starting)
+	s.warnUnguarded()
 	failed := s.serveClients()
 	close(s.ready)
 	s.logger.Info("serving", "addr", s.Addr(), "node", s.node, "brokers", len(s.Image().Brokers))

@@ -15,8 +15,8 @@ func (e *examination) judge() []finding {
 	if !slices.ContainsFunc(e.doors, (*visit).served) {
 		return all
 	}
-	return slices.Concat(all, e.judgeAdvertised(), e.judgeNodes(), e.judgeReleases(), e.judgeHealth(), e.judgeDisks(),
-		e.judgePartitions(), e.judgeGroups(), e.judgeOwners())
+	return slices.Concat(all, e.judgeUnguarded(), e.judgeAdvertised(), e.judgeNodes(), e.judgeReleases(), e.judgeHealth(),
+		e.judgeDisks(), e.judgePartitions(), e.judgeGroups(), e.judgeOwners())
 }
 
 // judgeDoors looks at the addresses that the user has given. An address that fails is no more than a
@@ -60,6 +60,9 @@ func (e *examination) judgeDoors() []finding {
 func connectRemedy(address string, err error) string {
 	host, port, _ := net.SplitHostPort(address)
 	if unusable, ok := tlsRefusal(err); ok {
+		if unusable == errNoTLS {
+			return "if the node ran with --secure before, it is open to everybody now: start it with that flag; else " + unusable.hint
+		}
 		return unusable.hint
 	}
 	if _, ok := errors.AsType[*net.DNSError](err); ok {
