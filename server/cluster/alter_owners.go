@@ -1,6 +1,7 @@
 package cluster
 
 import (
+	"cmp"
 	"maps"
 	"slices"
 
@@ -60,14 +61,19 @@ func applyEdit(owners map[owner.Key]owner.Owner, edit *owner.Edit) {
 			withoutWorkers[key.Topic] = true
 		}
 	}
-	for _, key := range edit.Take {
-		if _, held := owners[owner.HoldOn(key.Topic)]; key.Kind == owner.Worker && !held {
+	for _, key := range edit.Begin {
+		delete(owners, key)
+	}
+	for _, key := range slices.Concat(edit.Begin, edit.Take) {
+		next := edit.By
+		holder, held := owners[owner.HoldOn(key.Topic)]
+		switch {
+		case key.Kind == owner.Hold:
+			next.Founder, withoutWorkers[key.Topic] = cmp.Or(holder.Founder, next.User), true
+		case key.Kind == owner.Worker && !held:
 			continue
 		}
-		owners[key] = edit.By
-		if key.Kind == owner.Hold {
-			withoutWorkers[key.Topic] = true
-		}
+		owners[key] = next
 	}
 	maps.DeleteFunc(owners, func(key owner.Key, _ owner.Owner) bool {
 		return key.Kind == owner.Worker && withoutWorkers[key.Topic]

@@ -10,6 +10,7 @@ import (
 
 	"balsa/raft"
 	"balsa/server/acl"
+	"balsa/server/internal/owner"
 )
 
 func value(s string) *string { return &s }
@@ -128,6 +129,12 @@ var goldenRecords = []struct {
 		"0f 01 20 0174 020708 0455736572 0161 0455736572 0162 01 0455736572 0163 02 8001 8201",
 	},
 	{"delegation token deleted", TokenDeleted{"t"}, "10 01 02 0174"},
+	{
+		"owner set",
+		ownerChanged{"g", owner.HoldOn("t"), &owner.Owner{User: acl.User("a"), Host: "h", Deleted: true, Founder: acl.User("b"), Since: 7}},
+		"11 01 1a 0167 01 0174 00 00 01 0455736572 0161 0168 02 0455736572 0162 07",
+	},
+	{"worker removed", ownerChanged{"g", owner.WorkerOn("t", acl.User("a")), nil}, "11 01 0d 0167 02 0174 0455736572 0161 00"},
 }
 
 func unhex(t testing.TB, s string) []byte {

@@ -159,10 +159,11 @@ func (l *fakeLog) elect() {
 
 // fixture is an Engine on a fakeLog, with one share group.
 type fixture struct {
-	t      *testing.T
-	log    *fakeLog
-	engine *Engine
-	config GroupConfig
+	t       *testing.T
+	log     *fakeLog
+	engine  *Engine
+	config  GroupConfig
+	version uint64 // of config
 
 	mu      sync.Mutex
 	now     time.Time
@@ -180,7 +181,7 @@ func newFixture(t *testing.T) *fixture {
 		config: GroupConfig{Policy: share.Policy{LockMs: 30_000, DeliveryLimit: 5, MaxLocks: 10_000}},
 	}
 	f.engine = New(t.Context(), Config{
-		Topic: "t", Log: f.log, IsQueue: func() bool { return true }, Delay: func() time.Duration { return 0 }, GroupConfig: func(string) GroupConfig { return f.config }, ConfigVersion: func() uint64 { return 1 },
+		Topic: "t", Log: f.log, IsQueue: func() bool { return true }, Delay: func() time.Duration { return 0 }, GroupConfig: func(string) GroupConfig { return f.config }, ConfigVersion: func() uint64 { return f.version },
 		WriteDeadLetters: func(_ context.Context, _ string, records []batch.Record) (int, error) {
 			f.mu.Lock()
 			defer f.mu.Unlock()

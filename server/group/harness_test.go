@@ -68,6 +68,7 @@ func (f *fakeTopics) Version() uint64 { return f.version }
 // harness is a shard without a cluster. It commits writes at once, or when the test says so.
 type harness struct {
 	rights  Rights // of all clients
+	keeper  Keeper // likewise
 	t       testing.TB
 	now     time.Time
 	config  Config
@@ -186,7 +187,7 @@ func (h *harness) advance(d time.Duration) {
 // arrives.
 func (h *harness) send(client string, req kmsg.Request) *kmsg.Response {
 	var answer kmsg.Response
-	h.leader.Handle(h.now, Client{ID: client, Host: "/127.0.0.1", Rights: h.rights}, req, func(r kmsg.Response) {
+	h.leader.Handle(h.now, Client{ID: client, Host: "/127.0.0.1", Rights: h.rights, Keeper: h.keeper}, req, func(r kmsg.Response) {
 		if answer != nil {
 			h.t.Errorf("%s: second answer %T to one request", client, r)
 		}

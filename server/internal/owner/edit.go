@@ -13,9 +13,10 @@ import (
 // group's resource in AlterConfigs or IncrementalAlterConfigs. So a config and its owner change
 // together, and a controller that knows no owners skips the field.
 type Edit struct {
-	// By becomes the owner of the keys in Take, and of the route if the request changes it.
-	By   Owner
-	Take []Key
+	// By becomes the owner of the keys in Begin and Take, and of the route if the request changes it.
+	By    Owner
+	Begin []Key // new holds, of which By is also the founder
+	Take  []Key
 	// Forget has holds to remove, with their workers. A hold stays if it has got a new owner since
 	// the version Seen of the metadata.
 	Forget []Key
@@ -29,7 +30,7 @@ const editTag = 10100
 func (e *Edit) Attach(tags *kmsg.Tags) {
 	var w wire.Encoder
 	e.By.Encode(&w)
-	for _, keys := range [][]Key{e.Take, e.Forget} {
+	for _, keys := range [][]Key{e.Begin, e.Take, e.Forget} {
 		w.Uvarint(uint64(len(keys)))
 		for _, k := range keys {
 			k.Encode(&w)
@@ -53,7 +54,7 @@ func decodeEdit(b []byte) (*Edit, error) {
 	const leastKey = 4
 	d := wire.Decoder{B: b}
 	e := &Edit{By: DecodeOwner(&d)}
-	for _, keys := range []*[]Key{&e.Take, &e.Forget} {
+	for _, keys := range []*[]Key{&e.Begin, &e.Take, &e.Forget} {
 		for range d.Count(leastKey) {
 			*keys = append(*keys, DecodeKey(&d))
 		}
@@ -69,13 +70,12 @@ func decodeEdit(b []byte) (*Edit, error) {
 func (k Key) Encode(w *wire.Encoder) {
 	w.U8(byte(k.Kind))
 	w.Str(k.Topic)
-	w.Str(k.User.Type)
-	w.Str(k.User.Name)
+	encodeUser(w, k.User)
 }
 
 // DecodeKey is the inverse of Key.Encode.
 func DecodeKey(d *wire.Decoder) Key {
-	k := Key{Kind: Kind(d.U8()), Topic: d.Str(), User: acl.Principal{Type: d.Str(), Name: d.Str()}}
+	k := Key{Kind: Kind(d.U8()), Topic: d.Str(), User: decodeUser(d)}
 	if k.Kind < Hold || k.Kind > Route {
 		d.Fail(fmt.Errorf("owned things of kind %d are not known to this release", k.Kind))
 	}
@@ -97,20 +97,28 @@ func (o Owner) Encode(w *wire.Encoder) {
 	if o.Deleted {
 		flags |= deletedFlag
 	}
-	w.Str(o.User.Type)
-	w.Str(o.User.Name)
+	encodeUser(w, o.User)
 	w.Str(o.Host)
 	w.U8(flags)
+	encodeUser(w, o.Founder)
 	w.Uvarint(o.Since)
 }
 
 // DecodeOwner is the inverse of Owner.Encode.
 func DecodeOwner(d *wire.Decoder) Owner {
-	o := Owner{User: acl.Principal{Type: d.Str(), Name: d.Str()}, Host: d.Str()}
+	o := Owner{User: decodeUser(d), Host: d.Str()}
 	flags := d.U8()
 	if flags&^(superFlag|deletedFlag) != 0 {
 		d.Fail(fmt.Errorf("the flags %#x of an owner are not known to this release", flags))
 	}
-	o.Super, o.Deleted, o.Since = flags&superFlag != 0, flags&deletedFlag != 0, d.Uvarint()
+	o.Super, o.Deleted = flags&superFlag != 0, flags&deletedFlag != 0
+	o.Founder, o.Since = decodeUser(d), d.Uvarint()
 	return o
 }
+
+func encodeUser(w *wire.Encoder, user acl.Principal) {
+	w.Str(user.Type)
+	w.Str(user.Name)
+}
+
+func decodeUser(d *wire.Decoder) acl.Principal { return acl.Principal{Type: d.Str(), Name: d.Str()} }

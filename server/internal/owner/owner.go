@@ -54,6 +54,8 @@ type Owner struct {
 	Super bool
 	// Deleted says that the user was deleted. A later user of the same name is another owner.
 	Deleted bool
+	// Founder is the user who began a hold. It stays when the hold gets another owner.
+	Founder acl.Principal
 	// Since is the version of the metadata at which the user became the owner.
 	Since uint64
 }

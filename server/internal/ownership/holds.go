@@ -33,39 +33,42 @@ func (g *Registry) Hold(ctx context.Context, by owner.Owner, use Use, group stri
 		if queue && r.standing(by, topic) == noStanding {
 			return refusef(read, topic, "A queue keeps its messages for its groups. To subscribe to %s needs READ on that topic.", topic)
 		}
-		take, err := g.takes(r, by, use, hold{group, topic})
-		if err != nil {
+		if err := g.plan(r, edit, use, hold{group, topic}); err != nil {
 			return err
 		}
-		if take {
-			edit.Take = append(edit.Take, owner.HoldOn(topic))
-		} else if use != Reset {
-			g.Work(by, group, topic)
-		}
 	}
-	if len(edit.Take) == 0 || !g.Enable(ctx) {
+	if len(edit.Begin)+len(edit.Take) == 0 || !g.Enable(ctx) {
 		return nil
 	}
 	return g.store(ctx, map[string]*owner.Edit{group: edit})
 }
 
-// takes says whether a caller becomes the owner of a hold: if the hold is new, or if the caller may
-// do more with the topic than the present owner. An administrator who only resets a group does not
-// bring a hold back that has ended.
-func (g *Registry) takes(r *Rule, by owner.Owner, use Use, h hold) (bool, error) {
-	holder, owned := r.image.Owners[h.group][owner.HoldOn(h.topic)]
-	better := r.standing(by, h.topic) > noStanding
+// plan adds a hold to the edit if the caller becomes its owner: if the hold is new, or if the caller
+// may do more with the topic than the present owner. An administrator who only resets a group does
+// not bring back a hold that has ended.
+func (g *Registry) plan(r *Rule, edit *owner.Edit, use Use, h hold) error {
+	key := owner.HoldOn(h.topic)
+	holder, owned := r.image.Owners[h.group][key]
+	present := noStanding
 	if owned {
-		better = r.standing(by, h.topic) > r.standing(holder, h.topic)
+		present = r.standing(holder, h.topic)
 	}
-	if owned && !better && holder.User == by.User && !holder.Deleted && !g.isUnused(h) {
-		return false, nil
+	better := r.standing(edit.By, h.topic) > present
+	if owned && !better && holder.User == edit.By.User && !holder.Deleted && !g.isUnused(h) {
+		return nil
 	}
-	exists, err := g.config.Groups.Holds(h.group, h.topic)
-	if err != nil {
-		return false, err
+	switch exists, err := g.config.Groups.Holds(h.group, h.topic); {
+	case err != nil:
+		return err
+	case !exists:
+		edit.Begin = append(edit.Begin, key)
+	case use == Reset:
+	case better:
+		edit.Take = append(edit.Take, key)
+	default:
+		g.Work(edit.By, h.group, h.topic)
 	}
-	return !exists || better && use != Reset, nil
+	return nil
 }
 
 // worker is a user who is to be stored as a worker of a hold.

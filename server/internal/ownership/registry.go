@@ -7,6 +7,7 @@ import (
 	"slices"
 	"strings"
 	"sync"
+	"sync/atomic"
 	"time"
 
 	"github.com/twmb/franz-go/pkg/kerr"
@@ -42,6 +43,7 @@ type Config struct {
 type Registry struct {
 	config  Config
 	workers chan worker // that Run is to store
+	latest  atomic.Pointer[Rule]
 
 	mu      sync.Mutex
 	waiting map[worker]struct{} // in workers, or being stored; guarded by mu
@@ -71,8 +73,12 @@ func (g *Registry) Rule() *Rule { return g.RuleAt(g.config.Image()) }
 
 // RuleAt returns the rule for a version of the metadata.
 func (g *Registry) RuleAt(image *cluster.Image) *Rule {
+	if latest := g.latest.Load(); latest != nil && latest.image == image {
+		return latest
+	}
 	r := &Rule{image: image, by: *g.config.Authorizer(), configs: g.config.Configs}
 	r.by.Bindings = image.ACLs
+	g.latest.Store(r)
 	return r
 }
 

@@ -8,6 +8,7 @@ package ownership
 
 import (
 	"fmt"
+	"sync"
 
 	"github.com/twmb/franz-go/pkg/kmsg"
 
@@ -26,11 +27,20 @@ const (
 	alterConfigs = kmsg.ACLOperationAlterConfigs
 )
 
-// Rule decides by one version of the metadata. It is immutable.
+// Rule decides by one version of the metadata. Safe for concurrent use.
 type Rule struct {
 	image   *cluster.Image
 	by      acl.Authorizer // with the ACLs of image
 	configs *cluster.Resolver
+
+	indexed sync.Once
+	backed  map[foundation]bool // an owner or a worker of theirs has a right; set by indexed
+}
+
+// foundation stands for the holds on a topic that one user has begun.
+type foundation struct {
+	topic   string
+	founder acl.Principal
 }
 
 // may says whether an owner may run an operation on a topic now.
@@ -68,10 +78,28 @@ func (r *Rule) standing(o owner.Owner, topic string) standing {
 }
 
 // Keeps says whether a group has an effect on what a queue keeps and deletes. It has while the
-// owner of its hold, or one of its workers, may read the queue.
+// owner of its hold, or one of its workers, has a right to the queue.
+//
+// The holds of one founder on a queue end together. Otherwise, after the creator of a fan-out queue
+// has left, the first group whose workers return would delete the messages of the others.
 func (r *Rule) Keeps(group, topic string) bool {
 	holder, owned := r.image.Owners[group][owner.HoldOn(topic)]
-	return !owned || r.standing(holder, topic) != noStanding || r.workers(group, topic) > 0
+	if !owned || r.standing(holder, topic) != noStanding {
+		return true
+	}
+	r.indexed.Do(r.findBacked)
+	return r.backed[foundation{topic, holder.Founder}]
+}
+
+func (r *Rule) findBacked() {
+	r.backed = map[foundation]bool{}
+	for _, owners := range r.image.Owners {
+		for key, o := range owners {
+			if key.Kind == owner.Hold && r.standing(o, key.Topic) != noStanding || key.Kind == owner.Worker && r.may(o, read, key.Topic) {
+				r.backed[foundation{key.Topic, owners[owner.HoldOn(key.Topic)].Founder}] = true
+			}
+		}
+	}
 }
 
 // workers counts the workers of a hold that may still read the topic.

@@ -1,0 +1,82 @@
+package delivery
+
+import (
+	"strings"
+	"testing"
+
+	"balsa/internal/deadletter"
+	"balsa/log/batch"
+	"balsa/server/internal/owner"
+	"balsa/server/share"
+)
+
+// judge changes the verdict about the fixture's group, as a change of the ACLs does.
+func (f *fixture) judge(v owner.Verdict) {
+	f.config.DeadLetterTopic, f.config.DeadLetterCopies, f.config.Verdict = "dead", true, v
+	f.version++
+	f.engine.Tick()
+	f.engine.background.Wait()
+}
+
+// written returns the values of the dead letters.
+func (f *fixture) written() (values []string) {
+	f.engine.background.Wait()
+	for _, l := range f.letters {
+		values = append(values, string(l.Value))
+	}
+	return values
+}
+
+func TestBlockedDeadLettersWait(t *testing.T) {
+	f := newFixture(t)
+	f.judge(owner.Verdict{Blocked: "no right to write"})
+	f.produce("rejected", "expired")
+	f.acquire("m", 1)
+	f.acknowledge("m", share.Reject, 0, 0, false)
+	if to := f.engine.Expire(ExpireArgs{Excess: 2}); to != 0 {
+		t.Errorf("the records below %d may be deleted", to)
+	}
+	f.want("while they are blocked", f.written())
+	f.judge(owner.Verdict{})
+	f.want("afterwards", f.written(), "rejected", "expired")
+}
+
+func TestExpiryDoesNotWaitForStrangers(t *testing.T) {
+	for _, v := range []owner.Verdict{{Dormant: true}, {Blocked: "no right to read", Unreadable: true}} {
+		f := newFixture(t)
+		f.judge(v)
+		f.produce("a", "b")
+		if to := f.engine.Expire(ExpireArgs{Excess: 2}); to != 2 {
+			t.Errorf("%+v: the records below %d may be deleted", v, to)
+		}
+		f.want("dead letters", f.written())
+	}
+}
+
+func TestDormantGroup(t *testing.T) {
+	f := newFilterFixture(t)
+	f.produce("b", "b", "a")
+	f.judge(owner.Verdict{Dormant: true})
+	f.engine.PassUnwanted()
+	if starts := f.engine.Starts(); len(starts) > 0 {
+		t.Errorf("the queue keeps records from %v on", starts)
+	}
+	f.wantProgress("its count tells nothing about the records", 3, "")
+}
+
+func TestOnlyTheBrokerWritesHeadersOfADeadLetter(t *testing.T) {
+	w := deadLetterBatch{engine: newFixture(t).engine, group: "g", config: GroupConfig{
+		DeadLetterCopies: true, Verdict: owner.Verdict{Redirected: true, Queue: "home"},
+	}}
+	letter := w.letter(&batch.Record{Headers: []batch.RecordHeader{
+		{Key: []byte(deadletter.TopicHeader), Value: []byte("forged")}, {Key: []byte("own"), Value: []byte("kept")},
+	}}, &share.Run{})
+	var got []string
+	for _, h := range letter.Headers {
+		got = append(got, strings.TrimPrefix(string(h.Key), deadletter.HeaderPrefix)+"="+string(h.Value))
+	}
+	const want = "topic=t partition=0 offset=0 group=g delivery.count=0 message=%s queue=home timestamp=1700000000000 own=kept"
+	if all := strings.Join(got, " "); all != strings.Replace(want, "%s", new(share.Run).Reason.String(), 1) {
+		t.Errorf("the headers are %s", all)
+	}
+}

@@ -1,0 +1,77 @@
+package partition
+
+import (
+	"bytes"
+	"errors"
+	"fmt"
+	"reflect"
+	"slices"
+	"testing"
+	"time"
+
+	"balsa/internal/deadletter"
+	"balsa/log/batch"
+	"balsa/server/cluster"
+)
+
+// validateAs validates records for a client that may write only to the topic own.
+func validateAs(t *testing.T, records []batch.Record, o batch.BuildOptions) (sent, stored batch.Batch, err error) {
+	t.Helper()
+	p := &Partition{slots: make(chan struct{}, 1), now: time.Now}
+	p.config.Store(&cluster.TopicConfig{CleanupAck: true})
+	if sent, err = batch.BuildRecords(records, o); err != nil {
+		t.Fatal(err)
+	}
+	stored, _, err = p.validate(sent, produceLimits{mayWrite: func(topic string) bool { return topic == "own" }})
+	return sent, stored, err
+}
+
+func posing(value []byte, name, topic string) batch.Record {
+	return batch.Record{Value: value, Headers: []batch.RecordHeader{{Key: []byte("null")}, {Key: []byte(name), Value: []byte(topic)}}}
+}
+
+func TestPosingLettersAreMarked(t *testing.T) {
+	large := bytes.Repeat([]byte("x"), 1<<20) // is validated piece by piece if it is compressed
+	mark := batch.RecordHeader{Key: []byte(deadletter.UnverifiedHeader), Value: []byte("true")}
+	for _, codec := range []batch.Codec{batch.CodecNone, batch.CodecGzip, batch.CodecSnappy, batch.CodecLZ4, batch.CodecZstd} {
+		for i, poser := range []batch.Record{posing(nil, deadletter.TopicHeader, "pay"), posing(large, deadletter.QueueHeader, "pay")} {
+			t.Run(fmt.Sprint(codec, i), func(t *testing.T) {
+				want := []batch.Record{{Key: []byte{}, Value: []byte("plain"), Timestamp: 7}, poser}
+				o := batch.BuildOptions{Codec: codec, Transactional: true, Producer: &batch.Producer{ID: 3, Epoch: 4, Sequence: 5}}
+				_, stored, err := validateAs(t, want, o)
+				if err != nil {
+					t.Fatal(err)
+				}
+				if h := stored.Header(); h.Codec() != codec || !h.IsTransactional() || h.ProducerID != 3 || h.ProducerEpoch != 4 || h.BaseSequence != 5 {
+					t.Errorf("the header is %+v", h)
+				}
+				want[1].Headers = slices.Insert(slices.Clone(poser.Headers), 0, mark)
+				var got []batch.Record
+				all := stored.Records(batch.DefaultMaxInflate)
+				defer all.Close()
+				for all.Next() {
+					got = append(got, cloneRecord(new(all.Record())))
+				}
+				if !reflect.DeepEqual(got, want) {
+					t.Errorf("stored %.200v", fmt.Sprint(got))
+				}
+			})
+		}
+	}
+}
+
+func TestHonestLettersAreStoredAsSent(t *testing.T) {
+	marked := posing(nil, deadletter.TopicHeader, "pay")
+	marked.Headers[0].Key = []byte(deadletter.UnverifiedHeader)
+	sent, stored, err := validateAs(t, []batch.Record{posing(nil, deadletter.TopicHeader, "own"), posing(nil, "topic", "pay"), marked}, batch.BuildOptions{})
+	if err != nil || &stored[0] != &sent[0] {
+		t.Errorf("the batch is copied or refused: %v", err)
+	}
+}
+
+func TestPosingLettersAreLimited(t *testing.T) {
+	records := []batch.Record{posing(make([]byte, maxMarkedBytes), deadletter.TopicHeader, "pay")}
+	if _, _, err := validateAs(t, records, batch.BuildOptions{Codec: batch.CodecLZ4}); !errors.Is(err, batch.ErrTooLarge) {
+		t.Errorf("got %v", err)
+	}
+}
