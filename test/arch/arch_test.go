@@ -121,6 +121,7 @@ var layers = map[string]int{
 	"internal/invariant":   0,
 	"internal/levenshtein": 0,
 	"internal/pattern":     0,
+	"internal/safetext":    0,
 	"internal/sendfile":    0,
 	"internal/testcert":    0,
 	"internal/timers":      0,
