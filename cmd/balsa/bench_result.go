@@ -58,7 +58,7 @@ func (o *benchOptions) measure(
 		return err
 	}
 	m := newMeter()
-	stop := m.showProgress(ctx, std.err, o.Quiet, o.Records)
+	stop := m.showProgress(ctx, verbatim(std.err), o.Quiet, o.Records)
 	err = run(m)
 	stop()
 	if err != nil {

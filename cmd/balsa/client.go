@@ -162,6 +162,9 @@ func brokerAddresses(list []string) ([]string, error) {
 		if address == "" {
 			continue
 		}
+		if strings.Contains(address, "@") { // the error must not repeat a password
+			return nil, usagef("write --brokers host:port; --as names the user", "a broker address cannot have a user or a password before an @")
+		}
 		if host := strings.Trim(address, "[]"); !strings.Contains(address, ":") || net.ParseIP(host) != nil {
 			address = net.JoinHostPort(host, "9092")
 		}

@@ -51,7 +51,13 @@ func (c *clientConfigCmd) Run(ctx context.Context, std *streams) error {
 	if err := s.readCertificates(c); err != nil {
 		return err
 	}
-	_, err = fmt.Fprint(std.out, s.text(c.Client))
+	for _, setting := range s.properties() {
+		if c.Client == "librdkafka" && !fitsLibrdkafka(setting[1]) {
+			return failf("change it, or set it in the program: `balsa client-config python` shows how",
+				"a file for librdkafka cannot have this %s: it has a control character, or a space at its start or end", setting[0])
+		}
+	}
+	_, err = fmt.Fprint(verbatim(std.out), s.text(c.Client))
 	return err
 }
 
@@ -70,13 +76,13 @@ func (s *clientSettings) readCertificates(c *clientConfigCmd) error {
 		return err
 	}
 	p = cmp.Or(p, &profile{})
-	s.ca = p.CA
+	s.ca = embeddable(p.CA)
 	if c.CAFile != "" {
 		text, err := readTextFile(c.CAFile)
 		if err != nil {
 			return err
 		}
-		s.ca = string(text)
+		s.ca = embeddable(string(text))
 	}
 	s.certFile = cmp.Or(c.CertFile, p.file(p.CertFile))
 	s.keyFile = cmp.Or(c.KeyFile, p.file(p.KeyFile), s.certFile)
@@ -123,7 +129,7 @@ func (s *clientSettings) text(client string) string {
 func (s *clientSettings) java() string {
 	var b strings.Builder
 	property := func(name, value string) {
-		fmt.Fprintf(&b, "%s=%s\n", name, strings.NewReplacer(`\`, `\\`, "\n", "\\n\\\n").Replace(strings.TrimSpace(value)))
+		fmt.Fprintf(&b, "%s=%s\n", name, propertyValue(value))
 	}
 	property("bootstrap.servers", strings.Join(s.brokers, ","))
 	property("security.protocol", s.protocol())
@@ -135,7 +141,6 @@ func (s *clientSettings) java() string {
 		property("ssl.keystore.type", "PEM")
 		property("ssl.keystore.location", s.certFile)
 	}
-	quote := strings.NewReplacer(`\`, `\\`, `"`, `\"`)
 	switch s.mechanism {
 	case "":
 	case oauthBearer:
@@ -147,8 +152,8 @@ func (s *clientSettings) java() string {
 			module = "plain.Plain"
 		}
 		property("sasl.mechanism", s.mechanism)
-		property("sasl.jaas.config", fmt.Sprintf(`org.apache.kafka.common.security.%sLoginModule required username="%s" password="%s";`,
-			module, quote.Replace(s.user), quote.Replace(s.password)))
+		property("sasl.jaas.config", fmt.Sprintf(`org.apache.kafka.common.security.%sLoginModule required username=%s password=%s;`,
+			module, jaasString(s.user), jaasString(s.password)))
 	}
 	return b.String()
 }
@@ -206,16 +211,17 @@ func (s *clientSettings) node() string {
 			fmt.Fprintf(&b, "    ca: [`%s`],\n", strings.TrimSpace(s.ca))
 		}
 		if s.certFile != "" {
-			fmt.Fprintf(&b, "    cert: fs.readFileSync(%q),\n    key: fs.readFileSync(%q),\n", s.certFile, s.keyFile)
+			fmt.Fprintf(&b, "    cert: fs.readFileSync(%s),\n    key: fs.readFileSync(%s),\n", javaScriptString(s.certFile), javaScriptString(s.keyFile))
 		}
 		b.WriteString("  },\n")
 	}
 	switch s.mechanism {
 	case "":
 	case oauthBearer:
-		fmt.Fprintf(&b, "  sasl: { mechanism: 'oauthbearer', oauthBearerProvider: async () => ({ value: %q }) },\n", s.password)
+		fmt.Fprintf(&b, "  sasl: { mechanism: 'oauthbearer', oauthBearerProvider: async () => ({ value: %s }) },\n", javaScriptString(s.password))
 	default:
-		fmt.Fprintf(&b, "  sasl: { mechanism: '%s', username: %q, password: %q },\n", strings.ToLower(s.mechanism), s.user, s.password)
+		fmt.Fprintf(&b, "  sasl: { mechanism: '%s', username: %s, password: %s },\n",
+			strings.ToLower(s.mechanism), javaScriptString(s.user), javaScriptString(s.password))
 	}
 	b.WriteString("});\n") // without the semicolon, a bracket on the next line would be a call
 	return b.String()

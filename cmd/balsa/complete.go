@@ -13,6 +13,7 @@ import (
 
 	"github.com/alecthomas/kong"
 
+	"balsa/internal/safetext"
 	"balsa/protocol/queue"
 )
 
@@ -40,10 +41,11 @@ func (c *completeCmd) Run(ctx context.Context, std *streams, running *kong.Conte
 	for _, word := range line.next(ctx, typed) {
 		switch {
 		case !strings.HasPrefix(word.text, typed):
+		case !safetext.Plain(word.text): // it would steer the terminal, or become several words
 		case word.help == "":
 			fmt.Fprintln(std.out, word.text)
 		default:
-			fmt.Fprintf(std.out, "%s\t%s\n", word.text, firstLine(word.help))
+			fmt.Fprintf(verbatim(std.out), "%s\t%s\n", word.text, firstLine(word.help))
 		}
 	}
 	return nil
@@ -155,7 +157,7 @@ func (l *commandLine) values(ctx context.Context, flag *kong.Value, prefix strin
 	}
 	var words []candidate
 	for _, value := range names {
-		if value != "" {
+		if value != "" && (prefix != "" || flag.Enum != "" || !strings.HasPrefix(value, "-")) {
 			words = append(words, candidate{prefix + value, ""})
 		}
 	}
@@ -178,9 +180,11 @@ func (l *commandLine) names(ctx context.Context) []candidate {
 	default:
 		names = l.ask(ctx, l.command.Parent.Name)
 	}
-	words := make([]candidate, len(names))
-	for i, name := range names {
-		words[i].text = name
+	var words []candidate
+	for _, name := range names {
+		if !strings.HasPrefix(name, "-") { // the command would take it for a flag
+			words = append(words, candidate{name, ""})
+		}
 	}
 	return words
 }

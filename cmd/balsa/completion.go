@@ -22,15 +22,16 @@ func (c *completionCmd) Help() string {
 
 // Run prints the script.
 func (c *completionCmd) Run(std *streams) error {
-	_, err := fmt.Fprint(std.out, completionScripts[c.Shell])
+	_, err := fmt.Fprint(verbatim(std.out), completionScripts[c.Shell])
 	return err
 }
 
 // Each script passes the words up to the cursor, and completes names of files if `balsa complete`
 // prints nothing. Bash also breaks words at = and :, for example --brokers=localhost:9092 into five
 // parts. So its script joins parts without a space between them, and removes all but the last part
-// from the completions. Zsh sources the script, or loads it as a function from its fpath at the first
-// use: then the script itself has to complete, too.
+// from the completions. Unlike the other shells, bash does not quote a completion. So its script does,
+// and removes the backslashes from the word at the cursor. Zsh sources the script, or loads it as a
+// function from its fpath at the first use: then the script itself has to complete, too.
 var completionScripts = map[string]string{
 	"bash": `_balsa() {
 	local line part rest=$COMP_LINE before
@@ -43,12 +44,14 @@ var completionScripts = map[string]string{
 		fi
 		rest=${rest#*"$part"}
 	done
-	before=${words[${#words[@]}-1]}
+	IFS= read before <<<"${words[${#words[@]}-1]}"
+	words[${#words[@]}-1]=$before
 	before=${before%"${before##*[=:]}"}
 	COMPREPLY=()
 	while IFS= read -r line; do
 		line=${line%%$'\t'*}
-		COMPREPLY+=("${line#"$before"}")
+		printf -v line %q "${line#"$before"}"
+		COMPREPLY+=("$line")
 	done < <(balsa complete -- "${words[@]:1}" 2>/dev/null)
 }
 complete -o default -F _balsa balsa
@@ -90,7 +93,7 @@ type helpCmd struct {
 // Run prints the help of the command.
 func (c *helpCmd) Run(running *kong.Context, std *streams) error {
 	if c.Man {
-		return printManual(std.out, running.Model)
+		return printManual(verbatim(std.out), running.Model)
 	}
 	command, err := kong.Trace(running.Kong, c.Command)
 	if err != nil {

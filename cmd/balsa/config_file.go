@@ -2,6 +2,7 @@ package main
 
 import (
 	"bytes"
+	"errors"
 	"fmt"
 	"io"
 	"os"
@@ -10,7 +11,6 @@ import (
 	"strings"
 	"unicode/utf8"
 
-	"github.com/goccy/go-yaml"
 	"github.com/goccy/go-yaml/ast"
 	"github.com/goccy/go-yaml/parser"
 )
@@ -31,9 +31,19 @@ func readConfigFile(path string) (map[string]given, error) {
 	if err != nil {
 		return nil, usagef("", "configuration file: %w", err)
 	}
+	values, err := parseConfig(text, path)
+	if line := firstProperty(text); err != nil && line > 0 {
+		return nil, usagef("write `name: value` in place of name=value; `balsa server --print-config` prints a file with all settings",
+			"configuration file %s, line %d: this looks like a Java properties file, such as Kafka's server.properties, but balsa reads YAML", path, line)
+	}
+	return values, err
+}
+
+// parseConfig reads the settings in the text of a file.
+func parseConfig(text []byte, path string) (map[string]given, error) {
 	file, err := parser.ParseBytes(text, 0)
 	if err != nil {
-		return nil, usagef("write one `name: value` to a line, without tabs", "configuration file %s: %s", path, yaml.FormatError(err, false, true))
+		return nil, usagef("write one `name: value` to a line, without tabs", "configuration file %s, %w", path, yamlProblem(err))
 	}
 	values := map[string]given{}
 	for _, document := range file.Docs {
@@ -60,7 +70,7 @@ func readConfigFile(path string) (map[string]given, error) {
 			}
 			value, err := valueOf(entry.Value)
 			if err == nil && strings.ContainsRune(fmt.Sprint(value), utf8.RuneError) { // the parser replaces invalid bytes by it
-				err = fmt.Errorf("%s is not UTF-8: save the file as UTF-8", value)
+				err = errors.New("the value is not UTF-8: save the file as UTF-8")
 			}
 			if err != nil {
 				return nil, usagef("see `balsa server --help`", "configuration: %s: %w (%s)", name, err, place)
@@ -103,8 +113,8 @@ func topLevel(body ast.Node) ([]*ast.MappingValueNode, error) {
 	case *ast.MappingValueNode:
 		return []*ast.MappingValueNode{node}, nil
 	}
-	token := body.GetToken()
-	return nil, fmt.Errorf("line %d: %q is not a setting", token.Position.Line, token.Value)
+	// The error leaves the text out: it is the whole file if that is not YAML, and can be secret.
+	return nil, fmt.Errorf("line %d: this is not a setting", body.GetToken().Position.Line)
 }
 
 // valueOf returns the text of a value, a list of texts, or nil where there is none.
@@ -139,6 +149,9 @@ func settingOf(name, place string) (string, error) {
 	plain := strings.NewReplacer("_", "-", ".", "-").Replace(strings.ToLower(strings.TrimSpace(name)))
 	if slices.Contains(known, plain) {
 		return plain, nil
+	}
+	if !keyName.MatchString(strings.ReplaceAll(name, " ", "-")) {
+		return "", usagef("write one `name: value` to a line", "%s: this is not a setting", place)
 	}
 	return "", unknownSetting(fmt.Sprintf("%s: unknown key %s", place, name), plain, "", known)
 }

@@ -9,7 +9,6 @@ import (
 	"strings"
 
 	"github.com/alecthomas/kong"
-	"github.com/goccy/go-yaml"
 
 	"balsa/protocol/queue"
 	"balsa/server"
@@ -84,7 +83,7 @@ func (c *initialConfig) print(w io.Writer) error {
 	if len(c.lines) == 0 {
 		return nil
 	}
-	text, err := yaml.Marshal(c.lines)
+	text, err := marshalYAML(c.lines)
 	if err == nil {
 		_, err = w.Write(text)
 	}

@@ -63,7 +63,7 @@ func (c *consumeCmd) Run(ctx context.Context, std *streams) error {
 		return err
 	}
 	defer client.Close()
-	out := bufio.NewWriterSize(std.out, 64<<10)
+	out := bufio.NewWriterSize(verbatim(std.out), 64<<10)
 	loop := consumeLoop{client: client, out: out, print: print, progress: progress, group: c.Group != "", left: c.Max, follow: follow}
 	if c.Max == 0 {
 		loop.left = -1

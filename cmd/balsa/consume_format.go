@@ -2,7 +2,6 @@ package main
 
 import (
 	"bufio"
-	"encoding/json"
 	"io"
 	"strconv"
 	"strings"
@@ -207,9 +206,7 @@ func newJSONRecord(record *kgo.Record) jsonRecord {
 
 // printLine writes a document on one line.
 func printLine(w io.Writer, line any) error {
-	encoder := json.NewEncoder(w)
-	encoder.SetEscapeHTML(false)
-	return encoder.Encode(line)
+	return jsonEncoder(w).Encode(line)
 }
 
 func textOrBase64(b []byte) (text *string, encoded []byte) {

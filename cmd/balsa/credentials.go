@@ -15,6 +15,8 @@ import (
 	"github.com/twmb/franz-go/pkg/sasl/plain"
 	"github.com/twmb/franz-go/pkg/sasl/scram"
 	"golang.org/x/term"
+
+	"balsa/internal/safetext"
 )
 
 // credentials are the flags that say who the user is, and how the brokers prove who they are. What
@@ -125,7 +127,7 @@ func askSecret(question string) (string, error) {
 		return "", errors.New("there is no terminal to ask at")
 	}
 	defer func() { _ = terminal.Close() }()
-	fmt.Fprint(terminal, question+": ")
+	fmt.Fprint(terminal, safetext.Line(question)+": ")
 	secret, err := term.ReadPassword(int(terminal.Fd()))
 	fmt.Fprintln(terminal)
 	if err == nil && len(secret) == 0 {

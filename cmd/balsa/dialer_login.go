@@ -15,6 +15,8 @@ import (
 	"github.com/twmb/franz-go/pkg/kerr"
 	"github.com/twmb/franz-go/pkg/kgo"
 	"github.com/twmb/franz-go/pkg/kmsg"
+
+	"balsa/internal/safetext"
 )
 
 // loginHook notices that a broker closes connections without an answer. It does so if it wants a
@@ -117,7 +119,7 @@ func (c connector) loginError(ctx context.Context, id *identity, address string,
 func (id *identity) refused(address, from string) error {
 	return &commandError{
 		err:  fmt.Errorf("%s refuses user %s%s: the name or the password is wrong: %w", address, id.user, from, kerr.SaslAuthenticationFailed),
-		hint: "an administrator sets a new password with `balsa user password " + id.user + "`", code: exitFailed,
+		hint: "an administrator sets a new password with `balsa user password " + safetext.Arguments(id.user) + "`", code: exitFailed,
 	}
 }
 

@@ -4,8 +4,6 @@ import (
 	"context"
 	"fmt"
 	"io"
-	"strings"
-	"unicode"
 )
 
 type doctorCmd struct {
@@ -69,25 +67,15 @@ var findingMarks = map[findingStatus]string{isFine: "✓", isWarning: "!", isFau
 
 func (d *diagnosis) print(w io.Writer) error {
 	for _, f := range d.Checks {
-		lines := fmt.Sprintf("%s %-11s %s\n", findingMarks[f.Status], f.Check, printable(f.Text))
-		if f.Remedy != "" {
-			lines += fmt.Sprintf("%14sremedy: %s\n", "", printable(f.Remedy))
+		_, err := fmt.Fprintf(w, "%s %-11s %s\n", findingMarks[f.Status], f.Check, f.Text)
+		if err == nil && f.Remedy != "" {
+			_, err = fmt.Fprintf(w, "%14sremedy: %s\n", "", f.Remedy)
 		}
-		if _, err := io.WriteString(w, lines); err != nil {
+		if err != nil {
 			return fmt.Errorf("write the result: %w", err)
 		}
 	}
 	return nil
-}
-
-// printable replaces control characters, because names come from others.
-func printable(text string) string {
-	return strings.Map(func(r rune) rune {
-		if unicode.IsControl(r) {
-			return unicode.ReplacementChar
-		}
-		return r
-	}, text)
 }
 
 // conclude returns the findings of a check, or one finding with the text fine if there are none.

@@ -7,6 +7,8 @@ import (
 	"slices"
 	"strings"
 	"syscall"
+
+	"balsa/internal/safetext"
 )
 
 // judge returns the findings in the order in which a client would meet the faults.
@@ -66,7 +68,7 @@ func connectRemedy(address string, err error) string {
 		return unusable.hint
 	}
 	if _, ok := errors.AsType[*net.DNSError](err); ok {
-		return fmt.Sprintf("correct the name, or add it to the DNS or to /etc/hosts: `getent hosts %s` must print its address", quoteWord(host))
+		return fmt.Sprintf("correct the name, or add it to the DNS or to /etc/hosts: `getent hosts %s` must print its address", safetext.Word(host))
 	}
 	timeout, ok := errors.AsType[net.Error](err)
 	switch {

@@ -10,6 +10,8 @@ import (
 
 	"github.com/twmb/franz-go/pkg/kadm"
 	"github.com/twmb/franz-go/pkg/kgo"
+
+	"balsa/internal/safetext"
 )
 
 // idleGroup is a consumer group or queue without members for which records wait.
@@ -48,7 +50,7 @@ func (e *examination) judgeGroups() []finding {
 	var waiting, names []string
 	for _, g := range e.idle {
 		if g.lag > 0 {
-			waiting, names = append(waiting, fmt.Sprintf("%s (%d)", g.name, g.lag)), append(names, quoteWord(g.name))
+			waiting, names = append(waiting, fmt.Sprintf("%s (%d)", g.name, g.lag)), append(names, g.name)
 		}
 	}
 	switch {
@@ -63,6 +65,6 @@ func (e *examination) judgeGroups() []finding {
 	if more := len(waiting) - shown; more > 0 {
 		waiting, names = append(waiting[:shown], fmt.Sprintf("and %d more", more)), names[:shown]
 	}
-	return conclude("groups", "", []finding{warningf("start their consumers; `balsa group describe "+strings.Join(names, " ")+"` shows where they stopped",
+	return conclude("groups", "", []finding{warningf("start their consumers; `balsa group describe "+safetext.Arguments(names...)+"` shows where they stopped",
 		"records wait for groups without consumers: %s", strings.Join(waiting, ", "))})
 }

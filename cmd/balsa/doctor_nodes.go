@@ -7,6 +7,7 @@ import (
 	"strings"
 	"time"
 
+	"balsa/internal/safetext"
 	"balsa/protocol"
 )
 
@@ -108,7 +109,7 @@ func (e *examination) judgeFeatures() []finding {
 	if used == 0 || used >= possible {
 		return nil
 	}
-	return []finding{warningf("finish the upgrade: `kafka-features.sh --bootstrap-server "+e.nodes[0].address+" upgrade --release-version VERSION`",
+	return []finding{warningf("finish the upgrade: `kafka-features.sh --bootstrap-server "+safetext.Word(e.nodes[0].address)+" upgrade --release-version VERSION`",
 		"the nodes support level %d of %s, but the cluster uses %d", possible, feature, used)}
 }
 
@@ -126,7 +127,7 @@ func (e *examination) judgeHealth() []finding {
 	case len(all) == 0 && forbidden:
 		return []finding{{
 			Check: "health", Status: isUnknown, Text: "clocks, fsync times and descriptors: this user may not ask for them",
-			Remedy: "`balsa acl add --user " + quoteWord(e.user) + " --allow describe --cluster`",
+			Remedy: "`balsa acl add " + safetext.Flag("--user", e.user) + " --allow describe --cluster`",
 		}}
 	case len(all) == 0:
 		return []finding{{Check: "health", Status: isUnknown, Text: "clocks, fsync times and descriptors: these brokers do not tell"}}

@@ -11,6 +11,7 @@ import (
 	"github.com/twmb/franz-go/pkg/kerr"
 	"github.com/twmb/franz-go/pkg/kgo"
 
+	"balsa/internal/safetext"
 	"balsa/protocol/queue"
 )
 
@@ -51,7 +52,7 @@ func usagef(hint, format string, args ...any) error {
 	return &commandError{err: fmt.Errorf(format, args...), hint: hint, code: exitUsage}
 }
 
-// report prints err and returns its exit code.
+// report prints err without the secrets in it, and returns its exit code.
 func report(w io.Writer, err error) exitCode {
 	if err == nil {
 		return exitOK
@@ -65,12 +66,12 @@ func report(w io.Writer, err error) exitCode {
 		fmt.Fprintln(w, "balsa: interrupted")
 		return code
 	case exitNothing: // not an error
-		fmt.Fprintf(w, "%v\n", err)
+		fmt.Fprintln(w, safetext.Error(err))
 		return code
 	}
-	fmt.Fprintf(w, "balsa: error: %v\n", err)
+	fmt.Fprintf(verbatim(w), "balsa: error: %s\n", safetext.Error(err))
 	if hint != "" {
-		fmt.Fprintf(w, "hint: %s\n", hint)
+		fmt.Fprintf(w, "hint: %s\n", safetext.WithoutSecrets(safetext.Line(hint)))
 	}
 	return code
 }

@@ -9,6 +9,8 @@ import (
 	"time"
 
 	"github.com/twmb/franz-go/pkg/kadm"
+
+	"balsa/internal/safetext"
 )
 
 type groupResetCmd struct {
@@ -64,7 +66,7 @@ func (c *groupResetCmd) Run(ctx context.Context, std *streams) error {
 		return err
 	}
 	if len(group.Members) > 0 {
-		return failf("stop its consumers first; `balsa group describe "+c.Group+"` shows them",
+		return failf("stop its consumers first; `balsa group describe "+safetext.Arguments(c.Group)+"` shows them",
 			"group %s has %s, which would overwrite the reset", c.Group, plural(int64(len(group.Members)), "member"))
 	}
 	if c.Execute {

@@ -9,7 +9,6 @@ import (
 	"context"
 	"errors"
 	"fmt"
-	"io"
 	"os"
 	"os/signal"
 	"reflect"
@@ -45,13 +44,6 @@ type cli struct {
 	ShowVersion versionFlag   `name:"version" help:"Print the version."`
 }
 
-// streams are the three standard streams, replaced in tests.
-type streams struct {
-	in  io.Reader
-	out io.Writer
-	err io.Writer
-}
-
 func main() {
 	// The first signal asks for a graceful end through the context. A second one gets the default
 	// action, because someone who presses Ctrl-C twice wants the process gone.
@@ -83,7 +75,7 @@ func run(ctx context.Context, args []string, std *streams) (code exitCode) {
 		kong.Exit(func(code int) { panic(parsed{code}) }),
 		kong.ConfigureHelp(kong.HelpOptions{Compact: true, FlagsLast: true, WrapUpperBound: 110}),
 		kong.BindTo(ctx, (*context.Context)(nil)),
-		kong.Bind(std),
+		kong.Bind(std.guarded()),
 		durationFlags(),
 	)
 	if err != nil {

@@ -4,11 +4,14 @@ import (
 	"encoding/json"
 	"fmt"
 	"io"
+	"slices"
 	"strconv"
 	"strings"
 
 	"github.com/jedib0t/go-pretty/v6/table"
 	"github.com/jedib0t/go-pretty/v6/text"
+
+	"balsa/internal/safetext"
 )
 
 // output is embedded by every command that prints a result.
@@ -18,10 +21,16 @@ type output struct {
 
 func (o *output) json() bool { return o.Output == "json" }
 
+// jsonEncoder returns the encoder for all output in JSON.
+func jsonEncoder(w io.Writer) *json.Encoder {
+	encoder := json.NewEncoder(safetext.JSONWriter{W: verbatim(w)})
+	encoder.SetEscapeHTML(false)
+	return encoder
+}
+
 // printJSON writes one indented document.
 func printJSON(w io.Writer, document any) error {
-	encoder := json.NewEncoder(w)
-	encoder.SetEscapeHTML(false)
+	encoder := jsonEncoder(w)
 	encoder.SetIndent("", "  ")
 	if err := encoder.Encode(document); err != nil {
 		return fmt.Errorf("write JSON: %w", err)
@@ -57,7 +66,13 @@ func (g *grid) write(w io.Writer) error {
 	}
 	t.SetColumnConfigs(columns)
 	for _, row := range g.rows {
-		t.AppendRow(table.Row(row))
+		cells := slices.Clone(row)
+		for i, cell := range row { // escaped here, because the layout depends on their widths
+			if written := fmt.Sprint(cell); !safetext.Plain(written) {
+				cells[i] = safetext.Line(written)
+			}
+		}
+		t.AppendRow(cells)
 	}
 	for line := range strings.Lines(t.Render()) {
 		if _, err := fmt.Fprintln(w, strings.TrimRight(line, " \n")); err != nil {

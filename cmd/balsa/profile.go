@@ -14,6 +14,8 @@ import (
 	"strings"
 
 	"github.com/goccy/go-yaml"
+
+	"balsa/internal/safetext"
 )
 
 // profile is a file that says how to connect to one cluster. It holds passwords, so nobody but its
@@ -194,11 +196,11 @@ func readProfile(path string) (*profile, error) {
 	}
 	p := &profile{}
 	if err := yaml.UnmarshalWithOptions(text, p, yaml.Strict()); err != nil && len(text) > 0 {
-		return nil, usagef("`balsa profile save` writes one", "profile %s: %s", path, yaml.FormatError(err, false, false))
+		return nil, usagef("`balsa profile save` writes one", "profile %s, %w", path, yamlProblem(err))
 	}
 	p.path, p.name = path, strings.TrimSuffix(filepath.Base(path), profileSuffix)
 	if secret := p.Password != "" || len(p.OtherUsers) > 0; secret && readableByOthers(info) {
-		return nil, usagef("chmod 600 "+path, "others can read the passwords in profile %s", path)
+		return nil, usagef("chmod 600 "+safetext.Word(path), "others can read the passwords in profile %s", path)
 	}
 	return p, nil
 }
@@ -211,9 +213,14 @@ func readableByOthers(info fs.FileInfo) bool {
 
 // write replaces the file of the profile.
 func (p *profile) write() error {
-	text, err := yaml.MarshalWithOptions(p, yaml.UseLiteralStyleIfMultiline(true))
+	text, err := marshalYAML(p, yaml.UseLiteralStyleIfMultiline(true))
 	if err != nil {
 		return fmt.Errorf("write profile: %w", err)
+	}
+	// A file that cannot be read would stop every command, and lose the other passwords.
+	var read profile
+	if yaml.Unmarshal(text, &read) != nil || read.User != p.User || read.Password != p.Password || !maps.Equal(read.OtherUsers, p.OtherUsers) {
+		return fmt.Errorf("profile %s cannot keep this user and password: use UTF-8 without control characters", p.path)
 	}
 	return writePrivate(p.path, text)
 }

@@ -10,6 +10,7 @@ import (
 	"github.com/twmb/franz-go/pkg/kadm"
 	"github.com/twmb/franz-go/pkg/kgo"
 
+	"balsa/internal/safetext"
 	"balsa/protocol/queue"
 )
 
@@ -90,7 +91,7 @@ func queueHint(err error) string {
 		return "`balsa topic alter " + other.Topic + " --config cleanup.policy=ack` makes it one"
 	}
 	if group, ok := errors.AsType[*queue.GroupError](err); ok {
-		hint := fmt.Sprintf("`balsa queue create %s --if-not-exists --group %s` makes it keep them from now on", group.Queue, group.Group)
+		hint := fmt.Sprintf("`balsa queue create %s --if-not-exists %s` makes it keep them from now on", group.Queue, safetext.Flag("--group", group.Group))
 		if len(group.Groups) > 0 {
 			hint = fmt.Sprintf("its groups are %s; %s", strings.Join(group.Groups, ", "), hint)
 		}

@@ -141,15 +141,15 @@ func (c *queueCreateCmd) print(std *streams, created queue.Created) {
 	if created.Existed {
 		what = "queue " + created.Name + " already exists"
 	}
-	fmt.Fprintf(std.out, "%s: %s, %s each", what,
+	line := fmt.Sprintf("%s: %s, %s each", what,
 		plural(int64(created.Partitions), "partition"), plural(int64(created.Replicas), "replica"))
 	if len(created.Groups) > 1 || created.Groups[0] != created.Name {
-		fmt.Fprintf(std.out, ", for %s", strings.Join(created.Groups, ", "))
+		line += ", for " + strings.Join(created.Groups, ", ")
 	}
 	if created.DeadLetters != "" {
-		fmt.Fprintf(std.out, ", dead letters in %s", created.DeadLetters)
+		line += ", dead letters in " + created.DeadLetters
 	}
-	fmt.Fprintln(std.out)
+	fmt.Fprintln(std.out, line)
 	if created.DeadLetters == "" {
 		fmt.Fprintln(std.err, "without dead letters a message is gone after its last delivery")
 	}

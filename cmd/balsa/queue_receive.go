@@ -191,7 +191,7 @@ func (c *queueReceiveCmd) printer() (messagePrinter, error) {
 		return nil, err
 	}
 	return func(w io.Writer, messages []queue.Message) error {
-		out := bufio.NewWriter(w)
+		out := bufio.NewWriter(verbatim(w))
 		for _, current = range messages {
 			if err := printParts(out, parts, current.Record); err != nil {
 				return err

@@ -19,7 +19,6 @@ import (
 
 	"github.com/KimMachineGun/automemlimit/memlimit"
 	"github.com/alecthomas/kong"
-	"github.com/goccy/go-yaml"
 	"golang.org/x/term"
 
 	"balsa/log/vfs"
@@ -113,6 +112,7 @@ One node of three:
 
 // Run serves until the context ends.
 func (c *serverCmd) Run(ctx context.Context, std *streams, parsed *kong.Context) error {
+	std = &streams{in: std.in, out: verbatim(std.out), err: verbatim(std.err)} // the logger has its own guard
 	cfg, err := loadConfig(c.Config, os.Environ(), settingFlags(parsed))
 	if err != nil {
 		return err
@@ -200,7 +200,7 @@ func settingFlags(parsed *kong.Context) map[string]any {
 
 // printConfig writes the configuration in the format of the file.
 func printConfig(w io.Writer, cfg config.Config) error {
-	text, err := yaml.Marshal(cfg)
+	text, err := marshalYAML(cfg)
 	if err != nil {
 		return fmt.Errorf("write configuration: %w", err)
 	}

@@ -80,15 +80,20 @@ func configError(mistakes []error, settings map[string]given) error {
 	if len(mistakes) == 0 {
 		return nil
 	}
-	lines := make([]string, len(mistakes))
-	for i, mistake := range mistakes {
-		lines[i] = oneLine(mistake)
-		name, _, _ := strings.Cut(lines[i], ":")
+	var all error
+	for _, mistake := range mistakes {
+		line := oneLine(mistake)
+		name, _, _ := strings.Cut(line, ":")
 		if at, ok := settings[name]; ok {
-			lines[i] += " (" + at.place + ")"
+			line += " (" + at.place + ")"
+		}
+		if all == nil {
+			all = errors.New(line)
+		} else {
+			all = fmt.Errorf("%w\n  %w", all, errors.New(line))
 		}
 	}
-	return usagef("see `balsa server --help`", "configuration: %s", strings.Join(lines, "\n  "))
+	return usagef("see `balsa server --help`", "configuration: %w", all)
 }
 
 // set sets a setting to the value of a source. An empty value changes nothing unless the setting is

@@ -4,6 +4,8 @@ import (
 	"io"
 	"log/slog"
 	"strings"
+
+	"balsa/internal/safetext"
 )
 
 // newLogger writes structured lines: key=value for people, JSON for collectors.
@@ -14,9 +16,9 @@ func newLogger(w io.Writer, level, format string) *slog.Logger {
 	}
 	options := &slog.HandlerOptions{Level: threshold, ReplaceAttr: shortened}
 	if format == "json" {
-		return slog.New(leveled{slog.NewJSONHandler(w, options), threshold})
+		return slog.New(leveled{slog.NewJSONHandler(safetext.JSONWriter{W: w}, options), threshold})
 	}
-	return slog.New(leveled{slog.NewTextHandler(w, options), threshold})
+	return slog.New(leveled{slog.NewTextHandler(safetext.LineWriter{W: w}, options), threshold})
 }
 
 // leveled lets the server change the level while it runs (server.LeveledHandler).
@@ -31,7 +33,7 @@ func (l leveled) LogLevel() *slog.LevelVar { return l.level }
 // KiB, and errors repeat them.
 const maxLogged = 1024
 
-// shortened cuts long values.
+// shortened cuts long values, and takes the secrets out of errors.
 func shortened(_ []string, a slog.Attr) slog.Attr {
 	text := ""
 	switch a.Value.Kind() {
@@ -39,7 +41,8 @@ func shortened(_ []string, a slog.Attr) slog.Attr {
 		text = a.Value.String()
 	case slog.KindAny:
 		if err, ok := a.Value.Any().(error); ok {
-			text = err.Error()
+			text = safetext.WithoutSecrets(err.Error())
+			a.Value = slog.StringValue(text)
 		}
 	default:
 	}

@@ -14,6 +14,7 @@ import (
 	"strings"
 	"time"
 
+	"balsa/internal/safetext"
 	"balsa/server"
 	"balsa/server/cluster"
 	"balsa/server/clusterca"
@@ -71,7 +72,7 @@ func exists(path string) bool {
 
 // invite says how the other nodes join. A log must not have the token, so it names the command.
 func (n *newCluster) invite() {
-	command := "balsa cluster invite --data-dir " + n.cfg.DataDir
+	command := "balsa cluster invite --data-dir " + safetext.Word(n.cfg.DataDir)
 	if !n.cfg.HasPeers() {
 		return
 	}

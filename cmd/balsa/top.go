@@ -10,6 +10,7 @@ import (
 
 	"golang.org/x/term"
 
+	"balsa/internal/safetext"
 	"balsa/internal/timers"
 )
 
@@ -40,7 +41,7 @@ func (c *topCmd) Run(ctx context.Context, std *streams) error {
 		return err
 	}
 	defer done()
-	rows, isTerminal := screenRows(std.out)
+	rows, isTerminal := screenRows(verbatim(std.out))
 	var last *positions
 	for shown := 0; c.Count == 0 || shown < c.Count; {
 		limited, cancel := context.WithTimeout(ctx, c.Timeout)
@@ -85,11 +86,11 @@ func (c *topCmd) show(w io.Writer, m *measurement, rows int, isTerminal bool) er
 	if isTerminal {
 		page.WriteString("\x1b[H\x1b[J") // to the top left, and clear all below
 	}
-	m.print(&page, rows)
+	m.print(safetext.LineWriter{W: &page}, rows)
 	if !isTerminal {
 		page.WriteString("\n")
 	}
-	if _, err := w.Write(page.Bytes()); err != nil {
+	if _, err := verbatim(w).Write(page.Bytes()); err != nil {
 		return fmt.Errorf("write the measurement: %w", err)
 	}
 	return nil
@@ -121,7 +122,7 @@ func (m *measurement) print(w io.Writer, rows int) {
 	fmt.Fprintf(w, "%s  %s, %.0f records/s\n", m.Time.Format(time.TimeOnly), plural(int64(len(m.Topics)), "topic"), written)
 	g := newGrid("topic", "written/s")
 	for _, t := range m.Topics[:min(rows, len(m.Topics))] {
-		g.add(printable(t.Topic), number(fmt.Sprintf("%.0f", t.Written)))
+		g.add(t.Topic, number(fmt.Sprintf("%.0f", t.Written)))
 	}
 	g.print(w)
 	printMore(w, len(m.Topics)-rows)
@@ -135,7 +136,7 @@ func (m *measurement) print(w io.Writer, rows int) {
 		if r.EmptyIn >= 0 && r.Lag > 0 {
 			emptyIn = number(roughly(time.Duration(min(r.EmptyIn, longestDrain.Seconds()) * float64(time.Second))))
 		}
-		g.add(printable(r.Group), printable(r.Topic), number(fmt.Sprintf("%.0f", r.Done)), r.Lag, emptyIn, count(int64(r.Slowest)), r.SlowestLag)
+		g.add(r.Group, r.Topic, number(fmt.Sprintf("%.0f", r.Done)), r.Lag, emptyIn, count(int64(r.Slowest)), r.SlowestLag)
 	}
 	g.print(w)
 	printMore(w, len(m.Groups)-rows)

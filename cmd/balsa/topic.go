@@ -10,6 +10,8 @@ import (
 
 	"github.com/twmb/franz-go/pkg/kadm"
 	"github.com/twmb/franz-go/pkg/kerr"
+
+	"balsa/internal/safetext"
 )
 
 type topicCmd struct {
@@ -84,7 +86,7 @@ func hasPartition(topics kadm.TopicDetails, topic string, partition int32) error
 // unknownTopic names the topic that was probably meant. kind is what its commands call it: topic or
 // queue.
 func unknownTopic(ctx context.Context, admin *kadm.Client, kind, name string) error {
-	hint := fmt.Sprintf("list the %[1]ss with `balsa %[1]s list`, create this one with `balsa %[1]s create %[2]s`", kind, name)
+	hint := fmt.Sprintf("list the %[1]ss with `balsa %[1]s list`, create this one with `balsa %[1]s create %[2]s`", kind, safetext.Arguments(name))
 	if all, err := admin.ListTopics(ctx); err == nil {
 		if near := nearest(name, all.Names()); near != "" {
 			hint = fmt.Sprintf("did you mean %[2]s? `balsa %[1]s list` shows all %[1]ss", kind, near)

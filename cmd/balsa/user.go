@@ -12,6 +12,7 @@ import (
 	"github.com/twmb/franz-go/pkg/kadm"
 	"github.com/twmb/franz-go/pkg/kerr"
 
+	"balsa/internal/safetext"
 	"balsa/server/acl"
 )
 
@@ -187,9 +188,9 @@ func (c *connection) changeUser(ctx context.Context, admin *kadm.Client, std *st
 	case err != nil:
 		return "", fmt.Errorf("look for user %s: %w", user, err)
 	case found && !exist:
-		return "", failf("`balsa user password "+user+"` gives the user a new password", "user %s exists already", user)
+		return "", failf("`balsa user password "+safetext.Arguments(user)+"` gives the user a new password", "user %s exists already", user)
 	case !found && exist:
-		return "", failf("`balsa user create "+user+"` makes one", "there is no user %s", user)
+		return "", failf("`balsa user create "+safetext.Arguments(user)+"` makes one", "there is no user %s", user)
 	}
 	password, unseen, err := p.get(user, std)
 	if err != nil {
@@ -320,8 +321,8 @@ func (c *userDeleteCmd) Run(ctx context.Context, std *streams) error {
 			}
 		}
 		if count > 0 {
-			fmt.Fprintf(std.err, "a new user of that name would have the ACLs of %s, %d in all; `balsa acl remove --user %s` removes them\n",
-				user, count, user)
+			fmt.Fprintf(std.err, "a new user of that name would have the ACLs of %s, %d in all; `balsa acl remove %s` removes them\n",
+				user, count, safetext.Flag("--user", user))
 		}
 	}
 	return failed

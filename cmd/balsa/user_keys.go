@@ -6,6 +6,7 @@ import (
 	"encoding/base64"
 	"errors"
 	"fmt"
+	"io"
 	"net"
 	"os"
 	"slices"
@@ -17,6 +18,7 @@ import (
 	"github.com/twmb/franz-go/pkg/kgo"
 	"github.com/twmb/franz-go/pkg/kmsg"
 
+	"balsa/internal/safetext"
 	"balsa/protocol"
 	"balsa/server/acl"
 	"balsa/server/cluster"
@@ -58,9 +60,15 @@ func (c *userCreateKeyCmd) Run(ctx context.Context, std *streams) error {
 	if c.json() {
 		return printJSON(std.out, key)
 	}
-	fmt.Fprintf(std.out, "# Access key of %s. The secret is shown only now.\nexport AWS_ACCESS_KEY_ID=%s\nexport AWS_SECRET_ACCESS_KEY=%s\n",
-		key.User, key.ID, key.Secret)
+	fmt.Fprintf(std.out, "# Access key of %s. The secret is shown only now.\n", safetext.Word(key.User))
+	export(std.out, "AWS_ACCESS_KEY_ID", key.ID)
+	export(std.out, "AWS_SECRET_ACCESS_KEY", key.Secret)
 	return c.printEndpoint(std, client)
+}
+
+// export prints a line that sets a variable in a shell.
+func export(w io.Writer, name, value string) {
+	fmt.Fprintf(w, "export %s=%s\n", name, safetext.Word(value))
 }
 
 func (c *userCreateKeyCmd) create(ctx context.Context, client *kgo.Client) (accessKey, error) {
@@ -98,7 +106,7 @@ func (c *userCreateKeyCmd) checkOwner(ctx context.Context, client *kgo.Client, o
 	case err != nil:
 		return fmt.Errorf("look for user %s: %w", owner, err)
 	case !found:
-		return failf("`balsa user create "+owner+"` makes one", "there is no user %s", owner)
+		return failf("`balsa user create "+safetext.Arguments(owner)+"` makes one", "there is no user %s", owner)
 	}
 	return nil
 }
@@ -133,10 +141,11 @@ func (c *userCreateKeyCmd) printEndpoint(std *streams, client *kgo.Client) error
 			}
 		}
 	}
-	fmt.Fprintf(std.out, "# The address is that of --sqs-listen.\nexport AWS_ENDPOINT_URL_SQS=%s://%s\nexport AWS_DEFAULT_REGION=us-east-1\n",
-		scheme, net.JoinHostPort(host, sqsPort))
+	fmt.Fprintln(std.out, "# The address is that of --sqs-listen.")
+	fmt.Fprintf(std.out, "export AWS_ENDPOINT_URL_SQS=%s://%s\n", scheme, net.JoinHostPort(safetext.Word(host), sqsPort))
+	export(std.out, "AWS_DEFAULT_REGION", "us-east-1")
 	if authority != "" {
-		fmt.Fprintf(std.out, "export AWS_CA_BUNDLE=%s\n", quoteWord(authority))
+		export(std.out, "AWS_CA_BUNDLE", authority)
 	}
 	return nil
 }

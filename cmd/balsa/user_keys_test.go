@@ -43,6 +43,10 @@ func TestAccessKeys(t *testing.T) {
 			t.Errorf("no %s in\n%s", want, variables)
 		}
 	}
+	must("user", "create", "eve\necho injected #")
+	if ran := inShell(t, "sh", `eval "$1"`, "sh", must("user", "create-key", "eve\necho injected #")); ran != "" {
+		t.Errorf("the name of a user is run: %s", ran)
+	}
 	var own accessKey
 	decode(t, must("user", "create-key", "--as", "ada", "-o", "json"), &own)
 	var listed []accessKey

@@ -52,7 +52,7 @@ func splitCommands(text string) ([][]string, error) {
 	return commands, nil
 }
 
-// quoteWord writes a word so that a shell and splitCommands read it as it is.
+// quoteWord writes a word so that splitCommands reads it as it is.
 func quoteWord(word string) string {
 	plain := func(r rune) bool {
 		return unicode.IsLetter(r) || unicode.IsDigit(r) || strings.ContainsRune("-_=.,:/@%+", r)

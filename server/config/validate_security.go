@@ -96,7 +96,7 @@ func (s *Security) validate(v *validation) {
 	}
 	v.check(s.ConnectionsMaxReauth >= 0, "connections-max-reauth: %v: must not be negative; 0 sets no bound", s.ConnectionsMaxReauth)
 	if u, err := url.Parse(s.OAuthJWKS); err != nil || u.Scheme != "" && !slices.Contains([]string{"http", "https", "file"}, u.Scheme) {
-		v.fail("oauth-jwks: %q: must be a file or an http address", s.OAuthJWKS)
+		v.fail("oauth-jwks: %q: must be a file or an http address", withoutUser(s.OAuthJWKS))
 	}
 	v.check(s.OAuthSubjectClaim != "", "oauth-subject-claim: must not be empty")
 	v.check(s.OAuthClockSkew >= 0, "oauth-clock-skew: %v: must not be negative", s.OAuthClockSkew)
