@@ -8,6 +8,7 @@ import (
 	"os"
 	"path/filepath"
 	"regexp"
+	"slices"
 	"strings"
 	"testing"
 	"time"
@@ -124,6 +125,14 @@ func TestMetricsInUseExist(t *testing.T) {
 				t.Errorf("%s: there is no metric %s", name, metric)
 			}
 		}
+	}
+}
+
+// No label steers a terminal, and no group takes the label of another.
+func TestLabelsStayText(t *testing.T) {
+	got := readable([]string{"Zürich", "a\x1b", "a\xff", `"a\xff"`})
+	if want := []string{"Zürich", `"a\x1b"`, `"a\xff"`, `"\"a\\xff\""`}; !slices.Equal(got, want) {
+		t.Errorf("got %s, want %s", got, want)
 	}
 }
 

@@ -2,11 +2,12 @@ package metrics
 
 import (
 	"strconv"
-	"unicode/utf8"
+	"strings"
 
 	"github.com/prometheus/client_golang/prometheus"
 
 	"balsa/internal/histogram"
+	"balsa/internal/safetext"
 )
 
 // sheet takes the metrics of one scrape. Its methods name a metric with its labels, and return a
@@ -40,11 +41,12 @@ func (s sheet) histogram(name, help string, labels ...string) func(h *histogram.
 	}
 }
 
-// readable quotes values that are not UTF-8, which Prometheus refuses. Clients choose the names of
-// groups. Two names stay different.
+// readable quotes values that are not UTF-8, which Prometheus refuses, or that would steer a terminal.
+// Clients choose the names of groups. A name that looks quoted is quoted too: two series with the
+// same labels would hide one group's numbers.
 func readable(values []string) []string {
 	for i, v := range values {
-		if !utf8.ValidString(v) {
+		if !safetext.Plain(v) || strings.HasPrefix(v, `"`) && strings.Contains(v, `\`) {
 			values[i] = strconv.QuoteToASCII(v)
 		}
 	}
