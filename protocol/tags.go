@@ -54,6 +54,16 @@ const (
 	// topic. It has no value.
 	TagFiltered = 10000
 
+	// TagDeadLetterTopic, in a group of the same response, is the name of the group's dead-letter
+	// topic. The response has it if the client may describe that topic.
+	TagDeadLetterTopic = 10004
+
+	// TagIsQueue, in a topic of a Metadata response, is 1 for a queue and 0 for another topic: int64.
+	// So a client needs no right to see configs to find a queue. The response has it if the request
+	// has TagWantIsQueue, which has no value.
+	TagIsQueue     = 10005
+	TagWantIsQueue = 10005
+
 	// TagAccessKey, in a CreateDelegationToken request, asks for an access key: a token that is valid
 	// until it is deleted, and whose secret only the answer to this request has. It has no value.
 	TagAccessKey = 10000

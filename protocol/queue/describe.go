@@ -26,6 +26,8 @@ type State struct {
 	// Filtered says that the group has a filter for the topic. Only balsa's brokers tell it.
 	Filtered bool
 	Err      error // why the partition's leader did not answer
+
+	deadLetters string // the group's dead-letter topic, if the broker tells it
 }
 
 // Done says whether the record at an offset is done. Without Decided it knows only those before Start.
@@ -100,6 +102,11 @@ func (q *Queues) describe(ctx context.Context, decided bool, groups []string) (m
 			return nil, fmt.Errorf("describe share group %s: %w", group.GroupID, err)
 		}
 		described[group.GroupID] = states(group.Topics)
+		group.UnknownTags.Each(func(tag uint32, value []byte) {
+			if tag == protocol.TagDeadLetterTopic {
+				described[group.GroupID].setDeadLetters(string(value))
+			}
+		})
 	}
 	return described, nil
 }
@@ -120,6 +127,34 @@ func states(topics []kmsg.DescribeShareGroupOffsetsResponseGroupTopic) States {
 		}
 	}
 	return result
+}
+
+// setDeadLetters notes the group's dead-letter topic in each state.
+func (s States) setDeadLetters(topic string) {
+	for _, partitions := range s {
+		for partition, state := range partitions {
+			state.deadLetters = topic
+			partitions[partition] = state
+		}
+	}
+}
+
+// deadLetters returns the group's dead-letter topic, or "" if the broker does not tell one.
+func (s States) deadLetters() string {
+	for _, partitions := range s {
+		for _, state := range partitions {
+			return state.deadLetters
+		}
+	}
+	return ""
+}
+
+// filtered says whether the group has a filter for a topic.
+func (s States) filtered(topic string) bool {
+	for _, state := range s[topic] {
+		return state.Filtered
+	}
+	return false
 }
 
 // counts reads the counts that only balsa's brokers send, in tagged fields.

@@ -35,10 +35,14 @@ func (e *NotFoundError) Error() string { return "topic " + e.Queue + " does not 
 // Unwrap returns Kafka's error.
 func (e *NotFoundError) Unwrap() error { return kerr.UnknownTopicOrPartition }
 
-// NotQueueError means that a topic exists, but is not a queue.
+// NotQueueError means that a topic exists, but is not a queue. Policy is empty if the client may not
+// see the configs of the topic.
 type NotQueueError struct{ Topic, Policy string }
 
 func (e *NotQueueError) Error() string {
+	if e.Policy == "" {
+		return fmt.Sprintf("topic %s is not a queue", e.Topic)
+	}
 	return fmt.Sprintf("topic %s is not a queue: its cleanup.policy is %s", e.Topic, e.Policy)
 }
 
@@ -86,6 +90,11 @@ func Temporary(err error) bool {
 		return true
 	}
 	return kerr.IsRetriable(err) || errors.Is(err, kerr.ShareSessionNotFound) || errors.Is(err, kerr.InvalidShareSessionEpoch)
+}
+
+// isRefused says whether the ACLs refuse a topic or a group to the client.
+func isRefused(err error) bool {
+	return errors.Is(err, kerr.TopicAuthorizationFailed) || errors.Is(err, kerr.GroupAuthorizationFailed)
 }
 
 // codeError makes an error of a code and the broker's explanation, or nil of code 0.

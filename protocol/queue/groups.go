@@ -79,8 +79,11 @@ func (q *Queues) Reads(ctx context.Context, group, topic string) error {
 	if len(shareGroups(described).of(topic)) > 0 {
 		return nil
 	}
-	policies, err := q.policies(ctx, topic)
-	if err != nil || !IsQueue(policies[topic]) {
+	if _, err := q.queue(ctx, topic); err != nil {
+		_, missing := errors.AsType[*NotFoundError](err)
+		if _, other := errors.AsType[*NotQueueError](err); missing || other || isRefused(err) {
+			return nil // receiving reports a topic that is missing or forbidden
+		}
 		return err
 	}
 	groups, err := q.shareGroups(ctx)
@@ -105,9 +108,19 @@ func (q *Queues) deadLetterTopics(ctx context.Context, groups ...string) (map[st
 	return topics, nil
 }
 
-// allDeadLetterTopics is deadLetterTopics for every group.
+// allDeadLetterTopics is deadLetterTopics for every group. A client that may not see the configs of a
+// group gets the topic if it may describe that.
 func (q *Queues) allDeadLetterTopics(ctx context.Context, groups shareGroups) (map[string]string, error) {
-	return q.deadLetterTopics(ctx, slices.Collect(maps.Keys(groups))...)
+	topics, err := q.deadLetterTopics(ctx, slices.Collect(maps.Keys(groups))...)
+	if err != nil {
+		return nil, err
+	}
+	for group, states := range groups {
+		if topic := states.deadLetters(); topic != "" && topics[group] == "" {
+			topics[group] = topic
+		}
+	}
+	return topics, nil
 }
 
 // distinct returns the topics of these groups, sorted and without duplicates.

@@ -32,15 +32,17 @@ func (q *Queues) allQueues(ctx context.Context) ([]topic, error) {
 	if err != nil {
 		return nil, err
 	}
-	names := make([]string, len(topics))
+	var untold []string
 	for i := range topics {
-		names[i] = topics[i].name
+		if !topics[i].toldQueue {
+			untold = append(untold, topics[i].name)
+		}
 	}
-	policies, err := q.policies(ctx, names...)
+	policies, err := q.policies(ctx, untold...)
 	if err != nil {
 		return nil, err
 	}
-	return slices.DeleteFunc(topics, func(t topic) bool { return !IsQueue(policies[t.name]) }), nil
+	return slices.DeleteFunc(topics, func(t topic) bool { return !t.isQueue && !IsQueue(policies[t.name]) }), nil
 }
 
 // List returns the topics that are queues, sorted by name.

@@ -33,7 +33,7 @@ func (q *Queues) Peek(ctx context.Context, queue, group string, limit int) ([]*k
 		}
 		for _, s := range subscriptions {
 			more, err := q.peekTopic(ctx, s.Topic, group, limit)
-			if _, missing := errors.AsType[*NotFoundError](err); err != nil && !missing {
+			if _, missing := errors.AsType[*NotFoundError](err); err != nil && !missing && !isRefused(err) {
 				return nil, err
 			}
 			records = append(records, more...)

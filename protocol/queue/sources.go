@@ -45,24 +45,28 @@ func (m *Member) topicIDs() map[string][16]byte {
 }
 
 // findTopics returns the topic of the queue, and then the topics that the queue subscribes to.
-// Subscribed topics that do not exist are left out.
+// Subscribed topics that do not exist, or that the client may not read, are left out.
 func (m *Member) findTopics(ctx context.Context) ([]topic, error) {
-	names := []string{m.config.Queue}
+	var names []string
 	if m.config.Subscriptions && m.config.Group == m.config.Queue {
 		subscribed, err := m.queues.filteredTopics(ctx, m.config.Group)
 		if err != nil {
 			return nil, err
 		}
 		delete(subscribed, m.config.Queue)
-		names = append(names, slices.Sorted(maps.Keys(subscribed))...)
+		names = slices.Sorted(maps.Keys(subscribed))
 	}
-	found, err := m.queues.topics(ctx, names...)
-	if _, exists := found[m.config.Queue]; !exists {
+	own, err := m.queues.topic(ctx, m.config.Queue)
+	if err != nil {
 		return nil, err
 	}
-	topics := make([]topic, 0, len(names))
+	found, err := m.queues.visibleTopics(ctx, names...)
+	if err != nil {
+		return nil, err
+	}
+	topics := []topic{own}
 	for _, name := range names {
-		if t, ok := found[name]; ok {
+		if t, ok := found[name]; ok && !t.unreadable {
 			topics = append(topics, t)
 		}
 	}
@@ -87,11 +91,9 @@ func (q *Queues) filteredTopics(ctx context.Context, group string) (map[string]s
 	if err != nil {
 		return nil, err
 	}
-	for topic, partitions := range described[group] {
-		for _, state := range partitions {
-			if state.Filtered {
-				topics[topic] = struct{}{}
-			}
+	for topic := range described[group] {
+		if described[group].filtered(topic) {
+			topics[topic] = struct{}{}
 		}
 	}
 	return topics, nil

@@ -38,7 +38,7 @@ type PartitionStats struct {
 }
 
 // Stats returns the numbers of these queues, or of all if none is named, in the order of their names
-// and those of their groups.
+// and those of their groups. If the client may see no group of a queue, the numbers are unknown.
 func (q *Queues) Stats(ctx context.Context, queues ...string) ([]Stats, error) {
 	everything := len(queues) == 0
 	if everything {
@@ -72,7 +72,13 @@ func (q *Queues) Stats(ctx context.Context, queues ...string) ([]Stats, error) {
 		if !ok { // deleted meanwhile
 			continue
 		}
-		for _, group := range groups.of(queue) {
+		readers := groups.of(queue)
+		if len(readers) == 0 {
+			if _, err := q.describe(ctx, false, []string{queue}); isRefused(err) {
+				stats = append(stats, unknownStats(queue))
+			}
+		}
+		for _, group := range readers {
 			s := countStates(q.withNew(ctx, t, groups[group][queue]))
 			s.Queue, s.Group, s.DeadLetters, s.OldestSeconds = queue, group, -1, -1
 			if topic, ok := deadLetters[group]; ok {
@@ -90,9 +96,16 @@ func (q *Queues) Stats(ctx context.Context, queues ...string) ([]Stats, error) {
 	return stats, nil
 }
 
+// unknownStats returns the numbers of a queue for a client that may not describe its group.
+func unknownStats(queue string) Stats {
+	return Stats{
+		Queue: queue, Group: queue, Waiting: -1, InFlight: -1, Delayed: -1, DeadLetters: -1, OldestSeconds: -1, Partitions: []PartitionStats{},
+	}
+}
+
 // addSubscriptions adds the numbers of the topics that a queue subscribes to.
 func (q *Queues) addSubscriptions(ctx context.Context, s *Stats, topics []string, states States) {
-	found, _ := q.topics(ctx, topics...) // deleted ones are left out
+	found, _ := q.visibleTopics(ctx, topics...)
 	for _, name := range topics {
 		t, ok := found[name]
 		if !ok {

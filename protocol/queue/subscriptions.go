@@ -146,6 +146,7 @@ func (q *Queues) Subscriptions(ctx context.Context, queues ...string) ([]Subscri
 }
 
 // subscribed returns the topics that queues subscribe to, by queue. groups are all share groups.
+// A client that may not see the configs of a group gets the topics that it may describe.
 func (q *Queues) subscribed(ctx context.Context, groups shareGroups) (map[string][]string, error) {
 	var queues []string
 	for group, states := range groups {
@@ -157,6 +158,16 @@ func (q *Queues) subscribed(ctx context.Context, groups shareGroups) (map[string
 	topics := map[string][]string{}
 	for _, s := range subscriptions {
 		topics[s.Queue] = append(topics[s.Queue], s.Topic)
+	}
+	for _, queue := range queues {
+		if len(topics[queue]) > 0 {
+			continue
+		}
+		for _, topic := range slices.Sorted(maps.Keys(groups[queue])) {
+			if topic != queue && groups[queue].filtered(topic) {
+				topics[queue] = append(topics[queue], topic)
+			}
+		}
 	}
 	return topics, err
 }

@@ -1,6 +1,7 @@
 package queue
 
 import (
+	"cmp"
 	"context"
 	"errors"
 	"fmt"
@@ -12,6 +13,7 @@ import (
 	"github.com/twmb/franz-go/pkg/kmsg"
 
 	"balsa/internal/timers"
+	"balsa/protocol"
 )
 
 // Configs of the topic and the groups of a queue. Kafka does not have AckPolicy, ConfigOrdering,
@@ -37,6 +39,9 @@ type topic struct {
 	name       string
 	id         [16]byte
 	partitions []kmsg.MetadataResponseTopicPartition // in their order
+	// isQueue is valid if toldQueue is true. Kafka's brokers, and older ones of balsa, do not tell.
+	isQueue, toldQueue bool
+	unreadable         bool // the client may not read it; only visibleTopics asks
 }
 
 // replicas returns the largest number of replicas that a partition has.
@@ -66,33 +71,12 @@ func (q *Queues) topic(ctx context.Context, name string) (topic, error) {
 // topics returns topics of any kind by their names. If one of them does not exist, there are the
 // others, together with a *NotFoundError.
 func (q *Queues) topics(ctx context.Context, names ...string) (map[string]topic, error) {
-	found := make(map[string]topic, len(names))
-	if len(names) == 0 { // an empty list would ask for all topics
-		return found, nil
-	}
-	req := kmsg.NewPtrMetadataRequest()
-	for _, name := range names {
-		asked := kmsg.NewMetadataRequestTopic()
-		asked.Topic = &name
-		req.Topics = append(req.Topics, asked)
-	}
-	resp, err := request[*kmsg.MetadataResponse](ctx, q.client, req)
+	found, refused, err := q.lookUp(ctx, names, false)
 	if err != nil {
-		return nil, fmt.Errorf("find topic %s: %w", names[0], err)
+		return nil, err
 	}
-	for i := range resp.Topics {
-		t := &resp.Topics[i]
-		if t.Topic == nil {
-			continue
-		}
-		err := kerr.ErrorForCode(t.ErrorCode)
-		switch {
-		case errors.Is(err, kerr.UnknownTopicOrPartition):
-			continue
-		case err != nil && len(t.Partitions) == 0:
-			return nil, fmt.Errorf("queue %s: %w", *t.Topic, err)
-		}
-		found[*t.Topic] = topicOf(*t.Topic, t)
+	if refused != nil {
+		return nil, refused
 	}
 	for _, name := range names {
 		if _, ok := found[name]; !ok {
@@ -102,14 +86,66 @@ func (q *Queues) topics(ctx context.Context, names ...string) (map[string]topic,
 	return found, nil
 }
 
+// visibleTopics is topics for subscriptions. It leaves out the topics that do not exist, or that the
+// client may not describe.
+func (q *Queues) visibleTopics(ctx context.Context, names ...string) (map[string]topic, error) {
+	found, _, err := q.lookUp(ctx, names, true)
+	return found, err
+}
+
+// lookUp returns the topics that exist and that the client may describe. refused is the error of
+// a topic that it may not describe. With rights, it asks which topics the client may read.
+func (q *Queues) lookUp(ctx context.Context, names []string, rights bool) (found map[string]topic, refused, err error) {
+	found = make(map[string]topic, len(names))
+	if len(names) == 0 { // an empty list would ask for all topics
+		return found, nil, nil
+	}
+	req := newMetadataRequest()
+	req.IncludeTopicAuthorizedOperations = rights
+	for _, name := range names {
+		asked := kmsg.NewMetadataRequestTopic()
+		asked.Topic = &name
+		req.Topics = append(req.Topics, asked)
+	}
+	resp, err := request[*kmsg.MetadataResponse](ctx, q.client, req)
+	if err != nil {
+		return nil, nil, fmt.Errorf("find topic %s: %w", names[0], err)
+	}
+	for i := range resp.Topics {
+		t := &resp.Topics[i]
+		switch err := kerr.ErrorForCode(t.ErrorCode); {
+		case t.Topic == nil, errors.Is(err, kerr.UnknownTopicOrPartition):
+		case isRefused(err):
+			refused = cmp.Or(refused, fmt.Errorf("queue %s: %w", *t.Topic, err))
+		case err != nil && len(t.Partitions) == 0:
+			return nil, nil, fmt.Errorf("queue %s: %w", *t.Topic, err)
+		default:
+			found[*t.Topic] = topicOf(*t.Topic, t)
+		}
+	}
+	return found, refused, nil
+}
+
+// newMetadataRequest returns a request that also asks which topics are queues.
+func newMetadataRequest() *kmsg.MetadataRequest {
+	req := kmsg.NewPtrMetadataRequest()
+	req.UnknownTags.Set(protocol.TagWantIsQueue, nil)
+	return req
+}
+
 func topicOf(name string, t *kmsg.MetadataResponseTopic) topic {
 	slices.SortFunc(t.Partitions, func(a, b kmsg.MetadataResponseTopicPartition) int { return int(a.Partition - b.Partition) })
-	return topic{name, t.TopicID, t.Partitions}
+	isQueue, told := protocol.CountTag(&t.UnknownTags, protocol.TagIsQueue)
+	may := func(op kmsg.ACLOperation) bool { return t.AuthorizedOperations&(1<<op) != 0 }
+	return topic{
+		name: name, id: t.TopicID, partitions: t.Partitions, isQueue: isQueue == 1, toldQueue: told,
+		unreadable: may(kmsg.ACLOperationDescribe) && !may(kmsg.ACLOperationRead), // neither, if the broker does not tell
+	}
 }
 
 // allTopics returns all topics but the internal ones, sorted by name.
 func (q *Queues) allTopics(ctx context.Context) ([]topic, error) {
-	resp, err := request[*kmsg.MetadataResponse](ctx, q.client, kmsg.NewPtrMetadataRequest())
+	resp, err := request[*kmsg.MetadataResponse](ctx, q.client, newMetadataRequest())
 	if err != nil {
 		return nil, fmt.Errorf("list the topics: %w", err)
 	}
@@ -126,7 +162,7 @@ func (q *Queues) allTopics(ctx context.Context) ([]topic, error) {
 // queue returns the topic of a queue. The error is a *NotQueueError if it is another kind of topic.
 func (q *Queues) queue(ctx context.Context, name string) (topic, error) {
 	t, err := q.topic(ctx, name)
-	if err != nil {
+	if err != nil || t.isQueue {
 		return t, err
 	}
 	policies, err := q.policies(ctx, name)

@@ -9,6 +9,7 @@ import (
 	"github.com/twmb/franz-go/pkg/kmsg"
 
 	"balsa/internal/distinct"
+	"balsa/protocol"
 	"balsa/raft"
 	"balsa/server/access"
 	"balsa/server/cluster"
@@ -48,6 +49,7 @@ func (b *Broker) metadata(ctx context.Context, r *Request, req *kmsg.MetadataReq
 		for _, t := range img.SortedTopics() {
 			resp.Topics = append(resp.Topics, b.metadataTopic(img, t, req))
 		}
+		b.markQueues(img, req, resp.Topics)
 		return resp
 	}
 	asked := distinctTopics(req.Topics)
@@ -55,7 +57,24 @@ func (b *Broker) metadata(ctx context.Context, r *Request, req *kmsg.MetadataReq
 	for i := range asked {
 		resp.Topics = append(resp.Topics, b.requestedTopic(img, &asked[i], req, failed))
 	}
+	b.markQueues(img, req, resp.Topics)
 	return resp
+}
+
+// markQueues tells a client that asks for it which of the topics are queues.
+func (b *Broker) markQueues(img *cluster.Image, req *kmsg.MetadataRequest, topics []kmsg.MetadataResponseTopic) {
+	if !protocol.HasTag(&req.UnknownTags, protocol.TagWantIsQueue) {
+		return
+	}
+	for i := range topics {
+		if mt := &topics[i]; mt.ErrorCode == 0 {
+			isQueue := int64(0)
+			if t := img.TopicsByName[*mt.Topic]; t != nil && !t.Internal() && b.Configs.TopicConfig(img, t).CleanupAck {
+				isQueue = 1
+			}
+			protocol.SetCountTag(&mt.UnknownTags, protocol.TagIsQueue, isQueue)
+		}
+	}
 }
 
 // distinctTopics removes repetitions. A topic's name takes a few bytes, but the answer has all of

@@ -117,7 +117,7 @@ func apis() []api { //nolint:funlen // a table: a row for each API
 		{key: kmsg.ShareAcknowledge, min: 1, max: 2, needs: access.ShareAcknowledge, answer: (*Broker).shareAcknowledge},
 		{key: kmsg.StreamsGroupHeartbeat, min: 0, max: 0, needs: access.StreamsGroupHeartbeat, answer: requires(streams, (*Broker).streamsGroupHeartbeat)},
 		{key: kmsg.StreamsGroupDescribe, min: 0, max: 0, needs: access.StreamsGroupDescribe, answer: requires(streams, (*Broker).coordinate)},
-		{key: kmsg.DescribeShareGroupOffsets, min: 0, max: 1, needs: access.DescribeShareGroupOffsets, answer: requires(shares, (*Broker).coordinate)},
+		{key: kmsg.DescribeShareGroupOffsets, min: 0, max: 1, needs: access.DescribeShareGroupOffsets, answer: requires(shares, (*Broker).describeShareGroupOffsets)},
 		{key: kmsg.AlterShareGroupOffsets, min: 0, max: 0, needs: access.AlterShareGroupOffsets, answer: requires(shares, holding((*Broker).coordinate))},
 		{key: kmsg.DeleteShareGroupOffsets, min: 0, max: 0, needs: access.DeleteShareGroupOffsets, answer: requires(shares, (*Broker).coordinate)},
 	}
