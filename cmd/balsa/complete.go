@@ -12,6 +12,7 @@ import (
 	"time"
 
 	"github.com/alecthomas/kong"
+	"github.com/twmb/franz-go/pkg/kadm"
 
 	"balsa/internal/safetext"
 	"balsa/protocol/queue"
@@ -218,11 +219,12 @@ func (l *commandLine) ask(ctx context.Context, parent string) []string {
 		return names
 	}
 	cluster := l.connection()
-	admin, ctx, done, err := cluster.admin(ctx)
+	client, ctx, done, err := cluster.kafka(ctx)
 	if err != nil {
 		return nil
 	}
 	defer done()
+	admin := kadm.NewClient(client)
 	switch parent {
 	case "group":
 		listed, _ := admin.ListGroups(ctx)
@@ -230,20 +232,10 @@ func (l *commandLine) ask(ctx context.Context, parent string) []string {
 	case "user":
 		users, _ := admin.DescribeUserSCRAMs(ctx)
 		return slices.Sorted(maps.Keys(users))
+	case "queue":
+		queues, _ := queue.New(client).Names(ctx)
+		return queues
 	}
 	topics, _ := admin.ListTopics(ctx)
-	if parent != "queue" || len(topics) == 0 {
-		return topics.Names()
-	}
-	configs, _ := admin.DescribeTopicConfigs(ctx, topics.Names()...)
-	var queues []string
-	for _, topic := range configs {
-		for _, config := range topic.Configs {
-			if config.Key == queue.ConfigCleanupPolicy && config.Value != nil && queue.IsQueue(*config.Value) {
-				queues = append(queues, topic.Name)
-			}
-		}
-	}
-	slices.Sort(queues)
-	return queues
+	return topics.Names()
 }

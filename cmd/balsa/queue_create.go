@@ -4,6 +4,8 @@ import (
 	"context"
 	"errors"
 	"fmt"
+	"reflect"
+	"slices"
 	"strings"
 
 	"github.com/alecthomas/kong"
@@ -69,6 +71,11 @@ func (c *queueCreateCmd) Run(ctx context.Context, std *streams) error {
 	}
 	defer done()
 	created, err := q.Create(ctx, c.spec())
+	if errors.Is(err, kerr.TopicAuthorizationFailed) || errors.Is(err, kerr.GroupAuthorizationFailed) {
+		if found, ok := c.existing(ctx, q); ok {
+			return c.printExisting(std, found)
+		}
+	}
 	if err != nil {
 		return c.explain(ctx, q, err)
 	}
@@ -76,6 +83,31 @@ func (c *queueCreateCmd) Run(ctx context.Context, std *streams) error {
 		return printJSON(std.out, created)
 	}
 	c.print(std, created)
+	return nil
+}
+
+// existing finds the queue for a user who may not create it, and only wants to be sure that it exists.
+// ok is false if a flag asks for more than that.
+func (c *queueCreateCmd) existing(ctx context.Context, q *queueClient) (found queue.Created, ok bool) {
+	if !reflect.DeepEqual(c.spec(), queue.Spec{Name: c.Name, Partitions: c.Partitions, Replicas: c.Replicas, IfNotExists: true}) {
+		return found, false
+	}
+	queues, _ := q.List(ctx) // after an error the caller reports the refusal
+	i := slices.IndexFunc(queues, func(info queue.Info) bool { return info.Name == c.Name })
+	if i < 0 {
+		return found, false
+	}
+	info := queues[i]
+	return queue.Created{Name: c.Name, Partitions: int32(info.Partitions), Replicas: int16(info.Replicas), Existed: true, Groups: info.Groups}, true
+}
+
+// printExisting says nothing about dead letters, because the user may not be able to see them.
+func (c *queueCreateCmd) printExisting(std *streams, found queue.Created) error {
+	if c.json() {
+		return printJSON(std.out, found)
+	}
+	fmt.Fprintf(std.out, "queue %s already exists: %s, %s each\n", found.Name,
+		plural(int64(found.Partitions), "partition"), plural(int64(found.Replicas), "replica"))
 	return nil
 }
 

@@ -67,8 +67,24 @@ func TestAccessKeys(t *testing.T) {
 			t.Errorf("%s: exit code %d, %s", refused.args, code, stderr)
 		}
 	}
+	t.Run("sender", func(t *testing.T) { checkSender(t, must) }) // here, to start no second secure server
 	must("user", "delete-key", own.ID)
 	if left := must("user", "list-keys", "ada"); strings.Contains(left, own.ID) || strings.Count(left, "ada") != 1 {
 		t.Errorf("left are\n%s", left)
+	}
+}
+
+// checkSender checks that the role --producer suffices to find a queue, to make sure that it exists,
+// and to send for later.
+func checkSender(t *testing.T, must func(...string) string) {
+	t.Helper()
+	must("queue", "create", "pay")
+	must("acl", "add", "--user", "bob", "--producer", "--topic", "pay")
+	must("queue", "send", "pay", "x", "--delay", "1m", "--as", "bob")
+	if out := must("queue", "create", "pay", "--if-not-exists", "--as", "bob") + must("queue", "list", "--as", "bob"); strings.Count(out, "pay") != 2 {
+		t.Errorf("a sender sees\n%s", out)
+	}
+	if _, stderr, code := balsa(t, "", "queue", "create", "pay", "--if-not-exists", "--visibility", "1h", "--as", "bob"); code == exitOK {
+		t.Errorf("a sender changes the queue: %s", stderr)
 	}
 }

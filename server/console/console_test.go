@@ -95,6 +95,9 @@ func TestStrangersTextStaysText(t *testing.T) {
 	const evil = `"><script>alert(1)</script><a href='javascript:alert(1)' hx-get="//evil" onclick=x>`
 	b.produce("t", &kgo.Record{Key: []byte(evil), Value: []byte(evil), Headers: []kgo.RecordHeader{{Key: evil, Value: []byte(evil)}}})
 	b.commit(evil, "t", 0)
+	if page := b.send(request(http.MethodGet, "/topics/a;b", nil)).Body.String(); !strings.Contains(page, "balsa topic create &#39;a;b&#39;") {
+		t.Errorf("a link chooses the command in a hint: %s", page)
+	}
 	name := url.QueryEscape(evil)
 	for _, target := range []string{
 		"/topics/t", "/topics/t?open=0-0", "/topics/t?open=0-0&as=json", "/topics/t/produce?copy=0-0", "/topics/t?find=" + name,

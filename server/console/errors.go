@@ -7,6 +7,7 @@ import (
 
 	"github.com/twmb/franz-go/pkg/kerr"
 
+	"balsa/internal/safetext"
 	"balsa/protocol/queue"
 )
 
@@ -49,8 +50,13 @@ func explain(err error) *plainError {
 	return &plainError{http.StatusBadGateway, "The cluster cannot answer this", err.Error()}
 }
 
+// isRefused says whether the ACLs refuse a topic or a group to the user.
+func isRefused(err error) bool {
+	return errors.Is(err, kerr.TopicAuthorizationFailed) || errors.Is(err, kerr.GroupAuthorizationFailed)
+}
+
 func noTopic(name string) *plainError {
-	return &plainError{http.StatusNotFound, "There is no topic " + name, "Create it with: balsa topic create " + name}
+	return &plainError{http.StatusNotFound, "There is no topic " + name, "Create it with: balsa topic create " + safetext.Arguments(name)}
 }
 
 func badInput(title, help string) error { return &plainError{http.StatusBadRequest, title, help} }

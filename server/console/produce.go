@@ -10,6 +10,7 @@ import (
 
 	"github.com/twmb/franz-go/pkg/kgo"
 
+	"balsa/internal/safetext"
 	"balsa/protocol/queue"
 )
 
@@ -27,6 +28,7 @@ type draft struct {
 	Queue                      bool   // it is for workers, maybe after a Delay
 	Delay                      string // a duration; empty: none
 	Letter                     bool   // it takes the place of a dead letter
+	Sent                       bool   // the message before was sent, and the user may not read it
 	Action, Back               string // URLs
 	Problem                    *plainError
 }
@@ -131,6 +133,7 @@ func (v *visit) composer() error {
 		}
 		d.Copied = copied
 	}
+	d.Sent = v.r.URL.Query().Has("sent")
 	v.show(http.StatusOK, "produce", "topics", "Send to "+name, d)
 	return nil
 }
@@ -151,7 +154,9 @@ func (v *visit) composeForQueue() error {
 	if err := v.cluster.Queues.Exists(v.r.Context(), name); err != nil {
 		return err
 	}
-	v.show(http.StatusOK, "produce", "queues", "Send to "+name, newDraft(name).forQueue())
+	d := newDraft(name).forQueue()
+	d.Sent = v.r.URL.Query().Has("sent")
+	v.show(http.StatusOK, "produce", "queues", "Send to "+name, d)
 	return nil
 }
 
@@ -180,6 +185,11 @@ func (v *visit) send(d *draft, record *kgo.Record) error {
 		v.show(d.Problem.Status, "produce", d.section(), "Send to "+d.Topic, d)
 		return nil
 	}
+	// A refusal on the next page would look as if the message was not sent.
+	if _, err := v.cluster.record(v.r.Context(), d.Topic, record.Partition, record.Offset); isRefused(err) {
+		http.Redirect(v.w, v.r, d.Action+"?sent=1", http.StatusSeeOther)
+		return nil
+	}
 	query := url.Values{"open": {fmt.Sprintf("%d-%d", record.Partition, record.Offset)}}
 	http.Redirect(v.w, v.r, d.Back+"?"+query.Encode(), http.StatusSeeOther)
 	return nil
@@ -196,7 +206,7 @@ func (d *draft) section() string {
 func (v *visit) readDraft(topic string) (*draft, *kgo.Record, error) {
 	v.r.Body = http.MaxBytesReader(v.w, v.r.Body, maxFormBytes)
 	if err := v.r.ParseForm(); err != nil {
-		return nil, nil, &plainError{http.StatusRequestEntityTooLarge, "This message is too large for the console", "Send it with: balsa produce " + topic}
+		return nil, nil, &plainError{http.StatusRequestEntityTooLarge, "This message is too large for the console", "Send it with: balsa produce " + safetext.Arguments(topic)}
 	}
 	form := v.r.PostForm
 	d := newDraft(topic)

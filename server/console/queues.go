@@ -15,6 +15,7 @@ import (
 	"github.com/twmb/franz-go/pkg/kerr"
 	"github.com/twmb/franz-go/pkg/kgo"
 
+	"balsa/internal/safetext"
 	"balsa/protocol/queue"
 )
 
@@ -109,6 +110,7 @@ type queuePage struct {
 	Dead    bool     // the messages are dead letters
 	Sources []string // topics that the queue subscribes to
 	Source  string   // the one of them whose messages are shown; empty: they are the queue's own
+	Hidden  bool     // the user may not read the messages, and sees only the numbers
 }
 
 // Owns says whether the page can move and delete single messages: those that no other group needs.
@@ -161,25 +163,36 @@ func (v *visit) queue(dead bool) error {
 		return err
 	}
 	page.group, page.source = query.Get("group"), page.Source
-	part := ""
-	if !dead || stats.DeadLetterTopic != "" {
-		from, err := v.undone(topic, group)
-		if err != nil {
-			return err
-		}
-		if dead {
-			from.restrict(stats.Queue)
-		}
-		part, err = v.fill(&page.messagesPage, from)
-		if missing, ok := errors.AsType[*plainError](err); ok && dead && missing.Status == http.StatusNotFound {
-			err = nil // the first dead letter creates its topic
-		}
-		if err != nil {
-			return err
-		}
+	part, err := v.fillQueue(page, topic, group)
+	if isRefused(err) && part == "" {
+		page.Hidden, err = true, nil
+	}
+	if err != nil {
+		return err
 	}
 	v.answer(part, "queue", "queues", stats.Queue, page)
 	return nil
+}
+
+// fillQueue reads the messages of a queue's page, as fill does.
+func (v *visit) fillQueue(page *queuePage, topic, group string) (part string, err error) {
+	if page.Dead && page.Queue.DeadLetterTopic == "" {
+		// The queue keeps no dead letters, or the user may not know where.
+		_, err := v.cluster.Queues.Settings(v.r.Context(), page.Queue.Queue)
+		return "", err
+	}
+	from, err := v.undone(topic, group)
+	if err != nil {
+		return "", err
+	}
+	if page.Dead {
+		from.restrict(page.Queue.Queue)
+	}
+	part, err = v.fill(&page.messagesPage, from)
+	if missing, ok := errors.AsType[*plainError](err); ok && page.Dead && missing.Status == http.StatusNotFound {
+		err = nil // the first dead letter creates its topic
+	}
+	return part, err
 }
 
 // queueStats returns the numbers of the queue in the path, for the group in the query or its first one,
@@ -202,7 +215,7 @@ func (v *visit) queueStats() (queueStats, []string, error) {
 	if len(all) == 0 || group != "" && groups[i] != group {
 		return queueStats{}, nil, &plainError{
 			http.StatusNotFound, "Queue " + name + " keeps no messages for this group",
-			"Add one with: balsa queue create " + name + " --if-not-exists --group " + cmp.Or(group, name),
+			"Add one with: balsa queue create " + name + " --if-not-exists " + safetext.Flag("--group", cmp.Or(group, name)),
 		}
 	}
 	return queueStats{all[i]}, groups, nil

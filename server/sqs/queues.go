@@ -28,11 +28,11 @@ func (c *call) createQueue(ctx context.Context, r *wire.CreateQueueRequest) (any
 	// The client's disconnect must not leave half a queue behind.
 	ctx, cancel := context.WithTimeout(context.WithoutCancel(ctx), createTime)
 	defer cancel()
-	current, err := c.queues.Settings(ctx, r.QueueName)
+	current, outline, err := c.settingsOrOutline(ctx, r.QueueName)
 	if _, missing := errors.AsType[*queue.NotFoundError](err); missing {
 		err = c.create(ctx, r, wanted)
 		if errors.Is(err, kerr.TopicAlreadyExists) { // another client was faster
-			current, err = c.queues.Settings(ctx, r.QueueName)
+			current, outline, err = c.settingsOrOutline(ctx, r.QueueName)
 		} else if err == nil {
 			return &wire.CreateQueueResult{QueueUrl: queueURL(c.http, r.QueueName)}, nil
 		}
@@ -40,8 +40,15 @@ func (c *call) createQueue(ctx context.Context, r *wire.CreateQueueRequest) (any
 	if err != nil {
 		return nil, err
 	}
-	if !wanted.agrees(current, parseExtras(current.Topic[ConfigExtras])) {
+	agrees := agreesInOutline(outline, r.Attributes)
+	if outline == nil {
+		agrees = wanted.agrees(current, parseExtras(current.Topic[ConfigExtras]))
+	}
+	if !agrees {
 		return nil, wire.QueueNameExists.With("A queue already exists with the same name and a different value for an attribute: %s", r.QueueName)
+	}
+	if outline != nil {
+		return &wire.CreateQueueResult{QueueUrl: queueURL(c.http, r.QueueName)}, nil
 	}
 	// Whoever created the queue may have failed before its group existed, or may still be at it.
 	groups, err := c.queues.Describe(ctx, r.QueueName)
@@ -221,11 +228,13 @@ func (c *call) changeExtras(ctx context.Context, name string, more queue.Setting
 
 func (c *call) getQueueAttributes(ctx context.Context, r *wire.GetQueueAttributesRequest) (any, error) {
 	name := queueName(r.QueueUrl)
-	current, err := c.queues.Settings(ctx, name)
+	current, attributes, err := c.settingsOrOutline(ctx, name)
 	if err != nil {
 		return nil, err
 	}
-	attributes := configured(name, current, parseExtras(current.Topic[ConfigExtras]))
+	if attributes == nil {
+		attributes = configured(name, current, parseExtras(current.Topic[ConfigExtras]))
+	}
 	all := slices.Contains(r.AttributeNames, attrAll)
 	if all || slices.ContainsFunc(r.AttributeNames, func(name string) bool { return strings.HasPrefix(name, "Approximate") }) {
 		if err := c.count(ctx, name, current, attributes); err != nil {
@@ -246,15 +255,19 @@ func (c *call) getQueueAttributes(ctx context.Context, r *wire.GetQueueAttribute
 // count adds the numbers of messages to the attributes, with those of subscriptions.
 func (c *call) count(ctx context.Context, name string, settings queue.Settings, attributes map[string]string) error {
 	groups, err := c.queues.Describe(ctx, name)
+	if isDenied(err) {
+		return c.countStored(ctx, name, attributes, err)
+	}
 	if err != nil {
 		return err
 	}
 	var waiting, inFlight, delayed int64
 	for topic, states := range groups[name] {
-		if _, subscribes := settings.Group[queue.ConfigFilter+topic]; topic != name && !subscribes {
-			continue
-		}
+		_, subscribes := settings.Group[queue.ConfigFilter+topic]
 		for _, state := range states {
+			if topic != name && !subscribes && !state.Filtered {
+				continue
+			}
 			if state.Err != nil {
 				return state.Err
 			}

@@ -1,0 +1,91 @@
+package sqs
+
+import (
+	"context"
+	"errors"
+	"strconv"
+
+	"github.com/twmb/franz-go/pkg/kerr"
+
+	"balsa/protocol/queue"
+)
+
+// describer has the calls of *queue.Queues that need only the right to describe a topic. Without them
+// in Queues, a caller needs the right to see configs for all attributes.
+type describer interface {
+	Exists(ctx context.Context, name string) error
+	Stored(ctx context.Context, name string) ([]queue.Stored, error)
+}
+
+// isDenied says whether the ACLs refuse a topic or a group to the caller.
+func isDenied(err error) bool {
+	return errors.Is(err, kerr.TopicAuthorizationFailed) || errors.Is(err, kerr.GroupAuthorizationFailed)
+}
+
+// settingsOrOutline returns the configs of a queue, or its outline if the caller may not see them.
+func (c *call) settingsOrOutline(ctx context.Context, name string) (s queue.Settings, outline map[string]string, err error) {
+	if s, err = c.queues.Settings(ctx, name); isDenied(err) {
+		outline, err = c.outline(ctx, name, err)
+	}
+	return s, outline, err
+}
+
+// outline returns the attributes of a queue for a caller that may describe its topic, but may not see
+// its configs. Libraries ask for attributes before they send. The outline has the attributes that
+// say which messages the queue takes, which a sender could find out by sending. denied is the error
+// with which the configs were refused.
+func (c *call) outline(ctx context.Context, name string, denied error) (map[string]string, error) {
+	d, ok := c.queues.(describer)
+	if !ok {
+		return nil, denied
+	}
+	if err := d.Exists(ctx, name); err != nil {
+		return nil, err
+	}
+	t, ok := c.topic(ctx, name)
+	if !ok {
+		return nil, &queue.NotFoundError{Queue: name}
+	}
+	attributes := map[string]string{attrARN: arnPrefix + name, attrSSE: "false", attrMaxSize: t.extras.attribute(attrMaxSize)}
+	if t.fifo {
+		attributes[attrFifo], attributes[attrContentBased] = "true", strconv.FormatBool(t.content)
+		for name := range fifoChoices() {
+			attributes[name] = t.extras.attribute(name)
+		}
+	}
+	return attributes, nil
+}
+
+// agreesInOutline says whether a queue has the wanted attributes, as far as its outline shows. To
+// compare the others would tell the caller their values.
+func agreesInOutline(outline, wanted map[string]string) bool {
+	for name, value := range wanted {
+		if truth, err := strconv.ParseBool(value); err == nil {
+			value = strconv.FormatBool(truth)
+		}
+		if has, shown := outline[name]; shown && has != value {
+			return false
+		}
+	}
+	return true
+}
+
+// countStored adds the numbers of messages for a caller that may not describe the queue's group. All
+// stored messages count as visible, so the number can be too high. Kafka's clients can read it with
+// the same rights.
+func (c *call) countStored(ctx context.Context, name string, attributes map[string]string, denied error) error {
+	d, ok := c.queues.(describer)
+	if !ok {
+		return denied
+	}
+	partitions, err := d.Stored(ctx, name)
+	if err != nil {
+		return err
+	}
+	stored := int64(0)
+	for _, p := range partitions {
+		stored += p.Messages
+	}
+	attributes[attrVisible], attributes[attrNotVisible], attributes[attrDelayed] = strconv.FormatInt(stored, 10), "0", "0"
+	return nil
+}
