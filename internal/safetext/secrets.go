@@ -11,11 +11,11 @@ var secrets = []struct {
 	pattern *regexp.Regexp
 	with    string
 }{
-	{regexp.MustCompile(`(://)(?:[^\s/:@"]*:(?:\\"|[^\s"])*|[^\s/"]+)@`), hidden + "@"},  // user and password
-	{regexp.MustCompile(`("https?://)[^\s/:@"]*:[^"]*@`), hidden + "@"}, // the same in quotes, with a space
-	{regexp.MustCompile(`(?i)(https?://[^\s"?]*\?)[^\s"]*[^\s":,]`), hidden},                                   // a query can have a key
-	{regexp.MustCompile(`(balsa-join-)[\w-]{16,}`), hidden},                                                    // a join token
-	{regexp.MustCompile(`(?s)(-----BEGIN [A-Z ]*PRIVATE KEY-----).*?(?:-----END [A-Z ]*-----|$)`), hidden},     // in place of its file
+	{regexp.MustCompile(`(://)(?:[^\s/:@"]*:(?:\\"|[^\s"])*|[^\s/"]+)@`), hidden + "@"},                     // user and password
+	{regexp.MustCompile(`("https?://)[^\s/:@"]*:[^"]*@`), hidden + "@"},                                     // the same in quotes, with a space
+	{regexp.MustCompile(`(?i)(https?://[^\s"?]*\?)[^\s"]*[^\s":,]`), hidden},                                // a query can have a key
+	{regexp.MustCompile(`(balsa-join-)[\w-]{16,}`), hidden},                                                 // a join token
+	{regexp.MustCompile(`(?s)(-----BEGIN [A-Z ]*PRIVATE KEY-----).*?(?:-----END [A-Z ]*-----|$)`), hidden},  // in place of its file
 	{regexp.MustCompile(`(?i)((?:password|secret)=)(?:\\"[^"]*"|"[^"]*"|'[^']*'|(?:\\"|[^\s"])+)`), hidden}, // a property, or JAAS
 }
 
