@@ -74,6 +74,12 @@ const (
 	TagRepeated     = 10000
 	TagWantRepeated = 10000
 
+	// TagSQSPort, in a DescribeCluster response, is the port at which the broker that answers serves
+	// clients of Amazon SQS: int64. The response has it if there is one, and if the request has
+	// TagWantSQSPort, which has no value.
+	TagSQSPort     = 10020
+	TagWantSQSPort = 10020
+
 	// TagHealth, in a DescribeLogDirs response, is the state of the broker that answers: a Health as
 	// JSON. The response has it if the request has TagWantHealth, which has no value.
 	TagHealth     = 10000

@@ -271,7 +271,7 @@ func (s *Server) openListener() error {
 		Elections: s.elections, Quorum: s.quorum,
 		ProducerIDs: s.producerIDs, Transactions: s.transactions(), Markers: s.markerWriter(),
 		Partitions: handler.LocalPartitions(s.manager), Configs: s.resolver, AutoCreate: s.config.AutoCreate,
-		LogLevel: s.logLevel(), LogDir: s.config.DataDir, DiskUsage: s.disk.forClients, Health: s.health,
+		LogLevel: s.logLevel(), LogDir: s.config.DataDir, DiskUsage: s.disk.forClients, Health: s.health, SQSPort: s.sqsPort,
 		FetchMaxBytes: int(s.config.FetchMaxBytes), ShareMemory: delivery.NewMemory(shareMemory), FetchSessions: s.config.FetchSessionCacheSize,
 		ShareSessions: s.config.MaxShareSessions,
 		RackAware:     s.config.ReplicaSelector == config.RackAwareReplicaSelector, Tracer: s.tracer,

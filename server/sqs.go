@@ -5,6 +5,7 @@ import (
 	"crypto/tls"
 	"encoding/base64"
 	"fmt"
+	"net/netip"
 	"time"
 
 	"github.com/twmb/franz-go/pkg/kmsg"
@@ -58,6 +59,12 @@ func (s *Server) openSQS() error {
 // SQSAddr returns the address at which clients of SQS reach this broker; empty without
 // config.SQSListen.
 func (s *Server) SQSAddr() string { return s.sqs.Addr() }
+
+// sqsPort returns the port of SQSAddr, or 0 if there is none.
+func (s *Server) sqsPort() uint16 {
+	address, _ := netip.ParseAddrPort(s.SQSAddr())
+	return address.Port()
+}
 
 // httpTLS returns the TLS settings for HTTP: those of the first listener for Kafka clients,
 // but without certificates of clients. Nil: no TLS.

@@ -6,6 +6,7 @@ import (
 	"slices"
 	"strings"
 
+	"balsa/internal/safetext"
 	"balsa/protocol"
 )
 
@@ -43,11 +44,11 @@ func (e *examination) judgeOwners() []finding {
 }
 
 func ownerFinding(p protocol.OwnerProblem) finding {
-	adopt := "`balsa queue adopt " + p.Topic
+	adopt := "`balsa queue adopt "
 	if p.Group != p.Topic {
-		adopt += " --group " + quoteWord(p.Group)
+		adopt += safetext.Flag("--group", p.Group) + " "
 	}
-	if adopt += "` makes you its owner"; !p.Shared {
+	if adopt += safetext.Arguments(p.Topic) + "` makes you its owner"; !p.Shared {
 		adopt = "start a consumer of the group: its next commit makes its user the owner"
 	}
 	letters := ""

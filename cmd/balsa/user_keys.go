@@ -10,6 +10,7 @@ import (
 	"net"
 	"os"
 	"slices"
+	"strconv"
 	"strings"
 	"time"
 
@@ -63,7 +64,7 @@ func (c *userCreateKeyCmd) Run(ctx context.Context, std *streams) error {
 	fmt.Fprintf(std.out, "# Access key of %s. The secret is shown only now.\n", safetext.Word(key.User))
 	export(std.out, "AWS_ACCESS_KEY_ID", key.ID)
 	export(std.out, "AWS_SECRET_ACCESS_KEY", key.Secret)
-	return c.printEndpoint(std, client)
+	return c.printEndpoint(ctx, std, client)
 }
 
 // export prints a line that sets a variable in a shell.
@@ -111,12 +112,21 @@ func (c *userCreateKeyCmd) checkOwner(ctx context.Context, client *kgo.Client, o
 	return nil
 }
 
-// sqsPort is that of `make run` and of the documentation.
-const sqsPort = "9324"
+// sqsPort returns the port at which the first broker of the client serves SQS. If that broker does
+// not tell, it is the port of `make run` and of the documentation.
+func sqsPort(ctx context.Context, client *kgo.Client) string {
+	req := kmsg.NewPtrDescribeClusterRequest()
+	req.UnknownTags.Set(protocol.TagWantSQSPort, nil)
+	if resp, err := req.RequestWith(ctx, client.SeedBrokers()[0]); err == nil {
+		if port, ok := protocol.CountTag(&resp.UnknownTags, protocol.TagSQSPort); ok {
+			return strconv.FormatInt(port, 10)
+		}
+	}
+	return "9324"
+}
 
-// printEndpoint prints the other settings that a client of SQS needs. The cluster does not know on
-// which ports its nodes serve SQS.
-func (c *userCreateKeyCmd) printEndpoint(std *streams, client *kgo.Client) error {
+// printEndpoint prints the other settings that a client of SQS needs.
+func (c *userCreateKeyCmd) printEndpoint(ctx context.Context, std *streams, client *kgo.Client) error {
 	p, err := findProfile(c.Profile, c.Brokers)
 	if err != nil {
 		return err
@@ -142,7 +152,7 @@ func (c *userCreateKeyCmd) printEndpoint(std *streams, client *kgo.Client) error
 		}
 	}
 	fmt.Fprintln(std.out, "# The address is that of --sqs-listen.")
-	fmt.Fprintf(std.out, "export AWS_ENDPOINT_URL_SQS=%s://%s\n", scheme, net.JoinHostPort(safetext.Word(host), sqsPort))
+	fmt.Fprintf(std.out, "export AWS_ENDPOINT_URL_SQS=%s://%s\n", scheme, net.JoinHostPort(safetext.Word(host), sqsPort(ctx, client)))
 	export(std.out, "AWS_DEFAULT_REGION", "us-east-1")
 	if authority != "" {
 		export(std.out, "AWS_CA_BUNDLE", authority)

@@ -49,7 +49,7 @@ func (c *TopicConfig) FlushEveryAppend() bool { return c.FlushMessages <= 1 }
 // TopicConfig.
 func (r *Resolver) IsQueue(img *Image, topic string) bool {
 	t := img.TopicsByName[topic]
-	return t != nil && slices.Contains(splitList(r.topicValue(img, t, "cleanup.policy")), "ack")
+	return t != nil && !t.Internal() && slices.Contains(splitList(r.topicValue(img, t, "cleanup.policy")), "ack")
 }
 
 // TopicConfig returns the effective configuration of t on the resolver's broker.

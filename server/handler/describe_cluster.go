@@ -5,6 +5,8 @@ import (
 
 	"github.com/twmb/franz-go/pkg/kerr"
 	"github.com/twmb/franz-go/pkg/kmsg"
+
+	"balsa/protocol"
 )
 
 // Endpoint types of DescribeCluster (KIP-919). The controllers have no listener of their own,
@@ -36,6 +38,9 @@ func (b *Broker) describeCluster(_ context.Context, r *Request, req *kmsg.Descri
 	resp.ControllerID = int32(b.Metadata.Controller())
 	if req.IncludeClusterAuthorizedOperations {
 		resp.ClusterAuthorizedOperations = clusterOperations
+	}
+	if b.SQSPort != nil && b.SQSPort() != 0 && protocol.HasTag(&req.UnknownTags, protocol.TagWantSQSPort) {
+		protocol.SetCountTag(&resp.UnknownTags, protocol.TagSQSPort, int64(b.SQSPort()))
 	}
 	for _, broker := range img.SortedBrokers() {
 		alive := b.Metadata.Alive(broker.ID)

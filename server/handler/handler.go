@@ -166,6 +166,8 @@ type Broker struct {
 	DiskUsage func() (total, usable int64, err error)
 	// Health returns the state of this broker, for TagWantHealth. Nil: the broker does not tell.
 	Health func() protocol.Health
+	// SQSPort returns the port for clients of Amazon SQS, or 0 if there is none. May be nil.
+	SQSPort func() uint16
 
 	Tracer *trace.Tracer // nil: there are no traces
 

@@ -69,7 +69,7 @@ func (b *Broker) markQueues(img *cluster.Image, req *kmsg.MetadataRequest, topic
 	for i := range topics {
 		if mt := &topics[i]; mt.ErrorCode == 0 {
 			isQueue := int64(0)
-			if t := img.TopicsByName[*mt.Topic]; t != nil && !t.Internal() && b.Configs.TopicConfig(img, t).CleanupAck {
+			if b.Configs.IsQueue(img, *mt.Topic) {
 				isQueue = 1
 			}
 			protocol.SetCountTag(&mt.UnknownTags, protocol.TagIsQueue, isQueue)

@@ -21,22 +21,43 @@ var changing = []struct {
 	{regexp.MustCompile(`\b[A-Z2-7]{26}\b`), "PASSWORD"},
 	{regexp.MustCompile(`in \d+\.\d+ s`), "in 0.00 s"},
 	{regexp.MustCompile(`orders/\d`), "orders/0"},
-	{regexp.MustCompile(`(?m)^% Reading configuration.*\n`), ""}, // kcat says so on standard error
+	{regexp.MustCompile(`(?m)^% Reading configuration.*\n?`), ""}, // kcat says so on standard error
 }
 
-// TestSecurityPage runs the first section of docs/security.md as it is written, and compares the
-// outputs. Only the ports and the directory of the cluster are others.
+// TestSecurityPage runs the stories of docs/security.md as they are written, and compares the
+// outputs. Only the ports and the directory of the cluster are others. Commands are left out if this
+// machine lacks kcat or boto3; `make sqs` runs the test with both.
 func TestSecurityPage(t *testing.T) {
+	for _, heading := range []string{"Three nodes, two users, five minutes", "Two teams on one cluster"} {
+		t.Run(heading, func(t *testing.T) { tellStory(t, heading) })
+	}
+}
+
+// runnable says whether this machine has the client that a command needs.
+func runnable(t *testing.T, command string) bool {
+	t.Helper()
+	switch {
+	case strings.Contains(command, "kcat -"):
+		_, err := exec.LookPath("kcat")
+		return err == nil
+	case strings.HasPrefix(command, "python3 "):
+		return exec.CommandContext(t.Context(), "python3", "-c", "import boto3").Run() == nil
+	}
+	return true
+}
+
+func tellStory(t *testing.T, heading string) {
+	t.Helper()
 	root, err := harness.Root()
 	must(t, err)
 	page, err := os.ReadFile(filepath.Join(root, "docs", "security.md"))
 	must(t, err)
-	_, section, found := strings.Cut(string(page), "## Three nodes, two users, five minutes\n")
+	_, section, found := strings.Cut(string(page), "## "+heading+"\n")
 	section, _, more := strings.Cut(section, "\n## ")
 	if !found || !more {
 		t.Fatal("the section is missing")
 	}
-	ports, err := harness.FreePorts(104) // node N has the base port plus N, and plus 100+N
+	ports, err := harness.FreePorts(304) // node N has the base port plus N, and plus 100, 200 and 300 more
 	must(t, err)
 	base, home := ports[0]-1, t.TempDir()
 	must(t, os.Symlink(balsa, filepath.Join(home, "balsa")))
@@ -48,7 +69,10 @@ func TestSecurityPage(t *testing.T) {
 	for _, block := range regexp.MustCompile("(?s)```console\n(.*?)```").FindAllStringSubmatch(section, -1) {
 		for _, entry := range strings.Split("\n"+block[1], "\n$ ")[1:] {
 			command, output, _ := strings.Cut(entry, "\n")
-			if _, err := exec.LookPath("kcat"); err != nil && strings.HasPrefix(command, "kcat ") {
+			if input, rest, ok := strings.Cut(output, "\nEND\n"); ok { // a here-document
+				command, output = command+"\n"+input+"\nEND", rest
+			}
+			if !runnable(t, command) {
 				continue
 			}
 			commands, outputs = append(commands, command), append(outputs, strings.TrimSuffix(output, "\n"))

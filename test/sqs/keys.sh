@@ -18,7 +18,6 @@ balsa user create ada --save
 balsa acl add --user ada --worker --topic jobs
 key=$(balsa user create-key --as ada)
 eval "$key"
-export AWS_ENDPOINT_URL_SQS=https://127.0.0.1:$((port + 201))
 "$python" -B "$root/test/sqs/python/keys.py" hello
 balsa user list-keys ada | grep -q "$AWS_ACCESS_KEY_ID"
 balsa user delete-key "$AWS_ACCESS_KEY_ID"

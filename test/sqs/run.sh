@@ -8,7 +8,7 @@ set -uo pipefail
 here=$(cd "$(dirname "${BASH_SOURCE[0]}")" && pwd)
 root=$(cd "$here/../.." && pwd)
 readonly here root
-readonly all=(boto3 boto3-query node java celery keys)
+readonly all=(boto3 boto3-query node java celery keys teams)
 readonly client_timeout=120
 readonly base_port=${BALSA_CLIENTS_PORT:-31090}
 unset BALSA_CLIENTS_PORT # the server takes every BALSA_ variable for a setting of its own
@@ -105,6 +105,7 @@ run_client() {
   keys) # has a cluster of its own, with users
     prepare python3 python_venv current && run "$1" "$here/keys.sh" "$python/current/bin/python" "$((base_port + 400))"
     ;;
+  teams) prepare python3 python_venv current && run "$1" "$here/teams.sh" "$python/current/bin" ;; # likewise
   esac
 }
 
