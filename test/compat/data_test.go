@@ -53,7 +53,7 @@ func TestData(t *testing.T) {
 	})
 }
 
-// addUser creates a user through an upgraded node. That brings records which the released version
+// addUser creates a user through an upgraded node. That brings records which the first release
 // cannot read, so it must fail as long as there is a node of that version: number old is the first.
 func (u *upgrade) addUser(node *harness.Node, old int) {
 	u.Helper()
@@ -69,7 +69,7 @@ func (u *upgrade) addUser(node *harness.Node, old int) {
 		got = *r.ErrorMessage
 	}
 	want := []string{""}
-	if old <= len(u.Cluster.Nodes) {
+	if old <= len(u.Cluster.Nodes) && u.release.first(u.T) {
 		want = nil // an old leader is named first, otherwise the first old broker
 		for broker := old; broker <= len(u.Cluster.Nodes); broker++ {
 			want = append(want, fmt.Sprintf("This needs the feature security.version on all brokers. Broker %d does not support this feature.", broker))

@@ -5,7 +5,7 @@ package compat
 import (
 	"os"
 	"path/filepath"
-	"regexp"
+	"slices"
 	"strings"
 	"testing"
 
@@ -38,86 +38,48 @@ func TestPrograms(t *testing.T) {
 				t.Fatal(err)
 			}
 			run(t, dir, "go", "mod", "edit", "-replace", "balsa="+source)
-			if out := run(t, dir, "go", "run", "-mod=mod", "."); out != "hello from a program\n" {
+			if out := run(t, dir, "env", "CGO_ENABLED=0", "go", "run", "-trimpath", "-mod=mod", "."); out != "hello from a program\n" {
 				t.Errorf("%s: the program printed %q", name, out)
 			}
 		}
 	})
 }
 
-// moved has types that are now in another package and have an alias at their old place. To Go both
-// names are the same type, to apidiff they are not. testdata/program uses their fields and methods.
-var moved = map[string]string{
-	"balsa/cmd/balsa/sharegroup.Kind":         "balsa/protocol/queue.Kind",
-	"balsa/cmd/balsa/sharegroup.Member":       "balsa/protocol/queue.Member",
-	"balsa/cmd/balsa/sharegroup.Message":      "balsa/protocol/queue.Message",
-	"balsa/cmd/balsa/sharegroup.Place":        "balsa/protocol/queue.Place",
-	"balsa/cmd/balsa/sharegroup.Receipt":      "balsa/protocol/queue.Receipt",
-	"balsa/cmd/balsa/sharegroup.State":        "balsa/protocol/queue.State",
-	"balsa/cmd/balsa/sharegroup.States":       "balsa/protocol/queue.States",
-	"balsa/server/partition.ShareAcknowledge": "balsa/server/delivery.AcknowledgeArgs",
-	"balsa/server/partition.ShareAcquire":     "balsa/server/delivery.AcquireArgs",
-	"balsa/server/partition.ShareAcquiring":   "balsa/server/delivery.Delivery",
-	"balsa/server/partition.ShareChange":      "balsa/server/delivery.Decision",
-	"balsa/server/partition.ShareClaim":       "balsa/server/delivery.Claim",
-	"balsa/server/partition.ShareMemory":      "balsa/server/delivery.Memory",
-	"balsa/server/partition.ShareRecords":     "balsa/server/delivery.Records",
-	"balsa/server/partition.ShareState":       "balsa/server/delivery.Progress",
-}
-
-var typeName = regexp.MustCompile(`[\w/.]+`)
-
-// withMoved replaces the old names of moved types in the text of a type. Inside their package,
-// apidiff writes them without it.
-func withMoved(text string) string {
-	return typeName.ReplaceAllStringFunc(text, func(name string) string {
-		for old, now := range moved {
-			if name == old || name == old[strings.LastIndex(old, ".")+1:] {
-				return now
-			}
-		}
-		return name
-	})
-}
-
-// mayChange lists differences that apidiff calls incompatible but that break no program.
-func mayChange(difference string) bool {
-	if _, change, ok := strings.Cut(difference, ": changed from "); ok {
-		before, now, _ := strings.Cut(change, " to ")
-		if withMoved(before) == withMoved(now) {
-			return true
-		}
-		// Calls compile with one more argument that is optional.
-		parameters, results, _ := strings.Cut(before, ")")
-		return strings.HasPrefix(now, parameters+", ...") && strings.HasSuffix(now, ")"+results)
-	}
-	if strings.Contains(difference, "./test/") || strings.Contains(difference, "package balsa/test/") {
-		return true // these packages are for balsa's own tests
-	}
-	below, ok := strings.CutPrefix(difference, "- ./server/")
-	// The interfaces between the packages below server are implemented by balsa alone, so they may
-	// grow. Nobody compares the structs that these packages pass to each other.
-	return ok && (strings.HasSuffix(below, ": added") || strings.HasSuffix(below, ": old is comparable, new is not"))
-}
-
-// Everything that the released packages export is still there, with the same types.
+// Everything that the released packages export is still there, with the same types, and no interface
+// has a new method. The only differences that pass are those that a later release has as well: they
+// cannot be undone without breaking the programs of that release.
 func TestPackages(t *testing.T) {
 	root, err := harness.Root()
 	if err != nil {
 		t.Fatal(err)
 	}
 	apidiff := func(dir string, args ...string) string {
-		return run(t, dir, "go", append([]string{"tool", "-modfile=" + filepath.Join(root, "scripts/tools/go.mod"), "apidiff"}, args...)...)
+		return run(t, dir, "go", append([]string{"tool", "-modfile=" + filepath.Join(root, "scripts/tools/go.mod"), "apidiff", "-m"}, args...)...)
 	}
-	now := filepath.Join(t.TempDir(), "now")
-	apidiff(root, "-m", "-w", now, ".")
-	forEachRelease(t, func(t *testing.T, r release) {
-		released := filepath.Join(t.TempDir(), "released")
-		apidiff(r.source, "-m", "-w", released, ".")
-		for line := range strings.Lines(apidiff(root, "-m", "-incompatible", released, now)) {
-			if line = strings.TrimSpace(line); strings.HasPrefix(line, "- ") && !mayChange(line) {
-				t.Errorf("programs for %s no longer compile: %s", r.commit, strings.TrimPrefix(line, "- "))
+	export := func(source string) string {
+		file := filepath.Join(t.TempDir(), "api")
+		apidiff(source, "-w", file, ".")
+		return file
+	}
+	differences := func(before, after string) []string {
+		return slices.DeleteFunc(strings.Split(apidiff(root, "-incompatible", before, after), "\n"), func(line string) bool {
+			forTests := strings.Contains(line, "./test/") || strings.Contains(line, "package balsa/test/")
+			return forTests || !strings.HasPrefix(line, "- ")
+		})
+	}
+	now, newest := export(root), ""
+	for _, commit := range slices.Backward(released(t)) {
+		api := export(build(t, commit).source)
+		var settled []string
+		if newest == "" {
+			newest = api
+		} else {
+			settled = differences(api, newest)
+		}
+		for _, line := range differences(api, now) {
+			if !slices.Contains(settled, line) {
+				t.Errorf("programs for %s no longer compile: %s", commit, strings.TrimPrefix(line, "- "))
 			}
 		}
-	})
+	}
 }

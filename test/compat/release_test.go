@@ -44,22 +44,47 @@ func forEachRelease(t *testing.T, test func(t *testing.T, r release)) {
 	}
 }
 
-// build takes a commit's files out of the repository and compiles them.
+// built has the releases that were compiled, by commit. The tests run one after another.
+var built = map[string]release{}
+
+// builds is the directory of the compiled releases.
+var builds string
+
+func TestMain(m *testing.M) {
+	var err error
+	if builds, err = os.MkdirTemp("", "balsa-releases-"); err != nil {
+		panic(err)
+	}
+	defer os.RemoveAll(builds)
+	m.Run()
+}
+
+// build takes a commit's files out of the repository and compiles them, once.
 func build(t *testing.T, commit string) release {
 	t.Helper()
+	if r, ok := built[commit]; ok {
+		return r
+	}
 	root, err := harness.Root()
 	if err != nil {
 		t.Fatal(err)
 	}
-	r := release{commit: commit, source: t.TempDir()}
+	r := release{commit: commit, source: filepath.Join(builds, commit), binary: filepath.Join(builds, commit+".bin", "balsa")}
 	archive := filepath.Join(t.TempDir(), "source.tar")
-	if out, err := exec.CommandContext(t.Context(), "git", "-C", root, "archive", "-o", archive, commit).CombinedOutput(); err != nil {
+	if out, err := exec.CommandContext(t.Context(), "git", "-C", root, "archive", "--prefix", commit+"/", "-o", archive, commit).CombinedOutput(); err != nil {
 		t.Fatalf("take %s out of the repository, which needs a clone with its history: %v\n%s", commit, err, out)
 	}
-	run(t, r.source, "tar", "-xf", archive)
-	r.binary = filepath.Join(t.TempDir(), "balsa")
-	run(t, r.source, "go", "build", "-o", r.binary, "./cmd/balsa")
+	run(t, builds, "tar", "-xf", archive)
+	// As `make build` does it, so that the compiler finds unchanged packages in its cache.
+	run(t, r.source, "env", "CGO_ENABLED=0", "go", "build", "-trimpath", "-o", r.binary, "./cmd/balsa")
+	built[commit] = r
 	return r
+}
+
+// first says whether this is the first release, which has neither users nor TLS.
+func (r release) first(t *testing.T) bool {
+	t.Helper()
+	return r.commit == released(t)[0]
 }
 
 // current builds the version under test.
