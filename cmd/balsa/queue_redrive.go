@@ -79,7 +79,11 @@ func (c *queueRedriveCmd) progress(std *streams) func(moved int, total int64) {
 }
 
 func (c *queueRedriveCmd) print(std *streams, report queue.Redriven) {
-	fmt.Fprintf(std.err, "moved %s to %s in %.1f s", plural(int64(report.Moved), "dead letter"), cmp.Or(c.To, c.Name), report.Seconds)
+	way := "to " + cmp.Or(c.To, c.Name)
+	if c.To == "" && slices.Contains(report.From, c.Name) { // a dead-letter topic: each goes to its own queue
+		way = "from " + c.Name
+	}
+	fmt.Fprintf(std.err, "moved %s %s in %.1f s", plural(int64(report.Moved), "dead letter"), way, report.Seconds)
 	if report.Left > 0 {
 		fmt.Fprintf(std.err, ", left %d", report.Left)
 	}

@@ -79,7 +79,7 @@ func TestHelp(t *testing.T) {
 		"user", "user create", "user list", "user password", "user delete", "acl", "acl add", "acl list", "acl remove", "acl explain",
 		"profile", "profile save", "profile list", "profile remove",
 		"queue create", "queue list", "queue send", "queue receive", "queue ack", "queue nack", "queue extend", "queue peek",
-		"queue purge", "queue stats", "queue dead-letters", "queue redrive", "queue delete",
+		"queue purge", "queue stats", "queue dead-letters", "queue redrive", "queue adopt", "queue delete",
 	} {
 		stdout, stderr, code := balsa(t, "", append(strings.Fields(command), "--help")...)
 		if code != exitOK || stderr != "" || !strings.HasPrefix(stdout, "Usage: balsa") {

@@ -5,6 +5,7 @@ import (
 	"context"
 	"fmt"
 	"regexp"
+	"slices"
 	"strconv"
 	"strings"
 	"time"
@@ -59,7 +60,7 @@ func ParseDeadLetter(record *kgo.Record) DeadLetter {
 	if ms := letterNumber(headers[deadletter.TimeHeader]); ms >= 0 {
 		l.At = time.UnixMilli(ms)
 	}
-	_, l.Truncated = headers[deadletter.TruncatedHeader]
+	l.Truncated = slices.ContainsFunc(record.Headers, func(h kgo.RecordHeader) bool { return h.Key == deadletter.TruncatedHeader })
 	return l
 }
 

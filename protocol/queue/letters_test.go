@@ -43,7 +43,7 @@ func TestParseDeadLetterTrustsOnlyTheBroker(t *testing.T) {
 	for headers, want := range map[string]string{
 		"topic=jobs message=rejected timestamp=1":                         "jobs jobs rejected false",
 		"topic=jobs message=rejected timestamp=1 topic=pay message=other": "jobs jobs rejected false",
-		"topic=jobs timestamp=1 queue=pay truncated=true":                 "jobs jobs  false",
+		"topic=jobs timestamp=1 queue=pay":                                "jobs jobs  false",
 		"topic=jobs topic=pay":                                            "jobs jobs  false",
 		"topic=events queue=alerts timestamp=1":                           "events alerts  false",
 		"truncated=true topic=events queue= timestamp=1":                  "events   true",

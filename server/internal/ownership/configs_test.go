@@ -71,7 +71,8 @@ func TestDeadLettersNeedBothOwners(t *testing.T) {
 	f.want("a reader's dead letters go back to its own queue", f.verdict("jobs", "pay"), "to jobs")
 	f.revoke("a", "pay", read)
 	f.want("an administrator named the topic", f.verdict("jobs", "pay"), "User:a has no right to READ topic pay, dormant, unreadable")
-	f.work("admin", "jobs", "pay")
+	f.set("admin", "jobs", "share.filter.pay", "{}")
+	f.use("admin", Subscribe, "jobs", "pay")
 	f.want("and receives from the queue", f.verdict("jobs", "pay"), "User:a has no right to READ topic pay, unreadable")
 }
 

@@ -44,8 +44,9 @@ func (g *Registry) Hold(ctx context.Context, by owner.Owner, use Use, group stri
 }
 
 // plan adds a hold to the edit if the caller becomes its owner: if the hold is new, or if the caller
-// may do more with the topic than the present owner. An administrator who only resets a group does
-// not bring back a hold that has ended.
+// may do more with the topic than the present owner. Two requests take no hold over, because an
+// administrator sends them without thinking of it: a purge resets a group, and a receiver subscribes
+// again when a topic of the queue's subscriptions has grown.
 func (g *Registry) plan(r *Rule, edit *owner.Edit, use Use, h hold) error {
 	key := owner.HoldOn(h.topic)
 	holder, owned := r.image.Owners[h.group][key]
@@ -63,7 +64,7 @@ func (g *Registry) plan(r *Rule, edit *owner.Edit, use Use, h hold) error {
 	case !exists:
 		edit.Begin = append(edit.Begin, key)
 	case use == Reset:
-	case better:
+	case better && !(owned && r.isSubscription(h.group, h.topic)):
 		edit.Take = append(edit.Take, key)
 	default:
 		g.Work(edit.By, h.group, h.topic)

@@ -56,6 +56,11 @@ func (r *Rule) may(o owner.Owner, op kmsg.ACLOperation, topic string) bool {
 
 func (r *Rule) isQueue(topic string) bool { return r.configs.IsQueue(r.image, topic) }
 
+// isSubscription says whether a group is that of a queue which subscribes to another topic.
+func (r *Rule) isSubscription(group, topic string) bool {
+	return group != topic && r.image.ShareFilter(group, topic) != "" && r.isQueue(group)
+}
+
 // standing is how much a user may do with a topic by way of a group. More is better.
 type standing int
 
@@ -173,7 +178,7 @@ func (r *Rule) redirect(group, topic string) (queue string, redirected bool) {
 		return "", false
 	case !r.isQueue(group):
 		return "", !mayWrite(owner.TheRoute())
-	case r.image.ShareFilter(group, topic) != "" || !mayWrite(owner.TheRoute()) || !mayWrite(owner.HoldOn(topic)):
+	case r.isSubscription(group, topic) || !mayWrite(owner.TheRoute()) || !mayWrite(owner.HoldOn(topic)):
 		return group, true
 	}
 	return "", false
