@@ -1,11 +1,14 @@
-// Package pattern compiles regular expressions that clients send. They are RE2, so matching takes
-// linear time. This package limits the time and memory of compiling.
+// Package pattern compiles and matches regular expressions that clients send. They are RE2, so
+// matching takes time in proportion to the size of the expression times the length of the text.
+// Compile limits the size. The largest expressions still take milliseconds for one name, so Matcher
+// and Index match in turns, and Index does so in the background.
 package pattern
 
 import (
 	"fmt"
 	"regexp"
 	"regexp/syntax"
+	"strings"
 )
 
 const (
@@ -35,6 +38,20 @@ func Compile(expression string) (*regexp.Regexp, error) {
 		return nil, fmt.Errorf("regular expression: %w", err)
 	}
 	return re, nil
+}
+
+// flagGroup matches the flags at the start of a group, as in "(?i)" and "(?is:".
+var flagGroup = regexp.MustCompile(`\(\?[imsU-]+[:)]`)
+
+// CheckSyntax returns an error if an expression is not RE2. Use it for expressions that are only
+// stored. It compiles nothing, and ignores the flag i: folding the case of one large class takes
+// milliseconds.
+func CheckSyntax(expression string) error {
+	plain := flagGroup.ReplaceAllStringFunc(expression, func(flags string) string { return strings.ReplaceAll(flags, "i", "m") })
+	if _, err := syntax.Parse(plain, syntax.Perl); err != nil {
+		return fmt.Errorf("regular expression: %w", err)
+	}
+	return nil
 }
 
 // size returns the length of an expression with its repetitions written out. It stops counting soon

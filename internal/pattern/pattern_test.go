@@ -35,3 +35,15 @@ func TestCompile(t *testing.T) {
 		t.Errorf("matches other strings; %v", err)
 	}
 }
+
+func TestCheckSyntax(t *testing.T) {
+	for expression, valid := range map[string]bool{`(?i)a`: true, `(?s-i:a)b`: true, `[(?i-m)]`: true, `(?i`: false, `a)`: false} {
+		if err := CheckSyntax(expression); (err == nil) != valid {
+			t.Errorf("%s: %v", expression, err)
+		}
+	}
+	// Compiling would allocate for each of the repeated groups.
+	if n := testing.AllocsPerRun(1, func() { _ = CheckSyntax(`(a|bc){1000}`) }); n > 100 {
+		t.Errorf("%v allocations", n)
+	}
+}

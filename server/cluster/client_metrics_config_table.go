@@ -1,11 +1,12 @@
 package cluster
 
 import (
-	"regexp"
 	"strconv"
 	"strings"
 
 	"github.com/twmb/franz-go/pkg/kerr"
+
+	"balsa/internal/pattern"
 )
 
 // clientMetricsConfigs are the configs of a subscription to client metrics (KIP-714; resource type
@@ -61,13 +62,13 @@ func checkClientMetricsConfigs(configs map[string]string) *failure {
 // checkMetricsMatch checks the pattern that selects the clients of a subscription.
 func checkMetricsMatch(value string) *failure {
 	for _, item := range splitList(value) {
-		selector, pattern, ok := strings.Cut(item, "=")
+		selector, expression, ok := strings.Cut(item, "=")
 		switch strings.TrimSpace(selector) {
 		case "client_instance_id", "client_id", "client_software_name", "client_software_version", "client_source_address", "client_source_port":
 		default:
 			ok = false
 		}
-		if _, err := regexp.Compile(strings.TrimSpace(pattern)); !ok || err != nil {
+		if !ok || pattern.CheckSyntax(strings.TrimSpace(expression)) != nil {
 			return failf(kerr.InvalidConfig, "Illegal client matching pattern: %s", item)
 		}
 	}

@@ -10,6 +10,7 @@ import (
 	"github.com/twmb/franz-go/pkg/kerr"
 	"github.com/twmb/franz-go/pkg/kmsg"
 
+	"balsa/internal/pattern"
 	"balsa/raft"
 	"balsa/server/cluster"
 	"balsa/server/group"
@@ -20,6 +21,10 @@ import (
 type Host struct {
 	config Config
 	env    environments
+	// regexes has the topics of members' regular expressions, and transactionIDs matches the patterns
+	// of ListTransactions. They take their turns apart, because an id can be much longer than a name.
+	regexes        *pattern.Index
+	transactionIDs pattern.Matcher
 
 	mu     sync.Mutex
 	shards map[int32]*shard
@@ -32,7 +37,9 @@ func New(c Config) (*Host, error) {
 	if err := c.validate(); err != nil {
 		return nil, err
 	}
-	return &Host{config: c, env: c.environments(), shards: map[int32]*shard{}}, nil
+	h := &Host{config: c, env: c.environments(), regexes: pattern.NewIndex(), shards: map[int32]*shard{}}
+	h.env.group.Regexes = regexes{h.regexes}
+	return h, nil
 }
 
 // Machine returns a new state machine for a shard. Open the shard's Raft group with it, and with
@@ -105,6 +112,7 @@ func (h *Host) Close() {
 	for _, s := range shards {
 		s.close()
 	}
+	h.regexes.Close()
 }
 
 // Shard implements handler.Coordinator. It returns -1 before the cluster metadata has arrived,
@@ -133,7 +141,7 @@ func (h *Host) Handle(ctx context.Context, client group.Client, req kmsg.Request
 	case *kmsg.ConsumerGroupDescribeRequest:
 		return h.describeConsumerGroups(ctx, client, req)
 	case *kmsg.ConsumerGroupHeartbeatRequest:
-		return h.askGroup(ctx, client, req.Group, req)
+		return h.consumerHeartbeat(ctx, client, req)
 	case *kmsg.ShareGroupHeartbeatRequest, *kmsg.ShareGroupDescribeRequest, *kmsg.DescribeShareGroupOffsetsRequest,
 		*kmsg.AlterShareGroupOffsetsRequest, *kmsg.DeleteShareGroupOffsetsRequest:
 		return h.handleShare(ctx, client, req)

@@ -81,8 +81,10 @@ func (s *shard) completed(by *txn.Leader, transactionalID string) {
 func (h *Host) listTransactions(ctx context.Context, req *kmsg.ListTransactionsRequest) kmsg.Response {
 	resp := req.ResponseKind().(*kmsg.ListTransactionsResponse)
 	resp.TransactionStates = []kmsg.ListTransactionsResponseTransactionState{}
+	anyID := *req
+	anyID.TransactionalIDPattern = nil // see keepMatching
 	for _, s := range h.allShards() {
-		c := newCall(req)
+		c := newCall(&anyID)
 		s.handleTransaction(c)
 		part := c.wait(ctx, h.config.CommitTimeout).(*kmsg.ListTransactionsResponse)
 		switch part.ErrorCode {
@@ -93,6 +95,9 @@ func (h *Host) listTransactions(ctx context.Context, req *kmsg.ListTransactionsR
 		default:
 			return part
 		}
+	}
+	if expression := req.TransactionalIDPattern; expression != nil && *expression != "" {
+		h.keepMatching(ctx, *expression, resp)
 	}
 	return resp
 }

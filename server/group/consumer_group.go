@@ -29,6 +29,7 @@ func (l *Leader) newConsumerGroup(id string, state *consumerState) *consumerGrou
 		owners:        map[topicID]map[int32]string{},
 		static:        map[string]string{},
 		live:          map[string]*memberTimers{},
+		topics:        subscribedTopics{regexes: l.regexes()},
 	}
 	for _, m := range state.members {
 		g.index(m)
@@ -134,8 +135,9 @@ func (g *consumerGroup) heldSince(member string, p committedPartition, epoch int
 }
 
 func (g *consumerGroup) subscribes(topics Topics, now time.Time) func(topic string) bool {
-	names := g.subscribed(topics, now)
-	return func(topic string) bool { return names[topic] }
+	names, done := g.subscribed(topics, now)
+	// Until its topics are known, a regular expression may match every topic that it can find.
+	return func(topic string) bool { return names[topic] || !done && g.topics.mayDescribe(topic) }
 }
 
 func (g *consumerGroup) emptyAt(now time.Time) int64 { return g.since(len(g.members), now) }

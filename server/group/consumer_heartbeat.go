@@ -7,8 +7,6 @@ import (
 
 	"github.com/twmb/franz-go/pkg/kerr"
 	"github.com/twmb/franz-go/pkg/kmsg"
-
-	"balsa/internal/pattern"
 )
 
 // heartbeatMemberID is the first version of ConsumerGroupHeartbeat in which the client chooses the
@@ -76,9 +74,7 @@ func (l *Leader) validateHeartbeat(req *kmsg.ConsumerGroupHeartbeatRequest) *ref
 			*a, strings.Join(l.env.Config.ConsumerAssignors, ", "))
 	}
 	if re := req.SubscribedTopicRegex; re != nil && *re != "" {
-		if _, err := pattern.Compile(*re); err != nil {
-			return invalidRegex(*re, err)
-		}
+		return l.checkRegex(*re)
 	}
 	return nil
 }

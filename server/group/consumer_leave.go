@@ -61,8 +61,7 @@ func (l *Leader) removeConsumers(c *consumerChange, now time.Time, ids []string)
 			return
 		}
 	}
-	topics := l.env.Topics()
-	c.set(g.epoch+1, g.targetEpoch, hashTopics(g.subscribed(topics, now), topics))
+	c.set(g.epoch+1, g.targetEpoch, g.hashSubscribed(l.env.Topics(), now))
 }
 
 // consumers returns the number of members that use the consumer protocol.

@@ -273,7 +273,7 @@ func (m *consumerModel) rest() {
 			if !ok || partitions[len(partitions)-1] >= count {
 				m.t.Fatalf("%s works on what does not exist", c.id)
 			}
-			if !g.subscribed(m.topics, m.now)[name] {
+			if !g.subscribes(m.topics, m.now)(name) {
 				m.t.Fatalf("%s works on %s, which nobody reads", c.id, name)
 			}
 		}
@@ -281,7 +281,8 @@ func (m *consumerModel) rest() {
 	if working != len(g.members) {
 		m.t.Fatalf("%d members, %d of them alive", len(g.members), working)
 	}
-	for name := range g.subscribed(m.topics, m.now) {
+	subscribed, _ := g.subscribed(m.topics, m.now)
+	for name := range subscribed {
 		if id, count, ok := m.topics.ByName(name); ok && held[id] != count {
 			m.t.Fatalf("%d of %d partitions of %s are worked on", held[id], count, name)
 		}

@@ -3,19 +3,14 @@ package group
 import (
 	"cmp"
 	"encoding/binary"
-	"errors"
 	"hash/fnv"
-	"regexp/syntax"
 	"slices"
 	"time"
-
-	"github.com/twmb/franz-go/pkg/kerr"
-
-	"balsa/internal/pattern"
 )
 
 // subscribedTopics caches the topics that a group subscribes to.
 type subscribedTopics struct {
+	regexes Regexes
 	version uint64 // version of the metadata for which the group's topics were last compared; 0 before the first time
 	// matches holds the topics that each regular expression matches. They are matched again after
 	// the metadata has changed, but not more often than regexRefreshInterval.
@@ -34,50 +29,60 @@ func (t *subscribedTopics) allow(rights Rights) {
 	t.rights = rights
 }
 
-// regexRefreshInterval limits the work in a cluster whose metadata changes all the time.
-const regexRefreshInterval = time.Second
+func (t *subscribedTopics) mayDescribe(topic string) bool {
+	return t.rights == nil || t.rights.MayDescribe(topic)
+}
 
-// matching returns the names of the topics that a regular expression matches.
-func (g *consumerGroup) matching(expression string, topics Topics, now time.Time) []string {
-	t := &g.topics
-	tooMany := len(t.matches) > 2*len(g.members)+1 // also has expressions that no member uses any more
-	if t.matches == nil || tooMany || t.matchedIn != topics.Version() && now.Sub(t.matchedAt) >= regexRefreshInterval {
-		t.matches, t.matchedAt, t.matchedIn = map[string][]string{}, now, topics.Version()
+// provisionalHash is stored as the hash of a group's topics while those of a regular expression are
+// not known. It differs from the real hash, so the group gets a new assignment when they are known.
+const provisionalHash = 1
+
+// reads returns the names of the topics that a member subscribes to. They may not exist. While the
+// topics of its regular expression are not known, done is false, and the member keeps the topics of
+// its target assignment.
+func (g *consumerGroup) reads(m *consumerMember, topics Topics, now time.Time) (names []string, done bool) {
+	if m.regex == "" {
+		return m.topics, true
 	}
-	names, known := t.matches[expression]
-	if known {
-		return names
-	}
-	re, err := pattern.Compile(expression)
-	if err != nil {
-		return nil // cannot happen: it was checked before it was stored
-	}
-	for name := range topics.Names() {
-		if re.MatchString(name) && (t.rights == nil || t.rights.MayDescribe(name)) {
-			names = append(names, name)
+	if names, done = g.matching(m.regex, topics, now); !done {
+		for id := range g.target[m.id] {
+			if name, _, ok := topics.ByID(id); ok {
+				names = append(names, name)
+			}
 		}
 	}
-	t.matches[expression] = names
-	return names
+	return slices.Concat(m.topics, names), done
 }
 
-// reads returns the names of the topics that a member subscribes to. They may not exist.
-func (g *consumerGroup) reads(m *consumerMember, topics Topics, now time.Time) []string {
-	if m.regex == "" {
-		return m.topics
-	}
-	return append(slices.Clone(m.topics), g.matching(m.regex, topics, now)...)
-}
-
-// subscribed returns the names of all topics that members subscribe to, including missing ones.
-func (g *consumerGroup) subscribed(topics Topics, now time.Time) map[string]bool {
-	names := map[string]bool{}
+// subscribed returns the names of all topics that members subscribe to, including missing ones. done
+// is false if the topics of a regular expression are not known yet.
+func (g *consumerGroup) subscribed(topics Topics, now time.Time) (names map[string]bool, done bool) {
+	names, done = map[string]bool{}, true
+	expressions := map[string]bool{"": true} // that were looked at; members often have the same
 	for _, m := range g.members {
-		for _, name := range g.reads(m, topics, now) {
+		for _, name := range m.topics {
 			names[name] = true
 		}
+		if expressions[m.regex] {
+			continue
+		}
+		expressions[m.regex] = true
+		matches, known := g.matching(m.regex, topics, now)
+		for _, name := range matches {
+			names[name] = true
+		}
+		done = done && known
 	}
-	return names
+	return names, done
+}
+
+// hashSubscribed returns the hash of the group's topics, or provisionalHash.
+func (g *consumerGroup) hashSubscribed(topics Topics, now time.Time) uint64 {
+	names, done := g.subscribed(topics, now)
+	if !done {
+		return provisionalHash
+	}
+	return hashTopics(names, topics)
 }
 
 // hashTopics returns a hash of everything that an assignment depends on: the ids and numbers of
@@ -98,16 +103,25 @@ func hashTopics(names map[string]bool, topics Topics) uint64 {
 	return h.Sum64()
 }
 
+// stale reports whether the group's topics may differ in this version of the metadata.
+func (g *consumerGroup) stale(version uint64) bool {
+	t := &g.topics
+	return t.version != version || t.matches != nil && t.matchedIn != version || g.topicsHash == provisionalHash
+}
+
 // refreshTopics increments the group epoch if bump is set or the subscribed topics have changed.
 func (c *consumerChange) refreshTopics(now time.Time, bump bool) {
 	g, topics := c.group, c.leader.env.Topics()
 	version := topics.Version()
-	stale := g.topics.version != version || g.topics.matches != nil && g.topics.matchedIn != version
-	if !bump && !stale {
+	if !bump && !g.stale(version) {
+		return
+	}
+	hash := g.hashSubscribed(topics, now)
+	if !bump && hash == provisionalHash {
+		g.topics.version = 0 // the assignment stays, and the next heartbeat looks again
 		return
 	}
 	g.topics.version = version
-	hash := hashTopics(g.subscribed(topics, now), topics)
 	if bump || hash != g.topicsHash {
 		c.set(g.epoch+1, g.targetEpoch, hash)
 	}
@@ -119,7 +133,11 @@ func (c *consumerChange) retarget(now time.Time) {
 	if g.epoch <= g.targetEpoch {
 		return
 	}
-	in := g.assignorInput(c.leader.env.Topics(), now)
+	in, done := g.assignorInput(c.leader.env.Topics(), now)
+	hash := g.topicsHash
+	if !done {
+		hash = provisionalHash
+	}
 	name := g.preferredAssignor(c.leader.env.Config.ConsumerAssignors)
 	targets := assignorNamed(name)(in)
 	moved := 0
@@ -130,16 +148,19 @@ func (c *consumerChange) retarget(now time.Time) {
 			c.do(consumerTargetStored{g.id, m.id, targets[i]})
 		}
 	}
-	c.set(g.epoch, g.epoch, g.topicsHash)
+	c.set(g.epoch, g.epoch, hash)
 	c.leader.env.Logger.Info("group assignment computed", "group", g.id, "epoch", g.epoch, "members", len(in.members),
 		"assignor", name, "changed", moved)
 }
 
-func (g *consumerGroup) assignorInput(topics Topics, now time.Time) assignorInput {
-	in := assignorInput{partitions: map[topicID]int32{}}
+// assignorInput returns the members with their topics. done is as for reads.
+func (g *consumerGroup) assignorInput(topics Topics, now time.Time) (in assignorInput, done bool) {
+	in, done = assignorInput{partitions: map[topicID]int32{}}, true
 	for id, m := range sorted(g.members) {
 		member := assignorMember{id: id, instanceID: m.instanceID, previous: g.target[id]}
-		for _, name := range g.reads(m, topics, now) {
+		names, known := g.reads(m, topics, now)
+		done = done && known
+		for _, name := range names {
 			if topic, partitions, ok := topics.ByName(name); ok && partitions > 0 {
 				in.partitions[topic] = partitions
 				member.topics = append(member.topics, topic)
@@ -149,7 +170,7 @@ func (g *consumerGroup) assignorInput(topics Topics, now time.Time) assignorInpu
 		member.topics = slices.Compact(member.topics)
 		in.members = append(in.members, member)
 	}
-	return in
+	return in, done
 }
 
 // preferredAssignor returns the assignor with the most votes of members. Without votes it is the
@@ -162,13 +183,4 @@ func (g *consumerGroup) preferredAssignor(configured []string) string {
 		}
 	}
 	return slices.MaxFunc(configured, func(a, b string) int { return cmp.Compare(votes[a], votes[b]) })
-}
-
-// invalidRegex returns the error for an invalid regular expression.
-func invalidRegex(expression string, err error) *refusal {
-	why := err.Error()
-	if wrong, ok := errors.AsType[*syntax.Error](err); ok {
-		why = wrong.Code.String()
-	}
-	return refuse(kerr.InvalidRegularExpression, "SubscribedTopicRegex `%s` is not a valid regular expression: %s.", expression, why)
 }

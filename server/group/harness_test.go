@@ -67,6 +67,7 @@ func (f *fakeTopics) Version() uint64 { return f.version }
 
 // harness is a shard without a cluster. It commits writes at once, or when the test says so.
 type harness struct {
+	regexes Regexes
 	rights  Rights // of all clients
 	keeper  Keeper // likewise
 	t       testing.TB
@@ -92,7 +93,7 @@ func newHarness(t testing.TB) *harness {
 
 func (h *harness) env() Environment {
 	return Environment{
-		Config: h.config,
+		Config: h.config, Regexes: h.regexes,
 		Topics: func() Topics { return h.topics },
 		GroupConfig: func(group, name string) (string, bool) {
 			v, ok := h.configs[group+"/"+name]

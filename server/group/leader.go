@@ -37,6 +37,9 @@ type Environment struct {
 	// Keeps says whether the offsets or share partitions of a group count for what a queue keeps.
 	// Nil: they always do.
 	Keeps func(group, topic string) bool
+	// Regexes matches the regular expressions of members. If it is nil, the Leader matches them
+	// itself, however long that takes.
+	Regexes Regexes
 	// NewID returns a random UUID in its text form.
 	NewID  func() string
 	Logger *slog.Logger

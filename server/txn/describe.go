@@ -10,7 +10,8 @@ import (
 	"balsa/internal/pattern"
 )
 
-// list answers ListTransactions for this shard.
+// list answers ListTransactions for this shard. A pattern can take long, so a host with other
+// clients removes it from the request and applies it to the answer.
 func (l *Leader) list(now time.Time, req *kmsg.ListTransactionsRequest) kmsg.Response {
 	resp := req.ResponseKind().(*kmsg.ListTransactionsResponse)
 	resp.TransactionStates = []kmsg.ListTransactionsResponseTransactionState{}

@@ -108,6 +108,7 @@ var layers = map[string]int{
 	"server/sqs/wire":  1,
 	"server/sigv4":     1,
 	"server/filter":    1,
+	"internal/pattern": 1, // it matches in the lanes of internal/turns
 
 	"deploy/image":         0, // a tool
 	"log/batch":            0,
@@ -120,12 +121,12 @@ var layers = map[string]int{
 	"internal/httpserver":  0,
 	"internal/invariant":   0,
 	"internal/levenshtein": 0,
-	"internal/pattern":     0,
 	"internal/safetext":    0,
 	"internal/sendfile":    0,
 	"internal/testcert":    0,
 	"internal/timers":      0,
 	"internal/tlsconn":     0,
+	"internal/turns":       0,
 	"internal/wire":        0,
 }
 

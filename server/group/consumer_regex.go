@@ -1,0 +1,108 @@
+package group
+
+import (
+	"errors"
+	"regexp/syntax"
+	"slices"
+	"time"
+
+	"github.com/twmb/franz-go/pkg/kerr"
+
+	"balsa/internal/pattern"
+)
+
+// Regexes matches the regular expressions of members with the names of topics. One expression can
+// take a minute for that, and all groups of the shard wait while the Leader works. So the host
+// does it elsewhere, and these methods do not wait.
+type Regexes interface {
+	// Check returns an error if an expression is invalid, or if that is not known yet.
+	Check(expression string) error
+	// Matches returns the names that an expression matches. It may add names of deleted topics.
+	// done is false if the result is not known yet.
+	Matches(expression string, topics Topics) (names []string, done bool)
+}
+
+// directRegexes matches on the caller's goroutine.
+type directRegexes struct{}
+
+func (directRegexes) Check(expression string) error {
+	_, err := pattern.Compile(expression)
+	return err
+}
+
+func (directRegexes) Matches(expression string, topics Topics) (names []string, done bool) {
+	re, err := pattern.Compile(expression)
+	if err != nil {
+		return nil, true // cannot happen: it was checked before it was stored
+	}
+	for name := range topics.Names() {
+		if re.MatchString(name) {
+			names = append(names, name)
+		}
+	}
+	return names, true
+}
+
+func (l *Leader) regexes() Regexes {
+	if l.env.Regexes == nil {
+		return directRegexes{}
+	}
+	return l.env.Regexes
+}
+
+// StaleRegexes returns the regular expressions that the next heartbeat of a consumer group will ask
+// Environment.Regexes about. The host can match them first, so that the heartbeat finds new topics.
+func (l *Leader) StaleRegexes(group string) (expressions []string) {
+	g := l.consumers[group]
+	if g == nil || !g.stale(l.env.Topics().Version()) {
+		return nil
+	}
+	for _, m := range g.members {
+		if m.regex != "" {
+			expressions = append(expressions, m.regex)
+		}
+	}
+	return sortedSet(expressions)
+}
+
+// regexRefreshInterval limits the work in a cluster whose metadata changes all the time.
+const regexRefreshInterval = time.Second
+
+// matching returns the names of the topics that a regular expression matches. done is false if they
+// are not known yet.
+func (g *consumerGroup) matching(expression string, topics Topics, now time.Time) (names []string, done bool) {
+	t := &g.topics
+	tooMany := len(t.matches) > 2*len(g.members)+1 // also has expressions that no member uses any more
+	if t.matches == nil || tooMany || t.matchedIn != topics.Version() && now.Sub(t.matchedAt) >= regexRefreshInterval {
+		t.matches, t.matchedAt, t.matchedIn = map[string][]string{}, now, topics.Version()
+	}
+	if names, done = t.matches[expression]; done {
+		return names, true
+	}
+	if names, done = t.regexes.Matches(expression, topics); !done {
+		return nil, false
+	}
+	names = slices.DeleteFunc(names, func(name string) bool {
+		_, _, exists := topics.ByName(name)
+		return !exists || !t.mayDescribe(name)
+	})
+	t.matches[expression] = names
+	return names, true
+}
+
+// checkRegex refuses an invalid regular expression. A client tries again if the expression is not
+// compiled yet.
+func (l *Leader) checkRegex(expression string) *refusal {
+	err := l.regexes().Check(expression)
+	switch {
+	case err == nil:
+		return nil
+	case errors.Is(err, pattern.ErrPending):
+		return refuse(kerr.CoordinatorLoadInProgress, "SubscribedTopicRegex is not compiled yet.")
+	}
+	why := err.Error()
+	if wrong, ok := errors.AsType[*syntax.Error](err); ok {
+		why = wrong.Code.String()
+	}
+	return refuse(kerr.InvalidRegularExpression, "SubscribedTopicRegex `%s` is not a valid regular expression: %s.", expression, why)
+}
