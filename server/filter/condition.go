@@ -7,6 +7,7 @@ import (
 	"net/netip"
 	"strconv"
 	"strings"
+	"time"
 )
 
 // add compiles an item of a list into f.
@@ -23,6 +24,7 @@ func (p *parser) add(f *field, item json.RawMessage) error {
 		}
 		return nil
 	}
+	p.cost.fixed += conditionCost
 	name, operand, err := operator(item)
 	if err != nil {
 		return err
@@ -60,6 +62,7 @@ func (p *parser) scalar(item json.RawMessage) (text string, holds condition, err
 		if !ok {
 			return "", nil, fmt.Errorf("the number %s is too large", shorten(item))
 		}
+		p.cost.numbers++
 		return "", func(value []byte) bool { got, ok := number(value); return ok && got == want }, nil
 	}
 	return "", nil, fmt.Errorf(`a value is a text, a number or a condition such as {"prefix": "a"}, not %s`, shorten(item))
@@ -94,6 +97,7 @@ func (p *parser) textual(name string, operand json.RawMessage) (condition, error
 	var text string
 	notText := json.Unmarshal(operand, &text) != nil || operand[0] != '"'
 	want := []byte(text)
+	p.cost.fixed += copyCost * time.Duration(len(text))
 	var holds condition
 	switch name {
 	case "prefix":
@@ -101,17 +105,24 @@ func (p *parser) textual(name string, operand json.RawMessage) (condition, error
 	case "suffix":
 		holds = func(value []byte) bool { return bytes.HasSuffix(value, want) }
 	case "equals-ignore-case":
+		p.cost.fixed += textCost * time.Duration(len(text))
 		holds = func(value []byte) bool { return bytes.EqualFold(value, want) }
 	case "pattern":
 		if len(text) > MaxPattern {
 			return nil, fmt.Errorf("the pattern %s is longer than %d bytes", shorten(want), MaxPattern)
 		}
-		holds = pattern(text).matches
+		compiled := pattern(text)
+		p.cost.fixed += textCost * time.Duration(len(text))
+		if p.cost.perByte += copyCost; len(compiled.middle) > 0 {
+			p.cost.perByte += searchCost
+		}
+		holds = compiled.matches
 	case "cidr":
 		network, err := netip.ParsePrefix(text)
 		if err != nil && !notText {
 			return nil, fmt.Errorf(`cidr needs a network such as "10.0.0.0/24", not %s`, shorten(operand))
 		}
+		p.cost.fixed, p.cost.perByte = p.cost.fixed+parseCost, p.cost.perByte+copyCost
 		holds = func(value []byte) bool {
 			address, err := netip.ParseAddr(string(value))
 			return err == nil && network.Contains(address)
@@ -153,7 +164,7 @@ func (p *parser) anythingBut(operand json.RawMessage) (condition, error) {
 			unwanted.exact[text] = struct{}{}
 		}
 	}
-	return func(value []byte) bool { return !unwanted.wants(value) }, nil
+	return func(value []byte) bool { return !unwanted.wants(nil, value) }, nil
 }
 
 // numeric compiles a comparison such as ["=", 5] or a range such as [">", 0, "<=", 100].
@@ -181,6 +192,7 @@ func (p *parser) numeric(operand json.RawMessage) (condition, error) {
 			less: sign[0] == '<', equal: strings.HasSuffix(sign, "="), more: sign[0] == '>', limit: limit,
 		})
 	}
+	p.cost.numbers++
 	return func(value []byte) bool {
 		n, ok := number(value)
 		for _, c := range comparisons {
@@ -195,9 +207,12 @@ const maxDigits = 32
 
 // number parses a decimal number.
 func number(text []byte) (float64, bool) {
-	if len(text) > maxDigits || len(bytes.Trim(text, "0123456789+-.eE")) > 0 {
+	if len(text) > maxDigits || !numeral(text) {
 		return 0, false // ParseFloat accepts more, such as inf and 0x10
 	}
 	n, err := strconv.ParseFloat(string(text), 64)
 	return n, err == nil
 }
+
+// numeral reports whether a text has only the characters of decimal numbers.
+func numeral(text []byte) bool { return len(bytes.Trim(text, "0123456789+-.eE")) == 0 }

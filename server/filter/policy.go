@@ -35,6 +35,7 @@ type field struct {
 	absent bool // it also matches if there is no such header
 	exact  map[string]struct{}
 	others []condition
+	cost   cost // of others
 }
 
 // condition says whether a value is wanted.
@@ -47,40 +48,43 @@ func Parse(text string) (*Policy, error) {
 }
 
 // Matches says whether a record is wanted.
-func (p *Policy) Matches(r *batch.Record) bool {
+func (p *Policy) Matches(r *batch.Record) bool { return p.MatchesUntil(nil, r) }
+
+// MatchesUntil is Matches, but gives up when done is closed. The result then means nothing.
+func (p *Policy) MatchesUntil(done <-chan struct{}, r *batch.Record) bool {
 	for i := range p.fields {
-		if !p.fields[i].matches(r) {
+		if !p.fields[i].matches(done, r) {
 			return false
 		}
 	}
 	for _, alternatives := range p.either {
-		if !anyMatches(alternatives, r) {
+		if !anyMatches(done, alternatives, r) {
 			return false
 		}
 	}
 	return true
 }
 
-func anyMatches(alternatives []*Policy, r *batch.Record) bool {
+func anyMatches(done <-chan struct{}, alternatives []*Policy, r *batch.Record) bool {
 	for _, p := range alternatives {
-		if p.Matches(r) {
+		if p.MatchesUntil(done, r) {
 			return true
 		}
 	}
 	return false
 }
 
-func (f *field) matches(r *batch.Record) bool {
+func (f *field) matches(done <-chan struct{}, r *batch.Record) bool {
 	if f.name == Key {
 		if r.Key == nil {
 			return f.absent
 		}
-		return f.wants(r.Key)
+		return f.wants(done, r.Key)
 	}
 	missing := true
 	for i := range r.Headers {
 		if h := &r.Headers[i]; string(h.Key) == f.name {
-			if f.wants(h.Value) {
+			if f.wants(done, h.Value) {
 				return true
 			}
 			missing = false
@@ -89,11 +93,16 @@ func (f *field) matches(r *batch.Record) bool {
 	return missing && f.absent
 }
 
-func (f *field) wants(value []byte) bool {
+func (f *field) wants(done <-chan struct{}, value []byte) bool {
 	if _, ok := f.exact[string(value)]; ok {
 		return true
 	}
 	for _, holds := range f.others {
+		select {
+		case <-done:
+			return false
+		default:
+		}
 		if holds(value) {
 			return true
 		}
@@ -102,7 +111,10 @@ func (f *field) wants(value []byte) bool {
 }
 
 // parser counts the names and conditions of a policy, to enforce the limits.
-type parser struct{ names, conditions int }
+type parser struct {
+	names, conditions int
+	cost              cost // of the field that is being compiled
+}
 
 func (p *parser) policy(text json.RawMessage, depth int) (*Policy, error) {
 	var names map[string]json.RawMessage
@@ -158,11 +170,13 @@ func (p *parser) field(name string, text json.RawMessage) (field, error) {
 		return field{}, fmt.Errorf(`want a list of values such as ["berlin"], not %s`, shorten(text))
 	}
 	f := field{name: name, exact: map[string]struct{}{}}
+	p.cost = cost{}
 	for _, item := range list {
 		if err := p.add(&f, item); err != nil {
 			return field{}, err
 		}
 	}
+	f.cost = p.cost
 	return f, nil
 }
 
