@@ -4,6 +4,7 @@ import (
 	"context"
 	"errors"
 	"fmt"
+	"math"
 	"time"
 
 	"github.com/twmb/franz-go/pkg/kerr"
@@ -81,7 +82,8 @@ const (
 // Acquire locks available records for a member. They stay locked until the member acknowledges them
 // or the lock ends. Acquire returns nil if no records are available, if there is no memory for
 // them, or if the disk is too full to write down deliveries. It reads the log, but does not wait
-// for fsyncs or other nodes.
+// for fsyncs or other nodes. It leaves records that are costly to filter to the background, which
+// wakes a fetch later.
 //
 // Errors: NOT_LEADER_OR_FOLLOWER, GROUP_ID_NOT_FOUND if the group has no state on this partition,
 // KAFKA_STORAGE_ERROR.
@@ -98,8 +100,11 @@ func (e *Engine) Acquire(args AcquireArgs) (*Delivery, error) {
 	}
 	s.acquiring.Lock()
 	defer s.acquiring.Unlock()
-	for more := true; more && err == nil; {
+	for more := true; more && err == nil && !a.effort.isSpent(); {
 		more, err = a.next()
+	}
+	if a.effort.isSpent() && a.out.count < args.MaxRecords {
+		e.enterLater(args.Group, a.effort.stop+1, math.MaxInt)
 	}
 	if len(a.out.records.Acquired) > 0 {
 		return &a.out, nil // even if a later piece could not be read
@@ -119,6 +124,7 @@ type acquisition struct {
 	bytesLeft int             // that may still be acquired
 	from      log.Offset      // where the last read began
 	passed    int64           // bytes of records that the group's filter left out
+	effort    *effort         // for the filter; nil: the group has none
 	out       Delivery
 }
 
@@ -212,7 +218,10 @@ func (a *acquisition) nextSpan() (readSpan, error) {
 	if next.from < a.end() {
 		return readSpan{}, nil // the next fetch gets this earlier record
 	}
-	a.from = next.from
+	if next.filter != nil && a.effort == nil {
+		a.effort = newRequestEffort()
+	}
+	a.from, next.effort = next.from, a.effort
 	if !next.empty() {
 		next.limit = e.fairLimit(s, int(next.to-next.from))
 	}

@@ -8,13 +8,14 @@ import (
 	"sync"
 	"time"
 
+	"balsa/internal/turns"
 	"balsa/log/batch"
 	"balsa/raft"
 	"balsa/server/internal/owner"
 	"balsa/server/share"
 )
 
-// Config configures an Engine. All fields are required.
+// Config configures an Engine. All fields but Turns are required.
 type Config struct {
 	Topic     string
 	Partition int32
@@ -33,6 +34,8 @@ type Config struct {
 	WriteDeadLetters func(ctx context.Context, topic string, records []batch.Record) (written int, err error)
 	Now              func() time.Time
 	Logger           *slog.Logger
+	// Turns runs costly filters. The Engines of a node share it. If it is nil, the Engine has its own.
+	Turns *turns.Lane
 }
 
 // GroupConfig has the settings of a share group for one topic.
@@ -70,6 +73,9 @@ type Engine struct {
 
 // New returns an Engine without share groups. Its work in the background ends with life.
 func New(life context.Context, c Config) *Engine {
+	if c.Turns == nil {
+		c.Turns = &turns.Lane{}
+	}
 	e := &Engine{Config: c, life: life, partitions: map[string]*sharePartition{}, requests: map[string]stateRequest{}}
 	e.replicated.updates = map[string]int64{}
 	e.Restore(Snapshot{})

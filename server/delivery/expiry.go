@@ -95,8 +95,9 @@ func (e *Engine) learnDelays(term raft.Leadership, a ExpireArgs) log.Offset {
 
 // giveUpBelow makes share groups give up the records below an offset, except delayed ones.
 func (e *Engine) giveUpBelow(groups []string, to log.Offset, delayed []share.Record) {
+	x := &effort{left: choreEffort}
 	for _, group := range groups {
-		e.enter(group, to, math.MaxInt)
+		e.enter(group, to, math.MaxInt, x)
 		e.mu.Lock()
 		if s, err := e.update(group); err == nil {
 			readable := min(to, e.Log.ReadableEnd(s.config.ReadCommitted)) // an open transaction may abort, and then needs no dead letters

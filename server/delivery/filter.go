@@ -64,29 +64,46 @@ func (e *Engine) proposePassed(s *sharePartition, c share.Change) {
 // one that they want. Otherwise a queue would keep these records until a member fetches. Call it now
 // and then on the leader.
 func (e *Engine) PassUnwanted() {
+	x := &effort{left: choreEffort}
 	for _, group := range e.replicated.ids() {
-		e.enter(group, math.MaxInt64, 1)
+		e.enter(group, math.MaxInt64, 1, x)
 	}
 }
 
 // enter reads the next records of a group with a filter. Records that the group wants enter its
 // window; the others are passed. enter stops when the group has read up to offset to, or when limit
-// records wait in the window. It does nothing while a fetch of the group reads.
-func (e *Engine) enter(group string, to log.Offset, limit int) {
-	for bytes := int64(0); bytes < maxPassBytes; {
-		n, more := e.enterPiece(group, to, limit)
-		if !more {
-			return
-		}
+// records wait in the window. It does nothing while a fetch of the group reads. When x is spent, the
+// work continues in the background.
+func (e *Engine) enter(group string, to log.Offset, limit int, x *effort) {
+	if s, _, span := e.unreadSpan(group, to, limit); span.empty() || e.isEntering(s) {
+		return
+	}
+	for bytes, more := int64(0), x.renew(); more && !x.spent && bytes < maxPassBytes; {
+		var n int64
+		n, more = e.enterPiece(group, to, limit, x)
 		bytes += n
 	}
+	if x.spent || x.left <= 0 {
+		e.enterLater(group, to, limit)
+	}
+}
+
+func (e *Engine) isEntering(s *sharePartition) bool {
+	e.mu.Lock()
+	defer e.mu.Unlock()
+	return s.entering
 }
 
 // enterPiece is one step of enter. It returns the number of bytes that it has read, and false if
 // there is nothing more to do.
-func (e *Engine) enterPiece(group string, to log.Offset, limit int) (bytes int64, more bool) {
+func (e *Engine) enterPiece(group string, to log.Offset, limit int, x *effort) (bytes int64, more bool) {
 	s, term, span := e.unreadSpan(group, to, limit)
-	if span.empty() || !s.acquiring.TryLock() {
+	if span.empty() {
+		return 0, false
+	}
+	if x.done != nil {
+		s.acquiring.Lock() // the fetch that reads may rely on this work in the background
+	} else if !s.acquiring.TryLock() {
 		return 0, false
 	}
 	defer s.acquiring.Unlock()
@@ -94,10 +111,11 @@ func (e *Engine) enterPiece(group string, to log.Offset, limit int) (bytes int64
 	if err != nil {
 		return 0, false
 	}
+	span.effort = x
 	found, err := e.scan(slice, aborted, span)
 	bytes = slice.Bytes
 	slice.Release()
-	if err != nil {
+	if err != nil || e.life.Err() != nil {
 		return 0, false
 	}
 	e.mu.Lock()
@@ -106,6 +124,9 @@ func (e *Engine) enterPiece(group string, to log.Offset, limit int) (bytes int64
 		return 0, false // the log or the state has changed meanwhile
 	}
 	e.proposePassed(s, s.leader.Enter(share.EnterArgs{Now: e.Now().UnixMilli(), Policy: s.policy, Limit: limit, Batches: found.batches}))
+	if x.done != nil && s.leader.Counts().Available > 0 {
+		e.wakeNextFetch(s) // it need not wait for the further turns
+	}
 	return bytes, s.leader.End() > span.from
 }
 
@@ -126,14 +147,14 @@ func (e *Engine) unreadSpan(group string, to log.Offset, limit int) (*shareParti
 }
 
 // wantedOf returns the records of a produced batch that a group with a filter wants. ok is false if
-// b is damaged, or if the comparison would take too long because b is compressed or large. The log
-// may write the header of b at the same time, so only h tells the offsets.
-func (s *sharePartition) wantedOf(b batch.Batch, h *batch.Header) (wanted []share.Record, ok bool) {
-	if h.Codec() != batch.CodecNone || len(b) > maxFilteredHandOff {
+// b is damaged, or if the comparison would take too long because b is compressed or large, or x is
+// spent. The log may write the header of b at the same time, so only h tells the offsets.
+func (s *sharePartition) wantedOf(b batch.Batch, h *batch.Header, x *effort) (wanted []share.Record, ok bool) {
+	if h.Codec() != batch.CodecNone || len(b) > maxFilteredHandOff || !x.renew() {
 		return nil, false
 	}
-	wanted, err := parseRecords(b, h, readSpan{filter: s.filter})
-	return wanted, err == nil
+	wanted, err := parseRecords(b, h, readSpan{filter: s.filter, effort: x})
+	return wanted, err == nil && !x.spent
 }
 
 // unread counts the records that a group has not read yet.
@@ -147,11 +168,11 @@ type unread struct {
 const maxCountBytes = 4 << 20
 
 // countUnread counts the records between two offsets that a group has not read yet. It reads them
-// only if some can be delayed or unwanted. After maxCountBytes, or at an error, it estimates the
-// number of wanted records in the rest, and counts no more delayed ones.
+// only if some can be delayed or unwanted. After maxCountBytes, at an error, or if the filter is
+// too costly, it estimates the number of wanted records in the rest, and counts no more delayed ones.
 func (e *Engine) countUnread(group string, from, to log.Offset) (n unread) {
 	first, config := from, e.GroupConfig(group)
-	span := e.findDelays(readSpan{from: from, to: to, unread: from})
+	span := e.findDelays(readSpan{from: from, to: to, unread: from, effort: newRequestEffort()})
 	if config.Filter != "" && !config.Verdict.Dormant { // the count would tell what the records contain
 		span.filter, _ = filter.Parse(config.Filter) // see setFilter
 	}
@@ -160,7 +181,7 @@ func (e *Engine) countUnread(group string, from, to log.Offset) (n unread) {
 		return n
 	}
 	now := e.Now().UnixMilli()
-	for left := int64(maxCountBytes); span.from < to && left > 0; {
+	for left := int64(maxCountBytes); span.from < to && left > 0 && !span.effort.spent; {
 		p, err := e.readPiece(span, to)
 		if err != nil {
 			break

@@ -117,7 +117,7 @@ func TestHandOffWhileTheLogStamps(t *testing.T) {
 	h := b.Header()
 	h.BaseOffset = 7
 	clear(b[:batch.HeaderLen])
-	if wanted, ok := f.partition().wantedOf(b, &h); !ok || len(wanted) != 1 || wanted[0].Offset != 8 {
+	if wanted, ok := f.partition().wantedOf(b, &h, &effort{left: handOffEffort}); !ok || len(wanted) != 1 || wanted[0].Offset != 8 {
 		t.Errorf("wanted: %v, %v", wanted, ok)
 	}
 }

@@ -40,8 +40,9 @@ func (e *Engine) HandOff(term raft.Leadership, b batch.Batch, h *batch.Header) {
 	}
 	defer e.mu.Unlock()
 	var took []string
+	x := effort{left: handOffEffort}
 	for group, f := range e.waiting.candidates() {
-		if s, err := e.update(group); err == nil && e.term == term && e.handTo(s, f, b, h) {
+		if s, err := e.update(group); err == nil && e.term == term && e.handTo(s, f, b, h, &x) {
 			took = append(took, group)
 		}
 	}
@@ -59,12 +60,12 @@ func isSimple(b batch.Batch, h *batch.Header) bool {
 
 // handTo hands a batch to a fetch, if it is the next one for the group and the fetch can take it.
 // It returns true if the fetch acquired all records. The caller holds e.mu.
-func (e *Engine) handTo(s *sharePartition, f *WaitingFetch, b batch.Batch, h *batch.Header) (all bool) {
+func (e *Engine) handTo(s *sharePartition, f *WaitingFetch, b batch.Batch, h *batch.Header, x *effort) (all bool) {
 	next := share.Batch{First: h.BaseOffset, Last: h.LastOffset()}
 	count := int(h.Count)
 	if s.filter != nil {
 		var ok bool
-		if next.Records, ok = s.wantedOf(b, h); !ok {
+		if next.Records, ok = s.wantedOf(b, h, x); !ok {
 			return false
 		}
 		if count = len(next.Records); count == 0 {

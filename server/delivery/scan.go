@@ -38,6 +38,7 @@ type readSpan struct {
 	maxDeliverAt int64          // the latest end of a delay, in ms since 1970
 	limit        int            // records that may be acquired, to leave some for other fetches; 0: no limit
 	filter       *filter.Policy // leave out records that it does not match; nil: none
+	effort       *effort        // limits the comparisons with filter
 	unread       log.Offset     // filter applies to records from here on
 }
 
@@ -60,7 +61,7 @@ type scanned struct {
 
 // scan splits a slice that was read for span into batches. It marks the offsets to skip:
 // transaction markers, aborted transactions, and holes that compaction has left. An empty slice
-// means that all of span is a hole.
+// means that all of span is a hole. The result ends before a record that span.effort does not allow.
 func (e *Engine) scan(s log.Slice, aborted []log.AbortedTxn, span readSpan) (scanned, error) {
 	data, err := s.AppendTo(nil)
 	if err != nil {
@@ -98,6 +99,12 @@ func (e *Engine) scan(s log.Slice, aborted []log.AbortedTxn, span readSpan) (sca
 			if parsed.Records, err = parseRecords(b[:h.Length], &h, span); err != nil {
 				return scanned{}, err
 			}
+		}
+		if span.effort.isSpent() {
+			if parsed.Last = span.effort.stop - 1; parsed.Last >= max(parsed.First, span.from) {
+				found.add(parsed, at)
+			}
+			break
 		}
 		found.add(parsed, at)
 	}
@@ -156,15 +163,15 @@ func mayDelay(b batch.Batch, h *batch.Header) bool {
 }
 
 // parseRecords returns the offset of each record in a batch that span wants, with its key and delay
-// if span asks for them. h is the header of b.
+// if span asks for them. h is the header of b. It stops when span.effort is spent.
 func parseRecords(b batch.Batch, h *batch.Header, span readSpan) ([]share.Record, error) {
 	received := h.MaxTimestamp // in a queue, the broker writes the time of receipt there
 	out := []share.Record{}    // not nil, which would mean that every offset has a record
 	r := b.RecordsBehind(h, batch.DefaultMaxInflate)
 	defer r.Close()
-	for r.Next() {
+	for !span.effort.isSpent() && r.Next() {
 		rec := r.Record()
-		if span.filter != nil && rec.Offset >= span.unread && !span.filter.Matches(&rec) {
+		if span.filter != nil && rec.Offset >= span.unread && !span.effort.wants(span.filter, &rec) {
 			continue
 		}
 		found := share.Record{Offset: rec.Offset}
@@ -238,6 +245,9 @@ func (e *Engine) readPiece(span readSpan, to log.Offset) (piece, error) {
 	p := piece{next: slice.NextOffset, bytes: slice.Bytes}
 	if p.next <= span.from || p.next > to {
 		p.next = to // the log has nothing more before to, or the last batch ends after it
+	}
+	if span.effort.isSpent() {
+		p.next = min(p.next, span.effort.stop)
 	}
 	next := span.from
 	for _, b := range found.batches {

@@ -43,6 +43,7 @@ type sharePartition struct {
 	timerAt            int64  // when it fires, in ms since 1970; 0: it is not set
 	writingDeadLetters bool   // a goroutine writes them
 	blocked            string // the last logged reason why they may not be written
+	entering           bool   // a goroutine of enterLater runs
 
 	configured    bool
 	configVersion uint64

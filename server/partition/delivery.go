@@ -34,7 +34,7 @@ func (m *Manager) newDelivery(p *Partition) *delivery.Engine {
 		WriteDeadLetters: func(ctx context.Context, topic string, records []batch.Record) (int, error) {
 			return m.DeadLetters.WriteDeadLetters(ctx, topic, p.TopicPartition(), records)
 		},
-		Now: p.now, Logger: m.Logger,
+		Now: p.now, Logger: m.Logger, Turns: &m.filters,
 	})
 }
 

@@ -17,6 +17,7 @@ import (
 
 	"github.com/twmb/franz-go/pkg/kerr"
 
+	"balsa/internal/turns"
 	"balsa/log"
 	"balsa/log/journal"
 	"balsa/log/vfs"
@@ -72,6 +73,7 @@ type Manager struct {
 	cleaner *cleaner
 	slots   chan struct{} // see Partition.slots
 	reads   *log.Memory   // for reads of compacted logs
+	filters turns.Lane    // for the costly filters of share groups
 	// idMemory counts the ids of queues with deduplication.
 	idMemory *idMemory
 	image    atomic.Pointer[cluster.Image]

@@ -1,0 +1,103 @@
+package delivery
+
+import (
+	"time"
+
+	"balsa/log"
+	"balsa/log/batch"
+	"balsa/server/filter"
+)
+
+// A reader chooses the filter of its group, and a producer the headers. Together they can make one
+// comparison take seconds. So each caller compares records only up to a limit, by the estimates of
+// filter.Policy.Cost. The rest is compared in the background, where the groups of all partitions of
+// the node take turns (Config.Turns). A costly filter then delays only groups with costly filters.
+
+const (
+	// handOffEffort is for all groups together, because the producer waits.
+	handOffEffort = 300 * time.Microsecond
+	// requestEffort is for a fetch or a count. It grows by requestEffortPerByte with each record,
+	// so that usual filters never reach the limit.
+	requestEffort        = time.Millisecond
+	requestEffortPerByte = 32 * time.Nanosecond
+	// choreEffort is for all groups together in PassUnwanted and Expire, because the other queues of
+	// the node wait.
+	choreEffort = 10 * time.Millisecond
+	// turnEffort is for one turn in the background.
+	turnEffort = 10 * time.Millisecond
+)
+
+// The time to decompress and decode a record.
+const (
+	recordCost   = 100 * time.Nanosecond
+	headerCost   = 20 * time.Nanosecond
+	bytesPerNano = 2
+)
+
+// recordBytes is the size of a record without its key, value and headers.
+const recordBytes = 8
+
+// effort limits the time that a caller spends with filters.
+type effort struct {
+	left    time.Duration
+	perByte time.Duration // each record adds this to left for each of its bytes
+	// done is set in the background. There the first record is compared whatever it costs, unless
+	// done is closed. The results then mean nothing.
+	done     <-chan struct{}
+	compared bool // a record was compared
+
+	spent bool       // a record was not compared
+	stop  log.Offset // of that record
+}
+
+func newRequestEffort() *effort { return &effort{left: requestEffort, perByte: requestEffortPerByte} }
+
+// wants compares a record with a filter. If that is too costly, it sets x.spent instead.
+func (x *effort) wants(policy *filter.Policy, r *batch.Record) bool {
+	size := recordBytes + len(r.Key) + len(r.Value)
+	for i := range r.Headers {
+		size += len(r.Headers[i].Key) + len(r.Headers[i].Value)
+	}
+	x.left += x.perByte*time.Duration(size) - recordCost - headerCost*time.Duration(len(r.Headers)) - time.Duration(size/bytesPerNano)
+	cost := policy.Cost(r)
+	if cost > x.left && (x.done == nil || x.compared) {
+		x.spent, x.stop = true, r.Offset
+		return false
+	}
+	x.left, x.compared = x.left-cost, true
+	return policy.MatchesUntil(x.done, r)
+}
+
+// isSpent reports whether a record was too costly. x is nil in a read without a filter.
+func (x *effort) isSpent() bool { return x != nil && x.spent }
+
+// renew prepares x for another group. It returns false if no time is left.
+func (x *effort) renew() bool {
+	x.spent = false
+	return x.left > 0
+}
+
+// enterLater is enter in the background, unless that runs for the group already. The goroutine ends
+// when the records have entered, or with the replica. It then wakes a fetch.
+func (e *Engine) enterLater(group string, to log.Offset, limit int) {
+	e.mu.Lock()
+	defer e.mu.Unlock()
+	s, err := e.update(group)
+	if err != nil || s.entering {
+		return
+	}
+	s.entering = true
+	before := s.leader.End()
+	e.background.Go(func() {
+		_ = e.Turns.Run(e.life, 0, func() bool { // fails only when the replica closes
+			_, more := e.enterPiece(group, to, limit, &effort{left: turnEffort, done: e.life.Done()})
+			return more
+		})
+		e.mu.Lock()
+		defer e.mu.Unlock()
+		s.entering = false
+		if e.partitions[group] == s && s.leader != nil && s.leader.End() != before {
+			e.wakeNextFetch(s)
+		}
+	})
+}
