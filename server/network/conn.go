@@ -43,6 +43,7 @@ type conn struct {
 	pending  chan started   // nil while there is no writing goroutine
 	writing  sync.WaitGroup // for the writing goroutine
 	mute     mute
+	backlog  backlog
 	// encrypted says that the first bytes were those of TLS, which this listener does not speak.
 	encrypted bool
 
@@ -55,7 +56,7 @@ type conn struct {
 
 	inFlightRequests atomic.Int64
 	inFlightBytes    atomic.Int64
-	freed            chan struct{} // capacity 1: signals that inFlightBytes went down
+	freed            chan struct{} // capacity 1: signals that inFlightBytes went down, or that a turn is over
 	bytesIn          atomic.Int64
 	slow             atomic.Bool // see giveUp
 
@@ -121,6 +122,7 @@ func (c *conn) serve() {
 		return
 	}
 	err := c.readLoop()
+	c.endTurn()
 	if c.slow.Load() {
 		err = errSlow
 	}
@@ -165,6 +167,7 @@ func (c *conn) readLoop() error {
 		if err := c.unmuted(); err != nil {
 			return err
 		}
+		c.takeTurn(size)
 		if err := c.admit(int64(size)); err != nil {
 			return err
 		}
@@ -193,6 +196,7 @@ func (c *conn) next(size int) error {
 			c.listener.budget.arrivedWhole(held, p.Produces())
 		}
 		c.startWriting()
+		c.countInTurn(p.Produces())
 		select {
 		case c.pending <- started{request: p, bytes: int64(size), claim: held}:
 			return nil
@@ -310,6 +314,10 @@ func (c *conn) admit(size int64) error {
 func (c *conn) done(size int64) {
 	c.inFlightRequests.Add(-1)
 	c.inFlightBytes.Add(-size)
+	c.signalFreed()
+}
+
+func (c *conn) signalFreed() {
 	select {
 	case c.freed <- struct{}{}:
 	default:

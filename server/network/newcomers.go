@@ -31,13 +31,15 @@ func (n *newcomer) waiting(now time.Time) time.Duration {
 }
 
 // readSocket reads from the socket, and notes how long that takes for a newcomer.
-func (c *conn) readSocket(p []byte) (int, error) {
+func (c *conn) readSocket(p []byte) (n int, err error) {
+	c.endTurn() // the read may wait
+	defer func() { c.backlog.read(n, len(p)) }()
 	if !c.newcomer.is {
 		return c.socket.Read(p) //nolint:wrapcheck // the callers do
 	}
 	begin := time.Now()
 	c.newcomer.since.Store(begin.UnixNano())
-	n, err := c.socket.Read(p)
+	n, err = c.socket.Read(p)
 	c.newcomer.since.Store(0)
 	c.newcomer.waited.Add(int64(time.Since(begin)))
 	return n, err //nolint:wrapcheck // the callers do
