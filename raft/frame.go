@@ -35,6 +35,8 @@ const (
 	maxFrame = 256 << 20
 	// firstRead is how much memory a frame gets before any of its bytes have arrived.
 	firstRead = 4 << 20
+	// frameGrowth is the factor by which the memory of a frame grows when it is full.
+	frameGrowth = 8
 )
 
 var errFrame = errors.New("malformed frame")
@@ -43,10 +45,11 @@ var errFrame = errors.New("malformed frame")
 type buffers = bytepool.Pool
 
 type frame struct {
-	typ  frameType
-	id   uint64
-	body []byte // from the pool
-	cost int64  // taken from inbound.memory
+	typ   frameType
+	id    uint64
+	body  []byte      // from the pool
+	cost  int64       // taken from inbound.memory
+	claim *frameClaim // in the memory of all connections; nil: cost counts in inbound.own
 }
 
 func putFrameHeader(b []byte, typ frameType, id uint64, bodyLen int) {
@@ -84,7 +87,10 @@ func readFrame(r io.Reader, pool *buffers, most int64) (frame, error) {
 			f.body = buf
 			return f, nil
 		}
-		buf = append(buf, make([]byte, min(int64(got), n-int64(got)))...)
+		// Few steps leave little garbage, which counts in no limit.
+		larger := make([]byte, min(frameGrowth*int64(got), n))
+		copy(larger, buf)
+		buf = larger
 	}
 }
 

@@ -59,6 +59,7 @@ type Host struct {
 	secure      func(ctx context.Context, nc net.Conn) (net.Conn, error) // may be nil
 	identify    func(nc net.Conn, node NodeID) error                     // may be nil
 	newcomers   newcomers
+	frames      frameBudgets
 	complaints  complaints
 	cluster     func() string
 	space       func() Space
@@ -98,7 +99,7 @@ func NewHost(c HostConfig) (*Host, error) {
 	h := &Host{
 		node: c.Node, logger: c.Logger, timing: c.Timing.withDefaults(), dial: c.Dial, secure: c.Secure, identify: c.Identify, stable: stable,
 		cluster: c.Cluster, space: c.Space, listener: c.Listener, groups: map[GroupID]*Group{}, opened: make(chan struct{}), linked: make(chan struct{}), peers: map[NodeID]*peer{},
-		services: map[uint8]Service{}, complaints: complaints{logger: c.Logger},
+		services: map[uint8]Service{}, complaints: complaints{logger: c.Logger}, frames: newFrameBudgets(),
 	}
 	if h.space == nil {
 		h.space = func() Space { return SpaceAmple }

@@ -4,11 +4,11 @@ import (
 	"bufio"
 	"bytes"
 	"context"
-	"encoding/binary"
 	"errors"
 	"fmt"
 	"net"
 	"sync"
+	"sync/atomic"
 	"time"
 
 	hraft "github.com/hashicorp/raft"
@@ -21,6 +21,7 @@ type inbound struct {
 	nc     net.Conn // replaced by greet; see HostConfig.Secure
 	from   NodeID
 	memory *semaphore.Weighted // bytes of requests that are not answered yet
+	own    atomic.Int64        // the part of them that counts in no frameBudget
 	out    outbox
 
 	handlers sync.WaitGroup
@@ -79,36 +80,6 @@ func (in *inbound) serve(ctx context.Context) error {
 		}
 		in.dispatch(ctx, f)
 	}
-}
-
-// read reads a request that has begun.
-func (in *inbound) read(ctx context.Context, r *bufio.Reader) (frame, error) {
-	late := r.Buffered() < frameHeaderLen
-	if late {
-		if err := in.nc.SetReadDeadline(time.Now().Add(frameTimeout)); err != nil {
-			return frame{}, err
-		}
-	}
-	header, err := r.Peek(frameHeaderLen)
-	if err != nil {
-		return frame{}, err
-	}
-	size := int64(binary.BigEndian.Uint32(header)) + 4
-	cost := min(max(size, smallRequest), inboundMemory)
-	if err := in.memory.Acquire(ctx, cost); err != nil {
-		return frame{}, err
-	}
-	if late = late || int64(r.Buffered()) < size; late {
-		if err := in.nc.SetReadDeadline(time.Now().Add(frameTimeout + time.Duration(size/frameRate)*time.Second)); err != nil {
-			return frame{}, err
-		}
-	}
-	f, err := readFrame(r, &in.host.pool, maxFrame)
-	f.cost = cost
-	if err == nil && late {
-		err = in.nc.SetReadDeadline(time.Time{})
-	}
-	return f, err
 }
 
 // greet learns which node calls. It returns false if the connection served another purpose and is
@@ -178,7 +149,7 @@ func (in *inbound) respond(f frame, body []byte, err error) {
 	putFrameHeader(buf, typ, f.id, len(body))
 	copy(buf[frameHeaderLen:], body)
 	in.host.pool.Put(f.body) // not earlier: the answer may use the request's memory
-	in.memory.Release(f.cost)
+	in.release(f)
 	if err := in.out.write(buf); err != nil {
 		_ = in.nc.Close() // serve then returns the reason
 	}

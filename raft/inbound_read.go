@@ -1,0 +1,79 @@
+package raft
+
+import (
+	"bufio"
+	"context"
+	"encoding/binary"
+	"time"
+)
+
+// ownMemory is how many bytes of requests a connection may hold outside the budgets of the node. So
+// votes and small appends go on while the budgets are full.
+const ownMemory = 64 << 10
+
+// read reads a request that has begun. After an error the connection must end.
+func (in *inbound) read(ctx context.Context, r *bufio.Reader) (frame, error) {
+	late := r.Buffered() < frameHeaderLen
+	if late {
+		if err := in.nc.SetReadDeadline(time.Now().Add(frameTimeout)); err != nil {
+			return frame{}, err
+		}
+	}
+	header, err := r.Peek(frameHeaderLen)
+	if err != nil {
+		return frame{}, err
+	}
+	size := int64(binary.BigEndian.Uint32(header)) + 4
+	held, err := in.reserve(ctx, min(max(size, smallRequest), inboundMemory))
+	if err != nil {
+		return frame{}, err
+	}
+	f, err := in.readWhole(r, size, late || int64(r.Buffered()) < size)
+	if err != nil {
+		in.release(held)
+		return frame{}, err
+	}
+	f.cost, f.claim = held.cost, held.claim
+	if f.claim != nil {
+		f.claim.arrived.Store(true)
+	}
+	return f, nil
+}
+
+// readWhole reads a frame of size bytes. late says that the read needs a deadline.
+func (in *inbound) readWhole(r *bufio.Reader, size int64, late bool) (frame, error) {
+	if late {
+		if err := in.nc.SetReadDeadline(time.Now().Add(frameTimeout + time.Duration(size/frameRate)*time.Second)); err != nil {
+			return frame{}, err
+		}
+	}
+	f, err := readFrame(r, &in.host.pool, maxFrame)
+	if err == nil && late {
+		err = in.nc.SetReadDeadline(time.Time{})
+	}
+	return f, err
+}
+
+// reserve waits until the connection and the node have memory for a request. The result has only a
+// cost and a claim.
+func (in *inbound) reserve(ctx context.Context, cost int64) (held frame, err error) {
+	if err := in.memory.Acquire(ctx, cost); err != nil {
+		return frame{}, err
+	}
+	if in.own.Load()+cost <= ownMemory { // only this goroutine adds
+		in.own.Add(cost)
+		return frame{cost: cost}, nil
+	}
+	claim, err := in.host.frames.of(cost).acquire(ctx, cost, in.nc)
+	return frame{cost: cost, claim: claim}, err
+}
+
+// release undoes reserve.
+func (in *inbound) release(f frame) {
+	in.memory.Release(f.cost)
+	if f.claim != nil {
+		f.claim.release()
+	} else {
+		in.own.Add(-f.cost)
+	}
+}
