@@ -31,8 +31,9 @@ func (s *Server) openSQS() error {
 	}
 	exact := func() bool { return s.machine.Image().ChecksDeliveries() }
 	pools := newPerCaller(func(caller access.Caller) *queue.Pool { return queue.NewPool(queue.New(s.Client(caller))) })
+	names := &queueNames{image: s.Image, resolver: s.resolver, authorizer: s.authorizer}
 	queues := func(caller access.Caller) sqs.Queues {
-		return sqsQueues{sqsMessages{pools.of(anyHost(caller, s.config.Authorize)), exact}, ownQueues{pools.of(caller)}}
+		return sqsQueues{sqsMessages{pools.of(anyHost(caller, s.config.Authorize)), exact}, ownQueues{pools.of(caller)}, names, caller}
 	}
 	topics := &queueTopics{server: s}
 	c := sqs.Config{
@@ -52,6 +53,7 @@ func (s *Server) openSQS() error {
 			limits := s.connectionLimits()
 			return limits.All, limits.PerIP
 		},
+		Overrides: func() map[netip.Addr]int { return s.resolver.ConnectionOverrides(s.Image()) },
 	})
 	return nil
 }
@@ -115,7 +117,13 @@ func anyHost(caller access.Caller, authorize bool) access.Caller {
 type sqsQueues struct {
 	sqs.Messages // of anyHost; in place of those of ownQueues
 	ownQueues
+
+	names  *queueNames
+	caller access.Caller
 }
+
+// Names returns the queues that the caller may describe, from this node's metadata.
+func (q sqsQueues) Names(context.Context) ([]string, error) { return q.names.of(q.caller), nil }
 
 type ownQueues struct{ *queue.Pool }
 

@@ -1,6 +1,9 @@
-// Package httpserver serves HTTP at one or more sockets, with a limit of open connections.
+// Package httpserver serves HTTP at one or more sockets, and keeps one client from taking the port
+// from the others.
 //
-// Connections beyond the limit are closed at once, so they keep nobody waiting.
+// It limits the connections (connections.go), the time and the headers of a request (exchange.go),
+// and the memory of all unfinished requests and unread answers (ledger.go). At a limit it closes
+// connections, so nobody waits.
 package httpserver
 
 import (
@@ -8,6 +11,7 @@ import (
 	"errors"
 	"net"
 	"net/http"
+	"net/netip"
 	"sync"
 )
 
@@ -19,6 +23,11 @@ type Config struct {
 	// Connections returns how many connections there may be at once, and how many of one address. It
 	// is called for each new connection.
 	Connections func() (all, perIP int)
+	// Overrides returns limits that replace perIP for single addresses. It may be nil.
+	Overrides func() map[netip.Addr]int
+	// UnfinishedBytes bounds the requests of all connections that have arrived in part. It also bounds
+	// the answers that clients are slow to read. 0: no limit.
+	UnfinishedBytes int64
 	// Stopped ends the background work of requests, or gives up when its context ends. Shutdown calls it
 	// after the last response. It may be nil.
 	Stopped func(context.Context)
@@ -29,13 +38,22 @@ type Config struct {
 type Server struct {
 	config Config
 
+	requests, answers ledger
+
 	mu   sync.Mutex
-	open map[string]int // connections by address; guarded by mu
-	all  int            // their sum; guarded by mu
+	open map[string]map[*conn]struct{} // by address; guarded by mu
+	all  int                           // their number; guarded by mu
 }
 
-// New returns a Server. Call Serve next, or Close.
-func New(c Config) *Server { return &Server{config: c, open: map[string]int{}} }
+// New returns a Server. It replaces the Handler and ConnContext of c.HTTP. Call Serve next, or Close.
+func New(c Config) *Server {
+	s := &Server{
+		config: c, open: map[string]map[*conn]struct{}{},
+		requests: ledger{limit: c.UnfinishedBytes}, answers: ledger{limit: c.UnfinishedBytes, patient: true},
+	}
+	c.HTTP.Handler, c.HTTP.ConnContext = s.limited(c.HTTP.Handler), withConn
+	return s
+}
 
 // Addr returns the address of the first socket, as host:port.
 func (s *Server) Addr() string {
@@ -105,63 +123,4 @@ func (s *Server) Close() error {
 		}
 	}
 	return errs
-}
-
-// admit counts a connection of an address, if it is within the limits.
-func (s *Server) admit(host string) bool {
-	all, perIP := s.config.Connections()
-	s.mu.Lock()
-	defer s.mu.Unlock()
-	if s.all >= all || s.open[host] >= perIP {
-		return false
-	}
-	s.all++
-	s.open[host]++
-	return true
-}
-
-// forget counts a connection no more.
-func (s *Server) forget(host string) {
-	s.mu.Lock()
-	defer s.mu.Unlock()
-	s.all--
-	if s.open[host]--; s.open[host] == 0 {
-		delete(s.open, host)
-	}
-}
-
-// boundedSocket closes new connections beyond the limits.
-type boundedSocket struct {
-	net.Listener
-
-	server *Server
-}
-
-// Accept returns the next connection within the limits.
-func (b *boundedSocket) Accept() (net.Conn, error) {
-	for {
-		conn, err := b.Listener.Accept()
-		if err != nil {
-			return nil, err
-		}
-		host, _, _ := net.SplitHostPort(conn.RemoteAddr().String())
-		if b.server.admit(host) {
-			return &countedConn{Conn: conn, closed: func() { b.server.forget(host) }}, nil
-		}
-		_ = conn.Close()
-	}
-}
-
-// countedConn is a connection that counts until it is closed.
-type countedConn struct {
-	net.Conn
-
-	once   sync.Once
-	closed func()
-}
-
-// Close closes the connection.
-func (c *countedConn) Close() error {
-	c.once.Do(c.closed)
-	return c.Conn.Close()
 }

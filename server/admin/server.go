@@ -28,10 +28,11 @@ type Config struct {
 const (
 	maxConnections = 256
 	// maxPerIP leaves room for the probes, whatever a single client does.
-	maxPerIP       = maxConnections / 2
-	maxHeaderBytes = 64 << 10
-	headerTime     = 10 * time.Second // for a TLS handshake, and for the headers of a request
-	idleTime       = 2 * time.Minute  // longer than the usual interval between two scrapes
+	maxPerIP        = maxConnections / 2
+	maxHeaderBytes  = 64 << 10
+	unfinishedBytes = 32 << 20         // of requests that are arriving, and of answers that are leaving
+	headerTime      = 10 * time.Second // for a TLS handshake, and for the headers of a request
+	idleTime        = 2 * time.Minute  // longer than the usual interval between two scrapes
 )
 
 // New returns the server of the admin port. Its Shutdown ends the contexts of all requests, so that
@@ -48,5 +49,6 @@ func New(c Config) *httpserver.Server {
 	server.RegisterOnShutdown(stop)
 	return httpserver.New(httpserver.Config{
 		HTTP: server, TLS: c.TLS != nil, Sockets: c.Sockets, Connections: func() (all, perIP int) { return maxConnections, maxPerIP },
+		UnfinishedBytes: unfinishedBytes,
 	})
 }

@@ -5,6 +5,7 @@ import (
 	"log/slog"
 	"net"
 	"net/http"
+	"net/netip"
 	"time"
 
 	"balsa/internal/httpserver"
@@ -18,8 +19,10 @@ type ServerConfig struct {
 	// Connections returns how many connections there may be at once, and how many of one address. It
 	// is called for each new connection.
 	Connections func() (all, perIP int)
-	Idle        time.Duration // after which an unused connection is closed
-	Logger      *slog.Logger
+	// Overrides returns other limits for single addresses. It may be nil.
+	Overrides func() map[netip.Addr]int
+	Idle      time.Duration // after which an unused connection is closed
+	Logger    *slog.Logger
 }
 
 const (
@@ -39,6 +42,8 @@ func NewServer(c ServerConfig) *httpserver.Server {
 	}
 	server.RegisterOnShutdown(c.Handler.stop)
 	return httpserver.New(httpserver.Config{
-		HTTP: server, TLS: c.TLS != nil, Sockets: c.Sockets, Connections: c.Connections, Stopped: c.Handler.Stop,
+		HTTP: server, TLS: c.TLS != nil, Sockets: c.Sockets, Connections: c.Connections, Overrides: c.Overrides,
+		// The buffer of a body is larger than its bytes. Unfinished ones must leave memory for the others.
+		UnfinishedBytes: c.Handler.config.Limits.BodyBytes * 5 / 8, Stopped: c.Handler.Stop,
 	})
 }

@@ -1,0 +1,88 @@
+package httpserver
+
+import (
+	"sync"
+	"time"
+)
+
+// ledger bounds the memory that waits for clients. Beyond the limit it closes connections: first the
+// one whose claim is oldest, if that is unhurried or more, and otherwise the one whose claim is
+// largest. Refusing new claims instead would let a slow client keep the memory. Safe for concurrent
+// use.
+type ledger struct {
+	limit   int64 // in bytes; 0: none
+	patient bool  // claims that are younger than unhurried stay, even beyond the limit
+
+	mu     sync.Mutex // guards the fields below, and bytes and since of the claims
+	bytes  int64
+	claims map[*claim]struct{}
+}
+
+// claim is the memory of one request or answer.
+type claim struct {
+	of    *conn
+	bytes int64
+	since time.Time
+}
+
+// add adds n bytes to a claim. It may close connections, also that of the claim.
+func (l *ledger) add(c *claim, n int64) {
+	if l.limit == 0 {
+		return
+	}
+	var closing []*conn
+	now := time.Now()
+	l.mu.Lock()
+	if l.claims == nil {
+		l.claims = map[*claim]struct{}{}
+	}
+	if c.bytes == 0 {
+		l.claims[c], c.since = struct{}{}, now
+	}
+	c.bytes, l.bytes = c.bytes+n, l.bytes+n
+	for l.bytes > l.limit {
+		loser := l.loser(now)
+		if loser == nil {
+			break
+		}
+		l.remove(loser)
+		closing = append(closing, loser.of)
+	}
+	l.mu.Unlock()
+	for _, conn := range closing {
+		_ = conn.Close()
+	}
+}
+
+// loser returns the claim that has to end; nil if all may stay. The caller holds l.mu.
+func (l *ledger) loser(now time.Time) *claim {
+	var oldest, largest *claim
+	for c := range l.claims {
+		if oldest == nil || c.since.Before(oldest.since) {
+			oldest = c
+		}
+		if largest == nil || c.bytes > largest.bytes {
+			largest = c
+		}
+	}
+	switch {
+	case now.Sub(oldest.since) >= unhurried:
+		return oldest
+	case l.patient:
+		return nil
+	}
+	return largest
+}
+
+// release ends a claim. It can be used again.
+func (l *ledger) release(c *claim) {
+	l.mu.Lock()
+	defer l.mu.Unlock()
+	l.remove(c)
+}
+
+func (l *ledger) remove(c *claim) {
+	l.bytes -= c.bytes
+	c.bytes = 0
+	delete(l.claims, c)
+}

@@ -1,0 +1,49 @@
+package server
+
+import (
+	"slices"
+	"sync"
+
+	"balsa/server/access"
+	"balsa/server/acl"
+	"balsa/server/cluster"
+)
+
+// queueNames lists the queues in this node's metadata. Kafka's requests would have to describe the
+// configs of every topic for that. They cost more, and need a right that senders and workers lack.
+type queueNames struct {
+	image      func() *cluster.Image
+	resolver   *cluster.Resolver
+	authorizer func() *acl.Authorizer // nil: authorisation is off
+	rights     access.Cache
+
+	mu     sync.Mutex
+	listed *cluster.Image // guarded by mu
+	names  []string       // of the queues in listed, sorted; guarded by mu, and never changed
+}
+
+// of returns the names of the queues that a caller may describe, sorted. The caller owns the result.
+func (q *queueNames) of(caller access.Caller) []string {
+	image := q.image()
+	names := slices.Clone(q.all(image))
+	if q.authorizer == nil {
+		return names
+	}
+	topics := q.rights.Rights(caller, q.authorizer(), image).Topics()
+	return slices.DeleteFunc(names, func(name string) bool { return !topics.MayDescribe(name) })
+}
+
+func (q *queueNames) all(image *cluster.Image) []string {
+	q.mu.Lock()
+	defer q.mu.Unlock()
+	if q.listed != image {
+		q.listed, q.names = image, nil
+		for name, t := range image.TopicsByName {
+			if !t.Internal() && q.resolver.TopicConfig(image, t).CleanupAck {
+				q.names = append(q.names, name)
+			}
+		}
+		slices.Sort(q.names)
+	}
+	return q.names
+}
