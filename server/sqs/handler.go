@@ -14,6 +14,7 @@ import (
 
 	"github.com/twmb/franz-go/pkg/kgo"
 
+	"balsa/internal/turns"
 	"balsa/protocol/queue"
 	"balsa/server/access"
 	"balsa/server/acl"
@@ -100,6 +101,7 @@ type Handler struct {
 	bytes   atomic.Int64 // of request bodies in memory
 	waiting atomic.Int64 // calls that wait for messages
 	meters  sync.Map     // *meter by the name of the action
+	lists   turns.Lane   // see respond
 
 	stopping context.Context // ends when the node stops
 	stop     context.CancelFunc
@@ -174,7 +176,7 @@ func (h *Handler) ServeHTTP(w http.ResponseWriter, r *http.Request) {
 		decoded.Refuse(w, refusal(err))
 		return
 	}
-	decoded.Respond(w, response)
+	h.respond(r.Context(), w, decoded, response)
 }
 
 // serve carries out a request for the caller who signed it.

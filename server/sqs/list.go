@@ -3,6 +3,7 @@ package sqs
 import (
 	"context"
 	"encoding/base64"
+	"net/http"
 	"slices"
 	"strings"
 
@@ -55,4 +56,32 @@ func (c *call) page(names []string, token string, limit *int) (urls []string, ne
 		urls = append(urls, prefix+name)
 	}
 	return urls, next, nil
+}
+
+// longList is the number of queues from which on a list takes a turn.
+const longList = 100
+
+// respond writes the result of a call. A long list takes about a millisecond to encode, so callers
+// that ask again and again could use all processors. Such lists are encoded in turns.
+func (h *Handler) respond(ctx context.Context, w http.ResponseWriter, call *wire.Call, result any) {
+	if list, ok := result.(*wire.ListQueuesResult); !ok || len(list.QueueUrls) < longList {
+		call.Respond(w, result)
+		return
+	}
+	encoded := heldBody{ResponseWriter: w}
+	if h.lists.Run(ctx, 0, func() bool { call.Respond(&encoded, result); return false }) == nil {
+		_, _ = w.Write(encoded.body) // the client is gone if this fails
+	}
+}
+
+// heldBody keeps the body of an answer, so that a turn does not wait for the client.
+type heldBody struct {
+	http.ResponseWriter
+
+	body []byte
+}
+
+func (b *heldBody) Write(p []byte) (int, error) {
+	b.body = append(b.body, p...)
+	return len(p), nil
 }
