@@ -1,6 +1,7 @@
 package network
 
 import (
+	"context"
 	"sync/atomic"
 	"time"
 )
@@ -17,7 +18,38 @@ const (
 	turnRequests = 16
 	// turnTime ends a turn, so that a request that waits holds up no other connection.
 	turnTime = time.Millisecond
+	// crowd is the number of waiting connections from which on turns are followed by as much rest.
+	crowd = 8
 )
+
+// backlogTurns are the turns of all connections of a Listener. Safe for concurrent use.
+type backlogTurns struct {
+	taken   chan struct{} // holds a token for each turn that runs or rests
+	waiting atomic.Int64  // connections
+	worked  atomic.Int64  // time of the turns since the last rest, in ns
+}
+
+// take waits for a turn. It returns false if ctx ends first.
+func (b *backlogTurns) take(ctx context.Context) bool {
+	b.waiting.Add(1)
+	defer b.waiting.Add(-1)
+	select {
+	case b.taken <- struct{}{}:
+		return true
+	case <-ctx.Done():
+		return false
+	}
+}
+
+// giveBack ends a turn that took some time. Short turns add up to one rest, because timers are not
+// exact.
+func (b *backlogTurns) giveBack(took time.Duration) {
+	if b.waiting.Load() < crowd || b.worked.Add(int64(took)) < int64(turnTime) {
+		<-b.taken
+		return
+	}
+	time.AfterFunc(time.Duration(b.worked.Swap(0)), func() { <-b.taken })
+}
 
 // backlog is the state of a connection's turns. The reading goroutine owns it.
 type backlog struct {
@@ -25,8 +57,9 @@ type backlog struct {
 	turn *turn // nil: it is not the connection's turn
 }
 
-// turn is a token in Listener.turns.
+// turn is the turn of one connection.
 type turn struct {
+	began    time.Time
 	timer    *time.Timer // gives the token back after turnTime
 	over     atomic.Bool // the timer has fired
 	requests int
@@ -54,14 +87,12 @@ func (c *conn) takeTurn(size int) {
 	if b.row <= backlogAfter || b.turn != nil {
 		return
 	}
-	select {
-	case c.listener.turns <- struct{}{}:
-	case <-c.waiting.Done():
+	if !c.listener.turns.take(c.waiting) {
 		return
 	}
-	t := &turn{}
+	t := &turn{began: time.Now()}
 	t.timer = time.AfterFunc(turnTime, func() {
-		<-c.listener.turns
+		c.listener.turns.giveBack(turnTime)
 		t.over.Store(true)
 		c.signalFreed()
 	})
@@ -93,6 +124,6 @@ func (c *conn) endTurn() {
 		<-c.freed
 	}
 	if t.timer.Stop() {
-		<-c.listener.turns
+		c.listener.turns.giveBack(time.Since(t.began))
 	}
 }

@@ -30,8 +30,8 @@ func TestOnlyBacklogsTakeTurns(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		l, _ := newListener(t, newFakeBroker(), nil)
 		defer func() { _ = l.Shutdown(t.Context()) }()
-		for range cap(l.turns) {
-			l.turns <- struct{}{}
+		for range cap(l.turns.taken) {
+			l.turns.taken <- struct{}{}
 		}
 		const n = 1000
 		request := encode(versionsRequest(), 1)
@@ -45,10 +45,10 @@ func TestOnlyBacklogsTakeTurns(t *testing.T) {
 		if flooded.Load() != backlogAfter || answered.Load() != n {
 			t.Errorf("without a turn: %d answers for a backlog, %d for five requests at a time", flooded.Load(), answered.Load())
 		}
-		<-l.turns
+		<-l.turns.taken
 		synctest.Wait()
-		if flooded.Load() != n || len(l.turns) != cap(l.turns)-1 {
-			t.Errorf("with turns: %d answers, and %d turns are taken", flooded.Load(), len(l.turns))
+		if flooded.Load() != n || len(l.turns.taken) != cap(l.turns.taken)-1 {
+			t.Errorf("with turns: %d answers, and %d turns are taken", flooded.Load(), len(l.turns.taken))
 		}
 	})
 }
@@ -61,10 +61,28 @@ func TestTurnsEnd(t *testing.T) {
 		l.add(far, l.config.limits(), &Security{})
 		go func() { _, _ = near.Write(bytes.Repeat(encode(versionsRequest(), 1), 10_000)) }()
 		time.Sleep(time.Second)
-		if len(l.turns) != 0 {
+		if len(l.turns.taken) != 0 {
 			t.Error("the connection still has its turn")
 		}
 		_ = near.Close()
 		_ = l.Shutdown(t.Context())
+	})
+}
+
+func TestCrowdsRest(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		for waiting, want := range map[int64]time.Duration{crowd - 1: 0, crowd: turnTime} {
+			b := backlogTurns{taken: make(chan struct{}, 1)}
+			b.waiting.Store(waiting)
+			began := time.Now()
+			b.take(t.Context())
+			for range 2 {
+				b.giveBack(turnTime / 2)
+				b.take(t.Context())
+			}
+			if rested := time.Since(began); rested != want {
+				t.Errorf("with %d waiting connections the rest is %v, want %v", waiting, rested, want)
+			}
+		}
 	})
 }

@@ -128,7 +128,7 @@ type Listener struct {
 	// copying counts the answers whose records are being copied to their connections.
 	copying atomic.Int64
 	heavy   chan struct{} // holds a token while a heavy request is answered; see handler.Pending.Heavy
-	turns   chan struct{} // holds a token for each connection with a backlog whose turn it is
+	turns   backlogTurns
 
 	ctx    context.Context // ends all work of all connections
 	cancel context.CancelFunc
@@ -157,7 +157,8 @@ func NewListener(c ListenerConfig, dispatcher *handler.Dispatcher, logger *slog.
 		config: c, dispatcher: dispatcher, logger: logger,
 		budget:   newByteBudget(c.QueuedMaxBytes-c.QueuedMaxBytes/reserveRatio, c.QueuedMaxBytes/reserveRatio),
 		decoded:  newByteBudget(c.QueuedMaxBytes/decodedRatio, 0),
-		accepted: quota.NewLimiter(time.Now), heavy: make(chan struct{}, 1), turns: make(chan struct{}, max(1, runtime.GOMAXPROCS(0)/2)),
+		accepted: quota.NewLimiter(time.Now), heavy: make(chan struct{}, 1),
+		turns:   backlogTurns{taken: make(chan struct{}, max(1, runtime.GOMAXPROCS(0)/2))},
 		sockets: make(map[net.Listener]struct{}), conns: make(map[*conn]struct{}), perIP: make(map[string]int),
 		newcomers: make(map[*conn]struct{}), newcomersPerIP: make(map[string]int),
 	}
