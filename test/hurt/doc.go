@@ -4,6 +4,8 @@
 // client's latency relative to a quiet node. Each kind of request is a row in kinds.
 //
 // TestHurtHandshakes does the same with a thousand connections that never authenticate.
+// TestHurtCrowds does it with costly patterns and with many connections to each port; each is a row
+// in crowds.
 //
 // The tests take some minutes, need Linux, and have the build tag "hurt":
 //

@@ -10,6 +10,7 @@ import (
 	"net"
 	"os"
 	"sync"
+	"sync/atomic"
 	"testing"
 	"time"
 
@@ -23,6 +24,9 @@ const patience = 30 * time.Second
 type hostile struct {
 	*testing.T
 	address string
+	host    byte // chooses among the hostile addresses
+
+	uploading atomic.Int64 // calls of hold that are sending
 
 	mu                sync.Mutex
 	answered, refused int
@@ -36,7 +40,7 @@ func (h *hostile) outcomes() string {
 }
 
 func (h *hostile) dial() (net.Conn, error) {
-	d := net.Dialer{Timeout: patience, LocalAddr: &net.TCPAddr{IP: net.IPv4(127, 0, 0, 2)}}
+	d := net.Dialer{Timeout: patience, LocalAddr: &net.TCPAddr{IP: net.IPv4(127, 0, 0, 2+h.host)}}
 	c, err := d.Dial("tcp", h.address)
 	if err != nil {
 		return nil, fmt.Errorf("connect: %w", err)
