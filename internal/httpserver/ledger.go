@@ -5,10 +5,9 @@ import (
 	"time"
 )
 
-// ledger bounds the memory that waits for clients. Beyond the limit it closes connections: first the
-// one whose claim is oldest, if that is unhurried or more, and otherwise the one whose claim is
-// largest. Refusing new claims instead would let a slow client keep the memory. Safe for concurrent
-// use.
+// ledger bounds the memory that waits for clients. Beyond the limit it closes the connections with
+// the oldest claims. Refusing new claims instead would let a slow client keep the memory. Safe for
+// concurrent use.
 type ledger struct {
 	limit   int64 // in bytes; 0: none
 	patient bool  // claims that are younger than unhurried stay, even beyond the limit
@@ -56,22 +55,16 @@ func (l *ledger) add(c *claim, n int64) {
 
 // loser returns the claim that has to end; nil if all may stay. The caller holds l.mu.
 func (l *ledger) loser(now time.Time) *claim {
-	var oldest, largest *claim
+	var oldest *claim
 	for c := range l.claims {
 		if oldest == nil || c.since.Before(oldest.since) {
 			oldest = c
 		}
-		if largest == nil || c.bytes > largest.bytes {
-			largest = c
-		}
 	}
-	switch {
-	case now.Sub(oldest.since) >= unhurried:
-		return oldest
-	case l.patient:
+	if l.patient && now.Sub(oldest.since) < unhurried {
 		return nil
 	}
-	return largest
+	return oldest
 }
 
 // release ends a claim. It can be used again.

@@ -62,6 +62,7 @@ func withPort(t *testing.T, f func(p *port)) {
 		f(p)
 		_ = p.server.config.HTTP.Close()
 		time.Sleep(time.Minute)
+		synctest.Wait()
 		if n := p.server.Connections(); n != 0 || p.server.requests.bytes != 0 || p.server.answers.bytes != 0 {
 			t.Errorf("%d connections, %d and %d bytes count at the end", n, p.server.requests.bytes, p.server.answers.bytes)
 		}
@@ -149,14 +150,13 @@ func TestOverrides(t *testing.T) {
 func TestUnfinishedRequestsShareALimit(t *testing.T) {
 	withPort(t, func(p *port) {
 		oldest := p.send(1, post("/", testBytes, testBytes/4))
-		time.Sleep(unhurried / 2)
-		largest := p.send(1, post("/", testBytes, testBytes*3/4))
+		time.Sleep(time.Millisecond)
+		p.send(1, post("/", testBytes, testBytes*3/4))
+		time.Sleep(time.Millisecond)
 		p.wantOpen("at the limit", 2)
 		p.want("a complete request", p.send(1, post("/", 10_000, 10_000)), http.StatusOK)
-		p.want("the largest", largest, 0)
-		time.Sleep(unhurried / 2)
-		p.send(1, post("/", testBytes, testBytes*3/4+1))
 		p.want("the oldest", oldest, 0)
+		p.wantOpen("beyond the limit", 2)
 		p.want("long headers", p.send(1, "GET / HTTP/1.1\r\n"+strings.Repeat("a: b\r\n", 3000)), 0)
 	})
 }
