@@ -40,14 +40,29 @@ func Compile(expression string) (*regexp.Regexp, error) {
 	return re, nil
 }
 
-// flagGroup matches the flags at the start of a group, as in "(?i)" and "(?is:".
-var flagGroup = regexp.MustCompile(`\(\?[imsU-]+[:)]`)
+// slowPart matches the parts of an expression that are slow to parse: flags, as in "(?i)", and
+// Unicode classes. It also matches other escapes, so that it takes no escaped text for such a part.
+var slowPart = regexp.MustCompile(`\(\?[imsU-]+[:)]|\\[pP](?:\{[^{}]*\}|[A-Za-z])|\\.`)
+
+// checkedClasses is the number of Unicode classes whose names CheckSyntax looks up.
+const checkedClasses = 100
 
 // CheckSyntax returns an error if an expression is not RE2. Use it for expressions that are only
-// stored. It compiles nothing, and ignores the flag i: folding the case of one large class takes
-// milliseconds.
+// stored. It takes milliseconds where compiling can take seconds, because it folds no cases and
+// expands only the first Unicode classes.
 func CheckSyntax(expression string) error {
-	plain := flagGroup.ReplaceAllStringFunc(expression, func(flags string) string { return strings.ReplaceAll(flags, "i", "m") })
+	classes := 0
+	plain := slowPart.ReplaceAllStringFunc(expression, func(part string) string {
+		if part[0] == '(' {
+			return strings.ReplaceAll(part, "i", "m")
+		}
+		if part[1] == 'p' || part[1] == 'P' {
+			if classes++; classes > checkedClasses {
+				return `\d`
+			}
+		}
+		return part
+	})
 	if _, err := syntax.Parse(plain, syntax.Perl); err != nil {
 		return fmt.Errorf("regular expression: %w", err)
 	}

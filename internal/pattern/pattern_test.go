@@ -37,9 +37,14 @@ func TestCompile(t *testing.T) {
 }
 
 func TestCheckSyntax(t *testing.T) {
-	for expression, valid := range map[string]bool{`(?i)a`: true, `(?s-i:a)b`: true, `[(?i-m)]`: true, `(?i`: false, `a)`: false} {
+	for expression, valid := range map[string]bool{`(?i)a`: true, `(?s-i:a)b`: true, `[(?i-m)]`: true, `(?i`: false, `a)`: false, `\p{Greek}`: true, `\p{Nowhere}`: false} {
 		if err := CheckSyntax(expression); (err == nil) != valid {
 			t.Errorf("%s: %v", expression, err)
+		}
+	}
+	for classes, checked := range map[int]bool{checkedClasses - 1: true, checkedClasses: false} {
+		if err := CheckSyntax(strings.Repeat(`\pL`, classes) + `\p{Nowhere}`); (err != nil) != checked {
+			t.Errorf("after %d classes: %v", classes, err)
 		}
 	}
 	// Compiling would allocate for each of the repeated groups.
