@@ -23,7 +23,7 @@ const (
 	filtered      = "filtered" // the queue of the group with a costly filter
 	costlyPattern = `(.*.*.*.*){1000}7`
 	// These ids have the same hash, so one coordinator shard has both.
-	hostileID, otherID = "Aa", "BB"
+	hostileID, otherID = "costarring", "liquid"
 )
 
 // crowds are the kinds of lasting harm. Those whose work goes on in the background come last.
@@ -36,8 +36,8 @@ var crowds = []crowd{
 	{"kept connections at the SQS port", connections + 100, func(ctx context.Context, h *hostile, d *doors, _ int) {
 		h.hold(ctx, d.sqs, []byte("GET / HTTP/1.1\r\nHost: x\r\n\r\n"), 0)
 	}, sendBySQS},
-	{"unfinished bodies at the SQS port", 100, func(ctx context.Context, h *hostile, d *doors, _ int) {
-		h.hold(ctx, d.sqs, []byte("POST / HTTP/1.1\r\nHost: x\r\nContent-Length: 6000000\r\n\r\n"), 4_000_000)
+	{"unfinished bodies at the SQS port", 900, func(ctx context.Context, h *hostile, d *doors, _ int) {
+		h.hold(ctx, d.sqs, []byte("POST / HTTP/1.1\r\nHost: x\r\nContent-Length: 6000000\r\n\r\n"), 400_000)
 	}, sendBySQS},
 	{"unfinished bodies at the admin port", 300, func(ctx context.Context, h *hostile, d *doors, member int) {
 		h = &hostile{T: h.T, host: byte(member % 3)}
@@ -73,12 +73,12 @@ func (h *hostile) hold(ctx context.Context, address string, beginning []byte, ze
 	if c == nil {
 		return
 	}
-	h.uploading.Add(1)
+	h.arriving.Add(1)
 	_, err := c.Write(beginning)
 	for chunk := make([]byte, min(zeros, 64<<10)); zeros > 0 && err == nil; zeros -= len(chunk) {
 		_, err = c.Write(chunk)
 	}
-	h.uploading.Add(-1)
+	h.arriving.Add(-1)
 	<-ctx.Done()
 }
 
@@ -136,8 +136,9 @@ func listTransactions(ctx context.Context, h *hostile, d *doors, member int) {
 	h.hold(ctx, d.kafka, slices.Concat(frame(add), frame(list)), 0)
 }
 
-// fetchFiltered is a worker of a group with 120 patterns, of which none matches.
+// fetchFiltered is a worker of a group with 120 patterns. It is ready when it has received a record.
 func fetchFiltered(ctx context.Context, h *hostile, d *doors, _ int) {
+	h.arriving.Add(1)
 	var patterns []string
 	for _, end := range []string{"b", "b.#"} {
 		patterns = append(patterns, slices.Repeat([]string{`{"pattern":"#.` + strings.Repeat("a.", 120) + end + `"}`}, 60)...)
@@ -160,7 +161,17 @@ func fetchFiltered(ctx context.Context, h *hostile, d *doors, _ int) {
 		return
 	}
 	defer worker.Close()
-	worker.PollFetches(ctx)
+	wanted := []kgo.RecordHeader{{Key: "h", Value: []byte(strings.Repeat("a.", 120) + "b")}}
+	for ready := false; !ready && ctx.Err() == nil; {
+		d.client.ProduceSync(ctx, &kgo.Record{Topic: filtered, Headers: wanted})
+		soon, cancel := context.WithTimeout(ctx, rampTime)
+		ready = worker.PollFetches(soon).NumRecords() > 0
+		cancel()
+	}
+	h.arriving.Add(-1)
+	for ctx.Err() == nil {
+		worker.PollFetches(ctx)
+	}
 }
 
 // produceTo returns a probe that produces a record with a header of size bytes.
@@ -188,7 +199,7 @@ func commit(ctx context.Context, d *doors) error {
 var newConnections = &http.Client{Transport: &http.Transport{DisableKeepAlives: true}, Timeout: 10 * time.Second}
 
 func sendBySQS(ctx context.Context, d *doors) error {
-	return post(ctx, newConnections, "http://"+d.sqs+"/"+topic, "Action=SendMessage&MessageBody="+strings.Repeat("x", 100_000))
+	return post(ctx, newConnections, "http://"+d.sqs+"/"+topic, "Action=SendMessage&MessageBody="+strings.Repeat("x", 500_000))
 }
 
 func post(ctx context.Context, client *http.Client, url, form string) error {

@@ -20,11 +20,11 @@ import (
 const (
 	queues      = 1000
 	connections = 1000 // max-connections of the node
-	// A crowd has rampTime to arrive, and up to uploadTime more for its uploads. Then the other client
+	// A crowd has rampTime to arrive, and up to arrivalTime more if a member needs it. Then the other client
 	// is measured for pressTime.
-	uploadTime = 1500 * time.Millisecond
-	rampTime   = 400 * time.Millisecond
-	pressTime  = 1200 * time.Millisecond
+	arrivalTime = 2500 * time.Millisecond
+	rampTime    = 400 * time.Millisecond
+	pressTime   = 1200 * time.Millisecond
 	// The aim is twice the quiet latency. The test fails only at tooSlow times that, and above
 	// noticeable, because the machine may have other work.
 	tooSlow    = 10
@@ -54,7 +54,8 @@ func TestHurtCrowds(t *testing.T) {
 		}
 	}})
 	node := f.Cluster.Nodes[0]
-	d.kafka, d.client = node.Address, f.NewClient(f.Brokers, kgo.ProducerLinger(0), kgo.ProducerBatchCompression(kgo.NoCompression()))
+	d.kafka, d.client = node.Address, f.NewClient(f.Brokers, kgo.ProducerLinger(0), kgo.DisableIdempotentWrite(),
+		kgo.ProducerBatchCompression(kgo.NoCompression()))
 	names := []string{topic, filtered}
 	for i := len(names); i < queues; i++ {
 		names = append(names, fmt.Sprintf("queue-of-a-tenant-with-a-long-name-%d", i))
@@ -95,6 +96,9 @@ type crowd struct {
 // measure returns the median latency of the probe without the crowd, and with it.
 func (c *crowd) measure(t *testing.T, d *doors) (quiet, pressed time.Duration, err error) {
 	t.Helper()
+	if _, err = c.median(t, d, time.Millisecond); err != nil { // the first request finds the leader and connects
+		return 0, 0, err
+	}
 	if quiet, err = c.median(t, d, rampTime); err != nil {
 		return 0, 0, err
 	}
@@ -107,7 +111,7 @@ func (c *crowd) measure(t *testing.T, d *doors) (quiet, pressed time.Duration, e
 		members.Go(func() { c.press(ctx, h, d, i) })
 	}
 	time.Sleep(rampTime)
-	for end := time.Now().Add(uploadTime); h.uploading.Load() > 0 && time.Now().Before(end); {
+	for end := time.Now().Add(arrivalTime); h.arriving.Load() > 0 && time.Now().Before(end); {
 		time.Sleep(rampTime)
 	}
 	pressed, err = c.median(t, d, pressTime)

@@ -26,7 +26,7 @@ type hostile struct {
 	address string
 	host    byte // chooses among the hostile addresses
 
-	uploading atomic.Int64 // calls of hold that are sending
+	arriving atomic.Int64 // members of a crowd that are not ready yet
 
 	mu                sync.Mutex
 	answered, refused int
