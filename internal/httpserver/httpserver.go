@@ -45,7 +45,8 @@ type Server struct {
 	all  int                           // their number; guarded by mu
 }
 
-// New returns a Server. It replaces the Handler and ConnContext of c.HTTP. Call Serve next, or Close.
+// New returns a Server. It replaces the Handler and ConnContext of c.HTTP. Call Serve next, or
+// Close.
 func New(c Config) *Server {
 	s := &Server{
 		config: c, open: map[string]map[*conn]struct{}{},

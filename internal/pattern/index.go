@@ -119,7 +119,8 @@ func (x *Index) Start(expression string, set Names) (compiled, idle <-chan struc
 	return e.compiled, e.idle
 }
 
-// ask returns the entry of an expression, and starts its job if there is work. The caller holds x.mu.
+// ask returns the entry of an expression, and starts its job if there is work. The caller holds
+// x.mu.
 func (x *Index) ask(expression string, set Names) *entry {
 	x.learn(set)
 	e := x.entries[expression]

@@ -169,7 +169,8 @@ const maxCountBytes = 4 << 20
 
 // countUnread counts the records between two offsets that a group has not read yet. It reads them
 // only if some can be delayed or unwanted. After maxCountBytes, at an error, or if the filter is
-// too costly, it estimates the number of wanted records in the rest, and counts no more delayed ones.
+// too costly, it estimates the number of wanted records in the rest, and counts no more delayed
+// ones.
 func (e *Engine) countUnread(group string, from, to log.Offset) (n unread) {
 	first, config := from, e.GroupConfig(group)
 	span := e.findDelays(readSpan{from: from, to: to, unread: from, effort: newRequestEffort()})

@@ -20,11 +20,13 @@ import (
 const (
 	queues      = 1000
 	connections = 1000 // max-connections of the node
-	// A crowd has rampTime to arrive, and up to arrivalTime more if a member needs it. Then the other client
-	// is measured for pressTime.
+	// A crowd has rampTime to arrive, and up to arrivalTime more if a member needs it. Then the
+	// other client is measured for pressTime.
 	arrivalTime = 2500 * time.Millisecond
 	rampTime    = 400 * time.Millisecond
 	pressTime   = 1200 * time.Millisecond
+	// leastProbes keeps single slow requests from being the median, as while a crowd arrives.
+	leastProbes = 15
 	// The aim is twice the quiet latency. The test fails only at tooSlow times that, and above
 	// noticeable, because the machine may have other work.
 	tooSlow    = 10
@@ -96,9 +98,6 @@ type crowd struct {
 // measure returns the median latency of the probe without the crowd, and with it.
 func (c *crowd) measure(t *testing.T, d *doors) (quiet, pressed time.Duration, err error) {
 	t.Helper()
-	if _, err = c.median(t, d, time.Millisecond); err != nil { // the first request finds the leader and connects
-		return 0, 0, err
-	}
 	if quiet, err = c.median(t, d, rampTime); err != nil {
 		return 0, 0, err
 	}
@@ -123,7 +122,7 @@ func (c *crowd) median(t *testing.T, d *doors, span time.Duration) (time.Duratio
 	ctx, cancel := context.WithTimeout(t.Context(), patience)
 	defer cancel()
 	var all []time.Duration
-	for end := time.Now().Add(span); time.Now().Before(end); time.Sleep(5 * time.Millisecond) {
+	for end := time.Now().Add(span); time.Now().Before(end) || len(all) < leastProbes; time.Sleep(5 * time.Millisecond) {
 		began := time.Now()
 		if err := c.probe(ctx, d); err != nil {
 			return 0, err
