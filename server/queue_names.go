@@ -38,8 +38,8 @@ func (q *queueNames) all(image *cluster.Image) []string {
 	defer q.mu.Unlock()
 	if q.listed != image {
 		q.listed, q.names = image, nil
-		for name, t := range image.TopicsByName {
-			if !t.Internal() && q.resolver.TopicConfig(image, t).CleanupAck {
+		for name := range image.TopicsByName {
+			if q.resolver.IsQueue(image, name) {
 				q.names = append(q.names, name)
 			}
 		}
