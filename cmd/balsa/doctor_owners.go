@@ -60,7 +60,7 @@ func ownerFinding(p protocol.OwnerProblem) finding {
 		return warningf("if the group should go on, give the right back, or "+adopt,
 			"%s keeps no messages for group %s: %s", p.Topic, p.Group, p.Reason)
 	case protocol.OwnerBlocked:
-		return warningf("give the right back or name another dead-letter topic, or "+adopt,
+		return warningf("name another dead-letter topic; if they belong in this one, give the right back, or "+adopt,
 			"the dead letters of group %s wait in %s, and are not written to %s: %s", p.Group, p.Topic, p.DeadLetters, p.Reason)
 	}
 	return warningf("if the group is as it should be, "+adopt,

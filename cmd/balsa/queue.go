@@ -106,6 +106,9 @@ func queueHint(err error) string {
 	if _, ok := errors.AsType[*queue.SharedLettersError](err); ok {
 		return "without --dead-letters only the queue is deleted"
 	}
+	if foreign, ok := errors.AsType[*queue.ForeignLettersError](err); ok {
+		return "if it is the right topic, name it: `balsa queue create NAME --if-not-exists --dead-letters=" + foreign.Topic + "`"
+	}
 	if _, ok := errors.AsType[*queue.BeyondError](err); ok {
 		return "receive and acknowledge dead letters to delete them"
 	}

@@ -5,6 +5,10 @@ package deadletter
 // HeaderPrefix begins the names of all headers below.
 const HeaderPrefix = "__dlq.errors."
 
+// EarlierPrefix takes the place of HeaderPrefix in the headers that a record had before it became a
+// dead letter. They are from its sender, or from an earlier time that it was given up.
+const EarlierPrefix = "__dlq.earlier."
+
 // The headers that a broker writes at the beginning of a dead letter (KIP-1191), in this order. The
 // headers of the record follow them.
 const (

@@ -44,6 +44,7 @@ type Summary struct {
 //   - b is exactly one batch of format 2, and its CRC is right.
 //   - It uses nothing that clients may not use: control and internal batches, unknown attributes.
 //   - Its records are well-formed, have the offset deltas 0..n-1 and fill it exactly.
+//   - No record has more than 100,000 headers.
 //
 // Compressed records are decompressed piece by piece and never held as a whole. As in Kafka, the
 // attribute for log append time is accepted and has no meaning: the caller sets it.

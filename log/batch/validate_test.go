@@ -265,3 +265,17 @@ func BenchmarkValidateCompressed(b *testing.B) {
 		})
 	}
 }
+
+func TestHeadersAreLimited(t *testing.T) {
+	for _, codec := range []Codec{CodecNone, CodecLZ4} {
+		for headers, want := range map[int]error{maxHeaders: nil, maxHeaders + 1: ErrInvalidRecord} {
+			b, err := BuildRecords([]Record{{Headers: make([]RecordHeader, headers)}}, BuildOptions{Codec: codec})
+			if err != nil {
+				t.Fatal(err)
+			}
+			if _, err := Validate(b, Limits{}); !errors.Is(err, want) {
+				t.Errorf("%v, %d headers: %v", codec, headers, err)
+			}
+		}
+	}
+}

@@ -20,6 +20,14 @@ type walk struct {
 	hasPrefix    bool
 }
 
+// maxHeaders bounds the headers of a record. An empty one takes two bytes before compression, but
+// 48 when it is decoded, so a few kilobytes could take all memory of a reader.
+const maxHeaders = 100_000
+
+func tooManyHeaders(seq int32, headers int64) error {
+	return fmt.Errorf("%w: record %d has %d headers, at most %d allowed", ErrInvalidRecord, seq, headers, maxHeaders)
+}
+
 // headerKey looks at a header. p begins with its key, including the length.
 func (w *walk) headerKey(p []byte) {
 	if n, at := varint(p, 0); at >= 0 && n >= int64(len(w.prefix)) && len(p)-at >= len(w.prefix) {
@@ -64,6 +72,9 @@ func (w *walk) record(p []byte, seq int32) error {
 	headers, i := varint(p, i)
 	if i < 0 || headers < 0 || headers > int64(len(p)-i)/2 {
 		return fmt.Errorf("%w: record %d is malformed", ErrInvalidRecord, seq)
+	}
+	if headers > maxHeaders {
+		return tooManyHeaders(seq, headers)
 	}
 	for ; headers > 0; headers-- {
 		if w.prefix != "" {
@@ -205,6 +216,9 @@ func (w *walk) large(b *bounded, seq int32) error {
 	headers := b.varint()
 	if headers < 0 || headers > b.left/2 {
 		return fmt.Errorf("%w: record %d claims %d headers", ErrInvalidRecord, seq, headers)
+	}
+	if headers > maxHeaders {
+		return tooManyHeaders(seq, headers)
 	}
 	for ; headers > 0 && b.err == nil; headers-- {
 		if w.prefix != "" {

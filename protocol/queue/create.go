@@ -131,10 +131,21 @@ func (c *creation) chooseDeadLetters(ctx context.Context) error {
 		spec.DeadLetters = spec.Name + DeadLetterSuffix
 	case 1:
 		spec.DeadLetters, c.routed = found[0], topics
+		return c.inherit(ctx)
 	default:
 		return &AmbiguousError{found}
 	}
 	return nil
+}
+
+// inherit checks a dead-letter topic that Create has found in the groups' configs. If it may belong to
+// somebody else, no further group gets it, and Create leaves it alone.
+func (c *creation) inherit(ctx context.Context) error {
+	foreign, err := c.foreignDeadLetters(ctx, c.spec.Groups)
+	if c.foreign = len(foreign) > 0; c.foreign && slices.ContainsFunc(c.spec.Groups, func(group string) bool { return c.routed[group] == "" }) {
+		return &ForeignLettersError{c.spec.DeadLetters}
+	}
+	return err
 }
 
 // AmbiguousError means that the groups of a queue have different dead-letter topics, so that Create
@@ -153,7 +164,8 @@ type creation struct {
 	made []string // topics that did not exist before
 	// routed has the groups that name the dead-letter topic already, if the caller has named none.
 	// Another user may have chosen it, and must stay its owner.
-	routed map[string]string
+	routed  map[string]string
+	foreign bool // that topic may belong to somebody else
 }
 
 // policy returns the cleanup policy of the queue.
@@ -195,7 +207,7 @@ func (c *creation) validate(ctx context.Context) error {
 			return err
 		}
 	}
-	if c.spec.DeadLetters != "" {
+	if c.spec.DeadLetters != "" && !c.foreign {
 		if _, err := c.createTopic(ctx, c.spec.DeadLetters, AckPolicy, true, true); err != nil {
 			return err
 		}
@@ -212,13 +224,11 @@ func (c *creation) validate(ctx context.Context) error {
 // given up.
 func (c *creation) create(ctx context.Context) (created Created, err error) {
 	created = Created{Name: c.spec.Name, Groups: c.spec.Groups, DeadLetters: c.spec.DeadLetters}
-	if c.spec.DeadLetters != "" {
-		letters, err := c.createTopic(ctx, c.spec.DeadLetters, AckPolicy, true, false)
-		// A topic that another user has chosen may be a queue with workers: its group stays as it is.
-		if err == nil && (!letters.Existed || c.routed == nil || c.spec.DeadLetters == c.spec.Name+DeadLetterSuffix) {
-			err = c.subscribeDeadLetters(ctx, c.spec.DeadLetters)
+	if c.spec.DeadLetters != "" && !c.foreign {
+		if _, err := c.createTopic(ctx, c.spec.DeadLetters, AckPolicy, true, false); err != nil {
+			return created, err
 		}
-		if err != nil {
+		if err := c.subscribeDeadLetters(ctx, c.spec.DeadLetters); err != nil {
 			return created, err
 		}
 	}

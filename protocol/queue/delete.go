@@ -9,8 +9,6 @@ import (
 
 	"github.com/twmb/franz-go/pkg/kerr"
 	"github.com/twmb/franz-go/pkg/kmsg"
-
-	"balsa/protocol"
 )
 
 // Deleted is the result of Delete.
@@ -93,24 +91,6 @@ type SharedLettersError struct{ Topic, Group string }
 
 func (e *SharedLettersError) Error() string {
 	return fmt.Sprintf("nothing deleted: the dead letters of group %s are in %s too", e.Group, e.Topic)
-}
-
-// foreignDeadLetters returns the dead-letter topics of groups that may belong to somebody else,
-// according to the brokers.
-func (q *Queues) foreignDeadLetters(ctx context.Context, groups []string) (topics []string, err error) {
-	if len(groups) == 0 {
-		return nil, nil
-	}
-	resources, err := q.describeConfigs(ctx, kmsg.ConfigResourceTypeGroupConfig, groups, []string{ConfigDeadLetters})
-	for _, r := range resources {
-		for _, c := range r.Configs {
-			if c.Name == ConfigDeadLetters && c.Value != nil && protocol.HasTag(&r.UnknownTags, protocol.TagForeignTopic) {
-				topics = append(topics, *c.Value)
-			}
-		}
-	}
-	slices.Sort(topics)
-	return slices.Compact(topics), err
 }
 
 // ownDeadLetters returns the dead-letter topics of a queue, except the foreign ones. The error is a

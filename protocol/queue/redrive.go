@@ -68,6 +68,11 @@ func (q *Queues) Redrive(ctx context.Context, queue string, o RedriveOptions) (R
 	if !o.Own {
 		topics, err = q.letterTopics(ctx, queue)
 	}
+	if !o.Own && err == nil {
+		if r.foreign, err = q.foreignTopicsOf(ctx, queue); err != nil {
+			topics = nil
+		}
+	}
 	r.report.From = topics
 	for _, topic := range topics {
 		err = errors.Join(err, r.move(ctx, topic))
@@ -87,6 +92,7 @@ type redrive struct {
 	total   int64 // number of dead letters at the start
 	most    int   // locks that the group can have in a partition; 0: unknown
 
+	foreign      []string // dead-letter topics whose groups must stay as they are
 	homes        letterHomes
 	deduplicates map[string]bool // whether a queue has Spec.Deduplicate; see takesOnce
 }
@@ -138,7 +144,11 @@ func (r *redrive) begin(ctx context.Context, name string) (topic, error) {
 	if err != nil {
 		return t, err
 	}
+	foreign := slices.Contains(r.foreign, name)
 	if len(shareGroups(groups).of(name)) == 0 {
+		if foreign && r.Exists(ctx, name) == nil { // a new group would make that queue keep its messages
+			return t, &ForeignLettersError{name}
+		}
 		if err := r.subscribeDeadLetters(ctx, name); err != nil {
 			return t, err
 		}
@@ -147,8 +157,9 @@ func (r *redrive) begin(ctx context.Context, name string) (topic, error) {
 		}
 	}
 	r.total += max(0, countStates(groups[name][name]).Waiting)
-	// Kafka's brokers may refuse so many locks. The next request reads how many they allow.
-	_ = r.setGroupConfigs(ctx, name, map[string]string{ConfigMaxInFlight: strconv.Itoa(redriveHeld)}, false)
+	if !foreign { // Kafka's brokers may refuse so many locks. The next request reads how many they allow.
+		_ = r.setGroupConfigs(ctx, name, map[string]string{ConfigMaxInFlight: strconv.Itoa(redriveHeld)}, false)
+	}
 	configs, err := r.configs(ctx, kmsg.ConfigResourceTypeGroupConfig, []string{name}, ConfigMaxInFlight)
 	r.most, _ = strconv.Atoi(configs[name][ConfigMaxInFlight])
 	return t, err

@@ -15,8 +15,14 @@ import (
 // OwnersLevel is the level of security.version from which the metadata keeps owners.
 const OwnersLevel = 2
 
-// maxOwned bounds the holds, workers and routes of one group.
-const maxOwned = 20_000
+const (
+	// maxOwned bounds the holds, workers and routes of one group.
+	maxOwned = 20_000
+	// maxHolds bounds the holds of a user who is no super user, and maxEarlyHolds those of them on
+	// topics that do not exist.
+	maxHolds      = 50_000
+	maxEarlyHolds = 1000
+)
 
 // ownerChanges returns the records that change the owners of a group along with its configs. tags
 // are those of the group's resource in the request, and configs are the configs after it.
@@ -36,8 +42,11 @@ func (img *Image) ownerChanges(group string, configs map[string]string, tags *km
 	route := configs[ConfigDeadLetterTopic]
 	rerouted := route != img.GroupConfigs[group][ConfigDeadLetterTopic]
 	if edit != nil {
+		if f := img.checkHolds(edit, before); f != nil {
+			return nil, f
+		}
 		if rerouted {
-			edit.Take = append(edit.Take, owner.TheRoute())
+			edit.Begin = append(edit.Begin, owner.TheRoute())
 		}
 		edit.By.Since = img.Version + 1
 		applyEdit(after, edit)
@@ -51,6 +60,37 @@ func (img *Image) ownerChanges(group string, configs map[string]string, tags *km
 	return ownerRecords(group, before, after), nil
 }
 
+// checkHolds refuses new holds of a user who would have too many. owners are those of the group.
+func (img *Image) checkHolds(edit *owner.Edit, owners map[owner.Key]owner.Owner) *failure {
+	if len(edit.Begin) == 0 || edit.By.Super {
+		return nil
+	}
+	all, early := 0, 0
+	count := func(key owner.Key) {
+		if all++; img.TopicsByName[key.Topic] == nil {
+			early++
+		}
+	}
+	for _, key := range edit.Begin {
+		if owners[key].User != edit.By.User {
+			count(key)
+		}
+	}
+	addsEarly := early > 0
+	for _, others := range img.Owners {
+		for key, o := range others {
+			if key.Kind == owner.Hold && o.User == edit.By.User {
+				count(key)
+			}
+		}
+	}
+	if all > maxHolds || addsEarly && early > maxEarlyHolds {
+		return failf(kerr.PolicyViolation, "The groups of a user may subscribe to %d topics together, of which %d need not exist.",
+			maxHolds, maxEarlyHolds)
+	}
+	return nil
+}
+
 // applyEdit changes the owners of a group. A hold loses its workers when it gets a new owner,
 // because they may be left from an earlier hold on the same topic.
 func applyEdit(owners map[owner.Key]owner.Owner, edit *owner.Edit) {
@@ -62,14 +102,14 @@ func applyEdit(owners map[owner.Key]owner.Owner, edit *owner.Edit) {
 		}
 	}
 	for _, key := range edit.Begin {
-		delete(owners, key)
+		owners[key] = owner.Owner{Founder: edit.By.User}
 	}
 	for _, key := range slices.Concat(edit.Begin, edit.Take) {
 		next := edit.By
-		holder, held := owners[owner.HoldOn(key.Topic)]
-		switch {
+		next.Founder = owners[key].Founder
+		switch _, held := owners[owner.HoldOn(key.Topic)]; {
 		case key.Kind == owner.Hold:
-			next.Founder, withoutWorkers[key.Topic] = cmp.Or(holder.Founder, next.User), true
+			next.Founder, withoutWorkers[key.Topic] = cmp.Or(next.Founder, next.User), true
 		case key.Kind == owner.Worker && !held:
 			continue
 		}

@@ -36,10 +36,11 @@ func (w *deadLetterBatch) letter(rec *batch.Record, run *share.Run) batch.Record
 		if h := string(h.Key); h == DeliverAtHeader || h == DelayHeader {
 			continue // a delay must not apply to the dead letter, nor to the record if it is sent back
 		}
-		if bytes.HasPrefix(h.Key, []byte(deadletter.HeaderPrefix)) {
-			continue // only the broker says where a dead letter comes from
+		key := clone(h.Key)
+		if name, ok := bytes.CutPrefix(key, []byte(deadletter.HeaderPrefix)); ok { // only the broker says where a dead letter comes from
+			key = append([]byte(deadletter.EarlierPrefix), name...)
 		}
-		letter.Headers = append(letter.Headers, batch.RecordHeader{Key: clone(h.Key), Value: clone(h.Value)})
+		letter.Headers = append(letter.Headers, batch.RecordHeader{Key: key, Value: clone(h.Value)})
 	}
 	return letter
 }

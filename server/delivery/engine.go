@@ -151,7 +151,12 @@ func (e *Engine) update(group string) (*sharePartition, error) {
 		s.leader.AdvanceStart(start)
 	}
 	if version := e.ConfigVersion(); !s.configured || version != s.configVersion {
-		if err := s.configure(version, e.GroupConfig(group)); err != nil {
+		c := e.GroupConfig(group)
+		if c.Verdict.Dormant && !s.config.Verdict.Dormant && e.IsQueue() {
+			e.Logger.Warn("the queue keeps no messages for a group whose owner lacks a right: see `balsa doctor`",
+				"group", group, "topic", e.Topic, "partition", e.Partition)
+		}
+		if err := s.configure(version, c); err != nil {
 			return nil, err
 		}
 	}

@@ -36,7 +36,7 @@ type ExpireArgs struct {
 // Expire makes all share groups give up the records of a queue that are below Excess, or that have
 // been available since before Oldest. It returns the offset below which the partition can delete
 // records. A group first writes its dead letters, so later calls return higher offsets. Expire does
-// not wait for a group whose owners may not read the records. Only one goroutine may call it.
+// not wait for a group whose verdict says so. Only one goroutine may call it.
 func (e *Engine) Expire(a ExpireArgs) log.Offset {
 	term, err := e.Log.Leadership()
 	if err != nil {
@@ -51,17 +51,14 @@ func (e *Engine) Expire(a ExpireArgs) log.Offset {
 	if to <= e.Log.LogStart() {
 		return 0
 	}
-	groups := slices.DeleteFunc(e.replicated.ids(), func(group string) bool {
-		v := e.verdict(group)
-		return v.Dormant || v.Unreadable
-	})
+	groups := slices.DeleteFunc(e.replicated.ids(), func(group string) bool { return e.verdict(group).Expires })
 	e.giveUpBelow(groups, to, delayed)
 	starts := e.replicated.starts()
 	if len(delayed) > 0 && (len(groups) == 0 || len(groups) < len(starts)) {
 		to = min(to, delayed[0].Offset) // for a later group, or for one that was left out above
 	}
 	for group, start := range starts {
-		if v := e.verdict(group); !v.Dormant && !v.Unreadable {
+		if !e.verdict(group).Expires {
 			to = min(to, start) // the group has written all dead letters below its start
 		}
 	}

@@ -42,7 +42,7 @@ func TestBlockedDeadLettersWait(t *testing.T) {
 }
 
 func TestExpiryDoesNotWaitForStrangers(t *testing.T) {
-	for _, v := range []owner.Verdict{{Dormant: true}, {Blocked: "no right to read", Unreadable: true}} {
+	for _, v := range []owner.Verdict{{Dormant: true, Expires: true}, {Blocked: "no right to read", Expires: true}} {
 		f := newFixture(t)
 		f.judge(v)
 		f.produce("a", "b")
@@ -75,7 +75,7 @@ func TestOnlyTheBrokerWritesHeadersOfADeadLetter(t *testing.T) {
 	for _, h := range letter.Headers {
 		got = append(got, strings.TrimPrefix(string(h.Key), deadletter.HeaderPrefix)+"="+string(h.Value))
 	}
-	const want = "topic=t partition=0 offset=0 group=g delivery.count=0 message=%s queue=home timestamp=1700000000000 own=kept"
+	const want = "topic=t partition=0 offset=0 group=g delivery.count=0 message=%s queue=home timestamp=1700000000000 __dlq.earlier.topic=forged own=kept"
 	if all := strings.Join(got, " "); all != strings.Replace(want, "%s", new(share.Run).Reason.String(), 1) {
 		t.Errorf("the headers are %s", all)
 	}

@@ -46,7 +46,7 @@ func incrementalChange(asked *kmsg.IncrementalAlterConfigsRequestResource) *owne
 // wholeChange describes a group of an AlterConfigs request, which removes the current configs that
 // it does not list.
 func wholeChange(asked *kmsg.AlterConfigsRequestResource, current map[string]string) *ownership.GroupChange {
-	change := &ownership.GroupChange{Group: asked.ResourceName, Set: map[string]string{}}
+	change := &ownership.GroupChange{Group: asked.ResourceName, Set: map[string]string{}, Whole: true}
 	for _, c := range asked.Configs {
 		if c.Value != nil {
 			change.Set[c.Name] = *c.Value

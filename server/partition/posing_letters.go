@@ -13,14 +13,20 @@ import (
 // Such a record gets deadletter.UnverifiedHeader. It is not refused, because programs that copy
 // dead letters keep their headers.
 
-// posesAsLetter says whether a record names a topic of origin to which its sender may not write.
-func posesAsLetter(rec *batch.Record, mayWrite func(topic string) bool) bool {
+// posesAsLetter says whether a record names an origin to which its sender may not write. A group
+// counts as one if a queue has its name: dead letters of that queue's subscriptions go back there.
+func (p *Partition) posesAsLetter(rec *batch.Record, mayWrite func(topic string) bool) bool {
 	if len(rec.Headers) > 0 && string(rec.Headers[0].Key) == deadletter.UnverifiedHeader {
 		return false // it has the mark already
 	}
 	return slices.ContainsFunc(rec.Headers, func(h batch.RecordHeader) bool {
-		names := string(h.Key) == deadletter.TopicHeader || string(h.Key) == deadletter.QueueHeader
-		return names && len(h.Value) > 0 && !mayWrite(string(h.Value))
+		switch string(h.Key) {
+		case deadletter.TopicHeader, deadletter.QueueHeader:
+			return len(h.Value) > 0 && !mayWrite(string(h.Value))
+		case deadletter.GroupHeader:
+			return p.resolver.IsQueue(p.image(), string(h.Value)) && !mayWrite(string(h.Value))
+		}
+		return false
 	})
 }
 
@@ -32,27 +38,21 @@ func (p *Partition) markPosing(b batch.Batch, h *batch.Header, mayWrite func(top
 	mark := batch.RecordHeader{Key: []byte(deadletter.UnverifiedHeader), Value: []byte("true")}
 	var records []batch.Record
 	marked, size := false, 0
-	all := b.Records(batch.DefaultMaxInflate)
+	all := b.Records(maxMarkedBytes)
 	defer all.Close()
 	for all.Next() {
 		rec := all.Record()
-		poses := posesAsLetter(&rec, mayWrite)
-		marked = marked || poses
 		if size += rec.Size() + recordOverhead*(1+len(rec.Headers)); size > maxMarkedBytes {
-			records = nil
-			continue
+			return nil, fmt.Errorf("%w: a batch with %s* headers may take %d bytes when it is decoded",
+				batch.ErrTooLarge, deadletter.HeaderPrefix, maxMarkedBytes)
 		}
-		if rec = cloneRecord(&rec); poses {
-			rec.Headers = slices.Insert(rec.Headers, 0, mark)
+		if rec = cloneRecord(&rec); p.posesAsLetter(&rec, mayWrite) {
+			rec.Headers, marked = slices.Insert(rec.Headers, 0, mark), true
 		}
 		records = append(records, rec)
 	}
-	switch err := all.Err(); {
-	case err != nil || !marked:
+	if err := all.Err(); err != nil || !marked {
 		return b, err
-	case records == nil:
-		return nil, fmt.Errorf("%w: records with the header %s take more than %d bytes uncompressed",
-			batch.ErrTooLarge, deadletter.TopicHeader, maxMarkedBytes)
 	}
 	return batch.BuildRecords(records, batch.BuildOptions{
 		Codec: h.Codec(), Transactional: h.IsTransactional(),

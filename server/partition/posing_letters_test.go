@@ -12,12 +12,16 @@ import (
 	"balsa/internal/deadletter"
 	"balsa/log/batch"
 	"balsa/server/cluster"
+	"balsa/server/config"
 )
 
 // validateAs validates records for a client that may write only to the topic own.
 func validateAs(t *testing.T, records []batch.Record, o batch.BuildOptions) (sent, stored batch.Batch, err error) {
 	t.Helper()
-	p := &Partition{slots: make(chan struct{}, 1), now: time.Now}
+	p := &Partition{slots: make(chan struct{}, 1), now: time.Now, resolver: cluster.NewResolver(new(config.Default()))}
+	image := cluster.NewImage()
+	image.TopicsByName["pay"] = &cluster.Topic{Name: "pay", Configs: map[string]string{"cleanup.policy": "ack"}}
+	p.image = func() *cluster.Image { return image }
 	p.config.Store(&cluster.TopicConfig{CleanupAck: true})
 	if sent, err = batch.BuildRecords(records, o); err != nil {
 		t.Fatal(err)
@@ -34,7 +38,9 @@ func TestPosingLettersAreMarked(t *testing.T) {
 	large := bytes.Repeat([]byte("x"), 1<<20) // is validated piece by piece if it is compressed
 	mark := batch.RecordHeader{Key: []byte(deadletter.UnverifiedHeader), Value: []byte("true")}
 	for _, codec := range []batch.Codec{batch.CodecNone, batch.CodecGzip, batch.CodecSnappy, batch.CodecLZ4, batch.CodecZstd} {
-		for i, poser := range []batch.Record{posing(nil, deadletter.TopicHeader, "pay"), posing(large, deadletter.QueueHeader, "pay")} {
+		for i, poser := range []batch.Record{
+			posing(nil, deadletter.TopicHeader, "pay"), posing(large, deadletter.QueueHeader, "pay"), posing(nil, deadletter.GroupHeader, "pay"),
+		} {
 			t.Run(fmt.Sprint(codec, i), func(t *testing.T) {
 				want := []batch.Record{{Key: []byte{}, Value: []byte("plain"), Timestamp: 7}, poser}
 				o := batch.BuildOptions{Codec: codec, Transactional: true, Producer: &batch.Producer{ID: 3, Epoch: 4, Sequence: 5}}
@@ -63,14 +69,15 @@ func TestPosingLettersAreMarked(t *testing.T) {
 func TestHonestLettersAreStoredAsSent(t *testing.T) {
 	marked := posing(nil, deadletter.TopicHeader, "pay")
 	marked.Headers[0].Key = []byte(deadletter.UnverifiedHeader)
-	sent, stored, err := validateAs(t, []batch.Record{posing(nil, deadletter.TopicHeader, "own"), posing(nil, "topic", "pay"), marked}, batch.BuildOptions{})
+	sent, stored, err := validateAs(t, []batch.Record{posing(nil, deadletter.TopicHeader, "own"), posing(nil, deadletter.GroupHeader, "billing"), marked}, batch.BuildOptions{})
 	if err != nil || &stored[0] != &sent[0] {
 		t.Errorf("the batch is copied or refused: %v", err)
 	}
 }
 
 func TestPosingLettersAreLimited(t *testing.T) {
-	records := []batch.Record{posing(make([]byte, maxMarkedBytes), deadletter.TopicHeader, "pay")}
+	records := slices.Repeat([]batch.Record{{Headers: make([]batch.RecordHeader, 100_000)}}, 7)
+	records = append(records, posing(nil, deadletter.TopicHeader, "pay"))
 	if _, _, err := validateAs(t, records, batch.BuildOptions{Codec: batch.CodecLZ4}); !errors.Is(err, batch.ErrTooLarge) {
 		t.Errorf("got %v", err)
 	}

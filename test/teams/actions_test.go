@@ -36,6 +36,7 @@ func actions() []action {
 		{"pose as a dead letter", (*pair).pose},
 		{"reject what a queue of its own has", (*pair).rejectOwn},
 		{"move messages", (*pair).move},
+		{"add a topic to a group of team B", (*pair).extend},
 	}
 }
 
@@ -215,5 +216,18 @@ func (p *pair) move() {
 		p.teamA.sqs("StartMessageMoveTask", fields{"SourceArn": arn(name + ".dead"), "DestinationArn": arn(target)})
 	} else {
 		p.teamA.console("/queues/"+name+"/move?dead=1", url.Values{"to": {target}})
+	}
+}
+
+// extend makes a group of team B read a queue of team A, and rejects a message for that group.
+func (p *pair) extend() {
+	queues, name := p.teamA.queues, p.a+"own"
+	if queues.Subscribe(p.ctx, p.b+pay, name) != nil {
+		return
+	}
+	must(p.t, queues.Send(p.ctx, name, &kgo.Record{Value: []byte(p.value())}).FirstErr())
+	messages, _ := queues.Receive(p.ctx, name, queue.ReceiveOptions{Group: p.b + pay, Wait: time.Second})
+	for _, m := range messages {
+		queues.Reject(p.ctx, m.Receipt)
 	}
 }

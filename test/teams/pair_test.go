@@ -145,6 +145,7 @@ func (p *pair) administer() {
 		_, _ = p.queues.Create(p.ctx, queue.Spec{Name: p.a + name, IfNotExists: true})
 		_, _ = p.queues.Redrive(p.ctx, p.a+name+".dead", queue.RedriveOptions{Own: true})
 	}
+	_, _ = p.queues.Create(p.ctx, queue.Spec{Name: p.a + "routed", IfNotExists: true, Groups: []string{p.a + "routed", p.unique()}})
 	if p.phase == late {
 		_, _ = p.queues.Delete(p.ctx, p.a+"routed", true)
 	}

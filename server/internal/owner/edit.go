@@ -15,7 +15,7 @@ import (
 type Edit struct {
 	// By becomes the owner of the keys in Begin and Take, and of the route if the request changes it.
 	By    Owner
-	Begin []Key // new holds, of which By is also the founder
+	Begin []Key // new things, of which By is also the founder
 	Take  []Key
 	// Forget has holds to remove, with their workers. A hold stays if it has got a new owner since
 	// the version Seen of the metadata.

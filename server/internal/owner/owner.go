@@ -54,7 +54,8 @@ type Owner struct {
 	Super bool
 	// Deleted says that the user was deleted. A later user of the same name is another owner.
 	Deleted bool
-	// Founder is the user who began a hold. It stays when the hold gets another owner.
+	// Founder is the user who began a hold, or named the topic of a route. It stays when there is
+	// another owner. It is empty for a route that had no owner.
 	Founder acl.Principal
 	// Since is the version of the metadata at which the user became the owner.
 	Since uint64
@@ -67,9 +68,8 @@ type Verdict struct {
 	Dormant bool
 	// Blocked is the reason why the group's dead letters may not be written; empty: they may.
 	Blocked string
-	// Unreadable means that they are blocked because an owner may not read the topic. Such dead
-	// letters do not delay the topic's retention.
-	Unreadable bool
+	// Expires means that the topic's retention does not wait for the group and its dead letters.
+	Expires bool
 	// Redirected means that a redrive must not send the dead letters to the topic, but to Queue.
 	// If Queue is empty, it must not send them anywhere unless it is told to.
 	Redirected bool

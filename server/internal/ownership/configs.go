@@ -16,6 +16,8 @@ type GroupChange struct {
 	Group   string
 	Set     map[string]string
 	Removed []string
+	// Whole says that Set lists all configs of the group, also those that the caller leaves as they are.
+	Whole bool
 	// Adopt is a topic whose hold the caller takes over, together with the group's route; empty:
 	// none.
 	Adopt string
@@ -45,13 +47,13 @@ func (r *Rule) AlterGroup(by owner.Owner, c *GroupChange) (*owner.Edit, *Refusal
 	if target == "" {
 		return edit, nil
 	}
-	// Tools write all configs back when they change one. So a caller may repeat a route that it
-	// could not set, and the route keeps its owner.
+	// A caller may repeat a route that it could not set, and the route keeps its owner. It also does
+	// if a tool writes all configs back. The controller gives a changed route to the caller.
 	switch refused := r.mayRoute(by, c.Group, target); {
-	case refused == nil:
-		edit.Take = append(edit.Take, owner.TheRoute())
-	case c.Adopt != "" || target != r.route(c.Group):
+	case refused != nil && (c.Adopt != "" || target != r.route(c.Group)):
 		return nil, refused
+	case refused == nil && !c.Whole:
+		edit.Take = append(edit.Take, owner.TheRoute())
 	}
 	return edit, nil
 }
@@ -118,16 +120,19 @@ func (r *Rule) heldTopics(group string) (topics []string) {
 	return topics
 }
 
-// ForeignTarget says whether the dead-letter topic of a group may belong to somebody else. Then it
-// must not be deleted along with the group's queue, because the route's owner chose it.
+// ForeignTarget says whether the dead-letter topic of a group may belong to somebody else. Then
+// commands about the group's queue must not create, change or delete it on the side.
+//
+// A topic with the usual name is the group's own. Another is if its owner named it, and may delete
+// it. An administrator who only adopts a route does not vouch for that.
 func (r *Rule) ForeignTarget(group string) bool {
 	target := r.route(group)
-	if target == "" {
+	source, usual := strings.CutSuffix(target, ".dead")
+	if target == "" || usual && source == group {
 		return false
 	}
-	if router, owned := r.image.Owners[group][owner.TheRoute()]; owned {
+	if router, owned := r.image.Owners[group][owner.TheRoute()]; owned && router.Founder == router.User && !router.Deleted {
 		return !r.may(router, remove, target)
 	}
-	source, usual := strings.CutSuffix(target, ".dead")
-	return !usual || source != group && r.isQueue(group)
+	return !usual || r.isQueue(group)
 }

@@ -62,7 +62,7 @@ func TestRouteEndsWithTheRight(t *testing.T) {
 func TestDeadLettersNeedBothOwners(t *testing.T) {
 	f := newTeam(t)
 	f.use("admin", Subscribe, "jobs", "pay")
-	f.want("an administrator subscribed", f.verdict("jobs", "pay"), "User:a has no right to READ topic pay, unreadable")
+	f.want("an administrator subscribed", f.verdict("jobs", "pay"), "User:a has no right to READ topic pay, expires")
 
 	f = newTeam(t)
 	f.route("admin", "jobs", "jobs.dead")
@@ -70,10 +70,10 @@ func TestDeadLettersNeedBothOwners(t *testing.T) {
 	f.use("a", Subscribe, "jobs", "pay")
 	f.want("a reader's dead letters go back to its own queue", f.verdict("jobs", "pay"), "to jobs")
 	f.revoke("a", "pay", read)
-	f.want("an administrator named the topic", f.verdict("jobs", "pay"), "User:a has no right to READ topic pay, dormant, unreadable")
+	f.want("an administrator named the topic", f.verdict("jobs", "pay"), "User:a has no right to READ topic pay, dormant")
 	f.set("admin", "jobs", "share.filter.pay", "{}")
 	f.use("admin", Subscribe, "jobs", "pay")
-	f.want("and receives from the queue", f.verdict("jobs", "pay"), "User:a has no right to READ topic pay, unreadable")
+	f.want("and receives from the queue", f.verdict("jobs", "pay"), "User:a has no right to READ topic pay, expires")
 }
 
 func TestRedriveOfAReadersGroup(t *testing.T) {
@@ -147,4 +147,54 @@ func TestForeignTargetWithoutAnOwner(t *testing.T) {
 		f.apply(cluster.ConfigChanged{Scope: cluster.ScopeGroup, Group: c.group, Key: cluster.ConfigDeadLetterTopic, Value: &c.target})
 		f.want(c.group+" to "+c.target, f.Rule().ForeignTarget(c.group), c.foreign)
 	}
+}
+
+// An administrator who lends its rights to a route does not vouch that the topic is the queue's own.
+func TestTargetStaysForeign(t *testing.T) {
+	f := newTeam(t)
+	f.allow("a", "pay", write)
+	f.route("a", "jobs", "pay")
+	f.revoke("a", "pay", write)
+	f.alter("admin", GroupChange{Group: "jobs", Whole: true, Set: map[string]string{cluster.ConfigDeadLetterTopic: "pay"}})
+	f.want("a tool writes all configs back", f.verdict("jobs", "jobs"), "User:a has no right to WRITE topic pay")
+	f.alter("admin", GroupChange{Group: "jobs", Adopt: "jobs"})
+	f.want("adopted", f.verdict("jobs", "jobs"), "ok")
+	f.want("foreign", f.Rule().ForeignTarget("jobs"), true)
+}
+
+// A worker adds a topic to a group that an administrator has set up.
+func TestAddedTopicNeedsTheRightsOfItsOwner(t *testing.T) {
+	for _, group := range []string{"pay", "billing"} {
+		f := newFixture(t, "pay", "pay.dead", "own", "other")
+		f.route("admin", group, "pay.dead")
+		f.use("admin", Subscribe, group, "pay")
+		f.allow("a", "own", read, write)
+		f.use("a", Subscribe, group, "own")
+		f.want(group+": its own topic", f.verdict(group, "own"), "User:a has no right to WRITE topic pay.dead")
+		f.allow("a", "pay.dead", write)
+		f.allow("a", "other", read)
+		f.use("a", Subscribe, group, "other")
+		f.want(group+": a topic that it may only read", f.verdict(group, "other"), map[string]string{"pay": "to pay", "billing": "to "}[group])
+	}
+}
+
+// With Kafka's tools an administrator sets the configs, and the consumers subscribe.
+func TestShareConsumersOfKafka(t *testing.T) {
+	f := newFixture(t, "pay", "dead")
+	f.route("admin", "g", "dead")
+	for _, user := range []string{"old", "new"} {
+		f.allow(user, "pay", read)
+		f.use(user, Subscribe, "g", "pay")
+	}
+	f.want("verdict", f.verdict("g", "pay"), "ok")
+	f.deleteUser("old")
+	f.want("after their user was replaced", f.verdict("g", "pay"), "ok")
+}
+
+func TestDeadLettersOutlastTheTimeToLive(t *testing.T) {
+	f := newTeam(t)
+	f.allow("worker", "jobs", read)
+	f.work("worker", "jobs", "jobs")
+	f.deleteUser("a")
+	f.want("the creator has left", f.verdict("jobs", "jobs"), "User:a was deleted")
 }

@@ -195,7 +195,7 @@ func (f *fixture) route(user, group, target string) string {
 func (f *fixture) verdict(group, topic string) string {
 	v := f.Rule().Verdict(group, topic)
 	var parts []string
-	for part, set := range map[string]bool{"dormant": v.Dormant, "unreadable": v.Unreadable, v.Blocked: v.Blocked != "", "to " + v.Queue: v.Redirected} {
+	for part, set := range map[string]bool{"dormant": v.Dormant, "expires": v.Expires && !v.Dormant, v.Blocked: v.Blocked != "", "to " + v.Queue: v.Redirected} {
 		if set {
 			parts = append(parts, part)
 		}

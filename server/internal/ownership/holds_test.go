@@ -104,16 +104,29 @@ func TestOwnersAreStoredOnce(t *testing.T) {
 	f.want("writes", f.writes, 1+maxWorkers)
 }
 
-func TestTopicsOfAGroupAreLimited(t *testing.T) {
-	f := newFixture(t)
+func TestHoldsAreLimited(t *testing.T) {
+	f := newFixture(t, "pay")
 	topics := make([]string, 20_001)
 	for i := range topics {
 		topics[i] = fmt.Sprint("t", i)
 	}
-	if err := f.Hold(t.Context(), f.user("a"), Subscribe, "g", topics); err == nil {
-		t.Error("a group holds more topics than the limit")
+	f.allow("a", "pay", read)
+	for _, c := range []struct {
+		user, group string
+		topics      []string
+		ok          bool
+	}{
+		{"a", "g", topics[:1000], true},
+		{"a", "h", topics[:1], false}, // too many missing topics for a user
+		{"a", "h", []string{"pay"}, true},
+		{"b", "i", topics[:1], true},
+		{"admin", "j", topics, false}, // too many for a group
+		{"admin", "j", topics[1:], true},
+	} {
+		if err := f.Hold(t.Context(), f.user(c.user), Subscribe, c.group, c.topics); (err == nil) != c.ok {
+			t.Errorf("%s subscribes %s to %d topics: %v", c.user, c.group, len(c.topics), err)
+		}
 	}
-	f.must(f.Hold(t.Context(), f.user("a"), Subscribe, "g", topics[1:]))
 }
 
 func TestSweep(t *testing.T) {

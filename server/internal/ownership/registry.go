@@ -1,6 +1,7 @@
 package ownership
 
 import (
+	"cmp"
 	"context"
 	"fmt"
 	"log/slog"
@@ -142,7 +143,7 @@ func (g *Registry) store(ctx context.Context, edits map[string]*owner.Edit) erro
 	}
 	for _, r := range resp.(*kmsg.IncrementalAlterConfigsResponse).Resources {
 		if err := kerr.ErrorForCode(r.ErrorCode); err != nil {
-			return fmt.Errorf("%w: store the owners of group %s: %w", kerr.InvalidRequest, r.ResourceName, err)
+			return fmt.Errorf("%w: store the owners of group %s: %s", kerr.InvalidRequest, r.ResourceName, *cmp.Or(r.ErrorMessage, new(err.Error())))
 		}
 	}
 	return nil

@@ -12,7 +12,6 @@ import (
 
 	"github.com/twmb/franz-go/pkg/kmsg"
 
-	"balsa/internal/deadletter"
 	"balsa/server/acl"
 	"balsa/server/cluster"
 	"balsa/server/internal/owner"
@@ -58,7 +57,7 @@ func (r *Rule) isQueue(topic string) bool { return r.configs.IsQueue(r.image, to
 
 // isSubscription says whether a group is that of a queue which subscribes to another topic.
 func (r *Rule) isSubscription(group, topic string) bool {
-	return group != topic && r.image.ShareFilter(group, topic) != "" && r.isQueue(group)
+	return r.image.ShareFilter(group, topic) != "" && r.isGuest(group, topic)
 }
 
 // standing is how much a user may do with a topic by way of a group. More is better.
@@ -115,73 +114,6 @@ func (r *Rule) workers(group, topic string) (n int) {
 		}
 	}
 	return n
-}
-
-// route returns the dead-letter topic of a group, or "" if it has none.
-func (r *Rule) route(group string) string {
-	return r.image.GroupConfigs[group][cluster.ConfigDeadLetterTopic]
-}
-
-// Verdict returns what the broker may do for a share group on a topic.
-func (r *Rule) Verdict(group, topic string) owner.Verdict {
-	v := owner.Verdict{Dormant: !r.Keeps(group, topic)}
-	target := r.route(group)
-	if target == "" {
-		return v
-	}
-	owners := r.image.Owners[group]
-	for _, key := range []owner.Key{owner.HoldOn(topic), owner.TheRoute()} {
-		if o, owned := owners[key]; owned && !r.may(o, read, topic) {
-			v.Blocked, v.Unreadable = lacks(o, read, topic), true
-			return v
-		}
-	}
-	if router, owned := owners[owner.TheRoute()]; owned {
-		v.Blocked = r.blocked(router, group, topic, target)
-	}
-	v.Queue, v.Redirected = r.redirect(group, topic)
-	return v
-}
-
-// blocked returns the reason why the owner of a route may not write the dead letters of a group and
-// topic to the target, or "" if it may.
-func (r *Rule) blocked(router owner.Owner, group, topic, target string) string {
-	if op, lacking := r.lackingOnTarget(router, target); lacking {
-		return lacks(router, op, target)
-	}
-	if t := r.image.TopicsByName[target]; t != nil {
-		policy := deadletter.AllowPolicyOf(t.Configs)
-		if !policy.Allows(topic) && !(r.isQueue(group) && policy.Allows(group)) {
-			return fmt.Sprintf("the %s of %s does not allow %s", deadletter.AllowAttribute, target, topic)
-		}
-	}
-	return ""
-}
-
-// lackingOnTarget returns an operation that an owner needs on a dead-letter topic but may not run.
-func (r *Rule) lackingOnTarget(o owner.Owner, target string) (op kmsg.ACLOperation, lacking bool) {
-	if !r.may(o, write, target) {
-		return write, true
-	}
-	return create, r.image.TopicsByName[target] == nil && !r.may(o, create, target)
-}
-
-// redirect returns where a redrive may send the dead letters of a group, if not back to their
-// topic. Otherwise a mere reader of the topic could have an administrator write to it.
-func (r *Rule) redirect(group, topic string) (queue string, redirected bool) {
-	mayWrite := func(key owner.Key) bool {
-		o, owned := r.image.Owners[group][key]
-		return !owned || r.may(o, write, topic)
-	}
-	switch {
-	case group == topic:
-		return "", false
-	case !r.isQueue(group):
-		return "", !mayWrite(owner.TheRoute())
-	case r.isSubscription(group, topic) || !mayWrite(owner.TheRoute()) || !mayWrite(owner.HoldOn(topic)):
-		return group, true
-	}
-	return "", false
 }
 
 // lacks says in words that an owner may not run an operation on a topic.
