@@ -9,7 +9,6 @@ import (
 	"io"
 	"net"
 	"os"
-	"syscall"
 	"time"
 
 	"github.com/twmb/franz-go/pkg/kmsg"
@@ -135,7 +134,7 @@ func greetBroker(conn net.Conn) error {
 	}
 	var head [8]byte // length and correlation id
 	if _, err := io.ReadFull(conn, head[:]); err != nil {
-		if errors.Is(err, io.EOF) || errors.Is(err, io.ErrUnexpectedEOF) || errors.Is(err, syscall.ECONNRESET) {
+		if isHangUp(err) {
 			return errHungUp
 		}
 		return fmt.Errorf("read the answer: %w", err)

@@ -14,7 +14,7 @@ import (
 )
 
 // hungBroker accepts connections and answers nothing until the test calls resume, as a stopped
-// process does.
+// process does. When the broker closes a connection, the client gets a reset.
 type hungBroker struct {
 	address string
 	resume  func()
@@ -36,6 +36,7 @@ func newHungBroker(t *testing.T, k *kafka) hungBroker {
 			}
 			go func() {
 				defer conn.Close()
+				_ = conn.(*net.TCPConn).SetLinger(0)
 				<-running.Done()
 				broker, err := net.Dial("tcp", k.cluster.ListenAddrs()[0]) //nolint:noctx // a broker of this test
 				if err != nil {
@@ -58,6 +59,16 @@ func TestHungBrokerDelaysNoCommand(t *testing.T) {
 	stdout, stderr, code := balsa(t, "", "topic", "list", "--brokers", brokers, "--timeout", "1h")
 	if code != exitOK || !strings.Contains(stdout, "log") {
 		t.Errorf("exit code %d: %s%s", code, stdout, stderr)
+	}
+}
+
+// A broker closes the connection after a failed login. The client may see that as a reset.
+func TestLoginThatEndsWithAReset(t *testing.T) {
+	front := newHungBroker(t, newKafka(t, kfake.EnableSASL(), kfake.Superuser(scram256, "older", "s3cret")))
+	front.resume()
+	t.Setenv("BALSA_PASSWORD", "s3cret")
+	if _, stderr, code := balsa(t, "", "topic", "list", "--brokers", front.address, "--as", "older"); code != exitOK {
+		t.Errorf("exit code %d: %s", code, stderr)
 	}
 }
 

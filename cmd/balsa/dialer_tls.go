@@ -6,11 +6,9 @@ import (
 	"crypto/x509"
 	"errors"
 	"fmt"
-	"io"
 	"net"
 	"slices"
 	"strings"
-	"syscall"
 	"time"
 )
 
@@ -51,7 +49,7 @@ const probePatience = 2 * time.Second
 // isPlaintext reports whether a handshake may have failed because the other side speaks no TLS.
 func isPlaintext(err error) bool {
 	_, record := errors.AsType[tls.RecordHeaderError](err)
-	return record || errors.Is(err, errSilent) || errors.Is(err, io.EOF) || errors.Is(err, io.ErrUnexpectedEOF) || errors.Is(err, syscall.ECONNRESET)
+	return record || errors.Is(err, errSilent) || isHangUp(err)
 }
 
 // speaksPlaintext asks an address that does not understand TLS whether it understands plaintext.
