@@ -86,6 +86,14 @@ func TestIndexIsLimited(t *testing.T) {
 	})
 }
 
+func TestCompilesQuickly(t *testing.T) {
+	for expression, want := range map[string]bool{`^(?i)orders\.\d+$`: true, `(?i)[B-𞥂]`: false, `[\x{100}-\x{fff}]`: false, `\pL`: false, `\PL`: false} {
+		if compilesQuickly(expression) != want {
+			t.Errorf("%s: want %v", expression, want)
+		}
+	}
+}
+
 // An expression that is slow to compile does not delay short ones.
 func TestShortExpressionsPassLongOnes(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {

@@ -2,6 +2,7 @@ package pattern
 
 import (
 	"context"
+	"regexp"
 	"time"
 
 	"balsa/internal/turns"
@@ -10,8 +11,7 @@ import (
 const (
 	// stepTime is how long an expression is matched in one turn.
 	stepTime = 5 * time.Millisecond
-	// shortLength is the length of the longest expression that cannot take long to compile.
-	// Compiling cannot be interrupted, and takes seconds for 16 KiB of Unicode classes.
+	// shortLength is the length of the longest expression that compilesQuickly.
 	shortLength = 256
 	// byteHandicap lets shorter expressions go first among those that have had no turn yet.
 	byteHandicap = 10 * time.Microsecond
@@ -41,11 +41,20 @@ func (m *Matcher) Match(ctx context.Context, expression string, texts []string) 
 // run calls step in the turns of an expression.
 func (m *Matcher) run(ctx context.Context, expression string, step func() (more bool)) error {
 	lane := &m.short
-	if len(expression) > shortLength {
+	if !compilesQuickly(expression) {
 		lane = &m.long
 	}
 	return lane.Run(ctx, time.Duration(len(expression))*byteHandicap, step)
 }
+
+// compilesQuickly is false for expressions that may take long to compile, which cannot be
+// interrupted. One range of Unicode can take milliseconds, and 16 KiB of them take seconds. Topic
+// names are ASCII, so usual expressions have none.
+func compilesQuickly(expression string) bool {
+	return len(expression) <= shortLength && !namesUnicode.MatchString(expression)
+}
+
+var namesUnicode = regexp.MustCompile(`[^[:ascii:]]|\\[pPx]`)
 
 // matchSome matches the first texts, as many as fit into a turn, and at least one. It compiles the
 // expression each time, because a compiled one can take megabytes and thousands may wait for a turn.

@@ -3,7 +3,8 @@
 //
 // A Lane runs one step of one job at a time and rests after it, so all its jobs together use about
 // half of one processor. The job that has used the least time goes next: a cheap job waits for one
-// step of a costly job, not for all of them.
+// or two steps of costly jobs, not for all of them. Now and then the job that has waited longest goes
+// next, so that a stream of new jobs keeps nobody waiting for ever.
 package turns
 
 import (
@@ -21,12 +22,16 @@ const (
 	maxRest = 100 * time.Millisecond
 )
 
+// oldestEvery is how often the job that has waited longest gets a turn.
+const oldestEvery = 4
+
 // Lane lets jobs take turns. The zero value is ready. Safe for concurrent use.
 type Lane struct {
 	mu      sync.Mutex    // guards the fields below
 	busy    bool          // a step runs, or the lane rests
 	worked  time.Duration // since the last rest
 	waiting []*waiter     // in the order of arrival
+	given   int           // turns that went to waiting jobs
 }
 
 // waiter is a job that waits for its turn.
@@ -95,12 +100,15 @@ func (l *Lane) rest(took time.Duration) {
 	l.worked = 0
 }
 
-// next gives the turn to the job that has used the least time. The caller holds l.mu.
+// next gives the turn to a waiting job. The caller holds l.mu.
 func (l *Lane) next() {
 	if l.busy = len(l.waiting) > 0; !l.busy {
 		return
 	}
-	w := slices.MinFunc(l.waiting, func(a, b *waiter) int { return cmp.Compare(a.used, b.used) })
+	w := l.waiting[0]
+	if l.given++; l.given%oldestEvery != 0 {
+		w = slices.MinFunc(l.waiting, func(a, b *waiter) int { return cmp.Compare(a.used, b.used) })
+	}
 	l.remove(w)
 	close(w.turn)
 }

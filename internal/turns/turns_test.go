@@ -30,8 +30,8 @@ func TestJobsUseHalfAProcessorAndCheapOnesGoFirst(t *testing.T) {
 		}
 		time.Sleep(time.Second + stepTime/2)
 		asked := time.Now()
-		if err := l.Run(t.Context(), 0, func() bool { return false }); err != nil || time.Since(asked) > 2*stepTime {
-			t.Errorf("a cheap job waited %v, for more than one step and its rest: %v", time.Since(asked), err)
+		if err := l.Run(t.Context(), 0, func() bool { return false }); err != nil || time.Since(asked) > 4*stepTime {
+			t.Errorf("a cheap job waited %v, for more than two steps and their rests: %v", time.Since(asked), err)
 		}
 		costly.Wait()
 		if took := time.Since(began); took != 199*stepTime {
@@ -52,6 +52,27 @@ func TestWaitingJobEndsWithItsContext(t *testing.T) {
 		}
 		if err := l.Run(t.Context(), 0, job(1)); err != nil {
 			t.Errorf("the next job: %v", err)
+		}
+	})
+}
+
+func TestNewJobsKeepNoJobWaitingForEver(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		var l Lane
+		var clients sync.WaitGroup
+		defer clients.Wait()
+		ctx, cancel := context.WithTimeout(t.Context(), time.Minute)
+		defer cancel()
+		for range 4 {
+			clients.Go(func() {
+				for ctx.Err() == nil {
+					_ = l.Run(ctx, 0, job(1))
+				}
+			})
+		}
+		synctest.Wait()
+		if err := l.Run(ctx, time.Second, job(3)); err != nil {
+			t.Errorf("a job with a handicap: %v", err)
 		}
 	})
 }
