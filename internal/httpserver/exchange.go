@@ -77,8 +77,9 @@ func (c *conn) begin(body io.ReadCloser) *exchange {
 	c.handled++
 	c.headBytes = 0
 	c.mu.Unlock()
-	c.server.requests.release(&c.head)
-	return &exchange{ReadCloser: body, body: claim{of: c}}
+	x := &exchange{ReadCloser: body, body: claim{of: c}}
+	c.server.requests.move(&c.head, &x.body) // the headers keep their memory while the body arrives
+	return x
 }
 
 // Read reads the body.

@@ -74,6 +74,18 @@ func (l *ledger) release(c *claim) {
 	l.remove(c)
 }
 
+// move ends a claim, and gives its bytes and its age to an empty one.
+func (l *ledger) move(from, to *claim) {
+	l.mu.Lock()
+	defer l.mu.Unlock()
+	if from.bytes == 0 {
+		return
+	}
+	to.bytes, to.since, from.bytes = from.bytes, from.since, 0
+	delete(l.claims, from)
+	l.claims[to] = struct{}{}
+}
+
 func (l *ledger) remove(c *claim) {
 	l.bytes -= c.bytes
 	c.bytes = 0

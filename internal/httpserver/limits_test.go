@@ -161,6 +161,17 @@ func TestUnfinishedRequestsShareALimit(t *testing.T) {
 	})
 }
 
+func TestHeadersCountUntilTheBodyHasArrived(t *testing.T) {
+	withPort(t, func(p *port) {
+		long := strings.Repeat("a", freeHeadBytes+testBytes*2/3/headFactor)
+		for range 3 {
+			p.send(1, "POST / HTTP/1.1\r\nHost: x\r\nContent-Length: 1\r\nLong: "+long+"\r\n\r\n")
+			time.Sleep(time.Millisecond)
+		}
+		p.wantOpen("each has two thirds of the limit", 1)
+	})
+}
+
 func TestUnreadAnswersShareALimit(t *testing.T) {
 	withPort(t, func(p *port) {
 		for range 4 {
