@@ -3,6 +3,7 @@ package delivery
 import (
 	"time"
 
+	"balsa/internal/turns"
 	"balsa/log"
 	"balsa/log/batch"
 	"balsa/server/filter"
@@ -20,6 +21,10 @@ const (
 	// so that usual filters never reach the limit.
 	requestEffort        = time.Millisecond
 	requestEffortPerByte = 32 * time.Nanosecond
+	// spareEffort is added for records that cost cheapRecord at most, as they do with a list of a
+	// few hundred prefixes. A fetch then finds a wanted record behind thousands of small ones.
+	spareEffort = 100 * time.Millisecond
+	cheapRecord = 50 * time.Microsecond
 	// choreEffort is for all groups together in PassUnwanted and Expire, because the other queues of
 	// the node wait.
 	choreEffort = 10 * time.Millisecond
@@ -37,20 +42,29 @@ const (
 // recordBytes is the size of a record without its key, value and headers.
 const recordBytes = 8
 
+// Turns runs the costly filters of a node. The zero value is ready. Safe for concurrent use.
+type Turns struct {
+	usual turns.Lane
+	long  turns.Lane // for single records that cost more than turnEffort
+}
+
 // effort limits the time that a caller spends with filters.
 type effort struct {
 	left    time.Duration
 	perByte time.Duration // each record adds this to left for each of its bytes
-	// done is set in the background. There the first record is compared whatever it costs, unless
-	// done is closed. The results then mean nothing.
+	spare   time.Duration // for cheap records, when left is not enough
+	// done is set in the background. When it is closed, comparisons end and mean nothing.
 	done     <-chan struct{}
+	long     bool // the first record is compared whatever it costs
 	compared bool // a record was compared
 
 	spent bool       // a record was not compared
 	stop  log.Offset // of that record
 }
 
-func newRequestEffort() *effort { return &effort{left: requestEffort, perByte: requestEffortPerByte} }
+func newRequestEffort() *effort {
+	return &effort{left: requestEffort, perByte: requestEffortPerByte, spare: spareEffort}
+}
 
 // wants compares a record with a filter. If that is too costly, it sets x.spent instead.
 func (x *effort) wants(policy *filter.Policy, r *batch.Record) bool {
@@ -60,7 +74,10 @@ func (x *effort) wants(policy *filter.Policy, r *batch.Record) bool {
 	}
 	x.left += x.perByte*time.Duration(size) - recordCost - headerCost*time.Duration(len(r.Headers)) - time.Duration(size/bytesPerNano)
 	cost := policy.Cost(r)
-	if cost > x.left && (x.done == nil || x.compared) {
+	if lack := cost - x.left; lack > 0 && lack <= x.spare && cost <= cheapRecord {
+		x.left, x.spare = cost, x.spare-lack
+	}
+	if cost > x.left && (!x.long || x.compared) {
 		x.spent, x.stop = true, r.Offset
 		return false
 	}
@@ -89,10 +106,7 @@ func (e *Engine) enterLater(group string, to log.Offset, limit int) {
 	s.entering = true
 	before := s.leader.End()
 	e.background.Go(func() {
-		_ = e.Turns.Run(e.life, 0, func() bool { // fails only when the replica closes
-			_, more := e.enterPiece(group, to, limit, &effort{left: turnEffort, done: e.life.Done()})
-			return more
-		})
+		e.enterInTurns(group, to, limit)
 		e.mu.Lock()
 		defer e.mu.Unlock()
 		s.entering = false
@@ -100,4 +114,22 @@ func (e *Engine) enterLater(group string, to log.Offset, limit int) {
 			e.wakeNextFetch(s)
 		}
 	})
+}
+
+// enterInTurns calls enterPiece once in each turn, until nothing is left or the replica closes.
+func (e *Engine) enterInTurns(group string, to log.Offset, limit int) {
+	var x effort
+	step := func(long bool) (more bool) {
+		x = effort{left: turnEffort, done: e.life.Done(), long: long}
+		_, more = e.enterPiece(group, to, limit, &x)
+		return more
+	}
+	for more := true; more; {
+		if err := e.Turns.usual.Run(e.life, 0, func() bool { return step(false) }); err != nil || !x.spent || x.compared {
+			return
+		}
+		if err := e.Turns.long.Run(e.life, 0, func() bool { more = step(true); return false }); err != nil {
+			return
+		}
+	}
 }

@@ -7,6 +7,8 @@ import (
 	"strings"
 	"testing"
 	"testing/synctest"
+
+	"balsa/internal/turns"
 )
 
 // costlyFilter wants values with the word b. Its cost for a long value is more than any effort.
@@ -18,9 +20,11 @@ var (
 )
 
 // holdTurns keeps the background from comparing records until resume is called.
-func (f *fixture) holdTurns() (resume func()) {
+func (f *fixture) holdTurns() (resume func()) { return f.hold(&f.engine.Turns.usual) }
+
+func (f *fixture) hold(lane *turns.Lane) (resume func()) {
 	held := make(chan struct{})
-	go func() { _ = f.engine.Turns.Run(f.t.Context(), 0, func() bool { <-held; return false }) }()
+	go func() { _ = lane.Run(f.t.Context(), 0, func() bool { <-held; return false }) }()
 	synctest.Wait()
 	return func() {
 		close(held)
@@ -95,5 +99,46 @@ func TestCostlyFilterLosesNothing(t *testing.T) {
 			again = woken(w) == 1 || len(some) > 0
 		}
 		f.want("all", got, want...)
+	})
+}
+
+// A long list of prefixes is an ordinary filter, although it costs more than small records add to
+// the effort.
+func TestListOfPrefixesNeedsNoTurn(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		f := newFixture(t)
+		f.config.Filter = `{"v": [` + strings.Join(slices.Repeat([]string{`{"prefix": "90001"}`}, 100), ",") + `]}`
+		f.acquire("m", 1)
+		defer f.holdTurns()()
+		f.produce(append(slices.Repeat([]string{"10115"}, 3000), "90001", "90001")...)
+		f.wantProgress("counted", 2, "0-2999")
+		f.want("fetched", f.acquire("m", 9), "3000/1", "3001/1")
+	})
+}
+
+func TestEstimateIsNeverZero(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		f := newFixture(t)
+		f.config.Filter = costlyFilter
+		f.acquire("m", 1)
+		defer f.holdTurns()()
+		f.produce("a", longWanted)
+		f.wantProgress("estimated", 1, "0-0")
+	})
+}
+
+func TestOnlyVeryCostlyRecordsWaitForEachOther(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		f := newFixture(t)
+		f.config.Filter = costlyFilter
+		resume := f.hold(&f.engine.Turns.long)
+		f.produce(append(slices.Repeat([]string{strings.Repeat("a.", 500)}, 20), longUnwanted)...)
+		f.engine.PassUnwanted()
+		synctest.Wait()
+		before := f.partition().leader.Start()
+		resume()
+		if after := f.partition().leader.Start(); before != 20 || after != 21 {
+			t.Errorf("the group starts at %d before the long turn, and at %d after it", before, after)
+		}
 	})
 }

@@ -8,7 +8,6 @@ import (
 	"sync"
 	"time"
 
-	"balsa/internal/turns"
 	"balsa/log/batch"
 	"balsa/raft"
 	"balsa/server/internal/owner"
@@ -35,7 +34,7 @@ type Config struct {
 	Now              func() time.Time
 	Logger           *slog.Logger
 	// Turns runs costly filters. The Engines of a node share it. If it is nil, the Engine has its own.
-	Turns *turns.Lane
+	Turns *Turns
 }
 
 // GroupConfig has the settings of a share group for one topic.
@@ -74,7 +73,7 @@ type Engine struct {
 // New returns an Engine without share groups. Its work in the background ends with life.
 func New(life context.Context, c Config) *Engine {
 	if c.Turns == nil {
-		c.Turns = &turns.Lane{}
+		c.Turns = &Turns{}
 	}
 	e := &Engine{Config: c, life: life, partitions: map[string]*sharePartition{}, requests: map[string]stateRequest{}}
 	e.replicated.updates = map[string]int64{}

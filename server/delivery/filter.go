@@ -191,6 +191,9 @@ func (e *Engine) countUnread(group string, from, to log.Offset) (n unread) {
 		span.from, left = p.next, left-p.bytes
 	}
 	n.estimate(first, span.from, to)
+	if span.effort.spent {
+		n.records = max(n.records, 1) // with 0, an autoscaler would start no worker
+	}
 	return n
 }
 

@@ -17,12 +17,12 @@ import (
 
 	"github.com/twmb/franz-go/pkg/kerr"
 
-	"balsa/internal/turns"
 	"balsa/log"
 	"balsa/log/journal"
 	"balsa/log/vfs"
 	"balsa/raft"
 	"balsa/server/cluster"
+	"balsa/server/delivery"
 	"balsa/server/internal/owner"
 	"balsa/server/peer"
 )
@@ -71,9 +71,9 @@ type Manager struct {
 	peers   *peer.Peers // over Host
 	logsDir string
 	cleaner *cleaner
-	slots   chan struct{} // see Partition.slots
-	reads   *log.Memory   // for reads of compacted logs
-	filters turns.Lane    // for the costly filters of share groups
+	slots   chan struct{}  // see Partition.slots
+	reads   *log.Memory    // for reads of compacted logs
+	filters delivery.Turns // for the costly filters of share groups
 	// idMemory counts the ids of queues with deduplication.
 	idMemory *idMemory
 	image    atomic.Pointer[cluster.Image]
