@@ -1,6 +1,6 @@
 #!/usr/bin/env bash
 # Lets real clients of Amazon SQS use balsa (README.md): all of them, or those named.
-#   run.sh [--urls URL,...] [--strict] [boto3|boto3-query|node|java|celery|keys]...
+#   run.sh [--urls URL,...] [--strict] [boto3|boto3-query|node|java|celery|keys|teams]...
 # Without --urls it starts three nodes on private ports and ends them. A client whose language is missing is skipped with
 # the reason; --strict counts that as a failure.
 set -uo pipefail
