@@ -118,6 +118,11 @@ func (p *pair) describeB() map[string]string {
 		if name == idle { // it has no group
 			settings.Group = nil
 		}
+		if p.allGroups && p.had.has(read, alterConfigs) { // it may set up and redrive B's queues as its dead letters
+			delete(settings.Group, queue.ConfigMaxDeliveries)
+			delete(settings.Group, queue.ConfigMaxInFlight)
+			delete(groups, p.b+idle)
+		}
 		found[p.b+name] += fmt.Sprint(settings, err, len(groups[p.b+name][p.b+name]), described)
 	}
 	return found

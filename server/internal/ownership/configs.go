@@ -123,8 +123,8 @@ func (r *Rule) heldTopics(group string) (topics []string) {
 // ForeignTarget says whether the dead-letter topic of a group may belong to somebody else. Then
 // commands about the group's queue must not create, change or delete it on the side.
 //
-// A topic with the usual name is the group's own. Another is if its owner named it, and may delete
-// it. An administrator who only adopts a route does not vouch for that.
+// A topic with the usual name is the group's own. Another is if its owner named it, and
+// mayManage it. An administrator who only adopts a route does not vouch for that.
 func (r *Rule) ForeignTarget(group string) bool {
 	target := r.route(group)
 	source, usual := strings.CutSuffix(target, ".dead")
@@ -132,7 +132,14 @@ func (r *Rule) ForeignTarget(group string) bool {
 		return false
 	}
 	if router, owned := r.image.Owners[group][owner.TheRoute()]; owned && router.Founder == router.User && !router.Deleted {
-		return !r.may(router, remove, target)
+		return !r.mayManage(router, target)
 	}
 	return !usual || r.isQueue(group)
+}
+
+// mayManage says whether a user may do all that commands do with a dead-letter topic on the side:
+// delete it, and set up the group of its name.
+func (r *Rule) mayManage(o owner.Owner, topic string) bool {
+	return r.may(o, remove, topic) && r.standing(o, topic) != noStanding &&
+		(o.Super || r.by.Decide(o.User, o.Host, alterConfigs, kmsg.ACLResourceTypeGroup, topic).Allowed)
 }

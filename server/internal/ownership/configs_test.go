@@ -3,6 +3,8 @@ package ownership
 import (
 	"testing"
 
+	"github.com/twmb/franz-go/pkg/kmsg"
+
 	"balsa/internal/deadletter"
 	"balsa/server/cluster"
 )
@@ -147,6 +149,20 @@ func TestForeignTargetWithoutAnOwner(t *testing.T) {
 		f.apply(cluster.ConfigChanged{Scope: cluster.ScopeGroup, Group: c.group, Key: cluster.ConfigDeadLetterTopic, Value: &c.target})
 		f.want(c.group+" to "+c.target, f.Rule().ForeignTarget(c.group), c.foreign)
 	}
+}
+
+// Commands set up a group on a dead-letter topic, so the right to delete the topic is not enough.
+func TestOwnTargetNeedsTheRightsOfItsGroup(t *testing.T) {
+	f := newTeam(t)
+	f.allow("a", "pay", write, remove)
+	f.route("a", "jobs", "pay")
+	f.want("foreign without the right to read", f.Rule().ForeignTarget("jobs"), true)
+	f.allow("a", "pay", read)
+	f.want("foreign without a right on the group", f.Rule().ForeignTarget("jobs"), true)
+	onGroup := bindings("a", "pay", []kmsg.ACLOperation{alterConfigs})
+	onGroup[0].Type = kmsg.ACLResourceTypeGroup
+	f.apply(cluster.ACLsCreated{Bindings: onGroup})
+	f.want("foreign with both", f.Rule().ForeignTarget("jobs"), false)
 }
 
 // An administrator who lends its rights to a route does not vouch that the topic is the queue's own.
