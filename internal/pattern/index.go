@@ -41,7 +41,7 @@ type Index struct {
 	mu      sync.Mutex // guards the fields below, and those of the entries
 	names   *nameList
 	entries map[string]*entry // by expression
-	recent  list.List         // of *entry; the one that was asked for last is in front
+	recent  list.List         // of *entry; most recently used first
 	bytes   int
 	closed  bool
 }

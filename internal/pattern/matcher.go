@@ -13,7 +13,7 @@ const (
 	stepTime = 5 * time.Millisecond
 	// shortLength is the length of the longest expression that compilesQuickly.
 	shortLength = 256
-	// byteHandicap lets shorter expressions go first among those that have had no turn yet.
+	// byteHandicap gives shorter expressions their first turn earlier.
 	byteHandicap = 10 * time.Microsecond
 )
 
