@@ -11,6 +11,7 @@ import (
 	"github.com/alecthomas/kong"
 	"github.com/twmb/franz-go/pkg/kerr"
 
+	"balsa/internal/denial"
 	"balsa/protocol/queue"
 )
 
@@ -71,7 +72,7 @@ func (c *queueCreateCmd) Run(ctx context.Context, std *streams) error {
 	}
 	defer done()
 	created, err := q.Create(ctx, c.spec())
-	if errors.Is(err, kerr.TopicAuthorizationFailed) || errors.Is(err, kerr.GroupAuthorizationFailed) {
+	if denial.Is(err) {
 		if found, ok := c.existing(ctx, q); ok {
 			return c.printExisting(std, found)
 		}

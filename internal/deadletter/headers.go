@@ -2,6 +2,9 @@
 // the headers of a dead letter, and the policy by which a queue accepts dead letters.
 package deadletter
 
+// TopicSuffix is appended to the name of a queue for its usual dead-letter topic.
+const TopicSuffix = ".dead"
+
 // HeaderPrefix begins the names of all headers below.
 const HeaderPrefix = "__dlq.errors."
 

@@ -12,6 +12,8 @@ import (
 
 	"github.com/twmb/franz-go/pkg/kerr"
 	"github.com/twmb/franz-go/pkg/kmsg"
+
+	"balsa/internal/deadletter"
 )
 
 // Spec describes a queue to create. The brokers' defaults apply to fields that are zero.
@@ -53,7 +55,7 @@ const (
 )
 
 // DeadLetterSuffix is appended to the name of a queue for its dead-letter topic.
-const DeadLetterSuffix = ".dead"
+const DeadLetterSuffix = deadletter.TopicSuffix
 
 // Created is a queue that Create made, or found.
 type Created struct {

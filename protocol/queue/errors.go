@@ -92,11 +92,6 @@ func Temporary(err error) bool {
 	return kerr.IsRetriable(err) || errors.Is(err, kerr.ShareSessionNotFound) || errors.Is(err, kerr.InvalidShareSessionEpoch)
 }
 
-// isRefused says whether the ACLs refuse a topic or a group to the client.
-func isRefused(err error) bool {
-	return errors.Is(err, kerr.TopicAuthorizationFailed) || errors.Is(err, kerr.GroupAuthorizationFailed)
-}
-
 // codeError makes an error of a code and the broker's explanation, or nil of code 0.
 func codeError(code int16, message *string) error {
 	err := kerr.ErrorForCode(code)

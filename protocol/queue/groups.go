@@ -11,6 +11,7 @@ import (
 
 	"github.com/twmb/franz-go/pkg/kmsg"
 
+	"balsa/internal/denial"
 	"balsa/internal/timers"
 )
 
@@ -81,7 +82,7 @@ func (q *Queues) Reads(ctx context.Context, group, topic string) error {
 	}
 	if _, err := q.queue(ctx, topic); err != nil {
 		_, missing := errors.AsType[*NotFoundError](err)
-		if _, other := errors.AsType[*NotQueueError](err); missing || other || isRefused(err) {
+		if _, other := errors.AsType[*NotQueueError](err); missing || other || denial.Is(err) {
 			return nil // receiving reports a topic that is missing or forbidden
 		}
 		return err

@@ -11,6 +11,7 @@ import (
 	"github.com/twmb/franz-go/pkg/kerr"
 	"github.com/twmb/franz-go/pkg/kgo"
 
+	"balsa/internal/denial"
 	"balsa/protocol"
 )
 
@@ -33,7 +34,7 @@ func (q *Queues) Peek(ctx context.Context, queue, group string, limit int) ([]*k
 		}
 		for _, s := range subscriptions {
 			more, err := q.peekTopic(ctx, s.Topic, group, limit)
-			if _, missing := errors.AsType[*NotFoundError](err); err != nil && !missing && !isRefused(err) {
+			if _, missing := errors.AsType[*NotFoundError](err); err != nil && !missing && !denial.Is(err) {
 				return nil, err
 			}
 			records = append(records, more...)

@@ -9,6 +9,7 @@ import (
 
 	"github.com/twmb/franz-go/pkg/kmsg"
 
+	"balsa/internal/denial"
 	"balsa/log/batch"
 )
 
@@ -74,7 +75,7 @@ func (q *Queues) Stats(ctx context.Context, queues ...string) ([]Stats, error) {
 		}
 		readers := groups.of(queue)
 		if len(readers) == 0 {
-			if _, err := q.describe(ctx, false, []string{queue}); isRefused(err) {
+			if _, err := q.describe(ctx, false, []string{queue}); denial.Is(err) {
 				stats = append(stats, unknownStats(queue))
 			}
 		}

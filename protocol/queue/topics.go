@@ -12,6 +12,7 @@ import (
 	"github.com/twmb/franz-go/pkg/kerr"
 	"github.com/twmb/franz-go/pkg/kmsg"
 
+	"balsa/internal/denial"
 	"balsa/internal/timers"
 	"balsa/protocol"
 )
@@ -115,7 +116,7 @@ func (q *Queues) lookUp(ctx context.Context, names []string, rights bool) (found
 		t := &resp.Topics[i]
 		switch err := kerr.ErrorForCode(t.ErrorCode); {
 		case t.Topic == nil, errors.Is(err, kerr.UnknownTopicOrPartition):
-		case isRefused(err):
+		case denial.Is(err):
 			refused = cmp.Or(refused, fmt.Errorf("queue %s: %w", *t.Topic, err))
 		case err != nil && len(t.Partitions) == 0:
 			return nil, nil, fmt.Errorf("queue %s: %w", *t.Topic, err)

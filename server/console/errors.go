@@ -50,11 +50,6 @@ func explain(err error) *plainError {
 	return &plainError{http.StatusBadGateway, "The cluster cannot answer this", err.Error()}
 }
 
-// isRefused says whether the ACLs refuse a topic or a group to the user.
-func isRefused(err error) bool {
-	return errors.Is(err, kerr.TopicAuthorizationFailed) || errors.Is(err, kerr.GroupAuthorizationFailed)
-}
-
 func noTopic(name string) *plainError {
 	return &plainError{http.StatusNotFound, "There is no topic " + name, "Create it with: balsa topic create " + safetext.Arguments(name)}
 }

@@ -10,6 +10,7 @@ import (
 
 	"github.com/twmb/franz-go/pkg/kgo"
 
+	"balsa/internal/denial"
 	"balsa/internal/safetext"
 	"balsa/protocol/queue"
 )
@@ -186,7 +187,7 @@ func (v *visit) send(d *draft, record *kgo.Record) error {
 		return nil
 	}
 	// A refusal on the next page would look as if the message was not sent.
-	if _, err := v.cluster.record(v.r.Context(), d.Topic, record.Partition, record.Offset); isRefused(err) {
+	if _, err := v.cluster.record(v.r.Context(), d.Topic, record.Partition, record.Offset); denial.Is(err) {
 		http.Redirect(v.w, v.r, d.Action+"?sent=1", http.StatusSeeOther)
 		return nil
 	}

@@ -15,6 +15,7 @@ import (
 	"github.com/twmb/franz-go/pkg/kerr"
 	"github.com/twmb/franz-go/pkg/kgo"
 
+	"balsa/internal/denial"
 	"balsa/internal/safetext"
 	"balsa/protocol/queue"
 )
@@ -164,7 +165,7 @@ func (v *visit) queue(dead bool) error {
 	}
 	page.group, page.source = query.Get("group"), page.Source
 	part, err := v.fillQueue(page, topic, group)
-	if isRefused(err) && part == "" {
+	if denial.Is(err) && part == "" {
 		page.Hidden, err = true, nil
 	}
 	if err != nil {

@@ -83,9 +83,10 @@ func heldBy(img *cluster.Image, request kmsg.Request) (use ownership.Use, group 
 func working(answer answerer) answerer {
 	return func(b *Broker, ctx context.Context, r *Request) Reply {
 		if req, _ := r.Body.(*kmsg.ShareFetchRequest); b.Owners != nil && req.GroupID != nil {
+			img, by := b.Metadata.Image(), b.asOwner(r)
 			for i := range req.Topics {
-				if t := b.Metadata.Image().TopicByClientID(req.Topics[i].TopicID); t != nil {
-					b.Owners.Work(b.asOwner(r), *req.GroupID, t.Name)
+				if t := img.TopicByClientID(req.Topics[i].TopicID); t != nil {
+					b.Owners.Work(by, *req.GroupID, t.Name)
 				}
 			}
 		}

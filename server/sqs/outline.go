@@ -2,11 +2,9 @@ package sqs
 
 import (
 	"context"
-	"errors"
 	"strconv"
 
-	"github.com/twmb/franz-go/pkg/kerr"
-
+	"balsa/internal/denial"
 	"balsa/protocol/queue"
 )
 
@@ -17,14 +15,9 @@ type describer interface {
 	Stored(ctx context.Context, name string) ([]queue.Stored, error)
 }
 
-// isDenied says whether the ACLs refuse a topic or a group to the caller.
-func isDenied(err error) bool {
-	return errors.Is(err, kerr.TopicAuthorizationFailed) || errors.Is(err, kerr.GroupAuthorizationFailed)
-}
-
 // settingsOrOutline returns the configs of a queue, or its outline if the caller may not see them.
 func (c *call) settingsOrOutline(ctx context.Context, name string) (s queue.Settings, outline map[string]string, err error) {
-	if s, err = c.queues.Settings(ctx, name); isDenied(err) {
+	if s, err = c.queues.Settings(ctx, name); denial.Is(err) {
 		outline, err = c.outline(ctx, name, err)
 	}
 	return s, outline, err

@@ -11,6 +11,7 @@ import (
 	"github.com/twmb/franz-go/pkg/kerr"
 
 	"balsa/internal/deadletter"
+	"balsa/internal/denial"
 	"balsa/protocol/queue"
 	"balsa/server/sqs/wire"
 )
@@ -209,7 +210,7 @@ func (c *call) getQueueAttributes(ctx context.Context, r *wire.GetQueueAttribute
 // count adds the numbers of messages to the attributes, with those of subscriptions.
 func (c *call) count(ctx context.Context, name string, settings queue.Settings, attributes map[string]string) error {
 	groups, err := c.queues.Describe(ctx, name)
-	if isDenied(err) {
+	if denial.Is(err) {
 		return c.countStored(ctx, name, attributes, err)
 	}
 	if err != nil {

@@ -116,6 +116,7 @@ var layers = map[string]int{
 	"internal/balance":     0,
 	"internal/bytepool":    0,
 	"internal/deadletter":  0,
+	"internal/denial":      0,
 	"internal/distinct":    0,
 	"internal/histogram":   0,
 	"internal/httpserver":  0,
@@ -182,7 +183,7 @@ var only = []struct {
 // or replaced without the rest.
 var narrow = map[string][]string{
 	// It must work with a cluster that it knows only by Kafka's requests.
-	"protocol/queue": {"protocol", "log/batch", "internal/deadletter", "internal/timers", "server/share"},
+	"protocol/queue": {"protocol", "log/batch", "internal/deadletter", "internal/denial", "internal/timers", "server/share"},
 	// It knows the handlers only as interfaces that answer requests.
 	"server/gateway": {"internal/timers", "raft", "server/access", "server/cluster", "server/group", "server/txn", "server/peer"},
 }
