@@ -1,5 +1,6 @@
-// Package timers has a sleep and a repetition that end with their context, and a heap of deadlines. The
-// heap is for state machines that get the time as an argument instead of reading a clock.
+// Package timers has a sleep and a repetition that end with their context, a heap of deadlines, and
+// the rules for waiting until a wall time. The heap is for state machines that get the time as an
+// argument instead of reading a clock.
 package timers
 
 import (
@@ -23,7 +24,8 @@ func (t *Timer) Armed() bool { return t.index > 0 }
 // Heap holds armed timers. The zero value is ready for use. A Heap is not safe for concurrent use.
 type Heap struct{ timers ordered }
 
-// Schedule arms t to fire at the given time. If t is armed already, it gets the new time.
+// Schedule arms t to fire at the given time. If t is armed already, it gets the new time. A stored
+// time must pass Deadline first: a heap cannot order wall times among monotonic ones.
 func (h *Heap) Schedule(t *Timer, at time.Time) {
 	t.at = at
 	if t.Armed() {
