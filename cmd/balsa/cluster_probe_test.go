@@ -6,6 +6,8 @@ import (
 
 	"github.com/twmb/franz-go/pkg/kfake"
 	"github.com/twmb/franz-go/pkg/kmsg"
+
+	"balsa/internal/human"
 )
 
 // A full disk makes producers fail, so the status names it, and the exit code says so.
@@ -31,7 +33,7 @@ func TestClusterStatusNamesFullDisks(t *testing.T) {
 // A node can leave the metadata while the command asks the others.
 func TestProbeFailureOfForgottenNode(t *testing.T) {
 	k := newKafka(t)
-	client, err := (&connection{Brokers: k.cluster.ListenAddrs(), Timeout: day}).dial(t.Context())
+	client, err := (&connection{Brokers: k.cluster.ListenAddrs(), Timeout: human.Day}).dial(t.Context())
 	if err != nil {
 		t.Fatal(err)
 	}
@@ -51,7 +53,7 @@ func TestClusterStatusNamesUnwritablePartitions(t *testing.T) {
 		{Topic: "log", Partition: 0, Leader: 1, Replicas: []int32{0, 1, 2}, ISR: []int32{1}},
 		{Topic: "log", Partition: 1, Leader: 1, Replicas: []int32{0, 1, 2}, ISR: []int32{1, 2}},
 	}}
-	admin, ctx, done, err := (&connection{Brokers: k.cluster.ListenAddrs(), Timeout: day}).admin(t.Context())
+	admin, ctx, done, err := (&connection{Brokers: k.cluster.ListenAddrs(), Timeout: human.Day}).admin(t.Context())
 	if err != nil {
 		t.Fatal(err)
 	}

@@ -17,6 +17,7 @@ import (
 	"github.com/twmb/franz-go/pkg/kmsg"
 
 	"balsa/broker"
+	"balsa/internal/human"
 	"balsa/server/config"
 )
 
@@ -218,7 +219,7 @@ func shortDuration(d time.Duration) string {
 	for _, unit := range []struct {
 		name string
 		size time.Duration
-	}{{"d", day}, {"h", time.Hour}, {"m", time.Minute}, {"s", time.Second}} {
+	}{{"d", human.Day}, {"h", time.Hour}, {"m", time.Minute}, {"s", time.Second}} {
 		if d >= unit.size && d%unit.size == 0 {
 			return fmt.Sprint(int64(d/unit.size), unit.name)
 		}

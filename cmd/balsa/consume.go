@@ -16,7 +16,7 @@ import (
 type consumeCmd struct {
 	connection
 	Topics    []string `arg:"" name:"topic" help:"Topics to read."`
-	From      string   `placeholder:"POSITION" help:"start, end, offset:N, end-N (the last N of each partition), time:RFC3339, or -1h (default start; a group continues where it committed)."`
+	From      string   `placeholder:"POSITION" help:"start, end, offset:N, end-N (the last N of each partition), or a time such as 08:30, 2026-01-31 or 1h (default start; a group continues where it committed)."`
 	Group     string   `short:"g" help:"Read as a member of this consumer group and commit what was printed."`
 	Partition []int32  `short:"p" help:"Only these partitions (not with --group)."`
 	Max       int64    `short:"n" placeholder:"N" help:"End after N records."`

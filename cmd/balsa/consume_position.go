@@ -6,6 +6,8 @@ import (
 	"time"
 
 	"github.com/twmb/franz-go/pkg/kgo"
+
+	"balsa/internal/human"
 )
 
 type positionKind int
@@ -26,7 +28,7 @@ type position struct {
 
 // parsePosition reads the value of --from.
 func parsePosition(text string, now time.Time) (position, error) {
-	const hint = "write start, end, end-10, offset:42, time:2006-01-02T15:04:05Z or a duration ago such as -1h"
+	const hint = "write start, end, end-10, offset:42, or a time"
 	switch text {
 	case "", "start", "beginning", "earliest":
 		return position{kind: fromStart}, nil
@@ -44,26 +46,11 @@ func parsePosition(text string, now time.Time) (position, error) {
 			return position{kind: fromEnd, value: back}, nil
 		}
 	}
-	at, err := parseTime(strings.TrimPrefix(text, "time:"), now)
+	at, err := human.Time(strings.TrimPrefix(text, "time:"), now, human.Past)
 	if err != nil {
-		return position{}, usagef(hint, "--from %s is not a position", text)
+		return position{}, usagef(hint, "--from %w", err)
 	}
 	return position{kind: fromTime, millis: at.UnixMilli()}, nil
-}
-
-// parseTime reads RFC 3339, a date, milliseconds since the epoch, or a negative duration from now.
-func parseTime(text string, now time.Time) (time.Time, error) {
-	if strings.HasPrefix(text, "-") {
-		ago, err := parseDuration(text)
-		return now.Add(ago), err
-	}
-	if millis, err := strconv.ParseInt(text, 10, 64); err == nil && millis > 1e9 {
-		return time.UnixMilli(millis), nil
-	}
-	if at, err := time.ParseInLocation(time.DateOnly, text, time.Local); err == nil {
-		return at, nil
-	}
-	return time.Parse(time.RFC3339, text)
 }
 
 // resolve turns the position into an offset of a partition that holds [start, end). atTime is the

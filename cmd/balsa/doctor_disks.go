@@ -5,6 +5,8 @@ import (
 	"maps"
 	"slices"
 	"strings"
+
+	"balsa/internal/human"
 )
 
 // judgeDisks looks at the disks that hold the records.
@@ -27,7 +29,7 @@ func (e *examination) judgeDisks() []finding {
 			}
 		}
 		if h := c.health; h != nil && h.DiskFullIn > 0 && h.DiskFullIn < minDiskTime {
-			found = append(found, warningf(remedy, "the disk of node %d will be full in %s, if it goes on like this", id, roughly(h.DiskFullIn)))
+			found = append(found, warningf(remedy, "the disk of node %d will be full in %s, if it goes on like this", id, human.Roughly(h.DiskFullIn)))
 		}
 	}
 	if least < 0 && len(found) == 0 {

@@ -7,6 +7,7 @@ import (
 	"strings"
 	"time"
 
+	"balsa/internal/human"
 	"balsa/internal/safetext"
 	"balsa/protocol"
 )
@@ -15,7 +16,7 @@ import (
 const (
 	maxClockOffset = time.Second
 	maxSyncTime    = 500 * time.Millisecond
-	minDiskTime    = 2 * day
+	minDiskTime    = 2 * human.Day
 	maxInUse       = 0.9 // of file descriptors and connections
 )
 
@@ -154,12 +155,12 @@ func judgeClocks(all []node) []finding {
 			if n.ahead < 0 {
 				where = "behind"
 			}
-			found = append(found, faultf("on that node: "+remedy, "the clock of node %d is %s %s this machine's", n.id, roughly(n.ahead.Abs().Round(time.Second)), where))
+			found = append(found, faultf("on that node: "+remedy, "the clock of node %d is %s %s this machine's", n.id, human.Roughly(n.ahead.Abs().Round(time.Second)), where))
 		}
 	}
 	if len(found) == len(all) && len(all) > 1 {
 		found = []finding{faultf("here: "+remedy, "the clock of this machine differs from those of all nodes, by %s from node %d",
-			roughly(all[0].ahead.Abs().Round(time.Second)), all[0].id)}
+			human.Roughly(all[0].ahead.Abs().Round(time.Second)), all[0].id)}
 	}
 	return conclude("clocks", "all within a second of this machine's", found)
 }

@@ -14,6 +14,7 @@ import (
 	"github.com/twmb/franz-go/pkg/kgo"
 	"github.com/twmb/franz-go/pkg/kmsg"
 
+	"balsa/internal/human"
 	"balsa/protocol"
 )
 
@@ -130,7 +131,7 @@ func TestDoctor(t *testing.T) {
 		case 1:
 			disk.UsableBytes, h.Sync = 0, time.Second
 		case 2:
-			h.DiskFullIn, h.OpenFiles, h.Connections = day, 950, 390
+			h.DiskFullIn, h.OpenFiles, h.Connections = human.Day, 950, 390
 		}
 	}
 	visit("a stopped node, a clock that is behind, a full disk, and one that fills up", p.kafka)

@@ -10,6 +10,7 @@ import (
 
 	"github.com/twmb/franz-go/pkg/kadm"
 
+	"balsa/internal/human"
 	"balsa/internal/safetext"
 )
 
@@ -22,10 +23,12 @@ type groupResetCmd struct {
 	ToEarliest bool   `xor:"to" help:"To the first record."`
 	ToLatest   bool   `xor:"to" help:"Behind the last record."`
 	ToOffset   *int64 `xor:"to" placeholder:"N" help:"To this offset."`
-	ToTime     string `xor:"to" placeholder:"TIME" help:"To the first record at or after a time: RFC 3339, a date, or -1h."`
+	ToTime     string `xor:"to" placeholder:"TIME" help:"To the first record at or after a time, such as 08:30, 2026-01-31 or 1h (ago)."`
 	ShiftBy    *int64 `xor:"to" placeholder:"N" help:"Forward by N records, or back if negative."`
 
 	Execute bool `help:"Do it. Without this flag the plan is only shown."`
+
+	at time.Time // of ToTime
 }
 
 // Help is shown below the flags.
@@ -51,6 +54,9 @@ type plannedOffset struct {
 func (c *groupResetCmd) Run(ctx context.Context, std *streams) error {
 	if !c.ToEarliest && !c.ToLatest && c.ToOffset == nil && c.ToTime == "" && c.ShiftBy == nil {
 		return usagef("", "give one of --to-earliest, --to-latest, --to-offset, --to-time and --shift-by")
+	}
+	if err := c.readTime(std, time.Now()); err != nil {
+		return err
 	}
 	admin, ctx, done, err := c.admin(ctx)
 	if err != nil {
@@ -81,6 +87,18 @@ func (c *groupResetCmd) Run(ctx context.Context, std *streams) error {
 	return nil
 }
 
+// readTime reads --to-time, and tells the user how it was understood.
+func (c *groupResetCmd) readTime(std *streams, now time.Time) (err error) {
+	if c.ToTime == "" {
+		return nil
+	}
+	if c.at, err = human.Time(strings.TrimPrefix(c.ToTime, "time:"), now, human.Past); err != nil {
+		return usagef("", "--to-time %w", err)
+	}
+	fmt.Fprintf(std.err, "to the first record at or after %s\n", human.Describe(c.at, now))
+	return nil
+}
+
 // group describes the group. With --topic the group need not exist, because a reset can also set
 // the start of a future group.
 func (c *groupResetCmd) group(ctx context.Context, admin *kadm.Client) (groupLag, error) {
@@ -107,11 +125,7 @@ func (c *groupResetCmd) plan(ctx context.Context, admin *kadm.Client, group grou
 	}
 	var times kadm.ListedOffsets
 	if c.ToTime != "" {
-		at, err := parseTime(strings.TrimPrefix(c.ToTime, "time:"), time.Now())
-		if err != nil {
-			return nil, usagef("write RFC 3339 such as 2026-01-31T08:00:00Z, a date, or -1h", "--to-time %s is not a time", c.ToTime)
-		}
-		if times, err = admin.ListOffsetsAfterMilli(ctx, at.UnixMilli(), topics...); err != nil {
+		if times, err = admin.ListOffsetsAfterMilli(ctx, c.at.UnixMilli(), topics...); err != nil {
 			return nil, err
 		}
 	}

@@ -10,6 +10,7 @@ import (
 	"github.com/twmb/franz-go/pkg/kadm"
 	"github.com/twmb/franz-go/pkg/kgo"
 
+	"balsa/internal/human"
 	"balsa/internal/safetext"
 	"balsa/protocol/queue"
 )
@@ -46,7 +47,7 @@ func (c *connection) queues(ctx context.Context, opts ...kgo.Opt) (*queueClient,
 		return nil, err
 	}
 	q := &queueClient{Queues: queue.New(kafka), kafka: kafka, timeout: c.Timeout}
-	q.Patience = min(c.Timeout, day)
+	q.Patience = min(c.Timeout, human.Day)
 	if err := q.Supported(ctx); err != nil {
 		kafka.Close()
 		return nil, err

@@ -14,6 +14,7 @@ import (
 	"syscall"
 	"time"
 
+	"balsa/internal/human"
 	"balsa/protocol/queue"
 )
 
@@ -79,7 +80,7 @@ func (c *queueReceiveCmd) work(ctx context.Context, std *streams, member *queue.
 	case w.failed > 0:
 		return errPrinted
 	case w.done+w.failed == 0 && err == nil:
-		return &commandError{err: fmt.Errorf("no message came within %s", roughly(c.Wait.duration())), code: exitNothing}
+		return &commandError{err: fmt.Errorf("no message came within %s", human.Roughly(c.Wait.duration())), code: exitNothing}
 	}
 	return nil
 }

@@ -14,6 +14,7 @@ import (
 
 	"github.com/twmb/franz-go/pkg/kgo"
 
+	"balsa/internal/human"
 	"balsa/protocol/queue"
 )
 
@@ -136,7 +137,7 @@ func (c *queueReceiveCmd) receive(ctx context.Context, member *queue.Member) ([]
 		return nil, err
 	}
 	if messages = append(messages, member.Close(limit-len(messages))...); len(messages) == 0 {
-		return nil, &commandError{err: fmt.Errorf("no message came within %s", roughly(wait)), code: exitNothing}
+		return nil, &commandError{err: fmt.Errorf("no message came within %s", human.Roughly(wait)), code: exitNothing}
 	}
 	return messages, nil
 }

@@ -10,6 +10,7 @@ import (
 	"github.com/twmb/franz-go/pkg/kgo"
 	"golang.org/x/term"
 
+	"balsa/internal/human"
 	"balsa/protocol/queue"
 )
 
@@ -22,9 +23,11 @@ type queueSendCmd struct {
 	KeySeparator string   `short:"K" placeholder:"SEP" help:"Split each message at the first SEP into key and value."`
 	Header       []string `short:"H" sep:"none" placeholder:"NAME=VALUE" help:"Header for all messages, may be repeated."`
 	Delay        period   `xor:"when" placeholder:"DURATION" help:"Deliver the messages after this time, up to 12h."`
-	At           string   `xor:"when" placeholder:"TIME" help:"Deliver the messages at a time: RFC 3339, a date, or milliseconds since 1970."`
+	At           string   `xor:"when" placeholder:"TIME" help:"Deliver the messages at a time, such as 18:30, 2026-01-31 08:00 or the output of date +%s."`
 	ID           string   `name:"deduplication-id" placeholder:"ID" help:"Id of the message; a queue with --deduplicate stores it only once."`
 	Quiet        bool     `short:"q" help:"No summary."`
+
+	due string // for the summary: how --delay or --at was understood
 }
 
 // Help is shown below the flags.
@@ -80,25 +83,27 @@ func (c *queueSendCmd) Run(ctx context.Context, std *streams) error {
 	return c.finish(std, produce, tally, sendErr)
 }
 
-// when returns the header with the delay or the delivery time, or nothing.
+// when returns the header with the delay or the delivery time, or nothing. It also sets c.due.
 func (c *queueSendCmd) when(now time.Time) ([]kgo.RecordHeader, error) {
 	const tooFar = "a message can be held back for 12h at most"
 	if c.Delay.duration() > queue.MaxDelay {
 		return nil, usagef(tooFar, "--delay is too long")
 	}
 	if c.Delay > 0 {
+		c.due = ", due after " + human.Words(c.Delay.duration())
 		return []kgo.RecordHeader{queue.Delay(c.Delay.duration())}, nil
 	}
 	if c.At == "" {
 		return nil, nil
 	}
-	at, err := parseTime(c.At, now)
+	at, err := human.Time(c.At, now, human.Future)
 	if err != nil {
-		return nil, usagef("write RFC 3339 such as 2026-01-31T08:00:00Z, or --delay 5m", "--at %s is not a time", c.At)
+		return nil, usagef("", "--at %w", err)
 	}
 	if at.Sub(now) > queue.MaxDelay {
-		return nil, usagef(tooFar, "--at is too far ahead")
+		return nil, usagef(tooFar, "--at is too far ahead: %s", human.Describe(at, now))
 	}
+	c.due = ", due at " + human.Describe(at, now)
 	return []kgo.RecordHeader{queue.DeliverAt(at)}, nil
 }
 
@@ -151,7 +156,7 @@ func (c *queueSendCmd) sendInput(ctx context.Context, client *kgo.Client, std *s
 func (c *queueSendCmd) finish(std *streams, produce *produceCmd, tally *tally, sendErr error) error {
 	if !c.json() && !c.Quiet {
 		summary := tally.summary(c.Name)
-		fmt.Fprintf(std.err, "sent %s to %s\n", plural(summary.Records, "message"), c.Name)
+		fmt.Fprintf(std.err, "sent %s to %s%s\n", plural(summary.Records, "message"), c.Name, c.due)
 	}
 	produce.Quiet = true
 	return produce.finish(std, tally, sendErr)

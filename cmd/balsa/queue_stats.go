@@ -4,6 +4,8 @@ import (
 	"context"
 	"fmt"
 	"time"
+
+	"balsa/internal/human"
 )
 
 type queueStatsCmd struct {
@@ -46,7 +48,7 @@ func (c *queueStatsCmd) Run(ctx context.Context, std *streams) error {
 	for _, s := range stats {
 		oldest := "-"
 		if s.OldestSeconds >= 0 {
-			oldest = roughly(time.Duration(s.OldestSeconds * float64(time.Second)))
+			oldest = human.Roughly(time.Duration(s.OldestSeconds * float64(time.Second)))
 		}
 		g.add(s.Queue, s.Group, count(s.Waiting), count(s.InFlight), count(s.Delayed), count(s.DeadLetters), oldest)
 	}

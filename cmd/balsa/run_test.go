@@ -117,6 +117,7 @@ var unstable = []struct {
 	{regexp.MustCompile(`\bAg[\w-]{28,}`), "RECEIPT"},
 	{regexp.MustCompile(`"locked_until":\d+`), `"locked_until":0`},
 	{regexp.MustCompile(`\d+d\d+h`), "1d1h"},
+	{regexp.MustCompile(`[\d-]{10} [\d:]{8} [+-]\d\d:\d\d`), "LOCAL-TIME"},
 	{regexp.MustCompile(`only now\): [A-Z2-7]{26}`), "only now): RANDOM"},
 	{regexp.MustCompile(`"password": "[A-Z2-7]{26}"`), `"password": "RANDOM"`},
 	{regexp.MustCompile(`"oldest_seconds": \d[0-9.]+`), `"oldest_seconds": 1`},

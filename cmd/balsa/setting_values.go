@@ -3,12 +3,11 @@ package main
 import (
 	"cmp"
 	"fmt"
-	"math"
 	"reflect"
-	"strconv"
 	"strings"
 	"time"
 
+	"balsa/internal/human"
 	"balsa/server/config"
 )
 
@@ -31,12 +30,14 @@ func parseSetting(field reflect.StructField, value any) (any, error) {
 		return config.ParsePeers(text)
 	case field.Type == reflect.TypeFor[[]config.Listener]():
 		return config.ParseListeners(text)
+	case field.Type == reflect.TypeFor[time.Duration]() && endsData(settingName(field)):
+		return human.Age(text)
 	case field.Type == reflect.TypeFor[time.Duration]():
-		return parseDuration(text)
+		return human.Duration(text)
 	case field.Tag.Get("unit") == "ms":
-		return parseMillis(text)
+		return human.Millis(text)
 	case field.Tag.Get("unit") == "bytes":
-		return parseSize(text)
+		return human.Size(text)
 	}
 	switch field.Type.Kind() {
 	case reflect.Bool:
@@ -44,7 +45,12 @@ func parseSetting(field reflect.StructField, value any) (any, error) {
 	case reflect.String:
 		return parseText(settingName(field), text)
 	}
-	return parseNumber(text)
+	return human.Number(text)
+}
+
+// endsData reports whether a setting is a time after which the broker deletes something.
+func endsData(setting string) bool {
+	return strings.HasSuffix(setting, "-retention") || strings.HasSuffix(setting, "-expiration")
 }
 
 // parseText reads a text. Levels and formats are words, whose case does not matter.
@@ -93,30 +99,4 @@ func parseBool(text string) (bool, error) {
 		return false, nil
 	}
 	return false, fmt.Errorf("%q must be true or false", text)
-}
-
-// parseNumber reads a whole number, also as 1_000_000, 1e6 or 0x10.
-func parseNumber(text string) (int64, error) {
-	if n, err := strconv.ParseInt(strings.ReplaceAll(text, "_", ""), 10, 64); err == nil {
-		return n, nil
-	}
-	if n, err := strconv.ParseInt(text, 0, 64); err == nil {
-		return n, nil
-	}
-	if f, err := strconv.ParseFloat(text, 64); err == nil && f == math.Trunc(f) && math.Abs(f) < 1<<53 {
-		return int64(f), nil
-	}
-	return 0, fmt.Errorf("%q must be a whole number", text)
-}
-
-// parseMillis reads milliseconds, or a duration with its unit.
-func parseMillis(text string) (int64, error) {
-	if n, err := parseNumber(text); err == nil {
-		return n, nil
-	}
-	d, err := parseDuration(text)
-	if err != nil {
-		return 0, fmt.Errorf("%q must be milliseconds or a duration such as 12h or 7d", text)
-	}
-	return d.Milliseconds(), nil
 }

@@ -10,6 +10,7 @@ import (
 
 	"golang.org/x/term"
 
+	"balsa/internal/human"
 	"balsa/internal/safetext"
 	"balsa/internal/timers"
 )
@@ -112,7 +113,7 @@ func screenRows(w io.Writer) (rows int, isTerminal bool) {
 
 // longestDrain is the longest time that the column "empty in" shows. A longer one might not fit
 // into a time.Duration, which ends at 292 years.
-const longestDrain = 999 * day
+const longestDrain = 999 * human.Day
 
 func (m *measurement) print(w io.Writer, rows int) {
 	written := 0.0
@@ -134,7 +135,7 @@ func (m *measurement) print(w io.Writer, rows int) {
 	for _, r := range m.Groups[:min(rows, len(m.Groups))] {
 		emptyIn := number("-")
 		if r.EmptyIn >= 0 && r.Lag > 0 {
-			emptyIn = number(roughly(time.Duration(min(r.EmptyIn, longestDrain.Seconds()) * float64(time.Second))))
+			emptyIn = number(human.Roughly(time.Duration(min(r.EmptyIn, longestDrain.Seconds()) * float64(time.Second))))
 		}
 		g.add(r.Group, r.Topic, number(fmt.Sprintf("%.0f", r.Done)), r.Lag, emptyIn, count(int64(r.Slowest)), r.SlowestLag)
 	}

@@ -11,6 +11,7 @@ import (
 	"github.com/twmb/franz-go/pkg/kadm"
 	"github.com/twmb/franz-go/pkg/kerr"
 
+	"balsa/internal/human"
 	"balsa/internal/safetext"
 )
 
@@ -44,9 +45,9 @@ func plainNumber(config, value string) string {
 	err := errors.ErrUnsupported
 	switch {
 	case strings.HasSuffix(config, ".ms"):
-		n, err = parseMillis(value)
+		n, err = human.Millis(value)
 	case strings.HasSuffix(config, ".bytes"):
-		n, err = parseSize(value)
+		n, err = human.Size(value)
 	}
 	if err != nil {
 		return value

@@ -6,11 +6,12 @@ import (
 	"html/template"
 	"math"
 	"reflect"
-	"strconv"
 	"strings"
 	"time"
 
 	"github.com/dustin/go-humanize"
+
+	"balsa/internal/human"
 )
 
 // functions are those of the templates.
@@ -107,30 +108,8 @@ func span(d time.Duration) string {
 	return "over a year"
 }
 
-// parseMoment reads a point in time as people write it: 2026-01-31, 2026-01-31 08:00, 08:00 today, RFC
-// 3339, milliseconds since 1970, or a time ago such as 90m, -1h or 7d.
+// parseMoment reads a point in time in the past, see [human.Time].
 func parseMoment(text string, now time.Time) (time.Time, bool) {
-	for _, layout := range []string{time.DateOnly, "2006-01-02 15:04", "2006-01-02T15:04", time.DateTime, "2006-01-02T15:04:05"} {
-		if at, err := time.ParseInLocation(layout, text, now.Location()); err == nil {
-			return at, true
-		}
-	}
-	for _, layout := range []string{"15:04", time.TimeOnly} {
-		if at, err := time.Parse(layout, text); err == nil {
-			return time.Date(now.Year(), now.Month(), now.Day(), at.Hour(), at.Minute(), at.Second(), 0, now.Location()), true
-		}
-	}
-	if at, err := time.Parse(time.RFC3339, text); err == nil {
-		return at, true
-	}
-	if ms, err := strconv.ParseInt(text, 10, 64); err == nil {
-		return time.UnixMilli(ms), ms >= 0
-	}
-	ago := strings.TrimSpace(strings.TrimSuffix(strings.TrimPrefix(text, "-"), "ago"))
-	if days, ok := strings.CutSuffix(ago, "d"); ok {
-		n, err := strconv.ParseFloat(days, 64)
-		return now.Add(-time.Duration(n * 24 * float64(time.Hour))), err == nil && n >= 0 && n < math.MaxInt16
-	}
-	d, err := time.ParseDuration(ago)
-	return now.Add(-d), err == nil && d >= 0
+	at, err := human.Time(text, now, human.Past)
+	return at, err == nil
 }

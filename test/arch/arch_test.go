@@ -120,6 +120,7 @@ var layers = map[string]int{
 	"internal/distinct":    0,
 	"internal/histogram":   0,
 	"internal/httpserver":  0,
+	"internal/human":       0,
 	"internal/invariant":   0,
 	"internal/levenshtein": 0,
 	"internal/safetext":    0,
