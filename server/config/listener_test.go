@@ -143,6 +143,8 @@ func TestValidateSecurityNamesTheSetting(t *testing.T) {
 		{"", "tls-key: k: needs the certificate", func(c *Config) { c.TLSKey = "k" }},
 		{"", `sasl-mechanisms: unknown mechanism "GSSAPI"`, func(c *Config) { c.SASLMechanisms = []string{"GSSAPI"} }},
 		{"", `super-users: "admin": must be User:NAME`, func(c *Config) { c.SuperUsers = []string{"admin"} }},
+		{"", `super-users: "[User:a User:b]": is no principal`, func(c *Config) { c.SuperUsers = []string{"[User:a User:b]"} }},
+		{"", `super-users: "User :a": is no principal`, func(c *Config) { c.SuperUsers = []string{"User :a"} }},
 		{"", `oauth-jwks: "ftp://x": must be a file or an http address`, func(c *Config) { c.OAuthJWKS = "ftp://x" }},
 		{"", `peer-tls: "on": did you mean`, func(c *Config) { c.PeerTLS = "on" }},
 		{"", "peer-tls-cert: must be set when peer-tls is required", func(c *Config) { c.PeerTLS = "required" }},

@@ -108,6 +108,8 @@ func (s *Security) validate(v *validation) {
 	for _, u := range s.SuperUsers {
 		kind, name, ok := strings.Cut(u, ":")
 		v.check(ok && kind != "" && name != "", "super-users: %q: must be User:NAME", u)
+		// A list that a template has turned into text would be one principal that nobody has.
+		v.check(!strings.ContainsAny(kind, "[]{}\"' \t"), "super-users: %q: is no principal; write User:NAME, and separate several with ;", u)
 	}
 	s.validatePeerTLS(v)
 }
