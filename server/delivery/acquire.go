@@ -39,6 +39,11 @@ type Records struct {
 // Delivery has records that were acquired for a member. The decision may not be committed yet.
 type Delivery struct {
 	Decision
+	// ShareChange is a copy of Decision. Only the deprecated methods of partition.Partition set it.
+	//
+	// Deprecated: use Decision.
+	ShareChange Decision
+
 	records Records
 	count   int                    // of records
 	size    int                    // of their batches, in bytes

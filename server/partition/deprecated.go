@@ -66,7 +66,16 @@ const (
 //
 // Deprecated: use Delivery.
 func (p *Partition) ShareAcquire(a delivery.AcquireArgs) (*delivery.Delivery, error) {
-	return p.delivery.Acquire(a)
+	d, err := p.delivery.Acquire(a)
+	return withShareChange(d), err
+}
+
+// withShareChange gives a delivery's decision its former name. d may be nil.
+func withShareChange(d *delivery.Delivery) *delivery.Delivery {
+	if d != nil {
+		d.ShareChange = d.Decision //nolint:staticcheck // for the callers of the deprecated methods
+	}
+	return d
 }
 
 // ShareAcknowledge is delivery.Engine.Acknowledge.
@@ -118,7 +127,7 @@ func (p *Partition) ShareUnwatch(w *Waiter, group string, done bool) {
 //
 // Deprecated: use Delivery and a delivery.WaitingFetch.
 func (p *Partition) ShareHanded(w *Waiter) *delivery.Delivery {
-	return p.delivery.HandedTo(w.shareFetch())
+	return withShareChange(p.delivery.HandedTo(w.shareFetch()))
 }
 
 // Offer is delivery.WaitingFetch.Offer.
