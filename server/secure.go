@@ -18,6 +18,7 @@ import (
 	"path/filepath"
 	"slices"
 	"strings"
+	"sync"
 	"time"
 
 	"github.com/twmb/franz-go/pkg/kerr"
@@ -67,7 +68,10 @@ func openSecurity(c *config.Config, logger *slog.Logger) (*security, error) {
 	}
 	s := &security{dir: clusterca.In(c.DataDir), logger: logger}
 	known := *c
-	s.node = func() clusterca.Node { return clusterca.Node{ID: known.NodeID, Hosts: hostsOf(&known)} }
+	own := func() []string { return ownHosts(net.InterfaceAddrs, logger) }
+	s.node = func() clusterca.Node {
+		return clusterca.Node{ID: known.NodeID, Hosts: hostsOf(&known, sync.OnceValue(own))}
+	}
 	var err error
 	if s.authority, err = s.dir.Load(); err != nil {
 		return nil, fmt.Errorf("load the cluster's authority: %w", err)
@@ -146,8 +150,9 @@ func (s *security) configure(c *config.Config) {
 	}
 }
 
-// hostsOf returns the names and addresses by which clients and nodes may connect to this node.
-func hostsOf(c *config.Config) []string {
+// hostsOf returns the names and addresses by which clients and nodes may connect to this node. own
+// returns those of the machine.
+func hostsOf(c *config.Config, own func() []string) []string {
 	addresses := []string{c.PeerAddress(), c.PeerListen}
 	for _, l := range c.ClientListeners() {
 		addresses = append(addresses, l.Address, l.Advertise)
@@ -156,7 +161,7 @@ func hostsOf(c *config.Config) []string {
 	for _, address := range addresses {
 		host, _, err := net.SplitHostPort(address)
 		if ip := net.ParseIP(host); err != nil || host == "" || ip != nil && ip.IsUnspecified() {
-			hosts = append(hosts, ownHosts()...)
+			hosts = append(hosts, own()...)
 		} else {
 			hosts = append(hosts, strings.ToLower(host))
 		}
@@ -166,12 +171,15 @@ func hostsOf(c *config.Config) []string {
 }
 
 // ownHosts returns the name and the addresses of this machine.
-func ownHosts() []string {
+func ownHosts(interfaces func() ([]net.Addr, error), logger *slog.Logger) []string {
 	var hosts []string
 	if name, err := os.Hostname(); err == nil && name != "" {
 		hosts = append(hosts, strings.ToLower(name))
 	}
-	addresses, _ := net.InterfaceAddrs()
+	addresses, err := interfaces()
+	if err != nil {
+		logger.Warn("cannot read the addresses of this machine, so its certificate lacks them; a systemd unit must allow AF_NETLINK", "err", err)
+	}
 	for _, address := range addresses {
 		if n, ok := address.(*net.IPNet); ok && n.IP.IsGlobalUnicast() {
 			hosts = append(hosts, n.IP.String())

@@ -166,7 +166,7 @@ func TestOtherNodesNeedAToken(t *testing.T) {
 func TestHostsOfTheCertificate(t *testing.T) {
 	c := config.Default()
 	c.Listen, c.Advertise, c.PeerListen = "0.0.0.0:9092", "Kafka.example:9092", "10.0.0.1:9192"
-	hosts := hostsOf(&c)
+	hosts := hostsOf(&c, func() []string { return ownHosts(net.InterfaceAddrs, slog.New(slog.DiscardHandler)) })
 	for _, want := range []string{"localhost", "127.0.0.1", "::1", "kafka.example", "10.0.0.1"} {
 		if !slices.Contains(hosts, want) {
 			t.Errorf("%v lacks %s", hosts, want)
@@ -174,5 +174,14 @@ func TestHostsOfTheCertificate(t *testing.T) {
 	}
 	if slices.Contains(hosts, "0.0.0.0") {
 		t.Error("the certificate is for 0.0.0.0")
+	}
+}
+
+func TestHiddenAddressesAreReported(t *testing.T) {
+	var lines strings.Builder
+	hidden := func() ([]net.Addr, error) { return nil, errors.New("address family not supported") }
+	ownHosts(hidden, slog.New(slog.NewTextHandler(&lines, nil)))
+	if !strings.Contains(lines.String(), "address family not supported") {
+		t.Errorf("the log has %q", lines.String())
 	}
 }

@@ -3,7 +3,7 @@
 set -e
 case "$1" in
 remove | purge | 0)
-	if [ -d /run/systemd/system ]; then systemctl daemon-reload; fi
+	if [ -d /run/systemd/system ]; then systemctl daemon-reload || true; fi
 	[ ! -d /var/lib/balsa ] || echo "balsa: the data stays in /var/lib/balsa (unless data-dir named another place)"
 	;;
 esac

@@ -3,6 +3,8 @@
 set -e
 case "$1" in
 remove | 0)
-	if [ -d /run/systemd/system ]; then systemctl disable --now balsa.service; fi
+	if [ -d /run/systemd/system ]; then
+		systemctl disable --now balsa.service || echo "balsa: the server may still run; see: systemctl status balsa" >&2
+	fi
 	;;
 esac
