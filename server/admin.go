@@ -64,7 +64,7 @@ func (s *Server) AdminAddr() string { return s.admin.Addr() }
 
 // checks returns the state of this node for probes.
 func (s *Server) checks() []admin.Check {
-	return []admin.Check{s.checkServing(), s.checkMetadata(), s.checkPartitions(), s.checkDisk()}
+	return []admin.Check{s.checkServing(), s.checkMetadata(), s.checkPartitions(), s.checkReplicas(), s.checkDisk()}
 }
 
 func (s *Server) checkServing() admin.Check {
@@ -101,6 +101,21 @@ func (s *Server) checkPartitions() admin.Check {
 		c.Status, c.Reason = admin.Warning, fmt.Sprintf("%d of %d on this node have no leader: `balsa cluster status` names them", leaderless, all)
 	}
 	return c
+}
+
+// checkReplicas warns while replicas of this node are behind their leaders. Clients are served
+// meanwhile, but no other node should stop.
+func (s *Server) checkReplicas() admin.Check {
+	behind := 0
+	for id := range s.manager.Assigned() {
+		if s.hasLeader(id) && s.leaders.get(id).Leader != s.node && !s.InSync(s.node, id.Topic, id.Partition) {
+			behind++
+		}
+	}
+	if behind > 0 {
+		return admin.Check{Name: "replicas", Status: admin.Warning, Reason: fmt.Sprintf("%d on this node have not caught up with their leaders", behind)}
+	}
+	return admin.Check{Name: "replicas", Reason: "none on this node is behind its leader"}
 }
 
 // hasLeader says whether a partition has a leader that works. The table of leaders alone does not tell:

@@ -15,6 +15,7 @@ import (
 // readyCmd is the health check of containers, whose image has nothing but balsa in it.
 type readyCmd struct {
 	AdminListen string        `env:"BALSA_ADMIN_LISTEN" default:"localhost:9292" placeholder:"HOST:PORT" help:"Admin port of the server (default localhost:9292, environment ${env})."`
+	CaughtUp    bool          `help:"Also fail while replicas of the server are behind their leaders."`
 	Timeout     time.Duration `default:"5s" help:"How long the server may take to answer."`
 }
 
@@ -35,9 +36,13 @@ func (c *readyCmd) Run(ctx context.Context, std *streams) error {
 	address := net.JoinHostPort(cmp.Or(host, "localhost"), port)
 	ctx, cancel := context.WithTimeout(ctx, c.Timeout)
 	defer cancel()
-	status, reasons, err := askReady(ctx, "http://"+address)
+	page := address + "/readyz"
+	if c.CaughtUp {
+		page += "?require=replicas"
+	}
+	status, reasons, err := askReady(ctx, "http://"+page)
 	if status == http.StatusBadRequest { // the port speaks TLS
-		status, reasons, err = askReady(ctx, "https://"+address)
+		status, reasons, err = askReady(ctx, "https://"+page)
 	}
 	if err != nil {
 		return err
@@ -53,7 +58,7 @@ func (c *readyCmd) Run(ctx context.Context, std *streams) error {
 const maxReasons = 64 << 10
 
 func askReady(ctx context.Context, url string) (status int, reasons string, err error) {
-	request, err := http.NewRequestWithContext(ctx, http.MethodGet, url+"/readyz", nil)
+	request, err := http.NewRequestWithContext(ctx, http.MethodGet, url, nil)
 	if err != nil {
 		return 0, "", err
 	}

@@ -33,3 +33,15 @@ func TestReady(t *testing.T) {
 		t.Errorf("without a server: exit code %d, %s", code, errs)
 	}
 }
+
+func TestReadyCaughtUp(t *testing.T) {
+	admin := httptest.NewServer(http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
+		if r.URL.Query().Get("require") == "replicas" {
+			http.Error(w, "replicas: 3 have not caught up", http.StatusServiceUnavailable)
+		}
+	}))
+	defer admin.Close()
+	if _, errs, code := balsa(t, "", "ready", "--caught-up", "--admin-listen", admin.Listener.Addr().String()); code != exitFailed {
+		t.Errorf("exit code %d, %s", code, errs)
+	}
+}

@@ -43,6 +43,9 @@ func TestReadiness(t *testing.T) {
 	if status, body := get(c, "/readyz", nil); status != http.StatusOK || body != "ok\n" {
 		t.Errorf("a warning: %d %q", status, body)
 	}
+	if status, body := get(c, "/readyz?require=disk", nil); status != http.StatusServiceUnavailable || body != "failed   disk: full\n" {
+		t.Errorf("a warning of a required check: %d %q", status, body)
+	}
 	checks = append(checks, Check{"metadata", Failed, "no leader"})
 	if status, body := get(c, "/readyz", nil); status != http.StatusServiceUnavailable || body != "failed   metadata: no leader\n" {
 		t.Errorf("a failure: %d %q", status, body)

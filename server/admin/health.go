@@ -3,6 +3,7 @@ package admin
 import (
 	"fmt"
 	"net/http"
+	"slices"
 	"strings"
 )
 
@@ -30,12 +31,15 @@ func (s Status) String() string { return [...]string{"ok", "warning", "failed"}[
 func live(w http.ResponseWriter, _ *http.Request) { text(w, http.StatusOK, "ok\n") }
 
 // readiness answers /readyz: 200 if clients are served here, and 503 with the reasons if not. With
-// ?verbose it lists all checks.
+// ?verbose it lists all checks. With ?require=NAME a warning of that check counts as a failure.
 func readiness(checks func() []Check) http.Handler {
 	return http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
 		verbose := r.URL.Query().Has("verbose")
 		status, lines := http.StatusOK, &strings.Builder{}
 		for _, c := range checks() {
+			if c.Status == Warning && slices.Contains(r.URL.Query()["require"], c.Name) {
+				c.Status = Failed
+			}
 			if c.Status == Failed {
 				status = http.StatusServiceUnavailable
 			}
