@@ -12,7 +12,9 @@ PACKAGES := ./...
 PREFIX   ?= /usr/local
 # Not in scripts/tools/go.mod, because it brings hundreds of modules along.
 GOLANGCI := v2.15.0
-HELM     := v4.3.2
+# From conda-forge, because helm takes minutes to compile. HELM=helm uses the one on the PATH.
+HELM_VERSION := 4.2.0
+HELM     ?= $(CURDIR)/.bin/helm-$(HELM_VERSION)/bin/helm
 # How long each fuzz target runs, and how many faults each crash test causes.
 FUZZTIME ?= 10s
 ROUNDS   ?= 50
@@ -41,14 +43,12 @@ uninstall: ## remove what `make install` installed; data stays
 packages: build ## build archives, .deb, .rpm, container images and the Helm chart into dist/
 	VERSION=$(VERSION) COMMIT=$(COMMIT) deploy/packages.sh
 
-chart: .bin/helm-$(HELM) ## check the Helm chart with helm itself
-	$< lint --strict deploy/helm/balsa
-	$< template balsa deploy/helm/balsa >/dev/null
-	$< template balsa deploy/helm/balsa --set joined=2,settings.secure=true,storage.className=fast >/dev/null
+chart: build $(filter $(CURDIR)/.bin/%,$(HELM)) ## render the Helm chart and check it (needs micromamba, or HELM=helm)
+	$(HELM) lint --strict deploy/helm/balsa
+	HELM=$(HELM) BALSA_BINARY=$(CURDIR)/bin/balsa go test -tags chart -count 1 ./test/deploy
 
-.bin/helm-$(HELM):
-	CGO_ENABLED=0 GOBIN=$(CURDIR)/.bin go install helm.sh/helm/v4/cmd/helm@$(HELM)
-	mv .bin/helm $@
+$(CURDIR)/.bin/helm-$(HELM_VERSION)/bin/helm:
+	micromamba create -qy -p $(CURDIR)/.bin/helm-$(HELM_VERSION) -c conda-forge kubernetes-helm=$(HELM_VERSION)
 
 packages-test: ## install each package in a throwaway copy of this machine and use it (needs root)
 	deploy/test.sh
@@ -72,7 +72,7 @@ lint: ## check format, vet, staticcheck, the shell scripts; the tools are pinned
 	@unformatted=$$($(TOOL) gofumpt -l $$(git ls-files -co --exclude-standard '*.go')); \
 		if [ -n "$$unformatted" ]; then echo "not formatted, run 'make fmt':"; echo "$$unformatted"; exit 1; fi
 	go vet $(PACKAGES)
-	go vet -tags compat,crash,suites,eos,queue,programs,hurt ./test/...
+	go vet -tags chart,compat,crash,suites,eos,queue,programs,hurt ./test/...
 	go mod tidy -diff
 	$(TOOL) staticcheck -checks inherit,-ST1005 $(PACKAGES) # ST1005: errors that Kafka clients show are sentences
 	go test ./test/arch

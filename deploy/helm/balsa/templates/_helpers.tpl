@@ -26,3 +26,24 @@ helm.sh/chart: {{ printf "balsa-%s" .Chart.Version | replace "+" "-" }}
 {{- if $id }},{{ end }}{{ if $.ids }}{{ $id }}@{{ end }}{{ $.root.Release.Name }}-{{ $id }}.{{ $domain }}:9192
 {{- end -}}
 {{- end }}
+
+{{- /* The set of nodes that this upgrade restarts: "nodes" or "joined". */ -}}
+{{- define "balsa.restart" -}}
+{{- $set := .Values.restart | default "nodes" -}}
+{{- if not (has $set (list "nodes" "joined")) }}{{ fail (printf "restart: %v: must be nodes or joined" $set) }}{{ end -}}
+{{- if .Values.joined }}{{ $set }}{{ else }}nodes{{ end -}}
+{{- end }}
+
+{{- /* The port for clients of SQS; empty if they are not served. */ -}}
+{{- define "balsa.sqsPort" -}}
+{{- get (.Values.settings | default dict) "sqs-listen" | toString | regexFind ":[0-9]+$" | trimPrefix ":" -}}
+{{- end }}
+
+{{- /* The ports of both services for clients and administrators. */ -}}
+{{- define "balsa.ports" -}}
+- {name: kafka, port: 9092, targetPort: kafka}
+- {name: admin, port: 9292, targetPort: admin}
+{{- with include "balsa.sqsPort" . }}
+- {name: sqs, port: {{ . }}, targetPort: sqs}
+{{- end }}
+{{- end }}

@@ -6,5 +6,6 @@ metadata:
 data:
   balsa.conf: |
     {{- range $name, $value := .Values.settings }}
-    {{ $name }}: {{ $value | toString | quote }}
+    {{- /* JSON is YAML, and keeps lists, maps and large numbers as they are. */}}
+    {{ $name }}: {{ toJson $value }}
     {{- end }}

@@ -1,8 +1,8 @@
 {{- /* Two sets, because nodes that join a cluster start with other flags than those that begin it. "host" is where they
 listen for one another. The name of a new pod may not be in DNS yet, so it is empty except for nodes that join: the
 others learn their address from it. */ -}}
-{{- $begin := dict "name" .Release.Name "first" 0 "nodes" .Values.nodes "host" "" "peers" (printf "--peers=%s" (include "balsa.peers" (dict "root" . "ids" true))) }}
-{{- $join := dict "name" (printf "%s-joined" .Release.Name) "first" .Values.nodes "nodes" .Values.joined "host" (printf "$(POD).%s" (include "balsa.domain" .)) "peers" (printf "--join=%s" (include "balsa.peers" (dict "root" .))) }}
+{{- $begin := dict "role" "nodes" "name" .Release.Name "first" 0 "nodes" .Values.nodes "host" "" "peers" (printf "--peers=%s" (include "balsa.peers" (dict "root" . "ids" true))) }}
+{{- $join := dict "role" "joined" "name" (printf "%s-joined" .Release.Name) "first" .Values.nodes "nodes" .Values.joined "host" (printf "$(POD).%s" (include "balsa.domain" .)) "peers" (printf "--join=%s" (include "balsa.peers" (dict "root" .))) }}
 {{- range $set := list $begin $join }}
 {{- if $set.nodes }}
 ---
@@ -20,6 +20,13 @@ spec:
   serviceName: {{ $.Release.Name }}-nodes
   # A node is ready only when a majority runs, so none may wait for the one before it.
   podManagementPolicy: Parallel
+  # Each set restarts one pod at a time, but two sets would restart two. So an upgrade holds one set back.
+  updateStrategy:
+    type: RollingUpdate
+    rollingUpdate:
+      partition: {{ if eq $set.role (include "balsa.restart" $) }}0{{ else }}{{ add $set.first $set.nodes }}{{ end }}
+  # The other nodes need a moment to learn that a node has caught up.
+  minReadySeconds: 5
   selector:
     matchLabels:
       {{- include "balsa.selector" $ | nindent 6 }}
@@ -67,9 +74,8 @@ spec:
           valueFrom: {fieldRef: {fieldPath: metadata.name}}
         - name: BALSA_NODE_ID
           valueFrom: {fieldRef: {fieldPath: "metadata.labels['apps.kubernetes.io/pod-index']"}}
-        {{- with $.Values.joinToken }}
-        - {name: BALSA_JOIN_TOKEN, value: {{ quote . }}}
-        {{- end }}
+        - name: BALSA_JOIN_TOKEN
+          valueFrom: {secretKeyRef: {name: {{ $.Release.Name }}-join, key: token, optional: true}}
         {{- with $.Values.env }}
         {{- toYaml . | nindent 8 }}
         {{- end }}
@@ -77,6 +83,17 @@ spec:
         - {name: kafka, containerPort: 9092}
         - {name: peers, containerPort: 9192}
         - {name: admin, containerPort: 9292}
+        {{- with include "balsa.sqsPort" $ }}
+        - {name: sqs, containerPort: {{ . }}}
+        {{- end }}
+        {{- if ne (toString $.Values.awaitReplicas) "false" }}
+        # An upgrade goes on when this node has caught up. A restart would not shorten that, so it may take a week.
+        startupProbe:
+          exec: {command: [balsa, ready, --caught-up, "--admin-listen=:9292"]}
+          periodSeconds: 5
+          timeoutSeconds: 6
+          failureThreshold: 120960
+        {{- end }}
         # The command finds out whether the port speaks TLS, which an httpGet probe must be told.
         readinessProbe:
           exec: {command: [balsa, ready, "--admin-listen=:9292"]}

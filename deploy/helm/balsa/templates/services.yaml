@@ -7,7 +7,7 @@ metadata:
 spec:
   selector: {{- include "balsa.selector" . | nindent 4 }}
   ports:
-  - {name: kafka, port: 9092, targetPort: kafka}
+  {{- include "balsa.ports" . | nindent 2 }}
 ---
 # Gives each node an address of its own.
 apiVersion: v1
@@ -21,5 +21,5 @@ spec:
   publishNotReadyAddresses: true
   selector: {{- include "balsa.selector" . | nindent 4 }}
   ports:
-  - {name: kafka, port: 9092, targetPort: kafka}
+  {{- include "balsa.ports" . | nindent 2 }}
   - {name: peers, port: 9192, targetPort: peers}
