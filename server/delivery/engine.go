@@ -59,6 +59,7 @@ type Engine struct {
 	waiting    waitingFetches
 	expiry     expiry // used by Expire only
 	verdicts   verdicts
+	leaps      leaps
 
 	// life ends when the replica closes. background counts the goroutines that then stop.
 	life       context.Context //nolint:containedctx // it is the replica's
@@ -94,6 +95,7 @@ func (e *Engine) Close() {
 // request after a change of leadership or a failed proposal: the ends of locks, dead letters, and
 // fetches that missed their records. Call Tick every few seconds, on followers too.
 func (e *Engine) Tick() {
+	e.leaps.until(e.Now())
 	groups := e.replicated.ids()
 	e.mu.Lock()
 	defer e.mu.Unlock()
@@ -140,7 +142,9 @@ func (e *Engine) update(group string) (*sharePartition, error) {
 	if s == nil {
 		s = &sharePartition{group: group}
 	}
-	if s.forgetSettled(); s.leader == nil {
+	s.forgetSettled()
+	restored := s.leader == nil
+	if restored {
 		if err := e.restore(s); err != nil {
 			return nil, err
 		}
@@ -159,15 +163,18 @@ func (e *Engine) update(group string) (*sharePartition, error) {
 			return nil, err
 		}
 	}
-	if next := s.leader.NextDeadline(); next != 0 && next <= e.Now().UnixMilli() {
-		e.endDue(s)
+	now := e.Now()
+	if e.followClock(s, now); restored {
+		e.boundDeadlines(s, now)
+	}
+	if next := s.leader.NextDeadline(); next != 0 && next <= now.UnixMilli() {
+		e.endDue(s, now.UnixMilli())
 	}
 	return s, nil
 }
 
 // endDue ends the locks and delays whose time is over. The caller holds e.mu.
-func (e *Engine) endDue(s *sharePartition) {
-	now := e.Now().UnixMilli()
+func (e *Engine) endDue(s *sharePartition, now int64) {
 	if e.proposeAll(s, func() share.Change { return s.leader.Tick(now, s.policy) }) {
 		e.waiting.forgetHandOffs(s.group)
 		e.waiting.onAvailable(s.group)
@@ -188,7 +195,7 @@ func (e *Engine) setTimer(s *sharePartition) {
 		return
 	}
 	// At least 1 ms: the deadline is in whole milliseconds, and the clock may be a fraction before
-	// it.
+	// it. The timer does not notice if the clock is set, but Tick does.
 	wait := max(time.UnixMilli(next).Sub(e.Now()), time.Millisecond)
 	s.timer = time.AfterFunc(wait, func() { e.timerFired(s) })
 }

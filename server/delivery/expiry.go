@@ -35,8 +35,9 @@ type ExpireArgs struct {
 
 // Expire makes all share groups give up the records of a queue that are below Excess, or that have
 // been available since before Oldest. It returns the offset below which the partition can delete
-// records. A group first writes its dead letters, so later calls return higher offsets. Expire does
-// not wait for a group whose verdict says so. Only one goroutine may call it.
+// records. A group first writes its dead letters, and its members keep the records that they hold.
+// So later calls return higher offsets. Expire does not wait for a group whose verdict says so.
+// Only one goroutine may call it.
 func (e *Engine) Expire(a ExpireArgs) log.Offset {
 	term, err := e.Log.Leadership()
 	if err != nil {
@@ -102,7 +103,7 @@ func (e *Engine) giveUpBelow(groups []string, to log.Offset, delayed []share.Rec
 				readable = min(readable, s.leader.End()) // unwanted records need none either
 			}
 			e.proposeAll(s, func() share.Change { return s.leader.ExpireBelow(readable, s.policy, delayed...) })
-			e.wakeNextFetch(s) // locks may have ended
+			e.wakeNextFetch(s) // later records of a key may be free
 		}
 		e.mu.Unlock()
 	}

@@ -65,7 +65,11 @@ func (r *replicatedState) apply(e *entry, logStart log.Offset) {
 
 // create gives a group a new state. The caller holds r.mu.
 func (r *replicatedState) create(e *entry, logStart log.Offset) {
-	s := share.New(max(e.start, logStart))
+	s := r.groups[e.group]
+	if s == nil {
+		s = share.New(0)
+	}
+	s.SetStart(max(e.start, logStart))
 	s.SetEpoch(e.epoch)
 	r.groups[e.group] = s
 }

@@ -30,16 +30,18 @@ const delayPrefix = "balsa.de"
 
 // readSpan is a range of offsets to read, and what to look for there.
 type readSpan struct {
-	from, to     log.Offset
-	committed    bool           // leave out records of aborted transactions
-	keys         bool           // find the keys of records
-	delays       bool           // find the delays of records
-	delay        int64          // of records that ask for none, in ms
-	maxDeliverAt int64          // the latest end of a delay, in ms since 1970
-	limit        int            // records that may be acquired, to leave some for other fetches; 0: no limit
-	filter       *filter.Policy // leave out records that it does not match; nil: none
-	effort       *effort        // limits the comparisons with filter
-	unread       log.Offset     // filter applies to records from here on
+	from, to  log.Offset
+	committed bool           // leave out records of aborted transactions
+	keys      bool           // find the keys of records
+	delays    bool           // find the delays of records
+	delay     int64          // of records that ask for none, in ms
+	onlyDates bool           // ignore delays that count from the receipt of a record
+	now       int64          // in ms since 1970; delays end at most maxLock later
+	leaps     []leap         // of the clock, until now
+	limit     int            // records that may be acquired, to leave some for other fetches; 0: no limit
+	filter    *filter.Policy // leave out records that it does not match; nil: none
+	effort    *effort        // limits the comparisons with filter
+	unread    log.Offset     // filter applies to records from here on
 }
 
 func (s *readSpan) empty() bool { return s.from >= s.to }
@@ -47,7 +49,8 @@ func (s *readSpan) empty() bool { return s.from >= s.to }
 // findDelays makes s find the delays of records, if the topic is a queue.
 func (e *Engine) findDelays(s readSpan) readSpan {
 	if s.delays = e.IsQueue(); s.delays {
-		s.delay, s.maxDeliverAt = e.Delay().Milliseconds(), e.Now().Add(maxLock).UnixMilli()
+		now := e.Now()
+		s.delay, s.now, s.leaps = e.Delay().Milliseconds(), now.UnixMilli(), e.leaps.until(now)
 	}
 	return s
 }
@@ -165,8 +168,8 @@ func mayDelay(b batch.Batch, h *batch.Header) bool {
 // parseRecords returns the offset of each record in a batch that span wants, with its key and delay
 // if span asks for them. h is the header of b. It stops when span.effort is spent.
 func parseRecords(b batch.Batch, h *batch.Header, span readSpan) ([]share.Record, error) {
-	received := h.MaxTimestamp // in a queue, the broker writes the time of receipt there
-	out := []share.Record{}    // not nil, which would mean that every offset has a record
+	received := span.receivedAt(h.MaxTimestamp) // in a queue, the broker writes the time of receipt there
+	out := []share.Record{}                     // not nil, which would mean that every offset has a record
 	r := b.RecordsBehind(h, batch.DefaultMaxInflate)
 	defer r.Close()
 	for !span.effort.isSpent() && r.Next() {
@@ -178,8 +181,8 @@ func parseRecords(b batch.Batch, h *batch.Header, span readSpan) ([]share.Record
 		if span.keys && rec.Key != nil {
 			found.Key = keyHash(rec.Key)
 		}
-		if span.delays {
-			found.DeliverAt = min(deliverAt(&rec, received, span.delay), span.maxDeliverAt)
+		if span.delays && (!span.onlyDates || hasDate(&rec)) {
+			found.DeliverAt = min(deliverAt(&rec, received, span.delay), span.now+maxLock.Milliseconds())
 		}
 		out = append(out, found)
 	}
@@ -197,6 +200,10 @@ var keySeed = maphash.MakeSeed()
 
 // keyHash returns a hash of a key. It is never 0, which means "no key".
 func keyHash(key []byte) uint64 { return max(maphash.Bytes(keySeed, key), 1) }
+
+func hasDate(rec *batch.Record) bool {
+	return slices.ContainsFunc(rec.Headers, func(h batch.RecordHeader) bool { return string(h.Key) == DeliverAtHeader })
+}
 
 // deliverAt returns the time at which a record becomes available, in ms since 1970, or 0 if it has
 // no delay. received is the time at which the broker received it. delay is the delay of records

@@ -7,6 +7,7 @@ import (
 
 	"github.com/twmb/franz-go/pkg/kerr"
 
+	"balsa/internal/timers"
 	"balsa/server/filter"
 	"balsa/server/share"
 )
@@ -39,6 +40,7 @@ type sharePartition struct {
 	inFlight []Proposal         // in order; the first ones may have settled
 	snapshot Proposal           // the last opSnapshot; nil: none
 
+	steps              timers.Steps
 	timer              *time.Timer
 	timerAt            int64  // when it fires, in ms since 1970; 0: it is not set
 	writingDeadLetters bool   // a goroutine writes them
@@ -77,6 +79,7 @@ func (s *sharePartition) configure(version uint64, c GroupConfig) error {
 	s.configured, s.configVersion, s.config, s.policy = true, version, c, c.Policy
 	s.policy.MaxWindow, s.policy.MaxRuns = maxWindow, maxWindowRuns
 	s.policy.DeadLetters = c.DeadLetterTopic != ""
+	s.leader.ExpireBelow(0, s.policy) // no record is overdue, because retention.ms may have grown
 	return nil
 }
 

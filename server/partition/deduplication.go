@@ -5,9 +5,11 @@ import (
 	"encoding/binary"
 	"errors"
 	"fmt"
+	"time"
 
 	"github.com/twmb/franz-go/pkg/kerr"
 
+	"balsa/internal/timers"
 	"balsa/log"
 	"balsa/log/batch"
 	"balsa/raft"
@@ -29,6 +31,7 @@ type deduplication struct {
 	cancel   context.CancelFunc
 
 	// The fields below belong to readIDs until read is closed. Then Partition.mu guards them.
+	steps    timers.Steps
 	recent   recentIDs              // of committed records
 	inFlight []proposedIDs          // of batches that are not yet in recent, oldest first
 	proposed map[recordID]recordRef // the records in inFlight
@@ -138,9 +141,18 @@ func (p *Partition) expireIDs() {
 	select {
 	case <-p.ids.read:
 		p.ids.settle()
-		p.ids.recent.expire(p.now().UnixMilli())
+		p.ids.expire(p.now())
 	default:
 	}
+}
+
+// expire forgets the ids that are older than the window. If the clock was set, the others keep their
+// age. The caller holds Partition.mu.
+func (d *deduplication) expire(now time.Time) {
+	if step := d.steps.Next(now); step != 0 {
+		d.recent.shift(step.Milliseconds())
+	}
+	d.recent.expire(now.UnixMilli())
 }
 
 // awaitIDReaders waits for the goroutines of beginReading. The partition's life has ended.
@@ -236,7 +248,7 @@ func (d *deduplication) learn(b batch.Batch, h *batch.Header, from log.Offset) e
 // acknowledged, so that the next leader finds their ids: the first record of the window.
 func (p *Partition) keptForIDs() log.Offset {
 	window := milliseconds(p.config.Load().DeduplicationWindowMs)
-	return max(p.receivedBefore(p.now().Add(-window).UnixMilli()), p.logStartOffset())
+	return max(p.receivedBefore(p.delivery.Ago(window)), p.logStartOffset())
 }
 
 // withoutKept returns how much of the records below an offset may be deleted.

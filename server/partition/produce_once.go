@@ -71,7 +71,7 @@ func (p *Partition) produceNew(d *deduplication, b batch.Batch, h batch.Header, 
 		return nil, nil, fmt.Errorf("%w: the leadership or the topic's configuration has changed meanwhile", kerr.NotLeaderForPartition)
 	}
 	d.settle()
-	d.recent.expire(p.now().UnixMilli())
+	d.expire(p.now())
 	var found repetitions
 	if !rules.repeat {
 		if found, original = d.find(ids, p.logStartOffset(), h.MaxTimestamp); original != nil {

@@ -86,8 +86,8 @@ func (p *Partition) proposeStart(g *raft.Group, epoch log.Epoch, to log.Offset) 
 
 // ExpireQueue removes old records from a queue with cleanup.policy=ack,delete: records that have
 // been available for longer than retention.ms, and those beyond retention.bytes. Every share group
-// gives them up. They are deleted after their dead letters were written. Only one goroutine may
-// call it.
+// gives them up, unless a member holds them. They are deleted after their dead letters were written.
+// Only one goroutine may call it.
 func (p *Partition) ExpireQueue() {
 	g, l, err := p.leader(-1)
 	c := p.config.Load()
@@ -97,7 +97,7 @@ func (p *Partition) ExpireQueue() {
 	excess := p.plog.RetentionPoint(-1, c.RetentionBytes, p.highWatermark(), p.now())
 	args := delivery.ExpireArgs{Excess: max(excess, p.logStartOffset())}
 	if c.RetentionMs >= 0 {
-		args.Oldest = p.now().Add(-milliseconds(c.RetentionMs)).UnixMilli()
+		args.Oldest = p.delivery.Ago(milliseconds(c.RetentionMs))
 		args.Old = p.receivedBefore(args.Oldest)
 	}
 	p.proposeStart(g, l.Epoch, p.withoutKept(p.delivery.Expire(args)))

@@ -109,6 +109,17 @@ func (r *recentIDs) expire(now int64) {
 	r.drop(func(p idPart) bool { return now-p.newest >= r.window })
 }
 
+// shift adds ms to the times of all records.
+func (r *recentIDs) shift(ms int64) {
+	for i := range r.parts {
+		part := &r.parts[i]
+		part.first, part.newest = part.first+ms, part.newest+ms
+		for id, s := range part.ids {
+			part.ids[id] = storedRecord{s.offset, s.time + ms}
+		}
+	}
+}
+
 // clear forgets all ids.
 func (r *recentIDs) clear() { r.drop(func(idPart) bool { return true }) }
 

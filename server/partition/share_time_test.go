@@ -7,6 +7,7 @@ import (
 
 	"balsa/log/batch"
 	"balsa/server/delivery"
+	"balsa/server/share"
 )
 
 // A delay counts from the broker's receipt of the record. The producer's clock may be wrong, and
@@ -66,6 +67,7 @@ func TestQueueExpiresByTheBrokersClock(t *testing.T) {
 	if o, err := f.partition().ListOffset(MaxTimestamp, -1, false); err != nil || o.Offset != 0 || o.Timestamp != now {
 		t.Errorf("the latest time: %+v, %v", o, err)
 	}
+	f.must(f.acknowledge("m", share.Release, 0, 2))
 	f.advance(time.Millisecond)
 	f.partition().ExpireQueue()
 	f.wantStart(3)
@@ -90,6 +92,7 @@ func TestQueueExpiryCountsFromTheEndOfADelay(t *testing.T) {
 		f.advance(time.Minute + 59*time.Second)
 		f.partition().ExpireQueue()
 		f.want("it has its minute", f.receive("m", 9), "delayed/1")
+		f.must(f.acknowledge("m", share.Release, 1, 1))
 		f.advance(2 * time.Second)
 		f.partition().ExpireQueue()
 		f.wantStart(3)

@@ -53,11 +53,14 @@ type AcknowledgeArgs struct {
 // changes nothing, with two exceptions. They cannot be renewed, because the member must not believe
 // that it still holds a record that another member has accepted. And a detached member can neither
 // release nor reject them, because it would report a message as returned that never comes again.
+// Unlike in Kafka, a record that was given up lately can be neither accepted nor released: the
+// member must learn that its work came too late.
 //
 // An acknowledgement with a Delivery is refused once the record has been delivered again. Until then
 // it can accept a record whose lock has ended, because no other member has seen it since. In an
 // ordered group it cannot: there a member learns that it no longer has the key for itself, as in
-// SQS. To accept an accepted record again succeeds and changes nothing.
+// SQS. Nor can it accept a record that a reset has brought back, because the count may be that of a
+// delivery before the reset. To accept an accepted record again succeeds and changes nothing.
 func (l *Leader) Acknowledge(args AcknowledgeArgs) (Change, error) {
 	d := decision{Leader: l}
 	for i, ack := range args.Acks {
@@ -124,6 +127,9 @@ func (d *decision) holds(args AcknowledgeArgs, ack Ack) error {
 			break
 		}
 	}
+	if o, found := d.p.past.refuses(ack, d.p.start); found {
+		return fmt.Errorf("%w: offset %d was given up before", ErrInvalidRecordState, o)
+	}
 	if ack.Last < d.p.start {
 		return nil
 	}
@@ -134,7 +140,7 @@ func (d *decision) holds(args AcknowledgeArgs, ack Ack) error {
 		if r.First > ack.Last {
 			break
 		}
-		if !args.permits(ack, r) {
+		if !args.permits(ack, r, max(r.First, ack.First) < d.p.past.repeatedBelow) {
 			return fmt.Errorf("%w: the member does not hold offset %d", ErrInvalidRecordState, max(r.First, ack.First))
 		}
 	}
@@ -142,7 +148,8 @@ func (d *decision) holds(args AcknowledgeArgs, ack Ack) error {
 }
 
 // permits reports whether the member may acknowledge records that are in the state of r.
-func (args AcknowledgeArgs) permits(ack Ack, r Run) bool {
+// repeated says that they may have been delivered before a reset.
+func (args AcknowledgeArgs) permits(ack Ack, r Run, repeated bool) bool {
 	holds := r.State == Acquired && r.Member == args.Member
 	if ack.Delivery == 0 {
 		return holds && r.Until > args.Now
@@ -156,7 +163,7 @@ func (args AcknowledgeArgs) permits(ack Ack, r Run) bool {
 	case holds && r.Until > args.Now:
 		return true
 	}
-	return accepts && !args.Policy.Ordered && (holds || r.State == Available)
+	return accepts && !args.Policy.Ordered && (holds || r.State == Available && !repeated)
 }
 
 func (d *decision) acknowledge(args AcknowledgeArgs, first, last Offset, t AckType) {
@@ -182,6 +189,6 @@ func (d *decision) acknowledge(args AcknowledgeArgs, first, last Offset, t AckTy
 		case Renew:
 			r.Until = args.Now + orDefault(args.LockMs, args.Policy.LockMs)
 		}
-		d.set(r.normalized())
+		d.setReleased(r.normalized(), args.Policy)
 	}
 }

@@ -23,7 +23,7 @@
 //	Acquire                from Available to Acquired, until the lock ends
 //	Acknowledge            from Acquired to Acknowledged; or it is released, or given up
 //	Tick, ReleaseMember    from Acquired: released, because the lock or the session has ended
-//	ExpireBelow            from any undecided state: given up at the end of its retention
+//	ExpireBelow            from Available: given up at the end of its retention
 //	DeadLettersWritten     from Archiving to Archived
 //
 // A released record is Available again (Run.released). At the delivery limit it is given up: it
@@ -44,8 +44,7 @@
 //
 // Times are in milliseconds since 1970. Locks and delays end in Tick only. After the end of its
 // lock, a record can at most be accepted (Leader.Acknowledge). Other members get it only after the
-// host has called Tick. A clock that jumps makes locks and delays longer or shorter and does no
-// other harm.
+// host has called Tick. If the clock is set, the host calls Reschedule.
 //
 // The package reads no clock, starts no goroutine and does no I/O. No type is safe for concurrent
 // use, but a Clone is independent of its original. Policy limits the acquired records and the size

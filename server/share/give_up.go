@@ -46,19 +46,26 @@ func (l *Leader) DeadLettersWritten(runs []Run) Change {
 	return d.done()
 }
 
-// ExpireBelow gives up all undecided records below an offset because their retention is over. That
-// includes acquired records, and records beyond the window. Records in spared, which is in
-// ascending order, are kept. One call handles up to MaxChangeRuns runs: the host calls until the
-// Change is Empty.
+// ExpireBelow gives up the Available records below an offset because their retention is over. That
+// includes records beyond the window. Records in spared, which is in ascending order, are kept.
+// One call handles up to MaxChangeRuns runs: the host calls until the Change is Empty.
+//
+// Acquired records stay with their members, but are overdue until the next call: this Leader gives
+// them up if they are released.
 func (l *Leader) ExpireBelow(to Offset, policy Policy, spared ...Record) Change {
 	d := decision{Leader: l}
 	var expired []Run
+	l.overdue = nil
 	for r := range l.p.Runs(l.p.start) {
 		if r.First >= to || len(expired) >= MaxChangeRuns {
 			break
 		}
-		if r.undecided() {
-			expired = appendWithout(expired, r.withRange(r.First, min(r.Last, to-1)), spared)
+		switch r = r.withRange(r.First, min(r.Last, to-1)); r.State {
+		case Available:
+			expired = appendWithout(expired, r, spared)
+		case Acquired:
+			l.addOverdue(r, spared)
+		default:
 		}
 	}
 	for _, r := range expired {
@@ -66,6 +73,36 @@ func (l *Leader) ExpireBelow(to Offset, policy Policy, spared ...Record) Change 
 	}
 	d.expireUnseen(to, policy, spared, MaxChangeRuns-len(expired))
 	return d.done()
+}
+
+// addOverdue notes the records of an acquired run as overdue, except spared ones.
+func (l *Leader) addOverdue(r Run, spared []Record) {
+	for _, part := range appendWithout(nil, r, spared) {
+		if n := len(l.overdue); n > 0 && l.overdue[n-1].Last+1 == part.First {
+			l.overdue[n-1].Last = part.Last
+		} else {
+			l.overdue = append(l.overdue, Range{part.First, part.Last})
+		}
+	}
+}
+
+// setReleased is set for a run that a member no longer holds. It gives up the overdue records of an
+// Available run. Otherwise a record that always fails could be in flight at each ExpireBelow.
+func (d *decision) setReleased(r Run, policy Policy) {
+	i, _ := slices.BinarySearchFunc(d.overdue, r.First, func(o Range, first Offset) int { return cmp.Compare(o.Last, first) })
+	for _, o := range d.overdue[i:] {
+		if r.State != Available || o.First > r.Last {
+			break
+		}
+		if r.First < o.First {
+			d.set(r.withRange(r.First, o.First-1))
+		}
+		d.set(r.withRange(max(r.First, o.First), min(r.Last, o.Last)).givenUp(policy, Expired))
+		r.First = o.Last + 1
+	}
+	if r.First <= r.Last {
+		d.set(r)
+	}
 }
 
 // expireUnseen does the work of ExpireBelow for records beyond the window, up to limit runs. Spared

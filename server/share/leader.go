@@ -3,8 +3,9 @@ package share
 // Leader decides for one share partition. Its own copy of the Partition includes every Change that
 // it has returned, so it is ahead of the replicated one. See the package comment.
 type Leader struct {
-	p     *Partition
-	index *index
+	p       *Partition
+	index   *index
+	overdue []Range // ascending; see ExpireBelow
 }
 
 // NewLeader starts from a Clone of the replicated Partition. It takes time proportional to the
@@ -137,6 +138,7 @@ func (d *decision) learnHole(first, last Offset) {
 // SetStart resets the window for an administrator (AlterShareGroupOffsets).
 func (l *Leader) SetStart(to Offset) Change {
 	c := Change{Reset: true, Start: to}
+	l.overdue = nil
 	l.p.Apply(c)
 	return c
 }

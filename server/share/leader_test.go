@@ -1,6 +1,9 @@
 package share
 
-import "testing"
+import (
+	"errors"
+	"testing"
+)
 
 // TestMaxChangeRuns: Changes whose size no request limits have at most MaxChangeRuns runs, and the
 // next call continues with the rest.
@@ -11,13 +14,17 @@ func TestMaxChangeRuns(t *testing.T) {
 		"ReleaseMember": func(l *Leader) Change { return l.ReleaseMember("m", Policy{}) },
 		"ExpireBelow":   func(l *Leader) Change { return l.ExpireBelow(1<<20, Policy{}) },
 	} {
-		l := NewLeader(scatter(2*MaxChangeRuns+2, held)) // one more than the bound
+		run := held
+		if name == "ExpireBelow" {
+			run = Run{DeliveryCount: 1}
+		}
+		l := NewLeader(scatter(2*MaxChangeRuns+2, run)) // one more than the bound
 		first, second, third := op(l), op(l), op(l)
 		if len(first.Runs) != MaxChangeRuns || len(second.Runs) == 0 || len(second.Runs) > 2 || !third.Empty() {
 			t.Errorf("%s: %d, %d and %d runs", name, len(first.Runs), len(second.Runs), len(third.Runs))
 		}
-		if n := l.Counts().Acquired; n != 0 {
-			t.Errorf("%s: %d are left", name, n)
+		if n := l.Counts(); n.Acquired != 0 || run != held && n.Available != 0 {
+			t.Errorf("%s: %+v are left", name, n)
 		}
 	}
 }
@@ -103,5 +110,34 @@ func TestMaxRuns(t *testing.T) {
 	decide(0, Accept)
 	if acquire(1) != 1 || next < 9 {
 		t.Error("it does not go on")
+	}
+}
+
+// The counts of deliveries begin anew at a reset, so a late acknowledgement may have an earlier one.
+func TestLateAcceptAfterAReset(t *testing.T) {
+	l, policy := NewLeader(New(0)), Policy{LockMs: 10, MaxLocks: 9}
+	deliver := func(member string) {
+		l.Acquire(AcquireArgs{Member: member, Policy: policy, MaxRecords: 1, Batches: []Batch{{}}})
+		l.Tick(10, policy)
+	}
+	deliver("before")
+	l.SetStart(0)
+	deliver("after")
+	_, err := l.Acknowledge(AcknowledgeArgs{Member: "before", Now: 10, Policy: policy, Acks: []Ack{{Types: []AckType{Accept}, Delivery: 1}}})
+	if !errors.Is(err, ErrInvalidRecordState) || l.Counts().Available != 1 {
+		t.Errorf("%v, %+v", err, l.Counts())
+	}
+}
+
+func TestPastIsBounded(t *testing.T) {
+	p := New(0)
+	for o := range Offset(maxGivenUp + 1) {
+		p.Apply(Change{Runs: []Run{{First: o, Last: o, DeliveryCount: 1}, {First: o, Last: o, State: Archived}}})
+	}
+	for o, refused := range map[Offset]bool{0: false, 1: true, maxGivenUp: true} {
+		_, err := NewLeader(p).Acknowledge(AcknowledgeArgs{Acks: []Ack{{First: o, Last: o, Types: []AckType{Accept}}}})
+		if (err != nil) != refused {
+			t.Errorf("offset %d: %v", o, err)
+		}
 	}
 }

@@ -24,6 +24,8 @@ type rec struct {
 	known bool // the leader knows the key
 	key   uint64
 
+	overdue bool // it was acquired when it expired
+
 	last  *handover // the latest delivery that counts
 	first uint32
 }
@@ -71,6 +73,9 @@ func (r *rec) release(p Policy, until int64) {
 		return
 	}
 	r.state, r.until, r.member = Available, until, ""
+	if r.overdue {
+		r.giveUp(p, Expired)
+	}
 }
 
 func (m *model) pass() {
@@ -94,6 +99,12 @@ func (m *model) advanceStart(to Offset) {
 func (m *model) forgetKeys() {
 	for i := range m.recs {
 		m.recs[i].known, m.recs[i].key = false, 0
+	}
+}
+
+func (m *model) forgetOverdue() {
+	for i := range m.recs {
+		m.recs[i].overdue = false
 	}
 }
 
@@ -355,7 +366,8 @@ func (a *modelAcquire) take(b Batch, o Offset, count int16) {
 	a.stopped = a.taken >= a.cap || a.counts().Acquired >= int64(p.MaxLocks)
 }
 
-func (m *model) acknowledge(args AcknowledgeArgs) error {
+// acknowledge gets the leader's past, because restarts decide how much of it a leader knows.
+func (m *model) acknowledge(args AcknowledgeArgs, known past) error {
 	last := Offset(-1)
 	for _, ack := range args.Acks {
 		if ack.First < 0 || ack.Last < ack.First || len(ack.Types) != 1 && len(ack.Types) != int(ack.Last-ack.First)+1 {
@@ -374,8 +386,9 @@ func (m *model) acknowledge(args AcknowledgeArgs) error {
 		}
 		last = ack.Last
 		for o := ack.First; o <= ack.Last && o < m.start; o++ {
+			givenUp := slices.ContainsFunc(known.givenUp, func(r Range) bool { return r.First <= o && o <= r.Last })
 			switch t := ack.typeOf(o); {
-			case t == Renew, Detached(args.Member) && (t == Release || t == Reject):
+			case givenUp && (t == Accept || t == Release), t == Renew, Detached(args.Member) && (t == Release || t == Reject):
 				return ErrInvalidRecordState
 			}
 		}
@@ -383,7 +396,7 @@ func (m *model) acknowledge(args AcknowledgeArgs) error {
 			return ErrInvalidRequest
 		}
 		for o := max(ack.First, m.start); o <= ack.Last; o++ {
-			if !m.permits(args, ack, m.at(o)) {
+			if !m.permits(args, ack, m.at(o), o < known.repeatedBelow) {
 				return ErrInvalidRecordState
 			}
 		}
@@ -397,7 +410,7 @@ func (m *model) acknowledge(args AcknowledgeArgs) error {
 	return nil
 }
 
-func (m *model) permits(args AcknowledgeArgs, ack Ack, r *rec) bool {
+func (m *model) permits(args AcknowledgeArgs, ack Ack, r *rec, repeated bool) bool {
 	mine := r.state == Acquired && r.member == args.Member && (ack.Delivery == 0 || ack.Delivery == r.count)
 	if mine && r.until > args.Now {
 		return true
@@ -405,7 +418,7 @@ func (m *model) permits(args AcknowledgeArgs, ack Ack, r *rec) bool {
 	if ack.Delivery == 0 || len(ack.Types) != 1 || ack.Types[0] != Accept {
 		return false
 	}
-	late := mine || r.state == Available && r.count == ack.Delivery
+	late := mine || r.state == Available && r.count == ack.Delivery && !repeated
 	return r.state == Acknowledged || late && !args.Policy.Ordered
 }
 
@@ -429,6 +442,9 @@ func (m *model) acknowledgeOne(args AcknowledgeArgs, r *rec, t AckType) {
 		r.state, r.until, r.member, r.count, r.last = Available, 0, "", r.count-1, r.last.before
 		if r.count == 0 {
 			r.first = 0
+		}
+		if r.overdue {
+			r.giveUp(args.Policy, Expired)
 		}
 	case Reject:
 		r.giveUp(args.Policy, Rejected)
@@ -462,6 +478,7 @@ func (m *model) releaseMember(member string, p Policy) {
 }
 
 func (m *model) expireBelow(to Offset, p Policy, spared ...Record) {
+	m.forgetOverdue()
 	lives := map[Offset]Record{}
 	for _, r := range spared {
 		lives[r.Offset] = r
@@ -474,8 +491,10 @@ func (m *model) expireBelow(to Offset, p Policy, spared ...Record) {
 		if _, spared := lives[o]; spared {
 			continue
 		}
-		if r := m.at(o); r.undecided() {
+		if r := m.at(o); r.state == Available {
 			r.giveUp(p, Expired)
+		} else {
+			r.overdue = r.state == Acquired
 		}
 	}
 	m.pass()

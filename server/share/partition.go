@@ -22,6 +22,7 @@ type Partition struct {
 	index      *index // of a Leader's copy; nil on replicas
 	replaced   []Run  // reused by place
 	epoch      Epoch
+	past       past
 }
 
 func byFirst(a, b Run) bool { return a.First < b.First }
@@ -53,7 +54,7 @@ func (p *Partition) Size() int { return p.runs.Len() * runBytes }
 // Clone returns an independent copy in constant time. Both copies share the data that neither has
 // changed since.
 func (p *Partition) Clone() *Partition {
-	return &Partition{start: p.start, end: p.end, runs: p.runs.Clone(), counts: p.counts, epoch: p.epoch}
+	return &Partition{start: p.start, end: p.end, runs: p.runs.Clone(), counts: p.counts, epoch: p.epoch, past: p.past.clone()}
 }
 
 // At returns the run of an offset; ok is false if the offset is outside the window.
@@ -117,6 +118,7 @@ func (p *Partition) Apply(c Change) {
 // SetStart empties the window and moves it to an offset, forwards or backwards.
 func (p *Partition) SetStart(to Offset) {
 	p.runs.Clear(false)
+	p.past = past{repeatedBelow: max(p.past.repeatedBelow, p.end)}
 	p.start, p.end, p.counts = to, to, Counts{}
 	if p.index != nil {
 		p.index.reset(to)
@@ -194,6 +196,7 @@ func (p *Partition) place(r Run) {
 	}
 	for _, old := range p.replaced {
 		p.removed(old)
+		p.past.placed(old, r)
 		if old.First != merged.First {
 			p.runs.Delete(old)
 		}

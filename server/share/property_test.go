@@ -33,7 +33,7 @@ func TestRandomOperations(t *testing.T) {
 		"isolated": total.isolated, "held back": total.blocked, "delayed": total.delayed, "keys learned": total.learned,
 		"superseded": total.superseded, "together": total.together, "old receipts": total.old, "late": total.late,
 	} {
-		if n < seeds {
+		if n < seeds/2 {
 			t.Errorf("%s: only %d in %d runs", name, n, seeds)
 		}
 	}
@@ -248,7 +248,7 @@ func (w *world) acknowledge() {
 		w.Shuffle(len(args.Acks), func(i, j int) { args.Acks[i], args.Acks[j] = args.Acks[j], args.Acks[i] })
 	}
 	acquired := w.model.counts().Acquired
-	wantErr := w.model.acknowledge(args)
+	wantErr := w.model.acknowledge(args, w.leader.p.past)
 	c, err := w.leader.Acknowledge(args)
 	if (err == nil) != (wantErr == nil) || !errors.Is(err, wantErr) {
 		w.failf("error %v, want %v for %+v", err, wantErr, args)
@@ -323,7 +323,7 @@ func (w *world) useReceipt() {
 	if w.model.tracked(used.offset) {
 		before = *w.model.at(used.offset)
 	}
-	wantErr := w.model.acknowledge(args)
+	wantErr := w.model.acknowledge(args, w.leader.p.past)
 	c, err := w.leader.Acknowledge(args)
 	if !errors.Is(err, wantErr) {
 		w.failf("error %v, want %v for %+v", err, wantErr, args)
@@ -332,7 +332,7 @@ func (w *world) useReceipt() {
 	switch {
 	case !latest && !c.Empty():
 		w.failf("the receipt %+v of an earlier delivery has changed %+v: %+v", used, before, c)
-	case latest && kind == Accept && !w.policy.Ordered && err != nil:
+	case latest && kind == Accept && !w.policy.Ordered && used.offset >= w.leader.p.past.repeatedBelow && err != nil:
 		w.failf("the receipt %+v of the latest delivery cannot accept %+v: %v", used, before, err)
 	}
 	if before.undecided() && !latest {

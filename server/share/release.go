@@ -53,7 +53,7 @@ func (l *Leader) releaseAll(firsts []Offset, policy Policy) Change {
 			r.Until = 0
 			d.set(r)
 		} else {
-			d.set(r.released(policy, 0))
+			d.setReleased(r.released(policy, 0), policy)
 		}
 	}
 	return d.done()
@@ -67,4 +67,28 @@ func (r Run) released(policy Policy, until int64) Run {
 	}
 	r.State, r.Until = Available, until
 	return r.normalized()
+}
+
+// Reschedule changes the ends of locks and delays. until returns the new end for a run that has one.
+// The host proposes the Changes in order.
+func (l *Leader) Reschedule(until func(Run) int64) []Change {
+	var moved []Run
+	for r := range l.p.Runs(l.p.start) {
+		if r.Until == 0 {
+			continue
+		}
+		if end := max(until(r), 1); end != r.Until {
+			r.Until = end
+			moved = append(moved, r)
+		}
+	}
+	var changes []Change
+	for runs := range slices.Chunk(moved, MaxChangeRuns) {
+		d := decision{Leader: l}
+		for _, r := range runs {
+			d.set(r)
+		}
+		changes = append(changes, d.done())
+	}
+	return changes
 }

@@ -262,6 +262,7 @@ func (w *world) failover() {
 	w.receipts = slices.DeleteFunc(w.receipts, func(r receipt) bool { return r.of.number > w.durable })
 	w.model = w.committed.clone()
 	w.model.forgetKeys()
+	w.model.forgetOverdue()
 	w.leader = NewLeader(w.replicated)
 }
 

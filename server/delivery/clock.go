@@ -1,0 +1,119 @@
+package delivery
+
+import (
+	"slices"
+	"sync"
+	"time"
+
+	"balsa/internal/timers"
+	"balsa/log"
+	"balsa/server/share"
+)
+
+// Locks, delays and the times of records are wall times, because they outlive their leader. If the
+// system clock is set, the leader corrects them. Only a date (DeliverAtHeader) follows the clock.
+
+// leap is a moment at which the clock was set forwards. Both fields are in ms.
+type leap struct {
+	at int64 // when it was noticed, by the new clock
+	by int64
+}
+
+// maxLeaps bounds the leaps that a replica remembers.
+const maxLeaps = 16
+
+// leaps remembers when the clock was set forwards, because earlier records then seem older than
+// they are. A clock that is set back makes them seem younger, which loses nothing.
+type leaps struct {
+	mu    sync.Mutex // guards the fields below
+	steps timers.Steps
+	known []leap // the oldest first; elements never change
+}
+
+// until returns the leaps up to now.
+func (l *leaps) until(now time.Time) []leap {
+	l.mu.Lock()
+	defer l.mu.Unlock()
+	if step := l.steps.Next(now); step > 0 {
+		l.known = append(l.known[max(len(l.known)+1-maxLeaps, 0):], leap{now.UnixMilli(), step.Milliseconds()})
+	}
+	return l.known
+}
+
+// Ago returns a time in ms since 1970. Records that the broker has stamped with an earlier time are
+// older than d, even if the clock was set forwards since.
+func (e *Engine) Ago(d time.Duration) int64 {
+	now := e.Now()
+	ms := now.Add(-d).UnixMilli()
+	for _, l := range slices.Backward(e.leaps.until(now)) {
+		if ms < l.at {
+			ms -= l.by
+		}
+	}
+	return ms
+}
+
+// receivedAt converts the time of a batch to the present clock.
+func (s *readSpan) receivedAt(ms int64) int64 {
+	for _, l := range s.leaps {
+		if ms <= l.at-l.by {
+			ms += l.by
+		}
+	}
+	return min(ms, s.now)
+}
+
+// followClock keeps the remaining time of locks and delays if the clock was set since the last
+// call. The caller holds e.mu.
+func (e *Engine) followClock(s *sharePartition, now time.Time) {
+	step := s.steps.Next(now)
+	if step == 0 || s.leader.NextDeadline() == 0 {
+		return
+	}
+	dated := e.datedRecords(s)
+	e.reschedule(s, func(r share.Run) int64 {
+		if _, fixed := dated[r.First]; fixed && r.DeliveryCount == 0 {
+			return r.Until
+		}
+		return r.Until + step.Milliseconds()
+	})
+	e.Logger.Info("the clock was set: locks and delays keep their length", "by", step, "group", s.group, "topic", e.Topic, "partition", e.Partition)
+}
+
+// boundDeadlines shortens locks and delays to maxLock. An earlier leader with a wrong clock may
+// have stored longer ones. The caller holds e.mu.
+func (e *Engine) boundDeadlines(s *sharePartition, now time.Time) {
+	latest := now.Add(maxLock).UnixMilli()
+	e.reschedule(s, func(r share.Run) int64 { return min(r.Until, latest) })
+}
+
+func (e *Engine) reschedule(s *sharePartition, until func(share.Run) int64) {
+	for _, c := range s.leader.Reschedule(until) {
+		e.propose(s, c)
+	}
+}
+
+// datedRecords returns the records in the window that wait for a date. It leaves out records that
+// it cannot read within maxExpiryReads. The caller holds e.mu.
+func (e *Engine) datedRecords(s *sharePartition) map[log.Offset]struct{} {
+	dated := map[log.Offset]struct{}{}
+	span := e.findDelays(readSpan{to: e.Log.ReadableEnd(false), onlyDates: true})
+	window, reads := s.leader.Partition(), 0
+	for r := range window.Runs(window.Start()) {
+		if !span.delays || r.Until == 0 || r.DeliveryCount > 0 || r.First < span.from {
+			continue
+		}
+		span.from = r.First
+		p, err := e.readPiece(span, span.to)
+		if reads++; err != nil || reads > maxExpiryReads {
+			break
+		}
+		for _, record := range p.records {
+			if record.DeliverAt > 0 {
+				dated[record.Offset] = struct{}{}
+			}
+		}
+		span.from = p.next
+	}
+	return dated
+}
