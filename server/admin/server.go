@@ -6,6 +6,7 @@ import (
 	"log/slog"
 	"net"
 	"net/http"
+	"slices"
 	"time"
 
 	"balsa/internal/httpserver"
@@ -47,8 +48,14 @@ func New(c Config) *httpserver.Server {
 		ErrorLog:    slog.NewLogLogger(c.Logger.Handler(), slog.LevelDebug),
 	}
 	server.RegisterOnShutdown(stop)
+	sockets := slices.Clone(c.Sockets)
+	for i := range sockets {
+		if c.TLS != nil {
+			sockets[i] = redirectingSocket{sockets[i]}
+		}
+	}
 	return httpserver.New(httpserver.Config{
-		HTTP: server, TLS: c.TLS != nil, Sockets: c.Sockets, Connections: func() (all, perIP int) { return maxConnections, maxPerIP },
+		HTTP: server, TLS: c.TLS != nil, Sockets: sockets, Connections: func() (all, perIP int) { return maxConnections, maxPerIP },
 		UnfinishedBytes: unfinishedBytes,
 	})
 }
