@@ -31,7 +31,7 @@ func (s *Server) console() (*console.Console, error) {
 		if err != nil {
 			return nil, err
 		}
-		c.Login, c.Lasts = people.check, s.passwordLasts
+		c.Login, c.Sessions = people.check, s.openSessions()
 	}
 	return console.New(c)
 }

@@ -68,10 +68,18 @@ func TestConsole(t *testing.T) {
 	if w.Code != http.StatusSeeOther {
 		t.Fatalf("the password: %d %s", w.Code, w.Body)
 	}
-	r := httptest.NewRequest(http.MethodGet, "/cluster", nil)
-	r.AddCookie(w.Result().Cookies()[0])
-	w = httptest.NewRecorder()
-	if web.ServeHTTP(w, r); w.Code != http.StatusForbidden || !strings.Contains(w.Body.String(), "You may not do this") {
-		t.Errorf("a page that alice has no right for: %d %s", w.Code, w.Body)
+	for path, want := range map[string]struct {
+		status int
+		text   string
+	}{
+		"/connections":          {http.StatusForbidden, "You may not do this"},
+		"/cluster/drain?node=1": {http.StatusForbidden, "You may not do this"},
+		"/cluster":              {http.StatusOK, "has no disks and no moves"},
+	} {
+		r, page := httptest.NewRequest(http.MethodGet, path, nil), httptest.NewRecorder()
+		r.AddCookie(w.Result().Cookies()[0])
+		if web.ServeHTTP(page, r); page.Code != want.status || !strings.Contains(page.Body.String(), want.text) {
+			t.Errorf("%s, for which alice has no right: %d %s", path, page.Code, page.Body)
+		}
 	}
 }

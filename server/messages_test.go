@@ -13,6 +13,7 @@ import (
 	"balsa/server/cluster"
 	"balsa/server/coordinator"
 	"balsa/server/handler"
+	"balsa/server/internal/sessions"
 	"balsa/server/partition"
 	"balsa/server/peer"
 	"balsa/server/share"
@@ -58,6 +59,7 @@ func messages() []struct {
 				{Partition: partitions[1], Marker: partition.Marker{ProducerEpoch: -1}},
 			},
 		},
+		{"logout of the console", "010365766501410e01", &logoutQuestion{Name: sessions.Name{User: "eve", ID: "A", Begun: 7}, End: true}},
 		{"errors", "0103000c01", &peer.Errors{nil, kerr.NotLeaderForPartition, kerr.UnknownServerError}},
 		{
 			"partitions of a transaction",

@@ -91,13 +91,17 @@ func (v *visit) askMove() error {
 	if err != nil {
 		return err
 	}
+	return v.showMove(http.StatusOK, a)
+}
+
+func (v *visit) showMove(status int, a *action) error {
 	names, err := v.cluster.Queues.Names(v.r.Context())
 	if err != nil {
 		return err
 	}
 	a.Queues = slices.DeleteFunc(withoutLetters(names), func(name string) bool { return name == a.Queue.Queue })
 	a.Single = v.r.Form.Has("open")
-	v.show(http.StatusOK, "action", "queues", "Move messages of "+a.Queue.Queue, a)
+	v.show(status, "action", "queues", "Move messages of "+a.Queue.Queue, a)
 	return nil
 }
 
@@ -113,7 +117,7 @@ func (v *visit) purge() error {
 	if _, err := v.cluster.Queues.Purge(v.r.Context(), a.Queue.Queue); err != nil {
 		return err
 	}
-	http.Redirect(v.w, v.r, a.Back(), http.StatusSeeOther)
+	redirect(v.w, v.r, a.Back())
 	return nil
 }
 
@@ -123,12 +127,21 @@ func (v *visit) move() error {
 	if err != nil {
 		return err
 	}
+	if !a.Dead && a.Queue.Fans() {
+		return errShared
+	}
+	if err := v.moveTo(a); err != nil {
+		a.Problem = explain(err)
+		return v.showMove(a.Problem.Status, a)
+	}
+	return nil
+}
+
+// moveTo moves the messages of an action. It has not answered if it returns an error.
+func (v *visit) moveTo(a *action) error {
 	o := queue.RedriveOptions{To: a.To, Own: !a.Dead}
 	if !a.Dead && (a.To == "" || a.To == a.Queue.Queue) {
 		return badInput("Choose another queue", "The messages are in "+a.Queue.Queue+" already.")
-	}
-	if !a.Dead && a.Queue.Fans() {
-		return errShared
 	}
 	if a.To != "" {
 		if err := v.cluster.Queues.Exists(v.r.Context(), a.To); err != nil {
@@ -200,7 +213,7 @@ func (v *visit) settle(a *action, at queue.Place, o queue.RedriveOptions) error 
 	default:
 		return &plainError{http.StatusConflict, "This message is not there any more, or it is in flight", "Look at the list again."}
 	}
-	http.Redirect(v.w, v.r, a.Back(), http.StatusSeeOther)
+	redirect(v.w, v.r, a.Back())
 	return nil
 }
 
@@ -249,15 +262,18 @@ func (v *visit) sendEdited() error {
 	if err != nil {
 		return err
 	}
+	d.Queue, d.Letter, d.Action, d.Back = true, true, v.r.URL.RequestURI(), queueURL(d.Topic, "/dead", v.r.FormValue("group"), nil)
 	a, at, err := v.chosen()
+	if err == nil && d.Problem == nil {
+		err = v.settle(a, at, queue.RedriveOptions{Edit: func(r *kgo.Record) {
+			r.Key, r.Value, r.Headers = record.Key, record.Value, record.Headers
+		}})
+	}
 	if err != nil {
-		return err
+		d.Problem = explain(err)
 	}
-	if d.Queue, d.Letter, d.Action, d.Back = true, true, v.r.URL.RequestURI(), a.Back(); d.Problem != nil {
+	if d.Problem != nil { // show the form again, so that the text in it is not lost
 		v.show(d.Problem.Status, "produce", "queues", "Edit a dead letter", d)
-		return nil
 	}
-	return v.settle(a, at, queue.RedriveOptions{Edit: func(r *kgo.Record) {
-		r.Key, r.Value, r.Headers = record.Key, record.Value, record.Headers
-	}})
+	return nil
 }

@@ -127,10 +127,21 @@ const hexPrefix = "hex:"
 // text with \r is written as hex.
 func toField(data []byte) string {
 	if !utf8.Valid(data) || !isText(data) || bytes.ContainsRune(data, '\r') || bytes.HasPrefix(data, []byte(hexPrefix)) {
-		return hexPrefix + hex.EncodeToString(data)
+		return toHex(data)
 	}
 	return string(data)
 }
+
+// toLine is toField for a field of one line. Browsers drop the line ends in such a field, and nobody
+// sees the spaces around its text.
+func toLine(data []byte) string {
+	if bytes.ContainsRune(data, '\n') || len(bytes.TrimSpace(data)) < len(data) {
+		return toHex(data)
+	}
+	return toField(data)
+}
+
+func toHex(data []byte) string { return hexPrefix + hex.EncodeToString(data) }
 
 var errHex = errors.New("hex: must be followed by pairs of the digits 0-9 and a-f")
 

@@ -52,6 +52,9 @@ func (v *visit) planDrain() (*drainPage, error) {
 	if err != nil {
 		return nil, err
 	}
+	if o.Refusal != nil {
+		return nil, o.Refusal
+	}
 	var brokers []balance.Broker
 	page := &drainPage{Node: node{ID: -1}}
 	for _, n := range o.Nodes {
@@ -114,7 +117,7 @@ func (v *visit) drain() error {
 		v.show(page.Problem.Status, "drain", "cluster", fmt.Sprintf("Drain node %d", page.Node.ID), page)
 		return nil
 	}
-	http.Redirect(v.w, v.r, "/cluster", http.StatusSeeOther)
+	redirect(v.w, v.r, "/cluster")
 	return nil
 }
 
@@ -127,7 +130,7 @@ func (v *visit) reopen() error {
 	if err := v.cluster.cordon(v.r.Context(), int32(id), false); err != nil {
 		return err
 	}
-	http.Redirect(v.w, v.r, "/cluster", http.StatusSeeOther)
+	redirect(v.w, v.r, "/cluster")
 	return nil
 }
 

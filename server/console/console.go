@@ -23,6 +23,7 @@ import (
 	"balsa/protocol/queue"
 	"balsa/server/access"
 	"balsa/server/acl"
+	"balsa/server/internal/sessions"
 )
 
 // Cluster is the cluster as one caller may use it.
@@ -42,6 +43,9 @@ type Config struct {
 	// Lasts returns a context that ends when the present password of a user does. The sessions of
 	// the user end with it. Nil: they end by time and logout only.
 	Lasts func(user string) context.Context
+	// Sessions are those of the whole cluster, and take the place of Lasts. Nil: a session is valid
+	// in this Console alone.
+	Sessions *sessions.Store
 	// Strangers gets a line for each request that the console refuses by itself. The brokers note the
 	// refusals by ACLs. May be nil.
 	Strangers *access.Audit
@@ -59,7 +63,6 @@ type Console struct {
 	config    Config
 	templates map[string]*template.Template // by the name of the page
 	handler   http.Handler
-	sessions  *sessions
 	trends    *trends
 	reading   chan struct{} // holds a token for each request that reads messages
 	waiting   chan struct{} // likewise for new messages
@@ -79,8 +82,11 @@ func New(c Config) (*Console, error) {
 	if err != nil {
 		return nil, err
 	}
+	if c.Sessions == nil {
+		c.Sessions = sessions.New(sessions.Config{Lasts: c.Lasts, Now: c.Now})
+	}
 	console := &Console{
-		config: c, templates: templates, sessions: newSessions(c.Now), trends: &trends{groups: map[string][]sample{}},
+		config: c, templates: templates, trends: &trends{groups: map[string][]sample{}},
 		reading: make(chan struct{}, maxReading), waiting: make(chan struct{}, maxWaiting),
 	}
 	console.handler = console.guard(console.routes())
@@ -154,7 +160,7 @@ type visit struct {
 // page returns the handler of a page. It sends people who have to log in to the login first.
 func (c *Console) page(answer func(*visit) error) http.Handler {
 	return http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
-		caller, lasts, ok := c.identify(r)
+		caller, lasts, ok := c.identify(w, r)
 		if !ok {
 			if r.Method == http.MethodPost {
 				c.config.Strangers.Refused(caller, r.Pattern, "no login")
@@ -191,7 +197,7 @@ func (v *visit) begin(limit chan struct{}) (done func(), err error) {
 var errBusy = errors.New("many people read messages in this console")
 
 func (v *visit) home() error {
-	http.Redirect(v.w, v.r, "/topics", http.StatusSeeOther)
+	redirect(v.w, v.r, "/topics")
 	return nil
 }
 

@@ -10,21 +10,20 @@ import (
 	"time"
 
 	"github.com/dustin/go-humanize"
-
-	"balsa/internal/human"
 )
 
 // functions are those of the templates.
 func functions() template.FuncMap {
 	version := assetVersion()
 	return template.FuncMap{
-		"asset":  func(name string) string { return "/assets/" + name + "?v=" + version },
-		"count":  func(n any) string { return count(integer(n)) },
-		"size":   func(n any) string { return size(integer(n)) },
-		"plural": func(n any, thing string) string { return plural(integer(n), thing) },
-		"ids":    ids,
-		"clock":  clock,
-		"span":   span,
+		"asset":   func(name string) string { return "/assets/" + name + "?v=" + version },
+		"count":   func(n any) string { return count(integer(n)) },
+		"size":    func(n any) string { return size(integer(n)) },
+		"plural":  func(n any, thing string) string { return plural(integer(n), thing) },
+		"ids":     ids,
+		"clock":   clock,
+		"isToday": isToday,
+		"span":    span,
 		"rate": func(perSecond float64) string {
 			return humanize.Commaf(math.Round(perSecond*10)/10) + "/s"
 		},
@@ -80,7 +79,7 @@ func size(n int64) string {
 // now.
 func clock(at, now time.Time) string {
 	at = at.In(now.Location())
-	if at.Format(time.DateOnly) == now.Format(time.DateOnly) {
+	if isToday(at, now) {
 		return at.Format("15:04:05.000")
 	}
 	return at.Format("2006-01-02 15:04:05.000")
@@ -108,8 +107,6 @@ func span(d time.Duration) string {
 	return "over a year"
 }
 
-// parseMoment reads a point in time in the past, see [human.Time].
-func parseMoment(text string, now time.Time) (time.Time, bool) {
-	at, err := human.Time(text, now, human.Past)
-	return at, err == nil
+func isToday(at, now time.Time) bool {
+	return at.In(now.Location()).Format(time.DateOnly) == now.Format(time.DateOnly)
 }

@@ -22,7 +22,7 @@ const policy = "default-src 'none'; script-src 'self'; style-src 'self'; img-src
 func (c *Console) guard(next http.Handler) http.Handler {
 	protection := http.NewCrossOriginProtection()
 	protection.SetDenyHandler(http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
-		caller, _, _ := c.identify(r)
+		caller, _, _ := c.identify(w, r)
 		c.config.Strangers.Refused(caller, "form", "sent by a page of another site")
 		http.Error(w, "This form was sent from a page of another site. Open the console itself and try again.", http.StatusForbidden)
 	}))

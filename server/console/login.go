@@ -12,6 +12,8 @@ import (
 	"balsa/internal/httpserver"
 	"balsa/internal/timers"
 	"balsa/server/access"
+	"balsa/server/acl"
+	"balsa/server/internal/sessions"
 )
 
 const (
@@ -21,8 +23,8 @@ const (
 )
 
 // identify returns the caller of a request, and a context that ends with its session; ok is false if
-// somebody has to log in first.
-func (c *Console) identify(r *http.Request) (caller access.Caller, lasts context.Context, ok bool) {
+// somebody has to log in first. It renews the cookie now and then.
+func (c *Console) identify(w http.ResponseWriter, r *http.Request) (caller access.Caller, lasts context.Context, ok bool) {
 	caller = callerOf(r)
 	if c.config.Login == nil {
 		return caller, context.Background(), true
@@ -31,11 +33,26 @@ func (c *Console) identify(r *http.Request) (caller access.Caller, lasts context
 	if err != nil {
 		return caller, nil, false
 	}
-	principal, lasts, ok := c.sessions.find(cookie.Value)
+	session, ok := c.config.Sessions.Find(r.Context(), cookie.Value)
 	if ok {
-		caller.Principal = principal
+		caller.Principal = session.Principal
 	}
-	return caller, lasts, ok
+	if session.Token != "" {
+		setCookie(w, r, session.Token)
+	}
+	return caller, session.Lasts, ok
+}
+
+// setCookie gives the browser the token of its session. An empty token removes the cookie.
+func setCookie(w http.ResponseWriter, r *http.Request, token string) {
+	cookie := &http.Cookie{
+		Name: cookieName(r), Value: token, Path: prefixOf(r) + "/", HttpOnly: true, Secure: isEncrypted(r),
+		SameSite: http.SameSiteLaxMode, MaxAge: int(sessions.Lifetime.Seconds()),
+	}
+	if token == "" {
+		cookie.MaxAge = -1
+	}
+	http.SetCookie(w, cookie)
 }
 
 // loggedOut sends the person to the login if the session has ended during the visit. A live page
@@ -64,7 +81,7 @@ func (b sessionBody) Read(p []byte) (int, error) {
 }
 
 // cookieName has the port, because browsers send cookies to all ports of a host: without it, the
-// consoles of several nodes on one machine would end each other's sessions.
+// consoles of several clusters on one machine would end each other's sessions.
 func cookieName(r *http.Request) string {
 	if _, port, err := net.SplitHostPort(r.Host); err == nil {
 		return "balsa-" + port
@@ -79,11 +96,11 @@ func askLogin(w http.ResponseWriter, r *http.Request) {
 		to += "?" + url.Values{"next": {r.URL.RequestURI()}}.Encode()
 	}
 	if r.Header.Get("HX-Request") != "" { // a part of a page would show the login inside it
-		w.Header().Set("HX-Redirect", "/login")
+		w.Header().Set("HX-Redirect", prefixOf(r)+"/login")
 		w.WriteHeader(http.StatusUnauthorized)
 		return
 	}
-	http.Redirect(w, r, to, http.StatusSeeOther)
+	redirect(w, r, to)
 }
 
 // loginForm is what the login page shows.
@@ -99,7 +116,7 @@ func (c *Console) refuseClearText(w http.ResponseWriter, r *http.Request) bool {
 		return false
 	}
 	form := loginForm{Closed: true, Problem: "This connection is not encrypted, so the console takes no password over it."}
-	c.render(w, http.StatusForbidden, "login", &frame{Title: "Log in", Data: form})
+	c.render(w, r, http.StatusForbidden, "login", &frame{Title: "Log in", Data: form})
 	return true
 }
 
@@ -110,19 +127,19 @@ func isEncrypted(r *http.Request) bool {
 }
 
 func (c *Console) showLogin(w http.ResponseWriter, r *http.Request) {
-	if _, _, ok := c.identify(r); ok {
-		http.Redirect(w, r, "/", http.StatusSeeOther)
+	if _, _, ok := c.identify(w, r); ok {
+		redirect(w, r, "/")
 		return
 	}
 	if c.refuseClearText(w, r) {
 		return
 	}
-	c.render(w, http.StatusOK, "login", &frame{Title: "Log in", Data: loginForm{Next: r.URL.Query().Get("next")}})
+	c.render(w, r, http.StatusOK, "login", &frame{Title: "Log in", Data: loginForm{Next: r.URL.Query().Get("next")}})
 }
 
 func (c *Console) login(w http.ResponseWriter, r *http.Request) {
 	if c.config.Login == nil {
-		http.Redirect(w, r, "/", http.StatusSeeOther)
+		redirect(w, r, "/")
 		return
 	}
 	r.Body = http.MaxBytesReader(w, r.Body, maxLoginBytes)
@@ -131,22 +148,17 @@ func (c *Console) login(w http.ResponseWriter, r *http.Request) {
 		c.config.Strangers.LoginFailed(callerOf(r), "form", form.User, "password without TLS")
 		return
 	}
-	password := context.Background()
-	if c.config.Lasts != nil { // before the check, so that no change of the password is missed
-		password = c.config.Lasts(form.User)
-	}
-	principal, err := c.config.Login(r.Context(), callerOf(r), form.User, r.PostFormValue("password"))
+	token, err := c.config.Sessions.Begin(form.User, func() (acl.Principal, error) {
+		return c.config.Login(r.Context(), callerOf(r), form.User, r.PostFormValue("password"))
+	})
 	if err != nil {
 		timers.Sleep(r.Context(), failedLogin)
 		form.Problem = "There is no such user, or the password is another one."
-		c.render(w, http.StatusUnauthorized, "login", &frame{Title: "Log in", Data: form})
+		c.render(w, r, http.StatusUnauthorized, "login", &frame{Title: "Log in", Data: form})
 		return
 	}
-	http.SetCookie(w, &http.Cookie{
-		Name: cookieName(r), Value: c.sessions.begin(password, principal), Path: "/", HttpOnly: true, Secure: isEncrypted(r),
-		SameSite: http.SameSiteLaxMode, MaxAge: int(sessionTime.Seconds()),
-	})
-	http.Redirect(w, r, ownPath(form.Next), http.StatusSeeOther)
+	setCookie(w, r, token)
+	redirect(w, r, ownPath(form.Next))
 }
 
 // ownPath returns a path of the console from a form. Anything else, such as //elsewhere, becomes "/".
@@ -160,8 +172,8 @@ func ownPath(next string) string {
 
 func (c *Console) logout(w http.ResponseWriter, r *http.Request) {
 	if cookie, err := r.Cookie(cookieName(r)); err == nil {
-		c.sessions.end(cookie.Value)
+		c.config.Sessions.End(r.Context(), cookie.Value)
 	}
-	http.SetCookie(w, &http.Cookie{Name: cookieName(r), Path: "/", HttpOnly: true, Secure: isEncrypted(r), SameSite: http.SameSiteLaxMode, MaxAge: -1})
-	http.Redirect(w, r, "/login", http.StatusSeeOther)
+	setCookie(w, r, "")
+	redirect(w, r, "/login")
 }

@@ -29,17 +29,10 @@ func TestTeamSharesAnAccount(t *testing.T) {
 	b := start(t, func(c *console.Config) { c.Login = anyPassword })
 	b.post("/login", team)
 	colleague := func() { (&browser{T: t, console: b.console}).post("/login", team) }
-	const limit = 500
-	for range limit - 1 {
+	for range 600 {
 		colleague()
 	}
 	b.get("/topics")
-	for range limit {
-		colleague()
-	}
-	if w := b.send(request(http.MethodGet, "/topics", nil)); w.Code != http.StatusSeeOther {
-		t.Errorf("beyond the limit: %d", w.Code)
-	}
 }
 
 func TestNoPasswordInClearText(t *testing.T) {

@@ -3,6 +3,7 @@ package console
 import (
 	"cmp"
 	"fmt"
+	"net/http"
 	"net/url"
 	"strconv"
 	"strings"
@@ -156,26 +157,17 @@ func (l look) Opened(partition int32, offset int64) string {
 // Shown returns the URL that shows the open message in another way.
 func (l look) Shown(as string) string { return l.with(func(l *look) { l.As = as }) }
 
-// start is the place where a page begins that does not continue another.
-type start struct {
-	newestFirst bool
-	offset      int64 // -1: the end, or the beginning, or as time says
-	time        time.Time
-}
-
-// maxOffsetDigits tells offsets from times, which are milliseconds since 1970.
-const maxOffsetDigits = 12
-
-func (l *look) start(now time.Time) (start, error) {
+// start returns the place where a page begins that does not continue another. Its offset is -1 for
+// the oldest and the newest message. end is the highest end offset of the partitions.
+func (l *look) start(now time.Time, end int64) (position, *plainError) {
 	if from := cmp.Or(l.From, l.usual()); from == fromNewest || from == fromOldest {
-		return start{newestFirst: from == fromNewest, offset: -1}, nil
+		return position{offset: -1}, nil
 	}
-	if offset, err := strconv.ParseInt(l.From, 10, 64); err == nil && offset >= 0 && len(l.From) <= maxOffsetDigits {
-		return start{offset: offset}, nil
+	p, err := parsePosition(l.From, now, end)
+	if err != nil {
+		return position{}, &plainError{
+			http.StatusBadRequest, "“" + l.From + "” is neither an offset nor a time", err.Error() + ". You can also write newest, oldest, or an offset such as 1200.",
+		}
 	}
-	at, ok := parseMoment(l.From, now)
-	if !ok {
-		return start{}, badInput("“"+l.From+"” is neither an offset nor a time", "Write newest, oldest, an offset such as 1200, 10m for ten minutes ago, 08:30, or 2026-01-31 08:30.")
-	}
-	return start{offset: -1, time: at}, nil
+	return p, nil
 }

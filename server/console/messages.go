@@ -9,6 +9,8 @@ import (
 	"time"
 
 	"github.com/twmb/franz-go/pkg/kgo"
+
+	"balsa/internal/human"
 )
 
 const (
@@ -34,6 +36,8 @@ type messagesPage struct {
 	Searching  *search
 	Skipped    int64 // new messages that a live page left out
 	Detail     *detail
+	Since      string      // how the time in From was read
+	Problem    *plainError // a mistake in the form; the page then has no messages
 }
 
 // search is the progress of a search.
@@ -48,11 +52,6 @@ func (p *messagesPage) Tab() string { return "messages" }
 // GoesOn says whether the page goes on searching by itself.
 func (p *messagesPage) GoesOn() bool {
 	return p.Searching != nil && p.Next != "" && p.Searching.Hits < pageMessages
-}
-
-// Dated says whether some message is not of today, so that its time needs a date.
-func (p *messagesPage) Dated() bool {
-	return slices.ContainsFunc(p.Messages, func(m message) bool { return len(clock(m.Time, p.Now)) > len("15:04:05.000") })
 }
 
 // IsOpen says whether the page shows this message in full.
@@ -78,6 +77,10 @@ func (v *visit) messages() error {
 	part, err := v.fill(page, source{})
 	if err != nil {
 		return err
+	}
+	if page.Problem != nil {
+		v.show(page.Problem.Status, "messages", "topics", name, page)
+		return nil
 	}
 	v.answer(part, "messages", "topics", name, page)
 	return nil
@@ -114,11 +117,7 @@ func (v *visit) list(page *messagesPage, from source) error {
 	if err != nil {
 		return err
 	}
-	begin, err := page.start(page.Now)
-	if err != nil {
-		return err
-	}
-	r := &reading{cluster: v.cluster, topic: page.Topic, newestFirst: begin.newestFirst, limit: pageMessages, matches: from.has, note: from.note}
+	r := &reading{cluster: v.cluster, topic: page.Topic, newestFirst: page.Backwards(), limit: pageMessages, matches: from.has, note: from.note}
 	if page.Find != "" {
 		find := []byte(page.Find)
 		r.matches = func(record *kgo.Record) bool {
@@ -126,7 +125,7 @@ func (v *visit) list(page *messagesPage, from source) error {
 		}
 		r.until, r.limit = time.Now().Add(searchStep), pageMessages-page.hits
 	}
-	if err := v.lanes(ctx, r, &t, page, begin, from.starts); err != nil {
+	if err := v.lanes(ctx, r, &t, page, from.starts); err != nil || page.Problem != nil {
 		return err
 	}
 	all := r.left()
@@ -172,17 +171,29 @@ func (r *reading) places() places {
 	return at
 }
 
+// begin returns the place where the page begins. It notes how it read the form, or the mistake in it.
+func (p *messagesPage) begin(t *topic, extents map[int32]extent) (begin position) {
+	end := int64(0)
+	for _, e := range extents {
+		end = max(end, e.end)
+	}
+	if begin, p.Problem = p.start(p.Now, end); !begin.at.IsZero() {
+		p.Since = human.Describe(begin.at, p.Now)
+	}
+	if p.Partition >= 0 && !slices.Contains(t.numbers(), p.Partition) {
+		p.Problem = &plainError{
+			http.StatusNotFound, fmt.Sprintf("Topic %s has no partition %d", t.Name, p.Partition),
+			fmt.Sprintf("It has %s, numbered from 0 on.", plural(len(t.Partitions), "partition")),
+		}
+	}
+	return begin
+}
+
 // lanes chooses the partitions and the offsets of a reading.
-func (v *visit) lanes(ctx context.Context, r *reading, t *topic, page *messagesPage, begin start, starts map[int32]int64) error {
+func (v *visit) lanes(ctx context.Context, r *reading, t *topic, page *messagesPage, starts map[int32]int64) error {
 	page.Partitions = len(t.Partitions)
 	numbers := t.numbers()
 	if page.Partition >= 0 {
-		if !slices.Contains(numbers, page.Partition) {
-			return &plainError{
-				http.StatusNotFound, fmt.Sprintf("Topic %s has no partition %d", t.Name, page.Partition),
-				fmt.Sprintf("It has %s, numbered from 0 on.", plural(len(numbers), "partition")),
-			}
-		}
 		numbers = []int32{page.Partition}
 	}
 	led := slices.DeleteFunc(t.led(), func(p int32) bool { return page.Partition >= 0 && p != page.Partition })
@@ -190,9 +201,10 @@ func (v *visit) lanes(ctx context.Context, r *reading, t *topic, page *messagesP
 	if err != nil {
 		return err
 	}
+	begin := page.begin(t, extents[t.Name])
 	var times map[string]map[int32]int64
-	if !begin.time.IsZero() && page.at == nil {
-		if times, err = v.cluster.offsets(ctx, map[string][]int32{t.Name: led}, begin.time.UnixMilli()); err != nil {
+	if !begin.at.IsZero() && page.at == nil {
+		if times, err = v.cluster.offsets(ctx, map[string][]int32{t.Name: led}, begin.at.UnixMilli()); err != nil {
 			return err
 		}
 	}
@@ -215,11 +227,11 @@ func (v *visit) lanes(ctx context.Context, r *reading, t *topic, page *messagesP
 		}
 		l := &lane{partition: number, from: e.start, to: e.end}
 		switch {
-		case continues && (page.Live || !begin.newestFirst):
+		case continues && (page.Live || !r.newestFirst):
 			l.from = max(e.start, min(at, e.end))
 		case continues:
 			l.to = max(e.start, min(at, e.end))
-		case !begin.time.IsZero():
+		case !begin.at.IsZero():
 			if l.from = times[t.Name][number]; l.from < 0 {
 				l.from = e.end // there is no later message
 			}

@@ -3,6 +3,7 @@ package console
 import (
 	"cmp"
 	"context"
+	"errors"
 	"fmt"
 	"net"
 	"slices"
@@ -52,6 +53,9 @@ type overview struct {
 	Troubled   []placed // without a leader, or with too few replicas in sync
 	Moving     []moving
 	Controller int32
+	// Refusal is set if the user may not describe the cluster. The overview then has only the nodes and
+	// the user's partitions, as every Kafka client gets them.
+	Refusal error
 
 	present []balance.Partition // with the replicas that the present moves lead to
 	sizes   map[slot]int64      // bytes of the largest replica
@@ -76,10 +80,14 @@ func (c *Cluster) overview(ctx context.Context) (*overview, error) {
 		return nil, err
 	}
 	moves, err := c.moves(ctx)
-	if err != nil {
+	switch {
+	case err == nil:
+		o.measure(ctx, c)
+	case errors.Is(err, kerr.ClusterAuthorizationFailed):
+		o.Refusal = err
+	default:
 		return nil, err
 	}
-	o.measure(ctx, c)
 	for i := range topics {
 		for j := range topics[i].Partitions {
 			o.addPartition(&topics[i], &topics[i].Partitions[j], moves)

@@ -1,6 +1,7 @@
 package console
 
 import (
+	"cmp"
 	"errors"
 	"fmt"
 	"net/http"
@@ -11,6 +12,7 @@ import (
 	"github.com/twmb/franz-go/pkg/kgo"
 
 	"balsa/internal/denial"
+	"balsa/internal/human"
 	"balsa/internal/safetext"
 	"balsa/protocol/queue"
 )
@@ -27,7 +29,7 @@ type draft struct {
 	Tombstone                  bool   // it has no value
 	Copied                     string // the message that it began as
 	Queue                      bool   // it is for workers, maybe after a Delay
-	Delay                      string // a duration; empty: none
+	Delay                      string // a duration or a time; empty: none
 	Letter                     bool   // it takes the place of a dead letter
 	Sent                       bool   // the message before was sent, and the user may not read it
 	Action, Back               string // URLs
@@ -45,16 +47,17 @@ func draftOf(topic string, record *kgo.Record) (*draft, error) {
 		return nil, &plainError{http.StatusRequestEntityTooLarge, "This message is too large to edit here", "Download its value, and send it with: balsa produce " + topic}
 	}
 	d := newDraft(topic)
-	d.Key, d.Value, d.Tombstone = toField(record.Key), toField(record.Value), record.Value == nil
+	if d.Value, d.Tombstone = toField(record.Value), record.Value == nil; record.Key != nil {
+		d.Key = cmp.Or(toLine(record.Key), hexPrefix) // an empty field means no key
+	}
 	var headers strings.Builder
 	for _, h := range record.Headers {
-		name := toField([]byte(h.Key))
-		if strings.ContainsAny(name, ":\n") && !strings.HasPrefix(name, hexPrefix) {
-			name = fmt.Sprintf("%s%x", hexPrefix, h.Key)
+		name, value := toLine([]byte(h.Key)), toLine(h.Value)
+		if strings.Contains(h.Key, ":") {
+			name = toHex([]byte(h.Key))
 		}
-		value := toField(h.Value)
-		if strings.Contains(value, "\n") || strings.TrimSpace(value) != value {
-			value = fmt.Sprintf("%s%x", hexPrefix, h.Value)
+		if h.Value == nil {
+			value = noValue
 		}
 		fmt.Fprintf(&headers, "%s: %s\n", name, value)
 	}
@@ -62,10 +65,13 @@ func draftOf(topic string, record *kgo.Record) (*draft, error) {
 	return d, nil
 }
 
+// noValue stands for the value of a header that has none. Kafka tells that from an empty one.
+const noValue = hexPrefix + "none"
+
 var errHeader = errors.New("a header has the form NAME: VALUE, one in each line")
 
 // record returns the message in the form.
-func (d *draft) record() (*kgo.Record, error) {
+func (d *draft) record(now time.Time) (*kgo.Record, error) {
 	record := &kgo.Record{}
 	var err error
 	if d.Key != "" {
@@ -90,24 +96,57 @@ func (d *draft) record() (*kgo.Record, error) {
 		if !ok {
 			return nil, errHeader
 		}
-		key, err := parseField(prefix + name)
+		key, err := parseField(prefix + strings.TrimSpace(name))
 		if err != nil {
 			return nil, fmt.Errorf("header %s: %w", name, err)
 		}
-		bytes, err := parseField(strings.TrimSpace(value))
-		if err != nil {
-			return nil, fmt.Errorf("header %s: %w", name, err)
+		var bytes []byte
+		if value = strings.TrimSpace(value); value != noValue {
+			if bytes, err = parseField(value); err != nil {
+				return nil, fmt.Errorf("header %s: %w", name, err)
+			}
 		}
 		record.Headers = append(record.Headers, kgo.RecordHeader{Key: string(key), Value: bytes})
 	}
 	if d.Delay != "" {
-		delay, err := time.ParseDuration(strings.ReplaceAll(d.Delay, " ", ""))
-		if err != nil || delay < 0 || delay > queue.MaxDelay {
-			return nil, fmt.Errorf("deliver after “%s”: want a duration up to %s, such as 90s, 15m or 2h", d.Delay, span(queue.MaxDelay))
+		header, _, err := parseDelay(d.Delay, now)
+		if err != nil {
+			return nil, fmt.Errorf("deliver: %w", err)
 		}
-		record.Headers = append(record.Headers, queue.Delay(delay))
+		record.Headers = append(record.Headers, header)
 	}
 	return record, nil
+}
+
+// parseDelay reads a duration or a time. It returns the header that delays a message, and the time of
+// the delivery.
+func parseDelay(text string, now time.Time) (header kgo.RecordHeader, at time.Time, err error) {
+	if at, err = human.Time(text, now, human.Future); text == "0" {
+		at, err = now, nil
+	}
+	if err != nil {
+		return header, at, err
+	}
+	delay := at.Sub(now)
+	if delay < 0 || delay > queue.MaxDelay {
+		return header, at, fmt.Errorf("%q is %s: want a time within the next %s", text, human.Describe(at, now), span(queue.MaxDelay))
+	}
+	if _, err := human.Duration(text); err != nil {
+		return queue.DeliverAt(at), at, nil //nolint:nilerr // the text is a time
+	}
+	return queue.Delay(delay), at, nil
+}
+
+// explainDelay says how the text of a delay is read.
+func explainDelay(text string, now time.Time) string {
+	if text == "" {
+		return ""
+	}
+	_, at, err := parseDelay(text, now)
+	if err != nil {
+		return err.Error()
+	}
+	return "Workers get it at " + human.Describe(at, now)
 }
 
 // composer shows the form for a message, empty or with a copy of one.
@@ -151,6 +190,10 @@ func (v *visit) produce() error {
 // composeForQueue shows the form for a message of a queue, and sendToQueue stores it.
 
 func (v *visit) composeForQueue() error {
+	if part := v.wanted("understood"); part != "" {
+		v.answer(part, "produce", "", "", explainDelay(strings.TrimSpace(v.r.FormValue("delay")), v.config.Now()))
+		return nil
+	}
 	name := v.r.PathValue("queue")
 	if err := v.cluster.Queues.Exists(v.r.Context(), name); err != nil {
 		return err
@@ -188,11 +231,11 @@ func (v *visit) send(d *draft, record *kgo.Record) error {
 	}
 	// A refusal on the next page would look as if the message was not sent.
 	if _, err := v.cluster.record(v.r.Context(), d.Topic, record.Partition, record.Offset); denial.Is(err) {
-		http.Redirect(v.w, v.r, d.Action+"?sent=1", http.StatusSeeOther)
+		redirect(v.w, v.r, d.Action+"?sent=1")
 		return nil
 	}
 	query := url.Values{"open": {fmt.Sprintf("%d-%d", record.Partition, record.Offset)}}
-	http.Redirect(v.w, v.r, d.Back+"?"+query.Encode(), http.StatusSeeOther)
+	redirect(v.w, v.r, d.Back+"?"+query.Encode())
 	return nil
 }
 
@@ -214,7 +257,7 @@ func (v *visit) readDraft(topic string) (*draft, *kgo.Record, error) {
 	d.Key, d.Value, d.Headers = form.Get("key"), form.Get("value"), form.Get("headers")
 	d.Delay = strings.TrimSpace(form.Get("delay"))
 	d.Tombstone, d.Copied = form.Has("tombstone"), form.Get("copied")
-	record, err := d.record()
+	record, err := d.record(v.config.Now())
 	if err != nil {
 		d.Problem = &plainError{http.StatusBadRequest, "This is no message yet", err.Error()}
 	}

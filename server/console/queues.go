@@ -189,7 +189,9 @@ func (v *visit) fillQueue(page *queuePage, topic, group string) (part string, er
 	if page.Dead {
 		from.restrict(page.Queue.Queue)
 	}
-	part, err = v.fill(&page.messagesPage, from)
+	if part, err = v.fill(&page.messagesPage, from); err == nil && page.Problem != nil {
+		return part, page.Problem // it is in the link: the form of a queue has no such field
+	}
 	if missing, ok := errors.AsType[*plainError](err); ok && page.Dead && missing.Status == http.StatusNotFound {
 		err = nil // the first dead letter creates its topic
 	}

@@ -59,12 +59,12 @@ func (v *visit) show(status int, page, section, title string, data any) {
 	if v.config.Login != nil {
 		f.User = v.caller.Principal.Name
 	}
-	v.render(v.w, status, page, f)
+	v.render(v.w, v.r, status, page, f)
 }
 
 // render writes a whole page.
-func (c *Console) render(w http.ResponseWriter, status int, page string, f *frame) {
-	c.execute(w, status, page, "frame", f)
+func (c *Console) render(w http.ResponseWriter, r *http.Request, status int, page string, f *frame) {
+	c.execute(w, r, status, page, "frame", f)
 }
 
 // answer shows a page, or only a part of it.
@@ -73,11 +73,11 @@ func (v *visit) answer(part, page, section, title string, data any) {
 	case part == "":
 		v.show(http.StatusOK, page, section, title, data)
 	case !v.loggedOut():
-		v.execute(v.w, http.StatusOK, page, part, data)
+		v.execute(v.w, v.r, http.StatusOK, page, part, data)
 	}
 }
 
-func (c *Console) execute(w http.ResponseWriter, status int, page, name string, data any) {
+func (c *Console) execute(w http.ResponseWriter, r *http.Request, status int, page, name string, data any) {
 	var out bytes.Buffer // an error must not come in the middle of a page
 	if err := c.templates[page].ExecuteTemplate(&out, name, data); err != nil {
 		c.config.Logger.Error("cannot write a page of the console", "page", page, "err", err)
@@ -86,7 +86,7 @@ func (c *Console) execute(w http.ResponseWriter, status int, page, name string, 
 	}
 	w.Header().Set("Content-Type", "text/html; charset=utf-8")
 	w.WriteHeader(status)
-	_, _ = out.WriteTo(w) // the browser may be gone
+	_, _ = w.Write(withPrefix(r, out.Bytes())) // the browser may be gone
 }
 
 // wantsPart says whether htmx asks only for the element with this id. The template of a part has the

@@ -12,6 +12,8 @@ import (
 
 	"github.com/twmb/franz-go/pkg/kerr"
 	"github.com/twmb/franz-go/pkg/kmsg"
+
+	"balsa/internal/human"
 )
 
 // target is the position to which a reset moves a group.
@@ -31,22 +33,22 @@ const (
 )
 
 // parseTarget parses a target as people write it: newest, oldest, a time, an offset such as 1200,
-// or a number of messages to move by, such as +100 or -100.
-func parseTarget(text string, now time.Time) (target, bool) {
+// or a number of messages to move by, such as +100 or -100. end is the highest end offset.
+func parseTarget(text string, now time.Time, end int64) (target, error) {
 	switch text {
 	case "oldest":
-		return target{kind: toOldest}, true
+		return target{kind: toOldest}, nil
 	case "newest":
-		return target{kind: toNewest}, true
+		return target{kind: toNewest}, nil
 	}
-	if n, err := strconv.ParseInt(text, 10, 64); err == nil && len(text) <= maxOffsetDigits {
-		if text[0] == '+' || text[0] == '-' {
-			return target{kind: byMessages, value: n}, true
-		}
-		return target{kind: toOffset, value: n}, true
+	if n, err := strconv.ParseInt(text, 10, 62); err == nil && (text[0] == '+' || text[0] == '-') {
+		return target{kind: byMessages, value: n}, nil
 	}
-	at, ok := parseMoment(text, now)
-	return target{kind: toTime, at: at}, ok
+	p, err := parsePosition(text, now, end)
+	if p.at.IsZero() {
+		return target{kind: toOffset, value: p.offset}, err
+	}
+	return target{kind: toTime, at: p.at}, nil
 }
 
 // offset returns the new offset of a group in a partition. atTime is the first offset at or after the
@@ -87,6 +89,7 @@ type resetPage struct {
 
 	To      string // as it was written
 	Exact   string // the same target, but a relative time such as "1h ago" is fixed
+	Since   string // how a time in To was read
 	Topic   string // only this one
 	Topics  []string
 	Members []member
@@ -138,18 +141,27 @@ func (v *visit) planReset(form url.Values) (*resetPage, error) {
 	if page.To == "" {
 		return page, nil
 	}
-	to, ok := parseTarget(page.To, v.config.Now())
-	if !ok {
+	now, end := v.config.Now(), int64(0)
+	for i := range g.Parts {
+		if page.Topic == "" || page.Topic == g.Parts[i].Topic {
+			end = max(end, g.Parts[i].End)
+		}
+	}
+	to, err := parseTarget(page.To, now, end)
+	if err != nil {
 		page.Problem = &plainError{
 			http.StatusBadRequest, "“" + page.To + "” is no place in a topic",
-			"Write oldest, newest, 10m ago, 2026-01-31 08:30, an offset such as 1200, or +100 and -100 to move by messages.",
+			err.Error() + ". You can also write oldest, newest, an offset such as 1200, or +100 and -100 to move by messages.",
 		}
 		return page, nil
 	}
 	if page.Exact = page.To; to.kind == toTime {
-		page.Exact = strconv.FormatInt(to.at.UnixMilli(), 10)
+		page.Exact, page.Since = to.at.Format(time.RFC3339Nano), human.Describe(to.at, now)
 	}
-	return page, page.plan(v.r.Context(), &v.cluster, to)
+	if err := page.plan(v.r.Context(), &v.cluster, to); err != nil {
+		page.Moves, page.Problem = nil, explain(err)
+	}
+	return page, nil
 }
 
 // plan finds the new offsets.
@@ -203,7 +215,7 @@ func (v *visit) reset() error {
 		v.show(page.Problem.Status, "reset", "groups", "Reset "+page.Name, page)
 		return nil
 	}
-	http.Redirect(v.w, v.r, page.URL(), http.StatusSeeOther)
+	redirect(v.w, v.r, page.URL())
 	return nil
 }
 

@@ -30,6 +30,7 @@ const (
 	Requests     = 18 // runs a Kafka request on behalf of a client of another broker
 	Extents      = 19 // tells which offsets the partitions have that a broker leads
 	Laggards     = 20 // tells which followers are behind in the partitions that a broker leads
+	Logouts      = 30 // reports the logout of a session of the console, or asks for one
 )
 
 // limits are what one call of a service may take. Both sides apply them.
@@ -63,6 +64,7 @@ var services = [...]limits{
 	Requests:     {"Requests", 5 * time.Minute, whole},
 	Extents:      {"Extents", time.Second, small},
 	Laggards:     {"Laggards", time.Second, small},
+	Logouts:      {"Logouts", time.Second, small},
 }
 
 // Name returns the name of a service for logs and errors.

@@ -59,6 +59,9 @@ var layers = map[string]int{
 	// Tells the doors when a login ends.
 	"server/internal/logins": 5,
 
+	// The logins of the console.
+	"server/internal/sessions": 5,
+
 	// Hosts: they have goroutines, clocks and files.
 	"server/peer/peertest": 5, // only for tests
 	"server/partition":     5,

@@ -77,6 +77,13 @@ func messages(w *browser) {
 	}
 	w.visit("/topics/orders?from=2001-02-03+04:05", "Later messages")
 
+	w.run(`{"value":"long ago","timestamp":1766397600000}`+"\n", "produce", "clicks", "--input", "json", "-q")
+	w.visit("/topics/clicks", "2025-12-2")
+	var cut bool
+	if w.do(chromedp.Evaluate(`[...document.querySelectorAll("td.time")].some((td) => td.scrollWidth > td.clientWidth)`, &cut)); cut {
+		w.Error("the time of another day is cut")
+	}
+
 	w.visit("/topics/orders?live=1", "New messages appear here")
 	w.run("just now\n", "produce", "orders", "-q")
 	w.shows("just now")

@@ -45,7 +45,7 @@ func TestLogin(t *testing.T) {
 			w.do(chromedp.SetValue("[name=user]", "ann"), chromedp.SetValue("[name=password]", password))
 			w.press("Log in")
 		}
-		w.do(chromedp.Navigate("https://"+c.console+"/topics/orders"), chromedp.WaitVisible("[name=password]"))
+		w.do(chromedp.Navigate("http://"+c.console+"/topics/orders"), chromedp.WaitVisible("[name=password]"))
 		w.picture("login")
 		w.refused.Store("401") // the browser reports the answer to a wrong password
 		enter("guessed")

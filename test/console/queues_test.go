@@ -30,6 +30,7 @@ func queues(w *browser) {
 
 	w.visit("/queues/archive/send")
 	w.do(chromedp.SendKeys("[name=value]", "call back"), chromedp.SendKeys("[name=delay]", "2h"))
+	w.shows("(in 2h")
 	w.press("Send")
 	w.do(chromedp.WaitVisible("#figures"))
 	w.visit("/queues/archive", "Delayed\n1\n")
