@@ -1,6 +1,10 @@
 package protocol
 
-import "encoding/binary"
+import (
+	"encoding/binary"
+
+	"github.com/twmb/franz-go/pkg/kmsg"
+)
 
 // ShareFetchResponse is a ShareFetch response without its records, like FetchResponse.
 type ShareFetchResponse struct {
@@ -30,6 +34,8 @@ type ShareFetchPartition struct {
 	CurrentLeaderEpoch      int32
 	RecordBytes             int32 // length of the record batches; 0 is encoded as empty, never as null
 	Acquired                []AcquiredRecords
+	StateEpoch              int64             // TagStateEpoch; 0: none
+	Unsent                  []AcquiredRecords // TagUnsent
 }
 
 // AcquiredRecords is a range of acquired records and how often they have been delivered.
@@ -87,7 +93,42 @@ func (e *shareFetchEncoder) partition(p *ShareFetchPartition) {
 		e.int16(a.DeliveryCount)
 		e.firstDelivery(a.FirstDelivery)
 	}
+	e.partitionTags(p)
+}
+
+// unsentLen is the length of a range in TagUnsent: two offsets and a delivery count.
+const unsentLen = 8 + 8 + 2
+
+func (e *shareFetchEncoder) partitionTags(p *ShareFetchPartition) {
+	count := len(e.dst)
 	e.noTags()
+	if p.StateEpoch != 0 {
+		e.dst[count]++
+		e.dst = append(binary.AppendUvarint(e.dst, TagStateEpoch), 8)
+		e.int64(p.StateEpoch)
+	}
+	if len(p.Unsent) > 0 {
+		e.dst[count]++
+		e.dst = binary.AppendUvarint(binary.AppendUvarint(e.dst, TagUnsent), uint64(unsentLen*len(p.Unsent)))
+	}
+	for _, a := range p.Unsent {
+		e.int64(a.FirstOffset)
+		e.int64(a.LastOffset)
+		e.int16(a.DeliveryCount)
+	}
+}
+
+// UnsentTag returns the records in TagUnsent, or nil if there is no such field.
+func UnsentTag(tags *kmsg.Tags) (all []AcquiredRecords) {
+	tags.Each(func(t uint32, value []byte) {
+		for ; t == TagUnsent && len(value) >= unsentLen; value = value[unsentLen:] {
+			all = append(all, AcquiredRecords{
+				FirstOffset: int64(binary.BigEndian.Uint64(value)), LastOffset: int64(binary.BigEndian.Uint64(value[8:])),
+				DeliveryCount: int16(binary.BigEndian.Uint16(value[16:])),
+			})
+		}
+	})
+	return all
 }
 
 // firstDelivery writes the tagged fields of acquired records.

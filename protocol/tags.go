@@ -38,6 +38,13 @@ const (
 	// delivered, in ms since 1970: int64. Only later deliveries have it.
 	TagFirstDelivery = 10000
 
+	// TagStateEpoch, in a partition of a ShareFetch response with records, is a number that changes
+	// when the group's offsets are reset: int64. Only detached members get it.
+	TagStateEpoch = 10000
+	// TagUnsent, in the same place, lists records that may be locked for the member although the
+	// response lacks them, as UnsentTag decodes them. Only detached members get it.
+	TagUnsent = 10001
+
 	// These are counts of records for a partition in a DescribeShareGroupOffsets response:
 	// acquired, delayed, and waiting for their dead letter to be written. Each is an int64.
 	TagInFlight      = 10000

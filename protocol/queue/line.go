@@ -76,6 +76,9 @@ func (l *line) run() {
 			err = nil // all calls have left; later calls are in the next round
 		}
 		l.answer(messages, err).giveBack()
+		if l.member != nil && l.member.retired() {
+			l.dropMember()
+		}
 	}
 	l.dropMember()
 }
@@ -146,10 +149,10 @@ func (l *line) receive(ctx context.Context, limit int) (messages []Message, err 
 			return messages, nil
 		}
 		l.dropMember()
-		if _, isGone := errors.AsType[*NotFoundError](err); !isGone {
+		if _, isGone := errors.AsType[*NotFoundError](err); !isGone && !errors.Is(err, errRetired) {
 			return nil, err
 		}
-		// The queue was deleted. A new member finds out whether it was created again.
+		// A new member goes on. If the queue was deleted, it finds out whether it was created again.
 	}
 	return nil, err
 }

@@ -95,6 +95,7 @@ func (m *Member) fetch(ctx context.Context, l *link, limit int, wait time.Durati
 			topic.Partitions = append(topic.Partitions, p)
 		}
 	}
+	since := m.stranded.now()
 	resp, err := m.request(ctx, l, req)
 	if err != nil {
 		return nil, err
@@ -105,7 +106,7 @@ func (m *Member) fetch(ctx context.Context, l *link, limit int, wait time.Durati
 	if lock == 0 {
 		lock = time.Duration(response.AcquisitionLockTimeoutMillis) * time.Millisecond
 	}
-	messages, gaps, err := m.acquired(response, topics, time.Now().Add(lock))
+	messages, gaps, err := m.acquired(response, topics, time.Now().Add(lock), since)
 	if len(gaps) > 0 {
 		// If this fails, the offsets are acquired again later, and recognized as gaps again.
 		_, _ = m.acknowledgeAt(ctx, l, Gap, 0, gaps)
@@ -147,7 +148,10 @@ func (m *Member) ask(ctx context.Context, l *link, req kmsg.Request) (resp kmsg.
 
 // acquired returns the messages that a response gives to this member. gaps are the acquired offsets
 // that have no record, by partition. If some partitions fail, err is the error of the last of them.
-func (m *Member) acquired(resp *kmsg.ShareFetchResponse, topics map[string][16]byte, lockedUntil time.Time) (messages []Message, gaps map[source][]Receipt, err error) {
+// since is the clock of m.stranded before the request.
+func (m *Member) acquired(
+	resp *kmsg.ShareFetchResponse, topics map[string][16]byte, lockedUntil time.Time, since int,
+) (messages []Message, gaps map[source][]Receipt, err error) {
 	gaps = map[source][]Receipt{}
 	for i := range resp.Topics {
 		topic, ok := nameOf(topics, resp.Topics[i].TopicID)
@@ -157,6 +161,7 @@ func (m *Member) acquired(resp *kmsg.ShareFetchResponse, topics map[string][16]b
 		for j := range resp.Topics[i].Partitions {
 			p := &resp.Topics[i].Partitions[j]
 			from := source{topic, p.Partition}
+			m.strand(since, m.unsent(from, &p.UnknownTags))
 			if failed := codeError(p.ErrorCode, p.ErrorMessage); failed != nil {
 				if !m.unsubscribed(from, failed) {
 					err = fmt.Errorf("receive from %v: %w", from, failed)
@@ -168,10 +173,14 @@ func (m *Member) acquired(resp *kmsg.ShareFetchResponse, topics map[string][16]b
 				err = fmt.Errorf("read records of %v: %w", from, failed)
 			}
 			found, missing := match(p.AcquiredRecords, records, failed == nil)
-			for _, message := range found {
-				message.LockedUntil, message.Receipt = lockedUntil, m.Receipt(message)
-				message.Receipt.TopicID = shortID(resp.Topics[i].TopicID)
-				messages = append(messages, message)
+			for k := range found {
+				found[k].LockedUntil, found[k].Receipt = lockedUntil, m.Receipt(found[k])
+				found[k].Receipt.TopicID = shortID(resp.Topics[i].TopicID)
+			}
+			if m.config.pooled && m.stranded.wasReset(from, &p.UnknownTags) {
+				m.strand(since, receiptsOf(found))
+			} else {
+				messages = append(messages, found...)
 			}
 			for _, offset := range missing {
 				gap := m.receipt(Place{p.Partition, offset}, 0)

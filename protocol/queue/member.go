@@ -29,7 +29,7 @@ type MemberConfig struct {
 	// other member gets messages of the key while this one holds any of them.
 	KeyLimit int
 
-	subscribed bool // the group has read the queue already; see awaitDeletion
+	pooled bool // the member belongs to a Pool, so the group has read the queue already
 }
 
 // Member receives and acknowledges messages of one queue for one group.
@@ -41,6 +41,7 @@ type Member struct {
 	id     string
 	// needsSession says that the brokers take acknowledgements only in a session, as Kafka's do.
 	needsSession atomic.Bool
+	stranded     stranded
 
 	// Polls end with this context. running counts their goroutines.
 	ctx     context.Context

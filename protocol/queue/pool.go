@@ -3,7 +3,7 @@ package queue
 import (
 	"cmp"
 	"context"
-	"errors"
+	"fmt"
 	"sync"
 	"time"
 )
@@ -28,16 +28,18 @@ type Pool struct {
 // The limits of a Pool.
 const (
 	maxWaitingCalls = 50_000
-	maxLines        = 1000 // and members
+	// maxLines bounds the members, too. A queue has up to two lines for each visibility timeout.
+	maxLines = 20_000
 )
 
 // ErrBusy means that too many calls of a Pool wait for messages, or that they wait at too many queues.
-var ErrBusy = errors.New("too many calls wait for messages")
+var ErrBusy = fmt.Errorf("too many calls wait for messages: the limit is %d calls, at %d queues", maxWaitingCalls, maxLines/2)
 
 // pooledMember is a *Member, or a fake in tests.
 type pooledMember interface {
 	Receive(ctx context.Context, limit int, wait time.Duration) ([]Message, error)
 	releaseUnseen(messages []Message)
+	retired() bool
 	leave()
 }
 
@@ -47,7 +49,7 @@ func NewPool(queues *Queues) *Pool {
 		if err := queues.Reads(ctx, config.Group, config.Queue); err != nil {
 			return nil, err
 		}
-		config.subscribed = true
+		config.pooled = true
 		return queues.Join(ctx, config)
 	}}
 }

@@ -3,6 +3,7 @@ package queue
 import (
 	"context"
 	"errors"
+	"maps"
 	"slices"
 	"strconv"
 	"sync"
@@ -284,10 +285,20 @@ func TestPoolLimits(t *testing.T) {
 			t.Error(o)
 		}
 		pool.waiting -= maxWaitingCalls - 1
-		for i := range maxLines {
-			if _, err := pool.Receive(t.Context(), strconv.Itoa(i), ReceiveOptions{}); (err != nil) != (i == maxLines-1) {
-				t.Fatalf("queue %d: %v", i, err)
+		pool.mu.Lock()
+		for i := range maxLines - 2 { // q has a line, too
+			pool.lines[lineKey{queue: strconv.Itoa(i)}] = nil
+		}
+		pool.mu.Unlock()
+		for _, name := range []string{"last", "beyond"} {
+			if _, err := pool.Receive(t.Context(), name, ReceiveOptions{}); errors.Is(err, ErrBusy) != (name == "beyond") {
+				t.Errorf("queue %s: %v", name, err)
 			}
 		}
+		pool.mu.Lock()
+		defer pool.mu.Unlock()
+		maps.DeleteFunc(pool.lines, func(_ lineKey, l *line) bool { return l == nil })
 	})
 }
+
+func (m *fakeMember) retired() bool { return false }

@@ -51,7 +51,7 @@ func (m *Member) Receive(ctx context.Context, limit int, wait time.Duration) ([]
 	deadline := begun.Add(wait)
 	m.answered = begun
 	fetchFirst := true // before polling
-	for {
+	for !m.retired() {
 		if err := m.refreshOld(ctx); err != nil {
 			return nil, err
 		}
@@ -64,10 +64,11 @@ func (m *Member) Receive(ctx context.Context, limit int, wait time.Duration) ([]
 				return nil, err
 			}
 		}
-		if !time.Now().Before(deadline) && (err == nil || m.answered.After(begun)) {
+		if !time.Now().Before(deadline) && (err == nil || m.answered.After(begun)) && !m.retired() {
 			return nil, nil
 		}
 	}
+	return nil, errRetired
 }
 
 // subscribeAfter subscribes the group if err says that it does not read some partition yet: the
@@ -77,7 +78,7 @@ func (m *Member) subscribeAfter(ctx context.Context, err error) error {
 	if !errors.Is(err, kerr.GroupIDNotFound) && !errors.Is(err, kerr.UnknownTopicOrPartition) {
 		return err
 	}
-	if m.config.subscribed {
+	if m.config.pooled {
 		if err := m.awaitDeletion(ctx); err != nil {
 			return err
 		}
@@ -120,7 +121,7 @@ func (m *Member) attempt(ctx context.Context, limit int, fetchFirst bool, deadli
 		}
 	}
 	wait := min(time.Until(deadline), pollTime)
-	if wait <= 0 {
+	if wait <= 0 || m.retired() {
 		return nil
 	}
 	if len(links) == 0 {
@@ -201,8 +202,7 @@ func (m *Member) stopReceiving() {
 	m.buffer = nil
 }
 
-// releaseTime limits releaseUnseen. A message that it could not release is delivered again when its
-// lock ends.
+// releaseTime limits releaseUnseen. A message that it could not release is stranded.
 const releaseTime = time.Second
 
 // releaseUnseen makes messages available again that the caller of this package never got. The
@@ -211,13 +211,12 @@ func (m *Member) releaseUnseen(messages []Message) {
 	if len(messages) == 0 {
 		return
 	}
-	receipts := make([]Receipt, len(messages))
-	for i, message := range messages {
-		receipts[i] = message.Receipt
-	}
 	ctx, cancel := context.WithTimeout(context.WithoutCancel(m.ctx), releaseTime)
 	defer cancel()
-	m.Settle(ctx, Return, 0, receipts...)
+	since := m.stranded.now()
+	failed := m.Settle(ctx, Return, 0, receiptsOf(messages)...)
+	maps.DeleteFunc(failed, func(_ Receipt, err error) bool { return !Temporary(err) })
+	m.strand(since, slices.Collect(maps.Keys(failed)))
 }
 
 // awaitAnswer returns when a poll brings messages or an error, or when all polls have ended.
@@ -225,7 +224,7 @@ func (m *Member) awaitAnswer(ctx context.Context) error {
 	for m.polls > 0 {
 		select {
 		case a := <-m.answers:
-			if err := m.take(a); err != nil || len(m.buffer) > 0 {
+			if err := m.take(a); err != nil || len(m.buffer) > 0 || m.retired() {
 				m.takeAnswers()
 				return err
 			}
@@ -268,6 +267,7 @@ func (m *Member) takeBuffered(limit int) []Message {
 	for len(m.buffer) > 0 && len(messages) < limit {
 		if message := m.buffer[0]; message.LockedUntil.After(now) {
 			messages = append(messages, message)
+			m.stranded.handOut(message.Receipt)
 		}
 		m.buffer = m.buffer[1:]
 	}
@@ -297,6 +297,7 @@ func (m *Member) Close(limit int) []Message {
 	m.takeAnswers()
 	messages := m.takeBuffered(limit)
 	m.stopReceiving()
+	m.returnStranded(m.stranded.add(0, nil, true))
 	return messages
 }
 

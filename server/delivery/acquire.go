@@ -34,6 +34,8 @@ type AcquireArgs struct {
 type Records struct {
 	Records  []byte
 	Acquired []share.Acquisition
+	// Epoch is that of the group's state. Delivery counts of different epochs cannot be compared.
+	Epoch share.Epoch
 }
 
 // Delivery has records that were acquired for a member. The decision may not be committed yet.
@@ -53,6 +55,9 @@ type Delivery struct {
 
 // Taken returns the number of acquired records, and the bytes of their batches. It does not wait.
 func (d *Delivery) Taken() (records, bytes int) { return d.count, d.size }
+
+// Acquired returns the records of the decision, whether it is committed or not.
+func (d *Delivery) Acquired() []share.Acquisition { return d.records.Acquired }
 
 // Alone says that the response must have no other records. These records failed often. If they
 // crash the worker, that must not count as a failed delivery of other records.
@@ -304,6 +309,7 @@ func (a *acquisition) acquire(from readSpan, found *scanned) (more bool, err err
 		a.out.proposals = append(a.out.proposals, p)
 	}
 	a.out.count += n
+	a.out.records.Epoch = s.epoch
 	records := found.records(acquired)
 	a.bytesLeft -= len(records)
 	a.out.size += len(records)

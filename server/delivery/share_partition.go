@@ -36,6 +36,7 @@ type sharePartition struct {
 	// if a proposal has failed or the state was replaced: then the copy is wrong, and restore makes
 	// a new one.
 	leader   *share.Leader
+	epoch    share.Epoch        // of the state of leader
 	deferred *deferredDecisions // decided, but not proposed yet; nil: none
 	inFlight []Proposal         // in order; the first ones may have settled
 	snapshot Proposal           // the last opSnapshot; nil: none
@@ -67,7 +68,7 @@ func (e *Engine) restore(s *sharePartition) error {
 		e.drop(s)
 		return fmt.Errorf("%w: share group %q has no state in %s-%d", kerr.GroupIDNotFound, s.group, e.Topic, e.Partition)
 	}
-	s.leader = share.NewLeader(state)
+	s.leader, s.epoch = share.NewLeader(state), state.Epoch()
 	e.setTimer(s) // for the locks and delays in the replicated state
 	return nil
 }

@@ -169,8 +169,9 @@ func TestQuotaOfAUser(t *testing.T) {
 // A front end that is gone leaves its share sessions behind. They give way to new ones after a time.
 func TestAbandonedShareSessions(t *testing.T) {
 	w := newWorld(t)
-	w.broker.ShareSessions = 2
+	w.broker.ShareSessions = 1 // only for connections
 	w.dispatcher = NewDispatcher(w.broker)
+	w.broker.shareSessionCache.limits.direct = 2
 	now := time.Now()
 	w.broker.shareSessionCache.limits.now = func() time.Time { return now }
 	open := func(member string) int16 {

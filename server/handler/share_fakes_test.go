@@ -102,6 +102,8 @@ type fakeAcquiring struct {
 	err     error
 }
 
+func (a *fakeAcquiring) Acquired() []share.Acquisition { return a.got.Acquired }
+
 func (a *fakeAcquiring) Alone() bool { return a.replica.shares.alone }
 
 func (a *fakeAcquiring) Taken() (records, bytes int) { return a.count, len(a.got.Records) }

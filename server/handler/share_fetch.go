@@ -11,6 +11,7 @@ import (
 	"balsa/protocol"
 	"balsa/server/cluster"
 	"balsa/server/delivery"
+	"balsa/server/share"
 )
 
 // Acquire modes of ShareFetch (KIP-1206).
@@ -72,6 +73,9 @@ func (b *Broker) shareFetch(ctx context.Context, r *Request) Reply {
 	if fetches {
 		f.run(r.Waiting)
 		if r.Waiting.Err() != nil || f.context.over() {
+			for i := range f.results {
+				f.noteUnsent(&f.results[i])
+			}
 			f.returnAcquired()
 		}
 	}
@@ -339,8 +343,12 @@ func (f *shareFetching) wait(ctx context.Context) {
 			r.replica.ShareReturn(f.group, f.member, r.acquiring)
 		}
 		if err != nil {
+			f.noteUnsent(r)
 			r.fail(err)
 			continue
+		}
+		if share.Detached(f.member) {
+			r.answer.StateEpoch = got.Epoch.Term<<32 + got.Epoch.Number
 		}
 		r.records = got.Records
 		r.answer.RecordBytes = int32(len(got.Records))

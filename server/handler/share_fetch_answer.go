@@ -11,6 +11,7 @@ import (
 	"balsa/log"
 	"balsa/protocol"
 	"balsa/server/cluster"
+	"balsa/server/share"
 )
 
 // reply encodes the answer and hands over the records. Acquired records are sent even if the client
@@ -72,7 +73,7 @@ func (f *shareFetching) named() [][]*shareFetched {
 	for i := range f.results {
 		p := &f.results[i]
 		_, acknowledged := f.acks.at[p.TopicPartition]
-		if include[i] || acknowledged {
+		if include[i] || acknowledged || len(p.answer.Unsent) > 0 {
 			add(p)
 			answered[p.TopicPartition] = acknowledged
 		}
@@ -83,6 +84,19 @@ func (f *shareFetching) named() [][]*shareFetched {
 		}
 	}
 	return topics
+}
+
+// noteUnsent names acquired records that the answer will lack. If the leader has just moved, this
+// broker cannot return them. No session releases the records of a detached member, so the member
+// returns them at the next leader.
+func (f *shareFetching) noteUnsent(p *shareFetched) {
+	d, ok := p.acquiring.(interface{ Acquired() []share.Acquisition })
+	if !ok || !share.Detached(f.member) {
+		return
+	}
+	for _, a := range d.Acquired() {
+		p.answer.Unsent = append(p.answer.Unsent, protocol.AcquiredRecords{FirstOffset: int64(a.First), LastOffset: int64(a.Last), DeliveryCount: a.DeliveryCount})
+	}
 }
 
 // addOutcomes adds the outcome of the acknowledgements, and the current leader if it is another

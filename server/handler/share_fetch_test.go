@@ -372,6 +372,11 @@ func TestShareFetchOfACallerThatLeaves(t *testing.T) {
 		if got := sharesText(resp.(*kmsg.ShareFetchResponse)); got != "t0 OFFSET_NOT_AVAILABLE" || len(r.shares.given) > 0 {
 			t.Errorf("answered %q, and these records are locked: %v", got, r.shares.given)
 		}
+		// If the leader has moved, only the member can return them.
+		unsent := protocol.UnsentTag(&resp.(*kmsg.ShareFetchResponse).Topics[0].Partitions[0].UnknownTags)
+		if len(unsent) != 1 || unsent[0] != (protocol.AcquiredRecords{LastOffset: 1, DeliveryCount: 1}) {
+			t.Errorf("unsent: %+v", unsent)
+		}
 	})
 }
 

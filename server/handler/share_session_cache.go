@@ -15,6 +15,7 @@ import (
 // shareSessionLimits bounds the memory for share sessions.
 type shareSessionLimits struct {
 	sessions   int // group.share.max.share.sessions
+	direct     int // sessions of front ends in a broker's process, which do not count in sessions
 	partitions int // in all sessions together
 	now        func() time.Time
 }
@@ -24,7 +25,7 @@ type shareSessionLimits struct {
 const abandonedAfter = 10 * time.Minute
 
 func defaultShareSessionLimits(sessions int) shareSessionLimits {
-	return shareSessionLimits{sessions: sessions, partitions: 1_000_000, now: time.Now}
+	return shareSessionLimits{sessions: sessions, direct: 100_000, partitions: 1_000_000, now: time.Now}
 }
 
 // shareSessionCache is the cache of share sessions. Safe for concurrent use.
@@ -34,6 +35,7 @@ type shareSessionCache struct {
 	mu         sync.Mutex
 	sessions   map[shareKey][]*shareSession // of each member, at most one for each connection
 	count      int                          // of sessions
+	direct     int                          // of those sessions that belong to no connection
 	partitions int                          // in all sessions together
 }
 
@@ -137,7 +139,7 @@ func (s *shareSessionCache) of(owner *Session, key shareKey) *shareSession {
 func (s *shareSessionCache) openNew(
 	owner *Session, key shareKey, partitions []cluster.TopicPartition,
 ) (session *shareSession, ended []*endedShareSession, err error) {
-	if !s.fits(partitions) {
+	if !s.fits(owner, partitions) {
 		ended = s.endAbandoned()
 	}
 	previous := s.of(owner, key)
@@ -160,8 +162,12 @@ func (s *shareSessionCache) openNew(
 }
 
 // fits says whether there is room for another session. The caller holds s.mu.
-func (s *shareSessionCache) fits(partitions []cluster.TopicPartition) bool {
-	return s.count < s.limits.sessions && s.partitions+len(partitions) <= s.limits.partitions
+func (s *shareSessionCache) fits(owner *Session, partitions []cluster.TopicPartition) bool {
+	room := s.count-s.direct < s.limits.sessions
+	if owner.direct {
+		room = s.direct < s.limits.direct
+	}
+	return room && s.partitions+len(partitions) <= s.limits.partitions
 }
 
 // endAbandoned ends the sessions without a connection that were not used lately. The caller holds
@@ -179,7 +185,7 @@ func (s *shareSessionCache) endAbandoned() (ended []*endedShareSession) {
 
 // create opens a session with partitions. The caller holds s.mu.
 func (s *shareSessionCache) create(owner *Session, key shareKey, partitions []cluster.TopicPartition) (*shareSession, error) {
-	if !s.fits(partitions) {
+	if !s.fits(owner, partitions) {
 		return nil, kerr.ShareSessionLimitReached
 	}
 	session := &shareSession{
@@ -189,6 +195,9 @@ func (s *shareSessionCache) create(owner *Session, key shareKey, partitions []cl
 	s.resize(session, func() { session.add(partitions) })
 	s.sessions[key] = append(s.sessions[key], session)
 	s.count++
+	if owner.direct {
+		s.direct++
+	}
 	if owner.shareSessions == nil {
 		owner.shareSessions = make(map[*shareSession]struct{})
 	}
@@ -226,6 +235,9 @@ func (s *shareSessionCache) end(session *shareSession) *endedShareSession {
 	}
 	delete(session.owner.shareSessions, session)
 	s.count--
+	if session.owner.direct {
+		s.direct--
+	}
 	s.partitions -= session.size()
 	close(session.ended)
 	e := &endedShareSession{shareKey: session.shareKey, partitions: make([]cluster.TopicPartition, 0, session.size())}
