@@ -15,17 +15,17 @@ const unhurried = time.Second
 
 // newcomer is the state of a connection until its client is authenticated.
 type newcomer struct {
-	is     bool         // owned by the reading goroutine
-	timer  *time.Timer  // ends the connection; nil: the client need not authenticate
-	waited atomic.Int64 // how long the broker waited for the client's bytes, in ns
-	since  atomic.Int64 // since when it waits, in ns since 1970; 0: it does not
+	is     bool                      // owned by the reading goroutine
+	timer  *time.Timer               // ends the connection; nil: the client need not authenticate
+	waited atomic.Int64              // how long the broker waited for the client's bytes, in ns
+	since  atomic.Pointer[time.Time] // since when it waits; nil: it does not
 }
 
 // waiting returns how long the client kept the broker waiting in all.
 func (n *newcomer) waiting(now time.Time) time.Duration {
 	total := time.Duration(n.waited.Load())
-	if since := n.since.Load(); since != 0 {
-		total += now.Sub(time.Unix(0, since))
+	if since := n.since.Load(); since != nil {
+		total += now.Sub(*since)
 	}
 	return total
 }
@@ -38,9 +38,9 @@ func (c *conn) readSocket(p []byte) (n int, err error) {
 		return c.socket.Read(p) //nolint:wrapcheck // the callers do
 	}
 	begin := time.Now()
-	c.newcomer.since.Store(begin.UnixNano())
+	c.newcomer.since.Store(&begin)
 	n, err = c.socket.Read(p)
-	c.newcomer.since.Store(0)
+	c.newcomer.since.Store(nil)
 	c.newcomer.waited.Add(int64(time.Since(begin)))
 	return n, err //nolint:wrapcheck // the callers do
 }

@@ -51,7 +51,7 @@ type Store struct {
 	now    func() time.Time
 
 	current atomic.Pointer[Loaded]
-	looked  atomic.Int64 // time of the last look in ns
+	looked  atomic.Pointer[time.Time] // time of the last look
 
 	mu       sync.Mutex // held while files are read; it guards the fields below
 	seen     []os.FileInfo
@@ -69,7 +69,8 @@ func open(files Files, logger *slog.Logger, now func() time.Time) (*Store, error
 	s := &Store{files: files, logger: logger, now: now}
 	s.mu.Lock()
 	defer s.mu.Unlock()
-	s.looked.Store(now().UnixNano())
+	opened := now()
+	s.looked.Store(&opened)
 	seen := s.stat()
 	loaded, err := s.load()
 	if err != nil {
@@ -84,7 +85,7 @@ func open(files Files, logger *slog.Logger, now func() time.Time) (*Store, error
 func (s *Store) Current() *Loaded {
 	now := s.now()
 	last := s.looked.Load()
-	if now.Sub(time.Unix(0, last)) >= lookEvery && s.looked.CompareAndSwap(last, now.UnixNano()) {
+	if now.Sub(*last).Abs() >= lookEvery && s.looked.CompareAndSwap(last, &now) {
 		s.look(now)
 	}
 	return s.current.Load()

@@ -277,3 +277,15 @@ func shake(t *testing.T, server, client *tls.Config) (tls.ConnectionState, error
 	}
 	return c.ConnectionState(), err
 }
+
+func TestFilesAreReadAfterTheClockWasSetBack(t *testing.T) {
+	w := newWorld(t)
+	if err := w.open(); err != nil {
+		t.Fatal(err)
+	}
+	cert, key := w.issue("second", testcert.Options{})
+	w.pass(-time.Minute)
+	w.write("cert", cert)
+	w.write("key", key)
+	w.want("second")
+}

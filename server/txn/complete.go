@@ -4,6 +4,8 @@ import (
 	"time"
 
 	"github.com/twmb/franz-go/pkg/kerr"
+
+	"balsa/internal/timers"
 )
 
 // retryPause is the time before the next attempt after a failed write, or if no producer id was
@@ -24,9 +26,10 @@ func (l *Leader) Completed(now time.Time, transactionalID string) {
 }
 
 // timeout returns when an ongoing transaction times out. StartTime comes from the clock of the
-// leader at the time.
-func (l *Leader) timeout(t *stored) time.Time {
-	return time.UnixMilli(t.StartTime).Add(time.Duration(t.Timeout) * time.Millisecond)
+// leader at the time, which may differ from the present one.
+func (l *Leader) timeout(t *stored, now time.Time) time.Time {
+	period := time.Duration(t.Timeout) * time.Millisecond
+	return timers.Deadline(now, time.UnixMilli(t.StartTime).Add(period), period)
 }
 
 // due handles the deadline of an active transaction.

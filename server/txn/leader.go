@@ -203,7 +203,7 @@ func (l *Leader) proceed(a *active, now time.Time) {
 	case t != nil && t.Status == Ongoing:
 		a.completing = false
 		if !a.deadline.Armed() {
-			l.timers.Schedule(&a.deadline, l.timeout(t))
+			l.timers.Schedule(&a.deadline, l.timeout(t, now))
 		}
 	default:
 		a.completing = false

@@ -14,6 +14,7 @@ import (
 	"sync"
 	"time"
 
+	"balsa/internal/timers"
 	"balsa/server/cluster"
 )
 
@@ -206,7 +207,7 @@ func (l *Ledger) checkToken(id string) {
 		return
 	}
 	if last := min(stored.ExpiryTime, stored.MaxTime); last != cluster.Never {
-		t.expiry = time.AfterFunc(time.Until(time.UnixMilli(last+1)), func() {
+		t.expiry = time.AfterFunc(timers.Toward(time.Now(), time.UnixMilli(last+1)), func() {
 			l.mu.Lock()
 			defer l.mu.Unlock()
 			l.checkToken(id)

@@ -1,0 +1,27 @@
+package txn
+
+import (
+	"testing"
+	"time"
+)
+
+func TestTimeoutAfterTheClockWasSetBack(t *testing.T) {
+	h, _ := begun(t)
+	h.now = h.now.Add(-time.Hour)
+	h.failover(0)
+	h.advance(time.Minute)
+	if h.status("tx") != "PrepareAbort" {
+		t.Errorf("status %s after the timeout", h.status("tx"))
+	}
+}
+
+// The host compares the deadline with those of groups and sleeps until the first. That goes wrong
+// after a change of the system clock, unless all have a reading of the monotonic clock.
+func TestTimeoutIsMonotonic(t *testing.T) {
+	h, _ := begun(t)
+	h.now = time.Now()
+	h.lead()
+	if at := h.leader.NextDeadline(); at == at.Round(0) { //nolint:staticcheck // == sees the monotonic reading
+		t.Errorf("the deadline %v is a wall time", at)
+	}
+}
