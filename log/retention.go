@@ -81,3 +81,18 @@ func (l *Log) rollExpired(v *view) error {
 
 // errNotNow means that the active segment changed, or has no records.
 var errNotNow = errors.New("not now")
+
+// RollAged rolls the active segment if its first record is older than age, by its timestamp or by
+// the time of its append. Retention deletes whole segments, so a log with a record now and then
+// would otherwise keep expired records until segment.ms has passed.
+func (l *Log) RollAged(age time.Duration) error {
+	l.appendMu.Lock()
+	defer l.appendMu.Unlock()
+	if err := l.usable(); err != nil {
+		return err
+	}
+	if s, _, _ := l.activeState(); l.nextOffset == s.base || !l.rollDue(s, age, l.now().UnixMilli()) {
+		return nil
+	}
+	return l.roll()
+}

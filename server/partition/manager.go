@@ -251,8 +251,7 @@ func (m *Manager) tick(r *replica, expiry int64, retention bool) error {
 	if err := r.partition.tick(m.Now(), expiry); err != nil || !retention {
 		return err
 	}
-	r.partition.retain(m.Now())
-	return nil
+	return r.partition.retain(m.Now())
 }
 
 // Close closes all replicas. Their data stays on disk.

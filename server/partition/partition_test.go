@@ -369,7 +369,7 @@ func TestRetentionFreesSegments(t *testing.T) {
 	p := f.partition()
 	before := p.Size()
 	f.advance(30 * time.Minute)
-	p.retain(f.clock())
+	f.retain()
 	if start, _, _ := p.Offsets(); start != 0 {
 		t.Fatalf("log start is %d before anything is old", start)
 	}
@@ -377,7 +377,7 @@ func TestRetentionFreesSegments(t *testing.T) {
 	if err := p.tick(f.clock(), 1000); err != nil {
 		t.Fatal(err)
 	}
-	p.retain(f.clock())
+	f.retain()
 	for deadline := time.Now().Add(20 * time.Second); ; time.Sleep(time.Millisecond) {
 		if start, _, _ := p.Offsets(); start > 0 {
 			break

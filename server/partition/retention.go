@@ -20,6 +20,9 @@ func logConfig(c cluster.TopicConfig, queueSegment int64) log.Config {
 	if c.CleanupAck {
 		bytes = min(bytes, queueSegment)
 	}
+	if c.CleanupDelete && c.RetentionBytes >= 0 {
+		bytes = min(bytes, max(c.RetentionBytes/retentionParts, leastRetentionSegment))
+	}
 	return log.Config{
 		SegmentBytes:       bytes,
 		SegmentAge:         age,
@@ -30,6 +33,15 @@ func logConfig(c cluster.TopicConfig, queueSegment int64) log.Config {
 		BatchTimes:         c.CleanupAck, // see validate
 	}
 }
+
+const (
+	// Retention deletes whole segments. So a segment spans only one of retentionParts parts of
+	// retention.ms and retention.bytes, even if segment.ms and segment.bytes allow more.
+	retentionParts = 4
+	// leastRetentionSegment is the smallest segment that retention.bytes asks for, in bytes. Each
+	// roll costs several fsyncs.
+	leastRetentionSegment = 16 << 20
+)
 
 // backgroundFlushBytes is the number of unflushed bytes after which a log is flushed in the
 // background if its topic leaves flushing to the operating system. It bounds the bytes that a
@@ -61,22 +73,30 @@ func (p *Partition) tick(now time.Time, expiryTicks int64) error {
 	return nil
 }
 
-// retain proposes the log start offset that retention.ms and retention.bytes ask for, if this
-// replica leads. It does not wait for the proposal: if it fails, the next check proposes again.
-func (p *Partition) retain(now time.Time) {
+// retain applies retention.ms and retention.bytes. Every replica rolls an old active segment here
+// and not on append, so a short retention costs one roll for each check at most.
+func (p *Partition) retain(now time.Time) error {
 	c := p.config.Load()
 	if !c.CleanupDelete || c.CleanupAck { // for queues see ExpireQueue
-		return
+		return nil
 	}
+	if c.RetentionMs < 0 {
+		p.proposeRetention(-1, c.RetentionBytes, now)
+		return nil
+	}
+	age := milliseconds(c.RetentionMs)
+	p.proposeRetention(age, c.RetentionBytes, now) // first, because the roll fails on a full disk
+	return p.plog.RollAged(age / retentionParts)
+}
+
+// proposeRetention proposes the log start offset that the limits ask for, if this replica leads. It
+// does not wait for the proposal: if it fails, the next check proposes again.
+func (p *Partition) proposeRetention(age time.Duration, bytes int64, now time.Time) {
 	g, _, err := p.leader(-1)
 	if err != nil {
 		return // only the leader decides
 	}
-	age := time.Duration(-1)
-	if c.RetentionMs >= 0 {
-		age = milliseconds(c.RetentionMs)
-	}
-	to := p.plog.RetentionPoint(age, c.RetentionBytes, p.highWatermark(), now)
+	to := p.plog.RetentionPoint(age, bytes, p.highWatermark(), now)
 	if to > p.logStartOffset() {
 		g.Propose(batch.KindLogStart, binary.BigEndian.AppendUint64(nil, uint64(to)))
 	}
