@@ -239,7 +239,7 @@ func (f *fetching) committed() bool { return f.req.IsolationLevel == readCommitt
 // fetchFrom finds the partition's replica and reads from it. It notes in r what it learns about the
 // partition before an error.
 func (f *fetching) fetchFrom(img *cluster.Image, p *sessionPartition, r *fetched) (partition.Fetched, error) {
-	t, err := p.topic(img, f.req.Version, f.rights)
+	t, err := p.find(img, f.req.Version, f.rights)
 	if err != nil {
 		return partition.Fetched{}, err
 	}

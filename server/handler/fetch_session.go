@@ -1,6 +1,7 @@
 package handler
 
 import (
+	"errors"
 	"math"
 	"math/rand/v2"
 	"slices"
@@ -82,6 +83,22 @@ type sessionPartition struct {
 	seen    uint64
 	topicID cluster.TopicID // that changes belongs to
 	moved   bool            // the client has sent another offset since
+
+	knownAs string // the topic's name at the last fetch that found it
+}
+
+// find is fetchPartition.topic for a session. As in Kafka, the error is INCONSISTENT_TOPIC_ID if
+// the session has read the topic, and another topic has its name now.
+func (p *sessionPartition) find(img *cluster.Image, version int16, rights *access.Rights) (*cluster.Topic, error) {
+	t, err := p.topic(img, version, rights)
+	switch {
+	case err == nil:
+		p.knownAs = t.Name
+	case errors.Is(err, kerr.UnknownTopicID) && img.TopicsByName[p.knownAs] != nil &&
+		rights.May(kmsg.ACLOperationRead, kmsg.ACLResourceTypeTopic, p.knownAs):
+		return nil, kerr.InconsistentTopicID
+	}
+	return t, err
 }
 
 // quiet says whether there is still nothing to read.

@@ -258,8 +258,11 @@ func TestSessionTopicRecreated(t *testing.T) {
 	if ps := partitionsOf(sessionFetch(w, 12, byName, 1)); len(ps) != 1 || ps[0].HighWatermark != 1 {
 		t.Errorf("by name: %+v", ps)
 	}
-	if ps := partitionsOf(sessionFetch(w, 13, byID, 1)); len(ps) != 1 || ps[0].ErrorCode != kerr.UnknownTopicID.Code {
+	if ps := partitionsOf(sessionFetch(w, 13, byID, 1)); len(ps) != 1 || ps[0].ErrorCode != kerr.InconsistentTopicID.Code {
 		t.Errorf("by id: %+v", ps)
+	}
+	if ps := partitionsOf(sessionFetch(w, 13, 0, initialEpoch, t0)); len(ps) != 1 || ps[0].ErrorCode != kerr.UnknownTopicID.Code {
+		t.Errorf("by id in a new session: %+v", ps)
 	}
 }
 

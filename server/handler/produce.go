@@ -44,6 +44,7 @@ type producing struct {
 	election electionWait    // used by startProduce only
 	order    *produceOrder   // of the batches on this connection
 	waits    []produceWait
+	gaps     []produceGap
 	leaders  leaders
 	checks   transactionChecks // of batches that begin a transaction; used by startProduce only
 	err      error             // one partition's error, for acks=0
@@ -55,6 +56,13 @@ type produceWait struct {
 	id               cluster.TopicID
 	append           Append
 	traced           *trace.Batch
+}
+
+// produceGap is a batch that may have been refused only because an earlier one was.
+type produceGap struct {
+	batchPlace
+
+	id cluster.TopicID
 }
 
 // startProduce validates and proposes every batch of the request, in order. It blocks while too
@@ -148,6 +156,10 @@ func (p *producing) startTopic(i int, refused error) {
 		if err != nil {
 			p.order.remember(cluster.TopicPartition{Topic: t.ID, Partition: rp.Partition}, rp.Records, err)
 			p.fail(sp, t.ID, err)
+			sp.LogStartOffset = p.logStartAfter(err, t, rp)
+			if mayFollowRefusal(err) {
+				p.gaps = append(p.gaps, produceGap{batchPlace{i, j}, t.ID})
+			}
 			continue
 		}
 		traced.Proposed()
@@ -266,6 +278,7 @@ func (p *producing) finish(ctx context.Context) Reply {
 		}
 		p.succeed(&p.req.Topics[w.topic].Partitions[w.partition], sp, done)
 	}
+	p.explainGaps()
 	if p.req.Acks == 0 {
 		if p.err != nil {
 			return Reply{Close: fmt.Errorf("produce with acks=0: %w", p.err)}
@@ -278,6 +291,16 @@ func (p *producing) finish(ctx context.Context) Reply {
 		}
 	}
 	return Reply{Message: p.resp}
+}
+
+// explainGaps gives each batch behind a refused one the retriable error of that one.
+func (p *producing) explainGaps() {
+	for _, g := range p.gaps {
+		rp := &p.req.Topics[g.topic].Partitions[g.partition]
+		if err := p.order.cause(cluster.TopicPartition{Topic: g.id, Partition: rp.Partition}, rp.Records); err != nil {
+			p.fail(&p.resp.Topics[g.topic].Partitions[g.partition], g.id, err)
+		}
+	}
 }
 
 func (*producing) succeed(rp *kmsg.ProduceRequestTopicPartition, sp *kmsg.ProduceResponseTopicPartition, done partition.Produced) {

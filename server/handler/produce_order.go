@@ -1,6 +1,7 @@
 package handler
 
 import (
+	"errors"
 	"sync"
 	"time"
 
@@ -15,6 +16,9 @@ import (
 // behind it could then be accepted, because a partition accepts any sequence number from a producer
 // that it does not know, and the refused batch could never be written. So they are refused with the
 // same error until the client sends the first one again.
+//
+// A partition that knows the producer refuses those batches by itself, but with errors that end a
+// transaction in some clients. So they get the error of the first batch, too: see cause.
 type produceOrder struct {
 	mu      sync.Mutex
 	refused map[producerAt]refusal
@@ -31,6 +35,7 @@ type refusal struct {
 	sequence int32
 	err      error
 	at       time.Time
+	resent   bool // the client has sent the batch again
 }
 
 const (
@@ -57,13 +62,37 @@ func (o *produceOrder) check(at cluster.TopicPartition, b []byte, knows func(pro
 	}
 	key := producerAt{at, h.ProducerID}
 	first, ok := o.refused[key]
-	if !ok {
-		return nil
-	}
-	if first.before(&h) && !knows(h.ProducerID) {
+	switch {
+	case !ok:
+	case time.Since(first.at) >= refusalKept:
+		delete(o.refused, key)
+	case !first.before(&h):
+		first.resent = true
+		o.refused[key] = first
+	case !first.resent && !knows(h.ProducerID):
 		return first.err
 	}
-	delete(o.refused, key)
+	return nil
+}
+
+// mayFollowRefusal says whether a partition gives err to a batch whose predecessor is missing. The
+// transaction seems not to be open if the missing batch was its first.
+func mayFollowRefusal(err error) bool {
+	return errors.Is(err, kerr.OutOfOrderSequenceNumber) || errors.Is(err, kerr.InvalidTxnState)
+}
+
+// cause returns the retriable error of an earlier batch of b's producer, or nil. Call it when the
+// earlier requests of the connection are answered, because only then are their errors known.
+func (o *produceOrder) cause(at cluster.TopicPartition, b []byte) error {
+	h, err := batch.ParseHeader(b)
+	if err != nil {
+		return nil //nolint:nilerr // a batch without a header has no producer
+	}
+	o.mu.Lock()
+	defer o.mu.Unlock()
+	if first, ok := o.refused[producerAt{at, h.ProducerID}]; ok && first.before(&h) {
+		return first.err
+	}
 	return nil
 }
 
@@ -84,11 +113,11 @@ func (o *produceOrder) remember(at cluster.TopicPartition, b []byte, err error) 
 	o.mu.Lock()
 	defer o.mu.Unlock()
 	key := producerAt{at, h.ProducerID}
-	if first, ok := o.refused[key]; ok && first.before(&h) {
+	if first, ok := o.refused[key]; ok && !first.resent && first.before(&h) {
 		return
 	}
 	if o.refused == nil || len(o.refused) >= maxRefusals {
 		o.refused = map[producerAt]refusal{}
 	}
-	o.refused[key] = refusal{h.ProducerEpoch, h.BaseSequence, err, time.Now()}
+	o.refused[key] = refusal{epoch: h.ProducerEpoch, sequence: h.BaseSequence, err: err, at: time.Now()}
 }

@@ -75,5 +75,18 @@ func TestProduceKeepsTheOrderOfRefusedBatches(t *testing.T) {
 		send(1, 2, kerr.KafkaStorageError)
 		time.Sleep(refusalKept)
 		send(1, 2, nil) // the client has given up the batch before it
+
+		// During a hand-over, a partition that knows the producer misses the refused batch.
+		r.producers = []partition.ProducerState{{ProducerID: 7}}
+		for _, gap := range []*kerr.Error{kerr.OutOfOrderSequenceNumber, kerr.InvalidTxnState} {
+			r.produceErr = kerr.NotLeaderForPartition
+			send(1, 3, kerr.NotLeaderForPartition)
+			r.produceErr = gap
+			send(1, 4, kerr.NotLeaderForPartition)
+			send(1, 5, kerr.NotLeaderForPartition)
+			send(1, 3, gap) // no refusal explains this one
+			time.Sleep(refusalKept)
+			send(1, 4, gap)
+		}
 	})
 }

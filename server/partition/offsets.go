@@ -77,11 +77,15 @@ func (p *Partition) epochOf(o log.Offset, current log.Epoch) log.Epoch {
 
 // EpochEnd answers OffsetForLeaderEpoch (KIP-101, KIP-279). It returns the largest epoch in this
 // log that is at most epoch, and the offset at which it ends. If the log has only later epochs,
-// epoch ended at the log start offset. For an epoch that has not begun it returns -1 and -1.
+// epoch ended at the log start offset. For an epoch that has not begun, and for the unknown epoch
+// -1, it returns -1 and -1.
 func (p *Partition) EpochEnd(currentEpoch, epoch log.Epoch) (log.Epoch, log.Offset, error) {
 	_, l, err := p.leader(currentEpoch)
 	if err != nil {
 		return -1, -1, err
+	}
+	if epoch < 0 {
+		return -1, -1, nil
 	}
 	e, end := p.epochEnd(epoch, l.Epoch)
 	return e, end, nil

@@ -24,3 +24,9 @@ func TestDeleteRecordsOfCompactedTopic(t *testing.T) {
 		}
 	}
 }
+
+func TestEndOfTheUnknownEpoch(t *testing.T) {
+	if epoch, end, err := newFixture(t, nil).partition().EpochEnd(-1, -1); epoch != -1 || end != -1 || err != nil {
+		t.Errorf("epoch %d ends at %d: %v", epoch, end, err)
+	}
+}

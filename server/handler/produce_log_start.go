@@ -1,0 +1,30 @@
+package handler
+
+import (
+	"github.com/twmb/franz-go/pkg/kerr"
+	"github.com/twmb/franz-go/pkg/kmsg"
+
+	"balsa/log"
+	"balsa/server/cluster"
+)
+
+// logStartAfter returns the log start offset for the answer to a refused batch. A producer learns
+// from it whether retention has deleted its earlier batches. As in Kafka, only a leader that has
+// looked at the batch's content tells it, and other errors come with -1.
+func (p *producing) logStartAfter(err error, t *cluster.Topic, rp *kmsg.ProduceRequestTopicPartition) int64 {
+	switch errorCode(err) {
+	case kerr.OutOfOrderSequenceNumber.Code, kerr.InvalidProducerEpoch.Code, kerr.InvalidTxnState.Code,
+		kerr.InvalidRecord.Code, kerr.InvalidTimestamp.Code, kerr.NotEnoughReplicas.Code:
+	default:
+		return -1
+	}
+	replica, _ := p.broker.replica(t, rp.Partition)
+	known, ok := replica.(interface {
+		Offsets() (start, hw, end log.Offset)
+	})
+	if !ok || checkBatch(rp.Records, p.req.Version) != nil {
+		return -1
+	}
+	start, _, _ := known.Offsets()
+	return int64(start)
+}

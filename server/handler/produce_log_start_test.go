@@ -1,0 +1,25 @@
+package handler
+
+import (
+	"testing"
+
+	"github.com/twmb/franz-go/pkg/kerr"
+	"github.com/twmb/franz-go/pkg/kmsg"
+
+	"balsa/log"
+)
+
+func (r *fakeReplica) Offsets() (start, hw, end log.Offset) { return r.start, r.end, r.end }
+
+func TestRefusedProduceTellsTheLogStart(t *testing.T) {
+	for err, want := range map[*kerr.Error]int64{
+		kerr.OutOfOrderSequenceNumber: 7, kerr.InvalidRecord: 7, kerr.NotLeaderForPartition: -1, kerr.MessageTooLarge: -1,
+	} {
+		w := newWorld(t)
+		r := w.replica(idT, 0)
+		r.start, r.produceErr = 7, err
+		if p := ask[*kmsg.ProduceResponse](w, produceTo(9, "t", idT, 0)).Topics[0].Partitions[0]; p.LogStartOffset != want {
+			t.Errorf("%s comes with the log start offset %d, want %d", err.Message, p.LogStartOffset, want)
+		}
+	}
+}
