@@ -153,6 +153,7 @@ func (g *Group) TransferLeadership(ctx context.Context, to NodeID) error {
 		g.transferring = false
 		g.gate.Unlock()
 	}()
+	defer g.trans.idle.keepAwake()()
 	if err := g.inflight.Acquire(ctx, inflightBytes); err != nil {
 		return err
 	}

@@ -6,8 +6,11 @@ import "sync/atomic"
 // Otherwise the library would ask every Timing.Commit whether there is news for them. With
 // thousands of idle groups, these timers and questions would be the main cost.
 type restingPlace struct {
-	stored atomic.Uint64                 // the last entry that was given to this replica's log
-	awake  atomic.Pointer[chan struct{}] // closed when there may be news; nil: nobody rests
+	stored atomic.Uint64 // the last entry that was given to this replica's log
+	// restless is set during a leadership transfer. The library then waits for an append to return,
+	// even if the follower has everything.
+	restless atomic.Bool
+	awake    atomic.Pointer[chan struct{}] // closed when there may be news; nil: nobody rests
 }
 
 // rest waits until there may be news for a follower that has everything up to an entry, and knows
@@ -22,7 +25,7 @@ func (p *restingPlace) rest(index uint64, s *session, closed <-chan struct{}) {
 			awake = p.awake.Load()
 		}
 	}
-	if p.stored.Load() > index {
+	if p.stored.Load() > index || p.restless.Load() {
 		return // wake may have been called before
 	}
 	select {
@@ -36,6 +39,13 @@ func (p *restingPlace) rest(index uint64, s *session, closed <-chan struct{}) {
 func (p *restingPlace) storing(index uint64) {
 	p.stored.Store(index)
 	p.wake()
+}
+
+// keepAwake ends all waits and allows no new ones, until the caller calls the result.
+func (p *restingPlace) keepAwake() (end func()) {
+	p.restless.Store(true)
+	p.wake()
+	return func() { p.restless.Store(false) }
 }
 
 // wake ends all waits.
