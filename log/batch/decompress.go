@@ -12,11 +12,6 @@ import (
 	"github.com/pierrec/lz4/v4"
 )
 
-// maxZstdWindow is the window size that RFC 8878 asks every decoder to support, in bytes. Frames
-// that ask for more are refused, because the decoder allocates the window before it has
-// decompressed a byte.
-const maxZstdWindow = 8 << 20
-
 // The pools reuse decoders, because their tables and windows are expensive to allocate. A decoder
 // in a pool holds no data of a batch.
 var (
@@ -40,6 +35,10 @@ type inflater struct {
 	codec   Codec
 	left    int64 // bytes until the limit
 	release func()
+	// narrowed says that a zstd frame is read with a smaller window than it asks for. read counts
+	// the decompressed bytes.
+	narrowed bool
+	read     int64
 }
 
 // newInflater starts to decompress src. The caller calls close once.
@@ -70,7 +69,12 @@ func newInflater(c Codec, src []byte, limit int64) (*inflater, error) {
 	case CodecZstd:
 		z := zstdReaders.Get().(*zstd.Decoder)
 		f.release = func() { _ = z.Reset(nil); zstdReaders.Put(z) }
-		if err := z.Reset(&f.src); err != nil {
+		var frames io.Reader = &f.src
+		if header, skip := narrowZstd(src); header != nil {
+			f.src.Reset(src[skip:])
+			frames, f.narrowed = io.MultiReader(bytes.NewReader(header), &f.src), true
+		}
+		if err := z.Reset(frames); err != nil {
 			f.close()
 			return nil, f.wrap(err)
 		}
@@ -98,6 +102,7 @@ func (f *inflater) Read(p []byte) (int, error) {
 	}
 	n, err := f.r.Read(p[:min(int64(len(p)), f.left)])
 	f.left -= int64(n)
+	f.read += int64(n)
 	return n, f.wrap(err)
 }
 
@@ -109,6 +114,8 @@ func (f *inflater) wrap(err error) error {
 		return err
 	case errors.Is(err, ErrTooLarge), errors.Is(err, zstd.ErrWindowSizeExceeded), errors.Is(err, zstd.ErrDecoderSizeExceeded):
 		return fmt.Errorf("%w: %s: %w", ErrTooLarge, f.codec, err)
+	case f.narrowed && f.read >= maxZstdWindow-maxZstdBlock: // clients split a batch after this error
+		return fmt.Errorf("%w: %s: the batch needs a window above %d bytes: %w", ErrTooLarge, f.codec, maxZstdWindow, err)
 	default:
 		return fmt.Errorf("%w: %s: %w", ErrInvalidRecord, f.codec, err)
 	}
