@@ -157,6 +157,9 @@ func (d *Decider) alter(
 	if f != nil {
 		return nil, f
 	}
+	if res.scope == ScopeTopic {
+		dropQueueDefaults(configs)
+	}
 	if f := res.check(configs); f != nil {
 		return nil, f
 	}

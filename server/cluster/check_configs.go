@@ -28,11 +28,27 @@ func checkTopicConfigs(configs map[string]string) *failure {
 	return nil
 }
 
-// checkQueueConfigs refuses the configs of queues for other topics. The policy must be among the
-// topic's own configs, so that a change of the brokers' default does not change what they mean.
+// needsQueue says whether name is a config of queues, and configs are those of another topic. The
+// policy must be among the topic's own configs, so that a change of the brokers' default does not
+// change what they mean.
+func needsQueue(name string, configs map[string]string) bool {
+	return strings.HasPrefix(name, "queue.") && !slices.Contains(splitList(configs["cleanup.policy"]), "ack")
+}
+
+// dropQueueDefaults removes the configs of queues from those of another topic, if they have their
+// defaults. DescribeConfigs lists them for every topic, and tools write that list back.
+func dropQueueDefaults(configs map[string]string) {
+	for name, value := range configs {
+		if d := topicConfigs.find(name); d != nil && needsQueue(name, configs) && strings.TrimSpace(value) == d.Default {
+			delete(configs, name)
+		}
+	}
+}
+
+// checkQueueConfigs refuses the configs of queues for other topics.
 func checkQueueConfigs(configs map[string]string) *failure {
 	for _, name := range sortedKeys(configs) {
-		if strings.HasPrefix(name, "queue.") && !slices.Contains(splitList(configs["cleanup.policy"]), "ack") {
+		if needsQueue(name, configs) {
 			return failf(kerr.InvalidConfig, "%s is a config of queues: the topic needs cleanup.policy=ack", name)
 		}
 	}

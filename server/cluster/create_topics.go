@@ -90,6 +90,7 @@ func newTopicConfigs(requested []kmsg.CreateTopicsRequestTopicConfig) (map[strin
 		}
 		configs[c.Name] = *c.Value
 	}
+	dropQueueDefaults(configs)
 	if f := checkTopicConfigs(configs); f != nil {
 		return nil, f
 	}
