@@ -127,7 +127,7 @@ func (s *Session) Start(waiting context.Context, frame *protocol.Frame) (*Pendin
 	}
 	if h.Version < api.min || h.Version > api.max {
 		if h.Key != int16(kmsg.ApiVersions) {
-			return nil, fmt.Errorf("%w: %s v%d", ErrUnsupportedVersion, kmsg.NameForKey(h.Key), h.Version)
+			return nil, unsupportedVersion(&h, api.min, api.max)
 		}
 		p.call.verdict.Refused = unsupportedApiVersions(api.api)
 		return p, nil
@@ -140,6 +140,22 @@ func (s *Session) Start(waiting context.Context, frame *protocol.Frame) (*Pendin
 	}
 	p.call.begin(s.dispatcher.broker)
 	return p, nil
+}
+
+// unsupportedVersion returns an ErrUnsupportedVersion that names the client. Old clients do not tell
+// their software, so their id has to do.
+func unsupportedVersion(h *protocol.RequestHeader, least, most int16) error {
+	return fmt.Errorf("%w: %s v%d of client id %.100q, want v%d to v%d",
+		ErrUnsupportedVersion, kmsg.NameForKey(h.Key), h.Version, h.ClientID, least, most)
+}
+
+// TooOld returns an ErrUnsupportedVersion for a Produce request that is refused because of its
+// version. Unlike other such requests it gets an answer, so Start returns no error for it.
+func (p *Pending) TooOld() error {
+	if p.call.api == nil || !p.Produces() || p.Header.Version >= minProduceVersion {
+		return nil
+	}
+	return unsupportedVersion(&p.Header, minProduceVersion, p.call.api.max)
 }
 
 // Produces says whether this is a Produce request. It waits for the disk, never for its client.

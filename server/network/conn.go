@@ -4,14 +4,11 @@ import (
 	"context"
 	"crypto/tls"
 	"errors"
-	"io"
-	"log/slog"
 	"net"
 	"net/netip"
 	"os"
 	"sync"
 	"sync/atomic"
-	"syscall"
 	"time"
 
 	"balsa/protocol"
@@ -46,6 +43,7 @@ type conn struct {
 	backlog  backlog
 	// encrypted says that the first bytes were those of TLS, which this listener does not speak.
 	encrypted bool
+	http      bool // likewise for HTTP
 
 	// ctx ends all work. waiting ends earlier, when the peer has closed or the connection drains:
 	// then long polls and waits for memory end, but received requests are still answered.
@@ -220,7 +218,11 @@ func (c *conn) start() (*handler.Pending, error) {
 		c.listener.decoding.Lock()
 		defer c.listener.decoding.Unlock()
 	}
-	return c.session.Start(c.waiting, frame)
+	p, err := c.session.Start(c.waiting, frame)
+	if err == nil {
+		c.logOld(p)
+	}
+	return p, err
 }
 
 // claim reserves n more bytes of the node's budget for the request that is being read. It may
@@ -338,28 +340,4 @@ func (c *conn) cut() {
 	if err := c.socket.Close(); err != nil && !errors.Is(err, net.ErrClosed) {
 		c.listener.logger.Debug("cannot close a connection", "peer", c.peer, "err", err)
 	}
-}
-
-// logEnd logs why the connection ended: at level info if the client is at fault, else at debug.
-func (c *conn) logEnd(err error) {
-	level := slog.LevelDebug
-	switch {
-	case c.encrypted:
-		c.listener.notices.log(c.listener.logger, slog.LevelWarn, speaksTLS, "peer", c.peer, "listener", c.security.Listener)
-		return
-	case errors.Is(err, handler.ErrNotAuthenticated):
-		c.listener.notices.log(c.listener.logger, slog.LevelWarn, needsLogin, "peer", c.peer, "listener", c.security.Listener, "reason", err)
-		return
-	case c.late.Load():
-		c.listener.notices.log(c.listener.logger, slog.LevelInfo, errLate.Error(), "peer", c.peer, "listener", c.security.Listener)
-		return
-	case errors.Is(err, protocol.ErrMalformed), errors.Is(err, protocol.ErrUnknownAPI), errors.Is(err, handler.ErrUnsupportedVersion),
-		errors.Is(err, protocol.ErrFrameTooLarge), errors.Is(err, protocol.ErrFrameTooShort),
-		errors.Is(err, errSlow):
-		level = slog.LevelInfo
-	case errors.Is(err, io.EOF), errors.Is(err, syscall.ECONNRESET):
-	}
-	software := c.session.Software()
-	c.listener.logger.Log(c.ctx, level, "connection closed", "peer", c.peer, "reason", err,
-		"client", software.Name, "client_version", software.Version)
 }

@@ -101,7 +101,7 @@ func (c *conn) Read(p []byte) (int, error) {
 		n, err = c.readSocket(p)
 	}
 	if c.bytesIn.Add(int64(n)) == int64(n) && c.tls == nil {
-		c.encrypted = looksLikeTLS(p[:n])
+		c.encrypted, c.http = looksLikeTLS(p[:n]), looksLikeHTTP(p[:n])
 	}
 	return n, err //nolint:wrapcheck // the frame reader wraps it
 }

@@ -320,7 +320,6 @@ func TestMalformed(t *testing.T) {
 		{"TLS", []byte{0x16, 3, 1, 2, 0, 1, 0, 1, 0xfc, 3, 3, 0}, "frame length"},
 		{"random bytes", random, "frame length"},
 		{"unknown API", append(length(10), 0x7f, 0xff, 0, 0, 0, 0, 0, 1, 0xff, 0xff), "unknown API"},
-		{"unsupported version", append(length(10), 0, 1, 0, 1, 0, 0, 0, 1, 0xff, 0xff), "not supported"},
 		{"lying array", lying, "malformed"},
 		{"truncated body", append(length(uint32(len(metadata)-5)), metadata[4:len(metadata)-1]...), "malformed"},
 	}

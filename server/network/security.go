@@ -65,7 +65,7 @@ func (c *conn) logRefused(err error) {
 	case errors.Is(err, io.EOF), errors.Is(err, os.ErrDeadlineExceeded), errors.Is(err, net.ErrClosed):
 		level = slog.LevelDebug // a health check, or the listener closes
 	}
-	c.listener.notices.log(c.listener.logger, level, message, append(args, "peer", c.peer, "listener", c.security.Listener)...)
+	c.notice(level, message, args...)
 }
 
 // looksLikeTLS reports whether the first bytes of a connection begin a TLS handshake.
