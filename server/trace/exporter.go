@@ -14,6 +14,8 @@ import (
 	resource "go.opentelemetry.io/proto/otlp/resource/v1"
 	otlp "go.opentelemetry.io/proto/otlp/trace/v1"
 	"google.golang.org/protobuf/proto"
+
+	"balsa/log/batch"
 )
 
 const (
@@ -29,14 +31,46 @@ type exporter struct {
 	headers  http.Header
 	resource *resource.Resource
 	client   *http.Client
+	gzip     bool
+	backoff  backoff
 	failing  bool // the last request has failed
 }
 
 // errRefused means that the collector will not take the same spans later either.
 var errRefused = errors.New("the collector refuses the spans")
 
-// export sends spans. If the error is not errRefused, it makes sense to try again later.
+// export sends spans. After errRefused and after a *rejection they must not be sent again. After
+// other errors it makes sense to try later.
 func (e *exporter) export(ctx context.Context, spans []span) error {
+	request, err := e.request(ctx, spans)
+	if err != nil {
+		return fmt.Errorf("%w: %w", errRefused, err)
+	}
+	response, err := e.client.Do(request)
+	if err != nil {
+		e.backoff.failed("", time.Now())
+		hint := ""
+		if e.url.Port() == "4317" {
+			hint = " (port 4317 is usually for gRPC; OTLP over HTTP has 4318)"
+		}
+		return fmt.Errorf("reach the collector: %w%s", err, hint)
+	}
+	defer func() { _ = response.Body.Close() }()
+	body, _ := io.ReadAll(io.LimitReader(response.Body, 64<<10)) // without it the status counts
+	switch response.StatusCode {
+	case http.StatusOK, http.StatusAccepted, http.StatusNoContent:
+		e.backoff = backoff{}
+		return rejected(body)
+	case http.StatusTooManyRequests, http.StatusBadGateway, http.StatusServiceUnavailable, http.StatusGatewayTimeout:
+		e.backoff.failed(response.Header.Get("Retry-After"), time.Now())
+		return fmt.Errorf("the collector answers %s", response.Status)
+	}
+	e.backoff = backoff{}
+	return fmt.Errorf("%w: it answers %s", errRefused, response.Status)
+}
+
+// request returns the request that carries spans.
+func (e *exporter) request(ctx context.Context, spans []span) (*http.Request, error) {
 	messages := make([]*otlp.Span, len(spans))
 	for i := range spans {
 		messages[i] = spans[i].message()
@@ -47,33 +81,22 @@ func (e *exporter) export(ctx context.Context, spans []span) error {
 		ScopeSpans: []*otlp.ScopeSpans{{Scope: &common.InstrumentationScope{Name: "balsa"}, Spans: messages}},
 	}}})
 	if err != nil {
-		return fmt.Errorf("%w: %w", errRefused, err) // a name that is not UTF-8
+		return nil, fmt.Errorf("encode them: %w", err) // a name that is not UTF-8
 	}
-	ctx, cancel := context.WithTimeout(ctx, patience)
-	defer cancel()
+	headers := e.headers.Clone()
+	headers.Set("Content-Type", "application/x-protobuf")
+	if e.gzip {
+		headers.Set("Content-Encoding", "gzip")
+		if body, err = batch.Compress(batch.CodecGzip, body); err != nil {
+			return nil, err
+		}
+	}
 	request, err := http.NewRequestWithContext(ctx, http.MethodPost, e.url.String(), bytes.NewReader(body))
 	if err != nil {
-		return fmt.Errorf("%w: %w", errRefused, err)
+		return nil, fmt.Errorf("make the request: %w", err)
 	}
-	request.Header = e.headers.Clone()
-	request.Header.Set("Content-Type", "application/x-protobuf")
-	response, err := e.client.Do(request)
-	if err != nil {
-		hint := ""
-		if e.url.Port() == "4317" {
-			hint = " (port 4317 is usually for gRPC; OTLP over HTTP has 4318)"
-		}
-		return fmt.Errorf("reach the collector: %w%s", err, hint)
-	}
-	defer func() { _ = response.Body.Close() }()
-	_, _ = io.Copy(io.Discard, io.LimitReader(response.Body, 64<<10)) // so that the connection can be used again
-	switch response.StatusCode {
-	case http.StatusOK, http.StatusAccepted, http.StatusNoContent:
-		return nil
-	case http.StatusTooManyRequests, http.StatusBadGateway, http.StatusServiceUnavailable, http.StatusGatewayTimeout:
-		return fmt.Errorf("the collector answers %s", response.Status)
-	}
-	return fmt.Errorf("%w: it answers %s", errRefused, response.Status)
+	request.Header = headers
+	return request, nil
 }
 
 // send sends the spans that wait. While the collector does not answer they wait for longer, until
@@ -91,9 +114,13 @@ func (t *Tracer) send(ctx context.Context) {
 			return // the broker stops
 		}
 		t.report(err)
-		switch {
+		switch some, partly := errors.AsType[*rejection](err); {
 		case err == nil:
 			t.sent.Add(int64(len(spans)))
+		case partly:
+			lost := min(some.spans, int64(len(spans)))
+			t.sent.Add(int64(len(spans)) - lost)
+			t.dropped.Add(lost)
 		case errors.Is(err, errRefused):
 			t.dropped.Add(int64(len(spans)))
 		default:

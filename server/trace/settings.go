@@ -3,14 +3,15 @@ package trace
 import (
 	"cmp"
 	"fmt"
-	"log/slog"
 	"maps"
 	"net/http"
 	"net/url"
 	"slices"
 	"strconv"
 	"strings"
+	"time"
 
+	common "go.opentelemetry.io/proto/otlp/common/v1"
 	resource "go.opentelemetry.io/proto/otlp/resource/v1"
 
 	"balsa/server/config"
@@ -24,7 +25,7 @@ func newExporter(c Config) (*exporter, error) {
 		return nil, err
 	}
 	headers := http.Header{}
-	if err := eachPair(c.Getenv, "OTEL_EXPORTER_OTLP_HEADERS", headers.Set); err != nil {
+	if err := eachPair(c.Getenv, variable(c, "HEADERS"), headers.Set); err != nil {
 		return nil, err
 	}
 	attributes := map[string]string{}
@@ -32,17 +33,57 @@ func newExporter(c Config) (*exporter, error) {
 	if err := eachPair(c.Getenv, "OTEL_RESOURCE_ATTRIBUTES", set); err != nil {
 		return nil, err
 	}
-	transport, err := newTransport(c.Getenv("OTEL_EXPORTER_OTLP_CERTIFICATE"), c.Logger)
+	transport, err := newTransport(c)
 	if err != nil {
-		return nil, fmt.Errorf("OTEL_EXPORTER_OTLP_CERTIFICATE: %w", err)
+		return nil, err
 	}
 	attributes["service.name"] = cmp.Or(c.Getenv("OTEL_SERVICE_NAME"), attributes["service.name"], "balsa")
-	attributes["service.instance.id"] = strconv.Itoa(int(c.Node))
+	attributes["service.instance.id"] = cmp.Or(attributes["service.instance.id"], strconv.Itoa(int(c.Node)))
 	source := &resource.Resource{}
 	for _, key := range slices.Sorted(maps.Keys(attributes)) {
 		source.Attributes = append(source.Attributes, text(key, attributes[key]))
 	}
-	return &exporter{url: target, headers: headers, resource: source, client: &http.Client{Transport: transport}}, nil
+	return &exporter{
+		url: target, headers: headers, resource: source, client: &http.Client{Transport: transport, Timeout: timeout(c)},
+		gzip: strings.EqualFold(c.Getenv(variable(c, "COMPRESSION")), "gzip"),
+	}, nil
+}
+
+// The variables of the exporter begin with one of these. Those for traces come first.
+const (
+	forTraces = "OTEL_EXPORTER_OTLP_TRACES_"
+	forAll    = "OTEL_EXPORTER_OTLP_"
+)
+
+// variable returns the name of the variable that decides an option of the exporter.
+func variable(c Config, option string) string {
+	if c.Getenv(forTraces+option) != "" {
+		return forTraces + option
+	}
+	return forAll + option
+}
+
+// timeout returns how long the collector may take to answer; 0: there is no limit. As in
+// OpenTelemetry's SDKs, a wrong value is logged and ignored.
+func timeout(c Config) time.Duration {
+	name := variable(c, "TIMEOUT")
+	if c.Getenv(name) == "" {
+		return patience
+	}
+	ms, err := strconv.ParseUint(c.Getenv(name), 10, 31)
+	if err != nil {
+		c.Logger.Warn("a variable is ignored: it must be a number of milliseconds", "name", name, "value", c.Getenv(name))
+		return patience
+	}
+	return time.Duration(ms) * time.Millisecond
+}
+
+// setVersion adds the attribute service.version, unless OTEL_RESOURCE_ATTRIBUTES has set it.
+func (e *exporter) setVersion(version string) {
+	const key = "service.version"
+	if !slices.ContainsFunc(e.resource.Attributes, func(a *common.KeyValue) bool { return a.Key == key }) {
+		e.resource.Attributes = append(e.resource.Attributes, text(key, version))
+	}
 }
 
 // endpoint returns the URL that takes spans.
@@ -50,8 +91,11 @@ func endpoint(c Config) (*url.URL, error) {
 	if c.Endpoint != config.TraceFromEnvironment {
 		return config.TraceURL(c.Endpoint)
 	}
-	const name = "OTEL_EXPORTER_OTLP_ENDPOINT"
+	name := variable(c, "ENDPOINT")
 	u, err := config.TraceURL(cmp.Or(c.Getenv(name), "http://localhost:4318"))
+	if err == nil && strings.HasPrefix(name, forTraces) {
+		u, err = url.Parse(c.Getenv(name)) // this one is the whole URL, so it gets no /v1/traces
+	}
 	if err != nil {
 		return nil, fmt.Errorf("%s: %w", name, err)
 	}
@@ -76,12 +120,14 @@ func eachPair(getenv func(string) string, name string, set func(key, value strin
 	return nil
 }
 
-// newTransport returns a transport that trusts the authorities in a PEM file; empty: those of the
-// machine.
-func newTransport(authorities string, logger *slog.Logger) (*http.Transport, error) {
-	store, err := tlsfiles.Open(tlsfiles.Files{CA: authorities}, logger)
+// newTransport returns a transport with the authorities and the client certificate that the
+// variables name. Without authorities it trusts those of the machine.
+func newTransport(c Config) (*http.Transport, error) {
+	names := []string{variable(c, "CERTIFICATE"), variable(c, "CLIENT_CERTIFICATE"), variable(c, "CLIENT_KEY")}
+	store, err := tlsfiles.Open(tlsfiles.Files{CA: c.Getenv(names[0]), Cert: c.Getenv(names[1]), Key: c.Getenv(names[2])}, c.Logger)
 	if err != nil {
-		return nil, err
+		set := slices.DeleteFunc(names, func(name string) bool { return c.Getenv(name) == "" })
+		return nil, fmt.Errorf("%s: %w", strings.Join(set, ", "), err)
 	}
 	t, _ := http.DefaultTransport.(*http.Transport)
 	t = t.Clone()

@@ -178,15 +178,16 @@ func (t *Tracer) Run(ctx context.Context, version string) {
 	if t == nil {
 		return
 	}
-	t.exporter.resource.Attributes = append(t.exporter.resource.Attributes, text("service.version", version))
+	t.exporter.setVersion(version)
 	t.logger.Info("sending traces", "endpoint", t.exporter.url.Redacted())
 	var wg sync.WaitGroup
-	for _, step := range []func(){t.round, func() { t.send(ctx) }} {
-		wg.Go(func() {
-			for timers.Sleep(ctx, interval) {
-				step()
-			}
-		})
+	wg.Go(func() {
+		for timers.Sleep(ctx, interval) {
+			t.round()
+		}
+	})
+	for timers.Sleep(ctx, t.exporter.backoff.pause()) {
+		t.send(ctx)
 	}
 	wg.Wait()
 	t.round()
