@@ -48,6 +48,9 @@ type joinAnswer struct {
 	ClusterID  string                 `json:"cluster_id"`
 	Registered bool                   `json:"registered"` // now or in the past: either way it may have voted
 	Peers      map[raft.NodeID]string `json:"peers"`      // addresses of the brokers' peer listeners
+	// Led says that the cluster's metadata has a leader. It is only sent in answer to Ask, and not by
+	// earlier releases.
+	Led bool `json:"led,omitempty"`
 }
 
 const joinVersion = 1
@@ -106,6 +109,7 @@ func (j *joins) serve(ctx context.Context, _ raft.NodeID, r joinRequest) (joinAn
 	}
 	switch {
 	case r.Ask:
+		answer.Led = j.leader() != raft.NoNode
 		return answer, nil
 	case image.ClusterID == "":
 		return joinAnswer{}, errors.New("this node has no cluster yet")
@@ -227,23 +231,34 @@ func (j *joins) report(problem string) {
 // it has no data. The node has lost its disk then, and might vote again in terms in which it has
 // voted. Brokers that do not answer are ignored.
 func checkUnknown(t *peer.TLS, node raft.NodeID, others []string) error {
-	ctx, cancel := context.WithTimeout(context.Background(), askFirst)
+	for address, answer := range askAbout(context.Background(), t, node, others) {
+		if answer.Registered {
+			return fmt.Errorf("node %d is or was a member of cluster %s (says %s), but has no data: if they are lost, start it with --join %s",
+				node, answer.ClusterID, address, address)
+		}
+	}
+	return nil
+}
+
+// askAbout asks other brokers what their cluster knows about a node. It returns the answers that
+// come within askFirst, by address.
+func askAbout(ctx context.Context, t *peer.TLS, node raft.NodeID, others []string) map[string]joinAnswer {
+	ctx, cancel := context.WithTimeout(ctx, askFirst)
 	defer cancel()
 	var wg sync.WaitGroup
-	var mu sync.Mutex
-	var refusal error
+	var mu sync.Mutex // guards answers
+	answers := map[string]joinAnswer{}
 	for _, address := range others {
 		wg.Go(func() {
 			answer, err := peer.Introduce(ctx, t, address, node, joinService, joinRequest{Version: joinVersion, Node: node, Ask: true})
-			if err != nil || !answer.Registered {
+			if err != nil {
 				return
 			}
 			mu.Lock()
 			defer mu.Unlock()
-			refusal = fmt.Errorf("node %d is or was a member of cluster %s (says %s), but has no data: if they are lost, start it with --join %s",
-				node, answer.ClusterID, address, address)
+			answers[address] = answer
 		})
 	}
 	wg.Wait()
-	return refusal
+	return answers
 }

@@ -53,7 +53,16 @@ func (s *Server) Run(ctx context.Context) error {
 	s.admin.Serve(func(err error) { s.logger.Error("the admin port takes no more connections", "err", err) }) // before clients, so that probes see the start
 	s.metadata.CampaignIfLeaderless()
 
-	err := s.serve(ctx, background)
+	serving, refuse := context.WithCancel(ctx)
+	defer refuse()
+	asked := make(chan struct{})
+	var foreign error // read after wg.Wait
+	wg.Go(func() {
+		if foreign = s.watchCluster(background, asked); foreign != nil {
+			refuse()
+		}
+	})
+	err := s.serve(serving, background, asked)
 
 	s.logger.Info("stopping")
 	s.stopping.Store(true)
@@ -79,7 +88,7 @@ func (s *Server) Run(ctx context.Context) error {
 	}
 	stop()
 	wg.Wait()
-	err = errors.Join(err, s.Close())
+	err = errors.Join(err, foreign, s.Close())
 	s.logger.Info("stopped")
 	return err
 }
@@ -97,13 +106,16 @@ func (s *Server) handOverController(ctx context.Context) {
 	}
 }
 
-// serve starts the replicas and answers clients until ctx ends.
-func (s *Server) serve(ctx, background context.Context) error {
+// serve starts the replicas and answers clients until ctx ends. asked is that of watchCluster.
+func (s *Server) serve(ctx, background context.Context, asked <-chan struct{}) error {
 	starting, cancel := context.WithCancel(background)
 	defer context.AfterFunc(ctx, cancel)()
 	defer cancel()
 	if err := s.controller.WaitRegistered(starting); err != nil {
 		return nil //nolint:nilerr // stopped before the cluster had a leader
+	}
+	if !s.awaitOwnCluster(starting, asked) {
+		return nil
 	}
 	// The image is current, because it contains this start's registration. The replicas may lag
 	// behind.

@@ -201,8 +201,8 @@ func TestControllerIsRemoved(t *testing.T) {
 	wantValues(t, consume(t, c, "stays", kgo.NewOffset().At(0), 2), 0, "a", "b")
 }
 
-// TestPeersOfAnotherCluster starts a node with the --peers of another cluster by mistake. That must
-// not change its data.
+// TestPeersOfAnotherCluster starts a node with the --peers of another cluster by mistake. The node
+// ends, and its data stays as it was.
 func TestPeersOfAnotherCluster(t *testing.T) {
 	c, other := start(t, 3), start(t, 3)
 	createTopic(t, c, "kept", 1)
@@ -212,11 +212,12 @@ func TestPeersOfAnotherCluster(t *testing.T) {
 	must(t, mistaken.Kill())
 	mistaken.Argv = append(mistaken.Argv, "--data-dir", lost.DataDir)
 	must(t, mistaken.Process.Start())
-	eventually(t, "it says what is wrong, and that it cannot join either", func() bool {
+	eventually(t, "it says what is wrong, and ends", func() bool {
 		text, err := os.ReadFile(mistaken.Log)
-		return err == nil && strings.Contains(string(text), "cannot join") && strings.Contains(string(text), "node 3 has the data of cluster")
+		return err == nil && strings.Contains(string(text), "belongs to another cluster") && !mistaken.Running()
 	})
-	must(t, mistaken.Kill())
+	mistaken.Argv = mistaken.Argv[:len(mistaken.Argv)-2]
+	must(t, other.Restore(within(t), mistaken))
 	must(t, c.Restore(within(t), lost))
 	inSync(t, c, "kept", 1, 2, 3)
 	must(t, c.Nodes[0].Kill())

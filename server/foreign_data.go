@@ -1,0 +1,121 @@
+package server
+
+import (
+	"context"
+	"fmt"
+	"maps"
+	"slices"
+
+	"balsa/internal/timers"
+	"balsa/raft"
+)
+
+// A node may be started with the data directory of a node of another cluster that has the same id.
+// The clusters refuse each other's connections. But the directory of a single node is a majority by
+// itself, so the node would take records that its clients' cluster never gets.
+
+// placement is the place that a node's settings give it among other nodes.
+type placement struct {
+	node    raft.NodeID
+	address string // of its peer listener
+	peers   int    // the number of nodes in --peers
+}
+
+// judge compares the cluster of a node's data with those of the nodes that its settings name.
+// confirmed says that the node's own cluster has answered and no other one.
+//
+// One stranger is no proof, because it may be the node with the wrong disk. Another cluster counts
+// only if more of its nodes answer than of the own one. It must also have most of --peers, or have a
+// leader and expect this node at this address.
+func (p placement) judge(own string, answers map[string]joinAnswer) (confirmed bool, err error) {
+	votes := map[string]int{}
+	for _, a := range answers {
+		if a.ClusterID != "" {
+			votes[a.ClusterID]++
+		}
+	}
+	for _, address := range slices.Sorted(maps.Keys(answers)) {
+		a := answers[address]
+		majority := p.peers > 0 && 2*votes[a.ClusterID] > p.peers
+		expected := a.Led && a.Peers[p.node] == p.address
+		if votes[a.ClusterID] > votes[own] && (majority || expected) {
+			return false, fmt.Errorf("it has the data of cluster %s, but the node at %s belongs to cluster %s", own, address, a.ClusterID)
+		}
+	}
+	return votes[own] > 0 && len(votes) == 1, nil
+}
+
+// namedOthers returns the addresses of the other nodes in --peers and --join.
+func (s *Server) namedOthers() []string {
+	others := slices.Concat(s.otherPeers(), s.config.JoinAddresses())
+	slices.Sort(others)
+	return slices.DeleteFunc(slices.Compact(others), func(a string) bool { return a == s.config.PeerAddress() })
+}
+
+// watchCluster returns an error if the data directory belongs to another cluster than the nodes that
+// the settings name. It asks them until it knows, or until ctx ends. It closes asked after the first
+// round that found no fault.
+func (s *Server) watchCluster(ctx context.Context, asked chan<- struct{}) error {
+	own, others := s.identity.ClusterID, s.namedOthers()
+	if own == "" || len(others) == 0 { // a new directory belongs to no cluster yet
+		close(asked)
+		return nil
+	}
+	p := placement{node: s.node, address: s.config.PeerAddress(), peers: len(s.config.Peers)}
+	for first := true; ; first = false {
+		confirmed, err := p.judge(own, askAbout(ctx, s.peerTLS, s.node, others))
+		if err != nil {
+			return fmt.Errorf("data directory %s belongs to another cluster: %w: "+
+				"start node %d with its own directory, or correct --peers and --join", s.config.DataDir, err, s.node)
+		}
+		if first {
+			close(asked)
+		}
+		if confirmed || s.isReady() && len(s.metadata.Voters()) > 1 || !timers.Sleep(ctx, joinInterval) {
+			return nil
+		}
+	}
+}
+
+// awaitOwnCluster holds back clients while the data may be that of another cluster. It returns false
+// if ctx ended. The metadata must be current.
+//
+// A node that votes alone needs no other node to get this far. So it waits for the first answers of
+// the others. It also waits while its metadata has never heard of any other node in --peers.
+func (s *Server) awaitOwnCluster(ctx context.Context, asked <-chan struct{}) bool {
+	if len(s.metadata.Voters()) > 1 {
+		return true
+	}
+	select {
+	case <-asked:
+	case <-ctx.Done():
+		return false
+	}
+	for warned := false; s.knowsNoPeer(); warned = true {
+		if !warned {
+			s.logger.Warn("the data directory knows none of the other nodes in --peers: is it that of another cluster? "+
+				"Clients wait until one of them has joined", "dir", s.config.DataDir, "cluster", s.clusterID())
+		}
+		if !timers.Sleep(ctx, joinInterval) {
+			return false
+		}
+	}
+	return true
+}
+
+// knowsNoPeer says whether --peers names other nodes, none of which is or was a member of the cluster.
+func (s *Server) knowsNoPeer() bool {
+	image, members := s.machine.Image(), s.metadata.Members()
+	others := 0
+	for _, p := range s.config.Peers {
+		id := raft.NodeID(p.ID)
+		if id == s.node {
+			continue
+		}
+		if image.Unregistered[id] || slices.ContainsFunc(members, func(m raft.Member) bool { return m.Node == id }) {
+			return false
+		}
+		others++
+	}
+	return others > 0
+}
