@@ -7,6 +7,7 @@ import (
 	"log/slog"
 	"net"
 	"slices"
+	"time"
 
 	"balsa/raft"
 	"balsa/server/config"
@@ -26,7 +27,7 @@ func (s *Server) openHost() error {
 	}
 	host, err := raft.NewHost(raft.HostConfig{
 		Node: s.node, Dir: s.config.DataDir, Listener: peers, Dial: s.dial, Secure: s.peerTLS.Accept, Identify: s.peerTLS.Identify, Cluster: s.clusterID, Logger: s.logger,
-		Space: s.disk.space,
+		Space: s.disk.space, Timing: raftTiming(&s.config),
 	})
 	if err != nil {
 		if peers != nil {
@@ -51,6 +52,19 @@ func (s *Server) openHost() error {
 		s.host.Connect(raft.NodeID(p.ID))
 	}
 	return nil
+}
+
+// followerReadCommit is raft.Timing.Commit if consumers read from followers. A follower serves a
+// record only when it knows that it is committed. Idle groups rest all the same, so the cost is one
+// small request after each pause of a producer.
+const followerReadCommit = 20 * time.Millisecond
+
+// raftTiming returns the times of this node's Raft groups.
+func raftTiming(c *config.Config) raft.Timing {
+	if c.ReplicaSelector == config.RackAwareReplicaSelector {
+		return raft.Timing{Commit: followerReadCommit}
+	}
+	return raft.Timing{}
 }
 
 // openPeerTLS reads the certificates for the connections between brokers. It returns nil if these
