@@ -1,5 +1,5 @@
 // Package offsets shows a coordinator shard as a partition of Kafka's topic __consumer_offsets.
-// Monitors such as Burrow and kminion read that topic to learn the committed offsets of groups.
+// Monitors of lag read that topic to learn the committed offsets of groups.
 //
 // Nothing is stored for the topic. A record that changes a committed offset or a membership has an
 // offset in the shard's own log, and the topic uses that offset. So offsets are equal on all
