@@ -3,6 +3,7 @@ package main
 import (
 	"context"
 	"errors"
+	"fmt"
 	"io"
 	"net"
 	"slices"
@@ -13,11 +14,13 @@ import (
 	"github.com/twmb/franz-go/pkg/kadm"
 	"github.com/twmb/franz-go/pkg/kerr"
 	"github.com/twmb/franz-go/pkg/kgo"
+
+	"balsa/internal/safetext"
 )
 
 // connection is embedded by every command that is a client of a cluster.
 type connection struct {
-	Brokers []string      `short:"b" env:"BALSA_BROKERS" placeholder:"HOST:PORT" help:"Brokers to start from, comma separated (default: those of the profile, or localhost:9092; environment ${env})."`
+	Brokers []string      `short:"b" aliases:"bootstrap-server,broker-list" env:"BALSA_BROKERS" placeholder:"HOST:PORT" help:"Brokers to start from, comma separated (default: those of the profile, or localhost:9092; environment ${env})."`
 	Timeout time.Duration `default:"10s" help:"How long one request may take."`
 	credentials
 }
@@ -37,18 +40,48 @@ func (c *connection) dial(ctx context.Context, opts ...kgo.Opt) (*kgo.Client, er
 	return c.dialUser(ctx, id, opts...)
 }
 
-// dialUser is dial for an identity that was found before.
+// dialUser is dial for an identity that was found before. If that names no mechanism, dialUser sets
+// the one that works.
 func (c *connection) dialUser(ctx context.Context, id *identity, opts ...kgo.Opt) (*kgo.Client, error) {
-	client, err := c.dialAs(ctx, id, opts)
-	if errors.Is(err, kerr.SaslAuthenticationFailed) && id.mechanism == "" {
-		// Kafka keeps a password for each mechanism, and this user may have only the older one.
-		older := *id
-		older.mechanism = scram256
-		if client, again := c.dialAs(ctx, &older, opts); again == nil {
+	if id.mechanism != "" || id.user == "" {
+		client, err := c.dialAs(ctx, id, opts)
+		return client, id.blameProfile(err)
+	}
+	// A listener may take one kind of SCRAM only, and Kafka keeps a password for each. The client could
+	// try both on one connection, but brokers close it after the first refusal.
+	var failed error
+	for _, mechanism := range []string{scram512, scram256} {
+		attempt := *id
+		attempt.mechanism = mechanism
+		client, err := c.dialAs(ctx, &attempt, opts)
+		if err == nil {
+			*id = attempt
 			return client, nil
 		}
+		wrongPassword := errors.Is(err, kerr.SaslAuthenticationFailed)
+		if failed == nil || wrongPassword {
+			failed = err
+		}
+		if _, other := errors.AsType[*mechanismError](err); !other && !wrongPassword {
+			break
+		}
 	}
-	return client, err
+	return nil, id.blameProfile(failed)
+}
+
+// blameProfile adds the profile to the error of a connection. A secure server writes a profile by
+// itself, so the user may not know that it chose the address and the way to connect.
+func (id *identity) blameProfile(err error) error {
+	failure, ok := errors.AsType[*commandError](err)
+	if !ok || id.profile == "" || failure.code != exitUnreachable {
+		return err
+	}
+	return &commandError{err: fmt.Errorf("%w (profile %s)", failure.err, id.profile), hint: failure.hint + leaveProfile(id.profile), code: failure.code}
+}
+
+// leaveProfile returns the end of a hint, which says how to connect without a profile.
+func leaveProfile(name string) string {
+	return "; `--profile none` ignores the profile, `balsa profile remove " + safetext.Arguments(name) + "` deletes it"
 }
 
 func (c *connection) dialAs(ctx context.Context, id *identity, opts []kgo.Opt) (*kgo.Client, error) {
@@ -56,11 +89,11 @@ func (c *connection) dialAs(ctx context.Context, id *identity, opts []kgo.Opt) (
 	if err != nil {
 		return nil, err
 	}
-	mechanisms, err := id.mechanisms()
+	login, err := id.login()
 	if err != nil {
 		return nil, err
 	}
-	how := connector{tls: id.tls, login: len(mechanisms) > 0}
+	how := connector{tls: id.tls, login: id.logsIn()}
 	dialer := newBrokerDialer(how, c.Timeout, seeds...)
 	answering, errs := dialer.first(ctx, seeds)
 	if len(answering) == 0 {
@@ -78,7 +111,6 @@ func (c *connection) dialAs(ctx context.Context, id *identity, opts []kgo.Opt) (
 		kgo.SeedBrokers(answering...),
 		kgo.ClientID("balsa-cli"),
 		kgo.Dialer(dialer.DialContext),
-		kgo.SASL(mechanisms...),
 		// The client takes a connection that ends at once for one to a port with TLS. The dialer
 		// has had an answer, so the broker has died since.
 		kgo.AlwaysRetryEOF(),
@@ -92,6 +124,9 @@ func (c *connection) dialAs(ctx context.Context, id *identity, opts []kgo.Opt) (
 				stop(err)
 			}
 		}}),
+	}
+	if login != nil {
+		base = append(base, kgo.SASL(login))
 	}
 	client, err := kgo.NewClient(append(base, opts...)...)
 	if err != nil {

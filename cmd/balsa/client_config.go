@@ -3,13 +3,10 @@ package main
 import (
 	"cmp"
 	"context"
-	"errors"
 	"fmt"
 	"os"
 	"strconv"
 	"strings"
-
-	"github.com/twmb/franz-go/pkg/kerr"
 )
 
 // clientConfigCmd prints the settings of a client library.
@@ -32,14 +29,7 @@ func (c *clientConfigCmd) Run(ctx context.Context, std *streams) error {
 	if err != nil {
 		return err
 	}
-	if id.mechanism == "" && id.user != "" {
-		id.mechanism = scram512
-	}
-	client, err := c.dialAs(ctx, id, nil)
-	if errors.Is(err, kerr.SaslAuthenticationFailed) && id.mechanism == scram512 {
-		id.mechanism = scram256
-		client, err = c.dialAs(ctx, id, nil)
-	}
+	client, err := c.dialUser(ctx, id)
 	if err != nil {
 		return err
 	}
@@ -71,7 +61,7 @@ type clientSettings struct {
 }
 
 func (s *clientSettings) readCertificates(c *clientConfigCmd) error {
-	p, err := findProfile(c.Profile, c.Brokers)
+	p, err := c.profile()
 	if err != nil {
 		return err
 	}

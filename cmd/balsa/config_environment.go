@@ -79,3 +79,20 @@ func kafkaSettings() map[string]string {
 		"sasl-oauthbearer-jwks-endpoint-url": "oauth-jwks", "controller-quorum-voters": "peers", "log-dirs": "data-dir",
 	}
 }
+
+// warnOfMisspeltVariables names variables that are probably meant for a client command, such as
+// BALSA_BROKER. The command would ignore them and connect somewhere else.
+func warnOfMisspeltVariables(std *streams, environ []string) {
+	for _, entry := range environ {
+		name, _, _ := strings.Cut(entry, "=")
+		variable, ours := strings.CutPrefix(name, envPrefix)
+		_, isSetting := settingField(strings.ToLower(strings.ReplaceAll(variable, "_", "-")))
+		if !ours || isSetting || serviceVariable.MatchString(variable) || slices.Contains(otherVariables(), variable) {
+			continue
+		}
+		meant := map[string]string{"BOOTSTRAP_SERVER": "BROKERS", "BOOTSTRAP_SERVERS": "BROKERS", "USERNAME": "USER"}[variable]
+		if meant = cmp.Or(meant, nearest(variable, otherVariables())); meant != "" {
+			warnf(std, "unknown environment variable %s; did you mean %s?", name, envPrefix+meant)
+		}
+	}
+}

@@ -31,13 +31,9 @@ type initialConfig struct {
 	lines map[string][]string // the entries of each section, as on the command line
 }
 
-// loadInitial returns the topics and queues of the configuration. The error names the place of the
+// mergeInitial returns the topics and queues of the configuration. The error names the place of the
 // first mistake and its remedy. Nothing is created yet.
-func loadInitial(path string, environ []string, cfg config.Config) (*initialConfig, error) {
-	fromFile, err := readConfigFile(path)
-	if err != nil {
-		return nil, err
-	}
+func mergeInitial(fromFile map[string]given, environ []string, cfg config.Config) (*initialConfig, error) {
 	fromEnvironment, _, err := environmentValues(environ)
 	if err != nil {
 		return nil, err

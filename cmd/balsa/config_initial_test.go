@@ -121,3 +121,11 @@ func TestInitialRights(t *testing.T) {
 		t.Errorf("nodes that do not know one another: %v", err)
 	}
 }
+
+func loadInitial(path string, environ []string, cfg config.Config) (*initialConfig, error) {
+	fromFile, err := readConfigFile(path)
+	if err != nil {
+		return nil, err
+	}
+	return mergeInitial(fromFile, environ, cfg)
+}

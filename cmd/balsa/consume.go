@@ -1,12 +1,15 @@
 package main
 
 import (
-	"bufio"
 	"cmp"
 	"context"
 	"errors"
 	"fmt"
+	"io"
+	"os"
+	"os/signal"
 	"slices"
+	"syscall"
 	"time"
 
 	"github.com/twmb/franz-go/pkg/kadm"
@@ -15,16 +18,18 @@ import (
 
 type consumeCmd struct {
 	connection
-	Topics    []string `arg:"" name:"topic" help:"Topics to read."`
-	From      string   `placeholder:"POSITION" help:"start, end, offset:N, end-N (the last N of each partition), or a time such as 08:30, 2026-01-31 or 1h (default start; a group continues where it committed)."`
-	Group     string   `short:"g" help:"Read as a member of this consumer group and commit what was printed."`
-	Partition []int32  `short:"p" help:"Only these partitions (not with --group)."`
-	Max       int64    `short:"n" placeholder:"N" help:"End after N records."`
-	Follow    bool     `negatable:"" default:"true" help:"Wait for new records (the default)."`
-	Exit      bool     `short:"e" help:"End when everything that was there at the start is printed, same as --no-follow."`
-	Format    string   `short:"f" placeholder:"FORMAT" help:"How to print a record, see above (default '%v\\n')."`
-	Output    string   `short:"o" enum:"text,json" default:"text" help:"text, or json: one object per line."`
-	Committed bool     `help:"Only records of committed transactions (isolation level read_committed)."`
+	Topics         []string `arg:"" name:"topic" help:"Topics to read."`
+	FromBeginning  bool     `hidden:"" xor:"from"` // Kafka's --from start
+	From           string   `xor:"from" placeholder:"POSITION" help:"start, end, offset:N, end-N (the last N of each partition), or a time such as 08:30, 2026-01-31 or 1h (default start; a group continues where it committed)."`
+	Group          string   `short:"g" help:"Read as a member of this consumer group and commit what was printed."`
+	Partition      []int32  `short:"p" help:"Only these partitions (not with --group)."`
+	Max            int64    `short:"n" aliases:"max-messages" placeholder:"N" help:"End after N records."`
+	Follow         bool     `negatable:"" default:"true" help:"Wait for new records (the default)."`
+	Exit           bool     `short:"e" help:"End when everything that was there at the start is printed, same as --no-follow."`
+	Format         string   `short:"f" placeholder:"FORMAT" help:"How to print a record, see above (default '%v\\n')."`
+	Output         string   `short:"o" enum:"text,json" default:"text" help:"text, or json: one object per line."`
+	Committed      bool     `help:"Only records of committed transactions (isolation level read_committed)."`
+	IsolationLevel string   `hidden:"" enum:"read_committed,read_uncommitted" default:"read_uncommitted"` // Kafka's --committed
 
 	interval time.Duration // for tests; 0: partitionsInterval
 }
@@ -34,13 +39,16 @@ func (c *consumeCmd) Help() string {
 	return `Formats are those of kcat: %v or %s value, %k key, %h headers, %t topic, %p partition, %o offset, %T time in
 milliseconds, %V or %S and %K the length of value and key, %% a percent sign, and \n \t \0 \xNN.
 
+A group commits a record after it is written to the output. If the reader of a pipe dies, the records in the pipe are lost.
+
 Examples:
   balsa consume orders --from start --exit
   balsa consume orders --from -1h --format '%p/%o %k: %v\n'
   balsa consume orders --group billing --output json`
 }
 
-// Run prints records until --exit or --max ends it, or an interrupt, which is no failure.
+// Run prints records until --exit or --max ends it. Without these flags an interrupt is the usual
+// end, and no failure.
 func (c *consumeCmd) Run(ctx context.Context, std *streams) error {
 	print, err := c.printer()
 	if err != nil {
@@ -52,31 +60,46 @@ func (c *consumeCmd) Run(ctx context.Context, std *streams) error {
 	if c.Max < 0 {
 		return usagef("", "--max must be positive")
 	}
-	follow := c.Follow && !c.Exit
 	from, err := parsePosition(c.From, time.Now())
 	if err != nil {
 		return err
 	}
+	// SIGPIPE would end the process before it has left its group.
+	brokenPipe := make(chan os.Signal, 1)
+	signal.Notify(brokenPipe, syscall.SIGPIPE)
+	defer signal.Stop(brokenPipe)
+	ctx, stop := context.WithCancelCause(ctx)
+	defer stop(nil)
+	follow := c.Follow && !c.Exit
+	if follow {
+		go watchReader(ctx, std.out, stop)
+	}
+	switch err := c.read(ctx, verbatim(std.out), print, from, follow); {
+	case errors.Is(err, syscall.EPIPE) && errors.Is(err, errOutput), err != nil && errors.Is(context.Cause(ctx), syscall.EPIPE):
+		return &commandError{err: err, code: exitReaderGone}
+	case errors.Is(err, context.Canceled) && follow && c.Max == 0:
+		return nil
+	default:
+		return err
+	}
+}
+
+// read prints the records. A member of a group then commits the written ones and leaves, also after
+// an error.
+func (c *consumeCmd) read(ctx context.Context, out io.Writer, print recordPrinter, from position, follow bool) error {
 	progress := newProgress()
 	client, err := c.connect(ctx, from, follow, progress)
 	if err != nil {
 		return err
 	}
 	defer client.Close()
-	out := bufio.NewWriterSize(verbatim(std.out), 64<<10)
-	loop := consumeLoop{client: client, out: out, print: print, progress: progress, group: c.Group != "", left: c.Max, follow: follow}
-	if c.Max == 0 {
-		loop.left = -1
-	}
+	loop := consumeLoop{client: client, out: out, print: print, progress: progress, group: c.Group != "", left: cmp.Or(c.Max, -1), follow: follow}
 	err = loop.run(ctx)
-	if flushErr := out.Flush(); flushErr != nil {
-		return errors.Join(err, flushErr)
+	if c.Group == "" {
+		return err
 	}
-	if c.Group != "" {
-		err = errors.Join(err, leave(ctx, client, c.Timeout))
-	}
-	if errors.Is(err, context.Canceled) {
-		return nil
+	if failed := leave(ctx, client, c.Timeout); failed != nil {
+		return failed
 	}
 	return err
 }
@@ -94,7 +117,7 @@ func (c *consumeCmd) connect(ctx context.Context, from position, follow bool, pr
 	}
 	options = append(options, kgo.ConsumeResetOffset(from.offset()))
 	list := admin.ListEndOffsets
-	if c.Committed {
+	if c.Committed || c.IsolationLevel == "read_committed" {
 		options = append(options, kgo.FetchIsolationLevel(kgo.ReadCommitted()))
 		list = admin.ListCommittedOffsets
 	}
@@ -137,7 +160,7 @@ func (c *consumeCmd) connect(ctx context.Context, from position, follow bool, pr
 }
 
 // groupOptions make the client commit exactly the printed records: a record is marked for commit
-// after it is printed, and a rebalance waits until all polled records are marked.
+// after it is written, and a rebalance waits until all polled records are marked.
 func (c *consumeCmd) groupOptions(progress *progress) []kgo.Opt {
 	return []kgo.Opt{
 		kgo.ConsumerGroup(c.Group),

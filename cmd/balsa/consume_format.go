@@ -1,7 +1,6 @@
 package main
 
 import (
-	"bufio"
 	"io"
 	"strconv"
 	"strings"
@@ -10,8 +9,10 @@ import (
 	"github.com/twmb/franz-go/pkg/kgo"
 )
 
-// printer returns the function that prints one record.
-func (c *consumeCmd) printer() (func(*bufio.Writer, *kgo.Record) error, error) {
+// recordPrinter prints one record.
+type recordPrinter func(io.Writer, *kgo.Record) error
+
+func (c *consumeCmd) printer() (recordPrinter, error) {
 	if c.Output == "json" {
 		if c.Format != "" {
 			return nil, usagef("", "--format and --output json exclude each other")
@@ -26,10 +27,10 @@ func (c *consumeCmd) printer() (func(*bufio.Writer, *kgo.Record) error, error) {
 	if err != nil {
 		return nil, err
 	}
-	return func(w *bufio.Writer, record *kgo.Record) error { return printParts(w, parts, record) }, nil
+	return func(w io.Writer, record *kgo.Record) error { return printParts(w, parts, record) }, nil
 }
 
-func printParts(w *bufio.Writer, parts []formatPart, record *kgo.Record) error {
+func printParts(w io.Writer, parts []formatPart, record *kgo.Record) error {
 	for _, part := range parts {
 		if _, err := w.Write(part(record)); err != nil {
 			return err
@@ -182,11 +183,12 @@ type jsonRecord struct {
 
 type jsonHeader struct {
 	Key         string  `json:"key"`
+	KeyBase64   []byte  `json:"key_base64,omitempty"`
 	Value       *string `json:"value"`
 	ValueBase64 []byte  `json:"value_base64,omitempty"`
 }
 
-func printRecordJSON(w *bufio.Writer, record *kgo.Record) error {
+func printRecordJSON(w io.Writer, record *kgo.Record) error {
 	return printLine(w, newJSONRecord(record))
 }
 
@@ -198,6 +200,9 @@ func newJSONRecord(record *kgo.Record) jsonRecord {
 	line.Value, line.ValueBase64 = textOrBase64(record.Value)
 	for _, header := range record.Headers {
 		h := jsonHeader{Key: header.Key}
+		if !utf8.ValidString(h.Key) {
+			h = jsonHeader{KeyBase64: []byte(header.Key)}
+		}
 		h.Value, h.ValueBase64 = textOrBase64(header.Value)
 		line.Headers = append(line.Headers, h)
 	}

@@ -1,10 +1,12 @@
 package main
 
 import (
-	"bufio"
+	"bytes"
+	"cmp"
 	"context"
 	"errors"
 	"fmt"
+	"io"
 	"maps"
 	"slices"
 	"sync"
@@ -17,13 +19,23 @@ import (
 // consumeLoop polls and prints.
 type consumeLoop struct {
 	client   *kgo.Client
-	out      *bufio.Writer
-	print    func(*bufio.Writer, *kgo.Record) error
+	out      io.Writer
+	print    recordPrinter
 	progress *progress
 	group    bool
 	follow   bool
 	left     int64 // records still to print; negative: no limit
+
+	chunk     bytes.Buffer  // printed, and not written yet
+	unwritten []*kgo.Record // of a group: the records of chunk
 }
+
+// chunkSize is the number of bytes that are written at once. If a write fails, the next member of the
+// group gets all records of that chunk again.
+const chunkSize = 32 << 10
+
+// errOutput marks an error of the output, as opposed to one of a connection.
+var errOutput = errors.New("write output")
 
 // pollPause limits the wait for records when reading to the end. After a rebalance this member may
 // have no partition left to read, and no new record would end the wait.
@@ -51,9 +63,6 @@ func (l *consumeLoop) run(ctx context.Context) error {
 		}
 		if !l.follow && fetches.Empty() {
 			l.progress.deleted(ctx, l.client)
-		}
-		if err := l.out.Flush(); err != nil {
-			return fmt.Errorf("write output: %w", err)
 		}
 	}
 }
@@ -84,19 +93,43 @@ func (l *consumeLoop) handle(ctx context.Context, fetches kgo.Fetches) error {
 		record := records.Next()
 		// When reading to the end, records that were produced after the start are not printed. So
 		// the command ends even if a producer is faster than it.
-		if within := l.progress.advance(record); within && !record.Attrs.IsControl() {
-			if err := l.print(l.out, record); err != nil {
-				return fmt.Errorf("write output: %w", err)
-			}
-			if l.left > 0 {
-				l.left--
-			}
-		} else if !within {
+		if !l.progress.advance(record) {
 			continue
 		}
-		if l.group {
-			l.client.MarkCommitRecords(record)
+		if err := l.add(record); err != nil {
+			return err
 		}
+		if l.chunk.Len() >= chunkSize {
+			if err := cmp.Or(l.write(), ctx.Err()); err != nil {
+				return err
+			}
+		}
+	}
+	return l.write()
+}
+
+// add prints a record into the chunk. A transaction marker is not printed, but committed.
+func (l *consumeLoop) add(record *kgo.Record) error {
+	if l.group {
+		l.unwritten = append(l.unwritten, record)
+	}
+	if record.Attrs.IsControl() {
+		return nil
+	}
+	if l.left > 0 {
+		l.left--
+	}
+	return l.print(&l.chunk, record)
+}
+
+// write writes the chunk. Only then may the group commit its records.
+func (l *consumeLoop) write() error {
+	if _, err := l.chunk.WriteTo(l.out); err != nil {
+		return fmt.Errorf("%w: %w", errOutput, err)
+	}
+	if l.group {
+		l.client.MarkCommitRecords(l.unwritten...)
+		l.unwritten = l.unwritten[:0]
 	}
 	return nil
 }

@@ -8,6 +8,7 @@ import (
 	"errors"
 	"fmt"
 	"os"
+	"os/signal"
 	"strings"
 
 	"github.com/twmb/franz-go/pkg/sasl"
@@ -23,17 +24,22 @@ import (
 // no flag names comes from the environment, and then from the profile. There is no flag for a
 // password, because others can read the arguments of a process.
 type credentials struct {
-	Profile      string `group:"Connection" env:"BALSA_PROFILE" placeholder:"NAME" help:"Profile with addresses and credentials (default: the one with the broker's address; none: no profile)."`
-	As           string `group:"Connection" env:"BALSA_USER" placeholder:"USER" help:"User to connect as. See balsa profile --help for the password."`
-	PasswordFile string `group:"Connection" env:"BALSA_PASSWORD_FILE" placeholder:"FILE" help:"File with the user's password."`
-	Mechanism    string `group:"Connection" env:"BALSA_MECHANISM" placeholder:"NAME" help:"SCRAM-SHA-512, SCRAM-SHA-256, PLAIN or OAUTHBEARER (default: SCRAM)."`
-	TLS          bool   `group:"Connection" name:"tls" help:"Connect with TLS ($$BALSA_TLS)."`
-	CAFile       string `group:"Connection" name:"ca-file" env:"BALSA_CA_FILE" placeholder:"FILE" help:"Certificate of the authority that signs those of the brokers (default: the system's)."`
-	CertFile     string `group:"Connection" name:"cert-file" env:"BALSA_CERT_FILE" placeholder:"FILE" help:"Client certificate."`
-	KeyFile      string `group:"Connection" name:"key-file" env:"BALSA_KEY_FILE" placeholder:"FILE" help:"Key of the client certificate (default: in --cert-file)."`
+	Profile       string `group:"Connection" env:"BALSA_PROFILE" placeholder:"NAME" help:"Profile with addresses and credentials (default: the one with the broker's address; none: no profile)."`
+	CommandConfig string `group:"Connection" aliases:"consumer.config,producer.config,consumer-config,producer-config" placeholder:"FILE" help:"Kafka's client.properties in place of a profile; only the settings of the connection are read."`
+	As            string `group:"Connection" env:"BALSA_USER" placeholder:"USER" help:"User to connect as. See balsa profile --help for the password."`
+	PasswordFile  string `group:"Connection" env:"BALSA_PASSWORD_FILE" placeholder:"FILE" help:"File with the user's password."`
+	Mechanism     string `group:"Connection" env:"BALSA_MECHANISM" placeholder:"NAME" help:"SCRAM-SHA-512, SCRAM-SHA-256, PLAIN or OAUTHBEARER (default: SCRAM)."`
+	TLS           bool   `group:"Connection" name:"tls" help:"Connect with TLS ($$BALSA_TLS)."`
+	CAFile        string `group:"Connection" name:"ca-file" env:"BALSA_CA_FILE" placeholder:"FILE" help:"Certificate of the authority that signs those of the brokers (default: the system's)."`
+	CertFile      string `group:"Connection" name:"cert-file" env:"BALSA_CERT_FILE" placeholder:"FILE" help:"Client certificate."`
+	KeyFile       string `group:"Connection" name:"key-file" env:"BALSA_KEY_FILE" placeholder:"FILE" help:"Key of the client certificate (default: in --cert-file)."`
 
 	// ask replaces the question at the terminal in completions, which have no time for it.
 	ask func(user string) (string, error) `kong:"-"`
+	// known and inUse keep the results of identity and profile. A password may come from a prompt or a
+	// pipe, which answer only once.
+	known *identity `kong:"-"`
+	inUse *profile  `kong:"-"`
 	// connected is the user as whom dial has connected.
 	connected string `kong:"-"`
 }
@@ -48,9 +54,36 @@ type identity struct {
 	tls       *tls.Config // nil: plaintext
 }
 
-// identity merges flags, environment and profile.
+// profile returns the profile that the command uses, or nil.
+func (c *connection) profile() (p *profile, err error) {
+	switch {
+	case c.inUse != nil:
+	case c.CommandConfig != "":
+		c.inUse, err = readProperties(withHome(c.CommandConfig))
+	default:
+		c.inUse, err = findProfile(withHome(c.Profile), c.Brokers)
+	}
+	return c.inUse, err
+}
+
+// identity returns how the command connects. The caller may change the result.
 func (c *connection) identity() (*identity, error) {
-	found, err := findProfile(c.Profile, c.Brokers)
+	if c.known == nil {
+		id, err := c.findIdentity()
+		if err != nil {
+			return nil, err
+		}
+		c.known = id
+	}
+	return new(*c.known), nil
+}
+
+// findIdentity merges flags, environment and profile.
+func (c *connection) findIdentity() (*identity, error) {
+	for _, path := range []*string{&c.PasswordFile, &c.CAFile, &c.CertFile, &c.KeyFile} {
+		*path = withHome(*path)
+	}
+	found, err := c.profile()
 	if err != nil {
 		return nil, err
 	}
@@ -69,7 +102,7 @@ func (c *connection) identity() (*identity, error) {
 		return id, nil
 	}
 	id.mechanism = strings.ToUpper(id.mechanism)
-	if _, err := id.mechanisms(); err != nil {
+	if _, err := id.login(); err != nil {
 		return nil, err
 	}
 	id.password, err = c.password(id.user, p)
@@ -127,8 +160,15 @@ func askSecret(question string) (string, error) {
 		return "", errors.New("there is no terminal to ask at")
 	}
 	defer func() { _ = terminal.Close() }()
+	// An interrupt ends the question, and must not leave the terminal without its echo.
+	ctx, stop := signal.NotifyContext(context.Background(), interrupts()...)
+	defer stop()
+	fd := int(terminal.Fd())
+	if state, err := term.GetState(fd); err == nil {
+		defer func() { _ = term.Restore(fd, state) }()
+	}
 	fmt.Fprint(terminal, safetext.Line(question)+": ")
-	secret, err := term.ReadPassword(int(terminal.Fd()))
+	secret, err := interruptible(ctx, func() ([]byte, error) { return term.ReadPassword(fd) })
 	fmt.Fprintln(terminal)
 	if err == nil && len(secret) == 0 {
 		err = errors.New("nothing was typed")
@@ -194,26 +234,23 @@ const (
 	oauthBearer = "OAUTHBEARER"
 )
 
-// mechanisms returns the SASL mechanisms in the order in which they are tried. Without a user there
-// are none.
-func (id *identity) mechanisms() ([]sasl.Mechanism, error) {
+// login returns the SASL mechanism of the identity, or nil if it has none.
+func (id *identity) login() (sasl.Mechanism, error) {
 	login := scram.Auth{User: id.user, Pass: id.password}
 	switch id.mechanism {
 	case "":
-		if id.user == "" {
-			return nil, nil
-		}
-		return []sasl.Mechanism{login.AsSha512Mechanism(), login.AsSha256Mechanism()}, nil
+		return nil, nil
 	case scram512:
-		return []sasl.Mechanism{login.AsSha512Mechanism()}, nil
+		return login.AsSha512Mechanism(), nil
 	case scram256:
-		return []sasl.Mechanism{login.AsSha256Mechanism()}, nil
+		return login.AsSha256Mechanism(), nil
 	case plainText:
-		return []sasl.Mechanism{plain.Auth{User: id.user, Pass: id.password}.AsMechanism()}, nil
+		return plain.Auth{User: id.user, Pass: id.password}.AsMechanism(), nil
 	case oauthBearer:
-		return []sasl.Mechanism{oauth.Oauth(func(context.Context) (oauth.Auth, error) {
-			return oauth.Auth{Token: id.password}, nil
-		})}, nil
+		return oauth.Auth{Token: id.password}.AsMechanism(), nil
 	}
 	return nil, usagef("", "mechanism %q: want SCRAM-SHA-512, SCRAM-SHA-256, PLAIN or OAUTHBEARER", id.mechanism)
 }
+
+// logsIn reports whether the identity has a user or a token.
+func (id *identity) logsIn() bool { return id.user != "" || id.mechanism != "" }

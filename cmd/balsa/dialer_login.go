@@ -104,19 +104,16 @@ func (c connector) loginError(ctx context.Context, id *identity, address string,
 	if !noUsers && !isHangUp(err) && !errors.Is(err, kerr.UnsupportedSaslMechanism) {
 		return nil
 	}
-	names := id.mechanismNames()
 	wanted := c.wantedLogin(ctx, address)
-	known := slices.ContainsFunc(names, func(name string) bool { return slices.Contains(wanted, name) })
 	switch {
 	case !c.login && wanted == nil:
 		return nil
 	case !c.login:
 		return failf("name one with --as USER, or a profile with --profile NAME", "%s wants a user (%s)", address, strings.Join(wanted, ", "))
 	case noUsers || wanted == nil:
-		return failf("leave out --as, or use the port of a listener with SASL", "%s takes no users, and you connect as %s%s", address, id.user, from)
-	case !known:
-		return failf("choose one of them with --mechanism", "%s does not take a login by %s, only by %s", address,
-			strings.Join(names, " or "), strings.Join(wanted, ", "))
+		return failf("leave out --as or add `--profile none`, or use the port of a listener with SASL", "%s takes no users, and you connect as %s%s", address, id.user, from)
+	case !slices.Contains(wanted, id.mechanism):
+		return failf("choose one of them with --mechanism", "%w", &mechanismError{address, id.mechanism, wanted})
 	}
 	return id.refused(address, from)
 }
@@ -128,11 +125,12 @@ func (id *identity) refused(address, from string) error {
 	}
 }
 
-func (id *identity) mechanismNames() []string {
-	var names []string
-	mechanisms, _ := id.mechanisms()
-	for _, mechanism := range mechanisms {
-		names = append(names, mechanism.Name())
-	}
-	return names
+// mechanismError says that a listener does not offer the mechanism of a login.
+type mechanismError struct {
+	address, tried string
+	offered        []string
+}
+
+func (e *mechanismError) Error() string {
+	return fmt.Sprintf("%s does not take a login by %s, only by %s", e.address, e.tried, strings.Join(e.offered, ", "))
 }

@@ -29,7 +29,11 @@ func (e *examination) judgeDoors() []finding {
 	for _, v := range e.doors {
 		switch {
 		case v.silent != nil:
-			silent = append(silent, faultf(connectRemedy(v.address, v.silent), "no client can connect to %s: %s", v.address, reason(v.silent)))
+			remedy, why := connectRemedy(v.address, v.silent), reason(v.silent)
+			if e.profile != "" {
+				remedy, why = remedy+leaveProfile(e.profile), why+" (profile "+e.profile+")"
+			}
+			silent = append(silent, faultf(remedy, "no client can connect to %s: %s", v.address, why))
 		case v.refused != nil:
 			answering = append(answering, v.address)
 			hint, _ := explain(v.refused)

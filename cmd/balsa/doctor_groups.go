@@ -16,8 +16,9 @@ import (
 
 // idleGroup is a consumer group or queue without members for which records wait.
 type idleGroup struct {
-	name string
-	lag  int64 // negative: it could not be read
+	name  string
+	lag   int64 // negative: it could not be read
+	share bool  // a share group, whose members are workers
 }
 
 // maxIdleGroups limits the groups without members whose lag is read: it needs requests for each.
@@ -29,7 +30,7 @@ func findIdleGroups(ctx context.Context, c *connection, client *kgo.Client) (idl
 	listed, err := admin.ListGroups(ctx) // has the groups of the nodes that answered
 	for _, g := range listed.Sorted() {
 		if g.State == "Empty" && len(idle) < maxIdleGroups {
-			idle = append(idle, idleGroup{g.Group, -1})
+			idle = append(idle, idleGroup{g.Group, -1, g.ProtocolType == shareProtocol})
 		}
 	}
 	var wait sync.WaitGroup
@@ -46,11 +47,15 @@ func findIdleGroups(ctx context.Context, c *connection, client *kgo.Client) (idl
 
 // judgeGroups only warns: a group may belong to a job that runs once a day.
 func (e *examination) judgeGroups() []finding {
+	const shown = 3
 	slices.SortFunc(e.idle, func(a, b idleGroup) int { return cmp.Or(cmp.Compare(b.lag, a.lag), cmp.Compare(a.name, b.name)) })
 	var waiting, names []string
 	for _, g := range e.idle {
 		if g.lag > 0 {
-			waiting, names = append(waiting, fmt.Sprintf("%s (%d)", g.name, g.lag)), append(names, g.name)
+			waiting = append(waiting, fmt.Sprintf("%s (%d)", g.name, g.lag))
+		}
+		if g.lag > 0 && !g.share && len(names) < shown {
+			names = append(names, g.name)
 		}
 	}
 	switch {
@@ -61,10 +66,12 @@ func (e *examination) judgeGroups() []finding {
 	case len(waiting) == 0:
 		return []finding{{Check: "groups", Status: isUnknown, Text: "cannot read how many records wait for " + e.idle[0].name}}
 	}
-	const shown = 3
 	if more := len(waiting) - shown; more > 0 {
-		waiting, names = append(waiting[:shown], fmt.Sprintf("and %d more", more)), names[:shown]
+		waiting = append(waiting[:shown], fmt.Sprintf("and %d more", more))
 	}
-	return conclude("groups", "", []finding{warningf("start their consumers; `balsa group describe "+safetext.Arguments(names...)+"` shows where they stopped",
-		"records wait for groups without consumers: %s", strings.Join(waiting, ", "))})
+	remedy := "start their workers; `balsa queue stats` shows the messages that wait"
+	if len(names) > 0 {
+		remedy = "start their consumers; `balsa group describe " + safetext.Arguments(names...) + "` shows where they stopped"
+	}
+	return conclude("groups", "", []finding{warningf(remedy, "records wait for groups without consumers: %s", strings.Join(waiting, ", "))})
 }

@@ -171,7 +171,7 @@ func TestDoctorElsewhere(t *testing.T) {
 			{id: 2, address: "db-2:9092", visit: silent("db-2:9092", unknown)},
 			{id: 3, address: "10.0.0.3:9092", visit: silent("10.0.0.3:9092", errSilent)},
 		},
-		idle: []idleGroup{{"a", -1}, {"b", 2}, {"it's", 9}, {"c", 1}, {"d", 1}},
+		idle: []idleGroup{{name: "a", lag: -1}, {name: "b", lag: 2}, {name: "it's", lag: 9}, {name: "c", lag: 1}, {name: "d", lag: 1}},
 	})
 	judge("two nodes of Apache Kafka that advertise the same address", examination{
 		doors: []*visit{served("10.0.0.1:9092", nil)},

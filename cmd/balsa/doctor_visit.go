@@ -19,9 +19,10 @@ import (
 
 // examination is what a client sees of a cluster.
 type examination struct {
-	user  string   // as whom the client connects; empty: without a user
-	tls   bool     // the client uses TLS
-	doors []*visit // at the addresses that the user has given
+	user    string   // as whom the client connects; empty: without a user
+	profile string   // the one in use; may be empty
+	tls     bool     // the client uses TLS
+	doors   []*visit // at the addresses that the user has given
 
 	// All below is empty if no door has a broker that serves the user.
 	cluster  clusterStatus
@@ -89,16 +90,12 @@ func (c *doctorCmd) examine(ctx context.Context) (*examination, error) {
 	if err != nil {
 		return nil, err
 	}
-	mechanisms, err := id.mechanisms()
-	if err != nil {
-		return nil, err
-	}
 	limited, cancel := context.WithTimeout(ctx, c.Timeout)
 	defer cancel()
 	hurried := c.connection
 	hurried.Timeout /= doctorHurry
-	v := visitor{&hurried, id, connector{tls: id.tls, login: len(mechanisms) > 0}}
-	e := &examination{user: id.user, tls: id.tls != nil, doors: v.all(limited, seeds)}
+	v := visitor{&hurried, id, connector{tls: id.tls, login: id.logsIn()}}
+	e := &examination{user: id.user, profile: id.profile, tls: id.tls != nil, doors: v.all(limited, seeds)}
 	defer e.close()
 	if i := slices.IndexFunc(e.doors, (*visit).served); i >= 0 {
 		err = e.enter(limited, &v, e.doors[i].client)

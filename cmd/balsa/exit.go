@@ -26,6 +26,7 @@ const (
 	exitUnreachable exitCode = 3   // no broker answered
 	exitNothing     exitCode = 4   // no message came in the time that `balsa queue receive` waits
 	exitInterrupted exitCode = 130 // stopped by a signal before the work was done
+	exitReaderGone  exitCode = 141 // the reader of the output has ended; a shell reports SIGPIPE like this
 )
 
 // commandError is an error with an exit code, and with a hint that tells the user the remedy.
@@ -62,6 +63,8 @@ func report(w io.Writer, err error) exitCode {
 	}
 	hint, code := explain(err)
 	switch code {
+	case exitReaderGone: // as in `balsa consume | head`, which is no error
+		return code
 	case exitInterrupted:
 		fmt.Fprintln(w, "balsa: interrupted")
 		return code
@@ -79,6 +82,9 @@ func report(w io.Writer, err error) exitCode {
 // explain finds the hint and the exit code of an error.
 func explain(err error) (hint string, code exitCode) {
 	if command, ok := errors.AsType[*commandError](err); ok {
+		if command.code == exitUsage && errors.Is(err, context.Canceled) { // at a prompt
+			return "", exitInterrupted
+		}
 		return command.hint, command.code
 	}
 	if errors.Is(err, context.Canceled) || errors.Is(err, kgo.ErrClientClosed) {

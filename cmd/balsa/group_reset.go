@@ -1,6 +1,7 @@
 package main
 
 import (
+	"cmp"
 	"context"
 	"fmt"
 	"slices"
@@ -18,7 +19,7 @@ type groupResetCmd struct {
 	connection
 	output
 	Group string   `arg:"" help:"Group to move. It must have no members."`
-	Topic []string `short:"t" sep:"none" placeholder:"TOPIC[:P,P]" help:"Topic, or some of its partitions, may be repeated (default: all topics with a commit)."`
+	Topic []string `short:"t" xor:"topics" sep:"none" placeholder:"TOPIC[:P,P]" help:"Topic, or some of its partitions, may be repeated (default: all topics with a commit)."`
 
 	ToEarliest bool   `xor:"to" help:"To the first record."`
 	ToLatest   bool   `xor:"to" help:"Behind the last record."`
@@ -26,7 +27,13 @@ type groupResetCmd struct {
 	ToTime     string `xor:"to" placeholder:"TIME" help:"To the first record at or after a time, such as 08:30, 2026-01-31 or 1h (ago)."`
 	ShiftBy    *int64 `xor:"to" placeholder:"N" help:"Forward by N records, or back if negative."`
 
-	Execute bool `help:"Do it. Without this flag the plan is only shown."`
+	Execute bool `xor:"execute" help:"Do it. Without this flag the plan is only shown."`
+
+	// The flags of Kafka's tool.
+	ToDatetime string `hidden:"" xor:"to"` // --to-time, but in UTC unless it has a zone
+	ByDuration string `hidden:"" xor:"to"`
+	AllTopics  bool   `hidden:"" xor:"topics"`
+	DryRun     bool   `hidden:"" xor:"execute"`
 
 	at time.Time // of ToTime
 }
@@ -52,11 +59,11 @@ type plannedOffset struct {
 
 // Run prints the plan. With --execute it commits the new offsets.
 func (c *groupResetCmd) Run(ctx context.Context, std *streams) error {
-	if !c.ToEarliest && !c.ToLatest && c.ToOffset == nil && c.ToTime == "" && c.ShiftBy == nil {
-		return usagef("", "give one of --to-earliest, --to-latest, --to-offset, --to-time and --shift-by")
-	}
 	if err := c.readTime(std, time.Now()); err != nil {
 		return err
+	}
+	if !c.ToEarliest && !c.ToLatest && c.ToOffset == nil && c.ToTime == "" && c.ShiftBy == nil {
+		return usagef("", "give one of --to-earliest, --to-latest, --to-offset, --to-time and --shift-by")
 	}
 	admin, ctx, done, err := c.admin(ctx)
 	if err != nil {
@@ -89,11 +96,15 @@ func (c *groupResetCmd) Run(ctx context.Context, std *streams) error {
 
 // readTime reads --to-time, and tells the user how it was understood.
 func (c *groupResetCmd) readTime(std *streams, now time.Time) (err error) {
-	if c.ToTime == "" {
+	zone := now.Location()
+	if c.ToDatetime != "" {
+		zone = time.UTC
+	}
+	if c.ToTime = cmp.Or(c.ToTime, c.ToDatetime, c.ByDuration); c.ToTime == "" {
 		return nil
 	}
-	if c.at, err = human.Time(strings.TrimPrefix(c.ToTime, "time:"), now, human.Past); err != nil {
-		return usagef("", "--to-time %w", err)
+	if c.at, err = human.Time(strings.TrimPrefix(c.ToTime, "time:"), now.In(zone), human.Past); err != nil {
+		return usagef("", "%w", err)
 	}
 	fmt.Fprintf(std.err, "to the first record at or after %s\n", human.Describe(c.at, now))
 	return nil

@@ -13,6 +13,7 @@ import (
 	"os/signal"
 	"reflect"
 	"regexp"
+	"slices"
 	"strings"
 	"syscall"
 
@@ -49,7 +50,7 @@ func main() {
 	// action, because someone who presses Ctrl-C twice wants the process gone.
 	ctx, stop := signal.NotifyContext(context.Background(), interrupts()...)
 	context.AfterFunc(ctx, stop)
-	os.Exit(int(run(ctx, os.Args[1:], &streams{in: os.Stdin, out: os.Stdout, err: os.Stderr})))
+	os.Exit(int(run(ctx, os.Args[1:], processStreams())))
 }
 
 // parsed is the panic with which --help and --version end the parsing. kong would call os.Exit,
@@ -58,6 +59,7 @@ type parsed struct{ code int }
 
 // run executes one command line and returns the exit code of the process.
 func run(ctx context.Context, args []string, std *streams) (code exitCode) {
+	out := &checkedOutput{w: std.out, interrupted: ctx.Done()}
 	defer func() {
 		if r := recover(); r != nil {
 			p, ok := r.(parsed)
@@ -66,16 +68,19 @@ func run(ctx context.Context, args []string, std *streams) (code exitCode) {
 			}
 			code = exitCode(p.code)
 		}
+		if err := out.failure(); err != nil && code == exitOK && !errors.Is(err, context.Canceled) {
+			code = report(std.err, failf("the command did its work, but its output is lost", "write output: %w", err))
+		}
 	}()
 	parser, err := kong.New(&cli{Server: serverCmd{Other: otherSettings()}},
 		kong.Name("balsa"),
 		kong.Description("A Kafka-compatible distributed log with Raft replication.\n\n"+
 			"Run a broker with `balsa server`; every other command is a client of --brokers."),
-		kong.Writers(std.out, std.err),
+		kong.Writers(out, std.err),
 		kong.Exit(func(code int) { panic(parsed{code}) }),
 		kong.ConfigureHelp(kong.HelpOptions{Compact: true, FlagsLast: true, WrapUpperBound: 110}),
 		kong.BindTo(ctx, (*context.Context)(nil)),
-		kong.Bind(std.guarded()),
+		kong.Bind(std.guarded(out)),
 		durationFlags(),
 	)
 	if err != nil {
@@ -84,9 +89,15 @@ func run(ctx context.Context, args []string, std *streams) (code exitCode) {
 	if len(args) == 0 {
 		args = []string{"--help"}
 	}
-	command, err := parser.Parse(joinNegative(args))
+	command, err := parser.Parse(joinNegative(fromKafka(args)))
+	if err != nil && out.failure() != nil { // of --help
+		return report(std.err, err)
+	}
 	if err != nil {
 		return report(std.err, usageError(err))
+	}
+	if !slices.Contains([]string{"server", "complete"}, args[0]) { // the server checks all variables itself
+		warnOfMisspeltVariables(std.guarded(out), os.Environ())
 	}
 	return report(std.err, command.Run())
 }

@@ -39,7 +39,7 @@ func printManual(w io.Writer, app *kong.Application) error {
 	}
 	m.section("COMMON FLAGS", "Most commands have these flags.")
 	m.commonFlags(app)
-	m.section("EXIT STATUS", "0: done. 1: failed, or the cluster is unhealthy. 2: wrong usage. 3: no broker answered. 4: no message came. 130: interrupted.")
+	m.section("EXIT STATUS", "0: done. 1: failed, or the cluster is unhealthy. 2: wrong usage. 3: no broker answered. 4: no message came. 130: interrupted before the work was done. 141: the reader of the output has ended.")
 	_, err := io.WriteString(w, m.String())
 	return err
 }

@@ -49,11 +49,11 @@ func newGrid(header ...any) *grid { return &grid{header: header} }
 
 func (g *grid) add(cells ...any) { g.rows = append(g.rows, cells) }
 
-// print writes the table and ignores errors.
+// print writes the table. If that fails, [run] reports it when the command has ended.
 func (g *grid) print(w io.Writer) { _ = g.write(w) }
 
-// write writes the table. Commands use it where a table that is not printed loses data, such as the
-// receipts of messages.
+// write writes the table. A command uses it if it must not go on after a failure, for example to
+// acknowledge messages that nobody saw.
 func (g *grid) write(w io.Writer) error {
 	t := table.NewWriter()
 	t.SetStyle(plainStyle())

@@ -4,14 +4,9 @@ import (
 	"context"
 	"errors"
 	"fmt"
-	"io"
-	"os"
-	"strings"
 	"time"
 
-	"github.com/twmb/franz-go/pkg/kadm"
 	"github.com/twmb/franz-go/pkg/kgo"
-	"golang.org/x/term"
 )
 
 type produceCmd struct {
@@ -25,13 +20,16 @@ type produceCmd struct {
 	Key           string        `short:"k" help:"Key for all records."`
 	Header        []string      `short:"H" sep:"none" placeholder:"NAME=VALUE" help:"Header for all records, may be repeated."`
 	Partition     int32         `short:"p" default:"-1" help:"Partition to write to (default: by hash of the key, or spread)."`
+	ByKey         bool          `help:"With --input json: let the key choose the partition, and not the line."`
 	Compression   string        `short:"z" enum:"none,gzip,snappy,lz4,zstd" default:"none" help:"none, gzip, snappy, lz4 or zstd."`
 	Acks          string        `enum:"all,1,0" default:"all" help:"all, 1 or 0. A balsa broker answers 1 like all."`
 	Idempotent    bool          `default:"true" negatable:"" help:"Let the broker drop what a retry would duplicate (needs --acks all)."`
 	Linger        time.Duration `default:"5ms" help:"How long a batch waits to fill."`
 	MaxRecord     size          `default:"1MiB" placeholder:"SIZE" help:"Largest record to send (default ${default})."`
 	DeliveryLimit time.Duration `name:"delivery-timeout" default:"30s" help:"How long a record may be retried."`
-	Quiet         bool          `short:"q" help:"No summary."`
+	Quiet         bool          `short:"q" help:"No summary and no progress."`
+
+	copy *copyTarget // with --input json
 }
 
 // Help is shown below the flags.
@@ -41,6 +39,9 @@ func (c *produceCmd) Help() string {
   balsa produce users users.txt --key-separator '\t' --compression zstd
   balsa produce pictures *.jpg --input file --max-record 10MiB
   balsa consume orders -o json | balsa produce copy --input json
+
+With --input json a record keeps its time and its partition. The key chooses the partition if the record's old topic has
+another number of partitions. For a backup use ` + "`balsa topic export`" + `.
 
 The exit code is 0 only if every record was acknowledged.`
 }
@@ -60,7 +61,11 @@ func (c *produceCmd) Run(ctx context.Context, std *streams) error {
 	if c.Input == inputJSON && c.Key != "" {
 		return usagef("", "--input json and --key exclude each other")
 	}
-	if err := readable(c.Files); err != nil {
+	if len(c.Files) == 0 {
+		c.Files = []string{"-"}
+	}
+	total, err := inputSize(c.Files, std.in)
+	if err != nil {
 		return err
 	}
 	options, err := c.options()
@@ -72,82 +77,22 @@ func (c *produceCmd) Run(ctx context.Context, std *streams) error {
 		return err
 	}
 	defer client.Close()
-	if err := c.checkPartition(ctx, client); err != nil {
+	tally := newTally()
+	partitions, err := c.checkTopic(ctx, std, client, tally)
+	if err != nil {
 		return err
 	}
-	if file, ok := std.in.(*os.File); ok && len(c.Files) == 0 && term.IsTerminal(int(file.Fd())) && !c.Quiet {
+	if c.Input == inputJSON {
+		c.copy = c.newCopyTarget(ctx, std, client, partitions)
+		defer c.copy.finish()
+	}
+	if isTerminal(std.in) && c.Files[0] == "-" && !c.Quiet {
 		fmt.Fprintln(std.err, "type one record per line; Ctrl-D ends")
 	}
-	tally := newTally()
-	readErr := c.sendFiles(ctx, client, std.in, headers, tally)
+	readErr := c.sendFiles(ctx, client, std, total, headers, tally)
 	// An interrupt ends the reading. Records that were read are still delivered.
 	readErr = errors.Join(readErr, c.awaitAcknowledgements(ctx, client, std.err))
 	return c.finish(std, tally, readErr)
-}
-
-// checkPartition fails if the topic exists and lacks the partition that --partition names.
-func (c *produceCmd) checkPartition(ctx context.Context, client *kgo.Client) error {
-	if c.Partition < 0 {
-		return nil
-	}
-	topics, err := kadm.NewClient(client).ListTopicsWithInternal(ctx, c.Topic)
-	if err != nil || topics[c.Topic].Err != nil {
-		return nil //nolint:nilerr // producing reports it, or creates the topic
-	}
-	return hasPartition(topics, c.Topic, c.Partition)
-}
-
-// readable fails if a file is missing, before anything is sent.
-func readable(files []string) error {
-	for _, name := range files {
-		if name == "-" {
-			continue
-		}
-		file, err := os.Open(name)
-		if err != nil {
-			return usagef("", "%w", err)
-		}
-		info, err := file.Stat()
-		_ = file.Close()
-		if err == nil && info.IsDir() {
-			err = fmt.Errorf("%s is a directory", name)
-		}
-		if err != nil {
-			return usagef("", "%w", err)
-		}
-	}
-	return nil
-}
-
-// sendFiles sends one file after the other, or standard input if none was given.
-func (c *produceCmd) sendFiles(ctx context.Context, client *kgo.Client, stdin io.Reader, headers []kgo.RecordHeader, tally *tally) error {
-	if len(c.Files) == 0 {
-		return c.sendFile(ctx, client, stdin, "-", headers, tally)
-	}
-	for _, name := range c.Files {
-		if err := c.sendFile(ctx, client, stdin, name, headers, tally); err != nil {
-			return err
-		}
-	}
-	return nil
-}
-
-func (c *produceCmd) sendFile(ctx context.Context, client *kgo.Client, input io.Reader, name string, headers []kgo.RecordHeader, tally *tally) error {
-	if name == "-" {
-		name = "standard input"
-	} else {
-		file, err := os.Open(name)
-		if err != nil {
-			return err
-		}
-		defer func() { _ = file.Close() }()
-		input = file
-	}
-	err := c.send(ctx, client, input, headers, tally)
-	if err != nil && ctx.Err() == nil {
-		return fmt.Errorf("read %s: %w", name, err)
-	}
-	return err
 }
 
 // batchLimit returns the maximum size of a batch. It exceeds max.message.bytes' default only if the
@@ -176,15 +121,13 @@ func (c *produceCmd) options() ([]kgo.Opt, error) {
 		kgo.ProducerLinger(c.Linger),
 		kgo.RequiredAcks(acks[c.Acks]),
 		kgo.UnknownTopicRetries(10),
+		kgo.RecordPartitioner(newPartitioner()),
 	}
 	if c.Input != inputJSON {
 		options = append(options, kgo.RecordDeliveryTimeout(c.DeliveryLimit))
 	}
 	if !c.Idempotent || c.Acks != "all" {
 		options = append(options, kgo.DisableIdempotentWrite())
-	}
-	if c.Partition >= 0 {
-		options = append(options, kgo.RecordPartitioner(kgo.ManualPartitioner()))
 	}
 	return options, nil
 }
@@ -211,8 +154,8 @@ func (c *produceCmd) finish(std *streams, tally *tally, readErr error) error {
 func parseHeaders(pairs []string) ([]kgo.RecordHeader, error) {
 	var headers []kgo.RecordHeader
 	for _, pair := range pairs {
-		name, value, ok := strings.Cut(pair, "=")
-		if !ok || name == "" {
+		name, value, ok := cutPair(pair)
+		if !ok {
 			return nil, usagef("for example --header source=sensor-7", "header %q is not name=value", pair)
 		}
 		headers = append(headers, kgo.RecordHeader{Key: name, Value: []byte(value)})

@@ -4,12 +4,9 @@ import (
 	"bufio"
 	"bytes"
 	"context"
-	"encoding/json"
 	"errors"
 	"fmt"
 	"io"
-	"strings"
-	"time"
 
 	"github.com/twmb/franz-go/pkg/kgo"
 )
@@ -60,6 +57,9 @@ func (c *produceCmd) readPieces(ctx context.Context, input io.Reader) <-chan pie
 			case <-ctx.Done():
 				return
 			}
+			if ctx.Err() != nil {
+				return
+			}
 			number++
 		}
 		err := scanner.Err()
@@ -99,15 +99,19 @@ func (c *produceCmd) skips(text []byte) bool {
 
 // record makes a record of a piece of the input. number is its line, for errors.
 func (c *produceCmd) record(number int, text []byte) (*kgo.Record, error) {
-	record := &kgo.Record{Value: text}
+	record := &kgo.Record{Value: text, Partition: -1}
 	switch {
 	case c.Input == inputJSON:
+		var from origin
 		var err error
-		if record, err = parseJSONRecord(text); err != nil {
+		if record, from, err = parseJSONRecord(text); err != nil {
 			return nil, failf("--input json reads what `balsa consume -o json` prints; without it each line is sent as it is", "line %d: %w", number, err)
 		}
 		if len(record.Key)+len(record.Value) > int(c.MaxRecord) {
 			return nil, c.tooLong(number)
+		}
+		if c.copy != nil {
+			c.copy.place(record, from)
 		}
 	case c.KeySeparator != "":
 		separator := unescape(c.KeySeparator)
@@ -119,81 +123,8 @@ func (c *produceCmd) record(number int, text []byte) (*kgo.Record, error) {
 	case c.Key != "":
 		record.Key = []byte(c.Key)
 	}
-	record.Partition = max(c.Partition, 0)
-	return record, nil
-}
-
-// givenRecord is a [jsonRecord] of the input. Its key and value may be any JSON. A string is sent
-// without its quotes, everything else as it is written.
-type givenRecord struct {
-	jsonRecord
-	Key       json.RawMessage `json:"key"`
-	Value     json.RawMessage `json:"value"`
-	Timestamp *int64          `json:"timestamp"` // nil: now
-
-	// Fields that the queue commands print besides the record. They are ignored.
-	Receipt, Deliveries, From, Group, Reason, Died any
-	LockedUntil                                    any `json:"locked_until"`
-}
-
-// parseJSONRecord reads a line of `balsa consume -o json`. It ignores topic, partition and offset.
-func parseJSONRecord(line []byte) (*kgo.Record, error) {
-	var given givenRecord
-	decoder := json.NewDecoder(bytes.NewReader(line))
-	decoder.DisallowUnknownFields()
-	if err := decoder.Decode(&given); err != nil {
-		return nil, jsonMistake(err)
-	}
-	if _, err := decoder.Token(); !errors.Is(err, io.EOF) {
-		return nil, errors.New("more follows the record")
-	}
-	if given.Value == nil && given.ValueBase64 == nil {
-		return nil, errors.New("no value; that of a deletion is null")
-	}
-	record := &kgo.Record{Key: given.KeyBase64, Value: given.ValueBase64}
-	if given.Timestamp != nil {
-		record.Timestamp = time.UnixMilli(*given.Timestamp)
-	}
-	for field, text := range map[*[]byte]json.RawMessage{&record.Key: given.Key, &record.Value: given.Value} {
-		if *field == nil {
-			*field = textOfJSON(text)
-		}
-	}
-	for _, header := range given.Headers {
-		value := header.ValueBase64
-		if header.Value != nil {
-			value = []byte(*header.Value)
-		}
-		record.Headers = append(record.Headers, kgo.RecordHeader{Key: header.Key, Value: value})
+	if c.Partition >= 0 {
+		record.Partition = c.Partition
 	}
 	return record, nil
-}
-
-// jsonMistake names the field that is wrong, without the names of Go's types.
-func jsonMistake(err error) error {
-	if wrong, ok := errors.AsType[*json.UnmarshalTypeError](err); ok {
-		if wrong.Field == "" {
-			return fmt.Errorf("want a JSON object, not JSON of type %s", wrong.Value)
-		}
-		return fmt.Errorf("%s cannot be JSON of type %s", wrong.Field[strings.LastIndexByte(wrong.Field, '.')+1:], wrong.Value)
-	}
-	if wrong, ok := errors.AsType[*json.SyntaxError](err); ok {
-		return fmt.Errorf("not JSON: %w", wrong)
-	}
-	if errors.Is(err, io.ErrUnexpectedEOF) {
-		return errors.New("the JSON ends too early")
-	}
-	return errors.New(strings.TrimPrefix(err.Error(), "json: "))
-}
-
-// textOfJSON returns the content of a JSON string, nil for null, and other JSON as it is written.
-func textOfJSON(raw json.RawMessage) []byte {
-	var text *string
-	if err := json.Unmarshal(raw, &text); err != nil {
-		return raw
-	}
-	if text == nil {
-		return nil
-	}
-	return []byte(*text)
 }

@@ -20,12 +20,15 @@ func (c *produceCmd) send(ctx context.Context, client *kgo.Client, input io.Read
 		var next piece
 		var more bool
 		select {
-		case <-ctx.Done():
-			return ctx.Err()
 		case next, more = <-pieces:
+		case <-ctx.Done():
+			if len(pieces) == 0 { // lines that were taken from a pipe are nowhere else
+				return ctx.Err()
+			}
+			next, more = <-pieces
 		}
 		if !more {
-			return nil
+			return ctx.Err()
 		}
 		if next.err != nil {
 			return next.err
@@ -87,7 +90,8 @@ func (c *produceCmd) awaitAcknowledgements(ctx context.Context, client *kgo.Clie
 
 // tally counts the outcome of records.
 type tally struct {
-	start time.Time
+	start   time.Time
+	onFirst func() // called for the first acknowledged record; may be nil
 
 	mu         sync.Mutex // guards all below
 	records    int64
@@ -117,7 +121,9 @@ func (t *tally) done(record *kgo.Record, err error) {
 		}
 		return
 	}
-	t.records++
+	if t.records++; t.records == 1 && t.onFirst != nil {
+		t.onFirst()
+	}
 	t.bytes += int64(len(record.Key) + len(record.Value))
 	seen, ok := t.partitions[record.Partition]
 	if !ok {
@@ -126,6 +132,18 @@ func (t *tally) done(record *kgo.Record, err error) {
 	seen.Last = record.Offset
 	seen.Records++
 	t.partitions[record.Partition] = seen
+}
+
+// progress describes the records so far. read is the part of the input that was read, and total its
+// size, or 0 if that is unknown.
+func (t *tally) progress(read, total int64) string {
+	t.mu.Lock()
+	defer t.mu.Unlock()
+	text := fmt.Sprintf("%s (%s) so far", plural(t.records, "record"), byteSize(t.bytes))
+	if total > 0 {
+		text += fmt.Sprintf(", %d%% of the input", min(100, 100*read/total))
+	}
+	return text
 }
 
 func (t *tally) firstError() error {

@@ -5,6 +5,7 @@ import (
 	"path/filepath"
 	"strings"
 	"testing"
+	"testing/synctest"
 	"time"
 
 	"github.com/twmb/franz-go/pkg/kfake"
@@ -31,11 +32,12 @@ func TestRecordsPassThroughJSON(t *testing.T) {
 func TestJSONRecords(t *testing.T) {
 	produce := produceCmd{Input: inputJSON, MaxRecord: 20}
 	for line, want := range map[string]kgo.Record{
-		`{"value":"x"}`:                             {Value: []byte("x")},
-		`{"key":7,"value":{"a": [1]}}`:              {Key: []byte("7"), Value: []byte(`{"a": [1]}`)},
-		`{"value":null,"key":"k","timestamp":5}`:    {Key: []byte("k"), Timestamp: time.UnixMilli(5)},
-		`{"receipt":"r","deliveries":1,"value":""}`: {Value: []byte{}},
-		`{"value":"old","timestamp":0}`:             {Value: []byte("old"), Timestamp: time.UnixMilli(0)},
+		`{"value":"x"}`:                                   {Value: []byte("x")},
+		`{"key":7,"value":{"a": [1]}}`:                    {Key: []byte("7"), Value: []byte(`{"a": [1]}`)},
+		`{"value":null,"key":"k","timestamp":5}`:          {Key: []byte("k"), Timestamp: time.UnixMilli(5)},
+		`{"receipt":"r","deliveries":1,"value":""}`:       {Value: []byte{}},
+		`{"value":"","timestamp":"2026-01-31T08:00:00Z"}`: {Value: []byte{}, Timestamp: time.Unix(1769846400, 0)},
+		`{"value":"old","timestamp":0}`:                   {Value: []byte("old"), Timestamp: time.UnixMilli(0)},
 	} {
 		got, err := produce.record(1, []byte(line))
 		if err != nil || string(got.Key) != string(want.Key) || string(got.Value) != string(want.Value) || (got.Value == nil) != (want.Value == nil) || !got.Timestamp.Equal(want.Timestamp) {
@@ -43,14 +45,14 @@ func TestJSONRecords(t *testing.T) {
 		}
 	}
 	for line, want := range map[string]string{
-		`{"user":"ada"}`:                  "user",
-		`{"key":"k"}`:                     "no value",
-		`hello`:                           "line 1: not JSON",
-		`["a"]`:                           "line 1: want a JSON object, not JSON of type array",
-		`{"value":"x"`:                    "line 1: the JSON ends too early",
-		`{"value":"x","headers":1}`:       "line 1: headers cannot be JSON of type number",
-		`{"value":"x","timestamp":"now"}`: "line 1: timestamp cannot be JSON of type string",
-		`{"value":"x"} {"value":""}`:      "more follows",
+		`{"user":"ada"}`:                   "user",
+		`{"key":"k"}`:                      "no value",
+		`hello`:                            "line 1: not JSON",
+		`["a"]`:                            "line 1: want a JSON object, not JSON of type array",
+		`{"value":"x"`:                     "line 1: the JSON ends too early",
+		`{"value":"x","headers":1}`:        "line 1: headers must be an object",
+		`{"value":"x","timestamp":"soon"}`: `line 1: timestamp "soon" is not a time`,
+		`{"value":"x"} {"value":""}`:       "more follows",
 		`{"value":"` + strings.Repeat("x", 21) + `"}`: "longer than 20",
 	} {
 		if _, err := produce.record(1, []byte(line)); err == nil || !strings.Contains(err.Error(), want) {
@@ -102,15 +104,71 @@ func TestWholeFiles(t *testing.T) {
 
 // Sizes and durations of configs may have units.
 func TestTopicConfigsWithUnits(t *testing.T) {
-	configs, err := parseConfigs([]string{"retention.ms=7d", "segment.bytes=64MiB", "max.message.bytes=5", "retention.bytes=-1", "flush.ms=soon", "cleanup.policy=1d"})
+	configs, err := parseConfigs([]string{"retention.ms=7d", "segment.bytes=64MiB", "max.message.bytes=5", "retention.bytes=-1", "cleanup.policy=1d"})
 	if err != nil {
 		t.Fatal(err)
 	}
 	for name, want := range map[string]string{
-		"retention.ms": "604800000", "segment.bytes": "67108864", "max.message.bytes": "5", "retention.bytes": "-1", "flush.ms": "soon", "cleanup.policy": "1d",
+		"retention.ms": "604800000", "segment.bytes": "67108864", "max.message.bytes": "5", "retention.bytes": "-1", "cleanup.policy": "1d",
 	} {
 		if got := *configs[name]; got != want {
 			t.Errorf("%s=%s, want %s", name, got, want)
 		}
 	}
+}
+
+func TestHeadersAsPeopleWriteThem(t *testing.T) {
+	k := newKafka(t, kfake.SeedTopics(1, "t"))
+	k.must(`{"value":"x","headers":{"z":"1","a":2,"n":null}}`, "produce", "t", "-i", "json", "-H", "type = invoice", "-H", "indent= x")
+	if got := k.must("", "consume", "t", "-e", "-f", "%h"); got != "z=1,a=2,n=,type=invoice,indent= x" {
+		t.Errorf("got %q", got)
+	}
+}
+
+func TestCopyKeepsPartitionsUnlessTheirNumberDiffers(t *testing.T) {
+	k := newKafka(t, kfake.AllowAutoTopicCreation(), kfake.SeedTopics(3, "from", "same", "restored", "by-key"), kfake.SeedTopics(6, "more", "guessed"))
+	k.produce(&kgo.Record{Topic: "from", Partition: 1, Key: []byte("ada"), Value: []byte("x"), Timestamp: time.Now()})
+	line := k.must("", "consume", "from", "-e", "-o", "json")
+	ofDeleted := strings.Replace(line, `"from"`, `"deleted"`, 1)
+	for _, test := range []struct{ line, args, partition, warning string }{
+		{line, "same", "1", ""},
+		{ofDeleted, "restored", "1", "send them with --by-key"},
+		{ofDeleted, "guessed", "1", "send them with --by-key"},
+		{line, "by-key --by-key", "2", ""},
+		{line, "more", "5", ""},
+	} {
+		args := strings.Fields(test.args)
+		_, stderr, _ := k.balsa(test.line, append([]string{"produce", "-q", "-i", "json"}, args...)...)
+		got := k.must("", "consume", args[0], "-e", "-f", "%p")
+		if got != test.partition || !strings.Contains(stderr, test.warning) || test.warning == "" && stderr != "" {
+			t.Errorf("%s: partition %s, want %s; %s", test.args, got, test.partition, stderr)
+		}
+	}
+}
+
+func TestProduceWarnsOfRecordsThatRetentionDeletes(t *testing.T) {
+	k := newBalsa(t)
+	k.must("", "topic", "create", "week")
+	k.must("", "topic", "create", "ever", "-c", "retention.ms=-1")
+	k.must("", "topic", "create", "table", "-c", "cleanup.policy=compact")
+	old := strings.Repeat(`{"key":"k","value":"x","timestamp":"8d ago"}`+"\n", 2)
+	for topic, want := range map[string]int{"week": 1, "new": 1, "ever": 0, "table": 0} {
+		if _, stderr, code := k.balsa(old, "produce", topic, "-i", "json"); code != exitOK || strings.Count(stderr, "deletes records after 7 days") != want {
+			t.Errorf("%s: exit code %d: %s", topic, code, stderr)
+		}
+	}
+}
+
+func TestProgressOfLongWork(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		var said strings.Builder
+		tally := newTally()
+		tally.done(&kgo.Record{Value: []byte("12345")}, nil)
+		stop := showProgress(t.Context(), &said, func() string { return tally.progress(25, 100) })
+		time.Sleep(progressInterval + time.Second)
+		stop()
+		if said.String() != "1 record (5 B) so far, 25% of the input\n" {
+			t.Errorf("got %q", said.String())
+		}
+	})
 }

@@ -1,9 +1,9 @@
 package main
 
 import (
-	"cmp"
 	"errors"
 	"fmt"
+	"io"
 	"io/fs"
 	"maps"
 	"net"
@@ -31,8 +31,9 @@ type profile struct {
 	CertFile   string            `yaml:"cert-file,omitempty"` // relative to the profile
 	KeyFile    string            `yaml:"key-file,omitempty"`
 
-	name string
-	path string
+	name    string
+	path    string
+	foreign bool // read from a file of Kafka's clients, which is never written
 }
 
 const (
@@ -102,6 +103,15 @@ func sameAddress(a, b string) bool {
 		return net.JoinHostPort(strings.ToLower(host), port)
 	}
 	return normal(a) == normal(b)
+}
+
+// withHome expands a leading ~, which no shell does in a file, a variable or --flag=~/x.
+func withHome(path string) string {
+	home, err := os.UserHomeDir()
+	if err != nil || path != "~" && !strings.HasPrefix(path, "~/") {
+		return path
+	}
+	return filepath.Join(home, path[1:])
 }
 
 // profileDir is the directory with the profiles of this user.
@@ -230,17 +240,8 @@ func writePrivate(path string, text []byte) error {
 	if err := os.MkdirAll(filepath.Dir(path), 0o700); err != nil {
 		return err
 	}
-	file, err := os.CreateTemp(filepath.Dir(path), ".new-*") // with mode 0600
-	if err != nil {
+	return replaceFile(path, func(w io.Writer) error {
+		_, err := w.Write(text)
 		return err
-	}
-	_, err = file.Write(text)
-	err = cmp.Or(err, file.Sync(), file.Close())
-	if err == nil {
-		err = os.Rename(file.Name(), path)
-	}
-	if err != nil {
-		_ = os.Remove(file.Name())
-	}
-	return err
+	})
 }

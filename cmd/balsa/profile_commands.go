@@ -62,8 +62,6 @@ func (c *profileSaveCmd) Run(ctx context.Context, std *streams) error {
 	if err != nil {
 		return err
 	}
-	known := *id
-	c.ask = func(string) (string, error) { return known.password, nil }
 	client, err := c.dial(ctx)
 	if err != nil {
 		return err
@@ -81,7 +79,7 @@ func (c *profileSaveCmd) Run(ctx context.Context, std *streams) error {
 
 // update takes over what the flags, the environment and the profile in use say.
 func (c *profileSaveCmd) update(p *profile, id *identity) error {
-	from, err := findProfile(c.Profile, c.Brokers)
+	from, err := c.profile()
 	if err != nil {
 		return err
 	}

@@ -7,7 +7,6 @@ import (
 	"strings"
 	"time"
 
-	"github.com/twmb/franz-go/pkg/kadm"
 	"github.com/twmb/franz-go/pkg/kgo"
 
 	"balsa/internal/human"
@@ -76,7 +75,8 @@ func (q *queueClient) limited(ctx context.Context) (context.Context, context.Can
 // the command.
 func (q *queueClient) explain(ctx context.Context, err error) error {
 	if missing, ok := errors.AsType[*queue.NotFoundError](err); ok {
-		return unknownTopic(ctx, kadm.NewClient(q.kafka), "queue", missing.Queue)
+		names, _ := q.Names(ctx)
+		return notFound("queue", missing.Queue, names)
 	}
 	if hint := queueHint(err); hint != "" {
 		return failf(hint, "%w", err)

@@ -12,6 +12,7 @@ import (
 	"github.com/twmb/franz-go/pkg/kerr"
 
 	"balsa/internal/denial"
+	"balsa/internal/human"
 	"balsa/protocol/queue"
 )
 
@@ -149,6 +150,9 @@ func (c *queueCreateCmd) explain(ctx context.Context, q *queueClient, err error)
 	if ambiguous, ok := errors.AsType[*queue.AmbiguousError](err); ok {
 		return usagef("choose with --dead-letters=TOPIC", "%w", ambiguous)
 	}
+	if errors.Is(err, kerr.InvalidConfig) && strings.Contains(err.Error(), "cleanup.policy") {
+		return failf("Apache Kafka has no queues that delete acknowledged messages; create a topic there, and read it with `balsa queue receive`", "%w", err)
+	}
 	if refused, ok := errors.AsType[*queue.ConfigError](err); ok && c.flagOf(refused.Config) != "" {
 		return usagef("choose another value for "+c.flagOf(refused.Config), "%w", err)
 	}
@@ -183,6 +187,9 @@ func (c *queueCreateCmd) print(std *streams, created queue.Created) {
 		line += ", dead letters in " + created.DeadLetters
 	}
 	fmt.Fprintln(std.out, line)
+	if ttl := c.TTL.duration(); ttl > 0 && !created.Existed {
+		fmt.Fprintf(std.err, "a message waits for %s at most\n", human.Words(ttl))
+	}
 	if created.DeadLetters == "" {
 		fmt.Fprintln(std.err, "without dead letters a message is gone after its last delivery")
 	}

@@ -10,6 +10,7 @@ import (
 
 type queueDeleteCmd struct {
 	connection
+	confirmation
 	Name        string `arg:"" help:"Queue to delete, with its messages."`
 	DeadLetters bool   `help:"Also delete its dead letters. Without this flag their topic is deleted only if it is empty."`
 	IfExists    bool   `help:"Succeed if the queue is not there."`
@@ -17,19 +18,28 @@ type queueDeleteCmd struct {
 
 // Help is shown below the flags.
 func (c *queueDeleteCmd) Help() string {
-	return `Groups that read no other topic are deleted with the queue. Nothing is deleted while one of them has members. If a member
+	return `If the queue has messages, the command asks first at a terminal. In a script it warns and goes on.
+
+Groups that read no other topic are deleted with the queue. Nothing is deleted while one of them has members. If a member
 joins at that very moment, some groups may be deleted already: after that they would get all messages again.
 
-With ACLs, the dead-letter topic stays if the user who named it may not delete it: it may be the queue of another team.`
+With ACLs, the dead-letter topic stays if the user who named it may not both read and delete it: it may be the queue of another team.`
 }
 
 // Run prints the deleted queues, also if the command fails half-way.
 func (c *queueDeleteCmd) Run(ctx context.Context, std *streams) error {
-	q, ctx, done, err := c.limitedQueues(ctx)
+	q, err := c.queues(ctx)
 	if err != nil {
 		return err
 	}
-	defer done()
+	defer q.close()
+	if loss := c.loss(ctx, q); loss != "" {
+		if err := c.confirmLoss(ctx, std, loss); err != nil {
+			return err
+		}
+	}
+	ctx, cancel := q.limited(ctx)
+	defer cancel()
 	deleted, err := q.Delete(ctx, c.Name, c.DeadLetters)
 	for _, name := range deleted.Queues {
 		fmt.Fprintf(std.out, "deleted queue %s\n", name)
@@ -41,5 +51,33 @@ func (c *queueDeleteCmd) Run(ctx context.Context, std *streams) error {
 		fmt.Fprintf(std.out, "queue %s does not exist\n", c.Name)
 		return nil
 	}
-	return q.explain(ctx, err)
+	return forDeletion(q.explain(ctx, err))
+}
+
+// loss names the messages that would be deleted. It is empty if there are none, and if the deletion
+// will fail because there is no such queue.
+func (c *queueDeleteCmd) loss(ctx context.Context, q *queueClient) string {
+	ctx, cancel := context.WithTimeout(ctx, countPatience)
+	defer cancel()
+	groups, err := q.Stats(ctx, c.Name)
+	_, missing := errors.AsType[*queue.NotFoundError](err)
+	_, other := errors.AsType[*queue.NotQueueError](err)
+	if missing || other {
+		return ""
+	}
+	if err != nil {
+		return "queue " + c.Name + " with all its messages"
+	}
+	var messages, letters int64
+	for _, group := range groups {
+		messages = max(messages, group.Waiting+group.InFlight+group.Delayed)
+		letters = max(letters, group.DeadLetters)
+	}
+	switch loss := "queue " + c.Name + " with " + plural(messages, "message"); {
+	case c.DeadLetters && letters > 0:
+		return loss + " and " + plural(letters, "dead letter")
+	case messages > 0:
+		return loss
+	}
+	return ""
 }

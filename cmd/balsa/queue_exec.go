@@ -200,7 +200,7 @@ func (w *worker) handle(ctx context.Context, message queue.Message) outcome {
 		return os.ErrProcessDone // then Run returns the exit status, not the context's error
 	}
 	command.Env = append(os.Environ(), environment(message)...)
-	command.Stdin, command.Stdout, command.Stderr = bytes.NewReader(message.Value), verbatim(w.std.out), verbatim(w.std.err)
+	command.Stdin, command.Stdout, command.Stderr = bytes.NewReader(message.Value), unwrapped(w.std.out), verbatim(w.std.err)
 	// Limits the wait for background processes of the command, which may keep its pipes open, and
 	// the time between SIGTERM and SIGKILL.
 	command.WaitDelay = time.Second

@@ -47,7 +47,7 @@ type failedReceipt struct {
 
 // acknowledge carries out the operation for every receipt, also if it fails for some.
 func (c *receiptsCmd) acknowledge(ctx context.Context, std *streams, a acknowledgement) error {
-	receipts, err := c.parse(std.in)
+	receipts, err := interruptible(ctx, func() ([]queue.Receipt, error) { return c.parse(std.in) })
 	if err != nil {
 		return err
 	}
@@ -82,7 +82,7 @@ func (c *receiptsCmd) parse(in io.Reader) ([]queue.Receipt, error) {
 	words := slices.Clone(c.Receipts)
 	if i := slices.Index(words, "-"); i >= 0 {
 		words = slices.Delete(words, i, i+1)
-		scanner := bufio.NewScanner(in)
+		scanner := bufio.NewScanner(textReader(in))
 		scanner.Buffer(nil, math.MaxInt) // a table's line has the whole value
 		for scanner.Scan() {
 			if fields := strings.Fields(scanner.Text()); len(fields) > 0 && fields[0] != tableHeader {

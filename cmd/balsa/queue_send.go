@@ -4,11 +4,9 @@ import (
 	"context"
 	"errors"
 	"fmt"
-	"os"
 	"time"
 
 	"github.com/twmb/franz-go/pkg/kgo"
-	"golang.org/x/term"
 
 	"balsa/internal/human"
 	"balsa/protocol/queue"
@@ -143,7 +141,7 @@ func (c *queueSendCmd) send(ctx context.Context, client *kgo.Client, std *stream
 }
 
 func (c *queueSendCmd) sendInput(ctx context.Context, client *kgo.Client, std *streams, produce *produceCmd, headers []kgo.RecordHeader, tally *tally) error {
-	if file, ok := std.in.(*os.File); ok && term.IsTerminal(int(file.Fd())) && !c.Quiet {
+	if isTerminal(std.in) && !c.Quiet {
 		fmt.Fprintln(std.err, "type one message per line; Ctrl-D ends")
 	}
 	if err := produce.send(ctx, client, std.in, headers, tally); err != nil {

@@ -45,7 +45,7 @@ func (c *queueSubscribeCmd) Run(ctx context.Context, std *streams) error {
 	s := queue.Subscription{Queue: c.Name, Topic: c.To, Filter: c.policy(), FromStart: c.FromStart}
 	if err := q.AddSubscription(ctx, s); err != nil {
 		if missing, ok := errors.AsType[*queue.NotFoundError](err); ok && missing.Queue == c.To {
-			return unknownTopic(ctx, kadm.NewClient(q.kafka), "topic", c.To)
+			return unknownTopic(ctx, kadm.NewClient(q.kafka), c.To)
 		}
 		return q.explainSubscription(ctx, err)
 	}

@@ -40,7 +40,7 @@ func TestQueueCommands(t *testing.T) {
 	s.run("", "queue", "send", "jobs", "-K", ":", "-k", "a", "x")
 	s.run("", "queue", "send", "job", "x")
 	s.run("", "queue", "send", "jobs", "--delay", "1d", "x")
-	s.run("", "queue", "send", "jobs", "--at", "tomorrow", "x")
+	s.run("", "queue", "send", "jobs", "--at", "soon", "x")
 	s.run("", "queue", "send", "jobs", "--at", "2023-11-14T22:13:20Z", "x", "-o", "json")
 	s.run("", "queue", "send", "stream", "--delay", "5m", "x")
 	s.run("", "queue", "send", "stream", "--delay", "5m", "--at", "2023-11-14", "x")

@@ -14,6 +14,8 @@ import (
 
 	"github.com/twmb/franz-go/pkg/kfake"
 	"github.com/twmb/franz-go/pkg/kgo"
+
+	"balsa/broker"
 )
 
 var update = flag.Bool("update", false, "rewrite the golden files with what the commands print now")
@@ -21,7 +23,8 @@ var update = flag.Bool("update", false, "rewrite the golden files with what the 
 // kafka is an in-process Kafka of three brokers that the commands under test talk to.
 type kafka struct {
 	*testing.T
-	cluster *kfake.Cluster
+	cluster *kfake.Cluster // nil for a broker of newBalsa
+	brokers string
 }
 
 func newKafka(t *testing.T, opts ...kfake.Opt) *kafka {
@@ -31,13 +34,19 @@ func newKafka(t *testing.T, opts ...kfake.Opt) *kafka {
 		t.Fatal(err)
 	}
 	t.Cleanup(cluster.Close)
-	return &kafka{T: t, cluster: cluster}
+	return &kafka{T: t, cluster: cluster, brokers: strings.Join(cluster.ListenAddrs(), ",")}
+}
+
+// newBalsa starts a node of balsa, for commands that need more than kfake has.
+func newBalsa(t *testing.T, opts ...broker.Option) *kafka {
+	t.Helper()
+	return &kafka{T: t, brokers: broker.Start(t, opts...).Addresses()[0]}
 }
 
 // balsa runs a command with the cluster's address.
 func (k *kafka) balsa(input string, args ...string) (stdout, stderr string, code exitCode) {
 	k.Helper()
-	return balsa(k.T, input, append(args, "--brokers", strings.Join(k.cluster.ListenAddrs(), ","))...)
+	return balsa(k.T, input, append(args, "--brokers", k.brokers)...)
 }
 
 // must runs a command that has to succeed, and returns its output.
@@ -53,7 +62,7 @@ func (k *kafka) must(input string, args ...string) string {
 // produce writes records with fixed timestamps.
 func (k *kafka) produce(records ...*kgo.Record) {
 	k.Helper()
-	client, err := kgo.NewClient(kgo.SeedBrokers(k.cluster.ListenAddrs()...), kgo.RecordPartitioner(kgo.ManualPartitioner()))
+	client, err := kgo.NewClient(kgo.SeedBrokers(strings.Split(k.brokers, ",")...), kgo.RecordPartitioner(kgo.ManualPartitioner()))
 	if err != nil {
 		k.Fatal(err)
 	}

@@ -1,12 +1,14 @@
 package main
 
 import (
+	"cmp"
 	"context"
 	"errors"
 	"fmt"
 	"io"
 	"io/fs"
 	"log/slog"
+	"net"
 	"os"
 	"path/filepath"
 	"reflect"
@@ -19,7 +21,6 @@ import (
 
 	"github.com/KimMachineGun/automemlimit/memlimit"
 	"github.com/alecthomas/kong"
-	"golang.org/x/term"
 
 	"balsa/log/vfs"
 	"balsa/server"
@@ -113,11 +114,7 @@ One node of three:
 // Run serves until the context ends.
 func (c *serverCmd) Run(ctx context.Context, std *streams, parsed *kong.Context) error {
 	std = &streams{in: std.in, out: verbatim(std.out), err: verbatim(std.err)} // the logger has its own guard
-	cfg, err := loadConfig(c.Config, os.Environ(), settingFlags(parsed))
-	if err != nil {
-		return err
-	}
-	initial, err := loadInitial(c.Config, os.Environ(), cfg)
+	cfg, initial, err := c.load(settingFlags(parsed))
 	if err != nil {
 		return err
 	}
@@ -148,13 +145,29 @@ func (c *serverCmd) Run(ctx context.Context, std *streams, parsed *kong.Context)
 		if !awaitReady(ctx, srv.Ready(), cfg, logger) {
 			return
 		}
+		console := consoleURL(cfg, srv.AdminAddr())
+		logPlaces(logger, cfg, console)
 		if fresh == nil {
-			greet(std.err, cfg, srv.AdminAddr())
+			greet(std.err, cfg, console)
 		} else if fresh.awaitAdmin(ctx) {
 			fresh.introduce(addressesOf(srv, &cfg))
 		}
 	}()
 	return startError(cfg, srv.Run(ctx))
+}
+
+// load reads the configuration. It reads the file only once, because the file may be a pipe.
+func (c *serverCmd) load(flags map[string]any) (config.Config, *initialConfig, error) {
+	fromFile, err := readConfigFile(c.Config)
+	if err != nil {
+		return config.Config{}, nil, err
+	}
+	cfg, err := mergeConfig(fromFile, os.Environ(), flags)
+	if err != nil {
+		return cfg, nil, err
+	}
+	initial, err := mergeInitial(fromFile, os.Environ(), cfg)
+	return cfg, initial, err
 }
 
 // patience is the time after which a server that does not serve yet logs the reason.
@@ -237,8 +250,8 @@ func ballast() []byte {
 }
 
 // greet prints the addresses and the first commands to try, if standard error is a terminal.
-// Otherwise the log lines are enough. admin is the address of the admin port, or empty.
-func greet(w io.Writer, cfg config.Config, admin string) {
+// Otherwise the log lines are enough. console is the URL of the web console, or empty.
+func greet(w io.Writer, cfg config.Config, console string) {
 	if !greets(w, cfg) {
 		return
 	}
@@ -248,20 +261,36 @@ func greet(w io.Writer, cfg config.Config, admin string) {
 	}
 	fmt.Fprintf(w, "\nbalsa serves Kafka clients on %s, data in %s (Ctrl-C stops). Try:\n"+
 		"  echo hello | balsa produce greetings%s\n  balsa consume greetings%s\n\n", cfg.Advertised(), cfg.DataDir, brokers, brokers)
-	if admin == "" {
-		return
+	if console != "" {
+		fmt.Fprintf(w, "The web console is at %s, the metrics at /metrics there.\n\n", console)
 	}
-	scheme := "http"
+}
+
+// consoleURL returns the address of the web console for a browser, or "" if there is no admin port.
+func consoleURL(cfg config.Config, admin string) string {
+	host, port, err := net.SplitHostPort(admin)
+	if err != nil {
+		return ""
+	}
+	if net.ParseIP(host).IsUnspecified() {
+		host, _, _ = net.SplitHostPort(cfg.Advertised())
+	}
+	scheme := "http://"
 	if cfg.ClientListeners()[0].TLS() {
-		scheme = "https"
+		scheme = "https://"
 	}
-	fmt.Fprintf(w, "The web console is at %s://%s, the metrics at /metrics there.\n\n", scheme, admin)
+	return scheme + net.JoinHostPort(cmp.Or(host, "localhost"), port)
+}
+
+// logPlaces logs where the data and the web console are.
+func logPlaces(logger *slog.Logger, cfg config.Config, console string) {
+	dir, _ := filepath.Abs(cfg.DataDir)
+	logger.Info("started", "data-dir", cmp.Or(dir, cfg.DataDir), "console", cmp.Or(console, "none"))
 }
 
 // greets reports whether a person reads the server's output.
 func greets(w io.Writer, cfg config.Config) bool {
-	file, ok := w.(*os.File)
-	return ok && cfg.LogFormat == "text" && term.IsTerminal(int(file.Fd()))
+	return cfg.LogFormat == "text" && isTerminal(w)
 }
 
 // startError adds hints to common errors of a start.
@@ -272,6 +301,7 @@ func startError(cfg config.Config, err error) error {
 	hint := ""
 	pathError, _ := errors.AsType[*fs.PathError](err)
 	foreign := pathError != nil && pathError.Op == "open" && !strings.HasPrefix(filepath.Clean(pathError.Path), filepath.Clean(cfg.DataDir))
+	_, listens := errors.AsType[*net.OpError](err)
 	switch {
 	case errors.Is(err, server.ErrNoAuthority):
 		hint = joinHint
@@ -281,6 +311,8 @@ func startError(cfg config.Config, err error) error {
 		hint = "this machine does not have that address; use --listen 0.0.0.0:PORT with --advertise HOST:PORT"
 	case foreign && (errors.Is(err, os.ErrPermission) || errors.Is(err, os.ErrNotExist)):
 		hint = "check " + pathError.Path + ", which a setting names; a path begins at the directory in which the server starts"
+	case listens && errors.Is(err, os.ErrPermission):
+		hint = "a port below 1024 needs the right CAP_NET_BIND_SERVICE; choose a higher one"
 	case errors.Is(err, os.ErrPermission):
 		hint = "check the permissions of " + cfg.DataDir + ", or choose another directory with --data-dir"
 	case errors.Is(err, syscall.ENOSPC):

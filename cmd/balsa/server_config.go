@@ -16,15 +16,11 @@ type given struct {
 	place string // "balsa.yaml, line 3"
 }
 
-// loadConfig merges the sources of the configuration. Flags override the environment, which
+// mergeConfig merges the sources of the configuration. Flags override the environment, which
 // overrides the YAML file (if any), which overrides the defaults. A misspelt name is an error in
 // every source, because an ignored setting may be noticed only when it is too late.
-func loadConfig(path string, environ []string, flags map[string]any) (config.Config, error) {
+func mergeConfig(fromFile map[string]given, environ []string, flags map[string]any) (config.Config, error) {
 	result := defaultConfig()
-	fromFile, err := readConfigFile(path)
-	if err != nil {
-		return result, err
-	}
 	fromEnvironment, _, err := environmentValues(environ)
 	if err != nil {
 		return result, err

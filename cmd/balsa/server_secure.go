@@ -122,7 +122,8 @@ func (n *newCluster) introduce(brokers []string) {
 	if name != defaultProfile {
 		flag = " -b " + brokers[0]
 	}
-	fmt.Fprintf(n.out, "\nCommands on this machine connect as the first user of this cluster, %s (profile %s). Try:\n"+
+	fmt.Fprintf(n.out, "\nCommands on this machine connect as the first user of this cluster, %s (profile %s;\n"+
+		"`--profile none` ignores it, and `balsa profile remove` deletes it). Try:\n"+
 		"  balsa user create alice --save%s\n  balsa acl add --user alice --allow all --topic 'greetings*'%s\n"+
 		"  echo hello | balsa produce greetings --as alice%s\n  balsa client-config java --as alice%s\n\n", server.Admin, name, flag, flag, flag, flag)
 }
@@ -257,7 +258,7 @@ func (c *clusterInviteCmd) Run(std *streams) error {
 	if c.Valid <= 0 || c.Valid > longest {
 		return usagef("for example --valid 24h", "--valid %v: want a time of up to a year", c.Valid)
 	}
-	token, err := newToken(c.DataDir, c.Valid)
+	token, err := newToken(withHome(c.DataDir), c.Valid)
 	if err != nil {
 		return err
 	}

@@ -311,3 +311,11 @@ func TestStartErrorsHaveHints(t *testing.T) {
 		t.Error(err)
 	}
 }
+
+func loadConfig(path string, environ []string, flags map[string]any) (config.Config, error) {
+	fromFile, err := readConfigFile(path)
+	if err != nil {
+		return config.Config{}, err
+	}
+	return mergeConfig(fromFile, environ, flags)
+}

@@ -3,6 +3,7 @@ package main
 import (
 	"cmp"
 	"fmt"
+	"path/filepath"
 	"reflect"
 	"strings"
 	"time"
@@ -59,6 +60,13 @@ func parseText(name, text string) (string, error) {
 		return "", fmt.Errorf("%s begins with a typographic quote: leave it out, or write a plain one", text)
 	}
 	switch name {
+	case "data-dir":
+		// A node whose data is in a folder named ~ must find it there.
+		if !strings.HasPrefix(text, "~") || !exists(filepath.Join(text, "metadata")) {
+			text = withHome(text)
+		}
+	case "tls-cert", "tls-key", "tls-client-ca", "peer-tls-cert", "peer-tls-key", "peer-tls-ca", "oauth-jwks":
+		text = withHome(text)
 	case "tls-client-auth", "peer-tls":
 		text = strings.ToLower(text)
 	case "log-level", "log-format":

@@ -1,7 +1,14 @@
 package main
 
 import (
+	"bytes"
+	"context"
 	"io"
+	"os"
+	"sync"
+	"time"
+
+	"golang.org/x/term"
 
 	"balsa/internal/safetext"
 )
@@ -11,13 +18,20 @@ type streams struct {
 	in  io.Reader
 	out io.Writer
 	err io.Writer
+
+	typed bool // a person types the input and reads the errors
+}
+
+// processStreams returns the streams of this process.
+func processStreams() *streams {
+	return &streams{in: os.Stdin, out: os.Stdout, err: os.Stderr, typed: isTerminal(os.Stdin) && isTerminal(os.Stderr)}
 }
 
 // guarded returns the streams that commands get. Their outputs take each call of fmt.Fprintf for one
 // line, and escape all other line ends and control characters. So a command can print any name, and
 // needs a call for each line.
-func (s *streams) guarded() *streams {
-	return &streams{in: s.in, out: safetext.LineWriter{W: s.out}, err: safetext.LineWriter{W: s.err}}
+func (s *streams) guarded(out *checkedOutput) *streams {
+	return &streams{in: s.in, out: safetext.LineWriter{W: out}, err: safetext.LineWriter{W: s.err}, typed: s.typed}
 }
 
 // verbatim returns the writer behind a guarded stream. It is for the payloads of records, for the
@@ -27,4 +41,95 @@ func verbatim(w io.Writer) io.Writer {
 		return guard.W
 	}
 	return w
+}
+
+// unwrapped returns a stream as the process got it, to ask the system about it or to pass it to a
+// child process.
+func unwrapped(w io.Writer) io.Writer {
+	if checked, ok := verbatim(w).(*checkedOutput); ok {
+		return checked.w
+	}
+	return verbatim(w)
+}
+
+// isTerminal reports whether a reader or writer is a terminal.
+func isTerminal(stream any) bool {
+	if w, ok := stream.(io.Writer); ok {
+		stream = unwrapped(w)
+	}
+	file, ok := stream.(*os.File)
+	return ok && term.IsTerminal(int(file.Fd()))
+}
+
+// outputGrace is how long a write may still take after an interrupt.
+const outputGrace = time.Second
+
+// checkedOutput is standard output. It remembers its first error, so that a command fails even if it
+// ignores the result of a print. After an interrupt it gives up a write that its reader does not take.
+type checkedOutput struct {
+	w           io.Writer
+	interrupted <-chan struct{}
+
+	mu  sync.Mutex // serialises writes, and guards err
+	err error
+}
+
+// Write fails at once after an earlier error, so the output has no gap.
+func (o *checkedOutput) Write(p []byte) (int, error) {
+	o.mu.Lock()
+	defer o.mu.Unlock()
+	if o.err == nil {
+		o.err = o.write(bytes.Clone(p)) // a write that is given up goes on reading its bytes
+	}
+	if o.err != nil {
+		return 0, o.err
+	}
+	return len(p), nil
+}
+
+func (o *checkedOutput) write(p []byte) error {
+	written := make(chan error, 1)
+	go func() {
+		_, err := o.w.Write(p)
+		written <- err
+	}()
+	select {
+	case err := <-written:
+		return err
+	case <-o.interrupted:
+	}
+	select {
+	case err := <-written:
+		return err
+	case <-time.After(outputGrace):
+		return context.Canceled
+	}
+}
+
+// failure returns the first error of a write.
+func (o *checkedOutput) failure() error {
+	o.mu.Lock()
+	defer o.mu.Unlock()
+	return o.err
+}
+
+// interruptible returns the result of read, or the context's error if that ends first. A context
+// cannot stop a read from a pipe or a terminal, so read then goes on until the process ends.
+func interruptible[T any](ctx context.Context, read func() (T, error)) (T, error) {
+	type result struct {
+		value T
+		err   error
+	}
+	done := make(chan result, 1)
+	go func() {
+		value, err := read()
+		done <- result{value, err}
+	}()
+	select {
+	case r := <-done:
+		return r.value, r.err
+	case <-ctx.Done():
+		var none T
+		return none, ctx.Err()
+	}
 }

@@ -42,30 +42,38 @@ func (c *topCmd) Run(ctx context.Context, std *streams) error {
 		return err
 	}
 	defer done()
-	rows, isTerminal := screenRows(verbatim(std.out))
+	rows, onScreen := screenRows(unwrapped(std.out))
 	var last *positions
 	for shown := 0; c.Count == 0 || shown < c.Count; {
 		limited, cancel := context.WithTimeout(ctx, c.Timeout)
 		now, err := readPositions(limited, admin)
 		cancel()
 		if ctx.Err() != nil {
-			return nil //nolint:nilerr // interrupting it is how it ends
+			return c.interrupted(ctx)
 		}
 		if err != nil {
 			return err
 		}
 		if last != nil {
-			if err := c.show(std.out, now.measure(last), rows, isTerminal); err != nil {
+			if err := c.show(std.out, now.measure(last), rows, onScreen); err != nil {
 				return err
 			}
 			shown++
 		}
 		last = now
 		if (c.Count == 0 || shown < c.Count) && !timers.Sleep(ctx, c.Interval) {
-			return nil
+			return c.interrupted(ctx)
 		}
 	}
 	return nil
+}
+
+// interrupted returns the result after an interrupt. Without --count that is the usual end.
+func (c *topCmd) interrupted(ctx context.Context) error {
+	if c.Count == 0 {
+		return nil
+	}
+	return ctx.Err()
 }
 
 // measurement has the values that `top` shows at one time.

@@ -5,13 +5,11 @@ import (
 	"encoding/base64"
 	"errors"
 	"fmt"
-	"strconv"
 	"strings"
 
 	"github.com/twmb/franz-go/pkg/kadm"
 	"github.com/twmb/franz-go/pkg/kerr"
 
-	"balsa/internal/human"
 	"balsa/internal/safetext"
 )
 
@@ -21,38 +19,9 @@ type topicCmd struct {
 	Describe topicDescribeCmd `cmd:"" help:"Show the partitions, offsets and configs of topics."`
 	Alter    topicAlterCmd    `cmd:"" help:"Add partitions, set and delete configs."`
 	Reassign topicReassignCmd `cmd:"" help:"Choose the nodes of partitions, or the number of replicas."`
+	Export   topicExportCmd   `cmd:"" help:"Write a topic with its configs to a file."`
+	Import   topicImportCmd   `cmd:"" help:"Create a topic from a file of topic export."`
 	Delete   topicDeleteCmd   `cmd:"" help:"Delete topics and their records."`
-}
-
-// parseConfigs turns k=v pairs into the map that kadm wants.
-func parseConfigs(pairs []string) (map[string]*string, error) {
-	configs := make(map[string]*string, len(pairs))
-	for _, pair := range pairs {
-		key, value, ok := strings.Cut(pair, "=")
-		if !ok || key == "" {
-			return nil, usagef("for example --config retention.ms=3600000", "config %q is not name=value", pair)
-		}
-		value = plainNumber(key, value)
-		configs[key] = &value
-	}
-	return configs, nil
-}
-
-// plainNumber writes 7d for a config in milliseconds, and 1GiB for one in bytes, as the number that
-// brokers take. Other values are left to the broker, whose error names the valid ones.
-func plainNumber(config, value string) string {
-	var n int64
-	err := errors.ErrUnsupported
-	switch {
-	case strings.HasSuffix(config, ".ms"):
-		n, err = human.Millis(value)
-	case strings.HasSuffix(config, ".bytes"):
-		n, err = human.Size(value)
-	}
-	if err != nil {
-		return value
-	}
-	return strconv.FormatInt(n, 10)
 }
 
 // knownTopics loads the topics named, or all if none is, and fails with a suggestion if one does
@@ -68,7 +37,7 @@ func knownTopics(ctx context.Context, admin *kadm.Client, names ...string) (kadm
 	}
 	for _, name := range names {
 		if detail, ok := details[name]; !ok || errors.Is(detail.Err, kerr.UnknownTopicOrPartition) {
-			return nil, unknownTopic(ctx, admin, "topic", name)
+			return nil, unknownTopic(ctx, admin, name)
 		} else if detail.Err != nil && len(detail.Partitions) == 0 {
 			return nil, failf("", "topic %s: %w", name, detail.Err)
 		}
@@ -81,19 +50,43 @@ func hasPartition(topics kadm.TopicDetails, topic string, partition int32) error
 	if _, ok := topics[topic].Partitions[partition]; ok {
 		return nil
 	}
+	return noSuchPartition(topic, partition)
+}
+
+func noSuchPartition(topic string, partition int32) error {
 	return usagef("see `balsa topic describe "+topic+"`", "topic %s has no partition %d", topic, partition)
 }
 
-// unknownTopic names the topic that was probably meant. kind is what its commands call it: topic or
-// queue.
-func unknownTopic(ctx context.Context, admin *kadm.Client, kind, name string) error {
+// unknownTopic names the topic that was probably meant.
+func unknownTopic(ctx context.Context, admin *kadm.Client, name string) error {
+	all, _ := admin.ListTopics(ctx)
+	return notFound("topic", name, all.Names())
+}
+
+// missingError is about a topic or queue that does not exist.
+type missingError struct {
+	kind, name string
+	near       string // the name that was probably meant; may be empty
+}
+
+func (e *missingError) Error() string { return e.kind + " " + e.name + " does not exist" }
+
+// notFound returns a [missingError] with its hint. kind is topic or queue, and existing has their names.
+func notFound(kind, name string, existing []string) error {
+	missing := &missingError{kind, name, nearest(name, existing)}
 	hint := fmt.Sprintf("list the %[1]ss with `balsa %[1]s list`, create this one with `balsa %[1]s create %[2]s`", kind, safetext.Arguments(name))
-	if all, err := admin.ListTopics(ctx); err == nil {
-		if near := nearest(name, all.Names()); near != "" {
-			hint = fmt.Sprintf("did you mean %[2]s? `balsa %[1]s list` shows all %[1]ss", kind, near)
-		}
+	if missing.near != "" {
+		hint = fmt.Sprintf("did you mean %[2]s? `balsa %[1]s list` shows all %[1]ss", kind, missing.near)
 	}
-	return failf(hint, "%s %s does not exist", kind, name)
+	return failf(hint, "%w", missing)
+}
+
+// forDeletion changes the hint of [notFound] for a user who wants no such topic or queue.
+func forDeletion(err error) error {
+	if missing, ok := errors.AsType[*missingError](err); ok && missing.near == "" {
+		return failf("`balsa "+missing.kind+" list` shows all "+missing.kind+"s; --if-exists makes this a success", "%w", missing)
+	}
+	return err
 }
 
 // withMessage joins Kafka's error code with the broker's explanation, where it gave one.

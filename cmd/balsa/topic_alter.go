@@ -2,8 +2,8 @@ package main
 
 import (
 	"context"
-	"errors"
 	"fmt"
+	"maps"
 	"slices"
 	"strings"
 
@@ -13,7 +13,7 @@ import (
 type topicAlterCmd struct {
 	connection
 	Name         string   `arg:"" help:"Topic to change."`
-	Partitions   int32    `short:"p" help:"New total number of partitions; it can only grow."`
+	Partitions   *int32   `short:"p" help:"New total number of partitions; it can only grow."`
 	Config       []string `short:"c" sep:"none" placeholder:"NAME=VALUE" help:"Set a config, may be repeated."`
 	DeleteConfig []string `placeholder:"NAME" help:"Return a config to its default, may be repeated."`
 }
@@ -24,7 +24,11 @@ func (c *topicAlterCmd) Run(ctx context.Context, std *streams) error {
 	if err != nil {
 		return err
 	}
-	if len(set) == 0 && len(c.DeleteConfig) == 0 && c.Partitions == 0 {
+	changesConfigs := len(set) > 0 || len(c.DeleteConfig) > 0
+	if changesConfigs && c.Partitions != nil && *c.Partitions == 0 { // scripts pass 0 for "as before"
+		c.Partitions = nil
+	}
+	if !changesConfigs && c.Partitions == nil {
 		return usagef("see `balsa topic alter --help`", "nothing to change: give --partitions, --config or --delete-config")
 	}
 	admin, ctx, done, err := c.admin(ctx)
@@ -36,8 +40,8 @@ func (c *topicAlterCmd) Run(ctx context.Context, std *streams) error {
 	if err != nil {
 		return err
 	}
-	if have := len(details[c.Name].Partitions); c.Partitions != 0 && int(c.Partitions) <= have {
-		return usagef("partitions can be added, not removed", "topic %s already has %s", c.Name, plural(int64(have), "partition"))
+	if have := len(details[c.Name].Partitions); c.Partitions != nil && int(*c.Partitions) <= have {
+		return usagef("partitions can be added, not removed: --partitions is the new total, and must be more than that", "topic %s already has %s", c.Name, plural(int64(have), "partition"))
 	}
 	if err := c.checkDeleted(ctx, admin); err != nil {
 		return err
@@ -45,10 +49,10 @@ func (c *topicAlterCmd) Run(ctx context.Context, std *streams) error {
 	if err := c.alterConfigs(ctx, admin, set, std); err != nil {
 		return err
 	}
-	if c.Partitions == 0 {
+	if c.Partitions == nil {
 		return nil
 	}
-	responses, err := admin.UpdatePartitions(ctx, int(c.Partitions), c.Name)
+	responses, err := admin.UpdatePartitions(ctx, int(*c.Partitions), c.Name)
 	if err != nil {
 		return err
 	}
@@ -57,7 +61,7 @@ func (c *topicAlterCmd) Run(ctx context.Context, std *streams) error {
 			return fmt.Errorf("add partitions to %s: %w", c.Name, err)
 		}
 	}
-	fmt.Fprintf(std.out, "topic %s: %d partitions\n", c.Name, c.Partitions)
+	fmt.Fprintf(std.out, "topic %s: %d partitions\n", c.Name, *c.Partitions)
 	return nil
 }
 
@@ -67,17 +71,11 @@ func (c *topicAlterCmd) checkDeleted(ctx context.Context, admin *kadm.Client) er
 	if len(c.DeleteConfig) == 0 {
 		return nil
 	}
-	described, err := admin.DescribeTopicConfigs(ctx, c.Name)
-	if err == nil {
-		_, err = described.On(c.Name, nil)
-	}
+	configs, err := topicConfigs(ctx, admin, c.Name)
 	if err != nil {
-		return fmt.Errorf("describe configs of %s: %w", c.Name, err)
+		return err
 	}
-	var known []string
-	for _, config := range described[0].Configs {
-		known = append(known, config.Key)
-	}
+	known := slices.Sorted(maps.Keys(configs.all))
 	for _, name := range c.DeleteConfig {
 		if slices.Contains(known, name) {
 			continue
@@ -92,33 +90,26 @@ func (c *topicAlterCmd) checkDeleted(ctx context.Context, admin *kadm.Client) er
 }
 
 func (c *topicAlterCmd) alterConfigs(ctx context.Context, admin *kadm.Client, set map[string]*string, std *streams) error {
-	var changes []kadm.AlterConfig
+	changes := maps.Clone(set)
 	var said []string
 	for name, value := range set {
-		changes = append(changes, kadm.AlterConfig{Op: kadm.SetConfig, Name: name, Value: value})
 		said = append(said, name+"="+*value)
 	}
 	for _, name := range c.DeleteConfig {
-		changes = append(changes, kadm.AlterConfig{Op: kadm.DeleteConfig, Name: name})
+		if changes[name] != nil {
+			return failf("", "config %s is both set and deleted", name)
+		}
+		changes[name] = nil
 		said = append(said, name+" back to default")
 	}
 	if len(changes) == 0 {
 		return nil
 	}
-	responses, err := admin.AlterTopicConfigs(ctx, changes, c.Name)
-	if err != nil {
+	if err := alterConfigs(ctx, admin, c.Name, changes); err != nil {
 		return err
-	}
-	var failed error
-	for _, response := range responses {
-		if err := withMessage(response.Err, response.ErrMessage); err != nil {
-			failed = errors.Join(failed, fmt.Errorf("alter configs of %s: %w", c.Name, err))
-		}
-	}
-	if failed != nil {
-		return failed
 	}
 	slices.Sort(said)
 	fmt.Fprintf(std.out, "topic %s: %s\n", c.Name, strings.Join(said, ", "))
+	tellRetention(std, set)
 	return nil
 }

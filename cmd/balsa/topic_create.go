@@ -4,6 +4,7 @@ import (
 	"context"
 	"errors"
 	"fmt"
+	"slices"
 
 	"github.com/twmb/franz-go/pkg/kerr"
 )
@@ -13,7 +14,7 @@ type topicCreateCmd struct {
 	output
 	Names       []string `arg:"" name:"name" help:"Topics to create."`
 	Partitions  int32    `short:"p" default:"-1" help:"Number of partitions (default: the broker's num.partitions)."`
-	Replicas    int16    `short:"r" default:"-1" help:"Replicas of each partition (default: the broker's choice)."`
+	Replicas    int16    `short:"r" aliases:"replication-factor" default:"-1" help:"Replicas of each partition (default: the broker's choice)."`
 	Config      []string `short:"c" sep:"none" placeholder:"NAME=VALUE" help:"Topic config, may be repeated."`
 	IfNotExists bool     `help:"Succeed if the topic is already there."`
 }
@@ -21,7 +22,7 @@ type topicCreateCmd struct {
 // Help is shown below the flags.
 func (c *topicCreateCmd) Help() string {
 	return `Example:
-  balsa topic create orders --partitions 12 --replicas 3 --config retention.ms=604800000`
+  balsa topic create orders --partitions 12 --replicas 3 --config retention.ms=7d`
 }
 
 type createdTopic struct {
@@ -67,6 +68,9 @@ func (c *topicCreateCmd) Run(ctx context.Context, std *streams) error {
 			failed = errors.Join(failed, fmt.Errorf("create topic %s: %w", response.Topic, err))
 		}
 		results = append(results, result)
+	}
+	if slices.ContainsFunc(results, func(t createdTopic) bool { return !t.Existed && t.Error == "" }) {
+		defer tellRetention(std, configs)
 	}
 	if c.json() {
 		return errors.Join(printJSON(std.out, results), failed)

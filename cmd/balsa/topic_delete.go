@@ -4,10 +4,15 @@ import (
 	"context"
 	"errors"
 	"fmt"
+	"strings"
+	"time"
+
+	"github.com/twmb/franz-go/pkg/kadm"
 )
 
 type topicDeleteCmd struct {
 	connection
+	confirmation
 	Names    []string `arg:"" name:"name" help:"Topics to delete."`
 	IfExists bool     `help:"Succeed if the topic is not there."`
 }
@@ -15,14 +20,14 @@ type topicDeleteCmd struct {
 // Run deletes all topics or none: every name is checked before the first is deleted, so that a typo
 // in the last name does not leave half of the work done.
 func (c *topicDeleteCmd) Run(ctx context.Context, std *streams) error {
-	admin, ctx, done, err := c.admin(ctx)
+	admin, limited, done, err := c.admin(ctx)
 	if err != nil {
 		return err
 	}
 	defer done()
 	names := c.Names
 	if c.IfExists {
-		all, err := admin.ListTopicsWithInternal(ctx)
+		all, err := admin.ListTopicsWithInternal(limited)
 		if err != nil {
 			return err
 		}
@@ -38,9 +43,16 @@ func (c *topicDeleteCmd) Run(ctx context.Context, std *streams) error {
 			return nil
 		}
 	}
-	if _, err := knownTopics(ctx, admin, names...); err != nil {
-		return err
+	if _, err := knownTopics(limited, admin, names...); err != nil {
+		return forDeletion(err)
 	}
+	if loss := recordsIn(limited, admin, names); loss != "" {
+		if err := c.confirmLoss(ctx, std, loss); err != nil {
+			return err
+		}
+	}
+	ctx, cancel := context.WithTimeout(ctx, c.Timeout+time.Second) // the answer may have taken long
+	defer cancel()
 	responses, err := admin.DeleteTopics(ctx, names...)
 	if err != nil {
 		return err
@@ -55,4 +67,27 @@ func (c *topicDeleteCmd) Run(ctx context.Context, std *streams) error {
 		fmt.Fprintf(std.out, "deleted topic %s\n", name)
 	}
 	return failed
+}
+
+// recordsIn names the topics that have records, or whose records cannot be counted. It counts
+// offsets, of which compaction and transactions leave some without a record.
+func recordsIn(ctx context.Context, admin *kadm.Client, topics []string) string {
+	ctx, cancel := context.WithTimeout(ctx, countPatience)
+	defer cancel()
+	starts, startErr := admin.ListStartOffsets(ctx, topics...)
+	ends, endErr := admin.ListEndOffsets(ctx, topics...)
+	var filled []string
+	for _, topic := range topics {
+		records, known := int64(0), startErr == nil && endErr == nil
+		for partition, end := range ends[topic] {
+			start := offsetOf(starts, topic, partition)
+			records, known = records+end.Offset-start, known && end.Err == nil && start >= 0
+		}
+		if !known {
+			filled = append(filled, "topic "+topic+" with all its records")
+		} else if records > 0 {
+			filled = append(filled, "topic "+topic+" with "+plural(records, "record"))
+		}
+	}
+	return strings.Join(filled, " and ")
 }

@@ -72,7 +72,7 @@ var flagAlone = regexp.MustCompile(`^(-\w, )?--[][a-z-]+(=\S+)?$`)
 // Every command explains itself, and every flag has a help text.
 func TestHelp(t *testing.T) {
 	for _, command := range []string{
-		"", "server", "topic", "topic create", "topic list", "topic describe", "topic alter", "topic delete", "produce", "consume",
+		"", "server", "topic", "topic create", "topic list", "topic describe", "topic alter", "topic delete", "topic export", "topic import", "produce", "consume",
 		"group list", "group describe", "group reset-offsets", "group delete", "cluster status",
 		"cluster invite", "client-config", "cluster add", "cluster drain", "cluster remove", "cluster rebalance", "topic reassign",
 		"bench produce", "bench consume", "bench end-to-end", "ready", "version", "help", "completion",

@@ -35,7 +35,7 @@ type newPassword struct {
 }
 
 // get returns the new password, and whether the user has yet to see it.
-func (p *newPassword) get(user string, std *streams) (password string, unseen bool, err error) {
+func (p *newPassword) get(ctx context.Context, user string, std *streams) (password string, unseen bool, err error) {
 	switch {
 	case p.Ask && p.NewPasswordFile != "":
 		return "", false, usagef("", "--ask and --new-password-file exclude each other")
@@ -43,7 +43,7 @@ func (p *newPassword) get(user string, std *streams) (password string, unseen bo
 		password, err = askNewPassword(user)
 		return password, false, err
 	case p.NewPasswordFile == "-":
-		text, err := io.ReadAll(io.LimitReader(textReader(std.in), maxConfigFile))
+		text, err := interruptible(ctx, func() ([]byte, error) { return io.ReadAll(io.LimitReader(textReader(std.in), maxConfigFile)) })
 		password = strings.TrimRight(string(text), "\r\n")
 		if err == nil && password == "" {
 			err = usagef("", "standard input has no password")
@@ -162,20 +162,30 @@ func (c *connection) change(ctx context.Context, std *streams, out *output, p *n
 		}
 		results = append(results, result)
 	}
+	if !exist && failed == nil && !c.known.logsIn() {
+		defer fmt.Fprintln(std.err, "this listener asks for no password; users log in only where SASL is on, as with `balsa server --secure`")
+	}
+	if err := printChanged(std, out, results, exist); err != nil {
+		return failf("`balsa user password NAME` makes another password", "the users were changed, but their passwords cannot be shown: %w", err)
+	}
+	return failed
+}
+
+func printChanged(std *streams, out *output, results []changedUser, exist bool) (err error) {
 	if out.json() {
-		return errors.Join(printJSON(std.out, results), failed)
+		return printJSON(std.out, results)
 	}
 	verb := map[bool]string{false: "created user %s", true: "gave %s a new password"}[exist]
 	for _, result := range results {
 		switch {
 		case result.Error != "":
 		case result.Password != "":
-			fmt.Fprintf(std.out, verb+", password (shown only now): %s\n", result.User, result.Password)
+			_, err = fmt.Fprintf(std.out, verb+", password (shown only now): %s\n", result.User, result.Password)
 		default:
 			fmt.Fprintf(std.out, verb+"\n", result.User)
 		}
 	}
-	return failed
+	return err
 }
 
 // changeUser returns the password if it is random.
@@ -192,7 +202,7 @@ func (c *connection) changeUser(ctx context.Context, admin *kadm.Client, std *st
 	case !found && exist:
 		return "", failf("`balsa user create "+safetext.Arguments(user)+"` makes one", "there is no user %s", user)
 	}
-	password, unseen, err := p.get(user, std)
+	password, unseen, err := p.get(ctx, user, std)
 	if err != nil {
 		return "", err
 	}
@@ -204,7 +214,7 @@ func (c *connection) changeUser(ctx context.Context, admin *kadm.Client, std *st
 		return "", fmt.Errorf("set the password of %s: %w", user, err)
 	}
 	if err := c.remember(user, password, p.Save); err != nil {
-		fmt.Fprintf(std.err, "balsa: warning: the password was not saved in the profile: %v\n", err)
+		warnf(std, "the password was not saved in the profile: %v", err)
 	}
 	if unseen {
 		return password, nil
@@ -215,11 +225,11 @@ func (c *connection) changeUser(ctx context.Context, admin *kadm.Client, std *st
 // remember updates the profile in use if it has the user already, or if add is true. Otherwise
 // somebody who changes the own password would be locked out.
 func (c *connection) remember(user, password string, add bool) error {
-	p, err := findProfile(c.Profile, c.Brokers)
+	p, err := c.profile()
 	if err != nil {
 		return err
 	}
-	if p == nil {
+	if p == nil || p.foreign {
 		if add {
 			return errors.New("these brokers have none; `balsa profile save` makes one")
 		}

@@ -127,7 +127,7 @@ func sqsPort(ctx context.Context, client *kgo.Client) string {
 
 // printEndpoint prints the other settings that a client of SQS needs.
 func (c *userCreateKeyCmd) printEndpoint(ctx context.Context, std *streams, client *kgo.Client) error {
-	p, err := findProfile(c.Profile, c.Brokers)
+	p, err := c.profile()
 	if err != nil {
 		return err
 	}

@@ -1,0 +1,47 @@
+package main
+
+import (
+	"strings"
+	"testing"
+)
+
+func TestDeletionsAskAPersonAndWarnAScript(t *testing.T) {
+	k := newBalsa(t)
+	for kind, fill := range map[string][]string{"queue": {"queue", "send"}, "topic": {"produce"}} {
+		for _, test := range []struct {
+			lines, answer, flag string // without an answer there is no terminal
+			deleted             bool
+			said                string
+		}{
+			{"a\nb\n", "", "", true, "warning: deleting " + kind + " x with 2 "},
+			{"a\nb\n", "\n", "", false, "delete " + kind + " x with 2 "},
+			{"", "Yes\n", "", true, "[y/N]"},
+			{"a\n", "n\n", "--yes", true, ""},
+			{"", "n\n", "", true, ""},
+		} {
+			k.must("", kind, "create", "x", "--if-not-exists")
+			k.must(test.lines, append(fill, "x")...)
+			std := streams{in: strings.NewReader(test.answer), typed: test.answer != ""}
+			stderr, code := k.with(t.Context(), std, strings.Fields(kind+" delete x "+test.flag)...)
+			deleted := !strings.Contains(k.must("", "topic", "list"), "\nx ")
+			if deleted != test.deleted || (code == exitOK) != deleted || !strings.Contains(stderr, test.said) || test.said == "" && stderr != "" {
+				t.Errorf("%s, %+v: deleted %v, exit code %d: %s", kind, test, deleted, code, stderr)
+			}
+		}
+	}
+}
+
+func TestProduceTellsOfANewTopic(t *testing.T) {
+	k := newBalsa(t)
+	for _, test := range []struct{ topic, answer, said string }{
+		{"orders", "", "created the new topic orders\n"},
+		{"orders", "", ""},
+		{"ordres", "n\n", "there is no topic ordres, but there is orders; create ordres? [y/N] balsa: error: not confirmed, nothing was changed\n"},
+		{"ordres", "", "balsa: warning: created the new topic ordres; did you mean orders?\n"},
+	} {
+		std := streams{in: strings.NewReader(test.answer + "x\n"), typed: test.answer != ""}
+		if stderr, _ := k.with(t.Context(), std, "produce", test.topic, "-q"); stderr != test.said {
+			t.Errorf("%+v: %q", test, stderr)
+		}
+	}
+}

@@ -1,0 +1,161 @@
+package main
+
+import (
+	"bytes"
+	"log/slog"
+	"net"
+	"os"
+	"path/filepath"
+	"strconv"
+	"strings"
+	"syscall"
+	"testing"
+
+	"github.com/twmb/franz-go/pkg/kerr"
+
+	"balsa/server"
+	"balsa/server/config"
+)
+
+func TestMessagesOfAnOrdinaryDay(t *testing.T) {
+	k := newBalsa(t)
+	k.must("", "topic", "create", "kt")
+	k.must("", "queue", "create", "jobs")
+	for _, test := range []struct {
+		command string // with _ for a space
+		code    exitCode
+		want    string
+	}{
+		{"topic delete nosuch", exitFailed, "hint: `balsa topic list` shows all topics; --if-exists"},
+		{"queue delete nosuch", exitFailed, "hint: `balsa queue list` shows all queues; --if-exists"},
+		{"queue send q x", exitFailed, "hint: list the queues"},
+		{"queue send job x", exitFailed, "did you mean jobs?"},
+		{"topic alter kt -c retention.bytes=1,5GB", exitFailed, "has a comma where a size has a point"},
+		{"topic alter kt -c retention.ms=forever", exitFailed, "retention.ms=-1 means no limit"},
+		{"topic alter kt -c retention.ms=1M", exitFailed, "write 1m or 30d"},
+		{"queue create q --ttl 1M", exitUsage, "write 1m or 30d"},
+		{"topic alter kt -c retention.ms=3600", exitOK, "records are deleted after 3 seconds 600 milliseconds"},
+		{"topic create t -c retention.ms_=_7d", exitOK, "records are deleted after 7 days"},
+		{"queue create q --ttl 36h", exitOK, "waits for 1 day 12 hours at most"},
+		{"queue send q x --at 1h", exitOK, "(in 1h0m)"},
+		{"topic alter kt --partitions 0", exitUsage, "must be more than that"},
+		{"user create bob", exitOK, "this listener asks for no password"},
+	} {
+		args := strings.Fields(test.command)
+		for i := range args {
+			args[i] = strings.ReplaceAll(args[i], "_", " ")
+		}
+		if _, stderr, code := k.balsa("", args...); code != test.code || !strings.Contains(stderr, test.want) {
+			t.Errorf("%s: exit code %d: %s", test.command, code, stderr)
+		}
+	}
+}
+
+func TestHintsForOtherServers(t *testing.T) {
+	denied := &net.OpError{Op: "listen", Net: "tcp", Err: os.NewSyscallError("bind", syscall.EACCES)}
+	if hint, _ := explain(startError(config.Default(), denied)); !strings.Contains(hint, "below 1024") {
+		t.Errorf("a port that needs a right: %s", hint)
+	}
+	refused := withMessage(kerr.InvalidConfig, "Invalid value ack for configuration cleanup.policy: String must be one of: compact, delete")
+	if hint, _ := explain((&queueCreateCmd{}).explain(t.Context(), nil, refused)); !strings.Contains(hint, "Apache Kafka has no queues") {
+		t.Errorf("a queue at Kafka: %s", hint)
+	}
+}
+
+func TestDoctorSendsTheOwnerOfAQueueToItsStats(t *testing.T) {
+	k := newBalsa(t)
+	k.must("", "queue", "create", "jobs")
+	k.must("", "queue", "send", "jobs", "x")
+	if stdout, _, _ := k.balsa("", "doctor"); !strings.Contains(stdout, "`balsa queue stats`") {
+		t.Error(stdout)
+	}
+}
+
+func TestProfileIsNamedIfItsServerIsGone(t *testing.T) {
+	t.Setenv("BALSA_BROKERS", "")
+	gone := &profile{Brokers: []string{"127.0.0.1:1"}, path: filepath.Join(withProfiles(t), "default.yaml")}
+	if err := gone.write(); err != nil {
+		t.Fatal(err)
+	}
+	for _, command := range []string{"topic list", "cluster status", "doctor"} {
+		stdout, stderr, _ := balsa(t, "", strings.Fields(command)...)
+		if said := stdout + stderr; !strings.Contains(said, "(profile default)") || !strings.Contains(said, "`balsa profile remove default`") {
+			t.Errorf("%s: %s", command, said)
+		}
+	}
+}
+
+func TestMisspeltVariableOfAClient(t *testing.T) {
+	var said bytes.Buffer
+	warnOfMisspeltVariables(&streams{err: &said}, []string{"BALSA_BROKER=x", "BALSA_BROKERS=x", "BALSA_DATA_DIR=d", "BALSA_PORT=tcp://x", "BALSA_TLS_KEY=k", "BALSA_PEERS=p"})
+	if want := "balsa: warning: unknown environment variable BALSA_BROKER; did you mean BALSA_BROKERS?\n"; said.String() != want {
+		t.Errorf("got %q", said.String())
+	}
+}
+
+func TestTildeIsTheHomeDirectory(t *testing.T) {
+	t.Setenv("HOME", "/home/ada")
+	t.Chdir(t.TempDir())
+	file := write(t, "data-dir: ~/x\n")
+	if cfg, err := loadConfig(file, nil, nil); err != nil || cfg.DataDir != "/home/ada/x" {
+		t.Errorf("data-dir is %s, %v", cfg.DataDir, err)
+	}
+	if err := os.MkdirAll("~/x/metadata", 0o700); err != nil {
+		t.Fatal(err)
+	}
+	if cfg, err := loadConfig(file, nil, nil); err != nil || cfg.DataDir != "~/x" {
+		t.Errorf("with data in a folder named ~, data-dir is %s, %v", cfg.DataDir, err)
+	}
+}
+
+func TestLogNamesDataAndConsole(t *testing.T) {
+	var log bytes.Buffer
+	cfg := config.Default()
+	cfg.DataDir, cfg.Advertise = "/var/lib/balsa", "node1:9092"
+	logPlaces(newLogger(&log, "info", "text"), cfg, consoleURL(cfg, "[::]:9292"))
+	if !strings.Contains(log.String(), "data-dir=/var/lib/balsa console=http://node1:9292") {
+		t.Error(log.String())
+	}
+}
+
+func TestListenerWithOneKindOfSCRAM(t *testing.T) {
+	withProfiles(t)
+	password := writeFile(t, "password", "secret")
+	for _, mechanism := range []string{scram256, scram512} {
+		cfg := config.Default()
+		listeners, err := config.ParseListeners("ADMIN://127.0.0.1:0,protocol=PLAINTEXT USER://127.0.0.1:0,protocol=SASL_PLAINTEXT")
+		if err != nil {
+			t.Fatal(err)
+		}
+		cfg.DataDir, cfg.Listeners, cfg.SASLMechanisms = t.TempDir(), listeners, []string{mechanism}
+		addresses := serve(t, cfg)
+		(&kafka{T: t, brokers: addresses["ADMIN"]}).must("", "user", "create", "ada", "--new-password-file", password)
+		users := &kafka{T: t, brokers: addresses["USER"]}
+		for range 10 { // a client that offers both mechanisms succeeds by chance
+			users.must("", "topic", "list", "--as", "ada", "--password-file", password)
+		}
+		if _, stderr, _ := users.balsa("", "topic", "list", "--as", "ada", "--password-file", writeFile(t, "wrong", "x")); !strings.Contains(stderr, "password is wrong") {
+			t.Errorf("%s, with a wrong password: %s", mechanism, stderr)
+		}
+	}
+}
+
+// serve runs a server until the test ends, and returns the address of each listener.
+func serve(t *testing.T, cfg config.Config) map[string]string {
+	t.Helper()
+	srv, err := server.New(cfg, slog.New(slog.DiscardHandler))
+	if err != nil {
+		t.Fatal(err)
+	}
+	ended := make(chan error, 1)
+	go func() { ended <- srv.Run(t.Context()) }()
+	t.Cleanup(func() { <-ended })
+	<-srv.Ready()
+	addresses := map[string]string{}
+	for _, b := range srv.Image().Brokers {
+		for _, e := range b.Endpoints {
+			addresses[e.Name] = net.JoinHostPort(e.Host, strconv.Itoa(int(e.Port)))
+		}
+	}
+	return addresses
+}

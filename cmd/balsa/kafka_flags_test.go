@@ -1,0 +1,58 @@
+package main
+
+import (
+	"strings"
+	"testing"
+
+	"github.com/twmb/franz-go/pkg/kfake"
+)
+
+func TestFirstWordsOfAKafkaUser(t *testing.T) {
+	k := newKafka(t)
+	t.Setenv("BALSA_BROKERS", "")
+	for _, step := range [][2]string{
+		{"topic --create --topic orders --partitions 1 --replication-factor 2", "created topic orders: 1 partition, 2 replicas each"},
+		{"topic describe --topic=orders", "topic orders"},
+		{"topic --list", "orders"},
+		{"produce --topic orders", "produced 2 records"},
+		{"consume --topic orders --from-beginning --group g --max-messages 2 --isolation-level read_committed", "a\nb\n"},
+		{"group --describe --group g", "lag 0"},
+		{"group --reset-offsets --group g --all-topics --to-datetime 2020-01-01T00:00:00.000 --dry-run", "nothing changed yet"},
+		{"group reset-offsets g --topic orders --by-duration PT1H --execute", "(1h0m ago)"},
+		{"topic --delete --topic orders", "deleted topic orders"},
+	} {
+		stdout, stderr, code := balsa(t, "a\nb\n", append(strings.Fields(step[0]), "--bootstrap-server", k.brokers)...)
+		if code != exitOK || !strings.Contains(stdout+stderr, step[1]) {
+			t.Errorf("%s: exit code %d\n%s%s", step[0], code, stdout, stderr)
+		}
+	}
+	const same = "produce t -- --topic x"
+	if got := strings.Join(fromKafka(strings.Fields(same)), " "); got != same {
+		t.Errorf("%s became %s", same, got)
+	}
+}
+
+// The files that client-config writes for other clients work with --command-config.
+func TestCommandConfig(t *testing.T) {
+	withProfiles(t)
+	const password = `p"a\u0041ß ${x}='😀`
+	pair, ca := signedBy(t, nil)
+	k := newKafka(t, kfake.TLS(serverTLS(pair)), kfake.EnableSASL(), kfake.Superuser(scram256, "admin", password))
+	java := k.must("", "client-config", "java", "--as", "admin", "--ca-file", ca, "--password-file", writeFile(t, "password", password))
+	for _, test := range []struct{ file, want string }{
+		{java, ""},
+		{utf16LE(strings.ReplaceAll(java, "\n", "\r\n")), ""},
+		{strings.Replace(java, "SASL_SSL", "SSL", 1), "wants a user"},
+		{strings.Replace(java, "SASL_SSL", "TLS", 1), "want PLAINTEXT, SSL"},
+		{java + "ssl.keystore.location=client.jks\n", "keytool"},
+	} {
+		_, stderr, code := balsa(t, "", "topic", "list", "--command-config", writeFile(t, "client.properties", test.file))
+		if (code == exitOK) != (test.want == "") || !strings.Contains(stderr, test.want) {
+			t.Errorf("want %q, got exit code %d: %s", test.want, code, stderr)
+		}
+	}
+	p, err := readProperties(writeFile(t, "kcat.conf", "security.protocol=sasl_ssl\nsasl.mechanisms=PLAIN\nsasl.username=ada\nsasl.password=x\nssl.ca.location="+ca))
+	if err != nil || p.User != "ada" || p.Password != "x" || p.Mechanism != plainText || p.CA == "" {
+		t.Errorf("the file of librdkafka is %+v, %v", p, err)
+	}
+}

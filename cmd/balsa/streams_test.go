@@ -1,0 +1,168 @@
+package main
+
+import (
+	"bytes"
+	"context"
+	"fmt"
+	"io"
+	"os"
+	"path/filepath"
+	"strings"
+	"syscall"
+	"testing"
+
+	"github.com/twmb/franz-go/pkg/kfake"
+)
+
+// with runs a command with streams of the test, and returns its standard error.
+func (k *kafka) with(ctx context.Context, std streams, args ...string) (stderr string, code exitCode) {
+	var errs bytes.Buffer
+	std.err = &errs
+	if std.in == nil {
+		std.in = strings.NewReader("")
+	}
+	if std.out == nil {
+		std.out = io.Discard
+	}
+	code = run(ctx, append(args, "--brokers", k.brokers), &std)
+	return errs.String(), code
+}
+
+type writerFunc func([]byte) (int, error)
+
+func (f writerFunc) Write(p []byte) (int, error) { return f(p) }
+
+// fullAfter takes room bytes, and then fails with err.
+func fullAfter(room int, err error) io.Writer {
+	return writerFunc(func(p []byte) (int, error) {
+		if len(p) > room {
+			return room, err
+		}
+		room -= len(p)
+		return len(p), nil
+	})
+}
+
+// withLines returns a cluster whose topic t has 2000 records, each of which prints as 100 bytes.
+func withLines(t *testing.T) *kafka {
+	t.Helper()
+	k := newKafka(t, kfake.SeedTopics(1, "t"))
+	var lines strings.Builder
+	for i := range 2000 {
+		fmt.Fprintf(&lines, "%099d\n", i)
+	}
+	k.must(lines.String(), "produce", "t")
+	return k
+}
+
+func TestGroupCommitsOnlyWrittenRecords(t *testing.T) {
+	k := withLines(t)
+	for group, test := range map[string]struct {
+		out  io.Writer
+		code exitCode
+		next string
+	}{
+		"full":       {fullAfter(0, syscall.ENOSPC), exitFailed, "0"},
+		"fills":      {fullAfter(50_000, syscall.ENOSPC), exitFailed, "328"},
+		"readerDies": {fullAfter(50_000, syscall.EPIPE), exitReaderGone, "328"},
+	} {
+		if stderr, code := k.with(t.Context(), streams{out: test.out}, "consume", "t", "-e", "-g", group); code != test.code {
+			t.Errorf("%s: exit code %d: %s", group, code, stderr)
+		}
+		if next := k.must("", "consume", "t", "-g", group, "-n", "1", "-f", "%o"); next != test.next {
+			t.Errorf("%s: the group goes on at offset %s, want %s", group, next, test.next)
+		}
+	}
+}
+
+func TestInterruptEndsAConsumerWhoseReaderIsStuck(t *testing.T) {
+	k := withLines(t)
+	for flag, want := range map[string]exitCode{"--follow": exitOK, "--exit": exitInterrupted, "--max=1999": exitInterrupted} {
+		t.Run(flag, func(t *testing.T) {
+			t.Parallel()
+			ctx, interrupt := context.WithCancel(t.Context())
+			defer interrupt()
+			stuck := writerFunc(func([]byte) (int, error) {
+				interrupt()
+				<-t.Context().Done()
+				return 0, io.ErrClosedPipe
+			})
+			if stderr, code := k.with(ctx, streams{out: stuck}, "consume", "t", flag); code != want {
+				t.Errorf("exit code %d, want %d: %s", code, want, stderr)
+			}
+		})
+	}
+}
+
+func TestIdleConsumerEndsWithItsReader(t *testing.T) {
+	k := newKafka(t, kfake.SeedTopics(1, "t"))
+	k.must("one\n", "produce", "t")
+	reader, writer, err := os.Pipe()
+	if err != nil {
+		t.Fatal(err)
+	}
+	defer writer.Close()
+	go func() {
+		_, _ = reader.Read(make([]byte, 10))
+		_ = reader.Close()
+	}()
+	if stderr, code := k.with(t.Context(), streams{out: writer}, "consume", "t"); code != exitReaderGone || stderr != "" {
+		t.Errorf("exit code %d: %s", code, stderr)
+	}
+}
+
+func TestOutputThatIsLostIsAFailure(t *testing.T) {
+	k := newKafka(t, kfake.SeedTopics(1, "t"))
+	for command, want := range map[string]string{
+		"topic list": "no space", "topic describe t": "no space", "topic create u": "did its work", "cluster status": "no space",
+		"topic list --help": "no space", "topic list --version": "no space", "topic export t": "no space",
+		"user create ada": "`balsa user password NAME` makes another",
+	} {
+		stderr, code := k.with(t.Context(), streams{out: fullAfter(0, syscall.ENOSPC)}, strings.Fields(command)...)
+		if code != exitFailed || !strings.Contains(stderr, want) {
+			t.Errorf("%s: exit code %d: %s", command, code, stderr)
+		}
+	}
+}
+
+// namedPipe returns a pipe whose writer sends text once.
+func namedPipe(t *testing.T, text string) string {
+	t.Helper()
+	path := filepath.Join(t.TempDir(), "pipe")
+	if err := syscall.Mkfifo(path, 0o600); err != nil {
+		t.Fatal(err)
+	}
+	go func() { _ = os.WriteFile(path, []byte(text), 0o600) }()
+	return path
+}
+
+func TestPipesAreReadOnce(t *testing.T) {
+	k := newKafka(t, kfake.SeedTopics(1, "t"), kfake.EnableSASL(), kfake.Superuser(scram512, "admin", "secret"))
+	k.must("", "produce", "t", namedPipe(t, "1\n2\n"), "--as", "admin", "--password-file", namedPipe(t, "secret"))
+	if got := k.must("", "consume", "t", "-e", "--as", "admin", "--password-file", namedPipe(t, "secret")); got != "1\n2\n" {
+		t.Errorf("got %q", got)
+	}
+	stdout, stderr, _ := balsa(t, "", "server", "--print-config", "--config", namedPipe(t, "rack: r1\ntopics: [orders]\n"))
+	if !strings.Contains(stdout, "r1") || !strings.Contains(stdout, "orders") {
+		t.Errorf("a configuration from a pipe: %s%s", stdout, stderr)
+	}
+}
+
+type readerFunc func([]byte) (int, error)
+
+func (f readerFunc) Read(p []byte) (int, error) { return f(p) }
+
+func TestInterruptEndsTheWaitForInput(t *testing.T) {
+	k := newKafka(t, kfake.SeedTopics(1, "t"))
+	for _, command := range []string{"queue ack -", "user create ada --new-password-file -", "topic import", "produce t"} {
+		ctx, interrupt := context.WithCancel(t.Context())
+		silent := readerFunc(func([]byte) (int, error) {
+			interrupt()
+			<-t.Context().Done()
+			return 0, io.EOF
+		})
+		if stderr, code := k.with(ctx, streams{in: silent}, strings.Fields(command)...); code != exitInterrupted {
+			t.Errorf("%s: exit code %d: %s", command, code, stderr)
+		}
+	}
+}

@@ -1,0 +1,146 @@
+package main
+
+import (
+	"cmp"
+	"context"
+	"fmt"
+	"io"
+	"os"
+	"path/filepath"
+	"sync/atomic"
+
+	"github.com/twmb/franz-go/pkg/kadm"
+	"github.com/twmb/franz-go/pkg/kgo"
+)
+
+type topicExportCmd struct {
+	connection
+	Name  string `arg:"" help:"Topic to export."`
+	File  string `arg:"" optional:"" default:"-" help:"File to write, compressed if it ends in .gz or .zst (default: standard output)."`
+	Quiet bool   `short:"q" help:"No summary and no progress."`
+}
+
+// Help is shown below the flags.
+func (c *topicExportCmd) Help() string {
+	return `The file has the topic's configs, and the records that it had at the start, except those of aborted or open transactions.
+Producers may go on meanwhile. An existing file is replaced only when the new one is complete.
+
+Example:
+  balsa topic export people people.jsonl.zst
+  balsa topic import people.jsonl.zst --to people-again`
+}
+
+// Run writes the topic file.
+func (c *topicExportCmd) Run(ctx context.Context, std *streams) error {
+	admin, limited, done, err := c.admin(ctx)
+	if err != nil {
+		return err
+	}
+	defer done()
+	head, id, err := c.describe(limited, admin)
+	if err != nil {
+		return err
+	}
+	warnOfOpenTransactions(limited, std, admin, c.Name)
+	digest := newTopicDigest(head.Partitions)
+	err = writeWhole(c.File, verbatim(std.out), func(file io.Writer) error {
+		out, finish := compressing(file, c.File)
+		if err := printLine(out, head); err != nil {
+			return err
+		}
+		if err := c.readTopic(ctx, std, c.Name, c.Quiet, digest, out, printRecordJSON); err != nil {
+			return err
+		}
+		if err := c.checkUnchanged(ctx, admin, id); err != nil {
+			return err
+		}
+		return cmp.Or(printLine(out, fileEnd{digest.sums()}), finish())
+	})
+	if err != nil {
+		return fmt.Errorf("export topic %s: %w", c.Name, err)
+	}
+	if !c.Quiet {
+		fmt.Fprintf(std.err, "exported topic %s: %s in %s\n", c.Name, plural(digest.records(), "record"), plural(int64(head.Partitions), "partition"))
+	}
+	return nil
+}
+
+func (c *topicExportCmd) describe(ctx context.Context, admin *kadm.Client) (fileHead, kadm.TopicID, error) {
+	topics, err := knownTopics(ctx, admin, c.Name)
+	if err != nil {
+		return fileHead{}, kadm.TopicID{}, err
+	}
+	configs, err := topicConfigs(ctx, admin, c.Name)
+	if err != nil {
+		return fileHead{}, kadm.TopicID{}, err
+	}
+	if configs.hasPolicy("ack") {
+		return fileHead{}, kadm.TopicID{}, failf("`balsa queue peek -o json` prints its messages; a backup of the data directories has all of a queue",
+			"%s is a queue: a file of its records would bring back messages that are done", c.Name)
+	}
+	head := fileHead{topicFileVersion, c.Name, int32(len(topics[c.Name].Partitions)), configs.own, map[string]string{}}
+	for _, name := range decisiveConfigs() {
+		if _, own := configs.own[name]; !own && configs.all[name] != "" {
+			head.Defaults[name] = configs.all[name]
+		}
+	}
+	return head, topics[c.Name].ID, nil
+}
+
+// checkUnchanged fails if the topic was deleted while it was read.
+func (c *topicExportCmd) checkUnchanged(ctx context.Context, admin *kadm.Client, id kadm.TopicID) error {
+	ctx, cancel := context.WithTimeout(ctx, c.Timeout)
+	defer cancel()
+	topics, err := knownTopics(ctx, admin, c.Name)
+	if err == nil && topics[c.Name].ID != id {
+		err = failf("run the command again", "it was deleted and created again meanwhile")
+	}
+	return err
+}
+
+// warnOfOpenTransactions tells the user of records that no reader of committed records gets yet.
+func warnOfOpenTransactions(ctx context.Context, std *streams, admin *kadm.Client, topic string) {
+	ends, _ := admin.ListEndOffsets(ctx, topic)
+	stable, _ := admin.ListCommittedOffsets(ctx, topic)
+	stable.Each(func(last kadm.ListedOffset) {
+		if last.Err == nil && last.Offset < offsetOf(ends, topic, last.Partition) {
+			warnf(std, "partition %d has an open transaction, so the export may end at its offset %d", last.Partition, last.Offset)
+		}
+	})
+}
+
+// readTopic adds the committed records of a topic to a digest, and prints them to out.
+func (c *connection) readTopic(ctx context.Context, std *streams, topic string, quiet bool, digest *topicDigest, out io.Writer, print recordPrinter) error {
+	var read atomic.Int64
+	if !quiet {
+		defer showProgress(ctx, std.err, func() string { return plural(read.Load(), "record") + " read" })()
+	}
+	consume := consumeCmd{connection: *c, Topics: []string{topic}, Committed: true}
+	return consume.read(ctx, out, func(w io.Writer, record *kgo.Record) error {
+		if int(record.Partition) >= len(digest.partitions) {
+			return failf("run the command again", "topic %s got more partitions meanwhile", topic)
+		}
+		digest.add(record)
+		read.Add(1)
+		return print(w, record)
+	}, position{kind: fromStart}, false)
+}
+
+// writeWhole lets write fill a file, or stdout for "-". A regular file appears under its name only
+// when it is complete and on the disk, so a failure leaves the earlier one.
+func writeWhole(name string, stdout io.Writer, write func(io.Writer) error) error {
+	if name == "-" || name == "/dev/stdout" {
+		return write(stdout)
+	}
+	if info, err := os.Stat(name); err == nil && !info.Mode().IsRegular() {
+		device, err := os.OpenFile(name, os.O_WRONLY, 0)
+		if err != nil {
+			return err
+		}
+		return cmp.Or(write(device), device.Close())
+	}
+	if target, err := filepath.EvalSymlinks(name); err == nil {
+		name = target
+	}
+	return replaceFile(name, write)
+}

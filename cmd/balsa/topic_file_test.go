@@ -1,0 +1,153 @@
+package main
+
+import (
+	"fmt"
+	"io"
+	"math/rand/v2"
+	"os"
+	"path/filepath"
+	"regexp"
+	"slices"
+	"strings"
+	"testing"
+	"time"
+
+	"github.com/twmb/franz-go/pkg/kgo"
+
+	"balsa/broker"
+	"balsa/server/config"
+)
+
+// places returns the committed records of a topic, in the order of each partition, without offsets.
+func (k *kafka) places(topic string) []string {
+	k.Helper()
+	printed := k.must("", "consume", topic, "-e", "--committed", "-o", "json")
+	lines := strings.Split(regexp.MustCompile(`"topic":"[^"]*",|"offset":\d+,`).ReplaceAllString(printed, ""), "\n")
+	slices.SortStableFunc(lines, func(a, b string) int {
+		return strings.Compare(strings.SplitN(a, ",", 2)[0], strings.SplitN(b, ",", 2)[0])
+	})
+	return lines
+}
+
+// transact writes one record to partition 1, and ends its transaction.
+func (k *kafka) transact(topic, value string, end kgo.TransactionEndTry) {
+	k.Helper()
+	client, err := kgo.NewClient(kgo.SeedBrokers(k.brokers), kgo.TransactionalID(value), kgo.RecordPartitioner(kgo.ManualPartitioner()))
+	if err != nil {
+		k.Fatal(err)
+	}
+	defer client.Close()
+	record := &kgo.Record{Topic: topic, Partition: 1, Key: []byte(value), Value: []byte(value)}
+	for _, err := range []error{client.BeginTransaction(), client.ProduceSync(k.Context(), record).FirstErr(), client.EndTransaction(k.Context(), end)} {
+		if err != nil {
+			k.Fatal(err)
+		}
+	}
+}
+
+func TestExportAndImport(t *testing.T) {
+	from := newBalsa(t, broker.Settings(func(c *config.Config) { c.RetentionMs = -1 }))
+	from.must("", "topic", "create", "people", "-p", "4", "-c", "segment.bytes=2MiB")
+	random := rand.New(rand.NewPCG(1, 1))
+	for i := range 30 { // in partitions that no partitioner would choose
+		from.produce(&kgo.Record{Topic: "people", Partition: random.Int32N(3), Key: fmt.Append(nil, i%7), Value: fmt.Append(nil, i)})
+	}
+	from.produce(
+		&kgo.Record{Topic: "people", Key: []byte{0xff}, Headers: []kgo.RecordHeader{{Key: "\xff", Value: []byte{}}, {Key: "h"}}},
+		&kgo.Record{Topic: "people", Key: []byte{}, Value: []byte("\x1b[2J\r\n")},
+	)
+	// Only compressed does this record fit the topic's max.message.bytes.
+	from.must(strings.Repeat("x", 2<<20), "produce", "people", "-p", "2", "-z", "zstd", "--max-record", "3MiB")
+	from.transact("people", "aborted", kgo.TryAbort)
+	from.transact("people", "committed", kgo.TryCommit)
+	from.must("", "topic", "alter", "people", "-c", "message.timestamp.type=LogAppendTime", "-c", "message.timestamp.before.max.ms=1h")
+	want := from.places("people")
+
+	to := newBalsa(t) // keeps records for 7 days
+	for i, name := range []string{"p.jsonl", "p.GZ", "p.zst"} {
+		file, topic := filepath.Join(t.TempDir(), name), fmt.Sprint("people", i)
+		from.must("", "topic", "export", "people", file)
+		to.must("", "topic", "import", file, "--to", topic)
+		if got := to.places(topic); !slices.Equal(got, want) || slices.ContainsFunc(got, func(line string) bool { return strings.Contains(line, "aborted") }) {
+			t.Errorf("%s has %d records, want %d:\n%.2000s", topic, len(got), len(want), got)
+		}
+		const configs = `"configs":{"message.timestamp.before.max.ms":"3600000","message.timestamp.type":"LogAppendTime","retention.ms":"-1","segment.bytes":"2097152"}`
+		if head, _, _ := strings.Cut(to.must("", "topic", "export", topic), "\n"); !strings.Contains(head, `"partitions":4,`+configs) {
+			t.Errorf("%s is %s", topic, head)
+		}
+	}
+}
+
+func TestImportKeepsRecordsThatRetentionWouldDelete(t *testing.T) {
+	k := newBalsa(t)
+	k.must("", "topic", "create", "t")
+	k.produce(&kgo.Record{Topic: "t", Value: []byte("old")}, &kgo.Record{Topic: "t", Value: []byte("new"), Timestamp: time.Now()})
+	file := strings.Replace(k.must("", "topic", "export", "t"), `"configs":{}`, `"configs":{"retention.bytes":"10"}`, 1)
+	_, stderr, code := k.balsa(file, "topic", "import", "--to", "kept")
+	head, _, _ := strings.Cut(k.must("", "topic", "export", "kept"), "\n")
+	if code != exitOK || strings.Count(stderr, "would delete imported records") != 2 || !strings.Contains(head, `{"retention.bytes":"-1","retention.ms":"-1"}`) {
+		t.Errorf("exit code %d: %s%s", code, stderr, head)
+	}
+	k.must(file, "topic", "import", "--to", "chosen", "-c", "retention.ms=1d", "-c", "retention.bytes=")
+	if head, _, _ := strings.Cut(k.must("", "topic", "export", "chosen"), "\n"); !strings.Contains(head, `"configs":{"retention.ms":"86400000"}`) {
+		t.Errorf("with --config: %s", head)
+	}
+}
+
+func TestImportNoticesDamage(t *testing.T) {
+	k := newBalsa(t)
+	k.must("one\ntwo\n", "produce", "t")
+	file := k.must("", "topic", "export", "t")
+	lines := strings.SplitAfter(file, "\n")
+	for i, test := range []struct{ file, want string }{
+		{"\ufeff" + strings.ReplaceAll(file, "\n", "\r\n\r\n"), "imported topic"},
+		{utf16LE(file), "imported topic"},
+		{lines[0] + lines[1], "cut off after line 2"},
+		{lines[0] + lines[1] + lines[3], "has 1 record instead of 2"},
+		{lines[0] + lines[2] + lines[1] + lines[3], "another checksum"},
+		{strings.Replace(file, "two", "too", 1), "another checksum"},
+		{strings.Replace(file, `"partition":0`, `"partition":1`, 1), "line 2: the topic has no such partition"},
+		{file + file, "line 5 follows the end"},
+		{lines[1], "no export of a topic"},
+		{"", "no export of a topic"},
+		{strings.Replace(file, `"balsa_export":1`, `"balsa_export":2`, 1), "newer balsa"},
+		{strings.Replace(file, `"configs":{}`, `"configs":{"no.such":"1"}`, 1), "--config NAME= leaves it out"},
+	} {
+		_, stderr, code := k.balsa(test.file, "topic", "import", "--to", fmt.Sprint("t", i))
+		if !strings.Contains(stderr, test.want) || (code == exitOK) != (test.want == "imported topic") {
+			t.Errorf("want %q, got exit code %d: %s", test.want, code, stderr)
+		}
+	}
+	if _, stderr, code := k.balsa(file, "topic", "import"); code != exitFailed || !strings.Contains(stderr, "topic t exists already") {
+		t.Errorf("into an existing topic: exit code %d: %s", code, stderr)
+	}
+	k.must("", "queue", "create", "jobs")
+	if _, stderr, code := k.balsa("", "topic", "export", "jobs"); code != exitFailed || !strings.Contains(stderr, "is a queue") {
+		t.Errorf("export of a queue: exit code %d: %s", code, stderr)
+	}
+}
+
+func TestFailedExportLeavesTheEarlierFile(t *testing.T) {
+	path := writeFile(t, "backup", "earlier")
+	err := writeWhole(path, nil, func(w io.Writer) error {
+		_, _ = w.Write([]byte("half"))
+		return os.ErrClosed
+	})
+	text, _ := os.ReadFile(path)
+	if files, _ := os.ReadDir(filepath.Dir(path)); err == nil || string(text) != "earlier" || len(files) != 1 {
+		t.Errorf("%v; the file has %q, the folder %d files", err, text, len(files))
+	}
+}
+
+func FuzzTopicFile(f *testing.F) {
+	f.Add(`{"balsa_export":1,"partitions":2}` + "\n" + `{"partition":1,"timestamp":"2026-01-01","value":"x","headers":{"a":1}}` + "\n" + `{"end":[]}`)
+	f.Fuzz(func(t *testing.T, text string) {
+		file, err := openTopicFile(strings.NewReader(text))
+		for err == nil && file.end == nil {
+			_, err = file.nextChunk()
+		}
+		if err == nil && len(file.end.Partitions) != int(file.head.Partitions) {
+			t.Errorf("the end has %d partitions, the head %d", len(file.end.Partitions), file.head.Partitions)
+		}
+	})
+}

@@ -1,0 +1,131 @@
+package main
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"maps"
+	"math"
+	"strconv"
+	"time"
+
+	"github.com/twmb/franz-go/pkg/kadm"
+	"github.com/twmb/franz-go/pkg/kerr"
+
+	"balsa/internal/human"
+	"balsa/internal/safetext"
+)
+
+// importedTopic is the topic that an import creates. It has loadingConfigs until its records are
+// checked, and the configs of the file afterwards.
+type importedTopic struct {
+	admin   *kadm.Client
+	name    string
+	timeout time.Duration
+	head    fileHead
+	chosen  map[string]*string // by --config
+
+	defaults map[string]string // of this cluster
+}
+
+// loadingConfigs let a topic take every record as it is, and keep it.
+func loadingConfigs() map[string]*string {
+	unlimited := strconv.FormatInt(math.MaxInt64, 10)
+	return map[string]*string{
+		"cleanup.policy": new("delete"), "retention.ms": new("-1"), "retention.bytes": new("-1"),
+		"max.message.bytes": new(strconv.Itoa(maxImported)), "message.timestamp.type": new("CreateTime"),
+		"message.timestamp.before.max.ms": &unlimited, "message.timestamp.after.max.ms": &unlimited,
+	}
+}
+
+// create creates the topic, unless the cluster would refuse its final configs.
+func (t *importedTopic) create(ctx context.Context, replicas int16) error {
+	ctx, cancel := context.WithTimeout(ctx, t.timeout)
+	defer cancel()
+	t.admin.SetTimeoutMillis(int32(min(t.timeout, human.Day).Milliseconds()))
+	send := func(request createTopics, configs map[string]*string) (kadm.CreateTopicResponse, error) {
+		responses, err := request(ctx, t.head.Partitions, replicas, configs, t.name)
+		if err == nil {
+			err = withMessage(responses[t.name].Err, responses[t.name].ErrMessage)
+		}
+		switch {
+		case errors.Is(err, kerr.TopicAlreadyExists):
+			err = failf("choose another name with --to", "topic %s exists already", t.name)
+		case errors.Is(err, kerr.InvalidConfig):
+			err = failf("--config NAME=VALUE replaces a config of the file, and --config NAME= leaves it out", "create topic %s: %w", t.name, err)
+		case err != nil:
+			err = fmt.Errorf("create topic %s: %w", t.name, err)
+		}
+		return responses[t.name], err
+	}
+	plain, err := send(t.admin.ValidateCreateTopics, nil)
+	if err != nil {
+		return err
+	}
+	t.defaults = map[string]string{}
+	for name, config := range plain.Configs {
+		t.defaults[name] = config.MaybeValue()
+	}
+	if _, err := send(t.admin.ValidateCreateTopics, t.configs()); err != nil {
+		return err
+	}
+	_, err = send(t.admin.CreateTopics, loadingConfigs())
+	return err
+}
+
+type createTopics func(context.Context, int32, int16, map[string]*string, ...string) (kadm.CreateTopicResponses, error)
+
+// configs returns the configs to set on the finished topic.
+func (t *importedTopic) configs() map[string]*string {
+	configs := map[string]*string{}
+	for name, value := range t.head.Defaults {
+		if value != t.defaults[name] {
+			configs[name] = &value
+		}
+	}
+	for name, value := range t.head.Configs {
+		configs[name] = &value
+	}
+	maps.Copy(configs, t.chosen)
+	maps.DeleteFunc(configs, func(name string, _ *string) bool { return t.chosen[name] != nil && *t.chosen[name] == "" })
+	return configs
+}
+
+// configure replaces the loading configs by the final ones. A limit of retention stays off if it
+// would delete imported records, unless the user has chosen it.
+func (t *importedTopic) configure(ctx context.Context, std *streams, stored *topicDigest) error {
+	changes, final := t.configs(), configValues{all: maps.Clone(t.defaults)}
+	for name, value := range changes {
+		final.all[name] = *value
+	}
+	for name := range loadingConfigs() {
+		if _, set := changes[name]; !set {
+			changes[name] = nil // back to the default
+		}
+	}
+	for _, name := range exceededLimits(final, stored, time.Now()) {
+		if t.chosen[name] == nil {
+			changes[name] = new("-1")
+			warnf(std, "%s is -1, because the original %s would delete imported records; `balsa topic alter %s --config %[1]s=%[2]s` sets it",
+				name, final.all[name], safetext.Arguments(t.name))
+		}
+	}
+	ctx, cancel := context.WithTimeout(ctx, t.timeout)
+	defer cancel()
+	return alterConfigs(ctx, t.admin, t.name, changes)
+}
+
+// exceededLimits returns the limits of retention that the records exceed now.
+func exceededLimits(configs configValues, stored *topicDigest, now time.Time) (names []string) {
+	const recordOverhead = 12 // at least the bytes of a record in its batch, besides the hashed ones
+	if age := configs.retention(); age > 0 && stored.oldest < now.Add(-age).UnixMilli() {
+		names = append(names, "retention.ms")
+	}
+	limit := configs.limit("retention.bytes")
+	for _, p := range stored.partitions {
+		if limit >= 0 && p.bytes+p.records*recordOverhead > limit {
+			return append(names, "retention.bytes")
+		}
+	}
+	return names
+}
