@@ -12,6 +12,10 @@ import (
 
 // add compiles an item of a list into f.
 func (p *parser) add(f *field, item json.RawMessage) error {
+	if string(item) == "null" {
+		f.null = true
+		return p.count()
+	}
 	if item[0] != '{' {
 		text, holds, err := p.scalar(item)
 		switch {

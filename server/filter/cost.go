@@ -37,7 +37,7 @@ func (c *cost) of(value []byte) time.Duration {
 
 // Cost estimates the longest time that Matches takes for a record. That is well below a microsecond
 // for usual policies and records. But clients choose both, and a thousand conditions on a header of
-// a megabyte take seconds. Cost itself looks only at the names and lengths of the headers.
+// a megabyte take seconds. Cost itself compares no values.
 func (p *Policy) Cost(r *batch.Record) (total time.Duration) {
 	for i := range p.fields {
 		f := &p.fields[i]
@@ -47,7 +47,7 @@ func (p *Policy) Cost(r *batch.Record) (total time.Duration) {
 		}
 		for j := range r.Headers {
 			if total += nameCost; string(r.Headers[j].Key) == f.name {
-				total += f.cost.of(r.Headers[j].Value)
+				total += f.cost.of(r.Headers[j].Value) + f.cost.ofList(r.Headers[j].Value)
 			}
 		}
 	}

@@ -6,11 +6,13 @@
 //
 // Each name is the name of a header, or Key for the record's key. A policy matches a record if all
 // its names match. A name matches if at least one of its conditions holds. If a record has a header
-// several times, one matching value is enough. "$or" has a list of policies: at least one of them
-// must match. The conditions:
+// several times, one matching value is enough. Likewise for the elements of a value that is a JSON
+// list (String.Array in SNS). "$or" has a list of policies: at least one of them must match.
+// The conditions:
 //
 //	"text"                          the value is this text
 //	100                             the value is this number, in decimal digits
+//	null                            the header has no value, or its list has the element null
 //	{"prefix": "text"}              the value begins with this text
 //	{"suffix": "text"}              the value ends with this text
 //	{"equals-ignore-case": "text"}  the value is this text, in upper or lower case
@@ -23,5 +25,5 @@
 //	                                separated by dots, * is one word, # is any number of words
 //
 // SNS has all of these conditions except pattern. A Policy does not change, so goroutines can share
-// it. Matching allocates no memory, except for cidr.
+// it. Matching allocates no memory, except for cidr and lists.
 package filter

@@ -38,6 +38,11 @@ func TestMatches(t *testing.T) {
 		{`{"a": [{"anything-but": ["x", 5]}]}`, []string{"a=y", "a=6"}, []string{"a=x", "a=5.0", ""}},
 		{`{"a": [{"anything-but": {"prefix": "or"}}]}`, []string{"a=bill"}, []string{"a=order", ""}},
 		{`{"a": [100]}`, []string{"a=100", "a=1e2", "a=100.0"}, []string{"a=10", "a=x", "a=", "a=0x64"}},
+		{`{"a": ["rugby"]}`, []string{`a=["golf","rugby"]`}, []string{`a=["golf"]`, `a=["rugby"`, `a=[]`}},
+		{`{"a": [{"numeric": [">", 5]}]}`, []string{`a=[1,7]`}, []string{`a=[1,2]`}},
+		{`{"a": [null]}`, []string{`a=["x",null]`}, []string{`a=["x"]`, "a=null", "a=", ""}},
+		{`{"a": [{"prefix": "["}]}`, []string{`a=["x"]`}, []string{`a=["x"] sqs.types={"a":"String.Array"}`}},
+		{`{"a": [{"anything-but": "x"}]}`, []string{`a=["x","y"] sqs.types={"a":"String.Array"}`}, []string{`a=["x"] sqs.types={"a":"String.Array"}`}},
 		{`{"a": [true]}`, []string{"a=true"}, []string{"a=false"}},
 		{`{"a": [{"numeric": ["=", 5]}]}`, []string{"a=5", "a=5.0"}, []string{"a=4", "a=five", "a=inf", "a=nan"}},
 		{`{"a": [{"numeric": [">", 0, "<=", 100]}]}`, []string{"a=0.1", "a=100"}, []string{"a=0", "a=-1", "a=101", "a=1" + strings.Repeat("0", 40)}},
@@ -122,7 +127,7 @@ func TestParseRefuses(t *testing.T) {
 		}
 	}
 	for text, want := range map[string]string{
-		``: "JSON object", `null`: "JSON object", `[]`: "JSON object", `{"a": "x"}`: "list", `{"a": []}`: "list", `{"a": [null]}`: "null",
+		``: "JSON object", `null`: "JSON object", `[]`: "JSON object", `{"a": "x"}`: "list", `{"a": []}`: "list", `{"a": [[]]}`: "a value is",
 		`{"a": [["x"]]}`: "value", `{"a": [{}]}`: "one name", `{"a": [{"prefix": "x", "suffix": "y"}]}`: "one name",
 		`{"a": [{"prefix": 5}]}`: "text", `{"a": [{"prefix": null}]}`: "text", `{"a": [{"like": "x"}]}`: "like", `{"a": [{"exists": "yes"}]}`: "true or false",
 		`{"a": [{"numeric": ["~", 5]}]}`: "comparisons", `{"a": [{"numeric": [">"]}]}`: "comparisons", `{"a": [{"numeric": [">", "5"]}]}`: "comparisons",

@@ -32,7 +32,9 @@ type Policy struct {
 // field has the conditions on a header or the key. One of them must hold.
 type field struct {
 	name   string
-	absent bool // it also matches if there is no such header
+	absent bool   // it also matches if there is no such header
+	null   bool   // it also matches a header without a value, and null in a list
+	typed  []byte // the entry of typesHeader that makes this header a list
 	exact  map[string]struct{}
 	others []condition
 	cost   cost // of others
@@ -84,7 +86,7 @@ func (f *field) matches(done <-chan struct{}, r *batch.Record) bool {
 	missing := true
 	for i := range r.Headers {
 		if h := &r.Headers[i]; string(h.Key) == f.name {
-			if f.wants(done, h.Value) {
+			if f.wantsHeader(done, r, h.Value) {
 				return true
 			}
 			missing = false
@@ -169,7 +171,8 @@ func (p *parser) field(name string, text json.RawMessage) (field, error) {
 	if err := json.Unmarshal(text, &list); err != nil || len(list) == 0 {
 		return field{}, fmt.Errorf(`want a list of values such as ["berlin"], not %s`, shorten(text))
 	}
-	f := field{name: name, exact: map[string]struct{}{}}
+	quoted, _ := json.Marshal(name) // a string cannot fail
+	f := field{name: name, exact: map[string]struct{}{}, typed: append(quoted, `:"String.Array"`...)}
 	p.cost = cost{}
 	for _, item := range list {
 		if err := p.add(&f, item); err != nil {
