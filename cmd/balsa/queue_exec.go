@@ -9,7 +9,10 @@ import (
 	"os"
 	"os/exec"
 	"os/signal"
+	"regexp"
 	"strconv"
+	"strings"
+	"sync"
 	"sync/atomic"
 	"syscall"
 	"time"
@@ -42,7 +45,10 @@ type worker struct {
 	left   int // messages to start; negative: no limit
 
 	commands context.Context // its end terminates the running commands
-	running  atomic.Int32    // number of running commands
+	// latest has the latest record of each receipt in work. After a reset of the group's
+	// offsets, a receipt can come again while its first command still runs.
+	latest  sync.Map
+	running atomic.Int32 // number of running commands
 
 	done, failed int
 	unrunnable   error // why the command cannot be run at all
@@ -50,9 +56,10 @@ type worker struct {
 
 // outcome is the result of the work on one message.
 type outcome struct {
-	message queue.Message
-	command error // of the command
-	ack     error // of the acknowledgement
+	message    queue.Message
+	command    error // of the command
+	ack        error // of the acknowledgement
+	unrunnable bool  // the command would fail for every message
 }
 
 // work runs the command for each message. It ends when it is interrupted, after --max messages, or
@@ -160,13 +167,18 @@ func (w *worker) start(ctx context.Context, message queue.Message) {
 	if w.left > 0 {
 		w.left--
 	}
-	go func() { w.ended <- w.handle(context.WithoutCancel(ctx), message) }()
+	w.latest.Store(message.Receipt, message.Record)
+	go func() {
+		o := w.handle(context.WithoutCancel(ctx), message)
+		w.latest.CompareAndDelete(message.Receipt, message.Record)
+		w.ended <- o
+	}()
 }
 
 // finish counts an outcome and prints its error.
 func (w *worker) finish(o outcome) {
 	w.free++
-	if cannotRun(o.command) {
+	if o.unrunnable {
 		w.unrunnable = o.command
 	}
 	what := fmt.Sprintf("message %s/%d@%d, delivery %d", o.message.Topic, o.message.Partition, o.message.Offset, o.message.Deliveries)
@@ -213,8 +225,8 @@ func (w *worker) handle(ctx context.Context, message queue.Message) outcome {
 	stop()
 	lost := <-extended
 	kind, delay := queue.Accept, time.Duration(0)
-	switch {
-	case cannotRun(o.command):
+	switch o.unrunnable = cannotRun(ctx, w.Exec, o.command); {
+	case o.unrunnable:
 		kind = queue.Return
 	case o.command != nil:
 		kind, delay = queue.Release, w.retryDelay(message.Deliveries)
@@ -228,14 +240,26 @@ func (w *worker) handle(ctx context.Context, message queue.Message) outcome {
 	return o
 }
 
-// cannotRun says whether the shell could not find (127) or run (126) the command. Such a command
-// would fail for every message.
-func cannotRun(err error) bool {
+// simpleCommand matches a command whose exit status is 126 or 127 if its first word is no program.
+var simpleCommand = regexp.MustCompile(`^[ \t]*([\w./+-]+)(?:[ \t][^|;\n]*)?$`)
+
+// cannotRun says whether a command ended with err because its program is missing (127) or cannot be
+// run (126). Such a command would fail for every message. The status alone proves nothing: a job
+// that runs another program for one message may end with it, too.
+func cannotRun(ctx context.Context, command string, err error) bool {
 	exit, ok := errors.AsType[*exec.ExitError](err)
 	if !ok {
 		return errors.Is(err, exec.ErrNotFound) // no shell
 	}
-	return exit.ExitCode() == 126 || exit.ExitCode() == 127
+	words := simpleCommand.FindStringSubmatch(command)
+	if exit.ExitCode() != 126 && exit.ExitCode() != 127 || words == nil {
+		return false
+	}
+	if program := words[1]; strings.Contains(program, "/") {
+		_, err := exec.LookPath(program)
+		return err != nil
+	}
+	return exec.CommandContext(ctx, "sh", "-c", `command -v -- "$0"`, words[1]).Run() != nil // it may be built into the shell
 }
 
 // retryDelay returns the delay of a message whose command failed at this delivery.
@@ -273,6 +297,9 @@ func (w *worker) extend(ctx context.Context, message queue.Message) (lost error)
 }
 
 func (w *worker) acknowledgeOne(ctx context.Context, message queue.Message, kind queue.Kind, span time.Duration) error {
+	if latest, _ := w.latest.Load(message.Receipt); latest != message.Record {
+		return queue.ErrNotHeld
+	}
 	return w.member.Settle(ctx, kind, span, message.Receipt)[message.Receipt]
 }
 

@@ -1,0 +1,33 @@
+package main
+
+import (
+	"errors"
+	"strings"
+	"testing"
+
+	"github.com/twmb/franz-go/pkg/kgo"
+
+	"balsa/protocol/queue"
+)
+
+// A job may end with 126 or 127 for one message. That is a failure like any other.
+func TestQueueExecGoesOnAfterStatus127(t *testing.T) {
+	k := newQueues(t)
+	k.must("", "queue", "create", "jobs", "-p", "1", "-r", "1")
+	k.must("nosuch-program\n/dev/null\ntrue\n", "queue", "send", "jobs")
+	// kfake ignores the delay of a retry, and so the first message comes five times, then the second.
+	_, stderr, _ := k.balsa("", "queue", "receive", "jobs", "--exec", "sh", "--max", "11")
+	if !strings.HasSuffix(stderr, "handled 11 messages, 10 failed\n") {
+		t.Error(stderr)
+	}
+}
+
+// After a reset of offsets, one worker can get the same receipt twice.
+func TestWorkerSettlesOnlyItsLatestDelivery(t *testing.T) {
+	var w worker
+	earlier := queue.Message{Record: &kgo.Record{}, Receipt: queue.Receipt{Topic: "jobs", Delivery: 1}}
+	w.latest.Store(earlier.Receipt, &kgo.Record{})
+	if err := w.acknowledgeOne(t.Context(), earlier, queue.Accept, 0); !errors.Is(err, queue.ErrNotHeld) {
+		t.Error(err)
+	}
+}
