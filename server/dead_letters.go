@@ -2,6 +2,7 @@ package server
 
 import (
 	"context"
+	"crypto/rand"
 	"errors"
 	"fmt"
 	"log/slog"
@@ -59,13 +60,13 @@ func (l *deadLetters) WriteDeadLetters(
 	for written < len(records) {
 		left := records[written:]
 		n := firstBatch(left)
-		err := l.write(ctx, to, left[:n])
-		for ; errors.Is(err, kerr.MessageTooLarge) && n > 1; err = l.write(ctx, to, left[:n]) {
+		err := l.writeKeyed(ctx, to, left[:n])
+		for ; errors.Is(err, kerr.MessageTooLarge) && n > 1; err = l.writeKeyed(ctx, to, left[:n]) {
 			n /= 2
 		}
 		if errors.Is(err, kerr.MessageTooLarge) {
 			l.logger.Warn("dead letter written without its record, which is too large for the topic", "topic", topic)
-			err = l.write(ctx, to, []batch.Record{truncated(left[0])})
+			err = l.writeKeyed(ctx, to, []batch.Record{truncated(left[0])})
 		}
 		if err != nil {
 			return written, fmt.Errorf("write dead letters to %s-%d: %w", topic, to.Partition, err)
@@ -130,6 +131,23 @@ func (l *deadLetters) topic(ctx context.Context, name string) (*cluster.Topic, e
 	}
 	l.logger.Info("dead-letter topic created", "topic", name)
 	return t, nil
+}
+
+// writeKeyed is write. If the topic refuses records without a key, because it is compacted, each of
+// them gets a key of its own.
+func (l *deadLetters) writeKeyed(ctx context.Context, to cluster.TopicPartition, records []batch.Record) error {
+	err := l.write(ctx, to, records)
+	if !errors.Is(err, kerr.InvalidRecord) {
+		return err
+	}
+	keyed := slices.Clone(records)
+	for i := range keyed {
+		if r := &keyed[i]; r.Key == nil {
+			r.Key = []byte(rand.Text())
+			r.Headers = slices.Concat([]batch.RecordHeader{{Key: []byte(deadletter.KeylessHeader), Value: []byte("true")}}, r.Headers)
+		}
+	}
+	return l.write(ctx, to, keyed)
 }
 
 // write writes one batch, and follows the partition's leader until ctx ends.

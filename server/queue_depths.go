@@ -54,10 +54,11 @@ func (s *depthSums) add(p *partition.Partition, d *delivery.Depth) {
 	sum.Waiting += d.Waiting
 	sum.InFlight += d.InFlight
 	sum.Delayed += d.Delayed
-	if d.Waiting+d.InFlight+d.Delayed == 0 {
+	sum.DeadLettering += d.DeadLettering
+	if d.Waiting+d.InFlight+d.DeadLettering == 0 {
 		return
 	}
-	if t, ok := p.StoredAt(d.Start); ok && (sum.Oldest.IsZero() || t.Before(sum.Oldest)) {
+	if t, ok := p.Delivery().DueSince(d.Group); ok && (sum.Oldest.IsZero() || t.Before(sum.Oldest)) {
 		sum.Oldest = t
 	}
 }

@@ -44,8 +44,8 @@ Formats are those of ` + "`balsa consume`" + `, with %r receipt and %d number of
 With --exec the value of each message is the standard input of the command, and the environment has MESSAGE_RECEIPT,
 MESSAGE_DELIVERIES, MESSAGE_KEY, MESSAGE_HEADERS, MESSAGE_TIME, MESSAGE_TOPIC, MESSAGE_PARTITION, MESSAGE_OFFSET and
 MESSAGE_GROUP. The message stays hidden from others for as long as the command runs. When that succeeds its message is
-acknowledged, else it is delivered again, later each time, and the exit code is 1 at the end. A command that cannot be found
-or run ends the receiving, and its message keeps its deliveries. Ctrl-C waits for commands that run; another one ends them.
+acknowledged, else it is delivered again, later each time, and the exit code is 1 at the end. If the command's own program is
+missing, the receiving ends, and its message keeps its deliveries. Ctrl-C waits for commands that run; another one ends them.
 
 Examples:
   receipt=$(balsa queue receive jobs --format %r) && do-it && balsa queue ack $receipt
@@ -152,6 +152,7 @@ func (c *queueReceiveCmd) explainNothing(ctx context.Context, q *queueClient, er
 	if _, other := errors.AsType[*queue.NotQueueError](q.Exists(ctx, c.Name)); other {
 		nothing.err = fmt.Errorf("%w; topic %s is not a queue, so a new group gets only later messages", nothing.err, c.Name)
 	}
+	nothing.err = q.explainInFlight(ctx, c.Name, c.Group, nothing.err)
 	return nothing
 }
 

@@ -1,11 +1,15 @@
 package main
 
 import (
+	"cmp"
 	"context"
 	"fmt"
+	"maps"
+	"slices"
 	"time"
 
 	"balsa/internal/human"
+	"balsa/protocol/queue"
 )
 
 type queueStatsCmd struct {
@@ -17,7 +21,7 @@ type queueStatsCmd struct {
 // Help is shown below the flags.
 func (c *queueStatsCmd) Help() string {
 	return `Prints a line for each group of a queue: how many messages wait, are in flight (received and not yet acknowledged), or are
-delayed; how many dead letters its dead-letter topic has, which several groups may share; and the age of the oldest message
+delayed; how many dead letters the queue has, of all its groups; and the age of the oldest message
 that is not done. Unknown numbers are dashes, in JSON -1. The group with the queue's name also gets the messages of the
 queue's subscriptions, so they count there.`
 }
@@ -53,5 +57,37 @@ func (c *queueStatsCmd) Run(ctx context.Context, std *streams) error {
 		g.add(s.Queue, s.Group, count(s.Waiting), count(s.InFlight), count(s.Delayed), count(s.DeadLetters), oldest)
 	}
 	g.print(std.out)
+	for _, s := range stats {
+		if s.InFlightLimit > 0 {
+			fmt.Fprintf(std.err, "%s: %s\n", s.Queue, inFlightNote(s))
+		}
+		if s.DeadLettering > 0 {
+			fmt.Fprintf(std.err, "%s: group %s has given up %s that the broker has not written to %s yet; if that lasts, its log says why\n",
+				s.Queue, s.Group, plural(s.DeadLettering, "message"), cmp.Or(s.DeadLetterTopic, "the dead-letter topic"))
+		}
+	}
 	return nil
+}
+
+// inFlightNote explains why a group at its InFlightLimit gets no messages.
+func inFlightNote(s queue.Stats) string {
+	return fmt.Sprintf("group %s has reached its limit of %d messages in flight, so further ones wait; `balsa queue create --if-not-exists --max-in-flight N` raises it",
+		s.Group, s.InFlightLimit)
+}
+
+// explainInFlight adds inFlightNote to the error of a group that got no message, if it applies.
+func (q *queueClient) explainInFlight(ctx context.Context, name, group string, nothing error) error {
+	ctx, cancel := context.WithTimeout(ctx, time.Second) // the note must not hold up a script
+	defer cancel()
+	groups, _ := q.Describe(ctx, group)
+	if !slices.ContainsFunc(slices.Collect(maps.Values(groups[group][name])), func(s queue.State) bool { return s.InFlight > 0 && s.Lag > s.InFlight+s.Delayed }) {
+		return nothing
+	}
+	stats, _ := q.Stats(ctx, name)
+	for _, s := range stats {
+		if s.Group == group && s.InFlightLimit > 0 {
+			return fmt.Errorf("%w; %s", nothing, inFlightNote(s))
+		}
+	}
+	return nothing
 }

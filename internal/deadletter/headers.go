@@ -24,6 +24,8 @@ const (
 	// QueueHeader names the queue that a redrive sends the message to, in place of the topic. An
 	// empty value means none. Most dead letters lack it. It is not in KIP-1191.
 	QueueHeader = HeaderPrefix + "queue"
+	// OriginHeader has the Origin of the message. It is not in KIP-1191.
+	OriginHeader = HeaderPrefix + "origin"
 	// TimeHeader says when the record was given up, in ms since 1970. It is not in KIP-1191.
 	TimeHeader = HeaderPrefix + "timestamp"
 )
@@ -33,6 +35,9 @@ const (
 	// TruncatedHeader marks a dead letter without key and value, because its record was too large
 	// for the dead-letter topic.
 	TruncatedHeader = HeaderPrefix + "truncated"
+	// KeylessHeader marks a dead letter whose record had no key. The broker has made one up, because
+	// the dead-letter topic is compacted.
+	KeylessHeader = HeaderPrefix + "keyless"
 	// UnverifiedHeader marks a client's record that poses as a dead letter of a topic to which that
 	// client may not write.
 	UnverifiedHeader = HeaderPrefix + "unverified"

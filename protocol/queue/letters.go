@@ -77,6 +77,9 @@ func letterNumber(text string) int64 {
 func (l *DeadLetter) Message() *kgo.Record {
 	record := &kgo.Record{Topic: l.Queue, Key: l.Record.Key, Value: l.Record.Value}
 	for _, header := range l.Record.Headers {
+		if header.Key == deadletter.KeylessHeader {
+			record.Key = nil
+		}
 		if !strings.HasPrefix(header.Key, letterHeaders) && header.Key != deliverAtHeader && header.Key != delayHeader {
 			record.Headers = append(record.Headers, header)
 		}

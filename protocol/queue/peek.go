@@ -71,6 +71,14 @@ const peekBytes = 1 << 20
 // read returns the first limit messages of a partition that are not done.
 func (q *Queues) read(ctx context.Context, t topic, partition int32, p *undecided, limit int) ([]*kgo.Record, error) {
 	var records []*kgo.Record
+	if err := q.readEach(ctx, t, partition, p, limit, func(r *kgo.Record) { records = append(records, r) }); err != nil {
+		return nil, err
+	}
+	return records[:min(limit, len(records))], nil
+}
+
+// readEach is read, but calls f with each message instead of keeping it.
+func (q *Queues) readEach(ctx context.Context, t topic, partition int32, p *undecided, limit int, f func(*kgo.Record)) error {
 	for at, end := p.from, p.after(limit); at < end; {
 		fetched, err := q.fetch(ctx, t, partition, at, peekBytes)
 		if errors.Is(err, kerr.OffsetOutOfRange) && fetched.LogStartOffset > at {
@@ -78,17 +86,17 @@ func (q *Queues) read(ctx context.Context, t topic, partition int32, p *undecide
 			continue
 		}
 		if err != nil {
-			return nil, err
+			return err
 		}
 		decoded, next := kgo.ProcessFetchPartition(kgo.ProcessFetchPartitionOpts{
 			Topic: t.name, Partition: partition, Offset: at,
 		}, fetched, kgo.DefaultDecompressor(), nil)
 		if decoded.Err != nil {
-			return nil, decoded.Err
+			return decoded.Err
 		}
 		for _, record := range decoded.Records {
 			if record.Offset < end && !p.isDecided(record.Offset) {
-				records = append(records, record)
+				f(record)
 			}
 		}
 		if next <= at {
@@ -96,7 +104,7 @@ func (q *Queues) read(ctx context.Context, t topic, partition int32, p *undecide
 		}
 		at = next
 	}
-	return records[:min(limit, len(records))], nil
+	return nil
 }
 
 // sortByAge puts records of several partitions in the order of their timestamps, and leaves those

@@ -5,6 +5,7 @@ import (
 	"errors"
 	"maps"
 	"slices"
+	"strconv"
 	"time"
 
 	"github.com/twmb/franz-go/pkg/kmsg"
@@ -21,10 +22,14 @@ type Stats struct {
 	Waiting         int64            `json:"waiting"`
 	InFlight        int64            `json:"in_flight"` // received and not acknowledged
 	Delayed         int64            `json:"delayed"`
-	DeadLetters     int64            `json:"dead_letters"` // in DeadLetterTopic, which several groups may share
+	DeadLetters     int64            `json:"dead_letters"` // of all groups of the queue, in DeadLetterTopic
 	DeadLetterTopic string           `json:"dead_letter_topic,omitempty"`
 	OldestSeconds   float64          `json:"oldest_seconds"` // age of the oldest message that is not done; -1: there is none
 	Partitions      []PartitionStats `json:"partitions"`
+	// DeadLettering counts messages that were given up, and whose dead letters are not written yet.
+	DeadLettering int64 `json:"dead_lettering,omitempty"`
+	// InFlightLimit is the group's ConfigMaxInFlight, if a partition has reached it. Otherwise it is 0.
+	InFlightLimit int64 `json:"in_flight_limit,omitempty"`
 }
 
 // PartitionStats are the numbers of one partition.
@@ -68,6 +73,7 @@ func (q *Queues) Stats(ctx context.Context, queues ...string) ([]Stats, error) {
 		return nil, err
 	}
 	stats := []Stats{}
+	letters := letterCounts{queues: q, groups: groups, topics: deadLetters, read: map[string]map[string]int64{}}
 	for _, queue := range queues {
 		t, ok := topics[queue]
 		if !ok { // deleted meanwhile
@@ -83,7 +89,7 @@ func (q *Queues) Stats(ctx context.Context, queues ...string) ([]Stats, error) {
 			s := countStates(q.withNew(ctx, t, groups[group][queue]))
 			s.Queue, s.Group, s.DeadLetters, s.OldestSeconds = queue, group, -1, -1
 			if topic, ok := deadLetters[group]; ok {
-				s.DeadLetterTopic, s.DeadLetters = topic, q.countLetters(ctx, topic, groups[topic][topic])
+				s.DeadLetterTopic, s.DeadLetters = topic, letters.of(ctx, queue, topic)
 			}
 			if oldest, ok := q.oldest(ctx, t, s.Partitions); ok {
 				s.OldestSeconds = time.Since(oldest).Seconds()
@@ -91,10 +97,38 @@ func (q *Queues) Stats(ctx context.Context, queues ...string) ([]Stats, error) {
 			if group == queue {
 				q.addSubscriptions(ctx, &s, subscribed[queue], groups[group])
 			}
+			q.addHoldUps(ctx, &s)
 			stats = append(stats, s)
 		}
 	}
 	return stats, nil
+}
+
+// addHoldUps adds the numbers that explain why messages do not get on.
+func (q *Queues) addHoldUps(ctx context.Context, s *Stats) {
+	most := int64(0) // in flight, of the partitions with waiting messages
+	for _, p := range s.Partitions {
+		s.DeadLettering += max(p.DeadLettering, 0)
+		if p.Lag > p.InFlight+p.Delayed {
+			most = max(most, p.InFlight)
+		}
+	}
+	if most == 0 {
+		return
+	}
+	// After an error there are no resources. The client may lack the right to see them.
+	resources, _ := q.describeConfigs(ctx, kmsg.ConfigResourceTypeGroupConfig, []string{s.Group}, []string{ConfigMaxInFlight})
+	for _, r := range resources {
+		for _, c := range r.Configs {
+			// Brokers show the default of queues only for a group with the name of one.
+			if c.Name != ConfigMaxInFlight || c.Value == nil || c.Source == kmsg.ConfigSourceDefaultConfig && s.Group != s.Queue {
+				continue
+			}
+			if limit, err := strconv.ParseInt(*c.Value, 10, 64); err == nil && most >= limit {
+				s.InFlightLimit = limit
+			}
+		}
+	}
 }
 
 // unknownStats returns the numbers of a queue for a client that may not describe its group.
@@ -154,24 +188,6 @@ func (q *Queues) withNew(ctx context.Context, t topic, states map[int32]State) m
 		}
 	}
 	return all
-}
-
-// countLetters returns the number of dead letters in a topic, or -1 if it is unknown. A dead-letter
-// topic that the broker created has no group before the first redrive. Then all stored records
-// count.
-func (q *Queues) countLetters(ctx context.Context, topic string, states map[int32]State) int64 {
-	if len(states) > 0 {
-		letters := countStates(states)
-		return letters.Waiting + max(0, letters.InFlight) + max(0, letters.Delayed)
-	}
-	partitions, err := q.Stored(ctx, topic)
-	if _, missing := errors.AsType[*NotFoundError](err); missing {
-		return 0 // the broker creates the topic for the first dead letter
-	}
-	if err != nil {
-		return -1
-	}
-	return messages(partitions)
 }
 
 // countStates adds up the partitions of a group. If a number is unknown for one partition, the sum

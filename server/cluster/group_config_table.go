@@ -55,7 +55,7 @@ var groupConfigs = newConfigTable([]ConfigDef{
 	},
 	{
 		Name: "share.partition.max.record.locks", Type: typeInt, Default: "2000", Broker: "group.share.partition.max.record.locks", check: between(1, 1_000_000),
-		Doc: "The largest number of records of one partition that are delivered and not yet acknowledged.",
+		Doc: "The largest number of records of one partition that are delivered and not yet acknowledged. In a queue the default is 120000.",
 	},
 	{
 		Name: "share.record.lock.duration.ms", Type: typeInt, Default: "30000", Broker: "group.share.record.lock.duration.ms", check: between(1000, 12*3600*1000),

@@ -1,6 +1,8 @@
 package cluster
 
 import (
+	"strconv"
+
 	"github.com/twmb/franz-go/pkg/kmsg"
 
 	"balsa/internal/invariant"
@@ -123,7 +125,11 @@ func (r *Resolver) groupLevels(img *Image, group string, d *ConfigDef) []level {
 		levels = append(levels, level{name: d.Name, value: v, source: kmsg.ConfigSourceGroupConfig})
 	}
 	if d.Broker != "" {
-		return append(levels, r.brokerLevels(img, brokerConfigs.byName[d.Broker])...)
+		levels = append(levels, r.brokerLevels(img, brokerConfigs.byName[d.Broker])...)
+		if t := img.TopicsByName[group]; d.Name == shareMaxLocks && t != nil && r.TopicConfig(img, t).CleanupAck {
+			levels[len(levels)-1].value = strconv.Itoa(queueMaxLocks)
+		}
+		return levels
 	}
 	last := level{name: d.Name, value: d.Default, source: kmsg.ConfigSourceDefaultConfig}
 	if t := img.TopicsByName[group]; d.Name == shareAutoOffsetReset && t != nil && r.TopicConfig(img, t).CleanupAck {

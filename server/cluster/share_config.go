@@ -6,6 +6,8 @@ import (
 	"strconv"
 	"strings"
 	"time"
+
+	"github.com/twmb/franz-go/pkg/kmsg"
 )
 
 // The values of share.ordering.
@@ -14,7 +16,14 @@ const (
 	OrderingKey  = "key"
 )
 
-const shareAutoOffsetReset = "share.auto.offset.reset"
+const (
+	shareAutoOffsetReset = "share.auto.offset.reset"
+	shareMaxLocks        = "share.partition.max.record.locks"
+)
+
+// queueMaxLocks is the default of shareMaxLocks in a queue, as in SQS. With Kafka's 2,000, a few slow
+// workers would hold up all later messages.
+const queueMaxLocks = 120_000
 
 // ShareFilterPrefix begins the names of the group configs that hold a filter policy for one topic,
 // whose name follows.
@@ -64,7 +73,7 @@ func (r *Resolver) ShareConfig(img *Image, group string, queue bool) ShareConfig
 		Start:            parseShareStart(get(shareAutoOffsetReset)),
 		LockDuration:     time.Duration(number("share.record.lock.duration.ms")) * time.Millisecond,
 		DeliveryLimit:    int16(min(number("share.delivery.count.limit"), math.MaxInt16)),
-		MaxLocks:         int(number("share.partition.max.record.locks")),
+		MaxLocks:         int(number(shareMaxLocks)),
 		Renew:            isTrue(get("share.renew.acknowledge.enable")),
 		ReadCommitted:    get("share.isolation.level") == "read_committed",
 		KeyOrder:         get("share.ordering") == OrderingKey,
@@ -73,6 +82,9 @@ func (r *Resolver) ShareConfig(img *Image, group string, queue bool) ShareConfig
 	}
 	if _, set := img.GroupConfigs[group][shareAutoOffsetReset]; queue && !set {
 		c.Start = ShareStart{Earliest: true}
+	}
+	if queue && r.groupLevels(img, group, groupConfigs.byName[shareMaxLocks])[0].source == kmsg.ConfigSourceDefaultConfig {
+		c.MaxLocks = queueMaxLocks
 	}
 	return c
 }

@@ -18,6 +18,9 @@ func TestShareConfig(t *testing.T) {
 	if !r.ShareConfig(img, "g", true).Start.Earliest {
 		t.Error("a queue does not wait for its workers")
 	}
+	if got := r.ShareConfig(img, "g", true).MaxLocks; got != 120_000 {
+		t.Errorf("a queue has at most %d messages in flight", got)
+	}
 	img.GroupConfigs["g"] = map[string]string{
 		"share.auto.offset.reset": "by_duration:P1DT2H3M4.5S", "share.record.lock.duration.ms": "43200000",
 		"share.delivery.count.limit": "100000", "share.ordering": "key", "share.isolation.level": "read_committed",

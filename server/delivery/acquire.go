@@ -217,6 +217,7 @@ func (a *acquisition) nextSpan() (readSpan, error) {
 	}
 	from, ok := s.leader.NextFetch(s.policy)
 	if !ok {
+		e.warnOfLimit(s)
 		return readSpan{}, nil
 	}
 	// With read_uncommitted, the span may reach beyond the high watermark. The delivery of a record

@@ -27,7 +27,7 @@ func (w *deadLetterBatch) letter(rec *batch.Record, run *share.Run) batch.Record
 	if v := &w.config.Verdict; v.Redirected {
 		letter.Headers = append(letter.Headers, header(deadletter.QueueHeader, v.Queue))
 	}
-	letter.Headers = append(letter.Headers, header(deadletter.TimeHeader, strconv.FormatInt(now, 10)))
+	letter.Headers = append(letter.Headers, header(deadletter.OriginHeader, e.originOf(rec).String()), header(deadletter.TimeHeader, strconv.FormatInt(now, 10)))
 	if !w.config.DeadLetterCopies {
 		return letter
 	}
@@ -43,6 +43,26 @@ func (w *deadLetterBatch) letter(rec *batch.Record, run *share.Run) batch.Record
 		letter.Headers = append(letter.Headers, batch.RecordHeader{Key: key, Value: clone(h.Value)})
 	}
 	return letter
+}
+
+// originOf returns the origin of a record. A dead letter keeps that of its message.
+func (e *Engine) originOf(rec *batch.Record) deadletter.Origin {
+	for _, h := range rec.Headers {
+		if string(h.Key) == deadletter.UnverifiedHeader {
+			break
+		}
+		if string(h.Key) != deadletter.OriginHeader {
+			continue
+		}
+		if origin, ok := deadletter.ParseOrigin(string(h.Value)); ok {
+			return origin
+		}
+	}
+	origin := deadletter.Origin{Topic: e.TopicID, Partition: e.Partition, Offset: int64(rec.Offset), Sent: rec.Timestamp}
+	if !e.IsQueue() {
+		origin.Topic = deadletter.NameID(e.Topic)
+	}
+	return origin
 }
 
 // clone copies b. It keeps nil (null) distinct from empty.

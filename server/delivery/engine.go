@@ -17,6 +17,7 @@ import (
 // Config configures an Engine. All fields but Turns are required.
 type Config struct {
 	Topic     string
+	TopicID   [16]byte
 	Partition int32
 	Log       Log
 	// IsQueue says whether the topic is a queue. Only there producers can ask for delays

@@ -48,9 +48,9 @@ func (s *readSpan) empty() bool { return s.from >= s.to }
 
 // findDelays makes s find the delays of records, if the topic is a queue.
 func (e *Engine) findDelays(s readSpan) readSpan {
-	if s.delays = e.IsQueue(); s.delays {
-		now := e.Now()
-		s.delay, s.now, s.leaps = e.Delay().Milliseconds(), now.UnixMilli(), e.leaps.until(now)
+	now := e.Now()
+	if s.delays, s.now = e.IsQueue(), now.UnixMilli(); s.delays {
+		s.delay, s.leaps = e.Delay().Milliseconds(), e.leaps.until(now)
 	}
 	return s
 }

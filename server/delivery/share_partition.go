@@ -43,10 +43,11 @@ type sharePartition struct {
 
 	steps              timers.Steps
 	timer              *time.Timer
-	timerAt            int64  // when it fires, in ms since 1970; 0: it is not set
-	writingDeadLetters bool   // a goroutine writes them
-	blocked            string // the last logged reason why they may not be written
-	entering           bool   // a goroutine of enterLater runs
+	timerAt            int64     // when it fires, in ms since 1970; 0: it is not set
+	writingDeadLetters bool      // a goroutine writes them
+	blocked            string    // the last logged reason why they may not be written
+	warned             time.Time // by warnOfLimit
+	entering           bool      // a goroutine of enterLater runs
 
 	configured    bool
 	configVersion uint64

@@ -75,7 +75,7 @@ func TestOnlyTheBrokerWritesHeadersOfADeadLetter(t *testing.T) {
 	for _, h := range letter.Headers {
 		got = append(got, strings.TrimPrefix(string(h.Key), deadletter.HeaderPrefix)+"="+string(h.Value))
 	}
-	const want = "topic=t partition=0 offset=0 group=g delivery.count=0 message=%s queue=home timestamp=1700000000000 __dlq.earlier.topic=forged own=kept"
+	const want = "topic=t partition=0 offset=0 group=g delivery.count=0 message=%s queue=home origin=00000000000000000000000000000000/0@0:0 timestamp=1700000000000 __dlq.earlier.topic=forged own=kept"
 	if all := strings.Join(got, " "); all != strings.Replace(want, "%s", new(share.Run).Reason.String(), 1) {
 		t.Errorf("the headers are %s", all)
 	}

@@ -146,12 +146,15 @@ func (s sheet) queues(q Queues) (omitted int) {
 	shown := largest(q.Depths, maxGroups, func(d Depth) (int64, int) { return d.Waiting, len(d.Group) })
 	messages := s.gauge("queue_messages", "Messages that a share group is not done with. Those that no worker has asked for count as waiting, even if they are delayed or the group's filter will pass them.",
 		"topic", "group", "state")
-	oldest := s.gauge("queue_oldest_message_timestamp_seconds", "When the oldest message was stored that a share group is not done with. Missing if there is none.",
+	oldest := s.gauge("queue_oldest_message_timestamp_seconds", "When the oldest message became due that a share group is not done with. Missing if all are delayed.",
 		"topic", "group")
 	for _, d := range shown {
 		messages(float64(d.Waiting), d.Topic, d.Group, "waiting")
 		messages(float64(d.InFlight), d.Topic, d.Group, "in_flight")
 		messages(float64(d.Delayed), d.Topic, d.Group, "delayed")
+		if d.DeadLettering > 0 {
+			messages(float64(d.DeadLettering), d.Topic, d.Group, "dead_lettering")
+		}
 		if !d.Oldest.IsZero() {
 			oldest(float64(d.Oldest.UnixMilli())/1000, d.Topic, d.Group)
 		}

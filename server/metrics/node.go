@@ -65,5 +65,6 @@ type Queues struct {
 type Depth struct {
 	Topic, Group               string
 	Waiting, InFlight, Delayed int64
-	Oldest                     time.Time // when the oldest message that is not done was stored; zero: there is none
+	Oldest                     time.Time // since when the oldest message that is not done has been due; zero: there is none
+	DeadLettering              int64     // messages whose dead letters are not written yet
 }

@@ -27,7 +27,7 @@ func (p *Partition) Delivery() *delivery.Engine { return p.delivery }
 
 func (m *Manager) newDelivery(p *Partition) *delivery.Engine {
 	return delivery.New(p.life, delivery.Config{
-		Topic: p.Topic, Partition: p.ID.Partition, Log: deliveryLog{p},
+		Topic: p.Topic, TopicID: p.ID.Topic, Partition: p.ID.Partition, Log: deliveryLog{p},
 		IsQueue: p.IsQueue, Delay: func() time.Duration { return milliseconds(p.config.Load().DelayMs) },
 		GroupConfig:   func(group string) delivery.GroupConfig { return m.groupConfig(p, group) },
 		ConfigVersion: func() uint64 { return p.image().Version + p.configured.Load() },

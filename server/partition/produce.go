@@ -53,7 +53,7 @@ func (p *Partition) Produce(b batch.Batch, v *Verification) (*Append, error) {
 // ProduceAs is Produce for a client that may write only to some topics. It marks the records that
 // pose as dead letters of other topics. If mayWrite is nil, the client may write to all.
 func (p *Partition) ProduceAs(b batch.Batch, v *Verification, mayWrite func(topic string) bool) (*Append, error) {
-	return p.produce(b, v, produceLimits{space: raft.SpaceAmple, bytes: p.config.Load().MaxMessageBytes, mayWrite: mayWrite})
+	return p.produce(b, v, produceLimits{space: raft.SpaceAmple, bytes: largestBatch(p.config.Load()), mayWrite: mayWrite})
 }
 
 // largestDeadLetter bounds a batch of dead letters, in bytes. Clients must be able to fetch it.

@@ -7,6 +7,7 @@ import (
 	"balsa/log"
 	"balsa/log/batch"
 	"balsa/raft"
+	"balsa/server/cluster"
 	"balsa/server/delivery"
 )
 
@@ -18,6 +19,23 @@ func (m *Manager) queueSegment() int64 {
 		return min(m.QueueSegmentBytes, maxQueueSegmentBytes)
 	}
 	return maxQueueSegmentBytes
+}
+
+// A queue takes messages of queueMessageBytes, as SQS does. Their batch needs up to
+// queueOverheadBytes more: for its header, the key, and the types of attributes.
+const (
+	queueMessageBytes  = 1 << 20
+	queueOverheadBytes = 32 << 10
+)
+
+// largestBatch returns the size of the largest batch that producers may send. That is
+// max.message.bytes, unless a queue would refuse a message of queueMessageBytes only for
+// its overhead.
+func largestBatch(c *cluster.TopicConfig) int {
+	if c.CleanupAck && c.MaxMessageBytes >= queueMessageBytes {
+		return max(c.MaxMessageBytes, queueMessageBytes+queueOverheadBytes)
+	}
+	return c.MaxMessageBytes
 }
 
 // NothingNeeded is the committed offset for ReclaimQueue if no consumer group reads the partition.

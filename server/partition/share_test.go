@@ -363,7 +363,7 @@ func (l *letterBox) WriteDeadLetters(_ context.Context, topic string, _ cluster.
 	for _, r := range rs {
 		line := topic + " " + string(r.Value)
 		for _, h := range r.Headers {
-			if name, ours := strings.CutPrefix(string(h.Key), "__dlq.errors."); ours && name != "timestamp" {
+			if name, ours := strings.CutPrefix(string(h.Key), "__dlq.errors."); ours && name != "timestamp" && name != "origin" {
 				line += " " + name + "=" + string(h.Value)
 			}
 		}
