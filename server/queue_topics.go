@@ -5,6 +5,7 @@ import (
 	"sync"
 	"time"
 
+	"balsa/protocol/queue"
 	"balsa/server/cluster"
 	"balsa/server/sqs"
 )
@@ -63,6 +64,7 @@ func (q *queueTopics) topic(image *cluster.Image, t *cluster.Topic) (found sqs.T
 		return sqs.Topic{}, false
 	}
 	found = sqs.Topic{ID: t.ID, Extras: sqs.ParseExtras(t.Configs[sqs.ConfigExtras]), Delays: c.DelayMs > 0, Content: c.DeduplicateContent}
+	found.Lock = image.GroupConfigs[t.Name][queue.ConfigVisibility]
 	q.found[t.Name] = found
 	return found, true
 }

@@ -38,7 +38,7 @@ func (s *Server) openSQS() error {
 	topics := &queueTopics{server: s}
 	c := sqs.Config{
 		Queues: queues, Topic: topics.find, Limits: sqs.DefaultLimits(), Logger: s.logger, Now: time.Now,
-		Strangers: s.newAudit(),
+		Strangers: s.newAudit(), DiskEncrypted: s.config.SQSDiskEncrypted,
 	}
 	if s.needsLogin() {
 		c.Key, c.Lasts = s.accessKey, s.logins.Token

@@ -16,11 +16,12 @@ import (
 //
 // The koanf tag repeats the yaml name, for programs that fill a Config with package koanf.
 type Config struct {
-	NodeID    int32  `yaml:"node-id" koanf:"node-id" kafka:"node.id"`
-	DataDir   string `yaml:"data-dir" koanf:"data-dir" kafka:"log.dirs"`
-	Listen    string `yaml:"listen" koanf:"listen"`                                    // listeners: host:port for Kafka clients
-	Advertise string `yaml:"advertise" koanf:"advertise" kafka:"advertised.listeners"` // empty: Listen
-	SQSListen string `yaml:"sqs-listen" koanf:"sqs-listen"`                            // host:port for clients of Amazon SQS; empty: they are not served
+	NodeID           int32  `yaml:"node-id" koanf:"node-id" kafka:"node.id"`
+	DataDir          string `yaml:"data-dir" koanf:"data-dir" kafka:"log.dirs"`
+	Listen           string `yaml:"listen" koanf:"listen"`                                    // listeners: host:port for Kafka clients
+	Advertise        string `yaml:"advertise" koanf:"advertise" kafka:"advertised.listeners"` // empty: Listen
+	SQSListen        string `yaml:"sqs-listen" koanf:"sqs-listen"`                            // host:port for clients of Amazon SQS; empty: they are not served
+	SQSDiskEncrypted bool   `yaml:"sqs-disk-encrypted" koanf:"sqs-disk-encrypted" help:"Says that you have encrypted the disk, so that SQS queues may have SqsManagedSseEnabled. balsa itself encrypts nothing on disk."`
 	// AdminListen is the host:port of the HTTP port for administrators, probes and Prometheus. Empty
 	// or NoAddress: there is none. If DefaultAdminListen is in use, the broker starts without it.
 	AdminListen string `yaml:"admin-listen" koanf:"admin-listen"`

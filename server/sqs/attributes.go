@@ -23,6 +23,7 @@ const (
 	attrRedrive       = "RedrivePolicy"
 	attrRedriveAllow  = deadletter.AllowAttribute
 	attrSSE           = "SqsManagedSseEnabled"
+	attrKeyReuse      = "KmsDataKeyReusePeriodSeconds"
 	attrVisible       = "ApproximateNumberOfMessages"
 	attrNotVisible    = "ApproximateNumberOfMessagesNotVisible"
 	attrDelayed       = "ApproximateNumberOfMessagesDelayed"
@@ -38,10 +39,9 @@ const (
 // number is a queue attribute that is a whole number.
 type number struct{ least, most, initial int }
 
-// numbers has the attributes that are numbers, with the limits and defaults of SQS. The shortest
-// visibility timeout of a queue is a second here.
+// numbers has the attributes that are numbers, with the limits and defaults of SQS.
 var numbers = map[string]number{
-	attrVisibility: {1, 43_200, 30},
+	attrVisibility: {0, 43_200, 30},
 	attrRetention:  {60, 1_209_600, 345_600},
 	attrDelay:      {0, 900, 0},
 	attrMaxSize:    {1024, maxMessageBytes, maxMessageBytes},
@@ -57,13 +57,20 @@ type change struct {
 	attributes map[string]string // an empty value removes one
 }
 
+// errNotEncrypted is the answer to attrSSE without Config.DiskEncrypted.
+var errNotEncrypted = wire.InvalidAttributeValue.With(`%s "true": balsa does not encrypt messages on disk. Set this attribute to false `+
+	`(in Terraform: sqs_managed_sse_enabled), or encrypt the disks of all nodes and then set their sqs-disk-encrypted`, attrSSE)
+
 // changeOf translates the attributes of a request for a queue.
-func changeOf(name string, attributes map[string]string) (change, *wire.Error) {
+func (h *Handler) changeOf(name string, attributes map[string]string) (change, *wire.Error) {
 	c := change{queue.Settings{Topic: map[string]string{}, Group: map[string]string{}}, IsFifo(name), map[string]string{}}
 	for name, value := range attributes {
 		if err := c.set(name, value); err != nil {
 			return c, err
 		}
+	}
+	if c.attributes[attrSSE] == "true" && !h.config.DiskEncrypted {
+		return c, errNotEncrypted
 	}
 	return c, nil
 }
@@ -88,9 +95,16 @@ func (c *change) set(name, value string) *wire.Error {
 	case attrFifo, attrContentBased, attrScope, attrThroughput:
 		return c.setFifo(name, value)
 	case attrSSE:
-		if value != "false" {
-			return wire.InvalidAttributeValue.With("%s %q: balsa does not encrypt messages on disk; encrypt the disk, and leave this attribute out", name, value)
+		yes, err := strconv.ParseBool(value)
+		if err != nil {
+			return wire.InvalidAttributeValue.With("%s %.100q: must be true or false", name, value)
 		}
+		c.attributes[name] = strconv.FormatBool(yes)
+	case attrKeyReuse: // Terraform sets it without a key, and then it promises nothing
+		if n, err := strconv.Atoi(value); err != nil || n < 60 || n > 86_400 {
+			return wire.InvalidAttributeValue.With("%s %.100q: must be a whole number from 60 to 86400", name, value)
+		}
+		c.attributes[name] = value
 	case "Policy", "KmsMasterKeyId":
 		if value != "" {
 			return wire.InvalidAttributeValue.With("%s cannot be set: rights are ACLs here (`balsa acl`), and keys belong to the disk", name)
@@ -104,7 +118,11 @@ func (c *change) set(name, value string) *wire.Error {
 func (c *change) setNumber(name string, n int) {
 	switch name {
 	case attrVisibility:
-		c.Group[queue.ConfigVisibility] = strconv.Itoa(1000 * n)
+		// The shortest lock of a group is a second. With 0, ReceiveMessage releases its messages.
+		c.Group[queue.ConfigVisibility], c.attributes[name] = strconv.Itoa(1000*max(n, 1)), ""
+		if n == 0 {
+			c.attributes[name] = "0"
+		}
 	case attrRetention:
 		c.Topic[queue.ConfigCleanupPolicy] = queue.AckPolicy + ",delete"
 		c.Topic[queue.ConfigRetention] = strconv.Itoa(1000 * n)
@@ -148,7 +166,7 @@ func (c *change) setRedrive(value string) *wire.Error {
 // withDefaults returns the change for a new queue: attributes that it does not set get SQS's
 // defaults, which differ from those of the broker.
 func (c change) withDefaults() change {
-	all := change{queue.Settings{Topic: map[string]string{}, Group: map[string]string{}}, c.fifo, c.attributes}
+	all := change{queue.Settings{Topic: map[string]string{}, Group: map[string]string{}}, c.fifo, map[string]string{}}
 	_ = all.setRedrive("") // cannot fail
 	for name, n := range numbers {
 		if name == attrVisibility || name == attrRetention {
@@ -158,7 +176,6 @@ func (c change) withDefaults() change {
 	all.Group[queue.ConfigMaxInFlight] = "120000"
 	if c.fifo {
 		all.Topic[queue.ConfigDeduplication], all.Group[queue.ConfigOrdering] = queue.DeduplicateID, "key"
-		all.Group[queue.ConfigMaxInFlight] = "20000"
 	}
 	maps.Copy(all.Topic, c.Topic)
 	maps.Copy(all.Group, c.Group)
@@ -181,7 +198,7 @@ func (c *change) agrees(s queue.Settings, x extras) bool {
 		}
 	}
 	for name, value := range c.attributes {
-		if x.attribute(name) != value {
+		if name == attrVisibility && x.Attributes[name] != value || name != attrVisibility && x.attribute(name) != value {
 			return false
 		}
 	}
@@ -196,6 +213,9 @@ func configured(name string, s queue.Settings, x extras) map[string]string {
 	}
 	maps.Copy(attributes, x.Attributes)
 	attributes[attrVisibility], attributes[attrDelay] = seconds(s.Group[queue.ConfigVisibility]), seconds(s.Topic[queue.ConfigDelay])
+	if x.hidesNothing(s.Group[queue.ConfigVisibility]) {
+		attributes[attrVisibility] = "0"
+	}
 	if strings.Contains(s.Topic[queue.ConfigCleanupPolicy], "delete") && s.Topic[queue.ConfigRetention] != "-1" {
 		attributes[attrRetention] = seconds(s.Topic[queue.ConfigRetention])
 	} else {
@@ -224,6 +244,6 @@ func knownAttribute(name string) bool {
 	_, isNumber := numbers[name]
 	return isNumber || slices.Contains([]string{
 		attrAll, attrARN, attrCreated, attrLastModified, attrVisible, attrNotVisible, attrDelayed, attrRedrive, attrRedriveAllow, attrSSE,
-		attrFifo, attrContentBased, attrScope, attrThroughput, "Policy", "KmsMasterKeyId", "KmsDataKeyReusePeriodSeconds",
+		attrFifo, attrContentBased, attrScope, attrThroughput, "Policy", "KmsMasterKeyId", attrKeyReuse,
 	}, name)
 }

@@ -31,7 +31,7 @@ func refusal(err error) *wire.Error {
 		return wire.UnsupportedOperation.With("%v: call CreateQueue to add it", unread)
 	}
 	if errors.Is(err, queue.ErrBusy) {
-		return wire.RequestThrottled.With("Too many requests wait for messages on this node.")
+		return wire.RequestThrottled.With("This node is at a limit: %v. Spread the workers over more nodes.", err)
 	}
 	var code *kerr.Error
 	errors.As(err, &code)

@@ -44,7 +44,16 @@ func (x *extras) attribute(name string) string {
 	if n, ok := numbers[name]; ok {
 		return cmp.Or(x.Attributes[name], strconv.Itoa(n.initial))
 	}
+	if name == attrSSE {
+		return cmp.Or(x.Attributes[name], "false")
+	}
 	return cmp.Or(x.Attributes[name], fifoChoices()[name][0])
+}
+
+// hidesNothing says whether the visibility timeout of a queue is 0. lock is the config of its group,
+// which other tools may have changed since.
+func (x *extras) hidesNothing(lock string) bool {
+	return x.Attributes[attrVisibility] == "0" && lock == "1000"
 }
 
 // number returns the value of an attribute that is a number.

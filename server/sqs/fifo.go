@@ -62,6 +62,15 @@ func (c *change) setFifo(name, value string) *wire.Error {
 	return nil
 }
 
+// checkThroughput refuses a change after which the queue has a pair of attributes that SQS forbids.
+func (x *extras) checkThroughput(c change) *wire.Error {
+	changed := c.attributes[attrScope] != "" || c.attributes[attrThroughput] != ""
+	if changed && x.attribute(attrThroughput) == "perMessageGroupId" && x.attribute(attrScope) != scopeGroup {
+		return wire.InvalidAttributeValue.With("%s perMessageGroupId needs %s %s.", attrThroughput, attrScope, scopeGroup)
+	}
+	return nil
+}
+
 // worksAsFifo says whether a queue has the configs of a FIFO queue. Other programs can create one
 // without them, whatever its name.
 func worksAsFifo(s queue.Settings) bool {

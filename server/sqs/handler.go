@@ -57,9 +57,12 @@ type Config struct {
 	MayDescribe func(caller access.Caller, action, queue string) bool
 	// Strangers gets a line for each request without a valid signature. May be nil.
 	Strangers *access.Audit
-	Limits    Limits
-	Logger    *slog.Logger
-	Now       func() time.Time
+	// DiskEncrypted says that the operator has encrypted the disks. Only then queues can have
+	// SqsManagedSseEnabled.
+	DiskEncrypted bool
+	Limits        Limits
+	Logger        *slog.Logger
+	Now           func() time.Time
 }
 
 // Topic is the topic of a queue.
@@ -69,6 +72,7 @@ type Topic struct {
 	Delays bool // messages that do not ask for a delay get one
 	// Content says that messages without an id repeat each other if their bodies are the same.
 	Content bool
+	Lock    string // share.record.lock.duration.ms of the queue's group; empty: the default
 }
 
 // Key is an access key.
@@ -244,11 +248,12 @@ func isForeign(r *http.Request) bool {
 
 // topic is the topic of a queue with its extras.
 type topic struct {
-	id      [16]byte
-	delays  bool
-	fifo    bool
-	content bool // see Topic.Content
-	extras  extras
+	id           [16]byte
+	delays       bool
+	fifo         bool
+	content      bool // see Topic.Content
+	hidesNothing bool // the visibility timeout is 0
+	extras       extras
 }
 
 // anyTopic finds the topic of a queue, whatever the rights of the caller are.
@@ -257,7 +262,9 @@ func (h *Handler) anyTopic(ctx context.Context, name string) (topic, bool) {
 	if !ok {
 		return topic{}, false
 	}
-	return topic{id: t.ID, delays: t.Delays, fifo: IsFifo(name), content: t.Content, extras: t.Extras.extras}, true
+	return topic{
+		id: t.ID, delays: t.Delays, fifo: IsFifo(name), content: t.Content, hidesNothing: t.Extras.hidesNothing(t.Lock), extras: t.Extras.extras,
+	}, true
 }
 
 // introduce explains this port to people who open it with a browser or curl.

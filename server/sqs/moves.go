@@ -45,7 +45,7 @@ const (
 
 // current returns the move as it is now: one that is not reported any more has failed.
 func (m move) current(now time.Time) move {
-	if m.active() && now.UnixMilli()-m.Updated > moveSilent.Milliseconds() {
+	if m.active() && now.Sub(time.UnixMilli(m.Updated)).Abs() > moveSilent { // the clock may have been set back
 		m.Status, m.Failures = moveFailed, "The node that moved the messages has stopped. Start another task for those that are left."
 	}
 	return m

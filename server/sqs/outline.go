@@ -39,7 +39,7 @@ func (c *call) outline(ctx context.Context, name string, denied error) (map[stri
 	if !ok {
 		return nil, &queue.NotFoundError{Queue: name}
 	}
-	attributes := map[string]string{attrARN: arnPrefix + name, attrSSE: "false", attrMaxSize: t.extras.attribute(attrMaxSize)}
+	attributes := map[string]string{attrARN: arnPrefix + name, attrSSE: t.extras.attribute(attrSSE), attrMaxSize: t.extras.attribute(attrMaxSize)}
 	if t.fifo {
 		attributes[attrFifo], attributes[attrContentBased] = "true", strconv.FormatBool(t.content)
 		for name := range fifoChoices() {

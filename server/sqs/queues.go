@@ -21,7 +21,7 @@ func (c *call) createQueue(ctx context.Context, r *wire.CreateQueueRequest) (any
 	if refused := checkNewName(r.QueueName, r.Attributes[attrFifo]); refused != nil {
 		return nil, refused
 	}
-	wanted, refused := changeOf(r.QueueName, r.Attributes)
+	wanted, refused := c.changeOf(r.QueueName, r.Attributes)
 	if refused != nil {
 		return nil, refused
 	}
@@ -80,6 +80,9 @@ func (c *call) create(ctx context.Context, r *wire.CreateQueueRequest, wanted ch
 	}
 	var x extras
 	x.set(wanted.attributes, c.now())
+	if refused := x.checkThroughput(wanted); refused != nil {
+		return refused
+	}
 	if refused := x.tag(r.Tags); refused != nil {
 		return refused
 	}
@@ -142,7 +145,7 @@ func (c *call) purgeQueue(ctx context.Context, r *wire.PurgeQueueRequest) (any, 
 
 func (c *call) setQueueAttributes(ctx context.Context, r *wire.SetQueueAttributesRequest) (any, error) {
 	name := queueName(r.QueueUrl)
-	wanted, refused := changeOf(name, r.Attributes)
+	wanted, refused := c.changeOf(name, r.Attributes)
 	if refused != nil {
 		return nil, refused
 	}
@@ -151,7 +154,7 @@ func (c *call) setQueueAttributes(ctx context.Context, r *wire.SetQueueAttribute
 	}
 	return nil, c.changeExtras(ctx, name, wanted.Settings, func(x *extras) *wire.Error {
 		x.set(wanted.attributes, c.now())
-		return nil
+		return x.checkThroughput(wanted)
 	})
 }
 
@@ -189,6 +192,9 @@ func (c *call) getQueueAttributes(ctx context.Context, r *wire.GetQueueAttribute
 	}
 	if attributes == nil {
 		attributes = configured(name, current, parseExtras(current.Topic[ConfigExtras]))
+	}
+	if !c.config.DiskEncrypted {
+		attributes[attrSSE] = "false" // whatever was true when the attribute was set
 	}
 	all := slices.Contains(r.AttributeNames, attrAll)
 	if all || slices.ContainsFunc(r.AttributeNames, func(name string) bool { return strings.HasPrefix(name, "Approximate") }) {

@@ -8,6 +8,9 @@ import (
 	"strconv"
 	"time"
 
+	"github.com/twmb/franz-go/pkg/kgo"
+
+	"balsa/internal/deadletter"
 	"balsa/protocol/queue"
 	"balsa/server/sqs/wire"
 )
@@ -20,6 +23,9 @@ func (c *call) receiveMessage(ctx context.Context, r *wire.ReceiveMessageRequest
 		return nil, noQueue(name)
 	}
 	most, wait, visibility := 1, t.extras.number(attrWait), -1
+	if t.hidesNothing {
+		visibility = 0
+	}
 	for _, n := range []struct {
 		name        string
 		given       *int
@@ -75,7 +81,7 @@ func (c *call) receive(ctx context.Context, name string, o queue.ReceiveOptions)
 	if o.Wait > 0 {
 		if c.waiting.Add(1) > int64(c.config.Limits.Waiting) {
 			c.waiting.Add(-1)
-			return nil, wire.RequestThrottled.With("Too many requests wait for messages on this node.")
+			return nil, wire.RequestThrottled.With("This node is at its limit of %d calls that wait for messages. Spread the workers over more nodes.", c.config.Limits.Waiting)
 		}
 		defer c.waiting.Add(-1)
 	}
@@ -98,10 +104,10 @@ func (c *call) receive(ctx context.Context, name string, o queue.ReceiveOptions)
 
 // messageOf returns a received message with the attributes that the client wants.
 func (c *call) messageOf(ctx context.Context, m *queue.Message, r *wire.ReceiveMessageRequest) wire.Message {
-	from, _ := c.anyTopic(ctx, m.Topic)
+	origin := c.originOf(ctx, m)
 	body, encoded := bodyOf(m.Record)
 	answer := wire.Message{
-		MessageId: messageID(from.id, m.Partition, m.Offset), ReceiptHandle: m.Receipt.String(), Body: body, MD5OfBody: wire.MD5OfBody(body),
+		MessageId: messageID(origin.Topic, origin.Partition, origin.Offset), ReceiptHandle: m.Receipt.String(), Body: body, MD5OfBody: wire.MD5OfBody(body),
 		MessageAttributes: attributesOf(m.Record, r.MessageAttributeNames),
 	}
 	if encoded {
@@ -112,17 +118,39 @@ func (c *call) messageOf(ctx context.Context, m *queue.Message, r *wire.ReceiveM
 	}
 	answer.MD5OfMessageAttributes = wire.MD5OfAttributes(answer.MessageAttributes)
 	wanted := slices.Concat(r.AttributeNames, r.MessageSystemAttributeNames)
-	answer.Attributes = c.systemAttributes(m)
+	answer.Attributes = c.systemAttributes(m, origin.Sent)
 	if !slices.Contains(wanted, attrAll) {
 		maps.DeleteFunc(answer.Attributes, func(name, _ string) bool { return !slices.Contains(wanted, name) })
 	}
 	return answer
 }
 
+// originOf returns where and when a message was first stored. As in SQS, a dead letter keeps the id
+// of its message, and outside FIFO queues also its time.
+func (c *call) originOf(ctx context.Context, m *queue.Message) deadletter.Origin {
+	own := deadletter.Origin{Topic: deadletter.NameID(m.Topic), Partition: m.Partition, Offset: m.Offset, Sent: m.Timestamp.UnixMilli()}
+	if from, ok := c.anyTopic(ctx, m.Topic); ok {
+		own.Topic = from.id
+	}
+	i := slices.IndexFunc(m.Headers, func(h kgo.RecordHeader) bool { return h.Key == deadletter.OriginHeader })
+	if i < 0 || queue.ParseDeadLetter(m.Record).Topic == "" {
+		return own
+	}
+	first, ok := deadletter.ParseOrigin(string(m.Headers[i].Value))
+	if !ok {
+		return own
+	}
+	if IsFifo(m.Topic) {
+		first.Sent = own.Sent
+	}
+	return first
+}
+
 // systemAttributes returns all of a message's system attributes, such as SentTimestamp.
-func (c *call) systemAttributes(m *queue.Message) map[string]string {
+func (c *call) systemAttributes(m *queue.Message, sent int64) map[string]string {
 	attributes := map[string]string{
-		"SentTimestamp":           strconv.FormatInt(m.Timestamp.UnixMilli(), 10),
+		"SentTimestamp":           strconv.FormatInt(sent, 10),
+		"SenderId":                account, // records do not name their senders
 		"ApproximateReceiveCount": strconv.Itoa(m.Deliveries),
 	}
 	first := m.FirstReceived

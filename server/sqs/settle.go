@@ -91,6 +91,10 @@ func (c *call) settleBatch(ctx context.Context, url string, decisions []decision
 	}
 	results, err := c.settle(ctx, url, decisions)
 	for i, refused := range results {
+		if refused != nil && refused.Is(wire.MessageNotInflight) {
+			// Libraries pass over this code. After any other, gocloud.dev ends its subscription.
+			refused = wire.ReceiptHandleIsInvalid.With("%s", refused.Message)
+		}
 		if refused != nil {
 			failed = append(failed, failure(ids[i], refused))
 			continue

@@ -92,7 +92,7 @@ func (a MessageAttributeValue) check(name string) *Error {
 	case !IsText(a.StringValue):
 		return InvalidMessageContents.With("Message (user) attribute '%s': %s", name, InvalidMessageContents.Message)
 	}
-	if _, err := strconv.ParseFloat(a.StringValue, 64); kind == "Number" && err != nil {
+	if _, err := strconv.ParseFloat(a.StringValue, 64); kind == "Number" && (err != nil || strings.Trim(a.StringValue, "0123456789+-.eE") != "") { // ParseFloat also takes NaN, Inf and 0x1p4
 		return InvalidParameterValue.With("Can't cast the value of message (user) attribute '%s' to a number.", name)
 	}
 	return nil
