@@ -25,7 +25,7 @@ for target in "${targets[@]}"; do
 	name=balsa-$VERSION-$os-$arch
 	deploy/install.sh "$work/balsa-$os-$arch" "$work/$name" bin/balsa
 	gzip -9n "$work/$name/share/man/man1/balsa.1"
-	cp -r --parents README.md CONTRIBUTING.md docs deploy/monitoring "$work/$name" # the manual, with the files that it links to
+	deploy/manual.sh "$work/$name"
 	cp -r "$work/licences" "$work/$name"
 	find "$work/$name" -exec touch -d "@$SOURCE_DATE_EPOCH" {} + # nfpm keeps the times of files
 	pack "$dist/$name.tar.gz" "$work" "$name"

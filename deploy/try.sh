@@ -39,6 +39,40 @@ work_off() {
 	[ "$(balsa queue receive jobs --format %v --ack)" = 'resize cat.png' ] || fail "not the message that was sent"
 }
 
+# A server that does not start again must not leave the package half installed. systemctl is a stand-in.
+fail_to_restart() {
+	mkdir -p /run/systemd/system
+	mv /usr/bin/systemctl /tmp/systemctl
+	ln -s false /usr/bin/systemctl
+	$1 2>&1 | tee /tmp/upgraded || fail "a failed restart fails the upgrade"
+	grep -q 'did not start again' /tmp/upgraded || fail "nothing says that the server is down"
+	mv /tmp/systemctl /usr/bin/systemctl
+	rmdir /run/systemd/system
+}
+
+# The way into a secure server, as docs/install.md tells it.
+log_in() {
+	local as_balsa=(setpriv --reuid balsa --regid balsa --clear-groups env HOME=/var/lib/balsa) # sudo -Hu balsa
+	echo 'secure: true' >>/etc/balsa/balsa.conf
+	"${as_balsa[@]}" balsa server --config /etc/balsa/balsa.conf >/tmp/server.log 2>&1 &
+	server=$!
+	for _ in $(seq 150); do [ -e /var/lib/balsa/.config/balsa/default.yaml ] || sleep 0.2; done
+	! balsa topic list 2>/dev/null || fail "a secure server needs no login"
+	"${as_balsa[@]}" balsa user create alice >/dev/null
+	install -D -m 600 /var/lib/balsa/.config/balsa/default.yaml ~/.config/balsa/default.yaml
+	expect $'one\ntwo'
+	halt
+	rm -r ~/.config/balsa
+}
+
+# The manual tells its stories with three nodes on one machine.
+three_nodes() {
+	local bootstrap
+	bootstrap=$(balsa-cluster up --secure)
+	balsa topic create orders --replicas 3 --brokers "${bootstrap#*=}"
+	balsa-cluster wipe
+}
+
 # upgrade_and_remove INSTALL REMOVE [PURGE]: commands of the package manager.
 upgrade_and_remove() {
 	[[ $(getent passwd balsa) == *nologin ]] || fail "the user balsa can log in"
@@ -47,13 +81,14 @@ upgrade_and_remove() {
 	produce one
 	echo 'rack: kept' >>/etc/balsa/balsa.conf
 	halt
-	$1
+	fail_to_restart "$1"
 	grep -q kept /etc/balsa/balsa.conf || fail "an upgrade replaced the settings"
 	serve_unit
 	produce two
 	expect $'one\ntwo'
 	work_off
 	halt
+	log_in
 	$2 | tee /tmp/removed
 	grep -q 'data stays in /var/lib/balsa' /tmp/removed || fail "nothing says where the data is"
 	[ ! -e /usr/bin/balsa ] && [ ! -e /usr/lib/systemd/system/balsa.service ] || fail "files are left"
@@ -65,6 +100,7 @@ try_deb() {
 	package=$(echo $dist/balsa_*_"$(dpkg --print-architecture)".deb)
 	mkdir -p /var/lib/balsa # as if a disk were mounted there
 	dpkg -i "$package"
+	three_nodes
 	upgrade_and_remove "dpkg -i $package" "dpkg -r balsa"
 	[ -f /etc/balsa/balsa.conf ] || fail "removal deleted the settings"
 	dpkg -P balsa

@@ -13,8 +13,8 @@
 # With --secure, clients need TLS and a user. Commands of balsa connect as the user admin: `up` keeps its password in the
 # profile cluster-P, and `wipe` deletes it.
 # If the directory has a cluster already, `up` starts it again with the nodes, ports and flags that it had. The binary
-# is bin/balsa, which is built if it is missing, or the one that BALSA_BINARY names. The script ends only processes that
-# it has started, and checks before that the recorded pid is still the node.
+# is the one that BALSA_BINARY names, or the balsa that was installed with this script. In a checkout it is built if it
+# is missing. The script ends only processes that it has started, and checks first that the pid is still the node's.
 set -euo pipefail
 
 root=$(cd "$(dirname "${BASH_SOURCE[0]}")/.." && pwd)
@@ -260,6 +260,7 @@ stop_all() {
 
 build() {
 	if [ ! -x "$binary" ]; then
+		[ -f "$root/go.mod" ] || die "there is no $binary; name a balsa with BALSA_BINARY"
 		note "building $binary"
 		make -C "$root" --no-print-directory build >&2
 	fi

@@ -11,6 +11,7 @@ description: |
 
 contents:
 - {src: dist/work/linux/bin/balsa, dst: /usr/bin/balsa}
+- {src: dist/work/linux/bin/balsa-cluster, dst: /usr/bin/balsa-cluster}
 - {src: dist/work/linux/share/man, dst: /usr/share/man, type: tree}
 - {src: dist/work/linux/share/bash-completion, dst: /usr/share/bash-completion, type: tree}
 - {src: dist/work/linux/share/fish, dst: /usr/share/fish, type: tree}
@@ -20,6 +21,7 @@ contents:
 - {src: dist/work/linux/README.md, dst: /usr/share/doc/balsa/README.md}
 - {src: dist/work/linux/CONTRIBUTING.md, dst: /usr/share/doc/balsa/CONTRIBUTING.md}
 - {src: dist/work/linux/docs, dst: /usr/share/doc/balsa/docs, type: tree}
+- {src: dist/work/linux/examples, dst: /usr/share/doc/balsa/examples, type: tree}
 - {src: dist/work/linux/deploy, dst: /usr/share/doc/balsa/deploy, type: tree}
 - {src: deploy/linux/balsa.service, dst: /usr/lib/systemd/system/balsa.service}
 # Kept on an upgrade if it was changed.

@@ -1,5 +1,5 @@
-// Package deploy tests the files in the folder deploy: the systemd unit, and the Helm chart as helm
-// renders it. The tests of the chart need helm:
+// Package deploy tests the files in the folder deploy: the systemd unit, the manual of the packages,
+// and the Helm chart as helm renders it. The tests of the chart need helm:
 //
 //	make chart
 package deploy
