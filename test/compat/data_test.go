@@ -28,19 +28,21 @@ type upgrade struct {
 }
 
 // The nodes are upgraded one by one while the others serve. All stored data is still there, and
-// open transactions and received messages can be finished.
+// open transactions and received messages can be finished. One node is killed instead of stopped.
 func TestData(t *testing.T) {
 	binary := current(t)
 	forEachRelease(t, func(t *testing.T, r release) {
 		u := &upgrade{fixture.New(t, fixture.Options{Name: "compat"}), r, binary}
-		u.Use("", harness.Options{Nodes: 3, Binary: r.binary, Flags: []string{"--log-level", "warn"}})
+		u.Use("", harness.Options{Nodes: 3, Binary: r.binary, SQS: !r.first(t), Flags: []string{"--log-level", "warn"}})
 		topics, queue, transactions := newTopics(u), newQueue(u), newTransactions(u)
+		var later []interface{ goOn(*upgrade) }
+		if !r.first(t) {
+			later = append(later, newRouting(u), newSQSQueues(u))
+		}
 		before := u.look()
 
 		for i, node := range u.Cluster.Nodes {
-			u.Must(node.Stop(patience))
-			node.Argv[0] = binary
-			u.Must(u.Cluster.Restore(u.Within(patience), node))
+			replace(u.Fixture, node, binary)
 			// Groups are missing from lists until they have their next coordinator.
 			u.Eventually("all stored data after the upgrade of "+node.Name, patience, func(context.Context) error {
 				return missing(before, u.look())
@@ -50,7 +52,23 @@ func TestData(t *testing.T) {
 		topics.goOn(u)
 		queue.goOn(u)
 		transactions.goOn(u)
+		for _, data := range later {
+			data.goOn(u)
+		}
 	})
+}
+
+// replace starts a node again with another binary. Node 2 is killed, so that binary has to recover
+// the files of the other.
+func replace(f *fixture.Fixture, node *harness.Node, binary string) {
+	f.Helper()
+	if node.ID == 2 {
+		f.Must(node.Kill())
+	} else {
+		f.Must(node.Stop(patience))
+	}
+	node.Argv[0] = binary
+	f.Must(f.Cluster.Restore(f.Within(patience), node))
 }
 
 // addUser creates a user through an upgraded node. That brings records which the first release

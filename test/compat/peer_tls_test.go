@@ -37,7 +37,11 @@ func TestPeerTLS(t *testing.T) {
 
 		released := map[int32][]string{}
 		certificates := issue(f)
-		for _, mode := range []string{"optional", "required", "optional", "off"} {
+		modes := []string{"optional", "required"}
+		if r.first(t) { // no released node takes part in the way back, so once is enough
+			modes = append(modes, "optional", "off")
+		}
+		for _, mode := range modes {
 			for _, node := range f.Cluster.Nodes {
 				if released[node.ID] == nil {
 					released[node.ID] = node.Argv[1:]

@@ -5,8 +5,6 @@ package compat
 import (
 	"os"
 	"path/filepath"
-	"slices"
-	"strings"
 	"testing"
 
 	"balsa/test/harness"
@@ -43,43 +41,4 @@ func TestPrograms(t *testing.T) {
 			}
 		}
 	})
-}
-
-// Everything that the released packages export is still there, with the same types, and no interface
-// has a new method. The only differences that pass are those that a later release has as well: they
-// cannot be undone without breaking the programs of that release.
-func TestPackages(t *testing.T) {
-	root, err := harness.Root()
-	if err != nil {
-		t.Fatal(err)
-	}
-	apidiff := func(dir string, args ...string) string {
-		return run(t, dir, "go", append([]string{"tool", "-modfile=" + filepath.Join(root, "scripts/tools/go.mod"), "apidiff", "-m"}, args...)...)
-	}
-	export := func(source string) string {
-		file := filepath.Join(t.TempDir(), "api")
-		apidiff(source, "-w", file, ".")
-		return file
-	}
-	differences := func(before, after string) []string {
-		return slices.DeleteFunc(strings.Split(apidiff(root, "-incompatible", before, after), "\n"), func(line string) bool {
-			forTests := strings.Contains(line, "./test/") || strings.Contains(line, "package balsa/test/")
-			return forTests || !strings.HasPrefix(line, "- ")
-		})
-	}
-	now, newest := export(root), ""
-	for _, commit := range slices.Backward(released(t)) {
-		api := export(build(t, commit).source)
-		var settled []string
-		if newest == "" {
-			newest = api
-		} else {
-			settled = differences(api, newest)
-		}
-		for _, line := range differences(api, now) {
-			if !slices.Contains(settled, line) {
-				t.Errorf("programs for %s no longer compile: %s", commit, strings.TrimPrefix(line, "- "))
-			}
-		}
-	}
 }

@@ -16,8 +16,8 @@ import (
 )
 
 // TestRollingUpgrade upgrades a cluster of the newest release node by node, as docs/operations.md
-// describes it, while clients write and a consumer group reads. No acknowledged record is lost. The
-// clients are franz-go's, and their own retries are all that they need.
+// describes it, except that one node is killed. Meanwhile clients write, also in transactions, a
+// consumer group reads, and workers empty a queue. No acknowledged record is lost.
 func TestRollingUpgrade(t *testing.T) {
 	const topic, partitions = "upgrade", 12
 	releases := released(t)
@@ -31,15 +31,24 @@ func TestRollingUpgrade(t *testing.T) {
 	})
 	f.Must(err)
 	f.Cleanup(load.Close)
+	u := &upgrade{f, old, binary}
+	transfers, jobs := startTransfers(f), startJobs(u)
+	workGoesOn := func() {
+		for _, l := range append(jobs.workers, jobs.sender, transfers.loop) {
+			l.goesOn(f)
+		}
+	}
 
+	workGoesOn()
 	for _, node := range f.Cluster.Nodes {
-		f.Must(node.Stop(patience))
-		node.Argv[0] = binary
-		f.Must(f.Cluster.Restore(f.Within(patience), node))
+		replace(f, node, binary)
 		run(t, "", binary, "cluster", "status", "--wait", patience.String(), "--nodes", "3", "--brokers", node.Address)
 		_, err := load.Wait(f.Within(patience), load.Fault()) // every partition takes writes
 		f.Must(err)
+		workGoesOn()
 	}
+	transfers.check(u)
+	jobs.check(u)
 	f.Must(load.Stop(f.Within(patience)))
 	checker, stored := load.Checker(), map[place]bool{}
 	f.Must(f.Read(f.Within(patience), topic, func(r *kgo.Record) {
