@@ -56,7 +56,7 @@ func (c *cost) ofList(value []byte) time.Duration {
 	if !mayBeList(value) {
 		return 0
 	}
-	elements := time.Duration(bytes.Count(value, []byte{','}) + 1)
+	elements := bytes.Count(value, []byte{','}) + 1
 	each := conditionCost + c.fixed + hardNumberCost*time.Duration(c.numbers)
-	return elements*each + (c.perByte+listCost)*time.Duration(len(value))
+	return each*time.Duration(elements) + (c.perByte+listCost)*time.Duration(len(value))
 }
