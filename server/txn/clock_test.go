@@ -25,3 +25,15 @@ func TestTimeoutIsMonotonic(t *testing.T) {
 		t.Errorf("the deadline %v is a wall time", at)
 	}
 }
+
+func TestTimeoutAfterTheClockWasSetForward(t *testing.T) {
+	for step, want := range map[time.Duration]string{59 * time.Second: "Ongoing", time.Minute: "PrepareAbort"} {
+		h, _ := begun(t)
+		h.state.transactions["tx"].StartTime -= step.Milliseconds() // the timer knows nothing of the step
+		h.leader.expireByDate(h.now)
+		h.advance(0)
+		if got := h.status("tx"); got != want {
+			t.Errorf("status %s after a step of %v, want %s", got, step, want)
+		}
+	}
+}

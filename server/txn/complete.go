@@ -32,6 +32,17 @@ func (l *Leader) timeout(t *stored, now time.Time) time.Time {
 	return timers.Deadline(now, time.UnixMilli(t.StartTime).Add(period), period)
 }
 
+// expireByDate makes transactions due whose timeout has passed by the system clock, which was set
+// forward. Kafka aborts them, too, and so would the next leader of this shard. Timers alone would
+// also miss the time for which the machine was suspended.
+func (l *Leader) expireByDate(now time.Time) {
+	for id, a := range l.active {
+		if t := l.state.transactions[id]; t != nil && t.Status == Ongoing && !l.timeout(t, now).After(now) {
+			l.timers.Schedule(&a.deadline, now)
+		}
+	}
+}
+
 // due handles the deadline of an active transaction.
 func (l *Leader) due(a *active, now time.Time) {
 	t := l.state.transactions[a.id]

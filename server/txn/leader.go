@@ -65,6 +65,7 @@ type Leader struct {
 	completions []Completion
 	timers      timers.Heap
 	cleanup     timers.Timer
+	steps       timers.Steps
 	closed      bool
 }
 
@@ -89,6 +90,7 @@ func NewLeader(env Environment, state *State, epoch int32, now time.Time) *Leade
 			l.proceed(l.activate(id), now)
 		}
 	}
+	l.steps.Next(now)
 	l.cleanup.Fire = l.expireIDs
 	l.timers.Schedule(&l.cleanup, now.Add(env.Config.IDExpirationCheck))
 	return l
@@ -134,7 +136,12 @@ func (l *Leader) NextDeadline() time.Time {
 
 // Expire aborts transactions that timed out, answers requests that have waited for Config.MaxWait,
 // and deletes expired transactional ids.
-func (l *Leader) Expire(now time.Time) { l.timers.Expire(now) }
+func (l *Leader) Expire(now time.Time) {
+	if l.steps.Next(now) > 0 {
+		l.expireByDate(now)
+	}
+	l.timers.Expire(now)
+}
 
 // Close answers all waiting requests with err. The Leader must not be used afterwards, but the host
 // may still call Write.Done.
