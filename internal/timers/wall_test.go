@@ -14,7 +14,7 @@ func TestWallTimes(t *testing.T) {
 	} {
 		wall := now.Round(0).Add(c.ahead)
 		at := Deadline(now, wall, time.Minute)
-		if at.Sub(now) != c.deadline || at == at.Round(0) { //nolint:staticcheck // == sees the monotonic reading
+		if at.Sub(now) != c.deadline || at == at.Round(0) { // == sees the monotonic reading
 			t.Errorf("an end in %v gives the deadline %v, want one in %v with a monotonic reading", c.ahead, at, c.deadline)
 		}
 		if got := Toward(now, wall); got != c.sleep {

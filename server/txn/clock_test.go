@@ -21,7 +21,7 @@ func TestTimeoutIsMonotonic(t *testing.T) {
 	h, _ := begun(t)
 	h.now = time.Now()
 	h.lead()
-	if at := h.leader.NextDeadline(); at == at.Round(0) { //nolint:staticcheck // == sees the monotonic reading
+	if at := h.leader.NextDeadline(); at == at.Round(0) { // == sees the monotonic reading
 		t.Errorf("the deadline %v is a wall time", at)
 	}
 }
