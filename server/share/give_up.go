@@ -55,7 +55,7 @@ func (l *Leader) DeadLettersWritten(runs []Run) Change {
 func (l *Leader) ExpireBelow(to Offset, policy Policy, spared ...Record) Change {
 	d := decision{Leader: l}
 	var expired []Run
-	l.overdue = nil
+	l.overdue.ranges = nil
 	for r := range l.p.Runs(l.p.start) {
 		if r.First >= to || len(expired) >= MaxChangeRuns {
 			break
@@ -78,10 +78,10 @@ func (l *Leader) ExpireBelow(to Offset, policy Policy, spared ...Record) Change 
 // addOverdue notes the records of an acquired run as overdue, except spared ones.
 func (l *Leader) addOverdue(r Run, spared []Record) {
 	for _, part := range appendWithout(nil, r, spared) {
-		if n := len(l.overdue); n > 0 && l.overdue[n-1].Last+1 == part.First {
-			l.overdue[n-1].Last = part.Last
+		if n := len(l.overdue.ranges); n > 0 && l.overdue.ranges[n-1].Last+1 == part.First {
+			l.overdue.ranges[n-1].Last = part.Last
 		} else {
-			l.overdue = append(l.overdue, Range{part.First, part.Last})
+			l.overdue.ranges = append(l.overdue.ranges, Range{part.First, part.Last})
 		}
 	}
 }
@@ -89,8 +89,8 @@ func (l *Leader) addOverdue(r Run, spared []Record) {
 // setReleased is set for a run that a member no longer holds. It gives up the overdue records of an
 // Available run. Otherwise a record that always fails could be in flight at each ExpireBelow.
 func (d *decision) setReleased(r Run, policy Policy) {
-	i, _ := slices.BinarySearchFunc(d.overdue, r.First, func(o Range, first Offset) int { return cmp.Compare(o.Last, first) })
-	for _, o := range d.overdue[i:] {
+	i, _ := slices.BinarySearchFunc(d.overdue.ranges, r.First, func(o Range, first Offset) int { return cmp.Compare(o.Last, first) })
+	for _, o := range d.overdue.ranges[i:] {
 		if r.State != Available || o.First > r.Last {
 			break
 		}

@@ -5,13 +5,18 @@ package share
 type Leader struct {
 	p       *Partition
 	index   *index
-	overdue []Range // ascending; see ExpireBelow
+	overdue *overdue // a pointer keeps Leader comparable
+}
+
+// overdue lists the acquired records that have expired; see ExpireBelow.
+type overdue struct {
+	ranges []Range // ascending
 }
 
 // NewLeader starts from a Clone of the replicated Partition. It takes time proportional to the
 // number of runs.
 func NewLeader(p *Partition) *Leader {
-	l := &Leader{p: p.Clone()}
+	l := &Leader{p: p.Clone(), overdue: &overdue{}}
 	l.index = newIndex(l.p)
 	l.p.index = l.index
 	return l
@@ -138,7 +143,7 @@ func (d *decision) learnHole(first, last Offset) {
 // SetStart resets the window for an administrator (AlterShareGroupOffsets).
 func (l *Leader) SetStart(to Offset) Change {
 	c := Change{Reset: true, Start: to}
-	l.overdue = nil
+	l.overdue.ranges = nil
 	l.p.Apply(c)
 	return c
 }
