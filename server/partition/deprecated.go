@@ -73,7 +73,7 @@ func (p *Partition) ShareAcquire(a delivery.AcquireArgs) (*delivery.Delivery, er
 // withShareChange gives a delivery's decision its former name. d may be nil.
 func withShareChange(d *delivery.Delivery) *delivery.Delivery {
 	if d != nil {
-		d.ShareChange = d.Decision //nolint:staticcheck // for the callers of the deprecated methods
+		d.ShareChange = d.Decision
 	}
 	return d
 }

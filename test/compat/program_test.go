@@ -18,6 +18,10 @@ func TestPrograms(t *testing.T) {
 		t.Fatal(err)
 	}
 	forEachRelease(t, func(t *testing.T, r release) {
+		tags := "-tags="
+		if r.first(t) {
+			tags += "first"
+		}
 		for name, source := range map[string]string{"released": r.source, "now": root} {
 			dir := t.TempDir()
 			if err := os.CopyFS(dir, os.DirFS("testdata/program")); err != nil {
@@ -36,7 +40,7 @@ func TestPrograms(t *testing.T) {
 				t.Fatal(err)
 			}
 			run(t, dir, "go", "mod", "edit", "-replace", "balsa="+source)
-			if out := run(t, dir, "env", "CGO_ENABLED=0", "go", "run", "-trimpath", "-mod=mod", "."); out != "hello from a program\n" {
+			if out := run(t, dir, "env", "CGO_ENABLED=0", "go", "run", "-trimpath", "-mod=mod", tags, "."); out != "hello from a program\n" {
 				t.Errorf("%s: the program printed %q", name, out)
 			}
 		}

@@ -19,7 +19,6 @@ var (
 	_ = partition.ShareAcknowledge{Group: "", Member: "", Acks: []share.Ack(nil), Lock: time.Duration(0), Delay: time.Duration(0), Keep: false}
 	_ = partition.ShareRecords{Records: []byte(nil), Acquired: []share.Acquisition(nil)}
 	_ = partition.ShareState{Start: 0, Epoch: 0, Lag: 0, InFlight: 0, Delayed: 0, DeadLettering: 0, Decided: []share.Range(nil)}
-	_ = func(a *partition.ShareAcquiring) *partition.ShareChange { return &a.ShareChange }
 
 	_ interface {
 		ShareAcquire(partition.ShareAcquire) (*partition.ShareAcquiring, error)

@@ -1,0 +1,8 @@
+//go:build first
+
+package main
+
+import "balsa/server/partition"
+
+// The first release has this field, and 3542b3b lacks it.
+var _ = func(a *partition.ShareAcquiring) *partition.ShareChange { return &a.ShareChange }
