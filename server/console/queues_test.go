@@ -86,3 +86,22 @@ func TestDeadLetters(t *testing.T) {
 		t.Errorf("after a purge: %s", page)
 	}
 }
+
+// TestLimitInFlight: the page of a queue says why its workers get no more messages.
+func TestLimitInFlight(t *testing.T) {
+	b := start(t, nil)
+	if _, err := b.cluster.Queues.Create(t.Context(), queue.Spec{Name: "q", MaxInFlight: 100}); err != nil {
+		t.Fatal(err)
+	}
+	b.produce("q", numbered(101)...)
+	const note = "At the limit in flight"
+	if strings.Contains(b.get("/queues/q"), note) {
+		t.Error("a queue without workers is at its limit")
+	}
+	if messages, err := b.cluster.Queues.Receive(t.Context(), "q", queue.ReceiveOptions{Max: 100, Wait: 10 * time.Second}); len(messages) != 100 {
+		t.Fatal(len(messages), err)
+	}
+	if page := b.get("/queues/q"); !strings.Contains(page, note) {
+		t.Errorf("the page lacks the limit: %.3000s", page)
+	}
+}
