@@ -1,0 +1,120 @@
+#!/usr/bin/env bash
+# Runs the shop on a server of its own, kills each program at its worst moment, starts it again, and
+# checks the exact results. `check.sh lint` runs the linter and the type checker for Python instead.
+set -euo pipefail
+here=$(cd "$(dirname "${BASH_SOURCE[0]}")" && pwd)
+
+# environment NAME: installs python/NAME.txt into a virtual environment, and prints its folder of programs.
+environment() {
+	local venv=$here/python/.venv/$1
+	if ! cmp -s "$here/python/$1.txt" "$venv/installed.txt"; then
+		python3 -m venv --clear "$venv" && "$venv/bin/pip" install -q --disable-pip-version-check -r "$here/python/$1.txt" || return
+		cp "$here/python/$1.txt" "$venv/installed.txt"
+	fi
+	echo "$venv/bin"
+}
+
+if [ "${1:-}" = lint ]; then
+	tools=$(environment requirements-lint)
+	cd "$here/python"
+	"$tools/ruff" check --no-cache --line-length 120 --extend-select ANN,B,E,I,UP ./*.py
+	"$tools/ruff" format --no-cache --line-length 120 --check ./*.py
+	exec "$tools/mypy" --strict --cache-dir .venv/mypy ./*.py
+fi
+
+python=$(environment requirements)/python
+work=$(mktemp -d)
+cluster() { "$here/../scripts/cluster.sh" "$@" --dir "$work/cluster"; }
+workers=()
+cleanup() {
+	[ ${#workers[@]} -eq 0 ] || kill "${workers[@]}" 2>/dev/null || true
+	cluster wipe >/dev/null 2>&1 || true
+	rm -rf "$work"
+}
+trap cleanup EXIT
+
+export BALSA_BINARY=${BALSA_BINARY:-$here/../bin/balsa}
+port=${SHOP_BASE_PORT:-19490}
+export BALSA_BROKERS=127.0.0.1:$((port + 1)) AWS_ENDPOINT_URL_SQS=http://127.0.0.1:$((port + 201)) BALSA_PROFILE=none
+mkdir "$work/bin"
+ln -s "$BALSA_BINARY" "$work/bin/balsa"
+(cd "$here" && go build -o "$work/bin" ./...)
+PATH=$work/bin:$PATH
+cd "$work"
+
+failed=0
+# expect WHAT GOT WANT
+expect() {
+	if [ "$2" = "$3" ]; then echo "ok      $1"; else
+		echo "FAILED  $1"
+		diff <(echo "$3") <(echo "$2") || true
+		failed=1
+	fi
+}
+
+# crashes ORDER COMMAND...: fails unless the command ends by SIGKILL at that order.
+crashes() {
+	local code=0
+	# The inner shell keeps bash from printing "Killed".
+	CRASH_AT=$1 timeout 120 bash -c '"$@" 2>>errors; exit $?' - "${@:2}" 2>/dev/null || code=$?
+	[ $code -eq 137 ] || { echo "${*:2} ended with $code instead of a crash: $(cat errors)" >&2; return 1; }
+}
+
+# await COMMAND...: waits for up to two minutes until the command succeeds.
+await() {
+	for _ in $(seq 600); do
+		"$@" && return
+		sleep 0.2
+	done
+	echo "still not true: $*" >&2
+	return 1
+}
+
+queue_is_empty() { balsa queue stats "$1" | awk 'NR > 1 && $3 + $4 + $5 == 0 { empty++ } END { exit empty == 0 || empty != NR - 1 }'; }
+group_has_read_all() { balsa group describe "$1" | grep -E 'lag 0$' >/dev/null; }
+query() { "$python" -c 'import sqlite3, sys; print(*sqlite3.connect(sys.argv[1]).execute(sys.argv[2]))' "$@"; }
+order_ids() { awk -v field="$2" '{ print $field }' "$1" | sort -n | xargs; }
+
+cluster up --nodes 1 --sqs --base-port "$port" >/dev/null 2>&1
+"$here/setup.sh" >/dev/null
+
+# Twenty orders of 100 to 2000 cents. The checkout of order 5 dies, and its customer clicks again.
+customers=(ada grace linus) items=(lamp chair)
+for id in $(seq 20); do
+	order=("$id" "${customers[id % 3]}" "${items[id % 2]}" $((id * 100)))
+	[ "$id" -ne 5 ] || crashes 5 checkout "${order[@]}"
+	checkout "${order[@]}" >/dev/null
+done
+cluster kill 1 2>/dev/null
+cluster start 1 2>/dev/null
+expect "checkout: after kill -9 of the server, the topic has 20 orders and a repeated one" "$(balsa consume orders --exit | wc -l | xargs)" 21
+
+# each FUNCTION: calls it with the name and the command of each background program.
+each() {
+	for name in push payment stock; do "$1" $name "$python" "$here/python/$name.py"; done
+	for name in mail invoices; do "$1" $name $name; done
+}
+crash_at_10() {
+	crashes 10 "${@:2}" >>"$1.out" &
+	crashing+=($!)
+}
+start() {
+	"${@:2}" >>"$1.out" &
+	workers+=($!)
+}
+crashing=()
+each crash_at_10
+for pid in "${crashing[@]}"; do wait "$pid"; done
+each start
+for queue in push payment stock mail; do await queue_is_empty $queue; done
+await group_has_read_all invoices
+
+expect "push, at most once: the notice of order 10 is lost" "$(order_ids push.out 5)" "$({ seq 20 | grep -vx 10; echo 5; } | sort -n | xargs)"
+expect "mail, at least once: the mail of order 10 is sent twice" "$(order_ids mail.out 8)" "$({ seq 20; echo 5; echo 10; } | sort -n | xargs)"
+expect "payment, idempotency key: two repeated messages are recognised" "$(grep before payment.out | sort | xargs)" \
+	"order 10: was charged before order 5: was charged before"
+expect "payment: each order is charged once" "$(query payment.db 'SELECT * FROM balances ORDER BY 1')" "('ada', 6300) ('grace', 7000) ('linus', 7700)"
+expect "stock, upsert: 22 messages reserve 20 items" "$(wc -l <stock.out | xargs) $(query stock.db 'SELECT item, count(*) FROM reservations GROUP BY 1')" \
+	"22 ('chair', 10) ('lamp', 10)"
+expect "invoices, replay from offset 0: 20 invoices over 21000 cents" "$(awk '{ sum += $4 } END { print NR, sum }' invoices/*.txt)" "20 21000"
+exit $failed
