@@ -8,7 +8,7 @@ import (
 const (
 	// replicaMemory is the memory of an idle replica, in bytes. Most of it is for the goroutines of
 	// its Raft group.
-	replicaMemory = 64 << 10
+	replicaMemory = 90 << 10
 	// minMaxReplicas is the least that maxReplicas returns for a known size of memory.
 	minMaxReplicas = 1000
 )
