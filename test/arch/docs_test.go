@@ -75,7 +75,7 @@ func TestDocsLinkToWhatExists(t *testing.T) {
 	root := filepath.Join("..", "..")
 	anchors := map[string]map[string]bool{}
 	links := map[string][]string{}
-	for _, pattern := range []string{"*.md", "docs/*.md", "docs/adr/*.md"} {
+	for _, pattern := range []string{"*.md", "docs/*.md", "docs/adr/*.md", "examples/*.md"} {
 		pages, err := filepath.Glob(filepath.Join(root, filepath.FromSlash(pattern)))
 		if err != nil {
 			t.Fatal(err)

@@ -1,0 +1,184 @@
+package e2e
+
+import (
+	"fmt"
+	"os"
+	"os/exec"
+	"path/filepath"
+	"regexp"
+	"slices"
+	"strconv"
+	"strings"
+	"testing"
+
+	"balsa/test/harness"
+)
+
+// These tests run the commands of the manual as they are written, and compare the outputs. Only the
+// ports and the directories are others. Commands are left out if this machine lacks their client;
+// `make sqs` runs the story of the two teams with boto3.
+
+func TestSecurityPage(t *testing.T) {
+	for _, heading := range []string{"Three nodes, two users, five minutes", "Two teams on one cluster"} {
+		t.Run(heading, func(t *testing.T) {
+			_, section, _ := strings.Cut(readPage(t, "docs/security.md"), "## "+heading+"\n")
+			section, _, _ = strings.Cut(section, "\n## ")
+			tell(t, stepsOf(t, section), nil)
+		})
+	}
+}
+
+// The pages for a new user go on where the one before ends, on one server.
+func TestFirstPages(t *testing.T) {
+	t.Parallel()
+	steps := []step{{"scripts/cluster.sh up --nodes 1 --sqs", "..."}, {"export BALSA_BROKERS=localhost:9092", ""}}
+	for _, page := range []string{"README.md", "docs/first-steps.md", "docs/queues.md"} {
+		steps = append(steps, stepsOf(t, readPage(t, page))...)
+	}
+	tell(t, steps, nil)
+}
+
+// Leaders and replicas are placed differently in each run, so numbers are not compared, except in
+// lines of one word.
+func TestClusterPage(t *testing.T) {
+	t.Parallel()
+	tell(t, stepsOf(t, readPage(t, "docs/cluster.md")), []mask{
+		{regexp.MustCompile(`cluster [\w-]{22}`), "cluster ID"},
+		{regexp.MustCompile(`[\d.]+ (B|KiB|MiB)`), "SIZE"},
+		{regexp.MustCompile(`(?m)^ +| +$`), ""},
+		{regexp.MustCompile(`\d[\d.,]* +| +\d[\d.,]*`), " "},
+		{regexp.MustCompile(`(partition|replica|change)s?`), "$1"},
+		{regexp.MustCompile(` +`), " "},
+	})
+}
+
+// step is a command of a page with its output. A line "..." stands for any lines.
+type step struct{ command, output string }
+
+// mask replaces a part of an output that differs from run to run.
+type mask struct {
+	pattern *regexp.Regexp
+	with    string
+}
+
+var changing = []mask{
+	{regexp.MustCompile(`\b[A-Z2-7]{26}\b`), "PASSWORD"},
+	{regexp.MustCompile(`in \d+\.\d+ s`), "in 0.00 s"},
+	{regexp.MustCompile(`orders/\d`), "orders/0"},
+	{regexp.MustCompile(`(?m)^% Reading configuration.*\n?`), ""}, // kcat says so on standard error
+	{regexp.MustCompile(`RECEIPT +`), "RECEIPT "},
+	{regexp.MustCompile(`(?m)^A[\w-]{28,} +`), "RECEIPT "},
+	{regexp.MustCompile(`\d{4}-\d\d-\d\dT[\d:]{8}\S+ +`), "TIME "},
+	{regexp.MustCompile(`DIED +`), "DIED "},
+	{regexp.MustCompile(`(?m)  (\d+m)?\d+s$`), "  AGE"},
+}
+
+func readPage(t *testing.T, name string) string {
+	t.Helper()
+	root, err := harness.Root()
+	must(t, err)
+	page, err := os.ReadFile(filepath.Join(root, name))
+	must(t, err)
+	return string(page)
+}
+
+// stepsOf returns the commands in the console blocks of a text that can run here.
+func stepsOf(t *testing.T, text string) []step {
+	t.Helper()
+	var steps []step
+	for _, block := range regexp.MustCompile("(?s)```console\n(.*?)```").FindAllStringSubmatch(text, -1) {
+		for _, entry := range strings.Split("\n"+strings.ReplaceAll(block[1], "\\\n", ""), "\n$ ")[1:] {
+			command, output, _ := strings.Cut(entry, "\n")
+			if input, rest, ok := strings.Cut(output, "\nEND\n"); ok { // a here-document
+				command, output = command+"\n"+input+"\nEND", rest
+			}
+			if strings.HasPrefix(command, "curl ") { // the pages leave out the XML
+				command, output = command+" --silent --fail", "..."
+			}
+			if runnable(t, command) {
+				steps = append(steps, step{command, strings.TrimSuffix(output, "\n")})
+			}
+		}
+	}
+	if len(steps) < 3 {
+		t.Fatalf("found only %d commands", len(steps))
+	}
+	return steps
+}
+
+// runnable is false for a command that does not end, or that needs another machine or a missing client.
+func runnable(t *testing.T, command string) bool {
+	t.Helper()
+	for _, client := range []string{"kcat", "curl"} {
+		if _, err := exec.LookPath(client); err != nil && strings.Contains(command, client+" ") {
+			return false
+		}
+	}
+	if strings.HasPrefix(command, "python3 ") {
+		return exec.CommandContext(t.Context(), "python3", "-c", "import boto3").Run() == nil
+	}
+	return !strings.HasPrefix(command, "make ") && !strings.HasPrefix(command, "balsa server ") && !strings.Contains(command, "10.0.0.")
+}
+
+// tell runs the steps in one shell. Each must print its output, after the masks were applied to both.
+func tell(t *testing.T, steps []step, masks []mask) {
+	t.Helper()
+	root, err := harness.Root()
+	must(t, err)
+	ports, err := harness.FreePorts(304) // node N has the base port plus N, and plus 100, 200 and 300 more
+	must(t, err)
+	base, home := ports[0]-1, t.TempDir()
+	must(t, os.Symlink(balsa, filepath.Join(home, "balsa")))
+	cluster := " --dir " + filepath.Join(home, "cluster")
+	addresses := []string{"localhost:9092", fmt.Sprint("127.0.0.1:", base+1), "localhost:9324", fmt.Sprint("127.0.0.1:", base+201)}
+	for i := 1; i <= 4; i++ {
+		addresses = append(addresses, fmt.Sprint("127.0.0.1:", 19090+i), fmt.Sprint("127.0.0.1:", base+i))
+	}
+	ported := strings.NewReplacer(addresses...).Replace
+
+	const mark = "\x01"
+	var script strings.Builder
+	for _, s := range steps {
+		command := ported(s.command)
+		if strings.HasPrefix(command, "scripts/cluster.sh") {
+			command += cluster
+		}
+		if strings.Contains(command, "cluster.sh up") {
+			command += " --base-port " + strconv.Itoa(base)
+		}
+		if strings.HasPrefix(command, "curl ") {
+			command += " || exit"
+		}
+		command = strings.NewReplacer(" > ", " > "+home+"/", "-F ", "-F "+home+"/").Replace(command)
+		fmt.Fprintf(&script, "printf '%s'\n%s\n", mark, command)
+	}
+	shell := exec.CommandContext(t.Context(), "bash", "-c", script.String())
+	shell.Dir = root
+	shell.Env = append(os.Environ(), "BALSA_BINARY="+balsa, "XDG_CONFIG_HOME="+filepath.Join(home, "config"), "PATH="+home+":"+os.Getenv("PATH"))
+	t.Cleanup(func() { // also if a command failed
+		wipe := exec.Command("bash", "-c", "scripts/cluster.sh wipe"+cluster)
+		wipe.Dir, wipe.Env = shell.Dir, shell.Env
+		_ = wipe.Run()
+	})
+	out, err := shell.CombinedOutput()
+	if err != nil {
+		t.Errorf("%v", err)
+	}
+	got := strings.Split(string(out), mark)[1:]
+	if len(got) != len(steps) {
+		t.Fatalf("%d outputs for %d commands:\n%s", len(got), len(steps), out)
+	}
+	for i, s := range steps {
+		if !matches(got[i], ported(s.output), slices.Concat(changing, masks)) {
+			t.Errorf("$ %s\n%sthe page has\n%s", s.command, got[i], ported(s.output))
+		}
+	}
+}
+
+func matches(said, page string, masks []mask) bool {
+	for _, m := range masks {
+		said, page = m.pattern.ReplaceAllString(said, m.with), m.pattern.ReplaceAllString(page, m.with)
+	}
+	pattern := regexp.MustCompile(`(?m)^\\\.\\\.\\\.$\n?`).ReplaceAllString(regexp.QuoteMeta(page), `(?s:.*)`)
+	return regexp.MustCompile(`^` + pattern + `\n?$`).MatchString(said)
+}
