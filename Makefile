@@ -28,7 +28,7 @@ PROGRAMFLAGS ?=
 BENCH    ?= --records 1000000 --size 1024 --partitions 12
 
 .DEFAULT_GOAL := build
-.PHONY: build install uninstall packages packages-test chart compat run test race lint golangci vuln fmt bench cluster demo fuzz clients sqs console kgo suites eos queue hurt programs crash ci clean help
+.PHONY: build install uninstall packages packages-test chart compat run test race lint golangci vuln fmt bench cluster demo fuzz clients sqs console kgo suites eos queue hurt programs examples crash ci clean help
 
 build: ## build bin/balsa, one static binary
 	$(GOBUILD) -o $(BINARY) ./cmd/balsa
@@ -62,13 +62,14 @@ test: ## run every Go test
 	cd test/clients/sarama && go vet ./...
 	cd test/bench/queue && go vet ./...
 	cd test/console && go vet ./...
+	cd examples && go vet ./...
 	cd test/embedding && go test ./...
 
 # Not test/e2e and test/teams: they test processes, which are built without the detector.
 race: ## run the Go tests under the race detector, the long random ones with fewer seeds
 	go test -race -short $$(go list $(PACKAGES) | grep -vE '/test/(e2e|teams)$$')
 
-lint: ## check format, vet, staticcheck, the shell scripts; the tools are pinned in scripts/tools/go.mod
+lint: ## check format, vet, staticcheck, the shell scripts and the Python examples; Go's tools are pinned in scripts/tools/go.mod
 	@unformatted=$$($(TOOL) gofumpt -l $$(git ls-files -co --exclude-standard '*.go')); \
 		if [ -n "$$unformatted" ]; then echo "not formatted, run 'make fmt':"; echo "$$unformatted"; exit 1; fi
 	go vet $(PACKAGES)
@@ -77,9 +78,11 @@ lint: ## check format, vet, staticcheck, the shell scripts; the tools are pinned
 	$(TOOL) staticcheck -checks inherit,-ST1005 $(PACKAGES) # ST1005: errors that Kafka clients show are sentences
 	go test ./test/arch
 	scripts/shellcheck.sh
+	examples/check.sh lint
 
 golangci: .bin/golangci-lint-$(GOLANGCI) ## run the second, stricter linter, see .golangci.yml
 	$< run $(PACKAGES)
+	cd examples && ../$< run ./...
 
 .bin/golangci-lint-$(GOLANGCI):
 	GOBIN=$(CURDIR)/.bin go install github.com/golangci/golangci-lint/v2/cmd/golangci-lint@$(GOLANGCI)
@@ -130,6 +133,9 @@ hurt: build ## send one node of 4 GiB what could hurt it, while another client w
 
 programs: build ## run Kafka Streams, Connect, MirrorMaker 2 and console tools on three nodes (PROGRAMFLAGS="flags of test/programs")
 	BALSA_BINARY=$(CURDIR)/bin/balsa go test -tags programs -timeout 0 -v ./test/programs $(PROGRAMFLAGS)
+
+examples: build ## run the shop of examples/, kill each program in the middle, and check the results
+	BALSA_BINARY=$(CURDIR)/bin/balsa examples/check.sh
 
 compat: build ## try data and programs of released versions with this one
 	BALSA_BINARY=$(CURDIR)/bin/balsa go test -tags compat -timeout 0 -v ./test/compat

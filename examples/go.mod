@@ -1,4 +1,4 @@
-module shop
+module example.com/shop
 
 go 1.26.0
 

@@ -109,12 +109,12 @@ func TestTildeIsTheHomeDirectory(t *testing.T) {
 }
 
 func TestLogNamesDataAndConsole(t *testing.T) {
-	var log bytes.Buffer
+	var logged bytes.Buffer
 	cfg := config.Default()
 	cfg.DataDir, cfg.Advertise = "/var/lib/balsa", "node1:9092"
-	logPlaces(newLogger(&log, "info", "text"), cfg, consoleURL(cfg, "[::]:9292"))
-	if !strings.Contains(log.String(), "data-dir=/var/lib/balsa console=http://node1:9292") {
-		t.Error(log.String())
+	logPlaces(newLogger(&logged, "info", "text"), cfg, consoleURL(cfg, "[::]:9292"))
+	if !strings.Contains(logged.String(), "data-dir=/var/lib/balsa console=http://node1:9292") {
+		t.Error(logged.String())
 	}
 }
 

@@ -11,7 +11,7 @@ import (
 
 	"github.com/twmb/franz-go/pkg/kgo"
 
-	"shop/internal/shop"
+	"example.com/shop/internal/shop"
 )
 
 func main() { shop.Main(run) }
