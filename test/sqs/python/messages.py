@@ -54,8 +54,6 @@ def limits():
     ):
         for value in least, most, least - 1, most + 1, "many":
             answer = OK if value in (least, most) else BAD_VALUE
-            if (name, value) == ("VisibilityTimeout", 0):
-                answer = Ours(BAD_VALUE, "a queue's lock lasts a second at least; a receive can ask for 0")
             yield "SetQueueAttributes", f"{name}={value}", {"QueueUrl": "${url:spare}", "Attributes": {name: str(value)}}, answer
     for name, least, most in ("MaxNumberOfMessages", 1, 10), ("WaitTimeSeconds", 0, 20), ("VisibilityTimeout", 0, 43200):
         for value in least, least - 1, most + 1:
