@@ -36,7 +36,7 @@ func TestMirrorMaker(t *testing.T) {
 		"old.bootstrap.servers="+strings.Join(source, ","),
 		"new.bootstrap.servers="+s.bootstrap,
 		"old->new.enabled=true", "old->new.topics=orders", "old->new.groups=shoppers",
-		"replication.policy.class=org.apache.kafka.connect.mirror.IdentityReplicationPolicy", // as docs/moving.md has it
+		"replication.policy.class=org.apache.kafka.connect.mirror.IdentityReplicationPolicy", // as docs/operations.md has it
 		"old->new.sync.group.offsets.enabled=true",
 		"old->new.emit.checkpoints.interval.seconds=1", "old->new.sync.group.offsets.interval.seconds=1",
 		"old->new.refresh.topics.interval.seconds=2", "old->new.refresh.groups.interval.seconds=2",
