@@ -95,6 +95,7 @@ type Log struct {
 	// activeSince is when the active segment got its first data batch, or when the log was opened
 	// if it had one already. Zero while it has none.
 	activeSince time.Time
+	inherited   Offset       // base of the segment that was active and had data at Open; else -1
 	aborted     []AbortedTxn // not in a transaction index yet, ordered by Last; never changed in place
 	lastAborted Offset       // Last of the newest known; -1 when there is none
 	failed      error

@@ -91,8 +91,9 @@ func (l *Log) adopt(r *recovery) {
 	for _, s := range r.segments {
 		l.size += s.size
 	}
+	l.inherited = -1
 	if l.nextOffset > active.base {
-		l.activeSince = l.now()
+		l.activeSince, l.inherited = l.now(), active.base
 	}
 	l.indexer = l.config.indexer(l.lastEpoch(), active.maxTimestamp)
 	l.preallocated.longerOnDisk = !r.empty // the previous process may have preallocated, and cut it without an fsync

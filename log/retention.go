@@ -82,16 +82,24 @@ func (l *Log) rollExpired(v *view) error {
 // errNotNow means that the active segment changed, or has no records.
 var errNotNow = errors.New("not now")
 
-// RollAged rolls the active segment if its first record is older than age, by its timestamp or by
-// the time of its append. Retention deletes whole segments, so a log with a record now and then
-// would otherwise keep expired records until segment.ms has passed.
+// RollAged rolls the active segment if its first record was appended more than age ago. Retention
+// deletes whole segments, so a log with a record now and then would otherwise keep expired records
+// until segment.ms has passed.
+//
+// The record's timestamp counts only if it is from before Open, because the time of its append is
+// unknown then. Otherwise a producer of old timestamps would get a new segment with each call.
 func (l *Log) RollAged(age time.Duration) error {
 	l.appendMu.Lock()
 	defer l.appendMu.Unlock()
 	if err := l.usable(); err != nil {
 		return err
 	}
-	if s, _, _ := l.activeState(); l.nextOffset == s.base || !l.rollDue(s, age, l.now().UnixMilli()) {
+	s, _, _ := l.activeState()
+	var date int64
+	if s.base == l.inherited {
+		date = l.now().UnixMilli()
+	}
+	if l.nextOffset == s.base || !l.rollDue(s, age, date) {
 		return nil
 	}
 	return l.roll()

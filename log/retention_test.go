@@ -201,3 +201,28 @@ func TestRetentionPassesWhatWasCompactedAway(t *testing.T) {
 		t.Errorf("point %d although nothing has expired but gaps", got)
 	}
 }
+
+// A mirror that lags behind writes old timestamps all the time. It gets no segment for each check.
+func TestRollAgedCountsFromTheAppend(t *testing.T) {
+	now := at(10 * time.Hour.Milliseconds())
+	options := Options{FS: newMem(t), Now: func() time.Time { return now }}
+	for _, run := range []struct{ minutes, segments int }{{90, 2}, {1, 3}} { // a restart must not put the roll off
+		l, _, err := Open(testDir, options)
+		if err != nil {
+			t.Fatal(err)
+		}
+		for range run.minutes {
+			appendAt(t, l, now.Add(-2*time.Hour).UnixMilli())
+			now = now.Add(time.Minute)
+			if err := l.RollAged(time.Hour); err != nil {
+				t.Fatal(err)
+			}
+		}
+		if len(l.segments) != run.segments {
+			t.Errorf("%d segments after %d minutes, want %d", len(l.segments), run.minutes, run.segments)
+		}
+		if err := l.Close(); err != nil {
+			t.Fatal(err)
+		}
+	}
+}
