@@ -110,3 +110,16 @@ func TestVariablesForTracesComeFirst(t *testing.T) {
 		t.Errorf("attributes %v", e.resource.Attributes)
 	}
 }
+
+func TestSomeWrongVariablesOnlyWarn(t *testing.T) {
+	for _, variable := range []string{forTraces + "ENDPOINT", forTraces + "HEADERS", forTraces + "CERTIFICATE", forClient + "CERTIFICATE"} {
+		var logged strings.Builder
+		_, err := New(Config{
+			Endpoint: config.TraceFromEnvironment, Logger: slog.New(slog.NewTextHandler(&logged, nil)),
+			Getenv: func(name string) string { return map[string]string{variable: "wrong"}[name] },
+		})
+		if err != nil || !strings.Contains(logged.String(), variable) {
+			t.Errorf("%s: %v, logged %q", variable, err, logged.String())
+		}
+	}
+}

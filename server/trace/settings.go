@@ -18,8 +18,30 @@ import (
 	"balsa/server/tlsfiles"
 )
 
-// newExporter reads the variables that OpenTelemetry's SDKs read as well.
+// newExporter reads the variables that OpenTelemetry's SDKs read as well. A mistake in those for
+// traces only, or for a client certificate, does not stop the node: they may be meant for another
+// program. The exporter then ignores all of them.
 func newExporter(c Config) (*exporter, error) {
+	e, mistake := readExporter(c)
+	if mistake == nil {
+		return e, nil
+	}
+	all := c.Getenv
+	c.Getenv = func(name string) string {
+		if strings.HasPrefix(name, forTraces) || strings.HasPrefix(name, forClient) {
+			return ""
+		}
+		return all(name)
+	}
+	e, err := readExporter(c)
+	if err == nil {
+		c.Logger.Warn("the variables "+forTraces+"* and "+forClient+"* are ignored, because one is wrong", "err", mistake)
+	}
+	return e, err
+}
+
+// readExporter returns the exporter that the variables describe.
+func readExporter(c Config) (*exporter, error) {
 	target, err := endpoint(c)
 	if err != nil {
 		return nil, err
@@ -54,6 +76,9 @@ const (
 	forTraces = "OTEL_EXPORTER_OTLP_TRACES_"
 	forAll    = "OTEL_EXPORTER_OTLP_"
 )
+
+// forClient begins the variables for the client certificate and its key.
+const forClient = forAll + "CLIENT_"
 
 // variable returns the name of the variable that decides an option of the exporter.
 func variable(c Config, option string) string {
