@@ -169,6 +169,7 @@ func (d *Decider) alter(
 	if res.scope != ScopeGroup {
 		return res.changes(configs), nil
 	}
+	d.resolver.dropEchoedDefaults(img, res.group, configs)
 	if f := img.checkDeadLetterTopic(res.group, configs[ConfigDeadLetterTopic]); f != nil {
 		return nil, f
 	}

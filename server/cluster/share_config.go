@@ -89,6 +89,23 @@ func (r *Resolver) ShareConfig(img *Image, group string, queue bool) ShareConfig
 	return c
 }
 
+// dropEchoedDefaults takes the new configs of a group. If they set every config, a tool has written
+// back the list that it read. Two defaults in that list differ between queues and other topics, so
+// they stay unset: a stored "latest" would skip the messages that wait in a queue.
+func (r *Resolver) dropEchoedDefaults(img *Image, group string, configs map[string]string) {
+	for _, d := range groupConfigs.sorted {
+		if _, set := configs[d.Name]; !set && d.Prefix == "" {
+			return
+		}
+	}
+	for _, name := range []string{shareAutoOffsetReset, shareMaxLocks} {
+		read := r.groupLevels(img, group, groupConfigs.byName[name])[0]
+		if read.source == kmsg.ConfigSourceDefaultConfig && configs[name] == read.value {
+			delete(configs, name)
+		}
+	}
+}
+
 func isTrue(value string) bool { return strings.EqualFold(strings.TrimSpace(value), "true") }
 
 func parseShareStart(value string) ShareStart {

@@ -51,3 +51,25 @@ func TestConfigsCanBeWrittenBack(t *testing.T) {
 		}
 	}
 }
+
+func TestGroupReadsAsBeforeAfterAWriteBack(t *testing.T) {
+	const onGroup = kmsg.ConfigResourceTypeGroupConfig
+	w := newWorld(t, 1)
+	w.create("queue", 1, 1, "cleanup.policy", "ack")
+	effective := func(group string) [2]ShareConfig {
+		return [2]ShareConfig{w.decider.resolver.ShareConfig(w.image, group, true), w.decider.resolver.ShareConfig(w.image, group, false)}
+	}
+	w.alter(onGroup, "late", shareAutoOffsetReset+"=latest")
+	if effective("late")[0].Start.Earliest {
+		t.Error("a group cannot choose to start at the end of a queue")
+	}
+	for _, group := range []string{"workers", "queue", "late"} {
+		before := effective(group)
+		if a := w.do(alterAll(onGroup, group, writable(w, onGroup, group)...)).(*kmsg.AlterConfigsResponse).Resources[0]; a.ErrorCode != 0 {
+			t.Fatal(text(a.ErrorMessage))
+		}
+		if after := effective(group); after != before {
+			t.Errorf("%s had %+v, and has %+v", group, before, after)
+		}
+	}
+}
