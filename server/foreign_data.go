@@ -2,6 +2,8 @@ package server
 
 import (
 	"context"
+	"crypto/x509"
+	"errors"
 	"fmt"
 	"maps"
 	"slices"
@@ -10,7 +12,7 @@ import (
 	"balsa/raft"
 )
 
-// A node may be started with the data directory of a node of another cluster that has the same id.
+// A node may be started with the data directory of its namesake in another cluster.
 // The clusters refuse each other's connections. But the directory of a single node is a majority by
 // itself, so the node would take records that its clients' cluster never gets.
 
@@ -18,15 +20,14 @@ import (
 type placement struct {
 	node    raft.NodeID
 	address string // of its peer listener
-	peers   int    // the number of nodes in --peers
 }
 
 // judge compares the cluster of a node's data with those of the nodes that its settings name.
 // confirmed says that the node's own cluster has answered and no other one.
 //
-// One stranger is no proof, because it may be the node with the wrong disk. Another cluster counts
-// only if more of its nodes answer than of the own one. It must also have most of --peers, or have a
-// leader and expect this node at this address.
+// Strangers are no proof: they may have the wrong disks, or the addresses of removed nodes. Another
+// cluster counts only if it has a leader and expects this node at this address. More of its nodes
+// must also answer than of the own one.
 func (p placement) judge(own string, answers map[string]joinAnswer) (confirmed bool, err error) {
 	votes := map[string]int{}
 	for _, a := range answers {
@@ -36,13 +37,28 @@ func (p placement) judge(own string, answers map[string]joinAnswer) (confirmed b
 	}
 	for _, address := range slices.Sorted(maps.Keys(answers)) {
 		a := answers[address]
-		majority := p.peers > 0 && 2*votes[a.ClusterID] > p.peers
-		expected := a.Led && a.Peers[p.node] == p.address
-		if votes[a.ClusterID] > votes[own] && (majority || expected) {
+		if a.Led && a.Peers[p.node] == p.address && votes[a.ClusterID] > votes[own] {
 			return false, fmt.Errorf("it has the data of cluster %s, but the node at %s belongs to cluster %s", own, address, a.ClusterID)
 		}
 	}
 	return votes[own] > 0 && len(votes) == 1, nil
+}
+
+// strangers returns the addresses of the nodes of other clusters. The nodes of another secure cluster
+// give no answer, but their certificates come from an unknown authority.
+func strangers(own string, answers map[string]joinAnswer, failures map[string]error) (addresses []string) {
+	for address, a := range answers {
+		if a.ClusterID != "" && a.ClusterID != own {
+			addresses = append(addresses, address)
+		}
+	}
+	for address, err := range failures {
+		if errors.As(err, &x509.UnknownAuthorityError{}) {
+			addresses = append(addresses, address)
+		}
+	}
+	slices.Sort(addresses)
+	return addresses
 }
 
 // namedOthers returns the addresses of the other nodes in --peers and --join.
@@ -53,20 +69,29 @@ func (s *Server) namedOthers() []string {
 }
 
 // watchCluster returns an error if the data directory belongs to another cluster than the nodes that
-// the settings name. It asks them until it knows, or until ctx ends. It closes asked after the first
-// round that found no fault.
+// the settings name. It warns of other strangers among them. It asks until it knows, or until ctx
+// ends. It closes asked after the first round that found no fault.
 func (s *Server) watchCluster(ctx context.Context, asked chan<- struct{}) error {
 	own, others := s.identity.ClusterID, s.namedOthers()
 	if own == "" || len(others) == 0 { // a new directory belongs to no cluster yet
 		close(asked)
 		return nil
 	}
-	p := placement{node: s.node, address: s.config.PeerAddress(), peers: len(s.config.Peers)}
+	p := placement{node: s.node, address: s.config.PeerAddress()}
+	told := map[string]bool{}
 	for first := true; ; first = false {
-		confirmed, err := p.judge(own, askAbout(ctx, s.peerTLS, s.node, others))
+		answers, failures := askAbout(ctx, s.peerTLS, s.node, others)
+		confirmed, err := p.judge(own, answers)
 		if err != nil {
-			return fmt.Errorf("data directory %s belongs to another cluster: %w: "+
-				"start node %d with its own directory, or correct --peers and --join", s.config.DataDir, err, s.node)
+			return fmt.Errorf("data directory %s belongs to another cluster: %w: start node %d with its own directory, or correct --peers and --join. "+
+				"If the other nodes have lost their data, keep this directory: it may be the last copy", s.config.DataDir, err, s.node)
+		}
+		for _, address := range strangers(own, answers, failures) {
+			if !told[address] {
+				told[address] = true
+				s.logger.Warn("a node in --peers or --join belongs to another cluster: that node or this one has the wrong data directory or address",
+					"addr", address, "dir", s.config.DataDir, "cluster", own)
+			}
 		}
 		if first {
 			close(asked)

@@ -5,11 +5,13 @@ import (
 	"fmt"
 	"log/slog"
 	"net"
+	"slices"
 	"strings"
 	"testing"
 
 	"balsa/raft"
 	"balsa/server/config"
+	"balsa/server/peer"
 )
 
 func TestJudgeTheClusterOfTheData(t *testing.T) {
@@ -18,24 +20,23 @@ func TestJudgeTheClusterOfTheData(t *testing.T) {
 	leaderless := joinAnswer{ClusterID: "other", Peers: expects.Peers}
 	elsewhere := joinAnswer{ClusterID: "other", Led: true, Peers: map[raft.NodeID]string{2: "there"}}
 	for name, c := range map[string]struct {
-		peers            int
 		answers          []joinAnswer
 		confirmed, ended bool
 	}{
-		"nobody answers":                 {peers: 3},
-		"new nodes":                      {peers: 3, answers: []joinAnswer{{}, {}}},
-		"its own cluster":                {peers: 3, answers: []joinAnswer{own}, confirmed: true},
-		"most peers are of another":      {peers: 3, answers: []joinAnswer{other, other}, ended: true},
+		"nobody answers":                 {},
+		"new nodes":                      {answers: []joinAnswer{{}, {}}},
+		"its own cluster":                {answers: []joinAnswer{own}, confirmed: true},
+		"two old addresses were reused":  {answers: []joinAnswer{other, other}},
 		"another expects it":             {answers: []joinAnswer{expects}, ended: true},
-		"the peer has the wrong disk":    {peers: 3, answers: []joinAnswer{leaderless}},
-		"two of five have the wrong one": {peers: 5, answers: []joinAnswer{expects, expects, own, own}},
+		"the peer has the wrong disk":    {answers: []joinAnswer{leaderless}},
+		"two of five have the wrong one": {answers: []joinAnswer{expects, expects, own, own}},
 		"an old address was reused":      {answers: []joinAnswer{elsewhere}},
 	} {
 		answers := map[string]joinAnswer{}
 		for i, a := range c.answers {
 			answers[fmt.Sprint(i)] = a
 		}
-		confirmed, err := placement{node: 2, address: "here", peers: c.peers}.judge("own", answers)
+		confirmed, err := placement{node: 2, address: "here"}.judge("own", answers)
 		if confirmed != c.confirmed || (err != nil) != c.ended {
 			t.Errorf("%s: confirmed %v, %v", name, confirmed, err)
 		}
@@ -78,6 +79,41 @@ func TestDataOfASingleNodeWaitsForItsPeers(t *testing.T) {
 	}
 	if err := s.Run(ctx); err != nil || s.isReady() {
 		t.Errorf("served: %v, %v", s.isReady(), err)
+	}
+}
+
+// Nodes of two secure clusters refuse each other before they can compare the ids of their clusters.
+func TestNodeOfAnotherSecureClusterIsAStranger(t *testing.T) {
+	open := func() *peer.TLS {
+		c, logger := secureConfig(t, 1), slog.New(slog.DiscardHandler)
+		c.PeerListen = "127.0.0.1:0"
+		if _, err := openSecurity(&c, logger); err != nil {
+			t.Fatal(err)
+		}
+		peerTLS, err := openPeerTLS(&c, logger)
+		if err != nil {
+			t.Fatal(err)
+		}
+		return peerTLS
+	}
+	own, other := open(), open()
+	l, err := (&net.ListenConfig{}).Listen(t.Context(), "tcp", "127.0.0.1:0")
+	if err != nil {
+		t.Fatal(err)
+	}
+	defer l.Close()
+	go func() {
+		if nc, err := l.Accept(); err == nil {
+			_, _ = other.Accept(t.Context(), nc)
+			_ = nc.Close()
+		}
+	}()
+	address := l.Addr().String()
+	answers, failures := askAbout(t.Context(), own, 1, []string{address})
+	answers["own"], answers["new"], answers["other"] = joinAnswer{ClusterID: "own"}, joinAnswer{}, joinAnswer{ClusterID: "other"}
+	failures["down"] = net.ErrClosed
+	if got := strangers("own", answers, failures); !slices.Equal(got, []string{address, "other"}) {
+		t.Errorf("strangers: %v; failures: %v", got, failures)
 	}
 }
 

@@ -231,7 +231,8 @@ func (j *joins) report(problem string) {
 // it has no data. The node has lost its disk then, and might vote again in terms in which it has
 // voted. Brokers that do not answer are ignored.
 func checkUnknown(t *peer.TLS, node raft.NodeID, others []string) error {
-	for address, answer := range askAbout(context.Background(), t, node, others) {
+	answers, _ := askAbout(context.Background(), t, node, others)
+	for address, answer := range answers {
 		if answer.Registered {
 			return fmt.Errorf("node %d is or was a member of cluster %s (says %s), but has no data: if they are lost, start it with --join %s",
 				node, answer.ClusterID, address, address)
@@ -241,24 +242,25 @@ func checkUnknown(t *peer.TLS, node raft.NodeID, others []string) error {
 }
 
 // askAbout asks other brokers what their cluster knows about a node. It returns the answers that
-// come within askFirst, by address.
-func askAbout(ctx context.Context, t *peer.TLS, node raft.NodeID, others []string) map[string]joinAnswer {
+// come within askFirst, and the errors of the other brokers, by address.
+func askAbout(ctx context.Context, t *peer.TLS, node raft.NodeID, others []string) (map[string]joinAnswer, map[string]error) {
 	ctx, cancel := context.WithTimeout(ctx, askFirst)
 	defer cancel()
 	var wg sync.WaitGroup
-	var mu sync.Mutex // guards answers
-	answers := map[string]joinAnswer{}
+	var mu sync.Mutex // guards both maps
+	answers, failures := map[string]joinAnswer{}, map[string]error{}
 	for _, address := range others {
 		wg.Go(func() {
 			answer, err := peer.Introduce(ctx, t, address, node, joinService, joinRequest{Version: joinVersion, Node: node, Ask: true})
-			if err != nil {
-				return
-			}
 			mu.Lock()
 			defer mu.Unlock()
+			if err != nil {
+				failures[address] = err
+				return
+			}
 			answers[address] = answer
 		})
 	}
 	wg.Wait()
-	return answers
+	return answers, failures
 }

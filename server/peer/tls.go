@@ -177,8 +177,8 @@ func (t *TLS) checkAt(now time.Time, chain []*x509.Certificate, node raft.NodeID
 	}
 	if _, err := leaf.Verify(options); err != nil {
 		if unknown := (x509.UnknownAuthorityError{}); errors.As(err, &unknown) {
-			return fmt.Errorf("certificate %s was signed by %q, which is not in the peer-tls-ca of the node that checked it",
-				describe(leaf), leaf.Issuer.String())
+			return fmt.Errorf("certificate %s was signed by %q, which is not in the peer-tls-ca of the node that checked it: %w",
+				describe(leaf), leaf.Issuer.String(), err)
 		}
 		return fmt.Errorf("certificate %s: %w", describe(leaf), err)
 	}
