@@ -93,11 +93,13 @@ func TestTimes(t *testing.T) {
 			"Tue, 22 Dec 2026 09:00:00 GMT", "20261222100000", "20261222T090000Z", "10:00", "10:00:00.000", "9:00 utc", "today 10:00",
 			"2h", "-2h", "2 hours ago", "1 h 60 min ago", "PT2H",
 			"1797930000", "@1797930000", "1797930000.000", "1797930000000", "1797930000000000", "1797930000000000000",
-			"2026-12-22 10:00:00 +01:00",
+			"2026-12-22 10:00:00 +01:00", Describe(ten, now), ten.String(), "Tue Dec 22 10:00:00 AM CET 2026", "Tue 22 Dec 10:00:00 CET 2026",
+			"10am", "10:00 AM",
 		},
 		now:                      {"now", "12:00", "0s"},
 		now.Add(-12 * time.Hour): {"2026-12-22", "today", "20261222"},
-		now.Add(-23 * time.Hour): {"13:00", "Yesterday 13:00"},
+		now.Add(-23 * time.Hour): {"13:00", "Yesterday 13:00", "1pm"},
+		now.AddDate(0, 0, -20):   {"2026-12-2 12:00", "Wed Dec  2 12:00:00 PM CET 2026"},
 		now.Add(time.Hour):       {"+1h", "in 1 hour"},
 	} {
 		for _, text := range texts {

@@ -21,7 +21,7 @@ const (
 //
 //   - a date with or without a time of day: 2026-01-31, 2026-01-31 08:00, RFC 3339, or the output of
 //     `date`;
-//   - a time of day, 08:00, which is the last or the next one;
+//   - a time of day, 08:00 or 8pm, which is the last or the next one;
 //   - a distance from now: 1h, -1h, "3 h 20 min ago", +1h, "in 1h";
 //   - now, today, yesterday and tomorrow, the last three with an optional time of day;
 //   - seconds, milliseconds, microseconds or nanoseconds since 1970, told apart by their size.
@@ -29,6 +29,7 @@ const (
 // A time without a zone is in the zone of now.
 func Time(text string, now time.Time, direction Direction) (time.Time, error) {
 	rest := strings.Join(strings.Fields(text), " ")
+	rest = described.ReplaceAllString(rest, "$1")
 	if at, ok := onCalendar(rest, now, direction); ok {
 		return at, nil
 	}
@@ -44,6 +45,9 @@ func Time(text string, now time.Time, direction Direction) (time.Time, error) {
 	}
 	return time.Time{}, fmt.Errorf("%q is not a time such as 2026-01-31 08:00, 08:00, 1h or 2026-01-31T08:00:00Z", text)
 }
+
+// described matches the end of a text of [Describe]: the zone, and the distance from then.
+var described = regexp.MustCompile(`([+-]\d\d:\d\d) \((?:now|in \w+|\w+ ago)\)$`)
 
 // cutDirection removes the sign or the word that gives a duration its direction.
 func cutDirection(text string, usual Direction) (string, Direction) {
@@ -88,7 +92,11 @@ func onCalendar(text string, now time.Time, direction Direction) (time.Time, boo
 	if strings.EqualFold(text, "now") {
 		return now, true
 	}
-	for _, layout := range []string{time.RFC1123Z, time.RFC1123, time.UnixDate} {
+	// The last three are the output of `date` in the United States, in Britain, and of Go's programs.
+	for _, layout := range []string{
+		time.RFC1123Z, time.RFC1123, time.UnixDate,
+		"Mon Jan _2 3:04:05 PM MST 2006", "Mon _2 Jan 15:04:05 MST 2006", "2006-01-02 15:04:05 -0700 MST",
+	} {
 		if at, ok := parseIn(layout, text, now.Location()); ok {
 			return at, true
 		}
@@ -118,13 +126,14 @@ func onDate(text string, zone *time.Location) (time.Time, bool) {
 			}
 		}
 	}
+	const date = "2006-1-2" // also with leading zeros
 	text = strings.ReplaceAll(text, "/", "-")
-	if at, ok := parseIn(time.DateOnly, text, zone); ok {
+	if at, ok := parseIn(date, text, zone); ok {
 		return at, true
 	}
-	for _, clock := range []string{" 15:04", "T15:04", " 15:04:05", "T15:04:05"} {
+	for _, clock := range []string{" 15:04", "T15:04", " 15:04:05", "T15:04:05", " 3PM", " 3 PM", " 3:04PM", " 3:04 PM"} {
 		for _, suffix := range []string{"", "Z07:00", "Z0700", "Z07", " Z07:00", " Z0700", " Z07", " MST"} {
-			if at, ok := parseIn(time.DateOnly+clock+suffix, text, zone); ok {
+			if at, ok := parseIn(date+clock+suffix, text, zone); ok {
 				return at, true
 			}
 		}
