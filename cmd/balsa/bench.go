@@ -23,7 +23,7 @@ type benchCmd struct {
 type benchOptions struct {
 	connection
 	Topic    string        `short:"t" help:"Topic (default: a new one, deleted at the end; consume needs one)."`
-	Records  int64         `short:"n" default:"1000000" help:"Number of records. With --duration the load ends at whichever comes first."`
+	Records  int64         `short:"n" aliases:"num-records,messages" default:"1000000" help:"Number of records. With --duration the load ends at whichever comes first."`
 	Duration time.Duration `short:"d" help:"Time to run."`
 	JSON     bool          `name:"json" help:"Print the result as JSON."`
 	Quiet    bool          `short:"q" help:"No progress line."`
@@ -40,7 +40,7 @@ type benchTopic struct {
 
 // benchLoad describes the records and how they are written.
 type benchLoad struct {
-	Size        size          `short:"s" default:"1024" placeholder:"SIZE" help:"Size of a record's value (default ${default})."`
+	Size        size          `short:"s" aliases:"record-size" default:"1024" placeholder:"SIZE" help:"Size of a record's value (default ${default})."`
 	Rate        float64       `placeholder:"N" help:"Records per second on a fixed schedule (open loop). Without it: as fast as the brokers acknowledge."`
 	InFlight    int           `default:"4096" help:"Unacknowledged records at most, without --rate."`
 	Producers   int           `default:"1" help:"Producer clients."`

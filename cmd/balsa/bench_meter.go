@@ -4,13 +4,11 @@ import (
 	"context"
 	"fmt"
 	"io"
-	"os"
 	"sync"
 	"sync/atomic"
 	"time"
 
 	"github.com/HdrHistogram/hdrhistogram-go"
-	"golang.org/x/term"
 )
 
 // Latencies are recorded in microseconds, up to a minute, with three digits.
@@ -103,31 +101,17 @@ type latencyResult struct {
 	Max  float64 `json:"max_ms"`
 }
 
-// showProgress rewrites one line every second while the load runs; the returned function ends it. A
-// line that is not on a terminal would fill a file with garbage, so there it stays silent.
+// showProgress reports the load until stop is called, but only at a terminal.
 func (m *meter) showProgress(ctx context.Context, w io.Writer, quiet bool, total int64) (stop func()) {
-	file, ok := w.(*os.File)
-	if quiet || !ok || !term.IsTerminal(int(file.Fd())) {
+	if quiet || !isTerminal(w) {
 		return func() {}
 	}
-	ctx, cancel := context.WithCancel(ctx)
-	var wait sync.WaitGroup
-	wait.Go(func() {
-		ticker := time.NewTicker(time.Second)
-		defer ticker.Stop()
-		lastRecords, lastBytes := int64(0), int64(0)
-		for {
-			select {
-			case <-ctx.Done():
-				fmt.Fprint(w, "\r\x1b[K")
-				return
-			case <-ticker.C:
-			}
-			records, bytes := m.records.Load(), m.bytes.Load()
-			fmt.Fprintf(w, "\r\x1b[K%5.1f s  %d of %d records  %d/s  %s/s  p99 %.1f ms  failed %d",
-				time.Since(m.begin).Seconds(), records, total, records-lastRecords, byteSize(bytes-lastBytes), m.quantile(99), m.failed.Load())
-			lastRecords, lastBytes = records, bytes
-		}
+	const seconds = int64(progressInterval / time.Second)
+	var lastRecords, lastBytes int64
+	return showProgress(ctx, w, func() string {
+		records, bytes := m.records.Load(), m.bytes.Load()
+		defer func() { lastRecords, lastBytes = records, bytes }()
+		return fmt.Sprintf("%5.1f s  %d of %d records  %d/s  %s/s  p99 %.1f ms  failed %d", time.Since(m.begin).Seconds(),
+			records, total, (records-lastRecords)/seconds, byteSize((bytes-lastBytes)/seconds), m.quantile(99), m.failed.Load())
 	})
-	return func() { cancel(); wait.Wait() }
 }

@@ -12,34 +12,53 @@ import (
 func kafkaActions() map[string][]string {
 	return map[string][]string{
 		"topic": {"--create", "--list", "--describe", "--alter", "--delete"},
+		"acl":   {"--list", "--add", "--remove"},
 		"group": {"--list", "--describe", "--reset-offsets", "--delete"},
 	}
 }
 
 // kafkaSubject returns the flag that stands for the first argument of a command, and the number of
-// words in the command's name.
-func kafkaSubject(command string) (flag string, words int) {
-	switch command {
-	case "produce", "consume":
+// words in the command's name. The flag is empty if there is none.
+func kafkaSubject(args []string) (flag string, words int) {
+	switch command := args[0] + " " + args[1]; {
+	case args[0] == "produce", args[0] == "consume":
 		return "--topic", 1
-	case "topic":
-		return "--topic", 2
-	case "group":
+	case args[0] == "group":
 		return "--group", 2
+	case args[0] == "topic" && command != "topic import", command == "queue send", command == "queue receive":
+		return "--topic", 2
 	}
 	return "", 0
+}
+
+// kafkaHint names balsa's way to say a flag of Kafka's tools that it does not take.
+func kafkaHint(flag string) string {
+	switch flag {
+	case "--property", "--formatter", "--formatter-property", "--reader-property":
+		return "consume prints keys with --format '%k %v\\n', and produce reads them with --key-separator"
+	case "--offset":
+		return "write --from offset:N, --from start or --from end"
+	case "--timeout-ms":
+		return "--exit ends after the last record"
+	case "--all-groups":
+		return "`balsa group list` shows all groups"
+	case "--allow-principal", "--deny-principal", "--principal", "--operation", "--resource-pattern-type":
+		return "write an ACL as in `balsa acl add --user alice --allow read,write --topic 'orders*'`"
+	case "--zookeeper":
+		return "name a broker with --bootstrap-server"
+	}
+	return ""
 }
 
 // fromKafka rewrites a command line in the style of Kafka's tools: `topic --create --topic orders`
 // becomes `topic create orders`. Words after `--` stay.
 func fromKafka(args []string) []string {
-	subject, words := kafkaSubject(args[0])
-	if subject == "" || len(args) < 2 {
-		return args
-	}
 	end := len(args)
 	if i := slices.Index(args, "--"); i >= 0 {
 		end = i
+	}
+	if end < 2 {
+		return args
 	}
 	head, rest := slices.Clone(args[:end]), args[end:]
 	isAction := func(arg string) bool { return slices.Contains(kafkaActions()[args[0]], arg) }
@@ -47,7 +66,10 @@ func fromKafka(args []string) []string {
 		action := strings.TrimPrefix(head[i], "--")
 		head = slices.Insert(slices.Delete(head, i, i+1), 1, action)
 	}
-	words = min(words, len(head))
+	subject, words := kafkaSubject(head)
+	if subject == "" {
+		return append(head, rest...)
+	}
 	var names, others []string
 	for i := words; i < len(head); i++ {
 		name, attached := strings.CutPrefix(head[i], subject+"=")

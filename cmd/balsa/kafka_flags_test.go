@@ -56,3 +56,32 @@ func TestCommandConfig(t *testing.T) {
 		t.Errorf("the file of librdkafka is %+v, %v", p, err)
 	}
 }
+
+func TestPropertiesInJavasOwnEncoding(t *testing.T) {
+	p, err := readProperties(writeFile(t, "client.properties", "security.protocol=SASL_PLAINTEXT\nsasl.password=gr\xfc\xdfe\n"))
+	if err != nil || p.Password != "grüße" {
+		t.Errorf("got %+v, %v", p, err)
+	}
+}
+
+func TestKafkasFlagsAtOtherCommands(t *testing.T) {
+	for line, want := range map[string]string{
+		"acl --topic t --list":       "acl list --topic t",
+		"queue send a --topic jobs":  "queue send jobs a",
+		"topic import --topic t f.j": "topic import --topic t f.j",
+		"topic -- --list":            "topic -- --list",
+	} {
+		if got := strings.Join(fromKafka(strings.Fields(line)), " "); got != want {
+			t.Errorf("%s became %s", line, got)
+		}
+	}
+	for line, want := range map[string]string{
+		"consume --topic t --property print.key=true": "--format '%k %v",
+		"consume --topic t --offset 5":                "--from offset:N",
+		"acl --add --allow-principal User:a":          "--user alice",
+	} {
+		if _, stderr, code := balsa(t, "", strings.Fields(line)...); code != exitUsage || !strings.Contains(stderr, want) {
+			t.Errorf("%s: exit code %d: %s", line, code, stderr)
+		}
+	}
+}

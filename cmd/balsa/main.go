@@ -133,6 +133,11 @@ func usageError(err error) error {
 		err = errors.New("unknown flag --password: others can read the flags of a process")
 		hint = "set BALSA_PASSWORD, name a file with --password-file, or wait for the prompt"
 	}
+	if flag, ok := strings.CutPrefix(text, "unknown flag "); ok {
+		if flag, _, _ = strings.Cut(flag, ","); kafkaHint(flag) != "" {
+			err, hint = errors.New("unknown flag "+flag), kafkaHint(flag)+"; "+hint
+		}
+	}
 	if strings.HasPrefix(text, "unknown flag") && hint == "see `balsa --help`" {
 		hint = "flags follow the command, as in `balsa topic list --brokers localhost:9092`; " + hint
 	}

@@ -7,8 +7,10 @@ import (
 	"path/filepath"
 	"regexp"
 	"strings"
+	"unicode/utf8"
 
 	"github.com/magiconair/properties"
+	"golang.org/x/text/encoding/charmap"
 
 	"balsa/internal/safetext"
 )
@@ -27,6 +29,9 @@ func readProperties(path string) (*profile, error) {
 	text, err := readTextFile(path)
 	if err != nil {
 		return nil, usagef("", "--command-config: %w", err)
+	}
+	if !utf8.Valid(text) { // Java reads and writes such files in ISO 8859-1
+		text, _ = charmap.ISO8859_1.NewDecoder().Bytes(text) // every byte is a character
 	}
 	text = bytes.ReplaceAll(text, []byte("\r\n"), []byte("\n")) // the library continues no line after \r\n
 	text = surrogates.ReplaceAllFunc(text, func(escapes []byte) []byte {
