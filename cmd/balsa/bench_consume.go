@@ -3,6 +3,7 @@ package main
 import (
 	"context"
 	"fmt"
+	"math"
 	"time"
 
 	"github.com/twmb/franz-go/pkg/kgo"
@@ -10,7 +11,7 @@ import (
 
 type benchConsumeCmd struct {
 	benchOptions
-	FetchBytes int32 `default:"52428800" help:"Bytes of one fetch at most."`
+	FetchBytes size `default:"50MiB" help:"Bytes of one fetch at most."`
 }
 
 // Run reads the topic from its start to the end it has now, or to --records.
@@ -23,12 +24,13 @@ func (c *benchConsumeCmd) Run(ctx context.Context, std *streams) error {
 	}
 	read := consumeCmd{connection: c.connection, Topics: []string{c.Topic}}
 	progress := newProgress()
-	client, err := read.connect(ctx, position{kind: fromStart}, false, progress, kgo.FetchMaxBytes(c.FetchBytes), kgo.FetchMaxPartitionBytes(c.FetchBytes))
+	limit := int32(min(c.FetchBytes, math.MaxInt32))
+	client, err := read.connect(ctx, position{kind: fromStart}, false, progress, kgo.FetchMaxBytes(limit), kgo.FetchMaxPartitionBytes(limit))
 	if err != nil {
 		return err
 	}
 	defer client.Close()
-	settings := map[string]any{"fetch_bytes": c.FetchBytes}
+	settings := map[string]any{"fetch_bytes": limit}
 	return c.measure(ctx, std, "consume", settings, 0, func(m *meter) error {
 		return c.drain(ctx, client, progress, m)
 	})
@@ -47,6 +49,9 @@ func (c *benchConsumeCmd) drain(ctx context.Context, client *kgo.Client, progres
 			if pollCtx.Err() == nil {
 				return fmt.Errorf("read %s/%d: %w", err.Topic, err.Partition, err.Err)
 			}
+		}
+		if fetches.Empty() {
+			progress.skipGaps(ctx, client)
 		}
 		fetches.EachRecord(func(record *kgo.Record) {
 			if progress.advance(record) && !record.Attrs.IsControl() {

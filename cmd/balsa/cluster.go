@@ -52,6 +52,10 @@ func (c *clusterStatusCmd) Run(ctx context.Context, std *streams) error {
 		if !timers.Sleep(ctx, pollInterval) {
 			return ctx.Err()
 		}
+		// A secure server writes its profile while it starts. Passwords may come from a pipe, so they stay.
+		if id := c.known; id != nil && id.user == "" && id.mechanism == "" && id.tls == nil {
+			c.known = nil
+		}
 	}
 }
 

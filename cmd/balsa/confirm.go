@@ -19,10 +19,11 @@ type confirmation struct {
 }
 
 // confirmLoss asks at a terminal whether data may be deleted. A script cannot answer, so it gets a
-// warning and goes on. loss names the data, such as "queue jobs with 3 messages".
+// warning and goes on. loss names the data, such as "queue jobs with 3 messages", and is
+// empty if nothing is lost.
 func (c *confirmation) confirmLoss(ctx context.Context, std *streams, loss string) error {
 	switch {
-	case c.Yes:
+	case c.Yes, loss == "":
 		return nil
 	case std.typed:
 		return confirm(ctx, std, "delete "+loss+"?")

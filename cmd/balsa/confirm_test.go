@@ -45,3 +45,24 @@ func TestProduceTellsOfANewTopic(t *testing.T) {
 		}
 	}
 }
+
+func TestEndOfAGroupOrSubscriptionNamesItsMessages(t *testing.T) {
+	k := newBalsa(t)
+	k.must("", "queue", "create", "jobs")
+	k.must("", "topic", "create", "events")
+	k.must("", "queue", "subscribe", "jobs", "--to", "events")
+	k.must("a\nb\n", "produce", "events")
+	k.must("c\n", "queue", "send", "jobs")
+	for _, step := range [][2]string{
+		{"queue unsubscribe jobs --from events", "the subscription of queue jobs with 2 messages"},
+		{"group delete jobs", "group jobs with 1 message"},
+	} {
+		args := strings.Fields(step[0])
+		if stderr, code := k.with(t.Context(), streams{in: strings.NewReader("n\n"), typed: true}, args...); code != exitFailed {
+			t.Errorf("%s at a terminal: exit code %d: %s", step[0], code, stderr)
+		}
+		if stderr, code := k.with(t.Context(), streams{}, args...); code != exitOK || !strings.Contains(stderr, "warning: deleting "+step[1]) {
+			t.Errorf("%s: exit code %d: %s", step[0], code, stderr)
+		}
+	}
+}

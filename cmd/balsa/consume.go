@@ -32,6 +32,7 @@ type consumeCmd struct {
 	IsolationLevel string   `hidden:"" enum:"read_committed,read_uncommitted" default:"read_uncommitted"` // Kafka's --committed
 
 	interval time.Duration // for tests; 0: partitionsInterval
+	patience time.Duration // see consumeLoop
 }
 
 // Help is shown below the flags.
@@ -93,7 +94,7 @@ func (c *consumeCmd) read(ctx context.Context, out io.Writer, print recordPrinte
 		return err
 	}
 	defer client.Close()
-	loop := consumeLoop{client: client, out: out, print: print, progress: progress, group: c.Group != "", left: cmp.Or(c.Max, -1), follow: follow}
+	loop := consumeLoop{client: client, out: out, print: print, progress: progress, group: c.Group != "", left: cmp.Or(c.Max, -1), follow: follow, patience: c.patience}
 	err = loop.run(ctx)
 	if c.Group == "" {
 		return err
@@ -133,7 +134,12 @@ func (c *consumeCmd) connect(ctx context.Context, from position, follow bool, pr
 			return nil, fmt.Errorf("find the end of %v: %w", c.Topics, err)
 		}
 		progress.setEnds(ends)
-		options = append(options, kgo.KeepControlRecords())
+		options = append(options, kgo.KeepControlRecords(), kgo.FetchMaxWait(pollPause)) // a search for gaps waits behind a fetch
+	}
+	if c.Group == "" || !follow {
+		if progress.starts, err = c.startOffsets(limited, admin, topics, from); err != nil {
+			return nil, err
+		}
 	}
 	added := watchPartitions(topics)
 	if c.Group != "" {
@@ -143,16 +149,13 @@ func (c *consumeCmd) connect(ctx context.Context, from position, follow bool, pr
 		}
 		return c.dial(ctx, append(options, kgo.AdjustFetchOffsetsFn(adjust))...)
 	}
-	start, err := c.startOffsets(limited, admin, topics, from)
-	if err != nil {
-		return nil, err
-	}
-	for topic, partitions := range start {
+	for topic, partitions := range progress.starts {
 		for partition, at := range partitions {
 			progress.assign(topic, partition, at)
 		}
 	}
-	client, err := c.dial(ctx, append(options, kgo.ConsumePartitions(kgoOffsets(start)))...)
+	progress.join()
+	client, err := c.dial(ctx, append(options, kgo.ConsumePartitions(kgoOffsets(progress.starts)))...)
 	if err == nil && follow && len(c.Partition) == 0 {
 		go added.follow(client.Context(), client, cmp.Or(c.interval, partitionsInterval))
 	}

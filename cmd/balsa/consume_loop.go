@@ -7,13 +7,13 @@ import (
 	"errors"
 	"fmt"
 	"io"
-	"maps"
-	"slices"
 	"sync"
 	"time"
 
 	"github.com/twmb/franz-go/pkg/kadm"
 	"github.com/twmb/franz-go/pkg/kgo"
+
+	"balsa/internal/human"
 )
 
 // consumeLoop polls and prints.
@@ -24,7 +24,8 @@ type consumeLoop struct {
 	progress *progress
 	group    bool
 	follow   bool
-	left     int64 // records still to print; negative: no limit
+	left     int64         // records still to print; negative: no limit
+	patience time.Duration // the longest wait for a record before the end; 0: no limit
 
 	chunk     bytes.Buffer  // printed, and not written yet
 	unwritten []*kgo.Record // of a group: the records of chunk
@@ -42,6 +43,7 @@ var errOutput = errors.New("write output")
 const pollPause = 200 * time.Millisecond
 
 func (l *consumeLoop) run(ctx context.Context) error {
+	active := time.Now()
 	for {
 		if !l.follow && l.progress.done() {
 			return nil
@@ -61,8 +63,10 @@ func (l *consumeLoop) run(ctx context.Context) error {
 		if err != nil {
 			return err
 		}
-		if !l.follow && fetches.Empty() {
-			l.progress.deleted(ctx, l.client)
+		if l.follow || !fetches.Empty() || l.progress.skipGaps(ctx, l.client) {
+			active = time.Now()
+		} else if l.patience > 0 && time.Since(active) > l.patience {
+			return failf("see `balsa cluster status`", "no record came for %s", human.Roughly(l.patience))
 		}
 	}
 }
@@ -139,6 +143,7 @@ func (l *consumeLoop) write() error {
 type progress struct {
 	mu     sync.Mutex // guards all below; callbacks of the group run in their own goroutine
 	ends   map[string]map[int32]int64
+	starts map[string]map[int32]int64 // by --from; a commit of the group overrides them
 	next   map[string]map[int32]int64 // of the partitions that this process reads; -1 until known
 	joined bool
 }
@@ -158,11 +163,17 @@ func (p *progress) setEnds(ends kadm.ListedOffsets) {
 func (p *progress) assign(topic string, partition int32, at int64) {
 	p.mu.Lock()
 	defer p.mu.Unlock()
-	p.joined = true
 	if p.next[topic] == nil {
 		p.next[topic] = map[int32]int64{}
 	}
 	p.next[topic][partition] = at
+}
+
+// join ends the first assignment. Before that, a reader cannot be done.
+func (p *progress) join() {
+	p.mu.Lock()
+	defer p.mu.Unlock()
+	p.joined = true
 }
 
 // assigned is the group's callback for new partitions. It reads the committed offsets, because a
@@ -173,18 +184,18 @@ func (p *progress) assigned(ctx context.Context, client *kgo.Client, partitions 
 	}
 	group, _ := client.OptValue(kgo.ConsumerGroup).(string)
 	committed, err := kadm.NewClient(client).FetchOffsets(ctx, group)
-	p.mu.Lock()
-	p.joined = true
-	p.mu.Unlock()
 	for topic, list := range partitions {
 		for _, partition := range list {
-			at := int64(-1)
-			if commit, ok := committed.Lookup(topic, partition); err == nil && ok && commit.Err == nil {
+			at := p.starts[topic][partition]
+			if commit, ok := committed.Lookup(topic, partition); err != nil || commit.Err != nil {
+				at = -1
+			} else if ok && commit.At >= 0 {
 				at = commit.At
 			}
 			p.assign(topic, partition, at)
 		}
 	}
+	p.join()
 }
 
 func (p *progress) lost(_ context.Context, _ *kgo.Client, partitions map[string][]int32) {
@@ -193,24 +204,6 @@ func (p *progress) lost(_ context.Context, _ *kgo.Client, partitions map[string]
 	for topic, list := range partitions {
 		for _, partition := range list {
 			delete(p.next[topic], partition)
-		}
-	}
-}
-
-// deleted skips records that were deleted since the start. Otherwise the loop would wait for them.
-func (p *progress) deleted(ctx context.Context, client *kgo.Client) {
-	p.mu.Lock()
-	topics := slices.Collect(maps.Keys(p.next))
-	p.mu.Unlock()
-	if len(topics) == 0 { // an empty list would ask for all topics
-		return
-	}
-	starts, _ := kadm.NewClient(client).ListStartOffsets(ctx, topics...) // leaders that do not answer are left out; a later call may find more
-	p.mu.Lock()
-	defer p.mu.Unlock()
-	for topic, partitions := range p.next {
-		for partition, next := range partitions {
-			partitions[partition] = max(next, offsetOf(starts, topic, partition))
 		}
 	}
 }
@@ -231,17 +224,7 @@ func (p *progress) advance(record *kgo.Record) bool {
 // done says whether every partition of this process is read to its end.
 func (p *progress) done() bool {
 	p.mu.Lock()
-	defer p.mu.Unlock()
-	if !p.joined {
-		return false
-	}
-	for topic, partitions := range p.next {
-		for partition, next := range partitions {
-			end := p.ends[topic][partition]
-			if end > 0 && next < end {
-				return false
-			}
-		}
-	}
-	return true
+	joined := p.joined
+	p.mu.Unlock()
+	return joined && len(p.unread()) == 0
 }

@@ -41,7 +41,7 @@ func (c *produceCmd) Help() string {
   balsa consume orders -o json | balsa produce copy --input json
 
 With --input json a record keeps its time and its partition. The key chooses the partition if the record's old topic has
-another number of partitions. For a backup use ` + "`balsa topic export`" + `.
+another number of partitions. After a change of the keys, use --by-key. For a backup use ` + "`balsa topic export`" + `.
 
 The exit code is 0 only if every record was acknowledged.`
 }

@@ -38,7 +38,7 @@ func (c *produceCmd) readPieces(ctx context.Context, input io.Reader) <-chan pie
 		limit *= jsonOverhead
 	}
 	if c.Input != inputFile {
-		input = textReader(input)
+		input = textReader(&lineFinisher{source: input, interrupted: ctx.Err})
 	}
 	pieces := make(chan piece, 1024)
 	go func() {
@@ -46,20 +46,15 @@ func (c *produceCmd) readPieces(ctx context.Context, input io.Reader) <-chan pie
 		number := 1
 		scanner := bufio.NewScanner(input)
 		scanner.Buffer(make([]byte, 0, min(limit+3, 64<<10)), limit+3) // the line, its end, and one byte that shows that it is too long
-		scanner.Split(split)
+		scanner.Split(func(data []byte, atEOF bool) (int, []byte, error) {
+			return split(data, atEOF && ctx.Err() == nil) // after an interrupt, a rest is only a part of a record
+		})
 		for scanner.Scan() {
 			if len(scanner.Bytes()) > limit {
 				pieces <- piece{err: c.tooLong(number)}
 				return
 			}
-			select {
-			case pieces <- piece{text: bytes.Clone(scanner.Bytes())}:
-			case <-ctx.Done():
-				return
-			}
-			if ctx.Err() != nil {
-				return
-			}
+			pieces <- piece{text: bytes.Clone(scanner.Bytes())}
 			number++
 		}
 		err := scanner.Err()
@@ -71,6 +66,28 @@ func (c *produceCmd) readPieces(ctx context.Context, input io.Reader) <-chan pie
 		}
 	}()
 	return pieces
+}
+
+// lineFinisher ends its input after an interrupt, at the end of a line. So the next reader of a pipe
+// begins with a whole line.
+type lineFinisher struct {
+	source      io.Reader
+	interrupted func() error
+	inLine      bool
+}
+
+func (r *lineFinisher) Read(p []byte) (int, error) {
+	if err := r.interrupted(); err != nil {
+		if !r.inLine {
+			return 0, err
+		}
+		p = p[:min(len(p), 1)]
+	}
+	n, err := r.source.Read(p)
+	if n > 0 {
+		r.inLine = p[n-1] != '\n'
+	}
+	return n, err
 }
 
 func (c *produceCmd) tooLong(line int) error {

@@ -11,6 +11,9 @@ import (
 	"github.com/twmb/franz-go/pkg/kgo"
 )
 
+// inputGrace is how long a read may still take after an interrupt.
+const inputGrace = 250 * time.Millisecond
+
 // send produces the records of an input. It returns when the input or the context ends; records may
 // still be in flight.
 func (c *produceCmd) send(ctx context.Context, client *kgo.Client, input io.Reader, headers []kgo.RecordHeader, tally *tally) error {
@@ -22,10 +25,10 @@ func (c *produceCmd) send(ctx context.Context, client *kgo.Client, input io.Read
 		select {
 		case next, more = <-pieces:
 		case <-ctx.Done():
-			if len(pieces) == 0 { // lines that were taken from a pipe are nowhere else
-				return ctx.Err()
+			select { // lines that were taken from a pipe are nowhere else
+			case next, more = <-pieces:
+			case <-time.After(inputGrace):
 			}
-			next, more = <-pieces
 		}
 		if !more {
 			return ctx.Err()

@@ -4,7 +4,7 @@ import (
 	"context"
 	"errors"
 	"fmt"
-	"strconv"
+	"sync"
 	"time"
 
 	"github.com/twmb/franz-go/pkg/kadm"
@@ -22,12 +22,12 @@ import (
 func (c *produceCmd) checkTopic(ctx context.Context, std *streams, client *kgo.Client, tally *tally) (int, error) {
 	limited, cancel := context.WithTimeout(ctx, c.Timeout)
 	defer cancel()
-	partitions, err := countPartitions(limited, client, c.Topic)
-	if err == nil && int(c.Partition) >= partitions {
+	topic, err := lookAtTopic(limited, client, c.Topic, false)
+	if err == nil && int(c.Partition) >= topic.partitions {
 		return 0, noSuchPartition(c.Topic, c.Partition)
 	}
 	if !errors.Is(err, kerr.UnknownTopicOrPartition) {
-		return partitions, nil // producing reports other errors
+		return topic.partitions, nil // producing reports other errors
 	}
 	all, _ := kadm.NewClient(client).ListTopics(limited)
 	near := nearest(c.Topic, all.Names())
@@ -44,80 +44,68 @@ func (c *produceCmd) checkTopic(ctx context.Context, std *streams, client *kgo.C
 	return 0, nil
 }
 
-// countPartitions asks for a topic without creating it, which kadm would do with a producer's client.
-func countPartitions(ctx context.Context, client *kgo.Client, topic string) (int, error) {
-	request := kmsg.NewPtrMetadataRequest()
-	request.Topics = []kmsg.MetadataRequestTopic{{Topic: &topic}}
-	response, err := request.RequestWith(ctx, client)
-	if err != nil {
-		return 0, err
-	}
-	for _, found := range response.Topics {
-		return len(found.Partitions), kerr.ErrorForCode(found.ErrorCode)
-	}
-	return 0, kerr.UnknownTopicOrPartition
-}
-
 // copyTarget is a topic that gets records with the times and partitions of another one, by --input
 // json. It warns where a copy differs from its original in a way that would be noticed late.
 type copyTarget struct {
 	std        *streams
 	topic      string
-	partitions int
-	retention  time.Duration // 0: the topic keeps old records, or the user was warned
+	partitions int // 0: the keys choose the partitions
 
-	partitionsOf func(topic string) int // 0 for a topic that does not exist
-	keeps        map[string]bool        // by the topic of a line: whether its partitions are kept
-	guessed      bool                   // the partitions of an unknown topic were kept
-	highest      int32                  // of the partitions that were kept
+	retention func() (time.Duration, bool) // see retentionOf; nil after the warning
+	sources   func() kadm.TopicDetails     // the topics that the user can see
+	byKey     kgo.TopicPartitioner         // nil after the warning about a key
+	guessed   bool                         // the partitions of an unknown topic were kept
+	highest   int32                        // of the partitions that were kept
 }
 
 func (c *produceCmd) newCopyTarget(ctx context.Context, std *streams, client *kgo.Client, partitions int) *copyTarget {
-	t := &copyTarget{std: std, topic: c.Topic, partitions: partitions, keeps: map[string]bool{}}
-	t.partitionsOf = func(topic string) int {
-		limited, cancel := context.WithTimeout(ctx, c.Timeout)
+	t := &copyTarget{std: std, topic: c.Topic, partitions: partitions, byKey: kgo.StickyKeyPartitioner(nil).ForTopic(c.Topic)}
+	// A request that names a source could be refused, but the list of all topics only leaves it out.
+	t.sources = sync.OnceValue(func() kadm.TopicDetails {
+		limited, cancel := context.WithTimeout(context.WithoutCancel(ctx), c.Timeout)
 		defer cancel()
-		count, _ := countPartitions(limited, client, topic)
-		return count
-	}
+		all, _ := kadm.NewClient(client).ListTopics(limited)
+		return all
+	})
 	if c.ByKey || c.Partition >= 0 {
 		t.partitions = 0
 	}
-	limited, cancel := context.WithTimeout(ctx, c.Timeout)
-	defer cancel()
-	admin := kadm.NewClient(client)
-	if configs, err := topicConfigs(limited, admin, c.Topic); err == nil {
-		t.retention = configs.retention()
-	} else {
-		t.retention = brokerRetention(limited, admin)
-	}
+	t.retention = sync.OnceValues(func() (time.Duration, bool) {
+		limited, cancel := context.WithTimeout(context.WithoutCancel(ctx), c.Timeout)
+		defer cancel()
+		return retentionOf(limited, client, c.Topic)
+	})
 	return t
 }
 
-// brokerRetention returns the retention of a topic that does not exist yet. If the user may not see
-// it, Kafka's default is the best guess.
-func brokerRetention(ctx context.Context, admin *kadm.Client) time.Duration {
-	const kafkaDefault = 7 * human.Day
-	cluster, err := admin.BrokerMetadata(ctx)
-	if err != nil || len(cluster.Brokers) == 0 {
-		return kafkaDefault
-	}
-	described, _ := admin.DescribeBrokerConfigs(ctx, cluster.Brokers[0].NodeID)
-	for _, broker := range described {
-		if millis, err := strconv.ParseInt(newConfigValues(broker).all["log.retention.ms"], 10, 64); err == nil {
-			return millisOfRetention(millis)
+// retentionOf returns the retention of a topic that is about to get a record, and so may create it.
+// If the user may not see the retention, Kafka's default is the best guess.
+func retentionOf(ctx context.Context, client *kgo.Client, name string) (retention time.Duration, known bool) {
+	if topic, _ := lookAtTopic(ctx, client, name, true); topic.rights.allow(kmsg.ACLOperationDescribeConfigs) {
+		if configs, err := topicConfigs(ctx, kadm.NewClient(client), name); err == nil {
+			return configs.retention(), true
 		}
 	}
-	return kafkaDefault
+	return 7 * human.Day, false
+}
+
+// warnOfAge warns once of a record that the topic's retention will delete soon.
+func (t *copyTarget) warnOfAge(record *kgo.Record) {
+	if t.retention == nil || record.Timestamp.IsZero() {
+		return
+	}
+	retention, known := t.retention()
+	if age := time.Since(record.Timestamp); retention > 0 && age > retention {
+		deletes := map[bool]string{true: "deletes", false: "may delete"}[known]
+		warnf(t.std, "a record is %s old, and topic %s %s records after %s; `balsa topic alter %s --config retention.ms=-1` keeps them, if it is run at once",
+			human.Roughly(age), t.topic, deletes, human.Words(retention), safetext.Arguments(t.topic))
+		t.retention = nil
+	}
 }
 
 // place gives a record the partition that its line names, if the record is to stay there.
 func (t *copyTarget) place(record *kgo.Record, from origin) {
-	if age := time.Since(record.Timestamp); t.retention > 0 && !record.Timestamp.IsZero() && age > t.retention {
-		warnf(t.std, "a record is %s old, and topic %s deletes records after %s; `balsa topic alter %s --config retention.ms=-1` keeps them, if it is run at once",
-			human.Roughly(age), t.topic, human.Words(t.retention), safetext.Arguments(t.topic))
-		t.retention = 0
-	}
+	t.warnOfAge(record)
 	if from.partition < 0 || t.partitions < 2 || !t.keepsPartitionsOf(from.topic) {
 		return
 	}
@@ -126,21 +114,23 @@ func (t *copyTarget) place(record *kgo.Record, from origin) {
 		t.partitions = 0
 		return
 	}
+	// A script may have changed the key, and then expects the key's own partition.
+	if t.byKey != nil && record.Key != nil && t.byKey.Partition(record, t.partitions) != int(from.partition) {
+		warnf(t.std, "a record keeps partition %d, although its key would choose another; if the keys were changed, send them with --by-key", from.partition)
+		t.byKey = nil
+	}
 	record.Partition, t.highest = from.partition, max(t.highest, from.partition)
 }
 
 // keepsPartitionsOf is false for a source with another number of partitions: its keys belong
 // elsewhere in the target. A source that does not exist here is taken for the original of a backup.
 func (t *copyTarget) keepsPartitionsOf(source string) bool {
-	const maxSources = 1000
-	keeps, known := t.keeps[source]
-	if known || len(t.keeps) == maxSources || source == "" {
-		return keeps
+	if source == "" {
+		return false
 	}
-	partitions := t.partitionsOf(source)
+	partitions := len(t.sources()[source].Partitions)
 	t.guessed = t.guessed || partitions == 0 || source == t.topic
-	t.keeps[source] = partitions == 0 || partitions == t.partitions
-	return t.keeps[source]
+	return partitions == 0 || partitions == t.partitions
 }
 
 // finish warns if the target seems to have more partitions than the source had.

@@ -131,7 +131,7 @@ func TestCopyKeepsPartitionsUnlessTheirNumberDiffers(t *testing.T) {
 	line := k.must("", "consume", "from", "-e", "-o", "json")
 	ofDeleted := strings.Replace(line, `"from"`, `"deleted"`, 1)
 	for _, test := range []struct{ line, args, partition, warning string }{
-		{line, "same", "1", ""},
+		{line, "same", "1", "its key would choose another"},
 		{ofDeleted, "restored", "1", "send them with --by-key"},
 		{ofDeleted, "guessed", "1", "send them with --by-key"},
 		{line, "by-key --by-key", "2", ""},

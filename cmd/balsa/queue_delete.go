@@ -33,10 +33,8 @@ func (c *queueDeleteCmd) Run(ctx context.Context, std *streams) error {
 		return err
 	}
 	defer q.close()
-	if loss := c.loss(ctx, q); loss != "" {
-		if err := c.confirmLoss(ctx, std, loss); err != nil {
-			return err
-		}
+	if err := c.confirmLoss(ctx, std, c.loss(ctx, q)); err != nil {
+		return err
 	}
 	ctx, cancel := q.limited(ctx)
 	defer cancel()

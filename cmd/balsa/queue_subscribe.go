@@ -55,6 +55,7 @@ func (c *queueSubscribeCmd) Run(ctx context.Context, std *streams) error {
 
 type queueUnsubscribeCmd struct {
 	connection
+	confirmation
 	Name string `arg:"" help:"Queue that gets the messages."`
 	From string `required:"" placeholder:"TOPIC" help:"Topic whose messages it shall get no more."`
 }
@@ -66,16 +67,40 @@ func (c *queueUnsubscribeCmd) Help() string {
 
 // Run ends the subscription.
 func (c *queueUnsubscribeCmd) Run(ctx context.Context, std *streams) error {
-	q, ctx, done, err := c.limitedQueues(ctx)
+	q, err := c.queues(ctx)
 	if err != nil {
 		return err
 	}
-	defer done()
+	defer q.close()
+	if err := c.confirmLoss(ctx, std, c.loss(ctx, q)); err != nil {
+		return err
+	}
+	ctx, cancel := q.limited(ctx)
+	defer cancel()
 	if err := q.RemoveSubscription(ctx, c.Name, c.From); err != nil {
 		return q.explainSubscription(ctx, err)
 	}
 	fmt.Fprintf(std.out, "queue %s no longer subscribes to %s\n", c.Name, c.From)
 	return nil
+}
+
+// loss names the messages of the topic that the queue has not finished. It is empty if none is known.
+func (c *queueUnsubscribeCmd) loss(ctx context.Context, q *queueClient) string {
+	ctx, cancel := context.WithTimeout(ctx, countPatience)
+	defer cancel()
+	groups, _ := q.Stats(ctx, c.Name) // ending the subscription reports an error
+	var messages int64
+	for _, group := range groups {
+		for _, partition := range group.Partitions {
+			if partition.Topic == c.From {
+				messages += max(partition.Lag, 0)
+			}
+		}
+	}
+	if messages == 0 {
+		return ""
+	}
+	return "the subscription of queue " + c.Name + " with " + plural(messages, "message")
 }
 
 func (q *queueClient) explainSubscription(ctx context.Context, err error) error {

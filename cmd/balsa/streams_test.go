@@ -166,3 +166,23 @@ func TestInterruptEndsTheWaitForInput(t *testing.T) {
 		}
 	}
 }
+
+func TestInterruptedProducerSendsEveryLineThatItTook(t *testing.T) {
+	k := newKafka(t, kfake.SeedTopics(1, "t"))
+	const input = "1\n2\n3\nfour\n5\n"
+	for _, test := range []struct{ input, left string }{{input, "5\n"}, {"6\n7\n8\nni", ""}} {
+		ctx, interrupt := context.WithCancel(t.Context())
+		pipe := strings.NewReader(test.input)
+		in := readerFunc(func(p []byte) (int, error) {
+			interrupt()
+			return pipe.Read(p[:min(len(p), 8)])
+		})
+		stderr, code := k.with(ctx, streams{in: in}, "produce", "t")
+		if left, _ := io.ReadAll(pipe); code != exitInterrupted || string(left) != test.left {
+			t.Errorf("exit code %d, %q is left: %s", code, left, stderr)
+		}
+	}
+	if got := k.must("", "consume", "t", "-e", "-f", "%v "); got != "1 2 3 four 6 7 8 " {
+		t.Errorf("the topic has %q", got)
+	}
+}

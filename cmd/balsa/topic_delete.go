@@ -46,10 +46,8 @@ func (c *topicDeleteCmd) Run(ctx context.Context, std *streams) error {
 	if _, err := knownTopics(limited, admin, names...); err != nil {
 		return forDeletion(err)
 	}
-	if loss := recordsIn(limited, admin, names); loss != "" {
-		if err := c.confirmLoss(ctx, std, loss); err != nil {
-			return err
-		}
+	if err := c.confirmLoss(ctx, std, recordsIn(limited, admin, names)); err != nil {
+		return err
 	}
 	ctx, cancel := context.WithTimeout(ctx, c.Timeout+time.Second) // the answer may have taken long
 	defer cancel()

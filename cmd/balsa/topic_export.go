@@ -115,7 +115,7 @@ func (c *connection) readTopic(ctx context.Context, std *streams, topic string, 
 	if !quiet {
 		defer showProgress(ctx, std.err, func() string { return plural(read.Load(), "record") + " read" })()
 	}
-	consume := consumeCmd{connection: *c, Topics: []string{topic}, Committed: true}
+	consume := consumeCmd{connection: *c, Topics: []string{topic}, Committed: true, patience: c.Timeout + copyPatience}
 	return consume.read(ctx, out, func(w io.Writer, record *kgo.Record) error {
 		if int(record.Partition) >= len(digest.partitions) {
 			return failf("run the command again", "topic %s got more partitions meanwhile", topic)

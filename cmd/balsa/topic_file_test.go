@@ -1,6 +1,7 @@
 package main
 
 import (
+	"cmp"
 	"fmt"
 	"io"
 	"math/rand/v2"
@@ -29,19 +30,27 @@ func (k *kafka) places(topic string) []string {
 	return lines
 }
 
-// transact writes one record to partition 1, and ends its transaction.
-func (k *kafka) transact(topic, value string, end kgo.TransactionEndTry) {
+// begin writes one record to partition 1, in a transaction that stays open.
+func (k *kafka) begin(topic, value string) *kgo.Client {
 	k.Helper()
-	client, err := kgo.NewClient(kgo.SeedBrokers(k.brokers), kgo.TransactionalID(value), kgo.RecordPartitioner(kgo.ManualPartitioner()))
+	client, err := kgo.NewClient(kgo.SeedBrokers(k.brokers), kgo.TransactionalID(value), kgo.TransactionTimeout(10*time.Minute),
+		kgo.RecordPartitioner(kgo.ManualPartitioner()))
 	if err != nil {
 		k.Fatal(err)
 	}
-	defer client.Close()
+	k.Cleanup(client.Close)
 	record := &kgo.Record{Topic: topic, Partition: 1, Key: []byte(value), Value: []byte(value)}
-	for _, err := range []error{client.BeginTransaction(), client.ProduceSync(k.Context(), record).FirstErr(), client.EndTransaction(k.Context(), end)} {
-		if err != nil {
-			k.Fatal(err)
-		}
+	if err := cmp.Or(client.BeginTransaction(), client.ProduceSync(k.Context(), record).FirstErr()); err != nil {
+		k.Fatal(err)
+	}
+	return client
+}
+
+// transact writes one record to partition 1, and ends its transaction.
+func (k *kafka) transact(topic, value string, end kgo.TransactionEndTry) {
+	k.Helper()
+	if err := k.begin(topic, value).EndTransaction(k.Context(), end); err != nil {
+		k.Fatal(err)
 	}
 }
 

@@ -10,6 +10,7 @@ import (
 
 	"github.com/twmb/franz-go/pkg/kadm"
 	"github.com/twmb/franz-go/pkg/kgo"
+	"github.com/twmb/franz-go/pkg/kmsg"
 
 	"balsa/internal/safetext"
 )
@@ -17,7 +18,7 @@ import (
 type topicImportCmd struct {
 	connection
 	File     string   `arg:"" optional:"" default:"-" help:"File of topic export, also compressed (default: standard input)."`
-	To       string   `placeholder:"TOPIC" help:"Name of the new topic (default: the one in the file)."`
+	To       string   `aliases:"topic" placeholder:"TOPIC" help:"Name of the new topic (default: the one in the file)."`
 	Replicas int16    `short:"r" default:"-1" help:"Replicas of each partition (default: the broker's choice)."`
 	Config   []string `short:"c" sep:"none" placeholder:"NAME=VALUE" help:"Config in place of that in the file, may be repeated; NAME= leaves it out."`
 	Quiet    bool     `short:"q" help:"No summary and no progress."`
@@ -39,8 +40,8 @@ const (
 	importChunk = 900 << 10
 	// maxFilePartitions limits the memory that a wrong first line can take.
 	maxFilePartitions = 1 << 20
-	// importPatience is how long a chunk may be retried, besides --timeout.
-	importPatience = 30 * time.Second
+	// copyPatience is how long an export or import waits for the cluster, besides --timeout.
+	copyPatience = 30 * time.Second
 )
 
 // Run creates the topic, fills it, checks it, and gives it its configs.
@@ -89,6 +90,9 @@ func (c *topicImportCmd) Run(ctx context.Context, std *streams) error {
 
 // fill sends the records of the file, and checks that the topic then has exactly these.
 func (c *topicImportCmd) fill(ctx context.Context, std *streams, client *kgo.Client, file *topicFile) (*topicDigest, error) {
+	if err := c.checkRights(ctx, client); err != nil {
+		return nil, err
+	}
 	if err := c.send(ctx, std, client, file); err != nil {
 		return nil, err
 	}
@@ -100,6 +104,19 @@ func (c *topicImportCmd) fill(ctx context.Context, std *streams, client *kgo.Cli
 		return nil, failf("did another client write to it?", "the new topic differs from the file: %w", err)
 	}
 	return stored, nil
+}
+
+// checkRights fails before the first record if the last steps of the import would be refused.
+func (c *topicImportCmd) checkRights(ctx context.Context, client *kgo.Client) error {
+	ctx, cancel := context.WithTimeout(ctx, c.Timeout)
+	defer cancel()
+	topic, _ := lookAtTopic(ctx, client, c.To, false) // sending reports an error
+	for _, operation := range []kmsg.ACLOperation{kmsg.ACLOperationWrite, kmsg.ACLOperationRead, kmsg.ACLOperationAlterConfigs} {
+		if !topic.rights.allow(operation) {
+			return failf(refusedHint, "an import needs the right %s on topic %s", word(operation), c.To)
+		}
+	}
+	return nil
 }
 
 func (c *topicImportCmd) send(ctx context.Context, std *streams, client *kgo.Client, file *topicFile) error {
@@ -121,7 +138,7 @@ func (c *topicImportCmd) send(ctx context.Context, std *streams, client *kgo.Cli
 // produce waits for the acknowledgements of records. The client alone would wait for ever for a batch
 // that a broker may have stored.
 func (c *topicImportCmd) produce(ctx context.Context, client *kgo.Client, records []*kgo.Record) error {
-	ctx, cancel := context.WithTimeout(ctx, c.Timeout+importPatience)
+	ctx, cancel := context.WithTimeout(ctx, c.Timeout+copyPatience)
 	defer cancel()
 	results, err := interruptible(ctx, func() (kgo.ProduceResults, error) { return client.ProduceSync(ctx, records...), nil })
 	return cmp.Or(err, results.FirstErr())

@@ -58,13 +58,28 @@ func (c *userCreateKeyCmd) Run(ctx context.Context, std *streams) error {
 	if err != nil {
 		return err
 	}
-	if c.json() {
-		return printJSON(std.out, key)
+	if err := c.printKey(std.out, key); err != nil {
+		// A key whose secret is lost would only count against its owner's limit.
+		hint := "the key was deleted again"
+		if expireToken(ctx, client, []byte(key.ID)) != nil {
+			hint = "`balsa user delete-key " + safetext.Arguments(key.ID) + "` deletes the key"
+		}
+		return failf(hint, "the secret cannot be shown: %w", err)
 	}
-	fmt.Fprintf(std.out, "# Access key of %s. The secret is shown only now.\n", safetext.Word(key.User))
-	export(std.out, "AWS_ACCESS_KEY_ID", key.ID)
-	export(std.out, "AWS_SECRET_ACCESS_KEY", key.Secret)
+	if c.json() {
+		return nil
+	}
 	return c.printEndpoint(ctx, std, client)
+}
+
+func (c *userCreateKeyCmd) printKey(w io.Writer, key accessKey) error {
+	if c.json() {
+		return printJSON(w, key)
+	}
+	fmt.Fprintf(w, "# Access key of %s. The secret is shown only now.\n", safetext.Word(key.User))
+	export(w, "AWS_ACCESS_KEY_ID", key.ID)
+	_, err := fmt.Fprintf(w, "export AWS_SECRET_ACCESS_KEY=%s\n", safetext.Word(key.Secret)) // also fails after an earlier error
+	return err
 }
 
 // export prints a line that sets a variable in a shell.

@@ -5,6 +5,7 @@ import (
 	"path/filepath"
 	"regexp"
 	"strings"
+	"syscall"
 	"testing"
 )
 
@@ -29,10 +30,15 @@ func TestAccessKeys(t *testing.T) {
 		}
 		return stdout
 	}
-	for code := exitFailed; code != exitOK; { // until the profile of the first user is there
-		_, _, code = balsa(t, "", "cluster", "status", "--wait", "30s")
-	}
+	must("cluster", "status", "--wait", "30s") // also until the profile of the first user is there
 	must("user", "create", "ada", "bob", "--save")
+
+	k := &kafka{T: t, brokers: address}
+	stderr, code := k.with(ctx, streams{out: fullAfter(0, syscall.ENOSPC)}, "user", "create-key", "ada")
+	if keys := must("user", "list-keys"); code != exitFailed || keys != "" {
+		t.Errorf("a key whose secret is lost: exit code %d: %s%s", code, stderr, keys)
+	}
+	checkFewRights(k, &output)
 
 	variables := must("user", "create-key", "ada")
 	for _, want := range []string{
@@ -86,5 +92,26 @@ func checkSender(t *testing.T, must func(...string) string) {
 	}
 	if _, stderr, code := balsa(t, "", "queue", "create", "pay", "--if-not-exists", "--visibility", "1h", "--as", "bob"); code == exitOK {
 		t.Errorf("a sender changes the queue: %s", stderr)
+	}
+}
+
+// checkFewRights lets bob write to a secure server whose log is output, and takes his rights again.
+func checkFewRights(k *kafka, output *lockedBuffer) {
+	k.Helper()
+	k.must("", "acl", "add", "--user", "bob", "--producer", "--topic", "copy*")
+	defer k.must("", "acl", "remove", "--user", "bob")
+	k.must("", "topic", "create", "copy", "-p", "2")
+	for _, topic := range []string{"copy", "copy-new"} {
+		_, stderr, code := k.balsa(`{"topic":"secret","partition":1,"timestamp":"8d ago","value":"x"}`, "produce", topic, "-i", "json", "--as", "bob")
+		if code != exitOK || !strings.Contains(stderr, "may delete records after 7 days") {
+			k.Errorf("produce %s: exit code %d: %s", topic, code, stderr)
+		}
+	}
+	if strings.Contains(output.String(), `refused="DESCRIBE`) {
+		k.Errorf("the audit log has refusals:\n%s", output.String())
+	}
+	_, stderr, _ := k.balsa(k.must("", "topic", "export", "copy"), "topic", "import", "--to", "copy2", "--as", "bob")
+	if records := k.must("", "consume", "copy2", "-e"); records != "" || !strings.Contains(stderr, "needs the right read") {
+		k.Errorf("an import without the right to read sent %q: %s", records, stderr)
 	}
 }

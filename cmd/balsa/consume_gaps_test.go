@@ -1,0 +1,53 @@
+package main
+
+import (
+	"context"
+	"io"
+	"strings"
+	"testing"
+	"time"
+
+	"github.com/twmb/franz-go/pkg/kfake"
+	"github.com/twmb/franz-go/pkg/kgo"
+	"github.com/twmb/franz-go/pkg/kmsg"
+)
+
+// The last stable record is aborted, and its marker lies behind an open transaction.
+func TestReadingEndsAtAnAbortedRecord(t *testing.T) {
+	k := newBalsa(t)
+	k.must("", "topic", "create", "t", "-p", "2")
+	k.transact("t", "committed", kgo.TryCommit)
+	aborted := k.begin("t", "aborted")
+	k.begin("t", "open")
+	if err := aborted.EndTransaction(t.Context(), kgo.TryAbort); err != nil {
+		t.Fatal(err)
+	}
+	if got := k.must("", "consume", "t", "-e", "--committed"); got != "committed\n" {
+		t.Errorf("got %q", got)
+	}
+}
+
+func TestNewGroupEndsIfItStartsAtTheEnd(t *testing.T) {
+	k := newKafka(t, kfake.SeedTopics(1, "t"))
+	k.produce(&kgo.Record{Topic: "t", Value: []byte("old")})
+	for from, want := range map[string]string{"end": "", "1h": "", "end-1": "old\n"} {
+		if got := k.must("", "consume", "t", "-e", "-g", from, "--from", from); got != want {
+			t.Errorf("--from %s: got %q", from, got)
+		}
+	}
+}
+
+func TestExportGivesUpOnASilentCluster(t *testing.T) {
+	k := newKafka(t, kfake.SeedTopics(1, "t"))
+	k.must("x\n", "produce", "t")
+	k.cluster.ControlKey(kmsg.Fetch.Int16(), func(kmsg.Request) (kmsg.Response, error, bool) {
+		k.cluster.KeepControl()
+		return nil, io.EOF, true
+	})
+	ctx, cancel := context.WithTimeout(t.Context(), 10*time.Second)
+	defer cancel()
+	c := consumeCmd{connection: connection{Brokers: strings.Split(k.brokers, ","), Timeout: 5 * time.Second}, Topics: []string{"t"}, patience: time.Millisecond}
+	if err := c.read(ctx, io.Discard, printRecordJSON, position{}, false); err == nil || !strings.Contains(err.Error(), "no record came") {
+		t.Errorf("got %v", err)
+	}
+}
