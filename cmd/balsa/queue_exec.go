@@ -33,6 +33,10 @@ const (
 	// delay. Each delay is four times the one before.
 	firstRetry = time.Second
 	maxRetry   = 15 * time.Minute
+
+	// maxNotRun is the number of new messages in a row that may end with 126 or 127. Then the command
+	// itself is probably broken, and would turn the whole queue into dead letters.
+	maxNotRun = 10
 )
 
 // worker runs a command for each message.
@@ -51,6 +55,7 @@ type worker struct {
 	running atomic.Int32 // number of running commands
 
 	done, failed int
+	notRun       int   // first deliveries that ended with 126 or 127, since a command ended otherwise
 	unrunnable   error // why the command cannot be run at all
 }
 
@@ -82,6 +87,8 @@ func (c *queueReceiveCmd) work(ctx context.Context, std *streams, member *queue.
 	switch {
 	case w.unrunnable != nil:
 		return failf("see the message of the shell above", "the command cannot be found or run (%w), so its messages were given back", w.unrunnable)
+	case w.notRun >= maxNotRun:
+		return failf("see the messages of the shell above", "the command ended with 126 or 127 for %d messages in a row, so it probably cannot be found or run", w.notRun)
 	case err != nil && !errors.Is(err, context.Canceled):
 		return err
 	case w.failed > 0:
@@ -110,7 +117,10 @@ func (w *worker) run(ctx context.Context) error {
 	idleSince := time.Now() // when a command last ran
 	for w.left != 0 {
 		w.drain(w.Parallel - 1)
-		if w.unrunnable != nil {
+		for w.notRun >= maxNotRun && w.free < w.Parallel { // a slower command may still succeed
+			w.finish(<-w.ended)
+		}
+		if w.unrunnable != nil || w.notRun >= maxNotRun {
 			return nil
 		}
 		messages, err := w.next(ctx, idleSince)
@@ -181,6 +191,11 @@ func (w *worker) finish(o outcome) {
 	if o.unrunnable {
 		w.unrunnable = o.command
 	}
+	if !endedNotRun(o.command) {
+		w.notRun = 0
+	} else if o.message.Deliveries == 1 {
+		w.notRun++
+	}
 	what := fmt.Sprintf("message %s/%d@%d, delivery %d", o.message.Topic, o.message.Partition, o.message.Offset, o.message.Deliveries)
 	switch {
 	case o.ack != nil:
@@ -247,19 +262,21 @@ var simpleCommand = regexp.MustCompile(`^[ \t]*([\w./+-]+)(?:[ \t][^|;\n]*)?$`)
 // run (126). Such a command would fail for every message. The status alone proves nothing: a job
 // that runs another program for one message may end with it, too.
 func cannotRun(ctx context.Context, command string, err error) bool {
-	exit, ok := errors.AsType[*exec.ExitError](err)
-	if !ok {
-		return errors.Is(err, exec.ErrNotFound) // no shell
-	}
 	words := simpleCommand.FindStringSubmatch(command)
-	if exit.ExitCode() != 126 && exit.ExitCode() != 127 || words == nil {
-		return false
+	if !endedNotRun(err) || words == nil {
+		return errors.Is(err, exec.ErrNotFound) // no shell
 	}
 	if program := words[1]; strings.Contains(program, "/") {
 		_, err := exec.LookPath(program)
 		return err != nil
 	}
 	return exec.CommandContext(ctx, "sh", "-c", `command -v -- "$0"`, words[1]).Run() != nil // it may be built into the shell
+}
+
+// endedNotRun says whether a command ended with 126 or 127.
+func endedNotRun(err error) bool {
+	exit, ok := errors.AsType[*exec.ExitError](err)
+	return ok && (exit.ExitCode() == 126 || exit.ExitCode() == 127)
 }
 
 // retryDelay returns the delay of a message whose command failed at this delivery.

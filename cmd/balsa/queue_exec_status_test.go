@@ -22,6 +22,17 @@ func TestQueueExecGoesOnAfterStatus127(t *testing.T) {
 	}
 }
 
+// The shell finds this command, but the command finds its program for no message.
+func TestQueueExecStopsIfNoJobRuns(t *testing.T) {
+	k := newQueues(t)
+	k.must("", "queue", "create", "jobs", "-p", "1", "-r", "1")
+	k.must(strings.Repeat("job\n", 30), "queue", "send", "jobs")
+	_, stderr, _ := k.balsa("", "queue", "receive", "jobs", "--exec", "cd . && nosuch-program", "--max", "100", "--parallel", "4")
+	if !strings.Contains(stderr, "messages in a row") || strings.Contains(stderr, "handled 100") {
+		t.Error(stderr)
+	}
+}
+
 // After a reset of offsets, one worker can get the same receipt twice.
 func TestWorkerSettlesOnlyItsLatestDelivery(t *testing.T) {
 	var w worker
