@@ -63,19 +63,58 @@ func (c *queueDeleteCmd) loss(ctx context.Context, q *queueClient) string {
 	if missing || other {
 		return ""
 	}
-	if err != nil {
-		return "queue " + c.Name + " with all its messages"
-	}
-	var messages, letters int64
-	for _, group := range groups {
-		messages = max(messages, group.Waiting+group.InFlight+group.Delayed)
-		letters = max(letters, group.DeadLetters)
+	messages, letters := unfinished(groups), int64(0)
+	if c.DeadLetters {
+		letters = storedLetters(ctx, q, groups)
 	}
 	switch loss := "queue " + c.Name + " with " + plural(messages, "message"); {
-	case c.DeadLetters && letters > 0:
+	case (err != nil || messages < 0) && c.DeadLetters:
+		return "queue " + c.Name + " with all its messages and dead letters"
+	case err != nil || messages < 0:
+		return "queue " + c.Name + " with all its messages"
+	case letters < 0:
+		return loss + " and all its dead letters"
+	case letters > 0:
 		return loss + " and " + plural(letters, "dead letter")
 	case messages > 0:
 		return loss
 	}
 	return ""
+}
+
+// unfinished returns the number of messages that the slowest group still needs, or -1 if it is unknown.
+func unfinished(groups []queue.Stats) (most int64) {
+	for _, group := range groups {
+		if group.Waiting < 0 {
+			return -1
+		}
+		most = max(most, group.Waiting+max(group.InFlight, 0)+max(group.Delayed, 0))
+	}
+	return most
+}
+
+// storedLetters counts everything in the dead-letter topics of these groups, because whole topics are
+// deleted. They may hold dead letters of earlier queues. It returns -1 if the number is unknown.
+func storedLetters(ctx context.Context, q *queueClient, groups []queue.Stats) (sum int64) {
+	own := map[string]int64{}
+	for _, group := range groups {
+		if group.DeadLetterTopic != "" {
+			own[group.DeadLetterTopic] = group.DeadLetters
+		}
+	}
+	for topic, n := range own {
+		if readers, _ := q.Stats(ctx, topic); len(readers) > 0 {
+			n = unfinished(readers)
+		} else if partitions, err := q.Stored(ctx, topic); err == nil {
+			n = 0
+			for _, p := range partitions {
+				n += p.Messages
+			}
+		}
+		if n < 0 {
+			return -1
+		}
+		sum += n
+	}
+	return sum
 }
