@@ -19,6 +19,9 @@ const (
 	// TagKeyRecords, in a ShareFetch request, is how many records of one key the response may have if
 	// the group is ordered by key: int64. Without it, and from older brokers, it has one.
 	TagKeyRecords = 10001
+	// TagWantOverLimit, in a ShareFetch request, asks for POLICY_VIOLATION from a partition whose
+	// records wait because 120,000 or more are in flight. It has no value.
+	TagWantOverLimit = 10002
 
 	// TagRenewLock, in a ShareAcknowledge request, is how long renewed records are locked from now
 	// on: int32, in ms.
@@ -39,10 +42,11 @@ const (
 	TagFirstDelivery = 10000
 
 	// TagStateEpoch, in a partition of a ShareFetch response with records, is a number that changes
-	// when the group's offsets are reset: int64. Only detached members get it.
+	// when the group's offsets are reset: int64. Only detached members get it. A partition of a request
+	// may repeat it, and then gets FENCED_STATE_EPOCH in place of records that a reset has brought back.
 	TagStateEpoch = 10000
-	// TagUnsent, in the same place, lists records that may be locked for the member although the
-	// response lacks them, as UnsentTag decodes them. Only detached members get it.
+	// TagUnsent, in a partition of a ShareFetch response, lists records that may be locked for the
+	// member although the response lacks them. UnsentTag decodes them. Only detached members get it.
 	TagUnsent = 10001
 
 	// These are counts of records for a partition in a DescribeShareGroupOffsets response:

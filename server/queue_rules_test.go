@@ -9,13 +9,17 @@ import (
 	"log/slog"
 	"net/http"
 	"net/http/httptest"
+	"slices"
 	"strings"
 	"testing"
 	"time"
 
+	"github.com/twmb/franz-go/pkg/kerr"
 	"github.com/twmb/franz-go/pkg/kgo"
 	"github.com/twmb/franz-go/pkg/kmsg"
 
+	"balsa/internal/deadletter"
+	"balsa/protocol"
 	"balsa/protocol/queue"
 	"balsa/server/access"
 	"balsa/server/acl"
@@ -47,6 +51,8 @@ func TestQueueRules(t *testing.T) {
 		"dead letter keeps its id": queueNode.deadLetterKeepsItsID, "shared dead letters": queueNode.sharedDeadLetters,
 		"compacted dead letters": queueNode.compactedDeadLetters, "receipt before a reset": queueNode.receiptBeforeAReset,
 		"full message": queueNode.fullMessage, "limit in flight": queueNode.limitInFlight, "visibility of zero": queueNode.visibilityOfZero,
+		"forged origin": queueNode.forgedOrigin, "over limit": queueNode.overLimit, "too many to count": queueNode.tooManyToCount,
+		"scattered receipts": queueNode.scatteredReceipts,
 	} {
 		t.Run(name, func(t *testing.T) { test(queueNode{t, s, queues}) })
 	}
@@ -68,15 +74,31 @@ func (n queueNode) create(spec queue.Spec, values ...string) {
 	}
 }
 
-// sqs returns the messages in the answer to an action that must succeed.
-func (n queueNode) sqs(action, format string, args ...any) []wire.Message {
-	n.Helper()
-	req := httptest.NewRequestWithContext(n.Context(), http.MethodPost, "/", strings.NewReader(fmt.Sprintf(format, args...)))
+func (n queueNode) call(action, body string) *httptest.ResponseRecorder {
+	req := httptest.NewRequestWithContext(n.Context(), http.MethodPost, "/", strings.NewReader(body))
 	req.Header.Set("Content-Type", "application/x-amz-json-1.0")
 	req.Header.Set("X-Amz-Target", "AmazonSQS."+action)
 	w := httptest.NewRecorder()
+	n.server.sqsHandler.ServeHTTP(w, req)
+	return w
+}
+
+// fill sends many messages with these headers.
+func (n queueNode) fill(name string, count int, headers ...kgo.RecordHeader) {
+	n.Helper()
+	records := make([]*kgo.Record, count)
+	for i := range records {
+		records[i] = &kgo.Record{Value: []byte("x"), Headers: headers}
+	}
+	n.must(n.queues.Send(n.Context(), name, records...).FirstErr())
+}
+
+// sqs returns the messages in the answer to an action that must succeed.
+func (n queueNode) sqs(action, format string, args ...any) []wire.Message {
+	n.Helper()
+	w := n.call(action, fmt.Sprintf(format, args...))
 	var answer struct{ Messages []wire.Message }
-	if n.server.sqsHandler.ServeHTTP(w, req); w.Code != http.StatusOK || json.Unmarshal(w.Body.Bytes(), &answer) != nil {
+	if w.Code != http.StatusOK || json.Unmarshal(w.Body.Bytes(), &answer) != nil {
 		n.Fatalf("%s: %d %.300s", action, w.Code, w.Body)
 	}
 	return answer.Messages
@@ -153,11 +175,29 @@ func (n queueNode) receiptBeforeAReset() {
 	req.Topics = []kmsg.AlterShareGroupOffsetsRequestTopic{{Topic: "again", Partitions: make([]kmsg.AlterShareGroupOffsetsRequestTopicPartition, 1)}}
 	_, err := req.RequestWith(n.Context(), n.server.Client(access.Caller{Principal: acl.Anonymous}))
 	n.must(err)
+	n.refusesMemberOf(old)
 	m, later := n.receive("again")
 	if err := n.queues.Acknowledge(n.Context(), old)[old]; !errors.Is(err, queue.ErrNotHeld) || m.Attributes["ApproximateReceiveCount"] != "1" {
 		n.Errorf("the old receipt: %v; the later delivery: %+v", err, m)
 	}
 	n.must(n.queues.Release(n.Context(), 0, later)[later])
+}
+
+// refusesMemberOf checks that the leader locks nothing for a member that names another state epoch.
+// Otherwise the member's old receipt would be valid again.
+func (n queueNode) refusesMemberOf(old queue.Receipt) {
+	req, p := kmsg.NewPtrShareFetchRequest(), kmsg.NewShareFetchRequestTopicPartition()
+	req.GroupID, req.MemberID, req.MaxRecords, req.MaxBytes = &old.Group, &old.Member, 1, 1<<20
+	protocol.SetCountTag(&p.UnknownTags, protocol.TagStateEpoch, 1)
+	client := n.server.Client(access.Caller{Principal: acl.Anonymous})
+	topics, err := kmsg.NewPtrMetadataRequest().RequestWith(n.Context(), client)
+	n.must(err)
+	i := slices.IndexFunc(topics.Topics, func(t kmsg.MetadataResponseTopic) bool { return *t.Topic == old.Topic })
+	req.Topics = []kmsg.ShareFetchRequestTopic{{TopicID: topics.Topics[i].TopicID, Partitions: []kmsg.ShareFetchRequestTopicPartition{p}}}
+	resp, err := req.RequestWith(n.Context(), client)
+	if n.must(err); len(resp.Topics) != 1 || resp.Topics[0].Partitions[0].ErrorCode != kerr.FencedStateEpoch.Code {
+		n.Fatalf("%+v", resp)
+	}
 }
 
 func (n queueNode) fullMessage() {
@@ -194,5 +234,63 @@ func (n queueNode) visibilityOfZero() {
 		if got := len(n.sqs("ReceiveMessage", `{"QueueUrl":"open"}`)); got != want {
 			n.Errorf("call %d gets %d messages", i, got)
 		}
+	}
+}
+
+func (n queueNode) forgedOrigin() {
+	n.create(queue.Spec{Name: "forged"})
+	n.fill("forged", 1, kgo.RecordHeader{Key: deadletter.OriginHeader, Value: []byte(deadletter.Origin{Offset: 7}.String())})
+	first := n.reject("forged")
+	if dead, _ := n.receive("forged.dead"); dead.MessageId != first.MessageId {
+		n.Errorf("the dead letter of %s has the id %s", first.MessageId, dead.MessageId)
+	}
+}
+
+func (n queueNode) overLimit() {
+	for name, limit := range map[string]int{"crowded": 120_000, "throttled": 2} {
+		n.create(queue.Spec{Name: name, MaxInFlight: limit, Visibility: time.Hour})
+		n.fill(name, limit+1)
+		for n.stats(name).InFlightLimit == 0 {
+			_, err := n.queues.Receive(n.Context(), name, queue.ReceiveOptions{Max: limit})
+			n.must(err)
+		}
+	}
+	if w := n.call("ReceiveMessage", `{"QueueUrl":"crowded"}`); !strings.Contains(w.Body.String(), "OverLimit") {
+		n.Errorf("a short poll gets %d %s", w.Code, w.Body)
+	}
+	for _, request := range []string{`{"QueueUrl":"throttled"}`, `{"QueueUrl":"crowded","WaitTimeSeconds":1}`} {
+		if got := n.sqs("ReceiveMessage", "%s", request); len(got) > 0 {
+			n.Errorf("%s gets %+v", request, got)
+		}
+	}
+}
+
+// A count of only the first dead letters would say that the later queue has none.
+func (n queueNode) tooManyToCount() {
+	n.create(queue.Spec{Name: "early", DeadLetters: "heap"})
+	n.create(queue.Spec{Name: "late", DeadLetters: "heap"})
+	n.fill("heap", queue.MaxLetters)
+	n.fill("heap", 1, kgo.RecordHeader{Key: deadletter.TopicHeader, Value: []byte("late")})
+	if got := n.stats("late").DeadLetters; got != -1 {
+		n.Errorf("%d dead letters", got)
+	}
+}
+
+// Each range of receipts needs a tagged field, and brokers take only 1,024 of them in a request.
+func (n queueNode) scatteredReceipts() {
+	n.create(queue.Spec{Name: "scattered", Partitions: 2})
+	n.fill("scattered", 5000)
+	var receipts []queue.Receipt
+	for got := 0; got < 5000; {
+		messages, err := n.queues.Receive(n.Context(), "scattered", queue.ReceiveOptions{Max: 5000, Wait: time.Second})
+		n.must(err)
+		for _, m := range messages {
+			if got++; m.Offset%2 == 0 {
+				receipts = append(receipts, m.Receipt)
+			}
+		}
+	}
+	for _, err := range n.queues.Acknowledge(n.Context(), receipts...) {
+		n.Fatal(err)
 	}
 }

@@ -34,3 +34,20 @@ func ParseOrigin(text string) (o Origin, ok bool) {
 	o.Topic = [16]byte(id)
 	return o, true
 }
+
+// OriginIn returns the origin in the headers of a dead letter. Any sender can write OriginHeader. So
+// it counts only behind a TopicHeader, which brokers verify, and before the message's own headers.
+func OriginIn[H any](headers []H, split func(H) (name string, value []byte)) (o Origin, ok bool) {
+	isLetter := false
+	for _, h := range headers {
+		switch name, value := split(h); {
+		case name == UnverifiedHeader || name == TimeHeader:
+			return Origin{}, false
+		case name == TopicHeader:
+			isLetter = len(value) > 0
+		case name == OriginHeader && isLetter:
+			return ParseOrigin(string(value))
+		}
+	}
+	return Origin{}, false
+}

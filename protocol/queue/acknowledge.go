@@ -40,6 +40,10 @@ type Place struct {
 // chunkSize is how many offsets of a partition one request acknowledges at most.
 const chunkSize = 5000
 
+// maxTagged bounds the parts of a request that have a tagged field, such as ranges of receipts.
+// Brokers close the connection after a request with more than 1,024 such fields.
+const maxTagged = 1000
+
 // Acknowledge acknowledges messages that the member has locked. It returns an error for each place
 // where that failed: INVALID_RECORD_STATE means that the member's lock has ended. With Renew, span
 // is the duration of the new lock (0: the group's). With Release, it is a delay before the next
@@ -91,22 +95,40 @@ func (m *Member) settleEach(ctx context.Context, kind Kind, span time.Duration, 
 	}
 }
 
-// chunked groups receipts by partition, as sorted chunks of up to chunkSize. No chunk has an offset
-// twice.
+// chunked groups receipts by partition, as sorted chunks of up to chunkSize in up to maxTagged
+// ranges. No chunk has an offset twice.
 func chunked(receipts []Receipt) map[source][][]Receipt {
 	sorted := slices.Clone(receipts)
 	slices.SortFunc(sorted, func(a, b Receipt) int {
 		return cmp.Or(sourceOf(a).compare(sourceOf(b)), cmp.Compare(a.Offset, b.Offset), cmp.Compare(a.Delivery, b.Delivery))
 	})
 	sorted = slices.Compact(sorted)
-	work, begin := map[source][][]Receipt{}, 0
+	work, begin, ranges := map[source][][]Receipt{}, 0, 0
 	for i, r := range sorted {
-		if next := i + 1; next == len(sorted) || sourceOf(sorted[next]) != sourceOf(r) || sorted[next].Offset == r.Offset || next-begin == chunkSize {
+		next := i + 1
+		if next < len(sorted) && !follows(r, sorted[next]) {
+			ranges++
+		}
+		full := next-begin == chunkSize || ranges == maxTagged
+		if next == len(sorted) || sourceOf(sorted[next]) != sourceOf(r) || sorted[next].Offset == r.Offset || full {
 			work[sourceOf(r)] = append(work[sourceOf(r)], sorted[begin:next:next])
-			begin = next
+			begin, ranges = next, 0
 		}
 	}
 	return work
+}
+
+// follows says whether two receipts of a partition are neighbours in one range.
+func follows(r, next Receipt) bool { return next.Offset == r.Offset+1 && next.Delivery == r.Delivery }
+
+// countRanges returns the number of ranges in a chunk.
+func countRanges(chunk []Receipt) (n int) {
+	for i, r := range chunk {
+		if i == 0 || !follows(chunk[i-1], r) {
+			n++
+		}
+	}
+	return n
 }
 
 // acknowledgement is one call of Acknowledge.
@@ -130,7 +152,7 @@ func (d *acknowledgement) repeatable(err error) bool {
 // round sends the last chunk of each partition to its leader. It asks all leaders at once, so that
 // no leader delays another. After an error the caller calls it again.
 func (d *acknowledgement) round(ctx context.Context) (failed error) {
-	byLink := map[*link]map[source][]Receipt{}
+	byLink, ranges := map[*link]map[source][]Receipt{}, map[*link]int{}
 	d.member.mu.Lock()
 	for from, chunks := range d.work {
 		if _, reads := d.member.topics[from.topic]; !reads { // the subscription has ended
@@ -141,6 +163,9 @@ func (d *acknowledgement) round(ctx context.Context) (failed error) {
 		if l == nil {
 			failed = fmt.Errorf("%v: %w", from, kerr.LeaderNotAvailable)
 			continue
+		}
+		if ranges[l] += countRanges(chunks[len(chunks)-1]); ranges[l] > maxTagged {
+			continue // a later round sends it
 		}
 		if byLink[l] == nil {
 			byLink[l] = map[source][]Receipt{}
@@ -285,7 +310,7 @@ func (m *Member) settle(ctx context.Context, l *link, req *kmsg.ShareAcknowledge
 func batches(kind Kind, receipts []Receipt) []kmsg.ShareAcknowledgeRequestTopicPartitionAcknowledgementBatch {
 	var list []kmsg.ShareAcknowledgeRequestTopicPartitionAcknowledgementBatch
 	for i, r := range receipts {
-		if i > 0 && receipts[i-1].Offset == r.Offset-1 && receipts[i-1].Delivery == r.Delivery {
+		if i > 0 && follows(receipts[i-1], r) {
 			list[len(list)-1].LastOffset = r.Offset
 			continue
 		}

@@ -10,25 +10,44 @@ import (
 
 // letterCounts counts the dead letters of queues, for one call of Stats.
 type letterCounts struct {
-	queues *Queues
-	groups map[string]States
-	topics map[string]string           // the dead-letter topic of each group
-	read   map[string]map[string]int64 // by topic and queue; nil for a topic that cannot be read
+	queues  *Queues
+	groups  map[string]States
+	senders map[string][]string         // the groups that name each dead-letter topic
+	totals  map[string]int64            // by topic
+	read    map[string]map[string]int64 // by topic and queue; nil for a topic that cannot be read
 }
 
-// fewLetters is the number of dead letters up to which a topic is read although only one queue names
-// it. It may hold dead letters of queues that named it earlier.
-const fewLetters = 1000
+// newLetterCounts takes the dead-letter topic of each group.
+func newLetterCounts(q *Queues, groups map[string]States, topics map[string]string) *letterCounts {
+	c := &letterCounts{queues: q, groups: groups, senders: map[string][]string{}, totals: map[string]int64{}, read: map[string]map[string]int64{}}
+	for group, topic := range topics {
+		c.senders[topic] = append(c.senders[topic], group)
+	}
+	return c
+}
+
+const (
+	// fewLetters is the number of dead letters up to which a topic is read although only one queue
+	// names it. It may hold dead letters of queues that named it earlier.
+	fewLetters = 1000
+	// maxCountedBytes bounds the reads of one topic, because the console asks every few seconds.
+	maxCountedBytes = 64 << 20
+)
 
 // of returns the number of a queue's dead letters in a topic, or -1 if it is unknown. It reads the
 // topic only if other queues may have dead letters there.
 func (c *letterCounts) of(ctx context.Context, queue, topic string) int64 {
-	total, shared := c.queues.countLetters(ctx, topic, c.groups[topic][topic]), c.isShared(queue, topic)
+	total, known := c.totals[topic]
+	if !known {
+		total = c.queues.countLetters(ctx, topic, c.groups[topic][topic])
+		c.totals[topic] = total
+	}
+	shared := c.isShared(queue, topic)
 	if total <= 0 || !shared && (topic == queue+DeadLetterSuffix || total > fewLetters) {
 		return total
 	}
 	counts, known := c.read[topic]
-	if !known {
+	if !known && total <= MaxLetters {
 		counts = c.byQueue(ctx, topic)
 		c.read[topic] = counts
 	}
@@ -43,9 +62,9 @@ func (c *letterCounts) of(ctx context.Context, queue, topic string) int64 {
 
 // isShared says whether the groups of another queue send their dead letters to a topic, too.
 func (c *letterCounts) isShared(queue, topic string) bool {
-	for group, to := range c.topics {
+	for _, group := range c.senders[topic] {
 		for read := range c.groups[group] {
-			if to == topic && read != queue && group != queue {
+			if read != queue && group != queue {
 				return true
 			}
 		}
@@ -53,29 +72,34 @@ func (c *letterCounts) isShared(queue, topic string) bool {
 	return false
 }
 
-// byQueue counts up to MaxLetters dead letters in each partition of a topic. It returns nil after an
-// error.
+// byQueue counts the dead letters in a topic. It returns nil after an error, and if they have more
+// than maxCountedBytes.
 func (c *letterCounts) byQueue(ctx context.Context, name string) map[string]int64 {
 	t, err := c.queues.topic(ctx, name)
 	if err != nil {
 		return nil
 	}
 	partitions, err := c.queues.undecided(ctx, t, name)
-	counts, homes := map[string]int64{}, letterHomes{queues: c.queues}
-	count := func(record *kgo.Record) {
-		if err == nil {
-			var l DeadLetter
-			l, err = homes.parse(ctx, record)
-			counts[cmp.Or(l.Queue, l.Topic)]++
+	if err != nil {
+		return nil
+	}
+	counts, homes, size := map[string]int64{}, letterHomes{queues: c.queues}, 0
+	count := func(record *kgo.Record) error {
+		size += len(record.Key) + len(record.Value)
+		for _, h := range record.Headers {
+			size += len(h.Key) + len(h.Value)
 		}
+		if size > maxCountedBytes {
+			return errors.New("too much to count")
+		}
+		l, err := homes.parse(ctx, record)
+		counts[cmp.Or(l.Queue, l.Topic)]++
+		return err
 	}
 	for partition, p := range partitions {
 		if c.queues.readEach(ctx, t, partition, p, MaxLetters, count) != nil {
 			return nil
 		}
-	}
-	if err != nil {
-		return nil
 	}
 	return counts
 }

@@ -5,6 +5,8 @@ import (
 	"context"
 	"errors"
 	"time"
+
+	"github.com/twmb/franz-go/pkg/kerr"
 )
 
 // lineKey identifies a line of calls.
@@ -34,8 +36,9 @@ type line struct {
 
 // waitingCall is a call of Pool.Receive that stands in a line.
 type waitingCall struct {
-	limit  int           // of messages
-	answer chan received // has room for the only answer
+	limit     int           // of messages
+	overLimit bool          // see ReceiveOptions
+	answer    chan received // has room for the only answer
 
 	// Pool.mu guards the fields below.
 	line  *line // nil when the call has left
@@ -140,13 +143,14 @@ func (l *line) receive(ctx context.Context, limit int) (messages []Message, err 
 	for range 2 {
 		if l.member == nil {
 			config := MemberConfig{Queue: l.key.queue, Group: l.key.group, Lock: l.key.visibility, Subscriptions: true, KeyLimit: l.key.keyLimit}
+			config.overLimit = !l.key.polls
 			if l.member, err = l.pool.join(ctx, config); err != nil {
 				l.member = nil
 				return nil, err
 			}
 		}
-		if messages, err = l.member.Receive(ctx, limit, wait); err == nil {
-			return messages, nil
+		if messages, err = l.member.Receive(ctx, limit, wait); err == nil || isOverLimit(err) {
+			return messages, err
 		}
 		l.dropMember()
 		if _, isGone := errors.AsType[*NotFoundError](err); !isGone && !errors.Is(err, errRetired) {
@@ -156,6 +160,8 @@ func (l *line) receive(ctx context.Context, limit int) (messages []Message, err 
 	}
 	return nil, err
 }
+
+func isOverLimit(err error) bool { return errors.Is(err, kerr.PolicyViolation) }
 
 func (l *line) dropMember() {
 	if l.member != nil {
@@ -174,12 +180,15 @@ func (l *line) answer(messages []Message, err error) (rest received) {
 	parts, left := l.divide(messages)
 	for e := l.calls.Front(); e != nil; e = l.calls.Front() {
 		c := callAt(e)
-		none := err == nil && len(parts) == 0
+		none := (err == nil || isOverLimit(err)) && len(parts) == 0
 		if none && (l.key.polls || !c.asked) {
 			break
 		}
 		l.remove(c)
 		failed := err
+		if none && !c.overLimit {
+			failed = nil
+		}
 		if none && c.waits {
 			if failed = l.pool.enter(l.key.polling(), c); failed == nil {
 				continue

@@ -8,6 +8,7 @@ import (
 	"slices"
 	"time"
 
+	"github.com/twmb/franz-go/pkg/kerr"
 	"github.com/twmb/franz-go/pkg/kgo"
 	"github.com/twmb/franz-go/pkg/kmsg"
 
@@ -82,19 +83,10 @@ func (m *Member) fetch(ctx context.Context, l *link, limit int, wait time.Durati
 	if m.config.KeyLimit > 1 {
 		protocol.SetCountTag(&req.UnknownTags, protocol.TagKeyRecords, int64(m.config.KeyLimit))
 	}
-	if l.epoch == 0 {
-		for _, from := range partitions {
-			if n := len(req.Topics); n == 0 || req.Topics[n-1].TopicID != topics[from.topic] {
-				topic := kmsg.NewShareFetchRequestTopic()
-				topic.TopicID = topics[from.topic]
-				req.Topics = append(req.Topics, topic)
-			}
-			p := kmsg.NewShareFetchRequestTopicPartition()
-			p.Partition = from.partition
-			topic := &req.Topics[len(req.Topics)-1]
-			topic.Partitions = append(topic.Partitions, p)
-		}
+	if m.config.overLimit {
+		req.UnknownTags.Set(protocol.TagWantOverLimit, nil)
 	}
+	m.namePartitions(req, partitions, topics)
 	since := m.stranded.now()
 	resp, err := m.request(ctx, l, req)
 	if err != nil {
@@ -112,6 +104,26 @@ func (m *Member) fetch(ctx context.Context, l *link, limit int, wait time.Durati
 		_, _ = m.acknowledgeAt(ctx, l, Gap, 0, gaps)
 	}
 	return messages, err
+}
+
+// namePartitions adds partitions to a fetch: all if it opens a session, else those with a state epoch.
+func (m *Member) namePartitions(req *kmsg.ShareFetchRequest, partitions []source, topics map[string][16]byte) {
+	for _, from := range partitions {
+		p := kmsg.NewShareFetchRequestTopicPartition()
+		p.Partition = from.partition
+		if epoch, known := m.stranded.epoch(from); known {
+			protocol.SetCountTag(&p.UnknownTags, protocol.TagStateEpoch, epoch)
+		} else if req.ShareSessionEpoch != 0 {
+			continue
+		}
+		if n := len(req.Topics); n == 0 || req.Topics[n-1].TopicID != topics[from.topic] {
+			topic := kmsg.NewShareFetchRequestTopic()
+			topic.TopicID = topics[from.topic]
+			req.Topics = append(req.Topics, topic)
+		}
+		topic := &req.Topics[len(req.Topics)-1]
+		topic.Partitions = append(topic.Partitions, p)
+	}
 }
 
 func (m *Member) fetchRequest(epoch int32) *kmsg.ShareFetchRequest {
@@ -162,6 +174,10 @@ func (m *Member) acquired(
 			p := &resp.Topics[i].Partitions[j]
 			from := source{topic, p.Partition}
 			m.strand(since, m.unsent(from, &p.UnknownTags))
+			if p.ErrorCode == kerr.FencedStateEpoch.Code {
+				m.stranded.reset.Store(true)
+				continue
+			}
 			if failed := codeError(p.ErrorCode, p.ErrorMessage); failed != nil {
 				if !m.unsubscribed(from, failed) {
 					err = fmt.Errorf("receive from %v: %w", from, failed)
@@ -177,10 +193,8 @@ func (m *Member) acquired(
 				found[k].LockedUntil, found[k].Receipt = lockedUntil, m.Receipt(found[k])
 				found[k].Receipt.TopicID = shortID(resp.Topics[i].TopicID)
 			}
-			if m.config.pooled && m.stranded.wasReset(from, &p.UnknownTags) {
-				m.strand(since, receiptsOf(found))
-			} else {
-				messages = append(messages, found...)
+			if messages = append(messages, found...); m.config.pooled {
+				m.stranded.learnEpoch(from, &p.UnknownTags)
 			}
 			for _, offset := range missing {
 				gap := m.receipt(Place{p.Partition, offset}, 0)

@@ -29,7 +29,8 @@ type MemberConfig struct {
 	// other member gets messages of the key while this one holds any of them.
 	KeyLimit int
 
-	pooled bool // the member belongs to a Pool, so the group has read the queue already
+	pooled    bool // the member belongs to a Pool, so the group has read the queue already
+	overLimit bool // fetches have protocol.TagWantOverLimit
 }
 
 // Member receives and acknowledges messages of one queue for one group.

@@ -71,14 +71,18 @@ const peekBytes = 1 << 20
 // read returns the first limit messages of a partition that are not done.
 func (q *Queues) read(ctx context.Context, t topic, partition int32, p *undecided, limit int) ([]*kgo.Record, error) {
 	var records []*kgo.Record
-	if err := q.readEach(ctx, t, partition, p, limit, func(r *kgo.Record) { records = append(records, r) }); err != nil {
+	keep := func(r *kgo.Record) error {
+		records = append(records, r)
+		return nil
+	}
+	if err := q.readEach(ctx, t, partition, p, limit, keep); err != nil {
 		return nil, err
 	}
 	return records[:min(limit, len(records))], nil
 }
 
-// readEach is read, but calls f with each message instead of keeping it.
-func (q *Queues) readEach(ctx context.Context, t topic, partition int32, p *undecided, limit int, f func(*kgo.Record)) error {
+// readEach is read, but calls f with each message instead of keeping it. An error of f ends it.
+func (q *Queues) readEach(ctx context.Context, t topic, partition int32, p *undecided, limit int, f func(*kgo.Record) error) error {
 	for at, end := p.from, p.after(limit); at < end; {
 		fetched, err := q.fetch(ctx, t, partition, at, peekBytes)
 		if errors.Is(err, kerr.OffsetOutOfRange) && fetched.LogStartOffset > at {
@@ -95,8 +99,11 @@ func (q *Queues) readEach(ctx context.Context, t topic, partition int32, p *unde
 			return decoded.Err
 		}
 		for _, record := range decoded.Records {
-			if record.Offset < end && !p.isDecided(record.Offset) {
-				f(record)
+			if record.Offset >= end || p.isDecided(record.Offset) {
+				continue
+			}
+			if err := f(record); err != nil {
+				return err
 			}
 		}
 		if next <= at {

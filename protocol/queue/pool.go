@@ -60,7 +60,7 @@ func NewPool(queues *Queues) *Pool {
 // the call moves on to a line whose member polls. So a call without Wait never waits for a poll, and
 // as long as there are messages no poll is needed.
 func (p *Pool) Receive(ctx context.Context, queue string, o ReceiveOptions) ([]Message, error) {
-	c := &waitingCall{limit: max(o.Max, 1), waits: o.Wait > 0, answer: make(chan received, 1)}
+	c := &waitingCall{limit: max(o.Max, 1), waits: o.Wait > 0, overLimit: o.OverLimit && o.Wait <= 0, answer: make(chan received, 1)}
 	key := lineKey{queue: queue, group: cmp.Or(o.Group, queue), visibility: o.Visibility, keyLimit: max(o.KeyLimit, 1)}
 	if err := p.begin(key, c); err != nil {
 		return nil, err

@@ -17,6 +17,9 @@ type ReceiveOptions struct {
 	Wait       time.Duration // for the first message
 	Visibility time.Duration // how long the messages are hidden from others; default: as the queue was created
 	KeyLimit   int           // how many messages of one key an ordered queue delivers together, in order; default 1
+	// OverLimit makes a Pool return POLICY_VIOLATION to a call without Wait that gets no message because
+	// 120,000 or more are in flight.
+	OverLimit bool
 }
 
 // Receive returns up to Max messages as soon as there is one, or none when Wait is over. Whoever

@@ -73,7 +73,7 @@ func (q *Queues) Stats(ctx context.Context, queues ...string) ([]Stats, error) {
 		return nil, err
 	}
 	stats := []Stats{}
-	letters := letterCounts{queues: q, groups: groups, topics: deadLetters, read: map[string]map[string]int64{}}
+	letters := newLetterCounts(q, groups, deadLetters)
 	for _, queue := range queues {
 		t, ok := topics[queue]
 		if !ok { // deleted meanwhile

@@ -5,6 +5,7 @@ import (
 	"errors"
 	"slices"
 	"sync"
+	"sync/atomic"
 	"time"
 
 	"github.com/twmb/franz-go/pkg/kmsg"
@@ -19,12 +20,17 @@ import (
 // A member returns such messages after it is closed. Before that it might receive one of them again
 // with the same receipt, and the Return would take the message from its worker. So a Pool replaces
 // a member that has stranded messages.
+//
+// A Pool also replaces its member after a reset of the group's offsets, because new receipts would
+// equal earlier ones. The member names the epoch that it knows, so the leader locks nothing for it.
 
 // errRetired means that a member of a Pool must be replaced.
 var errRetired = errors.New("the leader or the offsets of the queue have just changed")
 
 // stranded has the stranded messages of a Member.
 type stranded struct {
+	reset atomic.Bool // a leader has refused one of epochs, or a fetch cannot name them all
+
 	mu       sync.Mutex // guards the fields below
 	messages []strandedMessage
 	clock    int              // counts the messages that callers got
@@ -61,22 +67,27 @@ func (s *stranded) handOut(r Receipt) {
 	s.handed[sourceOf(r)] = s.clock
 }
 
-// wasReset reports whether the offsets of a partition were reset since its first messages. The
-// member would then make receipts that equal earlier ones.
-func (s *stranded) wasReset(from source, tags *kmsg.Tags) bool {
+// learnEpoch notes the state epoch of a partition, unless it is known.
+func (s *stranded) learnEpoch(from source, tags *kmsg.Tags) {
 	epoch, ok := protocol.CountTag(tags, protocol.TagStateEpoch)
-	if !ok {
-		return false
-	}
 	s.mu.Lock()
 	defer s.mu.Unlock()
 	if s.epochs == nil {
 		s.epochs = map[source]int64{}
 	}
-	if _, known := s.epochs[from]; !known {
+	if _, known := s.epochs[from]; ok && !known {
 		s.epochs[from] = epoch
 	}
-	return s.epochs[from] != epoch
+	if len(s.epochs) > maxTagged {
+		s.reset.Store(true)
+	}
+}
+
+func (s *stranded) epoch(from source) (epoch int64, known bool) {
+	s.mu.Lock()
+	defer s.mu.Unlock()
+	epoch, known = s.epochs[from]
+	return epoch, known
 }
 
 // add adds messages, and forgets each message whose partition has delivered to a caller since. If
@@ -106,7 +117,9 @@ func (m *Member) strand(since int, receipts []Receipt) {
 }
 
 // retired reports whether a Pool must replace the member.
-func (m *Member) retired() bool { return m.config.pooled && m.stranded.any() }
+func (m *Member) retired() bool {
+	return m.config.pooled && (m.stranded.any() || m.stranded.reset.Load())
+}
 
 // returnStranded returns messages of a closed member, and waits for that for releaseTime at most. Its
 // goroutine goes on until the next leader answers, or the member's patience ends.

@@ -62,3 +62,29 @@ func TestFailedReturnIsRepeatedAfterClose(t *testing.T) {
 		}
 	}
 }
+
+// A member names the epoch of its first messages, and retires when the leader refuses it.
+func TestMemberRetiresAfterAReset(t *testing.T) {
+	q := newQueue(t, nil)
+	m := q.member(0)
+	m.config.pooled = true
+	var tags kmsg.Tags
+	protocol.SetCountTag(&tags, protocol.TagStateEpoch, 7)
+	m.stranded.learnEpoch(source{"q", 0}, &tags)
+	q.cluster.ControlKey(int16(kmsg.ShareFetch), func(req kmsg.Request) (kmsg.Response, error, bool) {
+		q.cluster.KeepControl()
+		resp := req.ResponseKind().(*kmsg.ShareFetchResponse)
+		for _, topic := range req.(*kmsg.ShareFetchRequest).Topics {
+			for _, p := range topic.Partitions {
+				if epoch, _ := protocol.CountTag(&p.UnknownTags, protocol.TagStateEpoch); epoch == 7 {
+					fenced := []kmsg.ShareFetchResponseTopicPartition{{Partition: p.Partition, ErrorCode: kerr.FencedStateEpoch.Code}}
+					resp.Topics = append(resp.Topics, kmsg.ShareFetchResponseTopic{TopicID: topic.TopicID, Partitions: fenced})
+				}
+			}
+		}
+		return resp, nil, true
+	})
+	if _, err := m.Receive(t.Context(), 1, 0); !errors.Is(err, errRetired) {
+		t.Errorf("the member goes on: %v", err)
+	}
+}

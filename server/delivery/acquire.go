@@ -27,6 +27,8 @@ type AcquireArgs struct {
 	MinBytes      int           // acquire nothing if fewer bytes are available
 	Lock          time.Duration // 0: the group's share.record.lock.duration.ms
 	Memory        *Claim        // the memory for the records; nil: no limit
+	StateEpoch    int64         // acquire nothing unless Records.StateEpoch would be this; 0: any
+	OverLimit     bool          // fail if records wait because overLimitFrom or more are in flight
 }
 
 // Records are acquired records. The field Records has whole batches, as they are stored. Only the
@@ -34,8 +36,8 @@ type AcquireArgs struct {
 type Records struct {
 	Records  []byte
 	Acquired []share.Acquisition
-	// Epoch is that of the group's state. Delivery counts of different epochs cannot be compared.
-	Epoch share.Epoch
+	// StateEpoch changes when the group's offsets are reset. Delivery counts then begin anew.
+	StateEpoch int64
 }
 
 // Delivery has records that were acquired for a member. The decision may not be committed yet.
@@ -96,7 +98,7 @@ const (
 // wakes a fetch later.
 //
 // Errors: NOT_LEADER_OR_FOLLOWER, GROUP_ID_NOT_FOUND if the group has no state on this partition,
-// KAFKA_STORAGE_ERROR.
+// KAFKA_STORAGE_ERROR, FENCED_STATE_EPOCH for args.StateEpoch, POLICY_VIOLATION for args.OverLimit.
 func (e *Engine) Acquire(args AcquireArgs) (*Delivery, error) {
 	e.mu.Lock()
 	s, err := e.update(args.Group)
@@ -139,11 +141,14 @@ type acquisition struct {
 }
 
 // update is Engine.update, but fails in a new term. The call may have read uncommitted records,
-// which the log need not have in a new term. The caller holds Engine.mu.
+// which the log need not have in a new term. It also checks StateEpoch. The caller holds Engine.mu.
 func (a *acquisition) update() (*sharePartition, error) {
 	s, err := a.engine.update(a.args.Group)
 	if err == nil && a.engine.term != a.term {
 		return nil, fmt.Errorf("%w: this leader was elected again during the request", kerr.NotLeaderForPartition)
+	}
+	if err == nil && a.args.StateEpoch != 0 && a.args.StateEpoch != s.epoch {
+		return nil, fmt.Errorf("%w: the offsets of share group %q were reset", kerr.FencedStateEpoch, s.group)
 	}
 	return s, err
 }
@@ -217,8 +222,7 @@ func (a *acquisition) nextSpan() (readSpan, error) {
 	}
 	from, ok := s.leader.NextFetch(s.policy)
 	if !ok {
-		e.warnOfLimit(s)
-		return readSpan{}, nil
+		return readSpan{}, e.reportLimit(s, a.args.OverLimit)
 	}
 	// With read_uncommitted, the span may reach beyond the high watermark. The delivery of a record
 	// is committed only after the record, because its entry follows the record in the log.
@@ -310,7 +314,7 @@ func (a *acquisition) acquire(from readSpan, found *scanned) (more bool, err err
 		a.out.proposals = append(a.out.proposals, p)
 	}
 	a.out.count += n
-	a.out.records.Epoch = s.epoch
+	a.out.records.StateEpoch = s.epoch
 	records := found.records(acquired)
 	a.bytesLeft -= len(records)
 	a.out.size += len(records)

@@ -47,16 +47,8 @@ func (w *deadLetterBatch) letter(rec *batch.Record, run *share.Run) batch.Record
 
 // originOf returns the origin of a record. A dead letter keeps that of its message.
 func (e *Engine) originOf(rec *batch.Record) deadletter.Origin {
-	for _, h := range rec.Headers {
-		if string(h.Key) == deadletter.UnverifiedHeader {
-			break
-		}
-		if string(h.Key) != deadletter.OriginHeader {
-			continue
-		}
-		if origin, ok := deadletter.ParseOrigin(string(h.Value)); ok {
-			return origin
-		}
+	if first, ok := deadletter.OriginIn(rec.Headers, func(h batch.RecordHeader) (string, []byte) { return string(h.Key), h.Value }); ok {
+		return first
 	}
 	origin := deadletter.Origin{Topic: e.TopicID, Partition: e.Partition, Offset: int64(rec.Offset), Sent: rec.Timestamp}
 	if !e.IsQueue() {

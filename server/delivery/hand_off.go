@@ -127,7 +127,7 @@ func (e *Engine) acquireProposed(s *sharePartition, a *AcquireArgs, b share.Batc
 	e.setTimer(s)
 	return &Delivery{
 		Decision: Decision{proposals: []Proposal{p}},
-		records:  Records{Acquired: acquired, Epoch: s.epoch}, count: countRecords(acquired), size: size,
+		records:  Records{Acquired: acquired, StateEpoch: s.epoch}, count: countRecords(acquired), size: size,
 		read: func() ([]byte, error) { return e.readBatch(b.First, size) },
 	}
 }

@@ -36,7 +36,7 @@ type sharePartition struct {
 	// if a proposal has failed or the state was replaced: then the copy is wrong, and restore makes
 	// a new one.
 	leader   *share.Leader
-	epoch    share.Epoch        // of the state of leader
+	epoch    int64              // Records.StateEpoch of leader
 	deferred *deferredDecisions // decided, but not proposed yet; nil: none
 	inFlight []Proposal         // in order; the first ones may have settled
 	snapshot Proposal           // the last opSnapshot; nil: none
@@ -46,7 +46,7 @@ type sharePartition struct {
 	timerAt            int64     // when it fires, in ms since 1970; 0: it is not set
 	writingDeadLetters bool      // a goroutine writes them
 	blocked            string    // the last logged reason why they may not be written
-	warned             time.Time // by warnOfLimit
+	warned             time.Time // by reportLimit
 	entering           bool      // a goroutine of enterLater runs
 
 	configured    bool
@@ -69,7 +69,7 @@ func (e *Engine) restore(s *sharePartition) error {
 		e.drop(s)
 		return fmt.Errorf("%w: share group %q has no state in %s-%d", kerr.GroupIDNotFound, s.group, e.Topic, e.Partition)
 	}
-	s.leader, s.epoch = share.NewLeader(state), state.Epoch()
+	s.leader, s.epoch = share.NewLeader(state), state.Epoch().Term<<32+state.Epoch().Number
 	e.setTimer(s) // for the locks and delays in the replicated state
 	return nil
 }

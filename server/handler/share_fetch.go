@@ -2,6 +2,7 @@ package handler
 
 import (
 	"context"
+	"errors"
 	"fmt"
 	"time"
 
@@ -35,6 +36,8 @@ type shareFetching struct {
 	memory        *delivery.Claim // for the records
 	maxBytes      int
 	minBytes      int
+	overLimit     bool                             // the request has protocol.TagWantOverLimit
+	epochs        map[cluster.TopicPartition]int64 // protocol.TagStateEpoch in the request
 
 	// Results of the last attempt:
 	results  []shareFetched
@@ -100,7 +103,8 @@ func (b *Broker) beginShareFetch(r *Request) (*shareFetching, error) {
 		broker: b, request: r, req: req, work: &r.work, election: electionWait{work: &r.work}, group: *req.GroupID, member: *req.MemberID,
 	}
 	f.acks = acknowledging{broker: b, listener: r.Caller.Listener, group: f.group, member: f.member, rights: r.Rights, renew: req.IsRenewAck, election: &f.election}
-	f.readAcks()
+	f.readPartitions()
+	f.overLimit = protocol.HasTag(&req.UnknownTags, protocol.TagWantOverLimit)
 	if n, ok := protocol.CountTag(&req.UnknownTags, protocol.TagKeyRecords); ok {
 		f.keyRecords = int(min(n, int64(req.MaxRecords)))
 	}
@@ -126,16 +130,23 @@ func refuseShareFetch(req *kmsg.ShareFetchRequest) error {
 	return nil
 }
 
-// readAcks collects the acknowledgements of the request.
-func (f *shareFetching) readAcks() {
+// readPartitions collects the acknowledgements and the state epochs of the request.
+func (f *shareFetching) readPartitions() {
 	for i := range f.req.Topics {
 		t := &f.req.Topics[i]
 		for j := range t.Partitions {
 			rp := &t.Partitions[j]
+			key := cluster.TopicPartition{Topic: t.TopicID, Partition: rp.Partition}
+			if epoch, ok := protocol.CountTag(&rp.UnknownTags, protocol.TagStateEpoch); ok {
+				if f.epochs == nil {
+					f.epochs = map[cluster.TopicPartition]int64{}
+				}
+				f.epochs[key] = epoch
+			}
 			if len(rp.AcknowledgementBatches) == 0 {
 				continue
 			}
-			p := f.acks.partition(cluster.TopicPartition{Topic: t.TopicID, Partition: rp.Partition})
+			p := f.acks.partition(key)
 			for k := range rp.AcknowledgementBatches {
 				batch := &rp.AcknowledgementBatches[k]
 				f.acks.add(p, batch.FirstOffset, batch.LastOffset, batch.AcknowledgeTypes, &batch.UnknownTags)
@@ -314,9 +325,14 @@ func (f *shareFetching) acquireFrom(r *shareFetched, least int) {
 	if f.records >= int(f.req.MaxRecords) || f.bytes >= f.maxBytes || f.alone {
 		return
 	}
-	taking, err := r.replica.ShareAcquire(f.wanted(least))
+	args := f.wanted(least)
+	args.StateEpoch, args.OverLimit = f.epochs[r.TopicPartition], f.overLimit
+	taking, err := r.replica.ShareAcquire(args)
 	if err != nil {
 		r.fail(err)
+		if args.StateEpoch != 0 && errors.Is(err, kerr.FencedStateEpoch) || args.OverLimit && errors.Is(err, kerr.PolicyViolation) {
+			r.answer.ErrorCode = errorCode(err) // the client has asked for this error
+		}
 		return
 	}
 	if r.acquiring = taking; taking != nil {
@@ -348,7 +364,7 @@ func (f *shareFetching) wait(ctx context.Context) {
 			continue
 		}
 		if share.Detached(f.member) {
-			r.answer.StateEpoch = got.Epoch.Term<<32 + got.Epoch.Number
+			r.answer.StateEpoch = got.StateEpoch
 		}
 		r.records = got.Records
 		r.answer.RecordBytes = int32(len(got.Records))

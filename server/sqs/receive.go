@@ -8,6 +8,7 @@ import (
 	"strconv"
 	"time"
 
+	"github.com/twmb/franz-go/pkg/kerr"
 	"github.com/twmb/franz-go/pkg/kgo"
 
 	"balsa/internal/deadletter"
@@ -44,7 +45,7 @@ func (c *call) receiveMessage(ctx context.Context, r *wire.ReceiveMessageRequest
 		}
 		*n.value = *n.given
 	}
-	options := queue.ReceiveOptions{Max: most, Wait: time.Duration(wait) * time.Second}
+	options := queue.ReceiveOptions{Max: most, Wait: time.Duration(wait) * time.Second, OverLimit: !t.fifo}
 	if t.fifo {
 		options.KeyLimit = most
 	}
@@ -55,6 +56,9 @@ func (c *call) receiveMessage(ctx context.Context, r *wire.ReceiveMessageRequest
 		options.Visibility = time.Second // until the messages are released below
 	}
 	messages, err := c.receive(ctx, name, options)
+	if errors.Is(err, kerr.PolicyViolation) {
+		return nil, wire.OverLimit.With("%s Delete messages, or raise --max-in-flight of the queue.", wire.OverLimit.Message)
+	}
 	if err != nil {
 		return nil, err
 	}
@@ -132,11 +136,7 @@ func (c *call) originOf(ctx context.Context, m *queue.Message) deadletter.Origin
 	if from, ok := c.anyTopic(ctx, m.Topic); ok {
 		own.Topic = from.id
 	}
-	i := slices.IndexFunc(m.Headers, func(h kgo.RecordHeader) bool { return h.Key == deadletter.OriginHeader })
-	if i < 0 || queue.ParseDeadLetter(m.Record).Topic == "" {
-		return own
-	}
-	first, ok := deadletter.ParseOrigin(string(m.Headers[i].Value))
+	first, ok := deadletter.OriginIn(m.Headers, func(h kgo.RecordHeader) (string, []byte) { return h.Key, h.Value })
 	if !ok {
 		return own
 	}
