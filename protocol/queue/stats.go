@@ -104,7 +104,7 @@ func (q *Queues) Stats(ctx context.Context, queues ...string) ([]Stats, error) {
 	return stats, nil
 }
 
-// addHoldUps adds the numbers that explain why messages do not get on.
+// addHoldUps adds the numbers that explain why messages are held up.
 func (q *Queues) addHoldUps(ctx context.Context, s *Stats) {
 	most := int64(0) // in flight, of the partitions with waiting messages
 	for _, p := range s.Partitions {

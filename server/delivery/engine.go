@@ -63,7 +63,7 @@ type Engine struct {
 	leaps      leaps
 
 	// life ends when the replica closes. background counts the goroutines that then stop.
-	life       context.Context //nolint:containedctx // it is the replica's
+	life       context.Context
 	background sync.WaitGroup
 
 	mu         sync.Mutex                 // held from a decision to its proposal, to keep them in order; guards the fields below

@@ -5,7 +5,7 @@ const maxGivenUp = 1024
 
 // past has facts about records that the window no longer shows. A Leader needs them only to refuse
 // late acknowledgements. Every replica collects them from the Changes, but snapshots lack them. So a
-// replica that has restarted knows fewer of them, and refuses less.
+// replica refuses less after it has restarted or applied a snapshot.
 type past struct {
 	// givenUp has the latest records that were given up after a delivery, the oldest first. Clones
 	// share the elements, so they never change.
