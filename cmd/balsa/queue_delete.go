@@ -74,8 +74,8 @@ func (c *queueDeleteCmd) loss(ctx context.Context, q *queueClient) string {
 		return "queue " + c.Name + " with all its messages"
 	case letters < 0:
 		return loss + " and all its dead letters"
-	case letters > 0:
-		return loss + " and " + plural(letters, "dead letter")
+	case letters > 0: // a dead-letter topic of another team stays
+		return loss + " and up to " + plural(letters, "dead letter")
 	case messages > 0:
 		return loss
 	}

@@ -19,7 +19,7 @@ type Deleted struct {
 
 // Delete deletes a queue with its messages, and the groups that read nothing else. With letters it
 // also deletes its dead letters; without, their topic is deleted only if it is empty. It stays in
-// any case if the brokers enforce ACLs and the user who named it may not delete it.
+// any case if the brokers enforce ACLs and the user who named it may not both read and delete it.
 //
 // Nothing is deleted while one of the groups has members (NON_EMPTY_GROUP). After any other error,
 // Deleted lists the queues that were deleted before it.

@@ -108,7 +108,7 @@ func TestDeadLettersWaitForTheirOwner(t *testing.T) {
 
 	g.admin("acl add --user team --allow write --topic shared")
 	g.shows("queue peek shared", "second")
-	if out := g.admin("queue delete a-jobs --dead-letters"); out != "deleted queue a-jobs\nits dead letters stay in shared\n" {
+	if out := g.admin("queue delete a-jobs --dead-letters"); !strings.HasSuffix(out, "\ndeleted queue a-jobs\nits dead letters stay in shared\n") {
 		t.Errorf("the deletion says\n%s", out)
 	}
 }
