@@ -31,6 +31,16 @@ func TestDeletionsAskAPersonAndWarnAScript(t *testing.T) {
 	}
 }
 
+func TestPurgedQueueIsDeletedWithoutAQuestion(t *testing.T) {
+	k := newBalsa(t)
+	k.must("", "queue", "create", "jobs")
+	k.must("", "queue", "send", "jobs", "a", "b")
+	k.must("", "queue", "purge", "jobs", "--execute")
+	if stderr, code := k.with(t.Context(), streams{typed: true}, "queue", "delete", "jobs"); code != exitOK || stderr != "" {
+		t.Errorf("exit code %d: %s", code, stderr)
+	}
+}
+
 func TestProduceTellsOfANewTopic(t *testing.T) {
 	k := newBalsa(t)
 	for _, test := range []struct{ topic, answer, said string }{

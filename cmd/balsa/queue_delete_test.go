@@ -83,7 +83,7 @@ func TestQueueDeleteCountsAllDeadLetters(t *testing.T) {
 	k := newQueues(t)
 	k.must("", "queue", "create", "mails", "-p", "1", "-r", "1", "--dead-letters=jobs.dead")
 	k.produce(letter(3, "jobs", "rejected", "", "precious"))
-	if _, stderr, _ := k.balsa("", "queue", "delete", "mails", "--dead-letters"); !strings.Contains(stderr, "and 1 dead letter") {
+	if _, stderr, _ := k.balsa("", "queue", "delete", "mails", "--dead-letters"); !strings.Contains(stderr, "and up to 1 dead letter") {
 		t.Error(stderr)
 	}
 }

@@ -57,7 +57,7 @@ func TestQueueCommands(t *testing.T) {
 	s.run("", "queue", "purge", "jobs", "--execute", "-o", "json")
 	s.run("", "queue", "receive", "jobs", "--wait", "0s")
 	s.run("", "queue", "delete", "stream")
-	s.run("", "queue", "delete", "jobs", "--dead-letters")
+	s.run("", "queue", "delete", "jobs", "--dead-letters", "--yes") // kfake counts purged messages as waiting
 	s.run("", "queue", "delete", "jobs", "--if-exists")
 	s.run("", "queue", "delete", "news")
 	s.run("", "group", "list")
