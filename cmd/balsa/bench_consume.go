@@ -11,7 +11,7 @@ import (
 
 type benchConsumeCmd struct {
 	benchOptions
-	FetchBytes size `default:"50MiB" help:"Bytes of one fetch at most."`
+	FetchBytes size `default:"52428800" help:"Bytes of one fetch at most."`
 }
 
 // Run reads the topic from its start to the end it has now, or to --records.
