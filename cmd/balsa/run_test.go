@@ -1,7 +1,6 @@
 package main
 
 import (
-	"bytes"
 	"context"
 	"errors"
 	"flag"
@@ -82,7 +81,7 @@ func balsa(t *testing.T, input string, args ...string) (stdout, stderr string, c
 	t.Helper()
 	ctx, cancel := context.WithTimeout(t.Context(), time.Minute)
 	defer cancel()
-	var out, errs bytes.Buffer
+	var out, errs lockedBuffer // the commands of --exec write side by side
 	code = run(ctx, args, &streams{in: strings.NewReader(input), out: &out, err: &errs})
 	if errors.Is(ctx.Err(), context.DeadlineExceeded) {
 		t.Fatalf("balsa %s did not end", strings.Join(args, " "))
