@@ -19,7 +19,7 @@ func (c *Cluster) sizes(ctx context.Context, brokers []kmsg.MetadataResponseBrok
 	var asking sync.WaitGroup
 	answers := make([]*kmsg.DescribeLogDirsResponse, len(brokers))
 	for i, b := range brokers {
-		req := *req // each broker gets its own, because sending sets the version
+		req := *req                                                                    // each broker gets its own, because sending sets the version
 		asking.Go(func() { answers[i], _ = req.RequestWith(ctx, c.Broker(b.NodeID)) }) // nil after an error
 	}
 	asking.Wait()
