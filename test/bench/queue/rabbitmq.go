@@ -15,8 +15,8 @@ import (
 	"balsa/test/harness"
 )
 
-// rabbitMQ is RabbitMQ as Debian packages it: quorum queues, which sync to the disk before they
-// confirm, publisher confirms and manual acknowledgements. A shard is a queue.
+// rabbitMQ is RabbitMQ with quorum queues, publisher confirms and manual acknowledgements. Quorum
+// queues sync to the disk before they confirm. A shard is a queue.
 type rabbitMQ struct {
 	processes
 	addresses []string
@@ -25,9 +25,9 @@ type rabbitMQ struct {
 const rabbitCookie = "balsa-bench-queue"
 
 func startRabbitMQ(ctx context.Context, dir string) (system, error) {
-	scripts, err := filepath.Glob("/usr/lib/rabbitmq/lib/rabbitmq_server-*/sbin")
-	if err != nil || len(scripts) == 0 {
-		return nil, errors.New("rabbitmq-server is not installed; on Debian: apt-get install rabbitmq-server")
+	scripts := os.Getenv("RABBITMQ_SBIN")
+	if scripts == "" {
+		return nil, errors.New("RABBITMQ_SBIN does not name the folder of rabbitmq-server; scripts/queue-bench.sh installs RabbitMQ and sets it")
 	}
 	ports, err := harness.FreePorts(7)
 	if err != nil {
@@ -42,13 +42,13 @@ func startRabbitMQ(ctx context.Context, dir string) (system, error) {
 	err = r.run(dir, "epmd", "epmd", "-port", fmt.Sprint(ports[6]), "-address", "127.0.0.1")
 	for i := 0; i < 3 && err == nil; i++ {
 		r.addresses = append(r.addresses, fmt.Sprintf("127.0.0.1:%d", ports[i]))
-		err = r.node(dir, scripts[0], env, i+1, ports[i], ports[3+i])
-		if err == nil {
-			err = listening(ctx, r.addresses[i])
-		}
+		err = r.node(dir, scripts, env, i+1, ports[i], ports[3+i])
+	}
+	for i := 0; i < 3 && err == nil; i++ {
+		err = listening(ctx, r.addresses[i])
 	}
 	if err == nil {
-		err = eventually(ctx, "form a cluster", func() error { return rabbitCluster(ctx, scripts[0], env) })
+		err = eventually(ctx, "form a cluster", func() error { return rabbitCluster(ctx, scripts, env) })
 	}
 	if err != nil {
 		return nil, errors.Join(err, r.kill())
@@ -56,7 +56,7 @@ func startRabbitMQ(ctx context.Context, dir string) (system, error) {
 	return r, nil
 }
 
-// node starts a node, which joins those that run already.
+// node starts a node, which waits for the other two.
 func (r *rabbitMQ) node(dir, scripts string, env []string, id, port, distPort int) error {
 	dir = filepath.Join(dir, fmt.Sprintf("node-%d", id))
 	if err := os.MkdirAll(dir, 0o700); err != nil {
@@ -93,7 +93,7 @@ func (r *rabbitMQ) node(dir, scripts string, env []string, id, port, distPort in
 
 // rabbitCluster fails unless three nodes are running in the cluster.
 func rabbitCluster(ctx context.Context, scripts string, env []string) error {
-	cmd := exec.CommandContext(ctx, filepath.Join(scripts, "rabbitmqctl"), "-n", "rabbit1@localhost", "eval", "length(rabbit_nodes:all_running()).")
+	cmd := exec.CommandContext(ctx, filepath.Join(scripts, "rabbitmqctl"), "-n", "rabbit1@localhost", "eval", "length(rabbit_nodes:list_running()).")
 	cmd.Env = append(os.Environ(), env...)
 	out, err := cmd.CombinedOutput()
 	if err != nil {

@@ -3,6 +3,8 @@ package main
 import (
 	"fmt"
 	"io"
+	"os"
+	"path/filepath"
 
 	"balsa/test/bench/measure"
 )
@@ -77,6 +79,6 @@ func (r *results) of(name string, w workload) (all []throughput) {
 // machine describes the machine, the time and the versions of the systems.
 func machine() string {
 	return fmt.Sprintf("%s; RabbitMQ %s, NATS %s", measure.Machine(),
-		measure.Output("dpkg-query", "-W", "-f", "${Version}", "rabbitmq-server"),
+		measure.Output(filepath.Join(os.Getenv("RABBITMQ_SBIN"), "rabbitmqctl"), "version"),
 		measure.Output("go", "list", "-m", "-f", "{{.Version}}", "github.com/nats-io/nats-server/v2"))
 }
