@@ -8,18 +8,14 @@ import (
 	"strings"
 )
 
-// Root returns the directory of balsa's module. It asks the go command, because a binary that was
-// built with -trimpath has no real paths.
+// Root returns the directory of balsa's module, also when the project's other modules call it. It
+// asks the go command, because a binary that was built with -trimpath has no real paths.
 func Root() (string, error) {
-	out, err := exec.Command("go", "env", "GOMOD").Output()
+	out, err := exec.Command("go", "list", "-m", "-f", "{{.Dir}}", "balsa").Output()
 	if err != nil {
-		return "", fmt.Errorf("find the module: %w", err)
+		return "", fmt.Errorf("find the module balsa: %w", err)
 	}
-	file := strings.TrimSpace(string(out))
-	if filepath.Base(file) != "go.mod" {
-		return "", fmt.Errorf("find the module: not inside one")
-	}
-	return filepath.Dir(file), nil
+	return strings.TrimSpace(string(out)), nil
 }
 
 // Build compiles cmd/balsa into dir and returns the path of the binary. If the environment has
