@@ -3,6 +3,10 @@ package main
 import (
 	"strings"
 	"testing"
+
+	"github.com/twmb/franz-go/pkg/kadm"
+	"github.com/twmb/franz-go/pkg/kerr"
+	"github.com/twmb/franz-go/pkg/kmsg"
 )
 
 func TestDeletionsAskAPersonAndWarnAScript(t *testing.T) {
@@ -74,5 +78,29 @@ func TestEndOfAGroupOrSubscriptionNamesItsMessages(t *testing.T) {
 		if stderr, code := k.with(t.Context(), streams{}, args...); code != exitOK || !strings.Contains(stderr, "warning: deleting "+step[1]) {
 			t.Errorf("%s: exit code %d: %s", step[0], code, stderr)
 		}
+	}
+}
+
+func TestMessagesThatCannotBeCountedAreALoss(t *testing.T) {
+	k := newQueues(t)
+	k.must("", "queue", "create", "jobs", "-p", "1", "-r", "1")
+	k.cluster.ControlKey(int16(kmsg.DescribeShareGroupOffsets), func(req kmsg.Request) (kmsg.Response, error, bool) {
+		k.cluster.KeepControl()
+		resp := req.ResponseKind().(*kmsg.DescribeShareGroupOffsetsResponse)
+		resp.Groups = []kmsg.DescribeShareGroupOffsetsResponseGroup{{GroupID: "jobs", ErrorCode: kerr.UnknownServerError.Code}}
+		return resp, nil, true
+	})
+	for _, command := range []string{"queue unsubscribe jobs --from events", "queue delete jobs"} {
+		stderr, _ := k.with(t.Context(), streams{in: strings.NewReader("n\n"), typed: true}, strings.Fields(command)...)
+		if !strings.Contains(stderr, "queue jobs with all its messages? [y/N]") {
+			t.Errorf("%s: %s", command, stderr)
+		}
+	}
+
+	group := groupLag{DescribedGroupLag: kadm.DescribedGroupLag{ProtocolType: shareProtocol, Lag: kadm.GroupLag{}}}
+	group.add(kadm.GroupMemberLag{Topic: "jobs", Partition: 0})
+	group.add(kadm.GroupMemberLag{Topic: "jobs", Partition: 1, Lag: -1, Err: kerr.LeaderNotAvailable})
+	if loss := groupLoss("jobs", group); loss != "group jobs with all its messages" {
+		t.Errorf("a group with a partition that has no leader: %q", loss)
 	}
 }

@@ -26,9 +26,8 @@ func (c *groupDeleteCmd) Run(ctx context.Context, std *streams) error {
 		if err != nil {
 			return err
 		}
-		// A queue keeps a message only for its groups. A group with members is not deleted.
-		if waiting := group.Lag.Total(); group.ProtocolType == shareProtocol && waiting > 0 && len(group.Members) == 0 {
-			losses = append(losses, "group "+name+" with "+plural(waiting, "message"))
+		if loss := groupLoss(name, group); loss != "" {
+			losses = append(losses, loss)
 		}
 	}
 	if err := c.confirmLoss(ctx, std, strings.Join(losses, " and ")); err != nil {
@@ -49,4 +48,17 @@ func (c *groupDeleteCmd) Run(ctx context.Context, std *streams) error {
 		fmt.Fprintf(std.out, "deleted group %s\n", response.Group)
 	}
 	return failed
+}
+
+// groupLoss names the messages that a share group has not finished: a queue keeps a message only for
+// its groups. It is empty for a group with members, whose deletion will be refused.
+func groupLoss(name string, group groupLag) string {
+	if group.ProtocolType != shareProtocol || len(group.Members) > 0 {
+		return ""
+	}
+	var messages int64
+	for _, partition := range group.Lag.Sorted() {
+		messages = addKnown(messages, partition.Lag)
+	}
+	return lossOf("group "+name, messages, "message")
 }

@@ -1,6 +1,7 @@
 package main
 
 import (
+	"cmp"
 	"context"
 	"errors"
 	"fmt"
@@ -52,34 +53,35 @@ func (c *queueDeleteCmd) Run(ctx context.Context, std *streams) error {
 	return forDeletion(q.explain(ctx, err))
 }
 
-// loss names the messages that would be deleted. It is empty if there are none, and if the deletion
-// will fail because there is no such queue.
+// loss names the messages and dead letters that would be deleted.
 func (c *queueDeleteCmd) loss(ctx context.Context, q *queueClient) string {
 	ctx, cancel := context.WithTimeout(ctx, countPatience)
 	defer cancel()
-	groups, err := q.Stats(ctx, c.Name)
-	_, missing := errors.AsType[*queue.NotFoundError](err)
-	_, other := errors.AsType[*queue.NotQueueError](err)
-	if missing || other {
-		return ""
-	}
+	groups := countQueue(ctx, q, c.Name)
 	messages, letters := unfinished(groups), int64(0)
 	if c.DeadLetters {
 		letters = storedLetters(ctx, q, groups)
 	}
-	switch loss := "queue " + c.Name + " with " + plural(messages, "message"); {
-	case (err != nil || messages < 0) && c.DeadLetters:
-		return "queue " + c.Name + " with all its messages and dead letters"
-	case err != nil || messages < 0:
-		return "queue " + c.Name + " with all its messages"
-	case letters < 0:
-		return loss + " and all its dead letters"
+	loss := lossOf("queue "+c.Name, messages, "message")
+	switch someLoss := cmp.Or(loss, "queue "+c.Name+" with 0 messages"); {
+	case c.DeadLetters && (messages < 0 || letters < 0):
+		return someLoss + " and all its dead letters"
 	case letters > 0: // a dead-letter topic of another team stays
-		return loss + " and up to " + plural(letters, "dead letter")
-	case messages > 0:
-		return loss
+		return someLoss + " and up to " + plural(letters, "dead letter")
 	}
-	return ""
+	return loss
+}
+
+// countQueue returns the numbers of a queue's groups. After an error they are unknown. If there is no
+// such queue there are no groups, and the deletion itself reports that.
+func countQueue(ctx context.Context, q *queueClient, name string) []queue.Stats {
+	groups, err := q.Stats(ctx, name)
+	_, missing := errors.AsType[*queue.NotFoundError](err)
+	_, other := errors.AsType[*queue.NotQueueError](err)
+	if err != nil && !missing && !other {
+		return []queue.Stats{{Queue: name, Waiting: -1}}
+	}
+	return groups
 }
 
 // unfinished returns the number of messages that the slowest group still needs, or -1 if it is unknown.
@@ -111,10 +113,7 @@ func storedLetters(ctx context.Context, q *queueClient, groups []queue.Stats) (s
 				n += p.Messages
 			}
 		}
-		if n < 0 {
-			return -1
-		}
-		sum += n
+		sum = addKnown(sum, n)
 	}
 	return sum
 }

@@ -84,23 +84,27 @@ func (c *queueUnsubscribeCmd) Run(ctx context.Context, std *streams) error {
 	return nil
 }
 
-// loss names the messages of the topic that the queue has not finished. It is empty if none is known.
+// loss names the messages of the topic that the queue has not finished.
 func (c *queueUnsubscribeCmd) loss(ctx context.Context, q *queueClient) string {
 	ctx, cancel := context.WithTimeout(ctx, countPatience)
 	defer cancel()
-	groups, _ := q.Stats(ctx, c.Name) // ending the subscription reports an error
-	var messages int64
+	return lossOf("the subscription of queue "+c.Name, unfinishedOf(c.From, countQueue(ctx, q, c.Name)), "message")
+}
+
+// unfinishedOf returns the number of messages that groups still need from a topic that they subscribe
+// to, or -1 if it is unknown.
+func unfinishedOf(topic string, groups []queue.Stats) (messages int64) {
 	for _, group := range groups {
+		if group.Waiting < 0 && len(group.Partitions) == 0 {
+			return -1
+		}
 		for _, partition := range group.Partitions {
-			if partition.Topic == c.From {
-				messages += max(partition.Lag, 0)
+			if partition.Topic == topic {
+				messages = addKnown(messages, partition.Lag)
 			}
 		}
 	}
-	if messages == 0 {
-		return ""
-	}
-	return "the subscription of queue " + c.Name + " with " + plural(messages, "message")
+	return messages
 }
 
 func (q *queueClient) explainSubscription(ctx context.Context, err error) error {

@@ -76,15 +76,19 @@ func recordsIn(ctx context.Context, admin *kadm.Client, topics []string) string 
 	ends, endErr := admin.ListEndOffsets(ctx, topics...)
 	var filled []string
 	for _, topic := range topics {
-		records, known := int64(0), startErr == nil && endErr == nil
-		for partition, end := range ends[topic] {
-			start := offsetOf(starts, topic, partition)
-			records, known = records+end.Offset-start, known && end.Err == nil && start >= 0
+		records := int64(0)
+		if startErr != nil || endErr != nil {
+			records = -1
 		}
-		if !known {
-			filled = append(filled, "topic "+topic+" with all its records")
-		} else if records > 0 {
-			filled = append(filled, "topic "+topic+" with "+plural(records, "record"))
+		for partition, end := range ends[topic] {
+			if start := offsetOf(starts, topic, partition); end.Err == nil && start >= 0 {
+				records = addKnown(records, end.Offset-start)
+			} else {
+				records = -1
+			}
+		}
+		if loss := lossOf("topic "+topic, records, "record"); loss != "" {
+			filled = append(filled, loss)
 		}
 	}
 	return strings.Join(filled, " and ")
