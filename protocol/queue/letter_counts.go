@@ -110,6 +110,9 @@ func (c *letterCounts) byQueue(ctx context.Context, name string) map[string]int6
 func (q *Queues) countLetters(ctx context.Context, topic string, states map[int32]State) int64 {
 	if len(states) > 0 {
 		letters := countStates(states)
+		if letters.Waiting < 0 {
+			return -1
+		}
 		return letters.Waiting + max(0, letters.InFlight) + max(0, letters.Delayed)
 	}
 	partitions, err := q.Stored(ctx, topic)
