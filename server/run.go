@@ -106,7 +106,7 @@ func (s *Server) handOverController(ctx context.Context) {
 	}
 }
 
-// serve starts the replicas and answers clients until ctx ends. asked is that of watchCluster.
+// serve starts the replicas and answers clients until ctx ends. watchCluster closes asked.
 func (s *Server) serve(ctx, background context.Context, asked <-chan struct{}) error {
 	starting, cancel := context.WithCancel(background)
 	defer context.AfterFunc(ctx, cancel)()

@@ -114,7 +114,7 @@ func parseJSONRecord(line []byte) (*kgo.Record, origin, error) {
 		return nil, origin{}, errors.New("more follows the record")
 	}
 	if given.Value == nil && given.ValueBase64 == nil {
-		return nil, origin{}, errors.New("no value; that of a deletion is null")
+		return nil, origin{}, errors.New(`no value; a record that deletes its key has "value": null`)
 	}
 	record := &kgo.Record{Key: given.KeyBase64, Value: given.ValueBase64, Headers: given.Headers, Timestamp: given.Timestamp.at, Partition: -1}
 	if record.Key == nil {

@@ -19,7 +19,8 @@ func (c *Cluster) sizes(ctx context.Context, brokers []kmsg.MetadataResponseBrok
 	var asking sync.WaitGroup
 	answers := make([]*kmsg.DescribeLogDirsResponse, len(brokers))
 	for i, b := range brokers {
-		req := *req                                                                    // each broker gets its own, because sending sets the version
+		// Sending sets the version of a request, so each broker gets a copy.
+		req := *req
 		asking.Go(func() { answers[i], _ = req.RequestWith(ctx, c.Broker(b.NodeID)) }) // nil after an error
 	}
 	asking.Wait()

@@ -146,7 +146,7 @@ func (s sheet) queues(q Queues) (omitted int) {
 	shown := largest(q.Depths, maxGroups, func(d Depth) (int64, int) { return d.Waiting, len(d.Group) })
 	messages := s.gauge("queue_messages", "Messages that a share group is not done with. Those that no worker has asked for count as waiting, even if they are delayed or the group's filter will pass them.",
 		"topic", "group", "state")
-	oldest := s.gauge("queue_oldest_message_timestamp_seconds", "When the oldest message became due that a share group is not done with. Missing if all are delayed.",
+	oldest := s.gauge("queue_oldest_message_timestamp_seconds", "When a share group's oldest unfinished message became due. Missing if all are delayed.",
 		"topic", "group")
 	for _, d := range shown {
 		messages(float64(d.Waiting), d.Topic, d.Group, "waiting")

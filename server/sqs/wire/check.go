@@ -92,8 +92,14 @@ func (a MessageAttributeValue) check(name string) *Error {
 	case !IsText(a.StringValue):
 		return InvalidMessageContents.With("Message (user) attribute '%s': %s", name, InvalidMessageContents.Message)
 	}
-	if _, err := strconv.ParseFloat(a.StringValue, 64); kind == "Number" && (err != nil || strings.Trim(a.StringValue, "0123456789+-.eE") != "") { // ParseFloat also takes NaN, Inf and 0x1p4
+	if kind == "Number" && !isDecimal(a.StringValue) {
 		return InvalidParameterValue.With("Can't cast the value of message (user) attribute '%s' to a number.", name)
 	}
 	return nil
+}
+
+// isDecimal says whether text is a decimal number. ParseFloat alone also takes NaN, Inf and 0x1p4.
+func isDecimal(text string) bool {
+	_, err := strconv.ParseFloat(text, 64)
+	return err == nil && strings.Trim(text, "0123456789+-.eE") == ""
 }
