@@ -65,9 +65,9 @@ test: ## run every Go test
 	cd examples && go vet ./...
 	cd test/embedding && go test ./...
 
-# Not test/e2e and test/teams: they test processes, which are built without the detector.
+# Not test/e2e and test/teams, whose processes are built without the detector. Not test/arch, which only reads the source.
 race: ## run the Go tests under the race detector, the long random ones with fewer seeds
-	go test -race -short $$(go list $(PACKAGES) | grep -vE '/test/(e2e|teams)$$')
+	go test -race -short $$(go list $(PACKAGES) | grep -vE '/test/(e2e|teams|arch)$$')
 
 lint: ## check format, vet, staticcheck, the shell scripts and the Python examples; Go's tools are pinned in scripts/tools/go.mod
 	@unformatted=$$($(TOOL) gofumpt -l $$(git ls-files -co --exclude-standard '*.go')); \
