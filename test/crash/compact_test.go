@@ -103,6 +103,8 @@ type compactSuite struct {
 	*suite
 	writers []*keyWriter
 	writing *load.Load
+	// removed says that a reader found no record of some key, so compaction has removed a tombstone.
+	removed bool
 }
 
 func newCompactSuite(t *testing.T) *compactSuite {
@@ -153,6 +155,9 @@ func (s *compactSuite) readAll() error {
 	var errs []error
 	for p, w := range s.writers {
 		errs = append(errs, w.judge(seen[p], acked[p]))
+		for key := range acked[p] {
+			s.removed = s.removed || seen[p][key] == 0
+		}
 	}
 	return errors.Join(errs...)
 }
@@ -271,7 +276,12 @@ func TestKillDuringCompaction(t *testing.T) {
 		dirs[n.ID] = s.replicas(n)
 	}
 	interrupted := 0
-	for round := range *rounds {
+	// A few rounds may end before a kill meets a compaction, or before any tombstone is removed.
+	const extraRounds = 15
+	for round := range *rounds + extraRounds {
+		if round >= *rounds && interrupted > 0 && s.removed {
+			break
+		}
 		s.pause(2 * time.Second)
 		victims := []*harness.Node{s.Cluster.Nodes[s.Rand.IntN(len(s.Cluster.Nodes))]}
 		if round%5 == 4 {
