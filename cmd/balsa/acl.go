@@ -10,6 +10,11 @@ import (
 
 	"github.com/twmb/franz-go/pkg/kmsg"
 
+	"balsa/cmd/balsa/internal/connect"
+	"balsa/cmd/balsa/internal/exit"
+	"balsa/cmd/balsa/internal/inspect"
+	"balsa/cmd/balsa/internal/show"
+	"balsa/cmd/balsa/internal/stdio"
 	"balsa/server/acl"
 )
 
@@ -94,7 +99,7 @@ func (t *aclTargets) principals() []string {
 func (t *aclTargets) hosts() ([]string, error) {
 	for _, host := range t.Host {
 		if host != acl.Wildcard && net.ParseIP(host) == nil {
-			return nil, usagef("", "--host %s: want an IP address", host)
+			return nil, exit.Usagef("", "--host %s: want an IP address", host)
 		}
 	}
 	if len(t.Host) == 0 {
@@ -114,7 +119,7 @@ func parseOperations(flag string, values []string, resources []pattern) ([]kmsg.
 	for _, value := range values {
 		operation, err := kmsg.ParseACLOperation(value)
 		if err != nil || operation == kmsg.ACLOperationAny {
-			return nil, usagef("", "%s %s: want operations such as read, write, describe or all", flag, value)
+			return nil, exit.Usagef("", "%s %s: want operations such as read, write, describe or all", flag, value)
 		}
 		for _, resource := range resources {
 			if known := acl.Operations(resource.kind); operation != kmsg.ACLOperationAll && !slices.Contains(known, operation) {
@@ -122,7 +127,7 @@ func parseOperations(flag string, values []string, resources []pattern) ([]kmsg.
 				for _, each := range known {
 					names = append(names, word(each))
 				}
-				return nil, usagef("use a command for each type of resource, or --producer and --consumer",
+				return nil, exit.Usagef("use a command for each type of resource, or --producer and --consumer",
 					"%s %s: a %s has only %s and all", flag, word(operation), word(resource.kind), strings.Join(names, ", "))
 			}
 		}
@@ -138,7 +143,7 @@ func describeBindings(ctx context.Context, client kmsg.Requestor) ([]acl.Binding
 	request.Operation, request.PermissionType = kmsg.ACLOperationAny, kmsg.ACLPermissionTypeAny
 	response, err := request.RequestWith(ctx, client)
 	if err == nil {
-		err = codeError(response.ErrorCode, response.ErrorMessage)
+		err = inspect.CodeError(response.ErrorCode, response.ErrorMessage)
 	}
 	if err != nil {
 		return nil, fmt.Errorf("list the ACLs: %w", err)
@@ -157,8 +162,8 @@ func describeBindings(ctx context.Context, client kmsg.Requestor) ([]acl.Binding
 }
 
 type aclAddCmd struct {
-	connection
-	output
+	connect.Connection
+	show.Format
 	aclTargets
 	Allow    []string `placeholder:"OPERATION,..." help:"Operations to allow: read, write, create, delete, alter, describe, alter-configs, describe-configs or all."`
 	Deny     []string `placeholder:"OPERATION,..." help:"Operations to deny, even if another ACL allows them."`
@@ -180,7 +185,7 @@ func (c *aclAddCmd) Help() string {
 // bindings returns the ACLs that the flags ask for.
 func (c *aclAddCmd) bindings() ([]acl.Binding, error) {
 	if len(c.User) == 0 {
-		return nil, usagef("write --user NAME, or --user '*' for everybody", "whom is it for?")
+		return nil, exit.Usagef("write --user NAME, or --user '*' for everybody", "whom is it for?")
 	}
 	hosts, err := c.hosts()
 	if err != nil {
@@ -212,7 +217,7 @@ func (c *aclAddCmd) bindings() ([]acl.Binding, error) {
 		}
 	}
 	if len(wanted) == 0 {
-		return nil, usagef("see `balsa acl add --help`", "nothing to add: name operations with --allow or --deny, or a role such as --producer, and resources such as --topic")
+		return nil, exit.Usagef("see `balsa acl add --help`", "nothing to add: name operations with --allow or --deny, or a role such as --producer, and resources such as --topic")
 	}
 	set := new(acl.Set)
 	return slices.Collect(set.With(wanted...).All()), nil // each once, in order
@@ -221,10 +226,10 @@ func (c *aclAddCmd) bindings() ([]acl.Binding, error) {
 // roles adds the ACLs of producers and consumers, which are those of kafka-acls, and of workers.
 func (c *aclAddCmd) roles(add func(resource pattern, allow bool, operations ...kmsg.ACLOperation)) error {
 	if (c.Producer || c.Consumer || c.Worker) && len(c.Topic) == 0 {
-		return usagef("", "--producer, --consumer and --worker need a --topic")
+		return exit.Usagef("", "--producer, --consumer and --worker need a --topic")
 	}
 	if c.Consumer != (len(c.Group) > 0) && len(c.Allow)+len(c.Deny) == 0 {
-		return usagef("", "--consumer needs the --group by which it reads, --producer and --worker need none")
+		return exit.Usagef("", "--consumer needs the --group by which it reads, --producer and --worker need none")
 	}
 	for _, resource := range c.resources() {
 		switch {
@@ -250,12 +255,12 @@ func (c *aclAddCmd) roles(add func(resource pattern, allow bool, operations ...k
 }
 
 // Run adds the ACLs and prints them all, even if they existed before.
-func (c *aclAddCmd) Run(ctx context.Context, std *streams) error {
+func (c *aclAddCmd) Run(ctx context.Context, std *stdio.Streams) error {
 	wanted, err := c.bindings()
 	if err != nil {
 		return err
 	}
-	client, ctx, done, err := c.kafka(ctx)
+	client, ctx, done, err := c.Kafka(ctx)
 	if err != nil {
 		return err
 	}
@@ -278,13 +283,13 @@ func (c *aclAddCmd) Run(ctx context.Context, std *streams) error {
 	var failed error
 	var added []acl.Binding
 	for i, result := range response.Results {
-		if err := codeError(result.ErrorCode, result.ErrorMessage); err != nil {
+		if err := inspect.CodeError(result.ErrorCode, result.ErrorMessage); err != nil {
 			failed = errors.Join(failed, fmt.Errorf("add %q: %w", describe(wanted[i]), err))
 			continue
 		}
 		added = append(added, wanted[i])
 	}
-	return errors.Join(printBindings(std, &c.output, added, "added"), failed)
+	return errors.Join(printBindings(std, &c.Format, added, "added"), failed)
 }
 
 func permission(b acl.Binding) kmsg.ACLPermissionType {

@@ -11,12 +11,16 @@ import (
 	"github.com/twmb/franz-go/pkg/kgo"
 	"github.com/twmb/franz-go/pkg/kmsg"
 
+	"balsa/cmd/balsa/internal/connect"
+	"balsa/cmd/balsa/internal/exit"
+	"balsa/cmd/balsa/internal/show"
+	"balsa/cmd/balsa/internal/stdio"
 	"balsa/server/acl"
 )
 
 type aclExplainCmd struct {
-	connection
-	output
+	connect.Connection
+	show.Format
 	aclTargets
 	Operation []string `placeholder:"OPERATION,..." help:"Operations to explain (default: all that the resource has)."`
 }
@@ -39,18 +43,18 @@ type explainedOperation struct {
 }
 
 // Run decides with the cluster's ACLs and settings, as a broker does.
-func (c *aclExplainCmd) Run(ctx context.Context, std *streams) error {
+func (c *aclExplainCmd) Run(ctx context.Context, std *stdio.Streams) error {
 	resources := c.resources()
 	if len(c.User) == 0 || len(resources) == 0 {
-		return usagef("for example `balsa acl explain --user alice --topic orders`", "name a --user and a resource")
+		return exit.Usagef("for example `balsa acl explain --user alice --topic orders`", "name a --user and a resource")
 	}
 	for _, resource := range resources {
 		if resource.pattern == kmsg.ACLResourcePatternTypePrefixed || resource.name == acl.Wildcard {
-			return usagef("", "%s %s: explain one name, not a pattern", word(resource.kind), resource)
+			return exit.Usagef("", "%s %s: explain one name, not a pattern", word(resource.kind), resource)
 		}
 	}
 	if len(c.Host) > 1 {
-		return usagef("use a command for each address", "explain one --host, not several")
+		return exit.Usagef("use a command for each address", "explain one --host, not several")
 	}
 	operations, err := parseOperations("--operation", c.Operation, resources)
 	if err != nil {
@@ -60,7 +64,7 @@ func (c *aclExplainCmd) Run(ctx context.Context, std *streams) error {
 	if err != nil {
 		return err
 	}
-	client, ctx, done, err := c.kafka(ctx)
+	client, ctx, done, err := c.Kafka(ctx)
 	if err != nil {
 		return err
 	}
@@ -70,13 +74,13 @@ func (c *aclExplainCmd) Run(ctx context.Context, std *streams) error {
 		return err
 	}
 	if !enforced {
-		fmt.Fprintln(std.err, "this cluster enforces no ACLs: everybody may do everything; `authorize: true` turns them on")
+		fmt.Fprintln(std.Err, "this cluster enforces no ACLs: everybody may do everything; `authorize: true` turns them on")
 	}
 	answers := []explainedOperation{}
 	for _, name := range c.principals() {
 		who, err := acl.ParsePrincipal(name)
 		if err != nil {
-			return usagef("", "%w", err)
+			return exit.Usagef("", "%w", err)
 		}
 		for _, resource := range resources {
 			asked := operations
@@ -91,14 +95,14 @@ func (c *aclExplainCmd) Run(ctx context.Context, std *streams) error {
 			}
 		}
 	}
-	if c.json() {
-		return printJSON(std.out, answers)
+	if c.JSON() {
+		return show.JSON(std.Out, answers)
 	}
-	g := newGrid("user", "operation", "on", "answer", "because")
+	g := show.NewGrid("user", "operation", "on", "answer", "because")
 	for _, a := range answers {
-		g.add(a.User, a.Operation, a.Resource, map[bool]string{true: "allowed", false: "refused"}[a.Allowed], a.Why)
+		g.Add(a.User, a.Operation, a.Resource, map[bool]string{true: "allowed", false: "refused"}[a.Allowed], a.Why)
 	}
-	g.print(std.out)
+	g.Print(std.Out)
 	return nil
 }
 

@@ -9,6 +9,11 @@ import (
 
 	"github.com/twmb/franz-go/pkg/kmsg"
 
+	"balsa/cmd/balsa/internal/connect"
+	"balsa/cmd/balsa/internal/exit"
+	"balsa/cmd/balsa/internal/inspect"
+	"balsa/cmd/balsa/internal/show"
+	"balsa/cmd/balsa/internal/stdio"
 	"balsa/server/acl"
 )
 
@@ -53,7 +58,7 @@ type listedACL struct {
 }
 
 // printBindings prints ACLs, those that differ only in their operation in one row.
-func printBindings(std *streams, out *output, bindings []acl.Binding, title string) error {
+func printBindings(std *stdio.Streams, out *show.Format, bindings []acl.Binding, title string) error {
 	rows := []listedACL{}
 	for _, b := range bindings {
 		row := listedACL{b.Principal, word(permission(b)), []string{word(b.Operation)}, word(b.Type), word(b.Pattern), b.Name, b.Host}
@@ -67,30 +72,30 @@ func printBindings(std *streams, out *output, bindings []acl.Binding, title stri
 			rows[i].Operations = append(rows[i].Operations, row.Operations...)
 		}
 	}
-	if out.json() {
-		return printJSON(std.out, rows)
+	if out.JSON() {
+		return show.JSON(std.Out, rows)
 	}
 	if len(rows) == 0 {
 		return nil
 	}
 	if title != "" {
-		fmt.Fprintf(std.out, "%s %s:\n", title, plural(int64(len(bindings)), "ACL"))
+		fmt.Fprintf(std.Out, "%s %s:\n", title, show.Plural(int64(len(bindings)), "ACL"))
 	}
-	g := newGrid("user", "rule", "operations", "on", "name", "from")
+	g := show.NewGrid("user", "rule", "operations", "on", "name", "from")
 	for _, row := range rows {
 		name := row.Name
 		if row.Pattern == word(kmsg.ACLResourcePatternTypePrefixed) {
 			name += acl.Wildcard
 		}
-		g.add(strings.TrimPrefix(row.Principal, "User:"), row.Permission, strings.Join(row.Operations, ", "), row.Type, name, row.Host)
+		g.Add(strings.TrimPrefix(row.Principal, "User:"), row.Permission, strings.Join(row.Operations, ", "), row.Type, name, row.Host)
 	}
-	g.print(std.out)
+	g.Print(std.Out)
 	return nil
 }
 
 type aclListCmd struct {
-	connection
-	output
+	connect.Connection
+	show.Format
 	aclTargets
 }
 
@@ -102,8 +107,8 @@ func (c *aclListCmd) Help() string {
 }
 
 // Run lists the ACLs.
-func (c *aclListCmd) Run(ctx context.Context, std *streams) error {
-	client, ctx, done, err := c.kafka(ctx)
+func (c *aclListCmd) Run(ctx context.Context, std *stdio.Streams) error {
+	client, ctx, done, err := c.Kafka(ctx)
 	if err != nil {
 		return err
 	}
@@ -113,10 +118,10 @@ func (c *aclListCmd) Run(ctx context.Context, std *streams) error {
 		return err
 	}
 	bindings = slices.DeleteFunc(bindings, func(b acl.Binding) bool { return !c.concerns(b) })
-	if len(bindings) == 0 && !c.json() {
-		fmt.Fprintln(std.err, "no ACLs; `balsa acl add` makes some")
+	if len(bindings) == 0 && !c.JSON() {
+		fmt.Fprintln(std.Err, "no ACLs; `balsa acl add` makes some")
 	}
-	return printBindings(std, &c.output, bindings, "")
+	return printBindings(std, &c.Format, bindings, "")
 }
 
 // concerns reports whether an ACL matters for the users and resources of the flags.
@@ -139,8 +144,8 @@ func (t *aclTargets) concerns(b acl.Binding) bool {
 }
 
 type aclRemoveCmd struct {
-	connection
-	output
+	connect.Connection
+	show.Format
 	aclTargets
 	Allow []string `placeholder:"OPERATION,..." help:"Only ACLs that allow these operations."`
 	Deny  []string `placeholder:"OPERATION,..." help:"Only ACLs that deny these operations."`
@@ -155,10 +160,10 @@ func (c *aclRemoveCmd) Help() string {
 }
 
 // Run removes the ACLs and prints them.
-func (c *aclRemoveCmd) Run(ctx context.Context, std *streams) error {
+func (c *aclRemoveCmd) Run(ctx context.Context, std *stdio.Streams) error {
 	resources := c.resources()
 	if len(resources)+len(c.User)+len(c.Host)+len(c.Allow)+len(c.Deny) == 0 && !c.All {
-		return usagef("name a --user or a resource such as --topic; --all removes all ACLs", "which ACLs?")
+		return exit.Usagef("name a --user or a resource such as --topic; --all removes all ACLs", "which ACLs?")
 	}
 	allow, err := parseOperations("--allow", c.Allow, nil)
 	if err != nil {
@@ -168,7 +173,7 @@ func (c *aclRemoveCmd) Run(ctx context.Context, std *streams) error {
 	if err != nil {
 		return err
 	}
-	client, ctx, done, err := c.kafka(ctx)
+	client, ctx, done, err := c.Kafka(ctx)
 	if err != nil {
 		return err
 	}
@@ -186,10 +191,10 @@ func (c *aclRemoveCmd) Run(ctx context.Context, std *streams) error {
 		return !fits
 	})
 	if len(bindings) == 0 {
-		return failf("`balsa acl list` shows what there is", "no ACL fits")
+		return exit.Failf("`balsa acl list` shows what there is", "no ACL fits")
 	}
 	removed, err := removeBindings(ctx, client, bindings)
-	return errors.Join(printBindings(std, &c.output, removed, "removed"), err)
+	return errors.Join(printBindings(std, &c.Format, removed, "removed"), err)
 }
 
 // removeBindings removes these ACLs and no others. It returns the removed ones, also after an error.
@@ -209,7 +214,7 @@ func removeBindings(ctx context.Context, client kmsg.Requestor, bindings []acl.B
 		return nil, errors.New("the cluster's answer does not match the request")
 	}
 	for i, result := range response.Results {
-		if failed := codeError(result.ErrorCode, result.ErrorMessage); failed != nil {
+		if failed := inspect.CodeError(result.ErrorCode, result.ErrorMessage); failed != nil {
 			err = errors.Join(err, fmt.Errorf("remove %q: %w", describe(bindings[i]), failed))
 			continue
 		}

@@ -10,6 +10,10 @@ import (
 	"github.com/twmb/franz-go/pkg/kerr"
 	"github.com/twmb/franz-go/pkg/kgo"
 
+	"balsa/cmd/balsa/internal/connect"
+	"balsa/cmd/balsa/internal/exit"
+	"balsa/cmd/balsa/internal/flagvalue"
+	"balsa/cmd/balsa/internal/inspect"
 	"balsa/internal/timers"
 )
 
@@ -21,7 +25,7 @@ type benchCmd struct {
 
 // benchOptions are common to the three loads.
 type benchOptions struct {
-	connection
+	connect.Connection
 	Topic    string        `short:"t" help:"Topic (default: a new one, deleted at the end; consume needs one)."`
 	Records  int64         `short:"n" aliases:"num-records,messages" default:"1000000" help:"Number of records. With --duration the load ends at whichever comes first."`
 	Duration time.Duration `short:"d" help:"Time to run."`
@@ -40,41 +44,41 @@ type benchTopic struct {
 
 // benchLoad describes the records and how they are written.
 type benchLoad struct {
-	Size        size          `short:"s" aliases:"record-size" default:"1024" placeholder:"SIZE" help:"Size of a record's value (default ${default})."`
-	Rate        float64       `placeholder:"N" help:"Records per second on a fixed schedule (open loop). Without it: as fast as the brokers acknowledge."`
-	InFlight    int           `default:"4096" help:"Unacknowledged records at most, without --rate."`
-	Producers   int           `default:"1" help:"Producer clients."`
-	Acks        string        `enum:"all,1,0" default:"all" help:"all, 1 or 0."`
-	Compression string        `short:"z" enum:"none,gzip,snappy,lz4,zstd" default:"none" help:"none, gzip, snappy, lz4 or zstd."`
-	Linger      time.Duration `default:"0s" help:"How long a batch waits to fill."`
-	BatchBytes  size          `default:"1000012" help:"Size of a batch at most."`
+	Size        flagvalue.Size `short:"s" aliases:"record-size" default:"1024" placeholder:"SIZE" help:"Size of a record's value (default ${default})."`
+	Rate        float64        `placeholder:"N" help:"Records per second on a fixed schedule (open loop). Without it: as fast as the brokers acknowledge."`
+	InFlight    int            `default:"4096" help:"Unacknowledged records at most, without --rate."`
+	Producers   int            `default:"1" help:"Producer clients."`
+	Acks        string         `enum:"all,1,0" default:"all" help:"all, 1 or 0."`
+	Compression string         `short:"z" enum:"none,gzip,snappy,lz4,zstd" default:"none" help:"none, gzip, snappy, lz4 or zstd."`
+	Linger      time.Duration  `default:"0s" help:"How long a batch waits to fill."`
+	BatchBytes  flagvalue.Size `default:"1000012" help:"Size of a batch at most."`
 }
 
 func (o *benchOptions) check() error {
 	if o.Records <= 0 {
-		return usagef("", "--records must be positive")
+		return exit.Usagef("", "--records must be positive")
 	}
 	if o.Duration < 0 {
-		return usagef("", "--duration must not be negative")
+		return exit.Usagef("", "--duration must not be negative")
 	}
 	return nil
 }
 
-func (l *benchLoad) check(minimum size) error {
+func (l *benchLoad) check(minimum flagvalue.Size) error {
 	switch {
 	case l.Size < minimum || l.Size > 1<<30 || l.BatchBytes > 1<<30:
-		return usagef("", "--size must be at least %d, and like --batch-bytes at most 1 GiB", minimum)
+		return exit.Usagef("", "--size must be at least %d, and like --batch-bytes at most 1 GiB", minimum)
 	case l.Rate < 0:
-		return usagef("", "--rate must not be negative")
+		return exit.Usagef("", "--rate must not be negative")
 	case l.InFlight < 1 || l.Producers < 1:
-		return usagef("", "--in-flight and --producers must be at least 1")
+		return exit.Usagef("", "--in-flight and --producers must be at least 1")
 	}
 	return nil
 }
 
 // prepare creates the topic if it does not exist. cleanup deletes it, unless it is to be kept.
 func (o *benchOptions) prepare(ctx context.Context, topic *benchTopic) (cleanup func(), err error) {
-	configs, err := parseConfigs(topic.Config)
+	configs, err := inspect.ParseConfigs(topic.Config)
 	if err != nil {
 		return nil, err
 	}
@@ -82,14 +86,14 @@ func (o *benchOptions) prepare(ctx context.Context, topic *benchTopic) (cleanup 
 	if ours {
 		o.Topic = fmt.Sprintf("bench-%d", time.Now().UnixMilli())
 	}
-	admin, limited, done, err := o.admin(ctx)
+	admin, limited, done, err := o.Admin(ctx)
 	if err != nil {
 		return nil, err
 	}
 	defer done()
 	response, err := admin.CreateTopic(limited, topic.Partitions, topic.Replicas, configs, o.Topic)
 	if err != nil && (ours || !strings.Contains(err.Error(), kerr.TopicAlreadyExists.Message)) {
-		return nil, fmt.Errorf("create topic %s: %w", o.Topic, withMessage(err, response.ErrMessage))
+		return nil, fmt.Errorf("create topic %s: %w", o.Topic, inspect.WithMessage(err, response.ErrMessage))
 	}
 	if err := awaitLeaders(limited, admin, o.Topic); err != nil {
 		return nil, err
@@ -98,7 +102,7 @@ func (o *benchOptions) prepare(ctx context.Context, topic *benchTopic) (cleanup 
 		return func() {}, nil
 	}
 	return func() {
-		if admin, limited, done, err := o.admin(context.WithoutCancel(ctx)); err == nil {
+		if admin, limited, done, err := o.Admin(context.WithoutCancel(ctx)); err == nil {
 			defer done()
 			_, _ = admin.DeleteTopics(limited, o.Topic)
 		}
@@ -144,7 +148,7 @@ func (o *benchOptions) producers(ctx context.Context, load *benchLoad) ([]*kgo.C
 	common = append(common, kgo.MaxBufferedRecords(limit), kgo.ProducerBatchMaxBytes(int32(max(load.BatchBytes, load.Size+1024))))
 	var clients []*kgo.Client
 	for range load.Producers {
-		client, err := o.dial(ctx, common...)
+		client, err := o.Dial(ctx, common...)
 		if err != nil {
 			closeAll(clients)
 			return nil, err

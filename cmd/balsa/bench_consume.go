@@ -7,25 +7,30 @@ import (
 	"time"
 
 	"github.com/twmb/franz-go/pkg/kgo"
+
+	"balsa/cmd/balsa/internal/consume"
+	"balsa/cmd/balsa/internal/exit"
+	"balsa/cmd/balsa/internal/flagvalue"
+	"balsa/cmd/balsa/internal/stdio"
 )
 
 type benchConsumeCmd struct {
 	benchOptions
-	FetchBytes size `default:"52428800" help:"Bytes of one fetch at most."`
+	FetchBytes flagvalue.Size `default:"52428800" help:"Bytes of one fetch at most."`
 }
 
 // Run reads the topic from its start to the end it has now, or to --records.
-func (c *benchConsumeCmd) Run(ctx context.Context, std *streams) error {
+func (c *benchConsumeCmd) Run(ctx context.Context, std *stdio.Streams) error {
 	if err := c.check(); err != nil {
 		return err
 	}
 	if c.Topic == "" {
-		return usagef("fill one with `balsa bench produce --topic NAME`", "--topic is missing")
+		return exit.Usagef("fill one with `balsa bench produce --topic NAME`", "--topic is missing")
 	}
-	read := consumeCmd{connection: c.connection, Topics: []string{c.Topic}}
-	progress := newProgress()
+	read := consume.Cmd{Connection: c.Connection, Topics: []string{c.Topic}}
+	progress := consume.NewProgress()
 	limit := int32(min(c.FetchBytes, math.MaxInt32))
-	client, err := read.connect(ctx, position{kind: fromStart}, false, progress, kgo.FetchMaxBytes(limit), kgo.FetchMaxPartitionBytes(limit))
+	client, err := read.Connect(ctx, consume.Position{Kind: consume.FromStart}, false, progress, kgo.FetchMaxBytes(limit), kgo.FetchMaxPartitionBytes(limit))
 	if err != nil {
 		return err
 	}
@@ -37,9 +42,9 @@ func (c *benchConsumeCmd) Run(ctx context.Context, std *streams) error {
 }
 
 // drain reads until the end.
-func (c *benchConsumeCmd) drain(ctx context.Context, client *kgo.Client, progress *progress, m *meter) error {
-	for !progress.done() && m.records.Load() < c.Records && (c.Duration == 0 || time.Since(m.begin) < c.Duration) {
-		pollCtx, cancel := context.WithTimeout(ctx, pollPause)
+func (c *benchConsumeCmd) drain(ctx context.Context, client *kgo.Client, progress *consume.Progress, m *meter) error {
+	for !progress.Done() && m.records.Load() < c.Records && (c.Duration == 0 || time.Since(m.begin) < c.Duration) {
+		pollCtx, cancel := context.WithTimeout(ctx, consume.PollPause)
 		fetches := client.PollFetches(pollCtx)
 		cancel()
 		if ctx.Err() != nil {
@@ -51,10 +56,10 @@ func (c *benchConsumeCmd) drain(ctx context.Context, client *kgo.Client, progres
 			}
 		}
 		if fetches.Empty() {
-			progress.skipGaps(ctx, client)
+			progress.SkipGaps(ctx, client)
 		}
 		fetches.EachRecord(func(record *kgo.Record) {
-			if progress.advance(record) && !record.Attrs.IsControl() {
+			if progress.Advance(record) && !record.Attrs.IsControl() {
 				m.done(len(record.Value), time.Time{}, nil)
 			}
 		})

@@ -8,6 +8,10 @@ import (
 	"time"
 
 	"github.com/twmb/franz-go/pkg/kgo"
+
+	"balsa/cmd/balsa/internal/consume"
+	"balsa/cmd/balsa/internal/exit"
+	"balsa/cmd/balsa/internal/stdio"
 )
 
 type benchE2ECmd struct {
@@ -20,7 +24,7 @@ type benchE2ECmd struct {
 const stampSize = 8
 
 // Run writes and reads in one process, whose monotonic clock measures both ends.
-func (c *benchE2ECmd) Run(ctx context.Context, std *streams) error {
+func (c *benchE2ECmd) Run(ctx context.Context, std *stdio.Streams) error {
 	if err := firstOf(c.benchOptions.check(), c.benchLoad.check(stampSize)); err != nil {
 		return err
 	}
@@ -29,8 +33,8 @@ func (c *benchE2ECmd) Run(ctx context.Context, std *streams) error {
 		return err
 	}
 	defer cleanup()
-	read := consumeCmd{connection: c.connection, Topics: []string{c.Topic}}
-	consumer, err := read.connect(ctx, position{kind: fromEnd}, true, newProgress())
+	read := consume.Cmd{Connection: c.Connection, Topics: []string{c.Topic}}
+	consumer, err := read.Connect(ctx, consume.Position{Kind: consume.FromEnd}, true, consume.NewProgress())
 	if err != nil {
 		return err
 	}
@@ -79,12 +83,12 @@ func (c *benchE2ECmd) receive(ctx context.Context, consumer *kgo.Client, m *mete
 		if total, closed := acknowledged.get(); closed && m.records.Load() >= total {
 			return nil
 		}
-		pollCtx, cancel := context.WithTimeout(ctx, pollPause)
+		pollCtx, cancel := context.WithTimeout(ctx, consume.PollPause)
 		fetches := consumer.PollFetches(pollCtx)
 		cancel()
 		if ctx.Err() != nil {
 			total, _ := acknowledged.get()
-			return failf("", "only %d of %d acknowledged records came back", m.records.Load(), total)
+			return exit.Failf("", "only %d of %d acknowledged records came back", m.records.Load(), total)
 		}
 		for _, err := range fetches.Errors() {
 			if pollCtx.Err() == nil {

@@ -9,6 +9,9 @@ import (
 	"time"
 
 	"github.com/HdrHistogram/hdrhistogram-go"
+
+	"balsa/cmd/balsa/internal/show"
+	"balsa/cmd/balsa/internal/stdio"
 )
 
 // Latencies are recorded in microseconds, up to a minute, with three digits.
@@ -103,15 +106,15 @@ type latencyResult struct {
 
 // showProgress reports the load until stop is called, but only at a terminal.
 func (m *meter) showProgress(ctx context.Context, w io.Writer, quiet bool, total int64) (stop func()) {
-	if quiet || !isTerminal(w) {
+	if quiet || !stdio.IsTerminal(w) {
 		return func() {}
 	}
-	const seconds = int64(progressInterval / time.Second)
+	const seconds = int64(stdio.ProgressInterval / time.Second)
 	var lastRecords, lastBytes int64
-	return showProgress(ctx, w, func() string {
+	return stdio.ShowProgress(ctx, w, func() string {
 		records, bytes := m.records.Load(), m.bytes.Load()
 		defer func() { lastRecords, lastBytes = records, bytes }()
 		return fmt.Sprintf("%5.1f s  %d of %d records  %d/s  %s/s  p99 %.1f ms  failed %d", time.Since(m.begin).Seconds(),
-			records, total, (records-lastRecords)/seconds, byteSize((bytes-lastBytes)/seconds), m.quantile(99), m.failed.Load())
+			records, total, (records-lastRecords)/seconds, show.ByteSize((bytes-lastBytes)/seconds), m.quantile(99), m.failed.Load())
 	})
 }

@@ -9,6 +9,8 @@ import (
 	"strings"
 	"syscall"
 	"time"
+
+	"balsa/cmd/balsa/internal/exit"
 )
 
 // clockTick is the unit of CPU times in /proc: USER_HZ, which is 100 on every Linux that Go runs
@@ -49,7 +51,7 @@ func sampleProcesses(pids []int) ([]processSample, error) {
 	for _, pid := range pids {
 		sample, err := sampleProcess(pid)
 		if err != nil {
-			return nil, failf("--server-pids needs Linux and processes of this machine", "process %d: %w", pid, err)
+			return nil, exit.Failf("--server-pids needs Linux and processes of this machine", "process %d: %w", pid, err)
 		}
 		samples = append(samples, sample)
 	}

@@ -7,6 +7,8 @@ import (
 	"time"
 
 	"github.com/twmb/franz-go/pkg/kgo"
+
+	"balsa/cmd/balsa/internal/stdio"
 )
 
 type benchProduceCmd struct {
@@ -16,7 +18,7 @@ type benchProduceCmd struct {
 }
 
 // Run writes the load and reports it.
-func (c *benchProduceCmd) Run(ctx context.Context, std *streams) error {
+func (c *benchProduceCmd) Run(ctx context.Context, std *stdio.Streams) error {
 	if err := firstOf(c.benchOptions.check(), c.benchLoad.check(1)); err != nil {
 		return err
 	}

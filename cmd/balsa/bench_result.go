@@ -4,6 +4,10 @@ import (
 	"context"
 	"fmt"
 	"time"
+
+	"balsa/cmd/balsa/internal/exit"
+	"balsa/cmd/balsa/internal/show"
+	"balsa/cmd/balsa/internal/stdio"
 )
 
 // benchResult is the outcome of one bench, as --json prints it.
@@ -51,14 +55,14 @@ func (o *benchOptions) startUsage() (usage, error) {
 
 // measure runs a load and prints its result. rate is the wanted number of records per second, or 0.
 func (o *benchOptions) measure(
-	ctx context.Context, std *streams, load string, settings map[string]any, rate float64, run func(*meter) error,
+	ctx context.Context, std *stdio.Streams, load string, settings map[string]any, rate float64, run func(*meter) error,
 ) error {
 	before, err := o.startUsage()
 	if err != nil {
 		return err
 	}
 	m := newMeter()
-	stop := m.showProgress(ctx, verbatim(std.err), o.Quiet, o.Records)
+	stop := m.showProgress(ctx, stdio.Verbatim(std.Err), o.Quiet, o.Records)
 	err = run(m)
 	stop()
 	if err != nil {
@@ -113,30 +117,30 @@ func (o *benchOptions) result(load string, m *meter, before usage, settings map[
 }
 
 // report prints the result; lost records make it a failure.
-func (o *benchOptions) report(std *streams, result *benchResult, m *meter) error {
+func (o *benchOptions) report(std *stdio.Streams, result *benchResult, m *meter) error {
 	if o.JSON {
-		if err := printJSON(std.out, result); err != nil {
+		if err := show.JSON(std.Out, result); err != nil {
 			return err
 		}
 	} else {
 		result.print(std)
 	}
 	if result.Failed > 0 {
-		return failf("", "%s failed, the first because: %w", plural(result.Failed, "record"), m.firstError())
+		return exit.Failf("", "%s failed, the first because: %w", show.Plural(result.Failed, "record"), m.firstError())
 	}
 	return nil
 }
 
-func (r *benchResult) print(std *streams) {
-	fmt.Fprintf(std.out, "%s  %s, %s in %.2f s\n", r.Load, plural(r.Records, "record"), byteSize(r.Bytes), r.Seconds)
-	fmt.Fprintf(std.out, "throughput  %.0f records/s, %.1f MB/s\n", r.RecordsPerS, r.MBPerS)
+func (r *benchResult) print(std *stdio.Streams) {
+	fmt.Fprintf(std.Out, "%s  %s, %s in %.2f s\n", r.Load, show.Plural(r.Records, "record"), show.ByteSize(r.Bytes), r.Seconds)
+	fmt.Fprintf(std.Out, "throughput  %.0f records/s, %.1f MB/s\n", r.RecordsPerS, r.MBPerS)
 	if l := r.Latency; l != nil {
-		fmt.Fprintf(std.out, "latency     p50 %.2f ms, p99 %.2f ms, p99.9 %.2f ms, max %.2f ms\n", l.P50, l.P99, l.P999, l.Max)
+		fmt.Fprintf(std.Out, "latency     p50 %.2f ms, p99 %.2f ms, p99.9 %.2f ms, max %.2f ms\n", l.P50, l.P99, l.P999, l.Max)
 	}
-	fmt.Fprintf(std.out, "client CPU  %.2f s, %.2f s/GiB, %.2f us/record\n",
+	fmt.Fprintf(std.Out, "client CPU  %.2f s, %.2f s/GiB, %.2f us/record\n",
 		r.Client.CPUSeconds, r.Client.CPUSecondsPerGiB, r.Client.CPUMicrosPerRec)
 	if s := r.Server; s != nil {
-		fmt.Fprintf(std.out, "server CPU  %.2f s, %.2f s/GiB, %.2f us/record; wrote %s, %.2f per byte\n",
-			s.CPUSeconds, s.CPUSecondsPerGiB, s.CPUMicrosPerRec, byteSize(s.BytesWritten), s.BytesWrittenPerByte)
+		fmt.Fprintf(std.Out, "server CPU  %.2f s, %.2f s/GiB, %.2f us/record; wrote %s, %.2f per byte\n",
+			s.CPUSeconds, s.CPUSecondsPerGiB, s.CPUMicrosPerRec, show.ByteSize(s.BytesWritten), s.BytesWrittenPerByte)
 	}
 }

@@ -10,6 +10,8 @@ import (
 	"time"
 
 	"github.com/twmb/franz-go/pkg/kfake"
+
+	"balsa/cmd/balsa/internal/exit"
 )
 
 func TestBench(t *testing.T) {
@@ -51,7 +53,7 @@ func TestBenchMistakes(t *testing.T) {
 		"process 999999999":       {"produce", "--topic", "t", "--server-pids", "999999999"},
 	} {
 		_, stderr, code := k.balsa("", append([]string{"bench"}, args...)...)
-		if code == exitOK || !strings.Contains(stderr, want) {
+		if code == exit.OK || !strings.Contains(stderr, want) {
 			t.Errorf("bench %v: exit code %d, %s", args, code, stderr)
 		}
 	}

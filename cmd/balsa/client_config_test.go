@@ -5,18 +5,15 @@ import (
 	"testing"
 
 	"github.com/twmb/franz-go/pkg/kfake"
-)
 
-// settingsOf returns settings with characters that each format has to escape.
-func settingsOf(user, mechanism string) *clientSettings {
-	id := &identity{user: user, password: `p"a\s's`, mechanism: mechanism}
-	return &clientSettings{identity: id, brokers: []string{"a:1", "b:2"}}
-}
+	"balsa/cmd/balsa/internal/connect"
+	"balsa/cmd/balsa/internal/exit"
+)
 
 func TestClientConfig(t *testing.T) {
 	pair, caFile := signedBy(t, nil)
 	withProfiles(t)
-	k := newKafka(t, kfake.TLS(serverTLS(pair)), kfake.EnableSASL(), kfake.Superuser(scram512, "admin", "s3cret"), kfake.Superuser(scram256, "older", "s3cret"))
+	k := newKafka(t, kfake.TLS(serverTLS(pair)), kfake.EnableSASL(), kfake.Superuser(connect.SCRAM512, "admin", "s3cret"), kfake.Superuser(connect.SCRAM256, "older", "s3cret"))
 	t.Setenv("BALSA_PASSWORD", "s3cret")
 	k.must("", "profile", "save", "--as", "admin", "--ca-file", caFile)
 	for client, want := range map[string][]string{
@@ -40,32 +37,7 @@ func TestClientConfig(t *testing.T) {
 		t.Errorf("a user with only the older mechanism gets\n%s", out)
 	}
 	t.Setenv("BALSA_PASSWORD", "wrong")
-	if out, stderr, code := k.balsa("", "client-config", "java", "--as", "bob"); code != exitFailed || out != "" {
+	if out, stderr, code := k.balsa("", "client-config", "java", "--as", "bob"); code != exit.Failed || out != "" {
 		t.Errorf("settings that do not work: exit code %d, %s%s", code, out, stderr)
-	}
-}
-
-// Each format has its own quotes.
-func TestClientConfigEscapes(t *testing.T) {
-	for client, want := range map[string]string{
-		"java":       `password="p\\"a\\\\s's";`, // the properties file takes one half of the backslashes, the JAAS string the other
-		"librdkafka": `sasl.password=p"a\s's`,
-		"python":     `"sasl.password": "p\"a\\s's"`,
-		"node":       `password: "p\"a\\s's"`,
-		"go":         `Pass: "p\"a\\s's"`,
-	} {
-		if out := settingsOf("alice", scram512).text(client); !strings.Contains(out, want) {
-			t.Errorf("%s: want %s in\n%s", client, want, out)
-		}
-	}
-	for client, want := range map[string]string{"java": "PlainLoginModule", "go": "plain.Auth", "node": "mechanism: 'plain'"} {
-		if out := settingsOf("alice", plainText).text(client); !strings.Contains(out, want) {
-			t.Errorf("%s: want %s in\n%s", client, want, out)
-		}
-	}
-	for _, client := range []string{"java", "librdkafka", "python", "node", "go"} {
-		if out := settingsOf("", "").text(client); strings.Contains(strings.ToLower(out), "sasl") {
-			t.Errorf("%s without a user:\n%s", client, out)
-		}
 	}
 }

@@ -8,6 +8,10 @@ import (
 	"slices"
 	"time"
 
+	"balsa/cmd/balsa/internal/connect"
+	"balsa/cmd/balsa/internal/exit"
+	"balsa/cmd/balsa/internal/show"
+	"balsa/cmd/balsa/internal/stdio"
 	"balsa/internal/timers"
 )
 
@@ -21,8 +25,8 @@ type clusterCmd struct {
 }
 
 type clusterStatusCmd struct {
-	connection
-	output
+	connect.Connection
+	show.Format
 	Wait  time.Duration `placeholder:"DURATION" help:"Wait up to this long until the cluster is healthy."`
 	Nodes int           `placeholder:"N" help:"Unhealthy with fewer nodes than this."`
 }
@@ -38,7 +42,7 @@ a leader and all of its replicas in sync. The exit code is 0 then and 1 otherwis
 const pollInterval = 100 * time.Millisecond
 
 // Run prints the status, and fails if the cluster is unhealthy.
-func (c *clusterStatusCmd) Run(ctx context.Context, std *streams) error {
+func (c *clusterStatusCmd) Run(ctx context.Context, std *stdio.Streams) error {
 	deadline := time.Now().Add(c.Wait)
 	for {
 		status, err := c.look(ctx)
@@ -52,15 +56,12 @@ func (c *clusterStatusCmd) Run(ctx context.Context, std *streams) error {
 		if !timers.Sleep(ctx, pollInterval) {
 			return ctx.Err()
 		}
-		// A secure server writes its profile while it starts. Passwords may come from a pipe, so they stay.
-		if id := c.known; id != nil && id.user == "" && id.mechanism == "" && id.tls == nil {
-			c.known = nil
-		}
+		c.ForgetAnonymous() // a secure server writes its profile while it starts
 	}
 }
 
 func (c *clusterStatusCmd) look(ctx context.Context) (clusterStatus, error) {
-	client, err := c.dial(ctx)
+	client, err := c.Dial(ctx)
 	if err != nil {
 		return clusterStatus{}, err
 	}
@@ -70,16 +71,16 @@ func (c *clusterStatusCmd) look(ctx context.Context) (clusterStatus, error) {
 	return readStatus(ctx, client, c.Nodes)
 }
 
-func (c *clusterStatusCmd) finish(std *streams, status clusterStatus) error {
-	if c.json() {
-		if err := printJSON(std.out, status); err != nil {
+func (c *clusterStatusCmd) finish(std *stdio.Streams, status clusterStatus) error {
+	if c.JSON() {
+		if err := show.JSON(std.Out, status); err != nil {
 			return err
 		}
 	} else {
-		status.print(std.out)
+		status.print(std.Out)
 	}
 	if !status.Healthy {
-		return errPrinted
+		return exit.ErrPrinted
 	}
 	return nil
 }
@@ -89,20 +90,20 @@ func (s *clusterStatus) print(w io.Writer) {
 	if !s.Healthy {
 		verdict = "UNHEALTHY"
 	}
-	fmt.Fprintf(w, "cluster %s  %s  controller %s  %s, %s\n", s.Cluster, verdict, count(int64(s.Controller)),
-		plural(int64(s.Topics), "topic"), plural(int64(s.Partitions), "partition"))
+	fmt.Fprintf(w, "cluster %s  %s  controller %s  %s, %s\n", s.Cluster, verdict, show.Count(int64(s.Controller)),
+		show.Plural(int64(s.Topics), "topic"), show.Plural(int64(s.Partitions), "partition"))
 	if s.Moving > 0 {
-		fmt.Fprintf(w, "%s on the move\n", plural(int64(s.Moving), "partition"))
+		fmt.Fprintf(w, "%s on the move\n", show.Plural(int64(s.Moving), "partition"))
 	}
-	g := newGrid("node", "address", "rack", "state", "leaders", "replicas", "in sync")
+	g := show.NewGrid("node", "address", "rack", "state", "leaders", "replicas", "in sync")
 	for _, node := range s.Nodes {
 		rack := node.Rack
 		if rack == "" {
 			rack = "-"
 		}
-		g.add(int64(node.ID), node.Address, rack, node.State, node.Leaders, node.Replicas, node.InSync)
+		g.Add(int64(node.ID), node.Address, rack, node.State, node.Leaders, node.Replicas, node.InSync)
 	}
-	g.print(w)
+	g.Print(w)
 	s.printTroubled(w)
 	for _, problem := range s.Problems {
 		fmt.Fprintln(w, "problem: "+problem)
@@ -112,7 +113,7 @@ func (s *clusterStatus) print(w io.Writer) {
 // printTroubled lists the partitions of users one by one. Partitions of internal topics are only
 // counted: one node that is down affects all of them, and they would fill the screen.
 func (s *clusterStatus) printTroubled(w io.Writer) {
-	g := newGrid("topic", "partition", "problem", "leader", "replicas", "isr")
+	g := show.NewGrid("topic", "partition", "problem", "leader", "replicas", "isr")
 	internal := map[string]int{}
 	listed, more := 0, 0
 	for _, p := range s.Troubled {
@@ -123,20 +124,20 @@ func (s *clusterStatus) printTroubled(w io.Writer) {
 			more++
 		default:
 			listed++
-			g.add(p.Topic, int64(p.Partition), p.Problem, count(int64(p.Leader)), nodeList(p.Replicas), nodeList(p.ISR))
+			g.Add(p.Topic, int64(p.Partition), p.Problem, show.Count(int64(p.Leader)), show.NodeList(p.Replicas), show.NodeList(p.ISR))
 		}
 	}
 	if len(s.Troubled) > 0 {
 		fmt.Fprintln(w)
 	}
 	if listed > 0 {
-		g.print(w)
+		g.Print(w)
 	}
 	if more > 0 {
 		fmt.Fprintf(w, "... and %d more, see --output json\n", more)
 	}
 	for _, topic := range slices.Sorted(maps.Keys(internal)) {
-		fmt.Fprintf(w, "and %s of %s, see --output json\n", plural(int64(internal[topic]), "partition"), topic)
+		fmt.Fprintf(w, "and %s of %s, see --output json\n", show.Plural(int64(internal[topic]), "partition"), topic)
 	}
 }
 

@@ -6,6 +6,8 @@ import (
 	"fmt"
 	"time"
 
+	"balsa/cmd/balsa/internal/exit"
+	"balsa/cmd/balsa/internal/show"
 	"balsa/internal/timers"
 )
 
@@ -37,7 +39,7 @@ func (m *mover) follow(ctx context.Context, started time.Time) error {
 			m.say("%s", movesGoOn)
 			return ctx.Err()
 		case err != nil && time.Since(answered) > followPatience:
-			return failf(movesGoOn, "cannot follow the moves any more: %w", err)
+			return exit.Failf(movesGoOn, "cannot follow the moves any more: %w", err)
 		case err == nil:
 			answered = time.Now()
 			for key := range left {
@@ -82,7 +84,7 @@ func (m *mover) tell(said *moveProgress, left map[partitionKey]int64, started ti
 		missing += bytes
 	}
 	m.say("%6.1f s  %d of %s moved, %s of %s", now.Sub(started).Seconds(), m.report.Partitions-len(left),
-		plural(int64(m.report.Partitions), "partition"), byteSize(m.report.Bytes-missing), byteSize(m.report.Bytes))
+		show.Plural(int64(m.report.Partitions), "partition"), show.ByteSize(m.report.Bytes-missing), show.ByteSize(m.report.Bytes))
 }
 
 // verifyPatience is how long the metadata of a broker may be out of date after the moves have
@@ -120,7 +122,7 @@ func (m *mover) compare(ctx context.Context) (inSync bool, differences error) {
 		inSync = inSync && (!ok || view.inSync[key] >= len(to))
 		if ok && !sameNodes(to, p.Replicas) {
 			differences = errors.Join(differences, fmt.Errorf("%s is on %s, not on %s: its move was canceled or changed",
-				key, nodeList(p.Replicas), nodeList(to)))
+				key, show.NodeList(p.Replicas), show.NodeList(to)))
 		}
 	}
 	return inSync, differences

@@ -12,6 +12,10 @@ import (
 	"github.com/twmb/franz-go/pkg/kgo"
 	"github.com/twmb/franz-go/pkg/kmsg"
 
+	"balsa/cmd/balsa/internal/connect"
+	"balsa/cmd/balsa/internal/inspect"
+	"balsa/cmd/balsa/internal/show"
+	"balsa/cmd/balsa/internal/stdio"
 	"balsa/internal/balance"
 )
 
@@ -20,8 +24,8 @@ type requester = kmsg.Requestor
 
 // planning is embedded by every command that adds, removes or moves nodes or replicas.
 type planning struct {
-	connection
-	output
+	connect.Connection
+	show.Format
 	Plan bool `help:"Only show what would be done."`
 }
 
@@ -55,13 +59,13 @@ type mover struct {
 	*moving
 	client *kgo.Client
 	admin  *kadm.Client
-	std    *streams
+	std    *stdio.Streams
 	report moveReport
 }
 
 // withMover connects to the cluster and calls run.
-func (m *moving) withMover(ctx context.Context, std *streams, run func(*mover) error) error {
-	client, err := m.dial(ctx)
+func (m *moving) withMover(ctx context.Context, std *stdio.Streams, run func(*mover) error) error {
+	client, err := m.Dial(ctx)
 	if err != nil {
 		return err
 	}
@@ -129,44 +133,44 @@ func (r *moveReport) summary() string {
 	if r.Partitions == 0 {
 		return "nothing to move"
 	}
-	return fmt.Sprintf("%s to change: %s to copy (%s), %s of preferred leader", plural(int64(r.Partitions), "partition"),
-		plural(int64(r.Replicas), "replica"), byteSize(r.Bytes), plural(int64(r.Leaders), "change"))
+	return fmt.Sprintf("%s to change: %s to copy (%s), %s of preferred leader", show.Plural(int64(r.Partitions), "partition"),
+		show.Plural(int64(r.Replicas), "replica"), show.ByteSize(r.Bytes), show.Plural(int64(r.Leaders), "change"))
 }
 
 // say prints a line for a person. With --output json it goes to standard error, because standard
 // output has the document.
 func (m *mover) say(format string, args ...any) {
-	w := m.std.out
-	if m.json() {
-		w = m.std.err
+	w := m.std.Out
+	if m.JSON() {
+		w = m.std.Err
 	}
 	fmt.Fprintf(w, format+"\n", args...)
 }
 
 func (m *mover) print() error {
-	if m.json() {
-		return printJSON(m.std.out, m.report)
+	if m.JSON() {
+		return show.JSON(m.std.Out, m.report)
 	}
 	switch m.report.State {
 	case "planned":
-		m.report.printPlan(m.std.out)
+		m.report.printPlan(m.std.Out)
 	case "started":
 		if m.report.Partitions > 0 {
-			fmt.Fprintln(m.std.out, "the moves have begun; watch them with `balsa cluster status`")
+			fmt.Fprintln(m.std.Out, "the moves have begun; watch them with `balsa cluster status`")
 		}
 	default:
-		fmt.Fprintf(m.std.out, "done in %.1f s\n", m.report.Seconds)
+		fmt.Fprintf(m.std.Out, "done in %.1f s\n", m.report.Seconds)
 	}
 	return nil
 }
 
 func (r *moveReport) printPlan(w io.Writer) {
 	if len(r.Moves) > 0 {
-		g := newGrid("topic", "partition", "replicas", "becomes", "to copy")
+		g := show.NewGrid("topic", "partition", "replicas", "becomes", "to copy")
 		for _, move := range r.Moves {
-			g.add(move.Topic, int64(move.Partition), nodeList(move.From), nodeList(move.To), byteSize(move.Bytes))
+			g.Add(move.Topic, int64(move.Partition), show.NodeList(move.From), show.NodeList(move.To), show.ByteSize(move.Bytes))
 		}
-		g.print(w)
+		g.Print(w)
 	}
 	fmt.Fprintln(w, r.summary())
 }
@@ -197,7 +201,7 @@ func (m *mover) assign(ctx context.Context, req kadm.AlterPartitionAssignmentsRe
 		return fmt.Errorf("reassign partitions: %w", err)
 	}
 	for _, p := range resp.Sorted() {
-		if err := withMessage(p.Err, p.ErrMessage); err != nil && !errors.Is(err, kerr.UnknownTopicOrPartition) { // deleted since it was planned
+		if err := inspect.WithMessage(p.Err, p.ErrMessage); err != nil && !errors.Is(err, kerr.UnknownTopicOrPartition) { // deleted since it was planned
 			return fmt.Errorf("reassign %s-%d: %w", p.Topic, p.Partition, err)
 		}
 	}

@@ -11,6 +11,10 @@ import (
 	"github.com/twmb/franz-go/pkg/kerr"
 	"github.com/twmb/franz-go/pkg/kmsg"
 
+	"balsa/cmd/balsa/internal/exit"
+	"balsa/cmd/balsa/internal/inspect"
+	"balsa/cmd/balsa/internal/show"
+	"balsa/cmd/balsa/internal/stdio"
 	"balsa/internal/balance"
 	"balsa/internal/timers"
 )
@@ -29,7 +33,7 @@ drained gets its share again.`
 }
 
 // Run waits for the nodes, ends their cordon and spreads the replicas evenly.
-func (c *clusterAddCmd) Run(ctx context.Context, std *streams) error {
+func (c *clusterAddCmd) Run(ctx context.Context, std *stdio.Streams) error {
 	return c.withMover(ctx, std, func(m *mover) error {
 		view, err := m.awaitNodes(ctx, c.Nodes, c.Wait)
 		if err != nil {
@@ -46,7 +50,7 @@ func (c *clusterAddCmd) Run(ctx context.Context, std *streams) error {
 		}
 		moves, err := grown(view)
 		if err != nil {
-			return failf("", "%w", err)
+			return exit.Failf("", "%w", err)
 		}
 		return m.move(ctx, view, moves)
 	})
@@ -100,10 +104,10 @@ func (m *mover) awaitNodes(ctx context.Context, ids []int32, patience time.Durat
 			return view, nil
 		}
 		if time.Now().After(deadline) {
-			return nil, failf("start it with `balsa server --join`, see `balsa cluster status`", "node %s has not joined", nodeList(missing))
+			return nil, exit.Failf("start it with `balsa server --join`, see `balsa cluster status`", "node %s has not joined", show.NodeList(missing))
 		}
 		if !said {
-			m.say("waiting for node %s", nodeList(missing))
+			m.say("waiting for node %s", show.NodeList(missing))
 		}
 		if !timers.Sleep(ctx, followInterval) {
 			return nil, ctx.Err()
@@ -115,7 +119,7 @@ func (m *mover) awaitNodes(ctx context.Context, ids []int32, patience time.Durat
 func (m *mover) even(ctx context.Context, view *clusterView) error {
 	moves, err := balance.Even(view.brokers, view.partitions)
 	if err != nil {
-		return failf("", "%w", err)
+		return exit.Failf("", "%w", err)
 	}
 	return m.move(ctx, view, moves)
 }
@@ -132,7 +136,7 @@ within each, where racks allow it. Nodes that are cordoned (drained) or down get
 }
 
 // Run spreads the replicas, or only the leaders, evenly.
-func (c *clusterRebalanceCmd) Run(ctx context.Context, std *streams) error {
+func (c *clusterRebalanceCmd) Run(ctx context.Context, std *stdio.Streams) error {
 	return c.withMover(ctx, std, func(m *mover) error {
 		if c.LeadersOnly {
 			return m.electAll(ctx)
@@ -148,7 +152,7 @@ func (c *clusterRebalanceCmd) Run(ctx context.Context, std *streams) error {
 // electAll elects the preferred leaders of all partitions.
 func (m *mover) electAll(ctx context.Context) error {
 	if m.Plan {
-		return usagef("leave one of them out", "--plan and --leaders-only do not go together")
+		return exit.Usagef("leave one of them out", "--plan and --leaders-only do not go together")
 	}
 	ctx, cancel := m.limited(ctx)
 	defer cancel()
@@ -164,14 +168,14 @@ func (m *mover) electAll(ctx context.Context) error {
 			case r.Err == nil:
 				m.report.Leaders++
 			case !errors.Is(r.Err, kerr.ElectionNotNeeded):
-				failed = errors.Join(failed, fmt.Errorf("%s-%d: %w", topic, number, withMessage(r.Err, r.ErrMessage)))
+				failed = errors.Join(failed, fmt.Errorf("%s-%d: %w", topic, number, inspect.WithMessage(r.Err, r.ErrMessage)))
 			}
 		}
 	}
 	if failed != nil {
 		return failed
 	}
-	m.say("%s elected", plural(int64(m.report.Leaders), "leader"))
+	m.say("%s elected", show.Plural(int64(m.report.Leaders), "leader"))
 	return m.print()
 }
 
@@ -187,7 +191,7 @@ works for nodes that are down, as long as their partitions have a majority witho
 }
 
 // Run plans first: a drain that cannot be finished does not begin.
-func (c *clusterDrainCmd) Run(ctx context.Context, std *streams) error {
+func (c *clusterDrainCmd) Run(ctx context.Context, std *stdio.Streams) error {
 	return c.withMover(ctx, std, func(m *mover) error {
 		view, err := m.view(ctx)
 		if err != nil {
@@ -205,7 +209,7 @@ func (c *clusterDrainCmd) Run(ctx context.Context, std *streams) error {
 		}
 		moves, err := balance.Drain(view.brokers, view.partitions)
 		if err != nil {
-			return failf("add a node first, or lower the topic's replication factor with `balsa topic reassign`", "%w", err)
+			return exit.Failf("add a node first, or lower the topic's replication factor with `balsa topic reassign`", "%w", err)
 		}
 		if !c.Plan {
 			for _, id := range c.Nodes {
@@ -237,7 +241,7 @@ func (m *mover) cordon(ctx context.Context, view *clusterView, id int32, closed 
 		return fmt.Errorf("cordon node %d: %w", id, err)
 	}
 	for _, r := range resp.Resources {
-		if err := codeError(r.ErrorCode, r.ErrorMessage); err != nil {
+		if err := inspect.CodeError(r.ErrorCode, r.ErrorMessage); err != nil {
 			return fmt.Errorf("cordon node %d: %w", id, err)
 		}
 	}

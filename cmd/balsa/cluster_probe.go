@@ -10,6 +10,8 @@ import (
 	"github.com/twmb/franz-go/pkg/kadm"
 	"github.com/twmb/franz-go/pkg/kgo"
 	"github.com/twmb/franz-go/pkg/kmsg"
+
+	"balsa/cmd/balsa/internal/dial"
 )
 
 // States of a node. A node that does not serve has stateDown, with the reason behind it.
@@ -83,7 +85,7 @@ func probeFailure(err error) string {
 	if err.Error() == "unknown broker" { // an error of kgo, which does not export it
 		return noHeartbeats
 	}
-	return reason(err)
+	return dial.Reason(err)
 }
 
 // probeDisk asks a node for its log directories. If the node does not answer, it reports no

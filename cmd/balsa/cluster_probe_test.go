@@ -7,6 +7,8 @@ import (
 	"github.com/twmb/franz-go/pkg/kfake"
 	"github.com/twmb/franz-go/pkg/kmsg"
 
+	"balsa/cmd/balsa/internal/connect"
+	"balsa/cmd/balsa/internal/exit"
 	"balsa/internal/human"
 )
 
@@ -25,7 +27,7 @@ func TestClusterStatusNamesFullDisks(t *testing.T) {
 	k.must("", "cluster", "status")
 	usable = 0
 	stdout, _, code := k.balsa("", "cluster", "status")
-	if code != exitFailed || !strings.Contains(stdout, "problem: the disk of node 0 is full (/data)") {
+	if code != exit.Failed || !strings.Contains(stdout, "problem: the disk of node 0 is full (/data)") {
 		t.Errorf("exit code %d, %s", code, stdout)
 	}
 }
@@ -33,7 +35,7 @@ func TestClusterStatusNamesFullDisks(t *testing.T) {
 // A node can leave the metadata while the command asks the others.
 func TestProbeFailureOfForgottenNode(t *testing.T) {
 	k := newKafka(t)
-	client, err := (&connection{Brokers: k.cluster.ListenAddrs(), Timeout: human.Day}).dial(t.Context())
+	client, err := (&connect.Connection{Brokers: k.cluster.ListenAddrs(), Timeout: human.Day}).Dial(t.Context())
 	if err != nil {
 		t.Fatal(err)
 	}
@@ -53,7 +55,7 @@ func TestClusterStatusNamesUnwritablePartitions(t *testing.T) {
 		{Topic: "log", Partition: 0, Leader: 1, Replicas: []int32{0, 1, 2}, ISR: []int32{1}},
 		{Topic: "log", Partition: 1, Leader: 1, Replicas: []int32{0, 1, 2}, ISR: []int32{1, 2}},
 	}}
-	admin, ctx, done, err := (&connection{Brokers: k.cluster.ListenAddrs(), Timeout: human.Day}).admin(t.Context())
+	admin, ctx, done, err := (&connect.Connection{Brokers: k.cluster.ListenAddrs(), Timeout: human.Day}).Admin(t.Context())
 	if err != nil {
 		t.Fatal(err)
 	}

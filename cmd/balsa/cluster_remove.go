@@ -5,6 +5,11 @@ import (
 	"fmt"
 
 	"github.com/twmb/franz-go/pkg/kmsg"
+
+	"balsa/cmd/balsa/internal/exit"
+	"balsa/cmd/balsa/internal/inspect"
+	"balsa/cmd/balsa/internal/show"
+	"balsa/cmd/balsa/internal/stdio"
 )
 
 type clusterRemoveCmd struct {
@@ -26,7 +31,7 @@ type removed struct {
 }
 
 // Run unregisters the node.
-func (c *clusterRemoveCmd) Run(ctx context.Context, std *streams) error {
+func (c *clusterRemoveCmd) Run(ctx context.Context, std *stdio.Streams) error {
 	moves := moving{planning: c.planning}
 	return moves.withMover(ctx, std, func(m *mover) error {
 		view, err := m.view(ctx)
@@ -37,7 +42,7 @@ func (c *clusterRemoveCmd) Run(ctx context.Context, std *streams) error {
 			return err
 		}
 		if n := view.held(c.Node); n > 0 {
-			return failf(fmt.Sprintf("run `balsa cluster drain %d` first", c.Node), "node %d still has %s", c.Node, plural(int64(n), "replica"))
+			return exit.Failf(fmt.Sprintf("run `balsa cluster drain %d` first", c.Node), "node %d still has %s", c.Node, show.Plural(int64(n), "replica"))
 		}
 		result := removed{Node: c.Node, State: "planned", Alive: view.alive[c.Node]}
 		if !c.Plan {
@@ -46,16 +51,16 @@ func (c *clusterRemoveCmd) Run(ctx context.Context, std *streams) error {
 			}
 			result.State = "removed"
 		}
-		if c.json() {
-			return printJSON(std.out, result)
+		if c.JSON() {
+			return show.JSON(std.Out, result)
 		}
 		switch {
 		case c.Plan:
-			fmt.Fprintf(std.out, "node %d has nothing left and would be removed\n", c.Node)
+			fmt.Fprintf(std.Out, "node %d has nothing left and would be removed\n", c.Node)
 		case result.Alive:
-			fmt.Fprintf(std.out, "node %d is removed; its process still runs: stop it\n", c.Node)
+			fmt.Fprintf(std.Out, "node %d is removed; its process still runs: stop it\n", c.Node)
 		default:
-			fmt.Fprintf(std.out, "node %d is removed\n", c.Node)
+			fmt.Fprintf(std.Out, "node %d is removed\n", c.Node)
 		}
 		return nil
 	})
@@ -70,7 +75,7 @@ func (m *mover) unregister(ctx context.Context, id int32) error {
 	if err != nil {
 		return fmt.Errorf("remove node %d: %w", id, err)
 	}
-	if err := codeError(resp.ErrorCode, resp.ErrorMessage); err != nil {
+	if err := inspect.CodeError(resp.ErrorCode, resp.ErrorMessage); err != nil {
 		return fmt.Errorf("remove node %d: %w", id, err)
 	}
 	return nil

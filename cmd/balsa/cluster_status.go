@@ -12,6 +12,8 @@ import (
 	"github.com/twmb/franz-go/pkg/kadm"
 	"github.com/twmb/franz-go/pkg/kgo"
 	"github.com/twmb/franz-go/pkg/kmsg"
+
+	"balsa/cmd/balsa/internal/show"
 )
 
 // clusterStatus is the result of `cluster status`.
@@ -185,14 +187,14 @@ func (s *clusterStatus) judge(wantNodes int) {
 // partitionProblems returns a sentence for each kind of trouble with partitions, the worst first.
 func (s *clusterStatus) partitionProblems() (problems []string) {
 	if s.Leaderless > 0 {
-		problems = append(problems, plural(int64(s.Leaderless), "partition")+" without a leader: they accept and serve nothing")
+		problems = append(problems, show.Plural(int64(s.Leaderless), "partition")+" without a leader: they accept and serve nothing")
 	}
 	if s.Unwritable > 0 {
-		problems = append(problems, plural(int64(s.Unwritable), "partition")+
+		problems = append(problems, show.Plural(int64(s.Unwritable), "partition")+
 			" with fewer replicas in sync than min.insync.replicas: producing with acks=all is refused or waits")
 	}
 	if s.UnderReplicated > 0 {
-		problems = append(problems, plural(int64(s.UnderReplicated), "partition")+" under-replicated: another failure may stop them")
+		problems = append(problems, show.Plural(int64(s.UnderReplicated), "partition")+" under-replicated: another failure may stop them")
 	}
 	return problems
 }

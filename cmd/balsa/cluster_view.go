@@ -10,6 +10,7 @@ import (
 	"github.com/twmb/franz-go/pkg/kerr"
 	"github.com/twmb/franz-go/pkg/kmsg"
 
+	"balsa/cmd/balsa/internal/exit"
 	"balsa/internal/balance"
 )
 
@@ -175,7 +176,7 @@ func (v *clusterView) known(ids []int32) error {
 			for _, b := range v.brokers {
 				names = append(names, fmt.Sprint(b.ID))
 			}
-			return failf("see `balsa cluster status`", "there is no node %d, only %s", id, strings.Join(names, ", "))
+			return exit.Failf("see `balsa cluster status`", "there is no node %d, only %s", id, strings.Join(names, ", "))
 		}
 	}
 	return nil

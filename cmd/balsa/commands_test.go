@@ -12,6 +12,8 @@ import (
 
 	"github.com/twmb/franz-go/pkg/kfake"
 	"github.com/twmb/franz-go/pkg/kgo"
+
+	"balsa/cmd/balsa/internal/exit"
 )
 
 func TestTopicCommands(t *testing.T) {
@@ -215,7 +217,7 @@ func TestClusterStatus(t *testing.T) {
 		t.Errorf("status %+v", status)
 	}
 	stdout, _, code := k.balsa("", "cluster", "status", "--nodes", "4")
-	if code != exitFailed || !strings.Contains(stdout, "UNHEALTHY") || !strings.Contains(stdout, "problem: 3 of 4 nodes are up") {
+	if code != exit.Failed || !strings.Contains(stdout, "UNHEALTHY") || !strings.Contains(stdout, "problem: 3 of 4 nodes are up") {
 		t.Errorf("exit code %d, %s", code, stdout)
 	}
 }

@@ -8,6 +8,8 @@ import (
 	"testing"
 
 	"github.com/twmb/franz-go/pkg/kfake"
+
+	"balsa/cmd/balsa/internal/exit"
 )
 
 func TestComplete(t *testing.T) {
@@ -42,7 +44,7 @@ func TestComplete(t *testing.T) {
 			word, _, _ := strings.Cut(strings.TrimSpace(line), "\t")
 			got = append(got, word)
 		}
-		if strings.Join(got, " ") != test.want || code != exitOK {
+		if strings.Join(got, " ") != test.want || code != exit.OK {
 			t.Errorf("%q: got %q, want %q (exit code %d, %s)", test.typed, got, test.want, code, stderr)
 		}
 	}

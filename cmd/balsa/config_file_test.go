@@ -6,6 +6,7 @@ import (
 	"time"
 	"unicode/utf16"
 
+	"balsa/cmd/balsa/internal/settings"
 	"balsa/server/config"
 )
 
@@ -41,7 +42,7 @@ func TestConfigFilesAsPeopleHaveThem(t *testing.T) {
 		"other numbers":                   {"log-segment-bytes: 1e9\nnode-id: 0x10", func(c *config.Config) { c.SegmentBytes, c.NodeID = 1e9, 16 }},
 		"two documents":                   {"---\nrack: a\n---\nnode-id: 7\n", func(c *config.Config) { c.Rack, c.NodeID = "a", 7 }},
 	} {
-		want := defaultConfig()
+		want := settings.Default()
 		test.want(&want)
 		got, err := loadConfig(write(t, test.file), nil, nil)
 		if err != nil {
@@ -62,7 +63,7 @@ func TestForeignVariables(t *testing.T) {
 	if err != nil || got.Rack != "a" || got.NodeID != 1 {
 		t.Errorf("rack %q, node id %d, %v", got.Rack, got.NodeID, err)
 	}
-	_, foreign, _ := environmentValues(environ)
+	_, foreign, _ := settings.EnvironmentValues(environ)
 	if want := []string{"BALSA_PORT", "BALSA_SERVICE_HOST", "BALSA_PORT_9092_TCP_PROTO", "BALSA_DATA_PORT", "BALSA_XYZZY"}; !reflect.DeepEqual(foreign, want) {
 		t.Errorf("foreign variables %v, want %v", foreign, want)
 	}

@@ -10,20 +10,16 @@ import (
 
 	"github.com/alecthomas/kong"
 
+	"balsa/cmd/balsa/internal/connect"
+	"balsa/cmd/balsa/internal/exit"
+	"balsa/cmd/balsa/internal/flagvalue"
+	"balsa/cmd/balsa/internal/settings"
+	"balsa/cmd/balsa/internal/show"
+	"balsa/cmd/balsa/internal/textfile"
 	"balsa/protocol/queue"
 	"balsa/server"
 	"balsa/server/config"
 )
-
-// The configuration can name topics and queues that exist after the first start. An entry has the
-// words of `balsa topic create` or `balsa queue create`, and the parser of these commands reads it.
-// So there is one set of names, units and checks.
-const (
-	topicsSection = "topics"
-	queuesSection = "queues"
-)
-
-func initialSections() []string { return []string{topicsSection, queuesSection} }
 
 // initialConfig has the topics and queues of the configuration.
 type initialConfig struct {
@@ -33,28 +29,28 @@ type initialConfig struct {
 
 // mergeInitial returns the topics and queues of the configuration. The error names the place of the
 // first mistake and its remedy. Nothing is created yet.
-func mergeInitial(fromFile map[string]given, environ []string, cfg config.Config) (*initialConfig, error) {
-	fromEnvironment, _, err := environmentValues(environ)
+func mergeInitial(fromFile map[string]settings.Given, environ []string, cfg config.Config) (*initialConfig, error) {
+	fromEnvironment, _, err := settings.EnvironmentValues(environ)
 	if err != nil {
 		return nil, err
 	}
 	initial := &initialConfig{lines: map[string][]string{}}
 	checks := initialChecks{server.NewRehearsal(cfg), &initial.Initial, map[string]string{}}
-	for _, section := range initialSections() {
+	for _, section := range settings.Sections() {
 		source, ok := fromEnvironment[section]
 		if !ok {
 			source = fromFile[section]
 		}
-		entries, _ := source.value.([]initialEntry)
+		entries, _ := source.Value.([]settings.Entry)
 		for _, entry := range entries {
 			add := checks.addQueue
-			if section == topicsSection {
+			if section == settings.TopicsSection {
 				add = checks.addTopics
 			}
 			if err := add(entry); err != nil {
-				return nil, entry.mistake(section, err)
+				return nil, entryMistake(entry, section, err)
 			}
-			initial.lines[section] = append(initial.lines[section], entry.line())
+			initial.lines[section] = append(initial.lines[section], entry.Line())
 		}
 	}
 	return initial, checkInitialRights(cfg, initial)
@@ -66,9 +62,9 @@ func checkInitialRights(cfg config.Config, initial *initialConfig) error {
 	switch {
 	case len(initial.lines) == 0 || !cfg.Authorize || cfg.Secure:
 	case len(cfg.SuperUsers) == 0:
-		return usagef("set super-users, such as User:admin", "configuration: topics and queues are created by the first super user, and there is none")
+		return exit.Usagef("set super-users, such as User:admin", "configuration: topics and queues are created by the first super user, and there is none")
 	case several && len(initial.Queues) > 0 && cfg.PeerTLSMode() != config.PeerTLSRequired:
-		return usagef("set peer-tls: required, or create the queues with `balsa queue create`",
+		return exit.Usagef("set peer-tls: required, or create the queues with `balsa queue create`",
 			"configuration: queues: with authorize, nodes create queues together only if they prove who they are")
 	}
 	return nil
@@ -79,7 +75,7 @@ func (c *initialConfig) print(w io.Writer) error {
 	if len(c.lines) == 0 {
 		return nil
 	}
-	text, err := marshalYAML(c.lines)
+	text, err := textfile.MarshalYAML(c.lines)
 	if err == nil {
 		_, err = w.Write(text)
 	}
@@ -93,9 +89,9 @@ type initialChecks struct {
 	places    map[string]string // of each topic and queue, by name
 }
 
-func (c *initialChecks) addTopics(entry initialEntry) error {
+func (c *initialChecks) addTopics(entry settings.Entry) error {
 	var command topicCreateCmd
-	if err := parseEntry(&command, entry.words); err != nil {
+	if err := parseEntry(&command, entry.Words); err != nil {
 		return err
 	}
 	configs, err := command.check()
@@ -115,9 +111,9 @@ func (c *initialChecks) addTopics(entry initialEntry) error {
 	return nil
 }
 
-func (c *initialChecks) addQueue(entry initialEntry) error {
+func (c *initialChecks) addQueue(entry settings.Entry) error {
 	var command queueCreateCmd
-	if err := parseEntry(&command, entry.words); err != nil {
+	if err := parseEntry(&command, entry.Words); err != nil {
 		return err
 	}
 	if err := errors.Join(command.check(), c.once(command.Name, entry)); err != nil {
@@ -126,41 +122,41 @@ func (c *initialChecks) addQueue(entry initialEntry) error {
 	spec := command.spec()
 	err := c.rehearsal.Queue(spec)
 	if refused, ok := errors.AsType[*queue.ConfigError](err); ok && command.flagOf(refused.Config) != "" {
-		return usagef("choose another value for "+command.flagOf(refused.Config), "%w", refused.Err)
+		return exit.Usagef("choose another value for "+command.flagOf(refused.Config), "%w", refused.Err)
 	}
 	c.initial.Queues = append(c.initial.Queues, spec)
 	return err
 }
 
 // once refuses a name that another entry has.
-func (c *initialChecks) once(name string, entry initialEntry) error {
+func (c *initialChecks) once(name string, entry settings.Entry) error {
 	if before, twice := c.places[name]; twice {
-		return usagef("leave out one of them", "%s is named twice, first in %s", name, before)
+		return exit.Usagef("leave out one of them", "%s is named twice, first in %s", name, before)
 	}
-	c.places[name] = entry.place
+	c.places[name] = entry.Place
 	return nil
 }
 
-// mistake adds the place to an error: the line of the option that it is about, or that of the entry.
-func (e *initialEntry) mistake(section string, err error) error {
+// entryMistake adds the place to an error: the line of the option that it is about, or that of the entry.
+func entryMistake(e settings.Entry, section string, err error) error {
 	command := strings.TrimSuffix(section, "s")
-	hint, _ := explain(err)
+	hint, _ := exit.Explain(err)
 	if hint == "" {
 		hint = "see `balsa " + command + " create --help`"
 	}
-	place, about := e.place, ""
-	for option, line := range e.places {
+	place, about := e.Place, ""
+	for option, line := range e.Places {
 		if strings.Contains(err.Error()+hint, option) && len(option) > len(about) {
 			place, about = line, option
 		}
 	}
-	return usagef(hint, "configuration: %s: %s (%s)", section, oneLine(err), place)
+	return exit.Usagef(hint, "configuration: %s: %s (%s)", section, exit.OneLine(err), place)
 }
 
 // parseEntry reads the words of an entry into a command. It refuses the flags that say how a
 // command runs, such as --output.
 func parseEntry(command any, words []string) error {
-	parser, err := kong.New(command, durationFlags(), kong.Writers(io.Discard, io.Discard), kong.Exit(func(int) {}))
+	parser, err := kong.New(command, flagvalue.Durations(), kong.Writers(io.Discard, io.Discard), kong.Exit(func(int) {}))
 	if err != nil {
 		return fmt.Errorf("build command line: %w", err)
 	}
@@ -178,8 +174,8 @@ func parseEntry(command any, words []string) error {
 
 // shared has the flags that an entry cannot have: they say how a command runs.
 type shared struct {
-	connection
-	output
+	connect.Connection
+	show.Format
 	IfNotExists, Help bool
 }
 
@@ -187,7 +183,7 @@ type shared struct {
 func sharedFlags() []string {
 	var names []string
 	for _, field := range reflect.VisibleFields(reflect.TypeFor[shared]()) {
-		names = append(names, flagName(field))
+		names = append(names, settings.FlagName(field))
 	}
 	return names
 }

@@ -6,6 +6,8 @@ import (
 	"testing"
 	"time"
 
+	"balsa/cmd/balsa/internal/exit"
+	"balsa/cmd/balsa/internal/settings"
 	"balsa/protocol/queue"
 	"balsa/server"
 	"balsa/server/config"
@@ -92,7 +94,7 @@ func TestInitialMistakes(t *testing.T) {
 		t.Run(test.name, func(t *testing.T) {
 			_, err := load(t, test.file, test.environ...)
 			var text strings.Builder
-			if code := report(&text, err); code != exitUsage {
+			if code := exit.Report(&text, err); code != exit.Usage {
 				t.Errorf("exit code %d", code)
 			}
 			for _, want := range append(test.want, "hint: ") {
@@ -123,7 +125,7 @@ func TestInitialRights(t *testing.T) {
 }
 
 func loadInitial(path string, environ []string, cfg config.Config) (*initialConfig, error) {
-	fromFile, err := readConfigFile(path)
+	fromFile, err := settings.ReadFile(path)
 	if err != nil {
 		return nil, err
 	}

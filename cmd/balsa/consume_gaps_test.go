@@ -10,6 +10,10 @@ import (
 	"github.com/twmb/franz-go/pkg/kfake"
 	"github.com/twmb/franz-go/pkg/kgo"
 	"github.com/twmb/franz-go/pkg/kmsg"
+
+	"balsa/cmd/balsa/internal/connect"
+	"balsa/cmd/balsa/internal/consume"
+	"balsa/cmd/balsa/internal/recordtext"
 )
 
 // The last stable record is aborted, and its marker lies behind an open transaction.
@@ -46,8 +50,8 @@ func TestExportGivesUpOnASilentCluster(t *testing.T) {
 	})
 	ctx, cancel := context.WithTimeout(t.Context(), 10*time.Second)
 	defer cancel()
-	c := consumeCmd{connection: connection{Brokers: strings.Split(k.brokers, ","), Timeout: 5 * time.Second}, Topics: []string{"t"}, patience: time.Millisecond}
-	if err := c.read(ctx, io.Discard, printRecordJSON, position{}, false); err == nil || !strings.Contains(err.Error(), "no record came") {
+	c := consume.Cmd{Connection: connect.Connection{Brokers: strings.Split(k.brokers, ","), Timeout: 5 * time.Second}, Topics: []string{"t"}, Patience: time.Millisecond}
+	if err := c.Read(ctx, io.Discard, recordtext.PrintJSON, consume.Position{}, false); err == nil || !strings.Contains(err.Error(), "no record came") {
 		t.Errorf("got %v", err)
 	}
 }

@@ -7,10 +7,12 @@ import (
 	"net"
 	"strings"
 	"testing"
-	"time"
 
 	"github.com/twmb/franz-go/pkg/kfake"
 	"github.com/twmb/franz-go/pkg/kmsg"
+
+	"balsa/cmd/balsa/internal/connect"
+	"balsa/cmd/balsa/internal/exit"
 )
 
 // hungBroker accepts connections and answers nothing until the test calls resume, as a stopped
@@ -57,17 +59,17 @@ func TestHungBrokerDelaysNoCommand(t *testing.T) {
 	hung := newHungBroker(t, k)
 	brokers := strings.Join(append([]string{hung.address}, k.cluster.ListenAddrs()...), ",")
 	stdout, stderr, code := balsa(t, "", "topic", "list", "--brokers", brokers, "--timeout", "1h")
-	if code != exitOK || !strings.Contains(stdout, "log") {
+	if code != exit.OK || !strings.Contains(stdout, "log") {
 		t.Errorf("exit code %d: %s%s", code, stdout, stderr)
 	}
 }
 
 // A broker closes the connection after a failed login. The client may see that as a reset.
 func TestLoginThatEndsWithAReset(t *testing.T) {
-	front := newHungBroker(t, newKafka(t, kfake.EnableSASL(), kfake.Superuser(scram256, "older", "s3cret")))
+	front := newHungBroker(t, newKafka(t, kfake.EnableSASL(), kfake.Superuser(connect.SCRAM256, "older", "s3cret")))
 	front.resume()
 	t.Setenv("BALSA_PASSWORD", "s3cret")
-	if _, stderr, code := balsa(t, "", "topic", "list", "--brokers", front.address, "--as", "older"); code != exitOK {
+	if _, stderr, code := balsa(t, "", "topic", "list", "--brokers", front.address, "--as", "older"); code != exit.OK {
 		t.Errorf("exit code %d: %s", code, stderr)
 	}
 }
@@ -87,26 +89,6 @@ func TestClosedConnectionIsTriedAgain(t *testing.T) {
 		connections = 0
 		k.must("x\n", "produce", "log")
 	}
-}
-
-// A broker that answers late can still be used: the next call takes over the attempt of the first.
-func TestDialerContinuesAttempts(t *testing.T) {
-	hung := newHungBroker(t, newKafka(t))
-	d := newBrokerDialer(connector{}, time.Minute)
-	defer d.close()
-	d.patience = 0
-	_, err := d.DialContext(t.Context(), "tcp", hung.address)
-	if network, ok := errors.AsType[net.Error](err); !ok || !network.Timeout() {
-		t.Fatalf("connecting to a hung broker: %v, want a timeout", err)
-	}
-	attempt := d.attempts[hung.address][0]
-	hung.resume()
-	<-attempt.done
-	conn, err := d.DialContext(t.Context(), "tcp", hung.address)
-	if err != nil || conn != attempt.conn {
-		t.Fatalf("the second call returned %v, %v; want the connection that the first began", conn, err)
-	}
-	_ = conn.Close()
 }
 
 func TestUnreachableBrokers(t *testing.T) {
@@ -142,18 +124,8 @@ func TestUnreachableBrokers(t *testing.T) {
 		"127.0.0.1:kafka":                      "the port must be a number from 1 to 65535",
 	} {
 		_, stderr, code := balsa(t, "", "topic", "list", "--brokers", brokers)
-		if code != exitUnreachable && code != exitUsage || !strings.Contains(stderr, want) {
+		if code != exit.Unreachable && code != exit.Usage || !strings.Contains(stderr, want) {
 			t.Errorf("--brokers %s: exit code %d, %swant %q", brokers, code, stderr, want)
-		}
-	}
-}
-
-func TestBrokerAddresses(t *testing.T) {
-	for text, want := range map[string]string{
-		"host": "host:9092", "host:1": "host:1", "::1": "[::1]:9092", "[::1]": "[::1]:9092", "[::1]:1": "[::1]:1", "127.0.0.1": "127.0.0.1:9092",
-	} {
-		if got, err := brokerAddresses([]string{text}); err != nil || got[0] != want {
-			t.Errorf("%s is %v, %v; want %s", text, got, err, want)
 		}
 	}
 }
@@ -171,7 +143,7 @@ func TestUnreachableAdvertisedAddress(t *testing.T) {
 		return resp, nil, true
 	})
 	_, stderr, code := k.balsa("", "topic", "create", "log", "--timeout", "1s")
-	if code != exitUnreachable || !strings.Contains(stderr, "broker at 127.0.0.1:1, which cannot be reached") || !strings.Contains(stderr, "--advertise") {
+	if code != exit.Unreachable || !strings.Contains(stderr, "broker at 127.0.0.1:1, which cannot be reached") || !strings.Contains(stderr, "--advertise") {
 		t.Errorf("exit code %d, %s", code, stderr)
 	}
 }

@@ -4,11 +4,16 @@ import (
 	"context"
 	"fmt"
 	"io"
+
+	"balsa/cmd/balsa/internal/connect"
+	"balsa/cmd/balsa/internal/exit"
+	"balsa/cmd/balsa/internal/show"
+	"balsa/cmd/balsa/internal/stdio"
 )
 
 type doctorCmd struct {
-	connection
-	output
+	connect.Connection
+	show.Format
 }
 
 // Help is shown below the flags.
@@ -20,7 +25,7 @@ The exit code is 1 if there is a fault, and 0 otherwise.`
 }
 
 // Run examines the cluster, and fails if it has a fault.
-func (c *doctorCmd) Run(ctx context.Context, std *streams) error {
+func (c *doctorCmd) Run(ctx context.Context, std *stdio.Streams) error {
 	seen, err := c.examine(ctx)
 	if err != nil {
 		return err
@@ -29,13 +34,13 @@ func (c *doctorCmd) Run(ctx context.Context, std *streams) error {
 	for _, f := range d.Checks {
 		d.Healthy = d.Healthy && f.Status != isFault
 	}
-	if c.json() {
-		err = printJSON(std.out, d)
+	if c.JSON() {
+		err = show.JSON(std.Out, d)
 	} else {
-		err = d.print(std.out)
+		err = d.print(std.Out)
 	}
 	if err == nil && !d.Healthy {
-		return errPrinted
+		return exit.ErrPrinted
 	}
 	return err
 }

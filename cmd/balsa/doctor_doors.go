@@ -8,6 +8,10 @@ import (
 	"strings"
 	"syscall"
 
+	"balsa/cmd/balsa/internal/connect"
+	"balsa/cmd/balsa/internal/dial"
+	"balsa/cmd/balsa/internal/exit"
+	"balsa/cmd/balsa/internal/show"
 	"balsa/internal/safetext"
 )
 
@@ -29,15 +33,15 @@ func (e *examination) judgeDoors() []finding {
 	for _, v := range e.doors {
 		switch {
 		case v.silent != nil:
-			remedy, why := connectRemedy(v.address, v.silent), reason(v.silent)
+			remedy, why := connectRemedy(v.address, v.silent), dial.Reason(v.silent)
 			if e.profile != "" {
-				remedy, why = remedy+leaveProfile(e.profile), why+" (profile "+e.profile+")"
+				remedy, why = remedy+connect.LeaveProfile(e.profile), why+" (profile "+e.profile+")"
 			}
 			silent = append(silent, faultf(remedy, "no client can connect to %s: %s", v.address, why))
 		case v.refused != nil:
 			answering = append(answering, v.address)
-			hint, _ := explain(v.refused)
-			refused = append(refused, faultf(hint, "%s", oneLine(v.refused)))
+			hint, _ := exit.Explain(v.refused)
+			refused = append(refused, faultf(hint, "%s", exit.OneLine(v.refused)))
 		default:
 			answering = append(answering, v.address)
 		}
@@ -66,34 +70,34 @@ func (e *examination) judgeDoors() []finding {
 func connectRemedy(address string, err error) string {
 	host, port, _ := net.SplitHostPort(address)
 	if unusable, ok := tlsRefusal(err); ok {
-		if unusable == errNoTLS {
-			return "if the node ran with --secure before, it is open to everybody now: start it with that flag; else " + unusable.hint
+		if unusable == dial.ErrNoTLS {
+			return "if the node ran with --secure before, it is open to everybody now: start it with that flag; else " + unusable.Hint
 		}
-		return unusable.hint
+		return unusable.Hint
 	}
 	if _, ok := errors.AsType[*net.DNSError](err); ok {
 		return fmt.Sprintf("correct the name, or add it to the DNS or to /etc/hosts: `getent hosts %s` must print its address", safetext.Word(host))
 	}
 	timeout, ok := errors.AsType[net.Error](err)
 	switch {
-	case errors.Is(err, errSilent):
+	case errors.Is(err, dial.ErrSilent):
 		return "restart the process there: it hangs, or it is no broker"
-	case errors.Is(err, errHungUp), errors.Is(err, errNotKafka):
+	case errors.Is(err, dial.ErrHungUp), errors.Is(err, dial.ErrNotKafka):
 		return "use the port of `balsa server --listen`, usually 9092"
 	case errors.Is(err, syscall.ECONNREFUSED):
-		return unreachableHint
+		return exit.UnreachableHint
 	case ok && timeout.Timeout():
 		return fmt.Sprintf("start the machine, or open port %s for this one in the firewalls between them", port)
 	}
-	return unreachableHint
+	return exit.UnreachableHint
 }
 
 // tlsRefusal returns the reason if a broker answers, but not with the TLS that the client wants.
-func tlsRefusal(err error) (*refusal, bool) {
+func tlsRefusal(err error) (*dial.Refusal, bool) {
 	if err == nil {
 		return nil, false
 	}
-	return errors.AsType[*refusal](tlsReason(err))
+	return errors.AsType[*dial.Refusal](dial.TLSReason(err))
 }
 
 // judgeAdvertised looks at the addresses that the nodes give to clients.
@@ -108,11 +112,11 @@ func (e *examination) judgeAdvertised() []finding {
 		if wrong := e.wrongAddress(n); wrong != "" {
 			found = append(found, faultf(e.advertiseRemedy(n), "node %d tells clients to connect to %s, %s", n.id, n.address, wrong))
 		} else if n.visit.refused != nil {
-			hint, _ := explain(n.visit.refused)
-			found = append(found, faultf(hint, "node %d does not serve you: %s", n.id, oneLine(n.visit.refused)))
+			hint, _ := exit.Explain(n.visit.refused)
+			found = append(found, faultf(hint, "node %d does not serve you: %s", n.id, exit.OneLine(n.visit.refused)))
 		}
 	}
-	return conclude("advertised", "clients here reach "+plural(alive, "node"), found)
+	return conclude("advertised", "clients here reach "+show.Plural(alive, "node"), found)
 }
 
 // wrongAddress returns the fault of the address that a node advertises, or an empty string.
@@ -129,9 +133,9 @@ func (e *examination) wrongAddress(n examinedNode) string {
 	case unresolved:
 		return "a name that does not resolve here"
 	case isUnusable:
-		return "which fails: " + unusable.text
+		return "which fails: " + unusable.Text
 	case n.visit.silent != nil:
-		return "where no broker answers: " + reason(n.visit.silent)
+		return "where no broker answers: " + dial.Reason(n.visit.silent)
 	case n.visit.health != nil && n.visit.health.Node != n.id:
 		return fmt.Sprintf("where node %d answers", n.visit.health.Node)
 	case n.visit.health == nil: // then only the metadata shows it
@@ -152,9 +156,9 @@ func (e *examination) isElsewhere() bool {
 // advertiseRemedy names an address that works, if a door leads to the node.
 func (e *examination) advertiseRemedy(n examinedNode) string {
 	if unusable, ok := tlsRefusal(n.visit.silent); ok {
-		return unusable.hint
+		return unusable.Hint
 	}
-	if errors.Is(n.visit.silent, errSilent) {
+	if errors.Is(n.visit.silent, dial.ErrSilent) {
 		return "restart the node: it hangs"
 	}
 	address, balsa := "HOST:PORT", false

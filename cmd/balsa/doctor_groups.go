@@ -11,6 +11,7 @@ import (
 	"github.com/twmb/franz-go/pkg/kadm"
 	"github.com/twmb/franz-go/pkg/kgo"
 
+	"balsa/cmd/balsa/internal/connect"
 	"balsa/internal/safetext"
 )
 
@@ -25,7 +26,7 @@ type idleGroup struct {
 const maxIdleGroups = 50
 
 // findIdleGroups returns an error if there may be more of them.
-func findIdleGroups(ctx context.Context, c *connection, client *kgo.Client) (idle []idleGroup, err error) {
+func findIdleGroups(ctx context.Context, c *connect.Connection, client *kgo.Client) (idle []idleGroup, err error) {
 	admin := kadm.NewClient(client)
 	listed, err := admin.ListGroups(ctx) // has the groups of the nodes that answered
 	for _, g := range listed.Sorted() {
@@ -36,7 +37,7 @@ func findIdleGroups(ctx context.Context, c *connection, client *kgo.Client) (idl
 	var wait sync.WaitGroup
 	for i := range idle {
 		wait.Go(func() {
-			if group, err := c.existingGroup(ctx, admin, idle[i].name); err == nil {
+			if group, err := existingGroup(ctx, c, admin, idle[i].name); err == nil {
 				idle[i].lag = describeGroup(group).TotalLag
 			}
 		})

@@ -7,6 +7,7 @@ import (
 	"strings"
 	"time"
 
+	"balsa/cmd/balsa/internal/show"
 	"balsa/internal/human"
 	"balsa/internal/safetext"
 	"balsa/protocol"
@@ -65,7 +66,7 @@ func (e *examination) judgeNodes() []finding {
 	if e.cluster.Controller < 0 {
 		found = append(found, faultf("start a majority of the nodes", "there is no controller, so nothing can be created or changed"))
 	}
-	return conclude("nodes", plural(int64(len(e.nodes)), "node")+" in the cluster, none is down", found)
+	return conclude("nodes", show.Plural(int64(len(e.nodes)), "node")+" in the cluster, none is down", found)
 }
 
 // judgeReleases finds upgrades that have not ended. They only warn: all releases serve clients.
@@ -93,7 +94,7 @@ func (e *examination) judgeReleases() []finding {
 	var runs []string
 	for _, release := range releases {
 		slices.Sort(nodes[release])
-		runs = append(runs, fmt.Sprintf("%s on node %s", release, nodeList(nodes[release])))
+		runs = append(runs, fmt.Sprintf("%s on node %s", release, show.NodeList(nodes[release])))
 	}
 	return conclude("versions", "", []finding{warningf("finish the upgrade: install the latest of them on all nodes", "%s", strings.Join(runs, ", "))})
 }

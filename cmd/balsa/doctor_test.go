@@ -4,6 +4,7 @@ import (
 	"crypto/x509"
 	"errors"
 	"net"
+	"os"
 	"strings"
 	"syscall"
 	"testing"
@@ -14,6 +15,8 @@ import (
 	"github.com/twmb/franz-go/pkg/kgo"
 	"github.com/twmb/franz-go/pkg/kmsg"
 
+	"balsa/cmd/balsa/internal/dial"
+	"balsa/cmd/balsa/internal/exit"
 	"balsa/internal/human"
 	"balsa/protocol"
 )
@@ -141,7 +144,7 @@ func TestDoctor(t *testing.T) {
 
 func TestDoctorWithoutBroker(t *testing.T) {
 	stdout, _, code := balsa(t, "", "doctor", "--brokers", closedAddress(t))
-	if code != exitFailed || !strings.Contains(stdout, "✗ address") || !strings.Contains(stdout, "connection refused") || strings.Count(stdout, "\n") != 2 {
+	if code != exit.Failed || !strings.Contains(stdout, "✗ address") || !strings.Contains(stdout, "connection refused") || strings.Count(stdout, "\n") != 2 {
 		t.Errorf("exit code %d, %s", code, stdout)
 	}
 }
@@ -169,7 +172,7 @@ func TestDoctorElsewhere(t *testing.T) {
 		nodes: []examinedNode{
 			{id: 1, address: "10.0.0.1:9092", visit: served("10.0.0.1:9092", nil)},
 			{id: 2, address: "db-2:9092", visit: silent("db-2:9092", unknown)},
-			{id: 3, address: "10.0.0.3:9092", visit: silent("10.0.0.3:9092", errSilent)},
+			{id: 3, address: "10.0.0.3:9092", visit: silent("10.0.0.3:9092", dial.ErrSilent)},
 		},
 		idle: []idleGroup{{name: "a", lag: -1}, {name: "b", lag: 2}, {name: "it's", lag: 9}, {name: "c", lag: 1}, {name: "d", lag: 1}},
 	})
@@ -187,7 +190,8 @@ func TestDoctorElsewhere(t *testing.T) {
 		})}},
 	})
 	judge("a user who is refused", examination{
-		user: "shop", doors: []*visit{{address: "10.0.0.1:9092", refused: (&identity{user: "shop"}).refused("10.0.0.1:9092", "")}},
+		user: "shop", doors: []*visit{{address: "10.0.0.1:9092", refused: exit.Failf("an administrator sets a new password with `balsa user password shop`",
+			"10.0.0.1:9092 refuses user shop: the name or the password is wrong: %w", kerr.SaslAuthenticationFailed)}},
 	})
 	narrow := served("10.0.0.1:9092", nil)
 	narrow.forbidden = true
@@ -231,13 +235,11 @@ func TestClockAhead(t *testing.T) {
 
 func TestConnectRemedy(t *testing.T) {
 	for err, want := range map[error]string{
-		errSilent: "hangs", errNotKafka: "--listen", errWantsTLS: "--tls", kerr.UnknownServerError: "balsa server",
-		errors.New("odd"): "--brokers", &net.OpError{Op: "dial", Err: timeoutError{}}: "open port 9092",
+		dial.ErrSilent: "hangs", dial.ErrNotKafka: "--listen", dial.ErrWantsTLS: "--tls", kerr.UnknownServerError: "balsa server",
+		errors.New("odd"): "--brokers", &net.OpError{Op: "dial", Err: os.ErrDeadlineExceeded}: "open port 9092",
 	} {
 		if got := connectRemedy("db:9092", err); !strings.Contains(got, want) {
 			t.Errorf("%v: %s", err, got)
 		}
 	}
 }
-
-type timeoutError struct{ silentError }

@@ -14,6 +14,9 @@ import (
 	"github.com/twmb/franz-go/pkg/kmsg"
 	"github.com/twmb/franz-go/pkg/kversion"
 
+	"balsa/cmd/balsa/internal/connect"
+	"balsa/cmd/balsa/internal/dial"
+	"balsa/cmd/balsa/internal/exit"
 	"balsa/protocol"
 )
 
@@ -80,22 +83,22 @@ const (
 // examine visits the addresses that the user has given, and then all nodes of the cluster.
 func (c *doctorCmd) examine(ctx context.Context) (*examination, error) {
 	if c.Timeout <= 0 {
-		return nil, usagef("for example --timeout 10s", "--timeout must be positive")
+		return nil, exit.Usagef("for example --timeout 10s", "--timeout must be positive")
 	}
-	id, err := c.identity()
+	id, err := c.Identity()
 	if err != nil {
 		return nil, err
 	}
-	seeds, err := brokerAddresses(id.brokers)
+	seeds, err := dial.Addresses(id.Brokers)
 	if err != nil {
 		return nil, err
 	}
 	limited, cancel := context.WithTimeout(ctx, c.Timeout)
 	defer cancel()
-	hurried := c.connection
+	hurried := c.Connection
 	hurried.Timeout /= doctorHurry
-	v := visitor{&hurried, id, connector{tls: id.tls, login: id.logsIn()}}
-	e := &examination{user: id.user, profile: id.profile, tls: id.tls != nil, doors: v.all(limited, seeds)}
+	v := visitor{&hurried, id, dial.Connector{TLS: id.TLS, Login: id.LogsIn()}}
+	e := &examination{user: id.User, profile: id.Profile, tls: id.TLS != nil, doors: v.all(limited, seeds)}
 	defer e.close()
 	if i := slices.IndexFunc(e.doors, (*visit).served); i >= 0 {
 		err = e.enter(limited, &v, e.doors[i].client)
@@ -124,7 +127,7 @@ func (e *examination) enter(ctx context.Context, v *visitor, client *kgo.Client)
 		e.nodes[i].visit = visit
 	}
 	slices.SortFunc(e.nodes, func(a, b examinedNode) int { return int(a.id) - int(b.id) })
-	e.idle, err = findIdleGroups(ctx, v.connection, client)
+	e.idle, err = findIdleGroups(ctx, v.Connection, client)
 	e.moreIdle = err != nil
 	return nil
 }
@@ -146,9 +149,9 @@ func (v *visit) close() {
 
 // visitor connects to addresses as the user would.
 type visitor struct {
-	*connection
-	id  *identity
-	how connector
+	*connect.Connection
+	id  *connect.Identity
+	how dial.Connector
 }
 
 // all visits all addresses at once, and returns the visits in their order.
@@ -166,7 +169,7 @@ func (v *visitor) visit(ctx context.Context, address string) *visit {
 	found := &visit{address: address}
 	knock, cancel := context.WithTimeout(ctx, v.Timeout)
 	defer cancel()
-	conn, err := v.how.connect(knock, address)
+	conn, err := v.how.Connect(knock, address)
 	if err != nil {
 		found.silent = err
 		return found
@@ -174,10 +177,10 @@ func (v *visitor) visit(ctx context.Context, address string) *visit {
 	found.here = leadsHere(conn)
 	_ = conn.Close()
 	only := *v.id
-	only.brokers = []string{address}
+	only.Brokers = []string{address}
 	// Nodes that are down are a result here, so the client should not wait for them.
 	backoff := kgo.RetryBackoffFn(func(int) time.Duration { return doctorBackoff })
-	if found.client, found.refused = v.dialUser(ctx, &only, backoff, kgo.RequestRetries(doctorRetries)); found.refused != nil {
+	if found.client, found.refused = v.DialUser(ctx, &only, backoff, kgo.RequestRetries(doctorRetries)); found.refused != nil {
 		found.client = nil
 		return found
 	}

@@ -6,6 +6,10 @@ import (
 	"fmt"
 
 	"github.com/twmb/franz-go/pkg/kadm"
+
+	"balsa/cmd/balsa/internal/connect"
+	"balsa/cmd/balsa/internal/exit"
+	"balsa/cmd/balsa/internal/suggest"
 )
 
 type groupCmd struct {
@@ -17,7 +21,7 @@ type groupCmd struct {
 
 // existingGroup describes a group of any protocol, or fails with the name that was probably meant.
 // Kafka describes a group that does not exist as Dead instead of refusing.
-func (c *connection) existingGroup(ctx context.Context, admin *kadm.Client, name string) (groupLag, error) {
+func existingGroup(ctx context.Context, c *connect.Connection, admin *kadm.Client, name string) (groupLag, error) {
 	lags, err := admin.Lag(ctx, name)
 	if err != nil {
 		return groupLag{}, err
@@ -38,14 +42,14 @@ func (c *connection) existingGroup(ctx context.Context, admin *kadm.Client, name
 	hint := "list the groups with `balsa group list`"
 	if all, err := admin.ListGroups(ctx); err == nil {
 		if listed, ok := all[name]; ok && listed.ProtocolType == streamsProtocol {
-			return c.streamsGroupLag(ctx, admin, listed)
+			return streamsGroupLag(ctx, c, admin, listed)
 		} else if ok {
-			return classic, failf("use the tools that come with its clients", "group %s is of the %s protocol, which this command does not know",
+			return classic, exit.Failf("use the tools that come with its clients", "group %s is of the %s protocol, which this command does not know",
 				name, cmp.Or(listed.ProtocolType, "another"))
 		}
-		if near := nearest(name, all.Groups()); near != "" {
+		if near := suggest.Nearest(name, all.Groups()); near != "" {
 			hint = "did you mean " + near + "? `balsa group list` shows all groups"
 		}
 	}
-	return classic, failf(hint, "group %s does not exist", name)
+	return classic, exit.Failf(hint, "group %s does not exist", name)
 }

@@ -7,6 +7,8 @@ import (
 
 	"github.com/twmb/franz-go/pkg/kadm"
 	"github.com/twmb/franz-go/pkg/kerr"
+
+	"balsa/cmd/balsa/internal/inspect"
 )
 
 // groupLag is a group of any protocol, in the form that Kafka's classic calls give.
@@ -129,8 +131,8 @@ func listLog(ctx context.Context, admin *kadm.Client, group string, read kadm.To
 	if len(read) == 0 { // an empty list would ask for all topics
 		return nil, nil, nil
 	}
-	if starts, err = listOffsets(ctx, admin.ListStartOffsets, read.Topics()...); err == nil {
-		ends, err = listOffsets(ctx, admin.ListEndOffsets, read.Topics()...)
+	if starts, err = inspect.ListOffsets(ctx, admin.ListStartOffsets, read.Topics()...); err == nil {
+		ends, err = inspect.ListOffsets(ctx, admin.ListEndOffsets, read.Topics()...)
 	}
 	if err != nil {
 		return nil, nil, fmt.Errorf("list the offsets of what group %s reads: %w", group, err)

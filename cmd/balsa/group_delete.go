@@ -5,24 +5,29 @@ import (
 	"errors"
 	"fmt"
 	"strings"
+
+	"balsa/cmd/balsa/internal/ask"
+	"balsa/cmd/balsa/internal/connect"
+	"balsa/cmd/balsa/internal/inspect"
+	"balsa/cmd/balsa/internal/stdio"
 )
 
 type groupDeleteCmd struct {
-	connection
-	confirmation
+	connect.Connection
+	ask.Confirmation
 	Groups []string `arg:"" name:"group" help:"Groups to delete. They must have no members."`
 }
 
 // Run deletes each group and reports each.
-func (c *groupDeleteCmd) Run(ctx context.Context, std *streams) error {
-	admin, limited, done, err := c.admin(ctx)
+func (c *groupDeleteCmd) Run(ctx context.Context, std *stdio.Streams) error {
+	admin, limited, done, err := c.Admin(ctx)
 	if err != nil {
 		return err
 	}
 	defer done()
 	var losses []string
 	for _, name := range c.Groups {
-		group, err := c.existingGroup(limited, admin, name)
+		group, err := existingGroup(limited, &c.Connection, admin, name)
 		if err != nil {
 			return err
 		}
@@ -30,7 +35,7 @@ func (c *groupDeleteCmd) Run(ctx context.Context, std *streams) error {
 			losses = append(losses, loss)
 		}
 	}
-	if err := c.confirmLoss(ctx, std, strings.Join(losses, " and ")); err != nil {
+	if err := c.ConfirmLoss(ctx, std, strings.Join(losses, " and ")); err != nil {
 		return err
 	}
 	ctx, cancel := context.WithTimeout(ctx, c.Timeout) // the answer may have taken long
@@ -41,11 +46,11 @@ func (c *groupDeleteCmd) Run(ctx context.Context, std *streams) error {
 	}
 	var failed error
 	for _, response := range responses.Sorted() {
-		if err := withMessage(response.Err, response.ErrMessage); err != nil {
+		if err := inspect.WithMessage(response.Err, response.ErrMessage); err != nil {
 			failed = errors.Join(failed, fmt.Errorf("delete group %s: %w", response.Group, err))
 			continue
 		}
-		fmt.Fprintf(std.out, "deleted group %s\n", response.Group)
+		fmt.Fprintf(std.Out, "deleted group %s\n", response.Group)
 	}
 	return failed
 }

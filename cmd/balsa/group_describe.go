@@ -11,11 +11,15 @@ import (
 
 	"github.com/twmb/franz-go/pkg/kadm"
 	"github.com/twmb/franz-go/pkg/kerr"
+
+	"balsa/cmd/balsa/internal/connect"
+	"balsa/cmd/balsa/internal/show"
+	"balsa/cmd/balsa/internal/stdio"
 )
 
 type groupDescribeCmd struct {
-	connection
-	output
+	connect.Connection
+	show.Format
 	Groups []string `arg:"" name:"group" help:"Groups to describe."`
 }
 
@@ -51,28 +55,28 @@ type describedOffset struct {
 func isGroupMissing(err error) bool { return errors.Is(err, kerr.GroupIDNotFound) }
 
 // Run shows groups in the order they were named.
-func (c *groupDescribeCmd) Run(ctx context.Context, std *streams) error {
-	admin, ctx, done, err := c.admin(ctx)
+func (c *groupDescribeCmd) Run(ctx context.Context, std *stdio.Streams) error {
+	admin, ctx, done, err := c.Admin(ctx)
 	if err != nil {
 		return err
 	}
 	defer done()
 	var groups []describedGroup
 	for _, name := range c.Groups {
-		lag, err := c.existingGroup(ctx, admin, name)
+		lag, err := existingGroup(ctx, &c.Connection, admin, name)
 		if err != nil {
 			return err
 		}
 		groups = append(groups, describeGroup(lag))
 	}
-	if c.json() {
-		return printJSON(std.out, groups)
+	if c.JSON() {
+		return show.JSON(std.Out, groups)
 	}
 	for i, group := range groups {
 		if i > 0 {
-			fmt.Fprintln(std.out)
+			fmt.Fprintln(std.Out)
 		}
-		group.print(std.out)
+		group.print(std.Out)
 	}
 	return nil
 }
@@ -121,14 +125,14 @@ func (d *describedGroup) print(w io.Writer) {
 	}
 	fmt.Fprintf(w, "group %s  state %s  coordinator %d  members %d  lag %s\n", d.Group, d.State, d.Coordinator, len(d.Members), lag)
 	if len(d.Members) > 0 {
-		members := newGrid("member", "client", "host", "assigned")
+		members := show.NewGrid("member", "client", "host", "assigned")
 		for _, member := range d.Members {
-			members.add(member.MemberID, member.ClientID, member.Host, assignment(member.Assigned))
+			members.Add(member.MemberID, member.ClientID, member.Host, assignment(member.Assigned))
 		}
-		members.print(w)
+		members.Print(w)
 		fmt.Fprintln(w)
 	}
-	offsets := newGrid("topic", "partition", "committed", "end", "lag", "member")
+	offsets := show.NewGrid("topic", "partition", "committed", "end", "lag", "member")
 	missed := int64(0)
 	for _, offset := range d.Offsets {
 		if offset.Committed >= 0 {
@@ -138,13 +142,13 @@ func (d *describedGroup) print(w io.Writer) {
 		if member == "" {
 			member = "-"
 		}
-		offsets.add(offset.Topic, int64(offset.Partition), count(offset.Committed), count(offset.End), count(offset.Lag), member)
+		offsets.Add(offset.Topic, int64(offset.Partition), show.Count(offset.Committed), show.Count(offset.End), show.Count(offset.Lag), member)
 	}
 	if len(d.Offsets) > 0 {
-		offsets.print(w)
+		offsets.Print(w)
 	}
 	if missed > 0 {
-		fmt.Fprintf(w, "%s deleted before the group read them\n", plural(missed, "record"))
+		fmt.Fprintf(w, "%s deleted before the group read them\n", show.Plural(missed, "record"))
 	}
 }
 

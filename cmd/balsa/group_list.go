@@ -3,11 +3,15 @@ package main
 import (
 	"context"
 	"fmt"
+
+	"balsa/cmd/balsa/internal/connect"
+	"balsa/cmd/balsa/internal/show"
+	"balsa/cmd/balsa/internal/stdio"
 )
 
 type groupListCmd struct {
-	connection
-	output
+	connect.Connection
+	show.Format
 }
 
 type listedGroup struct {
@@ -18,8 +22,8 @@ type listedGroup struct {
 }
 
 // Run lists the groups, sorted by name.
-func (c *groupListCmd) Run(ctx context.Context, std *streams) error {
-	admin, ctx, done, err := c.admin(ctx)
+func (c *groupListCmd) Run(ctx context.Context, std *stdio.Streams) error {
+	admin, ctx, done, err := c.Admin(ctx)
 	if err != nil {
 		return err
 	}
@@ -32,17 +36,17 @@ func (c *groupListCmd) Run(ctx context.Context, std *streams) error {
 	for _, group := range listed.Sorted() {
 		groups = append(groups, listedGroup{group.Group, group.State, group.ProtocolType, group.Coordinator})
 	}
-	if c.json() {
-		return printJSON(std.out, groups)
+	if c.JSON() {
+		return show.JSON(std.Out, groups)
 	}
 	if len(groups) == 0 {
-		fmt.Fprintln(std.err, "no groups; `balsa consume TOPIC --group NAME` makes one")
+		fmt.Fprintln(std.Err, "no groups; `balsa consume TOPIC --group NAME` makes one")
 		return nil
 	}
-	g := newGrid("group", "state", "protocol type", "coordinator")
+	g := show.NewGrid("group", "state", "protocol type", "coordinator")
 	for _, group := range groups {
-		g.add(group.Group, group.State, group.Protocol, int64(group.Coordinator))
+		g.Add(group.Group, group.State, group.Protocol, int64(group.Coordinator))
 	}
-	g.print(std.out)
+	g.Print(std.Out)
 	return nil
 }

@@ -11,13 +11,18 @@ import (
 
 	"github.com/twmb/franz-go/pkg/kadm"
 
+	"balsa/cmd/balsa/internal/connect"
+	"balsa/cmd/balsa/internal/exit"
+	"balsa/cmd/balsa/internal/inspect"
+	"balsa/cmd/balsa/internal/show"
+	"balsa/cmd/balsa/internal/stdio"
 	"balsa/internal/human"
 	"balsa/internal/safetext"
 )
 
 type groupResetCmd struct {
-	connection
-	output
+	connect.Connection
+	show.Format
 	Group string   `arg:"" help:"Group to move. It must have no members."`
 	Topic []string `short:"t" xor:"topics" sep:"none" placeholder:"TOPIC[:P,P]" help:"Topic, or some of its partitions, may be repeated (default: all topics with a commit)."`
 
@@ -58,14 +63,14 @@ type plannedOffset struct {
 }
 
 // Run prints the plan. With --execute it commits the new offsets.
-func (c *groupResetCmd) Run(ctx context.Context, std *streams) error {
+func (c *groupResetCmd) Run(ctx context.Context, std *stdio.Streams) error {
 	if err := c.readTime(std, time.Now()); err != nil {
 		return err
 	}
 	if !c.ToEarliest && !c.ToLatest && c.ToOffset == nil && c.ToTime == "" && c.ShiftBy == nil {
-		return usagef("", "give one of --to-earliest, --to-latest, --to-offset, --to-time and --shift-by")
+		return exit.Usagef("", "give one of --to-earliest, --to-latest, --to-offset, --to-time and --shift-by")
 	}
-	admin, ctx, done, err := c.admin(ctx)
+	admin, ctx, done, err := c.Admin(ctx)
 	if err != nil {
 		return err
 	}
@@ -79,23 +84,23 @@ func (c *groupResetCmd) Run(ctx context.Context, std *streams) error {
 		return err
 	}
 	if len(group.Members) > 0 {
-		return failf("stop its consumers first; `balsa group describe "+safetext.Arguments(c.Group)+"` shows them",
-			"group %s has %s, which would overwrite the reset", c.Group, plural(int64(len(group.Members)), "member"))
+		return exit.Failf("stop its consumers first; `balsa group describe "+safetext.Arguments(c.Group)+"` shows them",
+			"group %s has %s, which would overwrite the reset", c.Group, show.Plural(int64(len(group.Members)), "member"))
 	}
 	if c.Execute {
 		if err := c.commit(ctx, admin, group.ProtocolType, plan); err != nil {
 			return err
 		}
 	}
-	if c.json() {
-		return printJSON(std.out, map[string]any{"group": c.Group, "executed": c.Execute, "offsets": plan})
+	if c.JSON() {
+		return show.JSON(std.Out, map[string]any{"group": c.Group, "executed": c.Execute, "offsets": plan})
 	}
 	c.print(std, plan)
 	return nil
 }
 
 // readTime reads --to-time, and tells the user how it was understood.
-func (c *groupResetCmd) readTime(std *streams, now time.Time) (err error) {
+func (c *groupResetCmd) readTime(std *stdio.Streams, now time.Time) (err error) {
 	zone := now.Location()
 	if c.ToDatetime != "" {
 		zone = time.UTC
@@ -104,16 +109,16 @@ func (c *groupResetCmd) readTime(std *streams, now time.Time) (err error) {
 		return nil
 	}
 	if c.at, err = human.Time(strings.TrimPrefix(c.ToTime, "time:"), now.In(zone), human.Past); err != nil {
-		return usagef("", "%w", err)
+		return exit.Usagef("", "%w", err)
 	}
-	fmt.Fprintf(std.err, "to the first record at or after %s\n", human.Describe(c.at, now))
+	fmt.Fprintf(std.Err, "to the first record at or after %s\n", human.Describe(c.at, now))
 	return nil
 }
 
 // group describes the group. With --topic the group need not exist, because a reset can also set
 // the start of a future group.
 func (c *groupResetCmd) group(ctx context.Context, admin *kadm.Client) (groupLag, error) {
-	group, err := c.existingGroup(ctx, admin, c.Group)
+	group, err := existingGroup(ctx, &c.Connection, admin, c.Group)
 	if err != nil && (group.State == "Dead" || isGroupMissing(group.DescribeErr)) && len(c.Topic) > 0 {
 		return group, nil
 	}
@@ -126,11 +131,11 @@ func (c *groupResetCmd) plan(ctx context.Context, admin *kadm.Client, group grou
 		return nil, err
 	}
 	topics := wanted.Topics()
-	starts, err := listOffsets(ctx, admin.ListStartOffsets, topics...)
+	starts, err := inspect.ListOffsets(ctx, admin.ListStartOffsets, topics...)
 	if err != nil {
 		return nil, err
 	}
-	ends, err := listOffsets(ctx, admin.ListEndOffsets, topics...)
+	ends, err := inspect.ListOffsets(ctx, admin.ListEndOffsets, topics...)
 	if err != nil {
 		return nil, err
 	}
@@ -143,15 +148,15 @@ func (c *groupResetCmd) plan(ctx context.Context, admin *kadm.Client, group grou
 	var plan []plannedOffset
 	for _, topic := range wanted.Sorted() {
 		for _, p := range slices.Sorted(slices.Values(topic.Partitions)) {
-			start, end := offsetOf(starts, topic.Topic, p), offsetOf(ends, topic.Topic, p)
+			start, end := inspect.OffsetOf(starts, topic.Topic, p), inspect.OffsetOf(ends, topic.Topic, p)
 			if start < 0 || end < 0 {
-				return nil, leaderless(topic.Topic, p)
+				return nil, inspect.Leaderless(topic.Topic, p)
 			}
 			committed := int64(-1)
 			if lag, ok := group.Lag.Lookup(topic.Topic, p); ok {
 				committed = lag.Commit.At
 			}
-			to := c.target(committed, start, end, offsetOf(times, topic.Topic, p))
+			to := c.target(committed, start, end, inspect.OffsetOf(times, topic.Topic, p))
 			plan = append(plan, plannedOffset{topic.Topic, p, committed, to, end, end - to})
 		}
 	}
@@ -184,13 +189,13 @@ func (c *groupResetCmd) partitions(ctx context.Context, admin *kadm.Client, grou
 			wanted.Add(lag.Topic, lag.Partition)
 		}
 		if len(wanted) == 0 {
-			return nil, usagef("name topics with --topic", "group %s has no commits", c.Group)
+			return nil, exit.Usagef("name topics with --topic", "group %s has no commits", c.Group)
 		}
 		return wanted, nil
 	}
 	for _, entry := range c.Topic {
 		name, list, some := strings.Cut(entry, ":")
-		details, err := knownTopics(ctx, admin, name)
+		details, err := inspect.KnownTopics(ctx, admin, name)
 		if err != nil {
 			return nil, err
 		}
@@ -201,7 +206,7 @@ func (c *groupResetCmd) partitions(ctx context.Context, admin *kadm.Client, grou
 		for text := range strings.SplitSeq(list, ",") {
 			number, err := strconv.ParseInt(text, 10, 32)
 			if _, ok := details[name].Partitions[int32(number)]; err != nil || !ok {
-				return nil, usagef("see `balsa topic describe "+name+"`", "topic %s has no partition %q", name, text)
+				return nil, exit.Usagef("see `balsa topic describe "+name+"`", "topic %s has no partition %q", name, text)
 			}
 			wanted.Add(name, int32(number))
 		}
@@ -229,15 +234,15 @@ func (c *groupResetCmd) commit(ctx context.Context, admin *kadm.Client, protocol
 	return nil
 }
 
-func (c *groupResetCmd) print(std *streams, plan []plannedOffset) {
-	g := newGrid("topic", "partition", "committed", "new", "end", "lag")
+func (c *groupResetCmd) print(std *stdio.Streams, plan []plannedOffset) {
+	g := show.NewGrid("topic", "partition", "committed", "new", "end", "lag")
 	for _, planned := range plan {
-		g.add(planned.Topic, int64(planned.Partition), count(planned.Committed), count(planned.New), count(planned.End), count(planned.Lag))
+		g.Add(planned.Topic, int64(planned.Partition), show.Count(planned.Committed), show.Count(planned.New), show.Count(planned.End), show.Count(planned.Lag))
 	}
-	g.print(std.out)
+	g.Print(std.Out)
 	if c.Execute {
-		fmt.Fprintf(std.err, "group %s: %s reset\n", c.Group, plural(int64(len(plan)), "partition"))
+		fmt.Fprintf(std.Err, "group %s: %s reset\n", c.Group, show.Plural(int64(len(plan)), "partition"))
 		return
 	}
-	fmt.Fprintln(std.err, "nothing changed yet; add --execute to do it")
+	fmt.Fprintln(std.Err, "nothing changed yet; add --execute to do it")
 }

@@ -7,6 +7,8 @@ import (
 	"github.com/twmb/franz-go/pkg/kadm"
 	"github.com/twmb/franz-go/pkg/kerr"
 	"github.com/twmb/franz-go/pkg/kmsg"
+
+	"balsa/cmd/balsa/internal/connect"
 )
 
 // streamsProtocol is the protocol type of streams groups.
@@ -14,8 +16,8 @@ const streamsProtocol = "streams"
 
 // streamsGroupLag describes the group of a Kafka Streams application (KIP-1071). It asks the
 // coordinator on a connection of its own, because kadm does not know these groups.
-func (c *connection) streamsGroupLag(ctx context.Context, admin *kadm.Client, listed kadm.ListedGroup) (lag groupLag, err error) {
-	client, err := c.dial(ctx)
+func streamsGroupLag(ctx context.Context, c *connect.Connection, admin *kadm.Client, listed kadm.ListedGroup) (lag groupLag, err error) {
+	client, err := c.Dial(ctx)
 	if err != nil {
 		return lag, err
 	}

@@ -13,6 +13,11 @@ import (
 
 	"github.com/twmb/franz-go/pkg/kerr"
 
+	"balsa/cmd/balsa/internal/connect"
+	"balsa/cmd/balsa/internal/daemon"
+	"balsa/cmd/balsa/internal/exit"
+	"balsa/cmd/balsa/internal/inspect"
+	"balsa/cmd/balsa/internal/profiles"
 	"balsa/server"
 	"balsa/server/config"
 )
@@ -23,23 +28,23 @@ func TestMessagesOfAnOrdinaryDay(t *testing.T) {
 	k.must("", "queue", "create", "jobs")
 	for _, test := range []struct {
 		command string // with _ for a space
-		code    exitCode
+		code    exit.Code
 		want    string
 	}{
-		{"topic delete nosuch", exitFailed, "hint: `balsa topic list` shows all topics; --if-exists"},
-		{"queue delete nosuch", exitFailed, "hint: `balsa queue list` shows all queues; --if-exists"},
-		{"queue send q x", exitFailed, "hint: list the queues"},
-		{"queue send job x", exitFailed, "did you mean jobs?"},
-		{"topic alter kt -c retention.bytes=1,5GB", exitFailed, "has a comma where a size has a point"},
-		{"topic alter kt -c retention.ms=forever", exitFailed, "retention.ms=-1 means no limit"},
-		{"topic alter kt -c retention.ms=1M", exitFailed, "write 1m or 30d"},
-		{"queue create q --ttl 1M", exitUsage, "write 1m or 30d"},
-		{"topic alter kt -c retention.ms=3600", exitOK, "records are deleted after 3 seconds 600 milliseconds"},
-		{"topic create t -c retention.ms_=_7d", exitOK, "records are deleted after 7 days"},
-		{"queue create q --ttl 36h", exitOK, "waits for 1 day 12 hours at most"},
-		{"queue send q x --at 1h", exitOK, "(in 1h0m)"},
-		{"topic alter kt --partitions 0", exitUsage, "must be more than that"},
-		{"user create bob", exitOK, "this listener asks for no password"},
+		{"topic delete nosuch", exit.Failed, "hint: `balsa topic list` shows all topics; --if-exists"},
+		{"queue delete nosuch", exit.Failed, "hint: `balsa queue list` shows all queues; --if-exists"},
+		{"queue send q x", exit.Failed, "hint: list the queues"},
+		{"queue send job x", exit.Failed, "did you mean jobs?"},
+		{"topic alter kt -c retention.bytes=1,5GB", exit.Failed, "has a comma where a size has a point"},
+		{"topic alter kt -c retention.ms=forever", exit.Failed, "retention.ms=-1 means no limit"},
+		{"topic alter kt -c retention.ms=1M", exit.Failed, "write 1m or 30d"},
+		{"queue create q --ttl 1M", exit.Usage, "write 1m or 30d"},
+		{"topic alter kt -c retention.ms=3600", exit.OK, "records are deleted after 3 seconds 600 milliseconds"},
+		{"topic create t -c retention.ms_=_7d", exit.OK, "records are deleted after 7 days"},
+		{"queue create q --ttl 36h", exit.OK, "waits for 1 day 12 hours at most"},
+		{"queue send q x --at 1h", exit.OK, "(in 1h0m)"},
+		{"topic alter kt --partitions 0", exit.Usage, "must be more than that"},
+		{"user create bob", exit.OK, "this listener asks for no password"},
 	} {
 		args := strings.Fields(test.command)
 		for i := range args {
@@ -53,11 +58,11 @@ func TestMessagesOfAnOrdinaryDay(t *testing.T) {
 
 func TestHintsForOtherServers(t *testing.T) {
 	denied := &net.OpError{Op: "listen", Net: "tcp", Err: os.NewSyscallError("bind", syscall.EACCES)}
-	if hint, _ := explain(startError(config.Default(), denied)); !strings.Contains(hint, "below 1024") {
+	if hint, _ := exit.Explain(startError(config.Default(), denied)); !strings.Contains(hint, "below 1024") {
 		t.Errorf("a port that needs a right: %s", hint)
 	}
-	refused := withMessage(kerr.InvalidConfig, "Invalid value ack for configuration cleanup.policy: String must be one of: compact, delete")
-	if hint, _ := explain((&queueCreateCmd{}).explain(t.Context(), nil, refused)); !strings.Contains(hint, "Apache Kafka has no queues") {
+	refused := inspect.WithMessage(kerr.InvalidConfig, "Invalid value ack for configuration cleanup.policy: String must be one of: compact, delete")
+	if hint, _ := exit.Explain((&queueCreateCmd{}).explain(t.Context(), nil, refused)); !strings.Contains(hint, "Apache Kafka has no queues") {
 		t.Errorf("a queue at Kafka: %s", hint)
 	}
 }
@@ -73,8 +78,8 @@ func TestDoctorSendsTheOwnerOfAQueueToItsStats(t *testing.T) {
 
 func TestProfileIsNamedIfItsServerIsGone(t *testing.T) {
 	t.Setenv("BALSA_BROKERS", "")
-	gone := &profile{Brokers: []string{"127.0.0.1:1"}, path: filepath.Join(withProfiles(t), "default.yaml")}
-	if err := gone.write(); err != nil {
+	gone := &profiles.Profile{Brokers: []string{"127.0.0.1:1"}, Path: filepath.Join(withProfiles(t), "default.yaml")}
+	if err := gone.Write(); err != nil {
 		t.Fatal(err)
 	}
 	for _, command := range []string{"topic list", "cluster status", "doctor"} {
@@ -82,14 +87,6 @@ func TestProfileIsNamedIfItsServerIsGone(t *testing.T) {
 		if said := stdout + stderr; !strings.Contains(said, "(profile default)") || !strings.Contains(said, "`balsa profile remove default`") {
 			t.Errorf("%s: %s", command, said)
 		}
-	}
-}
-
-func TestMisspeltVariableOfAClient(t *testing.T) {
-	var said bytes.Buffer
-	warnOfMisspeltVariables(&streams{err: &said}, []string{"BALSA_BROKER=x", "BALSA_BROKERS=x", "BALSA_DATA_DIR=d", "BALSA_PORT=tcp://x", "BALSA_TLS_KEY=k", "BALSA_PEERS=p"})
-	if want := "balsa: warning: unknown environment variable BALSA_BROKER; did you mean BALSA_BROKERS?\n"; said.String() != want {
-		t.Errorf("got %q", said.String())
 	}
 }
 
@@ -112,7 +109,7 @@ func TestLogNamesDataAndConsole(t *testing.T) {
 	var logged bytes.Buffer
 	cfg := config.Default()
 	cfg.DataDir, cfg.Advertise = "/var/lib/balsa", "node1:9092"
-	logPlaces(newLogger(&logged, "info", "text"), cfg, consoleURL(cfg, "[::]:9292"))
+	logPlaces(daemon.NewLogger(&logged, "info", "text"), cfg, consoleURL(cfg, "[::]:9292"))
 	if !strings.Contains(logged.String(), "data-dir=/var/lib/balsa console=http://node1:9292") {
 		t.Error(logged.String())
 	}
@@ -121,7 +118,7 @@ func TestLogNamesDataAndConsole(t *testing.T) {
 func TestListenerWithOneKindOfSCRAM(t *testing.T) {
 	withProfiles(t)
 	password := writeFile(t, "password", "secret")
-	for _, mechanism := range []string{scram256, scram512} {
+	for _, mechanism := range []string{connect.SCRAM256, connect.SCRAM512} {
 		cfg := config.Default()
 		listeners, err := config.ParseListeners("ADMIN://127.0.0.1:0,protocol=PLAINTEXT USER://127.0.0.1:0,protocol=SASL_PLAINTEXT")
 		if err != nil {

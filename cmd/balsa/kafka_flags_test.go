@@ -5,6 +5,10 @@ import (
 	"testing"
 
 	"github.com/twmb/franz-go/pkg/kfake"
+
+	"balsa/cmd/balsa/internal/connect"
+	"balsa/cmd/balsa/internal/exit"
+	"balsa/cmd/balsa/internal/profiles"
 )
 
 func TestFirstWordsOfAKafkaUser(t *testing.T) {
@@ -22,7 +26,7 @@ func TestFirstWordsOfAKafkaUser(t *testing.T) {
 		{"topic --delete --topic orders", "deleted topic orders"},
 	} {
 		stdout, stderr, code := balsa(t, "a\nb\n", append(strings.Fields(step[0]), "--bootstrap-server", k.brokers)...)
-		if code != exitOK || !strings.Contains(stdout+stderr, step[1]) {
+		if code != exit.OK || !strings.Contains(stdout+stderr, step[1]) {
 			t.Errorf("%s: exit code %d\n%s%s", step[0], code, stdout, stderr)
 		}
 	}
@@ -37,7 +41,7 @@ func TestCommandConfig(t *testing.T) {
 	withProfiles(t)
 	const password = `p"a\u0041ß ${x}='😀`
 	pair, ca := signedBy(t, nil)
-	k := newKafka(t, kfake.TLS(serverTLS(pair)), kfake.EnableSASL(), kfake.Superuser(scram256, "admin", password))
+	k := newKafka(t, kfake.TLS(serverTLS(pair)), kfake.EnableSASL(), kfake.Superuser(connect.SCRAM256, "admin", password))
 	java := k.must("", "client-config", "java", "--as", "admin", "--ca-file", ca, "--password-file", writeFile(t, "password", password))
 	for _, test := range []struct{ file, want string }{
 		{java, ""},
@@ -47,18 +51,18 @@ func TestCommandConfig(t *testing.T) {
 		{java + "ssl.keystore.location=client.jks\n", "keytool"},
 	} {
 		_, stderr, code := balsa(t, "", "topic", "list", "--command-config", writeFile(t, "client.properties", test.file))
-		if (code == exitOK) != (test.want == "") || !strings.Contains(stderr, test.want) {
+		if (code == exit.OK) != (test.want == "") || !strings.Contains(stderr, test.want) {
 			t.Errorf("want %q, got exit code %d: %s", test.want, code, stderr)
 		}
 	}
-	p, err := readProperties(writeFile(t, "kcat.conf", "security.protocol=sasl_ssl\nsasl.mechanisms=PLAIN\nsasl.username=ada\nsasl.password=x\nssl.ca.location="+ca))
-	if err != nil || p.User != "ada" || p.Password != "x" || p.Mechanism != plainText || p.CA == "" {
+	p, err := profiles.ReadProperties(writeFile(t, "kcat.conf", "security.protocol=sasl_ssl\nsasl.mechanisms=PLAIN\nsasl.username=ada\nsasl.password=x\nssl.ca.location="+ca))
+	if err != nil || p.User != "ada" || p.Password != "x" || p.Mechanism != connect.Plain || p.CA == "" {
 		t.Errorf("the file of librdkafka is %+v, %v", p, err)
 	}
 }
 
 func TestPropertiesInJavasOwnEncoding(t *testing.T) {
-	p, err := readProperties(writeFile(t, "client.properties", "security.protocol=SASL_PLAINTEXT\nsasl.password=gr\xfc\xdfe\n"))
+	p, err := profiles.ReadProperties(writeFile(t, "client.properties", "security.protocol=SASL_PLAINTEXT\nsasl.password=gr\xfc\xdfe\n"))
 	if err != nil || p.Password != "grüße" {
 		t.Errorf("got %+v, %v", p, err)
 	}
@@ -80,7 +84,7 @@ func TestKafkasFlagsAtOtherCommands(t *testing.T) {
 		"consume --topic t --offset 5":                "--from offset:N",
 		"acl --add --allow-principal User:a":          "--user alice",
 	} {
-		if _, stderr, code := balsa(t, "", strings.Fields(line)...); code != exitUsage || !strings.Contains(stderr, want) {
+		if _, stderr, code := balsa(t, "", strings.Fields(line)...); code != exit.Usage || !strings.Contains(stderr, want) {
 			t.Errorf("%s: exit code %d: %s", line, code, stderr)
 		}
 	}

@@ -3,12 +3,14 @@ package main
 import (
 	"strings"
 	"testing"
+
+	"balsa/cmd/balsa/internal/exit"
 )
 
 // The manual has every command, and each flag that most commands share only once.
 func TestManual(t *testing.T) {
 	page, stderr, code := balsa(t, "", "help", "--man")
-	if code != exitOK || stderr != "" || !strings.HasPrefix(page, ".TH BALSA 1 ") {
+	if code != exit.OK || stderr != "" || !strings.HasPrefix(page, ".TH BALSA 1 ") {
 		t.Fatalf("exit code %d, %s%s", code, stderr, page)
 	}
 	for text, want := range map[string]int{
@@ -21,14 +23,5 @@ func TestManual(t *testing.T) {
 		if got := strings.Count(page, text); got != want {
 			t.Errorf("%q: %d times, want %d", text, got, want)
 		}
-	}
-}
-
-func TestManualKeepsExamples(t *testing.T) {
-	var m manual
-	m.text("Print %q\\n.\n.dots begin lines\n\nExample:\n  balsa -b x\n\n  balsa 'y'\nThe end")
-	want := "Print %q\\en.\n\\&.dots begin lines\n.PP\nExample:\n.nf\n  balsa \\-b x\n.PP\n  balsa 'y'\n.fi\nThe end\n"
-	if m.String() != want {
-		t.Errorf("got\n%s\nwant\n%s", m.String(), want)
 	}
 }

@@ -7,27 +7,34 @@ import (
 	"time"
 
 	"github.com/twmb/franz-go/pkg/kgo"
+
+	"balsa/cmd/balsa/internal/connect"
+	"balsa/cmd/balsa/internal/exit"
+	"balsa/cmd/balsa/internal/flagvalue"
+	"balsa/cmd/balsa/internal/inspect"
+	"balsa/cmd/balsa/internal/show"
+	"balsa/cmd/balsa/internal/stdio"
 )
 
 type produceCmd struct {
-	connection
-	output
+	connect.Connection
+	show.Format
 	Topic string   `arg:"" help:"Topic to write to."`
 	Files []string `arg:"" optional:"" name:"file" help:"Files to send, one record per line (default: standard input)."`
 
-	Input         string        `short:"i" enum:"lines,json,file" default:"lines" help:"lines: each line is a record; json: each line is a record as 'balsa consume -o json' prints it; file: each file is a record."`
-	KeySeparator  string        `short:"K" placeholder:"SEP" help:"Split each line at the first SEP into key and value."`
-	Key           string        `short:"k" help:"Key for all records."`
-	Header        []string      `short:"H" sep:"none" placeholder:"NAME=VALUE" help:"Header for all records, may be repeated."`
-	Partition     int32         `short:"p" default:"-1" help:"Partition to write to (default: by hash of the key, or spread)."`
-	ByKey         bool          `help:"With --input json: let the key choose the partition, and not the line."`
-	Compression   string        `short:"z" enum:"none,gzip,snappy,lz4,zstd" default:"none" help:"none, gzip, snappy, lz4 or zstd."`
-	Acks          string        `enum:"all,1,0" default:"all" help:"all, 1 or 0. A balsa broker answers 1 like all."`
-	Idempotent    bool          `default:"true" negatable:"" help:"Let the broker drop what a retry would duplicate (needs --acks all)."`
-	Linger        time.Duration `default:"5ms" help:"How long a batch waits to fill."`
-	MaxRecord     size          `default:"1MiB" placeholder:"SIZE" help:"Largest record to send (default ${default})."`
-	DeliveryLimit time.Duration `name:"delivery-timeout" default:"30s" help:"How long a record may be retried."`
-	Quiet         bool          `short:"q" help:"No summary and no progress."`
+	Input         string         `short:"i" enum:"lines,json,file" default:"lines" help:"lines: each line is a record; json: each line is a record as 'balsa consume -o json' prints it; file: each file is a record."`
+	KeySeparator  string         `short:"K" placeholder:"SEP" help:"Split each line at the first SEP into key and value."`
+	Key           string         `short:"k" help:"Key for all records."`
+	Header        []string       `short:"H" sep:"none" placeholder:"NAME=VALUE" help:"Header for all records, may be repeated."`
+	Partition     int32          `short:"p" default:"-1" help:"Partition to write to (default: by hash of the key, or spread)."`
+	ByKey         bool           `help:"With --input json: let the key choose the partition, and not the line."`
+	Compression   string         `short:"z" enum:"none,gzip,snappy,lz4,zstd" default:"none" help:"none, gzip, snappy, lz4 or zstd."`
+	Acks          string         `enum:"all,1,0" default:"all" help:"all, 1 or 0. A balsa broker answers 1 like all."`
+	Idempotent    bool           `default:"true" negatable:"" help:"Let the broker drop what a retry would duplicate (needs --acks all)."`
+	Linger        time.Duration  `default:"5ms" help:"How long a batch waits to fill."`
+	MaxRecord     flagvalue.Size `default:"1MiB" placeholder:"SIZE" help:"Largest record to send (default ${default})."`
+	DeliveryLimit time.Duration  `name:"delivery-timeout" default:"30s" help:"How long a record may be retried."`
+	Quiet         bool           `short:"q" help:"No summary and no progress."`
 
 	copy *copyTarget // with --input json
 }
@@ -47,24 +54,24 @@ The exit code is 0 only if every record was acknowledged.`
 }
 
 // Run sends every line and waits for the acknowledgements.
-func (c *produceCmd) Run(ctx context.Context, std *streams) error {
+func (c *produceCmd) Run(ctx context.Context, std *stdio.Streams) error {
 	headers, err := parseHeaders(c.Header)
 	if err != nil {
 		return err
 	}
 	if c.Key != "" && c.KeySeparator != "" {
-		return usagef("", "--key and --key-separator exclude each other")
+		return exit.Usagef("", "--key and --key-separator exclude each other")
 	}
 	if c.Input != inputLines && c.KeySeparator != "" {
-		return usagef("", "--input %s and --key-separator exclude each other", c.Input)
+		return exit.Usagef("", "--input %s and --key-separator exclude each other", c.Input)
 	}
 	if c.Input == inputJSON && c.Key != "" {
-		return usagef("", "--input json and --key exclude each other")
+		return exit.Usagef("", "--input json and --key exclude each other")
 	}
 	if len(c.Files) == 0 {
 		c.Files = []string{"-"}
 	}
-	total, err := inputSize(c.Files, std.in)
+	total, err := inputSize(c.Files, std.In)
 	if err != nil {
 		return err
 	}
@@ -72,7 +79,7 @@ func (c *produceCmd) Run(ctx context.Context, std *streams) error {
 	if err != nil {
 		return err
 	}
-	client, err := c.dial(ctx, append(options, kgo.AllowAutoTopicCreation())...)
+	client, err := c.Dial(ctx, append(options, kgo.AllowAutoTopicCreation())...)
 	if err != nil {
 		return err
 	}
@@ -86,18 +93,18 @@ func (c *produceCmd) Run(ctx context.Context, std *streams) error {
 		c.copy = c.newCopyTarget(ctx, std, client, partitions)
 		defer c.copy.finish()
 	}
-	if isTerminal(std.in) && c.Files[0] == "-" && !c.Quiet {
-		fmt.Fprintln(std.err, "type one record per line; Ctrl-D ends")
+	if stdio.IsTerminal(std.In) && c.Files[0] == "-" && !c.Quiet {
+		fmt.Fprintln(std.Err, "type one record per line; Ctrl-D ends")
 	}
 	readErr := c.sendFiles(ctx, client, std, total, headers, tally)
 	// An interrupt ends the reading. Records that were read are still delivered.
-	readErr = errors.Join(readErr, c.awaitAcknowledgements(ctx, client, std.err))
+	readErr = errors.Join(readErr, c.awaitAcknowledgements(ctx, client, std.Err))
 	return c.finish(std, tally, readErr)
 }
 
 // batchLimit returns the maximum size of a batch. It exceeds max.message.bytes' default only if the
 // user wants longer records.
-func batchLimit(maxRecord size) int32 {
+func batchLimit(maxRecord flagvalue.Size) int32 {
 	const defaultMaxMessage, overhead = 1<<20 + 12, 4096
 	if maxRecord <= 1<<20 {
 		return defaultMaxMessage
@@ -112,7 +119,7 @@ func (c *produceCmd) options() ([]kgo.Opt, error) {
 	}
 	acks := map[string]kgo.Acks{"all": kgo.AllISRAcks(), "1": kgo.LeaderAck(), "0": kgo.NoAck()}
 	if c.MaxRecord < 1 {
-		return nil, usagef("", "--max-record must be positive")
+		return nil, exit.Usagef("", "--max-record must be positive")
 	}
 	options := []kgo.Opt{
 		kgo.DefaultProduceTopic(c.Topic),
@@ -133,20 +140,20 @@ func (c *produceCmd) options() ([]kgo.Opt, error) {
 }
 
 // finish prints the summary and turns lost records into a failure.
-func (c *produceCmd) finish(std *streams, tally *tally, readErr error) error {
+func (c *produceCmd) finish(std *stdio.Streams, tally *tally, readErr error) error {
 	summary := tally.summary(c.Topic)
-	if c.json() {
-		if err := printJSON(std.out, summary); err != nil {
+	if c.JSON() {
+		if err := show.JSON(std.Out, summary); err != nil {
 			return err
 		}
 	} else if !c.Quiet {
-		fmt.Fprintf(std.err, "produced %s (%s) to %s in %.2f s\n",
-			plural(summary.Records, "record"), byteSize(summary.Bytes), c.Topic, summary.Seconds)
+		fmt.Fprintf(std.Err, "produced %s (%s) to %s in %.2f s\n",
+			show.Plural(summary.Records, "record"), show.ByteSize(summary.Bytes), c.Topic, summary.Seconds)
 	}
 	if summary.Failed > 0 {
 		err := tally.firstError()
-		hint, _ := explain(err)
-		return failf(hint, "%s not acknowledged, the first because: %w", plural(summary.Failed, "record"), err)
+		hint, _ := exit.Explain(err)
+		return exit.Failf(hint, "%s not acknowledged, the first because: %w", show.Plural(summary.Failed, "record"), err)
 	}
 	return readErr
 }
@@ -154,9 +161,9 @@ func (c *produceCmd) finish(std *streams, tally *tally, readErr error) error {
 func parseHeaders(pairs []string) ([]kgo.RecordHeader, error) {
 	var headers []kgo.RecordHeader
 	for _, pair := range pairs {
-		name, value, ok := cutPair(pair)
+		name, value, ok := inspect.CutPair(pair)
 		if !ok {
-			return nil, usagef("for example --header source=sensor-7", "header %q is not name=value", pair)
+			return nil, exit.Usagef("for example --header source=sensor-7", "header %q is not name=value", pair)
 		}
 		headers = append(headers, kgo.RecordHeader{Key: name, Value: []byte(value)})
 	}

@@ -9,6 +9,9 @@ import (
 
 	"github.com/twmb/franz-go/pkg/kgo"
 	"golang.org/x/sys/unix"
+
+	"balsa/cmd/balsa/internal/exit"
+	"balsa/cmd/balsa/internal/stdio"
 )
 
 // inputSize returns the bytes of all input, or 0 if a part of it is a pipe or a terminal. It fails if
@@ -20,7 +23,7 @@ func inputSize(files []string, stdin io.Reader) (int64, error) {
 		var info os.FileInfo
 		if name != "-" {
 			if err := unix.Access(name, unix.R_OK); err != nil {
-				return 0, usagef("", "open %s: %w", name, err)
+				return 0, exit.Usagef("", "open %s: %w", name, err)
 			}
 			info, _ = os.Stat(name)
 		} else if file, ok := stdin.(*os.File); ok {
@@ -28,7 +31,7 @@ func inputSize(files []string, stdin io.Reader) (int64, error) {
 		}
 		switch {
 		case info != nil && info.IsDir():
-			return 0, usagef("", "%s is a directory", name)
+			return 0, exit.Usagef("", "%s is a directory", name)
 		case info != nil && info.Mode().IsRegular():
 			total += info.Size()
 		default:
@@ -47,19 +50,19 @@ func openInput(ctx context.Context, name string, stdin io.Reader) (io.ReadCloser
 		return io.NopCloser(stdin), "standard input", nil
 	}
 	// Opening a named pipe waits for its writer.
-	file, err := interruptible(ctx, func() (*os.File, error) { return os.Open(name) })
+	file, err := stdio.Interruptible(ctx, func() (*os.File, error) { return os.Open(name) })
 	return file, name, err
 }
 
 // sendFiles sends one file after the other. total is their size, or 0 if that is unknown.
-func (c *produceCmd) sendFiles(ctx context.Context, client *kgo.Client, std *streams, total int64, headers []kgo.RecordHeader, tally *tally) error {
+func (c *produceCmd) sendFiles(ctx context.Context, client *kgo.Client, std *stdio.Streams, total int64, headers []kgo.RecordHeader, tally *tally) error {
 	var read atomic.Int64
 	// The log of a pipeline that never ends gets no progress.
-	if !c.Quiet && !c.json() && (total > 0 || isTerminal(std.err) && !std.typed) {
-		defer showProgress(ctx, std.err, func() string { return tally.progress(read.Load(), total) })()
+	if !c.Quiet && !c.JSON() && (total > 0 || stdio.IsTerminal(std.Err) && !std.Typed) {
+		defer stdio.ShowProgress(ctx, std.Err, func() string { return tally.progress(read.Load(), total) })()
 	}
 	for _, name := range c.Files {
-		input, name, err := openInput(ctx, name, std.in)
+		input, name, err := openInput(ctx, name, std.In)
 		if err != nil {
 			return err
 		}

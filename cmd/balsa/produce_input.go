@@ -9,6 +9,10 @@ import (
 	"io"
 
 	"github.com/twmb/franz-go/pkg/kgo"
+
+	"balsa/cmd/balsa/internal/exit"
+	"balsa/cmd/balsa/internal/recordtext"
+	"balsa/cmd/balsa/internal/textfile"
 )
 
 // The values of --input.
@@ -38,7 +42,7 @@ func (c *produceCmd) readPieces(ctx context.Context, input io.Reader) <-chan pie
 		limit *= jsonOverhead
 	}
 	if c.Input != inputFile {
-		input = textReader(&lineFinisher{source: input, interrupted: ctx.Err})
+		input = textfile.NewReader(&lineFinisher{source: input, interrupted: ctx.Err})
 	}
 	pieces := make(chan piece, 1024)
 	go func() {
@@ -111,7 +115,7 @@ func (c *produceCmd) skips(text []byte) bool {
 	if len(bytes.TrimSpace(text)) > 0 {
 		return false
 	}
-	return c.Input == inputJSON || c.KeySeparator != "" && !bytes.Contains(text, []byte(unescape(c.KeySeparator)))
+	return c.Input == inputJSON || c.KeySeparator != "" && !bytes.Contains(text, []byte(recordtext.Unescape(c.KeySeparator)))
 }
 
 // record makes a record of a piece of the input. number is its line, for errors.
@@ -119,10 +123,10 @@ func (c *produceCmd) record(number int, text []byte) (*kgo.Record, error) {
 	record := &kgo.Record{Value: text, Partition: -1}
 	switch {
 	case c.Input == inputJSON:
-		var from origin
+		var from recordtext.Origin
 		var err error
-		if record, from, err = parseJSONRecord(text); err != nil {
-			return nil, failf("--input json reads what `balsa consume -o json` prints; without it each line is sent as it is", "line %d: %w", number, err)
+		if record, from, err = recordtext.ParseJSON(text); err != nil {
+			return nil, exit.Failf("--input json reads what `balsa consume -o json` prints; without it each line is sent as it is", "line %d: %w", number, err)
 		}
 		if len(record.Key)+len(record.Value) > int(c.MaxRecord) {
 			return nil, c.tooLong(number)
@@ -131,7 +135,7 @@ func (c *produceCmd) record(number int, text []byte) (*kgo.Record, error) {
 			c.copy.place(record, from)
 		}
 	case c.KeySeparator != "":
-		separator := unescape(c.KeySeparator)
+		separator := recordtext.Unescape(c.KeySeparator)
 		key, value, found := bytes.Cut(text, []byte(separator))
 		if !found {
 			return nil, fmt.Errorf("line %d has no key separator %q", number, separator)

@@ -9,6 +9,8 @@ import (
 	"time"
 
 	"github.com/twmb/franz-go/pkg/kgo"
+
+	"balsa/cmd/balsa/internal/show"
 )
 
 // inputGrace is how long a read may still take after an interrupt.
@@ -142,7 +144,7 @@ func (t *tally) done(record *kgo.Record, err error) {
 func (t *tally) progress(read, total int64) string {
 	t.mu.Lock()
 	defer t.mu.Unlock()
-	text := fmt.Sprintf("%s (%s) so far", plural(t.records, "record"), byteSize(t.bytes))
+	text := fmt.Sprintf("%s (%s) so far", show.Plural(t.records, "record"), show.ByteSize(t.bytes))
 	if total > 0 {
 		text += fmt.Sprintf(", %d%% of the input", min(100, 100*read/total))
 	}

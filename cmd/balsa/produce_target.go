@@ -12,6 +12,11 @@ import (
 	"github.com/twmb/franz-go/pkg/kgo"
 	"github.com/twmb/franz-go/pkg/kmsg"
 
+	"balsa/cmd/balsa/internal/ask"
+	"balsa/cmd/balsa/internal/inspect"
+	"balsa/cmd/balsa/internal/recordtext"
+	"balsa/cmd/balsa/internal/stdio"
+	"balsa/cmd/balsa/internal/suggest"
 	"balsa/internal/human"
 	"balsa/internal/safetext"
 )
@@ -19,26 +24,26 @@ import (
 // checkTopic looks at the topic before anything is sent, and returns its number of partitions, or 0
 // if that is unknown. A missing topic is no error, because the first record may create it. But its
 // name may be a typo, so the user is told.
-func (c *produceCmd) checkTopic(ctx context.Context, std *streams, client *kgo.Client, tally *tally) (int, error) {
+func (c *produceCmd) checkTopic(ctx context.Context, std *stdio.Streams, client *kgo.Client, tally *tally) (int, error) {
 	limited, cancel := context.WithTimeout(ctx, c.Timeout)
 	defer cancel()
-	topic, err := lookAtTopic(limited, client, c.Topic, false)
-	if err == nil && int(c.Partition) >= topic.partitions {
-		return 0, noSuchPartition(c.Topic, c.Partition)
+	topic, err := inspect.LookAtTopic(limited, client, c.Topic, false)
+	if err == nil && int(c.Partition) >= topic.Partitions {
+		return 0, inspect.NoSuchPartition(c.Topic, c.Partition)
 	}
 	if !errors.Is(err, kerr.UnknownTopicOrPartition) {
-		return topic.partitions, nil // producing reports other errors
+		return topic.Partitions, nil // producing reports other errors
 	}
 	all, _ := kadm.NewClient(client).ListTopics(limited)
-	near := nearest(c.Topic, all.Names())
-	if near != "" && std.typed {
-		return 0, confirm(ctx, std, fmt.Sprintf("there is no topic %s, but there is %s; create %[1]s?", c.Topic, near))
+	near := suggest.Nearest(c.Topic, all.Names())
+	if near != "" && std.Typed {
+		return 0, ask.Confirm(ctx, std, fmt.Sprintf("there is no topic %s, but there is %s; create %[1]s?", c.Topic, near))
 	}
 	tally.onFirst = func() {
 		if near != "" {
-			warnf(std, "created the new topic %s; did you mean %s?", c.Topic, near)
+			stdio.Warnf(std, "created the new topic %s; did you mean %s?", c.Topic, near)
 		} else {
-			fmt.Fprintf(std.err, "created the new topic %s\n", c.Topic)
+			fmt.Fprintf(std.Err, "created the new topic %s\n", c.Topic)
 		}
 	}
 	return 0, nil
@@ -47,7 +52,7 @@ func (c *produceCmd) checkTopic(ctx context.Context, std *streams, client *kgo.C
 // copyTarget is a topic that gets records with the times and partitions of another one, by --input
 // json. It warns where a copy differs from its original in a way that would be noticed late.
 type copyTarget struct {
-	std        *streams
+	std        *stdio.Streams
 	topic      string
 	partitions int // 0: the keys choose the partitions
 
@@ -58,7 +63,7 @@ type copyTarget struct {
 	highest   int32                        // of the partitions that were kept
 }
 
-func (c *produceCmd) newCopyTarget(ctx context.Context, std *streams, client *kgo.Client, partitions int) *copyTarget {
+func (c *produceCmd) newCopyTarget(ctx context.Context, std *stdio.Streams, client *kgo.Client, partitions int) *copyTarget {
 	t := &copyTarget{std: std, topic: c.Topic, partitions: partitions, byKey: kgo.StickyKeyPartitioner(nil).ForTopic(c.Topic)}
 	// A request that names a source could be refused, but the list of all topics only leaves it out.
 	t.sources = sync.OnceValue(func() kadm.TopicDetails {
@@ -81,9 +86,9 @@ func (c *produceCmd) newCopyTarget(ctx context.Context, std *streams, client *kg
 // retentionOf returns the retention of a topic that is about to get a record, and so may create it.
 // If the user may not see the retention, Kafka's default is the best guess.
 func retentionOf(ctx context.Context, client *kgo.Client, name string) (retention time.Duration, known bool) {
-	if topic, _ := lookAtTopic(ctx, client, name, true); topic.rights.allow(kmsg.ACLOperationDescribeConfigs) {
-		if configs, err := topicConfigs(ctx, kadm.NewClient(client), name); err == nil {
-			return configs.retention(), true
+	if topic, _ := inspect.LookAtTopic(ctx, client, name, true); topic.Rights.Allow(kmsg.ACLOperationDescribeConfigs) {
+		if configs, err := inspect.TopicConfigs(ctx, kadm.NewClient(client), name); err == nil {
+			return configs.Retention(), true
 		}
 	}
 	return 7 * human.Day, false
@@ -97,29 +102,29 @@ func (t *copyTarget) warnOfAge(record *kgo.Record) {
 	retention, known := t.retention()
 	if age := time.Since(record.Timestamp); retention > 0 && age > retention {
 		deletes := map[bool]string{true: "deletes", false: "may delete"}[known]
-		warnf(t.std, "a record is %s old, and topic %s %s records after %s; `balsa topic alter %s --config retention.ms=-1` keeps them, if it is run at once",
+		stdio.Warnf(t.std, "a record is %s old, and topic %s %s records after %s; `balsa topic alter %s --config retention.ms=-1` keeps them, if it is run at once",
 			human.Roughly(age), t.topic, deletes, human.Words(retention), safetext.Arguments(t.topic))
 		t.retention = nil
 	}
 }
 
 // place gives a record the partition that its line names, if the record is to stay there.
-func (t *copyTarget) place(record *kgo.Record, from origin) {
+func (t *copyTarget) place(record *kgo.Record, from recordtext.Origin) {
 	t.warnOfAge(record)
-	if from.partition < 0 || t.partitions < 2 || !t.keepsPartitionsOf(from.topic) {
+	if from.Partition < 0 || t.partitions < 2 || !t.keepsPartitionsOf(from.Topic) {
 		return
 	}
-	if int(from.partition) >= t.partitions {
-		warnf(t.std, "topic %s has no partition %d, so the keys choose the partitions from here on", t.topic, from.partition)
+	if int(from.Partition) >= t.partitions {
+		stdio.Warnf(t.std, "topic %s has no partition %d, so the keys choose the partitions from here on", t.topic, from.Partition)
 		t.partitions = 0
 		return
 	}
 	// A script may have changed the key, and then expects the key's own partition.
-	if t.byKey != nil && record.Key != nil && t.byKey.Partition(record, t.partitions) != int(from.partition) {
-		warnf(t.std, "a record keeps partition %d, although its key would choose another; if the keys were changed, send them with --by-key", from.partition)
+	if t.byKey != nil && record.Key != nil && t.byKey.Partition(record, t.partitions) != int(from.Partition) {
+		stdio.Warnf(t.std, "a record keeps partition %d, although its key would choose another; if the keys were changed, send them with --by-key", from.Partition)
 		t.byKey = nil
 	}
-	record.Partition, t.highest = from.partition, max(t.highest, from.partition)
+	record.Partition, t.highest = from.Partition, max(t.highest, from.Partition)
 }
 
 // keepsPartitionsOf is false for a source with another number of partitions: its keys belong
@@ -136,7 +141,7 @@ func (t *copyTarget) keepsPartitionsOf(source string) bool {
 // finish warns if the target seems to have more partitions than the source had.
 func (t *copyTarget) finish() {
 	if t.guessed && int(t.highest) < t.partitions-1 {
-		warnf(t.std, "the records kept their partitions, 0 to %d, but topic %s has %d; if their old topic had fewer, send them with --by-key",
+		stdio.Warnf(t.std, "the records kept their partitions, 0 to %d, but topic %s has %d; if their old topic had fewer, send them with --by-key",
 			t.highest, t.topic, t.partitions)
 	}
 }

@@ -10,6 +10,9 @@ import (
 
 	"github.com/twmb/franz-go/pkg/kfake"
 	"github.com/twmb/franz-go/pkg/kgo"
+
+	"balsa/cmd/balsa/internal/exit"
+	"balsa/cmd/balsa/internal/stdio"
 )
 
 // produce --input json sends the same records that consume -o json has printed, except for their
@@ -94,26 +97,11 @@ func TestWholeFiles(t *testing.T) {
 	if got := k.must("", "consume", "t", "-e", "--from", "end-3", "-f", `%S;`); got != "14;3;0;" && got != "0;3;14;" {
 		t.Errorf("sizes %s", got)
 	}
-	if _, stderr, code := k.balsa("", "produce", "t", files[0], folder); code != exitUsage || !strings.Contains(stderr, "directory") {
+	if _, stderr, code := k.balsa("", "produce", "t", files[0], folder); code != exit.Usage || !strings.Contains(stderr, "directory") {
 		t.Errorf("exit code %d: %s", code, stderr)
 	}
-	if _, stderr, code := k.balsa("12345", "produce", "t", "-i", "file", "--max-record", "4"); code != exitFailed || !strings.Contains(stderr, "the file is longer than 4 bytes") {
+	if _, stderr, code := k.balsa("12345", "produce", "t", "-i", "file", "--max-record", "4"); code != exit.Failed || !strings.Contains(stderr, "the file is longer than 4 bytes") {
 		t.Errorf("exit code %d: %s", code, stderr)
-	}
-}
-
-// Sizes and durations of configs may have units.
-func TestTopicConfigsWithUnits(t *testing.T) {
-	configs, err := parseConfigs([]string{"retention.ms=7d", "segment.bytes=64MiB", "max.message.bytes=5", "retention.bytes=-1", "cleanup.policy=1d"})
-	if err != nil {
-		t.Fatal(err)
-	}
-	for name, want := range map[string]string{
-		"retention.ms": "604800000", "segment.bytes": "67108864", "max.message.bytes": "5", "retention.bytes": "-1", "cleanup.policy": "1d",
-	} {
-		if got := *configs[name]; got != want {
-			t.Errorf("%s=%s, want %s", name, got, want)
-		}
 	}
 }
 
@@ -153,7 +141,7 @@ func TestProduceWarnsOfRecordsThatRetentionDeletes(t *testing.T) {
 	k.must("", "topic", "create", "table", "-c", "cleanup.policy=compact")
 	old := strings.Repeat(`{"key":"k","value":"x","timestamp":"8d ago"}`+"\n", 2)
 	for topic, want := range map[string]int{"week": 1, "new": 1, "ever": 0, "table": 0} {
-		if _, stderr, code := k.balsa(old, "produce", topic, "-i", "json"); code != exitOK || strings.Count(stderr, "deletes records after 7 days") != want {
+		if _, stderr, code := k.balsa(old, "produce", topic, "-i", "json"); code != exit.OK || strings.Count(stderr, "deletes records after 7 days") != want {
 			t.Errorf("%s: exit code %d: %s", topic, code, stderr)
 		}
 	}
@@ -164,8 +152,8 @@ func TestProgressOfLongWork(t *testing.T) {
 		var said strings.Builder
 		tally := newTally()
 		tally.done(&kgo.Record{Value: []byte("12345")}, nil)
-		stop := showProgress(t.Context(), &said, func() string { return tally.progress(25, 100) })
-		time.Sleep(progressInterval + time.Second)
+		stop := stdio.ShowProgress(t.Context(), &said, func() string { return tally.progress(25, 100) })
+		time.Sleep(stdio.ProgressInterval + time.Second)
 		stop()
 		if said.String() != "1 record (5 B) so far, 25% of the input\n" {
 			t.Errorf("got %q", said.String())

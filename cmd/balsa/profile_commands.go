@@ -9,6 +9,13 @@ import (
 	"os"
 	"path/filepath"
 	"strings"
+
+	"balsa/cmd/balsa/internal/connect"
+	"balsa/cmd/balsa/internal/exit"
+	"balsa/cmd/balsa/internal/profiles"
+	"balsa/cmd/balsa/internal/show"
+	"balsa/cmd/balsa/internal/stdio"
+	"balsa/cmd/balsa/internal/textfile"
 )
 
 type profileCmd struct {
@@ -31,7 +38,7 @@ no flag for the password itself, because others on the machine can read the flag
 }
 
 type profileSaveCmd struct {
-	connection
+	connect.Connection
 	Name string `arg:"" optional:"" default:"default" help:"Name of the profile (default: default)."`
 }
 
@@ -43,26 +50,26 @@ A user who is new to the profile is added to it. Commands take that user with --
 }
 
 // Run tries the connection before it saves the profile.
-func (c *profileSaveCmd) Run(ctx context.Context, std *streams) error {
-	path, err := profilePath(c.Name)
+func (c *profileSaveCmd) Run(ctx context.Context, std *stdio.Streams) error {
+	path, err := profiles.Path(c.Name)
 	if err != nil {
 		return err
 	}
-	p, err := readProfile(path)
+	p, err := profiles.Read(path)
 	if errors.Is(err, fs.ErrNotExist) {
-		p, err = &profile{path: path, name: c.Name}, nil
+		p, err = &profiles.Profile{Path: path, Name: c.Name}, nil
 	}
 	if err != nil {
 		return err
 	}
-	if c.Profile == "" && p.has(c.Brokers) {
+	if c.Profile == "" && p.Has(c.Brokers) {
 		c.Profile = path // another profile may have the address, too
 	}
-	id, err := c.identity()
+	id, err := c.Identity()
 	if err != nil {
 		return err
 	}
-	client, err := c.dial(ctx)
+	client, err := c.Dial(ctx)
 	if err != nil {
 		return err
 	}
@@ -70,25 +77,25 @@ func (c *profileSaveCmd) Run(ctx context.Context, std *streams) error {
 	if err := c.update(p, id); err != nil {
 		return err
 	}
-	if err := p.write(); err != nil {
-		return failf("", "save profile %s: %w", c.Name, err)
+	if err := p.Write(); err != nil {
+		return exit.Failf("", "save profile %s: %w", c.Name, err)
 	}
-	fmt.Fprintf(std.out, "saved profile %s: %s\n", p.name, p.summary())
+	fmt.Fprintf(std.Out, "saved profile %s: %s\n", p.Name, profileSummary(p))
 	return nil
 }
 
 // update takes over what the flags, the environment and the profile in use say.
-func (c *profileSaveCmd) update(p *profile, id *identity) error {
-	from, err := c.profile()
+func (c *profileSaveCmd) update(p *profiles.Profile, id *connect.Identity) error {
+	from, err := c.ProfileInUse()
 	if err != nil {
 		return err
 	}
-	if from != nil && from.path != p.path {
-		p.TLS, p.CA, p.CertFile, p.KeyFile = from.TLS, from.CA, from.file(from.CertFile), from.file(from.KeyFile)
+	if from != nil && from.Path != p.Path {
+		p.TLS, p.CA, p.CertFile, p.KeyFile = from.TLS, from.CA, from.File(from.CertFile), from.File(from.KeyFile)
 	}
-	p.Brokers, p.Mechanism, p.TLS = id.brokers, id.mechanism, p.TLS || c.TLS
+	p.Brokers, p.Mechanism, p.TLS = id.Brokers, id.Mechanism, p.TLS || c.TLS
 	if c.CAFile != "" {
-		text, err := readTextFile(c.CAFile)
+		text, err := textfile.Read(c.CAFile)
 		if err != nil {
 			return err
 		}
@@ -102,25 +109,25 @@ func (c *profileSaveCmd) update(p *profile, id *identity) error {
 			return err
 		}
 	}
-	if id.user != "" || id.password != "" {
-		p.setPassword(id.user, id.password)
+	if id.User != "" || id.Password != "" {
+		p.SetPassword(id.User, id.Password)
 	}
 	return nil
 }
 
-// summary describes the profile in one line, without its secrets.
-func (p *profile) summary() string {
+// profileSummary describes the profile in one line, without its secrets.
+func profileSummary(p *profiles.Profile) string {
 	text := strings.Join(p.Brokers, ",")
 	if p.TLS || p.CA != "" || p.CertFile != "" {
 		text += " with TLS"
 	}
-	if users := p.users(); len(users) > 0 {
+	if users := p.Users(); len(users) > 0 {
 		text += " as " + strings.Join(users, ", ")
 	}
 	return text
 }
 
-type profileListCmd struct{ output }
+type profileListCmd struct{ show.Format }
 
 type listedProfile struct {
 	Name    string   `json:"name"`
@@ -131,31 +138,31 @@ type listedProfile struct {
 }
 
 // Run lists the profiles, without their passwords.
-func (c *profileListCmd) Run(std *streams) error {
-	profiles, err := listProfiles()
+func (c *profileListCmd) Run(std *stdio.Streams) error {
+	profiles, err := profiles.List()
 	if err != nil {
 		return err
 	}
 	listed := []listedProfile{}
 	for _, p := range profiles {
-		listed = append(listed, listedProfile{p.name, p.Brokers, p.TLS || p.CA != "" || p.CertFile != "", p.users(), p.path})
+		listed = append(listed, listedProfile{p.Name, p.Brokers, p.TLS || p.CA != "" || p.CertFile != "", p.Users(), p.Path})
 	}
-	if c.json() {
-		return printJSON(std.out, listed)
+	if c.JSON() {
+		return show.JSON(std.Out, listed)
 	}
 	if len(listed) == 0 {
-		fmt.Fprintln(std.err, "no profiles; `balsa profile save` makes one")
+		fmt.Fprintln(std.Err, "no profiles; `balsa profile save` makes one")
 		return nil
 	}
-	g := newGrid("name", "brokers", "tls", "users")
+	g := show.NewGrid("name", "brokers", "tls", "users")
 	for _, p := range listed {
 		encrypted := "no"
 		if p.TLS {
 			encrypted = "yes"
 		}
-		g.add(p.Name, strings.Join(p.Brokers, ","), encrypted, cmp.Or(strings.Join(p.Users, ","), "-"))
+		g.Add(p.Name, strings.Join(p.Brokers, ","), encrypted, cmp.Or(strings.Join(p.Users, ","), "-"))
 	}
-	g.print(std.out)
+	g.Print(std.Out)
 	return nil
 }
 
@@ -164,17 +171,17 @@ type profileRemoveCmd struct {
 }
 
 // Run deletes the files.
-func (c *profileRemoveCmd) Run(std *streams) error {
+func (c *profileRemoveCmd) Run(std *stdio.Streams) error {
 	for _, name := range c.Names {
-		path, err := profilePath(name)
+		path, err := profiles.Path(name)
 		if err != nil {
 			return err
 		}
 		if err := os.Remove(path); err != nil {
-			return failf("`balsa profile list` shows the profiles", "remove profile %s: %w", name, err)
+			return exit.Failf("`balsa profile list` shows the profiles", "remove profile %s: %w", name, err)
 		}
-		_ = os.Remove(caFile(path)) // written only for some clients
-		fmt.Fprintf(std.out, "removed profile %s\n", name)
+		_ = os.Remove(profiles.CAFile(path)) // written only for some clients
+		fmt.Fprintf(std.Out, "removed profile %s\n", name)
 	}
 	return nil
 }

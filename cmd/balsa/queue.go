@@ -9,6 +9,9 @@ import (
 
 	"github.com/twmb/franz-go/pkg/kgo"
 
+	"balsa/cmd/balsa/internal/connect"
+	"balsa/cmd/balsa/internal/exit"
+	"balsa/cmd/balsa/internal/inspect"
 	"balsa/internal/human"
 	"balsa/internal/safetext"
 	"balsa/protocol/queue"
@@ -40,8 +43,8 @@ type queueClient struct {
 	timeout time.Duration
 }
 
-func (c *connection) queues(ctx context.Context, opts ...kgo.Opt) (*queueClient, error) {
-	kafka, err := c.dial(ctx, opts...)
+func dialQueues(ctx context.Context, c *connect.Connection, opts ...kgo.Opt) (*queueClient, error) {
+	kafka, err := c.Dial(ctx, opts...)
 	if err != nil {
 		return nil, err
 	}
@@ -58,8 +61,8 @@ func (q *queueClient) close() { q.kafka.Close() }
 
 // limitedQueues returns a client, and a context that ends with the timeout. The caller calls done
 // when finished.
-func (c *connection) limitedQueues(ctx context.Context) (q *queueClient, limited context.Context, done func(), err error) {
-	if q, err = c.queues(ctx); err != nil {
+func limitedQueues(ctx context.Context, c *connect.Connection) (q *queueClient, limited context.Context, done func(), err error) {
+	if q, err = dialQueues(ctx, c); err != nil {
 		return nil, nil, nil, err
 	}
 	limited, cancel := q.limited(ctx)
@@ -76,10 +79,10 @@ func (q *queueClient) limited(ctx context.Context) (context.Context, context.Can
 func (q *queueClient) explain(ctx context.Context, err error) error {
 	if missing, ok := errors.AsType[*queue.NotFoundError](err); ok {
 		names, _ := q.Names(ctx)
-		return notFound("queue", missing.Queue, names)
+		return inspect.NotFound("queue", missing.Queue, names)
 	}
 	if hint := queueHint(err); hint != "" {
-		return failf(hint, "%w", err)
+		return exit.Failf(hint, "%w", err)
 	}
 	return err
 }

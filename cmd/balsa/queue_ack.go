@@ -3,6 +3,7 @@ package main
 import (
 	"context"
 
+	"balsa/cmd/balsa/internal/stdio"
 	"balsa/protocol/queue"
 )
 
@@ -17,6 +18,6 @@ Example:
 }
 
 // Run acknowledges the messages.
-func (c *queueAckCmd) Run(ctx context.Context, std *streams) error {
+func (c *queueAckCmd) Run(ctx context.Context, std *stdio.Streams) error {
 	return c.acknowledge(ctx, std, acknowledgement{kind: queue.Accept, past: "acknowledged"})
 }

@@ -6,11 +6,14 @@ import (
 	"errors"
 	"fmt"
 
+	"balsa/cmd/balsa/internal/connect"
+	"balsa/cmd/balsa/internal/exit"
+	"balsa/cmd/balsa/internal/stdio"
 	"balsa/protocol/queue"
 )
 
 type queueAdoptCmd struct {
-	connection
+	connect.Connection
 	Names []string `arg:"" name:"name" help:"Queues, or topics that a queue subscribes to."`
 	Group string   `short:"g" placeholder:"NAME" help:"Group to adopt (default: the one with the queue's name)."`
 }
@@ -27,8 +30,8 @@ Examples:
 }
 
 // Run adopts one group after another, and stops at the first error.
-func (c *queueAdoptCmd) Run(ctx context.Context, std *streams) error {
-	q, err := c.queues(ctx)
+func (c *queueAdoptCmd) Run(ctx context.Context, std *stdio.Streams) error {
+	q, err := dialQueues(ctx, &c.Connection)
 	if err != nil {
 		return err
 	}
@@ -41,13 +44,13 @@ func (c *queueAdoptCmd) Run(ctx context.Context, std *streams) error {
 	return nil
 }
 
-func (c *queueAdoptCmd) adopt(ctx context.Context, std *streams, q *queueClient, topic string) error {
+func (c *queueAdoptCmd) adopt(ctx context.Context, std *stdio.Streams, q *queueClient, topic string) error {
 	ctx, cancel := q.limited(ctx)
 	defer cancel()
 	group := cmp.Or(c.Group, topic)
 	deadLetters, err := q.Adopt(ctx, group, topic)
 	if errors.Is(err, queue.ErrNoOwners) {
-		return failf("only brokers with --secure or --authorize need owners; `balsa doctor` shows their releases", "%w", err)
+		return exit.Failf("only brokers with --secure or --authorize need owners; `balsa doctor` shows their releases", "%w", err)
 	}
 	if err != nil {
 		return q.explain(ctx, err)
@@ -55,7 +58,7 @@ func (c *queueAdoptCmd) adopt(ctx context.Context, std *streams, q *queueClient,
 	if deadLetters != "" {
 		deadLetters = ", with its dead letters in " + deadLetters
 	}
-	if _, err := fmt.Fprintf(std.out, "adopted group %s of %s%s\n", group, topic, deadLetters); err != nil {
+	if _, err := fmt.Fprintf(std.Out, "adopted group %s of %s%s\n", group, topic, deadLetters); err != nil {
 		return fmt.Errorf("write output: %w", err)
 	}
 	return nil

@@ -11,27 +11,32 @@ import (
 	"github.com/alecthomas/kong"
 	"github.com/twmb/franz-go/pkg/kerr"
 
+	"balsa/cmd/balsa/internal/connect"
+	"balsa/cmd/balsa/internal/exit"
+	"balsa/cmd/balsa/internal/flagvalue"
+	"balsa/cmd/balsa/internal/show"
+	"balsa/cmd/balsa/internal/stdio"
 	"balsa/internal/denial"
 	"balsa/internal/human"
 	"balsa/protocol/queue"
 )
 
 type queueCreateCmd struct {
-	connection
-	output
-	Name          string       `arg:"" help:"Name of the queue, which is that of its topic and its first group."`
-	Partitions    int32        `short:"p" default:"-1" help:"Number of partitions (default: the broker's num.partitions)."`
-	Replicas      int16        `short:"r" default:"-1" help:"Replicas of each partition (default: the broker's choice)."`
-	Group         []string     `short:"g" placeholder:"NAME" help:"Group that gets every message; several make a fan-out queue (default: one with the queue's name)."`
-	Visibility    period       `placeholder:"DURATION" help:"How long a received message is hidden from others (default: the broker's, 30s)."`
-	MaxDeliveries int          `placeholder:"N" help:"How often a message is delivered before it is given up (default: the broker's, 5)."`
-	DeadLetters   optionalName `xor:"dead" help:"Keep messages that are given up in NAME.dead (the default) or, with --dead-letters=TOPIC, in another topic."`
-	NoDeadLetters bool         `xor:"dead" help:"Delete messages that are given up."`
-	Ordered       bool         `help:"Deliver messages with the same key in order, one at a time."`
-	MaxInFlight   int          `placeholder:"N" help:"How many messages of a partition can be in flight (default: the broker's)."`
-	TTL           lifetime     `name:"ttl" placeholder:"DURATION" help:"How long a message waits at most, such as 12h or 7d (default: without limit)."`
-	Deduplicate   string       `placeholder:"id|content" help:"Store a message only once if its id (see queue send --deduplication-id), or also its content, is repeated within the window."`
-	Window        period       `placeholder:"DURATION" help:"How long repeated messages are recognised (default: the broker's, 5m)."`
+	connect.Connection
+	show.Format
+	Name          string             `arg:"" help:"Name of the queue, which is that of its topic and its first group."`
+	Partitions    int32              `short:"p" default:"-1" help:"Number of partitions (default: the broker's num.partitions)."`
+	Replicas      int16              `short:"r" default:"-1" help:"Replicas of each partition (default: the broker's choice)."`
+	Group         []string           `short:"g" placeholder:"NAME" help:"Group that gets every message; several make a fan-out queue (default: one with the queue's name)."`
+	Visibility    flagvalue.Period   `placeholder:"DURATION" help:"How long a received message is hidden from others (default: the broker's, 30s)."`
+	MaxDeliveries int                `placeholder:"N" help:"How often a message is delivered before it is given up (default: the broker's, 5)."`
+	DeadLetters   optionalName       `xor:"dead" help:"Keep messages that are given up in NAME.dead (the default) or, with --dead-letters=TOPIC, in another topic."`
+	NoDeadLetters bool               `xor:"dead" help:"Delete messages that are given up."`
+	Ordered       bool               `help:"Deliver messages with the same key in order, one at a time."`
+	MaxInFlight   int                `placeholder:"N" help:"How many messages of a partition can be in flight (default: the broker's)."`
+	TTL           flagvalue.Lifetime `name:"ttl" placeholder:"DURATION" help:"How long a message waits at most, such as 12h or 7d (default: without limit)."`
+	Deduplicate   string             `placeholder:"id|content" help:"Store a message only once if its id (see queue send --deduplication-id), or also its content, is repeated within the window."`
+	Window        flagvalue.Period   `placeholder:"DURATION" help:"How long repeated messages are recognised (default: the broker's, 5m)."`
 	messageFilter
 	IfNotExists bool `help:"Succeed if the queue exists already. Missing groups are created, and the groups' configs are set."`
 }
@@ -63,11 +68,11 @@ func (o *optionalName) Decode(ctx *kong.DecodeContext) error {
 func (o *optionalName) IsBool() bool { return true }
 
 // Run creates all of the queue, or nothing.
-func (c *queueCreateCmd) Run(ctx context.Context, std *streams) error {
+func (c *queueCreateCmd) Run(ctx context.Context, std *stdio.Streams) error {
 	if err := c.check(); err != nil {
 		return err
 	}
-	q, ctx, done, err := c.limitedQueues(ctx)
+	q, ctx, done, err := limitedQueues(ctx, &c.Connection)
 	if err != nil {
 		return err
 	}
@@ -81,8 +86,8 @@ func (c *queueCreateCmd) Run(ctx context.Context, std *streams) error {
 	if err != nil {
 		return c.explain(ctx, q, err)
 	}
-	if c.json() {
-		return printJSON(std.out, created)
+	if c.JSON() {
+		return show.JSON(std.Out, created)
 	}
 	c.print(std, created)
 	return nil
@@ -104,12 +109,12 @@ func (c *queueCreateCmd) existing(ctx context.Context, q *queueClient) (found qu
 }
 
 // printExisting says nothing about dead letters, because the user may not be able to see them.
-func (c *queueCreateCmd) printExisting(std *streams, found queue.Created) error {
-	if c.json() {
-		return printJSON(std.out, found)
+func (c *queueCreateCmd) printExisting(std *stdio.Streams, found queue.Created) error {
+	if c.JSON() {
+		return show.JSON(std.Out, found)
 	}
-	fmt.Fprintf(std.out, "queue %s already exists: %s, %s each\n", found.Name,
-		plural(int64(found.Partitions), "partition"), plural(int64(found.Replicas), "replica"))
+	fmt.Fprintf(std.Out, "queue %s already exists: %s, %s each\n", found.Name,
+		show.Plural(int64(found.Partitions), "partition"), show.Plural(int64(found.Replicas), "replica"))
 	return nil
 }
 
@@ -119,25 +124,25 @@ func (c *queueCreateCmd) check() error {
 	}
 	switch {
 	case c.Partitions == 0 || c.Partitions < -1 || c.Replicas == 0 || c.Replicas < -1:
-		return usagef("", "--partitions and --replicas must be at least 1")
+		return exit.Usagef("", "--partitions and --replicas must be at least 1")
 	case c.MaxDeliveries < 0 || c.MaxInFlight < 0:
-		return usagef("", "--max-deliveries and --max-in-flight must be at least 1")
+		return exit.Usagef("", "--max-deliveries and --max-in-flight must be at least 1")
 	case c.Deduplicate != "" && c.Deduplicate != queue.DeduplicateID && c.Deduplicate != queue.DeduplicateContent:
-		return usagef("", "--deduplicate %s: want id or content", c.Deduplicate)
+		return exit.Usagef("", "--deduplicate %s: want id or content", c.Deduplicate)
 	case c.Window > 0 && c.Deduplicate == "":
-		return usagef("", "--window is for --deduplicate")
+		return exit.Usagef("", "--window is for --deduplicate")
 	case c.DeadLetters.name == c.Name:
-		return usagef("", "a queue cannot hold its own dead letters")
+		return exit.Usagef("", "a queue cannot hold its own dead letters")
 	}
 	return nil
 }
 
 func (c *queueCreateCmd) spec() queue.Spec {
 	spec := queue.Spec{
-		Name: c.Name, Partitions: c.Partitions, Replicas: c.Replicas, Groups: c.Group, Visibility: c.Visibility.duration(),
-		MaxDeliveries: c.MaxDeliveries, MaxInFlight: c.MaxInFlight, Ordered: c.Ordered, TTL: c.TTL.duration(),
+		Name: c.Name, Partitions: c.Partitions, Replicas: c.Replicas, Groups: c.Group, Visibility: c.Visibility.Duration(),
+		MaxDeliveries: c.MaxDeliveries, MaxInFlight: c.MaxInFlight, Ordered: c.Ordered, TTL: c.TTL.Duration(),
 		DeadLetters: c.DeadLetters.name, NoDeadLetters: c.NoDeadLetters, IfNotExists: c.IfNotExists,
-		Deduplicate: c.Deduplicate, Window: c.Window.duration(), Filter: c.policy(),
+		Deduplicate: c.Deduplicate, Window: c.Window.Duration(), Filter: c.policy(),
 	}
 	if c.DeadLetters.set && spec.DeadLetters == "" {
 		spec.DeadLetters = c.Name + queue.DeadLetterSuffix
@@ -148,19 +153,19 @@ func (c *queueCreateCmd) spec() queue.Spec {
 // explain names the flag that an error is about.
 func (c *queueCreateCmd) explain(ctx context.Context, q *queueClient, err error) error {
 	if ambiguous, ok := errors.AsType[*queue.AmbiguousError](err); ok {
-		return usagef("choose with --dead-letters=TOPIC", "%w", ambiguous)
+		return exit.Usagef("choose with --dead-letters=TOPIC", "%w", ambiguous)
 	}
 	if errors.Is(err, kerr.InvalidConfig) && strings.Contains(err.Error(), "cleanup.policy") {
-		return failf("Apache Kafka has no queues that delete acknowledged messages; create a topic there, and read it with `balsa queue receive`", "%w", err)
+		return exit.Failf("Apache Kafka has no queues that delete acknowledged messages; create a topic there, and read it with `balsa queue receive`", "%w", err)
 	}
 	if refused, ok := errors.AsType[*queue.ConfigError](err); ok && c.flagOf(refused.Config) != "" {
-		return usagef("choose another value for "+c.flagOf(refused.Config), "%w", err)
+		return exit.Usagef("choose another value for "+c.flagOf(refused.Config), "%w", err)
 	}
 	if partial, ok := errors.AsType[*queue.PartialError](err); ok {
-		return failf("run this again with --if-not-exists, which goes on where it stopped", "%w", partial.Err)
+		return exit.Failf("run this again with --if-not-exists, which goes on where it stopped", "%w", partial.Err)
 	}
 	if errors.Is(err, kerr.TopicAlreadyExists) {
-		return failf("`--if-not-exists` makes this a success, and sets up its groups", "%w", err)
+		return exit.Failf("`--if-not-exists` makes this a success, and sets up its groups", "%w", err)
 	}
 	return q.explain(ctx, err)
 }
@@ -173,24 +178,24 @@ func (c *queueCreateCmd) flagOf(config string) string {
 	}[config]
 }
 
-func (c *queueCreateCmd) print(std *streams, created queue.Created) {
+func (c *queueCreateCmd) print(std *stdio.Streams, created queue.Created) {
 	what := "created queue " + created.Name
 	if created.Existed {
 		what = "queue " + created.Name + " already exists"
 	}
 	line := fmt.Sprintf("%s: %s, %s each", what,
-		plural(int64(created.Partitions), "partition"), plural(int64(created.Replicas), "replica"))
+		show.Plural(int64(created.Partitions), "partition"), show.Plural(int64(created.Replicas), "replica"))
 	if len(created.Groups) > 1 || created.Groups[0] != created.Name {
 		line += ", for " + strings.Join(created.Groups, ", ")
 	}
 	if created.DeadLetters != "" {
 		line += ", dead letters in " + created.DeadLetters
 	}
-	fmt.Fprintln(std.out, line)
-	if ttl := c.TTL.duration(); ttl > 0 && !created.Existed {
-		fmt.Fprintf(std.err, "a message waits for %s at most\n", human.Words(ttl))
+	fmt.Fprintln(std.Out, line)
+	if ttl := c.TTL.Duration(); ttl > 0 && !created.Existed {
+		fmt.Fprintf(std.Err, "a message waits for %s at most\n", human.Words(ttl))
 	}
 	if created.DeadLetters == "" {
-		fmt.Fprintln(std.err, "without dead letters a message is gone after its last delivery")
+		fmt.Fprintln(std.Err, "without dead letters a message is gone after its last delivery")
 	}
 }

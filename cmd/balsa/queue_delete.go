@@ -6,12 +6,17 @@ import (
 	"errors"
 	"fmt"
 
+	"balsa/cmd/balsa/internal/ask"
+	"balsa/cmd/balsa/internal/connect"
+	"balsa/cmd/balsa/internal/inspect"
+	"balsa/cmd/balsa/internal/show"
+	"balsa/cmd/balsa/internal/stdio"
 	"balsa/protocol/queue"
 )
 
 type queueDeleteCmd struct {
-	connection
-	confirmation
+	connect.Connection
+	ask.Confirmation
 	Name        string `arg:"" help:"Queue to delete, with its messages."`
 	DeadLetters bool   `help:"Also delete its dead letters. Without this flag their topic is deleted only if it is empty."`
 	IfExists    bool   `help:"Succeed if the queue is not there."`
@@ -28,29 +33,29 @@ With ACLs, the dead-letter topic stays if the user who named it may not both rea
 }
 
 // Run prints the deleted queues, also if the command fails half-way.
-func (c *queueDeleteCmd) Run(ctx context.Context, std *streams) error {
-	q, err := c.queues(ctx)
+func (c *queueDeleteCmd) Run(ctx context.Context, std *stdio.Streams) error {
+	q, err := dialQueues(ctx, &c.Connection)
 	if err != nil {
 		return err
 	}
 	defer q.close()
-	if err := c.confirmLoss(ctx, std, c.loss(ctx, q)); err != nil {
+	if err := c.ConfirmLoss(ctx, std, c.loss(ctx, q)); err != nil {
 		return err
 	}
 	ctx, cancel := q.limited(ctx)
 	defer cancel()
 	deleted, err := q.Delete(ctx, c.Name, c.DeadLetters)
 	for _, name := range deleted.Queues {
-		fmt.Fprintf(std.out, "deleted queue %s\n", name)
+		fmt.Fprintf(std.Out, "deleted queue %s\n", name)
 	}
 	for _, topic := range deleted.Kept {
-		fmt.Fprintf(std.err, "its dead letters stay in %s\n", topic)
+		fmt.Fprintf(std.Err, "its dead letters stay in %s\n", topic)
 	}
 	if missing, ok := errors.AsType[*queue.NotFoundError](err); ok && c.IfExists && missing.Queue == c.Name {
-		fmt.Fprintf(std.out, "queue %s does not exist\n", c.Name)
+		fmt.Fprintf(std.Out, "queue %s does not exist\n", c.Name)
 		return nil
 	}
-	return forDeletion(q.explain(ctx, err))
+	return inspect.ForDeletion(q.explain(ctx, err))
 }
 
 // loss names the messages and dead letters that would be deleted.
@@ -67,7 +72,7 @@ func (c *queueDeleteCmd) loss(ctx context.Context, q *queueClient) string {
 	case c.DeadLetters && (messages < 0 || letters < 0):
 		return someLoss + " and all its dead letters"
 	case letters > 0: // a dead-letter topic of another team stays
-		return someLoss + " and up to " + plural(letters, "dead letter")
+		return someLoss + " and up to " + show.Plural(letters, "dead letter")
 	}
 	return loss
 }

@@ -17,6 +17,10 @@ import (
 	"syscall"
 	"time"
 
+	"balsa/cmd/balsa/internal/exit"
+	"balsa/cmd/balsa/internal/recordtext"
+	"balsa/cmd/balsa/internal/show"
+	"balsa/cmd/balsa/internal/stdio"
 	"balsa/internal/human"
 	"balsa/protocol/queue"
 )
@@ -42,7 +46,7 @@ const (
 // worker runs a command for each message.
 type worker struct {
 	*queueReceiveCmd
-	std    *streams
+	std    *stdio.Streams
 	member *queue.Member
 	ended  chan outcome
 	free   int // of --parallel
@@ -69,7 +73,7 @@ type outcome struct {
 
 // work runs the command for each message. It ends when it is interrupted, after --max messages, or
 // when no message has come for --wait. After the first interrupt it waits for running commands.
-func (c *queueReceiveCmd) work(ctx context.Context, std *streams, member *queue.Member) error {
+func (c *queueReceiveCmd) work(ctx context.Context, std *stdio.Streams, member *queue.Member) error {
 	w := &worker{queueReceiveCmd: c, std: std, member: member, ended: make(chan outcome, c.Parallel), free: c.Parallel, left: -1}
 	if c.Max != nil {
 		w.left = *c.Max
@@ -82,19 +86,19 @@ func (c *queueReceiveCmd) work(ctx context.Context, std *streams, member *queue.
 	w.drain(0)
 	member.Close(0)
 	if !c.Quiet {
-		fmt.Fprintf(std.err, "handled %s, %d failed\n", plural(int64(w.done+w.failed), "message"), w.failed)
+		fmt.Fprintf(std.Err, "handled %s, %d failed\n", show.Plural(int64(w.done+w.failed), "message"), w.failed)
 	}
 	switch {
 	case w.unrunnable != nil:
-		return failf("see the message of the shell above", "the command cannot be found or run (%w), so its messages were given back", w.unrunnable)
+		return exit.Failf("see the message of the shell above", "the command cannot be found or run (%w), so its messages were given back", w.unrunnable)
 	case w.notRun >= maxNotRun:
-		return failf("see the messages of the shell above", "the command ended with 126 or 127 for %d messages in a row, so it probably cannot be found or run", w.notRun)
+		return exit.Failf("see the messages of the shell above", "the command ended with 126 or 127 for %d messages in a row, so it probably cannot be found or run", w.notRun)
 	case err != nil && !errors.Is(err, context.Canceled):
 		return err
 	case w.failed > 0:
-		return errPrinted
+		return exit.ErrPrinted
 	case w.done+w.failed == 0 && err == nil:
-		return &commandError{err: fmt.Errorf("no message came within %s", human.Roughly(c.Wait.duration())), code: exitNothing}
+		return &exit.Error{Err: fmt.Errorf("no message came within %s", human.Roughly(c.Wait.Duration())), Code: exit.Nothing}
 	}
 	return nil
 }
@@ -104,10 +108,10 @@ func (c *queueReceiveCmd) work(ctx context.Context, std *streams, member *queue.
 // process at once. Then the messages would stay hidden until their visibility timeout ends, and the
 // commands would go on.
 func (w *worker) interrupted(end context.CancelFunc) {
-	again, stop := signal.NotifyContext(w.commands, interrupts()...)
+	again, stop := signal.NotifyContext(w.commands, stdio.Interrupts()...)
 	defer stop()
 	if n := w.running.Load(); n > 0 {
-		w.say("waiting for %s; another interrupt ends what runs", plural(int64(n), "command"))
+		w.say("waiting for %s; another interrupt ends what runs", show.Plural(int64(n), "command"))
 	}
 	<-again.Done()
 	end()
@@ -133,7 +137,7 @@ func (w *worker) run(ctx context.Context) error {
 		switch {
 		case w.free < w.Parallel:
 			idleSince = time.Now()
-		case w.Wait != nil && time.Since(idleSince) >= w.Wait.duration():
+		case w.Wait != nil && time.Since(idleSince) >= w.Wait.Duration():
 			return nil
 		}
 	}
@@ -147,7 +151,7 @@ func (w *worker) next(ctx context.Context, idleSince time.Time) ([]queue.Message
 		limit = min(limit, w.left)
 	}
 	if w.Wait != nil {
-		wait = min(wait, max(0, w.Wait.duration()-time.Since(idleSince)))
+		wait = min(wait, max(0, w.Wait.Duration()-time.Since(idleSince)))
 	}
 	if w.free < w.Parallel {
 		wait = workingWait
@@ -157,7 +161,7 @@ func (w *worker) next(ctx context.Context, idleSince time.Time) ([]queue.Message
 		if err == nil || ctx.Err() != nil || !queue.Temporary(err) {
 			return messages, err
 		}
-		w.say("%s; trying again", oneLine(err)) // a worker outlives an outage of its brokers
+		w.say("%s; trying again", exit.OneLine(err)) // a worker outlives an outage of its brokers
 	}
 }
 
@@ -212,7 +216,7 @@ func (w *worker) finish(o outcome) {
 
 func (w *worker) say(format string, args ...any) {
 	if !w.Quiet {
-		fmt.Fprintf(w.std.err, format+"\n", args...)
+		fmt.Fprintf(w.std.Err, format+"\n", args...)
 	}
 }
 
@@ -227,7 +231,7 @@ func (w *worker) handle(ctx context.Context, message queue.Message) outcome {
 		return os.ErrProcessDone // then Run returns the exit status, not the context's error
 	}
 	command.Env = append(os.Environ(), environment(message)...)
-	command.Stdin, command.Stdout, command.Stderr = bytes.NewReader(message.Value), unwrapped(w.std.out), verbatim(w.std.err)
+	command.Stdin, command.Stdout, command.Stderr = bytes.NewReader(message.Value), stdio.Unwrapped(w.std.Out), stdio.Verbatim(w.std.Err)
 	// Limits the wait for background processes of the command, which may keep its pipes open, and
 	// the time between SIGTERM and SIGKILL.
 	command.WaitDelay = time.Second
@@ -282,7 +286,7 @@ func endedNotRun(err error) bool {
 // retryDelay returns the delay of a message whose command failed at this delivery.
 func (w *worker) retryDelay(deliveries int) time.Duration {
 	if w.NackDelay != nil {
-		return w.NackDelay.duration()
+		return w.NackDelay.Duration()
 	}
 	delay := firstRetry
 	for ; deliveries > 1 && delay < maxRetry; deliveries-- {
@@ -293,7 +297,7 @@ func (w *worker) retryDelay(deliveries int) time.Duration {
 
 // extend renews the lock of a message until the context ends.
 func (w *worker) extend(ctx context.Context, message queue.Message) (lost error) {
-	lock := w.Visibility.duration()
+	lock := w.Visibility.Duration()
 	if lock == 0 {
 		lock = time.Until(message.LockedUntil)
 	}
@@ -307,7 +311,7 @@ func (w *worker) extend(ctx context.Context, message queue.Message) (lost error)
 		}
 		// A failure is reported only when the command has ended, because a later renewal may
 		// succeed.
-		if err := w.acknowledgeOne(context.WithoutCancel(ctx), message, queue.Renew, w.Visibility.duration()); err != nil {
+		if err := w.acknowledgeOne(context.WithoutCancel(ctx), message, queue.Renew, w.Visibility.Duration()); err != nil {
 			lost = err
 		}
 	}
@@ -327,7 +331,7 @@ func environment(message queue.Message) []string {
 		"MESSAGE_RECEIPT=" + message.Receipt.String(),
 		"MESSAGE_DELIVERIES=" + strconv.Itoa(message.Deliveries),
 		"MESSAGE_KEY=" + variable(message.Key),
-		"MESSAGE_HEADERS=" + variable([]byte(headerList(message.Headers))),
+		"MESSAGE_HEADERS=" + variable([]byte(recordtext.HeaderList(message.Headers))),
 		"MESSAGE_TIME=" + strconv.FormatInt(message.Timestamp.UnixMilli(), 10),
 		"MESSAGE_TOPIC=" + message.Receipt.Topic,
 		"MESSAGE_PARTITION=" + strconv.Itoa(int(message.Partition)),

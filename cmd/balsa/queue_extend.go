@@ -3,12 +3,14 @@ package main
 import (
 	"context"
 
+	"balsa/cmd/balsa/internal/flagvalue"
+	"balsa/cmd/balsa/internal/stdio"
 	"balsa/protocol/queue"
 )
 
 type queueExtendCmd struct {
 	receiptsCmd
-	Visibility period `placeholder:"DURATION" help:"How long from now on (default: as the queue was created)."`
+	Visibility flagvalue.Period `placeholder:"DURATION" help:"How long from now on (default: as the queue was created)."`
 }
 
 // Help is shown below the flags.
@@ -20,6 +22,6 @@ Example:
 }
 
 // Run extends the visibility timeout of the messages.
-func (c *queueExtendCmd) Run(ctx context.Context, std *streams) error {
-	return c.acknowledge(ctx, std, acknowledgement{kind: queue.Renew, span: c.Visibility.duration(), past: "extended"})
+func (c *queueExtendCmd) Run(ctx context.Context, std *stdio.Streams) error {
+	return c.acknowledge(ctx, std, acknowledgement{kind: queue.Renew, span: c.Visibility.Duration(), past: "extended"})
 }

@@ -3,6 +3,7 @@ package main
 import (
 	"encoding/json"
 
+	"balsa/cmd/balsa/internal/exit"
 	"balsa/server/filter"
 )
 
@@ -15,11 +16,11 @@ type messageFilter struct {
 
 func (f *messageFilter) check() error {
 	if f.On != "" && f.Pattern == "" {
-		return usagef("", "--on is for --pattern")
+		return exit.Usagef("", "--on is for --pattern")
 	}
 	if policy := f.policy(); policy != "" {
 		if _, err := filter.Parse(policy); err != nil {
-			return usagef("`balsa queue create --help` has an example", "--filter: %w", err)
+			return exit.Usagef("`balsa queue create --help` has an example", "--filter: %w", err)
 		}
 	}
 	return nil

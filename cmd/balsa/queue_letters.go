@@ -6,11 +6,16 @@ import (
 	"io"
 	"regexp"
 
+	"balsa/cmd/balsa/internal/connect"
+	"balsa/cmd/balsa/internal/exit"
+	"balsa/cmd/balsa/internal/recordtext"
+	"balsa/cmd/balsa/internal/show"
+	"balsa/cmd/balsa/internal/stdio"
 	"balsa/protocol/queue"
 )
 
 type queueDeadLettersCmd struct {
-	connection
+	connect.Connection
 	letterFilter
 	Name   string `arg:"" help:"Queue whose dead letters to list."`
 	Max    int    `short:"n" default:"100" placeholder:"N" help:"Show the oldest N (default ${default})."`
@@ -38,22 +43,22 @@ func (f *letterFilter) filter() (queue.LetterFilter, error) {
 	}
 	key, err := regexp.Compile(f.MatchKey)
 	if err != nil {
-		return filter, usagef("write a regular expression, such as ^user-", "--match-key: %w", err)
+		return filter, exit.Usagef("write a regular expression, such as ^user-", "--match-key: %w", err)
 	}
 	filter.Key = key
 	return filter, nil
 }
 
 // Run prints the dead letters, the oldest first.
-func (c *queueDeadLettersCmd) Run(ctx context.Context, std *streams) error {
+func (c *queueDeadLettersCmd) Run(ctx context.Context, std *stdio.Streams) error {
 	if c.Max < 1 || c.Max > maxReceive {
-		return usagef("", "--max must be 1 to %d", maxReceive)
+		return exit.Usagef("", "--max must be 1 to %d", maxReceive)
 	}
 	filter, err := c.filter()
 	if err != nil {
 		return err
 	}
-	q, ctx, done, err := c.limitedQueues(ctx)
+	q, ctx, done, err := limitedQueues(ctx, &c.Connection)
 	if err != nil {
 		return err
 	}
@@ -65,38 +70,38 @@ func (c *queueDeadLettersCmd) Run(ctx context.Context, std *streams) error {
 	letters = letters[:min(len(letters), c.Max)]
 	if c.Output == "json" {
 		for _, letter := range letters {
-			if err := printLine(std.out, newJSONLetter(letter)); err != nil {
+			if err := recordtext.PrintLine(std.Out, newJSONLetter(letter)); err != nil {
 				return fmt.Errorf("write output: %w", err)
 			}
 		}
 		return nil
 	}
 	if len(letters) == 0 {
-		fmt.Fprintln(std.err, "no dead letters")
+		fmt.Fprintln(std.Err, "no dead letters")
 		return nil
 	}
-	if err := printLetters(std.out, letters); err != nil {
+	if err := printLetters(std.Out, letters); err != nil {
 		return fmt.Errorf("write output: %w", err)
 	}
 	return nil
 }
 
 // letters returns the dead letters of a queue that match, and tells if there may be more.
-func (q *queueClient) letters(ctx context.Context, std *streams, name string, filter queue.LetterFilter) ([]queue.DeadLetter, error) {
+func (q *queueClient) letters(ctx context.Context, std *stdio.Streams, name string, filter queue.LetterFilter) ([]queue.DeadLetter, error) {
 	found, err := q.DeadLetters(ctx, name, filter)
 	for _, topic := range found.Partial {
-		fmt.Fprintf(std.err, "looked at the oldest %d of %s\n", queue.MaxLetters, topic)
+		fmt.Fprintf(std.Err, "looked at the oldest %d of %s\n", queue.MaxLetters, topic)
 	}
 	return found.Letters, q.explain(ctx, err)
 }
 
 func printLetters(w io.Writer, letters []queue.DeadLetter) error {
-	g := newGrid("died", "from", "group", "deliveries", "reason", "key", "value")
+	g := show.NewGrid("died", "from", "group", "deliveries", "reason", "key", "value")
 	for _, l := range letters {
-		from := fmt.Sprintf("%s/%s@%s", l.Topic, count(l.Partition), count(l.Offset))
-		g.add(clock(l.At), from, l.Group, count(l.Deliveries), l.Reason, short(l.Record.Key), short(l.Record.Value))
+		from := fmt.Sprintf("%s/%s@%s", l.Topic, show.Count(l.Partition), show.Count(l.Offset))
+		g.Add(clock(l.At), from, l.Group, show.Count(l.Deliveries), l.Reason, short(l.Record.Key), short(l.Record.Value))
 	}
-	return g.write(w)
+	return g.Write(w)
 }
 
 // jsonLetter is one line of --output json: the record, and where it came from.
@@ -106,7 +111,7 @@ type jsonLetter struct {
 	Deliveries int64     `json:"deliveries"`
 	Reason     string    `json:"reason"`
 	Died       int64     `json:"died"` // milliseconds since the epoch
-	jsonRecord
+	recordtext.JSON
 }
 
 type jsonPlace struct {
@@ -118,6 +123,6 @@ type jsonPlace struct {
 func newJSONLetter(l queue.DeadLetter) jsonLetter {
 	return jsonLetter{
 		From: jsonPlace{l.Topic, l.Partition, l.Offset}, Group: l.Group, Deliveries: l.Deliveries, Reason: l.Reason,
-		Died: l.At.UnixMilli(), jsonRecord: newJSONRecord(l.Record),
+		Died: l.At.UnixMilli(), JSON: recordtext.NewJSON(l.Record),
 	}
 }

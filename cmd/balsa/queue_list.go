@@ -5,16 +5,20 @@ import (
 	"context"
 	"fmt"
 	"strings"
+
+	"balsa/cmd/balsa/internal/connect"
+	"balsa/cmd/balsa/internal/show"
+	"balsa/cmd/balsa/internal/stdio"
 )
 
 type queueListCmd struct {
-	connection
-	output
+	connect.Connection
+	show.Format
 }
 
 // Run lists the topics that are queues, sorted by name.
-func (c *queueListCmd) Run(ctx context.Context, std *streams) error {
-	q, ctx, done, err := c.limitedQueues(ctx)
+func (c *queueListCmd) Run(ctx context.Context, std *stdio.Streams) error {
+	q, ctx, done, err := limitedQueues(ctx, &c.Connection)
 	if err != nil {
 		return err
 	}
@@ -23,18 +27,18 @@ func (c *queueListCmd) Run(ctx context.Context, std *streams) error {
 	if err != nil {
 		return err
 	}
-	if c.json() {
-		return printJSON(std.out, queues)
+	if c.JSON() {
+		return show.JSON(std.Out, queues)
 	}
 	if len(queues) == 0 {
-		fmt.Fprintln(std.err, "no queues; create one with `balsa queue create NAME`")
+		fmt.Fprintln(std.Err, "no queues; create one with `balsa queue create NAME`")
 		return nil
 	}
-	g := newGrid("name", "partitions", "replicas", "groups", "dead letters", "subscribes to")
+	g := show.NewGrid("name", "partitions", "replicas", "groups", "dead letters", "subscribes to")
 	for _, queue := range queues {
-		g.add(queue.Name, queue.Partitions, queue.Replicas, names(queue.Groups), names(queue.DeadLetters), names(queue.Subscriptions))
+		g.Add(queue.Name, queue.Partitions, queue.Replicas, names(queue.Groups), names(queue.DeadLetters), names(queue.Subscriptions))
 	}
-	g.print(std.out)
+	g.Print(std.Out)
 	return nil
 }
 

@@ -7,10 +7,16 @@ import (
 	"time"
 
 	"github.com/twmb/franz-go/pkg/kgo"
+
+	"balsa/cmd/balsa/internal/connect"
+	"balsa/cmd/balsa/internal/exit"
+	"balsa/cmd/balsa/internal/recordtext"
+	"balsa/cmd/balsa/internal/show"
+	"balsa/cmd/balsa/internal/stdio"
 )
 
 type queuePeekCmd struct {
-	connection
+	connect.Connection
 	Name   string `arg:"" help:"Queue to look into."`
 	Group  string `short:"g" placeholder:"NAME" help:"Group whose messages to show (default: the one with the queue's name)."`
 	Max    int    `short:"n" default:"10" placeholder:"N" help:"Show the oldest N messages (default ${default})."`
@@ -23,11 +29,11 @@ func (c *queuePeekCmd) Help() string {
 }
 
 // Run prints the messages.
-func (c *queuePeekCmd) Run(ctx context.Context, std *streams) error {
+func (c *queuePeekCmd) Run(ctx context.Context, std *stdio.Streams) error {
 	if c.Max < 1 || c.Max > maxReceive {
-		return usagef("", "--max must be 1 to %d", maxReceive)
+		return exit.Usagef("", "--max must be 1 to %d", maxReceive)
 	}
-	q, ctx, done, err := c.limitedQueues(ctx)
+	q, ctx, done, err := limitedQueues(ctx, &c.Connection)
 	if err != nil {
 		return err
 	}
@@ -38,14 +44,14 @@ func (c *queuePeekCmd) Run(ctx context.Context, std *streams) error {
 	}
 	if c.Output == "json" {
 		for _, record := range records {
-			if err := printLine(std.out, newJSONRecord(record)); err != nil {
+			if err := recordtext.PrintLine(std.Out, recordtext.NewJSON(record)); err != nil {
 				return fmt.Errorf("write output: %w", err)
 			}
 		}
 		return nil
 	}
 	if len(records) == 0 {
-		fmt.Fprintln(std.err, "no messages")
+		fmt.Fprintln(std.Err, "no messages")
 		return nil
 	}
 	partition := "partition"
@@ -53,15 +59,15 @@ func (c *queuePeekCmd) Run(ctx context.Context, std *streams) error {
 	if subscribes {
 		partition = "topic/partition"
 	}
-	g := newGrid(partition, "offset", "sent", "key", "value")
+	g := show.NewGrid(partition, "offset", "sent", "key", "value")
 	for _, record := range records {
 		var from any = int64(record.Partition)
 		if subscribes {
 			from = fmt.Sprintf("%s/%d", record.Topic, record.Partition)
 		}
-		g.add(from, record.Offset, clock(record.Timestamp), short(record.Key), short(record.Value))
+		g.Add(from, record.Offset, clock(record.Timestamp), short(record.Key), short(record.Value))
 	}
-	if err := g.write(std.out); err != nil {
+	if err := g.Write(std.Out); err != nil {
 		return fmt.Errorf("write output: %w", err)
 	}
 	return nil

@@ -7,6 +7,8 @@ import (
 	"github.com/twmb/franz-go/pkg/kadm"
 	"github.com/twmb/franz-go/pkg/kgo"
 	"github.com/twmb/franz-go/pkg/kmsg"
+
+	"balsa/cmd/balsa/internal/exit"
 )
 
 // peek must not wait for messages that were deleted after it has read the end offsets.
@@ -34,7 +36,7 @@ func TestQueuePeekDeleted(t *testing.T) {
 		}
 		return nil, nil, false
 	})
-	if _, stderr, code := k.balsa("", "queue", "peek", "jobs"); code != exitOK || stderr != "no messages\n" || !done {
+	if _, stderr, code := k.balsa("", "queue", "peek", "jobs"); code != exit.OK || stderr != "no messages\n" || !done {
 		t.Errorf("exit code %d: %s", code, stderr)
 	}
 }

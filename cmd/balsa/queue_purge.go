@@ -3,11 +3,15 @@ package main
 import (
 	"context"
 	"fmt"
+
+	"balsa/cmd/balsa/internal/connect"
+	"balsa/cmd/balsa/internal/show"
+	"balsa/cmd/balsa/internal/stdio"
 )
 
 type queuePurgeCmd struct {
-	connection
-	output
+	connect.Connection
+	show.Format
 	Name    string `arg:"" help:"Queue to empty."`
 	Execute bool   `help:"Delete them. Without this flag the command only shows how many there are."`
 }
@@ -20,8 +24,8 @@ which the queue subscribes are gone from the queue, but stay in their topics.`
 }
 
 // Run prints the number of messages. With --execute it deletes them.
-func (c *queuePurgeCmd) Run(ctx context.Context, std *streams) error {
-	q, ctx, done, err := c.limitedQueues(ctx)
+func (c *queuePurgeCmd) Run(ctx context.Context, std *stdio.Streams) error {
+	q, ctx, done, err := limitedQueues(ctx, &c.Connection)
 	if err != nil {
 		return err
 	}
@@ -34,24 +38,24 @@ func (c *queuePurgeCmd) Run(ctx context.Context, std *streams) error {
 	if err != nil {
 		return q.explainSubscription(ctx, err)
 	}
-	if c.json() {
-		return printJSON(std.out, map[string]any{"queue": c.Name, "executed": c.Execute, "partitions": partitions})
+	if c.JSON() {
+		return show.JSON(std.Out, map[string]any{"queue": c.Name, "executed": c.Execute, "partitions": partitions})
 	}
-	g := newGrid("partition", "start", "end", "messages")
+	g := show.NewGrid("partition", "start", "end", "messages")
 	total := int64(0)
 	for _, p := range partitions {
 		var partition any = int64(p.Partition)
 		if p.Topic != "" {
 			partition = fmt.Sprintf("%s/%d", p.Topic, p.Partition)
 		}
-		g.add(partition, p.Start, p.End, p.Messages)
+		g.Add(partition, p.Start, p.End, p.Messages)
 		total += p.Messages
 	}
-	g.print(std.out)
+	g.Print(std.Out)
 	if c.Execute {
-		fmt.Fprintf(std.err, "queue %s: %s deleted\n", c.Name, plural(total, "message"))
+		fmt.Fprintf(std.Err, "queue %s: %s deleted\n", c.Name, show.Plural(total, "message"))
 		return nil
 	}
-	fmt.Fprintln(std.err, "nothing deleted yet; add --execute to do it")
+	fmt.Fprintln(std.Err, "nothing deleted yet; add --execute to do it")
 	return nil
 }

@@ -11,14 +11,19 @@ import (
 	"strings"
 	"time"
 
+	"balsa/cmd/balsa/internal/connect"
+	"balsa/cmd/balsa/internal/exit"
+	"balsa/cmd/balsa/internal/show"
+	"balsa/cmd/balsa/internal/stdio"
+	"balsa/cmd/balsa/internal/textfile"
 	"balsa/protocol/queue"
 )
 
 // receiptsCmd is embedded by the commands that acknowledge, release, reject or extend received
 // messages.
 type receiptsCmd struct {
-	connection
-	output
+	connect.Connection
+	show.Format
 	Receipts []string `arg:"" name:"receipt" help:"Receipts of messages, or - to read them from standard input: the first word of each line."`
 	Quiet    bool     `short:"q" help:"No summary."`
 }
@@ -46,12 +51,12 @@ type failedReceipt struct {
 }
 
 // acknowledge carries out the operation for every receipt, also if it fails for some.
-func (c *receiptsCmd) acknowledge(ctx context.Context, std *streams, a acknowledgement) error {
-	receipts, err := interruptible(ctx, func() ([]queue.Receipt, error) { return c.parse(std.in) })
+func (c *receiptsCmd) acknowledge(ctx context.Context, std *stdio.Streams, a acknowledgement) error {
+	receipts, err := stdio.Interruptible(ctx, func() ([]queue.Receipt, error) { return c.parse(std.In) })
 	if err != nil {
 		return err
 	}
-	q, err := c.queues(ctx)
+	q, err := dialQueues(ctx, &c.Connection)
 	if err != nil {
 		return err
 	}
@@ -60,16 +65,16 @@ func (c *receiptsCmd) acknowledge(ctx context.Context, std *streams, a acknowled
 	failed := q.Settle(ctx, a.kind, a.span, receipts...)
 	for _, receipt := range receipts {
 		if err, ok := failed[receipt]; ok {
-			summary.Failed = append(summary.Failed, failedReceipt{receipt.String(), receipt.Topic, receipt.Partition, receipt.Offset, oneLine(err), err})
+			summary.Failed = append(summary.Failed, failedReceipt{receipt.String(), receipt.Topic, receipt.Partition, receipt.Offset, exit.OneLine(err), err})
 		}
 	}
 	summary.Done = len(receipts) - len(failed)
-	if c.json() {
-		if err := printJSON(std.out, summary); err != nil {
+	if c.JSON() {
+		if err := show.JSON(std.Out, summary); err != nil {
 			return err
 		}
 	} else if !c.Quiet && summary.Done > 0 {
-		fmt.Fprintf(std.err, "%s %s\n", a.past, plural(int64(summary.Done), "message"))
+		fmt.Fprintf(std.Err, "%s %s\n", a.past, show.Plural(int64(summary.Done), "message"))
 	}
 	return summary.err(std, a.past)
 }
@@ -82,7 +87,7 @@ func (c *receiptsCmd) parse(in io.Reader) ([]queue.Receipt, error) {
 	words := slices.Clone(c.Receipts)
 	if i := slices.Index(words, "-"); i >= 0 {
 		words = slices.Delete(words, i, i+1)
-		scanner := bufio.NewScanner(textReader(in))
+		scanner := bufio.NewScanner(textfile.NewReader(in))
 		scanner.Buffer(nil, math.MaxInt) // a table's line has the whole value
 		for scanner.Scan() {
 			if fields := strings.Fields(scanner.Text()); len(fields) > 0 && fields[0] != tableHeader {
@@ -98,8 +103,8 @@ func (c *receiptsCmd) parse(in io.Reader) ([]queue.Receipt, error) {
 	for _, word := range words {
 		receipt, err := queue.ParseReceipt(word)
 		if err != nil {
-			hint, _ := explain(err)
-			return nil, usagef(hint, "%q is %w", word, err)
+			hint, _ := exit.Explain(err)
+			return nil, exit.Usagef(hint, "%q is %w", word, err)
 		}
 		if !seen[receipt] {
 			receipts, seen[receipt] = append(receipts, receipt), true
@@ -109,18 +114,18 @@ func (c *receiptsCmd) parse(in io.Reader) ([]queue.Receipt, error) {
 }
 
 // err prints the failures if there are several. It returns nil if there are none.
-func (d *acknowledgedMessages) err(std *streams, past string) error {
+func (d *acknowledgedMessages) err(std *stdio.Streams, past string) error {
 	if len(d.Failed) == 0 {
 		return nil
 	}
 	first := d.Failed[0]
-	hint, _ := explain(first.err)
+	hint, _ := exit.Explain(first.err)
 	hint = cmp.Or(queueHint(first.err), hint)
 	if len(d.Failed) == 1 {
-		return failf(hint, "message %s/%d@%d not %s: %w", first.Topic, first.Partition, first.Offset, past, first.err)
+		return exit.Failf(hint, "message %s/%d@%d not %s: %w", first.Topic, first.Partition, first.Offset, past, first.err)
 	}
 	for _, failed := range d.Failed {
-		fmt.Fprintf(std.err, "message %s/%d@%d: %s\n", failed.Topic, failed.Partition, failed.Offset, failed.Error)
+		fmt.Fprintf(std.Err, "message %s/%d@%d: %s\n", failed.Topic, failed.Partition, failed.Offset, failed.Error)
 	}
-	return failf(hint, "%d messages not %s", len(d.Failed), past)
+	return exit.Failf(hint, "%d messages not %s", len(d.Failed), past)
 }

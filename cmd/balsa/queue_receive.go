@@ -14,24 +14,30 @@ import (
 
 	"github.com/twmb/franz-go/pkg/kgo"
 
+	"balsa/cmd/balsa/internal/connect"
+	"balsa/cmd/balsa/internal/exit"
+	"balsa/cmd/balsa/internal/flagvalue"
+	"balsa/cmd/balsa/internal/recordtext"
+	"balsa/cmd/balsa/internal/show"
+	"balsa/cmd/balsa/internal/stdio"
 	"balsa/internal/human"
 	"balsa/protocol/queue"
 )
 
 type queueReceiveCmd struct {
-	connection
-	Name       string  `arg:"" help:"Queue to receive from."`
-	Group      string  `short:"g" placeholder:"NAME" help:"Group to receive for (default: the one with the queue's name)."`
-	Max        *int    `short:"n" placeholder:"N" help:"Receive up to N messages (default 1; with --exec without limit)."`
-	Wait       *period `short:"w" placeholder:"DURATION" help:"Wait that long for the first message (default 20s; with --exec, end when none comes for that long)."`
-	Visibility period  `placeholder:"DURATION" help:"Hide the messages from others for that long (default: as the queue was created)."`
-	Ack        bool    `help:"Acknowledge the messages once they are printed."`
-	Format     string  `short:"f" placeholder:"FORMAT" help:"How to print a message, see above (default: a table)."`
-	Output     string  `short:"o" enum:"table,json" default:"table" help:"table, or json: one object per line."`
-	Exec       string  `short:"x" placeholder:"COMMAND" help:"Run a shell command for each message, see above."`
-	Parallel   int     `default:"1" placeholder:"N" help:"With --exec: run up to N commands at once."`
-	NackDelay  *period `placeholder:"DURATION" help:"With --exec: deliver a message again after this time if its command failed (default: 1s, then four times longer each time, up to 15m)."`
-	Quiet      bool    `short:"q" help:"With --exec: do not tell which commands failed, and no summary."`
+	connect.Connection
+	Name       string            `arg:"" help:"Queue to receive from."`
+	Group      string            `short:"g" placeholder:"NAME" help:"Group to receive for (default: the one with the queue's name)."`
+	Max        *int              `short:"n" placeholder:"N" help:"Receive up to N messages (default 1; with --exec without limit)."`
+	Wait       *flagvalue.Period `short:"w" placeholder:"DURATION" help:"Wait that long for the first message (default 20s; with --exec, end when none comes for that long)."`
+	Visibility flagvalue.Period  `placeholder:"DURATION" help:"Hide the messages from others for that long (default: as the queue was created)."`
+	Ack        bool              `help:"Acknowledge the messages once they are printed."`
+	Format     string            `short:"f" placeholder:"FORMAT" help:"How to print a message, see above (default: a table)."`
+	Output     string            `short:"o" enum:"table,json" default:"table" help:"table, or json: one object per line."`
+	Exec       string            `short:"x" placeholder:"COMMAND" help:"Run a shell command for each message, see above."`
+	Parallel   int               `default:"1" placeholder:"N" help:"With --exec: run up to N commands at once."`
+	NackDelay  *flagvalue.Period `placeholder:"DURATION" help:"With --exec: deliver a message again after this time if its command failed (default: 1s, then four times longer each time, up to 15m)."`
+	Quiet      bool              `short:"q" help:"With --exec: do not tell which commands failed, and no summary."`
 }
 
 // Help is shown below the flags.
@@ -60,7 +66,7 @@ const (
 )
 
 // Run receives once, or works until it is interrupted.
-func (c *queueReceiveCmd) Run(ctx context.Context, std *streams) error {
+func (c *queueReceiveCmd) Run(ctx context.Context, std *stdio.Streams) error {
 	if err := c.check(); err != nil {
 		return err
 	}
@@ -68,7 +74,7 @@ func (c *queueReceiveCmd) Run(ctx context.Context, std *streams) error {
 	if err != nil {
 		return err
 	}
-	q, err := c.queues(ctx)
+	q, err := dialQueues(ctx, &c.Connection)
 	if err != nil {
 		return err
 	}
@@ -84,7 +90,7 @@ func (c *queueReceiveCmd) Run(ctx context.Context, std *streams) error {
 	if err != nil {
 		return c.explainNothing(ctx, q, err)
 	}
-	if err := print(std.out, messages); err != nil {
+	if err := print(std.Out, messages); err != nil {
 		return fmt.Errorf("write output: %w", err)
 	}
 	if !c.Ack {
@@ -99,17 +105,17 @@ func (c *queueReceiveCmd) check() error {
 	}
 	switch {
 	case c.Max != nil && (*c.Max < 1 || *c.Max > maxReceive && c.Exec == ""):
-		return usagef("", "--max must be 1 to %d", maxReceive)
+		return exit.Usagef("", "--max must be 1 to %d", maxReceive)
 	case c.Exec == "" && (c.Parallel != 1 || c.NackDelay != nil || c.Quiet):
-		return usagef("", "--parallel, --nack-delay and --quiet need --exec")
+		return exit.Usagef("", "--parallel, --nack-delay and --quiet need --exec")
 	case c.Exec != "" && (c.Ack || c.Format != "" || c.Output == "json"):
-		return usagef("the command gets the messages", "--exec excludes --ack, --format and --output")
-	case c.NackDelay != nil && c.NackDelay.duration() > queue.MaxDelay:
-		return usagef("a message can be held back for 12h at most", "--nack-delay is too long")
+		return exit.Usagef("the command gets the messages", "--exec excludes --ack, --format and --output")
+	case c.NackDelay != nil && c.NackDelay.Duration() > queue.MaxDelay:
+		return exit.Usagef("a message can be held back for 12h at most", "--nack-delay is too long")
 	case c.Parallel < 1 || c.Parallel > maxParallel:
-		return usagef("", "--parallel must be 1 to %d", maxParallel)
+		return exit.Usagef("", "--parallel must be 1 to %d", maxParallel)
 	case c.Format != "" && c.Output == "json":
-		return usagef("", "--format and --output json exclude each other")
+		return exit.Usagef("", "--format and --output json exclude each other")
 	}
 	return nil
 }
@@ -117,7 +123,7 @@ func (c *queueReceiveCmd) check() error {
 func (c *queueReceiveCmd) join(ctx context.Context, q *queueClient) (*queue.Member, error) {
 	ctx, cancel := q.limited(ctx)
 	defer cancel()
-	member, err := q.Join(ctx, queue.MemberConfig{Queue: c.Name, Group: c.Group, Lock: c.Visibility.duration(), Subscriptions: true})
+	member, err := q.Join(ctx, queue.MemberConfig{Queue: c.Name, Group: c.Group, Lock: c.Visibility.Duration(), Subscriptions: true})
 	if err == nil {
 		err = q.Reads(ctx, c.Group, c.Name)
 	}
@@ -131,14 +137,14 @@ func (c *queueReceiveCmd) receive(ctx context.Context, member *queue.Member) ([]
 		limit = *c.Max
 	}
 	if c.Wait != nil {
-		wait = c.Wait.duration()
+		wait = c.Wait.Duration()
 	}
 	messages, err := member.Receive(ctx, limit, wait)
 	if err != nil {
 		return nil, err
 	}
 	if messages = append(messages, member.Close(limit-len(messages))...); len(messages) == 0 {
-		return nil, &commandError{err: fmt.Errorf("no message came within %s", human.Roughly(wait)), code: exitNothing}
+		return nil, &exit.Error{Err: fmt.Errorf("no message came within %s", human.Roughly(wait)), Code: exit.Nothing}
 	}
 	return messages, nil
 }
@@ -146,14 +152,14 @@ func (c *queueReceiveCmd) receive(ctx context.Context, member *queue.Member) ([]
 // explainNothing adds to an error with exitNothing why a topic that has records delivers none: a new
 // group of a topic that is no queue starts at the end.
 func (c *queueReceiveCmd) explainNothing(ctx context.Context, q *queueClient, err error) error {
-	nothing, ok := errors.AsType[*commandError](err)
-	if !ok || nothing.code != exitNothing {
+	nothing, ok := errors.AsType[*exit.Error](err)
+	if !ok || nothing.Code != exit.Nothing {
 		return err
 	}
 	if _, other := errors.AsType[*queue.NotQueueError](q.Exists(ctx, c.Name)); other {
-		nothing.err = fmt.Errorf("%w; topic %s is not a queue, so a new group gets only later messages", nothing.err, c.Name)
+		nothing.Err = fmt.Errorf("%w; topic %s is not a queue, so a new group gets only later messages", nothing.Err, c.Name)
 	}
-	nothing.err = q.explainInFlight(ctx, c.Name, c.Group, nothing.err)
+	nothing.Err = q.explainInFlight(ctx, c.Name, c.Group, nothing.Err)
 	return nothing
 }
 
@@ -165,7 +171,7 @@ func (c *queueReceiveCmd) acknowledge(ctx context.Context, member *queue.Member,
 	// An interrupt must not prevent this, because the messages are printed already.
 	failed := member.Settle(context.WithoutCancel(ctx), queue.Accept, 0, receipts...)
 	for _, err := range failed {
-		return failf("they are delivered again", "%s not acknowledged: %w", plural(int64(len(failed)), "message"), err)
+		return exit.Failf("they are delivered again", "%s not acknowledged: %w", show.Plural(int64(len(failed)), "message"), err)
 	}
 	return nil
 }
@@ -181,22 +187,22 @@ func (c *queueReceiveCmd) printer() (messagePrinter, error) {
 		return printMessages, nil
 	}
 	var current queue.Message
-	parts, err := parseFormat(c.Format, "balsa queue receive", func(letter byte) formatPart {
+	parts, err := recordtext.ParseFormat(c.Format, "balsa queue receive", func(letter byte) recordtext.FormatPart {
 		switch letter {
 		case 'r':
 			return func(*kgo.Record) []byte { return []byte(current.Receipt.String()) }
 		case 'd':
 			return func(*kgo.Record) []byte { return strconv.AppendInt(nil, int64(current.Deliveries), 10) }
 		}
-		return verb(letter)
+		return recordtext.Verb(letter)
 	})
 	if err != nil {
 		return nil, err
 	}
 	return func(w io.Writer, messages []queue.Message) error {
-		out := bufio.NewWriter(verbatim(w))
+		out := bufio.NewWriter(stdio.Verbatim(w))
 		for _, current = range messages {
-			if err := printParts(out, parts, current.Record); err != nil {
+			if err := recordtext.PrintParts(out, parts, current.Record); err != nil {
 				return err
 			}
 		}
@@ -205,11 +211,11 @@ func (c *queueReceiveCmd) printer() (messagePrinter, error) {
 }
 
 func printMessages(w io.Writer, messages []queue.Message) error {
-	g := newGrid("receipt", "deliveries", "key", "value")
+	g := show.NewGrid("receipt", "deliveries", "key", "value")
 	for _, message := range messages {
-		g.add(message.Receipt.String(), message.Deliveries, cell(message.Key), cell(message.Value))
+		g.Add(message.Receipt.String(), message.Deliveries, cell(message.Key), cell(message.Value))
 	}
-	return g.write(w)
+	return g.Write(w)
 }
 
 // jsonMessage is one line of --output json.
@@ -217,13 +223,13 @@ type jsonMessage struct {
 	Receipt     string `json:"receipt"`
 	Deliveries  int    `json:"deliveries"`
 	LockedUntil int64  `json:"locked_until"` // milliseconds since the epoch
-	jsonRecord
+	recordtext.JSON
 }
 
 func printMessagesJSON(w io.Writer, messages []queue.Message) error {
 	for _, message := range messages {
-		line := jsonMessage{message.Receipt.String(), message.Deliveries, message.LockedUntil.UnixMilli(), newJSONRecord(message.Record)}
-		if err := printLine(w, line); err != nil {
+		line := jsonMessage{message.Receipt.String(), message.Deliveries, message.LockedUntil.UnixMilli(), recordtext.NewJSON(message.Record)}
+		if err := recordtext.PrintLine(w, line); err != nil {
 			return err
 		}
 	}

@@ -7,12 +7,16 @@ import (
 	"slices"
 	"time"
 
+	"balsa/cmd/balsa/internal/connect"
+	"balsa/cmd/balsa/internal/exit"
+	"balsa/cmd/balsa/internal/show"
+	"balsa/cmd/balsa/internal/stdio"
 	"balsa/protocol/queue"
 )
 
 type queueRedriveCmd struct {
-	connection
-	output
+	connect.Connection
+	show.Format
 	letterFilter
 	Name  string  `arg:"" help:"Queue whose dead letters to move back."`
 	To    string  `placeholder:"QUEUE" help:"Move them to this queue instead."`
@@ -33,15 +37,15 @@ Examples:
 }
 
 // Run moves the dead letters.
-func (c *queueRedriveCmd) Run(ctx context.Context, std *streams) error {
+func (c *queueRedriveCmd) Run(ctx context.Context, std *stdio.Streams) error {
 	if c.Limit < 0 || c.Rate < 0 {
-		return usagef("", "--limit and --rate must be positive")
+		return exit.Usagef("", "--limit and --rate must be positive")
 	}
 	filter, err := c.filter()
 	if err != nil {
 		return err
 	}
-	q, err := c.queues(ctx)
+	q, err := dialQueues(ctx, &c.Connection)
 	if err != nil {
 		return err
 	}
@@ -55,8 +59,8 @@ func (c *queueRedriveCmd) Run(ctx context.Context, std *streams) error {
 	if len(report.From) == 0 { // nothing was begun
 		return q.explain(ctx, err)
 	}
-	if c.json() {
-		if printErr := printJSON(std.out, report); printErr != nil {
+	if c.JSON() {
+		if printErr := show.JSON(std.Out, report); printErr != nil {
 			return printErr
 		}
 	} else {
@@ -66,37 +70,37 @@ func (c *queueRedriveCmd) Run(ctx context.Context, std *streams) error {
 }
 
 // progress returns a function that prints the progress, at most once a second.
-func (c *queueRedriveCmd) progress(std *streams) func(moved int, total int64) {
+func (c *queueRedriveCmd) progress(std *stdio.Streams) func(moved int, total int64) {
 	started := time.Now()
 	told := started
 	return func(moved int, total int64) {
-		if c.json() || time.Since(told) < time.Second {
+		if c.JSON() || time.Since(told) < time.Second {
 			return
 		}
 		told = time.Now()
-		fmt.Fprintf(std.err, "%6.1f s  %d of %s moved\n", time.Since(started).Seconds(), moved, plural(total, "dead letter"))
+		fmt.Fprintf(std.Err, "%6.1f s  %d of %s moved\n", time.Since(started).Seconds(), moved, show.Plural(total, "dead letter"))
 	}
 }
 
-func (c *queueRedriveCmd) print(std *streams, report queue.Redriven) {
+func (c *queueRedriveCmd) print(std *stdio.Streams, report queue.Redriven) {
 	way := "to " + cmp.Or(c.To, c.Name)
 	if c.To == "" && slices.Contains(report.From, c.Name) { // a dead-letter topic: each goes to its own queue
 		way = "from " + c.Name
 	}
-	fmt.Fprintf(std.err, "moved %s %s in %.1f s", plural(int64(report.Moved), "dead letter"), way, report.Seconds)
+	fmt.Fprintf(std.Err, "moved %s %s in %.1f s", show.Plural(int64(report.Moved), "dead letter"), way, report.Seconds)
 	if report.Left > 0 {
-		fmt.Fprintf(std.err, ", left %d", report.Left)
+		fmt.Fprintf(std.Err, ", left %d", report.Left)
 	}
 	if report.Held > 0 {
-		fmt.Fprintf(std.err, ", %d in flight", report.Held)
+		fmt.Fprintf(std.Err, ", %d in flight", report.Held)
 	}
-	fmt.Fprintln(std.err)
+	fmt.Fprintln(std.Err)
 	tellTruncated(std, report.Truncated)
 	tellHomeless(std, report.Homeless)
 }
 
 // plan prints the dead letters that would be moved.
-func (c *queueRedriveCmd) plan(ctx context.Context, std *streams, q *queueClient, filter queue.LetterFilter) error {
+func (c *queueRedriveCmd) plan(ctx context.Context, std *stdio.Streams, q *queueClient, filter queue.LetterFilter) error {
 	ctx, cancel := q.limited(ctx)
 	defer cancel()
 	letters, err := q.letters(ctx, std, c.Name, filter)
@@ -111,32 +115,32 @@ func (c *queueRedriveCmd) plan(ctx context.Context, std *streams, q *queueClient
 	if c.Limit > 0 {
 		letters = letters[:min(len(letters), c.Limit)]
 	}
-	if c.json() {
+	if c.JSON() {
 		lines := []jsonLetter{}
 		for _, letter := range letters {
 			lines = append(lines, newJSONLetter(letter))
 		}
-		return printJSON(std.out, map[string]any{"queue": c.Name, "letters": lines})
+		return show.JSON(std.Out, map[string]any{"queue": c.Name, "letters": lines})
 	}
 	if len(letters) > 0 {
-		if err := printLetters(std.out, letters); err != nil {
+		if err := printLetters(std.Out, letters); err != nil {
 			return fmt.Errorf("write output: %w", err)
 		}
 	}
-	fmt.Fprintf(std.err, "%s would be moved to %s\n", plural(int64(len(letters)), "dead letter"), cmp.Or(c.To, c.Name))
+	fmt.Fprintf(std.Err, "%s would be moved to %s\n", show.Plural(int64(len(letters)), "dead letter"), cmp.Or(c.To, c.Name))
 	tellTruncated(std, truncated)
 	tellHomeless(std, homeless)
 	return nil
 }
 
-func tellTruncated(std *streams, n int) {
+func tellTruncated(std *stdio.Streams, n int) {
 	if n > 0 {
-		fmt.Fprintf(std.err, "%s cannot be moved: too large for the dead-letter topic, so without key and value there\n", plural(int64(n), "dead letter"))
+		fmt.Fprintf(std.Err, "%s cannot be moved: too large for the dead-letter topic, so without key and value there\n", show.Plural(int64(n), "dead letter"))
 	}
 }
 
-func tellHomeless(std *streams, n int) {
+func tellHomeless(std *stdio.Streams, n int) {
 	if n > 0 {
-		fmt.Fprintf(std.err, "%s cannot be moved without --to: the broker names no queue that they may go back to\n", plural(int64(n), "dead letter"))
+		fmt.Fprintf(std.Err, "%s cannot be moved without --to: the broker names no queue that they may go back to\n", show.Plural(int64(n), "dead letter"))
 	}
 }

@@ -8,22 +8,27 @@ import (
 
 	"github.com/twmb/franz-go/pkg/kgo"
 
+	"balsa/cmd/balsa/internal/connect"
+	"balsa/cmd/balsa/internal/exit"
+	"balsa/cmd/balsa/internal/flagvalue"
+	"balsa/cmd/balsa/internal/show"
+	"balsa/cmd/balsa/internal/stdio"
 	"balsa/internal/human"
 	"balsa/protocol/queue"
 )
 
 type queueSendCmd struct {
-	connection
-	output
-	Name         string   `arg:"" help:"Queue to send to."`
-	Messages     []string `arg:"" optional:"" name:"message" help:"Messages (default, and for -: one for each line of standard input)."`
-	Key          string   `short:"k" help:"Key for all messages; an ordered queue delivers those with the same key in order."`
-	KeySeparator string   `short:"K" placeholder:"SEP" help:"Split each message at the first SEP into key and value."`
-	Header       []string `short:"H" sep:"none" placeholder:"NAME=VALUE" help:"Header for all messages, may be repeated."`
-	Delay        period   `xor:"when" placeholder:"DURATION" help:"Deliver the messages after this time, up to 12h."`
-	At           string   `xor:"when" placeholder:"TIME" help:"Deliver the messages at a time, such as 18:30, 2026-01-31 08:00 or the output of date +%s."`
-	ID           string   `name:"deduplication-id" placeholder:"ID" help:"Id of the message; a queue with --deduplicate stores it only once."`
-	Quiet        bool     `short:"q" help:"No summary."`
+	connect.Connection
+	show.Format
+	Name         string           `arg:"" help:"Queue to send to."`
+	Messages     []string         `arg:"" optional:"" name:"message" help:"Messages (default, and for -: one for each line of standard input)."`
+	Key          string           `short:"k" help:"Key for all messages; an ordered queue delivers those with the same key in order."`
+	KeySeparator string           `short:"K" placeholder:"SEP" help:"Split each message at the first SEP into key and value."`
+	Header       []string         `short:"H" sep:"none" placeholder:"NAME=VALUE" help:"Header for all messages, may be repeated."`
+	Delay        flagvalue.Period `xor:"when" placeholder:"DURATION" help:"Deliver the messages after this time, up to 12h."`
+	At           string           `xor:"when" placeholder:"TIME" help:"Deliver the messages at a time, such as 18:30, 2026-01-31 08:00 or the output of date +%s."`
+	ID           string           `name:"deduplication-id" placeholder:"ID" help:"Id of the message; a queue with --deduplicate stores it only once."`
+	Quiet        bool             `short:"q" help:"No summary."`
 
 	due string // for the summary: how --delay or --at was understood
 }
@@ -40,17 +45,17 @@ The exit code is 0 only if every message was acknowledged: then it is on the dis
 }
 
 // Run sends the messages and waits for the acknowledgements.
-func (c *queueSendCmd) Run(ctx context.Context, std *streams) error {
+func (c *queueSendCmd) Run(ctx context.Context, std *stdio.Streams) error {
 	headers, err := parseHeaders(c.Header)
 	if err != nil {
 		return err
 	}
 	if c.Key != "" && c.KeySeparator != "" {
-		return usagef("", "--key and --key-separator exclude each other")
+		return exit.Usagef("", "--key and --key-separator exclude each other")
 	}
 	if c.ID != "" {
 		if len(c.Messages) != 1 || c.Messages[0] == "-" {
-			return usagef("", "--deduplication-id is for one message")
+			return exit.Usagef("", "--deduplication-id is for one message")
 		}
 		headers = append(headers, queue.DeduplicationID(c.ID))
 	}
@@ -60,14 +65,14 @@ func (c *queueSendCmd) Run(ctx context.Context, std *streams) error {
 	}
 	// A queue is a topic, so `balsa produce` does the work: it sends standard input in large batches.
 	produce := &produceCmd{
-		connection: c.connection, output: c.output, Topic: c.Name, Key: c.Key, KeySeparator: c.KeySeparator, Partition: -1, Compression: "none", Acks: "all",
+		Connection: c.Connection, Format: c.Format, Topic: c.Name, Key: c.Key, KeySeparator: c.KeySeparator, Partition: -1, Compression: "none", Acks: "all",
 		Idempotent: true, Linger: time.Millisecond, MaxRecord: 1 << 20, DeliveryLimit: 30 * time.Second, Quiet: c.Quiet,
 	}
 	options, err := produce.options()
 	if err != nil {
 		return err
 	}
-	q, err := c.queues(ctx, append(options, kgo.RecordPartitioner(queue.Partitioner()))...)
+	q, err := dialQueues(ctx, &c.Connection, append(options, kgo.RecordPartitioner(queue.Partitioner()))...)
 	if err != nil {
 		return err
 	}
@@ -77,29 +82,29 @@ func (c *queueSendCmd) Run(ctx context.Context, std *streams) error {
 	}
 	tally := newTally()
 	sendErr := c.send(ctx, q.kafka, std, produce, append(headers, later...), tally)
-	sendErr = errors.Join(sendErr, produce.awaitAcknowledgements(ctx, q.kafka, std.err))
+	sendErr = errors.Join(sendErr, produce.awaitAcknowledgements(ctx, q.kafka, std.Err))
 	return c.finish(std, produce, tally, sendErr)
 }
 
 // when returns the header with the delay or the delivery time, or nothing. It also sets c.due.
 func (c *queueSendCmd) when(now time.Time) ([]kgo.RecordHeader, error) {
 	const tooFar = "a message can be held back for 12h at most"
-	if c.Delay.duration() > queue.MaxDelay {
-		return nil, usagef(tooFar, "--delay is too long")
+	if c.Delay.Duration() > queue.MaxDelay {
+		return nil, exit.Usagef(tooFar, "--delay is too long")
 	}
 	if c.Delay > 0 {
-		c.due = ", due after " + human.Words(c.Delay.duration())
-		return []kgo.RecordHeader{queue.Delay(c.Delay.duration())}, nil
+		c.due = ", due after " + human.Words(c.Delay.Duration())
+		return []kgo.RecordHeader{queue.Delay(c.Delay.Duration())}, nil
 	}
 	if c.At == "" {
 		return nil, nil
 	}
 	at, err := human.Time(c.At, now, human.Future)
 	if err != nil {
-		return nil, usagef("", "--at %w", err)
+		return nil, exit.Usagef("", "--at %w", err)
 	}
 	if at.Sub(now) > queue.MaxDelay {
-		return nil, usagef(tooFar, "--at is too far ahead: %s", human.Describe(at, now))
+		return nil, exit.Usagef(tooFar, "--at is too far ahead: %s", human.Describe(at, now))
 	}
 	c.due = ", due at " + human.Describe(at, now)
 	return []kgo.RecordHeader{queue.DeliverAt(at)}, nil
@@ -119,7 +124,7 @@ func (c *queueSendCmd) check(ctx context.Context, q *queueClient, delayed bool) 
 
 // send sends the messages in their order. For a dash, and if there are no messages, it sends the
 // lines of standard input.
-func (c *queueSendCmd) send(ctx context.Context, client *kgo.Client, std *streams, produce *produceCmd, headers []kgo.RecordHeader, tally *tally) error {
+func (c *queueSendCmd) send(ctx context.Context, client *kgo.Client, std *stdio.Streams, produce *produceCmd, headers []kgo.RecordHeader, tally *tally) error {
 	if len(c.Messages) == 0 {
 		return c.sendInput(ctx, client, std, produce, headers, tally)
 	}
@@ -140,21 +145,21 @@ func (c *queueSendCmd) send(ctx context.Context, client *kgo.Client, std *stream
 	return nil
 }
 
-func (c *queueSendCmd) sendInput(ctx context.Context, client *kgo.Client, std *streams, produce *produceCmd, headers []kgo.RecordHeader, tally *tally) error {
-	if isTerminal(std.in) && !c.Quiet {
-		fmt.Fprintln(std.err, "type one message per line; Ctrl-D ends")
+func (c *queueSendCmd) sendInput(ctx context.Context, client *kgo.Client, std *stdio.Streams, produce *produceCmd, headers []kgo.RecordHeader, tally *tally) error {
+	if stdio.IsTerminal(std.In) && !c.Quiet {
+		fmt.Fprintln(std.Err, "type one message per line; Ctrl-D ends")
 	}
-	if err := produce.send(ctx, client, std.in, headers, tally); err != nil {
+	if err := produce.send(ctx, client, std.In, headers, tally); err != nil {
 		return fmt.Errorf("read standard input: %w", err)
 	}
 	return nil
 }
 
 // finish prints the summary in the words of queues.
-func (c *queueSendCmd) finish(std *streams, produce *produceCmd, tally *tally, sendErr error) error {
-	if !c.json() && !c.Quiet {
+func (c *queueSendCmd) finish(std *stdio.Streams, produce *produceCmd, tally *tally, sendErr error) error {
+	if !c.JSON() && !c.Quiet {
 		summary := tally.summary(c.Name)
-		fmt.Fprintf(std.err, "sent %s to %s%s\n", plural(summary.Records, "message"), c.Name, c.due)
+		fmt.Fprintf(std.Err, "sent %s to %s%s\n", show.Plural(summary.Records, "message"), c.Name, c.due)
 	}
 	produce.Quiet = true
 	return produce.finish(std, tally, sendErr)

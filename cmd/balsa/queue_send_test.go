@@ -5,13 +5,15 @@ import (
 	"testing"
 
 	"github.com/twmb/franz-go/pkg/kfake"
+
+	"balsa/cmd/balsa/internal/exit"
 )
 
 // Sending to a mistyped name must not create a topic, because nobody would receive its messages.
 func TestQueueSendMakesNoTopic(t *testing.T) {
 	k := newQueues(t, kfake.AllowAutoTopicCreation())
 	_, stderr, code := k.balsa("", "queue", "send", "jbos", "x")
-	if code != exitFailed || !strings.Contains(stderr, "queue jbos does not exist") {
+	if code != exit.Failed || !strings.Contains(stderr, "queue jbos does not exist") {
 		t.Errorf("exit code %d: %s", code, stderr)
 	}
 	if topics := k.must("", "topic", "list"); strings.Contains(topics, "jbos") {

@@ -8,13 +8,16 @@ import (
 	"slices"
 	"time"
 
+	"balsa/cmd/balsa/internal/connect"
+	"balsa/cmd/balsa/internal/show"
+	"balsa/cmd/balsa/internal/stdio"
 	"balsa/internal/human"
 	"balsa/protocol/queue"
 )
 
 type queueStatsCmd struct {
-	connection
-	output
+	connect.Connection
+	show.Format
 	Name string `arg:"" optional:"" help:"Queue to show (default: all)."`
 }
 
@@ -27,8 +30,8 @@ queue's subscriptions, so they count there.`
 }
 
 // Run shows one queue or all, in the order of their names and those of their groups.
-func (c *queueStatsCmd) Run(ctx context.Context, std *streams) error {
-	q, ctx, done, err := c.limitedQueues(ctx)
+func (c *queueStatsCmd) Run(ctx context.Context, std *stdio.Streams) error {
+	q, ctx, done, err := limitedQueues(ctx, &c.Connection)
 	if err != nil {
 		return err
 	}
@@ -41,29 +44,29 @@ func (c *queueStatsCmd) Run(ctx context.Context, std *streams) error {
 	if err != nil {
 		return q.explain(ctx, err)
 	}
-	if c.json() {
-		return printJSON(std.out, stats)
+	if c.JSON() {
+		return show.JSON(std.Out, stats)
 	}
 	if len(stats) == 0 {
-		fmt.Fprintln(std.err, "no groups; `balsa queue create NAME` makes a queue with one")
+		fmt.Fprintln(std.Err, "no groups; `balsa queue create NAME` makes a queue with one")
 		return nil
 	}
-	g := newGrid("queue", "group", "waiting", "in flight", "delayed", "dead letters", "oldest")
+	g := show.NewGrid("queue", "group", "waiting", "in flight", "delayed", "dead letters", "oldest")
 	for _, s := range stats {
 		oldest := "-"
 		if s.OldestSeconds >= 0 {
 			oldest = human.Roughly(time.Duration(s.OldestSeconds * float64(time.Second)))
 		}
-		g.add(s.Queue, s.Group, count(s.Waiting), count(s.InFlight), count(s.Delayed), count(s.DeadLetters), oldest)
+		g.Add(s.Queue, s.Group, show.Count(s.Waiting), show.Count(s.InFlight), show.Count(s.Delayed), show.Count(s.DeadLetters), oldest)
 	}
-	g.print(std.out)
+	g.Print(std.Out)
 	for _, s := range stats {
 		if s.InFlightLimit > 0 {
-			fmt.Fprintf(std.err, "%s: %s\n", s.Queue, inFlightNote(s))
+			fmt.Fprintf(std.Err, "%s: %s\n", s.Queue, inFlightNote(s))
 		}
 		if s.DeadLettering > 0 {
-			fmt.Fprintf(std.err, "%s: group %s has given up %s that the broker has not written to %s yet; if that lasts, its log says why\n",
-				s.Queue, s.Group, plural(s.DeadLettering, "message"), cmp.Or(s.DeadLetterTopic, "the dead-letter topic"))
+			fmt.Fprintf(std.Err, "%s: group %s has given up %s that the broker has not written to %s yet; if that lasts, its log says why\n",
+				s.Queue, s.Group, show.Plural(s.DeadLettering, "message"), cmp.Or(s.DeadLetterTopic, "the dead-letter topic"))
 		}
 	}
 	return nil

@@ -8,11 +8,16 @@ import (
 	"github.com/twmb/franz-go/pkg/kadm"
 	"github.com/twmb/franz-go/pkg/kerr"
 
+	"balsa/cmd/balsa/internal/ask"
+	"balsa/cmd/balsa/internal/connect"
+	"balsa/cmd/balsa/internal/exit"
+	"balsa/cmd/balsa/internal/inspect"
+	"balsa/cmd/balsa/internal/stdio"
 	"balsa/protocol/queue"
 )
 
 type queueSubscribeCmd struct {
-	connection
+	connect.Connection
 	Name string `arg:"" help:"Queue that gets the messages."`
 	To   string `required:"" placeholder:"TOPIC" help:"Topic whose messages it gets, besides its own. It need not be a queue."`
 	messageFilter
@@ -30,14 +35,14 @@ Examples:
 }
 
 // Run adds the subscription.
-func (c *queueSubscribeCmd) Run(ctx context.Context, std *streams) error {
+func (c *queueSubscribeCmd) Run(ctx context.Context, std *stdio.Streams) error {
 	if err := c.check(); err != nil {
 		return err
 	}
 	if c.Name == c.To {
-		return usagef("", "a queue has its own messages anyway")
+		return exit.Usagef("", "a queue has its own messages anyway")
 	}
-	q, ctx, done, err := c.limitedQueues(ctx)
+	q, ctx, done, err := limitedQueues(ctx, &c.Connection)
 	if err != nil {
 		return err
 	}
@@ -45,17 +50,17 @@ func (c *queueSubscribeCmd) Run(ctx context.Context, std *streams) error {
 	s := queue.Subscription{Queue: c.Name, Topic: c.To, Filter: c.policy(), FromStart: c.FromStart}
 	if err := q.AddSubscription(ctx, s); err != nil {
 		if missing, ok := errors.AsType[*queue.NotFoundError](err); ok && missing.Queue == c.To {
-			return unknownTopic(ctx, kadm.NewClient(q.kafka), c.To)
+			return inspect.UnknownTopic(ctx, kadm.NewClient(q.kafka), c.To)
 		}
 		return q.explainSubscription(ctx, err)
 	}
-	fmt.Fprintf(std.out, "queue %s subscribes to %s\n", c.Name, c.To)
+	fmt.Fprintf(std.Out, "queue %s subscribes to %s\n", c.Name, c.To)
 	return nil
 }
 
 type queueUnsubscribeCmd struct {
-	connection
-	confirmation
+	connect.Connection
+	ask.Confirmation
 	Name string `arg:"" help:"Queue that gets the messages."`
 	From string `required:"" placeholder:"TOPIC" help:"Topic whose messages it shall get no more."`
 }
@@ -66,13 +71,13 @@ func (c *queueUnsubscribeCmd) Help() string {
 }
 
 // Run ends the subscription.
-func (c *queueUnsubscribeCmd) Run(ctx context.Context, std *streams) error {
-	q, err := c.queues(ctx)
+func (c *queueUnsubscribeCmd) Run(ctx context.Context, std *stdio.Streams) error {
+	q, err := dialQueues(ctx, &c.Connection)
 	if err != nil {
 		return err
 	}
 	defer q.close()
-	if err := c.confirmLoss(ctx, std, c.loss(ctx, q)); err != nil {
+	if err := c.ConfirmLoss(ctx, std, c.loss(ctx, q)); err != nil {
 		return err
 	}
 	ctx, cancel := q.limited(ctx)
@@ -80,7 +85,7 @@ func (c *queueUnsubscribeCmd) Run(ctx context.Context, std *streams) error {
 	if err := q.RemoveSubscription(ctx, c.Name, c.From); err != nil {
 		return q.explainSubscription(ctx, err)
 	}
-	fmt.Fprintf(std.out, "queue %s no longer subscribes to %s\n", c.Name, c.From)
+	fmt.Fprintf(std.Out, "queue %s no longer subscribes to %s\n", c.Name, c.From)
 	return nil
 }
 
@@ -109,10 +114,10 @@ func unfinishedOf(topic string, groups []queue.Stats) (messages int64) {
 
 func (q *queueClient) explainSubscription(ctx context.Context, err error) error {
 	if _, ok := errors.AsType[*queue.NoSubscriptionError](err); ok {
-		return failf("`balsa queue list` shows the subscriptions", "%w", err)
+		return exit.Failf("`balsa queue list` shows the subscriptions", "%w", err)
 	}
 	if errors.Is(err, kerr.NonEmptyGroup) {
-		return failf("stop the share consumers of the group meanwhile; workers of balsa and SQS may go on", "%w", err)
+		return exit.Failf("stop the share consumers of the group meanwhile; workers of balsa and SQS may go on", "%w", err)
 	}
 	return q.explain(ctx, err)
 }

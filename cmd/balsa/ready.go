@@ -10,6 +10,9 @@ import (
 	"net/http"
 	"strings"
 	"time"
+
+	"balsa/cmd/balsa/internal/exit"
+	"balsa/cmd/balsa/internal/stdio"
 )
 
 // readyCmd is the health check of containers, whose image has nothing but balsa in it.
@@ -25,10 +28,10 @@ func (c *readyCmd) Help() string {
 }
 
 // Run asks the server at /readyz.
-func (c *readyCmd) Run(ctx context.Context, std *streams) error {
+func (c *readyCmd) Run(ctx context.Context, std *stdio.Streams) error {
 	host, port, err := net.SplitHostPort(c.AdminListen)
 	if err != nil {
-		return usagef("for example --admin-listen localhost:9292", "--admin-listen %q is not host:port", c.AdminListen)
+		return exit.Usagef("for example --admin-listen localhost:9292", "--admin-listen %q is not host:port", c.AdminListen)
 	}
 	if ip := net.ParseIP(host); ip != nil && ip.IsUnspecified() {
 		host = ""
@@ -48,9 +51,9 @@ func (c *readyCmd) Run(ctx context.Context, std *streams) error {
 		return err
 	}
 	if status != http.StatusOK {
-		return failf("", "not ready: %s", reasons)
+		return exit.Failf("", "not ready: %s", reasons)
 	}
-	_, err = fmt.Fprintln(std.out, "ready")
+	_, err = fmt.Fprintln(std.Out, "ready")
 	return err
 }
 

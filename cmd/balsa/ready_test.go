@@ -5,6 +5,8 @@ import (
 	"net/http/httptest"
 	"strings"
 	"testing"
+
+	"balsa/cmd/balsa/internal/exit"
 )
 
 func TestReady(t *testing.T) {
@@ -20,16 +22,16 @@ func TestReady(t *testing.T) {
 			}))
 			defer admin.Close()
 			t.Setenv("BALSA_ADMIN_LISTEN", admin.Listener.Addr().String())
-			if out, errs, code := balsa(t, "", "ready"); code != exitOK || out != "ready\n" {
+			if out, errs, code := balsa(t, "", "ready"); code != exit.OK || out != "ready\n" {
 				t.Errorf("exit code %d, %s%s", code, out, errs)
 			}
 			status = http.StatusServiceUnavailable
-			if _, errs, code := balsa(t, "", "ready"); code != exitFailed || !strings.Contains(errs, "the node is starting") {
+			if _, errs, code := balsa(t, "", "ready"); code != exit.Failed || !strings.Contains(errs, "the node is starting") {
 				t.Errorf("exit code %d, %s", code, errs)
 			}
 		})
 	}
-	if _, errs, code := balsa(t, "", "ready", "--admin-listen", "127.0.0.1:1"); code != exitUnreachable {
+	if _, errs, code := balsa(t, "", "ready", "--admin-listen", "127.0.0.1:1"); code != exit.Unreachable {
 		t.Errorf("without a server: exit code %d, %s", code, errs)
 	}
 }
@@ -41,7 +43,7 @@ func TestReadyCaughtUp(t *testing.T) {
 		}
 	}))
 	defer admin.Close()
-	if _, errs, code := balsa(t, "", "ready", "--caught-up", "--admin-listen", admin.Listener.Addr().String()); code != exitFailed {
+	if _, errs, code := balsa(t, "", "ready", "--caught-up", "--admin-listen", admin.Listener.Addr().String()); code != exit.Failed {
 		t.Errorf("exit code %d, %s", code, errs)
 	}
 }

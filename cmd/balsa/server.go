@@ -13,15 +13,17 @@ import (
 	"path/filepath"
 	"reflect"
 	"runtime"
-	"runtime/debug"
 	"strings"
 	"syscall"
 	"time"
-	"unicode"
 
-	"github.com/KimMachineGun/automemlimit/memlimit"
 	"github.com/alecthomas/kong"
 
+	"balsa/cmd/balsa/internal/daemon"
+	"balsa/cmd/balsa/internal/exit"
+	"balsa/cmd/balsa/internal/settings"
+	"balsa/cmd/balsa/internal/stdio"
+	"balsa/cmd/balsa/internal/textfile"
 	"balsa/log/vfs"
 	"balsa/server"
 	"balsa/server/config"
@@ -63,11 +65,11 @@ type serverCmd struct {
 func otherSettings() kong.Plugins {
 	declared := map[string]bool{}
 	for field := range reflect.TypeFor[serverCmd]().Fields() {
-		declared[flagName(field)] = true
+		declared[settings.FlagName(field)] = true
 	}
 	var fields []reflect.StructField
 	for _, field := range reflect.VisibleFields(reflect.TypeFor[config.Config]()) {
-		name := settingName(field)
+		name := settings.Name(field)
 		if field.Anonymous || declared[name] {
 			continue
 		}
@@ -81,21 +83,6 @@ func otherSettings() kong.Plugins {
 		})
 	}
 	return kong.Plugins{reflect.New(reflect.StructOf(fields)).Interface()}
-}
-
-// flagName is the name that kong gives to the flag of a field.
-func flagName(field reflect.StructField) string {
-	if name := field.Tag.Get("name"); name != "" {
-		return name
-	}
-	var b strings.Builder
-	for i, r := range field.Name {
-		if unicode.IsUpper(r) && i > 0 {
-			b.WriteByte('-')
-		}
-		b.WriteRune(unicode.ToLower(r))
-	}
-	return b.String()
 }
 
 // Help is shown below the flags.
@@ -112,21 +99,21 @@ One node of three:
 }
 
 // Run serves until the context ends.
-func (c *serverCmd) Run(ctx context.Context, std *streams, parsed *kong.Context) error {
-	std = &streams{in: std.in, out: verbatim(std.out), err: verbatim(std.err)} // the logger has its own guard
+func (c *serverCmd) Run(ctx context.Context, std *stdio.Streams, parsed *kong.Context) error {
+	std = &stdio.Streams{In: std.In, Out: stdio.Verbatim(std.Out), Err: stdio.Verbatim(std.Err)} // the logger has its own guard
 	cfg, initial, err := c.load(settingFlags(parsed))
 	if err != nil {
 		return err
 	}
 	if c.PrintConfig {
-		return errors.Join(printConfig(std.out, cfg), initial.print(std.out))
+		return errors.Join(printConfig(std.Out, cfg), initial.print(std.Out))
 	}
-	logger := newLogger(std.err, cfg.LogLevel, cfg.LogFormat)
-	if _, foreign, _ := environmentValues(os.Environ()); len(foreign) > 0 {
+	logger := daemon.NewLogger(std.Err, cfg.LogLevel, cfg.LogFormat)
+	if _, foreign, _ := settings.EnvironmentValues(os.Environ()); len(foreign) > 0 {
 		logger.Warn("ignored environment variables that are no settings", "names", strings.Join(foreign, " "))
 	}
-	prepareProcess(logger)
-	defer runtime.KeepAlive(ballast())
+	daemon.Prepare(logger)
+	defer runtime.KeepAlive(daemon.Ballast())
 	if err := enroll(ctx, &cfg, logger); err != nil {
 		return err
 	}
@@ -136,8 +123,8 @@ func (c *serverCmd) Run(ctx context.Context, std *streams, parsed *kong.Context)
 	}
 	srv.Version, _ = builtFrom()
 	srv.StartWith(initial.Initial)
-	defer context.AfterFunc(ctx, func() { tellSystemd(serviceStops, logger) })()
-	fresh := begun(cfg, std.err, logger)
+	defer context.AfterFunc(ctx, func() { daemon.TellSystemd(daemon.ServiceStops, logger) })()
+	fresh := begun(cfg, std.Err, logger)
 	if fresh != nil {
 		fresh.invite()
 	}
@@ -148,7 +135,7 @@ func (c *serverCmd) Run(ctx context.Context, std *streams, parsed *kong.Context)
 		console := consoleURL(cfg, srv.AdminAddr())
 		logPlaces(logger, cfg, console)
 		if fresh == nil {
-			greet(std.err, cfg, console)
+			greet(std.Err, cfg, console)
 		} else if fresh.awaitAdmin(ctx) {
 			fresh.introduce(addressesOf(srv, &cfg))
 		}
@@ -158,11 +145,11 @@ func (c *serverCmd) Run(ctx context.Context, std *streams, parsed *kong.Context)
 
 // load reads the configuration. It reads the file only once, because the file may be a pipe.
 func (c *serverCmd) load(flags map[string]any) (config.Config, *initialConfig, error) {
-	fromFile, err := readConfigFile(c.Config)
+	fromFile, err := settings.ReadFile(c.Config)
 	if err != nil {
 		return config.Config{}, nil, err
 	}
-	cfg, err := mergeConfig(fromFile, os.Environ(), flags)
+	cfg, err := settings.Merge(fromFile, os.Environ(), flags)
 	if err != nil {
 		return cfg, nil, err
 	}
@@ -182,13 +169,13 @@ func awaitReady(ctx context.Context, ready <-chan struct{}, cfg config.Config, l
 	for {
 		select {
 		case <-ready:
-			tellSystemd(serviceServes, logger)
+			daemon.TellSystemd(daemon.ServiceServes, logger)
 			return true
 		case <-ctx.Done():
 			return false
 		case <-timer.C:
 			if cfg.HasPeers() {
-				tellSystemd(serviceWaits, logger)
+				daemon.TellSystemd(daemon.ServiceWaits, logger)
 			}
 			if majority := len(cfg.Peers)/2 + 1; len(cfg.Peers) > 1 {
 				logger.Warn("not serving yet: waiting for other nodes", "node", cfg.NodeID, "needed", majority, "peers", cfg.Peers)
@@ -213,40 +200,12 @@ func settingFlags(parsed *kong.Context) map[string]any {
 
 // printConfig writes the configuration in the format of the file.
 func printConfig(w io.Writer, cfg config.Config) error {
-	text, err := marshalYAML(cfg)
+	text, err := textfile.MarshalYAML(cfg)
 	if err != nil {
 		return fmt.Errorf("write configuration: %w", err)
 	}
 	_, err = w.Write(text)
 	return err
-}
-
-// prepareProcess sets limits of the process. The server starts even if that fails.
-func prepareProcess(logger *slog.Logger) {
-	if err := raiseFileLimit(); err != nil {
-		logger.Warn("could not raise the limit of open files", "err", err)
-	}
-	// In a container the kernel kills the process at the cgroup's limit, which Go's collector does
-	// not know of.
-	if _, err := memlimit.Set(memlimit.WithRatio(0.8), memlimit.WithLogger(slog.New(slog.DiscardHandler))); err != nil {
-		logger.Debug("no memory limit found", "reason", err)
-	}
-	if err := respectAddressSpace(); err != nil {
-		logger.Debug("no limit of address space found", "reason", err)
-	}
-	logger.Debug("memory limit", "bytes", debug.SetMemoryLimit(-1))
-}
-
-// ballast returns memory that is never written, so it takes no physical memory. Go's garbage
-// collector runs when the heap has doubled, and counts it as live. Without it a broker with little
-// load has a heap of 3 MB and collects ten times a second, which delays every hundredth message. It
-// also counts for the memory limit, so with a low limit there is none.
-func ballast() []byte {
-	const size, minLimit = 16 << 20, 512 << 20
-	if debug.SetMemoryLimit(-1) < minLimit {
-		return nil
-	}
-	return make([]byte, size)
 }
 
 // greet prints the addresses and the first commands to try, if standard error is a terminal.
@@ -290,7 +249,7 @@ func logPlaces(logger *slog.Logger, cfg config.Config, console string) {
 
 // greets reports whether a person reads the server's output.
 func greets(w io.Writer, cfg config.Config) bool {
-	return cfg.LogFormat == "text" && isTerminal(w)
+	return cfg.LogFormat == "text" && stdio.IsTerminal(w)
 }
 
 // startError adds hints to common errors of a start.
@@ -322,5 +281,5 @@ func startError(cfg config.Config, err error) error {
 	case pathError != nil:
 		hint = "choose another directory with --data-dir"
 	}
-	return failf(hint, "%w", err)
+	return exit.Failf(hint, "%w", err)
 }

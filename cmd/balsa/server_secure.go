@@ -14,6 +14,11 @@ import (
 	"strings"
 	"time"
 
+	"balsa/cmd/balsa/internal/connect"
+	"balsa/cmd/balsa/internal/exit"
+	"balsa/cmd/balsa/internal/profiles"
+	"balsa/cmd/balsa/internal/stdio"
+	"balsa/cmd/balsa/internal/textfile"
 	"balsa/internal/safetext"
 	"balsa/server"
 	"balsa/server/cluster"
@@ -33,7 +38,7 @@ func enroll(ctx context.Context, cfg *config.Config, logger *slog.Logger) error 
 	text := os.Getenv(joinVariable)
 	if file := os.Getenv(joinFileVariable); file != "" && text == "" {
 		var err error
-		if text, err = readPassword(file); err != nil {
+		if text, err = connect.ReadPassword(file); err != nil {
 			return err
 		}
 	}
@@ -42,10 +47,10 @@ func enroll(ctx context.Context, cfg *config.Config, logger *slog.Logger) error 
 	}
 	token, err := clusterca.ParseToken(text)
 	if err != nil {
-		return usagef(joinHint, "%s: %w", joinVariable, err)
+		return exit.Usagef(joinHint, "%s: %w", joinVariable, err)
 	}
 	if err := server.Enroll(ctx, cfg, token, logger); err != nil {
-		return failf(joinHint, "%w", err)
+		return exit.Failf(joinHint, "%w", err)
 	}
 	return nil
 }
@@ -59,15 +64,10 @@ type newCluster struct {
 
 // begun returns nil unless the first user has a new password that nobody knows.
 func begun(cfg config.Config, out io.Writer, logger *slog.Logger) *newCluster {
-	if !cfg.Secure || !exists(server.AdminPasswordFile(cfg.DataDir)) && !exists(server.NewAdminPasswordFile(cfg.DataDir)) {
+	if !cfg.Secure || !textfile.Exists(server.AdminPasswordFile(cfg.DataDir)) && !textfile.Exists(server.NewAdminPasswordFile(cfg.DataDir)) {
 		return nil
 	}
 	return &newCluster{cfg, out, logger}
-}
-
-func exists(path string) bool {
-	_, err := os.Stat(path)
-	return err == nil
 }
 
 // invite says how the other nodes join. A log must not have the token, so it names the command.
@@ -97,7 +97,7 @@ func (n *newCluster) invite() {
 func (n *newCluster) awaitAdmin(ctx context.Context) bool {
 	ticker := time.NewTicker(10 * time.Millisecond)
 	defer ticker.Stop()
-	for exists(server.NewAdminPasswordFile(n.cfg.DataDir)) {
+	for textfile.Exists(server.NewAdminPasswordFile(n.cfg.DataDir)) {
 		select {
 		case <-ctx.Done():
 			return false
@@ -119,7 +119,7 @@ func (n *newCluster) introduce(brokers []string) {
 		return
 	}
 	flag := ""
-	if name != defaultProfile {
+	if name != profiles.Default {
 		flag = " -b " + brokers[0]
 	}
 	fmt.Fprintf(n.out, "\nCommands on this machine connect as the first user of this cluster, %s (profile %s;\n"+
@@ -132,11 +132,11 @@ func (n *newCluster) introduce(brokers []string) {
 // replaces a profile for the same addresses, which may be for an earlier cluster.
 func (n *newCluster) saveProfile(brokers []string) (name string, err error) {
 	file := server.AdminPasswordFile(n.cfg.DataDir)
-	password, err := readPassword(file)
+	password, err := connect.ReadPassword(file)
 	if err != nil {
 		return "", err
 	}
-	p := &profile{Brokers: brokers, User: server.Admin, Password: password}
+	p := &profiles.Profile{Brokers: brokers, User: server.Admin, Password: password}
 	if l := loginListener(&n.cfg); l.TLS() {
 		ca, err := os.ReadFile(clusterca.In(n.cfg.DataDir).CAFile())
 		if err != nil {
@@ -144,31 +144,31 @@ func (n *newCluster) saveProfile(brokers []string) (name string, err error) {
 		}
 		p.CA = string(ca)
 	}
-	if p.path, p.name, err = placeOfProfile(brokers); err != nil {
+	if p.Path, p.Name, err = placeOfProfile(brokers); err != nil {
 		return "", err
 	}
-	if err := p.write(); err != nil {
+	if err := p.Write(); err != nil {
 		return "", err
 	}
-	return p.name, os.Remove(file)
+	return p.Name, os.Remove(file)
 }
 
 // placeOfProfile returns the file and the name of the profile for a new cluster.
 func placeOfProfile(brokers []string) (path, name string, err error) {
 	if name = os.Getenv("BALSA_PROFILE"); name == "" {
-		profiles, err := listProfiles()
+		saved, err := profiles.List()
 		if err != nil {
 			return "", "", err
 		}
-		if i := slices.IndexFunc(profiles, func(p *profile) bool { return p.has(brokers) }); i >= 0 {
-			return profiles[i].path, profiles[i].name, nil
+		if i := slices.IndexFunc(saved, func(p *profiles.Profile) bool { return p.Has(brokers) }); i >= 0 {
+			return saved[i].Path, saved[i].Name, nil
 		}
-		name = defaultProfile
-		if slices.ContainsFunc(profiles, func(p *profile) bool { return p.name == defaultProfile }) {
+		name = profiles.Default
+		if slices.ContainsFunc(saved, func(p *profiles.Profile) bool { return p.Name == profiles.Default }) {
 			name = strings.NewReplacer(":", "-", "[", "", "]", "").Replace(brokers[0])
 		}
 	}
-	path, err = profilePath(name)
+	path, err = profiles.Path(name)
 	return path, name, err
 }
 
@@ -226,13 +226,13 @@ const inviteTime = time.Hour
 func newToken(dataDir string, valid time.Duration) (clusterca.Token, error) {
 	authority, err := clusterca.In(dataDir).Load()
 	if errors.Is(err, fs.ErrPermission) {
-		return clusterca.Token{}, failf("run the command as the user that the server runs as", "%w", err)
+		return clusterca.Token{}, exit.Failf("run the command as the user that the server runs as", "%w", err)
 	}
 	if err != nil {
 		return clusterca.Token{}, err
 	}
 	if authority == nil {
-		return clusterca.Token{}, failf("name the data directory of a node that was started with --secure, on this machine, with --data-dir",
+		return clusterca.Token{}, exit.Failf("name the data directory of a node that was started with --secure, on this machine, with --data-dir",
 			"%s is not the data directory of a secure cluster", dataDir)
 	}
 	return authority.Token(time.Now(), valid)
@@ -253,18 +253,18 @@ Whoever has the token can join until it ends, so treat it like a password. A nod
 }
 
 // Run prints the token alone on standard output, for scripts.
-func (c *clusterInviteCmd) Run(std *streams) error {
+func (c *clusterInviteCmd) Run(std *stdio.Streams) error {
 	const longest = 365 * 24 * time.Hour
 	if c.Valid <= 0 || c.Valid > longest {
-		return usagef("for example --valid 24h", "--valid %v: want a time of up to a year", c.Valid)
+		return exit.Usagef("for example --valid 24h", "--valid %v: want a time of up to a year", c.Valid)
 	}
-	token, err := newToken(withHome(c.DataDir), c.Valid)
+	token, err := newToken(textfile.WithHome(c.DataDir), c.Valid)
 	if err != nil {
 		return err
 	}
-	if _, err := fmt.Fprintln(std.out, token.Text()); err != nil {
+	if _, err := fmt.Fprintln(std.Out, token.Text()); err != nil {
 		return err
 	}
-	fmt.Fprintf(std.err, "a node joins with this in %s, until %s\n", joinVariable, token.Ends().Format(time.RFC3339))
+	fmt.Fprintf(std.Err, "a node joins with this in %s, until %s\n", joinVariable, token.Ends().Format(time.RFC3339))
 	return nil
 }

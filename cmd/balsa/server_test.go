@@ -16,6 +16,11 @@ import (
 	"testing/synctest"
 	"time"
 
+	"balsa/cmd/balsa/internal/daemon"
+	"balsa/cmd/balsa/internal/exit"
+	"balsa/cmd/balsa/internal/settings"
+	"balsa/cmd/balsa/internal/stdio"
+	"balsa/cmd/balsa/internal/textfile"
 	"balsa/log/vfs"
 	"balsa/server/config"
 )
@@ -35,7 +40,7 @@ func TestConfigDefaults(t *testing.T) {
 	if err != nil {
 		t.Fatal(err)
 	}
-	if want := defaultConfig(); !reflect.DeepEqual(got, want) {
+	if want := settings.Default(); !reflect.DeepEqual(got, want) {
 		t.Errorf("got %+v, want %+v", got, want)
 	}
 }
@@ -47,7 +52,7 @@ func TestConfigPrecedence(t *testing.T) {
 	if err != nil {
 		t.Fatal(err)
 	}
-	want := defaultConfig()
+	want := settings.Default()
 	want.DataDir, want.NumPartitions, want.ShutdownGrace = "from-file", 7, 3*time.Second
 	want.Rack, want.AutoCreate, want.MaxRequestBytes = "from-env", false, 2_000_000
 	want.LogLevel = "error"
@@ -93,7 +98,7 @@ func TestConfigMistakes(t *testing.T) {
 		{name: "set twice", file: "rack: a\nRack: b", want: []string{"line 1", "line 2", "rack"}},
 		{name: "no text", file: "# \xe4 comment\nrack: \xe4", want: []string{"balsa.yaml, line 2", "UTF-8"}},
 		{name: "UTF-16 without its mark", file: "r\x00a\x00c\x00k\x00", want: []string{"UTF-16", "UTF-8"}},
-		{name: "too large", file: "# " + strings.Repeat("x", maxConfigFile), want: []string{"larger than 1.0 MiB"}},
+		{name: "too large", file: "# " + strings.Repeat("x", textfile.MaxSize), want: []string{"larger than 1.0 MiB"}},
 		{name: "no mapping", file: "- 1", want: []string{"line 1", "name: value"}},
 		{name: "nothing in its place", file: "rack: {a: b}", want: []string{"rack", "line 1"}},
 		{name: "typographic quotes", file: "num-partitions: “3”", want: []string{"num-partitions", "quotes", "line 1"}},
@@ -111,7 +116,7 @@ func TestConfigMistakes(t *testing.T) {
 			}
 			_, err := loadConfig(file, test.environ, test.flags)
 			var text strings.Builder
-			if code := report(&text, err); code != exitUsage {
+			if code := exit.Report(&text, err); code != exit.Usage {
 				t.Errorf("exit code %d", code)
 			}
 			for _, want := range test.want {
@@ -127,7 +132,7 @@ func TestConfigMistakes(t *testing.T) {
 // prints a file that loads to the same.
 func TestEverySettingIsEverywhere(t *testing.T) {
 	stdout, stderr, code := balsa(t, "", "server", "--print-config", "--peers", "1@a:1,2@b:2", "--log-retention-ms", "5", "--no-delete-topics")
-	if code != exitOK {
+	if code != exit.OK {
 		t.Fatalf("exit code %d: %s", code, stderr)
 	}
 	printed, err := loadConfig(write(t, stdout), nil, nil)
@@ -141,7 +146,7 @@ func TestEverySettingIsEverywhere(t *testing.T) {
 	if !reflect.DeepEqual(printed, want) {
 		t.Errorf("printed %+v\nwant %+v", printed, want)
 	}
-	for _, name := range settingNames() {
+	for _, name := range settings.Names() {
 		if name == "" || !strings.Contains(stdout, name+":") {
 			t.Errorf("setting %q is not printed", name)
 		}
@@ -162,7 +167,7 @@ func TestServerRefusesBadSettings(t *testing.T) {
 		{"--config", "/does/not/exist.yaml"},
 	} {
 		_, stderr, code := balsa(t, "", append([]string{"server"}, args...)...)
-		if code != exitUsage || !strings.Contains(stderr, "hint: ") {
+		if code != exit.Usage || !strings.Contains(stderr, "hint: ") {
 			t.Errorf("balsa server %s: exit code %d, %s", strings.Join(args, " "), code, stderr)
 		}
 	}
@@ -175,14 +180,14 @@ func TestServerServes(t *testing.T) {
 	ctx, stop := context.WithCancel(t.Context())
 	defer stop()
 	var output lockedBuffer
-	ended := make(chan exitCode, 1)
+	ended := make(chan exit.Code, 1)
 	go func() {
-		ended <- run(ctx, []string{"server", "--listen", address, "--data-dir", dir}, &streams{in: strings.NewReader(""), out: &output, err: &output})
+		ended <- run(ctx, []string{"server", "--listen", address, "--data-dir", dir}, &stdio.Streams{In: strings.NewReader(""), Out: &output, Err: &output})
 	}()
 	client := func(input string, args ...string) string {
 		t.Helper()
 		stdout, stderr, code := balsa(t, input, append(args, "--brokers", address)...)
-		if code != exitOK {
+		if code != exit.OK {
 			t.Fatalf("balsa %s: exit code %d\n%s\nserver:\n%s", strings.Join(args, " "), code, stderr, output.String())
 		}
 		return stdout
@@ -192,14 +197,14 @@ func TestServerServes(t *testing.T) {
 	if got := client("", "consume", "t", "--exit", "--format", `%k=%v\n`); got != "a=1\nb=2\n" {
 		t.Errorf("consumed %q", got)
 	}
-	if _, stderr, code := balsa(t, "", "server", "--listen", address, "--data-dir", t.TempDir()); code != exitFailed || !strings.Contains(stderr, "hint: another process listens there") {
+	if _, stderr, code := balsa(t, "", "server", "--listen", address, "--data-dir", t.TempDir()); code != exit.Failed || !strings.Contains(stderr, "hint: another process listens there") {
 		t.Errorf("a second server on the port: exit code %d, %s", code, stderr)
 	}
-	if _, stderr, code := balsa(t, "", "server", "--listen", "localhost:0", "--data-dir", dir); code != exitFailed || !strings.Contains(stderr, "hint: another balsa uses that data directory") {
+	if _, stderr, code := balsa(t, "", "server", "--listen", "localhost:0", "--data-dir", dir); code != exit.Failed || !strings.Contains(stderr, "hint: another balsa uses that data directory") {
 		t.Errorf("a second server on the data: exit code %d, %s", code, stderr)
 	}
 	stop()
-	if code := <-ended; code != exitOK {
+	if code := <-ended; code != exit.OK {
 		t.Errorf("the server ended with exit code %d:\n%s", code, output.String())
 	}
 }
@@ -268,8 +273,8 @@ func TestAwaitReadySaysWhatItWaitsFor(t *testing.T) {
 		want    string
 		systemd []string
 	}{
-		"node of a cluster": {together, "needed=2", []string{serviceWaits, serviceServes}},
-		"single node":       {alone, "still recovering", []string{serviceServes}},
+		"node of a cluster": {together, "needed=2", []string{daemon.ServiceWaits, daemon.ServiceServes}},
+		"single node":       {alone, "still recovering", []string{daemon.ServiceServes}},
 	} {
 		t.Run(name, func(t *testing.T) {
 			told := systemd(t)
@@ -277,7 +282,7 @@ func TestAwaitReadySaysWhatItWaitsFor(t *testing.T) {
 				var said bytes.Buffer
 				ready := make(chan struct{})
 				time.AfterFunc(2*patience, func() { close(ready) })
-				if !awaitReady(t.Context(), ready, test.cfg, newLogger(&said, "info", "text")) {
+				if !awaitReady(t.Context(), ready, test.cfg, daemon.NewLogger(&said, "info", "text")) {
 					t.Error("did not see that the server is ready")
 				}
 				if !strings.Contains(said.String(), test.want) {
@@ -298,13 +303,13 @@ func TestStartErrorsHaveHints(t *testing.T) {
 		syscall.EADDRINUSE, syscall.EADDRNOTAVAIL, syscall.ENOSPC, vfs.ErrLocked,
 		&fs.PathError{Op: "mkdir", Path: "x", Err: syscall.ENOTDIR}, &fs.PathError{Op: "mkdir", Path: "x", Err: syscall.EACCES},
 	} {
-		hint, code := explain(startError(config.Default(), fmt.Errorf("start: %w", cause)))
-		if hint == "" || code != exitFailed {
+		hint, code := exit.Explain(startError(config.Default(), fmt.Errorf("start: %w", cause)))
+		if hint == "" || code != exit.Failed {
 			t.Errorf("%v: hint %q, exit code %d", cause, hint, code)
 		}
 	}
 	missing := &fs.PathError{Op: "open", Path: "kafka1.pem", Err: syscall.ENOENT}
-	if hint, _ := explain(startError(config.Default(), missing)); !strings.Contains(hint, "kafka1.pem") {
+	if hint, _ := exit.Explain(startError(config.Default(), missing)); !strings.Contains(hint, "kafka1.pem") {
 		t.Errorf("hint for a missing certificate: %q", hint)
 	}
 	if err := startError(config.Default(), nil); err != nil {
@@ -313,9 +318,9 @@ func TestStartErrorsHaveHints(t *testing.T) {
 }
 
 func loadConfig(path string, environ []string, flags map[string]any) (config.Config, error) {
-	fromFile, err := readConfigFile(path)
+	fromFile, err := settings.ReadFile(path)
 	if err != nil {
 		return config.Config{}, err
 	}
-	return mergeConfig(fromFile, environ, flags)
+	return settings.Merge(fromFile, environ, flags)
 }

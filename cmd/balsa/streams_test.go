@@ -12,17 +12,21 @@ import (
 	"testing"
 
 	"github.com/twmb/franz-go/pkg/kfake"
+
+	"balsa/cmd/balsa/internal/connect"
+	"balsa/cmd/balsa/internal/exit"
+	"balsa/cmd/balsa/internal/stdio"
 )
 
 // with runs a command with streams of the test, and returns its standard error.
-func (k *kafka) with(ctx context.Context, std streams, args ...string) (stderr string, code exitCode) {
+func (k *kafka) with(ctx context.Context, std stdio.Streams, args ...string) (stderr string, code exit.Code) {
 	var errs bytes.Buffer
-	std.err = &errs
-	if std.in == nil {
-		std.in = strings.NewReader("")
+	std.Err = &errs
+	if std.In == nil {
+		std.In = strings.NewReader("")
 	}
-	if std.out == nil {
-		std.out = io.Discard
+	if std.Out == nil {
+		std.Out = io.Discard
 	}
 	code = run(ctx, append(args, "--brokers", k.brokers), &std)
 	return errs.String(), code
@@ -59,14 +63,14 @@ func TestGroupCommitsOnlyWrittenRecords(t *testing.T) {
 	k := withLines(t)
 	for group, test := range map[string]struct {
 		out  io.Writer
-		code exitCode
+		code exit.Code
 		next string
 	}{
-		"full":       {fullAfter(0, syscall.ENOSPC), exitFailed, "0"},
-		"fills":      {fullAfter(50_000, syscall.ENOSPC), exitFailed, "328"},
-		"readerDies": {fullAfter(50_000, syscall.EPIPE), exitReaderGone, "328"},
+		"full":       {fullAfter(0, syscall.ENOSPC), exit.Failed, "0"},
+		"fills":      {fullAfter(50_000, syscall.ENOSPC), exit.Failed, "328"},
+		"readerDies": {fullAfter(50_000, syscall.EPIPE), exit.ReaderGone, "328"},
 	} {
-		if stderr, code := k.with(t.Context(), streams{out: test.out}, "consume", "t", "-e", "-g", group); code != test.code {
+		if stderr, code := k.with(t.Context(), stdio.Streams{Out: test.out}, "consume", "t", "-e", "-g", group); code != test.code {
 			t.Errorf("%s: exit code %d: %s", group, code, stderr)
 		}
 		if next := k.must("", "consume", "t", "-g", group, "-n", "1", "-f", "%o"); next != test.next {
@@ -77,7 +81,7 @@ func TestGroupCommitsOnlyWrittenRecords(t *testing.T) {
 
 func TestInterruptEndsAConsumerWhoseReaderIsStuck(t *testing.T) {
 	k := withLines(t)
-	for flag, want := range map[string]exitCode{"--follow": exitOK, "--exit": exitInterrupted, "--max=1999": exitInterrupted} {
+	for flag, want := range map[string]exit.Code{"--follow": exit.OK, "--exit": exit.Interrupted, "--max=1999": exit.Interrupted} {
 		t.Run(flag, func(t *testing.T) {
 			t.Parallel()
 			ctx, interrupt := context.WithCancel(t.Context())
@@ -87,7 +91,7 @@ func TestInterruptEndsAConsumerWhoseReaderIsStuck(t *testing.T) {
 				<-t.Context().Done()
 				return 0, io.ErrClosedPipe
 			})
-			if stderr, code := k.with(ctx, streams{out: stuck}, "consume", "t", flag); code != want {
+			if stderr, code := k.with(ctx, stdio.Streams{Out: stuck}, "consume", "t", flag); code != want {
 				t.Errorf("exit code %d, want %d: %s", code, want, stderr)
 			}
 		})
@@ -106,7 +110,7 @@ func TestIdleConsumerEndsWithItsReader(t *testing.T) {
 		_, _ = reader.Read(make([]byte, 10))
 		_ = reader.Close()
 	}()
-	if stderr, code := k.with(t.Context(), streams{out: writer}, "consume", "t"); code != exitReaderGone || stderr != "" {
+	if stderr, code := k.with(t.Context(), stdio.Streams{Out: writer}, "consume", "t"); code != exit.ReaderGone || stderr != "" {
 		t.Errorf("exit code %d: %s", code, stderr)
 	}
 }
@@ -118,8 +122,8 @@ func TestOutputThatIsLostIsAFailure(t *testing.T) {
 		"topic list --help": "no space", "topic list --version": "no space", "topic export t": "no space",
 		"user create ada": "`balsa user password NAME` makes another",
 	} {
-		stderr, code := k.with(t.Context(), streams{out: fullAfter(0, syscall.ENOSPC)}, strings.Fields(command)...)
-		if code != exitFailed || !strings.Contains(stderr, want) {
+		stderr, code := k.with(t.Context(), stdio.Streams{Out: fullAfter(0, syscall.ENOSPC)}, strings.Fields(command)...)
+		if code != exit.Failed || !strings.Contains(stderr, want) {
 			t.Errorf("%s: exit code %d: %s", command, code, stderr)
 		}
 	}
@@ -137,7 +141,7 @@ func namedPipe(t *testing.T, text string) string {
 }
 
 func TestPipesAreReadOnce(t *testing.T) {
-	k := newKafka(t, kfake.SeedTopics(1, "t"), kfake.EnableSASL(), kfake.Superuser(scram512, "admin", "secret"))
+	k := newKafka(t, kfake.SeedTopics(1, "t"), kfake.EnableSASL(), kfake.Superuser(connect.SCRAM512, "admin", "secret"))
 	k.must("", "produce", "t", namedPipe(t, "1\n2\n"), "--as", "admin", "--password-file", namedPipe(t, "secret"))
 	if got := k.must("", "consume", "t", "-e", "--as", "admin", "--password-file", namedPipe(t, "secret")); got != "1\n2\n" {
 		t.Errorf("got %q", got)
@@ -161,7 +165,7 @@ func TestInterruptEndsTheWaitForInput(t *testing.T) {
 			<-t.Context().Done()
 			return 0, io.EOF
 		})
-		if stderr, code := k.with(ctx, streams{in: silent}, strings.Fields(command)...); code != exitInterrupted {
+		if stderr, code := k.with(ctx, stdio.Streams{In: silent}, strings.Fields(command)...); code != exit.Interrupted {
 			t.Errorf("%s: exit code %d: %s", command, code, stderr)
 		}
 	}
@@ -177,8 +181,8 @@ func TestInterruptedProducerSendsEveryLineThatItTook(t *testing.T) {
 			interrupt()
 			return pipe.Read(p[:min(len(p), 8)])
 		})
-		stderr, code := k.with(ctx, streams{in: in}, "produce", "t")
-		if left, _ := io.ReadAll(pipe); code != exitInterrupted || string(left) != test.left {
+		stderr, code := k.with(ctx, stdio.Streams{In: in}, "produce", "t")
+		if left, _ := io.ReadAll(pipe); code != exit.Interrupted || string(left) != test.left {
 			t.Errorf("exit code %d, %q is left: %s", code, left, stderr)
 		}
 	}

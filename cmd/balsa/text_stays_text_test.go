@@ -3,9 +3,7 @@ package main
 import (
 	"bytes"
 	"errors"
-	"fmt"
 	"os"
-	"os/exec"
 	"path/filepath"
 	"reflect"
 	"strings"
@@ -15,6 +13,10 @@ import (
 	"github.com/twmb/franz-go/pkg/kgo"
 
 	"balsa/broker"
+	"balsa/cmd/balsa/internal/daemon"
+	"balsa/cmd/balsa/internal/exit"
+	"balsa/cmd/balsa/internal/profiles"
+	"balsa/cmd/balsa/internal/settings"
 	"balsa/internal/safetext"
 )
 
@@ -93,7 +95,7 @@ func checkCompletion(t *testing.T, address string) {
 func TestLogStaysText(t *testing.T) {
 	for _, format := range []string{"text", "json"} {
 		var out bytes.Buffer
-		newLogger(&out, "info", format).Info("said", "group", steering, "client", "a\x7f", "err", errors.New("get https://me:s3cret@idp/keys?key=s3cret: refused"))
+		daemon.NewLogger(&out, "info", format).Info("said", "group", steering, "client", "a\x7f", "err", errors.New("get https://me:s3cret@idp/keys?key=s3cret: refused"))
 		checkText(t, format, out.String())
 		if strings.Contains(out.String(), "s3cret") || !strings.Contains(out.String(), "idp/keys") {
 			t.Errorf("%s: %s", format, &out)
@@ -106,7 +108,7 @@ func TestErrorsRepeatNoSecret(t *testing.T) {
 	dir := withProfiles(t)
 	check := func(want string, args ...string) {
 		t.Helper()
-		if _, stderr, code := balsa(t, "", args...); code == exitOK || strings.Contains(stderr, "s3cret") || !strings.Contains(stderr, want) {
+		if _, stderr, code := balsa(t, "", args...); code == exit.OK || strings.Contains(stderr, "s3cret") || !strings.Contains(stderr, want) {
 			t.Errorf("%v: exit code %d, want %q without the secret in %s", args, code, want, stderr)
 		}
 	}
@@ -143,10 +145,10 @@ func oddTexts() []string {
 
 func TestProfilesKeepAnyText(t *testing.T) {
 	for _, text := range oddTexts() {
-		p := &profile{path: filepath.Join(t.TempDir(), "p.yaml"), name: "p", User: text, Password: text, OtherUsers: map[string]string{text: text, "b": "c"}}
-		if err := p.write(); err != nil {
+		p := &profiles.Profile{Path: filepath.Join(t.TempDir(), "p.yaml"), Name: "p", User: text, Password: text, OtherUsers: map[string]string{text: text, "b": "c"}}
+		if err := p.Write(); err != nil {
 			t.Errorf("%q: %v", text, err)
-		} else if read, err := readProfile(p.path); err != nil || !reflect.DeepEqual(read, p) {
+		} else if read, err := profiles.Read(p.Path); err != nil || !reflect.DeepEqual(read, p) {
 			t.Errorf("%q is read as %+v: %v", text, read, err)
 		}
 	}
@@ -155,7 +157,7 @@ func TestProfilesKeepAnyText(t *testing.T) {
 func TestPrintedConfigKeepsAnyText(t *testing.T) {
 	for _, text := range oddTexts() {
 		text = strings.TrimSpace(text) // as every setting is
-		cfg := defaultConfig()
+		cfg := settings.Default()
 		cfg.Rack, cfg.SuperUsers = text, []string{"User:" + text}
 		var file strings.Builder
 		if err := printConfig(&file, cfg); err != nil {
@@ -165,33 +167,5 @@ func TestPrintedConfigKeepsAnyText(t *testing.T) {
 		if read, err := loadConfig(write(t, file.String()), nil, nil); err != nil || read.Rack != text || !reflect.DeepEqual(read.SuperUsers, cfg.SuperUsers) {
 			t.Errorf("%q is read as %q and %q: %v", text, read.Rack, read.SuperUsers, err)
 		}
-	}
-}
-
-// Each language reads the password as it is, and nothing of the text around a certificate.
-func TestClientConfigKeepsAnyText(t *testing.T) {
-	const certificate = "-----BEGIN CERTIFICATE-----\nAAAA\n-----END CERTIFICATE-----\n"
-	s := settingsOf("alice", scram512)
-	s.password = "é\a\U000e0001" + steering
-	for _, client := range []string{"java", "python", "node", "go"} {
-		checkText(t, client, strings.ReplaceAll(s.text(client), "\t", ""))
-	}
-	if want := `password="\u00e9\u0007\udb40\udc01a\u001b[31m\\r\\nrow`; !strings.Contains(s.java(), want) {
-		t.Errorf("want %s in\n%s", want, s.java())
-	}
-	if fitsLibrdkafka("a\nplugin.library.paths=b") || fitsLibrdkafka("a ") || !fitsLibrdkafka("a é#=") {
-		t.Error("only values that a line keeps fit a file for librdkafka")
-	}
-	for _, around := range []string{"subject=`${x}\n", `"""` + "\n", strings.ReplaceAll(certificate, "CERTIFICATE", "PRIVATE KEY")} {
-		if got := embeddable(around + certificate); got != certificate {
-			t.Errorf("embedded: %q", got)
-		}
-	}
-	if _, err := exec.LookPath("node"); err != nil {
-		t.Skip("no node")
-	}
-	script := fmt.Sprintf("const require = () => ({ Kafka: function (c) { process.stdout.write(c.sasl.password) } });\n%s", s.node())
-	if out, err := exec.CommandContext(t.Context(), "node", "-e", "{"+script+"}").CombinedOutput(); err != nil || string(out) != s.password {
-		t.Errorf("node reads %q: %v", out, err)
 	}
 }

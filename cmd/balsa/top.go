@@ -10,14 +10,18 @@ import (
 
 	"golang.org/x/term"
 
+	"balsa/cmd/balsa/internal/connect"
+	"balsa/cmd/balsa/internal/exit"
+	"balsa/cmd/balsa/internal/show"
+	"balsa/cmd/balsa/internal/stdio"
 	"balsa/internal/human"
 	"balsa/internal/safetext"
 	"balsa/internal/timers"
 )
 
 type topCmd struct {
-	connection
-	output
+	connect.Connection
+	show.Format
 	Interval time.Duration `short:"i" default:"2s" help:"Time between two measurements."`
 	Count    int           `short:"n" placeholder:"N" help:"Stop after this many (default: go on until interrupted)."`
 }
@@ -29,20 +33,20 @@ In a terminal it refreshes the screen; otherwise, and with --output json, each m
 }
 
 // Run shows measurements until it is interrupted, or has shown --count of them.
-func (c *topCmd) Run(ctx context.Context, std *streams) error {
+func (c *topCmd) Run(ctx context.Context, std *stdio.Streams) error {
 	const shortest = 100 * time.Millisecond
 	if c.Interval < shortest {
-		return usagef("for example --interval 2s", "--interval must be at least %s", shortest)
+		return exit.Usagef("for example --interval 2s", "--interval must be at least %s", shortest)
 	}
 	if c.Count < 0 {
-		return usagef("for example --count 1", "--count must not be negative")
+		return exit.Usagef("for example --count 1", "--count must not be negative")
 	}
-	admin, _, done, err := c.admin(ctx)
+	admin, _, done, err := c.Admin(ctx)
 	if err != nil {
 		return err
 	}
 	defer done()
-	rows, onScreen := screenRows(unwrapped(std.out))
+	rows, onScreen := screenRows(stdio.Unwrapped(std.Out))
 	var last *positions
 	for shown := 0; c.Count == 0 || shown < c.Count; {
 		limited, cancel := context.WithTimeout(ctx, c.Timeout)
@@ -55,7 +59,7 @@ func (c *topCmd) Run(ctx context.Context, std *streams) error {
 			return err
 		}
 		if last != nil {
-			if err := c.show(std.out, now.measure(last), rows, onScreen); err != nil {
+			if err := c.show(std.Out, now.measure(last), rows, onScreen); err != nil {
 				return err
 			}
 			shown++
@@ -88,8 +92,8 @@ func (p *positions) measure(earlier *positions) *measurement {
 }
 
 func (c *topCmd) show(w io.Writer, m *measurement, rows int, isTerminal bool) error {
-	if c.json() {
-		return printJSON(w, m)
+	if c.JSON() {
+		return show.JSON(w, m)
 	}
 	var page bytes.Buffer
 	if isTerminal {
@@ -99,7 +103,7 @@ func (c *topCmd) show(w io.Writer, m *measurement, rows int, isTerminal bool) er
 	if !isTerminal {
 		page.WriteString("\n")
 	}
-	if _, err := verbatim(w).Write(page.Bytes()); err != nil {
+	if _, err := stdio.Verbatim(w).Write(page.Bytes()); err != nil {
 		return fmt.Errorf("write the measurement: %w", err)
 	}
 	return nil
@@ -128,26 +132,26 @@ func (m *measurement) print(w io.Writer, rows int) {
 	for _, t := range m.Topics {
 		written += t.Written
 	}
-	fmt.Fprintf(w, "%s  %s, %.0f records/s\n", m.Time.Format(time.TimeOnly), plural(int64(len(m.Topics)), "topic"), written)
-	g := newGrid("topic", "written/s")
+	fmt.Fprintf(w, "%s  %s, %.0f records/s\n", m.Time.Format(time.TimeOnly), show.Plural(int64(len(m.Topics)), "topic"), written)
+	g := show.NewGrid("topic", "written/s")
 	for _, t := range m.Topics[:min(rows, len(m.Topics))] {
-		g.add(t.Topic, number(fmt.Sprintf("%.0f", t.Written)))
+		g.Add(t.Topic, show.Number(fmt.Sprintf("%.0f", t.Written)))
 	}
-	g.print(w)
+	g.Print(w)
 	printMore(w, len(m.Topics)-rows)
 	if len(m.Groups) == 0 {
 		return
 	}
 	fmt.Fprintln(w)
-	g = newGrid("group", "topic", "done/s", "lag", "empty in", "slowest partition", "its lag")
+	g = show.NewGrid("group", "topic", "done/s", "lag", "empty in", "slowest partition", "its lag")
 	for _, r := range m.Groups[:min(rows, len(m.Groups))] {
-		emptyIn := number("-")
+		emptyIn := show.Number("-")
 		if r.EmptyIn >= 0 && r.Lag > 0 {
-			emptyIn = number(human.Roughly(time.Duration(min(r.EmptyIn, longestDrain.Seconds()) * float64(time.Second))))
+			emptyIn = show.Number(human.Roughly(time.Duration(min(r.EmptyIn, longestDrain.Seconds()) * float64(time.Second))))
 		}
-		g.add(r.Group, r.Topic, number(fmt.Sprintf("%.0f", r.Done)), r.Lag, emptyIn, count(int64(r.Slowest)), r.SlowestLag)
+		g.Add(r.Group, r.Topic, show.Number(fmt.Sprintf("%.0f", r.Done)), r.Lag, emptyIn, show.Count(int64(r.Slowest)), r.SlowestLag)
 	}
-	g.print(w)
+	g.Print(w)
 	printMore(w, len(m.Groups)-rows)
 }
 

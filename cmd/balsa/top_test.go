@@ -7,6 +7,8 @@ import (
 
 	"github.com/twmb/franz-go/pkg/kfake"
 	"github.com/twmb/franz-go/pkg/kgo"
+
+	"balsa/cmd/balsa/internal/exit"
 )
 
 func TestTopMeasures(t *testing.T) {
@@ -49,7 +51,7 @@ func TestTop(t *testing.T) {
 	if text := k.must("", "top", "-i", "100ms", "-n", "2"); strings.Count(text, "WRITTEN/S") != 2 || strings.Contains(text, "\x1b") {
 		t.Errorf("not a terminal: %q", text)
 	}
-	if _, stderr, code := k.balsa("", "top", "--interval", "0s"); code != exitUsage {
+	if _, stderr, code := k.balsa("", "top", "--interval", "0s"); code != exit.Usage {
 		t.Errorf("exit code %d, %s", code, stderr)
 	}
 }

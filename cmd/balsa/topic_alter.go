@@ -8,10 +8,17 @@ import (
 	"strings"
 
 	"github.com/twmb/franz-go/pkg/kadm"
+
+	"balsa/cmd/balsa/internal/connect"
+	"balsa/cmd/balsa/internal/exit"
+	"balsa/cmd/balsa/internal/inspect"
+	"balsa/cmd/balsa/internal/show"
+	"balsa/cmd/balsa/internal/stdio"
+	"balsa/cmd/balsa/internal/suggest"
 )
 
 type topicAlterCmd struct {
-	connection
+	connect.Connection
 	Name         string   `arg:"" help:"Topic to change."`
 	Partitions   *int32   `short:"p" help:"New total number of partitions; it can only grow."`
 	Config       []string `short:"c" sep:"none" placeholder:"NAME=VALUE" help:"Set a config, may be repeated."`
@@ -19,8 +26,8 @@ type topicAlterCmd struct {
 }
 
 // Run applies configs first: they can be undone, partitions cannot.
-func (c *topicAlterCmd) Run(ctx context.Context, std *streams) error {
-	set, err := parseConfigs(c.Config)
+func (c *topicAlterCmd) Run(ctx context.Context, std *stdio.Streams) error {
+	set, err := inspect.ParseConfigs(c.Config)
 	if err != nil {
 		return err
 	}
@@ -29,19 +36,19 @@ func (c *topicAlterCmd) Run(ctx context.Context, std *streams) error {
 		c.Partitions = nil
 	}
 	if !changesConfigs && c.Partitions == nil {
-		return usagef("see `balsa topic alter --help`", "nothing to change: give --partitions, --config or --delete-config")
+		return exit.Usagef("see `balsa topic alter --help`", "nothing to change: give --partitions, --config or --delete-config")
 	}
-	admin, ctx, done, err := c.admin(ctx)
+	admin, ctx, done, err := c.Admin(ctx)
 	if err != nil {
 		return err
 	}
 	defer done()
-	details, err := knownTopics(ctx, admin, c.Name)
+	details, err := inspect.KnownTopics(ctx, admin, c.Name)
 	if err != nil {
 		return err
 	}
 	if have := len(details[c.Name].Partitions); c.Partitions != nil && int(*c.Partitions) <= have {
-		return usagef("partitions can be added, not removed: --partitions is the new total, and must be more than that", "topic %s already has %s", c.Name, plural(int64(have), "partition"))
+		return exit.Usagef("partitions can be added, not removed: --partitions is the new total, and must be more than that", "topic %s already has %s", c.Name, show.Plural(int64(have), "partition"))
 	}
 	if err := c.checkDeleted(ctx, admin); err != nil {
 		return err
@@ -57,11 +64,11 @@ func (c *topicAlterCmd) Run(ctx context.Context, std *streams) error {
 		return err
 	}
 	for _, response := range responses.Sorted() {
-		if err := withMessage(response.Err, response.ErrMessage); err != nil {
+		if err := inspect.WithMessage(response.Err, response.ErrMessage); err != nil {
 			return fmt.Errorf("add partitions to %s: %w", c.Name, err)
 		}
 	}
-	fmt.Fprintf(std.out, "topic %s: %d partitions\n", c.Name, *c.Partitions)
+	fmt.Fprintf(std.Out, "topic %s: %d partitions\n", c.Name, *c.Partitions)
 	return nil
 }
 
@@ -71,25 +78,25 @@ func (c *topicAlterCmd) checkDeleted(ctx context.Context, admin *kadm.Client) er
 	if len(c.DeleteConfig) == 0 {
 		return nil
 	}
-	configs, err := topicConfigs(ctx, admin, c.Name)
+	configs, err := inspect.TopicConfigs(ctx, admin, c.Name)
 	if err != nil {
 		return err
 	}
-	known := slices.Sorted(maps.Keys(configs.all))
+	known := slices.Sorted(maps.Keys(configs.All))
 	for _, name := range c.DeleteConfig {
 		if slices.Contains(known, name) {
 			continue
 		}
 		hint := "see `balsa topic describe " + c.Name + " --configs`"
-		if near := nearest(name, known); near != "" {
+		if near := suggest.Nearest(name, known); near != "" {
 			hint = "did you mean " + near + "?"
 		}
-		return usagef(hint, "topics have no config %s", name)
+		return exit.Usagef(hint, "topics have no config %s", name)
 	}
 	return nil
 }
 
-func (c *topicAlterCmd) alterConfigs(ctx context.Context, admin *kadm.Client, set map[string]*string, std *streams) error {
+func (c *topicAlterCmd) alterConfigs(ctx context.Context, admin *kadm.Client, set map[string]*string, std *stdio.Streams) error {
 	changes := maps.Clone(set)
 	var said []string
 	for name, value := range set {
@@ -97,7 +104,7 @@ func (c *topicAlterCmd) alterConfigs(ctx context.Context, admin *kadm.Client, se
 	}
 	for _, name := range c.DeleteConfig {
 		if changes[name] != nil {
-			return failf("", "config %s is both set and deleted", name)
+			return exit.Failf("", "config %s is both set and deleted", name)
 		}
 		changes[name] = nil
 		said = append(said, name+" back to default")
@@ -105,11 +112,11 @@ func (c *topicAlterCmd) alterConfigs(ctx context.Context, admin *kadm.Client, se
 	if len(changes) == 0 {
 		return nil
 	}
-	if err := alterConfigs(ctx, admin, c.Name, changes); err != nil {
+	if err := inspect.AlterConfigs(ctx, admin, c.Name, changes); err != nil {
 		return err
 	}
 	slices.Sort(said)
-	fmt.Fprintf(std.out, "topic %s: %s\n", c.Name, strings.Join(said, ", "))
-	tellRetention(std, set)
+	fmt.Fprintf(std.Out, "topic %s: %s\n", c.Name, strings.Join(said, ", "))
+	inspect.TellRetention(std, set)
 	return nil
 }

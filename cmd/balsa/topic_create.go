@@ -7,11 +7,17 @@ import (
 	"slices"
 
 	"github.com/twmb/franz-go/pkg/kerr"
+
+	"balsa/cmd/balsa/internal/connect"
+	"balsa/cmd/balsa/internal/exit"
+	"balsa/cmd/balsa/internal/inspect"
+	"balsa/cmd/balsa/internal/show"
+	"balsa/cmd/balsa/internal/stdio"
 )
 
 type topicCreateCmd struct {
-	connection
-	output
+	connect.Connection
+	show.Format
 	Names       []string `arg:"" name:"name" help:"Topics to create."`
 	Partitions  int32    `short:"p" default:"-1" help:"Number of partitions (default: the broker's num.partitions)."`
 	Replicas    int16    `short:"r" aliases:"replication-factor" default:"-1" help:"Replicas of each partition (default: the broker's choice)."`
@@ -36,18 +42,18 @@ type createdTopic struct {
 // check returns the configs of the topics.
 func (c *topicCreateCmd) check() (map[string]*string, error) {
 	if c.Partitions == 0 || c.Partitions < -1 || c.Replicas == 0 || c.Replicas < -1 {
-		return nil, usagef("", "--partitions and --replicas must be at least 1")
+		return nil, exit.Usagef("", "--partitions and --replicas must be at least 1")
 	}
-	return parseConfigs(c.Config)
+	return inspect.ParseConfigs(c.Config)
 }
 
 // Run creates the topics and reports each; it fails if one failed.
-func (c *topicCreateCmd) Run(ctx context.Context, std *streams) error {
+func (c *topicCreateCmd) Run(ctx context.Context, std *stdio.Streams) error {
 	configs, err := c.check()
 	if err != nil {
 		return err
 	}
-	admin, ctx, done, err := c.admin(ctx)
+	admin, ctx, done, err := c.Admin(ctx)
 	if err != nil {
 		return err
 	}
@@ -60,30 +66,30 @@ func (c *topicCreateCmd) Run(ctx context.Context, std *streams) error {
 	var failed error
 	for _, response := range responses.Sorted() {
 		result := createdTopic{Name: response.Topic, Partitions: response.NumPartitions, Replicas: response.ReplicationFactor}
-		switch err := withMessage(response.Err, response.ErrMessage); {
+		switch err := inspect.WithMessage(response.Err, response.ErrMessage); {
 		case c.IfNotExists && errors.Is(err, kerr.TopicAlreadyExists):
 			result.Existed = true
 		case err != nil:
-			result.Error = oneLine(err)
+			result.Error = exit.OneLine(err)
 			failed = errors.Join(failed, fmt.Errorf("create topic %s: %w", response.Topic, err))
 		}
 		results = append(results, result)
 	}
 	if slices.ContainsFunc(results, func(t createdTopic) bool { return !t.Existed && t.Error == "" }) {
-		defer tellRetention(std, configs)
+		defer inspect.TellRetention(std, configs)
 	}
-	if c.json() {
-		return errors.Join(printJSON(std.out, results), failed)
+	if c.JSON() {
+		return errors.Join(show.JSON(std.Out, results), failed)
 	}
 	for _, result := range results {
 		switch {
 		case result.Existed:
-			fmt.Fprintf(std.out, "topic %s already exists\n", result.Name)
+			fmt.Fprintf(std.Out, "topic %s already exists\n", result.Name)
 		case result.Error == "" && result.Partitions > 0:
-			fmt.Fprintf(std.out, "created topic %s: %s, %s each\n", result.Name,
-				plural(int64(result.Partitions), "partition"), plural(int64(result.Replicas), "replica"))
+			fmt.Fprintf(std.Out, "created topic %s: %s, %s each\n", result.Name,
+				show.Plural(int64(result.Partitions), "partition"), show.Plural(int64(result.Replicas), "replica"))
 		case result.Error == "":
-			fmt.Fprintf(std.out, "created topic %s\n", result.Name)
+			fmt.Fprintf(std.Out, "created topic %s\n", result.Name)
 		}
 	}
 	return failed

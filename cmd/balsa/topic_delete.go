@@ -8,19 +8,24 @@ import (
 	"time"
 
 	"github.com/twmb/franz-go/pkg/kadm"
+
+	"balsa/cmd/balsa/internal/ask"
+	"balsa/cmd/balsa/internal/connect"
+	"balsa/cmd/balsa/internal/inspect"
+	"balsa/cmd/balsa/internal/stdio"
 )
 
 type topicDeleteCmd struct {
-	connection
-	confirmation
+	connect.Connection
+	ask.Confirmation
 	Names    []string `arg:"" name:"name" help:"Topics to delete."`
 	IfExists bool     `help:"Succeed if the topic is not there."`
 }
 
 // Run deletes all topics or none: every name is checked before the first is deleted, so that a typo
 // in the last name does not leave half of the work done.
-func (c *topicDeleteCmd) Run(ctx context.Context, std *streams) error {
-	admin, limited, done, err := c.admin(ctx)
+func (c *topicDeleteCmd) Run(ctx context.Context, std *stdio.Streams) error {
+	admin, limited, done, err := c.Admin(ctx)
 	if err != nil {
 		return err
 	}
@@ -36,17 +41,17 @@ func (c *topicDeleteCmd) Run(ctx context.Context, std *streams) error {
 			if all.Has(name) {
 				names = append(names, name)
 			} else {
-				fmt.Fprintf(std.out, "topic %s does not exist\n", name)
+				fmt.Fprintf(std.Out, "topic %s does not exist\n", name)
 			}
 		}
 		if len(names) == 0 {
 			return nil
 		}
 	}
-	if _, err := knownTopics(limited, admin, names...); err != nil {
-		return forDeletion(err)
+	if _, err := inspect.KnownTopics(limited, admin, names...); err != nil {
+		return inspect.ForDeletion(err)
 	}
-	if err := c.confirmLoss(ctx, std, recordsIn(limited, admin, names)); err != nil {
+	if err := c.ConfirmLoss(ctx, std, recordsIn(limited, admin, names)); err != nil {
 		return err
 	}
 	ctx, cancel := context.WithTimeout(ctx, c.Timeout+time.Second) // the answer may have taken long
@@ -58,11 +63,11 @@ func (c *topicDeleteCmd) Run(ctx context.Context, std *streams) error {
 	var failed error
 	for _, name := range names { // not Sorted, which sorts by the topics' random ids
 		response := responses[name]
-		if err := withMessage(response.Err, response.ErrMessage); err != nil {
+		if err := inspect.WithMessage(response.Err, response.ErrMessage); err != nil {
 			failed = errors.Join(failed, fmt.Errorf("delete topic %s: %w", name, err))
 			continue
 		}
-		fmt.Fprintf(std.out, "deleted topic %s\n", name)
+		fmt.Fprintf(std.Out, "deleted topic %s\n", name)
 	}
 	return failed
 }
@@ -81,7 +86,7 @@ func recordsIn(ctx context.Context, admin *kadm.Client, topics []string) string 
 			records = -1
 		}
 		for partition, end := range ends[topic] {
-			if start := offsetOf(starts, topic, partition); end.Err == nil && start >= 0 {
+			if start := inspect.OffsetOf(starts, topic, partition); end.Err == nil && start >= 0 {
 				records = addKnown(records, end.Offset-start)
 			} else {
 				records = -1

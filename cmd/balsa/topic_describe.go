@@ -7,11 +7,16 @@ import (
 
 	"github.com/twmb/franz-go/pkg/kadm"
 	"github.com/twmb/franz-go/pkg/kmsg"
+
+	"balsa/cmd/balsa/internal/connect"
+	"balsa/cmd/balsa/internal/inspect"
+	"balsa/cmd/balsa/internal/show"
+	"balsa/cmd/balsa/internal/stdio"
 )
 
 type topicDescribeCmd struct {
-	connection
-	output
+	connect.Connection
+	show.Format
 	Names   []string `arg:"" name:"name" help:"Topics to describe."`
 	Configs bool     `help:"Show all configs, also those that have their default."`
 }
@@ -40,8 +45,8 @@ type describedConfig struct {
 }
 
 // Run shows topics in the order they were named.
-func (c *topicDescribeCmd) Run(ctx context.Context, std *streams) error {
-	admin, ctx, done, err := c.admin(ctx)
+func (c *topicDescribeCmd) Run(ctx context.Context, std *stdio.Streams) error {
+	admin, ctx, done, err := c.Admin(ctx)
 	if err != nil {
 		return err
 	}
@@ -50,20 +55,20 @@ func (c *topicDescribeCmd) Run(ctx context.Context, std *streams) error {
 	if err != nil {
 		return err
 	}
-	if c.json() {
-		return printJSON(std.out, topics)
+	if c.JSON() {
+		return show.JSON(std.Out, topics)
 	}
 	for i, topic := range topics {
 		if i > 0 {
-			fmt.Fprintln(std.out)
+			fmt.Fprintln(std.Out)
 		}
-		topic.print(std.out)
+		topic.print(std.Out)
 	}
 	return nil
 }
 
 func (c *topicDescribeCmd) describe(ctx context.Context, admin *kadm.Client) ([]describedTopic, error) {
-	details, err := knownTopics(ctx, admin, c.Names...)
+	details, err := inspect.KnownTopics(ctx, admin, c.Names...)
 	if err != nil {
 		return nil, err
 	}
@@ -78,16 +83,16 @@ func (c *topicDescribeCmd) describe(ctx context.Context, admin *kadm.Client) ([]
 	var topics []describedTopic
 	for _, name := range c.Names {
 		detail := details[name]
-		topic := describedTopic{Name: name, ID: topicID(detail.ID), Configs: []describedConfig{}}
+		topic := describedTopic{Name: name, ID: inspect.TopicID(detail.ID), Configs: []describedConfig{}}
 		for _, p := range detail.Partitions.Sorted() {
 			topic.Partitions = append(topic.Partitions, describedPartition{
 				Partition: p.Partition, Leader: p.Leader, LeaderEpoch: p.LeaderEpoch, Replicas: p.Replicas, ISR: p.ISR,
-				StartOffset: offsetOf(starts, name, p.Partition), EndOffset: offsetOf(ends, name, p.Partition),
+				StartOffset: inspect.OffsetOf(starts, name, p.Partition), EndOffset: inspect.OffsetOf(ends, name, p.Partition),
 			})
 		}
 		config, err := configs.On(name, nil)
 		if err != nil {
-			return nil, fmt.Errorf("describe configs of %s: %w", name, withMessage(err, config.ErrMessage))
+			return nil, fmt.Errorf("describe configs of %s: %w", name, inspect.WithMessage(err, config.ErrMessage))
 		}
 		for _, entry := range config.Configs {
 			if c.Configs || entry.Source == kmsg.ConfigSourceDynamicTopicConfig {
@@ -99,36 +104,29 @@ func (c *topicDescribeCmd) describe(ctx context.Context, admin *kadm.Client) ([]
 	return topics, nil
 }
 
-func offsetOf(offsets kadm.ListedOffsets, topic string, partition int32) int64 {
-	if offset, ok := offsets.Lookup(topic, partition); ok && offset.Err == nil {
-		return offset.Offset
-	}
-	return -1
-}
-
 func (t *describedTopic) print(w io.Writer) {
 	fmt.Fprintf(w, "topic %s  id %s\n", t.Name, t.ID)
-	g := newGrid("partition", "leader", "epoch", "replicas", "isr", "start", "end")
+	g := show.NewGrid("partition", "leader", "epoch", "replicas", "isr", "start", "end")
 	for _, p := range t.Partitions {
-		leader := count(int64(p.Leader))
+		leader := show.Count(int64(p.Leader))
 		if p.Leader < 0 {
 			leader = "none"
 		}
-		g.add(int64(p.Partition), leader, count(int64(p.LeaderEpoch)), nodeList(p.Replicas), nodeList(p.ISR),
-			count(p.StartOffset), count(p.EndOffset))
+		g.Add(int64(p.Partition), leader, show.Count(int64(p.LeaderEpoch)), show.NodeList(p.Replicas), show.NodeList(p.ISR),
+			show.Count(p.StartOffset), show.Count(p.EndOffset))
 	}
-	g.print(w)
+	g.Print(w)
 	if len(t.Configs) == 0 {
 		return
 	}
 	fmt.Fprintln(w)
-	configs := newGrid("config", "value", "source")
+	configs := show.NewGrid("config", "value", "source")
 	for _, entry := range t.Configs {
 		value := "(hidden)"
 		if entry.Value != nil {
 			value = *entry.Value
 		}
-		configs.add(entry.Name, value, entry.Source)
+		configs.Add(entry.Name, value, entry.Source)
 	}
-	configs.print(w)
+	configs.Print(w)
 }

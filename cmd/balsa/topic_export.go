@@ -11,10 +11,19 @@ import (
 
 	"github.com/twmb/franz-go/pkg/kadm"
 	"github.com/twmb/franz-go/pkg/kgo"
+
+	"balsa/cmd/balsa/internal/connect"
+	"balsa/cmd/balsa/internal/consume"
+	"balsa/cmd/balsa/internal/exit"
+	"balsa/cmd/balsa/internal/inspect"
+	"balsa/cmd/balsa/internal/recordtext"
+	"balsa/cmd/balsa/internal/show"
+	"balsa/cmd/balsa/internal/stdio"
+	"balsa/cmd/balsa/internal/textfile"
 )
 
 type topicExportCmd struct {
-	connection
+	connect.Connection
 	Name  string `arg:"" help:"Topic to export."`
 	File  string `arg:"" optional:"" default:"-" help:"File to write, compressed if it ends in .gz or .zst (default: standard output)."`
 	Quiet bool   `short:"q" help:"No summary and no progress."`
@@ -31,8 +40,8 @@ Example:
 }
 
 // Run writes the topic file.
-func (c *topicExportCmd) Run(ctx context.Context, std *streams) error {
-	admin, limited, done, err := c.admin(ctx)
+func (c *topicExportCmd) Run(ctx context.Context, std *stdio.Streams) error {
+	admin, limited, done, err := c.Admin(ctx)
 	if err != nil {
 		return err
 	}
@@ -43,45 +52,45 @@ func (c *topicExportCmd) Run(ctx context.Context, std *streams) error {
 	}
 	warnOfOpenTransactions(limited, std, admin, c.Name)
 	digest := newTopicDigest(head.Partitions)
-	err = writeWhole(c.File, verbatim(std.out), func(file io.Writer) error {
+	err = writeWhole(c.File, stdio.Verbatim(std.Out), func(file io.Writer) error {
 		out, finish := compressing(file, c.File)
-		if err := printLine(out, head); err != nil {
+		if err := recordtext.PrintLine(out, head); err != nil {
 			return err
 		}
-		if err := c.readTopic(ctx, std, c.Name, c.Quiet, digest, out, printRecordJSON); err != nil {
+		if err := readTopic(ctx, &c.Connection, std, c.Name, c.Quiet, digest, out, recordtext.PrintJSON); err != nil {
 			return err
 		}
 		if err := c.checkUnchanged(ctx, admin, id); err != nil {
 			return err
 		}
-		return cmp.Or(printLine(out, fileEnd{digest.sums()}), finish())
+		return cmp.Or(recordtext.PrintLine(out, fileEnd{digest.sums()}), finish())
 	})
 	if err != nil {
 		return fmt.Errorf("export topic %s: %w", c.Name, err)
 	}
 	if !c.Quiet {
-		fmt.Fprintf(std.err, "exported topic %s: %s in %s\n", c.Name, plural(digest.records(), "record"), plural(int64(head.Partitions), "partition"))
+		fmt.Fprintf(std.Err, "exported topic %s: %s in %s\n", c.Name, show.Plural(digest.records(), "record"), show.Plural(int64(head.Partitions), "partition"))
 	}
 	return nil
 }
 
 func (c *topicExportCmd) describe(ctx context.Context, admin *kadm.Client) (fileHead, kadm.TopicID, error) {
-	topics, err := knownTopics(ctx, admin, c.Name)
+	topics, err := inspect.KnownTopics(ctx, admin, c.Name)
 	if err != nil {
 		return fileHead{}, kadm.TopicID{}, err
 	}
-	configs, err := topicConfigs(ctx, admin, c.Name)
+	configs, err := inspect.TopicConfigs(ctx, admin, c.Name)
 	if err != nil {
 		return fileHead{}, kadm.TopicID{}, err
 	}
-	if configs.hasPolicy("ack") {
-		return fileHead{}, kadm.TopicID{}, failf("`balsa queue peek -o json` prints its messages; a backup of the data directories has all of a queue",
+	if configs.HasPolicy("ack") {
+		return fileHead{}, kadm.TopicID{}, exit.Failf("`balsa queue peek -o json` prints its messages; a backup of the data directories has all of a queue",
 			"%s is a queue: a file of its records would bring back messages that are done", c.Name)
 	}
-	head := fileHead{topicFileVersion, c.Name, int32(len(topics[c.Name].Partitions)), configs.own, map[string]string{}}
+	head := fileHead{topicFileVersion, c.Name, int32(len(topics[c.Name].Partitions)), configs.Own, map[string]string{}}
 	for _, name := range decisiveConfigs() {
-		if _, own := configs.own[name]; !own && configs.all[name] != "" {
-			head.Defaults[name] = configs.all[name]
+		if _, own := configs.Own[name]; !own && configs.All[name] != "" {
+			head.Defaults[name] = configs.All[name]
 		}
 	}
 	return head, topics[c.Name].ID, nil
@@ -91,39 +100,39 @@ func (c *topicExportCmd) describe(ctx context.Context, admin *kadm.Client) (file
 func (c *topicExportCmd) checkUnchanged(ctx context.Context, admin *kadm.Client, id kadm.TopicID) error {
 	ctx, cancel := context.WithTimeout(ctx, c.Timeout)
 	defer cancel()
-	topics, err := knownTopics(ctx, admin, c.Name)
+	topics, err := inspect.KnownTopics(ctx, admin, c.Name)
 	if err == nil && topics[c.Name].ID != id {
-		err = failf("run the command again", "it was deleted and created again meanwhile")
+		err = exit.Failf("run the command again", "it was deleted and created again meanwhile")
 	}
 	return err
 }
 
 // warnOfOpenTransactions tells the user of records that no reader of committed records gets yet.
-func warnOfOpenTransactions(ctx context.Context, std *streams, admin *kadm.Client, topic string) {
+func warnOfOpenTransactions(ctx context.Context, std *stdio.Streams, admin *kadm.Client, topic string) {
 	ends, _ := admin.ListEndOffsets(ctx, topic)
 	stable, _ := admin.ListCommittedOffsets(ctx, topic)
 	stable.Each(func(last kadm.ListedOffset) {
-		if last.Err == nil && last.Offset < offsetOf(ends, topic, last.Partition) {
-			warnf(std, "partition %d has an open transaction, so the export may end at its offset %d", last.Partition, last.Offset)
+		if last.Err == nil && last.Offset < inspect.OffsetOf(ends, topic, last.Partition) {
+			stdio.Warnf(std, "partition %d has an open transaction, so the export may end at its offset %d", last.Partition, last.Offset)
 		}
 	})
 }
 
 // readTopic adds the committed records of a topic to a digest, and prints them to out.
-func (c *connection) readTopic(ctx context.Context, std *streams, topic string, quiet bool, digest *topicDigest, out io.Writer, print recordPrinter) error {
+func readTopic(ctx context.Context, c *connect.Connection, std *stdio.Streams, topic string, quiet bool, digest *topicDigest, out io.Writer, print recordtext.Printer) error {
 	var read atomic.Int64
 	if !quiet {
-		defer showProgress(ctx, std.err, func() string { return plural(read.Load(), "record") + " read" })()
+		defer stdio.ShowProgress(ctx, std.Err, func() string { return show.Plural(read.Load(), "record") + " read" })()
 	}
-	consume := consumeCmd{connection: *c, Topics: []string{topic}, Committed: true, patience: c.Timeout + copyPatience}
-	return consume.read(ctx, out, func(w io.Writer, record *kgo.Record) error {
+	reader := consume.Cmd{Connection: *c, Topics: []string{topic}, Committed: true, Patience: c.Timeout + copyPatience}
+	return reader.Read(ctx, out, func(w io.Writer, record *kgo.Record) error {
 		if int(record.Partition) >= len(digest.partitions) {
-			return failf("run the command again", "topic %s got more partitions meanwhile", topic)
+			return exit.Failf("run the command again", "topic %s got more partitions meanwhile", topic)
 		}
 		digest.add(record)
 		read.Add(1)
 		return print(w, record)
-	}, position{kind: fromStart}, false)
+	}, consume.Position{Kind: consume.FromStart}, false)
 }
 
 // writeWhole lets write fill a file, or stdout for "-". A regular file appears under its name only
@@ -142,5 +151,5 @@ func writeWhole(name string, stdout io.Writer, write func(io.Writer) error) erro
 	if target, err := filepath.EvalSymlinks(name); err == nil {
 		name = target
 	}
-	return replaceFile(name, write)
+	return textfile.Replace(name, write)
 }

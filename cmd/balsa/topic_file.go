@@ -18,6 +18,10 @@ import (
 	"github.com/klauspost/compress/gzip"
 	"github.com/klauspost/compress/zstd"
 	"github.com/twmb/franz-go/pkg/kgo"
+
+	"balsa/cmd/balsa/internal/recordtext"
+	"balsa/cmd/balsa/internal/show"
+	"balsa/cmd/balsa/internal/textfile"
 )
 
 // A topic file is JSON, one object per line: a fileHead, the records as `balsa consume -o json`
@@ -115,7 +119,7 @@ func (d *topicDigest) compare(want []partitionSum) error {
 	}
 	for i, got := range d.sums() {
 		if got.Records != want[i].Records {
-			return fmt.Errorf("partition %d has %s instead of %d", i, plural(got.Records, "record"), want[i].Records)
+			return fmt.Errorf("partition %d has %s instead of %d", i, show.Plural(got.Records, "record"), want[i].Records)
 		}
 		if got != want[i] {
 			return fmt.Errorf("the records of partition %d have another checksum", i)
@@ -163,7 +167,7 @@ func openTopicFile(r io.Reader) (*topicFile, error) {
 	if err != nil {
 		return nil, err
 	}
-	f := &topicFile{lines: bufio.NewScanner(textReader(plain))}
+	f := &topicFile{lines: bufio.NewScanner(textfile.NewReader(plain))}
 	f.lines.Buffer(nil, maxImported*jsonOverhead)
 	switch {
 	case !f.scan() || json.Unmarshal(f.lines.Bytes(), &f.head) != nil || f.head.Version == 0:
@@ -197,14 +201,14 @@ func (f *topicFile) nextChunk() (records []*kgo.Record, err error) {
 		if bytes.HasPrefix(f.lines.Bytes(), []byte(endPrefix)) {
 			return records, f.readEnd()
 		}
-		record, from, err := parseJSONRecord(f.lines.Bytes())
-		if err == nil && (from.partition < 0 || from.partition >= f.head.Partitions) {
+		record, from, err := recordtext.ParseJSON(f.lines.Bytes())
+		if err == nil && (from.Partition < 0 || from.Partition >= f.head.Partitions) {
 			err = errors.New("the topic has no such partition")
 		}
 		if err != nil {
 			return records, fmt.Errorf("line %d: %w", f.number, cmp.Or(f.lines.Err(), err))
 		}
-		record.Partition = from.partition
+		record.Partition = from.Partition
 		size += f.digest.add(record)
 		records = append(records, record)
 	}
@@ -214,7 +218,7 @@ func (f *topicFile) nextChunk() (records []*kgo.Record, err error) {
 func (f *topicFile) readEnd() error {
 	var end fileEnd
 	if err := json.Unmarshal(f.lines.Bytes(), &end); err != nil {
-		return fmt.Errorf("line %d: %w", f.number, jsonMistake(err))
+		return fmt.Errorf("line %d: %w", f.number, recordtext.JSONMistake(err))
 	}
 	if err := f.digest.compare(end.Partitions); err != nil {
 		return fmt.Errorf("the file was changed or damaged: %w", err)

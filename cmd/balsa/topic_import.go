@@ -12,11 +12,16 @@ import (
 	"github.com/twmb/franz-go/pkg/kgo"
 	"github.com/twmb/franz-go/pkg/kmsg"
 
+	"balsa/cmd/balsa/internal/connect"
+	"balsa/cmd/balsa/internal/exit"
+	"balsa/cmd/balsa/internal/inspect"
+	"balsa/cmd/balsa/internal/show"
+	"balsa/cmd/balsa/internal/stdio"
 	"balsa/internal/safetext"
 )
 
 type topicImportCmd struct {
-	connection
+	connect.Connection
 	File     string   `arg:"" optional:"" default:"-" help:"File of topic export, also compressed (default: standard input)."`
 	To       string   `aliases:"topic" placeholder:"TOPIC" help:"Name of the new topic (default: the one in the file)."`
 	Replicas int16    `short:"r" default:"-1" help:"Replicas of each partition (default: the broker's choice)."`
@@ -45,25 +50,25 @@ const (
 )
 
 // Run creates the topic, fills it, checks it, and gives it its configs.
-func (c *topicImportCmd) Run(ctx context.Context, std *streams) error {
-	chosen, err := parseConfigs(c.Config)
+func (c *topicImportCmd) Run(ctx context.Context, std *stdio.Streams) error {
+	chosen, err := inspect.ParseConfigs(c.Config)
 	if err != nil {
 		return err
 	}
-	if c.File == "-" && isTerminal(std.in) {
-		return usagef("see `balsa topic import --help`", "name a file, or send one to standard input")
+	if c.File == "-" && stdio.IsTerminal(std.In) {
+		return exit.Usagef("see `balsa topic import --help`", "name a file, or send one to standard input")
 	}
-	input, name, err := openInput(ctx, c.File, std.in)
+	input, name, err := openInput(ctx, c.File, std.In)
 	if err != nil {
-		return usagef("", "%w", err)
+		return exit.Usagef("", "%w", err)
 	}
 	defer func() { _ = input.Close() }()
-	file, err := interruptible(ctx, func() (*topicFile, error) { return openTopicFile(input) })
+	file, err := stdio.Interruptible(ctx, func() (*topicFile, error) { return openTopicFile(input) })
 	if err != nil {
-		return usagef("`balsa topic export` writes such files; for the output of `balsa consume -o json` use `balsa produce --input json`", "%s: %w", name, err)
+		return exit.Usagef("`balsa topic export` writes such files; for the output of `balsa consume -o json` use `balsa produce --input json`", "%s: %w", name, err)
 	}
 	c.To = cmp.Or(c.To, file.head.Topic)
-	client, err := c.dial(ctx, kgo.DefaultProduceTopic(c.To), kgo.RecordPartitioner(kgo.ManualPartitioner()), kgo.ProducerLinger(0),
+	client, err := c.Dial(ctx, kgo.DefaultProduceTopic(c.To), kgo.RecordPartitioner(kgo.ManualPartitioner()), kgo.ProducerLinger(0),
 		kgo.ProducerBatchCompression(kgo.NoCompression()), kgo.ProducerBatchMaxBytes(maxImported), kgo.UnknownTopicRetries(-1))
 	if err != nil {
 		return err
@@ -78,18 +83,18 @@ func (c *topicImportCmd) Run(ctx context.Context, std *streams) error {
 		err = topic.configure(ctx, std, digest)
 	}
 	if err != nil {
-		warnf(std, "topic %s is incomplete; delete it with `balsa topic delete %s` before the next try", c.To, safetext.Arguments(c.To))
+		stdio.Warnf(std, "topic %s is incomplete; delete it with `balsa topic delete %s` before the next try", c.To, safetext.Arguments(c.To))
 		return fmt.Errorf("import %s: %w", name, err)
 	}
 	if !c.Quiet {
-		fmt.Fprintf(std.err, "imported topic %s: %s in %s, read back and checked\n", c.To,
-			plural(digest.records(), "record"), plural(int64(file.head.Partitions), "partition"))
+		fmt.Fprintf(std.Err, "imported topic %s: %s in %s, read back and checked\n", c.To,
+			show.Plural(digest.records(), "record"), show.Plural(int64(file.head.Partitions), "partition"))
 	}
 	return nil
 }
 
 // fill sends the records of the file, and checks that the topic then has exactly these.
-func (c *topicImportCmd) fill(ctx context.Context, std *streams, client *kgo.Client, file *topicFile) (*topicDigest, error) {
+func (c *topicImportCmd) fill(ctx context.Context, std *stdio.Streams, client *kgo.Client, file *topicFile) (*topicDigest, error) {
 	if err := c.checkRights(ctx, client); err != nil {
 		return nil, err
 	}
@@ -97,11 +102,11 @@ func (c *topicImportCmd) fill(ctx context.Context, std *streams, client *kgo.Cli
 		return nil, err
 	}
 	stored := newTopicDigest(file.head.Partitions)
-	if err := c.readTopic(ctx, std, c.To, c.Quiet, stored, io.Discard, func(io.Writer, *kgo.Record) error { return nil }); err != nil {
+	if err := readTopic(ctx, &c.Connection, std, c.To, c.Quiet, stored, io.Discard, func(io.Writer, *kgo.Record) error { return nil }); err != nil {
 		return nil, fmt.Errorf("read the new topic: %w", err)
 	}
 	if err := stored.compare(file.end.Partitions); err != nil {
-		return nil, failf("did another client write to it?", "the new topic differs from the file: %w", err)
+		return nil, exit.Failf("did another client write to it?", "the new topic differs from the file: %w", err)
 	}
 	return stored, nil
 }
@@ -110,22 +115,22 @@ func (c *topicImportCmd) fill(ctx context.Context, std *streams, client *kgo.Cli
 func (c *topicImportCmd) checkRights(ctx context.Context, client *kgo.Client) error {
 	ctx, cancel := context.WithTimeout(ctx, c.Timeout)
 	defer cancel()
-	topic, _ := lookAtTopic(ctx, client, c.To, false) // sending reports an error
+	topic, _ := inspect.LookAtTopic(ctx, client, c.To, false) // sending reports an error
 	for _, operation := range []kmsg.ACLOperation{kmsg.ACLOperationWrite, kmsg.ACLOperationRead, kmsg.ACLOperationAlterConfigs} {
-		if !topic.rights.allow(operation) {
-			return failf(refusedHint, "an import needs the right %s on topic %s", word(operation), c.To)
+		if !topic.Rights.Allow(operation) {
+			return exit.Failf(exit.RefusedHint, "an import needs the right %s on topic %s", word(operation), c.To)
 		}
 	}
 	return nil
 }
 
-func (c *topicImportCmd) send(ctx context.Context, std *streams, client *kgo.Client, file *topicFile) error {
+func (c *topicImportCmd) send(ctx context.Context, std *stdio.Streams, client *kgo.Client, file *topicFile) error {
 	var sent atomic.Int64
 	if !c.Quiet {
-		defer showProgress(ctx, std.err, func() string { return plural(sent.Load(), "record") + " sent" })()
+		defer stdio.ShowProgress(ctx, std.Err, func() string { return show.Plural(sent.Load(), "record") + " sent" })()
 	}
 	for file.end == nil {
-		records, err := interruptible(ctx, file.nextChunk)
+		records, err := stdio.Interruptible(ctx, file.nextChunk)
 		// The records before a damaged line are sent, too: they may be all that is left of the topic.
 		if err := cmp.Or(err, c.produce(ctx, client, records)); err != nil {
 			return err
@@ -140,6 +145,6 @@ func (c *topicImportCmd) send(ctx context.Context, std *streams, client *kgo.Cli
 func (c *topicImportCmd) produce(ctx context.Context, client *kgo.Client, records []*kgo.Record) error {
 	ctx, cancel := context.WithTimeout(ctx, c.Timeout+copyPatience)
 	defer cancel()
-	results, err := interruptible(ctx, func() (kgo.ProduceResults, error) { return client.ProduceSync(ctx, records...), nil })
+	results, err := stdio.Interruptible(ctx, func() (kgo.ProduceResults, error) { return client.ProduceSync(ctx, records...), nil })
 	return cmp.Or(err, results.FirstErr())
 }

@@ -12,6 +12,9 @@ import (
 	"github.com/twmb/franz-go/pkg/kadm"
 	"github.com/twmb/franz-go/pkg/kerr"
 
+	"balsa/cmd/balsa/internal/exit"
+	"balsa/cmd/balsa/internal/inspect"
+	"balsa/cmd/balsa/internal/stdio"
 	"balsa/internal/human"
 	"balsa/internal/safetext"
 )
@@ -46,13 +49,13 @@ func (t *importedTopic) create(ctx context.Context, replicas int16) error {
 	send := func(request createTopics, configs map[string]*string) (kadm.CreateTopicResponse, error) {
 		responses, err := request(ctx, t.head.Partitions, replicas, configs, t.name)
 		if err == nil {
-			err = withMessage(responses[t.name].Err, responses[t.name].ErrMessage)
+			err = inspect.WithMessage(responses[t.name].Err, responses[t.name].ErrMessage)
 		}
 		switch {
 		case errors.Is(err, kerr.TopicAlreadyExists):
-			err = failf("choose another name with --to", "topic %s exists already", t.name)
+			err = exit.Failf("choose another name with --to", "topic %s exists already", t.name)
 		case errors.Is(err, kerr.InvalidConfig):
-			err = failf("--config NAME=VALUE replaces a config of the file, and --config NAME= leaves it out", "create topic %s: %w", t.name, err)
+			err = exit.Failf("--config NAME=VALUE replaces a config of the file, and --config NAME= leaves it out", "create topic %s: %w", t.name, err)
 		case err != nil:
 			err = fmt.Errorf("create topic %s: %w", t.name, err)
 		}
@@ -93,10 +96,10 @@ func (t *importedTopic) configs() map[string]*string {
 
 // configure replaces the loading configs by the final ones. A limit of retention stays off if it
 // would delete imported records, unless the user has chosen it.
-func (t *importedTopic) configure(ctx context.Context, std *streams, stored *topicDigest) error {
-	changes, final := t.configs(), configValues{all: maps.Clone(t.defaults)}
+func (t *importedTopic) configure(ctx context.Context, std *stdio.Streams, stored *topicDigest) error {
+	changes, final := t.configs(), inspect.ConfigValues{All: maps.Clone(t.defaults)}
 	for name, value := range changes {
-		final.all[name] = *value
+		final.All[name] = *value
 	}
 	for name := range loadingConfigs() {
 		if _, set := changes[name]; !set {
@@ -106,22 +109,22 @@ func (t *importedTopic) configure(ctx context.Context, std *streams, stored *top
 	for _, name := range exceededLimits(final, stored, time.Now()) {
 		if t.chosen[name] == nil {
 			changes[name] = new("-1")
-			warnf(std, "%s is -1, because the original %s would delete imported records; `balsa topic alter %s --config %[1]s=%[2]s` sets it",
-				name, final.all[name], safetext.Arguments(t.name))
+			stdio.Warnf(std, "%s is -1, because the original %s would delete imported records; `balsa topic alter %s --config %[1]s=%[2]s` sets it",
+				name, final.All[name], safetext.Arguments(t.name))
 		}
 	}
 	ctx, cancel := context.WithTimeout(ctx, t.timeout)
 	defer cancel()
-	return alterConfigs(ctx, t.admin, t.name, changes)
+	return inspect.AlterConfigs(ctx, t.admin, t.name, changes)
 }
 
 // exceededLimits returns the limits of retention that the records exceed now.
-func exceededLimits(configs configValues, stored *topicDigest, now time.Time) (names []string) {
+func exceededLimits(configs inspect.ConfigValues, stored *topicDigest, now time.Time) (names []string) {
 	const recordOverhead = 12 // at least the bytes of a record in its batch, besides the hashed ones
-	if age := configs.retention(); age > 0 && stored.oldest < now.Add(-age).UnixMilli() {
+	if age := configs.Retention(); age > 0 && stored.oldest < now.Add(-age).UnixMilli() {
 		names = append(names, "retention.ms")
 	}
-	limit := configs.limit("retention.bytes")
+	limit := configs.Limit("retention.bytes")
 	for _, p := range stored.partitions {
 		if limit >= 0 && p.bytes+p.records*recordOverhead > limit {
 			return append(names, "retention.bytes")

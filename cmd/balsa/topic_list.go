@@ -3,11 +3,16 @@ package main
 import (
 	"context"
 	"fmt"
+
+	"balsa/cmd/balsa/internal/connect"
+	"balsa/cmd/balsa/internal/inspect"
+	"balsa/cmd/balsa/internal/show"
+	"balsa/cmd/balsa/internal/stdio"
 )
 
 type topicListCmd struct {
-	connection
-	output
+	connect.Connection
+	show.Format
 	Internal bool `help:"Also list internal topics."`
 }
 
@@ -22,8 +27,8 @@ type listedTopic struct {
 }
 
 // Run lists the topics, sorted by name.
-func (c *topicListCmd) Run(ctx context.Context, std *streams) error {
-	admin, ctx, done, err := c.admin(ctx)
+func (c *topicListCmd) Run(ctx context.Context, std *stdio.Streams) error {
+	admin, ctx, done, err := c.Admin(ctx)
 	if err != nil {
 		return err
 	}
@@ -38,7 +43,7 @@ func (c *topicListCmd) Run(ctx context.Context, std *streams) error {
 	}
 	topics := []listedTopic{}
 	for _, detail := range details.Sorted() {
-		topic := listedTopic{Name: detail.Topic, ID: topicID(detail.ID), Partitions: len(detail.Partitions), Internal: detail.IsInternal}
+		topic := listedTopic{Name: detail.Topic, ID: inspect.TopicID(detail.ID), Partitions: len(detail.Partitions), Internal: detail.IsInternal}
 		for _, partition := range detail.Partitions {
 			topic.Replicas = max(topic.Replicas, len(partition.Replicas))
 			if partition.Leader < 0 {
@@ -50,17 +55,17 @@ func (c *topicListCmd) Run(ctx context.Context, std *streams) error {
 		}
 		topics = append(topics, topic)
 	}
-	if c.json() {
-		return printJSON(std.out, topics)
+	if c.JSON() {
+		return show.JSON(std.Out, topics)
 	}
 	if len(topics) == 0 {
-		fmt.Fprintln(std.err, "no topics; create one with `balsa topic create NAME`")
+		fmt.Fprintln(std.Err, "no topics; create one with `balsa topic create NAME`")
 		return nil
 	}
-	g := newGrid("name", "partitions", "replicas", "under-replicated", "leaderless")
+	g := show.NewGrid("name", "partitions", "replicas", "under-replicated", "leaderless")
 	for _, topic := range topics {
-		g.add(topic.Name, topic.Partitions, topic.Replicas, topic.UnderReplicated, topic.Leaderless)
+		g.Add(topic.Name, topic.Partitions, topic.Replicas, topic.UnderReplicated, topic.Leaderless)
 	}
-	g.print(std.out)
+	g.Print(std.Out)
 	return nil
 }

@@ -11,6 +11,9 @@ import (
 
 	"github.com/twmb/franz-go/pkg/kadm"
 
+	"balsa/cmd/balsa/internal/exit"
+	"balsa/cmd/balsa/internal/show"
+	"balsa/cmd/balsa/internal/stdio"
 	"balsa/internal/balance"
 )
 
@@ -34,7 +37,7 @@ func (c *topicReassignCmd) Help() string {
 }
 
 // Run does one of the things that the flags ask for.
-func (c *topicReassignCmd) Run(ctx context.Context, std *streams) error {
+func (c *topicReassignCmd) Run(ctx context.Context, std *stdio.Streams) error {
 	if err := c.check(); err != nil {
 		return err
 	}
@@ -67,13 +70,13 @@ func (c *topicReassignCmd) check() error {
 	}
 	switch {
 	case ways != 1:
-		return usagef(hint, "give one of --nodes, --replicas, --file, --cancel and --list")
+		return exit.Usagef(hint, "give one of --nodes, --replicas, --file, --cancel and --list")
 	case c.Replicas < 0:
-		return usagef(hint, "--replicas must be 1 or more")
+		return exit.Usagef(hint, "--replicas must be 1 or more")
 	case c.File != "" && len(c.Names) > 0:
-		return usagef(hint, "--file and topic names exclude each other")
+		return exit.Usagef(hint, "--file and topic names exclude each other")
 	case (len(c.Nodes) > 0 || c.Replicas > 0) && len(c.Names) == 0:
-		return usagef(hint, "name a topic")
+		return exit.Usagef(hint, "name a topic")
 	}
 	return nil
 }
@@ -104,7 +107,7 @@ func (c *topicReassignCmd) plan(view *clusterView) ([]balance.Move, error) {
 		delete(wanted, key)
 	}
 	for key := range wanted {
-		return nil, failf("list the topics with `balsa topic list`", "there is no partition %d of topic %s", key.number, key.topic)
+		return nil, exit.Failf("list the topics with `balsa topic list`", "there is no partition %d of topic %s", key.number, key.topic)
 	}
 	return moves, nil
 }
@@ -115,7 +118,7 @@ func (c *topicReassignCmd) assigned(view *clusterView, assignment string, wanted
 	if partition, nodes, ok := strings.Cut(assignment, "="); ok {
 		n, err := strconv.Atoi(partition)
 		if err != nil || n < 0 {
-			return usagef("for example --nodes 0=1,2,3", "%q is not the number of a partition", partition)
+			return exit.Usagef("for example --nodes 0=1,2,3", "%q is not the number of a partition", partition)
 		}
 		list, number = nodes, n
 	}
@@ -123,7 +126,7 @@ func (c *topicReassignCmd) assigned(view *clusterView, assignment string, wanted
 	for item := range strings.SplitSeq(list, ",") {
 		id, err := strconv.ParseInt(strings.TrimSpace(item), 10, 32)
 		if err != nil {
-			return usagef("for example --nodes 1,2,3", "%q is not the id of a node", item)
+			return exit.Usagef("for example --nodes 1,2,3", "%q is not the id of a node", item)
 		}
 		nodes = append(nodes, int32(id))
 	}
@@ -139,7 +142,7 @@ func (c *topicReassignCmd) assigned(view *clusterView, assignment string, wanted
 			}
 		}
 		if !found {
-			return failf("list the topics with `balsa topic list`", "topic %s does not exist", name)
+			return exit.Failf("list the topics with `balsa topic list`", "topic %s does not exist", name)
 		}
 	}
 	return nil
@@ -149,12 +152,12 @@ func (c *topicReassignCmd) assigned(view *clusterView, assignment string, wanted
 func (c *topicReassignCmd) resized(view *clusterView) ([]balance.Move, error) {
 	for _, name := range c.Names {
 		if !slices.ContainsFunc(view.partitions, func(p balance.Partition) bool { return p.Topic == name }) {
-			return nil, failf("list the topics with `balsa topic list`", "topic %s does not exist", name)
+			return nil, exit.Failf("list the topics with `balsa topic list`", "topic %s does not exist", name)
 		}
 	}
 	moves, err := balance.Resize(view.brokers, view.partitions, c.Names, c.Replicas)
 	if err != nil {
-		return nil, failf("see `balsa cluster status`", "%w", err)
+		return nil, exit.Failf("see `balsa cluster status`", "%w", err)
 	}
 	return moves, nil
 }
@@ -173,19 +176,19 @@ type reassignmentFile struct {
 func readReassignment(path string, wanted map[partitionKey][]int32) error {
 	text, err := os.ReadFile(path)
 	if err != nil {
-		return usagef("", "read reassignment: %w", err)
+		return exit.Usagef("", "read reassignment: %w", err)
 	}
 	var file reassignmentFile
 	if err := json.Unmarshal(text, &file); err != nil {
-		return usagef("it is the format of kafka-reassign-partitions", "read reassignment %s: %w", path, err)
+		return exit.Usagef("it is the format of kafka-reassign-partitions", "read reassignment %s: %w", path, err)
 	}
 	if file.Version != 1 {
-		return usagef(`the file begins with {"version": 1, "partitions": [...]}`, "%s has version %d, not 1", path, file.Version)
+		return exit.Usagef(`the file begins with {"version": 1, "partitions": [...]}`, "%s has version %d, not 1", path, file.Version)
 	}
 	for _, p := range file.Partitions {
 		key := partitionKey{p.Topic, p.Partition}
 		if _, twice := wanted[key]; twice || len(p.Replicas) == 0 {
-			return usagef("", "%s: partition %s is listed twice or has no replicas", path, key)
+			return exit.Usagef("", "%s: partition %s is listed twice or has no replicas", path, key)
 		}
 		wanted[key] = p.Replicas
 	}
@@ -215,18 +218,18 @@ func (c *topicReassignCmd) list(ctx context.Context, m *mover) error {
 	if err != nil {
 		return err
 	}
-	if c.json() {
-		return printJSON(m.std.out, moves)
+	if c.JSON() {
+		return show.JSON(m.std.Out, moves)
 	}
 	if len(moves) == 0 {
 		m.say("nothing is moving")
 		return nil
 	}
-	g := newGrid("topic", "partition", "replicas", "adding", "removing")
+	g := show.NewGrid("topic", "partition", "replicas", "adding", "removing")
 	for _, p := range moves {
-		g.add(p.Topic, int64(p.Partition), nodeList(p.Replicas), nodeList(p.Adding), nodeList(p.Removing))
+		g.Add(p.Topic, int64(p.Partition), show.NodeList(p.Replicas), show.NodeList(p.Adding), show.NodeList(p.Removing))
 	}
-	g.print(m.std.out)
+	g.Print(m.std.Out)
 	return nil
 }
 

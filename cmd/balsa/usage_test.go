@@ -4,6 +4,8 @@ import (
 	"regexp"
 	"strings"
 	"testing"
+
+	"balsa/cmd/balsa/internal/exit"
 )
 
 func TestMistakesNameWhatWasMeant(t *testing.T) {
@@ -41,7 +43,7 @@ func TestMistakesNameWhatWasMeant(t *testing.T) {
 		{[]string{"-b", "localhost:1", "topic", "list"}, "unknown flag -b\nhint: flags follow the command"},
 	} {
 		stdout, stderr, code := balsa(t, "", test.args...)
-		if code != exitUsage || stdout != "" || !strings.Contains(stderr, test.want) {
+		if code != exit.Usage || stdout != "" || !strings.Contains(stderr, test.want) {
 			t.Errorf("balsa %s: exit code %d, stdout %q, stderr %q, want %q", strings.Join(test.args, " "), code, stdout, stderr, test.want)
 		}
 	}
@@ -60,7 +62,7 @@ func TestUnreachableBroker(t *testing.T) {
 		{"queue", "receive", "x"},
 	} {
 		_, stderr, code := balsa(t, "line\n", append(args, "--brokers", "127.0.0.1:1", "--timeout", "2s")...)
-		if code != exitUnreachable || !strings.Contains(stderr, "127.0.0.1:1") || !strings.Contains(stderr, "hint: is a broker running there?") {
+		if code != exit.Unreachable || !strings.Contains(stderr, "127.0.0.1:1") || !strings.Contains(stderr, "hint: is a broker running there?") {
 			t.Errorf("balsa %s: exit code %d, %s", strings.Join(args, " "), code, stderr)
 		}
 	}
@@ -82,7 +84,7 @@ func TestHelp(t *testing.T) {
 		"queue purge", "queue stats", "queue dead-letters", "queue redrive", "queue adopt", "queue delete",
 	} {
 		stdout, stderr, code := balsa(t, "", append(strings.Fields(command), "--help")...)
-		if code != exitOK || stderr != "" || !strings.HasPrefix(stdout, "Usage: balsa") {
+		if code != exit.OK || stderr != "" || !strings.HasPrefix(stdout, "Usage: balsa") {
 			t.Errorf("%s --help: exit code %d\n%s%s", command, code, stdout, stderr)
 		}
 		lines := strings.Split(stdout, "\n")
@@ -108,25 +110,25 @@ func TestHelpAndVersionAsPeopleAskForThem(t *testing.T) {
 		{"version", "topic list --version"},
 	} {
 		asked, stderr, code := balsa(t, "", strings.Fields(pair[0])...)
-		if want, _, _ := balsa(t, "", strings.Fields(pair[1])...); asked != want || want == "" || code != exitOK || stderr != "" {
+		if want, _, _ := balsa(t, "", strings.Fields(pair[1])...); asked != want || want == "" || code != exit.OK || stderr != "" {
 			t.Errorf("balsa %s: exit code %d\n%s%s\nwant what %s prints:\n%s", pair[0], code, asked, stderr, pair[1], want)
 		}
 	}
-	if _, stderr, code := balsa(t, "", "help", "topci"); code != exitUsage || !strings.Contains(stderr, "topci") {
+	if _, stderr, code := balsa(t, "", "help", "topci"); code != exit.Usage || !strings.Contains(stderr, "topci") {
 		t.Errorf("exit code %d: %s", code, stderr)
 	}
 }
 
 func TestNoArgumentsShowsHelp(t *testing.T) {
 	stdout, _, code := balsa(t, "")
-	if code != exitOK || !strings.Contains(stdout, "topic create") {
+	if code != exit.OK || !strings.Contains(stdout, "topic create") {
 		t.Errorf("exit code %d, %s", code, stdout)
 	}
 }
 
 func TestVersion(t *testing.T) {
 	stdout, _, code := balsa(t, "", "version")
-	if code != exitOK || !strings.HasPrefix(stdout, "balsa ") {
+	if code != exit.OK || !strings.HasPrefix(stdout, "balsa ") {
 		t.Errorf("exit code %d, %q", code, stdout)
 	}
 	var version map[string]string
@@ -134,17 +136,6 @@ func TestVersion(t *testing.T) {
 	decode(t, stdout, &version)
 	if version["version"] == "" || version["commit"] == "" || version["go"] == "" {
 		t.Errorf("version is %v", version)
-	}
-}
-
-func TestNearest(t *testing.T) {
-	candidates := []string{"retention.ms", "retention.bytes", "segment.ms"}
-	for word, want := range map[string]string{
-		"retention.ms": "retention.ms", "retension.ms": "retention.ms", "segmnt.ms": "segment.ms", "compression": "", "": "",
-	} {
-		if got := nearest(word, candidates); got != want {
-			t.Errorf("nearest(%q) = %q, want %q", word, got, want)
-		}
 	}
 }
 

@@ -12,6 +12,13 @@ import (
 	"github.com/twmb/franz-go/pkg/kadm"
 	"github.com/twmb/franz-go/pkg/kerr"
 
+	"balsa/cmd/balsa/internal/ask"
+	"balsa/cmd/balsa/internal/connect"
+	"balsa/cmd/balsa/internal/exit"
+	"balsa/cmd/balsa/internal/inspect"
+	"balsa/cmd/balsa/internal/show"
+	"balsa/cmd/balsa/internal/stdio"
+	"balsa/cmd/balsa/internal/textfile"
 	"balsa/internal/safetext"
 	"balsa/server/acl"
 )
@@ -35,35 +42,37 @@ type newPassword struct {
 }
 
 // get returns the new password, and whether the user has yet to see it.
-func (p *newPassword) get(ctx context.Context, user string, std *streams) (password string, unseen bool, err error) {
+func (p *newPassword) get(ctx context.Context, user string, std *stdio.Streams) (password string, unseen bool, err error) {
 	switch {
 	case p.Ask && p.NewPasswordFile != "":
-		return "", false, usagef("", "--ask and --new-password-file exclude each other")
+		return "", false, exit.Usagef("", "--ask and --new-password-file exclude each other")
 	case p.Ask:
 		password, err = askNewPassword(user)
 		return password, false, err
 	case p.NewPasswordFile == "-":
-		text, err := interruptible(ctx, func() ([]byte, error) { return io.ReadAll(io.LimitReader(textReader(std.in), maxConfigFile)) })
+		text, err := stdio.Interruptible(ctx, func() ([]byte, error) {
+			return io.ReadAll(io.LimitReader(textfile.NewReader(std.In), textfile.MaxSize))
+		})
 		password = strings.TrimRight(string(text), "\r\n")
 		if err == nil && password == "" {
-			err = usagef("", "standard input has no password")
+			err = exit.Usagef("", "standard input has no password")
 		}
 		return password, false, err
 	case p.NewPasswordFile != "":
-		password, err = readPassword(p.NewPasswordFile)
+		password, err = connect.ReadPassword(p.NewPasswordFile)
 		return password, false, err
 	}
 	return rand.Text(), true, nil
 }
 
 func askNewPassword(user string) (string, error) {
-	password, err := askSecret("New password of " + user)
+	password, err := ask.Secret("New password of " + user)
 	if err != nil {
-		return "", usagef("use --new-password-file FILE", "%w", err)
+		return "", exit.Usagef("use --new-password-file FILE", "%w", err)
 	}
-	again, err := askSecret("Once more")
+	again, err := ask.Secret("Once more")
 	if err == nil && again != password {
-		err = usagef("", "the two passwords differ; nothing was changed")
+		err = exit.Usagef("", "the two passwords differ; nothing was changed")
 	}
 	return password, err
 }
@@ -82,7 +91,7 @@ func setPassword(ctx context.Context, admin *kadm.Client, user, password string,
 		upsert := kadm.UpsertSCRAM{User: user, Mechanism: mechanism, Iterations: iterations, Password: password}
 		altered, err := admin.AlterUserSCRAMs(ctx, nil, []kadm.UpsertSCRAM{upsert})
 		if err == nil {
-			err = withMessage(altered[user].Err, altered[user].ErrMessage)
+			err = inspect.WithMessage(altered[user].Err, altered[user].ErrMessage)
 		}
 		if err != nil {
 			return err
@@ -101,7 +110,7 @@ func hasUser(ctx context.Context, admin *kadm.Client, user string) (bool, error)
 	if errors.Is(found.Err, kerr.ResourceNotFound) {
 		return false, nil
 	}
-	return len(found.CredInfos) > 0, withMessage(found.Err, found.ErrMessage)
+	return len(found.CredInfos) > 0, inspect.WithMessage(found.Err, found.ErrMessage)
 }
 
 type changedUser struct {
@@ -111,8 +120,8 @@ type changedUser struct {
 }
 
 type userCreateCmd struct {
-	connection
-	output
+	connect.Connection
+	show.Format
 	newPassword
 	Names []string `arg:"" name:"user" help:"Users to create."`
 }
@@ -126,28 +135,28 @@ A new user may do nothing until an ACL allows it.`
 }
 
 // Run creates the users and reports each; it fails if one failed.
-func (c *userCreateCmd) Run(ctx context.Context, std *streams) error {
+func (c *userCreateCmd) Run(ctx context.Context, std *stdio.Streams) error {
 	if len(c.Names) > 1 && (c.Ask || c.NewPasswordFile != "") {
-		return usagef("", "create the users one by one, or they all get the same password")
+		return exit.Usagef("", "create the users one by one, or they all get the same password")
 	}
-	return c.change(ctx, std, &c.output, &c.newPassword, c.Names, false)
+	return changeUsers(ctx, &c.Connection, std, &c.Format, &c.newPassword, c.Names, false)
 }
 
 type userPasswordCmd struct {
-	connection
-	output
+	connect.Connection
+	show.Format
 	newPassword
 	Name string `arg:"" name:"user" help:"The user."`
 }
 
 // Run sets the password. Connections that the user has stay open.
-func (c *userPasswordCmd) Run(ctx context.Context, std *streams) error {
-	return c.change(ctx, std, &c.output, &c.newPassword, []string{c.Name}, true)
+func (c *userPasswordCmd) Run(ctx context.Context, std *stdio.Streams) error {
+	return changeUsers(ctx, &c.Connection, std, &c.Format, &c.newPassword, []string{c.Name}, true)
 }
 
-// change sets the passwords of users that exist, or of new ones.
-func (c *connection) change(ctx context.Context, std *streams, out *output, p *newPassword, users []string, exist bool) error {
-	admin, ctx, done, err := c.admin(ctx)
+// changeUsers sets the passwords of users that exist, or of new ones.
+func changeUsers(ctx context.Context, c *connect.Connection, std *stdio.Streams, out *show.Format, p *newPassword, users []string, exist bool) error {
+	admin, ctx, done, err := c.Admin(ctx)
 	if err != nil {
 		return err
 	}
@@ -156,51 +165,51 @@ func (c *connection) change(ctx context.Context, std *streams, out *output, p *n
 	var failed error
 	for _, user := range users {
 		result := changedUser{User: user}
-		if result.Password, err = c.changeUser(ctx, admin, std, p, user, exist); err != nil {
-			result.Error = oneLine(err)
+		if result.Password, err = changeUser(ctx, c, admin, std, p, user, exist); err != nil {
+			result.Error = exit.OneLine(err)
 			failed = errors.Join(failed, err)
 		}
 		results = append(results, result)
 	}
-	if !exist && failed == nil && !c.known.logsIn() {
-		defer fmt.Fprintln(std.err, "this listener asks for no password; users log in only where SASL is on, as with `balsa server --secure`")
+	if !exist && failed == nil && !c.LoggedIn() {
+		defer fmt.Fprintln(std.Err, "this listener asks for no password; users log in only where SASL is on, as with `balsa server --secure`")
 	}
 	if err := printChanged(std, out, results, exist); err != nil {
-		return failf("`balsa user password NAME` makes another password", "the users were changed, but their passwords cannot be shown: %w", err)
+		return exit.Failf("`balsa user password NAME` makes another password", "the users were changed, but their passwords cannot be shown: %w", err)
 	}
 	return failed
 }
 
-func printChanged(std *streams, out *output, results []changedUser, exist bool) (err error) {
-	if out.json() {
-		return printJSON(std.out, results)
+func printChanged(std *stdio.Streams, out *show.Format, results []changedUser, exist bool) (err error) {
+	if out.JSON() {
+		return show.JSON(std.Out, results)
 	}
 	verb := map[bool]string{false: "created user %s", true: "gave %s a new password"}[exist]
 	for _, result := range results {
 		switch {
 		case result.Error != "":
 		case result.Password != "":
-			_, err = fmt.Fprintf(std.out, verb+", password (shown only now): %s\n", result.User, result.Password)
+			_, err = fmt.Fprintf(std.Out, verb+", password (shown only now): %s\n", result.User, result.Password)
 		default:
-			fmt.Fprintf(std.out, verb+"\n", result.User)
+			fmt.Fprintf(std.Out, verb+"\n", result.User)
 		}
 	}
 	return err
 }
 
 // changeUser returns the password if it is random.
-func (c *connection) changeUser(ctx context.Context, admin *kadm.Client, std *streams, p *newPassword, user string, exist bool) (string, error) {
+func changeUser(ctx context.Context, c *connect.Connection, admin *kadm.Client, std *stdio.Streams, p *newPassword, user string, exist bool) (string, error) {
 	if user == "" || strings.HasPrefix(user, "User:") {
-		return "", usagef("", "user %q: write the plain name, such as alice", user)
+		return "", exit.Usagef("", "user %q: write the plain name, such as alice", user)
 	}
 	found, err := hasUser(ctx, admin, user)
 	switch {
 	case err != nil:
 		return "", fmt.Errorf("look for user %s: %w", user, err)
 	case found && !exist:
-		return "", failf("`balsa user password "+safetext.Arguments(user)+"` gives the user a new password", "user %s exists already", user)
+		return "", exit.Failf("`balsa user password "+safetext.Arguments(user)+"` gives the user a new password", "user %s exists already", user)
 	case !found && exist:
-		return "", failf("`balsa user create "+safetext.Arguments(user)+"` makes one", "there is no user %s", user)
+		return "", exit.Failf("`balsa user create "+safetext.Arguments(user)+"` makes one", "there is no user %s", user)
 	}
 	password, unseen, err := p.get(ctx, user, std)
 	if err != nil {
@@ -213,8 +222,8 @@ func (c *connection) changeUser(ctx context.Context, admin *kadm.Client, std *st
 	if err := setPassword(ctx, admin, user, password, iterations); err != nil {
 		return "", fmt.Errorf("set the password of %s: %w", user, err)
 	}
-	if err := c.remember(user, password, p.Save); err != nil {
-		warnf(std, "the password was not saved in the profile: %v", err)
+	if err := remember(c, user, password, p.Save); err != nil {
+		stdio.Warnf(std, "the password was not saved in the profile: %v", err)
 	}
 	if unseen {
 		return password, nil
@@ -224,27 +233,27 @@ func (c *connection) changeUser(ctx context.Context, admin *kadm.Client, std *st
 
 // remember updates the profile in use if it has the user already, or if add is true. Otherwise
 // somebody who changes the own password would be locked out.
-func (c *connection) remember(user, password string, add bool) error {
-	p, err := c.profile()
+func remember(c *connect.Connection, user, password string, add bool) error {
+	p, err := c.ProfileInUse()
 	if err != nil {
 		return err
 	}
-	if p == nil || p.foreign {
+	if p == nil || p.Foreign {
 		if add {
 			return errors.New("these brokers have none; `balsa profile save` makes one")
 		}
 		return nil
 	}
-	if !add && p.passwordOf(user) == "" {
+	if !add && p.PasswordOf(user) == "" {
 		return nil
 	}
-	p.setPassword(user, password)
-	return p.write()
+	p.SetPassword(user, password)
+	return p.Write()
 }
 
 type userListCmd struct {
-	connection
-	output
+	connect.Connection
+	show.Format
 }
 
 type listedUser struct {
@@ -254,8 +263,8 @@ type listedUser struct {
 }
 
 // Run lists the users with a password, sorted by name.
-func (c *userListCmd) Run(ctx context.Context, std *streams) error {
-	client, ctx, done, err := c.kafka(ctx)
+func (c *userListCmd) Run(ctx context.Context, std *stdio.Streams) error {
+	client, ctx, done, err := c.Kafka(ctx)
 	if err != nil {
 		return err
 	}
@@ -271,7 +280,7 @@ func (c *userListCmd) Run(ctx context.Context, std *streams) error {
 	}
 	users := []listedUser{}
 	for _, found := range described.Sorted() {
-		if err := withMessage(found.Err, found.ErrMessage); err != nil {
+		if err := inspect.WithMessage(found.Err, found.ErrMessage); err != nil {
 			return fmt.Errorf("describe user %s: %w", found.User, err)
 		}
 		listed := listedUser{User: found.User}
@@ -285,44 +294,44 @@ func (c *userListCmd) Run(ctx context.Context, std *streams) error {
 		}
 		users = append(users, listed)
 	}
-	if c.json() {
-		return printJSON(std.out, users)
+	if c.JSON() {
+		return show.JSON(std.Out, users)
 	}
 	if len(users) == 0 {
-		fmt.Fprintln(std.err, "no users; `balsa user create NAME` makes one")
+		fmt.Fprintln(std.Err, "no users; `balsa user create NAME` makes one")
 		return nil
 	}
-	g := newGrid("user", "mechanisms", "acls")
+	g := show.NewGrid("user", "mechanisms", "acls")
 	for _, user := range users {
-		g.add(user.User, strings.Join(user.Mechanisms, ", "), user.ACLs)
+		g.Add(user.User, strings.Join(user.Mechanisms, ", "), user.ACLs)
 	}
-	g.print(std.out)
+	g.Print(std.Out)
 	return nil
 }
 
 type userDeleteCmd struct {
-	connection
+	connect.Connection
 	Names []string `arg:"" name:"user" help:"Users to delete."`
 }
 
 // Run deletes the users and reports each. The brokers close their connections.
-func (c *userDeleteCmd) Run(ctx context.Context, std *streams) error {
-	client, ctx, done, err := c.kafka(ctx)
+func (c *userDeleteCmd) Run(ctx context.Context, std *stdio.Streams) error {
+	client, ctx, done, err := c.Kafka(ctx)
 	if err != nil {
 		return err
 	}
 	defer done()
 	admin := kadm.NewClient(client)
 	var failed error
-	if slices.Contains(c.Names, c.connected) {
-		return usagef("connect as another administrator with --as", "%s is the user as whom you are connected", c.connected)
+	if slices.Contains(c.Names, c.ConnectedUser()) {
+		return exit.Usagef("connect as another administrator with --as", "%s is the user as whom you are connected", c.ConnectedUser())
 	}
 	for _, user := range c.Names {
 		if err := deleteUser(ctx, admin, user); err != nil {
 			failed = errors.Join(failed, err)
 			continue
 		}
-		fmt.Fprintf(std.out, "deleted user %s\n", user)
+		fmt.Fprintf(std.Out, "deleted user %s\n", user)
 		bindings, _ := describeBindings(ctx, client)
 		count := 0
 		for _, b := range bindings {
@@ -331,7 +340,7 @@ func (c *userDeleteCmd) Run(ctx context.Context, std *streams) error {
 			}
 		}
 		if count > 0 {
-			fmt.Fprintf(std.err, "a new user of that name would have the ACLs of %s, %d in all; `balsa acl remove %s` removes them\n",
+			fmt.Fprintf(std.Err, "a new user of that name would have the ACLs of %s, %d in all; `balsa acl remove %s` removes them\n",
 				user, count, safetext.Flag("--user", user))
 		}
 	}
@@ -345,12 +354,12 @@ func deleteUser(ctx context.Context, admin *kadm.Client, user string) error {
 	}
 	credentials := described[user].CredInfos
 	if len(credentials) == 0 {
-		return failf("`balsa user list` shows the users", "there is no user %s", user)
+		return exit.Failf("`balsa user list` shows the users", "there is no user %s", user)
 	}
 	for _, credential := range credentials {
 		altered, err := admin.AlterUserSCRAMs(ctx, []kadm.DeleteSCRAM{{User: user, Mechanism: credential.Mechanism}}, nil)
 		if err == nil {
-			err = withMessage(altered[user].Err, altered[user].ErrMessage)
+			err = inspect.WithMessage(altered[user].Err, altered[user].ErrMessage)
 		}
 		if err != nil {
 			return fmt.Errorf("delete user %s: %w", user, err)

@@ -19,6 +19,11 @@ import (
 	"github.com/twmb/franz-go/pkg/kgo"
 	"github.com/twmb/franz-go/pkg/kmsg"
 
+	"balsa/cmd/balsa/internal/connect"
+	"balsa/cmd/balsa/internal/exit"
+	"balsa/cmd/balsa/internal/profiles"
+	"balsa/cmd/balsa/internal/show"
+	"balsa/cmd/balsa/internal/stdio"
 	"balsa/internal/safetext"
 	"balsa/protocol"
 	"balsa/server/acl"
@@ -26,8 +31,8 @@ import (
 )
 
 type userCreateKeyCmd struct {
-	connection
-	output
+	connect.Connection
+	show.Format
 	Name string `arg:"" optional:"" name:"user" help:"Owner of the key (default: the user as whom you connect)."`
 }
 
@@ -48,8 +53,8 @@ type accessKey struct {
 }
 
 // Run creates the key, and prints it as settings for a shell.
-func (c *userCreateKeyCmd) Run(ctx context.Context, std *streams) error {
-	client, ctx, done, err := c.kafka(ctx)
+func (c *userCreateKeyCmd) Run(ctx context.Context, std *stdio.Streams) error {
+	client, ctx, done, err := c.Kafka(ctx)
 	if err != nil {
 		return err
 	}
@@ -58,23 +63,23 @@ func (c *userCreateKeyCmd) Run(ctx context.Context, std *streams) error {
 	if err != nil {
 		return err
 	}
-	if err := c.printKey(std.out, key); err != nil {
+	if err := c.printKey(std.Out, key); err != nil {
 		// A key whose secret is lost would only count against its owner's limit.
 		hint := "the key was deleted again"
 		if expireToken(ctx, client, []byte(key.ID)) != nil {
 			hint = "`balsa user delete-key " + safetext.Arguments(key.ID) + "` deletes the key"
 		}
-		return failf(hint, "the secret cannot be shown: %w", err)
+		return exit.Failf(hint, "the secret cannot be shown: %w", err)
 	}
-	if c.json() {
+	if c.JSON() {
 		return nil
 	}
 	return c.printEndpoint(ctx, std, client)
 }
 
 func (c *userCreateKeyCmd) printKey(w io.Writer, key accessKey) error {
-	if c.json() {
-		return printJSON(w, key)
+	if c.JSON() {
+		return show.JSON(w, key)
 	}
 	fmt.Fprintf(w, "# Access key of %s. The secret is shown only now.\n", safetext.Word(key.User))
 	export(w, "AWS_ACCESS_KEY_ID", key.ID)
@@ -91,8 +96,8 @@ func (c *userCreateKeyCmd) create(ctx context.Context, client *kgo.Client) (acce
 	req := kmsg.NewPtrCreateDelegationTokenRequest()
 	req.MaxLifetimeMillis = -1
 	req.UnknownTags.Set(protocol.TagAccessKey, nil)
-	owner := cmp.Or(c.Name, c.connected)
-	if owner != c.connected {
+	owner := cmp.Or(c.Name, c.ConnectedUser())
+	if owner != c.ConnectedUser() {
 		if err := c.checkOwner(ctx, client, owner); err != nil {
 			return accessKey{}, err
 		}
@@ -105,12 +110,12 @@ func (c *userCreateKeyCmd) create(ctx context.Context, client *kgo.Client) (acce
 	}
 	switch {
 	case errors.Is(err, kerr.PolicyViolation):
-		return accessKey{}, failf("`balsa user delete-key` deletes those that nobody uses", "user %s has %d access keys, and may have no more", owner, cluster.MaxAccessKeys)
+		return accessKey{}, exit.Failf("`balsa user delete-key` deletes those that nobody uses", "user %s has %d access keys, and may have no more", owner, cluster.MaxAccessKeys)
 	case err != nil:
 		return accessKey{}, fmt.Errorf("create an access key: %w", err)
 	case resp.MaxTimestamp != cluster.Never: // an ordinary delegation token, which ends
 		_ = expireToken(ctx, client, resp.HMAC)
-		return accessKey{}, failf("upgrade all nodes to this release of balsa", "these brokers give out no access keys")
+		return accessKey{}, exit.Failf("upgrade all nodes to this release of balsa", "these brokers give out no access keys")
 	}
 	return accessKey{resp.TokenID, base64.StdEncoding.EncodeToString(resp.HMAC), resp.PrincipalName, time.UnixMilli(resp.IssueTimestamp).UTC()}, nil
 }
@@ -122,7 +127,7 @@ func (c *userCreateKeyCmd) checkOwner(ctx context.Context, client *kgo.Client, o
 	case err != nil:
 		return fmt.Errorf("look for user %s: %w", owner, err)
 	case !found:
-		return failf("`balsa user create "+safetext.Arguments(owner)+"` makes one", "there is no user %s", owner)
+		return exit.Failf("`balsa user create "+safetext.Arguments(owner)+"` makes one", "there is no user %s", owner)
 	}
 	return nil
 }
@@ -141,13 +146,13 @@ func sqsPort(ctx context.Context, client *kgo.Client) string {
 }
 
 // printEndpoint prints the other settings that a client of SQS needs.
-func (c *userCreateKeyCmd) printEndpoint(ctx context.Context, std *streams, client *kgo.Client) error {
-	p, err := c.profile()
+func (c *userCreateKeyCmd) printEndpoint(ctx context.Context, std *stdio.Streams, client *kgo.Client) error {
+	p, err := c.ProfileInUse()
 	if err != nil {
 		return err
 	}
-	p = cmp.Or(p, &profile{})
-	encrypted, err := c.tlsConfig(p)
+	p = cmp.Or(p, &profiles.Profile{})
+	encrypted, err := c.TLSConfig(p)
 	if err != nil {
 		return err
 	}
@@ -160,30 +165,30 @@ func (c *userCreateKeyCmd) printEndpoint(ctx context.Context, std *streams, clie
 	if encrypted != nil {
 		scheme = "https"
 		if authority == "" && p.CA != "" {
-			authority = caFile(p.path)
+			authority = profiles.CAFile(p.Path)
 			if err := os.WriteFile(authority, []byte(p.CA), 0o644); err != nil { //nolint:gosec // a certificate is no secret
 				return err
 			}
 		}
 	}
-	fmt.Fprintln(std.out, "# The address is that of --sqs-listen.")
-	fmt.Fprintf(std.out, "export AWS_ENDPOINT_URL_SQS=%s://%s\n", scheme, net.JoinHostPort(safetext.Word(host), sqsPort(ctx, client)))
-	export(std.out, "AWS_DEFAULT_REGION", "us-east-1")
+	fmt.Fprintln(std.Out, "# The address is that of --sqs-listen.")
+	fmt.Fprintf(std.Out, "export AWS_ENDPOINT_URL_SQS=%s://%s\n", scheme, net.JoinHostPort(safetext.Word(host), sqsPort(ctx, client)))
+	export(std.Out, "AWS_DEFAULT_REGION", "us-east-1")
 	if authority != "" {
-		export(std.out, "AWS_CA_BUNDLE", authority)
+		export(std.Out, "AWS_CA_BUNDLE", authority)
 	}
 	return nil
 }
 
 type userListKeysCmd struct {
-	connection
-	output
+	connect.Connection
+	show.Format
 	Names []string `arg:"" optional:"" name:"user" help:"Owners of the keys (default: all that you may see)."`
 }
 
 // Run lists access keys without their secrets, sorted by owner and age.
-func (c *userListKeysCmd) Run(ctx context.Context, std *streams) error {
-	client, ctx, done, err := c.kafka(ctx)
+func (c *userListKeysCmd) Run(ctx context.Context, std *stdio.Streams) error {
+	client, ctx, done, err := c.Kafka(ctx)
 	if err != nil {
 		return err
 	}
@@ -204,29 +209,29 @@ func (c *userListKeysCmd) Run(ctx context.Context, std *streams) error {
 	slices.SortFunc(keys, func(a, b accessKey) int {
 		return cmp.Or(strings.Compare(a.User, b.User), a.Created.Compare(b.Created), strings.Compare(a.ID, b.ID))
 	})
-	if c.json() {
-		return printJSON(std.out, keys)
+	if c.JSON() {
+		return show.JSON(std.Out, keys)
 	}
 	if len(keys) == 0 {
-		fmt.Fprintln(std.err, "no access keys; `balsa user create-key` makes one")
+		fmt.Fprintln(std.Err, "no access keys; `balsa user create-key` makes one")
 		return nil
 	}
-	g := newGrid("user", "access key id", "created")
+	g := show.NewGrid("user", "access key id", "created")
 	for _, key := range keys {
-		g.add(key.User, key.ID, key.Created.Format(time.RFC3339))
+		g.Add(key.User, key.ID, key.Created.Format(time.RFC3339))
 	}
-	g.print(std.out)
+	g.Print(std.Out)
 	return nil
 }
 
 type userDeleteKeyCmd struct {
-	connection
+	connect.Connection
 	IDs []string `arg:"" name:"access-key-id" help:"Ids of the keys to delete."`
 }
 
 // Run deletes the keys and reports each. Requests that are signed with one fail from then on.
-func (c *userDeleteKeyCmd) Run(ctx context.Context, std *streams) error {
-	client, ctx, done, err := c.kafka(ctx)
+func (c *userDeleteKeyCmd) Run(ctx context.Context, std *stdio.Streams) error {
+	client, ctx, done, err := c.Kafka(ctx)
 	if err != nil {
 		return err
 	}
@@ -237,7 +242,7 @@ func (c *userDeleteKeyCmd) Run(ctx context.Context, std *streams) error {
 			failed = errors.Join(failed, fmt.Errorf("delete access key %s: %w", id, err))
 			continue
 		}
-		fmt.Fprintf(std.out, "deleted access key %s\n", id)
+		fmt.Fprintf(std.Out, "deleted access key %s\n", id)
 	}
 	return failed
 }

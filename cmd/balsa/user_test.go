@@ -5,13 +5,16 @@ import (
 	"testing"
 
 	"github.com/twmb/franz-go/pkg/kfake"
+
+	"balsa/cmd/balsa/internal/connect"
+	"balsa/cmd/balsa/internal/profiles"
 )
 
 // newSecureKafka returns a cluster with users and ACLs, and a profile of its admin.
 func newSecureKafka(t *testing.T) *kafka {
 	t.Helper()
 	withProfiles(t)
-	k := newKafka(t, kfake.EnableSASL(), kfake.EnableACLs(), kfake.Superuser(scram512, "admin", "s3cret"), kfake.SeedTopics(1, "orders", "letters"))
+	k := newKafka(t, kfake.EnableSASL(), kfake.EnableACLs(), kfake.Superuser(connect.SCRAM512, "admin", "s3cret"), kfake.SeedTopics(1, "orders", "letters"))
 	t.Setenv("BALSA_PASSWORD", "s3cret")
 	k.must("", "profile", "save", "--as", "admin")
 	t.Setenv("BALSA_PASSWORD", "")
@@ -42,7 +45,7 @@ func TestOwnPasswordStaysInProfile(t *testing.T) {
 	k := newSecureKafka(t)
 	out := k.must("", "user", "password", "admin")
 	_, password, _ := strings.Cut(strings.TrimSpace(out), "only now): ")
-	p, err := findProfile("", k.cluster.ListenAddrs())
+	p, err := profiles.Find("", k.cluster.ListenAddrs())
 	if err != nil || len(password) < 20 || p.Password != password {
 		t.Errorf("profile has %q, %v, after %q", p.Password, err, out)
 	}

@@ -5,6 +5,12 @@ import (
 	"fmt"
 	"runtime"
 	"runtime/debug"
+
+	"github.com/alecthomas/kong"
+
+	"balsa/cmd/balsa/internal/exit"
+	"balsa/cmd/balsa/internal/show"
+	"balsa/cmd/balsa/internal/stdio"
 )
 
 // version and commit are set by the linker (see the Makefile). A plain `go build` falls back to what
@@ -12,18 +18,18 @@ import (
 var version, commit string
 
 type versionCmd struct {
-	output
+	show.Format
 }
 
 // Run prints the version of the binary.
-func (c *versionCmd) Run(std *streams) error {
+func (c *versionCmd) Run(std *stdio.Streams) error {
 	v, from := builtFrom()
-	if c.json() {
-		return printJSON(std.out, map[string]string{
+	if c.JSON() {
+		return show.JSON(std.Out, map[string]string{
 			"version": v, "commit": from, "go": runtime.Version(), "os": runtime.GOOS, "arch": runtime.GOARCH,
 		})
 	}
-	fmt.Fprintf(std.out, "balsa %s (commit %s, %s, %s/%s)\n", v, from, runtime.Version(), runtime.GOOS, runtime.GOARCH)
+	fmt.Fprintf(std.Out, "balsa %s (commit %s, %s, %s/%s)\n", v, from, runtime.Version(), runtime.GOOS, runtime.GOARCH)
 	return nil
 }
 
@@ -41,4 +47,14 @@ func builtFrom() (v, from string) {
 		}
 	}
 	return cmp.Or(v, "dev"), cmp.Or(from, "unknown")
+}
+
+// versionFlag is --version, which ends the command line like --help.
+type versionFlag bool
+
+// BeforeReset runs before the rest of the command line is checked.
+func (versionFlag) BeforeReset(app *kong.Kong, std *stdio.Streams) error {
+	err := (&versionCmd{}).Run(std)
+	app.Exit(int(exit.Report(std.Err, err)))
+	return nil
 }

@@ -23,7 +23,33 @@ const module = "balsa"
 // import each other. A new package must be placed here, and moving one needs a reason in the
 // commit.
 var layers = map[string]int{
-	"cmd/balsa": 9,
+	"cmd/balsa": 20,
+
+	// Commands with machinery of their own.
+	"cmd/balsa/internal/bench":        19,
+	"cmd/balsa/internal/topicfile":    19,
+	"cmd/balsa/internal/doctor":       19,
+	"cmd/balsa/internal/produce":      18,
+	"cmd/balsa/internal/consume":      18,
+	"cmd/balsa/internal/clientconfig": 18,
+	"cmd/balsa/internal/completion":   18,
+
+	// The parts that commands share.
+	"cmd/balsa/internal/connect":    16,
+	"cmd/balsa/internal/profiles":   15,
+	"cmd/balsa/internal/settings":   15,
+	"cmd/balsa/internal/dial":       14,
+	"cmd/balsa/internal/inspect":    14,
+	"cmd/balsa/internal/recordtext": 14,
+	"cmd/balsa/internal/textfile":   14,
+	"cmd/balsa/internal/ask":        14,
+	"cmd/balsa/internal/exit":       13,
+	"cmd/balsa/internal/show":       13,
+	"cmd/balsa/internal/daemon":     12,
+	"cmd/balsa/internal/flagvalue":  12,
+	"cmd/balsa/internal/manual":     12,
+	"cmd/balsa/internal/stdio":      12,
+	"cmd/balsa/internal/suggest":    12,
 
 	// Brokers for tests and programs in Go. They are at the top because other modules import them.
 	"broker": 9,
@@ -340,12 +366,20 @@ func TestDependenciesStayInTheirPackages(t *testing.T) {
 		}
 		for _, imported := range s.imports() {
 			for _, rule := range only {
-				if strings.HasPrefix(imported, rule.prefix) && !slices.Contains(rule.allowed, s.pkg) {
+				if strings.HasPrefix(imported, rule.prefix) && !slices.Contains(rule.allowed, withoutParts(s.pkg)) {
 					t.Errorf("%s imports %s: %s", s.path, imported, rule.why)
 				}
 			}
 		}
 	}
+}
+
+// withoutParts counts the packages below cmd/balsa/internal as the command line.
+func withoutParts(pkg string) string {
+	if strings.HasPrefix(pkg, "cmd/balsa/internal/") {
+		return "cmd/balsa"
+	}
+	return pkg
 }
 
 // Only the partition log is called log. A file may import the standard package only because hclog's

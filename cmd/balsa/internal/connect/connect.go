@@ -1,0 +1,176 @@
+// Package connect turns the flags, the environment and the profile of a command into a Kafka
+// client that has logged in.
+package connect
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"io"
+	"time"
+
+	"github.com/twmb/franz-go/pkg/kadm"
+	"github.com/twmb/franz-go/pkg/kerr"
+	"github.com/twmb/franz-go/pkg/kgo"
+
+	"balsa/cmd/balsa/internal/dial"
+	"balsa/cmd/balsa/internal/exit"
+	"balsa/internal/safetext"
+)
+
+// Connection is embedded by every command that is a client of a cluster.
+type Connection struct {
+	Brokers []string      `short:"b" aliases:"bootstrap-server,broker-list" env:"BALSA_BROKERS" placeholder:"HOST:PORT" help:"Brokers to start from, comma separated (default: those of the profile, or localhost:9092; environment ${env})."`
+	Timeout time.Duration `default:"10s" help:"How long one request may take."`
+	Credentials
+}
+
+// Dial returns a client after one broker has answered. Without that check franz-go would retry for
+// long, because a library cannot know that the address was mistyped; a person at a terminal wants
+// to know now. All addresses are asked at once, so that a hung node delays no command.
+func (c *Connection) Dial(ctx context.Context, opts ...kgo.Opt) (*kgo.Client, error) {
+	if c.Timeout <= 0 {
+		return nil, exit.Usagef("for example --timeout 10s", "--timeout must be positive")
+	}
+	id, err := c.Identity()
+	if err != nil {
+		return nil, err
+	}
+	return c.DialUser(ctx, id, opts...)
+}
+
+// DialUser is dial for an identity that was found before. If that names no mechanism, dialUser sets
+// the one that works.
+func (c *Connection) DialUser(ctx context.Context, id *Identity, opts ...kgo.Opt) (*kgo.Client, error) {
+	if id.Mechanism != "" || id.User == "" {
+		client, err := c.dialAs(ctx, id, opts)
+		return client, id.blameProfile(err)
+	}
+	// A listener may take one kind of SCRAM only, and Kafka keeps a password for each. The client could
+	// try both on one connection, but brokers close it after the first refusal.
+	var failed error
+	for _, mechanism := range []string{SCRAM512, SCRAM256} {
+		attempt := *id
+		attempt.Mechanism = mechanism
+		client, err := c.dialAs(ctx, &attempt, opts)
+		if err == nil {
+			*id = attempt
+			return client, nil
+		}
+		wrongPassword := errors.Is(err, kerr.SaslAuthenticationFailed)
+		if failed == nil || wrongPassword {
+			failed = err
+		}
+		if _, other := errors.AsType[*mechanismError](err); !other && !wrongPassword {
+			break
+		}
+	}
+	return nil, id.blameProfile(failed)
+}
+
+// blameProfile adds the profile to the error of a connection. A secure server writes a profile by
+// itself, so the user may not know that it chose the address and the way to connect.
+func (id *Identity) blameProfile(err error) error {
+	failure, ok := errors.AsType[*exit.Error](err)
+	if !ok || id.Profile == "" || failure.Code != exit.Unreachable {
+		return err
+	}
+	return &exit.Error{Err: fmt.Errorf("%w (profile %s)", failure.Err, id.Profile), Hint: failure.Hint + LeaveProfile(id.Profile), Code: failure.Code}
+}
+
+// LeaveProfile returns the end of a hint, which says how to connect without a profile.
+func LeaveProfile(name string) string {
+	return "; `--profile none` ignores the profile, `balsa profile remove " + safetext.Arguments(name) + "` deletes it"
+}
+
+func (c *Connection) dialAs(ctx context.Context, id *Identity, opts []kgo.Opt) (*kgo.Client, error) {
+	seeds, err := dial.Addresses(id.Brokers)
+	if err != nil {
+		return nil, err
+	}
+	login, err := id.login()
+	if err != nil {
+		return nil, err
+	}
+	how := dial.Connector{TLS: id.TLS, Login: id.LogsIn()}
+	dialer := dial.New(how, c.Timeout, seeds...)
+	answering, errs := dialer.First(ctx, seeds)
+	if len(answering) == 0 {
+		dialer.Close()
+		if ctx.Err() != nil {
+			return nil, ctx.Err()
+		}
+		return nil, dial.Unreachable(seeds, errs)
+	}
+	pingCtx, timedOut := context.WithTimeout(ctx, c.Timeout)
+	defer timedOut()
+	pingCtx, stop := context.WithCancelCause(pingCtx)
+	defer stop(nil)
+	base := []kgo.Opt{
+		kgo.SeedBrokers(answering...),
+		kgo.ClientID("balsa-cli"),
+		kgo.Dialer(dialer.DialContext),
+		// The client takes a connection that ends at once for one to a port with TLS. The dialer
+		// has had an answer, so the broker has died since.
+		kgo.AlwaysRetryEOF(),
+		kgo.RetryTimeout(c.Timeout),
+		// The default of several seconds protects brokers from many long-lived clients. In a
+		// command it would only delay the discovery of a new leader.
+		kgo.MetadataMinAge(50 * time.Millisecond),
+		kgo.MetadataMaxAge(PartitionsInterval),
+		kgo.WithHooks(&loginHook{closed: func() {
+			if err := id.loginError(pingCtx, how, answering[0], io.EOF); err != nil {
+				stop(err)
+			}
+		}}),
+	}
+	if login != nil {
+		base = append(base, kgo.SASL(login))
+	}
+	client, err := kgo.NewClient(append(base, opts...)...)
+	if err != nil {
+		dialer.Close()
+		return nil, exit.Usagef("", "client options: %w", err)
+	}
+	context.AfterFunc(client.Context(), dialer.Close)
+	if err := client.Ping(pingCtx); err != nil {
+		client.Close()
+		if ctx.Err() != nil {
+			return nil, ctx.Err()
+		}
+		if refused, ok := errors.AsType[*exit.Error](context.Cause(pingCtx)); ok {
+			return nil, refused
+		}
+		if refused := id.loginError(ctx, how, answering[0], err); refused != nil {
+			return nil, refused
+		}
+		return nil, dial.Unreachable(seeds, map[string]error{answering[0]: err})
+	}
+	return client, nil
+}
+
+// Admin returns an admin client, and a context that ends with the timeout. The caller calls done
+// when finished.
+func (c *Connection) Admin(ctx context.Context) (client *kadm.Client, limited context.Context, done func(), err error) {
+	kafka, limited, done, err := c.Kafka(ctx)
+	if err != nil {
+		return nil, nil, nil, err
+	}
+	client = kadm.NewClient(kafka)
+	client.SetTimeoutMillis(int32(min(c.Timeout, 24*time.Hour).Milliseconds()))
+	return client, limited, done, nil
+}
+
+// Kafka is like admin, for requests that the admin client does not have.
+func (c *Connection) Kafka(ctx context.Context) (client *kgo.Client, limited context.Context, done func(), err error) {
+	client, err = c.Dial(ctx)
+	if err != nil {
+		return nil, nil, nil, err
+	}
+	limited, cancel := context.WithTimeout(ctx, c.Timeout+time.Second)
+	return client, limited, func() { cancel(); client.Close() }, nil
+}
+
+// PartitionsInterval is how often a command that keeps running looks for partitions that were added
+// to its topics.
+const PartitionsInterval = 5 * time.Second

@@ -1,0 +1,77 @@
+package connect
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"slices"
+	"strings"
+	"sync/atomic"
+	"time"
+
+	"github.com/twmb/franz-go/pkg/kerr"
+	"github.com/twmb/franz-go/pkg/kgo"
+
+	"balsa/cmd/balsa/internal/dial"
+	"balsa/cmd/balsa/internal/exit"
+	"balsa/internal/safetext"
+)
+
+// loginHook notices that a broker closes connections without an answer. It does so if it wants a
+// user, but the client takes it for one that has died, and tries again. So once is no proof.
+type loginHook struct {
+	hangUps atomic.Int32
+	closed  func()
+}
+
+// OnBrokerRead implements kgo.HookBrokerRead.
+func (h *loginHook) OnBrokerRead(_ kgo.BrokerMetadata, _ int16, _ int, _, _ time.Duration, err error) {
+	if dial.IsHangUp(err) && h.hangUps.Add(1) == 2 {
+		go h.closed()
+	}
+}
+
+// loginError explains why a broker that answers does not serve this user. It returns nil if the
+// login is not the cause. Old brokers close the connection where others send an error.
+func (id *Identity) loginError(ctx context.Context, c dial.Connector, address string, err error) error {
+	from := ""
+	if id.Profile != "" {
+		from = " (profile " + id.Profile + ")"
+	}
+	if errors.Is(err, kerr.SaslAuthenticationFailed) {
+		return id.refused(address, from)
+	}
+	noUsers := errors.Is(err, kerr.IllegalSaslState)
+	if !noUsers && !dial.IsHangUp(err) && !errors.Is(err, kerr.UnsupportedSaslMechanism) {
+		return nil
+	}
+	wanted := c.WantedLogin(ctx, address)
+	switch {
+	case !c.Login && wanted == nil:
+		return nil
+	case !c.Login:
+		return exit.Failf("name one with --as USER, or a profile with --profile NAME", "%s wants a user (%s)", address, strings.Join(wanted, ", "))
+	case noUsers || wanted == nil:
+		return exit.Failf("leave out --as or add `--profile none`, or use the port of a listener with SASL", "%s takes no users, and you connect as %s%s", address, id.User, from)
+	case !slices.Contains(wanted, id.Mechanism):
+		return exit.Failf("choose one of them with --mechanism", "%w", &mechanismError{address, id.Mechanism, wanted})
+	}
+	return id.refused(address, from)
+}
+
+func (id *Identity) refused(address, from string) error {
+	return &exit.Error{
+		Err:  fmt.Errorf("%s refuses user %s%s: the name or the password is wrong: %w", address, id.User, from, kerr.SaslAuthenticationFailed),
+		Hint: "an administrator sets a new password with `balsa user password " + safetext.Arguments(id.User) + "`", Code: exit.Failed,
+	}
+}
+
+// mechanismError says that a listener does not offer the mechanism of a login.
+type mechanismError struct {
+	address, tried string
+	offered        []string
+}
+
+func (e *mechanismError) Error() string {
+	return fmt.Sprintf("%s does not take a login by %s, only by %s", e.address, e.tried, strings.Join(e.offered, ", "))
+}

@@ -1,0 +1,270 @@
+// Package consume is `balsa consume`. Export and the load generator read topics with it, too.
+package consume
+
+import (
+	"cmp"
+	"context"
+	"errors"
+	"fmt"
+	"io"
+	"os"
+	"os/signal"
+	"slices"
+	"syscall"
+	"time"
+
+	"github.com/twmb/franz-go/pkg/kadm"
+	"github.com/twmb/franz-go/pkg/kgo"
+
+	"balsa/cmd/balsa/internal/connect"
+	"balsa/cmd/balsa/internal/exit"
+	"balsa/cmd/balsa/internal/inspect"
+	"balsa/cmd/balsa/internal/recordtext"
+	"balsa/cmd/balsa/internal/stdio"
+)
+
+type Cmd struct {
+	connect.Connection
+	Topics         []string `arg:"" name:"topic" help:"Topics to read."`
+	FromBeginning  bool     `hidden:"" xor:"from"` // Kafka's --from start
+	From           string   `xor:"from" placeholder:"POSITION" help:"start, end, offset:N, end-N (the last N of each partition), or a time such as 08:30, 2026-01-31 or 1h (default start; a group continues where it committed)."`
+	Group          string   `short:"g" help:"Read as a member of this consumer group and commit what was printed."`
+	Partition      []int32  `short:"p" help:"Only these partitions (not with --group)."`
+	Max            int64    `short:"n" aliases:"max-messages" placeholder:"N" help:"End after N records."`
+	Follow         bool     `negatable:"" default:"true" help:"Wait for new records (the default)."`
+	Exit           bool     `short:"e" help:"End when everything that was there at the start is printed, same as --no-follow."`
+	Format         string   `short:"f" placeholder:"FORMAT" help:"How to print a record, see above (default '%v\\n')."`
+	Output         string   `short:"o" enum:"text,json" default:"text" help:"text, or json: one object per line."`
+	Committed      bool     `help:"Only records of committed transactions (isolation level read_committed)."`
+	IsolationLevel string   `hidden:"" enum:"read_committed,read_uncommitted" default:"read_uncommitted"` // Kafka's --committed
+
+	interval time.Duration // for tests; 0: partitionsInterval
+	Patience time.Duration `kong:"-"` // see consumeLoop
+}
+
+// Help is shown below the flags.
+func (c *Cmd) Help() string {
+	return `Formats are those of kcat: %v or %s value, %k key, %h headers, %t topic, %p partition, %o offset, %T time in
+milliseconds, %V or %S and %K the length of value and key, %% a percent sign, and \n \t \0 \xNN.
+
+A group commits a record after it is written to the output. If the reader of a pipe dies, the records in the pipe are lost.
+
+Examples:
+  balsa consume orders --from start --exit
+  balsa consume orders --from -1h --format '%p/%o %k: %v\n'
+  balsa consume orders --group billing --output json`
+}
+
+// Run prints records until --exit or --max ends it. Without these flags an interrupt is the usual
+// end, and no failure.
+func (c *Cmd) Run(ctx context.Context, std *stdio.Streams) error {
+	print, err := c.printer()
+	if err != nil {
+		return err
+	}
+	if c.Group != "" && len(c.Partition) > 0 {
+		return exit.Usagef("the group decides who reads which partition", "--partition and --group exclude each other")
+	}
+	if c.Max < 0 {
+		return exit.Usagef("", "--max must be positive")
+	}
+	from, err := parsePosition(c.From, time.Now())
+	if err != nil {
+		return err
+	}
+	// SIGPIPE would end the process before it has left its group.
+	brokenPipe := make(chan os.Signal, 1)
+	signal.Notify(brokenPipe, syscall.SIGPIPE)
+	defer signal.Stop(brokenPipe)
+	ctx, stop := context.WithCancelCause(ctx)
+	defer stop(nil)
+	follow := c.Follow && !c.Exit
+	if follow {
+		go watchReader(ctx, std.Out, stop)
+	}
+	switch err := c.Read(ctx, stdio.Verbatim(std.Out), print, from, follow); {
+	case errors.Is(err, syscall.EPIPE) && errors.Is(err, errOutput), err != nil && errors.Is(context.Cause(ctx), syscall.EPIPE):
+		return &exit.Error{Err: err, Code: exit.ReaderGone}
+	case errors.Is(err, context.Canceled) && follow && c.Max == 0:
+		return nil
+	default:
+		return err
+	}
+}
+
+// Read prints the records. A member of a group then commits the written ones and leaves, also after
+// an error.
+func (c *Cmd) Read(ctx context.Context, out io.Writer, print recordtext.Printer, from Position, follow bool) error {
+	progress := NewProgress()
+	client, err := c.Connect(ctx, from, follow, progress)
+	if err != nil {
+		return err
+	}
+	defer client.Close()
+	loop := consumeLoop{client: client, out: out, print: print, progress: progress, group: c.Group != "", left: cmp.Or(c.Max, -1), follow: follow, patience: c.Patience}
+	err = loop.run(ctx)
+	if c.Group == "" {
+		return err
+	}
+	if failed := leave(ctx, client, c.Timeout); failed != nil {
+		return failed
+	}
+	return err
+}
+
+// Connect checks the topics, resolves the positions and returns a client that reads.
+func (c *Cmd) Connect(ctx context.Context, from Position, follow bool, progress *Progress, options ...kgo.Opt) (*kgo.Client, error) {
+	admin, limited, done, err := c.Admin(ctx)
+	if err != nil {
+		return nil, err
+	}
+	defer done()
+	topics, err := inspect.KnownTopics(limited, admin, c.Topics...)
+	if err != nil {
+		return nil, err
+	}
+	options = append(options, kgo.ConsumeResetOffset(from.offset()))
+	list := admin.ListEndOffsets
+	if c.Committed || c.IsolationLevel == "read_committed" {
+		options = append(options, kgo.FetchIsolationLevel(kgo.ReadCommitted()))
+		list = admin.ListCommittedOffsets
+	}
+	if !follow {
+		// The end is fixed now; a producer that is faster than this reader must not keep it from
+		// ending. Control records are kept because the last offset of a partition may be a
+		// transaction marker.
+		ends, err := inspect.ListOffsets(limited, list, c.Topics...)
+		if err == nil {
+			err = inspect.ErrorOf(ends)
+		}
+		if err != nil {
+			return nil, fmt.Errorf("find the end of %v: %w", c.Topics, err)
+		}
+		progress.setEnds(ends)
+		options = append(options, kgo.KeepControlRecords(), kgo.FetchMaxWait(PollPause)) // a search for gaps waits behind a fetch
+	}
+	if c.Group == "" || !follow {
+		if progress.starts, err = c.startOffsets(limited, admin, topics, from); err != nil {
+			return nil, err
+		}
+	}
+	added := watchPartitions(topics)
+	if c.Group != "" {
+		options = append(options, c.groupOptions(progress)...)
+		adjust := func(_ context.Context, offsets map[string]map[int32]kgo.Offset) (map[string]map[int32]kgo.Offset, error) {
+			return added.adjust(from.offset(), offsets), nil
+		}
+		return c.Dial(ctx, append(options, kgo.AdjustFetchOffsetsFn(adjust))...)
+	}
+	for topic, partitions := range progress.starts {
+		for partition, at := range partitions {
+			progress.assign(topic, partition, at)
+		}
+	}
+	progress.join()
+	client, err := c.Dial(ctx, append(options, kgo.ConsumePartitions(kgoOffsets(progress.starts)))...)
+	if err == nil && follow && len(c.Partition) == 0 {
+		go added.follow(client.Context(), client, cmp.Or(c.interval, connect.PartitionsInterval))
+	}
+	return client, err
+}
+
+// groupOptions make the client commit exactly the printed records: a record is marked for commit
+// after it is written, and a rebalance waits until all polled records are marked.
+func (c *Cmd) groupOptions(progress *Progress) []kgo.Opt {
+	return []kgo.Opt{
+		kgo.ConsumerGroup(c.Group),
+		kgo.ConsumeTopics(c.Topics...),
+		kgo.AutoCommitMarks(),
+		kgo.AutoCommitInterval(time.Second),
+		kgo.BlockRebalanceOnPoll(),
+		kgo.OnPartitionsAssigned(progress.assigned),
+		kgo.OnPartitionsLost(progress.lost),
+		kgo.OnPartitionsRevoked(func(ctx context.Context, client *kgo.Client, partitions map[string][]int32) {
+			// Setting this callback turns off the commit that kgo would make here.
+			_ = client.CommitMarkedOffsets(ctx)
+			progress.lost(ctx, client, partitions)
+		}),
+	}
+}
+
+// leave commits the offsets of the printed records and leaves the group, so that the other members
+// get its partitions at once and not after the session timeout.
+func leave(ctx context.Context, client *kgo.Client, timeout time.Duration) error {
+	ctx, cancel := context.WithTimeout(context.WithoutCancel(ctx), timeout)
+	defer cancel()
+	if err := client.CommitMarkedOffsets(ctx); err != nil {
+		return fmt.Errorf("commit offsets: %w", err)
+	}
+	return client.LeaveGroupContext(ctx)
+}
+
+// startOffsets returns the first offset to read in each partition.
+func (c *Cmd) startOffsets(ctx context.Context, admin *kadm.Client, topics kadm.TopicDetails, from Position) (map[string]map[int32]int64, error) {
+	for _, partition := range c.Partition {
+		for _, topic := range c.Topics {
+			if err := inspect.HasPartition(topics, topic, partition); err != nil {
+				return nil, err
+			}
+		}
+	}
+	starts, err := inspect.ListOffsets(ctx, admin.ListStartOffsets, c.Topics...)
+	if err != nil {
+		return nil, err
+	}
+	ends, err := inspect.ListOffsets(ctx, admin.ListEndOffsets, c.Topics...)
+	if err != nil {
+		return nil, err
+	}
+	var times kadm.ListedOffsets
+	if from.Kind == fromTime {
+		if times, err = admin.ListOffsetsAfterMilli(ctx, from.millis, c.Topics...); err != nil {
+			return nil, err
+		}
+	}
+	result := map[string]map[int32]int64{}
+	for _, topic := range c.Topics {
+		result[topic] = map[int32]int64{}
+		for _, detail := range topics[topic].Partitions.Sorted() {
+			p := detail.Partition
+			if len(c.Partition) > 0 && !slices.Contains(c.Partition, p) {
+				continue
+			}
+			start, end := inspect.OffsetOf(starts, topic, p), inspect.OffsetOf(ends, topic, p)
+			if start < 0 || end < 0 {
+				return nil, inspect.Leaderless(topic, p)
+			}
+			result[topic][p] = from.resolve(start, end, inspect.OffsetOf(times, topic, p))
+		}
+	}
+	return result, nil
+}
+
+func kgoOffsets(offsets map[string]map[int32]int64) map[string]map[int32]kgo.Offset {
+	result := make(map[string]map[int32]kgo.Offset, len(offsets))
+	for topic, partitions := range offsets {
+		result[topic] = make(map[int32]kgo.Offset, len(partitions))
+		for partition, at := range partitions {
+			result[topic][partition] = kgo.NewOffset().At(at)
+		}
+	}
+	return result
+}
+
+func (c *Cmd) printer() (recordtext.Printer, error) {
+	if c.Output == "json" {
+		if c.Format != "" {
+			return nil, exit.Usagef("", "--format and --output json exclude each other")
+		}
+		return recordtext.PrintJSON, nil
+	}
+	layout := c.Format
+	if layout == "" {
+		layout = `%v\n`
+	}
+	parts, err := recordtext.ParseFormat(layout, "balsa consume", recordtext.Verb)
+	if err != nil {
+		return nil, err
+	}
+	return func(w io.Writer, record *kgo.Record) error { return recordtext.PrintParts(w, parts, record) }, nil
+}

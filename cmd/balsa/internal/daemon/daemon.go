@@ -1,0 +1,37 @@
+// Package daemon fits the process of a server to its machine: limits, the log and systemd.
+package daemon
+
+import (
+	"log/slog"
+	"runtime/debug"
+
+	"github.com/KimMachineGun/automemlimit/memlimit"
+)
+
+// Prepare sets limits of the process. The server starts even if that fails.
+func Prepare(logger *slog.Logger) {
+	if err := raiseFileLimit(); err != nil {
+		logger.Warn("could not raise the limit of open files", "err", err)
+	}
+	// In a container the kernel kills the process at the cgroup's limit, which Go's collector does
+	// not know of.
+	if _, err := memlimit.Set(memlimit.WithRatio(0.8), memlimit.WithLogger(slog.New(slog.DiscardHandler))); err != nil {
+		logger.Debug("no memory limit found", "reason", err)
+	}
+	if err := respectAddressSpace(); err != nil {
+		logger.Debug("no limit of address space found", "reason", err)
+	}
+	logger.Debug("memory limit", "bytes", debug.SetMemoryLimit(-1))
+}
+
+// Ballast returns memory that is never written, so it takes no physical memory. Go's garbage
+// collector runs when the heap has doubled, and counts it as live. Without it a broker with little
+// load has a heap of 3 MB and collects ten times a second, which delays every hundredth message. It
+// also counts for the memory limit, so with a low limit there is none.
+func Ballast() []byte {
+	const size, minLimit = 16 << 20, 512 << 20
+	if debug.SetMemoryLimit(-1) < minLimit {
+		return nil
+	}
+	return make([]byte, size)
+}

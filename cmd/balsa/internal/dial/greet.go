@@ -1,0 +1,172 @@
+package dial
+
+import (
+	"context"
+	"crypto/tls"
+	"encoding/binary"
+	"errors"
+	"fmt"
+	"io"
+	"net"
+	"os"
+	"time"
+
+	"github.com/twmb/franz-go/pkg/kmsg"
+
+	"balsa/cmd/balsa/internal/exit"
+)
+
+// Reasons why an address has no broker, besides the errors of the system.
+var (
+	ErrSilent   error = silentError{}
+	ErrNotKafka       = errors.New("the answer is not of the Kafka protocol; is it the port for clients?")
+	ErrHungUp         = errors.New("the connection was closed at once; is it the port for clients?")
+)
+
+// silentError is a timeout: the client tries again after it.
+type silentError struct{}
+
+func (silentError) Error() string { return "the connection was accepted, but nothing answers" }
+
+func (silentError) Timeout() bool { return true }
+
+func (silentError) Temporary() bool { return true }
+
+// advertisedError is the error for an address that a broker advertises.
+type advertisedError struct {
+	address string
+	err     error
+}
+
+func (e *advertisedError) Error() string {
+	return "the cluster has a broker at " + e.address + ", which cannot be reached from here: " + Reason(e.err)
+}
+
+func (e *advertisedError) Unwrap() error { return e.err }
+
+// Hint implements exit.UnreachableError.
+func (e *advertisedError) Hint() string {
+	return "`balsa doctor` finds out why; a broker that runs needs an --advertise HOST:PORT that its clients can reach"
+}
+
+// dialError returns an error of the type after which the client tries another broker.
+func dialError(address string, err error) error {
+	return &net.OpError{Op: "dial", Net: "tcp", Addr: brokerAddress(address), Err: err}
+}
+
+// brokerAddress is an address as the user or the cluster wrote it, with the name instead of the IP
+// address.
+type brokerAddress string
+
+func (brokerAddress) Network() string { return "tcp" }
+
+func (a brokerAddress) String() string { return string(a) }
+
+// Connector makes connections on which a broker has answered.
+type Connector struct {
+	TLS *tls.Config // nil: plaintext
+	// Login says that the client will authenticate. Then it has to begin with a connection on which
+	// nothing was sent, because Kafka ends one that sends ApiVersions twice before that.
+	Login bool
+}
+
+func (c Connector) Connect(ctx context.Context, address string) (net.Conn, error) {
+	conn, err := c.open(ctx, address)
+	if err != nil {
+		return nil, err
+	}
+	err = within(ctx, conn, func() error { return greetBroker(conn) })
+	if err == nil && !c.Login {
+		return conn, nil
+	}
+	_ = conn.Close()
+	if err == nil {
+		return c.open(ctx, address)
+	}
+	if c.TLS == nil && (errors.Is(err, ErrHungUp) || errors.Is(err, ErrNotKafka)) && speaksTLS(ctx, address) {
+		err = ErrWantsTLS
+	}
+	return nil, dialError(address, err)
+}
+
+// open connects, with TLS if configured.
+func (c Connector) open(ctx context.Context, address string) (net.Conn, error) {
+	conn, err := (&net.Dialer{}).DialContext(ctx, "tcp", address)
+	if err != nil || c.TLS == nil {
+		return conn, err
+	}
+	secured, err := c.handshake(ctx, conn, address)
+	if err != nil {
+		_ = conn.Close()
+		// The handshake may have used up the time. Another broker waits for the rest of a request.
+		if isPlaintext(err) && speaksPlaintext(context.WithoutCancel(ctx), address) {
+			err = ErrNoTLS
+		}
+		return nil, dialError(address, err)
+	}
+	return secured, nil
+}
+
+func (c Connector) handshake(ctx context.Context, conn net.Conn, address string) (net.Conn, error) {
+	config := c.TLS.Clone()
+	var err error
+	if config.ServerName, _, err = net.SplitHostPort(address); err != nil {
+		return nil, err
+	}
+	secured := tls.Client(conn, config)
+	return secured, within(ctx, conn, func() error { return secured.HandshakeContext(ctx) })
+}
+
+// within runs a conversation that ends when the context does. A broker that says nothing until then
+// is silent.
+func within(ctx context.Context, conn net.Conn, talk func() error) error {
+	stop := context.AfterFunc(ctx, func() { _ = conn.SetDeadline(time.Unix(1, 0)) })
+	err := talk()
+	if !stop() && err == nil { // the deadline is set, or will be
+		err = os.ErrDeadlineExceeded
+	}
+	if errors.Is(err, os.ErrDeadlineExceeded) || errors.Is(err, context.DeadlineExceeded) {
+		err = ErrSilent
+	}
+	return err
+}
+
+// greetBroker sends ApiVersions in version 0, which every broker understands, and reads the whole
+// answer. The client then uses the connection as if it were new.
+func greetBroker(conn net.Conn) error {
+	const correlation, largest = 1, 1 << 20
+	request := kmsg.NewPtrApiVersionsRequest()
+	formatter := kmsg.NewRequestFormatter(kmsg.FormatterClientID("balsa-cli"))
+	if _, err := conn.Write(formatter.AppendRequest(nil, request, correlation)); err != nil {
+		return fmt.Errorf("send a request: %w", err)
+	}
+	var head [8]byte // length and correlation id
+	if _, err := io.ReadFull(conn, head[:]); err != nil {
+		if IsHangUp(err) {
+			return ErrHungUp
+		}
+		return fmt.Errorf("read the answer: %w", err)
+	}
+	length := binary.BigEndian.Uint32(head[:4])
+	if length < 4 || length > largest || binary.BigEndian.Uint32(head[4:]) != correlation {
+		return ErrNotKafka
+	}
+	if _, err := io.CopyN(io.Discard, conn, int64(length-4)); err != nil {
+		return fmt.Errorf("read the answer: %w", err)
+	}
+	return nil
+}
+
+// Reason is the text of a dialer's error without the address, which the message has already named.
+func Reason(err error) string {
+	if dial, ok := errors.AsType[*net.OpError](err); ok && dial.Op == "dial" {
+		err = dial.Err
+	}
+	if call, ok := errors.AsType[*os.SyscallError](err); ok {
+		err = call.Err
+	}
+	if lookup, ok := errors.AsType[*net.DNSError](err); ok {
+		return "the name " + lookup.Name + " does not resolve: " + lookup.Err
+	}
+	return exit.OneLine(TLSReason(err))
+}

@@ -1,0 +1,68 @@
+package dial
+
+import (
+	"context"
+	"encoding/binary"
+	"errors"
+	"io"
+	"net"
+	"syscall"
+
+	"github.com/twmb/franz-go/pkg/kmsg"
+)
+
+// IsHangUp reports whether the broker has closed the connection. The error depends on whether the
+// client has written to it meanwhile.
+func IsHangUp(err error) bool {
+	return errors.Is(err, io.EOF) || errors.Is(err, io.ErrUnexpectedEOF) || errors.Is(err, syscall.ECONNRESET) || errors.Is(err, syscall.EPIPE)
+}
+
+// WantedLogin returns the SASL mechanisms of the listener at an address, or nil if it takes no
+// users.
+func (c Connector) WantedLogin(ctx context.Context, address string) []string {
+	ctx, cancel := context.WithTimeout(ctx, probePatience)
+	defer cancel()
+	conn, err := c.open(ctx, address)
+	if err != nil {
+		return nil
+	}
+	defer func() { _ = conn.Close() }()
+	var mechanisms []string
+	err = within(ctx, conn, func() error {
+		mechanisms, err = askMechanisms(conn)
+		return err
+	})
+	if err != nil {
+		return nil
+	}
+	return mechanisms
+}
+
+// askMechanisms asks for a mechanism that does not exist. The broker refuses it, and its answer
+// lists the supported mechanisms.
+func askMechanisms(conn net.Conn) ([]string, error) {
+	const largest = 1 << 16
+	request := kmsg.NewPtrSASLHandshakeRequest()
+	request.Version, request.Mechanism = 1, "?"
+	if _, err := conn.Write(kmsg.NewRequestFormatter().AppendRequest(nil, request, 1)); err != nil {
+		return nil, err
+	}
+	var head [8]byte // length and correlation id
+	if _, err := io.ReadFull(conn, head[:]); err != nil {
+		return nil, err
+	}
+	length := binary.BigEndian.Uint32(head[:4])
+	if length < 4 || length > largest {
+		return nil, ErrNotKafka
+	}
+	body := make([]byte, length-4)
+	if _, err := io.ReadFull(conn, body); err != nil {
+		return nil, err
+	}
+	response := kmsg.NewPtrSASLHandshakeResponse()
+	response.Version = request.Version
+	if err := response.ReadFrom(body); err != nil {
+		return nil, err
+	}
+	return response.SupportedMechanisms, nil
+}

@@ -1,0 +1,38 @@
+package inspect
+
+import (
+	"context"
+
+	"github.com/twmb/franz-go/pkg/kerr"
+	"github.com/twmb/franz-go/pkg/kgo"
+	"github.com/twmb/franz-go/pkg/kmsg"
+)
+
+// rights has a bit for each operation that the user may do. A command looks at them before a request
+// that it can do without, because a refusal is a line in the audit log.
+type rights int32
+
+// Allow is also true if the broker did not tell the rights.
+func (r rights) Allow(operation kmsg.ACLOperation) bool { return r <= 0 || r&(1<<operation) != 0 }
+
+// seenTopic is a topic as the user sees it. The zero value stands for an unknown one.
+type seenTopic struct {
+	Partitions int
+	Rights     rights
+}
+
+// LookAtTopic asks for a topic, and creates it only if create is true. With a producer's client, kadm
+// would always create it.
+func LookAtTopic(ctx context.Context, client *kgo.Client, name string, create bool) (seenTopic, error) {
+	request := kmsg.NewPtrMetadataRequest()
+	request.Topics, request.IncludeTopicAuthorizedOperations = []kmsg.MetadataRequestTopic{{Topic: &name}}, true
+	request.AllowAutoTopicCreation = create
+	response, err := request.RequestWith(ctx, client)
+	if err != nil {
+		return seenTopic{}, err
+	}
+	for _, found := range response.Topics {
+		return seenTopic{len(found.Partitions), rights(found.AuthorizedOperations)}, kerr.ErrorForCode(found.ErrorCode)
+	}
+	return seenTopic{}, kerr.UnknownTopicOrPartition
+}

@@ -1,0 +1,148 @@
+// Package show prints results as tables or as JSON.
+package show
+
+import (
+	"encoding/json"
+	"fmt"
+	"io"
+	"slices"
+	"strconv"
+	"strings"
+
+	"github.com/jedib0t/go-pretty/v6/table"
+	"github.com/jedib0t/go-pretty/v6/text"
+
+	"balsa/cmd/balsa/internal/stdio"
+	"balsa/internal/safetext"
+)
+
+// Format is embedded by every command that prints a result.
+type Format struct {
+	Output string `short:"o" enum:"table,json" default:"table" help:"Output format: table or json."`
+}
+
+func (o *Format) JSON() bool { return o.Output == "json" }
+
+// JSONEncoder returns the encoder for all output in JSON.
+func JSONEncoder(w io.Writer) *json.Encoder {
+	encoder := json.NewEncoder(safetext.JSONWriter{W: stdio.Verbatim(w)})
+	encoder.SetEscapeHTML(false)
+	return encoder
+}
+
+// JSON writes one indented document.
+func JSON(w io.Writer, document any) error {
+	encoder := JSONEncoder(w)
+	encoder.SetIndent("", "  ")
+	if err := encoder.Encode(document); err != nil {
+		return fmt.Errorf("write JSON: %w", err)
+	}
+	return nil
+}
+
+// grid is a table without lines: columns aligned, so that awk and a person both can read it.
+// Numbers go right.
+type grid struct {
+	header []any
+	rows   [][]any
+}
+
+func NewGrid(header ...any) *grid { return &grid{header: header} }
+
+func (g *grid) Add(cells ...any) { g.rows = append(g.rows, cells) }
+
+// Print writes the table. If that fails, [run] reports it when the command has ended.
+func (g *grid) Print(w io.Writer) { _ = g.Write(w) }
+
+// Write writes the table. A command uses it if it must not go on after a failure, for example to
+// acknowledge messages that nobody saw.
+func (g *grid) Write(w io.Writer) error {
+	t := table.NewWriter()
+	t.SetStyle(plainStyle())
+	t.AppendHeader(table.Row(g.header))
+	var columns []table.ColumnConfig
+	for i := range g.header {
+		if len(g.rows) > 0 && isNumber(g.rows[0][i]) {
+			columns = append(columns, table.ColumnConfig{Number: i + 1, Align: text.AlignRight, AlignHeader: text.AlignRight})
+		}
+	}
+	t.SetColumnConfigs(columns)
+	for _, row := range g.rows {
+		cells := slices.Clone(row)
+		for i, cell := range row { // escaped here, because the layout depends on their widths
+			if written := fmt.Sprint(cell); !safetext.Plain(written) {
+				cells[i] = safetext.Line(written)
+			}
+		}
+		t.AppendRow(cells)
+	}
+	for line := range strings.Lines(t.Render()) {
+		if _, err := fmt.Fprintln(w, strings.TrimRight(line, " \n")); err != nil {
+			return err
+		}
+	}
+	return nil
+}
+
+func isNumber(cell any) bool {
+	switch cell.(type) {
+	case int, int16, int32, int64, uint64, float64, Number:
+		return true
+	}
+	return false
+}
+
+// Number is a cell that aligns as a number but may have no value.
+type Number string
+
+// Count is a number cell: value, or a dash when unknown (Kafka writes -1).
+func Count(value int64) Number {
+	if value < 0 {
+		return "-"
+	}
+	return Number(strconv.FormatInt(value, 10))
+}
+
+func plainStyle() table.Style {
+	style := table.StyleDefault
+	style.Box.PaddingLeft, style.Box.PaddingRight = "", "  "
+	style.Options = table.OptionsNoBordersAndSeparators
+	style.Format.Header = text.FormatUpper
+	return style
+}
+
+// NodeList writes node ids the way Kafka's tools do: 1,2,3.
+func NodeList(ids []int32) string {
+	if len(ids) == 0 {
+		return "-"
+	}
+	var b strings.Builder
+	for i, id := range ids {
+		if i > 0 {
+			b.WriteByte(',')
+		}
+		b.WriteString(strconv.Itoa(int(id)))
+	}
+	return b.String()
+}
+
+// ByteSize formats a size with a binary unit, for example 1.5 MiB.
+func ByteSize(n int64) string {
+	const units = "KMGTPE"
+	if n < 1024 {
+		return strconv.FormatInt(n, 10) + " B"
+	}
+	value, unit := float64(n)/1024, 0
+	for value >= 1024 && unit < len(units)-1 {
+		value, unit = value/1024, unit+1
+	}
+	return fmt.Sprintf("%.1f %ciB", value, units[unit])
+}
+
+// Plural writes "1 record" and "2 records".
+func Plural(n int64, noun string) string {
+	if n == 1 {
+		return "1 " + noun
+	}
+	return strconv.FormatInt(n, 10) + " " + noun + "s"
+}
