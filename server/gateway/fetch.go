@@ -6,6 +6,7 @@ import (
 
 	"github.com/twmb/franz-go/pkg/kmsg"
 
+	"balsa/internal/follow"
 	"balsa/internal/timers"
 	"balsa/raft"
 )
@@ -48,7 +49,7 @@ func (c *Client) fetch(ctx context.Context, req *kmsg.FetchRequest) (kmsg.Respon
 			return response, nil
 		}
 		if leaderless {
-			timers.Sleep(ctx, retryPause)
+			timers.Sleep(ctx, follow.Pause)
 		}
 	}
 }

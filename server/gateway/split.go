@@ -12,48 +12,47 @@ import (
 	"github.com/twmb/franz-go/pkg/kerr"
 	"github.com/twmb/franz-go/pkg/kmsg"
 
-	"balsa/internal/timers"
+	"balsa/internal/follow"
 	"balsa/raft"
 	"balsa/server/cluster"
 	"balsa/server/group"
 	"balsa/server/txn"
 )
 
-const (
-	// patience is how long a request follows leaders and coordinators that move. An election takes
-	// about a second.
-	patience   = 10 * time.Second
-	retryPause = 50 * time.Millisecond
-)
+// patience is how long a request follows leaders and coordinators that move. An election takes about
+// a second.
+const patience = 10 * time.Second
 
 // place says which broker answers for an element; NoNode if none does now.
 type place func(element) raft.NodeID
 
 // split has the right brokers answer the parts of a request, and joins their responses. Elements
 // that have moved to another broker are asked for again until patience ends.
-func (c *Client) split(ctx context.Context, req kmsg.Request, e elements, at place, patience time.Duration) (kmsg.Response, error) {
-	var joined kmsg.Response
-	for begun := time.Now(); ; {
-		again := map[element]bool{}
-		over := time.Since(begun) >= patience || ctx.Err() != nil
-		resp, err := c.askParts(ctx, req, e, at)
-		if err != nil {
-			return nil, err
+func (c *Client) split(ctx context.Context, req kmsg.Request, e elements, at place, patience time.Duration) (last kmsg.Response, err error) {
+	var joined, final kmsg.Response // the final elements of the attempts before the last, and of the last
+	follow.Leader(ctx, patience, func() bool {
+		if final != nil {
+			joined = e.join(joined, final)
 		}
-		final, _ := selected(e, resp, func(of element) bool {
-			if over || !moved(of.code) {
-				return true
-			}
-			again[c.identity(of)] = true
+		if last, err = c.askParts(ctx, req, e, at); err != nil {
 			return false
-		})
-		joined = e.join(joined, final)
-		if len(again) == 0 {
-			return joined, nil
 		}
-		req, _ = selected(e, req, func(of element) bool { return again[c.identity(of)] })
-		timers.Sleep(ctx, retryPause)
+		again := map[element]bool{}
+		final, _ = selected(e, last, func(of element) bool {
+			if moved(of.code) {
+				again[c.identity(of)] = true
+			}
+			return !moved(of.code)
+		})
+		if len(again) > 0 {
+			req, _ = selected(e, req, func(of element) bool { return again[c.identity(of)] })
+		}
+		return len(again) > 0
+	})
+	if err != nil {
+		return nil, err
 	}
+	return e.join(joined, last), nil
 }
 
 // identity returns what an element of a request and that of its response have in common.
@@ -147,14 +146,13 @@ func harmless(req kmsg.Request) bool {
 }
 
 // askCoordinator has the coordinator of a group or transactional id answer.
-func (c *Client) askCoordinator(ctx context.Context, req kmsg.Request, key string) (kmsg.Response, error) {
+func (c *Client) askCoordinator(ctx context.Context, req kmsg.Request, key string) (resp kmsg.Response, err error) {
 	at := func(element) raft.NodeID { return c.gateway.coordinator(key) }
-	for begun := time.Now(); ; {
-		resp, err := c.askOne(ctx, c.place(at, element{}), req)
-		if err != nil || !moved(firstCode(resp)) || time.Since(begun) >= patience || !timers.Sleep(ctx, retryPause) {
-			return resp, err
-		}
-	}
+	follow.Leader(ctx, patience, func() bool {
+		resp, err = c.askOne(ctx, c.place(at, element{}), req)
+		return err == nil && moved(firstCode(resp))
+	})
+	return resp, err
 }
 
 // firstCode returns the error of a response, or that of its first partition. A coordinator that has
@@ -176,7 +174,7 @@ func firstCode(resp kmsg.Response) int16 {
 
 // askEverybody joins the lists of all brokers. A shard that moves meanwhile is asked for again.
 func (c *Client) askEverybody(ctx context.Context, req kmsg.Request, e elements) (joined kmsg.Response, err error) {
-	for begun := time.Now(); ; {
+	follow.Leader(ctx, patience, func() bool {
 		var nodes []raft.NodeID
 		for _, b := range c.gateway.config.Image().SortedBrokers() {
 			if c.gateway.config.Alive(b.ID) {
@@ -184,13 +182,13 @@ func (c *Client) askEverybody(ctx context.Context, req kmsg.Request, e elements)
 			}
 		}
 		if len(nodes) == 0 {
-			return nil, fmt.Errorf("%s: no broker answers", kmsg.NameForKey(req.Key()))
+			joined, err = nil, fmt.Errorf("%s: no broker answers", kmsg.NameForKey(req.Key()))
+			return false
 		}
 		joined, err = c.askAll(ctx, nodes, e, func(raft.NodeID) kmsg.Request { return req })
-		if err != nil || !moved(firstCode(joined)) && !c.leaderless() || time.Since(begun) >= patience || !timers.Sleep(ctx, retryPause) {
-			return joined, err
-		}
-	}
+		return err == nil && (moved(firstCode(joined)) || c.leaderless())
+	})
+	return joined, err
 }
 
 // leaderless says whether a coordinator shard has no leader now, so that its groups would be

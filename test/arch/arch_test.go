@@ -137,6 +137,7 @@ var layers = map[string]int{
 	"server/sqs/wire":  1,
 	"server/sigv4":     1,
 	"server/filter":    1,
+	"internal/follow":  1, // it sleeps with internal/timers
 	"internal/pattern": 1, // it matches in the lanes of internal/turns
 
 	"deploy/image":         0, // a tool
@@ -153,6 +154,7 @@ var layers = map[string]int{
 	"internal/invariant":   0,
 	"internal/levenshtein": 0,
 	"internal/safetext":    0,
+	"internal/seldom":      0,
 	"internal/sendfile":    0,
 	"internal/testcert":    0,
 	"internal/timers":      0,
@@ -215,7 +217,7 @@ var narrow = map[string][]string{
 	// It must work with a cluster that it knows only by Kafka's requests.
 	"protocol/queue": {"protocol", "log/batch", "internal/deadletter", "internal/denial", "internal/timers", "server/share"},
 	// It knows the handlers only as interfaces that answer requests.
-	"server/gateway": {"internal/timers", "raft", "server/access", "server/cluster", "server/group", "server/txn", "server/peer"},
+	"server/gateway": {"internal/follow", "internal/timers", "raft", "server/access", "server/cluster", "server/group", "server/txn", "server/peer"},
 }
 
 const (
