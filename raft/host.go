@@ -17,6 +17,7 @@ import (
 
 	"balsa/internal/histogram"
 	"balsa/internal/invariant"
+	"balsa/internal/seldom"
 	"balsa/internal/timers"
 )
 
@@ -60,7 +61,7 @@ type Host struct {
 	identify    func(nc net.Conn, node NodeID) error                     // may be nil
 	newcomers   newcomers
 	frames      frameBudgets
-	complaints  complaints
+	complaints  seldom.Lines[string]
 	cluster     func() string
 	space       func() Space
 	lowPeers    atomic.Int32 // number of peers that reported less than SpaceAmple
@@ -99,7 +100,7 @@ func NewHost(c HostConfig) (*Host, error) {
 	h := &Host{
 		node: c.Node, logger: c.Logger, timing: c.Timing.withDefaults(), dial: c.Dial, secure: c.Secure, identify: c.Identify, stable: stable,
 		cluster: c.Cluster, space: c.Space, listener: c.Listener, groups: map[GroupID]*Group{}, opened: make(chan struct{}), linked: make(chan struct{}), peers: map[NodeID]*peer{},
-		services: map[uint8]Service{}, complaints: complaints{logger: c.Logger}, frames: newFrameBudgets(),
+		services: map[uint8]Service{}, frames: newFrameBudgets(),
 	}
 	if h.space == nil {
 		h.space = func() Space { return SpaceAmple }
@@ -298,7 +299,7 @@ func (h *Host) accept() {
 			continue
 		}
 		if !h.newcomers.add(nc) {
-			h.complaints.warn(time.Now(), "refused a connection to the peer port", hostOf(nc), errTooMany)
+			h.complain(time.Now(), "refused a connection to the peer port", hostOf(nc), errTooMany)
 			_ = nc.Close()
 			continue
 		}
@@ -309,7 +310,7 @@ func (h *Host) accept() {
 				if in.from != NoNode {
 					peer = []any{"peer", in.from}
 				}
-				h.complaints.warn(time.Now(), "peer connection ended", hostOf(nc), err, peer...)
+				h.complain(time.Now(), "peer connection ended", hostOf(nc), err, peer...)
 			}
 			_ = nc.Close()
 			h.newcomers.remove(nc)
@@ -343,30 +344,24 @@ func (h *Host) openGroups() []*Group {
 
 // tick saves the positions of groups that made progress, and takes out replicas whose log failed.
 func (h *Host) tick(ctx context.Context) {
-	ticker := time.NewTicker(time.Second)
-	defer ticker.Stop()
-	for {
-		select {
-		case <-ctx.Done():
-			return
-		case now := <-ticker.C:
-			for _, g := range h.openGroups() {
-				if g.plog == nil {
-					continue
-				}
-				if err := g.plog.Failed(); err != nil {
-					g.takeOut(err) // without new entries nothing else would notice
-					continue
-				}
-				if !g.checkpointDue(now) {
-					continue
-				}
-				if err := g.Checkpoint(); err != nil && ctx.Err() == nil {
-					h.logger.Error("checkpoint failed", "group", g.id, "err", err)
-				}
+	timers.Every(ctx, time.Second, func() {
+		now := time.Now()
+		for _, g := range h.openGroups() {
+			if g.plog == nil {
+				continue
+			}
+			if err := g.plog.Failed(); err != nil {
+				g.takeOut(err) // without new entries nothing else would notice
+				continue
+			}
+			if !g.checkpointDue(now) {
+				continue
+			}
+			if err := g.Checkpoint(); err != nil && ctx.Err() == nil {
+				h.logger.Error("checkpoint failed", "group", g.id, "err", err)
 			}
 		}
-	}
+	})
 }
 
 // Close stops all groups and connections.

@@ -12,6 +12,8 @@ import (
 	"testing"
 	"testing/synctest"
 	"time"
+
+	"balsa/internal/seldom"
 )
 
 // connect returns a connection to node 1 of the cluster, which says that it comes from node 2.
@@ -162,22 +164,22 @@ func TestLongHelloTakesNoMemory(t *testing.T) {
 
 func TestComplaintsAreLimited(t *testing.T) {
 	var logged bytes.Buffer
-	c := complaints{logger: slog.New(slog.NewTextHandler(&logged, nil))}
+	c := &Host{logger: slog.New(slog.NewTextHandler(&logged, nil))}
 	now := time.Unix(1e9, 0)
 	for i := range 100 {
 		for port := range 3 {
 			err := &net.OpError{Op: "read", Net: "tcp", Addr: &net.TCPAddr{Port: port}, Err: errors.New("reset")}
-			c.warn(now.Add(time.Duration(i)*time.Second), "ended", "host", err)
+			c.complain(now.Add(time.Duration(i)*time.Second), "ended", "host", err)
 		}
-		c.warn(now, "ended", "other", errors.New("reset"))
+		c.complain(now, "ended", "other", errors.New("reset"))
 	}
 	if lines := strings.Count(logged.String(), "\n"); lines != 3 || !strings.Contains(logged.String(), "times=180") {
 		t.Errorf("%d lines:\n%s", lines, logged.String())
 	}
-	for i := range 10 * maxComplaints {
-		c.warn(now, "ended", "host", errors.New(strings.Repeat("x", i)))
+	for i := range 10 * seldom.MaxProblems {
+		c.complain(now, "ended", "host", errors.New(strings.Repeat("x", i)))
 	}
-	if len(c.last) > maxComplaints {
-		t.Errorf("%d problems are remembered", len(c.last))
+	if lines := strings.Count(logged.String(), "\n"); lines > 3+seldom.MaxProblems {
+		t.Errorf("%d problems were logged", lines)
 	}
 }

@@ -21,8 +21,7 @@ func (e *Engine) reportLimit(s *sharePartition, wantsError bool) error {
 	if n.Acquired < int64(s.policy.MaxLocks) || n.Available == 0 && s.leader.End() >= e.Log.HighWatermark() {
 		return nil
 	}
-	if now := e.Now(); now.Sub(s.warned) >= limitWarningPause {
-		s.warned = now
+	if _, due := s.limitWarning.Due(e.Now(), limitWarningPause); due {
 		e.Logger.Warn("messages wait because the limit of messages in flight is reached: see share.partition.max.record.locks",
 			"group", s.group, "topic", e.Topic, "partition", e.Partition, "limit", s.policy.MaxLocks)
 	}

@@ -7,6 +7,7 @@ import (
 
 	"github.com/twmb/franz-go/pkg/kerr"
 
+	"balsa/internal/seldom"
 	"balsa/internal/timers"
 	"balsa/server/filter"
 	"balsa/server/share"
@@ -43,11 +44,11 @@ type sharePartition struct {
 
 	steps              timers.Steps
 	timer              *time.Timer
-	timerAt            int64     // when it fires, in ms since 1970; 0: it is not set
-	writingDeadLetters bool      // a goroutine writes them
-	blocked            string    // the last logged reason why they may not be written
-	warned             time.Time // by reportLimit
-	entering           bool      // a goroutine of enterLater runs
+	timerAt            int64  // when it fires, in ms since 1970; 0: it is not set
+	writingDeadLetters bool   // a goroutine writes them
+	blocked            string // the last logged reason why they may not be written
+	limitWarning       seldom.Line
+	entering           bool // a goroutine of enterLater runs
 
 	configured    bool
 	configVersion uint64

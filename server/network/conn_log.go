@@ -1,8 +1,10 @@
 package network
 
 import (
+	"context"
 	"errors"
 	"log/slog"
+	"time"
 
 	"balsa/protocol"
 	"balsa/server/handler"
@@ -25,10 +27,24 @@ func looksLikeHTTP(p []byte) bool {
 	return false
 }
 
+// noticeEvery is the least time between two log lines with the same message.
+const noticeEvery = 10 * time.Second
+
 // notice logs a line about the connection. Clients and probes repeat their mistakes, so above the
 // level debug each message is logged only now and then.
 func (c *conn) notice(level slog.Level, message string, args ...any) {
-	c.listener.notices.log(c.listener.logger, level, message, append(args, c.attributes()...)...)
+	skipped, due := 0, true
+	if level >= slog.LevelInfo {
+		skipped, due = c.listener.notices.Due(message, time.Now(), noticeEvery)
+	}
+	if !due {
+		return
+	}
+	args = append(args, c.attributes()...)
+	if skipped > 0 {
+		args = append(args, "times_since_the_last_line", skipped)
+	}
+	c.listener.logger.Log(context.Background(), level, message, args...)
 }
 
 // attributes returns the attributes that name the connection in the log.

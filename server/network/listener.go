@@ -16,6 +16,7 @@ import (
 	"time"
 
 	"balsa/internal/bytepool"
+	"balsa/internal/seldom"
 	"balsa/server/handler"
 	"balsa/server/quota"
 )
@@ -123,8 +124,8 @@ type Listener struct {
 	budget     *byteBudget   // memory of all connections' requests
 	decoded    *byteBudget   // memory of decoded requests with many array elements; see conn_elements.go
 	accepted   *quota.Limiter
-	decoding   sync.Mutex // held while a large request is decoded; see largeDecode
-	notices    notices
+	decoding   sync.Mutex           // held while a large request is decoded; see largeDecode
+	notices    seldom.Lines[string] // by message
 	// copying counts the answers whose records are being copied to their connections.
 	copying atomic.Int64
 	heavy   chan struct{} // holds a token while a heavy request is answered; see handler.Pending.Heavy

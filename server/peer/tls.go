@@ -9,10 +9,10 @@ import (
 	"io"
 	"log/slog"
 	"net"
-	"sync"
 	"syscall"
 	"time"
 
+	"balsa/internal/seldom"
 	"balsa/internal/tlsconn"
 	"balsa/raft"
 	"balsa/server/tlsfiles"
@@ -34,8 +34,7 @@ type TLS struct {
 	// function may use the connection until it returns.
 	Protocols map[string]func(ctx context.Context, conn *tls.Conn)
 
-	mu   sync.Mutex
-	told map[string]time.Time // when each problem was logged
+	told seldom.Lines[string]
 }
 
 // protocol is the ALPN name of the connections between brokers.
@@ -227,18 +226,9 @@ func (t *TLS) tell(message, address string, err error) {
 	if err != nil {
 		attrs, key = append(attrs, "err", err), key+err.Error()
 	}
-	t.mu.Lock()
-	defer t.mu.Unlock()
-	now := t.now()
-	if last, known := t.told[key]; known && now.Sub(last) < tellEvery {
-		return
+	if _, due := t.told.Due(key, t.now(), tellEvery); due {
+		t.Logger.Warn(message, attrs...)
 	}
-	const most = 256
-	if t.told == nil || len(t.told) >= most {
-		t.told = map[string]time.Time{}
-	}
-	t.told[key] = now
-	t.Logger.Warn(message, attrs...)
 }
 
 // begunConn is a connection of which the first byte was read already.
