@@ -17,6 +17,7 @@ import (
 
 	"github.com/twmb/franz-go/pkg/kerr"
 
+	"balsa/internal/timers"
 	"balsa/log"
 	"balsa/log/journal"
 	"balsa/log/vfs"
@@ -210,15 +211,8 @@ func (m *Manager) Partitions() []*Partition {
 // Run does the periodic work of the replicas until ctx ends.
 func (m *Manager) Run(ctx context.Context) {
 	interval := min(tickInterval, m.RetentionCheck)
-	ticker := time.NewTicker(interval)
-	defer ticker.Stop()
 	retained := m.Now()
-	for {
-		select {
-		case <-ctx.Done():
-			return
-		case <-ticker.C:
-		}
+	timers.Every(ctx, interval, func() {
 		m.setFailedAside()
 		m.retryAside()
 		retention := m.Now().Sub(retained) >= m.RetentionCheck
@@ -237,7 +231,7 @@ func (m *Manager) Run(ctx context.Context) {
 				m.Logger.Error("periodic work on a replica failed", "group", r.id, "err", err)
 			}
 		}
-	}
+	})
 }
 
 // tick does the periodic work of one replica. Producers are forgotten after expiry idle ticks.
