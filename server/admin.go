@@ -37,8 +37,14 @@ func (s *Server) openAdmin() error {
 	if err != nil {
 		return fmt.Errorf("admin-listen: %w", err)
 	}
-	s.admin = admin.New(admin.Config{
-		Sockets: sockets, TLS: encryption, Checks: s.checks, Metrics: s.metrics(), Gate: gate, Root: web, Logger: s.logger,
+	s.doors.admin = admin.New(admin.Config{
+		Sockets: sockets,
+		TLS:     encryption,
+		Checks:  s.checks,
+		Metrics: s.metrics(),
+		Gate:    gate,
+		Root:    web,
+		Logger:  s.logger,
 	})
 	return nil
 }
@@ -54,13 +60,17 @@ func (s *Server) gate() (admin.Gate, error) {
 		return admin.Gate{}, err
 	}
 	return admin.Gate{
-		Anonymous: s.admitsAnonymous(), Login: users.check, Lasts: s.passwordLasts, Authorizer: s.authorizer,
-		Audit: s.audit, Strangers: strangers,
+		Anonymous:  s.admitsAnonymous(),
+		Login:      users.check,
+		Lasts:      s.passwordLasts,
+		Authorizer: s.guard.authorizer,
+		Audit:      s.guard.audit,
+		Strangers:  strangers,
 	}, nil
 }
 
 // AdminAddr returns the address of the admin port; empty if there is none.
-func (s *Server) AdminAddr() string { return s.admin.Addr() }
+func (s *Server) AdminAddr() string { return s.doors.admin.Addr() }
 
 // checks returns the state of this node for probes.
 func (s *Server) checks() []admin.Check {
@@ -70,7 +80,7 @@ func (s *Server) checks() []admin.Check {
 func (s *Server) checkServing() admin.Check {
 	c := admin.Check{Name: "clients", Reason: "served at " + s.Addr()}
 	switch {
-	case s.stopping.Load():
+	case s.stage.stopping.Load():
 		c.Status, c.Reason = admin.Failed, "the node is stopping"
 	case !s.isReady():
 		c.Status, c.Reason = admin.Failed, "the node is starting: it opens its logs, or waits for a majority of the nodes"
@@ -92,7 +102,7 @@ func (s *Server) checkPartitions() admin.Check {
 	all, leaderless := 0, 0
 	for id := range s.manager.Assigned() {
 		all++
-		if !s.hasLeader(id) {
+		if !s.leaders.HasLeader(id) {
 			leaderless++
 		}
 	}
@@ -108,7 +118,7 @@ func (s *Server) checkPartitions() admin.Check {
 func (s *Server) checkReplicas() admin.Check {
 	behind := 0
 	for id := range s.manager.Assigned() {
-		if s.hasLeader(id) && s.leaders.get(id).Leader != s.node && !s.InSync(s.node, id.Topic, id.Partition) {
+		if s.leaders.HasLeader(id) && s.Leader(id.Topic, id.Partition).Leader != s.node && !s.InSync(s.node, id.Topic, id.Partition) {
 			behind++
 		}
 	}
@@ -118,19 +128,8 @@ func (s *Server) checkReplicas() admin.Check {
 	return admin.Check{Name: "replicas", Reason: "none on this node is behind its leader"}
 }
 
-// hasLeader says whether a partition has a leader that works. The table of leaders alone does not tell:
-// it keeps the last one until there is another.
-func (s *Server) hasLeader(id raft.GroupID) bool {
-	leader := s.leaders.get(id).Leader
-	if leader == s.node {
-		g := s.manager.Group(id)
-		return g != nil && g.Leadership().Leader == s.node
-	}
-	return leader != raft.NoNode && s.host.Alive(leader)
-}
-
 func (s *Server) checkDisk() admin.Check {
-	_, usable, err := s.disk.forClients()
+	_, usable, err := s.storage.disk.ForClients()
 	switch {
 	case err != nil:
 		return admin.Check{Name: "disk", Status: admin.Warning, Reason: fmt.Sprintf("cannot read the free space: %v", err)}

@@ -41,7 +41,7 @@ func (s *Server) isOwnHost(name string) bool {
 	if own, err := os.Hostname(); err == nil && strings.EqualFold(own, name) {
 		return true
 	}
-	for _, l := range s.listeners {
+	for _, l := range s.doors.listeners {
 		if advertised, _, err := net.SplitHostPort(l.Advertise); err == nil && strings.EqualFold(advertised, name) {
 			return true
 		}
@@ -52,7 +52,7 @@ func (s *Server) isOwnHost(name string) bool {
 // kafkaClients returns the connections of Kafka clients to this node.
 func (s *Server) kafkaClients() []console.Connection {
 	var all []console.Connection
-	for _, c := range s.listener.Clients() {
+	for _, c := range s.doors.kafka.Clients() {
 		all = append(all, console.Connection{
 			ClientID: c.ClientID, User: c.User, Address: c.Address, Listener: c.Listener,
 			Software: strings.TrimSpace(c.Name + " " + c.Version), Received: c.Received,

@@ -1,4 +1,6 @@
-// Package server runs a broker. It connects the other packages, starts them in order, serves Kafka
-// clients, and stops everything in order. It also has the background tasks of a node, such as
-// balancing leaderships, reassigning partitions and writing transaction markers.
+// Package server runs a broker. It connects the other packages, starts them in order, and stops them
+// in order. It decides nothing about records, groups or the cluster itself.
+//
+// open.go has the wiring from top to bottom, and run.go the start and the stop. doors.go, sqs.go and
+// admin.go open the ports for Kafka clients, SQS clients and administrators.
 package server

@@ -8,9 +8,9 @@ import (
 	"strings"
 	"testing"
 
-	"balsa/log/vfs"
 	"balsa/raft"
 	"balsa/server/config"
+	"balsa/server/internal/membership"
 	"balsa/server/partition"
 )
 
@@ -57,24 +57,25 @@ func TestDataDirectoryKnowsItsCluster(t *testing.T) {
 	if err := runOnce(t, dir, 1); err != nil {
 		t.Fatal(err)
 	}
-	claim := func() identity {
-		id, err := claimDataDir(vfs.OS{}, dir, 1, false, nil)
+	file := filepath.Join(dir, "node.json")
+	identity := func() string {
+		content, err := os.ReadFile(file)
 		if err != nil {
 			t.Fatal(err)
 		}
-		return id
+		return string(content)
 	}
-	first := claim()
-	if first.ClusterID == "" {
+	first := identity()
+	if !strings.Contains(first, `"cluster_id":"`) {
 		t.Fatal("the cluster's id is not in the data directory")
 	}
-	if err := writeIdentity(vfs.OS{}, dir, identity{Version: identityVersion, NodeID: 1}); err != nil {
+	if err := os.WriteFile(file, []byte(`{"version":1,"node_id":1}`), 0o600); err != nil {
 		t.Fatal(err)
 	}
 	if err := runOnce(t, dir, 1); err != nil {
 		t.Fatal(err)
 	}
-	if again := claim(); again != first {
+	if again := identity(); again != first {
 		t.Errorf("after an early version: %+v, want %+v", again, first)
 	}
 }
@@ -82,7 +83,7 @@ func TestDataDirectoryKnowsItsCluster(t *testing.T) {
 // If the metadata is lost, the broker must not take its logs for deleted partitions and remove
 // them.
 func TestIncompleteDataDirectoryIsRefused(t *testing.T) {
-	for _, lost := range []string{metadataDir, raft.StableFile} {
+	for _, lost := range []string{membership.MetadataDir, raft.StableFile} {
 		t.Run(lost, func(t *testing.T) {
 			dir := t.TempDir()
 			if err := runOnce(t, dir, 1); err != nil {
@@ -102,29 +103,5 @@ func TestIncompleteDataDirectoryIsRefused(t *testing.T) {
 				t.Errorf("%d of %d logs are left (%v)", len(after), len(logs), err)
 			}
 		})
-	}
-}
-
-func TestUnreadableIdentityIsRefused(t *testing.T) {
-	for content, want := range map[string]string{
-		"":                          "is damaged",
-		"{":                         "is damaged",
-		`{"version":2,"node_id":1}`: "has format version 2, this balsa reads version 1",
-	} {
-		fs := vfs.NewMem()
-		if err := fs.MkdirAll("data"); err != nil {
-			t.Fatal(err)
-		}
-		f, err := fs.OpenFile("data/"+identityFile, true)
-		if err != nil {
-			t.Fatal(err)
-		}
-		if _, err := f.WriteAt([]byte(content), 0); err != nil {
-			t.Fatal(err)
-		}
-		_, err = claimDataDir(fs, "data", 1, false, func() error { return nil })
-		if err == nil || !strings.Contains(err.Error(), want) || strings.Contains(err.Error(), "%!") {
-			t.Errorf("%q: %v, want one that says %q", content, err, want)
-		}
 	}
 }

@@ -78,18 +78,18 @@ func (e *explained) Unwrap() error { return e.error }
 // StartWith makes Run create the topics and queues that do not exist, before it lets clients in.
 // Otherwise the first client could create a topic of that name with other configs. Existing ones
 // are not changed. Several brokers may start with the same ones. Call it before Run.
-func (s *Server) StartWith(i Initial) { s.initial = i }
+func (s *Server) StartWith(i Initial) { s.stage.initial = i }
 
 // createInitial creates what StartWith named. It tries until it succeeds, a request is refused, or
 // ctx ends.
 func (s *Server) createInitial(ctx context.Context) {
-	defer close(s.hasInitial)
-	if len(s.initial.Topics)+len(s.initial.Queues) == 0 || s.controller.WaitRegistered(ctx) != nil {
+	defer close(s.stage.hasInitial)
+	if len(s.stage.initial.Topics)+len(s.stage.initial.Queues) == 0 || s.controller.WaitRegistered(ctx) != nil {
 		return
 	}
 	client := s.Client(s.self())
 	queues := queue.New(client)
-	for _, t := range s.initial.Topics {
+	for _, t := range s.stage.initial.Topics {
 		s.insist(ctx, t.Name, func() error {
 			if s.Image().TopicsByName[t.Name] != nil {
 				return nil
@@ -97,7 +97,7 @@ func (s *Server) createInitial(ctx context.Context) {
 			return t.create(ctx, client, false)
 		})
 	}
-	for _, spec := range s.initial.Queues {
+	for _, spec := range s.stage.initial.Queues {
 		s.insist(ctx, spec.Name, func() error { return createQueue(ctx, queues, spec) })
 	}
 }
@@ -144,16 +144,6 @@ func (s *Server) insist(ctx context.Context, name string, create func() error) {
 			s.logger.Warn("cannot create a topic or queue of the configuration yet, trying again", "name", name, "err", err)
 			warned = true
 		}
-	}
-}
-
-// awaitInitial waits for createInitial, but not for brokers that have yet to join.
-func (s *Server) awaitInitial(ctx context.Context) {
-	ctx, cancel := context.WithTimeout(ctx, leaderWait)
-	defer cancel()
-	select {
-	case <-s.hasInitial:
-	case <-ctx.Done():
 	}
 }
 

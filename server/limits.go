@@ -35,8 +35,8 @@ func (s *Server) connectionLimits() network.ConnectionLimits {
 		}
 		return otherwise
 	}
-	descriptors := s.descriptors.clients
-	if s.sqs != nil {
+	descriptors := s.doors.descriptors.Clients
+	if s.doors.sqs != nil {
 		descriptors /= 2
 	}
 	limits := network.ConnectionLimits{

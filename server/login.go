@@ -43,7 +43,7 @@ func (s *Server) admitsAnonymous() bool {
 // passwordLasts returns a context that ends with the present password of a user. Call it before the
 // password is checked.
 func (s *Server) passwordLasts(user string) context.Context {
-	return s.logins.Password(user, s.Image().Version)
+	return s.guard.logins.Password(user, s.Image().Version)
 }
 
 // check returns the principal of a user with this password. client is where the request comes from.

@@ -14,7 +14,7 @@ import (
 )
 
 // wantClosed waits until the broker closes an idle connection.
-func (d *doors) wantClosed(what string, conn net.Conn) {
+func (d *testDoors) wantClosed(what string, conn net.Conn) {
 	d.Helper()
 	d.check(conn.SetReadDeadline(time.Now().Add(time.Minute)))
 	if _, err := io.ReadAll(conn); err != nil {

@@ -5,26 +5,17 @@ import (
 	"fmt"
 	"math/big"
 	randv2 "math/rand/v2"
+	"path/filepath"
 
-	"balsa/raft"
 	"balsa/server/cluster"
 	"balsa/server/controller"
-	"balsa/server/peer"
+	"balsa/server/internal/membership"
+	"balsa/server/internal/resources"
 )
 
-// metadataDir is the metadata group's directory in the data directory.
-const metadataDir = "metadata"
-
 // openMetadata opens this node's replica of the metadata, and the controller.
-func (s *Server) openMetadata(dir string) error {
-	var members []raft.NodeID
-	for _, id := range s.config.Brokers() {
-		members = append(members, raft.NodeID(id))
-	}
-	if s.identity.Joining || len(s.config.Peers) == 0 && s.config.Join != "" {
-		members = nil
-	}
-	m, err := s.host.OpenMetadata(dir, members, s.machine)
+func (s *Server) openMetadata() error {
+	m, err := s.host.OpenMetadata(filepath.Join(s.config.DataDir, membership.MetadataDir), s.identity.Founders(), s.machine)
 	if err != nil {
 		return err
 	}
@@ -39,20 +30,19 @@ func (s *Server) openMetadata(dir string) error {
 	}
 	random := randv2.New(randv2.NewPCG(seed.Uint64(), uint64(s.node)))
 	decider := cluster.NewDecider(&s.config, s.host.Alive, random)
-	decider.MaxReplicas = maxReplicas(nodeMemory()) // assumes that all nodes have as much memory as this one
+	decider.MaxReplicas = resources.MaxReplicas(resources.Memory()) // assumes that all nodes have as much memory as this one
 	s.controller = controller.New(controller.Options{
-		Broker: broker, Machine: s.machine, Decider: decider,
-		Cluster: s.clusterID, Propose: controller.FromGroup(m.Group), Call: s.host.Call, Nonce: randv2.Uint64, Logger: s.logger,
+		Broker:  broker,
+		Machine: s.machine,
+		Decider: decider,
+		Cluster: s.identity.ClusterID,
+		Propose: controller.FromGroup(m.Group),
+		Call:    s.host.Call,
+		Nonce:   randv2.Uint64,
+		Logger:  s.logger,
 	})
 	s.host.Handle(controller.Service, s.controller.Serve)
 	s.host.Handle(controller.FeaturesService, controller.ServeFeatures)
-	peer.Handle(s.peers, joinService, s.joins.serve)
-	s.members = &metadataMembers{
-		node: s.node, group: m.Group, image: s.machine.Image, recent: s.joins.recent, alive: s.host.Alive, logger: s.logger,
-	}
-	for _, p := range s.config.Peers {
-		s.members.first = append(s.members.first, raft.NodeID(p.ID))
-	}
 	return nil
 }
 

@@ -17,10 +17,18 @@ import (
 // metrics returns the handler that answers Prometheus.
 func (s *Server) metrics() http.Handler {
 	n := metrics.Node{
-		Version: func() string { return s.Version }, Ready: func() bool { return s.checkServing().Status == admin.OK }, Connections: s.connections,
-		Kafka: s.requests.Traffic, SQS: s.sqsTraffic,
-		SegmentSyncs: s.syncer.Times(), JournalSyncs: s.journal.SyncTimes(), Commits: s.host.CommitTimes(),
-		Disk: s.diskState, Replicas: s.replicaCounts, Lags: s.lags, Queues: s.queueDepths,
+		Version:      func() string { return s.Version },
+		Ready:        func() bool { return s.checkServing().Status == admin.OK },
+		Connections:  s.connections,
+		Kafka:        s.doors.requests.Traffic,
+		SQS:          s.sqsTraffic,
+		SegmentSyncs: s.storage.syncer.Times(),
+		JournalSyncs: s.storage.journal.SyncTimes(),
+		Commits:      s.host.CommitTimes(),
+		Disk:         s.diskState,
+		Replicas:     s.replicaCounts,
+		Lags:         s.lags,
+		Queues:       s.queueDepths,
 	}
 	if s.tracer != nil {
 		n.Traces = s.tracer.Counts
@@ -29,27 +37,27 @@ func (s *Server) metrics() http.Handler {
 }
 
 func (s *Server) connections() map[string]int {
-	open := map[string]int{"kafka": s.listener.Connections()}
-	if s.sqs != nil {
-		open["sqs"] = s.sqs.Connections()
+	open := map[string]int{"kafka": s.doors.kafka.Connections()}
+	if s.doors.sqs != nil {
+		open["sqs"] = s.doors.sqs.Connections()
 	}
 	return open
 }
 
 func (s *Server) sqsTraffic() []metrics.Action {
-	if s.sqs == nil {
+	if s.doors.sqs == nil {
 		return nil
 	}
 	var all []metrics.Action
-	for _, t := range s.sqsHandler.Traffic() {
+	for _, t := range s.doors.sqsHandler.Traffic() {
 		all = append(all, metrics.Action{Name: t.Action, Times: t.Times, Failed: t.Failed})
 	}
 	return all
 }
 
 func (s *Server) diskState() (metrics.Disk, error) {
-	size, free, err := s.disk.forClients()
-	left, _ := s.disk.timeLeft()
+	size, free, err := s.storage.disk.ForClients()
+	left, _ := s.storage.disk.TimeLeft()
 	return metrics.Disk{Size: size, Free: free, Left: left}, err
 }
 
@@ -60,17 +68,17 @@ const scrapePatience = time.Second
 func (s *Server) lags() []coordinator.Lag {
 	ctx, cancel := context.WithTimeout(context.Background(), scrapePatience)
 	defer cancel()
-	return s.coordinator.Lags(s.extents.all(ctx))
+	return s.coordinator.Lags(s.remote.Extents.All(ctx))
 }
 
 func (s *Server) replicaCounts() metrics.Replicas {
 	image := s.Image()
 	r := metrics.Replicas{
-		Controller: s.Controller() == s.node, OutOfService: len(s.manager.OutOfService()), Elections: s.elected.Load(),
+		Controller: s.Controller() == s.node, OutOfService: len(s.manager.OutOfService()), Elections: s.leaders.Elected(),
 	}
 	for _, t := range image.Topics {
 		for n := range t.Partitions {
-			if !s.hasLeader(raft.GroupID{Topic: t.ID, Partition: int32(n)}) {
+			if !s.leaders.HasLeader(raft.GroupID{Topic: t.ID, Partition: int32(n)}) {
 				r.Leaderless++
 			}
 		}

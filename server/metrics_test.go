@@ -80,7 +80,7 @@ func TestReadinessOfANode(t *testing.T) {
 	if status != http.StatusOK || !strings.Contains(body, "ok       clients: served at "+s.Addr()) {
 		t.Errorf("a node that serves: %d %s", status, body)
 	}
-	s.stopping.Store(true)
+	s.stage.stopping.Store(true)
 	if status, body = page(t, s, "/readyz"); status != http.StatusServiceUnavailable || body != "failed   clients: the node is stopping\n" {
 		t.Errorf("a node that stops: %d %s", status, body)
 	}

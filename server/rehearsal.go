@@ -14,6 +14,7 @@ import (
 	"balsa/raft"
 	"balsa/server/cluster"
 	"balsa/server/config"
+	"balsa/server/internal/membership"
 )
 
 // Rehearsal checks topics and queues before a server starts, by the rules of its controller.
@@ -23,7 +24,7 @@ type Rehearsal struct{ stage stage }
 func NewRehearsal(c config.Config) *Rehearsal {
 	always := func(raft.NodeID) bool { return true }
 	decider := cluster.NewDecider(&c, always, rand.New(rand.NewPCG(0, 0))) //nolint:gosec // nothing that it places is created
-	_, err := os.Stat(filepath.Join(c.DataDir, metadataDir))
+	_, err := os.Stat(filepath.Join(c.DataDir, membership.MetadataDir))
 	if c.Join != "" || len(c.Peers) == 0 && c.HasPeers() || !errors.Is(err, os.ErrNotExist) {
 		// The cluster may have more brokers than the configuration names.
 		for id := raft.NodeID(1); id <= maxRehearsedBrokers; id++ {

@@ -1,15 +1,14 @@
 package server
 
 import (
-	"cmp"
 	"context"
 	"errors"
 	"strconv"
 	"sync"
+	"sync/atomic"
 	"time"
 
-	"balsa/log/vfs"
-	"balsa/raft"
+	"balsa/internal/timers"
 	"balsa/server/cluster"
 )
 
@@ -22,6 +21,15 @@ const leaderWait = 5 * time.Second
 // Then Run hands no leaderships over, because the others could not take them.
 var ErrClusterStops = errors.New("all brokers of the cluster stop")
 
+// stages tell how far Run has come.
+type stages struct {
+	initial    Initial       // set before Run
+	hasAdmin   chan struct{} // closed when createAdmin has ended
+	hasInitial chan struct{} // closed when createInitial has ended
+	ready      chan struct{} // closed when the broker serves clients
+	stopping   atomic.Bool   // Run hands the leaderships over
+}
+
 // Run serves clients until ctx ends. Then it hands leaderships over, answers the requests that it
 // has received, and closes the logs. It returns nil after a clean stop. It releases all resources
 // in any case.
@@ -32,25 +40,17 @@ func (s *Server) Run(ctx context.Context) error {
 	wg.Go(func() { s.controller.Run(background) })
 	wg.Go(func() { s.manager.Run(background) })
 	wg.Go(func() { s.manager.RunCleaner(background) })
-	wg.Go(func() { s.leaders.announce(background, s.brokers, s.peers) })
-	wg.Go(func() { s.balancer.run(background) })
-	wg.Go(func() { s.disk.run(background) })
-	wg.Go(func() { s.markSyncs(background) })
-	wg.Go(func() { s.outages.run(background, s.brokers, s.peers) })
-	wg.Go(func() { s.laggards.run(background, s.ready, s.brokers, s.peers) })
-	wg.Go(func() { s.reassigner.run(background) })
-	wg.Go(func() { s.members.run(background) })
-	wg.Go(func() { s.queues.run(background) })
-	wg.Go(func() { s.keepOwners(background) })
-	wg.Go(func() { s.security.run(background) })
+	wg.Go(func() { s.leaders.Run(background, s.stage.ready) })
+	wg.Go(func() { s.members.Run(background) })
+	wg.Go(func() { s.remote.Queues.Run(background) })
+	wg.Go(func() { s.storage.disk.Run(background) })
+	wg.Go(func() { timers.Every(background, syncsInterval, s.storage.syncs.Mark) })
+	wg.Go(func() { s.guard.run(background) })
+	wg.Go(func() { s.security.Run(background) })
 	wg.Go(func() { s.tracer.Run(background, s.Version) })
 	wg.Go(func() { s.createAdmin(background) })
 	wg.Go(func() { s.createInitial(background) })
-	for _, l := range s.listeners {
-		wg.Go(func() { s.names.checkAdvertised(background, l.Advertise) })
-	}
-	wg.Go(func() { s.joins.run(background, func() bool { return s.isReady() && !s.metadata.Joining() }) })
-	s.admin.Serve(func(err error) { s.logger.Error("the admin port takes no more connections", "err", err) }) // before clients, so that probes see the start
+	s.doors.admin.Serve(func(err error) { s.logger.Error("the admin port takes no more connections", "err", err) }) // before clients, so that probes see the start
 	s.metadata.CampaignIfLeaderless()
 
 	serving, refuse := context.WithCancel(ctx)
@@ -58,32 +58,31 @@ func (s *Server) Run(ctx context.Context) error {
 	asked := make(chan struct{})
 	var foreign error // read after wg.Wait
 	wg.Go(func() {
-		if foreign = s.watchCluster(background, asked); foreign != nil {
+		if foreign = s.members.WatchCluster(background, asked); foreign != nil {
 			refuse()
 		}
 	})
 	err := s.serve(serving, background, asked)
 
 	s.logger.Info("stopping")
-	s.stopping.Store(true)
+	s.stage.stopping.Store(true)
 	grace, cancel := context.WithTimeout(background, s.config.ShutdownGrace)
 	defer cancel()
 	var answering sync.WaitGroup
 	answering.Go(func() {
-		if err := s.sqs.Shutdown(grace); err != nil {
+		if err := s.doors.sqs.Shutdown(grace); err != nil {
 			s.logger.Warn("closed connections of SQS clients without an answer", "err", err)
 		}
 	})
 	s.host.Drain()
 	if !errors.Is(context.Cause(ctx), ErrClusterStops) {
-		s.balancer.handOver(grace)
-		s.handOverController(grace)
+		s.leaders.HandOver(grace)
 	}
-	if drainErr := s.listener.Shutdown(grace); drainErr != nil {
+	if drainErr := s.doors.kafka.Shutdown(grace); drainErr != nil {
 		s.logger.Warn("closed connections of clients without an answer", "err", drainErr)
 	}
 	answering.Wait()
-	if err := s.admin.Shutdown(grace); err != nil {
+	if err := s.doors.admin.Shutdown(grace); err != nil {
 		s.logger.Warn("closed connections of the admin port without an answer", "err", err)
 	}
 	stop()
@@ -93,20 +92,7 @@ func (s *Server) Run(ctx context.Context) error {
 	return err
 }
 
-// handOverController makes another node the controller, if this node is it. Without that, clients would
-// be told for a moment that there is none.
-func (s *Server) handOverController(ctx context.Context) {
-	if s.Controller() != s.node {
-		return
-	}
-	for _, node := range s.brokers() {
-		if node != s.node && s.host.Accepts(node) && s.metadata.TransferLeadership(ctx, node) == nil {
-			return
-		}
-	}
-}
-
-// serve starts the replicas and answers clients until ctx ends. watchCluster closes asked.
+// serve starts the replicas and answers clients until ctx ends. WatchCluster closes asked.
 func (s *Server) serve(ctx, background context.Context, asked <-chan struct{}) error {
 	starting, cancel := context.WithCancel(background)
 	defer context.AfterFunc(ctx, cancel)()
@@ -114,7 +100,7 @@ func (s *Server) serve(ctx, background context.Context, asked <-chan struct{}) e
 	if err := s.controller.WaitRegistered(starting); err != nil {
 		return nil //nolint:nilerr // stopped before the cluster had a leader
 	}
-	if !s.awaitOwnCluster(starting, asked) {
+	if !s.members.AwaitOwnCluster(starting, asked) {
 		return nil
 	}
 	// The image is current, because it contains this start's registration. The replicas may lag
@@ -127,18 +113,15 @@ func (s *Server) serve(ctx, background context.Context, asked <-chan struct{}) e
 	if err := s.manager.ForgetDeleted(image); err != nil {
 		s.logger.Warn("cannot remove the Raft state of deleted replicas", "err", err)
 	}
-	if err := s.finishJoining(); err != nil {
+	if err := s.members.FinishJoining(); err != nil {
 		return err
 	}
-	s.outages.update(starting, s.brokers, s.peers) // before clients take replicas that have to join for ones in sync
-	s.leaders.ask(starting, s.brokers(), s.peers)
-	s.awaitLeaders(starting)
-	s.laggards.update(starting, s.brokers(), s.peers)
-	s.awaitAdmin(starting)
-	s.awaitInitial(starting)
+	s.leaders.Learn(starting, leaderWait)
+	await(starting, s.stage.hasAdmin)   // so that the first commands of the user succeed
+	await(starting, s.stage.hasInitial) // but not for brokers that have yet to join
 	s.warnUnguarded()
 	failed := s.serveClients()
-	close(s.ready)
+	close(s.stage.ready)
 	s.logger.Info("serving", "addr", s.Addr(), "node", s.node, "brokers", len(s.Image().Brokers))
 	select {
 	case <-ctx.Done():
@@ -148,27 +131,18 @@ func (s *Server) serve(ctx, background context.Context, asked <-chan struct{}) e
 	}
 }
 
-// finishJoining ends a join. All replicas that were assigned to this node before have been marked
-// to join their groups. From now on the data directory belongs to this cluster.
-func (s *Server) finishJoining() error {
-	joined := identity{Version: identityVersion, NodeID: s.node, ClusterID: s.clusterID()}
-	if err := s.manager.EndRejoining(); err != nil || joined == s.identity {
-		return err
+// await waits until done is closed, for at most leaderWait.
+func await(ctx context.Context, done <-chan struct{}) {
+	select {
+	case <-done:
+	case <-time.After(leaderWait):
+	case <-ctx.Done():
 	}
-	return writeIdentity(vfs.OS{}, s.config.DataDir, joined)
 }
-
-// clusterID returns the id of the cluster to which this node's data belongs, or an empty string if
-// it is not known yet.
-//
-// The id in the metadata alone is not enough. After a start the node applies most of its metadata
-// only when a leader has told it which entries are committed. Without the stored id it might accept
-// the leader of another cluster.
-func (s *Server) clusterID() string { return cmp.Or(s.identity.ClusterID, s.machine.Image().ClusterID) }
 
 func (s *Server) isReady() bool {
 	select {
-	case <-s.ready:
+	case <-s.stage.ready:
 		return true
 	default:
 		return false
@@ -187,7 +161,7 @@ func (s *Server) followMetadata(ctx context.Context) {
 			s.host.ThrottleLearners(rate)
 		}
 		s.manager.Sync(image)
-		s.leaders.forget(cluster.ChangedTopics(before, image))
+		s.leaders.Forget(cluster.ChangedTopics(before, image))
 		before = image
 		s.coordinator.TopicsDeleted()
 		select {
@@ -196,54 +170,4 @@ func (s *Server) followMetadata(ctx context.Context) {
 		case <-changed:
 		}
 	}
-}
-
-// leadershipChanged tells the rest of the node that a local replica has another leader.
-func (s *Server) leadershipChanged(id raft.GroupID, l raft.Leadership) {
-	s.leaders.changed(id, l)
-	if l.Leader == s.node && !l.Ready { // ready comes later, in the same epoch
-		s.elected.Add(1)
-	}
-	s.reassigner.leadershipChanged(id, l)
-}
-
-// awaitLeaders waits until this node knows a leader for each of its partitions, for at most
-// leaderWait.
-func (s *Server) awaitLeaders(ctx context.Context) {
-	ctx, cancel := context.WithTimeout(ctx, leaderWait)
-	defer cancel()
-	ticker := time.NewTicker(5 * time.Millisecond)
-	defer ticker.Stop()
-	for !s.allLed() {
-		select {
-		case <-ctx.Done():
-			return
-		case <-ticker.C:
-		}
-	}
-}
-
-func (s *Server) allLed() bool {
-	if s.Image().Topics[cluster.CoordinatorTopic] == nil {
-		return false // the cluster is still being created
-	}
-	if s.metadata.Joining() {
-		return false // this node has no vote on the metadata yet
-	}
-	for id := range s.manager.Assigned() {
-		if l := s.leaders.get(id); l.Leader == raft.NoNode || (l.Leader == s.node && !l.Ready) {
-			return false
-		}
-	}
-	return true
-}
-
-// brokers returns the ids of all registered brokers.
-func (s *Server) brokers() []raft.NodeID {
-	image := s.machine.Image()
-	ids := make([]raft.NodeID, 0, len(image.Brokers))
-	for id := range image.Brokers {
-		ids = append(ids, id)
-	}
-	return ids
 }

@@ -28,15 +28,20 @@ func (s *Server) authentication() (*handler.SASL, error) {
 		return nil, err
 	}
 	return &handler.SASL{
-		Server: server, MaxReauth: s.config.ConnectionsMaxReauth, FailureDelay: handler.DefaultFailureDelay,
-		MaxReceive: handler.DefaultMaxReceive, Now: time.Now, Audit: s.newAudit(), Logins: s.logins,
+		Server:       server,
+		MaxReauth:    s.config.ConnectionsMaxReauth,
+		FailureDelay: handler.DefaultFailureDelay,
+		MaxReceive:   handler.DefaultMaxReceive,
+		Now:          time.Now,
+		Audit:        s.newAudit(),
+		Logins:       s.guard.logins,
 	}, nil
 }
 
 // newSASL returns a server for the users in the metadata. Without a verifier it takes no tokens.
 func (s *Server) newSASL(verifier *sasl.Verifier) (*sasl.Server, error) {
 	return sasl.New(sasl.Config{
-		Users: handler.NewUsers(s, time.Now), OAuth: verifier, Now: time.Now,
+		Users: handler.NewUsers(s.leaders, time.Now), OAuth: verifier, Now: time.Now,
 		// Clients that are not authenticated do not know the id of the cluster.
 		Secret: func() []byte {
 			key := sha256.Sum256([]byte("salts of unknown users " + s.machine.Image().ClusterID))
@@ -58,7 +63,13 @@ func (s *Server) tokenVerifier() (*sasl.Verifier, error) {
 		return nil, err
 	}
 	return sasl.NewVerifier(sasl.VerifierConfig{
-		Keys: keys, Issuer: s.config.OAuthIssuer, Audience: s.config.OAuthAudience, Scope: s.config.OAuthScope,
-		ScopeClaim: s.config.OAuthScopeClaim, PrincipalClaim: s.config.OAuthSubjectClaim, ClockSkew: s.config.OAuthClockSkew, Now: time.Now,
+		Keys:           keys,
+		Issuer:         s.config.OAuthIssuer,
+		Audience:       s.config.OAuthAudience,
+		Scope:          s.config.OAuthScope,
+		ScopeClaim:     s.config.OAuthScopeClaim,
+		PrincipalClaim: s.config.OAuthSubjectClaim,
+		ClockSkew:      s.config.OAuthClockSkew,
+		Now:            time.Now,
 	})
 }

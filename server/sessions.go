@@ -20,7 +20,11 @@ import (
 func (s *Server) openSessions() *sessions.Store {
 	dir := clusterca.Dir{FS: vfs.OS{}, Path: filepath.Join(s.config.DataDir, "console")}
 	store := sessions.New(sessions.Config{
-		Key: s.sessionKey, Lasts: s.passwordLasts, Others: s.askForLogout, Logouts: sessions.OpenLogouts(dir, time.Now(), s.logger), Now: time.Now,
+		Key:     s.sessionKey,
+		Lasts:   s.passwordLasts,
+		Others:  s.askForLogout,
+		Logouts: sessions.OpenLogouts(dir, time.Now(), s.logger),
+		Now:     time.Now,
 	})
 	peer.Handle(s.peers, logoutsService, func(_ context.Context, _ raft.NodeID, q logoutQuestion) (loggedOut, error) {
 		return loggedOut(store.Answer(sessions.Question(q))), nil
@@ -46,7 +50,7 @@ func (s *Server) sessionKey(user string) []byte {
 // askForLogout implements sessions.Config.Others. A node that does not answer asks by itself later.
 func (s *Server) askForLogout(ctx context.Context, q sessions.Question) (ended, sure bool) {
 	sure = s.isReady()
-	peer.CallEach(ctx, s.peers, s.brokers(), logoutsService, logoutQuestion(q), func(_ raft.NodeID, answer loggedOut, err error) {
+	peer.CallEach(ctx, s.peers, s.leaders.Brokers(), logoutsService, logoutQuestion(q), func(_ raft.NodeID, answer loggedOut, err error) {
 		ended = ended || err == nil && bool(answer)
 	})
 	return ended, sure

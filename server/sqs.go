@@ -31,7 +31,7 @@ func (s *Server) openSQS() error {
 	}
 	exact := func() bool { return s.machine.Image().ChecksDeliveries() }
 	pools := newPerCaller(func(caller access.Caller) *queue.Pool { return queue.NewPool(queue.New(s.Client(caller))) })
-	names := &queueNames{image: s.Image, resolver: s.resolver, authorizer: s.authorizer}
+	names := &queueNames{image: s.Image, resolver: s.resolver, authorizer: s.guard.authorizer}
 	queues := func(caller access.Caller) sqs.Queues {
 		return sqsQueues{sqsMessages{pools.of(anyHost(caller, s.config.Authorize)), exact}, ownQueues{pools.of(caller)}, names, caller}
 	}
@@ -41,14 +41,14 @@ func (s *Server) openSQS() error {
 		Strangers: s.newAudit(), DiskEncrypted: s.config.SQSDiskEncrypted,
 	}
 	if s.needsLogin() {
-		c.Key, c.Lasts = s.accessKey, s.logins.Token
+		c.Key, c.Lasts = s.accessKey, s.guard.logins.Token
 	}
-	if s.authorizer != nil {
+	if s.guard.authorizer != nil {
 		c.MayDescribe = s.mayDescribe(new(access.Cache))
 	}
-	s.sqsHandler = sqs.New(c)
-	s.sqs = sqs.NewServer(sqs.ServerConfig{
-		Handler: s.sqsHandler, Sockets: sockets, TLS: encryption, Idle: s.config.ConnectionsMaxIdle, Logger: s.logger,
+	s.doors.sqsHandler = sqs.New(c)
+	s.doors.sqs = sqs.NewServer(sqs.ServerConfig{
+		Handler: s.doors.sqsHandler, Sockets: sockets, TLS: encryption, Idle: s.config.ConnectionsMaxIdle, Logger: s.logger,
 		Connections: func() (all, perIP int) {
 			limits := s.connectionLimits()
 			return limits.All, limits.PerIP
@@ -60,7 +60,7 @@ func (s *Server) openSQS() error {
 
 // SQSAddr returns the address at which clients of SQS reach this broker; empty without
 // config.SQSListen.
-func (s *Server) SQSAddr() string { return s.sqs.Addr() }
+func (s *Server) SQSAddr() string { return s.doors.sqs.Addr() }
 
 // sqsPort returns the port of SQSAddr, or 0 if there is none.
 func (s *Server) sqsPort() uint16 {
@@ -94,11 +94,11 @@ func (s *Server) accessKey(id string) (sqs.Key, bool) {
 // mayDescribe returns sqs.Config.MayDescribe. It notes refusals in the audit log.
 func (s *Server) mayDescribe(cache *access.Cache) func(caller access.Caller, action, queue string) bool {
 	return func(caller access.Caller, action, queue string) bool {
-		rights := cache.Rights(caller, s.authorizer(), s.Image())
+		rights := cache.Rights(caller, s.guard.authorizer(), s.Image())
 		if rights.Need(kmsg.ACLOperationDescribe, kmsg.ACLResourceTypeTopic, queue) {
 			return true
 		}
-		s.audit.Refused(caller, action, rights.Refused()[0].String())
+		s.guard.audit.Refused(caller, action, rights.Refused()[0].String())
 		return false
 	}
 }

@@ -9,7 +9,7 @@ import (
 )
 
 // Partition is the placement of one partition. It does not include the leader, which Raft elects;
-// see the leader table of package server.
+// see leadership.Table.
 //
 // During a reassignment, Replicas are the brokers of the new assignment, followed by the replicas
 // in Removing. Kafka cancels a reassignment at once. Here, new replicas may already be members of

@@ -10,7 +10,7 @@ import (
 )
 
 // alterPartitionReassignments answers AlterPartitionReassignments (KIP-455). It only stores the new
-// assignments; the reassigner of package server carries them out. Each partition succeeds or fails
+// assignments; package membership carries them out. Each partition succeeds or fails
 // by itself. As in Kafka, a partition that occurs twice is changed twice.
 func (d *Decider) alterPartitionReassignments(img *Image, req *kmsg.AlterPartitionAssignmentsRequest) Decision {
 	resp := req.ResponseKind().(*kmsg.AlterPartitionAssignmentsResponse)

@@ -74,6 +74,15 @@ var layers = map[string]int{
 	// The web console.
 	"server/console": 7,
 
+	// The leaders of partitions, and the replicas that are in service and in sync.
+	"server/internal/leadership": 7,
+
+	// The members of the cluster and of its Raft groups.
+	"server/internal/membership": 7,
+
+	// Calls to the leader of a partition or a coordinator shard, on any node.
+	"server/internal/remote": 7,
+
 	"server/handler": 6,
 
 	// The rights that each request needs.
@@ -84,6 +93,14 @@ var layers = map[string]int{
 
 	// Tells the doors when a login ends.
 	"server/internal/logins": 5,
+
+	// The certificates and the first user of a node with --secure.
+	"server/internal/secure": 5,
+
+	// The disk, the memory and the file descriptors of this machine.
+	"server/internal/resources": 5,
+
+	"server/internal/messagetest": 5, // only for tests
 
 	// The logins of the console.
 	"server/internal/sessions": 5,
@@ -176,7 +193,7 @@ var only = []struct {
 	},
 	{
 		"github.com/twmb/franz-go/pkg/kmsg",
-		[]string{"protocol", "server", "server/handler", "server/gateway", "server/group", "server/offsets", "server/txn", "server/cluster", "server/coordinator", "server/controller", "server/access", "server/acl", "server/admin", "cmd/balsa", "protocol/queue", "server/console", "server/internal/owner", "server/internal/ownership"},
+		[]string{"protocol", "server", "server/handler", "server/gateway", "server/group", "server/offsets", "server/txn", "server/cluster", "server/coordinator", "server/controller", "server/access", "server/acl", "server/admin", "cmd/balsa", "protocol/queue", "server/console", "server/internal/owner", "server/internal/ownership", "server/internal/leadership", "server/internal/membership", "server/internal/remote", "server/internal/secure"},
 		"the log, replication and partitions know no protocol messages",
 	},
 	{

@@ -1,6 +1,0 @@
-//go:build !linux
-
-package server
-
-// machineMemory returns 0, because balsa cannot query the memory on this system.
-func machineMemory() int64 { return 0 }

@@ -1,0 +1,99 @@
+package server
+
+import (
+	"balsa/internal/httpserver"
+	"balsa/server/config"
+	"balsa/server/delivery"
+	"balsa/server/gateway"
+	"balsa/server/handler"
+	"balsa/server/internal/resources"
+	"balsa/server/network"
+	"balsa/server/sqs"
+)
+
+// doors are the ways into the broker.
+type doors struct {
+	descriptors resources.Descriptors
+	listeners   []*clientListener // at least one once open
+	kafka       *network.Listener
+	requests    *handler.Dispatcher
+	gateway     *gateway.Gateway   // to requests on any node, for the front ends in this process
+	sqs         *httpserver.Server // nil without config.SQSListen
+	sqsHandler  *sqs.Handler       // likewise
+	admin       *httpserver.Server // for administrators, probes and Prometheus; nil: there is none
+}
+
+// shareMemory bounds the bytes of records that share fetches hold in memory on this node.
+const shareMemory = 256 << 20
+
+// openKafka creates the handlers of Kafka's requests, and the two ways to them.
+func (s *Server) openKafka() error {
+	authentication, err := s.authentication()
+	if err != nil {
+		return err
+	}
+	if err := s.openGuard(); err != nil {
+		return err
+	}
+	s.doors.requests = handler.NewDispatcher(&handler.Broker{
+		Node:          s.node,
+		SASL:          authentication,
+		Authorizer:    s.guard.authorizer,
+		Audit:         s.guard.audit,
+		Owners:        s.guard.owners,
+		Metadata:      s.leaders,
+		Controller:    s.leaders.Control,
+		Elections:     s.leaders.Elections,
+		Quorum:        s.leaders.Quorum,
+		Coordinator:   s.coordinator,
+		ProducerIDs:   s.producerIDs,
+		Transactions:  s.remote.Transactions,
+		Markers:       s.remote.MarkerWriter,
+		Partitions:    handler.LocalPartitions(s.manager),
+		Configs:       s.resolver,
+		AutoCreate:    s.config.AutoCreate,
+		LogLevel:      s.logLevel(),
+		LogDir:        s.config.DataDir,
+		DiskUsage:     s.storage.disk.ForClients,
+		Health:        s.health,
+		SQSPort:       s.sqsPort,
+		FetchMaxBytes: int(s.config.FetchMaxBytes),
+		FetchSessions: s.config.FetchSessionCacheSize,
+		ShareMemory:   delivery.NewMemory(shareMemory),
+		ShareSessions: s.config.MaxShareSessions,
+		RackAware:     s.config.ReplicaSelector == config.RackAwareReplicaSelector,
+		Tracer:        s.tracer,
+	})
+	s.doors.gateway = gateway.New(gateway.Config{
+		Node:    s.node,
+		Local:   s.doors.requests,
+		Peers:   s.peers,
+		Trusted: !s.config.Authorize || s.config.PeerTLSMode() == config.PeerTLSRequired,
+		Image:   s.machine.Image,
+		Leader:  s.leaders.Leader,
+		Alive:   s.host.Alive,
+		Shard:   s.coordinator.Shard,
+	})
+	s.doors.kafka, err = network.NewListener(s.listenerConfig(), s.doors.requests, s.logger)
+	return err
+}
+
+// listenerConfig returns the limits for the connections of Kafka clients.
+func (s *Server) listenerConfig() network.ListenerConfig {
+	c := network.DefaultListenerConfig()
+	c.Limits = s.connectionLimits
+	c.MaxConnections = s.config.MaxConnections
+	c.MaxConnectionsPerIP = s.config.MaxConnectionsPerIP
+	c.MaxUnauthenticated = s.config.MaxUnauthenticated
+	c.MaxUnauthenticatedPerIP = s.config.UnauthenticatedIP
+	c.AuthenticationTimeout = s.config.AuthenticationTimeout
+	c.IdleTimeout = s.config.ConnectionsMaxIdle
+	c.MaxInFlightRequests = s.config.MaxInFlight
+	c.MaxRequestBytes = int(s.config.MaxRequestBytes)
+	c.QueuedMaxBytes = resources.RequestMemory(s.config.QueuedMaxBytes, int64(s.config.MaxRequestBytes), resources.Memory())
+	if c.QueuedMaxBytes < s.config.QueuedMaxBytes {
+		s.logger.Info("queued-max-bytes is too much for this node's memory, using less",
+			"queued-max-bytes", s.config.QueuedMaxBytes, "used", c.QueuedMaxBytes)
+	}
+	return c
+}

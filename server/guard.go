@@ -1,0 +1,87 @@
+package server
+
+import (
+	"context"
+	"sync/atomic"
+	"time"
+
+	"balsa/server/access"
+	"balsa/server/acl"
+	"balsa/server/cluster"
+	"balsa/server/config"
+	"balsa/server/internal/logins"
+	"balsa/server/internal/owner"
+	"balsa/server/internal/ownership"
+)
+
+// guard has the parts that decide about the rights of clients.
+type guard struct {
+	logins     *logins.Ledger
+	authorizer func() *acl.Authorizer // nil: ACLs are not enforced
+	audit      *access.Audit          // of users; nil without authorizer
+	owners     *ownership.Registry    // likewise
+}
+
+// openGuard creates the parts that enforce ACLs, if authorisation is on.
+func (s *Server) openGuard() error {
+	authorizer, err := newAuthorizer(&s.config.Security, s.Image)
+	if authorizer == nil {
+		return err
+	}
+	s.guard.authorizer = authorizer
+	s.guard.audit = s.newAudit()
+	s.guard.owners = ownership.New(ownership.Config{
+		Image:      s.machine.Image,
+		Authorizer: authorizer,
+		Configs:    s.resolver,
+		Groups:     s.coordinator,
+		Control:    s.leaders.Control.Do,
+		Now:        time.Now,
+		Logger:     s.logger,
+	})
+	return nil
+}
+
+// run keeps the owners in the metadata up to date until ctx ends.
+func (g *guard) run(ctx context.Context) {
+	if g.owners != nil {
+		g.owners.Run(ctx)
+	}
+}
+
+// keeps says whether a queue keeps records for a group.
+func (g *guard) keeps(group, topic string) bool {
+	return g.owners == nil || g.owners.Rule().Keeps(group, topic)
+}
+
+// verdict returns the rights with which this broker acts for a share group on a topic.
+func (g *guard) verdict(image *cluster.Image, group, topic string) owner.Verdict {
+	if g.owners == nil {
+		return owner.Verdict{}
+	}
+	return g.owners.RuleAt(image).Verdict(group, topic)
+}
+
+// newAuthorizer returns a function that decides by the ACLs in the current image, or nil if
+// authorisation is off. The function returns the same pointer until the ACLs change.
+func newAuthorizer(c *config.Security, image func() *cluster.Image) (func() *acl.Authorizer, error) {
+	if !c.Authorize {
+		return nil, nil
+	}
+	super := make([]acl.Principal, len(c.SuperUsers))
+	for i, name := range c.SuperUsers {
+		var err error
+		if super[i], err = acl.ParsePrincipal(name); err != nil {
+			return nil, err
+		}
+	}
+	var latest atomic.Pointer[acl.Authorizer]
+	return func() *acl.Authorizer {
+		acls, by := image().ACLs, latest.Load()
+		if by == nil || by.Bindings != acls {
+			by = &acl.Authorizer{Bindings: acls, SuperUsers: super, AllowIfNone: c.AllowIfNoACL}
+			latest.Store(by)
+		}
+		return by
+	}, nil
+}

@@ -1,0 +1,108 @@
+package leadership
+
+import (
+	"context"
+	"slices"
+	"time"
+
+	"github.com/twmb/franz-go/pkg/kmsg"
+
+	"balsa/raft"
+	"balsa/server/acl"
+	"balsa/server/controller"
+	"balsa/server/peer"
+)
+
+// AwaitingController is the controller for the requests of clients. After a change it holds the
+// response back until all live brokers have the new metadata, and new partitions have leaders. So the
+// client's next request succeeds on any broker.
+type AwaitingController struct {
+	controller *controller.Controller
+	view       *View
+}
+
+// electionWait bounds how long a response is held back. Without a majority there is no election.
+const electionWait = 2 * time.Second
+
+// Do implements handler.Controller.
+func (c *AwaitingController) Do(ctx context.Context, req kmsg.Request) (kmsg.Response, error) {
+	return c.DoFor(ctx, acl.Anonymous, req)
+}
+
+// DoFor implements handler.Controller.
+func (c *AwaitingController) DoFor(ctx context.Context, by acl.Principal, req kmsg.Request) (kmsg.Response, error) {
+	resp, err := c.controller.DoFor(ctx, by, req)
+	if err != nil {
+		return resp, err
+	}
+	var created []string
+	changed := false
+	switch resp := resp.(type) {
+	case *kmsg.CreateTopicsResponse:
+		for i := range resp.Topics {
+			if resp.Topics[i].ErrorCode == 0 {
+				created = append(created, resp.Topics[i].Topic)
+			}
+		}
+	case *kmsg.DeleteTopicsResponse:
+		for i := range resp.Topics {
+			changed = changed || resp.Topics[i].ErrorCode == 0
+		}
+	case *kmsg.CreatePartitionsResponse:
+		for i := range resp.Topics {
+			if resp.Topics[i].ErrorCode == 0 {
+				created = append(created, resp.Topics[i].Topic)
+			}
+		}
+	case *kmsg.AlterPartitionAssignmentsResponse, *kmsg.UnregisterBrokerResponse, *kmsg.IncrementalAlterConfigsResponse,
+		*kmsg.AlterConfigsResponse, *kmsg.CreateACLsResponse, *kmsg.DeleteACLsResponse, *kmsg.AlterUserSCRAMCredentialsResponse,
+		*kmsg.CreateDelegationTokenResponse, *kmsg.RenewDelegationTokenResponse, *kmsg.ExpireDelegationTokenResponse:
+		changed = true // no need to look for errors: waiting after a failed request costs little
+	}
+	if len(created) > 0 || changed {
+		ctx, cancel := context.WithTimeout(ctx, electionWait)
+		defer cancel()
+		c.awaitEverywhere(ctx)
+		c.view.await(ctx, c.groups(created))
+	}
+	return resp, nil
+}
+
+const metadataService peer.Service[metadataVersion, peer.Empty] = peer.Metadata
+
+// metadataVersion asks a broker to answer when it has this version of the metadata.
+type metadataVersion uint64
+
+// Fields implements peer.Message.
+func (v *metadataVersion) Fields(f *peer.Fields) { peer.Fixed64(f, v) }
+
+// awaitEverywhere waits until all live brokers have this broker's version of the metadata, or ctx
+// ends.
+func (c *AwaitingController) awaitEverywhere(ctx context.Context) {
+	v := c.view
+	alive := slices.DeleteFunc(v.Brokers(), func(n raft.NodeID) bool { return !v.Alive(n) })
+	peer.CallEach(ctx, v.peers, alive, metadataService, metadataVersion(v.Image().Version), func(raft.NodeID, peer.Empty, error) {})
+}
+
+// serve answers when this broker has a version of the metadata.
+func (c *AwaitingController) serve(ctx context.Context, _ raft.NodeID, version metadataVersion) (peer.Empty, error) {
+	_, err := c.view.machine.WaitVersion(ctx, uint64(version))
+	return peer.Empty{}, err
+}
+
+// groups returns the Raft groups of the topics. A topic that was only validated does not exist and
+// has none.
+func (c *AwaitingController) groups(topics []string) []raft.GroupID {
+	image := c.view.Image()
+	var ids []raft.GroupID
+	for _, name := range topics {
+		t := image.TopicsByName[name]
+		if t == nil {
+			continue
+		}
+		for n := range t.Partitions {
+			ids = append(ids, raft.GroupID{Topic: t.ID, Partition: int32(n)})
+		}
+	}
+	return ids
+}

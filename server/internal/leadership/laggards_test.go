@@ -1,0 +1,192 @@
+package leadership
+
+import (
+	"context"
+	"maps"
+	"testing"
+	"testing/synctest"
+	"time"
+
+	"balsa/raft"
+	"balsa/server/cluster"
+	"balsa/server/peer"
+	"balsa/server/peer/peertest"
+)
+
+// lagWorld is a cluster of three brokers with one partition. Broker 1 looks at the others.
+type lagWorld struct {
+	*laggards
+	peers     *peer.Peers
+	processes map[raft.NodeID]uint64
+	leads     raft.NodeID
+	answers   map[raft.NodeID]replicas // those behind, by leader
+}
+
+var laggingGroup = raft.GroupID{Topic: [16]byte{1}, Partition: 0}
+
+func newLagWorld(t *testing.T, network *peertest.Network) *lagWorld {
+	w := &lagWorld{leads: 2, processes: map[raft.NodeID]uint64{1: 10, 2: 20, 3: 30}, answers: map[raft.NodeID]replicas{}}
+	image := cluster.NewImage()
+	image.Topics[laggingGroup.Topic] = &cluster.Topic{ID: laggingGroup.Topic, Partitions: []cluster.Partition{{Replicas: []raft.NodeID{1, 2, 3}}}}
+	for n := range w.processes {
+		image.Brokers[n] = cluster.Broker{ID: n}
+	}
+	w.laggards = &laggards{
+		incarnation: func(n raft.NodeID) uint64 { return w.processes[n] }, image: func() *cluster.Image { return image },
+		leader: func(raft.GroupID) raft.Leadership { return raft.Leadership{Leader: w.leads} },
+		alive:  func(raft.NodeID) bool { return true },
+		own:    func() replicas { return w.answers[1] },
+		seen:   map[raft.NodeID]uint64{}, behind: replicas{},
+	}
+	w.peers = network.Node(1)
+	for _, n := range []raft.NodeID{2, 3} {
+		peer.Handle(network.Node(n), laggardsService, func(context.Context, raft.NodeID, peer.Empty) (replicas, error) {
+			return maps.Clone(w.answers[n]), nil
+		})
+	}
+	w.ask(t)
+	return w
+}
+
+func (w *lagWorld) ask(t *testing.T) {
+	t.Helper()
+	w.update(t.Context(), []raft.NodeID{1, 2, 3}, w.peers)
+}
+
+// A node that has restarted is behind from the first moment until the leader has said otherwise.
+func TestRestartedNodeIsBehind(t *testing.T) {
+	w := newLagWorld(t, &peertest.Network{})
+	if w.has(3, laggingGroup) || w.has(1, laggingGroup) {
+		t.Fatal("behind, although the leader says otherwise")
+	}
+	w.processes[3]++
+	if !w.has(3, laggingGroup) || w.has(1, laggingGroup) {
+		t.Error("just restarted: in sync")
+	}
+	w.answers[2] = replicas{{laggingGroup, 3}: {}}
+	w.ask(t)
+	if !w.has(3, laggingGroup) {
+		t.Error("in sync, although the leader says that it is behind")
+	}
+	w.answers[2] = nil
+	w.ask(t)
+	if w.has(3, laggingGroup) {
+		t.Error("behind, although it has caught up")
+	}
+}
+
+// When the leader of a replica that is behind fails, the replica stays behind until the new leader has
+// said otherwise. An answer from before the election does not count.
+func TestNewLeaderHasToSpeak(t *testing.T) {
+	network := &peertest.Network{}
+	w := newLagWorld(t, network)
+	w.answers[2] = replicas{{laggingGroup, 1}: {}}
+	w.ask(t)
+	network.Fault = func(_ context.Context, _, to raft.NodeID, _ uint8) error {
+		if to == 2 {
+			return raft.ErrUnreachable
+		}
+		w.leads = 3 // elected while the brokers are asked
+		return nil
+	}
+	w.ask(t)
+	if !w.has(1, laggingGroup) {
+		t.Error("in sync because of an answer from before the election")
+	}
+	w.ask(t)
+	if w.has(1, laggingGroup) {
+		t.Error("behind, although the new leader has spoken")
+	}
+}
+
+// Leaders are asked often only while a replica is behind.
+func TestLeadersAreLeftInPeace(t *testing.T) {
+	for _, c := range []struct {
+		behind replicas
+		want   time.Duration // between two questions
+	}{{nil, laggardsRest}, {replicas{{laggingGroup, 3}: {}}, laggardsInterval}} {
+		synctest.Test(t, func(t *testing.T) {
+			network := &peertest.Network{}
+			w := newLagWorld(t, network)
+			w.answers[2] = c.behind
+			w.ask(t)
+			questions := 0
+			network.Fault = func(_ context.Context, _, to raft.NodeID, _ uint8) error {
+				if to == 2 {
+					questions++
+				}
+				return nil
+			}
+			ready := make(chan struct{})
+			close(ready)
+			ctx, stop := context.WithTimeout(t.Context(), 10*laggardsRest+laggardsInterval/2)
+			defer stop()
+			w.run(ctx, ready, func() []raft.NodeID { return []raft.NodeID{2} }, w.peers)
+			if want := int(10 * laggardsRest / c.want); questions != want {
+				t.Errorf("behind %v: %d questions, want %d", c.behind, questions, want)
+			}
+		})
+	}
+}
+
+// Leaders of earlier releases cannot say who is behind. An upgrade would wait for them for ever.
+func TestLeaderOfAnEarlierRelease(t *testing.T) {
+	network := &peertest.Network{}
+	w := newLagWorld(t, network)
+	network.Node(2) // without the service
+	w.processes[3]++
+	w.ask(t)
+	if w.has(3, laggingGroup) {
+		t.Error("behind for ever")
+	}
+}
+
+// A leader that has just handed over says nothing about the partition any more. That must not hide
+// what its successor says.
+func TestFormerLeaderIsSilent(t *testing.T) {
+	w := newLagWorld(t, &peertest.Network{})
+	behind := replicas{{laggingGroup, 3}: {}}
+	w.answers[2] = behind
+	w.ask(t)
+	w.answers[1], w.answers[2] = behind, nil // broker 1 leads now, which its leader table does not know yet
+	w.ask(t)
+	if !w.has(3, laggingGroup) {
+		t.Error("in sync, although the new leader says that it is behind")
+	}
+}
+
+// follower is a follower as its leader sees it.
+type follower struct {
+	isNew, caughtUp bool
+	lag             time.Duration
+}
+
+func (f follower) IsNewTo(raft.NodeID) bool          { return f.isNew }
+func (f follower) CaughtUp(raft.NodeID) bool         { return f.caughtUp }
+func (f follower) LagTime(raft.NodeID) time.Duration { return f.lag }
+
+// The followers of a new partition lack its first records for a moment. That must not look like a
+// fault.
+func TestFollowersMayLagForAMoment(t *testing.T) {
+	w := newLagWorld(t, &peertest.Network{})
+	for _, c := range []struct {
+		follower
+		known, want bool // to be behind
+	}{
+		{follower{lag: lagTime}, false, false},
+		{follower{lag: lagTime + 1}, false, true},
+		{follower{lag: lagTime}, true, true},
+		{follower{lag: lagTime + 1, caughtUp: true}, true, false},
+		{follower{caughtUp: true, isNew: true}, true, true},
+		{follower{lag: lagTime + 1, isNew: true}, false, false},
+	} {
+		r := replica{laggingGroup, 3}
+		delete(w.behind, r)
+		if c.known {
+			w.behind[r] = struct{}{}
+		}
+		if got := w.isBehind(c.follower, r); got != c.want {
+			t.Errorf("%+v: behind is %v", c, got)
+		}
+	}
+}

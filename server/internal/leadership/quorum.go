@@ -1,0 +1,82 @@
+package leadership
+
+import (
+	"context"
+	"fmt"
+	"time"
+
+	"github.com/twmb/franz-go/pkg/kerr"
+
+	"balsa/raft"
+	"balsa/server/handler"
+	"balsa/server/peer"
+)
+
+// Quorum describes the metadata group to clients.
+type Quorum struct {
+	peers *peer.Peers
+	group *raft.Metadata
+}
+
+// DescribeQuorum implements handler.Quorum.
+func (q *Quorum) DescribeQuorum(ctx context.Context) (handler.QuorumState, error) {
+	leader := q.group.Leadership().Leader
+	if leader == raft.NoNode {
+		return handler.QuorumState{}, fmt.Errorf("%w: the metadata group has no leader", kerr.LeaderNotAvailable)
+	}
+	state, err := peer.Call(ctx, q.peers, leader, quorumService, peer.Empty{})
+	if err != nil {
+		return handler.QuorumState{}, fmt.Errorf("%w: %w", kerr.LeaderNotAvailable, err)
+	}
+	return handler.QuorumState(state), nil
+}
+
+// state returns the description if this node leads the group.
+func (q *Quorum) state() handler.QuorumState {
+	l := q.group.Leadership()
+	s := handler.QuorumState{Leader: l.Leader, Epoch: int32(l.Epoch), HighWatermark: int64(q.group.CommitIndex()) + 1}
+	for _, p := range q.group.Progress() {
+		m := handler.QuorumMember{
+			Node: p.Node, Voter: p.Voter, LogEnd: -1, LastFetch: unixMillis(p.LastContact), LastCaughtUp: unixMillis(p.LastCaughtUp),
+		}
+		if p.Match > 0 {
+			m.LogEnd = int64(p.Match) + 1
+		}
+		s.Members = append(s.Members, m)
+	}
+	return s
+}
+
+func unixMillis(t time.Time) int64 {
+	if t.IsZero() {
+		return -1
+	}
+	return t.UnixMilli()
+}
+
+// serve describes the group if this node leads it.
+func (q *Quorum) serve(context.Context, raft.NodeID, peer.Empty) (quorumState, error) {
+	if q.group.Leadership().Leader != q.peers.Node() {
+		return quorumState{}, raft.ErrNotLeader
+	}
+	return quorumState(q.state()), nil
+}
+
+const quorumService peer.Service[peer.Empty, quorumState] = peer.Quorum
+
+type quorumState handler.QuorumState
+
+// Fields implements peer.Message.
+func (s *quorumState) Fields(f *peer.Fields) {
+	f.Version(1)
+	peer.Int(f, &s.Leader)
+	peer.Int(f, &s.Epoch)
+	peer.Int(f, &s.HighWatermark)
+	peer.List(f, &s.Members, 5, func(m *handler.QuorumMember) {
+		peer.Int(f, &m.Node)
+		f.Bool(&m.Voter)
+		peer.Int(f, &m.LogEnd)
+		peer.Int(f, &m.LastFetch)
+		peer.Int(f, &m.LastCaughtUp)
+	})
+}

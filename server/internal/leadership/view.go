@@ -1,0 +1,183 @@
+package leadership
+
+import (
+	"context"
+	"log/slog"
+	"maps"
+	"slices"
+	"sync"
+	"time"
+
+	"balsa/internal/timers"
+	"balsa/raft"
+	"balsa/server/cluster"
+	"balsa/server/controller"
+	"balsa/server/handler"
+	"balsa/server/partition"
+	"balsa/server/peer"
+)
+
+// Config has the parts of a broker that a View observes. All fields are required.
+type Config struct {
+	Table      *Table
+	Host       *raft.Host
+	Peers      *peer.Peers
+	Machine    *cluster.Machine
+	Metadata   *raft.Metadata
+	Controller *controller.Controller
+	Replicas   *partition.Manager
+	Logger     *slog.Logger
+}
+
+// View is a broker's view of the cluster's leaders and replicas.
+type View struct {
+	*Table
+	Outages   *Outages
+	Elections *Elections
+	Quorum    *Quorum
+	Control   *AwaitingController
+
+	host     *raft.Host
+	peers    *peer.Peers
+	machine  *cluster.Machine
+	metadata *raft.Metadata
+	replicas *partition.Manager
+	laggards *laggards
+	balancer *balancer
+}
+
+var _ handler.Metadata = (*View)(nil)
+
+// New returns a View that answers the other brokers.
+func New(c Config) *View {
+	v := &View{
+		Table:    c.Table,
+		Outages:  newOutages(c.Peers.Node(), c.Replicas.OutOfService),
+		Quorum:   &Quorum{peers: c.Peers, group: c.Metadata},
+		host:     c.Host,
+		peers:    c.Peers,
+		machine:  c.Machine,
+		metadata: c.Metadata,
+		replicas: c.Replicas,
+	}
+	v.Control = &AwaitingController{controller: c.Controller, view: v}
+	v.laggards = &laggards{
+		incarnation: c.Host.Incarnation,
+		image:       c.Machine.Image,
+		leader:      c.Table.get,
+		alive:       c.Host.Alive,
+		own:         v.ownLaggards,
+		seen:        map[raft.NodeID]uint64{},
+		behind:      replicas{},
+	}
+	v.balancer = &balancer{
+		node:      v.node,
+		host:      c.Host,
+		groups:    c.Replicas.Groups,
+		image:     c.Machine.Image,
+		logger:    c.Logger,
+		notBefore: map[raft.GroupID]time.Time{},
+	}
+	v.Elections = &Elections{peers: c.Peers, image: c.Machine.Image, leader: c.Table.get, balancer: v.balancer}
+	peer.Handle(c.Peers, leadersService, c.Table.serve)
+	peer.Handle(c.Peers, outagesService, v.Outages.serve)
+	peer.Handle(c.Peers, laggardsService, v.laggards.serve)
+	peer.Handle(c.Peers, electionsService, v.Elections.serve)
+	peer.Handle(c.Peers, quorumService, v.Quorum.serve)
+	peer.Handle(c.Peers, metadataService, v.Control.serve)
+	return v
+}
+
+// Run exchanges news with the other brokers and balances the leaderships, until ctx ends. ready is
+// closed when the broker serves clients.
+func (v *View) Run(ctx context.Context, ready <-chan struct{}) {
+	var wg sync.WaitGroup
+	wg.Go(func() { v.announce(ctx, v.Brokers, v.peers) })
+	wg.Go(func() { v.Outages.run(ctx, v.Brokers, v.peers) })
+	wg.Go(func() { v.laggards.run(ctx, ready, v.Brokers, v.peers) })
+	wg.Go(func() { v.balancer.run(ctx) })
+	wg.Wait()
+}
+
+// Learn gets the news that a starting broker has missed. It waits up to patience for the leaders of
+// the broker's own partitions.
+func (v *View) Learn(ctx context.Context, patience time.Duration) {
+	v.Outages.update(ctx, v.Brokers, v.peers) // or replicas that have to join would count as in sync
+	v.ask(ctx, v.Brokers(), v.peers)
+	poll(ctx, patience, v.allLed)
+	v.laggards.update(ctx, v.Brokers(), v.peers)
+}
+
+// poll waits until done returns true, patience has passed, or ctx ends.
+func poll(ctx context.Context, patience time.Duration, done func() bool) {
+	ctx, cancel := context.WithTimeout(ctx, patience)
+	defer cancel()
+	for !done() {
+		if !timers.Sleep(ctx, 5*time.Millisecond) {
+			return
+		}
+	}
+}
+
+// allLed reports whether this broker knows a leader for each of its partitions.
+func (v *View) allLed() bool {
+	if v.Image().Topics[cluster.CoordinatorTopic] == nil {
+		return false // the cluster is still being created
+	}
+	if v.metadata.Joining() {
+		return false // this node has no vote on the metadata yet
+	}
+	for id := range v.replicas.Assigned() {
+		if !v.serves(v.get(id)) {
+			return false
+		}
+	}
+	return true
+}
+
+// HandOver moves all leaderships away from this broker. That includes the metadata group: otherwise
+// clients would be told for a moment that there is no controller.
+func (v *View) HandOver(ctx context.Context) {
+	v.balancer.handOver(ctx)
+	if v.Controller() != v.node {
+		return
+	}
+	for _, node := range v.Brokers() {
+		if node != v.node && v.host.Accepts(node) && v.metadata.TransferLeadership(ctx, node) == nil {
+			return
+		}
+	}
+}
+
+// Image returns the cluster's metadata.
+func (v *View) Image() *cluster.Image { return v.machine.Image() }
+
+// Brokers returns the ids of all registered brokers.
+func (v *View) Brokers() []raft.NodeID { return slices.Collect(maps.Keys(v.Image().Brokers)) }
+
+// Controller returns the leader of the metadata group.
+func (v *View) Controller() raft.NodeID { return v.metadata.Leadership().Leader }
+
+// Alive reports whether a broker answers.
+func (v *View) Alive(node raft.NodeID) bool { return v.host.Alive(node) }
+
+// InService reports whether a broker answers and its replica of a partition is in service.
+func (v *View) InService(node raft.NodeID, topic cluster.TopicID, p int32) bool {
+	return v.host.Alive(node) && !v.Outages.Has(node, raft.GroupID{Topic: topic, Partition: p})
+}
+
+// InSync reports whether a replica is in service and has nearly all records of its leader.
+func (v *View) InSync(node raft.NodeID, topic cluster.TopicID, p int32) bool {
+	return v.InService(node, topic, p) && !v.laggards.has(node, raft.GroupID{Topic: topic, Partition: p})
+}
+
+// HasLeader reports whether a partition has a leader that works. The Table alone does not tell: it
+// keeps the last leader until there is another.
+func (v *View) HasLeader(id raft.GroupID) bool {
+	leader := v.get(id).Leader
+	if leader == v.node {
+		g := v.replicas.Group(id)
+		return g != nil && g.Leadership().Leader == v.node
+	}
+	return leader != raft.NoNode && v.host.Alive(leader)
+}

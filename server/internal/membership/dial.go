@@ -1,0 +1,104 @@
+package membership
+
+import (
+	"context"
+	"fmt"
+	"net"
+	"slices"
+	"sync"
+	"time"
+
+	"balsa/raft"
+)
+
+// otherPeers returns the addresses of the other initial brokers.
+func (n *Node) otherPeers() []string {
+	var addresses []string
+	for _, p := range n.settings.Peers {
+		if p.ID != n.settings.NodeID {
+			addresses = append(addresses, p.Address)
+		}
+	}
+	return addresses
+}
+
+// Dial connects to another broker, and tries another of its addresses after each failure. It
+// implements raft.HostConfig.Dial.
+func (n *Node) Dial(ctx context.Context, node raft.NodeID, failed int) (net.Conn, error) {
+	addresses := n.addressesOf(node)
+	if len(addresses) == 0 {
+		return nil, fmt.Errorf("%w: the address of node %d is not known", raft.ErrUnreachable, node)
+	}
+	turn := failed % len(addresses)
+	nc, err := n.TLS.Dial(ctx, addresses[turn], node)
+	n.names.dialed(addresses[turn], err)
+	if err != nil && turn > 0 {
+		// The error is not wrapped: "connection refused" proves that a node is dead, but not at an
+		// address where the node may have been long ago.
+		return nil, fmt.Errorf("%w: %s", raft.ErrUnreachable, err.Error())
+	}
+	return nc, err
+}
+
+// addressesOf returns the possible addresses of another broker, best first. The first is the one
+// that the broker reported when it registered or asked to join. The second is the one in the
+// configuration.
+//
+// Either may be outdated. A broker that was rebuilt elsewhere registers its new address, while the
+// configuration of the others stays the same. If all brokers have moved, only their new
+// configuration is right, because they cannot register before they have found one another.
+func (n *Node) addressesOf(node raft.NodeID) []string {
+	var addresses []string
+	if a := n.book.addressOf(node, n.image().Brokers[node].PeerAddress); a != "" {
+		addresses = append(addresses, a)
+	}
+	for _, p := range n.settings.Peers {
+		if raft.NodeID(p.ID) == node && !slices.Contains(addresses, p.Address) {
+			addresses = append(addresses, p.Address)
+		}
+	}
+	return addresses
+}
+
+// addressBook has the addresses of brokers that the metadata does not have yet.
+type addressBook struct {
+	mu      sync.Mutex              // guards both maps
+	asked   map[raft.NodeID]joining // the brokers that ask to join this cluster
+	learned map[raft.NodeID]string  // the brokers of the cluster that this broker joins
+}
+
+func newAddressBook() *addressBook {
+	return &addressBook{asked: map[raft.NodeID]joining{}, learned: map[raft.NodeID]string{}}
+}
+
+type joining struct {
+	address string
+	at      time.Time
+}
+
+// recent returns the brokers that asked to join lately.
+func (b *addressBook) recent() []raft.NodeID {
+	b.mu.Lock()
+	defer b.mu.Unlock()
+	var nodes []raft.NodeID
+	for n, a := range b.asked {
+		if time.Since(a.at) < joinFresh {
+			nodes = append(nodes, n)
+		}
+	}
+	return nodes
+}
+
+// addressOf returns a broker's address. registered is the one in the metadata. It may be outdated
+// if the broker asks to join from another address, and empty while this broker joins.
+func (b *addressBook) addressOf(n raft.NodeID, registered string) string {
+	b.mu.Lock()
+	defer b.mu.Unlock()
+	if a, ok := b.asked[n]; ok && time.Since(a.at) < joinFresh {
+		return a.address
+	}
+	if registered != "" {
+		return registered
+	}
+	return b.learned[n]
+}

@@ -1,0 +1,13 @@
+// Package membership decides which nodes belong to the cluster, and makes the members of the Raft
+// groups follow the metadata.
+//
+// The entry points are:
+//   - Claim, before anything else uses the data directory. Its Node knows this broker's cluster
+//     (identity.go), and finds the other brokers for raft.Host (dial.go).
+//   - Members.Run, which asks to join (join.go), adds brokers to the metadata group
+//     (metadata_members.go), and moves the replicas of partitions (reassign.go).
+//   - Members.LeadershipChanged, when a local replica has another leader.
+//   - Members.WatchCluster and Members.AwaitOwnCluster, which keep a node with the data of another
+//     cluster away from clients (foreign_data.go).
+//   - Members.FinishJoining, when the starting broker has opened its replicas.
+package membership

@@ -1,0 +1,137 @@
+package membership
+
+import (
+	"encoding/json"
+	"errors"
+	"fmt"
+	"os"
+	"path/filepath"
+
+	"balsa/log/vfs"
+	"balsa/raft"
+	"balsa/server/partition"
+)
+
+// identityFile says to which node and cluster the data directory belongs. A replica's votes and
+// acknowledgements bind its node, so another node must not use the directory.
+const identityFile = "node.json"
+
+// MetadataDir is the metadata group's directory in the data directory.
+const MetadataDir = "metadata"
+
+type identity struct {
+	Version int         `json:"version"`
+	NodeID  raft.NodeID `json:"node_id"`
+	// Joining is set in a new directory while its node joins a cluster and does not have the
+	// metadata yet. The cluster may know the node from before its disk was lost, so all its
+	// replicas have to join their groups anew.
+	Joining bool `json:"joining,omitempty"`
+	// ClusterID is empty until the node is registered for the first time. It is also empty in
+	// directories of early versions, until the next start.
+	ClusterID string `json:"cluster_id,omitempty"`
+}
+
+const identityVersion = 1
+
+// claimDataDir assigns a new data directory to this node. It returns an error if the directory
+// belongs to another node or is incomplete. joins says whether this node joins an existing cluster.
+// If it does not, checkUnknown must allow it to start with an empty directory.
+func claimDataDir(fs vfs.FS, dir string, node raft.NodeID, joins bool, checkUnknown func() error) (identity, error) {
+	var id identity
+	path := filepath.Join(dir, identityFile)
+	b, err := fs.ReadFile(path)
+	if errors.Is(err, os.ErrNotExist) {
+		if err := checkComplete(fs, dir); err != nil {
+			return id, err
+		}
+		hasMetadata, err := fs.Exists(filepath.Join(dir, MetadataDir, raft.MetadataFile))
+		if err != nil {
+			return id, fmt.Errorf("read data directory: %w", err)
+		}
+		joins = joins && !hasMetadata // directories of early versions have data but no identity
+		if !joins && !hasMetadata {
+			if err := checkUnknown(); err != nil {
+				return id, err
+			}
+		}
+		id = identity{Version: identityVersion, NodeID: node, Joining: joins}
+		return id, writeIdentity(fs, dir, id)
+	}
+	if err != nil {
+		return id, fmt.Errorf("read %s: %w", path, err)
+	}
+	if err := json.Unmarshal(b, &id); err != nil {
+		return id, fmt.Errorf("%s is damaged (%q): %w", path, b, err)
+	}
+	if id.Version != identityVersion {
+		return id, fmt.Errorf("data directory %s has format version %d, this balsa reads version %d: "+
+			"start the balsa that wrote it, or use another --data-dir", dir, id.Version, identityVersion)
+	}
+	if id.NodeID != node {
+		return id, fmt.Errorf("data directory %s belongs to node %d, this is node %d: use --node-id %d or another --data-dir",
+			dir, id.NodeID, node, id.NodeID)
+	}
+	return id, checkComplete(fs, dir)
+}
+
+func writeIdentity(fs vfs.FS, dir string, id identity) error {
+	path := filepath.Join(dir, identityFile)
+	b, err := json.Marshal(id)
+	if err != nil {
+		return fmt.Errorf("write %s: %w", path, err)
+	}
+	temporary := path + ".tmp"
+	f, err := fs.OpenFile(temporary, true)
+	if err != nil {
+		return fmt.Errorf("write %s: %w", path, err)
+	}
+	_, err = f.WriteAt(b, 0)
+	if err == nil {
+		err = f.Truncate(int64(len(b)))
+	}
+	if err == nil {
+		err = f.Sync()
+	}
+	if err = errors.Join(err, f.Close()); err == nil {
+		err = fs.Rename(temporary, path)
+	}
+	if err == nil {
+		err = fs.SyncDir(dir)
+	}
+	if err != nil {
+		return fmt.Errorf("write %s: %w", path, err)
+	}
+	return nil
+}
+
+// checkComplete returns an error if the directory has partition logs, but not the metadata or the
+// Raft terms and votes. Without the metadata all logs would look deleted. Without the votes a
+// replica might vote twice in one term.
+func checkComplete(fs vfs.FS, dir string) error {
+	metadata, stable := filepath.Join(dir, MetadataDir, raft.MetadataFile), filepath.Join(dir, raft.StableFile)
+	hasMetadata, err := fs.Exists(metadata)
+	if err != nil {
+		return fmt.Errorf("read data directory: %w", err)
+	}
+	hasStable, err := fs.Exists(stable) // created before the metadata
+	if err != nil {
+		return fmt.Errorf("read data directory: %w", err)
+	}
+	if hasMetadata && !hasStable {
+		return fmt.Errorf("data directory %s has metadata but no %s: restore it, or start with an empty directory and --join", dir, stable)
+	}
+	logs, err := fs.ReadDir(filepath.Join(dir, partition.LogsDir))
+	if err != nil && !errors.Is(err, os.ErrNotExist) {
+		return fmt.Errorf("read data directory: %w", err)
+	}
+	if len(logs) == 0 {
+		return nil
+	}
+	for part, exists := range map[string]bool{metadata: hasMetadata, stable: hasStable} {
+		if !exists {
+			return fmt.Errorf("data directory %s has %d partition logs but no %s: restore it, or start with an empty directory and --join",
+				dir, len(logs), part)
+		}
+	}
+	return nil
+}

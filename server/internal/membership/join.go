@@ -1,0 +1,223 @@
+package membership
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"log/slog"
+	"maps"
+	"sync"
+	"time"
+
+	"balsa/internal/seldom"
+	"balsa/internal/timers"
+	"balsa/raft"
+	"balsa/server/cluster"
+	"balsa/server/peer"
+)
+
+const joinService peer.Service[joinRequest, joinAnswer] = peer.Join
+
+const (
+	// joinInterval is how often a joining broker repeats its request until it is registered,
+	// because the leader may change.
+	joinInterval = time.Second
+	// joinPatience is how long a starting broker waits for a leader of the metadata before it asks
+	// to join, although it was not started with --join. It may have been removed from the cluster
+	// while it was down, and nothing else would tell it. Elections take less time.
+	joinPatience = 5 * time.Second
+	// joinFresh is how long a request to join stays valid.
+	joinFresh = 10 * joinInterval
+	// askFirst bounds the question whether the cluster knows a broker that has no data.
+	askFirst = time.Second
+)
+
+// joinRequest and joinAnswer are sent as JSON: they are rare, and people read them when they look
+// into a problem.
+type joinRequest struct {
+	Version     int         `json:"version"`
+	Node        raft.NodeID `json:"node"`
+	PeerAddress string      `json:"peer_address"`
+	ClusterID   string      `json:"cluster_id,omitempty"` // of the broker's data; empty if it has none
+	// Ask is set if the broker only asks whether it is registered.
+	Ask bool `json:"ask,omitempty"`
+	// Forwarded is set if a broker passed the request on to the leader.
+	Forwarded bool `json:"forwarded,omitempty"`
+}
+
+type joinAnswer struct {
+	Version    int                    `json:"version"`
+	ClusterID  string                 `json:"cluster_id"`
+	Registered bool                   `json:"registered"` // now or in the past: either way it may have voted
+	Peers      map[raft.NodeID]string `json:"peers"`      // addresses of the brokers' peer listeners
+	// Led says that the cluster's metadata has a leader. It is only sent in answer to Ask, and not by
+	// earlier releases.
+	Led bool `json:"led,omitempty"`
+}
+
+const joinVersion = 1
+
+// Fields implements peer.Message.
+func (r *joinRequest) Fields(f *peer.Fields) {
+	f.JSON(r)
+	if r.Version != joinVersion {
+		f.Fail(fmt.Errorf("request to join of version %d", r.Version))
+	}
+}
+
+// Fields implements peer.Message.
+func (a *joinAnswer) Fields(f *peer.Fields) {
+	f.JSON(a)
+	if a.Version != joinVersion {
+		f.Fail(fmt.Errorf("answer of version %d to a request to join", a.Version))
+	}
+}
+
+// joins handles both sides of joining. For this cluster it remembers the brokers that ask to join.
+// If this broker itself joins a cluster, it sends the requests, and keeps the addresses of the
+// cluster's brokers until the metadata has them.
+type joins struct {
+	*addressBook
+	node    raft.NodeID
+	address string   // of this broker's peer listener
+	seeds   []string // brokers to ask
+	// patience is how long there must be no leader before run asks. 0: it asks at once.
+	patience time.Duration
+	host     *raft.Host
+	peers    *peer.Peers
+	tls      *peer.TLS // may be nil
+	image    func() *cluster.Image
+	cluster  func() string      // id of this broker's cluster; empty if unknown
+	leader   func() raft.NodeID // of the metadata group
+	logger   *slog.Logger
+	problems seldom.Lines[string]
+}
+
+// serve answers a broker that asks to join.
+func (j *joins) serve(ctx context.Context, _ raft.NodeID, r joinRequest) (joinAnswer, error) {
+	image := j.image()
+	known, registered := image.Brokers[r.Node]
+	answer := joinAnswer{
+		Version: joinVersion, ClusterID: image.ClusterID, Registered: registered || image.Unregistered[r.Node], Peers: j.addresses(image),
+	}
+	switch {
+	case r.Ask:
+		answer.Led = j.leader() != raft.NoNode
+		return answer, nil
+	case image.ClusterID == "":
+		return joinAnswer{}, errors.New("this node has no cluster yet")
+	case r.ClusterID != "" && r.ClusterID != image.ClusterID:
+		return joinAnswer{}, fmt.Errorf("node %d has data of cluster %s, but this is cluster %s", r.Node, r.ClusterID, image.ClusterID)
+	case r.Node == j.node, registered && known.PeerAddress != r.PeerAddress && j.host.Alive(r.Node):
+		return joinAnswer{}, fmt.Errorf("node id %d is in use by the broker at %s", r.Node, known.PeerAddress)
+	}
+	j.mu.Lock()
+	j.asked[r.Node] = joining{r.PeerAddress, time.Now()}
+	j.mu.Unlock()
+	j.host.Connect(r.Node)
+	leader := j.leader()
+	switch {
+	case leader == raft.NoNode:
+		return joinAnswer{}, errors.New("the metadata has no leader")
+	case leader != j.node && !r.Forwarded:
+		r.Forwarded = true
+		return peer.Call(ctx, j.peers, leader, joinService, r)
+	}
+	return answer, nil
+}
+
+// addresses returns the addresses of the brokers' peer listeners.
+func (j *joins) addresses(image *cluster.Image) map[raft.NodeID]string {
+	peers := map[raft.NodeID]string{j.node: j.address}
+	for id, b := range image.Brokers {
+		peers[id] = b.PeerAddress
+	}
+	return peers
+}
+
+// run asks to join after it has seen no leader for j.patience. It repeats that until done reports
+// that this broker is registered, or ctx ends.
+func (j *joins) run(ctx context.Context, done func() bool) {
+	heard, asking := time.Now(), j.patience == 0
+	for len(j.seeds) > 0 && !done() {
+		if j.leader() != raft.NoNode {
+			heard = time.Now()
+		}
+		if asking = asking || time.Since(heard) >= j.patience; asking {
+			j.askSeeds(ctx)
+		}
+		if !timers.Sleep(ctx, joinInterval) {
+			return
+		}
+	}
+}
+
+// askSeeds asks the brokers one after another until one accepts.
+func (j *joins) askSeeds(ctx context.Context) {
+	request := joinRequest{Version: joinVersion, Node: j.node, PeerAddress: j.address, ClusterID: j.cluster()}
+	for _, seed := range j.seeds {
+		answer, err := peer.Introduce(ctx, j.tls, seed, j.node, joinService, request)
+		if err == nil {
+			err = j.learn(answer)
+		}
+		if err == nil {
+			return
+		}
+		problem := fmt.Sprintf("%s: %v", seed, err)
+		if _, due := j.problems.Due(problem, time.Now(), joinFresh); due {
+			j.logger.Warn("cannot join the cluster yet, will try again", "reason", problem)
+		}
+	}
+}
+
+// learn stores the addresses of the cluster's brokers.
+func (j *joins) learn(a joinAnswer) error {
+	if own := j.cluster(); own != "" && own != a.ClusterID {
+		return fmt.Errorf("this node has data of cluster %s, but the broker belongs to cluster %s", own, a.ClusterID)
+	}
+	j.mu.Lock()
+	maps.Copy(j.learned, a.Peers)
+	j.mu.Unlock()
+	for id := range a.Peers {
+		j.host.Connect(id)
+	}
+	return nil
+}
+
+// checkUnknown returns an error if another broker says that the cluster knows this node, although
+// it has no data. The node has lost its disk then, and might vote again in terms in which it has
+// voted. Brokers that do not answer are ignored.
+func checkUnknown(t *peer.TLS, node raft.NodeID, others []string) error {
+	answers, _ := askAbout(context.Background(), t, node, others)
+	for address, answer := range answers {
+		if answer.Registered {
+			return fmt.Errorf("node %d is or was a member of cluster %s (says %s), but has no data: if they are lost, start it with --join %s",
+				node, answer.ClusterID, address, address)
+		}
+	}
+	return nil
+}
+
+// askAbout asks other brokers what their cluster knows about a node. It returns the answers that
+// come within askFirst, and the errors of the other brokers, by address.
+func askAbout(ctx context.Context, t *peer.TLS, node raft.NodeID, others []string) (map[string]joinAnswer, map[string]error) {
+	ctx, cancel := context.WithTimeout(ctx, askFirst)
+	defer cancel()
+	var wg sync.WaitGroup
+	var mu sync.Mutex // guards both maps
+	answers, failures := map[string]joinAnswer{}, map[string]error{}
+	for _, address := range others {
+		wg.Go(func() {
+			answer, err := peer.Introduce(ctx, t, address, node, joinService, joinRequest{Version: joinVersion, Node: node, Ask: true})
+			mu.Lock()
+			defer mu.Unlock()
+			if err != nil {
+				failures[address] = err
+				return
+			}
+			answers[address] = answer
+		})
+	}
+	wg.Wait()
+	return answers, failures
+}

@@ -1,0 +1,95 @@
+package membership
+
+import (
+	"context"
+	"log/slog"
+	"net"
+	"strings"
+	"testing"
+
+	"balsa/raft"
+	"balsa/server/cluster"
+	"balsa/server/peer"
+)
+
+// TestJoinIsRefused: a broker can only join the cluster to which its data belongs, and only under
+// an unused id.
+func TestJoinIsRefused(t *testing.T) {
+	listener, err := net.Listen("tcp", "127.0.0.1:0")
+	if err != nil {
+		t.Fatal(err)
+	}
+	host, err := raft.NewHost(raft.HostConfig{
+		Node: 1, Dir: t.TempDir(), Listener: listener, Logger: slog.New(slog.DiscardHandler),
+		Dial: func(context.Context, raft.NodeID, int) (net.Conn, error) { return nil, raft.ErrUnreachable },
+	})
+	if err != nil {
+		t.Fatal(err)
+	}
+	defer host.Close()
+	image := cluster.NewImage()
+	image.ClusterID = "here"
+	image.Brokers[1] = cluster.Broker{ID: 1, PeerAddress: "one:1"}
+	image.Brokers[3] = cluster.Broker{ID: 3, PeerAddress: "three:1"}
+	j := &joins{
+		node: 1, address: "one:1", host: host, image: func() *cluster.Image { return image }, leader: func() raft.NodeID { return 1 },
+		cluster: func() string { return image.ClusterID }, logger: slog.New(slog.DiscardHandler), addressBook: newAddressBook(),
+	}
+	j.peers = peer.New(host, j.logger)
+	peer.Handle(j.peers, joinService, j.serve)
+	for name, c := range map[string]struct {
+		request joinRequest
+		refused string
+	}{
+		"new":             {request: joinRequest{Version: 1, Node: 4, PeerAddress: "four:1"}},
+		"comes back":      {request: joinRequest{Version: 1, Node: 4, PeerAddress: "four:1", ClusterID: "here"}},
+		"moved":           {request: joinRequest{Version: 1, Node: 3, PeerAddress: "elsewhere:1"}}, // the node is not alive at its old address
+		"another cluster": {request: joinRequest{Version: 1, Node: 4, PeerAddress: "four:1", ClusterID: "there"}, refused: "cluster there"},
+		"id in use":       {request: joinRequest{Version: 1, Node: 1, PeerAddress: "four:1"}, refused: "node id 1 is in use"},
+		"another version": {request: joinRequest{Version: 2, Node: 4, PeerAddress: "four:1"}, refused: "version 2"},
+	} {
+		// As a broker does that knows only an address.
+		answer, err := peer.Introduce(t.Context(), nil, listener.Addr().String(), c.request.Node, joinService, c.request)
+		switch {
+		case c.refused != "":
+			if err == nil || !strings.Contains(err.Error(), c.refused) {
+				t.Errorf("%s: %v", name, err)
+			}
+		case err != nil || answer.ClusterID != "here" || answer.Peers[3] != "three:1":
+			t.Errorf("%s: %+v, %v", name, answer, err)
+		case j.addressOf(c.request.Node, "before:1") != c.request.PeerAddress:
+			t.Errorf("%s: its address is %q", name, j.addressOf(c.request.Node, "before:1"))
+		}
+	}
+	if recent := j.recent(); len(recent) != 2 {
+		t.Errorf("joining: %v, want 3 and 4", recent)
+	}
+	ask := joinRequest{Version: 1, Node: 3, Ask: true}
+	if answer, err := peer.Introduce(t.Context(), nil, listener.Addr().String(), 9, joinService, ask); err != nil || !answer.Registered {
+		t.Errorf("is node 3 registered: %+v, %v", answer, err)
+	}
+	if err := checkUnknown(nil, 3, []string{listener.Addr().String()}); err == nil {
+		t.Error("a registered broker without data may start")
+	}
+	image.Unregistered[6] = true
+	if err := checkUnknown(nil, 6, []string{listener.Addr().String()}); err == nil {
+		t.Error("a broker that was removed, and has no data, may start as if it had never voted")
+	}
+	if err := checkUnknown(nil, 5, []string{listener.Addr().String(), "127.0.0.1:1"}); err != nil {
+		t.Errorf("a broker that nobody knows: %v", err)
+	}
+	image.ClusterID = ""
+	if _, err := peer.Introduce(t.Context(), nil, listener.Addr().String(), 4, joinService, joinRequest{Version: 1, Node: 4, PeerAddress: "four:1"}); err == nil {
+		t.Error("joined a cluster that does not exist yet")
+	}
+	if err := j.learn(joinAnswer{Version: 1, ClusterID: "x", Peers: map[raft.NodeID]string{7: "seven:1"}}); err != nil || j.addressOf(7, "") != "seven:1" {
+		t.Errorf("learned %q, %v", j.addressOf(7, ""), err)
+	}
+	if got := j.addressOf(7, "now:1"); got != "now:1" {
+		t.Errorf("registered at now:1, dialled at %s", got)
+	}
+	image.ClusterID = "here"
+	if err := j.learn(joinAnswer{Version: 1, ClusterID: "there"}); err == nil {
+		t.Error("learned from another cluster")
+	}
+}

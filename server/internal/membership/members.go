@@ -1,0 +1,115 @@
+package membership
+
+import (
+	"context"
+	"sync"
+
+	"github.com/twmb/franz-go/pkg/kmsg"
+
+	"balsa/raft"
+	"balsa/server/partition"
+	"balsa/server/peer"
+)
+
+// Config has the parts of a broker that Members uses. All fields are required.
+type Config struct {
+	Node     *Node
+	Host     *raft.Host
+	Peers    *peer.Peers
+	Metadata *raft.Metadata
+	Replicas *partition.Manager
+	Outages  Outages
+	// Control sends a request to the controller.
+	Control func(context.Context, kmsg.Request) (kmsg.Response, error)
+	// Serving reports whether the broker serves clients.
+	Serving func() bool
+}
+
+// Outages has the replicas that are out of service. leadership.Outages implements it.
+type Outages interface {
+	Has(node raft.NodeID, id raft.GroupID) bool
+	Version() uint64 // grows with each change
+}
+
+// Members keeps the members of the cluster and of its Raft groups up to date.
+type Members struct {
+	node       *Node
+	metadata   *raft.Metadata
+	replicas   *partition.Manager
+	serving    func() bool
+	joins      *joins
+	voters     *metadataMembers
+	reassigner *reassigner
+}
+
+// New returns Members that answer the brokers that ask to join.
+func New(c Config) *Members {
+	n := c.Node
+	m := &Members{node: n, metadata: c.Metadata, replicas: c.Replicas, serving: c.Serving}
+	m.joins = &joins{
+		addressBook: n.book,
+		node:        n.id,
+		address:     n.settings.PeerAddress(),
+		seeds:       n.settings.JoinAddresses(),
+		host:        c.Host,
+		peers:       c.Peers,
+		tls:         n.TLS,
+		image:       n.image,
+		cluster:     n.ClusterID,
+		leader:      func() raft.NodeID { return c.Metadata.Leadership().Leader },
+		logger:      n.logger,
+	}
+	if n.settings.Join == "" {
+		m.joins.seeds = n.otherPeers()
+		if !n.Joining() { // otherwise it was restarted while it joined
+			m.joins.patience = joinPatience
+		}
+	}
+	m.voters = &metadataMembers{
+		node:   n.id,
+		group:  c.Metadata.Group,
+		image:  n.image,
+		recent: n.book.recent,
+		alive:  c.Host.Alive,
+		logger: n.logger,
+	}
+	for _, p := range n.settings.Peers {
+		m.voters.first = append(m.voters.first, raft.NodeID(p.ID))
+	}
+	m.reassigner = newReassigner(n.id, n.logger)
+	m.reassigner.groups = c.Replicas.Groups
+	m.reassigner.group = c.Replicas.Group
+	m.reassigner.image = n.image
+	m.reassigner.outages = c.Outages
+	m.reassigner.tell = c.Control
+	peer.Handle(c.Peers, joinService, m.joins.serve)
+	return m
+}
+
+// Run does the background work until ctx ends.
+func (m *Members) Run(ctx context.Context) {
+	var wg sync.WaitGroup
+	wg.Go(func() { m.joins.run(ctx, func() bool { return m.serving() && !m.metadata.Joining() }) })
+	wg.Go(func() { m.voters.run(ctx) })
+	wg.Go(func() { m.reassigner.run(ctx) })
+	for _, l := range m.node.settings.ClientListeners() {
+		wg.Go(func() { m.node.names.checkAdvertised(ctx, l.Advertise) })
+	}
+	wg.Wait()
+}
+
+// LeadershipChanged notes that a local replica has another leader. It does not block.
+func (m *Members) LeadershipChanged(id raft.GroupID, l raft.Leadership) {
+	m.reassigner.leadershipChanged(id, l)
+}
+
+// FinishJoining ends a join. All replicas that were assigned to this node before must have been marked
+// to join their groups. From now on the data directory belongs to this cluster.
+func (m *Members) FinishJoining() error {
+	n := m.node
+	joined := identity{Version: identityVersion, NodeID: n.id, ClusterID: n.ClusterID()}
+	if err := m.replicas.EndRejoining(); err != nil || joined == n.identity {
+		return err
+	}
+	return writeIdentity(n.fs, n.settings.DataDir, joined)
+}

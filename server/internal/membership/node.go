@@ -1,0 +1,78 @@
+package membership
+
+import (
+	"cmp"
+	"log/slog"
+
+	"balsa/log/vfs"
+	"balsa/raft"
+	"balsa/server/cluster"
+	"balsa/server/config"
+	"balsa/server/peer"
+)
+
+// NodeConfig describes a starting broker.
+type NodeConfig struct {
+	Settings *config.Config
+	FS       vfs.FS
+	TLS      *peer.TLS // nil: the connections between brokers have none
+	Image    func() *cluster.Image
+	Logger   *slog.Logger
+}
+
+// Node is this broker as a member of its cluster. It is safe for concurrent use.
+type Node struct {
+	TLS *peer.TLS
+
+	id       raft.NodeID
+	settings *config.Config
+	fs       vfs.FS
+	image    func() *cluster.Image
+	logger   *slog.Logger
+	identity identity // as the data directory had it at the start
+	book     *addressBook
+	names    *names
+}
+
+// Claim assigns a new data directory to this broker. It returns an error if the directory belongs to
+// another node, or has lost data. The caller must hold the directory's lock.
+func Claim(c NodeConfig) (*Node, error) {
+	n := &Node{
+		TLS:      c.TLS,
+		id:       raft.NodeID(c.Settings.NodeID),
+		settings: c.Settings,
+		fs:       c.FS,
+		image:    c.Image,
+		logger:   c.Logger,
+		book:     newAddressBook(),
+		names:    newNames(c.Logger),
+	}
+	var err error
+	n.identity, err = claimDataDir(c.FS, c.Settings.DataDir, n.id, c.Settings.Join != "", func() error {
+		return checkUnknown(c.TLS, n.id, n.otherPeers())
+	})
+	return n, err
+}
+
+// Joining reports whether the node started without data in a cluster that may know it.
+func (n *Node) Joining() bool { return n.identity.Joining }
+
+// ClusterID returns the id of the cluster to which this node's data belongs, or an empty string if
+// it is not known yet.
+//
+// The id in the metadata alone is not enough. After a start the node applies most of its metadata
+// only when a leader has told it which entries are committed. Without the stored id it might accept
+// the leader of another cluster.
+func (n *Node) ClusterID() string { return cmp.Or(n.identity.ClusterID, n.image().ClusterID) }
+
+// Founders returns the first members of the metadata group, or nil if this node joins an existing
+// group.
+func (n *Node) Founders() (members []raft.NodeID) {
+	if n.Joining() || len(n.settings.Peers) == 0 && n.settings.Join != "" {
+		return nil
+	}
+	for _, id := range n.settings.Brokers() {
+		members = append(members, raft.NodeID(id))
+	}
+	return members
+}

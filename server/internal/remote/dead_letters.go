@@ -1,0 +1,193 @@
+package remote
+
+import (
+	"context"
+	"crypto/rand"
+	"errors"
+	"fmt"
+	"slices"
+	"time"
+
+	"github.com/twmb/franz-go/pkg/kerr"
+	"github.com/twmb/franz-go/pkg/kmsg"
+
+	"balsa/internal/deadletter"
+	"balsa/internal/follow"
+	"balsa/log/batch"
+	"balsa/raft"
+	"balsa/server/cluster"
+	"balsa/server/partition"
+	"balsa/server/peer"
+)
+
+const (
+	// deadLetterTimeout bounds one attempt to write dead letters.
+	deadLetterTimeout = 5 * time.Second
+	// maxBatchBytes is the size from which on dead letters are split into several batches.
+	// Batches are smaller if the topic's max.message.bytes requires it. A single dead letter may be
+	// larger.
+	maxBatchBytes = 256 << 10
+	// maxKeptHeader is the largest header that a truncated dead letter keeps. balsa's own headers
+	// are smaller.
+	maxKeptHeader = 256
+)
+
+// DeadLetters writes dead letters to their topics (partition.DeadLetters).
+type DeadLetters struct{ Config }
+
+var _ partition.DeadLetters = (*DeadLetters)(nil)
+
+// WriteDeadLetters implements partition.DeadLetters. If the topic does not exist, it creates the
+// topic as a queue. Otherwise records that cannot be processed would block their queue for good.
+func (l *DeadLetters) WriteDeadLetters(
+	ctx context.Context, topic string, from cluster.TopicPartition, records []batch.Record,
+) (written int, err error) {
+	ctx, cancel := context.WithTimeout(ctx, deadLetterTimeout)
+	defer cancel()
+	t, err := l.topic(ctx, topic)
+	if err != nil {
+		return 0, err
+	}
+	to := cluster.TopicPartition{Topic: t.ID, Partition: from.Partition % int32(len(t.Partitions))}
+	for written < len(records) {
+		left := records[written:]
+		n := firstBatch(left)
+		err := l.sendKeyed(ctx, to, left[:n])
+		for ; errors.Is(err, kerr.MessageTooLarge) && n > 1; err = l.sendKeyed(ctx, to, left[:n]) {
+			n /= 2
+		}
+		if errors.Is(err, kerr.MessageTooLarge) {
+			l.Logger.Warn("dead letter written without its record, which is too large for the topic", "topic", topic)
+			err = l.sendKeyed(ctx, to, []batch.Record{truncated(left[0])})
+		}
+		if err != nil {
+			return written, fmt.Errorf("write dead letters to %s-%d: %w", topic, to.Partition, err)
+		}
+		written += n
+	}
+	return written, nil
+}
+
+// firstBatch returns how many of the records go into the next batch.
+func firstBatch(records []batch.Record) int {
+	bytes := 0
+	for i := range records {
+		if bytes += records[i].Size(); bytes > maxBatchBytes && i > 0 {
+			return i
+		}
+	}
+	return len(records)
+}
+
+// codecFor compresses a single large dead letter. Its record may have arrived compressed, and would
+// otherwise be too large for clients.
+func codecFor(records []batch.Record) batch.Codec {
+	if records[0].Size() > maxBatchBytes {
+		return batch.CodecZstd
+	}
+	return batch.CodecNone
+}
+
+func truncated(r batch.Record) batch.Record {
+	headers := []batch.RecordHeader{{Key: []byte(deadletter.TruncatedHeader), Value: []byte("true")}}
+	for _, h := range r.Headers {
+		if len(h.Key) > len(deadletter.TruncatedHeader) || len(h.Value) > maxKeptHeader {
+			continue
+		}
+		headers = append(headers, h)
+	}
+	return batch.Record{Timestamp: r.Timestamp, Headers: headers}
+}
+
+// topic returns the dead-letter topic, and creates it if it does not exist.
+func (l *DeadLetters) topic(ctx context.Context, name string) (*cluster.Topic, error) {
+	if t := l.Image().TopicsByName[name]; t != nil {
+		return t, nil
+	}
+	policy := "ack"
+	config := kmsg.NewCreateTopicsRequestTopicConfig()
+	config.Name, config.Value = "cleanup.policy", &policy
+	topic := kmsg.NewCreateTopicsRequestTopic()
+	topic.Topic, topic.NumPartitions, topic.ReplicationFactor = name, 1, -1
+	topic.Configs = append(topic.Configs, config)
+	req := kmsg.NewPtrCreateTopicsRequest()
+	req.Version = req.MaxVersion()
+	req.Topics = append(req.Topics, topic)
+	req.TimeoutMillis = int32(deadLetterTimeout.Milliseconds())
+	if _, err := l.Control(ctx, req); err != nil {
+		return nil, fmt.Errorf("create dead-letter topic %q: %w", name, err)
+	}
+	t := l.Image().TopicsByName[name]
+	if t == nil {
+		return nil, fmt.Errorf("dead-letter topic %q: %w", name, kerr.UnknownTopicOrPartition)
+	}
+	l.Logger.Info("dead-letter topic created", "topic", name)
+	return t, nil
+}
+
+// sendKeyed is send. If the topic refuses records without a key, because it is compacted, each of
+// them gets a key of its own.
+func (l *DeadLetters) sendKeyed(ctx context.Context, to cluster.TopicPartition, records []batch.Record) error {
+	err := l.send(ctx, to, records)
+	if !errors.Is(err, kerr.InvalidRecord) {
+		return err
+	}
+	keyed := slices.Clone(records)
+	for i := range keyed {
+		if r := &keyed[i]; r.Key == nil {
+			r.Key = []byte(rand.Text())
+			r.Headers = slices.Concat([]batch.RecordHeader{{Key: []byte(deadletter.KeylessHeader), Value: []byte("true")}}, r.Headers)
+		}
+	}
+	return l.send(ctx, to, keyed)
+}
+
+// send writes one batch, and follows the partition's leader until ctx ends.
+func (l *DeadLetters) send(ctx context.Context, to cluster.TopicPartition, records []batch.Record) error {
+	b, err := batch.BuildRecords(records, batch.BuildOptions{Codec: codecFor(records)})
+	if err != nil {
+		return err
+	}
+	follow.Leader(ctx, deadLetterTimeout, func() bool {
+		err = kerr.NotLeaderForPartition
+		if leader := l.Leader(to.Topic, to.Partition).Leader; leader != raft.NoNode {
+			outcome, failed := peer.Call(ctx, l.Peers, leader, deadLettersService, deadLetterRequest{to, b}) // to serveDeadLetters
+			if failed = peer.Complete(outcome, 1, failed); failed != nil {
+				err = fmt.Errorf("%w: %w", err, failed)
+			} else {
+				err = outcome[0]
+			}
+		}
+		return errors.Is(err, kerr.NotLeaderForPartition)
+	})
+	return err
+}
+
+const deadLettersService peer.Service[deadLetterRequest, peer.Errors] = peer.DeadLetters
+
+// deadLetterRequest asks the leader of a partition to append a batch of dead letters.
+type deadLetterRequest struct {
+	to    cluster.TopicPartition
+	batch []byte
+}
+
+// Fields implements peer.Message.
+func (r *deadLetterRequest) Fields(f *peer.Fields) {
+	f.Version(1)
+	peer.ID(f, &r.to.Topic)
+	peer.Int(f, &r.to.Partition)
+	f.Rest(&r.batch)
+}
+
+// serveDeadLetters appends a copy of the batch, because appending changes it.
+func (r receiver) serveDeadLetters(ctx context.Context, _ raft.NodeID, req deadLetterRequest) (peer.Errors, error) {
+	p, err := r.partitions.Get(req.to.Topic, req.to.Partition)
+	if err != nil {
+		return peer.Errors{err}, nil
+	}
+	appended, err := p.ProduceDeadLetters(slices.Clone(req.batch))
+	if err == nil {
+		_, err = appended.Wait(ctx)
+	}
+	return peer.Errors{err}, nil
+}

@@ -1,0 +1,150 @@
+package remote
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"maps"
+	"slices"
+	"time"
+
+	"balsa/internal/seldom"
+	"balsa/internal/timers"
+	"balsa/log"
+	"balsa/raft"
+	"balsa/server/cluster"
+	"balsa/server/coordinator"
+	"balsa/server/partition"
+	"balsa/server/peer"
+)
+
+const (
+	// queueInterval is how often acknowledged records are deleted.
+	queueInterval = time.Second
+	// floorsPatience is how long the offsets may be unavailable before a warning is logged.
+	floorsPatience = time.Minute
+)
+
+// Queues deletes records from queues (cleanup.policy=ack) when no group needs them any more. It
+// does so for the queues that this node leads.
+type Queues struct {
+	Config
+	partitions *partition.Manager
+	committed  func([]cluster.TopicID) ([]int32, []coordinator.CommittedFloor) // coordinator.Host.Committed
+	warning    seldom.Line                                                     // only Run uses it
+}
+
+// Run deletes records until ctx ends. It sends requests only if this node leads queues with records
+// that may be deleted.
+func (q *Queues) Run(ctx context.Context) {
+	timers.Every(ctx, queueInterval, func() { q.look(ctx) })
+}
+
+func (q *Queues) look(ctx context.Context) {
+	due := map[*partition.Partition]partition.Reclaimable{}
+	topics := map[cluster.TopicID]struct{}{}
+	for _, p := range q.partitions.Queues() {
+		p.Delivery().PassUnwanted()
+		p.ExpireQueue()
+		if r, ok := p.Reclaimable(); ok {
+			due[p] = r
+			topics[p.ID.Topic] = struct{}{}
+		}
+	}
+	if len(due) == 0 {
+		return
+	}
+	floors, err := q.floors(ctx, topics) // must follow the call of Reclaimable
+	if err != nil {
+		q.complain(time.Now(), err)
+		return // an unknown consumer group may still need the records
+	}
+	q.warning = seldom.Line{}
+	for p, r := range due {
+		floor, ok := floors[p.TopicPartition()]
+		if !ok {
+			floor = partition.NothingNeeded
+		}
+		p.ReclaimQueue(r, floor)
+	}
+}
+
+// complain logs at intervals that queues are not cleaned up, because disks may fill up then.
+func (q *Queues) complain(now time.Time, err error) {
+	if q.warning.Lasts(now, floorsPatience) {
+		q.Logger.Warn("acknowledged records cannot be deleted from queues", "err", err)
+	}
+}
+
+// errShards means that some coordinator shard has no leader that answers.
+var errShards = errors.New("some group coordinators do not answer")
+
+// floors returns the lowest offset that any consumer group still needs, for each partition that
+// groups use.
+func (q *Queues) floors(ctx context.Context, topics map[cluster.TopicID]struct{}) (map[cluster.TopicPartition]log.Offset, error) {
+	image := q.Image()
+	question := floorsQuestion{version: image.Version, topics: slices.Collect(maps.Keys(topics))}
+	asked := map[int32]bool{}
+	floors := map[cluster.TopicPartition]log.Offset{}
+	add := func(_ raft.NodeID, answer floorsAnswer, _ error) { // after an error, its shards are missing in asked
+		for _, s := range answer.shards {
+			asked[s] = true
+		}
+		for _, f := range answer.floors {
+			p := cluster.TopicPartition{Topic: f.Topic, Partition: f.Partition}
+			if known, ok := floors[p]; !ok || log.Offset(f.Offset) < known {
+				floors[p] = log.Offset(f.Offset)
+			}
+		}
+	}
+	own, err := q.serve(ctx, q.Peers.Node(), question)
+	add(q.Peers.Node(), own, err)
+	peer.CallEach(ctx, q.Peers, q.brokers(), floorsService, question, add)
+	shards := image.Topics[cluster.CoordinatorTopic]
+	if shards == nil || len(asked) < len(shards.Partitions) {
+		return nil, fmt.Errorf("%w: only %d shards answered", errShards, len(asked))
+	}
+	return floors, nil
+}
+
+// serve returns the floors of the shards that this node leads. If its metadata is older than the
+// asker's, it answers for no shards.
+func (q *Queues) serve(_ context.Context, _ raft.NodeID, question floorsQuestion) (answer floorsAnswer, err error) {
+	if q.Image().Version >= question.version {
+		answer.shards, answer.floors = q.committed(question.topics)
+	}
+	return answer, nil
+}
+
+const floorsService peer.Service[floorsQuestion, floorsAnswer] = peer.Floors
+
+// floorsQuestion asks for the lowest committed offsets in topics. A broker with older metadata must
+// not answer: it may not know a topic or its new partitions, nor the groups that use them.
+type floorsQuestion struct {
+	version uint64 // of the metadata
+	topics  []cluster.TopicID
+}
+
+// Fields implements peer.Message.
+func (q *floorsQuestion) Fields(f *peer.Fields) {
+	f.Version(1)
+	peer.Uint(f, &q.version)
+	peer.List(f, &q.topics, 16, func(id *cluster.TopicID) { peer.ID(f, id) })
+}
+
+// floorsAnswer has the shards that a broker leads, and the lowest offsets that they know.
+type floorsAnswer struct {
+	shards []int32
+	floors []coordinator.CommittedFloor
+}
+
+// Fields implements peer.Message.
+func (a *floorsAnswer) Fields(f *peer.Fields) {
+	f.Version(1)
+	peer.List(f, &a.shards, 1, func(s *int32) { peer.Int(f, s) })
+	peer.List(f, &a.floors, 16+2, func(c *coordinator.CommittedFloor) {
+		peer.ID(f, &c.Topic)
+		peer.Int(f, &c.Partition)
+		peer.Int(f, &c.Offset)
+	})
+}

@@ -1,0 +1,12 @@
+package resources
+
+import "golang.org/x/sys/unix"
+
+// machineMemory returns the machine's memory in bytes, 0 if the system does not tell.
+func machineMemory() int64 {
+	var info unix.Sysinfo_t
+	if err := unix.Sysinfo(&info); err != nil {
+		return 0
+	}
+	return int64(info.Totalram) * int64(info.Unit)
+}

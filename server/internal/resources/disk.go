@@ -1,0 +1,155 @@
+package resources
+
+import (
+	"context"
+	"log/slog"
+	"sync"
+	"sync/atomic"
+	"time"
+
+	"balsa/internal/timers"
+	"balsa/raft"
+)
+
+const (
+	diskCheckInterval = 200 * time.Millisecond
+	// The reserve is diskReserve or 1/diskReserveFraction of the file system, whichever is less.
+	// Below it clients cannot produce; only writes that lead to free space may use it, see
+	// spaceFor. It must also hold the writes that are under way when the guard notices.
+	diskReserve         = 256 << 20
+	diskReserveFraction = 20
+	// minQueueSegment is the least that QueueSegment returns.
+	minQueueSegment = 1 << 20
+)
+
+// Disk watches the free space on the file system of the data directory. It is safe for
+// concurrent use.
+type Disk struct {
+	dir    string
+	logger *slog.Logger
+	last   atomic.Uint32 // the raft.Space found by the last check
+	near   atomic.Bool   // the reserve may be reached before the next regular check
+
+	mu       sync.Mutex
+	forecast diskForecast // guarded by mu
+}
+
+// NewDisk returns a Disk for a data directory.
+func NewDisk(dir string, logger *slog.Logger) *Disk { return &Disk{dir: dir, logger: logger} }
+
+// usage returns the size of the file system and the bytes that can still be written.
+func (d *Disk) usage() (total, usable int64, err error) { return diskUsage(d.dir) }
+
+// ForClients returns the size of the file system, and its free bytes without the reserve. It returns 0
+// usable bytes while clients cannot produce.
+func (d *Disk) ForClients() (total, usable int64, err error) {
+	total, usable, err = d.usage()
+	return total, max(0, usable-reserveOf(total)), err
+}
+
+func reserveOf(total int64) int64 { return min(diskReserve, total/diskReserveFraction) }
+
+// spaceFor divides the reserve: one half is for dead letters, a quarter for entries on their way to
+// a follower, and a quarter for internal entries.
+func spaceFor(total, usable int64) raft.Space {
+	reserve := reserveOf(total)
+	switch {
+	case usable >= reserve:
+		return raft.SpaceAmple
+	case usable >= reserve/2:
+		return raft.SpaceLow
+	case usable >= reserve/4:
+		return raft.SpaceScarce
+	}
+	return raft.SpaceCritical
+}
+
+// QueueSegment returns the largest size for segments of queues, in bytes, or 0 if it cannot read
+// the free space. The dead letters for a whole segment must fit into their part of the reserve,
+// because a segment can be deleted only after they are written.
+func (d *Disk) QueueSegment() int64 {
+	total, _, err := d.usage()
+	if err != nil {
+		return 0
+	}
+	return max(reserveOf(total)/4, minQueueSegment)
+}
+
+// JournalFile returns the size of the journal's files, in bytes, or 0 if it cannot read the free
+// space. All eight together take an eighth of the reserve at most, because the journal may grow into
+// it.
+func (d *Disk) JournalFile() int64 {
+	total, _, err := d.usage()
+	if err != nil {
+		return 0
+	}
+	return reserveOf(total) / 64
+}
+
+// Space returns which writes are allowed. Near the reserve it checks the disk at each call, because
+// the disk may fill up before Run's next check.
+func (d *Disk) Space() raft.Space {
+	s := raft.Space(d.last.Load())
+	if !d.near.Load() {
+		return s
+	}
+	if seen, err := d.look(); err == nil {
+		return seen
+	}
+	return s
+}
+
+func (d *Disk) look() (raft.Space, error) {
+	total, usable, err := d.usage()
+	if err != nil {
+		return raft.SpaceAmple, err
+	}
+	s := spaceFor(total, usable)
+	d.near.Store(usable < reserveOf(total)+diskReserve)
+	was := raft.Space(d.last.Swap(uint32(s)))
+	switch {
+	case s == was:
+	case s == raft.SpaceAmple:
+		d.logger.Info("enough disk space again: clients can produce", "dir", d.dir, "free", usable)
+	case was == raft.SpaceAmple:
+		d.logger.Error("disk full: producers are refused until topics are deleted, their retention is shortened, or space is added", "dir", d.dir, "free", usable, "space", s)
+	default:
+		d.logger.Info("the free part of the disk's reserve has changed", "dir", d.dir, "free", usable, "space", s)
+	}
+	return s, nil
+}
+
+// watch notes the free space for the forecast.
+func (d *Disk) watch(now time.Time) {
+	d.mu.Lock()
+	defer d.mu.Unlock()
+	if !d.forecast.due(now) {
+		return
+	}
+	if _, free, err := d.ForClients(); err == nil {
+		d.forecast.observe(now, free)
+	}
+}
+
+// TimeLeft returns the time until clients cannot produce, see diskForecast.left.
+func (d *Disk) TimeLeft() (left time.Duration, known bool) {
+	d.mu.Lock()
+	defer d.mu.Unlock()
+	return d.forecast.left()
+}
+
+// Run checks the free space until ctx ends. If a check fails, the result of the last one stays
+// valid.
+func (d *Disk) Run(ctx context.Context) {
+	blind := false
+	check := func() {
+		_, err := d.look()
+		if err != nil && !blind {
+			d.logger.Error("cannot read the free disk space", "dir", d.dir, "err", err)
+		}
+		blind = err != nil
+		d.watch(time.Now())
+	}
+	check()
+	timers.Every(ctx, diskCheckInterval, check)
+}

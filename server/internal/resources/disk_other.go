@@ -1,0 +1,13 @@
+//go:build !linux && !darwin && !freebsd
+
+package resources
+
+import (
+	"errors"
+	"fmt"
+)
+
+// diskUsage returns an error, because balsa cannot query the free space on this system.
+func diskUsage(dir string) (total, usable int64, err error) {
+	return 0, 0, fmt.Errorf("free space of %s: %w", dir, errors.ErrUnsupported)
+}

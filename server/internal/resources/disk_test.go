@@ -1,0 +1,87 @@
+package resources
+
+import (
+	"bytes"
+	"context"
+	"log/slog"
+	"os"
+	"path/filepath"
+	"strings"
+	"sync"
+	"testing"
+	"testing/synctest"
+	"time"
+
+	"balsa/raft"
+)
+
+func TestSpaceFor(t *testing.T) {
+	const mib = 1 << 20
+	for _, c := range []struct {
+		total, usable int64
+		want          raft.Space
+	}{
+		{1 << 40, 256 * mib, raft.SpaceAmple},
+		{1 << 40, 256*mib - 1, raft.SpaceLow},
+		{1 << 40, 128*mib - 1, raft.SpaceScarce},
+		{1 << 40, 64*mib - 1, raft.SpaceCritical},
+		{1 << 40, 0, raft.SpaceCritical},
+		{100 * mib, 5 * mib, raft.SpaceAmple},
+		{100 * mib, 5*mib - 1, raft.SpaceLow},
+		{100 * mib, mib, raft.SpaceCritical},
+	} {
+		if got := spaceFor(c.total, c.usable); got != c.want {
+			t.Errorf("%d of %d bytes free: %v, want %v", c.usable, c.total, got, c.want)
+		}
+	}
+}
+
+func TestDiskGuardLooksAgain(t *testing.T) {
+	d := &Disk{dir: t.TempDir(), logger: slog.New(slog.DiscardHandler)}
+	d.last.Store(uint32(raft.SpaceLow))
+	d.near.Store(true)
+	if got := d.Space(); got == raft.SpaceLow {
+		t.Skip("the disk really is full")
+	}
+	if d.QueueSegment() < minQueueSegment {
+		t.Errorf("segments of queues have at most %d bytes", d.QueueSegment())
+	}
+}
+
+// If the free space cannot be read for a while, the guard continues, and logs one error.
+func TestDiskGuardOutlivesAnError(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		var said bytes.Buffer
+		d := &Disk{dir: filepath.Join(t.TempDir(), "away"), logger: slog.New(slog.NewTextHandler(&said, nil))}
+		const unseen = 99
+		d.last.Store(unseen)
+		ctx, cancel := context.WithCancel(t.Context())
+		var running sync.WaitGroup
+		running.Go(func() { d.Run(ctx) })
+		time.Sleep(10 * diskCheckInterval)
+		if err := os.Mkdir(d.dir, 0o700); err != nil {
+			t.Fatal(err)
+		}
+		time.Sleep(2 * diskCheckInterval)
+		cancel()
+		running.Wait()
+		if d.last.Load() == unseen {
+			t.Error("it does not look any more")
+		}
+		if n := strings.Count(said.String(), "cannot read"); n != 1 {
+			t.Errorf("said %d times:\n%s", n, &said)
+		}
+	})
+}
+
+// Clients see a full disk as having no usable bytes, although the reserve is free.
+func TestDiskUsageForClients(t *testing.T) {
+	d := &Disk{dir: t.TempDir(), logger: slog.New(slog.DiscardHandler)}
+	total, usable, err := d.ForClients()
+	if err != nil {
+		t.Skip(err)
+	}
+	if _, free, _ := d.usage(); usable < 0 || usable > 0 && usable+reserveOf(total)/2 > free {
+		t.Errorf("%d bytes are usable of %d that are free, with a reserve of %d", usable, free, reserveOf(total))
+	}
+}

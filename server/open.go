@@ -1,0 +1,197 @@
+package server
+
+import (
+	"context"
+	"crypto/tls"
+	"fmt"
+	"path/filepath"
+	"runtime"
+	"time"
+
+	"github.com/twmb/franz-go/pkg/kmsg"
+
+	"balsa/internal/histogram"
+	"balsa/log"
+	"balsa/log/journal"
+	"balsa/log/vfs"
+	"balsa/raft"
+	"balsa/server/clusterca"
+	"balsa/server/controller"
+	"balsa/server/coordinator"
+	"balsa/server/internal/leadership"
+	"balsa/server/internal/membership"
+	"balsa/server/internal/remote"
+	"balsa/server/internal/resources"
+	"balsa/server/internal/secure"
+	"balsa/server/partition"
+)
+
+// open creates the parts of the broker. Each step needs the steps before it. A part that must call a
+// later one gets a method of Server, which it does not call before Run.
+func (s *Server) open() error {
+	fs, leaders := vfs.OS{}, leadership.NewTable(s.node)
+	if err := s.openDataDir(fs); err != nil {
+		return err
+	}
+	if err := s.openListeners(); err != nil {
+		return err
+	}
+	if err := s.openHost(); err != nil {
+		return err
+	}
+	if err := s.openReplicas(fs, leaders); err != nil {
+		return err
+	}
+	if err := s.openMetadata(); err != nil {
+		return err
+	}
+	s.watchBrokers(leaders)
+	if err := s.openKafka(); err != nil {
+		return err
+	}
+	if err := s.openSQS(); err != nil {
+		return err
+	}
+	return s.openAdmin()
+}
+
+// openDataDir locks the data directory, and checks that it is this node's.
+func (s *Server) openDataDir(fs vfs.FS) error {
+	dir := s.config.DataDir
+	if err := fs.MkdirAll(filepath.Join(dir, membership.MetadataDir)); err != nil {
+		return fmt.Errorf("create data directory: %w", err)
+	}
+	lock, err := fs.Lock(filepath.Join(dir, "lock"))
+	if err != nil {
+		return fmt.Errorf("lock data directory %s: %w", dir, err)
+	}
+	s.storage.lock = lock
+	s.storage.disk = resources.NewDisk(dir, s.logger.With("node", s.config.NodeID))
+	peerTLS, err := secure.PeerTLS(&s.config, s.logger)
+	if err != nil {
+		return err
+	}
+	if s.security != nil && peerTLS != nil {
+		peerTLS.Protocols = map[string]func(context.Context, *tls.Conn){clusterca.Protocol: s.security.ServeJoin}
+	}
+	s.identity, err = membership.Claim(membership.NodeConfig{
+		Settings: &s.config,
+		FS:       fs,
+		TLS:      peerTLS,
+		Image:    s.machine.Image,
+		Logger:   s.logger,
+	})
+	return err
+}
+
+// syncConcurrency bounds the fsyncs under way. It is high enough for the file system to merge their
+// journal commits, and low enough to avoid hundreds of threads.
+var syncConcurrency = max(32, 8*runtime.NumCPU())
+
+// openReplicas creates the hosts of this node's coordinator shards and partitions.
+func (s *Server) openReplicas(fs vfs.FS, leaders *leadership.Table) error {
+	reach := remote.Config{
+		Peers:   s.peers,
+		Image:   s.machine.Image,
+		Leader:  leaders.Leader,
+		Alive:   s.host.Alive,
+		Control: s.control,
+		Logger:  s.logger,
+	}
+	if err := s.openCoordinator(reach); err != nil {
+		return err
+	}
+	var err error
+	s.storage.journal, err = journal.Open(journal.Config{
+		FS:        fs,
+		Root:      s.config.DataDir,
+		FileBytes: s.storage.disk.JournalFile(),
+		Logger:    s.logger,
+	})
+	if err != nil {
+		return err
+	}
+	s.storage.syncer = raft.NewSyncer(syncConcurrency)
+	s.storage.syncs = histogram.NewRecent(s.storage.syncer.Times(), s.storage.journal.SyncTimes())
+	s.manager, err = partition.NewManager(partition.ManagerConfig{
+		Node:              s.node,
+		Dir:               s.config.DataDir,
+		FS:                fs,
+		OpenFiles:         log.NewOpenFiles(s.doors.descriptors.Segments),
+		Syncer:            s.storage.syncer,
+		Journal:           s.storage.journal,
+		Host:              s.host,
+		Resolver:          s.resolver,
+		Shards:            s.coordinator,
+		DeadLetters:       &remote.DeadLetters{Config: reach},
+		RetentionCheck:    s.config.RetentionCheck,
+		Rejoining:         s.identity.Joining(),
+		QueueSegmentBytes: s.storage.disk.QueueSegment(),
+		OnLeadership:      s.leadershipChanged,
+		Verdict:           s.guard.verdict,
+		Now:               time.Now,
+		Logger:            s.logger,
+	})
+	if err != nil {
+		return err
+	}
+	s.host.SetRepairer(s.manager)
+	s.host.Handle(partition.CleanedService, s.manager.ServeCleaned)
+	s.remote = remote.Serve(reach, s.manager, s.coordinator)
+	return nil
+}
+
+func (s *Server) openCoordinator(reach remote.Config) (err error) {
+	s.markers = remote.NewMarkers(reach)
+	s.producerIDs = controller.NewProducerIDs(s.node, s.control)
+	s.coordinator, err = coordinator.New(coordinator.Config{
+		Node:          s.node,
+		Group:         groupConfig(s.config.Groups, s.config.Log),
+		Txn:           transactionConfig(s.config.Transactions),
+		Image:         s.machine.Image,
+		Resolver:      s.resolver,
+		ProducerIDs:   s.producerIDs,
+		Complete:      s.markers.Complete,
+		Shares:        &remote.ShareStates{Config: reach},
+		CreateTopics:  s.control,
+		Keeps:         s.guard.keeps,
+		CommitTimeout: coordinator.DefaultCommitTimeout,
+		Logger:        s.logger,
+	})
+	return err
+}
+
+// watchBrokers creates the parts that follow the leaders and the members of the cluster.
+func (s *Server) watchBrokers(leaders *leadership.Table) {
+	s.leaders = leadership.New(leadership.Config{
+		Table:      leaders,
+		Host:       s.host,
+		Peers:      s.peers,
+		Machine:    s.machine,
+		Metadata:   s.metadata,
+		Controller: s.controller,
+		Replicas:   s.manager,
+		Logger:     s.logger,
+	})
+	s.members = membership.New(membership.Config{
+		Node:     s.identity,
+		Host:     s.host,
+		Peers:    s.peers,
+		Metadata: s.metadata,
+		Replicas: s.manager,
+		Outages:  s.leaders.Outages,
+		Control:  s.controller.Do,
+		Serving:  s.isReady,
+	})
+}
+
+// control sends a request of the broker itself to the controller.
+func (s *Server) control(ctx context.Context, req kmsg.Request) (kmsg.Response, error) {
+	return s.leaders.Control.Do(ctx, req)
+}
+
+// leadershipChanged tells the rest of the node that a local replica has another leader.
+func (s *Server) leadershipChanged(id raft.GroupID, l raft.Leadership) {
+	s.leaders.Changed(id, l)
+	s.members.LeadershipChanged(id, l)
+}
