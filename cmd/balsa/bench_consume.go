@@ -12,6 +12,7 @@ import (
 	"balsa/cmd/balsa/internal/exit"
 	"balsa/cmd/balsa/internal/flagvalue"
 	"balsa/cmd/balsa/internal/stdio"
+	"balsa/internal/loadgen"
 )
 
 type benchConsumeCmd struct {
@@ -36,14 +37,14 @@ func (c *benchConsumeCmd) Run(ctx context.Context, std *stdio.Streams) error {
 	}
 	defer client.Close()
 	settings := map[string]any{"fetch_bytes": limit}
-	return c.measure(ctx, std, "consume", settings, 0, func(m *meter) error {
+	return c.measure(ctx, std, "consume", settings, 0, func(m *loadgen.Meter) error {
 		return c.drain(ctx, client, progress, m)
 	})
 }
 
 // drain reads until the end.
-func (c *benchConsumeCmd) drain(ctx context.Context, client *kgo.Client, progress *consume.Progress, m *meter) error {
-	for !progress.Done() && m.records.Load() < c.Records && (c.Duration == 0 || time.Since(m.begin) < c.Duration) {
+func (c *benchConsumeCmd) drain(ctx context.Context, client *kgo.Client, progress *consume.Progress, m *loadgen.Meter) error {
+	for !progress.Done() && m.Counts().Records < c.Records && (c.Duration == 0 || time.Since(m.Begin) < c.Duration) {
 		pollCtx, cancel := context.WithTimeout(ctx, consume.PollPause)
 		fetches := client.PollFetches(pollCtx)
 		cancel()
@@ -60,7 +61,7 @@ func (c *benchConsumeCmd) drain(ctx context.Context, client *kgo.Client, progres
 		}
 		fetches.EachRecord(func(record *kgo.Record) {
 			if progress.Advance(record) && !record.Attrs.IsControl() {
-				m.done(len(record.Value), time.Time{}, nil)
+				m.Done(len(record.Value), time.Time{}, nil)
 			}
 		})
 	}

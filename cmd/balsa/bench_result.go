@@ -3,11 +3,13 @@ package main
 import (
 	"context"
 	"fmt"
+	"io"
 	"time"
 
 	"balsa/cmd/balsa/internal/exit"
 	"balsa/cmd/balsa/internal/show"
 	"balsa/cmd/balsa/internal/stdio"
+	"balsa/internal/loadgen"
 )
 
 // benchResult is the outcome of one bench, as --json prints it.
@@ -21,7 +23,7 @@ type benchResult struct {
 	RecordsPerS float64          `json:"records_per_second"`
 	MBPerS      float64          `json:"mb_per_second"` // 10^6 bytes
 	TargetRate  float64          `json:"target_rate,omitempty"`
-	Latency     *latencyResult   `json:"latency,omitempty"`
+	Latency     *loadgen.Latency `json:"latency,omitempty"`
 	Client      cpuResult        `json:"client"`
 	Server      *serverResult    `json:"server,omitempty"`
 	Settings    map[string]any   `json:"settings"`
@@ -55,14 +57,14 @@ func (o *benchOptions) startUsage() (usage, error) {
 
 // measure runs a load and prints its result. rate is the wanted number of records per second, or 0.
 func (o *benchOptions) measure(
-	ctx context.Context, std *stdio.Streams, load string, settings map[string]any, rate float64, run func(*meter) error,
+	ctx context.Context, std *stdio.Streams, load string, settings map[string]any, rate float64, run func(*loadgen.Meter) error,
 ) error {
 	before, err := o.startUsage()
 	if err != nil {
 		return err
 	}
-	m := newMeter()
-	stop := m.showProgress(ctx, stdio.Verbatim(std.Err), o.Quiet, o.Records)
+	m := loadgen.NewMeter()
+	stop := o.showProgress(ctx, stdio.Verbatim(std.Err), m)
 	err = run(m)
 	stop()
 	if err != nil {
@@ -76,10 +78,26 @@ func (o *benchOptions) measure(
 	return o.report(std, result, m)
 }
 
+// showProgress reports the load until stop is called, but only at a terminal.
+func (o *benchOptions) showProgress(ctx context.Context, w io.Writer, m *loadgen.Meter) (stop func()) {
+	if o.Quiet || !stdio.IsTerminal(w) {
+		return func() {}
+	}
+	const seconds = int64(stdio.ProgressInterval / time.Second)
+	var last loadgen.Counts
+	return stdio.ShowProgress(ctx, w, func() string {
+		now := m.Counts()
+		defer func() { last = now }()
+		return fmt.Sprintf("%5.1f s  %d of %d records  %d/s  %s/s  p99 %.1f ms  failed %d", time.Since(m.Begin).Seconds(),
+			now.Records, o.Records, (now.Records-last.Records)/seconds, show.ByteSize((now.Bytes-last.Bytes)/seconds), m.Latency().P99, now.Failed)
+	})
+}
+
 // result turns a meter into the result.
-func (o *benchOptions) result(load string, m *meter, before usage, settings map[string]any) (*benchResult, error) {
-	elapsed := m.elapsed()
-	records, bytes := m.records.Load(), m.bytes.Load()
+func (o *benchOptions) result(load string, m *loadgen.Meter, before usage, settings map[string]any) (*benchResult, error) {
+	counts := m.Counts()
+	elapsed := max(counts.Last, time.Microsecond) // the load may have waited for more records
+	records, bytes := counts.Records, counts.Bytes
 	cpu := func(spent time.Duration) cpuResult {
 		result := cpuResult{CPUSeconds: spent.Seconds()}
 		if bytes > 0 {
@@ -89,9 +107,12 @@ func (o *benchOptions) result(load string, m *meter, before usage, settings map[
 		return result
 	}
 	result := &benchResult{
-		Load: load, Topic: o.Topic, Records: records, Failed: m.failed.Load(), Bytes: bytes, Seconds: elapsed.Seconds(),
+		Load: load, Topic: o.Topic, Records: records, Failed: counts.Failed, Bytes: bytes, Seconds: elapsed.Seconds(),
 		RecordsPerS: float64(records) / elapsed.Seconds(), MBPerS: float64(bytes) / 1e6 / elapsed.Seconds(),
-		Latency: m.latency(), Client: cpu(ownCPU() - before.client), Settings: settings,
+		Client: cpu(ownCPU() - before.client), Settings: settings,
+	}
+	if latency := m.Latency(); latency.Max > 0 {
+		result.Latency = &latency
 	}
 	if len(o.Servers) == 0 {
 		return result, nil
@@ -117,7 +138,7 @@ func (o *benchOptions) result(load string, m *meter, before usage, settings map[
 }
 
 // report prints the result; lost records make it a failure.
-func (o *benchOptions) report(std *stdio.Streams, result *benchResult, m *meter) error {
+func (o *benchOptions) report(std *stdio.Streams, result *benchResult, m *loadgen.Meter) error {
 	if o.JSON {
 		if err := show.JSON(std.Out, result); err != nil {
 			return err
@@ -126,7 +147,7 @@ func (o *benchOptions) report(std *stdio.Streams, result *benchResult, m *meter)
 		result.print(std)
 	}
 	if result.Failed > 0 {
-		return exit.Failf("", "%s failed, the first because: %w", show.Plural(result.Failed, "record"), m.firstError())
+		return exit.Failf("", "%s failed, the first because: %w", show.Plural(result.Failed, "record"), m.Counts().Err)
 	}
 	return nil
 }

@@ -1,13 +1,10 @@
 package main
 
 import (
-	"bytes"
 	"os"
 	"strconv"
 	"strings"
 	"testing"
-	"testing/synctest"
-	"time"
 
 	"github.com/twmb/franz-go/pkg/kfake"
 
@@ -56,63 +53,5 @@ func TestBenchMistakes(t *testing.T) {
 		if code == exit.OK || !strings.Contains(stderr, want) {
 			t.Errorf("bench %v: exit code %d, %s", args, code, stderr)
 		}
-	}
-}
-
-// An open loop keeps its schedule through a stall: the records that were due meanwhile go out at
-// once, and each carries the time at which it was due.
-func TestPaceKeepsItsSchedule(t *testing.T) {
-	synctest.Test(t, func(t *testing.T) {
-		begin := time.Now()
-		pace := newPace(begin, 100)
-		for n := range int64(5) {
-			due := pace.wait(t.Context(), n)
-			if want := begin.Add(time.Duration(n) * 10 * time.Millisecond); !due.Equal(want) || !time.Now().Equal(want) {
-				t.Fatalf("record %d was due at %v and sent at %v, want %v", n, due.Sub(begin), time.Since(begin), want.Sub(begin))
-			}
-		}
-		time.Sleep(time.Second) // the stall
-		stalled := time.Now()
-		for n := int64(5); n < 50; n++ {
-			due := pace.wait(t.Context(), n)
-			if want := begin.Add(time.Duration(n) * 10 * time.Millisecond); !due.Equal(want) || !time.Now().Equal(stalled) {
-				t.Fatalf("record %d was due at %v and sent at %v", n, due.Sub(begin), time.Since(begin))
-			}
-		}
-	})
-}
-
-func TestMeterMeasuresFromTheIntendedTime(t *testing.T) {
-	synctest.Test(t, func(t *testing.T) {
-		m := newMeter()
-		for i := range 100 {
-			m.done(10, time.Now().Add(-time.Duration(i+1)*time.Millisecond), nil)
-		}
-		m.done(10, time.Time{}, nil)
-		l := m.latency()
-		if l.P50 < 49 || l.P50 > 51 || l.P99 < 98 || l.P99 > 100 || l.Max < 99 || l.Max > 101 {
-			t.Errorf("latency %+v of 1 to 100 ms", l)
-		}
-		if m.records.Load() != 101 || m.bytes.Load() != 1010 {
-			t.Errorf("%d records, %d bytes", m.records.Load(), m.bytes.Load())
-		}
-	})
-}
-
-func TestPayloadsDiffer(t *testing.T) {
-	values := newPayloads(1000, 1)
-	seen := map[string]bool{}
-	for range 20_000 {
-		value := values.next()
-		if len(value) != 1000 {
-			t.Fatalf("a value of %d bytes", len(value))
-		}
-		seen[string(value[:16])] = true
-	}
-	if len(seen) < 8_000 {
-		t.Errorf("only %d different values", len(seen))
-	}
-	if other := newPayloads(1000, 2); bytes.Equal(other.next(), newPayloads(1000, 1).next()) {
-		t.Error("two producers send the same values")
 	}
 }

@@ -155,6 +155,7 @@ var layers = map[string]int{
 	"server/sigv4":     1,
 	"server/filter":    1,
 	"internal/follow":  1, // it sleeps with internal/timers
+	"internal/loadgen": 1,
 	"internal/pattern": 1, // it matches in the lanes of internal/turns
 
 	"deploy/image":         0, // a tool
@@ -198,7 +199,7 @@ var only = []struct {
 	},
 	{
 		"github.com/twmb/franz-go/pkg/kgo",
-		[]string{"cmd/balsa", "cmd/balsa/sharegroup", "protocol/queue", "server/sqs", "server/console"},
+		[]string{"cmd/balsa", "cmd/balsa/sharegroup", "internal/loadgen", "protocol/queue", "server/sqs", "server/console"},
 		"the broker is no client of itself; front ends share only the type of records with package queue",
 	},
 	{

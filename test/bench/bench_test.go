@@ -12,6 +12,7 @@ import (
 	"github.com/twmb/franz-go/pkg/kgo"
 	"github.com/twmb/franz-go/pkg/kmsg"
 
+	"balsa/internal/loadgen"
 	"balsa/test/bench/measure"
 )
 
@@ -35,8 +36,8 @@ func TestOpenRecordsAreCounted(t *testing.T) {
 	t.Cleanup(cl.Close)
 	p.adm = kadm.NewClient(cl)
 	for name, l := range map[string]load{
-		"fixed rate": {topic: "fixed", partitions: 3, rate: 1000, sizes: []int{10}, duration: 20 * time.Millisecond, inFlight: unlimited},
-		"full speed": {topic: "many", partitions: 3, sizes: []int{10}, duration: 20 * time.Millisecond, inFlight: 100},
+		"fixed rate": (&settings{patience: time.Millisecond}).paced("fixed", 3, 1000, []int{10}, 20*time.Millisecond),
+		"full speed": {Load: loadgen.Load{Partitions: 3, Sizes: []int{10}, Duration: 20 * time.Millisecond, Patience: time.Millisecond}, topic: "many", inFlight: 100},
 	} {
 		t.Run(name, func(t *testing.T) {
 			ready.Store(false)
@@ -49,7 +50,7 @@ func TestOpenRecordsAreCounted(t *testing.T) {
 			if err != nil {
 				t.Fatal(err)
 			}
-			if s.records != 0 || s.open < l.records() || s.open == 0 || s.keptUp() {
+			if s.records != 0 || s.open < int(l.Rate*l.Duration.Seconds()) || s.open == 0 || s.keptUp() {
 				t.Errorf("%d served, %d open, kept up: %v", s.records, s.open, s.keptUp())
 			}
 			if s.p50 <= 0 {
@@ -64,7 +65,7 @@ func TestTable(t *testing.T) {
 	paced := func(rate, p50, p99, records, open int) sample { // p50 and p99 in ms
 		return sample{
 			elapsed: time.Second, wanted: rate, records: records, open: open,
-			p50: time.Duration(p50) * time.Millisecond, p99: time.Duration(p99) * time.Millisecond,
+			p50: float64(p50), p99: float64(p99),
 		}
 	}
 	for _, factor := range []int{1, 3, 2} { // the medians are those of the third pass

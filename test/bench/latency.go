@@ -1,12 +1,13 @@
 package main
 
 import (
+	"cmp"
 	"context"
 	"fmt"
-	"time"
 
 	"github.com/twmb/franz-go/pkg/kgo"
 
+	"balsa/internal/loadgen"
 	"balsa/test/bench/measure"
 )
 
@@ -14,7 +15,7 @@ const latencySize = 1024
 
 // measureLatency sends at a fixed low rate to one partition while a consumer waits for the records.
 func measureLatency(ctx context.Context, s *settings, p *peer, add func(string, sample)) error {
-	l := load{topic: "bench-latency", partitions: 1, rate: s.rate, sizes: []int{latencySize}, duration: s.latency, inFlight: unlimited, patience: s.patience}
+	l := s.paced("bench-latency", 1, s.rate, []int{latencySize}, s.latency)
 	return p.onTopic(ctx, l, func(cl *kgo.Client) error {
 		consumer, err := p.client(kgo.ConsumePartitions(map[string]map[int32]kgo.Offset{
 			l.topic: {0: kgo.NewOffset().At(0)},
@@ -26,46 +27,23 @@ func measureLatency(ctx context.Context, s *settings, p *peer, add func(string, 
 		if err := consumer.PollFetches(ctx).Err(); err != nil { // the record that made the topic ready
 			return fmt.Errorf("consume: %w", err)
 		}
-		arrived := make(chan []time.Time, 1)
-		bounded, cancel := context.WithTimeout(ctx, l.duration+l.patience)
-		defer cancel()
-		go func() { arrived <- arrivals(bounded, consumer, l.records()) }()
-		sent, err := produce(ctx, p, cl, l)
+		m, err := measure.Start(p.pids)
 		if err != nil {
 			return err
 		}
+		e := loadgen.Exchange{Producers: []*kgo.Client{cl}, Consumer: consumer, Load: l.Load, Wait: s.patience, Sent: loadgen.NewMeter(), Received: loadgen.NewMeter()}
+		if err := e.Run(ctx); err != nil {
+			return err
+		}
+		sent, err := sampleOf(l, e.Sent, m)
+		if err != nil {
+			return err
+		}
+		received, err := sampleOf(l, e.Received, m)
+		received.open = sent.records + sent.open - received.records
 		name := fmt.Sprintf("%s/s of %s B over 1 partition", measure.Count(s.rate), measure.Count(latencySize))
 		add(name, sent)
-		add(name+", until consumed", received(sent, l, <-arrived))
-		return ctx.Err()
+		add(name+", until consumed", received)
+		return cmp.Or(err, ctx.Err())
 	})
-}
-
-// arrivals returns when each of n records came, or fewer if ctx ends before.
-func arrivals(ctx context.Context, cl *kgo.Client, n int) []time.Time {
-	all := make([]time.Time, 0, n)
-	for len(all) < n && ctx.Err() == nil {
-		fetches := cl.PollFetches(ctx)
-		now := time.Now()
-		for range fetches.NumRecords() {
-			all = append(all, now)
-		}
-	}
-	return all
-}
-
-// received returns the latencies until the consumer had the records. They come in the order in
-// which they were sent, because there is one partition.
-func received(sent sample, l load, arrived []time.Time) sample {
-	a := acks{start: sent.start, served: len(arrived)}
-	for i := range l.records() {
-		due, took := l.due(i), time.Duration(0)
-		if i < len(arrived) {
-			took = arrived[i].Sub(sent.start) - due
-		}
-		a.due, a.took = append(a.due, due), append(a.took, took)
-	}
-	r, _ := a.end(time.Since(sent.start), 1)
-	r.wanted, r.cost, r.bytes = l.rate, sent.cost, sent.bytes
-	return r
 }

@@ -183,7 +183,7 @@ func (p *peer) client(options ...kgo.Opt) (*kgo.Client, error) {
 func (p *peer) onTopic(ctx context.Context, l load, f func(*kgo.Client) error) (err error) {
 	ready, cancel := context.WithTimeout(ctx, readyTimeout)
 	defer cancel()
-	if _, err := p.adm.CreateTopic(ready, l.partitions, p.replicas, p.config, l.topic); err != nil {
+	if _, err := p.adm.CreateTopic(ready, l.Partitions, p.replicas, p.config, l.topic); err != nil {
 		return fmt.Errorf("create topic %s: %w", l.topic, err)
 	}
 	defer func() {
@@ -200,7 +200,7 @@ func (p *peer) onTopic(ctx context.Context, l load, f func(*kgo.Client) error) (
 		return err
 	}
 	defer cl.Close()
-	first := make([]*kgo.Record, l.partitions)
+	first := make([]*kgo.Record, l.Partitions)
 	for i := range first {
 		first[i] = &kgo.Record{Partition: int32(i), Value: []byte("ready")}
 	}

@@ -70,8 +70,8 @@ func median(all []sample, f func(sample) float64) float64 {
 	return measure.Median(measure.Each(all, f))
 }
 
-func (s sample) ms50() float64 { return ms(s.p50) }
-func (s sample) ms99() float64 { return ms(s.p99) }
+func (s sample) ms50() float64 { return s.p50 }
+func (s sample) ms99() float64 { return s.p99 }
 
 func ms(d time.Duration) float64 { return float64(d) / float64(time.Millisecond) }
 

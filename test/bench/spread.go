@@ -20,22 +20,15 @@ type spread struct {
 // spreadSizes are the lengths of the values, in turn.
 var spreadSizes = []int{200, 300, 500, 1024}
 
-// unlimited is more records in flight than a measurement sends at a fixed rate, so the client never
-// waits.
-const unlimited = 1 << 20
-
 func measureSpread(ctx context.Context, s *settings, p *peer, w spread, add func(string, sample)) error {
-	l := load{
-		topic: fmt.Sprintf("bench-spread-%d-%d", w.rate, w.partitions), partitions: w.partitions, rate: w.rate,
-		sizes: spreadSizes, duration: s.latency, inFlight: unlimited, patience: s.patience,
-	}
+	l := s.paced(fmt.Sprintf("bench-spread-%d-%d", w.rate, w.partitions), w.partitions, w.rate, spreadSizes, s.latency)
 	var sent sample
 	err := p.onTopic(ctx, l, func(cl *kgo.Client) (err error) {
 		sent, err = produce(ctx, p, cl, l)
 		return err
 	})
 	if errors.Is(err, errNotReady) {
-		sent, err = sample{wanted: l.rate, open: l.records(), elapsed: readyTimeout}, nil
+		sent, err = sample{wanted: w.rate, open: int(l.Rate * l.Duration.Seconds()), elapsed: readyTimeout}, nil
 	}
 	if err == nil {
 		add(fmt.Sprintf("%s/s over %s", measure.Count(w.rate), plural(int(w.partitions))), sent)
@@ -46,7 +39,7 @@ func measureSpread(ctx context.Context, s *settings, p *peer, w spread, add func
 // warmUp puts the same load on every peer before anything is measured, because a JVM compiles its
 // code while it runs.
 func warmUp(ctx context.Context, s *settings, p *peer) error {
-	l := load{topic: "bench-warm-up", partitions: 12, rate: 5000, sizes: spreadSizes, duration: s.warmUp, inFlight: unlimited, patience: s.patience}
+	l := s.paced("bench-warm-up", 12, 5000, spreadSizes, s.warmUp)
 	return p.onTopic(ctx, l, func(cl *kgo.Client) error {
 		_, err := produce(ctx, p, cl, l)
 		return err

@@ -8,6 +8,7 @@ import (
 	"github.com/twmb/franz-go/pkg/kadm"
 	"github.com/twmb/franz-go/pkg/kgo"
 
+	"balsa/internal/loadgen"
 	"balsa/test/bench/measure"
 )
 
@@ -21,8 +22,8 @@ type workload struct {
 // everything back.
 func measureThroughput(ctx context.Context, s *settings, p *peer, w workload, add func(string, sample)) error {
 	l := load{
-		topic: fmt.Sprintf("bench-%d-%d", w.partitions, w.size), partitions: w.partitions,
-		sizes: []int{w.size}, duration: s.produce, inFlight: s.inFlight, patience: s.patience,
+		Load:  loadgen.Load{Partitions: w.partitions, Sizes: []int{w.size}, Duration: s.produce, Untimed: 63, Patience: s.patience},
+		topic: fmt.Sprintf("bench-%d-%d", w.partitions, w.size), inFlight: s.inFlight,
 	}
 	name := fmt.Sprintf("%s B over %s", measure.Count(w.size), plural(int(w.partitions)))
 	return p.onTopic(ctx, l, func(cl *kgo.Client) error {
@@ -43,7 +44,7 @@ func replay(ctx context.Context, p *peer, l load) (sample, error) {
 	if err != nil {
 		return sample{}, fmt.Errorf("read back: %w", err)
 	}
-	from, next := map[int32]kgo.Offset{}, make([]int64, l.partitions)
+	from, next := map[int32]kgo.Offset{}, make([]int64, l.Partitions)
 	var r sample
 	ends.Each(func(end kadm.ListedOffset) {
 		from[end.Partition] = kgo.NewOffset().At(0)
@@ -58,7 +59,7 @@ func replay(ctx context.Context, p *peer, l load) (sample, error) {
 		return r, err
 	}
 	defer cl.Close()
-	bounded, cancel := context.WithDeadline(ctx, m.Since.Add(l.duration+l.patience))
+	bounded, cancel := context.WithDeadline(ctx, m.Since.Add(l.Duration+l.Patience))
 	defer cancel()
 	for r.open > 0 && bounded.Err() == nil {
 		var gap error
