@@ -11,10 +11,7 @@ import (
 	"fmt"
 	"os"
 	"os/signal"
-	"reflect"
-	"regexp"
 	"slices"
-	"strings"
 
 	"github.com/alecthomas/kong"
 
@@ -79,6 +76,10 @@ func run(ctx context.Context, args []string, std *stdio.Streams) (code exit.Code
 			code = exit.Report(std.Err, exit.Failf("the command did its work, but its output is lost", "write output: %w", err))
 		}
 	}()
+	if len(args) == 0 {
+		args = []string{"--help"}
+	}
+	args = joinNegative(fromKafka(args))
 	parser, err := kong.New(&cli{Server: serverCmd{Other: otherSettings()}},
 		kong.Name("balsa"),
 		kong.Description("A Kafka-compatible distributed log with Raft replication.\n\n"+
@@ -89,14 +90,12 @@ func run(ctx context.Context, args []string, std *stdio.Streams) (code exit.Code
 		kong.BindTo(ctx, (*context.Context)(nil)),
 		kong.Bind(std.Guarded(out)),
 		flagvalue.Durations(),
+		onlyNamedCommand(args),
 	)
 	if err != nil {
 		return exit.Report(std.Err, fmt.Errorf("build command line: %w", err))
 	}
-	if len(args) == 0 {
-		args = []string{"--help"}
-	}
-	command, err := parser.Parse(joinNegative(fromKafka(args)))
+	command, err := parser.Parse(args)
 	if err != nil && out.Failure() != nil { // of --help
 		return exit.Report(std.Err, err)
 	}
@@ -107,72 +106,4 @@ func run(ctx context.Context, args []string, std *stdio.Streams) (code exit.Code
 		settings.WarnOfMisspeltVariables(std.Guarded(out), os.Environ())
 	}
 	return exit.Report(std.Err, command.Run())
-}
-
-// usageError turns a parse error into one that names the help of the command that was meant.
-func usageError(err error) error {
-	hint, optional := "balsa --help", ""
-	if parse, ok := errors.AsType[*kong.ParseError](err); ok && parse.Context != nil {
-		words := []string{"balsa"}
-		for _, element := range parse.Context.Path {
-			if element.Command != nil {
-				words = append(words, element.Command.Name)
-			}
-			if element.Flag != nil && element.Flag.Target.Type() == reflect.TypeFor[optionalName]() {
-				optional = element.Flag.Name
-			}
-		}
-		hint = strings.Join(append(words, "--help"), " ")
-	}
-	text := err.Error()
-	if word, ok := strings.CutPrefix(text, "unexpected argument "); ok && optional != "" {
-		return &exit.Error{Err: err, Code: exit.Usage, Hint: "did you mean --" + optional + "=" + word + "?"}
-	}
-	if argument, ok := strings.CutPrefix(text, `expected "<`); ok {
-		err = errors.New("missing argument <" + strings.TrimSuffix(argument, `"`))
-	}
-	// kong suggests the nearest flag, but any short flag is near to any other.
-	if flag, _, ok := strings.Cut(text, `, did you mean "-h"?`); ok {
-		err = errors.New(flag)
-	}
-	hint = "see `" + hint + "`"
-	if strings.HasPrefix(text, "unknown flag --password,") {
-		err = errors.New("unknown flag --password: others can read the flags of a process")
-		hint = "set BALSA_PASSWORD, name a file with --password-file, or wait for the prompt"
-	}
-	if flag, ok := strings.CutPrefix(text, "unknown flag "); ok {
-		if flag, _, _ = strings.Cut(flag, ","); kafkaHint(flag) != "" {
-			err, hint = errors.New("unknown flag "+flag), kafkaHint(flag)+"; "+hint
-		}
-	}
-	if strings.HasPrefix(text, "unknown flag") && hint == "see `balsa --help`" {
-		hint = "flags follow the command, as in `balsa topic list --brokers localhost:9092`; " + hint
-	}
-	return &exit.Error{Err: err, Code: exit.Usage, Hint: hint}
-}
-
-// negative matches a number or duration below zero, such as -1 or -1h.
-var negative = regexp.MustCompile(`^-\d`)
-
-// joinNegative rewrites `--from -1h` as `--from=-1h`, and `-n -1` as `-n-1`, because the parser
-// takes every word that starts with a dash for a flag. No flag is a digit. Words after `--` stay.
-func joinNegative(args []string) []string {
-	joined := make([]string, 0, len(args))
-	for i, arg := range args {
-		if arg == "--" {
-			return append(joined, args[i:]...)
-		}
-		last := len(joined) - 1
-		switch {
-		case last < 0 || !negative.MatchString(arg) || strings.Contains(joined[last], "="):
-			joined = append(joined, arg)
-		case strings.HasPrefix(joined[last], "--"):
-			joined[last] += "=" + arg
-		case len(joined[last]) == 2 && joined[last][0] == '-':
-			joined[last] += arg
-		default:
-			joined = append(joined, arg)
-		}
-	}
-	return joined
 }

@@ -5,6 +5,8 @@ import (
 	"strings"
 	"testing"
 
+	"github.com/alecthomas/kong"
+
 	"balsa/cmd/balsa/internal/exit"
 )
 
@@ -148,6 +150,26 @@ func TestJoinNegative(t *testing.T) {
 	} {
 		if got := strings.Join(joinNegative(strings.Fields(args)), " "); got != want {
 			t.Errorf("%s: joined %q, want %q", args, got, want)
+		}
+	}
+}
+
+// The parser has only the command that a line names. That changes no page of the help.
+func TestParserHasOnlyTheNamedCommand(t *testing.T) {
+	for line, want := range map[string]int{"topic list -b x": 1, "topic": 8, "topic lst": 8, "version": 1} {
+		parser, err := kong.New(&cli{}, onlyNamedCommand(strings.Fields(line)))
+		if err != nil {
+			t.Fatal(err)
+		}
+		if got := len(parser.Model.Leaves(false)); got != want {
+			t.Errorf("%s: the parser has %d commands, want %d", line, got, want)
+		}
+	}
+	for _, line := range []string{"server", "acl", "acl explain", "bench end-to-end", "queue dead-letters"} {
+		words := strings.Fields(line)
+		alone, _, _ := balsa(t, "", append(words, "--help")...)
+		if amongAll, _, _ := balsa(t, "", append([]string{"help"}, words...)...); alone != amongAll {
+			t.Errorf("%v --help differs from help %[1]v at\n%s", words, firstDifference(alone, amongAll))
 		}
 	}
 }
