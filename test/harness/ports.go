@@ -4,17 +4,21 @@ import (
 	"fmt"
 	"math/rand/v2"
 	"net"
+	"sync"
 )
 
-// FreePorts returns n ports on loopback that nothing listens on. They lie below the range from
-// which the kernel takes the ports of outgoing connections, so that a node that restarts finds its
-// port free.
+// reserved holds a UDP socket for each port that this process has handed out.
+var reserved sync.Map
+
+// FreePorts returns n ports in a row on loopback that nothing listens on. A node that restarts finds
+// its port free: the ports lie below those of outgoing connections and of the scripts, and no other
+// test gets them while this process lives.
 func FreePorts(n int) ([]int, error) {
-	const low, high = 20_000, 32_000
+	const low, high = 15_000, 29_000
 	for range 100 {
 		base := low + rand.IntN(high-low-n)
 		ports := make([]int, 0, n)
-		for p := base; p < base+n && portFree(p); p++ {
+		for p := base; p < base+n && reserve(p); p++ {
 			ports = append(ports, p)
 		}
 		if len(ports) == n {
@@ -24,10 +28,15 @@ func FreePorts(n int) ([]int, error) {
 	return nil, fmt.Errorf("find %d free ports between %d and %d: none in 100 tries", n, low, high)
 }
 
-func portFree(port int) bool {
-	l, err := net.Listen("tcp", fmt.Sprintf("127.0.0.1:%d", port))
+// reserve takes a TCP port if it is free. The UDP port of the same number tells all processes that it
+// is taken, and the kernel releases that when the process ends.
+func reserve(port int) bool {
+	address := fmt.Sprintf("127.0.0.1:%d", port)
+	mark, err := net.ListenPacket("udp", address)
 	if err != nil {
 		return false
 	}
-	return l.Close() == nil
+	reserved.Store(port, mark)
+	l, err := net.Listen("tcp", address)
+	return err == nil && l.Close() == nil
 }
