@@ -166,6 +166,28 @@ func TestRecordGolden(t *testing.T) {
 	}
 }
 
+func TestSnapshotGolden(t *testing.T) {
+	const want = "02" + "09" + "0a" + "0301016706000000" + "01" + "00"
+	for _, stored := range []string{want, "01" + want[2:]} { // version 1 has the same layout
+		b, _ := hex.DecodeString(stored)
+		s := NewState()
+		if err := s.Restore(b); err != nil || s.Membership("g").Generation != 3 || hex.EncodeToString(s.Snapshot()) != want {
+			t.Errorf("%s became %x (%v)", stored, s.Snapshot(), err)
+		}
+	}
+}
+
+// BenchmarkOffsetRecord writes and reads the record of a committed offset.
+func BenchmarkOffsetRecord(b *testing.B) {
+	r := offsetCommitted{group: "billing", topic: "orders", offset: Offset{Offset: 617, CommitTime: 1767225600000}}
+	b.ReportAllocs()
+	for b.Loop() {
+		if _, err := decodeRecord(encodeRecord(r)); err != nil {
+			b.Fatal(err)
+		}
+	}
+}
+
 func TestRecordRefused(t *testing.T) {
 	for name, b := range map[string][]byte{
 		"nothing":           {},

@@ -114,6 +114,14 @@ func TestReplay(t *testing.T) {
 	}
 }
 
+func TestSnapshotOnDisk(t *testing.T) {
+	want, _ := hex.DecodeString("01" + "09" + "0d" + "40010000000101000100010000")
+	s := NewState()
+	if err := s.Restore(want); err != nil || len(s.transactions) != 1 || !bytes.Equal(s.Snapshot(), want) {
+		t.Errorf("%x became %x (%v)", want, s.Snapshot(), err)
+	}
+}
+
 func TestBadSnapshots(t *testing.T) {
 	s := NewState()
 	for _, b := range [][]byte{{}, {2}, {1}, {1, 0, 5}, {1, 0, 2, 80, 1}, {1, 0, 0xff, 0xff, 0xff, 0xff, 0xff, 0xff, 0xff, 0xff, 0xff, 1}} {

@@ -1,0 +1,68 @@
+package raft
+
+import (
+	"bytes"
+	"encoding/hex"
+	"strings"
+	"testing"
+
+	hraft "github.com/hashicorp/raft"
+)
+
+const goldenGroup = "09000000000000000000000000000007 00000003 "
+
+// Nodes of different releases exchange these bytes, and positions are on disk. Never change them.
+func TestGoldenBodies(t *testing.T) {
+	id := GroupID{Topic: [16]byte{9, 15: 7}, Partition: 3}
+	header := appendHeader{group: id, term: 1, prevIndex: 2, prevTerm: 3, commitIndex: 4, count: 5, lastTerm: 6}
+	batches, reserve := header, header
+	batches.batches, reserve.reserve = true, true
+	const headerBytes = goldenGroup + "0000000000000001 0000000000000002 0000000000000003 0000000000000004 00000005 0000000000000006"
+	install := &hraft.InstallSnapshotRequest{
+		SnapshotVersion: 1, Term: 2, LastLogIndex: 3, LastLogTerm: 4, ConfigurationIndex: 5, Configuration: []byte("c"),
+	}
+	point := position{
+		index: 1, term: 2, machineIndex: 3, baseOffset: 4, configIndex: 5, machine: []byte("m"),
+		config: hraft.Configuration{Servers: []hraft.Server{server(1, hraft.Voter), server(300, hraft.Nonvoter)}},
+	}
+	for _, c := range []struct {
+		got  []byte
+		want string
+	}{
+		{header.appendTo(nil), headerBytes + "00"},
+		{batches.appendTo(nil), headerBytes + "01"},
+		{reserve.appendTo(nil), headerBytes + "02"},
+		{appendEntry(nil, &hraft.Log{Term: 1, Type: 5, Extensions: []byte("e"), Data: []byte("da")}), "0000000000000001 05 0000000165 000000026461"},
+		{encodeAppendResponse(nil, &hraft.AppendEntriesResponse{Term: 1, LastLog: 2, Success: true}), "0000000000000001 0000000000000002 01 00"},
+		{encodeAppendResponse(nil, &hraft.AppendEntriesResponse{NoRetryBackoff: true}), "0000000000000000 0000000000000000 00 01"},
+		{vote{id, 1, 2, 3, true}.appendTo(nil), goldenGroup + "0000000000000001 0000000000000002 0000000000000003 01"},
+		{append(encodeSnapshotRequest(nil, id, install), 's'), goldenGroup + "01 0000000000000002 0000000000000003 0000000000000004 0000000000000005 0000000163 73"},
+		{hello{from: 1, to: -1, class: 2, incarnation: 3, cluster: "c"}.appendTo(nil), "62616c31 00000001 ffffffff 02 0000000000000003 63"},
+		{appendNodeStatus(nil, nodeStatus{draining: true, space: SpaceCritical}), "07"},
+		{report{admitted, 2, true}.encode(), "05 0000000000000002 01"},
+		{memberRequest(memberRebuild, id, 1), "01 02" + goldenGroup + "0000000000000001"},
+		{memberRequest(memberAdmit, id, 1, 2, 3), "01 01" + goldenGroup + "0000000000000001 0000000000000002 0000000000000003"},
+		{point.encode(), "01 0000000000000001 00000002 0000000000000003 0000000000000004 0000000000000005 02 0002 01d804 6d"},
+	} {
+		if want, err := hex.DecodeString(strings.ReplaceAll(c.want, " ", "")); err != nil || !bytes.Equal(c.got, want) {
+			t.Errorf("encoded\n %x, want\n %x (%v)", c.got, want, err)
+		}
+	}
+}
+
+// BenchmarkAppendCodec writes and reads an append request of one entry, and its answer.
+func BenchmarkAppendCodec(b *testing.B) {
+	h := appendHeader{term: 1, count: 1}
+	entry := &hraft.Log{Term: 1, Data: []byte("data")}
+	b.ReportAllocs()
+	for b.Loop() {
+		body := appendEntry(h.appendTo(make([]byte, 0, 2*appendHeaderLen)), entry)
+		if _, _, err := decodeAppend(2, body); err != nil {
+			b.Fatal(err)
+		}
+		r := &reader{b: encodeAppendResponse(nil, &hraft.AppendEntriesResponse{Term: 1, Success: true})}
+		if resp := r.appendResponse(2); r.err != nil || !resp.Success {
+			b.Fatal(resp, r.err)
+		}
+	}
+}

@@ -1,0 +1,57 @@
+package partition
+
+import (
+	"encoding/hex"
+	"reflect"
+	"strings"
+	"testing"
+)
+
+func producerBytes(t *testing.T, s string) []byte {
+	t.Helper()
+	b, err := hex.DecodeString(strings.ReplaceAll(s, " ", ""))
+	if err != nil {
+		t.Fatal(err)
+	}
+	return b
+}
+
+// These bytes are in checkpoints on disk. Never change them.
+func TestProducersGolden(t *testing.T) {
+	batches := []sequenced{{first: 1, last: 2, base: 3, timestamp: 4}, {first: 5, last: 6, base: 7, timestamp: 8}}
+	table := newProducerTable()
+	table.producers[300] = &producer{epoch: 1, coordinatorEpoch: 2, txnStart: 3, timestamp: 9, batches: batches}
+	table.producers[7] = newProducer(2)
+	table.open = []openTransaction{{3, 300}}
+	stored := producerBytes(t, "02 0e 04 01 01 01 00 d804 02 04 06 12 02 02040608 0a0c0e10")
+	if got := table.appendTo(nil); !reflect.DeepEqual(got, stored) {
+		t.Errorf("encoded\n %x, want\n %x", got, stored)
+	}
+	if got, err := decodeProducers(stored, machineVersion); err != nil || !reflect.DeepEqual(got, table) {
+		t.Errorf("decoded %+v, %v", got, err)
+	}
+
+	first := map[int64]*producer{300: {epoch: 1, coordinatorEpoch: noCoordinator, txnStart: noOffset, timestamp: 8, batches: batches}}
+	if got, err := decodeProducers(producerBytes(t, "01 d804 02 02 02040608 0a0c0e10"), 1); err != nil || !reflect.DeepEqual(got.producers, first) {
+		t.Errorf("version 1: decoded %+v, %v", got, err)
+	}
+}
+
+func TestMalformedProducers(t *testing.T) {
+	for name, c := range map[string]struct {
+		version byte
+		bytes   string
+	}{
+		"more producers than bytes":   {machineVersion, "ffffffff0f 0e 04 01 01 01 00"},
+		"more batches than bytes":     {machineVersion, "01 0e 04 01 01 01 ffffffff0f"},
+		"six batches":                 {machineVersion, "01 0e 04 01 01 01 06" + strings.Repeat("02040608", 6)},
+		"a transaction at offset -2":  {machineVersion, "01 0e 04 01 03 01 00"},
+		"two transactions at a place": {machineVersion, "02 0e 04 01 06 01 00 10 04 01 06 01 00"},
+		"a byte too many":             {machineVersion, "00 00"},
+		"version 1 without a batch":   {1, "01 0e 04 00"},
+	} {
+		if got, err := decodeProducers(producerBytes(t, c.bytes), c.version); err == nil {
+			t.Errorf("%s: decoded %+v", name, got)
+		}
+	}
+}
