@@ -1,4 +1,8 @@
-// Package wire encodes and decodes the fields of balsa's own records and snapshots.
+// Package wire encodes and decodes the fields of balsa's own records, snapshots and frames.
+//
+// A layout is one method that passes each field to a Fields, which either writes or reads it.
+// Encoder and Decoder are the two directions below it. Only envelopes and packed formats, whose
+// directions differ, use them directly.
 package wire
 
 import (
@@ -75,7 +79,7 @@ func (d *Decoder) Take(n uint64) []byte {
 		d.Fail(ErrTruncated)
 		return nil
 	}
-	taken := d.B[:n]
+	taken := d.B[:n:n]
 	d.B = d.B[n:]
 	return taken
 }

@@ -22,16 +22,16 @@ type message[T any] interface {
 }
 
 // Fields writes the fields of a message, or reads them. After the first field that cannot be read,
-// all further ones are zero.
-type Fields struct {
-	w *wire.Encoder // nil when reading
-	r *wire.Decoder // nil when writing
-}
+// all further ones are zero. It is the codec of the broker's records, under the names that programs
+// may use.
+type Fields wire.Fields
+
+func (f *Fields) wire() *wire.Fields { return (*wire.Fields)(f) }
 
 // Encode returns the bytes of a message.
 func Encode(m Message) []byte {
 	var e wire.Encoder
-	m.Fields(&Fields{w: &e})
+	m.Fields((*Fields)(e.Fields()))
 	return e.B
 }
 
@@ -41,7 +41,7 @@ var ErrMalformed = errors.New("malformed message")
 // Decode reads a message. Fields of type []byte share memory with b.
 func Decode(b []byte, m Message) error {
 	d := wire.Decoder{B: b}
-	m.Fields(&Fields{r: &d})
+	m.Fields((*Fields)(d.Fields()))
 	if err := d.End(); err != nil {
 		return fmt.Errorf("%w: %w", ErrMalformed, err)
 	}
@@ -49,162 +49,90 @@ func Decode(b []byte, m Message) error {
 }
 
 // Fail ends reading with an error, for a value that makes no sense. It does nothing when writing.
-func (f *Fields) Fail(err error) {
-	if f.r != nil {
-		f.r.Fail(err)
-	}
-}
+func (f *Fields) Fail(err error) { f.wire().Fail(err) }
 
 // Reading reports whether the fields are read. Few messages need to know.
-func (f *Fields) Reading() bool { return f.r != nil }
+func (f *Fields) Reading() bool { return f.wire().Reading() }
 
 // Version is a byte that must have the value v.
-func (f *Fields) Version(v uint8) {
-	if f.w != nil {
-		f.w.U8(v)
-	} else {
-		f.r.Version(v)
-	}
-}
+func (f *Fields) Version(v uint8) { f.wire().Version(v) }
 
-// Bool is a byte that is 1 or 0.
+// Bool is a byte that is 1 or 0. Any other byte reads as false.
 func (f *Fields) Bool(v *bool) {
-	switch {
-	case f.r != nil:
-		*v = f.r.U8() == 1
-	case *v:
-		f.w.U8(1)
-	default:
-		f.w.U8(0)
+	var b uint8
+	if *v {
+		b = 1
+	}
+	if Byte(f, &b); f.Reading() {
+		*v = b == 1
 	}
 }
 
 // Str is a length and a string.
-func (f *Fields) Str(v *string) {
-	if f.w != nil {
-		f.w.Str(*v)
-	} else {
-		*v = f.r.Str()
-	}
-}
+func (f *Fields) Str(v *string) { f.wire().Str(v) }
 
 // Rest is all bytes up to the end of the message. When reading, they share its memory.
-func (f *Fields) Rest(v *[]byte) {
-	if f.w != nil {
-		f.w.B = append(f.w.B, *v...)
-	} else {
-		*v = f.r.Take(uint64(len(f.r.B)))
-	}
-}
+func (f *Fields) Rest(v *[]byte) { f.wire().Rest(v) }
 
 // JSON is a value as JSON, up to the end of the message.
 func (f *Fields) JSON(v any) {
-	if f.w != nil {
-		b, err := json.Marshal(v)
+	var b []byte
+	var err error
+	if !f.Reading() {
+		b, err = json.Marshal(v)
 		invariant.Check(err == nil, "encode %T: %v", v, err)
-		f.w.B = append(f.w.B, b...)
-		return
 	}
-	if err := json.Unmarshal(f.r.Take(uint64(len(f.r.B))), v); err != nil {
-		f.r.Fail(err)
+	if f.Rest(&b); f.Reading() {
+		if err := json.Unmarshal(b, v); err != nil {
+			f.Fail(err)
+		}
 	}
 }
 
 // Byte is a number in one byte.
-func Byte[T ~uint8 | ~int8](f *Fields, v *T) {
-	if f.w != nil {
-		f.w.U8(uint8(*v))
-	} else {
-		*v = T(f.r.U8())
-	}
-}
+func Byte[T ~uint8 | ~int8](f *Fields, v *T) { wire.Byte(f.wire(), v) }
 
 // Int is a signed varint.
-func Int[T ~int8 | ~int16 | ~int32 | ~int64](f *Fields, v *T) {
-	if f.w != nil {
-		f.w.Varint(int64(*v))
-		return
-	}
-	n := f.r.Varint()
-	if *v = T(n); int64(*v) != n {
-		f.r.Fail(fmt.Errorf("number %d is out of range", n))
-		*v = 0
-	}
-}
+func Int[T ~int8 | ~int16 | ~int32 | ~int64](f *Fields, v *T) { wire.Int(f.wire(), v) }
 
 // Uint is an unsigned varint.
-func Uint[T ~uint32 | ~uint64](f *Fields, v *T) {
-	if f.w != nil {
-		f.w.Uvarint(uint64(*v))
-		return
-	}
-	n := f.r.Uvarint()
-	if *v = T(n); uint64(*v) != n {
-		f.r.Fail(fmt.Errorf("number %d is out of range", n))
-		*v = 0
-	}
-}
+func Uint[T ~uint32 | ~uint64](f *Fields, v *T) { wire.Uint(f.wire(), v) }
 
 // Fixed16 is a number in two bytes, big endian.
 func Fixed16[T ~int16 | ~uint16](f *Fields, v *T) {
 	high, low := uint8(uint16(*v)>>8), uint8(*v)
 	Byte(f, &high)
 	Byte(f, &low)
-	if f.r != nil {
+	if f.Reading() {
 		*v = T(high)<<8 | T(low)
 	}
 }
 
 // Fixed32 is a number in four bytes, big endian.
-func Fixed32[T ~int32 | ~uint32](f *Fields, v *T) {
-	if f.w != nil {
-		f.w.U32(uint32(*v))
-	} else {
-		*v = T(f.r.U32())
-	}
-}
+func Fixed32[T ~int32 | ~uint32](f *Fields, v *T) { wire.Fixed32(f.wire(), v) }
 
 // Fixed64 is a number in eight bytes, big endian.
-func Fixed64[T ~int64 | ~uint64](f *Fields, v *T) {
-	if f.w != nil {
-		f.w.U64(uint64(*v))
-	} else {
-		*v = T(f.r.U64())
-	}
-}
+func Fixed64[T ~int64 | ~uint64](f *Fields, v *T) { wire.Fixed64(f.wire(), v) }
 
 // ID is a UUID.
-func ID[T ~[16]byte](f *Fields, v *T) {
-	if f.w != nil {
-		f.w.ID(*v)
-	} else {
-		*v = f.r.ID()
-	}
-}
+func ID[T ~[16]byte](f *Fields, v *T) { wire.ID(f.wire(), v) }
 
 // List is a number of elements and the elements. least is the smallest size of one: a message that
 // promises more elements than fit in it is refused before memory is allocated.
 func List[T any](f *Fields, v *[]T, least uint64, element func(*T)) {
-	if f.w != nil {
-		f.w.Uvarint(uint64(len(*v)))
-	} else {
-		*v = make([]T, f.r.Count(least))
-	}
-	for i := range *v {
-		element(&(*v)[i])
-	}
+	wire.List(f.wire(), v, least, element)
 }
 
 // Entries are the entries of a map, in any order, up to the end of the message.
 func Entries[K comparable, V any](f *Fields, m *map[K]V, entry func(*K, *V)) {
-	if f.w != nil {
+	if !f.Reading() {
 		for k, v := range *m {
 			entry(&k, &v)
 		}
 		return
 	}
 	*m = map[K]V{}
-	for len(f.r.B) > 0 {
+	for f.wire().More() {
 		var k K
 		var v V
 		entry(&k, &v)
@@ -214,8 +142,8 @@ func Entries[K comparable, V any](f *Fields, m *map[K]V, entry func(*K, *V)) {
 
 // Nothing reports whether the message has no bytes. When writing, absent says so.
 func (f *Fields) Nothing(absent bool) bool {
-	if f.r != nil {
-		return len(f.r.B) == 0
+	if f.Reading() {
+		return !f.wire().More()
 	}
 	return absent
 }
@@ -224,11 +152,7 @@ func (f *Fields) Nothing(absent bool) bool {
 type Empty struct{}
 
 // Fields implements Message.
-func (*Empty) Fields(f *Fields) {
-	if f.r != nil {
-		f.r.B = nil
-	}
-}
+func (*Empty) Fields(f *Fields) { f.Rest(new([]byte)) }
 
 // Errors are the outcomes of several operations, in their order. Only the Kafka error codes are
 // sent. An error without one arrives as UNKNOWN_SERVER_ERROR.
@@ -252,7 +176,7 @@ func Complete[T any](answer []T, n int, err error) error {
 func Error(f *Fields, err *error) {
 	code := Code(*err)
 	Int(f, &code)
-	if f.r != nil {
+	if f.Reading() {
 		*err = kerr.ErrorForCode(code)
 	}
 }
