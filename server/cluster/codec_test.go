@@ -8,6 +8,7 @@ import (
 	"strings"
 	"testing"
 
+	"balsa/internal/wire"
 	"balsa/raft"
 	"balsa/server/acl"
 	"balsa/server/internal/owner"
@@ -263,7 +264,7 @@ func TestRestoreRefuses(t *testing.T) {
 		"producer ids twice":    {ProducerIDsAllocated{5}, ProducerIDsAllocated{4}},
 		"negative producer ids": {ProducerIDsAllocated{-5}},
 	} {
-		e := encoder{}
+		var e wire.Encoder
 		e.U8(formatVersion)
 		e.U64(1)
 		if _, err := RestoreImage(seal(appendRecords(e.B, records))); !errors.Is(err, ErrCorrupt) {

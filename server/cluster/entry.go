@@ -30,7 +30,7 @@ type Entry struct {
 
 // Encode returns e in the format of FORMAT.md.
 func (e Entry) Encode() []byte {
-	enc := encoder{}
+	var enc wire.Encoder
 	enc.U8(formatVersion)
 	enc.U64(e.Base)
 	enc.U64(e.Nonce)
@@ -60,16 +60,16 @@ func seal(b []byte) []byte {
 }
 
 // unseal checks the checksum and the format version. It returns a decoder of the bytes in between.
-func unseal(b []byte) (decoder, error) {
+func unseal(b []byte) (wire.Decoder, error) {
 	if len(b) < 1+crc32.Size {
-		return decoder{}, fmt.Errorf("%w: %d bytes", ErrCorrupt, len(b))
+		return wire.Decoder{}, fmt.Errorf("%w: %d bytes", ErrCorrupt, len(b))
 	}
 	body, sum := b[:len(b)-crc32.Size], binary.BigEndian.Uint32(b[len(b)-crc32.Size:])
 	if got := crc32.Checksum(body, castagnoli); got != sum {
-		return decoder{}, fmt.Errorf("%w: checksum %08x, stored %08x", ErrCorrupt, got, sum)
+		return wire.Decoder{}, fmt.Errorf("%w: checksum %08x, stored %08x", ErrCorrupt, got, sum)
 	}
 	if body[0] != formatVersion {
-		return decoder{}, fmt.Errorf("format version %d is not known to this release", body[0])
+		return wire.Decoder{}, fmt.Errorf("format version %d is not known to this release", body[0])
 	}
-	return decoder{wire.Decoder{B: body[1:]}}, nil
+	return wire.Decoder{B: body[1:]}, nil
 }

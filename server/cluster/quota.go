@@ -7,6 +7,7 @@ import (
 	"strings"
 
 	"balsa/internal/invariant"
+	"balsa/internal/wire"
 )
 
 // QuotaEntity identifies the clients that a client quota applies to (KIP-546). It is comparable, as
@@ -33,51 +34,21 @@ const (
 	QuotaDefault QuotaMatch = 2
 )
 
-func (e *encoder) quotaName(n QuotaName) {
-	e.U8(byte(n.Match))
-	if n.Match == QuotaNamed {
-		e.Str(n.Name)
-	}
-}
-
-func (d *decoder) quotaName() QuotaName {
-	n := QuotaName{Match: QuotaMatch(d.U8())}
-	switch n.Match {
-	case QuotaUnbound, QuotaDefault:
-	case QuotaNamed:
-		n.Name = d.Str()
-	default:
-		d.Fail(fmt.Errorf("quota entity of unknown kind %d", n.Match))
-	}
-	return n
-}
-
-func (e *encoder) quotaChanged(r QuotaChanged) {
-	invariant.Check(r.Value == nil || !math.IsNaN(*r.Value), "quota %s is no number", r.Key)
-	e.quotaName(r.Entity.User)
-	e.quotaName(r.Entity.ClientID)
-	e.quotaName(r.Entity.IP)
-	e.Str(r.Key)
-	if r.Value == nil {
-		e.U8(0)
-		return
-	}
-	e.U8(1)
-	e.U64(math.Float64bits(*r.Value))
-}
-
-func (d *decoder) quotaChanged() QuotaChanged {
-	r := QuotaChanged{Entity: QuotaEntity{User: d.quotaName(), ClientID: d.quotaName(), IP: d.quotaName()}, Key: d.Str()}
-	switch set := d.U8(); set {
-	case 0:
-	case 1:
-		v := math.Float64frombits(d.U64())
-		if math.IsNaN(v) {
-			d.Fail(fmt.Errorf("quota %s is no number", r.Key))
+func (r QuotaChanged) fields(f *wire.Fields) Record {
+	for _, n := range []*QuotaName{&r.Entity.User, &r.Entity.ClientID, &r.Entity.IP} {
+		switch wire.Byte(f, &n.Match); n.Match {
+		case QuotaUnbound, QuotaDefault:
+		case QuotaNamed:
+			f.Str(&n.Name)
+		default:
+			f.Fail(fmt.Errorf("quota entity of unknown kind %d", n.Match))
 		}
-		r.Value = &v
-	default:
-		d.Fail(fmt.Errorf("a quota is neither set (1) nor removed (0) but %d", set))
+	}
+	f.Str(&r.Key)
+	wire.Pointer(f, &r.Value, f.Float)
+	if r.Value != nil && math.IsNaN(*r.Value) {
+		invariant.Check(f.Reading(), "quota %s is no number", r.Key)
+		f.Fail(fmt.Errorf("quota %s is no number", r.Key))
 	}
 	return r
 }

@@ -4,13 +4,15 @@ import (
 	"fmt"
 	"maps"
 	"slices"
+
+	"balsa/internal/wire"
 )
 
 // Snapshot encodes the image in the format of FORMAT.md: its version, and the shortest list of
 // records that creates it. So snapshots and entries share one codec. Equal images have equal
 // snapshots.
 func (img *Image) Snapshot() []byte {
-	e := encoder{}
+	var e wire.Encoder
 	e.U8(formatVersion)
 	e.U64(img.Version)
 	return seal(appendRecords(e.B, img.records()))

@@ -1,6 +1,6 @@
 package group
 
-import "fmt"
+import "balsa/internal/wire"
 
 // consumerRecord is a record of a group of the consumer protocol.
 type consumerRecord interface {
@@ -110,98 +110,52 @@ func (s *State) applyConsumer(group string, r consumerRecord) {
 	}
 }
 
-func (r consumerGroupStored) append(e *encoder) {
-	e.head(recordConsumerGroupStored, r.group)
-	e.Varint(int64(r.epoch))
-	e.Varint(int64(r.targetEpoch))
-	e.U64(r.topicsHash)
+func (r consumerGroupStored) fields(f *wire.Fields) record {
+	head(f, recordConsumerGroupStored, &r.group)
+	wire.Int(f, &r.epoch)
+	wire.Int(f, &r.targetEpoch)
+	wire.Fixed64(f, &r.topicsHash)
+	return result(f, r)
 }
 
-func (r consumerMemberStored) append(e *encoder) {
-	e.head(recordConsumerMemberStored, r.group)
+func (r consumerMemberStored) fields(f *wire.Fields) record {
+	head(f, recordConsumerMemberStored, &r.group)
 	s := &r.subscription
-	e.Str(s.id)
-	e.Optional(s.instanceID)
-	e.Optional(s.rackID)
-	e.Str(s.client.ID)
-	e.Str(s.client.Host)
-	e.Varint(int64(s.rebalanceTimeout))
-	e.Uvarint(uint64(len(s.topics)))
-	for _, topic := range s.topics {
-		e.Str(topic)
-	}
-	e.Str(s.regex)
-	e.Str(s.assignor)
-	e.flag(s.classic != nil)
-	if s.classic != nil {
-		e.Varint(int64(s.classic.sessionTimeout))
-		e.Uvarint(uint64(len(s.classic.protocols)))
-		for _, p := range s.classic.protocols {
-			e.Str(p.name)
-			e.Bytes(p.metadata)
-		}
-	}
+	f.Str(&s.id)
+	f.Optional(&s.instanceID)
+	f.Optional(&s.rackID)
+	clientFields(f, &s.client)
+	wire.Int(f, &s.rebalanceTimeout)
+	f.Strings(&s.topics)
+	f.Str(&s.regex)
+	f.Str(&s.assignor)
+	wire.Pointer(f, &s.classic, func(c *classicSubscription) {
+		const leastProtocol = 2
+		wire.Int(f, &c.sessionTimeout)
+		wire.ListOrNil(f, &c.protocols, leastProtocol, func(p *protocol) {
+			f.Str(&p.name)
+			wire.Bytes(f, &p.metadata)
+		})
+	})
+	return result(f, r)
 }
 
-func (r consumerTargetStored) append(e *encoder) {
-	e.head(recordConsumerTargetStored, r.group)
-	e.Str(r.id)
-	e.assignment(r.target)
+func (r consumerTargetStored) fields(f *wire.Fields) record {
+	head(f, recordConsumerTargetStored, &r.group)
+	f.Str(&r.id)
+	byTopic().set(f, &r.target)
+	return result(f, r)
 }
 
-func (r consumerAssignmentStored) append(e *encoder) {
-	e.head(recordConsumerAssignmentStored, r.group)
-	e.Str(r.id)
-	appendHeldAssignment(e, &r.assignment, e.ownership)
+func (r consumerAssignmentStored) fields(f *wire.Fields) record {
+	head(f, recordConsumerAssignmentStored, &r.group)
+	f.Str(&r.id)
+	byTopic().assignment(f, &r.assignment)
+	return result(f, r)
 }
 
-// appendHeldAssignment encodes a member's current assignment. held encodes a set of partitions.
-func appendHeldAssignment[K comparable](e *encoder, a *heldAssignment[K], held func(heldSet[K])) {
-	e.Varint(int64(a.epoch))
-	e.Varint(int64(a.previousEpoch))
-	e.U8(byte(a.state))
-	held(a.assigned)
-	held(a.revoking)
-}
-
-func (r consumerMemberRemoved) append(e *encoder) {
-	e.head(recordConsumerMemberRemoved, r.group)
-	e.Str(r.id)
-}
-
-// minStringBytes and minProtocolBytes are the smallest sizes of an encoded string and of an encoded
-// protocol.
-const minStringBytes, minProtocolBytes = 1, 2
-
-func (d *decoder) subscription() memberSubscription {
-	s := memberSubscription{
-		id:               d.Str(),
-		instanceID:       d.Optional(),
-		rackID:           d.Optional(),
-		client:           Client{ID: d.Str(), Host: d.Str()},
-		rebalanceTimeout: d.I32(),
-	}
-	for range d.Count(minStringBytes) {
-		s.topics = append(s.topics, d.Str())
-	}
-	s.regex, s.assignor = d.Str(), d.Str()
-	if d.flag() {
-		s.classic = &classicSubscription{sessionTimeout: d.I32()}
-		for range d.Count(minProtocolBytes) {
-			s.classic.protocols = append(s.classic.protocols, protocol{d.Str(), d.Bytes()})
-		}
-	}
-	return s
-}
-
-func (d *decoder) memberAssignment() memberAssignment { return takeHeldAssignment(d, d.ownership) }
-
-// takeHeldAssignment decodes the output of appendHeldAssignment. held decodes a set of partitions.
-func takeHeldAssignment[K comparable](d *decoder, held func() heldSet[K]) heldAssignment[K] {
-	a := heldAssignment[K]{epoch: d.I32(), previousEpoch: d.I32(), state: memberState(d.U8())}
-	if a.state > memberUnreleased {
-		d.Fail(fmt.Errorf("unknown member state %d", a.state))
-	}
-	a.assigned, a.revoking = held(), held()
-	return a
+func (r consumerMemberRemoved) fields(f *wire.Fields) record {
+	head(f, recordConsumerMemberRemoved, &r.group)
+	f.Str(&r.id)
+	return result(f, r)
 }

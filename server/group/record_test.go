@@ -177,12 +177,24 @@ func TestSnapshotGolden(t *testing.T) {
 	}
 }
 
+// Every commit of an offset writes a record, and every replica reads it.
+func TestOffsetRecordAllocations(t *testing.T) {
+	records := []record{offsetCommitted{group: "billing", topic: "orders"}}
+	var b []byte
+	if n := testing.AllocsPerRun(10, func() { b = encodeRecord(records[0]) }); n > 2 {
+		t.Errorf("%v allocations to write, want the writer and its bytes", n)
+	}
+	if n := testing.AllocsPerRun(10, func() { records[0], _ = decodeRecord(b) }); n > 3 {
+		t.Errorf("%v allocations to read, want the record and its two names", n)
+	}
+}
+
 // BenchmarkOffsetRecord writes and reads the record of a committed offset.
 func BenchmarkOffsetRecord(b *testing.B) {
-	r := offsetCommitted{group: "billing", topic: "orders", offset: Offset{Offset: 617, CommitTime: 1767225600000}}
+	records := []record{offsetCommitted{group: "billing", topic: "orders", offset: Offset{Offset: 617, CommitTime: 1767225600000}}}
 	b.ReportAllocs()
 	for b.Loop() {
-		if _, err := decodeRecord(encodeRecord(r)); err != nil {
+		if _, err := decodeRecord(encodeRecord(records[0])); err != nil {
 			b.Fatal(err)
 		}
 	}

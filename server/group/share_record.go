@@ -1,6 +1,10 @@
 package group
 
-import "fmt"
+import (
+	"fmt"
+
+	"balsa/internal/wire"
+)
 
 // shareRecord is a record of a share group.
 type shareRecord interface {
@@ -104,85 +108,52 @@ func (s *State) applyShare(group string, r shareRecord) {
 	}
 }
 
-func (r shareGroupStored) append(e *encoder) {
-	e.head(recordShareGroupStored, r.group)
-	e.Varint(int64(r.epoch))
-	e.Varint(int64(r.targetEpoch))
-	e.U64(r.topicsHash)
+func (r shareGroupStored) fields(f *wire.Fields) record {
+	head(f, recordShareGroupStored, &r.group)
+	wire.Int(f, &r.epoch)
+	wire.Int(f, &r.targetEpoch)
+	wire.Fixed64(f, &r.topicsHash)
+	return result(f, r)
 }
 
-func (r shareMemberStored) append(e *encoder) {
-	e.head(recordShareMemberStored, r.group)
+func (r shareMemberStored) fields(f *wire.Fields) record {
+	head(f, recordShareMemberStored, &r.group)
 	s := &r.subscription
-	e.Str(s.id)
-	e.Optional(s.rackID)
-	e.Str(s.client.ID)
-	e.Str(s.client.Host)
-	e.Uvarint(uint64(len(s.topics)))
-	for _, topic := range s.topics {
-		e.Str(topic)
+	f.Str(&s.id)
+	f.Optional(&s.rackID)
+	clientFields(f, &s.client)
+	f.Strings(&s.topics)
+	return result(f, r)
+}
+
+func (r shareTargetStored) fields(f *wire.Fields) record {
+	head(f, recordShareTargetStored, &r.group)
+	f.Str(&r.id)
+	byTopic().set(f, &r.target)
+	return result(f, r)
+}
+
+func (r shareAssignmentStored) fields(f *wire.Fields) record {
+	head(f, recordShareAssignmentStored, &r.group)
+	f.Str(&r.id)
+	wire.Int(f, &r.assignment.epoch)
+	wire.Int(f, &r.assignment.previousEpoch)
+	byTopic().set(f, &r.assignment.assigned)
+	return result(f, r)
+}
+
+func (r shareMemberRemoved) fields(f *wire.Fields) record {
+	head(f, recordShareMemberRemoved, &r.group)
+	f.Str(&r.id)
+	return result(f, r)
+}
+
+func (r sharePartitionsMoved) fields(f *wire.Fields) record {
+	head(f, recordSharePartitionsMoved, &r.group)
+	if wire.Byte(f, &r.to); r.to >= sharePartitionStates {
+		f.Fail(fmt.Errorf("unknown state %d of share partitions", r.to))
 	}
-}
-
-func (r shareTargetStored) append(e *encoder) {
-	e.head(recordShareTargetStored, r.group)
-	e.Str(r.id)
-	e.assignment(r.target)
-}
-
-func (r shareAssignmentStored) append(e *encoder) {
-	e.head(recordShareAssignmentStored, r.group)
-	e.Str(r.id)
-	e.Varint(int64(r.assignment.epoch))
-	e.Varint(int64(r.assignment.previousEpoch))
-	e.assignment(r.assignment.assigned)
-}
-
-func (r shareMemberRemoved) append(e *encoder) {
-	e.head(recordShareMemberRemoved, r.group)
-	e.Str(r.id)
-}
-
-func (r sharePartitionsMoved) append(e *encoder) {
-	e.head(recordSharePartitionsMoved, r.group)
-	e.U8(byte(r.to))
-	e.assignment(r.partitions)
-	e.Uvarint(r.metadata)
-}
-
-func (d *decoder) shareSubscription() shareSubscription {
-	s := shareSubscription{id: d.Str(), rackID: d.Optional(), client: Client{ID: d.Str(), Host: d.Str()}}
-	for range d.Count(minStringBytes) {
-		s.topics = append(s.topics, d.Str())
-	}
-	return s
-}
-
-func (d *decoder) sharePartitionState() sharePartitionState {
-	state := sharePartitionState(d.U8())
-	if state >= sharePartitionStates {
-		d.Fail(fmt.Errorf("unknown state %d of share partitions", state))
-	}
-	return state
-}
-
-// shareRecord decodes a record of a share group. It returns nil if kind is not one of theirs.
-func (d *decoder) shareRecord(kind recordKind) record {
-	switch kind {
-	case recordShareGroupStored:
-		return shareGroupStored{group: d.Str(), epoch: d.I32(), targetEpoch: d.I32(), topicsHash: d.U64()}
-	case recordShareMemberStored:
-		return shareMemberStored{group: d.Str(), subscription: d.shareSubscription()}
-	case recordShareTargetStored:
-		return shareTargetStored{group: d.Str(), id: d.Str(), target: d.assignment()}
-	case recordShareAssignmentStored:
-		a := shareAssignmentStored{group: d.Str(), id: d.Str()}
-		a.assignment = shareAssignment{epoch: d.I32(), previousEpoch: d.I32(), assigned: d.assignment()}
-		return a
-	case recordShareMemberRemoved:
-		return shareMemberRemoved{group: d.Str(), id: d.Str()}
-	case recordSharePartitionsMoved:
-		return sharePartitionsMoved{group: d.Str(), to: d.sharePartitionState(), partitions: d.assignment(), metadata: d.Uvarint()}
-	}
-	return nil
+	byTopic().set(f, &r.partitions)
+	wire.Uint(f, &r.metadata)
+	return result(f, r)
 }

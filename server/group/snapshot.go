@@ -16,12 +16,12 @@ const snapshotVersion = 2
 // Snapshot encodes the state: the version, then the records that build it, each after its length.
 // Equal states give equal bytes.
 func (s *State) Snapshot() []byte {
-	e := encoder{wire.Encoder{B: []byte{snapshotVersion}}}
+	e := wire.Encoder{B: []byte{snapshotVersion}}
 	e.Uvarint(s.metadata)
-	var r encoder
+	r := wire.NewWriter(nil)
 	add := func(rec record) {
 		r.B = r.B[:0]
-		rec.append(&r)
+		rec.fields(&r.Fields)
 		e.Bytes(r.B)
 	}
 	for id, p := range sorted(s.producers) {
@@ -83,7 +83,7 @@ func (s *State) Restore(snapshot []byte) error {
 		*s = *restored
 		return nil
 	}
-	d := decoder{wire.Decoder{B: snapshot}}
+	d := wire.Decoder{B: snapshot}
 	if v := d.U8(); d.Err == nil && v != 1 && v != snapshotVersion {
 		return fmt.Errorf("group snapshot has version %d, this release reads %d", v, snapshotVersion)
 	}

@@ -1,10 +1,7 @@
 package group
 
 import (
-	"fmt"
-	"maps"
-	"slices"
-
+	"balsa/internal/wire"
 	"balsa/server/streams"
 )
 
@@ -110,123 +107,77 @@ func (s *State) applyStreams(group string, r streamsRecord) {
 	}
 }
 
-func (r streamsGroupStored) append(e *encoder) {
-	e.head(recordStreamsGroupStored, r.group)
-	e.Varint(int64(r.epochs.epoch))
-	e.Varint(int64(r.epochs.targetEpoch))
-	e.U64(r.epochs.topicsHash)
-	e.Varint(int64(r.epochs.validated))
-	e.Varint(int64(r.epochs.standbys))
+func (r streamsGroupStored) fields(f *wire.Fields) record {
+	head(f, recordStreamsGroupStored, &r.group)
+	wire.Int(f, &r.epochs.epoch)
+	wire.Int(f, &r.epochs.targetEpoch)
+	wire.Fixed64(f, &r.epochs.topicsHash)
+	wire.Int(f, &r.epochs.validated)
+	wire.Int(f, &r.epochs.standbys)
+	return result(f, r)
 }
 
-func (r streamsMemberStored) append(e *encoder) {
-	e.head(recordStreamsMemberStored, r.group)
+func (r streamsTopologyStored) fields(f *wire.Fields) record {
+	head(f, recordStreamsTopologyStored, &r.group)
+	if f.Reading() {
+		r.topology = &streams.Topology{}
+	}
+	wire.Int(f, &r.topology.Epoch)
+	const leastSubtopology = 6
+	wire.List(f, &r.topology.Subtopologies, leastSubtopology, func(s *streams.Subtopology) {
+		f.Str(&s.ID)
+		f.Strings(&s.SourceTopics)
+		f.Strings(&s.RepartitionSinks)
+		internalTopicsFields(f, &s.RepartitionSources)
+		internalTopicsFields(f, &s.Changelogs)
+		wire.ListOrNil(f, &s.Copartitioned, 1, f.Strings)
+	})
+	return result(f, r)
+}
+
+func internalTopicsFields(f *wire.Fields, topics *[]streams.InternalTopic) {
+	const leastTopic = 4
+	wire.List(f, topics, leastTopic, func(t *streams.InternalTopic) {
+		f.Str(&t.Name)
+		wire.Int(f, &t.Partitions)
+		wire.Int(f, &t.ReplicationFactor)
+		f.StringMap(&t.Configs)
+	})
+}
+
+func (r streamsMemberStored) fields(f *wire.Fields) record {
+	head(f, recordStreamsMemberStored, &r.group)
 	s := &r.subscription
-	e.Str(s.id)
-	e.Optional(s.rackID)
-	e.Str(s.client.ID)
-	e.Str(s.client.Host)
-	e.Varint(int64(s.rebalanceTimeout))
-	e.Varint(int64(s.topologyEpoch))
-	e.Str(s.process)
-	e.flag(s.endpoint != nil)
-	if s.endpoint != nil {
-		e.Str(s.endpoint.host)
-		e.Uvarint(uint64(s.endpoint.port))
-	}
-	e.stringMap(s.tags)
+	f.Str(&s.id)
+	f.Optional(&s.rackID)
+	clientFields(f, &s.client)
+	wire.Int(f, &s.rebalanceTimeout)
+	wire.Int(f, &s.topologyEpoch)
+	f.Str(&s.process)
+	wire.Pointer(f, &s.endpoint, func(e *streamsEndpoint) {
+		f.Str(&e.host)
+		wire.Uint(f, &e.port)
+	})
+	f.StringMap(&s.tags)
+	return result(f, r)
 }
 
-func (r streamsTargetStored) append(e *encoder) {
-	e.head(recordStreamsTargetStored, r.group)
-	e.Str(r.id)
-	appendSet(e, sortedKinds(r.target), r.target, e.taskKind)
+func (r streamsTargetStored) fields(f *wire.Fields) record {
+	head(f, recordStreamsTargetStored, &r.group)
+	f.Str(&r.id)
+	byTask().set(f, &r.target)
+	return result(f, r)
 }
 
-func (r streamsAssignmentStored) append(e *encoder) {
-	e.head(recordStreamsAssignmentStored, r.group)
-	e.Str(r.id)
-	appendHeldAssignment(e, &r.assignment, func(h heldTasks) { appendHeld(e, sortedKinds(h), h, e.taskKind) })
+func (r streamsAssignmentStored) fields(f *wire.Fields) record {
+	head(f, recordStreamsAssignmentStored, &r.group)
+	f.Str(&r.id)
+	byTask().assignment(f, &r.assignment)
+	return result(f, r)
 }
 
-func (r streamsMemberRemoved) append(e *encoder) {
-	e.head(recordStreamsMemberRemoved, r.group)
-	e.Str(r.id)
-}
-
-func (e *encoder) taskKind(k taskKind) {
-	e.U8(byte(k.role))
-	e.Str(k.subtopology)
-}
-
-func (d *decoder) taskKind() taskKind {
-	k := taskKind{taskRole(d.U8()), d.Str()}
-	if k.role >= taskRoles {
-		d.Fail(fmt.Errorf("unknown role %d of a task", k.role))
-	}
-	return k
-}
-
-func (e *encoder) stringMap(m map[string]string) {
-	e.Uvarint(uint64(len(m)))
-	for _, key := range slices.Sorted(maps.Keys(m)) {
-		e.Str(key)
-		e.Str(m[key])
-	}
-}
-
-func (d *decoder) stringMap() map[string]string {
-	n := d.Count(2 * minStringBytes)
-	if n == 0 {
-		return nil
-	}
-	m := make(map[string]string, n)
-	for range n {
-		key := d.Str()
-		m[key] = d.Str()
-	}
-	return m
-}
-
-func (d *decoder) streamsSubscription() streamsSubscription {
-	s := streamsSubscription{
-		id: d.Str(), rackID: d.Optional(), client: Client{ID: d.Str(), Host: d.Str()},
-		rebalanceTimeout: d.I32(), topologyEpoch: d.I32(), process: d.Str(),
-	}
-	if d.flag() {
-		s.endpoint = &streamsEndpoint{host: d.Str()}
-		port := d.Uvarint()
-		s.endpoint.port = uint16(port)
-		if port != uint64(s.endpoint.port) {
-			d.Fail(fmt.Errorf("port %d", port))
-		}
-	}
-	s.tags = d.stringMap()
-	return s
-}
-
-// minTasksBytes is the smallest size of the tasks of one kind: a role, an empty name and a count.
-const minTasksBytes = 3
-
-// streamsRecord decodes a record of a streams group. It returns nil if kind is not one of theirs.
-func (d *decoder) streamsRecord(kind recordKind) record {
-	switch kind {
-	case recordStreamsGroupStored:
-		return streamsGroupStored{group: d.Str(), epochs: streamsEpochs{
-			epoch: d.I32(), targetEpoch: d.I32(), topicsHash: d.U64(), validated: d.I32(), standbys: d.I32(),
-		}}
-	case recordStreamsTopologyStored:
-		return streamsTopologyStored{group: d.Str(), topology: d.topology()}
-	case recordStreamsMemberStored:
-		return streamsMemberStored{group: d.Str(), subscription: d.streamsSubscription()}
-	case recordStreamsTargetStored:
-		return streamsTargetStored{group: d.Str(), id: d.Str(), target: takeSet(d, minTasksBytes, d.taskKind)}
-	case recordStreamsAssignmentStored:
-		return streamsAssignmentStored{group: d.Str(), id: d.Str(), assignment: takeHeldAssignment(d, func() heldTasks {
-			return takeHeld(d, minTasksBytes, d.taskKind)
-		})}
-	case recordStreamsMemberRemoved:
-		return streamsMemberRemoved{group: d.Str(), id: d.Str()}
-	}
-	return nil
+func (r streamsMemberRemoved) fields(f *wire.Fields) record {
+	head(f, recordStreamsMemberRemoved, &r.group)
+	f.Str(&r.id)
+	return result(f, r)
 }

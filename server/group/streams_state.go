@@ -118,7 +118,9 @@ func (s *streamsState) records(group string) []record {
 
 // sortedKinds returns the keys of m in ascending order.
 func sortedKinds[V any](m map[taskKind]V) []taskKind {
-	return slices.SortedFunc(maps.Keys(m), func(a, b taskKind) int {
-		return cmp.Or(cmp.Compare(a.role, b.role), cmp.Compare(a.subtopology, b.subtopology))
-	})
+	return slices.SortedFunc(maps.Keys(m), compareKinds)
+}
+
+func compareKinds(a, b taskKind) int {
+	return cmp.Or(cmp.Compare(a.role, b.role), cmp.Compare(a.subtopology, b.subtopology))
 }

@@ -1,7 +1,7 @@
 package partition
 
 import (
-	"encoding/binary"
+	"cmp"
 	"errors"
 	"maps"
 	"slices"
@@ -12,43 +12,46 @@ import (
 
 var errProducerState = errors.New("malformed producer state")
 
-// appendTo encodes the table, ordered by producer id.
-func (t *producerTable) appendTo(b []byte) []byte {
-	b = binary.AppendUvarint(b, uint64(len(t.producers)))
-	for _, id := range slices.Sorted(maps.Keys(t.producers)) {
-		p := t.producers[id]
-		b = binary.AppendVarint(b, id)
-		b = binary.AppendVarint(b, int64(p.epoch))
-		b = binary.AppendVarint(b, int64(p.coordinatorEpoch))
-		b = binary.AppendVarint(b, int64(p.txnStart))
-		b = binary.AppendVarint(b, p.timestamp)
-		b = binary.AppendUvarint(b, uint64(len(p.batches)))
-		for _, s := range p.batches {
-			b = binary.AppendVarint(b, int64(s.first))
-			b = binary.AppendVarint(b, int64(s.last))
-			b = binary.AppendVarint(b, int64(s.base))
-			b = binary.AppendVarint(b, s.timestamp)
+// fields is the layout of the table, ordered by producer id. version is that of the machine's
+// state; version 1 had no transactions.
+func (t *producerTable) fields(f *wire.Fields, version byte) {
+	const leastProducer, leastBatch = 3, 4
+	wire.Map(f, &t.producers, leastProducer, cmp.Compare, func(id *int64, stored **producer) {
+		if f.Reading() {
+			*stored = newProducer(0)
 		}
-	}
-	return b
+		p := *stored
+		wire.Int(f, id)
+		wire.Int(f, &p.epoch)
+		if version > 1 {
+			wire.Int(f, &p.coordinatorEpoch)
+			wire.Int(f, &p.txnStart)
+			wire.Int(f, &p.timestamp)
+		}
+		wire.ListOrNil(f, &p.batches, leastBatch, func(s *sequenced) {
+			wire.Int(f, &s.first)
+			wire.Int(f, &s.last)
+			wire.Int(f, &s.base)
+			wire.Int(f, &s.timestamp)
+		})
+	})
 }
 
-// decodeProducers is the inverse of appendTo. version is that of the machine's state; version 1 had
-// no transactions.
+// appendTo encodes the table.
+func (t *producerTable) appendTo(b []byte) []byte {
+	e := wire.Encoder{B: b}
+	t.fields(e.Fields(), machineVersion)
+	return e.B
+}
+
+// decodeProducers decodes and checks a table of a version of the machine's state.
 func decodeProducers(b []byte, version byte) (*producerTable, error) {
 	t := newProducerTable()
 	d := wire.Decoder{B: b}
-	for n := d.Uvarint(); n > 0 && d.Err == nil; n-- {
-		id := d.Varint()
-		p := newProducer(int16(d.Varint()))
-		if version > 1 {
-			p.coordinatorEpoch, p.txnStart, p.timestamp = d.I32(), log.Offset(d.Varint()), d.Varint()
-		}
-		for k := d.Count(4); k > 0; k-- {
-			p.batches = append(p.batches, sequenced{
-				first: int32(d.Varint()), last: int32(d.Varint()), base: log.Offset(d.Varint()), timestamp: d.Varint(),
-			})
-		}
+	if t.fields(d.Fields(), version); d.End() != nil {
+		return nil, errProducerState
+	}
+	for id, p := range t.producers {
 		if len(p.batches) > retainedBatches || version == 1 && len(p.batches) == 0 || p.txnStart < noOffset {
 			return nil, errProducerState
 		}
@@ -58,10 +61,6 @@ func decodeProducers(b []byte, version byte) (*producerTable, error) {
 		if p.open() {
 			t.open = append(t.open, openTransaction{p.txnStart, id})
 		}
-		t.producers[id] = p
-	}
-	if d.End() != nil {
-		return nil, errProducerState
 	}
 	slices.SortFunc(t.open, openTransaction.compare)
 	for i := 1; i < len(t.open); i++ {

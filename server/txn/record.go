@@ -23,10 +23,11 @@ const (
 // still reads the old layout.
 const recordVersion = 1
 
-// record is one durable change. Its layout is the order of fields in its append method: integers
-// are varints, strings have their length in front.
+// record is one durable change.
 type record interface {
-	append(e *wire.Encoder)
+	// fields is the layout. It writes the record, or reads one into a copy of the receiver and
+	// returns the copy.
+	fields(f *wire.Fields) record
 	apply(s *State)
 }
 
@@ -48,65 +49,29 @@ type partitionsAdded struct {
 type transactionDeleted struct{ id string }
 
 func encodeRecord(r record) []byte {
-	e := wire.Encoder{B: make([]byte, 0, 96)}
-	r.append(&e)
-	return e.B
-}
-
-func (r transactionChanged) append(e *wire.Encoder) {
-	e.U8(byte(recordTransactionChanged))
-	e.U8(recordVersion)
-	e.Str(r.id)
-	t := &r.transaction
-	e.U8(byte(t.Status))
-	e.Varint(t.ProducerID)
-	e.Varint(t.PreviousProducerID)
-	e.Varint(t.NextProducerID)
-	e.Varint(int64(t.Epoch))
-	e.Varint(int64(t.LastEpoch))
-	e.Varint(int64(t.Timeout))
-	e.Varint(t.StartTime)
-	e.Varint(t.UpdateTime)
-	e.U8(byte(t.Version))
-}
-
-// partitionBytes is the smallest size of a partition in a record.
-const partitionBytes = 16 + 1
-
-func (r partitionsAdded) append(e *wire.Encoder) {
-	e.U8(byte(recordPartitionsAdded))
-	e.U8(recordVersion)
-	e.Str(r.id)
-	e.Uvarint(r.metadata)
-	e.Uvarint(uint64(len(r.partitions)))
-	for _, p := range r.partitions {
-		e.ID(p.Topic)
-		e.Varint(int64(p.Partition))
-	}
-}
-
-func (r transactionDeleted) append(e *wire.Encoder) {
-	e.U8(byte(recordTransactionDeleted))
-	e.U8(recordVersion)
-	e.Str(r.id)
+	w := wire.NewWriter(make([]byte, 0, 96))
+	r.fields(&w.Fields)
+	return w.B
 }
 
 // decodeRecord accepts any bytes without panicking. Unknown kinds and versions are errors, because
 // a record of a later release must not be applied in part.
 func decodeRecord(b []byte) (record, error) {
 	d := wire.Decoder{B: b}
-	kind, version := recordKind(d.U8()), d.U8()
-	if d.Err == nil && version != recordVersion {
+	peek := d
+	kind, version := recordKind(peek.U8()), peek.U8()
+	if peek.Err == nil && version != recordVersion {
 		return nil, fmt.Errorf("transaction record of kind %d has version %d, this release reads %d", kind, version, recordVersion)
 	}
+	d.Err = peek.Err
 	var r record
-	switch kind {
+	switch f := d.Fields(); kind {
 	case recordTransactionChanged:
-		r = transactionChanged{id: d.Str(), transaction: decodeTransaction(&d)}
+		r = transactionChanged{}.fields(f)
 	case recordPartitionsAdded:
-		r = decodePartitionsAdded(&d)
+		r = partitionsAdded{}.fields(f)
 	case recordTransactionDeleted:
-		r = transactionDeleted{id: d.Str()}
+		r = transactionDeleted{}.fields(f)
 	default:
 		d.Fail(fmt.Errorf("unknown kind %d", kind))
 	}
@@ -116,32 +81,53 @@ func decodeRecord(b []byte) (record, error) {
 	return r, nil
 }
 
-func decodeTransaction(d *wire.Decoder) Transaction {
-	t := Transaction{
-		Status: Status(d.U8()), ProducerID: d.Varint(), PreviousProducerID: d.Varint(), NextProducerID: d.Varint(),
-		Epoch: decodeEpoch(d), LastEpoch: decodeEpoch(d), Timeout: d.I32(), StartTime: d.Varint(), UpdateTime: d.Varint(),
-		Version: int8(d.U8()),
-	}
-	if d.Err == nil && !t.Status.stored() {
-		d.Fail(fmt.Errorf("unknown status %d", t.Status))
-	}
-	return t
+// head is the first two bytes of a record, and its transactional id.
+func head(f *wire.Fields, kind recordKind, id *string) {
+	wire.Byte(f, &kind)
+	f.Version(recordVersion)
+	f.Str(id)
 }
 
-func decodeEpoch(d *wire.Decoder) int16 {
-	v := d.Varint()
-	if v != int64(int16(v)) {
-		d.Fail(fmt.Errorf("producer epoch %d does not fit in 16 bits", v))
-		return 0
-	}
-	return int16(v)
-}
-
-func decodePartitionsAdded(d *wire.Decoder) partitionsAdded {
-	r := partitionsAdded{id: d.Str(), metadata: d.Uvarint()}
-	n := d.Count(partitionBytes)
-	for range n {
-		r.partitions = append(r.partitions, Partition{Topic: d.ID(), Partition: d.I32()})
+// result ends a fields method. It returns nil when writing, because a record in an interface costs
+// an allocation.
+func result[R record](f *wire.Fields, r R) record {
+	if !f.Reading() {
+		return nil
 	}
 	return r
+}
+
+func (r transactionChanged) fields(f *wire.Fields) record {
+	head(f, recordTransactionChanged, &r.id)
+	t := &r.transaction
+	wire.Byte(f, &t.Status)
+	wire.Int(f, &t.ProducerID)
+	wire.Int(f, &t.PreviousProducerID)
+	wire.Int(f, &t.NextProducerID)
+	wire.Int(f, &t.Epoch)
+	wire.Int(f, &t.LastEpoch)
+	wire.Int(f, &t.Timeout)
+	wire.Int(f, &t.StartTime)
+	wire.Int(f, &t.UpdateTime)
+	wire.Byte(f, &t.Version)
+	if !t.Status.stored() {
+		f.Fail(fmt.Errorf("unknown status %d", t.Status))
+	}
+	return result(f, r)
+}
+
+func (r partitionsAdded) fields(f *wire.Fields) record {
+	const leastPartition = 16 + 1
+	head(f, recordPartitionsAdded, &r.id)
+	wire.Uint(f, &r.metadata)
+	wire.ListOrNil(f, &r.partitions, leastPartition, func(p *Partition) {
+		wire.ID(f, &p.Topic)
+		wire.Int(f, &p.Partition)
+	})
+	return result(f, r)
+}
+
+func (r transactionDeleted) fields(f *wire.Fields) record {
+	head(f, recordTransactionDeleted, &r.id)
+	return result(f, r)
 }

@@ -14,10 +14,10 @@ const snapshotVersion = 1
 func (s *State) Snapshot() []byte {
 	e := wire.Encoder{B: []byte{snapshotVersion}}
 	e.Uvarint(s.metadata)
-	var r wire.Encoder
+	r := wire.NewWriter(nil)
 	add := func(rec record) {
 		r.B = r.B[:0]
-		rec.append(&r)
+		rec.fields(&r.Fields)
 		e.Bytes(r.B)
 	}
 	for id, t := range sorted(s.transactions) {

@@ -27,18 +27,7 @@ type Edit struct {
 const editTag = 10100
 
 // Attach adds the edit to the tagged fields of a resource.
-func (e *Edit) Attach(tags *kmsg.Tags) {
-	var w wire.Encoder
-	e.By.Encode(&w)
-	for _, keys := range [][]Key{e.Begin, e.Take, e.Forget} {
-		w.Uvarint(uint64(len(keys)))
-		for _, k := range keys {
-			k.Encode(&w)
-		}
-	}
-	w.Uvarint(e.Seen)
-	tags.Set(editTag, w.B)
-}
+func (e *Edit) Attach(tags *kmsg.Tags) { tags.Set(editTag, wire.Append(nil, e)) }
 
 // EditIn returns the edit in the tagged fields of a resource, or nil if there is none.
 func EditIn(tags *kmsg.Tags) (edit *Edit, err error) {
@@ -51,74 +40,46 @@ func EditIn(tags *kmsg.Tags) (edit *Edit, err error) {
 }
 
 func decodeEdit(b []byte) (*Edit, error) {
-	const leastKey = 4
-	d := wire.Decoder{B: b}
-	e := &Edit{By: DecodeOwner(&d)}
-	for _, keys := range []*[]Key{&e.Begin, &e.Take, &e.Forget} {
-		for range d.Count(leastKey) {
-			*keys = append(*keys, DecodeKey(&d))
-		}
-	}
-	e.Seen = d.Uvarint()
-	if err := d.End(); err != nil {
+	e := &Edit{}
+	if err := wire.Decode(b, e); err != nil {
 		return nil, fmt.Errorf("decode the owners of a group: %w", err)
 	}
 	return e, nil
 }
 
-// Encode writes the key in the format of server/cluster/FORMAT.md.
-func (k Key) Encode(w *wire.Encoder) {
-	w.U8(byte(k.Kind))
-	w.Str(k.Topic)
-	encodeUser(w, k.User)
+// Fields implements wire.Message.
+func (e *Edit) Fields(f *wire.Fields) {
+	const leastKey = 4
+	e.By.Fields(f)
+	for _, keys := range []*[]Key{&e.Begin, &e.Take, &e.Forget} {
+		wire.ListOrNil(f, keys, leastKey, func(k *Key) { k.Fields(f) })
+	}
+	wire.Uint(f, &e.Seen)
 }
 
-// DecodeKey is the inverse of Key.Encode.
-func DecodeKey(d *wire.Decoder) Key {
-	k := Key{Kind: Kind(d.U8()), Topic: d.Str(), User: decodeUser(d)}
+// Fields implements wire.Message, in the format of server/cluster/FORMAT.md.
+func (k *Key) Fields(f *wire.Fields) {
+	wire.Byte(f, &k.Kind)
+	f.Str(&k.Topic)
+	PrincipalFields(f, &k.User)
 	if k.Kind < Hold || k.Kind > Route {
-		d.Fail(fmt.Errorf("owned things of kind %d are not known to this release", k.Kind))
+		f.Fail(fmt.Errorf("owned things of kind %d are not known to this release", k.Kind))
 	}
-	return k
 }
 
-// The bits of an owner's flags.
-const (
-	superFlag   = 1
-	deletedFlag = 2
-)
-
-// Encode writes the owner in the format of server/cluster/FORMAT.md.
-func (o Owner) Encode(w *wire.Encoder) {
-	var flags byte
-	if o.Super {
-		flags |= superFlag
+// Fields implements wire.Message, in the format of server/cluster/FORMAT.md.
+func (o *Owner) Fields(f *wire.Fields) {
+	PrincipalFields(f, &o.User)
+	f.Str(&o.Host)
+	if unknown := f.Bits(&o.Super, &o.Deleted); unknown != 0 {
+		f.Fail(fmt.Errorf("the flags %#x of an owner are not known to this release", unknown))
 	}
-	if o.Deleted {
-		flags |= deletedFlag
-	}
-	encodeUser(w, o.User)
-	w.Str(o.Host)
-	w.U8(flags)
-	encodeUser(w, o.Founder)
-	w.Uvarint(o.Since)
+	PrincipalFields(f, &o.Founder)
+	wire.Uint(f, &o.Since)
 }
 
-// DecodeOwner is the inverse of Owner.Encode.
-func DecodeOwner(d *wire.Decoder) Owner {
-	o := Owner{User: decodeUser(d), Host: d.Str()}
-	flags := d.U8()
-	if flags&^(superFlag|deletedFlag) != 0 {
-		d.Fail(fmt.Errorf("the flags %#x of an owner are not known to this release", flags))
-	}
-	o.Super, o.Deleted = flags&superFlag != 0, flags&deletedFlag != 0
-	o.Founder, o.Since = decodeUser(d), d.Uvarint()
-	return o
+// PrincipalFields is the layout of a principal in the metadata.
+func PrincipalFields(f *wire.Fields, p *acl.Principal) {
+	f.Str(&p.Type)
+	f.Str(&p.Name)
 }
-
-func encodeUser(w *wire.Encoder, user acl.Principal) {
-	w.Str(user.Type)
-	w.Str(user.Name)
-}
-
-func decodeUser(d *wire.Decoder) acl.Principal { return acl.Principal{Type: d.Str(), Name: d.Str()} }
