@@ -11,6 +11,7 @@ import (
 	hraft "github.com/hashicorp/raft"
 
 	"balsa/internal/timers"
+	"balsa/internal/wire"
 )
 
 // A group gets a new leader in one of these ways:
@@ -289,13 +290,11 @@ func (g *Group) nobodyLeads(ctx context.Context, voters []NodeID) bool {
 const leaderService uint8 = 0
 
 func (h *Host) serveLeader(_ context.Context, _ NodeID, payload []byte) ([]byte, error) {
-	r := &reader{b: payload}
-	id := r.group()
-	if r.err != nil {
-		return nil, r.err
+	if len(payload) < groupIDLen {
+		return nil, frameErr(wire.ErrTruncated)
 	}
 	leader := NoNode
-	if g := h.lookup(id); g != nil {
+	if g := h.lookup(parseGroupID(payload)); g != nil {
 		leader = g.heardLeader()
 	}
 	return binary.BigEndian.AppendUint32(nil, uint32(leader)), nil

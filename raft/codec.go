@@ -1,13 +1,52 @@
 package raft
 
 import (
-	"encoding/binary"
+	"errors"
 	"fmt"
+	"slices"
 
 	hraft "github.com/hashicorp/raft"
 
+	"balsa/internal/wire"
 	"balsa/log/batch"
 )
+
+// decodeBody reads a message from the beginning of a frame's body. Bytes after it are no error, so
+// that a later release can add fields.
+func decodeBody(body []byte, m wire.Message) error {
+	d := wire.Decoder{B: body}
+	m.Fields(d.Fields())
+	return frameErr(d.Err)
+}
+
+// frameErr marks an error of decoding as an errFrame. An implausible term is well formed.
+func frameErr(err error) error {
+	if err == nil || errors.Is(err, errFrame) || errors.Is(err, ErrTerm) {
+		return err
+	}
+	return fmt.Errorf("%w: %w", errFrame, err)
+}
+
+func groupFields(f *wire.Fields, g *GroupID) {
+	wire.ID(f, &g.Topic)
+	wire.Fixed32(f, &g.Partition)
+}
+
+// termField is a term. Reading an implausible one is an error.
+func termField(f *wire.Fields, term *uint64) {
+	if wire.Fixed64(f, term); f.Reading() {
+		if err := checkTerm(*term); err != nil {
+			f.Fail(err)
+		}
+	}
+}
+
+// bytesField is a length of four bytes, and the bytes. When reading, they share the body's memory.
+func bytesField(f *wire.Fields, b *[]byte) {
+	n := uint32(len(*b))
+	wire.Fixed32(f, &n)
+	f.Raw(b, uint64(n))
+}
 
 // appendHeader is an AppendEntries request without its entries.
 type appendHeader struct {
@@ -32,64 +71,47 @@ type appendHeader struct {
 
 const appendHeaderLen = groupIDLen + 8 + 8 + 8 + 8 + 4 + 8 + 1
 
-func (h appendHeader) appendTo(b []byte) []byte {
-	b = h.group.appendTo(b)
-	b = binary.BigEndian.AppendUint64(b, h.term)
-	b = binary.BigEndian.AppendUint64(b, h.prevIndex)
-	b = binary.BigEndian.AppendUint64(b, h.prevTerm)
-	b = binary.BigEndian.AppendUint64(b, h.commitIndex)
-	b = binary.BigEndian.AppendUint32(b, h.count)
-	b = binary.BigEndian.AppendUint64(b, h.lastTerm)
-	var flags byte
-	if h.batches {
-		flags |= flagBatches
-	}
-	if h.reserve {
-		flags |= flagReserve
-	}
-	return append(b, flags)
+// Fields implements wire.Message.
+func (h *appendHeader) Fields(f *wire.Fields) {
+	groupFields(f, &h.group)
+	termField(f, &h.term)
+	wire.Fixed64(f, &h.prevIndex)
+	wire.Fixed64(f, &h.prevTerm)
+	wire.Fixed64(f, &h.commitIndex)
+	wire.Fixed32(f, &h.count)
+	wire.Fixed64(f, &h.lastTerm)
+	f.Bits(&h.batches, &h.reserve) // a later release may add flags
 }
 
-const (
-	flagBatches = 1 << iota
-	flagReserve
-)
+// metadataEntry is an entry of the metadata group in an append request.
+type metadataEntry hraft.Log
 
-func (r *reader) appendHeader() appendHeader {
-	h := appendHeader{
-		group: r.group(), term: r.term(), prevIndex: r.u64(), prevTerm: r.u64(), commitIndex: r.u64(), count: r.u32(),
-		lastTerm: r.u64(),
-	}
-	flags := r.u8()
-	h.batches, h.reserve = flags&flagBatches != 0, flags&flagReserve != 0
-	return h
-}
-
-// appendEntry encodes an entry of the metadata group.
-func appendEntry(b []byte, l *hraft.Log) []byte {
-	b = binary.BigEndian.AppendUint64(b, l.Term)
-	b = append(b, byte(l.Type))
-	b = appendBytes(b, l.Extensions)
-	return appendBytes(b, l.Data)
+// Fields implements wire.Message.
+func (l *metadataEntry) Fields(f *wire.Fields) {
+	termField(f, &l.Term)
+	wire.Byte(f, &l.Type)
+	bytesField(f, &l.Extensions)
+	bytesField(f, &l.Data)
 }
 
 // decodeAppend decodes the body of an append request. The entries use the memory of body.
 func decodeAppend(from NodeID, body []byte) (GroupID, *hraft.AppendEntriesRequest, error) {
-	r := &reader{b: body}
-	h := r.appendHeader()
+	d := &wire.Decoder{B: body}
+	var h appendHeader
+	h.Fields(d.Fields())
 	req := &hraft.AppendEntriesRequest{
 		RPCHeader: rpcHeader(from), Term: h.term, PrevLogEntry: h.prevIndex, PrevLogTerm: h.prevTerm,
 		LeaderCommitIndex: h.commitIndex,
 	}
-	most := int64(len(r.b))
+	most := int64(len(d.B))
 	if h.batches {
 		most = min(most/batch.HeaderLen*batch.MaxGap, mostAppendEntries+batch.MaxGap)
 	}
-	if r.err == nil && int64(h.count) > most {
-		r.err = fmt.Errorf("%w: %d entries in %d bytes", errFrame, h.count, len(r.b))
+	if int64(h.count) > most {
+		d.Fail(fmt.Errorf("%w: %d entries in %d bytes", errFrame, h.count, len(d.B)))
 	}
-	if r.err != nil {
-		return h.group, nil, r.err
+	if d.Err != nil {
+		return h.group, nil, frameErr(d.Err)
 	}
 	logs := make([]hraft.Log, h.count)
 	req.Entries = make([]*hraft.Log, h.count)
@@ -97,21 +119,18 @@ func decodeAppend(from NodeID, body []byte) (GroupID, *hraft.AppendEntriesReques
 		logs[i].Index = h.prevIndex + 1 + uint64(i)
 		req.Entries[i] = &logs[i]
 	}
-	for rest := logs; len(rest) > 0 && r.err == nil; {
+	for rest := logs; len(rest) > 0 && d.Err == nil; {
 		if h.batches {
-			rest = rest[r.batch(rest, &h):]
+			rest = rest[decodeBatch(d, rest, &h):]
 		} else {
-			r.entry(&rest[0])
+			(*metadataEntry)(&rest[0]).Fields(d.Fields())
 			rest = rest[1:]
 		}
 	}
-	if r.err == nil && len(r.b) > 0 {
-		r.err = fmt.Errorf("%w: %d bytes after the last entry", errFrame, len(r.b))
+	if d.End() == nil && h.batches {
+		d.Fail(h.checkTerms(logs))
 	}
-	if r.err == nil && h.batches {
-		r.err = h.checkTerms(logs)
-	}
-	return h.group, req, r.err
+	return h.group, req, frameErr(d.Err)
 }
 
 // checkTerms checks that the entries are those that the leader's library chose, see lastTerm. Terms
@@ -130,31 +149,25 @@ func (h *appendHeader) checkTerms(logs []hraft.Log) error {
 	return nil
 }
 
-// entry decodes an entry of the metadata group.
-func (r *reader) entry(l *hraft.Log) {
-	l.Term, l.Type = r.term(), hraft.LogType(r.u8())
-	l.Extensions, l.Data = r.bytes(), r.bytes()
-}
-
-// batch decodes the next stored batch into the first of logs, and returns how many entries the
-// batch covers. It verifies the checksum, because the batch is about to be written to another disk.
-func (r *reader) batch(logs []hraft.Log, req *appendHeader) int {
+// decodeBatch decodes the next stored batch into the first of logs, and returns how many entries it
+// covers. It verifies the checksum, because the batch is about to be written to another disk.
+func decodeBatch(d *wire.Decoder, logs []hraft.Log, req *appendHeader) int {
 	l := &logs[0]
-	h, err := batch.ParseHeader(r.b)
+	h, err := batch.ParseHeader(d.B)
 	if err != nil {
-		r.err = fmt.Errorf("%w: %w", errFrame, err)
+		d.Fail(err)
 		return 0
 	}
-	b := batch.Batch(r.take(int(h.Length)))
-	if r.err != nil {
+	b := batch.Batch(d.Take(uint64(h.Length)))
+	if d.Err != nil {
 		return 0
 	}
 	if !b.CheckCRC() {
-		r.err = fmt.Errorf("%w: entry %d: checksum does not match", errFrame, l.Index)
+		d.Fail(fmt.Errorf("%w: entry %d: checksum does not match", errFrame, l.Index))
 		return 0
 	}
 	if h.Kind == batch.KindGap {
-		return r.gap(logs, b, &h)
+		return decodeGap(d, logs, b, &h)
 	}
 	l.Term = uint64(h.Epoch)
 	if h.Kind == batch.KindData {
@@ -168,11 +181,11 @@ func (r *reader) batch(logs []hraft.Log, req *appendHeader) int {
 	return 1
 }
 
-// gap decodes a gap into one entry for each index that it covers. The last one carries the batch.
-func (r *reader) gap(logs []hraft.Log, b batch.Batch, h *batch.Header) int {
+// decodeGap decodes a gap into one entry for each index that it covers. The last one has the batch.
+func decodeGap(d *wire.Decoder, logs []hraft.Log, b batch.Batch, h *batch.Header) int {
 	n := int(h.Entries())
 	if n > len(logs) {
-		r.err = fmt.Errorf("%w: a gap covers %d entries from entry %d on, but the request has only %d more", errFrame, n, logs[0].Index, len(logs))
+		d.Fail(fmt.Errorf("%w: a gap covers %d entries from entry %d on, but the request has only %d more", errFrame, n, logs[0].Index, len(logs)))
 		return 0
 	}
 	for i := range logs[:n] {
@@ -189,24 +202,32 @@ func rpcHeader(n NodeID) hraft.RPCHeader {
 
 const appendResponseLen = 8 + 8 + 1 + 1
 
+// appendResponse is the answer to an append, a heartbeat or a snapshot.
+type appendResponse hraft.AppendEntriesResponse
+
+// Fields implements wire.Message.
+func (r *appendResponse) Fields(f *wire.Fields) {
+	termField(f, &r.Term)
+	wire.Fixed64(f, &r.LastLog)
+	f.Bool(&r.Success)
+	f.Bool(&r.NoRetryBackoff)
+}
+
 func encodeAppendResponse(b []byte, resp *hraft.AppendEntriesResponse) []byte {
-	b = binary.BigEndian.AppendUint64(b, resp.Term)
-	b = binary.BigEndian.AppendUint64(b, resp.LastLog)
-	b = appendBool(b, resp.Success)
-	return appendBool(b, resp.NoRetryBackoff)
+	return wire.Append(slices.Grow(b, appendResponseLen), (*appendResponse)(resp))
 }
 
-func (r *reader) appendResponse(from NodeID) hraft.AppendEntriesResponse {
-	return hraft.AppendEntriesResponse{
-		RPCHeader: rpcHeader(from), Term: r.term(), LastLog: r.u64(), Success: r.bool(), NoRetryBackoff: r.bool(),
-	}
+// decodeAppendResponse is decodeBody without its allocations.
+func decodeAppendResponse(from NodeID, body []byte) (hraft.AppendEntriesResponse, error) {
+	d := wire.Decoder{B: body}
+	resp := appendResponse{RPCHeader: rpcHeader(from)}
+	resp.Fields(d.Fields())
+	return hraft.AppendEntriesResponse(resp), frameErr(d.Err)
 }
 
-// beatResponse takes the answer to a heartbeat and reports whether the follower accepted it.
-func (r *reader) beatResponse() bool {
-	resp := r.take(appendResponseLen)
-	return resp != nil && resp[8+8] != 0
-}
+// beatAccepted reads only Success from an appendResponse. That saves a look at the clock for the
+// term of each heartbeat.
+func beatAccepted(resp []byte) bool { return resp != nil && resp[8+8] != 0 }
 
 // vote is the request of RequestVote and RequestPreVote, which differ only in the frame's type, and
 // of TimeoutNow, which uses only the group. The answers have the same form: term is the voter's,
@@ -219,36 +240,30 @@ type vote struct {
 	transfer  bool
 }
 
-func (v vote) appendTo(b []byte) []byte {
-	b = v.group.appendTo(b)
-	b = binary.BigEndian.AppendUint64(b, v.term)
-	b = binary.BigEndian.AppendUint64(b, v.lastIndex)
-	b = binary.BigEndian.AppendUint64(b, v.lastTerm)
-	return appendBool(b, v.transfer)
+// Fields implements wire.Message.
+func (v *vote) Fields(f *wire.Fields) {
+	groupFields(f, &v.group)
+	termField(f, &v.term)
+	wire.Fixed64(f, &v.lastIndex)
+	wire.Fixed64(f, &v.lastTerm)
+	f.Bool(&v.transfer)
 }
 
-func (r *reader) vote() vote {
-	return vote{group: r.group(), term: r.term(), lastIndex: r.u64(), lastTerm: r.u64(), transfer: r.bool()}
+// snapshotRequest asks a follower to install a snapshot.
+type snapshotRequest struct {
+	group    GroupID
+	install  hraft.InstallSnapshotRequest
+	snapshot []byte
 }
 
-func encodeSnapshotRequest(b []byte, g GroupID, req *hraft.InstallSnapshotRequest) []byte {
-	b = g.appendTo(b)
-	b = append(b, byte(req.SnapshotVersion))
-	b = binary.BigEndian.AppendUint64(b, req.Term)
-	b = binary.BigEndian.AppendUint64(b, req.LastLogIndex)
-	b = binary.BigEndian.AppendUint64(b, req.LastLogTerm)
-	b = binary.BigEndian.AppendUint64(b, req.ConfigurationIndex)
-	return appendBytes(b, req.Configuration)
-}
-
-// snapshotRequest decodes a request to install a snapshot. The rest of the reader's bytes are the
-// snapshot.
-func (r *reader) snapshotRequest(from NodeID) (GroupID, *hraft.InstallSnapshotRequest) {
-	g := r.group()
-	req := &hraft.InstallSnapshotRequest{
-		RPCHeader: rpcHeader(from), SnapshotVersion: hraft.SnapshotVersion(r.u8()), Term: r.term(),
-		LastLogIndex: r.u64(), LastLogTerm: r.term(), ConfigurationIndex: r.u64(), Configuration: r.bytes(),
-	}
-	req.Size = int64(len(r.b))
-	return g, req
+// Fields implements wire.Message.
+func (r *snapshotRequest) Fields(f *wire.Fields) {
+	groupFields(f, &r.group)
+	wire.Byte(f, &r.install.SnapshotVersion)
+	termField(f, &r.install.Term)
+	wire.Fixed64(f, &r.install.LastLogIndex)
+	termField(f, &r.install.LastLogTerm)
+	wire.Fixed64(f, &r.install.ConfigurationIndex)
+	bytesField(f, &r.install.Configuration)
+	f.Rest(&r.snapshot)
 }

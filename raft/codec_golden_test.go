@@ -3,10 +3,13 @@ package raft
 import (
 	"bytes"
 	"encoding/hex"
+	"reflect"
 	"strings"
 	"testing"
 
 	hraft "github.com/hashicorp/raft"
+
+	"balsa/internal/wire"
 )
 
 const goldenGroup = "09000000000000000000000000000007 00000003 "
@@ -18,7 +21,7 @@ func TestGoldenBodies(t *testing.T) {
 	batches, reserve := header, header
 	batches.batches, reserve.reserve = true, true
 	const headerBytes = goldenGroup + "0000000000000001 0000000000000002 0000000000000003 0000000000000004 00000005 0000000000000006"
-	install := &hraft.InstallSnapshotRequest{
+	install := hraft.InstallSnapshotRequest{
 		SnapshotVersion: 1, Term: 2, LastLogIndex: 3, LastLogTerm: 4, ConfigurationIndex: 5, Configuration: []byte("c"),
 	}
 	point := position{
@@ -26,26 +29,31 @@ func TestGoldenBodies(t *testing.T) {
 		config: hraft.Configuration{Servers: []hraft.Server{server(1, hraft.Voter), server(300, hraft.Nonvoter)}},
 	}
 	for _, c := range []struct {
-		got  []byte
+		m    wire.Message
 		want string
 	}{
-		{header.appendTo(nil), headerBytes + "00"},
-		{batches.appendTo(nil), headerBytes + "01"},
-		{reserve.appendTo(nil), headerBytes + "02"},
-		{appendEntry(nil, &hraft.Log{Term: 1, Type: 5, Extensions: []byte("e"), Data: []byte("da")}), "0000000000000001 05 0000000165 000000026461"},
-		{encodeAppendResponse(nil, &hraft.AppendEntriesResponse{Term: 1, LastLog: 2, Success: true}), "0000000000000001 0000000000000002 01 00"},
-		{encodeAppendResponse(nil, &hraft.AppendEntriesResponse{NoRetryBackoff: true}), "0000000000000000 0000000000000000 00 01"},
-		{vote{id, 1, 2, 3, true}.appendTo(nil), goldenGroup + "0000000000000001 0000000000000002 0000000000000003 01"},
-		{append(encodeSnapshotRequest(nil, id, install), 's'), goldenGroup + "01 0000000000000002 0000000000000003 0000000000000004 0000000000000005 0000000163 73"},
-		{hello{from: 1, to: -1, class: 2, incarnation: 3, cluster: "c"}.appendTo(nil), "62616c31 00000001 ffffffff 02 0000000000000003 63"},
-		{appendNodeStatus(nil, nodeStatus{draining: true, space: SpaceCritical}), "07"},
-		{report{admitted, 2, true}.encode(), "05 0000000000000002 01"},
-		{memberRequest(memberRebuild, id, 1), "01 02" + goldenGroup + "0000000000000001"},
-		{memberRequest(memberAdmit, id, 1, 2, 3), "01 01" + goldenGroup + "0000000000000001 0000000000000002 0000000000000003"},
-		{point.encode(), "01 0000000000000001 00000002 0000000000000003 0000000000000004 0000000000000005 02 0002 01d804 6d"},
+		{&header, headerBytes + "00"},
+		{&batches, headerBytes + "01"},
+		{&reserve, headerBytes + "02"},
+		{&metadataEntry{Term: 1, Type: 5, Extensions: []byte("e"), Data: []byte("da")}, "0000000000000001 05 0000000165 000000026461"},
+		{&appendResponse{Term: 1, LastLog: 2, Success: true}, "0000000000000001 0000000000000002 01 00"},
+		{&appendResponse{NoRetryBackoff: true}, "0000000000000000 0000000000000000 00 01"},
+		{&vote{id, 1, 2, 3, true}, goldenGroup + "0000000000000001 0000000000000002 0000000000000003 01"},
+		{&snapshotRequest{id, install, []byte("s")}, goldenGroup + "01 0000000000000002 0000000000000003 0000000000000004 0000000000000005 0000000163 73"},
+		{&hello{from: 1, to: -1, class: 2, incarnation: 3, cluster: "c"}, "62616c31 00000001 ffffffff 02 0000000000000003 63"},
+		{&nodeStatus{draining: true, space: SpaceCritical}, "07"},
+		{&report{admitted, 2, true}, "05 0000000000000002 01"},
+		{&memberRequest{memberRebuild, id, 1, 0, 0}, "01 02" + goldenGroup + "0000000000000001"},
+		{&memberRequest{memberAdmit, id, 1, 2, 3}, "01 01" + goldenGroup + "0000000000000001 0000000000000002 0000000000000003"},
+		{&point, "01 0000000000000001 00000002 0000000000000003 0000000000000004 0000000000000005 02 0002 01d804 6d"},
 	} {
-		if want, err := hex.DecodeString(strings.ReplaceAll(c.want, " ", "")); err != nil || !bytes.Equal(c.got, want) {
-			t.Errorf("encoded\n %x, want\n %x (%v)", c.got, want, err)
+		want, err := hex.DecodeString(strings.ReplaceAll(c.want, " ", ""))
+		if got := wire.Append(nil, c.m); err != nil || !bytes.Equal(got, want) {
+			t.Errorf("%T is encoded as\n %x, want\n %x (%v)", c.m, got, want, err)
+		}
+		got := reflect.New(reflect.TypeOf(c.m).Elem()).Interface().(wire.Message)
+		if err := wire.Decode(want, got); err != nil || !reflect.DeepEqual(got, c.m) {
+			t.Errorf("decoded %+v, want %+v (%v)", got, c.m, err)
 		}
 	}
 }
@@ -53,16 +61,16 @@ func TestGoldenBodies(t *testing.T) {
 // BenchmarkAppendCodec writes and reads an append request of one entry, and its answer.
 func BenchmarkAppendCodec(b *testing.B) {
 	h := appendHeader{term: 1, count: 1}
-	entry := &hraft.Log{Term: 1, Data: []byte("data")}
+	entry := &metadataEntry{Term: 1, Data: []byte("data")}
 	b.ReportAllocs()
 	for b.Loop() {
-		body := appendEntry(h.appendTo(make([]byte, 0, 2*appendHeaderLen)), entry)
+		body := wire.Append(wire.Append(make([]byte, 0, 2*appendHeaderLen), &h), entry)
 		if _, _, err := decodeAppend(2, body); err != nil {
 			b.Fatal(err)
 		}
-		r := &reader{b: encodeAppendResponse(nil, &hraft.AppendEntriesResponse{Term: 1, Success: true})}
-		if resp := r.appendResponse(2); r.err != nil || !resp.Success {
-			b.Fatal(resp, r.err)
+		answer := encodeAppendResponse(nil, &hraft.AppendEntriesResponse{Term: 1, Success: true})
+		if resp, err := decodeAppendResponse(2, answer); err != nil || !resp.Success {
+			b.Fatal(resp, err)
 		}
 	}
 }

@@ -8,6 +8,7 @@ import (
 
 	hraft "github.com/hashicorp/raft"
 
+	"balsa/internal/wire"
 	"balsa/log/batch"
 )
 
@@ -32,7 +33,7 @@ func TestDecodeAppendOfStoredBatches(t *testing.T) {
 	records, all := storedBatches()
 	group := GroupID{Topic: [16]byte{1, 2}, Partition: 3}
 	h := appendHeader{group: group, term: 8, prevIndex: 10, prevTerm: 7, commitIndex: 9, count: 4, lastTerm: 8, batches: true}
-	id, req, err := decodeAppend(2, append(h.appendTo(nil), records...))
+	id, req, err := decodeAppend(2, append(wire.Append(nil, &h), records...))
 	if err != nil {
 		t.Fatal(err)
 	}
@@ -63,15 +64,15 @@ func TestDecodeAppendOfStoredBatches(t *testing.T) {
 func TestDecodeAppendRefusesDamage(t *testing.T) {
 	records, _ := storedBatches()
 	h := appendHeader{term: 8, count: 4, lastTerm: 8, batches: true}
-	good := append(h.appendTo(nil), records...)
+	good := append(wire.Append(nil, &h), records...)
 	damaged := bytes.Clone(good)
 	damaged[appendHeaderLen+70] ^= 1
 	for name, body := range map[string][]byte{
 		"flipped bit":     damaged,
 		"truncated":       good[:len(good)-1],
 		"trailing bytes":  append(bytes.Clone(good), 0),
-		"too many":        append(appendHeader{count: 5, batches: true}.appendTo(nil), records...),
-		"count of 2^32-1": append(appendHeader{count: 1<<32 - 1, batches: true}.appendTo(nil), records...),
+		"too many":        append(wire.Append(nil, &appendHeader{count: 5, batches: true}), records...),
+		"count of 2^32-1": append(wire.Append(nil, &appendHeader{count: 1<<32 - 1, batches: true}), records...),
 		"no header":       good[:appendHeaderLen-1],
 	} {
 		if _, _, err := decodeAppend(2, body); !errors.Is(err, errFrame) {
@@ -85,9 +86,9 @@ func TestDecodeAppendOfMetadataEntries(t *testing.T) {
 		{Index: 6, Term: 2, Type: hraft.LogCommand, Data: []byte("a"), Extensions: []byte{}},
 		{Index: 7, Term: 3, Type: hraft.LogBarrier, Data: []byte{}, Extensions: []byte{9}},
 	}
-	body := appendHeader{prevIndex: 5, count: 2}.appendTo(nil)
+	body := wire.Append(nil, &appendHeader{prevIndex: 5, count: 2})
 	for _, l := range entries {
-		body = appendEntry(body, l)
+		body = wire.Append(body, (*metadataEntry)(l))
 	}
 	_, req, err := decodeAppend(1, body)
 	if err != nil {

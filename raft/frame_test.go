@@ -7,6 +7,8 @@ import (
 	"io"
 	"runtime"
 	"testing"
+
+	"balsa/internal/wire"
 )
 
 func encodeFrame(typ frameType, id uint64, body []byte) []byte {
@@ -53,9 +55,9 @@ func TestFrameGivesMemoryAsBytesArrive(t *testing.T) {
 }
 
 func FuzzInboundBodies(f *testing.F) {
-	f.Add(uint8(frameAppend), appendHeader{count: 1, batches: true}.appendTo(nil))
-	f.Add(uint8(frameVote), vote{term: 3}.appendTo(nil))
-	f.Add(uint8(frameHello), hello{from: 1, to: 2}.appendTo(nil))
+	f.Add(uint8(frameAppend), wire.Append(nil, &appendHeader{count: 1, batches: true}))
+	f.Add(uint8(frameVote), wire.Append(nil, &vote{term: 3}))
+	f.Add(uint8(frameHello), wire.Append(nil, &hello{from: 1, to: 2}))
 	f.Fuzz(func(t *testing.T, typ uint8, body []byte) {
 		switch frameType(typ) {
 		case frameAppend:
@@ -63,13 +65,15 @@ func FuzzInboundBodies(f *testing.F) {
 				t.Errorf("%d entries from %d bytes", len(req.Entries), len(body))
 			}
 		case frameVote:
-			_ = (&reader{b: body}).vote()
+			_ = decodeBody(body, &vote{})
 		case frameSnapshot:
-			_, _ = (&reader{b: body}).snapshotRequest(2)
+			_ = decodeBody(body, &snapshotRequest{})
 		case frameHello:
 			_, _ = decodeHello(body)
 		case frameCall:
 			_, _ = decodePosition(body)
+			_ = decodeBody(body, &memberRequest{})
+			_ = decodeBody(body, &report{})
 		}
 	})
 }

@@ -2,13 +2,14 @@ package raft
 
 import (
 	"context"
-	"encoding/binary"
 	"slices"
 	"sync"
 	"sync/atomic"
 	"time"
 
 	hraft "github.com/hashicorp/raft"
+
+	"balsa/internal/wire"
 )
 
 // heartbeats sends the heartbeats of all groups that this node leads to one peer, many in one
@@ -117,28 +118,34 @@ func (h *heartbeats) run(s *session, stop <-chan struct{}) {
 	}
 }
 
+// beatFields is a heartbeat in a frame. An implausible term does not fail the whole frame.
+func beatFields(f *wire.Fields, group *GroupID, term *uint64) {
+	groupFields(f, group)
+	wire.Fixed64(f, term)
+}
+
 // exchange sends one frame and notes which followers answered.
 func (h *heartbeats) exchange(ctx context.Context, s *session, due []beat) {
-	body := make([]byte, 0, len(due)*beatLen)
+	body := wire.Encoder{B: make([]byte, 0, len(due)*beatLen)}
 	for _, b := range due {
-		body = b.group.group.appendTo(body)
-		body = binary.BigEndian.AppendUint64(body, b.term)
+		beatFields(body.Fields(), &b.group.group, &b.term)
 	}
-	answer, err := s.conns[classControl].request(ctx, frameHeartbeats, body, nil)
+	answer, err := s.conns[classControl].request(ctx, frameHeartbeats, body.B, nil)
 	if err != nil {
 		return
 	}
 	h.lastAnswer.set()
-	r := &reader{b: answer}
-	status := r.nodeStatus()
+	d := wire.Decoder{B: answer}
+	var status nodeStatus
+	status.Fields(d.Fields())
 	h.draining.Store(status.draining)
 	h.setSpace(status.space)
 	now := time.Now()
 	for _, b := range due {
-		if known := r.bool(); !known {
+		if known := d.U8() != 0; !known {
 			continue
 		}
-		if accepted := r.beatResponse(); accepted {
+		if beatAccepted(d.Take(appendResponseLen)) {
 			b.follower.heard.at.Store(&now)
 		}
 	}
@@ -151,9 +158,11 @@ func (in *inbound) heartbeats(f frame) {
 	n := len(f.body) / beatLen
 	answers := make([]beatAnswer, n)
 	now := time.Now()
-	r := &reader{b: f.body}
+	d := wire.Decoder{B: f.body}
 	for i := range answers {
-		id, term := r.group(), r.u64()
+		var id GroupID
+		var term uint64
+		beatFields(d.Fields(), &id, &term)
 		g := in.host.lookup(id)
 		if g == nil || checkTerm(term) != nil {
 			continue
@@ -167,18 +176,20 @@ func (in *inbound) heartbeats(f frame) {
 		a.later = make(chan hraft.RPCResponse, 1)
 		g.trans.heartbeat(in.from, term, a.later)
 	}
-	body := appendNodeStatus(make([]byte, 0, 1+n*(1+appendResponseLen)), in.host.status())
+	body := wire.Encoder{B: make([]byte, 0, 1+n*(1+appendResponseLen))}
+	status := in.host.status()
+	status.Fields(body.Fields())
 	deadline := time.NewTimer(beatGrace)
 	defer deadline.Stop()
 	late := false
 	for i := range answers {
 		resp := answers[i].await(deadline.C, &late)
-		body = appendBool(body, resp != nil)
-		if resp != nil {
-			body = encodeAppendResponse(body, resp)
+		known := resp != nil
+		if body.Fields().Bool(&known); known {
+			(*appendResponse)(resp).Fields(body.Fields())
 		}
 	}
-	in.respond(f, body, nil)
+	in.respond(f, body.B, nil)
 }
 
 // beatAnswer is the answer to one heartbeat of a frame.

@@ -13,6 +13,8 @@ import (
 
 	hraft "github.com/hashicorp/raft"
 	"golang.org/x/sync/semaphore"
+
+	"balsa/internal/wire"
 )
 
 // inbound is one accepted connection. It reads requests of one peer, and answers them in any order.
@@ -114,7 +116,7 @@ func (in *inbound) greet(ctx context.Context) (bool, error) {
 	}
 	in.from = h.from
 	answer := hello{from: in.host.node, to: h.from, class: h.class, incarnation: in.host.incarnation}
-	in.respond(f, answer.appendTo(nil), nil)
+	in.respond(f, wire.Append(nil, &answer), nil)
 	return true, in.nc.SetDeadline(time.Time{})
 }
 
@@ -233,10 +235,9 @@ func (in *inbound) deliver(ctx context.Context, id GroupID, rpc hraft.RPC) (any,
 }
 
 func (in *inbound) election(ctx context.Context, f frame) {
-	r := &reader{b: f.body}
-	v := r.vote()
-	if r.err != nil {
-		in.respond(f, nil, r.err)
+	var v vote
+	if err := decodeBody(f.body, &v); err != nil {
+		in.respond(f, nil, err)
 		return
 	}
 	if g := in.host.lookup(v.group); g != nil && g.Joining() {
@@ -273,21 +274,22 @@ func (in *inbound) election(ctx context.Context, f frame) {
 	var body []byte
 	switch resp := resp.(type) {
 	case *hraft.RequestVoteResponse:
-		body = vote{term: resp.Term, transfer: resp.Granted}.appendTo(nil)
+		body = wire.Append(nil, &vote{term: resp.Term, transfer: resp.Granted})
 	case *hraft.RequestPreVoteResponse:
-		body = vote{term: resp.Term, transfer: resp.Granted}.appendTo(nil)
+		body = wire.Append(nil, &vote{term: resp.Term, transfer: resp.Granted})
 	}
 	in.respond(f, body, nil)
 }
 
 func (in *inbound) snapshot(ctx context.Context, f frame) {
-	r := &reader{b: f.body}
-	g, req := r.snapshotRequest(in.from)
-	if r.err != nil {
-		in.respond(f, nil, r.err)
+	var r snapshotRequest
+	if err := decodeBody(f.body, &r); err != nil {
+		in.respond(f, nil, err)
 		return
 	}
-	rpc := hraft.RPC{Command: req, Reader: bytes.NewReader(r.b)}
+	g, req := r.group, &r.install
+	req.RPCHeader, req.Size = rpcHeader(in.from), int64(len(r.snapshot))
+	rpc := hraft.RPC{Command: req, Reader: bytes.NewReader(r.snapshot)}
 	if group := in.host.lookup(g); group != nil && group.holds(req.LastLogIndex, req.LastLogTerm) {
 		// The log must stay as it is (Ongaro and Ousterhout, "In Search of an Understandable
 		// Consensus Algorithm", figure 13, step 6), but the library would reset it. So the library
@@ -311,12 +313,11 @@ func (in *inbound) snapshot(ctx context.Context, f frame) {
 }
 
 func (in *inbound) call(ctx context.Context, f frame) {
-	r := &reader{b: f.body}
-	service := r.u8()
-	if r.err != nil {
-		in.respond(f, nil, r.err)
+	if len(f.body) == 0 {
+		in.respond(f, nil, frameErr(wire.ErrTruncated))
 		return
 	}
-	answer, err := in.host.answer(ctx, in.from, service, r.b)
+	service, payload := f.body[0], f.body[1:]
+	answer, err := in.host.answer(ctx, in.from, service, payload)
 	in.respond(f, answer, err)
 }

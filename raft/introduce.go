@@ -5,6 +5,8 @@ import (
 	"fmt"
 	"net"
 	"time"
+
+	"balsa/internal/wire"
 )
 
 // Introduce calls a service on a node of which only the address is known. nc is a new connection to
@@ -37,7 +39,7 @@ const maxFirstAnswer = 4 << 20
 
 // greet sends the first frame of a connection, and returns the hello of the other node.
 func (c *conn) greet(h hello) (hello, error) {
-	if err := c.write(frameHello, 0, h.appendTo(nil), nil); err != nil {
+	if err := c.write(frameHello, 0, wire.Append(nil, &h), nil); err != nil {
 		return hello{}, err
 	}
 	body, err := c.answer(frameHello)

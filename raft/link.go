@@ -3,7 +3,6 @@ package raft
 import (
 	"bufio"
 	"context"
-	"encoding/binary"
 	"errors"
 	"fmt"
 	"net"
@@ -11,6 +10,7 @@ import (
 	"syscall"
 	"time"
 
+	"balsa/internal/wire"
 	"balsa/log"
 )
 
@@ -204,21 +204,23 @@ type hello struct {
 
 const helloMagic = 0x62616c31 // "bal1": the protocol and its version
 
-func (h hello) appendTo(b []byte) []byte {
-	b = binary.BigEndian.AppendUint32(b, helloMagic)
-	b = binary.BigEndian.AppendUint32(b, uint32(h.from))
-	b = binary.BigEndian.AppendUint32(b, uint32(h.to))
-	b = append(b, h.class)
-	b = binary.BigEndian.AppendUint64(b, h.incarnation)
-	return append(b, h.cluster...)
+// Fields implements wire.Message.
+func (h *hello) Fields(f *wire.Fields) {
+	magic := uint32(helloMagic)
+	if wire.Fixed32(f, &magic); magic != helloMagic {
+		f.Fail(errors.New("not a balsa peer"))
+	}
+	wire.Fixed32(f, &h.from)
+	wire.Fixed32(f, &h.to)
+	wire.Byte(f, &h.class)
+	wire.Fixed64(f, &h.incarnation)
+	cluster := []byte(h.cluster)
+	if f.Rest(&cluster); f.Reading() {
+		h.cluster = string(cluster)
+	}
 }
 
-func decodeHello(body []byte) (hello, error) {
-	r := &reader{b: body}
-	if magic := r.u32(); r.err == nil && magic != helloMagic {
-		return hello{}, fmt.Errorf("%w: not a balsa peer", errFrame)
-	}
-	h := hello{from: NodeID(r.u32()), to: NodeID(r.u32()), class: r.u8(), incarnation: r.u64()}
-	h.cluster = string(r.b)
-	return h, r.err
+func decodeHello(body []byte) (h hello, err error) {
+	err = decodeBody(body, &h)
+	return h, err
 }

@@ -2,19 +2,16 @@ package raft
 
 import (
 	"context"
-	"encoding/binary"
 	"errors"
 	"fmt"
 
+	"balsa/internal/wire"
 	"balsa/log"
 )
 
 // memberService carries out changes of membership on other nodes. With it the leader of a group
 // asks a node for the state of its replica, admits the replica, or has it rebuilt.
-//
-// A request has a version (1 byte), an operation (1 byte), the group, and numbers of 8 bytes. The
-// first number is the incarnation of the replica, or the occurrence of the damage. An admission
-// also has an index and a term. The answer to memberStatus is a report.
+// The answer to memberStatus is a report.
 const memberService uint8 = 255
 
 const memberVersion = 1
@@ -57,50 +54,51 @@ type report struct {
 	entries     bool   // the log has entries, or had some
 }
 
-const reportLen = 1 + 8 + 1
-
-func (r report) encode() []byte {
-	return appendBool(binary.BigEndian.AppendUint64([]byte{byte(r.condition)}, r.incarnation), r.entries)
+// Fields implements wire.Message.
+func (r *report) Fields(f *wire.Fields) {
+	if wire.Byte(f, &r.condition); r.condition > full {
+		f.Fail(fmt.Errorf("unknown condition %d of a replica", uint8(r.condition)))
+	}
+	wire.Fixed64(f, &r.incarnation)
+	f.Bool(&r.entries)
 }
 
-func decodeReport(b []byte) (report, bool) {
-	if len(b) != reportLen || b[0] > byte(full) {
-		return report{}, false
-	}
-	return report{condition(b[0]), binary.BigEndian.Uint64(b[1:]), b[9] != 0}, true
+// memberRequest is a request of memberService.
+type memberRequest struct {
+	op          uint8
+	group       GroupID
+	incarnation uint64 // of the replica, or the occurrence of the damage
+	index, term uint64 // only with memberAdmit
 }
 
-func memberRequest(op uint8, id GroupID, numbers ...uint64) []byte {
-	b := id.appendTo([]byte{memberVersion, op})
-	for _, n := range numbers {
-		b = binary.BigEndian.AppendUint64(b, n)
+// Fields implements wire.Message.
+func (r *memberRequest) Fields(f *wire.Fields) {
+	f.Version(memberVersion)
+	wire.Byte(f, &r.op)
+	groupFields(f, &r.group)
+	wire.Fixed64(f, &r.incarnation)
+	if r.op == memberAdmit {
+		wire.Fixed64(f, &r.index)
+		termField(f, &r.term)
 	}
-	return b
 }
 
 // serveMember answers requests of memberService.
 func (h *Host) serveMember(ctx context.Context, from NodeID, payload []byte) ([]byte, error) {
-	r := &reader{b: payload}
-	version, op, id, incarnation := r.u8(), r.u8(), r.group(), r.u64()
-	var index, term uint64
-	if op == memberAdmit {
-		index, term = r.u64(), r.term()
+	var r memberRequest
+	if err := decodeBody(payload, &r); err != nil {
+		return nil, err
 	}
-	if r.err == nil && version != memberVersion {
-		r.err = fmt.Errorf("%w: member request of version %d", errFrame, version)
-	}
-	if r.err != nil {
-		return nil, r.err
-	}
+	op, id, incarnation := r.op, r.group, r.incarnation
 	h.mu.Lock()
 	g, repairer := h.groups[id], h.repairer
 	h.mu.Unlock()
 	switch {
 	case op == memberStatus:
 		a, err := h.reportOn(g, repairer, id)
-		return a.encode(), err
+		return wire.Append(nil, &a), err
 	case op == memberAdmit && g != nil:
-		return nil, g.joiner.admit(incarnation, admission{index: log.Index(index), term: term, leader: from})
+		return nil, g.joiner.admit(incarnation, admission{index: log.Index(r.index), term: r.term, leader: from})
 	case op == memberRebuild && g != nil && g.Incarnation() != incarnation:
 		return nil, fmt.Errorf("the order to rebuild %s is for incarnation %016x, but this is %016x", id, incarnation, g.Incarnation())
 	case op == memberRebuild && repairer != nil:
@@ -141,8 +139,9 @@ func (g *Group) ask(ctx context.Context, node NodeID) report {
 	if !g.host.Alive(node) {
 		return report{condition: unreachable}
 	}
-	answer, err := g.host.Call(ctx, node, memberService, memberRequest(memberStatus, g.id, 0))
-	if r, ok := decodeReport(answer); err == nil && ok {
+	answer, err := g.host.Call(ctx, node, memberService, wire.Append(nil, &memberRequest{op: memberStatus, group: g.id}))
+	var r report
+	if err == nil && wire.Decode(answer, &r) == nil {
 		return r
 	}
 	if err != nil && !errors.Is(err, ErrUnreachable) {

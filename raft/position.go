@@ -1,12 +1,12 @@
 package raft
 
 import (
-	"encoding/binary"
 	"errors"
 	"fmt"
 
 	hraft "github.com/hashicorp/raft"
 
+	"balsa/internal/wire"
 	"balsa/log"
 )
 
@@ -31,53 +31,32 @@ const positionVersion = 1
 
 var errPosition = errors.New("malformed raft position")
 
-func (p position) encode() []byte {
-	b := make([]byte, 0, 64+len(p.machine))
-	b = append(b, positionVersion)
-	b = binary.BigEndian.AppendUint64(b, uint64(p.index))
-	b = binary.BigEndian.AppendUint32(b, uint32(p.term))
-	b = binary.BigEndian.AppendUint64(b, uint64(p.machineIndex))
-	b = binary.BigEndian.AppendUint64(b, uint64(p.baseOffset))
-	b = binary.BigEndian.AppendUint64(b, p.configIndex)
-	b = binary.AppendUvarint(b, uint64(len(p.config.Servers)))
-	for _, s := range p.config.Servers {
-		b = append(b, byte(s.Suffrage))
-		b = binary.AppendVarint(b, int64(parseNode(string(s.ID))))
-	}
-	return append(b, p.machine...)
+// Fields implements wire.Message.
+func (p *position) Fields(f *wire.Fields) {
+	const leastServer = 2
+	f.Version(positionVersion)
+	wire.Fixed64(f, &p.index)
+	wire.Fixed32(f, &p.term)
+	wire.Fixed64(f, &p.machineIndex)
+	wire.Fixed64(f, &p.baseOffset)
+	wire.Fixed64(f, &p.configIndex)
+	wire.ListOrNil(f, &p.config.Servers, leastServer, func(s *hraft.Server) {
+		node := parseNode(string(s.ID))
+		wire.Byte(f, &s.Suffrage)
+		if wire.Int(f, &node); f.Reading() {
+			*s = server(node, s.Suffrage)
+		}
+	})
+	f.Rest(&p.machine)
 }
 
+func (p position) encode() []byte { return wire.Append(make([]byte, 0, 64+len(p.machine)), &p) }
+
 func decodePosition(b []byte) (position, error) {
-	const fixed = 1 + 8 + 4 + 8 + 8 + 8
-	if len(b) < fixed || b[0] != positionVersion {
-		return position{}, fmt.Errorf("%w: %d bytes, version %v", errPosition, len(b), b[:min(1, len(b))])
+	var p position
+	if err := wire.Decode(b, &p); err != nil {
+		return position{}, fmt.Errorf("%w: %w", errPosition, err)
 	}
-	p := position{
-		index:        log.Index(binary.BigEndian.Uint64(b[1:])),
-		term:         log.Epoch(binary.BigEndian.Uint32(b[9:])),
-		machineIndex: log.Index(binary.BigEndian.Uint64(b[13:])),
-		baseOffset:   log.Offset(binary.BigEndian.Uint64(b[21:])),
-		configIndex:  binary.BigEndian.Uint64(b[29:]),
-	}
-	b = b[fixed:]
-	n, k := binary.Uvarint(b)
-	if k <= 0 || n > uint64(len(b)) {
-		return position{}, fmt.Errorf("%w: servers", errPosition)
-	}
-	b = b[k:]
-	for range n {
-		if len(b) < 2 {
-			return position{}, fmt.Errorf("%w: server", errPosition)
-		}
-		suffrage := hraft.ServerSuffrage(b[0])
-		id, k := binary.Varint(b[1:])
-		if k <= 0 {
-			return position{}, fmt.Errorf("%w: server id", errPosition)
-		}
-		b = b[1+k:]
-		p.config.Servers = append(p.config.Servers, server(NodeID(id), suffrage))
-	}
-	p.machine = b
 	return p, nil
 }
 

@@ -7,6 +7,8 @@ import (
 	"slices"
 	"sync"
 	"time"
+
+	"balsa/internal/wire"
 )
 
 // Target is the membership that a group should have.
@@ -87,7 +89,7 @@ func (g *Group) admitLearner(ctx context.Context, s step) error {
 	if err != nil {
 		return err
 	}
-	request := memberRequest(memberAdmit, g.id, s.incarnation, uint64(index), term)
+	request := wire.Append(nil, &memberRequest{op: memberAdmit, group: g.id, incarnation: s.incarnation, index: uint64(index), term: term})
 	if _, err := g.host.Call(ctx, s.node, memberService, request); err != nil {
 		return fmt.Errorf("admit node %d to group %s: %w", s.node, g.id, err)
 	}
@@ -103,7 +105,8 @@ func (g *Group) rebuild(ctx context.Context, s step) error {
 	if _, voter := g.isMember(s.node); voter {
 		return fmt.Errorf("rebuild replica %d of group %s: it has a vote", s.node, g.id)
 	}
-	if _, err := g.host.Call(ctx, s.node, memberService, memberRequest(memberRebuild, g.id, s.incarnation)); err != nil {
+	request := wire.Append(nil, &memberRequest{op: memberRebuild, group: g.id, incarnation: s.incarnation})
+	if _, err := g.host.Call(ctx, s.node, memberService, request); err != nil {
 		return fmt.Errorf("rebuild replica %d of group %s: %w", s.node, g.id, err)
 	}
 	return nil

@@ -16,6 +16,7 @@ import (
 
 	hraft "github.com/hashicorp/raft"
 
+	"balsa/internal/wire"
 	"balsa/log"
 	"balsa/log/batch"
 	"balsa/log/vfs"
@@ -177,7 +178,7 @@ func TestEntriesThatWereReplacedAreRefused(t *testing.T) {
 		b := batch.Build([][]byte{[]byte("v")}, 1)
 		b.Stamp(0, test.term)
 		h := appendHeader{term: 5, prevIndex: 4, prevTerm: 3, count: 1, lastTerm: uint64(test.chosen), batches: true}
-		if _, _, err := decodeAppend(1, append(h.appendTo(nil), b...)); test.ok != (err == nil) || err != nil && !errors.Is(err, errFrame) {
+		if _, _, err := decodeAppend(1, append(wire.Append(nil, &h), b...)); test.ok != (err == nil) || err != nil && !errors.Is(err, errFrame) {
 			t.Errorf("%+v: err = %v", test, err)
 		}
 	}
@@ -313,7 +314,7 @@ func TestPeerListenerSurvivesAFailedAccept(t *testing.T) {
 	}
 	defer nc.Close()
 	c := newConn(nc, &buffers{})
-	if err := c.write(frameHello, 0, hello{from: 2, to: 1, incarnation: 1}.appendTo(nil), nil); err != nil {
+	if err := c.write(frameHello, 0, wire.Append(nil, &hello{from: 2, to: 1, incarnation: 1}), nil); err != nil {
 		t.Fatal(err)
 	}
 	if _, err := readFrame(nc, c.pool, maxFrame); err != nil {

@@ -6,6 +6,7 @@ import (
 	"testing"
 	"time"
 
+	"balsa/internal/wire"
 	"balsa/log/batch"
 )
 
@@ -137,7 +138,7 @@ func TestRebuildIsForOneLife(t *testing.T) {
 	ask := func(incarnation uint64) error {
 		ctx, cancel := context.WithTimeout(t.Context(), 5*time.Second)
 		defer cancel()
-		_, err := leader.host.Call(ctx, other.id, memberService, memberRequest(memberRebuild, c.id, incarnation))
+		_, err := leader.host.Call(ctx, other.id, memberService, wire.Append(nil, &memberRequest{op: memberRebuild, group: c.id, incarnation: incarnation}))
 		return err
 	}
 	if ask(other.group.joiner.incarnation+2) == nil {

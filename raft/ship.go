@@ -5,6 +5,7 @@ import (
 
 	hraft "github.com/hashicorp/raft"
 
+	"balsa/internal/wire"
 	"balsa/log"
 )
 
@@ -28,11 +29,10 @@ func (t *groupTransport) sendEntries(s *session, n NodeID, req *hraft.AppendEntr
 		if err != nil {
 			return err
 		}
-		r := &reader{b: answer}
-		*resp = r.appendResponse(n)
+		*resp, err = decodeAppendResponse(n, answer)
 		t.host.pool.Put(answer)
-		if r.err != nil {
-			return r.err
+		if err != nil {
+			return err
 		}
 		if !resp.Success || sent >= len(rest) {
 			return nil
@@ -62,10 +62,10 @@ func (t *groupTransport) chunk(h *appendHeader, commit uint64, rest []*hraft.Log
 	// appendEntries). But its log may conflict with this one after the entries of this request. So
 	// the index never exceeds the last of them.
 	h.commitIndex = min(commit, h.prevIndex+uint64(sent))
-	body := h.appendTo(make([]byte, 0, appendHeaderLen))
+	body := wire.Append(make([]byte, 0, appendHeaderLen), h)
 	if t.plog == nil {
 		for _, l := range rest {
-			body = appendEntry(body, l)
+			body = wire.Append(body, (*metadataEntry)(l))
 		}
 	}
 	return body, records, sent, nil

@@ -1,6 +1,10 @@
 package raft
 
-import "slices"
+import (
+	"slices"
+
+	"balsa/internal/wire"
+)
 
 // Space is how much may still be written to a node's disk. With each level fewer kinds of entries
 // are accepted. The last ones are those that help to free space.
@@ -111,16 +115,13 @@ type nodeStatus struct {
 
 func (h *Host) status() nodeStatus { return nodeStatus{draining: h.draining.Load(), space: h.space()} }
 
-// appendNodeStatus encodes s in one byte. The lowest bit is draining, the others are the space.
-func appendNodeStatus(b []byte, s nodeStatus) []byte {
+// Fields implements wire.Message: one byte. The lowest bit is draining, the others are the space.
+func (s *nodeStatus) Fields(f *wire.Fields) {
 	v := byte(s.space) << 1
 	if s.draining {
 		v |= 1
 	}
-	return append(b, v)
-}
-
-func (r *reader) nodeStatus() nodeStatus {
-	v := r.u8()
-	return nodeStatus{draining: v&1 != 0, space: min(Space(v>>1), SpaceCritical)}
+	if wire.Byte(f, &v); f.Reading() {
+		s.draining, s.space = v&1 != 0, min(Space(v>>1), SpaceCritical)
+	}
 }

@@ -14,6 +14,7 @@ import (
 	"time"
 
 	"balsa/internal/seldom"
+	"balsa/internal/wire"
 )
 
 // connect returns a connection to node 1 of the cluster, which says that it comes from node 2.
@@ -56,11 +57,11 @@ func TestForgedTerms(t *testing.T) {
 		highest := highestTerm(time.Now())
 		for _, term := range []uint64{math.MaxUint64, math.MaxInt64, math.MaxInt32, highest + 1000} {
 			v := vote{group: c.id, term: term, lastIndex: 1 << 40, lastTerm: 1}
-			if err := ask(frameVote, v.appendTo(nil)); err == nil || !strings.Contains(err.Error(), "implausible term") {
+			if err := ask(frameVote, wire.Append(nil, &v)); err == nil || !strings.Contains(err.Error(), "implausible term") {
 				t.Errorf("a vote in term %d: %v", term, err)
 			}
 			header := appendHeader{group: c.id, term: term, batches: true}
-			if err := ask(frameAppend, header.appendTo(nil)); err == nil || !strings.Contains(err.Error(), "implausible term") {
+			if err := ask(frameAppend, wire.Append(nil, &header)); err == nil || !strings.Contains(err.Error(), "implausible term") {
 				t.Errorf("an append in term %d: %v", term, err)
 			}
 			_ = ask(frameHeartbeats, binary.BigEndian.AppendUint64(c.id.appendTo(nil), term))
@@ -70,7 +71,7 @@ func TestForgedTerms(t *testing.T) {
 				t.Errorf("node %d adopted term %d", n.id, epoch)
 			}
 		}
-		if err := ask(frameVote, vote{group: c.id, term: highest, lastIndex: 1 << 40, lastTerm: highest}.appendTo(nil)); err != nil {
+		if err := ask(frameVote, wire.Append(nil, &vote{group: c.id, term: highest, lastIndex: 1 << 40, lastTerm: highest})); err != nil {
 			t.Errorf("the highest plausible term: %v", err)
 		}
 		time.Sleep(10 * time.Second)

@@ -71,9 +71,7 @@ func TestClosingGroupDoesNotAnswer(t *testing.T) {
 			if err != nil {
 				t.Fatal(err)
 			}
-			r := &reader{b: f.body}
-			r.nodeStatus()
-			if answered := r.bool(); answered == closing {
+			if answered := f.body[1] != 0; answered == closing {
 				t.Errorf("closing: %t, answered: %t", closing, answered)
 			}
 		}

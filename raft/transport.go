@@ -11,6 +11,7 @@ import (
 
 	hraft "github.com/hashicorp/raft"
 
+	"balsa/internal/wire"
 	"balsa/log"
 )
 
@@ -304,15 +305,14 @@ func (t *groupTransport) InstallSnapshot(id hraft.ServerID, _ hraft.ServerAddres
 	if len(snapshot) > maxFrame/2 {
 		return fmt.Errorf("the state machine's state has %d bytes, at most %d can be sent", len(snapshot), maxFrame/2)
 	}
-	body := append(encodeSnapshotRequest(nil, t.group, req), snapshot...)
+	body := wire.Append(nil, &snapshotRequest{group: t.group, install: *req, snapshot: snapshot})
 	answer, err := p.request(t.ctx, dataClass(t.group), frameSnapshot, body)
 	if err != nil {
 		return err
 	}
-	r := &reader{b: answer}
-	a := r.appendResponse(node)
+	a, err := decodeAppendResponse(node, answer)
 	*resp = hraft.InstallSnapshotResponse{RPCHeader: rpcHeader(node), Term: a.Term, Success: a.Success}
-	return r.err
+	return err
 }
 
 // lastIndex returns the last index of this replica's log; 0 before the library has started.

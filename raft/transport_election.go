@@ -5,6 +5,8 @@ import (
 	"fmt"
 
 	hraft "github.com/hashicorp/raft"
+
+	"balsa/internal/wire"
 )
 
 // RequestVote asks a node for its vote.
@@ -51,14 +53,14 @@ func (t *groupTransport) elect(node NodeID, typ frameType, v vote) (vote, error)
 	ctx, cancel := context.WithTimeout(t.ctx, electionPatience)
 	defer cancel()
 	v.group = t.group
-	answer, err := p.request(ctx, classControl, typ, v.appendTo(nil))
+	answer, err := p.request(ctx, classControl, typ, wire.Append(nil, &v))
 	if err != nil {
 		return vote{}, err
 	}
 	if typ == frameTimeoutNow {
 		return vote{}, nil
 	}
-	r := &reader{b: answer}
-	got := r.vote()
-	return got, r.err
+	var got vote
+	err = decodeBody(answer, &got)
+	return got, err
 }

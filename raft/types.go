@@ -1,7 +1,6 @@
 package raft
 
 import (
-	"encoding/binary"
 	"encoding/hex"
 	"errors"
 	"fmt"
@@ -10,6 +9,7 @@ import (
 
 	hraft "github.com/hashicorp/raft"
 
+	"balsa/internal/wire"
 	"balsa/log"
 	"balsa/log/batch"
 )
@@ -43,13 +43,14 @@ type GroupID struct {
 const groupIDLen = 20
 
 func (g GroupID) appendTo(b []byte) []byte {
-	b = append(b, g.Topic[:]...)
-	return binary.BigEndian.AppendUint32(b, uint32(g.Partition))
+	e := wire.Encoder{B: b}
+	groupFields(e.Fields(), &g)
+	return e.B
 }
 
+// parseGroupID reads the id at the beginning of b, which has at least groupIDLen bytes.
 func parseGroupID(b []byte) (g GroupID) {
-	copy(g.Topic[:], b)
-	g.Partition = int32(binary.BigEndian.Uint32(b[16:]))
+	groupFields((&wire.Decoder{B: b}).Fields(), &g)
 	return g
 }
 
