@@ -10,7 +10,7 @@ import (
 )
 
 // letter returns the dead letter for a record. It copies the record, whose memory is reused.
-func (w *deadLetterBatch) letter(rec *batch.Record, run *share.Run) batch.Record {
+func (w *letterCollector) letter(rec *batch.Record, run *share.Run) batch.Record {
 	e := w.engine
 	now := e.Now().UnixMilli()
 	header := func(key, value string) batch.RecordHeader {

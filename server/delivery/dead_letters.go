@@ -12,18 +12,26 @@ import (
 	"balsa/server/share"
 )
 
+// A record becomes a dead letter in these steps:
+//
+//  1. Its last lock ends (timerFired) or a member rejects it (Acknowledge). share.Leader gives it up.
+//  2. Engine.propose replicates that decision, and followUp calls startDeadLetters.
+//  3. writeDeadLetters reads the record, and makes its letter (letterCollector).
+//  4. remote.DeadLetters appends the letter on the leader of the dead-letter partition.
+//  5. archive tells share.Leader that the record is done.
+
 const (
 	// maxDeadLetters is the largest number of dead letters that are written together.
 	maxDeadLetters = 100
-	// deadLetterBytes is the size at which they are written although there are fewer. If writing
-	// fails, all of them may be written again.
-	deadLetterBytes = 1 << 20
+	// maxCollectedBytes bounds their memory. If writing fails, all of them may be written again.
+	maxCollectedBytes = 1 << 20
 	// deadLetterPause is the pause after a failure.
 	deadLetterPause = time.Second
 )
 
-// startDeadLetters starts writeDeadLetters in the background if a group has records to write and
-// may write them, and if it does not run yet. The caller holds e.mu.
+// startDeadLetters starts a goroutine that writes a group's dead letters, unless one runs or the
+// owner lacks a right. The goroutine ends when no letters are left, or when this replica no longer
+// leads. The caller holds e.mu.
 func (e *Engine) startDeadLetters(s *sharePartition) {
 	if s.writingDeadLetters || s.leader.Counts().Archiving == 0 || e.life.Err() != nil {
 		return
@@ -37,22 +45,13 @@ func (e *Engine) startDeadLetters(s *sharePartition) {
 		return
 	}
 	s.writingDeadLetters = true
-	e.background.Go(func() { e.writeDeadLetters(s) })
-}
-
-// writeDeadLetters copies the records that a group has given up to its dead-letter topic. It returns
-// when there are no more, or when this replica no longer leads. A record is archived after its dead
-// letter is committed. So if the leader dies in between, the next one writes the letter again.
-func (e *Engine) writeDeadLetters(s *sharePartition) {
-	for {
-		due, ok := e.nextDeadLetters(s)
-		if !ok {
-			return
+	e.background.Go(func() {
+		for due, ok := e.nextDeadLetters(s); ok; due, ok = e.nextDeadLetters(s) {
+			if !e.writeDeadLetters(s, due) && !timers.Sleep(e.life, deadLetterPause) {
+				return
+			}
 		}
-		if !e.writeAndArchive(s, due) && !timers.Sleep(e.life, deadLetterPause) {
-			return
-		}
-	}
+	})
 }
 
 // deadRecords are records that need dead letters.
@@ -82,14 +81,14 @@ func (e *Engine) nextDeadLetters(s *sharePartition) (due deadRecords, ok bool) {
 	return deadRecords{runs: runs, config: s.config, givenUp: s.decisionsInFlight()}, true
 }
 
-// writeAndArchive writes the dead letters of the first due records, and archives these records. It
-// returns false if it failed.
-func (e *Engine) writeAndArchive(s *sharePartition, due deadRecords) bool {
+// writeDeadLetters copies the first due records to the dead-letter topic, and then archives them. If
+// the leader dies in between, the next one writes the letters again. It returns false if it failed.
+func (e *Engine) writeDeadLetters(s *sharePartition, due deadRecords) bool {
 	// Until the decision is committed, another leader could still deliver the records.
 	if due.givenUp.Wait(e.life) != nil {
 		return false
 	}
-	w := deadLetterBatch{engine: e, group: s.group, config: due.config}
+	w := letterCollector{engine: e, group: s.group, config: due.config}
 	topic := due.config.DeadLetterTopic
 	runs, err := w.addRuns(due.runs)
 	if err == nil && len(w.letters) > 0 && topic != "" {
@@ -134,8 +133,8 @@ func (e *Engine) archive(s *sharePartition, runs []share.Run) {
 	}
 }
 
-// deadLetterBatch collects dead letters that are written together.
-type deadLetterBatch struct {
+// letterCollector collects dead letters that are written together.
+type letterCollector struct {
 	engine  *Engine
 	group   string
 	config  GroupConfig
@@ -145,7 +144,7 @@ type deadLetterBatch struct {
 }
 
 // coveredBy returns the parts of runs that the first letters cover.
-func (w *deadLetterBatch) coveredBy(letters int, runs []share.Run) []share.Run {
+func (w *letterCollector) coveredBy(letters int, runs []share.Run) []share.Run {
 	if letters == 0 {
 		return nil
 	}
@@ -159,11 +158,11 @@ func (w *deadLetterBatch) coveredBy(letters int, runs []share.Run) []share.Run {
 	return runs
 }
 
-func (w *deadLetterBatch) full() bool { return w.bytes >= deadLetterBytes }
+func (w *letterCollector) full() bool { return w.bytes >= maxCollectedBytes }
 
-// addRuns adds dead letters for the records in runs until the batch is full. It returns the runs
+// addRuns adds dead letters for the records in runs until the collector is full. It returns the runs
 // that it has covered. Records that were deleted or compacted away get no dead letters.
-func (w *deadLetterBatch) addRuns(runs []share.Run) ([]share.Run, error) {
+func (w *letterCollector) addRuns(runs []share.Run) ([]share.Run, error) {
 	for i := range runs {
 		run := &runs[i]
 		for at := run.First; at <= run.Last; {
@@ -185,7 +184,7 @@ func (w *deadLetterBatch) addRuns(runs []share.Run) ([]share.Run, error) {
 
 // addPiece adds dead letters for the records of run in the next piece of the log, and returns the
 // offset after the piece. If the log has nothing at offset at, it returns at.
-func (w *deadLetterBatch) addPiece(run *share.Run, at log.Offset) (next log.Offset, err error) {
+func (w *letterCollector) addPiece(run *share.Run, at log.Offset) (next log.Offset, err error) {
 	e := w.engine
 	slice, aborted, err := e.Log.Read(at, e.Log.HighWatermark(), firstReadBytes, w.config.ReadCommitted) // the run may end within a batch
 	if errors.Is(err, kerr.OffsetOutOfRange) {
@@ -217,9 +216,9 @@ func (w *deadLetterBatch) addPiece(run *share.Run, at log.Offset) (next log.Offs
 	return next, nil
 }
 
-// addBatch adds dead letters for the records of run in b, from offset at on, until the batch of
-// letters is full. It returns the offset after them.
-func (w *deadLetterBatch) addBatch(b batch.Batch, run *share.Run, at log.Offset) (next log.Offset, err error) {
+// addBatch adds dead letters for the records of run in b, from offset at on, until the collector
+// is full. It returns the offset after them.
+func (w *letterCollector) addBatch(b batch.Batch, run *share.Run, at log.Offset) (next log.Offset, err error) {
 	r := b.Records(batch.DefaultMaxInflate)
 	defer r.Close()
 	for r.Next() {

@@ -53,8 +53,8 @@ func (e *Engine) propose(s *sharePartition, c share.Change) Proposal {
 	return p
 }
 
-// followUp does what a change of s.leader may call for: it sets the timer, and starts to write dead
-// letters. The caller holds e.mu.
+// followUp sets the timer and starts to write dead letters, after a change of s.leader. The caller
+// holds e.mu.
 func (e *Engine) followUp(s *sharePartition) {
 	e.setTimer(s)
 	e.startDeadLetters(s)

@@ -30,7 +30,7 @@ type Config struct {
 	GroupConfig   func(group string) GroupConfig
 	ConfigVersion func() uint64
 	// WriteDeadLetters writes records to a dead-letter topic and returns when they are committed. If
-	// it fails, the first written records are committed.
+	// it fails, the first written records are committed. A broker uses remote.DeadLetters.
 	WriteDeadLetters func(ctx context.Context, topic string, records []batch.Record) (written int, err error)
 	Now              func() time.Time
 	Logger           *slog.Logger

@@ -127,7 +127,7 @@ func TestDeadLettersAreNotDelayed(t *testing.T) {
 	for _, key := range []string{DeliverAtHeader, "kept", DelayHeader} {
 		headers = append(headers, batch.RecordHeader{Key: []byte(key), Value: []byte("1")})
 	}
-	w := deadLetterBatch{engine: f.engine, group: group, config: GroupConfig{DeadLetterCopies: true}}
+	w := letterCollector{engine: f.engine, group: group, config: GroupConfig{DeadLetterCopies: true}}
 	letter := w.letter(&batch.Record{Headers: headers}, &share.Run{})
 	var own []string
 	for _, h := range letter.Headers {

@@ -65,7 +65,7 @@ func TestDormantGroup(t *testing.T) {
 }
 
 func TestOnlyTheBrokerWritesHeadersOfADeadLetter(t *testing.T) {
-	w := deadLetterBatch{engine: newFixture(t).engine, group: "g", config: GroupConfig{
+	w := letterCollector{engine: newFixture(t).engine, group: "g", config: GroupConfig{
 		DeadLetterCopies: true, Verdict: owner.Verdict{Redirected: true, Queue: "home"},
 	}}
 	letter := w.letter(&batch.Record{Headers: []batch.RecordHeader{

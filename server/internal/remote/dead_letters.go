@@ -23,9 +23,8 @@ import (
 const (
 	// deadLetterTimeout bounds one attempt to write dead letters.
 	deadLetterTimeout = 5 * time.Second
-	// maxBatchBytes is the size from which on dead letters are split into several batches.
-	// Batches are smaller if the topic's max.message.bytes requires it. A single dead letter may be
-	// larger.
+	// maxBatchBytes bounds a batch of dead letters. A topic that refuses this size gets smaller
+	// batches. A single dead letter may be larger.
 	maxBatchBytes = 256 << 10
 	// maxKeptHeader is the largest header that a truncated dead letter keeps. balsa's own headers
 	// are smaller.
@@ -49,54 +48,32 @@ func (l *DeadLetters) WriteDeadLetters(
 		return 0, err
 	}
 	to := cluster.TopicPartition{Topic: t.ID, Partition: from.Partition % int32(len(t.Partitions))}
+	most, keyed, cut := len(records), false, false // after a refusal, the next attempt changes one of them
 	for written < len(records) {
-		left := records[written:]
-		n := firstBatch(left)
-		err := l.sendKeyed(ctx, to, left[:n])
-		for ; errors.Is(err, kerr.MessageTooLarge) && n > 1; err = l.sendKeyed(ctx, to, left[:n]) {
-			n /= 2
+		letters := records[written:]
+		letters = letters[:min(firstBatch(letters), most)]
+		if cut {
+			letters = []batch.Record{truncated(letters[0])}
 		}
-		if errors.Is(err, kerr.MessageTooLarge) {
+		if keyed {
+			letters = withKeys(letters)
+		}
+		switch err := l.send(ctx, to, letters); {
+		case err == nil:
+			written += len(letters)
+			most, keyed, cut = len(records), false, false
+		case errors.Is(err, kerr.InvalidRecord) && !keyed:
+			keyed = true
+		case errors.Is(err, kerr.MessageTooLarge) && len(letters) > 1:
+			most = len(letters) / 2
+		case errors.Is(err, kerr.MessageTooLarge) && !cut:
 			l.Logger.Warn("dead letter written without its record, which is too large for the topic", "topic", topic)
-			err = l.sendKeyed(ctx, to, []batch.Record{truncated(left[0])})
-		}
-		if err != nil {
+			cut = true
+		default:
 			return written, fmt.Errorf("write dead letters to %s-%d: %w", topic, to.Partition, err)
 		}
-		written += n
 	}
 	return written, nil
-}
-
-// firstBatch returns how many of the records go into the next batch.
-func firstBatch(records []batch.Record) int {
-	bytes := 0
-	for i := range records {
-		if bytes += records[i].Size(); bytes > maxBatchBytes && i > 0 {
-			return i
-		}
-	}
-	return len(records)
-}
-
-// codecFor compresses a single large dead letter. Its record may have arrived compressed, and would
-// otherwise be too large for clients.
-func codecFor(records []batch.Record) batch.Codec {
-	if records[0].Size() > maxBatchBytes {
-		return batch.CodecZstd
-	}
-	return batch.CodecNone
-}
-
-func truncated(r batch.Record) batch.Record {
-	headers := []batch.RecordHeader{{Key: []byte(deadletter.TruncatedHeader), Value: []byte("true")}}
-	for _, h := range r.Headers {
-		if len(h.Key) > len(deadletter.TruncatedHeader) || len(h.Value) > maxKeptHeader {
-			continue
-		}
-		headers = append(headers, h)
-	}
-	return batch.Record{Timestamp: r.Timestamp, Headers: headers}
 }
 
 // topic returns the dead-letter topic, and creates it if it does not exist.
@@ -125,42 +102,41 @@ func (l *DeadLetters) topic(ctx context.Context, name string) (*cluster.Topic, e
 	return t, nil
 }
 
-// sendKeyed is send. If the topic refuses records without a key, because it is compacted, each of
-// them gets a key of its own.
-func (l *DeadLetters) sendKeyed(ctx context.Context, to cluster.TopicPartition, records []batch.Record) error {
-	err := l.send(ctx, to, records)
-	if !errors.Is(err, kerr.InvalidRecord) {
-		return err
-	}
-	keyed := slices.Clone(records)
-	for i := range keyed {
-		if r := &keyed[i]; r.Key == nil {
-			r.Key = []byte(rand.Text())
-			r.Headers = slices.Concat([]batch.RecordHeader{{Key: []byte(deadletter.KeylessHeader), Value: []byte("true")}}, r.Headers)
-		}
-	}
-	return l.send(ctx, to, keyed)
-}
-
-// send writes one batch, and follows the partition's leader until ctx ends.
+// send writes one batch. It calls serveDeadLetters on the partition's leader, and follows that leader
+// until ctx ends.
 func (l *DeadLetters) send(ctx context.Context, to cluster.TopicPartition, records []batch.Record) error {
 	b, err := batch.BuildRecords(records, batch.BuildOptions{Codec: codecFor(records)})
 	if err != nil {
 		return err
 	}
 	follow.Leader(ctx, deadLetterTimeout, func() bool {
-		err = kerr.NotLeaderForPartition
-		if leader := l.Leader(to.Topic, to.Partition).Leader; leader != raft.NoNode {
-			outcome, failed := peer.Call(ctx, l.Peers, leader, deadLettersService, deadLetterRequest{to, b}) // to serveDeadLetters
-			if failed = peer.Complete(outcome, 1, failed); failed != nil {
-				err = fmt.Errorf("%w: %w", err, failed)
-			} else {
-				err = outcome[0]
-			}
+		leader := l.Leader(to.Topic, to.Partition).Leader
+		if leader == raft.NoNode {
+			err = kerr.NotLeaderForPartition
+			return true
 		}
+		outcome, failed := peer.Call(ctx, l.Peers, leader, deadLettersService, deadLetterRequest{to, b})
+		if failed = peer.Complete(outcome, 1, failed); failed != nil {
+			err = fmt.Errorf("%w: %w", kerr.NotLeaderForPartition, failed)
+			return true
+		}
+		err = outcome[0]
 		return errors.Is(err, kerr.NotLeaderForPartition)
 	})
 	return err
+}
+
+// serveDeadLetters appends a copy of the batch, because appending changes it.
+func (r receiver) serveDeadLetters(ctx context.Context, _ raft.NodeID, req deadLetterRequest) (peer.Errors, error) {
+	p, err := r.partitions.Get(req.to.Topic, req.to.Partition)
+	if err != nil {
+		return peer.Errors{err}, nil
+	}
+	appended, err := p.ProduceDeadLetters(slices.Clone(req.batch))
+	if err == nil {
+		_, err = appended.Wait(ctx)
+	}
+	return peer.Errors{err}, nil
 }
 
 const deadLettersService peer.Service[deadLetterRequest, peer.Errors] = peer.DeadLetters
@@ -179,15 +155,47 @@ func (r *deadLetterRequest) Fields(f *peer.Fields) {
 	f.Rest(&r.batch)
 }
 
-// serveDeadLetters appends a copy of the batch, because appending changes it.
-func (r receiver) serveDeadLetters(ctx context.Context, _ raft.NodeID, req deadLetterRequest) (peer.Errors, error) {
-	p, err := r.partitions.Get(req.to.Topic, req.to.Partition)
-	if err != nil {
-		return peer.Errors{err}, nil
+// firstBatch returns how many of the records go into the next batch.
+func firstBatch(records []batch.Record) int {
+	bytes := 0
+	for i := range records {
+		if bytes += records[i].Size(); bytes > maxBatchBytes && i > 0 {
+			return i
+		}
 	}
-	appended, err := p.ProduceDeadLetters(slices.Clone(req.batch))
-	if err == nil {
-		_, err = appended.Wait(ctx)
+	return len(records)
+}
+
+// codecFor compresses a single large dead letter. Its record may have arrived compressed, and would
+// otherwise be too large for clients.
+func codecFor(records []batch.Record) batch.Codec {
+	if records[0].Size() > maxBatchBytes {
+		return batch.CodecZstd
 	}
-	return peer.Errors{err}, nil
+	return batch.CodecNone
+}
+
+// truncated returns a dead letter without its key, its value and its large headers.
+func truncated(r batch.Record) batch.Record {
+	headers := []batch.RecordHeader{{Key: []byte(deadletter.TruncatedHeader), Value: []byte("true")}}
+	for _, h := range r.Headers {
+		if len(h.Key) > len(deadletter.TruncatedHeader) || len(h.Value) > maxKeptHeader {
+			continue
+		}
+		headers = append(headers, h)
+	}
+	return batch.Record{Timestamp: r.Timestamp, Headers: headers}
+}
+
+// withKeys returns a copy in which each record has a key, because a compacted topic refuses the
+// others.
+func withKeys(records []batch.Record) []batch.Record {
+	keyed := slices.Clone(records)
+	for i := range keyed {
+		if r := &keyed[i]; r.Key == nil {
+			r.Key = []byte(rand.Text())
+			r.Headers = slices.Concat([]batch.RecordHeader{{Key: []byte(deadletter.KeylessHeader), Value: []byte("true")}}, r.Headers)
+		}
+	}
+	return keyed
 }

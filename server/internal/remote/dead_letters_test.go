@@ -2,11 +2,14 @@ package remote
 
 import (
 	"context"
+	"errors"
 	"log/slog"
+	"slices"
 	"testing"
 
 	"github.com/twmb/franz-go/pkg/kerr"
 
+	"balsa/internal/deadletter"
 	"balsa/log/batch"
 	"balsa/raft"
 	"balsa/server/cluster"
@@ -14,28 +17,35 @@ import (
 	"balsa/server/peer/peertest"
 )
 
+// lettersTo returns a writer for the topic "dead", whose leader is another node.
+func lettersTo(leader func(batch.Batch) error) *DeadLetters {
+	image := cluster.NewImage()
+	image.TopicsByName["dead"] = &cluster.Topic{ID: cluster.TopicID{1}, Name: "dead", Partitions: make([]cluster.Partition, 1)}
+	var network peertest.Network
+	peer.Handle(network.Node(2), deadLettersService, func(_ context.Context, _ raft.NodeID, req deadLetterRequest) (peer.Errors, error) {
+		return peer.Errors{leader(req.batch)}, nil
+	})
+	return &DeadLetters{Config{
+		Peers: network.Node(1), Image: func() *cluster.Image { return image }, Logger: slog.New(slog.DiscardHandler),
+		Leader: func(cluster.TopicID, int32) raft.Leadership { return raft.Leadership{Leader: 2} },
+	}}
+}
+
 // If a dead-letter topic takes only small batches, dead letters are split into more batches.
 func TestDeadLettersOfASmallTopic(t *testing.T) {
 	const limit = 1000
-	image := cluster.NewImage()
-	image.TopicsByName["dead"] = &cluster.Topic{ID: cluster.TopicID{1}, Name: "dead", Partitions: make([]cluster.Partition, 1)}
 	var got []string
-	var network peertest.Network
-	peer.Handle(network.Node(2), deadLettersService, func(_ context.Context, _ raft.NodeID, b deadLetterRequest) (peer.Errors, error) {
-		if len(b.batch) > limit {
-			return peer.Errors{kerr.MessageTooLarge}, nil
+	l := lettersTo(func(b batch.Batch) error {
+		if len(b) > limit {
+			return kerr.MessageTooLarge
 		}
-		r := batch.Batch(b.batch).Records(batch.DefaultMaxInflate)
+		r := b.Records(batch.DefaultMaxInflate)
 		defer r.Close()
 		for r.Next() {
 			got = append(got, string(r.Record().Key))
 		}
-		return peer.Errors{r.Err()}, nil
+		return r.Err()
 	})
-	l := &DeadLetters{Config{
-		Peers: network.Node(1), Image: func() *cluster.Image { return image }, Logger: slog.New(slog.DiscardHandler),
-		Leader: func(cluster.TopicID, int32) raft.Leadership { return raft.Leadership{Leader: 2} },
-	}}
 	var records []batch.Record
 	for _, key := range []string{"a", "b", "c", "d", "e"} {
 		records = append(records, batch.Record{Key: []byte(key), Value: make([]byte, 400)})
@@ -77,5 +87,32 @@ func TestDeadLettersFit(t *testing.T) {
 	small := truncated(big)
 	if small.Value != nil || len(small.Headers) != 2 || string(small.Headers[1].Value) != "7" {
 		t.Errorf("truncated to %+v", small)
+	}
+}
+
+// A compacted topic takes only records with a key. A letter that is also too large gets both changes.
+func TestDeadLettersOfACompactedTopic(t *testing.T) {
+	var marks []string
+	l := lettersTo(func(b batch.Batch) error {
+		r := b.Records(batch.DefaultMaxInflate)
+		defer r.Close()
+		switch r.Next(); {
+		case r.Record().Key == nil:
+			return kerr.InvalidRecord
+		case len(b) > 1000:
+			return kerr.MessageTooLarge
+		}
+		for _, h := range r.Record().Headers {
+			marks = append(marks, string(h.Key))
+		}
+		return nil
+	})
+	n, err := l.WriteDeadLetters(t.Context(), "dead", cluster.TopicPartition{}, []batch.Record{{Value: make([]byte, 2000)}, {Key: []byte("k")}})
+	if want := []string{deadletter.KeylessHeader, deadletter.TruncatedHeader}; n != 2 || err != nil || !slices.Equal(marks, want) {
+		t.Errorf("%d written, %v; headers %q, want %q", n, err, marks, want)
+	}
+	l = lettersTo(func(batch.Batch) error { return kerr.MessageTooLarge })
+	if n, err := l.WriteDeadLetters(t.Context(), "dead", cluster.TopicPartition{}, make([]batch.Record, 3)); n != 0 || !errors.Is(err, kerr.MessageTooLarge) {
+		t.Errorf("a topic that takes nothing: %d written, %v", n, err)
 	}
 }
