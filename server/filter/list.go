@@ -7,10 +7,8 @@ import (
 	"time"
 
 	"balsa/log/batch"
+	"balsa/server/internal/sqsheader"
 )
-
-// typesHeader has the types of a message's attributes, if it came from a client of SQS.
-const typesHeader = "sqs.types"
 
 // listCost is the time to decode one byte of a list.
 const listCost = 150 * time.Nanosecond
@@ -42,12 +40,12 @@ func (f *field) wantsHeader(done <-chan struct{}, r *batch.Record, value []byte)
 	})
 }
 
-// isTyped looks only at the last headers, where the broker puts typesHeader. So its time does not
+// isTyped looks only at the last headers, where the broker puts sqsheader.Types. So its time does not
 // grow with the number of headers.
 func (f *field) isTyped(r *batch.Record) bool {
 	const lastHeaders, longest = 4, 32 << 10
 	return slices.ContainsFunc(r.Headers[max(len(r.Headers)-lastHeaders, 0):], func(h batch.RecordHeader) bool {
-		return string(h.Key) == typesHeader && len(h.Value) <= longest && bytes.Contains(h.Value, f.typed)
+		return string(h.Key) == sqsheader.Types && len(h.Value) <= longest && bytes.Contains(h.Value, f.typed)
 	})
 }
 

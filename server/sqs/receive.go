@@ -13,6 +13,7 @@ import (
 
 	"balsa/internal/deadletter"
 	"balsa/protocol/queue"
+	"balsa/server/internal/sqsheader"
 	"balsa/server/sqs/wire"
 )
 
@@ -170,7 +171,7 @@ func (c *call) systemAttributes(m *queue.Message, sent int64) map[string]string 
 		fifoAttributes(attributes, m)
 	}
 	for _, h := range m.Headers {
-		if h.Key == traceHeader && wire.IsText(string(h.Value)) {
+		if h.Key == sqsheader.Trace && wire.IsText(string(h.Value)) {
 			attributes[traceAttribute] = string(h.Value)
 		}
 	}

@@ -12,13 +12,8 @@ import (
 	"github.com/twmb/franz-go/pkg/kgo"
 
 	"balsa/protocol/queue"
+	"balsa/server/internal/sqsheader"
 	"balsa/server/sqs/wire"
-)
-
-// Headers of a record that are no message attributes.
-const (
-	typesHeader = "sqs.types" // JSON: the types of attributes that are not strings
-	traceHeader = "sqs.trace" // the system attribute traceAttribute
 )
 
 // traceAttribute is the only system attribute that clients can send.
@@ -66,10 +61,10 @@ func recordOf(m *outgoing, t topic, now time.Time) (*kgo.Record, *wire.Error) {
 	}
 	if len(types) > 0 {
 		text, _ := json.Marshal(types) // strings cannot fail
-		record.Headers = append(record.Headers, kgo.RecordHeader{Key: typesHeader, Value: text})
+		record.Headers = append(record.Headers, kgo.RecordHeader{Key: sqsheader.Types, Value: text})
 	}
 	if trace, ok := m.MessageSystemAttributes[traceAttribute]; ok {
-		record.Headers = append(record.Headers, kgo.RecordHeader{Key: traceHeader, Value: []byte(trace.StringValue)})
+		record.Headers = append(record.Headers, kgo.RecordHeader{Key: sqsheader.Trace, Value: []byte(trace.StringValue)})
 	}
 	if t.fifo { // a delay of 0 means that of the queue
 		record.Headers = append(record.Headers, t.deduplicationID(m))
@@ -141,7 +136,7 @@ func bodyOf(record *kgo.Record) (body string, encoded bool) {
 func attributesOf(record *kgo.Record, wanted []string) map[string]wire.MessageAttributeValue {
 	types := map[string]string{}
 	for _, h := range record.Headers {
-		if h.Key == typesHeader {
+		if h.Key == sqsheader.Types {
 			_ = json.Unmarshal(h.Value, &types) // a header of others may have any value
 		}
 	}

@@ -13,6 +13,7 @@ import (
 	"github.com/twmb/franz-go/pkg/kgo"
 
 	"balsa/protocol/queue"
+	"balsa/server/internal/sqsheader"
 )
 
 func TestWorkersDay(t *testing.T) {
@@ -28,7 +29,7 @@ func TestWorkersDay(t *testing.T) {
 		{Key: "b", Value: []byte{0, 1}},
 		{Key: "n", Value: []byte("1")},
 		{Key: "s", Value: []byte("x")},
-		{Key: typesHeader, Value: []byte(`{"b":"Binary.x","n":"Number"}`)},
+		{Key: sqsheader.Types, Value: []byte(`{"b":"Binary.x","n":"Number"}`)},
 		{Key: "balsa.delay.ms", Value: []byte("5000")},
 	}) {
 		t.Errorf("record %v", record)
