@@ -66,7 +66,7 @@ func (s *entryStore) flushOf(mustFlush, newMembers bool) log.Flush {
 	switch {
 	case !mustFlush:
 		return log.FlushAsConfigured
-	case !newMembers && s.inParallel():
+	case !newMembers && s.leadsOthers():
 		return log.FlushByCaller
 	default:
 		// The library uses new members at once. They may need a smaller majority, so earlier

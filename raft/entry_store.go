@@ -24,12 +24,12 @@ type entryStore struct {
 	logger *slog.Logger
 	failed func(error)  // called when an append fails
 	space  func() Space // of the disk
-	// inParallel reports whether this replica leads and needs other voters to commit. Its appends
-	// are then fsynced while they are replicated, see parallelSync.
-	inParallel func() bool
-	parallel   *parallelSync
-	appended   func(bytes int64) // see GroupConfig.Appended; may be nil
-	storing    func(last uint64) // called before each append with its last entry; may be nil
+	// leadsOthers is Group.leadsOthers. While it is true, appends are fsynced while they are
+	// replicated, see parallelSync.
+	leadsOthers func() bool
+	parallel    *parallelSync
+	appended    func(bytes int64) // see GroupConfig.Appended; may be nil
+	storing     func(last uint64) // called before each append with its last entry; may be nil
 	// memberChangeLost is called when a change of members could not be stored, see
 	// Group.memberChangeLost. It may be nil.
 	memberChangeLost func(error)
@@ -191,7 +191,7 @@ func (s *entryStore) fillMissing(logs []*hraft.Log) ([]*hraft.Log, error) {
 	if next == want {
 		return logs, nil
 	}
-	if next < want || next > s.phantom.Load()+1 || !s.inParallel() {
+	if next < want || next > s.phantom.Load()+1 || !s.leadsOthers() {
 		return nil, fmt.Errorf("append entry %d: the log's next index is %d", next, want)
 	}
 	bridge := make([]*hraft.Log, 0, int(next-want)+len(logs))

@@ -25,7 +25,7 @@ func newEntryStore(t *testing.T, fs vfs.FS, leads *bool) *entryStore {
 	failed := func(err error) { t.Error(err) }
 	disk := &diskState{}
 	return &entryStore{
-		plog: plog, disk: disk, failed: failed, inParallel: func() bool { return *leads }, parallel: newParallelSync(plog, disk, failed),
+		plog: plog, disk: disk, failed: failed, leadsOthers: func() bool { return *leads }, parallel: newParallelSync(plog, disk, failed),
 		space: func() Space { return SpaceAmple }, logger: slog.New(slog.DiscardHandler),
 	}
 }

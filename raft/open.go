@@ -95,7 +95,7 @@ func (g *Group) prepare(c GroupConfig) (*entryStore, error) {
 	}
 	store := &entryStore{
 		plog: c.Log, disk: &g.disk, logger: g.logger, failed: g.appendFailed, space: g.host.space,
-		inParallel: g.leadsOthers, parallel: newParallelSync(c.Log, &g.disk, g.appendFailed), appended: c.Appended,
+		leadsOthers: g.leadsOthers, parallel: newParallelSync(c.Log, &g.disk, g.appendFailed), appended: c.Appended,
 		memberChangeLost: g.memberChangeLost,
 	}
 	g.state = &replicaState{plog: c.Log, store: store, machine: c.Machine, needPayload: c.NeedPayload, handled: g.handled}

@@ -37,7 +37,7 @@ type conn struct {
 	frames   *protocol.FrameReader
 	reading  *claim // memory of the frame that is being read, whose length is size
 	size     int
-	pending  chan started   // nil while there is no writing goroutine
+	pending  chan inFlight  // nil while there is no writing goroutine
 	writing  sync.WaitGroup // for the writing goroutine
 	mute     mute
 	backlog  backlog
@@ -63,8 +63,8 @@ type conn struct {
 	writeBy time.Time // deadline for the whole answer; zero: each writeChunk has its own
 }
 
-// started is a request on its way from the reading to the writing goroutine.
-type started struct {
+// inFlight is a request on its way from the reading to the writing goroutine.
+type inFlight struct {
 	request *handler.Pending
 	bytes   int64
 	claim   *claim // in Listener.budget
@@ -134,7 +134,7 @@ func (c *conn) serve() {
 // startWriting starts the writing goroutine unless there is one.
 func (c *conn) startWriting() {
 	if c.pending == nil {
-		c.pending = make(chan started, c.listener.config.MaxInFlightRequests)
+		c.pending = make(chan inFlight, c.listener.config.MaxInFlightRequests)
 		c.writing.Go(c.writeLoop)
 	}
 }
@@ -196,7 +196,7 @@ func (c *conn) next(size int) error {
 		c.startWriting()
 		c.countInTurn(p.Produces())
 		select {
-		case c.pending <- started{request: p, bytes: int64(size), claim: held}:
+		case c.pending <- inFlight{request: p, bytes: int64(size), claim: held}:
 			return nil
 		case <-c.ctx.Done():
 			err = c.ctx.Err()

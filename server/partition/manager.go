@@ -59,7 +59,7 @@ type ManagerConfig struct {
 	// 0: no such limit.
 	QueueSegmentBytes int64
 	// OnLeadership is called for every leadership change of a local replica, in order for each
-	// replica. It must not block.
+	// replica. It must not block. A broker passes it on to leadership.Table.Changed.
 	OnLeadership func(raft.GroupID, raft.Leadership)
 	// Verdict returns what the broker may do for a share group on a topic. Nil: everything.
 	Verdict func(image *cluster.Image, group, topic string) owner.Verdict
