@@ -17,7 +17,8 @@ const topicWait = 200 * time.Millisecond
 // queueTopics finds the topics of queues. It remembers them until the metadata changes, because every
 // request asks for one.
 type queueTopics struct {
-	server *Server
+	machine  *cluster.Machine
+	resolver *cluster.Resolver
 
 	mu    sync.Mutex
 	image *cluster.Image       // guarded by mu
@@ -28,7 +29,7 @@ type queueTopics struct {
 func (q *queueTopics) find(ctx context.Context, name string) (sqs.Topic, bool) {
 	var timeout <-chan time.Time
 	for {
-		image, changed := q.server.machine.Watch()
+		image, changed := q.machine.Watch()
 		if t := image.TopicsByName[name]; t != nil {
 			return q.topic(image, t)
 		}
@@ -59,7 +60,7 @@ func (q *queueTopics) topic(image *cluster.Image, t *cluster.Topic) (found sqs.T
 	if found, ok = q.found[t.Name]; ok {
 		return found, true
 	}
-	c := q.server.resolver.TopicConfig(image, t)
+	c := q.resolver.TopicConfig(image, t)
 	if !c.CleanupAck {
 		return sqs.Topic{}, false
 	}

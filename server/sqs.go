@@ -12,6 +12,7 @@ import (
 
 	"balsa/protocol/queue"
 	"balsa/server/access"
+	"balsa/server/cluster"
 	"balsa/server/sqs"
 	"balsa/server/tlsfiles"
 )
@@ -29,16 +30,19 @@ func (s *Server) openSQS() error {
 	if err != nil {
 		return fmt.Errorf("sqs-listen: %w", err)
 	}
-	exact := func() bool { return s.machine.Image().ChecksDeliveries() }
-	pools := newPerCaller(func(caller access.Caller) *queue.Pool { return queue.NewPool(queue.New(s.Client(caller))) })
 	names := &queueNames{image: s.Image, resolver: s.resolver, authorizer: s.guard.authorizer}
-	queues := func(caller access.Caller) sqs.Queues {
-		return sqsQueues{sqsMessages{pools.of(anyHost(caller, s.config.Authorize)), exact}, ownQueues{pools.of(caller)}, names, caller}
-	}
-	topics := &queueTopics{server: s}
+	topics := &queueTopics{machine: s.machine, resolver: s.resolver}
+	queues := newPerCaller(func(caller access.Caller) sqs.Queues {
+		return &sqsQueues{Pool: queue.NewPool(queue.New(s.Client(caller))), caller: caller, names: names, image: s.Image}
+	})
 	c := sqs.Config{
-		Queues: queues, Topic: topics.find, Limits: sqs.DefaultLimits(), Logger: s.logger, Now: time.Now,
-		Strangers: s.newAudit(), DiskEncrypted: s.config.SQSDiskEncrypted,
+		Queues:        func(caller access.Caller) sqs.Queues { return queues.of(anyHost(caller, s.config.Authorize)) },
+		Topic:         topics.find,
+		Strangers:     s.newAudit(),
+		DiskEncrypted: s.config.SQSDiskEncrypted,
+		Limits:        sqs.DefaultLimits(),
+		Now:           time.Now,
+		Logger:        s.logger,
 	}
 	if s.needsLogin() {
 		c.Key, c.Lasts = s.accessKey, s.guard.logins.Token
@@ -48,7 +52,11 @@ func (s *Server) openSQS() error {
 	}
 	s.doors.sqsHandler = sqs.New(c)
 	s.doors.sqs = sqs.NewServer(sqs.ServerConfig{
-		Handler: s.doors.sqsHandler, Sockets: sockets, TLS: encryption, Idle: s.config.ConnectionsMaxIdle, Logger: s.logger,
+		Handler: s.doors.sqsHandler,
+		Sockets: sockets,
+		TLS:     encryption,
+		Idle:    s.config.ConnectionsMaxIdle,
+		Logger:  s.logger,
 		Connections: func() (all, perIP int) {
 			limits := s.connectionLimits()
 			return limits.All, limits.PerIP
@@ -103,9 +111,8 @@ func (s *Server) mayDescribe(cache *access.Cache) func(caller access.Caller, act
 	}
 }
 
-// anyHost returns the caller that sends, receives and deletes messages for a client. Calls share
-// requests only if they have the same caller. So clients on different hosts are one caller, unless ACLs
-// tell hosts apart.
+// anyHost returns the caller that acts for a client. Calls share requests only if they have the same
+// caller. So clients on different hosts are one caller, unless ACLs tell hosts apart.
 func anyHost(caller access.Caller, authorize bool) access.Caller {
 	if !authorize {
 		caller.Host = "/127.0.0.1"
@@ -113,33 +120,24 @@ func anyHost(caller access.Caller, authorize bool) access.Caller {
 	return caller
 }
 
-// sqsQueues are the queues of a caller.
+// sqsQueues implements sqs.Queues for a caller. All methods but the two below are those of the Pool.
 type sqsQueues struct {
-	sqs.Messages // of anyHost; in place of those of ownQueues
-	ownQueues
-
-	names  *queueNames
+	*queue.Pool
 	caller access.Caller
+	names  *queueNames
+	image  func() *cluster.Image
 }
 
 // Names returns the queues that the caller may describe, from this node's metadata.
-func (q sqsQueues) Names(context.Context) ([]string, error) { return q.names.of(q.caller), nil }
+func (q *sqsQueues) Names(context.Context) ([]string, error) { return q.names.of(q.caller), nil }
 
-type ownQueues struct{ *queue.Pool }
-
-// sqsMessages sends, receives and settles messages for a caller.
-type sqsMessages struct {
-	*queue.Pool
-	exact func() bool // all brokers check which delivery a receipt is of
-}
-
-// Receive shares members with other calls. While there may be brokers that do not check which
-// delivery a receipt is of, each call for a FIFO queue is a member of its own. Otherwise a slow worker
-// could delete a message that another one has received since, and the next of the group would come
-// too early.
-func (m sqsMessages) Receive(ctx context.Context, name string, o queue.ReceiveOptions) ([]queue.Message, error) {
-	if sqs.IsFifo(name) && !m.exact() {
-		return m.Queues.Receive(ctx, name, o)
+// Receive shares members with other calls. Brokers of an earlier release do not check which delivery
+// a receipt is of, so in their cluster each call for a FIFO queue is a member of its own. Otherwise a
+// slow worker could delete a message that another one has received since. The next message of its
+// group would then come too early.
+func (q *sqsQueues) Receive(ctx context.Context, name string, o queue.ReceiveOptions) ([]queue.Message, error) {
+	if sqs.IsFifo(name) && !q.image().ChecksDeliveries() {
+		return q.Queues.Receive(ctx, name, o)
 	}
-	return m.Pool.Receive(ctx, name, o)
+	return q.Pool.Receive(ctx, name, o)
 }

@@ -177,7 +177,12 @@ func (d *acknowledgement) round(ctx context.Context) (failed error) {
 	var mu sync.Mutex // guards d and failed
 	for l, receipts := range byLink {
 		sending.Go(func() {
-			errs, err := d.send(ctx, l, receipts)
+			var errs map[source]error
+			err := l.lock(ctx)
+			if err == nil {
+				errs, err = d.member.acknowledgeAt(ctx, l, d.kind, d.span, receipts)
+				l.unlock()
+			}
 			mu.Lock()
 			defer mu.Unlock()
 			if err != nil {
@@ -193,14 +198,6 @@ func (d *acknowledgement) round(ctx context.Context) (failed error) {
 	}
 	sending.Wait()
 	return failed
-}
-
-func (d *acknowledgement) send(ctx context.Context, l *link, receipts map[source][]Receipt) (map[source]error, error) {
-	if err := l.lock(ctx); err != nil {
-		return nil, err
-	}
-	defer l.unlock()
-	return d.member.acknowledgeAt(ctx, l, d.kind, d.span, receipts)
 }
 
 // finishChunk removes the last chunk of a partition from the work, with the result err. The broker

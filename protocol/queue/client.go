@@ -10,8 +10,8 @@ import (
 	"github.com/twmb/franz-go/pkg/kmsg"
 )
 
-// Client sends requests to a cluster. *kgo.Client implements it, and so does the client of a front
-// end in a broker's process, which needs no connection.
+// Client sends requests to a cluster. *kgo.Client implements it. So does *gateway.Client, which
+// serves the front ends in a broker's process without a connection.
 type Client[B kmsg.Requestor] interface {
 	// Request has the right brokers answer a request.
 	kmsg.Requestor
@@ -34,9 +34,9 @@ type Queues struct {
 	Patience time.Duration
 
 	client kmsg.Requestor
-	broker func(id int32) kmsg.Requestor
-	near   int32         // the broker in this process, or -1
-	turn   atomic.Uint32 // chooses the partition of the next messages without a key
+	broker func(id int32) kmsg.Requestor // Client.Broker
+	near   int32                         // the broker in this process, or -1
+	turn   atomic.Uint32                 // chooses the partition of the next messages without a key
 
 	sends   rounds[string, *sendCall] // by queue
 	settles rounds[settleKey, *settleCall]
@@ -54,7 +54,6 @@ func New[B kmsg.Requestor](client Client[B]) *Queues {
 	if c, ok := any(client).(nearClient); ok {
 		q.near = c.Node()
 	}
-	q.sends.run, q.settles.run = q.sendTogether, q.settleTogether
 	return q
 }
 

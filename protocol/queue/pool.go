@@ -18,7 +18,7 @@ import (
 type Pool struct {
 	*Queues
 
-	join func(ctx context.Context, config MemberConfig) (pooledMember, error)
+	join func(ctx context.Context, config MemberConfig) (pooledMember, error) // see NewPool
 
 	mu      sync.Mutex
 	lines   map[lineKey]*line // guarded by mu
@@ -62,7 +62,16 @@ func NewPool(queues *Queues) *Pool {
 func (p *Pool) Receive(ctx context.Context, queue string, o ReceiveOptions) ([]Message, error) {
 	c := &waitingCall{limit: max(o.Max, 1), waits: o.Wait > 0, overLimit: o.OverLimit && o.Wait <= 0, answer: make(chan received, 1)}
 	key := lineKey{queue: queue, group: cmp.Or(o.Group, queue), visibility: o.Visibility, keyLimit: max(o.KeyLimit, 1)}
-	if err := p.begin(key, c); err != nil {
+	p.mu.Lock()
+	if polling := key.polling(); c.waits && p.lines[polling] != nil {
+		key = polling // calls that poll are older, and this one must not overtake them
+	}
+	err := ErrBusy
+	if p.waiting < maxWaitingCalls {
+		err = p.enter(key, c)
+	}
+	p.mu.Unlock()
+	if err != nil {
 		return nil, err
 	}
 	var timeout <-chan time.Time
@@ -89,21 +98,7 @@ func (p *Pool) Receive(ctx context.Context, queue string, o ReceiveOptions) ([]M
 	}
 }
 
-// begin puts a new call into its first line.
-func (p *Pool) begin(key lineKey, c *waitingCall) error {
-	p.mu.Lock()
-	defer p.mu.Unlock()
-	if p.waiting >= maxWaitingCalls {
-		return ErrBusy
-	}
-	// Calls that poll are older. This one must not overtake them.
-	if polling := key.polling(); c.waits && p.lines[polling] != nil {
-		key = polling
-	}
-	return p.enter(key, c)
-}
-
-// enter puts a call at the end of a line, which begins with its first call. The caller holds mu.
+// enter puts a call at the end of a line, and starts line.run for a new line. The caller holds mu.
 func (p *Pool) enter(key lineKey, c *waitingCall) error {
 	l := p.lines[key]
 	if l == nil {

@@ -77,7 +77,7 @@ func (q *Queues) Settle(ctx context.Context, kind Kind, span time.Duration, rece
 	failed := map[Receipt]error{}
 	for _, held := range byMember(receipts) {
 		first, c := held[0], newSettleCall(held)
-		err := q.settles.do(ctx, settleKey{first.Topic, first.Group, first.Member, kind, span}, c)
+		err := q.settles.do(ctx, settleKey{first.Topic, first.Group, first.Member, kind, span}, c, q.settleTogether)
 		for i, receipt := range held {
 			if err != nil {
 				failed[receipt] = err
@@ -110,26 +110,25 @@ func newSettleCall(receipts []Receipt) *settleCall {
 
 func (c *settleCall) ended() <-chan struct{} { return c.done }
 
-// settled sets the result of a receipt.
-func (c *settleCall) settled(i int, err error) {
-	c.errs[i] = err
-	if c.open--; c.open == 0 {
-		close(c.done)
-	}
-}
-
 // settleTogether carries out the calls of a round. Each ends with its own receipts: it does not wait for
 // a leader that others need.
 func (q *Queues) settleTogether(ctx context.Context, key settleKey, calls []*settleCall) {
-	waiting := map[Receipt][]func(error){} // several calls may have the same receipt
+	type place struct {
+		call  *settleCall
+		index int
+	}
+	waiting := map[Receipt][]place{} // several calls may have the same receipt
 	for _, c := range calls {
 		for i, receipt := range c.receipts {
-			waiting[receipt] = append(waiting[receipt], func(err error) { c.settled(i, err) })
+			waiting[receipt] = append(waiting[receipt], place{c, i})
 		}
 	}
 	settled := func(receipt Receipt, err error) {
-		for _, tell := range waiting[receipt] {
-			tell(err)
+		for _, at := range waiting[receipt] {
+			at.call.errs[at.index] = err
+			if at.call.open--; at.call.open == 0 {
+				close(at.call.done)
+			}
 		}
 	}
 	member, err := q.Join(ctx, MemberConfig{Queue: key.topic, Group: key.group, ID: key.member})

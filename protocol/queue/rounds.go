@@ -10,10 +10,6 @@ import (
 // rounds lets concurrent calls share requests. While a round of calls is on its way, later calls with
 // the same key gather, and then leave together. A call that is alone waits for nobody.
 type rounds[K comparable, C roundCall] struct {
-	// run carries out the calls of a round. When it returns, each of them has ended. ctx ends when no
-	// caller waits any more.
-	run func(ctx context.Context, key K, calls []C)
-
 	mu sync.Mutex
 	// gathered has the calls for the next round. A key is there while a round is on its way. Guarded
 	// by mu.
@@ -43,11 +39,24 @@ type roundCallers struct {
 // does not answer, the next round may go to another one.
 const roundTime = 100 * time.Millisecond
 
-// do returns when a call has its result. If ctx ends before, it returns an error, and the call may
-// still be carried out.
-func (r *rounds[K, C]) do(ctx context.Context, key K, call C) error {
+// runRound carries out the calls of a round. When it returns, each of them has ended. ctx ends when no
+// caller waits any more.
+type runRound[K comparable, C roundCall] func(ctx context.Context, key K, calls []C)
+
+// do lets run carry out a call, and returns when the call has its result. If ctx ends before, it
+// returns an error, and the call may still be carried out. All calls must have the same run.
+func (r *rounds[K, C]) do(ctx context.Context, key K, call C, run runRound[K, C]) error {
 	c := &caller[C]{call: call}
-	r.enter(key, c)
+	r.mu.Lock()
+	waiting, busy := r.gathered[key]
+	if r.gathered == nil {
+		r.gathered = map[K][]*caller[C]{}
+	}
+	r.gathered[key] = append(waiting, c)
+	if !busy {
+		r.start(key, run)
+	}
+	r.mu.Unlock()
 	select {
 	case <-call.ended():
 		return nil
@@ -57,21 +66,8 @@ func (r *rounds[K, C]) do(ctx context.Context, key K, call C) error {
 	}
 }
 
-func (r *rounds[K, C]) enter(key K, c *caller[C]) {
-	r.mu.Lock()
-	defer r.mu.Unlock()
-	waiting, busy := r.gathered[key]
-	if r.gathered == nil {
-		r.gathered = map[K][]*caller[C]{}
-	}
-	r.gathered[key] = append(waiting, c)
-	if !busy {
-		r.start(key)
-	}
-}
-
 // start starts a round with the calls that have gathered. The caller holds mu.
-func (r *rounds[K, C]) start(key K) {
+func (r *rounds[K, C]) start(key K, run runRound[K, C]) {
 	waiting := slices.DeleteFunc(r.gathered[key], func(c *caller[C]) bool { return c.left })
 	if len(waiting) == 0 {
 		delete(r.gathered, key)
@@ -86,18 +82,18 @@ func (r *rounds[K, C]) start(key K) {
 	}
 	go func() {
 		defer cancel()
-		late := time.AfterFunc(roundTime, func() { r.next(key) })
-		r.run(ctx, key, calls)
+		late := time.AfterFunc(roundTime, func() { r.next(key, run) })
+		run(ctx, key, calls)
 		if late.Stop() {
-			r.next(key)
+			r.next(key, run)
 		}
 	}()
 }
 
-func (r *rounds[K, C]) next(key K) {
+func (r *rounds[K, C]) next(key K, run runRound[K, C]) {
 	r.mu.Lock()
 	defer r.mu.Unlock()
-	r.start(key)
+	r.start(key, run)
 }
 
 // leave removes a caller. Its call is not carried out if it still gathers.

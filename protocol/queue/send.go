@@ -26,7 +26,7 @@ func (q *Queues) Send(ctx context.Context, queue string, records ...*kgo.Record)
 		return results
 	}
 	c := newSendCall(queue, records)
-	if err := q.sends.do(ctx, queue, c); err != nil {
+	if err := q.sends.do(ctx, queue, c, q.sendTogether); err != nil {
 		for i, record := range records {
 			results[i] = kgo.ProduceResult{Record: record, Err: err}
 		}

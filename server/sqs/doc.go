@@ -18,6 +18,18 @@
 //   - A receipt handle is a queue.Receipt.
 //   - A move task is a redrive. Its state is in sqs.attributes, so every node can show and cancel it.
 //
+// # The way of a message
+//
+// Handler.ServeHTTP authenticates a request, and call.answer chooses its action. From there every step
+// leads down:
+//
+//	SendMessage     call.send            queue.Queues.Send    Produce
+//	ReceiveMessage  call.receiveMessage  queue.Pool.Receive   ShareFetch
+//	DeleteMessage   call.settle          queue.Queues.Settle  ShareAcknowledge
+//
+// Package queue gives the Kafka request to gateway.Broker.Request. That passes it to
+// handler.Dispatcher.Do on the partition's leader. server/sqs.go fills in the functions of Config.
+//
 // # Limits
 //
 // Limits bounds the open connections, the bytes of request bodies in memory, and the calls that wait

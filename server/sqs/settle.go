@@ -72,6 +72,7 @@ func (c *call) settle(ctx context.Context, url string, decisions []decision) ([]
 	return refused, nil
 }
 
+// settleOne answers DeleteMessage and ChangeMessageVisibility.
 func (c *call) settleOne(ctx context.Context, url string, d decision) (any, error) {
 	refused, err := c.settle(ctx, url, []decision{d})
 	if err == nil && refused[0] != nil {
@@ -104,10 +105,6 @@ func (c *call) settleBatch(ctx context.Context, url string, decisions []decision
 	return succeeded, failed, err
 }
 
-func (c *call) deleteMessage(ctx context.Context, r *wire.DeleteMessageRequest) (any, error) {
-	return c.settleOne(ctx, r.QueueUrl, decision{handle: r.ReceiptHandle})
-}
-
 func (c *call) deleteMessageBatch(ctx context.Context, r *wire.DeleteMessageBatchRequest) (any, error) {
 	decisions := make([]decision, len(r.Entries))
 	for i, e := range r.Entries {
@@ -119,10 +116,6 @@ func (c *call) deleteMessageBatch(ctx context.Context, r *wire.DeleteMessageBatc
 		result.Successful = append(result.Successful, wire.DeleteMessageBatchResultEntry{Id: id})
 	}
 	return result, err
-}
-
-func (c *call) changeVisibility(ctx context.Context, r *wire.ChangeMessageVisibilityRequest) (any, error) {
-	return c.settleOne(ctx, r.QueueUrl, decision{handle: r.ReceiptHandle, seconds: r.VisibilityTimeout})
 }
 
 func (c *call) changeVisibilityBatch(ctx context.Context, r *wire.ChangeMessageVisibilityBatchRequest) (any, error) {
