@@ -96,8 +96,8 @@ func (s *Server) checkMetadata() admin.Check {
 	return admin.Check{Name: "metadata", Reason: fmt.Sprintf("node %d leads it", leader)}
 }
 
-// checkPartitions only warns: clients can still use the other partitions, and another node could not
-// help them with these.
+// checkPartitions only warns: clients can still use the other partitions, and another node could
+// not help them with these.
 func (s *Server) checkPartitions() admin.Check {
 	all, leaderless := 0, 0
 	for id := range s.manager.Assigned() {

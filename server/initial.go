@@ -80,8 +80,8 @@ func (e *explained) Unwrap() error { return e.error }
 // are not changed. Several brokers may start with the same ones. Call it before Run.
 func (s *Server) StartWith(i Initial) { s.stage.initial = i }
 
-// createInitial creates what StartWith named. It tries until it succeeds, a request is refused, or
-// ctx ends.
+// createInitial creates the topics and queues of StartWith. It tries until it succeeds, a request
+// is refused, or ctx ends.
 func (s *Server) createInitial(ctx context.Context) {
 	defer close(s.stage.hasInitial)
 	if len(s.stage.initial.Topics)+len(s.stage.initial.Queues) == 0 || s.controller.WaitRegistered(ctx) != nil {
@@ -129,8 +129,8 @@ func createQueue(ctx context.Context, queues *queue.Queues, spec queue.Spec) err
 	return err
 }
 
-// insist repeats a creation that fails for a reason that may pass. One of them is that fewer brokers
-// have joined the cluster than a topic needs.
+// insist repeats a creation that fails for a reason that may pass. One of them is that fewer
+// brokers have joined the cluster than a topic needs.
 func (s *Server) insist(ctx context.Context, name string, create func() error) {
 	for warned := false; ctx.Err() == nil; timers.Sleep(ctx, time.Second) {
 		err := create()

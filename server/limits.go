@@ -24,8 +24,8 @@ func (s *Server) logLevel() *slog.LevelVar {
 	return nil
 }
 
-// connectionLimits returns the current limits of the connections of Kafka clients. The connections of
-// SQS clients are counted apart, with the same limits.
+// connectionLimits returns the current limits of the connections of Kafka clients. The connections
+// of SQS clients are counted apart, with the same limits.
 func (s *Server) connectionLimits() network.ConnectionLimits {
 	image := s.machine.Image()
 	number := func(name string, otherwise int) int {

@@ -9,9 +9,9 @@ import (
 	"syscall"
 )
 
-// listen opens the sockets of an address for clients. For localhost it opens two, 127.0.0.1 and ::1,
-// because clients resolve the name differently. If the machine has only one of the two, that is
-// enough.
+// listen opens the sockets of an address for clients. For localhost it opens two, 127.0.0.1 and
+// ::1, because clients resolve the name differently. If the machine has only one of the two, that
+// is enough.
 func listen(address string, logger *slog.Logger) ([]net.Listener, error) {
 	first, err := net.Listen("tcp", address)
 	if err != nil {

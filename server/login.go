@@ -12,7 +12,8 @@ import (
 	"balsa/server/sasl"
 )
 
-// login checks the passwords of people who come by HTTP. They are those of the cluster's SCRAM users.
+// login checks the passwords of people who come by HTTP. They are those of the cluster's SCRAM
+// users.
 type login struct {
 	server *sasl.Server
 	audit  *access.Audit
@@ -31,8 +32,8 @@ func (s *Server) newLogin(audit *access.Audit) (*login, error) {
 // have not logged in.
 func (s *Server) newAudit() *access.Audit { return access.NewAudit(s.logger, time.Now) }
 
-// needsLogin says whether a front end must know who its callers are. It need not if Kafka clients can
-// do everything without a user.
+// needsLogin says whether a front end must know who its callers are. It need not if Kafka clients
+// can do everything without a user.
 func (s *Server) needsLogin() bool { return s.config.Authorize || !s.admitsAnonymous() }
 
 // admitsAnonymous says whether a listener serves Kafka clients without a login.

@@ -26,8 +26,8 @@ import (
 	"balsa/server/partition"
 )
 
-// open creates the parts of the broker. Each step needs the steps before it. A part that must call a
-// later one gets a method of Server, which it does not call before Run.
+// open creates the parts of the broker. Each step needs the steps before it. A part that must call
+// a later one gets a method of Server, which it does not call before Run.
 func (s *Server) open() error {
 	fs, leaders := vfs.OS{}, leadership.NewTable(s.node)
 	if err := s.openDataDir(fs); err != nil {

@@ -22,7 +22,8 @@ type queueNames struct {
 	names  []string       // of the queues in listed, sorted; guarded by mu, and never changed
 }
 
-// of returns the names of the queues that a caller may describe, sorted. The caller owns the result.
+// of returns the names of the queues that a caller may describe, sorted. The caller owns the
+// result.
 func (q *queueNames) of(caller access.Caller) []string {
 	image := q.image()
 	names := slices.Clone(q.all(image))

@@ -10,12 +10,12 @@ import (
 	"balsa/server/sqs"
 )
 
-// topicWait is how long a node waits for the metadata of a queue that it does not know: another node
-// may have created it a moment ago.
+// topicWait is how long a node waits for the metadata of a queue that it does not know: another
+// node may have created it a moment ago.
 const topicWait = 200 * time.Millisecond
 
-// queueTopics finds the topics of queues. It remembers them until the metadata changes, because every
-// request asks for one.
+// queueTopics finds the topics of queues. It remembers them until the metadata changes, because
+// every request asks for one.
 type queueTopics struct {
 	machine  *cluster.Machine
 	resolver *cluster.Resolver

@@ -24,8 +24,8 @@ import (
 	"balsa/server/sqs"
 )
 
-// roles is a broker with the queue pay, which subscribes to the topic events, and with a user for each
-// role of docs/queues.md.
+// roles is a broker with the queue pay, which subscribes to the topic events, and with a user for
+// each role of docs/queues.md.
 type roles struct {
 	*testing.T
 	server *Server

@@ -17,8 +17,8 @@ import (
 // does.
 const leaderWait = 5 * time.Second
 
-// ErrClusterStops is the cause with which the context of Run ends if all brokers of the cluster stop.
-// Then Run hands no leaderships over, because the others could not take them.
+// ErrClusterStops is the cause with which the context of Run ends if all brokers of the cluster
+// stop. Then Run hands no leaderships over, because the others could not take them.
 var ErrClusterStops = errors.New("all brokers of the cluster stop")
 
 // stages tell how far Run has come.
@@ -50,7 +50,8 @@ func (s *Server) Run(ctx context.Context) error {
 	wg.Go(func() { s.tracer.Run(background, s.Version) })
 	wg.Go(func() { s.createAdmin(background) })
 	wg.Go(func() { s.createInitial(background) })
-	s.doors.admin.Serve(func(err error) { s.logger.Error("the admin port takes no more connections", "err", err) }) // before clients, so that probes see the start
+	// The admin port opens before the clients' ports, so that probes see the start.
+	s.doors.admin.Serve(func(err error) { s.logger.Error("the admin port takes no more connections", "err", err) })
 	s.metadata.CampaignIfLeaderless()
 
 	serving, refuse := context.WithCancel(ctx)

@@ -24,8 +24,8 @@ func NewAdminPasswordFile(dataDir string) string { return secure.NewAdminPasswor
 var ErrNoAuthority = secure.ErrNoAuthority
 
 // Enroll gets the cluster's authority for a node that has none yet, from one of the nodes in Peers
-// or Join. While none of them can be reached, it waits until ctx ends. A node that has the authority
-// needs no token any more.
+// or Join. While none of them can be reached, it waits until ctx ends. A node that has the
+// authority needs no token any more.
 func Enroll(ctx context.Context, c *config.Config, token clusterca.Token, logger *slog.Logger) error {
 	return secure.Enroll(ctx, c, token, logger)
 }

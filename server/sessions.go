@@ -32,8 +32,9 @@ func (s *Server) openSessions() *sessions.Store {
 	return store
 }
 
-// sessionKey implements sessions.Config.Key. The key includes the id of the cluster, which strangers
-// do not know. Without it, the thief of a token could try passwords against the signature.
+// sessionKey implements sessions.Config.Key. The key includes the id of the cluster, which
+// strangers do not know. Without it, the thief of a token could try passwords against the
+// signature.
 func (s *Server) sessionKey(user string) []byte {
 	image := s.Image()
 	credentials := image.SCRAM[user]

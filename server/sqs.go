@@ -111,8 +111,8 @@ func (s *Server) mayDescribe(cache *access.Cache) func(caller access.Caller, act
 	}
 }
 
-// anyHost returns the caller that acts for a client. Calls share requests only if they have the same
-// caller. So clients on different hosts are one caller, unless ACLs tell hosts apart.
+// anyHost returns the caller that acts for a client. Calls share requests only if they have the
+// same caller. So clients on different hosts are one caller, unless ACLs tell hosts apart.
 func anyHost(caller access.Caller, authorize bool) access.Caller {
 	if !authorize {
 		caller.Host = "/127.0.0.1"
@@ -120,7 +120,8 @@ func anyHost(caller access.Caller, authorize bool) access.Caller {
 	return caller
 }
 
-// sqsQueues implements sqs.Queues for a caller. All methods but the two below are those of the Pool.
+// sqsQueues implements sqs.Queues for a caller. All methods but the two below are those of the
+// Pool.
 type sqsQueues struct {
 	*queue.Pool
 	caller access.Caller
@@ -131,10 +132,10 @@ type sqsQueues struct {
 // Names returns the queues that the caller may describe, from this node's metadata.
 func (q *sqsQueues) Names(context.Context) ([]string, error) { return q.names.of(q.caller), nil }
 
-// Receive shares members with other calls. Brokers of an earlier release do not check which delivery
-// a receipt is of, so in their cluster each call for a FIFO queue is a member of its own. Otherwise a
-// slow worker could delete a message that another one has received since. The next message of its
-// group would then come too early.
+// Receive shares members with other calls. Brokers of an earlier release do not check which
+// delivery a receipt is of, so in their cluster each call for a FIFO queue is a member of its own.
+// Otherwise a slow worker could delete a message that another one has received since. The next
+// message of its group would then come too early.
 func (q *sqsQueues) Receive(ctx context.Context, name string, o queue.ReceiveOptions) ([]queue.Message, error) {
 	if sqs.IsFifo(name) && !q.image().ChecksDeliveries() {
 		return q.Queues.Receive(ctx, name, o)

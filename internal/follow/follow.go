@@ -12,9 +12,9 @@ import (
 // election about a second.
 const Pause = 20 * time.Millisecond
 
-// Leader calls ask until it returns false. Each call must look the leader up again, and returns true
-// if there is none or it has moved. Leader gives up when patience has passed or ctx ends. Then the
-// outcome of the last call stands.
+// Leader calls ask until it returns false. Each call must look the leader up again, and returns
+// true if there is none or it has moved. Leader gives up when patience has passed or ctx ends. Then
+// the outcome of the last call stands.
 //
 // ask is called at least once. patience does not interrupt a call: only a deadline of ctx can.
 func Leader(ctx context.Context, patience time.Duration, ask func() (moved bool)) {

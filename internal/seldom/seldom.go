@@ -15,8 +15,8 @@ type Line struct {
 	skipped int // since last
 }
 
-// Due counts an occurrence, and reports whether it gets a line. The first one does, and then one for
-// each interval. skipped is the number of occurrences since the line before.
+// Due counts an occurrence, and reports whether it gets a line. The first one does, and then one
+// for each interval. skipped is the number of occurrences since the line before.
 func (l *Line) Due(now time.Time, interval time.Duration) (skipped int, due bool) {
 	if now.Sub(l.last) < interval {
 		l.skipped++
@@ -33,8 +33,8 @@ func (l *Line) Lasts(now time.Time, interval time.Duration) bool {
 	return due && !begins
 }
 
-// MaxProblems is the number of problems that Lines remembers. Further problems get no line until the
-// interval of a known one has passed.
+// MaxProblems is the number of problems that Lines remembers. Further problems get no line until
+// the interval of a known one has passed.
 const MaxProblems = 256
 
 // Lines has a Line for each problem. The zero value is ready. It is safe for concurrent use.

@@ -8,13 +8,13 @@ import (
 	"time"
 )
 
-// Pool is Queues for servers, where many calls of Receive for the same queue run at once. These calls
-// share members, so they also share requests: however many calls wait at an empty queue, each leader
-// has one waiting request of theirs.
+// Pool is Queues for servers, where many calls of Receive for the same queue run at once. These
+// calls share members, so they also share requests: however many calls wait at an empty queue, each
+// leader has one waiting request of theirs.
 //
-// Calls of Receive share a member if queue, group, visibility and KeyLimit are the same. They stand in
-// a line, and messages go to the call that has waited longest. A message that no call waits for is
-// released at once, and that delivery does not count.
+// Calls of Receive share a member if queue, group, visibility and KeyLimit are the same. They stand
+// in a line, and messages go to the call that has waited longest. A message that no call waits for
+// is released at once, and that delivery does not count.
 type Pool struct {
 	*Queues
 
@@ -32,7 +32,8 @@ const (
 	maxLines = 20_000
 )
 
-// ErrBusy means that too many calls of a Pool wait for messages, or that they wait at too many queues.
+// ErrBusy means that too many calls of a Pool wait for messages, or that they wait at too many
+// queues.
 var ErrBusy = fmt.Errorf("too many calls wait for messages: the limit is %d calls, at %d queues", maxWaitingCalls, maxLines/2)
 
 // pooledMember is a *Member, or a fake in tests.
@@ -57,8 +58,8 @@ func NewPool(queues *Queues) *Pool {
 // Receive does the same as Queues.Receive. It can also return ErrBusy.
 //
 // A call first joins a line whose member asks the leaders without waiting. If they have no message,
-// the call moves on to a line whose member polls. So a call without Wait never waits for a poll, and
-// as long as there are messages no poll is needed.
+// the call moves on to a line whose member polls. So a call without Wait never waits for a poll,
+// and as long as there are messages no poll is needed.
 func (p *Pool) Receive(ctx context.Context, queue string, o ReceiveOptions) ([]Message, error) {
 	c := &waitingCall{limit: max(o.Max, 1), waits: o.Wait > 0, overLimit: o.OverLimit && o.Wait <= 0, answer: make(chan received, 1)}
 	key := lineKey{queue: queue, group: cmp.Or(o.Group, queue), visibility: o.Visibility, keyLimit: max(o.KeyLimit, 1)}
@@ -118,8 +119,8 @@ func (p *Pool) enter(key lineKey, c *waitingCall) error {
 	return nil
 }
 
-// expire removes a call whose wait is over. It returns false if the call gets an answer: it has one,
-// or it is the first that the leaders give to this call.
+// expire removes a call whose wait is over. It returns false if the call gets an answer: it has
+// one, or it is the first that the leaders give to this call.
 func (p *Pool) expire(c *waitingCall) bool {
 	p.mu.Lock()
 	if c.line != nil && !c.line.key.polls {

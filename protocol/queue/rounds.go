@@ -7,12 +7,12 @@ import (
 	"time"
 )
 
-// rounds lets concurrent calls share requests. While a round of calls is on its way, later calls with
-// the same key gather, and then leave together. A call that is alone waits for nobody.
+// rounds lets concurrent calls share requests. While a round of calls is on its way, later calls
+// with the same key gather, and then leave together. A call that is alone waits for nobody.
 type rounds[K comparable, C roundCall] struct {
 	mu sync.Mutex
-	// gathered has the calls for the next round. A key is there while a round is on its way. Guarded
-	// by mu.
+	// gathered has the calls for the next round. A key is there while a round is on its way.
+	// Guarded by mu.
 	gathered map[K][]*caller[C]
 }
 
@@ -35,12 +35,12 @@ type roundCallers struct {
 	cancel context.CancelFunc
 }
 
-// roundTime is how long a round holds up the next one. Usually it takes a few milliseconds. If a leader
-// does not answer, the next round may go to another one.
+// roundTime is how long a round holds up the next one. Usually it takes a few milliseconds. If a
+// leader does not answer, the next round may go to another one.
 const roundTime = 100 * time.Millisecond
 
-// runRound carries out the calls of a round. When it returns, each of them has ended. ctx ends when no
-// caller waits any more.
+// runRound carries out the calls of a round. When it returns, each of them has ended. ctx ends when
+// no caller waits any more.
 type runRound[K comparable, C roundCall] func(ctx context.Context, key K, calls []C)
 
 // do lets run carry out a call, and returns when the call has its result. If ctx ends before, it

@@ -14,7 +14,8 @@ import (
 
 // A record becomes a dead letter in these steps:
 //
-//  1. Its last lock ends (timerFired) or a member rejects it (Acknowledge). share.Leader gives it up.
+//  1. Its last lock ends (timerFired) or a member rejects it (Acknowledge). share.Leader gives it
+//     up.
 //  2. Engine.propose replicates that decision, and followUp calls startDeadLetters.
 //  3. writeDeadLetters reads the record, and makes its letter (letterCollector).
 //  4. remote.DeadLetters appends the letter on the leader of the dead-letter partition.
@@ -81,8 +82,9 @@ func (e *Engine) nextDeadLetters(s *sharePartition) (due deadRecords, ok bool) {
 	return deadRecords{runs: runs, config: s.config, givenUp: s.decisionsInFlight()}, true
 }
 
-// writeDeadLetters copies the first due records to the dead-letter topic, and then archives them. If
-// the leader dies in between, the next one writes the letters again. It returns false if it failed.
+// writeDeadLetters copies the first due records to the dead-letter topic, and then archives them.
+// If the leader dies in between, the next one writes the letters again. It returns false if it
+// failed.
 func (e *Engine) writeDeadLetters(s *sharePartition, due deadRecords) bool {
 	// Until the decision is committed, another leader could still deliver the records.
 	if due.givenUp.Wait(e.life) != nil {
@@ -160,8 +162,8 @@ func (w *letterCollector) coveredBy(letters int, runs []share.Run) []share.Run {
 
 func (w *letterCollector) full() bool { return w.bytes >= maxCollectedBytes }
 
-// addRuns adds dead letters for the records in runs until the collector is full. It returns the runs
-// that it has covered. Records that were deleted or compacted away get no dead letters.
+// addRuns adds dead letters for the records in runs until the collector is full. It returns the
+// runs that it has covered. Records that were deleted or compacted away get no dead letters.
 func (w *letterCollector) addRuns(runs []share.Run) ([]share.Run, error) {
 	for i := range runs {
 		run := &runs[i]

@@ -15,8 +15,8 @@ const listCost = 150 * time.Nanosecond
 
 func mayBeList(value []byte) bool { return len(value) > 1 && value[0] == '[' }
 
-// wantsHeader says whether the value of a header matches. If it is a JSON list, one matching element
-// is enough. Unless it has the type String.Array, the list also counts as a text.
+// wantsHeader says whether the value of a header matches. If it is a JSON list, one matching
+// element is enough. Unless it has the type String.Array, the list also counts as a text.
 func (f *field) wantsHeader(done <-chan struct{}, r *batch.Record, value []byte) bool {
 	if !mayBeList(value) {
 		return value == nil && f.null || f.wants(done, value)
@@ -40,8 +40,8 @@ func (f *field) wantsHeader(done <-chan struct{}, r *batch.Record, value []byte)
 	})
 }
 
-// isTyped looks only at the last headers, where the broker puts sqsheader.Types. So its time does not
-// grow with the number of headers.
+// isTyped looks only at the last headers, where the broker puts sqsheader.Types. So its time does
+// not grow with the number of headers.
 func (f *field) isTyped(r *batch.Record) bool {
 	const lastHeaders, longest = 4, 32 << 10
 	return slices.ContainsFunc(r.Headers[max(len(r.Headers)-lastHeaders, 0):], func(h batch.RecordHeader) bool {

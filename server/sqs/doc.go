@@ -2,8 +2,8 @@
 // of every language can use them.
 //
 // A Handler answers the requests of one HTTP port. Package wire decodes them, package sigv4 checks
-// their signatures. The queues are those of package queue, which reaches the whole cluster, so every
-// node serves every queue. The broker checks the caller's rights, as for Kafka's clients.
+// their signatures. The queues are those of package queue, which reaches the whole cluster, so
+// every node serves every queue. The broker checks the caller's rights, as for Kafka's clients.
 //
 // # The concepts of SQS in balsa
 //
@@ -13,15 +13,16 @@
 //   - A message is a record. Its message attributes are headers. The header sqs.types has the types
 //     of the attributes that are not strings. The message id follows from topic, partition and
 //     offset.
-//   - A FIFO queue is a queue with a name that ends with .fifo, one partition, share.ordering=key and
-//     queue.deduplication. A message's group is its key, its sequence number is its offset.
+//   - A FIFO queue is a queue with a name that ends with .fifo, one partition, share.ordering=key
+//     and queue.deduplication. A message's group is its key, its sequence number is its offset.
 //   - A receipt handle is a queue.Receipt.
-//   - A move task is a redrive. Its state is in sqs.attributes, so every node can show and cancel it.
+//   - A move task is a redrive. Its state is in sqs.attributes, so every node can show and cancel
+//     it.
 //
 // # The way of a message
 //
-// Handler.ServeHTTP authenticates a request, and call.answer chooses its action. From there every step
-// leads down:
+// Handler.ServeHTTP authenticates a request, and call.answer chooses its action. The three actions
+// on messages continue like this:
 //
 //	SendMessage     call.send            queue.Queues.Send    Produce
 //	ReceiveMessage  call.receiveMessage  queue.Pool.Receive   ShareFetch
@@ -32,6 +33,6 @@
 //
 // # Limits
 //
-// Limits bounds the open connections, the bytes of request bodies in memory, and the calls that wait
-// for messages. Beyond a limit a client gets an error that its SDK retries.
+// Limits bounds the open connections, the bytes of request bodies in memory, and the calls that
+// wait for messages. Beyond a limit a client gets an error that its SDK retries.
 package sqs

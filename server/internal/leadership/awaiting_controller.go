@@ -14,8 +14,8 @@ import (
 )
 
 // AwaitingController is the controller for the requests of clients. After a change it holds the
-// response back until all live brokers have the new metadata, and new partitions have leaders. So the
-// client's next request succeeds on any broker.
+// response back until all live brokers have the new metadata, and new partitions have leaders. So
+// the client's next request succeeds on any broker.
 type AwaitingController struct {
 	controller *controller.Controller
 	view       *View

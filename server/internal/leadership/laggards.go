@@ -14,7 +14,8 @@ import (
 )
 
 const (
-	// laggardsInterval is how often a broker asks the leaders which followers are behind, while some are.
+	// laggardsInterval is how often a broker asks the leaders which followers are behind, while
+	// some are.
 	laggardsInterval = 500 * time.Millisecond
 	// laggardsRest is how often it asks otherwise. A leader looks at all its partitions to answer.
 	laggardsRest = 5 * time.Second
@@ -23,11 +24,11 @@ const (
 	lagTime = 5 * time.Second
 )
 
-// laggards has the replicas that may lack records of their leaders, although they are in service. The
-// other replicas are in sync, as Kafka calls it.
+// laggards has the replicas that may lack records of their leaders, although they are in service.
+// The other replicas are in sync, as Kafka calls it.
 //
-// Only leaders know which followers are behind. A broker that has restarted counts as behind in all its partitions
-// until their leaders have said otherwise.
+// Only leaders know which followers are behind. A broker that has restarted counts as behind in all
+// its partitions until their leaders have said otherwise.
 type laggards struct {
 	incarnation func(raft.NodeID) uint64 // of a node's process, see raft.Host
 	image       func() *cluster.Image
@@ -56,8 +57,8 @@ func (l *laggards) has(node raft.NodeID, id raft.GroupID) bool {
 	return behind || l.seen[node] != l.incarnation(node)
 }
 
-// run asks the leaders regularly until ctx ends. It begins when this broker is ready: until then it may
-// not know all partitions.
+// run asks the leaders regularly until ctx ends. It begins when this broker is ready: until then it
+// may not know all partitions.
 func (l *laggards) run(ctx context.Context, ready <-chan struct{}, brokers func() []raft.NodeID, peers *peer.Peers) {
 	select {
 	case <-ctx.Done():
@@ -96,7 +97,8 @@ func (l *laggards) update(ctx context.Context, brokers []raft.NodeID, peers *pee
 	leaders := l.suspect()
 	l.learn(peers.Node(), l.own(), leaders)
 	peer.CallEach(ctx, peers, brokers, laggardsService, peer.Empty{}, func(node raft.NodeID, behind replicas, err error) {
-		// A leader of an earlier release does not know. Then each replica in service counts as in sync.
+		// A leader of an earlier release does not know. Then each replica in service counts as in
+		// sync.
 		if err == nil || errors.Is(err, peer.ErrNoService) {
 			l.learn(node, behind, leaders)
 		}
@@ -126,8 +128,8 @@ func (l *laggards) suspect() map[replica]raft.NodeID {
 	return leaders
 }
 
-// Suspect counts all replicas on a node as behind until their leaders say otherwise, as a restart of
-// the node does. It is for tests.
+// Suspect counts all replicas on a node as behind until their leaders say otherwise, as a restart
+// of the node does. It is for tests.
 func (v *View) Suspect(node raft.NodeID) {
 	v.laggards.mu.Lock()
 	defer v.laggards.mu.Unlock()
@@ -203,9 +205,10 @@ type followers interface {
 	LagTime(node raft.NodeID) time.Duration
 }
 
-// isBehind reports whether a follower of this node is behind. One that was in sync stays so until it has
-// lacked records for lagTime: the followers of a new partition need a moment for their first records. A
-// leader that was just elected does not know, so it repeats what it heard from the leader before.
+// isBehind reports whether a follower of this node is behind. One that was in sync stays so until
+// it has lacked records for lagTime: the followers of a new partition need a moment for their first
+// records. A leader that was just elected does not know, so it repeats the report of the leader
+// before.
 func (l *laggards) isBehind(g followers, r replica) bool {
 	known := l.has(r.node, r.group)
 	if g.IsNewTo(r.node) {

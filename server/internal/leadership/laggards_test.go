@@ -75,8 +75,8 @@ func TestRestartedNodeIsBehind(t *testing.T) {
 	}
 }
 
-// When the leader of a replica that is behind fails, the replica stays behind until the new leader has
-// said otherwise. An answer from before the election does not count.
+// When the leader of a replica that is behind fails, the replica stays behind until the new leader
+// has said otherwise. An answer from before the election does not count.
 func TestNewLeaderHasToSpeak(t *testing.T) {
 	network := &peertest.Network{}
 	w := newLagWorld(t, network)

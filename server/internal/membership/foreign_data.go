@@ -44,8 +44,8 @@ func (p placement) judge(own string, answers map[string]joinAnswer) (confirmed b
 	return votes[own] > 0 && len(votes) == 1, nil
 }
 
-// strangers returns the addresses of the nodes of other clusters. The nodes of another secure cluster
-// give no answer, but their certificates come from an unknown authority.
+// strangers returns the addresses of the nodes of other clusters. The nodes of another secure
+// cluster give no answer, but their certificates come from an unknown authority.
 func strangers(own string, answers map[string]joinAnswer, failures map[string]error) (addresses []string) {
 	for address, a := range answers {
 		if a.ClusterID != "" && a.ClusterID != own {
@@ -68,9 +68,9 @@ func (n *Node) namedOthers() []string {
 	return slices.DeleteFunc(slices.Compact(others), func(a string) bool { return a == n.settings.PeerAddress() })
 }
 
-// WatchCluster returns an error if the data directory belongs to another cluster than the nodes that
-// the settings name. It warns of other strangers among them. It asks until it knows, or until ctx
-// ends. It closes asked after the first round that found no fault.
+// WatchCluster returns an error if the data directory belongs to another cluster than the nodes
+// that the settings name. It warns of other strangers among them. It asks until it knows, or until
+// ctx ends. It closes asked after the first round that found no fault.
 func (m *Members) WatchCluster(ctx context.Context, asked chan<- struct{}) error {
 	n := m.node
 	own, others := n.identity.ClusterID, n.namedOthers()
@@ -103,8 +103,8 @@ func (m *Members) WatchCluster(ctx context.Context, asked chan<- struct{}) error
 	}
 }
 
-// AwaitOwnCluster holds back clients while the data may be that of another cluster. It returns false
-// if ctx ended. The metadata must be current.
+// AwaitOwnCluster holds back clients while the data may be that of another cluster. It returns
+// false if ctx ended. The metadata must be current.
 //
 // A node that votes alone needs no other node to get this far. So it waits for the first answers of
 // the others. It also waits while its metadata has never heard of any other node in --peers.
@@ -129,7 +129,8 @@ func (m *Members) AwaitOwnCluster(ctx context.Context, asked <-chan struct{}) bo
 	return true
 }
 
-// knowsNoPeer says whether --peers names other nodes, none of which is or was a member of the cluster.
+// knowsNoPeer says whether --peers names other nodes, none of which is or was a member of the
+// cluster.
 func (m *Members) knowsNoPeer() bool {
 	n := m.node
 	image, members := n.image(), m.metadata.Members()

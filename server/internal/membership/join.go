@@ -50,8 +50,8 @@ type joinAnswer struct {
 	ClusterID  string                 `json:"cluster_id"`
 	Registered bool                   `json:"registered"` // now or in the past: either way it may have voted
 	Peers      map[raft.NodeID]string `json:"peers"`      // addresses of the brokers' peer listeners
-	// Led says that the cluster's metadata has a leader. It is only sent in answer to Ask, and not by
-	// earlier releases.
+	// Led says that the cluster's metadata has a leader. It is only sent in answer to Ask, and not
+	// by earlier releases.
 	Led bool `json:"led,omitempty"`
 }
 
@@ -198,7 +198,7 @@ func checkUnknown(t *peer.TLS, node raft.NodeID, others []string) error {
 	return nil
 }
 
-// askAbout asks other brokers what their cluster knows about a node. It returns the answers that
+// askAbout asks other brokers about a node. It returns the answers that
 // come within askFirst, and the errors of the other brokers, by address.
 func askAbout(ctx context.Context, t *peer.TLS, node raft.NodeID, others []string) (map[string]joinAnswer, map[string]error) {
 	ctx, cancel := context.WithTimeout(ctx, askFirst)

@@ -103,8 +103,8 @@ func (m *Members) LeadershipChanged(id raft.GroupID, l raft.Leadership) {
 	m.reassigner.leadershipChanged(id, l)
 }
 
-// FinishJoining ends a join. All replicas that were assigned to this node before must have been marked
-// to join their groups. From now on the data directory belongs to this cluster.
+// FinishJoining ends a join. All replicas that were assigned to this node before must have been
+// marked to join their groups. From now on the data directory belongs to this cluster.
 func (m *Members) FinishJoining() error {
 	n := m.node
 	joined := identity{Version: identityVersion, NodeID: n.id, ClusterID: n.ClusterID()}

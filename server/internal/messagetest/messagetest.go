@@ -10,8 +10,8 @@ import (
 	"balsa/server/peer"
 )
 
-// Example is a message, and the bytes that an earlier release wrote for it. That release can be in the
-// same cluster during an upgrade.
+// Example is a message, and the bytes that an earlier release wrote for it. That release can be in
+// the same cluster during an upgrade.
 type Example struct {
 	Name    string
 	Hex     string

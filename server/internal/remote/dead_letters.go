@@ -102,8 +102,8 @@ func (l *DeadLetters) topic(ctx context.Context, name string) (*cluster.Topic, e
 	return t, nil
 }
 
-// send writes one batch. It calls serveDeadLetters on the partition's leader, and follows that leader
-// until ctx ends.
+// send writes one batch. It calls serveDeadLetters on the partition's leader, and follows that
+// leader until ctx ends.
 func (l *DeadLetters) send(ctx context.Context, to cluster.TopicPartition, records []batch.Record) error {
 	b, err := batch.BuildRecords(records, batch.BuildOptions{Codec: codecFor(records)})
 	if err != nil {

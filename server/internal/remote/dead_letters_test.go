@@ -90,7 +90,8 @@ func TestDeadLettersFit(t *testing.T) {
 	}
 }
 
-// A compacted topic takes only records with a key. A letter that is also too large gets both changes.
+// A compacted topic takes only records with a key. A letter that is also too large gets both
+// changes.
 func TestDeadLettersOfACompactedTopic(t *testing.T) {
 	var marks []string
 	l := lettersTo(func(b batch.Batch) error {

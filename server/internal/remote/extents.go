@@ -10,8 +10,8 @@ import (
 	"balsa/server/peer"
 )
 
-// Extents knows which offsets the partitions of the cluster have, to compute the lag of groups: this
-// node coordinates groups that read partitions of other nodes.
+// Extents knows which offsets the partitions of the cluster have, to compute the lag of groups:
+// this node coordinates groups that read partitions of other nodes.
 type Extents struct {
 	Config
 	partitions *partition.Manager

@@ -204,7 +204,7 @@ func (m *Markers) drain(node raft.NodeID, l *lane) {
 	}
 }
 
-// send writes markers to a node, and queues those that failed again.
+// send writes markers to a node, and queues the failed ones again.
 func (m *Markers) send(node raft.NodeID, pending []*pendingMarker) {
 	batch := make(markerBatch, len(pending))
 	for i, p := range pending {

@@ -27,8 +27,8 @@ type Config struct {
 	Logger  *slog.Logger
 }
 
-// patience is how long a request for a client is repeated while its leader moves or does not answer.
-// After that the client has to retry.
+// patience is how long a request for a client is repeated while its leader moves or does not
+// answer. After that the client has to retry.
 const patience = 2 * time.Second
 
 // brokers returns the ids of all registered brokers.

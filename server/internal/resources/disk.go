@@ -40,8 +40,8 @@ func NewDisk(dir string, logger *slog.Logger) *Disk { return &Disk{dir: dir, log
 // usage returns the size of the file system and the bytes that can still be written.
 func (d *Disk) usage() (total, usable int64, err error) { return diskUsage(d.dir) }
 
-// ForClients returns the size of the file system, and its free bytes without the reserve. It returns 0
-// usable bytes while clients cannot produce.
+// ForClients returns the size of the file system, and its free bytes without the reserve. It
+// returns 0 usable bytes while clients cannot produce.
 func (d *Disk) ForClients() (total, usable int64, err error) {
 	total, usable, err = d.usage()
 	return total, max(0, usable-reserveOf(total)), err
@@ -76,8 +76,8 @@ func (d *Disk) QueueSegment() int64 {
 }
 
 // JournalFile returns the size of the journal's files, in bytes, or 0 if it cannot read the free
-// space. All eight together take an eighth of the reserve at most, because the journal may grow into
-// it.
+// space. All eight together take an eighth of the reserve at most, because the journal may grow
+// into it.
 func (d *Disk) JournalFile() int64 {
 	total, _, err := d.usage()
 	if err != nil {

@@ -5,8 +5,8 @@ import "time"
 const (
 	forecastInterval = time.Minute
 	forecastSamples  = 360 // six hours
-	// forecastLeast is the shortest time from which a rate is computed. Segments are written ahead and
-	// deleted whole, so the free space jumps.
+	// forecastLeast is the shortest time from which a rate is computed. Segments are written ahead
+	// and deleted whole, so the free space jumps.
 	forecastLeast = 10
 )
 

@@ -1,7 +1,8 @@
 // Package secure sets up a node of a cluster that makes its own certificates (--secure).
 //
 // The entry points are:
-//   - Enroll, with which a new node gets the cluster's authority for a token. Node.ServeJoin answers it.
+//   - Enroll, with which a new node gets the cluster's authority for a token. Node.ServeJoin
+//     answers it.
 //   - Open, which loads or makes the authority, and completes the settings. Node.Run renews the
 //     certificate.
 //   - PeerTLS, which reads the certificates for the connections between brokers.

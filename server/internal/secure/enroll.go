@@ -20,8 +20,8 @@ import (
 )
 
 // Enroll gets the cluster's authority for a node that has none yet, from one of the nodes in Peers
-// or Join. While none of them can be reached, it waits until ctx ends. A node that has the authority
-// needs no token any more.
+// or Join. While none of them can be reached, it waits until ctx ends. A node that has the
+// authority needs no token any more.
 func Enroll(ctx context.Context, c *config.Config, token clusterca.Token, logger *slog.Logger) error {
 	dir := clusterca.In(c.DataDir)
 	authority, err := dir.Load()

@@ -113,7 +113,7 @@ func isSecure(address string) bool {
 	return true
 }
 
-// configure sets what the configuration leaves open.
+// configure fills in the settings that the configuration leaves open.
 func (n *Node) configure(c *config.Config) {
 	node, ca := n.dir.NodeFile(), n.dir.CAFile()
 	if c.TLSCert == "" && slices.ContainsFunc(c.ClientListeners(), func(l config.Listener) bool { return l.TLS() && l.Cert == "" }) {

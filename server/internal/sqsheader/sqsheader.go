@@ -2,7 +2,8 @@
 package sqsheader
 
 const (
-	// Types is a JSON object with the types of the attributes that are not strings. Filters read it.
+	// Types is a JSON object with the types of the attributes that are not strings. Filters read
+	// it.
 	Types = "sqs.types"
 	// Trace has the system attribute AWSTraceHeader.
 	Trace = "sqs.trace"
