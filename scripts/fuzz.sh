@@ -8,14 +8,20 @@ time=${1:-10s}
 [ $# -gt 0 ] && shift
 packages=("${@:-./...}")
 failed=0 targets=0
-mapfile -t directories < <(go list -f '{{.Dir}}' "${packages[@]}")
-for directory in "${directories[@]}"; do
+work=$(mktemp -d)
+trap 'rm -rf "$work"' EXIT
+corpus=$(go env GOCACHE)/fuzz
+while read -r package directory; do
 	mapfile -t names < <(cat "$directory"/*_test.go 2>/dev/null | sed -nE 's/^func (Fuzz[A-Za-z0-9_]+)\(.*/\1/p')
-	for target in ${names[@]+"${names[@]}"}; do
+	[ ${#names[@]} -gt 0 ] || continue
+	# `go test -fuzz` would link the package again for each target.
+	go test -c -vet=off -fuzz . -o "$work/test" "$package"
+	for target in "${names[@]}"; do
 		targets=$((targets + 1))
 		echo "== $target in ${directory#"$PWD"/}"
-		go test -run '^$' -fuzz "^$target\$" -fuzztime "$time" "$directory" || failed=$((failed + 1))
+		(cd "$directory" && "$work/test" -test.run '^$' -test.fuzz "^$target\$" -test.fuzztime "$time" \
+			-test.fuzzcachedir "$corpus/$package" </dev/null) || failed=$((failed + 1))
 	done
-done
+done < <(go list -f '{{.ImportPath}} {{.Dir}}' "${packages[@]}")
 echo "$targets fuzz targets, $failed failed"
 [ "$failed" -eq 0 ] && [ "$targets" -gt 0 ]

@@ -15,6 +15,7 @@ import (
 // The queues of a release without owners go on writing dead letters in a cluster with ACLs, during
 // the upgrade and after it. `balsa doctor` names them until somebody adopts them.
 func TestQueuesWithoutOwners(t *testing.T) {
+	t.Parallel()
 	u := &upgrade{fixture.New(t, fixture.Options{Name: "owners"}), build(t, "3542b3b"), current(t)}
 	u.Use("", harness.Options{
 		Nodes: 3, Binary: u.release.binary, Flags: []string{"--log-level", "warn", "--authorize", "--super-users", "User:ANONYMOUS"},

@@ -7,6 +7,7 @@ import (
 	"os/exec"
 	"path/filepath"
 	"strings"
+	"sync"
 	"testing"
 
 	"balsa/test/harness"
@@ -36,16 +37,20 @@ func released(t *testing.T) []string {
 	return commits
 }
 
-// forEachRelease runs a test for every line of the file releases.
+// forEachRelease runs a test for every line of the file releases, beside the other tests.
 func forEachRelease(t *testing.T, test func(t *testing.T, r release)) {
 	t.Helper()
+	t.Parallel()
 	for _, commit := range released(t) {
 		t.Run(commit, func(t *testing.T) { test(t, build(t, commit)) })
 	}
 }
 
-// built has the releases that were compiled, by commit. The tests run one after another.
-var built = map[string]release{}
+// built has the releases that were compiled, by commit. building guards it.
+var (
+	building sync.Mutex
+	built    = map[string]release{}
+)
 
 // builds is the directory of the compiled releases.
 var builds string
@@ -62,6 +67,8 @@ func TestMain(m *testing.M) {
 // build takes a commit's files out of the repository and compiles them, once.
 func build(t *testing.T, commit string) release {
 	t.Helper()
+	building.Lock()
+	defer building.Unlock()
 	if r, ok := built[commit]; ok {
 		return r
 	}

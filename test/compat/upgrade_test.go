@@ -19,6 +19,7 @@ import (
 // describes it, except that one node is killed. Meanwhile clients write, also in transactions, a
 // consumer group reads, and workers empty a queue. No acknowledged record is lost.
 func TestRollingUpgrade(t *testing.T) {
+	t.Parallel()
 	const topic, partitions = "upgrade", 12
 	releases := released(t)
 	old, binary := build(t, releases[len(releases)-1]), current(t)

@@ -120,7 +120,7 @@ func (s *suite) connectWorker(i int) worker {
 // plugins returns a plugin path that has only the file connectors.
 func (s *suite) plugins() string {
 	s.Helper()
-	jars, err := filepath.Glob(filepath.Join(s.module(), "target", "libs", "connect-file-*.jar"))
+	jars, err := filepath.Glob(filepath.Join(filepath.Dir(s.jars()), "connect-file-*.jar"))
 	s.Must(err)
 	dir := filepath.Join(s.Dir, "plugins")
 	for _, jar := range jars {

@@ -7,6 +7,7 @@ import (
 	"errors"
 	"fmt"
 	"os/exec"
+	"path/filepath"
 	"regexp"
 	"slices"
 	"strings"
@@ -65,6 +66,7 @@ func TestConsoleTools(t *testing.T) {
 	for name, content := range consoleFiles {
 		s.write(name, content)
 	}
+	s.archiveClasses()
 	for _, st := range slices.Concat(consoleSteps, shareSteps) {
 		t.Run(strings.ReplaceAll(st.line, "/", "|"), func(t *testing.T) {
 			if err := s.console(st); err != nil {
@@ -72,6 +74,19 @@ func TestConsoleTools(t *testing.T) {
 			}
 		})
 	}
+}
+
+// archiveClasses lets one tool save the classes that it has loaded. That halves the start of the others.
+func (s *suite) archiveClasses() {
+	s.Helper()
+	archive := filepath.Join(s.Dir, "tools.jsa")
+	argv := s.java("256m", consoleTools["kafka-topics"], "--bootstrap-server", s.bootstrap, "--list")
+	argv[slices.Index(argv, s.classpath)] = s.jars() // an archive has only jars
+	argv = slices.Insert(argv, 1, "-XX:ArchiveClassesAtExit="+archive)
+	if out, err := exec.CommandContext(s.Within(patience), argv[0], argv[1:]...).CombinedOutput(); err != nil {
+		s.Fatalf("archive the classes: %v\n%s", err, out)
+	}
+	s.archive = archive
 }
 
 // console runs a step.

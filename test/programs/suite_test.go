@@ -3,12 +3,14 @@
 package programs
 
 import (
+	"context"
 	"flag"
 	"fmt"
 	"os"
 	"os/exec"
 	"path/filepath"
 	"strings"
+	"sync"
 	"testing"
 	"time"
 
@@ -28,15 +30,20 @@ const patience = 2 * time.Minute
 type suite struct {
 	*fixture.Fixture
 	classpath   string // of the Java programs
+	archive     string // of classes that are parsed already; may be empty
 	log4j       string // configuration of their logs
 	bootstrap   string // host:port,...
 	replication int    // the highest possible replication factor
 }
 
+// newSuite starts a cluster for one test, which runs beside the others.
 func newSuite(t *testing.T) *suite {
 	t.Helper()
+	t.Parallel()
 	s := &suite{Fixture: fixture.New(t, fixture.Options{Name: "programs", Keep: *keep})}
-	s.classpath = s.buildJava()
+	var err error
+	s.classpath, err = buildJava()
+	s.Must(err)
 	s.log4j = s.write("log4j2.properties", log4jProperties)
 	switch *against {
 	case "balsa":
@@ -62,24 +69,28 @@ func (s *suite) write(name, content string) string {
 	return path
 }
 
-// module returns the directory of the Maven module that has the programs.
-func (s *suite) module() string {
-	s.Helper()
+// buildJava builds the Maven module with the programs, which also fetches Kafka's jars. It returns
+// the class path.
+var buildJava = sync.OnceValues(func() (string, error) {
 	root, err := harness.Root()
-	s.Must(err)
-	return filepath.Join(root, "test", "clients", "java", "programs")
-}
-
-// buildJava builds the Maven module, which also fetches Kafka's jars, and returns the class path.
-func (s *suite) buildJava() string {
-	s.Helper()
-	cmd := exec.CommandContext(s.Within(10*time.Minute), "mvn", "-q", "-B", "compile", "dependency:copy-dependencies",
-		"-DincludeScope=runtime", "-DoutputDirectory=target/libs")
-	cmd.Dir = s.module()
-	if out, err := cmd.CombinedOutput(); err != nil {
-		s.Fatalf("mvn: %v\n%s", err, out)
+	if err != nil {
+		return "", err
 	}
-	return filepath.Join(cmd.Dir, "target", "classes") + ":" + filepath.Join(cmd.Dir, "target", "libs", "*")
+	ctx, cancel := context.WithTimeout(context.Background(), 10*time.Minute)
+	defer cancel()
+	cmd := exec.CommandContext(ctx, "mvn", "-q", "-B", "compile", "dependency:copy-dependencies",
+		"-DincludeScope=runtime", "-DoutputDirectory=target/libs")
+	cmd.Dir = filepath.Join(root, "test", "clients", "java", "programs")
+	if out, err := cmd.CombinedOutput(); err != nil {
+		return "", fmt.Errorf("mvn: %w\n%s", err, out)
+	}
+	return filepath.Join(cmd.Dir, "target", "libs", "*") + ":" + filepath.Join(cmd.Dir, "target", "classes"), nil
+})
+
+// jars returns the part of the class path that matches Kafka's jars.
+func (s *suite) jars() string {
+	jars, _, _ := strings.Cut(s.classpath, ":")
+	return jars
 }
 
 // javaFlags keep the JVMs small, because there are many.
@@ -89,6 +100,9 @@ var javaFlags = []string{"-XX:+UseSerialGC", "-XX:TieredStopAtLevel=1", "-Djava.
 func (s *suite) java(heap, class string, args ...string) []string {
 	s.Helper()
 	argv := append([]string{"java", "-Xmx" + heap}, javaFlags...)
+	if s.archive != "" {
+		argv = append(argv, "-XX:SharedArchiveFile="+s.archive)
+	}
 	argv = append(argv, "-Dlog4j2.configurationFile=file:"+s.log4j, "-cp", s.classpath, class)
 	return append(argv, args...)
 }
