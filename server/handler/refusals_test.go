@@ -1,0 +1,127 @@
+package handler
+
+import (
+	"flag"
+	"fmt"
+	"hash/crc32"
+	"os"
+	"reflect"
+	"strings"
+	"testing"
+
+	"github.com/twmb/franz-go/pkg/kerr"
+	"github.com/twmb/franz-go/pkg/kmsg"
+
+	"balsa/server/access"
+	"balsa/server/acl"
+	"balsa/server/cluster"
+	"balsa/server/group"
+	"balsa/server/txn"
+)
+
+var update = flag.Bool("update", false, "rewrite testdata/refusals.txt")
+
+// fillAll sets every field of a message but its errors. Each list gets three elements, whose names
+// are a, b and c. nth is the index of v in the list around it.
+func fillAll(v reflect.Value, nth int) {
+	switch v.Kind() {
+	case reflect.String:
+		v.SetString(string(rune('a' + nth)))
+	case reflect.Int8, reflect.Int16, reflect.Int32, reflect.Int64:
+		v.SetInt(int64(2 * nth)) // as types of configs: unknown, topic, broker
+	case reflect.Array:
+		v.Index(0).SetUint(uint64(10 + nth))
+	case reflect.Pointer:
+		v.Set(reflect.New(v.Type().Elem()))
+		fillAll(v.Elem(), nth)
+	case reflect.Slice:
+		v.Set(reflect.MakeSlice(v.Type(), 3, 3))
+		for i := range v.Len() {
+			fillAll(v.Index(i), i)
+		}
+	case reflect.Struct:
+		for field, value := range v.Fields() {
+			if field.IsExported() && field.Name != "Version" && field.Name != "ErrorCode" {
+				fillAll(value, nth)
+			}
+		}
+	}
+}
+
+// filledRequest returns a request with all the fields that a version has on the wire.
+func filledRequest(t *testing.T, key kmsg.Key, version int16) kmsg.Request {
+	sent, received := key.Request(), key.Request()
+	sent.SetVersion(version)
+	received.SetVersion(version)
+	fillAll(reflect.ValueOf(sent).Elem(), 0)
+	if err := received.ReadFrom(sent.AppendTo(nil)); err != nil {
+		t.Fatalf("%s v%d: %v", key.Name(), version, err)
+	}
+	return received
+}
+
+// rightsToA returns the rights to do everything with the resources of some types that are named a.
+func rightsToA(kinds ...kmsg.ACLResourceType) *access.Rights {
+	set := new(acl.Set)
+	for _, kind := range kinds {
+		set = set.With(acl.Binding{
+			Type: kind, Pattern: kmsg.ACLResourcePatternTypeLiteral, Name: "a", Principal: "User:u", Host: acl.Wildcard,
+			Operation: kmsg.ACLOperationAll, Allow: true,
+		})
+	}
+	img := cluster.NewImage()
+	for i, name := range []string{"a", "b", "c"} {
+		topic := &cluster.Topic{ID: cluster.TopicID{byte(10 + i)}, Name: name, Partitions: make([]cluster.Partition, 3)}
+		img.Topics[topic.ID], img.TopicsByName[name] = topic, topic
+	}
+	return new(access.Cache).Rights(access.Caller{Principal: acl.User("u"), Host: "/127.0.0.1"}, &acl.Authorizer{Bindings: set}, img)
+}
+
+// refusals returns every way in which a version of an API is refused, as a whole and in parts.
+func refusals(t *testing.T, a api, version int16) []kmsg.Response {
+	const groups, ids, topics = kmsg.ACLResourceTypeGroup, kmsg.ACLResourceTypeTransactionalId, kmsg.ACLResourceTypeTopic
+	req := filledRequest(t, a.key, version)
+	all := []kmsg.Response{group.ErrorResponse(req, kerr.NotCoordinator), txn.ErrorResponse(req, kerr.NotCoordinator)}
+	for _, rights := range []*access.Rights{rightsToA(), rightsToA(groups, ids), rightsToA(groups, ids, topics)} {
+		req := filledRequest(t, a.key, version)
+		verdict := a.needs(rights, req)
+		all = append(all, verdict.Refused)
+		if verdict.Complete != nil {
+			resp := req.ResponseKind()
+			fillAll(reflect.ValueOf(resp).Elem(), 0)
+			verdict.Complete(resp)
+			all = append(all, resp)
+		}
+	}
+	return all
+}
+
+// Clients look for an error in one place of each response, so the bytes of a refusal must not
+// change. The file has a line for each API, with a checksum for each version.
+func TestRefusalsOnTheWire(t *testing.T) {
+	const file = "testdata/refusals.txt"
+	stored, _ := os.ReadFile(file)
+	var all strings.Builder
+	for _, a := range apis() {
+		line, shown := a.key.Name(), ""
+		for version := a.min; version <= a.max; version++ {
+			sum := crc32.NewIEEE()
+			for _, resp := range refusals(t, a, version) {
+				if sum.Write([]byte("next")); resp != nil {
+					sum.Write(resp.AppendTo(nil))
+					shown += fmt.Sprintf("\n%+v", resp)
+				}
+			}
+			line += fmt.Sprintf(" v%d:%08x", version, sum.Sum32())
+		}
+		all.WriteString(line + "\n")
+		if !*update && !strings.Contains(string(stored), line+"\n") {
+			t.Errorf("%s lacks the line\n%s\nfor the responses%.3000s", file, line, shown)
+		}
+	}
+	if *update {
+		if err := os.WriteFile(file, []byte(all.String()), 0o600); err != nil {
+			t.Fatal(err)
+		}
+	}
+}
