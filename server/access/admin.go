@@ -5,17 +5,14 @@ import (
 	"github.com/twmb/franz-go/pkg/kmsg"
 
 	"balsa/server/cluster"
+	"balsa/server/internal/parts"
 )
 
 // CreateTopics needs Create on the cluster or on each topic. Without DescribeConfigs on a topic,
 // the answer leaves out its configs and the numbers of its partitions and replicas.
 func CreateTopics(r *Rights, request kmsg.Request) Verdict {
 	req := request.(*kmsg.CreateTopicsRequest)
-	names := make([]string, len(req.Topics))
-	for i := range req.Topics {
-		names[i] = req.Topics[i].Topic
-	}
-	times := count(names)
+	times := count(req.Topics, func(t *kmsg.CreateTopicsRequestTopic) string { return t.Topic })
 	everywhere := r.MayCluster(kmsg.ACLOperationCreate)
 	refused := takeOut(&req.Topics, func(t *kmsg.CreateTopicsRequestTopic) bool {
 		return everywhere || r.needTopic(kmsg.ACLOperationCreate, t.Topic)
@@ -35,18 +32,16 @@ func CreateTopics(r *Rights, request kmsg.Request) Verdict {
 				continue // answered already
 			}
 			times[t.Topic] = 0
-			rt := kmsg.NewCreateTopicsResponseTopic()
-			rt.Topic, rt.ErrorCode, rt.NumPartitions, rt.ReplicationFactor = t.Topic, err.Code, -1, -1
-			resp.Topics = append(resp.Topics, rt)
+			parts.AddRefused(resp, []string{t.Topic}, err)
 		}
 	})
 }
 
-// count returns how often each name is in a list.
-func count(names []string) map[string]int {
-	times := make(map[string]int, len(names))
-	for _, name := range names {
-		times[name]++
+// count returns how often each key is in a list.
+func count[E any, K comparable](list []E, key func(*E) K) map[K]int {
+	times := make(map[K]int, len(list))
+	for i := range list {
+		times[key(&list[i])]++
 	}
 	return times
 }
@@ -54,11 +49,7 @@ func count(names []string) map[string]int {
 // CreatePartitions needs Alter on each topic.
 func CreatePartitions(r *Rights, request kmsg.Request) Verdict {
 	req := request.(*kmsg.CreatePartitionsRequest)
-	names := make([]string, len(req.Topics))
-	for i := range req.Topics {
-		names[i] = req.Topics[i].Topic
-	}
-	times := count(names)
+	times := count(req.Topics, func(t *kmsg.CreatePartitionsRequestTopic) string { return t.Topic })
 	refused := takeOut(&req.Topics, func(t *kmsg.CreatePartitionsRequestTopic) bool { return r.needTopic(kmsg.ACLOperationAlter, t.Topic) })
 	if len(refused) == 0 {
 		return Verdict{}
@@ -74,9 +65,7 @@ func CreatePartitions(r *Rights, request kmsg.Request) Verdict {
 				err = kerr.InvalidRequest // Kafka checks for repetitions before the rights
 			}
 			times[t.Topic] = 0
-			rt := kmsg.NewCreatePartitionsResponseTopic()
-			rt.Topic, rt.ErrorCode = t.Topic, err.Code
-			resp.Topics = append(resp.Topics, rt)
+			parts.AddRefused(resp, []string{t.Topic}, err)
 		}
 	})
 }

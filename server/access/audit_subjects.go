@@ -8,6 +8,8 @@ import (
 
 	"github.com/twmb/franz-go/pkg/kerr"
 	"github.com/twmb/franz-go/pkg/kmsg"
+
+	"balsa/server/internal/parts"
 )
 
 // subjectsOf returns what an administrative request changes, without values of configs and without
@@ -76,7 +78,7 @@ func otherSubjects(request kmsg.Request) (subjects []string, administrative bool
 				orAny(f.ResourceName), orAny(f.Principal)))
 		}
 	case *kmsg.AlterUserSCRAMCredentialsRequest:
-		for _, user := range scramUsers(req) {
+		for _, user := range parts.SCRAMUsers(req) {
 			add("user", user)
 		}
 	case *kmsg.AlterClientQuotasRequest:

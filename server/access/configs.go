@@ -29,20 +29,9 @@ func (r *Rights) needConfigs(op kmsg.ACLOperation, kind kmsg.ConfigResourceType,
 // client metrics.
 func DescribeConfigs(r *Rights, request kmsg.Request) Verdict {
 	req := request.(*kmsg.DescribeConfigsRequest)
-	var answers []kmsg.DescribeConfigsResponseResource
-	takeOut(&req.Resources, func(q *kmsg.DescribeConfigsRequestResource) bool {
-		err := r.needConfigs(kmsg.ACLOperationDescribeConfigs, q.ResourceType, q.ResourceName)
-		if err != nil {
-			a := kmsg.NewDescribeConfigsResponseResource()
-			a.ResourceType, a.ResourceName, a.ErrorCode, a.ErrorMessage = q.ResourceType, q.ResourceName, err.Code, kmsg.StringPtr(err.Description)
-			answers = append(answers, a)
-		}
-		return err == nil
+	return refuseEach(&req.Resources, func(q *kmsg.DescribeConfigsRequestResource) *kerr.Error {
+		return r.needConfigs(kmsg.ACLOperationDescribeConfigs, q.ResourceType, q.ResourceName)
 	})
-	if len(answers) == 0 {
-		return Verdict{}
-	}
-	return complete(func(resp *kmsg.DescribeConfigsResponse) { resp.Resources = append(resp.Resources, answers...) })
 }
 
 // configs identifies the configs that a request changes.
@@ -55,51 +44,25 @@ type configs struct {
 // metrics.
 func AlterConfigs(r *Rights, request kmsg.Request) Verdict {
 	req := request.(*kmsg.AlterConfigsRequest)
-	times := make(map[configs]int)
-	for _, q := range req.Resources {
-		times[configs{q.ResourceType, q.ResourceName}]++
-	}
-	var answers []kmsg.AlterConfigsResponseResource
-	takeOut(&req.Resources, func(q *kmsg.AlterConfigsRequestResource) bool {
-		err := r.needConfigs(kmsg.ACLOperationAlterConfigs, q.ResourceType, q.ResourceName)
-		if err != nil {
-			if times[configs{q.ResourceType, q.ResourceName}] > 1 {
-				err = kerr.InvalidRequest
-			}
-			a := kmsg.NewAlterConfigsResponseResource()
-			a.ResourceType, a.ResourceName, a.ErrorCode = q.ResourceType, q.ResourceName, err.Code
-			answers = append(answers, a)
-		}
-		return err == nil
-	})
-	if len(answers) == 0 {
-		return Verdict{}
-	}
-	return complete(func(resp *kmsg.AlterConfigsResponse) { resp.Resources = append(resp.Resources, answers...) })
+	return alterConfigs(r, &req.Resources, func(q *kmsg.AlterConfigsRequestResource) configs { return configs{q.ResourceType, q.ResourceName} })
 }
 
 // IncrementalAlterConfigs needs the same as AlterConfigs.
 func IncrementalAlterConfigs(r *Rights, request kmsg.Request) Verdict {
 	req := request.(*kmsg.IncrementalAlterConfigsRequest)
-	times := make(map[configs]int)
-	for _, q := range req.Resources {
-		times[configs{q.ResourceType, q.ResourceName}]++
-	}
-	var answers []kmsg.IncrementalAlterConfigsResponseResource
-	takeOut(&req.Resources, func(q *kmsg.IncrementalAlterConfigsRequestResource) bool {
-		err := r.needConfigs(kmsg.ACLOperationAlterConfigs, q.ResourceType, q.ResourceName)
-		if err != nil {
-			if times[configs{q.ResourceType, q.ResourceName}] > 1 {
-				err = kerr.InvalidRequest
-			}
-			a := kmsg.NewIncrementalAlterConfigsResponseResource()
-			a.ResourceType, a.ResourceName, a.ErrorCode = q.ResourceType, q.ResourceName, err.Code
-			answers = append(answers, a)
-		}
-		return err == nil
+	return alterConfigs(r, &req.Resources, func(q *kmsg.IncrementalAlterConfigsRequestResource) configs {
+		return configs{q.ResourceType, q.ResourceName}
 	})
-	if len(answers) == 0 {
-		return Verdict{}
-	}
-	return complete(func(resp *kmsg.IncrementalAlterConfigsResponse) { resp.Resources = append(resp.Resources, answers...) })
+}
+
+func alterConfigs[R any](r *Rights, resources *[]R, of func(*R) configs) Verdict {
+	times := count(*resources, of)
+	return refuseEach(resources, func(resource *R) *kerr.Error {
+		c := of(resource)
+		err := r.needConfigs(kmsg.ACLOperationAlterConfigs, c.kind, c.name)
+		if err != nil && times[c] > 1 {
+			return kerr.InvalidRequest
+		}
+		return err
+	})
 }

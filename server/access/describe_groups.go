@@ -7,6 +7,7 @@ import (
 	"github.com/twmb/franz-go/pkg/kmsg"
 
 	"balsa/server/cluster"
+	"balsa/server/internal/parts"
 )
 
 // describeGroups takes out of a request the groups that the caller may not describe.
@@ -32,11 +33,7 @@ func DescribeGroups(r *Rights, request kmsg.Request) Verdict {
 		for i := range resp.Groups {
 			r.groupOperations(&resp.Groups[i].AuthorizedOperations, resp.Groups[i].Group)
 		}
-		for _, g := range refused {
-			rg := kmsg.NewDescribeGroupsResponseGroup()
-			rg.Group, rg.ErrorCode = g, kerr.GroupAuthorizationFailed.Code
-			resp.Groups = append(resp.Groups, rg)
-		}
+		parts.AddRefused(resp, refused, kerr.GroupAuthorizationFailed)
 	})
 }
 
@@ -59,11 +56,7 @@ func ConsumerGroupDescribe(r *Rights, request kmsg.Request) Verdict {
 			}
 			r.groupOperations(&g.AuthorizedOperations, g.Group)
 		}
-		for _, g := range refused {
-			rg := kmsg.NewConsumerGroupDescribeResponseGroup()
-			rg.Group, rg.ErrorCode = g, kerr.GroupAuthorizationFailed.Code
-			resp.Groups = append(resp.Groups, rg)
-		}
+		parts.AddRefused(resp, refused, kerr.GroupAuthorizationFailed)
 	})
 }
 
@@ -86,11 +79,7 @@ func ShareGroupDescribe(r *Rights, request kmsg.Request) Verdict {
 			}
 			r.groupOperations(&g.AuthorizedOperations, g.GroupID)
 		}
-		for _, g := range refused {
-			rg := kmsg.NewShareGroupDescribeResponseGroup()
-			rg.GroupID, rg.ErrorCode = g, kerr.GroupAuthorizationFailed.Code
-			resp.Groups = append(resp.Groups, rg)
-		}
+		parts.AddRefused(resp, refused, kerr.GroupAuthorizationFailed)
 	})
 }
 
@@ -112,11 +101,7 @@ func StreamsGroupDescribe(r *Rights, request kmsg.Request) Verdict {
 			}
 			r.groupOperations(&g.AuthorizedOperations, g.Group)
 		}
-		for _, g := range refused {
-			rg := kmsg.NewStreamsGroupDescribeResponseGroup()
-			rg.Group, rg.ErrorCode = g, kerr.GroupAuthorizationFailed.Code
-			resp.Groups = append(resp.Groups, rg)
-		}
+		parts.AddRefused(resp, refused, kerr.GroupAuthorizationFailed)
 	})
 }
 

@@ -95,16 +95,7 @@ func DeleteGroups(r *Rights, request kmsg.Request) Verdict {
 	req := request.(*kmsg.DeleteGroupsRequest)
 	req.Groups = distinct.Of(req.Groups)
 	refused := takeOut(&req.Groups, func(g *string) bool { return r.needGroup(kmsg.ACLOperationDelete, *g) })
-	if len(refused) == 0 {
-		return Verdict{}
-	}
-	return complete(func(resp *kmsg.DeleteGroupsResponse) {
-		for _, g := range refused {
-			rg := kmsg.NewDeleteGroupsResponseGroup()
-			rg.Group, rg.ErrorCode = g, kerr.GroupAuthorizationFailed.Code
-			resp.Groups = append(resp.Groups, rg)
-		}
-	})
+	return refusePart(refused, kerr.GroupAuthorizationFailed)
 }
 
 // coordinatorKeys is the first version of FindCoordinator with several keys.
@@ -134,16 +125,5 @@ func FindCoordinator(r *Rights, request kmsg.Request) Verdict {
 		return Verdict{}
 	}
 	refused := takeOut(&req.CoordinatorKeys, func(key *string) bool { return r.Need(kmsg.ACLOperationDescribe, kind, *key) })
-	if len(refused) == 0 {
-		return Verdict{}
-	}
-	return complete(func(resp *kmsg.FindCoordinatorResponse) { refuseKeys(resp, refused, err) })
-}
-
-func refuseKeys(resp *kmsg.FindCoordinatorResponse, keys []string, err *kerr.Error) {
-	for _, key := range keys {
-		c := kmsg.NewFindCoordinatorResponseCoordinator()
-		c.Key, c.NodeID, c.Port, c.ErrorCode = key, -1, -1, err.Code
-		resp.Coordinators = append(resp.Coordinators, c)
-	}
+	return refusePart(refused, err)
 }

@@ -4,7 +4,7 @@ import (
 	"github.com/twmb/franz-go/pkg/kerr"
 	"github.com/twmb/franz-go/pkg/kmsg"
 
-	"balsa/internal/invariant"
+	"balsa/server/internal/parts"
 )
 
 // Guard checks a request before its handler runs. It removes the elements of req that the caller
@@ -39,9 +39,44 @@ func Cluster(op kmsg.ACLOperation) Guard {
 
 // refuse answers a whole request with an error.
 func refuse(req kmsg.Request, err *kerr.Error) Verdict {
-	resp := errorResponse(req, err)
-	invariant.Check(resp != nil, "no answer for a refused %T", req)
-	return Verdict{Refused: resp}
+	return Verdict{Refused: parts.Refuse(req, err)}
+}
+
+// refusePart answers the elements that a Guard took out of the request with an error. A response
+// that has failed as a whole names no elements, so it stays as it is.
+func refusePart[E any](refused []E, err *kerr.Error) Verdict {
+	if len(refused) == 0 {
+		return Verdict{}
+	}
+	return Verdict{Complete: func(resp kmsg.Response) {
+		if parts.Code(resp) == 0 {
+			parts.AddRefused(resp, refused, err)
+		}
+	}}
+}
+
+// refuseEach takes out of list the elements for which check returns an error, and answers each with
+// its error.
+func refuseEach[E any](list *[]E, check func(*E) *kerr.Error) Verdict {
+	var errs []*kerr.Error
+	refused := takeOut(list, func(e *E) bool {
+		err := check(e)
+		if err != nil {
+			errs = append(errs, err)
+		}
+		return err == nil
+	})
+	if len(refused) == 0 {
+		return Verdict{}
+	}
+	return Verdict{Complete: func(resp kmsg.Response) {
+		for from, to := 0, 1; from < len(refused); to++ {
+			if to == len(refused) || errs[to] != errs[from] {
+				parts.AddRefused(resp, refused[from:to], errs[from])
+				from = to
+			}
+		}
+	}}
 }
 
 // complete returns a Verdict that changes the handler's response.

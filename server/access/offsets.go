@@ -5,6 +5,8 @@ import (
 
 	"github.com/twmb/franz-go/pkg/kerr"
 	"github.com/twmb/franz-go/pkg/kmsg"
+
+	"balsa/server/internal/parts"
 )
 
 // OffsetCommit needs Read on the group and on each topic.
@@ -16,22 +18,8 @@ func OffsetCommit(r *Rights, request kmsg.Request) Verdict {
 	refused := takeOut(&req.Topics, func(t *kmsg.OffsetCommitRequestTopic) bool {
 		return r.needTopicOrID(kmsg.ACLOperationRead, t.Topic, t.TopicID)
 	})
-	if len(refused) == 0 {
-		return Verdict{}
-	}
-	v := complete(func(resp *kmsg.OffsetCommitResponse) {
-		for _, t := range refused {
-			rt := kmsg.NewOffsetCommitResponseTopic()
-			rt.Topic, rt.TopicID = t.Topic, t.TopicID
-			for _, p := range t.Partitions {
-				rp := kmsg.NewOffsetCommitResponseTopicPartition()
-				rp.Partition, rp.ErrorCode = p.Partition, kerr.TopicAuthorizationFailed.Code
-				rt.Partitions = append(rt.Partitions, rp)
-			}
-			resp.Topics = append(resp.Topics, rt)
-		}
-	})
-	if len(req.Topics) == 0 {
+	v := refusePart(refused, kerr.TopicAuthorizationFailed)
+	if len(req.Topics) == 0 && len(refused) > 0 {
 		return v.alone(req)
 	}
 	return v
@@ -59,14 +47,10 @@ func OffsetFetch(r *Rights, request kmsg.Request) Verdict {
 			g := &resp.Groups[i]
 			if g.ErrorCode == 0 {
 				g.Topics = slices.DeleteFunc(g.Topics, func(t kmsg.OffsetFetchResponseGroupTopic) bool { return r.hidesOffsets(t.Topic, t.TopicID) })
-				g.Topics = append(g.Topics, refusedOffsets(refused[g.Group])...)
+				parts.AppendRefused(&g.Topics, refused[g.Group], kerr.TopicAuthorizationFailed)
 			}
 		}
-		for _, g := range refusedGroups {
-			rg := kmsg.NewOffsetFetchResponseGroup()
-			rg.Group, rg.ErrorCode = g.Group, kerr.GroupAuthorizationFailed.Code
-			resp.Groups = append(resp.Groups, rg)
-		}
+		parts.AddRefused(resp, refusedGroups, kerr.GroupAuthorizationFailed)
 	})
 	if len(req.Groups) == 0 && len(refusedGroups) > 0 {
 		return v.alone(req)
@@ -83,21 +67,6 @@ func (r *Rights) hidesOffsets(name string, id [16]byte) bool {
 	return name != "" && !r.mayDescribe(name)
 }
 
-func refusedOffsets(topics []kmsg.OffsetFetchRequestGroupTopic) (answers []kmsg.OffsetFetchResponseGroupTopic) {
-	for _, t := range topics {
-		answer := kmsg.NewOffsetFetchResponseGroupTopic()
-		answer.Topic, answer.TopicID = t.Topic, t.TopicID
-		for _, partition := range t.Partitions {
-			p := kmsg.NewOffsetFetchResponseGroupTopicPartition()
-			p.Partition, p.Offset, p.LeaderEpoch, p.Metadata = partition, -1, -1, kmsg.StringPtr("")
-			p.ErrorCode = kerr.TopicAuthorizationFailed.Code
-			answer.Partitions = append(answer.Partitions, p)
-		}
-		answers = append(answers, answer)
-	}
-	return answers
-}
-
 // offsetFetchOfOne is OffsetFetch for versions before 8, which name one group.
 func (r *Rights) offsetFetchOfOne(req *kmsg.OffsetFetchRequest) Verdict {
 	if !r.needGroup(kmsg.ACLOperationDescribe, req.Group) {
@@ -109,17 +78,7 @@ func (r *Rights) offsetFetchOfOne(req *kmsg.OffsetFetchRequest) Verdict {
 			return
 		}
 		resp.Topics = slices.DeleteFunc(resp.Topics, func(t kmsg.OffsetFetchResponseTopic) bool { return !r.mayDescribe(t.Topic) })
-		for _, t := range refused {
-			rt := kmsg.NewOffsetFetchResponseTopic()
-			rt.Topic = t.Topic
-			for _, partition := range t.Partitions {
-				p := kmsg.NewOffsetFetchResponseTopicPartition()
-				p.Partition, p.Offset, p.LeaderEpoch, p.Metadata = partition, -1, -1, kmsg.StringPtr("")
-				p.ErrorCode = kerr.TopicAuthorizationFailed.Code
-				rt.Partitions = append(rt.Partitions, p)
-			}
-			resp.Topics = append(resp.Topics, rt)
-		}
+		parts.AppendRefused(&resp.Topics, refused, kerr.TopicAuthorizationFailed)
 	})
 }
 
@@ -130,22 +89,5 @@ func OffsetDelete(r *Rights, request kmsg.Request) Verdict {
 		return refuse(req, kerr.GroupAuthorizationFailed)
 	}
 	refused := takeOut(&req.Topics, func(t *kmsg.OffsetDeleteRequestTopic) bool { return r.needTopic(kmsg.ACLOperationRead, t.Topic) })
-	if len(refused) == 0 {
-		return Verdict{}
-	}
-	return complete(func(resp *kmsg.OffsetDeleteResponse) {
-		if resp.ErrorCode != 0 {
-			return
-		}
-		for _, t := range refused {
-			rt := kmsg.NewOffsetDeleteResponseTopic()
-			rt.Topic = t.Topic
-			for _, p := range t.Partitions {
-				rp := kmsg.NewOffsetDeleteResponseTopicPartition()
-				rp.Partition, rp.ErrorCode = p.Partition, kerr.TopicAuthorizationFailed.Code
-				rt.Partitions = append(rt.Partitions, rp)
-			}
-			resp.Topics = append(resp.Topics, rt)
-		}
-	})
+	return refusePart(refused, kerr.TopicAuthorizationFailed)
 }

@@ -5,6 +5,8 @@ import (
 
 	"github.com/twmb/franz-go/pkg/kerr"
 	"github.com/twmb/franz-go/pkg/kmsg"
+
+	"balsa/server/internal/parts"
 )
 
 // ShareFetch needs Read on the group. The handler asks for Read on the topics of the session.
@@ -45,29 +47,11 @@ func DescribeShareGroupOffsets(r *Rights, request kmsg.Request) Verdict {
 			g := &resp.Groups[i]
 			if g.ErrorCode == 0 {
 				g.Topics = slices.DeleteFunc(g.Topics, func(t kmsg.DescribeShareGroupOffsetsResponseGroupTopic) bool { return !r.mayDescribe(t.Topic) })
-				g.Topics = append(g.Topics, refusedShareOffsets(refused[g.GroupID])...)
+				parts.AppendRefused(&g.Topics, refused[g.GroupID], kerr.TopicAuthorizationFailed)
 			}
 		}
-		for _, g := range refusedGroups {
-			rg := kmsg.NewDescribeShareGroupOffsetsResponseGroup()
-			rg.GroupID, rg.ErrorCode = g.GroupID, kerr.GroupAuthorizationFailed.Code
-			resp.Groups = append(resp.Groups, rg)
-		}
+		parts.AddRefused(resp, refusedGroups, kerr.GroupAuthorizationFailed)
 	})
-}
-
-func refusedShareOffsets(topics []kmsg.DescribeShareGroupOffsetsRequestGroupTopic) (answers []kmsg.DescribeShareGroupOffsetsResponseGroupTopic) {
-	for _, t := range topics {
-		answer := kmsg.NewDescribeShareGroupOffsetsResponseGroupTopic()
-		answer.Topic = t.Topic
-		for _, partition := range t.Partitions {
-			p := kmsg.NewDescribeShareGroupOffsetsResponseGroupTopicPartition()
-			p.Partition, p.StartOffset, p.Lag, p.ErrorCode = partition, -1, -1, kerr.TopicAuthorizationFailed.Code
-			answer.Partitions = append(answer.Partitions, p)
-		}
-		answers = append(answers, answer)
-	}
-	return answers
 }
 
 // AlterShareGroupOffsets needs Read on the group and on each topic.
@@ -79,24 +63,7 @@ func AlterShareGroupOffsets(r *Rights, request kmsg.Request) Verdict {
 	refused := takeOut(&req.Topics, func(t *kmsg.AlterShareGroupOffsetsRequestTopic) bool {
 		return r.needTopic(kmsg.ACLOperationRead, t.Topic)
 	})
-	if len(refused) == 0 {
-		return Verdict{}
-	}
-	return complete(func(resp *kmsg.AlterShareGroupOffsetsResponse) {
-		if resp.ErrorCode != 0 {
-			return
-		}
-		for _, t := range refused {
-			rt := kmsg.NewAlterShareGroupOffsetsResponseTopic()
-			rt.Topic = t.Topic
-			for _, p := range t.Partitions {
-				rp := kmsg.NewAlterShareGroupOffsetsResponseTopicPartition()
-				rp.Partition, rp.ErrorCode = p.Partition, kerr.TopicAuthorizationFailed.Code
-				rt.Partitions = append(rt.Partitions, rp)
-			}
-			resp.Topics = append(resp.Topics, rt)
-		}
-	})
+	return refusePart(refused, kerr.TopicAuthorizationFailed)
 }
 
 // DeleteShareGroupOffsets needs Delete on the group and Read on each topic.
@@ -108,17 +75,5 @@ func DeleteShareGroupOffsets(r *Rights, request kmsg.Request) Verdict {
 	refused := takeOut(&req.Topics, func(t *kmsg.DeleteShareGroupOffsetsRequestTopic) bool {
 		return r.needTopic(kmsg.ACLOperationRead, t.Topic)
 	})
-	if len(refused) == 0 {
-		return Verdict{}
-	}
-	return complete(func(resp *kmsg.DeleteShareGroupOffsetsResponse) {
-		if resp.ErrorCode != 0 {
-			return
-		}
-		for _, t := range refused {
-			rt := kmsg.NewDeleteShareGroupOffsetsResponseTopic()
-			rt.Topic, rt.ErrorCode = t.Topic, kerr.TopicAuthorizationFailed.Code
-			resp.Topics = append(resp.Topics, rt)
-		}
-	})
+	return refusePart(refused, kerr.TopicAuthorizationFailed)
 }

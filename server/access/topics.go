@@ -49,23 +49,7 @@ func Produce(transactional func(*kmsg.ProduceRequest) bool) Guard {
 				return refuse(&whole, kerr.TransactionalIDAuthorizationFailed)
 			}
 		}
-		return complete(func(resp *kmsg.ProduceResponse) { refuseProduced(resp, refused, kerr.TopicAuthorizationFailed) })
-	}
-}
-
-func refuseProduced(resp *kmsg.ProduceResponse, topics []kmsg.ProduceRequestTopic, err *kerr.Error) {
-	for _, t := range topics {
-		rt := kmsg.NewProduceResponseTopic()
-		rt.Topic, rt.TopicID = t.Topic, t.TopicID
-		for _, p := range t.Partitions {
-			rp := kmsg.NewProduceResponseTopicPartition()
-			rp.Partition, rp.ErrorCode = p.Partition, err.Code
-			rp.BaseOffset, rp.LogAppendTime, rp.LogStartOffset = -1, -1, -1
-			rt.Partitions = append(rt.Partitions, rp)
-		}
-		if len(rt.Partitions) > 0 {
-			resp.Topics = append(resp.Topics, rt)
-		}
+		return refusePart(refused, kerr.TopicAuthorizationFailed)
 	}
 }
 
@@ -73,21 +57,7 @@ func refuseProduced(resp *kmsg.ProduceResponse, topics []kmsg.ProduceRequestTopi
 func ListOffsets(r *Rights, request kmsg.Request) Verdict {
 	req := request.(*kmsg.ListOffsetsRequest)
 	refused := takeOut(&req.Topics, func(t *kmsg.ListOffsetsRequestTopic) bool { return r.needTopic(kmsg.ACLOperationDescribe, t.Topic) })
-	if len(refused) == 0 {
-		return Verdict{}
-	}
-	return complete(func(resp *kmsg.ListOffsetsResponse) {
-		for _, t := range refused {
-			rt := kmsg.NewListOffsetsResponseTopic()
-			rt.Topic = t.Topic
-			for _, p := range t.Partitions {
-				rp := kmsg.NewListOffsetsResponseTopicPartition()
-				rp.Partition, rp.ErrorCode, rp.Timestamp, rp.Offset = p.Partition, kerr.TopicAuthorizationFailed.Code, -1, -1
-				rt.Partitions = append(rt.Partitions, rp)
-			}
-			resp.Topics = append(resp.Topics, rt)
-		}
-	})
+	return refusePart(refused, kerr.TopicAuthorizationFailed)
 }
 
 // OffsetForLeaderEpoch needs ClusterAction, as brokers have it, or Describe on each topic.
@@ -99,42 +69,14 @@ func OffsetForLeaderEpoch(r *Rights, request kmsg.Request) Verdict {
 	refused := takeOut(&req.Topics, func(t *kmsg.OffsetForLeaderEpochRequestTopic) bool {
 		return r.needTopic(kmsg.ACLOperationDescribe, t.Topic)
 	})
-	if len(refused) == 0 {
-		return Verdict{}
-	}
-	return complete(func(resp *kmsg.OffsetForLeaderEpochResponse) {
-		for _, t := range refused {
-			rt := kmsg.NewOffsetForLeaderEpochResponseTopic()
-			rt.Topic = t.Topic
-			for _, p := range t.Partitions {
-				rp := kmsg.NewOffsetForLeaderEpochResponseTopicPartition()
-				rp.Partition, rp.ErrorCode = p.Partition, kerr.TopicAuthorizationFailed.Code
-				rt.Partitions = append(rt.Partitions, rp)
-			}
-			resp.Topics = append(resp.Topics, rt)
-		}
-	})
+	return refusePart(refused, kerr.TopicAuthorizationFailed)
 }
 
 // DeleteRecords needs Delete on each topic.
 func DeleteRecords(r *Rights, request kmsg.Request) Verdict {
 	req := request.(*kmsg.DeleteRecordsRequest)
 	refused := takeOut(&req.Topics, func(t *kmsg.DeleteRecordsRequestTopic) bool { return r.needTopic(kmsg.ACLOperationDelete, t.Topic) })
-	if len(refused) == 0 {
-		return Verdict{}
-	}
-	return complete(func(resp *kmsg.DeleteRecordsResponse) {
-		for _, t := range refused {
-			rt := kmsg.NewDeleteRecordsResponseTopic()
-			rt.Topic = t.Topic
-			for _, p := range t.Partitions {
-				rp := kmsg.NewDeleteRecordsResponseTopicPartition()
-				rp.Partition, rp.LowWatermark, rp.ErrorCode = p.Partition, -1, kerr.TopicAuthorizationFailed.Code
-				rt.Partitions = append(rt.Partitions, rp)
-			}
-			resp.Topics = append(resp.Topics, rt)
-		}
-	})
+	return refusePart(refused, kerr.TopicAuthorizationFailed)
 }
 
 // DescribeProducers needs Read on each topic.
@@ -144,21 +86,7 @@ func DescribeProducers(r *Rights, request kmsg.Request) Verdict {
 		// The handler refuses a name that is not valid.
 		return cluster.ValidateTopicName(t.Topic) != nil || r.needTopic(kmsg.ACLOperationRead, t.Topic)
 	})
-	if len(refused) == 0 {
-		return Verdict{}
-	}
-	return complete(func(resp *kmsg.DescribeProducersResponse) {
-		for _, t := range refused {
-			rt := kmsg.NewDescribeProducersResponseTopic()
-			rt.Topic = t.Topic
-			for _, p := range t.Partitions {
-				rp := kmsg.NewDescribeProducersResponseTopicPartition()
-				rp.Partition, rp.ErrorCode = p, kerr.TopicAuthorizationFailed.Code
-				rt.Partitions = append(rt.Partitions, rp)
-			}
-			resp.Topics = append(resp.Topics, rt)
-		}
-	})
+	return refusePart(refused, kerr.TopicAuthorizationFailed)
 }
 
 // Topics are a caller's rights to topics. Unlike Rights they may be used after the request, and by

@@ -7,6 +7,7 @@ import (
 	"github.com/twmb/franz-go/pkg/kmsg"
 
 	"balsa/server/cluster"
+	"balsa/server/internal/parts"
 )
 
 // needTransaction says whether the caller may run an operation on a transactional id that the
@@ -68,22 +69,8 @@ func TxnOffsetCommit(r *Rights, request kmsg.Request) Verdict {
 		return v
 	}
 	refused := takeOut(&req.Topics, func(t *kmsg.TxnOffsetCommitRequestTopic) bool { return r.needTopic(kmsg.ACLOperationRead, t.Topic) })
-	if len(refused) == 0 {
-		return Verdict{}
-	}
-	v := complete(func(resp *kmsg.TxnOffsetCommitResponse) {
-		for _, t := range refused {
-			rt := kmsg.NewTxnOffsetCommitResponseTopic()
-			rt.Topic = t.Topic
-			for _, p := range t.Partitions {
-				rp := kmsg.NewTxnOffsetCommitResponseTopicPartition()
-				rp.Partition, rp.ErrorCode = p.Partition, kerr.TopicAuthorizationFailed.Code
-				rt.Partitions = append(rt.Partitions, rp)
-			}
-			resp.Topics = append(resp.Topics, rt)
-		}
-	})
-	if len(req.Topics) == 0 {
+	v := refusePart(refused, kerr.TopicAuthorizationFailed)
+	if len(req.Topics) == 0 && len(refused) > 0 {
 		return v.alone(req)
 	}
 	return v
@@ -111,31 +98,18 @@ func AddPartitionsToTxn(r *Rights, request kmsg.Request) Verdict {
 	if all {
 		return Verdict{}
 	}
-	return Verdict{Refused: answerAddPartitions(req, func(topic string, partition int32) *kerr.Error {
-		switch {
-		case !allowed[topic]:
-			return kerr.TopicAuthorizationFailed
-		case !r.partitionExists(topic, partition):
-			return kerr.UnknownTopicOrPartition
+	resp := parts.Refuse(req, kerr.OperationNotAttempted).(*kmsg.AddPartitionsToTxnResponse)
+	for _, t := range resp.Topics {
+		for i := range t.Partitions {
+			switch p := &t.Partitions[i]; {
+			case !allowed[t.Topic]:
+				p.ErrorCode = kerr.TopicAuthorizationFailed.Code
+			case !r.partitionExists(t.Topic, p.Partition):
+				p.ErrorCode = kerr.UnknownTopicOrPartition.Code
+			}
 		}
-		return kerr.OperationNotAttempted
-	})}
-}
-
-// answerAddPartitions answers each partition with an error.
-func answerAddPartitions(req *kmsg.AddPartitionsToTxnRequest, errorOf func(topic string, partition int32) *kerr.Error) kmsg.Response {
-	resp := req.ResponseKind().(*kmsg.AddPartitionsToTxnResponse)
-	for _, t := range req.Topics {
-		rt := kmsg.NewAddPartitionsToTxnResponseTopic()
-		rt.Topic = t.Topic
-		for _, partition := range t.Partitions {
-			rp := kmsg.NewAddPartitionsToTxnResponseTopicPartition()
-			rp.Partition, rp.ErrorCode = partition, errorOf(t.Topic, partition).Code
-			rt.Partitions = append(rt.Partitions, rp)
-		}
-		resp.Topics = append(resp.Topics, rt)
 	}
-	return resp
+	return Verdict{Refused: resp}
 }
 
 // DescribeTransactions needs Describe on each transactional id. The answer leaves out topics that
@@ -148,11 +122,7 @@ func DescribeTransactions(r *Rights, request kmsg.Request) Verdict {
 			s := &resp.TransactionStates[i]
 			s.Topics = slices.DeleteFunc(s.Topics, func(t kmsg.DescribeTransactionsResponseTransactionStateTopic) bool { return !r.mayDescribe(t.Topic) })
 		}
-		for _, id := range refused {
-			s := kmsg.NewDescribeTransactionsResponseTransactionState()
-			s.TransactionalID, s.ErrorCode = id, kerr.TransactionalIDAuthorizationFailed.Code
-			resp.TransactionStates = append(resp.TransactionStates, s)
-		}
+		parts.AddRefused(resp, refused, kerr.TransactionalIDAuthorizationFailed)
 	})
 }
 

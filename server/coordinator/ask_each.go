@@ -5,6 +5,7 @@ import (
 	"github.com/twmb/franz-go/pkg/kmsg"
 
 	"balsa/internal/distinct"
+	"balsa/server/internal/parts"
 )
 
 // maxAnswer bounds the answer to a request about several groups or transactional ids, in bytes. The
@@ -24,21 +25,23 @@ func (a *answerSize) add(part kmsg.Response) {
 
 func (a *answerSize) full() bool { return a.bytes >= a.limit }
 
-// askEach splits a request about several ids. For each distinct id it makes a request with
-// requestFor, sends it with ask, and passes the answer to add, one after another.
-func askEach(ids []string, requestFor func(id string) kmsg.Request, ask func(id string, req kmsg.Request) kmsg.Response, add func(kmsg.Response)) {
+// askEach answers a request about several ids. It asks about each distinct id, one after another,
+// and joins the answers.
+func askEach(req kmsg.Request, ids []string, ask func(id string, one kmsg.Request) kmsg.Response) kmsg.Response {
+	resp := req.ResponseKind()
 	size := answerSize{limit: maxAnswer}
 	ids = distinct.Of(ids)
 	for _, id := range ids {
-		req := requestFor(id)
+		one := parts.Only(req, id)
 		if size.full() {
-			add(newCall(req).errorResponse(kerr.MessageTooLarge))
+			parts.Join(resp, parts.Refuse(one, kerr.MessageTooLarge))
 			continue
 		}
-		answer := ask(id, req)
+		answer := ask(id, one)
 		if len(ids) > 1 {
 			size.add(answer)
 		}
-		add(answer)
+		parts.Join(resp, answer)
 	}
+	return resp
 }

@@ -7,8 +7,7 @@ import (
 	"github.com/twmb/franz-go/pkg/kerr"
 	"github.com/twmb/franz-go/pkg/kmsg"
 
-	"balsa/server/group"
-	"balsa/server/txn"
+	"balsa/server/internal/parts"
 )
 
 // call is a request and the channel for its answer.
@@ -45,10 +44,7 @@ func (c *call) errorResponse(err *kerr.Error) kmsg.Response {
 			err = kerr.NotCoordinator
 		}
 	}
-	if r := txn.ErrorResponse(c.req, err); r != nil {
-		return r
-	}
-	return group.ErrorResponse(c.req, err)
+	return parts.Refuse(c.req, err)
 }
 
 // wait returns the answer. JoinGroup and SyncGroup wait for the rebalance, however long it takes.

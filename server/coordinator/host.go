@@ -135,11 +135,11 @@ func (h *Host) Handle(ctx context.Context, client group.Client, req kmsg.Request
 	case *kmsg.ListGroupsRequest:
 		return h.listGroups(ctx, client, req)
 	case *kmsg.DescribeGroupsRequest:
-		return h.describeGroups(ctx, client, req)
+		return askEach(req, req.Groups, h.groupAsker(ctx, client))
 	case *kmsg.DeleteGroupsRequest:
 		return h.deleteGroups(ctx, client, req)
 	case *kmsg.ConsumerGroupDescribeRequest:
-		return h.describeConsumerGroups(ctx, client, req)
+		return askEach(req, req.Groups, h.groupAsker(ctx, client))
 	case *kmsg.ConsumerGroupHeartbeatRequest:
 		return h.consumerHeartbeat(ctx, client, req)
 	case *kmsg.ShareGroupHeartbeatRequest, *kmsg.ShareGroupDescribeRequest, *kmsg.DescribeShareGroupOffsetsRequest,

@@ -8,18 +8,19 @@ import (
 	"github.com/twmb/franz-go/pkg/kmsg"
 
 	"balsa/server/group"
+	"balsa/server/internal/parts"
 )
 
 // handleShare answers the requests about share groups.
 func (h *Host) handleShare(ctx context.Context, client group.Client, req kmsg.Request) kmsg.Response {
 	if h.config.Shares == nil {
-		return newCall(req).errorResponse(kerr.UnsupportedVersion)
+		return parts.Refuse(req, kerr.UnsupportedVersion)
 	}
 	switch req := req.(type) {
 	case *kmsg.ShareGroupHeartbeatRequest:
 		return h.askGroup(ctx, client, req.GroupID, req)
 	case *kmsg.ShareGroupDescribeRequest:
-		return h.describeShareGroups(ctx, client, req)
+		return askEach(req, req.GroupIDs, h.groupAsker(ctx, client))
 	case *kmsg.DescribeShareGroupOffsetsRequest:
 		return h.describeShareOffsets(ctx, client, req)
 	case *kmsg.AlterShareGroupOffsetsRequest:

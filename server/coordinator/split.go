@@ -10,6 +10,7 @@ import (
 
 	"balsa/internal/distinct"
 	"balsa/server/group"
+	"balsa/server/internal/parts"
 )
 
 // The groups in one request may belong to different shards. So the request is split by group, and
@@ -98,7 +99,7 @@ func oldFetchGroup(req *kmsg.OffsetFetchRequest) kmsg.OffsetFetchRequestGroup {
 // oldFetchResponse converts a group's answer to the response of a version before 8.
 func oldFetchResponse(req *kmsg.OffsetFetchRequest, g kmsg.OffsetFetchResponseGroup) kmsg.Response {
 	if g.ErrorCode != 0 {
-		return group.ErrorResponse(req, kerr.TypedErrorForCode(g.ErrorCode))
+		return parts.Refuse(req, kerr.TypedErrorForCode(g.ErrorCode))
 	}
 	resp := req.ResponseKind().(*kmsg.OffsetFetchResponse)
 	for _, gt := range g.Topics {
@@ -145,45 +146,6 @@ func (h *Host) listGroups(ctx context.Context, client group.Client, req *kmsg.Li
 // groupAsker returns askGroup for one client.
 func (h *Host) groupAsker(ctx context.Context, client group.Client) func(id string, req kmsg.Request) kmsg.Response {
 	return func(id string, req kmsg.Request) kmsg.Response { return h.askGroup(ctx, client, id, req) }
-}
-
-func (h *Host) describeGroups(ctx context.Context, client group.Client, req *kmsg.DescribeGroupsRequest) kmsg.Response {
-	resp := req.ResponseKind().(*kmsg.DescribeGroupsResponse)
-	requestFor := func(id string) kmsg.Request {
-		r := *req
-		r.Groups = []string{id}
-		return &r
-	}
-	askEach(req.Groups, requestFor, h.groupAsker(ctx, client), func(part kmsg.Response) {
-		resp.Groups = append(resp.Groups, part.(*kmsg.DescribeGroupsResponse).Groups...)
-	})
-	return resp
-}
-
-func (h *Host) describeConsumerGroups(ctx context.Context, client group.Client, req *kmsg.ConsumerGroupDescribeRequest) kmsg.Response {
-	resp := req.ResponseKind().(*kmsg.ConsumerGroupDescribeResponse)
-	requestFor := func(id string) kmsg.Request {
-		r := *req
-		r.Groups = []string{id}
-		return &r
-	}
-	askEach(req.Groups, requestFor, h.groupAsker(ctx, client), func(part kmsg.Response) {
-		resp.Groups = append(resp.Groups, part.(*kmsg.ConsumerGroupDescribeResponse).Groups...)
-	})
-	return resp
-}
-
-func (h *Host) describeShareGroups(ctx context.Context, client group.Client, req *kmsg.ShareGroupDescribeRequest) kmsg.Response {
-	resp := req.ResponseKind().(*kmsg.ShareGroupDescribeResponse)
-	requestFor := func(id string) kmsg.Request {
-		r := *req
-		r.GroupIDs = []string{id}
-		return &r
-	}
-	askEach(req.GroupIDs, requestFor, h.groupAsker(ctx, client), func(part kmsg.Response) {
-		resp.Groups = append(resp.Groups, part.(*kmsg.ShareGroupDescribeResponse).Groups...)
-	})
-	return resp
 }
 
 func (h *Host) deleteGroups(ctx context.Context, client group.Client, req *kmsg.DeleteGroupsRequest) kmsg.Response {

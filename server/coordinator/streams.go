@@ -11,6 +11,7 @@ import (
 	"github.com/twmb/franz-go/pkg/kmsg"
 
 	"balsa/server/group"
+	"balsa/server/internal/parts"
 )
 
 const (
@@ -101,20 +102,10 @@ func createRequest(t *group.TopicsTask) *kmsg.CreateTopicsRequest {
 // handleStreams answers the requests about streams groups.
 func (h *Host) handleStreams(ctx context.Context, client group.Client, req kmsg.Request) kmsg.Response {
 	if h.config.CreateTopics == nil {
-		return newCall(req).errorResponse(kerr.UnsupportedVersion)
+		return parts.Refuse(req, kerr.UnsupportedVersion)
 	}
-	describe, ok := req.(*kmsg.StreamsGroupDescribeRequest)
-	if !ok {
-		return h.askGroup(ctx, client, req.(*kmsg.StreamsGroupHeartbeatRequest).Group, req)
+	if describe, ok := req.(*kmsg.StreamsGroupDescribeRequest); ok {
+		return askEach(req, describe.Groups, h.groupAsker(ctx, client))
 	}
-	resp := req.ResponseKind().(*kmsg.StreamsGroupDescribeResponse)
-	requestFor := func(id string) kmsg.Request {
-		r := *describe
-		r.Groups = []string{id}
-		return &r
-	}
-	askEach(describe.Groups, requestFor, h.groupAsker(ctx, client), func(part kmsg.Response) {
-		resp.Groups = append(resp.Groups, part.(*kmsg.StreamsGroupDescribeResponse).Groups...)
-	})
-	return resp
+	return h.askGroup(ctx, client, req.(*kmsg.StreamsGroupHeartbeatRequest).Group, req)
 }

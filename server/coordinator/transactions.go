@@ -10,6 +10,7 @@ import (
 
 	"balsa/server/cluster"
 	"balsa/server/group"
+	"balsa/server/internal/parts"
 	"balsa/server/txn"
 )
 
@@ -27,7 +28,7 @@ func (h *Host) handleTransactions(ctx context.Context, client group.Client, req 
 	case *kmsg.ListTransactionsRequest:
 		return h.listTransactions(ctx, req)
 	case *kmsg.DescribeTransactionsRequest:
-		return h.describeTransactions(ctx, req)
+		return askEach(req, req.TransactionalIDs, func(id string, one kmsg.Request) kmsg.Response { return h.askTransaction(ctx, id, one) })
 	}
 	panic(fmt.Sprintf("not a request to a coordinator: %s of %s", kmsg.NameForKey(req.Key()), client.ID))
 }
@@ -102,20 +103,6 @@ func (h *Host) listTransactions(ctx context.Context, req *kmsg.ListTransactionsR
 	return resp
 }
 
-func (h *Host) describeTransactions(ctx context.Context, req *kmsg.DescribeTransactionsRequest) kmsg.Response {
-	resp := req.ResponseKind().(*kmsg.DescribeTransactionsResponse)
-	requestFor := func(id string) kmsg.Request {
-		r := *req
-		r.TransactionalIDs = []string{id}
-		return &r
-	}
-	ask := func(id string, r kmsg.Request) kmsg.Response { return h.askTransaction(ctx, id, r) }
-	askEach(req.TransactionalIDs, requestFor, ask, func(part kmsg.Response) {
-		resp.TransactionStates = append(resp.TransactionStates, part.(*kmsg.DescribeTransactionsResponse).TransactionStates...)
-	})
-	return resp
-}
-
 // addFenced is the first version of AddPartitionsToTxn and AddOffsetsToTxn whose clients know
 // PRODUCER_FENCED.
 const addFenced = 2
@@ -125,7 +112,7 @@ const addFenced = 2
 func (h *Host) addOffsetsToTxn(ctx context.Context, req *kmsg.AddOffsetsToTxnRequest) kmsg.Response {
 	shard := h.Shard(req.Group)
 	if shard < 0 {
-		return txn.ErrorResponse(req, kerr.CoordinatorNotAvailable)
+		return parts.Refuse(req, kerr.CoordinatorNotAvailable)
 	}
 	errs := h.AddPartitions(ctx, AddPartitions{
 		TransactionalID: req.TransactionalID, ProducerID: req.ProducerID, Epoch: req.ProducerEpoch,

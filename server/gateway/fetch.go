@@ -9,6 +9,7 @@ import (
 	"balsa/internal/follow"
 	"balsa/internal/timers"
 	"balsa/raft"
+	"balsa/server/internal/parts"
 )
 
 // askLeaders has the leaders of the partitions answer a request.
@@ -16,7 +17,7 @@ func (c *Client) askLeaders(ctx context.Context, request kmsg.Request) (kmsg.Res
 	if fetch, ok := request.(*kmsg.FetchRequest); ok {
 		return c.fetch(ctx, fetch)
 	}
-	return c.split(ctx, request, partitions, c.gateway.leader, patience)
+	return c.split(ctx, request, c.gateway.leader, patience)
 }
 
 // pollTime is how long one leader of several waits for records. A leader cannot be told that
@@ -27,7 +28,7 @@ const pollTime = 200 * time.Millisecond
 // the response has no session, so the caller names all partitions each time.
 func (c *Client) fetch(ctx context.Context, req *kmsg.FetchRequest) (kmsg.Response, error) {
 	leaders := map[raft.NodeID]bool{}
-	selected(partitions, req, func(of element) bool { leaders[c.gateway.leader(of)] = true; return true })
+	parts.Each(req, func(of parts.Part) { leaders[c.gateway.leader(of)] = true })
 	once := *req
 	once.SessionID, once.SessionEpoch, once.ForgottenTopics = 0, -1, nil
 	begun := time.Now()
@@ -38,7 +39,7 @@ func (c *Client) fetch(ctx context.Context, req *kmsg.FetchRequest) (kmsg.Respon
 			left = min(left, pollTime)
 		}
 		once.MaxWaitMillis = int32(left.Milliseconds())
-		response, err := c.split(ctx, &once, partitions, c.gateway.leader, 0)
+		response, err := c.split(ctx, &once, c.gateway.leader, 0)
 		if err != nil {
 			return nil, err
 		}

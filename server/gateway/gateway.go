@@ -20,6 +20,8 @@ import (
 	"balsa/raft"
 	"balsa/server/access"
 	"balsa/server/cluster"
+	"balsa/server/handler"
+	"balsa/server/internal/facts"
 	"balsa/server/peer"
 )
 
@@ -50,11 +52,14 @@ type Local interface {
 }
 
 // Gateway answers the requests of front ends. Safe for concurrent use.
-type Gateway struct{ config Config }
+type Gateway struct {
+	config Config
+	apis   map[kmsg.Key]facts.API
+}
 
 // New returns a Gateway, and lets the other brokers send requests to this one.
 func New(c Config) *Gateway {
-	g := &Gateway{config: c}
+	g := &Gateway{config: c, apis: handler.Facts()}
 	peer.Handle(c.Peers, requestsService, g.serve)
 	return g
 }

@@ -19,6 +19,9 @@ import (
 	"balsa/server/access"
 	"balsa/server/acl"
 	"balsa/server/cluster"
+	"balsa/server/handler"
+	"balsa/server/internal/facts"
+	"balsa/server/internal/parts"
 	"balsa/server/peer/peertest"
 )
 
@@ -122,19 +125,21 @@ func (l *local) Do(_ context.Context, from access.Caller, req kmsg.Request) (kms
 		return nil, fmt.Errorf("caller %+v", from)
 	}
 	var asked []string
-	note := func(of element) bool {
-		if asked = append(asked, fmt.Sprint(of.name, of.partition)); of.name == "" {
-			asked[len(asked)-1] = fmt.Sprint(of.partition)
+	note := func(of parts.Part) { asked = append(asked, fmt.Sprint(of.Name, of.Partition)) }
+	coordinate := func(key string) kmsg.Response {
+		if asked = []string{key}; !l.leads(l.node, int32(key[0]-'0')) {
+			return parts.Refuse(req, kerr.NotCoordinator)
 		}
-		return true
+		return req.ResponseKind()
 	}
 	resp := req.ResponseKind()
-	switch r := routes[kmsg.Key(req.Key())]; {
-	case r.leaders:
-		selected(partitions, req, note)
-		resp = refused(req, kerr.NotLeaderForPartition)
-		for i := range partitions.list(resp).Len() {
-			list := partitions.list(resp).Index(i).FieldByName("Partitions")
+	switch handler.Facts()[kmsg.Key(req.Key())].At {
+	case facts.Leaders:
+		parts.Each(req, note)
+		resp = parts.Refuse(req, kerr.NotLeaderForPartition)
+		topics := reflect.ValueOf(resp).Elem().FieldByName("Topics")
+		for i := range topics.Len() {
+			list := topics.Index(i).FieldByName("Partitions")
 			for j := range list.Len() {
 				p := list.Index(j)
 				switch n := int32(p.FieldByName("Partition").Int()); {
@@ -145,17 +150,16 @@ func (l *local) Do(_ context.Context, from access.Caller, req kmsg.Request) (kms
 				}
 			}
 		}
-	case r.coordinator != "":
-		key := reflect.Indirect(reflect.ValueOf(req).Elem().FieldByName(r.coordinator))
-		if !key.IsValid() {
-			break
+	case facts.GroupCoordinator:
+		resp = coordinate(parts.Group(req))
+	case facts.TransactionCoordinator:
+		if id, ok := parts.TransactionalID(req); ok {
+			resp = coordinate(id)
 		}
-		if asked = []string{key.String()}; !l.leads(l.node, int32(key.String()[0]-'0')) {
-			resp = coordinatorError(req, kerr.NotCoordinator)
-		}
-	case r.coordinators != elements{}:
-		selected(r.coordinators, req, func(of element) bool { asked = append(asked, of.name); return true })
-		resp = coordinatorError(req, kerr.GroupAuthorizationFailed)
+	case facts.Coordinators:
+		parts.Each(req, func(of parts.Part) { asked = append(asked, of.Name) })
+		resp = parts.Refuse(req, kerr.GroupAuthorizationFailed)
+	case facts.AnyBroker, facts.Everybody:
 	}
 	if l.answer != nil {
 		l.answer(l.node, req, resp)
@@ -193,10 +197,10 @@ func produceTo(parts ...int32) *kmsg.ProduceRequest {
 func codes(t *testing.T, resp kmsg.Response) map[int32]int16 {
 	t.Helper()
 	found := map[int32]int16{}
-	if n := partitions.list(resp).Len(); n != 1 {
+	if n := reflect.ValueOf(resp).Elem().FieldByName("Topics").Len(); n != 1 {
 		t.Errorf("%d topics in the response", n)
 	}
-	selected(partitions, resp, func(of element) bool { found[of.partition] = of.code; return true })
+	parts.Each(resp, func(of parts.Part) { found[of.Partition] = of.Code })
 	return found
 }
 
@@ -251,11 +255,11 @@ func TestFollowLeaders(t *testing.T) {
 func TestLeadersMoveDuringTheSplit(t *testing.T) {
 	b := newBrokers(t)
 	turn := 0
-	moving := func(element) raft.NodeID {
+	moving := func(parts.Part) raft.NodeID {
 		turn++
 		return raft.NodeID(1 + turn%3)
 	}
-	if _, err := b.client.askParts(t.Context(), produceTo(0, 1), partitions, moving); err != nil {
+	if _, err := b.client.askParts(t.Context(), produceTo(0, 1), moving); err != nil {
 		t.Fatal(err)
 	}
 	got := b.answered()
@@ -433,7 +437,7 @@ func TestCoordinators(t *testing.T) {
 		if err != nil {
 			t.Fatal(err)
 		}
-		if code := firstCode(resp); code != 0 {
+		if code := parts.FirstCode(resp); code != 0 {
 			t.Errorf("error %d", code)
 		}
 		if got := b.answered(); strings.Count(got, "2: OffsetCommit v9 2-group") != 1 || !strings.Contains(got, "3: OffsetCommit v9 2-group") {
@@ -458,46 +462,6 @@ func TestCoordinators(t *testing.T) {
 			t.Errorf("%s", got)
 		}
 	})
-}
-
-// Every message has the fields by which its route finds and joins its parts.
-func TestRoutesFitTheMessages(t *testing.T) {
-	for key, r := range routes {
-		req := key.Request()
-		resp := req.ResponseKind()
-		has := func(message any, field string) {
-			if !reflect.ValueOf(message).Elem().FieldByName(field).IsValid() {
-				t.Errorf("%T has no field %s", message, field)
-			}
-		}
-		switch {
-		case r.leaders:
-			has(req, "Topics")
-			topic := empty(partitions.list(req).Type().Elem())
-			list := topic.FieldByName("Partitions")
-			list.Set(reflect.MakeSlice(list.Type(), 2, 2))
-			partitions.list(req).Set(reflect.Append(partitions.list(req), topic))
-			answer := refused(req, kerr.NotLeaderForPartition)
-			if _, n := selected(partitions, answer, func(of element) bool { return of.code == kerr.NotLeaderForPartition.Code }); n != 2 {
-				t.Errorf("%T: %d errors in %+v", req, n, answer)
-			}
-			partitions.join(answer, refused(req, kerr.NotLeaderForPartition))
-		case r.coordinator != "":
-			has(req, r.coordinator)
-			if resp := coordinatorError(req, kerr.NotCoordinator); resp == nil {
-				t.Errorf("%T has no error", req)
-			}
-		case r.coordinators != elements{}:
-			has(req, r.coordinators.request)
-			has(resp, r.coordinators.response)
-			if resp := coordinatorError(req, kerr.NotCoordinator); resp == nil {
-				t.Errorf("%T has no error", req)
-			}
-		default:
-			has(resp, r.everybody.response)
-			r.everybody.join(resp, req.ResponseKind())
-		}
-	}
 }
 
 // Records that another broker has locked for a member reach the caller, even if it has stopped

@@ -2,81 +2,31 @@ package gateway
 
 import (
 	"context"
-	"reflect"
 
 	"github.com/twmb/franz-go/pkg/kerr"
 	"github.com/twmb/franz-go/pkg/kmsg"
 
 	"balsa/raft"
 	"balsa/server/cluster"
+	"balsa/server/internal/facts"
+	"balsa/server/internal/parts"
 )
-
-// route says which brokers answer the requests of an API. One of its fields is set.
-type route struct {
-	leaders      bool     // the leaders of the partitions in the request
-	coordinator  string   // that of the group or transactional id in this field
-	coordinators elements // those of the groups or transactional ids in this list
-	everybody    elements // all brokers; the response has this list
-}
-
-// routes lists the APIs that not every broker can answer. Any broker passes requests for the
-// controller on by itself.
-var routes = map[kmsg.Key]route{
-	kmsg.Produce:              {leaders: true},
-	kmsg.Fetch:                {leaders: true},
-	kmsg.ListOffsets:          {leaders: true},
-	kmsg.DeleteRecords:        {leaders: true},
-	kmsg.OffsetForLeaderEpoch: {leaders: true},
-	kmsg.DescribeProducers:    {leaders: true},
-
-	kmsg.OffsetCommit:            {coordinator: "Group"},
-	kmsg.JoinGroup:               {coordinator: "Group"},
-	kmsg.Heartbeat:               {coordinator: "Group"},
-	kmsg.LeaveGroup:              {coordinator: "Group"},
-	kmsg.SyncGroup:               {coordinator: "Group"},
-	kmsg.OffsetDelete:            {coordinator: "Group"},
-	kmsg.TxnOffsetCommit:         {coordinator: "Group"},
-	kmsg.ConsumerGroupHeartbeat:  {coordinator: "Group"},
-	kmsg.StreamsGroupHeartbeat:   {coordinator: "Group"},
-	kmsg.ShareGroupHeartbeat:     {coordinator: "GroupID"},
-	kmsg.AlterShareGroupOffsets:  {coordinator: "GroupID"},
-	kmsg.DeleteShareGroupOffsets: {coordinator: "GroupID"},
-	kmsg.InitProducerID:          {coordinator: "TransactionalID"},
-	kmsg.AddPartitionsToTxn:      {coordinator: "TransactionalID"},
-	kmsg.AddOffsetsToTxn:         {coordinator: "TransactionalID"},
-	kmsg.EndTxn:                  {coordinator: "TransactionalID"},
-
-	kmsg.OffsetFetch:               {coordinators: elements{"Groups", "Groups"}},
-	kmsg.DescribeGroups:            {coordinators: elements{"Groups", "Groups"}},
-	kmsg.DeleteGroups:              {coordinators: elements{"Groups", "Groups"}},
-	kmsg.ConsumerGroupDescribe:     {coordinators: elements{"Groups", "Groups"}},
-	kmsg.StreamsGroupDescribe:      {coordinators: elements{"Groups", "Groups"}},
-	kmsg.DescribeShareGroupOffsets: {coordinators: elements{"Groups", "Groups"}},
-	kmsg.ShareGroupDescribe:        {coordinators: elements{"GroupIDs", "Groups"}},
-	kmsg.DescribeTransactions:      {coordinators: elements{"TransactionalIDs", "TransactionStates"}},
-
-	kmsg.ListGroups:       {everybody: elements{"", "Groups"}},
-	kmsg.ListTransactions: {everybody: elements{"", "TransactionStates"}},
-}
 
 // lastVersion returns the last version of an API that has all fields that a request uses. Some
 // versions replaced a topic's name by its id, or one group by a list.
 func lastVersion(request kmsg.Request) int16 {
-	named := func(topics any) bool { // a topic has a name, but no id
-		list := reflect.ValueOf(topics)
-		return list.Len() > 0 && elementOf(list.Index(0)).topicID == [16]byte{}
-	}
+	var noID [16]byte // the topics have only names
 	switch req := request.(type) {
 	case *kmsg.ProduceRequest:
-		if named(req.Topics) {
+		if len(req.Topics) > 0 && req.Topics[0].TopicID == noID {
 			return 12
 		}
 	case *kmsg.FetchRequest:
-		if named(req.Topics) {
+		if len(req.Topics) > 0 && req.Topics[0].TopicID == noID {
 			return 12
 		}
 	case *kmsg.OffsetCommitRequest:
-		if named(req.Topics) {
+		if len(req.Topics) > 0 && req.Topics[0].TopicID == noID {
 			return 9
 		}
 	case *kmsg.OffsetFetchRequest:
@@ -84,7 +34,7 @@ func lastVersion(request kmsg.Request) int16 {
 			return 7
 		}
 		for i := range req.Groups {
-			if named(req.Groups[i].Topics) {
+			if len(req.Groups[i].Topics) > 0 && req.Groups[i].Topics[0].TopicID == noID {
 				return 9
 			}
 		}
@@ -104,23 +54,24 @@ func lastVersion(request kmsg.Request) int16 {
 
 // route has the right brokers answer a request.
 func (c *Client) route(ctx context.Context, req kmsg.Request) (kmsg.Response, error) {
-	r := routes[kmsg.Key(req.Key())]
+	at := c.gateway.apis[kmsg.Key(req.Key())].At
 	if f, ok := req.(*kmsg.OffsetFetchRequest); ok && len(f.Groups) == 0 {
-		r = route{coordinator: "Group"}
+		at = facts.GroupCoordinator // the form before version 8
 	}
-	switch {
-	case r.leaders:
+	switch at {
+	case facts.Leaders:
 		return c.askLeaders(ctx, req)
-	case r.coordinator != "":
-		key := reflect.Indirect(reflect.ValueOf(req).Elem().FieldByName(r.coordinator))
-		if key.IsValid() { // InitProducerId may have no transactional id
-			return c.askCoordinator(ctx, req, key.String())
+	case facts.GroupCoordinator:
+		return c.askCoordinator(ctx, req, parts.Group(req))
+	case facts.TransactionCoordinator:
+		if id, ok := parts.TransactionalID(req); ok {
+			return c.askCoordinator(ctx, req, id)
 		}
-	case r.coordinators != elements{}:
-		coordinator := func(e element) raft.NodeID { return c.gateway.coordinator(e.name) }
-		return c.split(ctx, req, r.coordinators, coordinator, patience)
-	case r.everybody != elements{}:
-		return c.askEverybody(ctx, req, r.everybody)
+	case facts.Coordinators:
+		return c.split(ctx, req, func(of parts.Part) raft.NodeID { return c.gateway.coordinator(of.Name) }, patience)
+	case facts.Everybody:
+		return c.askEverybody(ctx, req)
+	case facts.AnyBroker:
 	}
 	return c.gateway.ask(ctx, c.caller, c.gateway.config.Node, req)
 }
@@ -136,16 +87,16 @@ func (g *Gateway) coordinator(key string) raft.NodeID {
 
 // leader returns the leader of a partition. This broker answers requests for partitions that do not
 // exist.
-func (g *Gateway) leader(e element) raft.NodeID {
+func (g *Gateway) leader(e parts.Part) raft.NodeID {
 	img := g.config.Image()
-	t := img.TopicByClientID(e.topicID)
+	t := img.TopicByClientID(e.TopicID)
 	if t == nil {
-		t = img.TopicsByName[e.name]
+		t = img.TopicsByName[e.Name]
 	}
-	if t == nil || e.partition < 0 || int(e.partition) >= len(t.Partitions) {
+	if t == nil || e.Partition < 0 || int(e.Partition) >= len(t.Partitions) {
 		return g.config.Node
 	}
-	return g.config.Leader(t.ID, e.partition).Leader
+	return g.config.Leader(t.ID, e.Partition).Leader
 }
 
 // moved says whether another broker may answer better soon.

@@ -5,6 +5,8 @@ import (
 
 	"github.com/twmb/franz-go/pkg/kerr"
 	"github.com/twmb/franz-go/pkg/kmsg"
+
+	"balsa/server/internal/parts"
 )
 
 // Client identifies the sender of a request.
@@ -42,7 +44,7 @@ type call[R kmsg.Request] struct {
 func whenDurable(req kmsg.Request, resp kmsg.Response, reply Reply) func(err *kerr.Error) {
 	return func(err *kerr.Error) {
 		if err != nil {
-			resp = ErrorResponse(req, err)
+			resp = parts.Refuse(req, err)
 		}
 		reply(resp)
 	}

@@ -7,6 +7,7 @@ import (
 	"github.com/twmb/franz-go/pkg/kmsg"
 
 	"balsa/internal/distinct"
+	"balsa/server/internal/parts"
 )
 
 // fetchTopicID is the first version of OffsetFetch that names topics by id.
@@ -19,7 +20,7 @@ const fetchTopicID = 10
 func (l *Leader) fetchOffsets(req *kmsg.OffsetFetchRequest, reply Reply) {
 	asked := req.Groups[0]
 	if err := l.validateFetch(&asked); err != nil {
-		reply(ErrorResponse(req, err))
+		reply(parts.Refuse(req, err))
 		return
 	}
 	answer := func() {
@@ -33,7 +34,7 @@ func (l *Leader) fetchOffsets(req *kmsg.OffsetFetchRequest, reply Reply) {
 	}
 	l.write(asked.Group, nil, true, func(_ time.Time, err *kerr.Error) {
 		if err != nil {
-			reply(ErrorResponse(req, err))
+			reply(parts.Refuse(req, err))
 			return
 		}
 		answer()

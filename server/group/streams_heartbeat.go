@@ -6,6 +6,7 @@ import (
 	"github.com/twmb/franz-go/pkg/kerr"
 	"github.com/twmb/franz-go/pkg/kmsg"
 
+	"balsa/server/internal/parts"
 	"balsa/server/streams"
 )
 
@@ -85,7 +86,7 @@ func (l *Leader) updateStreamsMember(b streamsCall) *refusal {
 	resp := l.streamsAnswer(g, b, before, m)
 	c.commit(func(err *kerr.Error) {
 		if err != nil {
-			resp = ErrorResponse(req, err).(*kmsg.StreamsGroupHeartbeatResponse)
+			resp = parts.Refuse(req, err).(*kmsg.StreamsGroupHeartbeatResponse)
 		} else {
 			l.createTopics(g, b.now)
 		}

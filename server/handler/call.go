@@ -91,16 +91,27 @@ func (d *Dispatcher) Answered() map[string]int64 {
 type call struct {
 	Request
 
-	api     *servedAPI // nil: the request is part of an authentication, and started answers it
+	api     *servedAPI // nil: the request is part of an authentication, and outcome answers it
 	verdict access.Verdict
-	started started // nil: everything is still to do
+	outcome outcome // nil: finish does all the work
 }
 
-// begin starts a request whose API has to begin on the calling goroutine. So the produces of a
-// connection keep their order.
+// outcome is the future answer to a request that began on the connection's reading goroutine. It is
+// a *producing or a saslAnswer.
+type outcome interface {
+	// finish returns the answer. It is called on the answering goroutine of the connection, in the
+	// order of arrival, and may block. When ctx ends it gives up.
+	finish(ctx context.Context) Reply
+	// settled says whether the outcome is known, so that finish does not block. Before that, the
+	// request's buffer must not be reused.
+	settled() bool
+}
+
+// begin starts a Produce request on the calling goroutine, so the produces of a connection keep their
+// order. Other requests wait for finish.
 func (c *call) begin(b *Broker) {
-	if c.api.start != nil && c.admit(b) {
-		c.started = c.api.start(b, &c.Request)
+	if c.api.key == kmsg.Produce && c.admit(b) {
+		c.outcome = b.startProduce(&c.Request)
 	}
 	c.work.pause()
 }
@@ -108,7 +119,7 @@ func (c *call) begin(b *Broker) {
 // finish returns the answer. It may block, and must be called once.
 func (c *call) finish(ctx context.Context) Reply {
 	if c.api == nil {
-		return c.started.finish(ctx)
+		return c.outcome.finish(ctx)
 	}
 	b := c.session.dispatcher.broker
 	reply := c.handle(ctx, b)
@@ -123,13 +134,13 @@ func (c *call) finish(ctx context.Context) Reply {
 
 // handle returns the answer of the request's handler, unless the request was refused.
 func (c *call) handle(ctx context.Context, b *Broker) Reply {
-	if c.started != nil {
-		return c.started.finish(ctx)
+	if c.outcome != nil {
+		return c.outcome.finish(ctx)
 	}
 	if err := c.login.ended(); err != nil { // while the request waited behind others
 		return Reply{Close: err}
 	}
-	if c.verdict.Refused == nil && c.api.start == nil {
+	if c.verdict.Refused == nil && c.api.answer != nil {
 		c.work.resume()
 		if c.admit(b) {
 			return c.api.answer(b, ctx, &c.Request)

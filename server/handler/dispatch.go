@@ -11,6 +11,7 @@ import (
 
 	"balsa/protocol"
 	"balsa/server/access"
+	"balsa/server/internal/facts"
 	"balsa/server/quota"
 )
 
@@ -96,7 +97,7 @@ type Pending struct {
 
 // answered returns a Pending whose answer is known.
 func answered(h protocol.RequestHeader, frame *protocol.Frame, answer saslAnswer) *Pending {
-	return &Pending{Header: h, frame: frame, call: call{Request: Request{Size: len(frame.Bytes())}, started: answer}}
+	return &Pending{Header: h, frame: frame, call: call{Request: Request{Size: len(frame.Bytes())}, outcome: answer}}
 }
 
 // Start decodes a request and begins it. waiting becomes Request.Waiting. After an error the
@@ -168,25 +169,12 @@ const heavyRequest = 64 << 10
 // Heavy says whether this is an administrative request whose answer may need much memory and time.
 // Only one heavy request may be processed at a time, until its answer is sent.
 func (p *Pending) Heavy() bool {
-	if p.call.Size < heavyRequest {
-		return false
-	}
-	switch kmsg.Key(p.Header.Key) {
-	case kmsg.DescribeConfigs, kmsg.AlterConfigs, kmsg.IncrementalAlterConfigs, kmsg.CreateTopics, kmsg.DeleteTopics, kmsg.CreatePartitions,
-		kmsg.DescribeGroups, kmsg.ListGroups, kmsg.DeleteGroups, kmsg.ConsumerGroupDescribe, kmsg.ShareGroupDescribe, kmsg.StreamsGroupDescribe,
-		kmsg.DescribeShareGroupOffsets, kmsg.AlterShareGroupOffsets, kmsg.DeleteShareGroupOffsets, kmsg.OffsetDelete,
-		kmsg.DescribeTransactions, kmsg.ListTransactions, kmsg.DescribeProducers, kmsg.DescribeLogDirs, kmsg.AlterReplicaLogDirs,
-		kmsg.DescribeTopicPartitions, kmsg.AlterPartitionAssignments, kmsg.ListPartitionReassignments, kmsg.ElectLeaders,
-		kmsg.AlterClientQuotas, kmsg.DescribeClientQuotas, kmsg.FindCoordinator,
-		kmsg.CreateACLs, kmsg.DeleteACLs, kmsg.AlterUserSCRAMCredentials, kmsg.DescribeUserSCRAMCredentials:
-		return true
-	}
-	return false
+	return p.call.Size >= heavyRequest && p.call.api != nil && p.call.api.is.Has(facts.Heavy)
 }
 
 // Ready says whether the outcome of a Produce request is known, so that Finish returns at once. For
 // requests whose work is done by Finish it is false.
-func (p *Pending) Ready() bool { return p.call.started != nil && p.call.started.settled() }
+func (p *Pending) Ready() bool { return p.call.outcome != nil && p.call.outcome.settled() }
 
 // Finish waits for the outcome and returns the answer. The caller must release it. Finish must be
 // called once.
@@ -195,7 +183,7 @@ func (p *Pending) Finish(ctx context.Context) Reply { return p.call.finish(ctx) 
 // Release returns the request's buffer to its pool, unless a pending write still uses it. It must
 // be called once, after Finish and after the release of the reply.
 func (p *Pending) Release() {
-	if p.call.started == nil || p.call.started.settled() {
+	if p.call.outcome == nil || p.call.outcome.settled() {
 		p.frame.Release()
 	}
 }

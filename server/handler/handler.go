@@ -24,7 +24,7 @@ import (
 	"balsa/server/trace"
 )
 
-// Metadata provides the state of the cluster.
+// Metadata provides the state of the cluster. In a broker it is a leadership.View.
 type Metadata interface {
 	Image() *cluster.Image
 	// Leader returns the leader and leader epoch of a partition as far as this node knows them; the

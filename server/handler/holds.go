@@ -8,9 +8,9 @@ import (
 	"github.com/twmb/franz-go/pkg/kmsg"
 
 	"balsa/server/cluster"
-	"balsa/server/group"
 	"balsa/server/internal/owner"
 	"balsa/server/internal/ownership"
+	"balsa/server/internal/parts"
 )
 
 // asOwner returns the caller of a request as an owner. b.Owners must not be nil.
@@ -41,7 +41,7 @@ func holding(answer answerer) answerer {
 			audit(r, refused)
 			code = kerr.TopicAuthorizationFailed
 		}
-		resp := group.ErrorResponse(r.Body, code)
+		resp := parts.Refuse(r.Body, code)
 		if heartbeat, ok := resp.(*kmsg.ShareGroupHeartbeatResponse); ok {
 			heartbeat.ErrorMessage = errorMessage(err)
 		}

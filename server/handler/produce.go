@@ -67,7 +67,7 @@ type produceGap struct {
 
 // startProduce validates and proposes every batch of the request, in order. It blocks while too
 // many proposals are pending, which slows down its connection.
-func (b *Broker) startProduce(r *Request) started {
+func (b *Broker) startProduce(r *Request) *producing {
 	req, _ := r.Body.(*kmsg.ProduceRequest)
 	// As in Kafka, a topic without partitions is not answered.
 	req.Topics = slices.DeleteFunc(req.Topics, func(t kmsg.ProduceRequestTopic) bool { return len(t.Partitions) == 0 })

@@ -158,7 +158,7 @@ func (p *producing) addPartitions(ctx context.Context, h batch.Header, partition
 	for i := range left {
 		left[i] = i
 	}
-	for started := time.Now(); ; {
+	for begun := time.Now(); ; {
 		asked := make([]cluster.TopicPartition, len(left))
 		for k, i := range left {
 			asked[k] = partitions[i]
@@ -172,7 +172,7 @@ func (p *producing) addPartitions(ctx context.Context, h batch.Header, partition
 				again = append(again, i)
 			}
 		}
-		if left = again; len(left) == 0 || time.Since(started) >= concurrentRetryMax {
+		if left = again; len(left) == 0 || time.Since(begun) >= concurrentRetryMax {
 			return errs
 		}
 		select {

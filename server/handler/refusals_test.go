@@ -6,6 +6,7 @@ import (
 	"hash/crc32"
 	"os"
 	"reflect"
+	"slices"
 	"strings"
 	"testing"
 
@@ -16,6 +17,8 @@ import (
 	"balsa/server/acl"
 	"balsa/server/cluster"
 	"balsa/server/group"
+	"balsa/server/internal/facts"
+	"balsa/server/internal/parts"
 	"balsa/server/txn"
 )
 
@@ -94,6 +97,55 @@ func refusals(t *testing.T, a api, version int16) []kmsg.Response {
 		}
 	}
 	return all
+}
+
+// Each request has the fields by which the gateway finds, splits and joins its parts.
+func TestPlacesFitTheMessages(t *testing.T) {
+	for _, a := range apis() {
+		version := a.max
+		if a.key == kmsg.AddPartitionsToTxn {
+			version = 3 // later ones are for brokers
+		}
+		req := filledRequest(t, a.key, version)
+		refused := func() kmsg.Response { return parts.Refuse(req, kerr.NotCoordinator) }
+		fits := true
+		switch a.at {
+		case facts.Leaders, facts.Coordinators:
+			var asked, answered []parts.Part
+			parts.Each(req, func(p parts.Part) { p.Code = kerr.NotCoordinator.Code; asked = append(asked, p) })
+			parts.Each(parts.Join(refused(), refused()), func(p parts.Part) { answered = append(answered, p) })
+			fits = len(asked) >= 3 && len(answered) == 2*len(asked) &&
+				!slices.ContainsFunc(answered, func(p parts.Part) bool { return !slices.Contains(asked, p) })
+		case facts.GroupCoordinator:
+			fits = parts.Group(req) == "a" && parts.FirstCode(refused()) == kerr.NotCoordinator.Code
+		case facts.TransactionCoordinator:
+			id, _ := parts.TransactionalID(req)
+			fits = id == "a" && parts.FirstCode(refused()) == kerr.NotCoordinator.Code
+		case facts.Everybody:
+			fits = parts.FirstCode(parts.Join(req.ResponseKind(), refused())) == kerr.NotCoordinator.Code
+		case facts.AnyBroker:
+			fits = !a.is.Has(facts.Repeatable)
+		}
+		if !fits {
+			t.Errorf("%s does not fit its place %d", a.key.Name(), a.at)
+		}
+		if a.is.Has(facts.Awaited) && !cluster.Served(int16(a.key)) {
+			t.Errorf("%s awaits the controller, which does not serve it", a.key.Name())
+		}
+	}
+}
+
+// Every message of kmsg can be refused in every version, even if the broker does not serve it.
+func TestRefuseEveryMessage(t *testing.T) {
+	for key := range kmsg.Key(kmsg.MaxKey + 1) {
+		for version := int16(0); key.Request() != nil && version <= key.Request().MaxVersion(); version++ {
+			resp, again := parts.Refuse(filledRequest(t, key, version), kerr.InvalidRequest), key.Response()
+			again.SetVersion(version)
+			if err := again.ReadFrom(resp.AppendTo(nil)); err != nil || resp.GetVersion() != version {
+				t.Errorf("%s v%d: %+v, %v", key.Name(), version, resp, err)
+			}
+		}
+	}
 }
 
 // Clients look for an error in one place of each response, so the bytes of a refusal must not

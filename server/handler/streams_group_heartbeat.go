@@ -8,7 +8,7 @@ import (
 	"github.com/twmb/franz-go/pkg/kmsg"
 
 	"balsa/server/cluster"
-	"balsa/server/group"
+	"balsa/server/internal/parts"
 )
 
 // streamsGroupHeartbeat answers StreamsGroupHeartbeat (KIP-1071): it checks the topic names of the
@@ -16,7 +16,7 @@ import (
 func (b *Broker) streamsGroupHeartbeat(ctx context.Context, r *Request) Reply {
 	if req, _ := r.Body.(*kmsg.StreamsGroupHeartbeatRequest); req.Topology != nil {
 		if message := checkTopicsOf(req.Topology); message != "" {
-			resp := group.ErrorResponse(req, kerr.StreamsInvalidTopology).(*kmsg.StreamsGroupHeartbeatResponse)
+			resp := parts.Refuse(req, kerr.StreamsInvalidTopology).(*kmsg.StreamsGroupHeartbeatResponse)
 			resp.ErrorMessage = &message
 			return Reply{Message: resp}
 		}

@@ -9,33 +9,35 @@ import (
 	"balsa/internal/invariant"
 	"balsa/server/access"
 	"balsa/server/cluster"
-	"balsa/server/group"
+	"balsa/server/internal/facts"
+	"balsa/server/internal/parts"
 )
 
-// api is one row of the table of served APIs.
+// api is one row of the table of served APIs. The row has all facts that the broker, the gateway and
+// the limits need about the API.
 type api struct {
 	key      kmsg.Key
-	min, max int16 // as announced by ApiVersions
+	min, max int16       // as announced by ApiVersions
+	at       facts.Place // the brokers that can answer
+	is       facts.Traits
 	// needs checks the caller's rights, and removes the elements of the request that the caller has
 	// no permission for.
 	needs access.Guard
-	// Exactly one of start and answer is set. start begins a request on the connection's reading
-	// goroutine, in the order of arrival. answer does all the work on the answering goroutine.
-	start  func(b *Broker, r *Request) started
+	// answer does all the work, on the connection's answering goroutine. Only Produce has none:
+	// Broker.startProduce begins it on the reading goroutine, and producing.finish answers it.
 	answer answerer
 }
 
 // answerer answers a request.
 type answerer func(b *Broker, ctx context.Context, r *Request) Reply
 
-// started is a request that has begun.
-type started interface {
-	// finish returns the answer. It is called on the answering goroutine of the connection, in the
-	// order of arrival, and may block. When ctx ends it gives up.
-	finish(ctx context.Context) Reply
-	// settled says whether the outcome is known, so that finish does not block. Before that, the
-	// request's buffer must not be reused.
-	settled() bool
+// Facts returns the columns of the table that other packages of the broker read, for each served API.
+func Facts() map[kmsg.Key]facts.API {
+	all := make(map[kmsg.Key]facts.API)
+	for _, a := range apis() {
+		all[a.key] = facts.API{At: a.at, Is: a.is}
+	}
+	return all
 }
 
 // apis returns all APIs that are served and announced, with the versions of Kafka 4.3. A range has
@@ -48,78 +50,83 @@ func apis() []api { //nolint:funlen // a table: a row for each API
 		describe, alter               = kmsg.ACLOperationDescribe, kmsg.ACLOperationAlter
 		describeConfigs, alterConfigs = kmsg.ACLOperationDescribeConfigs, kmsg.ACLOperationAlterConfigs
 		consumers, shares, streams    = cluster.FeatureGroup, cluster.FeatureShare, cluster.FeatureStreams
+
+		anywhere, leaders, everybody = facts.AnyBroker, facts.Leaders, facts.Everybody
+		ofGroup, ofTxn, coordinators = facts.GroupCoordinator, facts.TransactionCoordinator, facts.Coordinators
+		heavy, repeatable, awaited   = facts.Heavy, facts.Repeatable, facts.Awaited
 	)
 	return []api{
-		{key: kmsg.Produce, min: 0, max: 13, needs: access.Produce(anyTransactional), start: (*Broker).startProduce},
-		{key: kmsg.Fetch, min: 4, max: 18, needs: access.ByHandler, answer: (*Broker).fetch},
-		{key: kmsg.ListOffsets, min: 1, max: 11, needs: access.ListOffsets, answer: message((*Broker).listOffsets)},
-		{key: kmsg.Metadata, min: 0, max: 13, needs: access.Metadata, answer: message((*Broker).metadata)},
-		{key: kmsg.OffsetCommit, min: 2, max: 10, needs: access.OffsetCommit, answer: holding((*Broker).coordinate)},
-		{key: kmsg.OffsetFetch, min: 1, max: 10, needs: access.OffsetFetch, answer: (*Broker).coordinate},
-		{key: kmsg.FindCoordinator, min: 0, max: 6, needs: access.FindCoordinator, answer: message((*Broker).findCoordinator)},
-		{key: kmsg.JoinGroup, min: 0, max: 9, needs: access.JoinGroup, answer: (*Broker).coordinateWaiting},
-		{key: kmsg.Heartbeat, min: 0, max: 4, needs: access.Heartbeat, answer: (*Broker).coordinate},
-		{key: kmsg.LeaveGroup, min: 0, max: 5, needs: access.LeaveGroup, answer: (*Broker).coordinate},
-		{key: kmsg.SyncGroup, min: 0, max: 5, needs: access.SyncGroup, answer: (*Broker).coordinateWaiting},
-		{key: kmsg.DescribeGroups, min: 0, max: 6, needs: access.DescribeGroups, answer: (*Broker).coordinate},
-		{key: kmsg.ListGroups, min: 0, max: 5, needs: access.ListGroups, answer: (*Broker).coordinate},
-		{key: kmsg.SASLHandshake, min: 0, max: 1, needs: access.Anyone, answer: message((*Broker).saslHandshake)},
-		{key: kmsg.ApiVersions, min: 0, max: 4, needs: access.Anyone, answer: message((*Broker).apiVersions)},
-		{key: kmsg.CreateTopics, min: 2, max: 7, needs: access.CreateTopics, answer: message((*Broker).createTopics)},
-		{key: kmsg.DeleteTopics, min: 1, max: 6, needs: access.DeleteTopics, answer: message((*Broker).deleteTopics)},
-		{key: kmsg.DeleteRecords, min: 0, max: 2, needs: access.DeleteRecords, answer: untimed(message((*Broker).deleteRecords))},
-		{key: kmsg.InitProducerID, min: 0, max: 5, needs: access.InitProducerID, answer: untimed(message((*Broker).initProducerID))},
-		{key: kmsg.OffsetForLeaderEpoch, min: 2, max: 4, needs: access.OffsetForLeaderEpoch, answer: message((*Broker).offsetForLeaderEpoch)},
-		{key: kmsg.AddPartitionsToTxn, min: 0, max: 5, needs: access.AddPartitionsToTxn, answer: (*Broker).coordinate},
-		{key: kmsg.AddOffsetsToTxn, min: 0, max: 4, needs: access.AddOffsetsToTxn, answer: (*Broker).coordinate},
-		{key: kmsg.EndTxn, min: 0, max: 5, needs: access.EndTxn, answer: (*Broker).coordinate},
-		{key: kmsg.WriteTxnMarkers, min: 1, max: 2, needs: access.WriteTxnMarkers, answer: untimed(message((*Broker).writeTxnMarkers))},
-		{key: kmsg.TxnOffsetCommit, min: 0, max: 5, needs: access.TxnOffsetCommit, answer: holding(untimed(message((*Broker).txnOffsetCommit)))},
-		{key: kmsg.DescribeACLs, min: 1, max: 3, needs: access.Cluster(describe), answer: message((*Broker).describeACLs)},
-		{key: kmsg.CreateACLs, min: 1, max: 3, needs: access.Cluster(alter), answer: message((*Broker).createACLs)},
-		{key: kmsg.DeleteACLs, min: 1, max: 3, needs: access.Cluster(alter), answer: message((*Broker).deleteACLs)},
-		{key: kmsg.DescribeConfigs, min: 1, max: 4, needs: access.DescribeConfigs, answer: message((*Broker).describeConfigs)},
-		{key: kmsg.AlterConfigs, min: 0, max: 2, needs: access.AlterConfigs, answer: message((*Broker).alterConfigs)},
-		{key: kmsg.AlterReplicaLogDirs, min: 1, max: 2, needs: access.Cluster(alter), answer: message((*Broker).alterReplicaLogDirs)},
-		{key: kmsg.DescribeLogDirs, min: 1, max: 5, needs: access.Cluster(describe), answer: message((*Broker).describeLogDirs)},
-		{key: kmsg.SASLAuthenticate, min: 0, max: 2, needs: access.Anyone, answer: message((*Broker).saslAuthenticate)},
-		{key: kmsg.CreatePartitions, min: 0, max: 3, needs: access.CreatePartitions, answer: message((*Broker).createPartitions)},
-		{key: kmsg.CreateDelegationToken, min: 1, max: 3, needs: access.CreateDelegationToken, answer: message((*Broker).createDelegationToken)},
-		{key: kmsg.RenewDelegationToken, min: 1, max: 2, needs: access.Anyone, answer: message((*Broker).renewDelegationToken)},
-		{key: kmsg.ExpireDelegationToken, min: 1, max: 2, needs: access.Anyone, answer: message((*Broker).expireDelegationToken)},
-		{key: kmsg.DescribeDelegationToken, min: 1, max: 3, needs: access.DescribeDelegationToken, answer: message((*Broker).describeDelegationToken)},
-		{key: kmsg.DeleteGroups, min: 0, max: 2, needs: access.DeleteGroups, answer: (*Broker).deleteGroups},
-		{key: kmsg.ElectLeaders, min: 0, max: 2, needs: access.Cluster(alter), answer: untimed(message((*Broker).electLeaders))},
-		{key: kmsg.IncrementalAlterConfigs, min: 0, max: 1, needs: access.IncrementalAlterConfigs, answer: message((*Broker).incrementalAlterConfigs)},
-		{key: kmsg.AlterPartitionAssignments, min: 0, max: 1, needs: access.Cluster(alter), answer: message((*Broker).alterPartitionReassignments)},
-		{key: kmsg.ListPartitionReassignments, min: 0, max: 0, needs: access.Cluster(describe), answer: message((*Broker).listPartitionReassignments)},
-		{key: kmsg.OffsetDelete, min: 0, max: 0, needs: access.OffsetDelete, answer: (*Broker).coordinate},
-		{key: kmsg.DescribeClientQuotas, min: 0, max: 1, needs: access.Cluster(describeConfigs), answer: message((*Broker).describeClientQuotas)},
-		{key: kmsg.AlterClientQuotas, min: 0, max: 1, needs: access.Cluster(alterConfigs), answer: message((*Broker).alterClientQuotas)},
-		{key: kmsg.DescribeUserSCRAMCredentials, min: 0, max: 0, needs: access.Cluster(describe), answer: message((*Broker).describeUserSCRAMCredentials)},
-		{key: kmsg.AlterUserSCRAMCredentials, min: 0, max: 0, needs: access.Cluster(alter), answer: message((*Broker).alterUserSCRAMCredentials)},
-		{key: kmsg.DescribeQuorum, min: 0, max: 2, needs: access.Cluster(describe), answer: untimed(message((*Broker).describeQuorum))},
-		{key: kmsg.UpdateFeatures, min: 0, max: 2, needs: access.Cluster(alter), answer: message((*Broker).updateFeatures)},
-		{key: kmsg.DescribeCluster, min: 0, max: 2, needs: access.DescribeCluster, answer: message((*Broker).describeCluster)},
-		{key: kmsg.DescribeProducers, min: 0, max: 0, needs: access.DescribeProducers, answer: message((*Broker).describeProducers)},
-		{key: kmsg.UnregisterBroker, min: 0, max: 0, needs: access.Cluster(alter), answer: message((*Broker).unregisterBroker)},
-		{key: kmsg.DescribeTransactions, min: 0, max: 0, needs: access.DescribeTransactions, answer: (*Broker).coordinate},
-		{key: kmsg.ListTransactions, min: 0, max: 2, needs: access.ListTransactions, answer: (*Broker).coordinate},
-		{key: kmsg.ConsumerGroupHeartbeat, min: 0, max: 1, needs: access.ConsumerGroupHeartbeat, answer: requires(consumers, (*Broker).coordinate)},
-		{key: kmsg.ConsumerGroupDescribe, min: 0, max: 1, needs: access.ConsumerGroupDescribe, answer: requires(consumers, (*Broker).coordinate)},
-		{key: kmsg.GetTelemetrySubscriptions, min: 0, max: 0, needs: access.Anyone, answer: message((*Broker).getTelemetrySubscriptions)},
-		{key: kmsg.PushTelemetry, min: 0, max: 0, needs: access.Anyone, answer: message((*Broker).pushTelemetry)},
-		{key: kmsg.ListConfigResources, min: 0, max: 1, needs: access.Cluster(describeConfigs), answer: message((*Broker).listConfigResources)},
-		{key: kmsg.DescribeTopicPartitions, min: 0, max: 0, needs: access.DescribeTopicPartitions, answer: message((*Broker).describeTopicPartitions)},
-		{key: kmsg.ShareGroupHeartbeat, min: 1, max: 1, needs: access.ShareGroupHeartbeat, answer: requires(shares, holding((*Broker).shareGroupHeartbeat))},
-		{key: kmsg.ShareGroupDescribe, min: 1, max: 1, needs: access.ShareGroupDescribe, answer: requires(shares, (*Broker).coordinate)},
-		{key: kmsg.ShareFetch, min: 1, max: 2, needs: access.ShareFetch, answer: working((*Broker).shareFetch)},
-		{key: kmsg.ShareAcknowledge, min: 1, max: 2, needs: access.ShareAcknowledge, answer: (*Broker).shareAcknowledge},
-		{key: kmsg.StreamsGroupHeartbeat, min: 0, max: 0, needs: access.StreamsGroupHeartbeat, answer: requires(streams, (*Broker).streamsGroupHeartbeat)},
-		{key: kmsg.StreamsGroupDescribe, min: 0, max: 0, needs: access.StreamsGroupDescribe, answer: requires(streams, (*Broker).coordinate)},
-		{key: kmsg.DescribeShareGroupOffsets, min: 0, max: 1, needs: access.DescribeShareGroupOffsets, answer: requires(shares, (*Broker).describeShareGroupOffsets)},
-		{key: kmsg.AlterShareGroupOffsets, min: 0, max: 0, needs: access.AlterShareGroupOffsets, answer: requires(shares, holding((*Broker).coordinate))},
-		{key: kmsg.DeleteShareGroupOffsets, min: 0, max: 0, needs: access.DeleteShareGroupOffsets, answer: requires(shares, (*Broker).coordinate)},
+		// key, min, max, at, is, needs, answer
+		{kmsg.Produce, 0, 13, leaders, 0, access.Produce(anyTransactional), nil}, // see call.begin
+		{kmsg.Fetch, 4, 18, leaders, repeatable, access.ByHandler, (*Broker).fetch},
+		{kmsg.ListOffsets, 1, 11, leaders, repeatable, access.ListOffsets, message((*Broker).listOffsets)},
+		{kmsg.Metadata, 0, 13, anywhere, 0, access.Metadata, message((*Broker).metadata)},
+		{kmsg.OffsetCommit, 2, 10, ofGroup, repeatable, access.OffsetCommit, holding((*Broker).coordinate)},
+		{kmsg.OffsetFetch, 1, 10, coordinators, repeatable, access.OffsetFetch, (*Broker).coordinate},
+		{kmsg.FindCoordinator, 0, 6, anywhere, heavy, access.FindCoordinator, message((*Broker).findCoordinator)},
+		{kmsg.JoinGroup, 0, 9, ofGroup, 0, access.JoinGroup, (*Broker).coordinateWaiting},
+		{kmsg.Heartbeat, 0, 4, ofGroup, repeatable, access.Heartbeat, (*Broker).coordinate},
+		{kmsg.LeaveGroup, 0, 5, ofGroup, 0, access.LeaveGroup, (*Broker).coordinate},
+		{kmsg.SyncGroup, 0, 5, ofGroup, 0, access.SyncGroup, (*Broker).coordinateWaiting},
+		{kmsg.DescribeGroups, 0, 6, coordinators, heavy | repeatable, access.DescribeGroups, (*Broker).coordinate},
+		{kmsg.ListGroups, 0, 5, everybody, heavy | repeatable, access.ListGroups, (*Broker).coordinate},
+		{kmsg.SASLHandshake, 0, 1, anywhere, 0, access.Anyone, message((*Broker).saslHandshake)},
+		{kmsg.ApiVersions, 0, 4, anywhere, 0, access.Anyone, message((*Broker).apiVersions)},
+		{kmsg.CreateTopics, 2, 7, anywhere, heavy | awaited, access.CreateTopics, message((*Broker).createTopics)},
+		{kmsg.DeleteTopics, 1, 6, anywhere, heavy | awaited, access.DeleteTopics, message((*Broker).deleteTopics)},
+		{kmsg.DeleteRecords, 0, 2, leaders, repeatable, access.DeleteRecords, untimed(message((*Broker).deleteRecords))},
+		{kmsg.InitProducerID, 0, 5, ofTxn, 0, access.InitProducerID, untimed(message((*Broker).initProducerID))},
+		{kmsg.OffsetForLeaderEpoch, 2, 4, leaders, repeatable, access.OffsetForLeaderEpoch, message((*Broker).offsetForLeaderEpoch)},
+		{kmsg.AddPartitionsToTxn, 0, 5, ofTxn, 0, access.AddPartitionsToTxn, (*Broker).coordinate},
+		{kmsg.AddOffsetsToTxn, 0, 4, ofTxn, 0, access.AddOffsetsToTxn, (*Broker).coordinate},
+		{kmsg.EndTxn, 0, 5, ofTxn, 0, access.EndTxn, (*Broker).coordinate},
+		{kmsg.WriteTxnMarkers, 1, 2, anywhere, 0, access.WriteTxnMarkers, untimed(message((*Broker).writeTxnMarkers))},
+		{kmsg.TxnOffsetCommit, 0, 5, ofGroup, 0, access.TxnOffsetCommit, holding(untimed(message((*Broker).txnOffsetCommit)))},
+		{kmsg.DescribeACLs, 1, 3, anywhere, 0, access.Cluster(describe), message((*Broker).describeACLs)},
+		{kmsg.CreateACLs, 1, 3, anywhere, heavy | awaited, access.Cluster(alter), message((*Broker).createACLs)},
+		{kmsg.DeleteACLs, 1, 3, anywhere, heavy | awaited, access.Cluster(alter), message((*Broker).deleteACLs)},
+		{kmsg.DescribeConfigs, 1, 4, anywhere, heavy, access.DescribeConfigs, message((*Broker).describeConfigs)},
+		{kmsg.AlterConfigs, 0, 2, anywhere, heavy | awaited, access.AlterConfigs, message((*Broker).alterConfigs)},
+		{kmsg.AlterReplicaLogDirs, 1, 2, anywhere, heavy, access.Cluster(alter), message((*Broker).alterReplicaLogDirs)},
+		{kmsg.DescribeLogDirs, 1, 5, anywhere, heavy, access.Cluster(describe), message((*Broker).describeLogDirs)},
+		{kmsg.SASLAuthenticate, 0, 2, anywhere, 0, access.Anyone, message((*Broker).saslAuthenticate)},
+		{kmsg.CreatePartitions, 0, 3, anywhere, heavy | awaited, access.CreatePartitions, message((*Broker).createPartitions)},
+		{kmsg.CreateDelegationToken, 1, 3, anywhere, awaited, access.CreateDelegationToken, message((*Broker).createDelegationToken)},
+		{kmsg.RenewDelegationToken, 1, 2, anywhere, awaited, access.Anyone, message((*Broker).renewDelegationToken)},
+		{kmsg.ExpireDelegationToken, 1, 2, anywhere, awaited, access.Anyone, message((*Broker).expireDelegationToken)},
+		{kmsg.DescribeDelegationToken, 1, 3, anywhere, 0, access.DescribeDelegationToken, message((*Broker).describeDelegationToken)},
+		{kmsg.DeleteGroups, 0, 2, coordinators, heavy, access.DeleteGroups, (*Broker).deleteGroups},
+		{kmsg.ElectLeaders, 0, 2, anywhere, heavy, access.Cluster(alter), untimed(message((*Broker).electLeaders))},
+		{kmsg.IncrementalAlterConfigs, 0, 1, anywhere, heavy | awaited, access.IncrementalAlterConfigs, message((*Broker).incrementalAlterConfigs)},
+		{kmsg.AlterPartitionAssignments, 0, 1, anywhere, heavy | awaited, access.Cluster(alter), message((*Broker).alterPartitionReassignments)},
+		{kmsg.ListPartitionReassignments, 0, 0, anywhere, heavy, access.Cluster(describe), message((*Broker).listPartitionReassignments)},
+		{kmsg.OffsetDelete, 0, 0, ofGroup, heavy, access.OffsetDelete, (*Broker).coordinate},
+		{kmsg.DescribeClientQuotas, 0, 1, anywhere, heavy, access.Cluster(describeConfigs), message((*Broker).describeClientQuotas)},
+		{kmsg.AlterClientQuotas, 0, 1, anywhere, heavy, access.Cluster(alterConfigs), message((*Broker).alterClientQuotas)},
+		{kmsg.DescribeUserSCRAMCredentials, 0, 0, anywhere, heavy, access.Cluster(describe), message((*Broker).describeUserSCRAMCredentials)},
+		{kmsg.AlterUserSCRAMCredentials, 0, 0, anywhere, heavy | awaited, access.Cluster(alter), message((*Broker).alterUserSCRAMCredentials)},
+		{kmsg.DescribeQuorum, 0, 2, anywhere, 0, access.Cluster(describe), untimed(message((*Broker).describeQuorum))},
+		{kmsg.UpdateFeatures, 0, 2, anywhere, 0, access.Cluster(alter), message((*Broker).updateFeatures)},
+		{kmsg.DescribeCluster, 0, 2, anywhere, 0, access.DescribeCluster, message((*Broker).describeCluster)},
+		{kmsg.DescribeProducers, 0, 0, leaders, heavy | repeatable, access.DescribeProducers, message((*Broker).describeProducers)},
+		{kmsg.UnregisterBroker, 0, 0, anywhere, awaited, access.Cluster(alter), message((*Broker).unregisterBroker)},
+		{kmsg.DescribeTransactions, 0, 0, coordinators, heavy | repeatable, access.DescribeTransactions, (*Broker).coordinate},
+		{kmsg.ListTransactions, 0, 2, everybody, heavy | repeatable, access.ListTransactions, (*Broker).coordinate},
+		{kmsg.ConsumerGroupHeartbeat, 0, 1, ofGroup, 0, access.ConsumerGroupHeartbeat, requires(consumers, (*Broker).coordinate)},
+		{kmsg.ConsumerGroupDescribe, 0, 1, coordinators, heavy | repeatable, access.ConsumerGroupDescribe, requires(consumers, (*Broker).coordinate)},
+		{kmsg.GetTelemetrySubscriptions, 0, 0, anywhere, 0, access.Anyone, message((*Broker).getTelemetrySubscriptions)},
+		{kmsg.PushTelemetry, 0, 0, anywhere, 0, access.Anyone, message((*Broker).pushTelemetry)},
+		{kmsg.ListConfigResources, 0, 1, anywhere, 0, access.Cluster(describeConfigs), message((*Broker).listConfigResources)},
+		{kmsg.DescribeTopicPartitions, 0, 0, anywhere, heavy, access.DescribeTopicPartitions, message((*Broker).describeTopicPartitions)},
+		{kmsg.ShareGroupHeartbeat, 1, 1, ofGroup, 0, access.ShareGroupHeartbeat, requires(shares, holding((*Broker).shareGroupHeartbeat))},
+		{kmsg.ShareGroupDescribe, 1, 1, coordinators, heavy | repeatable, access.ShareGroupDescribe, requires(shares, (*Broker).coordinate)},
+		{kmsg.ShareFetch, 1, 2, anywhere, 0, access.ShareFetch, working((*Broker).shareFetch)},
+		{kmsg.ShareAcknowledge, 1, 2, anywhere, 0, access.ShareAcknowledge, (*Broker).shareAcknowledge},
+		{kmsg.StreamsGroupHeartbeat, 0, 0, ofGroup, 0, access.StreamsGroupHeartbeat, requires(streams, (*Broker).streamsGroupHeartbeat)},
+		{kmsg.StreamsGroupDescribe, 0, 0, coordinators, heavy | repeatable, access.StreamsGroupDescribe, requires(streams, (*Broker).coordinate)},
+		{kmsg.DescribeShareGroupOffsets, 0, 1, coordinators, heavy | repeatable, access.DescribeShareGroupOffsets, requires(shares, (*Broker).describeShareGroupOffsets)},
+		{kmsg.AlterShareGroupOffsets, 0, 0, ofGroup, heavy, access.AlterShareGroupOffsets, requires(shares, holding((*Broker).coordinate))},
+		{kmsg.DeleteShareGroupOffsets, 0, 0, ofGroup, heavy, access.DeleteShareGroupOffsets, requires(shares, (*Broker).coordinate)},
 	}
 }
 
@@ -136,7 +143,7 @@ func untimed(answer answerer) answerer {
 func requires(feature string, answer answerer) answerer {
 	return func(b *Broker, ctx context.Context, r *Request) Reply {
 		if b.Metadata.Image().Feature(feature) < 1 {
-			return Reply{Message: group.ErrorResponse(r.Body, kerr.UnsupportedVersion)}
+			return Reply{Message: parts.Refuse(r.Body, kerr.UnsupportedVersion)}
 		}
 		return answer(b, ctx, r)
 	}
@@ -151,7 +158,8 @@ func message[R kmsg.Request](h func(*Broker, context.Context, *Request, R) kmsg.
 	}
 }
 
-// coordinate passes a request to the coordinator of its group or transactional id.
+// coordinate passes a request to the coordinator of its group or transactional id. For a group,
+// coordinator.Host.Handle finds the shard, and group.Leader.Handle decides.
 func (b *Broker) coordinate(ctx context.Context, r *Request) Reply {
 	r.work.pause() // the coordinator mostly waits
 	client := r.Client

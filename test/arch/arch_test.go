@@ -142,6 +142,12 @@ var layers = map[string]int{
 	// The owners of groups, as the metadata stores them.
 	"server/internal/owner": 2,
 
+	// Splits, joins and refuses any of Kafka's messages.
+	"server/internal/parts": 2,
+
+	// The types of the columns of the handlers' table.
+	"server/internal/facts": 2,
+
 	"log":              2,
 	"log/journal":      1,
 	"server/config":    1,
@@ -195,7 +201,7 @@ var only = []struct {
 	},
 	{
 		"github.com/twmb/franz-go/pkg/kmsg",
-		[]string{"protocol", "server", "server/handler", "server/gateway", "server/group", "server/offsets", "server/txn", "server/cluster", "server/coordinator", "server/controller", "server/access", "server/acl", "server/admin", "cmd/balsa", "protocol/queue", "server/console", "server/internal/owner", "server/internal/ownership", "server/internal/leadership", "server/internal/membership", "server/internal/remote", "server/internal/secure"},
+		[]string{"protocol", "server", "server/handler", "server/gateway", "server/group", "server/offsets", "server/txn", "server/cluster", "server/coordinator", "server/controller", "server/access", "server/acl", "server/admin", "cmd/balsa", "protocol/queue", "server/console", "server/internal/owner", "server/internal/parts", "server/internal/ownership", "server/internal/leadership", "server/internal/membership", "server/internal/remote", "server/internal/secure"},
 		"the log, replication and partitions know no protocol messages",
 	},
 	{

@@ -10,6 +10,7 @@ import (
 	"balsa/raft"
 	"balsa/server/acl"
 	"balsa/server/controller"
+	"balsa/server/internal/facts"
 	"balsa/server/peer"
 )
 
@@ -19,6 +20,7 @@ import (
 type AwaitingController struct {
 	controller *controller.Controller
 	view       *View
+	apis       map[kmsg.Key]facts.API
 }
 
 // electionWait bounds how long a response is held back. Without a majority there is no election.
@@ -32,7 +34,7 @@ func (c *AwaitingController) Do(ctx context.Context, req kmsg.Request) (kmsg.Res
 // DoFor implements handler.Controller.
 func (c *AwaitingController) DoFor(ctx context.Context, by acl.Principal, req kmsg.Request) (kmsg.Response, error) {
 	resp, err := c.controller.DoFor(ctx, by, req)
-	if err != nil {
+	if err != nil || !c.apis[kmsg.Key(req.Key())].Is.Has(facts.Awaited) {
 		return resp, err
 	}
 	var created []string
@@ -54,9 +56,7 @@ func (c *AwaitingController) DoFor(ctx context.Context, by acl.Principal, req km
 				created = append(created, resp.Topics[i].Topic)
 			}
 		}
-	case *kmsg.AlterPartitionAssignmentsResponse, *kmsg.UnregisterBrokerResponse, *kmsg.IncrementalAlterConfigsResponse,
-		*kmsg.AlterConfigsResponse, *kmsg.CreateACLsResponse, *kmsg.DeleteACLsResponse, *kmsg.AlterUserSCRAMCredentialsResponse,
-		*kmsg.CreateDelegationTokenResponse, *kmsg.RenewDelegationTokenResponse, *kmsg.ExpireDelegationTokenResponse:
+	default:
 		changed = true // no need to look for errors: waiting after a failed request costs little
 	}
 	if len(created) > 0 || changed {

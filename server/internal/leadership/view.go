@@ -60,7 +60,7 @@ func New(c Config) *View {
 		metadata: c.Metadata,
 		replicas: c.Replicas,
 	}
-	v.Control = &AwaitingController{controller: c.Controller, view: v}
+	v.Control = &AwaitingController{controller: c.Controller, view: v, apis: handler.Facts()}
 	v.laggards = &laggards{
 		incarnation: c.Host.Incarnation,
 		image:       c.Machine.Image,
