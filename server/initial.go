@@ -10,6 +10,7 @@ import (
 	"github.com/twmb/franz-go/pkg/kerr"
 	"github.com/twmb/franz-go/pkg/kmsg"
 
+	"balsa/internal/explained"
 	"balsa/internal/timers"
 	"balsa/protocol/queue"
 	"balsa/server/access"
@@ -61,19 +62,10 @@ func (t *Topic) create(ctx context.Context, client kmsg.Requestor, validateOnly 
 	case errors.Is(err, kerr.TopicAlreadyExists):
 		return nil
 	case err != nil && answer.ErrorMessage != nil:
-		return &explained{err, *answer.ErrorMessage}
+		return &explained.Error{Err: err, Text: *answer.ErrorMessage}
 	}
 	return err
 }
-
-// explained is a Kafka error with the controller's message in place of the general one.
-type explained struct {
-	error
-	message string
-}
-
-func (e *explained) Error() string { return e.message }
-func (e *explained) Unwrap() error { return e.error }
 
 // StartWith makes Run create the topics and queues that do not exist, before it lets clients in.
 // Otherwise the first client could create a topic of that name with other configs. Existing ones

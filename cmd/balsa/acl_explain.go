@@ -15,6 +15,7 @@ import (
 	"balsa/cmd/balsa/internal/exit"
 	"balsa/cmd/balsa/internal/show"
 	"balsa/cmd/balsa/internal/stdio"
+	"balsa/internal/operator"
 	"balsa/server/acl"
 )
 
@@ -49,8 +50,8 @@ func (c *aclExplainCmd) Run(ctx context.Context, std *stdio.Streams) error {
 		return exit.Usagef("for example `balsa acl explain --user alice --topic orders`", "name a --user and a resource")
 	}
 	for _, resource := range resources {
-		if resource.pattern == kmsg.ACLResourcePatternTypePrefixed || resource.name == acl.Wildcard {
-			return exit.Usagef("", "%s %s: explain one name, not a pattern", word(resource.kind), resource)
+		if resource.Pattern == kmsg.ACLResourcePatternTypePrefixed || resource.Name == acl.Wildcard {
+			return exit.Usagef("", "%s %s: explain one name, not a pattern", operator.Word(resource.Type), resource)
 		}
 	}
 	if len(c.Host) > 1 {
@@ -69,7 +70,7 @@ func (c *aclExplainCmd) Run(ctx context.Context, std *stdio.Streams) error {
 		return err
 	}
 	defer done()
-	authorizer, enforced, err := readAuthorizer(ctx, client)
+	authorizer, enforced, err := c.readAuthorizer(ctx, client)
 	if err != nil {
 		return err
 	}
@@ -85,12 +86,12 @@ func (c *aclExplainCmd) Run(ctx context.Context, std *stdio.Streams) error {
 		for _, resource := range resources {
 			asked := operations
 			if len(asked) == 0 {
-				asked = acl.Operations(resource.kind)
+				asked = acl.Operations(resource.Type)
 			}
 			for _, operation := range asked {
-				decision := authorizer.Decide(who, hosts[0], operation, resource.kind, resource.name)
+				decision := authorizer.Decide(who, hosts[0], operation, resource.Type, resource.Name)
 				answers = append(answers, explainedOperation{
-					who.Name, word(operation), word(resource.kind) + " " + resource.name, decision.Allowed || !enforced, because(decision, operation),
+					who.Name, operator.Word(operation), operator.Word(resource.Type) + " " + resource.Name, decision.Allowed || !enforced, because(decision, operation),
 				})
 			}
 		}
@@ -117,9 +118,9 @@ func because(d acl.Decision, operation kmsg.ACLOperation) string {
 		}
 		return "there is no ACL for it"
 	case acl.ByBinding:
-		text := describe(d.Binding)
+		text := operator.Sentence(d.Binding)
 		if d.Binding.Operation != operation && d.Binding.Operation != kmsg.ACLOperationAll {
-			text += ", which includes " + word(operation)
+			text += ", which includes " + operator.Word(operation)
 		}
 		return text
 	}
@@ -128,8 +129,8 @@ func because(d acl.Decision, operation kmsg.ACLOperation) string {
 
 // readAuthorizer returns the ACLs and settings of the brokers, and whether they enforce ACLs. Other
 // brokers than balsa's may hide their super users.
-func readAuthorizer(ctx context.Context, client *kgo.Client) (*acl.Authorizer, bool, error) {
-	bindings, err := describeBindings(ctx, client)
+func (c *aclExplainCmd) readAuthorizer(ctx context.Context, client *kgo.Client) (*acl.Authorizer, bool, error) {
+	bindings, err := c.Operator(client).ACLs(ctx)
 	if err != nil {
 		return nil, false, err
 	}

@@ -14,6 +14,7 @@ import (
 	"balsa/cmd/balsa/internal/exit"
 	"balsa/cmd/balsa/internal/flagvalue"
 	"balsa/cmd/balsa/internal/inspect"
+	"balsa/internal/explained"
 	"balsa/internal/timers"
 )
 
@@ -93,7 +94,7 @@ func (o *benchOptions) prepare(ctx context.Context, topic *benchTopic) (cleanup 
 	defer done()
 	response, err := admin.CreateTopic(limited, topic.Partitions, topic.Replicas, configs, o.Topic)
 	if err != nil && (ours || !strings.Contains(err.Error(), kerr.TopicAlreadyExists.Message)) {
-		return nil, fmt.Errorf("create topic %s: %w", o.Topic, inspect.WithMessage(err, response.ErrMessage))
+		return nil, fmt.Errorf("create topic %s: %w", o.Topic, explained.By(err, response.ErrMessage))
 	}
 	if err := awaitLeaders(limited, admin, o.Topic); err != nil {
 		return nil, err

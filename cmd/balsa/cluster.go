@@ -12,6 +12,7 @@ import (
 	"balsa/cmd/balsa/internal/exit"
 	"balsa/cmd/balsa/internal/show"
 	"balsa/cmd/balsa/internal/stdio"
+	"balsa/internal/operator"
 	"balsa/internal/timers"
 )
 
@@ -60,24 +61,24 @@ func (c *clusterStatusCmd) Run(ctx context.Context, std *stdio.Streams) error {
 	}
 }
 
-func (c *clusterStatusCmd) look(ctx context.Context) (clusterStatus, error) {
+func (c *clusterStatusCmd) look(ctx context.Context) (*operator.Health, error) {
 	client, err := c.Dial(ctx)
 	if err != nil {
-		return clusterStatus{}, err
+		return nil, err
 	}
 	defer client.Close()
 	ctx, cancel := context.WithTimeout(ctx, c.Timeout)
 	defer cancel()
-	return readStatus(ctx, client, c.Nodes)
+	return c.Operator(client).Health(ctx, c.Nodes)
 }
 
-func (c *clusterStatusCmd) finish(std *stdio.Streams, status clusterStatus) error {
+func (c *clusterStatusCmd) finish(std *stdio.Streams, status *operator.Health) error {
 	if c.JSON() {
 		if err := show.JSON(std.Out, status); err != nil {
 			return err
 		}
 	} else {
-		status.print(std.Out)
+		printHealth(std.Out, status)
 	}
 	if !status.Healthy {
 		return exit.ErrPrinted
@@ -85,7 +86,7 @@ func (c *clusterStatusCmd) finish(std *stdio.Streams, status clusterStatus) erro
 	return nil
 }
 
-func (s *clusterStatus) print(w io.Writer) {
+func printHealth(w io.Writer, s *operator.Health) {
 	verdict := "healthy"
 	if !s.Healthy {
 		verdict = "UNHEALTHY"
@@ -104,7 +105,7 @@ func (s *clusterStatus) print(w io.Writer) {
 		g.Add(int64(node.ID), node.Address, rack, node.State, node.Leaders, node.Replicas, node.InSync)
 	}
 	g.Print(w)
-	s.printTroubled(w)
+	printTroubled(w, s.Troubled)
 	for _, problem := range s.Problems {
 		fmt.Fprintln(w, "problem: "+problem)
 	}
@@ -112,13 +113,13 @@ func (s *clusterStatus) print(w io.Writer) {
 
 // printTroubled lists the partitions of users one by one. Partitions of internal topics are only
 // counted: one node that is down affects all of them, and they would fill the screen.
-func (s *clusterStatus) printTroubled(w io.Writer) {
+func printTroubled(w io.Writer, troubled []operator.Troubled) {
 	g := show.NewGrid("topic", "partition", "problem", "leader", "replicas", "isr")
 	internal := map[string]int{}
 	listed, more := 0, 0
-	for _, p := range s.Troubled {
+	for _, p := range troubled {
 		switch {
-		case slices.Contains(internalTopics, p.Topic):
+		case slices.Contains(operator.InternalTopics(), p.Topic):
 			internal[p.Topic]++
 		case listed == maxTroubled:
 			more++
@@ -127,7 +128,7 @@ func (s *clusterStatus) printTroubled(w io.Writer) {
 			g.Add(p.Topic, int64(p.Partition), p.Problem, show.Count(int64(p.Leader)), show.NodeList(p.Replicas), show.NodeList(p.ISR))
 		}
 	}
-	if len(s.Troubled) > 0 {
+	if len(troubled) > 0 {
 		fmt.Fprintln(w)
 	}
 	if listed > 0 {

@@ -4,10 +4,12 @@ import (
 	"context"
 	"errors"
 	"fmt"
+	"slices"
 	"time"
 
 	"balsa/cmd/balsa/internal/exit"
 	"balsa/cmd/balsa/internal/show"
+	"balsa/internal/operator"
 	"balsa/internal/timers"
 )
 
@@ -26,9 +28,9 @@ const movesGoOn = "the moves go on: watch them with `balsa cluster status`, canc
 
 // follow prints the progress and returns when all partitions of the report have moved.
 func (m *mover) follow(ctx context.Context, started time.Time) error {
-	left := make(map[partitionKey]int64, len(m.report.Moves))
+	left := make(map[operator.Partition]int64, len(m.report.Moves))
 	for _, move := range m.report.Moves {
-		left[partitionKey{move.Topic, move.Partition}] = move.Bytes
+		left[move.name()] = move.Bytes
 	}
 	var said moveProgress
 	answered := time.Now()
@@ -58,10 +60,10 @@ func (m *mover) follow(ctx context.Context, started time.Time) error {
 }
 
 // listed returns all partitions that are moving.
-func (m *mover) listed(ctx context.Context) (map[partitionKey]movingPartition, error) {
+func (m *mover) listed(ctx context.Context) (operator.Moves, error) {
 	ctx, cancel := m.limited(ctx)
 	defer cancel()
-	return listMoves(ctx, m.client)
+	return m.cluster.Moves(ctx)
 }
 
 // moveProgress is the progress that was printed last.
@@ -72,7 +74,7 @@ type moveProgress struct {
 
 // tell prints the progress if it has changed, at most once a second. Without a change it prints
 // after followSilence.
-func (m *mover) tell(said *moveProgress, left map[partitionKey]int64, started time.Time) {
+func (m *mover) tell(said *moveProgress, left map[operator.Partition]int64, started time.Time) {
 	now := time.Now()
 	changed, since := said.at.IsZero() || said.left != len(left), now.Sub(said.at)
 	if len(left) > 0 && (since < time.Second || !changed && since < followSilence) || !changed && len(left) == 0 {
@@ -107,23 +109,28 @@ func (m *mover) verify(ctx context.Context) error {
 // compare compares the replicas of the moved partitions with the plan. The error lists the
 // partitions that differ. inSync says whether all replicas are in the ISR.
 func (m *mover) compare(ctx context.Context) (inSync bool, differences error) {
-	view, err := m.view(ctx)
+	layout, err := m.layout(ctx)
 	if err != nil {
 		return false, err
 	}
-	want := make(map[partitionKey][]int32, len(m.report.Moves))
+	want := make(map[operator.Partition][]int32, len(m.report.Moves))
 	for _, move := range m.report.Moves {
-		want[partitionKey{move.Topic, move.Partition}] = move.To
+		want[move.name()] = move.To
 	}
 	inSync = true
-	for _, p := range view.partitions {
-		key := partitionKey{p.Topic, p.Number}
+	for _, p := range layout.Partitions {
+		key := operator.Partition{Topic: p.Topic, Number: p.Number}
 		to, ok := want[key]
-		inSync = inSync && (!ok || view.inSync[key] >= len(to))
+		inSync = inSync && (!ok || layout.InSync[key] >= len(to))
 		if ok && !sameNodes(to, p.Replicas) {
 			differences = errors.Join(differences, fmt.Errorf("%s is on %s, not on %s: its move was canceled or changed",
 				key, show.NodeList(p.Replicas), show.NodeList(to)))
 		}
 	}
 	return inSync, differences
+}
+
+// sameNodes says whether two replica lists have the same brokers, in any order.
+func sameNodes(a, b []int32) bool {
+	return slices.Equal(slices.Sorted(slices.Values(a)), slices.Sorted(slices.Values(b)))
 }

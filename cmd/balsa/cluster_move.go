@@ -2,25 +2,19 @@ package main
 
 import (
 	"context"
-	"errors"
 	"fmt"
 	"io"
 	"time"
 
 	"github.com/twmb/franz-go/pkg/kadm"
-	"github.com/twmb/franz-go/pkg/kerr"
 	"github.com/twmb/franz-go/pkg/kgo"
-	"github.com/twmb/franz-go/pkg/kmsg"
 
 	"balsa/cmd/balsa/internal/connect"
-	"balsa/cmd/balsa/internal/inspect"
 	"balsa/cmd/balsa/internal/show"
 	"balsa/cmd/balsa/internal/stdio"
 	"balsa/internal/balance"
+	"balsa/internal/operator"
 )
-
-// requester is a client that sends a request to whichever broker it is for.
-type requester = kmsg.Requestor
 
 // planning is embedded by every command that adds, removes or moves nodes or replicas.
 type planning struct {
@@ -54,13 +48,18 @@ type plannedMove struct {
 	Bytes     int64   `json:"bytes_to_copy"`
 }
 
+func (m *plannedMove) name() operator.Partition {
+	return operator.Partition{Topic: m.Topic, Number: m.Partition}
+}
+
 // mover carries out a plan and prints its progress.
 type mover struct {
 	*moving
-	client *kgo.Client
-	admin  *kadm.Client
-	std    *stdio.Streams
-	report moveReport
+	client  *kgo.Client
+	admin   *kadm.Client
+	cluster *operator.Cluster
+	std     *stdio.Streams
+	report  moveReport
 }
 
 // withMover connects to the cluster and calls run.
@@ -72,7 +71,7 @@ func (m *moving) withMover(ctx context.Context, std *stdio.Streams, run func(*mo
 	defer client.Close()
 	admin := kadm.NewClient(client)
 	admin.SetTimeoutMillis(int32(min(m.Timeout, 24*time.Hour).Milliseconds()))
-	return run(&mover{moving: m, client: client, admin: admin, std: std})
+	return run(&mover{moving: m, client: client, admin: admin, cluster: m.Operator(client), std: std})
 }
 
 // limited returns a context for one request.
@@ -80,20 +79,20 @@ func (m *mover) limited(ctx context.Context) (context.Context, context.CancelFun
 	return context.WithTimeout(ctx, m.Timeout+time.Second)
 }
 
-func (m *mover) view(ctx context.Context) (*clusterView, error) {
+func (m *mover) layout(ctx context.Context) (*operator.Layout, error) {
 	ctx, cancel := m.limited(ctx)
 	defer cancel()
-	return viewCluster(ctx, m.admin, m.client)
+	return m.cluster.Layout(ctx)
 }
 
 // move carries out a plan and prints the report. With --plan it only prints.
-func (m *mover) move(ctx context.Context, view *clusterView, moves []balance.Move) error {
-	m.report = planReport(view, moves)
+func (m *mover) move(ctx context.Context, layout *operator.Layout, moves []balance.Move) error {
+	m.report = planReport(layout, moves)
 	if m.Plan {
 		return m.print()
 	}
 	m.say("%s", m.report.summary())
-	if err := m.begin(ctx, moves); err != nil {
+	if err := m.cluster.Move(ctx, moves); err != nil {
 		return err
 	}
 	return m.finish(ctx)
@@ -114,12 +113,11 @@ func (m *mover) finish(ctx context.Context) error {
 	return m.print()
 }
 
-func planReport(view *clusterView, moves []balance.Move) moveReport {
+func planReport(layout *operator.Layout, moves []balance.Move) moveReport {
 	r := moveReport{State: "planned", Partitions: len(moves), Moves: []plannedMove{}}
 	for _, move := range moves {
-		added := len(move.Added())
-		bytes := int64(added) * view.sizes[partitionKey{move.Topic, move.Number}]
-		r.Replicas += added
+		bytes := layout.BytesToCopy(&move)
+		r.Replicas += len(move.Added())
 		r.Bytes += bytes
 		if move.From[0] != move.To[0] {
 			r.Leaders++
@@ -173,39 +171,6 @@ func (r *moveReport) printPlan(w io.Writer) {
 		g.Print(w)
 	}
 	fmt.Fprintln(w, r.summary())
-}
-
-// maxPartitionsPerRequest keeps a request small enough for one entry of the controller's log.
-const maxPartitionsPerRequest = 500
-
-// begin sends the plan to the controller. The cluster then carries it out by itself.
-func (m *mover) begin(ctx context.Context, moves []balance.Move) error {
-	for start := 0; start < len(moves); start += maxPartitionsPerRequest {
-		var req kadm.AlterPartitionAssignmentsReq
-		for _, move := range moves[start:min(start+maxPartitionsPerRequest, len(moves))] {
-			req.Assign(move.Topic, move.Number, move.To)
-		}
-		if err := m.assign(ctx, req); err != nil {
-			return err
-		}
-	}
-	return nil
-}
-
-// assign sends one request and returns the error of the first partition that has one.
-func (m *mover) assign(ctx context.Context, req kadm.AlterPartitionAssignmentsReq) error {
-	ctx, cancel := m.limited(ctx)
-	defer cancel()
-	resp, err := m.admin.AlterPartitionAssignments(ctx, req)
-	if err != nil {
-		return fmt.Errorf("reassign partitions: %w", err)
-	}
-	for _, p := range resp.Sorted() {
-		if err := inspect.WithMessage(p.Err, p.ErrMessage); err != nil && !errors.Is(err, kerr.UnknownTopicOrPartition) { // deleted since it was planned
-			return fmt.Errorf("reassign %s-%d: %w", p.Topic, p.Partition, err)
-		}
-	}
-	return nil
 }
 
 // electMoved elects the preferred leaders of the moved partitions. The brokers would do that by

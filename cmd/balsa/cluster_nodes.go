@@ -9,13 +9,13 @@ import (
 
 	"github.com/twmb/franz-go/pkg/kadm"
 	"github.com/twmb/franz-go/pkg/kerr"
-	"github.com/twmb/franz-go/pkg/kmsg"
 
 	"balsa/cmd/balsa/internal/exit"
-	"balsa/cmd/balsa/internal/inspect"
 	"balsa/cmd/balsa/internal/show"
 	"balsa/cmd/balsa/internal/stdio"
 	"balsa/internal/balance"
+	"balsa/internal/explained"
+	"balsa/internal/operator"
 	"balsa/internal/timers"
 )
 
@@ -35,73 +35,38 @@ drained gets its share again.`
 // Run waits for the nodes, ends their cordon and spreads the replicas evenly.
 func (c *clusterAddCmd) Run(ctx context.Context, std *stdio.Streams) error {
 	return c.withMover(ctx, std, func(m *mover) error {
-		view, err := m.awaitNodes(ctx, c.Nodes, c.Wait)
+		layout, err := m.awaitNodes(ctx, c.Nodes, c.Wait)
 		if err != nil {
 			return err
 		}
 		for _, id := range c.Nodes {
-			b := view.broker(id)
+			b := layout.Broker(id)
 			if b.Closed && !c.Plan {
-				if err := m.cordon(ctx, view, id, false); err != nil {
+				if err := m.cordon(ctx, id, false); err != nil {
 					return err
 				}
 			}
 			b.Closed = false
 		}
-		moves, err := grown(view)
+		moves, err := layout.PlanGrowth()
 		if err != nil {
 			return exit.Failf("", "%w", err)
 		}
-		return m.move(ctx, view, moves)
+		return m.move(ctx, layout, moves)
 	})
 }
 
-// internalReplicas is the number of replicas that internal topics get as soon as there are enough
-// nodes. Without that, the internal topics of a cluster that began with one node would keep one
-// replica for ever, and the groups would stop with that node.
-const internalReplicas = 3
-
-// grown plans internalReplicas for the internal topics, and spreads all replicas evenly.
-func grown(view *clusterView) ([]balance.Move, error) {
-	open := 0
-	for _, b := range view.brokers {
-		if !b.Closed {
-			open++
-		}
-	}
-	partitions := slices.Clone(view.partitions)
-	for _, topic := range internalTopics {
-		few := func(p balance.Partition) bool {
-			return p.Topic == topic && len(p.Replicas) < min(internalReplicas, open)
-		}
-		if !slices.ContainsFunc(partitions, few) {
-			continue
-		}
-		moves, err := balance.Resize(view.brokers, partitions, []string{topic}, min(internalReplicas, open))
-		if err != nil {
-			return nil, err
-		}
-		balance.Apply(partitions, moves)
-	}
-	moves, err := balance.Even(view.brokers, partitions)
-	if err != nil {
-		return nil, err
-	}
-	balance.Apply(partitions, moves)
-	return balance.Diff(view.partitions, partitions), nil
-}
-
 // awaitNodes waits until all nodes have joined and serve.
-func (m *mover) awaitNodes(ctx context.Context, ids []int32, patience time.Duration) (*clusterView, error) {
+func (m *mover) awaitNodes(ctx context.Context, ids []int32, patience time.Duration) (*operator.Layout, error) {
 	deadline := time.Now().Add(patience)
 	for said := false; ; said = true {
-		view, err := m.view(ctx)
+		layout, err := m.layout(ctx)
 		if err != nil {
 			return nil, err
 		}
-		missing := slices.DeleteFunc(slices.Clone(ids), func(id int32) bool { return view.alive[id] })
+		missing := slices.DeleteFunc(slices.Clone(ids), func(id int32) bool { return layout.Alive[id] })
 		if len(missing) == 0 {
-			return view, nil
+			return layout, nil
 		}
 		if time.Now().After(deadline) {
 			return nil, exit.Failf("start it with `balsa server --join`, see `balsa cluster status`", "node %s has not joined", show.NodeList(missing))
@@ -116,12 +81,12 @@ func (m *mover) awaitNodes(ctx context.Context, ids []int32, patience time.Durat
 }
 
 // even spreads all replicas evenly over the nodes.
-func (m *mover) even(ctx context.Context, view *clusterView) error {
-	moves, err := balance.Even(view.brokers, view.partitions)
+func (m *mover) even(ctx context.Context, layout *operator.Layout) error {
+	moves, err := balance.Even(layout.Brokers, layout.Partitions)
 	if err != nil {
 		return exit.Failf("", "%w", err)
 	}
-	return m.move(ctx, view, moves)
+	return m.move(ctx, layout, moves)
 }
 
 type clusterRebalanceCmd struct {
@@ -141,11 +106,11 @@ func (c *clusterRebalanceCmd) Run(ctx context.Context, std *stdio.Streams) error
 		if c.LeadersOnly {
 			return m.electAll(ctx)
 		}
-		view, err := m.view(ctx)
+		layout, err := m.layout(ctx)
 		if err != nil {
 			return err
 		}
-		return m.even(ctx, view)
+		return m.even(ctx, layout)
 	})
 }
 
@@ -168,7 +133,7 @@ func (m *mover) electAll(ctx context.Context) error {
 			case r.Err == nil:
 				m.report.Leaders++
 			case !errors.Is(r.Err, kerr.ElectionNotNeeded):
-				failed = errors.Join(failed, fmt.Errorf("%s-%d: %w", topic, number, inspect.WithMessage(r.Err, r.ErrMessage)))
+				failed = errors.Join(failed, fmt.Errorf("%s-%d: %w", topic, number, explained.By(r.Err, r.ErrMessage)))
 			}
 		}
 	}
@@ -193,71 +158,35 @@ works for nodes that are down, as long as their partitions have a majority witho
 // Run plans first: a drain that cannot be finished does not begin.
 func (c *clusterDrainCmd) Run(ctx context.Context, std *stdio.Streams) error {
 	return c.withMover(ctx, std, func(m *mover) error {
-		view, err := m.view(ctx)
+		layout, err := m.layout(ctx)
 		if err != nil {
 			return err
 		}
-		if err := view.known(c.Nodes); err != nil {
-			return err
+		if err := layout.Known(c.Nodes...); err != nil {
+			return exit.Failf("see `balsa cluster status`", "%w", err)
 		}
-		for _, id := range c.Nodes {
-			if b := view.broker(id); b != nil {
-				b.Leaving = true
-			} else {
-				view.brokers = append(view.brokers, balance.Broker{ID: id, Leaving: true})
-			}
-		}
-		moves, err := balance.Drain(view.brokers, view.partitions)
+		moves, err := layout.PlanDrain(c.Nodes...)
 		if err != nil {
 			return exit.Failf("add a node first, or lower the topic's replication factor with `balsa topic reassign`", "%w", err)
 		}
 		if !c.Plan {
 			for _, id := range c.Nodes {
-				if err := m.cordon(ctx, view, id, true); err != nil {
+				if err := m.cordon(ctx, id, true); err != nil {
 					return err
 				}
 			}
 		}
-		return m.move(ctx, view, moves)
+		return m.move(ctx, layout, moves)
 	})
 }
 
-// cordon keeps new replicas from a node, or allows them again (KIP-1066).
-func (m *mover) cordon(ctx context.Context, view *clusterView, id int32, closed bool) error {
-	config := kmsg.NewIncrementalAlterConfigsRequestResourceConfig()
-	config.Name, config.Op = "cordoned.log.dirs", kmsg.IncrementalAlterConfigOpDelete
-	if closed {
-		config.Op, config.Value = kmsg.IncrementalAlterConfigOpSet, kmsg.StringPtr("*")
-	}
-	resource := kmsg.NewIncrementalAlterConfigsRequestResource()
-	resource.ResourceType, resource.ResourceName = kmsg.ConfigResourceTypeBroker, fmt.Sprint(id)
-	resource.Configs = append(resource.Configs, config)
-	req := kmsg.NewPtrIncrementalAlterConfigsRequest()
-	req.Resources = append(req.Resources, resource)
+// cordon keeps new replicas from a node, or allows them again.
+func (m *mover) cordon(ctx context.Context, id int32, closed bool) error {
 	ctx, cancel := m.limited(ctx)
 	defer cancel()
-	resp, err := req.RequestWith(ctx, m.someBroker(view, id))
-	if err != nil {
-		return fmt.Errorf("cordon node %d: %w", id, err)
-	}
-	for _, r := range resp.Resources {
-		if err := inspect.CodeError(r.ErrorCode, r.ErrorMessage); err != nil {
-			return fmt.Errorf("cordon node %d: %w", id, err)
-		}
-	}
-	if closed {
+	err := m.cluster.Cordon(ctx, id, closed)
+	if err == nil && closed {
 		m.say("node %d is cordoned: it gets nothing new", id)
 	}
-	return nil
-}
-
-// someBroker returns the broker to which a request for a node's configs goes: the node itself or,
-// if it is down, any other.
-func (m *mover) someBroker(view *clusterView, id int32) requester {
-	if !view.alive[id] {
-		for other := range view.alive {
-			id = other
-		}
-	}
-	return m.client.Broker(int(id))
+	return err
 }

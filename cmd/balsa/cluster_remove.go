@@ -7,9 +7,9 @@ import (
 	"github.com/twmb/franz-go/pkg/kmsg"
 
 	"balsa/cmd/balsa/internal/exit"
-	"balsa/cmd/balsa/internal/inspect"
 	"balsa/cmd/balsa/internal/show"
 	"balsa/cmd/balsa/internal/stdio"
+	"balsa/internal/explained"
 )
 
 type clusterRemoveCmd struct {
@@ -34,17 +34,17 @@ type removed struct {
 func (c *clusterRemoveCmd) Run(ctx context.Context, std *stdio.Streams) error {
 	moves := moving{planning: c.planning}
 	return moves.withMover(ctx, std, func(m *mover) error {
-		view, err := m.view(ctx)
+		layout, err := m.layout(ctx)
 		if err != nil {
 			return err
 		}
-		if err := view.known([]int32{c.Node}); err != nil {
-			return err
+		if err := layout.Known(c.Node); err != nil {
+			return exit.Failf("see `balsa cluster status`", "%w", err)
 		}
-		if n := view.held(c.Node); n > 0 {
+		if n := layout.Held(c.Node); n > 0 {
 			return exit.Failf(fmt.Sprintf("run `balsa cluster drain %d` first", c.Node), "node %d still has %s", c.Node, show.Plural(int64(n), "replica"))
 		}
-		result := removed{Node: c.Node, State: "planned", Alive: view.alive[c.Node]}
+		result := removed{Node: c.Node, State: "planned", Alive: layout.Alive[c.Node]}
 		if !c.Plan {
 			if err := m.unregister(ctx, c.Node); err != nil {
 				return err
@@ -75,7 +75,7 @@ func (m *mover) unregister(ctx context.Context, id int32) error {
 	if err != nil {
 		return fmt.Errorf("remove node %d: %w", id, err)
 	}
-	if err := inspect.CodeError(resp.ErrorCode, resp.ErrorMessage); err != nil {
+	if err := explained.Code(resp.ErrorCode, resp.ErrorMessage); err != nil {
 		return fmt.Errorf("remove node %d: %w", id, err)
 	}
 	return nil

@@ -14,6 +14,7 @@ import (
 	"github.com/twmb/franz-go/pkg/kgo"
 
 	"balsa/cmd/balsa/internal/exit"
+	"balsa/internal/operator"
 )
 
 func TestTopicCommands(t *testing.T) {
@@ -204,7 +205,7 @@ func TestGroupCommands(t *testing.T) {
 
 func TestClusterStatus(t *testing.T) {
 	k := newKafka(t, kfake.SeedTopics(4, "log"))
-	var status clusterStatus
+	var status operator.Health
 	decode(t, k.must("", "cluster", "status", "--nodes", "3", "--output", "json"), &status)
 	leaders := 0
 	for _, node := range status.Nodes {
@@ -223,18 +224,18 @@ func TestClusterStatus(t *testing.T) {
 }
 
 func TestClusterStatusJudges(t *testing.T) {
-	status := clusterStatus{
+	status := operator.Health{
 		Controller: -1, Leaderless: 1, UnderReplicated: 2, Unwritable: 1,
-		Nodes: []nodeStatus{{ID: 1, State: "up", disk: diskFull("/data")}, {ID: 2, State: "down: connection refused"}},
-		Troubled: []troubledPartition{
+		Nodes: []operator.Node{{ID: 1, State: "up", Disk: operator.Disk{Dir: "/data", Total: 1000}}, {ID: 2, State: "down: connection refused"}},
+		Troubled: []operator.Troubled{
 			{Topic: "log", Partition: 0, Problem: "leaderless", Leader: -1, Replicas: []int32{1, 2}},
 			{Topic: "__consumer_offsets", Partition: 0, Problem: "under-replicated", Leader: 1, Replicas: []int32{1, 2}, ISR: []int32{1}},
 			{Topic: "__consumer_offsets", Partition: 1, Problem: "under-replicated", Leader: 1, Replicas: []int32{2, 1}, ISR: []int32{1}},
 		},
 	}
-	status.judge(2)
+	status.Judge(2)
 	var text strings.Builder
-	status.print(&text)
+	printHealth(&text, &status)
 	golden(t, "cluster-unhealthy", text.String())
 }
 

@@ -4,7 +4,6 @@ import (
 	"strings"
 	"testing"
 
-	"github.com/twmb/franz-go/pkg/kadm"
 	"github.com/twmb/franz-go/pkg/kerr"
 	"github.com/twmb/franz-go/pkg/kmsg"
 
@@ -98,12 +97,5 @@ func TestMessagesThatCannotBeCountedAreALoss(t *testing.T) {
 		if !strings.Contains(stderr, "queue jobs with all its messages? [y/N]") {
 			t.Errorf("%s: %s", command, stderr)
 		}
-	}
-
-	group := groupLag{DescribedGroupLag: kadm.DescribedGroupLag{ProtocolType: shareProtocol, Lag: kadm.GroupLag{}}}
-	group.add(kadm.GroupMemberLag{Topic: "jobs", Partition: 0})
-	group.add(kadm.GroupMemberLag{Topic: "jobs", Partition: 1, Lag: -1, Err: kerr.LeaderNotAvailable})
-	if loss := groupLoss("jobs", group); loss != "group jobs with all its messages" {
-		t.Errorf("a group with a partition that has no leader: %q", loss)
 	}
 }

@@ -8,6 +8,7 @@ import (
 
 	"balsa/cmd/balsa/internal/show"
 	"balsa/internal/human"
+	"balsa/internal/operator"
 )
 
 // judgeDisks looks at the disks that hold the records.
@@ -18,15 +19,15 @@ func (e *examination) judgeDisks() []finding {
 	checkups := e.checkups()
 	for _, id := range slices.Sorted(maps.Keys(checkups)) {
 		c := checkups[id]
-		for _, dir := range c.disks {
-			switch {
-			case dir.ErrorCode != 0:
+		for i := range c.disks {
+			switch dir := operator.DiskOf(&c.disks[i]); {
+			case dir.Failed:
 				found = append(found, faultf("replace the disk; the log of the node says what failed", "%s of node %d has failed", dir.Dir, id))
-			case dir.TotalBytes <= 0: // Kafka before 3.3 does not tell
-			case dir.UsableBytes == 0:
+			case dir.Total <= 0: // Kafka before 3.3 does not tell
+			case dir.Full():
 				found = append(found, faultf(remedy, "the disk of node %d is full (%s): producing there is refused", id, dir.Dir))
-			case least < 0 || dir.UsableBytes < least:
-				least = dir.UsableBytes
+			case least < 0 || dir.Free < least:
+				least = dir.Free
 			}
 		}
 		if h := c.health; h != nil && h.DiskFullIn > 0 && h.DiskFullIn < minDiskTime {
@@ -41,7 +42,7 @@ func (e *examination) judgeDisks() []finding {
 
 func (e *examination) judgePartitions() []finding {
 	var found []finding
-	if problems := e.cluster.partitionProblems(); len(problems) > 0 {
+	if problems := e.cluster.PartitionProblems(); len(problems) > 0 {
 		found = append(found, faultf("start the nodes that are down; `balsa cluster status` names the partitions", "%s", strings.Join(problems, "; ")))
 	}
 	return conclude("partitions", show.Plural(int64(e.cluster.Partitions), "partition")+", and none lacks a leader or a replica", found)

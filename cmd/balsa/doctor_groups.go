@@ -6,12 +6,9 @@ import (
 	"fmt"
 	"slices"
 	"strings"
-	"sync"
 
-	"github.com/twmb/franz-go/pkg/kadm"
-	"github.com/twmb/franz-go/pkg/kgo"
-
-	"balsa/cmd/balsa/internal/connect"
+	"balsa/internal/backlog"
+	"balsa/internal/operator"
 	"balsa/internal/safetext"
 )
 
@@ -22,28 +19,24 @@ type idleGroup struct {
 	share bool  // a share group, whose members are workers
 }
 
-// maxIdleGroups limits the groups without members whose lag is read: it needs requests for each.
-const maxIdleGroups = 50
-
 // findIdleGroups returns an error if there may be more of them.
-func findIdleGroups(ctx context.Context, c *connect.Connection, client *kgo.Client) (idle []idleGroup, err error) {
-	admin := kadm.NewClient(client)
-	listed, err := admin.ListGroups(ctx) // has the groups of the nodes that answered
-	for _, g := range listed.Sorted() {
-		if g.State == "Empty" && len(idle) < maxIdleGroups {
-			idle = append(idle, idleGroup{g.Group, -1, g.ProtocolType == shareProtocol})
+func findIdleGroups(ctx context.Context, cluster *operator.Cluster) (idle []idleGroup, err error) {
+	groups, unlisted := cluster.Groups(ctx)
+	groups = slices.DeleteFunc(groups, func(g operator.Group) bool { return g.State != operator.EmptyGroup })
+	topics, err := cluster.Topics(ctx)
+	if err == nil {
+		err = cluster.Measure(ctx, groups, topics)
+	}
+	for _, g := range groups {
+		lag := g.Lag()
+		if err != nil || g.Err != nil {
+			lag = backlog.Unknown
+		}
+		if lag != 0 {
+			idle = append(idle, idleGroup{g.Name, lag, g.Type == operator.ShareGroup})
 		}
 	}
-	var wait sync.WaitGroup
-	for i := range idle {
-		wait.Go(func() {
-			if group, err := existingGroup(ctx, c, admin, idle[i].name); err == nil {
-				idle[i].lag = describeGroup(group).TotalLag
-			}
-		})
-	}
-	wait.Wait()
-	return slices.DeleteFunc(idle, func(g idleGroup) bool { return g.lag == 0 }), err
+	return idle, unlisted
 }
 
 // judgeGroups only warns: a group may belong to a job that runs once a day.

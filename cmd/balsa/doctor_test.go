@@ -18,6 +18,7 @@ import (
 	"balsa/cmd/balsa/internal/dial"
 	"balsa/cmd/balsa/internal/exit"
 	"balsa/internal/human"
+	"balsa/internal/operator"
 	"balsa/protocol"
 )
 
@@ -168,7 +169,7 @@ func TestDoctorElsewhere(t *testing.T) {
 		nodes: []examinedNode{{id: 1, address: "localhost:9092", visit: silent("localhost:9092", syscall.ECONNREFUSED)}},
 	})
 	judge("Apache Kafka with a name that does not resolve", examination{
-		user: "shop", tls: true, doors: []*visit{served("10.0.0.1:9092", nil), silent("db-2:9092", unknown)}, cluster: clusterStatus{Controller: -1, Leaderless: 1},
+		user: "shop", tls: true, doors: []*visit{served("10.0.0.1:9092", nil), silent("db-2:9092", unknown)}, cluster: operator.Health{Controller: -1, Leaderless: 1},
 		nodes: []examinedNode{
 			{id: 1, address: "10.0.0.1:9092", visit: served("10.0.0.1:9092", nil)},
 			{id: 2, address: "db-2:9092", visit: silent("db-2:9092", unknown)},
@@ -197,7 +198,7 @@ func TestDoctorElsewhere(t *testing.T) {
 	narrow.forbidden = true
 	judge("a user with few rights", examination{
 		user: "shop", doors: []*visit{narrow}, nodes: []examinedNode{{id: 1, address: "10.0.0.1:9092", visit: narrow}},
-		cluster: clusterStatus{Unwritable: 1, UnderReplicated: 2},
+		cluster: operator.Health{Unwritable: 1, UnderReplicated: 2},
 	})
 	golden(t, "doctor-elsewhere", text.String())
 }

@@ -8,7 +8,6 @@ import (
 	"sync"
 	"time"
 
-	"github.com/twmb/franz-go/pkg/kadm"
 	"github.com/twmb/franz-go/pkg/kerr"
 	"github.com/twmb/franz-go/pkg/kgo"
 	"github.com/twmb/franz-go/pkg/kmsg"
@@ -17,6 +16,7 @@ import (
 	"balsa/cmd/balsa/internal/connect"
 	"balsa/cmd/balsa/internal/dial"
 	"balsa/cmd/balsa/internal/exit"
+	"balsa/internal/operator"
 	"balsa/protocol"
 )
 
@@ -28,7 +28,7 @@ type examination struct {
 	doors   []*visit // at the addresses that the user has given
 
 	// All below is empty if no door has a broker that serves the user.
-	cluster  clusterStatus
+	cluster  operator.Health
 	nodes    []examinedNode // by id
 	idle     []idleGroup
 	moreIdle bool // there may be more of them
@@ -111,23 +111,22 @@ func (c *doctorCmd) examine(ctx context.Context) (*examination, error) {
 
 // enter reads the metadata and visits the nodes in it.
 func (e *examination) enter(ctx context.Context, v *visitor, client *kgo.Client) error {
+	cluster := v.Operator(client)
 	// This broker answers. The client itself might ask one whose address is wrong.
-	status, nodes, err := readPartitions(ctx, client.SeedBrokers()[0])
+	health, err := cluster.Survey(ctx, client.SeedBrokers()[0])
 	if err != nil {
 		return err
 	}
-	e.cluster = status
-	e.cluster.countUnwritable(ctx, kadm.NewClient(client))
+	e.cluster = *health
 	var addresses []string
-	for _, node := range nodes {
+	for _, node := range health.Nodes {
 		e.nodes = append(e.nodes, examinedNode{id: node.ID, address: node.Address, down: node.State})
 		addresses = append(addresses, node.Address)
 	}
 	for i, visit := range v.all(ctx, addresses) {
 		e.nodes[i].visit = visit
 	}
-	slices.SortFunc(e.nodes, func(a, b examinedNode) int { return int(a.id) - int(b.id) })
-	e.idle, err = findIdleGroups(ctx, v.Connection, client)
+	e.idle, err = findIdleGroups(ctx, cluster)
 	e.moreIdle = err != nil
 	return nil
 }

@@ -6,10 +6,13 @@ import (
 	"fmt"
 	"strings"
 
+	"github.com/twmb/franz-go/pkg/kadm"
+
 	"balsa/cmd/balsa/internal/ask"
 	"balsa/cmd/balsa/internal/connect"
 	"balsa/cmd/balsa/internal/inspect"
 	"balsa/cmd/balsa/internal/stdio"
+	"balsa/internal/explained"
 )
 
 type groupDeleteCmd struct {
@@ -20,18 +23,19 @@ type groupDeleteCmd struct {
 
 // Run deletes each group and reports each.
 func (c *groupDeleteCmd) Run(ctx context.Context, std *stdio.Streams) error {
-	admin, limited, done, err := c.Admin(ctx)
+	client, limited, done, err := c.Kafka(ctx)
 	if err != nil {
 		return err
 	}
 	defer done()
+	cluster := c.Operator(client)
 	var losses []string
 	for _, name := range c.Groups {
-		group, err := existingGroup(limited, &c.Connection, admin, name)
+		group, err := cluster.Group(limited, name)
 		if err != nil {
-			return err
+			return inspect.Explain(limited, cluster, err)
 		}
-		if loss := groupLoss(name, group); loss != "" {
+		if loss := group.Loss(); loss != "" {
 			losses = append(losses, loss)
 		}
 	}
@@ -40,30 +44,17 @@ func (c *groupDeleteCmd) Run(ctx context.Context, std *stdio.Streams) error {
 	}
 	ctx, cancel := context.WithTimeout(ctx, c.Timeout) // the answer may have taken long
 	defer cancel()
-	responses, err := admin.DeleteGroups(ctx, c.Groups...)
+	responses, err := kadm.NewClient(client).DeleteGroups(ctx, c.Groups...)
 	if err != nil {
 		return err
 	}
 	var failed error
 	for _, response := range responses.Sorted() {
-		if err := inspect.WithMessage(response.Err, response.ErrMessage); err != nil {
+		if err := explained.By(response.Err, response.ErrMessage); err != nil {
 			failed = errors.Join(failed, fmt.Errorf("delete group %s: %w", response.Group, err))
 			continue
 		}
 		fmt.Fprintf(std.Out, "deleted group %s\n", response.Group)
 	}
 	return failed
-}
-
-// groupLoss names the messages that a share group has not finished: a queue keeps a message only for
-// its groups. It is empty for a group with members, whose deletion will be refused.
-func groupLoss(name string, group groupLag) string {
-	if group.ProtocolType != shareProtocol || len(group.Members) > 0 {
-		return ""
-	}
-	var messages int64
-	for _, partition := range group.Lag.Sorted() {
-		messages = addKnown(messages, partition.Lag)
-	}
-	return lossOf("group "+name, messages, "message")
 }

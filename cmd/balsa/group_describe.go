@@ -2,19 +2,17 @@ package main
 
 import (
 	"context"
-	"errors"
 	"fmt"
 	"io"
 	"slices"
 	"strconv"
 	"strings"
 
-	"github.com/twmb/franz-go/pkg/kadm"
-	"github.com/twmb/franz-go/pkg/kerr"
-
 	"balsa/cmd/balsa/internal/connect"
+	"balsa/cmd/balsa/internal/inspect"
 	"balsa/cmd/balsa/internal/show"
 	"balsa/cmd/balsa/internal/stdio"
+	"balsa/internal/operator"
 )
 
 type groupDescribeCmd struct {
@@ -52,22 +50,25 @@ type describedOffset struct {
 	ClientID  string `json:"client_id,omitempty"`
 }
 
-func isGroupMissing(err error) bool { return errors.Is(err, kerr.GroupIDNotFound) }
-
 // Run shows groups in the order they were named.
 func (c *groupDescribeCmd) Run(ctx context.Context, std *stdio.Streams) error {
-	admin, ctx, done, err := c.Admin(ctx)
+	cluster, ctx, done, err := c.Operate(ctx)
 	if err != nil {
 		return err
 	}
 	defer done()
+	cluster.Patience = inspect.LeaderPatience
 	var groups []describedGroup
 	for _, name := range c.Groups {
-		lag, err := existingGroup(ctx, &c.Connection, admin, name)
+		group, err := cluster.Group(ctx, name)
+		if err != nil {
+			return inspect.Explain(ctx, cluster, err)
+		}
+		coordinator, err := cluster.Coordinator(ctx, name)
 		if err != nil {
 			return err
 		}
-		groups = append(groups, describeGroup(lag))
+		groups = append(groups, describeGroup(group, coordinator))
 	}
 	if c.JSON() {
 		return show.JSON(std.Out, groups)
@@ -81,41 +82,26 @@ func (c *groupDescribeCmd) Run(ctx context.Context, std *stdio.Streams) error {
 	return nil
 }
 
-func describeGroup(lag groupLag) describedGroup {
+func describeGroup(g *operator.Group, coordinator int32) describedGroup {
 	group := describedGroup{
-		Group: lag.Group, State: lag.State, Protocol: lag.Protocol, Coordinator: lag.Coordinator.NodeID,
+		Group: g.Name, State: g.State, Protocol: g.Assignor, Coordinator: coordinator, TotalLag: g.Lag(),
 		Members: []describedMember{}, Offsets: []describedOffset{},
 	}
-	for _, member := range lag.Members {
-		described := describedMember{MemberID: member.MemberID, ClientID: member.ClientID, Host: member.ClientHost, Assigned: lag.partitions(member)}
-		if member.InstanceID != nil {
-			described.InstanceID = *member.InstanceID
+	for _, m := range g.Members {
+		assigned := map[string][]int32{}
+		for _, p := range m.Reads {
+			assigned[p.Topic] = append(assigned[p.Topic], p.Number)
 		}
-		group.Members = append(group.Members, described)
+		group.Members = append(group.Members, describedMember{m.ID, m.Instance, m.Client, m.Host, assigned})
 	}
-	for _, partition := range lag.Lag.Sorted() {
-		offset := describePartition(partition)
-		group.TotalLag += max(0, offset.Lag)
+	for _, p := range g.Progress {
+		offset := describedOffset{Topic: p.Topic, Partition: p.Number, Committed: p.Committed, Start: p.Start, End: p.End, Lag: p.Lag}
+		if p.Member != nil {
+			offset.MemberID, offset.ClientID = p.Member.ID, p.Member.Client
+		}
 		group.Offsets = append(group.Offsets, offset)
 	}
 	return group
-}
-
-func describePartition(p kadm.GroupMemberLag) describedOffset {
-	offset := describedOffset{Topic: p.Topic, Partition: p.Partition, Committed: p.Commit.At, Start: -1, End: -1, Lag: p.Lag}
-	if p.Start.Err == nil {
-		offset.Start = p.Start.Offset
-	}
-	if p.End.Err == nil {
-		offset.End = p.End.Offset
-	}
-	if p.Start.Err == nil && p.End.Err == nil {
-		offset.Lag = min(p.Lag, max(0, p.End.Offset-p.Start.Offset)) // nobody can read deleted records
-	}
-	if p.Member != nil {
-		offset.MemberID, offset.ClientID = p.Member.MemberID, p.Member.ClientID
-	}
-	return offset
 }
 
 func (d *describedGroup) print(w io.Writer) {

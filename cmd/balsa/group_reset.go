@@ -3,13 +3,11 @@ package main
 import (
 	"cmp"
 	"context"
+	"errors"
 	"fmt"
-	"slices"
 	"strconv"
 	"strings"
 	"time"
-
-	"github.com/twmb/franz-go/pkg/kadm"
 
 	"balsa/cmd/balsa/internal/connect"
 	"balsa/cmd/balsa/internal/exit"
@@ -17,6 +15,7 @@ import (
 	"balsa/cmd/balsa/internal/show"
 	"balsa/cmd/balsa/internal/stdio"
 	"balsa/internal/human"
+	"balsa/internal/operator"
 	"balsa/internal/safetext"
 )
 
@@ -52,16 +51,6 @@ Examples:
   balsa group reset-offsets billing --topic orders:0,1 --to-time 2026-01-31T08:00:00Z --execute`
 }
 
-// plannedOffset is one line of the plan.
-type plannedOffset struct {
-	Topic     string `json:"topic"`
-	Partition int32  `json:"partition"`
-	Committed int64  `json:"committed"` // -1: none
-	New       int64  `json:"new"`
-	End       int64  `json:"end"`
-	Lag       int64  `json:"lag"` // after the reset
-}
-
 // Run prints the plan. With --execute it commits the new offsets.
 func (c *groupResetCmd) Run(ctx context.Context, std *stdio.Streams) error {
 	if err := c.readTime(std, time.Now()); err != nil {
@@ -70,25 +59,21 @@ func (c *groupResetCmd) Run(ctx context.Context, std *stdio.Streams) error {
 	if !c.ToEarliest && !c.ToLatest && c.ToOffset == nil && c.ToTime == "" && c.ShiftBy == nil {
 		return exit.Usagef("", "give one of --to-earliest, --to-latest, --to-offset, --to-time and --shift-by")
 	}
-	admin, ctx, done, err := c.Admin(ctx)
+	cluster, ctx, done, err := c.Operate(ctx)
 	if err != nil {
 		return err
 	}
 	defer done()
-	group, err := c.group(ctx, admin)
+	cluster.Patience = inspect.LeaderPatience
+	group, plan, err := c.plan(ctx, cluster)
 	if err != nil {
-		return err
+		return inspect.Explain(ctx, cluster, err)
 	}
-	plan, err := c.plan(ctx, admin, group)
-	if err != nil {
-		return err
-	}
-	if len(group.Members) > 0 {
-		return exit.Failf("stop its consumers first; `balsa group describe "+safetext.Arguments(c.Group)+"` shows them",
-			"group %s has %s, which would overwrite the reset", c.Group, show.Plural(int64(len(group.Members)), "member"))
+	if err := group.CanReset(); err != nil {
+		return exit.Failf("stop its consumers first; `balsa group describe "+safetext.Arguments(c.Group)+"` shows them", "%w", err)
 	}
 	if c.Execute {
-		if err := c.commit(ctx, admin, group.ProtocolType, plan); err != nil {
+		if err := cluster.Reset(ctx, group, plan); err != nil {
 			return err
 		}
 	}
@@ -115,126 +100,68 @@ func (c *groupResetCmd) readTime(std *stdio.Streams, now time.Time) (err error) 
 	return nil
 }
 
-// group describes the group. With --topic the group need not exist, because a reset can also set
-// the start of a future group.
-func (c *groupResetCmd) group(ctx context.Context, admin *kadm.Client) (groupLag, error) {
-	group, err := existingGroup(ctx, &c.Connection, admin, c.Group)
-	if err != nil && (group.State == "Dead" || isGroupMissing(group.DescribeErr)) && len(c.Topic) > 0 {
-		return group, nil
+// plan describes the group and plans its reset. With --topic the group need not exist, because a
+// reset can also set the start of a future group.
+func (c *groupResetCmd) plan(ctx context.Context, cluster *operator.Cluster) (*operator.Group, []operator.Reset, error) {
+	group, err := cluster.Group(ctx, c.Group)
+	if _, missing := errors.AsType[*operator.NoGroupError](err); missing && len(c.Topic) > 0 {
+		group, err = &operator.Group{Name: c.Group}, nil
 	}
-	return group, err
+	if err != nil {
+		return nil, nil, err
+	}
+	partitions, err := c.partitions(ctx, cluster, group)
+	if err != nil {
+		return nil, nil, err
+	}
+	plan, err := cluster.PlanReset(ctx, group, partitions, c.target())
+	return group, plan, err
 }
 
-func (c *groupResetCmd) plan(ctx context.Context, admin *kadm.Client, group groupLag) ([]plannedOffset, error) {
-	wanted, err := c.partitions(ctx, admin, group)
-	if err != nil {
-		return nil, err
-	}
-	topics := wanted.Topics()
-	starts, err := inspect.ListOffsets(ctx, admin.ListStartOffsets, topics...)
-	if err != nil {
-		return nil, err
-	}
-	ends, err := inspect.ListOffsets(ctx, admin.ListEndOffsets, topics...)
-	if err != nil {
-		return nil, err
-	}
-	var times kadm.ListedOffsets
-	if c.ToTime != "" {
-		if times, err = admin.ListOffsetsAfterMilli(ctx, c.at.UnixMilli(), topics...); err != nil {
-			return nil, err
-		}
-	}
-	var plan []plannedOffset
-	for _, topic := range wanted.Sorted() {
-		for _, p := range slices.Sorted(slices.Values(topic.Partitions)) {
-			start, end := inspect.OffsetOf(starts, topic.Topic, p), inspect.OffsetOf(ends, topic.Topic, p)
-			if start < 0 || end < 0 {
-				return nil, inspect.Leaderless(topic.Topic, p)
-			}
-			committed := int64(-1)
-			if lag, ok := group.Lag.Lookup(topic.Topic, p); ok {
-				committed = lag.Commit.At
-			}
-			to := c.target(committed, start, end, inspect.OffsetOf(times, topic.Topic, p))
-			plan = append(plan, plannedOffset{topic.Topic, p, committed, to, end, end - to})
-		}
-	}
-	return plan, nil
-}
-
-// target is the new offset of one partition.
-func (c *groupResetCmd) target(committed, start, end, atTime int64) int64 {
-	to := start
+func (c *groupResetCmd) target() operator.Target {
 	switch {
 	case c.ToLatest:
-		to = end
+		return operator.Target{Kind: operator.ToLatest}
 	case c.ToOffset != nil:
-		to = *c.ToOffset
-	case c.ToTime != "" && atTime >= 0:
-		to = atTime
+		return operator.Target{Kind: operator.ToOffset, Value: *c.ToOffset}
 	case c.ToTime != "":
-		to = end
+		return operator.Target{Kind: operator.ToTime, At: c.at}
 	case c.ShiftBy != nil:
-		to = max(committed, start) + *c.ShiftBy
+		return operator.Target{Kind: operator.ShiftBy, Value: *c.ShiftBy}
 	}
-	return max(start, min(to, end))
+	return operator.Target{Kind: operator.ToEarliest}
 }
 
-// partitions returns the partitions that --topic names, or all with a committed offset.
-func (c *groupResetCmd) partitions(ctx context.Context, admin *kadm.Client, group groupLag) (kadm.TopicsSet, error) {
-	wanted := kadm.TopicsSet{}
+// partitions returns the partitions that --topic names, or all that the group reads.
+func (c *groupResetCmd) partitions(ctx context.Context, cluster *operator.Cluster, group *operator.Group) (wanted []operator.Partition, err error) {
 	if len(c.Topic) == 0 {
-		for _, lag := range group.Lag.Sorted() {
-			wanted.Add(lag.Topic, lag.Partition)
-		}
-		if len(wanted) == 0 {
+		if len(group.Progress) == 0 {
 			return nil, exit.Usagef("name topics with --topic", "group %s has no commits", c.Group)
 		}
-		return wanted, nil
+		return group.Partitions(), nil
 	}
 	for _, entry := range c.Topic {
 		name, list, some := strings.Cut(entry, ":")
-		details, err := inspect.KnownTopics(ctx, admin, name)
+		topic, err := cluster.Topic(ctx, name)
 		if err != nil {
 			return nil, err
 		}
 		if !some {
-			wanted.Add(name, details[name].Partitions.Numbers()...)
+			wanted = append(wanted, topic.All()...)
 			continue
 		}
 		for text := range strings.SplitSeq(list, ",") {
 			number, err := strconv.ParseInt(text, 10, 32)
-			if _, ok := details[name].Partitions[int32(number)]; err != nil || !ok {
+			if err != nil || !topic.Has(int32(number)) {
 				return nil, exit.Usagef("see `balsa topic describe "+name+"`", "topic %s has no partition %q", name, text)
 			}
-			wanted.Add(name, int32(number))
+			wanted = append(wanted, operator.Partition{Topic: name, Number: int32(number)})
 		}
 	}
 	return wanted, nil
 }
 
-func (c *groupResetCmd) commit(ctx context.Context, admin *kadm.Client, protocol string, plan []plannedOffset) error {
-	offsets := kadm.Offsets{}
-	for _, planned := range plan {
-		offsets.AddOffset(planned.Topic, planned.Partition, planned.New, -1)
-	}
-	var err error
-	if protocol == shareProtocol {
-		var altered kadm.AlterShareGroupOffsetsResponses
-		if altered, err = admin.AlterShareGroupOffsets(ctx, c.Group, offsets); err == nil {
-			err = altered.Error()
-		}
-	} else {
-		err = admin.CommitAllOffsets(ctx, c.Group, offsets)
-	}
-	if err != nil {
-		return fmt.Errorf("commit offsets of group %s: %w", c.Group, err)
-	}
-	return nil
-}
-
-func (c *groupResetCmd) print(std *stdio.Streams, plan []plannedOffset) {
+func (c *groupResetCmd) print(std *stdio.Streams, plan []operator.Reset) {
 	g := show.NewGrid("topic", "partition", "committed", "new", "end", "lag")
 	for _, planned := range plan {
 		g.Add(planned.Topic, int64(planned.Partition), show.Count(planned.Committed), show.Count(planned.New), show.Count(planned.End), show.Count(planned.Lag))

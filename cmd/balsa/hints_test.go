@@ -16,8 +16,8 @@ import (
 	"balsa/cmd/balsa/internal/connect"
 	"balsa/cmd/balsa/internal/daemon"
 	"balsa/cmd/balsa/internal/exit"
-	"balsa/cmd/balsa/internal/inspect"
 	"balsa/cmd/balsa/internal/profiles"
+	"balsa/internal/explained"
 	"balsa/server"
 	"balsa/server/config"
 )
@@ -61,7 +61,7 @@ func TestHintsForOtherServers(t *testing.T) {
 	if hint, _ := exit.Explain(startError(config.Default(), denied)); !strings.Contains(hint, "below 1024") {
 		t.Errorf("a port that needs a right: %s", hint)
 	}
-	refused := inspect.WithMessage(kerr.InvalidConfig, "Invalid value ack for configuration cleanup.policy: String must be one of: compact, delete")
+	refused := explained.By(kerr.InvalidConfig, "Invalid value ack for configuration cleanup.policy: String must be one of: compact, delete")
 	if hint, _ := exit.Explain((&queueCreateCmd{}).explain(t.Context(), nil, refused)); !strings.Contains(hint, "Apache Kafka has no queues") {
 		t.Errorf("a queue at Kafka: %s", hint)
 	}

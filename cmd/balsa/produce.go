@@ -11,9 +11,9 @@ import (
 	"balsa/cmd/balsa/internal/connect"
 	"balsa/cmd/balsa/internal/exit"
 	"balsa/cmd/balsa/internal/flagvalue"
-	"balsa/cmd/balsa/internal/inspect"
 	"balsa/cmd/balsa/internal/show"
 	"balsa/cmd/balsa/internal/stdio"
+	"balsa/internal/operator"
 )
 
 type produceCmd struct {
@@ -161,7 +161,7 @@ func (c *produceCmd) finish(std *stdio.Streams, tally *tally, readErr error) err
 func parseHeaders(pairs []string) ([]kgo.RecordHeader, error) {
 	var headers []kgo.RecordHeader
 	for _, pair := range pairs {
-		name, value, ok := inspect.CutPair(pair)
+		name, value, ok := operator.CutPair(pair)
 		if !ok {
 			return nil, exit.Usagef("for example --header source=sensor-7", "header %q is not name=value", pair)
 		}

@@ -82,7 +82,7 @@ func (c *produceCmd) awaitAcknowledgements(ctx context.Context, client *kgo.Clie
 	select {
 	case err = <-flushed:
 	case <-time.After(slowAnswer):
-		if status, unknown := readStatus(ctx, client, 0); unknown == nil && !status.Healthy {
+		if status, unknown := c.Operator(client).Health(ctx, 0); unknown == nil && !status.Healthy {
 			fmt.Fprintf(out, "still trying, because %s\n", strings.Join(status.Problems, "; "))
 		}
 		err = <-flushed

@@ -78,16 +78,16 @@ func (c *produceCmd) newCopyTarget(ctx context.Context, std *stdio.Streams, clie
 	t.retention = sync.OnceValues(func() (time.Duration, bool) {
 		limited, cancel := context.WithTimeout(context.WithoutCancel(ctx), c.Timeout)
 		defer cancel()
-		return retentionOf(limited, client, c.Topic)
+		return c.retention(limited, client)
 	})
 	return t
 }
 
-// retentionOf returns the retention of a topic that is about to get a record, and so may create it.
+// retention returns the retention of the topic, which is about to get a record. So it may create it.
 // If the user may not see the retention, Kafka's default is the best guess.
-func retentionOf(ctx context.Context, client *kgo.Client, name string) (retention time.Duration, known bool) {
-	if topic, _ := inspect.LookAtTopic(ctx, client, name, true); topic.Rights.Allow(kmsg.ACLOperationDescribeConfigs) {
-		if configs, err := inspect.TopicConfigs(ctx, kadm.NewClient(client), name); err == nil {
+func (c *produceCmd) retention(ctx context.Context, client *kgo.Client) (retention time.Duration, known bool) {
+	if topic, _ := inspect.LookAtTopic(ctx, client, c.Topic, true); topic.Rights.Allow(kmsg.ACLOperationDescribeConfigs) {
+		if configs, err := inspect.TopicConfigs(ctx, c.Operator(client), c.Topic); err == nil {
 			return configs.Retention(), true
 		}
 	}

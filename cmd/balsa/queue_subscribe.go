@@ -13,6 +13,7 @@ import (
 	"balsa/cmd/balsa/internal/exit"
 	"balsa/cmd/balsa/internal/inspect"
 	"balsa/cmd/balsa/internal/stdio"
+	"balsa/internal/operator"
 	"balsa/protocol/queue"
 )
 
@@ -77,7 +78,7 @@ func (c *queueUnsubscribeCmd) Run(ctx context.Context, std *stdio.Streams) error
 		return err
 	}
 	defer q.close()
-	if err := c.ConfirmLoss(ctx, std, c.loss(ctx, q)); err != nil {
+	if err := c.ConfirmLoss(ctx, std, operator.SubscriptionLoss(ctx, q.Queues, c.Name, c.From)); err != nil {
 		return err
 	}
 	ctx, cancel := q.limited(ctx)
@@ -87,29 +88,6 @@ func (c *queueUnsubscribeCmd) Run(ctx context.Context, std *stdio.Streams) error
 	}
 	fmt.Fprintf(std.Out, "queue %s no longer subscribes to %s\n", c.Name, c.From)
 	return nil
-}
-
-// loss names the messages of the topic that the queue has not finished.
-func (c *queueUnsubscribeCmd) loss(ctx context.Context, q *queueClient) string {
-	ctx, cancel := context.WithTimeout(ctx, countPatience)
-	defer cancel()
-	return lossOf("the subscription of queue "+c.Name, unfinishedOf(c.From, countQueue(ctx, q, c.Name)), "message")
-}
-
-// unfinishedOf returns the number of messages that groups still need from a topic that they subscribe
-// to, or -1 if it is unknown.
-func unfinishedOf(topic string, groups []queue.Stats) (messages int64) {
-	for _, group := range groups {
-		if group.Waiting < 0 && len(group.Partitions) == 0 {
-			return -1
-		}
-		for _, partition := range group.Partitions {
-			if partition.Topic == topic {
-				messages = addKnown(messages, partition.Lag)
-			}
-		}
-	}
-	return messages
 }
 
 func (q *queueClient) explainSubscription(ctx context.Context, err error) error {

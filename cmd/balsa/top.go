@@ -41,7 +41,7 @@ func (c *topCmd) Run(ctx context.Context, std *stdio.Streams) error {
 	if c.Count < 0 {
 		return exit.Usagef("for example --count 1", "--count must not be negative")
 	}
-	admin, _, done, err := c.Admin(ctx)
+	cluster, _, done, err := c.Operate(ctx)
 	if err != nil {
 		return err
 	}
@@ -50,7 +50,7 @@ func (c *topCmd) Run(ctx context.Context, std *stdio.Streams) error {
 	var last *positions
 	for shown := 0; c.Count == 0 || shown < c.Count; {
 		limited, cancel := context.WithTimeout(ctx, c.Timeout)
-		now, err := readPositions(limited, admin)
+		now, err := readPositions(limited, cluster)
 		cancel()
 		if ctx.Err() != nil {
 			return c.interrupted(ctx)

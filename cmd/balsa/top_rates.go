@@ -6,14 +6,14 @@ import (
 	"slices"
 	"time"
 
-	"github.com/twmb/franz-go/pkg/kadm"
+	"balsa/internal/operator"
 )
 
 // positions are the offsets of a cluster at one moment.
 type positions struct {
 	at     time.Time
-	ends   map[partitionKey]int64
-	groups map[string]map[partitionKey]groupPosition
+	ends   map[operator.Partition]int64
+	groups map[string]map[operator.Partition]groupPosition
 }
 
 // groupPosition is how far a group is in a partition.
@@ -40,56 +40,33 @@ type groupRate struct {
 }
 
 // readPositions leaves out the partitions and groups of nodes that do not answer.
-func readPositions(ctx context.Context, admin *kadm.Client) (*positions, error) {
-	p := &positions{ends: map[partitionKey]int64{}, groups: map[string]map[partitionKey]groupPosition{}}
-	ends, err := admin.ListEndOffsets(ctx)
-	if err != nil && len(ends) == 0 {
+func readPositions(ctx context.Context, cluster *operator.Cluster) (*positions, error) {
+	topics, err := cluster.Topics(ctx)
+	if err != nil {
 		return nil, err
 	}
-	p.at = time.Now()
-	ends.Each(func(o kadm.ListedOffset) {
-		if o.Err == nil && !slices.Contains(internalTopics, o.Topic) {
-			p.ends[partitionKey{o.Topic, o.Partition}] = o.Offset
-		}
-	})
-	listed, _ := admin.ListGroups(ctx)
-	var classic, share []string
-	for _, g := range listed.Sorted() {
-		if g.ProtocolType == shareProtocol {
-			share = append(share, g.Group)
-		} else {
-			classic = append(classic, g.Group)
-		}
+	topics = slices.DeleteFunc(topics, func(t operator.Topic) bool { return t.Internal || slices.Contains(operator.InternalTopics(), t.Name) })
+	extents, err := cluster.Extents(ctx, operator.Uncommitted, topics...)
+	if err != nil {
+		return nil, err
 	}
-	if len(classic) > 0 {
-		for group, fetched := range admin.FetchManyOffsets(ctx, classic...) {
-			fetched.Fetched.Each(func(o kadm.OffsetResponse) {
-				if end, ok := p.ends[partitionKey{o.Topic, o.Partition}]; ok && o.Err == nil && o.At >= 0 {
-					p.add(group, o.Topic, o.Partition, groupPosition{o.At, max(0, end-o.At)})
-				}
-			})
-		}
+	p := &positions{at: time.Now(), ends: map[operator.Partition]int64{}, groups: map[string]map[operator.Partition]groupPosition{}}
+	for partition, extent := range extents {
+		p.ends[partition] = extent.End
 	}
-	if len(share) > 0 {
-		offsets, _ := admin.DescribeShareGroupOffsets(ctx, share...)
-		for group, described := range offsets {
-			for topic, partitions := range described.Offsets {
-				for partition, o := range partitions {
-					if o.Err == nil && o.StartOffset >= 0 {
-						p.add(group, topic, partition, groupPosition{o.StartOffset, max(0, o.Lag)})
-					}
-				}
+	groups, _ := cluster.Groups(ctx)
+	if err := cluster.Measure(ctx, groups, topics); err != nil {
+		return nil, err
+	}
+	for _, g := range groups {
+		p.groups[g.Name] = map[operator.Partition]groupPosition{}
+		for _, at := range g.Progress {
+			if at.Lag >= 0 {
+				p.groups[g.Name][at.Partition] = groupPosition{max(at.Committed, at.Start), at.Lag}
 			}
 		}
 	}
 	return p, nil
-}
-
-func (p *positions) add(group, topic string, partition int32, at groupPosition) {
-	if p.groups[group] == nil {
-		p.groups[group] = map[partitionKey]groupPosition{}
-	}
-	p.groups[group][partitionKey{topic, partition}] = at
 }
 
 // topicRates returns the traffic since earlier, the busiest topic first.
@@ -100,7 +77,7 @@ func (p *positions) topicRates(earlier *positions) []topicRate {
 		if !known {
 			before = end
 		}
-		written[key.topic] += max(0, end-before) // a topic may have been deleted and made again
+		written[key.Topic] += max(0, end-before) // a topic may have been deleted and made again
 	}
 	rates := make([]topicRate, 0, len(written))
 	for topic, n := range written {
@@ -119,18 +96,18 @@ func (p *positions) groupRates(earlier *positions) []groupRate {
 		topics := map[string]*groupRate{}
 		done, caughtUp := map[string]int64{}, map[string]int64{}
 		for key, at := range partitions {
-			r := topics[key.topic]
+			r := topics[key.Topic]
 			if r == nil {
-				r = &groupRate{Group: group, Topic: key.topic, Slowest: -1}
-				topics[key.topic] = r
+				r = &groupRate{Group: group, Topic: key.Topic, Slowest: -1}
+				topics[key.Topic] = r
 			}
 			if before, known := earlier.groups[group][key]; known {
-				done[key.topic] += max(0, at.next-before.next)
-				caughtUp[key.topic] += before.lag - at.lag
+				done[key.Topic] += max(0, at.next-before.next)
+				caughtUp[key.Topic] += before.lag - at.lag
 			}
 			r.Lag += at.lag
-			if at.lag > r.SlowestLag || at.lag == r.SlowestLag && at.lag > 0 && key.number < r.Slowest {
-				r.Slowest, r.SlowestLag = key.number, at.lag
+			if at.lag > r.SlowestLag || at.lag == r.SlowestLag && at.lag > 0 && key.Number < r.Slowest {
+				r.Slowest, r.SlowestLag = key.Number, at.lag
 			}
 		}
 		for topic, r := range topics {

@@ -9,26 +9,30 @@ import (
 	"github.com/twmb/franz-go/pkg/kgo"
 
 	"balsa/cmd/balsa/internal/exit"
+	"balsa/internal/operator"
 )
 
 func TestTopMeasures(t *testing.T) {
-	at := func(second int, a0, a1, b0 int64, groups map[string]map[partitionKey]groupPosition) *positions {
+	part := func(topic string, number int32) operator.Partition {
+		return operator.Partition{Topic: topic, Number: number}
+	}
+	at := func(second int, a0, a1, b0 int64, groups map[string]map[operator.Partition]groupPosition) *positions {
 		return &positions{
 			at: time.Date(2026, 1, 1, 12, 0, second, 0, time.UTC), groups: groups,
-			ends: map[partitionKey]int64{{"a", 0}: a0, {"a", 1}: a1, {"b", 0}: b0},
+			ends: map[operator.Partition]int64{part("a", 0): a0, part("a", 1): a1, part("b", 0): b0},
 		}
 	}
-	before := at(0, 100, 100, 500, map[string]map[partitionKey]groupPosition{
-		"billing": {{"a", 0}: {90, 10}, {"a", 1}: {100, 0}},
-		"mailer":  {{"a", 0}: {0, 200}},
+	before := at(0, 100, 100, 500, map[string]map[operator.Partition]groupPosition{
+		"billing": {part("a", 0): {90, 10}, part("a", 1): {100, 0}},
+		"mailer":  {part("a", 0): {0, 200}},
 	})
-	now := at(2, 300, 140, 0, map[string]map[partitionKey]groupPosition{ // b was made anew
-		"billing": {{"a", 0}: {110, 190}, {"a", 1}: {140, 0}},
-		"fresh":   {{"a", 0}: {300, 0}},
-		"mailer":  {{"a", 0}: {200, 100}},
+	now := at(2, 300, 140, 0, map[string]map[operator.Partition]groupPosition{ // b was made anew
+		"billing": {part("a", 0): {110, 190}, part("a", 1): {140, 0}},
+		"fresh":   {part("a", 0): {300, 0}},
+		"mailer":  {part("a", 0): {200, 100}},
 	})
-	now.ends[partitionKey{"d", 0}] = 0
-	now.ends[partitionKey{"c", 0}] = 1000 // it may be old, so the rate is not known
+	now.ends[part("d", 0)] = 0
+	now.ends[part("c", 0)] = 1000 // it may be old, so the rate is not known
 	var text strings.Builder
 	now.measure(before).print(&text, 3)
 	golden(t, "top", text.String())

@@ -7,14 +7,12 @@ import (
 	"slices"
 	"strings"
 
-	"github.com/twmb/franz-go/pkg/kadm"
-
 	"balsa/cmd/balsa/internal/connect"
 	"balsa/cmd/balsa/internal/exit"
 	"balsa/cmd/balsa/internal/inspect"
-	"balsa/cmd/balsa/internal/show"
 	"balsa/cmd/balsa/internal/stdio"
 	"balsa/cmd/balsa/internal/suggest"
+	"balsa/internal/operator"
 )
 
 type topicAlterCmd struct {
@@ -38,35 +36,31 @@ func (c *topicAlterCmd) Run(ctx context.Context, std *stdio.Streams) error {
 	if !changesConfigs && c.Partitions == nil {
 		return exit.Usagef("see `balsa topic alter --help`", "nothing to change: give --partitions, --config or --delete-config")
 	}
-	admin, ctx, done, err := c.Admin(ctx)
+	cluster, ctx, done, err := c.Operate(ctx)
 	if err != nil {
 		return err
 	}
 	defer done()
-	details, err := inspect.KnownTopics(ctx, admin, c.Name)
+	topic, err := cluster.Topic(ctx, c.Name)
 	if err != nil {
+		return inspect.Explain(ctx, cluster, err)
+	}
+	if c.Partitions != nil {
+		if err := topic.CanGrow(*c.Partitions); err != nil {
+			return exit.Usagef("partitions can be added, not removed: --partitions is the new total, and must be more than that", "%w", err)
+		}
+	}
+	if err := c.checkDeleted(ctx, cluster); err != nil {
 		return err
 	}
-	if have := len(details[c.Name].Partitions); c.Partitions != nil && int(*c.Partitions) <= have {
-		return exit.Usagef("partitions can be added, not removed: --partitions is the new total, and must be more than that", "topic %s already has %s", c.Name, show.Plural(int64(have), "partition"))
-	}
-	if err := c.checkDeleted(ctx, admin); err != nil {
-		return err
-	}
-	if err := c.alterConfigs(ctx, admin, set, std); err != nil {
+	if err := c.alterConfigs(ctx, cluster, set, std); err != nil {
 		return err
 	}
 	if c.Partitions == nil {
 		return nil
 	}
-	responses, err := admin.UpdatePartitions(ctx, int(*c.Partitions), c.Name)
-	if err != nil {
+	if err := cluster.Grow(ctx, c.Name, *c.Partitions); err != nil {
 		return err
-	}
-	for _, response := range responses.Sorted() {
-		if err := inspect.WithMessage(response.Err, response.ErrMessage); err != nil {
-			return fmt.Errorf("add partitions to %s: %w", c.Name, err)
-		}
 	}
 	fmt.Fprintf(std.Out, "topic %s: %d partitions\n", c.Name, *c.Partitions)
 	return nil
@@ -74,11 +68,11 @@ func (c *topicAlterCmd) Run(ctx context.Context, std *stdio.Streams) error {
 
 // checkDeleted fails if --delete-config names an unknown config. Brokers accept such a name and do
 // nothing.
-func (c *topicAlterCmd) checkDeleted(ctx context.Context, admin *kadm.Client) error {
+func (c *topicAlterCmd) checkDeleted(ctx context.Context, cluster *operator.Cluster) error {
 	if len(c.DeleteConfig) == 0 {
 		return nil
 	}
-	configs, err := inspect.TopicConfigs(ctx, admin, c.Name)
+	configs, err := inspect.TopicConfigs(ctx, cluster, c.Name)
 	if err != nil {
 		return err
 	}
@@ -96,7 +90,7 @@ func (c *topicAlterCmd) checkDeleted(ctx context.Context, admin *kadm.Client) er
 	return nil
 }
 
-func (c *topicAlterCmd) alterConfigs(ctx context.Context, admin *kadm.Client, set map[string]*string, std *stdio.Streams) error {
+func (c *topicAlterCmd) alterConfigs(ctx context.Context, cluster *operator.Cluster, set map[string]*string, std *stdio.Streams) error {
 	changes := maps.Clone(set)
 	var said []string
 	for name, value := range set {
@@ -112,7 +106,7 @@ func (c *topicAlterCmd) alterConfigs(ctx context.Context, admin *kadm.Client, se
 	if len(changes) == 0 {
 		return nil
 	}
-	if err := inspect.AlterConfigs(ctx, admin, c.Name, changes); err != nil {
+	if err := cluster.AlterConfigs(ctx, c.Name, changes); err != nil {
 		return err
 	}
 	slices.Sort(said)

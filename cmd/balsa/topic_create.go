@@ -13,6 +13,7 @@ import (
 	"balsa/cmd/balsa/internal/inspect"
 	"balsa/cmd/balsa/internal/show"
 	"balsa/cmd/balsa/internal/stdio"
+	"balsa/internal/operator"
 )
 
 type topicCreateCmd struct {
@@ -53,25 +54,25 @@ func (c *topicCreateCmd) Run(ctx context.Context, std *stdio.Streams) error {
 	if err != nil {
 		return err
 	}
-	admin, ctx, done, err := c.Admin(ctx)
+	cluster, ctx, done, err := c.Operate(ctx)
 	if err != nil {
 		return err
 	}
 	defer done()
-	responses, err := admin.CreateTopics(ctx, c.Partitions, c.Replicas, configs, c.Names...)
+	created, err := cluster.CreateTopics(ctx, operator.TopicSpec{Partitions: c.Partitions, Replicas: c.Replicas, Configs: configs}, c.Names...)
 	if err != nil {
 		return err
 	}
 	var results []createdTopic
 	var failed error
-	for _, response := range responses.Sorted() {
-		result := createdTopic{Name: response.Topic, Partitions: response.NumPartitions, Replicas: response.ReplicationFactor}
-		switch err := inspect.WithMessage(response.Err, response.ErrMessage); {
+	for _, topic := range created {
+		result := createdTopic{Name: topic.Name, Partitions: topic.Partitions, Replicas: topic.Replicas}
+		switch err := topic.Err; {
 		case c.IfNotExists && errors.Is(err, kerr.TopicAlreadyExists):
 			result.Existed = true
 		case err != nil:
 			result.Error = exit.OneLine(err)
-			failed = errors.Join(failed, fmt.Errorf("create topic %s: %w", response.Topic, err))
+			failed = errors.Join(failed, fmt.Errorf("create topic %s: %w", topic.Name, err))
 		}
 		results = append(results, result)
 	}

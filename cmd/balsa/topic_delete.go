@@ -4,15 +4,14 @@ import (
 	"context"
 	"errors"
 	"fmt"
-	"strings"
+	"slices"
 	"time"
-
-	"github.com/twmb/franz-go/pkg/kadm"
 
 	"balsa/cmd/balsa/internal/ask"
 	"balsa/cmd/balsa/internal/connect"
 	"balsa/cmd/balsa/internal/inspect"
 	"balsa/cmd/balsa/internal/stdio"
+	"balsa/internal/operator"
 )
 
 type topicDeleteCmd struct {
@@ -25,46 +24,32 @@ type topicDeleteCmd struct {
 // Run deletes all topics or none: every name is checked before the first is deleted, so that a typo
 // in the last name does not leave half of the work done.
 func (c *topicDeleteCmd) Run(ctx context.Context, std *stdio.Streams) error {
-	admin, limited, done, err := c.Admin(ctx)
+	cluster, limited, done, err := c.Operate(ctx)
 	if err != nil {
 		return err
 	}
 	defer done()
-	names := c.Names
-	if c.IfExists {
-		all, err := admin.ListTopicsWithInternal(limited)
-		if err != nil {
-			return err
-		}
-		names = nil
-		for _, name := range c.Names {
-			if all.Has(name) {
-				names = append(names, name)
-			} else {
-				fmt.Fprintf(std.Out, "topic %s does not exist\n", name)
-			}
-		}
-		if len(names) == 0 {
-			return nil
-		}
-	}
-	if _, err := inspect.KnownTopics(limited, admin, names...); err != nil {
-		return inspect.ForDeletion(err)
-	}
-	if err := c.ConfirmLoss(ctx, std, recordsIn(limited, admin, names)); err != nil {
+	topics, err := c.existing(limited, std, cluster)
+	if len(topics) == 0 {
 		return err
+	}
+	if err := c.ConfirmLoss(ctx, std, cluster.TopicLoss(limited, topics...)); err != nil {
+		return err
+	}
+	var names []string
+	for _, topic := range topics {
+		names = append(names, topic.Name)
 	}
 	ctx, cancel := context.WithTimeout(ctx, c.Timeout+time.Second) // the answer may have taken long
 	defer cancel()
-	responses, err := admin.DeleteTopics(ctx, names...)
+	refused, err := cluster.DeleteTopics(ctx, names...)
 	if err != nil {
 		return err
 	}
 	var failed error
-	for _, name := range names { // not Sorted, which sorts by the topics' random ids
-		response := responses[name]
-		if err := inspect.WithMessage(response.Err, response.ErrMessage); err != nil {
-			failed = errors.Join(failed, fmt.Errorf("delete topic %s: %w", name, err))
+	for _, name := range names {
+		if refused[name] != nil {
+			failed = errors.Join(failed, refused[name])
 			continue
 		}
 		fmt.Fprintf(std.Out, "deleted topic %s\n", name)
@@ -72,29 +57,24 @@ func (c *topicDeleteCmd) Run(ctx context.Context, std *stdio.Streams) error {
 	return failed
 }
 
-// recordsIn names the topics that have records, or whose records cannot be counted. It counts
-// offsets, of which compaction and transactions leave some without a record.
-func recordsIn(ctx context.Context, admin *kadm.Client, topics []string) string {
-	ctx, cancel := context.WithTimeout(ctx, countPatience)
-	defer cancel()
-	starts, startErr := admin.ListStartOffsets(ctx, topics...)
-	ends, endErr := admin.ListEndOffsets(ctx, topics...)
-	var filled []string
-	for _, topic := range topics {
-		records := int64(0)
-		if startErr != nil || endErr != nil {
-			records = -1
-		}
-		for partition, end := range ends[topic] {
-			if start := inspect.OffsetOf(starts, topic, partition); end.Err == nil && start >= 0 {
-				records = addKnown(records, end.Offset-start)
-			} else {
-				records = -1
-			}
-		}
-		if loss := lossOf("topic "+topic, records, "record"); loss != "" {
-			filled = append(filled, loss)
+// existing returns the topics to delete. With --if-exists it leaves out the missing ones.
+func (c *topicDeleteCmd) existing(ctx context.Context, std *stdio.Streams, cluster *operator.Cluster) (topics []operator.Topic, err error) {
+	var visible []operator.Topic
+	if c.IfExists {
+		if visible, err = cluster.Topics(ctx); err != nil {
+			return nil, err
 		}
 	}
-	return strings.Join(filled, " and ")
+	for _, name := range c.Names {
+		if c.IfExists && !slices.ContainsFunc(visible, func(t operator.Topic) bool { return t.Name == name }) {
+			fmt.Fprintf(std.Out, "topic %s does not exist\n", name)
+			continue
+		}
+		topic, err := cluster.Topic(ctx, name)
+		if err != nil {
+			return nil, inspect.ForDeletion(inspect.Explain(ctx, cluster, err))
+		}
+		topics = append(topics, topic)
+	}
+	return topics, nil
 }

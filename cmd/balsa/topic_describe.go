@@ -12,6 +12,7 @@ import (
 	"balsa/cmd/balsa/internal/inspect"
 	"balsa/cmd/balsa/internal/show"
 	"balsa/cmd/balsa/internal/stdio"
+	"balsa/internal/explained"
 )
 
 type topicDescribeCmd struct {
@@ -92,7 +93,7 @@ func (c *topicDescribeCmd) describe(ctx context.Context, admin *kadm.Client) ([]
 		}
 		config, err := configs.On(name, nil)
 		if err != nil {
-			return nil, fmt.Errorf("describe configs of %s: %w", name, inspect.WithMessage(err, config.ErrMessage))
+			return nil, fmt.Errorf("describe configs of %s: %w", name, explained.By(err, config.ErrMessage))
 		}
 		for _, entry := range config.Configs {
 			if c.Configs || entry.Source == kmsg.ConfigSourceDynamicTopicConfig {

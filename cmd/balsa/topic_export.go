@@ -20,6 +20,7 @@ import (
 	"balsa/cmd/balsa/internal/show"
 	"balsa/cmd/balsa/internal/stdio"
 	"balsa/cmd/balsa/internal/textfile"
+	"balsa/internal/operator"
 )
 
 type topicExportCmd struct {
@@ -41,12 +42,13 @@ Example:
 
 // Run writes the topic file.
 func (c *topicExportCmd) Run(ctx context.Context, std *stdio.Streams) error {
-	admin, limited, done, err := c.Admin(ctx)
+	kafka, limited, done, err := c.Kafka(ctx)
 	if err != nil {
 		return err
 	}
 	defer done()
-	head, id, err := c.describe(limited, admin)
+	admin := kadm.NewClient(kafka)
+	head, id, err := c.describe(limited, admin, c.Operator(kafka))
 	if err != nil {
 		return err
 	}
@@ -74,12 +76,12 @@ func (c *topicExportCmd) Run(ctx context.Context, std *stdio.Streams) error {
 	return nil
 }
 
-func (c *topicExportCmd) describe(ctx context.Context, admin *kadm.Client) (fileHead, kadm.TopicID, error) {
+func (c *topicExportCmd) describe(ctx context.Context, admin *kadm.Client, cluster *operator.Cluster) (fileHead, kadm.TopicID, error) {
 	topics, err := inspect.KnownTopics(ctx, admin, c.Name)
 	if err != nil {
 		return fileHead{}, kadm.TopicID{}, err
 	}
-	configs, err := inspect.TopicConfigs(ctx, admin, c.Name)
+	configs, err := inspect.TopicConfigs(ctx, cluster, c.Name)
 	if err != nil {
 		return fileHead{}, kadm.TopicID{}, err
 	}

@@ -17,6 +17,7 @@ import (
 	"balsa/cmd/balsa/internal/inspect"
 	"balsa/cmd/balsa/internal/show"
 	"balsa/cmd/balsa/internal/stdio"
+	"balsa/internal/operator"
 	"balsa/internal/safetext"
 )
 
@@ -74,7 +75,7 @@ func (c *topicImportCmd) Run(ctx context.Context, std *stdio.Streams) error {
 		return err
 	}
 	defer client.Close()
-	topic := &importedTopic{admin: kadm.NewClient(client), name: c.To, timeout: c.Timeout, head: file.head, chosen: chosen}
+	topic := &importedTopic{admin: kadm.NewClient(client), cluster: c.Operator(client), name: c.To, timeout: c.Timeout, head: file.head, chosen: chosen}
 	if err := topic.create(ctx, c.Replicas); err != nil {
 		return err
 	}
@@ -118,7 +119,7 @@ func (c *topicImportCmd) checkRights(ctx context.Context, client *kgo.Client) er
 	topic, _ := inspect.LookAtTopic(ctx, client, c.To, false) // sending reports an error
 	for _, operation := range []kmsg.ACLOperation{kmsg.ACLOperationWrite, kmsg.ACLOperationRead, kmsg.ACLOperationAlterConfigs} {
 		if !topic.Rights.Allow(operation) {
-			return exit.Failf(exit.RefusedHint, "an import needs the right %s on topic %s", word(operation), c.To)
+			return exit.Failf(exit.RefusedHint, "an import needs the right %s on topic %s", operator.Word(operation), c.To)
 		}
 	}
 	return nil

@@ -15,7 +15,9 @@ import (
 	"balsa/cmd/balsa/internal/exit"
 	"balsa/cmd/balsa/internal/inspect"
 	"balsa/cmd/balsa/internal/stdio"
+	"balsa/internal/explained"
 	"balsa/internal/human"
+	"balsa/internal/operator"
 	"balsa/internal/safetext"
 )
 
@@ -23,6 +25,7 @@ import (
 // checked, and the configs of the file afterwards.
 type importedTopic struct {
 	admin   *kadm.Client
+	cluster *operator.Cluster
 	name    string
 	timeout time.Duration
 	head    fileHead
@@ -49,7 +52,7 @@ func (t *importedTopic) create(ctx context.Context, replicas int16) error {
 	send := func(request createTopics, configs map[string]*string) (kadm.CreateTopicResponse, error) {
 		responses, err := request(ctx, t.head.Partitions, replicas, configs, t.name)
 		if err == nil {
-			err = inspect.WithMessage(responses[t.name].Err, responses[t.name].ErrMessage)
+			err = explained.By(responses[t.name].Err, responses[t.name].ErrMessage)
 		}
 		switch {
 		case errors.Is(err, kerr.TopicAlreadyExists):
@@ -115,7 +118,7 @@ func (t *importedTopic) configure(ctx context.Context, std *stdio.Streams, store
 	}
 	ctx, cancel := context.WithTimeout(ctx, t.timeout)
 	defer cancel()
-	return inspect.AlterConfigs(ctx, t.admin, t.name, changes)
+	return t.cluster.AlterConfigs(ctx, t.name, changes)
 }
 
 // exceededLimits returns the limits of retention that the records exceed now.

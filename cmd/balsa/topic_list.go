@@ -28,32 +28,20 @@ type listedTopic struct {
 
 // Run lists the topics, sorted by name.
 func (c *topicListCmd) Run(ctx context.Context, std *stdio.Streams) error {
-	admin, ctx, done, err := c.Admin(ctx)
+	cluster, ctx, done, err := c.Operate(ctx)
 	if err != nil {
 		return err
 	}
 	defer done()
-	list := admin.ListTopics
-	if c.Internal {
-		list = admin.ListTopicsWithInternal
-	}
-	details, err := list(ctx)
+	all, err := cluster.Topics(ctx)
 	if err != nil {
 		return err
 	}
 	topics := []listedTopic{}
-	for _, detail := range details.Sorted() {
-		topic := listedTopic{Name: detail.Topic, ID: inspect.TopicID(detail.ID), Partitions: len(detail.Partitions), Internal: detail.IsInternal}
-		for _, partition := range detail.Partitions {
-			topic.Replicas = max(topic.Replicas, len(partition.Replicas))
-			if partition.Leader < 0 {
-				topic.Leaderless++
-			}
-			if len(partition.ISR) < len(partition.Replicas) {
-				topic.UnderReplicated++
-			}
+	for _, t := range all {
+		if r := t.Replication(); c.Internal || !t.Internal {
+			topics = append(topics, listedTopic{t.Name, inspect.TopicID(t.ID), len(t.Partitions), r.Replicas, r.UnderReplicated, r.Leaderless, t.Internal})
 		}
-		topics = append(topics, topic)
 	}
 	if c.JSON() {
 		return show.JSON(std.Out, topics)

@@ -1,7 +1,6 @@
 package main
 
 import (
-	"cmp"
 	"context"
 	"encoding/json"
 	"os"
@@ -9,12 +8,11 @@ import (
 	"strconv"
 	"strings"
 
-	"github.com/twmb/franz-go/pkg/kadm"
-
 	"balsa/cmd/balsa/internal/exit"
 	"balsa/cmd/balsa/internal/show"
 	"balsa/cmd/balsa/internal/stdio"
 	"balsa/internal/balance"
+	"balsa/internal/operator"
 )
 
 type topicReassignCmd struct {
@@ -48,15 +46,15 @@ func (c *topicReassignCmd) Run(ctx context.Context, std *stdio.Streams) error {
 		case c.Cancel:
 			return c.cancel(ctx, m)
 		}
-		view, err := m.view(ctx)
+		layout, err := m.layout(ctx)
 		if err != nil {
 			return err
 		}
-		moves, err := c.plan(view)
+		moves, err := c.plan(layout)
 		if err != nil {
 			return err
 		}
-		return m.move(ctx, view, moves)
+		return m.move(ctx, layout, moves)
 	})
 }
 
@@ -82,38 +80,38 @@ func (c *topicReassignCmd) check() error {
 }
 
 // plan returns the moves that the flags ask for.
-func (c *topicReassignCmd) plan(view *clusterView) ([]balance.Move, error) {
-	wanted := map[partitionKey][]int32{}
+func (c *topicReassignCmd) plan(layout *operator.Layout) ([]balance.Move, error) {
+	wanted := map[operator.Partition][]int32{}
 	switch {
 	case c.File != "":
 		if err := readReassignment(c.File, wanted); err != nil {
 			return nil, err
 		}
 	case c.Replicas > 0:
-		return c.resized(view)
+		return c.resized(layout)
 	default:
 		for _, assignment := range c.Nodes {
-			if err := c.assigned(view, assignment, wanted); err != nil {
+			if err := c.assigned(layout, assignment, wanted); err != nil {
 				return nil, err
 			}
 		}
 	}
 	var moves []balance.Move
-	for _, p := range view.partitions {
-		key := partitionKey{p.Topic, p.Number}
+	for _, p := range layout.Partitions {
+		key := operator.Partition{Topic: p.Topic, Number: p.Number}
 		if to, ok := wanted[key]; ok && !slices.Equal(to, p.Replicas) {
 			moves = append(moves, balance.Move{Topic: p.Topic, Number: p.Number, From: p.Replicas, To: to})
 		}
 		delete(wanted, key)
 	}
 	for key := range wanted {
-		return nil, exit.Failf("list the topics with `balsa topic list`", "there is no partition %d of topic %s", key.number, key.topic)
+		return nil, exit.Failf("list the topics with `balsa topic list`", "there is no partition %d of topic %s", key.Number, key.Topic)
 	}
 	return moves, nil
 }
 
 // assigned parses one value of --nodes.
-func (c *topicReassignCmd) assigned(view *clusterView, assignment string, wanted map[partitionKey][]int32) error {
+func (c *topicReassignCmd) assigned(layout *operator.Layout, assignment string, wanted map[operator.Partition][]int32) error {
 	list, number := assignment, -1
 	if partition, nodes, ok := strings.Cut(assignment, "="); ok {
 		n, err := strconv.Atoi(partition)
@@ -132,13 +130,13 @@ func (c *topicReassignCmd) assigned(view *clusterView, assignment string, wanted
 	}
 	for _, name := range c.Names {
 		if number >= 0 {
-			wanted[partitionKey{name, int32(number)}] = nodes
+			wanted[operator.Partition{Topic: name, Number: int32(number)}] = nodes
 			continue
 		}
 		found := false
-		for _, p := range view.partitions {
+		for _, p := range layout.Partitions {
 			if p.Topic == name {
-				wanted[partitionKey{name, p.Number}], found = nodes, true
+				wanted[operator.Partition{Topic: name, Number: p.Number}], found = nodes, true
 			}
 		}
 		if !found {
@@ -149,13 +147,13 @@ func (c *topicReassignCmd) assigned(view *clusterView, assignment string, wanted
 }
 
 // resized plans the moves for --replicas.
-func (c *topicReassignCmd) resized(view *clusterView) ([]balance.Move, error) {
+func (c *topicReassignCmd) resized(layout *operator.Layout) ([]balance.Move, error) {
 	for _, name := range c.Names {
-		if !slices.ContainsFunc(view.partitions, func(p balance.Partition) bool { return p.Topic == name }) {
+		if !slices.ContainsFunc(layout.Partitions, func(p balance.Partition) bool { return p.Topic == name }) {
 			return nil, exit.Failf("list the topics with `balsa topic list`", "topic %s does not exist", name)
 		}
 	}
-	moves, err := balance.Resize(view.brokers, view.partitions, c.Names, c.Replicas)
+	moves, err := balance.Resize(layout.Brokers, layout.Partitions, c.Names, c.Replicas)
 	if err != nil {
 		return nil, exit.Failf("see `balsa cluster status`", "%w", err)
 	}
@@ -173,7 +171,7 @@ type reassignmentFile struct {
 	} `json:"partitions"`
 }
 
-func readReassignment(path string, wanted map[partitionKey][]int32) error {
+func readReassignment(path string, wanted map[operator.Partition][]int32) error {
 	text, err := os.ReadFile(path)
 	if err != nil {
 		return exit.Usagef("", "read reassignment: %w", err)
@@ -186,7 +184,7 @@ func readReassignment(path string, wanted map[partitionKey][]int32) error {
 		return exit.Usagef(`the file begins with {"version": 1, "partitions": [...]}`, "%s has version %d, not 1", path, file.Version)
 	}
 	for _, p := range file.Partitions {
-		key := partitionKey{p.Topic, p.Partition}
+		key := operator.Partition{Topic: p.Topic, Number: p.Partition}
 		if _, twice := wanted[key]; twice || len(p.Replicas) == 0 {
 			return exit.Usagef("", "%s: partition %s is listed twice or has no replicas", path, key)
 		}
@@ -196,20 +194,17 @@ func readReassignment(path string, wanted map[partitionKey][]int32) error {
 }
 
 // moves returns the partitions that are moving, of the named topics or of all.
-func (c *topicReassignCmd) moves(ctx context.Context, m *mover) ([]movingPartition, error) {
+func (c *topicReassignCmd) moves(ctx context.Context, m *mover) ([]operator.Moving, error) {
 	all, err := m.listed(ctx)
 	if err != nil {
 		return nil, err
 	}
-	moves := []movingPartition{}
-	for _, p := range all {
+	moves := []operator.Moving{}
+	for _, p := range all.Partitions() {
 		if len(c.Names) == 0 || slices.Contains(c.Names, p.Topic) {
-			moves = append(moves, p)
+			moves = append(moves, all[p])
 		}
 	}
-	slices.SortFunc(moves, func(a, b movingPartition) int {
-		return cmp.Or(strings.Compare(a.Topic, b.Topic), cmp.Compare(a.Partition, b.Partition))
-	})
 	return moves, nil
 }
 
@@ -239,12 +234,11 @@ func (c *topicReassignCmd) cancel(ctx context.Context, m *mover) error {
 	if err != nil {
 		return err
 	}
-	var req kadm.AlterPartitionAssignmentsReq
+	var cancels []balance.Move
 	m.report = moveReport{State: "planned", Moves: []plannedMove{}}
 	for _, p := range moves {
-		req.CancelAssign(p.Topic, p.Partition)
-		back := slices.DeleteFunc(slices.Clone(p.Replicas), func(id int32) bool { return slices.Contains(p.Adding, id) })
-		m.report.Moves = append(m.report.Moves, plannedMove{Topic: p.Topic, Partition: p.Partition, From: p.Replicas, To: back})
+		cancels = append(cancels, balance.Move{Topic: p.Topic, Number: p.Partition})
+		m.report.Moves = append(m.report.Moves, plannedMove{Topic: p.Topic, Partition: p.Partition, From: p.Replicas, To: p.Former()})
 	}
 	m.report.Partitions = len(moves)
 	if c.Plan {
@@ -252,7 +246,7 @@ func (c *topicReassignCmd) cancel(ctx context.Context, m *mover) error {
 	}
 	if len(moves) == 0 {
 		m.say("nothing is moving")
-	} else if err := m.assign(ctx, req); err != nil {
+	} else if err := m.cluster.Move(ctx, cancels); err != nil {
 		return err
 	}
 	return m.finish(ctx)

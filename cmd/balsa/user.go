@@ -9,18 +9,14 @@ import (
 	"slices"
 	"strings"
 
-	"github.com/twmb/franz-go/pkg/kadm"
-	"github.com/twmb/franz-go/pkg/kerr"
-
 	"balsa/cmd/balsa/internal/ask"
 	"balsa/cmd/balsa/internal/connect"
 	"balsa/cmd/balsa/internal/exit"
-	"balsa/cmd/balsa/internal/inspect"
 	"balsa/cmd/balsa/internal/show"
 	"balsa/cmd/balsa/internal/stdio"
 	"balsa/cmd/balsa/internal/textfile"
+	"balsa/internal/operator"
 	"balsa/internal/safetext"
-	"balsa/server/acl"
 )
 
 type userCmd struct {
@@ -77,42 +73,6 @@ func askNewPassword(user string) (string, error) {
 	return password, err
 }
 
-// SCRAM repeats a hash to make guessing slow. Kafka allows 4096 to 16384 repetitions. Nobody guesses
-// a random password, so it needs no more than the least, and clients log in faster.
-const (
-	iterationsOfRandom = 4096
-	iterationsOfChosen = 16384
-)
-
-// setPassword sets the password for both mechanisms, so that every client can log in. It needs two
-// requests, because one may name a user only once.
-func setPassword(ctx context.Context, admin *kadm.Client, user, password string, iterations int32) error {
-	for _, mechanism := range []kadm.ScramMechanism{kadm.ScramSha512, kadm.ScramSha256} {
-		upsert := kadm.UpsertSCRAM{User: user, Mechanism: mechanism, Iterations: iterations, Password: password}
-		altered, err := admin.AlterUserSCRAMs(ctx, nil, []kadm.UpsertSCRAM{upsert})
-		if err == nil {
-			err = inspect.WithMessage(altered[user].Err, altered[user].ErrMessage)
-		}
-		if err != nil {
-			return err
-		}
-	}
-	return nil
-}
-
-// hasUser reports whether a user has a password.
-func hasUser(ctx context.Context, admin *kadm.Client, user string) (bool, error) {
-	described, err := admin.DescribeUserSCRAMs(ctx, user)
-	if err != nil {
-		return false, err
-	}
-	found := described[user]
-	if errors.Is(found.Err, kerr.ResourceNotFound) {
-		return false, nil
-	}
-	return len(found.CredInfos) > 0, inspect.WithMessage(found.Err, found.ErrMessage)
-}
-
 type changedUser struct {
 	User     string `json:"user"`
 	Password string `json:"password,omitempty"` // only if it is random
@@ -156,7 +116,7 @@ func (c *userPasswordCmd) Run(ctx context.Context, std *stdio.Streams) error {
 
 // changeUsers sets the passwords of users that exist, or of new ones.
 func changeUsers(ctx context.Context, c *connect.Connection, std *stdio.Streams, out *show.Format, p *newPassword, users []string, exist bool) error {
-	admin, ctx, done, err := c.Admin(ctx)
+	cluster, ctx, done, err := c.Operate(ctx)
 	if err != nil {
 		return err
 	}
@@ -165,7 +125,7 @@ func changeUsers(ctx context.Context, c *connect.Connection, std *stdio.Streams,
 	var failed error
 	for _, user := range users {
 		result := changedUser{User: user}
-		if result.Password, err = changeUser(ctx, c, admin, std, p, user, exist); err != nil {
+		if result.Password, err = changeUser(ctx, c, cluster, std, p, user, exist); err != nil {
 			result.Error = exit.OneLine(err)
 			failed = errors.Join(failed, err)
 		}
@@ -198,29 +158,19 @@ func printChanged(std *stdio.Streams, out *show.Format, results []changedUser, e
 }
 
 // changeUser returns the password if it is random.
-func changeUser(ctx context.Context, c *connect.Connection, admin *kadm.Client, std *stdio.Streams, p *newPassword, user string, exist bool) (string, error) {
-	if user == "" || strings.HasPrefix(user, "User:") {
-		return "", exit.Usagef("", "user %q: write the plain name, such as alice", user)
+func changeUser(ctx context.Context, c *connect.Connection, cluster *operator.Cluster, std *stdio.Streams, p *newPassword, user string, exist bool) (string, error) {
+	if err := operator.CheckUserName(user); err != nil {
+		return "", exit.Usagef("", "%w", err)
 	}
-	found, err := hasUser(ctx, admin, user)
-	switch {
-	case err != nil:
-		return "", fmt.Errorf("look for user %s: %w", user, err)
-	case found && !exist:
-		return "", exit.Failf("`balsa user password "+safetext.Arguments(user)+"` gives the user a new password", "user %s exists already", user)
-	case !found && exist:
-		return "", exit.Failf("`balsa user create "+safetext.Arguments(user)+"` makes one", "there is no user %s", user)
+	if err := expectUser(ctx, cluster, user, exist); err != nil {
+		return "", err
 	}
 	password, unseen, err := p.get(ctx, user, std)
 	if err != nil {
 		return "", err
 	}
-	iterations := int32(iterationsOfChosen)
-	if unseen {
-		iterations = iterationsOfRandom
-	}
-	if err := setPassword(ctx, admin, user, password, iterations); err != nil {
-		return "", fmt.Errorf("set the password of %s: %w", user, err)
+	if err := cluster.SetPassword(ctx, user, password, unseen); err != nil {
+		return "", err
 	}
 	if err := remember(c, user, password, p.Save); err != nil {
 		stdio.Warnf(std, "the password was not saved in the profile: %v", err)
@@ -229,6 +179,18 @@ func changeUser(ctx context.Context, c *connect.Connection, admin *kadm.Client, 
 		return password, nil
 	}
 	return "", nil
+}
+
+// expectUser fails with a hint unless the user's existence is as expected.
+func expectUser(ctx context.Context, cluster *operator.Cluster, user string, exists bool) error {
+	err := cluster.ExpectUser(ctx, user, exists)
+	switch _, unexpected := errors.AsType[*operator.UserError](err); {
+	case !unexpected:
+		return err
+	case exists:
+		return exit.Failf("`balsa user create "+safetext.Arguments(user)+"` makes one", "%w", err)
+	}
+	return exit.Failf("`balsa user password "+safetext.Arguments(user)+"` gives the user a new password", "%w", err)
 }
 
 // remember updates the profile in use if it has the user already, or if add is true. Otherwise
@@ -256,43 +218,16 @@ type userListCmd struct {
 	show.Format
 }
 
-type listedUser struct {
-	User       string   `json:"user"`
-	Mechanisms []string `json:"mechanisms"`
-	ACLs       int      `json:"acls"`
-}
-
 // Run lists the users with a password, sorted by name.
 func (c *userListCmd) Run(ctx context.Context, std *stdio.Streams) error {
-	client, ctx, done, err := c.Kafka(ctx)
+	cluster, ctx, done, err := c.Operate(ctx)
 	if err != nil {
 		return err
 	}
 	defer done()
-	admin := kadm.NewClient(client)
-	described, err := admin.DescribeUserSCRAMs(ctx)
+	users, err := cluster.Users(ctx)
 	if err != nil {
 		return err
-	}
-	bindings, err := describeBindings(ctx, client)
-	if err != nil && !errors.Is(err, kerr.SecurityDisabled) {
-		return err
-	}
-	users := []listedUser{}
-	for _, found := range described.Sorted() {
-		if err := inspect.WithMessage(found.Err, found.ErrMessage); err != nil {
-			return fmt.Errorf("describe user %s: %w", found.User, err)
-		}
-		listed := listedUser{User: found.User}
-		for _, credential := range found.CredInfos {
-			listed.Mechanisms = append(listed.Mechanisms, credential.Mechanism.String())
-		}
-		for _, b := range bindings {
-			if b.Principal == acl.User(found.User).String() {
-				listed.ACLs++
-			}
-		}
-		users = append(users, listed)
 	}
 	if c.JSON() {
 		return show.JSON(std.Out, users)
@@ -303,7 +238,7 @@ func (c *userListCmd) Run(ctx context.Context, std *stdio.Streams) error {
 	}
 	g := show.NewGrid("user", "mechanisms", "acls")
 	for _, user := range users {
-		g.Add(user.User, strings.Join(user.Mechanisms, ", "), user.ACLs)
+		g.Add(user.Name, strings.Join(user.Mechanisms, ", "), user.ACLs)
 	}
 	g.Print(std.Out)
 	return nil
@@ -316,54 +251,29 @@ type userDeleteCmd struct {
 
 // Run deletes the users and reports each. The brokers close their connections.
 func (c *userDeleteCmd) Run(ctx context.Context, std *stdio.Streams) error {
-	client, ctx, done, err := c.Kafka(ctx)
+	cluster, ctx, done, err := c.Operate(ctx)
 	if err != nil {
 		return err
 	}
 	defer done()
-	admin := kadm.NewClient(client)
 	var failed error
 	if slices.Contains(c.Names, c.ConnectedUser()) {
 		return exit.Usagef("connect as another administrator with --as", "%s is the user as whom you are connected", c.ConnectedUser())
 	}
 	for _, user := range c.Names {
-		if err := deleteUser(ctx, admin, user); err != nil {
+		err := cluster.DeleteUser(ctx, user)
+		if _, missing := errors.AsType[*operator.UserError](err); missing {
+			err = exit.Failf("`balsa user list` shows the users", "%w", err)
+		}
+		if err != nil {
 			failed = errors.Join(failed, err)
 			continue
 		}
 		fmt.Fprintf(std.Out, "deleted user %s\n", user)
-		bindings, _ := describeBindings(ctx, client)
-		count := 0
-		for _, b := range bindings {
-			if b.Principal == acl.User(user).String() {
-				count++
-			}
-		}
-		if count > 0 {
+		if bindings, _ := cluster.ACLsOf(ctx, user); len(bindings) > 0 {
 			fmt.Fprintf(std.Err, "a new user of that name would have the ACLs of %s, %d in all; `balsa acl remove %s` removes them\n",
-				user, count, safetext.Flag("--user", user))
+				user, len(bindings), safetext.Flag("--user", user))
 		}
 	}
 	return failed
-}
-
-func deleteUser(ctx context.Context, admin *kadm.Client, user string) error {
-	described, err := admin.DescribeUserSCRAMs(ctx, user)
-	if err != nil {
-		return err
-	}
-	credentials := described[user].CredInfos
-	if len(credentials) == 0 {
-		return exit.Failf("`balsa user list` shows the users", "there is no user %s", user)
-	}
-	for _, credential := range credentials {
-		altered, err := admin.AlterUserSCRAMs(ctx, []kadm.DeleteSCRAM{{User: user, Mechanism: credential.Mechanism}}, nil)
-		if err == nil {
-			err = inspect.WithMessage(altered[user].Err, altered[user].ErrMessage)
-		}
-		if err != nil {
-			return fmt.Errorf("delete user %s: %w", user, err)
-		}
-	}
-	return nil
 }

@@ -14,7 +14,6 @@ import (
 	"strings"
 	"time"
 
-	"github.com/twmb/franz-go/pkg/kadm"
 	"github.com/twmb/franz-go/pkg/kerr"
 	"github.com/twmb/franz-go/pkg/kgo"
 	"github.com/twmb/franz-go/pkg/kmsg"
@@ -98,7 +97,7 @@ func (c *userCreateKeyCmd) create(ctx context.Context, client *kgo.Client) (acce
 	req.UnknownTags.Set(protocol.TagAccessKey, nil)
 	owner := cmp.Or(c.Name, c.ConnectedUser())
 	if owner != c.ConnectedUser() {
-		if err := c.checkOwner(ctx, client, owner); err != nil {
+		if err := expectUser(ctx, c.Operator(client), owner, true); err != nil {
 			return accessKey{}, err
 		}
 		principal := acl.User(owner)
@@ -118,18 +117,6 @@ func (c *userCreateKeyCmd) create(ctx context.Context, client *kgo.Client) (acce
 		return accessKey{}, exit.Failf("upgrade all nodes to this release of balsa", "these brokers give out no access keys")
 	}
 	return accessKey{resp.TokenID, base64.StdEncoding.EncodeToString(resp.HMAC), resp.PrincipalName, time.UnixMilli(resp.IssueTimestamp).UTC()}, nil
-}
-
-// checkOwner finds a misspelt name.
-func (c *userCreateKeyCmd) checkOwner(ctx context.Context, client *kgo.Client, owner string) error {
-	found, err := hasUser(ctx, kadm.NewClient(client), owner)
-	switch {
-	case err != nil:
-		return fmt.Errorf("look for user %s: %w", owner, err)
-	case !found:
-		return exit.Failf("`balsa user create "+safetext.Arguments(owner)+"` makes one", "there is no user %s", owner)
-	}
-	return nil
 }
 
 // sqsPort returns the port at which the first broker of the client serves SQS. If that broker does

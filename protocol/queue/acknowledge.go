@@ -13,6 +13,7 @@ import (
 	"github.com/twmb/franz-go/pkg/kerr"
 	"github.com/twmb/franz-go/pkg/kmsg"
 
+	"balsa/internal/explained"
 	"balsa/protocol"
 )
 
@@ -276,7 +277,7 @@ func (m *Member) acknowledgeAt(ctx context.Context, l *link, kind Kind, span tim
 	for _, topic := range resp.(*kmsg.ShareAcknowledgeResponse).Topics {
 		for _, p := range topic.Partitions {
 			if name, ok := nameOf(topics, topic.TopicID); ok {
-				errs[source{name, p.Partition}] = codeError(p.ErrorCode, p.ErrorMessage)
+				errs[source{name, p.Partition}] = explained.Code(p.ErrorCode, p.ErrorMessage)
 			}
 		}
 	}

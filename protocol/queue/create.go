@@ -14,6 +14,7 @@ import (
 	"github.com/twmb/franz-go/pkg/kmsg"
 
 	"balsa/internal/deadletter"
+	"balsa/internal/explained"
 )
 
 // Spec describes a queue to create. The brokers' defaults apply to fields that are zero.
@@ -298,7 +299,7 @@ func (c *creation) createTopic(ctx context.Context, name, policy string, mayExis
 	}
 	for _, answer := range resp.Topics {
 		created.Partitions, created.Replicas = answer.NumPartitions, answer.ReplicationFactor
-		err = codeError(answer.ErrorCode, answer.ErrorMessage)
+		err = explained.Code(answer.ErrorCode, answer.ErrorMessage)
 	}
 	switch {
 	case mayExist && errors.Is(err, kerr.TopicAlreadyExists):

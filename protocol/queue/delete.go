@@ -9,6 +9,8 @@ import (
 
 	"github.com/twmb/franz-go/pkg/kerr"
 	"github.com/twmb/franz-go/pkg/kmsg"
+
+	"balsa/internal/explained"
 )
 
 // Deleted is the result of Delete.
@@ -129,7 +131,7 @@ func (q *Queues) idle(ctx context.Context, queues []string, groups shareGroups) 
 		return slices.Index(req.GroupIDs, a.GroupID) - slices.Index(req.GroupIDs, b.GroupID)
 	})
 	for _, group := range resp.Groups {
-		err := codeError(group.ErrorCode, group.ErrorMessage)
+		err := explained.Code(group.ErrorCode, group.ErrorMessage)
 		if len(group.Members) > 0 {
 			err = kerr.NonEmptyGroup
 		}
@@ -203,7 +205,7 @@ func (q *Queues) deleteGroups(ctx context.Context, queue string, groups []string
 		return fmt.Errorf("delete the groups of queue %s: %w", queue, err)
 	}
 	for _, answer := range resp.Groups {
-		if err := codeError(answer.ErrorCode, nil); err != nil {
+		if err := explained.Code(answer.ErrorCode, nil); err != nil {
 			return fmt.Errorf("delete group %s of queue %s: %w", answer.Group, queue, err)
 		}
 	}
@@ -219,7 +221,7 @@ func (q *Queues) deleteTopic(ctx context.Context, queue string) error {
 	req.Topics = append(req.Topics, t)
 	resp, err := request[*kmsg.DeleteTopicsResponse](ctx, q.client, req)
 	if err == nil && len(resp.Topics) == 1 {
-		err = codeError(resp.Topics[0].ErrorCode, resp.Topics[0].ErrorMessage)
+		err = explained.Code(resp.Topics[0].ErrorCode, resp.Topics[0].ErrorMessage)
 	}
 	if err != nil {
 		return fmt.Errorf("delete queue %s: %w", queue, err)

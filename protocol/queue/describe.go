@@ -9,6 +9,7 @@ import (
 	"github.com/twmb/franz-go/pkg/kerr"
 	"github.com/twmb/franz-go/pkg/kmsg"
 
+	"balsa/internal/explained"
 	"balsa/internal/timers"
 	"balsa/protocol"
 )
@@ -97,7 +98,7 @@ func (q *Queues) describe(ctx context.Context, decided bool, groups []string) (m
 		return nil, fmt.Errorf("describe share groups: %w", err)
 	}
 	for _, group := range resp.Groups {
-		err := codeError(group.ErrorCode, group.ErrorMessage)
+		err := explained.Code(group.ErrorCode, group.ErrorMessage)
 		if err != nil && !errors.Is(err, kerr.GroupIDNotFound) {
 			return nil, fmt.Errorf("describe share group %s: %w", group.GroupID, err)
 		}
@@ -118,7 +119,7 @@ func states(topics []kmsg.DescribeShareGroupOffsetsResponseGroupTopic) States {
 		for _, p := range topic.Partitions {
 			state := State{Start: p.StartOffset, Lag: p.Lag, InFlight: -1, Delayed: -1, DeadLettering: -1}
 			state.Filtered = protocol.HasTag(&topic.UnknownTags, protocol.TagFiltered)
-			if state.Err = codeError(p.ErrorCode, p.ErrorMessage); state.Err != nil {
+			if state.Err = explained.Code(p.ErrorCode, p.ErrorMessage); state.Err != nil {
 				state.Start, state.Lag = -1, -1
 			}
 			state.counts(&p.UnknownTags)

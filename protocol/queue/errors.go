@@ -4,7 +4,6 @@ import (
 	"context"
 	"errors"
 	"fmt"
-	"strings"
 
 	"github.com/twmb/franz-go/pkg/kerr"
 	"github.com/twmb/franz-go/pkg/kgo"
@@ -91,27 +90,3 @@ func Temporary(err error) bool {
 	}
 	return kerr.IsRetriable(err) || errors.Is(err, kerr.ShareSessionNotFound) || errors.Is(err, kerr.InvalidShareSessionEpoch)
 }
-
-// codeError makes an error of a code and the broker's explanation, or nil of code 0.
-func codeError(code int16, message *string) error {
-	err := kerr.ErrorForCode(code)
-	if err == nil || message == nil || *message == "" || strings.Contains(err.Error(), *message) {
-		return err
-	}
-	return &explained{err: err, message: *message}
-}
-
-// explained is a Kafka error with the broker's explanation in place of the general one.
-type explained struct {
-	err     error
-	message string
-}
-
-func (e *explained) Error() string {
-	if code, ok := errors.AsType[*kerr.Error](e.err); ok {
-		return code.Message + ": " + e.message
-	}
-	return e.err.Error() + ": " + e.message
-}
-
-func (e *explained) Unwrap() error { return e.err }

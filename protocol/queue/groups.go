@@ -12,6 +12,7 @@ import (
 	"github.com/twmb/franz-go/pkg/kmsg"
 
 	"balsa/internal/denial"
+	"balsa/internal/explained"
 	"balsa/internal/timers"
 )
 
@@ -26,7 +27,7 @@ func (q *Queues) shareGroups(ctx context.Context) (shareGroups, error) {
 		req.TypesFilter = []string{"share"}
 		resp, err := request[*kmsg.ListGroupsResponse](ctx, q.client, req)
 		if err == nil {
-			err = codeError(resp.ErrorCode, nil)
+			err = explained.Code(resp.ErrorCode, nil)
 		}
 		if err == nil {
 			names := make([]string, len(resp.Groups))

@@ -12,6 +12,7 @@ import (
 	"github.com/twmb/franz-go/pkg/kgo"
 	"github.com/twmb/franz-go/pkg/kmsg"
 
+	"balsa/internal/explained"
 	"balsa/protocol"
 )
 
@@ -151,9 +152,9 @@ func (m *Member) ask(ctx context.Context, l *link, req kmsg.Request) (resp kmsg.
 	}
 	switch r := resp.(type) {
 	case *kmsg.ShareFetchResponse:
-		err = codeError(r.ErrorCode, r.ErrorMessage)
+		err = explained.Code(r.ErrorCode, r.ErrorMessage)
 	case *kmsg.ShareAcknowledgeResponse:
-		err = codeError(r.ErrorCode, r.ErrorMessage)
+		err = explained.Code(r.ErrorCode, r.ErrorMessage)
 	}
 	return resp, err
 }
@@ -178,7 +179,7 @@ func (m *Member) acquired(
 				m.stranded.reset.Store(true)
 				continue
 			}
-			if failed := codeError(p.ErrorCode, p.ErrorMessage); failed != nil {
+			if failed := explained.Code(p.ErrorCode, p.ErrorMessage); failed != nil {
 				if !m.unsubscribed(from, failed) {
 					err = fmt.Errorf("receive from %v: %w", from, failed)
 				}

@@ -7,6 +7,7 @@ import (
 
 	"github.com/twmb/franz-go/pkg/kmsg"
 
+	"balsa/internal/explained"
 	"balsa/log/batch"
 )
 
@@ -48,7 +49,7 @@ func (q *Queues) producer(ctx context.Context) (*producer, error) {
 	req.ProducerID, req.ProducerEpoch = -1, -1
 	resp, err := request[*kmsg.InitProducerIDResponse](ctx, q.client, req)
 	if err == nil {
-		err = codeError(resp.ErrorCode, nil)
+		err = explained.Code(resp.ErrorCode, nil)
 	}
 	switch {
 	case err == nil:

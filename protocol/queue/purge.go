@@ -6,6 +6,8 @@ import (
 	"fmt"
 
 	"github.com/twmb/franz-go/pkg/kmsg"
+
+	"balsa/internal/explained"
 )
 
 // messages returns the number of messages in partitions.
@@ -96,7 +98,7 @@ func (q *Queues) deleteRecords(ctx context.Context, topic string, ends map[int32
 	}
 	for i := range resp.Topics {
 		for _, p := range resp.Topics[i].Partitions {
-			if err := codeError(p.ErrorCode, nil); err != nil {
+			if err := explained.Code(p.ErrorCode, nil); err != nil {
 				return fmt.Errorf("delete the messages of %s/%d: %w", topic, p.Partition, err)
 			}
 		}

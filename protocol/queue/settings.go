@@ -9,6 +9,8 @@ import (
 
 	"github.com/twmb/franz-go/pkg/kerr"
 	"github.com/twmb/franz-go/pkg/kmsg"
+
+	"balsa/internal/explained"
 )
 
 // Settings are the configs of a queue's topic, and the configs of the group with the queue's name.
@@ -39,7 +41,7 @@ func (q *Queues) settings(ctx context.Context, kind kmsg.ConfigResourceType, nam
 	}
 	values := map[string]string{}
 	for _, resource := range resources {
-		if err := codeError(resource.ErrorCode, resource.ErrorMessage); err != nil {
+		if err := explained.Code(resource.ErrorCode, resource.ErrorMessage); err != nil {
 			return nil, fmt.Errorf("read the configs of %s: %w", name, err)
 		}
 		for _, config := range resource.Configs {
@@ -89,7 +91,7 @@ func (q *Queues) alterConfigs(ctx context.Context, kind kmsg.ConfigResourceType,
 		return err
 	}
 	for _, answer := range resp.Resources {
-		if err := codeError(answer.ErrorCode, answer.ErrorMessage); err != nil {
+		if err := explained.Code(answer.ErrorCode, answer.ErrorMessage); err != nil {
 			return &refusedConfig{err}
 		}
 	}

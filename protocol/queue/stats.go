@@ -10,7 +10,9 @@ import (
 
 	"github.com/twmb/franz-go/pkg/kmsg"
 
+	"balsa/internal/backlog"
 	"balsa/internal/denial"
+	"balsa/internal/explained"
 	"balsa/log/batch"
 )
 
@@ -150,23 +152,14 @@ func (q *Queues) addSubscriptions(ctx context.Context, s *Stats, topics []string
 		if oldest, ok := q.oldest(ctx, t, more.Partitions); ok {
 			s.OldestSeconds = max(s.OldestSeconds, time.Since(oldest).Seconds())
 		}
-		addCount(&s.Waiting, more.Waiting)
-		addCount(&s.InFlight, more.InFlight)
-		addCount(&s.Delayed, more.Delayed)
+		s.Waiting = backlog.Add(s.Waiting, more.Waiting)
+		s.InFlight = backlog.Add(s.InFlight, more.InFlight)
+		s.Delayed = backlog.Add(s.Delayed, more.Delayed)
 		for _, p := range more.Partitions {
 			p.Topic = name
 			s.Partitions = append(s.Partitions, p)
 		}
 	}
-}
-
-// addCount adds to a sum. If one of the numbers is unknown, the sum is.
-func addCount(sum *int64, n int64) {
-	if *sum < 0 || n < 0 {
-		*sum = -1
-		return
-	}
-	*sum += n
 }
 
 // withNew adds partitions that the group does not read yet, because no member was there since they
@@ -200,9 +193,9 @@ func countStates(states map[int32]State) Stats {
 		s.Partitions = append(s.Partitions, PartitionStats{
 			Partition: partition, Start: state.Start, Lag: state.Lag, InFlight: state.InFlight, Delayed: state.Delayed, DeadLettering: state.DeadLettering,
 		})
-		addCount(&lag, state.Lag)
-		addCount(&s.InFlight, state.InFlight)
-		addCount(&s.Delayed, state.Delayed)
+		lag = backlog.Add(lag, state.Lag)
+		s.InFlight = backlog.Add(s.InFlight, state.InFlight)
+		s.Delayed = backlog.Add(s.Delayed, state.Delayed)
 	}
 	if s.Waiting = lag; lag >= 0 {
 		s.Waiting = max(0, lag-max(0, s.InFlight)-max(0, s.Delayed))
@@ -258,10 +251,10 @@ func (q *Queues) fetch(ctx context.Context, t topic, partition int32, offset int
 	case err != nil:
 		return nil, err
 	case resp.ErrorCode != 0:
-		return nil, codeError(resp.ErrorCode, nil)
+		return nil, explained.Code(resp.ErrorCode, nil)
 	case len(resp.Topics) != 1 || len(resp.Topics[0].Partitions) != 1:
 		return nil, &LeaderError{t.name, partition}
 	}
 	answer := &resp.Topics[0].Partitions[0]
-	return answer, codeError(answer.ErrorCode, nil)
+	return answer, explained.Code(answer.ErrorCode, nil)
 }

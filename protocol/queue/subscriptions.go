@@ -10,6 +10,8 @@ import (
 
 	"github.com/twmb/franz-go/pkg/kerr"
 	"github.com/twmb/franz-go/pkg/kmsg"
+
+	"balsa/internal/explained"
 )
 
 // Subscription gives a queue messages of another topic. Nothing is copied: the group of the queue also
@@ -77,14 +79,14 @@ func (q *Queues) startAt(ctx context.Context, group, topic string, starts map[in
 	req.Topics = append(req.Topics, asked)
 	resp, err := request[*kmsg.AlterShareGroupOffsetsResponse](ctx, q.client, req)
 	if err == nil {
-		err = codeError(resp.ErrorCode, resp.ErrorMessage)
+		err = explained.Code(resp.ErrorCode, resp.ErrorMessage)
 	}
 	if err != nil {
 		return fmt.Errorf("set the offsets of group %s in %s: %w", group, topic, err)
 	}
 	for _, answer := range resp.Topics {
 		for _, p := range answer.Partitions {
-			if err := codeError(p.ErrorCode, p.ErrorMessage); err != nil {
+			if err := explained.Code(p.ErrorCode, p.ErrorMessage); err != nil {
 				return fmt.Errorf("set the offset of group %s in %s/%d: %w", group, topic, p.Partition, err)
 			}
 		}
@@ -117,10 +119,10 @@ func (q *Queues) RemoveSubscription(ctx context.Context, queue, topic string) er
 	// The filter goes last: without it members would get messages that the queue does not want.
 	resp, err := request[*kmsg.DeleteShareGroupOffsetsResponse](ctx, q.client, req)
 	if err == nil {
-		err = codeError(resp.ErrorCode, resp.ErrorMessage)
+		err = explained.Code(resp.ErrorCode, resp.ErrorMessage)
 	}
 	if err == nil && len(resp.Topics) == 1 {
-		err = codeError(resp.Topics[0].ErrorCode, resp.Topics[0].ErrorMessage)
+		err = explained.Code(resp.Topics[0].ErrorCode, resp.Topics[0].ErrorMessage)
 	}
 	if err != nil && !errors.Is(err, kerr.UnknownTopicOrPartition) { // the topic may be deleted
 		return fmt.Errorf("end the subscription of %s to %s: %w", queue, topic, err)

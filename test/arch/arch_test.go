@@ -105,6 +105,9 @@ var layers = map[string]int{
 	// The logins of the console.
 	"server/internal/sessions": 5,
 
+	// The work of an operator, for the commands and the console.
+	"internal/operator": 5,
+
 	// Hosts: they have goroutines, clocks and files.
 	"server/peer/peertest": 5, // only for tests
 	"server/partition":     5,
@@ -168,11 +171,13 @@ var layers = map[string]int{
 	"server/internal/sqsheader": 0,
 	"log/batch":                 0,
 	"log/vfs":                   0,
+	"internal/backlog":          0,
 	"internal/balance":          0,
 	"internal/bytepool":         0,
 	"internal/deadletter":       0,
 	"internal/denial":           0,
 	"internal/distinct":         0,
+	"internal/explained":        0,
 	"internal/histogram":        0,
 	"internal/httpserver":       0,
 	"internal/human":            0,
@@ -201,7 +206,7 @@ var only = []struct {
 	},
 	{
 		"github.com/twmb/franz-go/pkg/kmsg",
-		[]string{"protocol", "server", "server/handler", "server/gateway", "server/group", "server/offsets", "server/txn", "server/cluster", "server/coordinator", "server/controller", "server/access", "server/acl", "server/admin", "cmd/balsa", "protocol/queue", "server/console", "server/internal/owner", "server/internal/parts", "server/internal/ownership", "server/internal/leadership", "server/internal/membership", "server/internal/remote", "server/internal/secure"},
+		[]string{"protocol", "server", "server/handler", "server/gateway", "server/group", "server/offsets", "server/txn", "server/cluster", "server/coordinator", "server/controller", "server/access", "server/acl", "server/admin", "cmd/balsa", "internal/operator", "protocol/queue", "server/console", "server/internal/owner", "server/internal/parts", "server/internal/ownership", "server/internal/leadership", "server/internal/membership", "server/internal/remote", "server/internal/secure"},
 		"the log, replication and partitions know no protocol messages",
 	},
 	{
@@ -240,7 +245,8 @@ var only = []struct {
 // or replaced without the rest.
 var narrow = map[string][]string{
 	// It must work with a cluster that it knows only by Kafka's requests.
-	"protocol/queue": {"protocol", "log/batch", "internal/deadletter", "internal/denial", "internal/timers", "server/share"},
+	"internal/operator": {"internal/backlog", "internal/balance", "internal/denial", "internal/explained", "internal/human", "internal/timers", "protocol/queue", "server/acl"},
+	"protocol/queue":    {"protocol", "log/batch", "internal/backlog", "internal/explained", "internal/deadletter", "internal/denial", "internal/timers", "server/share"},
 	// It knows the handlers only as interfaces that answer requests.
 	"server/gateway": {"internal/follow", "internal/timers", "raft", "server/access", "server/cluster", "server/group", "server/txn", "server/peer"},
 }

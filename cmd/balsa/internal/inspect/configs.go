@@ -9,38 +9,23 @@ import (
 	"strings"
 	"time"
 
-	"github.com/twmb/franz-go/pkg/kadm"
-	"github.com/twmb/franz-go/pkg/kmsg"
-
 	"balsa/cmd/balsa/internal/exit"
-	"balsa/cmd/balsa/internal/show"
 	"balsa/cmd/balsa/internal/stdio"
-	"balsa/internal/human"
+	"balsa/internal/operator"
 )
 
-// CutPair splits name=value. If a space stands before the sign, as in "type = invoice", the spaces
-// on both sides of it are layout. Otherwise the value is taken as it is.
-func CutPair(pair string) (name, value string, ok bool) {
-	name, value, ok = strings.Cut(pair, "=")
-	if strings.TrimRight(name, " \t") != name {
-		value = strings.TrimLeft(value, " \t")
-	}
-	name = strings.TrimSpace(name)
-	return name, value, ok && name != ""
-}
-
-// ParseConfigs turns name=value pairs into the map that kadm wants.
+// ParseConfigs turns name=value pairs into the values that brokers take.
 func ParseConfigs(pairs []string) (map[string]*string, error) {
 	configs := make(map[string]*string, len(pairs))
 	for _, pair := range pairs {
-		name, value, ok := CutPair(pair)
+		name, value, ok := operator.CutPair(pair)
 		if !ok {
 			return nil, exit.Usagef("for example --config retention.ms=7d", "config %q is not name=value", pair)
 		}
-		value, err := plainNumber(name, value)
+		value, err := operator.ConfigValue(name, value)
 		if err != nil {
 			// Not a usage error: scripts know exit code 1 for a value that the broker refuses.
-			return nil, exit.Failf(noLimitHint(name), "config %s: %w", name, err)
+			return nil, exit.Failf(noLimitHint(name), "%w", err)
 		}
 		configs[name] = &value
 	}
@@ -54,41 +39,13 @@ func noLimitHint(config string) string {
 	return ""
 }
 
-// plainNumber writes 7d for a config in milliseconds, and 1GiB for one in bytes, as the number that
-// brokers take. Other configs are left to the broker, whose error names the valid values.
-func plainNumber(config, value string) (string, error) {
-	read := human.Size
-	switch {
-	case value == "":
-		return value, nil
-	case strings.HasSuffix(config, ".ms"):
-		read = human.Millis
-	case !strings.HasSuffix(config, ".bytes"):
-		return value, nil
-	}
-	n, err := read(value)
-	return strconv.FormatInt(n, 10), err
-}
-
 // TellRetention says how the limits among the configs were understood, because they delete records.
 func TellRetention(std *stdio.Streams, configs map[string]*string) {
 	for _, name := range slices.Sorted(maps.Keys(configs)) {
-		switch n, err := strconv.ParseInt(*configs[name], 10, 64); {
-		case err != nil || n < 0:
-		case name == "retention.ms" && millisOfRetention(n) > 0:
-			fmt.Fprintf(std.Err, "records are deleted after %s\n", human.Words(millisOfRetention(n)))
-		case name == "retention.bytes":
-			fmt.Fprintf(std.Err, "the oldest records are deleted when a partition exceeds %s\n", show.ByteSize(n))
+		if effect := operator.RetentionEffect(name, *configs[name]); effect != "" {
+			fmt.Fprintln(std.Err, effect)
 		}
 	}
-}
-
-// millisOfRetention converts retention.ms. The result is 0 for no limit, and for a limit of centuries.
-func millisOfRetention(millis int64) time.Duration {
-	if millis < 0 || millis > (200*365*human.Day).Milliseconds() {
-		return 0
-	}
-	return time.Duration(max(millis, 1)) * time.Millisecond
 }
 
 // ConfigValues are the configs of a topic.
@@ -97,27 +54,16 @@ type ConfigValues struct {
 	Own map[string]string // set on the topic itself
 }
 
-func TopicConfigs(ctx context.Context, admin *kadm.Client, topic string) (ConfigValues, error) {
-	described, err := admin.DescribeTopicConfigs(ctx, topic)
-	var found kadm.ResourceConfig
-	if err == nil {
-		found, err = described.On(topic, func(c *kadm.ResourceConfig) error { return WithMessage(c.Err, c.ErrMessage) })
-	}
-	if err != nil {
-		return ConfigValues{}, fmt.Errorf("describe configs of %s: %w", topic, err)
-	}
-	return newConfigValues(found), nil
-}
-
-func newConfigValues(resource kadm.ResourceConfig) ConfigValues {
+// TopicConfigs reads the configs of a topic.
+func TopicConfigs(ctx context.Context, cluster *operator.Cluster, topic string) (ConfigValues, error) {
+	configs, err := cluster.Configs(ctx, topic)
 	values := ConfigValues{All: map[string]string{}, Own: map[string]string{}}
-	for _, config := range resource.Configs {
-		values.All[config.Key] = config.MaybeValue()
-		if config.Source == kmsg.ConfigSourceDynamicTopicConfig {
-			values.Own[config.Key] = config.MaybeValue()
+	for _, config := range configs {
+		if values.All[config.Name] = config.Value; config.Own {
+			values.Own[config.Name] = config.Value
 		}
 	}
-	return values
+	return values, err
 }
 
 func (c ConfigValues) HasPolicy(policy string) bool {
@@ -134,24 +80,4 @@ func (c ConfigValues) Limit(config string) int64 {
 }
 
 // Retention returns the age at which the topic deletes records, or 0 if it does not.
-func (c ConfigValues) Retention() time.Duration { return millisOfRetention(c.Limit("retention.ms")) }
-
-// AlterConfigs sets the configs that have a value, and returns the others to their defaults.
-func AlterConfigs(ctx context.Context, admin *kadm.Client, topic string, configs map[string]*string) error {
-	var changes []kadm.AlterConfig
-	for name, value := range configs {
-		change := kadm.AlterConfig{Op: kadm.SetConfig, Name: name, Value: value}
-		if value == nil {
-			change.Op = kadm.DeleteConfig
-		}
-		changes = append(changes, change)
-	}
-	responses, err := admin.AlterTopicConfigs(ctx, changes, topic)
-	if err == nil {
-		_, err = responses.On(topic, func(r *kadm.AlterConfigsResponse) error { return WithMessage(r.Err, r.ErrMessage) })
-	}
-	if err != nil {
-		return fmt.Errorf("alter configs of %s: %w", topic, err)
-	}
-	return nil
-}
+func (c ConfigValues) Retention() time.Duration { return operator.Retention(c.Limit("retention.ms")) }

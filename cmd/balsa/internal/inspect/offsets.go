@@ -19,16 +19,16 @@ import (
 // leaderPause is the time between two questions while a partition has no leader.
 const leaderPause = 250 * time.Millisecond
 
-// leaderPatience is how long a command waits for partitions without a leader. After a node has
+// LeaderPatience is how long a command waits for partitions without a leader. After a node has
 // died, the others elect new leaders within that time.
-const leaderPatience = 5 * time.Second
+const LeaderPatience = 5 * time.Second
 
 // ListOffsets lists offsets of topics with one of kadm's methods. It retries while a partition has
 // no leader. A partition that still has none at the end is in the result, with its error.
 func ListOffsets(
 	ctx context.Context, list func(context.Context, ...string) (kadm.ListedOffsets, error), topics ...string,
 ) (kadm.ListedOffsets, error) {
-	last := time.Now().Add(leaderPatience) // no attempt starts later
+	last := time.Now().Add(LeaderPatience) // no attempt starts later
 	if end, ok := ctx.Deadline(); ok && end.Add(-time.Second).Before(last) {
 		last = end.Add(-time.Second)
 	}

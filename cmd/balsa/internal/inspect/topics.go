@@ -7,14 +7,15 @@ import (
 	"encoding/base64"
 	"errors"
 	"fmt"
-	"strings"
 
 	"github.com/twmb/franz-go/pkg/kadm"
 	"github.com/twmb/franz-go/pkg/kerr"
 
 	"balsa/cmd/balsa/internal/exit"
 	"balsa/cmd/balsa/internal/suggest"
+	"balsa/internal/operator"
 	"balsa/internal/safetext"
+	"balsa/protocol/queue"
 )
 
 // KnownTopics loads the topics named, or all if none is, and fails with a suggestion if one does
@@ -56,6 +57,34 @@ func UnknownTopic(ctx context.Context, admin *kadm.Client, name string) error {
 	return NotFound("topic", name, all.Names())
 }
 
+// Explain adds the hint to an error of package operator. It returns other errors as they are.
+func Explain(ctx context.Context, cluster *operator.Cluster, err error) error {
+	if missing, ok := errors.AsType[*operator.NoTopicError](err); ok && errors.Is(err, kerr.UnknownTopicOrPartition) {
+		all, _ := cluster.Topics(ctx) // without them there is no suggestion
+		var names []string
+		for _, topic := range all {
+			if !topic.Internal {
+				names = append(names, topic.Name)
+			}
+		}
+		return NotFound("topic", missing.Topic, names)
+	}
+	if leader, ok := errors.AsType[*queue.LeaderError](err); ok {
+		return Leaderless(leader.Topic, leader.Partition)
+	}
+	if missing, ok := errors.AsType[*operator.NoGroupError](err); ok {
+		hint := "list the groups with `balsa group list`"
+		if near := suggest.Nearest(missing.Group, missing.Existing); near != "" {
+			hint = "did you mean " + near + "? `balsa group list` shows all groups"
+		}
+		return exit.Failf(hint, "%w", err)
+	}
+	if _, ok := errors.AsType[*operator.ForeignGroupError](err); ok {
+		return exit.Failf("use the tools that come with its clients", "%w", err)
+	}
+	return err
+}
+
 // missingError is about a topic or queue that does not exist.
 type missingError struct {
 	kind, name string
@@ -74,7 +103,7 @@ func NotFound(kind, name string, existing []string) error {
 	return exit.Failf(hint, "%w", missing)
 }
 
-// ForDeletion changes the hint of [notFound] for a user who wants no such topic or queue.
+// ForDeletion changes the hint of [NotFound] for a user who wants no such topic or queue.
 func ForDeletion(err error) error {
 	if missing, ok := errors.AsType[*missingError](err); ok && missing.near == "" {
 		return exit.Failf("`balsa "+missing.kind+" list` shows all "+missing.kind+"s; --if-exists makes this a success", "%w", missing)
@@ -82,36 +111,5 @@ func ForDeletion(err error) error {
 	return err
 }
 
-// WithMessage joins Kafka's error code with the broker's explanation, where it gave one.
-func WithMessage(err error, message string) error {
-	if err == nil || message == "" || strings.Contains(err.Error(), message) {
-		return err
-	}
-	return &explained{err: err, message: message}
-}
-
-// CodeError returns the error of a response's code with the broker's explanation, or nil for code 0.
-func CodeError(code int16, message *string) error {
-	if message == nil {
-		return kerr.ErrorForCode(code)
-	}
-	return WithMessage(kerr.ErrorForCode(code), *message)
-}
-
-// explained keeps errors.Is working on the code while the text is the broker's.
-type explained struct {
-	err     error
-	message string
-}
-
-func (e *explained) Error() string {
-	if code, ok := errors.AsType[*kerr.Error](e.err); ok {
-		return code.Message + ": " + e.message
-	}
-	return e.err.Error() + ": " + e.message
-}
-
-func (e *explained) Unwrap() error { return e.err }
-
 // TopicID writes a topic's UUID as Kafka's own tools do: URL-safe base64 without padding.
-func TopicID(id kadm.TopicID) string { return base64.RawURLEncoding.EncodeToString(id[:]) }
+func TopicID(id [16]byte) string { return base64.RawURLEncoding.EncodeToString(id[:]) }

@@ -1,0 +1,39 @@
+// Package explained joins Kafka's error codes with the explanations that brokers send with them.
+package explained
+
+import (
+	"errors"
+	"strings"
+
+	"github.com/twmb/franz-go/pkg/kerr"
+)
+
+// Error is a Kafka error with a broker's text in place of the general one. errors.Is still finds
+// the code.
+type Error struct {
+	Err  error
+	Text string
+}
+
+func (e *Error) Error() string { return e.Text }
+
+func (e *Error) Unwrap() error { return e.Err }
+
+// Code returns the error of a response's code with the broker's message, or nil for code 0.
+func Code(code int16, message *string) error {
+	if message == nil {
+		return kerr.ErrorForCode(code)
+	}
+	return By(kerr.ErrorForCode(code), *message)
+}
+
+// By adds a broker's message to an error, unless the message says nothing new.
+func By(err error, message string) error {
+	if err == nil || message == "" || strings.Contains(err.Error(), message) {
+		return err
+	}
+	if code, ok := errors.AsType[*kerr.Error](err); ok {
+		return &Error{err, code.Message + ": " + message}
+	}
+	return &Error{err, err.Error() + ": " + message}
+}

@@ -1,0 +1,140 @@
+package operator
+
+import (
+	"cmp"
+	"context"
+	"errors"
+	"strings"
+	"time"
+
+	"balsa/internal/backlog"
+	"balsa/internal/human"
+	"balsa/protocol/queue"
+)
+
+// The functions of this file name the data that a deletion loses, such as "queue jobs with 3
+// messages". The name is empty if nothing is lost. Data that cannot be counted is a loss, too.
+
+// countPatience limits the time for counting. Data without a leader can still be deleted.
+const countPatience = 2 * time.Second
+
+// lossOf names something with the number of messages or records in it.
+func lossOf(what string, n int64, unit string) string {
+	switch {
+	case n < 0:
+		return what + " with all its " + unit + "s"
+	case n > 0:
+		return what + " with " + human.Plural(n, unit)
+	}
+	return ""
+}
+
+// TopicLoss names the records of topics.
+func (c *Cluster) TopicLoss(ctx context.Context, topics ...Topic) string {
+	ctx, cancel := context.WithTimeout(ctx, countPatience)
+	defer cancel()
+	extents, _ := c.Extents(ctx, Uncommitted, topics...) // after an error all counts are unknown
+	var filled []string
+	for i := range topics {
+		if loss := lossOf("topic "+topics[i].Name, extents.Records(&topics[i]), "record"); loss != "" {
+			filled = append(filled, loss)
+		}
+	}
+	return strings.Join(filled, " and ")
+}
+
+// Loss names the messages that a share group has not finished: a queue keeps a message only for its
+// groups. It is empty for a group with members, whose deletion will be refused.
+func (g *Group) Loss() string {
+	if g.Type != ShareGroup || len(g.Members) > 0 {
+		return ""
+	}
+	var messages int64
+	for i := range g.Progress {
+		messages = backlog.Add(messages, g.Progress[i].Lag)
+	}
+	return lossOf("group "+g.Name, messages, "message")
+}
+
+// QueueLoss names the messages of a queue and, if they are deleted too, its dead letters.
+func QueueLoss(ctx context.Context, q *queue.Queues, name string, withLetters bool) string {
+	ctx, cancel := context.WithTimeout(ctx, countPatience)
+	defer cancel()
+	groups := countQueue(ctx, q, name)
+	messages, letters := unfinished(groups), int64(0)
+	if withLetters {
+		letters = storedLetters(ctx, q, groups)
+	}
+	loss := lossOf("queue "+name, messages, "message")
+	switch someLoss := cmp.Or(loss, "queue "+name+" with 0 messages"); {
+	case withLetters && (messages < 0 || letters < 0):
+		return someLoss + " and all its dead letters"
+	case letters > 0: // a dead-letter topic of another team stays
+		return someLoss + " and up to " + human.Plural(letters, "dead letter")
+	}
+	return loss
+}
+
+// SubscriptionLoss names the messages of a topic that a queue subscribes to and has not finished.
+func SubscriptionLoss(ctx context.Context, q *queue.Queues, name, topic string) string {
+	ctx, cancel := context.WithTimeout(ctx, countPatience)
+	defer cancel()
+	var messages int64
+	for _, group := range countQueue(ctx, q, name) {
+		if group.Waiting < 0 && len(group.Partitions) == 0 {
+			messages = backlog.Unknown
+		}
+		for _, partition := range group.Partitions {
+			if partition.Topic == topic {
+				messages = backlog.Add(messages, partition.Lag)
+			}
+		}
+	}
+	return lossOf("the subscription of queue "+name, messages, "message")
+}
+
+// countQueue returns the numbers of a queue's groups. After an error they are unknown. If there is no
+// such queue there are no groups, and the deletion itself reports that.
+func countQueue(ctx context.Context, q *queue.Queues, name string) []queue.Stats {
+	groups, err := q.Stats(ctx, name)
+	_, missing := errors.AsType[*queue.NotFoundError](err)
+	_, other := errors.AsType[*queue.NotQueueError](err)
+	if err != nil && !missing && !other {
+		return []queue.Stats{{Queue: name, Waiting: backlog.Unknown}}
+	}
+	return groups
+}
+
+// unfinished returns the number of messages that the slowest group still needs, or backlog.Unknown.
+func unfinished(groups []queue.Stats) (most int64) {
+	for _, group := range groups {
+		if group.Waiting < 0 {
+			return backlog.Unknown
+		}
+		most = max(most, group.Waiting+max(group.InFlight, 0)+max(group.Delayed, 0))
+	}
+	return most
+}
+
+// storedLetters counts everything in the dead-letter topics of these groups, because whole topics are
+// deleted. They may hold dead letters of earlier queues. The sum may be backlog.Unknown.
+func storedLetters(ctx context.Context, q *queue.Queues, groups []queue.Stats) (sum int64) {
+	own := map[string]int64{}
+	for _, group := range groups {
+		if group.DeadLetterTopic != "" {
+			own[group.DeadLetterTopic] = group.DeadLetters
+		}
+	}
+	for topic, n := range own {
+		if readers, _ := q.Stats(ctx, topic); len(readers) > 0 {
+			n = unfinished(readers)
+		} else if partitions, err := q.Stored(ctx, topic); err == nil {
+			n = 0
+			for _, p := range partitions {
+				n += p.Messages
+			}
+		}
+		sum = backlog.Add(sum, n)
+	}
+	return sum
+}

@@ -1,0 +1,131 @@
+package operator
+
+import (
+	"context"
+	"slices"
+	"strconv"
+	"sync"
+
+	"github.com/twmb/franz-go/pkg/kmsg"
+)
+
+// Disk is a log directory of a node.
+type Disk struct {
+	Dir         string
+	Total, Free int64 // bytes; the node does not tell them unless Total is positive
+	Failed      bool
+}
+
+// DiskOf converts a log directory of a response.
+func DiskOf(dir *kmsg.DescribeLogDirsResponseDir) Disk {
+	return Disk{dir.Dir, dir.TotalBytes, dir.UsableBytes, dir.ErrorCode != 0}
+}
+
+// Full says whether the disk takes no more records.
+func (d Disk) Full() bool { return d.Total > 0 && d.Free == 0 }
+
+// problem returns the reason why the disk takes no records, with the remedy. It is empty if the
+// disk takes records.
+func (d Disk) problem() string {
+	switch {
+	case d.Failed:
+		return "has failed (" + d.Dir + "): producing there is refused; replace it"
+	case d.Full():
+		return "is full (" + d.Dir + "): producing there is refused; delete topics, shorten their retention, or add space"
+	}
+	return ""
+}
+
+// probe asks all nodes at once whether they serve and whether their disks take records.
+func (c *Cluster) probe(ctx context.Context, h *Health) {
+	var wait sync.WaitGroup
+	for i := range h.Nodes {
+		n := &h.Nodes[i]
+		if n.Down() {
+			continue
+		}
+		wait.Go(func() {
+			if _, err := onlyBrokers().RequestWith(ctx, c.Broker(n.ID)); err != nil {
+				n.State = stateDown + c.probeFailure(err)
+				return
+			}
+			if n.State = stateUp; !h.Refused { // a refusal would be a line in the audit log
+				c.probeDisk(ctx, n)
+			}
+		})
+	}
+	wait.Wait()
+}
+
+// onlyBrokers returns a request for the metadata without any topic.
+func onlyBrokers() *kmsg.MetadataRequest {
+	req := kmsg.NewPtrMetadataRequest()
+	req.Topics = []kmsg.MetadataRequestTopic{}
+	return req
+}
+
+// probeFailure returns the reason why a node did not answer. franz-go refuses a request to a broker
+// that is not in the metadata it read last. Such a broker was there when the probe began, so the
+// cluster has stopped hearing its heartbeats since.
+func (c *Cluster) probeFailure(err error) string {
+	switch {
+	case err.Error() == "unknown broker": // franz-go does not export this error
+		return noHeartbeats
+	case c.Reason == nil:
+		return err.Error()
+	}
+	return c.Reason(err)
+}
+
+// probeDisk asks a node for its log directories. Of several it keeps one that has a problem.
+func (c *Cluster) probeDisk(ctx context.Context, n *Node) {
+	dirs := c.logDirs(ctx, n.ID, []kmsg.DescribeLogDirsRequestTopic{})
+	for i := range dirs {
+		if disk := DiskOf(&dirs[i]); i == 0 || disk.problem() != "" {
+			n.Disk = disk
+		}
+	}
+	if cordoned(dirs) {
+		n.State = stateCordoned
+	}
+}
+
+// logDirs returns the log directories of a node with the sizes of some replicas, or of all for nil.
+// A node that does not answer has none.
+func (c *Cluster) logDirs(ctx context.Context, node int32, topics []kmsg.DescribeLogDirsRequestTopic) []kmsg.DescribeLogDirsResponseDir {
+	resp, _ := (&kmsg.DescribeLogDirsRequest{Topics: topics}).RequestWith(ctx, c.Broker(node))
+	return orEmpty(resp).Dirs
+}
+
+// cordoned says whether a node with these log directories gets no new replicas.
+func cordoned(dirs []kmsg.DescribeLogDirsResponseDir) bool {
+	return len(dirs) > 0 && !slices.ContainsFunc(dirs, func(dir kmsg.DescribeLogDirsResponseDir) bool { return !dir.IsCordoned })
+}
+
+// countUnwritable counts the partitions with fewer replicas in sync than min.insync.replicas.
+func (c *Cluster) countUnwritable(ctx context.Context, h *Health) {
+	const config = "min.insync.replicas"
+	var topics []string
+	for _, p := range h.Troubled {
+		if p.Leader >= 0 && !slices.Contains(InternalTopics(), p.Topic) {
+			topics = append(topics, p.Topic)
+		}
+	}
+	if topics = slices.Compact(topics); len(topics) == 0 {
+		return
+	}
+	resp, _ := describeConfigs(topics, config).RequestWith(ctx, c.Client) // unknown limits count nothing
+	least := map[string]int{}
+	for _, topic := range orEmpty(resp).Resources {
+		for _, found := range topic.Configs {
+			if found.Name == config {
+				least[topic.ResourceName], _ = strconv.Atoi(text(found.Value))
+			}
+		}
+	}
+	for _, p := range h.Troubled {
+		if p.Leader >= 0 && len(p.ISR) < min(least[p.Topic], len(p.Replicas)) {
+			h.Unwritable++
+		}
+	}
+}
