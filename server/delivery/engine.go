@@ -168,18 +168,12 @@ func (e *Engine) update(group string) (*sharePartition, error) {
 	if e.followClock(s, now); restored {
 		e.boundDeadlines(s, now)
 	}
-	if next := s.leader.NextDeadline(); next != 0 && next <= now.UnixMilli() {
-		e.endDue(s, now.UnixMilli())
-	}
-	return s, nil
-}
-
-// endDue ends the locks and delays whose time is over. The caller holds e.mu.
-func (e *Engine) endDue(s *sharePartition, now int64) {
-	if e.proposeAll(s, func() share.Change { return s.leader.Tick(now, s.policy) }) {
-		e.waiting.forgetHandOffs(s.group)
+	ms, next := now.UnixMilli(), s.leader.NextDeadline()
+	if next != 0 && next <= ms && e.proposeAll(s, func() share.Change { return s.leader.Tick(ms, s.policy) }) {
+		e.waiting.forgetHandOffs(s.group) // locks or delays have ended
 		e.waiting.onAvailable(s.group)
 	}
+	return s, nil
 }
 
 // setTimer sets the timer to the next end of a lock or delay. The caller holds e.mu.
