@@ -12,7 +12,6 @@ import (
 
 	"balsa/protocol/queue"
 	"balsa/server/access"
-	"balsa/server/cluster"
 	"balsa/server/sqs"
 	"balsa/server/tlsfiles"
 )
@@ -32,11 +31,18 @@ func (s *Server) openSQS() error {
 	}
 	names := &queueNames{image: s.Image, resolver: s.resolver, authorizer: s.guard.authorizer}
 	topics := &queueTopics{machine: s.machine, resolver: s.resolver}
-	queues := newPerCaller(func(caller access.Caller) sqs.Queues {
-		return &sqsQueues{Pool: queue.NewPool(queue.New(s.Client(caller))), caller: caller, names: names, image: s.Image}
+	callers := newPerCaller(func(caller access.Caller) *sqsQueues {
+		return &sqsQueues{Pool: queue.NewPool(queue.New(s.Client(caller))), caller: caller, names: names}
 	})
+	queues := func(caller access.Caller) sqs.Queues {
+		q := callers.of(anyHost(caller, s.config.Authorize))
+		if !s.Image().ChecksDeliveries() {
+			return uncheckedQueues{q}
+		}
+		return q
+	}
 	c := sqs.Config{
-		Queues:        func(caller access.Caller) sqs.Queues { return queues.of(anyHost(caller, s.config.Authorize)) },
+		Queues:        queues,
 		Topic:         topics.find,
 		Strangers:     s.newAudit(),
 		DiskEncrypted: s.config.SQSDiskEncrypted,
@@ -120,24 +126,26 @@ func anyHost(caller access.Caller, authorize bool) access.Caller {
 	return caller
 }
 
-// sqsQueues implements sqs.Queues for a caller. All methods but the two below are those of the
+// sqsQueues implements sqs.Queues for a caller. All methods but Names are those of the
 // Pool.
 type sqsQueues struct {
 	*queue.Pool
 	caller access.Caller
 	names  *queueNames
-	image  func() *cluster.Image
 }
 
 // Names returns the queues that the caller may describe, from this node's metadata.
 func (q *sqsQueues) Names(context.Context) ([]string, error) { return q.names.of(q.caller), nil }
 
-// Receive shares members with other calls. Brokers of an earlier release do not check which
-// delivery a receipt is of, so in their cluster each call for a FIFO queue is a member of its own.
-// Otherwise a slow worker could delete a message that another one has received since. The next
-// message of its group would then come too early.
-func (q *sqsQueues) Receive(ctx context.Context, name string, o queue.ReceiveOptions) ([]queue.Message, error) {
-	if sqs.IsFifo(name) && !q.image().ChecksDeliveries() {
+// uncheckedQueues replaces sqsQueues while brokers of an earlier release may be in the cluster.
+// Those do not check which delivery a receipt is of.
+type uncheckedQueues struct{ *sqsQueues }
+
+// Receive makes each call for a FIFO queue a member of its own. Otherwise a slow worker could
+// delete a message that another one has received since, and the group's next message would come too
+// early.
+func (q uncheckedQueues) Receive(ctx context.Context, name string, o queue.ReceiveOptions) ([]queue.Message, error) {
+	if sqs.IsFifo(name) {
 		return q.Queues.Receive(ctx, name, o)
 	}
 	return q.Pool.Receive(ctx, name, o)
