@@ -28,7 +28,7 @@ PROGRAMFLAGS ?=
 BENCH    ?= --records 1000000 --size 1024 --partitions 12
 
 .DEFAULT_GOAL := build
-.PHONY: build install uninstall packages packages-test chart compat run test race lint golangci vuln fmt bench cluster demo fuzz clients sqs console kgo suites eos queue hurt programs examples crash ci clean help
+.PHONY: build install uninstall packages packages-test chart compat run test race lint modules golangci vuln fmt bench cluster demo fuzz clients sqs console kgo suites eos queue hurt programs examples crash ci clean help
 
 build: ## build bin/balsa, one static binary
 	$(GOBUILD) -o $(BINARY) ./cmd/balsa
@@ -56,29 +56,32 @@ packages-test: ## install each package in a throwaway copy of this machine and u
 run: build ## serve on localhost:9092, SQS clients on :9324, probes and metrics on :9292, data in ./data
 	./bin/balsa server --sqs-listen localhost:9324
 
+# Many tests wait for elections and timeouts, so more of them run at once than there are cores.
+AT_ONCE := -p 3 -parallel 4
+# These take longest, so they start first.
+SLOW := ./test/e2e ./test/teams ./raft ./cmd/balsa
+
 test: ## run every Go test
-	go vet $(PACKAGES)
-	go test $(PACKAGES)
-	cd test/clients/sarama && go vet ./...
-	cd test/bench/queue && go vet ./... && go test ./...
-	cd test/console && go vet ./...
-	cd examples && go vet ./...
-	cd test/embedding && go test ./...
+	go test -vet=off $(AT_ONCE) $(SLOW) $(PACKAGES)
+	cd test/embedding && go test -vet=off ./...
 
 # Not test/e2e and test/teams, whose processes are built without the detector. Not test/arch, which only reads the source.
 race: ## run the Go tests under the race detector, the long random ones with fewer seeds
-	go test -race -short $$(go list $(PACKAGES) | grep -vE '/test/(e2e|teams|arch)$$')
+	go test -race -short -vet=off $(AT_ONCE) $$(go list $(SLOW) $(PACKAGES) | grep -vE '/test/(e2e|teams|arch)$$')
 
 lint: ## check format, vet, staticcheck, the shell scripts and the Python examples; Go's tools are pinned in scripts/tools/go.mod
 	@unformatted=$$($(TOOL) gofumpt -l $$(git ls-files -co --exclude-standard '*.go')); \
 		if [ -n "$$unformatted" ]; then echo "not formatted, run 'make fmt':"; echo "$$unformatted"; exit 1; fi
-	go vet $(PACKAGES)
-	go vet -tags chart,compat,crash,suites,eos,queue,programs,hurt ./test/...
+	go vet -tags chart,compat,crash,suites,eos,queue,programs,hurt $(PACKAGES)
 	go mod tidy -diff
 	$(TOOL) staticcheck -checks inherit,-ST1005 $(PACKAGES) # ST1005: errors that Kafka clients show are sentences
 	go test ./test/arch
 	scripts/shellcheck.sh
 	examples/check.sh lint
+
+modules: ## check the modules with dependencies of their own: drivers for Chromium, NATS and RabbitMQ, and sarama
+	for module in test/clients/sarama test/bench/queue test/console test/embedding examples; do (cd $$module && go vet ./...) || exit 1; done
+	cd test/bench/queue && go test ./...
 
 golangci: .bin/golangci-lint-$(GOLANGCI) ## run the second, stricter linter, see .golangci.yml
 	$< run $(PACKAGES)

@@ -14,6 +14,7 @@ import (
 	"slices"
 	"strconv"
 	"strings"
+	"sync"
 	"testing"
 )
 
@@ -267,10 +268,21 @@ type source struct {
 	lines   int
 }
 
-// load parses every Go file of the module. Directories with a go.mod of their own are other
-// modules.
+// load returns every Go file of the module.
 func load(t *testing.T) []source {
 	t.Helper()
+	sources, err := parsed()
+	if err != nil {
+		t.Fatal(err)
+	}
+	if len(sources) < 50 {
+		t.Fatalf("found only %d Go files: the test looks in the wrong place", len(sources))
+	}
+	return sources
+}
+
+// parsed reads the files once. Directories with a go.mod of their own are other modules.
+var parsed = sync.OnceValues(func() ([]source, error) {
 	root := filepath.Join("..", "..")
 	var sources []source
 	err := filepath.WalkDir(root, func(name string, entry fs.DirEntry, err error) error {
@@ -306,14 +318,8 @@ func load(t *testing.T) []source {
 		})
 		return nil
 	})
-	if err != nil {
-		t.Fatal(err)
-	}
-	if len(sources) < 50 {
-		t.Fatalf("found only %d Go files: the test looks in the wrong place", len(sources))
-	}
-	return sources
-}
+	return sources, err
+})
 
 func (s *source) imports() []string {
 	var paths []string

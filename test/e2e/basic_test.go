@@ -14,6 +14,7 @@ import (
 )
 
 func TestRoundTripOfEveryCodec(t *testing.T) {
+	t.Parallel()
 	c := start(t, 1)
 	for name, codec := range map[string]kgo.CompressionCodec{
 		"none": kgo.NoCompression(), "gzip": kgo.GzipCompression(), "snappy": kgo.SnappyCompression(),
@@ -46,6 +47,7 @@ func TestRoundTripOfEveryCodec(t *testing.T) {
 // TestLongPoll fetches with a max.wait that is longer than the test may take. So only a new record
 // can end the fetch.
 func TestLongPoll(t *testing.T) {
+	t.Parallel()
 	c := start(t, 1)
 	createTopic(t, c, "poll", 1)
 	producer := client(t, c)
@@ -69,6 +71,7 @@ func TestLongPoll(t *testing.T) {
 }
 
 func TestGroupSharesAndResumes(t *testing.T) {
+	t.Parallel()
 	c := start(t, 1)
 	createTopic(t, c, "shared", 4)
 	join := func() *kgo.Client {
@@ -128,6 +131,7 @@ func TestGroupSharesAndResumes(t *testing.T) {
 }
 
 func TestDeleteRecords(t *testing.T) {
+	t.Parallel()
 	c := start(t, 1)
 	createTopic(t, c, "short", 1)
 	cl := client(t, c)
@@ -155,6 +159,7 @@ func TestDeleteRecords(t *testing.T) {
 // TestRetention writes some records that are older than retention.ms and a new one. The segment of
 // the new record must stay.
 func TestRetention(t *testing.T) {
+	t.Parallel()
 	c := start(t, 1, "--log-retention-check", "100ms")
 	createTopic(t, c, "old", 1, "segment.bytes", "1048576", "retention.ms", "3600000")
 	cl := client(t, c, kgo.ProducerBatchCompression(kgo.NoCompression()))

@@ -86,6 +86,7 @@ func placed(t *testing.T, c *harness.Cluster, topic string) map[int32][]int32 {
 // TestTopicReassign reassigns partitions by hand, from a file of Kafka's tool, and to another
 // number of replicas. It also tests --plan and invalid input.
 func TestTopicReassign(t *testing.T) {
+	t.Parallel()
 	c := start(t, 3)
 	createTopic(t, c, "moved", 2)
 	produce(t, client(t, c, kgo.RecordPartitioner(kgo.ManualPartitioner())), "moved", "a", "b", "c")
@@ -133,6 +134,7 @@ func TestTopicReassign(t *testing.T) {
 // TestCancelReassignment moves a partition to a node that is down. The move cannot end, and
 // canceling it must restore the old replicas.
 func TestCancelReassignment(t *testing.T) {
+	t.Parallel()
 	c := start(t, 3)
 	createTopic(t, c, "stuck", 1)
 	var m moves
@@ -163,6 +165,7 @@ func TestCancelReassignment(t *testing.T) {
 // TestClusterCommands grows a cluster, drains a node and removes it with an administrator's
 // commands. It also makes an administrator's mistakes.
 func TestClusterCommands(t *testing.T) {
+	t.Parallel()
 	c := start(t, 3)
 	createTopic(t, c, "spread", 6)
 	var m moves
@@ -219,6 +222,7 @@ func TestClusterCommands(t *testing.T) {
 
 // TestElectLeaders elects the preferred leaders by command after a node has come back.
 func TestElectLeaders(t *testing.T) {
+	t.Parallel()
 	c := start(t, 3)
 	createTopic(t, c, "led", 3)
 	must(t, c.Nodes[0].Stop(patience))

@@ -59,6 +59,7 @@ func table(t *testing.T, c *harness.Cluster, topic string) (known map[string]str
 // replica back after the others have compacted their logs and dropped a tombstone. Nobody may then
 // read the deleted key's old record, which the node still has.
 func TestReplicaReturnsToCompactedLog(t *testing.T) {
+	t.Parallel()
 	c := start(t, 3, "--log-cleaner-backoff=50ms")
 	const topic = "keyed"
 	createTopic(t, c, topic, 1, "cleanup.policy", "compact", "min.cleanable.dirty.ratio", "0.01", "internal.segment.bytes", "20000",

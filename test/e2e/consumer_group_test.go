@@ -129,6 +129,7 @@ func produceSpread(t *testing.T, cl *kgo.Client, topic string, from, to int) {
 }
 
 func TestConsumerProtocol(t *testing.T) {
+	t.Parallel()
 	c := start(t, 3, groupFlags...)
 	createTopic(t, c, "orders", 6)
 	cl, adm := client(t, c), admin(t, c)
@@ -203,6 +204,7 @@ func describeConsumerGroup(t *testing.T, cl *kgo.Client) kmsg.ConsumerGroupDescr
 // TestGroupMigration changes a group from the classic to the consumer protocol and back while it
 // reads.
 func TestGroupMigration(t *testing.T) {
+	t.Parallel()
 	c := start(t, 3, groupFlags...)
 	createTopic(t, c, "orders", 6)
 	cl := client(t, c)
@@ -234,6 +236,7 @@ func TestGroupMigration(t *testing.T) {
 // some of them. The records and the offsets of a transaction must become visible together or not at
 // all.
 func TestTransactionalOffsets(t *testing.T) {
+	t.Parallel()
 	for name, consumer := range map[string]bool{"classic": false, "consumer": true} {
 		t.Run(name, func(t *testing.T) {
 			c := start(t, 3, groupFlags...)

@@ -9,6 +9,7 @@ import (
 
 // The nodes of a real cluster tell their health, and a dead one is named.
 func TestDoctor(t *testing.T) {
+	t.Parallel()
 	c := start(t, 3)
 	type finding struct{ Check, Status, Text string }
 	examine := func() (checks []finding, code int) {

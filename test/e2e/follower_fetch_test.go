@@ -16,6 +16,7 @@ import (
 // A consumer with a client.rack reads from the replica in its rack, and from the leader when that
 // replica is down (KIP-392).
 func TestFetchFromFollower(t *testing.T) {
+	t.Parallel()
 	c := fixture.Start(t, harness.Options{
 		Binary: balsa, Dir: t.TempDir(), Nodes: 3,
 		Flags: []string{"--log-level", "warn", "--replica-selector-class", "org.apache.kafka.common.replica.RackAwareReplicaSelector"},

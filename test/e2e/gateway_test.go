@@ -62,6 +62,7 @@ func inProcess(t *testing.T, n int, change func(*config.Config), before ...func(
 // TestEveryBrokerServesEverything: a front end in a broker's process reaches all partitions and
 // groups of the cluster, whichever broker leads them.
 func TestEveryBrokerServesEverything(t *testing.T) {
+	t.Parallel()
 	brokers := inProcess(t, 3, func(*config.Config) {})
 	caller := access.Caller{Principal: acl.User("web"), Host: "/127.0.0.1", Listener: "WEB", ClientID: "web"}
 	const partitions = 6
@@ -127,6 +128,7 @@ func request[R kmsg.Response](t *testing.T, cl kmsg.Requestor, req kmsg.Request)
 // Package queue works without a connection, on every broker: a message can be sent to one, received
 // at the second and acknowledged at the third.
 func TestQueuesInTheProcess(t *testing.T) {
+	t.Parallel()
 	brokers := inProcess(t, 3, func(*config.Config) {})
 	queues := make([]*queue.Queues, len(brokers))
 	for i, b := range brokers {
@@ -169,6 +171,7 @@ func TestQueuesInTheProcess(t *testing.T) {
 
 // The broker checks the rights of the caller that a front end names.
 func TestCallersHaveTheirOwnRights(t *testing.T) {
+	t.Parallel()
 	broker := inProcess(t, 1, func(c *config.Config) { c.Authorize, c.SuperUsers = true, []string{"User:admin"} })[0]
 	as := func(user string) *queue.Queues {
 		return queue.New(broker.Client(access.Caller{Principal: acl.User(user), Host: "/127.0.0.1", ClientID: "web"}))

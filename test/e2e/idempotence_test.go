@@ -99,6 +99,7 @@ func partitionLeader(t *testing.T, c *harness.Cluster, cl *kgo.Client, topic str
 // The state of an idempotent producer survives a change of leader and a restart of the cluster: a
 // retry gets the offset of the first attempt, a gap is refused, and no record is stored twice.
 func TestIdempotenceSurvivesFailoverAndRestart(t *testing.T) {
+	t.Parallel()
 	c := start(t, 3)
 	createTopic(t, c, "t", 1)
 	p := newRawProducer(t, c, "t")
@@ -154,6 +155,7 @@ func TestIdempotenceSurvivesFailoverAndRestart(t *testing.T) {
 // The leader of a partition dies during a transaction. The records must stay hidden until the
 // commit. Aborted records must stay hidden for ever, also after a restart of all nodes.
 func TestTransactionSurvivesFailover(t *testing.T) {
+	t.Parallel()
 	c := start(t, 3)
 	createTopic(t, c, "t", 1)
 	cl := client(t, c, kgo.TransactionalID("x"), kgo.DefaultProduceTopic("t"))

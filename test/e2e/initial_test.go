@@ -30,6 +30,7 @@ func queuesOf(s *server.Server) *queue.Queues {
 // Three nodes that start at the same time create the same topics and queues. They exist before any
 // client comes.
 func TestInitialOnThreeNodes(t *testing.T) {
+	t.Parallel()
 	brokers := inProcess(t, 3, func(*config.Config) {}, func(s *server.Server) { s.StartWith(initial) })
 	for _, b := range brokers {
 		if n := len(b.Image().TopicsByName["orders"].Partitions); n != 3 {
@@ -51,6 +52,7 @@ func TestInitialOnThreeNodes(t *testing.T) {
 
 // A start changes nothing that exists, and adds the groups that are missing.
 func TestInitialChangesNothing(t *testing.T) {
+	t.Parallel()
 	cfg := config.Default()
 	cfg.DataDir, cfg.Listen = t.TempDir(), "127.0.0.1:0"
 	during := func(i server.Initial, do func(*server.Server)) {

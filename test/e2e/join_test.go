@@ -68,6 +68,7 @@ func replicasSeenBy(t *testing.T, cl *kgo.Client, node int32, topic string) (rep
 
 // TestJoin adds a node to a cluster, moves a partition to it alone, and restarts it.
 func TestJoin(t *testing.T) {
+	t.Parallel()
 	c := start(t, 3)
 	createTopic(t, c, "moved", 1)
 	produce(t, client(t, c), "moved", "a", "b")
@@ -95,6 +96,7 @@ func metadataVoters(t *testing.T, cl *kgo.Client) []int32 {
 // TestLostDataDirectory deletes all data of a node. The node must refuse to start, unless it is
 // told to join.
 func TestLostDataDirectory(t *testing.T) {
+	t.Parallel()
 	c := start(t, 3)
 	createTopic(t, c, "kept", 1)
 	cl := client(t, c)
@@ -119,6 +121,7 @@ func TestLostDataDirectory(t *testing.T) {
 
 // TestSingleNodeGrows makes a cluster of three out of a single node, and then removes that node.
 func TestSingleNodeGrows(t *testing.T) {
+	t.Parallel()
 	c, err := harness.New(harness.Options{Binary: balsa, Dir: t.TempDir(), Nodes: 1, Flags: []string{"--log-level", "warn"}})
 	must(t, err)
 	fixture.Own(t, c)
@@ -156,6 +159,7 @@ func TestSingleNodeGrows(t *testing.T) {
 // TestControllerIsRemoved removes the leader of the metadata while it runs. Started again with the
 // same flags, it returns to the cluster.
 func TestControllerIsRemoved(t *testing.T) {
+	t.Parallel()
 	c := start(t, 4)
 	createTopic(t, c, "stays", 1)
 	cl, adm := client(t, c), admin(t, c)
@@ -204,6 +208,7 @@ func TestControllerIsRemoved(t *testing.T) {
 // TestPeersOfAnotherCluster starts a node with the --peers of another cluster by mistake. The node
 // ends, and its data stays as it was.
 func TestPeersOfAnotherCluster(t *testing.T) {
+	t.Parallel()
 	c, other := start(t, 3), start(t, 3)
 	createTopic(t, c, "kept", 1)
 	produce(t, client(t, c), "kept", "a", "b")

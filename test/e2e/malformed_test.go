@@ -86,6 +86,7 @@ func send(t *testing.T, addr string, input []byte) {
 }
 
 func TestMalformedInput(t *testing.T) {
+	t.Parallel()
 	c := start(t, 1)
 	createTopic(t, c, "well", 1)
 	cl := client(t, c) // its connections stay open during the test
@@ -113,6 +114,7 @@ func TestMalformedInput(t *testing.T) {
 // TestHugeLengthsCostNoMemory opens many connections. Each announces a request of the greatest
 // accepted length and sends only a small part of it.
 func TestHugeLengthsCostNoMemory(t *testing.T) {
+	t.Parallel()
 	c := start(t, 1)
 	addr, pid := c.Nodes[0].Address, c.Nodes[0].PID()
 	before, err := harness.Memory(pid)
@@ -143,6 +145,7 @@ func TestHugeLengthsCostNoMemory(t *testing.T) {
 // TestUnsupportedApiVersions sends ApiVersions in a version that does not exist yet. The answer has
 // version 0 and lists the supported versions.
 func TestUnsupportedApiVersions(t *testing.T) {
+	t.Parallel()
 	c := start(t, 1)
 	conn, err := net.Dial("tcp", c.Nodes[0].Address)
 	must(t, err)

@@ -57,6 +57,7 @@ func labels(m *dto.Metric) string {
 
 // The metrics of all nodes together agree with the requests of the clients.
 func TestMetricsAgreeWithClients(t *testing.T) {
+	t.Parallel()
 	brokers := inProcess(t, 3, func(c *config.Config) { c.AdminListen, c.SQSListen = "127.0.0.1:0", "127.0.0.1:0" })
 	const partitions, records, size = 6, 60, 1000
 	cl, err := kgo.NewClient(kgo.SeedBrokers(brokers[0].Addr()), kgo.RecordPartitioner(kgo.ManualPartitioner()),
@@ -121,6 +122,7 @@ func TestMetricsAgreeWithClients(t *testing.T) {
 
 // A node that has lost the other nodes reports it, although it has not failed itself.
 func TestLostMajorityShowsAtTheAdminPort(t *testing.T) {
+	t.Parallel()
 	ports, err := harness.FreePorts(3)
 	must(t, err)
 	address := func(id int32) string { return fmt.Sprintf("127.0.0.1:%d", ports[id-1]) }

@@ -39,6 +39,7 @@ func (m *monitor) take(ctx context.Context) {
 // TestMonitorsFollowOffsets checks that a monitor sees commits and deletions, also across restarts
 // of the brokers.
 func TestMonitorsFollowOffsets(t *testing.T) {
+	t.Parallel()
 	c := start(t, 3)
 	createTopic(t, c, "watched", 1)
 	adm := admin(t, c)

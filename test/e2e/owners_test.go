@@ -81,6 +81,7 @@ func (g *guarded) reject(queue, group string) {
 
 // The dead letters of a team wait while it may not write them, also over a restart of every node.
 func TestDeadLettersWaitForTheirOwner(t *testing.T) {
+	t.Parallel()
 	g := startGuarded(t)
 	g.admin("queue create shared --no-dead-letters")
 	if out, err := g.try(true, "queue create a-jobs --dead-letters=shared"); err == nil || !strings.Contains(out, "TOPIC_AUTHORIZATION_FAILED") {
@@ -115,6 +116,7 @@ func TestDeadLettersWaitForTheirOwner(t *testing.T) {
 
 // A team that may only read a queue cannot have an administrator write to it.
 func TestRedriveOfAReader(t *testing.T) {
+	t.Parallel()
 	g := startGuarded(t)
 	g.admin("queue create pay")
 	g.admin("acl add --user team --allow read --topic pay")

@@ -19,6 +19,7 @@ import (
 // `make sqs` runs the story of the two teams with boto3.
 
 func TestSecurityPage(t *testing.T) {
+	t.Parallel()
 	for _, heading := range []string{"Three nodes, two users, five minutes", "Two teams on one cluster"} {
 		t.Run(heading, func(t *testing.T) {
 			_, section, _ := strings.Cut(readPage(t, "docs/security.md"), "## "+heading+"\n")

@@ -18,6 +18,7 @@ import (
 // not ready refused the first batch and took the second, the first could never be written, because
 // its sequence numbers would be too old.
 func TestFirstBatchesToANewTopicStayInOrder(t *testing.T) {
+	t.Parallel()
 	const topics, inFlight = 40, 5
 	c := start(t, 3)
 	cl := client(t, c)

@@ -20,6 +20,7 @@ import (
 // Many calls on every broker share members, and still each message is received once. Messages of a
 // queue that was deleted and created again reach them, too.
 func TestPooledReceivers(t *testing.T) {
+	t.Parallel()
 	brokers := inProcess(t, 3, func(*config.Config) {})
 	pools := make([]*queue.Pool, len(brokers))
 	for i, b := range brokers {

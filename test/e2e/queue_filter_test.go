@@ -14,6 +14,7 @@ import (
 // gets what it wants and nothing else, also from the next leader and after a restart, and then the
 // queue is empty.
 func TestFanOutWithFilters(t *testing.T) {
+	t.Parallel()
 	c := start(t, 3)
 	producer, queues := client(t, c), queue.New(client(t, c))
 	ctx := within(t)

@@ -16,6 +16,7 @@ import (
 // A repeated message goes to the partition of the first one, and is stored once. If the message has
 // become a dead letter, it can be moved back all the same.
 func TestQueueTakesRepeatedMessagesOnce(t *testing.T) {
+	t.Parallel()
 	broker := inProcess(t, 1, func(*config.Config) {})[0]
 	queues := queue.New(broker.Client(access.Caller{Principal: acl.User("web"), Host: "/127.0.0.1", ClientID: "web"}))
 	ctx := within(t)

@@ -15,6 +15,7 @@ import (
 )
 
 func TestQueueSettings(t *testing.T) {
+	t.Parallel()
 	broker := inProcess(t, 1, func(*config.Config) {})[0]
 	queues := queue.New(broker.Client(access.Caller{Principal: acl.User("web"), Host: "/127.0.0.1", ClientID: "web"}))
 	ctx := within(t)
@@ -67,6 +68,7 @@ func TestQueueSettings(t *testing.T) {
 
 // A queue can be dropped while a client waits for its messages. The client gets an error then.
 func TestDropWhileReceiving(t *testing.T) {
+	t.Parallel()
 	broker := inProcess(t, 1, func(*config.Config) {})[0]
 	queues := queue.New(broker.Client(access.Caller{Principal: acl.User("web"), Host: "/127.0.0.1", ClientID: "web"}))
 	ctx := within(t)

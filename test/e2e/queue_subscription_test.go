@@ -64,6 +64,7 @@ func (s *subscriber) wantWaiting(what string, want int64) {
 // A queue gets its own messages and those of a topic that match, from now on, also those of new
 // partitions. The topic is an ordinary one, and nothing is copied.
 func TestQueueSubscribesToTopic(t *testing.T) {
+	t.Parallel()
 	c := start(t, 1)
 	createTopic(t, c, "orders", 1)
 	producer, queues := client(t, c, kgo.RecordPartitioner(kgo.ManualPartitioner())), queue.New(client(t, c))
@@ -136,6 +137,7 @@ func TestQueueSubscribesToTopic(t *testing.T) {
 
 // A worker that may read, but not see configs, gets the messages of subscriptions as well.
 func TestSubscriptionsOfReaders(t *testing.T) {
+	t.Parallel()
 	broker := inProcess(t, 1, func(c *config.Config) { c.Authorize, c.SuperUsers = true, []string{"User:admin"} })[0]
 	client := func(user string) *gateway.Client {
 		return broker.Client(access.Caller{Principal: acl.User(user), Host: "/127.0.0.1", ClientID: "worker"})
@@ -175,6 +177,7 @@ func TestSubscriptionsOfReaders(t *testing.T) {
 
 // A client remembers the coordinator of a group. It finds another one when that has moved.
 func TestSubscribeAfterTheCoordinatorMoved(t *testing.T) {
+	t.Parallel()
 	c := start(t, 3)
 	createTopic(t, c, "first", 1)
 	createTopic(t, c, "second", 1)

@@ -36,6 +36,7 @@ func (h *throttles) take() time.Duration {
 // TestQuotas checks that a producer and a consumer are slowed down to their quotas and get throttle
 // times, and that other clients are not.
 func TestQuotas(t *testing.T) {
+	t.Parallel()
 	c := start(t, 1)
 	createTopic(t, c, "q", 1)
 	const rate = 200_000
@@ -85,6 +86,7 @@ func TestQuotas(t *testing.T) {
 
 // TestDynamicConnectionLimit checks that max.connections.per.ip applies as soon as it is set.
 func TestDynamicConnectionLimit(t *testing.T) {
+	t.Parallel()
 	c := start(t, 1)
 	adm := kadm.NewClient(client(t, c))
 	set := func(value *string) {

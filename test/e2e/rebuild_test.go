@@ -11,6 +11,7 @@ import (
 // TestRebuild damages replicas of a node in several ways while it is down. When it is back, the
 // others must rebuild them, and the rebuilt replicas must count for a majority again.
 func TestRebuild(t *testing.T) {
+	t.Parallel()
 	for name, damage := range map[string]func(t *testing.T, dir string){
 		"log gone": func(t *testing.T, dir string) { must(t, os.RemoveAll(dir)) },
 		"saved position damaged": func(t *testing.T, dir string) {

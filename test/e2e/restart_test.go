@@ -9,6 +9,7 @@ import (
 )
 
 func TestRestartKeepsData(t *testing.T) {
+	t.Parallel()
 	for name, end := range map[string]func(*harness.Node) error{
 		"SIGTERM": func(n *harness.Node) error { return n.Stop(patience) },
 		"SIGKILL": func(n *harness.Node) error { return n.Kill() },
@@ -31,6 +32,7 @@ func TestRestartKeepsData(t *testing.T) {
 // TestFirstOffsetIsZeroAfterElections lets partitions elect leaders many times before the first
 // record. Raft's own entries must take no offsets.
 func TestFirstOffsetIsZeroAfterElections(t *testing.T) {
+	t.Parallel()
 	c := start(t, 3)
 	createTopic(t, c, "late", 1)
 	adm := admin(t, c)

@@ -16,6 +16,7 @@ import (
 // TestClusterScript lets scripts/cluster.sh restart a cluster whose nodes have changed since its
 // first start.
 func TestClusterScript(t *testing.T) {
+	t.Parallel()
 	root, err := harness.Root()
 	must(t, err)
 	ports, err := harness.FreePorts(104) // node N has the base port plus N, and plus 100+N

@@ -15,6 +15,7 @@ import (
 // consumes, transforms and produces in transactions. The output must have each input once, and the
 // group must keep its offsets.
 func TestCoordinatorsMove(t *testing.T) {
+	t.Parallel()
 	const inputs = 600
 	c := start(t, 5)
 	createTopic(t, c, "in", 1)

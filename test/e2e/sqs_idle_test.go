@@ -17,6 +17,7 @@ import (
 // TestIdleSQSPollsDoNothing checks that the work of a cluster does not grow with the calls of
 // ReceiveMessage that wait at an empty queue, and that messages then end them all.
 func TestIdleSQSPollsDoNothing(t *testing.T) {
+	t.Parallel()
 	const nodes, polls = 3, 600
 	ports, err := harness.FreePorts(nodes)
 	must(t, err)

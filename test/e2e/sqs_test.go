@@ -61,6 +61,7 @@ func (k accessKey) sign(r *http.Request, body string) {
 // Any node serves any queue to clients of SQS: a queue is created at one, its message sent to the
 // second, and received at the third.
 func TestSQSOnEveryNode(t *testing.T) {
+	t.Parallel()
 	brokers := inProcess(t, 3, func(c *config.Config) { c.SQSListen = "127.0.0.1:0" })
 	ask := func(node int, action, body string) map[string]any {
 		status, answer := askSQS(t, brokers[node].SQSAddr(), accessKey{}, action, body)
@@ -101,6 +102,7 @@ func TestSQSOnEveryNode(t *testing.T) {
 // Calls of ReceiveMessage share a member. All the same a receipt is for one delivery: it deletes its
 // message until another worker has that, also after the visibility timeout of a standard queue.
 func TestSQSReceipts(t *testing.T) {
+	t.Parallel()
 	broker := inProcess(t, 1, func(c *config.Config) { c.SQSListen = "127.0.0.1:0" })[0]
 	for name, c := range map[string]struct {
 		attributes    string
@@ -154,6 +156,7 @@ func TestSQSReceipts(t *testing.T) {
 
 // With ACLs, requests are signed with a delegation token and have the rights of its owner.
 func TestSQSAccessKeys(t *testing.T) {
+	t.Parallel()
 	broker := inProcess(t, 1, func(c *config.Config) {
 		c.SQSListen, c.Authorize, c.SuperUsers = "127.0.0.1:0", true, []string{"User:admin"}
 	})[0]

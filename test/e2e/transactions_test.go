@@ -30,6 +30,7 @@ var (
 // against one node with transaction.abort.timed.out.transaction.cleanup.interval.ms=200. Producer
 // ids are numbered in the order in which they appear.
 func TestTransactionProtocol(t *testing.T) {
+	t.Parallel()
 	address := *kafkaSeeds
 	if address == "" {
 		address = start(t, 1).Nodes[0].Address

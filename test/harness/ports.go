@@ -7,25 +7,37 @@ import (
 	"sync"
 )
 
-// reserved holds a UDP socket for each port that this process has handed out.
-var reserved sync.Map
+// The ports of tests lie below those of the scripts, and below those of outgoing connections.
+const lowPort, highPort = 15_000, 29_000
 
-// FreePorts returns n ports in a row on loopback that nothing listens on. A node that restarts finds
-// its port free: the ports lie below those of outgoing connections and of the scripts, and no other
-// test gets them while this process lives.
+// reserved has the ports that this process has handed out. It takes them in a row, which leaves
+// room for long rows.
+var reserved = struct {
+	sync.Mutex
+	next  int
+	marks []net.PacketConn
+}{next: lowPort + rand.IntN(highPort-lowPort)}
+
+// FreePorts returns n ports in a row on loopback that nothing listens on. No other test gets them
+// while this process lives, so a node that restarts finds its port free.
 func FreePorts(n int) ([]int, error) {
-	const low, high = 15_000, 29_000
-	for range 100 {
-		base := low + rand.IntN(high-low-n)
-		ports := make([]int, 0, n)
-		for p := base; p < base+n && reserve(p); p++ {
-			ports = append(ports, p)
-		}
+	reserved.Lock()
+	defer reserved.Unlock()
+	var ports []int
+	for range highPort - lowPort {
 		if len(ports) == n {
 			return ports, nil
 		}
+		if reserved.next++; reserved.next >= highPort {
+			reserved.next, ports = lowPort, nil
+		}
+		if reserve(reserved.next) {
+			ports = append(ports, reserved.next)
+		} else {
+			ports = nil
+		}
 	}
-	return nil, fmt.Errorf("find %d free ports between %d and %d: none in 100 tries", n, low, high)
+	return nil, fmt.Errorf("there are no %d free ports in a row between %d and %d", n, lowPort, highPort)
 }
 
 // reserve takes a TCP port if it is free. The UDP port of the same number tells all processes that it
@@ -36,7 +48,7 @@ func reserve(port int) bool {
 	if err != nil {
 		return false
 	}
-	reserved.Store(port, mark)
+	reserved.marks = append(reserved.marks, mark)
 	l, err := net.Listen("tcp", address)
 	return err == nil && l.Close() == nil
 }
