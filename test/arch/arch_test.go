@@ -248,8 +248,8 @@ var narrow = map[string][]string{
 	// It must work with a cluster that it knows only by Kafka's requests.
 	"internal/operator": {"internal/backlog", "internal/balance", "internal/denial", "internal/explained", "internal/human", "internal/timers", "protocol/queue", "server/acl"},
 	"protocol/queue":    {"protocol", "log/batch", "internal/backlog", "internal/explained", "internal/deadletter", "internal/denial", "internal/timers", "server/share"},
-	// It knows the handlers only as interfaces that answer requests.
-	"server/gateway": {"internal/follow", "internal/timers", "raft", "server/access", "server/cluster", "server/group", "server/txn", "server/peer"},
+	// It reads the table of the handlers, but calls them only through an interface.
+	"server/gateway": {"internal/follow", "internal/timers", "raft", "server/access", "server/cluster", "server/handler", "server/internal/facts", "server/internal/parts", "server/peer"},
 }
 
 const (
@@ -368,8 +368,8 @@ func TestNarrowPackages(t *testing.T) {
 	}
 }
 
-// Every request takes the same way to its handler, past the guards. So the columns start and answer
-// of the API table are used in one file.
+// Every request takes the same way to its handler, past the guards. So Broker.startProduce and the
+// column answer of the API table are called in one file.
 func TestHandlersAreCalledInOnePlace(t *testing.T) {
 	calls := 0
 	for _, s := range load(t) {
@@ -382,10 +382,10 @@ func TestHandlersAreCalledInOnePlace(t *testing.T) {
 				return true
 			}
 			method, ok := called.Fun.(*ast.SelectorExpr)
-			if !ok || method.Sel.Name != "start" && method.Sel.Name != "answer" {
+			if !ok || method.Sel.Name != "startProduce" && method.Sel.Name != "answer" {
 				return true
 			}
-			if table, ok := method.X.(*ast.SelectorExpr); ok && table.Sel.Name == "api" {
+			if table, ok := method.X.(*ast.SelectorExpr); method.Sel.Name == "startProduce" || ok && table.Sel.Name == "api" {
 				if calls++; s.path != "server/handler/call.go" {
 					t.Errorf("%s: a handler is called past the guards", s.fileSet.Position(called.Pos()))
 				}
