@@ -32,15 +32,11 @@ func TestCompactCrash(t *testing.T) {
 			mem := newMem(t)
 			armed := false
 			var c *compactCrash
-			fault := vfs.NewFault(mem, func(op vfs.Op) vfs.Verdict {
-				switch op.Kind {
-				case vfs.OpWrite, vfs.OpSync, vfs.OpTruncate, vfs.OpRename, vfs.OpRemove, vfs.OpSyncDir:
-					if armed {
-						c.crash()
-					}
+			fault := vfs.Injected(mem, vfs.Call(func() {
+				if armed {
+					c.crash()
 				}
-				return vfs.Verdict{}
-			})
+			}, vfs.Changes()...))
 			c = &compactCrash{keyedLog: newKeyedLog(t, seed, fault), mem: mem, seed: seed << 20}
 			for range 3 {
 				c.fill(30, 12)
@@ -168,19 +164,10 @@ func failCompaction(t *testing.T, kind vfs.OpKind, n int) bool {
 	c.save()
 	c.before, c.to, c.dropTo = readKeyed(t, c.l, 0, 1<<20), c.next, c.l.CleanedTo()
 	c.records = kept(c.records, c.to, c.dropTo)
-	left, hit := n, false
-	fault.SetRule(func(op vfs.Op) vfs.Verdict {
-		if op.Kind != kind {
-			return vfs.Verdict{}
-		}
-		if left--; left != -1 {
-			return vfs.Verdict{}
-		}
-		hit = true
-		return vfs.Verdict{Err: errDisk, Written: n % 100}
-	})
+	hits := fault.Inject(vfs.Fail(kind).Nth(n + 1).With(errDisk).Torn(n % 100))
 	_, err := c.l.Compact(context.Background(), CompactArgs{To: c.to, DropTo: c.dropTo, Buffer: 1 << 20, Share: parseShareEntry})
-	fault.SetRule(nil)
+	fault.Inject()
+	hit := hits() > 0
 	if err == nil && hit && kind != vfs.OpRemove && kind != vfs.OpSyncDir && kind != vfs.OpOpen {
 		t.Fatalf("%s %d failed, and nobody noticed", kind, n)
 	}

@@ -146,13 +146,7 @@ func newCrashRun(t *testing.T, seed uint64, journaled bool) *crashRun {
 		SegmentBytes: int64(2000 + rnd.IntN(20_000)), IndexIntervalBytes: 100 + rnd.IntN(2000),
 		FlushEveryAppend: seed%2 == 0,
 	}
-	r.fs = vfs.NewFault(r.mem, func(op vfs.Op) vfs.Verdict {
-		switch op.Kind {
-		case vfs.OpWrite, vfs.OpSync, vfs.OpTruncate, vfs.OpRename, vfs.OpRemove, vfs.OpSyncDir:
-			r.crash()
-		}
-		return vfs.Verdict{}
-	})
+	r.fs = vfs.Injected(r.mem, vfs.Call(r.crash, vfs.Changes()...))
 	r.possible = []outcome{{m: r.m, saved: []Checkpoint{{}}}}
 	var err error
 	r.l, _, r.close, err = r.open(r.fs)
@@ -315,21 +309,8 @@ func (r *crashRun) examine() {
 
 // crashAgain returns the disk after a second power cut, while the log is opened.
 func (r *crashRun) crashAgain(c powerCut) *vfs.Mem {
-	var mu sync.Mutex
-	left := int(c.seed/2) % 11
 	var second *vfs.Mem
-	fault := vfs.NewFault(c.mem, func(op vfs.Op) vfs.Verdict {
-		mu.Lock()
-		defer mu.Unlock()
-		switch op.Kind {
-		case vfs.OpWrite, vfs.OpSync, vfs.OpTruncate, vfs.OpRename, vfs.OpRemove, vfs.OpSyncDir:
-			if left == 0 && second == nil {
-				second = c.mem.Crash(c.seed)
-			}
-			left--
-		}
-		return vfs.Verdict{}
-	})
+	fault := vfs.Injected(c.mem, vfs.Call(func() { second = c.mem.Crash(c.seed) }, vfs.Changes()...).Nth(int(c.seed/2)%11+1))
 	_, _, done, err := r.open(fault)
 	if err != nil {
 		r.t.Fatalf("crash %d: %v", c.seed, err)

@@ -2,6 +2,7 @@ package log
 
 import (
 	"errors"
+	"path"
 	"strings"
 	"testing"
 
@@ -13,29 +14,9 @@ var errDisk = errors.New("disk error")
 
 func isData(op vfs.Op) bool { return strings.HasSuffix(op.Path, dataSuffix) }
 
-// failing returns a rule that fails the n-th operation of a kind on data files, once. Of a write,
-// `written` bytes reach the file.
-func failing(kind vfs.OpKind, n, written int, err error) vfs.Rule {
-	return func(op vfs.Op) vfs.Verdict {
-		if op.Kind != kind || !isData(op) {
-			return vfs.Verdict{}
-		}
-		if n--; n != -1 {
-			return vfs.Verdict{}
-		}
-		return vfs.Verdict{Err: err, Written: written}
-	}
-}
-
-// broken returns a rule that fails every operation of a kind on data files. Of a write, `written`
-// bytes reach the file.
-func broken(kind vfs.OpKind, written int, err error) vfs.Rule {
-	return func(op vfs.Op) vfs.Verdict {
-		if op.Kind != kind || !isData(op) {
-			return vfs.Verdict{}
-		}
-		return vfs.Verdict{Err: err, Written: written}
-	}
+// failData makes the operations of a kind on data files fail with errDisk.
+func failData(kind vfs.OpKind) vfs.Injection {
+	return vfs.Fail(kind).On("*" + dataSuffix).With(errDisk)
 }
 
 type faultRun struct {
@@ -90,7 +71,7 @@ func TestFailedWriteIsUndone(t *testing.T) {
 		for _, cause := range []error{vfs.ErrNoSpace, errDisk} {
 			r := newFaultRun(t, Config{FlushEveryAppend: true})
 			r.mustAppend("first", "second")
-			r.fs.SetRule(broken(vfs.OpWrite, written, cause))
+			r.fs.Inject(failData(vfs.OpWrite).With(cause).Torn(written))
 			if err := r.append("lost", "lost too", "and this"); !errors.Is(err, cause) || errors.Is(err, ErrFailed) {
 				t.Fatalf("append answers %v", err)
 			}
@@ -109,13 +90,7 @@ func TestFailedUndoLatches(t *testing.T) {
 		r := newFaultRun(t, Config{})
 		r.mustAppend("first")
 		toSector := sectorSize - int(r.l.Size()) // a full disk takes whole blocks of a write; the last one has zeros behind the data
-		write, undo := broken(vfs.OpWrite, toSector, vfs.ErrNoSpace), broken(kind, 0, errDisk)
-		r.fs.SetRule(func(op vfs.Op) vfs.Verdict {
-			if v := write(op); v.Err != nil {
-				return v
-			}
-			return undo(op)
-		})
+		r.fs.Inject(failData(vfs.OpWrite).With(vfs.ErrNoSpace).Torn(toSector), failData(kind))
 		if err := r.append(strings.Repeat("lost", 300)); !errors.Is(err, ErrFailed) || !errors.Is(err, errDisk) {
 			t.Fatalf("append answers %v", err)
 		}
@@ -131,7 +106,7 @@ func TestFailedUndoLatches(t *testing.T) {
 func TestFailedFsyncLatchesForGood(t *testing.T) {
 	r := newFaultRun(t, Config{FlushEveryAppend: true})
 	r.mustAppend("first")
-	r.fs.SetRule(failing(vfs.OpSync, 0, 0, errDisk))
+	r.fs.Inject(failData(vfs.OpSync).Nth(1))
 	if err := r.append("in doubt"); !errors.Is(err, ErrFailed) {
 		t.Fatalf("append answers %v", err)
 	}
@@ -156,7 +131,7 @@ func TestReopenedAfterAFailedFsync(t *testing.T) {
 	for seed := range uint64(20) {
 		r := newFaultRun(t, Config{FlushEveryAppend: true})
 		r.mustAppend("first")
-		r.fs.SetRule(failing(vfs.OpSync, 0, 0, errDisk))
+		r.fs.Inject(failData(vfs.OpSync).Nth(1))
 		if err := r.append("in doubt", "and this"); !errors.Is(err, ErrFailed) {
 			t.Fatalf("append answers %v", err)
 		}
@@ -177,16 +152,12 @@ func TestReopenedAfterAFailedFsync(t *testing.T) {
 func TestCacheDroppedWhileReopening(t *testing.T) {
 	r := newFaultRun(t, Config{FlushEveryAppend: true})
 	r.mustAppend("first")
-	r.fs.SetRule(failing(vfs.OpSync, 0, 0, errDisk))
+	r.fs.Inject(failData(vfs.OpSync).Nth(1))
 	if err := r.append("in doubt"); !errors.Is(err, ErrFailed) {
 		t.Fatalf("append answers %v", err)
 	}
-	r.fs.SetRule(func(op vfs.Op) vfs.Verdict {
-		if op.Kind == vfs.OpSyncDir && op.Path == testDir { // the first operation after all data was read
-			r.must(r.mem.DropCache(r.l.segments[0].data.path))
-		}
-		return vfs.Verdict{}
-	})
+	// The fsync of the directory is the first operation after all data was read.
+	r.fs.Inject(vfs.Call(func() { r.must(r.mem.DropCache(r.l.segments[0].data.path)) }, vfs.OpSyncDir).On(path.Base(testDir)))
 	if _, _, err := Open(testDir, Options{FS: r.fs}); !errors.Is(err, ErrFailed) {
 		t.Errorf("open answers %v", err)
 	}
@@ -197,13 +168,7 @@ func TestCacheDroppedWhileReopening(t *testing.T) {
 func TestBackgroundFlush(t *testing.T) {
 	r := newFaultRun(t, Config{FlushBytes: 1})
 	release := make(chan struct{})
-	r.fs.SetRule(func(op vfs.Op) vfs.Verdict {
-		if op.Kind == vfs.OpSync && isData(op) {
-			<-release
-			return vfs.Verdict{Err: errDisk}
-		}
-		return vfs.Verdict{}
-	})
+	r.fs.Inject(vfs.Hold(release, vfs.OpSync).On("*" + dataSuffix).With(errDisk))
 	r.mustAppend("one")
 	r.mustAppend("two") // although the fsync hangs
 	check(t, r.l, r.m)
@@ -219,18 +184,12 @@ func TestFailedRollLeavesTheLogUsable(t *testing.T) {
 		for _, kind := range []vfs.OpKind{vfs.OpOpen, vfs.OpWrite} {
 			r := newFaultRun(t, Config{SegmentBytes: 200, FlushEveryAppend: true})
 			r.mustAppend("first", "second")
-			fail := true
-			r.fs.SetRule(func(op vfs.Op) vfs.Verdict {
-				if fail && op.Kind == kind && strings.HasSuffix(op.Path, suffix) {
-					return vfs.Verdict{Err: vfs.ErrNoSpace}
-				}
-				return vfs.Verdict{}
-			})
+			r.fs.Inject(vfs.Fail(kind).On("*" + suffix).With(vfs.ErrNoSpace))
 			if err := r.append("third"); err == nil || errors.Is(err, ErrFailed) {
 				t.Fatalf("%s of %s fails: append answers %v", kind, suffix, err)
 			}
 			check(t, r.l, r.m)
-			fail = false
+			r.fs.Inject()
 			r.mustAppend("third")
 			r.mustAppend("fourth")
 			check(t, r.l, r.m)

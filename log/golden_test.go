@@ -96,12 +96,7 @@ func goldens() []golden {
 				faulty := vfs.NewFault(disk, nil)
 				l, _ := open(t, faulty, goldenConfig)
 				appendBoth(t, l, newModel(), 1, goldenData("to be deleted", 1000, 0))
-				faulty.SetRule(func(op vfs.Op) vfs.Verdict {
-					if op.Kind == vfs.OpRemove {
-						return vfs.Verdict{Err: broken}
-					}
-					return vfs.Verdict{}
-				})
+				faulty.Inject(vfs.Fail(vfs.OpRemove).With(broken))
 				if err := l.Reset(101, 70, 4, []byte("state at 100")); !errors.Is(err, broken) {
 					t.Fatalf("reset: %v", err)
 				}

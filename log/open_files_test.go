@@ -238,7 +238,7 @@ func TestTickFlushesOnlyForDescriptors(t *testing.T) {
 func TestFailedOpenClosesItsFiles(t *testing.T) {
 	r := newFaultRun(t, Config{})
 	r.mustAppend("first")
-	r.fs.SetRule(broken(vfs.OpOpen, 0, errDisk))
+	r.fs.Inject(failData(vfs.OpOpen))
 	if err := r.l.Reset(5, 5, 1, nil); !errors.Is(err, errDisk) { // the next Open finishes it
 		t.Fatalf("reset answers %v", err)
 	}

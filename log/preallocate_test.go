@@ -173,13 +173,7 @@ func TestIdleLogCutsPreallocated(t *testing.T) {
 		r.mustAppend(strings.Repeat("x", 1000))
 	}
 	began, goOn, synced := make(chan struct{}), make(chan struct{}), make(chan error)
-	r.fs.SetRule(func(op vfs.Op) vfs.Verdict {
-		if op.Kind == vfs.OpSync && isData(op) {
-			close(began)
-			<-goOn
-		}
-		return vfs.Verdict{}
-	})
+	r.fs.Inject(vfs.Call(func() { close(began); <-goOn }, vfs.OpSync).On("*" + dataSuffix))
 	go func() { synced <- r.l.Sync() }()
 	<-began
 	r.must(r.l.Tick(at(0)))

@@ -201,25 +201,19 @@ func TestDamagedTxnIndexIsRefused(t *testing.T) {
 
 // If the disk is full, only the checkpoint fails.
 func TestTxnIndexThatCannotBeWritten(t *testing.T) {
-	mem := newMem(t)
-	full := false
+	disk := vfs.Injected(newMem(t))
 	r := &txnRun{t: t, rnd: rand.New(rand.NewPCG(1, 2))}
-	r.fs = vfs.NewFault(mem, func(op vfs.Op) vfs.Verdict {
-		if full && op.Kind == vfs.OpWrite && path.Ext(op.Path) == tempSuffix {
-			return vfs.Verdict{Err: os.ErrInvalid}
-		}
-		return vfs.Verdict{}
-	})
+	r.fs = disk
 	r.open()
 	for range 50 {
 		r.append()
 	}
-	full = true
+	disk.Inject(vfs.Fail(vfs.OpWrite).On("*" + tempSuffix).With(os.ErrInvalid))
 	if err := r.l.SaveCheckpoint(Checkpoint{Index: r.l.LastIndex()}); !errors.Is(err, os.ErrInvalid) {
 		t.Errorf("checkpoint on a full disk: %v", err)
 	}
 	r.check()
-	full = false
+	disk.Inject()
 	if err := r.l.SaveCheckpoint(Checkpoint{Index: r.l.LastIndex()}); err != nil {
 		t.Error(err)
 	}

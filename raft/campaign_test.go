@@ -1,7 +1,6 @@
 package raft
 
 import (
-	"strings"
 	"syscall"
 	"testing"
 	"testing/synctest"
@@ -94,12 +93,7 @@ func TestLeaderThatCannotAppendGivesWay(t *testing.T) {
 				c.same(c.write("a", 3))
 				time.Sleep(campaignGiveUp) // the elections of the start are over
 				former := c.leader()
-				faults[former.id-1].SetRule(func(op vfs.Op) vfs.Verdict {
-					if op.Kind == broken.op && strings.HasSuffix(op.Path, ".log") {
-						return vfs.Verdict{Err: broken.err}
-					}
-					return vfs.Verdict{}
-				})
+				faults[former.id-1].Inject(vfs.Fail(broken.op).On("*.log").With(broken.err))
 				proposeValue(former, "x")
 				for range 20 {
 					time.Sleep(time.Second)
@@ -125,12 +119,7 @@ func TestOnlyUpToDateReplicaLeadsAgain(t *testing.T) {
 		behind.space.Store(uint32(SpaceCritical)) // it accepts no more records
 		proposeValue(former, "b")
 		time.Sleep(time.Second)
-		faults[former.id-1].SetRule(func(op vfs.Op) vfs.Verdict {
-			if op.Kind == vfs.OpWrite && strings.HasSuffix(op.Path, ".log") {
-				return vfs.Verdict{Err: vfs.ErrNoSpace}
-			}
-			return vfs.Verdict{}
-		})
+		faults[former.id-1].Inject(vfs.Fail(vfs.OpWrite).On("*.log").With(vfs.ErrNoSpace))
 		if err := proposeValue(former, "c").Wait(t.Context()); err == nil {
 			t.Error("an entry was written to a full disk")
 		}

@@ -6,7 +6,6 @@ import (
 	"log/slog"
 	"path/filepath"
 	"slices"
-	"strings"
 	"testing"
 	"testing/synctest"
 	"time"
@@ -26,12 +25,7 @@ func TestLeaderThatCannotStoreAChangeOfMembersStops(t *testing.T) {
 		defer c.stop()
 		c.same(c.write("a", 3))
 		leader := c.leader()
-		faults[leader.id-1].SetRule(func(op vfs.Op) vfs.Verdict {
-			if op.Kind == vfs.OpWrite && strings.HasSuffix(op.Path, ".log") {
-				return vfs.Verdict{Err: vfs.ErrNoSpace}
-			}
-			return vfs.Verdict{}
-		})
+		faults[leader.id-1].Inject(vfs.Fail(vfs.OpWrite).On("*.log").With(vfs.ErrNoSpace))
 		ctx, cancel := context.WithTimeout(t.Context(), time.Second)
 		defer cancel()
 		if err := leader.group.addLearner(ctx, 4); err == nil {

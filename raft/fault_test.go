@@ -84,14 +84,7 @@ func TestFailedFsyncTakesTheReplicaOut(t *testing.T) {
 	c, faults := withFaults(t, 3, everyAppend)
 	want := c.write("a", 10)
 	victim := c.leader()
-	var once sync.Once
-	faults[victim.id-1].SetRule(func(op vfs.Op) vfs.Verdict {
-		var v vfs.Verdict
-		if op.Kind == vfs.OpSync && strings.HasSuffix(op.Path, ".log") {
-			once.Do(func() { v.Err = syscall.EIO })
-		}
-		return v
-	})
+	faults[victim.id-1].Inject(vfs.Fail(vfs.OpSync).On("*.log").Nth(1))
 	err := victim.group.Propose(batch.KindData, batch.Build([][]byte{[]byte("maybe")}, 1)).Wait(context.Background())
 	if err == nil {
 		t.Error("an append whose fsync failed was acknowledged")
@@ -116,19 +109,7 @@ func TestFailedFsyncTakesTheReplicaOut(t *testing.T) {
 func TestFullDiskOnTheLeader(t *testing.T) {
 	c, faults := withFaults(t, 1, everyAppend)
 	want := c.write("a", 5)
-	var full sync.Map
-	full.Store("full", true)
-	fired := 0
-	var mu sync.Mutex
-	faults[0].SetRule(func(op vfs.Op) vfs.Verdict {
-		if isFull, _ := full.Load("full"); isFull == true && op.Kind == vfs.OpWrite && strings.HasSuffix(op.Path, ".log") {
-			mu.Lock()
-			fired++
-			mu.Unlock()
-			return vfs.Verdict{Err: vfs.ErrNoSpace, Written: op.Bytes / 2}
-		}
-		return vfs.Verdict{}
-	})
+	hits := faults[0].Inject(vfs.Fail(vfs.OpWrite).On("*.log").With(vfs.ErrNoSpace).Half())
 	leader := c.leader()
 	err := leader.group.Propose(batch.KindData, batch.Build([][]byte{[]byte("x")}, 1)).Wait(context.Background())
 	if !errors.Is(err, syscall.ENOSPC) {
@@ -138,12 +119,10 @@ func TestFullDiskOnTheLeader(t *testing.T) {
 	if err == nil {
 		t.Error("a write succeeded on a full disk")
 	}
-	mu.Lock()
-	if fired == 0 {
+	if hits() == 0 {
 		t.Fatal("the fault did not fire")
 	}
-	mu.Unlock()
-	full.Store("full", false)
+	faults[0].Inject()
 	want = append(want, c.write("b", 5)...)
 	if _, values := c.leader().content(); len(values) != len(want) {
 		t.Errorf("got %v, want %v", values, want)

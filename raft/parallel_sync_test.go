@@ -6,7 +6,6 @@ import (
 	"fmt"
 	"math/rand/v2"
 	"slices"
-	"strings"
 	"sync"
 	"testing"
 	"time"
@@ -23,12 +22,7 @@ func holdSyncs(t *testing.T, faults ...*vfs.Fault) (release func()) {
 	release = sync.OnceFunc(func() { close(held) })
 	t.Cleanup(release)
 	for _, f := range faults {
-		f.SetRule(func(op vfs.Op) vfs.Verdict {
-			if op.Kind == vfs.OpSync && strings.HasSuffix(op.Path, ".log") {
-				<-held
-			}
-			return vfs.Verdict{}
-		})
+		f.Inject(vfs.Hold(held, vfs.OpSync).On("*.log"))
 	}
 	return release
 }
@@ -183,12 +177,7 @@ func testPowerCut(t *testing.T, journaled bool) {
 		var slow [3]time.Duration // the duration of an fsync
 		for i, n := range c.nodes {
 			slow[i] = time.Duration(random.IntN(4)) * time.Millisecond
-			fault := vfs.NewFault(disks[i], func(op vfs.Op) vfs.Verdict {
-				if op.Kind == vfs.OpSync {
-					time.Sleep(slow[i])
-				}
-				return vfs.Verdict{}
-			})
+			fault := vfs.Injected(disks[i], vfs.Delay(slow[i], vfs.OpSync))
 			n.fs = fault
 		}
 		leader = c.startWithout(leader)

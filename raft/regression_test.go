@@ -242,18 +242,13 @@ func TestFailedAppendAfterTruncation(t *testing.T) {
 	d := c.divergedBehind(5)
 	c.write("b", 20)
 	f := vfs.NewFault(d.fs, nil)
-	var writes atomic.Int32
-	f.SetRule(func(op vfs.Op) vfs.Verdict {
-		if op.Kind == vfs.OpWrite && strings.HasSuffix(op.Path, ".log") && writes.Add(1) == 1 {
-			return vfs.Verdict{Err: vfs.ErrNoSpace}
-		}
-		return vfs.Verdict{}
-	})
+	f.Reset(func(op vfs.Op) bool { return strings.HasSuffix(op.Path, ".log") })
+	hits := f.Inject(vfs.Fail(vfs.OpWrite).On("*.log").With(vfs.ErrNoSpace).Nth(1))
 	d.fs = f
 	d.start()
 	c.write("c", 5)
 	eventually(t, "the follower caught up", func() bool { return d.plog.LastIndex() == c.leader().plog.LastIndex() })
-	if writes.Load() < 2 {
+	if hits() == 0 || f.Count(vfs.OpWrite).Ops < 2 {
 		t.Error("the fault did not fire")
 	}
 }
@@ -265,12 +260,7 @@ func TestLeaderWithAHangingDiskIsReplaced(t *testing.T) {
 	c.write("a", 3)
 	stuck := c.leader()
 	hang := make(chan struct{})
-	faults[stuck.id-1].SetRule(func(op vfs.Op) vfs.Verdict {
-		if op.Kind == vfs.OpSync && strings.HasSuffix(op.Path, ".log") {
-			<-hang
-		}
-		return vfs.Verdict{}
-	})
+	faults[stuck.id-1].Inject(vfs.Hold(hang, vfs.OpSync).On("*.log"))
 	stuck.group.Propose(batch.KindData, batch.Build([][]byte{[]byte("x")}, 1))
 	eventually(t, "another node leads", func() bool {
 		for _, n := range c.nodes {

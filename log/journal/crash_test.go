@@ -87,13 +87,7 @@ func TestCrash(t *testing.T) {
 
 func newCrashRun(t *testing.T, seed uint64) *crashRun {
 	r := &crashRun{t: t, rnd: rand.New(rand.NewPCG(seed, 4)), mem: vfs.NewMem(), seed: seed << 32}
-	fs := vfs.NewFault(r.mem, func(op vfs.Op) vfs.Verdict {
-		switch op.Kind {
-		case vfs.OpWrite, vfs.OpSync, vfs.OpTruncate, vfs.OpRename, vfs.OpRemove, vfs.OpSyncDir:
-			r.crash()
-		}
-		return vfs.Verdict{}
-	})
+	fs := vfs.Injected(r.mem, vfs.Call(r.crash, vfs.Changes()...))
 	must(t, r.mem.MkdirAll("data"))
 	must(t, r.mem.SyncDir("/"))
 	var err error

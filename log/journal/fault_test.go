@@ -20,17 +20,10 @@ func TestFailedDeletion(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		n := newNode(t)
 		n.mustWrite("one")
-		var fail atomic.Bool
-		fail.Store(true)
-		n.fs.SetRule(func(op vfs.Op) vfs.Verdict {
-			if fail.Load() && op.Kind == vfs.OpSyncDir && op.Path == "data" {
-				return vfs.Verdict{Err: errDisk} // such as EMFILE
-			}
-			return vfs.Verdict{}
-		})
+		n.fs.Inject(vfs.Fail(vfs.OpSyncDir).On("data").With(errDisk)) // such as EMFILE
 		time.Sleep(3 * restAfter)
 		synctest.Wait()
-		fail.Store(false)
+		n.fs.Inject()
 		if taken, err := n.write("two"); taken && err == nil { // otherwise the log fsyncs its file
 			for seed := range uint64(50) {
 				after := n.mem.Crash(seed)
@@ -62,12 +55,7 @@ func TestOneBrokenFile(t *testing.T) {
 		done := make(chan error, 1)
 		w.Write("1.log", 0, []byte("b"), func(err error) { done <- err })
 		must(t, <-done)
-		n.fs.SetRule(func(op vfs.Op) vfs.Verdict {
-			if strings.HasPrefix(op.Path, "data/b/") {
-				return vfs.Verdict{Err: errDisk}
-			}
-			return vfs.Verdict{}
-		})
+		n.fs.Inject(vfs.Fail().Under("data/b").With(errDisk))
 		w.Close(false) // it failed and was set aside
 		long := strings.Repeat("x", 1000)
 		refused := 0
@@ -96,12 +84,7 @@ func TestStartWithOneBrokenFile(t *testing.T) {
 	n := newNode(t)
 	n.mustWrite("one")
 	after := n.lost()
-	j, err := Open(small(vfs.NewFault(after, func(op vfs.Op) vfs.Verdict {
-		if strings.HasPrefix(op.Path, "data/a/") && op.Kind == vfs.OpRead {
-			return vfs.Verdict{Err: errDisk}
-		}
-		return vfs.Verdict{}
-	})))
+	j, err := Open(small(vfs.Injected(after, vfs.Fail(vfs.OpRead).Under("data/a").With(errDisk))))
 	if err != nil {
 		t.Fatalf("the node does not start: %v", err)
 	}
@@ -177,12 +160,7 @@ func TestSetAside(t *testing.T) {
 	n := newNode(t)
 	n.mustWrite("one")
 	after := n.lost()
-	fault := vfs.NewFault(after, func(op vfs.Op) vfs.Verdict {
-		if strings.HasPrefix(op.Path, "data/a/") && op.Kind == vfs.OpWrite {
-			return vfs.Verdict{Err: errDisk}
-		}
-		return vfs.Verdict{}
-	})
+	fault := vfs.Injected(after, vfs.Fail(vfs.OpWrite).Under("data/a").With(errDisk))
 	for range 2 { // it stays aside over restarts
 		j, err := Open(small(fault))
 		must(t, err)
@@ -192,12 +170,7 @@ func TestSetAside(t *testing.T) {
 		must(t, j.Close())
 		after = after.Crash(1)
 		fault = vfs.NewFault(after, nil)
-		fault.SetRule(func(op vfs.Op) vfs.Verdict {
-			if strings.HasPrefix(op.Path, "data/a/") && op.Kind == vfs.OpWrite {
-				return vfs.Verdict{Err: errDisk}
-			}
-			return vfs.Verdict{}
-		})
+		fault.Inject(vfs.Fail(vfs.OpWrite).Under("data/a").With(errDisk))
 	}
 	fault.SetRule(nil)
 	j, err := Open(small(fault))
@@ -265,15 +238,8 @@ func TestPowerCutWhileSetAsideAgain(t *testing.T) {
 		disk := n.mem.Crash(seed)
 		cuts := []*vfs.Mem{}
 		for range 2 {
-			fault := vfs.NewFault(disk, func(op vfs.Op) vfs.Verdict {
-				if strings.HasPrefix(op.Path, "data/a/") {
-					return vfs.Verdict{Err: errDisk}
-				}
-				if op.Kind == vfs.OpSync && strings.Contains(op.Path, asideDir) {
-					cuts = append(cuts, disk.Crash(seed))
-				}
-				return vfs.Verdict{}
-			})
+			fault := vfs.Injected(disk, vfs.Fail().Under("data/a").With(errDisk),
+				vfs.Call(func() { cuts = append(cuts, disk.Crash(seed)) }, vfs.OpSync).Under(asideDir))
 			j, err := Open(small(fault))
 			must(t, err)
 			must(t, j.Close())
@@ -350,22 +316,12 @@ func TestOpenedAtTheSecondAttempt(t *testing.T) {
 	n := newNode(t)
 	n.mustWrite("one")
 	n.w.Close(false)
-	n.fs.SetRule(func(op vfs.Op) vfs.Verdict {
-		if strings.HasPrefix(op.Path, "data/a/") {
-			return vfs.Verdict{Err: errDisk}
-		}
-		return vfs.Verdict{}
-	})
+	n.fs.Inject(vfs.Fail().Under("data/a").With(errDisk))
 	n.j.settle(true)
 	if !n.j.writers["a"].aside {
 		t.Fatal("nothing was set aside")
 	}
-	n.fs.SetRule(func(op vfs.Op) vfs.Verdict { // its files work again, the journal does not
-		if strings.HasPrefix(op.Path, "data/journal/") && op.Kind == vfs.OpSync {
-			return vfs.Verdict{Err: errDisk}
-		}
-		return vfs.Verdict{}
-	})
+	n.fs.Inject(vfs.Fail(vfs.OpSync).Under("data/journal").With(errDisk)) // its files work again, the journal does not
 	if _, err := n.j.Writer("data/a", n.settle); !errors.Is(err, errDisk) {
 		t.Fatalf("the first attempt: %v", err)
 	}

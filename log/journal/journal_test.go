@@ -157,19 +157,12 @@ func TestFailedFsync(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		n := newNode(t)
 		n.mustWrite("one")
-		var fail atomic.Bool
-		fail.Store(true)
-		n.fs.SetRule(func(op vfs.Op) vfs.Verdict {
-			if fail.Load() && op.Kind == vfs.OpSync && strings.Contains(op.Path, Dir) {
-				return vfs.Verdict{Err: errDisk}
-			}
-			return vfs.Verdict{}
-		})
+		n.fs.Inject(vfs.Fail(vfs.OpSync).Under(Dir).With(errDisk))
 		n.broken.Store(true) // the log's own fsync hangs or fails
 		if taken, err := n.write("two"); !taken || !errors.Is(err, errDisk) {
 			t.Fatalf("taken %v, %v", taken, err)
 		}
-		fail.Store(false)
+		n.fs.Inject()
 		time.Sleep(3 * restAfter)
 		synctest.Wait()
 		if taken, _ := n.write("three"); taken {

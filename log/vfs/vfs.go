@@ -1,5 +1,6 @@
 // Package vfs gives the logs access to the disk. All file operations go through its small
 // interfaces, so that tests can make each of them fail, and crash the disk at any moment.
+// Injection describes such faults as values.
 package vfs
 
 import (

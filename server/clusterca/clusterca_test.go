@@ -247,13 +247,7 @@ func TestRenewalSurvivesDiskErrors(t *testing.T) {
 		t.Fatal(err)
 	}
 	for step := 1; ; step++ {
-		left := step
-		disk.SetRule(func(op vfs.Op) vfs.Verdict {
-			if left--; left == 0 {
-				return vfs.Verdict{Err: vfs.ErrNoSpace, Written: op.Bytes / 2}
-			}
-			return vfs.Verdict{}
-		})
+		hits := disk.Inject(vfs.Fail().Nth(step).With(vfs.ErrNoSpace).Half())
 		renewed, err := d.Renew(a, node, start.Add(NodeLifetime))
 		disk.SetRule(nil)
 		now, readErr := disk.ReadFile(d.NodeFile())
@@ -263,7 +257,7 @@ func TestRenewalSurvivesDiskErrors(t *testing.T) {
 		if _, pairErr := tls.X509KeyPair(now, now); pairErr != nil {
 			t.Fatalf("step %d: %v", step, pairErr)
 		}
-		if left > 0 { // there was no such step
+		if hits() == 0 { // there was no such step
 			if !renewed || err != nil || bytes.Equal(now, old) {
 				t.Errorf("renewed %v, %v", renewed, err)
 			}

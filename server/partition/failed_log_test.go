@@ -3,9 +3,7 @@ package partition
 import (
 	"context"
 	"slices"
-	"strings"
 	"sync"
-	"syscall"
 	"testing"
 	"testing/synctest"
 	"time"
@@ -29,12 +27,7 @@ func TestReplicaWhoseLogFailedComesBack(t *testing.T) {
 		if _, err := f.produce(records(t, -1, -1, -1, "acknowledged")); err != nil {
 			t.Fatal(err)
 		}
-		fault.SetRule(func(op vfs.Op) vfs.Verdict {
-			if op.Kind == vfs.OpSync && strings.HasSuffix(op.Path, ".log") {
-				return vfs.Verdict{Err: syscall.EIO}
-			}
-			return vfs.Verdict{}
-		})
+		fault.Inject(vfs.Fail(vfs.OpSync).On("*.log"))
 		if _, err := f.produce(records(t, -1, -1, -1, "in doubt")); err == nil {
 			t.Error("a record whose fsync failed was acknowledged")
 		}

@@ -173,7 +173,7 @@ func TestRebuiltReplicaIsOutOfService(t *testing.T) {
 	if err := f.fs.RemoveAll("data/logs/" + (raft.GroupID{Topic: topicID}).String()); err != nil {
 		t.Fatal(err)
 	}
-	fault := vfs.NewFault(f.fs, func(vfs.Op) vfs.Verdict { return vfs.Verdict{} })
+	fault := vfs.NewFault(f.fs, nil)
 	f.fs = fault
 	f.start()
 	looked := 0
@@ -188,7 +188,7 @@ func TestRebuiltReplicaIsOutOfService(t *testing.T) {
 		t.Helper()
 		fault.SetRule(look)
 		err := f.manager.Rebuild(t.Context(), raft.GroupID{Topic: topicID}, occurrence)
-		fault.SetRule(func(vfs.Op) vfs.Verdict { return vfs.Verdict{} })
+		fault.SetRule(nil)
 		if err != nil || looked == 0 {
 			t.Fatalf("looked %d times: %v", looked, err)
 		}
@@ -267,12 +267,7 @@ func TestSetAsideIsTriedAgain(t *testing.T) {
 				var running sync.WaitGroup
 				running.Go(func() { f.manager.Run(ctx) })
 
-				fault.SetRule(func(op vfs.Op) vfs.Verdict {
-					if op.Kind == c.fails && strings.Contains(op.Path, "data/logs/") {
-						return vfs.Verdict{Err: c.err}
-					}
-					return vfs.Verdict{}
-				})
+				fault.Inject(vfs.Fail(c.fails).Under("data/logs").With(c.err))
 				image := cluster.NewImage()
 				image.Topics[c.topic] = &cluster.Topic{ID: c.topic, Name: "t", Partitions: []cluster.Partition{{Replicas: []raft.NodeID{1}}}}
 				f.manager.Sync(image)
@@ -313,12 +308,7 @@ func TestSetAsideReplicaIsDeleted(t *testing.T) {
 				t.Fatal(err)
 			}
 			f.stop()
-			fault := vfs.NewFault(f.fs, func(op vfs.Op) vfs.Verdict {
-				if op.Kind == vfs.OpOpen && strings.Contains(op.Path, "data/logs/") {
-					return vfs.Verdict{Err: syscall.EMFILE}
-				}
-				return vfs.Verdict{}
-			})
+			fault := vfs.Injected(f.fs, vfs.Fail(vfs.OpOpen).Under("data/logs").With(syscall.EMFILE))
 			f.fs = fault
 			f.start()
 			if err := f.manager.RemoveOrphans(f.image); err != nil {

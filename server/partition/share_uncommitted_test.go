@@ -2,7 +2,6 @@ package partition
 
 import (
 	"context"
-	"strings"
 	"sync"
 	"testing"
 	"time"
@@ -25,12 +24,7 @@ func (f *fixture) hold(kind vfs.OpKind) (release func()) {
 	held := make(chan struct{})
 	release = sync.OnceFunc(func() { close(held) })
 	f.t.Cleanup(release)
-	faults.SetRule(func(op vfs.Op) vfs.Verdict {
-		if op.Kind == kind && strings.HasSuffix(op.Path, ".log") {
-			<-held
-		}
-		return vfs.Verdict{}
-	})
+	faults.Inject(vfs.Hold(held, kind).On("*.log"))
 	return release
 }
 
