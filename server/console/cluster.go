@@ -1,40 +1,47 @@
 package console
 
 import (
-	"context"
 	"fmt"
 	"net/http"
 	"strconv"
 
-	"github.com/twmb/franz-go/pkg/kerr"
-	"github.com/twmb/franz-go/pkg/kmsg"
-
 	"balsa/internal/balance"
+	"balsa/internal/operator"
 )
-
-// maxMoves keeps a request small enough for one entry of the controller's log.
-const maxMoves = 500
 
 // clusterPage is the page of the cluster.
 type clusterPage struct {
-	*overview
+	*operator.Health
 
-	Refresh string // URL
+	Sizes   map[operator.Partition]int64 // of the partitions that move
+	Refresh string                       // URL
 }
 
-// overviewPage shows the nodes, and the partitions that need a look.
-func (v *visit) overviewPage() error {
-	o, err := v.cluster.overview(v.r.Context())
+// Used returns the share of a disk that is in use, in percent; negative: unknown.
+func (*clusterPage) Used(d operator.Disk) int64 {
+	if d.Total <= 0 || d.Free < 0 {
+		return -1
+	}
+	return 100 * (d.Total - d.Free) / d.Total
+}
+
+// health shows the nodes, and the partitions that need a look.
+func (v *visit) health() error {
+	health, err := v.ops.Health(v.r.Context(), 0)
 	if err != nil {
 		return err
 	}
-	v.answer(v.wanted("nodes"), "cluster", "cluster", "Cluster", &clusterPage{o, v.r.URL.RequestURI()})
+	page := &clusterPage{Health: health, Refresh: v.r.URL.RequestURI()}
+	if health.Moving > 0 {
+		page.Sizes = v.ops.Sizes(v.r.Context(), health.Moves.Partitions())
+	}
+	v.answer(v.wanted("nodes"), "cluster", "cluster", "Cluster", page)
 	return nil
 }
 
 // drainPage is the plan to move everything away from a node.
 type drainPage struct {
-	Node    node
+	Node    int32
 	Moves   []balance.Move
 	Rows    []balance.Move // of this page
 	Pages   *pages
@@ -42,79 +49,68 @@ type drainPage struct {
 	Problem *plainError
 }
 
-// planDrain plans to empty the node in the form.
-func (v *visit) planDrain() (*drainPage, error) {
+// chosenNode returns the id of the node in the form or the query.
+func (v *visit) chosenNode() (int32, error) {
 	id, err := strconv.ParseInt(v.r.FormValue("node"), 10, 32)
 	if err != nil {
-		return nil, badInput("There is no such node", "Choose one in the list of nodes.")
+		return 0, badInput("There is no such node", "Choose one in the list of nodes.")
 	}
-	o, err := v.cluster.overview(v.r.Context())
+	return int32(id), nil
+}
+
+// planDrain plans to empty the node in the form.
+func (v *visit) planDrain() (*drainPage, error) {
+	id, err := v.chosenNode()
 	if err != nil {
 		return nil, err
 	}
-	if o.Refusal != nil {
-		return nil, o.Refusal
+	layout, err := v.ops.Layout(v.r.Context())
+	if err != nil {
+		return nil, err
 	}
-	var brokers []balance.Broker
-	page := &drainPage{Node: node{ID: -1}}
-	for _, n := range o.Nodes {
-		b := balance.Broker{ID: n.ID, Rack: n.Rack, Closed: n.Cordoned || n.Down}
-		if n.ID == int32(id) {
-			page.Node, b.Leaving = n, true
-		}
-		brokers = append(brokers, b)
-	}
-	if page.Node.ID < 0 {
+	if layout.Known(id) != nil {
 		return nil, &plainError{http.StatusNotFound, fmt.Sprintf("There is no node %d", id), "Choose one in the list of nodes."}
 	}
-	if page.Moves, err = balance.Drain(brokers, o.present); err != nil {
-		open := 0
-		for _, b := range brokers {
-			if !b.Closed && !b.Leaving {
-				open++
-			}
-		}
+	page := &drainPage{Node: id}
+	if page.Moves, err = layout.PlanDrain(id); err != nil {
 		page.Problem = &plainError{
-			http.StatusConflict, "Node " + strconv.FormatInt(id, 10) + " cannot be drained",
-			fmt.Sprintf("Some partitions have more replicas than there are other nodes that take one (%d). Add a node first.", open),
+			http.StatusConflict, fmt.Sprintf("Node %d cannot be drained", id),
+			fmt.Sprintf("Some partitions have more replicas than there are other nodes that take one (%d). Add a node first.", layout.Open()),
 		}
 	}
 	for i := range page.Moves {
-		m := &page.Moves[i]
-		page.Bytes += int64(len(m.Added())) * o.sizes[slot{m.Topic, m.Number}]
+		page.Bytes += layout.BytesToCopy(&page.Moves[i])
 	}
 	page.Rows, page.Pages = pageOf(page.Moves, v.r.URL)
 	return page, nil
 }
 
-// askDrain shows what a drain would move.
+// askDrain shows the moves of a drain.
 func (v *visit) askDrain() error {
 	page, err := v.planDrain()
 	if err != nil {
 		return err
 	}
-	v.show(http.StatusOK, "drain", "cluster", fmt.Sprintf("Drain node %d", page.Node.ID), page)
+	v.show(http.StatusOK, "drain", "cluster", fmt.Sprintf("Drain node %d", page.Node), page)
 	return nil
 }
 
-// drain lets a node get nothing new, and moves everything that it has. The cluster goes on with the
-// moves by itself.
+// drain cordons a node and moves all its replicas. The cluster goes on with the moves by itself.
 func (v *visit) drain() error {
 	page, err := v.planDrain()
 	if err != nil {
 		return err
 	}
 	if page.Problem == nil {
-		err := v.cluster.cordon(v.r.Context(), page.Node.ID, true)
-		for begin := 0; err == nil && begin < len(page.Moves); begin += maxMoves {
-			err = v.cluster.assign(v.r.Context(), page.Moves[begin:min(begin+maxMoves, len(page.Moves))])
+		if err = v.ops.Cordon(v.r.Context(), page.Node, true); err == nil {
+			err = v.ops.Move(v.r.Context(), page.Moves)
 		}
 		if err != nil {
 			page.Problem = explain(err)
 		}
 	}
 	if page.Problem != nil {
-		v.show(page.Problem.Status, "drain", "cluster", fmt.Sprintf("Drain node %d", page.Node.ID), page)
+		v.show(page.Problem.Status, "drain", "cluster", fmt.Sprintf("Drain node %d", page.Node), page)
 		return nil
 	}
 	redirect(v.w, v.r, "/cluster")
@@ -123,72 +119,13 @@ func (v *visit) drain() error {
 
 // reopen lets a drained node get replicas again.
 func (v *visit) reopen() error {
-	id, err := strconv.ParseInt(v.r.FormValue("node"), 10, 32)
+	id, err := v.chosenNode()
 	if err != nil {
-		return badInput("There is no such node", "Choose one in the list of nodes.")
+		return err
 	}
-	if err := v.cluster.cordon(v.r.Context(), int32(id), false); err != nil {
+	if err := v.ops.Cordon(v.r.Context(), id, false); err != nil {
 		return err
 	}
 	redirect(v.w, v.r, "/cluster")
-	return nil
-}
-
-// cordon keeps new replicas from a node, or allows them again (KIP-1066).
-func (c *Cluster) cordon(ctx context.Context, id int32, closed bool) error {
-	config := kmsg.NewIncrementalAlterConfigsRequestResourceConfig()
-	config.Name, config.Op = "cordoned.log.dirs", kmsg.IncrementalAlterConfigOpDelete
-	if closed {
-		config.Op, config.Value = kmsg.IncrementalAlterConfigOpSet, kmsg.StringPtr("*")
-	}
-	resource := kmsg.NewIncrementalAlterConfigsRequestResource()
-	resource.ResourceType, resource.ResourceName = kmsg.ConfigResourceTypeBroker, strconv.Itoa(int(id))
-	resource.Configs = append(resource.Configs, config)
-	req := kmsg.NewPtrIncrementalAlterConfigsRequest()
-	req.Resources = append(req.Resources, resource)
-	resp, err := req.RequestWith(ctx, c)
-	if err != nil {
-		return fmt.Errorf("cordon node %d: %w", id, err)
-	}
-	for _, r := range resp.Resources {
-		if err := kerr.ErrorForCode(r.ErrorCode); err != nil {
-			return fmt.Errorf("cordon node %d: %w", id, err)
-		}
-	}
-	return nil
-}
-
-// assign begins moves.
-func (c *Cluster) assign(ctx context.Context, moves []balance.Move) error {
-	topics := map[string]int{}
-	req := kmsg.NewPtrAlterPartitionAssignmentsRequest()
-	req.TimeoutMillis = int32(pageTime.Milliseconds())
-	for _, m := range moves {
-		i, ok := topics[m.Topic]
-		if !ok {
-			i = len(req.Topics)
-			topics[m.Topic] = i
-			t := kmsg.NewAlterPartitionAssignmentsRequestTopic()
-			t.Topic = m.Topic
-			req.Topics = append(req.Topics, t)
-		}
-		p := kmsg.NewAlterPartitionAssignmentsRequestTopicPartition()
-		p.Partition, p.Replicas = m.Number, m.To
-		req.Topics[i].Partitions = append(req.Topics[i].Partitions, p)
-	}
-	resp, err := req.RequestWith(ctx, c)
-	if err == nil {
-		err = kerr.ErrorForCode(resp.ErrorCode)
-	}
-	if err != nil {
-		return fmt.Errorf("move partitions: %w", err)
-	}
-	for _, t := range resp.Topics {
-		for _, p := range t.Partitions {
-			if err := kerr.ErrorForCode(p.ErrorCode); err != nil && p.ErrorCode != kerr.UnknownTopicOrPartition.Code { // deleted since it was planned
-				return fmt.Errorf("move partition %d of %s: %w", p.Partition, t.Topic, err)
-			}
-		}
-	}
 	return nil
 }

@@ -1,28 +1,17 @@
 package console
 
 import (
-	"cmp"
-	"context"
-	"fmt"
 	"math"
 	"net/http"
-	"slices"
 	"strconv"
 	"strings"
 	"time"
 
-	"github.com/twmb/franz-go/pkg/kerr"
-	"github.com/twmb/franz-go/pkg/kmsg"
+	"balsa/internal/operator"
 )
 
 // config is a config of a topic.
-type config struct {
-	Name    string
-	Value   string
-	Default string // without the topic's own value
-	Own     bool   // the topic has a value of its own
-	Help    string
-}
+type config operator.Config
 
 // Words returns what a number of milliseconds or bytes is in larger units; empty: it is no such config.
 func (c config) Words() string {
@@ -51,65 +40,18 @@ func (v *visit) configs() error {
 	if err != nil {
 		return err
 	}
-	page := &configsPage{topicHead: head}
-	if page.Configs, err = v.cluster.topicConfigs(v.r.Context(), page.Topic); err != nil {
+	all, err := v.ops.Configs(v.r.Context(), head.Topic)
+	if err != nil {
 		return err
+	}
+	page := &configsPage{topicHead: head}
+	for _, own := range []bool{true, false} { // the topic's own values come first
+		for _, c := range all {
+			if c.Own == own {
+				page.Configs = append(page.Configs, config(c))
+			}
+		}
 	}
 	v.show(http.StatusOK, "configs", "topics", page.Topic, page)
 	return nil
-}
-
-// topicConfigs returns the configs of a topic: its own first, then by name.
-func (c *Cluster) topicConfigs(ctx context.Context, topic string) ([]config, error) {
-	resource := kmsg.NewDescribeConfigsRequestResource()
-	resource.ResourceType, resource.ResourceName = kmsg.ConfigResourceTypeTopic, topic
-	req := kmsg.NewPtrDescribeConfigsRequest()
-	req.Resources, req.IncludeSynonyms, req.IncludeDocumentation = append(req.Resources, resource), true, true
-	resp, err := req.RequestWith(ctx, c)
-	if err != nil {
-		return nil, fmt.Errorf("read the configs of topic %s: %w", topic, err)
-	}
-	var configs []config
-	for _, r := range resp.Resources {
-		if err := kerr.ErrorForCode(r.ErrorCode); err != nil {
-			return nil, fmt.Errorf("read the configs of topic %s: %w", topic, err)
-		}
-		for i := range r.Configs {
-			configs = append(configs, configOf(&r.Configs[i]))
-		}
-	}
-	slices.SortFunc(configs, func(a, b config) int {
-		if a.Own != b.Own {
-			if a.Own {
-				return -1
-			}
-			return 1
-		}
-		return cmp.Compare(a.Name, b.Name)
-	})
-	return configs, nil
-}
-
-func configOf(c *kmsg.DescribeConfigsResponseResourceConfig) config {
-	found := config{Name: c.Name, Own: c.Source == kmsg.ConfigSourceDynamicTopicConfig, Value: text(c.Value)}
-	if found.Default = found.Value; found.Own {
-		found.Default = ""
-		for _, s := range c.ConfigSynonyms {
-			if s.Source != kmsg.ConfigSourceDynamicTopicConfig {
-				found.Default = text(s.Value)
-				break
-			}
-		}
-	}
-	if c.Documentation != nil {
-		found.Help = strings.TrimSpace(*c.Documentation)
-	}
-	return found
-}
-
-func text(value *string) string {
-	if value == nil {
-		return ""
-	}
-	return *value
 }

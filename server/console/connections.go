@@ -26,7 +26,7 @@ type connectionsPage struct {
 // connections lists the connections. People may see them if they may describe the cluster, which the
 // request for its moves needs, too.
 func (v *visit) connections() error {
-	if _, err := v.cluster.moves(v.r.Context()); err != nil {
+	if _, err := v.ops.Moves(v.r.Context()); err != nil {
 		return err
 	}
 	page := &connectionsPage{Find: strings.TrimSpace(v.r.URL.Query().Get("find")), Node: v.config.Node, Refresh: v.r.URL.RequestURI()}

@@ -20,6 +20,7 @@ import (
 	"github.com/twmb/franz-go/pkg/kmsg"
 
 	"balsa/internal/httpserver"
+	"balsa/internal/operator"
 	"balsa/protocol/queue"
 	"balsa/server/access"
 	"balsa/server/acl"
@@ -119,7 +120,7 @@ func (c *Console) routes() http.Handler {
 		"GET /topics/{topic}/groups":     (*visit).readers,
 		"GET /topics/{topic}/configs":    (*visit).configs,
 		"GET /connections":               (*visit).connections,
-		"GET /cluster":                   (*visit).overviewPage,
+		"GET /cluster":                   (*visit).health,
 		"GET /cluster/partitions":        (*visit).nodePage,
 		"GET /cluster/drain":             (*visit).askDrain,
 		"POST /cluster/drain":            (*visit).drain,
@@ -155,6 +156,7 @@ type visit struct {
 	caller  access.Caller
 	lasts   context.Context // ends with the session
 	cluster Cluster
+	ops     *operator.Cluster // the same cluster
 }
 
 // page returns the handler of a page. It sends people who have to log in to the login first.
@@ -173,6 +175,7 @@ func (c *Console) page(answer func(*visit) error) http.Handler {
 		defer cancel()
 		defer context.AfterFunc(lasts, cancel)()
 		v := &visit{Console: c, w: w, r: r.WithContext(ctx), caller: caller, lasts: lasts, cluster: c.config.Cluster(caller)}
+		v.ops = &operator.Cluster{Client: v.cluster.Requestor, Broker: v.cluster.Broker, Timeout: pageTime}
 		if err := answer(v); err != nil {
 			v.fail(err)
 		}

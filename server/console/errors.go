@@ -7,6 +7,7 @@ import (
 
 	"github.com/twmb/franz-go/pkg/kerr"
 
+	"balsa/internal/operator"
 	"balsa/internal/safetext"
 	"balsa/protocol/queue"
 )
@@ -27,6 +28,15 @@ func explain(err error) *plainError {
 	}
 	if missing, ok := errors.AsType[*queue.NotFoundError](err); ok {
 		return noTopic(missing.Queue)
+	}
+	if missing, ok := errors.AsType[*operator.NoTopicError](err); ok {
+		return noTopic(missing.Topic)
+	}
+	if missing, ok := errors.AsType[*operator.NoGroupError](err); ok {
+		return &plainError{http.StatusNotFound, "There is no group " + missing.Group, "A group begins when its first consumer reads: balsa consume TOPIC --group NAME"}
+	}
+	if _, ok := errors.AsType[*operator.MembersError](err); ok {
+		return &plainError{http.StatusConflict, "The group has members, which would overwrite the reset", "Stop its consumers first."}
 	}
 	if other, ok := errors.AsType[*queue.NotQueueError](err); ok {
 		return &plainError{http.StatusNotFound, "Topic " + other.Topic + " is not a queue", "Create a queue with: balsa queue create NAME"}

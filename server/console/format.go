@@ -6,6 +6,7 @@ import (
 	"html/template"
 	"math"
 	"reflect"
+	"strconv"
 	"strings"
 	"time"
 
@@ -109,4 +110,13 @@ func span(d time.Duration) string {
 
 func isToday(at, now time.Time) bool {
 	return at.In(now.Location()).Format(time.DateOnly) == now.Format(time.DateOnly)
+}
+
+// ids writes a list of nodes.
+func ids(nodes []int32) string {
+	words := make([]string, len(nodes))
+	for i, id := range nodes {
+		words[i] = strconv.Itoa(int(id))
+	}
+	return strings.Join(words, ", ")
 }

@@ -9,8 +9,10 @@ import (
 	"time"
 
 	"github.com/twmb/franz-go/pkg/kgo"
+	"github.com/twmb/franz-go/pkg/kmsg"
 
 	"balsa/internal/human"
+	"balsa/internal/operator"
 )
 
 const (
@@ -113,7 +115,7 @@ func (v *visit) fill(page *messagesPage, from source) (part string, err error) {
 // list reads the messages of a page.
 func (v *visit) list(page *messagesPage, from source) error {
 	ctx := v.r.Context()
-	t, err := v.cluster.topic(ctx, page.Topic)
+	t, err := v.ops.Topic(ctx, page.Topic)
 	if err != nil {
 		return err
 	}
@@ -172,15 +174,15 @@ func (r *reading) places() places {
 }
 
 // begin returns the place where the page begins. It notes how it read the form, or the mistake in it.
-func (p *messagesPage) begin(t *topic, extents map[int32]extent) (begin position) {
+func (p *messagesPage) begin(t *operator.Topic, extents operator.Extents) (begin position) {
 	end := int64(0)
 	for _, e := range extents {
-		end = max(end, e.end)
+		end = max(end, e.End)
 	}
 	if begin, p.Problem = p.start(p.Now, end); !begin.at.IsZero() {
 		p.Since = human.Describe(begin.at, p.Now)
 	}
-	if p.Partition >= 0 && !slices.Contains(t.numbers(), p.Partition) {
+	if p.Partition >= 0 && !t.Has(p.Partition) {
 		p.Problem = &plainError{
 			http.StatusNotFound, fmt.Sprintf("Topic %s has no partition %d", t.Name, p.Partition),
 			fmt.Sprintf("It has %s, numbered from 0 on.", plural(len(t.Partitions), "partition")),
@@ -190,55 +192,55 @@ func (p *messagesPage) begin(t *topic, extents map[int32]extent) (begin position
 }
 
 // lanes chooses the partitions and the offsets of a reading.
-func (v *visit) lanes(ctx context.Context, r *reading, t *topic, page *messagesPage, starts map[int32]int64) error {
+func (v *visit) lanes(ctx context.Context, r *reading, t *operator.Topic, page *messagesPage, starts map[int32]int64) error {
 	page.Partitions = len(t.Partitions)
-	numbers := t.numbers()
-	if page.Partition >= 0 {
-		numbers = []int32{page.Partition}
-	}
-	led := slices.DeleteFunc(t.led(), func(p int32) bool { return page.Partition >= 0 && p != page.Partition })
-	extents, err := v.cluster.extents(ctx, map[string][]int32{t.Name: led})
+	chosen := *t
+	chosen.Partitions = slices.DeleteFunc(slices.Clone(t.Partitions), func(p kmsg.MetadataResponseTopicPartition) bool {
+		return page.Partition >= 0 && p.Partition != page.Partition
+	})
+	extents, err := v.ops.Extents(ctx, operator.Committed, chosen)
 	if err != nil {
 		return err
 	}
-	begin := page.begin(t, extents[t.Name])
-	var times map[string]map[int32]int64
+	begin := page.begin(t, extents)
+	var times map[operator.Partition]int64
 	if !begin.at.IsZero() && page.at == nil {
-		if times, err = v.cluster.offsets(ctx, map[string][]int32{t.Name: led}, begin.at.UnixMilli()); err != nil {
+		if times, err = v.ops.OffsetsAt(ctx, operator.Committed, begin.at, chosen); err != nil {
 			return err
 		}
 	}
 	ends := places{}
-	for _, number := range numbers {
-		e, ok := extents[t.Name][number]
+	for _, name := range chosen.All() {
+		number := name.Number
+		e, ok := extents[name]
 		if !ok {
 			r.failed = append(r.failed, number)
 			continue
 		}
-		e.start = min(max(e.start, starts[number]), e.end)
-		page.Stored += e.end - e.start
+		e.Start = min(max(e.Start, starts[number]), e.End)
+		page.Stored += e.End - e.Start
 		at, continues := page.at[number]
-		if page.at != nil && !continues || e.start == e.end && !page.Live {
+		if page.at != nil && !continues || e.Start == e.End && !page.Live {
 			continue
 		}
 		if len(r.lanes) >= maxLanes {
 			page.TooMany = true
 			continue
 		}
-		l := &lane{partition: number, from: e.start, to: e.end}
+		l := &lane{partition: number, from: e.Start, to: e.End}
 		switch {
 		case continues && (page.Live || !r.newestFirst):
-			l.from = max(e.start, min(at, e.end))
+			l.from = max(e.Start, min(at, e.End))
 		case continues:
-			l.to = max(e.start, min(at, e.end))
+			l.to = max(e.Start, min(at, e.End))
 		case !begin.at.IsZero():
-			if l.from = times[t.Name][number]; l.from < 0 {
-				l.from = e.end // there is no later message
+			if l.from = times[name]; l.from < 0 {
+				l.from = e.End // there is no later message
 			}
 		case begin.offset >= 0:
-			l.from = max(e.start, begin.offset)
+			l.from = max(e.Start, begin.offset)
 		}
-		ends[number] = e.end
+		ends[number] = e.End
 		r.lanes = append(r.lanes, l)
 	}
 	if page.Lanes = len(r.lanes); page.Live {

@@ -25,15 +25,15 @@ type placed struct {
 }
 
 func (v *visit) nodePage() error {
-	id, err := strconv.ParseInt(v.r.URL.Query().Get("node"), 10, 32)
-	if err != nil {
-		return badInput("There is no such node", "Choose one in the list of nodes.")
-	}
-	topics, _, err := v.cluster.topics(v.r.Context())
+	id, err := v.chosenNode()
 	if err != nil {
 		return err
 	}
-	page := &nodePage{Node: int32(id), Find: strings.TrimSpace(v.r.URL.Query().Get("find"))}
+	topics, err := v.ops.Topics(v.r.Context())
+	if err != nil {
+		return err
+	}
+	page := &nodePage{Node: id, Find: strings.TrimSpace(v.r.URL.Query().Get("find"))}
 	var all []placed
 	for i := range topics {
 		t := &topics[i]

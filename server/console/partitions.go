@@ -4,6 +4,9 @@ import (
 	"net/http"
 
 	"github.com/twmb/franz-go/pkg/kmsg"
+
+	"balsa/internal/backlog"
+	"balsa/internal/operator"
 )
 
 // topicHead is the head of the pages of a topic.
@@ -16,21 +19,21 @@ type topicHead struct {
 
 // topicHead returns the head for a page of the topic in the path, the topic itself, and the extents
 // of its partitions.
-func (v *visit) topicHead(tab string) (topicHead, topic, map[int32]extent, error) {
+func (v *visit) topicHead(tab string) (topicHead, operator.Topic, operator.Extents, error) {
 	ctx := v.r.Context()
-	t, err := v.cluster.topic(ctx, v.r.PathValue("topic"))
+	t, err := v.ops.Topic(ctx, v.r.PathValue("topic"))
 	if err != nil {
 		return topicHead{}, t, nil, err
 	}
-	extents, err := v.cluster.extents(ctx, map[string][]int32{t.Name: t.led()})
+	extents, err := v.ops.Extents(ctx, operator.Committed, t)
 	if err != nil {
 		return topicHead{}, t, nil, err
 	}
 	head := topicHead{Topic: t.Name, Tab: tab, Partitions: len(t.Partitions)}
-	for _, e := range extents[t.Name] {
-		head.Stored += e.end - e.start
+	for _, e := range extents {
+		head.Stored += e.End - e.Start
 	}
-	return head, t, extents[t.Name], nil
+	return head, t, extents, nil
 }
 
 // partitionsPage shows the partitions of a topic.
@@ -57,12 +60,12 @@ func (p partition) Messages() int64 {
 	return p.End - p.Start
 }
 
-func partitionOf(p *kmsg.MetadataResponseTopicPartition, extents map[int32]extent) partition {
-	e, known := extents[p.Partition]
+func partitionOf(topic string, p *kmsg.MetadataResponseTopicPartition, extents operator.Extents) partition {
+	e, known := extents[operator.Partition{Topic: topic, Number: p.Partition}]
 	if !known {
-		e = extent{-1, -1}
+		e = operator.Extent{Start: backlog.Unknown, End: backlog.Unknown}
 	}
-	return partition{p.Partition, p.Leader, p.Replicas, p.ISR, e.start, e.end}
+	return partition{p.Partition, p.Leader, p.Replicas, p.ISR, e.Start, e.End}
 }
 
 func (v *visit) partitions() error {
@@ -74,7 +77,7 @@ func (v *visit) partitions() error {
 	rows, pages := pageOf(t.Partitions, v.r.URL)
 	page.Pages = pages
 	for i := range rows {
-		page.Rows = append(page.Rows, partitionOf(&rows[i], extents))
+		page.Rows = append(page.Rows, partitionOf(t.Name, &rows[i], extents))
 	}
 	v.show(http.StatusOK, "partitions", "topics", t.Name, page)
 	return nil

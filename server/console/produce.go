@@ -152,7 +152,7 @@ func explainDelay(text string, now time.Time) string {
 // composer shows the form for a message, empty or with a copy of one.
 func (v *visit) composer() error {
 	name := v.r.PathValue("topic")
-	if _, err := v.cluster.topic(v.r.Context(), name); err != nil {
+	if _, err := v.ops.Topic(v.r.Context(), name); err != nil {
 		return err
 	}
 	d := newDraft(name)

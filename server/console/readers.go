@@ -5,6 +5,8 @@ import (
 	"net/http"
 	"slices"
 	"strings"
+
+	"balsa/internal/operator"
 )
 
 // readersPage shows the groups that read a topic, those with the largest lag first.
@@ -17,24 +19,23 @@ type readersPage struct {
 
 func (v *visit) readers() error {
 	ctx := v.r.Context()
-	head, t, extents, err := v.topicHead("groups")
+	head, t, _, err := v.topicHead("groups")
 	if err != nil {
 		return err
 	}
-	groups, err := v.cluster.groups(ctx)
+	groups, err := v.ops.Groups(ctx)
 	if err != nil {
 		return err
 	}
-	if err := v.cluster.addParts(ctx, groups, []topic{t}); err != nil {
+	if err := v.ops.Measure(ctx, groups, []operator.Topic{t}); err != nil {
 		return err
 	}
 	page := &readersPage{topicHead: head}
 	for i := range groups {
 		g := &groups[i]
-		g.Parts = slices.DeleteFunc(g.Parts, func(p part) bool { return p.Topic != t.Name })
-		if len(g.Parts) > 0 {
-			g.findLag(map[string]map[int32]extent{t.Name: extents})
-			page.Groups = append(page.Groups, *g)
+		g.Progress = slices.DeleteFunc(g.Progress, func(p operator.Progress) bool { return p.Topic != t.Name })
+		if len(g.Progress) > 0 {
+			page.Groups = append(page.Groups, groupOf(g))
 		}
 	}
 	slices.SortFunc(page.Groups, func(a, b group) int { return cmp.Or(cmp.Compare(b.Lag, a.Lag), strings.Compare(a.Name, b.Name)) })

@@ -4,6 +4,9 @@ import (
 	"net/http"
 	"slices"
 	"strings"
+
+	"balsa/internal/backlog"
+	"balsa/internal/operator"
 )
 
 // topicsPage is the list of topics.
@@ -14,63 +17,43 @@ type topicsPage struct {
 }
 
 type topicRow struct {
+	operator.Replication
+
 	Name       string
 	Partitions int
-	Replicas   int
 	Stored     int64 // -1: unknown
 	Size       int64 // bytes of one replica of each partition; -1: unknown
-	Leaderless int   // partitions
-	Behind     int   // under-replicated partitions
 }
 
 // topics lists the topics.
 func (v *visit) topics() error {
 	ctx := v.r.Context()
-	all, metadata, err := v.cluster.topics(ctx)
+	all, err := v.ops.Topics(ctx)
 	if err != nil {
 		return err
 	}
 	page := topicsPage{Find: strings.TrimSpace(v.r.URL.Query().Get("find"))}
-	all = slices.DeleteFunc(all, func(t topic) bool { return t.Internal || !hasText(t.Name, page.Find) })
+	all = slices.DeleteFunc(all, func(t operator.Topic) bool { return t.Internal || !hasText(t.Name, page.Find) })
 	all, page.Pages = pageOf(all, v.r.URL)
-	partitions := make(map[string][]int32, len(all))
-	for i := range all {
-		partitions[all[i].Name] = all[i].led()
-	}
-	extents, err := v.cluster.extents(ctx, partitions)
+	extents, err := v.ops.Extents(ctx, operator.Committed, all...)
 	if err != nil {
 		return err
 	}
-	sizes := v.cluster.sizes(ctx, metadata.Brokers, partitions)
+	var partitions []operator.Partition
 	for i := range all {
-		row := rowOf(&all[i], extents[all[i].Name])
-		if row.Size = -1; sizes != nil {
-			row.Size = sizes[row.Name]
+		partitions = append(partitions, all[i].All()...)
+	}
+	sizes := v.ops.Sizes(ctx, partitions)
+	for _, t := range all {
+		row := topicRow{Replication: t.Replication(), Name: t.Name, Partitions: len(t.Partitions), Stored: extents.Records(&t)}
+		for _, p := range t.All() {
+			row.Size += sizes[p]
+		}
+		if sizes == nil {
+			row.Size = backlog.Unknown
 		}
 		page.Topics = append(page.Topics, row)
 	}
 	v.show(http.StatusOK, "topics", "topics", "Topics", page)
 	return nil
-}
-
-func rowOf(t *topic, extents map[int32]extent) topicRow {
-	row := topicRow{Name: t.Name, Partitions: len(t.Partitions)}
-	for i := range t.Partitions {
-		p := &t.Partitions[i]
-		row.Replicas = max(row.Replicas, len(p.Replicas))
-		if len(p.ISR) < len(p.Replicas) {
-			row.Behind++
-		}
-		if p.Leader < 0 {
-			row.Leaderless++
-		}
-		e, known := extents[p.Partition]
-		switch {
-		case !known:
-			row.Stored = -1
-		case row.Stored >= 0:
-			row.Stored += e.end - e.start
-		}
-	}
-	return row
 }

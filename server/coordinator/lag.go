@@ -1,6 +1,7 @@
 package coordinator
 
 import (
+	"balsa/internal/backlog"
 	"balsa/log"
 	"balsa/server/cluster"
 	"balsa/server/group"
@@ -23,32 +24,49 @@ type PartitionLag struct {
 type Extent struct{ Start, End log.Offset }
 
 // Lags returns the lags of the groups that this node coordinates. extents has the partitions whose
-// records are known; others do not count. As in `balsa group describe`, deleted records are no lag.
+// records are known; others do not count. The rule is that of backlog.Lag, so a group with a commit
+// in a topic also has a lag in the partitions without one.
 func (h *Host) Lags(extents map[cluster.TopicPartition]Extent) []Lag {
+	topics := map[cluster.TopicID][]int32{}
+	for p := range extents {
+		topics[p.Topic] = append(topics[p.Topic], p.Partition)
+	}
 	var lags []Lag
 	for _, s := range h.allShards() {
 		s.mu.Lock()
 		if s.leader != nil {
-			lags = appendLags(lags, s.leader, extents)
+			lags = appendLags(lags, s.leader, topics, extents)
 		}
 		s.mu.Unlock()
 	}
 	return lags
 }
 
-func appendLags(lags []Lag, l *group.Leader, extents map[cluster.TopicPartition]Extent) []Lag {
+func appendLags(lags []Lag, l *group.Leader, topics map[cluster.TopicID][]int32, extents map[cluster.TopicPartition]Extent) []Lag {
+	var last group.Commit
+	committed := map[int32]int64{} // by partition, for the group and the topic of last
+	finish := func() {
+		lag := Lag{Group: last.Group, Topic: last.Topic}
+		for _, partition := range topics[last.TopicID] {
+			e := extents[cluster.TopicPartition{Topic: last.TopicID, Partition: partition}]
+			behind := backlog.Lag(committed[partition], int64(e.Start), int64(e.End))
+			lag.Records += behind
+			lag.Partitions = append(lag.Partitions, PartitionLag{partition, behind})
+		}
+		if len(committed) > 0 {
+			lags = append(lags, lag)
+		}
+		clear(committed)
+	}
 	l.EachCommit(func(c group.Commit) {
-		e, known := extents[cluster.TopicPartition{Topic: c.TopicID, Partition: c.Partition}]
-		if !known {
+		if len(topics[c.TopicID]) == 0 { // the topic was deleted, or no extent is known
 			return
 		}
-		if last := len(lags) - 1; last < 0 || lags[last].Group != c.Group || lags[last].Topic != c.Topic {
-			lags = append(lags, Lag{Group: c.Group, Topic: c.Topic})
+		if c.Group != last.Group || c.Topic != last.Topic {
+			finish()
 		}
-		behind := max(0, int64(e.End)-max(c.Offset, int64(e.Start)))
-		lag := &lags[len(lags)-1]
-		lag.Records += behind
-		lag.Partitions = append(lag.Partitions, PartitionLag{c.Partition, behind})
+		last, committed[c.Partition] = c, c.Offset
 	})
+	finish()
 	return lags
 }
