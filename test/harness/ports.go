@@ -7,8 +7,8 @@ import (
 	"sync"
 )
 
-// The ports of tests lie below those of the scripts, and below those of outgoing connections.
-const lowPort, highPort = 15_000, 29_000
+// The ports of tests are apart from those of the scripts, and below those of outgoing connections.
+const lowPort, highPort = 20_000, 29_000
 
 // reserved has the ports that this process has handed out. It takes them in a row, which leaves
 // room for long rows.
