@@ -8,17 +8,18 @@ import (
 
 	"github.com/twmb/franz-go/pkg/kfake"
 
+	"balsa/cmd/balsa/internal/bench"
 	"balsa/cmd/balsa/internal/exit"
 )
 
 func TestBench(t *testing.T) {
 	k := newKafka(t)
 	pid := strconv.Itoa(os.Getpid())
-	var produced, consumed, exchanged benchResult
+	var produced, consumed, exchanged bench.Result
 	decode(t, k.must("", "bench", "produce", "--topic", "b", "--records", "5000", "--size", "100", "--partitions", "3", "--producers", "2", "--json", "--server-pids", pid), &produced)
 	decode(t, k.must("", "bench", "consume", "--topic", "b", "--json"), &consumed)
 	decode(t, k.must("", "bench", "end-to-end", "--records", "500", "--rate", "5000", "--size", "64", "--json"), &exchanged)
-	for _, r := range []benchResult{produced, consumed, exchanged} {
+	for _, r := range []bench.Result{produced, consumed, exchanged} {
 		if r.Failed != 0 || r.Seconds <= 0 || r.RecordsPerS <= 0 || r.MBPerS <= 0 {
 			t.Errorf("result %+v", r)
 		}

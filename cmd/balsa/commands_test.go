@@ -14,6 +14,7 @@ import (
 	"github.com/twmb/franz-go/pkg/kgo"
 
 	"balsa/cmd/balsa/internal/exit"
+	"balsa/cmd/balsa/internal/produce"
 	"balsa/internal/operator"
 )
 
@@ -69,7 +70,7 @@ func TestTopicDescribe(t *testing.T) {
 func TestProduceAndConsume(t *testing.T) {
 	k := newKafka(t, kfake.SeedTopics(3, "lines"))
 	input := "a:1\nb:2\na:3\n:4\nc:\nlast:without newline"
-	var summary produceSummary
+	var summary produce.Summary
 	decode(t, k.must(input, "produce", "lines", "--key-separator", ":", "--header", "from=test", "--output", "json"), &summary)
 	if summary.Records != 6 || summary.Failed != 0 {
 		t.Fatalf("summary %+v", summary)

@@ -15,31 +15,34 @@ import (
 
 	"github.com/alecthomas/kong"
 
+	"balsa/cmd/balsa/internal/bench"
 	"balsa/cmd/balsa/internal/clientconfig"
 	"balsa/cmd/balsa/internal/completion"
 	"balsa/cmd/balsa/internal/consume"
+	"balsa/cmd/balsa/internal/doctor"
 	"balsa/cmd/balsa/internal/exit"
 	"balsa/cmd/balsa/internal/flagvalue"
+	"balsa/cmd/balsa/internal/produce"
 	"balsa/cmd/balsa/internal/settings"
 	"balsa/cmd/balsa/internal/stdio"
 )
 
-// cli is the whole command line. Each command lives in the file that bears its name.
+// cli is the whole command line. Each command lives in the file or the package that bears its name.
 type cli struct {
 	Server       serverCmd        `cmd:"" help:"Run a broker."`
 	Topic        topicCmd         `cmd:"" help:"Create, list, describe, alter and delete topics."`
-	Produce      produceCmd       `cmd:"" help:"Send lines of standard input or of a file as records."`
+	Produce      produce.Cmd      `cmd:"" help:"Send lines of standard input or of a file as records."`
 	Consume      consume.Cmd      `cmd:"" help:"Print the records of topics."`
 	Queue        queueCmd         `cmd:"" help:"Send, receive and acknowledge messages; create and watch queues, redrive their dead letters."`
 	Group        groupCmd         `cmd:"" help:"List, describe, reset and delete consumer groups."`
 	Cluster      clusterCmd       `cmd:"" help:"Show the health of a cluster; add, drain and remove nodes."`
-	Doctor       doctorCmd        `cmd:"" help:"Find out what is wrong between this machine and a cluster, and how to mend it."`
+	Doctor       doctor.Cmd       `cmd:"" help:"Find out what is wrong between this machine and a cluster, and how to mend it."`
 	Top          topCmd           `cmd:"" help:"Watch the traffic of topics, and how far groups are behind."`
 	User         userCmd          `cmd:"" help:"Create, list and delete users and their access keys, and change passwords."`
 	ACL          aclCmd           `cmd:"" name:"acl" help:"Say who may do what, and find out why something is allowed or refused."`
 	Profile      profileCmd       `cmd:"" help:"Keep addresses and credentials of clusters, so that commands find them."`
 	ClientConfig clientconfig.Cmd `cmd:"" name:"client-config" help:"Print settings with which other clients connect."`
-	Bench        benchCmd         `cmd:"" help:"Measure throughput and latency."`
+	Bench        bench.Cmd        `cmd:"" help:"Measure throughput and latency."`
 	Ready        readyCmd         `cmd:"" help:"Say whether the server on this machine serves clients."`
 	Version      versionCmd       `cmd:"" help:"Print the version."`
 
@@ -63,7 +66,7 @@ type parsed struct{ code int }
 
 // run executes one command line and returns the exit code of the process.
 func run(ctx context.Context, args []string, std *stdio.Streams) (code exit.Code) {
-	out := &stdio.CheckedOutput{W: std.Out, Interrupted: ctx.Done()}
+	guarded, outputError := std.Guarded(ctx)
 	defer func() {
 		if r := recover(); r != nil {
 			p, ok := r.(parsed)
@@ -72,7 +75,7 @@ func run(ctx context.Context, args []string, std *stdio.Streams) (code exit.Code
 			}
 			code = exit.Code(p.code)
 		}
-		if err := out.Failure(); err != nil && code == exit.OK && !errors.Is(err, context.Canceled) {
+		if err := outputError(); err != nil && code == exit.OK && !errors.Is(err, context.Canceled) {
 			code = exit.Report(std.Err, exit.Failf("the command did its work, but its output is lost", "write output: %w", err))
 		}
 	}()
@@ -84,11 +87,11 @@ func run(ctx context.Context, args []string, std *stdio.Streams) (code exit.Code
 		kong.Name("balsa"),
 		kong.Description("A Kafka-compatible distributed log with Raft replication.\n\n"+
 			"Run a broker with `balsa server`; every other command is a client of --brokers."),
-		kong.Writers(out, std.Err),
+		kong.Writers(stdio.Verbatim(guarded.Out), std.Err),
 		kong.Exit(func(code int) { panic(parsed{code}) }),
 		kong.ConfigureHelp(kong.HelpOptions{Compact: true, FlagsLast: true, WrapUpperBound: 110}),
 		kong.BindTo(ctx, (*context.Context)(nil)),
-		kong.Bind(std.Guarded(out)),
+		kong.Bind(guarded),
 		flagvalue.Durations(),
 		onlyNamedCommand(args),
 	)
@@ -96,14 +99,14 @@ func run(ctx context.Context, args []string, std *stdio.Streams) (code exit.Code
 		return exit.Report(std.Err, fmt.Errorf("build command line: %w", err))
 	}
 	command, err := parser.Parse(args)
-	if err != nil && out.Failure() != nil { // of --help
+	if err != nil && outputError() != nil { // of --help
 		return exit.Report(std.Err, err)
 	}
 	if err != nil {
 		return exit.Report(std.Err, usageError(err))
 	}
 	if !slices.Contains([]string{"server", "complete"}, args[0]) { // the server checks all variables itself
-		settings.WarnOfMisspeltVariables(std.Guarded(out), os.Environ())
+		settings.WarnOfMisspeltVariables(guarded, os.Environ())
 	}
 	return exit.Report(std.Err, command.Run())
 }

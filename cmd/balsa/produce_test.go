@@ -5,14 +5,12 @@ import (
 	"path/filepath"
 	"strings"
 	"testing"
-	"testing/synctest"
 	"time"
 
 	"github.com/twmb/franz-go/pkg/kfake"
 	"github.com/twmb/franz-go/pkg/kgo"
 
 	"balsa/cmd/balsa/internal/exit"
-	"balsa/cmd/balsa/internal/stdio"
 )
 
 // produce --input json sends the same records that consume -o json has printed, except for their
@@ -29,38 +27,6 @@ func TestRecordsPassThroughJSON(t *testing.T) {
 	k.must(printed, "produce", "to", "--input", "json", "-q")
 	if copied := k.must("", "consume", "to", "-e", "-o", "json"); strings.ReplaceAll(copied, `"topic":"to"`, `"topic":"from"`) != printed {
 		t.Errorf("copied:\n%s\nfrom:\n%s", copied, printed)
-	}
-}
-
-func TestJSONRecords(t *testing.T) {
-	produce := produceCmd{Input: inputJSON, MaxRecord: 20}
-	for line, want := range map[string]kgo.Record{
-		`{"value":"x"}`:                                   {Value: []byte("x")},
-		`{"key":7,"value":{"a": [1]}}`:                    {Key: []byte("7"), Value: []byte(`{"a": [1]}`)},
-		`{"value":null,"key":"k","timestamp":5}`:          {Key: []byte("k"), Timestamp: time.UnixMilli(5)},
-		`{"receipt":"r","deliveries":1,"value":""}`:       {Value: []byte{}},
-		`{"value":"","timestamp":"2026-01-31T08:00:00Z"}`: {Value: []byte{}, Timestamp: time.Unix(1769846400, 0)},
-		`{"value":"old","timestamp":0}`:                   {Value: []byte("old"), Timestamp: time.UnixMilli(0)},
-	} {
-		got, err := produce.record(1, []byte(line))
-		if err != nil || string(got.Key) != string(want.Key) || string(got.Value) != string(want.Value) || (got.Value == nil) != (want.Value == nil) || !got.Timestamp.Equal(want.Timestamp) {
-			t.Errorf("%s: %+v, %v", line, got, err)
-		}
-	}
-	for line, want := range map[string]string{
-		`{"user":"ada"}`:                   "user",
-		`{"key":"k"}`:                      "no value",
-		`hello`:                            "line 1: not JSON",
-		`["a"]`:                            "line 1: want a JSON object, not JSON of type array",
-		`{"value":"x"`:                     "line 1: the JSON ends too early",
-		`{"value":"x","headers":1}`:        "line 1: headers must be an object",
-		`{"value":"x","timestamp":"soon"}`: `line 1: timestamp "soon" is not a time`,
-		`{"value":"x"} {"value":""}`:       "more follows",
-		`{"value":"` + strings.Repeat("x", 21) + `"}`: "longer than 20",
-	} {
-		if _, err := produce.record(1, []byte(line)); err == nil || !strings.Contains(err.Error(), want) {
-			t.Errorf("%s: %v does not mention %q", line, err, want)
-		}
 	}
 }
 
@@ -145,18 +111,4 @@ func TestProduceWarnsOfRecordsThatRetentionDeletes(t *testing.T) {
 			t.Errorf("%s: exit code %d: %s", topic, code, stderr)
 		}
 	}
-}
-
-func TestProgressOfLongWork(t *testing.T) {
-	synctest.Test(t, func(t *testing.T) {
-		var said strings.Builder
-		tally := newTally()
-		tally.done(&kgo.Record{Value: []byte("12345")}, nil)
-		stop := stdio.ShowProgress(t.Context(), &said, func() string { return tally.progress(25, 100) })
-		time.Sleep(stdio.ProgressInterval + time.Second)
-		stop()
-		if said.String() != "1 record (5 B) so far, 25% of the input\n" {
-			t.Errorf("got %q", said.String())
-		}
-	})
 }

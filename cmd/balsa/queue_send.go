@@ -11,6 +11,7 @@ import (
 	"balsa/cmd/balsa/internal/connect"
 	"balsa/cmd/balsa/internal/exit"
 	"balsa/cmd/balsa/internal/flagvalue"
+	"balsa/cmd/balsa/internal/produce"
 	"balsa/cmd/balsa/internal/show"
 	"balsa/cmd/balsa/internal/stdio"
 	"balsa/internal/human"
@@ -46,7 +47,7 @@ The exit code is 0 only if every message was acknowledged: then it is on the dis
 
 // Run sends the messages and waits for the acknowledgements.
 func (c *queueSendCmd) Run(ctx context.Context, std *stdio.Streams) error {
-	headers, err := parseHeaders(c.Header)
+	headers, err := produce.ParseHeaders(c.Header)
 	if err != nil {
 		return err
 	}
@@ -64,11 +65,11 @@ func (c *queueSendCmd) Run(ctx context.Context, std *stdio.Streams) error {
 		return err
 	}
 	// A queue is a topic, so `balsa produce` does the work: it sends standard input in large batches.
-	produce := &produceCmd{
+	producer := &produce.Cmd{
 		Connection: c.Connection, Format: c.Format, Topic: c.Name, Key: c.Key, KeySeparator: c.KeySeparator, Partition: -1, Compression: "none", Acks: "all",
 		Idempotent: true, Linger: time.Millisecond, MaxRecord: 1 << 20, DeliveryLimit: 30 * time.Second, Quiet: c.Quiet,
 	}
-	options, err := produce.options()
+	options, err := producer.Options()
 	if err != nil {
 		return err
 	}
@@ -80,10 +81,10 @@ func (c *queueSendCmd) Run(ctx context.Context, std *stdio.Streams) error {
 	if err := c.check(ctx, q, later != nil); err != nil {
 		return err
 	}
-	tally := newTally()
-	sendErr := c.send(ctx, q.kafka, std, produce, append(headers, later...), tally)
-	sendErr = errors.Join(sendErr, produce.awaitAcknowledgements(ctx, q.kafka, std.Err))
-	return c.finish(std, produce, tally, sendErr)
+	tally := produce.NewTally()
+	sendErr := c.send(ctx, q.kafka, std, producer, append(headers, later...), tally)
+	sendErr = errors.Join(sendErr, producer.AwaitAcknowledgements(ctx, q.kafka, std.Err))
+	return c.finish(std, producer, tally, sendErr)
 }
 
 // when returns the header with the delay or the delivery time, or nothing. It also sets c.due.
@@ -124,43 +125,43 @@ func (c *queueSendCmd) check(ctx context.Context, q *queueClient, delayed bool) 
 
 // send sends the messages in their order. For a dash, and if there are no messages, it sends the
 // lines of standard input.
-func (c *queueSendCmd) send(ctx context.Context, client *kgo.Client, std *stdio.Streams, produce *produceCmd, headers []kgo.RecordHeader, tally *tally) error {
+func (c *queueSendCmd) send(ctx context.Context, client *kgo.Client, std *stdio.Streams, producer *produce.Cmd, headers []kgo.RecordHeader, tally *produce.Tally) error {
 	if len(c.Messages) == 0 {
-		return c.sendInput(ctx, client, std, produce, headers, tally)
+		return c.sendInput(ctx, client, std, producer, headers, tally)
 	}
 	for i, message := range c.Messages {
 		if message == "-" {
-			if err := c.sendInput(ctx, client, std, produce, headers, tally); err != nil {
+			if err := c.sendInput(ctx, client, std, producer, headers, tally); err != nil {
 				return err
 			}
 			continue
 		}
-		record, err := produce.record(i+1, []byte(message))
+		record, err := producer.Record(i+1, []byte(message))
 		if err != nil {
 			return err
 		}
 		record.Headers = headers
-		client.Produce(context.WithoutCancel(ctx), record, tally.done)
+		client.Produce(context.WithoutCancel(ctx), record, tally.Done)
 	}
 	return nil
 }
 
-func (c *queueSendCmd) sendInput(ctx context.Context, client *kgo.Client, std *stdio.Streams, produce *produceCmd, headers []kgo.RecordHeader, tally *tally) error {
+func (c *queueSendCmd) sendInput(ctx context.Context, client *kgo.Client, std *stdio.Streams, producer *produce.Cmd, headers []kgo.RecordHeader, tally *produce.Tally) error {
 	if stdio.IsTerminal(std.In) && !c.Quiet {
 		fmt.Fprintln(std.Err, "type one message per line; Ctrl-D ends")
 	}
-	if err := produce.send(ctx, client, std.In, headers, tally); err != nil {
+	if err := producer.Send(ctx, client, std.In, headers, tally); err != nil {
 		return fmt.Errorf("read standard input: %w", err)
 	}
 	return nil
 }
 
 // finish prints the summary in the words of queues.
-func (c *queueSendCmd) finish(std *stdio.Streams, produce *produceCmd, tally *tally, sendErr error) error {
+func (c *queueSendCmd) finish(std *stdio.Streams, producer *produce.Cmd, tally *produce.Tally, sendErr error) error {
 	if !c.JSON() && !c.Quiet {
-		summary := tally.summary(c.Name)
+		summary := tally.Summary(c.Name)
 		fmt.Fprintf(std.Err, "sent %s to %s%s\n", show.Plural(summary.Records, "message"), c.Name, c.due)
 	}
-	produce.Quiet = true
-	return produce.finish(std, tally, sendErr)
+	producer.Quiet = true
+	return producer.Finish(std, tally, sendErr)
 }

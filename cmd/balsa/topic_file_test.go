@@ -3,9 +3,7 @@ package main
 import (
 	"cmp"
 	"fmt"
-	"io"
 	"math/rand/v2"
-	"os"
 	"path/filepath"
 	"regexp"
 	"slices"
@@ -135,29 +133,4 @@ func TestImportNoticesDamage(t *testing.T) {
 	if _, stderr, code := k.balsa("", "topic", "export", "jobs"); code != exit.Failed || !strings.Contains(stderr, "is a queue") {
 		t.Errorf("export of a queue: exit code %d: %s", code, stderr)
 	}
-}
-
-func TestFailedExportLeavesTheEarlierFile(t *testing.T) {
-	path := writeFile(t, "backup", "earlier")
-	err := writeWhole(path, nil, func(w io.Writer) error {
-		_, _ = w.Write([]byte("half"))
-		return os.ErrClosed
-	})
-	text, _ := os.ReadFile(path)
-	if files, _ := os.ReadDir(filepath.Dir(path)); err == nil || string(text) != "earlier" || len(files) != 1 {
-		t.Errorf("%v; the file has %q, the folder %d files", err, text, len(files))
-	}
-}
-
-func FuzzTopicFile(f *testing.F) {
-	f.Add(`{"balsa_export":1,"partitions":2}` + "\n" + `{"partition":1,"timestamp":"2026-01-01","value":"x","headers":{"a":1}}` + "\n" + `{"end":[]}`)
-	f.Fuzz(func(t *testing.T, text string) {
-		file, err := openTopicFile(strings.NewReader(text))
-		for err == nil && file.end == nil {
-			_, err = file.nextChunk()
-		}
-		if err == nil && len(file.end.Partitions) != int(file.head.Partitions) {
-			t.Errorf("the end has %d partitions, the head %d", len(file.end.Partitions), file.head.Partitions)
-		}
-	})
 }

@@ -39,7 +39,7 @@ func (c *Connection) Dial(ctx context.Context, opts ...kgo.Opt) (*kgo.Client, er
 	return c.DialUser(ctx, id, opts...)
 }
 
-// DialUser is dial for an identity that was found before. If that names no mechanism, dialUser sets
+// DialUser is Dial for an identity that was found before. If that names no mechanism, DialUser sets
 // the one that works.
 func (c *Connection) DialUser(ctx context.Context, id *Identity, opts ...kgo.Opt) (*kgo.Client, error) {
 	if id.Mechanism != "" || id.User == "" {
@@ -161,7 +161,7 @@ func (c *Connection) Admin(ctx context.Context) (client *kadm.Client, limited co
 	return client, limited, done, nil
 }
 
-// Kafka is like admin, for requests that the admin client does not have.
+// Kafka is like Admin, for requests that the admin client does not have.
 func (c *Connection) Kafka(ctx context.Context) (client *kgo.Client, limited context.Context, done func(), err error) {
 	client, err = c.Dial(ctx)
 	if err != nil {

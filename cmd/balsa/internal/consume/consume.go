@@ -23,6 +23,7 @@ import (
 	"balsa/cmd/balsa/internal/stdio"
 )
 
+// Cmd prints the records of topics.
 type Cmd struct {
 	connect.Connection
 	Topics         []string `arg:"" name:"topic" help:"Topics to read."`

@@ -150,6 +150,7 @@ type Progress struct {
 	joined bool
 }
 
+// NewProgress returns a progress without partitions.
 func NewProgress() *Progress { return &Progress{next: map[string]map[int32]int64{}} }
 
 func (p *Progress) setEnds(ends kadm.ListedOffsets) {

@@ -13,6 +13,7 @@ import (
 
 type positionKind int
 
+// Kinds of positions.
 const (
 	FromStart positionKind = iota
 	FromEnd

@@ -7,7 +7,7 @@ import (
 	"os"
 )
 
-// What the server tells systemd, see sd_notify(3).
+// The states that the server reports to systemd, see sd_notify(3).
 const (
 	ServiceServes = "READY=1\nSTATUS=serving clients"
 	// ServiceWaits counts as started, too: otherwise `systemctl start` would hang on the first node

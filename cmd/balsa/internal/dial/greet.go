@@ -70,6 +70,7 @@ type Connector struct {
 	Login bool
 }
 
+// Connect returns a connection to a broker that has answered.
 func (c Connector) Connect(ctx context.Context, address string) (net.Conn, error) {
 	conn, err := c.open(ctx, address)
 	if err != nil {

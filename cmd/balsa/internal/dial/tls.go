@@ -17,6 +17,7 @@ type Refusal struct{ Text, Hint string }
 
 func (r *Refusal) Error() string { return r.Text }
 
+// Refusals for a broker that disagrees with the client about TLS.
 var (
 	ErrWantsTLS = &Refusal{
 		"the broker speaks TLS there",

@@ -115,8 +115,10 @@ func Explain(err error) (hint string, code Code) {
 	return "", Failed
 }
 
+// UnreachableHint is the remedy when no broker answers.
 const UnreachableHint = "is a broker running there? start one with `balsa server`, or name another with --brokers host:port"
 
+// RefusedHint is the remedy when the user lacks a right.
 const RefusedHint = "an administrator finds out why with `balsa acl explain`, and allows it with `balsa acl add`"
 
 // hints has the remedies of common errors whose text names none.

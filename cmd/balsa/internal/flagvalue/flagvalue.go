@@ -38,6 +38,7 @@ func (p *Period) UnmarshalText(text []byte) error {
 	return err
 }
 
+// Duration converts the period.
 func (p Period) Duration() time.Duration { return time.Duration(p) }
 
 // Lifetime is a period after which data is deleted, see [human.Age].

@@ -66,6 +66,7 @@ func TopicConfigs(ctx context.Context, cluster *operator.Cluster, topic string) 
 	return values, err
 }
 
+// HasPolicy reports whether cleanup.policy names a policy.
 func (c ConfigValues) HasPolicy(policy string) bool {
 	return strings.Contains(c.All["cleanup.policy"], policy)
 }

@@ -96,6 +96,7 @@ func awaitsLeader(err error) bool {
 	return slices.Contains([]*kerr.Error{kerr.LeaderNotAvailable, kerr.NotLeaderForPartition, kerr.OffsetNotAvailable}, code)
 }
 
+// OffsetOf returns the offset of a partition, or -1 if it is unknown.
 func OffsetOf(offsets kadm.ListedOffsets, topic string, partition int32) int64 {
 	if offset, ok := offsets.Lookup(topic, partition); ok && offset.Err == nil {
 		return offset.Offset

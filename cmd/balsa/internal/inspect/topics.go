@@ -47,6 +47,7 @@ func HasPartition(topics kadm.TopicDetails, topic string, partition int32) error
 	return NoSuchPartition(topic, partition)
 }
 
+// NoSuchPartition is the error for a partition that a topic lacks.
 func NoSuchPartition(topic string, partition int32) error {
 	return exit.Usagef("see `balsa topic describe "+topic+"`", "topic %s has no partition %d", topic, partition)
 }

@@ -36,15 +36,17 @@ type Profile struct {
 	CertFile   string            `yaml:"cert-file,omitempty"` // relative to the profile
 	KeyFile    string            `yaml:"key-file,omitempty"`
 
-	Name    string
-	Path    string
-	Foreign bool // read from a file of Kafka's clients, which is never written
+	Name    string `yaml:"-"`
+	Path    string `yaml:"-"`
+	Foreign bool   `yaml:"-"` // read from a file of Kafka's clients, which is never written
 }
 
+// Default is the profile of a command without --profile and --brokers.
+const Default = "default"
+
 const (
-	Default   = "default" // used without --profile and --brokers
 	noProfile = "none"
-	Suffix    = ".yaml"
+	suffix    = ".yaml"
 )
 
 // PasswordOf returns the password of a user, or an empty string.
@@ -124,14 +126,14 @@ func profileDir() (string, error) {
 
 // Path returns the file of a profile. A name with a slash is a path already.
 func Path(name string) (string, error) {
-	if strings.ContainsAny(name, `/\`) || strings.HasSuffix(name, Suffix) {
+	if strings.ContainsAny(name, `/\`) || strings.HasSuffix(name, suffix) {
 		return filepath.Abs(name)
 	}
 	if name == "" || name == noProfile || strings.HasPrefix(name, "-") {
 		return "", exit.Usagef("", "profile %q: choose another name", name)
 	}
 	dir, err := profileDir()
-	return filepath.Join(dir, name+Suffix), err
+	return filepath.Join(dir, name+suffix), err
 }
 
 // Find returns the profile that a command uses, or nil. Without a name, it looks for a
@@ -175,7 +177,7 @@ func List() ([]*Profile, error) {
 	if err != nil {
 		return nil, nil //nolint:nilerr // a user without a home, such as a service, has no profiles
 	}
-	paths, err := filepath.Glob(filepath.Join(dir, "*"+Suffix))
+	paths, err := filepath.Glob(filepath.Join(dir, "*"+suffix))
 	if err != nil {
 		return nil, fmt.Errorf("list %s: %w", dir, err)
 	}
@@ -204,7 +206,7 @@ func Read(path string) (*Profile, error) {
 	if err := yaml.UnmarshalWithOptions(text, p, yaml.Strict()); err != nil && len(text) > 0 {
 		return nil, exit.Usagef("`balsa profile save` writes one", "profile %s, %w", path, textfile.YAMLProblem(err))
 	}
-	p.Path, p.Name = path, strings.TrimSuffix(filepath.Base(path), Suffix)
+	p.Path, p.Name = path, strings.TrimSuffix(filepath.Base(path), suffix)
 	if secret := p.Password != "" || len(p.OtherUsers) > 0; secret && readableByOthers(info) {
 		return nil, exit.Usagef("chmod 600 "+safetext.Word(path), "others can read the passwords in profile %s", path)
 	}
@@ -243,4 +245,4 @@ func writePrivate(path string, text []byte) error {
 }
 
 // CAFile returns the file beside a profile for clients that want the authority in a file.
-func CAFile(profile string) string { return strings.TrimSuffix(profile, Suffix) + "-ca.pem" }
+func CAFile(profile string) string { return strings.TrimSuffix(profile, suffix) + "-ca.pem" }

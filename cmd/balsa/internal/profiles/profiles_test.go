@@ -2,7 +2,9 @@ package profiles
 
 import (
 	"encoding/pem"
+	"os"
 	"path/filepath"
+	"strings"
 	"testing"
 )
 
@@ -28,5 +30,17 @@ func TestProfileFile(t *testing.T) {
 	}
 	if got.File(got.CertFile) != filepath.Join(filepath.Dir(p.Path), "cert.pem") {
 		t.Errorf("certificate at %s", got.File(got.CertFile))
+	}
+}
+
+// Released versions refuse a profile with a key that they do not know.
+func TestFileHasOnlyTheSettings(t *testing.T) {
+	p := Profile{Brokers: []string{"a:1"}, Name: "work", Path: filepath.Join(t.TempDir(), "work.yaml")}
+	if err := p.Write(); err != nil {
+		t.Fatal(err)
+	}
+	text, err := os.ReadFile(p.Path)
+	if err != nil || strings.Contains(string(text), "work") || strings.Contains(string(text), "foreign") {
+		t.Errorf("%v:\n%s", err, text)
 	}
 }

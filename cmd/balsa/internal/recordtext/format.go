@@ -16,6 +16,7 @@ import (
 // Printer prints one record.
 type Printer func(io.Writer, *kgo.Record) error
 
+// PrintParts prints a record in a format of [ParseFormat].
 func PrintParts(w io.Writer, parts []FormatPart, record *kgo.Record) error {
 	for _, part := range parts {
 		if _, err := w.Write(part(record)); err != nil {
@@ -25,9 +26,10 @@ func PrintParts(w io.Writer, parts []FormatPart, record *kgo.Record) error {
 	return nil
 }
 
+// FormatPart returns one piece of the text of a record.
 type FormatPart func(*kgo.Record) []byte
 
-// verbs are kcat's, plus %v for the value as in most other tools.
+// Verb returns the part for a letter, or nil. The letters are kcat's, plus v for the value.
 func Verb(letter byte) FormatPart {
 	number := func(n int64) []byte { return strconv.AppendInt(nil, n, 10) }
 	switch letter {
@@ -63,6 +65,7 @@ func lengthOf(b []byte) []byte {
 	return strconv.AppendInt(nil, int64(len(b)), 10)
 }
 
+// HeaderList writes headers as NAME=VALUE, with commas between them.
 func HeaderList(headers []kgo.RecordHeader) string {
 	var b strings.Builder
 	for i, header := range headers {
@@ -174,10 +177,12 @@ type jsonHeader struct {
 	ValueBase64 []byte  `json:"value_base64,omitempty"`
 }
 
+// PrintJSON prints a record as one line of JSON.
 func PrintJSON(w io.Writer, record *kgo.Record) error {
 	return PrintLine(w, NewJSON(record))
 }
 
+// NewJSON converts a record.
 func NewJSON(record *kgo.Record) JSON {
 	line := JSON{
 		Topic: record.Topic, Partition: record.Partition, Offset: record.Offset, Timestamp: record.Timestamp.UnixMilli(),

@@ -128,4 +128,5 @@ const (
 	queuesSection = "queues"
 )
 
+// Sections returns the names of the sections that have entries.
 func Sections() []string { return []string{TopicsSection, queuesSection} }

@@ -22,6 +22,7 @@ type Format struct {
 	Output string `short:"o" enum:"table,json" default:"table" help:"Output format: table or json."`
 }
 
+// JSON reports whether the user wants JSON.
 func (o *Format) JSON() bool { return o.Output == "json" }
 
 // JSONEncoder returns the encoder for all output in JSON.
@@ -41,23 +42,25 @@ func JSON(w io.Writer, document any) error {
 	return nil
 }
 
-// grid is a table without lines: columns aligned, so that awk and a person both can read it.
+// Grid is a table without lines: columns aligned, so that awk and a person both can read it.
 // Numbers go right.
-type grid struct {
+type Grid struct {
 	header []any
 	rows   [][]any
 }
 
-func NewGrid(header ...any) *grid { return &grid{header: header} }
+// NewGrid returns a table without rows.
+func NewGrid(header ...any) *Grid { return &Grid{header: header} }
 
-func (g *grid) Add(cells ...any) { g.rows = append(g.rows, cells) }
+// Add adds a row.
+func (g *Grid) Add(cells ...any) { g.rows = append(g.rows, cells) }
 
-// Print writes the table. If that fails, [run] reports it when the command has ended.
-func (g *grid) Print(w io.Writer) { _ = g.Write(w) }
+// Print writes the table. If that fails, the command fails when it has ended.
+func (g *Grid) Print(w io.Writer) { _ = g.Write(w) }
 
 // Write writes the table. A command uses it if it must not go on after a failure, for example to
 // acknowledge messages that nobody saw.
-func (g *grid) Write(w io.Writer) error {
+func (g *Grid) Write(w io.Writer) error {
 	t := table.NewWriter()
 	t.SetStyle(plainStyle())
 	t.AppendHeader(table.Row(g.header))

@@ -34,9 +34,10 @@ func OfProcess() *Streams {
 
 // Guarded returns the streams that commands get. Their outputs take each call of fmt.Fprintf for one
 // line, and escape all other line ends and control characters. So a command can print any name, and
-// needs a call for each line.
-func (s *Streams) Guarded(out *CheckedOutput) *Streams {
-	return &Streams{In: s.In, Out: safetext.LineWriter{W: out}, Err: safetext.LineWriter{W: s.Err}, Typed: s.Typed}
+// needs a call for each line. failure returns the first error of standard output.
+func (s *Streams) Guarded(ctx context.Context) (guarded *Streams, failure func() error) {
+	out := &checkedOutput{w: s.Out, interrupted: ctx.Done()}
+	return &Streams{In: s.In, Out: safetext.LineWriter{W: out}, Err: safetext.LineWriter{W: s.Err}, Typed: s.Typed}, out.failure
 }
 
 // Verbatim returns the writer behind a guarded stream. It is for the payloads of records, for the
@@ -51,8 +52,8 @@ func Verbatim(w io.Writer) io.Writer {
 // Unwrapped returns a stream as the process got it, to ask the system about it or to pass it to a
 // child process.
 func Unwrapped(w io.Writer) io.Writer {
-	if checked, ok := Verbatim(w).(*CheckedOutput); ok {
-		return checked.W
+	if checked, ok := Verbatim(w).(*checkedOutput); ok {
+		return checked.w
 	}
 	return Verbatim(w)
 }
@@ -69,18 +70,18 @@ func IsTerminal(stream any) bool {
 // outputGrace is how long a write may still take after an interrupt.
 const outputGrace = time.Second
 
-// CheckedOutput is standard output. It remembers its first error, so that a command fails even if it
+// checkedOutput is standard output. It remembers its first error, so that a command fails even if it
 // ignores the result of a print. After an interrupt it gives up a write that its reader does not take.
-type CheckedOutput struct {
-	W           io.Writer
-	Interrupted <-chan struct{}
+type checkedOutput struct {
+	w           io.Writer
+	interrupted <-chan struct{}
 
 	mu  sync.Mutex // serialises writes, and guards err
 	err error
 }
 
 // Write fails at once after an earlier error, so the output has no gap.
-func (o *CheckedOutput) Write(p []byte) (int, error) {
+func (o *checkedOutput) Write(p []byte) (int, error) {
 	o.mu.Lock()
 	defer o.mu.Unlock()
 	if o.err == nil {
@@ -92,16 +93,16 @@ func (o *CheckedOutput) Write(p []byte) (int, error) {
 	return len(p), nil
 }
 
-func (o *CheckedOutput) write(p []byte) error {
+func (o *checkedOutput) write(p []byte) error {
 	written := make(chan error, 1)
 	go func() {
-		_, err := o.W.Write(p)
+		_, err := o.w.Write(p)
 		written <- err
 	}()
 	select {
 	case err := <-written:
 		return err
-	case <-o.Interrupted:
+	case <-o.interrupted:
 	}
 	select {
 	case err := <-written:
@@ -111,8 +112,8 @@ func (o *CheckedOutput) write(p []byte) error {
 	}
 }
 
-// Failure returns the first error of a write.
-func (o *CheckedOutput) Failure() error {
+// failure returns the first error of a write.
+func (o *checkedOutput) failure() error {
 	o.mu.Lock()
 	defer o.mu.Unlock()
 	return o.err

@@ -39,7 +39,7 @@ func (r *markedReader) Read(p []byte) (int, error) {
 	return r.decoded.Read(p)
 }
 
-// MaxSize limits the size of the file. All settings with comments take a few KiB.
+// MaxSize limits a file that [Read] reads. All settings with comments take a few KiB.
 const MaxSize = 1 << 20
 
 // Read reads a file in UTF-8, or in UTF-16 with a byte-order mark.
@@ -71,6 +71,7 @@ func WithHome(path string) string {
 	return filepath.Join(home, path[1:])
 }
 
+// Exists reports whether a file exists.
 func Exists(path string) bool {
 	_, err := os.Stat(path)
 	return err == nil

@@ -1,4 +1,4 @@
-package main
+package topicfile
 
 import (
 	"cmp"
@@ -23,7 +23,8 @@ import (
 	"balsa/internal/operator"
 )
 
-type topicExportCmd struct {
+// ExportCmd writes a topic to a file.
+type ExportCmd struct {
 	connect.Connection
 	Name  string `arg:"" help:"Topic to export."`
 	File  string `arg:"" optional:"" default:"-" help:"File to write, compressed if it ends in .gz or .zst (default: standard output)."`
@@ -31,7 +32,7 @@ type topicExportCmd struct {
 }
 
 // Help is shown below the flags.
-func (c *topicExportCmd) Help() string {
+func (c *ExportCmd) Help() string {
 	return `The file has the topic's configs, and the records that it had at the start, except those of aborted or open transactions.
 Producers may go on meanwhile. An existing file is replaced only when the new one is complete.
 
@@ -41,7 +42,7 @@ Example:
 }
 
 // Run writes the topic file.
-func (c *topicExportCmd) Run(ctx context.Context, std *stdio.Streams) error {
+func (c *ExportCmd) Run(ctx context.Context, std *stdio.Streams) error {
 	kafka, limited, done, err := c.Kafka(ctx)
 	if err != nil {
 		return err
@@ -76,7 +77,7 @@ func (c *topicExportCmd) Run(ctx context.Context, std *stdio.Streams) error {
 	return nil
 }
 
-func (c *topicExportCmd) describe(ctx context.Context, admin *kadm.Client, cluster *operator.Cluster) (fileHead, kadm.TopicID, error) {
+func (c *ExportCmd) describe(ctx context.Context, admin *kadm.Client, cluster *operator.Cluster) (fileHead, kadm.TopicID, error) {
 	topics, err := inspect.KnownTopics(ctx, admin, c.Name)
 	if err != nil {
 		return fileHead{}, kadm.TopicID{}, err
@@ -99,7 +100,7 @@ func (c *topicExportCmd) describe(ctx context.Context, admin *kadm.Client, clust
 }
 
 // checkUnchanged fails if the topic was deleted while it was read.
-func (c *topicExportCmd) checkUnchanged(ctx context.Context, admin *kadm.Client, id kadm.TopicID) error {
+func (c *ExportCmd) checkUnchanged(ctx context.Context, admin *kadm.Client, id kadm.TopicID) error {
 	ctx, cancel := context.WithTimeout(ctx, c.Timeout)
 	defer cancel()
 	topics, err := inspect.KnownTopics(ctx, admin, c.Name)

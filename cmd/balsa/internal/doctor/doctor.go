@@ -1,4 +1,6 @@
-package main
+// Package doctor is `balsa doctor`. It visits every node first (visit.go), and then judges what it
+// saw.
+package doctor
 
 import (
 	"context"
@@ -11,13 +13,14 @@ import (
 	"balsa/cmd/balsa/internal/stdio"
 )
 
-type doctorCmd struct {
+// Cmd finds out what is wrong between this machine and a cluster.
+type Cmd struct {
 	connect.Connection
 	show.Format
 }
 
 // Help is shown below the flags.
-func (c *doctorCmd) Help() string {
+func (c *Cmd) Help() string {
 	return `It connects as a client does: to --brokers first, and then to each node at the address that the node advertises.
 Run it where your client runs, with the same addresses and user. It changes nothing. Each line is one check:
   ✓ fine   ! look at it soon   ✗ a fault, with its remedy   - cannot be known
@@ -25,7 +28,7 @@ The exit code is 1 if there is a fault, and 0 otherwise.`
 }
 
 // Run examines the cluster, and fails if it has a fault.
-func (c *doctorCmd) Run(ctx context.Context, std *stdio.Streams) error {
+func (c *Cmd) Run(ctx context.Context, std *stdio.Streams) error {
 	seen, err := c.examine(ctx)
 	if err != nil {
 		return err

@@ -1,4 +1,4 @@
-package main
+package topicfile
 
 import (
 	"cmp"
@@ -15,13 +15,15 @@ import (
 	"balsa/cmd/balsa/internal/connect"
 	"balsa/cmd/balsa/internal/exit"
 	"balsa/cmd/balsa/internal/inspect"
+	"balsa/cmd/balsa/internal/produce"
 	"balsa/cmd/balsa/internal/show"
 	"balsa/cmd/balsa/internal/stdio"
 	"balsa/internal/operator"
 	"balsa/internal/safetext"
 )
 
-type topicImportCmd struct {
+// ImportCmd creates a topic from a file.
+type ImportCmd struct {
 	connect.Connection
 	File     string   `arg:"" optional:"" default:"-" help:"File of topic export, also compressed (default: standard input)."`
 	To       string   `aliases:"topic" placeholder:"TOPIC" help:"Name of the new topic (default: the one in the file)."`
@@ -31,7 +33,7 @@ type topicImportCmd struct {
 }
 
 // Help is shown below the flags.
-func (c *topicImportCmd) Help() string {
+func (c *ImportCmd) Help() string {
 	return `Each record gets its partition, place in the order, time, key, value and headers. Offsets count from 0, without gaps.
 The command then reads the new topic and compares it with the file's checksums. So start its producers afterwards.
 
@@ -51,7 +53,7 @@ const (
 )
 
 // Run creates the topic, fills it, checks it, and gives it its configs.
-func (c *topicImportCmd) Run(ctx context.Context, std *stdio.Streams) error {
+func (c *ImportCmd) Run(ctx context.Context, std *stdio.Streams) error {
 	chosen, err := inspect.ParseConfigs(c.Config)
 	if err != nil {
 		return err
@@ -59,7 +61,7 @@ func (c *topicImportCmd) Run(ctx context.Context, std *stdio.Streams) error {
 	if c.File == "-" && stdio.IsTerminal(std.In) {
 		return exit.Usagef("see `balsa topic import --help`", "name a file, or send one to standard input")
 	}
-	input, name, err := openInput(ctx, c.File, std.In)
+	input, name, err := produce.OpenInput(ctx, c.File, std.In)
 	if err != nil {
 		return exit.Usagef("", "%w", err)
 	}
@@ -95,7 +97,7 @@ func (c *topicImportCmd) Run(ctx context.Context, std *stdio.Streams) error {
 }
 
 // fill sends the records of the file, and checks that the topic then has exactly these.
-func (c *topicImportCmd) fill(ctx context.Context, std *stdio.Streams, client *kgo.Client, file *topicFile) (*topicDigest, error) {
+func (c *ImportCmd) fill(ctx context.Context, std *stdio.Streams, client *kgo.Client, file *topicFile) (*topicDigest, error) {
 	if err := c.checkRights(ctx, client); err != nil {
 		return nil, err
 	}
@@ -113,7 +115,7 @@ func (c *topicImportCmd) fill(ctx context.Context, std *stdio.Streams, client *k
 }
 
 // checkRights fails before the first record if the last steps of the import would be refused.
-func (c *topicImportCmd) checkRights(ctx context.Context, client *kgo.Client) error {
+func (c *ImportCmd) checkRights(ctx context.Context, client *kgo.Client) error {
 	ctx, cancel := context.WithTimeout(ctx, c.Timeout)
 	defer cancel()
 	topic, _ := inspect.LookAtTopic(ctx, client, c.To, false) // sending reports an error
@@ -125,7 +127,7 @@ func (c *topicImportCmd) checkRights(ctx context.Context, client *kgo.Client) er
 	return nil
 }
 
-func (c *topicImportCmd) send(ctx context.Context, std *stdio.Streams, client *kgo.Client, file *topicFile) error {
+func (c *ImportCmd) send(ctx context.Context, std *stdio.Streams, client *kgo.Client, file *topicFile) error {
 	var sent atomic.Int64
 	if !c.Quiet {
 		defer stdio.ShowProgress(ctx, std.Err, func() string { return show.Plural(sent.Load(), "record") + " sent" })()
@@ -143,7 +145,7 @@ func (c *topicImportCmd) send(ctx context.Context, std *stdio.Streams, client *k
 
 // produce waits for the acknowledgements of records. The client alone would wait for ever for a batch
 // that a broker may have stored.
-func (c *topicImportCmd) produce(ctx context.Context, client *kgo.Client, records []*kgo.Record) error {
+func (c *ImportCmd) produce(ctx context.Context, client *kgo.Client, records []*kgo.Record) error {
 	ctx, cancel := context.WithTimeout(ctx, c.Timeout+copyPatience)
 	defer cancel()
 	results, err := stdio.Interruptible(ctx, func() (kgo.ProduceResults, error) { return client.ProduceSync(ctx, records...), nil })

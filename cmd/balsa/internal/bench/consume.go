@@ -1,4 +1,4 @@
-package main
+package bench
 
 import (
 	"context"
@@ -15,13 +15,13 @@ import (
 	"balsa/internal/loadgen"
 )
 
-type benchConsumeCmd struct {
-	benchOptions
+type consumeCmd struct {
+	options
 	FetchBytes flagvalue.Size `default:"52428800" help:"Bytes of one fetch at most."`
 }
 
 // Run reads the topic from its start to the end it has now, or to --records.
-func (c *benchConsumeCmd) Run(ctx context.Context, std *stdio.Streams) error {
+func (c *consumeCmd) Run(ctx context.Context, std *stdio.Streams) error {
 	if err := c.check(); err != nil {
 		return err
 	}
@@ -43,7 +43,7 @@ func (c *benchConsumeCmd) Run(ctx context.Context, std *stdio.Streams) error {
 }
 
 // drain reads until the end.
-func (c *benchConsumeCmd) drain(ctx context.Context, client *kgo.Client, progress *consume.Progress, m *loadgen.Meter) error {
+func (c *consumeCmd) drain(ctx context.Context, client *kgo.Client, progress *consume.Progress, m *loadgen.Meter) error {
 	for !progress.Done() && m.Counts().Records < c.Records && (c.Duration == 0 || time.Since(m.Begin) < c.Duration) {
 		pollCtx, cancel := context.WithTimeout(ctx, consume.PollPause)
 		fetches := client.PollFetches(pollCtx)

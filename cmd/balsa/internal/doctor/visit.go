@@ -1,4 +1,4 @@
-package main
+package doctor
 
 import (
 	"context"
@@ -81,7 +81,7 @@ const (
 )
 
 // examine visits the addresses that the user has given, and then all nodes of the cluster.
-func (c *doctorCmd) examine(ctx context.Context) (*examination, error) {
+func (c *Cmd) examine(ctx context.Context) (*examination, error) {
 	if c.Timeout <= 0 {
 		return nil, exit.Usagef("for example --timeout 10s", "--timeout must be positive")
 	}

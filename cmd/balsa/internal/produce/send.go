@@ -1,4 +1,4 @@
-package main
+package produce
 
 import (
 	"context"
@@ -16,9 +16,9 @@ import (
 // inputGrace is how long a read may still take after an interrupt.
 const inputGrace = 250 * time.Millisecond
 
-// send produces the records of an input. It returns when the input or the context ends; records may
+// Send produces the records of an input. It returns when the input or the context ends; records may
 // still be in flight.
-func (c *produceCmd) send(ctx context.Context, client *kgo.Client, input io.Reader, headers []kgo.RecordHeader, tally *tally) error {
+func (c *Cmd) Send(ctx context.Context, client *kgo.Client, input io.Reader, headers []kgo.RecordHeader, tally *Tally) error {
 	pieces := c.readPieces(ctx, input)
 	number := 0
 	for {
@@ -42,7 +42,7 @@ func (c *produceCmd) send(ctx context.Context, client *kgo.Client, input io.Read
 		if c.skips(next.text) {
 			continue
 		}
-		record, err := c.record(number, next.text)
+		record, err := c.Record(number, next.text)
 		if err != nil {
 			return err
 		}
@@ -54,25 +54,25 @@ func (c *produceCmd) send(ctx context.Context, client *kgo.Client, input io.Read
 
 // deliver hands a record to the client. The client's own delivery timeout counts from the record's
 // timestamp, so a record that brings an old one has a timeout here instead.
-func (c *produceCmd) deliver(ctx context.Context, client *kgo.Client, record *kgo.Record, tally *tally) {
+func (c *Cmd) deliver(ctx context.Context, client *kgo.Client, record *kgo.Record, tally *Tally) {
 	if c.Input != inputJSON {
-		client.Produce(ctx, record, tally.done)
+		client.Produce(ctx, record, tally.Done)
 		return
 	}
 	ctx, cancel := context.WithTimeout(ctx, c.DeliveryLimit)
 	client.Produce(ctx, record, func(record *kgo.Record, err error) {
 		cancel()
-		tally.done(record, err)
+		tally.Done(record, err)
 	})
 }
 
 // slowAnswer is the time without an outcome after which the user is told the reason.
 const slowAnswer = 3 * time.Second
 
-// awaitAcknowledgements waits until all records are delivered or have failed. The client reports a
+// AwaitAcknowledgements waits until all records are delivered or have failed. The client reports a
 // failure only when the time for a record is over. So after slowAnswer the user is told the
 // problems of the cluster.
-func (c *produceCmd) awaitAcknowledgements(ctx context.Context, client *kgo.Client, out io.Writer) error {
+func (c *Cmd) AwaitAcknowledgements(ctx context.Context, client *kgo.Client, out io.Writer) error {
 	// Not ctx: after an interrupt, the records that were read are still delivered.
 	ctx, cancel := context.WithTimeout(context.WithoutCancel(ctx), c.DeliveryLimit+c.Timeout)
 	defer cancel()
@@ -93,8 +93,8 @@ func (c *produceCmd) awaitAcknowledgements(ctx context.Context, client *kgo.Clie
 	return nil
 }
 
-// tally counts the outcome of records.
-type tally struct {
+// Tally counts the outcome of records.
+type Tally struct {
 	start   time.Time
 	onFirst func() // called for the first acknowledged record; may be nil
 
@@ -113,10 +113,11 @@ type offsetRange struct {
 	Records int64 `json:"records"`
 }
 
-func newTally() *tally { return &tally{start: time.Now(), partitions: map[int32]offsetRange{}} }
+// NewTally returns a tally that starts now.
+func NewTally() *Tally { return &Tally{start: time.Now(), partitions: map[int32]offsetRange{}} }
 
-// done is the client's callback for every record.
-func (t *tally) done(record *kgo.Record, err error) {
+// Done is the client's callback for every record.
+func (t *Tally) Done(record *kgo.Record, err error) {
 	t.mu.Lock()
 	defer t.mu.Unlock()
 	if err != nil {
@@ -141,7 +142,7 @@ func (t *tally) done(record *kgo.Record, err error) {
 
 // progress describes the records so far. read is the part of the input that was read, and total its
 // size, or 0 if that is unknown.
-func (t *tally) progress(read, total int64) string {
+func (t *Tally) progress(read, total int64) string {
 	t.mu.Lock()
 	defer t.mu.Unlock()
 	text := fmt.Sprintf("%s (%s) so far", show.Plural(t.records, "record"), show.ByteSize(t.bytes))
@@ -151,13 +152,14 @@ func (t *tally) progress(read, total int64) string {
 	return text
 }
 
-func (t *tally) firstError() error {
+func (t *Tally) firstError() error {
 	t.mu.Lock()
 	defer t.mu.Unlock()
 	return t.first
 }
 
-type produceSummary struct {
+// Summary is the outcome, as --output json prints it.
+type Summary struct {
 	Topic      string                `json:"topic"`
 	Records    int64                 `json:"records"` // acknowledged
 	Bytes      int64                 `json:"bytes"`   // keys and values of the acknowledged
@@ -166,10 +168,11 @@ type produceSummary struct {
 	Partitions map[int32]offsetRange `json:"partitions"`
 }
 
-func (t *tally) summary(topic string) produceSummary {
+// Summary returns the outcome so far.
+func (t *Tally) Summary(topic string) Summary {
 	t.mu.Lock()
 	defer t.mu.Unlock()
-	return produceSummary{
+	return Summary{
 		Topic: topic, Records: t.records, Bytes: t.bytes, Failed: t.failed,
 		Seconds: time.Since(t.start).Seconds(), Partitions: t.partitions,
 	}

@@ -1,4 +1,4 @@
-package main
+package produce
 
 import (
 	"context"
@@ -24,7 +24,7 @@ import (
 // checkTopic looks at the topic before anything is sent, and returns its number of partitions, or 0
 // if that is unknown. A missing topic is no error, because the first record may create it. But its
 // name may be a typo, so the user is told.
-func (c *produceCmd) checkTopic(ctx context.Context, std *stdio.Streams, client *kgo.Client, tally *tally) (int, error) {
+func (c *Cmd) checkTopic(ctx context.Context, std *stdio.Streams, client *kgo.Client, tally *Tally) (int, error) {
 	limited, cancel := context.WithTimeout(ctx, c.Timeout)
 	defer cancel()
 	topic, err := inspect.LookAtTopic(limited, client, c.Topic, false)
@@ -63,7 +63,7 @@ type copyTarget struct {
 	highest   int32                        // of the partitions that were kept
 }
 
-func (c *produceCmd) newCopyTarget(ctx context.Context, std *stdio.Streams, client *kgo.Client, partitions int) *copyTarget {
+func (c *Cmd) newCopyTarget(ctx context.Context, std *stdio.Streams, client *kgo.Client, partitions int) *copyTarget {
 	t := &copyTarget{std: std, topic: c.Topic, partitions: partitions, byKey: kgo.StickyKeyPartitioner(nil).ForTopic(c.Topic)}
 	// A request that names a source could be refused, but the list of all topics only leaves it out.
 	t.sources = sync.OnceValue(func() kadm.TopicDetails {
@@ -85,7 +85,7 @@ func (c *produceCmd) newCopyTarget(ctx context.Context, std *stdio.Streams, clie
 
 // retention returns the retention of the topic, which is about to get a record. So it may create it.
 // If the user may not see the retention, Kafka's default is the best guess.
-func (c *produceCmd) retention(ctx context.Context, client *kgo.Client) (retention time.Duration, known bool) {
+func (c *Cmd) retention(ctx context.Context, client *kgo.Client) (retention time.Duration, known bool) {
 	if topic, _ := inspect.LookAtTopic(ctx, client, c.Topic, true); topic.Rights.Allow(kmsg.ACLOperationDescribeConfigs) {
 		if configs, err := inspect.TopicConfigs(ctx, c.Operator(client), c.Topic); err == nil {
 			return configs.Retention(), true

@@ -1,4 +1,5 @@
-package main
+// Package topicfile is `balsa topic export` and `balsa topic import`, and the file between them.
+package topicfile
 
 import (
 	"bufio"
@@ -19,6 +20,7 @@ import (
 	"github.com/klauspost/compress/zstd"
 	"github.com/twmb/franz-go/pkg/kgo"
 
+	"balsa/cmd/balsa/internal/produce"
 	"balsa/cmd/balsa/internal/recordtext"
 	"balsa/cmd/balsa/internal/show"
 	"balsa/cmd/balsa/internal/textfile"
@@ -168,7 +170,7 @@ func openTopicFile(r io.Reader) (*topicFile, error) {
 		return nil, err
 	}
 	f := &topicFile{lines: bufio.NewScanner(textfile.NewReader(plain))}
-	f.lines.Buffer(nil, maxImported*jsonOverhead)
+	f.lines.Buffer(nil, maxImported*produce.JSONOverhead)
 	switch {
 	case !f.scan() || json.Unmarshal(f.lines.Bytes(), &f.head) != nil || f.head.Version == 0:
 		return nil, cmp.Or(f.lines.Err(), errors.New("this is no export of a topic"))

@@ -1,4 +1,4 @@
-package main
+package produce
 
 import (
 	"bufio"
@@ -22,8 +22,8 @@ const (
 	inputFile  = "file"  // all of a file is one record
 )
 
-// jsonOverhead is the highest number of bytes of JSON for one byte of a record, as in \u0000.
-const jsonOverhead = 6
+// JSONOverhead is the highest number of bytes of JSON for one byte of a record, as in \u0000.
+const JSONOverhead = 6
 
 // piece is a part of the input that becomes one record, or the error that ended the input.
 type piece struct {
@@ -33,13 +33,13 @@ type piece struct {
 
 // readPieces cuts the input. It does so in a goroutine of its own, because a context cannot
 // interrupt a read from a terminal. The goroutine ends with the input, or with the process.
-func (c *produceCmd) readPieces(ctx context.Context, input io.Reader) <-chan piece {
+func (c *Cmd) readPieces(ctx context.Context, input io.Reader) <-chan piece {
 	limit, split := int(c.MaxRecord), bufio.ScanLines
 	switch c.Input {
 	case inputFile:
 		split = wholeInput
 	case inputJSON:
-		limit *= jsonOverhead
+		limit *= JSONOverhead
 	}
 	if c.Input != inputFile {
 		input = textfile.NewReader(&lineFinisher{source: input, interrupted: ctx.Err})
@@ -94,7 +94,7 @@ func (r *lineFinisher) Read(p []byte) (int, error) {
 	return n, err
 }
 
-func (c *produceCmd) tooLong(line int) error {
+func (c *Cmd) tooLong(line int) error {
 	what := fmt.Sprintf("line %d", line)
 	if c.Input == inputFile {
 		what = "the file"
@@ -111,15 +111,15 @@ func wholeInput(data []byte, atEOF bool) (advance int, token []byte, err error) 
 }
 
 // skips says whether to ignore a line: with JSON or a key separator, a blank line is no record.
-func (c *produceCmd) skips(text []byte) bool {
+func (c *Cmd) skips(text []byte) bool {
 	if len(bytes.TrimSpace(text)) > 0 {
 		return false
 	}
 	return c.Input == inputJSON || c.KeySeparator != "" && !bytes.Contains(text, []byte(recordtext.Unescape(c.KeySeparator)))
 }
 
-// record makes a record of a piece of the input. number is its line, for errors.
-func (c *produceCmd) record(number int, text []byte) (*kgo.Record, error) {
+// Record makes a record of a piece of the input. number is its line, for errors.
+func (c *Cmd) Record(number int, text []byte) (*kgo.Record, error) {
 	record := &kgo.Record{Value: text, Partition: -1}
 	switch {
 	case c.Input == inputJSON:

@@ -1,4 +1,4 @@
-package main
+package bench
 
 import (
 	"cmp"
@@ -11,18 +11,18 @@ import (
 	"balsa/internal/loadgen"
 )
 
-type benchE2ECmd struct {
-	benchOptions
-	benchTopic
-	benchLoad
+type endToEndCmd struct {
+	options
+	topicFlags
+	loadFlags
 }
 
 // Run writes and reads in one process, whose monotonic clock measures both ends.
-func (c *benchE2ECmd) Run(ctx context.Context, std *stdio.Streams) error {
-	if err := cmp.Or(c.benchOptions.check(), c.benchLoad.check(loadgen.StampSize)); err != nil {
+func (c *endToEndCmd) Run(ctx context.Context, std *stdio.Streams) error {
+	if err := cmp.Or(c.options.check(), c.loadFlags.check(loadgen.StampSize)); err != nil {
 		return err
 	}
-	cleanup, err := c.prepare(ctx, &c.benchTopic)
+	cleanup, err := c.prepare(ctx, &c.topicFlags)
 	if err != nil {
 		return err
 	}
@@ -33,14 +33,14 @@ func (c *benchE2ECmd) Run(ctx context.Context, std *stdio.Streams) error {
 		return err
 	}
 	defer consumer.Close()
-	clients, err := c.producers(ctx, &c.benchLoad)
+	clients, err := c.producers(ctx, &c.loadFlags)
 	if err != nil {
 		return err
 	}
 	defer closeAll(clients)
 	return c.measure(ctx, std, "end-to-end", c.settings(), c.Rate, func(received *loadgen.Meter) error {
 		sent := loadgen.NewMeter()
-		exchange := loadgen.Exchange{Producers: clients, Consumer: consumer, Load: c.load(&c.benchLoad), Wait: c.Timeout, Sent: sent, Received: received}
+		exchange := loadgen.Exchange{Producers: clients, Consumer: consumer, Load: c.load(&c.loadFlags), Wait: c.Timeout, Sent: sent, Received: received}
 		if err := exchange.Run(ctx); err != nil {
 			return err
 		}

@@ -1,4 +1,5 @@
-package main
+// Package bench is `balsa bench`. It runs the loads of package loadgen, and reports what they cost.
+package bench
 
 import (
 	"context"
@@ -14,18 +15,20 @@ import (
 	"balsa/cmd/balsa/internal/exit"
 	"balsa/cmd/balsa/internal/flagvalue"
 	"balsa/cmd/balsa/internal/inspect"
+	"balsa/cmd/balsa/internal/produce"
 	"balsa/internal/explained"
 	"balsa/internal/timers"
 )
 
-type benchCmd struct {
-	Produce  benchProduceCmd `cmd:"" help:"Write records; latency is from the intended send to the acknowledgement."`
-	Consume  benchConsumeCmd `cmd:"" help:"Read what the topic holds, as fast as possible."`
-	EndToEnd benchE2ECmd     `cmd:"" name:"end-to-end" aliases:"e2e" help:"Write and read at once; latency is from the intended send to the receipt."`
+// Cmd has the three loads.
+type Cmd struct {
+	Produce  produceCmd  `cmd:"" help:"Write records; latency is from the intended send to the acknowledgement."`
+	Consume  consumeCmd  `cmd:"" help:"Read what the topic holds, as fast as possible."`
+	EndToEnd endToEndCmd `cmd:"" name:"end-to-end" aliases:"e2e" help:"Write and read at once; latency is from the intended send to the receipt."`
 }
 
-// benchOptions are common to the three loads.
-type benchOptions struct {
+// options are common to the three loads.
+type options struct {
 	connect.Connection
 	Topic    string        `short:"t" help:"Topic (default: a new one, deleted at the end; consume needs one)."`
 	Records  int64         `short:"n" aliases:"num-records,messages" default:"1000000" help:"Number of records. With --duration the load ends at whichever comes first."`
@@ -35,16 +38,16 @@ type benchOptions struct {
 	Servers  []int         `name:"server-pids" placeholder:"PID" help:"Brokers on this machine, whose CPU, memory and disk writes are reported too."`
 }
 
-// benchTopic are the properties of a topic that the bench creates.
-type benchTopic struct {
+// topicFlags are the properties of a topic that the bench creates.
+type topicFlags struct {
 	Partitions int32    `short:"p" default:"1" help:"Partitions, if the topic is created."`
 	Replicas   int16    `short:"r" default:"-1" help:"Replicas, if the topic is created (default: the broker's choice)."`
 	Config     []string `short:"c" sep:"none" placeholder:"NAME=VALUE" help:"Topic config, if the topic is created."`
 	Keep       bool     `help:"Keep the topic that was created."`
 }
 
-// benchLoad describes the records and how they are written.
-type benchLoad struct {
+// loadFlags describes the records and how they are written.
+type loadFlags struct {
 	Size        flagvalue.Size `short:"s" aliases:"record-size" default:"1024" placeholder:"SIZE" help:"Size of a record's value (default ${default})."`
 	Rate        float64        `placeholder:"N" help:"Records per second on a fixed schedule (open loop). Without it: as fast as the brokers acknowledge."`
 	InFlight    int            `default:"4096" help:"Unacknowledged records at most, without --rate."`
@@ -55,7 +58,7 @@ type benchLoad struct {
 	BatchBytes  flagvalue.Size `default:"1000012" help:"Size of a batch at most."`
 }
 
-func (o *benchOptions) check() error {
+func (o *options) check() error {
 	if o.Records <= 0 {
 		return exit.Usagef("", "--records must be positive")
 	}
@@ -65,7 +68,7 @@ func (o *benchOptions) check() error {
 	return nil
 }
 
-func (l *benchLoad) check(minimum flagvalue.Size) error {
+func (l *loadFlags) check(minimum flagvalue.Size) error {
 	switch {
 	case l.Size < minimum || l.Size > 1<<30 || l.BatchBytes > 1<<30:
 		return exit.Usagef("", "--size must be at least %d, and like --batch-bytes at most 1 GiB", minimum)
@@ -78,7 +81,7 @@ func (l *benchLoad) check(minimum flagvalue.Size) error {
 }
 
 // prepare creates the topic if it does not exist. cleanup deletes it, unless it is to be kept.
-func (o *benchOptions) prepare(ctx context.Context, topic *benchTopic) (cleanup func(), err error) {
+func (o *options) prepare(ctx context.Context, topic *topicFlags) (cleanup func(), err error) {
 	configs, err := inspect.ParseConfigs(topic.Config)
 	if err != nil {
 		return nil, err
@@ -132,12 +135,12 @@ func awaitLeaders(ctx context.Context, admin *kadm.Client, topic string) error {
 }
 
 // producers returns the clients that write.
-func (o *benchOptions) producers(ctx context.Context, load *benchLoad) ([]*kgo.Client, error) {
-	options := produceCmd{
+func (o *options) producers(ctx context.Context, load *loadFlags) ([]*kgo.Client, error) {
+	options := produce.Cmd{
 		Topic: o.Topic, Compression: load.Compression, Acks: load.Acks, Idempotent: true, Partition: -1, Linger: load.Linger,
 		MaxRecord: load.Size + 1024, DeliveryLimit: time.Minute,
 	}
-	common, err := options.options()
+	common, err := options.Options()
 	if err != nil {
 		return nil, err
 	}

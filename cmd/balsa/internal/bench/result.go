@@ -1,4 +1,4 @@
-package main
+package bench
 
 import (
 	"context"
@@ -12,8 +12,8 @@ import (
 	"balsa/internal/loadgen"
 )
 
-// benchResult is the outcome of one bench, as --json prints it.
-type benchResult struct {
+// Result is the outcome of one bench, as --json prints it.
+type Result struct {
 	Load        string           `json:"load"` // produce, consume or end-to-end
 	Topic       string           `json:"topic"`
 	Records     int64            `json:"records"`
@@ -50,13 +50,13 @@ type usage struct {
 	servers []processSample
 }
 
-func (o *benchOptions) startUsage() (usage, error) {
+func (o *options) startUsage() (usage, error) {
 	servers, err := sampleProcesses(o.Servers)
 	return usage{client: ownCPU(), servers: servers}, err
 }
 
 // measure runs a load and prints its result. rate is the wanted number of records per second, or 0.
-func (o *benchOptions) measure(
+func (o *options) measure(
 	ctx context.Context, std *stdio.Streams, load string, settings map[string]any, rate float64, run func(*loadgen.Meter) error,
 ) error {
 	before, err := o.startUsage()
@@ -79,7 +79,7 @@ func (o *benchOptions) measure(
 }
 
 // showProgress reports the load until stop is called, but only at a terminal.
-func (o *benchOptions) showProgress(ctx context.Context, w io.Writer, m *loadgen.Meter) (stop func()) {
+func (o *options) showProgress(ctx context.Context, w io.Writer, m *loadgen.Meter) (stop func()) {
 	if o.Quiet || !stdio.IsTerminal(w) {
 		return func() {}
 	}
@@ -94,7 +94,7 @@ func (o *benchOptions) showProgress(ctx context.Context, w io.Writer, m *loadgen
 }
 
 // result turns a meter into the result.
-func (o *benchOptions) result(load string, m *loadgen.Meter, before usage, settings map[string]any) (*benchResult, error) {
+func (o *options) result(load string, m *loadgen.Meter, before usage, settings map[string]any) (*Result, error) {
 	counts := m.Counts()
 	elapsed := max(counts.Last, time.Microsecond) // the load may have waited for more records
 	records, bytes := counts.Records, counts.Bytes
@@ -106,7 +106,7 @@ func (o *benchOptions) result(load string, m *loadgen.Meter, before usage, setti
 		}
 		return result
 	}
-	result := &benchResult{
+	result := &Result{
 		Load: load, Topic: o.Topic, Records: records, Failed: counts.Failed, Bytes: bytes, Seconds: elapsed.Seconds(),
 		RecordsPerS: float64(records) / elapsed.Seconds(), MBPerS: float64(bytes) / 1e6 / elapsed.Seconds(),
 		Client: cpu(ownCPU() - before.client), Settings: settings,
@@ -138,7 +138,7 @@ func (o *benchOptions) result(load string, m *loadgen.Meter, before usage, setti
 }
 
 // report prints the result; lost records make it a failure.
-func (o *benchOptions) report(std *stdio.Streams, result *benchResult, m *loadgen.Meter) error {
+func (o *options) report(std *stdio.Streams, result *Result, m *loadgen.Meter) error {
 	if o.JSON {
 		if err := show.JSON(std.Out, result); err != nil {
 			return err
@@ -152,7 +152,7 @@ func (o *benchOptions) report(std *stdio.Streams, result *benchResult, m *loadge
 	return nil
 }
 
-func (r *benchResult) print(std *stdio.Streams) {
+func (r *Result) print(std *stdio.Streams) {
 	fmt.Fprintf(std.Out, "%s  %s, %s in %.2f s\n", r.Load, show.Plural(r.Records, "record"), show.ByteSize(r.Bytes), r.Seconds)
 	fmt.Fprintf(std.Out, "throughput  %.0f records/s, %.1f MB/s\n", r.RecordsPerS, r.MBPerS)
 	if l := r.Latency; l != nil {

@@ -1,4 +1,4 @@
-package main
+package produce
 
 import (
 	"context"
@@ -44,8 +44,8 @@ func inputSize(files []string, stdin io.Reader) (int64, error) {
 	return total, nil
 }
 
-// openInput opens a file, or standard input for "-". The returned name is for messages.
-func openInput(ctx context.Context, name string, stdin io.Reader) (io.ReadCloser, string, error) {
+// OpenInput opens a file, or standard input for "-". The returned name is for messages.
+func OpenInput(ctx context.Context, name string, stdin io.Reader) (io.ReadCloser, string, error) {
 	if name == "-" {
 		return io.NopCloser(stdin), "standard input", nil
 	}
@@ -55,18 +55,18 @@ func openInput(ctx context.Context, name string, stdin io.Reader) (io.ReadCloser
 }
 
 // sendFiles sends one file after the other. total is their size, or 0 if that is unknown.
-func (c *produceCmd) sendFiles(ctx context.Context, client *kgo.Client, std *stdio.Streams, total int64, headers []kgo.RecordHeader, tally *tally) error {
+func (c *Cmd) sendFiles(ctx context.Context, client *kgo.Client, std *stdio.Streams, total int64, headers []kgo.RecordHeader, tally *Tally) error {
 	var read atomic.Int64
 	// The log of a pipeline that never ends gets no progress.
 	if !c.Quiet && !c.JSON() && (total > 0 || stdio.IsTerminal(std.Err) && !std.Typed) {
 		defer stdio.ShowProgress(ctx, std.Err, func() string { return tally.progress(read.Load(), total) })()
 	}
 	for _, name := range c.Files {
-		input, name, err := openInput(ctx, name, std.In)
+		input, name, err := OpenInput(ctx, name, std.In)
 		if err != nil {
 			return err
 		}
-		err = c.send(ctx, client, countingReader{input, &read}, headers, tally)
+		err = c.Send(ctx, client, countingReader{input, &read}, headers, tally)
 		_ = input.Close()
 		if err != nil {
 			return fmt.Errorf("read %s: %w", name, err)

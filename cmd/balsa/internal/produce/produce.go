@@ -1,4 +1,5 @@
-package main
+// Package produce is `balsa produce`. `balsa queue send` and the load generator write with it, too.
+package produce
 
 import (
 	"context"
@@ -16,7 +17,8 @@ import (
 	"balsa/internal/operator"
 )
 
-type produceCmd struct {
+// Cmd sends lines as records.
+type Cmd struct {
 	connect.Connection
 	show.Format
 	Topic string   `arg:"" help:"Topic to write to."`
@@ -40,7 +42,7 @@ type produceCmd struct {
 }
 
 // Help is shown below the flags.
-func (c *produceCmd) Help() string {
+func (c *Cmd) Help() string {
 	return `Examples:
   echo "hello" | balsa produce greetings
   balsa produce users users.txt --key-separator '\t' --compression zstd
@@ -54,8 +56,8 @@ The exit code is 0 only if every record was acknowledged.`
 }
 
 // Run sends every line and waits for the acknowledgements.
-func (c *produceCmd) Run(ctx context.Context, std *stdio.Streams) error {
-	headers, err := parseHeaders(c.Header)
+func (c *Cmd) Run(ctx context.Context, std *stdio.Streams) error {
+	headers, err := ParseHeaders(c.Header)
 	if err != nil {
 		return err
 	}
@@ -75,7 +77,7 @@ func (c *produceCmd) Run(ctx context.Context, std *stdio.Streams) error {
 	if err != nil {
 		return err
 	}
-	options, err := c.options()
+	options, err := c.Options()
 	if err != nil {
 		return err
 	}
@@ -84,7 +86,7 @@ func (c *produceCmd) Run(ctx context.Context, std *stdio.Streams) error {
 		return err
 	}
 	defer client.Close()
-	tally := newTally()
+	tally := NewTally()
 	partitions, err := c.checkTopic(ctx, std, client, tally)
 	if err != nil {
 		return err
@@ -98,8 +100,8 @@ func (c *produceCmd) Run(ctx context.Context, std *stdio.Streams) error {
 	}
 	readErr := c.sendFiles(ctx, client, std, total, headers, tally)
 	// An interrupt ends the reading. Records that were read are still delivered.
-	readErr = errors.Join(readErr, c.awaitAcknowledgements(ctx, client, std.Err))
-	return c.finish(std, tally, readErr)
+	readErr = errors.Join(readErr, c.AwaitAcknowledgements(ctx, client, std.Err))
+	return c.Finish(std, tally, readErr)
 }
 
 // batchLimit returns the maximum size of a batch. It exceeds max.message.bytes' default only if the
@@ -112,7 +114,8 @@ func batchLimit(maxRecord flagvalue.Size) int32 {
 	return int32(min(maxRecord, 1<<30) + overhead)
 }
 
-func (c *produceCmd) options() ([]kgo.Opt, error) {
+// Options returns the options of a client that writes as the flags say.
+func (c *Cmd) Options() ([]kgo.Opt, error) {
 	codecs := map[string]kgo.CompressionCodec{
 		"none": kgo.NoCompression(), "gzip": kgo.GzipCompression(), "snappy": kgo.SnappyCompression(),
 		"lz4": kgo.Lz4Compression(), "zstd": kgo.ZstdCompression(),
@@ -139,9 +142,9 @@ func (c *produceCmd) options() ([]kgo.Opt, error) {
 	return options, nil
 }
 
-// finish prints the summary and turns lost records into a failure.
-func (c *produceCmd) finish(std *stdio.Streams, tally *tally, readErr error) error {
-	summary := tally.summary(c.Topic)
+// Finish prints the summary and turns lost records into a failure.
+func (c *Cmd) Finish(std *stdio.Streams, tally *Tally, readErr error) error {
+	summary := tally.Summary(c.Topic)
 	if c.JSON() {
 		if err := show.JSON(std.Out, summary); err != nil {
 			return err
@@ -158,7 +161,8 @@ func (c *produceCmd) finish(std *stdio.Streams, tally *tally, readErr error) err
 	return readErr
 }
 
-func parseHeaders(pairs []string) ([]kgo.RecordHeader, error) {
+// ParseHeaders reads headers that are written as NAME=VALUE.
+func ParseHeaders(pairs []string) ([]kgo.RecordHeader, error) {
 	var headers []kgo.RecordHeader
 	for _, pair := range pairs {
 		name, value, ok := operator.CutPair(pair)
