@@ -5,6 +5,9 @@ import (
 	"reflect"
 	"strings"
 	"testing"
+
+	"balsa/internal/wire"
+	"balsa/log"
 )
 
 func producerBytes(t *testing.T, s string) []byte {
@@ -34,6 +37,19 @@ func TestProducersGolden(t *testing.T) {
 	first := map[int64]*producer{300: {epoch: 1, coordinatorEpoch: noCoordinator, txnStart: noOffset, timestamp: 8, batches: batches}}
 	if got, err := decodeProducers(producerBytes(t, "01 d804 02 02 02040608 0a0c0e10"), 1); err != nil || !reflect.DeepEqual(got.producers, first) {
 		t.Errorf("version 1: decoded %+v, %v", got, err)
+	}
+}
+
+// The other parts of the machine's state that are on disk.
+func TestCompactionStateAndCoveredGolden(t *testing.T) {
+	c, covered := compaction{to: 1, dropTo: 2, index: 3, ripe: 4, ripeSince: 300}, map[int64]log.Offset{9: 5, -1: 6}
+	stored := producerBytes(t, "02 010c 120a 02 04 06 08 d804")
+	if got := c.appendTo(appendCovered(nil, covered)); !reflect.DeepEqual(got, stored) {
+		t.Errorf("encoded\n %x, want\n %x", got, stored)
+	}
+	d := wire.Decoder{B: stored}
+	if got, state := decodeCovered(&d), decodeCompactionState(&d); d.End() != nil || !reflect.DeepEqual(got, covered) || state != c {
+		t.Errorf("decoded %v and %+v, %v", got, state, d.Err)
 	}
 }
 
