@@ -1,7 +1,6 @@
 package partition
 
 import (
-	"encoding/binary"
 	"errors"
 	"fmt"
 
@@ -29,26 +28,26 @@ type compactionEntry struct {
 
 const compactionVersion = 1
 
-func (e compactionEntry) encode() []byte {
-	b := []byte{compactionVersion}
-	for _, v := range []int64{int64(e.To), int64(e.DropTo), int64(e.After), e.Time} {
-		b = binary.AppendVarint(b, v)
+// Fields implements wire.Message.
+func (e *compactionEntry) Fields(f *wire.Fields) {
+	f.Version(compactionVersion)
+	wire.Int(f, &e.To)
+	wire.Int(f, &e.DropTo)
+	wire.Int(f, &e.After)
+	wire.Int(f, &e.Time)
+	if e.To < 0 || e.DropTo < 0 || e.After < 0 {
+		f.Fail(errors.New("negative offset"))
 	}
-	return b
 }
+
+func (e compactionEntry) encode() []byte { return wire.Append(nil, &e) }
 
 var errCompaction = errors.New("malformed compaction entry")
 
 func decodeCompaction(b []byte) (compactionEntry, error) {
-	if len(b) == 0 || b[0] != compactionVersion {
-		return compactionEntry{}, fmt.Errorf("%w: want version %d, got bytes %x", errCompaction, compactionVersion, b[:min(len(b), 1)])
-	}
-	d := wire.Decoder{B: b[1:]}
-	e := compactionEntry{
-		To: log.Offset(d.Varint()), DropTo: log.Offset(d.Varint()), After: log.Offset(d.Varint()), Time: d.Varint(),
-	}
-	if d.End() != nil || e.To < 0 || e.DropTo < 0 || e.After < 0 {
-		return compactionEntry{}, fmt.Errorf("%w: %d bytes", errCompaction, len(b))
+	var e compactionEntry
+	if err := wire.Decode(b, &e); err != nil {
+		return compactionEntry{}, fmt.Errorf("%w: %w", errCompaction, err)
 	}
 	return e, nil
 }
@@ -92,16 +91,14 @@ func (m *machine) Compacted() bool {
 	return m.compaction.to > 0
 }
 
-func (c *compaction) appendTo(b []byte) []byte {
-	for _, v := range []int64{int64(c.to), int64(c.dropTo), int64(c.index), int64(c.ripe), c.ripeSince} {
-		b = binary.AppendVarint(b, v)
+// Fields implements wire.Message.
+func (c *compaction) Fields(f *wire.Fields) {
+	index := int64(c.index) // it is stored with a sign
+	wire.Int(f, &c.to)
+	wire.Int(f, &c.dropTo)
+	if wire.Int(f, &index); f.Reading() {
+		c.index = log.Index(index)
 	}
-	return b
-}
-
-func decodeCompactionState(d *wire.Decoder) compaction {
-	return compaction{
-		to: log.Offset(d.Varint()), dropTo: log.Offset(d.Varint()), index: log.Index(d.Varint()),
-		ripe: log.Offset(d.Varint()), ripeSince: d.Varint(),
-	}
+	wire.Int(f, &c.ripe)
+	wire.Int(f, &c.ripeSince)
 }

@@ -331,8 +331,8 @@ func TestCompactionState(t *testing.T) {
 	if want := (compaction{to: 40, dropTo: 10, index: 5, ripe: 40, ripeSince: 4000}); c != want {
 		t.Fatalf("%+v, want %+v", c, want)
 	}
-	d := decodeCompactionState(&wire.Decoder{B: c.appendTo(nil)})
-	if d != c {
+	var d compaction
+	if err := wire.Decode(wire.Append(nil, &c), &d); err != nil || d != c {
 		t.Fatalf("%+v became %+v", c, d)
 	}
 }
@@ -348,7 +348,7 @@ func TestMachineRestoresVersion2(t *testing.T) {
 		t.Fatalf("%+v, %v", m.compaction, err)
 	}
 	end := len(state) - len(m.producers.appendTo(nil))
-	at := end - len(m.p.delivery.AppendTo(nil)) - len(m.compaction.appendTo(nil))
+	at := end - len(m.p.delivery.AppendTo(nil)) - len(wire.Append(nil, &m.compaction))
 	old := append([]byte{2}, state[1:at]...)
 	old = append(old, state[end:]...)
 	if err := m.Restore(old); err != nil || m.compaction != (compaction{}) || m.p.highWatermark() != 2 {

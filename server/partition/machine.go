@@ -142,12 +142,12 @@ const machineVersion = 5
 func (m *machine) Snapshot() []byte {
 	m.mu.Lock()
 	defer m.mu.Unlock()
-	b := []byte{machineVersion}
-	b = binary.AppendVarint(b, int64(m.p.highWatermark()))
-	b = binary.AppendVarint(b, int64(m.p.logStartOffset()))
-	b = appendCovered(b, m.covered)
-	b = m.compaction.appendTo(b)
-	b = m.p.delivery.AppendTo(b)
+	e := wire.Encoder{B: []byte{machineVersion}}
+	e.Varint(int64(m.p.highWatermark()))
+	e.Varint(int64(m.p.logStartOffset()))
+	coveredFields(e.Fields(), &m.covered)
+	m.compaction.Fields(e.Fields())
+	b := m.p.delivery.AppendTo(e.B)
 	return m.producers.appendTo(b)
 }
 
@@ -167,10 +167,10 @@ func (m *machine) Restore(state []byte) error {
 		d := wire.Decoder{B: state[1:]}
 		hw, start = d.Varint(), d.Varint()
 		if version > 1 {
-			covered = decodeCovered(&d)
+			coveredFields(d.Fields(), &covered)
 		}
 		if version > 2 {
-			compact = decodeCompactionState(&d)
+			compact.Fields(d.Fields())
 		}
 		if version > 3 {
 			var err error

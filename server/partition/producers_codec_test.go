@@ -44,11 +44,16 @@ func TestProducersGolden(t *testing.T) {
 func TestCompactionStateAndCoveredGolden(t *testing.T) {
 	c, covered := compaction{to: 1, dropTo: 2, index: 3, ripe: 4, ripeSince: 300}, map[int64]log.Offset{9: 5, -1: 6}
 	stored := producerBytes(t, "02 010c 120a 02 04 06 08 d804")
-	if got := c.appendTo(appendCovered(nil, covered)); !reflect.DeepEqual(got, stored) {
+	var e wire.Encoder
+	coveredFields(e.Fields(), &covered)
+	if got := wire.Append(e.B, &c); !reflect.DeepEqual(got, stored) {
 		t.Errorf("encoded\n %x, want\n %x", got, stored)
 	}
 	d := wire.Decoder{B: stored}
-	if got, state := decodeCovered(&d), decodeCompactionState(&d); d.End() != nil || !reflect.DeepEqual(got, covered) || state != c {
+	var got map[int64]log.Offset
+	var state compaction
+	coveredFields(d.Fields(), &got)
+	if state.Fields(d.Fields()); d.End() != nil || !reflect.DeepEqual(got, covered) || state != c {
 		t.Errorf("decoded %v and %+v, %v", got, state, d.Err)
 	}
 }

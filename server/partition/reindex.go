@@ -1,9 +1,7 @@
 package partition
 
 import (
-	"encoding/binary"
-	"maps"
-	"slices"
+	"cmp"
 
 	"balsa/internal/wire"
 	"balsa/log"
@@ -67,25 +65,13 @@ func (m *machine) coveredBelow(limit log.Offset) log.Offset {
 	return limit
 }
 
-func appendCovered(b []byte, covered map[int64]log.Offset) []byte {
-	b = binary.AppendUvarint(b, uint64(len(covered)))
-	for _, id := range slices.Sorted(maps.Keys(covered)) {
-		b = binary.AppendVarint(b, id)
-		b = binary.AppendVarint(b, int64(covered[id]))
+// coveredFields is the layout of machine.covered. Reading gives nil if there are no transactions.
+func coveredFields(f *wire.Fields, covered *map[int64]log.Offset) {
+	wire.Map(f, covered, 2, cmp.Compare, func(producerID *int64, first *log.Offset) {
+		wire.Int(f, producerID)
+		wire.Int(f, first)
+	})
+	if f.Reading() && len(*covered) == 0 {
+		*covered = nil
 	}
-	return b
-}
-
-// decodeCovered is the inverse of appendCovered. It returns nil if there are no transactions.
-func decodeCovered(d *wire.Decoder) map[int64]log.Offset {
-	n := d.Count(2)
-	if n == 0 {
-		return nil
-	}
-	covered := make(map[int64]log.Offset, n)
-	for range n {
-		id := d.Varint()
-		covered[id] = log.Offset(d.Varint())
-	}
-	return covered
 }
