@@ -83,8 +83,8 @@ func (f *Fields) Bool(v *bool) {
 	}
 }
 
-// Bits is a byte of flags. The first flag is the lowest bit. When reading, Bits returns the set bits
-// that have no flag.
+// Bits is a byte of flags. The first flag is the lowest bit. When reading, Bits returns the set
+// bits that have no flag.
 func (f *Fields) Bits(flags ...*bool) (unknown byte) {
 	var bits byte
 	if f.w != nil {

@@ -6,8 +6,8 @@ import (
 	"balsa/server/internal/owner"
 )
 
-// Record is a change of the cluster metadata. The encoding of each kind is in record_codec.go and
-// described in FORMAT.md.
+// Record is a change of the cluster metadata. The method fields of each kind is its encoding, which
+// FORMAT.md describes.
 type Record interface{ kind() recordKind }
 
 // recordKind identifies a kind of Record on disk. Never change or reuse a number.

@@ -18,8 +18,8 @@ import (
 	"balsa/server/internal/parts"
 )
 
-// patience is how long a request follows leaders and coordinators that move. An election takes about
-// a second.
+// patience is how long a request follows leaders and coordinators that move. An election takes
+// about a second.
 const patience = 10 * time.Second
 
 // place says which broker answers for a part; NoNode if none does now.

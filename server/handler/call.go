@@ -107,8 +107,8 @@ type outcome interface {
 	settled() bool
 }
 
-// begin starts a Produce request on the calling goroutine, so the produces of a connection keep their
-// order. Other requests wait for finish.
+// begin starts a Produce request on the calling goroutine, so the produces of a connection keep
+// their order. Other requests wait for finish.
 func (c *call) begin(b *Broker) {
 	if c.api.key == kmsg.Produce && c.admit(b) {
 		c.outcome = b.startProduce(&c.Request)

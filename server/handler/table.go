@@ -13,8 +13,8 @@ import (
 	"balsa/server/internal/parts"
 )
 
-// api is one row of the table of served APIs. The row has all facts that the broker, the gateway and
-// the limits need about the API.
+// api is one row of the table of served APIs. The row has all facts that the broker, the gateway
+// and the limits need about the API.
 type api struct {
 	key      kmsg.Key
 	min, max int16       // as announced by ApiVersions
@@ -31,7 +31,7 @@ type api struct {
 // answerer answers a request.
 type answerer func(b *Broker, ctx context.Context, r *Request) Reply
 
-// Facts returns the columns of the table that other packages of the broker read, for each served API.
+// Facts returns the columns of the table that the broker's other packages read, for each API.
 func Facts() map[kmsg.Key]facts.API {
 	all := make(map[kmsg.Key]facts.API)
 	for _, a := range apis() {

@@ -1,5 +1,5 @@
-// Package facts has the types for the facts about an API that more than one package needs. The facts
-// themselves are in the table of package handler.
+// Package facts has the types for the facts about an API that more than one package needs. The
+// facts themselves are in the table of package handler.
 package facts
 
 // API holds the facts about one API. The zero value fits an API that is not served.

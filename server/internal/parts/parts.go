@@ -35,7 +35,8 @@ func field(v reflect.Value, names ...string) reflect.Value {
 func listOf(message any) reflect.Value {
 	v := reflect.ValueOf(message).Elem()
 	if _, ok := message.(kmsg.Request); ok {
-		return field(v, "Groups", "Topics", "GroupIDs", "TransactionalIDs", "CoordinatorKeys", "Resources", "Markers", "Creations", "Filters", "Users", "Entries")
+		return field(v, "Groups", "Topics", "GroupIDs", "TransactionalIDs", "CoordinatorKeys", "Resources", "Markers",
+			"Creations", "Filters", "Users", "Entries")
 	}
 	return field(v, "Groups", "Topics", "TransactionStates", "Coordinators", "Resources", "Markers", "Results", "Entries")
 }

@@ -140,12 +140,26 @@ func (r refusal) appendTo(answers, asked reflect.Value) {
 // mirror makes the answers for one type of elements. It looks each field up once, because a request
 // may have many thousand elements.
 type mirror struct {
-	blank  reflect.Value // an answer with its defaults and the error
-	copies [][2][]int    // the fields that name an element: in the answer, and in the element
+	blank reflect.Value // an answer with its defaults and the error
+	names []fieldPair   // copied from the element
 	// inner answers the list in an element that has no error of its own, such as the partitions of
-	// a topic. lists are its fields in the answer and in the element.
+	// a topic.
 	inner *mirror
-	lists [2][]int
+	list  fieldPair
+}
+
+// fieldPair has the indexes of a field in an answer and in an element of the request.
+type fieldPair struct {
+	answer  []int
+	element []int // nil: the whole element, which is just a name or a number
+}
+
+// nameFields returns the fields by which an answer names its element.
+func nameFields() []string {
+	return []string{
+		"Topic", "TopicID", "Partition", "Group", "GroupID", "TransactionalID", "Key", "User", "ProducerID",
+		"ResourceType", "ResourceName", "Type", "Name",
+	}
 }
 
 func (r refusal) mirrorOf(answer, element reflect.Type) *mirror {
@@ -153,37 +167,35 @@ func (r refusal) mirrorOf(answer, element reflect.Type) *mirror {
 	if d, ok := m.blank.Addr().Interface().(interface{ Default() }); ok {
 		d.Default()
 	}
-	names := []string{"Topic", "TopicID", "Partition", "Group", "GroupID", "TransactionalID", "Key", "User", "ProducerID", "ResourceType", "ResourceName", "Type", "Name"}
-	for _, name := range names {
-		to, ok := answer.FieldByName(name)
-		if ok && to.Type == element { // the element is just a name or a number
-			m.copies = append(m.copies, [2][]int{to.Index, nil})
+	for _, name := range nameFields() {
+		if to, ok := answer.FieldByName(name); ok && to.Type == element {
+			m.names = append(m.names, fieldPair{answer: to.Index})
 			break
 		}
-		if from, both := sameField(element, name); ok && both && from.Type == to.Type {
-			m.copies = append(m.copies, [2][]int{to.Index, from.Index})
+		if to, from, ok := inBoth(name, answer, element); ok && to.Type == from.Type {
+			m.names = append(m.names, fieldPair{to.Index, from.Index})
 		}
 	}
-	lists := []string{"Entity"} // it names the entry of a quota
+	lists := []string{"Topics", "Partitions"}
 	if _, ok := answer.FieldByName("ErrorCode"); ok {
 		r.set(m.blank)
-	} else {
-		lists = []string{"Topics", "Partitions"}
+		lists = []string{"Entity"} // this list is the name of a quota
 	}
 	for _, name := range lists {
-		to, ok := answer.FieldByName(name)
-		if from, both := sameField(element, name); ok && both {
-			m.inner, m.lists = r.mirrorOf(to.Type.Elem(), from.Type.Elem()), [2][]int{to.Index, from.Index}
+		if to, from, ok := inBoth(name, answer, element); ok {
+			m.inner, m.list = r.mirrorOf(to.Type.Elem(), from.Type.Elem()), fieldPair{to.Index, from.Index}
 		}
 	}
 	return m
 }
 
-func sameField(element reflect.Type, name string) (reflect.StructField, bool) {
-	if element.Kind() != reflect.Struct {
-		return reflect.StructField{}, false
+// inBoth returns a field that both an answer and an element have.
+func inBoth(name string, answer, element reflect.Type) (to, from reflect.StructField, ok bool) {
+	if to, ok = answer.FieldByName(name); !ok || element.Kind() != reflect.Struct {
+		return to, from, false
 	}
-	return element.FieldByName(name)
+	from, ok = element.FieldByName(name)
+	return to, from, ok
 }
 
 func (m *mirror) appendTo(answers, asked reflect.Value) {
@@ -193,15 +205,15 @@ func (m *mirror) appendTo(answers, asked reflect.Value) {
 	for i := range asked.Len() {
 		answer, element := answers.Index(first+i), asked.Index(i)
 		answer.Set(m.blank)
-		for _, c := range m.copies {
+		for _, name := range m.names {
 			from := element
-			if c[1] != nil {
-				from = element.FieldByIndex(c[1])
+			if name.element != nil {
+				from = element.FieldByIndex(name.element)
 			}
-			answer.FieldByIndex(c[0]).Set(from)
+			answer.FieldByIndex(name.answer).Set(from)
 		}
 		if m.inner != nil {
-			m.inner.appendTo(answer.FieldByIndex(m.lists[0]), element.FieldByIndex(m.lists[1]))
+			m.inner.appendTo(answer.FieldByIndex(m.list.answer), element.FieldByIndex(m.list.element))
 		}
 	}
 	// As in Kafka, Produce does not answer a topic without partitions.
