@@ -114,3 +114,19 @@ func TestDocsLinkToWhatExists(t *testing.T) {
 		}
 	}
 }
+
+// The index at the top of docs/architecture.md leads to every section.
+func TestArchitectureHasAnIndex(t *testing.T) {
+	page, err := os.ReadFile(filepath.Join("..", "..", "docs", "architecture.md"))
+	if err != nil {
+		t.Fatal(err)
+	}
+	sections := strings.Split(string(page), "\n## ")
+	for _, section := range sections[1:] {
+		title, _, _ := strings.Cut(section, "\n")
+		anchor := strings.ReplaceAll(noAnchor.ReplaceAllString(strings.ToLower(title), ""), " ", "-")
+		if !strings.Contains(sections[0], "(#"+anchor+")") {
+			t.Errorf("the index lacks %q", title)
+		}
+	}
+}
