@@ -17,7 +17,7 @@ type doors struct {
 	listeners   []*clientListener // at least one once open
 	kafka       *network.Listener
 	requests    *handler.Dispatcher
-	gateway     *gateway.Gateway   // to requests on any node, for the front ends in this process
+	gateway     *gateway.Gateway   // lets the front ends in this process reach every node
 	sqs         *httpserver.Server // nil without config.SQSListen
 	sqsHandler  *sqs.Handler       // likewise
 	admin       *httpserver.Server // for administrators, probes and Prometheus; nil: there is none
@@ -26,7 +26,7 @@ type doors struct {
 // shareMemory bounds the bytes of records that share fetches hold in memory on this node.
 const shareMemory = 256 << 20
 
-// openKafka creates the handlers of Kafka's requests, and the two ways to them.
+// openKafka creates the handlers of Kafka's requests, the listener and the gateway.
 func (s *Server) openKafka() error {
 	authentication, err := s.authentication()
 	if err != nil {

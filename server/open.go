@@ -27,7 +27,8 @@ import (
 )
 
 // open creates the parts of the broker. Each step needs the steps before it. A part that must call
-// a later one gets a method of Server, which it does not call before Run.
+// a later one gets a method of Server, which it does not call before Run. Other brokers can call
+// from openHost on. They get peer.ErrNoService until the service's step has run.
 func (s *Server) open() error {
 	fs, leaders := vfs.OS{}, leadership.NewTable(s.node)
 	if err := s.openDataDir(fs); err != nil {

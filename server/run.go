@@ -119,7 +119,7 @@ func (s *Server) serve(ctx, background context.Context, asked <-chan struct{}) e
 	}
 	s.leaders.Learn(starting, leaderWait)
 	await(starting, s.stage.hasAdmin)   // so that the first commands of the user succeed
-	await(starting, s.stage.hasInitial) // but not for brokers that have yet to join
+	await(starting, s.stage.hasInitial) // it may time out: a topic may need brokers that join later
 	s.warnUnguarded()
 	failed := s.serveClients()
 	close(s.stage.ready)

@@ -126,8 +126,7 @@ func anyHost(caller access.Caller, authorize bool) access.Caller {
 	return caller
 }
 
-// sqsQueues implements sqs.Queues for a caller. All methods but Names are those of the
-// Pool.
+// sqsQueues implements sqs.Queues for a caller. All methods but Names are those of the Pool.
 type sqsQueues struct {
 	*queue.Pool
 	caller access.Caller

@@ -2,7 +2,7 @@
 // protocol, and the other subcommands are clients that speak that protocol to any Kafka-compatible
 // cluster.
 //
-// Exit codes are part of the interface, see [exitCode].
+// Exit codes are part of the interface, see [exit.Code].
 package main
 
 import (

@@ -130,7 +130,7 @@ func (c *queueReceiveCmd) join(ctx context.Context, q *queueClient) (*queue.Memb
 	return member, q.explain(ctx, err)
 }
 
-// receive waits for messages. If none comes, the error has the code exitNothing.
+// receive waits for messages. If none comes, the error has the code exit.Nothing.
 func (c *queueReceiveCmd) receive(ctx context.Context, member *queue.Member) ([]queue.Message, error) {
 	limit, wait := 1, defaultWait
 	if c.Max != nil {
@@ -149,8 +149,8 @@ func (c *queueReceiveCmd) receive(ctx context.Context, member *queue.Member) ([]
 	return messages, nil
 }
 
-// explainNothing adds to an error with exitNothing why a topic that has records delivers none: a new
-// group of a topic that is no queue starts at the end.
+// explainNothing adds a reason to an error with exit.Nothing. A topic that has records may deliver
+// none: if it is no queue, a new group starts at its end.
 func (c *queueReceiveCmd) explainNothing(ctx context.Context, q *queueClient, err error) error {
 	nothing, ok := errors.AsType[*exit.Error](err)
 	if !ok || nothing.Code != exit.Nothing {

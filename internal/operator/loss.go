@@ -93,8 +93,8 @@ func SubscriptionLoss(ctx context.Context, q *queue.Queues, name, topic string) 
 	return lossOf("the subscription of queue "+name, messages, "message")
 }
 
-// countQueue returns the numbers of a queue's groups. After an error they are unknown. If there is no
-// such queue there are no groups, and the deletion itself reports that.
+// countQueue returns the numbers of a queue's groups. After an error they are unknown. If there is
+// no such queue there are no groups, and the deletion itself reports that.
 func countQueue(ctx context.Context, q *queue.Queues, name string) []queue.Stats {
 	groups, err := q.Stats(ctx, name)
 	_, missing := errors.AsType[*queue.NotFoundError](err)
@@ -116,8 +116,8 @@ func unfinished(groups []queue.Stats) (most int64) {
 	return most
 }
 
-// storedLetters counts everything in the dead-letter topics of these groups, because whole topics are
-// deleted. They may hold dead letters of earlier queues. The sum may be backlog.Unknown.
+// storedLetters counts everything in the dead-letter topics of these groups, because whole topics
+// are deleted. They may hold dead letters of earlier queues. The sum may be backlog.Unknown.
 func storedLetters(ctx context.Context, q *queue.Queues, groups []queue.Stats) (sum int64) {
 	own := map[string]int64{}
 	for _, group := range groups {

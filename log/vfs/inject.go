@@ -10,7 +10,7 @@ import (
 	"time"
 )
 
-// Injection is a disk fault as a value: the operations that it hits, and what happens to them.
+// Injection is a disk fault as a value: the operations that it hits, and its effect on them.
 // Fail, Delay, Hold and Call make one, and its methods return changed copies:
 //
 //	disk.Inject(vfs.Fail(vfs.OpSync).On("*.log").Nth(3), vfs.Delay(time.Second, vfs.OpWrite))

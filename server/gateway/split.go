@@ -54,7 +54,7 @@ func (c *Client) split(ctx context.Context, req kmsg.Request, at place, patience
 	return parts.Join(joined, last), nil
 }
 
-// identity returns what a part of a request and that of its response have in common.
+// identity returns a key that is equal for a part of a request and for its answer.
 func (c *Client) identity(of parts.Part) parts.Part {
 	of.Code = 0
 	img := c.gateway.config.Image()

@@ -198,8 +198,8 @@ func checkUnknown(t *peer.TLS, node raft.NodeID, others []string) error {
 	return nil
 }
 
-// askAbout asks other brokers about a node. It returns the answers that
-// come within askFirst, and the errors of the other brokers, by address.
+// askAbout asks other brokers about a node. It returns the answers that come within askFirst, and
+// the errors of the other brokers, by address.
 func askAbout(ctx context.Context, t *peer.TLS, node raft.NodeID, others []string) (map[string]joinAnswer, map[string]error) {
 	ctx, cancel := context.WithTimeout(ctx, askFirst)
 	defer cancel()

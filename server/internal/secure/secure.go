@@ -39,8 +39,8 @@ type Node struct {
 // renewInterval is how often a node looks at its certificate.
 const renewInterval = time.Hour
 
-// Open loads the cluster's authority, or makes one if this node begins the cluster. It fills
-// in the settings that nobody gave.
+// Open loads the cluster's authority, or makes one if this node begins the cluster. It fills in
+// the settings that the configuration leaves open.
 func Open(c *config.Config, logger *slog.Logger) (*Node, error) {
 	if !c.Secure {
 		return nil, nil

@@ -39,7 +39,7 @@ type Cmd struct {
 	Committed      bool     `help:"Only records of committed transactions (isolation level read_committed)."`
 	IsolationLevel string   `hidden:"" enum:"read_committed,read_uncommitted" default:"read_uncommitted"` // Kafka's --committed
 
-	interval time.Duration // for tests; 0: partitionsInterval
+	interval time.Duration // for tests; 0: connect.PartitionsInterval
 	Patience time.Duration `kong:"-"` // see consumeLoop
 }
 

@@ -56,7 +56,7 @@ type copyTarget struct {
 	topic      string
 	partitions int // 0: the keys choose the partitions
 
-	retention func() (time.Duration, bool) // see retentionOf; nil after the warning
+	retention func() (time.Duration, bool) // see Cmd.retention; nil after the warning
 	sources   func() kadm.TopicDetails     // the topics that the user can see
 	byKey     kgo.TopicPartitioner         // nil after the warning about a key
 	guessed   bool                         // the partitions of an unknown topic were kept

@@ -14,7 +14,7 @@ import (
 	"balsa/internal/human"
 )
 
-// givenRecord is a [jsonRecord] of the input. Its key and value may be any JSON. A string is sent
+// givenRecord is a [JSON] record of the input. Its key and value may be any JSON. A string is sent
 // without its quotes, everything else as it is written.
 type givenRecord struct {
 	JSON

@@ -25,7 +25,7 @@ func MarshalYAML(document any, options ...yaml.EncodeOption) ([]byte, error) {
 	usual, err := yaml.MarshalWithOptions(document, options...)
 	text := strings.ReplaceAll(string(usual), "\n", "")
 	var read, wanted any
-	if err == nil && safetext.Plain(text) && !strings.Contains(text, "\u00a0") && // readTextFile would replace it
+	if err == nil && safetext.Plain(text) && !strings.Contains(text, "\u00a0") && // Read would replace it
 		yaml.Unmarshal(usual, &read) == nil && yaml.Unmarshal(quoted, &wanted) == nil && reflect.DeepEqual(read, wanted) {
 		return usual, nil
 	}
