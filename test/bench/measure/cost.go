@@ -4,7 +4,9 @@ package measure
 
 import (
 	"context"
+	"encoding/binary"
 	"fmt"
+	"math/rand/v2"
 	"syscall"
 	"time"
 
@@ -56,6 +58,17 @@ func soFar(pids []int) (Cost, error) {
 	}
 	c.Client = time.Duration(u.Utime.Nano() + u.Stime.Nano())
 	return c, nil
+}
+
+// Payload returns random values, so that compression and deduplication gain nothing. The values are
+// parts of one block. It is for benchmarks outside this module, which cannot import loadgen.
+func Payload() []byte {
+	b := make([]byte, 8<<20)
+	rng := rand.New(rand.NewPCG(1, 2))
+	for i := 0; i < len(b); i += 8 {
+		binary.LittleEndian.PutUint64(b[i:], rng.Uint64())
+	}
+	return b
 }
 
 // Sleep returns after d, or with an error when ctx ends before.
