@@ -5,15 +5,8 @@ import (
 	"slices"
 )
 
-// Random returns n bytes that compression cannot shorten. The same seed gives the same bytes.
-func Random(n int, seed uint64) []byte {
-	block := make([]byte, n)
-	_, _ = rand.NewChaCha8([32]byte{byte(seed), byte(seed >> 8)}).Read(block) // never fails
-	return block
-}
-
-// payloads cuts values from one random block, because making random bytes costs more than sending
-// them.
+// payloads are random, so that compression cannot flatter a result. They are cut from one block,
+// because making random bytes costs more than sending them.
 type payloads struct {
 	block  []byte
 	sizes  []int
@@ -22,7 +15,9 @@ type payloads struct {
 }
 
 func newPayloads(sizes []int, seed uint64) *payloads {
-	return &payloads{block: Random(max(4<<20, 2*slices.Max(sizes)), seed), sizes: sizes}
+	block := make([]byte, max(4<<20, 2*slices.Max(sizes)))
+	_, _ = rand.NewChaCha8([32]byte{byte(seed), byte(seed >> 8)}).Read(block) // never fails
+	return &payloads{block: block, sizes: sizes}
 }
 
 // next returns a value that the caller must not change.

@@ -11,7 +11,6 @@ import (
 	"sync"
 	"time"
 
-	"balsa/internal/loadgen"
 	"balsa/test/bench/measure"
 )
 
@@ -92,7 +91,7 @@ func loadSQS(ctx context.Context, p *peer, queue string, clients int, d time.Dur
 		}
 		workers[i] = &sqsWorker{sqsClient: c, queue: queue, latencies: make([][]time.Duration, len(sqsActions))}
 	}
-	text := base64.StdEncoding.EncodeToString(loadgen.Random(1<<20, 0))
+	text := base64.StdEncoding.EncodeToString(measure.Payload()[:1<<20])
 	m, err := measure.Start(p.pids)
 	if err != nil {
 		return sqsSample{}, err

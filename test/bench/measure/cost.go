@@ -61,7 +61,7 @@ func soFar(pids []int) (Cost, error) {
 }
 
 // Payload returns random values, so that compression and deduplication gain nothing. The values are
-// parts of one block. It is for benchmarks outside this module, which cannot import loadgen.
+// parts of one block.
 func Payload() []byte {
 	b := make([]byte, 8<<20)
 	rng := rand.New(rand.NewPCG(1, 2))

@@ -23,7 +23,7 @@ import (
 	"syscall"
 	"time"
 
-	"balsa/internal/loadgen"
+	"balsa/test/bench/measure"
 )
 
 // settings are the command line.
@@ -60,7 +60,7 @@ func main() {
 }
 
 func parse() (*settings, error) {
-	s := &settings{payload: loadgen.Random(8<<20, 0)}
+	s := &settings{payload: measure.Payload()}
 	known := slices.Sorted(maps.Keys(starters))
 	systems := flag.String("systems", "balsa,rabbitmq,nats,nats-fsync", "who is measured: "+strings.Join(known, ", ")+"; balsa@PATH is another build of balsa")
 	workloads := flag.String("workloads", "1x1024,1x100,6x1024,6x100", "SHARDSxBYTES of the throughput measurements; empty: none")
