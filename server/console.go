@@ -11,6 +11,7 @@ import (
 	"balsa/protocol/queue"
 	"balsa/server/access"
 	"balsa/server/console"
+	"balsa/server/peer"
 )
 
 // console returns the web console.
@@ -24,8 +25,9 @@ func (s *Server) console() (*console.Console, error) {
 	})
 	c := console.Config{
 		Cluster: clusters.of, OwnHost: s.isOwnHost, Connections: s.kafkaClients, Node: int32(s.node), Logger: s.logger, Now: time.Now,
-		Strangers: s.newAudit(),
+		OtherConnections: s.clientsOfOthers, Strangers: s.newAudit(),
 	}
+	peer.Handle(s.peers, connectionsService, s.tellClients)
 	if s.needsLogin() {
 		people, err := s.newLogin(c.Strangers)
 		if err != nil {
@@ -47,16 +49,4 @@ func (s *Server) isOwnHost(name string) bool {
 		}
 	}
 	return false
-}
-
-// kafkaClients returns the connections of Kafka clients to this node.
-func (s *Server) kafkaClients() []console.Connection {
-	var all []console.Connection
-	for _, c := range s.doors.kafka.Clients() {
-		all = append(all, console.Connection{
-			ClientID: c.ClientID, User: c.User, Address: c.Address, Listener: c.Listener,
-			Software: strings.TrimSpace(c.Name + " " + c.Version), Received: c.Received,
-		})
-	}
-	return all
 }

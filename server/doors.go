@@ -68,7 +68,7 @@ func (s *Server) openKafka() error {
 		Node:    s.node,
 		Local:   s.doors.requests,
 		Peers:   s.peers,
-		Trusted: !s.config.Authorize || s.config.PeerTLSMode() == config.PeerTLSRequired,
+		Trusted: s.trustsPeers(),
 		Image:   s.machine.Image,
 		Leader:  s.leaders.Leader,
 		Alive:   s.host.Alive,

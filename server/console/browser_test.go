@@ -34,9 +34,13 @@ type browser struct {
 
 func start(t *testing.T, change func(*console.Config)) *browser {
 	t.Helper()
-	c := config.Default()
+	return startWith(t, config.Default(), slog.New(slog.DiscardHandler), change)
+}
+
+func startWith(t *testing.T, c config.Config, logger *slog.Logger, change func(*console.Config)) *browser {
+	t.Helper()
 	c.Listen, c.DataDir = "127.0.0.1:0", t.TempDir()
-	broker, err := server.New(c, slog.New(slog.DiscardHandler))
+	broker, err := server.New(c, logger)
 	if err != nil {
 		t.Fatal(err)
 	}
@@ -56,7 +60,7 @@ func start(t *testing.T, change func(*console.Config)) *browser {
 			Requestor: client, Queues: queue.New(client), Broker: func(id int32) kmsg.Requestor { return client.Broker(int(id)) },
 		}
 	}
-	settings := console.Config{Cluster: cluster, Logger: slog.New(slog.DiscardHandler), Now: time.Now, Node: 1}
+	settings := console.Config{Cluster: cluster, Logger: logger, Now: time.Now, Node: 1}
 	settings.Connections = func() []console.Connection {
 		return []console.Connection{{ClientID: "<script>billing</script>", Software: "kgo 1.22"}}
 	}

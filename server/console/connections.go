@@ -2,25 +2,31 @@ package console
 
 import (
 	"cmp"
+	"maps"
 	"slices"
 	"strings"
 )
 
-// Connection is a connection of a Kafka client to this node.
+// Connection is a connection of a Kafka client to a node.
 type Connection struct {
 	ClientID, User, Address, Listener string
 	Software                          string // name and version of its library
 	Received                          int64  // bytes
 }
 
-// connectionsPage lists the connections to this node.
+// connectionsPage lists the connections to all nodes.
 type connectionsPage struct {
 	Find    string
-	Node    int32
-	Rows    []Connection // of this page
+	Rows    []connectionRow // of this page
 	Pages   *pages
-	All     int
-	Refresh string // URL
+	Silent  []int32 // nodes whose connections are missing
+	Refresh string  // URL
+}
+
+type connectionRow struct {
+	Connection
+
+	Node int32
 }
 
 // connections lists the connections. People may see them if they may describe the cluster, which the
@@ -29,14 +35,23 @@ func (v *visit) connections() error {
 	if _, err := v.ops.Moves(v.r.Context()); err != nil {
 		return err
 	}
-	page := &connectionsPage{Find: strings.TrimSpace(v.r.URL.Query().Get("find")), Node: v.config.Node, Refresh: v.r.URL.RequestURI()}
-	all := v.config.Connections()
-	page.All = len(all)
-	all = slices.DeleteFunc(all, func(c Connection) bool {
-		return !hasText(strings.Join([]string{c.ClientID, c.User, c.Address, c.Software}, "\n"), page.Find)
-	})
-	slices.SortFunc(all, func(a, b Connection) int {
-		return cmp.Or(strings.Compare(a.ClientID, b.ClientID), strings.Compare(a.Address, b.Address))
+	page := &connectionsPage{Find: typed(v.r.URL.Query(), "find"), Refresh: v.r.URL.RequestURI()}
+	byNode := map[int32][]Connection{v.config.Node: v.config.Connections()}
+	if v.config.OtherConnections != nil {
+		others, silent := v.config.OtherConnections(v.r.Context())
+		maps.Copy(byNode, others)
+		page.Silent = slices.Sorted(slices.Values(silent))
+	}
+	var all []connectionRow
+	for node, connections := range byNode {
+		for _, c := range connections {
+			if hasText(strings.Join([]string{c.ClientID, c.User, c.Address, c.Software}, "\n"), page.Find) {
+				all = append(all, connectionRow{c, node})
+			}
+		}
+	}
+	slices.SortFunc(all, func(a, b connectionRow) int {
+		return cmp.Or(strings.Compare(a.ClientID, b.ClientID), cmp.Compare(a.Node, b.Node), strings.Compare(a.Address, b.Address))
 	})
 	page.Rows, page.Pages = pageOf(all, v.r.URL)
 	v.answer(v.wanted("connections"), "connections", "connections", "Connections", page)

@@ -1,5 +1,6 @@
-// Package console is the web console of a cluster: an http.Handler with pages about topics, groups and
-// queues, and the messages in them. Everything that it needs is in the binary.
+// Package console is the web console of a cluster: an http.Handler with pages about topics, groups,
+// queues, messages and users. Everything that it needs is in the binary. The pages parse forms and
+// show results; the packages internal/operator and protocol/queue do the work.
 //
 // The console has no rights of its own. It sends Kafka requests on behalf of the person who looks, so
 // the cluster's ACLs and quotas hold. Pages are complete without JavaScript; with it, searches go on by
@@ -55,8 +56,11 @@ type Config struct {
 	// Connections returns those of Kafka clients to this node, whose id is Node.
 	Connections func() []Connection
 	Node        int32
-	Logger      *slog.Logger
-	Now         func() time.Time
+	// OtherConnections returns the connections to the other nodes, and the nodes that do not tell
+	// them. Nil: the console shows only those of this node.
+	OtherConnections func(context.Context) (byNode map[int32][]Connection, silent []int32)
+	Logger           *slog.Logger
+	Now              func() time.Time
 }
 
 // Console answers browsers. Safe for concurrent use.
@@ -119,6 +123,8 @@ func (c *Console) routes() http.Handler {
 		"GET /topics/{topic}/partitions": (*visit).partitions,
 		"GET /topics/{topic}/groups":     (*visit).readers,
 		"GET /topics/{topic}/configs":    (*visit).configs,
+		"GET /users":                     (*visit).users,
+		"GET /acls":                      (*visit).acls,
 		"GET /connections":               (*visit).connections,
 		"GET /cluster":                   (*visit).health,
 		"GET /cluster/partitions":        (*visit).nodePage,
@@ -143,6 +149,22 @@ func (c *Console) routes() http.Handler {
 		"POST /queues/{queue}/edit":      (*visit).sendEdited,
 	} {
 		mux.Handle(pattern, c.page(page))
+	}
+	for path, ask := range map[string]func(*visit) error{ // see dialog
+		"/new/topic":             (*visit).createTopic,
+		"/topics/{topic}/config": (*visit).changeConfig,
+		"/topics/{topic}/grow":   (*visit).growTopic,
+		"/topics/{topic}/delete": (*visit).deleteTopic,
+		"/new/queue":             (*visit).createQueue,
+		"/queues/{queue}/delete": (*visit).deleteQueue,
+		"/new/user":              (*visit).createUser,
+		"/users/password":        (*visit).changePassword,
+		"/users/delete":          (*visit).deleteUser,
+		"/new/acl":               (*visit).addACLs,
+		"/acls/remove":           (*visit).removeACLs,
+	} {
+		mux.Handle("GET "+path, c.page(ask))
+		mux.Handle("POST "+path, c.page(ask))
 	}
 	return mux
 }

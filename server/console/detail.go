@@ -43,7 +43,7 @@ func (v *visit) detail(l *look) (*detail, error) {
 	if record == nil {
 		return &detail{Partition: partition, Offset: offset, Missing: true}, nil
 	}
-	d := &detail{Partition: partition, Offset: offset, Time: record.Timestamp, KeySize: len(record.Key), ValueSize: len(record.Value)}
+	d := &detail{Partition: partition, Offset: offset, Time: record.Timestamp.In(v.now().Location()), KeySize: len(record.Key), ValueSize: len(record.Value)}
 	if record.Key != nil {
 		key := show(record.Key, asAuto)
 		d.Key = &key

@@ -41,6 +41,28 @@ func explain(err error) *plainError {
 	if other, ok := errors.AsType[*queue.NotQueueError](err); ok {
 		return &plainError{http.StatusNotFound, "Topic " + other.Topic + " is not a queue", "Create a queue with: balsa queue create NAME"}
 	}
+	if user, ok := errors.AsType[*operator.UserError](err); ok && user.Exists {
+		return &plainError{http.StatusConflict, "User " + user.User + " exists already", "You can give it a new password in the list of users."}
+	} else if ok {
+		return &plainError{http.StatusNotFound, "There is no user " + user.User, ""}
+	}
+	if _, ok := errors.AsType[*queue.SharedLettersError](err); ok {
+		return &plainError{http.StatusConflict, "These dead letters are shared with another queue", err.Error()}
+	}
+	if plain := explainCode(err); plain != nil {
+		return plain
+	}
+	switch {
+	case errors.Is(err, errBusy):
+		return &plainError{http.StatusServiceUnavailable, "This node is busy: " + errBusy.Error(), "Try again in a moment."}
+	case errors.Is(err, context.DeadlineExceeded), errors.Is(err, context.Canceled):
+		return &plainError{http.StatusGatewayTimeout, "The cluster took too long to answer", "Try again, or ask for less at once."}
+	}
+	return &plainError{http.StatusBadGateway, "The cluster cannot answer this", err.Error()}
+}
+
+// explainCode returns the message for a Kafka error code, or nil if it knows none.
+func explainCode(err error) *plainError {
 	var code *kerr.Error
 	errors.As(err, &code)
 	switch code {
@@ -50,14 +72,17 @@ func explain(err error) *plainError {
 		return &plainError{http.StatusServiceUnavailable, "A part of the cluster does not answer now", "Try again in a few seconds. If it stays so, look at: balsa cluster status"}
 	case kerr.MessageTooLarge, kerr.RecordListTooLarge:
 		return &plainError{http.StatusBadRequest, "The message is too large for this topic", "Its config max.message.bytes has the limit."}
+	case kerr.TopicAlreadyExists:
+		return &plainError{http.StatusConflict, "A topic or queue with this name exists already", "Choose another name."}
+	case kerr.NonEmptyGroup:
+		return &plainError{http.StatusConflict, "The queue has workers", "Stop them first."}
+	case kerr.SecurityDisabled:
+		return &plainError{http.StatusConflict, "This cluster enforces no ACLs", "Start the nodes with --authorize or --secure."}
+	case kerr.InvalidConfig, kerr.InvalidTopicException, kerr.InvalidPartitions, kerr.InvalidReplicationFactor, kerr.InvalidRequest,
+		kerr.PolicyViolation, kerr.UnacceptableCredential:
+		return &plainError{http.StatusBadRequest, "The cluster refuses this", err.Error()}
 	}
-	switch {
-	case errors.Is(err, errBusy):
-		return &plainError{http.StatusServiceUnavailable, "This node is busy: " + errBusy.Error(), "Try again in a moment."}
-	case errors.Is(err, context.DeadlineExceeded), errors.Is(err, context.Canceled):
-		return &plainError{http.StatusGatewayTimeout, "The cluster took too long to answer", "Try again, or ask for less at once."}
-	}
-	return &plainError{http.StatusBadGateway, "The cluster cannot answer this", err.Error()}
+	return nil
 }
 
 func noTopic(name string) *plainError {

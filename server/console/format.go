@@ -21,6 +21,7 @@ func functions() template.FuncMap {
 		"count":   func(n any) string { return count(integer(n)) },
 		"size":    func(n any) string { return size(integer(n)) },
 		"plural":  func(n any, thing string) string { return plural(integer(n), thing) },
+		"join":    strings.Join,
 		"ids":     ids,
 		"clock":   clock,
 		"isToday": isToday,
@@ -40,7 +41,7 @@ func functions() template.FuncMap {
 		},
 		"title": func(section string) string { return strings.ToUpper(section[:1]) + section[1:] },
 		// sections are those of the navigation.
-		"sections": func() []string { return []string{"topics", "groups", "queues", "cluster", "connections"} },
+		"sections": func() []string { return []string{"topics", "groups", "queues", "cluster", "connections", "users"} },
 	}
 }
 

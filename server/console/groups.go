@@ -70,7 +70,7 @@ func (v *visit) groups() error {
 	if err != nil {
 		return err
 	}
-	page := &groupsPage{Find: strings.TrimSpace(v.r.URL.Query().Get("find")), Refresh: v.r.URL.RequestURI()}
+	page := &groupsPage{Find: typed(v.r.URL.Query(), "find"), Refresh: v.r.URL.RequestURI()}
 	all = slices.DeleteFunc(all, func(g operator.Group) bool {
 		// The page of a queue shows its dead letters.
 		return g.Type == operator.ShareGroup && strings.HasSuffix(g.Name, queue.DeadLetterSuffix) || !hasText(g.Name, page.Find)

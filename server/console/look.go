@@ -17,6 +17,7 @@ type look struct {
 	Partition int32  // -1: all
 	From      string // newest, oldest, an offset or a time; empty: the first of a topic is the newest, that of a queue the oldest
 	Find      string // only messages that have this text
+	Where     string // only messages whose value meets this condition; see where
 	As        string // how the open message is shown
 	Open      string // the message that is shown whole, as PARTITION-OFFSET
 	Live      bool   // new messages appear by themselves
@@ -45,6 +46,9 @@ func (l *look) usual() string {
 // Backwards says whether the newest message is the first.
 func (l *look) Backwards() bool { return cmp.Or(l.From, l.usual()) == fromNewest }
 
+// searches says whether the page shows only messages that match.
+func (l *look) searches() bool { return l.Find != "" || l.Where != "" }
+
 // places are offsets by partition. In a URL they are written as 0-120.3-44.
 type places map[int32]int64
 
@@ -70,7 +74,7 @@ func parsePlace(text string) (partition int32, offset int64, ok bool) {
 func parseLook(base, topic string, queue bool, query url.Values) (look, error) {
 	l := look{
 		Base: base, Topic: topic, queue: queue, Partition: -1, From: strings.TrimSpace(query.Get("from")), Find: query.Get("find"), As: query.Get("as"),
-		Open: query.Get("open"), Live: query.Has("live"),
+		Where: typed(query, "where"), Open: query.Get("open"), Live: query.Has("live"),
 	}
 	if l.From == l.usual() {
 		l.From = ""
@@ -112,6 +116,7 @@ func (l look) with(change func(*look)) string {
 	}
 	set("from", l.From)
 	set("find", l.Find)
+	set("where", l.Where)
 	set("as", l.As)
 	set("open", l.Open)
 	set("at", l.at.String())

@@ -2,6 +2,7 @@ package console
 
 import (
 	"bytes"
+	"cmp"
 	"context"
 	"fmt"
 	"net/http"
@@ -91,7 +92,7 @@ func (v *visit) messages() error {
 // fill reads the messages of a page. It returns the part of the page that the browser wants; empty: all.
 func (v *visit) fill(page *messagesPage, from source) (part string, err error) {
 	part = v.wanted("live", "more", "detail")
-	if page.Now = v.config.Now(); part == "live" {
+	if page.Now = v.now(); part == "live" {
 		if err := v.awaitNew(&page.look); err != nil {
 			return part, err
 		}
@@ -120,14 +121,13 @@ func (v *visit) list(page *messagesPage, from source) error {
 		return err
 	}
 	r := &reading{cluster: v.cluster, topic: page.Topic, newestFirst: page.Backwards(), limit: pageMessages, matches: from.has, note: from.note}
-	if page.Find != "" {
-		find := []byte(page.Find)
-		r.matches = func(record *kgo.Record) bool {
-			return contains(record, find) && (from.has == nil || from.has(record))
-		}
+	var mistake *plainError
+	if page.searches() {
+		r.matches, mistake = page.matcher(from)
 		r.until, r.limit = time.Now().Add(searchStep), pageMessages-page.hits
 	}
-	if err := v.lanes(ctx, r, &t, page, from.starts); err != nil || page.Problem != nil {
+	err = v.lanes(ctx, r, &t, page, from.starts) // also counts the messages for the head of the page
+	if page.Problem = cmp.Or(page.Problem, mistake); err != nil || page.Problem != nil {
 		return err
 	}
 	all := r.left()
@@ -144,7 +144,7 @@ func (v *visit) list(page *messagesPage, from source) error {
 		return nil
 	}
 	left := r.left()
-	if page.Find != "" {
+	if page.searches() {
 		page.Searching = &search{Seen: page.seen + all - left, All: page.seen + all, Hits: page.hits + len(page.Messages)}
 	}
 	if left > 0 {
@@ -155,6 +155,21 @@ func (v *visit) list(page *messagesPage, from source) error {
 		})
 	}
 	return nil
+}
+
+// matcher returns the test of a search, or the mistake in its form.
+func (l *look) matcher(from source) (func(*kgo.Record) bool, *plainError) {
+	var condition *where
+	if l.Where != "" {
+		var problem *plainError
+		if condition, problem = parseWhere(l.Where); problem != nil {
+			return nil, problem
+		}
+	}
+	find := []byte(l.Find)
+	return func(record *kgo.Record) bool {
+		return contains(record, find) && (condition == nil || condition.matches(record.Value)) && (from.has == nil || from.has(record))
+	}, nil
 }
 
 // places returns the offset at which each lane continues. It leaves out lanes that were read to the

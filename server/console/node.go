@@ -5,7 +5,6 @@ import (
 	"net/http"
 	"slices"
 	"strconv"
-	"strings"
 )
 
 // nodePage shows the partitions of a node, first those that it leads.
@@ -33,7 +32,7 @@ func (v *visit) nodePage() error {
 	if err != nil {
 		return err
 	}
-	page := &nodePage{Node: id, Find: strings.TrimSpace(v.r.URL.Query().Get("find"))}
+	page := &nodePage{Node: id, Find: typed(v.r.URL.Query(), "find")}
 	var all []placed
 	for i := range topics {
 		t := &topics[i]

@@ -191,7 +191,7 @@ func (v *visit) produce() error {
 
 func (v *visit) composeForQueue() error {
 	if part := v.wanted("understood"); part != "" {
-		v.answer(part, "produce", "", "", explainDelay(strings.TrimSpace(v.r.FormValue("delay")), v.config.Now()))
+		v.answer(part, "produce", "", "", explainDelay(strings.TrimSpace(v.r.FormValue("delay")), v.now()))
 		return nil
 	}
 	name := v.r.PathValue("queue")
@@ -257,7 +257,7 @@ func (v *visit) readDraft(topic string) (*draft, *kgo.Record, error) {
 	d.Key, d.Value, d.Headers = form.Get("key"), form.Get("value"), form.Get("headers")
 	d.Delay = strings.TrimSpace(form.Get("delay"))
 	d.Tombstone, d.Copied = form.Has("tombstone"), form.Get("copied")
-	record, err := d.record(v.config.Now())
+	record, err := d.record(v.now())
 	if err != nil {
 		d.Problem = &plainError{http.StatusBadRequest, "This is no message yet", err.Error()}
 	}

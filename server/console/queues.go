@@ -74,7 +74,7 @@ func (v *visit) queues() error {
 	if err != nil {
 		return err
 	}
-	page := &queuesPage{Find: strings.TrimSpace(v.r.URL.Query().Get("find")), Refresh: v.r.URL.RequestURI()}
+	page := &queuesPage{Find: typed(v.r.URL.Query(), "find"), Refresh: v.r.URL.RequestURI()}
 	names = slices.DeleteFunc(withoutLetters(names), func(name string) bool { return !hasText(name, page.Find) })
 	names, page.Pages = pageOf(names, v.r.URL)
 	if len(names) > 0 {
@@ -171,6 +171,10 @@ func (v *visit) queue(dead bool) error {
 	if err != nil {
 		return err
 	}
+	if page.Problem != nil {
+		v.show(page.Problem.Status, "queue", "queues", stats.Queue, page)
+		return nil
+	}
 	v.answer(part, "queue", "queues", stats.Queue, page)
 	return nil
 }
@@ -189,9 +193,7 @@ func (v *visit) fillQueue(page *queuePage, topic, group string) (part string, er
 	if page.Dead {
 		from.restrict(page.Queue.Queue)
 	}
-	if part, err = v.fill(&page.messagesPage, from); err == nil && page.Problem != nil {
-		return part, page.Problem // it is in the link: the form of a queue has no such field
-	}
+	part, err = v.fill(&page.messagesPage, from)
 	if missing, ok := errors.AsType[*plainError](err); ok && page.Dead && missing.Status == http.StatusNotFound {
 		err = nil // the first dead letter creates its topic
 	}

@@ -9,6 +9,7 @@ import (
 	"io/fs"
 	"net/http"
 	"path"
+	"strconv"
 	"strings"
 )
 
@@ -24,6 +25,7 @@ type frame struct {
 	Section string // of the navigation
 	User    string // the person who is logged in; empty: the console needs no login
 	Zone    string // the time zone of all times
+	Offset  string // of that zone in minutes; empty: the browser must not load the page again
 	Data    any    // of the page itself
 }
 
@@ -55,7 +57,11 @@ func (v *visit) show(status int, page, section, title string, data any) {
 	if v.loggedOut() {
 		return
 	}
-	f := &frame{Title: title, Section: section, Zone: v.config.Now().Format("MST"), Data: data}
+	now := v.now()
+	f := &frame{Title: title, Section: section, Zone: now.Format("MST"), Data: data}
+	if _, seconds := now.Zone(); v.r.Method == http.MethodGet {
+		f.Offset = strconv.Itoa(seconds / 60)
+	}
 	if v.config.Login != nil {
 		f.User = v.caller.Principal.Name
 	}

@@ -83,7 +83,7 @@ func (v *visit) planReset(form url.Values) (*resetPage, error) {
 	}
 	page := &resetPage{group: groupOf(g), To: strings.TrimSpace(form.Get("to")), Topic: form.Get("topic")}
 	var chosen []operator.Partition
-	now, end := v.config.Now(), int64(0)
+	now, end := v.now(), int64(0)
 	for _, p := range g.Progress {
 		page.Topics = append(page.Topics, p.Topic)
 		if page.Topic == "" || page.Topic == p.Topic {

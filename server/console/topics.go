@@ -3,7 +3,6 @@ package console
 import (
 	"net/http"
 	"slices"
-	"strings"
 
 	"balsa/internal/backlog"
 	"balsa/internal/operator"
@@ -32,7 +31,7 @@ func (v *visit) topics() error {
 	if err != nil {
 		return err
 	}
-	page := topicsPage{Find: strings.TrimSpace(v.r.URL.Query().Get("find"))}
+	page := topicsPage{Find: typed(v.r.URL.Query(), "find")}
 	all = slices.DeleteFunc(all, func(t operator.Topic) bool { return t.Internal || !hasText(t.Name, page.Find) })
 	all, page.Pages = pageOf(all, v.r.URL)
 	extents, err := v.ops.Extents(ctx, operator.Committed, all...)

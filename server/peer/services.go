@@ -31,6 +31,7 @@ const (
 	Extents      = 19 // tells which offsets the partitions have that a broker leads
 	Laggards     = 20 // tells which followers are behind in the partitions that a broker leads
 	Logouts      = 30 // reports the logout of a session of the console, or asks for one
+	Connections  = 31 // lists the Kafka clients of a broker for the console
 )
 
 // limits are what one call of a service may take. Both sides apply them.
@@ -65,6 +66,7 @@ var services = [...]limits{
 	Extents:      {"Extents", time.Second, small},
 	Laggards:     {"Laggards", time.Second, small},
 	Logouts:      {"Logouts", time.Second, small},
+	Connections:  {"Connections", 2 * time.Second, small},
 }
 
 // Name returns the name of a service for logs and errors.

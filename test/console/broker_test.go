@@ -9,6 +9,7 @@ import (
 	"os/exec"
 	"path/filepath"
 	"strings"
+	"sync"
 	"syscall"
 	"testing"
 	"time"
@@ -20,9 +21,11 @@ const nodes = 4
 // cluster is a real cluster with live data.
 type cluster struct {
 	*testing.T
-	binary  string
-	kafka   string // address of the first node
-	console string // likewise
+	binary   string
+	kafka    string // address of the first node
+	console  string // likewise
+	last     string // Kafka address of the last node
+	stopLast func()
 }
 
 // program returns the path of the program to test.
@@ -42,6 +45,7 @@ func startCluster(t *testing.T) *cluster {
 		kafka, admin = append(kafka, freeAddress(t)), append(admin, freeAddress(t))
 		peers = append(peers, fmt.Sprintf("%d@%s", id, freeAddress(t)))
 	}
+	var stop func()
 	for i := range nodes {
 		_, peer, _ := strings.Cut(peers[i], "@")
 		server := exec.Command(balsa, "server", "--node-id", fmt.Sprint(i+1), "--peers", strings.Join(peers, ","), "--peer-listen", peer,
@@ -50,15 +54,16 @@ func startCluster(t *testing.T) *cluster {
 		if err := server.Start(); err != nil {
 			t.Fatalf("start %s: %v; run `make build` first", balsa, err)
 		}
-		t.Cleanup(func() {
+		stop = sync.OnceFunc(func() {
 			server.Process.Signal(syscall.SIGTERM)
 			server.Wait()
 		})
+		t.Cleanup(stop)
 	}
 	for _, address := range admin {
 		awaitReady(t, http.DefaultClient, "http://"+address)
 	}
-	return &cluster{T: t, binary: balsa, kafka: kafka[0], console: admin[0]}
+	return &cluster{T: t, binary: balsa, kafka: kafka[0], console: admin[0], last: kafka[nodes-1], stopLast: stop}
 }
 
 // awaitReady waits until a node answers at its admin port that it is ready.

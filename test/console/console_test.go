@@ -33,11 +33,16 @@ func TestConsole(t *testing.T) {
 			t.Run("groups", w.with(groups))
 			t.Run("queues", w.with(queues))
 			t.Run("dead letters", w.with(deadLetters))
+			t.Run("manage topics", w.with(manageTopics))
+			t.Run("manage queues", w.with(manageQueues))
+			t.Run("where", w.with(where))
+			t.Run("local time", w.with(localTime))
 			t.Run("strangers", w.with(strangers))
 			t.Run("other sites", w.with(otherSites))
 			t.Run("cluster", w.with(func(w *browser) { drain(w, device.node) }))
 		})
 	}
+	t.Run("a node is down", func(t *testing.T) { nodeDown(open(t, c, 1280)) })
 }
 
 func topics(w *browser) {

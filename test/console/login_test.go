@@ -39,6 +39,8 @@ func TestLogin(t *testing.T) {
 	c.run("", "topic", "create", "orders", "salaries")
 	_, password, _ := strings.Cut(strings.TrimSpace(c.run("", "user", "create", "ann")), "now): ")
 	c.run("", "acl", "add", "--user", "ann", "--consumer", "--topic", "orders", "--group", "ann")
+	_, operator, _ := strings.Cut(strings.TrimSpace(c.run("", "user", "create", "olga")), "now): ")
+	c.run("", "acl", "add", "--user", "olga", "--allow", "all", "--cluster")
 	for _, width := range []int64{1280, 390} {
 		w := open(t, c, width)
 		enter := func(password string) {
@@ -57,5 +59,7 @@ func TestLogin(t *testing.T) {
 		if text := w.text(); strings.Contains(text, "salaries") {
 			t.Errorf("ann sees a topic that she may not describe:\n%s", text)
 		}
+		t.Run("without rights", w.with(withoutRights))
+		t.Run("manage users", w.with(func(w *browser) { manageUsers(w, operator) }))
 	}
 }

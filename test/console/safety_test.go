@@ -42,10 +42,11 @@ func strangers(w *browser) {
 	w.run("", "group", "delete", evil)
 }
 
-// connect opens a connection as a Kafka client with this id.
+// connect opens a connection as a Kafka client with this id. It goes to another node than the
+// browser does.
 func (w *browser) connect(id string) net.Conn {
 	w.Helper()
-	conn, err := net.Dial("tcp", w.kafka)
+	conn, err := net.Dial("tcp", w.last)
 	if err != nil {
 		w.Fatal(err)
 	}

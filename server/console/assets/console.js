@@ -1,5 +1,17 @@
-// Pages are complete without this file. It adds keys, and keeps pages that change by themselves quiet.
+// Pages are complete without this file. It adds keys and the local time, and keeps pages that change
+// by themselves quiet.
 'use strict';
+
+// The node writes and reads times in the zone of this cookie. A page in another zone is loaded again.
+{
+  const offset = String(-new Date().getTimezoneOffset());
+  const cookie = `balsa-zone=${Intl.DateTimeFormat().resolvedOptions().timeZone}:${offset}`;
+  const isSet = () => document.cookie.split('; ').includes(cookie);
+  if (!isSet()) {
+    document.cookie = `${cookie}; path=/; max-age=31536000; samesite=lax`;
+    if (isSet() && (document.body.dataset.offset ?? offset) !== offset) location.reload();
+  }
+}
 
 const isTyping = (element) => element.closest('input, textarea, select') !== null;
 
