@@ -1,6 +1,9 @@
 package coordinator
 
 import (
+	"cmp"
+	"slices"
+
 	"balsa/internal/backlog"
 	"balsa/log"
 	"balsa/server/cluster"
@@ -11,7 +14,11 @@ import (
 type Lag struct {
 	Group, Topic string
 	Records      int64 // that the group has not committed, in all partitions
-	Partitions   []PartitionLag
+	// Partitions has the partitions with a commit.
+	Partitions []PartitionLag
+	// Unread has the lag without a commit for all partitions of the topic, the largest first. It
+	// counts for the partitions that are not in Partitions. The lags of a topic share this slice.
+	Unread []PartitionLag
 }
 
 // PartitionLag is how far a group is behind in one partition.
@@ -23,50 +30,59 @@ type PartitionLag struct {
 // Extent is the range of offsets that consumers can read from a partition.
 type Extent struct{ Start, End log.Offset }
 
+func (e Extent) lag(committed int64) int64 {
+	return backlog.Lag(committed, int64(e.Start), int64(e.End))
+}
+
 // Lags returns the lags of the groups that this node coordinates. extents has the partitions whose
 // records are known; others do not count. The rule is that of backlog.Lag, so a group with a commit
-// in a topic also has a lag in the partitions without one.
+// in a topic also has a lag in the partitions without one. Time and memory grow with the commits,
+// not with the product of groups and partitions.
 func (h *Host) Lags(extents map[cluster.TopicPartition]Extent) []Lag {
-	topics := map[cluster.TopicID][]int32{}
-	for p := range extents {
-		topics[p.Topic] = append(topics[p.Topic], p.Partition)
-	}
+	unread := unreadLags(extents)
 	var lags []Lag
 	for _, s := range h.allShards() {
 		s.mu.Lock()
 		if s.leader != nil {
-			lags = appendLags(lags, s.leader, topics, extents)
+			lags = appendLags(lags, s.leader, unread, extents)
 		}
 		s.mu.Unlock()
 	}
 	return lags
 }
 
-func appendLags(lags []Lag, l *group.Leader, topics map[cluster.TopicID][]int32, extents map[cluster.TopicPartition]Extent) []Lag {
-	var last group.Commit
-	committed := map[int32]int64{} // by partition, for the group and the topic of last
-	finish := func() {
-		lag := Lag{Group: last.Group, Topic: last.Topic}
-		for _, partition := range topics[last.TopicID] {
-			e := extents[cluster.TopicPartition{Topic: last.TopicID, Partition: partition}]
-			behind := backlog.Lag(committed[partition], int64(e.Start), int64(e.End))
-			lag.Records += behind
-			lag.Partitions = append(lag.Partitions, PartitionLag{partition, behind})
-		}
-		if len(committed) > 0 {
-			lags = append(lags, lag)
-		}
-		clear(committed)
+// unreadLags returns for each topic the lag of a group that has committed nothing.
+func unreadLags(extents map[cluster.TopicPartition]Extent) map[cluster.TopicID]Lag {
+	unread := map[cluster.TopicID]Lag{}
+	for p, e := range extents {
+		lag, behind := unread[p.Topic], e.lag(backlog.Unknown)
+		lag.Records += behind
+		lag.Unread = append(lag.Unread, PartitionLag{p.Partition, behind})
+		unread[p.Topic] = lag
 	}
+	for _, lag := range unread {
+		slices.SortFunc(lag.Unread, func(a, b PartitionLag) int { return cmp.Compare(b.Records, a.Records) })
+	}
+	return unread
+}
+
+// appendLags begins each lag as if the group had committed nothing. Then it corrects the partitions
+// with a commit.
+func appendLags(lags []Lag, l *group.Leader, unread map[cluster.TopicID]Lag, extents map[cluster.TopicPartition]Extent) []Lag {
 	l.EachCommit(func(c group.Commit) {
-		if len(topics[c.TopicID]) == 0 { // the topic was deleted, or no extent is known
+		first, known := unread[c.TopicID]
+		if !known { // the topic was deleted, or no extent is known
 			return
 		}
-		if c.Group != last.Group || c.Topic != last.Topic {
-			finish()
+		if last := len(lags) - 1; last < 0 || lags[last].Group != c.Group || lags[last].Topic != c.Topic {
+			first.Group, first.Topic = c.Group, c.Topic
+			lags = append(lags, first)
 		}
-		last, committed[c.Partition] = c, c.Offset
+		if e, known := extents[cluster.TopicPartition{Topic: c.TopicID, Partition: c.Partition}]; known {
+			lag, behind := &lags[len(lags)-1], e.lag(c.Offset)
+			lag.Records += behind - e.lag(backlog.Unknown)
+			lag.Partitions = append(lag.Partitions, PartitionLag{c.Partition, behind})
+		}
 	})
-	finish()
 	return lags
 }

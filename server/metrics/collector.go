@@ -121,25 +121,55 @@ func (s sheet) groups(lags []coordinator.Lag) (omitted int) {
 // few microseconds.
 const maxGroupPartitions = 1_000
 
+// groupPartition is the lag of a group in a partition.
+type groupPartition struct {
+	of *coordinator.Lag
+	coordinator.PartitionLag
+}
+
+func (p groupPartition) size() (records int64, name int) { return p.Records, len(p.of.Group) }
+
 // groupPartitions shows the partitions in which groups are behind most. It returns how many it left out.
 func (s sheet) groupPartitions(lags []coordinator.Lag) (omitted int) {
-	type partition struct {
-		of *coordinator.Lag
-		coordinator.PartitionLag
-	}
-	var all []partition
+	var shown []groupPartition
+	floor := int64(-1) // enough partitions have at least this lag
 	for i := range lags {
-		for _, p := range lags[i].Partitions {
-			all = append(all, partition{&lags[i], p})
+		omitted += max(len(lags[i].Partitions), len(lags[i].Unread))
+		if len(lags[i].Group) > maxName {
+			continue
+		}
+		if shown = appendAbove(shown, &lags[i], floor); len(shown) > 2*maxGroupPartitions {
+			shown = largest(shown, maxGroupPartitions, groupPartition.size)
+			floor = shown[len(shown)-1].Records
 		}
 	}
-	shown := largest(all, maxGroupPartitions, func(p partition) (int64, int) { return p.Records, len(p.of.Group) })
+	shown = largest(shown, maxGroupPartitions, groupPartition.size)
 	records := s.gauge("group_partition_lag_records", "Records of a partition that a consumer group has not committed. A node shows the 1,000 largest numbers.",
 		"group", "topic", "partition")
 	for _, p := range shown {
 		records(float64(p.Records), p.of.Group, p.of.Topic, strconv.Itoa(int(p.Partition)))
 	}
-	return len(all) - len(shown)
+	return omitted - len(shown)
+}
+
+// appendAbove appends the partitions in which a lag is above floor. It does not visit the smaller
+// partitions without a commit, because groups times partitions can be many millions.
+func appendAbove(all []groupPartition, lag *coordinator.Lag, floor int64) []groupPartition {
+	committed := map[int32]bool{}
+	for _, p := range lag.Partitions {
+		if committed[p.Partition] = true; p.Records > floor {
+			all = append(all, groupPartition{lag, p})
+		}
+	}
+	for _, p := range lag.Unread {
+		if p.Records <= floor {
+			break
+		}
+		if !committed[p.Partition] {
+			all = append(all, groupPartition{lag, p})
+		}
+	}
+	return all
 }
 
 func (s sheet) queues(q Queues) (omitted int) {

@@ -187,3 +187,31 @@ func TestStuckPartitionsAreShown(t *testing.T) {
 		t.Error("it does not say how many are missing")
 	}
 }
+
+// Partitions without a commit are shown too, and a commit overrides the lag in Unread.
+func TestPartitionsWithoutACommitAreShown(t *testing.T) {
+	const groups, partitions = 50, 1_000
+	var unread []coordinator.PartitionLag
+	for i := range int32(partitions) {
+		unread = append(unread, coordinator.PartitionLag{Partition: i, Records: int64(partitions - i)})
+	}
+	n := busy()
+	n.Lags = func() (lags []coordinator.Lag) {
+		for i := range groups {
+			lags = append(lags, coordinator.Lag{Group: fmt.Sprint(i), Topic: "t", Partitions: []coordinator.PartitionLag{{}}, Unread: unread})
+		}
+		return lags
+	}
+	got := text(t, n)
+	for line, want := range map[string]int{
+		`partition="0",topic="t"}`:                             0,
+		`partition="1",topic="t"} 999`:                         groups,
+		`partition="20",topic="t"} 980`:                        groups,
+		`partition="21",topic="t"}`:                            0,
+		`balsa_metrics_omitted{kind="group_partitions"} 49000`: 1,
+	} {
+		if count := strings.Count(got, line); count != want {
+			t.Errorf("%d lines have %s, want %d", count, line, want)
+		}
+	}
+}
