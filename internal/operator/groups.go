@@ -10,8 +10,6 @@ import (
 
 	"github.com/twmb/franz-go/pkg/kerr"
 	"github.com/twmb/franz-go/pkg/kmsg"
-
-	"balsa/internal/denial"
 )
 
 // GroupType is the protocol by which the members of a group get their partitions.
@@ -110,8 +108,6 @@ func (c *Cluster) findGroup(ctx context.Context, name string) (*Group, error) {
 		case g.Err == nil:
 			return g, nil
 		case kind != ClassicGroup: // the brokers may not know this type
-		case denial.Is(g.Err):
-			return nil, g.Err
 		default:
 			return nil, fmt.Errorf("describe group %s: %w", name, g.Err)
 		}

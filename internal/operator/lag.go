@@ -208,7 +208,8 @@ func (c *Cluster) fetchShareStarts(ctx context.Context, groups []*Group) map[str
 	return found
 }
 
-// noteErrors sets the Err of each group that has an error code, or no answer after the error failed.
+// noteErrors sets the Err of each group that has an error code, or no answer. failed is the error
+// of the request.
 func noteErrors(groups []*Group, codes map[string]int16, failed error, action string) {
 	for _, g := range groups {
 		err := cmp.Or(failed, errNoAnswer)

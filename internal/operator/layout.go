@@ -80,7 +80,8 @@ func (c *Cluster) Sizes(ctx context.Context, partitions []Partition) map[Partiti
 	return largestReplicas(dirs)
 }
 
-// allLogDirs asks all brokers at once for their log directories. Brokers that tell none are missing.
+// allLogDirs asks all brokers at once for their log directories. Brokers that tell none are
+// missing.
 func (c *Cluster) allLogDirs(
 	ctx context.Context, metadata *kmsg.MetadataResponse, topics []kmsg.DescribeLogDirsRequestTopic,
 ) map[int32][]kmsg.DescribeLogDirsResponseDir {

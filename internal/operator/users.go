@@ -125,8 +125,8 @@ func (c *Cluster) ExpectUser(ctx context.Context, user string, exists bool) erro
 	return nil
 }
 
-// SCRAM repeats a hash to make guessing slow. Kafka allows 4096 to 16384 repetitions. Nobody guesses
-// a random password, so it needs no more than the least, and clients log in faster.
+// SCRAM repeats a hash to make guessing slow. Kafka allows 4096 to 16384 repetitions. Nobody
+// guesses a random password, so it needs no more than the least, and clients log in faster.
 const (
 	iterationsOfRandom = 4096
 	iterationsOfChosen = 16384

@@ -13,11 +13,12 @@ import (
 	"balsa/protocol/queue"
 )
 
-// moveStep is how long one request moves messages. The browser then sends the next one, so a move ends
-// when nobody looks any more.
+// moveStep is how long one request moves messages. The browser then sends the next one, so a move
+// ends when nobody looks any more.
 const moveStep = 2 * time.Second
 
-// action is a page that asks before it changes messages, and then shows the progress if there are many.
+// action is a page that asks before it changes messages, and then shows the progress if there are
+// many.
 type action struct {
 	Queue   queueStats
 	Dead    bool // it is about dead letters
@@ -233,7 +234,8 @@ func (v *visit) discard() error {
 	return v.settle(a, at, queue.RedriveOptions{Discard: true})
 }
 
-// editLetter shows the message of a dead letter in a form, without the headers that say why it died.
+// editLetter shows the message of a dead letter in a form, without the headers that say why it
+// died.
 func (v *visit) editLetter() error {
 	a, at, err := v.chosen()
 	if err != nil {

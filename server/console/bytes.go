@@ -51,8 +51,8 @@ func show(data []byte, as string) shown {
 	return shown{text, asText, cut}
 }
 
-// dump writes bytes as hex, with the text beside it. Its lines are shorter than those of hex.Dump, so
-// that they fit beside a list.
+// dump writes bytes as hex, with the text beside it. Its lines are shorter than those of hex.Dump,
+// so that they fit beside a list.
 func dump(data []byte) string {
 	var text strings.Builder
 	for at := 0; at < len(data); at += 16 {
@@ -81,8 +81,8 @@ func guess(data []byte) string {
 	return asHex
 }
 
-// isText says whether bytes are UTF-8 without control characters. A character that is cut off at the
-// end does no harm.
+// isText says whether bytes are UTF-8 without control characters. A character that is cut off at
+// the end does no harm.
 func isText(data []byte) bool {
 	for len(data) > 0 {
 		r, n := utf8.DecodeRune(data)
@@ -123,8 +123,8 @@ func line(data []byte) string {
 // hexPrefix begins bytes in a form that are no text.
 const hexPrefix = "hex:"
 
-// toField writes bytes for a form. parseField is its inverse. Browsers change the ends of lines, so a
-// text with \r is written as hex.
+// toField writes bytes for a form. parseField is its inverse. Browsers change the ends of lines, so
+// a text with \r is written as hex.
 func toField(data []byte) string {
 	if !utf8.Valid(data) || !isText(data) || bytes.ContainsRune(data, '\r') || bytes.HasPrefix(data, []byte(hexPrefix)) {
 		return toHex(data)
@@ -132,8 +132,8 @@ func toField(data []byte) string {
 	return string(data)
 }
 
-// toLine is toField for a field of one line. Browsers drop the line ends in such a field, and nobody
-// sees the spaces around its text.
+// toLine is toField for a field of one line. Browsers drop the line ends in such a field, and
+// nobody sees the spaces around its text.
 func toLine(data []byte) string {
 	if bytes.ContainsRune(data, '\n') || len(bytes.TrimSpace(data)) < len(data) {
 		return toHex(data)

@@ -29,8 +29,8 @@ type connectionRow struct {
 	Node int32
 }
 
-// connections lists the connections. People may see them if they may describe the cluster, which the
-// request for its moves needs, too.
+// connections lists the connections. People may see them if they may describe the cluster, which
+// the request for its moves needs, too.
 func (v *visit) connections() error {
 	if _, err := v.ops.Moves(v.r.Context()); err != nil {
 		return err

@@ -2,9 +2,9 @@
 // queues, messages and users. Everything that it needs is in the binary. The pages parse forms and
 // show results; the packages internal/operator and protocol/queue do the work.
 //
-// The console has no rights of its own. It sends Kafka requests on behalf of the person who looks, so
-// the cluster's ACLs and quotas hold. Pages are complete without JavaScript; with it, searches go on by
-// themselves and numbers stay current. Each page has its state in its URL.
+// The console has no rights of its own. It sends Kafka requests on behalf of the person who looks,
+// so the cluster's ACLs and quotas hold. Pages are complete without JavaScript; with it, searches
+// go on by themselves and numbers stay current. Each page has its state in its URL.
 //
 // Messages, names and headers come from strangers. They are only ever text in a page: html/template
 // escapes them, and the Content-Security-Policy allows no script but the console's own.
@@ -40,7 +40,8 @@ type Cluster struct {
 type Config struct {
 	// Cluster returns the cluster for a caller. It is called for each request.
 	Cluster func(access.Caller) Cluster
-	// Login returns the principal of a user with this password. If it is nil, nobody needs to log in.
+	// Login returns the principal of a user with this password. If it is nil, nobody needs to log
+	// in.
 	Login func(ctx context.Context, client access.Caller, user, password string) (acl.Principal, error)
 	// Lasts returns a context that ends when the present password of a user does. The sessions of
 	// the user end with it. Nil: they end by time and logout only.
@@ -48,10 +49,11 @@ type Config struct {
 	// Sessions are those of the whole cluster, and take the place of Lasts. Nil: a session is valid
 	// in this Console alone.
 	Sessions *sessions.Store
-	// Strangers gets a line for each request that the console refuses by itself. The brokers note the
-	// refusals by ACLs. May be nil.
+	// Strangers gets a line for each request that the console refuses by itself. The brokers note
+	// the refusals by ACLs. May be nil.
 	Strangers *access.Audit
-	// OwnHost says whether a name is one of this broker's. It matters only without Login, see guard.
+	// OwnHost says whether a name is one of this broker's. It matters only without Login, see
+	// guard.
 	OwnHost func(name string) bool
 	// Connections returns those of Kafka clients to this node, whose id is Node.
 	Connections func() []Connection
@@ -74,7 +76,8 @@ type Console struct {
 }
 
 const (
-	// maxReading limits the requests that read messages at once: each can have a large batch in memory.
+	// maxReading limits the requests that read messages at once: each can have a large batch in
+	// memory.
 	maxReading = 8
 	maxWaiting = 200              // live pages
 	pageTime   = 30 * time.Second // for a page, or a step of a long operation
@@ -101,8 +104,8 @@ func New(c Config) (*Console, error) {
 // ServeHTTP answers one request.
 func (c *Console) ServeHTTP(w http.ResponseWriter, r *http.Request) { c.handler.ServeHTTP(w, r) }
 
-// routes maps paths to pages. Topics are in the path, because their names need no escapes. Groups can
-// have any name, also "..", so they are in the query.
+// routes maps paths to pages. Topics are in the path, because their names need no escapes. Groups
+// can have any name, also "..", so they are in the query.
 func (c *Console) routes() http.Handler {
 	mux := http.NewServeMux()
 	mux.Handle("GET /assets/", assetHandler())

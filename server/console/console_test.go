@@ -21,8 +21,8 @@ import (
 	"balsa/server/console"
 )
 
-// TestPagesOfMessages: the pages of a topic have each message once, in the order of time, from either
-// end.
+// TestPagesOfMessages: the pages of a topic have each message once, in the order of time, from
+// either end.
 func TestPagesOfMessages(t *testing.T) {
 	b := start(t, nil)
 	const n = 333
@@ -205,7 +205,8 @@ func TestFormsAreLimited(t *testing.T) {
 	}
 }
 
-// TestLivePage: new messages come with the answer to a waiting request, which ends with its browser.
+// TestLivePage: new messages come with the answer to a waiting request, which ends with its
+// browser.
 func TestLivePage(t *testing.T) {
 	b := start(t, nil)
 	b.createTopic("t", 2)
@@ -233,8 +234,8 @@ func TestLivePage(t *testing.T) {
 	<-answered
 }
 
-// TestForeignPages: pages of other sites can neither send forms to the console nor read it by a name of
-// their own.
+// TestForeignPages: pages of other sites can neither send forms to the console nor read it by a
+// name of their own.
 func TestForeignPages(t *testing.T) {
 	b := start(t, nil)
 	b.createTopic("t", 1)

@@ -77,8 +77,8 @@ func size(n int64) string {
 	return humanize.IBytes(uint64(n))
 }
 
-// clock writes a time with milliseconds, which order messages, and without the date if it is that of
-// now.
+// clock writes a time with milliseconds, which order messages, and without the date if it is that
+// of now.
 func clock(at, now time.Time) string {
 	at = at.In(now.Location())
 	if isToday(at, now) {

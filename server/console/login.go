@@ -22,8 +22,8 @@ const (
 	failedLogin = time.Second
 )
 
-// identify returns the caller of a request, and a context that ends with its session; ok is false if
-// somebody has to log in first. It renews the cookie now and then.
+// identify returns the caller of a request, and a context that ends with its session; ok is false
+// if somebody has to log in first. It renews the cookie now and then.
 func (c *Console) identify(w http.ResponseWriter, r *http.Request) (caller access.Caller, lasts context.Context, ok bool) {
 	caller = callerOf(r)
 	if c.config.Login == nil {
@@ -120,8 +120,8 @@ func (c *Console) refuseClearText(w http.ResponseWriter, r *http.Request) bool {
 	return true
 }
 
-// isEncrypted says whether the browser uses TLS, to this node or to a proxy before it. The header of
-// the proxy needs no trust, because it only restricts the cookie of its sender.
+// isEncrypted says whether the browser uses TLS, to this node or to a proxy before it. The header
+// of the proxy needs no trust, because it only restricts the cookie of its sender.
 func isEncrypted(r *http.Request) bool {
 	return r.TLS != nil || r.Header.Get("X-Forwarded-Proto") == "https"
 }
@@ -161,7 +161,8 @@ func (c *Console) login(w http.ResponseWriter, r *http.Request) {
 	redirect(w, r, ownPath(form.Next))
 }
 
-// ownPath returns a path of the console from a form. Anything else, such as //elsewhere, becomes "/".
+// ownPath returns a path of the console from a form. Anything else, such as //elsewhere, becomes
+// "/".
 func ownPath(next string) string {
 	u, err := url.Parse(next)
 	if err != nil || u.Scheme != "" || u.Host != "" || !strings.HasPrefix(next, "/") || strings.HasPrefix(next, "//") || strings.Contains(next, `\`) {

@@ -89,7 +89,8 @@ func (v *visit) messages() error {
 	return nil
 }
 
-// fill reads the messages of a page. It returns the part of the page that the browser wants; empty: all.
+// fill reads the messages of a page. It returns the part of the page that the browser wants; empty:
+// all.
 func (v *visit) fill(page *messagesPage, from source) (part string, err error) {
 	part = v.wanted("live", "more", "detail")
 	if page.Now = v.now(); part == "live" {
@@ -188,7 +189,8 @@ func (r *reading) places() places {
 	return at
 }
 
-// begin returns the place where the page begins. It notes how it read the form, or the mistake in it.
+// begin returns the place where the page begins. It notes how it read the form, or the mistake in
+// it.
 func (p *messagesPage) begin(t *operator.Topic, extents operator.Extents) (begin position) {
 	end := int64(0)
 	for _, e := range extents {

@@ -14,8 +14,8 @@ type pages struct {
 	Before, Next     string // URLs; empty: there is none
 }
 
-// pageOf returns the part of a list that the query page=N asks for, and its links. It returns no links
-// if one page is enough.
+// pageOf returns the part of a list that the query page=N asks for, and its links. It returns no
+// links if one page is enough.
 func pageOf[T any](list []T, u *url.URL) ([]T, *pages) {
 	if len(list) <= pageRows {
 		return list, nil

@@ -118,8 +118,8 @@ func (d *draft) record(now time.Time) (*kgo.Record, error) {
 	return record, nil
 }
 
-// parseDelay reads a duration or a time. It returns the header that delays a message, and the time of
-// the delivery.
+// parseDelay reads a duration or a time. It returns the header that delays a message, and the time
+// of the delivery.
 func parseDelay(text string, now time.Time) (header kgo.RecordHeader, at time.Time, err error) {
 	if at, err = human.Time(text, now, human.Future); text == "0" {
 		at, err = now, nil

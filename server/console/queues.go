@@ -36,7 +36,8 @@ func (s queueStats) Oldest() time.Duration {
 	return time.Duration(s.OldestSeconds * float64(time.Second))
 }
 
-// Fans says whether the queue has another name than the group, as queues with several groups have it.
+// Fans says whether the queue has another name than the group, as queues with several groups have
+// it.
 func (s queueStats) Fans() bool { return s.Queue != s.Group }
 
 // URL returns the page of the queue for this group, and LettersURL that of its dead letters.
@@ -200,8 +201,8 @@ func (v *visit) fillQueue(page *queuePage, topic, group string) (part string, er
 	return part, err
 }
 
-// queueStats returns the numbers of the queue in the path, for the group in the query or its first one,
-// and the names of its groups.
+// queueStats returns the numbers of the queue in the path, for the group in the query or its first
+// one, and the names of its groups.
 func (v *visit) queueStats() (queueStats, []string, error) {
 	name, group := v.r.PathValue("queue"), v.r.FormValue("group")
 	ctx := v.r.Context()

@@ -95,8 +95,8 @@ func (c *Console) execute(w http.ResponseWriter, r *http.Request, status int, pa
 	_, _ = w.Write(withPrefix(r, out.Bytes())) // the browser may be gone
 }
 
-// wantsPart says whether htmx asks only for the element with this id. The template of a part has the
-// same name.
+// wantsPart says whether htmx asks only for the element with this id. The template of a part has
+// the same name.
 func (v *visit) wantsPart(id string) bool {
 	return v.r.Header.Get("HX-Request") != "" && v.r.Header.Get("HX-Target") == id
 }

@@ -20,8 +20,8 @@ const (
 	maxJSON = 1 << 20
 )
 
-// where is a condition on a field of a value in JSON, such as items.sku = A-7. Package filter cannot
-// do this: it sees only keys and headers.
+// where is a condition on a field of a value in JSON, such as items.sku = A-7. Package filter
+// cannot do this: it sees only keys and headers.
 type where struct {
 	path     []string
 	operator string // empty: the field only has to exist

@@ -102,8 +102,8 @@ func (w *window) count(bytes, records int64) {
 	}
 }
 
-// withoutFirst removes the first aborted transaction of a producer. Its end has been read, so the next
-// batches of the producer belong to others.
+// withoutFirst removes the first aborted transaction of a producer. Its end has been read, so the
+// next batches of the producer belong to others.
 func withoutFirst(aborted []kmsg.FetchResponseTopicPartitionAbortedTransaction, producer int64) []kmsg.FetchResponseTopicPartitionAbortedTransaction {
 	first := slices.IndexFunc(aborted, func(t kmsg.FetchResponseTopicPartitionAbortedTransaction) bool { return t.ProducerID == producer })
 	if first < 0 {

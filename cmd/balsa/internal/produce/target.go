@@ -65,7 +65,8 @@ type copyTarget struct {
 
 func (c *Cmd) newCopyTarget(ctx context.Context, std *stdio.Streams, client *kgo.Client, partitions int) *copyTarget {
 	t := &copyTarget{std: std, topic: c.Topic, partitions: partitions, byKey: kgo.StickyKeyPartitioner(nil).ForTopic(c.Topic)}
-	// A request that names a source could be refused, but the list of all topics only leaves it out.
+	// A request that names a source could be refused, but the list of all topics only leaves it
+	// out.
 	t.sources = sync.OnceValue(func() kadm.TopicDetails {
 		limited, cancel := context.WithTimeout(context.WithoutCancel(ctx), c.Timeout)
 		defer cancel()
@@ -83,8 +84,8 @@ func (c *Cmd) newCopyTarget(ctx context.Context, std *stdio.Streams, client *kgo
 	return t
 }
 
-// retention returns the retention of the topic, which is about to get a record. So it may create it.
-// If the user may not see the retention, Kafka's default is the best guess.
+// retention returns the retention of the topic. It may create the topic, which is about to get a
+// record. If the user may not see the retention, Kafka's default is the best guess.
 func (c *Cmd) retention(ctx context.Context, client *kgo.Client) (retention time.Duration, known bool) {
 	if topic, _ := inspect.LookAtTopic(ctx, client, c.Topic, true); topic.Rights.Allow(kmsg.ACLOperationDescribeConfigs) {
 		if configs, err := inspect.TopicConfigs(ctx, c.Operator(client), c.Topic); err == nil {
@@ -146,8 +147,8 @@ func (t *copyTarget) finish() {
 	}
 }
 
-// partitioner sends a record to the partition that it names. A record with a negative one goes where
-// the client's default would send it.
+// partitioner sends a record to the partition that it names. A record with a negative one goes
+// where the client's default would send it.
 type partitioner struct{ kgo.Partitioner }
 
 func newPartitioner() kgo.Partitioner {
