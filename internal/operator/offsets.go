@@ -100,7 +100,12 @@ func (c *Cluster) OffsetsAt(ctx context.Context, isolation Isolation, at time.Ti
 func (c *Cluster) offsets(ctx context.Context, isolation Isolation, timestamp int64, topics []Topic) (map[Partition]int64, error) {
 	req := kmsg.NewPtrListOffsetsRequest()
 	req.ReplicaID, req.IsolationLevel, req.TimeoutMillis = -1, int8(isolation), c.timeoutMillis()
+	seen := map[string]bool{} // brokers refuse a partition that a request names twice
 	for _, t := range topics {
+		if seen[t.Name] {
+			continue
+		}
+		seen[t.Name] = true
 		asked := kmsg.ListOffsetsRequestTopic{Topic: t.Name}
 		for i := range t.Partitions {
 			if t.Partitions[i].Leader >= 0 {

@@ -1,6 +1,7 @@
 package operator
 
 import (
+	"context"
 	"math"
 	"slices"
 	"testing"
@@ -112,4 +113,21 @@ func TestMessagesThatCannotBeCountedAreALoss(t *testing.T) {
 	if loss := g.Loss(); loss != "group jobs with all its messages" {
 		t.Errorf("a group with a partition that has no leader: %q", loss)
 	}
+}
+
+// Brokers answer INVALID_REQUEST for a partition that a request names twice.
+func TestTopicNamedTwiceIsAskedOnce(t *testing.T) {
+	c := Cluster{Client: requestorFunc(func(req kmsg.Request) kmsg.Response {
+		if n := len(req.(*kmsg.ListOffsetsRequest).Topics); n != 1 {
+			t.Errorf("the request has %d topics, want 1", n)
+		}
+		return req.ResponseKind()
+	})}
+	c.TopicLoss(t.Context(), topicWith("log", 1), topicWith("log", 1))
+}
+
+type requestorFunc func(kmsg.Request) kmsg.Response
+
+func (f requestorFunc) Request(_ context.Context, req kmsg.Request) (kmsg.Response, error) {
+	return f(req), nil
 }
