@@ -59,14 +59,21 @@ func readPositions(ctx context.Context, cluster *operator.Cluster) (*positions, 
 		return nil, err
 	}
 	for _, g := range groups {
-		p.groups[g.Name] = map[operator.Partition]groupPosition{}
-		for _, at := range g.Progress {
-			if at.Lag >= 0 {
-				p.groups[g.Name][at.Partition] = groupPosition{max(at.Committed, at.Start), at.Lag}
-			}
-		}
+		p.groups[g.Name] = positionsOf(&g)
 	}
 	return p, nil
+}
+
+// positionsOf leaves out the partitions with an unknown lag. It also leaves out the partitions in
+// which a share group has no start offset, because Apache Kafka then usually skips their records.
+func positionsOf(g *operator.Group) map[operator.Partition]groupPosition {
+	known := map[operator.Partition]groupPosition{}
+	for _, at := range g.Progress {
+		if at.Lag >= 0 && (at.Committed >= 0 || g.Type != operator.ShareGroup) {
+			known[at.Partition] = groupPosition{max(at.Committed, at.Start), at.Lag}
+		}
+	}
+	return known
 }
 
 // topicRates returns the traffic since earlier, the busiest topic first.

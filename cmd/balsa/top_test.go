@@ -59,3 +59,13 @@ func TestTop(t *testing.T) {
 		t.Errorf("exit code %d, %s", code, stderr)
 	}
 }
+
+// Apache Kafka names the partitions of a share group before the group has a start offset in them.
+func TestTopSkipsShareGroupWithoutStart(t *testing.T) {
+	for kind, want := range map[operator.GroupType]int{operator.ShareGroup: 0, operator.ClassicGroup: 1} {
+		g := operator.Group{Type: kind, Progress: []operator.Progress{{Committed: -1, End: 10, Lag: 10}}}
+		if got := positionsOf(&g); len(got) != want {
+			t.Errorf("a %s group has the positions %v, want %d", kind, got, want)
+		}
+	}
+}
