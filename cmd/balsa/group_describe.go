@@ -7,6 +7,7 @@ import (
 	"slices"
 	"strconv"
 	"strings"
+	"time"
 
 	"balsa/cmd/balsa/internal/connect"
 	"balsa/cmd/balsa/internal/inspect"
@@ -57,9 +58,10 @@ func (c *groupDescribeCmd) Run(ctx context.Context, std *stdio.Streams) error {
 		return err
 	}
 	defer done()
-	cluster.Patience = inspect.LeaderPatience
+	deadline := time.Now().Add(inspect.LeaderPatience) // all groups share one wait
 	var groups []describedGroup
 	for _, name := range c.Groups {
+		cluster.Patience = time.Until(deadline)
 		group, err := cluster.Group(ctx, name)
 		if err != nil {
 			return inspect.Explain(ctx, cluster, err)

@@ -64,7 +64,6 @@ func (c *groupResetCmd) Run(ctx context.Context, std *stdio.Streams) error {
 		return err
 	}
 	defer done()
-	cluster.Patience = inspect.LeaderPatience
 	group, plan, err := c.plan(ctx, cluster)
 	if err != nil {
 		return inspect.Explain(ctx, cluster, err)
@@ -114,6 +113,7 @@ func (c *groupResetCmd) plan(ctx context.Context, cluster *operator.Cluster) (*o
 	if err != nil {
 		return nil, nil, err
 	}
+	cluster.Patience = inspect.LeaderPatience // only for the partitions that move
 	plan, err := cluster.PlanReset(ctx, group, partitions, c.target())
 	return group, plan, err
 }
