@@ -1,6 +1,8 @@
 package main
 
 import (
+	"strings"
+	"sync/atomic"
 	"testing"
 
 	"github.com/twmb/franz-go/pkg/kerr"
@@ -28,5 +30,43 @@ func TestConsumeWaitsForLeader(t *testing.T) {
 	})
 	if got := k.must("", "consume", "log", "--exit"); got != "x\n" || refused < 2 {
 		t.Errorf("printed %q after %d requests", got, refused)
+	}
+}
+
+// loseLeader makes partition 0 of a topic answer as during an election. It counts these answers.
+func loseLeader(cluster *kfake.Cluster, name string) *atomic.Int32 {
+	var refused atomic.Int32
+	cluster.ControlKey(int16(kmsg.ListOffsets), func(req kmsg.Request) (kmsg.Response, error, bool) {
+		cluster.KeepControl()
+		if req.(*kmsg.ListOffsetsRequest).Topics[0].Topic != name {
+			return nil, nil, false
+		}
+		refused.Add(1)
+		resp := req.ResponseKind().(*kmsg.ListOffsetsResponse)
+		partitions := []kmsg.ListOffsetsResponseTopicPartition{{ErrorCode: kerr.OffsetNotAvailable.Code}}
+		resp.Topics = []kmsg.ListOffsetsResponseTopic{{Topic: name, Partitions: partitions}}
+		return resp, nil, true
+	})
+	return &refused
+}
+
+func TestResetDoesNotWaitForOtherTopics(t *testing.T) {
+	k := newKafka(t, kfake.SeedTopics(1, "log", "lost"))
+	k.must("", "group", "reset-offsets", "g", "--topic", "lost", "--to-latest", "--execute")
+	refused := loseLeader(k.cluster, "lost")
+	k.must("", "group", "reset-offsets", "g", "--topic", "log", "--to-latest")
+	if n := refused.Load(); n > 2 { // the start and the end
+		t.Errorf("it asked %d times for a topic that it does not reset", n)
+	}
+}
+
+// A partition without a leader ends a reader of its topic. Other topics stay readable.
+func TestConsumeWithoutLeader(t *testing.T) {
+	k := newKafka(t, kfake.SeedTopics(1, "log", "lost"))
+	loseLeader(k.cluster, "lost")
+	k.must("", "consume", "log", "--exit")
+	_, stderr, _ := k.balsa("", "consume", "lost", "--exit", "--timeout", "300ms")
+	if !strings.Contains(stderr, "partition lost/0 has no leader that answers") {
+		t.Errorf("printed %q", stderr)
 	}
 }

@@ -5,7 +5,6 @@ import (
 	"errors"
 	"fmt"
 
-	"github.com/twmb/franz-go/pkg/kadm"
 	"github.com/twmb/franz-go/pkg/kerr"
 
 	"balsa/cmd/balsa/internal/ask"
@@ -51,7 +50,7 @@ func (c *queueSubscribeCmd) Run(ctx context.Context, std *stdio.Streams) error {
 	s := queue.Subscription{Queue: c.Name, Topic: c.To, Filter: c.policy(), FromStart: c.FromStart}
 	if err := q.AddSubscription(ctx, s); err != nil {
 		if missing, ok := errors.AsType[*queue.NotFoundError](err); ok && missing.Queue == c.To {
-			return inspect.UnknownTopic(ctx, kadm.NewClient(q.kafka), c.To)
+			return inspect.UnknownTopic(ctx, c.Operator(q.kafka), c.To)
 		}
 		return q.explainSubscription(ctx, err)
 	}

@@ -41,9 +41,9 @@ func (c *topicAlterCmd) Run(ctx context.Context, std *stdio.Streams) error {
 		return err
 	}
 	defer done()
-	topic, err := cluster.Topic(ctx, c.Name)
+	topic, err := inspect.Topic(ctx, cluster, c.Name)
 	if err != nil {
-		return inspect.Explain(ctx, cluster, err)
+		return err
 	}
 	if c.Partitions != nil {
 		if err := topic.CanGrow(*c.Partitions); err != nil {

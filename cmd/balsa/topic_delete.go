@@ -70,9 +70,9 @@ func (c *topicDeleteCmd) existing(ctx context.Context, std *stdio.Streams, clust
 			fmt.Fprintf(std.Out, "topic %s does not exist\n", name)
 			continue
 		}
-		topic, err := cluster.Topic(ctx, name)
+		topic, err := inspect.Topic(ctx, cluster, name)
 		if err != nil {
-			return nil, inspect.ForDeletion(inspect.Explain(ctx, cluster, err))
+			return nil, inspect.ForDeletion(err)
 		}
 		topics = append(topics, topic)
 	}

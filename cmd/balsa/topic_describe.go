@@ -4,15 +4,19 @@ import (
 	"context"
 	"fmt"
 	"io"
+	"slices"
 
 	"github.com/twmb/franz-go/pkg/kadm"
+	"github.com/twmb/franz-go/pkg/kgo"
 	"github.com/twmb/franz-go/pkg/kmsg"
 
 	"balsa/cmd/balsa/internal/connect"
 	"balsa/cmd/balsa/internal/inspect"
 	"balsa/cmd/balsa/internal/show"
 	"balsa/cmd/balsa/internal/stdio"
+	"balsa/internal/backlog"
 	"balsa/internal/explained"
+	"balsa/internal/operator"
 )
 
 type topicDescribeCmd struct {
@@ -47,12 +51,12 @@ type describedConfig struct {
 
 // Run shows topics in the order they were named.
 func (c *topicDescribeCmd) Run(ctx context.Context, std *stdio.Streams) error {
-	admin, ctx, done, err := c.Admin(ctx)
+	client, ctx, done, err := c.Kafka(ctx)
 	if err != nil {
 		return err
 	}
 	defer done()
-	topics, err := c.describe(ctx, admin)
+	topics, err := c.describe(ctx, client)
 	if err != nil {
 		return err
 	}
@@ -68,27 +72,29 @@ func (c *topicDescribeCmd) Run(ctx context.Context, std *stdio.Streams) error {
 	return nil
 }
 
-func (c *topicDescribeCmd) describe(ctx context.Context, admin *kadm.Client) ([]describedTopic, error) {
-	details, err := inspect.KnownTopics(ctx, admin, c.Names...)
+func (c *topicDescribeCmd) describe(ctx context.Context, client *kgo.Client) ([]describedTopic, error) {
+	cluster := c.Operator(client)
+	found, err := inspect.Topics(ctx, cluster, c.Names...)
 	if err != nil {
 		return nil, err
 	}
-	// A partition without a leader has no offsets to tell; the table says so with a dash instead of
-	// failing.
-	starts, _ := admin.ListStartOffsets(ctx, c.Names...)
-	ends, _ := admin.ListEndOffsets(ctx, c.Names...)
-	configs, err := admin.DescribeTopicConfigs(ctx, c.Names...)
+	extents, _ := cluster.Extents(ctx, operator.Uncommitted, found...) // the table has a dash for an unknown offset
+	configs, err := kadm.NewClient(client).DescribeTopicConfigs(ctx, c.Names...)
 	if err != nil {
 		return nil, fmt.Errorf("describe configs: %w", err)
 	}
 	var topics []describedTopic
 	for _, name := range c.Names {
-		detail := details[name]
+		detail := found[slices.IndexFunc(found, func(t operator.Topic) bool { return t.Name == name })]
 		topic := describedTopic{Name: name, ID: inspect.TopicID(detail.ID), Configs: []describedConfig{}}
-		for _, p := range detail.Partitions.Sorted() {
+		for _, p := range detail.Partitions {
+			extent, known := extents[operator.Partition{Topic: name, Number: p.Partition}]
+			if !known {
+				extent = operator.Extent{Start: backlog.Unknown, End: backlog.Unknown}
+			}
 			topic.Partitions = append(topic.Partitions, describedPartition{
 				Partition: p.Partition, Leader: p.Leader, LeaderEpoch: p.LeaderEpoch, Replicas: p.Replicas, ISR: p.ISR,
-				StartOffset: inspect.OffsetOf(starts, name, p.Partition), EndOffset: inspect.OffsetOf(ends, name, p.Partition),
+				StartOffset: extent.Start, EndOffset: extent.End,
 			})
 		}
 		config, err := configs.On(name, nil)

@@ -91,7 +91,7 @@ func (c *Cluster) PlanReset(ctx context.Context, g *Group, partitions []Partitio
 	}
 	var times map[Partition]int64
 	if to.Kind == ToTime {
-		if times, err = c.offsetsAtByName(ctx, to.At, names); err != nil {
+		if times, err = c.OffsetsAtByName(ctx, to.At, names); err != nil {
 			return nil, err
 		}
 	}
@@ -109,8 +109,8 @@ func (c *Cluster) PlanReset(ctx context.Context, g *Group, partitions []Partitio
 	return plan, nil
 }
 
-// offsetsAtByName reads the metadata again, because Extents may have waited for new leaders.
-func (c *Cluster) offsetsAtByName(ctx context.Context, at time.Time, names []string) (map[Partition]int64, error) {
+// OffsetsAtByName is OffsetsAt with fresh metadata, because Extents may have waited for new leaders.
+func (c *Cluster) OffsetsAtByName(ctx context.Context, at time.Time, names []string) (map[Partition]int64, error) {
 	topics, err := c.Topics(ctx, names...)
 	if err != nil {
 		return nil, err

@@ -13,7 +13,6 @@ import (
 	"syscall"
 	"time"
 
-	"github.com/twmb/franz-go/pkg/kadm"
 	"github.com/twmb/franz-go/pkg/kgo"
 
 	"balsa/cmd/balsa/internal/connect"
@@ -21,6 +20,7 @@ import (
 	"balsa/cmd/balsa/internal/inspect"
 	"balsa/cmd/balsa/internal/recordtext"
 	"balsa/cmd/balsa/internal/stdio"
+	"balsa/internal/operator"
 )
 
 // Cmd prints the records of topics.
@@ -115,37 +115,33 @@ func (c *Cmd) Read(ctx context.Context, out io.Writer, print recordtext.Printer,
 
 // Connect checks the topics, resolves the positions and returns a client that reads.
 func (c *Cmd) Connect(ctx context.Context, from Position, follow bool, progress *Progress, options ...kgo.Opt) (*kgo.Client, error) {
-	admin, limited, done, err := c.Admin(ctx)
+	cluster, limited, done, err := c.Operate(ctx)
 	if err != nil {
 		return nil, err
 	}
 	defer done()
-	topics, err := inspect.KnownTopics(limited, admin, c.Topics...)
+	cluster.Patience = inspect.LeaderPatience
+	topics, err := inspect.Topics(limited, cluster, c.Topics...)
 	if err != nil {
 		return nil, err
 	}
 	options = append(options, kgo.ConsumeResetOffset(from.offset()))
-	list := admin.ListEndOffsets
+	isolation := operator.Uncommitted
 	if c.Committed || c.IsolationLevel == "read_committed" {
 		options = append(options, kgo.FetchIsolationLevel(kgo.ReadCommitted()))
-		list = admin.ListCommittedOffsets
+		isolation = operator.Committed
 	}
 	if !follow {
 		// The end is fixed now; a producer that is faster than this reader must not keep it from
 		// ending. Control records are kept because the last offset of a partition may be a
 		// transaction marker.
-		ends, err := inspect.ListOffsets(limited, list, c.Topics...)
-		if err == nil {
-			err = inspect.ErrorOf(ends)
-		}
-		if err != nil {
+		if progress.ends, err = endOffsets(limited, cluster, isolation, topics); err != nil {
 			return nil, fmt.Errorf("find the end of %v: %w", c.Topics, err)
 		}
-		progress.setEnds(ends)
 		options = append(options, kgo.KeepControlRecords(), kgo.FetchMaxWait(PollPause)) // a search for gaps waits behind a fetch
 	}
 	if c.Group == "" || !follow {
-		if progress.starts, err = c.startOffsets(limited, admin, topics, from); err != nil {
+		if progress.starts, err = c.startOffsets(limited, cluster, topics, from); err != nil {
 			return nil, err
 		}
 	}
@@ -200,45 +196,61 @@ func leave(ctx context.Context, client *kgo.Client, timeout time.Duration) error
 	return client.LeaveGroupContext(ctx)
 }
 
+// endOffsets returns the end of each partition. It fails if one of them has no leader.
+func endOffsets(ctx context.Context, cluster *operator.Cluster, isolation operator.Isolation, topics []operator.Topic) (map[string]map[int32]int64, error) {
+	extents, err := cluster.Extents(ctx, isolation, topics...)
+	if err != nil {
+		return nil, err
+	}
+	ends := map[string]map[int32]int64{}
+	for _, topic := range topics {
+		ends[topic.Name] = map[int32]int64{}
+		for _, p := range topic.All() {
+			extent, known := extents[p]
+			if !known {
+				return nil, inspect.Leaderless(p.Topic, p.Number)
+			}
+			ends[p.Topic][p.Number] = extent.End
+		}
+	}
+	return ends, nil
+}
+
 // startOffsets returns the first offset to read in each partition.
-func (c *Cmd) startOffsets(ctx context.Context, admin *kadm.Client, topics kadm.TopicDetails, from Position) (map[string]map[int32]int64, error) {
+func (c *Cmd) startOffsets(ctx context.Context, cluster *operator.Cluster, topics []operator.Topic, from Position) (map[string]map[int32]int64, error) {
 	for _, partition := range c.Partition {
-		for _, topic := range c.Topics {
-			if err := inspect.HasPartition(topics, topic, partition); err != nil {
-				return nil, err
+		for _, topic := range topics {
+			if !topic.Has(partition) {
+				return nil, inspect.NoSuchPartition(topic.Name, partition)
 			}
 		}
 	}
-	starts, err := inspect.ListOffsets(ctx, admin.ListStartOffsets, c.Topics...)
+	extents, err := cluster.Extents(ctx, operator.Uncommitted, topics...)
 	if err != nil {
 		return nil, err
 	}
-	ends, err := inspect.ListOffsets(ctx, admin.ListEndOffsets, c.Topics...)
-	if err != nil {
-		return nil, err
-	}
-	var times kadm.ListedOffsets
+	var times map[operator.Partition]int64
 	if from.Kind == fromTime {
-		if times, err = admin.ListOffsetsAfterMilli(ctx, from.millis, c.Topics...); err != nil {
+		if times, err = cluster.OffsetsAtByName(ctx, time.UnixMilli(from.millis), c.Topics); err != nil {
 			return nil, err
 		}
 	}
-	result := map[string]map[int32]int64{}
-	for _, topic := range c.Topics {
-		result[topic] = map[int32]int64{}
-		for _, detail := range topics[topic].Partitions.Sorted() {
-			p := detail.Partition
-			if len(c.Partition) > 0 && !slices.Contains(c.Partition, p) {
+	starts := map[string]map[int32]int64{}
+	for _, topic := range topics {
+		starts[topic.Name] = map[int32]int64{}
+		for _, p := range topic.All() {
+			if len(c.Partition) > 0 && !slices.Contains(c.Partition, p.Number) {
 				continue
 			}
-			start, end := inspect.OffsetOf(starts, topic, p), inspect.OffsetOf(ends, topic, p)
-			if start < 0 || end < 0 {
-				return nil, inspect.Leaderless(topic, p)
+			extent, known := extents[p]
+			atTime, timed := times[p]
+			if !known || from.Kind == fromTime && !timed {
+				return nil, inspect.Leaderless(p.Topic, p.Number)
 			}
-			result[topic][p] = from.resolve(start, end, inspect.OffsetOf(times, topic, p))
+			starts[p.Topic][p.Number] = from.resolve(extent.Start, extent.End, atTime)
 		}
 	}
-	return result, nil
+	return starts, nil
 }
 
 func kgoOffsets(offsets map[string]map[int32]int64) map[string]map[int32]kgo.Offset {

@@ -9,8 +9,6 @@ import (
 	"github.com/twmb/franz-go/pkg/kadm"
 	"github.com/twmb/franz-go/pkg/kgo"
 	"github.com/twmb/franz-go/pkg/kmsg"
-
-	"balsa/cmd/balsa/internal/inspect"
 )
 
 // gapPatience limits one search for gaps. The next idle poll searches again.
@@ -31,7 +29,9 @@ func (p *Progress) SkipGaps(ctx context.Context, client *kgo.Client) (moved bool
 	slow := false // records are on their way, so the search can wait
 	for topic, partitions := range unread {
 		for partition, next := range partitions {
-			next = max(next, inspect.OffsetOf(starts, topic, partition))
+			if start, ok := starts.Lookup(topic, partition); ok && start.Err == nil {
+				next = max(next, start.Offset)
+			}
 			if !slow && next >= 0 && next < p.ends[topic][partition] {
 				next, slow = nextRecord(ctx, client, topics[topic], partition, next)
 			}

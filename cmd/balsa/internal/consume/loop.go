@@ -153,16 +153,6 @@ type Progress struct {
 // NewProgress returns a progress without partitions.
 func NewProgress() *Progress { return &Progress{next: map[string]map[int32]int64{}} }
 
-func (p *Progress) setEnds(ends kadm.ListedOffsets) {
-	p.ends = map[string]map[int32]int64{}
-	ends.Each(func(end kadm.ListedOffset) {
-		if p.ends[end.Topic] == nil {
-			p.ends[end.Topic] = map[int32]int64{}
-		}
-		p.ends[end.Topic][end.Partition] = end.Offset
-	})
-}
-
 func (p *Progress) assign(topic string, partition int32, at int64) {
 	p.mu.Lock()
 	defer p.mu.Unlock()

@@ -7,6 +7,7 @@ import (
 	"github.com/twmb/franz-go/pkg/kadm"
 	"github.com/twmb/franz-go/pkg/kgo"
 
+	"balsa/internal/operator"
 	"balsa/internal/timers"
 )
 
@@ -17,12 +18,12 @@ type newPartitions struct {
 	known  map[string]map[int32]bool
 }
 
-func watchPartitions(topics kadm.TopicDetails) *newPartitions {
+func watchPartitions(topics []operator.Topic) *newPartitions {
 	n := &newPartitions{known: map[string]map[int32]bool{}}
-	for topic, detail := range topics {
-		n.topics, n.known[topic] = append(n.topics, topic), map[int32]bool{}
-		for partition := range detail.Partitions {
-			n.known[topic][partition] = true
+	for _, topic := range topics {
+		n.topics, n.known[topic.Name] = append(n.topics, topic.Name), map[int32]bool{}
+		for _, p := range topic.All() {
+			n.known[p.Topic][p.Number] = true
 		}
 	}
 	return n

@@ -11,9 +11,11 @@ import (
 	"github.com/twmb/franz-go/pkg/kadm"
 	"github.com/twmb/franz-go/pkg/kfake"
 	"github.com/twmb/franz-go/pkg/kgo"
+	"github.com/twmb/franz-go/pkg/kmsg"
 
 	"balsa/cmd/balsa/internal/connect"
 	"balsa/cmd/balsa/internal/stdio"
+	"balsa/internal/operator"
 )
 
 // A partition that is added while the command runs is read from its first record, for every value
@@ -68,7 +70,7 @@ func TestConsumeSeesNewPartitions(t *testing.T) {
 
 // In a group, only partitions that are new and have no commit begin at their start.
 func TestNewPartitionsInGroup(t *testing.T) {
-	n := watchPartitions(kadm.TopicDetails{"log": {Topic: "log", Partitions: kadm.PartitionDetails{0: {}, 1: {}}}})
+	n := watchPartitions([]operator.Topic{{Name: "log", Partitions: []kmsg.MetadataResponseTopicPartition{{Partition: 0}, {Partition: 1}}}})
 	end, start, committed := kgo.NewOffset().AtEnd(), kgo.NewOffset().AtStart(), kgo.NewOffset().At(7)
 	got := n.adjust(end, map[string]map[int32]kgo.Offset{"log": {0: end, 1: committed, 2: end, 3: committed}})
 	if want := map[int32]kgo.Offset{0: end, 1: committed, 2: start, 3: committed}; !reflect.DeepEqual(got["log"], want) {

@@ -1,5 +1,5 @@
-// Package inspect reads the partitions, offsets and configs of topics for the commands. Its errors
-// have hints.
+// Package inspect adapts package operator to the commands: it reads topics and their configs, and
+// adds hints to errors.
 package inspect
 
 import (
@@ -7,8 +7,8 @@ import (
 	"encoding/base64"
 	"errors"
 	"fmt"
+	"time"
 
-	"github.com/twmb/franz-go/pkg/kadm"
 	"github.com/twmb/franz-go/pkg/kerr"
 
 	"balsa/cmd/balsa/internal/exit"
@@ -18,33 +18,25 @@ import (
 	"balsa/protocol/queue"
 )
 
-// KnownTopics loads the topics named, or all if none is, and fails with a suggestion if one does
-// not exist.
-func KnownTopics(ctx context.Context, admin *kadm.Client, names ...string) (kadm.TopicDetails, error) {
-	list := admin.ListTopics
-	if len(names) > 0 {
-		list = admin.ListTopicsWithInternal
-	}
-	details, err := list(ctx, names...)
-	if err != nil {
-		return nil, err
-	}
-	for _, name := range names {
-		if detail, ok := details[name]; !ok || errors.Is(detail.Err, kerr.UnknownTopicOrPartition) {
-			return nil, UnknownTopic(ctx, admin, name)
-		} else if detail.Err != nil && len(detail.Partitions) == 0 {
-			return nil, exit.Failf("", "topic %s: %w", name, detail.Err)
-		}
-	}
-	return details, nil
+// LeaderPatience is how long a command waits for partitions without a leader. After a node has
+// died, the others elect new leaders within that time.
+const LeaderPatience = 5 * time.Second
+
+// Leaderless is the error for a partition that cannot be read now.
+func Leaderless(topic string, partition int32) error {
+	return exit.Failf("see `balsa cluster status`", "partition %s/%d has no leader that answers", topic, partition)
 }
 
-// HasPartition fails if a topic lacks a partition that a flag names.
-func HasPartition(topics kadm.TopicDetails, topic string, partition int32) error {
-	if _, ok := topics[topic].Partitions[partition]; ok {
-		return nil
-	}
-	return NoSuchPartition(topic, partition)
+// Topics returns the named topics, sorted by name. It fails with a suggestion if one does not exist.
+func Topics(ctx context.Context, cluster *operator.Cluster, names ...string) ([]operator.Topic, error) {
+	topics, err := cluster.Topics(ctx, names...)
+	return topics, Explain(ctx, cluster, err)
+}
+
+// Topic is Topics for one topic.
+func Topic(ctx context.Context, cluster *operator.Cluster, name string) (operator.Topic, error) {
+	topic, err := cluster.Topic(ctx, name)
+	return topic, Explain(ctx, cluster, err)
 }
 
 // NoSuchPartition is the error for a partition that a topic lacks.
@@ -53,22 +45,21 @@ func NoSuchPartition(topic string, partition int32) error {
 }
 
 // UnknownTopic names the topic that was probably meant.
-func UnknownTopic(ctx context.Context, admin *kadm.Client, name string) error {
-	all, _ := admin.ListTopics(ctx)
-	return NotFound("topic", name, all.Names())
+func UnknownTopic(ctx context.Context, cluster *operator.Cluster, name string) error {
+	all, _ := cluster.Topics(ctx) // without them there is no suggestion
+	var names []string
+	for _, topic := range all {
+		if !topic.Internal {
+			names = append(names, topic.Name)
+		}
+	}
+	return NotFound("topic", name, names)
 }
 
 // Explain adds the hint to an error of package operator. It returns other errors as they are.
 func Explain(ctx context.Context, cluster *operator.Cluster, err error) error {
 	if missing, ok := errors.AsType[*operator.NoTopicError](err); ok && errors.Is(err, kerr.UnknownTopicOrPartition) {
-		all, _ := cluster.Topics(ctx) // without them there is no suggestion
-		var names []string
-		for _, topic := range all {
-			if !topic.Internal {
-				names = append(names, topic.Name)
-			}
-		}
-		return NotFound("topic", missing.Topic, names)
+		return UnknownTopic(ctx, cluster, missing.Topic)
 	}
 	if leader, ok := errors.AsType[*queue.LeaderError](err); ok {
 		return Leaderless(leader.Topic, leader.Partition)

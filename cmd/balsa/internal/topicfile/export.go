@@ -9,7 +9,6 @@ import (
 	"path/filepath"
 	"sync/atomic"
 
-	"github.com/twmb/franz-go/pkg/kadm"
 	"github.com/twmb/franz-go/pkg/kgo"
 
 	"balsa/cmd/balsa/internal/connect"
@@ -43,17 +42,20 @@ Example:
 
 // Run writes the topic file.
 func (c *ExportCmd) Run(ctx context.Context, std *stdio.Streams) error {
-	kafka, limited, done, err := c.Kafka(ctx)
+	cluster, limited, done, err := c.Operate(ctx)
 	if err != nil {
 		return err
 	}
 	defer done()
-	admin := kadm.NewClient(kafka)
-	head, id, err := c.describe(limited, admin, c.Operator(kafka))
+	topic, err := inspect.Topic(limited, cluster, c.Name)
 	if err != nil {
 		return err
 	}
-	warnOfOpenTransactions(limited, std, admin, c.Name)
+	head, err := c.describe(limited, cluster, &topic)
+	if err != nil {
+		return err
+	}
+	warnOfOpenTransactions(limited, std, cluster, topic)
 	digest := newTopicDigest(head.Partitions)
 	err = writeWhole(c.File, stdio.Verbatim(std.Out), func(file io.Writer) error {
 		out, finish := compressing(file, c.File)
@@ -63,7 +65,7 @@ func (c *ExportCmd) Run(ctx context.Context, std *stdio.Streams) error {
 		if err := readTopic(ctx, &c.Connection, std, c.Name, c.Quiet, digest, out, recordtext.PrintJSON); err != nil {
 			return err
 		}
-		if err := c.checkUnchanged(ctx, admin, id); err != nil {
+		if err := c.checkUnchanged(ctx, cluster, topic.ID); err != nil {
 			return err
 		}
 		return cmp.Or(recordtext.PrintLine(out, fileEnd{digest.sums()}), finish())
@@ -77,48 +79,44 @@ func (c *ExportCmd) Run(ctx context.Context, std *stdio.Streams) error {
 	return nil
 }
 
-func (c *ExportCmd) describe(ctx context.Context, admin *kadm.Client, cluster *operator.Cluster) (fileHead, kadm.TopicID, error) {
-	topics, err := inspect.KnownTopics(ctx, admin, c.Name)
-	if err != nil {
-		return fileHead{}, kadm.TopicID{}, err
-	}
+func (c *ExportCmd) describe(ctx context.Context, cluster *operator.Cluster, topic *operator.Topic) (fileHead, error) {
 	configs, err := inspect.TopicConfigs(ctx, cluster, c.Name)
 	if err != nil {
-		return fileHead{}, kadm.TopicID{}, err
+		return fileHead{}, err
 	}
 	if configs.HasPolicy("ack") {
-		return fileHead{}, kadm.TopicID{}, exit.Failf("`balsa queue peek -o json` prints its messages; a backup of the data directories has all of a queue",
+		return fileHead{}, exit.Failf("`balsa queue peek -o json` prints its messages; a backup of the data directories has all of a queue",
 			"%s is a queue: a file of its records would bring back messages that are done", c.Name)
 	}
-	head := fileHead{topicFileVersion, c.Name, int32(len(topics[c.Name].Partitions)), configs.Own, map[string]string{}}
+	head := fileHead{topicFileVersion, c.Name, int32(len(topic.Partitions)), configs.Own, map[string]string{}}
 	for _, name := range decisiveConfigs() {
 		if _, own := configs.Own[name]; !own && configs.All[name] != "" {
 			head.Defaults[name] = configs.All[name]
 		}
 	}
-	return head, topics[c.Name].ID, nil
+	return head, nil
 }
 
 // checkUnchanged fails if the topic was deleted while it was read.
-func (c *ExportCmd) checkUnchanged(ctx context.Context, admin *kadm.Client, id kadm.TopicID) error {
+func (c *ExportCmd) checkUnchanged(ctx context.Context, cluster *operator.Cluster, id [16]byte) error {
 	ctx, cancel := context.WithTimeout(ctx, c.Timeout)
 	defer cancel()
-	topics, err := inspect.KnownTopics(ctx, admin, c.Name)
-	if err == nil && topics[c.Name].ID != id {
+	topic, err := inspect.Topic(ctx, cluster, c.Name)
+	if err == nil && topic.ID != id {
 		err = exit.Failf("run the command again", "it was deleted and created again meanwhile")
 	}
 	return err
 }
 
 // warnOfOpenTransactions tells the user of records that no reader of committed records gets yet.
-func warnOfOpenTransactions(ctx context.Context, std *stdio.Streams, admin *kadm.Client, topic string) {
-	ends, _ := admin.ListEndOffsets(ctx, topic)
-	stable, _ := admin.ListCommittedOffsets(ctx, topic)
-	stable.Each(func(last kadm.ListedOffset) {
-		if last.Err == nil && last.Offset < inspect.OffsetOf(ends, topic, last.Partition) {
-			stdio.Warnf(std, "partition %d has an open transaction, so the export may end at its offset %d", last.Partition, last.Offset)
+func warnOfOpenTransactions(ctx context.Context, std *stdio.Streams, cluster *operator.Cluster, topic operator.Topic) {
+	all, _ := cluster.Extents(ctx, operator.Uncommitted, topic)
+	stable, _ := cluster.Extents(ctx, operator.Committed, topic)
+	for _, p := range topic.All() {
+		if extent, known := stable[p]; known && extent.End < all[p].End {
+			stdio.Warnf(std, "partition %d has an open transaction, so the export may end at its offset %d", p.Number, extent.End)
 		}
-	})
+	}
 }
 
 // readTopic adds the committed records of a topic to a digest, and prints them to out.
