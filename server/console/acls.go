@@ -167,6 +167,7 @@ func (v *visit) removeACLs() error {
 	d := &dialog{
 		Section: "users", Subject: link{"ACLs", "/acls"}, Title: "Remove", Button: "Remove", Danger: true, Back: "/acls",
 		Question: "Remove " + plural(len(bindings), "ACL") + "?", Text: "This ends at once: " + strings.Join(sentences, "; ") + ".",
+		State: strings.Join(rules[i].Operations, ","),
 	}
 	return v.ask(d, func(url.Values) (string, error) {
 		_, err := v.ops.RemoveACLs(v.r.Context(), bindings)

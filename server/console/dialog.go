@@ -25,6 +25,9 @@ type dialog struct {
 	Danger   bool   // the button deletes something
 	Back     string // URL
 	Problem  *plainError
+	// State describes the thing that the dialog is about. The form sends it back, and ask refuses
+	// the change if the state is another one by then.
+	State string
 }
 
 type link struct{ Text, URL string }
@@ -57,7 +60,7 @@ func (v *visit) ask(d *dialog, change func(form url.Values) (next string, err er
 				f.Value = v.r.PostForm.Get(f.Name)
 			}
 		}
-		next, err := change(v.r.PostForm)
+		next, err := d.submit(v.r.PostForm, change)
 		if err == nil {
 			redirect(v.w, v.r, next)
 			return nil
@@ -69,6 +72,14 @@ func (v *visit) ask(d *dialog, change func(form url.Values) (next string, err er
 	}
 	v.show(status, "dialog", d.Section, d.Title, d)
 	return nil
+}
+
+// submit calls change, unless the form answers an outdated question.
+func (d *dialog) submit(form url.Values, change func(url.Values) (string, error)) (next string, err error) {
+	if form.Has("state") && form.Get("state") != d.State {
+		return "", &plainError{http.StatusConflict, "This has changed since you opened the page", "Nothing was done. Read the page again."}
+	}
+	return change(form)
 }
 
 // typed returns a field of a form without the spaces around it.

@@ -67,11 +67,16 @@ func (v *visit) deleteQueue() error {
 	if err := v.cluster.Queues.Exists(ctx, name); err != nil {
 		return err
 	}
+	t, err := v.ops.Topic(ctx, name)
+	if err != nil {
+		return err
+	}
 	back, loss := queueURL(name, "", "", nil), operator.QueueLoss(ctx, v.cluster.Queues, name, false)
 	d := &dialog{
 		Section: "queues", Subject: link{name, back}, Title: "Delete", Button: "Delete the queue", Danger: true, Back: back,
 		Question: "Delete " + cmp.Or(loss, "the empty queue "+name) + "?",
 		Text:     "It cannot be brought back. Groups that read nothing else are deleted with it.",
+		State:    topicState(t, loss),
 	}
 	if all := operator.QueueLoss(ctx, v.cluster.Queues, name, true); all != loss {
 		d.Fields = []field{{Name: "letters", Label: "Delete its dead letters, too. The loss is then " + all + ".", Kind: "checkbox"}}

@@ -2,6 +2,7 @@ package console
 
 import (
 	"cmp"
+	"fmt"
 	"net/http"
 	"net/url"
 	"slices"
@@ -17,8 +18,12 @@ func topicURL(name, page string) string { return "/topics/" + url.PathEscape(nam
 func (v *visit) topicDialog(title, tab string) (*dialog, operator.Topic, error) {
 	t, err := v.ops.Topic(v.r.Context(), v.r.PathValue("topic"))
 	back := topicURL(t.Name, tab)
-	return &dialog{Section: "topics", Subject: link{t.Name, back}, Title: title, Back: back}, t, err
+	return &dialog{Section: "topics", Subject: link{t.Name, back}, Title: title, Back: back, State: topicState(t, "")}, t, err
 }
+
+// topicState tells a topic from an earlier one of its name, and a deletion with a loss from one
+// without. It has no count, because the count of a busy topic changes all the time.
+func topicState(t operator.Topic, loss string) string { return fmt.Sprintf("%x-%t", t.ID, loss != "") }
 
 func (v *visit) createTopic() error {
 	d := &dialog{Section: "topics", Title: "New topic", Button: "Create the topic", Back: "/topics"}
@@ -153,7 +158,8 @@ func (v *visit) deleteTopic() error {
 	if err != nil {
 		return err
 	}
-	d.Question = "Delete " + cmp.Or(v.ops.TopicLoss(v.r.Context(), t), "the empty topic "+t.Name) + "?"
+	loss := v.ops.TopicLoss(v.r.Context(), t)
+	d.Question, d.State = "Delete "+cmp.Or(loss, "the empty topic "+t.Name)+"?", topicState(t, loss)
 	d.Text = "It cannot be brought back. Its configs and the offsets of its groups are deleted, too."
 	d.Button, d.Danger = "Delete the topic", true
 	return v.ask(d, func(url.Values) (string, error) {
