@@ -62,6 +62,9 @@ func QueueLoss(ctx context.Context, q *queue.Queues, name string, withLetters bo
 	defer cancel()
 	groups := countQueue(ctx, q, name)
 	messages, letters := unfinished(groups), int64(0)
+	if len(groups) == 0 && q.Exists(ctx, name) == nil { // the messages wait for the first group
+		messages = storedMessages(ctx, q, name)
+	}
 	if withLetters {
 		letters = storedLetters(ctx, q, groups)
 	}
@@ -73,6 +76,18 @@ func QueueLoss(ctx context.Context, q *queue.Queues, name string, withLetters bo
 		return someLoss + " and up to " + human.Plural(letters, "dead letter")
 	}
 	return loss
+}
+
+// storedMessages counts all messages in a queue, or returns backlog.Unknown.
+func storedMessages(ctx context.Context, q *queue.Queues, name string) (n int64) {
+	partitions, err := q.Stored(ctx, name)
+	if err != nil {
+		return backlog.Unknown
+	}
+	for _, p := range partitions {
+		n += p.Messages
+	}
+	return n
 }
 
 // SubscriptionLoss names the messages of a topic that a queue subscribes to and has not finished.
@@ -128,11 +143,8 @@ func storedLetters(ctx context.Context, q *queue.Queues, groups []queue.Stats) (
 	for topic, n := range own {
 		if readers, _ := q.Stats(ctx, topic); len(readers) > 0 {
 			n = unfinished(readers)
-		} else if partitions, err := q.Stored(ctx, topic); err == nil {
-			n = 0
-			for _, p := range partitions {
-				n += p.Messages
-			}
+		} else if stored := storedMessages(ctx, q, topic); stored >= 0 {
+			n = stored
 		}
 		sum = backlog.Add(sum, n)
 	}

@@ -169,6 +169,10 @@ func (v *visit) removeACLs() error {
 		Question: "Remove " + plural(len(bindings), "ACL") + "?", Text: "This ends at once: " + strings.Join(sentences, "; ") + ".",
 		State: strings.Join(rules[i].Operations, ","),
 	}
+	own := rules[i].Principal == v.caller.Principal.String() || rules[i].User() == acl.Wildcard
+	if own && bindings[0].Allow && bindings[0].Type == kmsg.ACLResourceTypeCluster {
+		d.Warning = "These ACLs apply to you. Without them, you may be unable to add them again."
+	}
 	return v.ask(d, func(url.Values) (string, error) {
 		_, err := v.ops.RemoveACLs(v.r.Context(), bindings)
 		return d.Back, err

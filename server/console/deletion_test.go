@@ -6,6 +6,8 @@ import (
 	"regexp"
 	"strings"
 	"testing"
+
+	"balsa/protocol/queue"
 )
 
 var hiddenField = regexp.MustCompile(`<input type="hidden" name="(\w+)" value="([^"]*)">`)
@@ -48,5 +50,25 @@ func TestOutdatedQuestionIsAskedAgain(t *testing.T) {
 			continue
 		}
 		root.post(test.path, hiddenForm(w.Body.String()))
+	}
+}
+
+// A question names the consequences that are easy to miss.
+func TestQuestionsWarn(t *testing.T) {
+	root, _, _ := startGuarded(t)
+	root.post("/new/queue", formOf(t, "name=q&letters=on"))
+	root.post("/new/topic", formOf(t, "name=unread&configs=cleanup.policy%3D"+queue.AckPolicy))
+	root.post("/topics/unread/produce", formOf(t, "value=x"))
+	root.post("/new/acl", formOf(t, "user=root&rule=may+do+these+operations&operations=alter&cluster=on"))
+	const ownRule = "/acls/remove?host=*&name=kafka-cluster&pattern=literal&permission=allow&principal=User:root&type=cluster"
+	for path, want := range map[string]string{
+		"/queues/unread/delete": "Delete queue unread with 1 message?",
+		"/topics/q/delete":      "This topic is a queue",
+		"/topics/q.dead/delete": "This topic is a queue",
+		ownRule:                 "apply to you",
+	} {
+		if _, page, _ := strings.Cut(root.get(path), "<main>"); !strings.Contains(page, want) {
+			t.Errorf("%s does not say %q: %s", path, want, page)
+		}
 	}
 }

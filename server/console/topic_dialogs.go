@@ -162,6 +162,10 @@ func (v *visit) deleteTopic() error {
 	d.Question, d.State = "Delete "+cmp.Or(loss, "the empty topic "+t.Name)+"?", topicState(t, loss)
 	d.Text = "It cannot be brought back. Its configs and the offsets of its groups are deleted, too."
 	d.Button, d.Danger = "Delete the topic", true
+	if v.cluster.Queues.Exists(v.r.Context(), t.Name) == nil {
+		d.Warning = "This topic is a queue, or holds the dead letters of one. It is deleted even while workers use it. " +
+			"To delete a queue with its groups, use its page under Queues."
+	}
 	return v.ask(d, func(url.Values) (string, error) {
 		failed, err := v.ops.DeleteTopics(v.r.Context(), t.Name)
 		return "/topics", cmp.Or(err, failed[t.Name])
