@@ -104,6 +104,9 @@ func (v *visit) deleteUser() error {
 	if err != nil && !errors.Is(err, kerr.SecurityDisabled) {
 		return err
 	}
+	if name == acl.Wildcard {
+		bindings = nil // they are for everybody
+	}
 	d := &dialog{
 		Section: "users", Subject: link{name, aclsURL(name)}, Title: "Delete", Button: "Delete the user", Danger: true, Back: "/users",
 		Question: "Delete user " + name + "?", Text: "Its clients lose their connections, and cannot log in again.",
