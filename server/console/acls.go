@@ -66,7 +66,7 @@ const (
 func (v *visit) addACLs() error {
 	d := &dialog{
 		Section: "users", Subject: link{"ACLs", "/acls"}, Title: "New ACLs", Button: "Add the ACLs", Back: "/acls",
-		Text: "A star alone stands for all users or names. A topic, group or id with a star at its end is a prefix.",
+		Text: "A star alone stands for all users or names. A topic, group or id with a star at its end is a prefix. Commas separate several of them.",
 		Fields: []field{
 			{Name: "user", Label: "User", Value: v.r.URL.Query().Get("user"), Example: "a name, or *", Required: true, Half: true},
 			{Name: "host", Label: "From the IP address", Example: "any", Half: true},
@@ -105,7 +105,9 @@ func readGrant(form url.Values) (g operator.Grant, err error) {
 		return g, errors.New("a consumer needs a group; a producer and a worker need none")
 	case role && (len(names) > 0 || form.Has("cluster")):
 		return g, errors.New("this rule has its own operations: leave out the operations and the cluster")
-	case role:
+	case role && !g.Producer && typed(form, "transaction") != "":
+		return g, errors.New("only a producer needs a transactional id")
+	case role && len(g.Resources) > 0:
 	case len(names) == 0 || len(g.Resources) == 0:
 		return g, errors.New("name operations, and a resource such as a topic")
 	case rule == allowOperations:
@@ -119,9 +121,11 @@ func readGrant(form url.Values) (g operator.Grant, err error) {
 }
 
 func readResources(form url.Values) (resources []operator.Resource) {
-	add := func(kind kmsg.ACLResourceType, name string) {
-		if name != "" {
-			resources = append(resources, operator.NewResource(kind, name))
+	add := func(kind kmsg.ACLResourceType, names string) {
+		for name := range strings.SplitSeq(names, ",") {
+			if name = strings.TrimSpace(name); name != "" {
+				resources = append(resources, operator.NewResource(kind, name))
+			}
 		}
 	}
 	add(kmsg.ACLResourceTypeTopic, typed(form, "topic"))

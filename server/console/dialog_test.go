@@ -83,6 +83,7 @@ func TestDialogsAreGuarded(t *testing.T) {
 		{"/new/acl", "user=ann&rule=must+not+do+these+operations&operations=read,write&topic=t*", "CreateACLs", "/acls", "read, write"},
 		{"/acls/remove" + rule, "", "DeleteACLs", "/acls", "no ACLs yet"},
 		{"/new/acl", "user=ann&rule=may+work+on+the+queue+(topic)&topic=jobs", "CreateACLs", "/users/delete?name=ann", "its 5 ACLs"},
+		{"/new/acl", "user=ann&rule=must+not+do+these+operations&operations=read&topic=a,+b*", "CreateACLs", "/users/delete?name=ann", "its 7 ACLs"},
 		{"/users/delete?name=ann", "acls=on", "DeleteACLs", "/acls", "no ACLs yet"},
 	} {
 		form := formOf(t, step.form)
@@ -168,6 +169,7 @@ func TestMistakesInDialogs(t *testing.T) {
 		{"/new/acl", "user=x&rule=may+consume+the+topic+with+the+group&topic=t", 400, "needs a group"},
 		{"/new/acl", "user=x&rule=may+do+these+operations&group=g&operations=write", 400, "a group has only"},
 		{"/new/acl", "user=x&rule=may+do+these+operations&group=g&operations=read&host=" + markup, 400, "want an IP address"},
+		{"/new/acl", "user=x&rule=may+work+on+the+queue+(topic)&topic=t&transaction=x", 400, "only a producer"},
 		{"/acls/remove?name=t", "x=1", 404, "not there any more"},
 	} {
 		r := request(http.MethodGet, test.path, nil)
