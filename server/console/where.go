@@ -4,6 +4,7 @@ import (
 	"bytes"
 	"cmp"
 	"encoding/json"
+	"errors"
 	"fmt"
 	"net/http"
 	"regexp"
@@ -27,6 +28,10 @@ type where struct {
 	operator string // empty: the field only has to exist
 	value    string
 	quoted   bool // the value is a text, even if it looks like a number
+
+	// These forms of the value are computed once, because a list can have very many elements.
+	lower  string
+	number number
 }
 
 // whereSyntax splits a condition into its path, its operator and its value.
@@ -42,6 +47,7 @@ func parseWhere(text string) (*where, *plainError) {
 	}
 	w := &where{path: strings.Split(strings.TrimSpace(parts[1]), "."), operator: parts[2], value: parts[3]}
 	w.quoted = strings.HasPrefix(w.value, `"`) && json.Unmarshal([]byte(parts[3]), &w.value) == nil
+	w.lower, w.number = strings.ToLower(w.value), parseNumber(w.value)
 	return w, nil
 }
 
@@ -85,12 +91,12 @@ func (w *where) compare(value any) bool {
 	}
 	order, ordered := strings.Compare(text, w.value), isText
 	if _, isNumber := value.(json.Number); isNumber && !w.quoted {
-		order, ordered = compareNumbers(text, w.value)
+		order, ordered = parseNumber(text).compare(w.number)
 	}
 	equal := order == 0 && (isText || !w.quoted)
 	switch w.operator {
 	case "~":
-		return hasText(text, w.value)
+		return strings.Contains(strings.ToLower(text), w.lower)
 	case "=", "==":
 		return equal
 	case "!=":
@@ -99,18 +105,36 @@ func (w *where) compare(value any) bool {
 	return ordered && (order < 0 && w.operator[0] == '<' || order > 0 && w.operator[0] == '>' || order == 0 && len(w.operator) == 2)
 }
 
-// compareNumbers compares whole numbers exactly, and others as floats. If b is no number, ordered
-// is false and order is not 0.
-func compareNumbers(a, b string) (order int, ordered bool) {
-	wholeA, errA := strconv.ParseInt(a, 10, 64)
-	wholeB, errB := strconv.ParseInt(b, 10, 64)
-	if errA == nil && errB == nil {
-		return cmp.Compare(wholeA, wholeB), true
+// number is a number of any length.
+type number struct {
+	rounded float64
+	digits  string // of a whole number, without its sign and leading zeros; otherwise empty
+	valid   bool
+}
+
+func parseNumber(text string) number {
+	rounded, err := strconv.ParseFloat(text, 64)
+	n := number{rounded: rounded, valid: !errors.Is(err, strconv.ErrSyntax) && strings.ContainsAny(text, decimalDigits)} // not NaN
+	if digits := strings.TrimLeft(text, "+-0"); strings.Trim(digits, decimalDigits) == "" {
+		n.digits = digits
 	}
-	floatA, errA := strconv.ParseFloat(a, 64)
-	floatB, errB := strconv.ParseFloat(b, 64)
-	if errA != nil || errB != nil {
+	return n
+}
+
+const decimalDigits = "0123456789"
+
+// compare compares whole numbers exactly, and others as floats. If b is no number, ordered is false
+// and order is not 0.
+func (a number) compare(b number) (order int, ordered bool) {
+	if !b.valid {
 		return 1, false
 	}
-	return cmp.Compare(floatA, floatB), true
+	if a.rounded != b.rounded || a.digits == "" || b.digits == "" {
+		return cmp.Compare(a.rounded, b.rounded), true
+	}
+	order = cmp.Or(cmp.Compare(len(a.digits), len(b.digits)), strings.Compare(a.digits, b.digits))
+	if a.rounded < 0 {
+		order = -order
+	}
+	return order, true
 }
