@@ -195,6 +195,12 @@ func TestMistakesInDialogs(t *testing.T) {
 	}
 }
 
+func TestFirstUserDoesNotCloseTheCluster(t *testing.T) {
+	if page := start(t, nil).get("/new/user"); !strings.Contains(page, "without a password") {
+		t.Errorf("the page does not say that the cluster stays open: %s", page)
+	}
+}
+
 // Pages write times in the zone of the browser's cookie, and forms read them in it.
 func TestLocalTime(t *testing.T) {
 	b := start(t, func(c *console.Config) { c.Now = func() time.Time { return time.Now().UTC() } })

@@ -42,6 +42,9 @@ func (v *visit) createUser() error {
 		Text:   "If the cluster enforces ACLs, a new user may do nothing until an ACL allows it.",
 		Fields: []field{{Name: "name", Label: "Name", Required: true}},
 	}
+	if v.config.Login == nil {
+		d.Warning = "This cluster lets everybody in without a password, and a new user does not change that."
+	}
 	return v.askPassword(d, false, func(form url.Values) string { return typed(form, "name") })
 }
 
