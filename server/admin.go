@@ -10,10 +10,12 @@ import (
 	"balsa/raft"
 	"balsa/server/admin"
 	"balsa/server/config"
+	"balsa/server/peer"
 )
 
 // openAdmin opens the sockets of the admin port.
 func (s *Server) openAdmin() error {
+	peer.Handle(s.peers, connectionsService, s.tellClients) // the consoles of other nodes ask, too
 	if s.config.AdminListen == "" || s.config.AdminListen == config.NoAddress {
 		return nil
 	}

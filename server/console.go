@@ -11,7 +11,6 @@ import (
 	"balsa/protocol/queue"
 	"balsa/server/access"
 	"balsa/server/console"
-	"balsa/server/peer"
 )
 
 // console returns the web console.
@@ -27,7 +26,6 @@ func (s *Server) console() (*console.Console, error) {
 		Cluster: clusters.of, OwnHost: s.isOwnHost, Connections: s.kafkaClients, Node: int32(s.node), Logger: s.logger, Now: time.Now,
 		OtherConnections: s.clientsOfOthers, Strangers: s.newAudit(),
 	}
-	peer.Handle(s.peers, connectionsService, s.tellClients)
 	if s.needsLogin() {
 		people, err := s.newLogin(c.Strangers)
 		if err != nil {

@@ -25,3 +25,11 @@ func TestClientsAreToldOnlyToTrustedPeers(t *testing.T) {
 		t.Errorf("the error is %v", err)
 	}
 }
+
+// One node with a console is enough to see the clients of all nodes.
+func TestNodeWithoutAdminPortTellsItsClients(t *testing.T) {
+	s, _ := runServer(t, "PLAINTEXT://127.0.0.1:0", func(c *config.Config) { c.AdminListen = config.NoAddress })
+	if _, err := peer.Call(t.Context(), s.peers, s.node, connectionsService, peer.Empty{}); err != nil {
+		t.Error(err)
+	}
+}
