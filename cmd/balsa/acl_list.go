@@ -13,6 +13,7 @@ import (
 	"balsa/cmd/balsa/internal/exit"
 	"balsa/cmd/balsa/internal/show"
 	"balsa/cmd/balsa/internal/stdio"
+	"balsa/internal/human"
 	"balsa/internal/operator"
 	"balsa/server/acl"
 )
@@ -27,7 +28,7 @@ func printBindings(std *stdio.Streams, out *show.Format, bindings []acl.Binding,
 		return nil
 	}
 	if title != "" {
-		fmt.Fprintf(std.Out, "%s %s:\n", title, show.Plural(int64(len(bindings)), "ACL"))
+		fmt.Fprintf(std.Out, "%s %s:\n", title, human.Plural(int64(len(bindings)), "ACL"))
 	}
 	g := show.NewGrid("user", "rule", "operations", "on", "name", "from")
 	for _, row := range rows {

@@ -12,6 +12,7 @@ import (
 	"balsa/cmd/balsa/internal/exit"
 	"balsa/cmd/balsa/internal/show"
 	"balsa/cmd/balsa/internal/stdio"
+	"balsa/internal/human"
 	"balsa/internal/operator"
 	"balsa/internal/timers"
 )
@@ -92,9 +93,9 @@ func printHealth(w io.Writer, s *operator.Health) {
 		verdict = "UNHEALTHY"
 	}
 	fmt.Fprintf(w, "cluster %s  %s  controller %s  %s, %s\n", s.Cluster, verdict, show.Count(int64(s.Controller)),
-		show.Plural(int64(s.Topics), "topic"), show.Plural(int64(s.Partitions), "partition"))
+		human.Plural(int64(s.Topics), "topic"), human.Plural(int64(s.Partitions), "partition"))
 	if s.Moving > 0 {
-		fmt.Fprintf(w, "%s on the move\n", show.Plural(int64(s.Moving), "partition"))
+		fmt.Fprintf(w, "%s on the move\n", human.Plural(int64(s.Moving), "partition"))
 	}
 	g := show.NewGrid("node", "address", "rack", "state", "leaders", "replicas", "in sync")
 	for _, node := range s.Nodes {
@@ -138,7 +139,7 @@ func printTroubled(w io.Writer, troubled []operator.Troubled) {
 		fmt.Fprintf(w, "... and %d more, see --output json\n", more)
 	}
 	for _, topic := range slices.Sorted(maps.Keys(internal)) {
-		fmt.Fprintf(w, "and %s of %s, see --output json\n", show.Plural(int64(internal[topic]), "partition"), topic)
+		fmt.Fprintf(w, "and %s of %s, see --output json\n", human.Plural(int64(internal[topic]), "partition"), topic)
 	}
 }
 

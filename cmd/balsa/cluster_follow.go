@@ -9,6 +9,7 @@ import (
 
 	"balsa/cmd/balsa/internal/exit"
 	"balsa/cmd/balsa/internal/show"
+	"balsa/internal/human"
 	"balsa/internal/operator"
 	"balsa/internal/timers"
 )
@@ -86,7 +87,7 @@ func (m *mover) tell(said *moveProgress, left map[operator.Partition]int64, star
 		missing += bytes
 	}
 	m.say("%6.1f s  %d of %s moved, %s of %s", now.Sub(started).Seconds(), m.report.Partitions-len(left),
-		show.Plural(int64(m.report.Partitions), "partition"), show.ByteSize(m.report.Bytes-missing), show.ByteSize(m.report.Bytes))
+		human.Plural(int64(m.report.Partitions), "partition"), human.Bytes(m.report.Bytes-missing), human.Bytes(m.report.Bytes))
 }
 
 // verifyPatience is how long the metadata of a broker may be out of date after the moves have

@@ -13,6 +13,7 @@ import (
 	"balsa/cmd/balsa/internal/show"
 	"balsa/cmd/balsa/internal/stdio"
 	"balsa/internal/balance"
+	"balsa/internal/human"
 	"balsa/internal/operator"
 )
 
@@ -131,8 +132,8 @@ func (r *moveReport) summary() string {
 	if r.Partitions == 0 {
 		return "nothing to move"
 	}
-	return fmt.Sprintf("%s to change: %s to copy (%s), %s of preferred leader", show.Plural(int64(r.Partitions), "partition"),
-		show.Plural(int64(r.Replicas), "replica"), show.ByteSize(r.Bytes), show.Plural(int64(r.Leaders), "change"))
+	return fmt.Sprintf("%s to change: %s to copy (%s), %s of preferred leader", human.Plural(int64(r.Partitions), "partition"),
+		human.Plural(int64(r.Replicas), "replica"), human.Bytes(r.Bytes), human.Plural(int64(r.Leaders), "change"))
 }
 
 // say prints a line for a person. With --output json it goes to standard error, because standard
@@ -166,7 +167,7 @@ func (r *moveReport) printPlan(w io.Writer) {
 	if len(r.Moves) > 0 {
 		g := show.NewGrid("topic", "partition", "replicas", "becomes", "to copy")
 		for _, move := range r.Moves {
-			g.Add(move.Topic, int64(move.Partition), show.NodeList(move.From), show.NodeList(move.To), show.ByteSize(move.Bytes))
+			g.Add(move.Topic, int64(move.Partition), show.NodeList(move.From), show.NodeList(move.To), human.Bytes(move.Bytes))
 		}
 		g.Print(w)
 	}

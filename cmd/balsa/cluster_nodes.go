@@ -15,6 +15,7 @@ import (
 	"balsa/cmd/balsa/internal/stdio"
 	"balsa/internal/balance"
 	"balsa/internal/explained"
+	"balsa/internal/human"
 	"balsa/internal/operator"
 	"balsa/internal/timers"
 )
@@ -140,7 +141,7 @@ func (m *mover) electAll(ctx context.Context) error {
 	if failed != nil {
 		return failed
 	}
-	m.say("%s elected", show.Plural(int64(m.report.Leaders), "leader"))
+	m.say("%s elected", human.Plural(int64(m.report.Leaders), "leader"))
 	return m.print()
 }
 

@@ -10,6 +10,7 @@ import (
 	"balsa/cmd/balsa/internal/show"
 	"balsa/cmd/balsa/internal/stdio"
 	"balsa/internal/explained"
+	"balsa/internal/human"
 )
 
 type clusterRemoveCmd struct {
@@ -42,7 +43,7 @@ func (c *clusterRemoveCmd) Run(ctx context.Context, std *stdio.Streams) error {
 			return exit.Failf("see `balsa cluster status`", "%w", err)
 		}
 		if n := layout.Held(c.Node); n > 0 {
-			return exit.Failf(fmt.Sprintf("run `balsa cluster drain %d` first", c.Node), "node %d still has %s", c.Node, show.Plural(int64(n), "replica"))
+			return exit.Failf(fmt.Sprintf("run `balsa cluster drain %d` first", c.Node), "node %d still has %s", c.Node, human.Plural(int64(n), "replica"))
 		}
 		result := removed{Node: c.Node, State: "planned", Alive: layout.Alive[c.Node]}
 		if !c.Plan {

@@ -13,6 +13,7 @@ import (
 	"balsa/cmd/balsa/internal/inspect"
 	"balsa/cmd/balsa/internal/show"
 	"balsa/cmd/balsa/internal/stdio"
+	"balsa/internal/human"
 	"balsa/internal/operator"
 )
 
@@ -136,7 +137,7 @@ func (d *describedGroup) print(w io.Writer) {
 		offsets.Print(w)
 	}
 	if missed > 0 {
-		fmt.Fprintf(w, "%s deleted before the group read them\n", show.Plural(missed, "record"))
+		fmt.Fprintf(w, "%s deleted before the group read them\n", human.Plural(missed, "record"))
 	}
 }
 

@@ -168,7 +168,7 @@ func (c *groupResetCmd) print(std *stdio.Streams, plan []operator.Reset) {
 	}
 	g.Print(std.Out)
 	if c.Execute {
-		fmt.Fprintf(std.Err, "group %s: %s reset\n", c.Group, show.Plural(int64(len(plan)), "partition"))
+		fmt.Fprintf(std.Err, "group %s: %s reset\n", c.Group, human.Plural(int64(len(plan)), "partition"))
 		return
 	}
 	fmt.Fprintln(std.Err, "nothing changed yet; add --execute to do it")

@@ -114,7 +114,7 @@ func (c *queueCreateCmd) printExisting(std *stdio.Streams, found queue.Created) 
 		return show.JSON(std.Out, found)
 	}
 	fmt.Fprintf(std.Out, "queue %s already exists: %s, %s each\n", found.Name,
-		show.Plural(int64(found.Partitions), "partition"), show.Plural(int64(found.Replicas), "replica"))
+		human.Plural(int64(found.Partitions), "partition"), human.Plural(int64(found.Replicas), "replica"))
 	return nil
 }
 
@@ -184,7 +184,7 @@ func (c *queueCreateCmd) print(std *stdio.Streams, created queue.Created) {
 		what = "queue " + created.Name + " already exists"
 	}
 	line := fmt.Sprintf("%s: %s, %s each", what,
-		show.Plural(int64(created.Partitions), "partition"), show.Plural(int64(created.Replicas), "replica"))
+		human.Plural(int64(created.Partitions), "partition"), human.Plural(int64(created.Replicas), "replica"))
 	if len(created.Groups) > 1 || created.Groups[0] != created.Name {
 		line += ", for " + strings.Join(created.Groups, ", ")
 	}

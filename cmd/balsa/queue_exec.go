@@ -19,7 +19,6 @@ import (
 
 	"balsa/cmd/balsa/internal/exit"
 	"balsa/cmd/balsa/internal/recordtext"
-	"balsa/cmd/balsa/internal/show"
 	"balsa/cmd/balsa/internal/stdio"
 	"balsa/internal/human"
 	"balsa/protocol/queue"
@@ -86,7 +85,7 @@ func (c *queueReceiveCmd) work(ctx context.Context, std *stdio.Streams, member *
 	w.drain(0)
 	member.Close(0)
 	if !c.Quiet {
-		fmt.Fprintf(std.Err, "handled %s, %d failed\n", show.Plural(int64(w.done+w.failed), "message"), w.failed)
+		fmt.Fprintf(std.Err, "handled %s, %d failed\n", human.Plural(int64(w.done+w.failed), "message"), w.failed)
 	}
 	switch {
 	case w.unrunnable != nil:
@@ -111,7 +110,7 @@ func (w *worker) interrupted(end context.CancelFunc) {
 	again, stop := signal.NotifyContext(w.commands, stdio.Interrupts()...)
 	defer stop()
 	if n := w.running.Load(); n > 0 {
-		w.say("waiting for %s; another interrupt ends what runs", show.Plural(int64(n), "command"))
+		w.say("waiting for %s; another interrupt ends what runs", human.Plural(int64(n), "command"))
 	}
 	<-again.Done()
 	end()

@@ -7,6 +7,7 @@ import (
 	"balsa/cmd/balsa/internal/connect"
 	"balsa/cmd/balsa/internal/show"
 	"balsa/cmd/balsa/internal/stdio"
+	"balsa/internal/human"
 )
 
 type queuePurgeCmd struct {
@@ -53,7 +54,7 @@ func (c *queuePurgeCmd) Run(ctx context.Context, std *stdio.Streams) error {
 	}
 	g.Print(std.Out)
 	if c.Execute {
-		fmt.Fprintf(std.Err, "queue %s: %s deleted\n", c.Name, show.Plural(total, "message"))
+		fmt.Fprintf(std.Err, "queue %s: %s deleted\n", c.Name, human.Plural(total, "message"))
 		return nil
 	}
 	fmt.Fprintln(std.Err, "nothing deleted yet; add --execute to do it")

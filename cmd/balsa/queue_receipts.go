@@ -16,6 +16,7 @@ import (
 	"balsa/cmd/balsa/internal/show"
 	"balsa/cmd/balsa/internal/stdio"
 	"balsa/cmd/balsa/internal/textfile"
+	"balsa/internal/human"
 	"balsa/protocol/queue"
 )
 
@@ -74,7 +75,7 @@ func (c *receiptsCmd) acknowledge(ctx context.Context, std *stdio.Streams, a ack
 			return err
 		}
 	} else if !c.Quiet && summary.Done > 0 {
-		fmt.Fprintf(std.Err, "%s %s\n", a.past, show.Plural(int64(summary.Done), "message"))
+		fmt.Fprintf(std.Err, "%s %s\n", a.past, human.Plural(int64(summary.Done), "message"))
 	}
 	return summary.err(std, a.past)
 }

@@ -171,7 +171,7 @@ func (c *queueReceiveCmd) acknowledge(ctx context.Context, member *queue.Member,
 	// An interrupt must not prevent this, because the messages are printed already.
 	failed := member.Settle(context.WithoutCancel(ctx), queue.Accept, 0, receipts...)
 	for _, err := range failed {
-		return exit.Failf("they are delivered again", "%s not acknowledged: %w", show.Plural(int64(len(failed)), "message"), err)
+		return exit.Failf("they are delivered again", "%s not acknowledged: %w", human.Plural(int64(len(failed)), "message"), err)
 	}
 	return nil
 }

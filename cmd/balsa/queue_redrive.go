@@ -11,6 +11,7 @@ import (
 	"balsa/cmd/balsa/internal/exit"
 	"balsa/cmd/balsa/internal/show"
 	"balsa/cmd/balsa/internal/stdio"
+	"balsa/internal/human"
 	"balsa/protocol/queue"
 )
 
@@ -78,7 +79,7 @@ func (c *queueRedriveCmd) progress(std *stdio.Streams) func(moved int, total int
 			return
 		}
 		told = time.Now()
-		fmt.Fprintf(std.Err, "%6.1f s  %d of %s moved\n", time.Since(started).Seconds(), moved, show.Plural(total, "dead letter"))
+		fmt.Fprintf(std.Err, "%6.1f s  %d of %s moved\n", time.Since(started).Seconds(), moved, human.Plural(total, "dead letter"))
 	}
 }
 
@@ -87,7 +88,7 @@ func (c *queueRedriveCmd) print(std *stdio.Streams, report queue.Redriven) {
 	if c.To == "" && slices.Contains(report.From, c.Name) { // a dead-letter topic: each goes to its own queue
 		way = "from " + c.Name
 	}
-	fmt.Fprintf(std.Err, "moved %s %s in %.1f s", show.Plural(int64(report.Moved), "dead letter"), way, report.Seconds)
+	fmt.Fprintf(std.Err, "moved %s %s in %.1f s", human.Plural(int64(report.Moved), "dead letter"), way, report.Seconds)
 	if report.Left > 0 {
 		fmt.Fprintf(std.Err, ", left %d", report.Left)
 	}
@@ -127,7 +128,7 @@ func (c *queueRedriveCmd) plan(ctx context.Context, std *stdio.Streams, q *queue
 			return fmt.Errorf("write output: %w", err)
 		}
 	}
-	fmt.Fprintf(std.Err, "%s would be moved to %s\n", show.Plural(int64(len(letters)), "dead letter"), cmp.Or(c.To, c.Name))
+	fmt.Fprintf(std.Err, "%s would be moved to %s\n", human.Plural(int64(len(letters)), "dead letter"), cmp.Or(c.To, c.Name))
 	tellTruncated(std, truncated)
 	tellHomeless(std, homeless)
 	return nil
@@ -135,12 +136,12 @@ func (c *queueRedriveCmd) plan(ctx context.Context, std *stdio.Streams, q *queue
 
 func tellTruncated(std *stdio.Streams, n int) {
 	if n > 0 {
-		fmt.Fprintf(std.Err, "%s cannot be moved: too large for the dead-letter topic, so without key and value there\n", show.Plural(int64(n), "dead letter"))
+		fmt.Fprintf(std.Err, "%s cannot be moved: too large for the dead-letter topic, so without key and value there\n", human.Plural(int64(n), "dead letter"))
 	}
 }
 
 func tellHomeless(std *stdio.Streams, n int) {
 	if n > 0 {
-		fmt.Fprintf(std.Err, "%s cannot be moved without --to: the broker names no queue that they may go back to\n", show.Plural(int64(n), "dead letter"))
+		fmt.Fprintf(std.Err, "%s cannot be moved without --to: the broker names no queue that they may go back to\n", human.Plural(int64(n), "dead letter"))
 	}
 }

@@ -160,7 +160,7 @@ func (c *queueSendCmd) sendInput(ctx context.Context, client *kgo.Client, std *s
 func (c *queueSendCmd) finish(std *stdio.Streams, producer *produce.Cmd, tally *produce.Tally, sendErr error) error {
 	if !c.JSON() && !c.Quiet {
 		summary := tally.Summary(c.Name)
-		fmt.Fprintf(std.Err, "sent %s to %s%s\n", show.Plural(summary.Records, "message"), c.Name, c.due)
+		fmt.Fprintf(std.Err, "sent %s to %s%s\n", human.Plural(summary.Records, "message"), c.Name, c.due)
 	}
 	producer.Quiet = true
 	return producer.Finish(std, tally, sendErr)

@@ -66,7 +66,7 @@ func (c *queueStatsCmd) Run(ctx context.Context, std *stdio.Streams) error {
 		}
 		if s.DeadLettering > 0 {
 			fmt.Fprintf(std.Err, "%s: group %s has given up %s that the broker has not written to %s yet; if that lasts, its log says why\n",
-				s.Queue, s.Group, show.Plural(s.DeadLettering, "message"), cmp.Or(s.DeadLetterTopic, "the dead-letter topic"))
+				s.Queue, s.Group, human.Plural(s.DeadLettering, "message"), cmp.Or(s.DeadLetterTopic, "the dead-letter topic"))
 		}
 	}
 	return nil

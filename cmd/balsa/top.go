@@ -132,7 +132,7 @@ func (m *measurement) print(w io.Writer, rows int) {
 	for _, t := range m.Topics {
 		written += t.Written
 	}
-	fmt.Fprintf(w, "%s  %s, %.0f records/s\n", m.Time.Format(time.TimeOnly), show.Plural(int64(len(m.Topics)), "topic"), written)
+	fmt.Fprintf(w, "%s  %s, %.0f records/s\n", m.Time.Format(time.TimeOnly), human.Plural(int64(len(m.Topics)), "topic"), written)
 	g := show.NewGrid("topic", "written/s")
 	for _, t := range m.Topics[:min(rows, len(m.Topics))] {
 		g.Add(t.Topic, show.Number(fmt.Sprintf("%.0f", t.Written)))

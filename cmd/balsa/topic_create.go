@@ -13,6 +13,7 @@ import (
 	"balsa/cmd/balsa/internal/inspect"
 	"balsa/cmd/balsa/internal/show"
 	"balsa/cmd/balsa/internal/stdio"
+	"balsa/internal/human"
 	"balsa/internal/operator"
 )
 
@@ -88,7 +89,7 @@ func (c *topicCreateCmd) Run(ctx context.Context, std *stdio.Streams) error {
 			fmt.Fprintf(std.Out, "topic %s already exists\n", result.Name)
 		case result.Error == "" && result.Partitions > 0:
 			fmt.Fprintf(std.Out, "created topic %s: %s, %s each\n", result.Name,
-				show.Plural(int64(result.Partitions), "partition"), show.Plural(int64(result.Replicas), "replica"))
+				human.Plural(int64(result.Partitions), "partition"), human.Plural(int64(result.Replicas), "replica"))
 		case result.Error == "":
 			fmt.Fprintf(std.Out, "created topic %s\n", result.Name)
 		}

@@ -3,6 +3,7 @@ package operator
 import (
 	"cmp"
 	"context"
+	"errors"
 	"fmt"
 	"maps"
 	"slices"
@@ -152,6 +153,7 @@ type TopicSpec struct {
 	Partitions int32 // -1: the brokers' default
 	Replicas   int16 // of each partition; -1: the brokers' default
 	Configs    map[string]*string
+	OnlyCheck  bool // the brokers answer as if they had created the topics
 }
 
 // CreatedTopic is the result of CreateTopics for one topic.
@@ -159,13 +161,14 @@ type CreatedTopic struct {
 	Name       string
 	Partitions int32
 	Replicas   int16
+	Configs    map[string]string // with the defaults
 	Err        error
 }
 
 // CreateTopics creates topics, and returns their results sorted by name.
 func (c *Cluster) CreateTopics(ctx context.Context, spec TopicSpec, names ...string) ([]CreatedTopic, error) {
 	req := kmsg.NewPtrCreateTopicsRequest()
-	req.TimeoutMillis = c.timeoutMillis()
+	req.TimeoutMillis, req.ValidateOnly = c.timeoutMillis(), spec.OnlyCheck
 	for _, name := range names {
 		t := kmsg.NewCreateTopicsRequestTopic()
 		t.Topic, t.NumPartitions, t.ReplicationFactor = name, spec.Partitions, spec.Replicas
@@ -180,10 +183,26 @@ func (c *Cluster) CreateTopics(ctx context.Context, spec TopicSpec, names ...str
 	}
 	var created []CreatedTopic
 	for _, t := range resp.Topics {
-		created = append(created, CreatedTopic{t.Topic, t.NumPartitions, t.ReplicationFactor, explained.Code(t.ErrorCode, t.ErrorMessage)})
+		configs := map[string]string{}
+		for _, config := range t.Configs {
+			configs[config.Name] = text(config.Value)
+		}
+		created = append(created, CreatedTopic{t.Topic, t.NumPartitions, t.ReplicationFactor, configs, explained.Code(t.ErrorCode, t.ErrorMessage)})
 	}
 	slices.SortFunc(created, func(a, b CreatedTopic) int { return strings.Compare(a.Name, b.Name) })
 	return slices.CompactFunc(created, func(a, b CreatedTopic) bool { return a.Name == b.Name }), nil
+}
+
+// CreateTopic is CreateTopics for one topic, whose error it returns.
+func (c *Cluster) CreateTopic(ctx context.Context, spec TopicSpec, name string) (CreatedTopic, error) {
+	created, err := c.CreateTopics(ctx, spec, name)
+	if err != nil {
+		return CreatedTopic{}, err
+	}
+	if len(created) != 1 {
+		return CreatedTopic{}, errors.New("the cluster's answer does not match the request")
+	}
+	return created[0], created[0].Err
 }
 
 // CanGrow fails unless the topic has fewer partitions than total. Partitions cannot be removed.

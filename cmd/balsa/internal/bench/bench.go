@@ -3,11 +3,10 @@ package bench
 
 import (
 	"context"
+	"errors"
 	"fmt"
-	"strings"
 	"time"
 
-	"github.com/twmb/franz-go/pkg/kadm"
 	"github.com/twmb/franz-go/pkg/kerr"
 	"github.com/twmb/franz-go/pkg/kgo"
 
@@ -16,7 +15,7 @@ import (
 	"balsa/cmd/balsa/internal/flagvalue"
 	"balsa/cmd/balsa/internal/inspect"
 	"balsa/cmd/balsa/internal/produce"
-	"balsa/internal/explained"
+	"balsa/internal/operator"
 	"balsa/internal/timers"
 )
 
@@ -90,42 +89,38 @@ func (o *options) prepare(ctx context.Context, topic *topicFlags) (cleanup func(
 	if ours {
 		o.Topic = fmt.Sprintf("bench-%d", time.Now().UnixMilli())
 	}
-	admin, limited, done, err := o.Admin(ctx)
+	cluster, limited, done, err := o.Operate(ctx)
 	if err != nil {
 		return nil, err
 	}
 	defer done()
-	response, err := admin.CreateTopic(limited, topic.Partitions, topic.Replicas, configs, o.Topic)
-	if err != nil && (ours || !strings.Contains(err.Error(), kerr.TopicAlreadyExists.Message)) {
-		return nil, fmt.Errorf("create topic %s: %w", o.Topic, explained.By(err, response.ErrMessage))
+	_, err = cluster.CreateTopic(limited, operator.TopicSpec{Partitions: topic.Partitions, Replicas: topic.Replicas, Configs: configs}, o.Topic)
+	if err != nil && (ours || !errors.Is(err, kerr.TopicAlreadyExists)) {
+		return nil, fmt.Errorf("create topic %s: %w", o.Topic, err)
 	}
-	if err := awaitLeaders(limited, admin, o.Topic); err != nil {
+	if err := awaitLeaders(limited, cluster, o.Topic); err != nil {
 		return nil, err
 	}
 	if !ours || topic.Keep {
 		return func() {}, nil
 	}
 	return func() {
-		if admin, limited, done, err := o.Admin(context.WithoutCancel(ctx)); err == nil {
+		if cluster, limited, done, err := o.Operate(context.WithoutCancel(ctx)); err == nil {
 			defer done()
-			_, _ = admin.DeleteTopics(limited, o.Topic)
+			_, _ = cluster.DeleteTopics(limited, o.Topic)
 		}
 	}, nil
 }
 
 // awaitLeaders waits until the topic can be written, so that elections are not part of the
 // measurement.
-func awaitLeaders(ctx context.Context, admin *kadm.Client, topic string) error {
+func awaitLeaders(ctx context.Context, cluster *operator.Cluster, topic string) error {
 	for {
-		details, err := admin.ListTopics(ctx, topic)
-		if err != nil {
+		t, err := cluster.Topic(ctx, topic)
+		if _, unknown := errors.AsType[*operator.NoTopicError](err); err != nil && !unknown { // brokers learn of it one by one
 			return fmt.Errorf("wait for the leaders of %s: %w", topic, err)
 		}
-		ready := len(details[topic].Partitions) > 0
-		for _, partition := range details[topic].Partitions {
-			ready = ready && partition.Leader >= 0 && partition.Err == nil
-		}
-		if ready {
+		if len(t.Partitions) > 0 && t.Replication().Leaderless == 0 {
 			return nil
 		}
 		if !timers.Sleep(ctx, 20*time.Millisecond) {

@@ -9,6 +9,7 @@ import (
 	"balsa/cmd/balsa/internal/exit"
 	"balsa/cmd/balsa/internal/show"
 	"balsa/cmd/balsa/internal/stdio"
+	"balsa/internal/human"
 	"balsa/internal/loadgen"
 )
 
@@ -89,7 +90,7 @@ func (o *options) showProgress(ctx context.Context, w io.Writer, m *loadgen.Mete
 		now := m.Counts()
 		defer func() { last = now }()
 		return fmt.Sprintf("%5.1f s  %d of %d records  %d/s  %s/s  p99 %.1f ms  failed %d", time.Since(m.Begin).Seconds(),
-			now.Records, o.Records, (now.Records-last.Records)/seconds, show.ByteSize((now.Bytes-last.Bytes)/seconds), m.Latency().P99, now.Failed)
+			now.Records, o.Records, (now.Records-last.Records)/seconds, human.Bytes((now.Bytes-last.Bytes)/seconds), m.Latency().P99, now.Failed)
 	})
 }
 
@@ -147,13 +148,13 @@ func (o *options) report(std *stdio.Streams, result *Result, m *loadgen.Meter) e
 		result.print(std)
 	}
 	if result.Failed > 0 {
-		return exit.Failf("", "%s failed, the first because: %w", show.Plural(result.Failed, "record"), m.Counts().Err)
+		return exit.Failf("", "%s failed, the first because: %w", human.Plural(result.Failed, "record"), m.Counts().Err)
 	}
 	return nil
 }
 
 func (r *Result) print(std *stdio.Streams) {
-	fmt.Fprintf(std.Out, "%s  %s, %s in %.2f s\n", r.Load, show.Plural(r.Records, "record"), show.ByteSize(r.Bytes), r.Seconds)
+	fmt.Fprintf(std.Out, "%s  %s, %s in %.2f s\n", r.Load, human.Plural(r.Records, "record"), human.Bytes(r.Bytes), r.Seconds)
 	fmt.Fprintf(std.Out, "throughput  %.0f records/s, %.1f MB/s\n", r.RecordsPerS, r.MBPerS)
 	if l := r.Latency; l != nil {
 		fmt.Fprintf(std.Out, "latency     p50 %.2f ms, p99 %.2f ms, p99.9 %.2f ms, max %.2f ms\n", l.P50, l.P99, l.P999, l.Max)
@@ -162,6 +163,6 @@ func (r *Result) print(std *stdio.Streams) {
 		r.Client.CPUSeconds, r.Client.CPUSecondsPerGiB, r.Client.CPUMicrosPerRec)
 	if s := r.Server; s != nil {
 		fmt.Fprintf(std.Out, "server CPU  %.2f s, %.2f s/GiB, %.2f us/record; wrote %s, %.2f per byte\n",
-			s.CPUSeconds, s.CPUSecondsPerGiB, s.CPUMicrosPerRec, show.ByteSize(s.BytesWritten), s.BytesWrittenPerByte)
+			s.CPUSeconds, s.CPUSecondsPerGiB, s.CPUMicrosPerRec, human.Bytes(s.BytesWritten), s.BytesWrittenPerByte)
 	}
 }

@@ -6,7 +6,6 @@ import (
 	"slices"
 	"strings"
 
-	"balsa/cmd/balsa/internal/show"
 	"balsa/internal/human"
 	"balsa/internal/operator"
 )
@@ -37,7 +36,7 @@ func (e *examination) judgeDisks() []finding {
 	if least < 0 && len(found) == 0 {
 		return []finding{{Check: "disks", Status: isUnknown, Text: "no node tells its free space"}}
 	}
-	return conclude("disks", fmt.Sprintf("at least %s free on each", show.ByteSize(least)), found)
+	return conclude("disks", fmt.Sprintf("at least %s free on each", human.Bytes(least)), found)
 }
 
 func (e *examination) judgePartitions() []finding {
@@ -45,5 +44,5 @@ func (e *examination) judgePartitions() []finding {
 	if problems := e.cluster.PartitionProblems(); len(problems) > 0 {
 		found = append(found, faultf("start the nodes that are down; `balsa cluster status` names the partitions", "%s", strings.Join(problems, "; ")))
 	}
-	return conclude("partitions", show.Plural(int64(e.cluster.Partitions), "partition")+", and none lacks a leader or a replica", found)
+	return conclude("partitions", human.Plural(int64(e.cluster.Partitions), "partition")+", and none lacks a leader or a replica", found)
 }

@@ -11,7 +11,7 @@ import (
 	"balsa/cmd/balsa/internal/connect"
 	"balsa/cmd/balsa/internal/dial"
 	"balsa/cmd/balsa/internal/exit"
-	"balsa/cmd/balsa/internal/show"
+	"balsa/internal/human"
 	"balsa/internal/safetext"
 )
 
@@ -116,7 +116,7 @@ func (e *examination) judgeAdvertised() []finding {
 			found = append(found, faultf(hint, "node %d does not serve you: %s", n.id, exit.OneLine(n.visit.refused)))
 		}
 	}
-	return conclude("advertised", "clients here reach "+show.Plural(alive, "node"), found)
+	return conclude("advertised", "clients here reach "+human.Plural(alive, "node"), found)
 }
 
 // wrongAddress returns the fault of the address that a node advertises, or an empty string.

@@ -66,7 +66,7 @@ func (e *examination) judgeNodes() []finding {
 	if e.cluster.Controller < 0 {
 		found = append(found, faultf("start a majority of the nodes", "there is no controller, so nothing can be created or changed"))
 	}
-	return conclude("nodes", show.Plural(int64(len(e.nodes)), "node")+" in the cluster, none is down", found)
+	return conclude("nodes", human.Plural(int64(len(e.nodes)), "node")+" in the cluster, none is down", found)
 }
 
 // judgeReleases finds upgrades that have not ended. They only warn: all releases serve clients.

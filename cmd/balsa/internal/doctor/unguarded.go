@@ -5,7 +5,7 @@ import (
 	"slices"
 	"strings"
 
-	"balsa/cmd/balsa/internal/show"
+	"balsa/internal/human"
 	"balsa/protocol"
 )
 
@@ -25,10 +25,10 @@ func (e *examination) judgeUnguarded() (found []finding) {
 			remedy = "start it with --secure again; if it should be open, delete `security` in its data directory"
 		}
 		if n := h.Unguarded.ACLs; n > 0 {
-			signs = append(signs, "it ignores "+show.Plural(int64(n), "ACL"))
+			signs = append(signs, "it ignores "+human.Plural(int64(n), "ACL"))
 		}
 		if n := h.Unguarded.Users; n > 0 {
-			signs = append(signs, "it has "+show.Plural(int64(n), "user")+" but asks for no login")
+			signs = append(signs, "it has "+human.Plural(int64(n), "user")+" but asks for no login")
 		}
 		f := faultf(remedy, "node %d lets every client do everything: %s", id, strings.Join(signs, "; "))
 		f.Check, f.Status = "security", isWarning

@@ -14,6 +14,7 @@ import (
 	"balsa/cmd/balsa/internal/flagvalue"
 	"balsa/cmd/balsa/internal/show"
 	"balsa/cmd/balsa/internal/stdio"
+	"balsa/internal/human"
 	"balsa/internal/operator"
 )
 
@@ -151,12 +152,12 @@ func (c *Cmd) Finish(std *stdio.Streams, tally *Tally, readErr error) error {
 		}
 	} else if !c.Quiet {
 		fmt.Fprintf(std.Err, "produced %s (%s) to %s in %.2f s\n",
-			show.Plural(summary.Records, "record"), show.ByteSize(summary.Bytes), c.Topic, summary.Seconds)
+			human.Plural(summary.Records, "record"), human.Bytes(summary.Bytes), c.Topic, summary.Seconds)
 	}
 	if summary.Failed > 0 {
 		err := tally.firstError()
 		hint, _ := exit.Explain(err)
-		return exit.Failf(hint, "%s not acknowledged, the first because: %w", show.Plural(summary.Failed, "record"), err)
+		return exit.Failf(hint, "%s not acknowledged, the first because: %w", human.Plural(summary.Failed, "record"), err)
 	}
 	return readErr
 }

@@ -10,7 +10,7 @@ import (
 
 	"github.com/twmb/franz-go/pkg/kgo"
 
-	"balsa/cmd/balsa/internal/show"
+	"balsa/internal/human"
 )
 
 // inputGrace is how long a read may still take after an interrupt.
@@ -145,7 +145,7 @@ func (t *Tally) Done(record *kgo.Record, err error) {
 func (t *Tally) progress(read, total int64) string {
 	t.mu.Lock()
 	defer t.mu.Unlock()
-	text := fmt.Sprintf("%s (%s) so far", show.Plural(t.records, "record"), show.ByteSize(t.bytes))
+	text := fmt.Sprintf("%s (%s) so far", human.Plural(t.records, "record"), human.Bytes(t.bytes))
 	if total > 0 {
 		text += fmt.Sprintf(", %d%% of the input", min(100, 100*read/total))
 	}

@@ -13,7 +13,6 @@ import (
 	"github.com/jedib0t/go-pretty/v6/text"
 
 	"balsa/cmd/balsa/internal/stdio"
-	"balsa/internal/human"
 	"balsa/internal/safetext"
 )
 
@@ -129,9 +128,3 @@ func NodeList(ids []int32) string {
 	}
 	return b.String()
 }
-
-// ByteSize formats a size with a binary unit, for example 1.5 MiB.
-func ByteSize(n int64) string { return human.Bytes(n) }
-
-// Plural writes "1 record" and "2 records".
-func Plural(n int64, noun string) string { return human.Plural(n, noun) }

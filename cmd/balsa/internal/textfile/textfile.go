@@ -15,7 +15,7 @@ import (
 	"golang.org/x/text/encoding/unicode"
 	"golang.org/x/text/transform"
 
-	"balsa/cmd/balsa/internal/show"
+	"balsa/internal/human"
 )
 
 // NewReader decodes text that begins with a byte-order mark, as Windows and spreadsheets write it:
@@ -54,7 +54,7 @@ func Read(path string) ([]byte, error) {
 	case err != nil:
 		return nil, fmt.Errorf("read %s: %w", path, err)
 	case len(text) > MaxSize:
-		return nil, fmt.Errorf("%s is larger than %s", path, show.ByteSize(MaxSize))
+		return nil, fmt.Errorf("%s is larger than %s", path, human.Bytes(MaxSize))
 	case slices.Contains(text, 0):
 		return nil, fmt.Errorf("%s is no text, or UTF-16 without a byte-order mark: save it as UTF-8", path)
 	}

@@ -9,14 +9,11 @@ import (
 	"strconv"
 	"time"
 
-	"github.com/twmb/franz-go/pkg/kadm"
 	"github.com/twmb/franz-go/pkg/kerr"
 
 	"balsa/cmd/balsa/internal/exit"
 	"balsa/cmd/balsa/internal/inspect"
 	"balsa/cmd/balsa/internal/stdio"
-	"balsa/internal/explained"
-	"balsa/internal/human"
 	"balsa/internal/operator"
 	"balsa/internal/safetext"
 )
@@ -24,7 +21,6 @@ import (
 // importedTopic is the topic that an import creates. It has loadingConfigs until its records are
 // checked, and the configs of the file afterwards.
 type importedTopic struct {
-	admin   *kadm.Client
 	cluster *operator.Cluster
 	name    string
 	timeout time.Duration
@@ -48,12 +44,9 @@ func loadingConfigs() map[string]*string {
 func (t *importedTopic) create(ctx context.Context, replicas int16) error {
 	ctx, cancel := context.WithTimeout(ctx, t.timeout)
 	defer cancel()
-	t.admin.SetTimeoutMillis(int32(min(t.timeout, human.Day).Milliseconds()))
-	send := func(request createTopics, configs map[string]*string) (kadm.CreateTopicResponse, error) {
-		responses, err := request(ctx, t.head.Partitions, replicas, configs, t.name)
-		if err == nil {
-			err = explained.By(responses[t.name].Err, responses[t.name].ErrMessage)
-		}
+	send := func(onlyCheck bool, configs map[string]*string) (operator.CreatedTopic, error) {
+		spec := operator.TopicSpec{Partitions: t.head.Partitions, Replicas: replicas, Configs: configs, OnlyCheck: onlyCheck}
+		created, err := t.cluster.CreateTopic(ctx, spec, t.name)
 		switch {
 		case errors.Is(err, kerr.TopicAlreadyExists):
 			err = exit.Failf("choose another name with --to", "topic %s exists already", t.name)
@@ -62,24 +55,19 @@ func (t *importedTopic) create(ctx context.Context, replicas int16) error {
 		case err != nil:
 			err = fmt.Errorf("create topic %s: %w", t.name, err)
 		}
-		return responses[t.name], err
+		return created, err
 	}
-	plain, err := send(t.admin.ValidateCreateTopics, nil)
+	plain, err := send(true, nil)
 	if err != nil {
 		return err
 	}
-	t.defaults = map[string]string{}
-	for name, config := range plain.Configs {
-		t.defaults[name] = config.MaybeValue()
-	}
-	if _, err := send(t.admin.ValidateCreateTopics, t.configs()); err != nil {
+	t.defaults = plain.Configs
+	if _, err := send(true, t.configs()); err != nil {
 		return err
 	}
-	_, err = send(t.admin.CreateTopics, loadingConfigs())
+	_, err = send(false, loadingConfigs())
 	return err
 }
-
-type createTopics func(context.Context, int32, int16, map[string]*string, ...string) (kadm.CreateTopicResponses, error)
 
 // configs returns the configs to set on the finished topic.
 func (t *importedTopic) configs() map[string]*string {

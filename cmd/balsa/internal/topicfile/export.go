@@ -16,9 +16,9 @@ import (
 	"balsa/cmd/balsa/internal/exit"
 	"balsa/cmd/balsa/internal/inspect"
 	"balsa/cmd/balsa/internal/recordtext"
-	"balsa/cmd/balsa/internal/show"
 	"balsa/cmd/balsa/internal/stdio"
 	"balsa/cmd/balsa/internal/textfile"
+	"balsa/internal/human"
 	"balsa/internal/operator"
 )
 
@@ -74,7 +74,7 @@ func (c *ExportCmd) Run(ctx context.Context, std *stdio.Streams) error {
 		return fmt.Errorf("export topic %s: %w", c.Name, err)
 	}
 	if !c.Quiet {
-		fmt.Fprintf(std.Err, "exported topic %s: %s in %s\n", c.Name, show.Plural(digest.records(), "record"), show.Plural(int64(head.Partitions), "partition"))
+		fmt.Fprintf(std.Err, "exported topic %s: %s in %s\n", c.Name, human.Plural(digest.records(), "record"), human.Plural(int64(head.Partitions), "partition"))
 	}
 	return nil
 }
@@ -123,7 +123,7 @@ func warnOfOpenTransactions(ctx context.Context, std *stdio.Streams, cluster *op
 func readTopic(ctx context.Context, c *connect.Connection, std *stdio.Streams, topic string, quiet bool, digest *topicDigest, out io.Writer, print recordtext.Printer) error {
 	var read atomic.Int64
 	if !quiet {
-		defer stdio.ShowProgress(ctx, std.Err, func() string { return show.Plural(read.Load(), "record") + " read" })()
+		defer stdio.ShowProgress(ctx, std.Err, func() string { return human.Plural(read.Load(), "record") + " read" })()
 	}
 	reader := consume.Cmd{Connection: *c, Topics: []string{topic}, Committed: true, Patience: c.Timeout + copyPatience}
 	return reader.Read(ctx, out, func(w io.Writer, record *kgo.Record) error {

@@ -22,8 +22,8 @@ import (
 
 	"balsa/cmd/balsa/internal/produce"
 	"balsa/cmd/balsa/internal/recordtext"
-	"balsa/cmd/balsa/internal/show"
 	"balsa/cmd/balsa/internal/textfile"
+	"balsa/internal/human"
 )
 
 // A topic file is JSON, one object per line: a fileHead, the records as `balsa consume -o json`
@@ -121,7 +121,7 @@ func (d *topicDigest) compare(want []partitionSum) error {
 	}
 	for i, got := range d.sums() {
 		if got.Records != want[i].Records {
-			return fmt.Errorf("partition %d has %s instead of %d", i, show.Plural(got.Records, "record"), want[i].Records)
+			return fmt.Errorf("partition %d has %s instead of %d", i, human.Plural(got.Records, "record"), want[i].Records)
 		}
 		if got != want[i] {
 			return fmt.Errorf("the records of partition %d have another checksum", i)

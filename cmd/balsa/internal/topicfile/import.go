@@ -8,7 +8,6 @@ import (
 	"sync/atomic"
 	"time"
 
-	"github.com/twmb/franz-go/pkg/kadm"
 	"github.com/twmb/franz-go/pkg/kgo"
 	"github.com/twmb/franz-go/pkg/kmsg"
 
@@ -16,8 +15,8 @@ import (
 	"balsa/cmd/balsa/internal/exit"
 	"balsa/cmd/balsa/internal/inspect"
 	"balsa/cmd/balsa/internal/produce"
-	"balsa/cmd/balsa/internal/show"
 	"balsa/cmd/balsa/internal/stdio"
+	"balsa/internal/human"
 	"balsa/internal/operator"
 	"balsa/internal/safetext"
 )
@@ -77,7 +76,7 @@ func (c *ImportCmd) Run(ctx context.Context, std *stdio.Streams) error {
 		return err
 	}
 	defer client.Close()
-	topic := &importedTopic{admin: kadm.NewClient(client), cluster: c.Operator(client), name: c.To, timeout: c.Timeout, head: file.head, chosen: chosen}
+	topic := &importedTopic{cluster: c.Operator(client), name: c.To, timeout: c.Timeout, head: file.head, chosen: chosen}
 	if err := topic.create(ctx, c.Replicas); err != nil {
 		return err
 	}
@@ -91,7 +90,7 @@ func (c *ImportCmd) Run(ctx context.Context, std *stdio.Streams) error {
 	}
 	if !c.Quiet {
 		fmt.Fprintf(std.Err, "imported topic %s: %s in %s, read back and checked\n", c.To,
-			show.Plural(digest.records(), "record"), show.Plural(int64(file.head.Partitions), "partition"))
+			human.Plural(digest.records(), "record"), human.Plural(int64(file.head.Partitions), "partition"))
 	}
 	return nil
 }
@@ -130,7 +129,7 @@ func (c *ImportCmd) checkRights(ctx context.Context, client *kgo.Client) error {
 func (c *ImportCmd) send(ctx context.Context, std *stdio.Streams, client *kgo.Client, file *topicFile) error {
 	var sent atomic.Int64
 	if !c.Quiet {
-		defer stdio.ShowProgress(ctx, std.Err, func() string { return show.Plural(sent.Load(), "record") + " sent" })()
+		defer stdio.ShowProgress(ctx, std.Err, func() string { return human.Plural(sent.Load(), "record") + " sent" })()
 	}
 	for file.end == nil {
 		records, err := stdio.Interruptible(ctx, file.nextChunk)
