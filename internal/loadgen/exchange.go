@@ -25,9 +25,9 @@ type Exchange struct {
 }
 
 // Run returns when the consumer has every acknowledged record, or when the wait is over. The meters
-// tell which.
+// tell which. When ctx ends, the load ends as in [Produce].
 func (e Exchange) Run(ctx context.Context) error {
-	reading, stop := context.WithCancel(ctx)
+	reading, stop := context.WithCancel(context.WithoutCancel(ctx))
 	defer stop()
 	written := make(chan struct{})
 	read := make(chan error, 1)

@@ -30,22 +30,32 @@ type Load struct {
 	Patience time.Duration
 }
 
+// interruptPatience is like Load.Patience, but it begins when the context ends.
+const interruptPatience = 5 * time.Second
+
 // Produce spreads a load over clients, and returns when m has the outcome of every record. When ctx
-// ends, it stops writing and waits for the records on their way.
+// ends, it stops writing and waits a moment for the records on their way.
 func Produce(ctx context.Context, clients []*kgo.Client, load Load, m *Meter) error {
 	return generate(ctx, clients, load, m, func(*kgo.Record, time.Time) {})
 }
 
 // generate is [Produce] with a function that may change each record before it is sent.
 func generate(ctx context.Context, clients []*kgo.Client, load Load, m *Meter, prepare func(r *kgo.Record, due time.Time)) error {
-	if load.Patience > 0 {
-		giveUp := time.AfterFunc(load.Duration+load.Patience, func() {
-			for _, client := range clients {
-				client.Close() // the only way to fail a record that a broker may have stored
-			}
-		})
-		defer giveUp.Stop()
+	giveUp := func() {
+		for _, client := range clients {
+			client.Close() // the only way to fail a record that a broker may have stored
+		}
 	}
+	if load.Patience > 0 {
+		defer time.AfterFunc(load.Duration+load.Patience, giveUp).Stop()
+	}
+	running, finish := context.WithCancel(context.WithoutCancel(ctx))
+	defer finish()
+	defer context.AfterFunc(ctx, func() {
+		if timers.Sleep(running, interruptPatience) {
+			giveUp()
+		}
+	})()
 	var writers sync.WaitGroup
 	errs := make([]error, len(clients))
 	for i, client := range clients {

@@ -2,9 +2,14 @@ package loadgen
 
 import (
 	"bytes"
+	"context"
 	"testing"
 	"testing/synctest"
 	"time"
+
+	"github.com/twmb/franz-go/pkg/kfake"
+	"github.com/twmb/franz-go/pkg/kgo"
+	"github.com/twmb/franz-go/pkg/kmsg"
 )
 
 // An open loop keeps its schedule through a stall: the records that were due meanwhile go out at
@@ -63,4 +68,58 @@ func TestPayloadsDiffer(t *testing.T) {
 	if other := newPayloads([]int{1000}, 2); bytes.Equal(other.next(), newPayloads([]int{1000}, 1).next()) {
 		t.Error("two producers send the same values")
 	}
+}
+
+// newClient returns a client of a broker in memory, and that broker. Both run in the test's bubble.
+func newClient(t *testing.T, options ...kgo.Opt) (*kgo.Client, *kfake.Cluster) {
+	t.Helper()
+	var network kfake.VirtualNetwork
+	cluster, err := kfake.NewCluster(kfake.NumBrokers(1), kfake.SeedTopics(1, "load"), kfake.ListenFn(network.Listen))
+	if err != nil {
+		t.Fatal(err)
+	}
+	t.Cleanup(cluster.Close)
+	client, err := kgo.NewClient(append(options, kgo.SeedBrokers(cluster.ListenAddrs()...), kgo.Dialer(network.DialContext), kgo.DefaultProduceTopic("load"))...)
+	if err != nil {
+		t.Fatal(err)
+	}
+	t.Cleanup(client.Close)
+	return client, cluster
+}
+
+func TestInterruptEndsALoadWhoseBrokerHangs(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		client, cluster := newClient(t)
+		cluster.ControlKey(int16(kmsg.Produce), func(kmsg.Request) (kmsg.Response, error, bool) {
+			cluster.KeepControl()
+			return nil, nil, true
+		})
+		ctx, interrupt := context.WithTimeout(t.Context(), time.Second+time.Millisecond)
+		defer interrupt()
+		m := NewMeter()
+		if err := Produce(ctx, []*kgo.Client{client}, Load{Rate: 10, Sizes: []int{10}}, m); err != nil {
+			t.Fatal(err)
+		}
+		if c := m.Counts(); c.Open != 11 || c.Records != 0 {
+			t.Errorf("%+v, want 11 open records", c)
+		}
+	})
+}
+
+func TestInterruptedExchangeReadsWhatWasAcknowledged(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		client, _ := newClient(t, kgo.ConsumeTopics("load"), kgo.ProducerLinger(300*time.Millisecond))
+		ctx, interrupt := context.WithTimeout(t.Context(), time.Second+time.Millisecond)
+		defer interrupt()
+		e := Exchange{
+			Producers: []*kgo.Client{client}, Consumer: client, Load: Load{Rate: 10, Sizes: []int{StampSize}}, Wait: time.Minute,
+			Sent: NewMeter(), Received: NewMeter(),
+		}
+		if err := e.Run(ctx); err != nil {
+			t.Fatal(err)
+		}
+		if sent, received := e.Sent.Counts().Records, e.Received.Counts().Records; sent != 11 || received != 11 {
+			t.Errorf("sent %d and received %d records, want 11", sent, received)
+		}
+	})
 }

@@ -48,8 +48,8 @@ func (c *endToEndCmd) Run(ctx context.Context, std *stdio.Streams) error {
 		if back := received.Counts().Records; back < acknowledged.Records {
 			return exit.Failf("", "only %d of %d acknowledged records came back", back, acknowledged.Records)
 		}
-		for range acknowledged.Failed {
-			received.Done(0, time.Time{}, acknowledged.Err)
+		for range acknowledged.Failed + acknowledged.Open {
+			received.Done(0, time.Time{}, cmp.Or(acknowledged.Err, errNoAnswer))
 		}
 		return nil
 	})

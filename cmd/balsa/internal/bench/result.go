@@ -1,7 +1,9 @@
 package bench
 
 import (
+	"cmp"
 	"context"
+	"errors"
 	"fmt"
 	"io"
 	"time"
@@ -108,7 +110,7 @@ func (o *options) result(load string, m *loadgen.Meter, before usage, settings m
 		return result
 	}
 	result := &Result{
-		Load: load, Topic: o.Topic, Records: records, Failed: counts.Failed, Bytes: bytes, Seconds: elapsed.Seconds(),
+		Load: load, Topic: o.Topic, Records: records, Failed: counts.Failed + counts.Open, Bytes: bytes, Seconds: elapsed.Seconds(),
 		RecordsPerS: float64(records) / elapsed.Seconds(), MBPerS: float64(bytes) / 1e6 / elapsed.Seconds(),
 		Client: cpu(ownCPU() - before.client), Settings: settings,
 	}
@@ -138,6 +140,8 @@ func (o *options) result(load string, m *loadgen.Meter, before usage, settings m
 	return result, nil
 }
 
+var errNoAnswer = errors.New("no broker has acknowledged it")
+
 // report prints the result; lost records make it a failure.
 func (o *options) report(std *stdio.Streams, result *Result, m *loadgen.Meter) error {
 	if o.JSON {
@@ -148,7 +152,7 @@ func (o *options) report(std *stdio.Streams, result *Result, m *loadgen.Meter) e
 		result.print(std)
 	}
 	if result.Failed > 0 {
-		return exit.Failf("", "%s failed, the first because: %w", human.Plural(result.Failed, "record"), m.Counts().Err)
+		return exit.Failf("", "%s failed, the first because: %w", human.Plural(result.Failed, "record"), cmp.Or(m.Counts().Err, errNoAnswer))
 	}
 	return nil
 }
