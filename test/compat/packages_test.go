@@ -64,8 +64,10 @@ func TestPackages(t *testing.T) {
 	if err != nil {
 		t.Fatal(err)
 	}
+	tool := strings.TrimSpace(run(t, root, "go", "tool", "-modfile=scripts/tools/go.mod", "-n", "apidiff"))
 	apidiff := func(t *testing.T, dir string, args ...string) string {
-		return run(t, dir, "go", append([]string{"tool", "-modfile=" + filepath.Join(root, "scripts/tools/go.mod"), "apidiff", "-m"}, args...)...)
+		// With the flags of `make build`, the compiler finds the packages in its cache.
+		return run(t, dir, "env", append([]string{"CGO_ENABLED=0", "GOFLAGS=-trimpath -buildvcs=false", tool, "-m"}, args...)...)
 	}
 	export := func(t *testing.T, source string) string {
 		file := filepath.Join(t.TempDir(), "api")
