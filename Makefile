@@ -5,7 +5,10 @@ VERSION := $(shell git describe --tags --match='v[0-9]*' 2>/dev/null | sed 's/^v
 	|| echo 0.0.0+$$(git rev-list --count HEAD 2>/dev/null || echo 0))
 COMMIT  := $(shell git describe --always --dirty --exclude='*' 2>/dev/null || echo unknown)
 BINARY  ?= bin/balsa
-GOBUILD := CGO_ENABLED=0 go build -trimpath -ldflags "-s -w -X main.version=$(VERSION) -X main.commit=$(COMMIT)"
+# The binary, the tests and the linters have the same flags, so each package is compiled once.
+export CGO_ENABLED := 0
+export GOFLAGS += -trimpath
+GOBUILD := go build -ldflags "-s -w -X main.version=$(VERSION) -X main.commit=$(COMMIT)"
 TOOL    := go tool -modfile=scripts/tools/go.mod
 # Packages of our module with Go files in them; test/clients, test/bench and test/embedding have modules of their own.
 PACKAGES := ./...
@@ -61,13 +64,14 @@ AT_ONCE := -p 3 -parallel 4
 # These take longest, so they start first.
 SLOW := ./test/e2e ./test/teams ./raft ./cmd/balsa
 
+# Go would reuse the results of tests that run the binary, although the binary has changed.
 test: ## run every Go test
-	go test -vet=off $(AT_ONCE) $(SLOW) $(PACKAGES)
+	go test -count 1 -vet=off $(AT_ONCE) $(SLOW) $(PACKAGES)
 	cd test/embedding && go test -vet=off ./...
 
 # Not test/e2e and test/teams, whose processes are built without the detector. Not test/arch, which only reads the source.
 race: ## run the Go tests under the race detector, the long random ones with fewer seeds
-	go test -race -short -vet=off $(AT_ONCE) $$(go list $(SLOW) $(PACKAGES) | grep -vE '/test/(e2e|teams|arch)$$')
+	CGO_ENABLED=1 go test -race -short -vet=off $(AT_ONCE) $$(go list $(SLOW) $(PACKAGES) | grep -vE '/test/(e2e|teams|arch)$$')
 
 lint: ## check format, vet, staticcheck, the shell scripts and the Python examples; Go's tools are pinned in scripts/tools/go.mod
 	@unformatted=$$($(TOOL) gofumpt -l $$(git ls-files -co --exclude-standard '*.go')); \

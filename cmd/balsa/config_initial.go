@@ -137,7 +137,7 @@ func (c *initialChecks) once(name string, entry settings.Entry) error {
 	return nil
 }
 
-// entryMistake adds the place to an error: the line of the option that it is about, or that of the entry.
+// entryMistake adds the place to an error: the line of its option, or else of the entry.
 func entryMistake(e settings.Entry, section string, err error) error {
 	command := strings.TrimSuffix(section, "s")
 	hint, _ := exit.Explain(err)

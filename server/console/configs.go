@@ -13,8 +13,7 @@ import (
 // config is a config of a topic.
 type config operator.Config
 
-// Words returns what a number of milliseconds or bytes is in larger units; empty: it is no such
-// config.
+// Words writes a number of milliseconds or bytes in larger units. It is empty for other configs.
 func (c config) Words() string {
 	n, err := strconv.ParseInt(c.Value, 10, 64)
 	switch {

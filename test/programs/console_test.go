@@ -76,7 +76,7 @@ func TestConsoleTools(t *testing.T) {
 	}
 }
 
-// archiveClasses lets one tool save the classes that it has loaded. That halves the start of the others.
+// archiveClasses lets one tool save the classes that it has loaded, so the others start faster.
 func (s *suite) archiveClasses() {
 	s.Helper()
 	archive := filepath.Join(s.Dir, "tools.jsa")

@@ -1,4 +1,4 @@
-// Package bench is `balsa bench`. It runs the loads of package loadgen, and reports what they cost.
+// Package bench is `balsa bench`. It runs the loads of package loadgen, and reports their cost.
 package bench
 
 import (

@@ -21,9 +21,9 @@ import (
 	"balsa/cmd/balsa/internal/textfile"
 )
 
-// Credentials are the flags that say who the user is, and how the brokers prove who they are. What
-// no flag names comes from the environment, and then from the profile. There is no flag for a
-// password, because others can read the arguments of a process.
+// Credentials are the flags for the user's login and for TLS. Without a flag, a value comes from the
+// environment, and then from the profile. There is no flag for a password, because others can read
+// the arguments of a process.
 type Credentials struct {
 	Profile       string `group:"Connection" env:"BALSA_PROFILE" placeholder:"NAME" help:"Profile with addresses and credentials (default: the one with the broker's address; none: no profile)."`
 	CommandConfig string `group:"Connection" aliases:"consumer.config,producer.config,consumer-config,producer-config" placeholder:"FILE" help:"Kafka's client.properties in place of a profile; only the settings of the connection are read."`

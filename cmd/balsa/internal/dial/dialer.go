@@ -40,8 +40,8 @@ type dialAttempt struct {
 // dialPatience is how long a command waits for one broker before it tries another.
 const dialPatience = 500 * time.Millisecond
 
-// New returns a dialer whose attempts end after limit. given are the addresses that the user wrote;
-// errors tell them from those that brokers advertise.
+// New returns a dialer whose attempts end after limit. given are the addresses that the user wrote.
+// The error for any other address says that a broker advertises it.
 func New(how Connector, limit time.Duration, given ...string) *Dialer {
 	return &Dialer{Connector: how, limit: limit, given: given, patience: dialPatience, attempts: map[string][]*dialAttempt{}}
 }

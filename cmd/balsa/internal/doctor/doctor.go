@@ -1,5 +1,5 @@
-// Package doctor is `balsa doctor`. It visits every node first (visit.go), and then judges what it
-// saw.
+// Package doctor is `balsa doctor`. It visits every node first (visit.go), and then judges the
+// findings.
 package doctor
 
 import (

@@ -67,7 +67,7 @@ func Durations() kong.Option {
 	}))
 }
 
-// ParseBool reads what the versions of YAML, shells and people write.
+// ParseBool reads a boolean in the spellings of YAML, shells and people.
 func ParseBool(text string) (bool, error) {
 	switch strings.ToLower(text) {
 	case "true", "yes", "on", "y", "t", "1":

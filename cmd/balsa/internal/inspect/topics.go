@@ -85,7 +85,7 @@ type missingError struct {
 
 func (e *missingError) Error() string { return e.kind + " " + e.name + " does not exist" }
 
-// NotFound returns a [missingError] with its hint. kind is topic or queue, and existing has their names.
+// NotFound is the error for a missing topic or queue, as kind says. existing has their names.
 func NotFound(kind, name string, existing []string) error {
 	missing := &missingError{kind, name, suggest.Nearest(name, existing)}
 	hint := fmt.Sprintf("list the %[1]ss with `balsa %[1]s list`, create this one with `balsa %[1]s create %[2]s`", kind, safetext.Arguments(name))
