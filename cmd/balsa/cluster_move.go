@@ -57,7 +57,6 @@ func (m *plannedMove) name() operator.Partition {
 type mover struct {
 	*moving
 	client  *kgo.Client
-	admin   *kadm.Client
 	cluster *operator.Cluster
 	std     *stdio.Streams
 	report  moveReport
@@ -70,9 +69,7 @@ func (m *moving) withMover(ctx context.Context, std *stdio.Streams, run func(*mo
 		return err
 	}
 	defer client.Close()
-	admin := kadm.NewClient(client)
-	admin.SetTimeoutMillis(int32(min(m.Timeout, 24*time.Hour).Milliseconds()))
-	return run(&mover{moving: m, client: client, admin: admin, cluster: m.Operator(client), std: std})
+	return run(&mover{moving: m, client: client, cluster: m.Operator(client), std: std})
 }
 
 // limited returns a context for one request.
@@ -184,7 +181,14 @@ func (m *mover) electMoved(ctx context.Context) {
 	if len(set) == 0 {
 		return
 	}
+	_, _ = m.elect(ctx, set)
+}
+
+// elect elects the preferred leaders of some partitions, or of all for nil.
+func (m *mover) elect(ctx context.Context, set kadm.TopicsSet) (kadm.ElectLeadersResults, error) {
 	ctx, cancel := m.limited(ctx)
 	defer cancel()
-	_, _ = m.admin.ElectLeaders(ctx, kadm.ElectPreferredReplica, set)
+	admin := kadm.NewClient(m.client)
+	admin.SetTimeoutMillis(int32(min(m.Timeout, 24*time.Hour).Milliseconds()))
+	return admin.ElectLeaders(ctx, kadm.ElectPreferredReplica, set)
 }

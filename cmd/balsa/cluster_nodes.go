@@ -7,7 +7,6 @@ import (
 	"slices"
 	"time"
 
-	"github.com/twmb/franz-go/pkg/kadm"
 	"github.com/twmb/franz-go/pkg/kerr"
 
 	"balsa/cmd/balsa/internal/exit"
@@ -120,9 +119,7 @@ func (m *mover) electAll(ctx context.Context) error {
 	if m.Plan {
 		return exit.Usagef("leave one of them out", "--plan and --leaders-only do not go together")
 	}
-	ctx, cancel := m.limited(ctx)
-	defer cancel()
-	results, err := m.admin.ElectLeaders(ctx, kadm.ElectPreferredReplica, nil)
+	results, err := m.elect(ctx, nil)
 	if err != nil {
 		return fmt.Errorf("elect preferred leaders: %w", err)
 	}

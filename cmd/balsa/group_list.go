@@ -4,6 +4,8 @@ import (
 	"context"
 	"fmt"
 
+	"github.com/twmb/franz-go/pkg/kadm"
+
 	"balsa/cmd/balsa/internal/connect"
 	"balsa/cmd/balsa/internal/show"
 	"balsa/cmd/balsa/internal/stdio"
@@ -23,12 +25,12 @@ type listedGroup struct {
 
 // Run lists the groups, sorted by name.
 func (c *groupListCmd) Run(ctx context.Context, std *stdio.Streams) error {
-	admin, ctx, done, err := c.Admin(ctx)
+	client, ctx, done, err := c.Kafka(ctx)
 	if err != nil {
 		return err
 	}
 	defer done()
-	listed, err := admin.ListGroups(ctx)
+	listed, err := kadm.NewClient(client).ListGroups(ctx)
 	if err != nil {
 		return err
 	}

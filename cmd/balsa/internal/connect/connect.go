@@ -9,7 +9,6 @@ import (
 	"io"
 	"time"
 
-	"github.com/twmb/franz-go/pkg/kadm"
 	"github.com/twmb/franz-go/pkg/kerr"
 	"github.com/twmb/franz-go/pkg/kgo"
 
@@ -149,19 +148,8 @@ func (c *Connection) dialAs(ctx context.Context, id *Identity, opts []kgo.Opt) (
 	return client, nil
 }
 
-// Admin returns an admin client, and a context that ends with the timeout. The caller calls done
-// when finished.
-func (c *Connection) Admin(ctx context.Context) (client *kadm.Client, limited context.Context, done func(), err error) {
-	kafka, limited, done, err := c.Kafka(ctx)
-	if err != nil {
-		return nil, nil, nil, err
-	}
-	client = kadm.NewClient(kafka)
-	client.SetTimeoutMillis(int32(min(c.Timeout, 24*time.Hour).Milliseconds()))
-	return client, limited, done, nil
-}
-
-// Kafka is like Admin, for requests that the admin client does not have.
+// Kafka returns a client, and a context that ends with the timeout. The caller calls done when
+// finished.
 func (c *Connection) Kafka(ctx context.Context) (client *kgo.Client, limited context.Context, done func(), err error) {
 	client, err = c.Dial(ctx)
 	if err != nil {

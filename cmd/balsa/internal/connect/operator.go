@@ -17,7 +17,7 @@ func (c *Connection) Operator(client *kgo.Client) *operator.Cluster {
 	}
 }
 
-// Operate is like Admin, for the operations that the commands share with the console.
+// Operate is like Kafka, for the operations that the commands share with the console.
 func (c *Connection) Operate(ctx context.Context) (cluster *operator.Cluster, limited context.Context, done func(), err error) {
 	client, limited, done, err := c.Kafka(ctx)
 	if err != nil {
