@@ -88,7 +88,7 @@ func (c *Cluster) RemoveACLs(ctx context.Context, bindings []acl.Binding) (remov
 // sortOut returns the ACLs whose change has succeeded, and the errors of the others.
 func sortOut[R any](action string, bindings []acl.Binding, results []R, errorOf func(R) error) (done []acl.Binding, failed error) {
 	if len(results) != len(bindings) {
-		return nil, errors.New("the cluster's answer does not match the request")
+		return nil, errMismatch
 	}
 	for i, result := range results {
 		if err := errorOf(result); err != nil {

@@ -15,6 +15,7 @@ package operator
 
 import (
 	"cmp"
+	"errors"
 	"fmt"
 	"strings"
 	"time"
@@ -39,6 +40,8 @@ type Cluster struct {
 }
 
 func (c *Cluster) timeoutMillis() int32 { return int32(min(c.Timeout, 24*time.Hour).Milliseconds()) }
+
+var errMismatch = errors.New("the cluster's answer does not match the request")
 
 // Partition names a partition.
 type Partition struct {

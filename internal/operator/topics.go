@@ -3,7 +3,6 @@ package operator
 import (
 	"cmp"
 	"context"
-	"errors"
 	"fmt"
 	"maps"
 	"slices"
@@ -200,7 +199,7 @@ func (c *Cluster) CreateTopic(ctx context.Context, spec TopicSpec, name string) 
 		return CreatedTopic{}, err
 	}
 	if len(created) != 1 {
-		return CreatedTopic{}, errors.New("the cluster's answer does not match the request")
+		return CreatedTopic{}, errMismatch
 	}
 	return created[0], created[0].Err
 }

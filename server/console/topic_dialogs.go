@@ -41,10 +41,7 @@ func (v *visit) createTopic() error {
 			return "", err
 		}
 		name := typed(form, "name")
-		created, err := v.ops.CreateTopics(v.r.Context(), spec, name)
-		for _, t := range created {
-			err = t.Err
-		}
+		_, err = v.ops.CreateTopic(v.r.Context(), spec, name)
 		return topicURL(name, ""), err
 	})
 }

@@ -13,7 +13,7 @@ import (
 	"balsa/cmd/balsa/internal/stdio"
 )
 
-// Cmd finds out what is wrong between this machine and a cluster.
+// Cmd looks for faults between this machine and a cluster.
 type Cmd struct {
 	connect.Connection
 	show.Format
