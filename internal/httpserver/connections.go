@@ -11,8 +11,8 @@ const (
 	// unhurried is how long a client may keep the server waiting before it loses its connection or
 	// its memory to another client.
 	unhurried = time.Second
-	// reserveRatio: an address with less than this part of all connections gets another one, even
-	// if the port is full.
+	// reserveRatio gives each address a reserve: a tenth of the connections, and of the memory. On a
+	// full port, an address within its reserve takes what it needs from those that have more.
 	reserveRatio = 10
 )
 

@@ -6,14 +6,16 @@ import (
 )
 
 // ledger bounds the memory that waits for clients. Beyond the limit it closes the connections with
-// the oldest claims. Refusing new claims instead would let a slow client keep the memory. Safe for
-// concurrent use.
+// the oldest claims. Refusing new claims instead would let a slow client keep the memory. Addresses
+// that hold little are spared, or a flood from one address would end the slow requests of all
+// others. Safe for concurrent use.
 type ledger struct {
 	limit   int64 // in bytes; 0: none
 	patient bool  // claims that are younger than unhurried stay, even beyond the limit
 
 	mu     sync.Mutex // guards the fields below, and bytes and since of the claims
 	bytes  int64
+	byHost map[string]int64 // bytes, by the address of the client
 	claims map[*claim]struct{}
 }
 
@@ -33,12 +35,13 @@ func (l *ledger) add(c *claim, n int64) {
 	now := time.Now()
 	l.mu.Lock()
 	if l.claims == nil {
-		l.claims = map[*claim]struct{}{}
+		l.claims, l.byHost = map[*claim]struct{}{}, map[string]int64{}
 	}
 	if c.bytes == 0 {
 		l.claims[c], c.since = struct{}{}, now
 	}
 	c.bytes, l.bytes = c.bytes+n, l.bytes+n
+	l.byHost[c.of.host] += n
 	for l.bytes > l.limit {
 		loser := l.loser(now)
 		if loser == nil {
@@ -55,8 +58,12 @@ func (l *ledger) add(c *claim, n int64) {
 
 // loser returns the claim that has to end; nil if all may stay. The caller holds l.mu.
 func (l *ledger) loser(now time.Time) *claim {
+	spared := l.spared()
 	var oldest *claim
 	for c := range l.claims {
+		if l.byHost[c.of.host] <= spared {
+			continue
+		}
 		if oldest == nil || c.since.Before(oldest.since) {
 			oldest = c
 		}
@@ -67,6 +74,21 @@ func (l *ledger) loser(now time.Time) *claim {
 	return oldest
 }
 
+// spared returns how many bytes an address may hold without losing a claim. That is its reserve,
+// unless the addresses within their reserves exceed the limit together. The caller holds l.mu.
+func (l *ledger) spared() int64 {
+	reserve, reserved := l.limit/reserveRatio, int64(0)
+	for _, held := range l.byHost {
+		if held <= reserve {
+			reserved += held
+		}
+	}
+	if reserved > l.limit {
+		return 0
+	}
+	return reserve
+}
+
 // release ends a claim. It can be used again.
 func (l *ledger) release(c *claim) {
 	l.mu.Lock()
@@ -74,7 +96,7 @@ func (l *ledger) release(c *claim) {
 	l.remove(c)
 }
 
-// move ends a claim, and gives its bytes and its age to an empty one.
+// move ends a claim, and gives its bytes and its age to an empty one of the same connection.
 func (l *ledger) move(from, to *claim) {
 	l.mu.Lock()
 	defer l.mu.Unlock()
@@ -86,8 +108,15 @@ func (l *ledger) move(from, to *claim) {
 	l.claims[to] = struct{}{}
 }
 
+// remove counts a claim no more. The caller holds l.mu.
 func (l *ledger) remove(c *claim) {
+	if c.bytes == 0 {
+		return
+	}
 	l.bytes -= c.bytes
+	if l.byHost[c.of.host] -= c.bytes; l.byHost[c.of.host] == 0 {
+		delete(l.byHost, c.of.host)
+	}
 	c.bytes = 0
 	delete(l.claims, c)
 }

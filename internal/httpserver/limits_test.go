@@ -32,13 +32,13 @@ func (p *port) Accept() (net.Conn, error) {
 	return nil, net.ErrClosed
 }
 
-// ServeHTTP waits for ever at /poll, sends 50,000 bytes at /large, and ignores the body at /ignore.
+// ServeHTTP waits for ever at /poll, sends largeBytes at /large, and ignores the body at /ignore.
 func (p *port) ServeHTTP(w http.ResponseWriter, r *http.Request) {
 	switch r.URL.Path {
 	case "/poll":
 		<-r.Context().Done()
 	case "/large":
-		_, _ = w.Write(make([]byte, 50_000))
+		_, _ = w.Write(make([]byte, largeBytes))
 	case "/ignore":
 	default:
 		_, _ = io.Copy(io.Discard, r.Body)
@@ -48,6 +48,8 @@ func (p *port) ServeHTTP(w http.ResponseWriter, r *http.Request) {
 const (
 	testConnections = 20
 	testBytes       = 100_000
+	reserve         = testBytes / reserveRatio
+	largeBytes      = 50_000
 )
 
 func withPort(t *testing.T, f func(p *port)) {
@@ -65,6 +67,9 @@ func withPort(t *testing.T, f func(p *port)) {
 		synctest.Wait()
 		if n := p.server.Connections(); n != 0 || p.server.requests.bytes != 0 || p.server.answers.bytes != 0 {
 			t.Errorf("%d connections, %d and %d bytes count at the end", n, p.server.requests.bytes, p.server.answers.bytes)
+		}
+		if n := len(p.server.requests.byHost) + len(p.server.answers.byHost); n != 0 {
+			t.Errorf("%d addresses count at the end", n)
 		}
 	})
 }
@@ -161,6 +166,41 @@ func TestUnfinishedRequestsShareALimit(t *testing.T) {
 	})
 }
 
+func TestOneAddressCannotEndTheRequestsOfOthers(t *testing.T) {
+	withPort(t, func(p *port) {
+		slow := p.send(2, post("/", reserve+1, reserve))
+		for range testConnections {
+			time.Sleep(unhurried / 2)
+			p.send(1, post("/", testBytes, testBytes/4))
+		}
+		p.wantOpen("the slow one, and three quarters", 4)
+		_, _ = io.WriteString(slow, "x")
+		p.want("the oldest, from another address", slow, http.StatusOK)
+	})
+}
+
+func TestAnAddressBeyondItsReserveLosesRequests(t *testing.T) {
+	withPort(t, func(p *port) {
+		beyond := p.send(2, post("/", testBytes, reserve+1))
+		time.Sleep(time.Millisecond)
+		p.send(1, post("/", testBytes, testBytes-reserve))
+		p.wantOpen("beyond the limit", 1)
+		p.want("the oldest", beyond, 0)
+	})
+}
+
+func TestManyAddressesCannotPassTheLimit(t *testing.T) {
+	withPort(t, func(p *port) {
+		oldest := p.send(100, post("/", testBytes, reserve))
+		for host := range byte(reserveRatio) {
+			time.Sleep(time.Millisecond)
+			p.send(101+host, post("/", testBytes, reserve))
+		}
+		p.wantOpen("each within its reserve", reserveRatio)
+		p.want("the oldest", oldest, 0)
+	})
+}
+
 func TestHeadersCountUntilTheBodyHasArrived(t *testing.T) {
 	withPort(t, func(p *port) {
 		long := strings.Repeat("a", freeHeadBytes+testBytes*2/3/headFactor)
@@ -181,6 +221,22 @@ func TestUnreadAnswersShareALimit(t *testing.T) {
 		time.Sleep(unhurried)
 		p.want("a client that reads", p.send(1, get("/large")), http.StatusOK)
 		p.wantOpen("later", 2)
+	})
+}
+
+func TestOneAddressCannotEndTheAnswersOfOthers(t *testing.T) {
+	withPort(t, func(p *port) {
+		p.server.answers.limit = reserveRatio * largeBytes
+		slow := p.send(2, get("/large"))
+		time.Sleep(unhurried)
+		for range reserveRatio {
+			p.send(1, get("/large"))
+		}
+		p.wantOpen("the crowd is young", 1+reserveRatio)
+		time.Sleep(unhurried)
+		p.send(1, get("/large"))
+		p.wantOpen("later", reserveRatio)
+		p.want("the oldest, from another address", slow, http.StatusOK)
 	})
 }
 

@@ -22,6 +22,7 @@ import (
 const (
 	filtered      = "filtered" // the queue of the group with a costly filter
 	costlyPattern = `(.*.*.*.*){1000}7`
+	largePost     = "POST / HTTP/1.1\r\nHost: x\r\nContent-Length: 6000000\r\n\r\n"
 	// These ids have the same hash, so one coordinator shard has both.
 	hostileID, otherID = "costarring", "liquid"
 )
@@ -37,8 +38,9 @@ var crowds = []crowd{
 		h.hold(ctx, d.sqs, []byte("GET / HTTP/1.1\r\nHost: x\r\n\r\n"), 0)
 	}, sendBySQS},
 	{"unfinished bodies at the SQS port", 900, func(ctx context.Context, h *hostile, d *doors, _ int) {
-		h.hold(ctx, d.sqs, []byte("POST / HTTP/1.1\r\nHost: x\r\nContent-Length: 6000000\r\n\r\n"), 400_000)
+		h.hold(ctx, d.sqs, []byte(largePost), 400_000)
 	}, sendBySQS},
+	{"unfinished bodies that keep coming", 60, uploadAgain, sendSlowlyBySQS},
 	{"unfinished bodies at the admin port", 300, func(ctx context.Context, h *hostile, d *doors, member int) {
 		h = &hostile{T: h.T, host: byte(member % 3)}
 		h.hold(ctx, d.admin, []byte("POST /livez HTTP/1.1\r\nHost: x\r\nContent-Length: 100\r\n\r\n"), 1)
@@ -74,12 +76,31 @@ func (h *hostile) hold(ctx context.Context, address string, beginning []byte, ze
 		return
 	}
 	h.arriving.Add(1)
+	sendZeros(c, beginning, zeros)
+	h.arriving.Add(-1)
+	<-ctx.Done()
+}
+
+// sendZeros sends a beginning and a number of zeros. It stops if the node closes the connection.
+func sendZeros(c net.Conn, beginning []byte, zeros int) {
 	_, err := c.Write(beginning)
 	for chunk := make([]byte, min(zeros, 64<<10)); zeros > 0 && err == nil; zeros -= len(chunk) {
 		_, err = c.Write(chunk)
 	}
-	h.arriving.Add(-1)
-	<-ctx.Done()
+}
+
+// uploadAgain sends most of a large request to the SQS port. When the node closes the connection, it
+// begins again.
+func uploadAgain(ctx context.Context, h *hostile, d *doors, _ int) {
+	for ctx.Err() == nil {
+		c := h.connect(ctx, d.sqs)
+		if c == nil {
+			return
+		}
+		sendZeros(c, []byte(largePost), 5_000_000)
+		_, _ = io.Copy(io.Discard, c)
+		_ = c.Close()
+	}
 }
 
 // flood sends a request again and again, and reads nothing.
@@ -202,8 +223,27 @@ func sendBySQS(ctx context.Context, d *doors) error {
 	return post(ctx, newConnections, "http://"+d.sqs+"/"+topic, "Action=SendMessage&MessageBody="+strings.Repeat("x", 500_000))
 }
 
+// sendSlowlyBySQS pauses in the middle of a message, as a client on a slow line does.
+func sendSlowlyBySQS(ctx context.Context, d *doors) error {
+	form := io.MultiReader(strings.NewReader("Action=SendMessage&MessageBody="+strings.Repeat("x", 100_000)),
+		pause(300*time.Millisecond), strings.NewReader("x"))
+	return postFrom(ctx, newConnections, "http://"+d.sqs+"/"+topic, form)
+}
+
+// pause is a reader that ends after a time, without any bytes.
+type pause time.Duration
+
+func (p pause) Read([]byte) (int, error) {
+	time.Sleep(time.Duration(p))
+	return 0, io.EOF
+}
+
 func post(ctx context.Context, client *http.Client, url, form string) error {
-	req, err := http.NewRequestWithContext(ctx, http.MethodPost, url, strings.NewReader(form))
+	return postFrom(ctx, client, url, strings.NewReader(form))
+}
+
+func postFrom(ctx context.Context, client *http.Client, url string, form io.Reader) error {
+	req, err := http.NewRequestWithContext(ctx, http.MethodPost, url, form)
 	if err != nil {
 		return err
 	}
