@@ -12,7 +12,7 @@ const (
 	// its memory to another client.
 	unhurried = time.Second
 	// reserveRatio gives each address a reserve: a tenth of the connections, and of the memory. On a
-	// full port, an address within its reserve takes what it needs from those that have more.
+	// full port, addresses beyond their reserves make room for the others.
 	reserveRatio = 10
 )
 
