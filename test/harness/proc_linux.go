@@ -9,29 +9,19 @@ import (
 	"strings"
 	"syscall"
 	"time"
-)
 
-// clockTick is the unit of the times in /proc/PID/stat: 100 Hz on every Linux that Go supports.
-const clockTick = 10 * time.Millisecond
+	"balsa/internal/proc"
+)
 
 // CPUTime returns the user and system time that the processes have used.
 func CPUTime(pids ...int) (time.Duration, error) {
 	var total time.Duration
 	for _, pid := range pids {
-		data, err := os.ReadFile(fmt.Sprintf("/proc/%d/stat", pid))
+		used, err := proc.CPUTime(pid)
 		if err != nil {
 			return 0, fmt.Errorf("CPU time of process %d: %w", pid, err)
 		}
-		// The second field is the program's name in parentheses and may contain spaces, so count
-		// from the closing parenthesis.
-		fields := strings.Fields(string(data[strings.LastIndexByte(string(data), ')')+1:]))
-		for _, f := range fields[11:13] { // utime, stime
-			ticks, err := strconv.ParseInt(f, 10, 64)
-			if err != nil {
-				return 0, fmt.Errorf("CPU time of process %d: %w", pid, err)
-			}
-			total += time.Duration(ticks) * clockTick
-		}
+		total += used
 	}
 	return total, nil
 }
@@ -46,7 +36,7 @@ func Switches(pids ...int) (int64, error) {
 		}
 		for _, t := range threads {
 			for _, name := range []string{"voluntary_ctxt_switches", "nonvoluntary_ctxt_switches"} {
-				n, err := procField(pid, "task/"+t.Name()+"/status", name)
+				n, err := proc.Field(pid, "task/"+t.Name()+"/status", name)
 				if errors.Is(err, fs.ErrNotExist) || errors.Is(err, syscall.ESRCH) {
 					break // the thread has ended
 				}
@@ -64,7 +54,7 @@ func Switches(pids ...int) (int64, error) {
 func Memory(pids ...int) (int64, error) {
 	var total int64
 	for _, pid := range pids {
-		kib, err := procField(pid, "status", "VmRSS")
+		kib, err := proc.Field(pid, "status", "VmRSS")
 		if err != nil {
 			return 0, err
 		}
@@ -86,7 +76,7 @@ func ReadIO(pid int) (IO, error) {
 	for name, field := range map[string]*int64{
 		"rchar": &io.ReadCalls, "wchar": &io.WriteCalls, "read_bytes": &io.DiskRead,
 	} {
-		v, err := procField(pid, "io", name)
+		v, err := proc.Field(pid, "io", name)
 		if err != nil {
 			return IO{}, err
 		}
@@ -120,30 +110,4 @@ func DiskWritten() (int64, error) {
 }
 
 // Stopped says whether a process is stopped by SIGSTOP.
-func Stopped(pid int) (bool, error) {
-	data, err := os.ReadFile(fmt.Sprintf("/proc/%d/stat", pid))
-	if err != nil {
-		return false, fmt.Errorf("state of process %d: %w", pid, err)
-	}
-	rest := strings.TrimSpace(string(data[strings.LastIndexByte(string(data), ')')+1:]))
-	return strings.HasPrefix(rest, "T"), nil
-}
-
-// procField reads a "name: number" line of a file in /proc/PID.
-func procField(pid int, file, name string) (int64, error) {
-	path := fmt.Sprintf("/proc/%d/%s", pid, file)
-	data, err := os.ReadFile(path)
-	if err != nil {
-		return 0, fmt.Errorf("read %s: %w", path, err)
-	}
-	for line := range strings.Lines(string(data)) {
-		if rest, ok := strings.CutPrefix(line, name+":"); ok {
-			v, err := strconv.ParseInt(strings.Fields(rest)[0], 10, 64)
-			if err != nil {
-				return 0, fmt.Errorf("read %s of %s: %w", name, path, err)
-			}
-			return v, nil
-		}
-	}
-	return 0, fmt.Errorf("read %s: no field %s", path, name)
-}
+func Stopped(pid int) (bool, error) { return proc.Stopped(pid) }

@@ -1,21 +1,12 @@
 package bench
 
 import (
-	"bytes"
-	"fmt"
-	"os"
-	"path/filepath"
-	"strconv"
-	"strings"
 	"syscall"
 	"time"
 
 	"balsa/cmd/balsa/internal/exit"
+	"balsa/internal/proc"
 )
-
-// clockTick is the unit of CPU times in /proc: USER_HZ, which is 100 on every Linux that Go runs
-// on.
-const clockTick = time.Second / 100
 
 // ownCPU is the processor time of this process so far.
 func ownCPU() time.Duration {
@@ -58,44 +49,15 @@ func sampleProcesses(pids []int) ([]processSample, error) {
 	return samples, nil
 }
 
-func sampleProcess(pid int) (processSample, error) {
-	sample := processSample{pid: pid}
-	directory := filepath.Join("/proc", strconv.Itoa(pid))
-	stat, err := os.ReadFile(filepath.Join(directory, "stat"))
-	if err != nil {
+func sampleProcess(pid int) (sample processSample, err error) {
+	sample.pid = pid
+	if sample.cpu, err = proc.CPUTime(pid); err != nil {
 		return sample, err
 	}
-	// The second field is the command in parentheses and may itself hold spaces and parentheses.
-	fields := bytes.Fields(stat[bytes.LastIndexByte(stat, ')')+1:])
-	const utime, stime = 14 - 3, 15 - 3 // man 5 proc counts from 1; the first two fields are cut off
-	if len(fields) <= stime {
-		return sample, fmt.Errorf("unexpected content of %s/stat", directory)
-	}
-	for _, field := range []int{utime, stime} {
-		ticks, err := strconv.ParseInt(string(fields[field]), 10, 64)
-		if err != nil {
-			return sample, fmt.Errorf("read %s/stat: %w", directory, err)
-		}
-		sample.cpu += time.Duration(ticks) * clockTick
-	}
-	if sample.written, err = procField(filepath.Join(directory, "io"), "write_bytes:"); err != nil {
+	if sample.written, err = proc.Field(pid, "io", "write_bytes"); err != nil {
 		return sample, err
 	}
-	peak, err := procField(filepath.Join(directory, "status"), "VmHWM:")
+	peak, err := proc.Field(pid, "status", "VmHWM")
 	sample.peak = peak << 10
 	return sample, err
-}
-
-// procField reads a "name: number" line.
-func procField(path, name string) (int64, error) {
-	content, err := os.ReadFile(path)
-	if err != nil {
-		return 0, err
-	}
-	for line := range strings.Lines(string(content)) {
-		if rest, ok := strings.CutPrefix(line, name); ok {
-			return strconv.ParseInt(strings.Fields(rest)[0], 10, 64)
-		}
-	}
-	return 0, fmt.Errorf("%s has no %s", path, name)
 }
