@@ -158,12 +158,20 @@ func (g *Group) campaignInTurn(voters []NodeID, turn int, giveUp time.Duration) 
 		pause := time.Duration(len(voters)) * step
 		if stands && step < campaignStepMax {
 			pause += time.Duration(turn) * step // the turns of the next round are twice as far apart
+			pause += g.tieBreak(voters, step)
 			step *= 2
 		}
 		if !timers.Sleep(ctx, pause) {
 			return
 		}
 	}
+}
+
+// tieBreak returns less than half a step, and a different time on each voter. Two voters can have
+// the same turn if different events began their campaigns. With equal pauses they would end each
+// other's elections in every round.
+func (g *Group) tieBreak(voters []NodeID, step time.Duration) time.Duration {
+	return step * time.Duration(slices.Index(voters, g.host.node)) / time.Duration(2*len(voters))
 }
 
 // awaitMajority waits until a majority of the voters is alive. It returns false if ctx ended first.

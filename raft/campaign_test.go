@@ -77,6 +77,43 @@ func TestElectionsOnSlowDisks(t *testing.T) {
 	}
 }
 
+// A restarted node and a node that sees a peer die count their turns differently. So both can have
+// the same turn at the same moment. They must not split the vote in every round.
+func TestCandidatesWithTheSameTurn(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		c, _ := newBubbleCluster(t, 3, everyAppend, patient)
+		c.stop()
+		c.termDelay = votesTake // both stand before either asks for votes
+		for _, n := range c.nodes {
+			n.start()
+		}
+		defer c.stop()
+		c.same(c.write("a", 3))
+		time.Sleep(campaignGiveUp) // the elections of the start are over
+		dies := c.leader()
+		var survivors []*Group
+		for _, n := range c.nodes {
+			if n != dies {
+				n.group.campaigning.Store(true) // peerDied starts no campaign
+				survivors = append(survivors, n.group)
+			}
+		}
+		dies.stop()
+		time.Sleep(aliveCheck)
+		for _, g := range survivors {
+			g.campaigning.Store(false)
+			g.host.running.Go(func() { g.campaignInTurn(c.voters(), 0, campaignGiveUp) })
+		}
+		time.Sleep(15 * campaignStep) // three rounds
+		synctest.Wait()
+		for _, g := range survivors {
+			if !g.hearsLeader() {
+				t.Errorf("node %d hears no leader: %v in term %d", g.host.node, g.raft.State(), g.raft.CurrentTerm())
+			}
+		}
+	})
+}
+
 // A leader whose disk refuses appends must not be elected again while others can lead.
 func TestLeaderThatCannotAppendGivesWay(t *testing.T) {
 	for name, broken := range map[string]struct {
