@@ -20,6 +20,9 @@ const (
 	// repeats is the proportion of calls of a FIFO sender that it repeats although they were
 	// answered, as a program does that was restarted.
 	repeats = 0.05
+	// hangingGap spreads some hanging messages over a short run, one of each standard sender. They
+	// cause late acknowledgements only if another worker is free when their lock ends.
+	hangingGap = 350
 )
 
 // senders send messages by SendMessageBatch.
@@ -75,6 +78,9 @@ func (s *sender) send() {
 		m := Message{Producer: s.id, Seq: s.seq, Kind: kindOf(s.rng.Float64())}
 		if !s.fifo && s.seq > 0 && s.seq < int64(kindCount) {
 			m.Kind = Kind(s.seq) // at least one of each kind, even if there are few messages
+		}
+		if !s.fifo && s.seq == hangingGap*int64(1+s.id) {
+			m.Kind = Hanging
 		}
 		if m.Kind == Rejected { // which clients of SQS cannot do
 			m.Kind = Returned
