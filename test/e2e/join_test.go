@@ -119,7 +119,8 @@ func TestLostDataDirectory(t *testing.T) {
 	wantValues(t, consume(t, c, "kept", kgo.NewOffset().At(0), 4), 0, "a", "b", "c", "d")
 }
 
-// TestSingleNodeGrows makes a cluster of three out of a single node, and then removes that node.
+// TestSingleNodeGrows makes a cluster of three out of a single node, restarts all of it, and then
+// kills the first node.
 func TestSingleNodeGrows(t *testing.T) {
 	t.Parallel()
 	c, err := harness.New(harness.Options{Binary: balsa, Dir: t.TempDir(), Nodes: 1, Flags: []string{"--log-level", "warn"}})
@@ -150,6 +151,11 @@ func TestSingleNodeGrows(t *testing.T) {
 		list, err := adm.ListPartitionReassignments(t.Context(), nil)
 		return err == nil && len(list) == 0 && len(metadataVoters(t, cl)) == 3
 	})
+	inSync(t, c, "grown", 1, 2, 3)
+	for _, n := range c.Nodes {
+		must(t, n.Kill())
+	}
+	must(t, c.Start(within(t))) // the election needs voters whose addresses are only in the metadata
 	inSync(t, c, "grown", 1, 2, 3)
 	must(t, first.Kill())
 	produce(t, client(t, c), "grown", "c")

@@ -105,16 +105,18 @@ func (j *joins) serve(ctx context.Context, _ raft.NodeID, r joinRequest) (joinAn
 		answer.Led = j.leader() != raft.NoNode
 		return answer, nil
 	case image.ClusterID == "":
+		// After a restart, the metadata may be empty until its group has a leader. The election can
+		// need the vote of this broker, whose address is only in that metadata.
+		if r.ClusterID != "" && r.ClusterID == j.cluster() && r.Node != j.node {
+			j.connect(r)
+		}
 		return joinAnswer{}, errors.New("this node has no cluster yet")
 	case r.ClusterID != "" && r.ClusterID != image.ClusterID:
 		return joinAnswer{}, fmt.Errorf("node %d has data of cluster %s, but this is cluster %s", r.Node, r.ClusterID, image.ClusterID)
 	case r.Node == j.node, registered && known.PeerAddress != r.PeerAddress && j.host.Alive(r.Node):
 		return joinAnswer{}, fmt.Errorf("node id %d is in use by the broker at %s", r.Node, known.PeerAddress)
 	}
-	j.mu.Lock()
-	j.asked[r.Node] = joining{r.PeerAddress, time.Now()}
-	j.mu.Unlock()
-	j.host.Connect(r.Node)
+	j.connect(r)
 	leader := j.leader()
 	switch {
 	case leader == raft.NoNode:
@@ -124,6 +126,14 @@ func (j *joins) serve(ctx context.Context, _ raft.NodeID, r joinRequest) (joinAn
 		return peer.Call(ctx, j.peers, leader, joinService, r)
 	}
 	return answer, nil
+}
+
+// connect notes the address of a broker that asks to join, and dials it.
+func (j *joins) connect(r joinRequest) {
+	j.mu.Lock()
+	j.asked[r.Node] = joining{r.PeerAddress, time.Now()}
+	j.mu.Unlock()
+	j.host.Connect(r.Node)
 }
 
 // addresses returns the addresses of the brokers' peer listeners.
