@@ -1,6 +1,7 @@
 package e2e
 
 import (
+	"errors"
 	"os"
 	"slices"
 	"strings"
@@ -120,7 +121,7 @@ func TestLostDataDirectory(t *testing.T) {
 }
 
 // TestSingleNodeGrows makes a cluster of three out of a single node, restarts all of it, and then
-// kills the first node.
+// kills the first node and restarts again.
 func TestSingleNodeGrows(t *testing.T) {
 	t.Parallel()
 	c, err := harness.New(harness.Options{Binary: balsa, Dir: t.TempDir(), Nodes: 1, Flags: []string{"--log-level", "warn"}})
@@ -160,6 +161,16 @@ func TestSingleNodeGrows(t *testing.T) {
 	must(t, first.Kill())
 	produce(t, client(t, c), "grown", "c")
 	wantValues(t, consume(t, c, "grown", kgo.NewOffset().At(0), 3), 0, "a", "b", "c")
+
+	// The first node misses a change, so only a node that joined can win the next election.
+	eventually(t, "the others change the metadata", func() bool {
+		_, err := admin(t, c).CreateTopic(within(t), 1, 1, nil, "later")
+		return err == nil || errors.Is(err, kerr.TopicAlreadyExists)
+	})
+	for _, n := range c.Nodes[1:] {
+		must(t, n.Kill())
+	}
+	must(t, c.Start(within(t)))
 }
 
 // TestControllerIsRemoved removes the leader of the metadata while it runs. Started again with the

@@ -53,6 +53,8 @@ type joinAnswer struct {
 	// Led says that the cluster's metadata has a leader. It is only sent in answer to Ask, and not
 	// by earlier releases.
 	Led bool `json:"led,omitempty"`
+	// Starting says that the broker has no metadata yet. It has only noted the address of the caller.
+	Starting bool `json:"starting,omitempty"`
 }
 
 const joinVersion = 1
@@ -104,12 +106,13 @@ func (j *joins) serve(ctx context.Context, _ raft.NodeID, r joinRequest) (joinAn
 	case r.Ask:
 		answer.Led = j.leader() != raft.NoNode
 		return answer, nil
-	case image.ClusterID == "":
+	case image.ClusterID == "" && r.ClusterID != "" && r.ClusterID == j.cluster() && r.Node != j.node:
 		// After a restart, the metadata may be empty until its group has a leader. The election can
-		// need the vote of this broker, whose address is only in that metadata.
-		if r.ClusterID != "" && r.ClusterID == j.cluster() && r.Node != j.node {
-			j.connect(r)
-		}
+		// need brokers whose addresses are only in that metadata, so both sides learn them here.
+		j.connect(r)
+		answer.ClusterID, answer.Starting = r.ClusterID, true
+		return answer, nil
+	case image.ClusterID == "":
 		return joinAnswer{}, errors.New("this node has no cluster yet")
 	case r.ClusterID != "" && r.ClusterID != image.ClusterID:
 		return joinAnswer{}, fmt.Errorf("node %d has data of cluster %s, but this is cluster %s", r.Node, r.ClusterID, image.ClusterID)
@@ -169,6 +172,9 @@ func (j *joins) askSeeds(ctx context.Context) {
 		answer, err := peer.Introduce(ctx, j.tls, seed, j.node, joinService, request)
 		if err == nil {
 			err = j.learn(answer)
+		}
+		if err == nil && answer.Starting {
+			continue
 		}
 		if err == nil {
 			return
