@@ -31,7 +31,7 @@ func (s *Server) openAdmin() error {
 	if err != nil {
 		return fmt.Errorf("admin-listen: %w", err)
 	}
-	sockets, err := listen(s.config.AdminListen, s.logger)
+	sockets, err := listen(s.platform, s.config.AdminListen, s.logger)
 	if errors.Is(err, syscall.EADDRINUSE) && s.config.AdminListen == config.DefaultAdminListen {
 		s.logger.Info("no admin port: another process listens at its usual address; choose one with --admin-listen", "address", s.config.AdminListen)
 		return nil

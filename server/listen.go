@@ -7,13 +7,15 @@ import (
 	"strconv"
 	"strings"
 	"syscall"
+
+	"balsa/internal/platform"
 )
 
 // listen opens the sockets of an address for clients. For localhost it opens two, 127.0.0.1 and
 // ::1, because clients resolve the name differently. If the machine has only one of the two, that
 // is enough.
-func listen(address string, logger *slog.Logger) ([]net.Listener, error) {
-	first, err := net.Listen("tcp", address)
+func listen(p platform.Platform, address string, logger *slog.Logger) ([]net.Listener, error) {
+	first, err := p.Listen(address)
 	if err != nil {
 		return nil, err
 	}
@@ -26,7 +28,7 @@ func listen(address string, logger *slog.Logger) ([]net.Listener, error) {
 	if at.IP.To4() == nil {
 		other = "127.0.0.1"
 	}
-	second, err := net.Listen("tcp", net.JoinHostPort(other, strconv.Itoa(at.Port)))
+	second, err := p.Listen(net.JoinHostPort(other, strconv.Itoa(at.Port)))
 	if errors.Is(err, syscall.EADDRINUSE) {
 		logger.Warn("some clients reach another process at localhost, which listens on its other address", "err", err)
 	}

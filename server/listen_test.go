@@ -4,13 +4,15 @@ import (
 	"log/slog"
 	"net"
 	"testing"
+
+	"balsa/internal/platform"
 )
 
 // Some clients resolve localhost to ::1 and others to 127.0.0.1, and a machine may have only one of
 // them.
 func TestListenOnLocalhost(t *testing.T) {
 	logger := slog.New(slog.DiscardHandler)
-	sockets, err := listen("localhost:0", logger)
+	sockets, err := listen(platform.OS(), "localhost:0", logger)
 	if err != nil {
 		t.Fatal(err)
 	}
@@ -28,13 +30,13 @@ func TestListenOnLocalhost(t *testing.T) {
 			t.Errorf("a socket on %v beside %v", at, taken)
 		}
 	}
-	if _, err := listen(taken.String(), logger); err == nil {
+	if _, err := listen(platform.OS(), taken.String(), logger); err == nil {
 		t.Error("an address that is taken was listened on")
 	}
 	// If another process uses the second address of localhost, the broker still starts.
 	if want == 2 {
 		_ = sockets[0].Close()
-		again, err := listen("localhost:"+portOf(taken), logger)
+		again, err := listen(platform.OS(), "localhost:"+portOf(taken), logger)
 		if err != nil || len(again) != 1 {
 			t.Fatalf("%d sockets, %v; want the one that is free", len(again), err)
 		}

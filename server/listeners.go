@@ -41,7 +41,7 @@ func (s *Server) openListeners() error {
 				return fmt.Errorf("listener %s: %w", l.Name, err)
 			}
 		}
-		if opened.sockets, err = listen(l.Address, s.logger); err != nil {
+		if opened.sockets, err = listen(s.platform, l.Address, s.logger); err != nil {
 			return fmt.Errorf("listen for Kafka clients: %w", err)
 		}
 		s.doors.listeners = append(s.doors.listeners, opened)

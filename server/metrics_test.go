@@ -12,6 +12,7 @@ import (
 	"github.com/twmb/franz-go/pkg/kerr"
 	"github.com/twmb/franz-go/pkg/kmsg"
 
+	"balsa/internal/platform"
 	"balsa/server/access"
 	"balsa/server/config"
 )
@@ -88,7 +89,7 @@ func TestReadinessOfANode(t *testing.T) {
 
 // A second node on a machine starts although the first has the usual address of the admin port.
 func TestUsualAdminAddressIsInUse(t *testing.T) {
-	socket, err := listen(config.DefaultAdminListen, slog.New(slog.DiscardHandler))
+	socket, err := listen(platform.OS(), config.DefaultAdminListen, slog.New(slog.DiscardHandler))
 	if err != nil {
 		t.Skipf("another process has the address, and may leave it during the test: %v", err)
 	}

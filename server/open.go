@@ -24,13 +24,14 @@ import (
 	"balsa/server/internal/resources"
 	"balsa/server/internal/secure"
 	"balsa/server/partition"
+	"balsa/server/peer"
 )
 
 // open creates the parts of the broker. Each step needs the steps before it. A part that must call
 // a later one gets a method of Server, which it does not call before Run. Other brokers can call
 // from openHost on. They get peer.ErrNoService until the service's step has run.
 func (s *Server) open() error {
-	fs, leaders := vfs.OS{}, leadership.NewTable(s.node)
+	fs, leaders := s.platform.FS, leadership.NewTable(s.node)
 	if err := s.openDataDir(fs); err != nil {
 		return err
 	}
@@ -67,7 +68,7 @@ func (s *Server) openDataDir(fs vfs.FS) error {
 		return fmt.Errorf("lock data directory %s: %w", dir, err)
 	}
 	s.storage.lock = lock
-	s.storage.disk = resources.NewDisk(dir, s.logger.With("node", s.config.NodeID))
+	s.storage.disk = resources.NewDisk(dir, s.platform.DiskUsage, s.logger.With("node", s.config.NodeID))
 	peerTLS, err := secure.PeerTLS(&s.config, s.logger)
 	if err != nil {
 		return err
@@ -78,7 +79,7 @@ func (s *Server) openDataDir(fs vfs.FS) error {
 	s.identity, err = membership.Claim(membership.NodeConfig{
 		Settings: &s.config,
 		FS:       fs,
-		TLS:      peerTLS,
+		Dialer:   peer.Dialer{TLS: peerTLS, Connect: s.platform.Dial},
 		Image:    s.machine.Image,
 		Logger:   s.logger,
 	})

@@ -17,7 +17,7 @@ func (s *Server) openHost() error {
 	var peers net.Listener
 	if s.config.HasPeers() {
 		var err error
-		if peers, err = net.Listen("tcp", s.peerListen()); err != nil {
+		if peers, err = s.platform.Listen(s.peerListen()); err != nil {
 			return fmt.Errorf("listen for other brokers: %w", err)
 		}
 	}
@@ -26,8 +26,8 @@ func (s *Server) openHost() error {
 		Dir:      s.config.DataDir,
 		Listener: peers,
 		Dial:     s.identity.Dial,
-		Secure:   s.identity.TLS.Accept,
-		Identify: s.identity.TLS.Identify,
+		Secure:   s.identity.Dialer.TLS.Accept,
+		Identify: s.identity.Dialer.TLS.Identify,
 		Cluster:  s.identity.ClusterID,
 		Space:    s.storage.disk.Space,
 		Timing:   raftTiming(&s.config),

@@ -8,6 +8,7 @@ import (
 	"strconv"
 
 	"balsa/internal/histogram"
+	"balsa/internal/platform"
 	"balsa/log/journal"
 	"balsa/raft"
 	"balsa/server/access"
@@ -38,6 +39,7 @@ type Server struct {
 
 	// This node.
 	node     raft.NodeID
+	platform platform.Platform
 	identity *membership.Node
 	security *secure.Node // nil without config.Secure
 	storage  storage
@@ -77,6 +79,11 @@ type storage struct {
 // New opens a broker's data directory and its sockets, so that problems with them are found at
 // once. If Run is not called, call Close. Listen addresses may have port 0; see Addr.
 func New(c config.Config, logger *slog.Logger) (*Server, error) {
+	return NewOn(platform.OS(), c, logger)
+}
+
+// NewOn is New with another disk and network than those of the operating system.
+func NewOn(p platform.Platform, c config.Config, logger *slog.Logger) (*Server, error) {
 	if err := c.Validate(); err != nil {
 		return nil, err
 	}
@@ -90,6 +97,7 @@ func New(c config.Config, logger *slog.Logger) (*Server, error) {
 	}
 	s := &Server{
 		config:   c,
+		platform: p,
 		logger:   logger,
 		tracer:   tracer,
 		node:     raft.NodeID(c.NodeID),

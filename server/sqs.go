@@ -25,7 +25,7 @@ func (s *Server) openSQS() error {
 	if err != nil {
 		return fmt.Errorf("sqs-listen: %w", err)
 	}
-	sockets, err := listen(s.config.SQSListen, s.logger)
+	sockets, err := listen(s.platform, s.config.SQSListen, s.logger)
 	if err != nil {
 		return fmt.Errorf("sqs-listen: %w", err)
 	}

@@ -8,21 +8,27 @@ import (
 	"balsa/raft"
 )
 
-// Introduce calls a service of a broker of which only the address is known. from is the caller. t may
-// be nil.
+// Introduce is CallAddress on the operating system's network. t may be nil.
 func Introduce[Q, A any, PQ message[Q], PA message[A]](
 	ctx context.Context, t *TLS, address string, from raft.NodeID, s Service[Q, A], request Q,
 ) (answer A, err error) {
+	return CallAddress[Q, A, PQ, PA](ctx, Dialer{TLS: t}, address, from, s, request)
+}
+
+// CallAddress calls a service of a broker of which only the address is known. from is the caller.
+func CallAddress[Q, A any, PQ message[Q], PA message[A]](
+	ctx context.Context, d Dialer, address string, from raft.NodeID, s Service[Q, A], request Q,
+) (answer A, err error) {
 	ctx, cancel := context.WithTimeout(ctx, services[s].timeout)
 	defer cancel()
-	nc, err := t.Dial(ctx, address, raft.NoNode)
+	nc, err := d.Dial(ctx, address, raft.NoNode)
 	if err != nil {
 		return answer, err
 	}
 	defer func() { _ = nc.Close() }() // one request and one answer per connection
 	who, b, err := raft.Introduce(ctx, nc, from, uint8(s), Encode(PQ(&request)))
 	if conn, ok := nc.(*tlsconn.Conn); ok && err == nil {
-		err = t.judge(address, t.check(conn.ConnectionState().PeerCertificates, who))
+		err = d.TLS.judge(address, d.TLS.check(conn.ConnectionState().PeerCertificates, who))
 	}
 	if err != nil {
 		return answer, err

@@ -9,7 +9,6 @@ import (
 	"io"
 	"log/slog"
 	"net"
-	"syscall"
 	"time"
 
 	"balsa/internal/seldom"
@@ -39,43 +38,6 @@ type TLS struct {
 
 // protocol is the ALPN name of the connections between brokers.
 const protocol = "balsa-peer"
-
-// Dial connects to the peer port of a broker. node is raft.NoNode if only the address is known.
-func (t *TLS) Dial(ctx context.Context, address string, node raft.NodeID) (net.Conn, error) {
-	var d net.Dialer
-	nc, err := d.DialContext(ctx, "tcp", address)
-	if err != nil || t == nil {
-		return nc, err
-	}
-	conn := tlsconn.Client(nc, t.config(&tls.Config{
-		InsecureSkipVerify: true, //nolint:gosec // VerifyConnection checks more than the default does
-		VerifyConnection: func(state tls.ConnectionState) error {
-			return t.judge(address, t.check(state.PeerCertificates, node))
-		},
-	}))
-	err = conn.HandshakeContext(ctx)
-	if err == nil {
-		return conn, nil
-	}
-	_ = nc.Close()
-	switch {
-	case ctx.Err() != nil:
-	case t.Required && noTLS(err):
-		err = errors.New("the broker does not speak TLS: set peer-tls on every node")
-	case noTLS(err):
-		t.tell("dialled a broker without TLS, because it does not speak it", address, nil)
-		return d.DialContext(ctx, "tcp", address)
-	}
-	t.tell("cannot connect to a broker with TLS", address, err)
-	return nil, fmt.Errorf("TLS with the broker at %s: %w", address, err)
-}
-
-// noTLS reports whether a handshake failed because the other side does not know TLS. It takes the
-// first bytes for a frame that is too long, and closes the connection.
-func noTLS(err error) bool {
-	record := tls.RecordHeaderError{}
-	return errors.Is(err, io.EOF) || errors.Is(err, io.ErrUnexpectedEOF) || errors.Is(err, syscall.ECONNRESET) || errors.As(err, &record)
-}
 
 // Accept is raft.HostConfig.Secure. A caller without TLS is refused later, by Identify, so that it
 // can be told why.

@@ -30,7 +30,7 @@ func (n *Node) Dial(ctx context.Context, node raft.NodeID, failed int) (net.Conn
 		return nil, fmt.Errorf("%w: the address of node %d is not known", raft.ErrUnreachable, node)
 	}
 	turn := failed % len(addresses)
-	nc, err := n.TLS.Dial(ctx, addresses[turn], node)
+	nc, err := n.Dialer.Dial(ctx, addresses[turn], node)
 	n.names.dialed(addresses[turn], err)
 	if err != nil && turn > 0 {
 		// The error is not wrapped: "connection refused" proves that a node is dead, but not at an

@@ -87,7 +87,7 @@ type joins struct {
 	patience time.Duration
 	host     *raft.Host
 	peers    *peer.Peers
-	tls      *peer.TLS // may be nil
+	dialer   peer.Dialer
 	image    func() *cluster.Image
 	cluster  func() string      // id of this broker's cluster; empty if unknown
 	leader   func() raft.NodeID // of the metadata group
@@ -169,7 +169,7 @@ func (j *joins) run(ctx context.Context, done func() bool) {
 func (j *joins) askSeeds(ctx context.Context) {
 	request := joinRequest{Version: joinVersion, Node: j.node, PeerAddress: j.address, ClusterID: j.cluster()}
 	for _, seed := range j.seeds {
-		answer, err := peer.Introduce(ctx, j.tls, seed, j.node, joinService, request)
+		answer, err := peer.CallAddress(ctx, j.dialer, seed, j.node, joinService, request)
 		if err == nil {
 			err = j.learn(answer)
 		}
@@ -203,8 +203,8 @@ func (j *joins) learn(a joinAnswer) error {
 // checkUnknown returns an error if another broker says that the cluster knows this node, although
 // it has no data. The node has lost its disk then, and might vote again in terms in which it has
 // voted. Brokers that do not answer are ignored.
-func checkUnknown(t *peer.TLS, node raft.NodeID, others []string) error {
-	answers, _ := askAbout(context.Background(), t, node, others)
+func checkUnknown(d peer.Dialer, node raft.NodeID, others []string) error {
+	answers, _ := askAbout(context.Background(), d, node, others)
 	for address, answer := range answers {
 		if answer.Registered {
 			return fmt.Errorf("node %d is or was a member of cluster %s (says %s), but has no data: if they are lost, start it with --join %s",
@@ -216,7 +216,7 @@ func checkUnknown(t *peer.TLS, node raft.NodeID, others []string) error {
 
 // askAbout asks other brokers about a node. It returns the answers that come within askFirst, and
 // the errors of the other brokers, by address.
-func askAbout(ctx context.Context, t *peer.TLS, node raft.NodeID, others []string) (map[string]joinAnswer, map[string]error) {
+func askAbout(ctx context.Context, d peer.Dialer, node raft.NodeID, others []string) (map[string]joinAnswer, map[string]error) {
 	ctx, cancel := context.WithTimeout(ctx, askFirst)
 	defer cancel()
 	var wg sync.WaitGroup
@@ -224,7 +224,7 @@ func askAbout(ctx context.Context, t *peer.TLS, node raft.NodeID, others []strin
 	answers, failures := map[string]joinAnswer{}, map[string]error{}
 	for _, address := range others {
 		wg.Go(func() {
-			answer, err := peer.Introduce(ctx, t, address, node, joinService, joinRequest{Version: joinVersion, Node: node, Ask: true})
+			answer, err := peer.CallAddress(ctx, d, address, node, joinService, joinRequest{Version: joinVersion, Node: node, Ask: true})
 			mu.Lock()
 			defer mu.Unlock()
 			if err != nil {

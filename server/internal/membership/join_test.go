@@ -68,14 +68,14 @@ func TestJoinIsRefused(t *testing.T) {
 	if answer, err := peer.Introduce(t.Context(), nil, listener.Addr().String(), 9, joinService, ask); err != nil || !answer.Registered {
 		t.Errorf("is node 3 registered: %+v, %v", answer, err)
 	}
-	if err := checkUnknown(nil, 3, []string{listener.Addr().String()}); err == nil {
+	if err := checkUnknown(peer.Dialer{}, 3, []string{listener.Addr().String()}); err == nil {
 		t.Error("a registered broker without data may start")
 	}
 	image.Unregistered[6] = true
-	if err := checkUnknown(nil, 6, []string{listener.Addr().String()}); err == nil {
+	if err := checkUnknown(peer.Dialer{}, 6, []string{listener.Addr().String()}); err == nil {
 		t.Error("a broker that was removed, and has no data, may start as if it had never voted")
 	}
-	if err := checkUnknown(nil, 5, []string{listener.Addr().String(), "127.0.0.1:1"}); err != nil {
+	if err := checkUnknown(peer.Dialer{}, 5, []string{listener.Addr().String(), "127.0.0.1:1"}); err != nil {
 		t.Errorf("a broker that nobody knows: %v", err)
 	}
 	image.ClusterID = ""

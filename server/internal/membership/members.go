@@ -53,7 +53,7 @@ func New(c Config) *Members {
 		seeds:       n.settings.JoinAddresses(),
 		host:        c.Host,
 		peers:       c.Peers,
-		tls:         n.TLS,
+		dialer:      n.Dialer,
 		image:       n.image,
 		cluster:     n.ClusterID,
 		leader:      func() raft.NodeID { return c.Metadata.Leadership().Leader },

@@ -15,14 +15,14 @@ import (
 type NodeConfig struct {
 	Settings *config.Config
 	FS       vfs.FS
-	TLS      *peer.TLS // nil: the connections between brokers have none
+	Dialer   peer.Dialer
 	Image    func() *cluster.Image
 	Logger   *slog.Logger
 }
 
 // Node is this broker as a member of its cluster. It is safe for concurrent use.
 type Node struct {
-	TLS *peer.TLS
+	Dialer peer.Dialer
 
 	id       raft.NodeID
 	settings *config.Config
@@ -38,7 +38,7 @@ type Node struct {
 // to another node, or has lost data. The caller must hold the directory's lock.
 func Claim(c NodeConfig) (*Node, error) {
 	n := &Node{
-		TLS:      c.TLS,
+		Dialer:   c.Dialer,
 		id:       raft.NodeID(c.Settings.NodeID),
 		settings: c.Settings,
 		fs:       c.FS,
@@ -49,7 +49,7 @@ func Claim(c NodeConfig) (*Node, error) {
 	}
 	var err error
 	n.identity, err = claimDataDir(c.FS, c.Settings.DataDir, n.id, c.Settings.Join != "", func() error {
-		return checkUnknown(c.TLS, n.id, n.otherPeers())
+		return checkUnknown(c.Dialer, n.id, n.otherPeers())
 	})
 	return n, err
 }

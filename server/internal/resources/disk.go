@@ -7,6 +7,7 @@ import (
 	"sync/atomic"
 	"time"
 
+	"balsa/internal/platform"
 	"balsa/internal/timers"
 	"balsa/raft"
 )
@@ -25,20 +26,23 @@ const (
 // Disk watches the free space on the file system of the data directory. It is safe for
 // concurrent use.
 type Disk struct {
-	dir    string
-	logger *slog.Logger
-	last   atomic.Uint32 // the raft.Space found by the last check
-	near   atomic.Bool   // the reserve may be reached before the next regular check
+	dir     string
+	measure platform.DiskUsage
+	logger  *slog.Logger
+	last    atomic.Uint32 // the raft.Space found by the last check
+	near    atomic.Bool   // the reserve may be reached before the next regular check
 
 	mu       sync.Mutex
 	forecast diskForecast // guarded by mu
 }
 
 // NewDisk returns a Disk for a data directory.
-func NewDisk(dir string, logger *slog.Logger) *Disk { return &Disk{dir: dir, logger: logger} }
+func NewDisk(dir string, measure platform.DiskUsage, logger *slog.Logger) *Disk {
+	return &Disk{dir: dir, measure: measure, logger: logger}
+}
 
 // usage returns the size of the file system and the bytes that can still be written.
-func (d *Disk) usage() (total, usable int64, err error) { return diskUsage(d.dir) }
+func (d *Disk) usage() (total, usable int64, err error) { return d.measure(d.dir) }
 
 // ForClients returns the size of the file system, and its free bytes without the reserve. It
 // returns 0 usable bytes while clients cannot produce.

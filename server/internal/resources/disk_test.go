@@ -12,6 +12,7 @@ import (
 	"testing/synctest"
 	"time"
 
+	"balsa/internal/platform"
 	"balsa/raft"
 )
 
@@ -37,7 +38,7 @@ func TestSpaceFor(t *testing.T) {
 }
 
 func TestDiskGuardLooksAgain(t *testing.T) {
-	d := &Disk{dir: t.TempDir(), logger: slog.New(slog.DiscardHandler)}
+	d := NewDisk(t.TempDir(), platform.OS().DiskUsage, slog.New(slog.DiscardHandler))
 	d.last.Store(uint32(raft.SpaceLow))
 	d.near.Store(true)
 	if got := d.Space(); got == raft.SpaceLow {
@@ -52,7 +53,7 @@ func TestDiskGuardLooksAgain(t *testing.T) {
 func TestDiskGuardOutlivesAnError(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		var said bytes.Buffer
-		d := &Disk{dir: filepath.Join(t.TempDir(), "away"), logger: slog.New(slog.NewTextHandler(&said, nil))}
+		d := NewDisk(filepath.Join(t.TempDir(), "away"), platform.OS().DiskUsage, slog.New(slog.NewTextHandler(&said, nil)))
 		const unseen = 99
 		d.last.Store(unseen)
 		ctx, cancel := context.WithCancel(t.Context())
@@ -76,7 +77,7 @@ func TestDiskGuardOutlivesAnError(t *testing.T) {
 
 // Clients see a full disk as having no usable bytes, although the reserve is free.
 func TestDiskUsageForClients(t *testing.T) {
-	d := &Disk{dir: t.TempDir(), logger: slog.New(slog.DiscardHandler)}
+	d := NewDisk(t.TempDir(), platform.OS().DiskUsage, slog.New(slog.DiscardHandler))
 	total, usable, err := d.ForClients()
 	if err != nil {
 		t.Skip(err)

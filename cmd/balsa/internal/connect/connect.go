@@ -14,6 +14,7 @@ import (
 
 	"balsa/cmd/balsa/internal/dial"
 	"balsa/cmd/balsa/internal/exit"
+	"balsa/internal/platform"
 	"balsa/internal/safetext"
 )
 
@@ -22,6 +23,8 @@ type Connection struct {
 	Brokers []string      `short:"b" aliases:"bootstrap-server,broker-list" env:"BALSA_BROKERS" placeholder:"HOST:PORT" help:"Brokers to start from, comma separated (default: those of the profile, or localhost:9092; environment ${env})."`
 	Timeout time.Duration `default:"10s" help:"How long one request may take."`
 	Credentials
+
+	Network platform.Dial `kong:"-"` // nil: that of the operating system
 }
 
 // Dial returns a client after one broker has answered. Without that check franz-go would retry for
@@ -91,7 +94,7 @@ func (c *Connection) dialAs(ctx context.Context, id *Identity, opts []kgo.Opt) (
 	if err != nil {
 		return nil, err
 	}
-	how := dial.Connector{TLS: id.TLS, Login: id.LogsIn()}
+	how := dial.Connector{TLS: id.TLS, Login: id.LogsIn(), Network: c.Network}
 	dialer := dial.New(how, c.Timeout, seeds...)
 	answering, errs := dialer.First(ctx, seeds)
 	if len(answering) == 0 {

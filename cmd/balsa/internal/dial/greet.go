@@ -14,6 +14,7 @@ import (
 	"github.com/twmb/franz-go/pkg/kmsg"
 
 	"balsa/cmd/balsa/internal/exit"
+	"balsa/internal/platform"
 )
 
 // Reasons why an address has no broker, besides the errors of the system.
@@ -67,7 +68,8 @@ type Connector struct {
 	TLS *tls.Config // nil: plaintext
 	// Login says that the client will authenticate. Then it has to begin with a connection on which
 	// nothing was sent, because Kafka ends one that sends ApiVersions twice before that.
-	Login bool
+	Login   bool
+	Network platform.Dial // nil: that of the operating system
 }
 
 // Connect returns a connection to a broker that has answered.
@@ -84,7 +86,7 @@ func (c Connector) Connect(ctx context.Context, address string) (net.Conn, error
 	if err == nil {
 		return c.open(ctx, address)
 	}
-	if c.TLS == nil && (errors.Is(err, ErrHungUp) || errors.Is(err, ErrNotKafka)) && speaksTLS(ctx, address) {
+	if c.TLS == nil && (errors.Is(err, ErrHungUp) || errors.Is(err, ErrNotKafka)) && c.speaksTLS(ctx, address) {
 		err = ErrWantsTLS
 	}
 	return nil, dialError(address, err)
@@ -92,7 +94,7 @@ func (c Connector) Connect(ctx context.Context, address string) (net.Conn, error
 
 // open connects, with TLS if configured.
 func (c Connector) open(ctx context.Context, address string) (net.Conn, error) {
-	conn, err := (&net.Dialer{}).DialContext(ctx, "tcp", address)
+	conn, err := c.Network.TCP(ctx, address)
 	if err != nil || c.TLS == nil {
 		return conn, err
 	}
@@ -100,7 +102,7 @@ func (c Connector) open(ctx context.Context, address string) (net.Conn, error) {
 	if err != nil {
 		_ = conn.Close()
 		// The handshake may have used up the time. Another broker waits for the rest of a request.
-		if isPlaintext(err) && speaksPlaintext(context.WithoutCancel(ctx), address) {
+		if isPlaintext(err) && c.speaksPlaintext(context.WithoutCancel(ctx), address) {
 			err = ErrNoTLS
 		}
 		return nil, dialError(address, err)

@@ -31,17 +31,20 @@ var (
 
 // speaksTLS asks an address that does not understand plaintext whether it understands TLS. It
 // sends nothing else, so it does not matter whose the certificate is.
-func speaksTLS(ctx context.Context, address string) bool {
-	config := &tls.Config{InsecureSkipVerify: true} //nolint:gosec // see above
+func (c Connector) speaksTLS(ctx context.Context, address string) bool {
+	host, _, _ := net.SplitHostPort(address)
+	config := &tls.Config{ServerName: host, InsecureSkipVerify: true} //nolint:gosec // see above
 	ctx, cancel := context.WithTimeout(ctx, probePatience)
 	defer cancel()
-	conn, err := (&tls.Dialer{Config: config}).DialContext(ctx, "tcp", address)
+	conn, err := c.Network.TCP(ctx, address)
 	if err != nil {
-		_, alerted := errors.AsType[tls.AlertError](err)
-		return alerted || strings.Contains(err.Error(), "remote error: tls:")
+		return false
 	}
-	_ = conn.Close()
-	return true
+	secured := tls.Client(conn, config)
+	defer func() { _ = secured.Close() }()
+	err = secured.HandshakeContext(ctx)
+	_, alerted := errors.AsType[tls.AlertError](err)
+	return err == nil || alerted || strings.Contains(err.Error(), "remote error: tls:")
 }
 
 // probePatience limits a question that only improves an error message.
@@ -54,10 +57,10 @@ func isPlaintext(err error) bool {
 }
 
 // speaksPlaintext asks an address that does not understand TLS whether it understands plaintext.
-func speaksPlaintext(ctx context.Context, address string) bool {
+func (c Connector) speaksPlaintext(ctx context.Context, address string) bool {
 	ctx, cancel := context.WithTimeout(ctx, probePatience)
 	defer cancel()
-	conn, err := (&net.Dialer{}).DialContext(ctx, "tcp", address)
+	conn, err := c.Network.TCP(ctx, address)
 	if err != nil {
 		return false
 	}

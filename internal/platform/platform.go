@@ -1,0 +1,46 @@
+// Package platform is what a broker takes from the operating system: its disk and its network. The
+// simulation in test/sim replaces both.
+package platform
+
+import (
+	"context"
+	"net"
+
+	"balsa/log/vfs"
+)
+
+// Platform is the disk and the network of one broker. All fields are required.
+//
+// The terms, votes and metadata of Raft are not in FS, because bbolt maps their files into memory.
+// Neither are certificates and the logouts of the console.
+type Platform struct {
+	FS        vfs.FS
+	DiskUsage DiskUsage
+	// Listen opens a TCP socket at host:port.
+	Listen func(address string) (net.Listener, error)
+	Dial   Dial
+}
+
+// DiskUsage returns the size of dir's file system, and how many bytes can still be written there.
+type DiskUsage func(dir string) (total, usable int64, err error)
+
+// Dial has the signature of [net.Dialer.DialContext].
+type Dial func(ctx context.Context, network, address string) (net.Conn, error)
+
+// TCP connects to host:port. A nil Dial uses the operating system.
+func (d Dial) TCP(ctx context.Context, address string) (net.Conn, error) {
+	if d == nil {
+		d = new(net.Dialer).DialContext
+	}
+	return d(ctx, "tcp", address)
+}
+
+// OS returns the disk and the network of the operating system.
+func OS() Platform {
+	return Platform{
+		FS:        vfs.OS{},
+		DiskUsage: diskUsage,
+		Listen:    func(address string) (net.Listener, error) { return net.Listen("tcp", address) },
+		Dial:      new(net.Dialer).DialContext,
+	}
+}
