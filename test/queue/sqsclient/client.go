@@ -9,6 +9,7 @@ import (
 	"errors"
 	"fmt"
 	"io"
+	"net"
 	"net/http"
 	"sync/atomic"
 	"time"
@@ -27,6 +28,15 @@ func New(nodes ...string) *Client {
 	// answer while others are down.
 	return &Client{nodes: nodes, http: http.Client{Timeout: 10 * time.Second, Transport: &http.Transport{MaxIdleConnsPerHost: 100}}}
 }
+
+// WithDialer makes a new client connect with dial, and returns it.
+func (c *Client) WithDialer(dial func(ctx context.Context, network, address string) (net.Conn, error)) *Client {
+	c.http.Transport = &http.Transport{DialContext: dial}
+	return c
+}
+
+// Close ends the idle connections.
+func (c *Client) Close() { c.http.CloseIdleConnections() }
 
 // Fields are those of a request.
 type Fields map[string]any

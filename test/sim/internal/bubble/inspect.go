@@ -1,0 +1,154 @@
+package bubble
+
+import (
+	"bytes"
+	"errors"
+	"fmt"
+	"path"
+	"runtime"
+	"slices"
+	"strings"
+	"time"
+	"weak"
+
+	"balsa/log"
+	"balsa/log/batch"
+	"balsa/raft"
+	"balsa/server"
+	"balsa/server/cluster"
+	"balsa/server/partition"
+	"balsa/test/sim/internal/check"
+	"balsa/test/sim/internal/history"
+	"balsa/test/sim/internal/plan"
+)
+
+// Acknowledged implements work.Cluster. It checks that the record is on a majority of disks.
+func (w *World) Acknowledged(send *history.Event) {
+	if w.plan.Settings.LazyFlush {
+		return
+	}
+	copies := 0
+	for _, n := range w.allNodes() {
+		if n.disk.HasDurable(send.ID) {
+			copies++
+		}
+	}
+	majority := w.plan.Replicas/2 + 1
+	if slices.ContainsFunc(w.plan.Steps, func(s plan.Step) bool { return s.Kind == plan.Reassign }) {
+		majority = 2 // the partition may have three replicas now
+	}
+	if copies < majority {
+		w.ViolateAt(check.NotDurable, send, "%s was acknowledged when an fsync had covered it on %d disks", send.ID, copies)
+	}
+}
+
+// inspect stops a cluster that has healed, and checks what it leaves behind.
+func (w *World) inspect() {
+	time.Sleep(time.Second)
+	image := w.newest().Image()
+	if !settle(func() bool { return w.orphan(image) == "" }) {
+		w.Violate(check.Leak, "%s", w.orphan(image))
+	}
+	w.Note("the cluster stops")
+	for _, n := range w.memberNodes() {
+		n.hold()
+		if in := n.process(); in != nil {
+			in.asked.Store(true)
+			in.stop(server.ErrClusterStops)
+		}
+	}
+	if !settle(func() bool { return w.running.Load() == 0 && leftGoroutines() == "" }) {
+		w.Violate(check.Leak, "goroutines outlive their programs:\n%s", leftGoroutines())
+		return
+	}
+	for _, topic := range image.Topics {
+		for number, p := range topic.Partitions {
+			id := raft.GroupID{Topic: topic.ID, Partition: int32(number)}
+			if err := w.compareReplicas(id, p.Replicas); err != nil {
+				w.Violate(check.Diverged, "%s/%d: %v", topic.Name, number, err)
+			}
+		}
+	}
+	w.checkMemory()
+}
+
+// orphan describes a log that a node should have deleted, if there is one.
+func (w *World) orphan(image *cluster.Image) string {
+	for _, n := range w.memberNodes() {
+		dirs, _ := n.disk.Files().ReadDir(partition.LogsDir)
+		for _, dir := range dirs {
+			id, _ := raft.ParseGroupID(dir)
+			if t := image.Topics[id.Topic]; t == nil || !slices.Contains(t.Partitions[id.Partition].Replicas, raft.NodeID(n.id)) {
+				return fmt.Sprintf("node %d keeps the log %s, which is not assigned to it", n.id, dir)
+			}
+		}
+	}
+	return ""
+}
+
+// leftGoroutines returns the stacks of the bubble's goroutines, without those of the test itself.
+func leftGoroutines() string {
+	stacks := make([]byte, 1<<20)
+	all := strings.Split(string(stacks[:runtime.Stack(stacks, true)]), "\n\n")
+	left := slices.DeleteFunc(all[1:], func(stack string) bool {
+		return !strings.Contains(stack, "synctest bubble") || strings.Contains(stack, "testing/synctest.")
+	})
+	return strings.Join(left[:min(len(left), 40)], "\n\n")
+}
+
+func (w *World) watchMemory(s weak.Pointer[server.Server]) {
+	w.mu.Lock()
+	defer w.mu.Unlock()
+	w.servers = append(w.servers, s)
+}
+
+// checkMemory checks that nothing refers to a broker that has stopped, such as a timer.
+func (w *World) checkMemory() {
+	alive := func(s weak.Pointer[server.Server]) bool { return s.Value() != nil }
+	for range 3 { // pools keep their content for two collections
+		if runtime.GC(); !slices.ContainsFunc(w.servers, alive) {
+			return
+		}
+		time.Sleep(time.Minute)
+	}
+	w.Violate(check.Leak, "the memory of a broker is still in use after it has stopped")
+}
+
+// compareReplicas checks that the replicas of a partition have the same bytes.
+func (w *World) compareReplicas(id raft.GroupID, replicas []raft.NodeID) error {
+	var first *log.Log
+	for _, replica := range replicas {
+		l, _, err := log.Open(path.Join(partition.LogsDir, id.String()), log.Options{FS: w.node(int32(replica)).disk.Files()})
+		if err != nil {
+			return fmt.Errorf("node %d: %w", replica, err)
+		}
+		defer l.Discard()
+		if first == nil {
+			first = l
+		} else if err := compareLogs(first, l); err != nil {
+			return fmt.Errorf("nodes %d and %d: %w", replicas[0], replica, err)
+		}
+	}
+	return nil
+}
+
+// compareLogs leaves out the entries that one of the logs has deleted or compacted, and internal
+// entries of the last moment.
+func compareLogs(a, b *log.Log) error {
+	if a.NextOffset() != b.NextOffset() {
+		return fmt.Errorf("the logs end at the offsets %d and %d", a.NextOffset(), b.NextOffset())
+	}
+	compacted := max(a.CleanedTo(), b.CleanedTo())
+	for i := max(a.FirstIndex(), b.FirstIndex()); i <= min(a.LastIndex(), b.LastIndex()); i++ {
+		x, errA := a.Entry(i)
+		y, errB := b.Entry(i)
+		if err := errors.Join(errA, errB); err != nil {
+			return fmt.Errorf("entry %d: %w", i, err)
+		}
+		hx, hy := x.Header(), y.Header()
+		if !bytes.Equal(x, y) && hx.Kind != batch.KindGap && hy.Kind != batch.KindGap && hx.BaseOffset >= compacted {
+			return fmt.Errorf("entry %d differs: %+v and %+v", i, hx, hy)
+		}
+	}
+	return nil
+}

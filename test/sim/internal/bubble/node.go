@@ -1,0 +1,151 @@
+package bubble
+
+import (
+	"context"
+	"fmt"
+	"log/slog"
+	"net/netip"
+	"path/filepath"
+	"strings"
+	"sync/atomic"
+	"time"
+	"weak"
+
+	"balsa/internal/platform"
+	"balsa/log/vfs"
+	"balsa/server"
+	"balsa/server/config"
+	"balsa/test/sim/internal/check"
+	"balsa/test/sim/internal/disk"
+	"balsa/test/sim/internal/work"
+)
+
+// restartDelay is how long a node stays down after it has ended with an error, as under systemd.
+const restartDelay = time.Second
+
+// node is a machine that runs a broker.
+type node struct {
+	machine
+	id      int32
+	disk    *disk.Disk
+	joins   atomic.Bool // it is started with --join
+	serving atomic.Pointer[broker]
+}
+
+// broker is a process of a node.
+type broker struct {
+	*instance
+	mount  *disk.Mount
+	server atomic.Pointer[server.Server] // nil while it opens
+	err    error                         // with which it has ended
+}
+
+func nodeIP(id int32) netip.Addr { return netip.AddrFrom4([4]byte{10, 0, 0, byte(id)}) }
+
+func address(id int32, port uint16) string { return netip.AddrPortFrom(nodeIP(id), port).String() }
+
+func peerAddress(id int32) string { return address(id, 9192) }
+
+func (n *node) addresses() work.Node {
+	return work.Node{ID: n.id, Kafka: address(n.id, 9092), SQS: address(n.id, 9324), Admin: address(n.id, 9292)}
+}
+
+func (w *World) newNode(id int32) *node {
+	s := w.plan.Settings
+	n := &node{id: id, disk: disk.New(disk.Config{Dir: filepath.Join(w.dir, fmt.Sprint("node", id)), Size: s.DiskSize, Fsync: s.Fsync})}
+	n.world, n.name, n.ip, n.machine.boot, n.machine.ended = w, fmt.Sprint("node", id), nodeIP(id), n.boot, n.ended
+	n.joins.Store(int(id) > w.plan.Nodes)
+	return n
+}
+
+func (n *node) config(dir string) config.Config {
+	c, at := work.BrokerConfig(n.world.plan, n.id), n.addresses()
+	c.DataDir, c.Listen, c.SQSListen, c.AdminListen = dir, at.Kafka, at.SQS, at.Admin
+	var others []string
+	for id := range int32(n.world.plan.Nodes) {
+		c.Peers = append(c.Peers, config.Peer{ID: id + 1, Address: peerAddress(id + 1)})
+		if id+1 != n.id {
+			others = append(others, peerAddress(id+1))
+		}
+	}
+	if int(n.id) > n.world.plan.Nodes {
+		c.Peers, c.PeerListen = nil, peerAddress(n.id)
+	}
+	if n.joins.Load() {
+		c.Join = strings.Join(others, ",")
+	}
+	return c
+}
+
+func (n *node) boot(in *instance) func(context.Context) {
+	w, b := n.world, &broker{instance: in}
+	var err error
+	b.mount, err = n.disk.Mount(func(op vfs.Op) { w.moments.onDisk(n, b, op) })
+	w.must(err)
+	in.detach = func(powerCut bool) {
+		n.serving.Store(nil)
+		w.whileStill(func() {
+			if powerCut {
+				w.must(b.mount.PowerOff(w.plan.Seed))
+			} else {
+				w.must(b.mount.Kill())
+			}
+		})
+	}
+	n.serving.Store(b)
+	on := platform.Platform{FS: b.mount, DiskUsage: b.mount.Usage, Listen: in.host.Listen, Dial: in.host.DialContext}
+	logger := slog.New(newLogHandler(n, in))
+	return func(ctx context.Context) {
+		s, err := server.NewOn(on, n.config(b.mount.Dir), logger)
+		if err == nil {
+			w.watchMemory(weak.Make(s))
+			b.server.Store(s)
+			err = s.Run(ctx)
+			b.server.Store(nil)
+		}
+		b.err = err
+	}
+}
+
+// ended handles a broker that has ended by itself, or after SIGTERM.
+func (n *node) ended(in *instance) bool {
+	w, b := n.world, n.serving.Load()
+	if b == nil || b.instance != in {
+		return false // it was killed just now
+	}
+	w.Note("%s has ended: %v", in.name, b.err)
+	switch diskFaults := w.hasDiskFaults(); {
+	case !in.asked.Load() && !diskFaults:
+		w.Violate(check.Crash, "%s has ended by itself: %v", in.name, b.err)
+	case b.err != nil && !diskFaults:
+		w.Violate(check.Crash, "%s has stopped with an error: %v", in.name, b.err)
+	case b.err == nil && b.mount.OpenFiles() > 0:
+		w.Violate(check.Leak, "%s has stopped with %d open files", in.name, b.mount.OpenFiles())
+	}
+	if !in.asked.Load() {
+		defer time.AfterFunc(restartDelay, n.hold())
+	}
+	return n.end(in, false)
+}
+
+// server returns the broker that runs on the node, or nil.
+func (n *node) server() *server.Server {
+	if b := n.serving.Load(); b != nil {
+		return b.server.Load()
+	}
+	return nil
+}
+
+// ready reports whether the broker serves clients.
+func (b *broker) ready() bool {
+	s := b.server.Load()
+	if s == nil {
+		return false
+	}
+	select {
+	case <-s.Ready():
+		return true
+	default:
+		return false
+	}
+}

@@ -1,0 +1,21 @@
+package check
+
+import (
+	"slices"
+	"strings"
+
+	"balsa/test/sim/internal/history"
+)
+
+// alarming are parts of the errors that no fault may cause, because they tell a client that data
+// is lost or damaged.
+var alarming = []string{"OUT_OF_ORDER_SEQUENCE_NUMBER", "CORRUPT_MESSAGE", "UNKNOWN_SERVER_ERROR", "lost records", "crc"}
+
+// Errors checks the errors that clients got. In a calm run there must be none.
+func Errors(events []*history.Event, calm bool, r *Report) {
+	for _, e := range events {
+		if e.Err != "" && (calm || slices.ContainsFunc(alarming, func(part string) bool { return strings.Contains(e.Err, part) })) {
+			r.Add(ClientError, e, "%s of %s: %s", e.Op, e.Client, e.Err)
+		}
+	}
+}

@@ -1,0 +1,82 @@
+package check
+
+import (
+	"cmp"
+	"slices"
+	"time"
+
+	"balsa/test/sim/internal/history"
+)
+
+// Queue describes a queue that its workers have emptied.
+type Queue struct {
+	// Groups has the labels of the messages that each group wants; nil: all.
+	Groups        map[string][]string
+	Ordered       bool
+	MaxDeliveries int
+	Window        time.Duration // of the deduplication; 0: there is none
+	TTL           time.Duration // 0: for ever
+	Skew          time.Duration // by how much clocks differ
+}
+
+// Check checks the events of the queue.
+func (q Queue) Check(events []*history.Event, r *Report) {
+	known := locate(events, q.mayRepeat, r)
+	about := groupBy(of(events, history.Receive, history.Accept, history.Release, history.Reject, history.Extend, history.Dead), byID)
+	purges, filters := of(events, history.Purge), of(events, history.Filter)
+	for group, labels := range q.Groups {
+		var messages []*message
+		for _, send := range of(events, history.Send) {
+			if sends := known.sends[send.ID]; sends[0] == send && !known.storedAgain[send.ID] {
+				m := newMessage(q, group, sends, about[send.ID], purges, r)
+				m.wanted = labels == nil || slices.Contains(labels, send.Label)
+				m.allowed = m.wanted || slices.ContainsFunc(filters, func(f *history.Event) bool { return f.Group == group && f.Label == send.Label })
+				m.place, m.placed = known.places[send.ID]
+				m.check()
+				messages = append(messages, m)
+			}
+		}
+		if q.Ordered {
+			checkKeyOrder(messages, r)
+		}
+	}
+	checkTallies(of(events, history.Tally), r)
+}
+
+// mayRepeat reports whether the window can have ended between two sends of a message.
+func (q Queue) mayRepeat(sends []*history.Event) bool {
+	return len(sends) > 1 && slices.ContainsFunc(sends, func(e *history.Event) bool {
+		return e.End == 0 || e.End-sends[0].Begin >= q.Window-q.Skew
+	})
+}
+
+// checkKeyOrder checks that a message is delivered only when the earlier ones of its key are done,
+// or together with them.
+func checkKeyOrder(messages []*message, r *Report) {
+	messages = slices.DeleteFunc(messages, func(m *message) bool { return !m.placed || !m.wanted })
+	slices.SortFunc(messages, func(a, b *message) int { return cmp.Compare(a.place.offset, b.place.offset) })
+	latest := map[string]*message{} // by key
+	for _, m := range messages {
+		before := latest[m.send.Key]
+		if len(m.deliveries) > 0 || !m.mayBeRemoved() {
+			latest[m.send.Key] = m
+		}
+		for _, d := range m.deliveries {
+			if before == nil || before.mayBeDone(d.End) || slices.ContainsFunc(before.deliveries, func(e *history.Event) bool { return e.Client == d.Client && e.End == d.End }) {
+				continue
+			}
+			r.Add(Reordered, d, "%s got %s of key %s while %s was not done", d.Client, d.ID, d.Key, before.send.ID)
+		}
+	}
+}
+
+// checkTallies checks that all who counted a group's messages have the same number.
+func checkTallies(tallies []*history.Event, r *Report) {
+	for group, tallies := range groupBy(tallies, func(e *history.Event) string { return e.Group }) {
+		for _, e := range tallies[1:] {
+			if first := tallies[0]; e.Count != first.Count {
+				r.Add(Miscounted, e, "group %s has %d messages by %s, and %d by %s", group, first.Count, first.Label, e.Count, e.Label)
+			}
+		}
+	}
+}

@@ -1,0 +1,100 @@
+// Package check compares the history of a run with balsa's promises. The checks are pure functions
+// of the events of one topic.
+//
+// A check reports only what the history proves. An operation without an answer may have taken
+// effect at any time after it began, or never.
+package check
+
+import (
+	"fmt"
+	"time"
+
+	"balsa/test/sim/internal/history"
+)
+
+// Kind is a way to break a promise.
+type Kind string
+
+// The violations that a history can show.
+const (
+	Lost            Kind = "lost"
+	Doubled         Kind = "doubled"
+	Reordered       Kind = "reordered"
+	Changed         Kind = "changed"
+	Refused         Kind = "stored although refused"
+	Gap             Kind = "gap in the offsets"
+	Skipped         Kind = "skipped by a reader"
+	WentBack        Kind = "went back"
+	AbortedRead     Kind = "aborted record read"
+	Torn            Kind = "torn transaction"
+	Returned        Kind = "removed record returned"
+	NotLinearizable Kind = "not linearizable"
+	TwoHolders      Kind = "two holders"
+	AfterAccept     Kind = "delivered after its acknowledgement"
+	Early           Kind = "delivered early"
+	Unwanted        Kind = "delivered against the filter"
+	WrongDeath      Kind = "dead letter without a reason"
+	Miscounted      Kind = "miscounted"
+	ClientError     Kind = "error of a client"
+)
+
+// The violations that only the cluster can show.
+const (
+	Stuck      Kind = "does not heal"
+	NotDurable Kind = "acknowledged before it was durable"
+	Diverged   Kind = "replicas differ"
+	FalseSync  Kind = "wrongly in sync"
+	Elected    Kind = "election without a reason"
+	Leak       Kind = "left behind"
+	Crash      Kind = "crash"
+)
+
+// Violation is a broken promise.
+type Violation struct {
+	Kind Kind
+	Text string
+	// Where the history is worth reading. Topic and ID may be empty.
+	At        time.Duration
+	Topic, ID string
+}
+
+// Report is a list of violations. It is not safe for concurrent use.
+type Report []Violation
+
+// maxViolations is enough to see a pattern.
+const maxViolations = 20
+
+// Add adds a violation that an event shows.
+func (r *Report) Add(kind Kind, e *history.Event, format string, args ...any) {
+	if len(*r) < maxViolations {
+		*r = append(*r, Violation{kind, fmt.Sprintf(format, args...), max(e.Begin, e.End), e.Topic, e.ID})
+	}
+}
+
+// of returns the events of some kinds.
+func of(events []*history.Event, ops ...history.Op) (found []*history.Event) {
+	for _, e := range events {
+		for _, op := range ops {
+			if e.Op == op {
+				found = append(found, e)
+			}
+		}
+	}
+	return found
+}
+
+// groupBy keeps the order of the events.
+func groupBy[K comparable](events []*history.Event, key func(*history.Event) K) map[K][]*history.Event {
+	groups := map[K][]*history.Event{}
+	for _, e := range events {
+		groups[key(e)] = append(groups[key(e)], e)
+	}
+	return groups
+}
+
+func byID(e *history.Event) string { return e.ID }
+
+// mayHaveHappened reports whether an operation can have taken effect until a time.
+func mayHaveHappened(e *history.Event, until time.Duration) bool {
+	return e.Outcome != history.Failed && e.Begin <= until
+}

@@ -1,0 +1,151 @@
+// Package history records what the clients of a run asked for, and what they got.
+package history
+
+import (
+	"fmt"
+	"strings"
+	"sync"
+	"time"
+)
+
+// Op is a kind of event. Its comment names the fields of Event that it uses.
+type Op string
+
+// The events of streams and transactions.
+const (
+	Send     Op = "send"     // ID, Key, Label, Txn; Span is a delay; the place if it is OK
+	Read     Op = "read"     // ID, Key, Label and the place; Group for a member
+	Final    Op = "final"    // the same, by the reader that reads everything in the end
+	Assign   Op = "assign"   // Partition: the reader may continue anywhere in it
+	Start    Op = "start"    // the place is the log start
+	Truncate Op = "truncate" // asks to move the log start to the place
+	Commit   Op = "commit"   // Txn
+	Abort    Op = "abort"    // Txn
+)
+
+// The events of committed offsets and other registers.
+const (
+	Set Op = "set" // Group and Partition name the register, Offset is its value
+	Get Op = "get" // the same
+)
+
+// The events of queues. All but the last three have Group and ID.
+const (
+	Receive Op = "receive" // Count, Key, the place; nobody else may get the message before Begin + Span
+	Accept  Op = "accept"  // Count
+	Release Op = "release" // Count; Span is a delay
+	Reject  Op = "reject"  // Count
+	Extend  Op = "extend"  // Count; Span is the new visibility timeout
+	Dead    Op = "dead"    // a dead letter; Label is the reason; no Group if it was redriven
+	Purge   Op = "purge"
+	Filter  Op = "filter" // Group: from now on it may also want Label
+	Tally   Op = "tally"  // Group: Label says who counted, Count how many messages are not done
+)
+
+// Other is an event that is only checked for its outcome. Label says what it is.
+const Other Op = "other"
+
+// Outcome says whether an operation took effect.
+type Outcome string
+
+// A timeout is Unknown: the operation may take effect at any later time.
+const (
+	OK      Outcome = "ok"
+	Failed  Outcome = "failed"
+	Unknown Outcome = "unknown"
+)
+
+// Event is an operation of a client. Times count from the start of the run.
+type Event struct {
+	Op         Op
+	Client     string
+	Begin, End time.Duration // End is 0 while the client waits
+	Outcome    Outcome
+	Err        string
+
+	Topic     string
+	Partition int32
+	Offset    int64 // -1: unknown
+	Group     string
+	ID        string // of a record; Changed if its value is not one that a client made
+	Key       string
+	Label     string
+	Txn       string
+	Count     int
+	Span      time.Duration
+}
+
+// Changed is the ID of a record with a wrong value.
+const Changed = "changed"
+
+// Tombstone is the Label of a record without a value.
+const Tombstone = "tombstone"
+
+// Before reports whether e was answered before other began.
+func (e *Event) Before(other *Event) bool { return e.Outcome == OK && e.End < other.Begin }
+
+func (e *Event) String() string {
+	var b strings.Builder
+	fmt.Fprintf(&b, "%10.6f %10.6f %-12s %-8s %-7s %s", e.Begin.Seconds(), e.End.Seconds(), e.Client, e.Op, e.Outcome, e.Topic)
+	if e.Topic != "" && e.Offset >= 0 {
+		fmt.Fprintf(&b, "/%d@%d", e.Partition, e.Offset)
+	}
+	for _, f := range [][2]string{{"id", e.ID}, {"group", e.Group}, {"key", e.Key}, {"label", e.Label}, {"txn", e.Txn}, {"err", e.Err}} {
+		if f[1] != "" {
+			fmt.Fprintf(&b, " %s=%s", f[0], f[1])
+		}
+	}
+	if e.Count != 0 {
+		fmt.Fprintf(&b, " count=%d", e.Count)
+	}
+	if e.Span != 0 {
+		fmt.Fprintf(&b, " span=%v", e.Span)
+	}
+	return b.String()
+}
+
+// History is a list of events. It is safe for concurrent use.
+type History struct {
+	began time.Time
+
+	mu     sync.Mutex
+	events []Event
+}
+
+// New returns a history that begins now.
+func New() *History { return &History{began: time.Now()} }
+
+// Now returns the time since the start of the run.
+func (h *History) Now() time.Duration { return time.Since(h.began) }
+
+// Add appends an event, and returns its number.
+func (h *History) Add(e Event) int {
+	h.mu.Lock()
+	defer h.mu.Unlock()
+	h.events = append(h.events, e)
+	return len(h.events) - 1
+}
+
+// Update changes the event with a number.
+func (h *History) Update(number int, change func(*Event)) {
+	h.mu.Lock()
+	defer h.mu.Unlock()
+	change(&h.events[number])
+}
+
+// Events returns copies of the events that match, in the order in which they were added.
+func (h *History) Events(match func(*Event) bool) (events []*Event) {
+	h.mu.Lock()
+	defer h.mu.Unlock()
+	for i := range h.events {
+		if match(&h.events[i]) {
+			events = append(events, new(h.events[i]))
+		}
+	}
+	return events
+}
+
+// Of returns the events of a topic.
+func (h *History) Of(topic string) []*Event {
+	return h.Events(func(e *Event) bool { return e.Topic == topic })
+}

@@ -1,0 +1,137 @@
+package plan
+
+import "slices"
+
+// WorkKind is what the clients of a topic do.
+type WorkKind string
+
+// The kinds of work.
+const (
+	Stream       WorkKind = "stream"       // idempotent producers, readers and a consumer group
+	Transactions WorkKind = "transactions" // producers that commit and abort, and a reader
+	Pipeline     WorkKind = "pipeline"     // a group that copies a topic exactly once
+	Queue        WorkKind = "queue"        // senders, and workers at every door
+	FIFO         WorkKind = "fifo"         // a FIFO queue, through SQS
+	Registers    WorkKind = "registers"    // offsets and configs that several clients set and get
+)
+
+// Option varies a work.
+type Option string
+
+// The options.
+const (
+	Compaction Option = "compaction"
+	Retention  Option = "retention"
+	Compressed Option = "compressed"
+	Large      Option = "large"  // some records exceed the limits of the journal and of one packet
+	Bursts     Option = "bursts" // the clients rest for seconds
+
+	Eager       Option = "eager" // the protocols of groups
+	Cooperative Option = "cooperative"
+	KIP848      Option = "kip-848"
+	Static      Option = "static"       // members have instance ids
+	CommandLine Option = "command-line" // `balsa consume` reads
+
+	Ordered       Option = "ordered"
+	Delayed       Option = "delayed"
+	Filtered      Option = "filtered"
+	Deduplicated  Option = "deduplicated"
+	Expiring      Option = "expiring"
+	ShareConsumer Option = "share-consumer" // franz-go's is among the workers
+	SQS           Option = "sqs"            // clients of SQS are among the senders and workers
+)
+
+// StepKind is a fault, or an operation by a person.
+type StepKind string
+
+// The faults. A comment names the meaning of Step.Value.
+const (
+	Kill       StepKind = "kill"
+	PowerCut   StepKind = "power cut"
+	Restart    StepKind = "restart" // by SIGTERM
+	Pause      StepKind = "pause"
+	Busy       StepKind = "busy machine" // the longest wait for a processor
+	SlowDisk   StepKind = "slow disk"    // the time for each write
+	FailDisk   StepKind = "failing disk" // the percentage of writes that fail
+	FullDisk   StepKind = "full disk"    // the percentage of the reserve that is left
+	LoseDisk   StepKind = "lost disk"
+	Damage     StepKind = "damaged replica"
+	Isolate    StepKind = "isolation" // from all nodes; clients still reach a node
+	CutIn      StepKind = "cut of incoming packets"
+	CutOut     StepKind = "cut of outgoing packets"
+	CutLink    StepKind = "cut of one link"
+	Delay      StepKind = "delay"                 // that of each packet
+	Reset      StepKind = "reset connections"     // their percentage
+	Silence    StepKind = "half-open connections" // their percentage
+	ClockJump  StepKind = "clock jump"            // the distance
+	ClockDrift StepKind = "clock drift"           // the distance in the end
+)
+
+// The operations.
+const (
+	HandOver     StepKind = "hand-over"
+	Reassign     StepKind = "reassignment"
+	Drain        StepKind = "drain"
+	AddNode      StepKind = "new node"
+	RemoveNode   StepKind = "removed node"
+	CreateTopic  StepKind = "new topic" // deleted after Step.For
+	AlterTopic   StepKind = "changed config"
+	Truncate     StepKind = "deleted records"
+	ResetGroup   StepKind = "reset group"
+	ChangeFilter StepKind = "changed filter"
+	Purge        StepKind = "purge"
+	Redrive      StepKind = "redrive"
+)
+
+// Faults lists all faults.
+func Faults() []StepKind {
+	return []StepKind{
+		Kill, PowerCut, Restart, Pause, Busy, SlowDisk, FailDisk, FullDisk, LoseDisk, Damage,
+		Isolate, CutIn, CutOut, CutLink, Delay, Reset, Silence, ClockJump, ClockDrift,
+	}
+}
+
+// Operations lists all operations.
+func Operations() []StepKind {
+	return []StepKind{
+		HandOver, Reassign, Drain, AddNode, RemoveNode, CreateTopic, AlterTopic, Truncate, ResetGroup, ChangeFilter, Purge, Redrive,
+	}
+}
+
+// IsFault reports whether k is a fault.
+func (k StepKind) IsFault() bool { return slices.Contains(Faults(), k) }
+
+// Target says which machines a fault hits.
+type Target string
+
+// The targets. Leader and Follower are those of a partition of Step.Topic.
+const (
+	Leader   Target = "the leader"
+	Follower Target = "a follower"
+	AnyNode  Target = "a node"
+	AllNodes Target = "all nodes"
+	Actor    Target = "that node" // the node that reaches Step.When
+	Client   Target = "a client"
+)
+
+// Moment is a state of a node in which a fault does the most harm.
+type Moment string
+
+// The moments.
+const (
+	Candidacy  Moment = "candidacy"
+	Election   Moment = "won election"
+	Transfer   Moment = "transfer of a leadership"
+	Membership Moment = "change of members"
+	Conflict   Moment = "removal of uncommitted entries"
+	Recovery   Moment = "write of a recovery"
+	Compacting Moment = "write of a compaction"
+	Checkpoint Moment = "checkpoint"
+	Deletion   Moment = "deletion of a file"
+	Fsync      Moment = "fsync"
+)
+
+// Moments lists all moments.
+func Moments() []Moment {
+	return []Moment{Candidacy, Election, Transfer, Membership, Conflict, Recovery, Compacting, Checkpoint, Deletion, Fsync}
+}

@@ -1,0 +1,106 @@
+// Package plan turns a seed into everything that is decided before a run: the cluster, its
+// settings, the work of the clients, and the steps that disturb them.
+//
+// Each fault ends by itself. So a plan stays valid if any of its steps or works is left out.
+package plan
+
+import (
+	"fmt"
+	"slices"
+	"strings"
+	"time"
+)
+
+// Plan describes a run.
+type Plan struct {
+	Seed     uint64
+	Nodes    int
+	Replicas int           // of the works' topics
+	Duration time.Duration // of the load; all steps begin within it
+	Settings Settings
+	Work     []Work
+	Steps    []Step // by time
+}
+
+// Settings are those of the machines, the brokers and the topics.
+type Settings struct {
+	Latency       time.Duration
+	Fsync         time.Duration
+	DiskSize      int64 // also decides the size of the journal
+	SegmentBytes  int
+	Housekeeping  time.Duration // between two checks for retention and compaction
+	Session       time.Duration // of group members
+	LazyFlush     bool          // Kafka's flush.messages
+	FollowerReads bool
+	OldData       bool // the cluster begins with the data of a released version
+}
+
+// Work is a topic with its clients.
+type Work struct {
+	Kind       WorkKind
+	Topic      string
+	Partitions int
+	Pace       time.Duration // the mean time between two operations of a client
+	With       []Option
+}
+
+// Has reports whether the work has an option.
+func (w *Work) Has(o Option) bool { return slices.Contains(w.With, o) }
+
+// Step is a fault, or an operation by a person.
+type Step struct {
+	At     time.Duration
+	When   Moment // after At; empty: at once
+	Kind   StepKind
+	Target Target
+	Topic  string        // of a work: where the target is, or what the operation changes
+	For    time.Duration // until the fault ends, or the operation is undone
+	Value  int64         // see the StepKind
+	Seed   uint64        // for the choices that depend on the state of the cluster
+}
+
+// Calm reports whether nothing in the plan may make an operation of a client fail.
+func (p *Plan) Calm() bool {
+	return !slices.ContainsFunc(p.Steps, func(s Step) bool { return s.Kind.IsFault() })
+}
+
+// Skew returns by how much two clocks of the plan can differ.
+func (p *Plan) Skew() (skew time.Duration) {
+	for _, s := range p.Steps {
+		if s.Kind == ClockJump || s.Kind == ClockDrift {
+			skew += time.Duration(s.Value).Abs()
+		}
+	}
+	return skew
+}
+
+func (s Step) String() string {
+	text := fmt.Sprintf("at %v", s.At)
+	if s.When != "" {
+		text += fmt.Sprintf(", at the next %s", s.When)
+	}
+	text += fmt.Sprintf(": %s", s.Kind)
+	if s.Target != "" {
+		text += fmt.Sprintf(" of %s", s.Target)
+	}
+	text += fmt.Sprintf(" (%s) for %v", s.Topic, s.For)
+	switch s.Kind {
+	case SlowDisk, Delay, Busy, ClockJump, ClockDrift:
+		text += fmt.Sprintf(", by %v", time.Duration(s.Value))
+	case FailDisk, FullDisk, Reset, Silence:
+		text += fmt.Sprintf(", %d %%", s.Value)
+	}
+	return text
+}
+
+func (p *Plan) String() string {
+	var b strings.Builder
+	fmt.Fprintf(&b, "seed %d: %d nodes, %d replicas, %v of load\n  %+v\n", p.Seed, p.Nodes, p.Replicas, p.Duration, p.Settings)
+	for _, w := range p.Work {
+		fmt.Fprintf(&b, "  %s: %d partitions, every %v, with %v\n", w.Topic, w.Partitions, w.Pace, w.With)
+	}
+	for _, s := range p.Steps {
+		fmt.Fprintf(&b, "  %v\n", s)
+	}
+	return b.String()
+}

@@ -1,0 +1,16 @@
+//go:build simruntime
+
+package process
+
+import (
+	"runtime"
+	"time"
+)
+
+// Supported says whether this program was built with Overlay.
+const Supported = true
+
+func enter(p *Process) { runtime.EnterSimProcess(p) }
+
+// SetDate sets the system clock of all processes. Call it in the bubble, before they start.
+func SetDate(now time.Time) { runtime.SimDateOffset += now.UnixNano() - time.Now().UnixNano() }

@@ -1,0 +1,13 @@
+//go:build !simruntime
+
+package process
+
+import "time"
+
+// Supported says whether this program was built with Overlay.
+const Supported = false
+
+func enter(*Process) {}
+
+// SetDate sets the system clock of all processes. It has no effect in this program.
+func SetDate(time.Time) {}

@@ -1,0 +1,156 @@
+package work
+
+import (
+	"context"
+	"errors"
+	"sync"
+	"time"
+
+	"github.com/twmb/franz-go/pkg/kgo"
+
+	"balsa/protocol/queue"
+	"balsa/test/sim/internal/history"
+)
+
+// longAgo is the Begin of a delivery whose lock may be older than the call that returns it.
+const longAgo = time.Nanosecond
+
+// queueDoor is package queue.
+type queueDoor struct {
+	client  *Client
+	group   string
+	queues  *queue.Queues
+	member  *queue.Member // nil: each call is a member of its own
+	joins   bool
+	settled func(context.Context, queue.Kind, time.Duration, ...queue.Receipt) map[queue.Receipt]error
+}
+
+// newReceiveDoor returns a worker that does what `balsa queue receive` and `ack` do.
+func newReceiveDoor(c *Client, group string) door {
+	queues := c.queues()
+	return &queueDoor{client: c, group: group, queues: queues, settled: queues.Settle}
+}
+
+// newMemberDoor returns a worker that stays a member, as `balsa queue receive --exec` does.
+func newMemberDoor(c *Client) door {
+	return &queueDoor{client: c, group: c.Topic, queues: c.queues(), joins: true}
+}
+
+func (d *queueDoor) receive(limit int, wait time.Duration) (deliveries []delivery, err error) {
+	c := d.client
+	begin, hidden := c.History.Now(), visibility
+	var messages []queue.Message
+	if d.joins {
+		// Its polls outlast the call, and its locks end with its connection.
+		begin, hidden = longAgo, 0
+		messages, err = d.receiveAsMember(limit, wait)
+	} else {
+		messages, err = d.queues.Receive(c.Ctx, c.Topic, queue.ReceiveOptions{Group: d.group, Max: limit, Wait: wait})
+	}
+	end := c.History.Now()
+	for _, m := range messages {
+		e := eventOf(history.Receive, m.Record)
+		e.Begin, e.End, e.Span, e.Group, e.Count = begin, end, hidden, d.group, m.Deliveries
+		deliveries = append(deliveries, delivery{e, m.Receipt})
+	}
+	return deliveries, err
+}
+
+func (d *queueDoor) receiveAsMember(limit int, wait time.Duration) (_ []queue.Message, err error) {
+	if d.member == nil {
+		if d.member, err = d.queues.Join(d.client.Ctx, queue.MemberConfig{Queue: d.client.Topic}); err != nil {
+			return nil, err
+		}
+		d.settled = d.member.Settle
+	}
+	return d.member.Receive(d.client.Ctx, limit, wait)
+}
+
+func (d *queueDoor) settle(op history.Op, span time.Duration, deliveries []delivery) (results []error) {
+	kinds := map[history.Op]queue.Kind{history.Accept: queue.Accept, history.Release: queue.Release, history.Reject: queue.Reject, history.Extend: queue.Renew}
+	var receipts []queue.Receipt
+	for _, m := range deliveries {
+		receipts = append(receipts, m.handle.(queue.Receipt))
+	}
+	failed := d.settled(d.client.Ctx, kinds[op], span, receipts...)
+	for _, r := range receipts {
+		results = append(results, failed[r])
+	}
+	return results
+}
+
+func (d *queueDoor) can(history.Op) bool { return true }
+
+func (d *queueDoor) close() {
+	if d.member != nil {
+		d.member.Close(0)
+	}
+}
+
+// shareDoor is franz-go's share consumer.
+type shareDoor struct {
+	client *Client
+	kafka  *kgo.Client
+
+	mu      sync.Mutex
+	results map[int32]error // of the current acknowledgements, by partition
+}
+
+func newShareDoor(c *Client) door {
+	d := &shareDoor{client: c, results: map[int32]error{}}
+	d.kafka = c.connect(kgo.ShareGroup(c.Topic), kgo.ConsumeTopics(c.Topic), kgo.FetchMaxWait(time.Second), kgo.ShareAckCallback(d.acknowledged))
+	return d
+}
+
+func (d *shareDoor) receive(_ int, wait time.Duration) (deliveries []delivery, err error) {
+	ctx, cancel := context.WithTimeout(d.client.Ctx, max(wait, time.Millisecond))
+	defer cancel()
+	fetches := d.kafka.PollFetches(ctx)
+	for r := range fetches.RecordsAll() {
+		e := eventOf(history.Receive, r)
+		e.Begin, e.Group, e.Count = longAgo, d.client.Topic, int(r.DeliveryCount())
+		deliveries = append(deliveries, delivery{e, r})
+	}
+	if err = fetches.Err(); errors.Is(err, context.DeadlineExceeded) {
+		err = nil
+	}
+	return deliveries, err
+}
+
+// acknowledged keeps the first error of each partition.
+func (d *shareDoor) acknowledged(_ *kgo.Client, results kgo.ShareAckResults) {
+	d.mu.Lock()
+	defer d.mu.Unlock()
+	for _, r := range results {
+		if d.results[r.Partition] == nil {
+			d.results[r.Partition] = r.Err
+		}
+	}
+}
+
+func (d *shareDoor) settle(op history.Op, _ time.Duration, deliveries []delivery) (results []error) {
+	statuses := map[history.Op]kgo.AckStatus{history.Accept: kgo.AckAccept, history.Release: kgo.AckRelease, history.Reject: kgo.AckReject}
+	d.mu.Lock()
+	clear(d.results)
+	d.mu.Unlock()
+	for _, m := range deliveries {
+		m.handle.(*kgo.Record).Ack(statuses[op])
+	}
+	err := d.kafka.FlushAcks(d.client.Ctx)
+	d.mu.Lock()
+	defer d.mu.Unlock()
+	for _, m := range deliveries {
+		// The client fetches ahead, so the lock may have ended while the record waited there. Kafka's
+		// acknowledgement then counts for whichever delivery the member has.
+		result, answered := d.results[m.Partition]
+		if !answered || err != nil || result != nil || time.Now().After(m.handle.(*kgo.Record).AcquisitionDeadline()) {
+			result = errNoAnswer
+		}
+		results = append(results, result)
+	}
+	return results
+}
+
+func (d *shareDoor) can(op history.Op) bool { return op != history.Extend }
+
+func (d *shareDoor) close() { d.kafka.Close() }

@@ -1,0 +1,171 @@
+package work
+
+import (
+	"errors"
+	"fmt"
+	"math/rand/v2"
+	"strconv"
+	"sync/atomic"
+	"time"
+
+	"github.com/twmb/franz-go/pkg/kgo"
+
+	"balsa/protocol/queue"
+	"balsa/test/sim/internal/check"
+	"balsa/test/sim/internal/history"
+	"balsa/test/sim/internal/plan"
+)
+
+const (
+	visibility    = 2 * time.Second
+	longestDelay  = 3 * time.Second // also the longest extension
+	maxDeliveries = 4
+	window        = 15 * time.Second // of the deduplication
+	timeToLive    = 5 * time.Second
+)
+
+// The labels of messages. The filtered group wants the red ones. Operators add and remove blue.
+const red, blue, green = "red", "blue", "green"
+
+// queueWork is a queue with senders and workers. Its first group has the queue's name.
+type queueWork struct {
+	topic
+	purges atomic.Int32
+}
+
+func (q *queueWork) filteredGroup() string { return q.Topic + ".filtered" }
+
+// redriven is the queue for redriven dead letters. It has no workers.
+func (q *queueWork) redriven() string { return q.Topic + ".again" }
+
+func (q *queueWork) groups() map[string][]string {
+	groups := map[string][]string{q.Topic: nil}
+	if q.Has(plan.Filtered) {
+		groups[q.filteredGroup()] = []string{red}
+	}
+	return groups
+}
+
+func (q *queueWork) spec() queue.Spec {
+	spec := queue.Spec{
+		Name: q.Topic, Partitions: int32(q.Partitions), Replicas: int16(q.Plan.Replicas), Configs: q.configs(),
+		Visibility: visibility, MaxDeliveries: maxDeliveries, Ordered: q.Has(plan.Ordered) || q.Kind == plan.FIFO,
+	}
+	if q.Has(plan.Deduplicated) || q.Kind == plan.FIFO {
+		spec.Deduplicate, spec.Window = queue.DeduplicateID, window
+	}
+	if q.Has(plan.Expiring) {
+		spec.TTL = timeToLive
+	}
+	return spec
+}
+
+func (c *Client) queues() *queue.Queues { return queue.New(c.Kafka()) }
+
+func (q *queueWork) Create(c *Client) error {
+	_, err := c.queues().Create(c.Ctx, q.spec())
+	if err == nil && q.Has(plan.Filtered) {
+		err = q.setFilter(c, `"red"`)
+	}
+	if err == nil {
+		_, err = c.queues().Create(c.Ctx, queue.Spec{Name: q.redriven(), Partitions: 1, NoDeadLetters: true})
+	}
+	return err
+}
+
+// setFilter does what `balsa queue create --if-not-exists --filter` does.
+func (q *queueWork) setFilter(c *Client, labels string) error {
+	spec := q.spec()
+	spec.IfNotExists, spec.Groups, spec.Filter = true, []string{q.filteredGroup()}, fmt.Sprintf(`{%q: [%s]}`, labelHeader, labels)
+	_, err := c.queues().Create(c.Ctx, spec)
+	return err
+}
+
+func (q *queueWork) Start() {
+	if q.Kind == plan.FIFO || q.Has(plan.SQS) {
+		q.writers(1, "sqs-sender", q.sendBySQS)
+		q.writers(2, "sqs-worker", func(c *Client) { work(c, newSQSDoor(c)) })
+	}
+	if q.Kind == plan.FIFO {
+		q.writers(1, "second-sender", q.sendBySQS)
+		return
+	}
+	q.writers(2, "sender", q.send)
+	q.writers(1, "receiver", func(c *Client) { work(c, newReceiveDoor(c, q.Topic)) })
+	q.writers(1, "member", func(c *Client) { work(c, newMemberDoor(c)) })
+	if q.Has(plan.ShareConsumer) {
+		q.writers(1, "share-consumer", func(c *Client) { work(c, newShareDoor(c)) })
+	}
+	if q.Has(plan.Filtered) {
+		q.writers(1, "filtered", func(c *Client) { work(c, newReceiveDoor(c, q.filteredGroup())) })
+	}
+}
+
+// newMessage returns the event of a message to send. In a queue that deduplicates, it is sometimes
+// the one before.
+func (q *queueWork) newMessage(c *Client, before history.Event) history.Event {
+	if q.spec().Deduplicate != "" && before.ID != "" && rand.IntN(3) == 0 {
+		return before
+	}
+	e := history.Event{Op: history.Send, ID: c.newID(), Key: "k" + strconv.Itoa(rand.IntN(6)), Label: pick(red, blue, green), Offset: -1}
+	if q.Has(plan.Delayed) && rand.IntN(2) == 0 {
+		e.Span = rand.N(longestDelay).Truncate(time.Second) + time.Second
+	}
+	return e
+}
+
+// send is a sender with package queue.
+func (q *queueWork) send(c *Client) {
+	queues := c.queues()
+	var e history.Event
+	for c.next() {
+		var records []*kgo.Record
+		var calls []call
+		for range 1 + rand.IntN(2) {
+			e = q.newMessage(c, e)
+			r := c.recordOf(e)
+			if e.Span > 0 {
+				r.Headers = append(r.Headers, queue.Delay(e.Span))
+			}
+			if q.Has(plan.Deduplicated) {
+				r.Headers = append(r.Headers, queue.DeduplicationID(e.ID))
+			}
+			records, calls = append(records, r), append(calls, c.begin(e))
+		}
+		for i, result := range queues.Send(c.Ctx, q.Topic, records...) {
+			err := result.Err
+			if err != nil && !queue.Temporary(err) && c.Ctx.Err() == nil {
+				err = refusal{err}
+			}
+			c.done(calls[i].stored(result.Record.Partition, result.Record.Offset, err))
+		}
+	}
+}
+
+func (q *queueWork) Operate(c *Client, step plan.Step) bool {
+	switch {
+	case step.Kind == plan.Purge && q.purges.Add(1) == 1: // a purge hides what was lost before it
+		call := c.begin(history.Event{Op: history.Purge, Topic: q.Topic, Offset: -1})
+		_, err := c.queues().Purge(c.Ctx, q.Topic)
+		return call.end(err) == nil
+	case step.Kind == plan.ChangeFilter && q.Has(plan.Filtered):
+		call := c.begin(history.Event{Op: history.Filter, Topic: q.Topic, Group: q.filteredGroup(), Label: blue, Offset: -1})
+		err := call.end(q.setFilter(c, `"red", "blue"`))
+		c.sleep(step.For)
+		return errors.Join(err, c.Record("restore the filter", func() error { return q.setFilter(c, `"red"`) })) == nil
+	case step.Kind == plan.Redrive:
+		return c.Record("redrive", func() error {
+			_, err := c.queues().Redrive(c.Ctx, q.Topic, queue.RedriveOptions{To: q.redriven()})
+			return err
+		}) == nil
+	}
+	return false
+}
+
+func (q *queueWork) Check(r *check.Report) {
+	spec := q.spec()
+	promise := check.Queue{
+		Groups: q.groups(), Ordered: spec.Ordered, MaxDeliveries: maxDeliveries, Window: spec.Window, TTL: spec.TTL, Skew: q.Plan.Skew(),
+	}
+	promise.Check(q.History.Of(q.Topic), r)
+}

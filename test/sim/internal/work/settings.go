@@ -1,0 +1,20 @@
+package work
+
+import (
+	"time"
+
+	"balsa/server/config"
+	"balsa/test/sim/internal/plan"
+)
+
+// BrokerConfig returns the settings that a plan gives a node, without its addresses and directory.
+func BrokerConfig(p *plan.Plan, node int32) config.Config {
+	c, s := config.Default(), p.Settings
+	c.NodeID, c.AutoCreate = node, false
+	c.RetentionCheck, c.CleanerBackoff, c.CleanerBuffer = s.Housekeeping, s.Housekeeping, 1<<20
+	c.MinSessionTimeout, c.ConsumerSession, c.ConsumerHeartbeat = time.Second, s.Session, time.Second
+	if s.FollowerReads {
+		c.Rack, c.ReplicaSelector = Rack(node), config.RackAwareReplicaSelector
+	}
+	return c
+}

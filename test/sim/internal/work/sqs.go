@@ -1,0 +1,114 @@
+package work
+
+import (
+	"context"
+	"strconv"
+	"time"
+
+	"balsa/test/queue/sqsclient"
+	"balsa/test/sim/internal/history"
+	"balsa/test/sim/internal/plan"
+)
+
+func (c *Client) sqs() *sqsclient.Client {
+	var nodes []string
+	for _, n := range c.Cluster.Nodes() {
+		nodes = append(nodes, n.SQS)
+	}
+	return sqsclient.New(nodes...).WithDialer(c.dial)
+}
+
+// sendBySQS is a sender that repeats no request by itself.
+func (q *queueWork) sendBySQS(c *Client) {
+	client := c.sqs()
+	defer client.Close()
+	var e history.Event
+	for c.next() {
+		request := sqsclient.Fields{"QueueUrl": q.Topic}
+		if q.Kind == plan.FIFO {
+			e = q.newMessage(c, e)
+			request["MessageDeduplicationId"] = e.ID
+		} else if e = q.newMessage(c, history.Event{}); e.Span > 0 {
+			request["DelaySeconds"] = int(e.Span.Seconds())
+		}
+		request["MessageBody"], request["MessageGroupId"] = string(history.Value(e.ID, 0)), e.Key
+		request["MessageAttributes"] = sqsclient.Fields{labelHeader: sqsclient.Fields{"DataType": "String", "StringValue": e.Label}}
+		var answer struct{ SequenceNumber string }
+		call := c.begin(e)
+		err := client.Call(c.Ctx, "SendMessage", request, &answer)
+		if sqsclient.Refused(err) {
+			err = refusal{err}
+		}
+		c.done(call.stored(0, offsetOf(answer.SequenceNumber), err))
+	}
+}
+
+// offsetOf returns the offset in a sequence number, or -1. Only FIFO queues have them.
+func offsetOf(sequenceNumber string) int64 {
+	offset, err := strconv.ParseInt(sequenceNumber, 10, 64)
+	if err != nil {
+		return -1
+	}
+	return offset
+}
+
+// sqsDoor is a worker of SQS.
+type sqsDoor struct {
+	client *Client
+	sqs    *sqsclient.Client
+}
+
+func newSQSDoor(c *Client) door { return &sqsDoor{c, c.sqs()} }
+
+func (d *sqsDoor) receive(limit int, wait time.Duration) (deliveries []delivery, err error) {
+	c := d.client
+	var answer struct {
+		Messages []struct {
+			Body, ReceiptHandle string
+			Attributes          map[string]string
+		}
+	}
+	request := sqsclient.Fields{
+		"QueueUrl": c.Topic, "MaxNumberOfMessages": limit, "WaitTimeSeconds": int(wait.Seconds()), "MessageSystemAttributeNames": []string{"All"},
+	}
+	err = d.sqs.Call(c.Ctx, "ReceiveMessage", request, &answer)
+	// Calls share their requests to the leader. So a lock can be older than the call, by as much as
+	// a fault delays the leader's answer.
+	begin, end := longAgo, c.History.Now()
+	if c.Plan.Calm() {
+		begin = end - visibility/2
+	}
+	for _, m := range answer.Messages {
+		count, _ := strconv.Atoi(m.Attributes["ApproximateReceiveCount"])
+		deliveries = append(deliveries, delivery{history.Event{
+			Op: history.Receive, Begin: begin, End: end, Span: visibility, Group: c.Topic, Count: count,
+			ID: history.IDOf([]byte(m.Body)), Key: m.Attributes["MessageGroupId"], Offset: offsetOf(m.Attributes["SequenceNumber"]),
+		}, m.ReceiptHandle})
+	}
+	return deliveries, err
+}
+
+func (d *sqsDoor) settle(op history.Op, span time.Duration, deliveries []delivery) (results []error) {
+	for _, m := range deliveries {
+		results = append(results, d.settleOne(d.client.Ctx, op, span, m))
+	}
+	return results
+}
+
+func (d *sqsDoor) settleOne(ctx context.Context, op history.Op, span time.Duration, m delivery) error {
+	c := d.client
+	request := sqsclient.Fields{"QueueUrl": c.Topic, "ReceiptHandle": m.handle}
+	if op != history.Accept {
+		request["VisibilityTimeout"] = int(span.Seconds())
+		return d.sqs.Call(ctx, "ChangeMessageVisibility", request, nil)
+	}
+	err := d.sqs.Call(ctx, "DeleteMessage", request, nil)
+	if err == nil && c.Kind != plan.FIFO && c.History.Now() > m.Begin+visibility {
+		return errNoAnswer // in a standard queue, a late call succeeds in any case
+	}
+	return err
+}
+
+func (d *sqsDoor) can(op history.Op) bool { return op != history.Reject }
+
+func (d *sqsDoor) close() { d.sqs.Close() }

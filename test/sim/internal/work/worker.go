@@ -1,0 +1,82 @@
+package work
+
+import (
+	"errors"
+	"math/rand/v2"
+	"time"
+
+	"balsa/test/sim/internal/history"
+)
+
+// door is a way in which a worker gets messages.
+type door interface {
+	receive(limit int, wait time.Duration) ([]delivery, error)
+	// settle returns an error for each delivery, which may be nil.
+	settle(op history.Op, span time.Duration, deliveries []delivery) []error
+	// can reports whether the door has a decision. One that can extend also has delays, and lets a
+	// worker forget a message.
+	can(op history.Op) bool
+	close()
+}
+
+// delivery is a message that a worker holds.
+type delivery struct {
+	history.Event
+	handle any // of the door
+}
+
+// work receives messages, and decides about them at random.
+func work(c *Client, d door) {
+	defer d.close()
+	for c.next() {
+		deliveries, err := d.receive(1+rand.IntN(8), pick(0, time.Second))
+		c.complain("receive", err)
+		decisions := map[history.Op][]delivery{}
+		for _, m := range deliveries {
+			c.note(m.Event)
+			op := history.Accept
+			switch dice := rand.IntN(30); {
+			case dice < 3:
+				op = history.Release
+			case dice == 3 && d.can(history.Reject):
+				op = history.Reject
+			case dice == 4 && d.can(history.Extend):
+				op = history.Extend
+			case dice == 5 && d.can(history.Extend):
+				continue // the worker forgets it
+			}
+			decisions[op] = append(decisions[op], m)
+		}
+		if len(deliveries) > 0 && !c.Plan.Calm() && rand.IntN(40) == 0 {
+			c.sleep(rand.N(2 * visibility)) // the lock may end
+		}
+		for op, deliveries := range decisions {
+			var span time.Duration
+			if d.can(history.Extend) && (op == history.Extend || op == history.Release && rand.IntN(2) == 0) {
+				span = rand.N(longestDelay).Truncate(time.Second) + time.Second
+			}
+			err = errors.Join(err, decide(c, d, op, span, deliveries))
+		}
+		c.done(err)
+	}
+}
+
+// decide settles deliveries, and records that.
+func decide(c *Client, d door, op history.Op, span time.Duration, deliveries []delivery) (err error) {
+	if len(deliveries) == 0 {
+		return nil
+	}
+	var calls []call
+	for _, m := range deliveries {
+		calls = append(calls, c.begin(history.Event{Op: op, Group: m.Group, ID: m.ID, Partition: m.Partition, Offset: m.Offset, Count: m.Count, Span: span}))
+	}
+	for i, result := range d.settle(op, span, deliveries) {
+		if !errors.Is(result, errNoAnswer) {
+			err = errors.Join(err, calls[i].end(result))
+		}
+	}
+	return err
+}
+
+// errNoAnswer is the result of a decision whose answer says nothing about its effect.
+var errNoAnswer = errors.New("no answer")

@@ -1,0 +1,147 @@
+// Command sim runs whole clusters with their clients under faults, and checks balsa's promises.
+// docs/reliability.md describes it.
+//
+//	make sim                         new seeds
+//	make sim SEED=7                  one seed, ten times
+//	make sim SIMFLAGS='-undone "*"'  how many mended faults does it find again?
+package main
+
+import (
+	"cmp"
+	"context"
+	"errors"
+	"flag"
+	"fmt"
+	"iter"
+	"math/rand/v2"
+	"os"
+	"os/signal"
+	"path/filepath"
+	"runtime"
+	"strings"
+	"sync/atomic"
+	"syscall"
+	"time"
+
+	"balsa/test/harness"
+	"balsa/test/sim/internal/director"
+	"balsa/test/sim/internal/plan"
+)
+
+// session is one call of the command.
+type session struct {
+	root     string // of the module
+	scratch  string // deleted in the end
+	out      string // for the files of failed runs
+	parallel int
+	race     bool
+	keep     bool
+	runs     atomic.Int64
+}
+
+type flags struct {
+	seed, first  uint64
+	count        int
+	plan, undone string
+	limit        time.Duration
+	all          bool
+}
+
+func main() {
+	var f flags
+	var s session
+	flag.Uint64Var(&f.seed, "seed", 0, "run this seed again and again")
+	flag.StringVar(&f.plan, "plan", "", "run the plan in this `file` again and again")
+	flag.Uint64Var(&f.first, "from", 0, "the first seed (default: a random one)")
+	flag.IntVar(&f.count, "count", 0, "number of runs (default: 300 seeds, or one plan 10 times)")
+	flag.StringVar(&f.undone, "undone", "", "undo each fix in test/sim/undone that matches this `pattern`, and look for its fault")
+	flag.DurationVar(&f.limit, "limit", undoneLimit, "how long -undone looks for each fault")
+	flag.BoolVar(&f.all, "all", false, "go on after a failure, and explain none")
+	flag.BoolVar(&s.race, "race", false, "with the race detector")
+	flag.BoolVar(&s.keep, "keep", false, "also keep the logs of runs that pass")
+	flag.IntVar(&s.parallel, "parallel", runtime.NumCPU(), "runs at a time")
+	flag.StringVar(&s.out, "out", filepath.Join(os.TempDir(), "balsa-sim"), "`directory` for the files of failed runs")
+	flag.Parse()
+	ctx, stop := signal.NotifyContext(context.Background(), os.Interrupt, syscall.SIGTERM)
+	err := s.main(ctx, f)
+	if stop(); err != nil {
+		fmt.Fprintln(os.Stderr, "sim:", err)
+		os.Exit(1)
+	}
+}
+
+func (s *session) main(ctx context.Context, f flags) (err error) {
+	if s.root, err = harness.Root(); err != nil {
+		return err
+	}
+	// bbolt's files are real. In memory their fsyncs cost nothing.
+	if s.scratch, err = os.MkdirTemp("/dev/shm", "balsa-sim-"); err != nil {
+		if s.scratch, err = os.MkdirTemp("", "balsa-sim-"); err != nil {
+			return err
+		}
+	}
+	defer os.RemoveAll(s.scratch)
+	f.first = cmp.Or(f.first, 1_000_000+rand.Uint64N(1<<40))
+	if f.undone != "" {
+		return s.measureUndone(ctx, f.undone, f.first, f.limit)
+	}
+	plans, err := f.plans()
+	if err != nil {
+		return err
+	}
+	binary, err := s.build(nil)
+	if err != nil {
+		return err
+	}
+	return s.search(ctx, inBubble(binary), plans, f.all)
+}
+
+// plans returns the plans that the flags ask for, and says which they are.
+func (f flags) plans() (iter.Seq[*plan.Plan], error) {
+	p := new(plan.New(f.seed))
+	switch {
+	case f.plan != "":
+		var err error
+		if p, err = director.ReadPlan(f.plan); err != nil {
+			return nil, err
+		}
+	case f.seed == 0:
+		count := cmp.Or(f.count, 300)
+		fmt.Printf("%d seeds from %d on\n", count, f.first)
+		return seeds(f.first, count), nil
+	}
+	fmt.Print(p)
+	return repeat(p, cmp.Or(f.count, 10)), nil
+}
+
+// search runs plans until one fails, and explains that. With all it runs all of them.
+func (s *session) search(ctx context.Context, with runner, plans iter.Seq[*plan.Plan], all bool) error {
+	var sum summary
+	var failed *run
+	began := time.Now()
+	for r := range s.runAll(ctx, with, plans) {
+		if sum.add(r); r.failed() {
+			fmt.Printf("%s; see %s\n", r.headline(), s.save(r, ""))
+			if failed = r; !all {
+				break
+			}
+		} else if s.keep {
+			s.save(r, "-passed")
+		}
+	}
+	sum.print(time.Since(began))
+	if failed == nil {
+		return ctx.Err()
+	}
+	if !all {
+		s.explain(ctx, with, failed)
+	}
+	return errors.New("a promise is broken")
+}
+
+// headline describes a failed run in one line.
+func (r *run) headline() string {
+	v := r.Violations[0]
+	text := strings.Join(strings.Fields(v.Text), " ")
+	return fmt.Sprintf("seed %d: %s at %.3f s: %.300s", r.plan.Seed, v.Kind, v.At.Seconds(), text)
+}

@@ -1,0 +1,124 @@
+package main
+
+import (
+	"context"
+	"fmt"
+	"iter"
+	"os"
+	"os/exec"
+	"path/filepath"
+	"strings"
+	"sync"
+	"syscall"
+	"time"
+
+	"balsa/test/sim/internal/check"
+	"balsa/test/sim/internal/director"
+	"balsa/test/sim/internal/plan"
+)
+
+// run is a plan that was carried out.
+type run struct {
+	director.Result
+	plan *plan.Plan
+	dir  director.Dir // deleted unless the run has failed
+	cpu  time.Duration
+}
+
+func (r *run) failed() bool { return len(r.Violations) > 0 }
+
+// runner carries out a plan in a directory that has it.
+type runner func(ctx context.Context, dir director.Dir) (cpu time.Duration, failure string)
+
+// spinLimit ends a run in which simulated time does not pass, because some goroutine never waits.
+const spinLimit = 2 * time.Minute
+
+// inBubble returns the runner for a program from build.
+func inBubble(binary string) runner {
+	return func(ctx context.Context, dir director.Dir) (time.Duration, string) {
+		ctx, cancel := context.WithTimeout(ctx, spinLimit)
+		defer cancel()
+		cmd := exec.CommandContext(ctx, binary, "-test.run=^TestPlan$")
+		cmd.Cancel = func() error { return cmd.Process.Signal(syscall.SIGQUIT) } // it prints its goroutines
+		// One processor and few collections take the least processor time.
+		cmd.Env = append(os.Environ(), director.DirVariable+"="+string(dir), "GOMAXPROCS=1", "GOGC=off", "GOMEMLIMIT=400MiB")
+		out, err := cmd.CombinedOutput()
+		if cmd.ProcessState == nil {
+			return 0, err.Error()
+		}
+		cpu := cmd.ProcessState.UserTime() + cmd.ProcessState.SystemTime()
+		if err == nil {
+			return cpu, ""
+		}
+		_ = os.WriteFile(filepath.Join(string(dir), "goroutines.txt"), out, 0o600)
+		lines := strings.Split(string(out), "\n")
+		return cpu, fmt.Sprintf("%v\n%s", err, strings.Join(lines[:min(len(lines), 30)], "\n"))
+	}
+}
+
+func (s *session) runPlan(ctx context.Context, with runner, p *plan.Plan) *run {
+	r := &run{plan: p, dir: director.Dir(filepath.Join(s.scratch, fmt.Sprint("run", s.runs.Add(1))))}
+	if err := r.dir.WritePlan(p); err != nil {
+		r.Violations = check.Report{{Kind: check.Crash, Text: err.Error()}}
+		return r
+	}
+	var failure string
+	r.cpu, failure = with(ctx, r.dir)
+	result, err := r.dir.ReadResult()
+	if r.Result = result; !r.failed() && (failure != "" || err != nil) {
+		r.Violations = check.Report{{Kind: check.Crash, Text: failure, At: result.Duration}}
+	}
+	_ = os.RemoveAll(filepath.Join(string(r.dir), "disks"))
+	if !r.failed() && !s.keep {
+		_ = os.RemoveAll(string(r.dir))
+	}
+	return r
+}
+
+// runAll runs plans, several at a time, and yields the runs as they end. Runs that the end of ctx
+// or of the loop interrupts are left out.
+func (s *session) runAll(ctx context.Context, with runner, plans iter.Seq[*plan.Plan]) iter.Seq[*run] {
+	return func(yield func(*run) bool) {
+		ctx, cancel := context.WithCancel(ctx)
+		defer cancel()
+		runs, turns := make(chan *run), make(chan struct{}, s.parallel)
+		go func() {
+			var running sync.WaitGroup
+			for p := range plans {
+				if turns <- struct{}{}; ctx.Err() != nil {
+					break
+				}
+				running.Go(func() {
+					runs <- s.runPlan(ctx, with, p)
+					<-turns
+				})
+			}
+			running.Wait()
+			close(runs)
+		}()
+		for r := range runs {
+			if ctx.Err() == nil && !yield(r) {
+				cancel()
+			}
+		}
+	}
+}
+
+// seeds yields the plans of count seeds from first on.
+func seeds(first uint64, count int) iter.Seq[*plan.Plan] {
+	return func(yield func(*plan.Plan) bool) {
+		for i := range uint64(count) {
+			if !yield(new(plan.New(first + i))) {
+				return
+			}
+		}
+	}
+}
+
+// repeat yields a plan n times.
+func repeat(p *plan.Plan, n int) iter.Seq[*plan.Plan] {
+	return func(yield func(*plan.Plan) bool) {
+		for i := 0; i < n && yield(p); i++ {
+		}
+	}
+}
