@@ -174,7 +174,7 @@ func appendAbove(all []groupPartition, lag *coordinator.Lag, floor int64) []grou
 
 func (s sheet) queues(q Queues) (omitted int) {
 	shown := largest(q.Depths, maxGroups, func(d Depth) (int64, int) { return d.Waiting, len(d.Group) })
-	messages := s.gauge("queue_messages", "Messages that a share group is not done with. Those that no worker has asked for count as waiting, even if they are delayed or the group's filter will pass them.",
+	messages := s.gauge("queue_messages", "Messages that a share group is not done with. Those that no worker has asked for count as waiting, even if they are delayed or repeated, or the group's filter will pass them.",
 		"topic", "group", "state")
 	oldest := s.gauge("queue_oldest_message_timestamp_seconds", "When a share group's oldest unfinished message became due. Missing if all are delayed.",
 		"topic", "group")

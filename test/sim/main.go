@@ -143,5 +143,5 @@ func (s *session) search(ctx context.Context, with runner, plans iter.Seq[*plan.
 func (r *run) headline() string {
 	v := r.Violations[0]
 	text := strings.Join(strings.Fields(v.Text), " ")
-	return fmt.Sprintf("seed %d: %s at %.3f s: %.300s", r.plan.Seed, v.Kind, v.At.Seconds(), text)
+	return fmt.Sprintf("seed %d, order %d: %s at %.3f s: %.300s", r.plan.Seed, r.plan.Order, v.Kind, v.At.Seconds(), text)
 }

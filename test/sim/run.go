@@ -39,9 +39,11 @@ func inBubble(binary string) runner {
 		ctx, cancel := context.WithTimeout(ctx, spinLimit)
 		defer cancel()
 		cmd := exec.CommandContext(ctx, binary, "-test.run=^TestPlan$")
+		cmd.Args[0] = "sim"
+		cmd.Dir = string(dir)
 		cmd.Cancel = func() error { return cmd.Process.Signal(syscall.SIGQUIT) } // it prints its goroutines
-		// One processor and few collections take the least processor time.
-		cmd.Env = append(os.Environ(), director.DirVariable+"="+string(dir), "GOMAXPROCS=1", "GOGC=off", "GOMEMLIMIT=400MiB")
+		// With one processor and without collections a run can be repeated exactly.
+		cmd.Env = []string{"GOMAXPROCS=1", "GOGC=off", "GOMEMLIMIT=2GiB"}
 		out, err := cmd.CombinedOutput()
 		if cmd.ProcessState == nil {
 			return 0, err.Error()
@@ -115,10 +117,14 @@ func seeds(first uint64, count int) iter.Seq[*plan.Plan] {
 	}
 }
 
-// repeat yields a plan n times.
+// repeat yields a plan n times: first with its own order, then with the next ones.
 func repeat(p *plan.Plan, n int) iter.Seq[*plan.Plan] {
 	return func(yield func(*plan.Plan) bool) {
-		for i := 0; i < n && yield(p); i++ {
+		for i := range uint64(n) {
+			other := *p
+			if other.Order += i; !yield(&other) {
+				return
+			}
 		}
 	}
 }

@@ -4,8 +4,8 @@ package bubble
 
 import (
 	"os"
-	"path/filepath"
 	"testing"
+	"testing/cryptotest"
 	"testing/synctest"
 	"time"
 
@@ -18,10 +18,10 @@ import (
 // TestPlan is the program that runs one plan; only a test can have a bubble. Package sim builds it
 // with process.Overlay, and starts it once for each run, because a broker's panic ends it.
 func TestPlan(t *testing.T) {
-	dir := director.Dir(os.Getenv(director.DirVariable))
-	if dir == "" || !process.Supported {
+	if !process.Supported {
 		t.Skip("`make sim` runs this test")
 	}
+	const dir = director.Dir(".")
 	p, err := dir.ReadPlan()
 	if err != nil {
 		t.Fatal(err)
@@ -30,11 +30,13 @@ func TestPlan(t *testing.T) {
 	if err != nil {
 		t.Fatal(err)
 	}
-	now := time.Now()
+	seed := p.Seed<<16 ^ p.Order
+	cryptotest.SetGlobalRandom(t, seed)
 	synctest.Test(t, func(t *testing.T) {
-		process.SetDate(now)
+		process.Seed(seed)
+		process.SetDate(time.Date(2027, 1, 1, 0, 0, 0, 0, time.UTC))
 		env := &work.Env{Plan: p, Follow: consumetest.Follow}
-		result := New(env, filepath.Join(string(dir), "disks"), out).Run(t.Context())
+		result := New(env, "disks", out).Run(t.Context())
 		if err := dir.WriteResult(result, env.History); err != nil {
 			t.Fatal(err)
 		}

@@ -61,10 +61,14 @@ func (w *World) Run(ctx context.Context) director.Result {
 	for _, n := range w.memberNodes() {
 		n.start()
 	}
-	if w.Director.Run(ctx) {
+	healed := w.Director.Run(ctx)
+	took := w.Env.History.Now()
+	if healed {
 		w.inspect()
 	}
-	return w.Result()
+	result := w.Result()
+	result.Duration = took
+	return result
 }
 
 // must ends the run if the simulation itself fails, for example without space for its files.

@@ -21,9 +21,9 @@ type Queue struct {
 
 // Check checks the events of the queue.
 func (q Queue) Check(events []*history.Event, r *Report) {
-	known := locate(events, q.mayRepeat, r)
-	about := groupBy(of(events, history.Receive, history.Accept, history.Release, history.Reject, history.Extend, history.Dead), byID)
 	purges, filters := of(events, history.Purge), of(events, history.Filter)
+	known := locate(events, func(sends []*history.Event) bool { return q.mayRepeat(sends, purges) }, r)
+	about := groupBy(of(events, history.Receive, history.Accept, history.Release, history.Reject, history.Extend, history.Dead), byID)
 	for group, labels := range q.Groups {
 		var messages []*message
 		for _, send := range of(events, history.Send) {
@@ -43,10 +43,12 @@ func (q Queue) Check(events []*history.Event, r *Report) {
 	checkTallies(of(events, history.Tally), r)
 }
 
-// mayRepeat reports whether the window can have ended between two sends of a message.
-func (q Queue) mayRepeat(sends []*history.Event) bool {
+// mayRepeat reports whether the window can have ended between two sends of a message. A purge may
+// end it, too.
+func (q Queue) mayRepeat(sends, purges []*history.Event) bool {
 	return len(sends) > 1 && slices.ContainsFunc(sends, func(e *history.Event) bool {
-		return e.End == 0 || e.End-sends[0].Begin >= q.Window-q.Skew
+		purged := slices.ContainsFunc(purges, func(p *history.Event) bool { return !p.Before(sends[0]) && p.Begin <= e.End })
+		return purged || e.End == 0 || e.End-sends[0].Begin >= q.Window-q.Skew
 	})
 }
 

@@ -11,9 +11,6 @@ import (
 	"balsa/test/sim/internal/plan"
 )
 
-// DirVariable is the environment variable that names the Dir for the process of a run.
-const DirVariable = "BALSA_SIM_DIR"
-
 // Dir is the directory with the files of one run.
 type Dir string
 

@@ -41,7 +41,7 @@ type Result struct {
 	// Covered counts the faults that fired, the operations that succeeded and the states that were
 	// reached.
 	Covered  map[string]int
-	Duration time.Duration
+	Duration time.Duration // until the clients have ended
 }
 
 // Director runs one plan.
@@ -83,7 +83,6 @@ func (d *Director) ViolateAt(kind check.Kind, e *history.Event, format string, a
 func (d *Director) Result() Result {
 	d.mu.Lock()
 	defer d.mu.Unlock()
-	d.result.Duration = d.Env.History.Now()
 	return d.result
 }
 

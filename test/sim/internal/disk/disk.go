@@ -156,7 +156,9 @@ func (m *Mount) judge(op vfs.Op) vfs.Verdict {
 	m.takeTime(op)
 	if c := m.disk.failing.current.Load(); c != nil && rand.Int64N(100) < c.value {
 		c.hits.Add(1)
-		return vfs.Verdict{Err: syscall.EIO, Written: rand.IntN(op.Bytes + 1)}
+		const page = 4096 // the kernel copies whole pages, so a short write ends at one
+		end := (op.Off + rand.Int64N(int64(op.Bytes)+1)) / page * page
+		return vfs.Verdict{Err: syscall.EIO, Written: int(max(0, end-op.Off))}
 	}
 	if c := m.disk.full.current.Load(); c != nil && c.value == 0 {
 		if fits := m.fits(op); fits < op.Bytes || op.Kind == vfs.OpMkdir && !m.has(op.Path) {

@@ -12,6 +12,7 @@ import (
 
 // conn is one end of a connection. It implements net.Conn.
 type conn struct {
+	number        uint64
 	host          *Host
 	local, remote netip.AddrPort
 	in, out       *pipe
@@ -49,7 +50,7 @@ func (c *conn) Close() error {
 	c.in.closeRead()
 	c.host.network.mu.Lock()
 	defer c.host.network.mu.Unlock()
-	delete(c.host.network.conns, c)
+	delete(c.host.network.conns, c.number)
 	return nil
 }
 

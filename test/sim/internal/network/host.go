@@ -116,15 +116,15 @@ func (h *Host) connect(socket *listener, there, back *link) *conn {
 	out, in := newPipe(n, there), newPipe(n, back)
 	n.mu.Lock()
 	defer n.mu.Unlock()
-	n.port++
-	from := netip.AddrPortFrom(h.ip, 10_000+n.port%50_000)
-	own := &conn{host: h, local: from, remote: socket.address, in: in, out: out}
-	other := &conn{host: socket.host, local: socket.address, remote: from, in: out, out: in}
+	n.ends += 2
+	from := netip.AddrPortFrom(h.ip, uint16(10_000+n.ends%50_000))
+	own := &conn{number: n.ends, host: h, local: from, remote: socket.address, in: in, out: out}
+	other := &conn{number: n.ends + 1, host: socket.host, local: socket.address, remote: from, in: out, out: in}
 	if h.dead.Load() || socket.host.dead.Load() || socket.host.sockets[socket.address] != socket || len(socket.waiting) == cap(socket.waiting) {
 		return nil
 	}
 	socket.waiting <- other
-	n.conns[own], n.conns[other] = struct{}{}, struct{}{}
+	n.conns[own.number], n.conns[other.number] = own, other
 	return own
 }
 

@@ -21,8 +21,8 @@ type Network struct {
 	mu    sync.Mutex // guards the fields below, and the sockets of the hosts
 	hosts map[netip.Addr]*Host
 	links map[[2]netip.Addr]*link
-	conns map[*conn]struct{} // the ends that are not closed
-	port  uint16
+	conns map[uint64]*conn // the ends that are not closed, by their numbers
+	ends  uint64
 }
 
 // link is one direction between two machines.
@@ -38,7 +38,7 @@ func New(latency time.Duration) *Network {
 		began:   time.Now(),
 		hosts:   map[netip.Addr]*Host{},
 		links:   map[[2]netip.Addr]*link{},
-		conns:   map[*conn]struct{}{},
+		conns:   map[uint64]*conn{},
 	}
 }
 
@@ -64,7 +64,7 @@ func (n *Network) travel(l *link) time.Duration {
 func (n *Network) open(match func(*conn) bool) []*conn {
 	n.mu.Lock()
 	defer n.mu.Unlock()
-	return slices.DeleteFunc(slices.Collect(maps.Keys(n.conns)), func(c *conn) bool { return !match(c) })
+	return slices.DeleteFunc(slices.Collect(maps.Values(n.conns)), func(c *conn) bool { return !match(c) })
 }
 
 // Cut holds back all packets from one machine to another, until heal is called. Then they arrive,

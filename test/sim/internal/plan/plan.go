@@ -13,7 +13,10 @@ import (
 
 // Plan describes a run.
 type Plan struct {
-	Seed     uint64
+	Seed uint64
+	// Order seeds what the plan leaves open: the order of goroutines, the delay of each packet, the
+	// choices of the clients.
+	Order    uint64
 	Nodes    int
 	Replicas int           // of the works' topics
 	Duration time.Duration // of the load; all steps begin within it
@@ -95,7 +98,7 @@ func (s Step) String() string {
 
 func (p *Plan) String() string {
 	var b strings.Builder
-	fmt.Fprintf(&b, "seed %d: %d nodes, %d replicas, %v of load\n  %+v\n", p.Seed, p.Nodes, p.Replicas, p.Duration, p.Settings)
+	fmt.Fprintf(&b, "seed %d, order %d: %d nodes, %d replicas, %v of load\n  %+v\n", p.Seed, p.Order, p.Nodes, p.Replicas, p.Duration, p.Settings)
 	for _, w := range p.Work {
 		fmt.Fprintf(&b, "  %s: %d partitions, every %v, with %v\n", w.Topic, w.Partitions, w.Pace, w.With)
 	}

@@ -11,3 +11,6 @@ func enter(*Process) {}
 
 // SetDate sets the system clock of all processes. It has no effect in this program.
 func SetDate(time.Time) {}
+
+// Seed decides the order of the goroutines. It has no effect in this program.
+func Seed(uint64) {}

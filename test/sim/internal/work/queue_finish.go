@@ -43,6 +43,8 @@ func (q *queueWork) empty(c *Client, group string, tally bool) error {
 		metrics, err := q.metrics(ctx, c, group)
 		if err == nil {
 			noteTally("stats", int(stats.Waiting+stats.Delayed))
+		}
+		if err == nil && q.spec().Deduplicate == "" { // metrics also count the offsets of repeated messages
 			noteTally("metrics", metrics)
 		}
 		return err
