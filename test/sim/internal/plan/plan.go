@@ -13,7 +13,9 @@ import (
 
 // Plan describes a run.
 type Plan struct {
-	Seed uint64
+	// About names the fault that a plan in test/sim/cases has shown.
+	About string `json:",omitempty"`
+	Seed  uint64
 	// Order seeds what the plan leaves open: the order of goroutines, the delay of each packet, the
 	// choices of the clients.
 	Order    uint64

@@ -44,6 +44,9 @@ var edits = []struct{ file, old, new string }{
 	{"runtime/proc.go", "func lockOSThread() {", "@ if true { return }"},
 	{"runtime/proc.go", "func unlockOSThread() {", "@ if true { return }"},
 
+	// Without collections the heap only grows. Huge pages save a fifth of the time of a run.
+	{"runtime/mem_linux.go", "\tsetVMAName(p, n, vmaName)\n\n\t// Disable huge", "sysHugePageOS(v, n); @"},
+
 	// Finalizers run outside the bubble, where they must not use its channels.
 	{"runtime/mfinal.go", "func SetFinalizer(obj any, finalizer any) {", "@ if getg().bubble != nil { return }"},
 }
