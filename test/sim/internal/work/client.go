@@ -32,12 +32,14 @@ type Client struct {
 	dial    platform.Dial
 	kafka   *kgo.Client // see Kafka
 	made    int         // IDs
+	// lastRead has the last record that a poll returned, see isFalseLoss.
+	lastRead map[place]*kgo.Record
 	// For next.
 	proving, proven bool
 }
 
 func newClient(ctx context.Context, t topic, name string, dial platform.Dial) *Client {
-	return &Client{topic: t, Ctx: ctx, Name: name, dial: dial}
+	return &Client{topic: t, Ctx: ctx, Name: name, dial: dial, lastRead: map[place]*kgo.Record{}}
 }
 
 func (c *Client) close() {

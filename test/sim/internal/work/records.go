@@ -178,7 +178,7 @@ func Rack(node int32) string { return fmt.Sprint("rack", node) }
 // noteReads records the result of a poll, and returns its records.
 func (c *Client) noteReads(op history.Op, group string, fetches kgo.Fetches) []*kgo.Record {
 	fetches.EachError(func(_ string, _ int32, err error) {
-		if !errors.Is(err, context.DeadlineExceeded) {
+		if !errors.Is(err, context.DeadlineExceeded) && !c.isFalseLoss(err) {
 			c.complain("poll", err)
 		}
 	})
@@ -187,8 +187,27 @@ func (c *Client) noteReads(op history.Op, group string, fetches kgo.Fetches) []*
 		e := eventOf(op, r)
 		e.Group = group
 		c.note(e)
+		c.lastRead[place{r.Topic, r.Partition}] = r
 	}
 	return records
+}
+
+// place is a partition of a topic.
+type place struct {
+	topic     string
+	partition int32
+}
+
+// isFalseLoss reports whether err is a false alarm of franz-go. Its position moves past markers and
+// aborted records, but keeps the epoch of the last record that it returned. If it skipped records of
+// a later epoch, it takes the end of the earlier one for a truncation. It then skips them again.
+func (c *Client) isFalseLoss(err error) bool {
+	loss, ok := errors.AsType[*kgo.ErrDataLoss](err)
+	if !ok {
+		return false
+	}
+	last := c.lastRead[place{loss.Topic, loss.Partition}]
+	return last != nil && last.Offset < loss.ResetTo && last.LeaderEpoch == loss.ConsumedToEpoch && last.LeaderEpoch == loss.ResetToEpoch
 }
 
 // reader returns a client that reads a topic from its start.
