@@ -93,12 +93,14 @@ type shareDoor struct {
 	kafka  *kgo.Client
 
 	mu      sync.Mutex
-	results map[int32]error // of the current acknowledgements, by partition
+	results map[int32]error  // of the current acknowledgements, by partition
+	fetched map[[2]int64]int // the count of each record's latest delivery, by partition and offset
 }
 
 func newShareDoor(c *Client) door {
-	d := &shareDoor{client: c, results: map[int32]error{}}
-	d.kafka = c.connect(kgo.ShareGroup(c.Topic), kgo.ConsumeTopics(c.Topic), kgo.FetchMaxWait(time.Second), kgo.ShareAckCallback(d.acknowledged))
+	d := &shareDoor{client: c, results: map[int32]error{}, fetched: map[[2]int64]int{}}
+	d.kafka = c.connect(kgo.ShareGroup(c.Topic), kgo.ConsumeTopics(c.Topic), kgo.FetchMaxWait(time.Second),
+		kgo.ShareAckCallback(d.acknowledged), kgo.WithHooks(d))
 	return d
 }
 
@@ -115,6 +117,13 @@ func (d *shareDoor) receive(_ int, wait time.Duration) (deliveries []delivery, e
 		err = nil
 	}
 	return deliveries, err
+}
+
+// OnFetchRecordBuffered notes a delivery when the client gets it, which is before receive returns it.
+func (d *shareDoor) OnFetchRecordBuffered(r *kgo.Record) {
+	d.mu.Lock()
+	defer d.mu.Unlock()
+	d.fetched[[2]int64{int64(r.Partition), r.Offset}] = int(r.DeliveryCount())
 }
 
 // acknowledged keeps the first error of each partition.
@@ -141,9 +150,11 @@ func (d *shareDoor) settle(op history.Op, _ time.Duration, deliveries []delivery
 	defer d.mu.Unlock()
 	for _, m := range deliveries {
 		// The client fetches ahead, so the lock may have ended while the record waited there. Kafka's
-		// acknowledgement then counts for whichever delivery the member has.
+		// acknowledgement then counts for whichever delivery the member has. The client's deadline
+		// alone does not tell: it begins when the answer arrives, so it ends after the lock.
 		result, answered := d.results[m.Partition]
-		if !answered || err != nil || result != nil || time.Now().After(m.handle.(*kgo.Record).AcquisitionDeadline()) {
+		late := time.Now().After(m.handle.(*kgo.Record).AcquisitionDeadline()) || d.fetched[[2]int64{int64(m.Partition), m.Offset}] > m.Count
+		if !answered || err != nil || result != nil || late {
 			result = errNoAnswer
 		}
 		results = append(results, result)
