@@ -22,6 +22,9 @@ HELM     ?= $(CURDIR)/.bin/helm-$(HELM_VERSION)/bin/helm
 FUZZTIME ?= 10s
 ROUNDS   ?= 50
 CRASHFLAGS ?=
+# How many plans of the simulation `make crash` and `make queue` run against real processes.
+PLANS    ?= 20
+SIMFLAGS ?=
 KGOFLAGS ?=
 SUITEFLAGS ?=
 EOSFLAGS ?=
@@ -31,7 +34,7 @@ PROGRAMFLAGS ?=
 BENCH    ?= --records 1000000 --size 1024 --partitions 12
 
 .DEFAULT_GOAL := build
-.PHONY: build install uninstall packages packages-test chart compat run test race lint modules golangci vuln fmt bench cluster demo fuzz clients sqs console kgo suites eos queue hurt programs examples crash ci clean help
+.PHONY: build install uninstall packages packages-test chart compat run test race lint modules golangci vuln fmt bench cluster demo fuzz clients sqs console kgo suites eos queue hurt programs examples crash sim ci clean help
 
 build: ## build bin/balsa, one static binary
 	$(GOBUILD) -o $(BINARY) ./cmd/balsa
@@ -76,7 +79,7 @@ race: ## run the Go tests under the race detector, the long random ones with few
 lint: ## check format, vet, staticcheck, the shell scripts and the Python examples; Go's tools are pinned in scripts/tools/go.mod
 	@unformatted=$$($(TOOL) gofumpt -l $$(git ls-files -co --exclude-standard '*.go')); \
 		if [ -n "$$unformatted" ]; then echo "not formatted, run 'make fmt':"; echo "$$unformatted"; exit 1; fi
-	go vet -tags chart,compat,crash,suites,eos,queue,programs,hurt $(PACKAGES)
+	go vet -tags chart,compat,crash,suites,eos,queue,programs,hurt,sim $(PACKAGES)
 	go mod tidy -diff
 	$(TOOL) staticcheck -checks inherit,-ST1005 $(PACKAGES) # ST1005: errors that Kafka clients show are sentences
 	go test ./test/arch
@@ -134,6 +137,7 @@ eos: build ## prove exactly-once processing while workers and nodes are killed (
 
 queue: build ## prove queue mode while workers and nodes are killed (QUEUEFLAGS="flags of test/queue")
 	BALSA_BINARY=$(CURDIR)/bin/balsa go test -tags queue -timeout 0 -v ./test/queue $(QUEUEFLAGS)
+	BALSA_BINARY=$(CURDIR)/bin/balsa go run ./test/sim -real queues -from 1 -count $(PLANS)
 
 hurt: build ## send one node of 4 GiB what could hurt it, while another client works
 	BALSA_BINARY=$(CURDIR)/bin/balsa go test -tags hurt -timeout 5m -v ./test/hurt -run TestHurt
@@ -149,6 +153,10 @@ compat: build ## try data and programs of released versions with this one
 
 crash: build ## kill, pause and power-fail nodes under load, ROUNDS times each
 	BALSA_BINARY=$(CURDIR)/bin/balsa go test -tags crash -timeout 0 -v ./test/crash -rounds $(ROUNDS) $(CRASHFLAGS)
+	BALSA_BINARY=$(CURDIR)/bin/balsa go run ./test/sim -real streams -from 1 -count $(PLANS)
+
+sim: ## simulate clusters under faults with new seeds (SEED=n repeats one; SIMFLAGS="flags of test/sim")
+	go run ./test/sim $(if $(SEED),-seed $(SEED)) $(SIMFLAGS)
 
 ci: ## everything that continuous integration runs
 	.ci/run

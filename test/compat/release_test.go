@@ -11,6 +11,7 @@ import (
 	"testing"
 
 	"balsa/test/harness"
+	"balsa/test/internal/releases"
 )
 
 // release is a version that people use.
@@ -23,16 +24,9 @@ type release struct {
 // released returns the commits in the file releases, the oldest first.
 func released(t *testing.T) []string {
 	t.Helper()
-	list, err := os.ReadFile("releases")
+	commits, err := releases.Commits()
 	if err != nil {
 		t.Fatal(err)
-	}
-	var commits []string
-	for line := range strings.Lines(string(list)) {
-		commit, _, _ := strings.Cut(strings.TrimSpace(line), " ")
-		if commit != "" && !strings.HasPrefix(commit, "#") {
-			commits = append(commits, commit)
-		}
 	}
 	return commits
 }
@@ -72,18 +66,11 @@ func build(t *testing.T, commit string) release {
 	if r, ok := built[commit]; ok {
 		return r
 	}
-	root, err := harness.Root()
+	source, binary, err := releases.Build(commit, builds)
 	if err != nil {
 		t.Fatal(err)
 	}
-	r := release{commit: commit, source: filepath.Join(builds, commit), binary: filepath.Join(builds, commit+".bin", "balsa")}
-	archive := filepath.Join(t.TempDir(), "source.tar")
-	if out, err := exec.CommandContext(t.Context(), "git", "-C", root, "archive", "--prefix", commit+"/", "-o", archive, commit).CombinedOutput(); err != nil {
-		t.Fatalf("take %s out of the repository, which needs a clone with its history: %v\n%s", commit, err, out)
-	}
-	run(t, builds, "tar", "-xf", archive)
-	// As `make build` does it, so that the compiler finds unchanged packages in its cache.
-	run(t, r.source, "env", "CGO_ENABLED=0", "go", "build", "-trimpath", "-o", r.binary, "./cmd/balsa")
+	r := release{commit: commit, source: source, binary: binary}
 	built[commit] = r
 	return r
 }

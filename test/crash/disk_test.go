@@ -5,6 +5,8 @@ package crash
 import (
 	"testing"
 	"time"
+
+	"balsa/test/internal/lossy"
 )
 
 // ledWithin limits the time until every partition accepts writes after the disks have recovered.
@@ -14,7 +16,7 @@ const ledWithin = 20 * time.Second
 // Afterwards every partition must soon have a leader without a restart of any node. In the end the
 // power fails, because the page caches still have data that failed fsyncs did not write.
 func TestDisks(t *testing.T) {
-	disks := map[int32]*lossyDisk{}
+	disks := map[int32]*lossy.Disk{}
 	s := newSuite(t, *nodes, onLossyDisks(t, disks))
 	s.startLoad()
 	var outages []time.Duration
@@ -23,11 +25,11 @@ func TestDisks(t *testing.T) {
 		for k := range 2 {
 			n := s.Cluster.Nodes[(first+k)%len(s.Cluster.Nodes)]
 			trouble := []string{"stall", "fail"}[(round+s.Rand.IntN(2)*k)%2]
-			s.Must(disks[n.ID].ail(trouble))
+			s.Must(disks[n.ID].Ail(trouble))
 			lasts := time.Second/2 + s.Random(5*time.Second)
 			t.Logf("round %d, %s: %s for %v", round, n.Name, trouble, lasts.Round(time.Millisecond))
 			time.Sleep(lasts)
-			s.Must(disks[n.ID].ail("heal"))
+			s.Must(disks[n.ID].Ail("heal"))
 		}
 		lasted, err := s.load.Wait(s.Within(ledWithin), s.load.Fault())
 		if err != nil {
@@ -41,7 +43,7 @@ func TestDisks(t *testing.T) {
 		}
 	}
 	s.logOutages("after the second disk was well again", outages)
-	s.cutPower(disks, s.Cluster.Nodes, &loss{})
+	s.cutPower(disks, s.Cluster.Nodes, &lossy.Loss{})
 	s.flowing()
 	s.finish()
 	s.Must(s.Cluster.Close()) // the nodes must end before their disks

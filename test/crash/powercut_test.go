@@ -8,6 +8,7 @@ import (
 	"time"
 
 	"balsa/test/harness"
+	"balsa/test/internal/lossy"
 )
 
 // TestPowerCutAll cuts the power of all nodes at once under load. Changes that were not fsynced are
@@ -25,10 +26,10 @@ func TestPowerCutOne(t *testing.T) {
 }
 
 func powerCuts(t *testing.T, choose func(*suite) []*harness.Node) {
-	disks := map[int32]*lossyDisk{}
+	disks := map[int32]*lossy.Disk{}
 	s := newSuite(t, *nodes, onLossyDisks(t, disks))
 	s.startLoad()
-	var total loss
+	var total lossy.Loss
 	for range *rounds {
 		s.pause(2 * time.Second)
 		s.cutPower(disks, choose(s), &total)
@@ -44,7 +45,7 @@ func powerCuts(t *testing.T, choose func(*suite) []*harness.Node) {
 
 // cutPower cuts the power of some nodes, starts them again, and adds the losses of their disks to
 // total.
-func (s *suite) cutPower(disks map[int32]*lossyDisk, victims []*harness.Node, total *loss) {
+func (s *suite) cutPower(disks map[int32]*lossy.Disk, victims []*harness.Node, total *lossy.Loss) {
 	s.Helper()
 	// Stop all nodes before the first disk loses anything, because a power cut stops them at the
 	// same moment.
@@ -53,7 +54,7 @@ func (s *suite) cutPower(disks map[int32]*lossyDisk, victims []*harness.Node, to
 	}
 	for _, n := range victims {
 		awaitStopped(s, n)
-		l, err := disks[n.ID].crash(s.Rand.IntN(101), s.Rand.Uint64())
+		l, err := disks[n.ID].Crash(s.Rand.IntN(101), s.Rand.Uint64())
 		s.Must(err)
 		total.PagesLost += l.PagesLost
 		total.PagesKept += l.PagesKept
@@ -62,7 +63,7 @@ func (s *suite) cutPower(disks map[int32]*lossyDisk, victims []*harness.Node, to
 		s.Must(n.Kill())
 	}
 	for _, n := range victims {
-		s.Must(disks[n.ID].mount())
+		s.Must(disks[n.ID].Mount())
 	}
 	s.Must(s.Cluster.Restore(s.Within(patience), victims...))
 }

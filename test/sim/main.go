@@ -19,6 +19,7 @@ import (
 	"path/filepath"
 	"runtime"
 	"strings"
+	"sync"
 	"sync/atomic"
 	"syscall"
 	"time"
@@ -37,6 +38,7 @@ type session struct {
 	race     bool
 	keep     bool
 	runs     atomic.Int64
+	oldData  sync.Mutex // held while a release writes its data
 }
 
 type flags struct {
@@ -44,7 +46,8 @@ type flags struct {
 	count        int
 	plan, undone string
 	limit        time.Duration
-	all          bool
+	all, cases   bool
+	real         string
 }
 
 func main() {
@@ -56,6 +59,8 @@ func main() {
 	flag.IntVar(&f.count, "count", 0, "number of runs (default: 300 seeds, or one plan 10 times)")
 	flag.StringVar(&f.undone, "undone", "", "undo each fix in test/sim/undone that matches this `pattern`, and look for its fault")
 	flag.DurationVar(&f.limit, "limit", undoneLimit, "how long -undone looks for each fault")
+	flag.BoolVar(&f.cases, "cases", false, "run the plans in test/sim/cases, which have shown faults")
+	flag.StringVar(&f.real, "real", "", "run the `streams` or the `queues` of the plans against real processes")
 	flag.BoolVar(&f.all, "all", false, "go on after a failure, and explain none")
 	flag.BoolVar(&s.race, "race", false, "with the race detector")
 	flag.BoolVar(&s.keep, "keep", false, "also keep the logs of runs that pass")
@@ -85,9 +90,16 @@ func (s *session) main(ctx context.Context, f flags) (err error) {
 	if f.undone != "" {
 		return s.measureUndone(ctx, f.undone, f.first, f.limit)
 	}
-	plans, err := f.plans()
+	plans, err := s.plans(f)
 	if err != nil {
 		return err
+	}
+	if f.real != "" {
+		with, err := s.withProcesses()
+		if err != nil {
+			return err
+		}
+		return s.search(ctx, with, plans, true)
 	}
 	binary, err := s.build(nil)
 	if err != nil {
@@ -97,9 +109,15 @@ func (s *session) main(ctx context.Context, f flags) (err error) {
 }
 
 // plans returns the plans that the flags ask for, and says which they are.
-func (f flags) plans() (iter.Seq[*plan.Plan], error) {
+func (s *session) plans(f flags) (iter.Seq[*plan.Plan], error) {
 	p := new(plan.New(f.seed))
 	switch {
+	case f.cases:
+		return s.cases()
+	case f.real != "" && f.seed != 0:
+		return realPlans(f.real, f.seed, 1)
+	case f.real != "":
+		return realPlans(f.real, f.first, cmp.Or(f.count, 10))
 	case f.plan != "":
 		var err error
 		if p, err = director.ReadPlan(f.plan); err != nil {

@@ -2,11 +2,13 @@ package main
 
 import (
 	"context"
+	"errors"
 	"fmt"
 	"iter"
 	"os"
 	"os/exec"
 	"path/filepath"
+	"slices"
 	"strings"
 	"sync"
 	"syscall"
@@ -60,7 +62,11 @@ func inBubble(binary string) runner {
 
 func (s *session) runPlan(ctx context.Context, with runner, p *plan.Plan) *run {
 	r := &run{plan: p, dir: director.Dir(filepath.Join(s.scratch, fmt.Sprint("run", s.runs.Add(1))))}
-	if err := r.dir.WritePlan(p); err != nil {
+	err := r.dir.WritePlan(p)
+	if err == nil && p.Inherits() {
+		err = s.linkOldData(ctx, r.dir, p.Seed)
+	}
+	if err != nil {
 		r.Violations = check.Report{{Kind: check.Crash, Text: err.Error()}}
 		return r
 	}
@@ -70,7 +76,7 @@ func (s *session) runPlan(ctx context.Context, with runner, p *plan.Plan) *run {
 	if r.Result = result; !r.failed() && (failure != "" || err != nil) {
 		r.Violations = check.Report{{Kind: check.Crash, Text: failure, At: result.Duration}}
 	}
-	_ = os.RemoveAll(filepath.Join(string(r.dir), "disks"))
+	_ = errors.Join(os.RemoveAll(r.dir.Disks()), os.RemoveAll(r.dir.OldData()))
 	if !r.failed() && !s.keep {
 		_ = os.RemoveAll(string(r.dir))
 	}
@@ -115,6 +121,18 @@ func seeds(first uint64, count int) iter.Seq[*plan.Plan] {
 			}
 		}
 	}
+}
+
+// cases yields the plans in test/sim/cases, each in some orders.
+func (s *session) cases() (iter.Seq[*plan.Plan], error) {
+	const orders = 2
+	files, err := filepath.Glob(filepath.Join(s.root, "test/sim/cases/*.json"))
+	var plans []*plan.Plan
+	for _, file := range files {
+		p, failed := director.ReadPlan(file)
+		plans, err = slices.AppendSeq(plans, repeat(p, orders)), errors.Join(err, failed)
+	}
+	return slices.Values(plans), err
 }
 
 // repeat yields a plan n times: first with its own order, then with the next ones.

@@ -30,9 +30,8 @@ func (s *session) shrink(ctx context.Context, with runner, failed *run) *run {
 		return false
 	}
 	for i := len(failed.plan.Work) - 1; i >= 0 && len(failed.plan.Work) > 1; i-- {
-		p := *failed.plan
-		p.Work = slices.Delete(slices.Clone(p.Work), i, i+1)
-		stillFails(p)
+		topic := failed.plan.Work[i].Topic
+		stillFails(failed.plan.Only(func(w plan.Work) bool { return w.Topic != topic }, func(plan.Step) bool { return true }))
 	}
 	for size := (len(failed.plan.Steps) + 1) / 2; size > 0; size /= 2 {
 		for end := len(failed.plan.Steps); end > 0; end -= size {

@@ -30,13 +30,17 @@ func TestPlan(t *testing.T) {
 	if err != nil {
 		t.Fatal(err)
 	}
+	date := time.Date(2027, 1, 1, 0, 0, 0, 0, time.UTC)
+	if old, err := os.Stat(dir.OldData()); err == nil {
+		date = old.ModTime().Add(time.Minute) // so that the records have not expired
+	}
 	seed := p.Seed<<16 ^ p.Order
 	cryptotest.SetGlobalRandom(t, seed)
 	synctest.Test(t, func(t *testing.T) {
 		process.Seed(seed)
-		process.SetDate(time.Date(2027, 1, 1, 0, 0, 0, 0, time.UTC))
+		process.SetDate(date)
 		env := &work.Env{Plan: p, Follow: consumetest.Follow}
-		result := New(env, "disks", out).Run(t.Context())
+		result := New(env, dir, out).Run(t.Context())
 		if err := dir.WriteResult(result, env.History); err != nil {
 			t.Fatal(err)
 		}

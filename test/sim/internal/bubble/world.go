@@ -7,6 +7,7 @@ import (
 	"fmt"
 	"io"
 	"net/netip"
+	"path/filepath"
 	"slices"
 	"sync"
 	"sync/atomic"
@@ -27,7 +28,7 @@ import (
 type World struct {
 	*director.Director
 	plan    *plan.Plan
-	dir     string
+	dir     director.Dir
 	out     io.Writer
 	network *network.Network
 	moments moments
@@ -43,9 +44,8 @@ type World struct {
 	servers []weak.Pointer[server.Server]
 }
 
-// New returns the machines for the plan of env. Call it in a bubble. dir is for the real files of
-// the nodes, and out gets their logs.
-func New(env *work.Env, dir string, out io.Writer) *World {
+// New returns the machines for the plan of env. Call it in a bubble. out gets the logs of the nodes.
+func New(env *work.Env, dir director.Dir, out io.Writer) *World {
 	w := &World{plan: env.Plan, dir: dir, out: out, network: network.New(env.Plan.Settings.Latency), clients: map[string][]*machine{}}
 	env.History, env.Cluster = history.New(), w
 	w.Director = &director.Director{Env: env, Cluster: w}
@@ -59,6 +59,9 @@ func New(env *work.Env, dir string, out io.Writer) *World {
 // Run runs the plan, and stops all machines. After a violation, goroutines may be left.
 func (w *World) Run(ctx context.Context) director.Result {
 	for _, n := range w.memberNodes() {
+		if w.plan.Inherits() {
+			w.must(n.disk.Load(filepath.Join(w.dir.OldData(), fmt.Sprint(n.id))))
+		}
 		n.start()
 	}
 	healed := w.Director.Run(ctx)

@@ -25,6 +25,12 @@ func (d Dir) LogFile() string { return d.file("log.txt") }
 // HistoryFile has the events of a run with violations, one in each line.
 func (d Dir) HistoryFile() string { return d.file("history.txt") }
 
+// OldData has a folder for each node of a plan that inherits data, named by its id.
+func (d Dir) OldData() string { return d.file("old") }
+
+// Disks has the real files of the nodes.
+func (d Dir) Disks() string { return d.file("disks") }
+
 // WritePlan creates the directory with a plan.
 func (d Dir) WritePlan(p *plan.Plan) error {
 	if err := os.MkdirAll(string(d), 0o700); err != nil {

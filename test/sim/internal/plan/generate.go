@@ -11,6 +11,12 @@ import (
 
 const duration = 20 * time.Second
 
+// OldTopic returns the name of the stream or the queue in the data of a release.
+func OldTopic(k WorkKind) string { return "old-" + string(k) }
+
+// OldPartitions is the number of partitions of an OldTopic.
+const OldPartitions = 2
+
 // generator makes the choices of one seed.
 type generator struct {
 	*rand.Rand
@@ -28,8 +34,13 @@ func New(seed uint64) Plan {
 		g.Replicas = pick(g.Rand, 3, 5)
 	}
 	g.Settings = g.settings()
+	inherits := g.IntN(20) == 0 && g.Nodes == 3
 	for i := range 1 + g.IntN(3) {
 		g.Work = append(g.Work, g.work(i))
+	}
+	if w := &g.Work[0]; inherits && (w.Kind == Stream || w.Kind == Queue) {
+		w.Topic, w.Partitions = OldTopic(w.Kind), OldPartitions
+		w.With = append(slices.DeleteFunc(w.With, func(o Option) bool { return slices.Contains([]Option{Retention, Expiring, Deduplicated, Filtered}, o) }), Inherited)
 	}
 	switch weather := g.IntN(20); {
 	case weather == 0:
@@ -77,7 +88,6 @@ func (g *generator) settings() Settings {
 		Session:       pick(g.Rand, 3*time.Second, 10*time.Second),
 		LazyFlush:     g.IntN(6) == 0,
 		FollowerReads: g.IntN(5) == 0,
-		OldData:       g.IntN(20) == 0 && g.Nodes == 3,
 	}
 }
 

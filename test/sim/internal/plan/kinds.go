@@ -23,8 +23,9 @@ const (
 	Compaction Option = "compaction"
 	Retention  Option = "retention"
 	Compressed Option = "compressed"
-	Large      Option = "large"  // some records exceed the limits of the journal and of one packet
-	Bursts     Option = "bursts" // the clients rest for seconds
+	Large      Option = "large"     // some records exceed the limits of the journal and of one packet
+	Inherited  Option = "inherited" // the cluster begins with data of a release, which has this topic
+	Bursts     Option = "bursts"    // the clients rest for seconds
 
 	Eager       Option = "eager" // the protocols of groups
 	Cooperative Option = "cooperative"

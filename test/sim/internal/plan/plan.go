@@ -37,7 +37,6 @@ type Settings struct {
 	Session       time.Duration // of group members
 	LazyFlush     bool          // Kafka's flush.messages
 	FollowerReads bool
-	OldData       bool // the cluster begins with the data of a released version
 }
 
 // Work is a topic with its clients.
@@ -67,6 +66,24 @@ type Step struct {
 // Calm reports whether nothing in the plan may make an operation of a client fail.
 func (p *Plan) Calm() bool {
 	return !slices.ContainsFunc(p.Steps, func(s Step) bool { return s.Kind.IsFault() })
+}
+
+// Inherits reports whether the cluster begins with the data of a release.
+func (p *Plan) Inherits() bool {
+	return slices.ContainsFunc(p.Work, func(w Work) bool { return w.Has(Inherited) })
+}
+
+// Only returns the plan without the works and steps that keepWork and keepStep refuse. The steps of
+// a work that is left out go to the first one that stays.
+func (p Plan) Only(keepWork func(Work) bool, keepStep func(Step) bool) Plan {
+	p.Work = slices.DeleteFunc(slices.Clone(p.Work), func(w Work) bool { return !keepWork(w) })
+	p.Steps = slices.DeleteFunc(slices.Clone(p.Steps), func(s Step) bool { return len(p.Work) == 0 || !keepStep(s) })
+	for i, s := range p.Steps {
+		if !slices.ContainsFunc(p.Work, func(w Work) bool { return w.Topic == s.Topic }) {
+			p.Steps[i].Topic = p.Work[0].Topic
+		}
+	}
+	return p
 }
 
 // Skew returns by how much two clocks of the plan can differ.

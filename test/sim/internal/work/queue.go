@@ -63,7 +63,12 @@ func (q *queueWork) spec() queue.Spec {
 func (c *Client) queues() *queue.Queues { return queue.New(c.Kafka()) }
 
 func (q *queueWork) Create(c *Client) error {
-	_, err := c.queues().Create(c.Ctx, q.spec())
+	spec := q.spec()
+	spec.IfNotExists = q.Has(plan.Inherited)
+	_, err := c.queues().Create(c.Ctx, spec)
+	if err == nil && q.Has(plan.Inherited) {
+		err = q.inherit(c)
+	}
 	if err == nil && q.Has(plan.Filtered) {
 		err = q.setFilter(c, `"red"`)
 	}

@@ -41,12 +41,19 @@ func (t topic) configs() map[string]string {
 }
 
 func (t topic) createTopic(c *Client, name string) error {
-	configs := map[string]*string{}
-	for name, value := range t.configs() {
-		configs[name] = &value
+	if t.Has(plan.Inherited) {
+		return t.inherit(c)
 	}
-	_, err := c.Admin().CreateTopic(c.Ctx, int32(t.Partitions), int16(t.Plan.Replicas), configs, name)
+	_, err := c.Admin().CreateTopic(c.Ctx, int32(t.Partitions), int16(t.Plan.Replicas), pointers(t.configs()), name)
 	return err
+}
+
+func pointers(configs map[string]string) map[string]*string {
+	all := map[string]*string{}
+	for name, value := range configs {
+		all[name] = &value
+	}
+	return all
 }
 
 // newRecord returns a record with a random key, and its event. Each key has one partition.

@@ -1,0 +1,48 @@
+// Package releases builds the released versions of balsa from the repository's history.
+package releases
+
+import (
+	"fmt"
+	"os"
+	"os/exec"
+	"path/filepath"
+	"strings"
+
+	"balsa/test/harness"
+)
+
+// Commits returns the commits in test/compat/releases, the oldest first.
+func Commits() (commits []string, err error) {
+	root, err := harness.Root()
+	if err != nil {
+		return nil, err
+	}
+	list, err := os.ReadFile(filepath.Join(root, "test/compat/releases"))
+	for line := range strings.Lines(string(list)) {
+		commit, _, _ := strings.Cut(strings.TrimSpace(line), " ")
+		if commit != "" && !strings.HasPrefix(commit, "#") {
+			commits = append(commits, commit)
+		}
+	}
+	return commits, err
+}
+
+// Build takes a commit's files out of the repository, and compiles them. Both results are in dir.
+func Build(commit, dir string) (source, binary string, err error) {
+	root, err := harness.Root()
+	if err != nil {
+		return "", "", err
+	}
+	source, binary = filepath.Join(dir, commit), filepath.Join(dir, commit+".bin", "balsa")
+	for _, argv := range [][]string{
+		{"git", "-C", root, "archive", "--prefix", commit + "/", "-o", source + ".tar", commit},
+		{"tar", "-C", dir, "-xf", source + ".tar"},
+		// As `make build` does it, so that the compiler finds unchanged packages in its cache.
+		{"env", "CGO_ENABLED=0", "go", "build", "-C", source, "-trimpath", "-o", binary, "./cmd/balsa"},
+	} {
+		if out, err := exec.Command(argv[0], argv[1:]...).CombinedOutput(); err != nil {
+			return "", "", fmt.Errorf("build %s, which needs a clone with its history: %w\n%s", commit, err, out)
+		}
+	}
+	return source, binary, nil
+}

@@ -1,0 +1,29 @@
+package plan
+
+import (
+	"reflect"
+	"testing"
+)
+
+func TestPlansKeepWithinThePromises(t *testing.T) {
+	seen := map[StepKind]bool{}
+	for seed := range uint64(2000) {
+		p, lossesOfData := New(seed), 0
+		if !reflect.DeepEqual(p, New(seed)) {
+			t.Fatalf("seed %d has two plans", seed)
+		}
+		for _, s := range p.Steps {
+			if seen[s.Kind] = true; s.Kind == LoseDisk || s.Kind == Damage {
+				lossesOfData++
+			}
+			if s.At > p.Duration || lossesOfData > 1 || s.Kind == PowerCut && p.Settings.LazyFlush {
+				t.Fatalf("%v\nin %v", s, &p)
+			}
+		}
+	}
+	for _, k := range append(Faults(), Operations()...) {
+		if !seen[k] {
+			t.Errorf("no plan has a %s", k)
+		}
+	}
+}

@@ -1,0 +1,55 @@
+package main
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"iter"
+	"slices"
+	"time"
+
+	"balsa/test/harness"
+	"balsa/test/internal/lossy"
+	"balsa/test/sim/internal/director"
+	"balsa/test/sim/internal/plan"
+	"balsa/test/sim/internal/processes"
+)
+
+// realPlans returns count plans from the seed first on, reduced to their streams or their queues,
+// and to the steps that real processes can take. Plans without a fault are left out, because a busy
+// machine is a fault, too.
+func realPlans(which string, first uint64, count int) (iter.Seq[*plan.Plan], error) {
+	if which != "streams" && which != "queues" {
+		return nil, fmt.Errorf("-real %s: must be streams or queues", which)
+	}
+	wanted := func(w plan.Work) bool {
+		return !w.Has(plan.Inherited) && (w.Kind == plan.Queue || w.Kind == plan.FIFO) == (which == "queues")
+	}
+	var plans []*plan.Plan
+	for seed := first; len(plans) < count; seed++ {
+		if p := plan.New(seed).Only(wanted, processes.CanTake); !p.Calm() {
+			plans = append(plans, &p)
+		}
+	}
+	return slices.Values(plans), nil
+}
+
+// withProcesses returns the runner for real processes.
+func (s *session) withProcesses() (runner, error) {
+	binary, err := harness.Build(s.scratch)
+	if err != nil {
+		return nil, err
+	}
+	lossyFS, err := lossy.Build(s.scratch)
+	if errors.Is(err, lossy.ErrUnavailable) {
+		fmt.Println("the disks have no faults:", err)
+	} else if err != nil {
+		return nil, err
+	}
+	return func(ctx context.Context, dir director.Dir) (time.Duration, string) {
+		if err := processes.Run(ctx, dir, binary, lossyFS); err != nil {
+			return 0, err.Error()
+		}
+		return 0, ""
+	}, nil
+}
