@@ -37,7 +37,8 @@ type Produced struct {
 }
 
 // Produce validates b (leadership, size, checksum, records, timestamps, idempotence, transaction)
-// and proposes it. It does not wait for the disk. Batches are stored in the order of the calls.
+// and proposes it. It does not wait for the disk, except before it returns
+// OUT_OF_ORDER_SEQUENCE_NUMBER. Batches are stored in the order of the calls.
 //
 // Produce changes b in place, and b must stay untouched until the Append is settled. A batch that
 // begins a transaction on this partition needs a Verification that the transaction coordinator has
@@ -82,13 +83,34 @@ type produceLimits struct {
 }
 
 func (p *Partition) produce(b batch.Batch, v *Verification, rules produceLimits) (*Append, error) {
-	g, _, err := p.leader(-1)
+	g, l, err := p.leader(-1)
 	if err != nil {
 		return nil, err // check this first: validating the records takes time
 	}
 	if g.Space() > rules.space {
 		return nil, &FullDiskError{Nodes: g.FullDisks()}
 	}
+	a, err := p.checkAndPropose(b, v, rules)
+	if errors.Is(err, kerr.OutOfOrderSequenceNumber) {
+		return nil, p.confirmRefusal(g, l, err)
+	}
+	return a, err
+}
+
+// confirmRefusal returns refusal if this replica really leads, else NOT_LEADER_OR_FOLLOWER. A
+// deposed leader lacks the batches that its successor has stored, so it sees a gap in the sequence
+// numbers where there is none. A producer would take that for a loss of acknowledged records.
+func (p *Partition) confirmRefusal(g *raft.Group, l raft.Leadership, refusal error) error {
+	ctx, cancel := context.WithTimeout(p.life, readyPatience)
+	defer cancel()
+	if g.Confirm(ctx, l.Epoch) != nil {
+		return fmt.Errorf("%w: this replica cannot confirm that it still leads", kerr.NotLeaderForPartition)
+	}
+	return refusal
+}
+
+// checkAndPropose validates a batch, checks its sequence numbers and its transaction, and proposes it.
+func (p *Partition) checkAndPropose(b batch.Batch, v *Verification, rules produceLimits) (*Append, error) {
 	b, h, err := p.validate(b, rules)
 	if err != nil {
 		return nil, err
