@@ -148,6 +148,9 @@ func (s *session) search(ctx context.Context, with runner, plans iter.Seq[*plan.
 		}
 	}
 	sum.print(time.Since(began))
+	if missing := sum.uncovered(); failed == nil && len(missing) > 0 && len(sum.seeds) >= enoughRuns {
+		return fmt.Errorf("the runs prove too little, because they lack this: %s", strings.Join(missing, "; "))
+	}
 	if failed == nil {
 		return ctx.Err()
 	}

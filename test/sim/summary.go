@@ -4,7 +4,6 @@ import (
 	"fmt"
 	"maps"
 	"slices"
-	"strings"
 	"time"
 
 	"balsa/test/sim/internal/plan"
@@ -13,6 +12,7 @@ import (
 // summary adds up runs.
 type summary struct {
 	runs, failures int
+	seeds          map[uint64]bool
 	covered        map[string]int
 	simulated, cpu time.Duration
 }
@@ -23,12 +23,16 @@ func (s *summary) add(r *run) {
 	}
 	s.simulated, s.cpu = s.simulated+r.Duration, s.cpu+r.cpu
 	if s.covered == nil {
-		s.covered = map[string]int{}
+		s.covered, s.seeds = map[string]int{}, map[uint64]bool{}
 	}
+	s.seeds[r.plan.Seed] = true
 	for what, n := range r.Covered {
 		s.covered[what] += n
 	}
 }
+
+// enoughRuns is a number of seeds that must cover everything.
+const enoughRuns = 300
 
 // uncovered returns the faults that never fired, the operations that never succeeded, and the
 // moments at which no step was taken.
@@ -50,9 +54,8 @@ func (s *summary) print(took time.Duration) {
 	for _, what := range slices.Sorted(maps.Keys(s.covered)) {
 		fmt.Printf("%9d  %s\n", s.covered[what], what)
 	}
-	if missing := s.uncovered(); len(missing) > 0 && s.runs > 1 {
-		fmt.Println("Not covered:", strings.Join(missing, "; "))
+	fmt.Printf("%d runs in %v, %d with a violation\n", s.runs, took.Round(time.Second), s.failures)
+	if s.cpu > 0 {
+		fmt.Printf("%.0f simulated minutes, %.2f s of processor time for each\n", s.simulated.Minutes(), s.cpu.Seconds()/s.simulated.Minutes())
 	}
-	fmt.Printf("%d runs in %v, %d with a violation; %.0f simulated minutes, %.2f s of processor time for each\n",
-		s.runs, took.Round(time.Second), s.failures, s.simulated.Minutes(), s.cpu.Seconds()/s.simulated.Minutes())
 }

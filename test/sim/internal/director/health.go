@@ -7,6 +7,7 @@ import (
 	"strings"
 
 	"github.com/twmb/franz-go/pkg/kadm"
+	"github.com/twmb/franz-go/pkg/kmsg"
 
 	"balsa/test/sim/internal/check"
 	"balsa/test/sim/internal/work"
@@ -18,7 +19,7 @@ func (d *Director) awaitHealth(c *work.Client) error {
 	cluster := work.OperatorOf(c.Kafka())
 	return c.Await("the cluster is not healthy", func(ctx context.Context) error {
 		nodes := d.Cluster.Nodes()
-		if _, err := c.Admin().BrokerMetadata(ctx); err != nil { // so that the client knows all nodes
+		if _, err := kmsg.NewPtrMetadataRequest().RequestWith(ctx, c.Kafka()); err != nil { // so that the client knows all nodes
 			return err
 		}
 		for _, n := range nodes {

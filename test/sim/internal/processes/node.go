@@ -3,6 +3,7 @@ package processes
 import (
 	"os"
 	"slices"
+	"strings"
 	"sync"
 	"sync/atomic"
 	"syscall"
@@ -81,7 +82,8 @@ func (n *node) inflict(s plan.Step) (heal func()) {
 	case s.Kind == plan.LoseDisk:
 		n.cluster.must(os.RemoveAll(n.DataDir))
 		if !slices.Contains(n.Argv, "--join") {
-			n.Argv = append(n.Argv, "--join", n.cluster.harness.Seeds())
+			others := slices.Delete(strings.Split(n.cluster.harness.Seeds(), ","), int(n.ID)-1, int(n.ID))
+			n.Argv = append(n.Argv, "--join", strings.Join(others, ","))
 		}
 	}
 	return release
