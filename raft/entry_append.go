@@ -17,6 +17,7 @@ type logAppend struct {
 	batches []batch.Batch
 	epochs  []log.Epoch // of each batch
 	flush   log.Flush
+	durable bool // the entries must be durable before they are acknowledged
 }
 
 // convert returns the batches that the log stores for entries of the library, and when they must be
@@ -56,7 +57,7 @@ func (s *entryStore) convert(logs []*hraft.Log) (logAppend, error) {
 	if removed > 0 {
 		return logAppend{}, fmt.Errorf("append entry %d: the end of its gap is missing", logs[len(logs)-1].Index)
 	}
-	a.flush = s.flushOf(mustFlush, newMembers)
+	a.flush, a.durable = s.flushOf(mustFlush, newMembers), mustFlush
 	return a, nil
 }
 

@@ -43,6 +43,8 @@ type entryStore struct {
 	// applied is the last entry that the state machine received. Entries up to it are committed and
 	// must never be removed.
 	applied atomic.Uint64
+	// lazy is the last entry that needs no fsync before it is acknowledged. All later ones do.
+	lazy atomic.Uint64
 	// gap caches the last gap that GetLog found, because the library asks for each entry that a gap
 	// covers.
 	gap atomic.Pointer[log.EntryInfo]
@@ -165,12 +167,19 @@ func (s *entryStore) store(logs []*hraft.Log) error {
 		return err
 	}
 	last := logs[len(logs)-1].Index
+	if !a.durable {
+		s.lazy.Store(last)
+	}
+	failed := s.plog.Failed()
 	if err := s.plog.Append(a.batches, a.epochs, a.flush); err != nil {
 		s.failed(fmt.Errorf("append entries %d-%d: %w", logs[0].Index, last, err))
 		return err
 	}
+	checkNotFailed(failed)
 	if a.flush == log.FlushByCaller {
 		s.parallel.start(last)
+	} else {
+		s.checkDurable(last)
 	}
 	if last >= s.phantom.Load() {
 		s.phantom.Store(0)
@@ -181,6 +190,21 @@ func (s *entryStore) store(logs []*hraft.Log) error {
 		}
 	}
 	return nil
+}
+
+// checkNotFailed ends the process if a log has taken entries after it had failed with err.
+func checkNotFailed(err error) {
+	if err != nil {
+		invariant.Check(false, "I6: a log took entries after it had failed: %v", err)
+	}
+}
+
+// checkDurable ends the process if this replica is about to acknowledge an entry that needs an
+// fsync and has had none. It does not rely on parallelSync, which is meant to prevent that.
+func (s *entryStore) checkDurable(index uint64) {
+	if durable := uint64(s.plog.DurableIndex()); index > durable && index > s.lazy.Load() {
+		invariant.Check(false, "I2: entry %d is acknowledged, but the last durable entry is %d", index, durable)
+	}
 }
 
 // fillMissing returns the entries to append. A leader may believe in entries that are not in the

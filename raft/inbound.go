@@ -217,6 +217,9 @@ func (in *inbound) deliver(ctx context.Context, id GroupID, rpc hraft.RPC) (any,
 	if err != nil {
 		return nil, err
 	}
+	if isElection(rpc.Command) && g.Joining() {
+		return nil, errJoining // votingGuard would refuse as well, but the library would raise the term first
+	}
 	answer := make(chan hraft.RPCResponse, 1)
 	rpc.RespChan = answer
 	select {
@@ -227,6 +230,7 @@ func (in *inbound) deliver(ctx context.Context, id GroupID, rpc hraft.RPC) (any,
 	select {
 	case a := <-answer:
 		if g.trans.ctx.Err() == nil {
+			g.checkVote(a.Response)
 			return a.Response, a.Error
 		}
 	case <-g.trans.ctx.Done():
@@ -234,14 +238,19 @@ func (in *inbound) deliver(ctx context.Context, id GroupID, rpc hraft.RPC) (any,
 	return nil, ErrClosed // a group that is closing may have a term that is not stored, see termKeeper
 }
 
+// isElection reports whether a request asks a replica to vote, or to stand for election.
+func isElection(request any) bool {
+	switch request.(type) {
+	case *hraft.RequestVoteRequest, *hraft.RequestPreVoteRequest, *hraft.TimeoutNowRequest:
+		return true
+	}
+	return false
+}
+
 func (in *inbound) election(ctx context.Context, f frame) {
 	var v vote
 	if err := decodeBody(f.body, &v); err != nil {
 		in.respond(f, nil, err)
-		return
-	}
-	if g := in.host.lookup(v.group); g != nil && g.Joining() {
-		in.respond(f, nil, errJoining) // votingGuard would refuse as well, but the library would raise the term first
 		return
 	}
 	var cmd any

@@ -11,6 +11,7 @@ import (
 
 	hraft "github.com/hashicorp/raft"
 
+	"balsa/internal/invariant"
 	"balsa/log"
 )
 
@@ -132,6 +133,14 @@ func (v votingGuard) SetUint64(key []byte, value uint64) error {
 		return errJoining
 	}
 	return v.StableStore.SetUint64(key, value)
+}
+
+// checkVote ends the process if an answer of the library is the vote of a joining replica. An open
+// replica never begins to join, so it was joining when it voted.
+func (g *Group) checkVote(answer any) {
+	if vote, ok := answer.(*hraft.RequestVoteResponse); ok && vote.Granted && g.Joining() {
+		invariant.Check(false, "I7: the joining replica of group %s has voted in term %d", g.id, vote.Term)
+	}
 }
 
 // finishJoining gives the replica its vote once it has applied and synced everything up to its

@@ -103,7 +103,7 @@ func (g *Group) prepare(c GroupConfig) (*entryStore, error) {
 		return nil, err
 	}
 	g.snaps = &snapshotStore{plog: c.Log, state: g.state, start: start, reset: g.resetTo}
-	g.fsm = g.state
+	g.fsm, g.proposals.store = g.state, store
 	return store, nil
 }
 

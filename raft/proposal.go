@@ -73,6 +73,7 @@ type completer struct {
 	running bool
 	release func(size int64)
 	times   *histogram.Histogram // of successful proposals
+	store   *entryStore          // nil in the metadata group
 }
 
 // add hands over p, whose future must be set. Outcomes are reported in the order of the calls.
@@ -105,6 +106,9 @@ func (c *completer) run() {
 			}
 			if p.err == nil {
 				c.times.Observe(time.Since(p.began))
+				if f, ok := p.future.(hraft.IndexFuture); ok && c.store != nil {
+					c.store.checkDurable(f.Index())
+				}
 			}
 			p.future = nil
 			close(p.done)

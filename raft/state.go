@@ -44,6 +44,7 @@ func (f *replicaState) ApplyBatch(logs []*hraft.Log) []any {
 		case i < f.plog.FirstIndex(): // the log was reset to a position that covers it, and will be restored next
 		case i <= f.applied: // the state that the leader sent covers it
 			covered = f.appendEntry(covered, l)
+			f.checkNotPassed(i, covered[len(covered)-1].Kind)
 		default:
 			entries = f.appendEntry(entries, l)
 		}
@@ -61,6 +62,15 @@ func (f *replicaState) ApplyBatch(logs []*hraft.Log) []any {
 	}
 	f.store.applied.Store(logs[len(logs)-1].Index)
 	return make([]any, len(logs))
+}
+
+// checkNotPassed ends the process if the position has passed an entry before the state machine got
+// it. After a restart from that position the entry would never be applied. Only no-ops and barriers
+// may be passed, see skipUnapplied.
+func (f *replicaState) checkNotPassed(i log.Index, kind batch.Kind) {
+	if at := f.store.applied.Load(); uint64(i) <= at && kind != batch.KindNoop && kind != batch.KindBarrier {
+		invariant.Check(false, "I5: entry %d is not applied yet, but the position is at entry %d", i, at)
+	}
 }
 
 // appendEntry appends an entry. A gap is appended only once, although the library has an entry for

@@ -1,0 +1,100 @@
+package raft
+
+import (
+	"context"
+	"errors"
+	"strings"
+	"testing"
+	"testing/synctest"
+
+	hraft "github.com/hashicorp/raft"
+
+	"balsa/internal/histogram"
+	"balsa/log"
+	"balsa/log/batch"
+	"balsa/log/vfs"
+)
+
+// wantBroken fails unless f ends with a broken invariant.
+func wantBroken(t *testing.T, name string, f func()) {
+	t.Helper()
+	defer func() {
+		t.Helper()
+		if text, _ := recover().(string); !strings.HasPrefix(text, "invariant broken: "+name) {
+			t.Errorf("the panic is %q, want one about %s", text, name)
+		}
+	}()
+	f()
+}
+
+// committed is the future of an entry that the library reports as committed.
+type committed uint64
+
+func (committed) Error() error    { return nil }
+func (c committed) Index() uint64 { return uint64(c) }
+
+func TestSuccessWithoutFsyncEndsTheProcess(t *testing.T) {
+	leads := true
+	s := newEntryStore(t, vfs.NewMem(), &leads)
+	if err := s.plog.Append([]batch.Batch{batch.Internal(batch.KindNoop, nil)}, []log.Epoch{1}, log.FlushByCaller); err != nil {
+		t.Fatal(err)
+	}
+	complete := func() {
+		c := completer{store: s, times: &histogram.Histogram{}, release: func(int64) {}}
+		c.queue = []*Proposal{{future: committed(1), done: make(chan struct{})}}
+		c.run()
+	}
+	wantBroken(t, "I2", complete)
+	s.lazy.Store(1) // the topic leaves flushing to the operating system
+	complete()
+}
+
+func TestAppendToFailedLogEndsTheProcess(t *testing.T) {
+	wantBroken(t, "I6", func() { checkNotFailed(log.ErrFailed) })
+}
+
+func TestPositionAheadOfTheStateEndsTheProcess(t *testing.T) {
+	leads := false
+	s := newEntryStore(t, vfs.NewMem(), &leads)
+	l := &hraft.Log{Index: 1, Term: 1, Type: hraft.LogCommand, Extensions: []byte{byte(batch.KindShare)}}
+	if err := s.StoreLog(l); err != nil {
+		t.Fatal(err)
+	}
+	f := &replicaState{plog: s.plog, store: s, machine: &recorder{}, applied: 1}
+	f.ApplyBatch([]*hraft.Log{l}) // a leader's state covers the entry, but the position does not
+	wantBroken(t, "I5", func() { f.ApplyBatch([]*hraft.Log{l}) })
+}
+
+func TestJoiningReplicaHasNoVote(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		c, _ := newBubbleCluster(t, 1, everyAppend, Timing{})
+		defer c.stop()
+		n := c.leader()
+		g := n.host.newGroup(GroupID{Partition: 77}, &recorder{})
+		g.trans = newGroupTransport(n.host, g.id, nil, nil, &g.disk)
+		defer g.trans.cancel()
+		n.host.mu.Lock()
+		n.host.groups[g.id] = g
+		n.host.mu.Unlock()
+		defer func() {
+			n.host.mu.Lock()
+			defer n.host.mu.Unlock()
+			delete(n.host.groups, g.id)
+		}()
+		ask := func(request any) error {
+			_, err := (&inbound{host: n.host}).deliver(context.Background(), g.id, hraft.RPC{Command: request})
+			return err
+		}
+		go func() { // a library that votes in spite of the guards
+			rpc := <-g.trans.requests
+			g.joiner.joining.Store(true)
+			rpc.Respond(&hraft.RequestVoteResponse{Granted: true}, nil)
+		}()
+		wantBroken(t, "I7", func() { _ = ask(&hraft.RequestVoteRequest{}) })
+		for _, request := range []any{&hraft.RequestVoteRequest{}, &hraft.RequestPreVoteRequest{}, &hraft.TimeoutNowRequest{}} {
+			if err := ask(request); !errors.Is(err, errJoining) {
+				t.Errorf("%T: %v", request, err)
+			}
+		}
+	})
+}
