@@ -271,6 +271,7 @@ func (c *compaction) clean(ctx context.Context, v *view, keep *recordFilter) err
 		}
 		c.done.SegmentsWritten++
 	}
+	keep.checkKept()
 	c.done.Removed = keep.done
 	return nil
 }

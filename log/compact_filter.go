@@ -5,6 +5,7 @@ import (
 	"maps"
 	"sort"
 
+	"balsa/internal/invariant"
 	"balsa/log/batch"
 )
 
@@ -34,6 +35,11 @@ type recordFilter struct {
 	end Offset
 	// open has the producers with records of a transaction whose marker was not seen yet.
 	open map[int64]bool
+
+	// from is the offset at which the survey began. keptNew counts the records from there to upTo
+	// that stay.
+	from    Offset
+	keptNew int
 
 	done Removed
 }
@@ -150,10 +156,20 @@ func (r *recordFilter) filterRecords(b batch.Batch, h *batch.Header) (batch.Batc
 		return nil, err
 	}
 	r.done.RecordsKept += kept
+	if h.BaseOffset >= r.from {
+		r.keptNew += int(b.Header().Count)
+	}
 	if kept == 0 && !r.keepEmpty(h) {
 		return nil, nil
 	}
 	return b, nil
+}
+
+// checkKept ends the process if the filter has seen all batches, and has kept fewer of the surveyed
+// records than they have keys. Their tombstones count too, because dropTo is not above from.
+func (r *recordFilter) checkKept() {
+	invariant.Check(r.keptNew >= r.latest.n, "I8: compaction keeps %d records of the %d keys from offset %d to %d",
+		r.keptNew, r.latest.n, r.from, r.upTo)
 }
 
 func (r *recordFilter) keepRecord(rec *batch.Record) bool {

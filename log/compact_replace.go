@@ -6,6 +6,8 @@ import (
 	"fmt"
 	"slices"
 	"sort"
+
+	"balsa/internal/invariant"
 )
 
 // errOvertaken means that the compacted segments were deleted meanwhile.
@@ -54,6 +56,11 @@ func (l *Log) noteCleaned(v *view, o Offset) error {
 	if !same {
 		return errOvertaken
 	}
+	before := l.CleanedTo()
+	if o < before && before <= v.firstOffset() { // the log was reset just before v was taken
+		return errOvertaken
+	}
+	invariant.Check(o >= before, "I8: the compacted part of %s shrinks from offset %d to %d", l.dir, before, o)
 	if err := l.rewriteCheckpoint(nil, o); err != nil {
 		return err
 	}

@@ -16,7 +16,7 @@ func (c *compaction) survey(ctx context.Context, v *view, from Offset) (*recordF
 		return nil, err
 	}
 	r := &recordFilter{
-		upTo: to, dropTo: c.args.DropTo, last: map[batch.Kind]Index{}, end: -1, open: map[int64]bool{}, done: c.done.Removed,
+		from: from, upTo: to, dropTo: c.args.DropTo, last: map[batch.Kind]Index{}, end: -1, open: map[int64]bool{}, done: c.done.Removed,
 		latest: newOffsetMap(keys), lastShareEntry: map[string]Index{}, parseShareEntry: c.args.Share,
 	}
 	if r.aborted, err = c.log.abortedBelow(to); err != nil {
