@@ -4,6 +4,8 @@ import (
 	"iter"
 
 	"github.com/google/btree"
+
+	"balsa/internal/invariant"
 )
 
 const (
@@ -195,6 +197,9 @@ func (p *Partition) place(r Run) {
 		p.replaced = append(p.replaced, old)
 	}
 	for _, old := range p.replaced {
+		if p.index != nil && old.First <= r.Last && r.First <= old.Last {
+			checkDecision(old, r)
+		}
 		p.removed(old)
 		p.past.placed(old, r)
 		if old.First != merged.First {
@@ -216,6 +221,18 @@ func (p *Partition) place(r Run) {
 	p.end = max(p.end, r.Last+1)
 	if p.index != nil {
 		p.index.placed(p, r)
+	}
+}
+
+// checkDecision ends the process if a Leader gives out records that are locked, or brings records
+// back that are acknowledged or given up. So such a Change is never replicated.
+//
+// Replicas do not check it. One that copies a compacted log misses Changes until a snapshot follows.
+func checkDecision(old, next Run) {
+	revived := !old.undecided() && next.undecided()
+	taken := old.State == Acquired && next.State == Acquired && (old.Member != next.Member || old.DeliveryCount != next.DeliveryCount)
+	if revived || taken {
+		invariant.Check(false, "I9: records that are %+v become %+v", old, next)
 	}
 }
 
