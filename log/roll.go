@@ -34,12 +34,14 @@ func (l *Log) roll() error {
 		return l.abandon(next, err)
 	}
 	if err := l.fs.SyncDir(l.dir); err != nil {
+		next.retire(ErrFailed)
 		return l.fail(err)
 	}
 	if err := old.index.flush(old.sealAt(size, next)); err != nil {
 		return l.abandon(next, err)
 	}
 	if err := old.index.sync(l.syncer); err != nil {
+		next.retire(ErrFailed)
 		return l.fail(err)
 	}
 	l.indexer = config.indexer(l.LastEpoch(), batch.NoTimestamp)

@@ -47,10 +47,11 @@ func (s *segment) create() error {
 	return nil
 }
 
-// remove deletes the files. Readers that have them open can go on.
+// remove closes the files, also if it fails, and deletes them. Readers that have them open can go
+// on.
 func (s *segment) remove() error {
+	s.retire(errRemoved)
 	for _, f := range []*lazyFile{&s.data, &s.index.file, &s.txns.file} {
-		f.retire(errRemoved)
 		if err := removeIfThere(f.disk, f.path); err != nil {
 			return err
 		}

@@ -44,6 +44,9 @@ func (l *Log) TruncateSuffix(i Index) error {
 	}
 	l.publishTruncation(&v, cut, newest)
 	if err := l.truncateFiles(v.segments, cut, newest); err != nil {
+		for _, s := range v.segments[v.byIndex(cut.index)+1:] {
+			s.retire(errRemoved) // Close no longer knows them
+		}
 		return l.fail(fmt.Errorf("truncate: %w", err))
 	}
 	l.preallocated = preallocation{}
