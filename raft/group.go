@@ -58,6 +58,7 @@ type Group struct {
 	out        atomic.Bool // the replica was taken out and has stopped
 	closeOnce  sync.Once
 	closeErr   error
+	stopped    chan struct{} // closed when the goroutines of the library have ended
 }
 
 // ID returns the group's id.
@@ -121,7 +122,8 @@ func (g *Group) propose(payload, extensions []byte) *Proposal {
 		return failedProposal(ErrNotLeader)
 	}
 	l := hraft.Log{Data: payload, Extensions: extensions}
-	p := &Proposal{done: make(chan struct{}), size: size, began: time.Now(), extensions: extensions, future: g.raft.ApplyLog(l, 0)}
+	p := &Proposal{done: make(chan struct{}), size: size, began: time.Now(), extensions: extensions}
+	p.future = g.endWithLibrary(g.raft.ApplyLog(l, 0))
 	g.proposals.add(p)
 	return p
 }
@@ -247,7 +249,7 @@ func (g *Group) Close() error {
 		g.awaitProposals()
 		g.host.forget(g)
 		g.trans.cancel()
-		if err := g.raft.Shutdown().Error(); err != nil {
+		if err := g.stopLibrary(); err != nil {
 			g.closeErr = fmt.Errorf("stop raft group %s: %w", g.id, err)
 		}
 		if g.plog != nil && g.plog.Failed() == nil {
@@ -257,8 +259,8 @@ func (g *Group) Close() error {
 	return g.closeErr
 }
 
-// awaitProposals refuses new proposals and waits for those in flight. After a shutdown the library
-// would never answer them.
+// awaitProposals refuses new proposals and waits for those in flight. After a shutdown their
+// outcome would stay unknown.
 func (g *Group) awaitProposals() {
 	g.gate.Lock()
 	g.closing = true

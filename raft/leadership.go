@@ -113,15 +113,8 @@ func (e *leadershipEvents) observe(g *Group) {
 // in its own term, it has applied everything from before.
 func (e *leadershipEvents) makeReady(g *Group, epoch log.Epoch) {
 	for g.raft.State() == hraft.Leader && g.raft.CurrentTerm() == uint64(epoch) {
-		done := make(chan error, 1)
-		go func() { done <- g.raft.Barrier(0).Error() }()
-		select {
-		case err := <-done:
-			if err == nil {
-				e.tell(leadershipNews{group: g, epoch: epoch})
-				return
-			}
-		case <-g.trans.ctx.Done():
+		if g.await(g.trans.ctx, g.raft.Barrier(0)) == nil {
+			e.tell(leadershipNews{group: g, epoch: epoch})
 			return
 		}
 		// If the leadership is lost, the loop ends. If a transfer is under way, it may fail and the

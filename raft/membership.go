@@ -121,21 +121,6 @@ func (g *Group) CommitIndex() log.Index { return log.Index(g.raft.CommitIndex())
 // at a time, and none before the leader has committed an entry of its own term.
 const changePatience = 5 * time.Second
 
-// await waits for a future of the library. The future may never complete if the library is shut
-// down.
-func (g *Group) await(ctx context.Context, f hraft.Future) error {
-	done := make(chan error, 1)
-	go func() { done <- f.Error() }()
-	select {
-	case err := <-done:
-		return mapError(err)
-	case <-g.trans.ctx.Done():
-		return ErrClosed
-	case <-ctx.Done():
-		return ctx.Err()
-	}
-}
-
 // addLearner makes node a member without a vote. It returns when the change is committed.
 func (g *Group) addLearner(ctx context.Context, node NodeID) error {
 	if member, _ := g.isMember(node); member {

@@ -73,7 +73,7 @@ func (h *Host) Open(c GroupConfig) (*Group, error) {
 func (h *Host) newGroup(id GroupID, machine StateMachine) *Group {
 	g := &Group{
 		id: id, host: h, logger: h.logger.With("group", id), machine: machine,
-		inflight: semaphore.NewWeighted(inflightBytes),
+		inflight: semaphore.NewWeighted(inflightBytes), stopped: make(chan struct{}),
 	}
 	g.proposals.release, g.proposals.times = g.inflight.Release, &h.commits
 	g.leadership.Store(&Leadership{Leader: NoNode})
@@ -155,7 +155,7 @@ func (h *Host) startGroup(g *Group, conf *hraft.Config, logs hraft.LogStore, sta
 	}
 	h.watch(g)
 	if err := h.register(g); err != nil {
-		return errors.Join(err, r.Shutdown().Error())
+		return errors.Join(err, g.stopLibrary())
 	}
 	return nil
 }
