@@ -7,6 +7,7 @@ import (
 	"fmt"
 	"net"
 	"sync"
+	"sync/atomic"
 	"syscall"
 	"time"
 
@@ -43,6 +44,8 @@ type conn struct {
 	out    outbox
 	inline int64 // copyBelow or copyEncrypted
 
+	responses atomic.Uint64 // how many frames were read
+
 	mu      sync.Mutex
 	pending map[uint64]chan frame // requests without a response, by id; nil after the connection broke
 	nextID  uint64
@@ -65,6 +68,7 @@ func (c *conn) readResponses() {
 		if err != nil {
 			break
 		}
+		c.responses.Add(1)
 		c.mu.Lock()
 		ch := c.pending[f.id]
 		delete(c.pending, f.id)

@@ -98,6 +98,9 @@ func (p *peer) serve(ctx context.Context, s *session) {
 			broken <- struct{}{}
 		})
 	}
+	for _, c := range s.conns[classData:] {
+		wg.Go(c.probe)
+	}
 	p.incarnation.Store(s.incarnation)
 	p.publish(s)
 	stop := make(chan struct{})

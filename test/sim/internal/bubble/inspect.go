@@ -42,9 +42,16 @@ func (w *World) Acknowledged(send *history.Event) {
 	}
 }
 
+// silenceNoticed is how long a broker may take to replace a half-open connection to another, and to
+// send the entries again. A follower that lags for so long still counts as in sync.
+const silenceNoticed = 20 * time.Second
+
 // inspect stops a cluster that has healed, and checks what it leaves behind.
 func (w *World) inspect() {
 	time.Sleep(time.Second)
+	if slices.ContainsFunc(w.plan.Steps, func(s plan.Step) bool { return s.Kind == plan.Silence }) {
+		time.Sleep(silenceNoticed)
+	}
 	image := w.newest().Image()
 	if !settle(func() bool { return w.orphan(image) == "" }) {
 		w.Violate(check.Leak, "%s", w.orphan(image))

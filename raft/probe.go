@@ -1,0 +1,43 @@
+package raft
+
+import (
+	"context"
+	"errors"
+	"time"
+)
+
+const (
+	// probeEvery is the pause between two probes of a connection for appends and calls.
+	probeEvery = 2 * time.Second
+	// probePatience is how long such a connection may be without any response after a probe.
+	probePatience = writeTimeout
+)
+
+// probe closes the connection if it falls silent, and returns when it is closed. A firewall may drop
+// the packets of one connection while the heartbeats on another go on. TCP gives up only after many
+// minutes, and appends have no time limit.
+//
+// A probe is a frame without heartbeats, which nodes of all releases answer at once. Any response
+// counts, because the probe may wait behind large appends.
+func (c *conn) probe() {
+	pause := time.NewTimer(probeEvery)
+	defer pause.Stop()
+	for {
+		select {
+		case <-c.done:
+			return
+		case <-pause.C:
+		}
+		before := c.responses.Load()
+		ctx, cancel := context.WithTimeout(context.Background(), probePatience)
+		answer, err := c.request(ctx, frameHeartbeats, nil, nil)
+		cancel()
+		if err == nil {
+			c.pool.Put(answer)
+		}
+		if errors.Is(err, context.DeadlineExceeded) && c.responses.Load() == before {
+			c.close()
+		}
+		pause.Reset(probeEvery)
+	}
+}
