@@ -149,7 +149,7 @@ func (g *Group) barrier() *Proposal {
 	if g.transferring || g.closing {
 		return failedProposal(ErrNotLeader)
 	}
-	p := &Proposal{done: make(chan struct{}), began: time.Now(), future: g.raft.Barrier(0)}
+	p := &Proposal{done: make(chan struct{}), began: time.Now(), future: g.endWithLibrary(g.raft.Barrier(0))}
 	g.proposals.add(p)
 	return p
 }
