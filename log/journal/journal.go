@@ -86,11 +86,12 @@ type Journal struct {
 
 	// io is held by the goroutine that writes to the journal's files or deletes them. It is taken
 	// before mu.
-	io    sync.Mutex
-	used  []*file // oldest first; blocks are written to the last one
-	spare []*file // their blocks are not needed any more
-	end   int64   // where the next block begins in the last file
-	block uint64  // number of the last block
+	io       sync.Mutex
+	used     []*file // oldest first; blocks are written to the last one
+	spare    []*file // their blocks are not needed any more
+	deleting bool    // no block in used is needed, and the directory may be gone
+	end      int64   // where the next block begins in the last file
+	block    uint64  // number of the last block
 
 	mu         sync.Mutex
 	queue      []byte // the next block, beginning with room for its header

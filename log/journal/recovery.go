@@ -82,8 +82,11 @@ func (j *Journal) restore() error {
 	}
 	names, err := j.config.FS.ReadDir(j.dir)
 	all := unsynced{}
-	if err == nil {
+	switch {
+	case err == nil:
 		err = j.read(names, j.id, all)
+	case errors.Is(err, fs.ErrNotExist) && (len(j.used) == 0 || j.deleting):
+		err = nil // the bytes of these logs have reached no block
 	}
 	if err != nil {
 		return err

@@ -129,6 +129,7 @@ func (j *Journal) clear() (empty bool, err error) {
 	if !empty || len(j.used) == 0 {
 		return empty, nil
 	}
+	j.deleting = true
 	if err := j.remove(); err != nil {
 		j.mu.Lock()
 		defer j.mu.Unlock()
@@ -168,5 +169,5 @@ func (j *Journal) closeFiles() {
 	for _, f := range append(j.used, j.spare...) {
 		_ = f.Close() // nothing is lost by an error: every block was fsynced
 	}
-	j.used, j.spare, j.end = nil, nil, 0
+	j.used, j.spare, j.end, j.deleting = nil, nil, 0, false
 }
