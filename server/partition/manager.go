@@ -92,7 +92,8 @@ type Manager struct {
 	aside    map[raft.GroupID]setAside // replicas that are not open because of an error
 	asides   uint64                    // the occurrence of the last setAside: see there
 
-	suspects suspects
+	suspects      suspects
+	removalFailed atomic.Bool // data of a replica that is not assigned may be left: see retryRemovals
 }
 
 const (
@@ -218,6 +219,7 @@ func (m *Manager) Run(ctx context.Context) {
 		retention := m.Now().Sub(retained) >= m.RetentionCheck
 		if retention {
 			retained = m.Now()
+			m.retryRemovals()
 		}
 		m.mu.RLock()
 		replicas := slices.Collect(maps.Values(m.replicas))

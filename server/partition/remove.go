@@ -48,9 +48,19 @@ func (m *Manager) removeUnassigned(image *cluster.Image, changes []cluster.Topic
 		err := m.remove(image, id, removed[id])
 		if err != nil {
 			m.Logger.Error("could not remove a replica", "group", id, "err", err)
+			if m.mayDelete {
+				m.removalFailed.Store(true)
+			}
 		}
 		return err
 	})
+}
+
+// retryRemovals deletes the data that failed removals have left. Their errors were logged.
+func (m *Manager) retryRemovals() {
+	if m.removalFailed.Swap(false) && m.RemoveOrphans(m.image.Load()) != nil {
+		m.removalFailed.Store(true)
+	}
 }
 
 // remove closes a replica, unless it is nil, and deletes its data. While m.mayDelete is false it
