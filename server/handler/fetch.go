@@ -193,6 +193,7 @@ func (f *fetching) read(img *cluster.Image, p *sessionPartition) fetched {
 	got, err := f.fetchFrom(img, p, &r)
 	if err != nil {
 		p.changes, r.answer.ErrorCode = nil, errorCode(err)
+		f.guideToLeader(img, &r, got)
 		return r
 	}
 	r.slice = got.Slice

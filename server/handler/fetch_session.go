@@ -340,7 +340,8 @@ func (s *fetchSessionCache) drop(session *fetchSession) {
 func (p *sessionPartition) note(a *protocol.FetchPartition) bool {
 	news := a.RecordBytes > 0 || a.ErrorCode != 0 || a.DivergingEpoch >= 0 || a.PreferredReadReplica >= 0 ||
 		p.highWatermark != a.HighWatermark || p.logStart != a.LogStartOffset || p.lastStable != a.LastStableOffset
-	// An answer with an error has no offsets, so the next answer without an error is new.
+	// An answer with an error has no last stable offset, so the next answer without an error is
+	// new.
 	p.highWatermark, p.logStart, p.lastStable = a.HighWatermark, a.LogStartOffset, a.LastStableOffset
 	return news
 }

@@ -81,3 +81,35 @@ func TestPreferredReadReplicaNotWithAnError(t *testing.T) {
 		t.Errorf("%+v", got)
 	}
 }
+
+// A consumer of a follower compares its offset with the follower's to learn where to ask next.
+func TestOffsetOutOfRangeWithOffsets(t *testing.T) {
+	for rack, want := range map[string][2]int64{"r1": {1, 2}, "": {-1, -1}} {
+		w := newWorld(t)
+		w.broker.RackAware = true
+		w.replica(idT, 0).commit(records(2))
+		w.replica(idT, 0).start = 1
+		req := fetchFrom(18, t0)
+		req.Rack = rack
+		got := partitionsOf(ask[*kmsg.FetchResponse](w, req))[0]
+		if got.ErrorCode != kerr.OffsetOutOfRange.Code || [2]int64{got.LogStartOffset, got.HighWatermark} != want {
+			t.Errorf("rack %q: %+v", rack, got)
+		}
+	}
+}
+
+func TestRemovedReplicaPrefersTheLeader(t *testing.T) {
+	for want, replicas := range map[int32][]raft.NodeID{2: {2}, -1: {2, 1}} {
+		w := newWorld(t)
+		w.broker.RackAware = true
+		w.image.Topics[idT].Partitions[0].Replicas = replicas
+		w.leaders[replicaKey{idT, 0}] = raft.Leadership{Leader: 2, Epoch: 1}
+		w.replica(idT, 0).fetchErr = kerr.NotLeaderForPartition
+		req := fetchFrom(18, t0)
+		req.Rack = "r1"
+		got := partitionsOf(ask[*kmsg.FetchResponse](w, req))[0]
+		if got.ErrorCode != kerr.NotLeaderForPartition.Code || got.PreferredReadReplica != want {
+			t.Errorf("replicas %v: %+v", replicas, got)
+		}
+	}
+}
