@@ -36,10 +36,14 @@ func (h *Host) AddPartitions(ctx context.Context, req AddPartitions) []*kerr.Err
 	for i, p := range req.Partitions {
 		partitions[i] = txn.Partition{Topic: p.Topic, Partition: p.Partition}
 	}
-	if req.VerifyOnly {
-		return s.verifyPartitions(req, partitions)
-	}
 	outcome := make(chan *kerr.Error, 1)
+	if req.VerifyOnly {
+		errs := s.verifyPartitions(req, partitions, func(err *kerr.Error) { outcome <- err })
+		if err := h.awaitOutcome(ctx, outcome); err != nil {
+			return repeatError(err, len(req.Partitions))
+		}
+		return errs
+	}
 	s.addPartitions(req, partitions, func(err *kerr.Error) { outcome <- err })
 	return repeatError(h.awaitOutcome(ctx, outcome), len(req.Partitions))
 }
@@ -51,19 +55,25 @@ func (s *shard) addPartitions(req AddPartitions, partitions []txn.Partition, rep
 		reply(s.notLeadingError())
 		return
 	}
-	s.txn.AddPartitions(time.Now(), txn.AddPartitions{
-		TransactionalID: req.TransactionalID, ProducerID: req.ProducerID, Epoch: req.Epoch, Partitions: partitions,
-		Version: req.Version, Metadata: req.Metadata,
-	}, reply)
+	confirmUnwritten(s, reply, reply, func(reply func(*kerr.Error)) {
+		s.txn.AddPartitions(time.Now(), txn.AddPartitions{
+			TransactionalID: req.TransactionalID, ProducerID: req.ProducerID, Epoch: req.Epoch, Partitions: partitions,
+			Version: req.Version, Metadata: req.Metadata,
+		}, reply)
+	})
 	s.collectAndWake()
 }
 
-func (s *shard) verifyPartitions(req AddPartitions, partitions []txn.Partition) []*kerr.Error {
+// verifyPartitions returns an error or nil for each partition. The result counts only if confirmed
+// is called with nil: a successor may have ended the transaction, and nobody would end it again.
+func (s *shard) verifyPartitions(req AddPartitions, partitions []txn.Partition, confirmed func(*kerr.Error)) []*kerr.Error {
 	s.mu.Lock()
 	defer s.mu.Unlock()
 	if s.txn == nil {
-		return repeatError(s.notLeadingError(), len(partitions))
+		confirmed(s.notLeadingError())
+		return nil
 	}
+	s.confirm(confirmed)
 	errs, err := s.txn.VerifyPartitions(req.TransactionalID, req.ProducerID, req.Epoch, partitions)
 	if err != nil {
 		return repeatError(err, len(partitions))

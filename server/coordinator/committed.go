@@ -5,6 +5,8 @@ import (
 	"slices"
 	"time"
 
+	"github.com/twmb/franz-go/pkg/kerr"
+
 	"balsa/server/cluster"
 	"balsa/server/group"
 )
@@ -20,22 +22,38 @@ type CommittedFloor struct {
 // coordinates, and the numbers of those shards in ascending order. A partition that none of these
 // groups reads has no floor. Only stored commits count, not commits that are still being
 // replicated.
+//
+// It waits until the leadership of each shard is confirmed, and leaves out the shards for which
+// that fails. A successor may know a new group, or an offset that was set back.
 func (h *Host) Committed(topics []cluster.TopicID) (shards []int32, floors []CommittedFloor) {
 	ids := make([][16]byte, len(topics))
 	for i, id := range topics {
 		ids[i] = id
 	}
-	now := time.Now()
-	lowest := map[cluster.TopicPartition]int64{}
-	for _, s := range h.allShards() {
+	type answer struct {
+		shard  int32
+		floors []group.Floor
+		err    *kerr.Error
+	}
+	all, asked := h.allShards(), 0
+	answers := make(chan answer, len(all))
+	for _, s := range all {
 		s.mu.Lock()
 		if s.leader != nil {
-			shards = append(shards, s.id)
-			for _, f := range s.leader.Floors(now, ids) {
+			asked++
+			floors := s.leader.Floors(time.Now(), ids)
+			s.confirm(func(err *kerr.Error) { answers <- answer{s.id, floors, err} })
+		}
+		s.mu.Unlock()
+	}
+	lowest := map[cluster.TopicPartition]int64{}
+	for range asked {
+		if a := <-answers; a.err == nil {
+			shards = append(shards, a.shard)
+			for _, f := range a.floors {
 				keepLowest(lowest, f)
 			}
 		}
-		s.mu.Unlock()
 	}
 	slices.Sort(shards)
 	for p, offset := range lowest {

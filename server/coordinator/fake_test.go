@@ -33,6 +33,9 @@ type fakeRaft struct {
 	refuse   error           // the error for proposals, if not nil
 	sizes    []int           // number of records in each committed entry
 	wg       sync.WaitGroup
+
+	roundTrip time.Duration // of ConfirmLeadership
+	rounds    int           // the calls of ConfirmLeadership
 }
 
 type fakeProposal struct {
@@ -60,6 +63,18 @@ type view struct {
 }
 
 func (v view) Leadership() raft.Leadership { return v.leadership() }
+
+func (v view) ConfirmLeadership(_ context.Context, epoch log.Epoch) error {
+	v.mu.Lock()
+	l, roundTrip := v.current, v.roundTrip
+	v.rounds++
+	v.mu.Unlock()
+	time.Sleep(roundTrip)
+	if l.Leader != v.node || l.Epoch != epoch {
+		return raft.ErrNotLeader
+	}
+	return nil
+}
 
 func (f *fakeRaft) leadership() raft.Leadership {
 	f.mu.Lock()

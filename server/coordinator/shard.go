@@ -7,6 +7,7 @@ import (
 	"time"
 
 	"github.com/twmb/franz-go/pkg/kerr"
+	"github.com/twmb/franz-go/pkg/kmsg"
 
 	"balsa/internal/invariant"
 	"balsa/log/batch"
@@ -58,6 +59,9 @@ type shard struct {
 	topicsTasks        []*group.TopicsTask // not started yet
 	runningTopicsTasks int
 	tasks              sync.WaitGroup // the goroutines of running tasks
+
+	unconfirmed []func(*kerr.Error) // wait for the next round, see confirm
+	confirming  bool                // runConfirmations runs
 
 	topic offsetsTopic
 }
@@ -196,6 +200,10 @@ func (s *shard) stepDown() {
 		q.Done(time.Now(), kerr.NotCoordinator)
 	}
 	l.Close(kerr.NotCoordinator)
+	for _, then := range s.unconfirmed {
+		then(kerr.NotCoordinator)
+	}
+	s.unconfirmed = nil
 }
 
 // handle answers a request about a group, or fails it if this node does not coordinate.
@@ -206,8 +214,19 @@ func (s *shard) handle(client group.Client, c *call) {
 		c.fail(s.notLeadingError())
 		return
 	}
-	s.leader.Handle(time.Now(), client, c.req, c.reply)
-	s.collectAndWake()
+	answer := func(err *kerr.Error) {
+		if err != nil {
+			c.fail(err)
+			return
+		}
+		s.leader.Handle(time.Now(), client, c.req, c.reply)
+		s.collectAndWake()
+	}
+	if c.req.Key() == kmsg.OffsetFetch.Int16() {
+		s.confirm(answer) // committed offsets are linearizable
+		return
+	}
+	answer(nil)
 }
 
 func (s *shard) notLeadingError() *kerr.Error {

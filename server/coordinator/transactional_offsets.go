@@ -162,6 +162,7 @@ func (s *shard) endTransaction(m group.Marker, done func(*kerr.Error)) {
 		done(s.notLeadingError())
 		return
 	}
-	s.leader.EndTransaction(time.Now(), m, done)
+	// In an old state, the marker of the next transaction may look like a repeated one.
+	confirmUnwritten(s, done, done, func(done func(*kerr.Error)) { s.leader.EndTransaction(time.Now(), m, done) })
 	s.collectAndWake()
 }

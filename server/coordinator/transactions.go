@@ -63,7 +63,13 @@ func (s *shard) handleTransaction(c *call) {
 		c.fail(s.notLeadingError())
 		return
 	}
-	s.txn.Handle(time.Now(), c.req, c.reply)
+	decide := func(reply func(kmsg.Response)) { s.txn.Handle(time.Now(), c.req, reply) }
+	switch c.req.(type) {
+	case *kmsg.ListTransactionsRequest, *kmsg.DescribeTransactionsRequest:
+		decide(c.reply)
+	default: // a refusal from an old state would end a producer for good
+		confirmUnwritten(s, c.reply, c.fail, decide)
+	}
 	s.collectAndWake()
 }
 

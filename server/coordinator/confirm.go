@@ -1,0 +1,78 @@
+package coordinator
+
+import (
+	"context"
+
+	"github.com/twmb/franz-go/pkg/kerr"
+
+	"balsa/log"
+)
+
+// A coordinator that is cut off or paused may have a successor without knowing it. Its writes fail
+// then, but an answer from its memory would be out of date. So the answers that can do harm wait
+// until a majority has confirmed the leadership.
+
+// confirmer is a Group that can confirm its leadership, see (*raft.Group).ConfirmLeadership.
+type confirmer interface {
+	ConfirmLeadership(ctx context.Context, epoch log.Epoch) error
+}
+
+var _ confirmer = raftGroup{}
+
+// confirm calls then with nil if the current term lasts and has had no successor until now, and
+// otherwise with NOT_COORDINATOR. The caller holds s.mu, and has checked that there are leaders.
+// then is called with s.mu held.
+func (s *shard) confirm(then func(*kerr.Error)) {
+	g, ok := s.group.(confirmer)
+	if !ok {
+		then(nil)
+		return
+	}
+	s.unconfirmed = append(s.unconfirmed, then)
+	if !s.confirming {
+		s.confirming = true
+		s.tasks.Go(func() { s.runConfirmations(g) })
+	}
+}
+
+// runConfirmations confirms the leadership until no caller waits. The callers that come during one
+// round share the next: the answers to the current round may be older than their requests.
+func (s *shard) runConfirmations(g confirmer) {
+	s.mu.Lock()
+	defer s.mu.Unlock()
+	for len(s.unconfirmed) > 0 { // stepDown empties it
+		round, term, epoch := s.unconfirmed, s.term, log.Epoch(s.epoch)
+		s.unconfirmed = nil
+		s.mu.Unlock()
+		err := g.ConfirmLeadership(term, epoch)
+		s.mu.Lock()
+		if err == nil {
+			err = term.Err()
+		}
+		for _, then := range round {
+			then(errorCode(err))
+		}
+	}
+	s.confirming = false
+}
+
+// confirmUnwritten calls decide, and passes its answer to reply. An answer that comes before decide
+// returns has needed no write, so it waits for confirm. If that fails, fail is called instead. The
+// conditions of confirm apply.
+func confirmUnwritten[T any](s *shard, reply func(T), fail func(*kerr.Error), decide func(reply func(T))) {
+	returned := false // guarded by s.mu
+	decide(func(answer T) {
+		if returned {
+			reply(answer)
+			return
+		}
+		s.confirm(func(err *kerr.Error) {
+			if err != nil {
+				fail(err)
+				return
+			}
+			reply(answer)
+		})
+	})
+	returned = true
+}
