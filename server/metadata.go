@@ -37,6 +37,7 @@ func (s *Server) openMetadata() error {
 		Decider: decider,
 		Cluster: s.identity.ClusterID,
 		Propose: controller.FromGroup(m.Group),
+		Confirm: m.Group.ConfirmLeadership,
 		Call:    s.host.Call,
 		Nonce:   randv2.Uint64,
 		Logger:  s.logger,

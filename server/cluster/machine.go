@@ -18,6 +18,7 @@ type Machine struct {
 
 	mu       sync.Mutex
 	outcomes map[uint64]chan<- Outcome // by nonce: the entries that callers of Expect wait for
+	recent   recentEntries
 }
 
 var _ raft.StateMachine = (*Machine)(nil)
@@ -98,6 +99,9 @@ func (m *Machine) Apply(entries []raft.Entry) {
 		applied := e.Base == img.Version
 		if applied {
 			img = img.Apply(uint64(raw.Index), e.Records)
+			m.mu.Lock()
+			m.recent.add(e.Nonce, img.Version)
+			m.mu.Unlock()
 			for _, o := range m.observers {
 				o.Applied(img, e.Records)
 			}
@@ -133,6 +137,9 @@ func (m *Machine) Restore(state []byte) error {
 	for _, o := range m.observers {
 		o.Restored(img)
 	}
+	m.mu.Lock()
+	m.recent = recentEntries{after: img.Version}
+	m.mu.Unlock()
 	m.images.publish(img)
 	return nil
 }

@@ -2,7 +2,8 @@
 // group, it decides requests with package cluster. Otherwise it forwards them to the leader. It
 // also keeps this node registered.
 //
-// If the leader goes away, a request is tried again. Each attempt takes effect at most once. As in
+// If the leader goes away, a request is tried again. A request that changes topics, configs,
+// quotas, users or ACLs takes effect at most once, unless the leader runs an older release. As in
 // Kafka, the leader may die after it has committed the first attempt, and then the second one sees
 // that change and fails, for example with TOPIC_ALREADY_EXISTS. But if this node made the first
 // attempt as leader, the client gets the answer to that one.
@@ -18,6 +19,7 @@ import (
 	"github.com/twmb/franz-go/pkg/kerr"
 	"github.com/twmb/franz-go/pkg/kmsg"
 
+	"balsa/log"
 	"balsa/log/batch"
 	"balsa/raft"
 	"balsa/server/acl"
@@ -37,8 +39,8 @@ const (
 	endpointsInterval = time.Minute
 )
 
-// Options are the settings of a Controller and its access to the rest of the broker. Only Timeout
-// is optional.
+// Options are the settings of a Controller and its access to the rest of the broker. Only Confirm
+// and Timeout are optional.
 type Options struct {
 	Broker  cluster.Broker   // this node's registration
 	Machine *cluster.Machine // of the metadata group
@@ -49,6 +51,9 @@ type Options struct {
 	// Propose replicates an entry of the metadata group. It returns when the entry is committed and
 	// applied on this node. See FromGroup.
 	Propose func(ctx context.Context, payload []byte) error
+	// Confirm is ConfirmLeadership of the metadata group. Without it, a leader that is cut off may
+	// answer a request that changes nothing in its old image.
+	Confirm func(ctx context.Context, epoch log.Epoch) error
 	// Call is raft.Host.Call. On every node, Serve must be registered under the number Service, and
 	// ServeFeatures under FeaturesService.
 	Call func(ctx context.Context, to raft.NodeID, service uint8, payload []byte) ([]byte, error)
@@ -85,6 +90,7 @@ func FromGroup(g *raft.Group) func(ctx context.Context, payload []byte) error {
 type answer struct {
 	response kmsg.Response
 	version  uint64
+	written  bool // the decision was replicated
 }
 
 // unknownOutcome is the error of a proposal that may still take effect.
@@ -112,6 +118,7 @@ var errNoLeader = errors.New("the metadata group has no leader")
 type inquiry struct {
 	kmsg.Request
 	by acl.Principal
+	identity
 }
 
 // Do answers a controller request (see cluster.Served), here or on the leader. It returns when this
@@ -133,7 +140,7 @@ func (c *Controller) DoFor(ctx context.Context, by acl.Principal, req kmsg.Reque
 	defer cancel()
 	var open proposals
 	defer open.forget(c.Machine)
-	a, err := c.tryUntilAnswered(within, inquiry{req, by}, &open)
+	a, err := c.tryUntilAnswered(within, inquiry{req, by, c.identify(req)}, &open)
 	if err == nil {
 		if _, err = c.Machine.WaitVersion(within, a.version); err != nil {
 			err = fmt.Errorf("%w: %w", kerr.RequestTimedOut, err)
@@ -172,6 +179,7 @@ func (c *Controller) tryUntilAnswered(ctx context.Context, req inquiry, open *pr
 		if errors.Is(err, errForwarded) {
 			code = kerr.RequestTimedOut
 		}
+		req.repeat = code == kerr.RequestTimedOut
 		if errors.Is(err, raft.ErrClosed) { // this node is shutting down
 			return answer{}, fmt.Errorf("%w: %w", code, err)
 		}
@@ -194,7 +202,7 @@ func (c *Controller) tryUntilAnswered(ctx context.Context, req inquiry, open *pr
 func (c *Controller) attempt(ctx context.Context, l raft.Leadership, changed <-chan struct{}, req inquiry) (answer, error) {
 	switch {
 	case l.Leader == c.Broker.ID && l.Ready:
-		return c.answer(ctx, req)
+		return c.answer(ctx, l.Epoch, req)
 	case l.Leader == raft.NoNode, l.Leader == c.Broker.ID:
 		return answer{}, errNoLeader
 	}

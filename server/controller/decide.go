@@ -11,7 +11,7 @@ import (
 
 // decide makes a decision from the current image and replicates it. It returns when the decision is
 // applied here. Decisions are made one at a time, so each sees the changes of the previous one.
-func (c *Controller) decide(ctx context.Context, decide func(*cluster.Image) (cluster.Decision, error)) (answer, error) {
+func (c *Controller) decide(ctx context.Context, request identity, decide func(*cluster.Image) (cluster.Decision, error)) (answer, error) {
 	select {
 	case c.turn <- struct{}{}:
 	case <-ctx.Done():
@@ -25,9 +25,9 @@ func (c *Controller) decide(ctx context.Context, decide func(*cluster.Image) (cl
 			return answer{}, err
 		}
 		if len(d.Records) == 0 {
-			return answer{d.Response, img.Version}, nil
+			return answer{response: d.Response, version: img.Version}, nil
 		}
-		a, applied, err := c.replicate(ctx, img.Version, d)
+		a, applied, err := c.replicate(ctx, img.Version, request.nonce(c.Nonce()), d)
 		if err != nil || applied {
 			return a, err
 		}
@@ -37,8 +37,7 @@ func (c *Controller) decide(ctx context.Context, decide func(*cluster.Image) (cl
 }
 
 // replicate proposes a decision that was made from the image with the version base.
-func (c *Controller) replicate(ctx context.Context, base uint64, d cluster.Decision) (a answer, applied bool, err error) {
-	nonce := c.Nonce()
+func (c *Controller) replicate(ctx context.Context, base, nonce uint64, d cluster.Decision) (a answer, applied bool, err error) {
 	outcome := c.Machine.Expect(nonce)
 	u := &unknownOutcome{nonce: nonce, outcome: outcome, answer: answer{response: d.Response}}
 	err = c.Propose(ctx, cluster.Entry{Base: base, Nonce: nonce, Records: d.Records}.Encode())
@@ -52,7 +51,7 @@ func (c *Controller) replicate(ctx context.Context, base uint64, d cluster.Decis
 	}
 	select {
 	case o := <-outcome:
-		return answer{d.Response, o.Version}, o.Applied, nil
+		return answer{response: d.Response, version: o.Version, written: true}, o.Applied, nil
 	case <-ctx.Done():
 		u.cause = ctx.Err()
 		return answer{}, false, u

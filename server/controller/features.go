@@ -10,6 +10,7 @@ import (
 
 	"github.com/twmb/franz-go/pkg/kmsg"
 
+	"balsa/log"
 	"balsa/raft"
 	"balsa/server/cluster"
 	"balsa/server/peer"
@@ -24,7 +25,7 @@ var errUnknownBrokers = errors.New("it is not known whether all brokers support 
 
 // answer decides a request on the leader. If the request raises features, it asks all brokers
 // before: one of an earlier release would end at the records that a feature brings.
-func (c *Controller) answer(ctx context.Context, req inquiry) (answer, error) {
+func (c *Controller) answer(ctx context.Context, epoch log.Epoch, req inquiry) (answer, error) {
 	var old *cluster.OldBroker
 	var raises []cluster.FeatureSet
 	var brokers map[raft.NodeID]cluster.Broker // that support what the request raises
@@ -33,6 +34,9 @@ func (c *Controller) answer(ctx context.Context, req inquiry) (answer, error) {
 		if err != nil {
 			return d, &refused{err}
 		}
+		if d, err = c.once(img, req, d); err != nil {
+			return d, err
+		}
 		if len(d.Raises) > 0 && old == nil && !maps.EqualFunc(img.Brokers, brokers, sameProcess) {
 			raises, brokers = d.Raises, img.Brokers
 			return d, errUnknownBrokers
@@ -40,7 +44,11 @@ func (c *Controller) answer(ctx context.Context, req inquiry) (answer, error) {
 		return d, nil
 	}
 	for {
-		a, err := c.decide(ctx, decide)
+		a, err := c.decide(ctx, req.identity, decide)
+		if err == nil && !a.written && c.Confirm != nil {
+			// A successor may have changed the image, so that the request has work to do after all.
+			err = c.Confirm(ctx, epoch)
+		}
 		if !errors.Is(err, errUnknownBrokers) {
 			return a, err
 		}
@@ -95,7 +103,7 @@ func (c *Controller) refuseOld(ctx context.Context, leader raft.NodeID, req inqu
 	if old == nil {
 		return answer{}, errNoLeader // it has been upgraded meanwhile
 	}
-	return c.decide(ctx, func(img *cluster.Image) (cluster.Decision, error) {
+	return c.decide(ctx, identity{}, func(img *cluster.Image) (cluster.Decision, error) {
 		d, err := c.Decider.DecideFor(img, req.Request, req.by, old)
 		return cluster.Decision{Response: d.Response}, err
 	})

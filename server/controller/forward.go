@@ -33,6 +33,9 @@ const (
 	// principalVersion is the version of requests with a principal. The first release serves none of
 	// them.
 	principalVersion = 2
+	// identityVersion is the version of requests with a principal and an identity. If a leader
+	// cannot read it, it gets the request again without the identity.
+	identityVersion = 3
 )
 
 // Fields implements peer.Message.
@@ -45,22 +48,32 @@ func (r *forwarded) Fields(f *peer.Fields) {
 		if cluster.ServedWithSecurity(header.Key) {
 			version = principalVersion
 		}
+		if r.id != 0 {
+			version = identityVersion
+		}
 	}
 	peer.Byte(f, &version)
 	peer.Fixed16(f, &header.Key)
 	peer.Fixed16(f, &header.Version)
 	peer.Fixed32(f, &r.left)
-	if version == principalVersion {
+	if version == principalVersion || version == identityVersion {
 		f.Str(&r.by.Type)
 		f.Str(&r.by.Name)
 	} else if f.Reading() {
 		r.by = acl.Anonymous
 	}
+	if version == identityVersion {
+		peer.Fixed64(f, &r.id)
+		peer.Fixed64(f, &r.after)
+		f.Bool(&r.repeat)
+	}
 	f.Rest(&body)
 	switch {
 	case !f.Reading():
-	case version != forwardVersion && version != principalVersion:
+	case version < forwardVersion || version > identityVersion:
 		f.Fail(fmt.Errorf("version %d of a forwarded request", version))
+	case version == identityVersion && r.id == 0:
+		f.Fail(errors.New("a forwarded request has the id 0"))
 	case !cluster.Served(header.Key):
 		f.Fail(fmt.Errorf("%w: key %d", cluster.ErrNotServed, header.Key))
 	default:
@@ -115,7 +128,12 @@ func (c *Controller) forward(ctx context.Context, leader raft.NodeID, changed <-
 		left = max(time.Until(deadline), 0)
 	}
 	a, err := peer.Call(ctx, c.peers, leader, forwardService, forwarded{uint32(left.Milliseconds()), req})
-	if failed := (*raft.RemoteError)(nil); errors.As(err, &failed) && cluster.ServedWithSecurity(req.Key()) {
+	var failed *raft.RemoteError
+	if errors.As(err, &failed) && req.id != 0 {
+		req.identity = identity{}
+		return c.forward(ctx, leader, changed, req)
+	}
+	if failed != nil && cluster.ServedWithSecurity(req.Key()) {
 		return c.refuseOld(ctx, leader, req)
 	}
 	if err != nil {
@@ -133,7 +151,7 @@ func (a *forwardedAnswer) decode(req kmsg.Request) (answer, error) {
 		if err := response.ReadFrom(a.body); err != nil {
 			return answer{}, fmt.Errorf("%w: %s: %w", errForwarded, kmsg.NameForKey(req.Key()), err)
 		}
-		return answer{response, a.version}, nil
+		return answer{response: response, version: a.version}, nil
 	case a.status == statusNotLeader:
 		return answer{}, fmt.Errorf("forwarded request: %w", raft.ErrNotLeader)
 	case a.status == statusRefused && len(a.body) == 2:
@@ -151,10 +169,11 @@ func (c *Controller) Serve(ctx context.Context, from raft.NodeID, payload []byte
 func (c *Controller) serve(ctx context.Context, _ raft.NodeID, r forwarded) (forwardedAnswer, error) {
 	ctx, cancel := context.WithTimeout(ctx, min(time.Duration(r.left)*time.Millisecond, c.Timeout))
 	defer cancel()
-	if l, _ := c.Machine.WatchLeadership(); l.Leader != c.Broker.ID || !l.Ready {
+	l, _ := c.Machine.WatchLeadership()
+	if l.Leader != c.Broker.ID || !l.Ready {
 		return forwardedAnswer{status: statusNotLeader}, nil
 	}
-	a, err := c.answer(ctx, r.inquiry)
+	a, err := c.answer(ctx, l.Epoch, r.inquiry)
 	var u *unknownOutcome
 	var known *kerr.Error
 	switch {

@@ -18,7 +18,7 @@ func TestForwardGolden(t *testing.T) {
 	req := kmsg.NewPtrAllocateProducerIDsRequest()
 	req.BrokerID, req.BrokerEpoch = 2, 3
 	const want = "01" + "0043" + "0000" + "000003e8" + "00000002" + "0000000000000003" + "00"
-	sent, received := forwarded{1000, inquiry{req, acl.Anonymous}}, forwarded{}
+	sent, received := forwarded{1000, inquiry{req, acl.Anonymous, identity{}}}, forwarded{}
 	b := peer.Encode(&sent)
 	if hex.EncodeToString(b) != want {
 		t.Errorf("%x, want %s", b, want)
@@ -32,8 +32,22 @@ func TestForwardGolden(t *testing.T) {
 func TestForwardedPrincipal(t *testing.T) {
 	req := kmsg.NewPtrRenewDelegationTokenRequest()
 	req.HMAC = []byte{7}
-	sent, received := forwarded{5, inquiry{req, acl.User("alice")}}, forwarded{}
+	sent, received := forwarded{5, inquiry{req, acl.User("alice"), identity{}}}, forwarded{}
 	if err := peer.Decode(peer.Encode(&sent), &received); err != nil || !reflect.DeepEqual(received, sent) {
+		t.Errorf("%+v, %v", received, err)
+	}
+}
+
+func TestForwardedIdentityGolden(t *testing.T) {
+	req := createTopic("t")
+	sent, received := forwarded{1000, inquiry{req, acl.User("a"), identity{id: 1 << 16, after: 7, repeat: true}}}, forwarded{}
+	want := "03" + "0013" + "0007" + "000003e8" + "0455736572" + "0161" + "0000000000010000" + "0000000000000007" + "01" +
+		hex.EncodeToString(req.AppendTo(nil))
+	b := peer.Encode(&sent)
+	if hex.EncodeToString(b) != want {
+		t.Errorf("%x, want %s", b, want)
+	}
+	if err := peer.Decode(b, &received); err != nil || received.identity != sent.identity || received.by != sent.by {
 		t.Errorf("%+v, %v", received, err)
 	}
 }
@@ -65,11 +79,11 @@ func TestAnswerRoundTrip(t *testing.T) {
 }
 
 func TestServeRefuses(t *testing.T) {
-	good := peer.Encode(&forwarded{1000, inquiry{createTopic("t"), acl.Anonymous}})
+	good := peer.Encode(&forwarded{1000, inquiry{createTopic("t"), acl.Anonymous, identity{}}})
 	for name, change := range map[string]func([]byte) []byte{
 		"empty":           func([]byte) []byte { return nil },
 		"short":           func(b []byte) []byte { return b[:8] },
-		"other format":    func(b []byte) []byte { b[0] = 3; return b },
+		"other format":    func(b []byte) []byte { b[0] = 4; return b },
 		"not served":      func(b []byte) []byte { b[2] = byte(kmsg.Metadata); return b },
 		"unknown version": func(b []byte) []byte { b[4] = 100; return b },
 		"truncated body":  func(b []byte) []byte { return b[:len(b)-3] },
@@ -82,8 +96,8 @@ func TestServeRefuses(t *testing.T) {
 }
 
 func FuzzForwarded(f *testing.F) {
-	f.Add(peer.Encode(&forwarded{1000, inquiry{createTopic("t"), acl.Anonymous}}))
-	f.Add(peer.Encode(&forwarded{1000, inquiry{kmsg.NewPtrAllocateProducerIDsRequest(), acl.Anonymous}}))
+	f.Add(peer.Encode(&forwarded{1000, inquiry{createTopic("t"), acl.Anonymous, identity{}}}))
+	f.Add(peer.Encode(&forwarded{1000, inquiry{kmsg.NewPtrAllocateProducerIDsRequest(), acl.Anonymous, identity{}}}))
 	f.Fuzz(func(t *testing.T, b []byte) {
 		var r, again forwarded
 		if peer.Decode(b, &r) != nil {

@@ -109,7 +109,7 @@ func (c *Controller) bootstrap(ctx context.Context) error {
 func (c *Controller) change(ctx context.Context, records func(*cluster.Image) []cluster.Record) error {
 	ctx, cancel := context.WithTimeout(ctx, c.Timeout)
 	defer cancel()
-	_, err := c.decide(ctx, func(img *cluster.Image) (cluster.Decision, error) {
+	_, err := c.decide(ctx, identity{}, func(img *cluster.Image) (cluster.Decision, error) {
 		return cluster.Decision{Records: records(img)}, nil
 	})
 	if u, ok := errors.AsType[*unknownOutcome](err); ok {
