@@ -329,6 +329,9 @@ func (a *acquisition) acquire(from readSpan, found *scanned) (more bool, err err
 		a.out.alone = true
 		return false, nil
 	}
+	if s.refused() {
+		return false, nil
+	}
 	if a.passed += int64(len(found.data)); n == 0 && s.filter != nil && a.passed > maxPassBytes {
 		e.waiting.onAvailable(s.group) // a fetch goes on there
 		return false, nil

@@ -169,7 +169,7 @@ func (e *Engine) update(group string) (*sharePartition, error) {
 		e.boundDeadlines(s, now)
 	}
 	ms, next := now.UnixMilli(), s.leader.NextDeadline()
-	if next != 0 && next <= ms && e.proposeAll(s, func() share.Change { return s.leader.Tick(ms, s.policy) }) {
+	if next != 0 && next <= ms && e.proposeAll(s, func() share.Change { return s.leader.Tick(ms, s.policy) }) && !s.refused() {
 		e.waiting.forgetHandOffs(s.group) // locks or delays have ended
 		e.waiting.onAvailable(s.group)
 	}

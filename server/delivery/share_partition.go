@@ -100,6 +100,13 @@ func (s *sharePartition) forgetSettled() {
 	}
 }
 
+// refused says whether the last proposal has failed already, as each does while the leadership is
+// handed over. The next update would decide the same again, so nothing may repeat it at once.
+// Engine.Tick does that later.
+func (s *sharePartition) refused() bool {
+	return len(s.inFlight) > 0 && s.inFlight[len(s.inFlight)-1].Failed()
+}
+
 // stop drops s.leader and stops the timer.
 func (s *sharePartition) stop() {
 	s.leader, s.timerAt = nil, 0

@@ -1,0 +1,50 @@
+package delivery
+
+import (
+	"testing"
+	"time"
+
+	"balsa/log"
+	"balsa/log/batch"
+)
+
+// refusingLog refuses proposals at once, as a leader does that hands its leadership over.
+type refusingLog struct {
+	*fakeLog
+	refused int
+}
+
+func (l *refusingLog) Propose(epoch log.Epoch, payload []byte) Proposal {
+	if l.refused++; l.refused > 100 {
+		panic("the engine repeats a refused decision without end")
+	}
+	return l.fakeLog.Propose(epoch-1, payload)
+}
+
+// A fetch that wakes itself would try again without a pause.
+func TestRefusedEndOfLockWakesNoFetch(t *testing.T) {
+	f := newFixture(t)
+	f.produce("a")
+	f.want("first delivery", f.acquire("m1", 1), "0/1")
+	w := f.wait("m2")
+	woken(w)
+	f.engine.Log = &refusingLog{fakeLog: f.log}
+	f.advance(time.Minute)
+	f.engine.timerFired(f.partition())
+	if woken(w) != 0 {
+		t.Error("a fetch is woken although no record has become available")
+	}
+	f.engine.Log = f.log
+	f.engine.Tick()
+	if woken(w) != 1 {
+		t.Error("no fetch is woken when the log takes proposals again")
+	}
+}
+
+func TestRefusedSkipEndsAcquire(t *testing.T) {
+	f := newFixture(t)
+	marker := batch.EndTransaction{ProducerID: 1}.Build(0)
+	f.must(f.log.plog.Append([]batch.Batch{marker}, []log.Epoch{1}, log.FlushNow))
+	f.engine.Log = &refusingLog{fakeLog: f.log}
+	f.want("delivery of a marker", f.acquire("m1", 1))
+}
