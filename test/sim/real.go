@@ -27,7 +27,7 @@ func realPlans(which string, first uint64, count int) (iter.Seq[*plan.Plan], err
 	}
 	var plans []*plan.Plan
 	for seed := first; len(plans) < count; seed++ {
-		if p := plan.New(seed).Only(wanted, processes.CanTake); !p.Calm() {
+		if p := plan.New(seed).Only(wanted, processes.CanTake); !p.Calm() && !p.Grown {
 			plans = append(plans, &p)
 		}
 	}

@@ -2,6 +2,7 @@ package bubble
 
 import (
 	"encoding/hex"
+	"fmt"
 	"math/rand/v2"
 	"path"
 	"slices"
@@ -21,7 +22,7 @@ func (w *World) Inflict(s plan.Step, nodes []int32) healer {
 	random := rand.New(rand.NewPCG(s.Seed, 1)) //nolint:gosec // must be repeatable
 	var healers []healer
 	for _, id := range nodes {
-		healers = append(healers, w.inflictOnNode(s, w.node(id), random))
+		healers = append(healers, w.inflictOnNode(s, w.node(id), random), then(false, w.node(id).harm.begin(s.Kind)))
 	}
 	w.mu.Lock()
 	clients := w.clients[s.Topic]
@@ -102,9 +103,14 @@ func (w *World) inflict(s plan.Step, m *machine, random *rand.Rand) healer {
 		}
 		return then(false)
 	case plan.Busy:
-		// On average a lock costs the same time in all of them.
-		const meanWait = 10 * time.Microsecond
-		return then(true, m.setLoad(&process.Load{Odds: min(0.2, 7*float64(meanWait)/float64(value)), Longest: value}))
+		return then(true, m.addLoad(&process.Busy{Longest: value}))
+	case plan.Stall:
+		stalls := 0
+		heal := m.addLoad(&process.Stalls{Seed: s.Seed, Longest: value, Hit: func(function string, d time.Duration) {
+			stalls++
+			w.writeLine(m.name, fmt.Sprintf("DEBUG stalls for %v in %s\n", d, function))
+		}})
+		return func() bool { return then(stalls > 0, heal)() }
 	case plan.Reset:
 		return then(w.network.Reset(m.ip, float64(s.Value)/100) > 0)
 	case plan.Silence:
@@ -142,6 +148,9 @@ func (w *World) disturbLinks(s plan.Step, m *machine, random *rand.Rand) healer 
 		others = others[random.IntN(len(others)):][:1]
 	}
 	var heal []func()
+	if len(others) == 1 && s.Target != plan.Client {
+		heal = append(heal, others[0].harm.begin(s.Kind))
+	}
 	for _, n := range others {
 		if s.Kind == plan.Delay {
 			heal = append(heal, w.network.Delay(m.ip, n.ip, time.Duration(s.Value)))
@@ -159,5 +168,5 @@ func (w *World) disturbLinks(s plan.Step, m *machine, random *rand.Rand) healer 
 
 // hasDiskFaults reports whether a broker may have a reason to end with an error.
 func (w *World) hasDiskFaults() bool {
-	return slices.ContainsFunc(w.plan.Steps, func(s plan.Step) bool { return s.Kind == plan.FailDisk || s.Kind == plan.FullDisk })
+	return w.plan.Has(plan.FailDisk) || w.plan.Has(plan.FullDisk)
 }

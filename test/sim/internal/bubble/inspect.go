@@ -18,29 +18,8 @@ import (
 	"balsa/server/cluster"
 	"balsa/server/partition"
 	"balsa/test/sim/internal/check"
-	"balsa/test/sim/internal/history"
 	"balsa/test/sim/internal/plan"
 )
-
-// Acknowledged implements work.Cluster. It checks that the record is on a majority of disks.
-func (w *World) Acknowledged(send *history.Event) {
-	if w.plan.Settings.LazyFlush {
-		return
-	}
-	copies := 0
-	for _, n := range w.allNodes() {
-		if n.disk.HasDurable(send.ID) {
-			copies++
-		}
-	}
-	majority := w.plan.Replicas/2 + 1
-	if slices.ContainsFunc(w.plan.Steps, func(s plan.Step) bool { return s.Kind == plan.Reassign }) {
-		majority = 2 // the partition may have three replicas now
-	}
-	if copies < majority {
-		w.ViolateAt(check.NotDurable, send, "%s was acknowledged when an fsync had covered it on %d disks", send.ID, copies)
-	}
-}
 
 // silenceNoticed is how long a broker may take to replace a half-open connection to another, and to
 // send the entries again. A follower that lags for so long still counts as in sync.
@@ -49,7 +28,7 @@ const silenceNoticed = 20 * time.Second
 // inspect stops a cluster that has healed, and checks what it leaves behind.
 func (w *World) inspect() {
 	time.Sleep(time.Second)
-	if slices.ContainsFunc(w.plan.Steps, func(s plan.Step) bool { return s.Kind == plan.Silence }) {
+	if w.plan.Has(plan.Silence) {
 		time.Sleep(silenceNoticed)
 	}
 	image := w.newest().Image()

@@ -4,8 +4,10 @@ import (
 	"context"
 	"fmt"
 	"net/netip"
+	"slices"
 	"sync"
 	"sync/atomic"
+	"time"
 
 	"balsa/server"
 	"balsa/test/sim/internal/network"
@@ -27,14 +29,14 @@ type machine struct {
 	mu      sync.Mutex // guards the fields below
 	current *instance  // nil: no process runs
 	holds   int        // faults that keep the program from starting
-	loads   int
-	load    *process.Load
+	loads   []process.Load
 }
 
 // instance is one process of a machine.
 type instance struct {
 	process.Process
 	name   string
+	began  time.Duration
 	host   *network.Host
 	stop   context.CancelCauseFunc
 	asked  atomic.Bool // to stop
@@ -65,8 +67,8 @@ func (m *machine) start() {
 	}
 	ctx, stop := context.WithCancelCause(context.Background())
 	in := &instance{name: fmt.Sprintf("%s.%d", m.name, m.world.processes.Add(1)), host: m.world.network.Boot(m.ip), stop: stop}
-	in.Skew = &m.skew
-	in.SetLoad(m.load)
+	in.Skew, in.began = &m.skew, m.world.Env.History.Now()
+	in.SetLoads(m.loads...)
 	m.current = in
 	program, returned := m.boot(in), make(chan struct{})
 	in.Go(func() {
@@ -110,7 +112,7 @@ func (m *machine) end(in *instance, powerCut bool) bool {
 	if in.detach != nil {
 		in.detach(powerCut)
 	}
-	in.SetLoad(nil)
+	in.SetLoads()
 	in.Resume()
 	in.stop(server.ErrClusterStops)
 	return true
@@ -126,20 +128,19 @@ func (m *machine) terminate() bool {
 	return in != nil
 }
 
-// setLoad makes the machine busy until heal is called.
-func (m *machine) setLoad(l *process.Load) (heal func()) {
-	change := func(by int) {
+// addLoad slows the machine down until heal is called.
+func (m *machine) addLoad(l process.Load) (heal func()) {
+	change := func(f func([]process.Load) []process.Load) {
 		m.mu.Lock()
 		defer m.mu.Unlock()
-		if m.loads += by; by > 0 {
-			m.load = l
-		} else if m.loads == 0 {
-			m.load = nil
-		}
-		if m.current != nil {
-			m.current.SetLoad(m.load)
+		if m.loads = f(slices.Clone(m.loads)); m.current != nil {
+			m.current.SetLoads(m.loads...)
 		}
 	}
-	change(1)
-	return func() { change(-1) }
+	change(func(loads []process.Load) []process.Load { return append(loads, l) })
+	return func() {
+		change(func(loads []process.Load) []process.Load {
+			return slices.DeleteFunc(loads, func(other process.Load) bool { return other == l })
+		})
+	}
 }

@@ -88,6 +88,7 @@ func (m *moments) onDisk(n *node, b *broker, op vfs.Op) {
 // logged are the messages that show a state worth reaching, with their moments.
 var logged = map[string]plan.Moment{
 	"raft: info: entering candidate state":                         plan.Candidacy,
+	"raft: info: initial configuration":                            plan.Opening,
 	"raft: info: election won":                                     plan.Election,
 	"raft: debug: starting leadership transfer":                    plan.Transfer,
 	"raft: info: updating configuration":                           plan.Membership,

@@ -28,6 +28,7 @@ type node struct {
 	machine
 	id      int32
 	disk    *disk.Disk
+	harm    harm
 	joins   atomic.Bool // it is started with --join
 	serving atomic.Pointer[broker]
 }
@@ -54,7 +55,7 @@ func (w *World) newNode(id int32) *node {
 	s := w.plan.Settings
 	n := &node{id: id, disk: disk.New(disk.Config{Dir: filepath.Join(w.dir.Disks(), fmt.Sprint("node", id)), Size: s.DiskSize, Fsync: s.Fsync})}
 	n.world, n.name, n.ip, n.machine.boot, n.machine.ended = w, fmt.Sprint("node", id), nodeIP(id), n.boot, n.ended
-	n.joins.Store(int(id) > w.plan.Nodes)
+	n.joins.Store(int(id) > w.plan.Founders())
 	return n
 }
 
@@ -62,13 +63,16 @@ func (n *node) config(dir string) config.Config {
 	c, at := work.BrokerConfig(n.world.plan, n.id), n.addresses()
 	c.DataDir, c.Listen, c.SQSListen, c.AdminListen = dir, at.Kafka, at.SQS, at.Admin
 	var others []string
-	for id := range int32(n.world.plan.Nodes) {
+	for id := range int32(n.world.plan.Founders()) {
 		c.Peers = append(c.Peers, config.Peer{ID: id + 1, Address: peerAddress(id + 1)})
-		if id+1 != n.id {
+	}
+	for id := range int32(n.world.plan.Nodes) {
+		// A new node names only the founders, as docs/cluster.md does. One with a lost disk names all.
+		if id+1 != n.id && (int(id) < n.world.plan.Founders() || n.harm.lostData.Load()) {
 			others = append(others, peerAddress(id+1))
 		}
 	}
-	if int(n.id) > n.world.plan.Nodes {
+	if int(n.id) > n.world.plan.Founders() || n.world.plan.Grown {
 		c.Peers, c.PeerListen = nil, peerAddress(n.id)
 	}
 	if n.joins.Load() {

@@ -64,7 +64,10 @@ func (w *World) Run(ctx context.Context) director.Result {
 		}
 		n.start()
 	}
+	watching, stop := context.WithCancel(ctx)
+	go w.watch(watching)
 	healed := w.Director.Run(ctx)
+	stop()
 	took := w.Env.History.Now()
 	if healed {
 		w.inspect()

@@ -105,7 +105,7 @@ func (d *Director) Run(ctx context.Context) (healed bool) {
 		d.Violate(check.Stuck, "%v", err)
 	}
 	events := d.Env.History.Events(func(*history.Event) bool { return true })
-	check.Errors(events, len(d.Env.Plan.Steps) == 0, &report)
+	check.Errors(events, d.Env.Plan.Calm(), &report)
 	for _, e := range events {
 		if e.Op != history.Other {
 			d.Cover("client", fmt.Sprint(e.Op, " ", e.Outcome))
@@ -149,6 +149,9 @@ func (d *Director) direct(c *work.Client) error {
 func (d *Director) create(c *work.Client) error {
 	if err := d.awaitHealth(c); err != nil {
 		return fmt.Errorf("at the start: %w", err)
+	}
+	if err := d.spreadShards(c); err != nil {
+		return err
 	}
 	d.works = map[string]work.Work{}
 	for _, w := range d.Env.Plan.Work {

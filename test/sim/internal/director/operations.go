@@ -13,6 +13,7 @@ import (
 	"github.com/twmb/franz-go/pkg/kmsg"
 
 	"balsa/internal/balance"
+	"balsa/internal/operator"
 	"balsa/test/sim/internal/check"
 	"balsa/test/sim/internal/plan"
 	"balsa/test/sim/internal/work"
@@ -28,6 +29,8 @@ func (d *Director) operate(c *work.Client, s plan.Step, random *rand.Rand) bool 
 	switch s.Kind {
 	case plan.HandOver, plan.Reassign:
 		return record(func() error { return d.move(c, s, random) })
+	case plan.Flap:
+		return record(func() error { return d.flap(c, s, random) })
 	case plan.AlterTopic:
 		size := fmt.Sprint(1 << (10 + random.IntN(8)))
 		return record(func() error {
@@ -85,6 +88,36 @@ func (d *Director) move(c *work.Client, s plan.Step, random *rand.Rand) error {
 	set.Add(topic, partitions...)
 	_, err := c.Admin().ElectLeaders(c.Ctx, kadm.ElectPreferredReplica, set)
 	return err
+}
+
+// flap hands a partition to and fro between two nodes. So a node leads again while work of its
+// earlier term is under way.
+func (d *Director) flap(c *work.Client, s plan.Step, random *rand.Rand) (err error) {
+	partition := d.partitionOf(s)
+	to := d.Cluster.Replicas(s.Topic, partition)
+	var set kadm.TopicsSet
+	set.Add(s.Topic, partition)
+	for end := time.Now().Add(s.For); len(to) > 1 && err == nil && time.Until(end) > 0; time.Sleep(time.Duration(random.Int64N(s.Value))) {
+		to[0], to[1] = to[1], to[0]
+		if err = work.OperatorOf(c.Kafka()).Move(c.Ctx, []balance.Move{{Topic: s.Topic, Number: partition, To: to}}); err == nil {
+			_, err = c.Admin().ElectLeaders(c.Ctx, kadm.ElectPreferredReplica, set)
+		}
+	}
+	return err
+}
+
+// spreadShards gives the coordinator shards as many replicas as the topics of the plan have.
+func (d *Director) spreadShards(c *work.Client) error {
+	cluster := work.OperatorOf(c.Kafka())
+	layout, err := cluster.Layout(c.Ctx)
+	if err != nil {
+		return err
+	}
+	moves, err := balance.Resize(layout.Brokers, layout.Partitions, operator.InternalTopics(), d.Env.Plan.Replicas)
+	if err != nil || len(moves) == 0 {
+		return err
+	}
+	return errors.Join(cluster.Move(c.Ctx, moves), d.awaitHealth(c))
 }
 
 // changeNodes drains, adds or removes a node, if the cluster has the size for that.

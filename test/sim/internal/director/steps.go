@@ -5,6 +5,7 @@ import (
 	"slices"
 	"time"
 
+	"balsa/test/sim/internal/history"
 	"balsa/test/sim/internal/plan"
 	"balsa/test/sim/internal/work"
 )
@@ -24,7 +25,7 @@ func (d *Director) take(s plan.Step) {
 	if !s.Kind.IsFault() {
 		release()
 		d.Cluster.Note("begins: %v", s)
-		d.Env.Administer("operator", func(c *work.Client) {
+		d.Env.Administer(history.Operator, func(c *work.Client) {
 			if d.operate(c, s, random) {
 				d.Cover("operation", string(s.Kind))
 			}
@@ -69,6 +70,8 @@ func (d *Director) targets(s plan.Step, actor int32, random *rand.Rand) []int32 
 		return among
 	case s.Target == plan.Actor && actor != 0:
 		return []int32{actor}
+	case s.Target == plan.LastReplica && len(replicas) > 0:
+		return []int32{slices.Max(replicas)}
 	case s.Target == plan.Follower && len(replicas) > 1:
 		among = replicas[1:]
 	case s.Target != plan.AnyNode && len(replicas) > 0:

@@ -37,7 +37,7 @@ func (d *Director) useScratchTopic(c *work.Client, s plan.Step) error {
 	name := fmt.Sprint("scratch-", s.Seed)
 	ctx, cancel := context.WithTimeout(c.Ctx, 10*time.Second+s.For)
 	defer cancel()
-	_, err := c.Admin().CreateTopic(ctx, 1, 3, nil, name)
+	_, err := c.Admin().CreateTopic(ctx, 1, int16(d.Env.Plan.Replicas), nil, name)
 	if d.scratch.changed(name, true, err); err != nil {
 		return err
 	}

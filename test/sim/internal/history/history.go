@@ -78,6 +78,12 @@ type Event struct {
 // Changed is the ID of a record with a wrong value.
 const Changed = "changed"
 
+// Malformed begins the Err of an answer that breaks the rules of the protocol.
+const Malformed = "malformed answer"
+
+// Operator begins the names of the clients that carry out the operations of people.
+const Operator = "operator"
+
 // Tombstone is the Label of a record without a value.
 const Tombstone = "tombstone"
 

@@ -42,24 +42,49 @@ func New(seed uint64) Plan {
 		w.Topic, w.Partitions = OldTopic(w.Kind), OldPartitions
 		w.With = append(slices.DeleteFunc(w.With, func(o Option) bool { return slices.Contains([]Option{Retention, Expiring, Deduplicated, Filtered}, o) }), Inherited)
 	}
-	switch weather := g.IntN(20); {
+	g.Grown = !g.Inherits() && g.IntN(8) == 0
+	g.steps()
+	slices.SortStableFunc(g.Steps, func(a, b Step) int { return cmp.Compare(a.At, b.At) })
+	return g.Plan
+}
+
+// steps adds none to one plan in thirty, and only operations to one in six.
+func (g *generator) steps() {
+	switch weather := g.IntN(30); {
 	case weather == 0:
-	case weather < 4:
-		g.operations = append(some(g.Rand, Operations(), 3), HandOver, HandOver)
+		return
+	case weather <= 5:
+		g.operations = append(some(g.Rand, Operations(), 3), HandOver, Flap, Flap)
 	default:
 		g.faults, g.operations = some(g.Rand, Faults(), 2+g.IntN(4)), some(g.Rand, Operations(), g.IntN(4))
 		g.faults = append(g.faults, pick(g.Rand, Kill, PowerCut, Isolate))
 		if g.IntN(3) == 0 {
-			g.add(Step{Kind: Busy, Target: AllNodes, For: duration})
+			g.operations = append(g.operations, Flap, Flap)
+		}
+		if kind := pick(g.Rand, Busy, Stall, Stall, "", ""); kind != "" {
+			g.add(Step{Kind: kind, Target: AllNodes, For: duration})
+		}
+		if g.IntN(3) == 0 {
+			g.story(g.between(2*time.Second, duration), pick(g.Rand, g.Work...).Topic)
 		}
 	}
-	if len(g.operations)+len(g.faults) > 0 {
-		for range 2 + g.IntN(6) {
-			g.episode(g.between(0, duration))
+	for range 2 + g.IntN(5) {
+		g.episode(g.between(0, duration))
+	}
+	if g.Replicas == 5 && g.lossesOfData() > 1 {
+		g.Steps = slices.DeleteFunc(g.Steps, func(s Step) bool { return s.Kind == Reassign }) // it may leave three replicas
+	}
+}
+
+func losesData(s Step) bool { return s.Kind == LoseDisk || s.Kind == Damage }
+
+func (g *generator) lossesOfData() (n int) {
+	for _, s := range g.Steps {
+		if losesData(s) {
+			n++
 		}
 	}
-	slices.SortStableFunc(g.Steps, func(a, b Step) int { return cmp.Compare(a.At, b.At) })
-	return g.Plan
+	return n
 }
 
 func pick[T any](r *rand.Rand, choices ...T) T { return choices[r.IntN(len(choices))] }
@@ -157,7 +182,7 @@ func momentsAfter(k StepKind) []Moment {
 		return []Moment{Candidacy, Election, Recovery, Recovery, Transfer}
 	case Pause, Isolate, CutIn, CutOut, CutLink, SlowDisk, Silence:
 		return []Moment{Candidacy, Election, Election, Conflict, Transfer}
-	case Restart, HandOver:
+	case Restart, HandOver, Flap:
 		return []Moment{Transfer, Candidacy, Election}
 	case Reassign, Drain, AddNode, RemoveNode, LoseDisk, Damage:
 		return []Moment{Membership, Membership, Transfer, Deletion}
@@ -171,21 +196,26 @@ func (g *generator) add(s Step) Step {
 	if s.Topic == "" {
 		s.Topic = g.Work[0].Topic
 	}
-	losesData := func(s Step) bool { return s.Kind == LoseDisk || s.Kind == Damage }
 	switch {
 	case s.Kind == PowerCut && g.Settings.LazyFlush:
 		s.Kind = Kill // records that were not flushed may be lost
-	case losesData(s) && slices.ContainsFunc(g.Steps, losesData):
+	case losesData(s) && g.lossesOfData() >= g.Replicas/2:
 		s.Kind = Kill // a majority must keep its data
 	case losesData(s) && s.Target == AllNodes:
 		s.Target = AnyNode
 	}
-	if s.Target == Client && slices.Contains([]StepKind{Restart, SlowDisk, FailDisk, FullDisk, LoseDisk, Damage}, s.Kind) {
+	if s.Target == Client && slices.Contains([]StepKind{Restart, Stall, SlowDisk, FailDisk, FullDisk, LoseDisk, Damage}, s.Kind) {
 		s.Target = AnyNode
 	}
+	given := s.Value
 	switch s.Kind {
 	case Busy:
 		s.Value = int64(g.spread(100*time.Microsecond, 50*time.Millisecond))
+	case Stall:
+		s.Value = int64(g.spread(5*time.Millisecond, time.Second))
+	case Flap:
+		s.Value = int64(g.spread(5*time.Millisecond, 500*time.Millisecond))
+		s.For = min(s.For, 100*time.Duration(s.Value))
 	case SlowDisk:
 		s.Value = int64(pick(g.Rand, g.spread(10*time.Millisecond, time.Second), s.For))
 	case Delay:
@@ -197,6 +227,7 @@ func (g *generator) add(s Step) Step {
 	case ClockJump, ClockDrift:
 		s.Value = pick[int64](g.Rand, -1, 1) * int64(g.spread(100*time.Millisecond, 2*time.Minute))
 	}
+	s.Value = cmp.Or(given, s.Value)
 	g.Steps = append(g.Steps, s)
 	return s
 }

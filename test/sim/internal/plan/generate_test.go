@@ -16,7 +16,7 @@ func TestPlansKeepWithinThePromises(t *testing.T) {
 			if seen[s.Kind] = true; s.Kind == LoseDisk || s.Kind == Damage {
 				lossesOfData++
 			}
-			if s.At > p.Duration || lossesOfData > 1 || s.Kind == PowerCut && p.Settings.LazyFlush {
+			if s.At > p.Duration || lossesOfData > p.Replicas/2 || s.Kind == PowerCut && p.Settings.LazyFlush {
 				t.Fatalf("%v\nin %v", s, &p)
 			}
 		}

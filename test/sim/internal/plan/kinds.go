@@ -51,10 +51,11 @@ const (
 	PowerCut   StepKind = "power cut"
 	Restart    StepKind = "restart" // by SIGTERM
 	Pause      StepKind = "pause"
-	Busy       StepKind = "busy machine" // the longest wait for a processor
-	SlowDisk   StepKind = "slow disk"    // the time for each write
-	FailDisk   StepKind = "failing disk" // the percentage of writes that fail
-	FullDisk   StepKind = "full disk"    // the percentage of the reserve that is left
+	Busy       StepKind = "busy machine"      // the longest wait for a processor
+	Stall      StepKind = "stalled functions" // the longest wait in some functions
+	SlowDisk   StepKind = "slow disk"         // the time for each write
+	FailDisk   StepKind = "failing disk"      // the percentage of writes that fail
+	FullDisk   StepKind = "full disk"         // the percentage of the reserve that is left
 	LoseDisk   StepKind = "lost disk"
 	Damage     StepKind = "damaged replica"
 	Isolate    StepKind = "isolation" // from all nodes; clients still reach a node
@@ -71,12 +72,14 @@ const (
 // The operations.
 const (
 	HandOver     StepKind = "hand-over"
+	Flap         StepKind = "hand-overs to and fro" // the longest pause between two
 	Reassign     StepKind = "reassignment"
 	Drain        StepKind = "drain"
 	AddNode      StepKind = "new node"
 	RemoveNode   StepKind = "removed node"
 	CreateTopic  StepKind = "new topic" // deleted after Step.For
 	AlterTopic   StepKind = "changed config"
+	LimitSize    StepKind = "limit for messages"
 	Truncate     StepKind = "deleted records"
 	ResetGroup   StepKind = "reset group"
 	ChangeFilter StepKind = "changed filter"
@@ -87,7 +90,7 @@ const (
 // Faults lists all faults.
 func Faults() []StepKind {
 	return []StepKind{
-		Kill, PowerCut, Restart, Pause, Busy, SlowDisk, FailDisk, FullDisk, LoseDisk, Damage,
+		Kill, PowerCut, Restart, Pause, Busy, Stall, SlowDisk, FailDisk, FullDisk, LoseDisk, Damage,
 		Isolate, CutIn, CutOut, CutLink, Delay, Reset, Silence, ClockJump, ClockDrift,
 	}
 }
@@ -95,7 +98,8 @@ func Faults() []StepKind {
 // Operations lists all operations.
 func Operations() []StepKind {
 	return []StepKind{
-		HandOver, Reassign, Drain, AddNode, RemoveNode, CreateTopic, AlterTopic, Truncate, ResetGroup, ChangeFilter, Purge, Redrive,
+		HandOver, Flap, Reassign, Drain, AddNode, RemoveNode,
+		CreateTopic, AlterTopic, LimitSize, Truncate, ResetGroup, ChangeFilter, Purge, Redrive,
 	}
 }
 
@@ -107,12 +111,13 @@ type Target string
 
 // The targets. Leader and Follower are those of a partition of Step.Topic.
 const (
-	Leader   Target = "the leader"
-	Follower Target = "a follower"
-	AnyNode  Target = "a node"
-	AllNodes Target = "all nodes"
-	Actor    Target = "that node" // the node that reaches Step.When
-	Client   Target = "a client"
+	Leader      Target = "the leader"
+	Follower    Target = "a follower"
+	LastReplica Target = "the last replica" // the one with the highest id
+	AnyNode     Target = "a node"
+	AllNodes    Target = "all nodes"
+	Actor       Target = "that node" // the node that reaches Step.When
+	Client      Target = "a client"
 )
 
 // Moment is a state of a node in which a fault does the most harm.
@@ -126,6 +131,7 @@ const (
 	Membership Moment = "change of members"
 	Conflict   Moment = "removal of uncommitted entries"
 	Recovery   Moment = "write of a recovery"
+	Opening    Moment = "opening of a replica"
 	Compacting Moment = "write of a compaction"
 	Checkpoint Moment = "checkpoint"
 	Deletion   Moment = "deletion of a file"
@@ -134,5 +140,5 @@ const (
 
 // Moments lists all moments.
 func Moments() []Moment {
-	return []Moment{Candidacy, Election, Transfer, Membership, Conflict, Recovery, Compacting, Checkpoint, Deletion, Fsync}
+	return []Moment{Candidacy, Election, Transfer, Membership, Conflict, Recovery, Opening, Compacting, Checkpoint, Deletion, Fsync}
 }

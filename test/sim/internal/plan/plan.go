@@ -20,6 +20,7 @@ type Plan struct {
 	// choices of the clients.
 	Order    uint64
 	Nodes    int
+	Grown    bool          // one node has founded the cluster, and the others join it
 	Replicas int           // of the works' topics
 	Duration time.Duration // of the load; all steps begin within it
 	Settings Settings
@@ -61,6 +62,19 @@ type Step struct {
 	For    time.Duration // until the fault ends, or the operation is undone
 	Value  int64         // see the StepKind
 	Seed   uint64        // for the choices that depend on the state of the cluster
+}
+
+// Founders returns how many nodes form the cluster at its first start.
+func (p *Plan) Founders() int {
+	if p.Grown {
+		return 1
+	}
+	return p.Nodes
+}
+
+// Has reports whether the plan has a step of a kind.
+func (p *Plan) Has(k StepKind) bool {
+	return slices.ContainsFunc(p.Steps, func(s Step) bool { return s.Kind == k })
 }
 
 // Calm reports whether nothing in the plan may make an operation of a client fail.
@@ -107,7 +121,7 @@ func (s Step) String() string {
 	}
 	text += fmt.Sprintf(" (%s) for %v", s.Topic, s.For)
 	switch s.Kind {
-	case SlowDisk, Delay, Busy, ClockJump, ClockDrift:
+	case SlowDisk, Delay, Busy, Stall, Flap, ClockJump, ClockDrift:
 		text += fmt.Sprintf(", by %v", time.Duration(s.Value))
 	case FailDisk, FullDisk, Reset, Silence:
 		text += fmt.Sprintf(", %d %%", s.Value)
@@ -117,7 +131,7 @@ func (s Step) String() string {
 
 func (p *Plan) String() string {
 	var b strings.Builder
-	fmt.Fprintf(&b, "seed %d, order %d: %d nodes, %d replicas, %v of load\n  %+v\n", p.Seed, p.Order, p.Nodes, p.Replicas, p.Duration, p.Settings)
+	fmt.Fprintf(&b, "seed %d, order %d: %d nodes (%d founders), %d replicas, %v of load\n  %+v\n", p.Seed, p.Order, p.Nodes, p.Founders(), p.Replicas, p.Duration, p.Settings)
 	for _, w := range p.Work {
 		fmt.Fprintf(&b, "  %s: %d partitions, every %v, with %v\n", w.Topic, w.Partitions, w.Pace, w.With)
 	}

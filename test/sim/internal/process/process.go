@@ -6,8 +6,6 @@
 package process
 
 import (
-	"math"
-	"math/rand/v2"
 	"sync/atomic"
 	"time"
 )
@@ -19,13 +17,7 @@ type Process struct {
 	Skew *atomic.Int64
 
 	resumed atomic.Pointer[chan struct{}] // set during a pause
-	load    atomic.Pointer[Load]
-}
-
-// Load describes a busy machine, which takes the processor from goroutines now and then.
-type Load struct {
-	Odds    float64       // that a goroutine loses the processor when it takes a lock
-	Longest time.Duration // until it gets it back
+	load    atomic.Pointer[[]Load]
 }
 
 // Go runs f in a new goroutine of the process.
@@ -50,8 +42,8 @@ func (p *Process) Resume() {
 	}
 }
 
-// SetLoad makes the machine busy. Nil makes it idle.
-func (p *Process) SetLoad(l *Load) { p.load.Store(l) }
+// SetLoads replaces the loads of the machine.
+func (p *Process) SetLoads(loads ...Load) { p.load.Store(&loads) }
 
 // ClockSkew is called by the runtime for time.Now.
 func (p *Process) ClockSkew() int64 {
@@ -63,9 +55,10 @@ func (p *Process) ClockSkew() int64 {
 
 // BeforeLock is called by the runtime before a goroutine takes a sync.Mutex or sync.RWMutex.
 func (p *Process) BeforeLock() {
-	if l := p.load.Load(); l != nil && rand.Float64() < l.Odds {
-		// Each order of magnitude is as likely as the others.
-		time.Sleep(time.Duration(float64(l.Longest) * math.Pow(10, -3*rand.Float64())))
+	if loads := p.load.Load(); loads != nil {
+		for _, l := range *loads {
+			time.Sleep(l.wait())
+		}
 	}
 	if resumed := p.resumed.Load(); resumed != nil {
 		<-*resumed

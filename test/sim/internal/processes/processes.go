@@ -161,6 +161,8 @@ func (c *cluster) RunClient(ctx context.Context, name, _ string, p work.Program)
 
 func (c *cluster) Acknowledged(*history.Event) {}
 
+func (c *cluster) Asks(int32, [16]byte, int32) (refused func()) { return func() {} }
+
 func (c *cluster) Await(plan.Moment, string, time.Duration) (node int32, release func()) {
 	return 0, func() {}
 }

@@ -190,7 +190,7 @@ func (o call) end(err error, changes ...func(*history.Event)) error {
 			}
 			return
 		}
-		if o.client.Ctx.Err() == nil { // otherwise the client has ended the call itself
+		if o.client.Ctx.Err() == nil && !errors.Is(err, kgo.ErrAborting) { // otherwise the client has ended the call itself
 			e.Err = err.Error()
 		}
 		if _, refused := errors.AsType[refusal](err); refused {

@@ -45,7 +45,7 @@ func (p *pipeline) copy(c *Client, session *kgo.GroupTransactSession) error {
 		c.complain("begin a transaction", err)
 		return err
 	}
-	txn, b := c.newID(), c.newBatch(session.Client())
+	txn, b := c.newID(), c.newBurst(session.Client())
 	for r := range fetches.RecordsAll() {
 		e := history.Event{Op: history.Send, Topic: p.output(), ID: c.newID(), Key: history.IDOf(r.Value), Txn: txn, Partition: r.Partition, Offset: -1}
 		b.send(c.recordOf(e), e)

@@ -1,6 +1,7 @@
 package work
 
 import (
+	"context"
 	"errors"
 	"fmt"
 	"math/rand/v2"
@@ -60,7 +61,7 @@ func (q *queueWork) spec() queue.Spec {
 	return spec
 }
 
-func (c *Client) queues() *queue.Queues { return queue.New(c.Kafka()) }
+func (c *Client) queues() *queue.Queues { return queue.New(tap{c.Kafka(), c}) }
 
 func (q *queueWork) Create(c *Client) error {
 	spec := q.spec()
@@ -73,7 +74,7 @@ func (q *queueWork) Create(c *Client) error {
 		err = q.setFilter(c, `"red"`)
 	}
 	if err == nil {
-		_, err = c.queues().Create(c.Ctx, queue.Spec{Name: q.redriven(), Partitions: 1, NoDeadLetters: true})
+		_, err = c.queues().Create(c.Ctx, queue.Spec{Name: q.redriven(), Partitions: 1, Replicas: spec.Replicas, NoDeadLetters: true})
 	}
 	return err
 }
@@ -158,6 +159,15 @@ func (q *queueWork) Operate(c *Client, step plan.Step) bool {
 		err := call.end(q.setFilter(c, `"red", "blue"`))
 		c.sleep(step.For)
 		return errors.Join(err, c.Record("restore the filter", func() error { return q.setFilter(c, `"red"`) })) == nil
+	case step.Kind == plan.LimitSize && q.Kind == plan.Queue:
+		limit := func(bytes *string) func(context.Context) error {
+			return func(ctx context.Context) error {
+				return OperatorOf(c.Kafka()).AlterConfigs(ctx, q.Topic, map[string]*string{"max.message.bytes": bytes})
+			}
+		}
+		err := limit(new("250"))(c.Ctx) // about half of the messages are larger
+		c.sleep(step.For)
+		return errors.Join(err, c.Await("lift the limit", limit(nil))) == nil
 	case step.Kind == plan.Redrive:
 		return c.Record("redrive", func() error {
 			_, err := c.queues().Redrive(c.Ctx, q.Topic, queue.RedriveOptions{To: q.redriven()})

@@ -124,27 +124,27 @@ func (c *Client) producerOptions() []kgo.Opt {
 
 func pick[T any](choices ...T) T { return choices[rand.IntN(len(choices))] }
 
-// batch sends records without waiting for their answers.
-type batch struct {
+// burst sends records without waiting for their answers.
+type burst struct {
 	client  *Client
 	kafka   *kgo.Client
 	results chan error
 	sent    int
 }
 
-func (c *Client) newBatch(kafka *kgo.Client) *batch {
+func (c *Client) newBurst(kafka *kgo.Client) *burst {
 	const most = 1000
-	return &batch{client: c, kafka: kafka, results: make(chan error, most)}
+	return &burst{client: c, kafka: kafka, results: make(chan error, most)}
 }
 
-func (b *batch) send(r *kgo.Record, e history.Event) {
+func (b *burst) send(r *kgo.Record, e history.Event) {
 	call := b.client.begin(e)
 	b.sent++
 	b.kafka.Produce(b.client.Ctx, r, func(r *kgo.Record, err error) { b.results <- call.stored(r.Partition, r.Offset, err) })
 }
 
 // wait returns the errors of the records.
-func (b *batch) wait() (err error) {
+func (b *burst) wait() (err error) {
 	for range b.sent {
 		select {
 		case result := <-b.results:
@@ -161,7 +161,7 @@ func produce(c *Client) {
 	kafka := c.connect(c.producerOptions()...)
 	defer kafka.Close()
 	for c.next() {
-		b := c.newBatch(kafka)
+		b := c.newBurst(kafka)
 		for range 1 + rand.IntN(3) {
 			b.send(c.newRecord())
 		}

@@ -17,7 +17,8 @@ type stream struct{ topic }
 func (s *stream) Create(c *Client) error { return s.createTopic(c, s.Topic) }
 
 func (s *stream) Start() {
-	s.writers(2, "producer", produce)
+	s.writers(1, "producer", produce)
+	s.writers(1, "pipeliner", producePipelined)
 	if s.Has(plan.CommandLine) && s.Follow != nil {
 		s.readers(1, "reader", func(c *Client) { follow(c, "") })
 		s.readers(2, "member", func(c *Client) { follow(c, s.Topic) })

@@ -43,15 +43,22 @@ func (c *Client) transaction(kafka *kgo.Client) error {
 		c.complain("begin a transaction", err)
 		return err
 	}
-	txn, b := c.newID(), c.newBatch(kafka)
+	txn, b := c.newID(), c.newBurst(kafka)
+	impatient := rand.IntN(6) == 0
 	for range rand.IntN(5) {
 		r, e := c.newRecord()
 		e.Txn = txn
 		b.send(r, e)
 	}
-	err := b.wait()
+	var err error
+	if impatient { // the application gives up before its records are sent
+		c.sleep(rand.N(c.Plan.Settings.Latency))
+		err = kafka.AbortBufferedRecords(c.Ctx)
+	} else {
+		err = b.wait()
+	}
 	end := history.Event{Op: history.Commit, Txn: txn, Offset: -1}
-	if err != nil || rand.IntN(4) == 0 {
+	if err != nil || impatient || rand.IntN(4) == 0 {
 		end.Op = history.Abort
 	}
 	call := c.begin(end)

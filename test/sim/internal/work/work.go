@@ -69,6 +69,8 @@ type Cluster interface {
 	RunClient(ctx context.Context, name, topic string, p Program)
 	// Acknowledged is called when a producer learns that an uncompressed record is stored.
 	Acknowledged(send *history.Event)
+	// Asks is called before a request to a node. refused is called if the node does not lead.
+	Asks(node int32, topic [16]byte, partition int32) (refused func())
 }
 
 // Env is what the clients of a run share.

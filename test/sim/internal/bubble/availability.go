@@ -1,0 +1,86 @@
+package bubble
+
+import (
+	"slices"
+	"sync/atomic"
+	"time"
+
+	"balsa/raft"
+	"balsa/server/cluster"
+	"balsa/test/sim/internal/check"
+	"balsa/test/sim/internal/plan"
+)
+
+// electionLimit is how long a partition may lack a leader while a majority of its replicas is well.
+// It is the 5 s after which voters look for a leader, and some rounds of elections.
+const electionLimit = 12 * time.Second
+
+// harm counts the faults that may keep a node from working.
+type harm struct {
+	faults   atomic.Int32
+	lostData atomic.Bool
+	ended    atomic.Int64 // faults; a short one may begin and end between two looks
+}
+
+func (h *harm) begin(k plan.StepKind) (heal func()) {
+	switch k {
+	case plan.ClockJump, plan.ClockDrift, plan.Busy:
+		return func() {}
+	case plan.LoseDisk, plan.Damage:
+		h.lostData.Store(true)
+	}
+	h.faults.Add(1)
+	return func() {
+		h.faults.Add(-1)
+		h.ended.Add(1)
+	}
+}
+
+// availability checks that a partition has a leader while a majority of its replicas is well.
+type availability struct {
+	*World
+	ended   map[int32]int64                // harm.ended of each node at the last look
+	excused map[raft.GroupID]time.Duration // when each partition last had a leader, or a reason for none
+}
+
+func (a *availability) look(image *cluster.Image, now time.Duration) {
+	members := a.memberNodes()
+	var well []raft.NodeID
+	for _, n := range members {
+		if ended := n.harm.ended.Load(); a.ended[n.id] != ended {
+			a.ended[n.id] = ended
+		} else if n.harm.faults.Load() == 0 && !n.harm.lostData.Load() && n.server() != nil {
+			well = append(well, raft.NodeID(n.id))
+		}
+	}
+	// A node that starts needs the metadata, whose voters are known only while no node comes or goes.
+	hasMetadata := 2*len(well) > len(members) && len(members) == a.plan.Nodes && len(a.allNodes()) == a.plan.Nodes
+	for _, t := range image.Topics {
+		for number, p := range t.Partitions {
+			id := raft.GroupID{Topic: t.ID, Partition: int32(number)}
+			voters := slices.DeleteFunc(slices.Clone(p.Replicas), func(n raft.NodeID) bool { return !slices.Contains(well, n) })
+			since, known := a.excused[id]
+			if !known || !hasMetadata || 2*len(voters) <= len(p.Replicas) || len(p.Adding)+len(p.Removing) > 0 || a.hasLeader(id, p.Replicas) {
+				a.excused[id] = now
+			} else if now-since > electionLimit {
+				a.Violate(check.Stuck, "%s/%d (%v) has had no leader for %v, although the nodes %v are well", t.Name, number, id, electionLimit, voters)
+				a.excused[id] = now
+			}
+		}
+	}
+}
+
+func (a *availability) hasLeader(id raft.GroupID, replicas []raft.NodeID) bool {
+	return slices.ContainsFunc(replicas, func(n raft.NodeID) bool {
+		l := a.leadership(int32(n), id)
+		return l.Leader == n && l.Ready
+	})
+}
+
+// leadership returns the leader of a group as a node sees it.
+func (w *World) leadership(node int32, id raft.GroupID) raft.Leadership {
+	if s := w.node(node).server(); s != nil {
+		return s.Leader(id.Topic, id.Partition)
+	}
+	return raft.Leadership{Leader: raft.NoNode}
+}

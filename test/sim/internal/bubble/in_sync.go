@@ -1,0 +1,110 @@
+package bubble
+
+import (
+	"path"
+	"slices"
+	"strconv"
+	"strings"
+	"time"
+
+	"balsa/log/batch"
+	"balsa/raft"
+	"balsa/server/cluster"
+	"balsa/server/partition"
+	"balsa/test/sim/internal/check"
+	"balsa/test/sim/internal/history"
+)
+
+// inSync checks that a replica returns to the ISR only when it has caught up. It needs the records
+// that were acknowledged before its process started, or before it was assigned to its node.
+type inSync struct {
+	*World
+	assigned map[replica]time.Duration
+	seenOut  map[view]time.Duration // when it was last missing from the ISR
+}
+
+type replica struct {
+	group raft.GroupID
+	node  raft.NodeID
+}
+
+// view is a replica as the process of another node sees it.
+type view struct {
+	replica
+	by *instance
+}
+
+func (c *inSync) look(image *cluster.Image, now time.Duration) {
+	for _, w := range c.plan.Work {
+		t := image.TopicsByName[w.Topic]
+		for number := 0; t != nil && number < len(t.Partitions); number++ {
+			for _, node := range t.Partitions[number].Replicas {
+				r := replica{raft.GroupID{Topic: t.ID, Partition: int32(number)}, node}
+				if _, known := c.assigned[r]; !known {
+					c.assigned[r] = now
+				}
+				c.lookAt(r, t.Name, now)
+			}
+		}
+	}
+}
+
+func (c *inSync) lookAt(r replica, topic string, now time.Duration) {
+	subject := c.node(int32(r.node)).serving.Load()
+	if subject == nil {
+		return
+	}
+	since := max(subject.began, c.assigned[r])
+	for _, n := range c.memberNodes() {
+		b, s := n.serving.Load(), n.server()
+		if s == nil || b == subject || !b.ready() || b.began > since {
+			continue
+		}
+		if p, ok := s.Image().Partition(r.group.Topic, r.group.Partition); !ok || !slices.Contains(p.Replicas, r.node) {
+			continue
+		}
+		v := view{r, b.instance}
+		out, wasOut := c.seenOut[v]
+		if !s.InSync(r.node, r.group.Topic, r.group.Partition) {
+			c.seenOut[v] = now
+			continue
+		}
+		if delete(c.seenOut, v); !wasOut || out < since || now-out > 2*lookInterval {
+			continue
+		}
+		if has, needs := c.node(int32(r.node)).logEnd(r.group), c.acknowledgedEnd(topic, r.group.Partition, since); has < needs {
+			c.Violate(check.FalseSync, "node %d takes node %d back into the ISR of %s/%d, although its log ends at %d and not at %d",
+				n.id, r.node, topic, r.group.Partition, has, needs)
+		}
+	}
+}
+
+// acknowledgedEnd returns the offset behind the records that were acknowledged before a time.
+func (w *World) acknowledgedEnd(topic string, partition int32, before time.Duration) (end int64) {
+	w.Env.History.Events(func(e *history.Event) bool {
+		if e.Op == history.Send && e.Outcome == history.OK && e.End < before && e.Partition == partition && e.Topic == topic {
+			end = max(end, e.Offset+1)
+		}
+		return false
+	})
+	return end
+}
+
+// logEnd returns the offset behind the last batch in the files of a replica.
+func (n *node) logEnd(id raft.GroupID) (end int64) {
+	files, dir := n.disk.Files(), path.Join(partition.LogsDir, id.String())
+	names, _ := files.ReadDir(dir)
+	for _, name := range names {
+		base, isSegment := strings.CutSuffix(name, ".log")
+		if !isSegment {
+			continue
+		}
+		first, _ := strconv.ParseInt(base[:20], 10, 64)
+		end = max(end, first)
+		rest, _ := files.ReadFile(path.Join(dir, name))
+		for h, err := batch.ParseHeader(rest); err == nil && int(h.Length) <= len(rest); h, err = batch.ParseHeader(rest) {
+			end, rest = max(end, int64(h.NextOffset())), rest[h.Length:]
+		}
+	}
+	return end
+}

@@ -1,0 +1,60 @@
+package bubble
+
+import (
+	"context"
+	"time"
+
+	"balsa/internal/timers"
+	"balsa/raft"
+	"balsa/test/sim/internal/check"
+	"balsa/test/sim/internal/history"
+	"balsa/test/sim/internal/plan"
+)
+
+const lookInterval = 100 * time.Millisecond
+
+// watch looks into the brokers while they run, for the promises that no client can check.
+func (w *World) watch(ctx context.Context) {
+	available := availability{w, map[int32]int64{}, map[raft.GroupID]time.Duration{}}
+	synced := inSync{w, map[replica]time.Duration{}, map[view]time.Duration{}}
+	for looks := 0; timers.Sleep(ctx, lookInterval); looks++ {
+		if s := w.newest(); s != nil {
+			synced.look(s.Image(), w.Env.History.Now())
+			if looks%5 == 0 {
+				available.look(s.Image(), w.Env.History.Now())
+			}
+		}
+	}
+}
+
+// Acknowledged implements work.Cluster. It checks that the record is on a majority of disks.
+func (w *World) Acknowledged(send *history.Event) {
+	if w.plan.Settings.LazyFlush {
+		return
+	}
+	copies := 0
+	for _, n := range w.allNodes() {
+		if n.disk.HasDurable(send.ID) {
+			copies++
+		}
+	}
+	majority := w.plan.Replicas/2 + 1
+	if w.plan.Has(plan.Reassign) {
+		majority = 2 // the partition may have three replicas now
+	}
+	if copies < majority {
+		w.ViolateAt(check.NotDurable, send, "%s was acknowledged when an fsync had covered it on %d disks", send.ID, copies)
+	}
+}
+
+// Asks implements work.Cluster. It checks that a request waits for a leader that is getting ready.
+func (w *World) Asks(node int32, topic [16]byte, partition int32) (refused func()) {
+	id, began := raft.GroupID{Topic: topic, Partition: partition}, time.Now()
+	before := w.leadership(node, id)
+	return func() {
+		const wait = time.Second // of a request for a new leader
+		if before.Leader == raft.NodeID(node) && !before.Ready && w.leadership(node, id) == before && time.Since(began) < wait && w.plan.Calm() {
+			w.Violate(check.ClientError, "node %d refuses a request for %v at once, although it was just elected in epoch %d", node, id, before.Epoch)
+		}
+	}
+}

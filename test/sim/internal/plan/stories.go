@@ -1,0 +1,43 @@
+package plan
+
+import "time"
+
+// story adds steps that belong together, and that chance would seldom combine.
+func (g *generator) story(at time.Duration, topic string) {
+	// then adds a step some time after the one before.
+	then := func(after time.Duration, s Step) {
+		at += after
+		s.At, s.Topic = at, topic
+		g.add(s)
+	}
+	soon := func() time.Duration { return g.spread(10*time.Millisecond, 2*time.Second) }
+	const long = 15 * time.Second // more than a partition may lack a leader
+	switch g.IntN(7) {
+	case 0: // a node stays away, and the others have to do without it
+		if g.IntN(2) == 0 {
+			then(0, Step{Kind: ClockJump, Target: AllNodes, For: long + 2*time.Second})
+		}
+		then(soon(), Step{Kind: pick(g.Rand, Kill, PowerCut, Isolate, Pause, CutIn, CutOut), Target: Leader, For: long})
+	case 1: // a replica comes back, and catches up slowly while its leader changes
+		down := g.between(time.Second, 3*time.Second)
+		then(0, Step{Kind: pick(g.Rand, Kill, LoseDisk, Damage), Target: LastReplica, For: down})
+		then(down, Step{Kind: SlowDisk, Target: LastReplica, For: 8 * time.Second, Value: int64(g.spread(20*time.Millisecond, time.Second)), When: Opening})
+		then(0, Step{Kind: Flap, For: 8 * time.Second})
+	case 2: // as many disks are lost as the cluster can spare
+		then(0, Step{Kind: LoseDisk, Target: Leader, For: 2 * time.Second})
+		then(soon()/4, Step{Kind: LoseDisk, Target: Follower, For: 2 * time.Second})
+	case 3: // fsyncs fail, and later the power
+		then(0, Step{Kind: FailDisk, Target: pick(g.Rand, Leader, AllNodes), For: soon(), When: Fsync})
+		then(g.between(time.Second, 8*time.Second), Step{Kind: PowerCut, Target: AllNodes, For: soon()})
+	case 4: // answers get lost, and their requests are refused the next time
+		then(0, Step{Kind: LimitSize, For: 4 * time.Second})
+		then(0, Step{Kind: pick(g.Rand, Kill, Reset), Target: Leader, For: soon(), Value: 100, When: Fsync})
+	case 5: // the members change while a disk refuses writes
+		then(0, Step{Kind: pick(g.Rand, Reassign, AddNode, RemoveNode)})
+		then(0, Step{Kind: pick(g.Rand, FullDisk, FailDisk, Isolate), Target: Actor, For: soon(), When: Membership})
+		then(soon(), Step{Kind: pick(g.Rand, Kill, PowerCut), Target: pick(g.Rand, Leader, AllNodes), For: soon()})
+	case 6: // a leader loses its uncommitted entries, and leads again
+		then(0, Step{Kind: Isolate, Target: Leader, For: g.between(2*time.Second, 5*time.Second)})
+		then(0, Step{Kind: Flap, For: time.Second, When: Conflict})
+	}
+}

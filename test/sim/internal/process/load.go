@@ -1,0 +1,93 @@
+package process
+
+import (
+	"hash/fnv"
+	"math"
+	"math/rand/v2"
+	"runtime"
+	"strings"
+	"time"
+)
+
+// Load takes the processor from goroutines that are about to take a lock, as a busy machine does.
+type Load interface {
+	// wait returns for how long the caller loses the processor.
+	wait() time.Duration
+}
+
+// upTo returns a duration in the three orders of magnitude below longest, which are equally likely.
+func upTo(longest time.Duration) time.Duration {
+	return time.Duration(float64(longest) * math.Pow(10, -3*rand.Float64()))
+}
+
+// Busy hits all locks alike. On average it costs each lock the same time, whatever Longest is.
+type Busy struct{ Longest time.Duration }
+
+func (b *Busy) wait() time.Duration {
+	const mean = 10 * time.Microsecond
+	if rand.Float64() < min(0.2, 7*float64(mean)/float64(b.Longest)) {
+		return upTo(b.Longest)
+	}
+	return 0
+}
+
+// Stalls hits only the locks in some functions, but often and for long. Races hide in functions
+// that run seldom, and Busy nearly always misses those.
+//
+// It needs no lock, because a process has one processor.
+type Stalls struct {
+	Seed    uint64 // chooses the functions
+	Longest time.Duration
+	// Hit is called for each stall.
+	Hit func(function string, d time.Duration)
+
+	sites map[uintptr]*site
+}
+
+// site is a call of Lock.
+type site struct {
+	function string // empty: it never stalls
+	rests    time.Time
+}
+
+func (s *Stalls) wait() time.Duration {
+	const skipped = 5 // Callers, wait, Process.BeforeLock, the runtime's hook, Lock
+	var callers [2]uintptr
+	runtime.Callers(skipped, callers[:])
+	key := callers[0] ^ callers[1]<<32
+	at := s.sites[key]
+	if at == nil {
+		at = s.newSite(callers)
+		if s.sites == nil {
+			s.sites = map[uintptr]*site{}
+		}
+		s.sites[key] = at
+	}
+	if at.function == "" || time.Until(at.rests) > 0 {
+		return 0
+	}
+	// A function that runs all the time stalls for a quarter of it at most, so that work goes on.
+	d := s.Longest/10 + rand.N(s.Longest)
+	at.rests = time.Now().Add(4 * d)
+	s.Hit(at.function, d)
+	return d
+}
+
+// newSite decides by the names of a function and its caller, which are the same in the next build.
+func (s *Stalls) newSite(callers [2]uintptr) *site {
+	frames := runtime.CallersFrames(callers[:])
+	function, _ := frames.Next()
+	caller, _ := frames.Next()
+	if !strings.HasPrefix(function.Function, "balsa/") && !strings.Contains(function.Function, "hashicorp/raft") ||
+		strings.HasPrefix(function.Function, "balsa/test/") {
+		return &site{}
+	}
+	name := function.Function + " < " + caller.Function
+	hash := fnv.New64a()
+	hash.Write([]byte(name))
+	const oneIn = 24
+	if rand.New(rand.NewPCG(hash.Sum64(), s.Seed)).IntN(oneIn) != 0 { //nolint:gosec // must be repeatable
+		return &site{}
+	}
+	return &site{function: name}
+}
