@@ -93,12 +93,19 @@ type shareDoor struct {
 	kafka  *kgo.Client
 
 	mu      sync.Mutex
-	results map[int32]error  // of the current acknowledgements, by partition
-	fetched map[[2]int64]int // the count of each record's latest delivery, by partition and offset
+	results map[int32]error      // of the current acknowledgements, by partition
+	fetched map[[2]int64]arrival // the latest delivery of each record, by partition and offset
+	answers map[int32]time.Time  // when the latest result of each partition came
+}
+
+// arrival is a delivery that has reached the client.
+type arrival struct {
+	count int
+	at    time.Time
 }
 
 func newShareDoor(c *Client) door {
-	d := &shareDoor{client: c, results: map[int32]error{}, fetched: map[[2]int64]int{}}
+	d := &shareDoor{client: c, results: map[int32]error{}, fetched: map[[2]int64]arrival{}, answers: map[int32]time.Time{}}
 	d.kafka = c.connect(kgo.ShareGroup(c.Topic), kgo.ConsumeTopics(c.Topic), kgo.FetchMaxWait(time.Second),
 		kgo.ShareAckCallback(d.acknowledged), kgo.WithHooks(d))
 	return d
@@ -123,7 +130,7 @@ func (d *shareDoor) receive(_ int, wait time.Duration) (deliveries []delivery, e
 func (d *shareDoor) OnFetchRecordBuffered(r *kgo.Record) {
 	d.mu.Lock()
 	defer d.mu.Unlock()
-	d.fetched[[2]int64{int64(r.Partition), r.Offset}] = int(r.DeliveryCount())
+	d.fetched[[2]int64{int64(r.Partition), r.Offset}] = arrival{int(r.DeliveryCount()), time.Now()}
 }
 
 // acknowledged keeps the first error of each partition.
@@ -131,6 +138,7 @@ func (d *shareDoor) acknowledged(_ *kgo.Client, results kgo.ShareAckResults) {
 	d.mu.Lock()
 	defer d.mu.Unlock()
 	for _, r := range results {
+		d.answers[r.Partition] = time.Now()
 		if d.results[r.Partition] == nil {
 			d.results[r.Partition] = r.Err
 		}
@@ -153,7 +161,9 @@ func (d *shareDoor) settle(op history.Op, _ time.Duration, deliveries []delivery
 		// acknowledgement then counts for whichever delivery the member has. The client's deadline
 		// alone does not tell: it begins when the answer arrives, so it ends after the lock.
 		result, answered := d.results[m.Partition]
-		late := time.Now().After(m.handle.(*kgo.Record).AcquisitionDeadline()) || d.fetched[[2]int64{int64(m.Partition), m.Offset}] > m.Count
+		latest := d.fetched[[2]int64{int64(m.Partition), m.Offset}]
+		overtaken := latest.count > m.Count && latest.at.Before(d.answers[m.Partition])
+		late := overtaken || time.Now().After(m.handle.(*kgo.Record).AcquisitionDeadline())
 		if !answered || err != nil || result != nil || late {
 			result = errNoAnswer
 		}
