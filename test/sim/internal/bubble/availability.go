@@ -24,7 +24,7 @@ type harm struct {
 
 func (h *harm) begin(k plan.StepKind) (heal func()) {
 	switch k {
-	case plan.ClockJump, plan.ClockDrift, plan.Busy:
+	case plan.ClockJump, plan.ClockDrift, plan.Busy, plan.DropAnswers:
 		return func() {}
 	case plan.LoseDisk, plan.Damage:
 		h.lostData.Store(true)

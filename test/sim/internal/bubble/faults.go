@@ -4,6 +4,7 @@ import (
 	"encoding/hex"
 	"fmt"
 	"math/rand/v2"
+	"net/netip"
 	"path"
 	"slices"
 	"strings"
@@ -64,6 +65,10 @@ func (w *World) inflictOnNode(s plan.Step, n *node, random *rand.Rand) healer {
 	case plan.FullDisk:
 		reserve := n.disk.Size / 20
 		return counting(n.disk.Fill(reserve * s.Value / 100))
+	case plan.DropAnswers:
+		kafka := w.network.DropAnswers(netip.AddrPortFrom(n.ip, kafkaPort), float64(s.Value)/100)
+		sqs := w.network.DropAnswers(netip.AddrPortFrom(n.ip, sqsPort), float64(s.Value)/100)
+		return func() bool { return kafka()+sqs() > 0 }
 	case plan.LoseDisk:
 		release := n.hold()
 		n.end(n.process(), true)

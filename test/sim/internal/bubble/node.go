@@ -20,6 +20,8 @@ import (
 	"balsa/test/sim/internal/work"
 )
 
+const kafkaPort, peerPort, adminPort, sqsPort = 9092, 9192, 9292, 9324
+
 // restartDelay is how long a node stays down after it has ended with an error, as under systemd.
 const restartDelay = time.Second
 
@@ -45,10 +47,10 @@ func nodeIP(id int32) netip.Addr { return netip.AddrFrom4([4]byte{10, 0, 0, byte
 
 func address(id int32, port uint16) string { return netip.AddrPortFrom(nodeIP(id), port).String() }
 
-func peerAddress(id int32) string { return address(id, 9192) }
+func peerAddress(id int32) string { return address(id, peerPort) }
 
 func (n *node) addresses() work.Node {
-	return work.Node{ID: n.id, Kafka: address(n.id, 9092), SQS: address(n.id, 9324), Admin: address(n.id, 9292)}
+	return work.Node{ID: n.id, Kafka: address(n.id, kafkaPort), SQS: address(n.id, sqsPort), Admin: address(n.id, adminPort)}
 }
 
 func (w *World) newNode(id int32) *node {

@@ -31,6 +31,10 @@ func (c *conn) Read(b []byte) (int, error) {
 func (c *conn) Write(b []byte) (int, error) {
 	c.writing.Lock()
 	defer c.writing.Unlock()
+	if c.host.network.drops(c.local) {
+		c.in.fail(errReset, 0)
+		c.out.fail(errReset, 0)
+	}
 	n, err := c.out.write(b)
 	return n, c.describe("write", err)
 }

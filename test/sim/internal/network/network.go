@@ -15,8 +15,9 @@ import (
 
 // Network connects machines.
 type Network struct {
-	latency time.Duration
-	began   time.Time
+	latency  time.Duration
+	began    time.Time
+	droppers sync.Map // netip.AddrPort to *dropper
 
 	mu    sync.Mutex // guards the fields below, and the sockets of the hosts
 	hosts map[netip.Addr]*Host
@@ -91,6 +92,29 @@ func (n *Network) Delay(from, to netip.Addr, by time.Duration) (heal func()) {
 // and the bytes on their way are lost.
 func (n *Network) Reset(machine netip.Addr, share float64) int {
 	return n.breakSome(machine, share, func(p *pipe) { p.fail(errReset, 0) })
+}
+
+// DropAnswers turns a share of the writes at a listening address into resets, until heal is called.
+// So requests are carried out, and their callers do not learn it. heal returns the number of resets.
+func (n *Network) DropAnswers(at netip.AddrPort, share float64) (heal func() int64) {
+	d := &dropper{share: share}
+	n.droppers.Store(at, d)
+	return func() int64 {
+		n.droppers.CompareAndDelete(at, d)
+		return d.resets.Load()
+	}
+}
+
+type dropper struct {
+	share  float64
+	resets atomic.Int64
+}
+
+// drops reports whether DropAnswers hits a write of the socket with an address.
+func (n *Network) drops(at netip.AddrPort) bool {
+	found, _ := n.droppers.Load(at)
+	d, ok := found.(*dropper)
+	return ok && rand.Float64() < d.share && d.resets.Add(1) > 0
 }
 
 // keepAlive is how long the probes of a silent connection take, with Go's defaults.

@@ -64,6 +64,9 @@ func (g *generator) steps() {
 		if kind := pick(g.Rand, Busy, Stall, Stall, "", ""); kind != "" {
 			g.add(Step{Kind: kind, Target: AllNodes, For: duration})
 		}
+		if g.IntN(6) == 0 {
+			g.add(Step{Kind: DropAnswers, Target: AllNodes, For: duration, Value: 5})
+		}
 		if g.IntN(3) == 0 {
 			g.story(g.between(2*time.Second, duration), pick(g.Rand, g.Work...).Topic)
 		}
@@ -204,7 +207,7 @@ func (g *generator) add(s Step) Step {
 	case losesData(s) && s.Target == AllNodes:
 		s.Target = AnyNode
 	}
-	if s.Target == Client && slices.Contains([]StepKind{Restart, Stall, SlowDisk, FailDisk, FullDisk, LoseDisk, Damage}, s.Kind) {
+	if s.Target == Client && slices.Contains([]StepKind{Restart, Stall, DropAnswers, SlowDisk, FailDisk, FullDisk, LoseDisk, Damage}, s.Kind) {
 		s.Target = AnyNode
 	}
 	given := s.Value
@@ -222,6 +225,8 @@ func (g *generator) add(s Step) Step {
 		s.Value = int64(g.spread(10*time.Millisecond, 3*time.Second))
 	case FailDisk, Reset, Silence:
 		s.Value = pick[int64](g.Rand, 10, 50, 100)
+	case DropAnswers:
+		s.Value = pick[int64](g.Rand, 5, 15, 30)
 	case FullDisk:
 		s.Value = pick[int64](g.Rand, 0, 0, 10, 40, 80)
 	case ClockJump, ClockDrift:

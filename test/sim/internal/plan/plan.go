@@ -123,7 +123,7 @@ func (s Step) String() string {
 	switch s.Kind {
 	case SlowDisk, Delay, Busy, Stall, Flap, ClockJump, ClockDrift:
 		text += fmt.Sprintf(", by %v", time.Duration(s.Value))
-	case FailDisk, FullDisk, Reset, Silence:
+	case FailDisk, FullDisk, Reset, DropAnswers, Silence:
 		text += fmt.Sprintf(", %d %%", s.Value)
 	}
 	return text

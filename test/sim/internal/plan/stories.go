@@ -30,8 +30,8 @@ func (g *generator) story(at time.Duration, topic string) {
 		then(0, Step{Kind: FailDisk, Target: pick(g.Rand, Leader, AllNodes), For: soon(), When: Fsync})
 		then(g.between(time.Second, 8*time.Second), Step{Kind: PowerCut, Target: AllNodes, For: soon()})
 	case 4: // answers get lost, and their requests are refused the next time
-		then(0, Step{Kind: LimitSize, For: 4 * time.Second})
-		then(0, Step{Kind: pick(g.Rand, Kill, Reset), Target: Leader, For: soon(), Value: 100, When: Fsync})
+		then(0, Step{Kind: DropAnswers, Target: AllNodes, For: 8 * time.Second, Value: 30})
+		then(0, Step{Kind: LimitSize, For: 8 * time.Second})
 	case 5: // the members change while a disk refuses writes
 		then(0, Step{Kind: pick(g.Rand, Reassign, AddNode, RemoveNode)})
 		then(0, Step{Kind: pick(g.Rand, FullDisk, FailDisk, Isolate), Target: Actor, For: soon(), When: Membership})

@@ -160,14 +160,7 @@ func (q *queueWork) Operate(c *Client, step plan.Step) bool {
 		c.sleep(step.For)
 		return errors.Join(err, c.Record("restore the filter", func() error { return q.setFilter(c, `"red"`) })) == nil
 	case step.Kind == plan.LimitSize && q.Kind == plan.Queue:
-		limit := func(bytes *string) func(context.Context) error {
-			return func(ctx context.Context) error {
-				return OperatorOf(c.Kafka()).AlterConfigs(ctx, q.Topic, map[string]*string{"max.message.bytes": bytes})
-			}
-		}
-		err := limit(new("250"))(c.Ctx) // about half of the messages are larger
-		c.sleep(step.For)
-		return errors.Join(err, c.Await("lift the limit", limit(nil))) == nil
+		return q.limitSize(c, step.For) == nil
 	case step.Kind == plan.Redrive:
 		return c.Record("redrive", func() error {
 			_, err := c.queues().Redrive(c.Ctx, q.Topic, queue.RedriveOptions{To: q.redriven()})
@@ -175,6 +168,21 @@ func (q *queueWork) Operate(c *Client, step plan.Step) bool {
 		}) == nil
 	}
 	return false
+}
+
+// limitSize sets and lifts a limit that about half of the messages exceed, again and again.
+func (q *queueWork) limitSize(c *Client, during time.Duration) error {
+	limit := func(ctx context.Context, bytes *string) error {
+		return OperatorOf(c.Kafka()).AlterConfigs(ctx, q.Topic, map[string]*string{"max.message.bytes": bytes})
+	}
+	for end := c.History.Now() + during; ; {
+		err := limit(c.Ctx, new("250"))
+		c.sleep(rand.N(2 * q.Pace))
+		err = errors.Join(err, c.Await("lift the limit", func(ctx context.Context) error { return limit(ctx, nil) }))
+		if c.History.Now() > end || !c.sleep(rand.N(2*q.Pace)) {
+			return err
+		}
+	}
 }
 
 func (q *queueWork) Check(r *check.Report) {
