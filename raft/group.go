@@ -128,32 +128,6 @@ func (g *Group) propose(payload, extensions []byte) *Proposal {
 	return p
 }
 
-// Confirm returns nil if this replica was still the leader of an epoch after the call began. Then
-// no other leader had committed anything before the call. Leadership cannot tell that: it is stale
-// while the replica is cut off, or while its disk hangs. Confirm commits an empty entry, and may
-// block like Propose. It returns the errors of a Proposal, or the error of ctx.
-func (g *Group) Confirm(ctx context.Context, epoch log.Epoch) error {
-	if err := g.barrier().Wait(ctx); err != nil {
-		return err
-	}
-	if g.raft.CurrentTerm() != uint64(epoch) {
-		return ErrNotLeader
-	}
-	return nil
-}
-
-// barrier proposes an entry that the state machine does not see.
-func (g *Group) barrier() *Proposal {
-	g.gate.RLock()
-	defer g.gate.RUnlock()
-	if g.transferring || g.closing {
-		return failedProposal(ErrNotLeader)
-	}
-	p := &Proposal{done: make(chan struct{}), began: time.Now(), future: g.endWithLibrary(g.raft.Barrier(0))}
-	g.proposals.add(p)
-	return p
-}
-
 // appendRetry is how long a leader refuses proposals after an append failed. The library gives up
 // the leadership then. The pause is long enough for another replica to take over, and short enough
 // to notice that the disk has space again.

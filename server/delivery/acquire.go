@@ -137,8 +137,6 @@ type acquisition struct {
 	from      log.Offset      // where the last read began
 	passed    int64           // bytes of records that the group's filter left out
 	effort    *effort         // for the filter; nil: the group has none
-	leader    *share.Leader   // at the last read
-	restores  int             // how often leader was replaced, because a decision had failed
 	out       Delivery
 }
 
@@ -218,12 +216,6 @@ func (a *acquisition) nextSpan() (readSpan, error) {
 	s, err := a.update()
 	if err != nil {
 		return readSpan{}, err
-	}
-	if a.leader != nil && a.leader != s.leader {
-		a.restores++
-	}
-	if a.leader = s.leader; a.restores > 1 {
-		return readSpan{}, nil // all proposals may fail at once, as during a transfer; Tick wakes the fetch
 	}
 	if err := e.learnKeys(s); err != nil {
 		return readSpan{}, err

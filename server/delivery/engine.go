@@ -171,10 +171,7 @@ func (e *Engine) update(group string) (*sharePartition, error) {
 	ms, next := now.UnixMilli(), s.leader.NextDeadline()
 	if next != 0 && next <= ms && e.proposeAll(s, func() share.Change { return s.leader.Tick(ms, s.policy) }) && !s.refused() {
 		e.waiting.forgetHandOffs(s.group) // locks or delays have ended
-		// After a refusal, a woken fetch would end them again and wake itself, without a pause.
-		if !slices.ContainsFunc(s.inFlight, Proposal.Failed) {
-			e.waiting.onAvailable(s.group)
-		}
+		e.waiting.onAvailable(s.group)
 	}
 	return s, nil
 }

@@ -48,3 +48,12 @@ func TestRefusedSkipEndsAcquire(t *testing.T) {
 	f.engine.Log = &refusingLog{fakeLog: f.log}
 	f.want("delivery of a marker", f.acquire("m1", 1))
 }
+
+// Records that enter the window without a delivery look like progress.
+func TestRefusedDelayEndsAcquire(t *testing.T) {
+	f := newFixture(t)
+	f.engine.Delay = func() time.Duration { return time.Hour }
+	f.produce("a")
+	f.engine.Log = &refusingLog{fakeLog: f.log}
+	f.want("delivery of a delayed record", f.acquire("m1", 1))
+}

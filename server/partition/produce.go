@@ -37,7 +37,7 @@ type Produced struct {
 }
 
 // Produce validates b (leadership, size, checksum, records, timestamps, idempotence, transaction)
-// and proposes it. It does not wait for the disk, except before it returns
+// and proposes it. It does not wait for the disk. It waits for the other nodes only before it returns
 // OUT_OF_ORDER_SEQUENCE_NUMBER. Batches are stored in the order of the calls.
 //
 // Produce changes b in place, and b must stay untouched until the Append is settled. A batch that
@@ -103,7 +103,7 @@ func (p *Partition) produce(b batch.Batch, v *Verification, rules produceLimits)
 func (p *Partition) confirmRefusal(g *raft.Group, l raft.Leadership, refusal error) error {
 	ctx, cancel := context.WithTimeout(p.life, readyPatience)
 	defer cancel()
-	if g.Confirm(ctx, l.Epoch) != nil {
+	if g.ConfirmLeadership(ctx, l.Epoch) != nil {
 		return fmt.Errorf("%w: this replica cannot confirm that it still leads", kerr.NotLeaderForPartition)
 	}
 	return refusal
