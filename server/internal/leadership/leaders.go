@@ -27,6 +27,8 @@ const (
 type Table struct {
 	node    raft.NodeID
 	elected atomic.Int64
+	// assigned reports whether a group has a replica on this node. New sets it.
+	assigned func(raft.GroupID) bool
 
 	mu      sync.RWMutex // guards the fields below
 	leaders map[raft.GroupID]raft.Leadership
@@ -39,7 +41,7 @@ type Table struct {
 func NewTable(node raft.NodeID) *Table {
 	return &Table{
 		node: node, leaders: map[raft.GroupID]raft.Leadership{}, news: map[raft.GroupID]log.Epoch{},
-		wake: make(chan struct{}, 1), learned: make(chan struct{}),
+		wake: make(chan struct{}, 1), learned: make(chan struct{}), assigned: func(raft.GroupID) bool { return true },
 	}
 }
 
@@ -198,6 +200,11 @@ func (t *Table) record(leader raft.NodeID, led leaderships) {
 	for id, epoch := range led {
 		if !raft.PlausibleEpoch(int32(epoch)) {
 			continue // it would hide all later leaders
+		}
+		if t.leaders[id].Leader == raft.NoNode && !t.assigned(id) {
+			// A replica that missed its removal stands for election in epochs that the group may
+			// never reach.
+			delete(t.leaders, id)
 		}
 		t.learn(id, raft.Leadership{Leader: leader, Epoch: epoch, Ready: true})
 	}

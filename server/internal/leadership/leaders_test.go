@@ -40,6 +40,21 @@ func TestLeaderTableKeepsTheNewest(t *testing.T) {
 	}
 }
 
+// A replica that has missed its removal raises its epoch in vain. That must not hide the leader.
+func TestEpochOfARemovedReplica(t *testing.T) {
+	id := raft.GroupID{Topic: [16]byte{1}}
+	for assigned, want := range map[bool]raft.NodeID{true: raft.NoNode, false: 2} {
+		table := NewTable(1)
+		table.assigned = func(raft.GroupID) bool { return assigned }
+		table.Changed(id, raft.Leadership{Leader: raft.NoNode, Epoch: 7})
+		table.record(2, leaderships{id: 4})
+		table.record(3, leaderships{id: 3})
+		if got := table.get(id).Leader; got != want {
+			t.Errorf("assigned is %v: the leader is %d, want %d", assigned, got, want)
+		}
+	}
+}
+
 func TestLeadersAreAnnounced(t *testing.T) {
 	a, b := NewTable(1), NewTable(2)
 	var network peertest.Network

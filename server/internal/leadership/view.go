@@ -60,6 +60,10 @@ func New(c Config) *View {
 		metadata: c.Metadata,
 		replicas: c.Replicas,
 	}
+	c.Table.assigned = func(id raft.GroupID) bool {
+		p, _ := v.Image().Partition(id.Topic, id.Partition)
+		return slices.Contains(p.Replicas, v.node)
+	}
 	v.Control = &AwaitingController{controller: c.Controller, view: v, apis: handler.Facts()}
 	v.laggards = &laggards{
 		incarnation: c.Host.Incarnation,
