@@ -19,8 +19,10 @@ import (
 // that were acknowledged before its process started, or before it was assigned to its node.
 type inSync struct {
 	*World
-	assigned map[replica]time.Duration
-	seenOut  map[view]time.Duration // when it was last missing from the ISR
+	assigned map[replica]time.Duration // the last look before it was assigned
+	seenOut  map[view]time.Duration    // when it was last missing from the ISR
+	version  uint64                    // of the metadata at the last look
+	looked   time.Duration
 }
 
 type replica struct {
@@ -35,18 +37,26 @@ type view struct {
 }
 
 func (c *inSync) look(image *cluster.Image, now time.Duration) {
+	if image.Version < c.version {
+		return // the nodes with the latest metadata are down
+	}
+	before := c.assigned
+	c.assigned = map[replica]time.Duration{}
 	for _, w := range c.plan.Work {
 		t := image.TopicsByName[w.Topic]
 		for number := 0; t != nil && number < len(t.Partitions); number++ {
 			for _, node := range t.Partitions[number].Replicas {
 				r := replica{raft.GroupID{Topic: t.ID, Partition: int32(number)}, node}
-				if _, known := c.assigned[r]; !known {
-					c.assigned[r] = now
+				at, known := before[r]
+				if !known {
+					at = c.looked
 				}
+				c.assigned[r] = at
 				c.lookAt(r, t.Name, now)
 			}
 		}
 	}
+	c.version, c.looked = image.Version, now
 }
 
 func (c *inSync) lookAt(r replica, topic string, now time.Duration) {

@@ -16,7 +16,7 @@ const lookInterval = 100 * time.Millisecond
 // watch looks into the brokers while they run, for the promises that no client can check.
 func (w *World) watch(ctx context.Context) {
 	available := availability{w, map[int32]int64{}, map[raft.GroupID]time.Duration{}}
-	synced := inSync{w, map[replica]time.Duration{}, map[view]time.Duration{}}
+	synced := inSync{World: w, seenOut: map[view]time.Duration{}}
 	for looks := 0; timers.Sleep(ctx, lookInterval); looks++ {
 		if s := w.newest(); s != nil {
 			synced.look(s.Image(), w.Env.History.Now())
