@@ -37,15 +37,44 @@ func (c *catchUp) acked(s *session, last, end uint64) {
 
 // caughtUp reports whether node has acknowledged nearly everything over the present link.
 func (t *groupTransport) caughtUp(node NodeID) bool {
+	_, _, ok := t.caughtUpAs(node)
+	return ok
+}
+
+// caughtUpAs is caughtUp. It also returns the incarnation of the process that acknowledged, and the
+// term of its last entry.
+func (t *groupTransport) caughtUpAs(node NodeID) (incarnation, term uint64, ok bool) {
 	p := t.host.peer(node)
 	if p == nil {
-		return false
+		return 0, 0, false
 	}
 	s := p.current()
 	t.mu.Lock()
 	defer t.mu.Unlock()
 	f := t.follower(node)
-	return s != nil && f.acked && f.ackSession == s && f.catchUp.done && f.prevIndex+transferLag >= t.lastIndex()
+	if s == nil || !f.acked || f.ackSession != s {
+		return 0, 0, false
+	}
+	return s.incarnation, f.prevTerm, f.catchUp.done && f.prevIndex+transferLag >= t.lastIndex()
+}
+
+// InSync reports whether this replica leads in an epoch, and knows that one process of node has
+// caught up. incarnation names the process, see Host.Incarnation. The process then has all entries
+// that were committed before it started, or before node became a member. node may be this node.
+func (g *Group) InSync(epoch log.Epoch, node NodeID, incarnation uint64) bool {
+	if l := g.Leadership(); l.Epoch != epoch || !l.Ready || !g.trans.leadsIn(uint64(epoch)) {
+		return false
+	}
+	if node == g.host.node {
+		return incarnation == g.host.incarnation
+	}
+	if member, _ := g.isMember(node); !member {
+		return false // a removed member acknowledges the last entries, and then deletes its log
+	}
+	// The follower may have caught up when this replica led before. An entry of this term shows
+	// that it also has the entries of the leaders in between.
+	process, term, ok := g.trans.caughtUpAs(node)
+	return ok && process == incarnation && term == uint64(epoch)
 }
 
 // isNewTo is Group.IsNewTo for the leader of a term.

@@ -1,6 +1,11 @@
 package raft
 
-import "testing"
+import (
+	"testing"
+	"time"
+
+	hraft "github.com/hashicorp/raft"
+)
 
 // A leader may be deposed before a follower has caught up, and lead again over the same link. Entries
 // that were never committed are gone by then. In an idle group, the follower would be behind for ever.
@@ -12,5 +17,27 @@ func TestFollowerOfShorterLogCatchesUp(t *testing.T) {
 	}
 	if c.acked(link, 95, 95); !c.done {
 		t.Error("behind, although it has all entries")
+	}
+}
+
+// A leader speaks only for its epoch, for the process that has acknowledged, and for members.
+func TestInSyncIsAboutOneProcess(t *testing.T) {
+	c := newTestCluster(t, 3, everyAppend)
+	c.write("a", 3)
+	leader, f := c.leader(), c.follower()
+	g, epoch, process := leader.group, leader.group.Leadership().Epoch, f.host.Incarnation(f.id)
+	eventually(t, "both are in sync", func() bool {
+		return g.InSync(epoch, f.id, process) && g.InSync(epoch, leader.id, leader.host.Incarnation(leader.id))
+	})
+	if g.InSync(epoch, f.id, process+1) || g.InSync(epoch+1, f.id, process) || f.group.InSync(epoch, f.id, process) {
+		t.Error("in sync as another process, in another epoch, or by the word of a follower")
+	}
+	if err := g.remove(t.Context(), f.id); err != nil {
+		t.Fatal(err)
+	}
+	last := &hraft.AppendEntriesRequest{Term: uint64(epoch), PrevLogTerm: uint64(epoch), PrevLogEntry: g.trans.lastIndex()}
+	g.trans.remember(f.id, leader.host.peer(f.id).current(), last, &hraft.AppendEntriesResponse{Success: true}, time.Now())
+	if g.InSync(epoch, f.id, process) {
+		t.Error("in sync by an answer that came after the removal")
 	}
 }

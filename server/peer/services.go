@@ -30,6 +30,7 @@ const (
 	Requests     = 18 // runs a Kafka request on behalf of a client of another broker
 	Extents      = 19 // tells which offsets the partitions have that a broker leads
 	Laggards     = 20 // tells which followers are behind in the partitions that a broker leads
+	InSync       = 21 // as Laggards, and confirms that replicas have caught up
 	Logouts      = 30 // reports the logout of a session of the console, or asks for one
 	Connections  = 31 // lists the Kafka clients of a broker for the console
 )
@@ -65,6 +66,7 @@ var services = [...]limits{
 	Requests:     {"Requests", 5 * time.Minute, whole},
 	Extents:      {"Extents", time.Second, small},
 	Laggards:     {"Laggards", time.Second, small},
+	InSync:       {"InSync", time.Second, lists},
 	Logouts:      {"Logouts", time.Second, small},
 	Connections:  {"Connections", 2 * time.Second, small},
 }

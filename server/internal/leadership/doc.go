@@ -6,7 +6,7 @@
 //   - Table.Changed, when a local replica has another leader. The Table announces this broker's
 //     leaderships to the other brokers (leaders.go).
 //   - View, which implements handler.Metadata. It combines the Table with the replicas that are out
-//     of service (outages.go) and the laggards (laggards.go).
+//     of service (outages.go) and the laggards (laggards.go, confirm.go).
 //   - View.Learn before the broker serves clients, View.Run while it runs, and View.HandOver before
 //     it stops. The last two move leaderships (balance.go).
 //   - Elections, Quorum and AwaitingController, which serve the requests of administrators.

@@ -3,6 +3,7 @@ package leadership
 import (
 	"context"
 	"errors"
+	"maps"
 	"slices"
 	"sync"
 	"time"
@@ -27,18 +28,33 @@ const (
 // laggards has the replicas that may lack records of their leaders, although they are in service.
 // The other replicas are in sync, as Kafka calls it.
 //
-// Only leaders know which followers are behind. A broker that has restarted counts as behind in all
-// its partitions until their leaders have said otherwise.
+// Only leaders know which followers are behind. A replica also counts as behind when its node has
+// restarted, and when a reassignment has added it. It stays so until its leader confirms that it
+// has caught up (confirm.go). The first replicas of a new partition are in sync from the start.
 type laggards struct {
 	incarnation func(raft.NodeID) uint64 // of a node's process, see raft.Host
 	image       func() *cluster.Image
 	leader      func(raft.GroupID) raft.Leadership
 	alive       func(raft.NodeID) bool
-	own         func() replicas // those behind in the partitions that this broker leads
+	own         func() replicas            // those behind in the partitions that this broker leads
+	confirm     func(doubts) confirmations // the word of this broker as a leader
 
-	mu     sync.RWMutex
-	seen   map[raft.NodeID]uint64 // the incarnation of each node for which behind holds
-	behind replicas
+	mu        sync.RWMutex            // guards the fields below
+	seen      map[raft.NodeID]process // the process of each node for which behind holds
+	seenImage *cluster.Image          // the assignments for which behind holds
+	behind    replicas
+}
+
+// process identifies one start of a node. The link shows a restart first. But this broker's
+// metadata may be outdated then, and lack partitions that are older than the restart. They all come
+// before the registration.
+type process struct {
+	incarnation  uint64
+	registration [16]byte
+}
+
+func (l *laggards) process(node raft.NodeID, image *cluster.Image) process {
+	return process{l.incarnation(node), image.Brokers[node].Incarnation}
 }
 
 // replica is the replica of a group on a node.
@@ -49,12 +65,23 @@ type replica struct {
 
 type replicas map[replica]struct{}
 
-// has reports whether node's replica of a group may lack records. Do not ask for the leader.
+// has reports whether node's replica of a group may lack records.
 func (l *laggards) has(node raft.NodeID, id raft.GroupID) bool {
 	l.mu.RLock()
 	defer l.mu.RUnlock()
-	_, behind := l.behind[replica{id, node}]
-	return behind || l.seen[node] != l.incarnation(node)
+	r, image := replica{id, node}, l.image()
+	_, behind := l.behind[r]
+	return behind || l.seen[node] != l.process(node, image) || added(r, l.seenImage, image)
+}
+
+// added reports whether a reassignment between two images may have added a replica.
+func added(r replica, before, after *cluster.Image) bool {
+	if before == after {
+		return false
+	}
+	was, _ := before.Partition(r.group.Topic, r.group.Partition)
+	is, _ := after.Partition(r.group.Topic, r.group.Partition)
+	return is.Epoch != was.Epoch && (!slices.Contains(was.Replicas, r.node) || slices.Contains(is.Adding, r.node))
 }
 
 // run asks the leaders regularly until ctx ends. It begins when this broker is ready: until then it
@@ -67,6 +94,7 @@ func (l *laggards) run(ctx context.Context, ready <-chan struct{}, brokers func(
 	}
 	asked := time.Now()
 	timers.Every(ctx, laggardsInterval, func() {
+		l.suspect()
 		if l.allInSync() && time.Since(asked) < laggardsRest {
 			return
 		}
@@ -79,11 +107,6 @@ func (l *laggards) run(ctx context.Context, ready <-chan struct{}, brokers func(
 func (l *laggards) allInSync() bool {
 	l.mu.RLock()
 	defer l.mu.RUnlock()
-	for node := range l.image().Brokers {
-		if l.seen[node] != l.incarnation(node) {
-			return false
-		}
-	}
 	for r := range l.behind {
 		if l.alive(r.node) {
 			return false
@@ -92,40 +115,87 @@ func (l *laggards) allInSync() bool {
 	return true
 }
 
-// update asks the leaders once.
+// update asks the leaders once. Calls of update and suspect must not overlap: an answer is about
+// the processes and assignments that were seen when the question was asked.
 func (l *laggards) update(ctx context.Context, brokers []raft.NodeID, peers *peer.Peers) {
-	leaders := l.suspect()
-	l.learn(peers.Node(), l.own(), leaders)
-	peer.CallEach(ctx, peers, brokers, laggardsService, peer.Empty{}, func(node raft.NodeID, behind replicas, err error) {
-		// A leader of an earlier release does not know. Then each replica in service counts as in
-		// sync.
-		if err == nil || errors.Is(err, peer.ErrNoService) {
-			l.learn(node, behind, leaders)
+	l.suspect()
+	asked, open := l.doubts()
+	l.learn(l.verdict(asked), open)
+	var earlier []raft.NodeID
+	peer.CallEach(ctx, peers, brokers, inSyncService, asked, func(node raft.NodeID, v verdict, err error) {
+		if err == nil {
+			l.learn(v, open)
+		} else if errors.Is(err, peer.ErrNoService) {
+			earlier = append(earlier, node)
 		}
+	})
+	l.askEarlier(ctx, earlier, peers, open)
+}
+
+// askEarlier asks brokers of earlier releases. They confirm nothing, and may not even name the
+// replicas that are behind. So their silence has to do, or an upgrade would wait for ever. It
+// counts only for groups that they say they lead: a broker that is starting has no services either.
+func (l *laggards) askEarlier(ctx context.Context, brokers []raft.NodeID, peers *peer.Peers, open replicas) {
+	led := map[raft.NodeID]leaderships{}
+	if len(open) > 0 {
+		peer.CallEach(ctx, peers, brokers, leadersService, leaderships{}, func(node raft.NodeID, groups leaderships, _ error) {
+			led[node] = groups
+		})
+	}
+	peer.CallEach(ctx, peers, brokers, laggardsService, peer.Empty{}, func(node raft.NodeID, behind replicas, err error) {
+		if err != nil && !errors.Is(err, peer.ErrNoService) {
+			return
+		}
+		v := verdict{slices.Collect(maps.Keys(behind)), confirmations{}}
+		for r := range open {
+			if epoch, leads := led[node][r.group]; leads {
+				v.confirmed[r] = epoch
+			}
+		}
+		l.learn(v, open)
 	})
 }
 
-// suspect adds all replicas on nodes that have restarted. It returns the leader of each replica in
-// behind.
-func (l *laggards) suspect() map[replica]raft.NodeID {
+// suspect adds the replicas on nodes that have restarted, and those that reassignments have added.
+func (l *laggards) suspect() {
 	l.mu.Lock()
 	defer l.mu.Unlock()
 	image := l.image()
 	for node := range image.Brokers {
-		if now := l.incarnation(node); now != l.seen[node] {
+		if now := l.process(node, image); now != l.seen[node] {
 			l.seen[node] = now
 			l.addAll(node, image)
 		}
 	}
-	leaders := make(map[replica]raft.NodeID, len(l.behind))
-	for r := range l.behind {
-		if p, ok := image.Partition(r.group.Topic, r.group.Partition); !ok || !slices.Contains(p.Replicas, r.node) {
-			delete(l.behind, r)
-			continue
-		}
-		leaders[r] = l.leader(r.group).Leader
+	if image == l.seenImage {
+		return
 	}
-	return leaders
+	for _, c := range cluster.ChangedTopics(l.seenImage, image) {
+		for n := 0; c.After != nil && n < len(c.After.Partitions); n++ {
+			for _, node := range c.After.Partitions[n].Replicas {
+				if r := (replica{raft.GroupID{Topic: c.After.ID, Partition: int32(n)}, node}); added(r, l.seenImage, image) {
+					l.behind[r] = struct{}{}
+				}
+			}
+		}
+	}
+	l.seenImage = image
+}
+
+// doubts returns the question about the replicas in behind whose nodes are alive, and these
+// replicas. It removes the replicas that are no longer assigned.
+func (l *laggards) doubts() (asked doubts, open replicas) {
+	l.mu.Lock()
+	defer l.mu.Unlock()
+	asked, open = doubts{}, replicas{}
+	for r := range l.behind {
+		if p, _ := l.seenImage.Partition(r.group.Topic, r.group.Partition); !slices.Contains(p.Replicas, r.node) {
+			delete(l.behind, r)
+		} else if l.alive(r.node) {
+			asked[r], open[r] = doubt{l.seen[r.node].incarnation, p.Epoch}, struct{}{}
+		}
+	}
+	return asked, open
 }
 
 // Suspect counts all replicas on a node as behind until their leaders say otherwise, as a restart
@@ -147,23 +217,24 @@ func (l *laggards) addAll(node raft.NodeID, image *cluster.Image) {
 	}
 }
 
-// learn records the answer of a leader. It clears only replicas whose leader it was before it was
-// asked, because a broker says nothing about the partitions of others.
-func (l *laggards) learn(from raft.NodeID, behind replicas, leaders map[replica]raft.NodeID) {
+// learn records the answer of a broker. open has the replicas that it may confirm. The word of a
+// leader does not count if a later epoch is known, or if another broker has just said the opposite.
+func (l *laggards) learn(v verdict, open replicas) {
 	l.mu.Lock()
 	defer l.mu.Unlock()
-	for r, leader := range leaders {
-		if leader == from {
+	for r, epoch := range v.confirmed {
+		if _, ok := open[r]; ok && epoch >= l.leader(r.group).Epoch {
 			delete(l.behind, r)
 		}
 	}
-	for r := range behind {
+	for _, r := range v.behind {
 		l.behind[r] = struct{}{}
-		delete(leaders, r) // from leads now: the silence of the leader before means nothing
+		delete(open, r)
 	}
 }
 
-// serve returns the replicas that are behind in the partitions that this broker leads.
+// serve returns the replicas that are behind in the partitions that this broker leads. Brokers of
+// earlier releases ask for them.
 func (l *laggards) serve(context.Context, raft.NodeID, peer.Empty) (replicas, error) {
 	return l.own(), nil
 }
@@ -173,11 +244,13 @@ const laggardsService peer.Service[peer.Empty, replicas] = peer.Laggards
 // Fields implements peer.Message.
 func (r *replicas) Fields(f *peer.Fields) {
 	f.Version(1)
-	peer.Entries(f, (*map[replica]struct{})(r), func(one *replica, _ *struct{}) {
-		peer.ID(f, &one.group.Topic)
-		peer.Int(f, &one.group.Partition)
-		peer.Int(f, &one.node)
-	})
+	peer.Entries(f, (*map[replica]struct{})(r), func(one *replica, _ *struct{}) { one.fields(f) })
+}
+
+func (r *replica) fields(f *peer.Fields) {
+	peer.ID(f, &r.group.Topic)
+	peer.Int(f, &r.group.Partition)
+	peer.Int(f, &r.node)
 }
 
 // ownLaggards returns the followers that are behind in the groups that this node leads.

@@ -3,10 +3,12 @@ package leadership
 import (
 	"context"
 	"maps"
+	"slices"
 	"testing"
 	"testing/synctest"
 	"time"
 
+	"balsa/log"
 	"balsa/raft"
 	"balsa/server/cluster"
 	"balsa/server/peer"
@@ -20,28 +22,40 @@ type lagWorld struct {
 	processes map[raft.NodeID]uint64
 	leads     raft.NodeID
 	answers   map[raft.NodeID]replicas // those behind, by leader
+	// caughtUp has the process of each node that the leader confirms; nil: the present ones.
+	caughtUp map[raft.NodeID]uint64
+	epoch    log.Epoch // of the leader's confirmations
+	metadata *cluster.Image
 }
 
 var laggingGroup = raft.GroupID{Topic: [16]byte{1}, Partition: 0}
 
 func newLagWorld(t *testing.T, network *peertest.Network) *lagWorld {
-	w := &lagWorld{leads: 2, processes: map[raft.NodeID]uint64{1: 10, 2: 20, 3: 30}, answers: map[raft.NodeID]replicas{}}
+	w := &lagWorld{leads: 2, epoch: 5, processes: map[raft.NodeID]uint64{1: 10, 2: 20, 3: 30}, answers: map[raft.NodeID]replicas{}}
 	image := cluster.NewImage()
 	image.Topics[laggingGroup.Topic] = &cluster.Topic{ID: laggingGroup.Topic, Partitions: []cluster.Partition{{Replicas: []raft.NodeID{1, 2, 3}}}}
 	for n := range w.processes {
 		image.Brokers[n] = cluster.Broker{ID: n}
 	}
+	w.metadata = image
 	w.laggards = &laggards{
-		incarnation: func(n raft.NodeID) uint64 { return w.processes[n] }, image: func() *cluster.Image { return image },
-		leader: func(raft.GroupID) raft.Leadership { return raft.Leadership{Leader: w.leads} },
-		alive:  func(raft.NodeID) bool { return true },
-		own:    func() replicas { return w.answers[1] },
-		seen:   map[raft.NodeID]uint64{}, behind: replicas{},
+		incarnation: func(n raft.NodeID) uint64 { return w.processes[n] }, image: func() *cluster.Image { return w.metadata },
+		leader:  func(raft.GroupID) raft.Leadership { return raft.Leadership{Leader: w.leads, Epoch: 5} },
+		alive:   func(raft.NodeID) bool { return true },
+		own:     func() replicas { return w.answers[1] },
+		confirm: func(doubts) confirmations { return nil },
+		seen:    map[raft.NodeID]process{}, seenImage: cluster.NewImage(), behind: replicas{},
 	}
 	w.peers = network.Node(1)
 	for _, n := range []raft.NodeID{2, 3} {
-		peer.Handle(network.Node(n), laggardsService, func(context.Context, raft.NodeID, peer.Empty) (replicas, error) {
-			return maps.Clone(w.answers[n]), nil
+		peer.Handle(network.Node(n), inSyncService, func(_ context.Context, _ raft.NodeID, asked doubts) (verdict, error) {
+			v := verdict{slices.Collect(maps.Keys(w.answers[n])), confirmations{}}
+			for r, d := range asked {
+				if n == w.leads && (w.caughtUp == nil || w.caughtUp[r.node] == d.incarnation) {
+					v.confirmed[r] = w.epoch
+				}
+			}
+			return v, nil
 		})
 	}
 	w.ask(t)
@@ -75,27 +89,59 @@ func TestRestartedNodeIsBehind(t *testing.T) {
 	}
 }
 
-// When the leader of a replica that is behind fails, the replica stays behind until the new leader
-// has said otherwise. An answer from before the election does not count.
-func TestNewLeaderHasToSpeak(t *testing.T) {
-	network := &peertest.Network{}
-	w := newLagWorld(t, network)
-	w.answers[2] = replicas{{laggingGroup, 1}: {}}
-	w.ask(t)
-	network.Fault = func(_ context.Context, _, to raft.NodeID, _ uint8) error {
-		if to == 2 {
-			return raft.ErrUnreachable
+// A leader is also silent if it has lost the leadership, or has not noticed the restart.
+func TestLeaderHasToConfirm(t *testing.T) {
+	for name, change := range map[string]func(*lagWorld){
+		"the leader is silent":            func(w *lagWorld) { w.caughtUp = map[raft.NodeID]uint64{} },
+		"it knows the process before":     func(w *lagWorld) { w.caughtUp = map[raft.NodeID]uint64{3: 30} },
+		"a later leader has been elected": func(w *lagWorld) { w.epoch-- },
+	} {
+		w := newLagWorld(t, &peertest.Network{})
+		w.processes[3]++
+		change(w)
+		if w.ask(t); !w.has(3, laggingGroup) {
+			t.Errorf("%s: in sync", name)
 		}
-		w.leads = 3 // elected while the brokers are asked
-		return nil
+		w.leads, w.epoch, w.caughtUp = 3, 6, nil
+		if w.ask(t); w.has(3, laggingGroup) {
+			t.Errorf("%s: behind, although the next leader has confirmed it", name)
+		}
 	}
-	w.ask(t)
-	if !w.has(1, laggingGroup) {
-		t.Error("in sync because of an answer from before the election")
+}
+
+// assign makes the next image, in which the topic has these partitions.
+func (w *lagWorld) assign(partitions ...cluster.Partition) {
+	next := cluster.NewImage()
+	next.Version, next.Brokers = w.metadata.Version+1, maps.Clone(w.metadata.Brokers)
+	next.Topics[laggingGroup.Topic] = &cluster.Topic{ID: laggingGroup.Topic, Partitions: partitions}
+	w.metadata = next
+}
+
+// An added replica is behind from the first moment. Those of a new partition are not.
+func TestAddedReplicaIsBehind(t *testing.T) {
+	w := newLagWorld(t, &peertest.Network{})
+	w.caughtUp = map[raft.NodeID]uint64{}
+	all, fresh := []raft.NodeID{1, 2, 3}, raft.GroupID{Topic: laggingGroup.Topic, Partition: 1}
+	w.assign(cluster.Partition{Replicas: all, Adding: all[2:], Epoch: 2}, cluster.Partition{Replicas: all})
+	for range 2 {
+		if added, kept, first := w.has(3, laggingGroup), w.has(1, laggingGroup), w.has(3, fresh); !added || kept || first {
+			t.Errorf("behind: the added replica %v, a kept one %v, that of a new partition %v", added, kept, first)
+		}
+		w.ask(t)
 	}
+}
+
+// A broker with outdated metadata notices a restart before it knows all partitions of the node.
+func TestRestartBeforeThePartitionIsKnown(t *testing.T) {
+	w := newLagWorld(t, &peertest.Network{})
+	w.processes[3]++
 	w.ask(t)
-	if w.has(1, laggingGroup) {
-		t.Error("behind, although the new leader has spoken")
+	w.caughtUp = map[raft.NodeID]uint64{}
+	p := cluster.Partition{Replicas: []raft.NodeID{1, 2, 3}}
+	w.assign(p, p)
+	w.metadata.Brokers[3] = cluster.Broker{ID: 3, Incarnation: [16]byte{1}}
+	if w.ask(t); !w.has(3, raft.GroupID{Topic: laggingGroup.Topic, Partition: 1}) {
+		t.Error("in sync without a word of the leader")
 	}
 }
 
@@ -133,11 +179,25 @@ func TestLeadersAreLeftInPeace(t *testing.T) {
 func TestLeaderOfAnEarlierRelease(t *testing.T) {
 	network := &peertest.Network{}
 	w := newLagWorld(t, network)
-	network.Node(2) // without the service
+	earlier := network.Node(2) // without services, like a broker that is starting
 	w.processes[3]++
-	w.ask(t)
-	if w.has(3, laggingGroup) {
+	if w.ask(t); !w.has(3, laggingGroup) {
+		t.Error("in sync, although broker 2 has not said that it leads")
+	}
+	peer.Handle(earlier, leadersService, func(context.Context, raft.NodeID, leaderships) (leaderships, error) {
+		return leaderships{laggingGroup: 5}, nil
+	})
+	if w.ask(t); w.has(3, laggingGroup) {
 		t.Error("behind for ever")
+	}
+	peer.Handle(earlier, laggardsService, func(context.Context, raft.NodeID, peer.Empty) (replicas, error) {
+		return w.answers[2], nil
+	})
+	for _, behind := range []replicas{{{laggingGroup, 3}: {}}, nil} {
+		w.answers[2] = behind
+		if w.ask(t); w.has(3, laggingGroup) != (behind != nil) {
+			t.Errorf("the leader names %v, but the broker believes the opposite", behind)
+		}
 	}
 }
 

@@ -71,7 +71,9 @@ func New(c Config) *View {
 		leader:      c.Table.get,
 		alive:       c.Host.Alive,
 		own:         v.ownLaggards,
-		seen:        map[raft.NodeID]uint64{},
+		confirm:     v.confirm,
+		seen:        map[raft.NodeID]process{},
+		seenImage:   cluster.NewImage(),
 		behind:      replicas{},
 	}
 	v.balancer = &balancer{
@@ -86,6 +88,7 @@ func New(c Config) *View {
 	peer.Handle(c.Peers, leadersService, c.Table.serve)
 	peer.Handle(c.Peers, outagesService, v.Outages.serve)
 	peer.Handle(c.Peers, laggardsService, v.laggards.serve)
+	peer.Handle(c.Peers, inSyncService, v.laggards.serveDoubts)
 	peer.Handle(c.Peers, electionsService, v.Elections.serve)
 	peer.Handle(c.Peers, quorumService, v.Quorum.serve)
 	peer.Handle(c.Peers, metadataService, v.Control.serve)
