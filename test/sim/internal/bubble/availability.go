@@ -1,6 +1,7 @@
 package bubble
 
 import (
+	"cmp"
 	"slices"
 	"sync/atomic"
 	"time"
@@ -40,7 +41,7 @@ func (h *harm) begin(k plan.StepKind) (heal func()) {
 type availability struct {
 	*World
 	ended   map[int32]int64                // harm.ended of each node at the last look
-	excused map[raft.GroupID]time.Duration // when each partition last had a leader, or a reason for none
+	lacking map[raft.GroupID]time.Duration // since when a partition has had no leader, and no reason for that
 }
 
 func (a *availability) look(image *cluster.Image, now time.Duration) {
@@ -55,19 +56,21 @@ func (a *availability) look(image *cluster.Image, now time.Duration) {
 	}
 	// A node that starts needs the metadata, whose voters are known only while no node comes or goes.
 	hasMetadata := 2*len(well) > len(members) && len(members) == a.plan.Nodes && len(a.allNodes()) == a.plan.Nodes
+	lacking := map[raft.GroupID]time.Duration{}
 	for _, t := range image.Topics {
 		for number, p := range t.Partitions {
 			id := raft.GroupID{Topic: t.ID, Partition: int32(number)}
 			voters := slices.DeleteFunc(slices.Clone(p.Replicas), func(n raft.NodeID) bool { return !slices.Contains(well, n) })
-			since, known := a.excused[id]
-			if !known || !hasMetadata || 2*len(voters) <= len(p.Replicas) || len(p.Adding)+len(p.Removing) > 0 || a.hasLeader(id, p.Replicas) {
-				a.excused[id] = now
-			} else if now-since > electionLimit {
+			if !hasMetadata || 2*len(voters) <= len(p.Replicas) || len(p.Adding)+len(p.Removing) > 0 || a.hasLeader(id, p.Replicas) {
+				continue
+			}
+			if lacking[id] = cmp.Or(a.lacking[id], now); now-lacking[id] > electionLimit {
 				a.Violate(check.Stuck, "%s/%d (%v) has had no leader for %v, although the nodes %v are well", t.Name, number, id, electionLimit, voters)
-				a.excused[id] = now
+				delete(lacking, id)
 			}
 		}
 	}
+	a.lacking = lacking
 }
 
 func (a *availability) hasLeader(id raft.GroupID, replicas []raft.NodeID) bool {

@@ -6,6 +6,7 @@ import (
 
 	"balsa/internal/timers"
 	"balsa/raft"
+	"balsa/server/cluster"
 	"balsa/test/sim/internal/check"
 	"balsa/test/sim/internal/history"
 	"balsa/test/sim/internal/plan"
@@ -17,12 +18,15 @@ const lookInterval = 100 * time.Millisecond
 func (w *World) watch(ctx context.Context) {
 	available := availability{w, map[int32]int64{}, map[raft.GroupID]time.Duration{}}
 	synced := inSync{World: w, seenOut: map[view]time.Duration{}}
+	image := cluster.NewImage()
 	for looks := 0; timers.Sleep(ctx, lookInterval); looks++ {
-		if s := w.newest(); s != nil {
-			synced.look(s.Image(), w.Env.History.Now())
-			if looks%5 == 0 {
-				available.look(s.Image(), w.Env.History.Now())
-			}
+		// Brokers that have just started know nothing until the metadata has a leader.
+		if s := w.newest(); s != nil && s.Image().Version > image.Version {
+			image = s.Image()
+		}
+		synced.look(image, w.Env.History.Now())
+		if looks%5 == 0 {
+			available.look(image, w.Env.History.Now())
 		}
 	}
 }

@@ -1,16 +1,12 @@
 package director
 
 import (
-	"context"
 	"errors"
 	"fmt"
 	"math/rand/v2"
-	"slices"
 	"time"
 
 	"github.com/twmb/franz-go/pkg/kadm"
-	"github.com/twmb/franz-go/pkg/kerr"
-	"github.com/twmb/franz-go/pkg/kmsg"
 
 	"balsa/internal/balance"
 	"balsa/internal/operator"
@@ -18,9 +14,6 @@ import (
 	"balsa/test/sim/internal/plan"
 	"balsa/test/sim/internal/work"
 )
-
-// mostNodes is the largest size of a cluster.
-const mostNodes = 5
 
 // operate carries out the operation of a person, and reports whether it succeeded. A person gives
 // up after an error, unless the cluster would stay half changed.
@@ -118,105 +111,4 @@ func (d *Director) spreadShards(c *work.Client) error {
 		return err
 	}
 	return errors.Join(cluster.Move(c.Ctx, moves), d.awaitHealth(c))
-}
-
-// changeNodes drains, adds or removes a node, if the cluster has the size for that.
-func (d *Director) changeNodes(c *work.Client, s plan.Step, random *rand.Rand) (done bool, err error) {
-	nodes, cluster := d.nodeIDs(), work.OperatorOf(c.Kafka())
-	if s.Kind == plan.AddNode || len(nodes) <= d.Env.Plan.Replicas && len(nodes) < mostNodes {
-		if len(nodes) == mostNodes {
-			return false, nil
-		}
-		if err := d.addNode(c); err != nil || s.Kind == plan.AddNode {
-			return true, err
-		}
-	} else if len(nodes) <= d.Env.Plan.Replicas {
-		return false, nil
-	}
-	node := nodes[random.IntN(len(nodes))]
-	d.Cluster.Note("drains node %d", node)
-	if err := c.Await("cordon", func(ctx context.Context) error { return cluster.Cordon(ctx, node, true) }); err != nil {
-		return true, err
-	}
-	if s.Kind == plan.Drain {
-		_ = c.Record("drain", func() error { return d.drain(c.Ctx, c, node) })
-		time.Sleep(s.For)
-		return true, c.Await("uncordon", func(ctx context.Context) error { return cluster.Cordon(ctx, node, false) })
-	}
-	return true, d.removeNode(c, node)
-}
-
-func (d *Director) addNode(c *work.Client) error {
-	if err := d.Cluster.AddNode(); err != nil {
-		return err
-	}
-	cluster, want := work.OperatorOf(c.Kafka()), d.nodeIDs()
-	return c.Await("add a node", func(ctx context.Context) error {
-		layout, err := cluster.Layout(ctx)
-		if err != nil {
-			return err
-		}
-		if err := layout.Known(want...); err != nil {
-			return err
-		}
-		moves, err := layout.PlanGrowth()
-		if err != nil {
-			return err
-		}
-		return cluster.Move(ctx, moves)
-	})
-}
-
-// drain asks for the moves that empty a node. A partition that has a replica on every node gets one
-// replica less.
-func (d *Director) drain(ctx context.Context, c *work.Client, node int32) error {
-	cluster := work.OperatorOf(c.Kafka())
-	layout, err := cluster.Layout(ctx)
-	if err != nil {
-		return err
-	}
-	var moves []balance.Move
-	for _, p := range layout.Partitions {
-		if len(p.Replicas) >= len(d.nodeIDs()) && slices.Contains(p.Replicas, node) {
-			to := slices.DeleteFunc(slices.Clone(p.Replicas), func(id int32) bool { return id == node })
-			moves = append(moves, balance.Move{Topic: p.Topic, Number: p.Number, To: to})
-		}
-	}
-	balance.Apply(layout.Partitions, moves)
-	more, err := layout.PlanDrain(node)
-	if err != nil {
-		return err
-	}
-	return cluster.Move(ctx, append(moves, more...))
-}
-
-func (d *Director) removeNode(c *work.Client, node int32) error {
-	cluster := work.OperatorOf(c.Kafka())
-	err := c.Await("drain", func(ctx context.Context) error {
-		if err := d.drain(ctx, c, node); err != nil {
-			return err
-		}
-		moves, err := cluster.Moves(ctx)
-		if err == nil && len(moves) > 0 {
-			err = fmt.Errorf("these partitions still move: %v", moves.Partitions())
-		}
-		return err
-	})
-	if err != nil {
-		return err
-	}
-	// A node that starts again after its removal joins anew, so it is stopped first.
-	d.Cluster.RemoveNode(node)
-	return c.Await("unregister", func(ctx context.Context) error {
-		req := kmsg.NewPtrUnregisterBrokerRequest()
-		req.BrokerID = node
-		resp, err := req.RequestWith(ctx, c.Kafka())
-		if err == nil {
-			err = kerr.ErrorForCode(resp.ErrorCode)
-		}
-		if errors.Is(err, kerr.BrokerIDNotRegistered) {
-			return nil
-		}
-		return err
-	})
 }

@@ -1,7 +1,6 @@
 package work
 
 import (
-	"cmp"
 	"context"
 	"encoding/binary"
 	"errors"
@@ -40,8 +39,11 @@ func producePipelined(c *Client) {
 
 func (c *Client) sendPipelined(ctx context.Context) error {
 	id, err := kmsg.NewPtrInitProducerIDRequest().RequestWith(ctx, c.Kafka())
-	if err != nil || id.ErrorCode != 0 {
-		return cmp.Or(err, kerr.ErrorForCode(id.ErrorCode))
+	if err == nil {
+		err = kerr.ErrorForCode(id.ErrorCode)
+	}
+	if err != nil {
+		return err
 	}
 	_, e := c.newRecord()
 	var open []pipelined

@@ -214,7 +214,7 @@ func (c *Client) isFalseLoss(err error) bool {
 		return false
 	}
 	last := c.lastRead[place{loss.Topic, loss.Partition}]
-	return last != nil && last.Offset < loss.ResetTo && last.LeaderEpoch == loss.ConsumedToEpoch && last.LeaderEpoch == loss.ResetToEpoch
+	return last == nil || last.Offset < loss.ResetTo && last.LeaderEpoch == loss.ConsumedToEpoch && last.LeaderEpoch == loss.ResetToEpoch
 }
 
 // reader returns a client that reads a topic from its start.
