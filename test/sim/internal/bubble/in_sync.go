@@ -41,6 +41,7 @@ func (c *inSync) look(image *cluster.Image, now time.Duration) {
 		return // the nodes with the latest metadata are down
 	}
 	before := c.assigned
+	c.version = image.Version
 	c.assigned = map[replica]time.Duration{}
 	for _, w := range c.plan.Work {
 		t := image.TopicsByName[w.Topic]
@@ -52,14 +53,15 @@ func (c *inSync) look(image *cluster.Image, now time.Duration) {
 					at = c.looked
 				}
 				c.assigned[r] = at
-				c.lookAt(r, t.Name, now)
+				c.lookAt(r, t.Name, now, !known && t.Partitions[number].Epoch > 0)
 			}
 		}
 	}
-	c.version, c.looked = image.Version, now
+	c.looked = now
 }
 
-func (c *inSync) lookAt(r replica, topic string, now time.Duration) {
+// lookAt checks one replica. added means that a reassignment has added it since the last look.
+func (c *inSync) lookAt(r replica, topic string, now time.Duration, added bool) {
 	subject := c.node(int32(r.node)).serving.Load()
 	if subject == nil {
 		return
@@ -74,6 +76,9 @@ func (c *inSync) lookAt(r replica, topic string, now time.Duration) {
 			continue
 		}
 		v := view{r, b.instance}
+		if added && s.Image().Version >= c.version {
+			c.seenOut[v] = c.looked // it was no replica then, and so not in the ISR
+		}
 		out, wasOut := c.seenOut[v]
 		if !s.InSync(r.node, r.group.Topic, r.group.Partition) {
 			c.seenOut[v] = now
