@@ -79,7 +79,7 @@ func (p *Plan) Has(k StepKind) bool {
 
 // Calm reports whether nothing in the plan may make an operation of a client fail.
 func (p *Plan) Calm() bool {
-	return !slices.ContainsFunc(p.Steps, func(s Step) bool { return s.Kind.IsFault() || s.Kind == RemoveNode })
+	return !slices.ContainsFunc(p.Steps, func(s Step) bool { return s.Kind.IsFault() || s.Kind == RemoveNode || s.Kind == Purge })
 }
 
 // Inherits reports whether the cluster begins with the data of a release.
