@@ -42,7 +42,7 @@ func (s *session) goroot() (string, error) {
 
 // build compiles the program that runs one plan. changed has files of the module with other
 // contents, by their paths.
-func (s *session) build(changed map[string]string) (binary string, err error) {
+func (s *session) build(changed map[string]string, race bool) (binary string, err error) {
 	goroot, err := s.goroot()
 	if err != nil {
 		return "", err
@@ -64,10 +64,10 @@ func (s *session) build(changed map[string]string) (binary string, err error) {
 	}
 	binary = filepath.Join(dir, "sim")
 	args := []string{"GOROOT=" + goroot}
-	if s.race {
+	if race {
 		args = append(args, "CGO_ENABLED=1")
 	}
-	_, err = command(s.root, "env", append(args, filepath.Join(goroot, "bin/go"), "test", "-c", "-vet=off", fmt.Sprint("-race=", s.race), "-ldflags=-w",
+	_, err = command(s.root, "env", append(args, filepath.Join(goroot, "bin/go"), "test", "-c", "-vet=off", fmt.Sprint("-race=", race), "-ldflags=-w",
 		"-tags=sim,"+process.BuildTag, "-overlay="+overlay, "-o", binary, "./test/sim/internal/bubble")...)
 	return binary, err
 }

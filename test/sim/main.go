@@ -35,19 +35,18 @@ type session struct {
 	scratch  string // deleted in the end
 	out      string // for the files of failed runs
 	parallel int
-	race     bool
 	keep     bool
 	runs     atomic.Int64
 	oldData  sync.Mutex // held while a release writes its data
 }
 
 type flags struct {
-	seed, first  uint64
-	count        int
-	plan, undone string
-	limit        time.Duration
-	all, cases   bool
-	real         string
+	seed, first      uint64
+	count            int
+	plan, undone     string
+	limit            time.Duration
+	all, cases, race bool
+	real             string
 }
 
 func main() {
@@ -62,7 +61,7 @@ func main() {
 	flag.BoolVar(&f.cases, "cases", false, "run the plans in test/sim/cases, which have shown faults")
 	flag.StringVar(&f.real, "real", "", "run the `streams` or the `queues` of the plans against real processes")
 	flag.BoolVar(&f.all, "all", false, "go on after a failure, and explain none")
-	flag.BoolVar(&s.race, "race", false, "with the race detector")
+	flag.BoolVar(&f.race, "race", false, "with the race detector")
 	flag.BoolVar(&s.keep, "keep", false, "also keep the logs of runs that pass")
 	flag.IntVar(&s.parallel, "parallel", runtime.NumCPU(), "runs at a time")
 	flag.StringVar(&s.out, "out", filepath.Join(os.TempDir(), "balsa-sim"), "`directory` for the files of failed runs")
@@ -101,7 +100,7 @@ func (s *session) main(ctx context.Context, f flags) (err error) {
 		}
 		return s.search(ctx, with, plans, true)
 	}
-	binary, err := s.build(nil)
+	binary, err := s.build(nil, f.race)
 	if err != nil {
 		return err
 	}

@@ -1,7 +1,6 @@
 package main
 
 import (
-	"cmp"
 	"context"
 	"errors"
 	"fmt"
@@ -28,35 +27,44 @@ func (s *session) measureUndone(ctx context.Context, pattern string, first uint6
 		if err != nil {
 			return err
 		}
-		binary, err := s.build(changed)
+		name := strings.TrimSuffix(filepath.Base(patch), ".patch")
+		// A data race may have no effect on one processor. So the race detector gets a part of the time.
+		ok, err := s.lookFor(ctx, name, changed, false, first, limit-limit/5)
+		if err == nil && !ok {
+			ok, err = s.lookFor(ctx, name, changed, true, first, limit/5)
+		}
 		if err != nil {
 			return err
 		}
-		name, began := strings.TrimSuffix(filepath.Base(patch), ".patch"), time.Now()
-		if failed, runs := s.firstFailure(ctx, inBubble(binary), first, limit); failed == nil {
-			fmt.Printf("%s  missed in %d runs\n", name, runs)
-		} else {
+		if ok {
 			found++
-			fmt.Printf("%s  found after %v, in run %d: %s\n", name, time.Since(began).Round(time.Second), runs, failed.headline())
-			s.save(failed, "-"+name)
-		}
-		if err := os.RemoveAll(filepath.Dir(binary)); err != nil || ctx.Err() != nil {
-			return fmt.Errorf("after %s: %w", name, cmp.Or(err, ctx.Err()))
 		}
 	}
 	fmt.Printf("found %d of %d\n", found, len(patches))
 	return nil
 }
 
-func (s *session) firstFailure(ctx context.Context, with runner, first uint64, limit time.Duration) (_ *run, runs int) {
-	ctx, cancel := context.WithTimeout(ctx, limit)
+// lookFor runs seeds on changed code until one fails or the limit is over, and prints the result.
+func (s *session) lookFor(ctx context.Context, name string, changed map[string]string, race bool, first uint64, limit time.Duration) (found bool, err error) {
+	binary, err := s.build(changed, race)
+	if err != nil {
+		return false, err
+	}
+	defer os.RemoveAll(filepath.Dir(binary))
+	if race {
+		name += "-race"
+	}
+	within, cancel := context.WithTimeout(ctx, limit)
 	defer cancel()
-	for r := range s.runAll(ctx, with, seeds(first, math.MaxInt32)) {
+	began, runs := time.Now(), 0
+	for r := range s.runAll(within, inBubble(binary), seeds(first, math.MaxInt32)) {
 		if runs++; r.failed() {
-			return r, runs
+			fmt.Printf("%s found after %v, in run %d: %s; see %s\n", name, time.Since(began).Round(time.Second), runs, r.headline(), s.save(r, "-"+name))
+			return true, nil
 		}
 	}
-	return nil, runs
+	fmt.Printf("%s missed in %d runs\n", name, runs)
+	return false, ctx.Err()
 }
 
 var patchedFile = regexp.MustCompile(`(?m)^\+\+\+ b/(.+)$`)

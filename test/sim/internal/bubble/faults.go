@@ -8,6 +8,7 @@ import (
 	"path"
 	"slices"
 	"strings"
+	"sync/atomic"
 	"time"
 
 	"balsa/server/partition"
@@ -110,12 +111,12 @@ func (w *World) inflict(s plan.Step, m *machine, random *rand.Rand) healer {
 	case plan.Busy:
 		return then(true, m.addLoad(&process.Busy{Longest: value}))
 	case plan.Stall:
-		stalls := 0
-		heal := m.addLoad(&process.Stalls{Seed: s.Seed, Longest: value, Hit: func(function string, d time.Duration) {
-			stalls++
+		var fired atomic.Bool
+		heal := m.addLoad(process.NewStalls(s.Seed, value, func(function string, d time.Duration) {
+			fired.Store(true)
 			w.writeLine(m.name, fmt.Sprintf("DEBUG stalls for %v in %s\n", d, function))
-		}})
-		return func() bool { return then(stalls > 0, heal)() }
+		}))
+		return func() bool { return then(fired.Load(), heal)() }
 	case plan.Reset:
 		return then(w.network.Reset(m.ip, float64(s.Value)/100) > 0)
 	case plan.Silence:

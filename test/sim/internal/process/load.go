@@ -33,15 +33,19 @@ func (b *Busy) wait() time.Duration {
 
 // Stalls hits only the locks in some functions, but often and for long. Races hide in functions
 // that run seldom, and Busy nearly always misses those.
-//
-// It needs no lock, because a process has one processor.
 type Stalls struct {
-	Seed    uint64 // chooses the functions
-	Longest time.Duration
-	// Hit is called for each stall.
-	Hit func(function string, d time.Duration)
+	seed    uint64
+	longest time.Duration
+	hit     func(function string, d time.Duration)
+	// sites holds the only value. It is its own lock, because taking a sync.Mutex would call wait.
+	sites chan map[[2]uintptr]*site
+}
 
-	sites map[uintptr]*site
+// NewStalls returns a load for which seed chooses the functions. hit is called for each stall.
+func NewStalls(seed uint64, longest time.Duration, hit func(function string, d time.Duration)) *Stalls {
+	s := &Stalls{seed, longest, hit, make(chan map[[2]uintptr]*site, 1)}
+	s.sites <- map[[2]uintptr]*site{}
+	return s
 }
 
 // site is a call of Lock.
@@ -54,22 +58,20 @@ func (s *Stalls) wait() time.Duration {
 	const skipped = 5 // Callers, wait, Process.BeforeLock, the runtime's hook, Lock
 	var callers [2]uintptr
 	runtime.Callers(skipped, callers[:])
-	key := callers[0] ^ callers[1]<<32
-	at := s.sites[key]
+	sites := <-s.sites
+	defer func() { s.sites <- sites }()
+	at := sites[callers]
 	if at == nil {
 		at = s.newSite(callers)
-		if s.sites == nil {
-			s.sites = map[uintptr]*site{}
-		}
-		s.sites[key] = at
+		sites[callers] = at
 	}
 	if at.function == "" || time.Until(at.rests) > 0 {
 		return 0
 	}
 	// A function that runs all the time stalls for a quarter of it at most, so that work goes on.
-	d := s.Longest/10 + rand.N(s.Longest)
+	d := s.longest/10 + rand.N(s.longest)
 	at.rests = time.Now().Add(4 * d)
-	s.Hit(at.function, d)
+	s.hit(at.function, d)
 	return d
 }
 
@@ -86,7 +88,7 @@ func (s *Stalls) newSite(callers [2]uintptr) *site {
 	hash := fnv.New64a()
 	hash.Write([]byte(name))
 	const oneIn = 24
-	if rand.New(rand.NewPCG(hash.Sum64(), s.Seed)).IntN(oneIn) != 0 { //nolint:gosec // must be repeatable
+	if rand.New(rand.NewPCG(hash.Sum64(), s.seed)).IntN(oneIn) != 0 { //nolint:gosec // must be repeatable
 		return &site{}
 	}
 	return &site{function: name}
