@@ -2,16 +2,12 @@ package raft
 
 import (
 	"context"
-	"encoding/binary"
 	"slices"
-	"sync"
-	"sync/atomic"
 	"time"
 
 	hraft "github.com/hashicorp/raft"
 
 	"balsa/internal/timers"
-	"balsa/internal/wire"
 )
 
 // A group gets a new leader in one of these ways:
@@ -24,16 +20,14 @@ import (
 
 const (
 	// campaignStep is the time between two candidates for a group: each stands only if those before
-	// it did not win. It doubles with each round, up to campaignStepMax, because a candidate ends
-	// the election before it, and on a slow disk an election takes seconds.
+	// it did not win. A candidate that did not win waits for a round. One step of that round
+	// doubles each time, up to campaignStepMax, because on a slow disk an election takes seconds.
 	campaignStep    = 300 * time.Millisecond
 	campaignStepMax = 8 * campaignStep
 	// aliveCheck is how often a candidate checks for a living majority if no link comes up.
 	aliveCheck = time.Second
 	// campaignGiveUp ends a replica's attempts to be elected. seekLeaders starts new ones.
 	campaignGiveUp = 30 * time.Second
-	// leaderAsk bounds the wait for the other voters to say which leader they hear.
-	leaderAsk = 500 * time.Millisecond
 	// seekInterval is how often seekLeaders checks all groups. seekGiveUp ends the attempts that it
 	// starts.
 	seekInterval = time.Second
@@ -60,7 +54,7 @@ func (g *Group) CampaignIfLeaderless() {
 // timeout.
 //
 // A refused connection, or another process at the node's address, proves that the node is dead. If
-// it only stopped answering, the other voters have to agree, see nobodyLeads.
+// it only stopped answering, the other voters have to agree, see canvass.
 func (h *Host) peerDied(dead NodeID, why string) {
 	campaigns := 0
 	for _, g := range h.openGroups() {
@@ -134,8 +128,8 @@ func (g *Group) seekLeader() bool {
 // giveUp is over. All voters get a turn in each round, because a candidate that lacks entries
 // cannot win.
 //
-// There is no pre-vote, so a candidate would depose a healthy leader. Therefore the other voters
-// are asked first whether they hear one. A second call does nothing while the first is running.
+// A candidate ends the election before it and deposes a leader, even if it cannot win. Therefore
+// the other voters are asked first. A second call does nothing while the first is running.
 func (g *Group) campaignInTurn(voters []NodeID, turn int, giveUp time.Duration) {
 	if !g.campaigning.CompareAndSwap(false, true) {
 		return
@@ -146,21 +140,17 @@ func (g *Group) campaignInTurn(voters []NodeID, turn int, giveUp time.Duration) 
 	if !g.awaitMajority(ctx, voters) {
 		return
 	}
-	step := campaignStep
-	if !timers.Sleep(ctx, time.Duration(turn)*step) {
+	if !timers.Sleep(ctx, time.Duration(turn)*campaignStep) {
 		return
 	}
+	backoff := campaignStep
 	for !g.hearsLeader() {
-		stands := g.nobodyLeads(ctx, voters) && !g.hearsLeader()
-		if stands {
-			g.Campaign()
+		step := campaignStep
+		if term, wins := g.canvass(ctx, voters); wins {
+			g.campaignAfter(term)
+			step, backoff = backoff, min(2*backoff, campaignStepMax)
 		}
-		pause := time.Duration(len(voters)) * step
-		if stands && step < campaignStepMax {
-			pause += time.Duration(turn) * step // the turns of the next round are twice as far apart
-			pause += g.tieBreak(voters, step)
-			step *= 2
-		}
+		pause := time.Duration(len(voters)-1)*campaignStep + step + g.tieBreak(voters, step)
 		if !timers.Sleep(ctx, pause) {
 			return
 		}
@@ -193,24 +183,28 @@ func (g *Group) awaitMajority(ctx context.Context, voters []NodeID) bool {
 // Campaign makes this replica stand for election at once. It does nothing if the replica leads
 // already, has no vote yet, or could not append entries as the leader. There is no pre-vote, so a
 // healthy leader would be deposed: call it only if the group has none.
-func (g *Group) Campaign() {
+func (g *Group) Campaign() { g.campaignAfter(0) }
+
+// campaignAfter is Campaign for an election in a later term than the given one.
+func (g *Group) campaignAfter(term uint64) {
 	if g.raft.State() == hraft.Leader || g.Joining() || g.disk.stalled() {
 		return
 	}
 	if g.disk.refusedWithin(refusalRest) && len(g.Voters()) > 1 {
 		return // another voter should lead
 	}
-	g.trans.campaign(g.raft)
+	g.trans.campaign(g.raft, term)
 }
 
-// campaign makes the library stand for election at once, as a leadership transfer does.
+// campaign makes the library stand for election at once, as a leadership transfer does. The
+// election has a later term than after.
 //
 // A candidate would ignore that and go on waiting for votes, up to an election timeout. So it is
 // made a follower first, by an append of a later term that names no leader.
-func (t *groupTransport) campaign(r *hraft.Raft) {
+func (t *groupTransport) campaign(r *hraft.Raft, after uint64) {
 	header := hraft.RPCHeader{ProtocolVersion: hraft.ProtocolVersionMax}
-	if r.State() == hraft.Candidate {
-		t.tell(&hraft.AppendEntriesRequest{RPCHeader: header, Term: r.CurrentTerm() + 1})
+	if term := r.CurrentTerm(); r.State() == hraft.Candidate || term < after {
+		t.tell(&hraft.AppendEntriesRequest{RPCHeader: header, Term: max(term+1, after)})
 	}
 	t.tell(&hraft.TimeoutNowRequest{RPCHeader: header})
 }
@@ -261,49 +255,4 @@ func (g *Group) majorityAlive(voters []NodeID) bool {
 		}
 	}
 	return 2*alive > len(voters)
-}
-
-// nobodyLeads asks the other voters which leader they hear. It returns true if none of them names
-// one, and a majority of all voters, this replica included, hears none. A leader is heard by a
-// majority, and only a majority can elect one.
-func (g *Group) nobodyLeads(ctx context.Context, voters []NodeID) bool {
-	ctx, cancel := context.WithTimeout(ctx, leaderAsk)
-	defer cancel()
-	var led atomic.Bool
-	var leaderless atomic.Int32
-	leaderless.Store(1) // this replica
-	var wg sync.WaitGroup
-	for _, v := range voters {
-		if v == g.host.node || !g.host.Alive(v) {
-			continue
-		}
-		wg.Go(func() {
-			answer, err := g.host.Call(ctx, v, leaderService, g.id.appendTo(nil))
-			switch {
-			case err != nil || len(answer) != 4: // without an answer there is probably no vote either
-			case NodeID(binary.BigEndian.Uint32(answer)) == NoNode:
-				leaderless.Add(1)
-			default:
-				led.Store(true)
-			}
-		})
-	}
-	wg.Wait()
-	return !led.Load() && 2*int(leaderless.Load()) > len(voters)
-}
-
-// leaderService returns the leader of a group that a node hears, as 4 bytes, or NoNode. If the node
-// has no replica of the group it answers NoNode: the replica may be about to open, and a request
-// for its vote waits for that.
-const leaderService uint8 = 0
-
-func (h *Host) serveLeader(_ context.Context, _ NodeID, payload []byte) ([]byte, error) {
-	if len(payload) < groupIDLen {
-		return nil, frameErr(wire.ErrTruncated)
-	}
-	leader := NoNode
-	if g := h.lookup(parseGroupID(payload)); g != nil {
-		leader = g.heardLeader()
-	}
-	return binary.BigEndian.AppendUint32(nil, uint32(leader)), nil
 }

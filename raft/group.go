@@ -47,6 +47,7 @@ type Group struct {
 
 	leadership atomic.Pointer[Leadership]
 	disk       diskState
+	ballot     ballot
 	leaderLost moment // when the leader's node was last considered dead
 	heard      moment // when the leader's last heartbeat came that the library did not see
 	// campaigning is true while campaignInTurn runs.
@@ -169,7 +170,7 @@ func (g *Group) TransferLeadership(ctx context.Context, to NodeID) error {
 		// stands for it again.
 		epoch := g.Leadership().Epoch
 		g.followNobody()
-		g.trans.campaign(g.raft)
+		g.trans.campaign(g.raft, 0)
 		g.awaitLeaderAfter(epoch, transferPatience)
 		return fmt.Errorf("hand group %s to node %d: %w", g.id, to, err)
 	}

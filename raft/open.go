@@ -143,7 +143,7 @@ func (h *Host) startGroup(g *Group, conf *hraft.Config, logs hraft.LogStore, sta
 		g.trans.cancel()
 		return fmt.Errorf("start raft group %s: %w", g.id, err)
 	}
-	r, err := hraft.NewRaft(conf, g.fsm, logs, votingGuard{terms, &g.joiner}, snaps, g.trans)
+	r, err := hraft.NewRaft(conf, g.fsm, logs, votingGuard{ballotStore{terms, &g.ballot}, &g.joiner}, snaps, g.trans)
 	if err != nil {
 		g.trans.cancel()
 		return fmt.Errorf("start raft group %s: %w", g.id, err)

@@ -323,7 +323,7 @@ func TestReturningPreferredLeaderDoesNotDepose(t *testing.T) {
 	leader := c.leader()
 	epoch := leader.group.Leadership().Epoch
 	preferred := c.nodes[0].group
-	if preferred.nobodyLeads(context.Background(), c.voters()) {
+	if _, wins := preferred.canvass(context.Background(), c.voters()); wins {
 		t.Error("the other voters do not tell that somebody leads")
 	}
 	eventually(t, "no campaign is under way", func() bool { return !preferred.campaigning.Load() })
