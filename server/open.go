@@ -182,6 +182,7 @@ func (s *Server) watchBrokers(leaders *leadership.Table) {
 		Metadata: s.metadata,
 		Replicas: s.manager,
 		Outages:  s.leaders.Outages,
+		Watch:    s.machine.Watch,
 		Control:  s.controller.Do,
 		Serving:  s.isReady,
 	})

@@ -42,9 +42,9 @@ func (n *Node) Dial(ctx context.Context, node raft.NodeID, failed int) (net.Conn
 
 // addressesOf returns the possible addresses of another broker, best first. The first is the one
 // that the broker reported when it registered or asked to join. The second is the one in the
-// configuration.
+// configuration. The third is the one in addressesFile.
 //
-// Either may be outdated. A broker that was rebuilt elsewhere registers its new address, while the
+// Each may be outdated. A broker that was rebuilt elsewhere registers its new address, while the
 // configuration of the others stays the same. If all brokers have moved, only their new
 // configuration is right, because they cannot register before they have found one another.
 func (n *Node) addressesOf(node raft.NodeID) []string {
@@ -57,14 +57,18 @@ func (n *Node) addressesOf(node raft.NodeID) []string {
 			addresses = append(addresses, p.Address)
 		}
 	}
+	if a := n.book.lastSaved().Peers[node]; a != "" && !slices.Contains(addresses, a) {
+		addresses = append(addresses, a)
+	}
 	return addresses
 }
 
 // addressBook has the addresses of brokers that the metadata does not have yet.
 type addressBook struct {
-	mu      sync.Mutex              // guards both maps
+	mu      sync.Mutex              // guards the fields below
 	asked   map[raft.NodeID]joining // the brokers that ask to join this cluster
 	learned map[raft.NodeID]string  // the brokers of the cluster that this broker joins
+	saved   savedAddresses          // as in addressesFile; its map is never changed
 }
 
 func newAddressBook() *addressBook {
@@ -74,6 +78,18 @@ func newAddressBook() *addressBook {
 type joining struct {
 	address string
 	at      time.Time
+}
+
+func (b *addressBook) lastSaved() savedAddresses {
+	b.mu.Lock()
+	defer b.mu.Unlock()
+	return b.saved
+}
+
+func (b *addressBook) setSaved(saved savedAddresses) {
+	b.mu.Lock()
+	defer b.mu.Unlock()
+	b.saved = saved
 }
 
 // recent returns the brokers that asked to join lately.

@@ -3,7 +3,7 @@
 //
 // The entry points are:
 //   - Claim, before anything else uses the data directory. Its Node knows this broker's cluster
-//     (identity.go), and finds the other brokers for raft.Host (dial.go).
+//     (identity.go), and finds the other brokers for raft.Host (dial.go, addresses.go).
 //   - Members.Run, which asks to join (join.go), adds brokers to the metadata group
 //     (metadata_members.go), and moves the replicas of partitions (reassign.go).
 //   - Members.LeadershipChanged, when a local replica has another leader.

@@ -75,8 +75,13 @@ func claimDataDir(fs vfs.FS, dir string, node raft.NodeID, joins bool, checkUnkn
 }
 
 func writeIdentity(fs vfs.FS, dir string, id identity) error {
-	path := filepath.Join(dir, identityFile)
-	b, err := json.Marshal(id)
+	return writeJSON(fs, dir, identityFile, id)
+}
+
+// writeJSON replaces a file atomically and durably.
+func writeJSON(fs vfs.FS, dir, name string, content any) error {
+	path := filepath.Join(dir, name)
+	b, err := json.Marshal(content)
 	if err != nil {
 		return fmt.Errorf("write %s: %w", path, err)
 	}

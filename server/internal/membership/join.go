@@ -108,7 +108,8 @@ func (j *joins) serve(ctx context.Context, _ raft.NodeID, r joinRequest) (joinAn
 		return answer, nil
 	case image.ClusterID == "" && r.ClusterID != "" && r.ClusterID == j.cluster() && r.Node != j.node:
 		// After a restart, the metadata may be empty until its group has a leader. The election can
-		// need brokers whose addresses are only in that metadata, so both sides learn them here.
+		// need brokers that have moved, or that addressesFile lacks. So both sides learn the
+		// addresses here.
 		j.connect(r)
 		answer.ClusterID, answer.Starting = r.ClusterID, true
 		return answer, nil

@@ -7,6 +7,7 @@ import (
 	"github.com/twmb/franz-go/pkg/kmsg"
 
 	"balsa/raft"
+	"balsa/server/cluster"
 	"balsa/server/partition"
 	"balsa/server/peer"
 )
@@ -19,6 +20,8 @@ type Config struct {
 	Metadata *raft.Metadata
 	Replicas *partition.Manager
 	Outages  Outages
+	// Watch returns the metadata, and a channel that is closed when it changes.
+	Watch func() (*cluster.Image, <-chan struct{})
 	// Control sends a request to the controller.
 	Control func(context.Context, kmsg.Request) (kmsg.Response, error)
 	// Serving reports whether the broker serves clients.
@@ -37,15 +40,17 @@ type Members struct {
 	metadata   *raft.Metadata
 	replicas   *partition.Manager
 	serving    func() bool
+	watch      func() (*cluster.Image, <-chan struct{})
 	joins      *joins
 	voters     *metadataMembers
 	reassigner *reassigner
 }
 
-// New returns Members that answer the brokers that ask to join.
+// New returns Members that answer the brokers that ask to join. It dials the brokers that this
+// node knew when it stopped.
 func New(c Config) *Members {
 	n := c.Node
-	m := &Members{node: n, metadata: c.Metadata, replicas: c.Replicas, serving: c.Serving}
+	m := &Members{node: n, metadata: c.Metadata, replicas: c.Replicas, serving: c.Serving, watch: c.Watch}
 	m.joins = &joins{
 		addressBook: n.book,
 		node:        n.id,
@@ -83,6 +88,9 @@ func New(c Config) *Members {
 	m.reassigner.outages = c.Outages
 	m.reassigner.tell = c.Control
 	peer.Handle(c.Peers, joinService, m.joins.serve)
+	for id := range n.book.lastSaved().Peers {
+		c.Host.Connect(id)
+	}
 	return m
 }
 
@@ -90,6 +98,7 @@ func New(c Config) *Members {
 func (m *Members) Run(ctx context.Context) {
 	var wg sync.WaitGroup
 	wg.Go(func() { m.joins.run(ctx, func() bool { return m.serving() && !m.metadata.Joining() }) })
+	wg.Go(func() { m.node.keepAddresses(ctx, m.watch) })
 	wg.Go(func() { m.voters.run(ctx) })
 	wg.Go(func() { m.reassigner.run(ctx) })
 	for _, l := range m.node.settings.ClientListeners() {

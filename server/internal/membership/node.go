@@ -51,6 +51,9 @@ func Claim(c NodeConfig) (*Node, error) {
 	n.identity, err = claimDataDir(c.FS, c.Settings.DataDir, n.id, c.Settings.Join != "", func() error {
 		return checkUnknown(c.Dialer, n.id, n.otherPeers())
 	})
+	if err == nil {
+		n.loadAddresses()
+	}
 	return n, err
 }
 
