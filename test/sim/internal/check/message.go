@@ -87,6 +87,8 @@ func (m *message) checkDeliveries() {
 			m.report.Add(TwoHolders, d, "%s and %s both got delivery %d of %s", m.deliveries[i-1].Client, d.Client, d.Count, d.ID)
 		case early:
 			m.report.Add(TwoHolders, d, "%s got %s, which is hidden until %v after its delivery to %s", d.Client, d.ID, free, m.deliveries[i-1].Client)
+		case m.AllSeen && d.Count != i+1:
+			m.report.Add(Miscounted, d, "%s got delivery %d of %s, but no worker got delivery %d", d.Client, d.Count, d.ID, i+1)
 		case d.Count > m.MaxDeliveries:
 			m.report.Add(Miscounted, d, "delivery %d of %s exceeds the limit", d.Count, d.ID)
 		}

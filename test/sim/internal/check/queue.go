@@ -11,7 +11,9 @@ import (
 // Queue describes a queue that its workers have emptied.
 type Queue struct {
 	// Groups has the labels of the messages that each group wants; nil: all.
-	Groups        map[string][]string
+	Groups map[string][]string
+	// AllSeen says that no answer was lost, so a worker has got each delivery that was counted.
+	AllSeen       bool
 	Ordered       bool
 	MaxDeliveries int
 	Window        time.Duration // of the deduplication; 0: there is none

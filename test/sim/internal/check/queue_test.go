@@ -49,7 +49,7 @@ func TestQueue(t *testing.T) {
 }
 
 func TestKeyOrder(t *testing.T) {
-	findsAll(t, Queue{Groups: map[string][]string{"g": nil}, MaxDeliveries: 3, Ordered: true}.Check, `
+	findsAll(t, Queue{Groups: map[string][]string{"g": nil}, MaxDeliveries: 3, Ordered: true, AllSeen: true}.Check, `
 1 s send id=a key=k at=0@0
 1 s send id=b key=k at=0@1
 2 v receive id=a key=k at=0@0 group=g count=1
@@ -57,6 +57,7 @@ func TestKeyOrder(t *testing.T) {
 5 w receive id=b key=k at=0@1 group=g count=1
 6 w accept id=b group=g count=1`,
 		plant("the next message comes early", Reordered, "5 w receive", "3 w receive"),
+		plant("nobody gets a delivery", Miscounted, "at=0@1 group=g count=1", "at=0@1 group=g count=2"),
 		plant("both come in one call", "", "5 w receive", "2 v receive"),
 	)
 }

@@ -189,6 +189,8 @@ func (q *queueWork) Check(r *check.Report) {
 	spec := q.spec()
 	promise := check.Queue{
 		Groups: q.groups(), Ordered: spec.Ordered, MaxDeliveries: maxDeliveries, Window: spec.Window, TTL: spec.TTL, Skew: q.Plan.Skew(),
+		// The other doors fetch ahead of their workers.
+		AllSeen: q.Kind == plan.FIFO && q.Plan.Calm(),
 	}
 	promise.Check(q.History.Of(q.Topic), r)
 }
