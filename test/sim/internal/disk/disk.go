@@ -21,6 +21,7 @@ type Config struct {
 	Dir   string // a real directory, for the files that do not go through vfs
 	Size  int64
 	Fsync time.Duration // how long an fsync takes at least
+	Read  time.Duration // likewise
 }
 
 // Disk outlives the processes that use it. Its faults are safe for concurrent use.
@@ -146,7 +147,12 @@ func (m *Mount) Usage(string) (total, usable int64, err error) {
 // judge implements vfs.Rule.
 func (m *Mount) judge(op vfs.Op) vfs.Verdict {
 	switch op.Kind {
-	case vfs.OpRead, vfs.OpSize, vfs.OpClose, vfs.OpReadDir, vfs.OpLock, vfs.OpOpen:
+	case vfs.OpRead:
+		if m.disk.Read > 0 {
+			time.Sleep(m.disk.Read + rand.N(m.disk.Read))
+		}
+		return vfs.Verdict{}
+	case vfs.OpSize, vfs.OpClose, vfs.OpReadDir, vfs.OpLock, vfs.OpOpen:
 		return vfs.Verdict{}
 	}
 	if m.detached.Load() {

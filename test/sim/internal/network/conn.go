@@ -58,6 +58,12 @@ func (c *conn) Close() error {
 	return nil
 }
 
+// CloseWrite is that of net.TCPConn.
+func (c *conn) CloseWrite() error {
+	c.out.closeWrite()
+	return nil
+}
+
 func (c *conn) LocalAddr() net.Addr  { return net.TCPAddrFromAddrPort(c.local) }
 func (c *conn) RemoteAddr() net.Addr { return net.TCPAddrFromAddrPort(c.remote) }
 

@@ -48,12 +48,12 @@ func New(seed uint64) Plan {
 	return g.Plan
 }
 
-// steps adds none to one plan in thirty, and only operations to one in six.
+// steps adds none to one plan in thirty, and only operations to one in five.
 func (g *generator) steps() {
 	switch weather := g.IntN(30); {
 	case weather == 0:
 		return
-	case weather <= 5:
+	case weather <= 6:
 		g.operations = append(some(g.Rand, Operations(), 3), HandOver, Flap, Flap)
 	default:
 		g.faults, g.operations = some(g.Rand, Faults(), 2+g.IntN(4)), some(g.Rand, Operations(), g.IntN(4))
@@ -67,11 +67,11 @@ func (g *generator) steps() {
 		if g.IntN(6) == 0 {
 			g.add(Step{Kind: DropAnswers, Target: AllNodes, For: duration, Value: 5})
 		}
-		if g.IntN(3) == 0 {
+		if g.IntN(2) == 0 {
 			g.story(g.between(2*time.Second, duration), pick(g.Rand, g.Work...).Topic)
 		}
 	}
-	for range 2 + g.IntN(5) {
+	for range 1 + g.IntN(5) {
 		g.episode(g.between(0, duration))
 	}
 	if g.Replicas == 5 && g.lossesOfData() > 1 {
@@ -110,6 +110,7 @@ func (g *generator) settings() Settings {
 	return Settings{
 		Latency:       g.spread(50*time.Microsecond, 2*time.Millisecond),
 		Fsync:         g.spread(100*time.Microsecond, 10*time.Millisecond),
+		Read:          pick(g.Rand, 0, 0, g.spread(50*time.Microsecond, 5*time.Millisecond)),
 		DiskSize:      pick[int64](g.Rand, 32<<20, 128<<20, 1<<30),
 		SegmentBytes:  pick(g.Rand, 1<<10, 4<<10, 32<<10, 1<<20),
 		Housekeeping:  pick(g.Rand, 500*time.Millisecond, 2*time.Second),
@@ -121,7 +122,7 @@ func (g *generator) settings() Settings {
 
 func (g *generator) work(number int) Work {
 	w := Work{
-		Kind:       pick(g.Rand, Stream, Stream, Stream, Transactions, Pipeline, Queue, Queue, Queue, Queue, FIFO, Registers),
+		Kind:       pick(g.Rand, Stream, Stream, Stream, Transactions, Transactions, Pipeline, Queue, Queue, Queue, Queue, FIFO, FIFO, Registers),
 		Partitions: pick(g.Rand, 1, 1, 2, 3),
 		Pace:       g.spread(80*time.Millisecond, 500*time.Millisecond),
 	}
@@ -144,7 +145,7 @@ func (g *generator) work(number int) Work {
 		w.With = append(w.With, pick(g.Rand, Eager, Cooperative, KIP848))
 		maybe(Static)
 	case Queue:
-		maybe(pick(g.Rand, Ordered, Delayed), Filtered, Deduplicated, ShareConsumer, SQS, pick(g.Rand, Expiring, Large))
+		maybe(pick(g.Rand, Ordered, Delayed), Filtered, Deduplicated, ShareConsumer, SQS, Expiring, Large, Poisoned)
 	case FIFO:
 		w.Topic, w.Partitions = w.Topic+".fifo", 1
 	}
@@ -217,7 +218,7 @@ func (g *generator) add(s Step) Step {
 	case Stall:
 		s.Value = int64(g.spread(5*time.Millisecond, time.Second))
 	case Flap:
-		s.Value = int64(g.spread(5*time.Millisecond, 500*time.Millisecond))
+		s.Value = cmp.Or(given, int64(g.spread(5*time.Millisecond, 500*time.Millisecond)))
 		s.For = min(s.For, 100*time.Duration(s.Value))
 	case SlowDisk:
 		s.Value = int64(pick(g.Rand, g.spread(10*time.Millisecond, time.Second), s.For))

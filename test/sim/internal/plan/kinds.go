@@ -37,6 +37,7 @@ const (
 	Delayed       Option = "delayed"
 	Filtered      Option = "filtered"
 	Deduplicated  Option = "deduplicated"
+	Poisoned      Option = "poisoned" // workers reject and give back many messages
 	Expiring      Option = "expiring"
 	ShareConsumer Option = "share-consumer" // franz-go's is among the workers
 	SQS           Option = "sqs"            // clients of SQS are among the senders and workers

@@ -32,7 +32,8 @@ type Plan struct {
 type Settings struct {
 	Latency       time.Duration
 	Fsync         time.Duration
-	DiskSize      int64 // also decides the size of the journal
+	Read          time.Duration // of a file; 0: everything is in the page cache
+	DiskSize      int64         // also decides the size of the journal
 	SegmentBytes  int
 	Housekeeping  time.Duration // between two checks for retention and compaction
 	Session       time.Duration // of group members

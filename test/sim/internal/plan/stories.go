@@ -12,7 +12,7 @@ func (g *generator) story(at time.Duration, topic string) {
 	}
 	soon := func() time.Duration { return g.spread(10*time.Millisecond, 2*time.Second) }
 	const long = 15 * time.Second // more than a partition may lack a leader
-	switch g.IntN(7) {
+	switch g.IntN(9) {
 	case 0: // a node stays away, and the others have to do without it
 		if g.IntN(2) == 0 {
 			then(0, Step{Kind: ClockJump, Target: AllNodes, For: long + 2*time.Second})
@@ -39,5 +39,13 @@ func (g *generator) story(at time.Duration, topic string) {
 	case 6: // a leader loses its uncommitted entries, and leads again
 		then(0, Step{Kind: Isolate, Target: Leader, For: g.between(2*time.Second, 5*time.Second)})
 		then(0, Step{Kind: Flap, For: time.Second, When: Conflict})
+	case 7: // work of one term is still under way in the next, in several sets of functions
+		then(0, Step{Kind: Flap, For: 5 * time.Second, Value: int64(50 * time.Millisecond)})
+		for range 3 {
+			then(0, Step{Kind: Stall, Target: AllNodes, For: 5 * time.Second, Value: int64(g.spread(50*time.Millisecond, 500*time.Millisecond))})
+		}
+	case 8: // there is no room for dead letters while the leader changes
+		then(0, Step{Kind: FullDisk, Target: AllNodes, For: 8 * time.Second, Value: 40})
+		then(0, Step{Kind: Flap, For: 8 * time.Second, Value: int64(200 * time.Millisecond)})
 	}
 }

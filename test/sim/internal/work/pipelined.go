@@ -53,8 +53,10 @@ func (c *Client) sendPipelined(ctx context.Context) error {
 		producer := &batch.Producer{ID: id.ProducerID, Epoch: id.ProducerEpoch, Sequence: sequence}
 		open = append(open, pipelined{c.begin(e), must(batch.BuildRecords([]batch.Record{record}, batch.BuildOptions{Producer: producer}))})
 	}
-	for pause := time.Millisecond; ; pause = min(2*pause, time.Second) {
-		stored, err := c.sendAll(ctx, e.Partition, open)
+	// A short timeout makes it repeat batches that a leader is still working on.
+	timeout := pick(30*time.Millisecond, requestTimeout)
+	for pause := time.Millisecond; ; pause, timeout = min(2*pause, time.Second), min(2*timeout, requestTimeout) {
+		stored, err := c.sendAll(ctx, timeout, e.Partition, open)
 		if open = open[stored:]; len(open) == 0 {
 			return nil
 		}
@@ -66,8 +68,8 @@ func (c *Client) sendPipelined(ctx context.Context) error {
 
 // sendAll sends each batch in a request of its own, on one connection. It returns how many are
 // stored, and the error of the next one.
-func (c *Client) sendAll(ctx context.Context, partition int32, batches []pipelined) (stored int, err error) {
-	ctx, cancel := context.WithTimeout(ctx, requestTimeout)
+func (c *Client) sendAll(ctx context.Context, timeout time.Duration, partition int32, batches []pipelined) (stored int, err error) {
+	ctx, cancel := context.WithTimeout(ctx, timeout)
 	defer cancel()
 	conn, err := c.dialLeader(ctx, partition)
 	if err != nil {

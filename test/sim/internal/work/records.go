@@ -68,8 +68,8 @@ func (c *Client) newRecord() (*kgo.Record, history.Event) {
 
 func (c *Client) recordOf(e history.Event) *kgo.Record {
 	filling := rand.IntN(200)
-	if c.Has(plan.Large) && rand.IntN(8) == 0 {
-		filling = rand.IntN(48 << 10)
+	if c.Has(plan.Large) && rand.IntN(4) == 0 {
+		filling = rand.IntN(40 << 10)
 	}
 	r := &kgo.Record{Topic: c.Topic, Partition: e.Partition, Key: []byte(e.Key), Value: history.Value(e.ID, filling)}
 	if e.Topic != "" {

@@ -2,25 +2,28 @@ package work
 
 import (
 	"context"
+	"math/rand/v2"
+	"net"
 	"strconv"
 	"time"
 
+	"balsa/internal/platform"
 	"balsa/test/queue/sqsclient"
 	"balsa/test/sim/internal/history"
 	"balsa/test/sim/internal/plan"
 )
 
-func (c *Client) sqs() *sqsclient.Client {
+func (c *Client) sqs(dial platform.Dial) *sqsclient.Client {
 	var nodes []string
 	for _, n := range c.Cluster.Nodes() {
 		nodes = append(nodes, n.SQS)
 	}
-	return sqsclient.New(nodes...).WithDialer(c.dial)
+	return sqsclient.New(nodes...).WithDialer(dial)
 }
 
 // sendBySQS is a sender that repeats no request by itself.
 func (q *queueWork) sendBySQS(c *Client) {
-	client := c.sqs()
+	client := c.sqs(c.dial)
 	defer client.Close()
 	var e history.Event
 	for c.next() {
@@ -58,7 +61,7 @@ type sqsDoor struct {
 	sqs    *sqsclient.Client
 }
 
-func newSQSDoor(c *Client) door { return &sqsDoor{c, c.sqs()} }
+func newSQSDoor(c *Client) door { return &sqsDoor{c, c.sqs(c.dial)} }
 
 func (d *sqsDoor) receive(limit int, wait time.Duration) (deliveries []delivery, err error) {
 	c := d.client
@@ -71,7 +74,13 @@ func (d *sqsDoor) receive(limit int, wait time.Duration) (deliveries []delivery,
 	request := sqsclient.Fields{
 		"QueueUrl": c.Topic, "MaxNumberOfMessages": limit, "WaitTimeSeconds": int(wait.Seconds()), "MessageSystemAttributeNames": []string{"All"},
 	}
-	err = d.sqs.Call(c.Ctx, "ReceiveMessage", request, &answer)
+	if wait > 0 && rand.IntN(2) == 0 {
+		impatient := c.sqs(c.dialImpatiently)
+		_ = impatient.Call(c.Ctx, "ReceiveMessage", request, &answer)
+		impatient.Close()
+	} else {
+		err = d.sqs.Call(c.Ctx, "ReceiveMessage", request, &answer)
+	}
 	// Calls share their requests to the leader. So a lock can be older than the call, by as much as
 	// a fault delays the leader's answer.
 	begin, end := longAgo, c.History.Now()
@@ -86,6 +95,16 @@ func (d *sqsDoor) receive(limit int, wait time.Duration) (deliveries []delivery,
 		}, m.ReceiptHandle})
 	}
 	return deliveries, err
+}
+
+// dialImpatiently returns a connection that hangs up soon. It only stops writing, so an answer that
+// is under way still arrives.
+func (c *Client) dialImpatiently(ctx context.Context, network, address string) (net.Conn, error) {
+	conn, err := c.dial(ctx, network, address)
+	if err == nil {
+		time.AfterFunc(time.Millisecond+rand.N(c.Pace), func() { _ = conn.(interface{ CloseWrite() error }).CloseWrite() })
+	}
+	return conn, err
 }
 
 func (d *sqsDoor) settle(op history.Op, span time.Duration, deliveries []delivery) (results []error) {

@@ -31,6 +31,9 @@ func transact(c *Client) {
 	defer func() { kafka.Close() }()
 	for c.next() {
 		err := c.transaction(kafka)
+		if err == nil && rand.IntN(3) == 0 { // while the markers of the first are under way
+			err = c.transaction(kafka)
+		}
 		if c.done(err); err != nil {
 			kafka.Close()
 			kafka = c.connect(c.transactionOptions()...)
@@ -44,7 +47,7 @@ func (c *Client) transaction(kafka *kgo.Client) error {
 		return err
 	}
 	txn, b := c.newID(), c.newBurst(kafka)
-	impatient := rand.IntN(6) == 0
+	impatient := rand.IntN(4) == 0
 	for range rand.IntN(5) {
 		r, e := c.newRecord()
 		e.Txn = txn
@@ -52,7 +55,7 @@ func (c *Client) transaction(kafka *kgo.Client) error {
 	}
 	var err error
 	if impatient { // the application gives up before its records are sent
-		c.sleep(rand.N(c.Plan.Settings.Latency))
+		c.sleep(rand.N(4 * c.Plan.Settings.Latency))
 		err = kafka.AbortBufferedRecords(c.Ctx)
 	} else {
 		err = b.wait()

@@ -6,6 +6,7 @@ import (
 	"time"
 
 	"balsa/test/sim/internal/history"
+	"balsa/test/sim/internal/plan"
 )
 
 // door is a way in which a worker gets messages.
@@ -29,13 +30,17 @@ type delivery struct {
 func work(c *Client, d door) {
 	defer d.close()
 	for c.next() {
-		deliveries, err := d.receive(1+rand.IntN(8), pick(0, time.Second))
+		deliveries, err := d.receive(pick(1, 3, 10), pick(0, time.Second))
 		c.complain("receive", err)
 		decisions := map[history.Op][]delivery{}
 		for _, m := range deliveries {
 			c.note(m.Event)
 			op := history.Accept
-			switch dice := rand.IntN(30); {
+			sides := 30
+			if c.Has(plan.Poisoned) {
+				sides = 8
+			}
+			switch dice := rand.IntN(sides); {
 			case dice < 3:
 				op = history.Release
 			case dice == 3 && d.can(history.Reject):
