@@ -69,8 +69,9 @@ func (n *node) config(dir string) config.Config {
 		c.Peers = append(c.Peers, config.Peer{ID: id + 1, Address: peerAddress(id + 1)})
 	}
 	for id := range int32(n.world.plan.Nodes) {
-		// A new node names only the founders, as docs/cluster.md does. One with a lost disk names all.
-		if id+1 != n.id && (int(id) < n.world.plan.Founders() || n.harm.lostData.Load()) {
+		// While a cluster grows, its nodes name only the founder, as in docs/cluster.md. Later the
+		// founder may be gone.
+		if id+1 != n.id && (id == 0 || int(n.id) > n.world.plan.Nodes || n.harm.lostData.Load()) {
 			others = append(others, peerAddress(id+1))
 		}
 	}

@@ -145,7 +145,7 @@ func (g *generator) work(number int) Work {
 		w.With = append(w.With, pick(g.Rand, Eager, Cooperative, KIP848))
 		maybe(Static)
 	case Queue:
-		maybe(pick(g.Rand, Ordered, Delayed), Filtered, Deduplicated, ShareConsumer, SQS, Expiring, Large, Poisoned)
+		maybe(pick(g.Rand, Ordered, Delayed), Filtered, Deduplicated, ShareConsumer, SQS, Expiring, Large, Poisoned, Rushes)
 	case FIFO:
 		w.Topic, w.Partitions = w.Topic+".fifo", 1
 	}

@@ -38,6 +38,7 @@ const (
 	Filtered      Option = "filtered"
 	Deduplicated  Option = "deduplicated"
 	Poisoned      Option = "poisoned" // workers reject and give back many messages
+	Rushes        Option = "rushes"   // many messages come at once, and several workers compete for them
 	Expiring      Option = "expiring"
 	ShareConsumer Option = "share-consumer" // franz-go's is among the workers
 	SQS           Option = "sqs"            // clients of SQS are among the senders and workers

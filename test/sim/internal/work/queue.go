@@ -97,7 +97,11 @@ func (q *queueWork) Start() {
 		return
 	}
 	q.writers(2, "sender", q.send)
-	q.writers(1, "receiver", func(c *Client) { work(c, newReceiveDoor(c, q.Topic)) })
+	receivers := 1
+	if q.Has(plan.Rushes) {
+		receivers = 3
+	}
+	q.writers(receivers, "receiver", func(c *Client) { work(c, newReceiveDoor(c, q.Topic)) })
 	q.writers(1, "member", func(c *Client) { work(c, newMemberDoor(c)) })
 	if q.Has(plan.ShareConsumer) {
 		q.writers(1, "share-consumer", func(c *Client) { work(c, newShareDoor(c)) })
@@ -127,7 +131,11 @@ func (q *queueWork) send(c *Client) {
 	for c.next() {
 		var records []*kgo.Record
 		var calls []call
-		for range 1 + rand.IntN(2) {
+		count := 1 + rand.IntN(2)
+		if q.Has(plan.Rushes) && rand.N(10*time.Second) < q.Pace {
+			count = 40
+		}
+		for range count {
 			e = q.newMessage(c, e)
 			r := c.recordOf(e)
 			if e.Span > 0 {

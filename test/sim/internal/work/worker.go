@@ -29,7 +29,8 @@ type delivery struct {
 // work receives messages, and decides about them at random.
 func work(c *Client, d door) {
 	defer d.close()
-	for c.next() {
+	// In a rush it does not pause while there are messages.
+	for busy := false; busy && c.Has(plan.Rushes) && c.History.Now() < c.loadEnd || c.next(); {
 		deliveries, err := d.receive(pick(1, 3, 10), pick(0, time.Second))
 		c.complain("receive", err)
 		decisions := map[history.Op][]delivery{}
@@ -63,6 +64,7 @@ func work(c *Client, d door) {
 			err = errors.Join(err, decide(c, d, op, span, deliveries))
 		}
 		c.done(err)
+		busy = err == nil && len(deliveries) > 0
 	}
 }
 
