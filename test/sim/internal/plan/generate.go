@@ -44,6 +44,7 @@ func New(seed uint64) Plan {
 	}
 	g.Grown = !g.Inherits() && g.IntN(8) == 0
 	g.steps()
+	g.widenWindows()
 	slices.SortStableFunc(g.Steps, func(a, b Step) int { return cmp.Compare(a.At, b.At) })
 	return g.Plan
 }
@@ -76,6 +77,15 @@ func (g *generator) steps() {
 	}
 	if g.Replicas == 5 && g.lossesOfData() > 1 {
 		g.Steps = slices.DeleteFunc(g.Steps, func(s Step) bool { return s.Kind == Reassign }) // it may leave three replicas
+	}
+}
+
+// widenWindows slows the disks down where the work looks for faults that need a slow one.
+func (g *generator) widenWindows() {
+	if slices.ContainsFunc(g.Work, func(w Work) bool { return w.Has(Rushes) }) {
+		g.Settings.Read = g.spread(time.Millisecond, 5*time.Millisecond) // messages come back during a fetch
+	} else if g.Calm() {
+		g.Settings.Fsync = g.spread(2*time.Millisecond, 10*time.Millisecond) // requests come during a commit
 	}
 }
 

@@ -99,7 +99,7 @@ func (q *queueWork) Start() {
 	q.writers(2, "sender", q.send)
 	receivers := 1
 	if q.Has(plan.Rushes) {
-		receivers = 3
+		receivers = 4
 	}
 	q.writers(receivers, "receiver", func(c *Client) { work(c, newReceiveDoor(c, q.Topic)) })
 	q.writers(1, "member", func(c *Client) { work(c, newMemberDoor(c)) })

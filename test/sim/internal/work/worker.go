@@ -3,6 +3,7 @@ package work
 import (
 	"errors"
 	"math/rand/v2"
+	"slices"
 	"time"
 
 	"balsa/test/sim/internal/history"
@@ -38,7 +39,7 @@ func work(c *Client, d door) {
 			c.note(m.Event)
 			op := history.Accept
 			sides := 30
-			if c.Has(plan.Poisoned) {
+			if c.Has(plan.Poisoned) || c.Has(plan.Rushes) {
 				sides = 8
 			}
 			switch dice := rand.IntN(sides); {
@@ -61,7 +62,14 @@ func work(c *Client, d door) {
 			if d.can(history.Extend) && (op == history.Extend || op == history.Release && rand.IntN(2) == 0) {
 				span = rand.N(longestDelay).Truncate(time.Second) + time.Second
 			}
-			err = errors.Join(err, decide(c, d, op, span, deliveries))
+			// In a rush, single messages come back while other workers fetch.
+			size := len(deliveries)
+			if c.Has(plan.Rushes) && op == history.Release {
+				size, span = 1, 0
+			}
+			for some := range slices.Chunk(deliveries, size) {
+				err = errors.Join(err, decide(c, d, op, span, some))
+			}
 		}
 		c.done(err)
 		busy = err == nil && len(deliveries) > 0
