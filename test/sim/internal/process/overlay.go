@@ -30,6 +30,8 @@ var edits = []struct{ file, old, new string }{
 	{"sync/mutex.go", "func (m *Mutex) Lock() {", "@ runtime.SimBeforeLock()"},
 	{"sync/rwmutex.go", "\npackage sync", `@; import "runtime"`},
 	{"sync/rwmutex.go", "func (rw *RWMutex) RLock() {", "@ runtime.SimBeforeLock()"},
+	{"sync/rwmutex.go", "func (rw *RWMutex) Lock() {", "@ runtime.SimBeforeLock()"},
+	{"sync/rwmutex.go", "rw.w.Lock()", "rw.w.mu.Lock()"}, // no second hook where the race detector is off
 
 	// The order of goroutines follows from a seed, not from chance or the speed of the machine.
 	{"runtime/rand.go", "func bootstrapRand() uint64 {", "@ if true { return simStartRandom.next() }"},
