@@ -18,6 +18,7 @@ import (
 	"os/signal"
 	"path/filepath"
 	"runtime"
+	"slices"
 	"strings"
 	"sync"
 	"sync/atomic"
@@ -109,7 +110,7 @@ func (s *session) main(ctx context.Context, f flags) (err error) {
 
 // plans returns the plans that the flags ask for, and says which they are.
 func (s *session) plans(f flags) (iter.Seq[*plan.Plan], error) {
-	p := new(plan.New(f.seed))
+	p := slices.Collect(seeds(f.seed, 1, f.race))[0]
 	switch {
 	case f.cases:
 		return s.cases()
@@ -125,7 +126,7 @@ func (s *session) plans(f flags) (iter.Seq[*plan.Plan], error) {
 	case f.seed == 0:
 		count := cmp.Or(f.count, 300)
 		fmt.Printf("%d seeds from %d on\n", count, f.first)
-		return seeds(f.first, count), nil
+		return seeds(f.first, count, f.race), nil
 	}
 	fmt.Print(p)
 	return repeat(p, cmp.Or(f.count, 10)), nil

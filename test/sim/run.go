@@ -112,11 +112,16 @@ func (s *session) runAll(ctx context.Context, with runner, plans iter.Seq[*plan.
 	}
 }
 
-// seeds yields the plans of count seeds from first on.
-func seeds(first uint64, count int) iter.Seq[*plan.Plan] {
+// seeds yields the plans of count seeds from first on. For the race detector all machines are busy,
+// because on an idle one, goroutines take turns in an order that hides most races.
+func seeds(first uint64, count int, race bool) iter.Seq[*plan.Plan] {
 	return func(yield func(*plan.Plan) bool) {
 		for i := range uint64(count) {
-			if !yield(new(plan.New(first + i))) {
+			p := plan.New(first + i)
+			if race {
+				p.Steps = slices.Insert(p.Steps, 0, plan.Step{Kind: plan.Busy, Target: plan.AllNodes, For: p.Duration, Value: int64(200 * time.Microsecond)})
+			}
+			if !yield(&p) {
 				return
 			}
 		}
