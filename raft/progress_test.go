@@ -41,3 +41,13 @@ func TestInSyncIsAboutOneProcess(t *testing.T) {
 		t.Error("in sync by an answer that came after the removal")
 	}
 }
+
+// The library's goroutines of an earlier term may get their answers after those of the present one.
+func TestAnswerOfAnEarlierTermIsIgnored(t *testing.T) {
+	trans, s := &groupTransport{followers: map[NodeID]*followerState{}}, new(session)
+	trans.remember(2, s, &hraft.AppendEntriesRequest{Term: 7, PrevLogEntry: 9}, &hraft.AppendEntriesResponse{Term: 7, Success: true}, time.Now())
+	trans.remember(2, s, &hraft.AppendEntriesRequest{Term: 5, PrevLogEntry: 3}, &hraft.AppendEntriesResponse{Term: 7}, time.Now())
+	if f := trans.follower(2); !f.acked || f.prevIndex != 9 {
+		t.Errorf("acknowledged: %t, up to %d", f.acked, f.prevIndex)
+	}
+}

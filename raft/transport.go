@@ -277,6 +277,9 @@ func (t *groupTransport) remember(n NodeID, s *session, req *hraft.AppendEntries
 	t.mu.Lock()
 	defer t.mu.Unlock()
 	f := t.follower(n)
+	if req.Term < f.term {
+		return // it comes late, and in an idle group no further answer would correct it
+	}
 	f.ackSession, f.acked = s, resp.Success
 	if resp.Success {
 		f.ackedAt = at
