@@ -16,6 +16,9 @@ import (
 // It is the 5 s after which voters look for a leader, and some rounds of elections.
 const electionLimit = 12 * time.Second
 
+// recoveryReads bounds the reads of a node that opens its logs. The simulated disk has no cache.
+const recoveryReads = 5000
+
 // harm counts the faults that may keep a node from working.
 type harm struct {
 	faults   atomic.Int32
@@ -64,8 +67,8 @@ func (a *availability) look(image *cluster.Image, now time.Duration) {
 			if !hasMetadata || 2*len(voters) <= len(p.Replicas) || len(p.Adding)+len(p.Removing) > 0 || a.hasLeader(id, p.Replicas) {
 				continue
 			}
-			if lacking[id] = cmp.Or(a.lacking[id], now); now-lacking[id] > electionLimit {
-				a.Violate(check.Stuck, "%s/%d (%v) has had no leader for %v, although the nodes %v are well", t.Name, number, id, electionLimit, voters)
+			if lacking[id] = cmp.Or(a.lacking[id], now); now-lacking[id] > electionLimit+recoveryReads*a.plan.Settings.Read {
+				a.Violate(check.Stuck, "%s/%d (%v) has had no leader for %v, although the nodes %v are well", t.Name, number, id, now-lacking[id], voters)
 				delete(lacking, id)
 			}
 		}

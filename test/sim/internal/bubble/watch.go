@@ -57,9 +57,13 @@ func (w *World) Asks(node int32, topic [16]byte, partition int32) (refused func(
 	before := w.leadership(node, id)
 	return func() {
 		const wait = time.Second // of a request for a new leader
-		// A goroutine that is held up may not have told the broker of the next change yet.
-		prompt := !w.plan.Has(plan.Stall) && !w.plan.Has(plan.Busy) && !w.plan.Has(plan.Pause)
-		if prompt && before.Leader == raft.NodeID(node) && !before.Ready && w.leadership(node, id) == before && time.Since(began) < wait {
+		if before.Leader != raft.NodeID(node) || before.Ready || w.leadership(node, id) != before || w.plan.Has(plan.Stall) || w.plan.Has(plan.Busy) {
+			return
+		}
+		// A leader that gets ready has led all the time.
+		for ; time.Since(began) < wait && w.leadership(node, id) == before; time.Sleep(time.Millisecond) {
+		}
+		if now := w.leadership(node, id); now.Ready && now.Epoch == before.Epoch && time.Since(began) < wait {
 			w.Violate(check.ClientError, "node %d refuses a request for %v at once, although it was just elected in epoch %d", node, id, before.Epoch)
 		}
 	}
