@@ -217,9 +217,10 @@ func TestDependenciesStayInTheirPackages(t *testing.T) {
 	}
 }
 
-// withoutParts counts the packages below cmd/balsa/internal as the command line.
+// withoutParts counts the packages below cmd/balsa/internal, and the test helper beside it, as the
+// command line.
 func withoutParts(pkg string) string {
-	if strings.HasPrefix(pkg, "cmd/balsa/internal/") {
+	if strings.HasPrefix(pkg, "cmd/balsa/internal/") || pkg == "cmd/balsa/consumetest" {
 		return "cmd/balsa"
 	}
 	return pkg
