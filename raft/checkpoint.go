@@ -177,13 +177,13 @@ func (g *Group) resetTo(p position) error {
 	g.state.mu.Lock()
 	defer g.state.mu.Unlock()
 	g.logger.Info("resetting the log to the leader's log start", "index", p.index+1, "offset", p.baseOffset)
-	g.state.store.phantom.Store(max(g.state.store.phantom.Load(), uint64(g.plog.LastIndex())))
 	g.state.store.gap.Store(nil)
 	g.state.store.oldest.Store(nil)
 	g.state.store.parallel.truncated(uint64(p.index))
 	if err := g.plog.Reset(p.index+1, p.baseOffset, p.term, p.encode()); err != nil {
 		return err
 	}
+	g.correctLastEntry()
 	c.index, c.size = p.index, 0
 	return nil
 }

@@ -34,12 +34,8 @@ type entryStore struct {
 	// Group.memberChangeLost. It may be nil.
 	memberChangeLost func(error)
 	disk             *diskState
-	// phantom is the last index that the library believes to be in the log, although the log ends
-	// before it. The library never lowers its idea of the last entry: neither when a snapshot
-	// resets the log (raft.go, installSnapshot), nor when entries were removed and the append of
-	// their replacements failed. GetLog returns entries up to phantom with term 0. That term
-	// conflicts with every other, so the leader's entries replace them.
-	phantom atomic.Uint64
+	// removed is called after entries were removed, see Group.correctLastEntry. It may be nil.
+	removed func()
 	// applied is the last entry that the state machine received. Entries up to it are committed and
 	// must never be removed.
 	applied atomic.Uint64
@@ -75,9 +71,6 @@ func (s *entryStore) GetLog(index uint64, l *hraft.Log) error {
 	first, last := s.plog.FirstIndex(), s.plog.LastIndex()
 	i := log.Index(index)
 	switch {
-	case i > last && index <= s.phantom.Load():
-		*l = hraft.Log{Index: index, Type: hraft.LogNoop}
-		return nil
 	case i+1 == first && i > 0:
 		*l = hraft.Log{Index: index, Term: uint64(s.plog.PrevEpoch()), Type: hraft.LogNoop}
 		return nil
@@ -156,9 +149,8 @@ func (s *entryStore) store(logs []*hraft.Log) error {
 	if s.storing != nil {
 		s.storing(logs[len(logs)-1].Index)
 	}
-	logs, err := s.fillMissing(logs)
-	if err != nil {
-		return err
+	if next, want := logs[0].Index, uint64(s.plog.LastIndex())+1; next != want {
+		return fmt.Errorf("append entry %d: the log's next index is %d", next, want)
 	}
 	s.disk.appending.set()
 	defer s.disk.appending.clear()
@@ -180,9 +172,6 @@ func (s *entryStore) store(logs []*hraft.Log) error {
 		s.parallel.start(last)
 	} else {
 		s.checkDurable(last)
-	}
-	if last >= s.phantom.Load() {
-		s.phantom.Store(0)
 	}
 	if s.appended != nil {
 		if n := recordBytes(a.batches); n > 0 {
@@ -207,24 +196,6 @@ func (s *entryStore) checkDurable(index uint64) {
 	}
 }
 
-// fillMissing returns the entries to append. A leader may believe in entries that are not in the
-// log, see phantom, and number the next one after them. The missing indexes are then filled with
-// no-ops of its own term. Otherwise it could never append anything.
-func (s *entryStore) fillMissing(logs []*hraft.Log) ([]*hraft.Log, error) {
-	next, want := logs[0].Index, uint64(s.plog.LastIndex())+1
-	if next == want {
-		return logs, nil
-	}
-	if next < want || next > s.phantom.Load()+1 || !s.leadsOthers() {
-		return nil, fmt.Errorf("append entry %d: the log's next index is %d", next, want)
-	}
-	bridge := make([]*hraft.Log, 0, int(next-want)+len(logs))
-	for i := want; i < next; i++ {
-		bridge = append(bridge, &hraft.Log{Index: i, Term: logs[0].Term, Type: hraft.LogNoop})
-	}
-	return append(bridge, logs...), nil
-}
-
 // recordBytes returns the total length of the batches that contain records or transaction markers.
 func recordBytes(batches []batch.Batch) (n int64) {
 	for _, b := range batches {
@@ -236,8 +207,7 @@ func recordBytes(batches []batch.Batch) (n int64) {
 }
 
 // DeleteRange removes entries at the end of the log that conflict with the leader's. It ignores all
-// other ranges: retention trims the start of the log without the library, and entries that are only
-// in the library's memory need no removal.
+// other ranges: retention trims the start of the log without the library.
 func (s *entryStore) DeleteRange(lo, hi uint64) error {
 	last := s.plog.LastIndex()
 	if log.Index(lo) > last {
@@ -250,10 +220,12 @@ func (s *entryStore) DeleteRange(lo, hi uint64) error {
 	invariant.Check(lo > s.applied.Load(), "cannot remove entry %d: it is committed (applied %d)", lo, s.applied.Load())
 	s.logger.Warn("removing uncommitted entries that conflict with the leader's", "from", lo, "to", uint64(last))
 	s.parallel.truncated(lo - 1)
-	if err := s.plog.TruncateSuffix(log.Index(lo)); err != nil {
+	err := s.plog.TruncateSuffix(log.Index(lo))
+	if s.removed != nil {
+		s.removed() // a failed truncation may have removed the entries too
+	}
+	if err != nil {
 		return fmt.Errorf("remove entries %d-%d: %w", lo, hi, err)
 	}
-	// If the next append fails, the library still believes in the removed entries.
-	s.phantom.Store(max(s.phantom.Load(), hi))
 	return nil
 }

@@ -11,7 +11,6 @@ import (
 
 	"balsa/log"
 	"balsa/log/batch"
-	"balsa/log/vfs"
 )
 
 // ship sends a follower the position at the leader's log start, as the library does for a follower
@@ -143,42 +142,5 @@ func TestEntriesThatCouldNotBeStoredAreSentAgain(t *testing.T) {
 	full.space.Store(uint32(SpaceAmple))
 	if resp, err := send(last); err != nil || !resp.Success {
 		t.Errorf("with room again: %+v, %v", resp, err)
-	}
-}
-
-// The library still believes in removed entries if their replacements could not be stored. If such
-// a replica is elected, it must be able to append.
-func TestLeaderThatBelievesInRemovedEntries(t *testing.T) {
-	leads := false
-	s := newEntryStore(t, vfs.NewMem(), &leads)
-	noops := func(term uint64, indexes ...uint64) (logs []*hraft.Log) {
-		for _, i := range indexes {
-			logs = append(logs, &hraft.Log{Index: i, Term: term, Type: hraft.LogNoop})
-		}
-		return logs
-	}
-	if err := errors.Join(s.StoreLogs(noops(1, 1, 2, 3, 4, 5)), s.DeleteRange(3, 5)); err != nil {
-		t.Fatal(err)
-	}
-	if s.StoreLogs(noops(2, 6)) == nil {
-		t.Error("a follower's log has a hole")
-	}
-	leads = true
-	if s.StoreLogs(noops(3, 7)) == nil {
-		t.Error("a leader's log has a hole where there never was an entry")
-	}
-	if err := s.StoreLogs(noops(3, 6)); err != nil {
-		t.Fatal(err)
-	}
-	var terms []uint64
-	for i := range uint64(6) {
-		var l hraft.Log
-		if err := s.GetLog(i+1, &l); err != nil {
-			t.Fatal(err)
-		}
-		terms = append(terms, l.Term)
-	}
-	if want := []uint64{1, 1, 3, 3, 3, 3}; !slices.Equal(terms, want) {
-		t.Errorf("entries of terms %v, want %v", terms, want)
 	}
 }

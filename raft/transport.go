@@ -153,14 +153,10 @@ func (t *groupTransport) awaitDurable(req *hraft.AppendEntriesRequest, resp *hra
 // errNotStored tells the leader to send the same entries again.
 var errNotStored = errors.New("the entries could not be stored")
 
-// correctAnswer corrects the library's answer to a leader that sent entries. There are three cases:
+// correctAnswer corrects the library's answer to a leader that sent entries. There are two cases:
 //
 //   - The entries are acknowledged. They must be durable first. The library skips entries that this
 //     replica already has. But the replica may have written them as a leader, without an fsync.
-//
-//   - The entry before them is beyond the end of this log. The library does not notice that,
-//     because it counts on entries that are gone, see entryStore.phantom. The leader is told where
-//     the log really ends.
 //
 //   - The entries could not be stored, for example on a full disk. The library's answer would mean
 //     that the logs differ. The leader would go back entry by entry, and finally reset this log to
@@ -171,9 +167,6 @@ func (t *groupTransport) correctAnswer(req *hraft.AppendEntriesRequest, resp *hr
 		return nil
 	case resp.Success:
 		return t.awaitDurable(req, resp)
-	case t.lastIndex() < req.PrevLogEntry:
-		resp.LastLog, resp.NoRetryBackoff = t.lastIndex(), true
-		return nil
 	default:
 		return errNotStored
 	}
