@@ -6,6 +6,8 @@ import (
 	"fmt"
 	"slices"
 	"testing"
+	"testing/synctest"
+	"time"
 
 	hraft "github.com/hashicorp/raft"
 
@@ -143,4 +145,19 @@ func TestEntriesThatCouldNotBeStoredAreSentAgain(t *testing.T) {
 	if resp, err := send(last); err != nil || !resp.Success {
 		t.Errorf("with room again: %+v, %v", resp, err)
 	}
+}
+
+func TestSamePositionIsRepeatedAfterAPause(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		c, _ := newBubbleCluster(t, 3, everyAppend, quick)
+		defer c.stop()
+		c.same(c.write("a", 3))
+		leader, follower, began := c.leader(), c.follower(), time.Now()
+		for i := range 3 {
+			ship(t, leader, follower, leader.group.raft.CurrentTerm())
+			if took := time.Since(began); took != time.Duration(i)*positionPause {
+				t.Errorf("position %d is sent after %v", i+1, took)
+			}
+		}
+	})
 }

@@ -11,6 +11,7 @@ import (
 
 	hraft "github.com/hashicorp/raft"
 
+	"balsa/internal/timers"
 	"balsa/internal/wire"
 	"balsa/log"
 )
@@ -25,6 +26,8 @@ const (
 	linkPatience = 30 * time.Second
 	// electionPatience bounds the wait for a vote, and for the answer to TimeoutNow.
 	electionPatience = 5 * time.Second
+	// positionPause is the least time between two requests with the same position to one follower.
+	positionPause = time.Second
 )
 
 // groupTransport is one group's hraft.Transport. All groups share the links to the other nodes.
@@ -56,6 +59,9 @@ type followerState struct {
 	ackedAt, caughtUpAt               time.Time
 
 	catchUp catchUp
+
+	position   uint64    // the index of the last position that was sent to the follower
+	positionAt time.Time // when it was sent
 
 	beatTerm atomic.Uint64 // the term of this node's heartbeats to the follower; 0: it gets none
 	begunAt  time.Time     // when these heartbeats began
@@ -294,6 +300,9 @@ func (t *groupTransport) InstallSnapshot(id hraft.ServerID, _ hraft.ServerAddres
 	if p == nil {
 		return fmt.Errorf("%w: node %d", ErrUnreachable, node)
 	}
+	if wait := t.positionDelay(node, req.LastLogIndex); wait > 0 && !timers.Sleep(t.ctx, wait) {
+		return ErrClosed
+	}
 	snapshot, err := io.ReadAll(data)
 	if err != nil {
 		return fmt.Errorf("read snapshot: %w", err)
@@ -309,6 +318,19 @@ func (t *groupTransport) InstallSnapshot(id hraft.ServerID, _ hraft.ServerAddres
 	a, err := decodeAppendResponse(node, answer)
 	*resp = hraft.InstallSnapshotResponse{RPCHeader: rpcHeader(node), Term: a.Term, Success: a.Success}
 	return err
+}
+
+// positionDelay returns how long to wait before a position is sent to a follower. If a follower
+// accepts a position but refuses the entries after it, the library repeats both without a pause.
+func (t *groupTransport) positionDelay(n NodeID, index uint64) (wait time.Duration) {
+	t.mu.Lock()
+	defer t.mu.Unlock()
+	f := t.follower(n)
+	if f.position == index {
+		wait = max(0, positionPause-time.Since(f.positionAt))
+	}
+	f.position, f.positionAt = index, time.Now().Add(wait)
+	return wait
 }
 
 // lastIndex returns the last index of this replica's log; 0 before the library has started.
