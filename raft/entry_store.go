@@ -34,6 +34,11 @@ type entryStore struct {
 	// Group.memberChangeLost. It may be nil.
 	memberChangeLost func(error)
 	disk             *diskState
+	// changing is called before a change of members is stored, see Group.checkMembersStored. It may
+	// be nil.
+	changing func()
+	// stopped refuses all further appends, see Group.memberChangeLost.
+	stopped atomic.Bool
 	// removed is called after entries were removed, see Group.correctLastEntry. It may be nil.
 	removed func()
 	// applied is the last entry that the state machine received. Entries up to it are committed and
@@ -145,6 +150,12 @@ func (s *entryStore) StoreLogs(logs []*hraft.Log) error {
 func (s *entryStore) store(logs []*hraft.Log) error {
 	if len(logs) == 0 {
 		return nil
+	}
+	if s.stopped.Load() {
+		return ErrClosed
+	}
+	if s.changing != nil && slices.ContainsFunc(logs, changesMembers) {
+		s.changing()
 	}
 	if s.storing != nil {
 		s.storing(logs[len(logs)-1].Index)

@@ -68,6 +68,7 @@ func (g *Group) takeOut(err error) {
 // two changes need not overlap, so there could be two leaders.
 func (g *Group) memberChangeLost(err error) {
 	if g.leads() {
+		g.state.store.stopped.Store(true) // a sole voter may lead again before it has stopped
 		g.takeOut(err)
 	}
 }

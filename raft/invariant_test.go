@@ -6,6 +6,7 @@ import (
 	"strings"
 	"testing"
 	"testing/synctest"
+	"time"
 
 	hraft "github.com/hashicorp/raft"
 
@@ -97,4 +98,44 @@ func TestJoiningReplicaHasNoVote(t *testing.T) {
 			}
 		}
 	})
+}
+
+func TestChangeOfUnstoredMembersEndsTheProcess(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		c, faults := newBubbleCluster(t, 1, everyAppend, quick)
+		defer c.stop()
+		g := c.leader().group
+		store := g.state.store
+		store.memberChangeLost = nil // the guard that keeps the invariant
+		if err := g.addLearner(t.Context(), 2); err != nil {
+			t.Fatal(err)
+		}
+		g.checkMembersStored()
+		faults[0].Inject(vfs.Fail(vfs.OpWrite).On("*.log").With(vfs.ErrNoSpace))
+		if g.addLearner(t.Context(), 3) == nil {
+			t.Fatal("a full disk takes a change of members")
+		}
+		faults[0].SetRule(nil)
+		time.Sleep(2 * refusalRest)
+		c.write("a", 1)
+		next := &hraft.Log{Index: uint64(g.plog.LastIndex()) + 1, Term: g.raft.CurrentTerm(), Type: hraft.LogConfiguration}
+		wantBroken(t, "I10", func() { _ = store.StoreLog(next) })
+	})
+}
+
+func TestStoredMembersNeedNotBeApplied(t *testing.T) {
+	leads := false
+	s := newEntryStore(t, vfs.NewMem(), &leads)
+	f := &replicaState{plog: s.plog, store: s}
+	f.setConfig(voterConfiguration([]NodeID{1}), 1)
+	change := hraft.EncodeConfiguration(voterConfiguration([]NodeID{1, 2}))
+	for i, l := range []*hraft.Log{{Type: hraft.LogNoop}, {Type: hraft.LogConfiguration, Data: change}, {Type: hraft.LogNoop}} {
+		l.Index, l.Term = uint64(i+1), 1
+		if err := s.StoreLog(l); err != nil {
+			t.Fatal(err)
+		}
+		if c, ok := f.storedMembers(); !ok || len(c.Servers) != min(i+1, 2) {
+			t.Errorf("after entry %d the members are %v, %v", l.Index, c, ok)
+		}
+	}
 }

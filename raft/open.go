@@ -104,7 +104,7 @@ func (g *Group) prepare(c GroupConfig) (*entryStore, error) {
 	}
 	g.snaps = &snapshotStore{plog: c.Log, state: g.state, start: start, reset: g.resetTo}
 	g.fsm, g.proposals.store = g.state, store
-	store.removed = g.correctLastEntry
+	store.removed, store.changing = g.correctLastEntry, g.checkMembersStored
 	return store, nil
 }
 

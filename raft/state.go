@@ -5,6 +5,7 @@ import (
 	"fmt"
 	"io"
 	"sync"
+	"sync/atomic"
 
 	hraft "github.com/hashicorp/raft"
 
@@ -27,6 +28,15 @@ type replicaState struct {
 	config      hraft.Configuration
 	configIndex uint64
 	entries     []Entry // reused by ApplyBatch
+
+	// members is config for the library's main goroutine, which must not wait for the state machine.
+	members atomic.Pointer[hraft.Configuration]
+}
+
+// setConfig notes the configuration of the position. The caller holds f.mu.
+func (f *replicaState) setConfig(c hraft.Configuration, index uint64) {
+	f.config, f.configIndex = c, index
+	f.members.Store(&c)
 }
 
 // ApplyBatch gives committed entries to the state machine (hraft.BatchingFSM).
@@ -37,7 +47,7 @@ func (f *replicaState) ApplyBatch(logs []*hraft.Log) []any {
 	var covered []Entry
 	for _, l := range logs {
 		if l.Type == hraft.LogConfiguration {
-			f.config, f.configIndex = hraft.DecodeConfiguration(l.Data), l.Index
+			f.setConfig(hraft.DecodeConfiguration(l.Data), l.Index)
 			continue
 		}
 		switch i := log.Index(l.Index); {
@@ -110,7 +120,7 @@ func (f *replicaState) Apply(l *hraft.Log) any { return f.ApplyBatch([]*hraft.Lo
 func (f *replicaState) StoreConfiguration(index uint64, c hraft.Configuration) {
 	f.mu.Lock()
 	defer f.mu.Unlock()
-	f.config, f.configIndex = c, index
+	f.setConfig(c, index)
 }
 
 // Snapshot declines: the log is the data, so the library must not compact it into a snapshot.
@@ -137,7 +147,8 @@ func (f *replicaState) restore(p position) error {
 	if err := f.machine.Restore(p.machine); err != nil {
 		return fmt.Errorf("restore state machine: %w", err)
 	}
-	f.applied, f.config, f.configIndex = p.machineIndex, p.config, p.configIndex
+	f.applied = p.machineIndex
+	f.setConfig(p.config, p.configIndex)
 	f.store.applied.Store(uint64(p.index))
 	return nil
 }
