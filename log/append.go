@@ -169,12 +169,16 @@ func (l *Log) write(s *segment, total int64) error {
 	// fsync only, and the other would take lost data for durable.
 	l.syncMu.Lock()
 	defer l.syncMu.Unlock()
+	mark := s.index.unmark()
 	undo := h.Truncate(pos)
 	if undo == nil {
 		undo = l.syncer.Sync(h)
 	}
 	if undo != nil {
 		return l.fail(errors.Join(err, undo))
+	}
+	if mark.pos > 0 {
+		_ = s.index.flush(mark) // without the mark the next Open only has to read more
 	}
 	l.preallocated.left = 0
 	return err

@@ -148,6 +148,22 @@ func (x *index) truncate(pos int64, syncer Syncer) error {
 	return nil
 }
 
+// unmark removes the mark before bytes behind it are cut from the data, and returns it. If the
+// process ends or the fsync fails, the missing mark makes the next Open complete the truncation. It
+// needs no fsync itself: after a power cut, Open sees the data as it is on the disk. A failure is
+// ignored, because the bytes have to be cut all the same.
+func (x *index) unmark() indexEntry {
+	x.mu.Lock()
+	defer x.mu.Unlock()
+	mark := x.mark
+	x.mark = indexEntry{}
+	if h, err := x.acquire(); err == nil {
+		_ = h.Truncate(int64(x.n) * entrySize)
+		h.release()
+	}
+	return mark
+}
+
 // load reads the seal of a sealed segment's index, and finds out how many entries it has. The
 // caller holds mu.
 func (x *index) load() error {

@@ -27,6 +27,10 @@ type repair struct {
 
 // apply repairs the data file durably, and then the index.
 func (rep *repair) apply(syncer Syncer) error {
+	if rep.cut && rep.from.mark {
+		rep.segment.index.n = rep.keep
+		rep.segment.index.unmark()
+	}
 	if rep.cut || rep.onlyZeros || rep.rewriteData {
 		err := rep.segment.data.keepTime(rep.mark.maxTimestamp < 0, func() error { return rep.applyData(syncer) })
 		if err != nil {
@@ -43,7 +47,7 @@ func (rep *repair) applyData(syncer Syncer) error {
 	}
 	defer h.release()
 	switch {
-	case rep.cut:
+	case rep.cut, rep.rewriteData: // the disk may lack an earlier truncation whose fsync failed
 		err = h.Truncate(int64(rep.mark.pos))
 	case rep.onlyZeros:
 		err = h.cutZeros(int64(rep.mark.pos))
