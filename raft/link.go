@@ -44,7 +44,8 @@ type conn struct {
 	out    outbox
 	inline int64 // copyBelow or copyEncrypted
 
-	responses atomic.Uint64 // how many frames were read
+	responses  atomic.Uint64 // how many frames were read
+	unanswered atomic.Int64  // bytes of the requests that wait for their responses
 
 	mu      sync.Mutex
 	pending map[uint64]chan frame // requests without a response, by id; nil after the connection broke
@@ -107,6 +108,12 @@ func (c *conn) request(ctx context.Context, typ frameType, body []byte, records 
 	id := c.nextID
 	c.pending[id] = ch
 	c.mu.Unlock()
+	size := int64(len(body))
+	if records != nil {
+		size += records.Bytes
+	}
+	c.unanswered.Add(size)
+	defer c.unanswered.Add(-size)
 	if err := c.write(typ, id, body, records); err != nil {
 		c.close()
 		return nil, fmt.Errorf("%w: %w", ErrUnreachable, err)

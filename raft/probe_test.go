@@ -58,3 +58,21 @@ func TestBusyConnectionOutlastsItsProbe(t *testing.T) {
 		}
 	})
 }
+
+// On a slow link, a large request fits into the buffers at once, and arrives much later.
+func TestProbeWaitsBehindALargeRequest(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		near, far := net.Pipe()
+		defer far.Close()
+		c := newConn(near, &buffers{})
+		go c.readResponses()
+		go c.probe()
+		go func() { _, _ = io.Copy(io.Discard, far) }()
+		const seconds = 30
+		began := time.Now()
+		_, err := c.request(t.Context(), frameCall, make([]byte, seconds*frameRate), nil)
+		if waited := time.Since(began); !errors.Is(err, ErrUnreachable) || waited < seconds*time.Second {
+			t.Errorf("after %v: %v", waited, err)
+		}
+	})
+}
