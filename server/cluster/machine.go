@@ -108,12 +108,13 @@ func (m *Machine) Apply(entries []raft.Entry) {
 		}
 		results = append(results, result{e.Nonce, Outcome{Applied: applied, Version: img.Version}})
 	}
+	// A caller that learns the outcome must find the entry applied. One that sees the image and then
+	// calls Forget must find the outcome.
+	m.mu.Lock()
+	defer m.mu.Unlock()
 	if img != m.Image() {
 		m.images.publish(img)
 	}
-	// The image comes first: a caller that learns the outcome must find the entry applied.
-	m.mu.Lock()
-	defer m.mu.Unlock()
 	for _, r := range results {
 		if c := m.outcomes[r.nonce]; c != nil {
 			c <- r.outcome

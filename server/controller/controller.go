@@ -139,13 +139,13 @@ func (c *Controller) DoFor(ctx context.Context, by acl.Principal, req kmsg.Reque
 	within, cancel := context.WithTimeout(ctx, c.Timeout)
 	defer cancel()
 	var open proposals
-	defer open.forget(c.Machine)
 	a, err := c.tryUntilAnswered(within, inquiry{req, by, c.identify(req)}, &open)
 	if err == nil {
 		if _, err = c.Machine.WaitVersion(within, a.version); err != nil {
 			err = fmt.Errorf("%w: %w", kerr.RequestTimedOut, err)
 		}
 	}
+	open.forget(c.Machine) // it also waits for the outcomes of the entries in the image
 	// If an earlier attempt of this node took effect after all, the last one only saw its change.
 	// Then the answer to the earlier one is right.
 	if earlier, ok := open.applied(); ok {
