@@ -20,8 +20,8 @@ import (
 
 const (
 	// campaignStep is the time between two candidates for a group: each stands only if those before
-	// it did not win. A candidate that did not win waits for a round. One step of that round
-	// doubles each time, up to campaignStepMax, because on a slow disk an election takes seconds.
+	// it did not win. A candidate that did not win waits for a round. The step doubles with
+	// each round, up to campaignStepMax, because on a slow disk an election takes seconds.
 	campaignStep    = 300 * time.Millisecond
 	campaignStepMax = 8 * campaignStep
 	// aliveCheck is how often a candidate checks for a living majority if no link comes up.

@@ -58,7 +58,7 @@ func (s *shard) runConfirmations(g confirmer) {
 
 // confirmUnwritten calls decide, and passes its answer to reply. An answer that comes before decide
 // returns has needed no write, so it waits for confirm. If that fails, fail is called instead. The
-// conditions of confirm apply.
+// caller holds s.mu, and this node coordinates the shard.
 func confirmUnwritten[T any](s *shard, reply func(T), fail func(*kerr.Error), decide func(reply func(T))) {
 	returned := false // guarded by s.mu
 	decide(func(answer T) {

@@ -133,8 +133,8 @@ func (l *laggards) update(ctx context.Context, brokers []raft.NodeID, peers *pee
 }
 
 // askEarlier asks brokers of earlier releases. They confirm nothing, and may not even name the
-// replicas that are behind. So their silence has to do, or an upgrade would wait for ever. It
-// counts only for groups that they say they lead: a broker that is starting has no services either.
+// replicas that are behind. So their silence counts as a confirmation, or an upgrade would wait for
+// ever. It counts only for the groups that they lead, because a starting broker is silent, too.
 func (l *laggards) askEarlier(ctx context.Context, brokers []raft.NodeID, peers *peer.Peers, open replicas) {
 	led := map[raft.NodeID]leaderships{}
 	if len(open) > 0 {
