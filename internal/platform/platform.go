@@ -1,4 +1,4 @@
-// Package platform is what a broker takes from the operating system: its disk and its network. The
+// Package platform gives a broker the disk and the network of the operating system. The
 // simulation in test/sim replaces both.
 package platform
 

@@ -129,7 +129,7 @@ func (c *Controller) forward(ctx context.Context, leader raft.NodeID, changed <-
 	}
 	a, err := peer.Call(ctx, c.peers, leader, forwardService, forwarded{uint32(left.Milliseconds()), req})
 	var failed *raft.RemoteError
-	// An earlier release cannot read an identity. A broker that is starting can, but has no service yet.
+	// An earlier release cannot read an identity. A starting broker can, but has no service yet.
 	if errors.As(err, &failed) && req.id != 0 && !errors.Is(err, peer.ErrNoService) {
 		req.identity = identity{}
 		return c.forward(ctx, leader, changed, req)

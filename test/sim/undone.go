@@ -28,7 +28,7 @@ func (s *session) measureUndone(ctx context.Context, pattern string, first uint6
 			return err
 		}
 		name := strings.TrimSuffix(filepath.Base(patch), ".patch")
-		// A data race may have no effect on one processor. So the race detector gets a part of the time.
+		// A data race may have no effect on one processor, so the race detector looks, too.
 		ok, err := s.lookFor(ctx, name, changed, false, first, limit-limit/5)
 		if err == nil && !ok {
 			ok, err = s.lookFor(ctx, name, changed, true, first, limit/5)

@@ -83,7 +83,8 @@ func (d *Disk) Mount() error {
 	return nil
 }
 
-// Crash cuts the power, and keeps a percentage of the unsynced changes. Afterwards the disk is not mounted.
+// Crash cuts the power, and keeps a percentage of the unsynced changes. Afterwards the disk
+// is not mounted.
 func (d *Disk) Crash(keep int, seed uint64) (Loss, error) {
 	var l Loss
 	if _, err := fmt.Fprintf(d.in, "crash %d %d\n", keep, seed); err != nil {

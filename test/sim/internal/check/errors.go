@@ -12,9 +12,7 @@ import (
 // is lost or damaged.
 var alarming = []string{"OUT_OF_ORDER_SEQUENCE_NUMBER", "CORRUPT_MESSAGE", "UNKNOWN_SERVER_ERROR", "lost records", "crc", history.Malformed}
 
-// Errors checks the errors that clients got. In a calm run their programs must get none, but an
-// operator may. So may a message that is too large, a call of SQS that every SDK repeats, and an
-// acknowledgement whose lock has ended during hand-overs.
+// Errors checks the errors that clients got. In a calm run, only expected ones are allowed.
 func Errors(events []*history.Event, calm bool, r *Report) {
 	for _, e := range events {
 		if e.Err != "" && (calm && !expected(e) || slices.ContainsFunc(alarming, func(part string) bool { return strings.Contains(e.Err, part) })) {
@@ -23,7 +21,11 @@ func Errors(events []*history.Event, calm bool, r *Report) {
 	}
 }
 
+// expected reports whether the operations of people can cause an error.
 func expected(e *history.Event) bool {
-	return strings.HasPrefix(e.Client, history.Operator) || strings.Contains(e.Err, "MESSAGE_TOO_LARGE") ||
-		strings.Contains(e.Err, "ServiceUnavailable") || strings.Contains(e.Err, "INVALID_RECORD_STATE") && e.End-e.Begin > time.Second
+	has := func(part string) bool { return strings.Contains(e.Err, part) }
+	return strings.HasPrefix(e.Client, history.Operator) || // two operators may cross
+		has("MESSAGE_TOO_LARGE") ||
+		has("ServiceUnavailable") || // every SDK of SQS repeats the call
+		has("INVALID_RECORD_STATE") && e.End-e.Begin > time.Second // the lock has ended during hand-overs
 }
