@@ -5,7 +5,6 @@ import (
 	"fmt"
 	"os"
 	"path/filepath"
-	"strconv"
 	"strings"
 	"time"
 
@@ -56,9 +55,9 @@ func printLines(title, path string, v check.Violation, match func(string) bool) 
 	}
 	var lines []string
 	for line := range strings.Lines(string(text)) {
-		first, _, _ := strings.Cut(strings.TrimSpace(line), " ")
-		at, _ := strconv.ParseFloat(first, 64)
-		if match(line) && (v.At == 0 || at <= (v.At+time.Second).Seconds()) {
+		var begin, end float64 // a line of a log has only the first
+		_, _ = fmt.Sscan(line, &begin, &end)
+		if match(line) && (v.At == 0 || max(begin, end) <= (v.At+time.Second).Seconds()) {
 			lines = append(lines, line)
 		}
 	}
