@@ -32,13 +32,16 @@ func TestIdleSQSPollsDoNothing(t *testing.T) {
 		}
 		return answer
 	}
-	ask(0, "CreateQueue", `{"QueueName":"idle"}`)
+	ask(0, "CreateQueue", `{"QueueName":"idle","Attributes":{"VisibilityTimeout":"600"}}`)
 	var waiting sync.WaitGroup
 	var served atomic.Int32
 	for i := range polls {
 		waiting.Go(func() {
-			if ask(i, "ReceiveMessage", `{"QueueUrl":"idle","WaitTimeSeconds":20}`)["Messages"] != nil {
-				served.Add(1)
+			for range 3 { // on a busy machine, a poll ends before all messages are sent
+				if ask(i, "ReceiveMessage", `{"QueueUrl":"idle","WaitTimeSeconds":20}`)["Messages"] != nil {
+					served.Add(1)
+					return
+				}
 			}
 		})
 	}
