@@ -36,15 +36,21 @@ func TestSilentDataConnectionIsReplaced(t *testing.T) {
 	})
 }
 
+// probedConn returns a connection with its probe, and the other end, which answers nothing.
+func probedConn() (*conn, net.Conn) {
+	near, far := net.Pipe()
+	c := newConn(near, &buffers{})
+	go c.readResponses()
+	go c.probe()
+	go func() { _, _ = io.Copy(io.Discard, far) }()
+	return c, far
+}
+
 // A probe may wait for long behind large appends.
 func TestBusyConnectionOutlastsItsProbe(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
-		near, far := net.Pipe()
+		c, far := probedConn()
 		defer far.Close()
-		c := newConn(near, &buffers{})
-		go c.readResponses()
-		go c.probe()
-		go func() { _, _ = io.Copy(io.Discard, far) }()
 		other := make([]byte, frameHeaderLen)
 		putFrameHeader(other, frameAppend|frameResponse, 1<<40, 0)
 		for range 10 {
@@ -62,12 +68,8 @@ func TestBusyConnectionOutlastsItsProbe(t *testing.T) {
 // On a slow link, a large request fits into the buffers at once, and arrives much later.
 func TestProbeWaitsBehindALargeRequest(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
-		near, far := net.Pipe()
+		c, far := probedConn()
 		defer far.Close()
-		c := newConn(near, &buffers{})
-		go c.readResponses()
-		go c.probe()
-		go func() { _, _ = io.Copy(io.Discard, far) }()
 		const seconds = 30
 		began := time.Now()
 		_, err := c.request(t.Context(), frameCall, make([]byte, seconds*frameRate), nil)
