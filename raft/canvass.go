@@ -57,8 +57,8 @@ func (e logEnd) behind(other logEnd) bool {
 	return cmp.Or(cmp.Compare(e.term, other.term), cmp.Compare(e.index, other.index)) < 0
 }
 
-// logEnd returns the entry that the library compares in an election. That is not always the last
-// one in the log, see entryStore.phantom. Only Stats has its term.
+// logEnd returns the entry that the library compares in an election. It is the last one of the log
+// or of the snapshot. Only Stats has its term.
 func (g *Group) logEnd() logEnd {
 	stats := g.raft.Stats()
 	number := func(name string) uint64 {

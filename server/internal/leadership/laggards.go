@@ -46,8 +46,8 @@ type laggards struct {
 }
 
 // process identifies one start of a node. The link shows a restart first. But this broker's
-// metadata may be outdated then, and lack partitions that are older than the restart. They all come
-// before the registration.
+// metadata may then lack partitions that are older than the restart. It has all of them once it has
+// the node's new registration.
 type process struct {
 	incarnation  uint64
 	registration [16]byte
