@@ -225,9 +225,14 @@ func decodeAppendResponse(from NodeID, body []byte) (hraft.AppendEntriesResponse
 	return hraft.AppendEntriesResponse(resp), frameErr(d.Err)
 }
 
-// beatAccepted reads only Success from an appendResponse. That saves a look at the clock for the
-// term of each heartbeat.
-func beatAccepted(resp []byte) bool { return resp != nil && resp[8+8] != 0 }
+// beatAccepted reads only Success and the mark of a joiner from an appendResponse, see asJoiner.
+// That saves a look at the clock for the term of each heartbeat.
+func beatAccepted(resp []byte) (accepted, byJoiner bool) {
+	if resp == nil || resp[8+8] == 0 {
+		return false, false
+	}
+	return true, resp[8+8+1] != 0
+}
 
 // vote is the request of RequestVote and RequestPreVote, which differ only in the frame's type, and
 // of TimeoutNow, which uses only the group. The answers have the same form: term is the voter's,

@@ -64,7 +64,8 @@ func (t *groupTransport) awaitFollowing(ctx context.Context, node NodeID, term u
 	return false
 }
 
-// acceptsBeat sends one heartbeat. A node accepts it only if it has not voted in a later term.
+// acceptsBeat sends one heartbeat. It returns true only if the node has not voted in a later term.
+// A joiner cannot know that, so its answer does not count.
 func (t *groupTransport) acceptsBeat(ctx context.Context, node NodeID, term uint64) bool {
 	p := t.host.peer(node)
 	if p == nil || t.disk.stalled() { // a leader whose disk hangs is silent, see heartbeats.take
@@ -79,5 +80,9 @@ func (t *groupTransport) acceptsBeat(ctx context.Context, node NodeID, term uint
 	defer t.host.pool.Put(answer)
 	d := wire.Decoder{B: answer}
 	new(nodeStatus).Fields(d.Fields())
-	return d.U8() != 0 && beatAccepted(d.Take(appendResponseLen))
+	if known := d.U8() != 0; !known {
+		return false
+	}
+	accepted, byJoiner := beatAccepted(d.Take(appendResponseLen))
+	return accepted && !byJoiner
 }

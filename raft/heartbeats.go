@@ -145,7 +145,8 @@ func (h *heartbeats) exchange(ctx context.Context, s *session, due []beat) {
 		if known := d.U8() != 0; !known {
 			continue
 		}
-		if beatAccepted(d.Take(appendResponseLen)) {
+		accepted, byJoiner := beatAccepted(d.Take(appendResponseLen))
+		if accepted && (!byJoiner || b.group.isLearner(h.peer.node)) {
 			b.follower.heard.at.Store(&now)
 		}
 	}
@@ -168,7 +169,7 @@ func (in *inbound) heartbeats(f frame) {
 			continue
 		}
 		a := &answers[i]
-		a.group = g
+		a.group, a.joins = g, g.Joining()
 		if g.hearsAgain(in.from, term, &now) {
 			a.accepted = hraft.AppendEntriesResponse{Term: term, Success: true}
 			continue
@@ -185,6 +186,9 @@ func (in *inbound) heartbeats(f frame) {
 	for i := range answers {
 		resp := answers[i].await(deadline.C, &late)
 		known := resp != nil
+		if known && answers[i].joins {
+			resp, _ = asJoiner(resp).(*hraft.AppendEntriesResponse)
+		}
 		if body.Fields().Bool(&known); known {
 			(*appendResponse)(resp).Fields(body.Fields())
 		}
@@ -195,6 +199,7 @@ func (in *inbound) heartbeats(f frame) {
 // beatAnswer is the answer to one heartbeat of a frame.
 type beatAnswer struct {
 	group    *Group // nil: there is no replica of it here
+	joins    bool   // the replica was joining when the heartbeat came
 	accepted hraft.AppendEntriesResponse
 	later    chan hraft.RPCResponse // nil: accepted is the answer
 }
@@ -247,7 +252,7 @@ func (g *Group) hearsAgain(from NodeID, term uint64, now *time.Time) bool {
 }
 
 // keepsMajority reports whether this replica, which leads, has heard from a majority of the voters
-// within Timing.Lease.
+// within Timing.Lease. A voter that is a joiner is not heard, see asJoiner.
 func (g *Group) keepsMajority() bool {
 	lease := g.host.timing.Lease
 	if g.trans.hearAll(lease) {

@@ -217,7 +217,8 @@ func (in *inbound) deliver(ctx context.Context, id GroupID, rpc hraft.RPC) (any,
 	if err != nil {
 		return nil, err
 	}
-	if isElection(rpc.Command) && g.Joining() {
+	joins := g.Joining() // read first: the replica may finish joining after it has answered
+	if isElection(rpc.Command) && joins {
 		return nil, errJoining // votingGuard would refuse as well, but the library would raise the term first
 	}
 	answer := make(chan hraft.RPCResponse, 1)
@@ -231,6 +232,9 @@ func (in *inbound) deliver(ctx context.Context, id GroupID, rpc hraft.RPC) (any,
 	case a := <-answer:
 		if g.trans.ctx.Err() == nil {
 			g.checkVote(a.Response)
+			if joins {
+				return asJoiner(a.Response), a.Error
+			}
 			return a.Response, a.Error
 		}
 	case <-g.trans.ctx.Done():

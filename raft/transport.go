@@ -139,6 +139,9 @@ func (t *groupTransport) AppendEntries(id hraft.ServerID, _ hraft.ServerAddress,
 	if err := t.awaitDurable(req, resp); err != nil {
 		return err
 	}
+	if fromJoiner(resp) && !t.isLearner(node) {
+		return t.awaitRemoval(node, req.Term)
+	}
 	t.remember(node, s, req, resp, answered)
 	return t.ignoreRemoved(node, req, resp)
 }
@@ -169,7 +172,7 @@ var errNotStored = errors.New("the entries could not be stored")
 //     its own log start. Acknowledged entries would be lost, so it gets an error instead.
 func (t *groupTransport) correctAnswer(req *hraft.AppendEntriesRequest, resp *hraft.AppendEntriesResponse) error {
 	switch {
-	case t.store == nil || resp.Term != req.Term || resp.NoRetryBackoff:
+	case t.store == nil || resp.Term != req.Term || resp.NoRetryBackoff && !resp.Success:
 		return nil
 	case resp.Success:
 		return t.awaitDurable(req, resp)
@@ -317,6 +320,9 @@ func (t *groupTransport) InstallSnapshot(id hraft.ServerID, _ hraft.ServerAddres
 	}
 	a, err := decodeAppendResponse(node, answer)
 	*resp = hraft.InstallSnapshotResponse{RPCHeader: rpcHeader(node), Term: a.Term, Success: a.Success}
+	if err == nil && fromJoiner(&a) && !t.isLearner(node) {
+		return t.awaitRemoval(node, req.Term)
+	}
 	return err
 }
 
