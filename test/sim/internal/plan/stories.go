@@ -12,7 +12,7 @@ func (g *generator) story(at time.Duration, topic string) {
 	}
 	soon := func() time.Duration { return g.spread(10*time.Millisecond, 2*time.Second) }
 	const long = 15 * time.Second // more than a partition may lack a leader
-	switch g.IntN(9) {
+	switch g.IntN(10) {
 	case 0: // a node stays away, and the others have to do without it
 		if g.IntN(2) == 0 {
 			then(0, Step{Kind: ClockJump, Target: AllNodes, For: long + 2*time.Second})
@@ -47,5 +47,9 @@ func (g *generator) story(at time.Duration, topic string) {
 	case 8: // there is no room for dead letters while the leader changes
 		then(0, Step{Kind: FullDisk, Target: AllNodes, For: 8 * time.Second, Value: 40})
 		then(0, Step{Kind: Flap, For: 8 * time.Second, Value: int64(200 * time.Millisecond)})
+	case 9: // a deposed leader returns, and reaches only a replica that has forgotten its successor
+		then(0, Step{Kind: pick(g.Rand, Pause, Pause, Isolate), Target: Leader, For: g.between(7*time.Second, 10*time.Second)})
+		then(4*time.Second, Step{Kind: LoseDisk, Target: Follower, For: soon() / 2})
+		then(0, Step{Kind: Isolate, Target: Leader, For: 10 * time.Second})
 	}
 }
