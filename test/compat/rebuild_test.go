@@ -1,0 +1,50 @@
+//go:build compat
+
+package compat
+
+import (
+	"os"
+	"strings"
+	"testing"
+
+	"github.com/twmb/franz-go/pkg/kgo"
+
+	"balsa/test/fixture"
+	"balsa/test/harness"
+)
+
+// A node loses its disk during an upgrade. It has another version than the leaders that rebuild it.
+func TestRebuildDuringUpgrade(t *testing.T) {
+	forEachRelease(t, func(t *testing.T, r release) {
+		binary := current(t)
+		t.Run("old leaders", func(t *testing.T) { rebuild(t, r, r.binary, binary) })
+		t.Run("old joiner", func(t *testing.T) { rebuild(t, r, binary, r.binary) })
+	})
+}
+
+// rebuild starts three nodes of a release. Two go on as leaders, and the third loses its disk.
+func rebuild(t *testing.T, r release, leaders, joiner string) {
+	const topic = "rebuilt"
+	f := fixture.New(t, fixture.Options{Name: "rebuild"})
+	f.Use("", harness.Options{Nodes: 3, Binary: r.binary})
+	f.CreateTopic(topic, 3, 3)
+	write := func() {
+		record := &kgo.Record{Topic: topic, Value: []byte("v")}
+		f.Must(f.NewClient(f.Brokers).ProduceSync(f.Within(patience), record).FirstErr())
+	}
+	write()
+	nodes := f.Cluster.Nodes
+	if leaders != r.binary {
+		replace(f, nodes[0], leaders)
+		replace(f, nodes[1], leaders)
+	}
+	lost, seeds := nodes[2], f.Cluster.Seeds()
+	f.Must(lost.Kill())
+	f.Must(os.RemoveAll(lost.DataDir))
+	lost.Argv[0] = joiner
+	lost.Argv = append(lost.Argv, "--join", seeds[:strings.LastIndex(seeds, ",")])
+	f.Must(f.Cluster.Restore(f.Within(patience), lost))
+	run(t, "", leaders, "cluster", "status", "--wait", patience.String(), "--nodes", "3", "--brokers", nodes[0].Address)
+	f.Must(nodes[0].Kill()) // a majority now needs the rebuilt node
+	write()
+}
