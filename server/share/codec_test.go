@@ -3,6 +3,7 @@ package share
 import (
 	"bytes"
 	"encoding/hex"
+	"errors"
 	"fmt"
 	"math"
 	"slices"
@@ -173,10 +174,9 @@ func FuzzDecodeChange(f *testing.F) {
 		}
 		p := New(10)
 		p.Apply(Change{Runs: []Run{{First: 10, Last: 20}, {First: 21, Last: 30, State: Acquired, Member: "m"}}})
-		p.index = newIndex(p) // as in a Leader
 		for range 2 {
-			p.Apply(c)
-			if err := p.verify(); err != nil {
+			p.Apply(c) // as a replica: a Leader applies only its own decisions
+			if err := errors.Join(p.verify(), NewLeader(p).p.verify()); err != nil {
 				t.Fatalf("after %+v: %v", c, err)
 			}
 		}
