@@ -45,7 +45,7 @@ type laggards struct {
 	behind    replicas
 }
 
-// process identifies one start of a node. The link shows a restart first. But this broker's
+// process identifies one start of a node. The link usually shows a restart first. But this broker's
 // metadata may then lack partitions that are older than the restart. It has all of them once it has
 // the node's new registration.
 type process struct {
@@ -119,25 +119,25 @@ func (l *laggards) allInSync() bool {
 // the processes and assignments that were seen when the question was asked.
 func (l *laggards) update(ctx context.Context, brokers []raft.NodeID, peers *peer.Peers) {
 	l.suspect()
-	asked, open := l.doubts()
-	l.learn(l.verdict(asked), open)
+	q := l.newRound()
+	l.learn(q, peers.Node(), l.verdict(q.open))
 	var earlier []raft.NodeID
-	peer.CallEach(ctx, peers, brokers, inSyncService, asked, func(node raft.NodeID, v verdict, err error) {
+	peer.CallEach(ctx, peers, brokers, inSyncService, q.open, func(node raft.NodeID, v verdict, err error) {
 		if err == nil {
-			l.learn(v, open)
+			l.learn(q, node, v)
 		} else if errors.Is(err, peer.ErrNoService) {
 			earlier = append(earlier, node)
 		}
 	})
-	l.askEarlier(ctx, earlier, peers, open)
+	l.askEarlier(ctx, q, earlier, peers)
 }
 
 // askEarlier asks brokers of earlier releases. They confirm nothing, and may not even name the
 // replicas that are behind. So their silence counts as a confirmation, or an upgrade would wait for
 // ever. It counts only for the groups that they lead, because a starting broker is silent, too.
-func (l *laggards) askEarlier(ctx context.Context, brokers []raft.NodeID, peers *peer.Peers, open replicas) {
+func (l *laggards) askEarlier(ctx context.Context, q round, brokers []raft.NodeID, peers *peer.Peers) {
 	led := map[raft.NodeID]leaderships{}
-	if len(open) > 0 {
+	if len(q.open) > 0 {
 		peer.CallEach(ctx, peers, brokers, leadersService, leaderships{}, func(node raft.NodeID, groups leaderships, _ error) {
 			led[node] = groups
 		})
@@ -147,12 +147,12 @@ func (l *laggards) askEarlier(ctx context.Context, brokers []raft.NodeID, peers 
 			return
 		}
 		v := verdict{slices.Collect(maps.Keys(behind)), confirmations{}}
-		for r := range open {
+		for r := range q.open {
 			if epoch, leads := led[node][r.group]; leads {
 				v.confirmed[r] = epoch
 			}
 		}
-		l.learn(v, open)
+		l.learn(q, node, v)
 	})
 }
 
@@ -182,20 +182,27 @@ func (l *laggards) suspect() {
 	l.seenImage = image
 }
 
-// doubts returns the question about the replicas in behind whose nodes are alive, and these
-// replicas. It removes the replicas that are no longer assigned.
-func (l *laggards) doubts() (asked doubts, open replicas) {
+// round is one question to all brokers, with their answers so far.
+type round struct {
+	open      doubts // the replicas in question that no broker has reported as behind
+	confirmed confirmations
+	answered  map[raft.NodeID]bool
+}
+
+// newRound returns a round about the replicas in behind whose nodes are alive. It removes the
+// replicas that are no longer assigned.
+func (l *laggards) newRound() round {
 	l.mu.Lock()
 	defer l.mu.Unlock()
-	asked, open = doubts{}, replicas{}
+	q := round{doubts{}, confirmations{}, map[raft.NodeID]bool{}}
 	for r := range l.behind {
 		if p, _ := l.seenImage.Partition(r.group.Topic, r.group.Partition); !slices.Contains(p.Replicas, r.node) {
 			delete(l.behind, r)
 		} else if l.alive(r.node) {
-			asked[r], open[r] = doubt{l.seen[r.node].incarnation, p.Epoch}, struct{}{}
+			q.open[r] = doubt{l.seen[r.node].incarnation, p.Epoch}
 		}
 	}
-	return asked, open
+	return q
 }
 
 // Suspect counts all replicas on a node as behind until their leaders say otherwise, as a restart
@@ -217,19 +224,27 @@ func (l *laggards) addAll(node raft.NodeID, image *cluster.Image) {
 	}
 }
 
-// learn records the answer of a broker. open has the replicas that it may confirm. The word of a
-// leader does not count if a later epoch is known, or if another broker has just said the opposite.
-func (l *laggards) learn(v verdict, open replicas) {
+// learn records the answer of a broker. The word of a leader does not count if a later epoch is
+// known, or if another broker has just said the opposite.
+//
+// It also counts only once the replica's own node has answered in the same round. A link outlives
+// its process for a while, so the question and the confirmation may both be about a process that
+// has ended. If the node's next process answers, the link shows the restart.
+func (l *laggards) learn(q round, from raft.NodeID, v verdict) {
 	l.mu.Lock()
 	defer l.mu.Unlock()
+	q.answered[from] = true
 	for r, epoch := range v.confirmed {
-		if _, ok := open[r]; ok && epoch >= l.leader(r.group).Epoch {
+		q.confirmed[r] = max(q.confirmed[r], epoch)
+	}
+	for r, epoch := range q.confirmed {
+		if _, open := q.open[r]; open && q.answered[r.node] && epoch >= l.leader(r.group).Epoch {
 			delete(l.behind, r)
 		}
 	}
 	for _, r := range v.behind {
 		l.behind[r] = struct{}{}
-		delete(open, r)
+		delete(q.open, r)
 	}
 }
 

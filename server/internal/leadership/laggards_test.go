@@ -109,6 +109,38 @@ func TestLeaderHasToConfirm(t *testing.T) {
 	}
 }
 
+// A node restarts while it is cut off. The links to it still show the process before, and the
+// leader still has the acknowledgements of that process.
+func TestEndedProcessIsNotConfirmed(t *testing.T) {
+	for _, leader := range []raft.NodeID{1, 2} {
+		network := &peertest.Network{}
+		w := newLagWorld(t, network)
+		if w.leads = leader; leader == 1 {
+			w.confirm = func(doubts) confirmations { return confirmations{{laggingGroup, 3}: w.epoch} }
+		}
+		w.metadata.Brokers[3] = cluster.Broker{ID: 3, Incarnation: [16]byte{1}}
+		for _, c := range []struct {
+			name   string
+			call   func() error // to node 3
+			behind bool
+		}{
+			{"the node is cut off", func() error { return raft.ErrUnreachable }, true},
+			{"a process answers that was not in question", func() error { w.processes[3]++; return nil }, true},
+			{"the process in question answers", func() error { return nil }, false},
+		} {
+			network.Fault = func(_ context.Context, _, to raft.NodeID, _ uint8) error {
+				if to == 3 {
+					return c.call()
+				}
+				return nil
+			}
+			if w.ask(t); w.has(3, laggingGroup) != c.behind {
+				t.Errorf("leader %d, %s: behind is %v", leader, c.name, !c.behind)
+			}
+		}
+	}
+}
+
 // assign makes the next image, in which the topic has these partitions.
 func (w *lagWorld) assign(partitions ...cluster.Partition) {
 	next := cluster.NewImage()
