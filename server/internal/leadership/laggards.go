@@ -94,32 +94,16 @@ func (l *laggards) run(ctx context.Context, ready <-chan struct{}, brokers func(
 	}
 	asked := time.Now()
 	timers.Every(ctx, laggardsInterval, func() {
-		l.suspect()
-		if l.allInSync() && time.Since(asked) < laggardsRest {
-			return
+		if q := l.newRound(); len(q.open) > 0 || time.Since(asked) >= laggardsRest {
+			asked = time.Now()
+			l.update(ctx, q, brokers(), peers)
 		}
-		asked = time.Now()
-		l.update(ctx, brokers(), peers)
 	})
 }
 
-// allInSync reports whether no replica is behind, apart from those on nodes that are down.
-func (l *laggards) allInSync() bool {
-	l.mu.RLock()
-	defer l.mu.RUnlock()
-	for r := range l.behind {
-		if l.alive(r.node) {
-			return false
-		}
-	}
-	return true
-}
-
-// update asks the leaders once. Calls of update and suspect must not overlap: an answer is about
-// the processes and assignments that were seen when the question was asked.
-func (l *laggards) update(ctx context.Context, brokers []raft.NodeID, peers *peer.Peers) {
-	l.suspect()
-	q := l.newRound()
+// update asks the brokers once. Rounds must not overlap: an answer is about the processes and
+// assignments that were seen when its round began.
+func (l *laggards) update(ctx context.Context, q round, brokers []raft.NodeID, peers *peer.Peers) {
 	l.learn(q, peers.Node(), l.verdict(q.open))
 	var earlier []raft.NodeID
 	peer.CallEach(ctx, peers, brokers, inSyncService, q.open, func(node raft.NodeID, v verdict, err error) {
@@ -157,9 +141,8 @@ func (l *laggards) askEarlier(ctx context.Context, q round, brokers []raft.NodeI
 }
 
 // suspect adds the replicas on nodes that have restarted, and those that reassignments have added.
+// The caller holds l.mu.
 func (l *laggards) suspect() {
-	l.mu.Lock()
-	defer l.mu.Unlock()
 	image := l.image()
 	for node := range image.Brokers {
 		if now := l.process(node, image); now != l.seen[node] {
@@ -189,11 +172,12 @@ type round struct {
 	answered  map[raft.NodeID]bool
 }
 
-// newRound returns a round about the replicas in behind whose nodes are alive. It removes the
-// replicas that are no longer assigned.
+// newRound returns a round about the replicas that are behind and whose nodes are alive. It first
+// notes restarts and reassignments, and removes the replicas that are no longer assigned.
 func (l *laggards) newRound() round {
 	l.mu.Lock()
 	defer l.mu.Unlock()
+	l.suspect()
 	q := round{doubts{}, confirmations{}, map[raft.NodeID]bool{}}
 	for r := range l.behind {
 		if p, _ := l.seenImage.Partition(r.group.Topic, r.group.Partition); !slices.Contains(p.Replicas, r.node) {

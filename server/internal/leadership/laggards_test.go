@@ -64,7 +64,7 @@ func newLagWorld(t *testing.T, network *peertest.Network) *lagWorld {
 
 func (w *lagWorld) ask(t *testing.T) {
 	t.Helper()
-	w.update(t.Context(), []raft.NodeID{1, 2, 3}, w.peers)
+	w.update(t.Context(), w.newRound(), []raft.NodeID{1, 2, 3}, w.peers)
 }
 
 // A node that has restarted is behind from the first moment until the leader has said otherwise.

@@ -112,7 +112,7 @@ func (v *View) Learn(ctx context.Context, patience time.Duration) {
 	v.Outages.update(ctx, v.Brokers, v.peers) // or replicas that have to join would count as in sync
 	v.ask(ctx, v.Brokers(), v.peers)
 	poll(ctx, patience, v.allLed)
-	v.laggards.update(ctx, v.Brokers(), v.peers)
+	v.laggards.update(ctx, v.laggards.newRound(), v.Brokers(), v.peers)
 }
 
 // poll waits until done returns true, patience has passed, or ctx ends.
