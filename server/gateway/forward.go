@@ -8,6 +8,7 @@ import (
 
 	"github.com/twmb/franz-go/pkg/kmsg"
 
+	"balsa/internal/follow"
 	"balsa/raft"
 	"balsa/server/access"
 	"balsa/server/peer"
@@ -66,15 +67,23 @@ func (g *Gateway) ask(ctx context.Context, caller access.Caller, node raft.NodeI
 		return g.config.Local.Do(ctx, caller, req)
 	}
 	r := request{caller: caller, key: req.Key(), version: req.GetVersion(), body: req.AppendTo(nil)}
-	if end, ok := ctx.Deadline(); ok {
-		r.timeout = max(time.Until(end).Milliseconds(), 1)
-	}
+	end, limited := ctx.Deadline()
 	if fetch, ok := req.(*kmsg.ShareFetchRequest); ok {
 		var done context.CancelFunc
 		ctx, done = g.outliving(ctx, caller, node, fetch)
 		defer done()
 	}
-	answer, err := peer.Call(ctx, g.config.Peers, node, requestsService, r)
+	var answer response
+	var err error
+	// A starting broker has no service yet. It has not carried out the request, so any request may
+	// be repeated.
+	follow.Leader(ctx, patience, func() bool {
+		if limited {
+			r.timeout = max(time.Until(end).Milliseconds(), 1)
+		}
+		answer, err = peer.Call(ctx, g.config.Peers, node, requestsService, r)
+		return errors.Is(err, peer.ErrNoService)
+	})
 	if errors.Is(err, peer.ErrNoService) {
 		return nil, fmt.Errorf("%s at broker %d: %w", kmsg.NameForKey(req.Key()), node, ErrOldBroker)
 	}

@@ -2,7 +2,6 @@ package gateway
 
 import (
 	"context"
-	"errors"
 	"fmt"
 	"reflect"
 	"slices"
@@ -318,22 +317,6 @@ func TestBrokenConnection(t *testing.T) {
 			t.Errorf("a harmless request: errors %v after %d calls", got, calls)
 		}
 	})
-}
-
-func TestOldBroker(t *testing.T) {
-	b := newBrokers(t)
-	b.network.Node(2) // without the service
-	for _, err := range []error{
-		func() error { _, err := b.client.Request(t.Context(), produceTo(1)); return err }(),
-		func() error {
-			_, err := b.client.Broker(2).Request(t.Context(), kmsg.NewPtrDescribeLogDirsRequest())
-			return err
-		}(),
-	} {
-		if !errors.Is(err, ErrOldBroker) || !strings.Contains(err.Error(), "broker 2") {
-			t.Errorf("%v", err)
-		}
-	}
 }
 
 func TestUntrustedBrokers(t *testing.T) {

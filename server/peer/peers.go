@@ -78,7 +78,8 @@ func New(t Transport, logger *slog.Logger) *Peers {
 // Node returns the id of this broker.
 func (p *Peers) Node() raft.NodeID { return p.transport.Node() }
 
-// ErrNoService means that the other broker does not have the service: it runs an earlier release.
+// ErrNoService means that the other broker does not have the service: it runs an earlier release,
+// or it is still starting.
 var ErrNoService = errors.New("the broker's release does not have this service")
 
 // Handle registers the function that answers the requests to a service on this broker. The memory
@@ -120,7 +121,7 @@ func Encoded[Q, A any, PQ message[Q], PA message[A]](
 // called directly and gets the request itself, not a copy.
 //
 // The error is raft.ErrUnreachable if there is no connection, ErrNoService if the broker runs an
-// earlier release, or a *raft.RemoteError if the request failed there.
+// earlier release or is starting, or a *raft.RemoteError if the request failed there.
 func Call[Q, A any, PQ message[Q], PA message[A]](
 	ctx context.Context, p *Peers, to raft.NodeID, s Service[Q, A], request Q,
 ) (A, error) {
