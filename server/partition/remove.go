@@ -177,9 +177,6 @@ func (m *Manager) newest(image *cluster.Image) *cluster.Image {
 
 // assigned reports whether image assigns a replica to node.
 func assigned(image *cluster.Image, id raft.GroupID, node raft.NodeID) bool {
-	t := image.Topics[id.Topic]
-	if t == nil || int(id.Partition) >= len(t.Partitions) {
-		return false
-	}
-	return slices.Contains(t.Partitions[id.Partition].Replicas, node)
+	p, _ := image.Partition(id.Topic, id.Partition)
+	return slices.Contains(p.Replicas, node)
 }
