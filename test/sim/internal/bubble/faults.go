@@ -110,9 +110,9 @@ func (w *World) inflict(s plan.Step, m *machine, random *rand.Rand) healer {
 		return then(false)
 	case plan.Busy:
 		return then(true, m.addLoad(&process.Busy{Longest: value}))
-	case plan.Stall:
+	case plan.Stall, plan.StallRequests:
 		var fired atomic.Bool
-		heal := m.addLoad(process.NewStalls(s.Seed, value, func(function string, d time.Duration) {
+		heal := m.addLoad(process.NewStalls(stalledFunctions(s), value, func(function string, d time.Duration) {
 			fired.Store(true)
 			w.writeLine(m.name, fmt.Sprintf("DEBUG stalls for %v in %s\n", d, function))
 		}))
@@ -128,6 +128,18 @@ func (w *World) inflict(s plan.Step, m *machine, random *rand.Rand) healer {
 		return then(true, drift(m, value, s.For))
 	}
 	return w.disturbLinks(s, m, random)
+}
+
+// stalledFunctions chooses a few functions of the whole broker, or many of one package that serves
+// requests. Those do not hold up elections, so terms pass while they stall.
+func stalledFunctions(s plan.Step) process.Choice {
+	if s.Kind == plan.StallRequests {
+		packages := []string{"partition", "delivery", "handler", "coordinator"}
+		return process.Choice{Seed: s.Seed, OneIn: 3, Among: []string{"balsa/server/" + packages[s.Seed%uint64(len(packages))] + "."}}
+	}
+	return process.Choice{Seed: s.Seed, OneIn: 24, Among: []string{
+		"balsa/log.", "balsa/log/journal.", "balsa/raft", "balsa/server", "balsa/protocol", "balsa/internal", "github.com/hashicorp/raft",
+	}}
 }
 
 // drift lets a clock run apart, until heal sets it right.

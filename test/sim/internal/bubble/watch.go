@@ -57,7 +57,8 @@ func (w *World) Asks(node int32, topic [16]byte, partition int32) (refused func(
 	before := w.leadership(node, id)
 	return func() {
 		const wait = time.Second // of a request for a new leader
-		if before.Leader != raft.NodeID(node) || before.Ready || w.leadership(node, id) != before || w.plan.Has(plan.Stall) || w.plan.Has(plan.Busy) {
+		slow := w.plan.Has(plan.Stall) || w.plan.Has(plan.StallRequests) || w.plan.Has(plan.Busy)
+		if before.Leader != raft.NodeID(node) || before.Ready || w.leadership(node, id) != before || slow {
 			return
 		}
 		// A leader that gets ready has led all the time.

@@ -218,14 +218,14 @@ func (g *generator) add(s Step) Step {
 	case losesData(s) && s.Target == AllNodes:
 		s.Target = AnyNode
 	}
-	if s.Target == Client && slices.Contains([]StepKind{Restart, Stall, DropAnswers, SlowDisk, FailDisk, FullDisk, LoseDisk, Damage}, s.Kind) {
+	if s.Target == Client && slices.Contains([]StepKind{Restart, Stall, StallRequests, DropAnswers, SlowDisk, FailDisk, FullDisk, LoseDisk, Damage}, s.Kind) {
 		s.Target = AnyNode
 	}
 	given := s.Value
 	switch s.Kind {
 	case Busy:
 		s.Value = int64(g.spread(100*time.Microsecond, 50*time.Millisecond))
-	case Stall:
+	case Stall, StallRequests:
 		s.Value = int64(g.spread(5*time.Millisecond, time.Second))
 	case Flap:
 		s.Value = cmp.Or(given, int64(g.spread(5*time.Millisecond, 500*time.Millisecond)))

@@ -122,7 +122,7 @@ func (s Step) String() string {
 	}
 	text += fmt.Sprintf(" (%s) for %v", s.Topic, s.For)
 	switch s.Kind {
-	case SlowDisk, Delay, Busy, Stall, Flap, ClockJump, ClockDrift:
+	case SlowDisk, Delay, Busy, Stall, StallRequests, Flap, ClockJump, ClockDrift:
 		text += fmt.Sprintf(", by %v", time.Duration(s.Value))
 	case FailDisk, FullDisk, Reset, DropAnswers, Silence:
 		text += fmt.Sprintf(", %d %%", s.Value)

@@ -12,7 +12,7 @@ func (g *generator) story(at time.Duration, topic string) {
 	}
 	soon := func() time.Duration { return g.spread(10*time.Millisecond, 2*time.Second) }
 	const long = 15 * time.Second // more than a partition may lack a leader
-	switch g.IntN(10) {
+	switch g.IntN(13) {
 	case 0: // a node stays away, and the others have to do without it
 		if g.IntN(2) == 0 {
 			then(0, Step{Kind: ClockJump, Target: AllNodes, For: long + 2*time.Second})
@@ -51,5 +51,16 @@ func (g *generator) story(at time.Duration, topic string) {
 		then(0, Step{Kind: pick(g.Rand, Pause, Pause, Isolate), Target: Leader, For: g.between(7*time.Second, 10*time.Second)})
 		then(4*time.Second, Step{Kind: LoseDisk, Target: Follower, For: soon() / 2})
 		then(0, Step{Kind: Isolate, Target: Leader, For: 10 * time.Second})
+	case 10: // requests reach new leaders that take long to get ready
+		then(0, Step{Kind: SlowDisk, Target: AllNodes, For: 8 * time.Second, Value: int64(g.spread(10*time.Millisecond, 100*time.Millisecond))})
+		then(0, Step{Kind: Flap, For: 8 * time.Second, Value: int64(500 * time.Millisecond)})
+	case 11, 12: // a request of one term is still under way some terms later
+		const turn = 2 * time.Second
+		at = min(at, duration-5*turn)
+		for range 5 {
+			then(0, Step{Kind: Flap, For: turn, Value: int64(50 * time.Millisecond)})
+			then(0, Step{Kind: StallRequests, Target: AllNodes, For: turn, Value: int64(g.between(150*time.Millisecond, 400*time.Millisecond))})
+			at += turn
+		}
 	}
 }

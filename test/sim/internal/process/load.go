@@ -5,6 +5,7 @@ import (
 	"math"
 	"math/rand/v2"
 	"runtime"
+	"slices"
 	"strings"
 	"time"
 )
@@ -34,16 +35,23 @@ func (b *Busy) wait() time.Duration {
 // Stalls hits only the locks in some functions, but often and for long. Races hide in functions
 // that run seldom, and Busy nearly always misses those.
 type Stalls struct {
-	seed    uint64
+	choice  Choice
 	longest time.Duration
 	hit     func(function string, d time.Duration)
 	// sites holds the only value. It is its own lock, because taking a sync.Mutex would call wait.
 	sites chan map[[2]uintptr]*site
 }
 
-// NewStalls returns a load for which seed chooses the functions. hit is called for each stall.
-func NewStalls(seed uint64, longest time.Duration, hit func(function string, d time.Duration)) *Stalls {
-	s := &Stalls{seed, longest, hit, make(chan map[[2]uintptr]*site, 1)}
+// Choice says which functions stall.
+type Choice struct {
+	Seed  uint64
+	Among []string // how their full names begin
+	OneIn int
+}
+
+// NewStalls returns a load that calls hit for each stall.
+func NewStalls(choice Choice, longest time.Duration, hit func(function string, d time.Duration)) *Stalls {
+	s := &Stalls{choice, longest, hit, make(chan map[[2]uintptr]*site, 1)}
 	s.sites <- map[[2]uintptr]*site{}
 	return s
 }
@@ -52,6 +60,7 @@ func NewStalls(seed uint64, longest time.Duration, hit func(function string, d t
 type site struct {
 	function string // empty: it never stalls
 	rests    time.Time
+	calls    int // since its last stall
 }
 
 func (s *Stalls) wait() time.Duration {
@@ -65,12 +74,13 @@ func (s *Stalls) wait() time.Duration {
 		at = s.newSite(callers)
 		sites[callers] = at
 	}
-	if at.function == "" || time.Until(at.rests) > 0 {
+	if at.calls++; at.function == "" || time.Until(at.rests) > 0 {
 		return 0
 	}
-	// A function that runs all the time stalls for a quarter of it at most, so that work goes on.
+	// The more often a function runs, the longer it rests. So the other work goes on at its usual
+	// speed, and overtakes the functions that stall.
 	d := s.longest/10 + rand.N(s.longest)
-	at.rests = time.Now().Add(4 * d)
+	at.rests, at.calls = time.Now().Add(2*d+time.Duration(at.calls)*20*time.Millisecond), 0
 	s.hit(at.function, d)
 	return d
 }
@@ -80,15 +90,13 @@ func (s *Stalls) newSite(callers [2]uintptr) *site {
 	frames := runtime.CallersFrames(callers[:])
 	function, _ := frames.Next()
 	caller, _ := frames.Next()
-	if !strings.HasPrefix(function.Function, "balsa/") && !strings.Contains(function.Function, "hashicorp/raft") ||
-		strings.HasPrefix(function.Function, "balsa/test/") {
+	if !slices.ContainsFunc(s.choice.Among, func(prefix string) bool { return strings.HasPrefix(function.Function, prefix) }) {
 		return &site{}
 	}
 	name := function.Function + " < " + caller.Function
 	hash := fnv.New64a()
 	hash.Write([]byte(name))
-	const oneIn = 24
-	if rand.New(rand.NewPCG(hash.Sum64(), s.seed)).IntN(oneIn) != 0 { //nolint:gosec // must be repeatable
+	if rand.New(rand.NewPCG(hash.Sum64(), s.choice.Seed)).IntN(s.choice.OneIn) != 0 { //nolint:gosec // must be repeatable
 		return &site{}
 	}
 	return &site{function: name}
