@@ -56,7 +56,7 @@ func (w *World) inspect() {
 	for _, topic := range image.Topics {
 		for number, p := range topic.Partitions {
 			id := raft.GroupID{Topic: topic.ID, Partition: int32(number)}
-			if err := w.compareReplicas(id, p.Replicas); err != nil {
+			if err := w.compareReplicas(id, p.Replicas, strings.Contains(topic.Configs["cleanup.policy"], "compact")); err != nil {
 				w.Violate(check.Diverged, "%s/%d: %v", topic.Name, number, err)
 			}
 		}
@@ -107,7 +107,7 @@ func (w *World) checkMemory() {
 }
 
 // compareReplicas checks that the replicas of a partition have the same bytes.
-func (w *World) compareReplicas(id raft.GroupID, replicas []raft.NodeID) error {
+func (w *World) compareReplicas(id raft.GroupID, replicas []raft.NodeID, compacts bool) error {
 	var first *log.Log
 	for _, replica := range replicas {
 		l, _, err := log.Open(path.Join(partition.LogsDir, id.String()), log.Options{FS: w.node(int32(replica)).disk.Files()})
@@ -117,7 +117,7 @@ func (w *World) compareReplicas(id raft.GroupID, replicas []raft.NodeID) error {
 		defer l.Discard()
 		if first == nil {
 			first = l
-		} else if err := compareLogs(first, l); err != nil {
+		} else if err := compareLogs(first, l, compacts); err != nil {
 			return fmt.Errorf("nodes %d and %d: %w", replicas[0], replica, err)
 		}
 	}
@@ -126,7 +126,7 @@ func (w *World) compareReplicas(id raft.GroupID, replicas []raft.NodeID) error {
 
 // compareLogs leaves out the entries that one of the logs has deleted or compacted, and internal
 // entries of the last moment.
-func compareLogs(a, b *log.Log) error {
+func compareLogs(a, b *log.Log, compacts bool) error {
 	if a.NextOffset() != b.NextOffset() {
 		return fmt.Errorf("the logs end at the offsets %d and %d", a.NextOffset(), b.NextOffset())
 	}
@@ -138,7 +138,9 @@ func compareLogs(a, b *log.Log) error {
 			return fmt.Errorf("entry %d: %w", i, err)
 		}
 		hx, hy := x.Header(), y.Header()
-		if !bytes.Equal(x, y) && hx.Kind != batch.KindGap && hy.Kind != batch.KindGap && hx.BaseOffset >= compacted {
+		// The stop may have interrupted a compaction, which moves CleanedTo only in the end.
+		cleaned := hx.BaseOffset < compacted || hx.Kind == batch.KindGap || hy.Kind == batch.KindGap || compacts && hx.Count != hy.Count
+		if !bytes.Equal(x, y) && !cleaned {
 			return fmt.Errorf("entry %d differs: %+v and %+v", i, hx, hy)
 		}
 	}
