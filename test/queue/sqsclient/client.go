@@ -35,6 +35,12 @@ func (c *Client) WithDialer(dial func(ctx context.Context, network, address stri
 	return c
 }
 
+// WithTimeout makes a new client wait so long for each answer, and returns it.
+func (c *Client) WithTimeout(d time.Duration) *Client {
+	c.http.Timeout = d
+	return c
+}
+
 // Close ends the idle connections.
 func (c *Client) Close() { c.http.CloseIdleConnections() }
 

@@ -18,7 +18,11 @@ func (c *Client) sqs(dial platform.Dial) *sqsclient.Client {
 	for _, n := range c.Cluster.Nodes() {
 		nodes = append(nodes, n.SQS)
 	}
-	return sqsclient.New(nodes...).WithDialer(dial)
+	client := sqsclient.New(nodes...).WithDialer(dial)
+	if c.Plan.Calm() {
+		return client.WithTimeout(time.Minute) // as the SDKs wait; hand-overs to and fro may delay a call
+	}
+	return client
 }
 
 // sendBySQS is a sender that repeats no request by itself.
