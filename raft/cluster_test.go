@@ -301,9 +301,16 @@ func (c *testCluster) write(prefix string, count int) []string {
 }
 
 // wrote reports whether the last proposal was written although it failed with an unknown outcome.
-// If the next leader does not have the entry, it is lost for good.
+// If the next leader does not have the entry, it is lost for good. The leader has to commit an entry
+// first: one that has just stepped down still seems ready, and its last entry may be removed.
 func (c *testCluster) wrote(value string) bool {
-	_, values := c.leader().content()
+	var leader *testNode
+	eventually(c.t, "a leader commits an entry", func() bool {
+		leader = c.leader()
+		_, _, err := leader.group.proven(context.Background())
+		return err == nil
+	})
+	_, values := leader.content()
 	return len(values) > 0 && values[len(values)-1] == value
 }
 
@@ -337,21 +344,22 @@ func (n *testNode) content() (raw []byte, values []string) {
 // same waits until all running nodes have applied everything, and compares their logs byte by byte.
 func (c *testCluster) same(want []string) {
 	c.t.Helper()
-	leader := c.leader()
-	reference, values := leader.content()
-	if !slices.Equal(values, want) {
+	if _, values := c.leader().content(); !slices.Equal(values, want) {
 		c.t.Errorf("leader has %d values, want %d:\n got %v\nwant %v", len(values), len(want), values, want)
 	}
 	for _, n := range c.nodes {
 		if n.host == nil {
 			continue
 		}
-		eventually(c.t, fmt.Sprintf("node %d has caught up", n.id), func() bool {
-			return n.plog.LastIndex() == leader.plog.LastIndex() && n.machine.last() == leader.machine.last()
+		eventually(c.t, fmt.Sprintf("node %d has applied the same log as the leader", n.id), func() bool {
+			leader := c.leader() // an election may add entries at any time
+			if n.plog.LastIndex() != leader.plog.LastIndex() || n.machine.last() != leader.machine.last() {
+				return false
+			}
+			raw, _ := n.content()
+			reference, _ := leader.content()
+			return bytes.Equal(raw, reference)
 		})
-		if raw, _ := n.content(); !bytes.Equal(raw, reference) {
-			c.t.Errorf("log of node %d differs from the leader's (node %d)", n.id, leader.id)
-		}
 	}
 }
 
