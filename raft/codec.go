@@ -225,9 +225,14 @@ func decodeAppendResponse(from NodeID, body []byte) (hraft.AppendEntriesResponse
 	return hraft.AppendEntriesResponse(resp), frameErr(d.Err)
 }
 
-// beatAccepted reads only Success and the mark of a joiner from an appendResponse, see asJoiner.
-// That saves a look at the clock for the term of each heartbeat.
-func beatAccepted(resp []byte) (accepted, byJoiner bool) {
+// beatAccepted takes the answer to the next heartbeat of a frame from d. Of its appendResponse it
+// reads only Success and the mark of a joiner, see asJoiner. That saves a look at the clock for the
+// term of each heartbeat.
+func beatAccepted(d *wire.Decoder) (accepted, byJoiner bool) {
+	if known := d.U8() != 0; !known {
+		return false, false
+	}
+	resp := d.Take(appendResponseLen)
 	if resp == nil || resp[8+8] == 0 {
 		return false, false
 	}

@@ -80,9 +80,6 @@ func (t *groupTransport) acceptsBeat(ctx context.Context, node NodeID, term uint
 	defer t.host.pool.Put(answer)
 	d := wire.Decoder{B: answer}
 	new(nodeStatus).Fields(d.Fields())
-	if known := d.U8() != 0; !known {
-		return false
-	}
-	accepted, byJoiner := beatAccepted(d.Take(appendResponseLen))
+	accepted, byJoiner := beatAccepted(&d)
 	return accepted && !byJoiner
 }

@@ -142,10 +142,7 @@ func (h *heartbeats) exchange(ctx context.Context, s *session, due []beat) {
 	h.setSpace(status.space)
 	now := time.Now()
 	for _, b := range due {
-		if known := d.U8() != 0; !known {
-			continue
-		}
-		accepted, byJoiner := beatAccepted(d.Take(appendResponseLen))
+		accepted, byJoiner := beatAccepted(&d)
 		if accepted && (!byJoiner || b.group.isLearner(h.peer.node)) {
 			b.follower.heard.at.Store(&now)
 		}
