@@ -52,6 +52,9 @@ type Group struct {
 	heard      moment // when the leader's last heartbeat came that the library did not see
 	// campaigning is true while campaignInTurn runs.
 	campaigning atomic.Bool
+	// changingIn is the term of this leader's last change of members, until that is known to be
+	// committed. Then it is 0.
+	changingIn atomic.Uint64
 
 	checkpoint checkpointer
 	outOnce    sync.Once

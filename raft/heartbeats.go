@@ -142,8 +142,10 @@ func (h *heartbeats) exchange(ctx context.Context, s *session, due []beat) {
 	h.setSpace(status.space)
 	now := time.Now()
 	for _, b := range due {
-		accepted, byJoiner := beatAccepted(&d)
-		if accepted && (!byJoiner || b.group.isLearner(h.peer.node)) {
+		switch accepted, byJoiner := beatAccepted(&d); {
+		case byJoiner && !b.group.isLearner(h.peer.node):
+			b.follower.heardJoining.at.Store(&now)
+		case accepted:
 			b.follower.heard.at.Store(&now)
 		}
 	}
@@ -249,7 +251,8 @@ func (g *Group) hearsAgain(from NodeID, term uint64, now *time.Time) bool {
 }
 
 // keepsMajority reports whether this replica, which leads, has heard from a majority of the voters
-// within Timing.Lease. A voter that is a joiner is not heard, see asJoiner.
+// within Timing.Lease, or can get one by removing a joiner. A voter that is a joiner is not heard,
+// see asJoiner.
 func (g *Group) keepsMajority() bool {
 	lease := g.host.timing.Lease
 	if g.trans.hearAll(lease) {
@@ -261,7 +264,7 @@ func (g *Group) keepsMajority() bool {
 			heard++
 		}
 	}
-	return 2*heard > len(voters)
+	return 2*heard > len(voters) || 2*heard == len(voters) && g.canRemoveJoiner(voters)
 }
 
 // followNobody makes this replica give up its leadership, or the leader that it follows.

@@ -2,6 +2,7 @@ package raft
 
 import (
 	"errors"
+	"slices"
 	"time"
 
 	hraft "github.com/hashicorp/raft"
@@ -38,6 +39,26 @@ func fromJoiner(resp *hraft.AppendEntriesResponse) bool { return resp.Success &&
 func (t *groupTransport) isLearner(node NodeID) bool {
 	member, voter := t.isMember(node)
 	return member && !voter
+}
+
+// hearsJoiner reports whether node has answered as a joiner within Timing.Lease, and has
+// acknowledged nothing that counts since.
+func (t *groupTransport) hearsJoiner(node NodeID) bool {
+	t.mu.Lock()
+	defer t.mu.Unlock()
+	f := t.followers[node]
+	return f != nil && !f.heardJoining.before(f.lastContact()) && !f.heardJoining.longAgo(t.host.timing.Lease)
+}
+
+// canRemoveJoiner reports whether one of the voters is a joiner, and the library would accept its
+// removal. A leader that hears exactly half of the voters then stays in office. That half is a
+// majority after the removal, but could not elect a leader before it.
+//
+// The library accepts a change only if the present members and an entry of this term are committed.
+// Any other leader may be deposed already, and would keep its successor from being elected.
+func (g *Group) canRemoveJoiner(voters []NodeID) bool {
+	l := g.Leadership()
+	return l.Ready && g.changingIn.Load() != uint64(l.Epoch) && slices.ContainsFunc(voters, g.trans.hearsJoiner)
 }
 
 // awaitRemoval holds back the acknowledgement of a joiner that is not a learner. It returns nil when

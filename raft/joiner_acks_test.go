@@ -163,3 +163,59 @@ func TestJoiningVoterBehindTheLogStart(t *testing.T) {
 		eventually(t, "it has all", func() bool { return lost.plog.LastIndex() == c.leader().plog.LastIndex() })
 	})
 }
+
+// One of two voters loses its disk and is back at once. Its removal comes after the lease.
+func TestJoinerOfTwoVotersIsRebuilt(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		c, _ := newBubbleCluster(t, 2, everyAppend, Timing{})
+		defer c.stop()
+		want := c.write("a", 3)
+		leader := c.leader()
+		c.follower().loseDisk()
+		if proposeWithin(leader.group, time.Minute) == nil {
+			t.Error("a write is committed with the help of a joiner")
+		}
+		if !leader.group.leads() {
+			t.Fatal("the leader has stepped down, and no other can be elected")
+		}
+		c.drive(1, 2)
+		c.same(append(want, "x"))
+	})
+}
+
+// A leader has two voters because of a removal that is not committed. So it can be deposed without
+// its own vote. The joiner must neither count, nor keep it in the way of its successor.
+func TestJoinerOfTwoVotersAfterOpenRemoval(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		timing := quick
+		timing.Lease = 5 * time.Minute
+		c, _ := newBubbleCluster(t, 3, everyAppend, timing)
+		defer c.stop()
+		want := c.write("a", 3)
+		c.same(want)
+		old := c.leader()
+		epoch := old.group.Leadership().Epoch
+		c.pipes.isolate(old.id, true)
+		next, lost := c.nodes[old.id%3], c.nodes[(old.id+1)%3]
+		eventually(t, "a new leader", func() bool {
+			next, lost = lost, next
+			return next.group.Leadership().Ready
+		})
+		ctx, cancel := context.WithTimeout(t.Context(), time.Second)
+		defer cancel()
+		if err := old.group.remove(ctx, next.id); err == nil || len(old.group.Voters()) != 2 {
+			t.Fatalf("removal: %v, voters %v", err, old.group.Voters())
+		}
+		if err := proposeWithin(next.group, time.Minute); err != nil {
+			t.Fatal(err)
+		}
+		next.stop()
+		lost.loseDisk()
+		c.pipes.isolate(old.id, false)
+		wantPowerless(t, old.group, epoch)
+		time.Sleep(timing.Lease)
+		if old.group.leads() {
+			t.Error("the joiner keeps the deposed leader in office")
+		}
+	})
+}

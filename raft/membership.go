@@ -121,6 +121,16 @@ func (g *Group) CommitIndex() log.Index { return log.Index(g.raft.CommitIndex())
 // at a time, and none before the leader has committed an entry of its own term.
 const changePatience = 5 * time.Second
 
+// change asks the library for a change of members, and waits until it is committed.
+func (g *Group) change(ctx context.Context, ask func() hraft.IndexFuture) error {
+	g.changingIn.Store(g.raft.CurrentTerm())
+	if err := g.await(ctx, ask()); err != nil {
+		return err
+	}
+	g.changingIn.Store(0)
+	return nil
+}
+
 // addLearner makes node a member without a vote. It returns when the change is committed.
 func (g *Group) addLearner(ctx context.Context, node NodeID) error {
 	if member, _ := g.isMember(node); member {
@@ -128,7 +138,8 @@ func (g *Group) addLearner(ctx context.Context, node NodeID) error {
 	}
 	g.trans.forget(node)
 	id, address := hraft.ServerID(node.server()), hraft.ServerAddress(node.server())
-	if err := g.await(ctx, g.raft.AddNonvoter(id, address, 0, changePatience)); err != nil {
+	add := func() hraft.IndexFuture { return g.raft.AddNonvoter(id, address, 0, changePatience) }
+	if err := g.change(ctx, add); err != nil {
 		return fmt.Errorf("add learner %d to group %s: %w", node, g.id, err)
 	}
 	return nil
@@ -144,7 +155,8 @@ func (g *Group) promote(ctx context.Context, node NodeID) error {
 		return fmt.Errorf("promote node %d in group %s: it is not a member", node, g.id)
 	}
 	id, address := hraft.ServerID(node.server()), hraft.ServerAddress(node.server())
-	if err := g.await(ctx, g.raft.AddVoter(id, address, 0, changePatience)); err != nil {
+	add := func() hraft.IndexFuture { return g.raft.AddVoter(id, address, 0, changePatience) }
+	if err := g.change(ctx, add); err != nil {
 		return fmt.Errorf("promote node %d in group %s: %w", node, g.id, err)
 	}
 	return nil
@@ -161,7 +173,8 @@ func (g *Group) remove(ctx context.Context, node NodeID) error {
 	if member, _ := g.isMember(node); !member {
 		return nil
 	}
-	if err := g.await(ctx, g.raft.RemoveServer(hraft.ServerID(node.server()), 0, changePatience)); err != nil {
+	remove := func() hraft.IndexFuture { return g.raft.RemoveServer(hraft.ServerID(node.server()), 0, changePatience) }
+	if err := g.change(ctx, remove); err != nil {
 		return fmt.Errorf("remove node %d from group %s: %w", node, g.id, err)
 	}
 	g.trans.forget(node)

@@ -66,6 +66,8 @@ type followerState struct {
 	beatTerm atomic.Uint64 // the term of this node's heartbeats to the follower; 0: it gets none
 	begunAt  time.Time     // when these heartbeats began
 	heard    moment        // when the follower last accepted a heartbeat, or the heartbeats began
+	// heardJoining takes the place of heard while the follower is a joiner, but not a learner.
+	heardJoining moment
 }
 
 func newGroupTransport(h *Host, id GroupID, plog *log.Log, store *entryStore, disk *diskState) *groupTransport {
