@@ -147,6 +147,9 @@ func (g *Group) TransferLeadership(ctx context.Context, to NodeID) error {
 	if _, voter := g.isMember(to); !voter {
 		return fmt.Errorf("hand group %s to node %d: it has no vote", g.id, to)
 	}
+	if g.trans.hearsJoiner(to) { // the library would wait for it to catch up, see awaitRemoval
+		return fmt.Errorf("hand group %s to node %d: %w", g.id, to, errJoining)
+	}
 	g.gate.Lock()
 	if g.transferring || g.raft.State() != hraft.Leader {
 		g.gate.Unlock()

@@ -219,3 +219,22 @@ func TestJoinerOfTwoVotersAfterOpenRemoval(t *testing.T) {
 		}
 	})
 }
+
+// A transfer to a joiner would wait for entries that it is not sent, and then end the leadership.
+func TestNoTransferToJoiner(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		c, _ := newBubbleCluster(t, 3, everyAppend, quick)
+		defer c.stop()
+		c.same(c.write("a", 3))
+		g, lost := c.leader().group, c.follower()
+		before := g.Leadership()
+		lost.loseDisk()
+		c.write("b", 2*maxAppendEntries)
+		time.Sleep(time.Second)
+		began := time.Now()
+		err := g.TransferLeadership(t.Context(), lost.id)
+		if took := time.Since(began); err == nil || took > 0 || g.Leadership() != before {
+			t.Errorf("after %v: %v, leadership %v, was %v", took, err, g.Leadership(), before)
+		}
+	})
+}
