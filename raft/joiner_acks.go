@@ -1,6 +1,7 @@
 package raft
 
 import (
+	"context"
 	"errors"
 	"slices"
 	"time"
@@ -74,6 +75,9 @@ func (t *groupTransport) awaitRemoval(node NodeID, term uint64) error {
 	if _, voter := t.isMember(node); !voter {
 		return errJoinerAck // the library shows a removal just before it stops counting the node
 	}
+	if t.hasJoined(node, term) {
+		return errJoinerAck // the answer is older than its promotion, which makes the library send again
+	}
 	for timers.Sleep(t.ctx, beatInterval) && t.leadsIn(term) {
 		t.mu.Lock()
 		removed, heard := t.followers[node] != f, f.lastContact().After(began) // see forget
@@ -82,8 +86,15 @@ func (t *groupTransport) awaitRemoval(node NodeID, term uint64) error {
 			return nil
 		}
 		if heard {
-			break // it has joined, and the answer is older than its promotion
+			break // it has joined, but hasJoined got no answer
 		}
 	}
 	return errJoinerAck
+}
+
+// hasJoined asks a node whether it follows this leader as a full member.
+func (t *groupTransport) hasJoined(node NodeID, term uint64) bool {
+	ctx, cancel := context.WithTimeout(t.ctx, t.host.timing.Lease)
+	defer cancel()
+	return t.acceptsBeat(ctx, node, term)
 }

@@ -238,3 +238,17 @@ func TestNoTransferToJoiner(t *testing.T) {
 		}
 	})
 }
+
+// A replica may join and be promoted while its answer is on the way. Commits may need it by then.
+func TestAnswerFromBeforePromotionHoldsNothingBack(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		c, _ := newBubbleCluster(t, 2, everyAppend, Timing{})
+		defer c.stop()
+		c.same(c.write("a", 1))
+		g, began := c.leader().group, time.Now()
+		err := g.trans.awaitRemoval(c.follower().id, g.raft.CurrentTerm())
+		if took := time.Since(began); err == nil || took > 0 {
+			t.Errorf("after %v: %v, want an error at once", took, err)
+		}
+	})
+}
