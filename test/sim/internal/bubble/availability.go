@@ -16,7 +16,7 @@ import (
 // It is the 5 s after which voters look for a leader, and some rounds of elections.
 const electionLimit = 12 * time.Second
 
-// recoveryReads bounds the reads of a node that opens its logs. The simulated disk has no cache.
+// recoveryReads bounds the reads of a node that opens its logs. A busy machine defeats the read-ahead.
 const recoveryReads = 5000
 
 // harm counts the faults that may keep a node from working.

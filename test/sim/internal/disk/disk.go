@@ -111,6 +111,7 @@ type Mount struct {
 	observe  func(vfs.Op)
 	detached atomic.Bool
 	open     atomic.Int64
+	reads    reads
 }
 
 // OpenFiles returns how many files the process has not closed.
@@ -148,9 +149,7 @@ func (m *Mount) Usage(string) (total, usable int64, err error) {
 func (m *Mount) judge(op vfs.Op) vfs.Verdict {
 	switch op.Kind {
 	case vfs.OpRead:
-		if m.disk.Read > 0 {
-			time.Sleep(m.disk.Read + rand.N(m.disk.Read))
-		}
+		m.reads.wait(m.disk.Read)
 		return vfs.Verdict{}
 	case vfs.OpSize, vfs.OpClose, vfs.OpReadDir, vfs.OpLock, vfs.OpOpen:
 		return vfs.Verdict{}
