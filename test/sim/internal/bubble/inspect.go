@@ -1,18 +1,13 @@
 package bubble
 
 import (
-	"bytes"
-	"errors"
 	"fmt"
-	"path"
 	"runtime"
 	"slices"
 	"strings"
 	"time"
 	"weak"
 
-	"balsa/log"
-	"balsa/log/batch"
 	"balsa/raft"
 	"balsa/server"
 	"balsa/server/cluster"
@@ -31,6 +26,7 @@ const longestBackoff = 11 * time.Second
 
 // inspect stops a cluster that has healed, and checks what it leaves behind.
 func (w *World) inspect() {
+	ends := w.logEnds(w.newest().Image())
 	time.Sleep(time.Second)
 	if w.plan.Has(plan.Silence) {
 		time.Sleep(silenceNoticed)
@@ -56,7 +52,7 @@ func (w *World) inspect() {
 	for _, topic := range image.Topics {
 		for number, p := range topic.Partitions {
 			id := raft.GroupID{Topic: topic.ID, Partition: int32(number)}
-			if err := w.compareReplicas(id, p.Replicas, strings.Contains(topic.Configs["cleanup.policy"], "compact")); err != nil {
+			if err := w.compareReplicas(id, p.Replicas, ends[id], strings.Contains(topic.Configs["cleanup.policy"], "compact")); err != nil {
 				w.Violate(check.Diverged, "%s/%d: %v", topic.Name, number, err)
 			}
 		}
@@ -104,45 +100,4 @@ func (w *World) checkMemory() {
 		time.Sleep(time.Minute)
 	}
 	w.Violate(check.Leak, "the memory of a broker is still in use after it has stopped")
-}
-
-// compareReplicas checks that the replicas of a partition have the same bytes.
-func (w *World) compareReplicas(id raft.GroupID, replicas []raft.NodeID, compacts bool) error {
-	var first *log.Log
-	for _, replica := range replicas {
-		l, _, err := log.Open(path.Join(partition.LogsDir, id.String()), log.Options{FS: w.node(int32(replica)).disk.Files()})
-		if err != nil {
-			return fmt.Errorf("node %d: %w", replica, err)
-		}
-		defer l.Discard()
-		if first == nil {
-			first = l
-		} else if err := compareLogs(first, l, compacts); err != nil {
-			return fmt.Errorf("nodes %d and %d: %w", replicas[0], replica, err)
-		}
-	}
-	return nil
-}
-
-// compareLogs leaves out the entries that one of the logs has deleted or compacted, and internal
-// entries of the last moment.
-func compareLogs(a, b *log.Log, compacts bool) error {
-	if a.NextOffset() != b.NextOffset() {
-		return fmt.Errorf("the logs end at the offsets %d and %d", a.NextOffset(), b.NextOffset())
-	}
-	compacted := max(a.CleanedTo(), b.CleanedTo())
-	for i := max(a.FirstIndex(), b.FirstIndex()); i <= min(a.LastIndex(), b.LastIndex()); i++ {
-		x, errA := a.Entry(i)
-		y, errB := b.Entry(i)
-		if err := errors.Join(errA, errB); err != nil {
-			return fmt.Errorf("entry %d: %w", i, err)
-		}
-		hx, hy := x.Header(), y.Header()
-		// The stop may have interrupted a compaction, which moves CleanedTo only in the end.
-		cleaned := hx.BaseOffset < compacted || hx.Kind == batch.KindGap || hy.Kind == batch.KindGap || compacts && hx.Count != hy.Count
-		if !bytes.Equal(x, y) && !cleaned {
-			return fmt.Errorf("entry %d differs: %+v and %+v", i, hx, hy)
-		}
-	}
-	return nil
 }
