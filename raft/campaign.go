@@ -187,7 +187,7 @@ func (g *Group) Campaign() { g.campaignAfter(0) }
 
 // campaignAfter is Campaign for an election in a later term than the given one.
 func (g *Group) campaignAfter(term uint64) {
-	if g.raft.State() == hraft.Leader || g.Joining() || g.disk.stalled() {
+	if g.raft.State() == hraft.Leader || g.Joining() || !g.Votes() || g.disk.stalled() {
 		return
 	}
 	if g.disk.refusedWithin(refusalRest) && len(g.Voters()) > 1 {

@@ -221,6 +221,9 @@ func (in *inbound) deliver(ctx context.Context, id GroupID, rpc hraft.RPC) (any,
 	if isElection(rpc.Command) && joins {
 		return nil, errJoining // votingGuard would refuse as well, but the library would raise the term first
 	}
+	if err := g.prepareElection(rpc.Command); err != nil {
+		return nil, err
+	}
 	answer := make(chan hraft.RPCResponse, 1)
 	rpc.RespChan = answer
 	select {

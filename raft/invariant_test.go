@@ -73,6 +73,7 @@ func TestJoiningReplicaHasNoVote(t *testing.T) {
 		n := c.leader()
 		g := n.host.newGroup(GroupID{Partition: 77}, &recorder{})
 		g.trans = newGroupTransport(n.host, g.id, nil, nil, &g.disk)
+		g.raft = n.group.raft // it is only read
 		defer g.trans.cancel()
 		n.host.mu.Lock()
 		n.host.groups[g.id] = g
