@@ -134,6 +134,9 @@ func (t *groupTransport) AppendEntries(id hraft.ServerID, _ hraft.ServerAddress,
 		}
 		return nil
 	}
+	if err := t.holdBackRemoval(node, req); err != nil {
+		return err
+	}
 	if err := t.sendEntries(s, node, req, resp); err != nil {
 		return err
 	}
