@@ -43,8 +43,8 @@ func (w *World) Acknowledged(send *history.Event) {
 		}
 	}
 	majority := w.plan.Replicas/2 + 1
-	if w.plan.Has(plan.Reassign) {
-		majority = 2 // the partition may have three replicas now
+	if w.plan.Has(plan.Reassign) || w.plan.Has(plan.LoseDisk) || w.plan.Has(plan.Damage) {
+		majority = 2 // the partition may have three voters now
 	}
 	if copies < majority {
 		w.ViolateAt(check.NotDurable, send, "%s was acknowledged when an fsync had covered it on %d disks", send.ID, copies)

@@ -3,7 +3,9 @@ package check
 import (
 	"cmp"
 	"fmt"
+	"math"
 	"slices"
+	"time"
 
 	"balsa/test/sim/internal/history"
 )
@@ -30,8 +32,9 @@ type records struct {
 }
 
 // locate checks that each record has one place and each place one record, and that every record
-// which was read is one that was sent. mayRepeat says whether the sends of one ID may store it twice.
-func locate(events []*history.Event, mayRepeat func(sends []*history.Event) bool, r *Report) *records {
+// which was read is one that was sent. mayRepeat says whether the sends of one ID may store it again,
+// no later than a time.
+func locate(events []*history.Event, mayRepeat func(sends []*history.Event, by time.Duration) bool, r *Report) *records {
 	known := &records{groupBy(of(events, history.Send), byID), map[string]place{}, map[string]bool{}}
 	ids := map[place]string{}
 	for _, e := range of(events, history.Send, history.Read, history.Final, history.Receive) {
@@ -44,7 +47,7 @@ func locate(events []*history.Event, mayRepeat func(sends []*history.Event) bool
 		}
 		switch there, stored := known.places[e.ID]; {
 		case !stored || there == here:
-		case mayRepeat(known.sends[e.ID]):
+		case mayRepeat(known.sends[e.ID], max(storedBy(events, here), storedBy(events, there))):
 			known.storedAgain[e.ID] = true
 		default:
 			r.Add(Doubled, e, "%s is at %v and at %v", e.ID, there, here)
@@ -53,6 +56,17 @@ func locate(events []*history.Event, mayRepeat func(sends []*history.Event) bool
 	}
 	known.checkOrder(events, r)
 	return known
+}
+
+// storedBy returns when a client first knew of the record at a place, or of one behind it.
+func storedBy(events []*history.Event, p place) time.Duration {
+	first := time.Duration(math.MaxInt64)
+	for _, e := range of(events, history.Send, history.Read, history.Final, history.Receive) {
+		if e.Outcome == history.OK && e.Partition == p.partition && e.Offset >= p.offset {
+			first = min(first, e.End)
+		}
+	}
+	return first
 }
 
 func (k *records) wasSent(read *history.Event, r *Report) bool {

@@ -24,7 +24,7 @@ type Queue struct {
 // Check checks the events of the queue.
 func (q Queue) Check(events []*history.Event, r *Report) {
 	purges, filters := of(events, history.Purge), of(events, history.Filter)
-	known := locate(events, func(sends []*history.Event) bool { return q.mayRepeat(sends, purges) }, r)
+	known := locate(events, func(sends []*history.Event, by time.Duration) bool { return q.mayRepeat(sends, by, purges) }, r)
 	about := groupBy(of(events, history.Receive, history.Accept, history.Release, history.Reject, history.Extend, history.Dead), byID)
 	for group, labels := range q.Groups {
 		var messages []*message
@@ -45,13 +45,11 @@ func (q Queue) Check(events []*history.Event, r *Report) {
 	checkTallies(of(events, history.Tally), r)
 }
 
-// mayRepeat reports whether the window can have ended between two sends of a message. A purge may
-// end it, too.
-func (q Queue) mayRepeat(sends, purges []*history.Event) bool {
-	return len(sends) > 1 && slices.ContainsFunc(sends, func(e *history.Event) bool {
-		purged := slices.ContainsFunc(purges, func(p *history.Event) bool { return !p.Before(sends[0]) && p.Begin <= e.End })
-		return purged || e.End == 0 || e.End-sends[0].Begin >= q.Window-q.Skew
-	})
+// mayRepeat reports whether the window of a message's first send can have ended by a time. A purge
+// may end it, too.
+func (q Queue) mayRepeat(sends []*history.Event, by time.Duration, purges []*history.Event) bool {
+	purged := slices.ContainsFunc(purges, func(p *history.Event) bool { return !p.Before(sends[0]) && p.Begin <= by })
+	return len(sends) > 1 && (purged || by-sends[0].Begin >= q.Window-q.Skew)
 }
 
 // checkKeyOrder checks that a message is delivered only when the earlier ones of its key are done,

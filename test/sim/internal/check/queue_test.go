@@ -44,6 +44,7 @@ func TestQueue(t *testing.T) {
 		plant("the filter is changed", "", end, "19 o filter group=g label=blue\n20 v receive id=c at=0@2 group=g count=1"),
 		plant("a repetition is stored", Doubled, "2 s send id=a at=0@0", "2 s send id=a at=0@3"),
 		plant("a repetition behind the window is stored", "", "2 s send id=a at=0@0", "62 s send id=a at=0@3"),
+		plant("a repetition without an answer is stored late", "", "2 s send id=a at=0@0", "2 s send id=a outcome=unknown\n62 v receive id=a at=0@3 group=g count=1"),
 		plant("stats are wrong", Miscounted, "label=stats count=0", "label=stats count=1"),
 	)
 }

@@ -35,7 +35,7 @@ const endOfTime = time.Duration(math.MaxInt64)
 func (s Stream) Check(events []*history.Event, r *Report) {
 	c := streamCheck{
 		Stream:    s,
-		records:   locate(events, func([]*history.Event) bool { return false }, r),
+		records:   locate(events, func([]*history.Event, time.Duration) bool { return false }, r),
 		report:    r,
 		commits:   map[string]*history.Event{},
 		byKey:     groupBy(of(events, history.Send), func(e *history.Event) string { return e.Key }),
