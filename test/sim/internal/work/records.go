@@ -175,6 +175,9 @@ func (c *Client) consumerOptions(topic string) []kgo.Opt {
 	options := []kgo.Opt{kgo.ConsumeTopics(topic), kgo.FetchIsolationLevel(kgo.ReadCommitted()), kgo.FetchMaxWait(2 * time.Second)}
 	if c.Plan.Settings.FollowerReads {
 		options = append(options, kgo.Rack(Rack(pick(c.Cluster.Nodes()...).ID)))
+		if c.Plan.Has(plan.RemoveNode) { // only this leads it back from a follower that is gone, see docs/kafka.md
+			options = append(options, kgo.RecheckPreferredReplicaInterval(time.Minute))
+		}
 	}
 	return options
 }
