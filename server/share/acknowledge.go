@@ -133,6 +133,9 @@ func (d *decision) holds(args AcknowledgeArgs, ack Ack) error {
 	if ack.Last < d.p.start {
 		return nil
 	}
+	if ack.Last >= d.p.end && ack.Delivery != 0 { // a receipt from before a reset is not malformed
+		return fmt.Errorf("%w: the member does not hold offset %d", ErrInvalidRecordState, ack.Last)
+	}
 	if ack.Last >= d.p.end {
 		return fmt.Errorf("%w: offset %d was never delivered", ErrInvalidRequest, ack.Last)
 	}

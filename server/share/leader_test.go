@@ -129,6 +129,19 @@ func TestLateAcceptAfterAReset(t *testing.T) {
 	}
 }
 
+// A receipt from before a reset is out of date, not malformed.
+func TestAcknowledgementBeyondTheEndAfterAReset(t *testing.T) {
+	l, policy := NewLeader(New(0)), Policy{LockMs: 10, MaxLocks: 9}
+	l.Acquire(AcquireArgs{Member: "m", Policy: policy, MaxRecords: 1, Batches: []Batch{{}}})
+	l.SetStart(0)
+	for delivery, want := range []error{ErrInvalidRequest, ErrInvalidRecordState} {
+		_, err := l.Acknowledge(AcknowledgeArgs{Member: "m", Policy: policy, Acks: []Ack{{Types: []AckType{Accept}, Delivery: int16(delivery)}}})
+		if !errors.Is(err, want) {
+			t.Errorf("delivery %d: %v, want %v", delivery, err, want)
+		}
+	}
+}
+
 func TestPastIsBounded(t *testing.T) {
 	p := New(0)
 	for o := range Offset(maxGivenUp + 1) {

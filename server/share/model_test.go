@@ -393,6 +393,9 @@ func (m *model) acknowledge(args AcknowledgeArgs, known past) error {
 			}
 		}
 		if ack.Last >= m.start && ack.Last >= m.end() {
+			if ack.Delivery != 0 {
+				return ErrInvalidRecordState
+			}
 			return ErrInvalidRequest
 		}
 		for o := max(ack.First, m.start); o <= ack.Last; o++ {
