@@ -2,11 +2,14 @@ package queue
 
 import (
 	"context"
+	"errors"
 	"net"
 	"sync"
 	"testing"
 
+	"github.com/twmb/franz-go/pkg/kerr"
 	"github.com/twmb/franz-go/pkg/kgo"
+	"github.com/twmb/franz-go/pkg/kmsg"
 )
 
 func TestDescribeFindsTheNextCoordinator(t *testing.T) {
@@ -30,5 +33,26 @@ func TestDescribeFindsTheNextCoordinator(t *testing.T) {
 	}
 	if _, err := queues.Describe(t.Context(), "g"); err != nil {
 		t.Errorf("after the coordinator has died: %v", err)
+	}
+}
+
+func TestRemoveSubscriptionFindsTheNextCoordinator(t *testing.T) {
+	q := newQueue(t, nil)
+	q.cluster.ControlKey(int16(kmsg.DescribeConfigs), func(req kmsg.Request) (kmsg.Response, error, bool) {
+		resp := req.ResponseKind().(*kmsg.DescribeConfigsResponse)
+		filter := []kmsg.DescribeConfigsResponseResourceConfig{{Name: ConfigFilter + "q", Value: new(everything)}}
+		resp.Resources = []kmsg.DescribeConfigsResponseResource{{ResourceType: kmsg.ConfigResourceTypeGroupConfig, ResourceName: "g", Configs: filter}}
+		return resp, nil, true
+	})
+	queues := New(q.client)
+	if _, err := queues.Describe(t.Context(), "g"); err != nil {
+		t.Fatal(err)
+	}
+	for before := q.cluster.CoordinatorFor("g"); q.cluster.CoordinatorFor("g") == before; {
+		q.cluster.RehashCoordinators()
+	}
+	// kfake does not know the group, so only its coordinator answers GROUP_ID_NOT_FOUND.
+	if err := queues.RemoveSubscription(t.Context(), "g", "q"); !errors.Is(err, kerr.GroupIDNotFound) {
+		t.Errorf("after the coordinator has moved: %v", err)
 	}
 }

@@ -111,6 +111,10 @@ func (q *Queues) RemoveSubscription(ctx context.Context, queue, topic string) er
 	if !slices.ContainsFunc(subscriptions, func(s Subscription) bool { return s.Topic == topic }) {
 		return &NoSubscriptionError{queue, topic}
 	}
+	// franz-go notices a new coordinator in Describe, but not in the answer to the request below.
+	if _, err := q.Describe(ctx, queue); err != nil {
+		return err
+	}
 	req := kmsg.NewPtrDeleteShareGroupOffsetsRequest()
 	req.GroupID = queue
 	asked := kmsg.NewDeleteShareGroupOffsetsRequestTopic()
