@@ -23,7 +23,7 @@ func realPlans(which string, first uint64, count int) (iter.Seq[*plan.Plan], err
 		return nil, fmt.Errorf("-real %s: must be streams or queues", which)
 	}
 	wanted := func(w plan.Work) bool {
-		return !w.Has(plan.Inherited) && (w.Kind == plan.Queue || w.Kind == plan.FIFO) == (which == "queues")
+		return !w.Has(plan.Inherited) && slices.Contains([]plan.WorkKind{plan.Queue, plan.FIFO, plan.Replay}, w.Kind) == (which == "queues")
 	}
 	var plans []*plan.Plan
 	for seed := first; len(plans) < count; seed++ {

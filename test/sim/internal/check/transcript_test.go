@@ -26,7 +26,7 @@ func parse(t *testing.T, transcript string) (events []*history.Event) {
 		words := strings.Fields(line)
 		e := &history.Event{Begin: seconds(words[0]), Client: words[1], Op: history.Op(words[2]), Outcome: history.OK, Offset: -1}
 		e.End = e.Begin + 100*time.Millisecond
-		texts := map[string]*string{"id": &e.ID, "key": &e.Key, "label": &e.Label, "txn": &e.Txn, "group": &e.Group, "err": &e.Err, "outcome": (*string)(&e.Outcome)}
+		texts := map[string]*string{"id": &e.ID, "key": &e.Key, "label": &e.Label, "txn": &e.Txn, "receipt": &e.Receipt, "group": &e.Group, "err": &e.Err, "outcome": (*string)(&e.Outcome)}
 		for _, word := range words[3:] {
 			switch name, value, _ := strings.Cut(word, "="); name {
 			case "at":

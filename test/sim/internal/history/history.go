@@ -29,7 +29,7 @@ const (
 	Get Op = "get" // the same
 )
 
-// The events of queues. All but the last three have Group and ID.
+// The events of queues. All but the last four have Group and ID.
 const (
 	Receive Op = "receive" // Count, Key, the place; nobody else may get the message before Begin + Span
 	Accept  Op = "accept"  // Count
@@ -38,6 +38,7 @@ const (
 	Extend  Op = "extend"  // Count; Span is the new visibility timeout
 	Dead    Op = "dead"    // a dead letter; Label is the reason; no Group if it was redriven
 	Purge   Op = "purge"
+	Reset   Op = "reset"  // Group begins again with the first stored message
 	Filter  Op = "filter" // Group: from now on it may also want Label
 	Tally   Op = "tally"  // Group: Label says who counted, Count how many messages are not done
 )
@@ -71,6 +72,7 @@ type Event struct {
 	Key       string
 	Label     string
 	Txn       string
+	Receipt   string // names a delivery where Count does not
 	Count     int
 	Span      time.Duration
 }
@@ -96,7 +98,7 @@ func (e *Event) String() string {
 	if e.Topic != "" && e.Offset >= 0 {
 		fmt.Fprintf(&b, "/%d@%d", e.Partition, e.Offset)
 	}
-	for _, f := range [][2]string{{"id", e.ID}, {"group", e.Group}, {"key", e.Key}, {"label", e.Label}, {"txn", e.Txn}, {"err", e.Err}} {
+	for _, f := range [][2]string{{"id", e.ID}, {"group", e.Group}, {"key", e.Key}, {"label", e.Label}, {"txn", e.Txn}, {"receipt", e.Receipt}, {"err", e.Err}} {
 		if f[1] != "" {
 			fmt.Fprintf(&b, " %s=%s", f[0], f[1])
 		}

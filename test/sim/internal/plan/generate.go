@@ -132,7 +132,7 @@ func (g *generator) settings() Settings {
 
 func (g *generator) work(number int) Work {
 	w := Work{
-		Kind:       pick(g.Rand, Stream, Stream, Stream, Transactions, Transactions, Pipeline, Queue, Queue, Queue, Queue, FIFO, FIFO, Registers),
+		Kind:       pick(g.Rand, Stream, Stream, Stream, Transactions, Transactions, Pipeline, Queue, Queue, Queue, Queue, FIFO, FIFO, Replay, Registers),
 		Partitions: pick(g.Rand, 1, 1, 2, 3),
 		Pace:       g.spread(80*time.Millisecond, 500*time.Millisecond),
 	}

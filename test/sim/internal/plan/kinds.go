@@ -12,6 +12,7 @@ const (
 	Pipeline     WorkKind = "pipeline"     // a group that copies a topic exactly once
 	Queue        WorkKind = "queue"        // senders, and workers at every door
 	FIFO         WorkKind = "fifo"         // a FIFO queue, through SQS
+	Replay       WorkKind = "replay"       // a queue whose group is reset again and again
 	Registers    WorkKind = "registers"    // offsets and configs that several clients set and get
 )
 

@@ -47,6 +47,8 @@ func New(env *Env, w plan.Work) Work {
 		return &pipeline{t}
 	case plan.Queue, plan.FIFO:
 		return &queueWork{topic: t}
+	case plan.Replay:
+		return &replay{queueWork: queueWork{topic: t}}
 	}
 	return &registers{topic: t}
 }

@@ -83,7 +83,9 @@ func decide(c *Client, d door, op history.Op, span time.Duration, deliveries []d
 	}
 	var calls []call
 	for _, m := range deliveries {
-		calls = append(calls, c.begin(history.Event{Op: op, Group: m.Group, ID: m.ID, Partition: m.Partition, Offset: m.Offset, Count: m.Count, Span: span}))
+		calls = append(calls, c.begin(history.Event{
+			Op: op, Group: m.Group, ID: m.ID, Partition: m.Partition, Offset: m.Offset, Count: m.Count, Receipt: m.Receipt, Span: span,
+		}))
 	}
 	for i, result := range d.settle(op, span, deliveries) {
 		if !errors.Is(result, errNoAnswer) {
