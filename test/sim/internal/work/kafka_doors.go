@@ -153,7 +153,7 @@ func (d *shareDoor) settle(op history.Op, _ time.Duration, deliveries []delivery
 	for _, m := range deliveries {
 		m.handle.(*kgo.Record).Ack(statuses[op])
 	}
-	err := d.kafka.FlushAcks(d.client.Ctx)
+	err := d.flush()
 	d.mu.Lock()
 	defer d.mu.Unlock()
 	for _, m := range deliveries {
@@ -170,6 +170,18 @@ func (d *shareDoor) settle(op history.Op, _ time.Duration, deliveries []delivery
 		results = append(results, result)
 	}
 	return results
+}
+
+// flush repeats FlushAcks. After an error such as KAFKA_STORAGE_ERROR, franz-go keeps an
+// acknowledgement for its next request to that broker. It sends none while records wait for a poll.
+func (d *shareDoor) flush() error {
+	for {
+		ctx, cancel := context.WithTimeout(d.client.Ctx, requestTimeout)
+		err := d.kafka.FlushAcks(ctx)
+		if cancel(); !errors.Is(err, context.DeadlineExceeded) || d.client.Ctx.Err() != nil {
+			return err
+		}
+	}
 }
 
 func (d *shareDoor) can(op history.Op) bool { return op != history.Extend }
