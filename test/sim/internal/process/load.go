@@ -1,6 +1,7 @@
 package process
 
 import (
+	"cmp"
 	"hash/fnv"
 	"math"
 	"math/rand/v2"
@@ -39,8 +40,16 @@ type Stalls struct {
 	longest time.Duration
 	hit     func(function string, d time.Duration)
 	// sites holds the only value. It is its own lock, because taking a sync.Mutex would call wait.
-	sites chan map[[2]uintptr]*site
+	sites chan sites
 }
+
+type sites struct {
+	byStack map[stack]*site
+	byName  map[string]*site
+}
+
+// stack identifies the latest calls of a goroutine. It reaches the caller of a site's function.
+type stack = [7]uintptr
 
 // Choice says which functions stall.
 type Choice struct {
@@ -51,8 +60,8 @@ type Choice struct {
 
 // NewStalls returns a load that calls hit for each stall.
 func NewStalls(choice Choice, longest time.Duration, hit func(function string, d time.Duration)) *Stalls {
-	s := &Stalls{choice, longest, hit, make(chan map[[2]uintptr]*site, 1)}
-	s.sites <- map[[2]uintptr]*site{}
+	s := &Stalls{choice, longest, hit, make(chan sites, 1)}
+	s.sites <- sites{map[stack]*site{}, map[string]*site{}}
 	return s
 }
 
@@ -64,15 +73,16 @@ type site struct {
 }
 
 func (s *Stalls) wait() time.Duration {
-	const skipped = 5 // Callers, wait, Process.BeforeLock, the runtime's hook, Lock
-	var callers [2]uintptr
-	runtime.Callers(skipped, callers[:])
-	sites := <-s.sites
-	defer func() { s.sites <- sites }()
-	at := sites[callers]
+	known, calls := <-s.sites, currentStack()
+	defer func() { s.sites <- known }()
+	at := known.byStack[calls]
 	if at == nil {
+		const skipped = 5 // Callers, wait, Process.BeforeLock, the runtime's hook, Lock
+		var callers [2]uintptr
+		runtime.Callers(skipped, callers[:])
 		at = s.newSite(callers)
-		sites[callers] = at
+		at = cmp.Or(known.byName[at.function], at)
+		known.byStack[calls], known.byName[at.function] = at, at
 	}
 	if at.calls++; at.function == "" || time.Until(at.rests) > 0 {
 		return 0

@@ -49,6 +49,10 @@ var edits = []struct{ file, old, new string }{
 	// Without collections the heap only grows. Huge pages save a fifth of the time of a run.
 	{"runtime/mem_linux.go", "\tsetVMAName(p, n, vmaName)\n\n\t// Disable huge", "sysHugePageOS(v, n); @"},
 
+	// Only a collection would adapt this size. Growing the stacks takes a twentieth of the time.
+	{"runtime/stack.go", "var startingStackSize uint32 = fixedStack", "@ * 4"},
+	{"runtime/proc.go", "newg = malg(stackMin)", "newg = malg(4 * stackMin)"},
+
 	// Finalizers run outside the bubble, where they must not use its channels.
 	{"runtime/mfinal.go", "func SetFinalizer(obj any, finalizer any) {", "@ if getg().bubble != nil { return }"},
 }

@@ -12,6 +12,8 @@ const Supported = true
 
 func enter(p *Process) { runtime.EnterSimProcess(p) }
 
+func currentStack() stack { return runtime.SimFrames() }
+
 // SetDate sets the system clock of all processes. Call it in the bubble, before they start.
 func SetDate(now time.Time) { runtime.SimDateOffset += now.UnixNano() - time.Now().UnixNano() }
 

@@ -9,6 +9,8 @@ const Supported = false
 
 func enter(*Process) {}
 
+func currentStack() stack { return stack{} }
+
 // SetDate sets the system clock of all processes. It has no effect in this program.
 func SetDate(time.Time) {}
 
