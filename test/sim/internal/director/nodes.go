@@ -32,6 +32,9 @@ func (d *Director) changeNodes(c *work.Client, s plan.Step, random *rand.Rand) (
 	} else if len(nodes) <= d.Env.Plan.Replicas {
 		return false, nil
 	}
+	if s.Kind == plan.RemoveNode && int(nodes[1]) > d.Env.Plan.Nodes {
+		nodes = nodes[1:] // clients and new nodes need one of the addresses that they were given
+	}
 	node := nodes[random.IntN(len(nodes))]
 	d.Cluster.Note("drains node %d", node)
 	if err := c.Await("cordon", func(ctx context.Context) error { return cluster.Cordon(ctx, node, true) }); err != nil {
