@@ -2,7 +2,12 @@ package partition
 
 import (
 	"errors"
+	"fmt"
+	"maps"
 	"slices"
+	"time"
+
+	"github.com/twmb/franz-go/pkg/kerr"
 
 	"balsa/log/batch"
 	"balsa/raft"
@@ -55,8 +60,46 @@ func (m *machine) setInFlight(id int64, inFlight []*Append) {
 // p.mu.
 func (m *machine) forgetFailed(id int64) {
 	if inFlight := m.inFlight[id]; len(inFlight) > 0 {
-		m.setInFlight(id, slices.DeleteFunc(inFlight, (*Append).failed))
+		first := inFlight[0]
+		if m.setInFlight(id, slices.DeleteFunc(inFlight, (*Append).failed)); len(m.inFlight[id]) == 0 {
+			m.noteLost(first)
+		}
 	}
+}
+
+// forgetInFlight removes all appends from those in flight. The caller holds m.mu.
+func (m *machine) forgetInFlight() {
+	for _, inFlight := range m.inFlight {
+		m.noteLost(inFlight[0])
+	}
+	clear(m.inFlight)
+}
+
+// lostBatch is a batch that its producer has to send again.
+type lostBatch struct {
+	epoch    int16
+	sequence int32
+	until    time.Time
+}
+
+// lostKept is how long a lostBatch is remembered. Clients retry within about a second, or not at all.
+const lostKept = 10 * time.Second
+
+func (m *machine) noteLost(a *Append) {
+	if h := &a.header; a.marker == nil && m.producers.producers[h.ProducerID] == nil {
+		m.lost[h.ProducerID] = lostBatch{h.ProducerEpoch, h.BaseSequence, time.Now().Add(lostKept)}
+	}
+}
+
+// checkBehindLost refuses a batch if an earlier one of its producer was lost. The producer may have
+// sent both before it learned of that. An unknown producer may start at any sequence number, so
+// this batch would be stored, and the earlier one never. The caller holds m.mu.
+func (m *machine) checkBehindLost(h *batch.Header) error {
+	lost, ok := m.lost[h.ProducerID]
+	if ok && lost.epoch == h.ProducerEpoch && lost.sequence < h.BaseSequence && time.Until(lost.until) > 0 && m.expectedProducer(h.ProducerID) == nil {
+		return fmt.Errorf("%w: the batch with sequence %d was not stored, and has to come first", kerr.NotLeaderForPartition, lost.sequence)
+	}
+	return nil
 }
 
 // failed says whether a can no longer be committed. An append that was in flight when leadership
@@ -76,6 +119,7 @@ func (p *Partition) forgetFailed() {
 	for id := range p.machine.inFlight {
 		p.machine.forgetFailed(id)
 	}
+	maps.DeleteFunc(p.machine.lost, func(_ int64, l lostBatch) bool { return time.Until(l.until) <= 0 })
 }
 
 // matches says whether a committed batch with header h is a.

@@ -32,10 +32,13 @@ type machine struct {
 	// inFlight holds, by producer id and in order, the batches and markers that this replica
 	// proposed as leader and has not applied yet.
 	inFlight map[int64][]*Append
+	// lost holds, by producer id, the first batch of an unknown producer that has left inFlight
+	// without being committed. See checkBehindLost.
+	lost map[int64]lostBatch
 }
 
 func newMachine(p *Partition) *machine {
-	return &machine{p: p, producers: newProducerTable(), inFlight: map[int64][]*Append{}}
+	return &machine{p: p, producers: newProducerTable(), inFlight: map[int64][]*Append{}, lost: map[int64]lostBatch{}}
 }
 
 // Apply applies committed entries and wakes the fetches that wait for them.
@@ -190,7 +193,7 @@ func (m *machine) Restore(state []byte) error {
 	defer m.mu.Unlock()
 	m.producers, m.covered, m.compaction = table, covered, compact
 	m.p.delivery.Restore(shareGroups)
-	clear(m.inFlight)
+	m.forgetInFlight()
 	end := m.p.plog.NextOffset()
 	hw = min(hw, int64(end)) // a leader's state may be ahead of this log: see Reindex
 	maps.DeleteFunc(m.covered, func(_ int64, first log.Offset) bool { return first >= end })

@@ -173,7 +173,7 @@ func (p *Partition) beginTerm(l raft.Leadership) {
 	clear(p.verifying)
 	p.machine.mu.Lock()
 	defer p.machine.mu.Unlock()
-	clear(p.machine.inFlight)
+	p.machine.forgetInFlight()
 }
 
 // assignOffsets returns the offset that a batch will get, which was just proposed. The caller has
@@ -192,6 +192,9 @@ func (m *machine) admitBatch(a *Append, v *Verification) (*Append, error) {
 	defer m.mu.Unlock()
 	id := a.header.ProducerID
 	m.forgetFailed(id)
+	if err := m.checkBehindLost(&a.header); err != nil {
+		return nil, err
+	}
 	duplicate, err := m.expectedProducer(id).check(a.header, v)
 	if err != nil {
 		return nil, err
