@@ -274,6 +274,10 @@ func TestUnregisterBroker(t *testing.T) {
 		t.Error("back, but unregistered or still cordoned")
 	}
 	w.create("t", 1, 3)
+	delete(w.image.Brokers, 2)
+	if code, _ := unregister(2); code != 0 || !w.image.Unregistered[2] {
+		t.Errorf("an initial broker that has never registered: code %d", code)
+	}
 }
 
 // TestDefaultReplicationGrows: the default replication factor follows from the current number of

@@ -1,6 +1,8 @@
 package cluster
 
 import (
+	"slices"
+
 	"github.com/twmb/franz-go/pkg/kerr"
 	"github.com/twmb/franz-go/pkg/kmsg"
 
@@ -13,7 +15,8 @@ import (
 func (d *Decider) unregisterBroker(img *Image, req *kmsg.UnregisterBrokerRequest) Decision {
 	resp := req.ResponseKind().(*kmsg.UnregisterBrokerResponse)
 	id := raft.NodeID(req.BrokerID)
-	if _, registered := img.Brokers[id]; !registered {
+	// An initial broker has a vote even if it has never registered.
+	if !slices.Contains(d.knownBrokers(img), id) {
 		f := failf(kerr.BrokerIDNotRegistered, "Broker ID %d is not currently registered", id)
 		resp.ErrorCode, resp.ErrorMessage = f.code(), f.text()
 		return Decision{Response: resp}

@@ -21,6 +21,14 @@ type Quorum struct {
 // DescribeQuorum implements handler.Quorum.
 func (q *Quorum) DescribeQuorum(ctx context.Context) (handler.QuorumState, error) {
 	leader := q.group.Leadership().Leader
+	if leader == raft.NoNode && !q.group.Votes() {
+		// A node that was removed hears no leader, but may have to confirm its own removal.
+		for _, voter := range q.group.Voters() {
+			if state, err := peer.Call(ctx, q.peers, voter, quorumService, peer.Empty{}); err == nil {
+				return handler.QuorumState(state), nil
+			}
+		}
+	}
 	if leader == raft.NoNode {
 		return handler.QuorumState{}, fmt.Errorf("%w: the metadata group has no leader", kerr.LeaderNotAvailable)
 	}
