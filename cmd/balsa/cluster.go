@@ -35,8 +35,9 @@ type clusterStatusCmd struct {
 
 // Help is shown below the flags.
 func (c *clusterStatusCmd) Help() string {
-	return `The cluster is healthy when every node answers and has space on its disk, there is a controller, and every partition has
-a leader and all of its replicas in sync. The exit code is 0 then and 1 otherwise, so scripts can wait for it:
+	return `The cluster is healthy when every node answers and has space on its disk, there is a controller, the right nodes vote
+on the metadata, and every partition has a leader and all of its replicas in sync.
+The exit code is 0 then and 1 otherwise, so scripts can wait for it:
   balsa cluster status --brokers 127.0.0.1:9092 --nodes 3 --wait 30s`
 }
 

@@ -39,6 +39,11 @@ func (c *clusterAddCmd) Run(ctx context.Context, std *stdio.Streams) error {
 		if err != nil {
 			return err
 		}
+		if !c.Plan {
+			if err := m.awaitVotes(ctx, layout, c.Wait); err != nil {
+				return err
+			}
+		}
 		for _, id := range c.Nodes {
 			b := layout.Broker(id)
 			if b.Closed && !c.Plan {
@@ -76,6 +81,25 @@ func (m *mover) awaitNodes(ctx context.Context, ids []int32, patience time.Durat
 		}
 		if !timers.Sleep(ctx, followInterval) {
 			return nil, ctx.Err()
+		}
+	}
+}
+
+// awaitVotes waits until the nodes have the votes on the metadata that are due to them. Before that
+// the cluster survives no more failures than without these nodes.
+func (m *mover) awaitVotes(ctx context.Context, layout *operator.Layout, patience time.Duration) error {
+	for deadline := time.Now().Add(patience); ; {
+		within, cancel := m.limited(ctx)
+		awaited, err := m.cluster.AwaitedVoters(within, layout)
+		cancel()
+		if len(awaited) > 0 {
+			err = exit.Failf("see `balsa cluster status`", "node %s has no vote on the metadata yet", show.NodeList(awaited))
+		}
+		if err == nil || time.Now().After(deadline) {
+			return err
+		}
+		if !timers.Sleep(ctx, followInterval) {
+			return ctx.Err()
 		}
 	}
 }

@@ -2,15 +2,19 @@ package main
 
 import (
 	"context"
+	"errors"
 	"fmt"
+	"slices"
+	"time"
 
-	"github.com/twmb/franz-go/pkg/kmsg"
+	"github.com/twmb/franz-go/pkg/kerr"
 
 	"balsa/cmd/balsa/internal/exit"
 	"balsa/cmd/balsa/internal/show"
 	"balsa/cmd/balsa/internal/stdio"
-	"balsa/internal/explained"
 	"balsa/internal/human"
+	"balsa/internal/operator"
+	"balsa/internal/timers"
 )
 
 type clusterRemoveCmd struct {
@@ -21,7 +25,8 @@ type clusterRemoveCmd struct {
 // Help is shown below the flags.
 func (c *clusterRemoveCmd) Help() string {
 	return `Refused while the node has replicas: move them away with ` + "`balsa cluster drain`" + ` first. Stop the node's process before or
-after; it joins again only if it is started again.`
+after; it joins again only if it is started again. The command succeeds when the node has lost its vote on the metadata.
+If it fails before that, run it again.`
 }
 
 // removed is the result of `cluster remove`.
@@ -39,7 +44,7 @@ func (c *clusterRemoveCmd) Run(ctx context.Context, std *stdio.Streams) error {
 		if err != nil {
 			return err
 		}
-		if err := layout.Known(c.Node); err != nil {
+		if err := layout.Known(c.Node); err != nil && !m.votes(ctx, c.Node) {
 			return exit.Failf("see `balsa cluster status`", "%w", err)
 		}
 		if n := layout.Held(c.Node); n > 0 {
@@ -67,17 +72,30 @@ func (c *clusterRemoveCmd) Run(ctx context.Context, std *stdio.Streams) error {
 	})
 }
 
-func (m *mover) unregister(ctx context.Context, id int32) error {
-	req := kmsg.NewPtrUnregisterBrokerRequest()
-	req.BrokerID = id
+// votes says whether a node is known to vote on the metadata, as during its removal.
+func (m *mover) votes(ctx context.Context, id int32) bool {
 	ctx, cancel := m.limited(ctx)
 	defer cancel()
-	resp, err := req.RequestWith(ctx, m.client)
-	if err != nil {
-		return fmt.Errorf("remove node %d: %w", id, err)
+	voters, _ := m.cluster.Voters(ctx)
+	return slices.Contains(voters, id)
+}
+
+// unregister removes a node, and waits up to followPatience until its vote is gone.
+func (m *mover) unregister(ctx context.Context, id int32) error {
+	for deadline := time.Now().Add(followPatience); ; {
+		within, cancel := m.limited(ctx)
+		err := m.cluster.Unregister(within, id)
+		cancel()
+		switch {
+		case err == nil:
+			return nil
+		case !kerr.IsRetriable(err) && !errors.Is(err, operator.ErrStillVotes) && !errors.Is(err, context.DeadlineExceeded):
+			return fmt.Errorf("remove node %d: %w", id, err)
+		case time.Now().After(deadline):
+			return exit.Failf("see `balsa cluster status`, and run this command again", "remove node %d: %w", id, err)
+		}
+		if !timers.Sleep(ctx, followInterval) {
+			return ctx.Err()
+		}
 	}
-	if err := explained.Code(resp.ErrorCode, resp.ErrorMessage); err != nil {
-		return fmt.Errorf("remove node %d: %w", id, err)
-	}
-	return nil
 }

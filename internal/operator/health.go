@@ -84,6 +84,7 @@ func (c *Cluster) Health(ctx context.Context, wantNodes int) (*Health, error) {
 		return nil, err
 	}
 	c.probe(ctx, h)
+	c.CheckVoters(ctx, h)
 	h.Judge(wantNodes)
 	return h, nil
 }
