@@ -8,6 +8,7 @@ import (
 	"fmt"
 	"strings"
 	"sync"
+	"sync/atomic"
 	"time"
 
 	"balsa/test/sim/internal/check"
@@ -52,6 +53,10 @@ type Director struct {
 	works   map[string]work.Work // by topic
 	scratch scratchTopics
 	nodes   sync.Mutex // held while a node is drained, added or removed
+
+	// A node that is stopped for good is like a lost disk until its removal has succeeded. The
+	// metadata need not survive both at once.
+	leaving, lostDisk atomic.Bool
 
 	mu     sync.Mutex // guards result
 	result Result

@@ -27,6 +27,7 @@ func (d *Director) awaitHealth(c *work.Client) error {
 			if err != nil {
 				return fmt.Errorf("node %d: %w", n.ID, err)
 			}
+			cluster.CheckVoters(ctx, h)
 			if h.Judge(len(nodes)); !h.Healthy || h.Moving > 0 {
 				return fmt.Errorf("node %d says: %s; %+v; moving: %v", n.ID, strings.Join(h.Problems, "; "), h.Troubled, h.Moves)
 			}

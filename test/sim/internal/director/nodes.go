@@ -8,9 +8,6 @@ import (
 	"slices"
 	"time"
 
-	"github.com/twmb/franz-go/pkg/kerr"
-	"github.com/twmb/franz-go/pkg/kmsg"
-
 	"balsa/internal/balance"
 	"balsa/test/sim/internal/plan"
 	"balsa/test/sim/internal/work"
@@ -61,6 +58,9 @@ func (d *Director) addNode(c *work.Client) error {
 		if err := layout.Known(want...); err != nil {
 			return err
 		}
+		if awaited, err := cluster.AwaitedVoters(ctx, layout); err != nil || len(awaited) > 0 {
+			return errors.Join(err, fmt.Errorf("nodes without their votes: %v", awaited))
+		}
 		moves, err := layout.PlanGrowth()
 		if err != nil {
 			return err
@@ -108,20 +108,17 @@ func (d *Director) removeNode(c *work.Client, node int32) error {
 	if err := c.Await("drain", drained); err != nil {
 		return err
 	}
+	d.leaving.Store(true)
+	defer d.leaving.Store(false)
+	if d.lostDisk.Load() {
+		if err := d.awaitHealth(c); err != nil {
+			return err
+		}
+	}
 	// A node that starts again after its removal joins anew, so it is stopped first.
 	d.Cluster.RemoveNode(node)
-	err := c.Await("unregister", func(ctx context.Context) error {
-		req := kmsg.NewPtrUnregisterBrokerRequest()
-		req.BrokerID = node
-		resp, err := req.RequestWith(ctx, c.Kafka())
-		if err == nil {
-			err = kerr.ErrorForCode(resp.ErrorCode)
-		}
-		if errors.Is(err, kerr.BrokerIDNotRegistered) {
-			return nil
-		}
-		return err
-	})
+	err := c.Await("unregister", func(ctx context.Context) error { return cluster.Unregister(ctx, node) })
+	d.leaving.Store(false)
 	// Another operator may have put the node back into a partition while it was drained.
 	return errors.Join(err, c.Await("drain again", drained))
 }

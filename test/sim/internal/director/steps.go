@@ -33,6 +33,13 @@ func (d *Director) take(s plan.Step) {
 		d.Cluster.Note("has ended: %s", s.Kind)
 		return
 	}
+	if s.Kind == plan.LoseDisk {
+		if d.lostDisk.Store(true); d.leaving.Load() {
+			release()
+			d.Cluster.Note("is left out while a node leaves: %v", s)
+			return
+		}
+	}
 	nodes := d.targets(s, actor, random)
 	d.Cluster.Note("begins at nodes %v: %v", nodes, s)
 	heal := d.Cluster.Inflict(s, nodes)
