@@ -73,17 +73,25 @@ const (
 
 func (l *line) run() {
 	for l.await() {
-		ctx, limit := l.beginRound()
-		messages, err := l.receive(ctx, limit)
-		if ctx.Err() != nil {
-			err = nil // all calls have left; later calls are in the next round
-		}
-		l.answer(messages, err).giveBack()
-		if l.member != nil && l.member.retired() {
-			l.dropMember()
-		}
+		l.round()
 	}
 	l.dropMember()
+}
+
+// round receives for the calls in the line, and answers them.
+func (l *line) round() {
+	ctx, limit := l.beginRound()
+	if limit == 0 {
+		return // the last call has just left
+	}
+	messages, err := l.receive(ctx, limit)
+	if ctx.Err() != nil {
+		err = nil // all calls have left; later calls are in the next round
+	}
+	l.answer(messages, err).giveBack()
+	if l.member != nil && l.member.retired() {
+		l.dropMember()
+	}
 }
 
 // await waits until there are calls. It returns false if the line has ended. A line that polls ends

@@ -302,3 +302,15 @@ func TestPoolLimits(t *testing.T) {
 }
 
 func (m *fakeMember) retired() bool { return false }
+
+// The last call may leave just before its round begins. Nothing would end that round.
+func TestRoundWithoutCallsAsksForNothing(t *testing.T) {
+	testPool(t, func(t *testing.T, pool *Pool, leader *fakeLeader) {
+		l := &line{pool: pool, key: lineKey{queue: "q"}.polling()}
+		l.round()
+		l.dropMember()
+		if counts := leader.counts(); counts != [3]int{} {
+			t.Errorf("members that joined, that are left, and requests: %v", counts)
+		}
+	})
+}

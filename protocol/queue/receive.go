@@ -45,6 +45,9 @@ const pollTime = 5 * time.Second
 // after Receive has returned. Messages beyond limit, and late ones, are released at once, so that
 // other members get them.
 func (m *Member) Receive(ctx context.Context, limit int, wait time.Duration) ([]Message, error) {
+	if limit < 1 {
+		return nil, nil // the leaders would answer each poll at once
+	}
 	m.setReceiving(true)
 	defer m.stopReceiving()
 	begun := time.Now()
