@@ -48,6 +48,11 @@ func (q Queue) Check(events []*history.Event, r *Report) {
 // mayRepeat reports whether the window of a message's first send can have ended by a time. A purge
 // may end it, too.
 func (q Queue) mayRepeat(sends []*history.Event, by time.Duration, purges []*history.Event) bool {
+	for _, e := range sends {
+		if e.Outcome == history.OK { // a late answer may name the offset of the repetition, which is never delivered
+			by = max(by, e.End)
+		}
+	}
 	purged := slices.ContainsFunc(purges, func(p *history.Event) bool { return !p.Before(sends[0]) && p.Begin <= by })
 	return len(sends) > 1 && (purged || by-sends[0].Begin >= q.Window-q.Skew)
 }

@@ -12,7 +12,14 @@ import (
 //
 // The answer to an Accept proves nothing: it succeeds if the message is done already, and in SQS
 // always. So its effect shows only at a Tally.
-func Replay(events []*history.Event, r *Report) {
+type Replay struct {
+	// Snapshots says that leaders may have read their state from a snapshot. An old receipt may then
+	// accept a message that a worker has got again and given back (ADR 12).
+	Snapshots bool
+}
+
+// Check checks the events of the queue.
+func (q Replay) Check(events []*history.Event, r *Report) {
 	locate(events, func([]*history.Event, time.Duration) bool { return false }, r)
 	valid := validReceipts(events)
 	for _, e := range of(events, history.Release, history.Reject, history.Extend) {
@@ -21,18 +28,20 @@ func Replay(events []*history.Event, r *Report) {
 		}
 	}
 	for _, tally := range of(events, history.Tally) {
-		for _, send := range Unaccepted(events, tally) {
+		for _, send := range q.Unaccepted(events, tally) {
 			r.Add(Lost, send, "%s is done, but no worker has received and accepted it since the last reset", send.ID)
 		}
 	}
 }
 
 // Unaccepted returns the sends of the messages that a group must still have at an event.
-func Unaccepted(events []*history.Event, at *history.Event) []*history.Event {
+func (q Replay) Unaccepted(events []*history.Event, at *history.Event) []*history.Event {
 	valid, accepts := validReceipts(events), groupBy(of(events, history.Accept), byID)
+	deliveries := groupBy(of(events, history.Receive), byID)
 	return slices.DeleteFunc(of(events, history.Send), func(send *history.Event) bool {
+		anyReceipt := q.Snapshots && slices.ContainsFunc(deliveries[send.ID], func(e *history.Event) bool { return valid(e.Receipt, at) })
 		return !send.Before(at) || slices.ContainsFunc(accepts[send.ID], func(e *history.Event) bool {
-			return mayHaveHappened(e, at.End) && valid(e.Receipt, at)
+			return mayHaveHappened(e, at.End) && (anyReceipt || valid(e.Receipt, at))
 		})
 	})
 }

@@ -5,7 +5,7 @@ import "testing"
 func TestReplay(t *testing.T) {
 	const again = "6 w receive id=a at=0@0 count=1 receipt=new\n"
 	const accept = "7 w accept id=a count=1 receipt=new\n"
-	findsAll(t, Replay, `
+	findsAll(t, Replay{}.Check, `
 1 s send id=a at=0@0
 2 v receive id=a at=0@0 count=1 receipt=old
 3 v accept id=a count=1 receipt=old
@@ -23,5 +23,16 @@ func TestReplay(t *testing.T) {
 		plant("it does so during the reset", "", " outcome=unknown", "", "4 o reset", "4 o reset end=5.5"),
 		plant("a delivery during the reset may be new", "", "6 w receive", "4 w receive"),
 		plant("a message is sent during the count", "", "8 o tally", "8 s send id=b at=0@1\n8 o tally"),
+	)
+}
+
+func TestReplayWithSnapshots(t *testing.T) {
+	const again = "4 w receive id=a at=0@0 count=1 receipt=new\n"
+	findsAll(t, Replay{Snapshots: true}.Check, `
+1 s send id=a at=0@0
+2 v receive id=a at=0@0 count=1 receipt=old
+3 o reset
+`+again+"7 v accept id=a count=1 receipt=old\n8 o tally",
+		plant("an old receipt accepts a message that nobody got", Lost, again, ""),
 	)
 }

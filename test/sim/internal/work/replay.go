@@ -59,7 +59,7 @@ func (q *replay) sendFew(c *Client) {
 func (q *replay) resetOften(c *Client) {
 	for waits := true; c.next(); {
 		now := &history.Event{Begin: c.History.Now(), End: c.History.Now()}
-		if waits && len(check.Unaccepted(c.History.Of(q.Topic), now)) > 0 {
+		if waits && len(q.promise().Unaccepted(c.History.Of(q.Topic), now)) > 0 {
 			c.done(nil)
 			continue
 		}
@@ -155,4 +155,6 @@ func (q *replay) Finish(c *Client) error {
 	})
 }
 
-func (q *replay) Check(r *check.Report) { check.Replay(q.History.Of(q.Topic), r) }
+func (q *replay) promise() check.Replay { return check.Replay{Snapshots: len(q.Plan.Steps) > 0} }
+
+func (q *replay) Check(r *check.Report) { q.promise().Check(q.History.Of(q.Topic), r) }
