@@ -13,6 +13,7 @@ import (
 	"github.com/twmb/franz-go/pkg/kmsg"
 
 	"balsa/internal/explained"
+	"balsa/internal/timers"
 	"balsa/protocol"
 )
 
@@ -76,7 +77,7 @@ func (m *Member) fetch(ctx context.Context, l *link, limit int, wait time.Durati
 		l.epoch = 0
 	}
 	req := m.fetchRequest(l.epoch)
-	req.MaxWaitMillis = int32(min(wait.Milliseconds(), math.MaxInt32))
+	req.MaxWaitMillis = timers.WaitMillis(wait)
 	req.MaxRecords, req.BatchSize = int32(min(limit, math.MaxInt32)), int32(min(limit, math.MaxInt32))
 	if m.config.Lock > 0 {
 		protocol.SetMillisTag(&req.UnknownTags, protocol.TagVisibility, m.config.Lock)

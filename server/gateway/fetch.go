@@ -38,7 +38,7 @@ func (c *Client) fetch(ctx context.Context, req *kmsg.FetchRequest) (kmsg.Respon
 		if len(leaders) > 1 {
 			left = min(left, pollTime)
 		}
-		once.MaxWaitMillis = int32(left.Milliseconds())
+		once.MaxWaitMillis = timers.WaitMillis(left)
 		response, err := c.split(ctx, &once, c.gateway.leader, 0)
 		if err != nil {
 			return nil, err
