@@ -45,6 +45,9 @@ func New(seed uint64) Plan {
 	g.Grown = !g.Inherits() && g.IntN(8) == 0
 	g.steps()
 	g.widenWindows()
+	if !g.Calm() && g.IntN(30) == 0 {
+		g.failedOpening(g.between(0, duration-time.Second))
+	}
 	slices.SortStableFunc(g.Steps, func(a, b Step) int { return cmp.Compare(a.At, b.At) })
 	return g.Plan
 }

@@ -64,3 +64,11 @@ func (g *generator) story(at time.Duration, topic string) {
 		}
 	}
 }
+
+// failedOpening creates a topic while a disk fails, so that a replica cannot be opened.
+func (g *generator) failedOpening(at time.Duration) {
+	g.add(Step{At: at, Kind: FailDisk, Target: AnyNode, For: g.between(time.Second, 3*time.Second), Value: 100})
+	for range 2 { // every second topic is deleted again
+		g.add(Step{At: at + 10*time.Millisecond, Kind: CreateTopic, For: time.Second})
+	}
+}
