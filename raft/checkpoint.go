@@ -85,6 +85,9 @@ func (g *Group) Checkpoint() error {
 	c.mu.Lock()
 	defer c.mu.Unlock()
 	p := g.state.capture()
+	if p.index < c.index {
+		return nil // resetTo has saved a later position, which the state machine has yet to get
+	}
 	if p.index > g.plog.DurableIndex() {
 		// An entry can be committed without being durable here: it is on a majority of other disks,
 		// or the topic leaves flushing to the operating system.

@@ -161,3 +161,18 @@ func TestSamePositionIsRepeatedAfterAPause(t *testing.T) {
 		}
 	})
 }
+
+// A replica may be closed after its log was reset, and before the library restores its state.
+func TestCloseDuringAReset(t *testing.T) {
+	c := newTestCluster(t, 3, everyAppend)
+	c.same(c.write("a", 3))
+	follower := c.follower()
+	p := follower.group.state.capture()
+	p.index, p.baseOffset, p.term = p.index+100, 100, follower.plog.LastEpoch()
+	if err := follower.group.resetTo(p); err != nil {
+		t.Fatal(err)
+	}
+	if err := follower.group.Close(); err != nil {
+		t.Error(err)
+	}
+}
