@@ -73,11 +73,20 @@ type site struct {
 }
 
 func (s *Stalls) wait() time.Duration {
+	function, d := s.next()
+	if d > 0 {
+		s.hit(function, d) // it may take a lock, and so call wait
+	}
+	return d
+}
+
+// next returns the function that is about to take a lock, and for how long it stalls.
+func (s *Stalls) next() (function string, d time.Duration) {
 	known, calls := <-s.sites, currentStack()
 	defer func() { s.sites <- known }()
 	at := known.byStack[calls]
 	if at == nil {
-		const skipped = 5 // Callers, wait, Process.BeforeLock, the runtime's hook, Lock
+		const skipped = 6 // Callers, next, wait, Process.BeforeLock, the runtime's hook, Lock
 		var callers [2]uintptr
 		runtime.Callers(skipped, callers[:])
 		at = s.newSite(callers)
@@ -85,14 +94,13 @@ func (s *Stalls) wait() time.Duration {
 		known.byStack[calls], known.byName[at.function] = at, at
 	}
 	if at.calls++; at.function == "" || time.Until(at.rests) > 0 {
-		return 0
+		return "", 0
 	}
 	// The more often a function runs, the longer it rests. So the other work goes on at its usual
 	// speed, and overtakes the functions that stall.
-	d := s.longest/10 + rand.N(s.longest)
+	d = s.longest/10 + rand.N(s.longest)
 	at.rests, at.calls = time.Now().Add(2*d+time.Duration(at.calls)*20*time.Millisecond), 0
-	s.hit(at.function, d)
-	return d
+	return at.function, d
 }
 
 // newSite decides by the names of a function and its caller, which are the same in the next build.
