@@ -22,6 +22,18 @@ func (n *testNode) loseDisk() {
 	n.open()
 }
 
+// depose cuts the leader of three nodes off. It returns its successor, and the third node.
+func (c *testCluster) depose(old *testNode) (next, third *testNode) {
+	c.t.Helper()
+	c.pipes.isolate(old.id, true)
+	next, third = c.nodes[old.id%3], c.nodes[(old.id+1)%3]
+	eventually(c.t, "a new leader", func() bool {
+		next, third = third, next
+		return next.group.Leadership().Ready
+	})
+	return next, third
+}
+
 // proposeWithin returns the result of one write, or the end of the wait for it.
 func proposeWithin(g *Group, d time.Duration) error {
 	ctx, cancel := context.WithTimeout(context.Background(), d)
@@ -62,12 +74,7 @@ func TestJoinerDoesNotServeDeposedLeader(t *testing.T) {
 		c.same(want)
 		old := c.leader()
 		epoch := old.group.Leadership().Epoch
-		c.pipes.isolate(old.id, true)
-		next, lost := c.nodes[old.id%3], c.nodes[(old.id+1)%3]
-		eventually(t, "a new leader", func() bool {
-			next, lost = lost, next
-			return next.group.Leadership().Ready
-		})
+		next, lost := c.depose(old)
 		if err := proposeWithin(next.group, time.Minute); err != nil {
 			t.Fatal(err)
 		}
@@ -195,12 +202,7 @@ func TestJoinerOfTwoVotersAfterOpenRemoval(t *testing.T) {
 		c.same(want)
 		old := c.leader()
 		epoch := old.group.Leadership().Epoch
-		c.pipes.isolate(old.id, true)
-		next, lost := c.nodes[old.id%3], c.nodes[(old.id+1)%3]
-		eventually(t, "a new leader", func() bool {
-			next, lost = lost, next
-			return next.group.Leadership().Ready
-		})
+		next, lost := c.depose(old)
 		ctx, cancel := context.WithTimeout(t.Context(), time.Second)
 		defer cancel()
 		if err := old.group.remove(ctx, next.id); err == nil || len(old.group.Voters()) != 2 {

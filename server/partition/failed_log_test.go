@@ -16,10 +16,7 @@ import (
 func TestReplicaWhoseLogFailedComesBack(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		f := newFixture(t, nil)
-		f.stop()
-		fault := vfs.NewFault(f.fs, nil)
-		f.fs = fault
-		f.start()
+		fault := f.restartWithFaults()
 		ctx, cancel := context.WithCancel(t.Context())
 		var running sync.WaitGroup
 		running.Go(func() { f.manager.Run(ctx) })
@@ -48,4 +45,14 @@ func TestReplicaWhoseLogFailedComesBack(t *testing.T) {
 		running.Wait()
 		f.stop()
 	})
+}
+
+// restartWithFaults starts the broker again on a disk into which faults can be injected.
+func (f *fixture) restartWithFaults() *vfs.Fault {
+	f.t.Helper()
+	f.stop()
+	fault := vfs.NewFault(f.fs, nil)
+	f.fs = fault
+	f.start()
+	return fault
 }

@@ -41,10 +41,7 @@ func TestOnlyAConfirmedLeaderReportsAGap(t *testing.T) {
 func TestBatchBehindALostOneIsRefused(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		f := newFixture(t, nil)
-		f.stop()
-		fault := vfs.NewFault(f.fs, nil)
-		f.fs = fault
-		f.start()
+		fault := f.restartWithFaults()
 		defer f.stop()
 		f.partition() // it has a leader
 		fault.SetRule(func(op vfs.Op) vfs.Verdict {
