@@ -24,8 +24,8 @@ type ShareStates interface {
 	// They start at their first record, whatever share.auto.offset.reset says, so that the group
 	// misses none.
 	Add(ctx context.Context, group string, epoch share.Epoch, partitions []cluster.TopicPartition) []error
-	// Delete removes share partitions of a group. It is no error if one does not exist, or if the
-	// topic's partition was deleted.
+	// Delete removes share partitions of a group. It is no error if one does not exist. The error
+	// is UNKNOWN_TOPIC_OR_PARTITION if this node does not know the topic's partition.
 	Delete(ctx context.Context, group string, epoch share.Epoch, partitions []cluster.TopicPartition) []error
 	// Alter moves the start of a group's share partitions and resets all delivery states. Missing
 	// share partitions are created.

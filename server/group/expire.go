@@ -93,13 +93,12 @@ func (l *Leader) retentionOver(o Offset, base int64, now time.Time) bool {
 }
 
 // DeleteOrphans deletes the offsets of deleted topics, also if a topic with the same name exists
-// again. It does nothing while this node's metadata is older than that of an earlier leader: a
-// topic that seems deleted may be a new one.
+// again. It does nothing while this node's metadata is older than that of an earlier leader.
 func (l *Leader) DeleteOrphans(_ time.Time) {
-	topics := l.env.Topics()
-	if topics.Version() < l.state.metadata {
+	if l.metadataLags() {
 		return
 	}
+	topics := l.env.Topics()
 	for _, g := range sorted(l.shares) {
 		l.deleteOrphanedShares(g, topics)
 	}

@@ -23,6 +23,10 @@ func (l *Leader) fetchOffsets(req *kmsg.OffsetFetchRequest, reply Reply) {
 		reply(parts.Refuse(req, err))
 		return
 	}
+	if l.awaitsMetadata(asked.Group) {
+		reply(parts.Refuse(req, kerr.CoordinatorLoadInProgress))
+		return
+	}
 	answer := func() {
 		resp := kmsg.NewPtrOffsetFetchResponse()
 		resp.Groups = []kmsg.OffsetFetchResponseGroup{l.fetched(asked, req.Version, req.RequireStable)}

@@ -58,8 +58,8 @@ func (l *Leader) deletePartitions(g *shareGroup, topics []topicID, done func(fai
 
 // partitionsDeleted handles the result of a DeleteShare task.
 func (l *Leader) partitionsDeleted(g *shareGroup, now time.Time, t *ShareTask, errs []*kerr.Error) {
-	for i, err := range errs {
-		if err == kerr.UnknownTopicOrPartition || err == kerr.UnknownTopicID {
+	for i, p := range t.Partitions {
+		if l.isDeleted(p.Topic) {
 			errs[i] = nil // the share partition was deleted with the partition
 		}
 	}

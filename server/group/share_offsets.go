@@ -6,15 +6,20 @@ import (
 
 	"github.com/twmb/franz-go/pkg/kerr"
 	"github.com/twmb/franz-go/pkg/kmsg"
+
+	"balsa/server/internal/parts"
 )
 
 // describeShareOffsets answers DescribeShareGroupOffsets for one group, req.Groups[0], with its
 // partitions but without offsets. The host gets the offsets from the partitions' leaders. A topic
 // without an id does not exist. As in Kafka, a group that does not exist has no offsets, and there
 // is no error.
-func (l *Leader) describeShareOffsets(req *kmsg.DescribeShareGroupOffsetsRequest) *kmsg.DescribeShareGroupOffsetsResponse {
-	resp := kmsg.NewPtrDescribeShareGroupOffsetsResponse()
+func (l *Leader) describeShareOffsets(req *kmsg.DescribeShareGroupOffsetsRequest) kmsg.Response {
 	asked := req.Groups[0]
+	if l.awaitsMetadata(asked.GroupID) {
+		return parts.Refuse(req, kerr.CoordinatorLoadInProgress)
+	}
+	resp := kmsg.NewPtrDescribeShareGroupOffsetsResponse()
 	d := kmsg.NewDescribeShareGroupOffsetsResponseGroup()
 	d.GroupID = asked.GroupID
 	d.Topics = []kmsg.DescribeShareGroupOffsetsResponseGroupTopic{}

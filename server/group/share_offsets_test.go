@@ -194,11 +194,11 @@ func TestDeleteShareOffsets(t *testing.T) {
 	h.expect("but has to go", h.shareState("g"), "Empty epoch=4 target=3 members=0 initializing=0 initialized=0 deleting=3")
 	h.expect("no offsets meanwhile", h.alter("g", "u", 1), "COORDINATOR_LOAD_IN_PROGRESS: Offsets of group g are being deleted.")
 	a.beat()
-	h.shares.err = kerr.UnknownTopicOrPartition // the whole topic was deleted
+	h.shares.err = kerr.UnknownTopicOrPartition // although the topic exists
 	h.advance(shareRetryDelay)
-	h.expect("it is gone", h.shareState("g"), "Stable epoch=5 target=5 members=1 initializing=3 initialized=0 deleting=0")
+	h.expect("it still has to", h.shareState("g"), "Stable epoch=5 target=5 members=1 initializing=3 initialized=0 deleting=3")
 	h.shares.err = nil
-	h.advance(shareRetryDelay)
+	h.advance(2 * shareRetryDelay)
 	convergeShares(a)
 	h.expect("and made anew for the member", a.has(), "t0 t1 t2 u0 u1 u2")
 }

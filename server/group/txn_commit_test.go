@@ -74,7 +74,11 @@ func (h *harness) fetched(group string, partition int32, stable bool) string {
 	if *answer == nil {
 		return "parked"
 	}
-	p := (*answer).(*kmsg.OffsetFetchResponse).Groups[0].Topics[0].Partitions[0]
+	fetched := (*answer).(*kmsg.OffsetFetchResponse).Groups[0]
+	if fetched.ErrorCode != 0 {
+		return errorName(fetched.ErrorCode)
+	}
+	p := fetched.Topics[0].Partitions[0]
 	if p.ErrorCode != 0 {
 		return errorName(p.ErrorCode)
 	}

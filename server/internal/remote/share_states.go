@@ -43,13 +43,7 @@ func (s *ShareStates) Add(
 func (s *ShareStates) Delete(
 	ctx context.Context, group string, epoch share.Epoch, partitions []cluster.TopicPartition,
 ) []error {
-	errs := shareErrors(s.send(ctx, shareRequest{op: shareDelete, group: group, epoch: epoch, starts: withoutStart(partitions)}))
-	for i, err := range errs {
-		if errors.Is(err, kerr.UnknownTopicOrPartition) {
-			errs[i] = nil
-		}
-	}
-	return errs
+	return shareErrors(s.send(ctx, shareRequest{op: shareDelete, group: group, epoch: epoch, starts: withoutStart(partitions)}))
 }
 
 // Alter implements coordinator.ShareStates.
@@ -135,6 +129,9 @@ func (s *ShareStates) ask(ctx context.Context, req shareRequest, which []int, st
 				part.starts = append(part.starts, req.starts[i])
 			}
 			for k, state := range s.askNode(ctx, node, part) {
+				if errors.Is(state.Err, kerr.UnknownTopicOrPartition) {
+					state.Err = kerr.NotLeaderForPartition // one of the two nodes has old metadata
+				}
 				states[indexes[k]] = state
 			}
 		})

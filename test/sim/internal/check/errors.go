@@ -9,8 +9,11 @@ import (
 )
 
 // alarming are parts of the errors that no fault may cause, because they tell a client that data
-// is lost or damaged.
-var alarming = []string{"OUT_OF_ORDER_SEQUENCE_NUMBER", "CORRUPT_MESSAGE", "UNKNOWN_SERVER_ERROR", "lost records", "crc", history.Malformed}
+// is lost or damaged, or that its queue is gone.
+var alarming = []string{
+	"OUT_OF_ORDER_SEQUENCE_NUMBER", "CORRUPT_MESSAGE", "UNKNOWN_SERVER_ERROR", "lost records", "crc", history.Malformed,
+	"keeps no messages", "QueueDoesNotExist", "NonExistentQueue",
+}
 
 // Errors checks the errors that clients got. In a calm run, only expected ones are allowed.
 func Errors(events []*history.Event, calm bool, r *Report) {
