@@ -56,15 +56,32 @@ func (m *machine) setInFlight(id int64, inFlight []*Append) {
 	m.inFlight[id] = inFlight
 }
 
-// forgetFailed removes a producer's failed appends from those in flight. The caller holds m.mu and
-// p.mu.
+// forgetFailed removes the failed appends at the end of a producer's appends in flight. One that
+// has others behind it stays, because they would look like a sequence with another start or a gap.
+// The caller holds m.mu and p.mu.
 func (m *machine) forgetFailed(id int64) {
-	if inFlight := m.inFlight[id]; len(inFlight) > 0 {
-		first := inFlight[0]
-		if m.setInFlight(id, slices.DeleteFunc(inFlight, (*Append).failed)); len(m.inFlight[id]) == 0 {
-			m.noteLost(first)
-		}
+	inFlight := m.inFlight[id]
+	n := len(inFlight)
+	for n > 0 && inFlight[n-1].failed() {
+		n--
 	}
+	if n == len(inFlight) {
+		return
+	}
+	if n == 0 {
+		m.noteLost(inFlight[0])
+	}
+	m.setInFlight(id, slices.Delete(inFlight, n, len(inFlight)))
+}
+
+// checkInFlight is forgetFailed for a caller that decides by expectedProducer. It fails while
+// appends are in flight behind a failed one. The leader's term is ending then, and the expected
+// state will never be reached.
+func (m *machine) checkInFlight(id int64) error {
+	if m.forgetFailed(id); slices.ContainsFunc(m.inFlight[id], (*Append).failed) {
+		return fmt.Errorf("%w: an earlier write of producer %d has failed, and later ones are still in flight", kerr.NotLeaderForPartition, id)
+	}
+	return nil
 }
 
 // forgetInFlight removes all appends from those in flight. The caller holds m.mu.
@@ -82,12 +99,13 @@ type lostBatch struct {
 	until    time.Time
 }
 
-// lostKept is how long a lostBatch is remembered. Clients retry within about a second, or not at all.
-const lostKept = 10 * time.Second
+// RetryWithin is how long a producer's later batches are refused while it has to send an earlier one
+// again. Clients retry within about a second (retry.backoff.max.ms) or not at all.
+const RetryWithin = 10 * time.Second
 
 func (m *machine) noteLost(a *Append) {
 	if h := &a.header; a.marker == nil && m.producers.producers[h.ProducerID] == nil {
-		m.lost[h.ProducerID] = lostBatch{h.ProducerEpoch, h.BaseSequence, time.Now().Add(lostKept)}
+		m.lost[h.ProducerID] = lostBatch{h.ProducerEpoch, h.BaseSequence, time.Now().Add(RetryWithin)}
 	}
 }
 

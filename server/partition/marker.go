@@ -66,7 +66,9 @@ func (m *machine) admitMarker(a *Append) (*Append, error) {
 	m.mu.Lock()
 	defer m.mu.Unlock()
 	id := a.marker.ProducerID
-	m.forgetFailed(id)
+	if err := m.checkInFlight(id); err != nil {
+		return nil, err
+	}
 	inFlight := m.inFlight[id]
 	if n := len(inFlight); n > 0 && inFlight[n-1].marker != nil && *inFlight[n-1].marker == *a.marker {
 		return inFlight[n-1], nil

@@ -191,7 +191,9 @@ func (m *machine) admitBatch(a *Append, v *Verification) (*Append, error) {
 	m.mu.Lock()
 	defer m.mu.Unlock()
 	id := a.header.ProducerID
-	m.forgetFailed(id)
+	if err := m.checkInFlight(id); err != nil {
+		return nil, err
+	}
 	if err := m.checkBehindLost(&a.header); err != nil {
 		return nil, err
 	}

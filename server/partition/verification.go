@@ -37,8 +37,8 @@ func (p *Partition) Verify(h batch.Header, epochBump bool) (*Verification, error
 	if err != nil {
 		return nil, err
 	}
-	if p.machine.isVerified(h) {
-		return nil, nil
+	if verified, err := p.machine.isVerified(h); verified || err != nil {
+		return nil, err
 	}
 	v := p.verifying[h.ProducerID]
 	switch {
@@ -56,19 +56,21 @@ func (p *Partition) Verify(h batch.Header, epochBump bool) (*Verification, error
 
 // isVerified says whether there is nothing to ask about a batch with header h, because it continues
 // an open transaction or repeats an earlier batch. Batches in flight count.
-func (m *machine) isVerified(h batch.Header) bool {
+func (m *machine) isVerified(h batch.Header) (bool, error) {
 	m.mu.Lock()
 	defer m.mu.Unlock()
-	m.forgetFailed(h.ProducerID)
+	if err := m.checkInFlight(h.ProducerID); err != nil {
+		return false, err
+	}
 	v := m.expectedProducer(h.ProducerID)
 	if v == nil || v.epoch != h.ProducerEpoch {
-		return false
+		return false, nil
 	}
 	if v.open() {
-		return true
+		return true, nil
 	}
 	duplicate, _ := v.check(h, nil)
-	return duplicate != nil
+	return duplicate != nil, nil
 }
 
 // Release ends a caller's use of v, which may be nil.
