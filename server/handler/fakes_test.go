@@ -339,6 +339,7 @@ type fakeReplica struct {
 	end        log.Offset
 	start      log.Offset
 	produceErr error
+	proposed   func(batch.Batch) // gets the bytes of the request itself
 	fetchErr   error
 	diverging  log.Epoch  // diverging epoch in answers, if > 0
 	hold       bool       // appends are not committed
@@ -420,6 +421,9 @@ func (r *fakeReplica) Produce(b batch.Batch, v *partition.Verification) (Append,
 	}
 	a := &fakeAppend{base: r.end, done: make(chan struct{})}
 	r.add(bytes.Clone(b))
+	if r.proposed != nil {
+		r.proposed(b)
+	}
 	if !r.hold {
 		close(a.done)
 	}

@@ -53,7 +53,7 @@ type producing struct {
 // produceWait is a proposed batch. Its result goes to resp.Topics[topic].Partitions[partition].
 type produceWait struct {
 	topic, partition int
-	id               cluster.TopicID
+	sent             sentBatch
 	append           Append
 	traced           *trace.Batch
 }
@@ -62,7 +62,7 @@ type produceWait struct {
 type produceGap struct {
 	batchPlace
 
-	id cluster.TopicID
+	sent sentBatch
 }
 
 // startProduce validates and proposes every batch of the request, in order. It blocks while too
@@ -152,23 +152,24 @@ func (p *producing) startTopic(i int, refused error) {
 			continue
 		}
 		traced := p.trace(t, rp)
-		a, err := p.propose(t, rp, batchPlace{i, j})
+		sent := readSentBatch(cluster.TopicPartition{Topic: t.ID, Partition: rp.Partition}, rp.Records)
+		a, err := p.propose(t, rp, batchPlace{i, j}, sent)
 		if err != nil {
-			p.order.remember(cluster.TopicPartition{Topic: t.ID, Partition: rp.Partition}, rp.Records, err)
+			p.order.remember(sent, err)
 			p.fail(sp, t.ID, err)
 			sp.LogStartOffset = p.logStartAfter(err, t, rp)
 			if mayFollowRefusal(err) {
-				p.gaps = append(p.gaps, produceGap{batchPlace{i, j}, t.ID})
+				p.gaps = append(p.gaps, produceGap{batchPlace{i, j}, sent})
 			}
 			continue
 		}
 		traced.Proposed()
-		p.waits = append(p.waits, produceWait{topic: i, partition: j, id: t.ID, append: a, traced: traced})
+		p.waits = append(p.waits, produceWait{topic: i, partition: j, sent: sent, append: a, traced: traced})
 	}
 }
 
 // propose checks one batch and proposes it, without waiting for the outcome.
-func (p *producing) propose(t *cluster.Topic, rp *kmsg.ProduceRequestTopicPartition, at batchPlace) (Append, error) {
+func (p *producing) propose(t *cluster.Topic, rp *kmsg.ProduceRequestTopicPartition, at batchPlace, sent sentBatch) (Append, error) {
 	replica, err := p.awaitReplica(t, rp.Partition)
 	if err != nil {
 		return nil, err
@@ -176,7 +177,7 @@ func (p *producing) propose(t *cluster.Topic, rp *kmsg.ProduceRequestTopicPartit
 	if err := checkBatch(rp.Records, p.req.Version); err != nil {
 		return nil, err
 	}
-	if err := p.order.check(cluster.TopicPartition{Topic: t.ID, Partition: rp.Partition}, rp.Records, replica.KnowsProducer); err != nil {
+	if err := p.order.check(sent, replica.KnowsProducer); err != nil {
 		return nil, err
 	}
 	if err := p.checkInSync(t, rp.Partition, replica.MinInsyncReplicas()); err != nil {
@@ -269,8 +270,8 @@ func (p *producing) finish(ctx context.Context) Reply {
 		sp := &p.resp.Topics[w.topic].Partitions[w.partition]
 		done, err := w.append.Wait(ctx)
 		if err != nil {
-			p.order.remember(cluster.TopicPartition{Topic: w.id, Partition: sp.Partition}, p.req.Topics[w.topic].Partitions[w.partition].Records, err)
-			p.fail(sp, w.id, err)
+			p.order.remember(w.sent, err)
+			p.fail(sp, w.sent.Topic, err)
 			continue
 		}
 		if w.traced.Found() {
@@ -296,9 +297,8 @@ func (p *producing) finish(ctx context.Context) Reply {
 // explainGaps gives each batch behind a refused one the retriable error of that one.
 func (p *producing) explainGaps() {
 	for _, g := range p.gaps {
-		rp := &p.req.Topics[g.topic].Partitions[g.partition]
-		if err := p.order.cause(cluster.TopicPartition{Topic: g.id, Partition: rp.Partition}, rp.Records); err != nil {
-			p.fail(&p.resp.Topics[g.topic].Partitions[g.partition], g.id, err)
+		if err := p.order.cause(g.sent); err != nil {
+			p.fail(&p.resp.Topics[g.topic].Partitions[g.partition], g.sent.Topic, err)
 		}
 	}
 }

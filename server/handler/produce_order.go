@@ -9,6 +9,7 @@ import (
 
 	"balsa/log/batch"
 	"balsa/server/cluster"
+	"balsa/server/partition"
 )
 
 // produceOrder keeps an idempotent producer's batches on one connection in order after one of them
@@ -19,6 +20,9 @@ import (
 //
 // A partition that knows the producer refuses those batches by itself, but with errors that end a
 // transaction in some clients. So they get the error of the first batch, too: see cause.
+//
+// It sees every refusal, but on one connection only, whereas the partition's checkBehindLost sees
+// all connections, but only batches that were proposed.
 type produceOrder struct {
 	mu      sync.Mutex
 	refused map[producerAt]refusal
@@ -30,6 +34,23 @@ type producerAt struct {
 	id int64
 }
 
+// sentBatch is what produceOrder needs of a batch. It is read before the batch is proposed, because
+// the log writes into the header until the append is settled.
+type sentBatch struct {
+	producerAt // its id is negative if the batch has no producer
+
+	epoch    int16
+	sequence int32
+}
+
+func readSentBatch(at cluster.TopicPartition, b []byte) sentBatch {
+	h, err := batch.ParseHeader(b)
+	if err != nil {
+		return sentBatch{producerAt: producerAt{at, -1}} // the partition refuses it for the same reason
+	}
+	return sentBatch{producerAt{at, h.ProducerID}, h.ProducerEpoch, h.BaseSequence}
+}
+
 type refusal struct {
 	epoch    int16
 	sequence int32
@@ -38,38 +59,26 @@ type refusal struct {
 	resent   bool // the client has sent the batch again
 }
 
-const (
-	// refusalKept is how long the batches behind a refused one are refused. Clients retry within
-	// about a second (retry.backoff.max.ms) or not at all.
-	refusalKept = 10 * time.Second
-	// maxRefusals bounds the refused batches that are remembered. A connection usually has only a
-	// few producers.
-	maxRefusals = 1000
-)
+// maxRefusals bounds the refused batches that are remembered. A connection usually has only a few
+// producers.
+const maxRefusals = 1000
 
 // check returns an error if an earlier batch of the producer was refused and has to come first.
 // knows says whether the partition knows the producer. If it does, sequence numbers keep the order,
 // and the earlier batch may have been written by another leader since.
-func (o *produceOrder) check(at cluster.TopicPartition, b []byte, knows func(producer int64) bool) error {
+func (o *produceOrder) check(b sentBatch, knows func(producer int64) bool) error {
 	o.mu.Lock()
 	defer o.mu.Unlock()
-	if len(o.refused) == 0 {
-		return nil
-	}
-	h, err := batch.ParseHeader(b)
-	if err != nil {
-		return nil // the partition refuses it for the same reason
-	}
-	key := producerAt{at, h.ProducerID}
+	key := b.producerAt
 	first, ok := o.refused[key]
 	switch {
 	case !ok:
-	case time.Since(first.at) >= refusalKept:
+	case time.Since(first.at) >= partition.RetryWithin:
 		delete(o.refused, key)
-	case !first.before(&h):
+	case !first.before(b):
 		first.resent = true
 		o.refused[key] = first
-	case !first.resent && !knows(h.ProducerID):
+	case !first.resent && !knows(b.id):
 		return first.err
 	}
 	return nil
@@ -83,41 +92,33 @@ func mayFollowRefusal(err error) bool {
 
 // cause returns the retriable error of an earlier batch of b's producer, or nil. Call it when the
 // earlier requests of the connection are answered, because only then are their errors known.
-func (o *produceOrder) cause(at cluster.TopicPartition, b []byte) error {
-	h, err := batch.ParseHeader(b)
-	if err != nil {
-		return nil //nolint:nilerr // a batch without a header has no producer
-	}
+func (o *produceOrder) cause(b sentBatch) error {
 	o.mu.Lock()
 	defer o.mu.Unlock()
-	if first, ok := o.refused[producerAt{at, h.ProducerID}]; ok && first.before(&h) {
+	if first, ok := o.refused[b.producerAt]; ok && first.before(b) {
 		return first.err
 	}
 	return nil
 }
 
 // before says whether the client must send the refused batch again before it may send this one.
-func (r *refusal) before(h *batch.Header) bool {
-	return r.epoch == h.ProducerEpoch && r.sequence < h.BaseSequence && time.Since(r.at) < refusalKept
+func (r *refusal) before(b sentBatch) bool {
+	return r.epoch == b.epoch && r.sequence < b.sequence && time.Since(r.at) < partition.RetryWithin
 }
 
 // remember stores a batch that was refused. Only errors after which the client retries matter.
-func (o *produceOrder) remember(at cluster.TopicPartition, b []byte, err error) {
-	if !kerr.IsRetriable(kerr.ErrorForCode(errorCode(err))) {
-		return
-	}
-	h, parseErr := batch.ParseHeader(b)
-	if parseErr != nil || h.ProducerID < 0 {
+func (o *produceOrder) remember(b sentBatch, err error) {
+	if b.id < 0 || !kerr.IsRetriable(kerr.ErrorForCode(errorCode(err))) {
 		return
 	}
 	o.mu.Lock()
 	defer o.mu.Unlock()
-	key := producerAt{at, h.ProducerID}
-	if first, ok := o.refused[key]; ok && !first.resent && first.before(&h) {
+	key := b.producerAt
+	if first, ok := o.refused[key]; ok && !first.resent && first.before(b) {
 		return
 	}
 	if o.refused == nil || len(o.refused) >= maxRefusals {
 		o.refused = map[producerAt]refusal{}
 	}
-	o.refused[key] = refusal{epoch: h.ProducerEpoch, sequence: h.BaseSequence, err: err, at: time.Now()}
+	o.refused[key] = refusal{epoch: b.epoch, sequence: b.sequence, err: err, at: time.Now()}
 }

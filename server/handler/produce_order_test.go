@@ -1,6 +1,7 @@
 package handler
 
 import (
+	"sync"
 	"testing"
 	"testing/synctest"
 	"time"
@@ -73,7 +74,7 @@ func TestProduceKeepsTheOrderOfRefusedBatches(t *testing.T) {
 		send(1, 1, kerr.KafkaStorageError)
 		r.produceErr = nil
 		send(1, 2, kerr.KafkaStorageError)
-		time.Sleep(refusalKept)
+		time.Sleep(partition.RetryWithin)
 		send(1, 2, nil) // the client has given up the batch before it
 
 		// During a hand-over, a partition that knows the producer misses the refused batch.
@@ -85,8 +86,25 @@ func TestProduceKeepsTheOrderOfRefusedBatches(t *testing.T) {
 			send(1, 4, kerr.NotLeaderForPartition)
 			send(1, 5, kerr.NotLeaderForPartition)
 			send(1, 3, gap) // no refusal explains this one
-			time.Sleep(refusalKept)
+			time.Sleep(partition.RetryWithin)
 			send(1, 4, gap)
+		}
+	})
+}
+
+// The log may number a batch while its request times out. The race detector fails this test if the
+// answer reads the batch's header.
+func TestProduceLeavesAnUnsettledBatchToTheLog(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		w := newWorld(t)
+		r := w.replica(idT, 0)
+		r.hold = true
+		var stamping sync.WaitGroup
+		defer stamping.Wait()
+		r.proposed = func(b batch.Batch) { stamping.Go(func() { b.Stamp(1, 1) }) }
+		resp := ask[*kmsg.ProduceResponse](w, produceTo(9, "t", idT, 0))
+		if got := resp.Topics[0].Partitions[0].ErrorCode; got != kerr.RequestTimedOut.Code {
+			t.Errorf("got %v, want a time-out", kerr.ErrorForCode(got))
 		}
 	})
 }

@@ -19,8 +19,8 @@ func (p *producing) trace(t *cluster.Topic, rp *kmsg.ProduceRequestTopicPartitio
 // traceCommitted tells the tracer of a committed batch which nodes have it.
 func (p *producing) traceCommitted(w *produceWait, number int32, done partition.Produced) {
 	var nodes []int32
-	assigned, _ := p.img.Partition(w.id, number)
-	if replica, err := p.broker.Partitions.Get(w.id, number); err == nil {
+	assigned, _ := p.img.Partition(w.sent.Topic, number)
+	if replica, err := p.broker.Partitions.Get(w.sent.Topic, number); err == nil {
 		for _, node := range assigned.Replicas {
 			if replica.HasUpTo(node, done.BaseOffset+1) {
 				nodes = append(nodes, int32(node))
