@@ -2,6 +2,7 @@ package raft
 
 import (
 	"bytes"
+	"cmp"
 	"context"
 	"errors"
 	"fmt"
@@ -30,6 +31,7 @@ type testCluster struct {
 	founders int
 	pipes    *pipes // the network; nil for TCP on loopback
 	timing   Timing
+	logs     slog.Handler // for nodes that start from now on; may be nil
 	// termDelay is the duration of each write to the store of terms and votes; 0 for that of the
 	// disk.
 	termDelay time.Duration
@@ -188,7 +190,7 @@ func (n *testNode) startHost() {
 		n.listener = l
 	}
 	host, err := NewHost(HostConfig{
-		Node: n.id, Dir: n.dir, Listener: n.listener, Logger: slog.New(slog.DiscardHandler), Timing: n.c.timing,
+		Node: n.id, Dir: n.dir, Listener: n.listener, Logger: slog.New(cmp.Or(n.c.logs, slog.DiscardHandler)), Timing: n.c.timing,
 		Space: func() Space { return Space(n.space.Load()) },
 		Dial: func(ctx context.Context, to NodeID, _ int) (net.Conn, error) {
 			if n.c.pipes != nil {

@@ -42,6 +42,7 @@ type groupTransport struct {
 	ctx      context.Context            // ends with the group
 	cancel   context.CancelFunc
 	idle     restingPlace
+	brake    brake
 
 	mu        sync.Mutex
 	followers map[NodeID]*followerState
@@ -109,7 +110,10 @@ var errStalled = errors.New("the disk of this replica takes no entries")
 func (t *groupTransport) AppendEntries(id hraft.ServerID, _ hraft.ServerAddress, req *hraft.AppendEntriesRequest,
 	resp *hraft.AppendEntriesResponse,
 ) error {
-	node := parseNode(string(id))
+	return t.brakeIfClosed(t.appendTo(parseNode(string(id)), req, resp))
+}
+
+func (t *groupTransport) appendTo(node NodeID, req *hraft.AppendEntriesRequest, resp *hraft.AppendEntriesResponse) error {
 	p := t.host.peer(node)
 	if p == nil {
 		return fmt.Errorf("%w: node %d", ErrUnreachable, node)
@@ -303,7 +307,12 @@ func (t *groupTransport) remember(n NodeID, s *session, req *hraft.AppendEntries
 func (t *groupTransport) InstallSnapshot(id hraft.ServerID, _ hraft.ServerAddress, req *hraft.InstallSnapshotRequest,
 	resp *hraft.InstallSnapshotResponse, data io.Reader,
 ) error {
-	node := parseNode(string(id))
+	return t.brakeIfClosed(t.installOn(parseNode(string(id)), req, resp, data))
+}
+
+func (t *groupTransport) installOn(node NodeID, req *hraft.InstallSnapshotRequest, resp *hraft.InstallSnapshotResponse,
+	data io.Reader,
+) error {
 	p := t.host.peer(node)
 	if p == nil {
 		return fmt.Errorf("%w: node %d", ErrUnreachable, node)
