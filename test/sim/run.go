@@ -120,7 +120,7 @@ func seeds(first uint64, count int, race bool) iter.Seq[*plan.Plan] {
 		for i := range uint64(count) {
 			p := plan.New(first + i)
 			if race {
-				p.Steps = slices.DeleteFunc(p.Steps, func(s plan.Step) bool { return s.Kind == plan.Stall || s.Kind == plan.StallRequests })
+				p.Steps = slices.DeleteFunc(p.Steps, func(s plan.Step) bool { return s.Kind.IsStall() })
 				p.Steps = slices.Insert(p.Steps, 0, plan.Step{Kind: plan.Busy, Target: plan.AllNodes, For: p.Duration, Value: int64(200 * time.Microsecond)})
 			}
 			if !yield(&p) {

@@ -110,7 +110,7 @@ func (w *World) inflict(s plan.Step, m *machine, random *rand.Rand) healer {
 		return then(false)
 	case plan.Busy:
 		return then(true, m.addLoad(&process.Busy{Longest: value}))
-	case plan.Stall, plan.StallRequests:
+	case plan.Stall, plan.StallRequests, plan.StallProposals, plan.StallFetches:
 		var fired atomic.Bool
 		heal := m.addLoad(process.NewStalls(stalledFunctions(s), value, func(function string, d time.Duration) {
 			fired.Store(true)
@@ -130,14 +130,20 @@ func (w *World) inflict(s plan.Step, m *machine, random *rand.Rand) healer {
 	return w.disturbLinks(s, m, random)
 }
 
-// stalledFunctions chooses a few functions of the whole broker, or many of one package that serves
-// requests. Those do not hold up elections, so terms pass while they stall.
+// stalledFunctions chooses the functions of a step. Only those of plan.Stall hold up elections, so
+// terms pass while the others stall.
 func stalledFunctions(s plan.Step) process.Choice {
-	if s.Kind == plan.StallRequests {
+	const rest = 20 * time.Millisecond
+	switch s.Kind {
+	case plan.StallProposals:
+		return process.Choice{OneIn: 1, Among: []string{"balsa/server/delivery.(*waitingFetches).postpone"}}
+	case plan.StallFetches:
+		return process.Choice{OneIn: 1, Among: []string{"balsa/server/delivery.(*acquisition)."}}
+	case plan.StallRequests:
 		packages := []string{"partition", "delivery", "handler", "coordinator"}
-		return process.Choice{Seed: s.Seed, OneIn: 3, Among: []string{"balsa/server/" + packages[s.Seed%uint64(len(packages))] + "."}}
+		return process.Choice{Seed: s.Seed, OneIn: 3, Rest: rest, Among: []string{"balsa/server/" + packages[s.Seed%uint64(len(packages))] + "."}}
 	}
-	return process.Choice{Seed: s.Seed, OneIn: 24, Among: []string{
+	return process.Choice{Seed: s.Seed, OneIn: 24, Rest: rest, Among: []string{
 		"balsa/log.", "balsa/log/journal.", "balsa/raft", "balsa/server", "balsa/protocol", "balsa/internal", "github.com/hashicorp/raft",
 	}}
 }

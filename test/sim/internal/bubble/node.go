@@ -55,7 +55,7 @@ func (n *node) addresses() work.Node {
 
 func (w *World) newNode(id int32) *node {
 	s := w.plan.Settings
-	n := &node{id: id, disk: disk.New(disk.Config{Dir: filepath.Join(w.dir.Disks(), fmt.Sprint("node", id)), Size: s.DiskSize, Fsync: s.Fsync, Read: s.Read})}
+	n := &node{id: id, disk: disk.New(disk.Config{Dir: filepath.Join(w.dir.Disks(), fmt.Sprint("node", id)), Size: s.DiskSize, Fsync: s.Fsync, Read: s.Read, CopyOnWrite: s.CopyOnWrite})}
 	n.world, n.name, n.ip, n.machine.boot, n.machine.ended = w, fmt.Sprint("node", id), nodeIP(id), n.boot, n.ended
 	n.joins.Store(int(id) > w.plan.Founders())
 	return n

@@ -2,6 +2,7 @@ package bubble
 
 import (
 	"context"
+	"slices"
 	"time"
 
 	"balsa/internal/timers"
@@ -57,7 +58,7 @@ func (w *World) Asks(node int32, topic [16]byte, partition int32) (refused func(
 	before := w.leadership(node, id)
 	return func() {
 		const wait = time.Second // of a request for a new leader
-		slow := w.plan.Has(plan.Stall) || w.plan.Has(plan.StallRequests) || w.plan.Has(plan.Busy)
+		slow := slices.ContainsFunc(w.plan.Steps, func(s plan.Step) bool { return s.Kind.IsStall() || s.Kind == plan.Busy })
 		if before.Leader != raft.NodeID(node) || before.Ready || w.leadership(node, id) != before || slow {
 			return
 		}

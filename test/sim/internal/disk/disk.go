@@ -22,6 +22,8 @@ type Config struct {
 	Size  int64
 	Fsync time.Duration // how long an fsync takes at least
 	Read  time.Duration // likewise
+	// CopyOnWrite makes every write need space, as on ZFS and Btrfs.
+	CopyOnWrite bool
 }
 
 // Disk outlives the processes that use it. Its faults are safe for concurrent use.
@@ -192,7 +194,7 @@ func (m *Mount) takeTime(op vfs.Op) {
 // fits returns how many bytes of a write overwrite others, and so need no space.
 func (m *Mount) fits(op vfs.Op) int {
 	f, err := m.mem.OpenFile(op.Path, false)
-	if err != nil {
+	if err != nil || m.disk.CopyOnWrite {
 		return 0
 	}
 	size, _ := f.Size()

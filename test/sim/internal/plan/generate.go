@@ -45,8 +45,8 @@ func New(seed uint64) Plan {
 	g.Grown = !g.Inherits() && g.IntN(8) == 0
 	g.steps()
 	g.widenWindows()
-	if !g.Calm() && g.IntN(30) == 0 {
-		g.failedOpening(g.between(0, duration-time.Second))
+	if !g.Calm() {
+		g.fittingStories()
 	}
 	slices.SortStableFunc(g.Steps, func(a, b Step) int { return cmp.Compare(a.At, b.At) })
 	return g.Plan
@@ -125,6 +125,7 @@ func (g *generator) settings() Settings {
 		Fsync:         g.spread(100*time.Microsecond, 10*time.Millisecond),
 		Read:          pick(g.Rand, 0, 0, g.spread(50*time.Microsecond, 5*time.Millisecond)),
 		DiskSize:      pick[int64](g.Rand, 32<<20, 128<<20, 1<<30),
+		CopyOnWrite:   g.IntN(3) == 0,
 		SegmentBytes:  pick(g.Rand, 1<<10, 4<<10, 32<<10, 1<<20),
 		Housekeeping:  pick(g.Rand, 500*time.Millisecond, 2*time.Second),
 		Session:       pick(g.Rand, 3*time.Second, 10*time.Second),
@@ -221,14 +222,14 @@ func (g *generator) add(s Step) Step {
 	case losesData(s) && s.Target == AllNodes:
 		s.Target = AnyNode
 	}
-	if s.Target == Client && slices.Contains([]StepKind{Restart, Stall, StallRequests, DropAnswers, SlowDisk, FailDisk, FullDisk, LoseDisk, Damage}, s.Kind) {
+	if s.Target == Client && (s.Kind.IsStall() || slices.Contains([]StepKind{Restart, DropAnswers, SlowDisk, FailDisk, FullDisk, LoseDisk, Damage}, s.Kind)) {
 		s.Target = AnyNode
 	}
 	given := s.Value
 	switch s.Kind {
 	case Busy:
 		s.Value = int64(g.spread(100*time.Microsecond, 50*time.Millisecond))
-	case Stall, StallRequests:
+	case Stall, StallRequests, StallProposals, StallFetches:
 		s.Value = int64(g.spread(5*time.Millisecond, time.Second))
 	case Flap:
 		s.Value = cmp.Or(given, int64(g.spread(5*time.Millisecond, 500*time.Millisecond)))

@@ -50,28 +50,30 @@ type StepKind string
 
 // The faults. A comment names the meaning of Step.Value.
 const (
-	Kill          StepKind = "kill"
-	PowerCut      StepKind = "power cut"
-	Restart       StepKind = "restart" // by SIGTERM
-	Pause         StepKind = "pause"
-	Busy          StepKind = "busy machine"      // the longest wait for a processor
-	Stall         StepKind = "stalled functions" // the longest wait in some functions
-	StallRequests StepKind = "stalled requests"  // the same, in functions that serve requests
-	SlowDisk      StepKind = "slow disk"         // the time for each write
-	FailDisk      StepKind = "failing disk"      // the percentage of writes that fail
-	FullDisk      StepKind = "full disk"         // the percentage of the reserve that is left
-	LoseDisk      StepKind = "lost disk"
-	Damage        StepKind = "damaged replica"
-	Isolate       StepKind = "isolation" // from all nodes; clients still reach a node
-	CutIn         StepKind = "cut of incoming packets"
-	CutOut        StepKind = "cut of outgoing packets"
-	CutLink       StepKind = "cut of one link"
-	Delay         StepKind = "delay"                 // that of each packet
-	Reset         StepKind = "reset connections"     // their percentage
-	DropAnswers   StepKind = "lost answers"          // their percentage, among those to clients
-	Silence       StepKind = "half-open connections" // their percentage
-	ClockJump     StepKind = "clock jump"            // the distance
-	ClockDrift    StepKind = "clock drift"           // the distance in the end
+	Kill           StepKind = "kill"
+	PowerCut       StepKind = "power cut"
+	Restart        StepKind = "restart" // by SIGTERM
+	Pause          StepKind = "pause"
+	Busy           StepKind = "busy machine"      // the longest wait for a processor
+	Stall          StepKind = "stalled functions" // the longest wait in some functions
+	StallRequests  StepKind = "stalled requests"  // the same, in functions that serve requests
+	StallProposals StepKind = "stalled proposals" // the same, between a leader's decision and its proposal
+	StallFetches   StepKind = "stalled fetches"   // the same, between the pieces that a share fetch reads
+	SlowDisk       StepKind = "slow disk"         // the time for each write
+	FailDisk       StepKind = "failing disk"      // the percentage of writes that fail
+	FullDisk       StepKind = "full disk"         // the percentage of the reserve that is left
+	LoseDisk       StepKind = "lost disk"
+	Damage         StepKind = "damaged replica"
+	Isolate        StepKind = "isolation" // from all nodes; clients still reach a node
+	CutIn          StepKind = "cut of incoming packets"
+	CutOut         StepKind = "cut of outgoing packets"
+	CutLink        StepKind = "cut of one link"
+	Delay          StepKind = "delay"                 // that of each packet
+	Reset          StepKind = "reset connections"     // their percentage
+	DropAnswers    StepKind = "lost answers"          // their percentage, among those to clients
+	Silence        StepKind = "half-open connections" // their percentage
+	ClockJump      StepKind = "clock jump"            // the distance
+	ClockDrift     StepKind = "clock drift"           // the distance in the end
 )
 
 // The operations.
@@ -95,7 +97,8 @@ const (
 // Faults lists all faults.
 func Faults() []StepKind {
 	return []StepKind{
-		Kill, PowerCut, Restart, Pause, Busy, Stall, StallRequests, SlowDisk, FailDisk, FullDisk, LoseDisk, Damage,
+		Kill, PowerCut, Restart, Pause, Busy, Stall, StallRequests, StallProposals, StallFetches,
+		SlowDisk, FailDisk, FullDisk, LoseDisk, Damage,
 		Isolate, CutIn, CutOut, CutLink, Delay, Reset, DropAnswers, Silence, ClockJump, ClockDrift,
 	}
 }
@@ -110,6 +113,11 @@ func Operations() []StepKind {
 
 // IsFault reports whether k is a fault.
 func (k StepKind) IsFault() bool { return slices.Contains(Faults(), k) }
+
+// IsStall reports whether k makes some functions stall.
+func (k StepKind) IsStall() bool {
+	return k == Stall || k == StallRequests || k == StallProposals || k == StallFetches
+}
 
 // Target says which machines a fault hits.
 type Target string

@@ -34,6 +34,7 @@ type Settings struct {
 	Fsync         time.Duration
 	Read          time.Duration // of a file; 0: everything is in the page cache
 	DiskSize      int64         // also decides the size of the journal
+	CopyOnWrite   bool          // a full disk refuses all writes, also those that overwrite
 	SegmentBytes  int
 	Housekeeping  time.Duration // between two checks for retention and compaction
 	Session       time.Duration // of group members
@@ -122,7 +123,7 @@ func (s Step) String() string {
 	}
 	text += fmt.Sprintf(" (%s) for %v", s.Topic, s.For)
 	switch s.Kind {
-	case SlowDisk, Delay, Busy, Stall, StallRequests, Flap, ClockJump, ClockDrift:
+	case SlowDisk, Delay, Busy, Stall, StallRequests, StallProposals, StallFetches, Flap, ClockJump, ClockDrift:
 		text += fmt.Sprintf(", by %v", time.Duration(s.Value))
 	case FailDisk, FullDisk, Reset, DropAnswers, Silence:
 		text += fmt.Sprintf(", %d %%", s.Value)

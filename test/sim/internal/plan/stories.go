@@ -65,6 +65,40 @@ func (g *generator) story(at time.Duration, topic string) {
 	}
 }
 
+// fittingStories adds stories that need a certain work or cluster.
+func (g *generator) fittingStories() {
+	at := func() time.Duration { return g.between(0, duration-5*time.Second) }
+	for _, w := range g.Work {
+		switch {
+		case w.Kind == Stream && g.IntN(10) == 0:
+			g.lateProposals(at(), w.Topic)
+		case w.Has(Rushes) && g.IntN(2) == 0: // messages come back while a fetch reads on
+			g.add(Step{Kind: StallFetches, Target: AllNodes, For: duration, Value: int64(g.spread(10*time.Millisecond, 100*time.Millisecond))})
+		}
+	}
+	if g.Nodes > g.Replicas && g.IntN(5) == 0 {
+		g.refusedMembers(at())
+	}
+	if g.IntN(30) == 0 {
+		g.failedOpening(at())
+	}
+}
+
+// lateProposals lets a leader propose batches that it has checked in an earlier term.
+func (g *generator) lateProposals(at time.Duration, topic string) {
+	g.add(Step{At: at, Kind: Flap, Topic: topic, For: 5 * time.Second, Value: int64(50 * time.Millisecond)})
+	g.add(Step{At: at, Kind: StallProposals, Target: AllNodes, For: 5 * time.Second, Value: int64(g.between(150*time.Millisecond, 400*time.Millisecond))})
+}
+
+// refusedMembers lets all disks refuse a change of members for a moment, so that the same replica
+// may lead again.
+func (g *generator) refusedMembers(at time.Duration) {
+	g.Settings.CopyOnWrite = true
+	g.add(Step{At: at, Kind: FullDisk, Target: AllNodes, For: g.spread(50*time.Millisecond, time.Second), When: Membership})
+	g.Steps[len(g.Steps)-1].Value = 0 // no byte is left
+	g.add(Step{At: at + time.Millisecond, Kind: Drain, For: time.Second})
+}
+
 // failedOpening creates a topic while a disk fails, so that a replica cannot be opened.
 func (g *generator) failedOpening(at time.Duration) {
 	g.add(Step{At: at, Kind: FailDisk, Target: AnyNode, For: g.between(time.Second, 3*time.Second), Value: 100})

@@ -56,6 +56,9 @@ type Choice struct {
 	Seed  uint64
 	Among []string // how their full names begin
 	OneIn int
+	// Rest is how much longer a function rests for each call since its last stall. So the other work
+	// goes on at its usual speed, and overtakes the functions that stall.
+	Rest time.Duration
 }
 
 // NewStalls returns a load that calls hit for each stall.
@@ -96,10 +99,8 @@ func (s *Stalls) next() (function string, d time.Duration) {
 	if at.calls++; at.function == "" || time.Until(at.rests) > 0 {
 		return "", 0
 	}
-	// The more often a function runs, the longer it rests. So the other work goes on at its usual
-	// speed, and overtakes the functions that stall.
 	d = s.longest/10 + rand.N(s.longest)
-	at.rests, at.calls = time.Now().Add(2*d+time.Duration(at.calls)*20*time.Millisecond), 0
+	at.rests, at.calls = time.Now().Add(2*d+time.Duration(at.calls)*s.choice.Rest), 0
 	return at.function, d
 }
 
