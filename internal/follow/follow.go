@@ -12,6 +12,10 @@ import (
 // election about a second.
 const Pause = 20 * time.Millisecond
 
+// ClientRetry is how long a broker expects a client to repeat a refused request. Clients do so within
+// about a second (retry.backoff.max.ms) or not at all.
+const ClientRetry = 10 * time.Second
+
 // Leader calls ask until it returns false. Each call must look the leader up again, and returns
 // true if there is none or it has moved. Leader gives up when patience has passed or ctx ends. Then
 // the outcome of the last call stands.

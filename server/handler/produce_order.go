@@ -7,9 +7,9 @@ import (
 
 	"github.com/twmb/franz-go/pkg/kerr"
 
+	"balsa/internal/follow"
 	"balsa/log/batch"
 	"balsa/server/cluster"
-	"balsa/server/partition"
 )
 
 // produceOrder keeps an idempotent producer's batches on one connection in order after one of them
@@ -73,7 +73,7 @@ func (o *produceOrder) check(b sentBatch, knows func(producer int64) bool) error
 	first, ok := o.refused[key]
 	switch {
 	case !ok:
-	case time.Since(first.at) >= partition.RetryWithin:
+	case time.Since(first.at) >= follow.ClientRetry:
 		delete(o.refused, key)
 	case !first.before(b):
 		first.resent = true
@@ -103,7 +103,7 @@ func (o *produceOrder) cause(b sentBatch) error {
 
 // before says whether the client must send the refused batch again before it may send this one.
 func (r *refusal) before(b sentBatch) bool {
-	return r.epoch == b.epoch && r.sequence < b.sequence && time.Since(r.at) < partition.RetryWithin
+	return r.epoch == b.epoch && r.sequence < b.sequence && time.Since(r.at) < follow.ClientRetry
 }
 
 // remember stores a batch that was refused. Only errors after which the client retries matter.

@@ -9,6 +9,7 @@ import (
 
 	"github.com/twmb/franz-go/pkg/kerr"
 
+	"balsa/internal/follow"
 	"balsa/log/batch"
 	"balsa/raft"
 )
@@ -99,13 +100,9 @@ type lostBatch struct {
 	until    time.Time
 }
 
-// RetryWithin is how long a producer's later batches are refused while it has to send an earlier one
-// again. Clients retry within about a second (retry.backoff.max.ms) or not at all.
-const RetryWithin = 10 * time.Second
-
 func (m *machine) noteLost(a *Append) {
 	if h := &a.header; a.marker == nil && m.producers.producers[h.ProducerID] == nil {
-		m.lost[h.ProducerID] = lostBatch{h.ProducerEpoch, h.BaseSequence, time.Now().Add(RetryWithin)}
+		m.lost[h.ProducerID] = lostBatch{h.ProducerEpoch, h.BaseSequence, time.Now().Add(follow.ClientRetry)}
 	}
 }
 

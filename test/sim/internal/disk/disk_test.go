@@ -51,6 +51,17 @@ func TestAFullDiskOnlyOverwrites(t *testing.T) {
 	})
 }
 
+func TestAFullDiskWithCopyOnWriteTakesNothing(t *testing.T) {
+	withFile(t, func(t *testing.T, d *Disk, _ *Mount, f vfs.File) {
+		f.WriteAt([]byte("abc"), 0)
+		d.CopyOnWrite = true
+		d.Fill(0)
+		if n, err := f.WriteAt([]byte("1"), 1); n != 0 || !errors.Is(err, vfs.ErrNoSpace) {
+			t.Errorf("wrote %d bytes: %v", n, err)
+		}
+	})
+}
+
 func TestAKilledProcessChangesNothing(t *testing.T) {
 	withFile(t, func(t *testing.T, d *Disk, m *Mount, f vfs.File) {
 		write := func(text string) {
