@@ -1,6 +1,10 @@
 package group
 
-import "slices"
+import (
+	"slices"
+
+	"github.com/twmb/franz-go/pkg/kerr"
+)
 
 // metadataLags reports whether this node's metadata is older than that of an earlier leader, as it
 // can be after a restart. A topic that seems deleted may then be a new one.
@@ -8,23 +12,39 @@ func (l *Leader) metadataLags() bool { return l.env.Topics().Version() < l.state
 
 // isDeleted reports whether a topic that a group has used is certain to be gone.
 func (l *Leader) isDeleted(topic topicID) bool {
-	return !l.knows(topic) && !l.metadataLags()
+	if l.metadataLags() { // first, because the node may catch up at any moment
+		return false
+	}
+	_, _, exists := l.env.Topics().ByID(topic)
+	return !exists
 }
 
-func (l *Leader) knows(topic topicID) bool {
-	_, _, ok := l.env.Topics().ByID(topic)
-	return ok
-}
-
-// awaitsMetadata reports whether a group has offsets in a topic that this node may not know yet. An
-// answer without them would tell the client that the group has none.
+// awaitsMetadata reports whether a group has offsets in partitions that this node may not know yet.
+// An answer without them would tell the client that the group has none.
 func (l *Leader) awaitsMetadata(group string) bool {
 	if !l.metadataLags() {
 		return false
 	}
 	if g := l.shares[group]; g != nil {
-		return slices.ContainsFunc(g.topics(), func(topic topicID) bool { return !l.knows(topic) })
+		return g.hasUnknownPartitions(l.env.Topics())
 	}
 	s := l.state.groups[group]
 	return s != nil && len(s.orphans(group, l.env.Topics())) > 0
+}
+
+func (g *shareGroup) hasUnknownPartitions(topics Topics) bool {
+	for _, a := range g.partitions {
+		for topic, partitions := range a {
+			_, known, _ := topics.ByID(topic)
+			if slices.ContainsFunc(partitions, func(p int32) bool { return p >= known }) {
+				return true
+			}
+		}
+	}
+	return false
+}
+
+// refuseForMetadata tells a client to try again when this node has caught up.
+func refuseForMetadata() *refusal {
+	return refuse(kerr.CoordinatorLoadInProgress, "The coordinator does not have the latest metadata yet.")
 }

@@ -1,6 +1,7 @@
 package group
 
 import (
+	"strings"
 	"testing"
 	"time"
 
@@ -30,6 +31,8 @@ func TestFetchWaitsForTheMetadataOfATopic(t *testing.T) {
 
 func TestDescribeShareOffsetsWaitsForTheMetadataOfATopic(t *testing.T) {
 	h := newHarness(t)
+	h.topics.version++
+	h.topics.partitions["t"] = 4
 	convergeShares(h.sharer("a", "t"))
 	describe := func() string {
 		req := kmsg.NewPtrDescribeShareGroupOffsetsRequest()
@@ -44,6 +47,30 @@ func TestDescribeShareOffsetsWaitsForTheMetadataOfATopic(t *testing.T) {
 	h.expect("the node does not know the topic", describe(), "COORDINATOR_LOAD_IN_PROGRESS")
 	catchUp()
 	h.expect("it does", describe(), "t")
+	h.failoverToLaggard(newFakeTopics("t"))
+	h.expect("a node does not know its last partition", describe(), "COORDINATOR_LOAD_IN_PROGRESS")
+}
+
+func TestDeleteShareOffsetsWaitsForTheMetadataOfATopic(t *testing.T) {
+	h := newHarness(t)
+	h.alter("g", "t", 0, 0, 0)
+	catchUp := h.failoverToLaggard(newFakeTopics())
+	code, _, _ := strings.Cut(h.deleteShareOffsets("g", "t"), ":")
+	h.expect("the node does not know the topic", code, "COORDINATOR_LOAD_IN_PROGRESS")
+	catchUp()
+	h.expect("it does", h.deleteShareOffsets("g", "t"), "t:ok ")
+}
+
+func TestStreamsHeartbeatWaitsForTheMetadata(t *testing.T) {
+	h := newHarness(t)
+	a := h.streams("a", "p")
+	a.beat()
+	h.commit("other", 0, 7)
+	catchUp := h.failoverToLaggard(newFakeTopics())
+	code, _, _ := strings.Cut(a.beat(), ":")
+	h.expect("the node does not know the source topics", code, "COORDINATOR_LOAD_IN_PROGRESS")
+	catchUp()
+	h.expect("it does", a.beat(), "ok")
 }
 
 // A share partition that is left behind would keep the messages of a queue forever.

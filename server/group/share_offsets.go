@@ -241,6 +241,8 @@ func (l *Leader) shareGroupToReset(id string) (*shareGroup, *refusal) {
 		return nil, l.notFound(id, shareType)
 	case len(g.members) > 0:
 		return nil, refuse(kerr.NonEmptyGroup, "%s", kerr.NonEmptyGroup.Description)
+	case l.awaitsMetadata(id):
+		return nil, refuseForMetadata()
 	default:
 		return g, nil
 	}

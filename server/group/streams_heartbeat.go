@@ -37,6 +37,8 @@ func (l *Leader) streamsHeartbeat(now time.Time, client Client, req *kmsg.Stream
 		r = refuse(kerr.GroupMaxSizeReached, "The client tags of all groups of this coordinator are too large together.")
 	case req.MemberEpoch < 0:
 		r = l.leaveStreams(b)
+	case l.metadataLags(): // an application stops if it is told that a source topic is missing
+		r = refuseForMetadata()
 	default:
 		r = l.updateStreamsMember(b)
 	}

@@ -43,7 +43,13 @@ func (s *ShareStates) Add(
 func (s *ShareStates) Delete(
 	ctx context.Context, group string, epoch share.Epoch, partitions []cluster.TopicPartition,
 ) []error {
-	return shareErrors(s.send(ctx, shareRequest{op: shareDelete, group: group, epoch: epoch, starts: withoutStart(partitions)}))
+	errs := shareErrors(s.send(ctx, shareRequest{op: shareDelete, group: group, epoch: epoch, starts: withoutStart(partitions)}))
+	for i, p := range partitions {
+		if p.Topic == cluster.OffsetsTopicID {
+			errs[i] = nil // a group can subscribe to it, but it has no share partitions
+		}
+	}
+	return errs
 }
 
 // Alter implements coordinator.ShareStates.

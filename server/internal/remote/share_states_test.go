@@ -11,6 +11,7 @@ import (
 	"balsa/server/cluster"
 	"balsa/server/peer"
 	"balsa/server/peer/peertest"
+	"balsa/server/share"
 )
 
 // A node that has just started does not know the latest topics. Its answer does not mean that the
@@ -34,4 +35,11 @@ func TestShareStatesOfANodeThatLags(t *testing.T) {
 			t.Errorf("got %+v, want the second answer", got)
 		}
 	})
+}
+
+func TestDeleteSharePartitionsOfTheOffsetsTopic(t *testing.T) {
+	s := &ShareStates{Config{Image: cluster.NewImage}}
+	if err := s.Delete(t.Context(), "g", share.Epoch{}, []cluster.TopicPartition{{Topic: cluster.OffsetsTopicID}})[0]; err != nil {
+		t.Error(err)
+	}
 }
