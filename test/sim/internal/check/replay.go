@@ -16,6 +16,8 @@ type Replay struct {
 	// Snapshots says that leaders may have read their state from a snapshot. An old receipt may then
 	// accept a message that a worker has got again and given back (ADR 12).
 	Snapshots bool
+	// LostAnswers says that a message may have been delivered although no worker has seen it.
+	LostAnswers bool
 }
 
 // Check checks the events of the queue.
@@ -37,13 +39,18 @@ func (q Replay) Check(events []*history.Event, r *Report) {
 // Unaccepted returns the sends of the messages that a group must still have at an event.
 func (q Replay) Unaccepted(events []*history.Event, at *history.Event) []*history.Event {
 	valid, accepts := validReceipts(events), groupBy(of(events, history.Accept), byID)
-	deliveries := groupBy(of(events, history.Receive), byID)
+	deliveries, resets := groupBy(of(events, history.Receive), byID), of(events, history.Reset)
 	return slices.DeleteFunc(of(events, history.Send), func(send *history.Event) bool {
 		anyReceipt := q.Snapshots && slices.ContainsFunc(deliveries[send.ID], func(e *history.Event) bool { return valid(e.Receipt, at) })
 		return !send.Before(at) || slices.ContainsFunc(accepts[send.ID], func(e *history.Event) bool {
-			return mayHaveHappened(e, at.End) && (anyReceipt || valid(e.Receipt, at))
+			return mayHaveHappened(e, at.End) && (anyReceipt || valid(e.Receipt, at) || q.LostAnswers && followsAll(e, resets, at))
 		})
 	})
+}
+
+// followsAll reports whether e began after all resets that came before at.
+func followsAll(e *history.Event, resets []*history.Event, at *history.Event) bool {
+	return !slices.ContainsFunc(resets, func(reset *history.Event) bool { return reset.Before(at) && !reset.Before(e) })
 }
 
 // validReceipts returns a function that is false if a reset lies between a receipt and an event.

@@ -36,3 +36,14 @@ func TestReplayWithSnapshots(t *testing.T) {
 		plant("an old receipt accepts a message that nobody got", Lost, again, ""),
 	)
 }
+
+func TestReplayWithLostAnswers(t *testing.T) {
+	findsAll(t, Replay{Snapshots: true, LostAnswers: true}.Check, `
+1 s send id=a at=0@0
+2 v receive id=a at=0@0 count=1 receipt=old
+3 o reset
+7 v accept id=a count=1 receipt=old
+8 o tally`,
+		plant("nobody has accepted a message since the reset", Lost, "7 v accept", "2.5 v accept"),
+	)
+}

@@ -155,6 +155,8 @@ func (q *replay) Finish(c *Client) error {
 	})
 }
 
-func (q *replay) promise() check.Replay { return check.Replay{Snapshots: len(q.Plan.Steps) > 0} }
+func (q *replay) promise() check.Replay {
+	return check.Replay{Snapshots: len(q.Plan.Steps) > 0, LostAnswers: !q.Plan.Calm()}
+}
 
 func (q *replay) Check(r *check.Report) { q.promise().Check(q.History.Of(q.Topic), r) }
