@@ -37,8 +37,8 @@ type records struct {
 func locate(events []*history.Event, mayRepeat func(sends []*history.Event, by time.Duration) bool, r *Report) *records {
 	known := &records{groupBy(of(events, history.Send), byID), map[string]place{}, map[string]bool{}}
 	ids := map[place]string{}
-	for _, e := range of(events, history.Send, history.Read, history.Final, history.Receive) {
-		if e.Outcome != history.OK || e.Op != history.Send && !known.wasSent(e, r) || e.Offset < 0 {
+	for _, e := range of(events, history.Send, history.Read, history.Final, history.Receive, history.Dead) {
+		if e.Outcome != history.OK || !known.wasSent(e, r) || e.Offset < 0 {
 			continue
 		}
 		here := placeOf(e)
@@ -69,9 +69,14 @@ func storedBy(events []*history.Event, p place) time.Duration {
 	return first
 }
 
+// wasSent reports whether an event is about a record that a producer has sent.
 func (k *records) wasSent(read *history.Event, r *Report) bool {
 	sends := k.sends[read.ID]
 	switch {
+	case read.Op == history.Send:
+		return true
+	case read.Op == history.Dead: // a dead letter may lack its record
+		return len(sends) > 0
 	case len(sends) == 0:
 		r.Add(Changed, read, "%s got a record at %v that nobody has sent", read.Client, placeOf(read))
 	case read.Key != sends[0].Key:

@@ -45,6 +45,13 @@ func TestQueue(t *testing.T) {
 		plant("a repetition is stored", Doubled, "2 s send id=a at=0@0", "2 s send id=a at=0@3"),
 		plant("a repetition behind the window is stored", "", "2 s send id=a at=0@0", "62 s send id=a at=0@3"),
 		plant("a repetition without an answer is stored late", "", "2 s send id=a at=0@0", "2 s send id=a outcome=unknown\n62 v receive id=a at=0@3 group=g count=1"),
+		plant("a repetition is stored, and dies", Doubled, end, "31 f dead id=a at=0@3 group=g label=expired\n32 s send id=d at=0@4\n"+end),
+		plant("a message dies, and its repetition behind the window is accepted", "", end, end+`
+41 s send id=d label=red outcome=unknown
+80 f dead id=d at=0@3 group=g label=expired
+110 s send id=d at=0@4 label=red
+111 v receive id=d at=0@4 group=g count=1 span=2
+112 v accept id=d group=g count=1`),
 		plant("stats are wrong", Miscounted, "label=stats count=0", "label=stats count=1"),
 	)
 }
