@@ -40,11 +40,16 @@ func (q *queueWork) empty(c *Client, group string, tally bool) error {
 		if err != nil || stats.InFlight+stats.DeadLettering > 0 {
 			return errors.Join(err, fmt.Errorf("%+v", stats))
 		}
+		waiting := int(stats.Waiting + stats.Delayed)
+		alike := q.spec().Deduplicate == "" // metrics also count the offsets of repeated messages
 		metrics, err := q.metrics(ctx, c, group)
-		if err == nil {
-			noteTally("stats", int(stats.Waiting+stats.Delayed))
+		if tally && alike && err == nil && metrics != waiting && c.sleep(time.Second) {
+			metrics, err = q.metrics(ctx, c, group) // a partition may have moved to a node that was asked already
 		}
-		if err == nil && q.spec().Deduplicate == "" { // metrics also count the offsets of repeated messages
+		if err == nil {
+			noteTally("stats", waiting)
+		}
+		if err == nil && alike {
 			noteTally("metrics", metrics)
 		}
 		return err
