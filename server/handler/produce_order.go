@@ -21,8 +21,8 @@ import (
 // A partition that knows the producer refuses those batches by itself, but with errors that end a
 // transaction in some clients. So they get the error of the first batch, too: see cause.
 //
-// It sees every refusal, but on one connection only, whereas the partition's checkBehindLost sees
-// all connections, but only batches that were proposed.
+// It sees every refusal on one connection. The partition's checkBehindLost sees all connections,
+// but only batches that were proposed.
 type produceOrder struct {
 	mu      sync.Mutex
 	refused map[producerAt]refusal
@@ -34,8 +34,8 @@ type producerAt struct {
 	id int64
 }
 
-// sentBatch is what produceOrder needs of a batch. It is read before the batch is proposed, because
-// the log writes into the header until the append is settled.
+// sentBatch has the fields of a header that produceOrder needs. They are read before the batch is
+// proposed, because the log writes into the header until the append is settled.
 type sentBatch struct {
 	producerAt // its id is negative if the batch has no producer
 

@@ -58,9 +58,9 @@ type AcknowledgeArgs struct {
 //
 // An acknowledgement with a Delivery is refused once the record has been delivered again. Until then
 // it can accept a record whose lock has ended, because no other member has seen it since. In an
-// ordered group it cannot, so that the member learns that it has lost the key, as in SQS. Nor can it
-// accept a record that a reset has brought back: its count may be from before the reset. Accepting a
-// record twice succeeds and changes nothing.
+// ordered group it cannot, so that the member learns that it has lost the key, as in SQS. It also
+// cannot accept a record that a reset has brought back: its count may be from before the reset.
+// Accepting a record twice succeeds and changes nothing.
 func (l *Leader) Acknowledge(args AcknowledgeArgs) (Change, error) {
 	d := decision{Leader: l}
 	for i, ack := range args.Acks {

@@ -135,7 +135,7 @@ func (w *World) inflict(s plan.Step, m *machine, random *rand.Rand) healer {
 func stalledFunctions(s plan.Step) process.Choice {
 	const rest = 20 * time.Millisecond
 	switch s.Kind {
-	case plan.StallProposals:
+	case plan.StallProposals: // every produce passes this lock, and no change of the metadata does
 		return process.Choice{OneIn: 1, Among: []string{"balsa/server/delivery.(*waitingFetches).postpone"}}
 	case plan.StallFetches:
 		return process.Choice{OneIn: 1, Among: []string{"balsa/server/delivery.(*acquisition)."}}

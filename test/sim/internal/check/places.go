@@ -31,9 +31,10 @@ type records struct {
 	storedAgain map[string]bool
 }
 
-// locate checks that each record has one place and each place one record, and that every record
-// which was read is one that was sent. mayRepeat says whether the sends of one ID may store it again,
-// no later than a time.
+// locate checks that each record has one place and each place one record. It also checks that
+// consumers read only records that were sent.
+//
+// mayRepeat says whether the sends of one ID may store it again, no later than a time.
 func locate(events []*history.Event, mayRepeat func(sends []*history.Event, by time.Duration) bool, r *Report) *records {
 	known := &records{groupBy(of(events, history.Send), byID), map[string]place{}, map[string]bool{}}
 	ids := map[place]string{}

@@ -22,7 +22,7 @@ func upTo(longest time.Duration) time.Duration {
 	return time.Duration(float64(longest) * math.Pow(10, -3*rand.Float64()))
 }
 
-// Busy hits all locks alike. On average it costs each lock the same time, whatever Longest is.
+// Busy hits all locks alike. On average it costs each lock the same time, for any Longest.
 type Busy struct{ Longest time.Duration }
 
 func (b *Busy) wait() time.Duration {
