@@ -29,13 +29,17 @@ func TestUncommittedRemovalLeavesACandidate(t *testing.T) {
 	})
 }
 
+// The request that holdBackRemoval has held is sent after the commit.
 func TestRemovedVoterLearnsOfItsRemoval(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		c, _ := newBubbleCluster(t, 3, everyAppend, quick)
 		defer c.stop()
 		c.same(c.write("a", 3))
-		removed := c.follower()
-		if err := c.leader().group.remove(t.Context(), removed.id); err != nil {
+		leader, removed := c.leader().group, c.follower()
+		// The library makes no last request to a removed server while an earlier one is under way.
+		defer leader.trans.idle.keepAwake()()
+		synctest.Wait()
+		if err := leader.remove(t.Context(), removed.id); err != nil {
 			t.Fatal(err)
 		}
 		eventually(t, "it knows", func() bool { return !removed.group.Votes() })
