@@ -7,36 +7,59 @@ import (
 
 	"github.com/twmb/franz-go/pkg/kerr"
 
+	"balsa/log"
 	"balsa/raft"
 	"balsa/server/handler"
 	"balsa/server/peer"
 )
 
+// searchPatience is how long a node that hears no leader waits for the answers of the voters.
+const searchPatience = time.Second
+
+// metadataReplica is this node's replica of the metadata group, a *raft.Metadata.
+type metadataReplica interface {
+	Leadership() raft.Leadership
+	Voters() []raft.NodeID
+	CommitIndex() log.Index
+	Progress() []raft.Progress
+}
+
 // Quorum describes the metadata group to clients.
 type Quorum struct {
 	peers *peer.Peers
-	group *raft.Metadata
+	group metadataReplica
 }
 
 // DescribeQuorum implements handler.Quorum.
 func (q *Quorum) DescribeQuorum(ctx context.Context) (handler.QuorumState, error) {
 	leader := q.group.Leadership().Leader
-	if leader == raft.NoNode && !q.group.Votes() {
-		// A node that was removed hears no leader, but may have to confirm its own removal.
-		for _, voter := range q.group.Voters() {
-			if state, err := peer.Call(ctx, q.peers, voter, quorumService, peer.Empty{}); err == nil {
-				return handler.QuorumState(state), nil
-			}
-		}
-	}
 	if leader == raft.NoNode {
-		return handler.QuorumState{}, fmt.Errorf("%w: the metadata group has no leader", kerr.LeaderNotAvailable)
+		return q.askVoters(ctx)
 	}
 	state, err := peer.Call(ctx, q.peers, leader, quorumService, peer.Empty{})
 	if err != nil {
 		return handler.QuorumState{}, fmt.Errorf("%w: %w", kerr.LeaderNotAvailable, err)
 	}
 	return handler.QuorumState(state), nil
+}
+
+// askVoters returns the description from the voter that leads. A node that was removed hears no
+// leader, but may have to confirm its own removal. It may still take itself for a voter, because
+// the leader does not always tell it.
+func (q *Quorum) askVoters(ctx context.Context) (handler.QuorumState, error) {
+	ctx, cancel := context.WithTimeout(ctx, searchPatience)
+	defer cancel()
+	var found *quorumState
+	peer.CallEach(ctx, q.peers, q.group.Voters(), quorumService, peer.Empty{}, func(_ raft.NodeID, state quorumState, err error) {
+		if err == nil {
+			found = &state
+			cancel()
+		}
+	})
+	if found == nil {
+		return handler.QuorumState{}, fmt.Errorf("%w: the metadata group has no leader", kerr.LeaderNotAvailable)
+	}
+	return handler.QuorumState(*found), nil
 }
 
 // state returns the description if this node leads the group.
