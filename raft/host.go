@@ -290,6 +290,9 @@ func (h *Host) accept() {
 	for {
 		nc, err := h.listener.Accept()
 		if errors.Is(err, net.ErrClosed) || h.ctx.Err() != nil {
+			if err == nil {
+				_ = nc.Close() // otherwise the peer waits for dialTimeout before it dials again
+			}
 			return
 		}
 		if err != nil {
