@@ -85,8 +85,8 @@ func withoutLeader(c *testCluster, behind bool) (first, second *Group) {
 		}
 	}
 	dies.stop()
+	time.Sleep(aliveCheck) // the follower refuses the last requests of the leader too
 	follower.space.Store(uint32(SpaceAmple))
-	time.Sleep(aliveCheck)
 	return follower.group, second
 }
 
