@@ -14,6 +14,8 @@ import (
 	"testing"
 	"time"
 
+	"go.etcd.io/bbolt"
+
 	"balsa/log"
 	"balsa/log/batch"
 	"balsa/log/journal"
@@ -204,7 +206,11 @@ func (n *testNode) startHost() {
 		t.Fatal(err)
 	}
 	if n.c.termDelay > 0 {
-		host.stable.db.MaxBatchDelay = n.c.termDelay
+		delay := n.c.termDelay
+		host.stable.update = func(f func(*bbolt.Tx) error) error {
+			time.Sleep(delay)
+			return host.stable.db.Update(f)
+		}
 	}
 	n.host, n.listener = host, nil
 	host.SetRepairer(n)

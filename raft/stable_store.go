@@ -7,6 +7,7 @@ import (
 	"fmt"
 	"maps"
 	"path/filepath"
+	"runtime"
 	"sync"
 	"time"
 
@@ -33,6 +34,60 @@ const StableFile = "stable.db"
 // need tens of fsyncs.
 type stableDB struct {
 	db *bbolt.DB
+	// update is db.Update. Tests make it slow.
+	update func(func(*bbolt.Tx) error) error
+
+	mu      sync.Mutex   // guards the fields below
+	next    *stableBatch // the changes that wait for the next transaction; nil if there are none
+	writing bool         // commit runs
+}
+
+// stableBatch is the changes of one transaction.
+type stableBatch struct {
+	changes []func(*bbolt.Bucket) error
+	done    chan struct{}
+	err     error // set before done is closed
+}
+
+// change makes a change durable. All changes that arrive during one transaction share the next.
+// bbolt's Batch closes a batch after a fixed time instead, so a slower disk would get more fsyncs.
+func (d *stableDB) change(f func(*bbolt.Bucket) error) error {
+	d.mu.Lock()
+	if d.next == nil {
+		d.next = &stableBatch{done: make(chan struct{})}
+	}
+	batch := d.next
+	batch.changes = append(batch.changes, f)
+	if !d.writing {
+		d.writing = true
+		go d.commit()
+	}
+	d.mu.Unlock()
+	<-batch.done
+	return batch.err
+}
+
+// commit writes transactions until no change waits.
+func (d *stableDB) commit() {
+	for {
+		runtime.Gosched() // on a busy node, those that are ready to run add their changes first
+		d.mu.Lock()
+		batch := d.next
+		d.next, d.writing = nil, batch != nil
+		d.mu.Unlock()
+		if batch == nil {
+			return
+		}
+		batch.err = d.update(func(tx *bbolt.Tx) error {
+			for _, f := range batch.changes {
+				if err := f(tx.Bucket(stableBucket)); err != nil {
+					return err
+				}
+			}
+			return nil
+		})
+		close(batch.done)
+	}
 }
 
 func openStableDB(path string) (*stableDB, error) {
@@ -40,8 +95,6 @@ func openStableDB(path string) (*stableDB, error) {
 	if err != nil {
 		return nil, fmt.Errorf("open term store %s: %w", path, err)
 	}
-	// The time that a write waits for others to share its transaction.
-	db.MaxBatchDelay = 500 * time.Microsecond
 	err = db.Update(func(tx *bbolt.Tx) error {
 		_, err := tx.CreateBucketIfNotExists(stableBucket)
 		return err
@@ -49,14 +102,14 @@ func openStableDB(path string) (*stableDB, error) {
 	if err != nil {
 		return nil, errors.Join(fmt.Errorf("prepare term store %s: %w", path, err), db.Close())
 	}
-	return &stableDB{db: db}, nil
+	return &stableDB{db: db, update: db.Update}, nil
 }
 
 func (d *stableDB) Close() error { return d.db.Close() }
 
 // group loads the keys of one group.
 func (d *stableDB) group(id GroupID) (*stableStore, error) {
-	s := &stableStore{db: d.db, prefix: id.appendTo(nil), values: map[string][]byte{}}
+	s := &stableStore{db: d, prefix: id.appendTo(nil), values: map[string][]byte{}}
 	err := d.db.View(func(tx *bbolt.Tx) error {
 		c := tx.Bucket(stableBucket).Cursor()
 		for k, v := c.Seek(s.prefix); k != nil && bytes.HasPrefix(k, s.prefix); k, v = c.Next() {
@@ -73,7 +126,7 @@ func (d *stableDB) group(id GroupID) (*stableStore, error) {
 // remove deletes the keys of a group.
 func (d *stableDB) remove(id GroupID) error {
 	prefix := id.appendTo(nil)
-	return d.db.Batch(func(tx *bbolt.Tx) error { return deletePrefix(tx.Bucket(stableBucket), prefix) })
+	return d.change(func(b *bbolt.Bucket) error { return deletePrefix(b, prefix) })
 }
 
 // rejoin replaces the keys of groups by the mark of a joining replica.
@@ -85,8 +138,7 @@ func (d *stableDB) rejoin(ids []GroupID) error {
 			return err
 		}
 	}
-	return d.db.Batch(func(tx *bbolt.Tx) error {
-		b := tx.Bucket(stableBucket)
+	return d.change(func(b *bbolt.Bucket) error {
 		for i, id := range ids {
 			prefix := id.appendTo(nil)
 			if err := deletePrefix(b, prefix); err != nil {
@@ -130,7 +182,7 @@ func deletePrefix(b *bbolt.Bucket, prefix []byte) error {
 
 // stableStore is one group's hraft.StableStore. It reads from memory.
 type stableStore struct {
-	db     *bbolt.DB
+	db     *stableDB
 	prefix []byte
 
 	mu     sync.Mutex
@@ -149,9 +201,7 @@ func (s *stableStore) used() bool {
 
 // unset deletes a key durably.
 func (s *stableStore) unset(key []byte) error {
-	err := s.db.Batch(func(tx *bbolt.Tx) error {
-		return tx.Bucket(stableBucket).Delete(append(bytes.Clone(s.prefix), key...))
-	})
+	err := s.db.change(func(b *bbolt.Bucket) error { return b.Delete(append(bytes.Clone(s.prefix), key...)) })
 	if err != nil {
 		return fmt.Errorf("write term or vote: %w", err)
 	}
@@ -220,8 +270,7 @@ func storeVote(s hraft.StableStore, term uint64, candidate NodeID) error {
 }
 
 func (s *stableStore) write(writes map[string][]byte) error {
-	err := s.db.Batch(func(tx *bbolt.Tx) error {
-		b := tx.Bucket(stableBucket)
+	err := s.db.change(func(b *bbolt.Bucket) error {
 		for k, v := range writes {
 			if err := b.Put(append(bytes.Clone(s.prefix), k...), v); err != nil {
 				return err
