@@ -142,6 +142,13 @@ func (l *Log) LastIndex() Index {
 	return l.nextIndex - 1
 }
 
+// LastEntry returns LastIndex and LastEpoch at the same moment.
+func (l *Log) LastEntry() (Index, Epoch) {
+	l.mu.RLock()
+	defer l.mu.RUnlock()
+	return l.nextIndex - 1, l.lastEpoch()
+}
+
 // DurableIndex returns the last index known to be fsynced, in its segment or in the journal.
 func (l *Log) DurableIndex() Index {
 	l.mu.RLock()

@@ -40,12 +40,10 @@ const (
 func (g *Group) CampaignIfLeaderless() {
 	voters := g.Voters()
 	turn := slices.Index(voters, g.host.node)
-	switch {
-	case turn < 0:
-	case len(voters) == 1:
-		g.Campaign()
-	default:
-		g.host.running.Go(func() { g.campaignInTurn(voters, turn, campaignGiveUp) })
+	if turn >= 0 {
+		c := g.newCampaign(voters, turn, campaignGiveUp)
+		c.awaitsOpening = g.plog != nil // the metadata tells a node which replicas to open
+		c.start()
 	}
 }
 
@@ -73,7 +71,7 @@ func (h *Host) peerDied(dead NodeID, why string) {
 		campaigns++
 		// Turns differ between groups, so that the new leaderships spread over the survivors.
 		turn = (turn + int(g.id.hash()%uint32(len(survivors)))) % len(survivors)
-		h.running.Go(func() { g.campaignInTurn(voters, turn, campaignGiveUp) })
+		g.newCampaign(voters, turn, campaignGiveUp).start()
 	}
 	h.logger.Warn("peer is gone", "peer", dead, "why", why, "leaderless", campaigns)
 }
@@ -85,7 +83,11 @@ func (h *Host) peerDied(dead NodeID, why string) {
 // The cost for a group with a leader is a few reads from memory each second.
 func (h *Host) seekLeaders(ctx context.Context) {
 	due := map[*Group]time.Time{} // when to stand for election in the groups without a leader
+	var watch heldUp
 	timers.Every(ctx, seekInterval, func() {
+		if !watch.tick(seekInterval, h.timing) {
+			return
+		}
 		now, before := time.Now(), due
 		due = map[*Group]time.Time{}
 		for _, g := range h.openGroups() {
@@ -120,64 +122,8 @@ func (g *Group) seekLeader() bool {
 	if turn < 0 || g.Joining() || !g.majorityAlive(voters) {
 		return false
 	}
-	g.host.running.Go(func() { g.campaignInTurn(voters, turn, seekGiveUp) })
+	g.newCampaign(voters, turn, seekGiveUp).start()
 	return true
-}
-
-// campaignInTurn makes this replica stand for election in its turn until the group has a leader, or
-// giveUp is over. All voters get a turn in each round, because a candidate that lacks entries
-// cannot win.
-//
-// A candidate ends the election before it and deposes a leader, even if it cannot win. Therefore
-// the other voters are asked first. A second call does nothing while the first is running.
-func (g *Group) campaignInTurn(voters []NodeID, turn int, giveUp time.Duration) {
-	if !g.campaigning.CompareAndSwap(false, true) {
-		return
-	}
-	defer g.campaigning.Store(false)
-	ctx, cancel := context.WithTimeout(g.trans.ctx, giveUp)
-	defer cancel()
-	if !g.awaitMajority(ctx, voters) {
-		return
-	}
-	if !timers.Sleep(ctx, time.Duration(turn)*campaignStep) {
-		return
-	}
-	backoff := campaignStep
-	for !g.hearsLeader() {
-		step := campaignStep
-		if term, wins := g.canvass(ctx, voters); wins {
-			g.campaignAfter(term)
-			step, backoff = backoff, min(2*backoff, campaignStepMax)
-		}
-		pause := time.Duration(len(voters)-1)*campaignStep + step + g.tieBreak(voters, step)
-		if !timers.Sleep(ctx, pause) {
-			return
-		}
-	}
-}
-
-// tieBreak returns less than half a step, and a different time on each voter. Two voters can have
-// the same turn if different events began their campaigns. With equal pauses they would end each
-// other's elections in every round.
-func (g *Group) tieBreak(voters []NodeID, step time.Duration) time.Duration {
-	return step * time.Duration(slices.Index(voters, g.host.node)) / time.Duration(2*len(voters))
-}
-
-// awaitMajority waits until a majority of the voters is alive. It returns false if ctx ended first.
-func (g *Group) awaitMajority(ctx context.Context, voters []NodeID) bool {
-	for {
-		linked := g.host.nextLink()
-		if g.majorityAlive(voters) {
-			return true
-		}
-		select {
-		case <-linked:
-		case <-time.After(aliveCheck):
-		case <-ctx.Done():
-			return false
-		}
-	}
 }
 
 // Campaign makes this replica stand for election at once. It does nothing if the replica leads
@@ -185,15 +131,17 @@ func (g *Group) awaitMajority(ctx context.Context, voters []NodeID) bool {
 // healthy leader would be deposed: call it only if the group has none.
 func (g *Group) Campaign() { g.campaignAfter(0) }
 
-// campaignAfter is Campaign for an election in a later term than the given one.
-func (g *Group) campaignAfter(term uint64) {
+// campaignAfter is Campaign for an election in a later term than the given one. It reports whether
+// the replica stands.
+func (g *Group) campaignAfter(term uint64) bool {
 	if g.raft.State() == hraft.Leader || g.Joining() || !g.Votes() || g.disk.stalled() {
-		return
+		return false
 	}
 	if g.disk.refusedWithin(refusalRest) && len(g.Voters()) > 1 {
-		return // another voter should lead
+		return false // another voter should lead
 	}
 	g.trans.campaign(g.raft, term)
+	return true
 }
 
 // campaign makes the library stand for election at once, as a leadership transfer does. The

@@ -94,15 +94,14 @@ func TestCandidatesWithTheSameTurn(t *testing.T) {
 		var survivors []*Group
 		for _, n := range c.nodes {
 			if n != dies {
-				n.group.campaigning.Store(true) // peerDied starts no campaign
+				blockCampaigns(n.group)
 				survivors = append(survivors, n.group)
 			}
 		}
 		dies.stop()
 		time.Sleep(aliveCheck)
 		for _, g := range survivors {
-			g.campaigning.Store(false)
-			g.host.running.Go(func() { g.campaignInTurn(c.voters(), 0, campaignGiveUp) })
+			g.host.running.Go(func() { takeTurns(c, g, campaignGiveUp) })
 		}
 		time.Sleep(15 * campaignStep) // three rounds
 		synctest.Wait()

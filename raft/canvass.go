@@ -3,6 +3,9 @@ package raft
 import (
 	"cmp"
 	"context"
+	"errors"
+	"maps"
+	"slices"
 	"strconv"
 	"sync"
 	"time"
@@ -11,17 +14,35 @@ import (
 )
 
 // leaderService tells a voter that wants to stand for election about another replica. The request
-// is a group id, and the answer a stance.
-//
-// Earlier releases accept only an answer of 4 bytes, the leader. So the other fields are sent only
-// if wantsStance follows the group id. Earlier releases ignore that byte.
-const (
-	leaderService uint8 = 0
-	wantsStance   byte  = 1
-)
+// is a question, and the answer a stance.
+const leaderService uint8 = 0
 
-// canvassPatience bounds the wait for the stances of the other voters.
-const canvassPatience = 500 * time.Millisecond
+// canvassPatience bounds the wait for the stances of the other voters. A busy node may be slow to
+// answer that it leads.
+const canvassPatience = 2 * time.Second
+
+// question asks for the stance of a replica. Earlier releases send and read only the group.
+type question struct {
+	group GroupID
+	// wantsStance is not set by the releases that accept only an answer of 4 bytes, the leader.
+	wantsStance   bool
+	wanted        bool   // clients wait for the group
+	awaitsOpening bool   // see campaign
+	end           logEnd // of the caller's log
+}
+
+// Fields implements wire.Message.
+func (q *question) Fields(f *wire.Fields) {
+	groupFields(f, &q.group)
+	if f.Reading() && !f.More() {
+		return
+	}
+	f.Bool(&q.wantsStance)
+	f.Bool(&q.wanted)
+	f.Bool(&q.awaitsOpening)
+	wire.Fixed64(f, &q.end.term)
+	wire.Fixed64(f, &q.end.index)
+}
 
 // stance says how a replica would answer a request for its vote. If it hears a leader, the other
 // fields are zero. They are also zero in the answer of an earlier release, which therefore counts
@@ -32,6 +53,11 @@ type stance struct {
 	abstains bool
 	term     uint64
 	end      logEnd
+	// claims is set if the replica stands, or has the first turn and waits until its node admits the
+	// election.
+	claims bool
+	// unopened is set if the node has no replica yet, but is opening replicas.
+	unopened bool
 }
 
 // leaderLen is the length of a stance's first field.
@@ -47,6 +73,8 @@ func (s *stance) Fields(f *wire.Fields) {
 	termField(f, &s.term)
 	wire.Fixed64(f, &s.end.term)
 	wire.Fixed64(f, &s.end.index)
+	f.Bool(&s.claims)
+	f.Bool(&s.unopened)
 }
 
 // logEnd is the last entry of a log.
@@ -58,9 +86,13 @@ func (e logEnd) behind(other logEnd) bool {
 }
 
 // logEnd returns the entry that the library compares in an election. It is the last one of the log
-// or of the snapshot. Only Stats has its term.
+// or of the snapshot.
 func (g *Group) logEnd() logEnd {
-	stats := g.raft.Stats()
+	if g.plog != nil { // see correctLastEntry
+		index, epoch := g.plog.LastEntry()
+		return logEnd{term: uint64(epoch), index: uint64(index)}
+	}
+	stats := g.raft.Stats() // slow, but no other method has the term
 	number := func(name string) uint64 {
 		n, _ := strconv.ParseUint(stats[name], 10, 64) // the library has formatted it
 		return n
@@ -76,51 +108,107 @@ func (g *Group) stance() stance {
 	if leader := g.heardLeader(); leader != NoNode {
 		return stance{leader: leader}
 	}
-	return stance{leader: NoNode, abstains: g.Joining() || g.ballot.busy(), term: g.raft.CurrentTerm(), end: g.logEnd()}
+	return stance{
+		leader: NoNode, abstains: g.Joining() || g.ballot.busy(), term: g.raft.CurrentTerm(), end: g.logEnd(), claims: g.claims(),
+	}
+}
+
+// claims reports whether other voters should leave the next election to this replica.
+func (g *Group) claims() bool {
+	c := g.campaign.Load()
+	if c == nil { // a replica that has just opened begins its campaign next
+		voters := g.Voters()
+		return time.Since(g.opened) < campaignStep && len(voters) > 0 && voters[0] == g.host.node
+	}
+	return c.claims.Load() && (time.Since(c.began) < stallLimit || g.host.elections.progressing())
 }
 
 // serveLeader implements leaderService. A node without a replica of the group promises its vote:
 // the replica may be about to open, and a request for its vote waits for that.
-func (h *Host) serveLeader(_ context.Context, _ NodeID, payload []byte) ([]byte, error) {
-	if len(payload) < groupIDLen {
-		return nil, frameErr(wire.ErrTruncated)
+func (h *Host) serveLeader(ctx context.Context, _ NodeID, payload []byte) ([]byte, error) {
+	var q question
+	if err := decodeBody(payload, &q); err != nil {
+		return nil, err
 	}
-	s := stance{leader: NoNode}
-	if g := h.lookup(parseGroupID(payload)); g != nil {
+	s, g := stance{leader: NoNode}, h.lookup(q.group)
+	if g == nil && q.awaitsOpening && h.elections.opening.Load() > 0 && h.elections.progressing() {
+		g, _ = h.awaitGroup(ctx, q.group, campaignStep)
+		s.unopened = true
+	}
+	if g != nil {
 		s = g.stance()
+		if q.wanted {
+			g.Hurry()
+		}
+		if q.wantsStance && q.end.behind(s.end) {
+			g.wakeCampaign() // the caller gets no vote here, so its turn is over
+		}
 	}
 	answer := wire.Append(nil, &s)
-	if len(payload) == groupIDLen {
+	if !q.wantsStance {
 		return answer[:leaderLen], nil
 	}
 	return answer, nil
 }
 
+// verdict is the result of a canvass.
+type verdict struct {
+	wins     bool   // see couldWin
+	term     uint64 // see couldWin
+	claimed  bool   // the replica should leave the election to another voter
+	unopened bool   // it should wait until another voter has opened
+}
+
 // canvass asks the other voters whether this replica could win an election. It takes the place of
 // Raft's pre-vote, which the library skips for a candidate that is told to stand.
-func (g *Group) canvass(ctx context.Context, voters []NodeID) (term uint64, wins bool) {
-	ctx, cancel := context.WithTimeout(ctx, canvassPatience)
+func (c *campaign) canvass() (v verdict) {
+	g, patient := c.group, time.Since(c.began) < yieldPatience
+	stances, late := c.ask(&question{
+		group: g.id, wantsStance: true, wanted: c.wanted.isSet(), end: g.logEnd(),
+		awaitsOpening: c.awaitsOpening && patient && !c.wanted.longAgo(wantedPatience),
+	})
+	own := g.stance() // read last: it may have voted meanwhile
+	others := slices.Collect(maps.Values(stances))
+	v.term, v.wins = own.couldWin(others, len(c.voters))
+	if !patient || slices.ContainsFunc(others, func(s stance) bool { return s.leader != NoNode }) {
+		return v
+	}
+	v.claimed = late // that voter may lead
+	for node, other := range stances {
+		// Of two replicas that claim the election, the earlier voter keeps it.
+		precedes := !own.claims || slices.Index(c.voters, node) < slices.Index(c.voters, g.host.node)
+		v.claimed = v.claimed || other.claims && precedes && !other.end.behind(own.end)
+		v.unopened = v.unopened || other.unopened
+	}
+	return v
+}
+
+// ask returns the stances of the other voters that answer. late is set if one that is alive did not
+// answer in time.
+func (c *campaign) ask(q *question) (stances map[NodeID]stance, late bool) {
+	h := c.group.host
+	ctx, cancel := context.WithTimeout(c.group.trans.ctx, canvassPatience)
 	defer cancel()
 	var wg sync.WaitGroup
-	var mu sync.Mutex // guards others
-	var others []stance
-	for _, v := range voters {
-		if v == g.host.node || !g.host.Alive(v) {
+	var mu sync.Mutex // guards the results
+	stances, request := map[NodeID]stance{}, wire.Append([]byte{leaderService}, q)
+	for _, v := range c.voters {
+		if v == h.node || !h.Alive(v) {
 			continue
 		}
 		wg.Go(func() {
 			var s stance
-			answer, err := g.host.Call(ctx, v, leaderService, append(g.id.appendTo(nil), wantsStance))
-			if err != nil || wire.Decode(answer, &s) != nil {
-				return // without an answer there is probably no vote either
-			}
+			answer, err := h.peer(v).request(ctx, classControl, frameCall, request)
 			mu.Lock()
 			defer mu.Unlock()
-			others = append(others, s)
+			if err == nil && wire.Decode(answer, &s) == nil {
+				stances[v] = s
+			}
+			late = late || errors.Is(err, context.DeadlineExceeded) && h.Alive(v)
 		})
 	}
 	wg.Wait()
-	return g.stance().couldWin(others, len(voters)) // read last: it may have voted meanwhile
+	return stances, late
 }
 
 // couldWin reports whether no replica hears a leader, and a majority of the voters would vote for

@@ -49,8 +49,8 @@ func TestStanceOfEarlierReleases(t *testing.T) {
 	if _, wins := (stance{leader: NoNode}).couldWin([]stance{s}, 3); !wins {
 		t.Errorf("the answer of an earlier release is no vote: %+v", s)
 	}
-	full := wire.Append(nil, &stance{leader: 1, abstains: true, term: 2, end: logEnd{term: 3, index: 4}})
-	if got := hex.EncodeToString(full); got != "00000001"+"01"+"0000000000000002"+"0000000000000003"+"0000000000000004" {
+	full := wire.Append(nil, &stance{leader: 1, abstains: true, term: 2, end: logEnd{term: 3, index: 4}, claims: true})
+	if got := hex.EncodeToString(full); got != "00000001"+"01"+"0000000000000002"+"0000000000000003"+"0000000000000004"+"0100" {
 		t.Errorf("a stance is sent as %s", got)
 	}
 }
@@ -79,7 +79,7 @@ func withoutLeader(c *testCluster, behind bool) (first, second *Group) {
 		c.write("b", 3)
 	}
 	for _, n := range c.nodes {
-		n.group.campaigning.Store(true)
+		blockCampaigns(n.group)
 		if n != dies && n != follower {
 			second = n.group
 		}
@@ -92,9 +92,13 @@ func withoutLeader(c *testCluster, behind bool) (first, second *Group) {
 
 // takeTurns runs a campaign of g in which it has the first turn.
 func takeTurns(c *testCluster, g *Group, giveUp time.Duration) {
-	g.campaigning.Store(false)
-	g.campaignInTurn(c.voters(), 0, giveUp)
+	campaign := g.newCampaign(c.voters(), 0, giveUp)
+	g.campaign.Store(campaign)
+	campaign.run()
 }
+
+// blockCampaigns keeps a replica from starting campaigns by itself.
+func blockCampaigns(g *Group) { g.campaign.Store(&campaign{}) }
 
 func TestVoterThatLacksEntriesDoesNotStand(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {

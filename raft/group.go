@@ -48,10 +48,10 @@ type Group struct {
 	leadership atomic.Pointer[Leadership]
 	disk       diskState
 	ballot     ballot
-	leaderLost moment // when the leader's node was last considered dead
-	heard      moment // when the leader's last heartbeat came that the library did not see
-	// campaigning is true while campaignInTurn runs.
-	campaigning atomic.Bool
+	leaderLost moment                   // when the leader's node was last considered dead
+	heard      moment                   // when the leader's last heartbeat came that the library did not see
+	campaign   atomic.Pointer[campaign] // nil: this replica does not try to be elected
+	opened     time.Time                // when the host began to pass requests to the group
 	// changingIn is the term of this leader's last change of members, until that is known to be
 	// committed. Then it is 0.
 	changingIn atomic.Uint64

@@ -23,9 +23,9 @@ type heartbeats struct {
 	next int // the part of led for the next frame
 	led  [beatParts][]beat
 
-	// lastAnswer is when the peer last answered a frame of heartbeats. It is not set while the link
-	// is down.
-	lastAnswer moment
+	lastAnswer moment        // when the peer last answered a frame of heartbeats
+	lastSign   moment        // when it last showed that it works; not set while the link is down
+	answered   moment        // when the latest frame left that has an answer
 	draining   atomic.Bool   // the peer reported that it is stopping
 	space      atomic.Uint32 // the Space that the peer reported, see setSpace
 }
@@ -82,12 +82,14 @@ func (t *groupTransport) leadsIn(term uint64) bool {
 
 // run sends heartbeats over one session until stop is closed. If the peer does not answer for
 // Timing.silence, run closes the connection and reports the peer as dead: a connection to a hung
-// node may never break by itself.
+// node may never break by itself. Any response counts for a while, because a busy node may be late
+// with its answers to thousands of heartbeats.
 func (h *heartbeats) run(s *session, stop <-chan struct{}) {
 	ctx, cancel := context.WithCancel(context.Background())
 	defer cancel()
 	h.lastAnswer.set()
-	defer h.lastAnswer.clear()
+	h.lastSign.set()
+	defer h.lastSign.clear()
 	h.peer.host.linkUp()
 	h.draining.Store(false)
 	defer h.setSpace(SpaceAmple)
@@ -97,6 +99,8 @@ func (h *heartbeats) run(s *session, stop <-chan struct{}) {
 	var wg sync.WaitGroup
 	defer wg.Wait()
 	silent := false
+	var watch heldUp
+	var responses uint64
 	for pause := time.Duration(0); ; pause -= interval {
 		select {
 		case <-stop:
@@ -104,10 +108,14 @@ func (h *heartbeats) run(s *session, stop <-chan struct{}) {
 			return
 		case <-ticker.C:
 		}
-		if !silent && h.lastAnswer.longAgo(h.peer.host.timing.silence()) {
+		if now := s.responses(); now != responses && !silent && !h.lastAnswer.longAgo(probePatience) {
+			responses = now
+			h.lastSign.set()
+		}
+		if watch.tick(interval, h.peer.host.timing) && !silent && h.lastSign.longAgo(h.peer.host.timing.silence()) {
 			silent = true
 			s.conns[classControl].close()
-			h.lastAnswer.clear()
+			h.lastSign.clear()
 			h.peer.host.peerDied(h.peer.node, "it does not answer")
 		}
 		if pause <= 0 { // without heartbeats, the empty frame shows whether the node is alive
@@ -130,11 +138,13 @@ func (h *heartbeats) exchange(ctx context.Context, s *session, due []beat) {
 	for _, b := range due {
 		beatFields(body.Fields(), &b.group.group, &b.term)
 	}
+	sent := time.Now()
 	answer, err := s.conns[classControl].request(ctx, frameHeartbeats, body.B, nil)
 	if err != nil {
 		return
 	}
 	h.lastAnswer.set()
+	h.lastSign.set()
 	d := wire.Decoder{B: answer}
 	var status nodeStatus
 	status.Fields(d.Fields())
@@ -149,7 +159,17 @@ func (h *heartbeats) exchange(ctx context.Context, s *session, due []beat) {
 			b.follower.heard.at.Store(&now)
 		}
 	}
+	h.answered.at.Store(&sent)
 	h.peer.host.pool.Put(answer)
+}
+
+// silenceOf returns for how long the peer has not accepted a leader since it last did. While the
+// peer works but is late with whole frames, that time stands still: it says nothing about one group.
+func (h *heartbeats) silenceOf(accepted time.Time) time.Duration {
+	if at := h.answered.at.Load(); at != nil && h.peer.host.Alive(h.peer.node) {
+		return at.Sub(accepted)
+	}
+	return time.Since(accepted)
 }
 
 // heartbeats answers a frame of heartbeats. Groups answer at once unless they wait for the disk.

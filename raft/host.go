@@ -7,10 +7,8 @@ import (
 	"errors"
 	"fmt"
 	"log/slog"
-	"maps"
 	"net"
 	"path/filepath"
-	"slices"
 	"sync"
 	"sync/atomic"
 	"time"
@@ -72,6 +70,7 @@ type Host struct {
 	events      leadershipEvents
 	throttle    throttle
 	commits     histogram.Histogram
+	elections   elections
 
 	ctx      context.Context
 	cancel   context.CancelFunc
@@ -80,7 +79,7 @@ type Host struct {
 
 	mu       sync.Mutex // guards the fields below
 	groups   map[GroupID]*Group
-	opened   chan struct{} // closed and replaced when a group opens
+	awaited  map[GroupID]*awaitedGroup
 	linked   chan struct{} // closed and replaced when a link to a peer comes up
 	peers    map[NodeID]*peer
 	services map[uint8]Service
@@ -99,7 +98,7 @@ func NewHost(c HostConfig) (*Host, error) {
 	}
 	h := &Host{
 		node: c.Node, logger: c.Logger, timing: c.Timing.withDefaults(), dial: c.Dial, secure: c.Secure, identify: c.Identify, stable: stable,
-		cluster: c.Cluster, space: c.Space, listener: c.Listener, groups: map[GroupID]*Group{}, opened: make(chan struct{}), linked: make(chan struct{}), peers: map[NodeID]*peer{},
+		cluster: c.Cluster, space: c.Space, listener: c.Listener, groups: map[GroupID]*Group{}, awaited: map[GroupID]*awaitedGroup{}, linked: make(chan struct{}), peers: map[NodeID]*peer{},
 		services: map[uint8]Service{}, frames: newFrameBudgets(),
 	}
 	if h.space == nil {
@@ -177,7 +176,7 @@ func (h *Host) Connect(node NodeID) {
 	h.running.Go(func() { p.run(h.ctx) })
 }
 
-// Alive reports whether node answered a heartbeat recently, see Timing.Heartbeat. This node is
+// Alive reports whether node answered recently, see Timing.Heartbeat. This node is
 // always alive.
 func (h *Host) Alive(node NodeID) bool {
 	if node == h.node {
@@ -187,7 +186,7 @@ func (h *Host) Alive(node NodeID) bool {
 	if p == nil {
 		return false
 	}
-	last := &p.beats.lastAnswer
+	last := &p.beats.lastSign
 	return last.isSet() && !last.longAgo(h.timing.silence())
 }
 
@@ -209,60 +208,6 @@ func (h *Host) peer(n NodeID) *peer {
 	h.mu.Lock()
 	defer h.mu.Unlock()
 	return h.peers[n]
-}
-
-func (h *Host) lookup(id GroupID) *Group {
-	h.mu.Lock()
-	defer h.mu.Unlock()
-	return h.groups[id]
-}
-
-// awaitGroup returns a group, and waits up to patience for it to open.
-func (h *Host) awaitGroup(ctx context.Context, id GroupID, patience time.Duration) (*Group, error) {
-	if g := h.lookup(id); g != nil {
-		return g, nil // without a timer
-	}
-	timer := time.NewTimer(patience)
-	defer timer.Stop()
-	for {
-		h.mu.Lock()
-		g, opened := h.groups[id], h.opened
-		h.mu.Unlock()
-		if g != nil {
-			return g, nil
-		}
-		select {
-		case <-opened:
-		case <-timer.C:
-			return nil, fmt.Errorf("%w: %s", ErrUnknownGroup, id)
-		case <-ctx.Done():
-			return nil, ctx.Err()
-		}
-	}
-}
-
-func (h *Host) register(g *Group) error {
-	h.mu.Lock()
-	defer h.mu.Unlock()
-	if h.closed {
-		return ErrClosed
-	}
-	if h.groups[g.id] != nil {
-		return fmt.Errorf("raft group %s is already open", g.id)
-	}
-	h.groups[g.id] = g
-	close(h.opened)
-	h.opened = make(chan struct{})
-	return nil
-}
-
-func (h *Host) forget(g *Group) {
-	h.mu.Lock()
-	defer h.mu.Unlock()
-	if h.groups[g.id] == g {
-		delete(h.groups, g.id)
-	}
-	h.events.forget(g)
 }
 
 // Known returns the groups that have an entry in the store of terms and votes.
@@ -336,13 +281,6 @@ func (h *Host) Accepts(node NodeID) bool {
 	}
 	p := h.peer(node)
 	return h.Alive(node) && !p.beats.draining.Load()
-}
-
-// openGroups returns all open groups, including that of the metadata.
-func (h *Host) openGroups() []*Group {
-	h.mu.Lock()
-	defer h.mu.Unlock()
-	return slices.Collect(maps.Values(h.groups))
 }
 
 // tick saves the positions of groups that made progress, and takes out replicas whose log failed.

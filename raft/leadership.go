@@ -138,4 +138,7 @@ func (e *leadershipEvents) tell(n leadershipNews) {
 func (g *Group) publish(l Leadership) {
 	g.leadership.Store(&l)
 	g.machine.LeadershipChanged(l)
+	if l.Leader != NoNode {
+		g.wakeCampaign()
+	}
 }

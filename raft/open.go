@@ -3,6 +3,7 @@ package raft
 import (
 	"errors"
 	"fmt"
+	"time"
 
 	hraft "github.com/hashicorp/raft"
 	"golang.org/x/sync/semaphore"
@@ -67,6 +68,7 @@ func (h *Host) Open(c GroupConfig) (*Group, error) {
 			return nil, fmt.Errorf("open raft group %s: %w", c.ID, err)
 		}
 	}
+	g.checkpoint.index, g.checkpoint.size, g.checkpoint.at = c.Checkpoint.Index, c.Log.Size(), time.Now()
 	return g, h.startGroup(g, h.timing.config(false), store, stable, g.snaps)
 }
 

@@ -34,6 +34,14 @@ type session struct {
 	done        chan struct{} // closed when any connection broke
 }
 
+// responses returns how many responses have come over the session.
+func (s *session) responses() (n uint64) {
+	for _, c := range s.conns {
+		n += c.responses.Load()
+	}
+	return n
+}
+
 // Incarnation returns the number of the process with which node last connected; 0 if it never did.
 // Each process has another number.
 func (h *Host) Incarnation(node NodeID) uint64 {

@@ -323,15 +323,15 @@ func TestReturningPreferredLeaderDoesNotDepose(t *testing.T) {
 	leader := c.leader()
 	epoch := leader.group.Leadership().Epoch
 	preferred := c.nodes[0].group
-	if _, wins := preferred.canvass(context.Background(), c.voters()); wins {
+	if preferred.newCampaign(c.voters(), 0, campaignGiveUp).canvass().wins {
 		t.Error("the other voters do not tell that somebody leads")
 	}
-	eventually(t, "no campaign is under way", func() bool { return !preferred.campaigning.Load() })
+	eventually(t, "no campaign is under way", func() bool { return preferred.campaign.Load() == nil })
 	preferred.leadership.Store(&Leadership{Leader: NoNode}) // as if it had just started
 	done := make(chan struct{})
 	go func() {
 		defer close(done)
-		preferred.campaignInTurn(c.voters(), 0, campaignGiveUp)
+		takeTurns(c, preferred, campaignGiveUp)
 	}()
 	time.Sleep(100 * time.Millisecond) // by now it would have stood for election
 	preferred.leadership.Store(&Leadership{Leader: leader.id, Epoch: epoch})

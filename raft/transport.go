@@ -43,6 +43,8 @@ type groupTransport struct {
 	cancel   context.CancelFunc
 	idle     restingPlace
 	brake    brake
+	// askedVotes counts the requests for votes that wait for their answers.
+	askedVotes atomic.Int32
 
 	mu        sync.Mutex
 	followers map[NodeID]*followerState
@@ -246,10 +248,15 @@ func (t *groupTransport) hearAll(within time.Duration) bool {
 
 // hears reports whether a node has acknowledged something within a time.
 func (t *groupTransport) hears(node NodeID, within time.Duration) bool {
+	p := t.host.peer(node)
 	t.mu.Lock()
-	defer t.mu.Unlock()
 	f := t.followers[node]
-	return f != nil && time.Since(f.lastContact()) <= within
+	var last time.Time
+	if f != nil {
+		last = f.lastContact()
+	}
+	t.mu.Unlock()
+	return f != nil && p != nil && p.beats.silenceOf(last) <= within
 }
 
 func (t *groupTransport) follower(n NodeID) *followerState {

@@ -15,6 +15,8 @@ func (t *groupTransport) RequestVote(id hraft.ServerID, _ hraft.ServerAddress, r
 ) error {
 	v := vote{term: req.Term, lastIndex: req.LastLogIndex, lastTerm: req.LastLogTerm, transfer: req.LeadershipTransfer}
 	node := parseNode(string(id))
+	t.askedVotes.Add(1)
+	defer t.askedVotes.Add(-1)
 	answer, err := t.elect(node, frameVote, v)
 	*resp = hraft.RequestVoteResponse{RPCHeader: rpcHeader(node), Term: answer.term, Granted: answer.transfer}
 	return err

@@ -50,6 +50,7 @@ func (s *Server) openKafka() error {
 		Transactions:  s.remote.Transactions,
 		Markers:       s.remote.MarkerWriter,
 		Partitions:    handler.LocalPartitions(s.manager),
+		Hurry:         s.manager.Hurry,
 		Configs:       s.resolver,
 		AutoCreate:    s.config.AutoCreate,
 		LogLevel:      s.logLevel(),

@@ -41,6 +41,7 @@ func (s *Server) open() error {
 	if err := s.openHost(); err != nil {
 		return err
 	}
+	s.stage.opened = s.host.Opening()
 	if err := s.openReplicas(fs, leaders); err != nil {
 		return err
 	}

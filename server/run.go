@@ -24,6 +24,7 @@ var ErrClusterStops = errors.New("all brokers of the cluster stop")
 // stages tell how far Run has come.
 type stages struct {
 	initial    Initial       // set before Run
+	opened     func()        // tells the other nodes that the replicas are open, see raft.Host.Opening
 	hasAdmin   chan struct{} // closed when createAdmin has ended
 	hasInitial chan struct{} // closed when createInitial has ended
 	ready      chan struct{} // closed when the broker serves clients
@@ -108,6 +109,7 @@ func (s *Server) serve(ctx, background context.Context, asked <-chan struct{}) e
 	// behind.
 	image := s.machine.Image()
 	s.manager.Sync(image)
+	s.stage.opened()
 	if err := s.manager.RemoveOrphans(image); err != nil {
 		s.logger.Warn("cannot remove deleted replicas", "err", err)
 	}

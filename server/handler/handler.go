@@ -166,6 +166,9 @@ type Broker struct {
 	DiskUsage func() (total, usable int64, err error)
 	// Health returns the state of this broker, for TagWantHealth. Nil: the broker does not tell.
 	Health func() protocol.Health
+	// Hurry is called for a partition without a leader whose topic a client has asked for by name.
+	// Its election then comes before others. May be nil.
+	Hurry func(topic cluster.TopicID, partition int32)
 	// SQSPort returns the port for clients of Amazon SQS, or 0 if there is none. May be nil.
 	SQSPort func() uint16
 

@@ -122,7 +122,13 @@ func (b *Broker) requestedTopic(
 		}
 	}
 	if err == nil {
-		return b.metadataTopic(img, t, req)
+		mt := b.metadataTopic(img, t, req)
+		for i := range mt.Partitions {
+			if b.Hurry != nil && mt.Partitions[i].ErrorCode == kerr.LeaderNotAvailable.Code {
+				b.Hurry(t.ID, int32(i))
+			}
+		}
+		return mt
 	}
 	mt := kmsg.NewMetadataResponseTopic()
 	mt.Topic, mt.TopicID, mt.ErrorCode = asked.Topic, asked.TopicID, errorCode(err)

@@ -185,6 +185,13 @@ func (m *Manager) Group(id raft.GroupID) *raft.Group {
 	return nil
 }
 
+// Hurry says that a client waits for the leader of a partition, see raft.Group.Hurry.
+func (m *Manager) Hurry(topic cluster.TopicID, partition int32) {
+	if g := m.Group(raft.GroupID{Topic: topic, Partition: partition}); g != nil {
+		g.Hurry()
+	}
+}
+
 // Groups returns the Raft groups of all local replicas.
 func (m *Manager) Groups() []*raft.Group {
 	m.mu.RLock()
