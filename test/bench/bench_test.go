@@ -68,7 +68,8 @@ func TestTable(t *testing.T) {
 			p50: float64(p50), p99: float64(p99),
 		}
 	}
-	for _, factor := range []int{1, 3, 2} { // the medians are those of the third pass
+	for pass, factor := range []int{1, 3, 2} { // the medians are those of the third pass
+		r.pass = pass
 		r.add("10,000/s over 1 partition", "balsa-3", paced(10000, 2*factor, 20*factor, 9990, 0))
 		r.add("10,000/s over 1 partition", "kafka-3", paced(10000, 8*factor, 2500*factor, 1240, 8760))
 	}
@@ -79,11 +80,11 @@ func TestTable(t *testing.T) {
 	r.print(&out, []string{"balsa-3", "kafka-3"})
 	table, _, _ := strings.Cut(out.String(), "\n\n")
 	want := `
-| workload                  | balsa-3           | kafka-3                                  | ÷ kafka-3   |
-| ------------------------- | ----------------- | ---------------------------------------- | ----------- |
-| 10,000/s over 1 partition | 4.0 / 40, 9,990/s | 16 / 5,000, **only 1,240/s**, 8,760 open | 0.25 / 0.01 |
-| 100 B over 12 partitions  | 80/s              | 100/s                                    | 0.80        |
-| only one                  | –                 | 100/s                                    | –           |
+| workload                  | balsa-3           | kafka-3                                  | balsa-3 ÷ kafka-3 |
+| ------------------------- | ----------------- | ---------------------------------------- | ----------------- |
+| 10,000/s over 1 partition | 4.0 / 40, 9,990/s | 16 / 5,000, **only 1,240/s**, 8,760 open | 0.25 / 0.01       |
+| 100 B over 12 partitions  | 80/s              | 100/s                                    | 0.80              |
+| only one                  | –                 | 100/s                                    | –                 |
 `
 	if table != strings.TrimSpace(want) {
 		t.Errorf("got:\n%s\nwant:\n%s", table, want)

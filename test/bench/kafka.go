@@ -6,6 +6,7 @@ import (
 	"os"
 	"os/exec"
 	"path/filepath"
+	"slices"
 	"strings"
 
 	"balsa/test/harness"
@@ -27,8 +28,8 @@ func kafkaJars(dir string) (string, error) {
 	return filepath.Join(dir, "*"), nil
 }
 
-// fetchJars has Maven fetch a program and all that it needs, and returns its class path. module is the
-// directory of the pom.xml that names them.
+// fetchJars has Maven fetch a program and all that it needs, and returns its class path. module is
+// the directory of the pom.xml that names them.
 func fetchJars(program, module string) (string, error) {
 	root, err := harness.Root()
 	if err != nil {
@@ -66,6 +67,9 @@ func kafkaCommand(jars string, cluster *harness.Cluster, n *harness.Node, secure
 		"listeners=" + listeners + ",CONTROLLER://" + controllers[n.ID-1], "advertised.listeners=" + listeners,
 		"controller.listener.names=CONTROLLER", "inter.broker.listener.name=PLAINTEXT", "listener.security.protocol.map=" + protocols,
 		"log.dirs=" + n.DataDir,
+		// By default a deleted topic stays for a minute. It would fill the disk, and its removal
+		// would disturb the next measurement.
+		"log.segment.delete.delay.ms=1000", "log.initial.task.delay.ms=1000",
 	}
 	for _, replicated := range []string{"default", "offsets.topic", "transaction.state.log", "share.coordinator.state.topic"} {
 		settings = append(settings, fmt.Sprintf("%s.replication.factor=%d", replicated, len(voters)))
@@ -84,9 +88,12 @@ func kafkaCommand(jars string, cluster *harness.Cluster, n *harness.Node, secure
 	if out, err := format.CombinedOutput(); err != nil {
 		return nil, fmt.Errorf("format Kafka's storage: %w: %s", err, out)
 	}
-	// The options of kafka-server-start.sh.
-	return []string{
-		"java", "-Xmx1G", "-Xms1G", "-server", "-XX:+UseG1GC", "-XX:MaxGCPauseMillis=20", "-XX:InitiatingHeapOccupancyPercent=35",
-		"-XX:+ExplicitGCInvokesConcurrent", "-XX:MaxInlineLevel=15", "-Djava.awt.headless=true", "-cp", jars, "kafka.Kafka", file,
-	}, nil
+	// The heap of kafka-server-start.sh.
+	return slices.Concat([]string{"java", "-Xmx1G", "-Xms1G"}, kafkaJavaOptions, []string{"-cp", jars, "kafka.Kafka", file}), nil
+}
+
+// kafkaJavaOptions are the options of kafka-run-class.sh.
+var kafkaJavaOptions = []string{
+	"-server", "-XX:+UseG1GC", "-XX:MaxGCPauseMillis=20", "-XX:InitiatingHeapOccupancyPercent=35",
+	"-XX:+ExplicitGCInvokesConcurrent", "-XX:MaxInlineLevel=15", "-Djava.awt.headless=true",
 }

@@ -28,6 +28,7 @@ func (s *settings) paced(topic string, partitions int32, rate int, sizes []int, 
 
 // sample is one measurement of a peer.
 type sample struct {
+	pass     int
 	elapsed  time.Duration // from the first to the last acknowledgement, or until patience ended
 	wanted   int           // records per second; 0: at full speed
 	records  int           // served
@@ -47,6 +48,9 @@ func produce(ctx context.Context, p *peer, cl *kgo.Client, l load) (sample, erro
 	meter := loadgen.NewMeter()
 	if err := loadgen.Produce(ctx, []*kgo.Client{cl}, l.Load, meter); err != nil {
 		return sample{}, fmt.Errorf("produce: %w", err)
+	}
+	if err := ctx.Err(); err != nil { // an interrupted load is no measurement
+		return sample{}, err
 	}
 	return sampleOf(l, meter, m)
 }
@@ -72,6 +76,9 @@ func (s sample) rate() float64 {
 	}
 	return rate
 }
+
+// megabytes returns the MB of values served per second.
+func (s sample) megabytes() float64 { return float64(s.bytes) / 1e6 / s.elapsed.Seconds() }
 
 // keptUp says whether the peer served the wanted rate.
 func (s sample) keptUp() bool { return s.open == 0 && s.rate() >= 0.95*float64(s.wanted) }

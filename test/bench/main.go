@@ -2,8 +2,13 @@
 // in-memory Kafka server in one process. All are measured on one machine with one client, in turns.
 // It prints Markdown tables.
 //
-//	go run ./test/bench                         # fixed rates, and full speed
-//	go run ./test/bench -run spread             # only small records at fixed rates
+//	go run ./test/bench                         # throughput, spread and partitions
+//	go run ./test/bench -run all                # those three, java and curve
+//	go run ./test/bench -run throughput         # full speed beside the disk's limit, and replay
+//	go run ./test/bench -run spread             # single records at fixed rates
+//	go run ./test/bench -run partitions         # create 10,000 partitions, and kill all nodes
+//	go run ./test/bench -run java               # with Kafka's own ProducerPerformance
+//	go run ./test/bench -run curve -chart a.svg # latency over load
 //	go run ./test/bench -run latency            # of one partition, also until consumed
 //	go run ./test/bench -run idle               # the cost of 1,000 idle partitions
 //	go run ./test/bench -run topics             # the cost of one more topic beside many others
@@ -12,16 +17,21 @@
 //	go run ./test/bench -peers balsa-3,control -workloads 12x1024 -passes 5
 //	go run ./test/bench -peers balsa-3,balsa-3@/path/to/older/balsa -costs
 //
+// The kinds from throughput to latency can be combined. In each pass a peer is started and warmed
+// up once for all of them. A failed measurement leaves a gap in the tables, and the exit status is
+// 1.
+//
 // Kafka and ElasticMQ need Java 17, and Maven to fetch them.
 package main
 
 import (
+	"cmp"
 	"context"
 	"errors"
+	"flag"
 	"fmt"
 	"os"
 	"os/signal"
-	"slices"
 	"strings"
 	"syscall"
 
@@ -29,7 +39,7 @@ import (
 )
 
 func main() {
-	s, err := parse()
+	s, err := parse(flag.CommandLine, os.Args[1:])
 	if err != nil {
 		fmt.Fprintln(os.Stderr, "bench:", err)
 		os.Exit(2)
@@ -43,7 +53,7 @@ func main() {
 }
 
 func bench(ctx context.Context, s *settings) (err error) {
-	dir, err := os.MkdirTemp(s.dir, "balsa-bench-")
+	dir, err := os.MkdirTemp(s.parent, "balsa-bench-")
 	if err != nil {
 		return err
 	}
@@ -63,58 +73,28 @@ func bench(ctx context.Context, s *settings) (err error) {
 	case "polls":
 		return measurePolls(ctx, s, programs)
 	}
-	var r results
-	defer func() { // also when it was interrupted
-		if len(r.workloads) > 0 {
-			r.print(os.Stdout, s.peers)
-			if s.costs {
-				r.printCosts(os.Stdout, s.peers)
-			}
-		}
-	}()
-	for pass := range s.passes {
-		for _, name := range s.peers {
-			fmt.Fprintf(os.Stderr, "pass %d of %d: %s\n", pass+1, s.passes, name)
-			if err := measurePeer(ctx, s, programs, name, &r); err != nil {
-				return fmt.Errorf("%s: %w", name, err)
-			}
-		}
-	}
-	return nil
+	return measureInTurns(ctx, s, programs)
 }
 
-// measurePeer runs all measurements on a fresh instance.
-func measurePeer(ctx context.Context, s *settings, programs *programs, name string, r *results) (err error) {
-	p, err := programs.start(ctx, name)
-	if err != nil {
-		return err
-	}
-	defer func() { err = errors.Join(err, p.stop()) }()
-	if err := warmUp(ctx, s, p); err != nil {
-		return fmt.Errorf("warm up: %w", err)
-	}
-	add := func(workload string, one sample) {
-		fmt.Fprintf(os.Stderr, "  %s: %s; %s\n", workload, cell([]sample{one}), costs([]sample{one}))
-		r.add(workload, name, one)
-	}
-	if slices.Contains(s.run, "latency") {
-		if err := measureLatency(ctx, s, p, add); err != nil {
-			return fmt.Errorf("latency: %w", err)
-		}
-	}
-	if slices.Contains(s.run, "spread") {
-		for _, w := range s.spreads {
-			if err := measureSpread(ctx, s, p, w, add); err != nil {
-				return fmt.Errorf("spread %dx%d: %w", w.rate, w.partitions, err)
+// measureInTurns prints its results also if it is interrupted, or if a peer fails.
+func measureInTurns(ctx context.Context, s *settings, programs *programs) (err error) {
+	r := &results{warmUps: map[string][]warmth{}}
+	for ; r.pass < s.passes; r.pass++ {
+		for _, name := range s.peers {
+			if ctx.Err() != nil {
+				break
+			}
+			fmt.Fprintf(os.Stderr, "pass %d of %d: %s\n", r.pass+1, s.passes, name)
+			if failed := takeTurn(ctx, s, programs, name, r); failed != nil {
+				fmt.Fprintf(os.Stderr, "  failed: %v\n", failed)
+				err = errors.Join(err, fmt.Errorf("pass %d, %s: %w", r.pass+1, name, failed))
 			}
 		}
 	}
-	if slices.Contains(s.run, "throughput") {
-		for _, w := range s.workloads {
-			if err := measureThroughput(ctx, s, p, w, add); err != nil {
-				return fmt.Errorf("throughput %dx%d: %w", w.partitions, w.size, err)
-			}
-		}
+	r.report(os.Stdout, s)
+	if curves := r.curves(s.peers, s.rates); s.runs("curve") && len(curves) > 0 {
+		fmt.Fprintln(os.Stderr, "chart:", s.chart)
+		err = errors.Join(err, os.WriteFile(s.chart, []byte(drawChart(curves)), 0o644))
 	}
-	return nil
+	return cmp.Or(err, ctx.Err())
 }

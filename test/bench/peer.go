@@ -25,6 +25,8 @@ type peer struct {
 	replicas int16
 	config   map[string]*string // of its topics
 	adm      *kadm.Client
+	cluster  *harness.Cluster
+	dir      string // has the data of all nodes
 	stop     func() error
 }
 
@@ -37,20 +39,22 @@ type programs struct {
 }
 
 // The suffix -os means flush.messages at Kafka's default: the operating system decides when data
-// reaches the disk. Apache Kafka always does that. With -tls clients connect with TLS.
+// reaches the disk. Apache Kafka does that unless it has -fsync, which means flush.messages=1. With
+// -tls clients connect with TLS.
 var peerNames = []string{
 	"balsa-3", "balsa-3-os", "balsa-1", "balsa-1-os", "balsa-3-tls", "balsa-3-os-tls", "balsa-1-tls", "balsa-1-os-tls",
-	"kafka-3", "kafka-1", "kafka-3-tls", "kafka-1-tls", "control", "control-file", "control-fsync",
-	elasticMQ,
+	"kafka-3", "kafka-3-fsync", "kafka-1", "kafka-1-fsync", "kafka-3-tls", "kafka-1-tls",
+	"control", "control-file", "control-fsync", elasticMQ,
 }
 
+func isBalsa(name string) bool   { return strings.HasPrefix(name, "balsa-") }
 func isKafka(name string) bool   { return strings.HasPrefix(name, "kafka-") }
 func isControl(name string) bool { return strings.HasPrefix(name, "control") }
 
 func buildPrograms(dir string, s *settings) (*programs, error) {
 	p := &programs{dir: dir, sqs: s.forSQS()}
 	var err error
-	if slices.ContainsFunc(s.peers, isKafka) {
+	if slices.ContainsFunc(s.peers, isKafka) || s.runs("java") {
 		if p.kafka, err = kafkaJars(s.kafka); err != nil {
 			return nil, err
 		}
@@ -90,7 +94,7 @@ func (p *programs) start(ctx context.Context, name string) (_ *peer, err error) 
 		return startElasticMQ(ctx, p.elastic, dir)
 	}
 	kind, encrypted := strings.CutSuffix(kind, "-tls")
-	kind, osFlush := strings.CutSuffix(kind, "-os")
+	kind, config := topicConfig(kind)
 	o := harness.Options{Binary: binary, Dir: dir, Nodes: 1, Flags: []string{"--log-level", "warn"}}
 	if strings.HasSuffix(kind, "-3") {
 		o.Nodes = 3
@@ -111,15 +115,11 @@ func (p *programs) start(ctx context.Context, name string) (_ *peer, err error) 
 			return nil, err
 		}
 	}
-	r := &peer{brokers: cluster.Addresses(), replicas: int16(o.Nodes), config: map[string]*string{}}
+	r := &peer{brokers: cluster.Addresses(), replicas: int16(o.Nodes), config: config, cluster: cluster, dir: dir}
 	if p.sqs {
 		if r.sqs, err = listenSQS(cluster); err != nil {
 			return nil, err
 		}
-	}
-	if osFlush {
-		never := "9223372036854775807"
-		r.config["flush.messages"] = &never
 	}
 	if secure != nil {
 		r.brokers, r.options = secure.addresses, []kgo.Opt{kgo.DialTLSConfig(secure.client)}
@@ -141,6 +141,27 @@ func (p *programs) start(ctx context.Context, name string) (_ *peer, err error) 
 		return errors.Join(cluster.Close(), os.RemoveAll(dir))
 	}
 	return r, nil
+}
+
+// topicConfig cuts the suffix -os or -fsync from the name of a peer, and returns its meaning.
+func topicConfig(name string) (kind string, config map[string]*string) {
+	if kind, ok := strings.CutSuffix(name, "-os"); ok {
+		return kind, map[string]*string{"flush.messages": new("9223372036854775807")}
+	}
+	if kind, ok := strings.CutSuffix(name, "-fsync"); ok && isKafka(name) {
+		return kind, map[string]*string{"flush.messages": new("1")}
+	}
+	return name, nil
+}
+
+// ended returns an error with the last output of a node that no longer runs.
+func (p *peer) ended() error {
+	for _, n := range p.cluster.Nodes {
+		if !n.Running() {
+			return fmt.Errorf("%s has ended:\n%s", n.Name, n.LastLines(10))
+		}
+	}
+	return nil
 }
 
 // listenSQS gives every node a port for clients of SQS.

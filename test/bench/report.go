@@ -4,16 +4,21 @@ import (
 	"fmt"
 	"io"
 	"slices"
+	"strings"
 	"time"
 
 	"balsa/test/bench/measure"
 )
 
-// results has the samples of each workload and peer, one a pass. Samples of different peers with
-// the same index were taken one after the other.
+// results has the samples of each workload and peer, one a pass, and the figures of the other
+// tables.
 type results struct {
+	pass      int      // the one that is being measured
 	workloads []string // in the order in which they were first measured
 	samples   map[string]map[string][]sample
+	warmUps   map[string][]warmth
+
+	fullSpeed, java, partitions table
 }
 
 func (r *results) add(workload, peer string, one sample) {
@@ -24,31 +29,40 @@ func (r *results) add(workload, peer string, one sample) {
 		r.workloads = append(r.workloads, workload)
 		r.samples[workload] = map[string][]sample{}
 	}
+	one.pass = r.pass
 	r.samples[workload][peer] = append(r.samples[workload][peer], one)
 }
 
-// print writes one table: a row for each workload, a column for each peer, and how the first peer
-// compares with each other one.
-func (r *results) print(out io.Writer, peers []string) {
-	first := peers[0]
-	rows := [][]string{{"workload", first}}
-	for _, name := range peers[1:] {
-		rows[0] = append(rows[0], name, "÷ "+name)
-	}
-	for _, workload := range r.workloads {
-		all := r.samples[workload]
-		row := []string{workload, cell(all[first])}
-		for _, name := range peers[1:] {
-			row = append(row, cell(all[name]), ratio(all[first], all[name]))
+// report writes all tables that have a result.
+func (r *results) report(out io.Writer, s *settings) {
+	printWarmUps(out, s.peers, r.warmUps, "the p50 at 5,000/s and in the throughput of 1 KiB")
+	if len(r.workloads) > 0 {
+		r.print(out, s.peers)
+		if s.costs {
+			r.printCosts(out, s.peers)
 		}
-		rows = append(rows, row)
 	}
-	measure.Table(out, rows)
-	fmt.Fprint(out, "\nMedians of the passes: p50 / p99 in ms from the time when a record was due until it was acknowledged, and records/s.\n"+
-		"**Only** marks a peer that did not keep up. Its open records were given up and count with their age.\n")
-	if len(peers) > 1 {
-		fmt.Fprintf(out, "÷: %s's p50 / p99 divided by those of the peer, or its records/s at full speed.\n", first)
-	}
+	r.fullSpeed.print(out, "full speed", s.peers, fmt.Sprintf(
+		"MB are 1,000,000 bytes of values. The disk's limit is the speed of each writer, with one writer for each replica.\n"+
+			"Each appends blocks of %d MiB to a new file with O_DSYNC. The ratio takes the mean of before and after.", diskBlock>>20))
+	r.java.print(out, "ProducerPerformance", s.peers, fmt.Sprintf(
+		"Properties: %s; %s at full speed, %s at the fixed rate.\n"+
+			"The first third of the records warms the client up, and counts only for the processor time.\n"+
+			"Latencies begin at the call of send, and the tool's percentiles are whole ms.",
+		strings.TrimSpace(javaProperties+" "+s.javaExtra), javaFullSpeed, javaFixedRate))
+	r.partitions.print(out, "many partitions", s.peers, fmt.Sprintf(
+		"Healthy: every node names a leader and a full ISR for each partition, and each leader answers ListOffsets.\n"+
+			"Leader epochs and resident memory are read %v later. Kafka's first leader epoch is 0.\n"+
+			"The memory after the creation includes the heap that earlier loads have left.", lateElections))
+	fmt.Fprintln(out, "Cells are medians of the passes. ÷ is the median of the ratios within each pass.")
+}
+
+// print writes the table of the samples: a row for each workload.
+func (r *results) print(out io.Writer, peers []string) {
+	compare(out, "workload", r.workloads, peers, func(row, peer string) []sample { return r.samples[row][peer] }, cell, ratio)
+	fmt.Fprint(out, "\np50 / p99 in ms from the time when a record was due until it was acknowledged, and records/s.\n"+
+		"Values at a fixed rate have 1 KiB. ÷ compares p50 / p99, or the records/s at full speed.\n"+
+		"**Only** marks a peer that did not keep up. Its open records were given up and count with their age.\n\n")
 }
 
 // printCosts writes a table like that of print with what the workloads cost.
@@ -61,9 +75,8 @@ func (r *results) printCosts(out io.Writer, peers []string) {
 		}
 		rows = append(rows, row)
 	}
-	fmt.Fprintln(out)
 	measure.Table(out, rows)
-	fmt.Fprintln(out, "\nProcessor time in µs per record of all servers + of the client, and bytes that the disks wrote per byte of the values.")
+	fmt.Fprint(out, "\nProcessor time in µs per record of all servers + of the client, and bytes that the disks wrote per byte of the values.\n\n")
 }
 
 func median(all []sample, f func(sample) float64) float64 {
@@ -82,19 +95,23 @@ func plural(partitions int) string {
 	return measure.Count(partitions) + " partitions"
 }
 
+// behind says whether a peer did not keep up in at least half of the passes.
+func behind(all []sample) bool {
+	return median(all, func(s sample) float64 {
+		if s.keptUp() {
+			return 0
+		}
+		return 1
+	}) > 0
+}
+
 // cell has the medians of the passes.
 func cell(all []sample) string {
 	if len(all) == 0 {
 		return "–"
 	}
 	rate := measure.Count(int(median(all, sample.rate))) + "/s"
-	behind := median(all, func(s sample) float64 {
-		if s.keptUp() {
-			return 0
-		}
-		return 1
-	})
-	if behind > 0 {
+	if behind(all) {
 		rate = "**only " + rate + "**"
 		if open := median(all, func(s sample) float64 { return float64(s.open) }); open > 0 {
 			rate += ", " + measure.Count(int(open)) + " open"
@@ -120,7 +137,13 @@ func short(f float64) string {
 
 func ratio(one, other []sample) string {
 	of := func(f func(sample) float64) string {
-		return measure.Ratio(measure.Each(one, f), measure.Each(other, f))
+		figures := func(all []sample) (out []figure) {
+			for _, s := range all {
+				out = append(out, figure{pass: s.pass, value: f(s)})
+			}
+			return out
+		}
+		return figureRatio(figures(one), figures(other))
 	}
 	if len(one) == 0 || one[0].wanted == 0 {
 		return of(sample.rate)
@@ -131,6 +154,9 @@ func ratio(one, other []sample) string {
 func costs(all []sample) string {
 	if len(all) == 0 {
 		return "–"
+	}
+	if slices.ContainsFunc(all, func(s sample) bool { return s.records == 0 }) {
+		return "no records"
 	}
 	each := func(d func(sample) time.Duration) string {
 		return short(median(all, func(s sample) float64 { return d(s).Seconds() * 1e6 / float64(s.records) }))

@@ -1,112 +1,164 @@
 package main
 
 import (
+	"cmp"
 	"errors"
 	"flag"
 	"fmt"
+	"maps"
+	"os"
+	"path/filepath"
 	"slices"
 	"strconv"
 	"strings"
 	"time"
+
+	"balsa/internal/human"
 )
 
 // settings are the command line.
 type settings struct {
-	run       []string
-	peers     []string
-	passes    int
-	warmUp    time.Duration
-	patience  time.Duration // how long a measurement waits for open records after the last was due
-	workloads []workload
-	produce   time.Duration // how long each throughput measurement produces
-	inFlight  int           // unacknowledged records
-	spreads   []spread
-	latency   time.Duration // how long each measurement at a fixed rate takes
-	rate      int           // records per second of the latency measurement
-	idle      time.Duration
-	idleParts int
-	beside    []int // topics beside which more are created
-	clients   []int // concurrent clients of SQS
-	polls     int
-	costs     bool
-	dir       string
-	kafka     string
+	run        []string
+	peers      []string
+	passes     int
+	warmUp     time.Duration // at most
+	patience   time.Duration // how long a measurement waits for open records after the last was due
+	workloads  []workload
+	produce    time.Duration // how long each throughput measurement produces at most
+	mostBytes  int64         // and how much it writes to each replica at most
+	inFlight   int           // unacknowledged records
+	disk       time.Duration // how long each measurement of the disk's limit takes
+	spreads    []spread
+	latency    time.Duration // how long each measurement at a fixed rate takes
+	rate       int           // records per second of the latency measurement
+	rates      []int         // of the curve
+	chart      string
+	javaExtra  string // properties of the producer
+	topics     int    // of the partitions measurement
+	topicParts int
+	recovery   time.Duration // how long those topics may take to become healthy
+	idle       time.Duration
+	idleParts  int
+	beside     []int // topics beside which more are created
+	clients    []int // concurrent clients of SQS
+	polls      int
+	costs      bool
+	parent     string // of the directory with the servers' data
+	kafka      string
 }
 
-// defaultPeers has the peers of a run that names none. Measurements of one kind only run alone.
-var defaultPeers = map[string]string{
-	"spread":     "balsa-3,balsa-3-os,kafka-3,control",
-	"throughput": "balsa-3,balsa-3-os,kafka-3,control",
-	"latency":    "balsa-3,balsa-3-os,kafka-3,control",
-	"idle":       "balsa-3",
-	"topics":     "balsa-1",
-	"sqs":        "balsa-3,elasticmq",
-	"polls":      "balsa-3",
-}
+// together are the measurements that share a warmed instance, and togetherPeers is their default.
+var together = []string{"throughput", "spread", "partitions", "java", "curve", "latency"}
 
-// alone are the measurements that run alone.
-var alone = []string{"idle", "topics", "sqs", "polls"}
+const togetherPeers = "balsa-3,kafka-3,kafka-3-fsync"
 
-func parse() (*settings, error) {
+// alone has the measurements that run alone, with their default peers.
+var alone = map[string]string{"idle": "balsa-3", "topics": "balsa-1", "sqs": "balsa-3,elasticmq", "polls": "balsa-3"}
+
+func parse(flags *flag.FlagSet, args []string) (*settings, error) {
 	s := &settings{}
-	run := flag.String("run", "spread,throughput", "what to measure: spread, throughput and latency; or one of "+strings.Join(alone, ", "))
-	peers := flag.String("peers", "", "who is measured, of "+strings.Join(peerNames, ", ")+"; balsa-3@PATH is another build of balsa")
-	flag.IntVar(&s.passes, "passes", 3, "passes over all peers; medians are reported")
-	flag.DurationVar(&s.warmUp, "warm-up", 30*time.Second, "length of the load that each peer gets before it is measured")
-	flag.DurationVar(&s.patience, "patience", 10*time.Second, "how long a measurement waits for records that are still open")
-	spreads := flag.String("spreads", "5000x1,5000x12,10000x12,10000x100,5000x1000", "RECORDS_PER_SECONDxPARTITIONS of the spread measurements")
-	flag.DurationVar(&s.latency, "latency", 5*time.Second, "length of each spread and latency measurement")
-	flag.IntVar(&s.rate, "rate", 500, "records per second of the latency measurement")
-	workloads := flag.String("workloads", "12x1024,12x100", "PARTITIONSxVALUE_BYTES of the throughput measurements")
-	flag.DurationVar(&s.produce, "produce", 3*time.Second, "length of each throughput measurement")
-	flag.IntVar(&s.inFlight, "in-flight", 8192, "records on their way at most while throughput is measured")
-	flag.DurationVar(&s.idle, "idle", time.Minute, "how long the idle cluster is watched")
-	flag.IntVar(&s.idleParts, "idle-partitions", 1000, "partitions of the idle cluster, each with as many replicas as nodes")
-	beside := flag.String("beside", "100,10000", "numbers of topics, rising, beside which more are created and deleted")
-	clients := flag.String("clients", "10,100", "numbers of concurrent clients of SQS")
-	flag.IntVar(&s.polls, "polls", 10_000, "calls of ReceiveMessage that wait at once")
-	flag.BoolVar(&s.costs, "costs", false, "print processor time and disk writes, too")
-	flag.StringVar(&s.dir, "dir", "", "where servers keep their data while they run; default a temporary directory")
-	flag.StringVar(&s.kafka, "kafka", "", "directory with the jars of Apache Kafka; default: fetch them with Maven")
-	flag.Parse()
-	s.run = strings.Split(*run, ",")
-	for _, kind := range s.run {
-		if defaultPeers[kind] == "" || len(s.run) > 1 && slices.Contains(alone, kind) {
-			return nil, fmt.Errorf("-run %q: want some of spread, throughput and latency, or one of %s", *run, strings.Join(alone, ", "))
+	run := flags.String("run", "throughput,spread,partitions", "what to measure: "+kinds())
+	peers := flags.String("peers", "", "who is measured, of "+strings.Join(peerNames, ", ")+"; balsa-3@PATH is another build of balsa")
+	flags.IntVar(&s.passes, "passes", 3, "passes over all peers; medians are reported")
+	flags.DurationVar(&s.warmUp, "warm-up", 5*time.Minute, "longest warm-up of a peer; it ends when three rounds agree within 10 %; 0: none")
+	flags.DurationVar(&s.patience, "patience", 10*time.Second, "how long a measurement waits for records that are still open")
+	spreads := flags.String("spreads", "500x1,5000x12,10000x100,5000x1000", "RECORDS_PER_SECONDxPARTITIONS of the spread measurements")
+	flags.DurationVar(&s.latency, "latency", time.Minute, "length of each measurement at a fixed rate")
+	flags.IntVar(&s.rate, "rate", 500, "records per second of the latency measurement")
+	rates := flags.String("rates", "1000,2000,5000,10000,20000,50000", "records per second of the curve")
+	flags.StringVar(&s.chart, "chart", filepath.Join(os.TempDir(), "balsa-latency.svg"), "file for the chart of the curve")
+	workloads := flags.String("workloads", "12x1024,12x100", "PARTITIONSxVALUE_BYTES of the measurements at full speed")
+	flags.DurationVar(&s.produce, "produce", 30*time.Second, "length of each measurement at full speed")
+	most := flags.String("produce-bytes", "4GiB", "ends a measurement at full speed early; all replicas together take at most half of the free disk")
+	flags.IntVar(&s.inFlight, "in-flight", 8192, "records on their way at most while throughput is measured")
+	flags.DurationVar(&s.disk, "disk", 5*time.Second, "length of each measurement of the disk's limit; 0: none")
+	flags.StringVar(&s.javaExtra, "java-properties", "", "more NAME=VALUE for the producer of ProducerPerformance, with spaces between them")
+	many := flags.String("partitions", "10x1000", "TOPICSxPARTITIONS of the partitions measurement")
+	flags.DurationVar(&s.recovery, "recovery", 6*time.Minute, "how long the partitions measurement waits for a healthy cluster")
+	flags.DurationVar(&s.idle, "idle", time.Minute, "how long the idle cluster is watched")
+	flags.IntVar(&s.idleParts, "idle-partitions", 1000, "partitions of the idle cluster, each with as many replicas as nodes")
+	beside := flags.String("beside", "100,10000", "numbers of topics, rising, beside which more are created and deleted")
+	clients := flags.String("clients", "10,100", "numbers of concurrent clients of SQS")
+	flags.IntVar(&s.polls, "polls", 10_000, "calls of ReceiveMessage that wait at once")
+	flags.BoolVar(&s.costs, "costs", false, "print processor time and disk writes, too")
+	flags.StringVar(&s.parent, "dir", "", "where servers keep their data while they run; default a temporary directory")
+	flags.StringVar(&s.kafka, "kafka", "", "directory with the jars of Apache Kafka; default: fetch them with Maven")
+	if err := flags.Parse(args); err != nil {
+		return nil, err
+	}
+	errs := []error{s.choose(*run, *peers), s.check()}
+	each := func(name, list string, size int, take func([]int)) {
+		groups, err := numbers(name, list, size)
+		errs = append(errs, err)
+		for _, group := range groups {
+			take(group)
 		}
 	}
-	if *peers == "" {
-		*peers = defaultPeers[s.run[0]]
+	each("workloads", *workloads, 2, func(n []int) { s.workloads = append(s.workloads, workload{int32(n[0]), n[1]}) })
+	each("spreads", *spreads, 2, func(n []int) { s.spreads = append(s.spreads, spread{n[0], int32(n[1])}) })
+	each("rates", *rates, 1, func(n []int) { s.rates = append(s.rates, n[0]) })
+	each("partitions", *many, 2, func(n []int) { s.topics, s.topicParts = n[0], n[1] })
+	each("beside", *beside, 1, func(n []int) { s.beside = append(s.beside, n[0]) })
+	each("clients", *clients, 1, func(n []int) { s.clients = append(s.clients, n[0]) })
+	if strings.Contains(*many, ",") {
+		errs = append(errs, fmt.Errorf("-partitions %q: want one pair, such as 10x1000", *many))
 	}
-	s.peers = strings.Split(*peers, ",")
+	var err error
+	if s.mostBytes, err = human.Size(*most); err != nil || s.mostBytes < 1 {
+		errs = append(errs, fmt.Errorf("-produce-bytes %q: want a size such as 4GiB", *most))
+	}
+	return s, errors.Join(errs...)
+}
+
+// kinds describes the values of -run.
+func kinds() string {
+	return fmt.Sprintf("some of %s; or all, which is those without latency; or one of %s",
+		strings.Join(together, ", "), strings.Join(slices.Sorted(maps.Keys(alone)), ", "))
+}
+
+// choose reads the flags -run and -peers.
+func (s *settings) choose(run, peers string) error {
+	if s.run = strings.Split(run, ","); run == "all" {
+		s.run = slices.DeleteFunc(slices.Clone(together), func(kind string) bool { return kind == "latency" })
+	}
+	for _, kind := range s.run {
+		if !slices.Contains(together, kind) && alone[run] == "" {
+			return fmt.Errorf("-run %q: want %s", run, kinds())
+		}
+	}
+	s.peers = strings.Split(cmp.Or(peers, alone[run], togetherPeers), ",")
 	for _, p := range s.peers {
 		if kind, _, _ := strings.Cut(p, "@"); !slices.Contains(peerNames, kind) {
-			return nil, fmt.Errorf("unknown peer %q; known: %s", p, strings.Join(peerNames, ", "))
+			return fmt.Errorf("unknown peer %q; known: %s", p, strings.Join(peerNames, ", "))
 		}
 		if !s.measures(p) {
-			return nil, fmt.Errorf("-run %s cannot measure %s", *run, p)
+			return fmt.Errorf("-run %s cannot measure %s", run, p)
 		}
 	}
+	return nil
+}
+
+// check refuses values that would spoil a run of hours.
+func (s *settings) check() error {
 	if s.passes < 1 || s.rate < 1 || s.inFlight < 1 || s.polls < 1 {
-		return nil, errors.New("-passes, -rate, -in-flight and -polls must be at least 1")
+		return errors.New("-passes, -rate, -in-flight and -polls must be at least 1")
 	}
-	pairs, err := numbers("workloads", *workloads, 2)
-	for _, w := range pairs {
-		s.workloads = append(s.workloads, workload{int32(w[0]), w[1]})
+	if s.latency <= 0 || s.produce <= 0 || s.recovery <= 0 {
+		return errors.New("-latency, -produce and -recovery must be longer than 0")
 	}
-	pairs, wrong := numbers("spreads", *spreads, 2)
-	for _, w := range pairs {
-		s.spreads = append(s.spreads, spread{w[0], int32(w[1])})
+	if _, err := os.Stat(filepath.Dir(s.chart)); err != nil && s.runs("curve") {
+		return fmt.Errorf("-chart %q: %w", s.chart, err)
 	}
-	single, bad := numbers("beside", *beside, 1)
-	for _, n := range single {
-		s.beside = append(s.beside, n[0])
-	}
-	single, none := numbers("clients", *clients, 1)
-	for _, n := range single {
-		s.clients = append(s.clients, n[0])
-	}
-	return s, errors.Join(err, wrong, bad, none)
+	return nil
+}
+
+func (s *settings) runs(kind string) bool { return slices.Contains(s.run, kind) }
+
+// restarts says whether a peer gets the partitions measurement. The control keeps no topics over a
+// restart. Topics without records are not flushed, so one peer stands for its -os and -fsync.
+func (s *settings) restarts(peer string) bool {
+	plain := strings.TrimSuffix(strings.TrimSuffix(peer, "-os"), "-fsync")
+	return !isControl(peer) && (plain == peer || !slices.Contains(s.peers, plain))
 }
 
 // forSQS says whether the clients are those of SQS, or those of Kafka.
@@ -115,7 +167,10 @@ func (s *settings) forSQS() bool { return s.run[0] == "sqs" || s.run[0] == "poll
 // measures says whether a peer serves the clients of the measurement.
 func (s *settings) measures(peer string) bool {
 	if s.forSQS() {
-		return peer == elasticMQ || strings.HasPrefix(peer, "balsa-")
+		return peer == elasticMQ || isBalsa(peer)
+	}
+	if kind, _, _ := strings.Cut(peer, "@"); s.runs("java") && strings.HasSuffix(kind, "-tls") {
+		return false
 	}
 	return peer != elasticMQ
 }

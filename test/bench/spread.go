@@ -1,47 +1,76 @@
 package main
 
 import (
+	"cmp"
 	"context"
 	"errors"
 	"fmt"
+	"slices"
 
 	"github.com/twmb/franz-go/pkg/kgo"
 
 	"balsa/test/bench/measure"
 )
 
-// spread is a load of small records that are sent one by one to many partitions in turn, as by
-// services with many topics.
+// spread is a load of records that are sent one by one to many partitions in turn, as by services
+// with many topics.
 type spread struct {
 	rate       int // records per second
 	partitions int32
 }
 
-// spreadSizes are the lengths of the values, in turn.
-var spreadSizes = []int{200, 300, 500, 1024}
+func (w spread) String() string {
+	return fmt.Sprintf("%s/s over %s", measure.Count(w.rate), plural(int(w.partitions)))
+}
 
-func measureSpread(ctx context.Context, s *settings, p *peer, w spread, add func(string, sample)) error {
-	l := s.paced(fmt.Sprintf("bench-spread-%d-%d", w.rate, w.partitions), w.partitions, w.rate, spreadSizes, s.latency)
-	var sent sample
-	err := p.onTopic(ctx, l, func(cl *kgo.Client) (err error) {
-		sent, err = produce(ctx, p, cl, l)
+const (
+	pacedSize       = 1024 // bytes of a value at a fixed rate
+	curvePartitions = 12
+)
+
+// fixedRates returns the loads of the kinds spread and curve, with few partitions first. A load of
+// both kinds is measured once.
+func (s *settings) fixedRates() []spread {
+	var all []spread
+	if s.runs("spread") {
+		all = append(all, s.spreads...)
+	}
+	if s.runs("curve") {
+		for _, rate := range s.rates {
+			all = append(all, spread{rate, curvePartitions})
+		}
+	}
+	slices.SortFunc(all, func(a, b spread) int {
+		return cmp.Or(cmp.Compare(a.partitions, b.partitions), cmp.Compare(a.rate, b.rate))
+	})
+	return slices.Compact(all)
+}
+
+func (t *turn) measureSpread(ctx context.Context, w spread) error {
+	l := t.paced(fmt.Sprintf("bench-spread-%d-%d", w.rate, w.partitions), w.partitions, w.rate, []int{pacedSize}, t.latency)
+	records := int64(l.Rate * l.Duration.Seconds())
+	if err := t.fits(records, pacedSize); err != nil {
+		return err
+	}
+	err := t.onTopic(ctx, l, func(cl *kgo.Client) error {
+		sent, err := produce(ctx, t.peer, cl, l)
+		if err == nil {
+			t.add(w.String(), sent)
+		}
 		return err
 	})
 	if errors.Is(err, errNotReady) {
-		sent, err = sample{wanted: w.rate, open: int(l.Rate * l.Duration.Seconds()), elapsed: readyTimeout}, nil
-	}
-	if err == nil {
-		add(fmt.Sprintf("%s/s over %s", measure.Count(w.rate), plural(int(w.partitions))), sent)
+		// No record was sent. The time that the first ones waited is a lower bound of the latency.
+		t.add(w.String(), sample{wanted: w.rate, open: int(records), elapsed: readyTimeout, p50: ms(readyTimeout), p99: ms(readyTimeout)})
+		return nil
 	}
 	return err
 }
 
-// warmUp puts the same load on every peer before anything is measured, because a JVM compiles its
-// code while it runs.
-func warmUp(ctx context.Context, s *settings, p *peer) error {
-	l := s.paced("bench-warm-up", 12, 5000, spreadSizes, s.warmUp)
-	return p.onTopic(ctx, l, func(cl *kgo.Client) error {
-		_, err := produce(ctx, p, cl, l)
-		return err
-	})
+// fits refuses a load at a fixed rate that could fill the disk.
+func (t *turn) fits(records int64, size int) error {
+	if need := records * int64(size+recordOverhead); need > t.room {
+		return fmt.Errorf("a replica needs %d MiB, and the disk has room for %d: shorten -latency, or name another -dir", need>>20, t.room>>20)
+	}
+	return nil
 }

@@ -36,13 +36,14 @@ func (s sqsSample) rate() float64 {
 // are loaded in turns, so other load on the machine affects them alike.
 func measureSQS(ctx context.Context, s *settings, programs *programs) (err error) {
 	peers, queues := map[string]*peer{}, map[string]string{}
+	warmUps := map[string][]warmth{}
 	defer func() {
 		for _, p := range peers {
 			err = errors.Join(err, p.stop())
 		}
 	}()
 	for _, name := range s.peers {
-		fmt.Fprintf(os.Stderr, "%s: warm up for %v\n", name, s.warmUp)
+		fmt.Fprintf(os.Stderr, "%s: warm up for at most %v\n", name, s.warmUp)
 		if peers[name], err = programs.start(ctx, name); err != nil {
 			delete(peers, name)
 			return fmt.Errorf("%s: %w", name, err)
@@ -50,9 +51,17 @@ func measureSQS(ctx context.Context, s *settings, programs *programs) (err error
 		if queues[name], err = createQueue(ctx, peers[name], "bench"); err != nil {
 			return fmt.Errorf("%s: %w", name, err)
 		}
-		if _, err := loadSQS(ctx, peers[name], queues[name], slices.Max(s.clients), s.warmUp); err != nil {
-			return fmt.Errorf("%s: warm up: %w", name, err)
+		w, err := settle(s.warmUp, func(_ int, length time.Duration) ([]float64, error) {
+			one, err := loadSQS(ctx, peers[name], queues[name], slices.Max(s.clients), length)
+			if err != nil {
+				return nil, err
+			}
+			return []float64{one.rate()}, nil
+		})
+		if err != nil {
+			return fmt.Errorf("%s: %w", name, err)
 		}
+		warmUps[name] = []warmth{w}
 	}
 	samples := map[int]map[string][]sqsSample{}
 	for pass := range s.passes {
@@ -70,6 +79,7 @@ func measureSQS(ctx context.Context, s *settings, programs *programs) (err error
 			}
 		}
 	}
+	printWarmUps(os.Stdout, s.peers, warmUps, "the requests per second")
 	for _, clients := range s.clients {
 		printSQS(os.Stdout, s.peers, clients, samples[clients])
 	}

@@ -4,6 +4,7 @@ import (
 	"context"
 	"errors"
 	"fmt"
+	"time"
 
 	"github.com/twmb/franz-go/pkg/kadm"
 	"github.com/twmb/franz-go/pkg/kgo"
@@ -18,24 +19,74 @@ type workload struct {
 	size       int // bytes of a value
 }
 
-// measureThroughput writes for a while with a bounded number of records in flight, then reads
-// everything back.
-func measureThroughput(ctx context.Context, s *settings, p *peer, w workload, add func(string, sample)) error {
-	l := load{
-		Load:  loadgen.Load{Partitions: w.partitions, Sizes: []int{w.size}, Duration: s.produce, Untimed: 63, Patience: s.patience},
-		topic: fmt.Sprintf("bench-%d-%d", w.partitions, w.size), inFlight: s.inFlight,
+func (w workload) String() string {
+	return fmt.Sprintf("%s B over %s", measure.Count(w.size), plural(int(w.partitions)))
+}
+
+// recordOverhead is about the bytes that a record in a batch takes beside its value.
+const recordOverhead = 12
+
+// mostRecords returns how many records a load at full speed may write.
+func (t *turn) mostRecords(size int) int64 {
+	return max(1, min(t.mostBytes, t.room)/int64(size+recordOverhead))
+}
+
+// fullSpeed returns a load with a bounded number of records in flight. It ends after d, or before
+// it takes too much of the disk.
+func (t *turn) fullSpeed(topic string, w workload, d time.Duration) load {
+	return load{
+		Load: loadgen.Load{
+			Partitions: w.partitions, Sizes: []int{w.size}, Duration: d, Records: t.mostRecords(w.size), Untimed: 63, Patience: t.patience,
+		},
+		topic: topic, inFlight: t.inFlight,
 	}
-	name := fmt.Sprintf("%s B over %s", measure.Count(w.size), plural(int(w.partitions)))
-	return p.onTopic(ctx, l, func(cl *kgo.Client) error {
-		sent, err := produce(ctx, p, cl, l)
+}
+
+// measureThroughput writes at full speed, then reads everything back. For balsa it measures the
+// disk's limit right before and after the writing.
+func (t *turn) measureThroughput(ctx context.Context, w workload) error {
+	l := t.fullSpeed(fmt.Sprintf("bench-%d-%d", w.partitions, w.size), w, t.produce)
+	note := func(unit string, f figure) { t.note(&t.results.fullSpeed, w.String()+", "+unit, f) }
+	return t.onTopic(ctx, l, func(cl *kgo.Client) error {
+		before, err := t.diskLimit(ctx)
 		if err != nil {
 			return err
 		}
-		add(name+", at full speed", sent)
-		read, err := replay(ctx, p, l)
-		add(name+", read back", read)
-		return err
+		sent, err := produce(ctx, t.peer, cl, l)
+		if err != nil {
+			return err
+		}
+		t.add(w.String()+", at full speed", sent)
+		note("MB/s", figure{value: sent.megabytes()})
+		note("length in s", figure{value: sent.elapsed.Seconds(), absolute: true})
+		note("servers' CPU µs/record", figure{value: sent.cost.Server.Seconds() * 1e6 / float64(sent.records)})
+		after, err := t.diskLimit(ctx)
+		if err != nil {
+			return err
+		}
+		if before > 0 {
+			note("disk's limit before, MB/s", figure{value: before})
+			note("disk's limit after, MB/s", figure{value: after})
+			note("÷ disk's limit", figure{value: sent.megabytes() / ((before + after) / 2), absolute: true})
+		}
+		read, err := replay(ctx, t.peer, l)
+		if err != nil {
+			return err
+		}
+		t.add(w.String()+", read back", read)
+		note("read back, MB/s", figure{value: read.megabytes()})
+		note("read back, servers' CPU s/GiB", figure{value: read.cost.Server.Seconds() * (1 << 30) / float64(read.bytes)})
+		return nil
 	})
+}
+
+// diskLimit returns the disk's limit with a writer for each replica, or 0 if it is not measured. It
+// first writes the dirty pages of any peer, so that all are read back beside an idle disk.
+func (t *turn) diskLimit(ctx context.Context) (float64, error) {
+	if err := syncDisk(t.dir); err != nil || !isBalsa(t.name) || t.disk <= 0 {
+		return 0, err
+	}
+	return diskLimit(ctx, t.dir, int(t.replicas), t.disk, min(t.mostBytes, t.room/2))
 }
 
 // replay reads a topic from the beginning to its present end.

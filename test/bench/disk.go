@@ -1,0 +1,116 @@
+package main
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"io/fs"
+	"os"
+	"path/filepath"
+	"sync"
+	"syscall"
+	"time"
+
+	"golang.org/x/sys/unix"
+
+	"balsa/test/bench/measure"
+)
+
+// diskBlock is the size of a write while the disk's limit is measured.
+const diskBlock = 4 << 20
+
+// diskLimit returns the MB/s that each of several writers reaches in dir, as `dd oflag=dsync`
+// would: each appends to a new file, and every write is durable. A writer ends after d or after
+// most bytes.
+func diskLimit(ctx context.Context, dir string, writers int, d time.Duration, most int64) (_ float64, err error) {
+	if dir, err = os.MkdirTemp(dir, "disk-"); err != nil {
+		return 0, err
+	}
+	defer func() { err = errors.Join(err, os.RemoveAll(dir), syncDisk(filepath.Dir(dir))) }()
+	block := measure.Payload()[:diskBlock]
+	written, errs := make([]int64, writers), make([]error, writers)
+	begun := time.Now()
+	var writing sync.WaitGroup
+	for i := range writers {
+		writing.Go(func() {
+			f, err := os.OpenFile(filepath.Join(dir, fmt.Sprint(i)), os.O_CREATE|os.O_WRONLY|os.O_APPEND|unix.O_DSYNC, 0o600)
+			if err != nil {
+				errs[i] = err
+				return
+			}
+			for err == nil && ctx.Err() == nil && time.Since(begun) < d && written[i] < most {
+				_, err = f.Write(block)
+				written[i] += diskBlock
+			}
+			errs[i] = errors.Join(err, f.Close(), ctx.Err())
+		})
+	}
+	writing.Wait()
+	if err := errors.Join(errs...); err != nil {
+		return 0, fmt.Errorf("measure the disk: %w", err)
+	}
+	var sum int64
+	for _, n := range written {
+		sum += n
+	}
+	return float64(sum) / float64(writers) / 1e6 / time.Since(begun).Seconds(), nil
+}
+
+// syncDisk writes the dirty pages of the file system that has dir.
+func syncDisk(dir string) error {
+	f, err := os.Open(dir)
+	if err != nil {
+		return err
+	}
+	defer f.Close()
+	if err := unix.Syncfs(int(f.Fd())); err != nil {
+		return fmt.Errorf("sync the file system of %s: %w", dir, err)
+	}
+	return nil
+}
+
+// freeBytes returns the free space of the file system that has dir.
+func freeBytes(dir string) (int64, error) {
+	var stat unix.Statfs_t
+	if err := unix.Statfs(dir, &stat); err != nil {
+		return 0, fmt.Errorf("free space of %s: %w", dir, err)
+	}
+	return int64(stat.Bavail) * stat.Bsize, nil
+}
+
+// usedBytes returns the space of the files below dir. It skips files that are deleted meanwhile.
+func usedBytes(dir string) (sum int64) {
+	_ = filepath.Walk(dir, func(_ string, info fs.FileInfo, err error) error { // the function never fails
+		if err == nil {
+			sum += info.Sys().(*syscall.Stat_t).Blocks * 512
+		}
+		return nil
+	})
+	return sum
+}
+
+// A peer is at rest when its nodes need less than this, or after longestRest.
+const (
+	restingCores = 0.25
+	restingBytes = 256 << 20 // on the disk, for each node
+	longestRest  = time.Minute
+)
+
+// rest waits until the peer has removed its deleted topics, and writes all dirty pages. So a
+// measurement does not pay for the one before, and deleted topics do not fill the disk.
+func (p *peer) rest(ctx context.Context) error {
+	for begun := time.Now(); ; {
+		used, err := watch(ctx, p, 500*time.Millisecond)
+		if err != nil {
+			return err
+		}
+		if used.cpu < restingCores && usedBytes(p.dir) < restingBytes*int64(p.replicas) {
+			break
+		}
+		if time.Since(begun) > longestRest {
+			fmt.Fprintf(os.Stderr, "  not at rest after %v: %.2f cores, %d MiB on the disk\n", longestRest, used.cpu, usedBytes(p.dir)>>20)
+			break
+		}
+	}
+	return syncDisk(p.dir)
+}

@@ -1,0 +1,100 @@
+package main
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"os"
+	"time"
+
+	"github.com/twmb/franz-go/pkg/kerr"
+
+	"balsa/test/bench/measure"
+	"balsa/test/harness"
+)
+
+// lateElections is the time between a healthy cluster and the reading of its leader epochs.
+const lateElections = 5 * time.Second
+
+// measurePartitions creates many partitions, then kills all nodes and starts them again. The topics
+// stay, so no other measurement may follow.
+func (t *turn) measurePartitions(ctx context.Context) error {
+	var topics []string
+	for i := range t.topics {
+		topics = append(topics, fmt.Sprintf("bench-many-%d", i+1))
+	}
+	h, err := t.newHealth(topics, t.topicParts)
+	if err != nil {
+		return err
+	}
+	defer h.close()
+	name := "create " + plural(t.topics*t.topicParts)
+	first, err := t.untilHealthy(ctx, h, name, func(ctx context.Context) error { return t.createEach(ctx, topics) })
+	if err != nil {
+		return err
+	}
+	t.note(&t.results.partitions, name+", mean leader epoch", figure{value: first, absolute: true})
+	if err := t.cluster.Close(); err != nil {
+		return err
+	}
+	name = "kill -9 of all"
+	second, err := t.untilHealthy(ctx, h, name, func(context.Context) error { return t.startAgain() })
+	if err != nil {
+		return err
+	}
+	t.note(&t.results.partitions, name+", growth of the mean leader epoch", figure{value: second - first, absolute: true})
+	return nil
+}
+
+// untilHealthy records the time from the start of a change until the cluster is healthy, and its
+// memory. It returns the mean leader epoch.
+func (t *turn) untilHealthy(ctx context.Context, h *health, name string, change func(context.Context) error) (float64, error) {
+	bounded, cancel := context.WithTimeout(ctx, t.recovery)
+	defer cancel()
+	begun := time.Now()
+	err := change(bounded)
+	if err == nil {
+		err = h.wait(bounded, t.ended)
+	}
+	took := figure{value: time.Since(begun).Seconds()}
+	if err != nil {
+		if ctx.Err() != nil || bounded.Err() == nil {
+			return 0, err
+		}
+		fmt.Fprintf(os.Stderr, "  %s: not healthy after %v: %v\n", name, t.recovery, err)
+		took = figure{value: t.recovery.Seconds(), unfinished: true}
+	}
+	t.note(&t.results.partitions, name+", s until healthy", took)
+	if err := measure.Sleep(ctx, lateElections); err != nil {
+		return 0, err
+	}
+	memory, err := harness.Memory(t.pids...)
+	if err != nil {
+		return 0, err
+	}
+	t.note(&t.results.partitions, name+", MiB of all nodes", figure{value: float64(memory) / (1 << 20)})
+	return h.meanEpoch(ctx)
+}
+
+// createEach creates one topic after the other, because Kafka limits the partitions of a request.
+func (t *turn) createEach(ctx context.Context, topics []string) error {
+	for _, topic := range topics {
+		// A busy controller answers late, or gets the request twice. The health tells the outcome.
+		_, err := t.adm.CreateTopic(ctx, int32(t.topicParts), t.replicas, t.config, topic)
+		if err != nil && !errors.Is(err, kerr.RequestTimedOut) && !errors.Is(err, kerr.TopicAlreadyExists) {
+			return fmt.Errorf("create topic %s: %w", topic, err)
+		}
+	}
+	return nil
+}
+
+// startAgain starts the killed nodes, and does not wait for them.
+func (p *peer) startAgain() error {
+	for _, n := range p.cluster.Nodes {
+		if err := n.Start(); err != nil {
+			return err
+		}
+	}
+	p.pids = p.cluster.PIDs()
+	return nil
+}
