@@ -4,12 +4,16 @@ import (
 	"path"
 	"time"
 
+	"balsa/internal/bytepool"
 	"balsa/log/batch"
 )
 
 // maxJournaled is the most bytes that a log hands to the journal at once. Larger appends fsync
 // their segment, so that no large byte is written twice. A log at full speed makes such appends.
-const maxJournaled = 4 << 10
+const maxJournaled = 64 << 10
+
+// tails has the memory of Log.tail. A log needs it only from an append to the next Sync.
+var tails bytepool.Pool
 
 // SyncByJournal makes everything appended before the call durable by the node's journal, and then
 // calls done, which must not block. If it returns false, or if done gets an error, the caller must
@@ -38,7 +42,8 @@ func (l *Log) SyncByJournal(done func(error)) bool {
 		done(err)
 	})
 	if taken {
-		l.journaled, l.tail = s.size, l.tail[:0]
+		l.journaled = s.size
+		l.dropTail()
 	}
 	return taken
 }
@@ -50,15 +55,26 @@ func (l *Log) keepTail(batches []batch.Batch, total int64, flush Flush) {
 		return
 	}
 	if max(l.journaled, l.synced) >= l.active().size {
-		l.tail = l.tail[:0] // an fsync or the journal covers these batches already
+		l.dropTail() // an fsync or the journal covers these batches already
 	}
 	if flush == FlushAsConfigured && !l.config.FlushEveryAppend || int64(len(l.tail))+total > maxJournaled {
-		l.tail = nil
+		l.dropTail()
 		return
+	}
+	if size := len(l.tail) + int(total); size > cap(l.tail) {
+		larger := append(tails.Get(size)[:0], l.tail...)
+		l.dropTail()
+		l.tail = larger
 	}
 	for _, b := range batches {
 		l.tail = append(l.tail, b...)
 	}
+}
+
+// dropTail forgets the tail. The caller holds mu.
+func (l *Log) dropTail() {
+	tails.Put(l.tail)
+	l.tail = nil
 }
 
 // leaveJournal makes everything durable in the log's own files, and voids the log's records in the

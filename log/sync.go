@@ -45,6 +45,9 @@ func (l *Log) syncData(sizeToo bool) error {
 	l.journal.Settled()
 	l.mu.Lock()
 	l.durable, l.synced = max(l.durable, next-1), size
+	if size == l.active().size {
+		l.dropTail()
+	}
 	l.dirtySince = time.Time{}
 	if l.durable < l.nextIndex-1 {
 		l.dirtySince = l.now()

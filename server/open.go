@@ -109,6 +109,7 @@ func (s *Server) openReplicas(fs vfs.FS, leaders *leadership.Table) error {
 		FS:        fs,
 		Root:      s.config.DataDir,
 		FileBytes: s.storage.disk.JournalFile(),
+		Roomy:     s.storage.disk.Roomy,
 		Logger:    s.logger,
 	})
 	if err != nil {

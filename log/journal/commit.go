@@ -3,6 +3,7 @@ package journal
 import (
 	"fmt"
 	"path"
+	"runtime"
 	"time"
 
 	"balsa/log/vfs"
@@ -30,6 +31,8 @@ type file struct {
 // during the fsync of the one before it.
 func (j *Journal) commit() {
 	for {
+		runtime.Gosched() // on a busy node, those that are ready to run add their bytes first
+		j.awaitRoom()
 		j.io.Lock()
 		j.mu.Lock()
 		if len(j.waiting) == 0 {
@@ -57,6 +60,57 @@ func (j *Journal) commit() {
 		j.otherQueue, j.otherWait = b, waiting
 		j.mu.Unlock()
 	}
+}
+
+// awaitRoom waits while the journal is nearly full, until the logs have fsynced the bytes in its
+// oldest file. It must not wait until it is full: only a further block can say that a file is free.
+// If each log fsynced its own appends instead, a disk that is too slow would get even more work.
+func (j *Journal) awaitRoom() {
+	j.mu.Lock()
+	if !j.nearlyFull() || j.waited == j.current || len(j.waiting) == 0 || j.failure != nil {
+		j.mu.Unlock()
+		return
+	}
+	j.waited = j.current
+	if j.freed == nil {
+		j.freed = make(chan struct{})
+	}
+	freed := j.freed
+	j.mu.Unlock()
+	j.wakeKeeper()
+	patience := time.NewTimer(fullPatience)
+	defer patience.Stop()
+	select {
+	case <-freed:
+	case <-patience.C:
+	case <-j.stop:
+	}
+}
+
+// nearlyFull reports whether the journal writes to its last file, and needs all others. The caller
+// holds mu.
+func (j *Journal) nearlyFull() bool {
+	return j.settled < j.oldest && j.current+1-j.oldest >= uint64(j.most)
+}
+
+// resize fits the journal to the number of logs that it covers, and returns how many files it may
+// use. The caller holds io.
+func (j *Journal) resize() int {
+	roomy := j.config.Roomy != nil && j.config.Roomy()
+	j.mu.Lock()
+	defer j.mu.Unlock()
+	j.most = max(j.config.Files, len(j.used)+len(j.spare))
+	if roomy {
+		j.most = roomyFactor * j.config.Files
+	}
+	var logs int64
+	for _, w := range j.writers {
+		if w.latest >= j.oldest {
+			logs++
+		}
+	}
+	j.window = min(max(int(logs*bytesPerLog/j.config.FileBytes), j.config.Files/2), j.most/2)
+	return j.most
 }
 
 // fail makes the journal refuse bytes, and returns who waits for the next block. That must not be
@@ -124,11 +178,12 @@ func (j *Journal) makeRoom(length int64) error {
 	if len(j.used) > 0 && j.end+length <= j.config.FileBytes {
 		return nil
 	}
+	most := j.resize()
 	var f *file
 	switch n := len(j.spare); {
 	case n > 0:
 		f, j.spare = j.spare[n-1], j.spare[:n-1]
-	case len(j.used) == j.config.Files:
+	case len(j.used) >= most:
 		return errFull
 	default:
 		var err error
@@ -141,7 +196,7 @@ func (j *Journal) makeRoom(length int64) error {
 	defer j.mu.Unlock()
 	j.current++
 	f.number = j.current
-	if len(j.used) > j.config.Files/2 {
+	if len(j.used) > j.window {
 		j.wakeKeeper()
 	}
 	return nil

@@ -4,6 +4,7 @@ import (
 	"errors"
 	"fmt"
 	"path"
+	"sync"
 	"time"
 )
 
@@ -58,13 +59,12 @@ func (j *Journal) resume() {
 	}
 }
 
-// settle makes logs fsync their own files, one after another: all logs, or those with bytes in the
-// older half of the journal.
+// settle makes logs fsync their own files: all logs, or those with bytes before the window.
 func (j *Journal) settle(all bool) {
 	j.mu.Lock()
 	upto := j.current + 1
 	if !all {
-		upto -= min(upto, uint64(j.config.Files/2)+1)
+		upto -= min(upto, uint64(j.window)+1)
 	}
 	var due []*Writer
 	for _, w := range j.writers {
@@ -73,20 +73,7 @@ func (j *Journal) settle(all bool) {
 		}
 	}
 	j.mu.Unlock()
-	for _, w := range due {
-		j.mu.Lock()
-		settle, needed := w.settle, w.oldest != 0 // not if the log is being opened again
-		j.mu.Unlock()
-		switch {
-		case !needed:
-		case settle != nil:
-			_ = settle() // the log reports its errors; it stays unsettled then
-		default:
-			if err := j.restore(); err != nil {
-				j.config.Logger.Warn("could not make the data of failed partitions durable", "err", err)
-			}
-		}
-	}
+	j.settleEach(due)
 	j.mu.Lock()
 	defer j.mu.Unlock()
 	j.settled = max(j.current, 1) - 1 // the next block may go into the last file
@@ -96,6 +83,39 @@ func (j *Journal) settle(all bool) {
 			j.settled = min(j.settled, w.oldest-1)
 		case w.settle == nil && !w.aside && w.latest < j.oldest:
 			delete(j.writers, dir)
+		}
+	}
+	if j.freed != nil && !j.nearlyFull() {
+		close(j.freed)
+		j.freed = nil
+	}
+}
+
+// settleEach makes logs fsync their files. While the journal has time it takes one after another,
+// because each delays the fsyncs for which producers wait.
+func (j *Journal) settleEach(due []*Writer) {
+	var running sync.WaitGroup
+	defer running.Wait()
+	slots := make(chan struct{}, urgentSettles)
+	for _, w := range due {
+		j.mu.Lock()
+		settle, needed := w.settle, w.oldest != 0 // not if the log is being opened again
+		urgent := j.failure != nil || j.current+1-j.oldest > uint64(j.window+j.most)/2
+		j.mu.Unlock()
+		switch {
+		case !needed:
+		case settle == nil:
+			if err := j.restore(); err != nil {
+				j.config.Logger.Warn("could not make the data of failed partitions durable", "err", err)
+			}
+		case urgent:
+			slots <- struct{}{}
+			running.Go(func() {
+				_ = settle()
+				<-slots
+			})
+		default:
+			_ = settle() // the log reports its errors; it stays unsettled then
 		}
 	}
 }

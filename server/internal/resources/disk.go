@@ -90,6 +90,12 @@ func (d *Disk) JournalFile() int64 {
 	return reserveOf(total) / 64
 }
 
+// Roomy reports whether the disk has so much free space that a journal of any size does not matter.
+func (d *Disk) Roomy() bool {
+	total, usable, err := d.usage()
+	return err == nil && usable > 8*reserveOf(total)
+}
+
 // Space returns which writes are allowed. Near the reserve it checks the disk at each call, because
 // the disk may fill up before Run's next check.
 func (d *Disk) Space() raft.Space {
