@@ -105,7 +105,8 @@ type Log struct {
 	stopCompaction context.CancelFunc
 	recovery       Recovery
 
-	discarded atomic.Bool // see Discard
+	usesJournal atomic.Bool // the journal has taken the last bytes that it was offered
+	discarded   atomic.Bool // see Discard
 
 	activity atomic.Uint64 // counts appends and reads, so that Tick recognises an idle log
 	idle     idleness      // guarded by adminMu

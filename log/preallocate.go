@@ -13,7 +13,7 @@ import (
 const (
 	// smallAppend is the size in bytes from which an append preallocates nothing. Zeros would
 	// double the bytes that it writes, and the inode update that they save is small beside a write
-	// of that size.
+	// of that size. While the journal saves the fsyncs, the limit is blockSize.
 	smallAppend = 16 << 10
 	// maxPreallocated is the most zeros that a file has behind its data, in bytes.
 	maxPreallocated = 256 << 10
@@ -44,7 +44,7 @@ type preallocation struct {
 // records occupies one block.
 func (l *Log) zerosBehind(pos, total int64) int64 {
 	p := &l.preallocated
-	if total >= smallAppend {
+	if total >= smallAppend || total >= blockSize && l.usesJournal.Load() {
 		return 0
 	}
 	p.smallBytes += total

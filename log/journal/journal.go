@@ -57,10 +57,6 @@ const (
 
 	// recently is the time in which logs count as active together.
 	recently = 100 * time.Millisecond
-	// mostRecent is the number of bytes that a log may grow within the time recently and still use
-	// the journal. The records of a faster log share fsyncs with one another, and quicker fsyncs
-	// would only make its batches smaller.
-	mostRecent = 128 << 10
 
 	// restAfter is how often the journal looks whether it is idle, and how long it rests at least
 	// after a failed write.

@@ -278,12 +278,12 @@ func TestFewLogsFsyncThemselves(t *testing.T) {
 		writers := make([]Writer, least)
 		all := func() (shares bool) {
 			for i := range writers {
-				shares = a.shares(&writers[i], 0, time.Now(), least)
+				shares = a.shares(&writers[i], time.Now(), least)
 			}
 			return shares
 		}
 		for range 10 {
-			if a.shares(&writers[0], 0, time.Now(), least) || a.shares(&writers[1], 0, time.Now(), least) {
+			if a.shares(&writers[0], time.Now(), least) || a.shares(&writers[1], time.Now(), least) {
 				t.Fatal("two logs count as three")
 			}
 		}
@@ -291,51 +291,15 @@ func TestFewLogsFsyncThemselves(t *testing.T) {
 			t.Error("three logs do not count")
 		}
 		time.Sleep(recently)
-		if !a.shares(&writers[0], 0, time.Now(), least) {
+		if !a.shares(&writers[0], time.Now(), least) {
 			t.Error("the last period does not count")
 		}
 		time.Sleep(2 * recently)
-		if a.shares(&writers[0], 0, time.Now(), least) {
+		if a.shares(&writers[0], time.Now(), least) {
 			t.Error("logs that were active long ago count")
 		}
 		if !all() {
 			t.Error("three logs do not count again")
-		}
-	})
-}
-
-// The records of a log that grows quickly share fsyncs with one another.
-func TestLogsThatGrowQuicklyFsyncThemselves(t *testing.T) {
-	synctest.Test(t, func(t *testing.T) {
-		var a activity
-		var w Writer
-		end := int64(10 * mostRecent)
-		grow := func(by int64) bool {
-			end += by
-			return a.shares(&w, end, time.Now(), 1)
-		}
-		grow(0) // where it begins says nothing
-		time.Sleep(recently)
-		for range 5 {
-			if !grow(100) {
-				t.Fatal("a log that grows slowly does not share")
-			}
-			time.Sleep(recently)
-		}
-		if grow(0); grow(mostRecent + 1) {
-			t.Error("a log that grows quickly shares")
-		}
-		time.Sleep(recently)
-		if grow(100) {
-			t.Error("the last period does not count")
-		}
-		time.Sleep(recently)
-		if !grow(100) {
-			t.Error("a log that has become slow does not share")
-		}
-		time.Sleep(recently)
-		if end = 0; !grow(100) {
-			t.Error("a log with a new file does not share")
 		}
 	})
 }

@@ -15,8 +15,6 @@ type Writer struct {
 	latest uint64       // no later file has bytes of this log
 	aside  bool         // bytes of the log were set aside
 	period uint64       // when the log last asked for an fsync, see activity
-	began  int64        // where the log's active file ended then
-	grown  int64        // by how many bytes the file grew in the period before
 }
 
 // Write makes data durable, and then calls done. The log has already written data to the file name
@@ -30,7 +28,7 @@ func (w *Writer) Write(name string, at int64, data []byte, done func(error)) boo
 	j := w.journal
 	j.mu.Lock()
 	defer j.mu.Unlock()
-	if !j.activity.shares(w, at+int64(len(data)), time.Now(), j.config.LeastLogs) || j.failure != nil || j.closed || int64(len(j.queue)+len(data)) > j.config.FileBytes/4 {
+	if !j.activity.shares(w, time.Now(), j.config.LeastLogs) || j.failure != nil || j.closed || int64(len(j.queue)+len(data)) > j.config.FileBytes/4 {
 		return false
 	}
 	w.enqueue(name, at, data, done)
@@ -140,9 +138,9 @@ type activity struct {
 	before  int // logs in the one before
 }
 
-// shares notes that w asked for an fsync of a file that ends at end. It returns true if the log
-// gains from a shared fsync: the log grows slowly, and no fewer logs than least have asked lately.
-func (a *activity) shares(w *Writer, end int64, now time.Time, least int) bool {
+// shares notes that w asked for an fsync. It returns true if the log gains from a shared fsync: no
+// fewer logs than least have asked lately.
+func (a *activity) shares(w *Writer, now time.Time, least int) bool {
 	if past := now.Sub(a.began); past >= recently {
 		a.before, a.current = a.current, 0
 		if past >= 2*recently {
@@ -152,9 +150,8 @@ func (a *activity) shares(w *Writer, end int64, now time.Time, least int) bool {
 		a.began = now
 	}
 	if w.period != a.period {
-		w.grown = (end - w.began) / int64(a.period-w.period) // less than zero in a new file
-		w.period, w.began = a.period, end
+		w.period = a.period
 		a.current++
 	}
-	return max(a.before, a.current) >= least && max(w.grown, end-w.began) <= mostRecent
+	return max(a.before, a.current) >= least
 }
