@@ -74,17 +74,17 @@ func TestTable(t *testing.T) {
 		r.add("10,000/s over 1 partition", "kafka-3", paced(10000, 8*factor, 2500*factor, 1240, 8760))
 	}
 	r.add("100 B over 12 partitions", "balsa-3", sample{elapsed: time.Second, records: 80})
-	r.add("100 B over 12 partitions", "kafka-3", sample{elapsed: time.Second, records: 100})
+	r.add("100 B over 12 partitions", "kafka-3", sample{elapsed: time.Second, records: 100, cost: measure.Cost{Steal: 0.075}})
 	r.add("only one", "kafka-3", sample{elapsed: time.Second, records: 100})
 	var out strings.Builder
 	r.print(&out, []string{"balsa-3", "kafka-3"})
 	table, _, _ := strings.Cut(out.String(), "\n\n")
 	want := `
-| workload                  | balsa-3           | kafka-3                                  | balsa-3 ÷ kafka-3 |
-| ------------------------- | ----------------- | ---------------------------------------- | ----------------- |
-| 10,000/s over 1 partition | 4.0 / 40, 9,990/s | 16 / 5,000, **only 1,240/s**, 8,760 open | 0.25 / 0.01       |
-| 100 B over 12 partitions  | 80/s              | 100/s                                    | 0.80              |
-| only one                  | –                 | 100/s                                    | –                 |
+| workload                  | balsa-3           | kafka-3                                  | balsa-3 ÷ kafka-3 | steal |
+| ------------------------- | ----------------- | ---------------------------------------- | ----------------- | ----- |
+| 10,000/s over 1 partition | 4.0 / 40, 9,990/s | 16 / 5,000, **only 1,240/s**, 8,760 open | 0.25 / 0.01       | 0.0 % |
+| 100 B over 12 partitions  | 80/s              | 100/s                                    | 0.80              | 7.5 % |
+| only one                  | –                 | 100/s                                    | –                 | 0.0 % |
 `
 	if table != strings.TrimSpace(want) {
 		t.Errorf("got:\n%s\nwant:\n%s", table, want)
@@ -104,7 +104,7 @@ func TestNumbers(t *testing.T) {
 
 func TestSQSTable(t *testing.T) {
 	one := func(requests int, latency time.Duration) []sqsSample {
-		s := sqsSample{elapsed: 2 * time.Second, cost: measure.Cost{Server: time.Second, Client: time.Second / 10}}
+		s := sqsSample{elapsed: 2 * time.Second, cost: measure.Cost{Server: time.Second, Client: time.Second / 10, Steal: 0.02}}
 		for range len(sqsActions) + 1 {
 			s.latencies = append(s.latencies, slices.Repeat([]time.Duration{latency}, requests))
 		}
@@ -121,6 +121,7 @@ func TestSQSTable(t *testing.T) {
 | ReceiveMessage, p50 / p99 in ms                     | 2.0 / 2.0 | 8.0 / 8.0 | 0.25 / 0.25 |
 | DeleteMessage, p50 / p99 in ms                      | 2.0 / 2.0 | 8.0 / 8.0 | 0.25 / 0.25 |
 | µs of processor time per request, servers + clients | 50 + 5.0  | 200 + 20  | 0.25        |
+| steal                                               | 2.0 %     | 2.0 %     | –           |
 `
 	if strings.TrimSpace(out.String()) != strings.TrimSpace(want) {
 		t.Errorf("got:\n%s\nwant:\n%s", out.String(), want)

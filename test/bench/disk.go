@@ -80,37 +80,12 @@ func freeBytes(dir string) (int64, error) {
 
 // usedBytes returns the space of the files below dir. It skips files that are deleted meanwhile.
 func usedBytes(dir string) (sum int64) {
-	_ = filepath.Walk(dir, func(_ string, info fs.FileInfo, err error) error { // the function never fails
+	// The function never fails.
+	_ = filepath.Walk(dir, func(_ string, info fs.FileInfo, err error) error {
 		if err == nil {
 			sum += info.Sys().(*syscall.Stat_t).Blocks * 512
 		}
 		return nil
 	})
 	return sum
-}
-
-// A peer is at rest when its nodes need less than this, or after longestRest.
-const (
-	restingCores = 0.25
-	restingBytes = 256 << 20 // on the disk, for each node
-	longestRest  = time.Minute
-)
-
-// rest waits until the peer has removed its deleted topics, and writes all dirty pages. So a
-// measurement does not pay for the one before, and deleted topics do not fill the disk.
-func (p *peer) rest(ctx context.Context) error {
-	for begun := time.Now(); ; {
-		used, err := watch(ctx, p, 500*time.Millisecond)
-		if err != nil {
-			return err
-		}
-		if used.cpu < restingCores && usedBytes(p.dir) < restingBytes*int64(p.replicas) {
-			break
-		}
-		if time.Since(begun) > longestRest {
-			fmt.Fprintf(os.Stderr, "  not at rest after %v: %.2f cores, %d MiB on the disk\n", longestRest, used.cpu, usedBytes(p.dir)>>20)
-			break
-		}
-	}
-	return syncDisk(p.dir)
 }

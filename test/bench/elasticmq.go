@@ -11,7 +11,8 @@ import (
 	"balsa/test/harness"
 )
 
-// elasticMQ is the peer of the sqs measurement: a server in one process that keeps messages in memory.
+// elasticMQ is the peer of the sqs measurement: a server in one process that keeps messages in
+// memory.
 const elasticMQ = "elasticmq"
 
 // startElasticMQ runs ElasticMQ with its defaults. jars is its class path.

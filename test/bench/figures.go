@@ -16,8 +16,9 @@ const reference = "kafka-3"
 type figure struct {
 	pass       int
 	value      float64
-	unfinished bool // the value is a time limit that has ended the measurement
-	absolute   bool // a ratio to another peer means nothing
+	steal      float64 // while it was measured
+	unfinished bool    // the value is a time limit that has ended the measurement
+	absolute   bool    // a ratio to another peer means nothing
 }
 
 // table has the figures of each row and peer. The zero value is empty.
@@ -36,6 +37,20 @@ func (t *table) add(row, peer string, f figure) {
 	t.figures[[2]string{row, peer}] = append(t.figures[[2]string{row, peer}], f)
 }
 
+// merge adds all figures of another table.
+func (t *table) merge(other *table) {
+	for _, row := range other.rows {
+		for key, figures := range other.figures {
+			if key[0] != row {
+				continue
+			}
+			for _, f := range figures {
+				t.add(row, key[1], f)
+			}
+		}
+	}
+}
+
 // print writes the table and its legend, unless it is empty.
 func (t *table) print(out io.Writer, title string, peers []string, legend string) {
 	if len(t.rows) == 0 {
@@ -46,8 +61,8 @@ func (t *table) print(out io.Writer, title string, peers []string, legend string
 	fmt.Fprintf(out, "\n%s\n\n", legend)
 }
 
-// compare writes a table with a column for each peer and for each of the comparisons.
-func compare[T any](out io.Writer, title string, names, peers []string,
+// compare writes a table with a column for each peer, for each comparison and for the steal.
+func compare[T stolen](out io.Writer, title string, names, peers []string,
 	of func(row, peer string) []T, cell func([]T) string, ratio func(one, other []T) string,
 ) {
 	pairs := comparisons(peers)
@@ -55,15 +70,17 @@ func compare[T any](out io.Writer, title string, names, peers []string,
 	for _, pair := range pairs {
 		rows[0] = append(rows[0], pair[0]+" ÷ "+pair[1])
 	}
+	rows[0] = append(rows[0], "steal")
 	for _, name := range names {
-		row := []string{name}
+		row, steal := []string{name}, 0.0
 		for _, peer := range peers {
 			row = append(row, cell(of(name, peer)))
+			steal = max(steal, highestSteal(of(name, peer)))
 		}
 		for _, pair := range pairs {
 			row = append(row, ratio(of(name, pair[0]), of(name, pair[1])))
 		}
-		rows = append(rows, row)
+		rows = append(rows, append(row, percent(steal)))
 	}
 	measure.Table(out, rows)
 }

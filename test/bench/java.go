@@ -48,23 +48,31 @@ const (
 )
 
 // javaLoads returns the workloads at full speed, and one load at a fixed rate.
-func (t *turn) javaLoads() []javaLoad {
+func (s *settings) javaLoads() []javaLoad {
 	var all []javaLoad
-	for _, w := range t.workloads {
-		records := int64(min(nominalBytes/float64(w.size), nominalRecords) * t.produce.Seconds())
-		records = max(2, min(records, t.mostRecords(w.size)*2/3))
+	for _, w := range s.workloads {
+		records := int64(min(nominalBytes/float64(w.size), nominalRecords) * s.produce.Seconds())
 		all = append(all, javaLoad{w, w.String(), -1, records, javaFullSpeed})
 	}
 	fixed := spread{5000, 12}
-	records := max(2, int64(float64(fixed.rate)*t.latency.Seconds()))
+	records := max(2, int64(float64(fixed.rate)*s.latency.Seconds()))
 	return append(all, javaLoad{workload{fixed.partitions, pacedSize}, fixed.String(), fixed.rate, records, javaFixedRate})
 }
 
+// shortened returns a load at full speed with no more records than the disk has room for.
+func (t *turn) shortened(l javaLoad) javaLoad {
+	if l.rate < 0 {
+		l.records = max(2, min(l.records, t.mostRecords(l.size)*2/3))
+	}
+	return l
+}
+
 func (t *turn) measureJava(ctx context.Context, l javaLoad) error {
+	l = t.shortened(l)
 	if err := t.fits(l.allRecords(), l.size); err != nil {
 		return err
 	}
-	topic := fmt.Sprintf("bench-java-%d-%d-%d", l.partitions, l.size, max(l.rate, 0))
+	topic := t.topic("java")
 	return t.onTopic(ctx, load{Load: loadgen.Load{Partitions: l.partitions}, topic: topic, inFlight: t.inFlight}, func(*kgo.Client) error {
 		m, err := measure.Start(t.pids)
 		if err != nil {
@@ -82,7 +90,9 @@ func (t *turn) measureJava(ctx context.Context, l javaLoad) error {
 		if err != nil {
 			return err
 		}
-		note := func(unit string, value float64) { t.note(&t.results.java, l.name+", "+unit, figure{value: value}) }
+		note := func(unit string, value float64) {
+			t.note(&t.results.java, l.name+", "+unit, figure{value: value, steal: cost.Steal})
+		}
 		note("records/s", got.rate)
 		if l.rate < 0 {
 			note("MB/s", got.rate*float64(l.size)/1e6) // the tool's own MB are MiB

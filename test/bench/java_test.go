@@ -48,7 +48,7 @@ func TestLoadsFitOnTheDisk(t *testing.T) {
 	if got := one.fullSpeed("", s.workloads[0], time.Hour).Records; got != 1000 {
 		t.Errorf("%d records at full speed, want 1000", got)
 	}
-	if got := one.javaLoads()[0].allRecords(); got != 999 {
+	if got := one.shortened(s.javaLoads()[0]).allRecords(); got != 999 {
 		t.Errorf("%d records of ProducerPerformance, want 999", got)
 	}
 	if at, beyond := one.fits(1000, 1024), one.fits(1001, 1024); at != nil || beyond == nil {

@@ -13,7 +13,7 @@ import (
 
 // measureLatency sends at a fixed low rate to one partition while a consumer waits for the records.
 func (t *turn) measureLatency(ctx context.Context) error {
-	l := t.paced("bench-latency", 1, t.rate, []int{pacedSize}, t.latency)
+	l := t.paced(t.topic("latency"), 1, t.rate, []int{pacedSize}, t.latency)
 	return t.onTopic(ctx, l, func(cl *kgo.Client) error {
 		consumer, err := t.client(kgo.ConsumePartitions(map[string]map[int32]kgo.Offset{
 			l.topic: {0: kgo.NewOffset().At(0)},
@@ -22,7 +22,8 @@ func (t *turn) measureLatency(ctx context.Context) error {
 			return err
 		}
 		defer consumer.Close()
-		if err := consumer.PollFetches(ctx).Err(); err != nil { // the record that made the topic ready
+		// The first record is the one that made the topic ready.
+		if err := consumer.PollFetches(ctx).Err(); err != nil {
 			return fmt.Errorf("consume: %w", err)
 		}
 		m, err := measure.Start(t.pids)

@@ -33,7 +33,7 @@ type sample struct {
 	wanted   int           // records per second; 0: at full speed
 	records  int           // served
 	open     int           // not served when patience ended
-	p50, p99 float64       // ms from the time when a record was due; open records count with their age
+	p50, p99 float64       // ms since a record was due; open records count with their age
 	bytes    int64         // of the served records' values
 	cost     measure.Cost
 }

@@ -17,15 +17,15 @@
 //	go run ./test/bench -peers balsa-3,control -workloads 12x1024 -passes 5
 //	go run ./test/bench -peers balsa-3,balsa-3@/path/to/older/balsa -costs
 //
-// The kinds from throughput to latency can be combined. In each pass a peer is started and warmed
-// up once for all of them. A failed measurement leaves a gap in the tables, and the exit status is
-// 1.
+// The kinds from throughput to latency can be combined. All clusters are started and warmed up
+// once, and keep running. In each pass the peers take turns at each row. A row with too much steal
+// time is measured again. The kind partitions comes last, with one cluster at a time. A failed
+// measurement leaves a gap in the tables, and the exit status is 1.
 //
 // Kafka and ElasticMQ need Java 17, and Maven to fetch them.
 package main
 
 import (
-	"cmp"
 	"context"
 	"errors"
 	"flag"
@@ -74,27 +74,4 @@ func bench(ctx context.Context, s *settings) (err error) {
 		return measurePolls(ctx, s, programs)
 	}
 	return measureInTurns(ctx, s, programs)
-}
-
-// measureInTurns prints its results also if it is interrupted, or if a peer fails.
-func measureInTurns(ctx context.Context, s *settings, programs *programs) (err error) {
-	r := &results{warmUps: map[string][]warmth{}}
-	for ; r.pass < s.passes; r.pass++ {
-		for _, name := range s.peers {
-			if ctx.Err() != nil {
-				break
-			}
-			fmt.Fprintf(os.Stderr, "pass %d of %d: %s\n", r.pass+1, s.passes, name)
-			if failed := takeTurn(ctx, s, programs, name, r); failed != nil {
-				fmt.Fprintf(os.Stderr, "  failed: %v\n", failed)
-				err = errors.Join(err, fmt.Errorf("pass %d, %s: %w", r.pass+1, name, failed))
-			}
-		}
-	}
-	r.report(os.Stdout, s)
-	if curves := r.curves(s.peers, s.rates); s.runs("curve") && len(curves) > 0 {
-		fmt.Fprintln(os.Stderr, "chart:", s.chart)
-		err = errors.Join(err, os.WriteFile(s.chart, []byte(drawChart(curves)), 0o644))
-	}
-	return cmp.Or(err, ctx.Err())
 }

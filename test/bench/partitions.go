@@ -33,7 +33,7 @@ func (t *turn) measurePartitions(ctx context.Context) error {
 	if err != nil {
 		return err
 	}
-	t.note(&t.results.partitions, name+", mean leader epoch", figure{value: first, absolute: true})
+	t.note(&t.results.partitions, name+", mean leader epoch", first)
 	if err := t.cluster.Close(); err != nil {
 		return err
 	}
@@ -42,38 +42,40 @@ func (t *turn) measurePartitions(ctx context.Context) error {
 	if err != nil {
 		return err
 	}
-	t.note(&t.results.partitions, name+", growth of the mean leader epoch", figure{value: second - first, absolute: true})
+	second.value -= first.value
+	t.note(&t.results.partitions, name+", growth of the mean leader epoch", second)
 	return nil
 }
 
 // untilHealthy records the time from the start of a change until the cluster is healthy, and its
 // memory. It returns the mean leader epoch.
-func (t *turn) untilHealthy(ctx context.Context, h *health, name string, change func(context.Context) error) (float64, error) {
+func (t *turn) untilHealthy(ctx context.Context, h *health, name string, change func(context.Context) error) (figure, error) {
 	bounded, cancel := context.WithTimeout(ctx, t.recovery)
 	defer cancel()
-	begun := time.Now()
+	begun, before := time.Now(), measure.ReadTicks()
 	err := change(bounded)
 	if err == nil {
 		err = h.wait(bounded, t.ended)
 	}
-	took := figure{value: time.Since(begun).Seconds()}
+	took := figure{value: time.Since(begun).Seconds(), steal: measure.ReadTicks().StealSince(before)}
 	if err != nil {
 		if ctx.Err() != nil || bounded.Err() == nil {
-			return 0, err
+			return figure{}, err
 		}
 		fmt.Fprintf(os.Stderr, "  %s: not healthy after %v: %v\n", name, t.recovery, err)
-		took = figure{value: t.recovery.Seconds(), unfinished: true}
+		took.value, took.unfinished = t.recovery.Seconds(), true
 	}
 	t.note(&t.results.partitions, name+", s until healthy", took)
 	if err := measure.Sleep(ctx, lateElections); err != nil {
-		return 0, err
+		return figure{}, err
 	}
 	memory, err := harness.Memory(t.pids...)
 	if err != nil {
-		return 0, err
+		return figure{}, err
 	}
-	t.note(&t.results.partitions, name+", MiB of all nodes", figure{value: float64(memory) / (1 << 20)})
-	return h.meanEpoch(ctx)
+	t.note(&t.results.partitions, name+", MiB of all nodes", figure{value: float64(memory) / (1 << 20), steal: took.steal})
+	epoch, err := h.meanEpoch(ctx)
+	return figure{value: epoch, absolute: true, steal: took.steal}, err
 }
 
 // createEach creates one topic after the other, because Kafka limits the partitions of a request.

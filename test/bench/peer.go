@@ -50,6 +50,7 @@ var peerNames = []string{
 func isBalsa(name string) bool   { return strings.HasPrefix(name, "balsa-") }
 func isKafka(name string) bool   { return strings.HasPrefix(name, "kafka-") }
 func isControl(name string) bool { return strings.HasPrefix(name, "control") }
+func isJVM(name string) bool     { return isKafka(name) || name == elasticMQ }
 
 func buildPrograms(dir string, s *settings) (*programs, error) {
 	p := &programs{dir: dir, sqs: s.forSQS()}
@@ -152,6 +153,13 @@ func topicConfig(name string) (kind string, config map[string]*string) {
 		return kind, map[string]*string{"flush.messages": new("1")}
 	}
 	return name, nil
+}
+
+// with returns the same cluster with another config for new topics.
+func (p *peer) with(config map[string]*string) *peer {
+	other := *p
+	other.config = config
+	return &other
 }
 
 // ended returns an error with the last output of a node that no longer runs.

@@ -30,8 +30,8 @@ func measurePolls(ctx context.Context, s *settings, programs *programs) error {
 	return nil
 }
 
-// pollTime is how long a call of ReceiveMessage waits, the most that SQS allows. The polls are opened
-// and watched during it.
+// pollTime is how long a call of ReceiveMessage waits, the most that SQS allows. The polls are
+// opened and watched during it.
 const pollTime = 20 * time.Second
 
 func pollsOf(ctx context.Context, s *settings, programs *programs, name string) (row []string, err error) {

@@ -13,10 +13,11 @@ import (
 // results has the samples of each workload and peer, one a pass, and the figures of the other
 // tables.
 type results struct {
-	pass      int      // the one that is being measured
+	pass      int      // of the samples and figures that are added
 	workloads []string // in the order in which they were first measured
 	samples   map[string]map[string][]sample
-	warmUps   map[string][]warmth
+	warmUps   map[string][]warmth // by cluster
+	restless  int                 // turns that began before all clusters were at rest
 
 	fullSpeed, java, partitions table
 }
@@ -33,9 +34,39 @@ func (r *results) add(workload, peer string, one sample) {
 	r.samples[workload][peer] = append(r.samples[workload][peer], one)
 }
 
+// merge adds the samples and figures of one pass.
+func (r *results) merge(other *results) {
+	r.pass = other.pass
+	for _, workload := range other.workloads {
+		for peer, samples := range other.samples[workload] {
+			for _, one := range samples {
+				r.add(workload, peer, one)
+			}
+		}
+	}
+	r.fullSpeed.merge(&other.fullSpeed)
+	r.java.merge(&other.java)
+	r.partitions.merge(&other.partitions)
+}
+
+// steal returns the highest steal of all samples and figures.
+func (r *results) steal() (most float64) {
+	for _, peers := range r.samples {
+		for _, samples := range peers {
+			most = max(most, highestSteal(samples))
+		}
+	}
+	for _, t := range []table{r.fullSpeed, r.java, r.partitions} {
+		for _, figures := range t.figures {
+			most = max(most, highestSteal(figures))
+		}
+	}
+	return most
+}
+
 // report writes all tables that have a result.
 func (r *results) report(out io.Writer, s *settings) {
-	printWarmUps(out, s.peers, r.warmUps, "the p50 at 5,000/s and in the throughput of 1 KiB")
+	printWarmUps(out, r.warmUps, s.mostSteal, "the p50 at 5,000/s and in the throughput of 1 KiB")
 	if len(r.workloads) > 0 {
 		r.print(out, s.peers)
 		if s.costs {
@@ -53,8 +84,17 @@ func (r *results) report(out io.Writer, s *settings) {
 	r.partitions.print(out, "many partitions", s.peers, fmt.Sprintf(
 		"Healthy: every node names a leader and a full ISR for each partition, and each leader answers ListOffsets.\n"+
 			"Leader epochs and resident memory are read %v later. Kafka's first leader epoch is 0.\n"+
-			"The memory after the creation includes the heap that earlier loads have left.", lateElections))
+			"Each cluster runs alone, and no row is repeated for its steal. balsa is fresh. Kafka is warm, so its memory\n"+
+			"after the creation includes the heap that earlier loads have left.", lateElections))
 	fmt.Fprintln(out, "Cells are medians of the passes. ÷ is the median of the ratios within each pass.")
+	if len(s.rows()) > 0 {
+		fmt.Fprintln(out, "The peers take turns at each row, in an order that rotates from pass to pass. All clusters keep running meanwhile:\n"+
+			"an idle one costs little. Peers that differ only in flush.messages share a cluster.")
+		fmt.Fprintln(out, stealLegend(s.mostSteal))
+	}
+	if r.restless > 0 {
+		fmt.Fprintf(out, "**%s began beside a cluster that was not at rest after %v.**\n", plainCount(r.restless, "turn"), s.longestRest)
+	}
 }
 
 // print writes the table of the samples: a row for each workload.

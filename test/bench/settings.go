@@ -6,6 +6,7 @@ import (
 	"flag"
 	"fmt"
 	"maps"
+	"math"
 	"os"
 	"path/filepath"
 	"slices"
@@ -18,36 +19,39 @@ import (
 
 // settings are the command line.
 type settings struct {
-	run        []string
-	peers      []string
-	passes     int
-	warmUp     time.Duration // at most
-	patience   time.Duration // how long a measurement waits for open records after the last was due
-	workloads  []workload
-	produce    time.Duration // how long each throughput measurement produces at most
-	mostBytes  int64         // and how much it writes to each replica at most
-	inFlight   int           // unacknowledged records
-	disk       time.Duration // how long each measurement of the disk's limit takes
-	spreads    []spread
-	latency    time.Duration // how long each measurement at a fixed rate takes
-	rate       int           // records per second of the latency measurement
-	rates      []int         // of the curve
-	chart      string
-	javaExtra  string // properties of the producer
-	topics     int    // of the partitions measurement
-	topicParts int
-	recovery   time.Duration // how long those topics may take to become healthy
-	idle       time.Duration
-	idleParts  int
-	beside     []int // topics beside which more are created
-	clients    []int // concurrent clients of SQS
-	polls      int
-	costs      bool
-	parent     string // of the directory with the servers' data
-	kafka      string
+	run             []string
+	peers           []string
+	passes          int
+	warmUp          time.Duration // of a JVM, at most
+	mostSteal       float64       // fraction of the processor time
+	longestRest     time.Duration
+	patience        time.Duration // for open records, after the last was due
+	workloads       []workload
+	produce         time.Duration // how long each throughput measurement produces at most
+	mostBytes       int64         // and how much it writes to each replica at most
+	inFlight        int           // unacknowledged records
+	disk            time.Duration // how long each measurement of the disk's limit takes
+	spreads         []spread
+	latency         time.Duration // how long each measurement at a fixed rate takes
+	rate            int           // records per second of the latency measurement
+	rates           []int         // of the curve
+	chart           string
+	javaExtra       string // properties of the producer
+	topics          int    // of the partitions measurement
+	topicParts      int
+	partitionPasses int
+	recovery        time.Duration // how long those topics may take to become healthy
+	idle            time.Duration
+	idleParts       int
+	beside          []int // topics beside which more are created
+	clients         []int // concurrent clients of SQS
+	polls           int
+	costs           bool
+	parent          string // of the directory with the servers' data
+	kafka           string
 }
 
-// together are the measurements that share a warmed instance, and togetherPeers is their default.
+// together are the measurements that can be combined, and togetherPeers is their default.
 var together = []string{"throughput", "spread", "partitions", "java", "curve", "latency"}
 
 const togetherPeers = "balsa-3,kafka-3,kafka-3-fsync"
@@ -60,7 +64,9 @@ func parse(flags *flag.FlagSet, args []string) (*settings, error) {
 	run := flags.String("run", "throughput,spread,partitions", "what to measure: "+kinds())
 	peers := flags.String("peers", "", "who is measured, of "+strings.Join(peerNames, ", ")+"; balsa-3@PATH is another build of balsa")
 	flags.IntVar(&s.passes, "passes", 3, "passes over all peers; medians are reported")
-	flags.DurationVar(&s.warmUp, "warm-up", 5*time.Minute, "longest warm-up of a peer; it ends when three rounds agree within 10 %; 0: none")
+	flags.DurationVar(&s.warmUp, "warm-up", 8*time.Minute, "longest warm-up of a JVM; it ends when three rounds agree within 10 %; other peers get one round; 0: none")
+	steal := flags.Float64("steal", 5, "percent of steal time above which a row is measured again and a round of the warm-up does not count; 100: no limit")
+	flags.DurationVar(&s.longestRest, "rest", 3*time.Minute, "how long a measurement waits at most until all clusters are at rest")
 	flags.DurationVar(&s.patience, "patience", 10*time.Second, "how long a measurement waits for records that are still open")
 	spreads := flags.String("spreads", "500x1,5000x12,10000x100,5000x1000", "RECORDS_PER_SECONDxPARTITIONS of the spread measurements")
 	flags.DurationVar(&s.latency, "latency", time.Minute, "length of each measurement at a fixed rate")
@@ -74,6 +80,7 @@ func parse(flags *flag.FlagSet, args []string) (*settings, error) {
 	flags.DurationVar(&s.disk, "disk", 5*time.Second, "length of each measurement of the disk's limit; 0: none")
 	flags.StringVar(&s.javaExtra, "java-properties", "", "more NAME=VALUE for the producer of ProducerPerformance, with spaces between them")
 	many := flags.String("partitions", "10x1000", "TOPICSxPARTITIONS of the partitions measurement")
+	flags.IntVar(&s.partitionPasses, "partitions-passes", 1, "passes of the partitions measurement")
 	flags.DurationVar(&s.recovery, "recovery", 6*time.Minute, "how long the partitions measurement waits for a healthy cluster")
 	flags.DurationVar(&s.idle, "idle", time.Minute, "how long the idle cluster is watched")
 	flags.IntVar(&s.idleParts, "idle-partitions", 1000, "partitions of the idle cluster, each with as many replicas as nodes")
@@ -86,6 +93,7 @@ func parse(flags *flag.FlagSet, args []string) (*settings, error) {
 	if err := flags.Parse(args); err != nil {
 		return nil, err
 	}
+	s.mostSteal = *steal / 100
 	errs := []error{s.choose(*run, *peers), s.check()}
 	each := func(name, list string, size int, take func([]int)) {
 		groups, err := numbers(name, list, size)
@@ -140,8 +148,11 @@ func (s *settings) choose(run, peers string) error {
 
 // check refuses values that would spoil a run of hours.
 func (s *settings) check() error {
-	if s.passes < 1 || s.rate < 1 || s.inFlight < 1 || s.polls < 1 {
-		return errors.New("-passes, -rate, -in-flight and -polls must be at least 1")
+	if s.passes < 1 || s.partitionPasses < 1 || s.rate < 1 || s.inFlight < 1 || s.polls < 1 {
+		return errors.New("-passes, -partitions-passes, -rate, -in-flight and -polls must be at least 1")
+	}
+	if s.mostSteal < 0 || s.mostSteal > 1 || math.IsNaN(s.mostSteal) {
+		return fmt.Errorf("-steal %g: want a percentage from 0 to 100", 100*s.mostSteal)
 	}
 	if s.latency <= 0 || s.produce <= 0 || s.recovery <= 0 {
 		return errors.New("-latency, -produce and -recovery must be longer than 0")
@@ -154,12 +165,9 @@ func (s *settings) check() error {
 
 func (s *settings) runs(kind string) bool { return slices.Contains(s.run, kind) }
 
-// restarts says whether a peer gets the partitions measurement. The control keeps no topics over a
-// restart. Topics without records are not flushed, so one peer stands for its -os and -fsync.
-func (s *settings) restarts(peer string) bool {
-	plain := strings.TrimSuffix(strings.TrimSuffix(peer, "-os"), "-fsync")
-	return !isControl(peer) && (plain == peer || !slices.Contains(s.peers, plain))
-}
+// restarting returns the peers of the partitions measurement. The control keeps no topics over a
+// restart. Topics without records are not flushed, so one peer stands for its cluster.
+func (s *settings) restarting() []string { return slices.DeleteFunc(s.firstPeers(), isControl) }
 
 // forSQS says whether the clients are those of SQS, or those of Kafka.
 func (s *settings) forSQS() bool { return s.run[0] == "sqs" || s.run[0] == "polls" }

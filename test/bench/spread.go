@@ -47,11 +47,12 @@ func (s *settings) fixedRates() []spread {
 }
 
 func (t *turn) measureSpread(ctx context.Context, w spread) error {
-	l := t.paced(fmt.Sprintf("bench-spread-%d-%d", w.rate, w.partitions), w.partitions, w.rate, []int{pacedSize}, t.latency)
+	l := t.paced(t.topic("spread"), w.partitions, w.rate, []int{pacedSize}, t.latency)
 	records := int64(l.Rate * l.Duration.Seconds())
 	if err := t.fits(records, pacedSize); err != nil {
 		return err
 	}
+	before := measure.ReadTicks()
 	err := t.onTopic(ctx, l, func(cl *kgo.Client) error {
 		sent, err := produce(ctx, t.peer, cl, l)
 		if err == nil {
@@ -61,7 +62,10 @@ func (t *turn) measureSpread(ctx context.Context, w spread) error {
 	})
 	if errors.Is(err, errNotReady) {
 		// No record was sent. The time that the first ones waited is a lower bound of the latency.
-		t.add(w.String(), sample{wanted: w.rate, open: int(records), elapsed: readyTimeout, p50: ms(readyTimeout), p99: ms(readyTimeout)})
+		t.add(w.String(), sample{
+			wanted: w.rate, open: int(records), elapsed: readyTimeout, p50: ms(readyTimeout), p99: ms(readyTimeout),
+			cost: measure.Cost{Steal: measure.ReadTicks().StealSince(before)},
+		})
 		return nil
 	}
 	return err

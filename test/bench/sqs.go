@@ -51,12 +51,12 @@ func measureSQS(ctx context.Context, s *settings, programs *programs) (err error
 		if queues[name], err = createQueue(ctx, peers[name], "bench"); err != nil {
 			return fmt.Errorf("%s: %w", name, err)
 		}
-		w, err := settle(s.warmUp, func(_ int, length time.Duration) ([]float64, error) {
+		w, err := s.settle(name, func(length time.Duration) ([]float64, float64, error) {
 			one, err := loadSQS(ctx, peers[name], queues[name], slices.Max(s.clients), length)
 			if err != nil {
-				return nil, err
+				return nil, 0, err
 			}
-			return []float64{one.rate()}, nil
+			return []float64{one.rate()}, one.stolen(), nil
 		})
 		if err != nil {
 			return fmt.Errorf("%s: %w", name, err)
@@ -69,23 +69,42 @@ func measureSQS(ctx context.Context, s *settings, programs *programs) (err error
 			if samples[clients] == nil {
 				samples[clients] = map[string][]sqsSample{}
 			}
-			for _, name := range s.peers {
-				one, err := loadSQS(ctx, peers[name], queues[name], clients, s.produce)
-				if err != nil {
-					return fmt.Errorf("%s: %w", name, err)
-				}
-				fmt.Fprintf(os.Stderr, "pass %d of %d: %s, %d clients: %s requests/s\n", pass+1, s.passes, name, clients, measure.Count(int(one.rate())))
+			fmt.Fprintf(os.Stderr, "pass %d of %d, %s\n", pass+1, s.passes, plainCount(clients, "client"))
+			kept, err := s.sqsRow(pass, func(name string) (sqsSample, error) {
+				return loadSQS(ctx, peers[name], queues[name], clients, s.produce)
+			})
+			if err != nil {
+				return err
+			}
+			for name, one := range kept {
 				samples[clients][name] = append(samples[clients][name], one)
 			}
 		}
 	}
-	printWarmUps(os.Stdout, s.peers, warmUps, "the requests per second")
+	printWarmUps(os.Stdout, warmUps, s.mostSteal, "the requests per second")
 	for _, clients := range s.clients {
 		printSQS(os.Stdout, s.peers, clients, samples[clients])
 	}
 	fmt.Printf("Each client sends a message of %s B, receives one and deletes it. Medians of the passes; ÷ is the first peer's value divided by the other's.\n",
 		measure.Count(sqsBody))
+	fmt.Println(stealLegend(s.mostSteal))
 	return nil
+}
+
+// sqsRow lets the peers take turns at a load, and returns the attempt with the least steal.
+func (s *settings) sqsRow(pass int, load func(peer string) (sqsSample, error)) (map[string]sqsSample, error) {
+	return leastStolen(s.mostSteal, func() (map[string]sqsSample, float64, error) {
+		attempt, steal := map[string]sqsSample{}, 0.0
+		for _, name := range rotated(s.peers, pass) {
+			one, err := load(name)
+			if err != nil {
+				return nil, 0, fmt.Errorf("%s: %w", name, err)
+			}
+			fmt.Fprintf(os.Stderr, "  %s: %s requests/s; steal %s\n", name, measure.Count(int(one.rate())), percent(one.stolen()))
+			attempt[name], steal = one, max(steal, one.stolen())
+		}
+		return attempt, steal, nil
+	})
 }
 
 // loadSQS lets clients work for a while. Each client finishes its last round of sqsActions, so the

@@ -10,9 +10,9 @@ import (
 	"strconv"
 )
 
-// sqsClient is one connection of a client of Amazon SQS. It shares the machine with the servers that
-// are measured, so it does as little as it can: requests are prepared, and of an answer it reads only
-// the status and the length. Not safe for concurrent use.
+// sqsClient is one connection of a client of Amazon SQS. It shares the machine with the servers
+// that are measured, so it does as little as it can: requests are prepared, and of an answer it
+// reads only the status and the length. Not safe for concurrent use.
 type sqsClient struct {
 	conn net.Conn
 	in   []byte // has room for the largest answer
@@ -34,8 +34,8 @@ func dialSQS(ctx context.Context, address string) (*sqsClient, error) {
 	return &sqsClient{conn: conn, in: make([]byte, maxAnswer), out: out, head: len(out)}, nil
 }
 
-// ask sends an action with its parameters in JSON, and returns the answer. It is valid until the next
-// call.
+// ask sends an action with its parameters in JSON, and returns the answer. It is valid until the
+// next call.
 func (c *sqsClient) ask(action string, parameters ...string) ([]byte, error) {
 	length := 0
 	for _, p := range parameters {
@@ -97,8 +97,8 @@ func contentLength(headers []byte) (int, error) {
 	return strconv.Atoi(string(digits))
 }
 
-// member returns the text of the first member with this name in an answer, or "". The texts that the
-// benchmark needs have no escapes.
+// member returns the text of the first member with this name in an answer, or "". The texts that
+// the benchmark needs have no escapes.
 func member(answer []byte, name string) string {
 	_, rest, _ := bytes.Cut(answer, []byte(`"`+name+`":"`))
 	text, _, _ := bytes.Cut(rest, []byte(`"`))

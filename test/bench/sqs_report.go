@@ -8,8 +8,8 @@ import (
 	"balsa/test/bench/measure"
 )
 
-// printSQS writes the table for one number of clients: a column for each peer, and how the first peer
-// compares with each other one.
+// printSQS writes the table for one number of clients: a column for each peer, and how the first
+// peer compares with each other one.
 func printSQS(out io.Writer, peers []string, clients int, samples map[string][]sqsSample) {
 	rows := [][]string{{plainCount(clients, "client"), peers[0]}}
 	for _, name := range peers[1:] {
@@ -30,7 +30,8 @@ func printSQS(out io.Writer, peers []string, clients int, samples map[string][]s
 			return measure.Ratio(measure.Each(one, sqsSample.rate), measure.Each(other, sqsSample.rate))
 		})
 	for i, title := range append([]string{"all requests"}, sqsActions...) {
-		action := (i + len(sqsActions)) % (len(sqsActions) + 1) // the latencies of all are the last ones
+		// The latencies of all are the last ones.
+		action := (i + len(sqsActions)) % (len(sqsActions) + 1)
 		p50, p99 := percentile(action, 50), percentile(action, 99)
 		add(title+", p50 / p99 in ms",
 			func(all []sqsSample) string {
@@ -49,6 +50,7 @@ func printSQS(out io.Writer, peers []string, clients int, samples map[string][]s
 		func(one, other []sqsSample) string {
 			return measure.Ratio(measure.Each(one, server), measure.Each(other, server))
 		})
+	add("steal", func(all []sqsSample) string { return percent(highestSteal(all)) }, func(_, _ []sqsSample) string { return "–" })
 	measure.Table(out, rows)
 	fmt.Fprintln(out)
 }

@@ -45,7 +45,7 @@ func (t *turn) fullSpeed(topic string, w workload, d time.Duration) load {
 // measureThroughput writes at full speed, then reads everything back. For balsa it measures the
 // disk's limit right before and after the writing.
 func (t *turn) measureThroughput(ctx context.Context, w workload) error {
-	l := t.fullSpeed(fmt.Sprintf("bench-%d-%d", w.partitions, w.size), w, t.produce)
+	l := t.fullSpeed(t.topic("throughput"), w, t.produce)
 	note := func(unit string, f figure) { t.note(&t.results.fullSpeed, w.String()+", "+unit, f) }
 	return t.onTopic(ctx, l, func(cl *kgo.Client) error {
 		before, err := t.diskLimit(ctx)
@@ -57,36 +57,40 @@ func (t *turn) measureThroughput(ctx context.Context, w workload) error {
 			return err
 		}
 		t.add(w.String()+", at full speed", sent)
-		note("MB/s", figure{value: sent.megabytes()})
-		note("length in s", figure{value: sent.elapsed.Seconds(), absolute: true})
-		note("servers' CPU µs/record", figure{value: sent.cost.Server.Seconds() * 1e6 / float64(sent.records)})
+		note("MB/s", figure{value: sent.megabytes(), steal: sent.stolen()})
+		note("length in s", figure{value: sent.elapsed.Seconds(), absolute: true, steal: sent.stolen()})
+		note("servers' CPU µs/record", figure{value: sent.cost.Server.Seconds() * 1e6 / float64(sent.records), steal: sent.stolen()})
 		after, err := t.diskLimit(ctx)
 		if err != nil {
 			return err
 		}
-		if before > 0 {
-			note("disk's limit before, MB/s", figure{value: before})
-			note("disk's limit after, MB/s", figure{value: after})
-			note("÷ disk's limit", figure{value: sent.megabytes() / ((before + after) / 2), absolute: true})
+		if before.value > 0 {
+			note("disk's limit before, MB/s", before)
+			note("disk's limit after, MB/s", after)
+			note("÷ disk's limit", figure{
+				value: sent.megabytes() / ((before.value + after.value) / 2), absolute: true, steal: max(before.steal, sent.stolen(), after.steal),
+			})
 		}
 		read, err := replay(ctx, t.peer, l)
 		if err != nil {
 			return err
 		}
 		t.add(w.String()+", read back", read)
-		note("read back, MB/s", figure{value: read.megabytes()})
-		note("read back, servers' CPU s/GiB", figure{value: read.cost.Server.Seconds() * (1 << 30) / float64(read.bytes)})
+		note("read back, MB/s", figure{value: read.megabytes(), steal: read.stolen()})
+		note("read back, servers' CPU s/GiB", figure{value: read.cost.Server.Seconds() * (1 << 30) / float64(read.bytes), steal: read.stolen()})
 		return nil
 	})
 }
 
 // diskLimit returns the disk's limit with a writer for each replica, or 0 if it is not measured. It
 // first writes the dirty pages of any peer, so that all are read back beside an idle disk.
-func (t *turn) diskLimit(ctx context.Context) (float64, error) {
+func (t *turn) diskLimit(ctx context.Context) (figure, error) {
 	if err := syncDisk(t.dir); err != nil || !isBalsa(t.name) || t.disk <= 0 {
-		return 0, err
+		return figure{}, err
 	}
-	return diskLimit(ctx, t.dir, int(t.replicas), t.disk, min(t.mostBytes, t.room/2))
+	before := measure.ReadTicks()
+	limit, err := diskLimit(ctx, t.dir, int(t.replicas), t.disk, min(t.mostBytes, t.room/2))
+	return figure{value: limit, steal: measure.ReadTicks().StealSince(before)}, err
 }
 
 // replay reads a topic from the beginning to its present end.

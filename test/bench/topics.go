@@ -118,7 +118,8 @@ func (b *block) run(ctx context.Context, p *peer, idle idleness, f func(name str
 		}
 		b.took = append(b.took, time.Since(start))
 	}
-	if err := measure.Sleep(ctx, 500*time.Millisecond); err != nil { // work in the background counts
+	// Work in the background counts.
+	if err := measure.Sleep(ctx, 500*time.Millisecond); err != nil {
 		return err
 	}
 	took, c, err := m.Stop()

@@ -2,97 +2,83 @@ package main
 
 import (
 	"context"
-	"errors"
 	"fmt"
 	"os"
-	"time"
 )
 
-// turn is one pass of one peer: a fresh instance is warmed up once, and then gets all measurements.
+// turn is one measurement of one peer, while all other clusters are at rest.
 type turn struct {
 	*settings
 	*peer
 
 	name    string
+	number  int    // unique in the run
 	jars    string // class path of Apache Kafka
 	room    int64  // bytes that a replica of one topic may take on the disk
 	results *results
 }
 
-// step is one measurement of a turn.
-type step struct {
+// row is a measurement that all peers take in turns.
+type row struct {
 	name string
-	run  func(context.Context) error
+	run  func(*turn, context.Context) error
 }
 
-// takeTurn measures a peer. A failed measurement does not end the turn while all nodes run.
-func takeTurn(ctx context.Context, s *settings, programs *programs, name string, r *results) (err error) {
-	p, err := programs.start(ctx, name)
-	if err != nil {
-		return err
-	}
-	defer func() { err = errors.Join(err, p.ended(), p.stop()) }()
-	free, err := freeBytes(p.dir)
-	if err != nil {
-		return err
-	}
-	t := &turn{settings: s, peer: p, name: name, jars: programs.kafka, room: free / 2 / int64(p.replicas), results: r}
-	w, err := settle(s.warmUp, func(n int, length time.Duration) ([]float64, error) { return t.warmUpRound(ctx, n, length) })
-	if err != nil {
-		return err
-	}
-	fmt.Fprintf(os.Stderr, "  warm-up: %v\n", w)
-	r.warmUps[name] = append(r.warmUps[name], w)
-	for _, step := range t.steps() {
-		if rested := t.rest(ctx); rested != nil {
-			return errors.Join(err, rested)
-		}
-		if failed := step.run(ctx); failed != nil {
-			fmt.Fprintf(os.Stderr, "  %s: %v\n", step.name, failed)
-			err = errors.Join(err, fmt.Errorf("%s: %w", step.name, failed))
-		}
-		if ctx.Err() != nil || p.ended() != nil {
-			break
+// rows returns the measurements of a pass in their order. Those that can overload a peer come late.
+func (s *settings) rows() []row {
+	var all []row
+	if s.runs("throughput") {
+		for _, w := range s.workloads {
+			all = append(all, row{w.String(), func(t *turn, ctx context.Context) error { return t.measureThroughput(ctx, w) }})
 		}
 	}
-	return err
-}
-
-// steps returns the measurements in their order. Those that can overload a peer come late. The
-// restart comes last, because it makes a JVM cold.
-func (t *turn) steps() []step {
-	var all []step
-	if t.runs("throughput") {
-		for _, w := range t.workloads {
-			all = append(all, step{w.String(), func(ctx context.Context) error { return t.measureThroughput(ctx, w) }})
+	if s.runs("java") {
+		for _, l := range s.javaLoads() {
+			all = append(all, row{"ProducerPerformance, " + l.name, func(t *turn, ctx context.Context) error { return t.measureJava(ctx, l) }})
 		}
 	}
-	if t.runs("java") {
-		for _, l := range t.javaLoads() {
-			all = append(all, step{"ProducerPerformance, " + l.name, func(ctx context.Context) error { return t.measureJava(ctx, l) }})
-		}
+	if s.runs("latency") {
+		all = append(all, row{"latency", (*turn).measureLatency})
 	}
-	if t.runs("latency") {
-		all = append(all, step{"latency", t.measureLatency})
-	}
-	for _, w := range t.fixedRates() {
-		all = append(all, step{w.String(), func(ctx context.Context) error { return t.measureSpread(ctx, w) }})
-	}
-	if t.runs("partitions") && t.restarts(t.name) {
-		all = append(all, step{"partitions", t.measurePartitions})
+	for _, w := range s.fixedRates() {
+		all = append(all, row{w.String(), func(t *turn, ctx context.Context) error { return t.measureSpread(ctx, w) }})
 	}
 	return all
 }
 
+// takeTurn waits until all clusters are at rest, and then runs a measurement of a peer.
+func (c *comparison) takeTurn(ctx context.Context, name string, into *results, run func(*turn, context.Context) error) error {
+	if err := c.rest(ctx); err != nil {
+		return err
+	}
+	cluster, config := clusterOf(name)
+	if c.running[cluster] == nil {
+		return fmt.Errorf("%s has lost a node", cluster)
+	}
+	p := c.running[cluster].with(config)
+	free, err := freeBytes(p.dir)
+	if err != nil {
+		return err
+	}
+	c.turns++
+	return run(&turn{
+		settings: c.settings, peer: p, name: name, number: c.turns, jars: c.programs.kafka, room: free / 2 / int64(p.replicas), results: into,
+	}, ctx)
+}
+
+// topic returns a name that the cluster has not seen. Brokers and clients can confuse a new topic
+// with a deleted one of the same name.
+func (t *turn) topic(purpose string) string { return fmt.Sprintf("bench-%d-%s", t.number, purpose) }
+
 // add records the sample of a workload.
 func (t *turn) add(workload string, one sample) {
-	fmt.Fprintf(os.Stderr, "  %s: %s; %s\n", workload, cell([]sample{one}), costs([]sample{one}))
+	fmt.Fprintf(os.Stderr, "  %s: %s; %s; steal %s\n", workload, cell([]sample{one}), costs([]sample{one}), percent(one.stolen()))
 	t.results.add(workload, t.name, one)
 }
 
 // note records a figure in a row of a table.
 func (t *turn) note(in *table, row string, f figure) {
-	fmt.Fprintf(os.Stderr, "  %s: %s\n", row, figureCell([]figure{f}))
+	fmt.Fprintf(os.Stderr, "  %s: %s; steal %s\n", row, figureCell([]figure{f}), percent(f.steal))
 	f.pass = t.results.pass
 	in.add(row, t.name, f)
 }

@@ -31,27 +31,38 @@ func TestRoundsAgree(t *testing.T) {
 }
 
 func TestSettle(t *testing.T) {
+	const noisy = -1 // a round with too much steal
 	for _, c := range []struct {
+		peer    string
 		limit   time.Duration
 		figures []float64
 		want    string
 	}{
-		{5 * time.Minute, []float64{43, 90, 130, 133, 128}, "100 s, 5 rounds, settled"},
-		{100 * time.Second, []float64{10, 20, 40, 50, 60}, "100 s, 5 rounds, **not settled** (50 %)"},
-		{99 * time.Second, []float64{10, 20, 40, 50}, "80 s, 4 rounds, **not settled** (150 %)"},
-		{8 * time.Second, []float64{1, 1, 1}, "6 s, 3 rounds, settled"},
-		{0, nil, "none"},
+		{"kafka-3", 5 * time.Minute, []float64{43, 90, 130, 133, 128}, "100 s, 5 rounds, settled"},
+		{"kafka-3", 100 * time.Second, []float64{10, 20, 40, 50, 60}, "100 s, 5 rounds, **not settled** (50 %)"},
+		{"kafka-3", 99 * time.Second, []float64{10, 20, 40, 50}, "80 s, 4 rounds, **not settled** (150 %)"},
+		{"kafka-3", 5 * time.Minute, []float64{130, noisy, 133, noisy, 128}, "100 s, 5 rounds, 2 with too much steal, settled"},
+		{"kafka-3", 80 * time.Second, []float64{noisy, noisy, noisy, noisy}, "80 s, 4 rounds, 4 with too much steal, **not settled**"},
+		{elasticMQ, 8 * time.Second, []float64{1, 1, 1}, "6 s, 3 rounds, settled"},
+		{"kafka-3", 0, nil, "none"},
+		{"balsa-3", 5 * time.Minute, []float64{noisy}, "20 s, 1 round, no JVM"},
+		{"balsa-3", 0, nil, "none"},
 	} {
 		synctest.Test(t, func(t *testing.T) {
-			w, err := settle(c.limit, func(n int, length time.Duration) ([]float64, error) {
-				if n > len(c.figures) {
-					return nil, errors.New("one round too many")
+			s, left := &settings{warmUp: c.limit, mostSteal: 0.05}, c.figures
+			w, err := s.settle(c.peer, func(length time.Duration) ([]float64, float64, error) {
+				if len(left) == 0 {
+					return nil, 0, errors.New("one round too many")
 				}
 				time.Sleep(length)
-				return c.figures[n-1 : n], nil
+				figure := left[0]
+				if left = left[1:]; figure == noisy {
+					return []float64{50}, 0.051, nil
+				}
+				return []float64{figure}, 0.05, nil
 			})
 			if err != nil || w.String() != c.want {
-				t.Errorf("limit %v: got %q, %v, want %q", c.limit, w, err, c.want)
+				t.Errorf("%s, limit %v: got %q, %v, want %q", c.peer, c.limit, w, err, c.want)
 			}
 		})
 	}

@@ -13,11 +13,12 @@ import (
 	"balsa/test/harness"
 )
 
-// Cost is processor time, disk writes and context switches.
+// Cost is processor time, disk writes and context switches, and the steal time beside them.
 type Cost struct {
 	Server, Client time.Duration
-	Written        int64 // bytes that the machine's disks wrote
-	Switches       int64 // of the servers' threads, see harness.Switches
+	Written        int64   // bytes that the machine's disks wrote
+	Switches       int64   // of the servers' threads, see harness.Switches
+	Steal          float64 // of the whole machine, see Ticks.StealSince
 }
 
 // Meter measures the cost between Start and Stop.
@@ -25,19 +26,23 @@ type Meter struct {
 	Since  time.Time
 	pids   []int
 	before Cost
+	ticks  Ticks
 }
 
 // Start begins to measure servers, and this process, which is their client.
 func Start(pids []int) (*Meter, error) {
 	before, err := soFar(pids)
-	return &Meter{Since: time.Now(), pids: pids, before: before}, err
+	return &Meter{Since: time.Now(), pids: pids, before: before, ticks: ReadTicks()}, err
 }
 
 // Stop returns the elapsed time and the cost.
 func (m *Meter) Stop() (time.Duration, Cost, error) {
 	took := time.Since(m.Since)
 	now, err := soFar(m.pids)
-	return took, Cost{now.Server - m.before.Server, now.Client - m.before.Client, now.Written - m.before.Written, now.Switches - m.before.Switches}, err
+	return took, Cost{
+		Server: now.Server - m.before.Server, Client: now.Client - m.before.Client, Written: now.Written - m.before.Written,
+		Switches: now.Switches - m.before.Switches, Steal: ReadTicks().StealSince(m.ticks),
+	}, err
 }
 
 func soFar(pids []int) (Cost, error) {
