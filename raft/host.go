@@ -67,6 +67,7 @@ type Host struct {
 	draining    atomic.Bool
 	stable      *stableDB
 	pool        buffers
+	answers     sync.Pool // empty channels for answers of the library
 	events      leadershipEvents
 	throttle    throttle
 	commits     histogram.Histogram

@@ -183,10 +183,13 @@ func (in *inbound) append(ctx context.Context, f frame) {
 		in.respond(f, nil, err)
 		return
 	}
-	if group := in.host.lookup(g); group != nil {
-		group.skipTrimmed(req)
+	group, err := in.host.awaitGroup(ctx, g, openGrace)
+	if err != nil {
+		in.respond(f, nil, err)
+		return
 	}
-	resp, err := in.deliver(ctx, g, hraft.RPC{Command: req})
+	group.skipTrimmed(req)
+	resp, err := group.deliver(hraft.RPC{Command: req})
 	if err != nil {
 		if errors.Is(err, ErrClosed) {
 			f.body = nil // not for reuse: the library may still be writing these bytes to the log
@@ -197,11 +200,6 @@ func (in *inbound) append(ctx context.Context, f frame) {
 	r, ok := resp.(*hraft.AppendEntriesResponse)
 	if !ok {
 		in.respond(f, nil, fmt.Errorf("append answered with %T", resp))
-		return
-	}
-	group := in.host.lookup(g)
-	if group == nil {
-		in.respond(f, nil, ErrClosed)
 		return
 	}
 	if err := group.trans.correctAnswer(req, r); err != nil {
@@ -217,6 +215,11 @@ func (in *inbound) deliver(ctx context.Context, id GroupID, rpc hraft.RPC) (any,
 	if err != nil {
 		return nil, err
 	}
+	return g.deliver(rpc)
+}
+
+// deliver passes a request to the library and waits for the answer.
+func (g *Group) deliver(rpc hraft.RPC) (any, error) {
 	joins := g.Joining() // read first: the replica may finish joining after it has answered
 	if isElection(rpc.Command) && joins {
 		return nil, errJoining // votingGuard would refuse as well, but the library would raise the term first
@@ -224,15 +227,23 @@ func (in *inbound) deliver(ctx context.Context, id GroupID, rpc hraft.RPC) (any,
 	if err := g.prepareElection(rpc.Command); err != nil {
 		return nil, err
 	}
-	answer := make(chan hraft.RPCResponse, 1)
+	answer, reused := g.host.answers.Get().(chan hraft.RPCResponse)
+	if !reused {
+		answer = make(chan hraft.RPCResponse, 1)
+	}
 	rpc.RespChan = answer
 	select {
-	case g.trans.requests <- rpc:
-	case <-g.trans.ctx.Done():
-		return nil, ErrClosed
+	case g.trans.requests <- rpc: // quicker than the next select
+	default:
+		select {
+		case g.trans.requests <- rpc:
+		case <-g.trans.ctx.Done():
+			return nil, ErrClosed
+		}
 	}
 	select {
 	case a := <-answer:
+		g.host.answers.Put(answer)
 		if g.trans.ctx.Err() == nil {
 			g.checkVote(a.Response)
 			if joins {

@@ -44,6 +44,7 @@ type conn struct {
 	out    outbox
 	inline int64 // copyBelow or copyEncrypted
 
+	channels   sync.Pool     // empty channels for pending
 	responses  atomic.Uint64 // how many frames were read
 	unanswered atomic.Int64  // bytes of the requests that wait for their responses
 
@@ -93,12 +94,18 @@ func (c *conn) close() {
 	}
 	_ = c.nc.Close() // its error adds nothing to that of the failed read or write
 	close(c.done)
+	for _, ch := range waiting {
+		close(ch)
+	}
 }
 
 // request sends a frame of body followed by records, and returns the body of the response. The
 // caller returns that to the pool. If the connection breaks, the error is ErrUnreachable.
 func (c *conn) request(ctx context.Context, typ frameType, body []byte, records *log.Slice) ([]byte, error) {
-	ch := make(chan frame, 1)
+	ch, reused := c.channels.Get().(chan frame)
+	if !reused {
+		ch = make(chan frame, 1)
+	}
 	c.mu.Lock()
 	if c.pending == nil {
 		c.mu.Unlock()
@@ -119,10 +126,12 @@ func (c *conn) request(ctx context.Context, typ frameType, body []byte, records 
 		return nil, fmt.Errorf("%w: %w", ErrUnreachable, err)
 	}
 	select {
-	case f := <-ch:
+	case f, answered := <-ch:
+		if !answered {
+			return nil, ErrUnreachable
+		}
+		c.channels.Put(ch)
 		return responseBody(f, typ)
-	case <-c.done:
-		return nil, ErrUnreachable
 	case <-ctx.Done():
 		c.mu.Lock()
 		delete(c.pending, id)

@@ -51,7 +51,18 @@ func (g *Group) leads() bool {
 }
 
 // leadsOthers reports whether this replica leads, and needs another voter to commit.
-func (g *Group) leadsOthers() bool { return g.leads() && len(g.Voters()) > 1 }
+func (g *Group) leadsOthers() bool {
+	if !g.leads() {
+		return false
+	}
+	voters := 0
+	for _, s := range g.trans.started.Load().GetConfiguration().Configuration().Servers {
+		if s.Suffrage == hraft.Voter {
+			voters++
+		}
+	}
+	return voters > 1
+}
 
 // Votes reports whether this replica is a voting member, as far as it knows.
 func (g *Group) Votes() bool {

@@ -132,7 +132,7 @@ func (h *Host) startGroup(g *Group, conf *hraft.Config, logs hraft.LogStore, sta
 	}
 	g.trans = newGroupTransport(h, g.id, g.plog, store, &g.disk)
 	if store != nil {
-		store.storing = g.trans.idle.storing
+		store.storing = g.trans.storing
 	}
 	logs, snaps = brakedLogs{logs, &g.trans.brake}, brakedSnapshots{snaps, &g.trans.brake}
 	g.votes = stable

@@ -5,6 +5,7 @@ package bytepool
 import (
 	"math/bits"
 	"sync"
+	"unsafe"
 )
 
 const (
@@ -15,6 +16,7 @@ const (
 // Pool lends buffers in power-of-two classes from 4 KiB to 4 MiB. The zero value is ready. Safe for
 // concurrent use.
 type Pool struct {
+	// classes hold the first byte of each buffer. A slice would need an allocation for each Put.
 	classes [maxShift - minShift + 1]sync.Pool
 }
 
@@ -24,8 +26,8 @@ func (p *Pool) Get(n int) []byte {
 	if c >= len(p.classes) {
 		return make([]byte, n)
 	}
-	if b, ok := p.classes[c].Get().(*[]byte); ok {
-		return (*b)[:n]
+	if first, ok := p.classes[c].Get().(*byte); ok {
+		return unsafe.Slice(first, 1<<(c+minShift))[:n]
 	}
 	return make([]byte, n, 1<<(c+minShift))
 }
@@ -36,8 +38,7 @@ func (p *Pool) Put(b []byte) {
 	if c >= len(p.classes) || cap(b) != 1<<(c+minShift) {
 		return
 	}
-	b = b[:0]
-	p.classes[c].Put(&b)
+	p.classes[c].Put(unsafe.SliceData(b))
 }
 
 func class(n int) int {
