@@ -3,20 +3,13 @@ package raft
 import (
 	"context"
 	"slices"
+	"sync/atomic"
 	"time"
 
 	hraft "github.com/hashicorp/raft"
 
 	"balsa/internal/timers"
 )
-
-// A group gets a new leader in one of these ways:
-//
-//   - The leader's node died: peerDied.
-//   - A replica was opened, and its group has no leader: CampaignIfLeaderless.
-//   - The leader cannot append to its log, and asks another voter: callSuccessor.
-//   - The leader hands over: TransferLeadership.
-//   - None of these helped: seekLeaders.
 
 const (
 	// campaignStep is the time between two candidates for a group: each stands only if those before
@@ -26,173 +19,207 @@ const (
 	campaignStepMax = 8 * campaignStep
 	// aliveCheck is how often a candidate checks for a living majority if no link comes up.
 	aliveCheck = time.Second
-	// campaignGiveUp ends a replica's attempts to be elected. seekLeaders starts new ones.
-	campaignGiveUp = 30 * time.Second
-	// seekInterval is how often seekLeaders checks all groups. seekGiveUp ends the attempts that it
-	// starts.
-	seekInterval = time.Second
-	seekGiveUp   = 3 * time.Second
+	// yieldPatience bounds the time for which a campaign waits for other voters that make progress.
+	yieldPatience = time.Minute
+	// wantedPatience bounds the time for which clients wait only because a voter's node has not
+	// opened its replica yet.
+	wantedPatience = 3 * time.Second
 )
 
-// CampaignIfLeaderless makes this replica stand for election if the group has no leader. Voters
-// stand in turn, and the preferred leader is the first. On a cold start and in a new group this
-// saves the wait for an election timeout.
-func (g *Group) CampaignIfLeaderless() {
-	voters := g.Voters()
-	turn := slices.Index(voters, g.host.node)
-	if turn >= 0 {
-		c := g.newCampaign(voters, turn, campaignGiveUp)
-		c.awaitsOpening = g.plog != nil // the metadata tells a node which replicas to open
-		c.start()
+// campaign is the attempts of a replica to be elected. It stands in its turn until the group has a
+// leader, or giveUp is over. All voters get a turn in each round, because a candidate that lacks
+// entries cannot win.
+//
+// A candidate ends the election before it and deposes a leader, even if it cannot win. Therefore
+// the other voters are asked first, see canvass.
+type campaign struct {
+	group  *Group
+	voters []NodeID
+	turn   int
+	giveUp time.Duration
+	began  time.Time
+	// awaitsOpening makes the campaign wait for voters whose nodes are opening their replicas. It
+	// is not set after a leader's death: a majority can serve long before that node is back.
+	awaitsOpening bool
+
+	wanted moment // since when clients wait for the group
+	// claims is set while the replica has the first turn and has not used it, and while it stands.
+	claims atomic.Bool
+	// news ends a wait: the group has a leader, or a voter whose turn it was lacks entries.
+	news chan struct{}
+}
+
+func (g *Group) newCampaign(voters []NodeID, turn int, giveUp time.Duration) *campaign {
+	c := &campaign{group: g, voters: voters, turn: turn, giveUp: giveUp, began: time.Now(), news: make(chan struct{}, 1)}
+	c.claims.Store(turn == 0)
+	if g.plog == nil || g.disposable { // the cluster itself waits for the metadata and the coordinators
+		c.wanted.set()
+	}
+	return c
+}
+
+// start runs the campaign in the background, unless the replica has one already.
+func (c *campaign) start() {
+	if c.group.campaign.CompareAndSwap(nil, c) {
+		c.group.host.running.Go(c.run)
 	}
 }
 
-// peerDied is called when a node is considered dead. In each group that hears no leader now, this
-// node stands for election in turn with the other survivors, without waiting for an election
-// timeout.
-//
-// A refused connection, or another process at the node's address, proves that the node is dead. If
-// it only stopped answering, the other voters have to agree, see canvass.
-func (h *Host) peerDied(dead NodeID, why string) {
-	campaigns := 0
-	for _, g := range h.openGroups() {
-		if g.Leadership().Leader == dead {
-			g.leaderLost.set()
-		}
-		if g.hearsLeader() {
-			continue
-		}
-		voters := g.Voters()
-		survivors := slices.DeleteFunc(slices.Clone(voters), func(n NodeID) bool { return n == dead || !h.Alive(n) })
-		turn := slices.Index(survivors, h.node)
-		if turn < 0 {
-			continue
-		}
-		campaigns++
-		// Turns differ between groups, so that the new leaderships spread over the survivors.
-		turn = (turn + int(g.id.hash()%uint32(len(survivors)))) % len(survivors)
-		g.newCampaign(voters, turn, campaignGiveUp).start()
+func (c *campaign) run() {
+	g := c.group
+	defer g.campaign.Store(nil)
+	ctx, cancel := context.WithTimeout(g.trans.ctx, c.giveUp)
+	defer cancel()
+	if !g.awaitMajority(ctx, c.voters) {
+		return
 	}
-	h.logger.Warn("peer is gone", "peer", dead, "why", why, "leaderless", campaigns)
-}
-
-// seekLeaders finds a leader for groups that no event helps. When a majority of a group's voters is
-// alive and has heard no leader for a while, the voters stand for election in turn. It also ends
-// the leadership of replicas that have lost their majority.
-//
-// The cost for a group with a leader is a few reads from memory each second.
-func (h *Host) seekLeaders(ctx context.Context) {
-	due := map[*Group]time.Time{} // when to stand for election in the groups without a leader
-	var watch heldUp
-	timers.Every(ctx, seekInterval, func() {
-		if !watch.tick(seekInterval, h.timing) {
+	if c.turn > 0 && !c.wait(ctx, time.Duration(c.turn)*campaignStep) {
+		return
+	}
+	backoff := campaignStep
+	for !g.hearsLeader() && g.trans.ctx.Err() == nil {
+		step := campaignStep
+		switch c.attempt() {
+		case yielded:
+			continue
+		case stood:
+			step, backoff = backoff, min(2*backoff, campaignStepMax)
+		case refrained:
+		}
+		if g.hearsLeader() || !timers.Sleep(ctx, time.Duration(len(c.voters)-1)*campaignStep+step+c.tieBreak(step)) {
 			return
 		}
-		now, before := time.Now(), due
-		due = map[*Group]time.Time{}
-		for _, g := range h.openGroups() {
-			if g.raft.State() == hraft.Leader && !g.keepsMajority() {
-				g.logger.Debug("lost the majority, stepping down")
-				g.followNobody()
-				continue
-			}
-			if g.hearsLeader() {
-				continue
-			}
-			at, again := before[g]
-			switch {
-			case !again:
-				at = now.Add(h.timing.Heartbeat / 2)
-			case g.raft.State() != hraft.Leader && g.Leadership().Leader != NoNode:
-				g.followNobody()
-			}
-			if !now.Before(at) && g.seekLeader() {
-				at = now.Add(2 * h.timing.Heartbeat)
-			}
-			due[g] = at
+	}
+}
+
+// attempt is what a replica did in one turn.
+type attempt int
+
+const (
+	refrained attempt = iota // it could not win
+	yielded                  // it has waited for another voter, and keeps its turn
+	stood
+)
+
+// attempt waits until the node admits another election, and stands if the other voters agree. It
+// returns when that election is decided.
+func (c *campaign) attempt() attempt {
+	g := c.group
+	if g.plog != nil { // the metadata group never waits for partitions
+		queue := &g.host.elections.later
+		if c.claims.Load() {
+			queue = &g.host.elections.first
 		}
-	})
+		if !queue.enter(g.trans.ctx, c) {
+			return refrained
+		}
+		defer queue.leave()
+	}
+	defer c.claims.Store(false)
+	for !g.hearsLeader() && g.trans.ctx.Err() == nil {
+		if c.expectsClaim() {
+			return c.yield()
+		}
+		switch v := c.canvass(); {
+		case v.claimed:
+			g.host.elections.claimed.set()
+			return c.yield()
+		case v.unopened: // the answer has waited for that replica
+		case v.wins && c.stand(v.term):
+			return stood
+		default:
+			return refrained
+		}
+	}
+	return refrained
 }
 
-// seekLeader makes this replica stand for election in its turn. It returns false if the replica has
-// no vote, or if too few voters are alive.
-func (g *Group) seekLeader() bool {
-	voters := g.Voters()
-	turn := slices.Index(voters, g.host.node)
-	if turn < 0 || g.Joining() || !g.majorityAlive(voters) {
+// expectsClaim reports whether another voter would probably claim this election, because one has
+// just claimed another. A busy node must not get a question about each of its groups.
+func (c *campaign) expectsClaim() bool {
+	claimed := &c.group.host.elections.claimed
+	return claimed.isSet() && !claimed.longAgo(campaignStep) && !c.claims.Load() && !c.wanted.isSet() &&
+		time.Since(c.began) < yieldPatience
+}
+
+// yield gives another voter time for its election. The campaign keeps its place meanwhile, so that
+// those behind it need not wake up.
+func (c *campaign) yield() attempt {
+	c.claims.Store(false)
+	c.wait(c.group.trans.ctx, campaignStep)
+	return yielded
+}
+
+// stand makes the replica stand in a term after the given one, and waits until the election is
+// decided. It returns false if the replica may not stand.
+func (c *campaign) stand(after uint64) bool {
+	g := c.group
+	c.claims.Store(true)
+	before, began := g.raft.CurrentTerm(), time.Now()
+	if !g.campaignAfter(after) {
 		return false
 	}
-	g.newCampaign(voters, turn, seekGiveUp).start()
+	for c.wait(g.trans.ctx, campaignStep) && time.Since(began) < electionPatience {
+		switch g.raft.State() {
+		case hraft.Leader:
+			if g.Leadership().Ready {
+				g.host.elections.progress.set()
+				return true
+			}
+		default:
+			begun := g.raft.CurrentTerm() > before && len(g.trans.requests) == 0
+			if g.hearsLeader() || begun && !g.ballot.storing.isSet() && g.trans.askedVotes.Load() == 0 {
+				return true
+			}
+		}
+	}
 	return true
 }
 
-// Campaign makes this replica stand for election at once. It does nothing if the replica leads
-// already, has no vote yet, or could not append entries as the leader. There is no pre-vote, so a
-// healthy leader would be deposed: call it only if the group has none.
-func (g *Group) Campaign() { g.campaignAfter(0) }
-
-// campaignAfter is Campaign for an election in a later term than the given one. It reports whether
-// the replica stands.
-func (g *Group) campaignAfter(term uint64) bool {
-	if g.raft.State() == hraft.Leader || g.Joining() || !g.Votes() || g.disk.stalled() {
-		return false
-	}
-	if g.disk.refusedWithin(refusalRest) && len(g.Voters()) > 1 {
-		return false // another voter should lead
-	}
-	g.trans.campaign(g.raft, term)
-	return true
-}
-
-// campaign makes the library stand for election at once, as a leadership transfer does. The
-// election has a later term than after.
-//
-// A candidate would ignore that and go on waiting for votes, up to an election timeout. So it is
-// made a follower first, by an append of a later term that names no leader.
-func (t *groupTransport) campaign(r *hraft.Raft, after uint64) {
-	header := hraft.RPCHeader{ProtocolVersion: hraft.ProtocolVersionMax}
-	if term := r.CurrentTerm(); r.State() == hraft.Candidate || term < after {
-		t.tell(&hraft.AppendEntriesRequest{RPCHeader: header, Term: max(term+1, after)})
-	}
-	t.tell(&hraft.TimeoutNowRequest{RPCHeader: header})
-}
-
-// tell passes a request to the library and ignores the answer. The request is dropped if the
-// library's queue is full.
-func (t *groupTransport) tell(request any) {
+// wait waits for news, at most for d. It returns false if ctx has ended.
+func (c *campaign) wait(ctx context.Context, d time.Duration) bool {
+	timer := time.NewTimer(d)
+	defer timer.Stop()
 	select {
-	case t.requests <- hraft.RPC{Command: request, RespChan: make(chan hraft.RPCResponse, 1)}:
-	default:
+	case <-c.news:
+	case <-timer.C:
+	case <-ctx.Done():
+		return false
+	}
+	return true
+}
+
+// wakeCampaign ends the wait of this replica's campaign, if it has one.
+func (g *Group) wakeCampaign() {
+	if c := g.campaign.Load(); c != nil {
+		select {
+		case c.news <- struct{}{}:
+		default:
+		}
 	}
 }
 
-// hearsLeader reports whether this replica leads, or has recently heard from the leader.
-func (g *Group) hearsLeader() bool { return g.heardLeader() != NoNode }
-
-// heardLeader returns the leader that this replica hears, which may be this node, or NoNode. The
-// library alone does not know that: it names a leader until it learns of another.
-func (g *Group) heardLeader() NodeID {
-	switch g.raft.State() {
-	case hraft.Leader:
-		if !g.disk.stalled() {
-			return g.host.node
-		}
-	case hraft.Follower, hraft.Candidate: // a candidate that lost remains one, and follows the winner
-		l, heard := g.Leadership().Leader, g.lastHeard()
-		if l != NoNode && g.host.Alive(l) && g.leaderLost.before(heard) && time.Since(heard) < g.host.timing.Heartbeat {
-			return l
-		}
-	}
-	return NoNode
+// tieBreak returns less than half a step, and a different time on each voter. Two voters can have
+// the same turn if different events began their campaigns. With equal pauses they would end each
+// other's elections in every round.
+func (c *campaign) tieBreak(step time.Duration) time.Duration {
+	return step * time.Duration(slices.Index(c.voters, c.group.host.node)) / time.Duration(2*len(c.voters))
 }
 
-// lastHeard returns when this replica last heard from its leader.
-func (g *Group) lastHeard() time.Time {
-	contact := g.raft.LastContact()
-	if at := g.heard.at.Load(); at != nil && at.After(contact) {
-		return *at
+// awaitMajority waits until a majority of the voters is alive. It returns false if ctx ended first.
+func (g *Group) awaitMajority(ctx context.Context, voters []NodeID) bool {
+	for {
+		linked := g.host.nextLink()
+		if g.majorityAlive(voters) {
+			return true
+		}
+		select {
+		case <-linked:
+		case <-time.After(aliveCheck):
+		case <-ctx.Done():
+			return false
+		}
 	}
-	return contact
 }
 
 func (g *Group) majorityAlive(voters []NodeID) bool {

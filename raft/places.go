@@ -1,0 +1,101 @@
+package raft
+
+import (
+	"container/list"
+	"context"
+	"sync"
+)
+
+// electionPlaces is how many elections a node runs at once in each queue. They share fsyncs and
+// frames, so more would not finish sooner.
+const electionPlaces = 128
+
+// places lets electionPlaces campaigns go on at once. The others wait in the order of their
+// arrival, except that those for which clients wait come first. The zero value is ready.
+type places struct {
+	mu             sync.Mutex // guards the fields below
+	taken          int
+	wanted, others list.List // of *campaign
+	waiting        map[*campaign]waiter
+}
+
+// waiter is a campaign that waits for a place.
+type waiter struct {
+	queue    *list.List
+	element  *list.Element
+	admitted chan struct{}
+}
+
+// enter waits for a place. If it returns true, the caller must call leave. It returns false if ctx
+// has ended.
+func (p *places) enter(ctx context.Context, c *campaign) bool {
+	p.mu.Lock()
+	if p.taken < electionPlaces {
+		p.taken++
+		p.mu.Unlock()
+		return true
+	}
+	admitted := make(chan struct{})
+	p.enqueue(c, admitted)
+	p.mu.Unlock()
+	select {
+	case <-admitted:
+		return true
+	case <-ctx.Done():
+	}
+	p.mu.Lock()
+	waits := p.dequeue(c) != nil
+	p.mu.Unlock()
+	if !waits {
+		p.leave()
+	}
+	return false
+}
+
+// leave gives a place to the next campaign.
+func (p *places) leave() {
+	p.mu.Lock()
+	defer p.mu.Unlock()
+	for _, queue := range []*list.List{&p.wanted, &p.others} {
+		if front := queue.Front(); front != nil {
+			next, _ := front.Value.(*campaign)
+			close(p.dequeue(next))
+			return
+		}
+	}
+	p.taken--
+	p.waiting = nil // a map does not shrink
+}
+
+// hurry moves a campaign that is wanted now ahead of those that are not.
+func (p *places) hurry(c *campaign) {
+	p.mu.Lock()
+	defer p.mu.Unlock()
+	if admitted := p.dequeue(c); admitted != nil {
+		p.enqueue(c, admitted)
+	}
+}
+
+// enqueue makes c wait. The caller holds mu.
+func (p *places) enqueue(c *campaign, admitted chan struct{}) {
+	queue := &p.others
+	if c.wanted.isSet() {
+		queue = &p.wanted
+	}
+	if p.waiting == nil {
+		p.waiting = map[*campaign]waiter{}
+	}
+	p.waiting[c] = waiter{queue, queue.PushBack(c), admitted}
+}
+
+// dequeue removes c, and returns the channel that admits it; nil if c does not wait. The caller
+// holds mu.
+func (p *places) dequeue(c *campaign) chan struct{} {
+	w, waits := p.waiting[c]
+	if !waits {
+		return nil
+	}
+	w.queue.Remove(w.element)
+	delete(p.waiting, c)
+	return w.admitted
+}

@@ -1,0 +1,144 @@
+package raft
+
+import (
+	"cmp"
+	"context"
+	"strconv"
+	"time"
+
+	"balsa/internal/wire"
+)
+
+// leaderService tells a voter that wants to stand for election about another replica. The request
+// is a question, and the answer a stance.
+const leaderService uint8 = 0
+
+// question asks for the stance of a replica. Earlier releases send and read only the group.
+type question struct {
+	group GroupID
+	// wantsStance is not set by the releases that accept only an answer of 4 bytes, the leader.
+	wantsStance   bool
+	wanted        bool   // clients wait for the group
+	awaitsOpening bool   // see campaign
+	end           logEnd // of the caller's log
+}
+
+// Fields implements wire.Message.
+func (q *question) Fields(f *wire.Fields) {
+	groupFields(f, &q.group)
+	if f.Reading() && !f.More() {
+		return
+	}
+	f.Bool(&q.wantsStance)
+	f.Bool(&q.wanted)
+	f.Bool(&q.awaitsOpening)
+	wire.Fixed64(f, &q.end.term)
+	wire.Fixed64(f, &q.end.index)
+}
+
+// stance says how a replica would answer a request for its vote. If it hears a leader, the other
+// fields are zero. They are also zero in the answer of an earlier release, which therefore counts
+// as a vote for any candidate.
+type stance struct {
+	leader NodeID // the leader that it hears, or NoNode
+	// abstains is set if the replica has no vote yet, or is busy with another election.
+	abstains bool
+	term     uint64
+	end      logEnd
+	// claims is set if the replica stands, or has the first turn and waits until its node admits the
+	// election.
+	claims bool
+	// unopened is set if the node has no replica yet, but is opening replicas.
+	unopened bool
+}
+
+// leaderLen is the length of a stance's first field.
+const leaderLen = 4
+
+// Fields implements wire.Message.
+func (s *stance) Fields(f *wire.Fields) {
+	wire.Fixed32(f, &s.leader)
+	if f.Reading() && !f.More() {
+		return
+	}
+	f.Bool(&s.abstains)
+	termField(f, &s.term)
+	wire.Fixed64(f, &s.end.term)
+	wire.Fixed64(f, &s.end.index)
+	f.Bool(&s.claims)
+	f.Bool(&s.unopened)
+}
+
+// logEnd is the last entry of a log.
+type logEnd struct{ term, index uint64 }
+
+// behind reports whether a log is less up to date than another, as Raft's election defines it.
+func (e logEnd) behind(other logEnd) bool {
+	return cmp.Or(cmp.Compare(e.term, other.term), cmp.Compare(e.index, other.index)) < 0
+}
+
+// logEnd returns the entry that the library compares in an election. It is the last one of the log
+// or of the snapshot.
+func (g *Group) logEnd() logEnd {
+	if g.plog != nil { // see correctLastEntry
+		index, epoch := g.plog.LastEntry()
+		return logEnd{term: uint64(epoch), index: uint64(index)}
+	}
+	stats := g.raft.Stats() // slow, but no other method has the term
+	number := func(name string) uint64 {
+		n, _ := strconv.ParseUint(stats[name], 10, 64) // the library has formatted it
+		return n
+	}
+	entry := logEnd{term: number("last_log_term"), index: number("last_log_index")}
+	if index := number("last_snapshot_index"); index > entry.index {
+		return logEnd{term: number("last_snapshot_term"), index: index}
+	}
+	return entry
+}
+
+func (g *Group) stance() stance {
+	if leader := g.heardLeader(); leader != NoNode {
+		return stance{leader: leader}
+	}
+	return stance{
+		leader: NoNode, abstains: g.Joining() || g.ballot.busy(), term: g.raft.CurrentTerm(), end: g.logEnd(), claims: g.claims(),
+	}
+}
+
+// claims reports whether other voters should leave the next election to this replica.
+func (g *Group) claims() bool {
+	c := g.campaign.Load()
+	if c == nil { // a replica that has just opened begins its campaign next
+		voters := g.Voters()
+		return time.Since(g.opened) < campaignStep && len(voters) > 0 && voters[0] == g.host.node
+	}
+	return c.claims.Load() && (time.Since(c.began) < stallLimit || g.host.elections.progressing())
+}
+
+// serveLeader implements leaderService. A node without a replica of the group promises its vote:
+// the replica may be about to open, and a request for its vote waits for that.
+func (h *Host) serveLeader(ctx context.Context, _ NodeID, payload []byte) ([]byte, error) {
+	var q question
+	if err := decodeBody(payload, &q); err != nil {
+		return nil, err
+	}
+	s, g := stance{leader: NoNode}, h.lookup(q.group)
+	if g == nil && q.awaitsOpening && h.elections.opening.Load() > 0 && h.elections.progressing() {
+		g, _ = h.awaitGroup(ctx, q.group, campaignStep)
+		s.unopened = true
+	}
+	if g != nil {
+		s = g.stance()
+		if q.wanted {
+			g.Hurry()
+		}
+		if q.wantsStance && q.end.behind(s.end) {
+			g.wakeCampaign() // the caller gets no vote here, so its turn is over
+		}
+	}
+	answer := wire.Append(nil, &s)
+	if !q.wantsStance {
+		return answer[:leaderLen], nil
+	}
+	return answer, nil
+}
