@@ -1,10 +1,15 @@
 package raft
 
 import (
+	"errors"
 	"path/filepath"
 	"strings"
 	"sync"
 	"testing"
+	"testing/synctest"
+	"time"
+
+	"go.etcd.io/bbolt"
 )
 
 func TestStableStoreKeepsTermsAndVotesOfGroupsApart(t *testing.T) {
@@ -63,6 +68,64 @@ func TestStableStoreKeepsTermsAndVotesOfGroupsApart(t *testing.T) {
 		if err != nil || candErr != nil || term != uint64(i)+1 || cand[0] != byte(i) {
 			t.Errorf("group %d: voted in term %d for %v (%v, %v)", i, term, cand, err, candErr)
 		}
+	}
+}
+
+// storeTerms stores a term of each of 20 groups, one every 10 ms, while a transaction takes a
+// second. It returns the errors, and the number of transactions. The one with number fails fails.
+func storeTerms(t *testing.T, fails int) (errs []error, transactions int) {
+	t.Helper()
+	db, err := openStableDB(filepath.Join(t.TempDir(), "stable.db"))
+	if err != nil {
+		t.Fatal(err)
+	}
+	defer db.Close()
+	db.update = func(f func(*bbolt.Tx) error) error {
+		time.Sleep(time.Second)
+		if transactions++; transactions == fails {
+			return errors.New("injected")
+		}
+		return db.db.Update(f)
+	}
+	errs = make([]error, 20)
+	var wg sync.WaitGroup
+	for i := range errs {
+		id := GroupID{Partition: int32(i)}
+		s, err := db.group(id)
+		if err != nil {
+			t.Fatal(err)
+		}
+		wg.Go(func() {
+			errs[i] = s.SetUint64(currentTerm, 1)
+			stored, err := db.group(id)
+			if ok := errs[i] == nil; err != nil || stored.used() != ok || s.used() != ok {
+				t.Errorf("group %d: the write returned %v, and the store disagrees (%v)", i, errs[i], err)
+			}
+		})
+		time.Sleep(10 * time.Millisecond)
+	}
+	wg.Wait()
+	return errs, transactions
+}
+
+func TestWaitingTermsShareATransaction(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		if errs, transactions := storeTerms(t, 0); errors.Join(errs...) != nil || transactions != 2 {
+			t.Errorf("%d transactions, %v", transactions, errs)
+		}
+	})
+}
+
+func TestFailedTransactionFailsOnlyItsOwnTerms(t *testing.T) {
+	for _, fails := range []int{1, 2} {
+		synctest.Test(t, func(t *testing.T) {
+			errs, _ := storeTerms(t, fails)
+			for i, err := range errs {
+				if (err != nil) != (min(i+1, 2) == fails) {
+					t.Errorf("transaction %d fails, and group %d gets %v", fails, i, err)
+				}
+			}
+		})
 	}
 }
 

@@ -4,6 +4,7 @@ import (
 	"errors"
 	"fmt"
 	"math"
+	"slices"
 	"strings"
 	"testing"
 
@@ -64,6 +65,21 @@ func TestMetadata(t *testing.T) {
 				t.Errorf("id %v", resp.Topics[0].TopicID)
 			}
 		})
+	}
+}
+
+// Only a client that names a topic waits for it. Tools list all topics.
+func TestMetadataHurriesNamedPartitionsWithoutALeader(t *testing.T) {
+	w := newWorld(t)
+	var hurried []replicaKey
+	w.broker.Hurry = func(topic cluster.TopicID, partition int32) { hurried = append(hurried, replicaKey{topic, partition}) }
+	all := metadataOf(12)
+	all.Topics = nil
+	ask[*kmsg.MetadataResponse](w, all)
+	w.leaders[replicaKey{idT, 1}] = raft.Leadership{Leader: raft.NoNode}
+	ask[*kmsg.MetadataResponse](w, metadataOf(12, "t", "far", "lost", "unknown"))
+	if want := []replicaKey{{idT, 1}, {idLost, 0}}; !slices.Equal(hurried, want) {
+		t.Errorf("hurried %v, want %v", hurried, want)
 	}
 }
 
