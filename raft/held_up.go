@@ -6,18 +6,19 @@ import "time"
 // Answers of other nodes may wait unread then, so their silence means nothing. If the node gave up
 // its peers and leaderships now, it would add elections to the load that has held it up.
 type heldUp struct {
-	last  time.Time // the last tick
-	until time.Time // the end of the excuse
+	last    time.Time // the last tick
+	excused bool      // the last tick did not judge
+	until   time.Time // the end of the excuse
 }
 
 // tick is called once in each interval. It reports whether the silence of others may be judged.
-// After a late tick it may not, until they could answer a heartbeat of each group. Such an excuse is
-// not renewed at once, so that a node that is always late still notices a dead peer.
+// After a late tick it may not, until they could answer a heartbeat of each group. One tick judges
+// between two excuses, so that a node that is always late still notices a dead peer.
 func (h *heldUp) tick(interval time.Duration, t Timing) bool {
-	now, excuse := time.Now(), beatParts*t.frameEvery()
-	if !h.last.IsZero() && now.Sub(h.last) > interval+t.frameEvery() && now.Sub(h.until) > excuse {
-		h.until = now.Add(excuse)
+	now := time.Now()
+	if !h.last.IsZero() && now.Sub(h.last) > interval+t.frameEvery() && !h.excused {
+		h.until = now.Add(beatParts * t.frameEvery())
 	}
-	h.last = now
-	return now.After(h.until)
+	h.last, h.excused = now, !now.After(h.until)
+	return !h.excused
 }
