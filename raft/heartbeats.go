@@ -25,7 +25,7 @@ type heartbeats struct {
 
 	lastAnswer moment        // when the peer last answered a frame of heartbeats
 	lastSign   moment        // when it last showed that it works; not set while the link is down
-	answered   moment        // when the latest frame left that has an answer
+	answered   moment        // when the latest answered frame of this session left
 	draining   atomic.Bool   // the peer reported that it is stopping
 	space      atomic.Uint32 // the Space that the peer reported, see setSpace
 }
@@ -82,11 +82,12 @@ func (t *groupTransport) leadsIn(term uint64) bool {
 
 // run sends heartbeats over one session until stop is closed. If the peer does not answer for
 // Timing.silence, run closes the connection and reports the peer as dead: a connection to a hung
-// node may never break by itself. Any response counts for a while, because a busy node may be late
-// with its answers to thousands of heartbeats.
+// node may never break by itself. Other responses count for a while, because a busy node may be
+// late with its answers to thousands of heartbeats.
 func (h *heartbeats) run(s *session, stop <-chan struct{}) {
 	ctx, cancel := context.WithCancel(context.Background())
 	defer cancel()
+	h.answered.clear()
 	h.lastAnswer.set()
 	h.lastSign.set()
 	defer h.lastSign.clear()
@@ -100,7 +101,8 @@ func (h *heartbeats) run(s *session, stop <-chan struct{}) {
 	defer wg.Wait()
 	silent := false
 	var watch heldUp
-	var responses uint64
+	var responses responseWatch
+	timing := h.peer.host.timing
 	for pause := time.Duration(0); ; pause -= interval {
 		select {
 		case <-stop:
@@ -108,11 +110,10 @@ func (h *heartbeats) run(s *session, stop <-chan struct{}) {
 			return
 		case <-ticker.C:
 		}
-		if now := s.responses(); now != responses && !silent && !h.lastAnswer.longAgo(probePatience) {
-			responses = now
+		if responses.arrived(s, timing) && !silent && !h.lastAnswer.longAgo(probePatience) {
 			h.lastSign.set()
 		}
-		if watch.tick(interval, h.peer.host.timing) && !silent && h.lastSign.longAgo(h.peer.host.timing.silence()) {
+		if watch.tick(interval, timing) && !silent && h.lastSign.longAgo(timing.silence()) {
 			silent = true
 			s.conns[classControl].close()
 			h.lastSign.clear()
@@ -121,9 +122,37 @@ func (h *heartbeats) run(s *session, stop <-chan struct{}) {
 		if pause <= 0 { // without heartbeats, the empty frame shows whether the node is alive
 			due := h.take()
 			wg.Go(func() { h.exchange(ctx, s, due) })
-			pause = h.peer.host.timing.frameEvery()
+			if h.lastAnswer.longAgo(beatParts * timing.frameEvery()) {
+				wg.Go(func() { h.probe(ctx, s) })
+			}
+			pause = timing.frameEvery()
 		}
 	}
+}
+
+// probe sends a frame without heartbeats, which even a busy peer answers soon. The answer shows
+// that the connection works.
+func (h *heartbeats) probe(ctx context.Context, s *session) {
+	if answer, err := s.conns[classControl].request(ctx, frameHeartbeats, nil, nil); err == nil {
+		h.peer.host.pool.Put(answer)
+	}
+}
+
+// responseWatch follows the responses of a session.
+type responseWatch struct {
+	all, control uint64    // the numbers of responses at the last call
+	controlAt    time.Time // when the number of the control connection last grew
+}
+
+// arrived reports whether a response has come since the last call. None counts while the control
+// connection is silent: a firewall may drop the packets of only that one.
+func (w *responseWatch) arrived(s *session, t Timing) bool {
+	before := *w
+	w.all, w.control = s.responses(), s.conns[classControl].responses.Load()
+	if w.control != before.control {
+		w.controlAt = time.Now()
+	}
+	return w.all != before.all && time.Since(w.controlAt) < t.silence()
 }
 
 // beatFields is a heartbeat in a frame. An implausible term does not fail the whole frame.
