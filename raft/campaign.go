@@ -3,12 +3,9 @@ package raft
 import (
 	"context"
 	"slices"
-	"sync/atomic"
 	"time"
 
 	hraft "github.com/hashicorp/raft"
-
-	"balsa/internal/timers"
 )
 
 const (
@@ -42,16 +39,22 @@ type campaign struct {
 	// is not set after a leader's death: a majority can serve long before that node is back.
 	awaitsOpening bool
 
+	ctx    context.Context // ends with the campaign
+	cancel context.CancelFunc
 	wanted moment // since when clients wait for the group
-	// claims is set while the replica has the first turn and has not used it, and while it stands.
-	claims atomic.Bool
-	// news ends a wait: the group has a leader, or a voter whose turn it was lacks entries.
+	// claim is set while the replica has the first turn and has not used it, or is about to stand,
+	// or stands. Other voters leave the election to it meanwhile, see Group.claims.
+	claim moment
+	// news ends a wait: the replica leads, or another voter has handed it the first turn.
 	news chan struct{}
 }
 
 func (g *Group) newCampaign(voters []NodeID, turn int, giveUp time.Duration) *campaign {
 	c := &campaign{group: g, voters: voters, turn: turn, giveUp: giveUp, began: time.Now(), news: make(chan struct{}, 1)}
-	c.claims.Store(turn == 0)
+	c.ctx, c.cancel = context.WithCancel(g.trans.ctx)
+	if turn == 0 {
+		c.claim.set()
+	}
 	if g.plog == nil || g.disposable { // the cluster itself waits for the metadata and the coordinators
 		c.wanted.set()
 	}
@@ -60,74 +63,98 @@ func (g *Group) newCampaign(voters []NodeID, turn int, giveUp time.Duration) *ca
 
 // start runs the campaign in the background, unless the replica has one already.
 func (c *campaign) start() {
-	if c.group.campaign.CompareAndSwap(nil, c) {
-		c.group.host.running.Go(c.run)
+	if !c.group.campaign.CompareAndSwap(nil, c) {
+		c.cancel()
+		return
+	}
+	c.group.host.running.Go(c.run)
+}
+
+// end stops the campaign. The replica can start another at once.
+func (c *campaign) end() {
+	c.group.campaign.CompareAndSwap(c, nil)
+	c.cancel()
+}
+
+// leaderKnown tells the replica's campaign, if it has one, that the group has a leader. If that is
+// another voter, the campaign ends now. Otherwise it might still wait when that leader dies, with a
+// turn that no longer fits those of the other survivors.
+func (g *Group) leaderKnown(leader NodeID) {
+	switch c := g.campaign.Load(); {
+	case c == nil:
+	case leader == g.host.node:
+		c.wake()
+	case g.host.Alive(leader):
+		c.end()
 	}
 }
 
 func (c *campaign) run() {
-	g := c.group
-	defer g.campaign.Store(nil)
-	ctx, cancel := context.WithTimeout(g.trans.ctx, c.giveUp)
+	defer c.end()
+	ctx, cancel := context.WithTimeout(c.ctx, c.giveUp)
 	defer cancel()
-	if !g.awaitMajority(ctx, c.voters) {
-		return
-	}
-	if c.turn > 0 && !c.wait(ctx, time.Duration(c.turn)*campaignStep) {
+	if !c.awaitMajority(ctx) || c.turn > 0 && !c.wait(ctx, time.Duration(c.turn)*campaignStep) {
 		return
 	}
 	backoff := campaignStep
-	for !g.hearsLeader() && g.trans.ctx.Err() == nil {
-		step := campaignStep
-		switch c.attempt() {
-		case yielded:
+	for !c.over() {
+		outcome := c.attempt()
+		if outcome == yielded {
 			continue
-		case stood:
-			step, backoff = backoff, min(2*backoff, campaignStepMax)
-		case refrained:
 		}
-		if g.hearsLeader() || !timers.Sleep(ctx, time.Duration(len(c.voters)-1)*campaignStep+step+c.tieBreak(step)) {
+		c.claim.clear()
+		step := campaignStep
+		if outcome == stood {
+			step, backoff = backoff, min(2*backoff, campaignStepMax)
+		}
+		if c.over() || !c.wait(ctx, time.Duration(len(c.voters)-1)*campaignStep+step+c.tieBreak(step)) {
 			return
 		}
 	}
 }
 
-// attempt is what a replica did in one turn.
-type attempt int
+// over reports whether the campaign has ended, or is no longer needed.
+func (c *campaign) over() bool { return c.ctx.Err() != nil || c.group.hearsLeader() }
+
+// outcome is the result of one attempt.
+type outcome int
 
 const (
-	refrained attempt = iota // it could not win
-	yielded                  // it has waited for another voter, and keeps its turn
+	refrained outcome = iota // the replica could not win
+	yielded                  // it has given way to another voter or group, and keeps its turn
 	stood
 )
 
 // attempt waits until the node admits another election, and stands if the other voters agree. It
 // returns when that election is decided.
-func (c *campaign) attempt() attempt {
-	g := c.group
-	if g.plog != nil { // the metadata group never waits for partitions
-		queue := &g.host.elections.later
-		if c.claims.Load() {
-			queue = &g.host.elections.first
-		}
-		if !queue.enter(g.trans.ctx, c) {
-			return refrained
-		}
-		defer queue.leave()
+func (c *campaign) attempt() outcome {
+	elections := &c.group.host.elections
+	queue := elections.queueOf(c)
+	if !queue.enter(c.ctx, c) {
+		return refrained
 	}
-	defer c.claims.Store(false)
-	for !g.hearsLeader() && g.trans.ctx.Err() == nil {
+	defer queue.leave()
+	for !c.over() {
 		if c.expectsClaim() {
 			return c.yield()
 		}
 		switch v := c.canvass(); {
-		case v.claimed:
-			g.host.elections.claimed.set()
+		case v.claimed, v.unopened && !c.claim.isSet():
+			elections.claimed.set()
 			return c.yield()
-		case v.unopened: // the answer has waited for that replica
+		case v.unopened: // the answer has waited for that replica, so ask again at once
+			c.claim.set()
+			if queue.hasMoreUrgent(c) {
+				return yielded
+			}
+		case v.wins && !c.claim.isSet():
+			c.claim.set() // and ask again: another voter may have found the same at this moment
 		case v.wins && c.stand(v.term):
 			return stood
 		default:
+			if v.successor != NoNode && c.claim.isSet() {
+				c.handOver(v.successor)
+			}
 			return refrained
 		}
 	}
@@ -138,15 +165,17 @@ func (c *campaign) attempt() attempt {
 // just claimed another. A busy node must not get a question about each of its groups.
 func (c *campaign) expectsClaim() bool {
 	claimed := &c.group.host.elections.claimed
-	return claimed.isSet() && !claimed.longAgo(campaignStep) && !c.claims.Load() && !c.wanted.isSet() &&
-		time.Since(c.began) < yieldPatience
+	return claimed.isSet() && !claimed.longAgo(campaignStep) && !c.claim.isSet() && !c.wanted.isSet() && c.patient()
 }
+
+// patient reports whether the campaign still waits for other voters.
+func (c *campaign) patient() bool { return time.Since(c.began) < yieldPatience }
 
 // yield gives another voter time for its election. The campaign keeps its place meanwhile, so that
 // those behind it need not wake up.
-func (c *campaign) yield() attempt {
-	c.claims.Store(false)
-	c.wait(c.group.trans.ctx, campaignStep)
+func (c *campaign) yield() outcome {
+	c.claim.clear()
+	c.wait(c.ctx, campaignStep+c.tieBreak(campaignStep))
 	return yielded
 }
 
@@ -154,26 +183,27 @@ func (c *campaign) yield() attempt {
 // decided. It returns false if the replica may not stand.
 func (c *campaign) stand(after uint64) bool {
 	g := c.group
-	c.claims.Store(true)
 	before, began := g.raft.CurrentTerm(), time.Now()
 	if !g.campaignAfter(after) {
 		return false
 	}
-	for c.wait(g.trans.ctx, campaignStep) && time.Since(began) < electionPatience {
-		switch g.raft.State() {
-		case hraft.Leader:
-			if g.Leadership().Ready {
-				g.host.elections.progress.set()
-				return true
-			}
-		default:
-			begun := g.raft.CurrentTerm() > before && len(g.trans.requests) == 0
-			if g.hearsLeader() || begun && !g.ballot.storing.isSet() && g.trans.askedVotes.Load() == 0 {
-				return true
-			}
+	for c.wait(c.ctx, campaignStep) && time.Since(began) < electionPatience {
+		if g.Leadership().Ready {
+			g.host.elections.progress.set()
+			break
+		}
+		if g.lostElectionAfter(before) {
+			break
 		}
 	}
 	return true
+}
+
+// lostElectionAfter reports whether the replica has stood in a later term than the given one, has
+// all answers, and does not lead.
+func (g *Group) lostElectionAfter(term uint64) bool {
+	begun := g.raft.CurrentTerm() > term && len(g.trans.requests) == 0
+	return begun && !g.ballot.storing.isSet() && g.trans.askedVotes.Load() == 0 && g.raft.State() != hraft.Leader
 }
 
 // wait waits for news, at most for d. It returns false if ctx has ended.
@@ -189,29 +219,34 @@ func (c *campaign) wait(ctx context.Context, d time.Duration) bool {
 	return true
 }
 
-// wakeCampaign ends the wait of this replica's campaign, if it has one.
-func (g *Group) wakeCampaign() {
-	if c := g.campaign.Load(); c != nil {
-		select {
-		case c.news <- struct{}{}:
-		default:
-		}
+// wake ends the present wait of the campaign, or its next one.
+func (c *campaign) wake() {
+	select {
+	case c.news <- struct{}{}:
+	default:
 	}
 }
 
 // tieBreak returns less than half a step, and a different time on each voter. Two voters can have
-// the same turn if different events began their campaigns. With equal pauses they would end each
-// other's elections in every round.
+// the same turn if different events began their campaigns. With equal pauses they would yield to
+// each other, or end each other's elections, in every round.
 func (c *campaign) tieBreak(step time.Duration) time.Duration {
 	return step * time.Duration(slices.Index(c.voters, c.group.host.node)) / time.Duration(2*len(c.voters))
 }
 
 // awaitMajority waits until a majority of the voters is alive. It returns false if ctx ended first.
-func (g *Group) awaitMajority(ctx context.Context, voters []NodeID) bool {
+// A long wait suspends the claim, because the other voters may have a majority without this one.
+func (c *campaign) awaitMajority(ctx context.Context) bool {
 	for {
-		linked := g.host.nextLink()
-		if g.majorityAlive(voters) {
+		linked := c.group.host.nextLink()
+		if c.group.majorityAlive(c.voters) {
+			if c.turn == 0 {
+				c.claim.set()
+			}
 			return true
+		}
+		if time.Since(c.began) >= aliveCheck {
+			c.claim.clear()
 		}
 		select {
 		case <-linked:

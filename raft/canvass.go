@@ -21,42 +21,59 @@ type verdict struct {
 	term     uint64 // see couldWin
 	claimed  bool   // the replica should leave the election to another voter
 	unopened bool   // it should wait until another voter has opened
+	// successor is the voter whose log is furthest ahead of the replica's, or NoNode.
+	successor NodeID
 }
 
 // canvass asks the other voters whether this replica could win an election. It takes the place of
 // Raft's pre-vote, which the library skips for a candidate that is told to stand.
-func (c *campaign) canvass() (v verdict) {
-	g, patient := c.group, time.Since(c.began) < yieldPatience
-	stances, late := c.ask(&question{
-		group: g.id, wantsStance: true, wanted: c.wanted.isSet(), end: g.logEnd(),
-		awaitsOpening: c.awaitsOpening && patient && !c.wanted.longAgo(wantedPatience),
-	})
+func (c *campaign) canvass() verdict {
+	g, patient := c.group, c.patient()
+	q := c.question()
+	q.awaitsOpening = c.awaitsOpening && patient && !c.wanted.longAgo(wantedPatience)
+	stances, late := c.ask(q, c.voters)
 	own := g.stance() // read last: it may have voted meanwhile
 	others := slices.Collect(maps.Values(stances))
+	v := verdict{successor: NoNode}
 	v.term, v.wins = own.couldWin(others, len(c.voters))
-	if !patient || slices.ContainsFunc(others, func(s stance) bool { return s.leader != NoNode }) {
+	if !patient || own.leader != NoNode || slices.ContainsFunc(others, func(s stance) bool { return s.leader != NoNode }) {
 		return v
 	}
 	v.claimed = late // that voter may lead
-	for node, other := range stances {
-		// Of two replicas that claim the election, the earlier voter keeps it.
-		precedes := !own.claims || slices.Index(c.voters, node) < slices.Index(c.voters, g.host.node)
-		v.claimed = v.claimed || other.claims && precedes && !other.end.behind(own.end)
+	furthest := own.end
+	for _, node := range c.voters {
+		other := stances[node]
+		// A replica claims before it asks. So of two that claim, at least one yields.
+		v.claimed = v.claimed || other.claims && !other.end.behind(own.end)
 		v.unopened = v.unopened || other.unopened
+		if furthest.behind(other.end) && !other.abstains {
+			furthest, v.successor = other.end, node
+		}
 	}
 	return v
 }
 
+// handOver gives the first turn to one other voter. If all were told, they would split the vote.
+func (c *campaign) handOver(to NodeID) {
+	q := c.question()
+	q.handsOver = true
+	c.ask(q, []NodeID{to})
+}
+
+func (c *campaign) question() *question {
+	return &question{group: c.group.id, wantsStance: true, wantsClaims: true, wanted: c.wanted.isSet()}
+}
+
 // ask returns the stances of the other voters that answer. late is set if one that is alive did not
 // answer in time.
-func (c *campaign) ask(q *question) (stances map[NodeID]stance, late bool) {
+func (c *campaign) ask(q *question, voters []NodeID) (stances map[NodeID]stance, late bool) {
 	h := c.group.host
-	ctx, cancel := context.WithTimeout(c.group.trans.ctx, canvassPatience)
+	ctx, cancel := context.WithTimeout(c.ctx, canvassPatience)
 	defer cancel()
 	var wg sync.WaitGroup
 	var mu sync.Mutex // guards the results
 	stances, request := map[NodeID]stance{}, wire.Append([]byte{leaderService}, q)
-	for _, v := range c.voters {
+	for _, v := range voters {
 		if v == h.node || !h.Alive(v) {
 			continue
 		}

@@ -50,9 +50,46 @@ func TestStanceOfEarlierReleases(t *testing.T) {
 		t.Errorf("the answer of an earlier release is no vote: %+v", s)
 	}
 	full := wire.Append(nil, &stance{leader: 1, abstains: true, term: 2, end: logEnd{term: 3, index: 4}, claims: true})
-	if got := hex.EncodeToString(full); got != "00000001"+"01"+"0000000000000002"+"0000000000000003"+"0000000000000004"+"0100" {
+	if got := hex.EncodeToString(full); got != "00000001"+"01"+"0000000000000002"+"0000000000000003"+"0000000000000004"+"01" {
 		t.Errorf("a stance is sent as %s", got)
 	}
+}
+
+// The release before claims asks with one byte after the group, and refuses a longer answer.
+func TestStanceOfTheReleaseWithoutClaims(t *testing.T) {
+	answer, err := (&Host{}).serveLeader(t.Context(), 2, append(MetadataGroup.appendTo(nil), 1))
+	if err != nil || len(answer) != 29 {
+		t.Fatalf("it gets %x, %v", answer, err)
+	}
+	var s stance
+	if err := wire.Decode(answer, &s); err != nil || s != (stance{leader: NoNode}) {
+		t.Errorf("its answer is read as %+v, %v", s, err)
+	}
+	q := question{wantsStance: true, wantsClaims: true, handsOver: true}
+	if got := hex.EncodeToString(wire.Append(nil, &q)[groupIDLen:]); got != "0109" {
+		t.Errorf("a question ends with %s", got)
+	}
+}
+
+func FuzzQuestion(f *testing.F) {
+	f.Add(MetadataGroup.appendTo(nil))
+	f.Add(wire.Append(nil, &question{wantsStance: true, wantsClaims: true, awaitsOpening: true}))
+	f.Fuzz(func(t *testing.T, b []byte) {
+		answer, err := (&Host{}).serveLeader(t.Context(), 2, b)
+		if err != nil {
+			return
+		}
+		if err := wire.Decode(answer, &stance{}); err != nil {
+			t.Errorf("the answer is %x: %v", answer, err)
+		}
+		var first, second question
+		if err := decodeBody(b, &first); err != nil {
+			t.Fatal(err)
+		}
+		if err := wire.Decode(wire.Append(nil, &first), &second); err != nil || first != second {
+			t.Errorf("%+v became %+v, %v", first, second, err)
+		}
+	})
 }
 
 func FuzzStance(f *testing.F) {
@@ -98,7 +135,7 @@ func takeTurns(c *testCluster, g *Group, giveUp time.Duration) {
 }
 
 // blockCampaigns keeps a replica from starting campaigns by itself.
-func blockCampaigns(g *Group) { g.campaign.Store(&campaign{}) }
+func blockCampaigns(g *Group) { g.campaign.Store(g.newCampaign(nil, 1, 0)) }
 
 func TestVoterThatLacksEntriesDoesNotStand(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {

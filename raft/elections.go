@@ -11,10 +11,22 @@ type elections struct {
 	// first is for replicas that have the first turn in their group, later for all others. A replica
 	// that waits for another voter keeps its place. So it must not take one from those who can stand.
 	first, later places
+	metadata     places       // the metadata group never waits for partitions
 	opening      atomic.Int32 // calls of Host.Opening that have not ended
 	// progress is when this node last opened a replica, won an election, or began to open replicas.
 	progress moment
 	claimed  moment // when a campaign last had to leave its election to another voter
+}
+
+// queueOf returns the queue in which a campaign waits for its next attempt.
+func (e *elections) queueOf(c *campaign) *places {
+	switch {
+	case c.group.plog == nil:
+		return &e.metadata
+	case c.claim.isSet():
+		return &e.first
+	}
+	return &e.later
 }
 
 // progressing reports whether the node gets on with its replicas and elections. Other voters wait

@@ -29,11 +29,12 @@ const (
 
 // CampaignIfLeaderless makes this replica stand for election if the group has no leader. Voters
 // stand in turn, and the preferred leader is the first. On a cold start and in a new group this
-// saves the wait for an election timeout.
+// saves the wait for an election timeout. The election waits for voters whose nodes are still
+// opening their replicas, see Host.Opening.
 func (g *Group) CampaignIfLeaderless() {
 	voters := g.Voters()
 	turn := slices.Index(voters, g.host.node)
-	if turn >= 0 {
+	if turn >= 0 && !g.hearsLeader() {
 		c := g.newCampaign(voters, turn, campaignGiveUp)
 		c.awaitsOpening = g.plog != nil // the metadata tells a node which replicas to open
 		c.start()

@@ -139,6 +139,6 @@ func (g *Group) publish(l Leadership) {
 	g.leadership.Store(&l)
 	g.machine.LeadershipChanged(l)
 	if l.Leader != NoNode {
-		g.wakeCampaign()
+		g.leaderKnown(l.Leader)
 	}
 }

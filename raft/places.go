@@ -1,6 +1,7 @@
 package raft
 
 import (
+	"cmp"
 	"container/list"
 	"context"
 	"sync"
@@ -10,13 +11,35 @@ import (
 // frames, so more would not finish sooner.
 const electionPlaces = 128
 
-// places lets electionPlaces campaigns go on at once. The others wait in the order of their
-// arrival, except that those for which clients wait come first. The zero value is ready.
+// urgency orders the campaigns that wait for a place. The lowest comes first.
+type urgency int
+
+const (
+	clientsWait urgency = iota
+	leaderMissing
+	justOpened
+	urgencies
+)
+
+func (c *campaign) urgency() urgency {
+	switch {
+	case c.wanted.isSet():
+		return clientsWait
+	case c.awaitsOpening:
+		return justOpened
+	}
+	return leaderMissing
+}
+
+// places lets a limited number of campaigns go on at once. The others wait in the order of their
+// urgency, and then of their arrival. The zero value is ready.
 type places struct {
-	mu             sync.Mutex // guards the fields below
-	taken          int
-	wanted, others list.List // of *campaign
-	waiting        map[*campaign]waiter
+	limit int // 0: electionPlaces
+
+	mu      sync.Mutex // guards the fields below
+	taken   int
+	queues  [urgencies]list.List // of *campaign
+	waiting map[*campaign]waiter
 }
 
 // waiter is a campaign that waits for a place.
@@ -30,7 +53,7 @@ type waiter struct {
 // has ended.
 func (p *places) enter(ctx context.Context, c *campaign) bool {
 	p.mu.Lock()
-	if p.taken < electionPlaces {
+	if p.taken < cmp.Or(p.limit, electionPlaces) {
 		p.taken++
 		p.mu.Unlock()
 		return true
@@ -56,8 +79,8 @@ func (p *places) enter(ctx context.Context, c *campaign) bool {
 func (p *places) leave() {
 	p.mu.Lock()
 	defer p.mu.Unlock()
-	for _, queue := range []*list.List{&p.wanted, &p.others} {
-		if front := queue.Front(); front != nil {
+	for u := range urgencies {
+		if front := p.queues[u].Front(); front != nil {
 			next, _ := front.Value.(*campaign)
 			close(p.dequeue(next))
 			return
@@ -65,6 +88,18 @@ func (p *places) leave() {
 	}
 	p.taken--
 	p.waiting = nil // a map does not shrink
+}
+
+// hasMoreUrgent reports whether a more urgent campaign than c waits for a place.
+func (p *places) hasMoreUrgent(c *campaign) bool {
+	p.mu.Lock()
+	defer p.mu.Unlock()
+	for u := range c.urgency() {
+		if p.queues[u].Len() > 0 {
+			return true
+		}
+	}
+	return false
 }
 
 // hurry moves a campaign that is wanted now ahead of those that are not.
@@ -78,10 +113,7 @@ func (p *places) hurry(c *campaign) {
 
 // enqueue makes c wait. The caller holds mu.
 func (p *places) enqueue(c *campaign, admitted chan struct{}) {
-	queue := &p.others
-	if c.wanted.isSet() {
-		queue = &p.wanted
-	}
+	queue := &p.queues[c.urgency()]
 	if p.waiting == nil {
 		p.waiting = map[*campaign]waiter{}
 	}

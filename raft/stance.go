@@ -13,14 +13,16 @@ import (
 // is a question, and the answer a stance.
 const leaderService uint8 = 0
 
-// question asks for the stance of a replica. Earlier releases send and read only the group.
+// question asks for the stance of a replica. Earlier releases send only its first field or two, and
+// ignore the others. They refuse an answer with more fields than they have asked for.
 type question struct {
-	group GroupID
-	// wantsStance is not set by the releases that accept only an answer of 4 bytes, the leader.
-	wantsStance   bool
-	wanted        bool   // clients wait for the group
-	awaitsOpening bool   // see campaign
-	end           logEnd // of the caller's log
+	group       GroupID
+	wantsStance bool // if not set, the answer ends after the leader
+	wantsClaims bool // if not set, the answer ends before stance.claims
+
+	wanted        bool // clients wait for the group
+	awaitsOpening bool // see campaign
+	handsOver     bool // the caller cannot win, and gives its first turn to the replica
 }
 
 // Fields implements wire.Message.
@@ -30,30 +32,32 @@ func (q *question) Fields(f *wire.Fields) {
 		return
 	}
 	f.Bool(&q.wantsStance)
-	f.Bool(&q.wanted)
-	f.Bool(&q.awaitsOpening)
-	wire.Fixed64(f, &q.end.term)
-	wire.Fixed64(f, &q.end.index)
+	if f.Reading() && !f.More() {
+		return
+	}
+	f.Bits(&q.wantsClaims, &q.wanted, &q.awaitsOpening, &q.handsOver)
 }
 
 // stance says how a replica would answer a request for its vote. If it hears a leader, the other
-// fields are zero. They are also zero in the answer of an earlier release, which therefore counts
-// as a vote for any candidate.
+// fields are zero. So are the fields that an earlier release does not send. An answer with only the
+// leader therefore counts as a vote for any candidate.
 type stance struct {
 	leader NodeID // the leader that it hears, or NoNode
 	// abstains is set if the replica has no vote yet, or is busy with another election.
 	abstains bool
 	term     uint64
 	end      logEnd
-	// claims is set if the replica stands, or has the first turn and waits until its node admits the
-	// election.
+	// claims is set if other voters should leave the election to the replica, see campaign.claim.
 	claims bool
 	// unopened is set if the node has no replica yet, but is opening replicas.
 	unopened bool
 }
 
-// leaderLen is the length of a stance's first field.
-const leaderLen = 4
+// The lengths of the answers to earlier releases.
+const (
+	leaderLen = 4
+	ballotLen = leaderLen + 1 + 3*8
+)
 
 // Fields implements wire.Message.
 func (s *stance) Fields(f *wire.Fields) {
@@ -65,8 +69,10 @@ func (s *stance) Fields(f *wire.Fields) {
 	termField(f, &s.term)
 	wire.Fixed64(f, &s.end.term)
 	wire.Fixed64(f, &s.end.index)
-	f.Bool(&s.claims)
-	f.Bool(&s.unopened)
+	if f.Reading() && !f.More() {
+		return
+	}
+	f.Bits(&s.claims, &s.unopened)
 }
 
 // logEnd is the last entry of a log.
@@ -105,14 +111,15 @@ func (g *Group) stance() stance {
 	}
 }
 
-// claims reports whether other voters should leave the next election to this replica.
+// claims reports whether other voters should leave the next election to this replica. The claim of
+// a node that is stuck lapses.
 func (g *Group) claims() bool {
 	c := g.campaign.Load()
 	if c == nil { // a replica that has just opened begins its campaign next
 		voters := g.Voters()
 		return time.Since(g.opened) < campaignStep && len(voters) > 0 && voters[0] == g.host.node
 	}
-	return c.claims.Load() && (time.Since(c.began) < stallLimit || g.host.elections.progressing())
+	return c.claim.isSet() && (!c.claim.longAgo(stallLimit) || g.host.elections.progressing())
 }
 
 // serveLeader implements leaderService. A node without a replica of the group promises its vote:
@@ -132,13 +139,17 @@ func (h *Host) serveLeader(ctx context.Context, _ NodeID, payload []byte) ([]byt
 		if q.wanted {
 			g.Hurry()
 		}
-		if q.wantsStance && q.end.behind(s.end) {
-			g.wakeCampaign() // the caller gets no vote here, so its turn is over
+		if c := g.campaign.Load(); c != nil && q.handsOver {
+			c.claim.set()
+			c.wake()
 		}
 	}
 	answer := wire.Append(nil, &s)
-	if !q.wantsStance {
+	switch {
+	case !q.wantsStance:
 		return answer[:leaderLen], nil
+	case !q.wantsClaims:
+		return answer[:ballotLen], nil
 	}
 	return answer, nil
 }

@@ -1,0 +1,65 @@
+package raft
+
+import (
+	"testing"
+	"testing/synctest"
+	"time"
+)
+
+// pair returns two nodes. Node 1 leads two groups, so each of its frames has a heartbeat.
+func pair(t *testing.T) *fleet {
+	t.Helper()
+	f := newFleet(t, 2, time.Millisecond)
+	f.voters = func(int) []NodeID { return f.ids() }
+	f.start()
+	f.open(0, beatParts)
+	f.awaitLeaders(0, beatParts)
+	time.Sleep(time.Second)
+	return f
+}
+
+func TestPeerIsDeadOnlyIfItIsSilent(t *testing.T) {
+	silence := Timing{}.withDefaults().silence()
+	for name, c := range map[string]struct {
+		lost func(lostRequest) bool
+		want time.Duration
+	}{
+		"it is silent": {func(lostRequest) bool { return true }, silence},
+		"it is late with heartbeats": {
+			func(r lostRequest) bool { return r.typ == frameHeartbeats && len(r.body) > 0 }, probePatience + silence,
+		},
+		"the connection for heartbeats is silent": {
+			func(r lostRequest) bool { return r.class == classControl }, 2 * silence,
+		},
+	} {
+		t.Run(name, func(t *testing.T) {
+			synctest.Test(t, func(t *testing.T) {
+				f := pair(t)
+				n := f.nodes[1]
+				link, began := n.peer(2).current(), time.Now()
+				f.loseRequests(func(r lostRequest) bool { return r.from == 1 && c.lost(r) })
+				for ; n.peer(2).current() == link && time.Since(began) < time.Minute; time.Sleep(beatInterval) {
+					go func() { _, _ = n.Call(t.Context(), 2, memberService, nil) }()
+					if n.Alive(2) && !n.group(0).Leadership().Ready {
+						t.Fatalf("the leader has stepped down after %v, while its follower is alive", time.Since(began))
+					}
+				}
+				if took := time.Since(began); (took - c.want).Abs() > time.Second {
+					t.Errorf("the link ended after %v, want about %v", took, c.want)
+				}
+			})
+		})
+	}
+}
+
+// A path with too small packets passes the greeting of each new connection, and no more.
+func TestLeaderStepsDownIfNewLinksAnswerNothing(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		f := pair(t)
+		f.loseRequests(func(r lostRequest) bool { return r.from == 1 && r.typ != frameHello })
+		time.Sleep(f.nodes[1].timing.Lease + 2*seekInterval)
+		if l := f.nodes[1].group(0).Leadership(); l.Ready {
+			t.Errorf("it still has %+v", l)
+		}
+	})
+}
