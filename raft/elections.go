@@ -8,8 +8,8 @@ import (
 // elections admits the elections of a node at the pace at which they finish. If all groups stood at
 // once, each election would take longer than the others wait for it, and they would begin new ones.
 type elections struct {
-	// first is for replicas that have the first turn in their group, later for all others. A replica
-	// that waits for another voter keeps its place. So it must not take one from those who can stand.
+	// first is for replicas that claim their election, later for all others. A replica that waits
+	// for another voter keeps its place. So it must not take one from those who can stand.
 	first, later places
 	metadata     places       // the metadata group never waits for partitions
 	opening      atomic.Int32 // calls of Host.Opening that have not ended

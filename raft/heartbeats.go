@@ -193,7 +193,8 @@ func (h *heartbeats) exchange(ctx context.Context, s *session, due []beat) {
 }
 
 // silenceOf returns for how long the peer has not accepted a leader since it last did. While the
-// peer works but is late with whole frames, that time stands still: it says nothing about one group.
+// peer works but is late with whole frames, that time stands still: the delay says nothing about
+// one group.
 func (h *heartbeats) silenceOf(accepted time.Time) time.Duration {
 	if at := h.answered.at.Load(); at != nil && h.peer.host.Alive(h.peer.node) {
 		return at.Sub(accepted)
