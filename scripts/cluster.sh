@@ -240,8 +240,9 @@ halt() {
 	rm -f "$dir/$1/pid"
 }
 
-# state_of prints Z for a process that has ended but that its parent has not waited for.
-state_of() { sed 's/.*) //;s/ .*//' "/proc/$1/stat" 2>/dev/null || true; }
+# state_of prints Z for a process that has ended but that its parent has not waited for. It prints the state of each
+# thread, because the first may end seconds before the last has closed the files and released the data directory.
+state_of() { sed 's/.*) //;s/ .*//' "/proc/$1"/task/*/stat 2>/dev/null || true; }
 
 running() {
 	local n=0 i
