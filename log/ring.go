@@ -9,7 +9,7 @@ import (
 // ringMax is the number of recent entries whose headers are in memory: two of Raft's largest
 // AppendEntries.
 const (
-	ringMin = 16
+	ringMin = 4
 	ringMax = 2048
 )
 

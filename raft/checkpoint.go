@@ -20,7 +20,7 @@ const (
 	// A position is saved less often if little is read again without it: if the log has grown by
 	// less than checkpointLittle, or by less than this multiple of the state's size. Each save costs
 	// two fsyncs, and a node may have thousands of partitions with a few records a second.
-	checkpointLittle = 256 << 10
+	checkpointLittle = 1 << 20
 	checkpointRatio  = 4
 )
 
@@ -67,7 +67,7 @@ func (g *Group) checkpointDue(now time.Time) bool {
 // littleAge is the time between two checkpoints of a log that grows little. It differs between
 // groups, so that they do not all save their positions at once.
 func (g *Group) littleAge() time.Duration {
-	return 10*checkpointAge + time.Duration(g.id.hash()%16)*time.Second
+	return time.Minute + time.Duration(g.id.hash()%64)*time.Second
 }
 
 // trimAge is the minimum time between two checkpoints if the next one would free disk space. It is

@@ -220,7 +220,7 @@ func (in *inbound) heartbeats(f frame) {
 		a := &answers[i]
 		a.group, a.joins = g, g.Joining()
 		if g.hearsAgain(in.from, term, &now) {
-			a.accepted = hraft.AppendEntriesResponse{Term: term, Success: true}
+			a.term = term
 			continue
 		}
 		a.later = make(chan hraft.RPCResponse, 1)
@@ -231,9 +231,9 @@ func (in *inbound) heartbeats(f frame) {
 	status.Fields(body.Fields())
 	deadline := time.NewTimer(beatGrace)
 	defer deadline.Stop()
-	late := false
+	late, scratch := false, &hraft.AppendEntriesResponse{}
 	for i := range answers {
-		resp := answers[i].await(deadline.C, &late)
+		resp := answers[i].await(deadline.C, &late, scratch)
 		known := resp != nil
 		if known && answers[i].joins {
 			resp, _ = asJoiner(resp).(*hraft.AppendEntriesResponse)
@@ -247,19 +247,20 @@ func (in *inbound) heartbeats(f frame) {
 
 // beatAnswer is the answer to one heartbeat of a frame.
 type beatAnswer struct {
-	group    *Group // nil: there is no replica of it here
-	joins    bool   // the replica was joining when the heartbeat came
-	accepted hraft.AppendEntriesResponse
-	later    chan hraft.RPCResponse // nil: accepted is the answer
+	group *Group // nil: there is no replica of it here
+	joins bool   // the replica was joining when the heartbeat came
+	term  uint64
+	later chan hraft.RPCResponse // nil: the replica has accepted the leader of term
 }
 
-// await returns the answer, or nil if there is none by the deadline.
-func (a *beatAnswer) await(deadline <-chan time.Time, late *bool) *hraft.AppendEntriesResponse {
+// await returns the answer, or nil if there is none by the deadline. It may use scratch for it.
+func (a *beatAnswer) await(deadline <-chan time.Time, late *bool, scratch *hraft.AppendEntriesResponse) *hraft.AppendEntriesResponse {
 	switch {
 	case a.group == nil || a.later != nil && *late:
 		return nil
 	case a.later == nil:
-		return &a.accepted
+		*scratch = hraft.AppendEntriesResponse{Term: a.term, Success: true}
+		return scratch
 	}
 	select {
 	case l := <-a.later:

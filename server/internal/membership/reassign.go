@@ -158,7 +158,8 @@ func (r *reassigner) withWork() []*raft.Group {
 	}
 	r.mu.Lock()
 	defer r.mu.Unlock()
-	maps.Copy(r.due, due)
+	maps.Copy(due, r.due) // few have become due meanwhile, but thousands may be about to open
+	r.due = due
 	return work
 }
 
