@@ -129,7 +129,8 @@ func (c *serverCmd) Run(ctx context.Context, std *stdio.Streams, parsed *kong.Co
 		fresh.invite()
 	}
 	go func() {
-		if !awaitReady(ctx, srv.Ready(), cfg, logger) {
+		hasMetadata := func() bool { return len(srv.Image().Brokers) > 0 }
+		if !awaitReady(ctx, srv.Ready(), hasMetadata, cfg, logger) {
 			return
 		}
 		console := consoleURL(cfg, srv.AdminAddr())
@@ -162,8 +163,8 @@ const patience = 3 * time.Second
 
 // awaitReady returns true when the broker serves. A node of a cluster serves only when a majority
 // of the nodes runs. So it logs the reason for the wait: otherwise the user who starts the first
-// node would see nothing.
-func awaitReady(ctx context.Context, ready <-chan struct{}, cfg config.Config, logger *slog.Logger) bool {
+// node would see nothing. A node that has the metadata has found a majority, and opens its replicas.
+func awaitReady(ctx context.Context, ready <-chan struct{}, hasMetadata func() bool, cfg config.Config, logger *slog.Logger) bool {
 	timer := time.NewTimer(patience)
 	defer timer.Stop()
 	for {
@@ -177,7 +178,7 @@ func awaitReady(ctx context.Context, ready <-chan struct{}, cfg config.Config, l
 			if cfg.HasPeers() {
 				daemon.TellSystemd(daemon.ServiceWaits, logger)
 			}
-			if majority := len(cfg.Peers)/2 + 1; len(cfg.Peers) > 1 {
+			if majority := len(cfg.Peers)/2 + 1; len(cfg.Peers) > 1 && !hasMetadata() {
 				logger.Warn("not serving yet: waiting for other nodes", "node", cfg.NodeID, "needed", majority, "peers", cfg.Peers)
 			} else {
 				logger.Warn("not serving yet: still recovering", "node", cfg.NodeID, "data-dir", cfg.DataDir)

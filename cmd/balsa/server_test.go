@@ -269,12 +269,14 @@ func TestAwaitReadySaysWhatItWaitsFor(t *testing.T) {
 	together := alone
 	together.Peers = peers
 	for name, test := range map[string]struct {
-		cfg     config.Config
-		want    string
-		systemd []string
+		cfg         config.Config
+		want        string
+		systemd     []string
+		hasMetadata bool
 	}{
-		"node of a cluster": {together, "needed=2", []string{daemon.ServiceWaits, daemon.ServiceServes}},
-		"single node":       {alone, "still recovering", []string{daemon.ServiceServes}},
+		"node of a cluster":    {together, "needed=2", []string{daemon.ServiceWaits, daemon.ServiceServes}, false},
+		"node with a majority": {together, "still recovering", []string{daemon.ServiceWaits, daemon.ServiceServes}, true},
+		"single node":          {alone, "still recovering", []string{daemon.ServiceServes}, false},
 	} {
 		t.Run(name, func(t *testing.T) {
 			told := systemd(t)
@@ -282,7 +284,7 @@ func TestAwaitReadySaysWhatItWaitsFor(t *testing.T) {
 				var said bytes.Buffer
 				ready := make(chan struct{})
 				time.AfterFunc(2*patience, func() { close(ready) })
-				if !awaitReady(t.Context(), ready, test.cfg, daemon.NewLogger(&said, "info", "text")) {
+				if !awaitReady(t.Context(), ready, func() bool { return test.hasMetadata }, test.cfg, daemon.NewLogger(&said, "info", "text")) {
 					t.Error("did not see that the server is ready")
 				}
 				if !strings.Contains(said.String(), test.want) {
