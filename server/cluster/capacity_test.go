@@ -35,3 +35,19 @@ func TestTopicThatCannotBeHeldIsRefused(t *testing.T) {
 	more = w.do(addPartitions("fits", 11, []int32{1, 2, 3})).(*kmsg.CreatePartitionsResponse).Topics[0]
 	refused("more partitions by hand", more.ErrorCode, more.ErrorMessage)
 }
+
+func TestMaxReplicasSetting(t *testing.T) {
+	w := newWorld(t, 3)
+	w.decider.Config.MaxReplicas = CoordinatorShards + 10
+	answer := w.do(creation7(topicRequest("large", 11, 3), topicRequest("fits", 10, 3))).(*kmsg.CreateTopicsResponse).Topics
+	if a := answer[0]; a.ErrorCode != kerr.PolicyViolation.Code || !strings.Contains(*a.ErrorMessage, "27 replicas of partitions, and max-replicas allows 26") {
+		t.Errorf("one beyond the limit: %+v", a)
+	}
+	if answer[1].ErrorCode != 0 {
+		t.Errorf("at the limit: code %d", answer[1].ErrorCode)
+	}
+	w.decider.Config.MaxReplicas = 0
+	if a := w.do(creation7(topicRequest("large", 11, 3))).(*kmsg.CreateTopicsResponse).Topics[0]; a.ErrorCode != 0 {
+		t.Errorf("without a limit: code %d", a.ErrorCode)
+	}
+}

@@ -72,6 +72,7 @@ type Limits struct {
 	FetchMaxBytes         int32         `yaml:"fetch-max-bytes" koanf:"fetch-max-bytes" unit:"bytes" kafka:"fetch.max.bytes"`
 	FetchSessionCacheSize int           `yaml:"fetch-session-cache-size" koanf:"fetch-session-cache-size" kafka:"max.incremental.fetch.session.cache.slots"`
 	MaxShareSessions      int           `yaml:"max-share-sessions" koanf:"max-share-sessions" kafka:"group.share.max.share.sessions"`
+	MaxReplicas           int           `yaml:"max-replicas" koanf:"max-replicas" help:"The largest number of replicas on one broker. The controller refuses partitions beyond it, and beyond what fits into memory. 0: only memory counts."`
 }
 
 // Log holds the defaults for topics without configs of their own. Comments give the topic config in
@@ -130,7 +131,7 @@ func Default() Config {
 		Limits: Limits{
 			MaxRequestBytes: 100 << 20, MaxConnections: 10_000, MaxConnectionsPerIP: 10_000,
 			ConnectionsMaxIdle: 10 * time.Minute, MaxInFlight: 100, QueuedMaxBytes: 512 << 20,
-			FetchMaxBytes: 55 << 20, FetchSessionCacheSize: 1000, MaxShareSessions: 2000,
+			FetchMaxBytes: 55 << 20, FetchSessionCacheSize: 1000, MaxShareSessions: 2000, MaxReplicas: 20_000,
 		},
 		Log: Log{
 			SegmentBytes: 1 << 30, SegmentMs: (7 * 24 * time.Hour).Milliseconds(),

@@ -64,6 +64,7 @@ func TestValidateNamesTheSetting(t *testing.T) {
 		{`replica-selector-class: "rack": must be one of`, func(c *Config) { c.ReplicaSelector = "rack" }},
 		{"shutdown-grace: 0s: must be positive", func(c *Config) { c.ShutdownGrace = 0 }},
 		{"max-request-bytes: 65535: must be at least 65536", func(c *Config) { c.MaxRequestBytes = 65535 }},
+		{"max-replicas: -1", func(c *Config) { c.MaxReplicas = -1 }},
 		{"max-connections: 0", func(c *Config) { c.MaxConnections = 0 }},
 		{"max-connections-per-ip: 0", func(c *Config) { c.MaxConnectionsPerIP = 0 }},
 		{"connections-max-idle: 0s", func(c *Config) { c.ConnectionsMaxIdle = 0 }},

@@ -109,6 +109,7 @@ func (l *Limits) validate(v *validation) {
 	v.atLeast("fetch-max-bytes", int64(l.FetchMaxBytes), 1024)
 	v.atLeast("fetch-session-cache-size", int64(l.FetchSessionCacheSize), 0)
 	v.atLeast("max-share-sessions", int64(l.MaxShareSessions), 1)
+	v.atLeast("max-replicas", int64(l.MaxReplicas), 0)
 }
 
 func (l *Log) validate(v *validation) {
