@@ -105,11 +105,12 @@ func (s *Server) openReplicas(fs vfs.FS, leaders *leadership.Table) error {
 		return err
 	}
 	var err error
+	memory := resources.Memory()
 	s.storage.journal, err = journal.Open(journal.Config{
 		FS:        fs,
 		Root:      s.config.DataDir,
 		FileBytes: s.storage.disk.JournalFile(),
-		Roomy:     s.storage.disk.Roomy,
+		MostFiles: func() int { return s.storage.disk.JournalFiles(memory, s.doors.descriptors.Journal) },
 		Logger:    s.logger,
 	})
 	if err != nil {

@@ -22,6 +22,7 @@ var zeros [firstAhead]byte
 // its size nor the blocks of the disk that it has.
 type file struct {
 	vfs.File
+	path   string
 	number uint64 // of this use
 	first  uint64 // its first block
 	size   int64  // how much of it was written
@@ -31,7 +32,7 @@ type file struct {
 // during the fsync of the one before it.
 func (j *Journal) commit() {
 	for {
-		runtime.Gosched() // on a busy node, those that are ready to run add their bytes first
+		runtime.Gosched() // on a busy node, logs that are ready to run add their bytes first
 		j.awaitRoom()
 		j.io.Lock()
 		j.mu.Lock()
@@ -60,57 +61,6 @@ func (j *Journal) commit() {
 		j.otherQueue, j.otherWait = b, waiting
 		j.mu.Unlock()
 	}
-}
-
-// awaitRoom waits while the journal is nearly full, until the logs have fsynced the bytes in its
-// oldest file. It must not wait until it is full: only a further block can say that a file is free.
-// If each log fsynced its own appends instead, a disk that is too slow would get even more work.
-func (j *Journal) awaitRoom() {
-	j.mu.Lock()
-	if !j.nearlyFull() || j.waited == j.current || len(j.waiting) == 0 || j.failure != nil {
-		j.mu.Unlock()
-		return
-	}
-	j.waited = j.current
-	if j.freed == nil {
-		j.freed = make(chan struct{})
-	}
-	freed := j.freed
-	j.mu.Unlock()
-	j.wakeKeeper()
-	patience := time.NewTimer(fullPatience)
-	defer patience.Stop()
-	select {
-	case <-freed:
-	case <-patience.C:
-	case <-j.stop:
-	}
-}
-
-// nearlyFull reports whether the journal writes to its last file, and needs all others. The caller
-// holds mu.
-func (j *Journal) nearlyFull() bool {
-	return j.settled < j.oldest && j.current+1-j.oldest >= uint64(j.most)
-}
-
-// resize fits the journal to the number of logs that it covers, and returns how many files it may
-// use. The caller holds io.
-func (j *Journal) resize() int {
-	roomy := j.config.Roomy != nil && j.config.Roomy()
-	j.mu.Lock()
-	defer j.mu.Unlock()
-	j.most = max(j.config.Files, len(j.used)+len(j.spare))
-	if roomy {
-		j.most = roomyFactor * j.config.Files
-	}
-	var logs int64
-	for _, w := range j.writers {
-		if w.latest >= j.oldest {
-			logs++
-		}
-	}
-	j.window = min(max(int(logs*bytesPerLog/j.config.FileBytes), j.config.Files/2), j.most/2)
-	return j.most
 }
 
 // fail makes the journal refuse bytes, and returns who waits for the next block. That must not be
@@ -181,13 +131,13 @@ func (j *Journal) makeRoom(length int64) error {
 	most := j.resize()
 	var f *file
 	switch n := len(j.spare); {
-	case n > 0:
-		f, j.spare = j.spare[n-1], j.spare[:n-1]
 	case len(j.used) >= most:
 		return errFull
+	case n > 0:
+		f, j.spare = j.spare[n-1], j.spare[:n-1]
 	default:
 		var err error
-		if f, err = j.create(len(j.used)); err != nil {
+		if f, err = j.create(); err != nil {
 			return err
 		}
 	}
@@ -202,10 +152,10 @@ func (j *Journal) makeRoom(length int64) error {
 	return nil
 }
 
-// create creates the n-th file.
-func (j *Journal) create(n int) (*file, error) {
+// create creates a file. It is named after the next block, so no two files get the same name.
+func (j *Journal) create() (*file, error) {
 	fs := j.config.FS
-	if n == 0 {
+	if len(j.used) == 0 {
 		if err := fs.MkdirAll(j.dir); err != nil {
 			return nil, err
 		}
@@ -213,7 +163,8 @@ func (j *Journal) create(n int) (*file, error) {
 			return nil, err
 		}
 	}
-	f, err := fs.OpenFile(path.Join(j.dir, fmt.Sprintf("%016x-%d", j.id, n)), true)
+	name := path.Join(j.dir, fmt.Sprintf("%016x-%d", j.id, j.block+1))
+	f, err := fs.OpenFile(name, true)
 	if err != nil {
 		return nil, err
 	}
@@ -221,5 +172,5 @@ func (j *Journal) create(n int) (*file, error) {
 		_ = f.Close()
 		return nil, err
 	}
-	return &file{File: f}, nil
+	return &file{File: f, path: name}, nil
 }

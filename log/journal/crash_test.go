@@ -5,6 +5,7 @@ import (
 	"fmt"
 	"math/rand/v2"
 	"sync"
+	"sync/atomic"
 	"testing"
 
 	"balsa/log/vfs"
@@ -70,7 +71,7 @@ func small(fs vfs.FS) Config {
 func TestCrash(t *testing.T) {
 	for seed := range uint64(3) {
 		t.Run(fmt.Sprint(seed), func(t *testing.T) {
-			r := newCrashRun(t, seed)
+			r := newCrashRun(t, seed, small)
 			for range 100 {
 				r.step()
 				r.examine()
@@ -85,13 +86,44 @@ func TestCrash(t *testing.T) {
 	}
 }
 
-func newCrashRun(t *testing.T, seed uint64) *crashRun {
+// TestCrashWhileResizing is TestCrash for a journal that grows, and then deletes files again.
+func TestCrashWhileResizing(t *testing.T) {
+	var limit atomic.Int64
+	r := newCrashRun(t, 7, func(fs vfs.FS) Config {
+		c := small(fs)
+		c.LogBytes, c.MostFiles = c.FileBytes, func() int { return int(limit.Load()) }
+		return c
+	})
+	files := func() int {
+		names, _ := r.mem.ReadDir("data/" + Dir)
+		return len(names)
+	}
+	until := func(what string, reached func() bool) {
+		for steps := 0; !reached(); steps++ {
+			if steps == 500 {
+				t.Fatalf("the journal does not %s: it has %d files", what, files())
+			}
+			r.step()
+			r.examine()
+		}
+	}
+	usual := small(nil).Files
+	limit.Store(12)
+	until("grow", func() bool { return files() > usual+1 })
+	limit.Store(0)
+	until("shrink", func() bool { return files() <= usual })
+	limit.Store(12)
+	until("grow again", func() bool { return files() > usual })
+	must(t, r.j.Close())
+}
+
+func newCrashRun(t *testing.T, seed uint64, config func(vfs.FS) Config) *crashRun {
 	r := &crashRun{t: t, rnd: rand.New(rand.NewPCG(seed, 4)), mem: vfs.NewMem(), seed: seed << 32}
 	fs := vfs.Injected(r.mem, vfs.Call(r.crash, vfs.Changes()...))
 	must(t, r.mem.MkdirAll("data"))
 	must(t, r.mem.SyncDir("/"))
 	var err error
-	r.j, err = Open(small(fs))
+	r.j, err = Open(config(fs))
 	must(t, err)
 	for i := range 6 {
 		s := &source{name: fmt.Sprintf("data/%d/segment", i)}

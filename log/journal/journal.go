@@ -10,10 +10,10 @@
 //   - Bytes are durable when the journal says so. If a power cut removes them from their own file,
 //     Open writes them back before any log is opened.
 //
-//   - The journal uses at most Config.FileBytes × Config.Files of the disk unless Config.Roomy
-//     allows more, and nothing while the node is idle. When it is nearly full, writes wait. If it
-//     gets no room or cannot write, it refuses bytes, and the logs fsync their own files. Bytes that cannot be written to their own file are kept in a file beside the
-//     journal.
+//   - The journal uses at most Config.Files files of Config.FileBytes, unless Config.MostFiles
+//     allows more, and none while the node is idle. When it is nearly full, writes wait for up to
+//     two seconds. If it gets no room or cannot write, it refuses bytes, and the logs fsync their
+//     own files. Bytes that cannot be written to their own file are kept beside the journal.
 //
 // In return, a log calls Writer.Forget before it removes bytes from a file or uses the name of a
 // file again. Otherwise a crash could bring the old bytes back.
@@ -44,16 +44,7 @@ const (
 	defaultFileBytes = 4 << 20
 	defaultFiles     = 8
 	defaultLeastLogs = 4
-
-	// roomyFactor is by how much Config.Roomy multiplies Config.Files.
-	roomyFactor = 8
-	// bytesPerLog is how many bytes the journal takes for each log that it covers, until the logs
-	// fsync their own files. So these fsyncs do not become more frequent with the number of logs.
-	bytesPerLog = 128 << 10
-	// fullPatience is how long a journal that is nearly full waits for the logs to fsync their files.
-	fullPatience = 2 * time.Second
-	// urgentSettles is how many of them do so at once then.
-	urgentSettles = 16
+	defaultLogBytes  = 128 << 10
 
 	// recently is the time in which logs count as active together.
 	recently = 100 * time.Millisecond
@@ -75,9 +66,14 @@ type Config struct {
 	// FileBytes and Files limit the journal's size. Zero values mean 8 files of 4 MiB.
 	FileBytes int64
 	Files     int
-	// Roomy reports whether the disk has much free space. The journal may then grow to eight times
-	// as many files if it covers many logs. It must not block. nil means never.
-	Roomy func() bool
+	// MostFiles returns how many files the journal may use now, if that is more than Files. When
+	// the number falls, the journal deletes files as they become free. Open reads all files into
+	// memory. MostFiles must not block, and may be nil.
+	MostFiles func() int
+	// LogBytes is how many bytes the journal takes for each log that it covers, until the logs
+	// fsync their own files. So more logs cause no more fsyncs, as long as these bytes fit into
+	// half of MostFiles. Zero means 128 KiB.
+	LogBytes int64
 	// LeastLogs is how many logs must have asked for an fsync within the last moment. Fewer are
 	// faster if each fsyncs its own file. Zero means 4.
 	LeastLogs int
@@ -116,7 +112,7 @@ type Journal struct {
 	most       int           // the number of files that it may use now
 	window     int           // how many of them may have bytes that the logs have not fsynced
 	waited     uint64        // the file in which awaitRoom has waited last
-	freed      chan struct{} // closed after the next settle; nil if nobody waits for that
+	freed      chan struct{} // closed by endWait; nil if nobody has waited since
 	// failure is the reason why the journal takes no bytes; nil while it works. After a failure it
 	// begins anew, but only when all bytes that were handed over are durable in their own files.
 	failure error
@@ -137,6 +133,9 @@ func Open(c Config) (*Journal, error) {
 	if c.Files == 0 {
 		c.Files = defaultFiles
 	}
+	if c.LogBytes == 0 {
+		c.LogBytes = defaultLogBytes
+	}
 	if c.LeastLogs == 0 {
 		c.LeastLogs = defaultLeastLogs
 	}
@@ -148,9 +147,9 @@ func Open(c Config) (*Journal, error) {
 		return nil, fmt.Errorf("open journal: %w", err)
 	}
 	j := &Journal{
-		config: c, dir: path.Join(c.Root, Dir), id: binary.BigEndian.Uint64(id[:]), oldest: 1, most: c.Files, window: c.Files / 2,
-		writers: map[string]*Writer{},
-		queue:   make([]byte, headerSize), otherQueue: make([]byte, headerSize),
+		config: c, dir: path.Join(c.Root, Dir), id: binary.BigEndian.Uint64(id[:]), oldest: 1,
+		most: c.Files, window: c.Files / 2, writers: map[string]*Writer{},
+		queue: make([]byte, headerSize), otherQueue: make([]byte, headerSize),
 		stop: make(chan struct{}), wake: make(chan struct{}, 1),
 	}
 	if err := j.recover(); err != nil {

@@ -8,6 +8,9 @@ import (
 	"time"
 )
 
+// urgentSettles is how many logs fsync their files at once when the journal runs out of room.
+const urgentSettles = 16
+
 // keep settles writers in time, so that the journal's files can be used again. It deletes them when
 // the node is idle, and after a failure.
 func (j *Journal) keep() {
@@ -27,6 +30,9 @@ func (j *Journal) keep() {
 		idle := tick && j.block == before
 		if tick {
 			before = j.block
+		}
+		if tick && len(j.used)+len(j.spare) > j.config.Files {
+			j.resize() // the disk may fill up while the journal begins no new file
 		}
 		j.io.Unlock()
 		j.mu.Lock()
@@ -85,10 +91,7 @@ func (j *Journal) settle(all bool) {
 			delete(j.writers, dir)
 		}
 	}
-	if j.freed != nil && !j.nearlyFull() {
-		close(j.freed)
-		j.freed = nil
-	}
+	j.endWait(upto)
 }
 
 // settleEach makes logs fsync their files. While the journal has time it takes one after another,
@@ -100,7 +103,7 @@ func (j *Journal) settleEach(due []*Writer) {
 	for _, w := range due {
 		j.mu.Lock()
 		settle, needed := w.settle, w.oldest != 0 // not if the log is being opened again
-		urgent := j.failure != nil || j.current+1-j.oldest > uint64(j.window+j.most)/2
+		urgent := j.urgent()
 		j.mu.Unlock()
 		switch {
 		case !needed:

@@ -10,6 +10,7 @@ import (
 type Descriptors struct {
 	Clients  int // connections of Kafka clients
 	Segments int // segment files that stay open; see log.OpenFiles
+	Journal  int // files of the journal: half of the descriptors for other uses
 }
 
 const (
@@ -26,7 +27,7 @@ func DivideDescriptors(limit uint64) Descriptors {
 	all := int(min(limit, math.MaxInt32)) // unlimited is the largest uint64
 	others := min(max(all/8, minOtherDescriptors), maxOtherDescriptors)
 	half := max((all-others)/2, minSharedDescriptors)
-	return Descriptors{Clients: half, Segments: half}
+	return Descriptors{Clients: half, Segments: half, Journal: others / 2}
 }
 
 // Warn logs a warning if the limit allows far fewer connections than max-connections. Most clusters

@@ -21,6 +21,10 @@ const (
 	diskReserveFraction = 20
 	// minQueueSegment is the least that QueueSegment returns.
 	minQueueSegment = 1 << 20
+	// The journal may grow to mostJournalFiles, which are as large as the reserve together, while
+	// more than roomyReserves times the reserve is free.
+	mostJournalFiles = 64
+	roomyReserves    = 8
 )
 
 // Disk watches the free space on the file system of the data directory. It is safe for
@@ -80,20 +84,30 @@ func (d *Disk) QueueSegment() int64 {
 }
 
 // JournalFile returns the size of the journal's files, in bytes, or 0 if it cannot read the free
-// space. All eight together take an eighth of the reserve at most, because the journal may grow
-// into it.
+// space. The eight files that it may always have take an eighth of the reserve, because the journal
+// may grow into it.
 func (d *Disk) JournalFile() int64 {
 	total, _, err := d.usage()
 	if err != nil {
 		return 0
 	}
-	return reserveOf(total) / 64
+	return reserveOf(total) / mostJournalFiles
 }
 
-// Roomy reports whether the disk has so much free space that a journal of any size does not matter.
-func (d *Disk) Roomy() bool {
+// JournalFiles returns how many files the journal may have now, or 0 if the disk has no room for
+// more than the usual ones. Each file takes one of descriptors. All together take an eighth of the
+// node's memory at most, because a recovery reads them at once. memory is 0 if it is unknown.
+func (d *Disk) JournalFiles(memory int64, descriptors int) int {
 	total, usable, err := d.usage()
-	return err == nil && usable > 8*reserveOf(total)
+	reserve := reserveOf(total)
+	if err != nil || usable <= roomyReserves*reserve {
+		return 0
+	}
+	files := int64(min(mostJournalFiles, descriptors))
+	if memory > 0 {
+		files = min(files, memory/8/max(reserve/mostJournalFiles, 1))
+	}
+	return int(files)
 }
 
 // Space returns which writes are allowed. Near the reserve it checks the disk at each call, because

@@ -86,3 +86,23 @@ func TestDiskUsageForClients(t *testing.T) {
 		t.Errorf("%d bytes are usable of %d that are free, with a reserve of %d", usable, free, reserveOf(total))
 	}
 }
+
+func TestJournalFiles(t *testing.T) {
+	const mib, gib = 1 << 20, 1 << 30
+	for _, c := range []struct {
+		usable, memory    int64
+		descriptors, want int
+	}{
+		{2*gib + 1, 0, 512, 64},
+		{2 * gib, 0, 512, 0},
+		{100 * gib, 2 * gib, 64, 64},
+		{100 * gib, 2*gib - 1, 64, 63},
+		{100 * gib, 512 * mib, 64, 16},
+		{100 * gib, 2 * gib, 63, 63},
+	} {
+		d := NewDisk("", func(string) (int64, int64, error) { return 1 << 40, c.usable, nil }, nil)
+		if got := d.JournalFiles(c.memory, c.descriptors); got != c.want {
+			t.Errorf("%+v: %d files", c, got)
+		}
+	}
+}
