@@ -1,6 +1,7 @@
 package log
 
 import (
+	"bytes"
 	"errors"
 	"testing"
 	"time"
@@ -62,6 +63,90 @@ func TestOnlySmallAppendsAreJournaled(t *testing.T) {
 	}
 	if err := l.Close(); err != nil {
 		t.Fatal(err)
+	}
+}
+
+// Zeros make only the fsyncs of a segment cheaper. An append of a block or more writes none while
+// the journal saves these fsyncs.
+func TestJournaledAppendsOfABlockWriteNoZeros(t *testing.T) {
+	for _, c := range []struct {
+		size             int
+		journaled, zeros bool
+	}{
+		{blockSize - 200, true, true},
+		{blockSize, true, false},
+		{blockSize, false, true},
+	} {
+		fs := vfs.NewFault(newMem(t), nil)
+		config := journal.Config{FS: fs, Root: "data", LeastLogs: 2}
+		if c.journaled {
+			config.LeastLogs = 1
+		}
+		j, err := journal.Open(config)
+		if err != nil {
+			t.Fatal(err)
+		}
+		l, _, err := Open(testDir, Options{FS: fs, Journal: j})
+		if err != nil {
+			t.Fatal(err)
+		}
+		var first int64
+		for i := range 20 {
+			if err := l.Append([]batch.Batch{batch.Build([][]byte{make([]byte, c.size)}, 1)}, []Epoch{1}, FlushNow); err != nil {
+				t.Fatal(err)
+			}
+			if i == 0 { // only now the log knows whether the journal takes its bytes
+				first = l.Size()
+				fs.Reset(isData)
+			}
+		}
+		if zeros := fs.Count(vfs.OpWrite).Bytes - (l.Size() - first); zeros > 0 != c.zeros {
+			t.Errorf("%+v: %d zeros", c, zeros)
+		}
+		if err := errors.Join(l.Close(), j.Close()); err != nil {
+			t.Error(err)
+		}
+	}
+}
+
+// Several appends wait for one Sync, so the tail moves to larger buffers. Another log uses the
+// buffers that it gives back.
+func TestGrowingTailSurvivesPowerCut(t *testing.T) {
+	mem := newMem(t)
+	fs := vfs.NewFault(mem, nil)
+	l := openJournaled(t, fs, Config{})
+	fs.Reset(isData)
+	var want []byte
+	for i := range 10 {
+		b := batch.Build([][]byte{bytes.Repeat([]byte{byte(i + 1)}, 3000)}, 1)
+		if err := l.Append([]batch.Batch{b}, []Epoch{1}, FlushByCaller); err != nil {
+			t.Fatal(err)
+		}
+		want = append(want, b...)
+		for size := blockSize; size <= maxJournaled; size *= 2 {
+			other := tails.Get(size)
+			clear(other)
+			tails.Put(other)
+		}
+	}
+	if err := l.Sync(); err != nil || fs.Count(vfs.OpSync).Ops != 0 {
+		t.Fatalf("%v, %d fsyncs of the segment", err, fs.Count(vfs.OpSync).Ops)
+	}
+	for seed := range uint64(10) {
+		after := mem.Crash(seed)
+		j, err := journal.Open(journal.Config{FS: after, Root: "data"})
+		if err != nil {
+			t.Fatal(err)
+		}
+		if got, err := after.ReadFile(files(t, after, dataSuffix)[0]); err != nil || !bytes.HasPrefix(got, want) {
+			t.Errorf("seed %d: the segment lacks durable bytes: %v", seed, err)
+		}
+		if err := j.Close(); err != nil {
+			t.Error(err)
+		}
+	}
+	if err := l.Close(); err != nil {
+		t.Error(err)
 	}
 }
 

@@ -57,7 +57,7 @@ type Log struct {
 	syncer Syncer
 	now    func() time.Time
 	memory *Memory
-	// journal makes small appends durable: see journalTail. nil: every Sync fsyncs the segment.
+	// journal makes small appends durable: see SyncByJournal. nil: every Sync fsyncs the segment.
 	journal *journal.Writer
 
 	compactMu sync.Mutex // one compaction at a time
