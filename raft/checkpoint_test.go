@@ -2,8 +2,10 @@ package raft
 
 import (
 	"testing"
+	"testing/synctest"
 	"time"
 
+	"balsa/log"
 	"balsa/log/batch"
 )
 
@@ -160,4 +162,32 @@ func TestLittleGrowthIsSavedRarely(t *testing.T) {
 	if g.checkpointDue(now) || !g.checkpointDue(now.Add(checkpointAge+time.Second)) {
 		t.Error("the position of a growing log is not saved in time")
 	}
+}
+
+// After a restart each replica gets the entry of a new leader. Thousands of them must not save
+// their positions for that at once.
+func TestRestartedReplicaSavesNoCheckpointAtOnce(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		c, _ := newBubbleCluster(t, 1, everyAppend, quick)
+		defer c.stop()
+		n := c.nodes[0]
+		c.write("a", 1)
+		n.stop()
+		n.start()
+		saved := func() log.Index {
+			n.group.checkpoint.mu.Lock()
+			defer n.group.checkpoint.mu.Unlock()
+			return n.group.checkpoint.index
+		}
+		before := saved()
+		c.write("b", 1)
+		time.Sleep(55 * time.Second)
+		if saved() != before {
+			t.Error("the position is saved within a minute")
+		}
+		time.Sleep(75 * time.Second)
+		if saved() == before {
+			t.Error("the position is not saved")
+		}
+	})
 }

@@ -243,7 +243,7 @@ func (g *Group) deliver(rpc hraft.RPC) (any, error) {
 	}
 	select {
 	case a := <-answer:
-		g.host.answers.Put(answer)
+		g.host.answers.Put(answer) // only now: the library answers once, but may do so late
 		if g.trans.ctx.Err() == nil {
 			g.checkVote(a.Response)
 			if joins {

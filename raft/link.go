@@ -48,8 +48,10 @@ type conn struct {
 	responses  atomic.Uint64 // how many frames were read
 	unanswered atomic.Int64  // bytes of the requests that wait for their responses
 
-	mu      sync.Mutex
-	pending map[uint64]chan frame // requests without a response, by id; nil after the connection broke
+	mu sync.Mutex
+	// pending has the requests without a response, by id; nil after the connection broke. Only the
+	// goroutine that removes a channel may send on it or close it, so it gets one frame at most.
+	pending map[uint64]chan frame
 	nextID  uint64
 	done    chan struct{} // closed when the connection broke
 }
