@@ -4,6 +4,7 @@
 //	make sim                         new seeds
 //	make sim SEED=7                  one seed, ten times
 //	make sim SIMFLAGS='-undone "*"'  how many mended faults does it find again?
+//	make sim SIMFLAGS=-scale         how do the costs grow with the number of nodes?
 package main
 
 import (
@@ -28,6 +29,7 @@ import (
 	"balsa/test/harness"
 	"balsa/test/sim/internal/director"
 	"balsa/test/sim/internal/plan"
+	"balsa/test/sim/internal/scale"
 )
 
 // session is one call of the command.
@@ -48,6 +50,9 @@ type flags struct {
 	limit            time.Duration
 	all, cases, race bool
 	real             string
+	scale            bool
+	nodes            string
+	replicas         int
 }
 
 func main() {
@@ -61,6 +66,9 @@ func main() {
 	flag.DurationVar(&f.limit, "limit", undoneLimit, "how long -undone looks for each fault")
 	flag.BoolVar(&f.cases, "cases", false, "run the plans in test/sim/cases, which have shown faults")
 	flag.StringVar(&f.real, "real", "", "run the `streams` or the `queues` of the plans against real processes")
+	flag.BoolVar(&f.scale, "scale", false, "measure traffic, memory and recovery of clusters of several sizes")
+	flag.StringVar(&f.nodes, "nodes", "3,6,9,15", "the `sizes` of the clusters of -scale")
+	flag.IntVar(&f.replicas, "replicas", 300, "replicas on each node, for -scale")
 	flag.BoolVar(&f.all, "all", false, "go on after a failure, and explain none")
 	flag.BoolVar(&f.race, "race", false, "with the race detector")
 	flag.BoolVar(&s.keep, "keep", false, "also keep the logs of runs that pass")
@@ -89,6 +97,13 @@ func (s *session) main(ctx context.Context, f flags) (err error) {
 	f.first = cmp.Or(f.first, 1_000_000+rand.Uint64N(1<<40))
 	if f.undone != "" {
 		return s.measureUndone(ctx, f.undone, f.first, f.limit)
+	}
+	if f.scale {
+		runs, err := s.measureSizes(ctx, f.nodes, f.replicas)
+		if err == nil {
+			fmt.Print(scale.Table(runs))
+		}
+		return err
 	}
 	plans, err := s.plans(f)
 	if err != nil {

@@ -36,6 +36,8 @@ func (c *conn) Write(b []byte) (int, error) {
 		c.out.fail(errReset, 0)
 	}
 	n, err := c.out.write(b)
+	c.out.link.writes.Add(1)
+	c.out.link.bytes.Add(int64(n))
 	return n, c.describe("write", err)
 }
 

@@ -30,6 +30,8 @@ type Network struct {
 type link struct {
 	cuts  atomic.Int32
 	delay atomic.Int64 // added to the latency
+
+	writes, bytes atomic.Int64 // see Traffic
 }
 
 // New returns a network on which a packet takes one to two times latency.

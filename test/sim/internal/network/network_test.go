@@ -58,6 +58,14 @@ func (p pair) wantDial(t *testing.T, want error) {
 }
 
 func TestNetwork(t *testing.T) {
+	withPair(t, "traffic counts at its sender", func(t *testing.T, p pair) {
+		p.near.Write(make([]byte, 2*packetSize))
+		p.near.Write(make([]byte, 1))
+		there, back := p.Sent(clientIP, serverIP), p.Sent(serverIP, clientIP)
+		if there != (Traffic{Writes: 2, Bytes: 2*packetSize + 1}) || back != (Traffic{}) {
+			t.Errorf("got %+v there and %+v back", there, back)
+		}
+	})
 	withPair(t, "more than a window arrives whole", func(t *testing.T, p pair) {
 		sent := bytes.Repeat([]byte("0123456"), window)
 		go func() {
