@@ -142,8 +142,11 @@ func (c *campaign) attempt() outcome {
 		case v.claimed, v.unopened && !c.claim.isSet():
 			elections.claimed.set()
 			return c.yield()
-		case v.unopened: // the answer has waited for that replica, so ask again at once
+		case v.unopened:
+			// The answer has waited for that replica, so ask again at once. The other node makes
+			// progress, so the campaigns that wait for this place keep their claims.
 			c.claim.set()
+			elections.awaited.set()
 			if queue.hasMoreUrgent(c) {
 				return yielded
 			}

@@ -15,6 +15,7 @@ type elections struct {
 	opening      atomic.Int32 // calls of Host.Opening that have not ended
 	// progress is when this node last opened a replica, won an election, or began to open replicas.
 	progress moment
+	awaited  moment // when a campaign last waited for another node that makes progress
 	claimed  moment // when a campaign last had to leave its election to another voter
 }
 
@@ -33,6 +34,11 @@ func (e *elections) queueOf(c *campaign) *places {
 // only for such a node.
 func (e *elections) progressing() bool {
 	return e.progress.isSet() && !e.progress.longAgo(stallLimit)
+}
+
+// getsOn reports whether the queues of elections move, or wait for another node that is progressing.
+func (e *elections) getsOn() bool {
+	return e.progressing() || e.awaited.isSet() && !e.awaited.longAgo(stallLimit)
 }
 
 // Opening tells the other nodes that this one is about to open replicas, until end is called. They

@@ -193,6 +193,25 @@ func TestWaitForAnOpeningNodeEnds(t *testing.T) {
 	}
 }
 
+// Node 3 opens the groups in another order. Those that are open everywhere wait behind the others,
+// but stay with their preferred leader.
+func TestClaimsLastWhileTheQueueWaitsForAnOpeningNode(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		const late, groups = 2, 6
+		f := newFleet(t, 3, time.Millisecond)
+		f.places, f.voters = late, func(int) []NodeID { return []NodeID{1, 2, 3} }
+		f.start()
+		f.nodes[3].keepOpening()
+		f.nodes[1].open(0, late, 0, (*Group).CampaignIfLeaderless)
+		time.Sleep(campaignStep)
+		f.open(late, groups)
+		time.Sleep(3 * stallLimit)
+		f.nodes[2].open(0, late, 0, (*Group).CampaignIfLeaderless)
+		f.nodes[3].open(0, late, 0, (*Group).CampaignIfLeaderless)
+		f.checkElections("after the wait", groups, f.preferred(1))
+	})
+}
+
 // All places are taken by groups that wait for node 4. Other groups do not need that node.
 func TestWaitForAnOpeningNodeHoldsUpNoOtherGroup(t *testing.T) {
 	const waiting, groups = 4, 12

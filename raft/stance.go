@@ -119,7 +119,7 @@ func (g *Group) claims() bool {
 		voters := g.Voters()
 		return time.Since(g.opened) < campaignStep && len(voters) > 0 && voters[0] == g.host.node
 	}
-	return c.claim.isSet() && (!c.claim.longAgo(stallLimit) || g.host.elections.progressing())
+	return c.claim.isSet() && (!c.claim.longAgo(stallLimit) || g.host.elections.getsOn())
 }
 
 // serveLeader implements leaderService. A node without a replica of the group promises its vote:

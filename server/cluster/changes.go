@@ -1,8 +1,13 @@
 package cluster
 
 import (
+	"bytes"
+	"cmp"
 	"maps"
+	"slices"
 	"weak"
+
+	"balsa/internal/distinct"
 )
 
 // TopicChange is the difference of a topic between two images.
@@ -25,6 +30,9 @@ func (c TopicChange) Partitions() int {
 // ChangedTopics returns the topics that differ between two images. If after was made from before by
 // a few entries, it looks only at the topics that these changed. Otherwise it compares one pointer
 // for each topic.
+//
+// The order is that of the entries in the first case, and that of the ids in the second. So brokers
+// open new replicas in the same order, however many entries each of them takes at once.
 func ChangedTopics(before, after *Image) []TopicChange {
 	var changes []TopicChange
 	add := func(id TopicID) {
@@ -33,7 +41,7 @@ func ChangedTopics(before, after *Image) []TopicChange {
 		}
 	}
 	if touched, known := after.touchedSince(before); known {
-		for id := range touched {
+		for _, id := range touched {
 			add(id)
 		}
 		return changes
@@ -46,6 +54,9 @@ func ChangedTopics(before, after *Image) []TopicChange {
 			add(id)
 		}
 	}
+	slices.SortFunc(changes, func(a, b TopicChange) int {
+		return bytes.Compare(cmp.Or(a.After, a.Before).ID[:], cmp.Or(b.After, b.Before).ID[:])
+	})
 	return changes
 }
 
@@ -93,18 +104,25 @@ func (img *Image) next(records []Record) *history {
 	return h
 }
 
-// touchedSince returns the topics that may differ from an earlier image. known is false if img was
-// not made from that image, or by too many entries.
-func (img *Image) touchedSince(before *Image) (touched map[TopicID]struct{}, known bool) {
-	touched = map[TopicID]struct{}{}
+// touchedSince returns the topics that may differ from an earlier image, in the order of their
+// first changes. known is false if img was not made from that image, or by too many entries.
+func (img *Image) touchedSince(before *Image) (touched []TopicID, known bool) {
+	var newestFirst []TopicID
 	from := weak.Make(before)
 	for h := img.last; h != nil; h = h.before {
-		for _, id := range h.topics {
-			touched[id] = struct{}{}
+		for _, id := range slices.Backward(h.topics) {
+			newestFirst = append(newestFirst, id)
 		}
-		if h.from == from {
-			return touched, true
+		if h.from != from {
+			continue
 		}
+		seen := distinct.Set[TopicID]{}
+		for _, id := range slices.Backward(newestFirst) {
+			if seen.Add(id) {
+				touched = append(touched, id)
+			}
+		}
+		return touched, true
 	}
 	return nil, img == before
 }

@@ -50,6 +50,24 @@ func TestChangedTopics(t *testing.T) {
 	}
 }
 
+func TestOrderOfChangedTopics(t *testing.T) {
+	before := NewImage()
+	images := []*Image{before}
+	for i, id := range []byte{7, 3, 9, 5} {
+		topic := Topic{ID: TopicID{id}, Name: string(rune('a' + i))}
+		images = append(images, images[i].Apply(uint64(i+1), []Record{TopicCreated{topic}}))
+	}
+	for want, from := range map[string]*Image{"abcd": before, "bcd": images[1], "bdac": NewImage()} {
+		got := ""
+		for _, c := range ChangedTopics(from, images[4]) {
+			got += c.After.Name
+		}
+		if got != want {
+			t.Errorf("%s, want %s", got, want)
+		}
+	}
+}
+
 // Creating one topic more costs the same beside any number of others: only the last change is
 // counted, and the history of an image stays short.
 func TestLoadsFollowTheChanges(t *testing.T) {

@@ -1,18 +1,15 @@
 package partition
 
 import (
-	"bytes"
-	"cmp"
 	"errors"
-	"slices"
 	"sync"
 
 	"balsa/raft"
 	"balsa/server/cluster"
 )
 
-// openConcurrency is the number of replicas that are opened at a time. Opening mostly waits for
-// fsyncs, which the disk can merge.
+// openConcurrency is the number of replicas that are opened at a time. Each needs a thread for its
+// system calls. With many more, these threads would leave too little time for heartbeats.
 const openConcurrency = 16
 
 // Sync makes the local replicas follow the cluster's metadata. It opens the replicas that image
@@ -81,16 +78,12 @@ func (m *Manager) isAside(id raft.GroupID) bool {
 }
 
 // openAll opens replicas, openConcurrency at a time. A replica that cannot be opened is set aside.
-// All nodes open them in the same order, so that elections can begin with the first. Coordinator
-// shards come first, because every group of consumers needs one.
+// Elections begin with the first, as soon as the other voters have opened it.
 func (m *Manager) openAll(image *cluster.Image, ids []raft.GroupID) {
 	if len(ids) == 0 {
 		return
 	}
 	defer m.Host.Opening()()
-	slices.SortFunc(ids, func(a, b raft.GroupID) int {
-		return cmp.Or(bytes.Compare(a.Topic[:], b.Topic[:]), cmp.Compare(a.Partition, b.Partition))
-	})
 	_ = inParallel(openConcurrency, ids, func(id raft.GroupID) error {
 		m.openOne(image, id)
 		return nil
