@@ -110,7 +110,7 @@ func (s *Server) openReplicas(fs vfs.FS, leaders *leadership.Table) error {
 		FS:        fs,
 		Root:      s.config.DataDir,
 		FileBytes: s.storage.disk.JournalFile(),
-		MostFiles: func() int { return s.storage.disk.JournalFiles(memory, s.doors.descriptors.Journal) },
+		Growth:    &journal.Growth{MostFiles: func() int { return s.storage.disk.JournalFiles(memory, s.doors.descriptors.Journal) }},
 		Logger:    s.logger,
 	})
 	if err != nil {

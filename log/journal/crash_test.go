@@ -91,7 +91,7 @@ func TestCrashWhileResizing(t *testing.T) {
 	var limit atomic.Int64
 	r := newCrashRun(t, 7, func(fs vfs.FS) Config {
 		c := small(fs)
-		c.LogBytes, c.MostFiles = c.FileBytes, func() int { return int(limit.Load()) }
+		c.LogBytes, c.Growth = c.FileBytes, &Growth{MostFiles: func() int { return int(limit.Load()) }}
 		return c
 	})
 	files := func() int {

@@ -10,7 +10,7 @@
 //   - Bytes are durable when the journal says so. If a power cut removes them from their own file,
 //     Open writes them back before any log is opened.
 //
-//   - The journal uses at most Config.Files files of Config.FileBytes, unless Config.MostFiles
+//   - The journal uses at most Config.Files files of Config.FileBytes, unless Config.Growth
 //     allows more, and none while the node is idle. When it is nearly full, writes wait for up to
 //     two seconds. If it gets no room or cannot write, it refuses bytes, and the logs fsync their
 //     own files. Bytes that cannot be written to their own file are kept beside the journal.
@@ -66,17 +66,22 @@ type Config struct {
 	// FileBytes and Files limit the journal's size. Zero values mean 8 files of 4 MiB.
 	FileBytes int64
 	Files     int
-	// MostFiles returns how many files the journal may use now, if that is more than Files. When
-	// the number falls, the journal deletes files as they become free. Open reads all files into
-	// memory. MostFiles must not block, and may be nil.
-	MostFiles func() int
+	// Growth allows more files for many logs. It may be nil.
+	Growth *Growth
 	// LogBytes is how many bytes the journal takes for each log that it covers, until the logs
 	// fsync their own files. So more logs cause no more fsyncs, as long as these bytes fit into
-	// half of MostFiles. Zero means 128 KiB.
+	// half of the files. Zero means 128 KiB.
 	LogBytes int64
 	// LeastLogs is how many logs must have asked for an fsync within the last moment. Fewer are
 	// faster if each fsyncs its own file. Zero means 4.
 	LeastLogs int
+}
+
+// Growth lets a journal use more than Config.Files files.
+type Growth struct {
+	// MostFiles returns how many files the journal may use now. When the number falls, the journal
+	// deletes files as they become free. Open reads all files into memory. MostFiles must not block.
+	MostFiles func() int
 }
 
 // Journal is the journal of a node. Its methods are safe for concurrent use.

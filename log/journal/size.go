@@ -13,8 +13,8 @@ const fullPatience = 2 * time.Second
 // many files the journal may use. The caller holds io.
 func (j *Journal) resize() int {
 	limit := j.config.Files
-	if j.config.MostFiles != nil {
-		limit = max(limit, j.config.MostFiles())
+	if j.config.Growth != nil {
+		limit = max(limit, j.config.Growth.MostFiles())
 	}
 	j.mu.Lock()
 	var logs int64

@@ -24,7 +24,7 @@ type fleet struct {
 	mem     *vfs.Mem
 	j       *Journal
 	writers []*Writer
-	limit   atomic.Int64 // the result of Config.MostFiles
+	limit   atomic.Int64 // the result of Growth.MostFiles
 	fsyncs  atomic.Int64 // of the logs
 
 	next    int
@@ -40,7 +40,7 @@ func newFleet(t *testing.T, logs, limit int, fsync func(number int) error) *flee
 	var err error
 	f.j, err = Open(Config{
 		FS: f.mem, Root: "data", FileBytes: fleetFileBytes, LogBytes: fleetLogBytes, LeastLogs: 1,
-		MostFiles: func() int { return int(f.limit.Load()) },
+		Growth: &Growth{MostFiles: func() int { return int(f.limit.Load()) }},
 	})
 	must(t, err)
 	f.writers = make([]*Writer, logs)
