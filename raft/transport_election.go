@@ -54,6 +54,13 @@ func (t *groupTransport) elect(node NodeID, typ frameType, v vote) (vote, error)
 	}
 	ctx, cancel := context.WithTimeout(t.ctx, electionPatience)
 	defer cancel()
+	if typ == frameVote && p.current() == nil {
+		// A leader can hand over as soon as its own link is back. The link in this direction
+		// follows in a moment.
+		soon, cancel := context.WithTimeout(ctx, beatInterval)
+		_, _ = p.await(soon) // the request below fails if the link is still down
+		cancel()
+	}
 	v.group = t.group
 	answer, err := p.request(ctx, classControl, typ, wire.Append(nil, &v))
 	if err != nil {
