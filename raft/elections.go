@@ -9,7 +9,7 @@ import (
 // once, each election would take longer than the others wait for it, and they would begin new ones.
 type elections struct {
 	// first is for replicas that claim their election, later for all others. A replica that waits
-	// for another voter keeps its place. So it must not take one from those who can stand.
+	// for another voter keeps its place. So it must not take one from a candidate.
 	first, later places
 	metadata     places       // the metadata group never waits for partitions
 	opening      atomic.Int32 // calls of Host.Opening that have not ended

@@ -193,7 +193,7 @@ func TestWaitForAnOpeningNodeEnds(t *testing.T) {
 	}
 }
 
-// Node 3 opens the groups in another order. Those that are open everywhere wait behind the others,
+// Node 3 opens the groups in another order. The open groups wait behind the others,
 // but stay with their preferred leader.
 func TestClaimsLastWhileTheQueueWaitsForAnOpeningNode(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {

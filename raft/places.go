@@ -102,7 +102,7 @@ func (p *places) hasMoreUrgent(c *campaign) bool {
 	return false
 }
 
-// hurry moves a campaign that is wanted now ahead of those that are not.
+// hurry moves a campaign that is wanted now ahead of all unwanted campaigns.
 func (p *places) hurry(c *campaign) {
 	p.mu.Lock()
 	defer p.mu.Unlock()

@@ -70,7 +70,7 @@ func (d *stableDB) change(f func(*bbolt.Bucket) error) error {
 // commit writes transactions until no change waits.
 func (d *stableDB) commit() {
 	for {
-		runtime.Gosched() // on a busy node, those that are ready to run add their changes first
+		runtime.Gosched() // on a busy node, runnable goroutines add their changes first
 		d.mu.Lock()
 		batch := d.next
 		d.next, d.writing = nil, batch != nil

@@ -12,7 +12,7 @@ var unusedChannels = []string{
 // storing is called on the library's main goroutine before entries up to last are stored.
 //
 // The first call sets the unused channels to nil. For each entry the main loop locks all its
-// channels twice and waits in the queue of each, but it skips those that are nil. No other
+// channels twice and waits in the queue of each, but it skips nil channels. No other
 // goroutine reads these fields, because the library's timer for snapshots never fires.
 func (t *groupTransport) storing(last uint64) {
 	if r := t.started.Load(); r != nil && t.idle.stored.Load() == 0 {

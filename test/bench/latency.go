@@ -22,7 +22,7 @@ func (t *turn) measureLatency(ctx context.Context) error {
 			return err
 		}
 		defer consumer.Close()
-		// The first record is the one that made the topic ready.
+		// The first record has made the topic ready.
 		if err := consumer.PollFetches(ctx).Err(); err != nil {
 			return fmt.Errorf("consume: %w", err)
 		}
