@@ -8,7 +8,7 @@ import (
 	"github.com/KimMachineGun/automemlimit/memlimit"
 )
 
-// Prepare sets limits of the process. The server starts even if that fails.
+// Prepare sets the limits and the timer slack of the process. The server starts even if that fails.
 func Prepare(logger *slog.Logger) {
 	if err := raiseFileLimit(); err != nil {
 		logger.Warn("could not raise the limit of open files", "err", err)
@@ -20,6 +20,9 @@ func Prepare(logger *slog.Logger) {
 	}
 	if err := respectAddressSpace(); err != nil {
 		logger.Debug("no limit of address space found", "reason", err)
+	}
+	if err := relaxTimers(); err != nil {
+		logger.Debug("the slack of timers stays as it is", "reason", err)
 	}
 	logger.Debug("memory limit", "bytes", debug.SetMemoryLimit(-1))
 }
