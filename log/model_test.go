@@ -61,8 +61,11 @@ func (r *modelRun) step() {
 		r.reopen()
 	case n < 88:
 		r.must(r.l.Sync())
-	case n < 90:
+	case n < 89:
 		r.rest()
+	case n < 91:
+		r.clock = r.clock.Add(ringAge)
+		r.must(r.l.Tick(r.clock))
 	case n < 94:
 		r.l.mu.Lock()
 		r.l.ring = ring{}

@@ -2,15 +2,18 @@ package log
 
 import (
 	"sort"
+	"time"
 
 	"balsa/log/batch"
 )
 
-// ringMax is the number of recent entries whose headers are in memory: two of Raft's largest
-// AppendEntries.
 const (
 	ringMin = 4
+	// ringMax is the most entries whose headers are in memory: two of Raft's largest AppendEntries.
 	ringMax = 2048
+	// ringAge is how long the ring keeps a header at least, unless it is full. If it kept them until
+	// then, each log that gets a record now and then would take 128 KiB in the end.
+	ringAge = 4 * time.Second
 )
 
 // slot is the header of an entry and its position in its segment.
@@ -45,7 +48,7 @@ func (r *ring) push(i Index, s slot) {
 	switch {
 	case r.n < len(r.slots):
 	case r.n < ringMax:
-		r.grow()
+		r.resize(max(ringMin, 2*len(r.slots)))
 	default:
 		r.first++
 		r.n--
@@ -54,12 +57,28 @@ func (r *ring) push(i Index, s slot) {
 	r.n++
 }
 
-func (r *ring) grow() {
-	grown := ring{slots: make([]slot, max(ringMin, 2*len(r.slots))), first: r.first, n: r.n}
+func (r *ring) resize(slots int) {
+	resized := ring{slots: make([]slot, slots), first: r.first, n: r.n}
 	for i := r.first; i < r.next(); i++ {
-		*grown.at(i) = *r.at(i)
+		*resized.at(i) = *r.at(i)
 	}
-	*r = grown
+	*r = resized
+}
+
+// expire drops the entries before i, but keeps the last ringMin. It frees memory if the entries
+// before the call took a quarter of the ring or less, so a steady load never resizes it.
+func (r *ring) expire(i Index) {
+	used := max(r.n, ringMin)
+	if r.n > ringMin {
+		r.trim(min(i, r.next()-ringMin))
+	}
+	slots := len(r.slots)
+	for slots >= 4*used {
+		slots /= 2
+	}
+	if slots < len(r.slots) {
+		r.resize(slots)
+	}
 }
 
 // truncate drops the entries from i on.

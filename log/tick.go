@@ -22,6 +22,9 @@ type idleness struct {
 	since    time.Time
 	swept    time.Time // when idle files were last closed
 
+	expired  time.Time // when old headers were last dropped from the ring
+	expireTo Index     // the next entry at that time
+
 	last         Index     // Log.LastIndex at the last call
 	appended     time.Time // when it last changed
 	preallocated bool      // there may be preallocated space to cut
@@ -79,6 +82,7 @@ func (l *Log) rest(now time.Time) error {
 	if a := l.activity.Load(); a != l.idle.activity || l.idle.since.IsZero() {
 		l.idle.activity, l.idle.since = a, now
 	}
+	l.expireHeaders(now)
 	if now.Sub(l.idle.swept) < idleAfter {
 		return err
 	}
@@ -97,6 +101,18 @@ func (l *Log) rest(now time.Time) error {
 		s.txns.file.closeIdle()
 	}
 	return err
+}
+
+// expireHeaders drops the headers that have been in the ring for ringAge. Readers that are further
+// behind use the index. The caller holds adminMu.
+func (l *Log) expireHeaders(now time.Time) {
+	if now.Sub(l.idle.expired) < ringAge {
+		return
+	}
+	l.mu.Lock()
+	defer l.mu.Unlock()
+	l.ring.expire(l.idle.expireTo)
+	l.idle.expired, l.idle.expireTo = now, l.nextIndex
 }
 
 // due returns whether the index should be fsynced.
