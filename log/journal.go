@@ -10,7 +10,7 @@ import (
 
 // maxJournaled is the most bytes that a log hands to the journal at once. Larger appends fsync
 // their segment, so that no large byte is written twice.
-const maxJournaled = 32 << 10
+const maxJournaled = 64 << 10
 
 // tails has the memory of Log.tail. A log needs it only from an append to the next Sync.
 var tails bytepool.Pool

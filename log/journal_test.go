@@ -109,6 +109,23 @@ func TestJournaledAppendsOfABlockWriteNoZeros(t *testing.T) {
 	}
 }
 
+func TestJournaledAppendsKeepFewZeros(t *testing.T) {
+	fs := newMem(t)
+	l := openJournaled(t, fs, Config{})
+	for range 300 {
+		if err := l.Append([]batch.Batch{batch.Build([][]byte{make([]byte, 1000)}, 1)}, []Epoch{1}, FlushNow); err != nil {
+			t.Fatal(err)
+		}
+		file, err := fs.ReadFile(files(t, fs, dataSuffix)[0])
+		if zeros := int64(len(file)) - l.Size(); err != nil || zeros > maxPreallocatedJournaled {
+			t.Fatalf("%d zeros behind %d bytes: %v", zeros, l.Size(), err)
+		}
+	}
+	if err := l.Close(); err != nil {
+		t.Error(err)
+	}
+}
+
 // Several appends wait for one Sync, so the tail moves to larger buffers. Another log uses the
 // buffers that it gives back.
 func TestGrowingTailSurvivesPowerCut(t *testing.T) {
