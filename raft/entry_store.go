@@ -44,6 +44,9 @@ type entryStore struct {
 	// applied is the last entry that the state machine received. Entries up to it are committed and
 	// must never be removed.
 	applied atomic.Uint64
+	// handled is Group.handled. It also covers the entries that no state machine gets, and an empty
+	// partition has only those. It may be nil.
+	handled func() log.Index
 	// lazy is the last entry that needs no fsync before it is acknowledged. All later ones do.
 	lazy atomic.Uint64
 	// gap caches the last gap that GetLog found, because the library asks for each entry that a gap
@@ -91,15 +94,20 @@ func (s *entryStore) GetLog(index uint64, l *hraft.Log) error {
 		return nil
 	}
 	// This comes first: after the read, another entry may have taken its place and be committed.
-	committed := index <= s.applied.Load()
+	committed := i == first && s.isCommitted(index)
 	if err := s.read(index, l); err != nil {
 		return err
 	}
-	if i == first && committed {
+	if committed {
 		o := *l
 		s.oldest.Store(&o)
 	}
 	return nil
+}
+
+// isCommitted reports whether an entry is known to be committed.
+func (s *entryStore) isCommitted(index uint64) bool {
+	return index <= s.applied.Load() || s.handled != nil && log.Index(index) <= s.handled()
 }
 
 // read is GetLog for an entry that has to be looked up in the log.

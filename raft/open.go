@@ -98,7 +98,7 @@ func (g *Group) prepare(c GroupConfig) (*entryStore, error) {
 	store := &entryStore{
 		plog: c.Log, disk: &g.disk, logger: g.logger, failed: g.appendFailed, space: g.host.space,
 		leadsOthers: g.leadsOthers, parallel: newParallelSync(c.Log, &g.disk, g.appendFailed), appended: c.Appended,
-		memberChangeLost: g.memberChangeLost,
+		memberChangeLost: g.memberChangeLost, handled: g.handled,
 	}
 	g.state = &replicaState{plog: c.Log, store: store, machine: c.Machine, needPayload: c.NeedPayload, handled: g.handled}
 	if err := g.state.restore(start); err != nil {
