@@ -21,6 +21,10 @@ func (g *Group) prepareElection(request any) error {
 		if !g.Votes() {
 			return errNoVoter
 		}
+		// The loser of an election stays a candidate for that term, and would ignore the request.
+		if g.raft.State() == hraft.Candidate && g.Leadership().Leader != NoNode {
+			g.trans.followNobodyIn(g.raft.CurrentTerm() + 1)
+		}
 	}
 	return nil
 }

@@ -225,18 +225,32 @@ func decodeAppendResponse(from NodeID, body []byte) (hraft.AppendEntriesResponse
 	return hraft.AppendEntriesResponse(resp), frameErr(d.Err)
 }
 
-// beatAccepted takes the answer to the next heartbeat of a frame from d. Of its appendResponse it
+// beatResult is what a follower did with a heartbeat.
+type beatResult int
+
+const (
+	beatUnanswered beatResult = iota
+	beatRefused               // the follower has a later term
+	beatAccepted
+	beatAcceptedByJoiner
+)
+
+// nextBeatResult takes the answer to the next heartbeat of a frame from d. Of its appendResponse it
 // reads only Success and the mark of a joiner, see asJoiner. That saves a look at the clock for the
 // term of each heartbeat.
-func beatAccepted(d *wire.Decoder) (accepted, byJoiner bool) {
+func nextBeatResult(d *wire.Decoder) beatResult {
 	if known := d.U8() != 0; !known {
-		return false, false
+		return beatUnanswered
 	}
-	resp := d.Take(appendResponseLen)
-	if resp == nil || resp[8+8] == 0 {
-		return false, false
+	switch resp := d.Take(appendResponseLen); {
+	case resp == nil:
+		return beatUnanswered
+	case resp[8+8] == 0:
+		return beatRefused
+	case resp[8+8+1] != 0:
+		return beatAcceptedByJoiner
 	}
-	return true, resp[8+8+1] != 0
+	return beatAccepted
 }
 
 // vote is the request of RequestVote and RequestPreVote, which differ only in the frame's type, and

@@ -80,6 +80,5 @@ func (t *groupTransport) acceptsBeat(ctx context.Context, node NodeID, term uint
 	defer t.host.pool.Put(answer)
 	d := wire.Decoder{B: answer}
 	new(nodeStatus).Fields(d.Fields())
-	accepted, byJoiner := beatAccepted(&d)
-	return accepted && !byJoiner
+	return nextBeatResult(&d) == beatAccepted
 }

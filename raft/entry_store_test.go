@@ -33,14 +33,6 @@ func newEntryStore(t *testing.T, fs vfs.FS, leads *bool) *entryStore {
 // The library looks at the oldest entry of each partition that the node leads, every ten seconds.
 // That must not need the files of thousands of idle partitions.
 func TestOldestEntryNeedsNoFile(t *testing.T) {
-	t.Run("applied", func(t *testing.T) { checkOldestEntry(t, func(s *entryStore) { s.applied.Store(3000) }) })
-	t.Run("no records", func(t *testing.T) {
-		checkOldestEntry(t, func(s *entryStore) { s.handled = func() log.Index { return 3000 } })
-	})
-}
-
-func checkOldestEntry(t *testing.T, commit func(*entryStore)) {
-	t.Helper()
 	fs, leads := vfs.NewFault(vfs.NewMem(), nil), false
 	s := newEntryStore(t, fs, &leads)
 	for i := range uint64(3000) { // more than the log remembers of its end
@@ -48,7 +40,7 @@ func checkOldestEntry(t *testing.T, commit func(*entryStore)) {
 			t.Fatal(err)
 		}
 	}
-	commit(s)
+	s.applied.Store(3000)
 	for look, mustRead := range []bool{true, false} {
 		fs.Reset(nil)
 		var l hraft.Log

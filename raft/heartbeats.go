@@ -74,6 +74,15 @@ func (b beat) over() bool {
 	return b.follower.beatTerm.Load() != b.term || !b.group.leadsIn(b.term)
 }
 
+// askAgain makes the library send the follower an append, even if the group is idle. Only the answer
+// to an append tells it the follower's later term. Otherwise that follower would stay without a leader.
+func (b beat) askAgain() {
+	b.group.mu.Lock()
+	b.follower.acked = false
+	b.group.mu.Unlock()
+	b.group.idle.wake()
+}
+
 // leadsIn reports whether this replica leads in a term.
 func (t *groupTransport) leadsIn(term uint64) bool {
 	r := t.started.Load()
@@ -181,10 +190,12 @@ func (h *heartbeats) exchange(ctx context.Context, s *session, due []beat) {
 	h.setSpace(status.space)
 	now := time.Now()
 	for _, b := range due {
-		switch accepted, byJoiner := beatAccepted(&d); {
-		case byJoiner && !b.group.isLearner(h.peer.node):
+		switch result := nextBeatResult(&d); {
+		case result == beatRefused:
+			b.askAgain()
+		case result == beatAcceptedByJoiner && !b.group.isLearner(h.peer.node):
 			b.follower.heardJoining.at.Store(&now)
-		case accepted:
+		case result != beatUnanswered:
 			b.follower.heard.at.Store(&now)
 		}
 	}
@@ -319,10 +330,4 @@ func (g *Group) keepsMajority() bool {
 }
 
 // followNobody makes this replica give up its leadership, or the leader that it follows.
-func (g *Group) followNobody() {
-	// An append of the current term by a leader without a name makes the library a follower that
-	// knows no leader.
-	g.trans.tell(&hraft.AppendEntriesRequest{
-		RPCHeader: hraft.RPCHeader{ProtocolVersion: hraft.ProtocolVersionMax}, Term: g.raft.CurrentTerm(),
-	})
-}
+func (g *Group) followNobody() { g.trans.followNobodyIn(g.raft.CurrentTerm()) }

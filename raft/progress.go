@@ -90,10 +90,11 @@ func (t *groupTransport) lagTime(node NodeID) time.Duration {
 	t.mu.Lock()
 	defer t.mu.Unlock()
 	f := t.follower(node)
-	if f.caughtUpAt.After(f.begunAt) {
-		return time.Since(f.caughtUpAt)
+	at := f.caughtUpAt
+	if f.acked && f.prevIndex >= t.lastIndex() {
+		at = f.lastContact() // an idle group sends only heartbeats
 	}
-	return time.Since(f.begunAt)
+	return min(time.Since(at), time.Since(f.begunAt))
 }
 
 // describe fills in the follower's state.

@@ -21,16 +21,19 @@ func (g *Group) campaignAfter(term uint64) bool {
 }
 
 // campaign makes the library stand for election at once, as a leadership transfer does. The
-// election has a later term than after.
-//
-// A candidate would ignore that and go on waiting for votes, up to an election timeout. So it is
-// made a follower first, by an append of a later term that names no leader.
+// election has a later term than after. A candidate would ignore the request and go on waiting for
+// votes, so it is made a follower first.
 func (t *groupTransport) campaign(r *hraft.Raft, after uint64) {
-	header := hraft.RPCHeader{ProtocolVersion: hraft.ProtocolVersionMax}
 	if term := r.CurrentTerm(); r.State() == hraft.Candidate || term < after {
-		t.tell(&hraft.AppendEntriesRequest{RPCHeader: header, Term: max(term+1, after)})
+		t.followNobodyIn(max(term+1, after))
 	}
-	t.tell(&hraft.TimeoutNowRequest{RPCHeader: header})
+	t.tell(&hraft.TimeoutNowRequest{RPCHeader: hraft.RPCHeader{ProtocolVersion: hraft.ProtocolVersionMax}})
+}
+
+// followNobodyIn makes the library a follower that knows no leader, by an append that names none. A
+// candidate obeys only if the term is later than its own.
+func (t *groupTransport) followNobodyIn(term uint64) {
+	t.tell(&hraft.AppendEntriesRequest{RPCHeader: hraft.RPCHeader{ProtocolVersion: hraft.ProtocolVersionMax}, Term: term})
 }
 
 // tell passes a request to the library and ignores the answer. The request is dropped if the

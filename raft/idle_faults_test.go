@@ -1,0 +1,87 @@
+package raft
+
+import (
+	"testing"
+	"testing/synctest"
+	"time"
+
+	hraft "github.com/hashicorp/raft"
+)
+
+// idleGroup returns three nodes with a group that node 1 has led for a minute.
+func idleGroup(t *testing.T) *fleet {
+	t.Helper()
+	f := newFleet(t, 3, time.Millisecond)
+	f.start()
+	f.open(0, 1)
+	f.awaitLeaders(0, 1)
+	time.Sleep(time.Minute)
+	return f
+}
+
+// A follower stands, but nobody gets its requests for votes. Its term is later than the leader's, so
+// it refuses all heartbeats.
+func TestIdleLeaderLearnsOfALaterTerm(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		f := idleGroup(t)
+		f.loseRequests(func(r lostRequest) bool { return r.typ == frameVote })
+		f.nodes[3].group(0).Campaign()
+		time.Sleep(time.Second)
+		f.loseRequests(func(lostRequest) bool { return false })
+		time.Sleep(30 * time.Second)
+		for _, id := range f.ids() {
+			if g := f.nodes[id].group(0); !g.hearsLeader() {
+				t.Errorf("node %d is %v in term %d, and hears no leader", id, g.raft.State(), g.raft.CurrentTerm())
+			}
+		}
+	})
+}
+
+// A follower that has everything is not behind just because its link is new. A silent one is.
+func TestLagTimeOfAnIdleFollower(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		f := idleGroup(t)
+		leader := f.nodes[1].group(0)
+		f.nodes[1].peer(2).current().conns[classControl].close()
+		time.Sleep(100 * time.Millisecond)
+		if lag := leader.LagTime(2); lag > 2*time.Second {
+			t.Errorf("the follower lags by %v after its link broke", lag)
+		}
+		f.nodes[3].stop()
+		time.Sleep(10 * time.Second)
+		if lag := leader.LagTime(3); lag < 10*time.Second {
+			t.Errorf("the follower lags by %v, although it stopped 10 s ago", lag)
+		}
+	})
+}
+
+func TestTransferToTheLoserOfAnElection(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		f := newFleet(t, 3, time.Millisecond)
+		f.start()
+		f.openQuietly(1)
+		f.loseRequests(func(r lostRequest) bool { return r.typ == frameVote && r.from == 1 })
+		f.nodes[1].group(0).Campaign()
+		f.nodes[2].group(0).Campaign()
+		f.awaitLeaders(0, 1)
+		f.loseRequests(func(lostRequest) bool { return false })
+		time.Sleep(time.Minute)
+		if state := f.nodes[1].group(0).raft.State(); state != hraft.Candidate {
+			t.Fatalf("the loser is a %v", state)
+		}
+		err := f.nodes[2].group(0).TransferLeadership(t.Context(), 1)
+		time.Sleep(time.Second)
+		if l := f.leader(0); err != nil || l.Leader != 1 {
+			t.Errorf("after the transfer to node 1: %+v, %v", l, err)
+		}
+	})
+}
+
+// The first entry of a group without records is a no-op, which no state machine gets.
+func TestIdleLeaderRemembersItsOldestEntry(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		if idleGroup(t).nodes[1].group(0).state.store.oldest.Load() == nil {
+			t.Error("the library's metric reads the log again and again")
+		}
+	})
+}
