@@ -18,6 +18,9 @@ const (
 	aliveCheck = time.Second
 	// yieldPatience bounds the time for which a campaign waits for other voters that make progress.
 	yieldPatience = time.Minute
+	// claimPatience bounds the wait for a voter that claims the election, if no client waits for
+	// the group. That voter may have thousands of elections before it.
+	claimPatience = 10 * time.Minute
 	// wantedPatience bounds the time for which clients wait only because a voter's node has not
 	// opened its replica yet.
 	wantedPatience = 3 * time.Second
@@ -168,11 +171,16 @@ func (c *campaign) attempt() outcome {
 // just claimed another. A busy node must not get a question about each of its groups.
 func (c *campaign) expectsClaim() bool {
 	claimed := &c.group.host.elections.claimed
-	return claimed.isSet() && !claimed.longAgo(campaignStep) && !c.claim.isSet() && !c.wanted.isSet() && c.patient()
+	return claimed.isSet() && !claimed.longAgo(campaignStep) && !c.claim.isSet() && !c.wanted.isSet() && c.honoursClaims()
 }
 
 // patient reports whether the campaign still waits for other voters.
 func (c *campaign) patient() bool { return time.Since(c.began) < yieldPatience }
+
+// honoursClaims reports whether the campaign still leaves the election to a voter that claims it.
+func (c *campaign) honoursClaims() bool {
+	return c.patient() || !c.wanted.isSet() && time.Since(c.began) < claimPatience
+}
 
 // yield gives another voter time for its election. The campaign keeps its place meanwhile, so that
 // those behind it need not wake up.

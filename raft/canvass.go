@@ -36,16 +36,16 @@ func (c *campaign) canvass() verdict {
 	others := slices.Collect(maps.Values(stances))
 	v := verdict{successor: NoNode}
 	v.term, v.wins = own.couldWin(others, len(c.voters))
-	if !patient || own.leader != NoNode || slices.ContainsFunc(others, func(s stance) bool { return s.leader != NoNode }) {
+	if !c.honoursClaims() || own.leader != NoNode || slices.ContainsFunc(others, func(s stance) bool { return s.leader != NoNode }) {
 		return v
 	}
-	v.claimed = late // that voter may lead
+	v.claimed = late && patient // that voter may lead
 	furthest := own.end
 	for _, node := range c.voters {
 		other := stances[node]
 		// A replica claims before it asks. So of two that claim, at least one yields.
 		v.claimed = v.claimed || other.claims && !other.end.behind(own.end)
-		v.unopened = v.unopened || other.unopened
+		v.unopened = v.unopened || other.unopened && patient
 		if furthest.behind(other.end) && !other.abstains {
 			furthest, v.successor = other.end, node
 		}

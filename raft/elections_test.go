@@ -249,3 +249,24 @@ func TestWaitForAnOpeningNodeHoldsUpNoOtherGroup(t *testing.T) {
 		})
 	})
 }
+
+// The elections take longer than yieldPatience together, although all nodes get on with them.
+func TestLongQueueOfElectionsKeepsItsOrder(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		const groups = 270
+		f := newFleet(t, 3, 250*time.Millisecond)
+		f.places = 1
+		f.start()
+		f.openQuietly(groups)()
+		time.Sleep(3 * yieldPatience)
+		elsewhere := 0
+		for i := range groups {
+			if f.leader(i).Leader != f.voters(i)[0] {
+				elsewhere++
+			}
+		}
+		if led := f.led(0, groups); led != groups || elsewhere > groups/20 {
+			t.Errorf("%d of %d groups have a leader, %d not the preferred one", led, groups, elsewhere)
+		}
+	})
+}
