@@ -67,10 +67,20 @@ func (c *comparison) serves(peer string) bool {
 func (c *comparison) stopClusters(match func(cluster string) bool) {
 	for cluster, p := range c.running {
 		if match(cluster) {
-			c.fail(cluster, errors.Join(p.ended(), p.stop()))
+			c.fail(cluster, errors.Join(p.ended(), p.stop(), removeIfLarge(p)))
 			delete(c.running, cluster)
 		}
 	}
+}
+
+// removeIfLarge deletes the data of a stopped cluster that still has the records of a failed turn.
+// Other data stays until the run ends: for minutes after many files were deleted, ext4 without a
+// journal creates new ones at half its speed, and the next peer would pay for that.
+func removeIfLarge(p *peer) error {
+	if usedBytes(p.dir) < 2*restingBytes*int64(p.replicas) {
+		return nil
+	}
+	return os.RemoveAll(p.dir)
 }
 
 func (c *comparison) stopAll() { c.stopClusters(func(string) bool { return true }) }

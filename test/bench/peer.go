@@ -137,8 +137,6 @@ func (p *programs) start(ctx context.Context, name string) (_ *peer, err error) 
 	}
 	r.adm = kadm.NewClient(cl)
 	r.adm.SetTimeoutMillis(int32(readyTimeout.Milliseconds()))
-	// The data stays until the run ends. For minutes after many files were deleted, ext4 without a
-	// journal creates new ones at half its speed, and the next peer would pay for that.
 	r.stop = func() error {
 		cl.Close()
 		return cluster.Close()
