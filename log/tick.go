@@ -31,8 +31,8 @@ type idleness struct {
 }
 
 // Tick does the housekeeping that depends on time: it rolls the active segment by age, starts
-// background flushes, deletes files and frees the caches of an idle log. Call it about once a
-// second. It returns quickly if nothing is due.
+// background flushes, deletes files and frees the caches of an idle log. Call it every few
+// seconds. It returns quickly if nothing is due.
 func (l *Log) Tick(now time.Time) error {
 	if err := l.usable(); err != nil {
 		return err

@@ -68,7 +68,7 @@ var topicConfigs = newConfigTable([]ConfigDef{
 	},
 	{
 		Name: "flush.ms", Type: typeLong, Default: "1000", Broker: "log.flush.interval.ms", check: atLeast(0),
-		Doc: "With flush.messages above 1: the longest time, in ms, until a record is fsynced in the background.",
+		Doc: "With flush.messages above 1: the time, in ms, after which a record is fsynced in the background. A node checks this every 5 s, so the fsync can come that much later.",
 	},
 	{
 		Name: "follower.replication.throttled.replicas", Type: typeList, Default: "", check: throttledReplicas("follower.replication.throttled.replicas"),
