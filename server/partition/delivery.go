@@ -73,7 +73,7 @@ func (l deliveryLog) HighWatermark() log.Offset { return l.p.highWatermark() }
 
 func (l deliveryLog) ReadableEnd(committed bool) log.Offset {
 	if committed {
-		return min(l.p.lastStableOffset(), l.p.highWatermark())
+		return l.p.lastStableOffset()
 	}
 	return l.p.plog.NextOffset()
 }

@@ -84,8 +84,11 @@ func (p *Partition) setLogStart(o log.Offset) {
 }
 
 // lastStableOffset returns the last stable offset as clients see it. The log start offset may lie
-// within an open transaction: then it is the log start offset.
-func (p *Partition) lastStableOffset() log.Offset { return max(p.rawLastStable(), p.logStartOffset()) }
+// within an open transaction: then it is the log start offset. It is never above the high watermark,
+// although the log start offset of a follower that catches up may be.
+func (p *Partition) lastStableOffset() log.Offset {
+	return min(max(p.rawLastStable(), p.logStartOffset()), p.highWatermark())
+}
 
 // Leadership returns the leader, as far as this replica knows it.
 func (p *Partition) Leadership() raft.Leadership {

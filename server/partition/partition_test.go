@@ -419,6 +419,22 @@ func TestWaiterNeedsItsBytes(t *testing.T) {
 	p.Unwatch(late)
 }
 
+// A follower that took its leader's position has a log start above its high watermark until it has
+// caught up. A fetch of committed records must wait there, and not evaluate its request in a loop.
+func TestWaiterOfAReplicaBehindItsLogStart(t *testing.T) {
+	p := newFixture(t, nil).partition()
+	p.logStart.Store(43)
+	got, _ := p.Fetch(FetchArgs{Offset: 43, CurrentLeaderEpoch: -1, LastFetchedEpoch: -1, ReadCommitted: true})
+	w := NewWaiter(1, true)
+	p.Watch(w, got.LastStableOffset)
+	defer p.Unwatch(w)
+	select {
+	case <-w.C():
+		t.Errorf("woken at once, with the last stable offset %d of a fetch", got.LastStableOffset)
+	default:
+	}
+}
+
 // A Waiter at rest costs a partition nothing after its next change. Reset makes it useful again.
 func TestWaiterRests(t *testing.T) {
 	f := newFixture(t, nil)
