@@ -25,7 +25,9 @@ func TestLostData(t *testing.T) {
 	for s.load.Acknowledged() < int64(*rate) {
 		time.Sleep(10 * time.Millisecond)
 	}
-	for round := range *rounds {
+	// The load goes on while a node copies everything, so each round is longer than the one before.
+	const mostRounds = 12
+	for round := range min(*rounds, mostRounds) {
 		victim, _ := s.victim()
 		s.Must(victim.Kill())
 		s.Must(os.RemoveAll(victim.DataDir))
