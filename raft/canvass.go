@@ -45,7 +45,7 @@ func (c *campaign) canvass() verdict {
 		other := stances[node]
 		// A replica claims before it asks. So of two that claim, at least one yields.
 		v.claimed = v.claimed || other.claims && !other.end.behind(own.end)
-		v.unopened = v.unopened || other.unopened && patient
+		v.unopened = v.unopened || other.unopened
 		if furthest.behind(other.end) && !other.abstains {
 			furthest, v.successor = other.end, node
 		}

@@ -225,7 +225,7 @@ func decodeAppendResponse(from NodeID, body []byte) (hraft.AppendEntriesResponse
 	return hraft.AppendEntriesResponse(resp), frameErr(d.Err)
 }
 
-// beatResult is what a follower did with a heartbeat.
+// beatResult is a follower's answer to a heartbeat.
 type beatResult int
 
 const (

@@ -21,7 +21,6 @@ type replicaState struct {
 	store       *entryStore
 	machine     StateMachine
 	needPayload bool
-	handled     func() log.Index // the last committed entry that the library has processed
 
 	mu          sync.Mutex // guards the fields below and the state machine
 	applied     log.Index  // the last entry that the state machine covers
@@ -170,7 +169,7 @@ func (f *replicaState) capture() position {
 // entry is gone that it is about to pass on. The caller holds f.mu.
 func (f *replicaState) skipUnapplied() {
 	i := log.Index(f.store.applied.Load())
-	for handled := f.handled(); i < handled; i++ {
+	for handled := f.store.handled(); i < handled; i++ {
 		info, err := f.plog.Info(i + 1)
 		if err != nil || info.Header.Kind != batch.KindNoop && info.Header.Kind != batch.KindBarrier {
 			break
