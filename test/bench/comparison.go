@@ -29,10 +29,9 @@ func measureInTurns(ctx context.Context, s *settings, programs *programs) error 
 	r := &results{warmUps: map[string][]warmth{}}
 	c := &comparison{settings: s, programs: programs, running: map[string]*peer{}, results: r}
 	defer c.stopAll()
-	rows := s.rows()
-	for pass := 0; pass < s.passes && len(rows) > 0 && ctx.Err() == nil; pass++ {
+	for pass := 0; len(s.rows(pass)) > 0 && ctx.Err() == nil; pass++ {
 		c.prepare(ctx)
-		for _, row := range rows {
+		for _, row := range s.rows(pass) {
 			if c.measureRow(ctx, pass, row) != nil {
 				break
 			}
@@ -84,7 +83,7 @@ func (c *comparison) measureRow(ctx context.Context, pass int, row row) error {
 			if ctx.Err() != nil || !c.serves(name) {
 				continue
 			}
-			where := fmt.Sprintf("pass %d of %d, %s, %s", pass+1, c.passes, row.name, name)
+			where := fmt.Sprintf("pass %d of %d, %s, %s", pass+1, row.passes, row.name, name)
 			fmt.Fprintln(os.Stderr, where)
 			before := measure.ReadTicks()
 			if err := c.takeTurn(ctx, name, attempt, row.run); err != nil {

@@ -87,7 +87,7 @@ func (r *results) report(out io.Writer, s *settings) {
 			"Each cluster runs alone, and no row is repeated for its steal. balsa is fresh. Kafka is warm, so its memory\n"+
 			"after the creation includes the heap that earlier loads have left.", lateElections))
 	fmt.Fprintln(out, "Cells are medians of the passes. ÷ is the median of the ratios within each pass.")
-	if len(s.rows()) > 0 {
+	if len(s.rows(0)) > 0 {
 		fmt.Fprintln(out, "The peers take turns at each row, in an order that rotates from pass to pass. All clusters keep running meanwhile:\n"+
 			"an idle one costs little. Peers that differ only in flush.messages share a cluster.")
 		fmt.Fprintln(out, stealLegend(s.mostSteal))

@@ -22,6 +22,7 @@ type settings struct {
 	run             []string
 	peers           []string
 	passes          int
+	extraPasses     int           // of java and curve
 	warmUp          time.Duration // of a JVM, at most
 	mostSteal       float64       // fraction of the processor time
 	longestRest     time.Duration
@@ -64,6 +65,7 @@ func parse(flags *flag.FlagSet, args []string) (*settings, error) {
 	run := flags.String("run", "throughput,spread,partitions", "what to measure: "+kinds())
 	peers := flags.String("peers", "", "who is measured, of "+strings.Join(peerNames, ", ")+"; balsa-3@PATH is another build of balsa")
 	flags.IntVar(&s.passes, "passes", 3, "passes over all peers; medians are reported")
+	flags.IntVar(&s.extraPasses, "extra-passes", 1, "passes of java and curve")
 	flags.DurationVar(&s.warmUp, "warm-up", 8*time.Minute, "longest warm-up of a JVM; it ends when three rounds agree within 10 %; other peers get one round; 0: none")
 	steal := flags.Float64("steal", 5, "percent of steal time above which a row is measured again and a round of the warm-up does not count; 100: no limit")
 	flags.DurationVar(&s.longestRest, "rest", 3*time.Minute, "how long a measurement waits at most until all clusters are at rest")
@@ -148,8 +150,8 @@ func (s *settings) choose(run, peers string) error {
 
 // check refuses values that would spoil a run of hours.
 func (s *settings) check() error {
-	if s.passes < 1 || s.partitionPasses < 1 || s.rate < 1 || s.inFlight < 1 || s.polls < 1 {
-		return errors.New("-passes, -partitions-passes, -rate, -in-flight and -polls must be at least 1")
+	if s.passes < 1 || s.extraPasses < 1 || s.partitionPasses < 1 || s.rate < 1 || s.inFlight < 1 || s.polls < 1 {
+		return errors.New("-passes, -extra-passes, -partitions-passes, -rate, -in-flight and -polls must be at least 1")
 	}
 	if s.mostSteal < 0 || s.mostSteal > 1 || math.IsNaN(s.mostSteal) {
 		return fmt.Errorf("-steal %g: want a percentage from 0 to 100", 100*s.mostSteal)

@@ -16,16 +16,19 @@ func TestRows(t *testing.T) {
 	if err != nil {
 		t.Fatal(err)
 	}
-	want := []string{
+	first := []string{
 		"100 B over 12 partitions", "ProducerPerformance, 100 B over 12 partitions", "ProducerPerformance, 5,000/s over 12 partitions",
 		"1,000/s over 12 partitions", "5,000/s over 12 partitions", "5,000/s over 1,000 partitions",
 	}
-	var got []string
-	for _, row := range s.rows() {
-		got = append(got, row.name)
-	}
-	if !slices.Equal(got, want) {
-		t.Errorf("got %q, want %q", got, want)
+	later := []string{"100 B over 12 partitions", "5,000/s over 12 partitions", "5,000/s over 1,000 partitions"}
+	for pass, want := range [][]string{first, later, later, nil} {
+		var got []string
+		for _, row := range s.rows(pass) {
+			got = append(got, row.name)
+		}
+		if !slices.Equal(got, want) {
+			t.Errorf("pass %d: got %q, want %q", pass, got, want)
+		}
 	}
 }
 
@@ -33,7 +36,7 @@ func TestRefusedFlags(t *testing.T) {
 	for _, line := range []string{
 		"-run none", "-run spread,idle", "-run idle,sqs", "-peers kafka-2", "-run java -peers balsa-3-tls", "-run sqs -peers kafka-3",
 		"-partitions 10", "-partitions 1x1,2x2", "-produce-bytes 0", "-produce 0s", "-rates 0", "-run curve -chart missing/a.svg",
-		"-steal -1", "-steal 101", "-steal NaN", "-partitions-passes 0",
+		"-steal -1", "-steal 101", "-steal NaN", "-partitions-passes 0", "-extra-passes 0",
 	} {
 		if _, err := parseLine(line); err == nil {
 			t.Errorf("%s: no error", line)

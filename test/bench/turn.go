@@ -4,6 +4,7 @@ import (
 	"context"
 	"fmt"
 	"os"
+	"slices"
 )
 
 // turn is one measurement of one peer, while all other clusters are at rest.
@@ -20,30 +21,36 @@ type turn struct {
 
 // row is a measurement that all peers take in turns.
 type row struct {
-	name string
-	run  func(*turn, context.Context) error
+	name   string
+	passes int
+	run    func(*turn, context.Context) error
 }
 
 // rows returns the measurements of a pass in their order. Those that can overload a peer come late.
-func (s *settings) rows() []row {
+// The first pass is 0.
+func (s *settings) rows(pass int) []row {
 	var all []row
 	if s.runs("throughput") {
 		for _, w := range s.workloads {
-			all = append(all, row{w.String(), func(t *turn, ctx context.Context) error { return t.measureThroughput(ctx, w) }})
+			all = append(all, row{w.String(), s.passes, func(t *turn, ctx context.Context) error { return t.measureThroughput(ctx, w) }})
 		}
 	}
 	if s.runs("java") {
 		for _, l := range s.javaLoads() {
-			all = append(all, row{"ProducerPerformance, " + l.name, func(t *turn, ctx context.Context) error { return t.measureJava(ctx, l) }})
+			all = append(all, row{"ProducerPerformance, " + l.name, s.extraPasses, func(t *turn, ctx context.Context) error { return t.measureJava(ctx, l) }})
 		}
 	}
 	if s.runs("latency") {
-		all = append(all, row{"latency", (*turn).measureLatency})
+		all = append(all, row{"latency", s.passes, (*turn).measureLatency})
 	}
 	for _, w := range s.fixedRates() {
-		all = append(all, row{w.String(), func(t *turn, ctx context.Context) error { return t.measureSpread(ctx, w) }})
+		passes := s.extraPasses
+		if s.runs("spread") && slices.Contains(s.spreads, w) {
+			passes = s.passes
+		}
+		all = append(all, row{w.String(), passes, func(t *turn, ctx context.Context) error { return t.measureSpread(ctx, w) }})
 	}
-	return all
+	return slices.DeleteFunc(all, func(r row) bool { return pass >= r.passes })
 }
 
 // takeTurn waits until all clusters are at rest, and then runs a measurement of a peer.
