@@ -153,9 +153,8 @@ func (p *peer) deleteTopics(ctx context.Context) error {
 	ctx, cancel := context.WithTimeout(ctx, readyTimeout)
 	defer cancel()
 	topics, err := p.adm.ListTopics(ctx)
-	if err != nil || len(topics) == 0 {
-		return err
+	for _, topic := range topics.Names() {
+		err = errors.Join(err, p.deleteTopic(ctx, topic))
 	}
-	deleted, err := p.adm.DeleteTopics(ctx, topics.Names()...)
-	return errors.Join(err, deleted.Error())
+	return err
 }

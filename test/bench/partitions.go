@@ -2,12 +2,9 @@ package main
 
 import (
 	"context"
-	"errors"
 	"fmt"
 	"os"
 	"time"
-
-	"github.com/twmb/franz-go/pkg/kerr"
 
 	"balsa/test/bench/measure"
 	"balsa/test/harness"
@@ -81,10 +78,8 @@ func (t *turn) untilHealthy(ctx context.Context, h *health, name string, change 
 // createEach creates one topic after the other, because Kafka limits the partitions of a request.
 func (t *turn) createEach(ctx context.Context, topics []string) error {
 	for _, topic := range topics {
-		// A busy controller answers late, or gets the request twice. The health tells the outcome.
-		_, err := t.adm.CreateTopic(ctx, int32(t.topicParts), t.replicas, t.config, topic)
-		if err != nil && !errors.Is(err, kerr.RequestTimedOut) && !errors.Is(err, kerr.TopicAlreadyExists) {
-			return fmt.Errorf("create topic %s: %w", topic, err)
+		if err := t.createTopic(ctx, topic, int32(t.topicParts)); err != nil {
+			return err
 		}
 	}
 	return nil

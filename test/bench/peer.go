@@ -1,6 +1,7 @@
 package main
 
 import (
+	"cmp"
 	"context"
 	"errors"
 	"fmt"
@@ -11,6 +12,7 @@ import (
 	"time"
 
 	"github.com/twmb/franz-go/pkg/kadm"
+	"github.com/twmb/franz-go/pkg/kerr"
 	"github.com/twmb/franz-go/pkg/kgo"
 
 	"balsa/test/harness"
@@ -206,20 +208,34 @@ func (p *peer) client(options ...kgo.Opt) (*kgo.Client, error) {
 	return kgo.NewClient(slices.Concat([]kgo.Opt{kgo.SeedBrokers(p.brokers...)}, p.options, options)...)
 }
 
+// createTopic asks for a new topic. A busy controller answers late or gets the request twice, so
+// the caller must wait until the topic is ready.
+func (p *peer) createTopic(ctx context.Context, topic string, partitions int32) error {
+	_, err := p.adm.CreateTopic(ctx, partitions, p.replicas, p.config, topic)
+	if err != nil && !errors.Is(err, kerr.RequestTimedOut) && !errors.Is(err, kerr.TopicAlreadyExists) {
+		return fmt.Errorf("create topic %s: %w", topic, err)
+	}
+	return nil
+}
+
+// deleteTopic deletes a topic. A controller that gets the request twice no longer knows the topic.
+func (p *peer) deleteTopic(ctx context.Context, topic string) error {
+	if _, err := p.adm.DeleteTopic(ctx, topic); err != nil && !errors.Is(err, kerr.UnknownTopicOrPartition) {
+		return fmt.Errorf("delete topic %s: %w", topic, err)
+	}
+	return nil
+}
+
 // onTopic creates a topic for a load and calls f with a client that sends to the partitions that
 // records name. The client has written one record to each, so all have leaders and all connections
 // are open. At the end the topic is deleted.
 func (p *peer) onTopic(ctx context.Context, l load, f func(*kgo.Client) error) (err error) {
 	ready, cancel := context.WithTimeout(ctx, readyTimeout)
 	defer cancel()
-	if _, err := p.adm.CreateTopic(ready, l.Partitions, p.replicas, p.config, l.topic); err != nil {
-		return fmt.Errorf("create topic %s: %w", l.topic, err)
+	if err := p.createTopic(ready, l.topic, l.Partitions); err != nil {
+		return err
 	}
-	defer func() {
-		if _, deleted := p.adm.DeleteTopic(ctx, l.topic); err == nil {
-			err = deleted
-		}
-	}()
+	defer func() { err = cmp.Or(err, p.deleteTopic(ctx, l.topic)) }()
 	cl, err := p.client(
 		kgo.DefaultProduceTopic(l.topic), kgo.RecordPartitioner(kgo.ManualPartitioner()), kgo.ProducerLinger(0),
 		kgo.ProducerBatchCompression(kgo.NoCompression()), kgo.MaxBufferedRecords(l.inFlight),
