@@ -66,7 +66,7 @@ func parse(flags *flag.FlagSet, args []string) (*settings, error) {
 	peers := flags.String("peers", "", "who is measured, of "+strings.Join(peerNames, ", ")+"; balsa-3@PATH is another build of balsa")
 	flags.IntVar(&s.passes, "passes", 3, "passes over all peers; medians are reported")
 	flags.IntVar(&s.extraPasses, "extra-passes", 1, "passes of java and curve")
-	flags.DurationVar(&s.warmUp, "warm-up", 8*time.Minute, "longest warm-up of a JVM; it ends when three rounds agree within 10 %; other peers get one round; 0: none")
+	flags.DurationVar(&s.warmUp, "warm-up", 20*time.Minute, "longest warm-up of a JVM; it ends when three rounds agree within 10 %; other peers get one round; 0: none")
 	steal := flags.Float64("steal", 5, "percent of steal time above which a row is measured again and a round of the warm-up does not count; 100: no limit")
 	flags.DurationVar(&s.longestRest, "rest", 3*time.Minute, "how long a measurement waits at most until all clusters are at rest")
 	flags.DurationVar(&s.patience, "patience", 10*time.Second, "how long a measurement waits for records that are still open")
