@@ -41,6 +41,7 @@ func newShareConsumer(c config, journal *queue.Journal) (*shareConsumer, error) 
 		kgo.FetchMaxWait(500 * time.Millisecond), // limits the uncertainty of when a lock began
 		kgo.MetadataMinAge(100 * time.Millisecond),
 		kgo.DialTimeout(time.Second),
+		kgo.AlwaysRetryEOF(), // a node may be killed right after the connect
 		kgo.RetryBackoffFn(func(int) time.Duration { return 50 * time.Millisecond }),
 		kgo.WithLogger(kgo.BasicLogger(os.Stderr, kgo.LogLevelWarn, func() string { return time.Now().Format(time.TimeOnly) + " " })),
 	}
