@@ -22,6 +22,9 @@ const (
 	// two fsyncs, and a node may have thousands of partitions with a few records a second.
 	checkpointLittle = 1 << 20
 	checkpointRatio  = 4
+	// A replica that opens with more entries than this after its checkpoint saves its position once
+	// it has applied them. Otherwise a node that is killed again and again reads more at each start.
+	checkpointBacklog = 1000
 )
 
 // checkpointer tracks when a group's position was last saved.
@@ -31,10 +34,19 @@ type checkpointer struct {
 	size      int64 // of the log when saved
 	stateSize int64
 	at        time.Time
+	backlog   log.Index // the last entry of a long backlog at the start, or 0
 
 	// trimTo is the offset given to SetLogStart. It is not guarded by mu: the state machine changes
 	// it while a save waits for the state machine.
 	trimTo atomic.Int64
+}
+
+// opened sets the state of a replica that starts from the checkpoint with the given index.
+func (c *checkpointer) opened(index log.Index, plog *log.Log) {
+	c.index, c.size, c.at = index, plog.Size(), time.Now()
+	if last := plog.LastIndex(); last > index+checkpointBacklog {
+		c.backlog = last
+	}
 }
 
 // SetLogStart allows the deletion of segments that are completely below an offset. They are deleted
@@ -54,8 +66,12 @@ func (g *Group) checkpointDue(now time.Time) bool {
 	if g.plog.Trimmable(log.Offset(c.trimTo.Load())) && now.Sub(c.at) > g.trimAge() && g.state.movedFrom(c.index) {
 		return true
 	}
-	if log.Index(g.state.store.applied.Load()) == c.index {
+	applied := log.Index(g.state.store.applied.Load())
+	if applied == c.index {
 		return false
+	}
+	if c.index < c.backlog && c.backlog <= applied {
+		return true
 	}
 	grown := g.plog.Size() - c.size
 	if grown < max(checkpointLittle, checkpointRatio*c.stateSize) {

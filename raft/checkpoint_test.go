@@ -7,6 +7,7 @@ import (
 
 	"balsa/log"
 	"balsa/log/batch"
+	"balsa/log/vfs"
 )
 
 // startMover is a state machine that moves the log start, like a partition, while a checkpoint
@@ -188,6 +189,35 @@ func TestRestartedReplicaSavesNoCheckpointAtOnce(t *testing.T) {
 		time.Sleep(75 * time.Second)
 		if saved() == before {
 			t.Error("the position is not saved")
+		}
+	})
+}
+
+// A node that is killed again and again, each time before a checkpoint is due, must not read more
+// at each start.
+func TestRepeatedKillsDoNotLengthenTheStart(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		c, _ := newBubbleCluster(t, 1, everyAppend, quick)
+		defer c.stop()
+		n := c.nodes[0]
+		mem := vfs.NewMem()
+		n.stop()
+		n.fs, n.dir = mem, t.TempDir() // a new node, on a disk that the test can copy as a kill leaves it
+		n.start()
+		const perRun = checkpointBacklog * 2 / 3
+		for run := range 6 {
+			c.write("a", perRun)
+			time.Sleep(2 * time.Second)
+			mem = mem.Kill()
+			n.stop()
+			n.fs = mem
+			n.start()
+			n.group.checkpoint.mu.Lock()
+			backlog := n.plog.LastIndex() - n.group.checkpoint.index
+			n.group.checkpoint.mu.Unlock()
+			if backlog > checkpointBacklog+perRun {
+				t.Fatalf("start %d reads %d entries again", run+1, backlog)
+			}
 		}
 	})
 }

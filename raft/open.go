@@ -3,7 +3,6 @@ package raft
 import (
 	"errors"
 	"fmt"
-	"time"
 
 	hraft "github.com/hashicorp/raft"
 	"golang.org/x/sync/semaphore"
@@ -68,7 +67,7 @@ func (h *Host) Open(c GroupConfig) (*Group, error) {
 			return nil, fmt.Errorf("open raft group %s: %w", c.ID, err)
 		}
 	}
-	g.checkpoint.index, g.checkpoint.size, g.checkpoint.at = c.Checkpoint.Index, c.Log.Size(), time.Now()
+	g.checkpoint.opened(c.Checkpoint.Index, c.Log)
 	return g, h.startGroup(g, h.timing.config(false), store, stable, g.snaps)
 }
 
