@@ -30,8 +30,14 @@ var traceSizes = []int{1, 3}
 // compress them.
 const payloadBytes = 16 << 20
 
-// batchBytes limits a batch, because many batches need many index entries.
-const batchBytes = 64 << 10
+// The sizes of values. A batch holds at most 16 small values, or one large value.
+const (
+	// smallValue makes many batches, which need many index entries.
+	smallValue = 4 << 10
+	// largeValue is more than the journal takes. Smaller batches go to the journal as well while
+	// other logs are busy, as they are for a moment after the start.
+	largeValue = 128 << 10
+)
 
 // batchHeader is the size of a batch's header.
 const batchHeader = 61
@@ -40,6 +46,7 @@ const batchHeader = 61
 type meter struct {
 	mu       sync.Mutex
 	batches  int64 // bytes of the batches written
+	records  int   // in these batches
 	read     int64 // bytes of the batches received
 	sent     int   // fetch requests
 	answered int   // fetch responses
@@ -49,6 +56,7 @@ func (m *meter) OnProduceBatchWritten(_ kgo.BrokerMetadata, _ string, _ int32, b
 	m.mu.Lock()
 	defer m.mu.Unlock()
 	m.batches += int64(b.CompressedBytes) + batchHeader
+	m.records += b.NumRecords
 }
 
 func (m *meter) OnFetchBatchRead(_ kgo.BrokerMetadata, _ string, _ int32, b kgo.FetchBatchMetrics) {
@@ -81,20 +89,25 @@ func (m *meter) fetches() (sent, answered int) {
 }
 
 // fill writes payloadBytes of random values with acks=all and returns the bytes of their batches.
-func fill(t *testing.T, c *harness.Cluster, topic string) int64 {
+func fill(t *testing.T, c *harness.Cluster, topic string, valueBytes int) int64 {
 	t.Helper()
 	m := &meter{}
 	cl := client(t, c, kgo.WithHooks(m), kgo.ProducerBatchCompression(kgo.NoCompression()), kgo.RequiredAcks(kgo.AllISRAcks()),
-		kgo.DefaultProduceTopic(topic), kgo.ProducerLinger(5*time.Millisecond), kgo.ProducerBatchMaxBytes(batchBytes))
+		kgo.DefaultProduceTopic(topic), kgo.ProducerLinger(5*time.Millisecond), kgo.ProducerBatchMaxBytes(int32(valueBytes)+60<<10))
 	random := rand.NewChaCha8([32]byte{1})
-	records := make([]*kgo.Record, payloadBytes>>12)
+	records := make([]*kgo.Record, payloadBytes/valueBytes)
 	for i := range records {
-		value := make([]byte, 4<<10)
+		value := make([]byte, valueBytes)
 		_, _ = random.Read(value) // never fails
 		records[i] = &kgo.Record{Value: value}
 	}
 	must(t, cl.ProduceSync(within(t), records...).FirstErr())
 	cl.Close()
+	eventually(t, "the meter has all batches", func() bool { // the client calls it in the background
+		m.mu.Lock()
+		defer m.mu.Unlock()
+		return m.records >= len(records)
+	})
 	m.mu.Lock()
 	defer m.mu.Unlock()
 	if m.batches < payloadBytes || m.batches > payloadBytes*102/100 {
@@ -103,7 +116,7 @@ func fill(t *testing.T, c *harness.Cluster, topic string) int64 {
 	return m.batches
 }
 
-// TestBytesAreWrittenOncePerNode checks that the Raft log is the partition's log: each record is
+// TestBytesAreWrittenOncePerNode checks that the Raft log is the partition's log: a large batch is
 // written to one file.
 func TestBytesAreWrittenOncePerNode(t *testing.T) {
 	for _, nodes := range traceSizes {
@@ -112,7 +125,7 @@ func TestBytesAreWrittenOncePerNode(t *testing.T) {
 			createTopic(t, c, "once", 1)
 			produce(t, client(t, c), "once", "there is a leader")
 			tracers := trace(t, c)
-			batches, id := fill(t, c, "once"), topicID(t, c, "once")
+			batches, id := fill(t, c, "once", largeValue), topicID(t, c, "once")
 			eventually(t, "every node has all", func() bool { return allStored(t, c, id, batches) })
 			for _, tr := range tracers {
 				written := map[string]int64{} // by path
@@ -279,7 +292,7 @@ func TestColdFetchLeavesBySendfile(t *testing.T) {
 		t.Run(fmt.Sprintf("%d nodes", nodes), func(t *testing.T) {
 			c := start(t, nodes)
 			createTopic(t, c, "cold", 1, "segment.bytes", fmt.Sprint(payloadBytes/4))
-			batches, id := fill(t, c, "cold"), topicID(t, c, "cold")
+			batches, id := fill(t, c, "cold", smallValue), topicID(t, c, "cold")
 			eventually(t, "every node has all", func() bool { return allStored(t, c, id, batches) })
 			for _, n := range c.Nodes {
 				must(t, n.Kill())
@@ -293,7 +306,7 @@ func TestColdFetchLeavesBySendfile(t *testing.T) {
 			// decides how much that is relative to the records.
 			consumer := client(t, c, kgo.WithHooks(m), kgo.FetchMaxPartitionBytes(4<<20),
 				kgo.ConsumePartitions(map[string]map[int32]kgo.Offset{"cold": {0: kgo.NewOffset().At(0)}}))
-			for read := 0; read < payloadBytes>>12; {
+			for read := 0; read < payloadBytes/smallValue; {
 				fetches := consumer.PollFetches(within(t))
 				must(t, fetches.Err())
 				read += fetches.NumRecords()
