@@ -166,7 +166,14 @@ func (g *Group) promote(ctx context.Context, node NodeID) error {
 		return fmt.Errorf("promote node %d in group %s: it is not a member", node, g.id)
 	}
 	id, address := hraft.ServerID(node.server()), hraft.ServerAddress(node.server())
-	add := func() hraft.IndexFuture { return g.raft.AddVoter(id, address, 0, changePatience) }
+	add := func() hraft.IndexFuture {
+		promotion := g.raft.AddVoter(id, address, 0, changePatience)
+		// The library sends the promotion before it counts node as a voter, so it may miss node's
+		// acknowledgement. If another voter is down, only a later entry can then commit the
+		// promotion, and an idle group has none.
+		g.raft.Barrier(changePatience)
+		return promotion
+	}
 	if err := g.change(ctx, add); err != nil {
 		return fmt.Errorf("promote node %d in group %s: %w", node, g.id, err)
 	}

@@ -7,6 +7,8 @@ import (
 	"testing"
 	"time"
 
+	hraft "github.com/hashicorp/raft"
+
 	"balsa/log"
 	"balsa/log/vfs"
 )
@@ -272,4 +274,17 @@ func TestProgress(t *testing.T) {
 			t.Errorf("a stopped member has offset %d", p.Offset)
 		}
 	}
+}
+
+// The library may miss a new voter's acknowledgement of its promotion, so another entry must follow.
+// A test cannot hold the library at that moment. This one checks that the entry is written.
+func TestEntryFollowsPromotion(t *testing.T) {
+	c := newGrowingCluster(t, 4, 3, everyAppend)
+	c.write("a", 1)
+	c.drive(1, 2, 3, 4)
+	leader := c.leader()
+	eventually(t, "an entry follows the promotion", func() bool {
+		var last hraft.Log
+		return leader.group.state.store.GetLog(uint64(leader.plog.LastIndex()), &last) == nil && !changesMembers(&last)
+	})
 }
