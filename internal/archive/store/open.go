@@ -1,0 +1,82 @@
+package store
+
+import (
+	"fmt"
+
+	"balsa/log/vfs"
+)
+
+// Config says where a store is.
+type Config struct {
+	// Location is s3://bucket/prefix, or the path of a folder, with or without file://.
+	Location string
+	// Endpoint is the URL of an S3 store other than Amazon's; a bare host means https. Endpoint and
+	// Region fall back on the environment variables of the AWS tools.
+	Endpoint, Region string
+	// PathStyle puts the bucket into the path of a URL instead of its host. It is automatic if the
+	// endpoint is an IP address or localhost.
+	PathStyle bool
+	// KeyFile is an identity file of age. If it is set, all objects are encrypted.
+	KeyFile string
+	// FS is the file system of a folder. Nil means the operating system's.
+	FS vfs.FS
+}
+
+// Opened is a store that is ready for use. It encrypts if it has a key. It needs no closing.
+type Opened struct {
+	Store
+	// Plain is the same place without encryption.
+	Plain Store
+	// Key is a short fingerprint of the public key that encrypts, or "" without a key.
+	Key string
+	// Location is the normalised place, without secrets: an absolute path, "s3://bucket/prefix", or
+	// "s3://bucket/prefix at host:port" for a store other than Amazon's. It is "" after Wrap.
+	Location string
+
+	counters *counters
+}
+
+// Open returns the store that c describes. It reads the key file, but makes no request. Every error
+// is an ErrSettings.
+func Open(c Config) (*Opened, error) {
+	place, err := parseLocation(c.Location)
+	if err != nil {
+		return nil, fmt.Errorf("%w: %w", ErrSettings, err)
+	}
+	if place.bucket != "" {
+		return openBucket(c, place)
+	}
+	f, err := newFolder(c.FS, place.path)
+	if err != nil {
+		return nil, err
+	}
+	o, err := Wrap(f, c.KeyFile)
+	if err != nil {
+		return nil, err
+	}
+	o.Location = f.top
+	return o, nil
+}
+
+// Wrap adds counting to a store, and encryption if keyFile is not "".
+func Wrap(s Store, keyFile string) (*Opened, error) {
+	c := new(counters)
+	return newOpened(counted{s, c}, c, keyFile)
+}
+
+func newOpened(s Store, c *counters, keyFile string) (*Opened, error) {
+	s = checked{s}
+	o := &Opened{Store: s, Plain: s, counters: c}
+	if keyFile == "" {
+		return o, nil
+	}
+	k, err := readKey(keyFile)
+	if err != nil {
+		return nil, fmt.Errorf("%w: %w", ErrSettings, err)
+	}
+	o.Store, o.Key = checked{newEncrypted(s, k)}, k.fingerprint
+	return o, nil
+}
+
+// Counts returns the requests and bytes since Open, those of Plain included.
+func (o *Opened) Counts() Counts { return o.counters.load() }
