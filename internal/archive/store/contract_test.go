@@ -2,8 +2,10 @@ package store_test
 
 import (
 	"bytes"
+	"errors"
 	"os"
 	"path/filepath"
+	"strings"
 	"testing"
 
 	"filippo.io/age"
@@ -40,6 +42,37 @@ func put(t *testing.T, s store.Store, name string, data []byte) {
 	}
 }
 
+// wantError checks the kind of an error, unless kind is nil, and parts of its text.
+func wantError(t *testing.T, err, kind error, texts ...string) {
+	t.Helper()
+	if err == nil {
+		t.Fatalf("got no error, want %v %q", kind, texts)
+	}
+	for _, k := range []error{kind, store.ErrSettings, store.ErrDamaged, store.ErrNotFound} {
+		if k != nil && errors.Is(err, k) != (k == kind) {
+			t.Errorf("got %q, want the kind %v only", err, kind)
+		}
+	}
+	for _, text := range texts {
+		if !strings.Contains(err.Error(), text) {
+			t.Errorf("got %q, want %q in it", err, text)
+		}
+	}
+}
+
+func read(t *testing.T, s store.Store, name string) ([]byte, error) {
+	return store.ReadAll(t.Context(), s, name, 1<<30)
+}
+
+func wantObject(t *testing.T, s store.Store, name string, want []byte) {
+	t.Helper()
+	if got, err := read(t, s, name); err != nil || !bytes.Equal(got, want) {
+		t.Errorf("%s: got %d bytes and %v, want these %d bytes", name, len(got), err, len(want))
+	}
+}
+
+func second[T any](_ T, err error) error { return err }
+
 func TestContract(t *testing.T) {
 	stores := map[string]func(t *testing.T, keyFile string) (*store.Opened, error){
 		"memory": func(_ *testing.T, keyFile string) (*store.Opened, error) {
@@ -47,6 +80,9 @@ func TestContract(t *testing.T) {
 		},
 		"folder": func(t *testing.T, keyFile string) (*store.Opened, error) {
 			return store.Open(store.Config{Location: t.TempDir() + "/archive", KeyFile: keyFile})
+		},
+		"s3": func(t *testing.T, keyFile string) (*store.Opened, error) {
+			return newFakeS3(t).open("some/prefix", keyFile), nil
 		},
 		"folder in memory": func(_ *testing.T, keyFile string) (*store.Opened, error) {
 			return store.Open(store.Config{Location: "/archive", FS: vfs.NewMem(), KeyFile: keyFile})

@@ -5,6 +5,7 @@ import (
 	"crypto/sha256"
 	"encoding/hex"
 	"fmt"
+	"slices"
 	"strings"
 
 	"filippo.io/age"
@@ -67,4 +68,18 @@ func parseKey(text string) (*key, error) {
 		identities: identities, recipient: recipient,
 		fingerprint: hex.EncodeToString(sum[:8]), headSize: int64(head.Len()),
 	}, nil
+}
+
+// covers reports whether k encrypts as other does, and decrypts everything that other decrypts. Nil
+// means no encryption.
+func (k *key) covers(other *key) bool {
+	if k == nil || other == nil {
+		return k == other
+	}
+	for _, wanted := range other.identities {
+		if !slices.ContainsFunc(k.identities, func(id age.Identity) bool { return fmt.Sprint(id) == fmt.Sprint(wanted) }) {
+			return false
+		}
+	}
+	return k.fingerprint == other.fingerprint
 }

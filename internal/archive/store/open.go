@@ -34,6 +34,8 @@ type Opened struct {
 	Location string
 
 	counters *counters
+	key      *key    // nil without encryption
+	bucket   *bucket // nil unless the store is S3
 }
 
 // Open returns the store that c describes. It reads the key file, but makes no request. Every error
@@ -74,7 +76,7 @@ func newOpened(s Store, c *counters, keyFile string) (*Opened, error) {
 	if err != nil {
 		return nil, fmt.Errorf("%w: %w", ErrSettings, err)
 	}
-	o.Store, o.Key = checked{newEncrypted(s, k)}, k.fingerprint
+	o.Store, o.Key, o.key = checked{newEncrypted(s, k)}, k.fingerprint, k
 	return o, nil
 }
 
