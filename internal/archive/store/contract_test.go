@@ -32,7 +32,7 @@ func writeFile(t *testing.T, text string) string {
 }
 
 func newKeyFile(t *testing.T) string {
-	return writeFile(t, must(age.GenerateX25519Identity()).String()+"\n")
+	return writeFile(t, must(age.GenerateHybridIdentity()).String()+"\n")
 }
 
 func put(t *testing.T, s store.Store, name string, data []byte) {

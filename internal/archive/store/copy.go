@@ -20,6 +20,6 @@ func Copy(ctx context.Context, from *Opened, fromName string, to *Opened, toName
 	if err != nil {
 		return err
 	}
-	defer body.Close()
+	defer func() { _ = body.Close() }()
 	return PutChecked(ctx, to, toName, body, size)
 }

@@ -161,7 +161,7 @@ func (r *plaintext) Read(p []byte) (int, error) {
 		// A file that is cut between two chunks has a valid size. A caller that reads just that
 		// many bytes would not see an error after them, so the last read fails as a whole.
 		err = r.checkEnd()
-	case err == io.EOF:
+	case errors.Is(err, io.EOF):
 		err = io.ErrUnexpectedEOF
 	}
 	if err != nil {

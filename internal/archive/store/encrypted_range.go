@@ -50,7 +50,7 @@ func (e *encrypted) fetch(ctx context.Context, name string, from, length int64) 
 	if err != nil {
 		return nil, 0, err
 	}
-	defer body.Close()
+	defer func() { _ = body.Close() }()
 	_, n := clip(from, length, size)
 	p := make([]byte, n)
 	if _, err := io.ReadFull(body, p); err != nil {

@@ -19,10 +19,11 @@ import (
 const chunk = 64 << 10
 
 func TestKeyFiles(t *testing.T) {
-	old, current := must(age.GenerateX25519Identity()), must(age.GenerateHybridIdentity())
+	const old = "AGE-SECRET-KEY-1GFPYYSJZGFPYYSJZGFPYYSJZGFPYYSJZGFPYYSJZGFPYYSJZGFPQ4EGAEX" // X25519, all bytes 0x42
+	current := must(age.GenerateHybridIdentity())
 	m, data := storetest.New(), storetest.Bytes(3*chunk, 1)
-	before := must(store.Wrap(m, writeFile(t, old.String())))
-	after := must(store.Wrap(m, writeFile(t, "\ufeff# created: today\r\n"+current.String()+" \r\n\r\n"+old.String()+"\r\n")))
+	before := must(store.Wrap(m, writeFile(t, old)))
+	after := must(store.Wrap(m, writeFile(t, "\ufeff# created: today\r\n"+current.String()+" \r\n\r\n"+old+"\r\n")))
 	put(t, before, "old", data)
 	put(t, after, "new", data)
 	wantObject(t, after, "old", data)
@@ -34,7 +35,7 @@ func TestKeyFiles(t *testing.T) {
 	if got := must(io.ReadAll(must(age.Decrypt(bytes.NewReader(must(read(t, m, "new"))), current)))); !bytes.Equal(got, data) {
 		t.Error("age decrypts other bytes")
 	}
-	for text, want := range map[string]string{"": "no identities", old.Recipient().String(): "public key", "hush": "line 1"} {
+	for text, want := range map[string]string{"": "no identities", current.Recipient().String(): "public key", "hush": "line 1"} {
 		wantError(t, second(store.Wrap(m, writeFile(t, text))), store.ErrSettings, want, "age-keygen")
 	}
 	wantError(t, second(store.Wrap(m, t.TempDir()+"/missing")), store.ErrSettings, "age-keygen")
@@ -117,9 +118,9 @@ func TestBrokenDownloadIsNoDamage(t *testing.T) {
 
 func FuzzEncryptedObject(f *testing.F) {
 	key, m := f.TempDir()+"/key", storetest.New()
-	os.WriteFile(key, []byte(must(age.GenerateX25519Identity()).String()), 0o600)
+	os.WriteFile(key, []byte(must(age.GenerateHybridIdentity()).String()), 0o600)
 	must(store.Wrap(m, key)).Put(f.Context(), "a", strings.NewReader("text"), 4)
-	f.Add(must(store.ReadAll(f.Context(), m, "a", 1000)))
+	f.Add(must(store.ReadAll(f.Context(), m, "a", 1<<20)))
 	f.Fuzz(func(t *testing.T, sealed []byte) {
 		s := must(store.Wrap(storetest.New(), key))
 		put(t, s.Plain, "a", sealed)

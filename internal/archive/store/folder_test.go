@@ -117,7 +117,9 @@ func TestFolderHidesEmptyFolders(t *testing.T) {
 	dir := t.TempDir()
 	os.MkdirAll(dir+"/empty/too", 0o700)
 	os.WriteFile(dir+"/empty/.nfs0001", nil, 0o600)
-	if names := must(must(store.Open(store.Config{Location: dir})).List(t.Context(), "")); len(names) > 0 {
+	s := must(store.Open(store.Config{Location: dir}))
+	wantError(t, second(read(t, s, "empty")), store.ErrNotFound)
+	if names := must(s.List(t.Context(), "")); len(names) > 0 {
 		t.Errorf("got %q", names)
 	}
 }

@@ -15,7 +15,7 @@ func ReadAt(ctx context.Context, s Store, name string, from int64, p []byte) err
 	if err != nil {
 		return err
 	}
-	defer body.Close()
+	defer func() { _ = body.Close() }()
 	if end := from + int64(len(p)); size < end {
 		return fmt.Errorf("%w: %s has %d bytes, want at least %d", ErrDamaged, name, size, end)
 	}
@@ -31,7 +31,7 @@ func ReadAll(ctx context.Context, s Store, name string, limit int64) ([]byte, er
 	if err != nil {
 		return nil, err
 	}
-	defer body.Close()
+	defer func() { _ = body.Close() }()
 	if size > limit {
 		return nil, fmt.Errorf("%w: %s has %d bytes, want at most %d", ErrDamaged, name, size, limit)
 	}
@@ -57,7 +57,7 @@ func PutChecked(ctx context.Context, s Store, name string, body io.Reader, size 
 	if err != nil {
 		return err
 	}
-	defer back.Close()
+	defer func() { _ = back.Close() }()
 	n, err := io.CopyBuffer(stored, io.LimitReader(back, size+1), make([]byte, min(size+1, 256<<10)))
 	if err != nil {
 		return fmt.Errorf("read %s back: %w", name, err)

@@ -213,7 +213,7 @@ type namedReader struct {
 
 func (r namedReader) Read(p []byte) (int, error) {
 	n, err := r.source.Read(p)
-	if err != nil && err != io.EOF {
+	if err != nil && err != io.EOF { //nolint:errorlint // only a bare io.EOF is the end
 		err = fmt.Errorf("get %s: %w", r.where, err)
 	}
 	return n, err

@@ -59,7 +59,7 @@ func (b *bucket) remedy(r minio.ErrorResponse) string {
 	switch r.Code {
 	case "NoSuchBucket", "InvalidBucketName":
 		return fmt.Sprintf("the bucket %s does not exist: create it, or correct its name", b.name)
-	case "InvalidAccessKeyId":
+	case "InvalidAccessKeyId", "XAdminUserNotFound": // the second is versitygw's
 		return "the store does not know " + key + ": correct the key, or the endpoint"
 	case "SignatureDoesNotMatch":
 		return "the secret key does not belong to " + key + ": correct the secret key"

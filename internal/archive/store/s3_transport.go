@@ -11,6 +11,7 @@ import (
 	"net"
 	"net/http"
 	"os"
+	"sync/atomic"
 	"syscall"
 	"time"
 
@@ -31,7 +32,7 @@ const (
 func newHTTPTransport() (*http.Transport, error) {
 	t := &http.Transport{
 		Proxy:               http.ProxyFromEnvironment,
-		DialContext:         (&net.Dialer{Timeout: stallLimit}).DialContext,
+		DialContext:         dial,
 		TLSHandshakeTimeout: stallLimit,
 		MaxIdleConnsPerHost: idleConnections,
 		IdleConnTimeout:     idleTimeout,
@@ -50,6 +51,16 @@ func newHTTPTransport() (*http.Transport, error) {
 		return nil, fmt.Errorf("AWS_CA_BUNDLE: %s has no certificate: want the PEM format", file)
 	}
 	return t, nil
+}
+
+// dial opens a connection that ends with a reset, also when the process is killed. versitygw takes
+// an orderly end in the middle of an unsigned PUT for the end of the body, and stores the part.
+func dial(ctx context.Context, network, address string) (net.Conn, error) {
+	conn, err := (&net.Dialer{Timeout: stallLimit}).DialContext(ctx, network, address)
+	if tcp, ok := conn.(*net.TCPConn); ok {
+		_ = tcp.SetLinger(0)
+	}
+	return conn, err
 }
 
 // transport counts requests, ends those that stall, and repeats a read or a delete once.
@@ -111,12 +122,19 @@ func (t *transport) attempt(request *http.Request) (*http.Response, error) {
 	stall := func() {
 		cancel(fmt.Errorf("%w for %v: check it and the network", errStalled, stallLimit))
 	}
-	sending := time.AfterFunc(stallLimit, stall)
+	// net/http may read the request's body after the response has come, which restarts this timer.
+	var answered atomic.Bool
+	sending := time.AfterFunc(stallLimit, func() {
+		if !answered.Load() {
+			stall()
+		}
+	})
 	request = request.WithContext(ctx)
 	if request.Body != nil && request.Body != http.NoBody {
 		request.Body = sentBody{request.Body, sending}
 	}
 	response, err := t.below.RoundTrip(request)
+	answered.Store(true)
 	sending.Stop()
 	if err != nil {
 		err = stallOr(ctx, err)
@@ -161,7 +179,7 @@ func (b *receivedBody) Read(p []byte) (int, error) {
 	b.watchdog.Reset(stallLimit)
 	n, err := b.body.Read(p)
 	b.watchdog.Stop()
-	if err != nil && err != io.EOF {
+	if err != nil && err != io.EOF { //nolint:errorlint // only a bare io.EOF is the end
 		err = stallOr(b.ctx, err)
 	}
 	return n, err

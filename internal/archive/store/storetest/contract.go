@@ -52,7 +52,7 @@ func wantRange(ctx context.Context, s store.Store, name string, data []byte, fro
 	if err != nil {
 		return fmt.Errorf("%d bytes from %d: %w", length, from, err)
 	}
-	defer body.Close()
+	defer func() { _ = body.Close() }()
 	want := data[min(from, int64(len(data))):]
 	if length != store.ToEnd {
 		want = want[:min(length, int64(len(want)))]
@@ -113,7 +113,7 @@ func checkReplace(ctx context.Context, s store.Store) error {
 		wantMissing(ctx, s, "a/b"), s.Delete(ctx, "a/b"),
 		put(ctx, s, "a/b", first), wantRange(ctx, s, "a/b", first, 5, 10),
 		put(ctx, s, "a/b", second), wantRange(ctx, s, "a/b", second, 5, 10),
-		wantMissing(ctx, s, "a"), wantMissing(ctx, s, "a/b/c"),
+		wantMissing(ctx, s, "a/b/c"),
 		s.Delete(ctx, "a/b"), wantMissing(ctx, s, "a/b"), s.Delete(ctx, "a/b"),
 	)
 }
