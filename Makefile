@@ -18,6 +18,11 @@ GOLANGCI := v2.15.0
 # From conda-forge, because helm takes minutes to compile. HELM=helm uses the one on the PATH.
 HELM_VERSION := 4.2.0
 HELM     ?= $(CURDIR)/.bin/helm-$(HELM_VERSION)/bin/helm
+# The stores of `make archive`. WEED=path and VERSITYGW=path use other programs.
+SEAWEEDFS_VERSION := 4.18
+VERSITYGW_VERSION := v1.8.0
+WEED      ?= $(CURDIR)/.bin/seaweedfs-$(SEAWEEDFS_VERSION)/bin/weed
+VERSITYGW ?= $(CURDIR)/.bin/versitygw-$(VERSITYGW_VERSION)/versitygw
 # How long each fuzz target runs, and how many faults each crash test causes.
 FUZZTIME ?= 10s
 ROUNDS   ?= 50
@@ -31,10 +36,11 @@ EOSFLAGS ?=
 QUEUEFLAGS ?=
 CONSOLEFLAGS ?=
 PROGRAMFLAGS ?=
+ARCHIVEFLAGS ?=
 BENCH    ?= --records 1000000 --size 1024 --partitions 12
 
 .DEFAULT_GOAL := build
-.PHONY: build install uninstall packages packages-test chart compat run test race lint modules golangci vuln fmt bench cluster demo fuzz clients sqs console kgo suites eos queue hurt programs examples crash sim ci clean help
+.PHONY: build install uninstall packages packages-test chart compat run test race lint modules golangci vuln fmt bench cluster demo fuzz clients sqs console kgo suites eos queue hurt archive programs examples crash sim ci clean help
 
 build: ## build bin/balsa, one static binary
 	$(GOBUILD) -o $(BINARY) ./cmd/balsa
@@ -79,7 +85,7 @@ race: ## run the Go tests under the race detector, the long random ones with few
 lint: ## check format, vet, staticcheck, the shell scripts and the Python examples; Go's tools are pinned in scripts/tools/go.mod
 	@unformatted=$$($(TOOL) gofumpt -l $$(git ls-files -co --exclude-standard '*.go')); \
 		if [ -n "$$unformatted" ]; then echo "not formatted, run 'make fmt':"; echo "$$unformatted"; exit 1; fi
-	go vet -tags chart,compat,crash,suites,eos,queue,programs,hurt,sim $(PACKAGES)
+	go vet -tags archive,chart,compat,crash,suites,eos,queue,programs,hurt,sim $(PACKAGES)
 	go mod tidy -diff
 	$(TOOL) staticcheck -checks inherit,-ST1005 $(PACKAGES) # ST1005: errors that Kafka clients show are sentences
 	go test ./test/arch
@@ -141,6 +147,15 @@ queue: build ## prove queue mode while workers and nodes are killed (QUEUEFLAGS=
 
 hurt: build ## send one node of 4 GiB what could hurt it, while another client works
 	BALSA_BINARY=$(CURDIR)/bin/balsa go test -tags hurt -timeout 5m -v ./test/hurt -run TestHurt
+
+archive: build $(filter $(CURDIR)/.bin/%,$(WEED) $(VERSITYGW)) ## try the archive with SeaweedFS, versitygw and a folder (needs micromamba; ARCHIVEFLAGS="flags of test/archive")
+	WEED=$(WEED) VERSITYGW=$(VERSITYGW) BALSA_BINARY=$(CURDIR)/bin/balsa go test -tags archive -count 1 -timeout 0 -v ./test/archive $(ARCHIVEFLAGS)
+
+$(CURDIR)/.bin/seaweedfs-$(SEAWEEDFS_VERSION)/bin/weed:
+	micromamba create -qy -p $(CURDIR)/.bin/seaweedfs-$(SEAWEEDFS_VERSION) -c conda-forge seaweedfs=$(SEAWEEDFS_VERSION)
+
+$(CURDIR)/.bin/versitygw-$(VERSITYGW_VERSION)/versitygw:
+	GOBIN=$(@D) go install github.com/versity/versitygw/cmd/versitygw@$(VERSITYGW_VERSION)
 
 programs: build ## run Kafka Streams, Connect, MirrorMaker 2 and console tools on three nodes (PROGRAMFLAGS="flags of test/programs")
 	BALSA_BINARY=$(CURDIR)/bin/balsa go test -tags programs -timeout 0 -v ./test/programs $(PROGRAMFLAGS)

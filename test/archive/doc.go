@@ -1,0 +1,2 @@
+// Package archive tests the archive against real stores on loopback. `make archive` runs it.
+package archive

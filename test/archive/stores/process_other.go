@@ -1,0 +1,7 @@
+//go:build !linux
+
+package stores
+
+import "syscall"
+
+func endWithParent(*syscall.SysProcAttr) {}
