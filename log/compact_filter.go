@@ -86,7 +86,7 @@ func (r *recordFilter) superseded(b batch.Batch, k batch.Kind, i Index) bool {
 		return true
 	case batch.KindLogStart:
 		return i < r.startAt && logStart(b) <= r.start
-	case batch.KindCompaction:
+	case batch.KindCompaction, batch.KindBackup:
 		return i < r.last[k]
 	default:
 		return false

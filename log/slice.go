@@ -29,6 +29,16 @@ func InMemory(b []byte, released func()) Slice {
 	return Slice{Bytes: n, Ranges: []Range{{File: sendfile.Bytes(b), Len: n}}, released: released}
 }
 
+// SliceOf returns a slice of ranges outside a log. next is the offset after their last batch. The
+// files must stay open until released is called.
+func SliceOf(ranges []Range, next Offset, released func()) Slice {
+	s := Slice{Ranges: ranges, NextOffset: next, released: released}
+	for _, r := range ranges {
+		s.Bytes += r.Len
+	}
+	return s
+}
+
 // Range is a byte range of an open file or of memory.
 type Range struct {
 	File     io.ReaderAt

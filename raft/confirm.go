@@ -82,3 +82,7 @@ func (t *groupTransport) acceptsBeat(ctx context.Context, node NodeID, term uint
 	new(nodeStatus).Fields(d.Fields())
 	return nextBeatResult(&d) == beatAccepted
 }
+
+// Barrier returns nil when this replica has committed an entry as leader, and applied all before it.
+// Its state then has every change that any replica had applied when the call began.
+func (g *Group) Barrier(ctx context.Context) error { return g.await(ctx, g.raft.Barrier(0)) }

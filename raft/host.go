@@ -65,6 +65,7 @@ type Host struct {
 	lowPeers    atomic.Int32 // number of peers that reported less than SpaceAmple
 	incarnation uint64
 	draining    atomic.Bool
+	cutTime     atomic.Int64 // see PlanCut, in ns since 1970; 0: none
 	stable      *stableDB
 	pool        buffers
 	answers     sync.Pool // empty channels for answers of the library

@@ -99,7 +99,7 @@ func (g *Group) prepare(c GroupConfig) (*entryStore, error) {
 		leadsOthers: g.leadsOthers, parallel: newParallelSync(c.Log, &g.disk, g.appendFailed), appended: c.Appended,
 		memberChangeLost: g.memberChangeLost, handled: g.handled,
 	}
-	g.state = &replicaState{plog: c.Log, store: store, machine: c.Machine, needPayload: c.NeedPayload}
+	g.state = &replicaState{plog: c.Log, store: store, machine: c.Machine, needPayload: c.NeedPayload, cut: cut{planned: &g.host.cutTime}}
 	if err := g.state.restore(start); err != nil {
 		return nil, err
 	}

@@ -27,6 +27,7 @@ type replicaState struct {
 	config      hraft.Configuration
 	configIndex uint64
 	entries     []Entry // reused by ApplyBatch
+	cut         cut
 
 	// members is config for the library's main goroutine, which must not wait for the state machine.
 	members atomic.Pointer[hraft.Configuration]
@@ -42,6 +43,7 @@ func (f *replicaState) setConfig(c hraft.Configuration, index uint64) {
 func (f *replicaState) ApplyBatch(logs []*hraft.Log) []any {
 	f.mu.Lock()
 	defer f.mu.Unlock()
+	f.cut.beforeApply(log.Index(f.store.applied.Load()))
 	entries := f.entries[:0]
 	var covered []Entry
 	for _, l := range logs {

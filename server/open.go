@@ -35,6 +35,9 @@ func (s *Server) open() error {
 	if err := s.openDataDir(fs); err != nil {
 		return err
 	}
+	if err := s.openArchive(); err != nil {
+		return err
+	}
 	if err := s.openListeners(); err != nil {
 		return err
 	}
@@ -134,6 +137,8 @@ func (s *Server) openReplicas(fs vfs.FS, leaders *leadership.Table) error {
 		QueueSegmentBytes: s.storage.disk.QueueSegment(),
 		OnLeadership:      s.leadershipChanged,
 		Verdict:           s.guard.verdict,
+		Archive:           s.archive.Cache(),
+		Restore:           s.archive.RestoreTopic,
 		Now:               time.Now,
 		Logger:            s.logger,
 	})

@@ -46,6 +46,7 @@ func (s *Server) Run(ctx context.Context) error {
 	wg.Go(func() { s.remote.Queues.Run(background) })
 	wg.Go(func() { s.storage.disk.Run(background) })
 	wg.Go(func() { timers.Every(background, syncsInterval, s.storage.syncs.Mark) })
+	wg.Go(func() { s.runArchive(background) })
 	wg.Go(func() { s.guard.run(background) })
 	wg.Go(func() { s.security.Run(background) })
 	wg.Go(func() { s.tracer.Run(background, s.Version) })
@@ -120,6 +121,9 @@ func (s *Server) serve(ctx, background context.Context, asked <-chan struct{}) e
 		return err
 	}
 	s.leaders.Learn(starting, leaderWait)
+	if err := s.archive.AwaitStart(starting, leaderWait); err != nil {
+		return err
+	}
 	await(starting, s.stage.hasAdmin)   // so that the first commands of the user succeed
 	await(starting, s.stage.hasInitial) // it may time out: a topic may need brokers that join later
 	s.warnUnguarded()

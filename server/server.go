@@ -17,6 +17,7 @@ import (
 	"balsa/server/controller"
 	"balsa/server/coordinator"
 	"balsa/server/gateway"
+	"balsa/server/internal/archiver"
 	"balsa/server/internal/leadership"
 	"balsa/server/internal/logins"
 	"balsa/server/internal/membership"
@@ -60,6 +61,8 @@ type Server struct {
 	producerIDs *controller.ProducerIDs
 	markers     *remote.Markers
 	remote      remote.Services
+
+	archive *archiver.Archiver // nil without config.Archive
 
 	// Clients.
 	guard guard
@@ -172,6 +175,7 @@ func (s *Server) Close() error {
 	if s.manager != nil {
 		errs = errors.Join(errs, s.manager.Close())
 	}
+	errs = errors.Join(errs, s.archive.Close())
 	if s.storage.journal != nil {
 		errs = errors.Join(errs, s.storage.journal.Close())
 	}

@@ -15,6 +15,7 @@ import (
 
 	"github.com/alecthomas/kong"
 
+	"balsa/cmd/balsa/internal/backups"
 	"balsa/cmd/balsa/internal/bench"
 	"balsa/cmd/balsa/internal/clientconfig"
 	"balsa/cmd/balsa/internal/completion"
@@ -29,22 +30,24 @@ import (
 
 // cli is the whole command line. Each command lives in the file or the package that bears its name.
 type cli struct {
-	Server       serverCmd        `cmd:"" help:"Run a broker."`
-	Topic        topicCmd         `cmd:"" help:"Create, list, describe, alter and delete topics."`
-	Produce      produce.Cmd      `cmd:"" help:"Send lines of standard input or of a file as records."`
-	Consume      consume.Cmd      `cmd:"" help:"Print the records of topics."`
-	Queue        queueCmd         `cmd:"" help:"Send, receive and acknowledge messages; create and watch queues, redrive their dead letters."`
-	Group        groupCmd         `cmd:"" help:"List, describe, reset and delete consumer groups."`
-	Cluster      clusterCmd       `cmd:"" help:"Show the health of a cluster; add, drain and remove nodes."`
-	Doctor       doctor.Cmd       `cmd:"" help:"Find out what is wrong between this machine and a cluster, and how to mend it."`
-	Top          topCmd           `cmd:"" help:"Watch the traffic of topics, and how far groups are behind."`
-	User         userCmd          `cmd:"" help:"Create, list and delete users and their access keys, and change passwords."`
-	ACL          aclCmd           `cmd:"" name:"acl" help:"Say who may do what, and find out why something is allowed or refused."`
-	Profile      profileCmd       `cmd:"" help:"Keep addresses and credentials of clusters, so that commands find them."`
-	ClientConfig clientconfig.Cmd `cmd:"" name:"client-config" help:"Print settings with which other clients connect."`
-	Bench        bench.Cmd        `cmd:"" help:"Measure throughput and latency."`
-	Ready        readyCmd         `cmd:"" help:"Say whether the server on this machine serves clients."`
-	Version      versionCmd       `cmd:"" help:"Print the version."`
+	Server       serverCmd          `cmd:"" help:"Run a broker."`
+	Topic        topicCmd           `cmd:"" help:"Create, list, describe, alter and delete topics."`
+	Produce      produce.Cmd        `cmd:"" help:"Send lines of standard input or of a file as records."`
+	Consume      consume.Cmd        `cmd:"" help:"Print the records of topics."`
+	Queue        queueCmd           `cmd:"" help:"Send, receive and acknowledge messages; create and watch queues, redrive their dead letters."`
+	Group        groupCmd           `cmd:"" help:"List, describe, reset and delete consumer groups."`
+	Cluster      clusterCmd         `cmd:"" help:"Show the health of a cluster; add, drain and remove nodes."`
+	Backup       backups.Cmd        `cmd:"" help:"List and verify the backup in an archive."`
+	Restore      backups.RestoreCmd `cmd:"" help:"Make a new cluster from a backup, or bring a deleted topic back."`
+	Doctor       doctor.Cmd         `cmd:"" help:"Find out what is wrong between this machine and a cluster, and how to mend it."`
+	Top          topCmd             `cmd:"" help:"Watch the traffic of topics, and how far groups are behind."`
+	User         userCmd            `cmd:"" help:"Create, list and delete users and their access keys, and change passwords."`
+	ACL          aclCmd             `cmd:"" name:"acl" help:"Say who may do what, and find out why something is allowed or refused."`
+	Profile      profileCmd         `cmd:"" help:"Keep addresses and credentials of clusters, so that commands find them."`
+	ClientConfig clientconfig.Cmd   `cmd:"" name:"client-config" help:"Print settings with which other clients connect."`
+	Bench        bench.Cmd          `cmd:"" help:"Measure throughput and latency."`
+	Ready        readyCmd           `cmd:"" help:"Say whether the server on this machine serves clients."`
+	Version      versionCmd         `cmd:"" help:"Print the version."`
 
 	Help        helpCmd              `cmd:"" help:"Show the help of a command."`
 	Completion  completion.ScriptCmd `cmd:"" help:"Print a script that completes command lines in a shell."`

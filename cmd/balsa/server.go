@@ -24,6 +24,7 @@ import (
 	"balsa/cmd/balsa/internal/settings"
 	"balsa/cmd/balsa/internal/stdio"
 	"balsa/cmd/balsa/internal/textfile"
+	"balsa/internal/archive/store"
 	"balsa/log/vfs"
 	"balsa/server"
 	"balsa/server/config"
@@ -51,6 +52,9 @@ type serverCmd struct {
 	AutoCreateTopics bool   `group:"Settings" aliases:"auto-create" negatable:"" help:"Create a topic when a client first uses it (default true)."`
 	NumPartitions    string `group:"Settings" placeholder:"N" help:"Partitions of a topic that is created without a number (default 1)."`
 	Secure           bool   `group:"Settings" negatable:"" help:"TLS, users and ACLs; the cluster makes its own certificates, see docs/security.md."`
+	Archive          string `group:"Settings" placeholder:"PLACE" help:"Where old segments and the backup go: s3://bucket/prefix or a folder, see docs/archive.md."`
+	ArchiveAfter     string `group:"Settings" placeholder:"DURATION" help:"Records of this age leave the disks, and are read from --archive."`
+	Backup           bool   `group:"Settings" negatable:"" help:"Keep a continuous backup in --archive."`
 	LogLevel         string `group:"Settings" placeholder:"LEVEL" help:"debug, info, warn or error (default info)."`
 	LogFormat        string `group:"Settings" placeholder:"FORMAT" help:"text or json (default text)."`
 
@@ -265,6 +269,8 @@ func startError(cfg config.Config, err error) error {
 	switch {
 	case errors.Is(err, server.ErrNoAuthority):
 		hint = joinHint
+	case errors.Is(err, store.ErrSettings):
+		hint = "see docs/archive.md"
 	case errors.Is(err, syscall.EADDRINUSE):
 		hint = "another process listens there, maybe another balsa; choose another address with --listen, --peer-listen, --sqs-listen or --admin-listen"
 	case errors.Is(err, syscall.EADDRNOTAVAIL):

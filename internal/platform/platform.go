@@ -6,10 +6,11 @@ import (
 	"context"
 	"net"
 
+	"balsa/internal/archive/store"
 	"balsa/log/vfs"
 )
 
-// Platform is the disk and the network of one broker. All fields are required.
+// Platform is the disk and the network of one broker. All fields but Archive are required.
 //
 // The terms, votes and metadata of Raft are not in FS, because bbolt maps their files into memory.
 // Neither are certificates and the logouts of the console.
@@ -19,6 +20,8 @@ type Platform struct {
 	// Listen opens a TCP socket at host:port.
 	Listen func(address string) (net.Listener, error)
 	Dial   Dial
+	// Archive returns the store at a location. nil: a folder or a bucket of the real world.
+	Archive func(location string) store.Store
 }
 
 // DiskUsage returns the size of dir's file system, and how many bytes can still be written there.

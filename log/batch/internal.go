@@ -19,6 +19,8 @@ const (
 	KindShare                     // state of share groups
 	KindGap                       // replaces entries that compaction removed: see Gap
 	KindCompaction                // the offset up to which the partition may be compacted; the payload belongs to server/partition
+	KindArchive                   // changes the list of archived segments
+	KindBackup                    // how far the backup has this log; only the last one counts
 )
 
 // MaxGap is the largest number of entries in one gap. It limits the work that a few bytes from

@@ -1,6 +1,8 @@
 package access
 
 import (
+	"slices"
+
 	"github.com/twmb/franz-go/pkg/kerr"
 	"github.com/twmb/franz-go/pkg/kmsg"
 
@@ -9,13 +11,15 @@ import (
 )
 
 // CreateTopics needs Create on the cluster or on each topic. Without DescribeConfigs on a topic,
-// the answer leaves out its configs and the numbers of its partitions and replicas.
+// the answer leaves out its configs and the numbers of its partitions and replicas. A topic that is
+// filled from the backup also needs Alter on the cluster, because it can get anybody's records.
 func CreateTopics(r *Rights, request kmsg.Request) Verdict {
 	req := request.(*kmsg.CreateTopicsRequest)
 	times := count(req.Topics, func(t *kmsg.CreateTopicsRequestTopic) string { return t.Topic })
 	everywhere := r.MayCluster(kmsg.ACLOperationCreate)
 	refused := takeOut(&req.Topics, func(t *kmsg.CreateTopicsRequestTopic) bool {
-		return everywhere || r.needTopic(kmsg.ACLOperationCreate, t.Topic)
+		restores := slices.ContainsFunc(t.Configs, func(c kmsg.CreateTopicsRequestTopicConfig) bool { return c.Name == cluster.ConfigRestore })
+		return (everywhere || r.needTopic(kmsg.ACLOperationCreate, t.Topic)) && (!restores || r.NeedCluster(kmsg.ACLOperationAlter))
 	})
 	return complete(func(resp *kmsg.CreateTopicsResponse) {
 		for i := range resp.Topics {

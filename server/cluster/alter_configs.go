@@ -46,7 +46,12 @@ func (d *Decider) findResource(img *Image, key resourceKey) (resource, *failure)
 			}
 			return resource{}, failf(kerr.UnknownTopicOrPartition, "The topic '%s' does not exist.", key.name)
 		}
-		return resource{scope: ScopeTopic, topic: t, table: topicConfigs, set: t.Configs, check: topicCheck(t)}, nil
+		return resource{scope: ScopeTopic, topic: t, table: topicConfigs, set: t.Configs, check: func(configs map[string]string) *failure {
+			if f := topicCheck(t)(configs); f != nil {
+				return f
+			}
+			return d.checkTiering(img, t, configs)
+		}}, nil
 	case kmsg.ConfigResourceTypeBroker:
 		id, f := brokerResource(key.name)
 		if f != nil {

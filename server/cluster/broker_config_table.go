@@ -77,7 +77,12 @@ func generalConfigs() []staticConfig {
 // staticDefaults returns the static values of the broker configs that are defaults of topic and
 // group configs.
 func staticDefaults(c *config.Config) map[string]string {
+	local := "-2"
+	if c.ArchiveAfter > 0 {
+		local = millis(c.ArchiveAfter)
+	}
 	return map[string]string{
+		"log.local.retention.ms":               local,
 		"group.consumer.heartbeat.interval.ms": millis(c.ConsumerHeartbeat),
 		"group.consumer.session.timeout.ms":    millis(c.ConsumerSession),
 		"log.segment.bytes":                    number(c.SegmentBytes),

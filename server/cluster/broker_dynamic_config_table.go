@@ -27,6 +27,7 @@ const (
 	ConfigMaxConnectionRate   = "max.connection.creation.rate"
 	ConfigConnectionOverrides = "max.connections.per.ip.overrides"
 	ConfigThrottledRate       = "leader.replication.throttled.rate"
+	ConfigUploadRate          = "remote.log.manager.copy.max.bytes.per.second"
 )
 
 // The broker configs that Resolver.CleanerConfig and Resolver.ProducerIDExpiry read.
@@ -59,6 +60,10 @@ func dynamicBrokerDefs() []ConfigDef {
 		{
 			Name: ConfigThrottledRate, Type: typeLong, Default: maxLong, check: atLeast(0),
 			Doc: "The bytes per second that the broker sends, as leader, to replicas that are being added, for all topics together; 0 is no bound. Existing replicas are not throttled.",
+		},
+		{
+			Name: ConfigUploadRate, Type: typeLong, Default: maxLong, check: atLeast(1),
+			Doc: "The bytes per second of segments that the broker uploads to the archive, for all topics together.",
 		},
 		{
 			Name: "follower.replication.throttled.rate", Type: typeLong, Default: maxLong, check: atLeast(0),
@@ -117,8 +122,7 @@ func coordinatorBufferDefs() []ConfigDef {
 	}
 }
 
-// tieredDefs returns the configs of tiered storage, which this broker does not have; see the topic
-// config remote.storage.enable.
+// tieredDefs returns the configs of Kafka's tiered storage that have no effect here.
 func tieredDefs() []ConfigDef {
 	defs := []ConfigDef{
 		{Name: "follower.fetch.last.tiered.offset.enable", Type: typeBool, Default: "false"},
@@ -126,14 +130,13 @@ func tieredDefs() []ConfigDef {
 		{Name: "remote.list.offsets.request.timeout.ms", Type: typeLong, Default: "30000", check: atLeast(1)},
 		{Name: "remote.log.index.file.cache.total.size.bytes", Type: typeLong, Default: "1073741824", check: atLeast(1)},
 		{Name: "remote.log.manager.copier.thread.pool.size", Type: typeInt, Default: "10", check: atLeast(1)},
-		{Name: "remote.log.manager.copy.max.bytes.per.second", Type: typeLong, Default: maxLong, check: atLeast(1)},
 		{Name: "remote.log.manager.expiration.thread.pool.size", Type: typeInt, Default: "10", check: atLeast(1)},
 		{Name: "remote.log.manager.fetch.max.bytes.per.second", Type: typeLong, Default: maxLong, check: atLeast(1)},
 		{Name: "remote.log.manager.follower.thread.pool.size", Type: typeInt, Default: "2", check: atLeast(1)},
 		{Name: "remote.log.reader.threads", Type: typeInt, Default: "10", check: atLeast(1)},
 	}
 	for i := range defs {
-		defs[i].Doc = keptForTools + "There is no tiered storage."
+		defs[i].Doc = keptForTools + "The archive has no pools of threads, and its cache is set by archive-cache-bytes."
 	}
 	return defs
 }

@@ -12,9 +12,6 @@ func checkTopicConfigs(configs map[string]string) *failure {
 	if f := checkEach(topicConfigs, kerr.InvalidConfig, "topic", configs); f != nil {
 		return f
 	}
-	if strings.EqualFold(strings.TrimSpace(configs["remote.storage.enable"]), "true") {
-		return failf(kerr.InvalidConfig, "Tiered Storage functionality is disabled in the broker. Topic cannot be configured with remote log storage.")
-	}
 	if policies := splitList(configs["cleanup.policy"]); slices.Contains(policies, "ack") && slices.Contains(policies, "compact") {
 		return failf(kerr.InvalidConfig, "cleanup.policy cannot be both ack and compact: a queue's records go when they are acknowledged")
 	}

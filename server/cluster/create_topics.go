@@ -28,7 +28,7 @@ func (d *Decider) createTopics(img *Image, req *kmsg.CreateTopicsRequest) Decisi
 		}
 		c.left -= len(topic.Partitions)
 		c.names.add(topic.Name)
-		records = append(records, TopicCreated{*topic})
+		records = append(append(records, TopicCreated{*topic}), restoreRecords(topic)...)
 	}
 	if req.ValidateOnly {
 		records = nil
@@ -61,6 +61,9 @@ func (d *Decider) newTopic(c *creation, t *kmsg.CreateTopicsRequestTopic) (*Topi
 		return nil, failf(kerr.InvalidTopicException, "Topic '%s' collides with existing topic: %s", t.Topic, other)
 	}
 	configs, f := newTopicConfigs(t.Configs)
+	if f == nil {
+		f = d.checkTiering(img, nil, configs)
+	}
 	if f != nil {
 		return nil, f
 	}
@@ -211,7 +214,7 @@ func (d *Decider) topicAnswer(img *Image, t *kmsg.CreateTopicsRequestTopic, topi
 	r.TopicID = topic.ID
 	r.NumPartitions, r.ReplicationFactor = int32(len(topic.Partitions)), int16(len(topic.Partitions[0].Replicas))
 	for _, def := range topicConfigs.sorted {
-		if _, set := topic.Configs[def.Name]; def.Hidden && !set {
+		if _, set := topic.Configs[def.Name]; def.Hidden && (!set || def.Name == ConfigRestore) {
 			continue
 		}
 		effective := d.resolver.topicLevels(img, topic, def)[0]

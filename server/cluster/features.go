@@ -31,6 +31,10 @@ const (
 	// that sets one raises it, if all brokers support it. At level 2 they also check
 	// protocol.TagDelivery, and can read share.Run.FirstSecond.
 	FeatureQueue = "queue.version"
+	// FeatureArchive is archive.version, which only balsa has. Level 1 means that the cluster has an
+	// archive, so partitions may have a list of archived segments. A broker with the setting archive
+	// raises it, if all brokers support it.
+	FeatureArchive = "archive.version"
 	// FeatureMetadata is metadata.version. It has no effect here, but Kafka's tools and clients
 	// expect one.
 	FeatureMetadata = "metadata.version"
@@ -47,6 +51,7 @@ type Feature struct {
 // metadata.version are those of Kafka 4.3.
 func SupportedFeatures() []Feature {
 	return []Feature{
+		{FeatureArchive, 0, 1, 0},
 		{FeatureGroup, 0, 1, 1},
 		{FeatureMetadata, 7, 30, 30},
 		{FeatureQueue, 0, 2, 2},
@@ -184,7 +189,9 @@ func bootstrapFeatures(authorize bool) []Record {
 		if authorize && f.Name == FeatureSecurity {
 			f.Default = OwnersLevel
 		}
-		records = append(records, FeatureSet{Name: f.Name, Level: f.Default})
+		if f.Default > 0 {
+			records = append(records, FeatureSet{Name: f.Name, Level: f.Default})
+		}
 	}
 	return records
 }
@@ -273,6 +280,8 @@ func (d *Decider) checkFeature(img *Image, u kmsg.UpdateFeaturesRequestFeatureUp
 	switch {
 	case u.Feature == FeatureSecurity:
 		return refuse("The cluster's metadata may have ACLs or credentials, which brokers without this feature cannot read.")
+	case u.Feature == FeatureArchive:
+		return refuse("The cluster's partitions may have archived segments, which brokers without this feature cannot find.")
 	case u.Feature == FeatureQueue:
 		return refuse("The cluster's queues may have configs that brokers without this feature do not follow.")
 	case u.UpgradeType == upgradeFeature:

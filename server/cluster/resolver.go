@@ -14,11 +14,13 @@ import (
 type Resolver struct {
 	node   raft.NodeID
 	static map[string]string // by Kafka's names: the static broker configs that differ from their defaults
+	// tiersAll makes topics tiered unless they say otherwise: see config.Archive.ArchiveAfter.
+	tiersAll bool
 }
 
 // NewResolver returns the resolver of the broker with the configuration c.
 func NewResolver(c *config.Config) *Resolver {
-	r := &Resolver{node: raft.NodeID(c.NodeID), static: map[string]string{}}
+	r := &Resolver{node: raft.NodeID(c.NodeID), static: map[string]string{}, tiersAll: c.ArchiveAfter > 0}
 	values := staticDefaults(c)
 	for _, s := range staticConfigs() {
 		values[s.name] = s.value(c)
@@ -66,12 +68,15 @@ func (r *Resolver) topicValue(img *Image, t *Topic, name string) string {
 // nil, the topic's own level is left out.
 func (r *Resolver) topicLevels(img *Image, t *Topic, d *ConfigDef) []level {
 	var levels []level
-	if t != nil {
+	if t != nil && d.Name != ConfigRestore { // tools copy the configs that they see
 		if v, ok := t.Configs[d.Name]; ok {
 			levels = append(levels, level{name: d.Name, value: v, source: kmsg.ConfigSourceDynamicTopicConfig})
 		} else if v, ok := offsetsTopicConfig(d.Name); ok && t.Internal() {
 			levels = append(levels, level{name: d.Name, value: v, source: kmsg.ConfigSourceDynamicTopicConfig})
 		}
+	}
+	if d.Name == configTiered && t != nil && r.isTieredByDefault(img, t) {
+		levels = append(levels, level{value: "true", source: kmsg.ConfigSourceStaticBrokerConfig})
 	}
 	if d.Broker == "" {
 		return append(levels, level{value: d.Default, source: kmsg.ConfigSourceDefaultConfig})

@@ -40,6 +40,17 @@ type TopicConfig struct {
 	DeduplicateIDs         bool    // queue.deduplication is id or content; only with CleanupAck
 	DeduplicateContent     bool    // queue.deduplication is content
 	DeduplicationWindowMs  int64   // queue.deduplication.window.ms
+
+	// Tiered is remote.storage.enable. It is false for compacted topics and queues.
+	Tiered bool
+	// LocalRetentionMs and LocalRetentionBytes are local.retention.ms and local.retention.bytes; only
+	// with Tiered. If they are negative, only the topic's retention deletes local files.
+	LocalRetentionMs, LocalRetentionBytes int64
+	CopyDisabled                          bool // remote.log.copy.disable
+	// DeleteArchived says that the topic itself has remote.storage.enable=false and
+	// remote.log.delete.on.disable=true.
+	DeleteArchived    bool
+	FileDeleteDelayMs int64 // file.delete.delay.ms
 }
 
 // FlushEveryAppend reports whether a replica must fsync a record before it acknowledges it.
@@ -83,6 +94,12 @@ func (r *Resolver) TopicConfig(img *Image, t *Topic) TopicConfig {
 		DeduplicateIDs:         get("queue.deduplication") != "none",
 		DeduplicateContent:     get("queue.deduplication") == "content",
 		DeduplicationWindowMs:  number("queue.deduplication.window.ms"),
+		Tiered:                 r.isTiered(img, t),
+		LocalRetentionMs:       number("local.retention.ms"),
+		LocalRetentionBytes:    number("local.retention.bytes"),
+		CopyDisabled:           isTrue(get(configCopyDisable)),
+		DeleteArchived:         deletesArchived(t.Configs),
+		FileDeleteDelayMs:      number("file.delete.delay.ms"),
 	}
 	switch c.Compression {
 	case "gzip", "lz4", "zstd":

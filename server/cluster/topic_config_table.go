@@ -60,7 +60,7 @@ var topicConfigs = newConfigTable([]ConfigDef{
 	},
 	{
 		Name: "file.delete.delay.ms", Type: typeLong, Default: "60000", Broker: "log.segment.delete.delay.ms", check: atLeast(0),
-		Doc: "Kept for tools. The space of a deleted segment is free as soon as no reader uses it.",
+		Doc: "How long, in ms, a deleted segment stays in the archive for readers that have begun with it. The space of a local file is free as soon as no reader uses it.",
 	},
 	{
 		Name: "flush.messages", Type: typeLong, Default: "1", Broker: "log.flush.interval.messages", check: atLeast(1),
@@ -84,11 +84,11 @@ var topicConfigs = newConfigTable([]ConfigDef{
 	},
 	{
 		Name: "local.retention.bytes", Type: typeLong, Default: "-2", Broker: "log.local.retention.bytes", check: atLeast(-2),
-		Doc: "Kept for tools; without tiered storage all records are local.",
+		Doc: "In a tiered topic: how many bytes of a partition stay on the disks once the archive has them, in whole segments; -2 is retention.bytes.",
 	},
 	{
 		Name: "local.retention.ms", Type: typeLong, Default: "-2", Broker: "log.local.retention.ms", check: atLeast(-2),
-		Doc: "Kept for tools; without tiered storage all records are local.",
+		Doc: "In a tiered topic: how long, in ms, records stay on the disks once the archive has them, in whole segments; -2 is retention.ms.",
 	},
 	{
 		Name: "max.compaction.lag.ms", Type: typeLong, Default: maxLong, Broker: "log.cleaner.max.compaction.lag.ms", check: atLeast(1),
@@ -139,16 +139,23 @@ var topicConfigs = newConfigTable([]ConfigDef{
 		Doc: "In a queue: how long, in ms, a record is held back after the broker received it, up to 12 hours. Records with a header balsa.delay.ms or balsa.deliver.at have their own delay.",
 	},
 	{
-		Name: "remote.log.copy.disable", Type: typeBool, Default: "false",
-		Doc: "Kept for tools; there is no tiered storage.",
+		Name: configCopyDisable, Type: typeBool, Default: "false",
+		Doc: "In a tiered topic: no further records move to the archive. Those that are there can be read until retention deletes them.",
 	},
 	{
-		Name: "remote.log.delete.on.disable", Type: typeBool, Default: "false",
-		Doc: "Kept for tools; there is no tiered storage.",
+		Name: configDeleteOnDisable, Type: typeBool, Default: "false",
+		Doc: "Allows to set remote.storage.enable to false again, which deletes the records that only the archive has.",
 	},
 	{
-		Name: "remote.storage.enable", Type: typeBool, Default: "false",
-		Doc: "Tiered storage, which this broker does not have: only false is allowed.",
+		Name: configTiered, Type: typeBool, Default: "false",
+		Doc: "Makes the topic tiered: its sealed segments are copied to the archive, and leave the disks by local.retention.ms and local.retention.bytes. Not for compacted topics and queues. With the setting archive-after, the default is true.",
+	},
+	{
+		Name: ConfigRestore, Type: typeString, Default: "", Hidden: true, check: func(value string) error {
+			_, err := ParseRestoreOrder(value)
+			return err
+		},
+		Doc: "Fills a new topic from the backup. Set by `balsa restore`; it needs the right Alter on the cluster, and is never shown.",
 	},
 	{
 		Name: "retention.bytes", Type: typeLong, Default: "-1", Broker: "log.retention.bytes",

@@ -59,6 +59,8 @@ type Config struct {
 	Transactions `yaml:",inline" koanf:",squash"`
 
 	Security `yaml:",inline" koanf:",squash"`
+
+	Archive `yaml:",inline" koanf:",squash"`
 }
 
 // Limits bounds the resources that clients use. The limits are inclusive.
@@ -148,6 +150,7 @@ func Default() Config {
 		},
 		Transactions: Transactions{MaxTransactionTimeout: 15 * time.Minute, TransactionalIDExpiry: 7 * 24 * time.Hour},
 		Security:     defaultSecurity(),
+		Archive:      defaultArchive(),
 	}
 }
 

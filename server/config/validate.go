@@ -45,6 +45,7 @@ func (c *Config) Validate() error {
 	c.Groups.validate(&v)
 	c.Transactions.validate(&v)
 	c.Security.validate(&v)
+	c.Archive.validate(&v)
 	return errors.Join(v.errs...)
 }
 

@@ -124,6 +124,9 @@ func (e *Engine) Acquire(args AcquireArgs) (*Delivery, error) {
 	if errors.Is(err, kerr.OffsetOutOfRange) {
 		return nil, nil // the log start has just moved; the next call reads after it
 	}
+	if errors.Is(err, ErrLoading) {
+		return nil, nil // their arrival wakes the fetches
+	}
 	return nil, err
 }
 

@@ -99,6 +99,9 @@ func (e *Engine) writeDeadLetters(s *sharePartition, due deadRecords) bool {
 			e.archive(s, w.coveredBy(written, runs)) // so that these are not written again
 		}
 	}
+	if errors.Is(err, ErrLoading) {
+		return false
+	}
 	if err != nil {
 		e.Logger.Warn("cannot write dead letters, trying again", "group", s.group, "topic", e.Topic, "partition", e.Partition,
 			"dead-letter topic", topic, "err", err)

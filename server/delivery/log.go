@@ -2,10 +2,17 @@ package delivery
 
 import (
 	"context"
+	"fmt"
+
+	"github.com/twmb/franz-go/pkg/kerr"
 
 	"balsa/log"
 	"balsa/raft"
 )
+
+// ErrLoading means that records are on their way from the archive. The partition calls Engine.WakeAll
+// when they have come.
+var ErrLoading = fmt.Errorf("%w: the records are being read from the archive", kerr.KafkaStorageError)
 
 // Log is a replica's end of the partition's replicated log. An Engine calls these methods with its
 // locks held, so they must not call the Engine. Their errors are Kafka's.
@@ -22,6 +29,7 @@ type Log interface {
 	ReadableEnd(committed bool) log.Offset
 	// Read reads batches from an offset up to another, about maxBytes but at least one batch. With
 	// committed it also returns the aborted transactions among them. The caller releases the Slice.
+	// The error may be ErrLoading.
 	Read(from, to log.Offset, maxBytes int, committed bool) (log.Slice, []log.AbortedTxn, error)
 	// Compacted returns false if no record can be missing between two others.
 	Compacted() bool

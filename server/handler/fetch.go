@@ -208,7 +208,7 @@ func (f *fetching) read(img *cluster.Image, p *sessionPartition) fetched {
 		r.answer.DivergingEpoch, r.answer.DivergingEnd = int32(got.DivergingEpoch), int64(got.DivergingEnd)
 		p.changes = nil
 	}
-	if log.Offset(p.offset) < f.readable(&r) {
+	if log.Offset(p.offset) < f.readable(&r) && !got.Loading {
 		f.starved = f.starved || got.Slice.Bytes == 0
 		p.changes = nil
 	}

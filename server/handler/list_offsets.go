@@ -64,9 +64,6 @@ func (b *Broker) listOffset(
 		sp.ErrorCode = errorCode(err)
 		return
 	}
-	if rp.Timestamp == partition.LatestTieredTimestamp || rp.Timestamp == partition.EarliestPendingUploadTimestamp {
-		return // there is no tiered storage, so no such offset
-	}
 	found, err := replica.ListOffset(rp.Timestamp, log.Epoch(rp.CurrentLeaderEpoch), req.IsolationLevel == readCommitted)
 	if err != nil {
 		sp.ErrorCode = errorCode(err)

@@ -8,9 +8,9 @@ import (
 )
 
 // StoredAt returns the time of the first batch at or after an offset. In a queue that is when the
-// broker received it. ok is false if there is no such batch, or if it cannot be read.
+// broker received it. ok is false if there is no such batch, or if it cannot be read at once.
 func (p *Partition) StoredAt(o log.Offset) (t time.Time, ok bool) {
-	s, err := p.plog.Read(max(o, p.logStartOffset()), p.highWatermark(), 1, true)
+	s, _, err := p.read(max(o, p.logStartOffset()), p.highWatermark(), 1, true, false)
 	if err != nil {
 		return time.Time{}, false
 	}

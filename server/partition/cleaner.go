@@ -10,6 +10,7 @@ import (
 	"sync/atomic"
 	"time"
 
+	"balsa/internal/timers"
 	"balsa/log"
 	"balsa/raft"
 	"balsa/server/cluster"
@@ -35,7 +36,7 @@ type cleaner struct {
 	// wake ends the pause of work, decideNow that of decide.
 	wake, decideNow chan struct{}
 	threads         *semaphore
-	pace            *pacer
+	pace            *timers.Pacer
 
 	compactions, failures, running                              atomic.Int64
 	bytesRead, bytesWritten, freed, recordsRead, recordsRemoved atomic.Int64
@@ -45,7 +46,7 @@ func newCleaner(m *Manager) *cleaner {
 	config := m.Resolver.CleanerConfig(cluster.NewImage())
 	c := &cleaner{
 		m: m, wake: make(chan struct{}, 1), decideNow: make(chan struct{}, 1),
-		threads: newSemaphore(config.Threads), pace: newPacer(config.BytesPerSecond),
+		threads: newSemaphore(config.Threads), pace: timers.NewPacer(config.BytesPerSecond),
 	}
 	c.config.Store(&config)
 	return c
@@ -59,7 +60,7 @@ func (c *cleaner) configure(config cluster.CleanerConfig) {
 	}
 	c.config.Store(&config)
 	c.threads.resize(config.Threads)
-	c.pace.setRate(config.BytesPerSecond)
+	c.pace.SetRate(config.BytesPerSecond)
 	notify(c.wake)
 	notify(c.decideNow)
 }
@@ -188,7 +189,7 @@ func (c *cleaner) compact(ctx context.Context, r *replica) bool {
 	state := r.partition.compactionState()
 	args := log.CompactArgs{
 		To: state.to, DropTo: state.dropTo, Covered: state.index, Buffer: c.buffer(),
-		Active: r.partition.machine.activeProducers, Share: delivery.ParseEntry, Throttle: c.pace.wait,
+		Active: r.partition.machine.activeProducers, Share: delivery.ParseEntry, Throttle: c.pace.Wait,
 	}
 	began := c.m.Now()
 	done, err := r.plog.Compact(ctx, args)

@@ -48,8 +48,8 @@ func TestCleanerConfigsTakeEffect(t *testing.T) {
 	if got := *c.config.Load(); got != want {
 		t.Errorf("got  %+v\nwant %+v", got, want)
 	}
-	if c.buffer() != 2<<20 || c.threads.size != 4 || c.pace.rate != 1000 {
-		t.Errorf("buffer %d, threads %d, rate %v", c.buffer(), c.threads.size, c.pace.rate)
+	if c.buffer() != 2<<20 || c.threads.size != 4 || c.pace.Rate() != 1000 {
+		t.Errorf("buffer %d, threads %d, rate %v", c.buffer(), c.threads.size, c.pace.Rate())
 	}
 	f.setBrokerConfig("log.cleaner.threads", "64")
 	if c.buffer() != cluster.MinCleanerBuffer {
@@ -111,26 +111,5 @@ func TestSemaphore(t *testing.T) {
 		expect(3)
 		g.release()
 		expect(4)
-	})
-}
-
-// A wait that began at a rate close to 0 ends when the rate is raised.
-func TestPacerChangesItsRate(t *testing.T) {
-	synctest.Test(t, func(t *testing.T) {
-		p := newPacer(1e-9)
-		done := make(chan error, 1)
-		go func() { done <- p.wait(context.Background(), 1<<20) }()
-		synctest.Wait()
-		if len(done) > 0 {
-			t.Fatal("did not wait")
-		}
-		began := time.Now()
-		p.setRate(1000)
-		if err := <-done; err != nil || time.Since(began) > 0 {
-			t.Errorf("%v after %v", err, time.Since(began))
-		}
-		if err := p.wait(context.Background(), 500); err != nil || time.Since(began) != 500*time.Millisecond {
-			t.Errorf("%v after %v", err, time.Since(began))
-		}
 	})
 }

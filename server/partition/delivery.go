@@ -2,11 +2,13 @@ package partition
 
 import (
 	"context"
+	"errors"
 	"fmt"
 	"time"
 
 	"github.com/twmb/franz-go/pkg/kerr"
 
+	"balsa/internal/archive/cache"
 	"balsa/log"
 	"balsa/log/batch"
 	"balsa/raft"
@@ -79,7 +81,11 @@ func (l deliveryLog) ReadableEnd(committed bool) log.Offset {
 }
 
 func (l deliveryLog) Read(from, to log.Offset, maxBytes int, committed bool) (log.Slice, []log.AbortedTxn, error) {
-	return l.p.read(from, to, maxBytes, true, committed)
+	s, aborted, err := l.p.read(from, to, maxBytes, true, committed)
+	if errors.Is(err, cache.ErrLoading) {
+		err = delivery.ErrLoading
+	}
+	return s, aborted, err
 }
 
 func (l deliveryLog) Compacted() bool { return l.p.machine.Compacted() }
@@ -130,7 +136,7 @@ func (p *Partition) initialShareStart(group string) (log.Offset, error) {
 	case c.Start.Ago <= 0:
 		return end, nil
 	}
-	found, ok, err := p.plog.OffsetForTime(p.now().Add(-c.Start.Ago).UnixMilli(), start, end)
+	found, ok, err := p.offsetForTime(p.now().Add(-c.Start.Ago).UnixMilli(), start, end)
 	if err != nil {
 		return 0, readError(err)
 	}

@@ -6,6 +6,7 @@ import (
 
 	"github.com/twmb/franz-go/pkg/kerr"
 
+	"balsa/internal/archive/cache"
 	"balsa/log"
 	"balsa/raft"
 )
@@ -34,6 +35,9 @@ type Fetched struct {
 	// largest epoch that both logs may share. In this log it ends at DivergingEnd.
 	DivergingEpoch log.Epoch
 	DivergingEnd   log.Offset
+	// Loading says that the records are on their way from the archive. Their arrival counts among the
+	// partition's Changes, and wakes its Waiters.
+	Loading bool
 }
 
 // Fetch reads committed records as ranges of files. Errors: NOT_LEADER_OR_FOLLOWER,
@@ -70,21 +74,32 @@ func (p *Partition) Fetch(a FetchArgs) (Fetched, error) {
 		return f, nil
 	}
 	f.Slice, f.Aborted, err = p.read(a.Offset, limit, a.MaxBytes, a.MinOne, a.ReadCommitted)
+	if f.Loading = errors.Is(err, cache.ErrLoading); f.Loading {
+		return f, nil
+	}
 	return f, err
 }
 
 // read reads batches between two offsets. With committed it also returns the aborted transactions
-// among them. Errors: OFFSET_OUT_OF_RANGE, KAFKA_STORAGE_ERROR.
+// among them. It does not wait for the archive. Errors: OFFSET_OUT_OF_RANGE, and KAFKA_STORAGE_ERROR,
+// which may wrap cache.ErrLoading.
 func (p *Partition) read(from, limit log.Offset, maxBytes int, minOne, committed bool) (s log.Slice, aborted []log.AbortedTxn, err error) {
-	if committed {
-		s, aborted, err = p.plog.ReadCommitted(from, limit, maxBytes, minOne)
-	} else {
-		s, err = p.plog.Read(from, limit, maxBytes, minOne)
+	s, aborted, err = p.readLocal(from, limit, maxBytes, minOne, committed)
+	if errors.Is(err, log.ErrOffsetOutOfRange) && p.logStartOffset() <= from && from < p.archived().End() {
+		s, aborted, err = p.readArchive(from, limit, maxBytes, minOne, committed)
 	}
 	if err != nil {
 		return log.Slice{}, nil, readError(err)
 	}
 	return s, aborted, nil
+}
+
+func (p *Partition) readLocal(from, limit log.Offset, maxBytes int, minOne, committed bool) (log.Slice, []log.AbortedTxn, error) {
+	if committed {
+		return p.plog.ReadCommitted(from, limit, maxBytes, minOne)
+	}
+	s, err := p.plog.Read(from, limit, maxBytes, minOne)
+	return s, nil, err
 }
 
 // reader returns the leadership if this replica may answer a fetch: as the leader, or as a follower

@@ -7,6 +7,7 @@ import (
 	"maps"
 	"sync"
 
+	"balsa/internal/archive/catalog"
 	"balsa/internal/invariant"
 	"balsa/internal/wire"
 	"balsa/log"
@@ -17,7 +18,8 @@ import (
 
 // machine is the partition's raft.StateMachine. The log itself holds the records. The machine holds
 // the state that follows from committed entries: high watermark, log start offset, last stable
-// offset, producers and compaction. It passes entries about share groups to Partition.delivery.
+// offset, producers, compaction and the archived segments. It passes entries about share groups to
+// Partition.delivery.
 type machine struct {
 	p *Partition
 
@@ -65,6 +67,8 @@ func (m *machine) Apply(entries []raft.Entry) {
 			m.compact(e)
 		case batch.KindShare:
 			m.p.delivery.Apply(e.Index, e.Payload)
+		case batch.KindArchive, batch.KindBackup:
+			m.changeCatalog(e)
 		}
 	}
 	stable := m.producers.stableBelow(hw)
@@ -140,8 +144,8 @@ func (m *machine) compact(e raft.Entry) {
 // compaction, 3 no share groups, 4 no deletions of share groups.
 const machineVersion = 5
 
-// Snapshot encodes the state, starting with the version. The order of the parts is that of the code
-// below.
+// Snapshot encodes the state: the catalog if there is one, the version, and the parts in the order of
+// the code below.
 func (m *machine) Snapshot() []byte {
 	m.mu.Lock()
 	defer m.mu.Unlock()
@@ -151,13 +155,17 @@ func (m *machine) Snapshot() []byte {
 	coveredFields(e.Fields(), &m.covered)
 	m.compaction.Fields(e.Fields())
 	b := m.p.delivery.AppendTo(e.B)
-	return m.producers.appendTo(b)
+	return catalog.Join(m.p.archived(), m.producers.appendTo(b))
 }
 
 var errMachineState = errors.New("malformed partition state")
 
 // Restore replaces the state by one that Snapshot encoded, here or on the leader.
-func (m *machine) Restore(state []byte) error {
+func (m *machine) Restore(snapshot []byte) error {
+	archived, state, err := catalog.Split(snapshot)
+	if err != nil {
+		return fmt.Errorf("%w: %w", errMachineState, err)
+	}
 	table, hw, start := newProducerTable(), int64(0), int64(0)
 	var covered map[int64]log.Offset
 	var compact compaction
@@ -176,7 +184,6 @@ func (m *machine) Restore(state []byte) error {
 			compact.Fields(d.Fields())
 		}
 		if version > 3 {
-			var err error
 			if shareGroups, err = delivery.DecodeSnapshot(&d, version > 4); err != nil {
 				return fmt.Errorf("%w: %w", errMachineState, err)
 			}
@@ -184,7 +191,6 @@ func (m *machine) Restore(state []byte) error {
 		if d.Err != nil || start < 0 || hw < 0 {
 			return fmt.Errorf("%w: high watermark %d, log start %d", errMachineState, hw, start)
 		}
-		var err error
 		if table, err = decodeProducers(d.B, version); err != nil {
 			return err
 		}
@@ -199,6 +205,7 @@ func (m *machine) Restore(state []byte) error {
 	maps.DeleteFunc(m.covered, func(_ int64, first log.Offset) bool { return first >= end })
 	m.p.hw.Store(hw)
 	m.p.lso.Store(int64(m.coveredBelow(table.stableBelow(log.Offset(hw)))))
+	m.p.catalog.Store(archived)
 	m.p.setLogStart(log.Offset(start))
 	m.p.changes.Add(1)
 	return nil

@@ -17,6 +17,7 @@ import (
 
 	"github.com/twmb/franz-go/pkg/kerr"
 
+	"balsa/internal/archive/cache"
 	"balsa/internal/timers"
 	"balsa/log"
 	"balsa/log/journal"
@@ -36,7 +37,7 @@ type Shards interface {
 }
 
 // ManagerConfig configures a Manager. All fields but OpenFiles, Journal, QueueSegmentBytes,
-// OnLeadership and Verdict are required.
+// OnLeadership, Verdict, Archive and Restore are required.
 type ManagerConfig struct {
 	Node           raft.NodeID
 	Dir            string // the data directory
@@ -63,6 +64,12 @@ type ManagerConfig struct {
 	OnLeadership func(raft.GroupID, raft.Leadership)
 	// Verdict returns what the broker may do for a share group on a topic. Nil: everything.
 	Verdict func(image *cluster.Image, group, topic string) owner.Verdict
+	// Archive reads archived segments. Nil: this node has no archive.
+	Archive *cache.Cache
+	// Restore is called before a new replica of a topic with a cluster.RestoreOrder is opened, if this
+	// node founds its group. It returns nil when the replica's log is in dir, and ErrRestoring until
+	// then. It must not wait. Nil: this node has no archive.
+	Restore func(t *cluster.Topic, partition int32, dir string) error
 }
 
 // Manager holds the replicas of one node. It opens, configures, closes and deletes them as the

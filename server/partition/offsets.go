@@ -5,6 +5,7 @@ import (
 	"encoding/binary"
 	"fmt"
 	"slices"
+	"sort"
 
 	"github.com/twmb/franz-go/pkg/kerr"
 
@@ -24,7 +25,8 @@ const (
 
 // ListOffset answers ListOffsets for one partition. timestamp is in ms since 1970, or one of the
 // constants above. The offset is -1 if no record qualifies. With readCommitted the partition ends
-// at the last stable offset instead of the high watermark. Errors are those of Fetch.
+// at the last stable offset instead of the high watermark. A lookup by time may wait for the archive.
+// Errors are those of Fetch.
 func (p *Partition) ListOffset(timestamp int64, currentEpoch log.Epoch, readCommitted bool) (log.TimestampedOffset, error) {
 	none := log.TimestampedOffset{Timestamp: -1, Offset: -1, Epoch: -1}
 	_, l, err := p.leader(currentEpoch)
@@ -40,17 +42,19 @@ func (p *Partition) ListOffset(timestamp int64, currentEpoch log.Epoch, readComm
 	switch timestamp {
 	case LatestTimestamp:
 		return log.TimestampedOffset{Timestamp: -1, Offset: end, Epoch: l.Epoch}, nil
-	case EarliestTimestamp, EarliestLocalTimestamp:
-		return log.TimestampedOffset{Timestamp: -1, Offset: start, Epoch: p.epochOf(start, l.Epoch)}, nil
-	case LatestTieredTimestamp:
-		return none, nil // there is no tiered storage
+	case EarliestTimestamp, EarliestLocalTimestamp, LatestTieredTimestamp, EarliestPendingUploadTimestamp:
+		o, ok := p.boundary(timestamp, start)
+		if !ok {
+			return none, nil
+		}
+		return log.TimestampedOffset{Timestamp: -1, Offset: o, Epoch: p.epochOf(o, l.Epoch)}, nil
 	case MaxTimestamp:
-		found, ok, err = p.plog.MaxTimestamp(start, end)
+		found, ok, err = p.maxTimestamp(start, end)
 	default:
 		if timestamp < 0 {
 			return none, fmt.Errorf("%w: ListOffsets has no special timestamp %d", kerr.UnsupportedVersion, timestamp)
 		}
-		found, ok, err = p.plog.OffsetForTime(timestamp, start, end)
+		found, ok, err = p.offsetForTime(timestamp, start, end)
 	}
 	if err != nil {
 		return none, readError(err)
@@ -61,12 +65,26 @@ func (p *Partition) ListOffset(timestamp int64, currentEpoch log.Epoch, readComm
 	return found, nil
 }
 
+// boundary returns the offset of a special timestamp that names where a part of the log begins or
+// ends. start is the log start offset.
+func (p *Partition) boundary(timestamp int64, start log.Offset) (o log.Offset, ok bool) {
+	archived, tiered := p.archived().End(), p.config.Load().Tiered
+	switch timestamp {
+	case EarliestLocalTimestamp:
+		return max(start, p.plog.FirstOffset()), true
+	case LatestTieredTimestamp:
+		return archived - 1, tiered && archived > start
+	case EarliestPendingUploadTimestamp:
+		return max(start, archived), tiered
+	}
+	return start, true
+}
+
 // epochOf returns the epoch of the record at offset o, or the current epoch if o is yet to be
 // written.
 func (p *Partition) epochOf(o log.Offset, current log.Epoch) log.Epoch {
 	epoch := current
-	epochs := p.plog.Epochs()
-	for _, e := range slices.Backward(epochs) {
+	for _, e := range slices.Backward(p.epochs()) {
 		epoch = e.Epoch
 		if e.Offset <= o {
 			break
@@ -100,6 +118,10 @@ func (p *Partition) epochEnd(epoch, current log.Epoch) (log.Epoch, log.Offset) {
 	}
 	if e, end, ok := p.plog.EpochEnd(epoch); ok {
 		return e, max(end, p.logStartOffset())
+	}
+	epochs := p.epochs()
+	if k := sort.Search(len(epochs), func(k int) bool { return epochs[k].Epoch > epoch }); 0 < k && k < len(epochs) {
+		return epochs[k-1].Epoch, max(epochs[k].Offset, p.logStartOffset()) // only the archive has it
 	}
 	// Retention deleted all records of this epoch and of those before it.
 	return epoch, p.logStartOffset()

@@ -9,6 +9,8 @@ import (
 
 	"github.com/twmb/franz-go/pkg/kerr"
 
+	"balsa/internal/archive/cache"
+	"balsa/internal/archive/catalog"
 	"balsa/log"
 	"balsa/log/batch"
 	"balsa/raft"
@@ -39,7 +41,9 @@ type Partition struct {
 	hw       atomic.Int64 // high watermark: the offset after the last committed record
 	lso      atomic.Int64 // first offset of the oldest open transaction, else the high watermark
 	logStart atomic.Int64
-	changes  *atomic.Uint64 // see Changes
+	changes  *atomic.Uint64                  // see Changes
+	catalog  atomic.Pointer[catalog.Catalog] // the archived segments; see archived
+	cache    *cache.Cache                    // reads them; nil: this node has no archive
 	waiters  waiters
 	delivery *delivery.Engine // delivers records to share groups
 
@@ -74,12 +78,19 @@ func (p *Partition) highWatermark() log.Offset  { return log.Offset(p.hw.Load())
 func (p *Partition) logStartOffset() log.Offset { return log.Offset(p.logStart.Load()) }
 func (p *Partition) rawLastStable() log.Offset  { return log.Offset(p.lso.Load()) }
 
-// setLogStart moves the log start offset. The Raft group, if it is open, may then delete the
-// entries below it.
 func (p *Partition) setLogStart(o log.Offset) {
 	p.logStart.Store(int64(o))
+	p.allowTrim()
+}
+
+// localStart returns the offset below which this replica needs no files: the records are deleted, or
+// have moved to the archive.
+func (p *Partition) localStart() log.Offset { return max(p.logStartOffset(), p.archived().LocalStart) }
+
+// allowTrim lets the Raft group, if it is open, delete the entries below localStart.
+func (p *Partition) allowTrim() {
 	if g := p.group.Load(); g != nil {
-		g.SetLogStart(o)
+		g.SetLogStart(p.localStart())
 	}
 }
 

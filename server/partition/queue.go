@@ -112,7 +112,7 @@ func (p *Partition) ExpireQueue() {
 	if err != nil || !c.CleanupAck || !c.CleanupDelete {
 		return
 	}
-	excess := p.plog.RetentionPoint(-1, c.RetentionBytes, p.highWatermark(), p.now())
+	excess := p.retentionPoint(-1, c.RetentionBytes, p.now())
 	args := delivery.ExpireArgs{Excess: max(excess, p.logStartOffset())}
 	if c.RetentionMs >= 0 {
 		args.Oldest = p.delivery.Ago(milliseconds(c.RetentionMs))
@@ -142,8 +142,8 @@ const (
 	restingBytes = 4 << 10
 )
 
-// deleteDrained starts a new segment if all records in the active one are deleted, so that the old
-// one can be removed. Each replica decides this for itself.
+// deleteDrained starts a new segment if all records in the active one are deleted or archived, so
+// that the old one can be removed. Each replica decides this for itself.
 func (p *Partition) deleteDrained() error {
 	g := p.group.Load()
 	if g == nil {
@@ -154,7 +154,7 @@ func (p *Partition) deleteDrained() error {
 		least = restingBytes
 	}
 	p.seen = last
-	rolled, err := p.plog.RollDrained(p.logStartOffset(), least)
+	rolled, err := p.plog.RollDrained(p.localStart(), least)
 	if err != nil || !rolled {
 		return err
 	}

@@ -42,6 +42,9 @@ func (m *Manager) open(id raft.GroupID, t *cluster.Topic) (*replica, error) {
 		topic = m.Resolver.TopicConfig(m.image.Load(), t)
 		config = logConfig(topic, m.queueSegment())
 	}
+	if err := m.awaitRestore(r, t); err != nil {
+		return nil, err
+	}
 	plog, checkpoint, err := log.Open(r.dir, log.Options{
 		FS: m.FS, Syncer: m.Syncer, Config: config, Now: m.Now, Memory: m.reads, Files: m.OpenFiles, Journal: m.Journal,
 	})
@@ -63,7 +66,7 @@ func (m *Manager) start(r *replica, t *cluster.Topic, config cluster.TopicConfig
 	placed := t.Partitions[r.id.Partition]
 	c := raft.GroupConfig{
 		ID: r.id, Log: r.plog, Checkpoint: checkpoint, Voters: placed.Original(),
-		Joins: m.rejoining || slices.Contains(placed.Adding, m.Node),
+		Joins: m.joins(placed),
 	}
 	if t.ID == cluster.CoordinatorTopic {
 		c.Machine, c.NeedPayload, c.Disposable = m.Shards.Machine(r.shard), true, true
@@ -82,15 +85,20 @@ func (m *Manager) start(r *replica, t *cluster.Topic, config cluster.TopicConfig
 		return nil
 	}
 	r.partition.group.Store(g)
-	g.SetLogStart(r.partition.logStartOffset()) // after storing the group: the start may move at any time
+	r.partition.allowTrim() // after storing the group: the start may move at any time
 	return nil
+}
+
+// joins reports whether a new replica on this node gets its data from a leader.
+func (m *Manager) joins(placed cluster.Partition) bool {
+	return m.rejoining || slices.Contains(placed.Adding, m.Node)
 }
 
 func (m *Manager) newPartition(r *replica, t *cluster.Topic, config cluster.TopicConfig) *Partition {
 	p := &Partition{
 		Topic: t.Name, ID: r.id, now: m.Now, queueSegment: m.queueSegment(),
 		plog: r.plog, verifying: map[int64]*Verification{}, decisionApplied: m.cleaner.decisionApplied, slots: m.slots, idMemory: m.idMemory,
-		logger: m.Logger, image: m.image.Load, resolver: m.Resolver, changes: new(atomic.Uint64),
+		logger: m.Logger, image: m.image.Load, resolver: m.Resolver, changes: new(atomic.Uint64), cache: m.Archive,
 	}
 	p.life, p.end = context.WithCancel(context.Background())
 	p.SetConfig(config)

@@ -23,6 +23,9 @@ func logConfig(c cluster.TopicConfig, queueSegment int64) log.Config {
 	if c.CleanupDelete && c.RetentionBytes >= 0 {
 		bytes = min(bytes, max(c.RetentionBytes/retentionParts, leastRetentionSegment))
 	}
+	if c.Tiered && c.LocalRetentionBytes >= 0 {
+		bytes = min(bytes, max(c.LocalRetentionBytes/retentionParts, leastRetentionSegment))
+	}
 	return log.Config{
 		SegmentBytes:       bytes,
 		SegmentAge:         age,
@@ -68,8 +71,12 @@ func (p *Partition) tick(now time.Time, expiryTicks int64) error {
 		return err
 	}
 	p.machine.mu.Lock()
-	defer p.machine.mu.Unlock()
 	p.machine.producers.expire(expiryTicks)
+	p.machine.mu.Unlock()
+	if c := p.config.Load(); c.Tiered && c.LocalRetentionMs >= 0 {
+		// After the whole time, and not after a part as in retain: each segment becomes an object.
+		return p.plog.RollAged(milliseconds(c.LocalRetentionMs))
+	}
 	return nil
 }
 
@@ -96,7 +103,7 @@ func (p *Partition) proposeRetention(age time.Duration, bytes int64, now time.Ti
 	if err != nil {
 		return // only the leader decides
 	}
-	to := p.plog.RetentionPoint(age, bytes, p.highWatermark(), now)
+	to := p.retentionPoint(age, bytes, now)
 	if to > p.logStartOffset() {
 		g.Propose(batch.KindLogStart, binary.BigEndian.AppendUint64(nil, uint64(to)))
 	}

@@ -103,12 +103,12 @@ func (m *Manager) openOne(image *cluster.Image, id raft.GroupID) {
 	}
 	m.mu.Unlock()
 	if err != nil {
-		if !again || !(setAside{reason: err}).mayPass() { // retryAside fails silently
+		if !errors.Is(err, ErrRestoring) && (!again || !(setAside{reason: err}).mayPass()) { // retryAside fails silently
 			m.Logger.Error("replica set aside: it is out of service until it can be opened", "group", id, "err", err)
 		}
 		return
 	}
-	if again {
+	if again && !errors.Is(was.reason, ErrRestoring) {
 		m.Logger.Info("replica is open again", "group", id, "was set aside because of", was.reason)
 	}
 	r.group.CampaignIfLeaderless()

@@ -38,6 +38,9 @@ const identityVersion = 1
 // If it does not, checkUnknown must allow it to start with an empty directory.
 func claimDataDir(fs vfs.FS, dir string, node raft.NodeID, joins bool, checkUnknown func() error) (identity, error) {
 	var id identity
+	if err := checkRestored(fs, dir); err != nil {
+		return id, err
+	}
 	path := filepath.Join(dir, identityFile)
 	b, err := fs.ReadFile(path)
 	if errors.Is(err, os.ErrNotExist) {

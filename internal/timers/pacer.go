@@ -1,4 +1,4 @@
-package partition
+package timers
 
 import (
 	"context"
@@ -6,19 +6,27 @@ import (
 	"time"
 )
 
-// pacer limits the bytes per second of all its users together.
-type pacer struct {
+// Pacer limits the bytes per second of all its users together.
+type Pacer struct {
 	mu      sync.Mutex
 	rate    float64       // bytes per second; 0 or less: no limit
 	paid    time.Time     // the time at which all bytes taken so far are within the rate
 	changed chan struct{} // closed when the rate changes
 }
 
-func newPacer(rate float64) *pacer { return &pacer{rate: rate, changed: make(chan struct{})} }
+// NewPacer returns a Pacer with a rate in bytes per second; 0 or less is no limit.
+func NewPacer(rate float64) *Pacer { return &Pacer{rate: rate, changed: make(chan struct{})} }
 
-// setRate changes the rate and ends all waits. Bytes taken at the old rate, which may have been
+// Rate returns the rate.
+func (p *Pacer) Rate() float64 {
+	p.mu.Lock()
+	defer p.mu.Unlock()
+	return p.rate
+}
+
+// SetRate changes the rate and ends all waits. Bytes taken at the old rate, which may have been
 // close to 0, no longer count.
-func (p *pacer) setRate(rate float64) {
+func (p *Pacer) SetRate(rate float64) {
 	p.mu.Lock()
 	defer p.mu.Unlock()
 	if rate == p.rate {
@@ -29,9 +37,9 @@ func (p *pacer) setRate(rate float64) {
 	p.changed = make(chan struct{})
 }
 
-// wait takes n bytes and waits until they are within the rate, or the rate changes. It fails if ctx
+// Wait takes n bytes and waits until they are within the rate, or the rate changes. It fails if ctx
 // ends.
-func (p *pacer) wait(ctx context.Context, n int) error {
+func (p *Pacer) Wait(ctx context.Context, n int) error {
 	pause, changed := p.take(n, time.Now())
 	if pause <= 0 {
 		return ctx.Err()
@@ -49,7 +57,7 @@ func (p *pacer) wait(ctx context.Context, n int) error {
 
 // take takes n bytes. It returns how long to wait, and a channel that is closed if the rate changes
 // before.
-func (p *pacer) take(n int, now time.Time) (time.Duration, <-chan struct{}) {
+func (p *Pacer) take(n int, now time.Time) (time.Duration, <-chan struct{}) {
 	p.mu.Lock()
 	defer p.mu.Unlock()
 	if p.rate <= 0 {

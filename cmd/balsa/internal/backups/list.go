@@ -1,0 +1,94 @@
+package backups
+
+import (
+	"cmp"
+	"context"
+	"fmt"
+	"slices"
+	"time"
+
+	"balsa/cmd/balsa/internal/show"
+	"balsa/cmd/balsa/internal/stdio"
+	"balsa/internal/archive/backup"
+	"balsa/internal/human"
+	"balsa/server/cluster"
+)
+
+// Cmd is `balsa backup`.
+type Cmd struct {
+	List   listCmd   `cmd:"" help:"Show the times and the topics that a backup has."`
+	Verify verifyCmd `cmd:"" help:"Read a backup as a restore would, and check every byte."`
+}
+
+type listCmd struct {
+	Source
+	show.Format
+}
+
+type listing struct {
+	Cluster   string        `json:"cluster"`
+	Encrypted bool          `json:"encrypted"`
+	From      string        `json:"from"`
+	To        string        `json:"to"`
+	Topics    []listedTopic `json:"topics"`
+}
+
+type listedTopic struct {
+	Name       string `json:"name"`
+	Partitions int    `json:"partitions"`
+	Deleted    string `json:"deleted,omitempty"`
+}
+
+// Run lists the topics that exist at the latest point, and those that were deleted before.
+func (c *listCmd) Run(ctx context.Context, std *stdio.Streams) error {
+	source, _, err := c.open(nil)
+	if err != nil {
+		return err
+	}
+	reader, err := backup.Open(ctx, source)
+	if err != nil {
+		return err
+	}
+	from, to, err := reader.Span(ctx)
+	if err != nil {
+		return err
+	}
+	l := listing{Encrypted: source.Key != "", From: backup.FormatTime(from), To: backup.FormatTime(to), Topics: []listedTopic{}}
+	if err := l.addTopics(ctx, reader, from, to); err != nil {
+		return err
+	}
+	if c.JSON() {
+		return show.JSON(std.Out, l)
+	}
+	fmt.Fprintf(std.Out, "backup of cluster %s, %s\n", l.Cluster, map[bool]string{true: "encrypted", false: "not encrypted"}[l.Encrypted])
+	fmt.Fprintf(std.Out, "from %s to %s; the last change was %s ago\n", l.From, l.To, human.Roughly(time.Since(time.UnixMilli(to))))
+	if len(l.Topics) == 0 {
+		return nil
+	}
+	fmt.Fprintln(std.Out)
+	g := show.NewGrid("topic", "partitions", "deleted")
+	for _, t := range l.Topics {
+		g.Add(t.Name, t.Partitions, cmp.Or(t.Deleted, "-"))
+	}
+	return g.Write(std.Out)
+}
+
+func (l *listing) addTopics(ctx context.Context, reader *backup.Reader, from, to int64) error {
+	seen, deleted := map[cluster.TopicID]bool{cluster.CoordinatorTopic: true}, ""
+	for v, err := range reader.Versions(ctx, to) {
+		if err != nil {
+			return err
+		}
+		l.Cluster = v.Image.ClusterID
+		for id, t := range v.Image.Topics {
+			if !seen[id] {
+				seen[id], l.Topics = true, append(l.Topics, listedTopic{t.Name, len(t.Partitions), deleted})
+			}
+		}
+		if deleted = backup.FormatTime(v.Time); v.Time <= from {
+			break
+		}
+	}
+	slices.SortStableFunc(l.Topics, func(a, b listedTopic) int { return cmp.Compare(a.Name, b.Name) })
+	return nil
+}

@@ -1,0 +1,105 @@
+package backups
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"strings"
+	"sync/atomic"
+
+	"balsa/cmd/balsa/internal/connect"
+	"balsa/cmd/balsa/internal/exit"
+	"balsa/cmd/balsa/internal/stdio"
+	"balsa/internal/archive/backup"
+	"balsa/internal/human"
+	"balsa/internal/platform"
+	"balsa/log/vfs"
+	"balsa/server"
+)
+
+// RestoreCmd is `balsa restore`.
+type RestoreCmd struct {
+	Source
+	Moment
+	Topics  []string `placeholder:"NAME" help:"Only these topics, comma separated."`
+	Partial bool     `help:"Restore what is left if the backup has lost something."`
+
+	DataDir string `group:"A node of a new cluster" placeholder:"DIR" help:"The node's empty data directory (default data)."`
+	NodeID  string `group:"A node of a new cluster" name:"node-id" placeholder:"N" help:"Id of the node (default 1)."`
+	Peers   string `group:"A node of a new cluster" placeholder:"ID@HOST:PORT,..." help:"All nodes of the new cluster; none: a single node."`
+	Archive string `group:"A node of a new cluster" placeholder:"PLACE" help:"The new cluster's own archive; none: all records go to the disk."`
+
+	Running            bool   `group:"A running cluster" help:"Bring --topics back into the running cluster whose backup this is."`
+	Rename             string `group:"A running cluster" placeholder:"NAME" help:"Give the restored topic another name."`
+	connect.Connection `group:"A running cluster"`
+}
+
+// Help is shown below the flags.
+func (c *RestoreCmd) Help() string {
+	return `A restore only reads the backup. See docs/archive.md.
+
+A lost cluster: run this on each node with the settings of its server, then start the servers.
+  balsa restore --from s3://bucket/old --archive s3://bucket/new --data-dir data
+
+A deleted topic:
+  balsa restore --from s3://bucket/prefix --topics orders --running`
+}
+
+// Run restores a node, or topics.
+func (c *RestoreCmd) Run(ctx context.Context, std *stdio.Streams) error {
+	if err := c.checkFlags(); err != nil {
+		return err
+	}
+	source, settings, err := c.open(map[string]string{"data-dir": c.DataDir, "node-id": c.NodeID, "peers": c.Peers, "archive": c.Archive})
+	if err != nil {
+		return err
+	}
+	request := &backup.Request{Source: source, Topics: c.Topics, Partial: c.Partial, Progress: new(atomic.Int64)}
+	if request.At, err = c.millis(); err != nil {
+		return err
+	}
+	if c.Running {
+		return explain(c.restoreTopics(ctx, std, request))
+	}
+	stop := stdio.ShowProgress(ctx, std.Err, func() string { return "read " + human.Bytes(request.Progress.Load()) })
+	plan, id, err := server.RestoreOn(ctx, platform.OS(), settings, request)
+	if stop(); plan != nil {
+		printLosses(std.Err, plan.Losses)
+	}
+	if err != nil {
+		return explainNode(err, source.Location)
+	}
+	point := backup.FormatTime(plan.Point)
+	fmt.Fprintf(std.Out, "restored node %d of cluster %s into %s: %s, as of %s\n", settings.NodeID, id, settings.DataDir, contents(plan), point)
+	if len(settings.Peers) > 1 {
+		fmt.Fprintf(std.Out, "restore the other nodes with --at %s: each must show the same cluster. Then start the servers\n", point)
+	}
+	return nil
+}
+
+func (c *RestoreCmd) checkFlags() error {
+	switch {
+	case c.Running && len(c.Topics) == 0:
+		return exit.Usagef("`balsa backup list` shows the topics", "--running needs --topics")
+	case c.Running && c.DataDir+c.NodeID+c.Peers+c.Archive != "":
+		return exit.Usagef("leave them out, or leave --running out", "--data-dir, --node-id, --peers and --archive describe a new cluster")
+	case c.Rename != "" && (!c.Running || len(c.Topics) != 1):
+		return exit.Usagef("", "--rename needs --running and one topic")
+	}
+	return nil
+}
+
+const partialHint = "--at takes an earlier time, --topics leaves topics out, and --partial restores what is left"
+
+func explainNode(err error, from string) error {
+	place, _, _ := strings.Cut(from, " at ")
+	switch {
+	case errors.Is(err, server.ErrSameArchive):
+		return exit.Usagef(fmt.Sprintf("set archive to an empty place such as %s-2, here and for the servers, and name the backup with --from %s", place, place), "%w", err)
+	case errors.Is(err, server.ErrHasData), errors.Is(err, vfs.ErrLocked):
+		return exit.Usagef("a restore overwrites nothing: name an empty --data-dir. To bring topics back into a running cluster, add --running", "%w", err)
+	case errors.Is(err, backup.ErrIncomplete):
+		return exit.Failf(partialHint, "%w", err)
+	}
+	return explain(err)
+}

@@ -1,0 +1,72 @@
+package backup
+
+import (
+	"fmt"
+	"math/rand/v2"
+	"strings"
+	"time"
+
+	"balsa/internal/wire"
+	"balsa/raft"
+)
+
+// Root is the folder of the store that has the backup. It has a folder for each hour, so that a
+// restore lists only the hours that it needs.
+const Root = "backup"
+
+const hourLayout = "2006-01-02T15Z"
+
+// kind is the suffix of an object's name.
+type kind string
+
+const (
+	kindEntries   kind = "entries"   // entriesTable, and the chunks that it lists
+	kindSnapshots kind = "snapshots" // snapshotsTable, and the chunks of small snapshots
+	kindChunks    kind = "chunks"    // chunks of a large snapshot, without a table
+	kindMetadata  kind = "metadata"  // metadataTable
+)
+
+// name names an object. Names sort by time, and the parts of one round in their order.
+type name struct {
+	time  int64 // of the round, in ms since 1970
+	node  raft.NodeID
+	part  int32
+	nonce uint32
+	kind  kind
+}
+
+func newName(at int64, node raft.NodeID, part int, k kind) name {
+	return name{time: at, node: node, part: int32(part), nonce: rand.Uint32(), kind: k}
+}
+
+func hourOf(at int64) string { return time.UnixMilli(at).UTC().Format(hourLayout) }
+
+func (n name) base() string {
+	return fmt.Sprintf("%013d-%d-%04d-%08x.%s", n.time, n.node, n.part, n.nonce, n.kind)
+}
+
+func (n name) path() string { return Root + "/" + hourOf(n.time) + "/" + n.base() }
+
+// parseName is the inverse of base.
+func parseName(base string) (n name, ok bool) {
+	stem, suffix, _ := strings.Cut(base, ".")
+	if _, err := fmt.Sscanf(stem, "%d-%d-%d-%x", &n.time, &n.node, &n.part, &n.nonce); err != nil {
+		return name{}, false
+	}
+	for _, n.kind = range [...]kind{kindEntries, kindSnapshots, kindChunks, kindMetadata} {
+		if suffix == string(n.kind) {
+			return n, n.base() == base
+		}
+	}
+	return name{}, false
+}
+
+func (n *name) fields(f *wire.Fields) {
+	base := n.base()
+	if f.Str(&base); f.Reading() {
+		var ok bool
+		if *n, ok = parseName(base); !ok {
+			f.Fail(fmt.Errorf("%q is no name of an object", base))
+		}
+	}
+}

@@ -1,0 +1,97 @@
+package backup
+
+import (
+	"context"
+	"errors"
+	"io"
+	"time"
+
+	"balsa/internal/archive/store"
+	"balsa/internal/timers"
+)
+
+// patient is a store that repeats failed reads, and continues broken ones. A restore makes many
+// thousands of requests, and must not end because one of them fails.
+type patient struct{ store.Store }
+
+// attempts and firstPause give a request about half a minute.
+const (
+	attempts   = 9
+	firstPause = 100 * time.Millisecond
+)
+
+// Retry calls request until it succeeds, or fails in a way that does not pass, or has failed for half
+// a minute.
+func Retry(ctx context.Context, request func() error) error {
+	for attempt, pause := 1, firstPause; ; attempt, pause = attempt+1, 2*pause {
+		err := request()
+		if err == nil || attempt == attempts || isFinal(err) || !timers.Sleep(ctx, pause) {
+			return err
+		}
+	}
+}
+
+func isFinal(err error) bool { return isLoss(err) || errors.Is(err, store.ErrSettings) }
+
+// isLoss reports whether the store has answered, but without the bytes that were written.
+func isLoss(err error) bool {
+	return errors.Is(err, store.ErrNotFound) || errors.Is(err, store.ErrDamaged)
+}
+
+func (p patient) List(ctx context.Context, folder string) (names []string, err error) {
+	err = Retry(ctx, func() error {
+		names, err = p.Store.List(ctx, folder)
+		return err
+	})
+	return names, err
+}
+
+func (p patient) Get(ctx context.Context, name string, from, length int64) (io.ReadCloser, int64, error) {
+	var size int64
+	b := &resumingBody{pos: from}
+	b.open = func() error {
+		rest := length
+		if length != store.ToEnd {
+			rest -= b.pos - from
+		}
+		return Retry(ctx, func() (err error) {
+			b.body, size, err = p.Store.Get(ctx, name, b.pos, rest)
+			return err
+		})
+	}
+	if err := b.open(); err != nil {
+		return nil, 0, err
+	}
+	return b, size, nil
+}
+
+// resumingBody asks for the rest of an object if its connection breaks.
+type resumingBody struct {
+	body     io.ReadCloser // nil after open has failed
+	open     func() error
+	pos      int64
+	failures int // without progress
+	err      error
+}
+
+func (b *resumingBody) Read(p []byte) (n int, _ error) {
+	for n == 0 && b.err == nil && len(p) > 0 {
+		if n, b.err = b.body.Read(p); n > 0 {
+			b.pos, b.failures = b.pos+int64(n), 0
+		}
+		if b.err != nil && !errors.Is(b.err, io.EOF) && !isFinal(b.err) && b.failures < attempts {
+			b.failures++
+			_ = b.Close() // it is broken
+			b.err = b.open()
+		}
+	}
+	return n, b.err
+}
+
+func (b *resumingBody) Close() error {
+	body := b.body
+	if b.body = nil; body == nil {
+		return nil
+	}
+	return body.Close()
+}

@@ -1,0 +1,157 @@
+package backup
+
+import (
+	"cmp"
+	"context"
+	"errors"
+	"fmt"
+	"slices"
+	"time"
+
+	"balsa/internal/archive/catalog"
+	"balsa/internal/archive/store"
+	"balsa/raft"
+	"balsa/server/cluster"
+)
+
+// Plan names the objects that restore some topics at one point in time.
+type Plan struct {
+	Point  int64 // ms since 1970
+	Image  *cluster.Image
+	Groups []*Group // ordered by topic and partition
+	// Losses are the objects and entries that the backup should have, and has not. Replay adds to them.
+	Losses []error
+
+	reader *Reader
+	since  int64 // the time of the oldest object that is needed
+}
+
+// ErrIncomplete means that a backup has lost something.
+var ErrIncomplete = errors.New("the backup is not complete")
+
+// Incomplete returns an ErrIncomplete that names the first of Losses; nil if there are none.
+func (p *Plan) Incomplete() error {
+	if len(p.Losses) == 0 {
+		return nil
+	}
+	return fmt.Errorf("%w: %s", ErrIncomplete, p.Losses[0].Error())
+}
+
+// Group is the backup of a partition or a coordinator shard.
+type Group struct {
+	ID    raft.GroupID
+	Topic *cluster.Topic
+	// Snapshot is nil if the backup has nothing of the group.
+	Snapshot *Snapshot
+	// Catalog has the segments before the snapshot's entries, and State the rest of Snapshot.State.
+	Catalog *catalog.Catalog
+	State   []byte
+
+	cursor cursor
+	young  bool // it was created just before the point, so it may have no snapshot
+}
+
+// Name returns a name such as orders-3.
+func (g *Group) Name() string { return fmt.Sprintf("%s-%d", g.Topic.Name, g.ID.Partition) }
+
+// youth is how long a new partition may have no snapshot: it has to elect a leader first.
+const youth = 5 * Period
+
+// Plan returns the plan for the topics that are wanted, at a point that Point has returned. The
+// coordinator shards are one of the topics.
+func (r *Reader) Plan(ctx context.Context, point int64, wanted func(*cluster.Topic) bool) (*Plan, error) {
+	now, err := r.Version(ctx, point)
+	if err != nil {
+		return nil, err
+	}
+	earlier, err := r.Version(ctx, point-youth.Milliseconds())
+	if errors.Is(err, ErrNoBackup) {
+		var first int64
+		if first, err = r.First(ctx); err == nil {
+			earlier, err = r.Version(ctx, first)
+		}
+	}
+	if err != nil {
+		return nil, err
+	}
+	p := &Plan{Point: point, Image: now.Image, reader: r, since: now.Time}
+	for _, t := range now.Image.Topics {
+		for n := 0; n < len(t.Partitions) && wanted(t); n++ {
+			_, old := earlier.Image.Partition(t.ID, int32(n))
+			p.Groups = append(p.Groups, &Group{ID: raft.GroupID{Topic: t.ID, Partition: int32(n)}, Topic: t, Catalog: new(catalog.Catalog), young: !old})
+		}
+	}
+	slices.SortFunc(p.Groups, func(a, b *Group) int {
+		return cmp.Or(cmp.Compare(a.Topic.Name, b.Topic.Name), a.Topic.ID.Compare(b.Topic.ID), cmp.Compare(a.ID.Partition, b.ID.Partition))
+	})
+	return p, p.findSnapshots(ctx)
+}
+
+// findSnapshots gives each group its latest snapshot.
+func (p *Plan) findSnapshots(ctx context.Context) error {
+	missing, old := map[raft.GroupID]*Group{}, 0
+	for _, g := range p.Groups {
+		if missing[g.ID] = g; !g.young {
+			old++
+		}
+	}
+	for read := range readAhead(ctx, p.reader.backward(ctx, kindSnapshots, p.Point), p.reader.snapshots) {
+		if len(missing) == 0 || old == 0 && read.name.time < p.Point-2*youth.Milliseconds() {
+			break
+		}
+		if read.err != nil && !p.reader.skipDamaged(read.name, read.err) {
+			return read.err
+		}
+		for _, s := range read.value {
+			g := missing[s.ID]
+			if g == nil {
+				continue
+			}
+			if err := g.begin(s); err != nil {
+				return err
+			}
+			if delete(missing, s.ID); !g.young {
+				old--
+			}
+			p.since = min(p.since, read.name.time)
+		}
+	}
+	for _, g := range p.Groups {
+		if g.Snapshot == nil && !g.young {
+			p.Losses = append(p.Losses, fmt.Errorf("the backup has nothing of %s up to %s", g.Name(), FormatTime(p.Point)))
+		}
+	}
+	return nil
+}
+
+func (g *Group) begin(s Snapshot) (err error) {
+	g.Snapshot, g.State = &s, s.State
+	if !g.Topic.Internal() {
+		if g.Catalog, g.State, err = catalog.Split(s.State); err != nil {
+			return fmt.Errorf("snapshot of %s in %s: %w", g.Name(), s.in.path(), err)
+		}
+	}
+	return nil
+}
+
+func (r *Reader) snapshots(ctx context.Context, n name) ([]Snapshot, error) {
+	var table snapshotsTable
+	pos, size, err := r.table(ctx, n, &table)
+	if err != nil {
+		return nil, err
+	}
+	for i := range table.snapshots {
+		s := &table.snapshots[i]
+		s.in, s.pos = n, pos
+		pos += sizeOf(s.inline)
+	}
+	if pos != size {
+		return nil, fmt.Errorf("%w: %s has %d bytes, want %d", store.ErrDamaged, n.path(), size, pos)
+	}
+	return table.snapshots, nil
+}
+
+// FormatTime formats a time in ms since 1970 as `--at` takes it.
+func FormatTime(ms int64) string {
+	return time.UnixMilli(ms).UTC().Format("2006-01-02T15:04:05.999Z")
+}

@@ -1,0 +1,194 @@
+package backup
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"iter"
+	"math"
+	"slices"
+	"strings"
+	"time"
+
+	"balsa/internal/archive/object"
+	"balsa/internal/archive/store"
+	"balsa/internal/wire"
+	"balsa/server/cluster"
+)
+
+// ErrNoBackup means that the store has no backup, or none for the time that was asked for.
+var ErrNoBackup = errors.New("no backup")
+
+// Latest is the time with which a Reader takes the newest point.
+const Latest = math.MaxInt64
+
+// Reader reads a backup. It lists each folder once, so it does not see later objects. It changes
+// nothing in the store, and is not safe for concurrent use.
+type Reader struct {
+	store  store.Store
+	hours  []string          // the folders, oldest first
+	listed map[string][]name // by hour
+	// damaged are the objects that could not be read. A failed upload may leave one in some stores, so
+	// it is a loss only if a later round lists it.
+	damaged map[name]error
+}
+
+// NewReader returns a reader of the backup in a store.
+func NewReader(ctx context.Context, s store.Store) (*Reader, error) {
+	r := &Reader{store: patient{s}, listed: map[string][]name{}, damaged: map[name]error{}}
+	folders, err := r.store.List(ctx, Root)
+	if err != nil {
+		return nil, err
+	}
+	for _, folder := range folders {
+		hour := strings.TrimSuffix(folder, "/")
+		if _, err := time.Parse(hourLayout, hour); err == nil {
+			r.hours = append(r.hours, hour)
+		}
+	}
+	return r, nil
+}
+
+func (r *Reader) list(ctx context.Context, hour string) ([]name, error) {
+	if names, ok := r.listed[hour]; ok || !slices.Contains(r.hours, hour) {
+		return names, nil
+	}
+	bases, err := r.store.List(ctx, Root+"/"+hour)
+	if err != nil {
+		return nil, err
+	}
+	var names []name
+	for _, base := range bases {
+		if n, ok := parseName(base); ok {
+			names = append(names, n)
+		}
+	}
+	r.listed[hour] = names
+	return names, nil
+}
+
+// backward iterates over the objects of a kind up to a time, the newest first. An error ends it.
+func (r *Reader) backward(ctx context.Context, k kind, to int64) iter.Seq2[name, error] {
+	return func(yield func(name, error) bool) {
+		for _, hour := range slices.Backward(r.hours) {
+			if to != Latest && hour > hourOf(to) {
+				continue
+			}
+			names, err := r.list(ctx, hour)
+			if err != nil {
+				yield(name{}, err)
+				return
+			}
+			for _, n := range slices.Backward(names) {
+				if n.kind == k && n.time <= to && !yield(n, nil) {
+					return
+				}
+			}
+		}
+	}
+}
+
+// newest returns the last object of a kind up to a time. The error may be ErrNoBackup.
+func (r *Reader) newest(ctx context.Context, k kind, to int64) (name, error) {
+	for n, err := range r.backward(ctx, k, to) {
+		return n, err
+	}
+	return name{}, ErrNoBackup
+}
+
+// Point returns the time of the last complete round up to a time, in ms since 1970. A round is
+// complete if the cluster lived to write a later one.
+func (r *Reader) Point(ctx context.Context, at int64) (int64, error) {
+	last, err := r.newest(ctx, kindEntries, Latest)
+	if err != nil {
+		return 0, err
+	}
+	point := int64(-1)
+	for _, k := range []kind{kindEntries, kindSnapshots, kindMetadata} {
+		n, err := r.newest(ctx, k, min(at, last.time-1))
+		if err != nil && (k == kindMetadata || !errors.Is(err, ErrNoBackup)) {
+			return 0, err
+		}
+		point = max(point, n.time)
+	}
+	return point, nil
+}
+
+// First returns the time of the oldest metadata, in ms since 1970. No restore goes further back.
+func (r *Reader) First(ctx context.Context) (int64, error) {
+	for _, hour := range r.hours {
+		names, err := r.list(ctx, hour)
+		if err != nil {
+			return 0, err
+		}
+		if i := slices.IndexFunc(names, func(n name) bool { return n.kind == kindMetadata }); i >= 0 {
+			return names[i].time, nil
+		}
+	}
+	return 0, ErrNoBackup
+}
+
+// Version is the cluster's metadata from a time on.
+type Version struct {
+	Image     *cluster.Image
+	Time      int64 // ms since 1970
+	Retention Retention
+}
+
+// Versions iterates over the metadata up to a time, the newest first. An error ends it.
+func (r *Reader) Versions(ctx context.Context, to int64) iter.Seq2[Version, error] {
+	return func(yield func(Version, error) bool) {
+		for read := range readAhead(ctx, r.backward(ctx, kindMetadata, to), r.metadata) {
+			if r.skipDamaged(read.name, read.err) {
+				continue
+			}
+			if !yield(read.value, read.err) || read.err != nil {
+				return
+			}
+		}
+	}
+}
+
+// Version returns the metadata at a time. The error may be ErrNoBackup.
+func (r *Reader) Version(ctx context.Context, at int64) (Version, error) {
+	for n, err := range r.backward(ctx, kindMetadata, at) {
+		var v Version
+		if err == nil {
+			v, err = r.metadata(ctx, n)
+		}
+		if !r.skipDamaged(n, err) {
+			return v, err
+		}
+	}
+	return Version{}, ErrNoBackup
+}
+
+// skipDamaged reports whether err says that an object is damaged or gone, and notes that.
+func (r *Reader) skipDamaged(n name, err error) bool {
+	if isLoss(err) {
+		r.damaged[n] = err
+	}
+	return isLoss(err)
+}
+
+func (r *Reader) metadata(ctx context.Context, n name) (Version, error) {
+	var table metadataTable
+	if _, _, err := r.table(ctx, n, &table); err != nil {
+		return Version{}, err
+	}
+	image, err := cluster.RestoreImage(table.image)
+	return Version{image, n.time, table.retention}, err
+}
+
+// table reads the table at the start of an object, and returns its size and the object's.
+func (r *Reader) table(ctx context.Context, n name, table wire.Message) (size, whole int64, err error) {
+	body, whole, err := r.store.Get(ctx, n.path(), 0, store.ToEnd)
+	if err != nil {
+		return 0, 0, err
+	}
+	defer body.Close()
+	if _, size, err = object.ReadTable(body, table); err != nil {
+		return 0, 0, fmt.Errorf("read %s: %w", n.path(), err)
+	}
+	return size, whole, nil
+}

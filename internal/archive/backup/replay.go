@@ -1,0 +1,260 @@
+package backup
+
+import (
+	"bytes"
+	"context"
+	"crypto/sha256"
+	"fmt"
+	"io"
+	"slices"
+	"sync/atomic"
+	"time"
+
+	"golang.org/x/sync/errgroup"
+
+	"balsa/internal/archive/catalog"
+	"balsa/internal/archive/object"
+	"balsa/internal/archive/store"
+	"balsa/raft"
+)
+
+// Target says what Replay does with a group.
+type Target struct {
+	// Sink takes the group's entries. If it is nil, they are only checked.
+	Sink Sink
+	// Segments and Snapshot say whether the entries before the snapshot's index are read: those of the
+	// archived segments, and those of the snapshot itself. Segments needs Snapshot.
+	Segments, Snapshot bool
+}
+
+const (
+	// groupConcurrency bounds the groups whose snapshots are read at once.
+	groupConcurrency = 8
+	// clockSlack is how long before a snapshot the search for later entries begins.
+	clockSlack = time.Minute
+	// smallObject is the size up to which an object with entries is read ahead.
+	smallObject = 2 << 20
+)
+
+// Replay reads the backup of the groups up to the point, and checks every byte that it reads. It goes
+// on after a loss, which it adds to Losses. A group whose snapshot is lost has a nil Snapshot
+// afterwards. progress counts the bytes of entries.
+func (p *Plan) Replay(ctx context.Context, target func(*Group) Target, progress *atomic.Int64) error {
+	lost := make([]error, len(p.Groups))
+	work, working := errgroup.WithContext(ctx)
+	work.SetLimit(groupConcurrency)
+	groups := map[raft.GroupID]*Group{}
+	for i, g := range p.Groups {
+		if g.Snapshot == nil {
+			continue
+		}
+		t := target(g)
+		groups[g.ID], g.cursor = g, cursor{sink: t.Sink, fixed: g.Snapshot.Index}
+		work.Go(func() error {
+			err := p.replaySnapshot(working, g, t, progress)
+			if isLoss(err) {
+				lost[i], err = fmt.Errorf("%s: %w", g.Name(), err), nil
+			}
+			return err
+		})
+	}
+	if err := work.Wait(); err != nil {
+		return err
+	}
+	for i, g := range p.Groups {
+		if lost[i] != nil {
+			p.Losses, g.Snapshot, g.cursor = append(p.Losses, lost[i]), nil, cursor{}
+			delete(groups, g.ID)
+		}
+	}
+	if err := p.replayEntries(ctx, groups, progress); err != nil {
+		return err
+	}
+	for _, g := range p.Groups {
+		if c := &g.cursor; c.beyond > c.end.Index {
+			p.Losses = append(p.Losses, fmt.Errorf("the backup of %s has a hole at offset %d: later records cannot be restored", g.Name(), c.end.Next))
+		}
+	}
+	return nil
+}
+
+// Stored returns a segment of the group in the backup's store.
+func (p *Plan) Stored(g *Group, s *catalog.Segment) object.Stored {
+	return object.Stored{Store: p.reader.store, Folder: catalog.FolderOf(g.ID.Topic, g.ID.Partition), Segment: s}
+}
+
+func (p *Plan) replaySnapshot(ctx context.Context, g *Group, t Target, progress *atomic.Int64) error {
+	s := g.Snapshot
+	take := func(c *object.Chunk, entries object.Entries) error {
+		progress.Add(int64(c.Bytes))
+		return g.cursor.take(c, entries)
+	}
+	for i := 0; t.Segments && i < len(g.Catalog.Segments); i++ {
+		if err := p.Stored(g, &g.Catalog.Segments[i]).Each(ctx, take); err != nil {
+			return err
+		}
+	}
+	if t.Snapshot {
+		if err := p.readChunks(ctx, s.in, s.pos, s.inline, take); err != nil {
+			return err
+		}
+		for _, e := range s.extents {
+			if err := p.readChunks(ctx, e.name, 0, e.chunks, take); err != nil {
+				return err
+			}
+		}
+	}
+	whole, err := g.cursor.reach(s)
+	if err == nil && !whole {
+		err = fmt.Errorf("%w: the entries of the snapshot in %s end at offset %d, not %d", store.ErrDamaged, s.in.path(), g.End().Next, s.Next)
+	}
+	return err
+}
+
+func (p *Plan) readChunks(ctx context.Context, n name, pos int64, chunks []object.Chunk, take func(*object.Chunk, object.Entries) error) error {
+	if len(chunks) == 0 {
+		return nil
+	}
+	body, _, err := p.reader.store.Get(ctx, n.path(), pos, sizeOf(chunks))
+	if err != nil {
+		return err
+	}
+	defer body.Close()
+	return scan(&object.Scanner{Body: body}, n, chunks, take)
+}
+
+func scan(s *object.Scanner, n name, chunks []object.Chunk, take func(*object.Chunk, object.Entries) error) error {
+	for i := range chunks {
+		entries, err := s.Next(&chunks[i])
+		if err != nil {
+			return fmt.Errorf("read %s: %w", n.path(), err)
+		}
+		if err := take(&chunks[i], entries); err != nil {
+			return err
+		}
+	}
+	return nil
+}
+
+// entryObjects returns the objects with entries from the oldest snapshot up to a time, in order.
+func (p *Plan) entryObjects(ctx context.Context, to int64) (names []name, err error) {
+	for n, err := range p.reader.backward(ctx, kindEntries, to) {
+		if err != nil {
+			return nil, err
+		}
+		if n.time < p.since-clockSlack.Milliseconds() {
+			break
+		}
+		names = append(names, n)
+	}
+	slices.Reverse(names)
+	return names, nil
+}
+
+// Digest identifies the objects that the plan reads. Nodes that have the same digest restore the same
+// logs.
+func (p *Plan) Digest(ctx context.Context) ([]byte, error) {
+	names, err := p.entryObjects(ctx, p.Point)
+	sum := sha256.New()
+	fmt.Fprintln(sum, p.Image.ClusterID, p.Image.Version)
+	for _, n := range names {
+		fmt.Fprintln(sum, n.base())
+	}
+	for _, g := range p.Groups {
+		if fmt.Fprintln(sum, g.ID); g.Snapshot != nil {
+			fmt.Fprintln(sum, g.Snapshot.in.base())
+		}
+	}
+	return sum.Sum(nil), err
+}
+
+// replayEntries reads each object with entries once, and passes its chunks to their groups. Of the
+// rounds just after the point it reads only which objects they list.
+func (p *Plan) replayEntries(ctx context.Context, groups map[raft.GroupID]*Group, progress *atomic.Int64) error {
+	names, err := p.entryObjects(ctx, p.Point+youth.Milliseconds())
+	if err != nil {
+		return err
+	}
+	each := func(yield func(name, error) bool) {
+		for i := 0; i < len(names) && yield(names[i], nil); i++ {
+		}
+	}
+	for read := range readAhead(ctx, each, p.readStart) {
+		err := read.err
+		if err == nil {
+			err = p.replayObject(ctx, read.name, read.value, groups, progress)
+		}
+		if err != nil && !p.reader.skipDamaged(read.name, err) {
+			return err
+		}
+	}
+	return nil
+}
+
+// start is the first bytes of an object.
+type start struct {
+	bytes []byte
+	more  bool
+}
+
+func (p *Plan) readStart(ctx context.Context, n name) (start, error) {
+	body, size, err := p.reader.store.Get(ctx, n.path(), 0, smallObject)
+	if err != nil {
+		return start{}, err
+	}
+	defer body.Close()
+	s := start{bytes: make([]byte, min(size, smallObject)), more: size > smallObject}
+	return s, object.ReadFull(body, s.bytes)
+}
+
+func (p *Plan) replayObject(ctx context.Context, n name, s start, groups map[raft.GroupID]*Group, progress *atomic.Int64) error {
+	var body io.Reader = bytes.NewReader(s.bytes)
+	if s.more {
+		rest, _, err := p.reader.store.Get(ctx, n.path(), smallObject, store.ToEnd)
+		if err != nil {
+			return err
+		}
+		defer rest.Close()
+		body = io.MultiReader(body, rest)
+	}
+	var table entriesTable
+	if _, _, err := object.ReadTable(body, &table); err != nil {
+		return fmt.Errorf("read %s: %w", n.path(), err)
+	}
+	if err := p.checkListed(ctx, table.before); err != nil || n.time > p.Point {
+		return err
+	}
+	chunks := &object.Scanner{Body: body}
+	for _, section := range table.sections {
+		g := groups[section.id]
+		err := scan(chunks, n, section.chunks, func(c *object.Chunk, entries object.Entries) error {
+			if progress.Add(int64(c.Bytes)); g == nil {
+				return nil
+			}
+			return g.cursor.take(c, entries)
+		})
+		if err != nil {
+			return err
+		}
+	}
+	return nil
+}
+
+// checkListed notes the objects that were written, are needed, and are missing or damaged.
+func (p *Plan) checkListed(ctx context.Context, written []name) error {
+	for _, n := range written {
+		if n.time < p.since || n.time > p.Point {
+			continue
+		}
+		names, err := p.reader.list(ctx, hourOf(n.time))
+		if err != nil {
+			return err
+		}
+		if damage := p.reader.damaged[n]; damage != nil {
+			p.Losses = append(p.Losses, damage)
+		} else if !slices.Contains(names, n) {
+			p.Losses = append(p.Losses, fmt.Errorf("the store has lost %s", n.path()))
+		}
+	}
+	return nil
+}

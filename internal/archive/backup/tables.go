@@ -1,0 +1,126 @@
+package backup
+
+import (
+	"balsa/internal/archive/object"
+	"balsa/internal/wire"
+	"balsa/log"
+	"balsa/raft"
+)
+
+const (
+	tableVersion = 1
+	// The least sizes of list elements, see wire.List.
+	leastName, leastGroup, leastChunk = 30, 17, 4
+)
+
+// entriesTable begins an object with entries.
+type entriesTable struct {
+	// before are the objects that the node has written since its last object with such a list. By them
+	// a reader notices that the store has lost one.
+	before   []name
+	sections []section
+}
+
+// section is a run of one group's entries.
+type section struct {
+	id     raft.GroupID
+	chunks []object.Chunk
+}
+
+// Fields implements wire.Message.
+func (t *entriesTable) Fields(f *wire.Fields) {
+	f.Version(tableVersion)
+	wire.ListOrNil(f, &t.before, leastName, func(n *name) { n.fields(f) })
+	wire.ListOrNil(f, &t.sections, leastGroup, func(s *section) {
+		groupFields(f, &s.id)
+		chunkFields(f, &s.chunks)
+	})
+}
+
+// Snapshot is a point from which a group's log can be replayed.
+type Snapshot struct {
+	ID    raft.GroupID
+	Index log.Index  // the last entry that State covers
+	Epoch log.Epoch  // of that entry
+	Next  log.Offset // the offset after that entry
+	// State is that of the state machine. A partition's has the catalog of the segments that come
+	// before the snapshot's entries.
+	State []byte
+
+	// The entries from the segments up to Index are in the snapshot's object, or in objects of their
+	// own.
+	inline  []object.Chunk
+	extents []extent
+
+	// Set by a Reader.
+	in  name  // the snapshot's object
+	pos int64 // of inline in it
+}
+
+// extent is an object with chunks.
+type extent struct {
+	name   name
+	chunks []object.Chunk
+}
+
+// snapshotsTable begins an object with snapshots.
+type snapshotsTable struct{ snapshots []Snapshot }
+
+// Fields implements wire.Message.
+func (t *snapshotsTable) Fields(f *wire.Fields) {
+	f.Version(tableVersion)
+	wire.ListOrNil(f, &t.snapshots, leastGroup, func(s *Snapshot) {
+		groupFields(f, &s.ID)
+		wire.Uint(f, &s.Index)
+		wire.Int(f, &s.Epoch)
+		wire.Int(f, &s.Next)
+		wire.Bytes(f, &s.State)
+		chunkFields(f, &s.inline)
+		wire.ListOrNil(f, &s.extents, leastName, func(e *extent) {
+			e.name.fields(f)
+			chunkFields(f, &e.chunks)
+		})
+	})
+}
+
+// metadataTable is an object with the cluster's metadata.
+type metadataTable struct {
+	retention Retention
+	image     []byte
+}
+
+// Fields implements wire.Message.
+func (t *metadataTable) Fields(f *wire.Fields) {
+	f.Version(tableVersion)
+	wire.Int(f, &t.retention)
+	f.Rest(&t.image)
+}
+
+func groupFields(f *wire.Fields, id *raft.GroupID) {
+	wire.ID(f, &id.Topic)
+	wire.Int(f, &id.Partition)
+}
+
+func chunkFields(f *wire.Fields, chunks *[]object.Chunk) {
+	wire.ListOrNil(f, chunks, leastChunk, func(c *object.Chunk) { c.Fields(f) })
+}
+
+func sizeOf(chunks []object.Chunk) (bytes int64) {
+	for i := range chunks {
+		bytes += chunks[i].Size()
+	}
+	return bytes
+}
+
+// describe returns the chunks of a run, and the parts of an object that hold them.
+func describe(run object.Run) (chunks []object.Chunk, parts []object.Part) {
+	for i := range run {
+		chunks, parts = append(chunks, run[i].Chunk), append(parts, run[i].Part(nil))
+	}
+	return chunks, parts
+}
+
+// withTable returns the parts of an object that begins with a table.
+func withTable(table wire.Message, chunks []object.Part) []object.Part {
+	return append([]object.Part{object.Bytes(object.AppendTable(nil, table))}, chunks...)
+}

@@ -1,0 +1,140 @@
+package backup
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"slices"
+
+	"golang.org/x/sync/errgroup"
+
+	"balsa/internal/archive/object"
+	"balsa/internal/archive/replica"
+	"balsa/raft"
+)
+
+const (
+	// groupRoundBytes bounds the entries of one group in a round, and roundBytes those of all. After an
+	// outage the backup catches up in steps.
+	groupRoundBytes = 512 << 20
+	roundBytes      = 2 << 30
+	// uploadConcurrency bounds the objects of a round that are on their way.
+	uploadConcurrency = 8
+)
+
+// bundle is an object with entries that is being put together.
+type bundle struct {
+	table entriesTable
+	parts []object.Part
+	bytes int64
+	err   error
+}
+
+// writeEntries writes the entries of the groups up to their cuts. It writes an empty object if a
+// reader needs this round to know that the last one is complete, or with force.
+func (w *Writer) writeEntries(ctx context.Context, at int64, chains []*chain, force bool) error {
+	runs, err := collect(chains)
+	defer func() {
+		for _, run := range runs {
+			run.Release()
+		}
+	}()
+	before := w.takeWritten(at)
+	if len(runs) == 0 && len(before) == 0 && !force {
+		return err
+	}
+	bundles := pack(runs)
+	bundles[0].table.before = before
+	var uploads errgroup.Group
+	uploads.SetLimit(uploadConcurrency)
+	for part, b := range bundles {
+		uploads.Go(func() error {
+			b.err = w.putBundle(ctx, newName(at, w.Node, part, kindEntries), b)
+			return b.err
+		})
+	}
+	err = errors.Join(err, uploads.Wait())
+	advance(bundles, chains, at)
+	return err
+}
+
+// collect returns the entries that the groups have beyond their marks.
+func collect(chains []*chain) (runs map[raft.GroupID]object.Run, failed error) {
+	runs = map[raft.GroupID]object.Run{}
+	left := int64(roundBytes)
+	for _, c := range chains {
+		if !c.usable() || c.cut <= c.last() || left <= 0 {
+			continue
+		}
+		run, err := object.Collect(c.Log, c.last()+1, c.cut, min(left, groupRoundBytes))
+		if err == nil {
+			runs[c.ID], left = run, left-run.Size()
+		} else if !replica.MovedOn(err) && failed == nil {
+			failed = fmt.Errorf("read %s: %w", c.Name, err)
+		}
+	}
+	return runs, failed
+}
+
+// pack divides runs among objects. There is at least one.
+func pack(runs map[raft.GroupID]object.Run) []*bundle {
+	bundles := []*bundle{{}}
+	for id, run := range runs {
+		for i := range run {
+			b := bundles[len(bundles)-1]
+			if b.bytes >= object.MaxBytes {
+				b = new(bundle)
+				bundles = append(bundles, b)
+			}
+			if i == 0 || b.bytes == 0 {
+				b.table.sections = append(b.table.sections, section{id: id})
+			}
+			s := &b.table.sections[len(b.table.sections)-1]
+			s.chunks, b.parts, b.bytes = append(s.chunks, run[i].Chunk), append(b.parts, run[i].Part(nil)), b.bytes+run[i].Size()
+		}
+	}
+	return bundles
+}
+
+// putBundle stores a bundle. One without entries is not listed by the next round, so that an idle
+// node writes nothing.
+func (w *Writer) putBundle(ctx context.Context, n name, b *bundle) error {
+	err := w.put(ctx, n, withTable(&b.table, b.parts))
+	w.mu.Lock()
+	defer w.mu.Unlock()
+	if err != nil {
+		w.written = append(w.written, b.table.before...)
+	} else if b.bytes == 0 {
+		w.written = slices.DeleteFunc(w.written, func(other name) bool { return other == n })
+	}
+	return err
+}
+
+// takeWritten returns the objects of earlier rounds that no round has listed yet.
+func (w *Writer) takeWritten(at int64) (before []name) {
+	w.mu.Lock()
+	defer w.mu.Unlock()
+	w.written = slices.DeleteFunc(w.written, func(n name) bool {
+		if n.time < at {
+			before = append(before, n)
+		}
+		return n.time < at
+	})
+	return before
+}
+
+// advance moves the marks over the entries that the store has without a hole.
+func advance(bundles []*bundle, chains []*chain, at int64) {
+	byID := make(map[raft.GroupID]*chain, len(chains))
+	for _, c := range chains {
+		byID[c.ID] = c
+	}
+	for _, b := range bundles {
+		for _, s := range b.table.sections {
+			if c := byID[s.id]; b.err == nil && s.chunks[0].First == c.last()+1 {
+				m, last := &c.mark, s.chunks[len(s.chunks)-1]
+				m.Index, m.Next, m.Time, m.BytesSince = uint64(last.Last), last.Next, at, m.BytesSince+sizeOf(s.chunks)
+			}
+		}
+	}
+}

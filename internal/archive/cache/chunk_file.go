@@ -1,0 +1,148 @@
+package cache
+
+import (
+	"errors"
+	"fmt"
+	"io"
+	"sort"
+	"sync"
+	"time"
+
+	"balsa/internal/archive/health"
+	"balsa/internal/archive/object"
+	"balsa/log"
+	"balsa/log/batch"
+	"balsa/log/vfs"
+)
+
+// chunkFile holds the data batches of a chunk, so that they leave with sendfile like those of a log.
+// A file is never written again, because a socket may still refer to its pages.
+type chunkFile struct {
+	path string
+	// marks are boundaries between batches. The first is the start of the file, and the last its end.
+	// Every batch begins less than markInterval behind a mark.
+	marks []boundary
+
+	mu    sync.Mutex // guards the fields below, and serialises opening
+	file  vfs.File
+	users int
+}
+
+// boundary is a position between two batches.
+type boundary struct {
+	pos  int64
+	next log.Offset // the offset after the batch before it; 0 at the start of the file
+}
+
+const markInterval = 16 << 10
+
+// writeChunk writes the data batches among entries to a file. It moves them within entries.
+func writeChunk(fs vfs.FS, path string, entries object.Entries) (*chunkFile, error) {
+	f := &chunkFile{path: path, marks: []boundary{{}}}
+	var end boundary
+	for h, b := range entries.All() {
+		if h.IsInternal() {
+			continue
+		}
+		if end.pos-f.marks[len(f.marks)-1].pos >= markInterval {
+			f.marks = append(f.marks, end)
+		}
+		if &entries[end.pos] != &b[0] {
+			copy(entries[end.pos:], b)
+		}
+		end = boundary{end.pos + int64(len(b)), h.NextOffset()}
+	}
+	f.marks = append(f.marks, end)
+	file, err := fs.OpenFile(path, true)
+	if err == nil {
+		_, err = file.WriteAt(entries[:end.pos], 0)
+		if err = errors.Join(err, file.Close()); err != nil {
+			_ = fs.Remove(path) // the first error tells more
+		}
+	}
+	if err != nil {
+		return nil, fmt.Errorf("write to the cache of the archive: %w", err)
+	}
+	return f, nil
+}
+
+// next returns the offset after the last batch; 0 if there is none.
+func (f *chunkFile) next() log.Offset { return f.marks[len(f.marks)-1].next }
+
+// bytesFrom returns about how many bytes follow an offset; never too few.
+func (f *chunkFile) bytesFrom(o log.Offset) int64 {
+	return f.marks[len(f.marks)-1].pos - f.marks[f.lastMark(func(b boundary) bool { return b.next <= o })].pos
+}
+
+func (f *chunkFile) lastMark(within func(boundary) bool) int {
+	return max(sort.Search(len(f.marks), func(k int) bool { return !within(f.marks[k]) })-1, 0)
+}
+
+// acquire opens the file for a reader. All readers share one descriptor.
+func (f *chunkFile) acquire(fs vfs.FS) (err error) {
+	f.mu.Lock()
+	defer f.mu.Unlock()
+	if f.users == 0 {
+		if f.file, err = fs.OpenFile(f.path, false); err != nil {
+			return err
+		}
+	}
+	f.users++
+	return nil
+}
+
+func (f *chunkFile) release() {
+	f.mu.Lock()
+	defer f.mu.Unlock()
+	if f.users--; f.users == 0 {
+		_ = f.file.Close() // it was only read
+	}
+}
+
+// find returns the range with the batches between two offsets, and the offset after them. See
+// log.Log.Read for the arguments. The file must be acquired.
+func (f *chunkFile) find(from, limit log.Offset, maxBytes int64, minOne bool) (log.Range, log.Offset, error) {
+	start, following, err := f.lastBoundary(func(b boundary) bool { return b.next <= from })
+	if err != nil {
+		return log.Range{}, 0, err
+	}
+	if minOne {
+		maxBytes = max(maxBytes, following.pos-start.pos)
+	}
+	end, _, err := f.lastBoundary(func(b boundary) bool { return b.pos <= start.pos || b.pos-start.pos <= maxBytes && b.next <= limit })
+	return log.Range{File: f.file, Pos: start.pos, Len: end.pos - start.pos}, max(end.next, from), err
+}
+
+// lastBoundary returns the last boundary that is within, and the one after it if there is one. within
+// must hold for a prefix of the boundaries.
+func (f *chunkFile) lastBoundary(within func(boundary) bool) (last, following boundary, err error) {
+	k := f.lastMark(within)
+	mark := f.marks[k]
+	if k == len(f.marks)-1 {
+		return mark, mark, nil
+	}
+	window := make([]byte, min(f.marks[k+1].pos-mark.pos, markInterval+batch.HeaderLen))
+	if n, err := f.file.ReadAt(window, mark.pos); n < len(window) {
+		return mark, mark, fmt.Errorf("read %s: %w", f.path, errors.Join(io.ErrUnexpectedEOF, err))
+	}
+	for last = mark; last.pos-mark.pos < int64(len(window)); last = following {
+		h, err := batch.ParseHeader(window[last.pos-mark.pos:])
+		if err != nil {
+			return last, last, fmt.Errorf("read %s: %w", f.path, err)
+		}
+		if following = (boundary{last.pos + int64(h.Length), h.NextOffset()}); !within(following) {
+			break
+		}
+	}
+	return last, following, nil
+}
+
+// lost notes that the file of an item cannot be read, so that it is loaded again. It returns err.
+func (c *Cache) lost(it *item, subject string, err error) error {
+	c.config.Health.Report(health.Read, subject, err)
+	_ = c.config.FS.Remove(it.file.path) // it may be gone already
+	c.mu.Lock()
+	defer c.mu.Unlock()
+	it.err, it.loaded = err, time.Now()
+	return err
+}

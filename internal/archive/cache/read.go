@@ -1,0 +1,209 @@
+package cache
+
+import (
+	"context"
+	"path"
+	"strconv"
+
+	"balsa/internal/archive/catalog"
+	"balsa/internal/archive/object"
+	"balsa/log"
+)
+
+// Partition is the archive of one partition.
+type Partition struct {
+	Name    string // such as orders-3
+	Folder  catalog.Folder
+	Catalog *catalog.Catalog
+}
+
+// Request is a read. Its fields are those of log.Log.Read.
+type Request struct {
+	Partition
+	From, Limit log.Offset
+	MaxBytes    int
+	MinOne      bool
+	// Loaded is called after ErrLoading, when the read should be tried again. It must not block. Of
+	// the reads of one partition that wait for the same chunk, only the last is told.
+	Loaded func()
+}
+
+// Result has the batches of a read. The caller releases Slice.
+type Result struct {
+	Slice   log.Slice
+	Aborted []log.AbortedTxn // that may have records in Slice
+	// Beyond is set if the archive has no record from the offset on: compaction had removed the
+	// last ones.
+	Beyond bool
+}
+
+// maxAhead is the largest number of chunks that are loaded ahead of a reader. It begins with one and
+// doubles, so that a look at one record costs little.
+const maxAhead = 16
+
+// place is a chunk in a partition's archive.
+type place struct {
+	segments []catalog.Segment // from the chunk's segment on
+	table    *object.SegmentTable
+	chunk    int
+}
+
+// Read returns the data batches from an offset on that the cache has, within one segment. If it has
+// none, the error is ErrLoading, or that of the last attempt to load them.
+func (c *Cache) Read(r *Request) (Result, error) {
+	first, items, err := c.pin(r)
+	if err != nil || len(items) == 0 {
+		return Result{Beyond: err == nil}, err
+	}
+	slice, err := c.slice(r, items)
+	if err != nil || slice.Bytes == 0 {
+		return Result{Slice: slice}, err
+	}
+	return Result{Slice: slice, Aborted: first.AbortedIn(r.From, slice.NextOffset)}, nil
+}
+
+// pin returns the loaded chunks for a request, and the table of their segment. It counts the caller
+// among their readers, and loads ahead.
+func (c *Cache) pin(r *Request) (*object.SegmentTable, []*item, error) {
+	c.mu.Lock()
+	defer c.mu.Unlock()
+	at := place{segments: r.Catalog.From(r.From)}
+	var items []*item
+	var table *object.SegmentTable
+	var bytes int64
+	for ahead := 1; ; at.chunk++ {
+		notify := r.Loaded
+		if len(items) > 0 {
+			notify = nil
+		}
+		if more, err := c.advance(r, &at, notify); !more && len(items) == 0 {
+			return nil, nil, err
+		} else if !more || len(items) > 0 && (at.table != table || bytes >= int64(r.MaxBytes)) {
+			c.loadAhead(r, at, ahead)
+			return table, items, nil
+		}
+		it, err := c.get(c.wantChunk(r, at, ahead), notify)
+		if err != nil && len(items) == 0 {
+			return nil, nil, err
+		}
+		if err != nil {
+			c.loadAhead(r, at, ahead)
+			return table, items, nil
+		}
+		if c.chunks.use(it); it.file.next() > r.From {
+			it.readers++
+			items, table, ahead, bytes = append(items, it), at.table, max(ahead, it.ahead), bytes+it.file.bytesFrom(r.From)
+		}
+	}
+}
+
+// advance makes at a chunk that exists, which may be in the next segment. It returns false at the end
+// of the archive, and if the segment's table is not loaded. The caller holds c.mu.
+func (c *Cache) advance(r *Request, at *place, notify func()) (bool, error) {
+	for at.table == nil || at.chunk >= len(at.table.Chunks) {
+		if at.table != nil {
+			at.segments, at.table = at.segments[1:], nil
+		}
+		if len(at.segments) == 0 {
+			return false, nil
+		}
+		it, err := c.get(c.wantTable(&r.Partition, &at.segments[0]), notify)
+		if err != nil {
+			return false, err
+		}
+		c.tables.use(it)
+		at.table, at.chunk = it.table, it.table.Find(r.From)
+	}
+	return true, nil
+}
+
+// loadAhead starts to load n chunks. Chunks that nobody has read take half of the cache at most. The
+// caller holds c.mu.
+func (c *Cache) loadAhead(r *Request, at place, n int) {
+	for left := n; left > 0 && c.chunks.unread < c.chunks.limit/2; left-- {
+		if more, _ := c.advance(r, &at, nil); !more {
+			return
+		}
+		if c.chunks.items[at.key(r.Folder)] == nil {
+			_, _ = c.get(c.wantChunk(r, at, min(2*n, maxAhead)), nil) // the reader will get the error
+		}
+		at.chunk++
+	}
+}
+
+func (at *place) key(folder catalog.Folder) key { return key{folder, at.segments[0].Object, at.chunk} }
+
+func (c *Cache) stored(p *Partition, s *catalog.Segment) object.Stored {
+	return object.Stored{Store: c.config.Store, Folder: p.Folder, Segment: s}
+}
+
+func (c *Cache) wantTable(p *Partition, s *catalog.Segment) *want {
+	const overhead, growth = 512, 8 // a table takes more bytes in memory than in the store
+	stored := c.stored(p, s)
+	return &want{
+		shelf: &c.tables, subject: p.Name,
+		item: item{key: key{folder: p.Folder, object: s.Object}, bytes: overhead + growth*int64(s.TableBytes)},
+		load: func(ctx context.Context) (*object.SegmentTable, *chunkFile, error) {
+			table, err := stored.Table(ctx)
+			return table, nil, err
+		},
+	}
+}
+
+// wantChunk needs c.mu.
+func (c *Cache) wantChunk(r *Request, at place, ahead int) *want {
+	const leastFile = 64 << 10 // bounds the number of files
+	stored, chunk := c.stored(&r.Partition, &at.segments[0]), &at.table.Chunks[at.chunk]
+	c.files++
+	number := c.files
+	return &want{
+		shelf: &c.chunks, subject: r.Name,
+		item: item{key: at.key(r.Folder), bytes: max(chunk.Size(), leastFile), ahead: ahead},
+		load: func(ctx context.Context) (*object.SegmentTable, *chunkFile, error) {
+			buffer := c.buffers.Get(int(chunk.Size()))
+			defer c.buffers.Put(buffer)
+			entries, err := stored.Chunk(ctx, chunk, buffer)
+			if err != nil {
+				return nil, nil, err
+			}
+			file, err := writeChunk(c.config.FS, path.Join(c.config.Dir, strconv.FormatUint(number, 10)), entries)
+			return nil, file, err
+		},
+	}
+}
+
+// slice returns the ranges of pinned chunks that a request reads. Its release unpins them.
+func (c *Cache) slice(r *Request, items []*item) (log.Slice, error) {
+	var ranges []log.Range
+	var opened []*chunkFile
+	release := func() {
+		for _, f := range opened {
+			f.release()
+		}
+		c.mu.Lock()
+		defer c.mu.Unlock()
+		for _, it := range items {
+			it.readers--
+		}
+	}
+	next, left := r.From, int64(r.MaxBytes)
+	for _, it := range items {
+		if err := it.file.acquire(c.config.FS); err != nil {
+			release()
+			return log.Slice{}, c.lost(it, r.Name, err)
+		}
+		opened = append(opened, it.file)
+		found, end, err := it.file.find(next, r.Limit, left, r.MinOne && len(ranges) == 0)
+		if err != nil {
+			release()
+			return log.Slice{}, c.lost(it, r.Name, err)
+		}
+		if found.Len > 0 {
+			ranges, next, left = append(ranges, found), end, left-found.Len
+		}
+		if end < it.file.next() {
+			break
+		}
+	}
+	return log.SliceOf(ranges, next, release), nil
+}

@@ -1,0 +1,111 @@
+// Package claim says to which cluster an archive belongs. A cluster writes to no archive but its own,
+// because it deletes the objects that it does not know.
+package claim
+
+import (
+	"bytes"
+	"context"
+	"encoding/json"
+	"errors"
+	"fmt"
+
+	"balsa/internal/archive/store"
+)
+
+// Name is the name of the claim's object. It is never encrypted, so that a wrong key can be named.
+const Name = "cluster.json"
+
+const (
+	version  = 1
+	maxBytes = 64 << 10
+)
+
+// Claim is the content of the object.
+type Claim struct {
+	Version int    `json:"version"`
+	Cluster string `json:"cluster"`
+	// Archive is a random number. If it changes, the archive is a new one, and the backup begins anew.
+	Archive uint32 `json:"archive"`
+	Key     string `json:"key,omitempty"` // the fingerprint of the key that encrypts
+}
+
+// New returns the claim of a cluster on a store. random identifies the archive.
+func New(s *store.Opened, cluster string, random uint32) Claim {
+	return Claim{Version: version, Cluster: cluster, Archive: random | 1, Key: s.Key}
+}
+
+// String returns the content of the object.
+func (c Claim) String() string {
+	b, _ := json.Marshal(c) //nolint:errchkjson // only numbers and strings
+	return string(b)
+}
+
+// Read returns the claim of a store, and checks that the store's key is the archive's. Errors:
+// store.ErrNotFound if there is no claim, store.ErrSettings, and those of the store.
+func Read(ctx context.Context, s *store.Opened) (c Claim, err error) {
+	b, err := store.ReadAll(ctx, s.Plain, Name, maxBytes)
+	if err != nil {
+		return c, err
+	}
+	if err := json.Unmarshal(bytes.TrimPrefix(b, []byte("\ufeff")), &c); err != nil || c.Cluster == "" {
+		return c, fmt.Errorf("%w: %s in %s is not balsa's: choose another place", store.ErrSettings, Name, s.Location)
+	}
+	switch {
+	case c.Version != version:
+		return c, fmt.Errorf("%w: %s has format version %d, this balsa reads version %d", store.ErrSettings, s.Location, c.Version, version)
+	case c.Key == s.Key:
+		return c, nil
+	case s.Key == "":
+		return c, fmt.Errorf("%w: %s is encrypted: set archive-key-file to the key with the fingerprint %s", store.ErrSettings, s.Location, c.Key)
+	case c.Key == "":
+		return c, fmt.Errorf("%w: %s is not encrypted, and an archive cannot change that: leave archive-key-file out", store.ErrSettings, s.Location)
+	}
+	return c, fmt.Errorf("%w: %s is encrypted with the key %s, but archive-key-file has the key %s", store.ErrSettings, s.Location, c.Key, s.Key)
+}
+
+// Check returns store.ErrSettings unless the archive belongs to a cluster.
+func (c Claim) Check(s *store.Opened, cluster string) error {
+	if c.Cluster == cluster {
+		return nil
+	}
+	return fmt.Errorf("%w: %s is the archive of cluster %s, and this is cluster %s: choose another bucket, prefix or folder. "+
+		"To get that cluster's data back, use `balsa restore`", store.ErrSettings, s.Location, c.Cluster, cluster)
+}
+
+// Take makes a store the archive of a cluster, unless it is that already. It refuses the archive of
+// another cluster, even if that has lost its claim.
+func Take(ctx context.Context, s *store.Opened, wanted Claim, ownFolders ...string) (Claim, error) {
+	c, err := Read(ctx, s)
+	if errors.Is(err, store.ErrNotFound) {
+		if err := checkUnused(ctx, s, wanted.Cluster, ownFolders); err != nil {
+			return c, err
+		}
+		content := []byte(wanted.String() + "\n")
+		if err := s.Plain.Put(ctx, Name, bytes.NewReader(content), int64(len(content))); err != nil {
+			return c, err
+		}
+		c, err = Read(ctx, s)
+	}
+	if err != nil {
+		return c, err
+	}
+	return c, c.Check(s, wanted.Cluster)
+}
+
+func checkUnused(ctx context.Context, s *store.Opened, cluster string, folders []string) error {
+	for _, folder := range folders {
+		names, err := s.List(ctx, folder)
+		if err != nil {
+			return err
+		}
+		if len(names) == 0 {
+			continue
+		}
+		// Another node of the cluster may have been faster.
+		if c, err := Read(ctx, s); err == nil {
+			return c.Check(s, cluster)
+		}
+		return fmt.Errorf("%w: %s has a folder %s but no %s: choose an empty place", store.ErrSettings, s.Location, folder, Name)
+	}
+	return nil
+}

@@ -1,0 +1,68 @@
+package tier
+
+import (
+	"context"
+	"encoding/binary"
+	"time"
+
+	"balsa/internal/archive/catalog"
+	"balsa/internal/archive/health"
+	"balsa/internal/archive/replica"
+	"balsa/log/batch"
+)
+
+// release takes the segments out of the catalog that the partition no longer needs: those below the
+// log start offset, or all if it does not use the archive any more.
+func (t *Tier) release(p *tenure, v *replica.View) *step {
+	c := v.Catalog
+	below := v.LogStart
+	switch allLocal := c.LocalStart <= v.LogStart; {
+	case v.DeleteArchived && !allLocal:
+		// As in Kafka, the records that only the archive has are deleted.
+		return &step{health.Delete, func(ctx context.Context) error {
+			return p.Group.ProposeIn(p.Epoch, batch.KindLogStart, binary.BigEndian.AppendUint64(nil, uint64(c.LocalStart))).Wait(ctx)
+		}}
+	case allLocal && !v.Tiered && !t.uploads(v):
+		below = c.End()
+	}
+	if len(c.Below(below)) == 0 {
+		return nil
+	}
+	return &step{health.Delete, func(ctx context.Context) error {
+		return p.Change(ctx, catalog.Release(below, time.Now().UnixMilli()))
+	}}
+}
+
+// unmark makes a partition forget a backup that was switched off. Its objects may be deleted by hand,
+// so a later backup must begin anew.
+func (t *Tier) unmark(p *tenure, v *replica.View) *step {
+	if t.Keep > 0 || v.Catalog.Backup == (catalog.Mark{}) {
+		return nil
+	}
+	return &step{health.Delete, func(ctx context.Context) error { return p.Change(ctx, catalog.SetMark(catalog.Mark{})) }}
+}
+
+// maxDeleted bounds the objects that one step deletes.
+const maxDeleted = 256
+
+// deleteReleased deletes the objects of released segments, when neither a reader nor a backup needs
+// them any more.
+func (t *Tier) deleteReleased(p *tenure, v *replica.View) *step {
+	released, oldest := v.Catalog.Released, time.Now().Add(-max(t.Keep, v.DeleteDelay)).UnixMilli()
+	n := 0
+	for n < min(len(released), maxDeleted) && released[n].Time <= oldest {
+		n++
+	}
+	if n == 0 || time.Now().Before(p.deleteAt) {
+		return nil
+	}
+	return &step{health.Delete, func(ctx context.Context) error {
+		for _, r := range released[:n] {
+			if err := t.Store.Delete(ctx, p.Folder().Path(r.Object)); err != nil {
+				p.deleteAt = time.Now().Add(firstSweep) // a store that refuses only deletions must not hold up uploads
+				return err
+			}
+		}
+		return p.Change(ctx, catalog.Forget(released[n-1].Object))
+	}}
+}

@@ -1,0 +1,153 @@
+// Package tier moves segments to the archive, and deletes the objects that are no longer needed. The
+// leader of each partition does this, one step at a time. The order of the steps makes a crash
+// harmless:
+//
+//	upload, read back, add to the catalog     a crash leaves an orphan, which a sweep deletes
+//	check the object, evict the local files   a crash leaves both copies
+//	release in the catalog, delete, forget    a crash leaves a deletion to repeat
+package tier
+
+import (
+	"context"
+	"log/slog"
+	"maps"
+	"math/rand/v2"
+	"sync"
+	"sync/atomic"
+	"time"
+
+	"balsa/internal/archive/health"
+	"balsa/internal/archive/replica"
+	"balsa/internal/archive/store"
+	"balsa/internal/timers"
+	"balsa/raft"
+)
+
+// Config configures a Tier. All fields are required.
+type Config struct {
+	Store store.Store
+	// Leaders returns the replicas that this node leads.
+	Leaders func() []replica.Leader
+	// Keep is how long a backup may refer to a segment that has left its partition. If it is not 0,
+	// the segments of all topics go up, not only those of tiered ones.
+	Keep   time.Duration
+	Pace   *timers.Pacer // of the uploads
+	Health *health.Board
+	Logger *slog.Logger
+}
+
+const (
+	// interval is how often the partitions are looked at.
+	interval = time.Second
+	// concurrency bounds the partitions of a node that work with the store at once. So a new archive
+	// gets the old data little by little.
+	concurrency = 4
+	// A partition waits firstPause after a failure, and twice as long after each further one.
+	firstPause, longestPause = time.Second, 15 * time.Second
+)
+
+// Tier does the work of one node.
+type Tier struct {
+	Config
+	pending atomic.Int64 // see Pending
+}
+
+// New returns a Tier.
+func New(c Config) *Tier { return &Tier{Config: c} }
+
+// Pending returns the bytes of this node's partitions that are due for the archive and not there yet.
+func (t *Tier) Pending() int64 { return t.pending.Load() }
+
+// tenure is one epoch in which this node leads a partition.
+type tenure struct {
+	replica.Leader
+	// busy is set while a goroutine works for the partition. The fields below are its own meanwhile.
+	busy     atomic.Bool
+	pause    time.Duration
+	retryAt  time.Time
+	sweepAt  time.Time
+	deleteAt time.Time
+	uploaded bool // an upload was begun
+	// inDoubt is set if the entry of a segment may be committed without this node knowing it yet.
+	inDoubt bool
+}
+
+// Run works until ctx ends.
+func (t *Tier) Run(ctx context.Context) {
+	var running sync.WaitGroup
+	defer running.Wait()
+	slots := make(chan struct{}, concurrency)
+	tenures := map[raft.GroupID]*tenure{}
+	timers.Every(ctx, interval, func() {
+		led := map[raft.GroupID]bool{}
+		var pending int64
+		for _, l := range t.Leaders() {
+			if l.View == nil {
+				continue
+			}
+			led[l.ID] = true
+			p := tenures[l.ID]
+			if p == nil || p.Epoch != l.Epoch && !p.busy.Load() {
+				p = &tenure{Leader: l, sweepAt: time.Now().Add(firstSweep + rand.N(firstSweep))}
+				tenures[l.ID] = p
+			}
+			pending += t.pendingBytes(p)
+			if !p.busy.Load() && time.Now().After(p.retryAt) && t.next(p) != nil {
+				p.busy.Store(true)
+				running.Go(func() { t.work(ctx, p, slots) })
+			}
+		}
+		maps.DeleteFunc(tenures, func(id raft.GroupID, p *tenure) bool { return !led[id] && !p.busy.Load() })
+		t.pending.Store(pending)
+	})
+}
+
+// step is a piece of work for a partition.
+type step struct {
+	activity health.Activity
+	run      func(context.Context) error
+}
+
+// next returns the step that is due, or nil. Steps that free space come first.
+func (t *Tier) next(p *tenure) *step {
+	v := p.View()
+	for _, due := range [...]func(*tenure, *replica.View) *step{t.release, t.unmark, t.evict, t.deleteReleased, t.sweep, t.upload} {
+		if s := due(p, &v); s != nil {
+			return s
+		}
+	}
+	return nil
+}
+
+// work takes the steps of a partition until none is due. It takes a slot for each, so that the
+// partitions take turns.
+func (t *Tier) work(ctx context.Context, p *tenure, slots chan struct{}) {
+	defer p.busy.Store(false)
+	for {
+		select {
+		case slots <- struct{}{}:
+		case <-ctx.Done():
+			return
+		}
+		var err error
+		s := t.next(p)
+		if l := p.Group.Leadership(); l.Epoch != p.Epoch || !l.Ready {
+			s = nil
+		}
+		if s != nil {
+			err = s.run(ctx)
+		}
+		if <-slots; s == nil {
+			return
+		}
+		if !replica.MovedOn(err) {
+			t.Health.Report(s.activity, p.Name, err)
+		}
+		if err != nil {
+			p.pause = min(max(2*p.pause, firstPause), longestPause)
+			p.retryAt = time.Now().Add(p.pause)
+			return
+		}
+		p.pause = 0
+	}
+}

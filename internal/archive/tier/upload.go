@@ -1,0 +1,127 @@
+package tier
+
+import (
+	"context"
+	"errors"
+	"math/rand/v2"
+	"time"
+
+	"balsa/internal/archive/catalog"
+	"balsa/internal/archive/health"
+	"balsa/internal/archive/object"
+	"balsa/internal/archive/replica"
+	"balsa/log"
+	"balsa/raft"
+)
+
+// uploads reports whether the partition's segments go up. Those of compacted topics never do, because
+// compaction changes them.
+func (t *Tier) uploads(v *replica.View) bool {
+	return !v.Compacted && (t.Keep > 0 || v.Tiered && !v.CopyDisabled)
+}
+
+// due returns the offsets of the records that are to go up now. They are stable, because a segment
+// must list all its aborted transactions. And they are in sealed files, except that a backup also
+// takes a full object from the active one: otherwise each snapshot would copy that file again.
+func (t *Tier) due(p *tenure, v *replica.View) (from, to log.Offset) {
+	from = max(v.Catalog.End(), v.LogStart)
+	if !t.uploads(v) {
+		return from, from
+	}
+	if sealed := p.Log.SealedOffset(); v.Tiered && from < sealed && sealed <= v.Stable {
+		return from, sealed
+	}
+	to = min(v.Stable, p.Log.SealedOffset())
+	if t.Keep > 0 {
+		to = v.Stable
+	}
+	if bytesBetween(p.Log, from, to) < object.MaxBytes {
+		return from, from
+	}
+	return from, to
+}
+
+// bytesBetween returns the bytes of a log between two offsets. If the log cannot be read, it returns
+// those of a full object, so that the upload reports the error.
+func bytesBetween(l *log.Log, from, to log.Offset) int64 {
+	if from >= to || l.Size() < object.MaxBytes {
+		return 0
+	}
+	behind, err := l.SizeFrom(to)
+	all, again := l.SizeFrom(from)
+	if err != nil || again != nil {
+		return object.MaxBytes
+	}
+	return all - behind
+}
+
+func (t *Tier) pendingBytes(p *tenure) int64 {
+	v := p.View()
+	from, to := t.due(p, &v)
+	if from >= to {
+		return 0
+	}
+	behind, _ := p.Log.SizeFrom(to)
+	all, _ := p.Log.SizeFrom(from)
+	return max(all-behind, 0)
+}
+
+func (t *Tier) upload(p *tenure, v *replica.View) *step {
+	from, to := t.due(p, v)
+	if from >= to {
+		return nil
+	}
+	return &step{health.Upload, func(ctx context.Context) error {
+		u, err := p.collect(from, to)
+		if err != nil {
+			return err
+		}
+		defer u.Run.Release()
+		if err := t.Pace.Wait(ctx, int(u.Run.Size())); err != nil {
+			return err
+		}
+		p.uploaded = true
+		segment, epochs, err := u.Put(ctx, t.Store)
+		if err != nil {
+			// The object may exist, or come into being later.
+			p.sweepAt = earlier(p.sweepAt, time.Now().Add(firstSweep))
+			return err
+		}
+		segment.Uploaded = time.Now().UnixMilli()
+		err = p.Change(ctx, catalog.Add(segment, epochs))
+		p.inDoubt = p.inDoubt || err != nil && !errors.Is(err, raft.ErrNotLeader)
+		return err
+	}}
+}
+
+// collect returns the first segment between two offsets.
+func (p *tenure) collect(from, to log.Offset) (*object.Upload, error) {
+	first, base, err := p.Log.IndexOf(from)
+	if err != nil {
+		return nil, err
+	}
+	last, _, err := p.Log.IndexOf(to - 1)
+	if err != nil {
+		return nil, err
+	}
+	run, err := object.Collect(p.Log, first, last, object.MaxBytes)
+	if err != nil {
+		return nil, err
+	}
+	aborted, err := p.Log.AbortedTxns(base, run[len(run)-1].Next)
+	if err == nil && p.Log.FirstIndex() > first {
+		err = log.ErrIndexNotFound // retention has deleted files, and their aborted transactions with them
+	}
+	if err != nil {
+		run.Release()
+		return nil, err
+	}
+	return &object.Upload{Folder: p.Folder(), Object: catalog.Object{Base: base, Epoch: p.Epoch, Nonce: rand.Uint64()}, Run: run, Aborted: aborted}, nil
+}
+
+func earlier(a, b time.Time) time.Time {
+	if b.Before(a) {
+		return b
+	}
+	return a
+}

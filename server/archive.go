@@ -1,0 +1,44 @@
+package server
+
+import (
+	"context"
+	"errors"
+
+	"github.com/twmb/franz-go/pkg/kerr"
+	"github.com/twmb/franz-go/pkg/kmsg"
+
+	"balsa/server/cluster"
+	"balsa/server/internal/archiver"
+)
+
+// openArchive prepares the archive, if the settings name one.
+func (s *Server) openArchive() (err error) {
+	s.archive, err = archiver.Open(archiver.Config{
+		Settings: &s.config, Platform: s.platform, Machine: s.machine, Resolver: s.resolver, Logger: s.logger,
+	})
+	return err
+}
+
+func (s *Server) runArchive(ctx context.Context) {
+	s.archive.Run(ctx, archiver.Cluster{
+		Host: s.host, Metadata: s.metadata.Group, Leaders: s.manager.Leaders, Registered: s.controller.WaitRegistered,
+		RaiseFeature: s.raiseArchive,
+	})
+}
+
+// raiseArchive switches cluster.FeatureArchive on. The controller first asks all brokers.
+func (s *Server) raiseArchive(ctx context.Context) error {
+	update := kmsg.NewUpdateFeaturesRequestFeatureUpdate()
+	update.Feature, update.MaxVersionLevel, update.UpgradeType = cluster.FeatureArchive, 1, 1
+	req := kmsg.NewPtrUpdateFeaturesRequest()
+	req.Version, req.FeatureUpdates = 1, append(req.FeatureUpdates, update)
+	answer, err := s.control(ctx, req)
+	resp, ok := answer.(*kmsg.UpdateFeaturesResponse)
+	switch {
+	case !ok:
+		return err
+	case resp.ErrorCode != 0 && resp.ErrorMessage != nil:
+		return errors.New(*resp.ErrorMessage)
+	}
+	return kerr.ErrorForCode(resp.ErrorCode)
+}

@@ -1,0 +1,53 @@
+package config
+
+import (
+	"time"
+
+	"balsa/internal/archive/store"
+)
+
+// Archive configures the store outside the cluster that gets old segments and the backup. All nodes
+// of a cluster need the same archive, key and backup settings.
+type Archive struct {
+	ArchiveLocation   string        `yaml:"archive" koanf:"archive" help:"Where old segments and the backup go: s3://bucket/prefix, or a folder that all nodes share. Credentials are found as the AWS tools find them."`
+	ArchiveEndpoint   string        `yaml:"archive-endpoint" koanf:"archive-endpoint" help:"URL of a store other than Amazon S3, such as https://minio.example.com:9000."`
+	ArchiveRegion     string        `yaml:"archive-region" koanf:"archive-region" help:"The bucket's region. Without it, AWS_REGION counts."`
+	ArchivePathStyle  bool          `yaml:"archive-path-style" koanf:"archive-path-style" help:"Names the bucket in the path of requests instead of the host name, as many stores other than Amazon S3 need it."`
+	ArchiveKeyFile    string        `yaml:"archive-key-file" koanf:"archive-key-file" help:"A file from age-keygen. Every object of the archive is encrypted with its key. Without that key nothing can be read or restored."`
+	ArchiveAfter      time.Duration `yaml:"archive-after" koanf:"archive-after" help:"Makes all topics tiered, except compacted ones and queues: records of this age leave the disks, and are read from the archive. 0: only topics with remote.storage.enable are tiered."`
+	ArchiveCacheBytes int64         `yaml:"archive-cache-bytes" koanf:"archive-cache-bytes" unit:"bytes" help:"The space in the data directory for records that were read from the archive."`
+	Backup            bool          `yaml:"backup" koanf:"backup" help:"Keeps a continuous backup of the whole cluster in the archive, at most 10 s behind."`
+	BackupRetention   time.Duration `yaml:"backup-retention" koanf:"backup-retention" help:"How far back a restore can go."`
+}
+
+func defaultArchive() Archive {
+	return Archive{ArchiveCacheBytes: 512 << 20, BackupRetention: 7 * 24 * time.Hour}
+}
+
+// The least values of archive-cache-bytes and backup-retention.
+const (
+	leastArchiveCache    = 4 << 20
+	leastBackupRetention = time.Minute
+)
+
+func (a *Archive) validate(v *validation) {
+	if a.ArchiveLocation == "" {
+		for _, s := range []struct {
+			name string
+			set  bool
+		}{
+			{"archive-endpoint", a.ArchiveEndpoint != ""},
+			{"archive-key-file", a.ArchiveKeyFile != ""},
+			{"archive-after", a.ArchiveAfter != 0},
+			{"backup", a.Backup},
+		} {
+			v.check(!s.set, "%s: needs the setting archive, such as s3://bucket/prefix or a folder", s.name)
+		}
+		return
+	}
+	err := store.CheckLocation(a.ArchiveLocation)
+	v.check(err == nil, "archive: %v", err)
+	v.check(a.ArchiveAfter == 0 || a.ArchiveAfter >= time.Millisecond, "archive-after: %v: must be at least 1ms, or 0", a.ArchiveAfter)
+	v.atLeast("archive-cache-bytes", a.ArchiveCacheBytes, leastArchiveCache)
+	v.check(!a.Backup || a.BackupRetention >= leastBackupRetention, "backup-retention: %v: must be at least %v", a.BackupRetention, leastBackupRetention)
+}

@@ -1,0 +1,164 @@
+package restore
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"path"
+	"sync/atomic"
+
+	"golang.org/x/sync/errgroup"
+
+	"balsa/internal/archive/backup"
+	"balsa/internal/archive/catalog"
+	"balsa/internal/archive/object"
+	"balsa/internal/archive/store"
+	"balsa/internal/archive/verdict"
+	"balsa/log"
+	"balsa/log/vfs"
+	"balsa/raft"
+	"balsa/server/cluster"
+	"balsa/server/partition"
+)
+
+// Place is where logs are restored, and from where.
+type Place struct {
+	FS     vfs.FS
+	Source *store.Opened
+	// Archive is that of the cluster that gets the logs. If it is nil, all records go to the disk.
+	Archive *store.Opened
+	// Partial restores what is left if the backup has lost something.
+	Partial bool
+	// Progress counts the bytes that were read or copied.
+	Progress *atomic.Int64
+}
+
+const (
+	// openFiles bounds the files that are kept open between two appends.
+	openFiles = 512
+	// concurrency bounds the segments that are copied, and the logs that are finished, at once.
+	concurrency = 16
+)
+
+// partitions are the partitions that one node restores.
+type partitions struct {
+	Place
+	plan    *backup.Plan
+	dir     string // gets a directory for each log
+	options log.Options
+	all     []*rebuilt
+	byGroup map[*backup.Group]*rebuilt
+}
+
+// rebuilt is one of them.
+type rebuilt struct {
+	*partition.Rebuild
+	from   *backup.Group
+	id     raft.GroupID
+	voters []raft.NodeID
+	tiered bool // its segments stay in an archive
+}
+
+func newPartitions(at Place, plan *backup.Plan, dir string) *partitions {
+	return &partitions{
+		Place: at, plan: plan, dir: dir, byGroup: map[*backup.Group]*rebuilt{},
+		options: log.Options{FS: at.FS, Files: log.NewOpenFiles(openFiles)},
+	}
+}
+
+// add creates the log of a partition. One of which the backup has nothing gets none, and begins empty.
+func (p *partitions) add(from *backup.Group, id raft.GroupID, voters []raft.NodeID, config cluster.TopicConfig) error {
+	if from.Snapshot == nil {
+		return nil
+	}
+	l, err := partition.NewRebuild(path.Join(p.dir, id.String()), p.options, config)
+	if err != nil {
+		return err
+	}
+	r := &rebuilt{Rebuild: l, from: from, id: id, voters: voters, tiered: config.Tiered && p.Archive != nil}
+	p.all, p.byGroup[from] = append(p.all, r), r
+	return nil
+}
+
+// replay fills the logs. others returns the target of a group that has no log here.
+func (p *partitions) replay(ctx context.Context, others func(*backup.Group) backup.Target) error {
+	var groups []*backup.Group
+	for _, r := range p.all {
+		groups = append(groups, r.from)
+	}
+	if err := p.plan.CheckSegments(ctx, groups); err != nil {
+		return err
+	}
+	if err := p.checkLosses(); err != nil {
+		return err
+	}
+	err := p.plan.Replay(ctx, func(g *backup.Group) backup.Target {
+		if r := p.byGroup[g]; r != nil {
+			return backup.Target{Sink: r, Snapshot: true, Segments: !r.tiered}
+		}
+		return others(g)
+	}, p.Progress)
+	if err != nil {
+		return err
+	}
+	return p.checkLosses()
+}
+
+func (p *partitions) checkLosses() error {
+	if p.Partial {
+		return nil
+	}
+	return p.plan.Incomplete()
+}
+
+// finish copies the segments of tiered partitions, and completes the logs.
+func (p *partitions) finish(ctx context.Context, judge func(raft.GroupID) verdict.Judge) error {
+	work, working := errgroup.WithContext(ctx)
+	work.SetLimit(concurrency)
+	for _, r := range p.all {
+		if r.from.Snapshot == nil {
+			work.Go(func() error { return errors.Join(r.Close(), p.FS.RemoveAll(path.Join(p.dir, r.id.String()))) })
+			continue
+		}
+		origin := partition.Origin{
+			State: r.from.State, Index: r.from.Snapshot.Index, Catalog: new(catalog.Catalog), Judge: judge(r.id), Time: p.plan.Point, Voters: r.voters,
+		}
+		if r.tiered {
+			origin.Catalog = r.from.Catalog
+		}
+		for i := range origin.Catalog.Segments {
+			work.Go(func() error { return p.copy(working, r, &origin.Catalog.Segments[i]) })
+		}
+		work.Go(func() error {
+			if err := errors.Join(r.Finish(working, &origin), r.Close()); err != nil {
+				return fmt.Errorf("restore %s: %w", r.from.Name(), err)
+			}
+			return nil
+		})
+	}
+	return work.Wait()
+}
+
+// copy copies a segment, unless another replica or an earlier attempt has.
+func (p *partitions) copy(ctx context.Context, r *rebuilt, s *catalog.Segment) error {
+	to := object.Stored{Store: p.Archive, Folder: catalog.FolderOf(r.id.Topic, r.id.Partition), Segment: s}
+	defer p.Progress.Add(s.Bytes)
+	return backup.Retry(ctx, func() error {
+		_, err := to.Table(ctx)
+		if !errors.Is(err, store.ErrNotFound) && !errors.Is(err, store.ErrDamaged) {
+			return err
+		}
+		if err := store.Copy(ctx, p.Source, p.plan.Stored(r.from, s).Path(), p.Archive, to.Path()); err != nil {
+			return err
+		}
+		_, err = to.Table(ctx)
+		return err
+	})
+}
+
+// close closes the logs that finish has not.
+func (p *partitions) close() {
+	for _, r := range p.all {
+		_ = r.Close() // the restore has failed, or it is closed already
+	}
+}

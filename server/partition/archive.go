@@ -1,0 +1,138 @@
+package partition
+
+import (
+	"errors"
+	"fmt"
+	"math"
+	"slices"
+	"sort"
+	"strconv"
+	"time"
+
+	"balsa/internal/archive/cache"
+	"balsa/internal/archive/catalog"
+	archive "balsa/internal/archive/replica"
+	"balsa/internal/invariant"
+	"balsa/internal/wire"
+	"balsa/log"
+	"balsa/raft"
+	"balsa/server/cluster"
+)
+
+// A tiered partition has its oldest records only in the archive. The local log is always asked first,
+// and the archive for the offsets before it:
+//
+//	log start          local log's first offset      archive's end           high watermark
+//	|---- archive only ----|---- archive and disk ----|---- disk only ----|
+
+var errNoArchive = errors.New("the records are in the archive, and this node has no setting archive")
+
+// archived returns the list of archived segments.
+func (p *Partition) archived() *catalog.Catalog {
+	if c := p.catalog.Load(); c != nil {
+		return c
+	}
+	return new(catalog.Catalog)
+}
+
+// changeCatalog applies a leader's change of the archived segments.
+func (m *machine) changeCatalog(e raft.Entry) {
+	var change catalog.Change
+	err := wire.Decode(e.Payload, &change)
+	invariant.Check(err == nil, "archive entry %d: %v", e.Index, err)
+	m.p.catalog.Store(m.p.archived().Apply(&change, m.p.logStartOffset()))
+	m.p.allowTrim()
+}
+
+func (p *Partition) inArchive() cache.Partition {
+	return cache.Partition{Name: p.name(), Folder: catalog.FolderOf(p.ID.Topic, p.ID.Partition), Catalog: p.archived()}
+}
+
+func (p *Partition) name() string { return p.Topic + "-" + strconv.Itoa(int(p.ID.Partition)) }
+
+// readArchive is read for an offset before the local log.
+func (p *Partition) readArchive(from, limit log.Offset, maxBytes int, minOne, committed bool) (log.Slice, []log.AbortedTxn, error) {
+	if p.cache == nil {
+		return log.Slice{}, nil, errNoArchive
+	}
+	r := cache.Request{Partition: p.inArchive(), From: from, Limit: limit, MaxBytes: maxBytes, MinOne: minOne, Loaded: p.wakeAll}
+	got, err := p.cache.Read(&r)
+	if got.Beyond {
+		return p.readLocal(max(from, r.Catalog.End()), limit, maxBytes, minOne, committed)
+	}
+	if !committed {
+		got.Aborted = nil
+	}
+	return got.Slice, got.Aborted, err
+}
+
+// epochs returns the first offset of each leader epoch in the archive and the local log.
+func (p *Partition) epochs() []catalog.EpochStart {
+	local := p.plog.Epochs() // first, because files are deleted only after the catalog has their epochs
+	epochs := p.archived().Epochs
+	if len(local) > 0 {
+		epochs = epochs[:sort.Search(len(epochs), func(k int) bool { return epochs[k].Epoch > local[0].Epoch })]
+	}
+	epochs = slices.Clone(epochs)
+	for _, e := range local {
+		if len(epochs) == 0 || e.Epoch > epochs[len(epochs)-1].Epoch {
+			epochs = append(epochs, catalog.EpochStart{Epoch: e.Epoch, Offset: e.Offset})
+		}
+	}
+	return epochs
+}
+
+// retentionPoint is log.Log.RetentionPoint for the archived and the local records together.
+func (p *Partition) retentionPoint(age time.Duration, bytes int64, now time.Time) log.Offset {
+	var point log.Offset
+	if c := p.archived(); c.LocalStart > p.logStartOffset() {
+		oldest, excess := int64(math.MinInt64), int64(-1)
+		if age >= 0 {
+			oldest = now.UnixMilli() - age.Milliseconds()
+		}
+		if local, err := p.plog.SizeFrom(c.End()); bytes >= 0 && err == nil {
+			excess = c.Bytes + local - bytes
+		}
+		if point = c.RetentionPoint(oldest, excess); point < c.LocalStart {
+			return point // local records go only after all older ones
+		}
+	}
+	first := p.plog.FirstOffset()
+	if local := p.plog.RetentionPoint(age, bytes, p.highWatermark(), now); local > first {
+		return max(point, local)
+	}
+	return point
+}
+
+// Leaders returns the partitions and coordinator shards that this node leads, for the archive.
+func (m *Manager) Leaders() []archive.Leader {
+	m.mu.RLock()
+	defer m.mu.RUnlock()
+	var led []archive.Leader
+	for _, r := range m.replicas {
+		l := r.group.Leadership()
+		if l.Leader != m.Node || !l.Ready {
+			continue
+		}
+		leader := archive.Leader{ID: r.id, Epoch: l.Epoch, Group: r.group, Log: r.plog}
+		if r.partition != nil {
+			leader.Name, leader.View = r.partition.name(), r.partition.archiveView
+		} else {
+			leader.Name = fmt.Sprintf("%s-%d", cluster.OffsetsTopic, r.shard)
+		}
+		led = append(led, leader)
+	}
+	return led
+}
+
+func (p *Partition) archiveView() archive.View {
+	c := p.config.Load()
+	return archive.View{
+		Catalog: p.archived(), LogStart: p.logStartOffset(), Stable: p.lastStableOffset(),
+		Dropped: p.compactionState().ripe, // no decision drops more
+		Policy: archive.Policy{
+			Tiered: c.Tiered, CopyDisabled: c.CopyDisabled, DeleteArchived: c.DeleteArchived, Compacted: c.CleanupCompact,
+			LocalAge: milliseconds(c.LocalRetentionMs), LocalBytes: c.LocalRetentionBytes, DeleteDelay: milliseconds(c.FileDeleteDelayMs),
+		},
+	}
+}

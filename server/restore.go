@@ -1,0 +1,79 @@
+package server
+
+import (
+	"cmp"
+	"context"
+	"errors"
+	"fmt"
+	"path/filepath"
+	"sync/atomic"
+
+	"balsa/internal/archive/backup"
+	"balsa/internal/platform"
+	"balsa/log"
+	"balsa/raft"
+	"balsa/server/config"
+	"balsa/server/internal/archiver"
+	"balsa/server/internal/membership"
+	"balsa/server/internal/restore"
+)
+
+// Errors of RestoreOn.
+var (
+	// ErrHasData means that the data directory is not empty. A restore overwrites nothing.
+	ErrHasData = membership.ErrHasData
+	// ErrSameArchive means that the new cluster has the archive of the old one.
+	ErrSameArchive = errors.New("a restored cluster needs an archive of its own, so that the backup stays as it is")
+)
+
+// RestoreOn writes the data directory of a node of a new cluster from a backup, for `balsa restore`.
+// Each node in c.Peers needs the same request. It returns the plan that it has carried out, and the
+// id of the new cluster. After an error a server refuses the directory, and RestoreOn may be called
+// again.
+func RestoreOn(ctx context.Context, p platform.Platform, c config.Config, q *backup.Request) (plan *backup.Plan, clusterID string, err error) {
+	if err := c.Validate(); err != nil {
+		return nil, "", err
+	}
+	if c.Join != "" && len(c.Peers) == 0 {
+		return nil, "", errors.New("a node that joins a cluster gets its data from that cluster: restore the nodes in peers, and start this one empty")
+	}
+	at := restore.Place{FS: p.FS, Source: q.Source, Partial: q.Partial, Progress: cmp.Or(q.Progress, new(atomic.Int64))}
+	if c.ArchiveLocation != "" {
+		if at.Archive, err = archiver.OpenStore(p, c.ArchiveLocation, &c.Archive); err != nil {
+			return nil, "", fmt.Errorf("archive: %w", err)
+		}
+		if at.Archive.Location == q.Source.Location {
+			return nil, "", ErrSameArchive
+		}
+	}
+	if plan, err = q.Plan(ctx); err != nil {
+		return nil, "", err
+	}
+	node, err := restore.NewNode(ctx, at, plan, &c)
+	if err != nil {
+		return plan, "", err
+	}
+	return plan, node.Image.ClusterID, writeRestored(ctx, p, &c, node)
+}
+
+func writeRestored(ctx context.Context, p platform.Platform, c *config.Config, node *restore.Node) error {
+	if err := p.FS.MkdirAll(c.DataDir); err != nil {
+		return fmt.Errorf("create data directory: %w", err)
+	}
+	lock, err := p.FS.Lock(filepath.Join(c.DataDir, "lock"))
+	if err != nil {
+		return fmt.Errorf("lock data directory %s: %w", c.DataDir, err)
+	}
+	defer lock.Close()
+	if err := membership.BeginRestore(p.FS, c.DataDir); err != nil {
+		return err
+	}
+	if err := node.WriteLogs(ctx); err != nil {
+		return err
+	}
+	image := node.Image
+	if err := raft.SeedMetadata(filepath.Join(c.DataDir, membership.MetadataDir), node.Nodes, log.Index(image.Version), image.Snapshot()); err != nil {
+		return err
+	}
+	return membership.FinishRestore(p.FS, c.DataDir, raft.NodeID(c.NodeID), image.ClusterID)
+}

@@ -1,0 +1,29 @@
+package txn
+
+import "balsa/internal/archive/verdict"
+
+// Outcomes returns a function that tells a restore what this shard knows of a transaction that is open
+// in a partition. Producers that it does not know have verdict.Abort.
+func (s *State) Outcomes() func(p Partition, producerID int64, epoch int16) verdict.Outcome {
+	byProducer := make(map[int64]*stored, len(s.transactions))
+	for _, t := range s.transactions {
+		byProducer[t.ProducerID] = t
+	}
+	return func(p Partition, producerID int64, epoch int16) verdict.Outcome {
+		t := byProducer[producerID]
+		if t == nil {
+			return verdict.Abort
+		}
+		bumped := t.Version >= versionEpochBump && t.Status.commits()
+		_, added := t.partitions[p]
+		switch {
+		case bumped && epoch != t.Epoch-1, !bumped && epoch != t.Epoch:
+			return verdict.Abort
+		case added && (t.Status == Ongoing || t.Status == PrepareCommit):
+			return verdict.Pending
+		case bumped && t.Status == CompleteCommit: // without the bump it may be a later transaction
+			return verdict.Commit
+		}
+		return verdict.Abort
+	}
+}
