@@ -16,8 +16,8 @@ const ledWithin = 20 * time.Second
 // Afterwards every partition must soon have a leader without a restart of any node. In the end the
 // power fails, because the page caches still have data that failed fsyncs did not write.
 func TestDisks(t *testing.T) {
-	disks := map[int32]*lossy.Disk{}
-	s := newSuite(t, *nodes, onLossyDisks(t, disks))
+	disks := lossy.Disks{}
+	s := newSuite(t, *nodes, disks.Under(t))
 	s.startLoad()
 	var outages []time.Duration
 	for round := range *rounds {

@@ -6,8 +6,6 @@ import (
 	"syscall"
 	"testing"
 	"time"
-
-	"balsa/test/harness"
 )
 
 // TestPause stops one node with SIGSTOP for up to eight seconds, long enough for new leaders to be
@@ -21,10 +19,8 @@ func TestPause(t *testing.T) {
 		s.pause(time.Second)
 		victim, _ := s.victim()
 		outage := s.load.Fault()
-		s.Must(victim.Signal(syscall.SIGSTOP))
-		stoppedUntil := time.Now().Add(s.Random(8 * time.Second))
-		awaitStopped(s, victim)
-		time.Sleep(time.Until(stoppedUntil))
+		s.Must(victim.Pause())
+		s.pause(8 * time.Second)
 		if round%3 == 2 {
 			s.Must(victim.Kill())
 			s.Must(victim.Process.Start())
@@ -40,17 +36,4 @@ func TestPause(t *testing.T) {
 	}
 	s.logOutages("one node stopped", outages)
 	s.finish()
-}
-
-// awaitStopped waits until the process is stopped.
-func awaitStopped(s *suite, n *harness.Node) {
-	s.Helper()
-	for end := time.Now().Add(patience); time.Now().Before(end); time.Sleep(time.Millisecond) {
-		stopped, err := harness.Stopped(n.PID())
-		s.Must(err)
-		if stopped {
-			return
-		}
-	}
-	s.Fatalf("%s does not stop", n.Name)
 }

@@ -3,7 +3,6 @@
 package crash
 
 import (
-	"syscall"
 	"testing"
 	"time"
 
@@ -26,8 +25,8 @@ func TestPowerCutOne(t *testing.T) {
 }
 
 func powerCuts(t *testing.T, choose func(*suite) []*harness.Node) {
-	disks := map[int32]*lossy.Disk{}
-	s := newSuite(t, *nodes, onLossyDisks(t, disks))
+	disks := lossy.Disks{}
+	s := newSuite(t, *nodes, disks.Under(t))
 	s.startLoad()
 	var total lossy.Loss
 	for range *rounds {
@@ -45,25 +44,8 @@ func powerCuts(t *testing.T, choose func(*suite) []*harness.Node) {
 
 // cutPower cuts the power of some nodes, starts them again, and adds the losses of their disks to
 // total.
-func (s *suite) cutPower(disks map[int32]*lossy.Disk, victims []*harness.Node, total *lossy.Loss) {
+func (s *suite) cutPower(disks lossy.Disks, victims []*harness.Node, total *lossy.Loss) {
 	s.Helper()
-	// Stop all nodes before the first disk loses anything, because a power cut stops them at the
-	// same moment.
-	for _, n := range victims {
-		s.Must(n.Signal(syscall.SIGSTOP))
-	}
-	for _, n := range victims {
-		awaitStopped(s, n)
-		l, err := disks[n.ID].Crash(s.Rand.IntN(101), s.Rand.Uint64())
-		s.Must(err)
-		total.PagesLost += l.PagesLost
-		total.PagesKept += l.PagesKept
-		total.NamesLost += l.NamesLost
-		total.NamesKept += l.NamesKept
-		s.Must(n.Kill())
-	}
-	for _, n := range victims {
-		s.Must(disks[n.ID].Mount())
-	}
+	s.Must(disks.CutPower(victims, s.Rand, total))
 	s.Must(s.Cluster.Restore(s.Within(patience), victims...))
 }

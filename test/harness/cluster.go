@@ -20,6 +20,7 @@ type Options struct {
 	Dir    string   // for data and logs
 	Nodes  int      // 1: a single node without peers
 	Flags  []string // more flags of `balsa server`
+	Env    []string // see Process.Env
 	SQS    bool     // serve clients of Amazon SQS
 	// DataDir, if set, returns the data directory of a node; default Dir/node-N/data.
 	DataDir func(id int32) string
@@ -77,7 +78,7 @@ func newNode(o Options, id int32, port, sqsPort int, peers []string) (*Node, err
 		n.DataDir = o.DataDir(id)
 	}
 	n.Name = fmt.Sprintf("node %d", id)
-	n.Log = filepath.Join(dir, "log")
+	n.Log, n.Env = filepath.Join(dir, "log"), o.Env
 	n.Argv = []string{o.Binary, "server", "--node-id", fmt.Sprint(id), "--data-dir", n.DataDir, "--listen", n.Address}
 	if len(peers) > 1 {
 		n.Argv = append(n.Argv, "--peers", strings.Join(peers, ","))

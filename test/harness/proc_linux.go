@@ -111,3 +111,16 @@ func DiskWritten() (int64, error) {
 
 // Stopped says whether a process is stopped by SIGSTOP.
 func Stopped(pid int) (bool, error) { return proc.Stopped(pid) }
+
+// Pause stops the process with SIGSTOP, and waits until it stands still.
+func (p *Process) Pause() error {
+	if err := p.Signal(syscall.SIGSTOP); err != nil {
+		return err
+	}
+	for end := time.Now().Add(time.Minute); time.Now().Before(end); time.Sleep(time.Millisecond) {
+		if stopped, err := Stopped(p.PID()); stopped || err != nil {
+			return err
+		}
+	}
+	return fmt.Errorf("%s does not stop", p.Name)
+}

@@ -16,6 +16,7 @@ import (
 type Process struct {
 	Name string   // for messages
 	Argv []string // program and arguments
+	Env  []string // NAME=value, in addition to the environment of this process
 	Log  string   // file that stdout and stderr are appended to
 
 	mu      sync.Mutex
@@ -32,7 +33,7 @@ func (p *Process) Start() error {
 	}
 	defer out.Close()
 	cmd := exec.Command(p.Argv[0], p.Argv[1:]...)
-	cmd.Stdout, cmd.Stderr = out, out
+	cmd.Stdout, cmd.Stderr, cmd.Env = out, out, append(os.Environ(), p.Env...)
 	cmd.SysProcAttr = processAttributes()
 	if err := cmd.Start(); err != nil {
 		return fmt.Errorf("start %s: %w", p.Name, err)
