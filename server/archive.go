@@ -7,9 +7,14 @@ import (
 	"github.com/twmb/franz-go/pkg/kerr"
 	"github.com/twmb/franz-go/pkg/kmsg"
 
+	"balsa/internal/archive/replica"
 	"balsa/server/cluster"
 	"balsa/server/internal/archiver"
 )
+
+// Led returns the partitions and coordinator shards that this broker leads. The simulation compares
+// their catalogs with the store.
+func (s *Server) Led() []replica.Leader { return s.manager.Leaders() }
 
 // openArchive prepares the archive, if the settings name one.
 func (s *Server) openArchive() (err error) {
