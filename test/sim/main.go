@@ -49,6 +49,7 @@ type flags struct {
 	plan, undone     string
 	limit            time.Duration
 	all, cases, race bool
+	archive          bool
 	real             string
 	scale            bool
 	nodes            string
@@ -69,6 +70,7 @@ func main() {
 	flag.BoolVar(&f.scale, "scale", false, "measure traffic, memory and recovery of clusters of several sizes")
 	flag.StringVar(&f.nodes, "nodes", "3,6,9,15", "the `sizes` of the clusters of -scale")
 	flag.IntVar(&f.replicas, "replicas", 300, "replicas on each node, for -scale")
+	flag.BoolVar(&f.archive, "archive", false, "leave out the seeds whose plans have no archive")
 	flag.BoolVar(&f.all, "all", false, "go on after a failure, and explain none")
 	flag.BoolVar(&f.race, "race", false, "with the race detector")
 	flag.BoolVar(&s.keep, "keep", false, "also keep the logs of runs that pass")
@@ -141,6 +143,9 @@ func (s *session) plans(f flags) (iter.Seq[*plan.Plan], error) {
 	case f.seed == 0:
 		count := cmp.Or(f.count, 300)
 		fmt.Printf("%d seeds from %d on\n", count, f.first)
+		if f.archive {
+			return slices.Values(slices.DeleteFunc(slices.Collect(seeds(f.first, count, f.race)), func(p *plan.Plan) bool { return p.Archive == nil })), nil
+		}
 		return seeds(f.first, count, f.race), nil
 	}
 	fmt.Print(p)

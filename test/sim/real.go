@@ -27,7 +27,7 @@ func realPlans(which string, first uint64, count int) (iter.Seq[*plan.Plan], err
 	}
 	var plans []*plan.Plan
 	for seed := first; len(plans) < count; seed++ {
-		if p := plan.New(seed).Only(wanted, processes.CanTake); slices.ContainsFunc(p.Steps, func(s plan.Step) bool { return s.Kind.IsFault() }) && !p.Grown {
+		if p := plan.WithoutArchive(seed).Only(wanted, processes.CanTake); slices.ContainsFunc(p.Steps, func(s plan.Step) bool { return s.Kind.IsFault() }) && !p.Grown {
 			plans = append(plans, &p)
 		}
 	}

@@ -34,10 +34,10 @@ func (s *summary) add(r *run) {
 // enoughRuns is a number of seeds that must cover everything.
 const enoughRuns = 300
 
-// uncovered returns the faults that never fired, the operations that never succeeded, and the
-// moments at which no step was taken.
+// uncovered returns the faults that never fired, the operations that never succeeded, the
+// moments at which no step was taken, and the uses of the archive that never happened.
 func (s *summary) uncovered() (missing []string) {
-	for _, k := range plan.Faults() {
+	for _, k := range append(plan.Faults(), plan.StoreFaults()...) {
 		missing = append(missing, "fault: "+string(k))
 	}
 	for _, k := range plan.Operations() {
@@ -45,6 +45,9 @@ func (s *summary) uncovered() (missing []string) {
 	}
 	for _, m := range plan.Moments() {
 		missing = append(missing, "step at: "+string(m))
+	}
+	for _, what := range plan.ArchiveGoals() {
+		missing = append(missing, "archive: "+string(what))
 	}
 	return slices.DeleteFunc(missing, func(what string) bool { return s.covered[what] > 0 })
 }

@@ -27,6 +27,9 @@ type harm struct {
 }
 
 func (h *harm) begin(k plan.StepKind) (heal func()) {
+	if k.IsStoreFault() { // the store must not keep a partition from working
+		return func() {}
+	}
 	switch k {
 	case plan.ClockJump, plan.ClockDrift, plan.Busy, plan.DropAnswers:
 		return func() {}

@@ -106,6 +106,8 @@ var logged = map[string]plan.Moment{
 	"group member is fenced":                                     "",
 	"transaction timed out and is aborted":                       "",
 	"cannot write dead letters, trying again":                    "",
+	"deleted an orphan in the archive":                           "",
+	"restored a topic from the backup":                           "",
 	"the journal is used again":                                  "",
 	"the clock was set: locks and delays keep their length":      "",
 }

@@ -11,6 +11,7 @@ import (
 	"time"
 	"weak"
 
+	"balsa/internal/archive/store"
 	"balsa/internal/platform"
 	"balsa/log/vfs"
 	"balsa/server"
@@ -55,7 +56,7 @@ func (n *node) addresses() work.Node {
 
 func (w *World) newNode(id int32) *node {
 	s := w.plan.Settings
-	n := &node{id: id, disk: disk.New(disk.Config{Dir: filepath.Join(w.dir.Disks(), fmt.Sprint("node", id)), Size: s.DiskSize, Fsync: s.Fsync, Read: s.Read, CopyOnWrite: s.CopyOnWrite})}
+	n := &node{id: id, disk: disk.New(disk.Config{Dir: filepath.Join(w.dir.Disks(), w.name, fmt.Sprint("node", id)), Size: s.DiskSize, Fsync: s.Fsync, Read: s.Read, CopyOnWrite: s.CopyOnWrite})}
 	n.world, n.name, n.ip, n.machine.boot, n.machine.ended = w, fmt.Sprint("node", id), nodeIP(id), n.boot, n.ended
 	n.joins.Store(int(id) > w.plan.Founders())
 	return n
@@ -64,6 +65,9 @@ func (w *World) newNode(id int32) *node {
 func (n *node) config(dir string) config.Config {
 	c, at := work.BrokerConfig(n.world.plan, n.id), n.addresses()
 	c.DataDir, c.Listen, c.SQSListen, c.AdminListen = dir, at.Kafka, at.SQS, at.Admin
+	if n.world.archive != nil {
+		c.ArchiveLocation = n.world.archive.location
+	}
 	var others []string
 	for id := range int32(n.world.plan.Founders()) {
 		c.Peers = append(c.Peers, config.Peer{ID: id + 1, Address: peerAddress(id + 1)})
@@ -101,6 +105,9 @@ func (n *node) boot(in *instance) func(context.Context) {
 	}
 	n.serving.Store(b)
 	on := platform.Platform{FS: b.mount, DiskUsage: b.mount.Usage, Listen: in.host.Listen, Dial: in.host.DialContext}
+	if w.archive != nil {
+		on.Archive = func(string) store.Store { return w.archive.connect(n, in) }
+	}
 	logger := slog.New(newLogHandler(n, in))
 	return func(ctx context.Context) {
 		s, err := server.NewOn(on, n.config(b.mount.Dir), logger)

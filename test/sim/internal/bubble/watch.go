@@ -28,6 +28,9 @@ func (w *World) watch(ctx context.Context) {
 		synced.look(image, w.Env.History.Now())
 		if looks%5 == 0 {
 			available.look(image, w.Env.History.Now())
+			if w.archive != nil {
+				w.archive.look(image)
+			}
 		}
 	}
 }

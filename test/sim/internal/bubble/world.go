@@ -27,11 +27,13 @@ import (
 // World is the machines of one run. It implements director.Cluster.
 type World struct {
 	*director.Director
+	name    string
 	plan    *plan.Plan
 	dir     director.Dir
 	out     io.Writer
 	network *network.Network
 	moments moments
+	archive *archive // nil: the plan has none
 
 	processes atomic.Int64 // that were started
 	running   atomic.Int64 // programs that have not returned, also killed ones
@@ -46,9 +48,18 @@ type World struct {
 
 // New returns the machines for the plan of env. Call it in a bubble. out gets the logs of the nodes.
 func New(env *work.Env, dir director.Dir, out io.Writer) *World {
-	w := &World{plan: env.Plan, dir: dir, out: out, network: network.New(env.Plan.Settings.Latency), clients: map[string][]*machine{}}
-	env.History, env.Cluster = history.New(), w
+	env.History = history.New()
+	return newWorld(env, dir, out, "first")
+}
+
+// newWorld returns a cluster. Its name sets its disks and its archive apart from those of another.
+func newWorld(env *work.Env, dir director.Dir, out io.Writer, name string) *World {
+	w := &World{name: name, plan: env.Plan, dir: dir, out: out, network: network.New(env.Plan.Settings.Latency), clients: map[string][]*machine{}}
+	env.Cluster = w
 	w.Director = &director.Director{Env: env, Cluster: w}
+	if w.plan.Archive != nil {
+		w.archive = newArchive(w)
+	}
 	for id := range int32(w.plan.Nodes) {
 		w.nodes = append(w.nodes, w.newNode(id+1))
 	}
@@ -66,11 +77,19 @@ func (w *World) Run(ctx context.Context) director.Result {
 	}
 	watching, stop := context.WithCancel(ctx)
 	go w.watch(watching)
+	lose := w.planLoss()
 	healed := w.Director.Run(ctx)
+	lost := lose()
 	stop()
 	took := w.Env.History.Now()
+	if healed && w.archive != nil {
+		healed = w.restoreTopic(ctx) && w.archive.awaitOrder(ctx)
+	}
 	if healed {
 		w.inspect()
+	}
+	if healed && w.plan.HasBackup() && len(w.Result().Violations) == 0 {
+		w.restoreCluster(ctx, lost)
 	}
 	result := w.Result()
 	result.Duration = took

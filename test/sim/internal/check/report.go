@@ -47,6 +47,9 @@ const (
 	FalseSync  Kind = "wrongly in sync"
 	Elected    Kind = "election without a reason"
 	Leak       Kind = "left behind"
+	Unarchived Kind = "missing from the archive"
+	Recopied   Kind = "archived records copied"
+	NoRestore  Kind = "restore fails"
 	Crash      Kind = "crash"
 )
 

@@ -33,7 +33,14 @@ const endOfTime = time.Duration(math.MaxInt64)
 
 // Check checks the events of the topic.
 func (s Stream) Check(events []*history.Event, r *Report) {
-	c := streamCheck{
+	c := s.index(events, r)
+	c.checkFinal(of(events, history.Final))
+	c.checkReaders(events)
+	c.checkGroup(events)
+}
+
+func (s Stream) index(events []*history.Event, r *Report) *streamCheck {
+	c := &streamCheck{
 		Stream:    s,
 		records:   locate(events, func([]*history.Event, time.Duration) bool { return false }, r),
 		report:    r,
@@ -50,9 +57,7 @@ func (s Stream) Check(events []*history.Event, r *Report) {
 		c.starts[e.Partition] = max(c.starts[e.Partition], e.Offset)
 	}
 	c.findStored(c.checkTransactions(events))
-	c.checkFinal(of(events, history.Final))
-	c.checkReaders(events)
-	c.checkGroup(events)
+	return c
 }
 
 // checkTransactions checks that no record is read before its commit. It returns the transactions

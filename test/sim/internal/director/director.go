@@ -49,6 +49,8 @@ type Result struct {
 type Director struct {
 	Env     *work.Env
 	Cluster Cluster
+	// OnLoad is called when the load begins. It may be nil.
+	OnLoad func()
 
 	works   map[string]work.Work // by topic
 	scratch scratchTopics
@@ -58,8 +60,9 @@ type Director struct {
 	// metadata need not survive both at once.
 	leaving, lostDisk atomic.Bool
 
-	mu     sync.Mutex // guards result
-	result Result
+	mu           sync.Mutex // guards the fields below
+	result       Result
+	disturbances []disturbance
 }
 
 // Cover counts something that the run has covered. It is safe for concurrent use.
@@ -174,6 +177,12 @@ func (d *Director) create(c *work.Client) error {
 
 // load runs the clients and the steps, and returns when all faults have ended.
 func (d *Director) load() {
+	if a := d.Env.Plan.Archive; a != nil {
+		time.Sleep(a.Warmup)
+	}
+	if d.OnLoad != nil {
+		d.OnLoad()
+	}
 	d.Cluster.Note("the load begins")
 	d.Env.BeginLoad()
 	for _, w := range d.works {

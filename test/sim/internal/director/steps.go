@@ -17,9 +17,16 @@ const momentPatience = 8 * time.Second
 func (d *Director) take(s plan.Step) {
 	actor, release := int32(0), func() {}
 	if s.When != "" {
-		if actor, release = d.Cluster.Await(s.When, s.Topic, momentPatience); actor != 0 {
+		patience := momentPatience
+		if s.When == plan.Sweep { // sweeps are rare
+			patience = d.Env.Plan.Duration - 5*time.Second
+		}
+		if actor, release = d.Cluster.Await(s.When, s.Topic, patience); actor != 0 {
 			d.Cover("step at", string(s.When))
 		}
+	}
+	if s.Kind == plan.Flap || s.Kind.IsFault() && s.Kind != plan.DropAnswers && s.Target != plan.Client {
+		defer d.Disturb()()
 	}
 	random := rand.New(rand.NewPCG(s.Seed, 0)) //nolint:gosec // must be repeatable
 	if !s.Kind.IsFault() {

@@ -37,12 +37,23 @@ func (d *Director) useScratchTopic(c *work.Client, s plan.Step) error {
 	name := fmt.Sprint("scratch-", s.Seed)
 	ctx, cancel := context.WithTimeout(c.Ctx, 10*time.Second+s.For)
 	defer cancel()
-	_, err := c.Admin().CreateTopic(ctx, 1, int16(d.Env.Plan.Replicas), nil, name)
+	configs := map[string]*string{}
+	if a := d.Env.Plan.Archive; a != nil {
+		for config, value := range work.ArchiveConfigs(a, true) {
+			configs[config] = &value
+		}
+	}
+	_, err := c.Admin().CreateTopic(ctx, 1, int16(d.Env.Plan.Replicas), configs, name)
 	if d.scratch.changed(name, true, err); err != nil {
 		return err
 	}
 	c.Kafka().Produce(ctx, &kgo.Record{Topic: name, Value: []byte(name)}, nil)
 	err = work.OperatorOf(c.Kafka()).Grow(ctx, name, 2)
+	if a := d.Env.Plan.Archive; a != nil {
+		for range 4 { // so that some segments are sealed
+			c.Kafka().ProduceSync(ctx, &kgo.Record{Topic: name, Value: make([]byte, a.SegmentBytes/2)})
+		}
+	}
 	if s.Seed%2 == 0 {
 		return err
 	}

@@ -19,6 +19,7 @@ const (
 	Assign   Op = "assign"   // Partition: the reader may continue anywhere in it
 	Start    Op = "start"    // the place is the log start
 	Truncate Op = "truncate" // asks to move the log start to the place
+	End      Op = "end"      // the place is the log end of a restored partition
 	Commit   Op = "commit"   // Txn
 	Abort    Op = "abort"    // Txn
 )

@@ -27,7 +27,16 @@ type generator struct {
 
 // New returns the plan of a seed.
 func New(seed uint64) Plan {
-	g := generator{Rand: rand.New(rand.NewPCG(seed, 0))} //nolint:gosec // must be repeatable
+	g := newGenerator(seed)
+	g.archive()
+	return g.sorted()
+}
+
+// WithoutArchive returns the plan of a seed without an archive and the steps that come with it.
+func WithoutArchive(seed uint64) Plan { return newGenerator(seed).sorted() }
+
+func newGenerator(seed uint64) *generator {
+	g := &generator{Rand: rand.New(rand.NewPCG(seed, 0))} //nolint:gosec // must be repeatable
 	g.Seed, g.Duration = seed, duration
 	g.Nodes, g.Replicas = pick(g.Rand, 3, 3, 3, 3, 4, 5), 3
 	if g.Nodes == 5 {
@@ -48,6 +57,10 @@ func New(seed uint64) Plan {
 	if !g.Calm() {
 		g.fittingStories()
 	}
+	return g
+}
+
+func (g *generator) sorted() Plan {
 	slices.SortStableFunc(g.Steps, func(a, b Step) int { return cmp.Compare(a.At, b.At) })
 	return g.Plan
 }

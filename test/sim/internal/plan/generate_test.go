@@ -2,6 +2,7 @@ package plan
 
 import (
 	"reflect"
+	"slices"
 	"testing"
 )
 
@@ -21,7 +22,7 @@ func TestPlansKeepWithinThePromises(t *testing.T) {
 			}
 		}
 	}
-	for _, k := range append(Faults(), Operations()...) {
+	for _, k := range slices.Concat(Faults(), StoreFaults(), Operations()) {
 		if !seen[k] {
 			t.Errorf("no plan has a %s", k)
 		}

@@ -76,6 +76,18 @@ const (
 	ClockDrift     StepKind = "clock drift"           // the distance in the end
 )
 
+// The faults of the archive's store, as some nodes see it. A comment names the meaning of Step.Value.
+const (
+	StoreOutage      StepKind = "store outage"
+	FailStore        StepKind = "failing store" // the percentage of requests that fail
+	SlowStore        StepKind = "slow store"    // the longest time for a request
+	HangStore        StepKind = "hanging store"
+	LoseStoreAnswers StepKind = "lost answers of the store" // the percentage that fails after its effect
+	LatePuts         StepKind = "late uploads"              // the longest time from a failure to the effect
+	DropPuts         StepKind = "dropped uploads"           // their percentage; the store confirms them
+	ChangePuts       StepKind = "changed uploads"           // likewise
+)
+
 // The operations.
 const (
 	HandOver     StepKind = "hand-over"
@@ -94,7 +106,12 @@ const (
 	Redrive      StepKind = "redrive"
 )
 
-// Faults lists all faults.
+// StoreFaults lists the faults of the store.
+func StoreFaults() []StepKind {
+	return []StepKind{StoreOutage, FailStore, SlowStore, HangStore, LoseStoreAnswers, LatePuts, DropPuts, ChangePuts}
+}
+
+// Faults lists the faults of machines and of the network.
 func Faults() []StepKind {
 	return []StepKind{
 		Kill, PowerCut, Restart, Pause, Busy, Stall, StallRequests, StallProposals, StallFetches,
@@ -112,7 +129,10 @@ func Operations() []StepKind {
 }
 
 // IsFault reports whether k is a fault.
-func (k StepKind) IsFault() bool { return slices.Contains(Faults(), k) }
+func (k StepKind) IsFault() bool { return slices.Contains(Faults(), k) || k.IsStoreFault() }
+
+// IsStoreFault reports whether k is a fault of the store.
+func (k StepKind) IsStoreFault() bool { return slices.Contains(StoreFaults(), k) }
 
 // IsStall reports whether k makes some functions stall.
 func (k StepKind) IsStall() bool {
@@ -149,9 +169,11 @@ const (
 	Checkpoint Moment = "checkpoint"
 	Deletion   Moment = "deletion of a file"
 	Fsync      Moment = "fsync"
+	Upload     Moment = "upload of a segment"
+	Sweep      Moment = "sweep of the archive"
 )
 
 // Moments lists all moments.
 func Moments() []Moment {
-	return []Moment{Candidacy, Election, Transfer, Membership, Conflict, Recovery, Opening, Compacting, Checkpoint, Deletion, Fsync}
+	return []Moment{Candidacy, Election, Transfer, Membership, Conflict, Recovery, Opening, Compacting, Checkpoint, Deletion, Fsync, Upload, Sweep}
 }

@@ -24,6 +24,7 @@ type Plan struct {
 	Replicas int           // of the works' topics
 	Duration time.Duration // of the load; all steps begin within it
 	Settings Settings
+	Archive  *Archive `json:",omitempty"` // nil: the cluster has none
 	Work     []Work
 	Steps    []Step // by time
 }
@@ -123,9 +124,9 @@ func (s Step) String() string {
 	}
 	text += fmt.Sprintf(" (%s) for %v", s.Topic, s.For)
 	switch s.Kind {
-	case SlowDisk, Delay, Busy, Stall, StallRequests, StallProposals, StallFetches, Flap, ClockJump, ClockDrift:
+	case SlowDisk, Delay, Busy, Stall, StallRequests, StallProposals, StallFetches, Flap, ClockJump, ClockDrift, SlowStore, LatePuts:
 		text += fmt.Sprintf(", by %v", time.Duration(s.Value))
-	case FailDisk, FullDisk, Reset, DropAnswers, Silence:
+	case FailDisk, FullDisk, Reset, DropAnswers, Silence, FailStore, LoseStoreAnswers, DropPuts, ChangePuts:
 		text += fmt.Sprintf(", %d %%", s.Value)
 	}
 	return text
@@ -134,6 +135,9 @@ func (s Step) String() string {
 func (p *Plan) String() string {
 	var b strings.Builder
 	fmt.Fprintf(&b, "seed %d, order %d: %d nodes (%d founders), %d replicas, %v of load\n  %+v\n", p.Seed, p.Order, p.Nodes, p.Founders(), p.Replicas, p.Duration, p.Settings)
+	if p.Archive != nil {
+		fmt.Fprintf(&b, "  archive: %+v\n", *p.Archive)
+	}
 	for _, w := range p.Work {
 		fmt.Fprintf(&b, "  %s: %d partitions, every %v, with %v\n", w.Topic, w.Partitions, w.Pace, w.With)
 	}

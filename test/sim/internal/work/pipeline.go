@@ -32,6 +32,7 @@ func (p *pipeline) Start() {
 		}
 	})
 	p.readers(1, "reader", reader(p.output()))
+	p.startRereader(p.output())
 }
 
 // copy copies the records of one poll in a transaction. The key of a copy is its original's ID.

@@ -193,12 +193,13 @@ func (q *queueWork) limitSize(c *Client, during time.Duration) error {
 	}
 }
 
-func (q *queueWork) Check(r *check.Report) {
+func (q *queueWork) Check(r *check.Report) { q.promise().Check(q.History.Of(q.Topic), r) }
+
+func (q *queueWork) promise() check.Queue {
 	spec := q.spec()
-	promise := check.Queue{
+	return check.Queue{
 		Groups: q.groups(), Ordered: spec.Ordered, MaxDeliveries: maxDeliveries, Window: spec.Window, TTL: spec.TTL, Skew: q.Plan.Skew(),
 		// The other doors fetch ahead of their workers.
 		AllSeen: q.Kind == plan.FIFO && q.Plan.Calm(),
 	}
-	promise.Check(q.History.Of(q.Topic), r)
 }

@@ -4,6 +4,7 @@ import (
 	"context"
 	"errors"
 	"fmt"
+	"maps"
 	"math/rand/v2"
 	"strconv"
 	"time"
@@ -36,6 +37,9 @@ func (t topic) configs() map[string]string {
 	if t.Has(plan.Compaction) {
 		configs["cleanup.policy"], configs["min.cleanable.dirty.ratio"] = "compact", "0.1"
 		configs["segment.ms"], configs["delete.retention.ms"] = "2000", "2000"
+	}
+	if t.Plan.Archive != nil {
+		maps.Copy(configs, ArchiveConfigs(t.Plan.Archive, t.CanBeTiered()))
 	}
 	return configs
 }
@@ -232,7 +236,9 @@ func reader(topic string) func(*Client) {
 }
 
 // seal writes the last record of each partition.
-func (t topic) seal(c *Client, name string) error {
+func (t topic) seal(c *Client, name string) error { return t.sealWith(c, name, lastKey) }
+
+func (t topic) sealWith(c *Client, name, key string) error {
 	keep := []kadm.AlterConfig{{Name: "retention.ms", Value: new("-1")}}
 	if t.Has(plan.Retention) {
 		if _, err := c.Admin().AlterTopicConfigs(c.Ctx, keep, name); err != nil {
@@ -240,7 +246,7 @@ func (t topic) seal(c *Client, name string) error {
 		}
 	}
 	for partition := range int32(t.Partitions) {
-		e := history.Event{Op: history.Send, Topic: name, ID: c.newID(), Key: lastKey, Partition: partition, Offset: -1}
+		e := history.Event{Op: history.Send, Topic: name, ID: c.newID(), Key: key, Partition: partition, Offset: -1}
 		ctx, cancel := context.WithTimeout(c.Ctx, Patience)
 		call := c.begin(e)
 		r, err := c.Kafka().ProduceSync(ctx, c.recordOf(e)).First()
@@ -253,7 +259,9 @@ func (t topic) seal(c *Client, name string) error {
 }
 
 // readAll reads a sealed topic as the final reader.
-func (t topic) readAll(c *Client, name string) error {
+func (t topic) readAll(c *Client, name string) error { return t.readUpTo(c, name, lastKey) }
+
+func (t topic) readUpTo(c *Client, name, key string) error {
 	kafka := c.connect(c.consumerOptions(name)...)
 	defer kafka.Close()
 	ctx, cancel := context.WithTimeout(c.Ctx, Patience)
@@ -263,7 +271,7 @@ func (t topic) readAll(c *Client, name string) error {
 			return fmt.Errorf("a new reader does not get to the end of %d partitions of %s", open, name)
 		}
 		for _, r := range c.noteReads(history.Final, "", kafka.PollFetches(ctx)) {
-			if string(r.Key) == lastKey {
+			if string(r.Key) == key {
 				open--
 			}
 		}

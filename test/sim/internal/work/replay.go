@@ -30,9 +30,11 @@ type replay struct {
 	finished  atomic.Bool
 }
 
+func (q *replay) idleGroup() string { return q.Topic + ".idle" }
+
 func (q *replay) Create(c *Client) error {
 	spec := q.spec()
-	spec.Groups, spec.MaxDeliveries, spec.NoDeadLetters = []string{q.Topic, q.Topic + ".idle"}, 1000, true
+	spec.Groups, spec.MaxDeliveries, spec.NoDeadLetters = []string{q.Topic, q.idleGroup()}, 1000, true
 	_, err := c.queues().Create(c.Ctx, spec)
 	return err
 }

@@ -7,7 +7,8 @@ import (
 	"balsa/test/sim/internal/plan"
 )
 
-// BrokerConfig returns the settings that a plan gives a node, without its addresses and directory.
+// BrokerConfig returns the settings that a plan gives a node, without its addresses, its
+// directory and the location of its archive.
 func BrokerConfig(p *plan.Plan, node int32) config.Config {
 	c, s := config.Default(), p.Settings
 	c.NodeID, c.AutoCreate = node, false
@@ -15,6 +16,13 @@ func BrokerConfig(p *plan.Plan, node int32) config.Config {
 	c.MinSessionTimeout, c.ConsumerSession, c.ConsumerHeartbeat = time.Second, s.Session, time.Second
 	if s.FollowerReads {
 		c.Rack, c.ReplicaSelector = Rack(node), config.RackAwareReplicaSelector
+	}
+	if a := p.Archive; a != nil {
+		const leastCache = 4 << 20
+		c.ArchiveCacheBytes, c.Backup, c.BackupRetention = leastCache, p.HasBackup(), a.BackupRetention
+		if a.ByDefault {
+			c.ArchiveAfter = a.LocalRetention
+		}
 	}
 	return c
 }

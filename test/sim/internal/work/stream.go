@@ -19,6 +19,7 @@ func (s *stream) Create(c *Client) error { return s.createTopic(c, s.Topic) }
 func (s *stream) Start() {
 	s.writers(1, "producer", produce)
 	s.writers(1, "pipeliner", producePipelined)
+	s.startRereader(s.Topic)
 	if s.Has(plan.CommandLine) && s.Follow != nil {
 		s.readers(1, "reader", func(c *Client) { follow(c, "") })
 		s.readers(2, "member", func(c *Client) { follow(c, s.Topic) })
@@ -128,13 +129,17 @@ func inOrder(steps ...func() error) error {
 	return nil
 }
 
-func (s *stream) Check(r *check.Report) {
-	events := s.History.Of(s.Topic)
+func (s *stream) promise() check.Stream {
 	promise := check.Stream{Compacted: s.Has(plan.Compaction), Skew: s.Plan.Skew(), Group: s.Topic}
 	if s.Has(plan.Retention) {
 		promise.Retention = retention
 	}
-	promise.Check(events, r)
+	return promise
+}
+
+func (s *stream) Check(r *check.Report) {
+	events := s.History.Of(s.Topic)
+	s.promise().Check(events, r)
 	check.Registers(events, r)
 	check.Commits(events, r)
 }

@@ -19,6 +19,7 @@ func (t *transactions) Create(c *Client) error { return t.createTopic(c, t.Topic
 func (t *transactions) Start() {
 	t.writers(2, "producer", transact)
 	t.readers(1, "reader", reader(t.Topic))
+	t.startRereader(t.Topic)
 }
 
 func (c *Client) transactionOptions() []kgo.Opt {

@@ -33,6 +33,8 @@ type Work interface {
 	Finish(c *Client) error
 	// Check checks the history.
 	Check(r *check.Report)
+	// CheckRestored uses the topic after a restore from the backup, and compares it with the history.
+	CheckRestored(c *Client, loss check.Loss, r *check.Report) error
 }
 
 // New returns the clients for a work of the plan.

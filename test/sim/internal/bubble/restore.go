@@ -1,0 +1,152 @@
+package bubble
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"slices"
+	"strings"
+	"sync"
+	"time"
+
+	"balsa/internal/archive/backup"
+	"balsa/internal/archive/store"
+	"balsa/internal/platform"
+	"balsa/log/vfs"
+	"balsa/server"
+	"balsa/server/cluster"
+	"balsa/test/sim/internal/bucket"
+	"balsa/test/sim/internal/check"
+	"balsa/test/sim/internal/plan"
+	"balsa/test/sim/internal/work"
+)
+
+// remains is the store of a cluster that was lost.
+type remains struct {
+	check.Loss
+	bucket *bucket.Bucket
+}
+
+// planLoss copies the store at the time at which the plan loses the cluster. The copy equals the store
+// of a cluster that is destroyed then. The cluster itself runs on, so all its other checks apply, and
+// its readers show the records that the backup must be a prefix of.
+//
+// lose makes the copy at once if its time has not come. It returns nil if the plan has no such time.
+func (w *World) planLoss() (lose func() *remains) {
+	if !w.plan.HasBackup() || w.plan.Archive.Restore.At == 0 {
+		return func() *remains { return nil }
+	}
+	copyOnce := sync.OnceValue(func() (r *remains) {
+		w.whileStill(func() {
+			copied, err := w.archive.bucket.Copy(context.Background())
+			w.must(err)
+			r = &remains{w.LossNow(), copied}
+		})
+		w.Note("the store is copied for the restore: %+v", r.Loss)
+		return r
+	})
+	var timer *time.Timer
+	w.OnLoad = func() { timer = time.AfterFunc(w.plan.Archive.Restore.At, func() { copyOnce() }) }
+	return func() *remains {
+		if timer != nil {
+			timer.Stop()
+		}
+		return copyOnce()
+	}
+}
+
+// open returns a bucket as a command sees it that runs on a node.
+func (w *World) open(b *bucket.Bucket, node int32) *store.Opened {
+	opened, err := store.Wrap(&bucket.Client{Bucket: b, Node: node}, "")
+	w.must(err)
+	opened.Location = w.archive.location
+	return opened
+}
+
+// deletedTopic returns the topic that the plan deletes and restores, or "".
+func (w *World) deletedTopic() string {
+	name := w.plan.Archive.Restore.Topic
+	if !slices.ContainsFunc(w.plan.Work, func(w plan.Work) bool { return w.Topic == name }) {
+		return ""
+	}
+	return name
+}
+
+// restoreTopic deletes a topic and brings it back, if the plan says so. It returns false if that fails.
+func (w *World) restoreTopic(ctx context.Context) bool {
+	name := w.deletedTopic()
+	if name == "" {
+		return true
+	}
+	w.Cover("archive", string(plan.TopicRestored))
+	return w.Afterwards(ctx, check.NoRestore, func(c *work.Client) error {
+		return w.RestoreTopic(c, name, func() (*cluster.Topic, int64, error) {
+			reader, err := backup.Open(ctx, w.open(w.archive.bucket, 0))
+			if err != nil {
+				return nil, 0, err
+			}
+			return reader.LastOf(ctx, name, backup.Latest)
+		})
+	})
+}
+
+// restoreCluster makes a new cluster from the remains, checks it and stops it. The old cluster has
+// stopped. Without remains it takes that cluster's store, which must lack nothing.
+func (w *World) restoreCluster(ctx context.Context, from *remains) {
+	switch now := w.Env.History.Now(); {
+	case from == nil:
+		from = &remains{check.Loss{At: now, Safe: now, Even: true, Deleted: w.deletedTopic()}, w.archive.bucket}
+		w.Cover("archive", string(plan.RestoredStopped))
+	case from.Even:
+		w.Cover("archive", string(plan.RestoredHealthy))
+	default:
+		w.Cover("archive", string(plan.RestoredFaulty))
+	}
+	next := newWorld(&work.Env{Plan: w.plan.Restored(), History: w.Env.History}, w.dir, w.out, "restored")
+	next.processes.Store(w.processes.Load()) // the IDs of records have this number
+	defer func() { w.Add(next.Result()) }()
+	from.Restored = w.Env.History.Now()
+	for _, n := range next.memberNodes() {
+		if err := n.restore(ctx, w.open(from.bucket, n.id), from); err != nil {
+			w.Violate(check.NoRestore, "node %d: %v", n.id, err)
+			return
+		}
+	}
+	for _, n := range next.memberNodes() {
+		n.start()
+	}
+	if next.Afterwards(ctx, check.NoRestore, func(c *work.Client) error { return next.CheckRestored(c, from.Loss, next.plan.Work) }) {
+		next.archive.look(next.newest().Image())
+		next.inspect()
+	}
+}
+
+// restore writes the node's disk from a backup, and then cuts its power.
+func (n *node) restore(ctx context.Context, source *store.Opened, from *remains) error {
+	w := n.world
+	mount, err := n.disk.Mount(func(vfs.Op) {})
+	w.must(err)
+	for _, b := range []*bucket.Bucket{from.bucket, w.archive.bucket} {
+		defer b.Inflict(n.id, plan.FailStore, w.plan.Archive.Restore.Failing)()
+		defer b.Inflict(n.id, plan.LoseStoreAnswers, w.plan.Archive.Restore.Failing/2)()
+	}
+	on := platform.Platform{FS: mount, Archive: func(string) store.Store { return &bucket.Client{Bucket: w.archive.bucket, Node: n.id} }}
+	q := &backup.Request{Source: source, At: backup.Latest}
+	p, _, err := server.RestoreOn(ctx, on, n.config(mount.Dir), q)
+	// During faults a new partition may not get into the backup. The restore must say so.
+	isOther := func(loss error) bool { return !strings.Contains(loss.Error(), "has nothing of scratch-") }
+	if errors.Is(err, backup.ErrIncomplete) && !from.Even && !slices.ContainsFunc(p.Losses, isOther) {
+		q.Partial = true
+		if p, _, err = server.RestoreOn(ctx, on, n.config(mount.Dir), q); err == nil && slices.ContainsFunc(p.Losses, isOther) {
+			err = errors.Join(p.Losses...)
+		}
+	}
+	if err != nil {
+		return err
+	}
+	w.Note("node %d is restored as of %s; it is %s", n.id, backup.FormatTime(p.Point), backup.FormatTime(time.Now().UnixMilli()))
+	if mount.OpenFiles() > 0 {
+		return fmt.Errorf("the restore leaves %d files open", mount.OpenFiles())
+	}
+	return mount.PowerOff(w.plan.Seed)
+}
