@@ -41,7 +41,8 @@ func (c Claim) String() string {
 }
 
 // Read returns the claim of a store, and checks that the store's key is the archive's. Errors:
-// store.ErrNotFound if there is no claim, store.ErrSettings, and those of the store.
+// store.ErrNotFound if there is no claim, store.ErrSettings, and those of the store. The claim
+// becomes the store's anchor.
 func Read(ctx context.Context, s *store.Opened) (c Claim, err error) {
 	b, err := store.ReadAll(ctx, s.Plain, Name, maxBytes)
 	if err != nil {
@@ -54,6 +55,7 @@ func Read(ctx context.Context, s *store.Opened) (c Claim, err error) {
 	case c.Version != version:
 		return c, fmt.Errorf("%w: %s has format version %d, this balsa reads version %d", store.ErrSettings, s.Location, c.Version, version)
 	case c.Key == s.Key:
+		s.Anchor(Name)
 		return c, nil
 	case s.Key == "":
 		return c, fmt.Errorf("%w: %s is encrypted: set archive-key-file to the key with the fingerprint %s", store.ErrSettings, s.Location, c.Key)

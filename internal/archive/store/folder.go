@@ -10,6 +10,7 @@ import (
 	"os"
 	"path"
 	"path/filepath"
+	"sync/atomic"
 	"syscall"
 
 	"balsa/log/vfs"
@@ -30,6 +31,8 @@ type folder struct {
 	real  bool // fs is the operating system's
 	top   string
 	guard guard
+	// anchor is the name of an object that the right folder always has; nil before Opened.Anchor.
+	anchor atomic.Pointer[string]
 }
 
 func newFolder(fsys vfs.FS, top string) (*folder, error) {
@@ -81,6 +84,21 @@ func (f *folder) checkTop() error {
 	return err
 }
 
+// checkPlace is checkTop before a request for an object. It also refuses a folder without its anchor:
+// an unmounted share leaves an empty folder on the local disk, and the next mount would hide every
+// object in it.
+func (f *folder) checkPlace(name string) error {
+	anchor := f.anchor.Load()
+	if anchor == nil || name == *anchor {
+		return f.checkTop()
+	}
+	ok, err := f.fs.Exists(path.Join(f.top, *anchor))
+	if isMissing(err) || err == nil && !ok {
+		return fmt.Errorf("%w: the folder %s no longer has %s: is it mounted?", ErrSettings, f.top, *anchor)
+	}
+	return err
+}
+
 // upload is the temporary file of a Put. It lies beside the object, because a rename is atomic.
 type upload struct {
 	*folder
@@ -94,7 +112,7 @@ func (f *folder) Put(ctx context.Context, name string, body io.Reader, size int6
 	u := &upload{folder: f, temp: target + "." + rand.Text()[:16] + ".tmp"}
 	h := handle{guard: &f.guard, ctx: ctx, release: u.discard}
 	defer h.close()
-	if err := h.run(u.create); err != nil {
+	if err := h.run(func() error { return u.create(name) }); err != nil {
 		return f.explain("put", name, err)
 	}
 	// This goroutine reads the body, because an abandoned goroutine must not.
@@ -115,9 +133,9 @@ func (f *folder) Put(ctx context.Context, name string, body io.Reader, size int6
 	return f.explain("put", name, h.run(func() error { return u.publish(name) }))
 }
 
-func (u *upload) create() (err error) {
+func (u *upload) create(name string) (err error) {
 	for range createTries {
-		if err = u.checkTop(); err != nil {
+		if err = u.checkPlace(name); err != nil {
 			return err
 		}
 		if err = u.fs.MkdirAll(path.Dir(u.temp)); err == nil {
@@ -191,7 +209,7 @@ func (f *folder) Delete(ctx context.Context, name string) error {
 	_, err := f.guard.run(ctx, func(func()) error {
 		err := f.fs.Remove(path.Join(f.top, name))
 		if isMissing(err) {
-			return f.checkTop()
+			return f.checkPlace(name)
 		}
 		if err != nil {
 			return err

@@ -42,7 +42,7 @@ func (f *folder) Get(ctx context.Context, name string, from, length int64) (io.R
 		if size, err = d.open(path.Join(f.top, name)); !isMissing(err) {
 			return err
 		}
-		if err := f.checkTop(); err != nil {
+		if err := f.checkPlace(name); err != nil {
 			return err
 		}
 		return ErrNotFound
@@ -127,7 +127,7 @@ func (f *folder) List(ctx context.Context, folder string) ([]string, error) {
 	_, err := f.guard.run(ctx, func(progress func()) (err error) {
 		next := func() error { progress(); return ctx.Err() }
 		if names, err = f.list(path.Join(f.top, folder), false, next); err == nil && len(names) == 0 {
-			return f.checkTop()
+			return f.checkPlace(folder)
 		}
 		return err
 	}, nil)

@@ -159,3 +159,24 @@ func TestHangingCallsAreLimited(t *testing.T) {
 		wantError(t, second(read(t, s, "a")), store.ErrNotFound)
 	})
 }
+
+func TestFolderWithoutItsAnchorIsRefused(t *testing.T) {
+	top := t.TempDir() + "/share"
+	s := must(store.Open(store.Config{Location: top}))
+	put(t, s, "anchor", []byte("a"))
+	put(t, s, "a/b", []byte("b"))
+	s.Anchor("anchor")
+	if err := errors.Join(os.Rename(top, top+"-away"), os.Mkdir(top, 0o700)); err != nil {
+		t.Fatal(err)
+	}
+	wantError(t, s.Put(t.Context(), "a/c", strings.NewReader("c"), 1), store.ErrSettings)
+	wantError(t, second(read(t, s, "a/b")), store.ErrSettings)
+	wantError(t, second(s.List(t.Context(), "a")), store.ErrSettings)
+	wantError(t, s.Delete(t.Context(), "a/b"), store.ErrSettings)
+	wantError(t, second(read(t, s, "anchor")), store.ErrNotFound)
+	if err := errors.Join(os.Remove(top), os.Rename(top+"-away", top)); err != nil {
+		t.Fatal(err)
+	}
+	put(t, s, "a/c", []byte("c"))
+	wantError(t, second(read(t, s, "a/d")), store.ErrNotFound)
+}

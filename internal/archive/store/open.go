@@ -36,6 +36,7 @@ type Opened struct {
 	counters *counters
 	key      *key    // nil without encryption
 	bucket   *bucket // nil unless the store is S3
+	folder   *folder // nil unless the store is a folder
 }
 
 // Open returns the store that c describes. It reads the key file, but makes no request. Every error
@@ -56,7 +57,7 @@ func Open(c Config) (*Opened, error) {
 	if err != nil {
 		return nil, err
 	}
-	o.Location = f.top
+	o.Location, o.folder = f.top, f
 	return o, nil
 }
 
@@ -78,6 +79,15 @@ func newOpened(s Store, c *counters, keyFile string) (*Opened, error) {
 	}
 	o.Store, o.Key, o.key = checked{newEncrypted(s, k)}, k.fingerprint, k
 	return o, nil
+}
+
+// Anchor names an object that the store has and keeps. While a folder lacks it, the folder takes no
+// other object and reports none as missing: those requests fail with ErrSettings. Anchor does nothing
+// for S3, because a bucket cannot be unmounted.
+func (o *Opened) Anchor(name string) {
+	if o.folder != nil {
+		o.folder.anchor.Store(&name)
+	}
 }
 
 // Counts returns the requests and bytes since Open, those of Plain included.
