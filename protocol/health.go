@@ -27,6 +27,37 @@ type Health struct {
 	MaxConnections int `json:"max_connections"`
 
 	Unguarded Unguarded `json:"unguarded,omitzero"`
+	// Archive is nil if neither the broker nor its cluster has an archive.
+	Archive *ArchiveHealth `json:"archive,omitempty"`
+}
+
+// ArchiveHealth is the state of a broker's work with the archive.
+type ArchiveHealth struct {
+	// Location is the broker's setting archive. Empty: the cluster has an archive, but this broker
+	// lacks the setting.
+	Location string           `json:"location,omitempty"`
+	Failures []ArchiveFailure `json:"failures,omitempty"` // the oldest first; not all if there are many
+
+	// Segments and Bytes are in the archive, and PendingBytes are due for it. They count the
+	// partitions that the broker leads.
+	Segments     int64 `json:"segments,omitempty"`
+	Bytes        int64 `json:"bytes,omitempty"`
+	PendingBytes int64 `json:"pending_bytes,omitempty"`
+
+	Backup          bool          `json:"backup,omitempty"` // without it the fields below are zero
+	BackupRetention time.Duration `json:"backup_retention_ns,omitempty"`
+	// BackupLag is the age of the last moment at which the backup had everything that the broker leads.
+	BackupLag time.Duration `json:"backup_lag_ns,omitempty"`
+	// BackupWaiting counts the partitions and coordinator shards that wait for their first snapshot.
+	BackupWaiting int `json:"backup_waiting,omitempty"`
+}
+
+// ArchiveFailure is work with the archive that fails.
+type ArchiveFailure struct {
+	Activity string    `json:"activity"`          // such as read or upload; later releases may add others
+	Subject  string    `json:"subject,omitempty"` // such as a partition; empty: the whole broker
+	Cause    string    `json:"cause"`
+	Since    time.Time `json:"since"` // by the clock of the broker
 }
 
 // Unguarded is the security that a broker has in its data, but does not enforce.

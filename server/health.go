@@ -4,14 +4,16 @@ import (
 	"math"
 	"time"
 
+	"balsa/internal/safetext"
 	"balsa/protocol"
+	"balsa/server/cluster"
 	"balsa/server/internal/resources"
 )
 
 // syncsInterval is the length of the intervals of storage.syncs.
 const syncsInterval = time.Minute
 
-// health returns the state of this node, for `balsa doctor`.
+// health returns the state of this node, for `balsa doctor` and `balsa cluster status`.
 func (s *Server) health() protocol.Health {
 	left, _ := s.storage.disk.TimeLeft()
 	return protocol.Health{
@@ -25,5 +27,24 @@ func (s *Server) health() protocol.Health {
 		Connections:    s.doors.kafka.Connections(),
 		MaxConnections: s.connectionLimits().All,
 		Unguarded:      s.unguarded(),
+		Archive:        s.archiveHealth(),
 	}
+}
+
+// archiveHealth returns nil if neither this node nor its cluster has an archive.
+func (s *Server) archiveHealth() *protocol.ArchiveHealth {
+	if s.archive == nil && s.Image().Feature(cluster.FeatureArchive) == 0 {
+		return nil
+	}
+	status := s.archive.Status()
+	h := &protocol.ArchiveHealth{
+		Location: status.Location, Segments: status.Segments, Bytes: status.Bytes, PendingBytes: status.PendingBytes,
+		Backup: status.Backup, BackupRetention: status.BackupRetention, BackupLag: status.BackupLag, BackupWaiting: status.BackupWaiting,
+	}
+	for _, p := range status.Problems {
+		h.Failures = append(h.Failures, protocol.ArchiveFailure{
+			Activity: string(p.Activity), Subject: p.Subject, Cause: safetext.WithoutSecrets(p.Cause), Since: p.Since,
+		})
+	}
+	return h
 }

@@ -33,7 +33,18 @@ func (s *Server) metrics() http.Handler {
 	if s.tracer != nil {
 		n.Traces = s.tracer.Counts
 	}
+	if s.archive != nil {
+		n.Archive = s.archiveCounts
+	}
 	return metrics.New(n, s.logger)
+}
+
+func (s *Server) archiveCounts() metrics.Archive {
+	a := s.archive.Status()
+	return metrics.Archive{
+		Requests: a.Requests, Problems: a.Problems, Segments: a.Segments, Bytes: a.Bytes, PendingBytes: a.PendingBytes,
+		CacheBytes: a.CacheBytes, Backup: a.Backup, BackupLag: a.BackupLag, BackupWaiting: a.BackupWaiting,
+	}
 }
 
 func (s *Server) connections() map[string]int {

@@ -38,7 +38,8 @@ func (c *clusterStatusCmd) Help() string {
 	return `The cluster is healthy when every node answers and has space on its disk, there is a controller, the right nodes vote
 on the metadata, and every partition has a leader and all of its replicas in sync.
 The exit code is 0 then and 1 otherwise, so scripts can wait for it:
-  balsa cluster status --brokers 127.0.0.1:9092 --nodes 3 --wait 30s`
+  balsa cluster status --brokers 127.0.0.1:9092 --nodes 3 --wait 30s
+Problems with the archive or the backup are warnings, and do not change the exit code; for balsa doctor they do.`
 }
 
 // pollInterval is how often --wait reads the status.
@@ -98,6 +99,9 @@ func printHealth(w io.Writer, s *operator.Health) {
 	if s.Moving > 0 {
 		fmt.Fprintf(w, "%s on the move\n", human.Plural(int64(s.Moving), "partition"))
 	}
+	if s.Archive != nil {
+		fmt.Fprintln(w, "archive "+s.Archive.Summary())
+	}
 	g := show.NewGrid("node", "address", "rack", "state", "leaders", "replicas", "in sync")
 	for _, node := range s.Nodes {
 		rack := node.Rack
@@ -110,6 +114,12 @@ func printHealth(w io.Writer, s *operator.Health) {
 	printTroubled(w, s.Troubled)
 	for _, problem := range s.Problems {
 		fmt.Fprintln(w, "problem: "+problem)
+	}
+	if s.Archive != nil {
+		for _, problem := range s.Archive.Problems {
+			fmt.Fprintf(w, "warning: %s\n", problem.Text)
+			fmt.Fprintf(w, "  remedy: %s\n", problem.Remedy)
+		}
 	}
 }
 

@@ -186,11 +186,11 @@ var (
 	defaultInHelp = regexp.MustCompile(` \(default:? ([^)]+)\)`)
 	// withoutUnit matches the units of Kafka's configs. Settings take values with their units.
 	withoutUnit = regexp.MustCompile(`,? in (ms|bytes|seconds|minutes)\b,?`)
-	configName  = regexp.MustCompile(`\b[a-z]+(\.[a-zA-Z]+)+(=[a-z]+)?\b`)
+	configName  = regexp.MustCompile(`https://[a-z.]+:\d+|\b[a-z]+(\.[a-zA-Z]+)+(=[a-z]+)?\b`)
 	pageName    = regexp.MustCompile(`docs/([a-z]+\.md)`)
 )
 
-// quoted marks up the names of configs and pages in a description.
+// quoted marks up URLs and the names of configs and pages in a description.
 func quoted(text string) string {
 	if pageName.MatchString(text) {
 		return pageName.ReplaceAllString(text, "[$1]($1)")

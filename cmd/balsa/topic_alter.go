@@ -21,11 +21,12 @@ type topicAlterCmd struct {
 	Partitions   *int32   `short:"p" help:"New total number of partitions; it can only grow."`
 	Config       []string `short:"c" sep:"none" placeholder:"NAME=VALUE" help:"Set a config, may be repeated."`
 	DeleteConfig []string `placeholder:"NAME" help:"Return a config to its default, may be repeated."`
+	tiering
 }
 
 // Run applies configs first: they can be undone, partitions cannot.
 func (c *topicAlterCmd) Run(ctx context.Context, std *stdio.Streams) error {
-	set, err := inspect.ParseConfigs(c.Config)
+	set, err := c.configs(c.Config)
 	if err != nil {
 		return err
 	}
@@ -107,10 +108,11 @@ func (c *topicAlterCmd) alterConfigs(ctx context.Context, cluster *operator.Clus
 		return nil
 	}
 	if err := cluster.AlterConfigs(ctx, c.Name, changes); err != nil {
-		return err
+		return c.explain(err)
 	}
 	slices.Sort(said)
 	fmt.Fprintf(std.Out, "topic %s: %s\n", c.Name, strings.Join(said, ", "))
 	inspect.TellRetention(std, set)
+	c.tell(std)
 	return nil
 }

@@ -25,6 +25,7 @@ type topicCreateCmd struct {
 	Replicas    int16    `short:"r" aliases:"replication-factor" default:"-1" help:"Replicas of each partition (default: the broker's choice)."`
 	Config      []string `short:"c" sep:"none" placeholder:"NAME=VALUE" help:"Topic config, may be repeated."`
 	IfNotExists bool     `help:"Succeed if the topic is already there."`
+	tiering
 }
 
 // Help is shown below the flags.
@@ -46,7 +47,7 @@ func (c *topicCreateCmd) check() (map[string]*string, error) {
 	if c.Partitions == 0 || c.Partitions < -1 || c.Replicas == 0 || c.Replicas < -1 {
 		return nil, exit.Usagef("", "--partitions and --replicas must be at least 1")
 	}
-	return inspect.ParseConfigs(c.Config)
+	return c.configs(c.Config)
 }
 
 // Run creates the topics and reports each; it fails if one failed.
@@ -73,11 +74,12 @@ func (c *topicCreateCmd) Run(ctx context.Context, std *stdio.Streams) error {
 			result.Existed = true
 		case err != nil:
 			result.Error = exit.OneLine(err)
-			failed = errors.Join(failed, fmt.Errorf("create topic %s: %w", topic.Name, err))
+			failed = errors.Join(failed, c.explain(fmt.Errorf("create topic %s: %w", topic.Name, err)))
 		}
 		results = append(results, result)
 	}
 	if slices.ContainsFunc(results, func(t createdTopic) bool { return !t.Existed && t.Error == "" }) {
+		defer c.tell(std)
 		defer inspect.TellRetention(std, configs)
 	}
 	if c.JSON() {

@@ -5,6 +5,7 @@ import (
 	"fmt"
 	"io"
 	"slices"
+	"strings"
 
 	"github.com/twmb/franz-go/pkg/kadm"
 	"github.com/twmb/franz-go/pkg/kgo"
@@ -41,6 +42,8 @@ type describedPartition struct {
 	ISR         []int32 `json:"isr"`
 	StartOffset int64   `json:"start_offset"` // -1: unknown
 	EndOffset   int64   `json:"end_offset"`   // -1: unknown
+	// LocalStartOffset is the first offset on the leader's disk; -1: unknown. Only tiered topics have it.
+	LocalStartOffset *int64 `json:"local_start_offset,omitempty"`
 }
 
 type describedConfig struct {
@@ -102,6 +105,9 @@ func (c *topicDescribeCmd) describe(ctx context.Context, client *kgo.Client) ([]
 			return nil, fmt.Errorf("describe configs of %s: %w", name, explained.By(err, config.ErrMessage))
 		}
 		for _, entry := range config.Configs {
+			if entry.Key == "remote.storage.enable" && strings.EqualFold(entry.MaybeValue(), "true") {
+				topic.addLocalStarts(cluster.LocalStarts(ctx, detail))
+			}
 			if c.Configs || entry.Source == kmsg.ConfigSourceDynamicTopicConfig {
 				topic.Configs = append(topic.Configs, describedConfig{entry.Key, entry.Value, entry.Source.String()})
 			}
@@ -111,16 +117,36 @@ func (c *topicDescribeCmd) describe(ctx context.Context, client *kgo.Client) ([]
 	return topics, nil
 }
 
+func (t *describedTopic) addLocalStarts(starts map[operator.Partition]int64) {
+	for i := range t.Partitions {
+		start, known := starts[operator.Partition{Topic: t.Name, Number: t.Partitions[i].Partition}]
+		if !known {
+			start = backlog.Unknown
+		}
+		t.Partitions[i].LocalStartOffset = &start
+	}
+}
+
 func (t *describedTopic) print(w io.Writer) {
 	fmt.Fprintf(w, "topic %s  id %s\n", t.Name, t.ID)
-	g := show.NewGrid("partition", "leader", "epoch", "replicas", "isr", "start", "end")
+	columns := []any{"partition", "leader", "epoch", "replicas", "isr", "start", "end"}
+	if len(t.Partitions) > 0 && t.Partitions[0].LocalStartOffset != nil {
+		columns = append(columns, "local from")
+	}
+	g := show.NewGrid(columns...)
 	for _, p := range t.Partitions {
 		leader := show.Count(int64(p.Leader))
 		if p.Leader < 0 {
 			leader = "none"
 		}
-		g.Add(int64(p.Partition), leader, show.Count(int64(p.LeaderEpoch)), show.NodeList(p.Replicas), show.NodeList(p.ISR),
-			show.Count(p.StartOffset), show.Count(p.EndOffset))
+		row := []any{
+			int64(p.Partition), leader, show.Count(int64(p.LeaderEpoch)), show.NodeList(p.Replicas), show.NodeList(p.ISR),
+			show.Count(p.StartOffset), show.Count(p.EndOffset),
+		}
+		if p.LocalStartOffset != nil {
+			row = append(row, show.Count(*p.LocalStartOffset))
+		}
+		g.Add(row...)
 	}
 	g.Print(w)
 	if len(t.Configs) == 0 {

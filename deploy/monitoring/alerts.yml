@@ -64,3 +64,15 @@ groups:
         labels: {severity: warning}
         annotations:
           summary: "{{ $labels.topic }} has {{ $value }} dead letters."
+      - alert: BalsaArchiveFailing
+        expr: balsa_archive_failing > 0
+        for: 10m
+        labels: {severity: warning}
+        annotations:
+          summary: "The archive's activity {{ $labels.activity }} fails on {{ $labels.instance }}. balsa cluster status names the cause."
+      - alert: BalsaBackupBehind
+        expr: balsa_backup_lag_seconds > 30
+        for: 5m
+        labels: {severity: warning}
+        annotations:
+          summary: "The backup of {{ $labels.instance }} is {{ $value | humanizeDuration }} behind."

@@ -78,3 +78,24 @@ tests:
         exp_alerts:
           - exp_labels: {severity: critical, job: balsa, instance: a}
             exp_annotations: {summary: "The disk of a is full, and producers are refused."}
+
+  - name: the store is away, and one failed read is soon forgotten
+    interval: 1m
+    input_series:
+      - {series: 'balsa_archive_failing{job="balsa", instance="a", activity="backup"}', values: 1x20}
+      - {series: 'balsa_archive_failing{job="balsa", instance="b", activity="read"}', values: 1x5 0x14}
+      - {series: 'balsa_backup_lag_seconds{job="balsa", instance="a"}', values: 0+60x20}
+      - {series: 'balsa_backup_lag_seconds{job="balsa", instance="b"}', values: 8x20}
+    alert_rule_test:
+      - {eval_time: 5m, alertname: BalsaArchiveFailing, exp_alerts: []}
+      - {eval_time: 5m, alertname: BalsaBackupBehind, exp_alerts: []}
+      - eval_time: 10m
+        alertname: BalsaArchiveFailing
+        exp_alerts:
+          - exp_labels: {severity: warning, job: balsa, instance: a, activity: backup}
+            exp_annotations: {summary: "The archive's activity backup fails on a. balsa cluster status names the cause."}
+      - eval_time: 10m
+        alertname: BalsaBackupBehind
+        exp_alerts:
+          - exp_labels: {severity: warning, job: balsa, instance: a}
+            exp_annotations: {summary: "The backup of a is 10m 0s behind."}

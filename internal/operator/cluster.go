@@ -4,6 +4,7 @@
 //	groups.go, members.go, lag.go   list and describe groups, and measure their lag
 //	reset.go                        move a group to other offsets
 //	health.go, probe.go             judge the health of the cluster
+//	archive.go, archived.go         judge the archive, and find the offsets that only it has
 //	layout.go, moves.go             plan and begin moves of replicas, such as a drain
 //	topics.go, configs.go           create, change and delete topics
 //	offsets.go, loss.go             read offsets, and count the records that a deletion loses

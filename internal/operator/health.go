@@ -30,9 +30,13 @@ type Health struct {
 	Moving          int        `json:"moving"` // partitions that are being reassigned
 	Troubled        []Troubled `json:"troubled"`
 	Problems        []string   `json:"problems"`
+	// Archive is nil without an archive. Its problems leave the cluster healthy: the records on the
+	// disks are served, and a rolling restart that waits for health may be their remedy.
+	Archive *Archive `json:"archive,omitempty"`
 
 	Moves Moves `json:"-"`
-	// Refused says that the client may not describe the cluster. Moves and disks are unknown then.
+	// Refused says that the client may not describe the cluster. Moves, disks and the archive are
+	// unknown then.
 	Refused bool `json:"-"`
 }
 

@@ -4,6 +4,7 @@ import (
 	"cmp"
 	"context"
 	"errors"
+	"slices"
 	"strings"
 	"time"
 
@@ -29,14 +30,18 @@ func lossOf(what string, n int64, unit string) string {
 	return ""
 }
 
-// TopicLoss names the records of topics.
+// TopicLoss names the records of topics, with those in the archive.
 func (c *Cluster) TopicLoss(ctx context.Context, topics ...Topic) string {
 	ctx, cancel := context.WithTimeout(ctx, countPatience)
 	defer cancel()
 	extents, _ := c.Extents(ctx, Uncommitted, topics...) // after an error all counts are unknown
+	archived := c.Archived(ctx, topics...)
 	var filled []string
 	for i := range topics {
 		if loss := lossOf("topic "+topics[i].Name, extents.Records(&topics[i]), "record"); loss != "" {
+			if slices.ContainsFunc(topics[i].All(), func(p Partition) bool { return archived[p] != Extent{} }) {
+				loss += " (on the disks and in the archive)"
+			}
 			filled = append(filled, loss)
 		}
 	}

@@ -4,6 +4,7 @@ import (
 	"context"
 	"errors"
 	"fmt"
+	"maps"
 	"slices"
 	"time"
 
@@ -25,8 +26,9 @@ const (
 
 // Timestamps with a meaning in ListOffsets.
 const (
-	atEnd   = -1
-	atStart = -2
+	atEnd        = -1
+	atStart      = -2
+	atLocalStart = -4
 )
 
 // leaderPause is the time between two questions while a partition has no leader.
@@ -92,8 +94,16 @@ func (c *Cluster) addExtents(ctx context.Context, extents Extents, isolation Iso
 
 // OffsetsAt returns the offset of the first record at or after a time, in each partition of topics.
 // It is negative if there is no such record. A partition without a leader that answers is missing.
+// Errors: *ArchiveError.
 func (c *Cluster) OffsetsAt(ctx context.Context, isolation Isolation, at time.Time, topics ...Topic) (map[Partition]int64, error) {
-	return c.offsets(ctx, isolation, max(0, at.UnixMilli()), topics)
+	archived := c.Archived(ctx, topics...) // first, because a slow store may use up the time of ctx
+	found, err := c.offsets(ctx, isolation, max(0, at.UnixMilli()), topics)
+	for _, p := range slices.SortedFunc(maps.Keys(archived), Partition.compare) {
+		if _, ok := found[p]; !ok && !errors.Is(err, context.Canceled) {
+			return nil, &ArchiveError{p}
+		}
+	}
+	return found, err
 }
 
 // offsets asks only for partitions with a leader. A request for others would wait for an election.

@@ -7,6 +7,8 @@ import (
 	"sync"
 
 	"github.com/twmb/franz-go/pkg/kmsg"
+
+	"balsa/protocol"
 )
 
 // Disk is a log directory of a node.
@@ -36,8 +38,10 @@ func (d Disk) problem() string {
 	return ""
 }
 
-// probe asks all nodes at once whether they serve and whether their disks take records.
+// probe asks all nodes at once whether they serve and whether their disks take records, and for
+// the state of the archive.
 func (c *Cluster) probe(ctx context.Context, h *Health) {
+	reports := make([]*protocol.Health, len(h.Nodes))
 	var wait sync.WaitGroup
 	for i := range h.Nodes {
 		n := &h.Nodes[i]
@@ -50,11 +54,12 @@ func (c *Cluster) probe(ctx context.Context, h *Health) {
 				return
 			}
 			if n.State = stateUp; !h.Refused { // a refusal would be a line in the audit log
-				c.probeDisk(ctx, n)
+				reports[i] = c.probeDisk(ctx, n)
 			}
 		})
 	}
 	wait.Wait()
+	h.Archive = JudgeArchive(reports)
 }
 
 // onlyBrokers returns a request for the metadata without any topic.
@@ -77,9 +82,13 @@ func (c *Cluster) probeFailure(err error) string {
 	return c.Reason(err)
 }
 
-// probeDisk asks a node for its log directories. Of several it keeps one that has a problem.
-func (c *Cluster) probeDisk(ctx context.Context, n *Node) {
-	dirs := c.logDirs(ctx, n.ID, []kmsg.DescribeLogDirsRequestTopic{})
+// probeDisk asks a node for its log directories. Of several it keeps one that has a problem. It
+// returns the node's report about itself, which comes in the same answer, or nil.
+func (c *Cluster) probeDisk(ctx context.Context, n *Node) *protocol.Health {
+	req := &kmsg.DescribeLogDirsRequest{Topics: []kmsg.DescribeLogDirsRequestTopic{}}
+	req.UnknownTags.Set(protocol.TagWantHealth, nil)
+	resp, _ := req.RequestWith(ctx, c.Broker(n.ID)) // a node that does not answer tells nothing
+	dirs := orEmpty(resp).Dirs
 	for i := range dirs {
 		if disk := DiskOf(&dirs[i]); i == 0 || disk.problem() != "" {
 			n.Disk = disk
@@ -88,6 +97,7 @@ func (c *Cluster) probeDisk(ctx context.Context, n *Node) {
 	if cordoned(dirs) {
 		n.State = stateCordoned
 	}
+	return protocol.HealthTag(&orEmpty(resp).UnknownTags)
 }
 
 // logDirs returns the log directories of a node with the sizes of some replicas, or of all for nil.

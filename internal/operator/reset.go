@@ -71,7 +71,7 @@ func (g *Group) Partitions() []Partition {
 }
 
 // PlanReset returns the new offsets of a group, sorted by partition, and changes nothing. The group
-// need not exist yet. Errors: *queue.LeaderError, *NoTopicError.
+// need not exist yet. Errors: *queue.LeaderError, *NoTopicError, *ArchiveError.
 func (c *Cluster) PlanReset(ctx context.Context, g *Group, partitions []Partition, to Target) ([]Reset, error) {
 	partitions = slices.Compact(slices.SortedFunc(slices.Values(partitions), Partition.compare))
 	var names []string
@@ -91,7 +91,10 @@ func (c *Cluster) PlanReset(ctx context.Context, g *Group, partitions []Partitio
 	}
 	var times map[Partition]int64
 	if to.Kind == ToTime {
-		if times, err = c.OffsetsAtByName(ctx, to.At, names); err != nil {
+		if times, err = c.OffsetsAtByName(ctx, to.At, names, func(p Partition) bool {
+			_, chosen := slices.BinarySearchFunc(partitions, p, Partition.compare)
+			return chosen
+		}); err != nil {
 			return nil, err
 		}
 	}
@@ -110,10 +113,15 @@ func (c *Cluster) PlanReset(ctx context.Context, g *Group, partitions []Partitio
 }
 
 // OffsetsAtByName is OffsetsAt with fresh metadata, because Extents may have waited for new leaders.
-func (c *Cluster) OffsetsAtByName(ctx context.Context, at time.Time, names []string) (map[Partition]int64, error) {
+// It asks only for the chosen partitions, because the others may wait for the archive.
+func (c *Cluster) OffsetsAtByName(ctx context.Context, at time.Time, names []string, chosen func(Partition) bool) (map[Partition]int64, error) {
 	topics, err := c.Topics(ctx, names...)
 	if err != nil {
 		return nil, err
+	}
+	for i := range topics {
+		t := &topics[i]
+		t.Partitions = slices.DeleteFunc(t.Partitions, func(p kmsg.MetadataResponseTopicPartition) bool { return !chosen(Partition{t.Name, p.Partition}) })
 	}
 	return c.OffsetsAt(ctx, Uncommitted, at, topics...)
 }

@@ -8,6 +8,7 @@ import (
 
 	"github.com/twmb/franz-go/pkg/kgo"
 
+	"balsa/internal/operator"
 	"balsa/protocol/queue"
 )
 
@@ -80,13 +81,17 @@ func headerText(value []byte) string {
 // record returns one record of a topic, or nil if it is not there, or not committed.
 func (c *Cluster) record(ctx context.Context, topic string, partition int32, offset int64) (*kgo.Record, error) {
 	var found *kgo.Record
-	r := &reading{cluster: c, topic: topic, limit: 1, lanes: []*lane{{partition: partition, from: offset, to: offset + 1}}}
+	ops := &operator.Cluster{Client: c.Requestor, Broker: c.Broker, Timeout: pageTime}
+	r := &reading{cluster: c, ops: ops, topic: topic, limit: 1, lanes: []*lane{{partition: partition, from: offset, to: offset + 1}}}
 	r.matches = func(record *kgo.Record) bool {
 		found = record
 		return true
 	}
 	if err := r.round(ctx); err != nil {
 		return nil, err
+	}
+	if r.stalled != nil {
+		return nil, r.stalled
 	}
 	if len(r.failed) > 0 {
 		return nil, &plainError{
@@ -132,7 +137,7 @@ func (v *visit) awaitNew(l *look) error {
 		return err
 	}
 	defer done()
-	r := &reading{cluster: v.cluster, topic: l.Topic, wait: awaitTime}
+	r := &reading{cluster: v.cluster, topic: l.Topic}
 	var windows []*window
 	for partition, offset := range l.at {
 		windows = append(windows, &window{reading: r, lane: &lane{partition: partition}, next: offset})
@@ -140,6 +145,6 @@ func (v *visit) awaitNew(l *look) error {
 	if len(windows) == 0 {
 		return nil
 	}
-	_, err = r.fetch(v.r.Context(), windows)
+	_, err = r.fetch(v.r.Context(), windows, awaitTime)
 	return err
 }

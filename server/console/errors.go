@@ -3,6 +3,7 @@ package console
 import (
 	"context"
 	"errors"
+	"fmt"
 	"net/http"
 
 	"github.com/twmb/franz-go/pkg/kerr"
@@ -20,6 +21,9 @@ type plainError struct {
 }
 
 func (e *plainError) Error() string { return e.Title }
+
+// archiveHelp is the remedy when messages do not come from the archive.
+const archiveHelp = "Newer messages are on the disks. The page Cluster names the cause, and so does: balsa cluster status"
 
 // explain returns the message for an error.
 func explain(err error) *plainError {
@@ -48,6 +52,12 @@ func explain(err error) *plainError {
 	}
 	if _, ok := errors.AsType[*queue.SharedLettersError](err); ok {
 		return &plainError{http.StatusConflict, "These dead letters are shared with another queue", err.Error()}
+	}
+	if stalled, ok := errors.AsType[*operator.ArchiveError](err); ok {
+		return &plainError{
+			http.StatusServiceUnavailable, fmt.Sprintf("Old messages of partition %d are in the archive, which fails or is slow", stalled.Partition.Number),
+			archiveHelp,
+		}
 	}
 	if plain := explainCode(err); plain != nil {
 		return plain

@@ -33,6 +33,7 @@ type messagesPage struct {
 	Lanes      int   // partitions that the page reads
 	TooMany    bool  // more partitions have messages
 	Failed     []int32
+	Stalled    *plainError // messages are missing because of the archive
 	Messages   []message
 	Now        time.Time
 	Next       string // the URL of the messages behind these; empty: there are none
@@ -52,9 +53,10 @@ type search struct {
 // Tab names the page's tab in the head of the topic.
 func (p *messagesPage) Tab() string { return "messages" }
 
-// GoesOn says whether the page goes on searching by itself.
+// GoesOn says whether the page goes on searching by itself. It stops after a stall, because the
+// next step would replace the message about it.
 func (p *messagesPage) GoesOn() bool {
-	return p.Searching != nil && p.Next != "" && p.Searching.Hits < pageMessages
+	return p.Searching != nil && p.Next != "" && p.Stalled == nil && p.Searching.Hits < pageMessages
 }
 
 // IsOpen says whether the page shows this message in full.
@@ -121,7 +123,7 @@ func (v *visit) list(page *messagesPage, from source) error {
 	if err != nil {
 		return err
 	}
-	r := &reading{cluster: v.cluster, topic: page.Topic, newestFirst: page.Backwards(), limit: pageMessages, matches: from.has, note: from.note}
+	r := &reading{cluster: v.cluster, ops: v.ops, topic: page.Topic, newestFirst: page.Backwards(), limit: pageMessages, matches: from.has, note: from.note}
 	var mistake *plainError
 	if page.searches() {
 		r.matches, mistake = page.matcher(from)
@@ -136,6 +138,9 @@ func (v *visit) list(page *messagesPage, from source) error {
 		return err
 	}
 	page.Messages, page.Failed = r.first(), r.failed
+	if r.stalled != nil {
+		page.Stalled = explain(r.stalled)
+	}
 	slices.Sort(page.Failed)
 	page.Failed = slices.Compact(page.Failed)
 	if page.Live { // lanes has set the link

@@ -42,6 +42,9 @@ type partitionsPage struct {
 
 	Rows  []partition
 	Pages *pages
+	// LocalStarts has the first offset on the disk of each row; negative: unknown. It is nil unless some
+	// messages are only in the archive.
+	LocalStarts []int64
 }
 
 // partition is a partition with its replicas.
@@ -78,6 +81,15 @@ func (v *visit) partitions() error {
 	page.Pages = pages
 	for i := range rows {
 		page.Rows = append(page.Rows, partitionOf(t.Name, &rows[i], extents))
+	}
+	if archived := v.ops.Archived(v.r.Context(), t); len(archived) > 0 {
+		for _, row := range page.Rows {
+			start := row.Start
+			if e, ok := archived[operator.Partition{Topic: t.Name, Number: row.Number}]; ok {
+				start = e.End
+			}
+			page.LocalStarts = append(page.LocalStarts, start)
+		}
 	}
 	v.show(http.StatusOK, "partitions", "topics", t.Name, page)
 	return nil

@@ -9,6 +9,8 @@ import (
 	"github.com/twmb/franz-go/pkg/kerr"
 	"github.com/twmb/franz-go/pkg/kgo"
 	"github.com/twmb/franz-go/pkg/kmsg"
+
+	"balsa/internal/operator"
 )
 
 const (
@@ -62,17 +64,18 @@ func (l *lane) done() bool { return l.from >= l.to }
 // their beginnings. It holds no more than a few megabytes, unless a batch is larger.
 type reading struct {
 	cluster     kmsg.Requestor
+	ops         *operator.Cluster
 	topic       string
 	lanes       []*lane
 	newestFirst bool
 	limit       int                    // messages of the result
 	matches     func(*kgo.Record) bool // nil: all
 	note        func(*kgo.Record) string
-	until       time.Time     // time limit of a search; zero: the reading ends after pageBytes
-	wait        time.Duration // for records, if there are none
+	until       time.Time // time limit of a search; zero: the reading ends after pageBytes
 
-	bytes  int64   // that were read
-	failed []int32 // partitions that could not be read
+	bytes   int64                  // that were read
+	failed  []int32                // partitions that could not be read
+	stalled *operator.ArchiveError // of a partition that could not be read because of the archive
 }
 
 // run reads until there are enough messages, or the reading is over.
@@ -116,11 +119,16 @@ func (r *reading) round(ctx context.Context) error {
 		windows = append(windows, w)
 	}
 	for len(windows) > 0 {
-		got, err := r.fetch(ctx, windows)
+		got, err := r.fetch(ctx, windows, 0)
+		if err == nil {
+			windows, got, err = r.awaitArchive(ctx, windows, got)
+		}
 		if err != nil {
 			return err
 		}
-		windows = slices.DeleteFunc(windows, func(w *window) bool { return w.take(got) })
+		if got != nil {
+			windows = slices.DeleteFunc(windows, func(w *window) bool { return w.take(got) })
+		}
 	}
 	return nil
 }
@@ -181,13 +189,17 @@ func (r *reading) left() (n int64) {
 	return n
 }
 
+// answers are the parts of a fetch's response, by partition.
+type answers = map[int32]*kmsg.FetchResponseTopicPartition
+
 // fetch requests the next records of windows. The answer has a size limit, so a partition without
-// records in it may still have some. If no partition has records in the answer, there are none.
-func (r *reading) fetch(ctx context.Context, windows []*window) (map[int32]*kmsg.FetchResponseTopicPartition, error) {
+// records in it may still have some. If no partition has records in the answer, there are none,
+// or they are in the archive. The broker waits for records as long as wait.
+func (r *reading) fetch(ctx context.Context, windows []*window, wait time.Duration) (answers, error) {
 	req := kmsg.NewPtrFetchRequest()
 	req.ReplicaID, req.MaxBytes, req.SessionEpoch, req.IsolationLevel = -1, fetchAllBytes, -1, readCommitted
-	if r.wait > 0 {
-		req.MinBytes, req.MaxWaitMillis = 1, int32(r.wait.Milliseconds())
+	if wait > 0 {
+		req.MinBytes, req.MaxWaitMillis = 1, int32(wait.Milliseconds())
 	}
 	topic := kmsg.NewFetchRequestTopic()
 	topic.Topic = r.topic
@@ -207,7 +219,7 @@ func (r *reading) fetch(ctx context.Context, windows []*window) (map[int32]*kmsg
 	if err != nil {
 		return nil, fmt.Errorf("read messages of %s: %w", r.topic, err)
 	}
-	got := map[int32]*kmsg.FetchResponseTopicPartition{}
+	got := answers{}
 	for i := range resp.Topics {
 		for j := range resp.Topics[i].Partitions {
 			p := &resp.Topics[i].Partitions[j]

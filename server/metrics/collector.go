@@ -36,6 +36,9 @@ func (c collector) Collect(out chan<- prometheus.Metric) {
 	if c.node.Traces != nil {
 		s.traces(c.node.Traces())
 	}
+	if c.node.Archive != nil {
+		s.archive(c.node.Archive())
+	}
 	omitted := s.gauge("metrics_omitted", "Groups, partitions of groups, queues or topics that this scrape left out, because there are too many or their names are too long.", "kind")
 	lags := c.node.Lags()
 	omitted(float64(s.groups(lags)), "groups")

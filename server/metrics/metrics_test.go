@@ -18,6 +18,8 @@ import (
 	"github.com/prometheus/common/expfmt"
 	"github.com/prometheus/common/model"
 
+	"balsa/internal/archive/health"
+	"balsa/internal/archive/store"
 	"balsa/internal/histogram"
 	"balsa/server/coordinator"
 	"balsa/server/handler"
@@ -48,6 +50,12 @@ func busy() Node {
 			}
 		},
 		Traces: func() trace.Counts { return trace.Counts{Sent: 8, Dropped: 6, Batches: 1} },
+		Archive: func() Archive {
+			return Archive{
+				Requests: store.Counts{Puts: 3, BytesUp: 11, BytesDown: 12}, Problems: []health.Problem{{Activity: health.Upload}},
+				PendingBytes: 13, Backup: true, BackupLag: 4 * time.Second,
+			}
+		},
 	}
 }
 
@@ -93,6 +101,25 @@ func TestMetrics(t *testing.T) {
 	}
 	if h := got["balsa_commit_duration_seconds"].GetMetric()[0].GetHistogram(); h.GetSampleCount() != 1 || h.GetSampleSum() != 0.003 {
 		t.Errorf("commits: %v", h)
+	}
+}
+
+func TestArchiveMetrics(t *testing.T) {
+	n := busy()
+	got := text(t, n)
+	for _, want := range []string{
+		`archive_requests_total{kind="put"} 3`, `archive_failing{activity="upload"} 1`, `archive_failing{activity="read"} 0`,
+		"archive_sent_bytes_total 11", "archive_received_bytes_total 12", "archive_pending_bytes 13", "backup_lag_seconds 4",
+	} {
+		if !strings.Contains(got, "\nbalsa_"+want+"\n") {
+			t.Errorf("the scrape lacks %s", want)
+		}
+	}
+	if n.Archive = func() Archive { return Archive{} }; strings.Contains(text(t, n), "balsa_backup") {
+		t.Error("a node without a backup has its metrics")
+	}
+	if n.Archive = nil; strings.Contains(text(t, n), "balsa_archive") {
+		t.Error("a node without an archive has its metrics")
 	}
 }
 

@@ -27,6 +27,7 @@ type Node struct {
 	Lags     func() []coordinator.Lag
 	Queues   func() Queues
 	Traces   func() trace.Counts // nil: there are no traces
+	Archive  func() Archive      // nil: the node has no archive
 }
 
 // Action has the counters of one action of Amazon SQS.

@@ -17,7 +17,8 @@ type Status struct {
 	Segments, Bytes, PendingBytes int64
 	CacheBytes                    int64
 
-	Backup bool
+	Backup          bool
+	BackupRetention time.Duration // 0 without Backup
 	// BackupLag is the age of the last moment at which the backup had everything that this node leads.
 	// Until there is one, it counts from the node's start.
 	BackupLag time.Duration
@@ -51,7 +52,7 @@ func (a *Archiver) Status() Status {
 		}
 	}
 	if s.Backup {
-		s.BackupLag = max(time.Since(current), 0)
+		s.BackupRetention, s.BackupLag = a.Settings.BackupRetention, max(time.Since(current), 0)
 	}
 	return s
 }

@@ -41,6 +41,13 @@ type Cmd struct {
 
 	interval time.Duration // for tests; 0: connect.PartitionsInterval
 	Patience time.Duration `kong:"-"` // see consumeLoop
+	// Stalled is called when records do not come from the archive. The reader goes on waiting. May be nil.
+	Stalled func(error) `kong:"-"`
+}
+
+// WarnOfStall returns a Cmd.Stalled that prints a warning.
+func WarnOfStall(std *stdio.Streams) func(error) {
+	return func(err error) { stdio.Warnf(std, "still waiting: %v; `balsa cluster status` names the cause", err) }
 }
 
 // Help is shown below the flags.
@@ -79,6 +86,7 @@ func (c *Cmd) Run(ctx context.Context, std *stdio.Streams) error {
 	defer signal.Stop(brokenPipe)
 	ctx, stop := context.WithCancelCause(ctx)
 	defer stop(nil)
+	c.Stalled = WarnOfStall(std)
 	follow := c.Follow && !c.Exit
 	if follow {
 		go watchReader(ctx, std.Out, stop)
@@ -103,6 +111,7 @@ func (c *Cmd) Read(ctx context.Context, out io.Writer, print recordtext.Printer,
 	}
 	defer client.Close()
 	loop := consumeLoop{client: client, out: out, print: print, progress: progress, group: c.Group != "", left: cmp.Or(c.Max, -1), follow: follow, patience: c.Patience}
+	loop.stalls = stalls{client: client, cluster: c.Operator(client), progress: progress, warn: c.Stalled, before: progress.positions()}
 	err = loop.run(ctx)
 	if c.Group == "" {
 		return err
@@ -149,7 +158,10 @@ func (c *Cmd) Connect(ctx context.Context, from Position, follow bool, progress 
 	if c.Group != "" {
 		options = append(options, c.groupOptions(progress)...)
 		adjust := func(_ context.Context, offsets map[string]map[int32]kgo.Offset) (map[string]map[int32]kgo.Offset, error) {
-			return added.adjust(from.offset(), offsets), nil
+			if offsets = added.adjust(from.offset(), offsets); follow {
+				progress.beginAt(from, offsets)
+			}
+			return offsets, nil
 		}
 		return c.Dial(ctx, append(options, kgo.AdjustFetchOffsetsFn(adjust))...)
 	}
@@ -229,9 +241,12 @@ func (c *Cmd) startOffsets(ctx context.Context, cluster *operator.Cluster, topic
 	if err != nil {
 		return nil, err
 	}
+	chosen := func(p operator.Partition) bool {
+		return len(c.Partition) == 0 || slices.Contains(c.Partition, p.Number)
+	}
 	var times map[operator.Partition]int64
 	if from.Kind == fromTime {
-		if times, err = cluster.OffsetsAtByName(ctx, time.UnixMilli(from.millis), c.Topics); err != nil {
+		if times, err = cluster.OffsetsAtByName(ctx, time.UnixMilli(from.millis), c.Topics, chosen); err != nil {
 			return nil, err
 		}
 	}
@@ -239,7 +254,7 @@ func (c *Cmd) startOffsets(ctx context.Context, cluster *operator.Cluster, topic
 	for _, topic := range topics {
 		starts[topic.Name] = map[int32]int64{}
 		for _, p := range topic.All() {
-			if len(c.Partition) > 0 && !slices.Contains(c.Partition, p.Number) {
+			if !chosen(p) {
 				continue
 			}
 			extent, known := extents[p]

@@ -33,7 +33,7 @@ func (p *Progress) SkipGaps(ctx context.Context, client *kgo.Client) (moved bool
 				next = max(next, start.Offset)
 			}
 			if !slow && next >= 0 && next < p.ends[topic][partition] {
-				next, slow = nextRecord(ctx, client, topics[topic], partition, next)
+				next, slow = nextRecord(ctx, client, topics[topic], partition, next, 0)
 			}
 			moved = moved || next > partitions[partition]
 			p.skip(topic, partition, next)
@@ -70,8 +70,9 @@ func (p *Progress) skip(topic string, partition int32, to int64) {
 }
 
 // nextRecord fetches once, as the client does. It returns the offset of the first record that the
-// client would deliver. If it finds none, it returns the offset behind the fetched batches.
-func nextRecord(ctx context.Context, client *kgo.Client, topic kadm.TopicDetail, partition int32, offset int64) (next int64, found bool) {
+// client would deliver. If it finds none, it returns the offset behind the fetched batches. The
+// broker may wait for batches as long as wait.
+func nextRecord(ctx context.Context, client *kgo.Client, topic kadm.TopicDetail, partition int32, offset int64, wait time.Duration) (next int64, found bool) {
 	const maxBytes = 1 << 20
 	detail, ok := topic.Partitions[partition]
 	if !ok || detail.Leader < 0 {
@@ -81,6 +82,9 @@ func nextRecord(ctx context.Context, client *kgo.Client, topic kadm.TopicDetail,
 	asked.Partition, asked.FetchOffset, asked.PartitionMaxBytes = partition, offset, maxBytes
 	request := kmsg.NewPtrFetchRequest()
 	request.MaxBytes = maxBytes
+	if wait > 0 {
+		request.MinBytes, request.MaxWaitMillis = 1, int32(wait.Milliseconds())
+	}
 	request.Topics = []kmsg.FetchRequestTopic{{Topic: topic.Topic, TopicID: topic.ID, Partitions: []kmsg.FetchRequestTopicPartition{asked}}}
 	options := kgo.ProcessFetchPartitionOpts{KeepControlRecords: true, Offset: offset}
 	if request.IsolationLevel, _ = client.OptValue(kgo.FetchIsolationLevel).(int8); request.IsolationLevel == 1 {

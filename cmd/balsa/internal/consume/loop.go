@@ -24,6 +24,7 @@ type consumeLoop struct {
 	out      io.Writer
 	print    recordtext.Printer
 	progress *Progress
+	stalls   stalls
 	group    bool
 	follow   bool
 	left     int64         // records still to print; negative: no limit
@@ -57,7 +58,9 @@ func (l *consumeLoop) run(ctx context.Context) error {
 		if l.left > 0 {
 			batch = int(min(l.left, int64(batch)))
 		}
+		began := time.Now()
 		fetches := l.poll(ctx, batch)
+		took := time.Since(began)
 		err := l.handle(ctx, fetches)
 		if l.group {
 			l.client.AllowRebalance()
@@ -65,19 +68,29 @@ func (l *consumeLoop) run(ctx context.Context) error {
 		if err != nil {
 			return err
 		}
+		if l.follow {
+			l.progress.follow(fetches)
+		}
+		l.stalls.polled(ctx, took)
 		if l.follow || !fetches.Empty() || l.progress.SkipGaps(ctx, l.client) {
 			active = time.Now()
 		} else if l.patience > 0 && time.Since(active) > l.patience {
+			if l.stalls.look(ctx); l.stalls.stalled != nil {
+				return fmt.Errorf("no record came for %s: %w", human.Roughly(l.patience), l.stalls.stalled)
+			}
 			return exit.Failf("see `balsa cluster status`", "no record came for %s", human.Roughly(l.patience))
 		}
 	}
 }
 
 func (l *consumeLoop) poll(ctx context.Context, batch int) kgo.Fetches {
+	pause := PollPause
 	if l.follow {
-		return l.client.PollRecords(ctx, batch)
+		if pause = stallTime; l.stalls.warn == nil {
+			return l.client.PollRecords(ctx, batch)
+		}
 	}
-	ctx, cancel := context.WithTimeout(ctx, PollPause)
+	ctx, cancel := context.WithTimeout(ctx, pause)
 	defer cancel()
 	return l.client.PollRecords(ctx, batch)
 }

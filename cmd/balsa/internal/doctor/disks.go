@@ -12,7 +12,7 @@ import (
 
 // judgeDisks looks at the disks that hold the records.
 func (e *examination) judgeDisks() []finding {
-	const remedy = "delete topics, shorten their retention (`balsa topic alter NAME --config retention.ms=...`), or add space"
+	remedy := spaceRemedy(e.archive())
 	var found []finding
 	least := int64(-1) // free bytes; -1: unknown
 	checkups := e.checkups()
@@ -37,6 +37,18 @@ func (e *examination) judgeDisks() []finding {
 		return []finding{{Check: "disks", Status: isUnknown, Text: "no node tells its free space"}}
 	}
 	return conclude("disks", fmt.Sprintf("at least %s free on each", human.Bytes(least)), found)
+}
+
+// spaceRemedy says how to make space on a disk. A shorter retention is the last choice with an
+// archive, because it deletes the archived records too.
+func spaceRemedy(archive *operator.Archive) string {
+	switch {
+	case archive == nil:
+		return "delete topics, shorten their retention (`balsa topic alter NAME --config retention.ms=...`), or add space"
+	case archive.PendingBytes > 0 && len(archive.Problems) > 0:
+		return "mend the archive: " + human.Bytes(archive.PendingBytes) + " stay on the disks until it has them; or delete topics, or add space"
+	}
+	return "move old records to the archive sooner (`balsa topic alter NAME --archive-after ...`), delete topics, or add space"
 }
 
 func (e *examination) judgePartitions() []finding {

@@ -14,6 +14,7 @@ import (
 	"github.com/twmb/franz-go/pkg/kgo"
 
 	"balsa/cmd/balsa/internal/stdio"
+	"balsa/internal/operator"
 	"balsa/internal/safetext"
 	"balsa/protocol/queue"
 )
@@ -101,6 +102,9 @@ func Explain(err error) (hint string, code Code) {
 	if errors.Is(err, context.Canceled) || errors.Is(err, kgo.ErrClientClosed) {
 		return "", Interrupted
 	}
+	if _, ok := errors.AsType[*operator.ArchiveError](err); ok {
+		return ArchiveHint, Failed
+	}
 	for _, known := range hints {
 		if errors.Is(err, known.err) {
 			return known.hint, Failed
@@ -117,6 +121,9 @@ func Explain(err error) (hint string, code Code) {
 
 // UnreachableHint is the remedy when no broker answers.
 const UnreachableHint = "is a broker running there? start one with `balsa server`, or name another with --brokers host:port"
+
+// ArchiveHint is the remedy when records do not come from the archive.
+const ArchiveHint = "`balsa cluster status` names the cause; newer records are on the disks, and `balsa topic describe` shows from which offset"
 
 // RefusedHint is the remedy when the user lacks a right.
 const RefusedHint = "an administrator finds out why with `balsa acl explain`, and allows it with `balsa acl add`"

@@ -125,7 +125,7 @@ func readTopic(ctx context.Context, c *connect.Connection, std *stdio.Streams, t
 	if !quiet {
 		defer stdio.ShowProgress(ctx, std.Err, func() string { return human.Plural(read.Load(), "record") + " read" })()
 	}
-	reader := consume.Cmd{Connection: *c, Topics: []string{topic}, Committed: true, Patience: c.Timeout + copyPatience}
+	reader := consume.Cmd{Connection: *c, Topics: []string{topic}, Committed: true, Patience: c.Timeout + copyPatience, Stalled: consume.WarnOfStall(std)}
 	return reader.Read(ctx, out, func(w io.Writer, record *kgo.Record) error {
 		if int(record.Partition) >= len(digest.partitions) {
 			return exit.Failf("run the command again", "topic %s got more partitions meanwhile", topic)

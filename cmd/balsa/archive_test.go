@@ -1,0 +1,177 @@
+package main
+
+import (
+	"context"
+	"crypto/rand"
+	"io"
+	"os"
+	"path/filepath"
+	"regexp"
+	"strings"
+	"testing"
+	"time"
+
+	"github.com/twmb/franz-go/pkg/kgo"
+	"github.com/twmb/franz-go/pkg/kmsg"
+
+	"balsa/broker"
+	"balsa/cmd/balsa/internal/connect"
+	"balsa/cmd/balsa/internal/consume"
+	"balsa/cmd/balsa/internal/exit"
+	"balsa/cmd/balsa/internal/recordtext"
+	"balsa/cmd/balsa/internal/stdio"
+	"balsa/internal/archive/health"
+	"balsa/internal/human"
+	"balsa/internal/operator"
+	"balsa/protocol"
+	"balsa/server/config"
+)
+
+// A failing store is a warning for scripts that wait for a healthy cluster, and a fault for the doctor.
+func TestArchiveInStatusAndDoctor(t *testing.T) {
+	p := newPatient(t)
+	s := transcript{kafka: p.kafka}
+	failing := false
+	p.health = func(node int32, h *protocol.Health, disk *kmsg.DescribeLogDirsResponseDir) {
+		h.Archive = &protocol.ArchiveHealth{
+			Location: "s3://b/p", Segments: 2, Bytes: 1 << 30, Backup: true, BackupRetention: human.Day, BackupLag: 4 * time.Second,
+		}
+		if failing && node > 0 {
+			h.Archive.Failures = []protocol.ArchiveFailure{{Activity: "upload", Subject: "t-0", Cause: "403 \x1b[2J", Since: h.Now.Add(-time.Minute)}}
+			h.Archive.PendingBytes, h.Archive.BackupLag = 1<<20, time.Minute
+		}
+		if node == 2 {
+			h.DiskFullIn = human.Day
+		}
+	}
+	for _, failing = range []bool{false, true} {
+		s.run("", "cluster", "status")
+		s.run("", "doctor", "--timeout", "1m")
+	}
+	s.run("", "cluster", "status", "--output", "json")
+	golden(t, "archive", s.text.String())
+}
+
+func TestArchiveAfterMistakes(t *testing.T) {
+	k := newBalsa(t, broker.Topic("old", 1))
+	for args, want := range map[string]string{
+		"create t --archive-after 1h":                         "needs nodes with the setting archive",
+		"alter old --archive-after 1h":                        "needs nodes with the setting archive",
+		"create t --archive-after 0":                          "must be at least 1ms",
+		"create t --archive-after 1M":                         "minutes or months",
+		"create t --archive-after 1h -c local.retention.ms=5": "both set local.retention.ms",
+	} {
+		if _, stderr, code := k.balsa("", strings.Fields("topic "+args)...); code == exit.OK || !strings.Contains(stderr, want) {
+			t.Errorf("%s: exit code %d, %s", args, code, stderr)
+		}
+	}
+}
+
+func TestArchiveAfterInConfiguration(t *testing.T) {
+	cfg := config.Default()
+	cfg.DataDir, cfg.ArchiveLocation = t.TempDir(), t.TempDir()
+	initial, err := mergeInitial(nil, []string{"BALSA_TOPICS=orders --archive-after 1h"}, cfg)
+	if err != nil {
+		t.Fatal(err)
+	}
+	if got := initial.Topics[0].Configs; got["remote.storage.enable"] != "true" || got["local.retention.ms"] != "3600000" {
+		t.Errorf("configs %v", got)
+	}
+}
+
+// lostArchive returns a node whose topic t has its first records only in an archive that lost them.
+func lostArchive(t *testing.T) *kafka {
+	t.Helper()
+	archive := t.TempDir()
+	k := newBalsa(t, broker.Settings(func(c *config.Config) { c.ArchiveLocation = archive }))
+	k.must("", "topic", "create", "t", "-p", "2", "-c", "segment.bytes=1MiB", "-c", "retention.ms=-1")
+	k.must("", "topic", "alter", "t", "--archive-after", "1ms")
+	for range 4 {
+		k.produce(&kgo.Record{Topic: "t", Value: noise(600 << 10)})
+	}
+	archived := regexp.MustCompile(`"local_start_offset": [1-9]`)
+	for poll := time.Tick(50 * time.Millisecond); !archived.MatchString(k.must("", "topic", "describe", "t", "-o", "json")); {
+		<-poll
+	}
+	if err := os.Rename(filepath.Join(archive, "segments"), filepath.Join(archive, "gone")); err != nil {
+		t.Fatal(err)
+	}
+	return k
+}
+
+// noise returns bytes that do not compress.
+func noise(n int) []byte {
+	b := make([]byte, n)
+	_, _ = rand.Read(b) // it never fails
+	return b
+}
+
+// endOn ends a command at its first output.
+type endOn struct {
+	lockedBuffer
+	end func()
+}
+
+func (e *endOn) Write(p []byte) (int, error) {
+	defer e.end()
+	return e.lockedBuffer.Write(p)
+}
+
+const stalled = "partition t/0 are in the archive, which fails or is slow"
+
+func TestReadersOfALostArchive(t *testing.T) {
+	t.Parallel()
+	k := lostArchive(t)
+	for args, want := range map[string]string{
+		"topic describe t": "LOCAL FROM",
+		"group reset-offsets g --topic t --to-time 2001-01-01 --timeout 2s": stalled,
+		"consume t --from 2001-01-01 --exit --timeout 2s":                   stalled,
+	} {
+		if stdout, stderr, _ := k.balsa("", strings.Fields(args)...); !strings.Contains(stdout+stderr, want) {
+			t.Errorf("%s: %s%s", args, stdout, stderr)
+		}
+	}
+	k.must("", "consume", "t", "--from", "2001-01-01", "--exit", "--partition", "1") // it needs no archive
+	if status := k.must("", "cluster", "status"); !strings.Contains(status, "warning: reading from the archive has failed on node 1") {
+		t.Errorf("status: %s", status)
+	}
+	t.Run("waiting readers", func(t *testing.T) { testWaitingReaders(t, k) })
+	if _, stderr, _ := k.balsa("", "topic", "delete", "t"); !strings.Contains(stderr, "with 4 records (on the disks and in the archive)") {
+		t.Errorf("delete: %s", stderr)
+	}
+}
+
+func testWaitingReaders(t *testing.T, k *kafka) {
+	for _, args := range []string{"consume t", "consume t --group g", "topic export t --quiet"} {
+		t.Run(args, func(t *testing.T) {
+			t.Parallel()
+			ctx, cancel := context.WithTimeout(t.Context(), time.Minute)
+			defer cancel()
+			errs := &endOn{end: cancel}
+			run(ctx, strings.Fields(args+" --brokers "+k.brokers), &stdio.Streams{In: strings.NewReader(""), Out: io.Discard, Err: errs})
+			if !strings.Contains(errs.String(), stalled) {
+				t.Error(errs.String())
+			}
+		})
+	}
+	t.Run("with patience", func(t *testing.T) {
+		t.Parallel()
+		c := consume.Cmd{
+			Connection: connect.Connection{Brokers: []string{k.brokers}, Timeout: time.Minute}, Topics: []string{"t"},
+			Patience: time.Millisecond, Stalled: func(error) {},
+		}
+		if err := c.Read(t.Context(), io.Discard, recordtext.PrintJSON, consume.Position{}, false); err == nil || !strings.Contains(err.Error(), stalled) {
+			t.Error(err)
+		}
+	})
+}
+
+// Every activity of a node has words and a remedy of its own.
+func TestEveryActivityIsDescribed(t *testing.T) {
+	for _, activity := range health.Activities() {
+		report := protocol.ArchiveHealth{Location: "a", Failures: []protocol.ArchiveFailure{{Activity: string(activity)}}}
+		if p := operator.JudgeArchive([]*protocol.Health{{Archive: &report}}).Problems[0]; strings.Contains(p.Text, "activity") {
+			t.Error(p.Text)
+		}
+	}
+}

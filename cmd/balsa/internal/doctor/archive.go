@@ -1,0 +1,32 @@
+package doctor
+
+import (
+	"balsa/internal/operator"
+	"balsa/protocol"
+)
+
+// archive returns the state of the cluster's archive, or nil if no node tells of one.
+func (e *examination) archive() *operator.Archive {
+	var reports []*protocol.Health
+	for _, c := range e.checkups() {
+		reports = append(reports, c.health)
+	}
+	return operator.JudgeArchive(reports)
+}
+
+// judgeArchive finds nothing in a cluster without an archive.
+func (e *examination) judgeArchive() []finding {
+	archive := e.archive()
+	if archive == nil {
+		return nil
+	}
+	var found []finding
+	for _, p := range archive.Problems {
+		judge := warningf
+		if p.Fault {
+			judge = faultf
+		}
+		found = append(found, judge(p.Remedy, "%s", p.Text))
+	}
+	return conclude("archive", archive.Summary(), found)
+}

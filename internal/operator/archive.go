@@ -1,0 +1,194 @@
+package operator
+
+import (
+	"cmp"
+	"fmt"
+	"maps"
+	"slices"
+	"strings"
+	"time"
+
+	"balsa/internal/human"
+	"balsa/protocol"
+)
+
+// maxBackupLag is three times the lag that the backup promises. The alert in deploy/monitoring has
+// the same limit.
+const maxBackupLag = 30 * time.Second
+
+// Archive is the state of a cluster's archive, as far as its nodes answer.
+type Archive struct {
+	Location string `json:"location"` // as the first node spells it; empty: no node has the setting
+	Segments int64  `json:"segments"`
+	Bytes    int64  `json:"bytes"`
+	// PendingBytes are due for the archive, and stay on the disks until it has them.
+	PendingBytes int64 `json:"pending_bytes"`
+	Backup       bool  `json:"backup"`
+	// BackupLagSeconds is the lag of the node whose backup is behind most.
+	BackupLagSeconds float64          `json:"backup_lag_seconds"`
+	Problems         []ArchiveProblem `json:"problems"`
+}
+
+// ArchiveProblem is one thing that is wrong with the archive or the backup.
+type ArchiveProblem struct {
+	Text   string `json:"text"`
+	Remedy string `json:"remedy"`
+	// Fault means that records cannot be read, or are not kept safe. Other problems can wait a while.
+	Fault bool `json:"fault"`
+}
+
+// JudgeArchive sums up the reports of nodes, and names the problems. It returns nil if no node knows
+// of an archive.
+func JudgeArchive(reports []*protocol.Health) *Archive {
+	reports = slices.DeleteFunc(slices.Clone(reports), func(h *protocol.Health) bool { return h == nil || h.Archive == nil })
+	if len(reports) == 0 {
+		return nil
+	}
+	slices.SortFunc(reports, func(a, b *protocol.Health) int { return cmp.Compare(a.Node, b.Node) })
+	a := &Archive{Problems: []ArchiveProblem{}}
+	if without := nodesWhere(reports, func(n *protocol.ArchiveHealth) bool { return n.Location == "" }); without != "" {
+		a.add(true, "start every node with the same archive settings",
+			"the cluster has an archive, but the setting archive is missing on %s: partitions that are led there are neither read from it nor written to it", without)
+	}
+	reports = slices.DeleteFunc(reports, func(h *protocol.Health) bool { return h.Archive.Location == "" })
+	for _, h := range reports {
+		n := h.Archive
+		a.Location, a.Backup = cmp.Or(a.Location, n.Location), a.Backup || n.Backup
+		a.Segments, a.Bytes, a.PendingBytes = a.Segments+n.Segments, a.Bytes+n.Bytes, a.PendingBytes+n.PendingBytes
+		a.BackupLagSeconds = max(a.BackupLagSeconds, n.BackupLag.Round(time.Millisecond).Seconds())
+	}
+	a.judgeFailures(reports)
+	a.judgeBackupSettings(reports)
+	a.judgeBackup(reports)
+	return a
+}
+
+// Summary describes the archive and the backup in one line, without the problems.
+func (a *Archive) Summary() string {
+	if a.Location == "" {
+		return "unknown: no node that answers has the setting"
+	}
+	text := fmt.Sprintf("%s has %s in %s", a.Location, human.Bytes(a.Bytes), human.Plural(a.Segments, "segment"))
+	if a.PendingBytes > 0 {
+		text += ", and " + human.Bytes(a.PendingBytes) + " are due"
+	}
+	if !a.Backup {
+		return text + "; no backup"
+	}
+	return text + "; the backup is " + a.backupLag() + " behind"
+}
+
+func (a *Archive) backupLag() string {
+	return human.Roughly(time.Duration(a.BackupLagSeconds * float64(time.Second)))
+}
+
+func (a *Archive) add(fault bool, remedy, format string, args ...any) {
+	a.Problems = append(a.Problems, ArchiveProblem{Text: fmt.Sprintf(format, args...), Remedy: remedy, Fault: fault})
+}
+
+// nodesWhere names the nodes whose reports match, such as "nodes 1, 3". It is empty if none matches.
+func nodesWhere(reports []*protocol.Health, matches func(*protocol.ArchiveHealth) bool) string {
+	var ids []string
+	for _, h := range reports {
+		if matches(h.Archive) {
+			ids = append(ids, fmt.Sprint(h.Node))
+		}
+	}
+	switch len(ids) {
+	case 0:
+		return ""
+	case 1:
+		return "node " + ids[0]
+	}
+	return "nodes " + strings.Join(ids, ", ")
+}
+
+// judgeFailures adds one problem for each activity that fails, with its oldest failure. A store that
+// is away fails on all nodes and for many partitions, and one line should say so.
+func (a *Archive) judgeFailures(reports []*protocol.Health) {
+	type failure struct {
+		protocol.ArchiveFailure
+		age time.Duration // by the clock of its node
+	}
+	oldest := map[string]failure{}
+	for _, h := range reports {
+		for _, f := range h.Archive.Failures {
+			if first, known := oldest[f.Activity]; !known || h.Now.Sub(f.Since) > first.age {
+				oldest[f.Activity] = failure{f, max(h.Now.Sub(f.Since), 0)}
+			}
+		}
+	}
+	for _, activity := range slices.Sorted(maps.Keys(oldest)) {
+		nodes := nodesWhere(reports, func(n *protocol.ArchiveHealth) bool {
+			return slices.ContainsFunc(n.Failures, func(f protocol.ArchiveFailure) bool { return f.Activity == activity })
+		})
+		first := oldest[activity]
+		if first.Subject != "" {
+			first.Cause = first.Subject + ": " + first.Cause
+		}
+		work, effect := describeActivity(activity)
+		a.add(activity != "delete", effect+"see docs/archive.md#when-the-store-fails",
+			"%s has failed on %s for %s: %s", work, nodes, human.Roughly(first.age), strings.ReplaceAll(first.Cause, "\n", "; "))
+	}
+}
+
+// describeActivity names an activity of protocol.ArchiveFailure, and begins the remedy of its failure.
+func describeActivity(activity string) (work, remedy string) {
+	const mend = "mend the store, or the nodes' access to it; "
+	switch activity {
+	case "open":
+		return "opening the archive", "check the archive settings, and that the nodes reach the store; "
+	case "read":
+		return "reading from the archive", mend + "readers of archived records wait until then; "
+	case "upload":
+		return "uploading to the archive", mend + "the records stay on the disks until then; "
+	case "check":
+		return "checking the archive", "if an object is missing, bring it back from a copy of the store; "
+	case "delete":
+		return "deleting from the archive", "let the nodes delete objects; the archive grows until then; "
+	case "backup":
+		return "writing the backup", mend + "a restore lacks the newest records until then; "
+	case "restore":
+		return "restoring a topic", "check the backup with `balsa backup verify`; "
+	}
+	return "the archive's activity " + activity, "" // of a later release
+}
+
+func (a *Archive) judgeBackupSettings(reports []*protocol.Health) {
+	if without := nodesWhere(reports, func(n *protocol.ArchiveHealth) bool { return !n.Backup }); a.Backup && without != "" {
+		a.add(true, "start every node with the setting backup, or none",
+			"the setting backup is missing on %s: the backup lacks the partitions that are led there", without)
+	}
+	retentions := map[time.Duration]bool{}
+	for _, h := range reports {
+		if h.Archive.Backup {
+			retentions[h.Archive.BackupRetention] = true
+		}
+	}
+	if len(retentions) < 2 {
+		return
+	}
+	var values []string
+	for _, retention := range slices.Sorted(maps.Keys(retentions)) {
+		nodes := nodesWhere(reports, func(n *protocol.ArchiveHealth) bool { return n.Backup && n.BackupRetention == retention })
+		values = append(values, human.Words(retention)+" on "+nodes)
+	}
+	a.add(false, "start every node with the same backup-retention; rely only on the shortest until then",
+		"the nodes differ in backup-retention: %s", strings.Join(values, "; "))
+}
+
+func (a *Archive) judgeBackup(reports []*protocol.Health) {
+	if behind := nodesWhere(reports, func(n *protocol.ArchiveHealth) bool { return n.BackupLag > maxBackupLag }); behind != "" {
+		a.add(false, "if nothing else is wrong, the store is too slow; see docs/archive.md#when-the-store-fails",
+			"the backup is up to %s behind on %s: a restore would lack the records since then", a.backupLag(), behind)
+	}
+	var waiting int64
+	for _, h := range reports {
+		waiting += int64(h.Archive.BackupWaiting)
+	}
+	if waiting > 0 {
+		a.add(false, "wait: a large partition takes a while; if the number does not fall, look at the logs of the nodes",
+			"the backup still lacks the first snapshot of %s, on %s", human.Plural(waiting, "partition"),
+			nodesWhere(reports, func(n *protocol.ArchiveHealth) bool { return n.BackupWaiting > 0 }))
+	}
+}
