@@ -148,8 +148,11 @@ queue: build ## prove queue mode while workers and nodes are killed (QUEUEFLAGS=
 hurt: build ## send one node of 4 GiB what could hurt it, while another client works
 	BALSA_BINARY=$(CURDIR)/bin/balsa go test -tags hurt -timeout 5m -v ./test/hurt -run TestHurt
 
-archive: build $(filter $(CURDIR)/.bin/%,$(WEED) $(VERSITYGW)) ## try the archive with SeaweedFS, versitygw and a folder (needs micromamba; ARCHIVEFLAGS="flags of test/archive")
-	WEED=$(WEED) VERSITYGW=$(VERSITYGW) BALSA_BINARY=$(CURDIR)/bin/balsa go test -tags archive -count 1 -timeout 0 -v ./test/archive $(ARCHIVEFLAGS)
+# ARCHIVEFLAGS=-short has fewer faults, no versitygw and no Java.
+ARCHIVELONG := $(if $(filter -short,$(ARCHIVEFLAGS)),,yes)
+archive: build $(filter $(CURDIR)/.bin/%,$(WEED) $(if $(ARCHIVELONG),$(VERSITYGW))) ## try tiered topics and restores with SeaweedFS, versitygw and a folder (needs micromamba; ARCHIVEFLAGS="flags of test/archive")
+	WEED=$(WEED) VERSITYGW=$(VERSITYGW) BALSA_BINARY=$(CURDIR)/bin/balsa go test -tags archive -count 1 -timeout 0 -parallel 4 -v ./test/archive $(ARCHIVEFLAGS)
+	$(if $(ARCHIVELONG),WEED=$(WEED) BALSA_BINARY=$(CURDIR)/bin/balsa go test -tags 'archive programs' -count 1 -timeout 0 -v ./test/programs -run TestArchive)
 
 $(CURDIR)/.bin/seaweedfs-$(SEAWEEDFS_VERSION)/bin/weed:
 	micromamba create -qy -p $(CURDIR)/.bin/seaweedfs-$(SEAWEEDFS_VERSION) -c conda-forge seaweedfs=$(SEAWEEDFS_VERSION)

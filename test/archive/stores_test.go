@@ -23,7 +23,7 @@ import (
 
 // TestStores is not parallel, because the credentials are in the environment of this process.
 func TestStores(t *testing.T) {
-	for _, kind := range stores.Kinds() {
+	for _, kind := range kinds("folder", "seaweedfs") {
 		t.Run(kind.Name, func(t *testing.T) {
 			s := kind.Start(t)
 			s.Setenv(t)

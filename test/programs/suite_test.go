@@ -39,6 +39,12 @@ type suite struct {
 // newSuite starts a cluster for one test, which runs beside the others.
 func newSuite(t *testing.T) *suite {
 	t.Helper()
+	return newSuiteWith(t, harness.Options{})
+}
+
+// newSuiteWith is newSuite with flags and an environment for balsa's nodes.
+func newSuiteWith(t *testing.T, o harness.Options) *suite {
+	t.Helper()
 	t.Parallel()
 	s := &suite{Fixture: fixture.New(t, fixture.Options{Name: "programs", Keep: *keep})}
 	var err error
@@ -47,7 +53,7 @@ func newSuite(t *testing.T) *suite {
 	s.log4j = s.write("log4j2.properties", log4jProperties)
 	switch *against {
 	case "balsa":
-		s.Use("", harness.Options{Dir: filepath.Join(s.Dir, "cluster"), Nodes: 3})
+		s.Use("", harness.Options{Dir: filepath.Join(s.Dir, "cluster"), Nodes: 3, Flags: o.Flags, Env: o.Env})
 	case "kafka":
 		s.Use("", s.kafka("cluster", 1))
 	case "kafka3":

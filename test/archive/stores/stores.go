@@ -182,12 +182,16 @@ func start(t testing.TB, dir string, port int, name string, args ...string) Stor
 	return Store{Location: "s3://" + bucket + "/archive", Endpoint: "http://" + address, Env: environment()}
 }
 
-// prepare creates the bucket, and an object beside the archive.
-func prepare(ctx context.Context, address string) error {
-	client, err := minio.New(address, &minio.Options{
+func newClient(address string) (*minio.Client, error) {
+	return minio.New(address, &minio.Options{
 		Creds: credentials.NewStaticV4(accessKey, secretKey, ""), Region: region, MaxRetries: 1,
 		Transport: &http.Transport{DisableKeepAlives: true},
 	})
+}
+
+// prepare creates the bucket, and an object beside the archive.
+func prepare(ctx context.Context, address string) error {
+	client, err := newClient(address)
 	if err != nil {
 		return err
 	}
