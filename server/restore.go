@@ -56,7 +56,7 @@ func RestoreOn(ctx context.Context, p platform.Platform, c config.Config, q *bac
 	return plan, node.Image.ClusterID, writeRestored(ctx, p, &c, node)
 }
 
-func writeRestored(ctx context.Context, p platform.Platform, c *config.Config, node *restore.Node) error {
+func writeRestored(ctx context.Context, p platform.Platform, c *config.Config, node *restore.Node) (err error) {
 	if err := p.FS.MkdirAll(c.DataDir); err != nil {
 		return fmt.Errorf("create data directory: %w", err)
 	}
@@ -64,7 +64,7 @@ func writeRestored(ctx context.Context, p platform.Platform, c *config.Config, n
 	if err != nil {
 		return fmt.Errorf("lock data directory %s: %w", c.DataDir, err)
 	}
-	defer lock.Close()
+	defer func() { err = errors.Join(err, lock.Close()) }()
 	if err := membership.BeginRestore(p.FS, c.DataDir); err != nil {
 		return err
 	}

@@ -175,6 +175,15 @@ func TestGuards(t *testing.T) {
 			"CREATE topic c", "a/42 b/29",
 		},
 		{
+			"a restore needs more than the right to create", CreateTopics,
+			func() kmsg.Request {
+				return of(7, func(r *kmsg.CreateTopicsRequest) {
+					r.Topics = []kmsg.CreateTopicsRequestTopic{{Topic: "c", Configs: []kmsg.CreateTopicsRequestTopicConfig{{Name: "balsa.restore"}}}}
+				})
+			},
+			"CREATE topic c", "c/29",
+		},
+		{
 			"configs by type", DescribeConfigs,
 			func() kmsg.Request {
 				return of(4, func(r *kmsg.DescribeConfigsRequest) {

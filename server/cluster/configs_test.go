@@ -320,6 +320,7 @@ func TestTopicConfigDefaults(t *testing.T) {
 		CleanupDelete: true, RetentionMs: week, RetentionBytes: -1, SegmentBytes: 1 << 30, SegmentMs: week, IndexIntervalBytes: 4096,
 		FlushMessages: 1, FlushMs: 1000, MaxMessageBytes: 1048588, Compression: "producer", TimestampBeforeMaxMs: math.MaxInt64, TimestampAfterMaxMs: 3_600_000,
 		MinInsyncReplicas: 1, DeleteRetentionMs: 86_400_000, MaxCompactionLagMs: math.MaxInt64, DeduplicationWindowMs: 300_000, MinCleanableDirtyRatio: 0.5,
+		LocalRetentionMs: -2, LocalRetentionBytes: -2, FileDeleteDelayMs: 60_000,
 	}
 	if got != want || !got.FlushEveryAppend() {
 		t.Errorf("got  %+v\nwant %+v", got, want)

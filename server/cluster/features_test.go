@@ -22,7 +22,7 @@ func featureTo(name string, level int16, kind int8) kmsg.UpdateFeaturesRequestFe
 func TestFeaturesOfANewCluster(t *testing.T) {
 	w := newWorld(t, 1)
 	for _, f := range SupportedFeatures() {
-		if level, recorded := w.image.Features[f.Name]; !recorded || level != f.Default || w.image.Feature(f.Name) != level {
+		if level, recorded := w.image.Features[f.Name]; recorded != (f.Default > 0) || level != f.Default || w.image.Feature(f.Name) != level {
 			t.Errorf("%s: level %d (recorded %v), want %d", f.Name, level, recorded, f.Default)
 		}
 	}

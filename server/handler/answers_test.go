@@ -65,7 +65,7 @@ func TestListOffsets(t *testing.T) {
 			req.Topics = []kmsg.ListOffsetsRequestTopic{rt}
 			return ask[*kmsg.ListOffsetsResponse](w, req).Topics[0].Partitions[0]
 		}
-		for ts, since := range map[int64]int16{500: 1, -1: 1, -2: 1, -3: 7, -4: 8} {
+		for ts, since := range map[int64]int16{500: 1, -1: 1, -2: 1, -3: 7, -4: 8, -5: 9, -6: 11} {
 			p := list("t", 0, ts)
 			if version >= since && (p.ErrorCode != 0 || p.Offset != 7 || p.Timestamp != 1000) {
 				t.Errorf("v%d, timestamp %d: %+v", version, ts, p)
@@ -73,12 +73,6 @@ func TestListOffsets(t *testing.T) {
 			if version < since && (p.ErrorCode != kerr.UnsupportedVersion.Code || p.Offset != -1) {
 				t.Errorf("v%d, timestamp %d: %+v", version, ts, p)
 			}
-		}
-		if p := list("t", 0, -5); version >= 9 && (p.ErrorCode != 0 || p.Offset != -1) {
-			t.Errorf("v%d, tiered: %+v", version, p)
-		}
-		if p := list("t", 0, -6); (version >= 11) != (p.ErrorCode == 0) || p.Offset != -1 {
-			t.Errorf("v%d, pending upload: %+v", version, p)
 		}
 		if p := list("t", 0, math.MinInt64); p.ErrorCode != kerr.UnsupportedVersion.Code {
 			t.Errorf("v%d, nonsense: %+v", version, p)

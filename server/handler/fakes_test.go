@@ -341,6 +341,7 @@ type fakeReplica struct {
 	produceErr error
 	proposed   func(batch.Batch) // gets the bytes of the request itself
 	fetchErr   error
+	loading    bool       // the records are on their way from the archive
 	diverging  log.Epoch  // diverging epoch in answers, if > 0
 	hold       bool       // appends are not committed
 	behind     log.Offset // by how many records the other replicas are behind
@@ -460,6 +461,9 @@ func (r *fakeReplica) Fetch(a partition.FetchArgs) (partition.Fetched, error) {
 	switch {
 	case r.fetchErr != nil:
 		return f, r.fetchErr
+	case r.loading:
+		f.Loading = true
+		return f, nil
 	case r.diverging > 0:
 		f.DivergingEpoch, f.DivergingEnd = r.diverging, 2
 		return f, nil

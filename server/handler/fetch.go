@@ -34,6 +34,7 @@ type fetching struct {
 	exists  bool // at least one of the partitions exists
 	ready   bool // there is an error, a diverging epoch or a preferred replica, which the client needs now
 	starved bool // a partition has records for which there was no room
+	loading bool // a partition's records are on their way from the archive
 }
 
 // fetched is the result for one partition. Partitions that are still quiet have none.
@@ -78,13 +79,21 @@ func (b *Broker) fetch(_ context.Context, r *Request) Reply {
 	return f.reply(r)
 }
 
+// archiveWaitMillis is the least wait for records from the archive, as Kafka's
+// remote.fetch.max.wait.ms. A client that does not wait takes an empty answer for the end of the log.
+const archiveWaitMillis = 500
+
 // run evaluates the request until it can be answered.
 func (f *fetching) run(r *Request) {
 	f.evaluate()
-	if f.enough() || f.req.MaxWaitMillis <= 0 {
+	wait := f.req.MaxWaitMillis
+	if f.loading && f.bytes == 0 {
+		wait, f.min = max(wait, archiveWaitMillis), max(f.min, 1)
+	}
+	if f.enough() || wait <= 0 {
 		return
 	}
-	timer := time.NewTimer(r.login.maxWait(f.req.MaxWaitMillis))
+	timer := time.NewTimer(r.login.maxWait(wait))
 	defer timer.Stop()
 	for again := true; again && !f.enough(); {
 		again = f.wait(timer.C)
@@ -168,7 +177,7 @@ func (f *fetching) evaluate() {
 	if f.results = f.results[:0]; all {
 		f.results = slices.Grow(f.results, len(s.order))
 	}
-	f.bytes, f.exists, f.ready, f.starved = 0, false, false, false
+	f.bytes, f.exists, f.ready, f.starved, f.loading = 0, false, false, false, false
 	for _, p := range s.order {
 		if !all && p.quiet() {
 			f.exists = true
@@ -196,7 +205,7 @@ func (f *fetching) read(img *cluster.Image, p *sessionPartition) fetched {
 		f.guideToLeader(img, &r, got)
 		return r
 	}
-	r.slice = got.Slice
+	r.slice, f.loading = got.Slice, f.loading || got.Loading
 	r.answer.RecordBytes = int32(got.Slice.Bytes)
 	r.answer.HighWatermark = int64(got.HighWatermark)
 	r.answer.LastStableOffset = int64(got.LastStableOffset)

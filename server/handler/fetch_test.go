@@ -291,6 +291,40 @@ func TestFetchNoLostWakeup(t *testing.T) {
 	})
 }
 
+// Nor must records that come from the archive then, although the high watermark stays.
+func TestFetchNoLostWakeupFromTheArchive(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		w := newWorld(t)
+		r := w.replica(idT, 0)
+		r.commit(records(1))
+		f := &fetching{
+			broker: w.broker, req: fetchFrom(12, t0), work: new(stopwatch), waiting: t.Context(), max: 1 << 20, min: 1,
+			session: &fetchSession{full: true, byKey: map[fetchKey]*sessionPartition{}},
+		}
+		f.session.update(f.req)
+		r.loading = true
+		f.evaluate()
+		r.changes.Add(1)
+		if f.enough() || !f.wait(time.After(time.Hour)) {
+			t.Error("answered without records, or waited until the timeout")
+		}
+	})
+}
+
+func TestFetchWaitsForTheArchive(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		w := newWorld(t)
+		r := w.replica(idT, 0)
+		r.commit(records(1))
+		r.loading = true
+		req, began := fetchFrom(12, t0), time.Now()
+		req.MinBytes, req.MaxWaitMillis = 0, 0
+		if ask[*kmsg.FetchResponse](w, req); time.Since(began) != archiveWaitMillis*time.Millisecond {
+			t.Errorf("answered after %v", time.Since(began))
+		}
+	})
+}
+
 // If min.bytes exceeds max.bytes, it counts as max.bytes, because more can never be returned.
 func TestFetchMinBeyondMax(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {

@@ -107,8 +107,8 @@ func stepsOf(t *testing.T, text string) []step {
 	return steps
 }
 
-// runnable is false for a command that builds or starts a server, or needs another machine or a
-// missing client.
+// runnable is false for a command that builds, runs a server in the foreground, or needs another
+// machine or a missing client.
 func runnable(t *testing.T, command string) bool {
 	t.Helper()
 	for _, client := range []string{"kcat", "curl"} {
@@ -119,7 +119,7 @@ func runnable(t *testing.T, command string) bool {
 	if strings.HasPrefix(command, "python3 ") {
 		return exec.CommandContext(t.Context(), "python3", "-c", "import boto3").Run() == nil
 	}
-	return !regexp.MustCompile(`^(make|export PATH|balsa server)\b|10\.0\.0\.`).MatchString(command)
+	return strings.HasSuffix(command, " &") || !regexp.MustCompile(`^(make|export PATH|balsa server)\b|10\.0\.0\.`).MatchString(command)
 }
 
 // tell runs the steps in one shell. Each must print its output, after the masks were applied to both.

@@ -95,7 +95,10 @@ func (c *cursor) add(index log.Index, h *batch.Header, b batch.Batch) (fits bool
 			return false, err
 		}
 	}
-	if index > c.end.Index+1 && !c.skipTo(index, h.BaseOffset) || h.Epoch < c.end.Epoch {
+	if h.Epoch < c.end.Epoch {
+		return true, nil // it was replaced in that way
+	}
+	if index > c.end.Index+1 && !c.skipTo(index, h.BaseOffset) {
 		return false, nil
 	}
 	switch offsets := int64(h.NextOffset() - c.end.Next); {

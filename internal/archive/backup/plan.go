@@ -65,10 +65,9 @@ func (r *Reader) Plan(ctx context.Context, point int64, wanted func(*cluster.Top
 		return nil, err
 	}
 	earlier, err := r.Version(ctx, point-youth.Milliseconds())
-	if errors.Is(err, ErrNoBackup) {
-		var first int64
-		if first, err = r.First(ctx); err == nil {
-			earlier, err = r.Version(ctx, first)
+	if errors.Is(err, ErrNoBackup) { // the backup itself is young, so its oldest version counts
+		for v, failure := range r.Versions(ctx, point) {
+			earlier, err = v, failure
 		}
 	}
 	if err != nil {

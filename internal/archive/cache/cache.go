@@ -234,8 +234,14 @@ func (c *Cache) load(it *item, subject string, load func(context.Context) (*obje
 	}
 }
 
+// slowRead is the time after which a read counts as a problem, even if it succeeds later.
+const slowRead = 5 * time.Second
+
+var errSlow = fmt.Errorf("the store takes more than %v for a read", slowRead)
+
 // withSlot runs a request to the store when it has its turn, and reports the outcome.
 func (c *Cache) withSlot(ctx context.Context, subject string, request func() error) error {
+	slow := time.AfterFunc(slowRead, func() { c.config.Health.Report(health.Read, subject, errSlow) })
 	var err error
 	select {
 	case c.slots <- struct{}{}:
@@ -244,6 +250,8 @@ func (c *Cache) withSlot(ctx context.Context, subject string, request func() err
 	case <-ctx.Done():
 		err = ctx.Err()
 	}
-	c.config.Health.Report(health.Read, subject, err)
+	if inTime := slow.Stop(); inTime || err != nil {
+		c.config.Health.Report(health.Read, subject, err)
+	}
 	return err
 }

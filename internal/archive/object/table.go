@@ -48,8 +48,8 @@ func ReadTable(r io.Reader, table wire.Message) (checksum uint32, size int64, er
 	if _, err := body.ReadFrom(io.LimitReader(r, length)); err != nil {
 		return 0, 0, err
 	}
-	if got := tableChecksum(body.Bytes()); got != checksum {
-		return 0, 0, fmt.Errorf("%w: its table has checksum %08x, want %08x", store.ErrDamaged, got, checksum)
+	if got := tableChecksum(body.Bytes()); got != checksum || int64(body.Len()) != length {
+		return 0, 0, fmt.Errorf("%w: its table has %d bytes with checksum %08x, want %d with %08x", store.ErrDamaged, body.Len(), got, length, checksum)
 	}
 	if err := wire.Decode(body.Bytes(), table); err != nil {
 		return 0, 0, fmt.Errorf("%w: its table cannot be read, perhaps because a later release wrote it: %w", store.ErrDamaged, err)

@@ -12,9 +12,10 @@ import (
 const (
 	// cleanCheck is how often a node looks whether it should clean.
 	cleanCheck = 5 * time.Second
-	// topicsInterval is how often the segments of deleted topics are looked for, if no topic is deleted.
+	// topicsInterval is how often the segments of deleted topics are looked for, if the metadata does
+	// not change.
 	topicsInterval = time.Hour
-	// cleanPause is the wait after a failure.
+	// cleanPause is the wait after a failure, or after a change of the metadata.
 	cleanPause = time.Minute
 )
 
@@ -22,20 +23,29 @@ const (
 // the backup. The controller does this.
 func (a *Archiver) clean(ctx context.Context, w *workers) {
 	var topicsAt, backupAt time.Time
-	seen := a.Machine.Image()
+	seen, led := a.Machine.Image(), w.Metadata.Leadership().Epoch
 	timers.Every(ctx, cleanCheck, func() {
 		image, now := a.ledMetadata(ctx, w.Cluster, false), time.Now()
 		if image == nil {
 			return
+		}
+		// An earlier controller may have left work undone, even if it was this node.
+		if epoch := w.Metadata.Leadership().Epoch; epoch != led {
+			led, topicsAt = epoch, now
 		}
 		for id := range seen.Topics {
 			if image.Topics[id] == nil {
 				topicsAt = now
 			}
 		}
-		if seen = image; !now.Before(topicsAt) {
+		if !now.Before(topicsAt) {
 			topicsAt = a.after("deleted topics", w.tier.SweepTopics(ctx, a.existing(w.Cluster)), topicsInterval)
 		}
+		// A topic may have come and gone between two looks, and an upload may land after its topic's sweep.
+		if soon := now.Add(cleanPause); image.Version != seen.Version && soon.Before(topicsAt) {
+			topicsAt = soon
+		}
+		seen = image
 		if retention := backup.Retention(a.Settings.BackupRetention); w.backup != nil && !now.Before(backupAt) {
 			backupAt = a.after("old backups", retention.Expire(ctx, a.store), retention.ExpiryInterval())
 		}

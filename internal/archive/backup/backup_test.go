@@ -1,0 +1,234 @@
+package backup
+
+import (
+	"bytes"
+	"errors"
+	"io"
+	"slices"
+	"strings"
+	"testing"
+	"time"
+
+	"balsa/internal/archive/archivetest"
+	"balsa/internal/archive/store"
+	"balsa/internal/archive/store/storetest"
+	"balsa/internal/wire"
+)
+
+var errStore = errors.New("the store fails")
+
+func TestEachRoundIsAPointButTheLast(t *testing.T) {
+	f := newFixture(t)
+	states := map[int64][]archivetest.Record{}
+	var beforeLast []archivetest.Record
+	for range 5 {
+		beforeLast = f.all()
+		f.Fill(3)
+		states[f.round()] = f.all()
+	}
+	f.check(Latest, beforeLast)
+	f.round()
+	for at, want := range states {
+		f.check(at, want)
+		f.check(at+Period.Milliseconds()-1, want)
+	}
+	objects := f.Store.Names()
+	for range 3 {
+		f.round()
+	}
+	if !slices.Equal(f.Store.Names(), objects) {
+		t.Errorf("an idle node has written %q", f.Store.Names()[len(objects):])
+	}
+	if current, waiting := f.writer.Status(); current.UnixMilli() != f.now.UnixMilli() || waiting != 0 {
+		t.Errorf("current %v, %d waiting", current, waiting)
+	}
+}
+
+func TestAStoppingNodeLosesNothing(t *testing.T) {
+	f := newFixture(t)
+	f.round()
+	f.Fill(3)
+	f.writer.Finish(t.Context())
+	f.check(Latest, f.all())
+}
+
+func TestTheBackupCatchesUp(t *testing.T) {
+	for name, fault := range map[string]storetest.Fault{
+		"refused":            {Before: errStore},
+		"answer lost":        {After: errStore},
+		"confirmed, absent":  {Drop: true},
+		"confirmed, damaged": {Change: func(b []byte) []byte { b[len(b)-1]++; return b }},
+		"a part stays":       {Change: func(b []byte) []byte { return b[:len(b)-3] }, After: errStore},
+	} {
+		for _, healthy := range []int{0, 2} { // rounds before the fault
+			f := newFixture(t)
+			for range healthy {
+				f.Fill(2)
+				f.round()
+			}
+			before, _ := f.writer.Status()
+			f.failPuts(fault)
+			for range 2 {
+				f.Fill(2)
+				f.round()
+			}
+			if current, _ := f.writer.Status(); !current.Equal(before) || len(f.Health.Problems()) != 1 {
+				t.Errorf("%s: current %v, problems %v", name, current, f.Health.Problems())
+			}
+			f.Store.Intercept(nil)
+			f.round()
+			f.round()
+			if f.check(Latest, f.all()); len(f.Health.Problems()) > 0 {
+				t.Errorf("%s: problems %v", name, f.Health.Problems())
+			}
+		}
+	}
+}
+
+func TestANewLeaderGoesOnAtTheMark(t *testing.T) {
+	f := newFixture(t)
+	f.Produce(archivetest.NoProducer, 1, strings.Repeat("x", 2*markBytes))
+	for range 3 {
+		f.Fill(2)
+		f.round()
+	}
+	f.restart()
+	f.now = f.now.Add(-time.Minute) // its clock is behind
+	f.Fill(2)
+	for range 4 {
+		f.round()
+	}
+	if f.check(Latest, f.all()); len(f.objects(kindSnapshots)) != 1 {
+		t.Errorf("snapshots: %q", f.objects(kindSnapshots))
+	}
+}
+
+func TestDeletedEntriesNeedASnapshot(t *testing.T) {
+	f := newFixture(t, "internal.segment.bytes=1000")
+	f.Fill(2)
+	early, before := f.round(), f.all()
+	f.Fill(30)
+	_, err := f.Partition().DeleteRecords(t.Context(), 25)
+	f.Must(err)
+	f.Trim()
+	f.round()
+	f.round()
+	f.check(Latest, f.all())
+	f.check(early, before)
+}
+
+func TestALargeSnapshotIsWrittenBesideTheRounds(t *testing.T) {
+	f := newFixture(t, "cleanup.policy=compact")
+	for range 6 {
+		f.Produce(archivetest.NoProducer, 1, strings.Repeat("x", 1_000_000))
+	}
+	if f.round(); len(f.objects(kindChunks)) != 1 {
+		t.Fatalf("objects: %q", f.Store.Names())
+	}
+	f.Fill(2)
+	f.round()
+	f.round()
+	f.check(Latest, f.all())
+	f.Store.Lose(f.objects(kindChunks)[0])
+	if got, plan := f.restore(Latest); len(got) > 0 || !errors.Is(plan.Incomplete(), ErrIncomplete) || plan.Groups[0].Snapshot != nil {
+		t.Errorf("%d records, losses %v", len(got), plan.Losses)
+	}
+}
+
+func TestEveryLostObjectIsNoticed(t *testing.T) {
+	f := newFixture(t)
+	for range 4 {
+		f.Fill(2)
+		f.Configure("retention.ms=-1")
+		f.round()
+	}
+	f.round()
+	closing := f.objects(kindEntries)[4]
+	for _, name := range f.Store.Names() {
+		whole, err := store.ReadAll(t.Context(), f.Store, name, 1<<20)
+		f.Must(err)
+		needed := name != closing && name != f.objects(kindEntries)[0] && (!strings.HasSuffix(name, "metadata") || name == f.objects(kindMetadata)[3])
+		for how, harm := range map[string]func(){"lost": func() { f.Store.Lose(name) }, "damaged": func() { f.Store.Damage(name, -1) }} {
+			if !needed {
+				continue
+			}
+			harm()
+			if _, plan := f.restore(Latest); len(plan.Losses) == 0 {
+				t.Errorf("%s is %s, and nobody notices", name, how)
+			}
+			f.Must(f.Store.Put(t.Context(), name, bytes.NewReader(whole), int64(len(whole))))
+		}
+	}
+	f.check(Latest, f.all())
+}
+
+func TestExpiryKeepsTheRetention(t *testing.T) {
+	f := newFixture(t)
+	f.now = time.Now().Add(-3 * time.Duration(retention))
+	states := map[int64][]archivetest.Record{}
+	for f.now.Before(time.Now().Add(-2 * time.Hour)) {
+		f.now = f.now.Add(time.Hour)
+		f.Fill(1)
+		states[f.round()] = f.all()
+	}
+	last := f.round()
+	f.Must(retention.Expire(t.Context(), f.Store))
+	r, err := NewReader(t.Context(), f.Store)
+	f.Must(err)
+	if most := int((time.Duration(retention)+retention.snapshotAge())/time.Hour) + 3; len(r.hours) > most {
+		t.Errorf("%d hours are left, want at most %d", len(r.hours), most)
+	}
+	for at, want := range states {
+		if last-at <= time.Duration(retention).Milliseconds() {
+			f.check(at, want)
+		}
+	}
+}
+
+func TestExpiryKeepsTheLastBackupOfAPartition(t *testing.T) {
+	f := newFixture(t)
+	f.now = time.Now().Add(-5 * time.Duration(retention))
+	f.Fill(3)
+	f.round()
+	for f.now.Before(time.Now().Add(-time.Duration(retention))) { // the partition has no leader
+		f.now = f.now.Add(time.Duration(retention) / 2)
+		f.writer.round(t.Context(), f.now, nil)
+	}
+	f.Must(retention.Expire(t.Context(), f.Store))
+	f.check(Latest, f.all())
+}
+
+func TestABrokenReadGoesOn(t *testing.T) {
+	s, want := storetest.New(), storetest.Bytes(10_000, 1)
+	if err := s.Put(t.Context(), "a", bytes.NewReader(want), int64(len(want))); err != nil {
+		t.Fatal(err)
+	}
+	faults := []storetest.Fault{{After: errStore}, {Before: errStore}, {After: errStore}, {}}
+	s.Intercept(func(storetest.Op, string) (next storetest.Fault) {
+		next, faults = faults[0], faults[1:]
+		return next
+	})
+	body, _, err := patient{s}.Get(t.Context(), "a", 100, 9000)
+	if err != nil {
+		t.Fatal(err)
+	}
+	if got, err := io.ReadAll(body); errors.Join(err, body.Close()) != nil || !bytes.Equal(got, want[100:9100]) {
+		t.Errorf("%d bytes, %v", len(got), err)
+	}
+}
+
+func FuzzTables(f *testing.F) {
+	n := newName(1, 1, 0, kindChunks)
+	f.Add(wire.Append(nil, &entriesTable{before: []name{n}, sections: []section{{}}}))
+	f.Add(wire.Append(nil, &snapshotsTable{[]Snapshot{{State: []byte{1}, extents: []extent{{name: n}}}}}))
+	f.Fuzz(func(t *testing.T, b []byte) {
+		for _, table := range []wire.Message{new(entriesTable), new(snapshotsTable), new(metadataTable)} {
+			if wire.Decode(b, table) != nil {
+				continue
+			}
+			if err := wire.Decode(wire.Append(nil, table), table); err != nil {
+				t.Error(err)
+			}
+		}
+	})
+}

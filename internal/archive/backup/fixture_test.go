@@ -1,0 +1,143 @@
+package backup
+
+import (
+	"context"
+	"reflect"
+	"slices"
+	"strings"
+	"sync/atomic"
+	"testing"
+	"time"
+
+	"balsa/internal/archive/archivetest"
+	"balsa/internal/archive/store/storetest"
+	"balsa/log"
+	"balsa/log/batch"
+	"balsa/server/cluster"
+)
+
+// fixture is a Writer whose rounds the test takes, at times that the test chooses.
+type fixture struct {
+	*archivetest.Node
+	writer *Writer
+	now    time.Time
+}
+
+const retention = Retention(24 * time.Hour)
+
+func newFixture(t *testing.T, configs ...string) *fixture {
+	t.Helper()
+	f := &fixture{Node: archivetest.New(t, configs...), now: time.Now().Add(time.Minute)}
+	f.newWriter()
+	return f
+}
+
+func (f *fixture) newWriter() {
+	f.writer = NewWriter(Config{
+		Store: f.Store, Archive: 1, Node: 1, Retention: retention, Leaders: f.Manager().Leaders, PlanCut: func(time.Time) {}, Health: f.Health,
+		Metadata: func(context.Context, bool) *cluster.Image { return f.Image },
+	})
+}
+
+// restart gives the partition a new leader, which knows only the replicated mark.
+func (f *fixture) restart() {
+	f.Restart()
+	f.newWriter()
+}
+
+// round writes a round, and returns its time.
+func (f *fixture) round() int64 {
+	f.Must(f.Leader().Group.Barrier(f.T.Context()))
+	f.now = f.now.Add(Period)
+	f.writer.round(f.T.Context(), f.now, f.writer.follow(false))
+	f.writer.large.Wait()
+	f.Must(f.Leader().Group.Barrier(f.T.Context())) // a mark may be on its way
+	return f.writer.last
+}
+
+// objects returns the names of a kind.
+func (f *fixture) objects(k kind) []string {
+	return slices.DeleteFunc(f.Store.Names(), func(name string) bool { return !strings.HasSuffix(name, string(k)) })
+}
+
+func (f *fixture) failPuts(fault storetest.Fault) {
+	f.Store.Intercept(func(op storetest.Op, _ string) storetest.Fault {
+		if op == storetest.Put {
+			return fault
+		}
+		return storetest.Fault{}
+	})
+}
+
+// memoryLog is a Sink that checks the order of its entries.
+type memoryLog struct {
+	t       testing.TB
+	next    log.Index
+	offset  log.Offset
+	indexes []log.Index
+	batches []batch.Batch
+}
+
+func (m *memoryLog) Begin(first log.Index, base log.Offset, _ log.Epoch) error {
+	m.next, m.offset = first, base
+	return nil
+}
+
+func (m *memoryLog) Append(batches []batch.Batch) error {
+	for _, b := range batches {
+		h := b.Header()
+		if h.BaseOffset != m.offset || h.Kind == batch.KindConfiguration || h.Kind == batch.KindBackup {
+			m.t.Errorf("entry %d: %+v, want offset %d", m.next, h, m.offset)
+		}
+		m.indexes, m.batches = append(m.indexes, m.next), append(m.batches, slices.Clone(b))
+		m.next, m.offset = m.next+log.Index(h.Entries()), h.NextOffset()
+	}
+	return nil
+}
+
+func (m *memoryLog) Truncate(from log.Index) error {
+	k := slices.Index(m.indexes, from)
+	m.next, m.offset = from, m.batches[k].Header().BaseOffset
+	m.indexes, m.batches = m.indexes[:k], m.batches[:k]
+	return nil
+}
+
+func (m *memoryLog) records() (records []archivetest.Record) {
+	for _, b := range m.batches {
+		all := b.Records(batch.MaxLen)
+		for all.Next() {
+			r := all.Record()
+			records = append(records, archivetest.Record{Offset: r.Offset, Epoch: b.Header().Epoch, Timestamp: r.Timestamp, Value: string(r.Value)})
+		}
+		all.Close()
+	}
+	return records
+}
+
+// restore returns the records of the backup at a time, and its plan.
+func (f *fixture) restore(at int64) ([]archivetest.Record, *Plan) {
+	f.T.Helper()
+	ctx := f.T.Context()
+	r, err := NewReader(ctx, f.Store)
+	f.Must(err)
+	point, err := r.Point(ctx, at)
+	f.Must(err)
+	plan, err := r.Plan(ctx, point, func(*cluster.Topic) bool { return true })
+	f.Must(err)
+	sink := &memoryLog{t: f.T}
+	f.Must(plan.Replay(ctx, func(*Group) Target { return Target{Sink: sink, Snapshot: true, Segments: true} }, new(atomic.Int64)))
+	return sink.records(), plan
+}
+
+func (f *fixture) all() []archivetest.Record {
+	start, _, _ := f.Partition().Offsets()
+	return f.Consume(start, 1<<20)
+}
+
+// check fails unless the backup at a time is complete and has these records.
+func (f *fixture) check(at int64, want []archivetest.Record) {
+	f.T.Helper()
+	if got, plan := f.restore(at); !reflect.DeepEqual(got, want) || len(plan.Losses) > 0 {
+		f.T.Errorf("restored %d records, want %d; losses: %v", len(got), len(want), plan.Losses)
+	}
+}

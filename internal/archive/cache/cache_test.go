@@ -1,0 +1,177 @@
+package cache
+
+import (
+	"errors"
+	"log/slog"
+	"sync/atomic"
+	"syscall"
+	"testing"
+	"testing/synctest"
+	"time"
+
+	"balsa/internal/archive/catalog"
+	"balsa/internal/archive/health"
+	"balsa/internal/archive/object"
+	"balsa/internal/archive/store/storetest"
+	"balsa/log"
+	"balsa/log/batch"
+	"balsa/log/vfs"
+)
+
+// fixture has segments of eight chunks with one batch each. So offsets count chunks.
+type fixture struct {
+	*testing.T
+	fs      *vfs.Fault
+	store   *storetest.Memory
+	cache   *Cache
+	catalog *catalog.Catalog
+	gets    atomic.Int64
+}
+
+const batchBytes = 600_000
+
+func (f *fixture) must(err error) {
+	f.Helper()
+	if err != nil {
+		f.Fatal(err)
+	}
+}
+
+func run(t *testing.T, segments int, cacheBytes int64, test func(*fixture)) {
+	synctest.Test(t, func(t *testing.T) {
+		f := &fixture{T: t, fs: vfs.Injected(vfs.NewMem()), store: storetest.New(), catalog: new(catalog.Catalog)}
+		l, _, err := log.Open("log", log.Options{FS: vfs.NewMem()})
+		f.must(err)
+		for range segments {
+			first, base := l.LastIndex()+1, l.NextOffset()
+			for range 8 {
+				f.must(l.Append([]batch.Batch{batch.Build([][]byte{make([]byte, batchBytes)}, 1)}, []log.Epoch{1}, log.FlushNow))
+			}
+			chunks, err := object.Collect(l, first, l.LastIndex(), object.MaxBytes)
+			f.must(err)
+			s, epochs, err := (&object.Upload{Folder: "f", Object: catalog.Object{Base: base}, Run: chunks}).Put(t.Context(), f.store)
+			chunks.Release()
+			f.must(err)
+			f.catalog = f.catalog.Apply(new(catalog.Add(s, epochs)), 0)
+		}
+		f.must(l.Close())
+		f.store.Intercept(func(storetest.Op, string) storetest.Fault { f.gets.Add(1); return storetest.Fault{} })
+		f.cache, err = New(Config{Store: f.store, FS: f.fs, Dir: "cache", Bytes: cacheBytes, Health: health.NewBoard(slog.New(slog.DiscardHandler))})
+		f.must(err)
+		defer func() { f.must(f.cache.Close()) }()
+		test(f)
+	})
+}
+
+// read reads one batch, and returns how often it had to wait. Loads ahead have ended then.
+func (f *fixture) read(from log.Offset) (s log.Slice, waits int, err error) {
+	loaded := make(chan struct{}, 10)
+	for ; ; waits++ {
+		got, err := f.cache.Read(&Request{
+			Partition: Partition{Folder: "f", Catalog: f.catalog}, From: from, Limit: 1 << 40, MaxBytes: 1, MinOne: true,
+			Loaded: func() { loaded <- struct{}{} },
+		})
+		if !errors.Is(err, ErrLoading) {
+			synctest.Wait()
+			return got.Slice, waits, err
+		}
+		<-loaded
+	}
+}
+
+func (f *fixture) skim(from log.Offset) (waits int) {
+	f.Helper()
+	s, waits, err := f.read(from)
+	if f.must(err); s.NextOffset != from+1 {
+		f.Errorf("a read from %d ends at %d", from, s.NextOffset)
+	}
+	s.Release()
+	return waits
+}
+
+func (f *fixture) files() int {
+	names, err := f.fs.ReadDir("cache")
+	f.must(err)
+	return len(names)
+}
+
+func TestAReplayWaitsOnlyAtItsStart(t *testing.T) {
+	run(t, 4, 8<<20, func(f *fixture) {
+		if f.skim(0); f.gets.Load() != 3 {
+			f.Errorf("one record cost %d requests, want the table, its chunk and the next", f.gets.Load())
+		}
+		for o := range log.Offset(32) {
+			if waits := f.skim(o); waits > 0 || f.files() > 8<<20/batchBytes {
+				f.Errorf("offset %d: %d waits, %d files", o, waits, f.files())
+			}
+		}
+		if f.gets.Load() != 32+4 {
+			f.Errorf("%d requests, want one for each chunk and table", f.gets.Load())
+		}
+	})
+}
+
+func TestChunksInUseStay(t *testing.T) {
+	run(t, 1, 2*batchBytes+1000, func(f *fixture) {
+		first, _, err := f.read(0)
+		second, _, again := f.read(3)
+		f.must(errors.Join(err, again))
+		time.AfterFunc(time.Minute, second.Release)
+		began := time.Now()
+		if f.skim(6); time.Since(began) < time.Minute || f.files() > 2 {
+			f.Errorf("a third chunk came after %v, %d files", time.Since(began), f.files())
+		}
+		if b, err := first.AppendTo(nil); err != nil || !batch.Batch(b).CheckCRC() {
+			f.Errorf("the first reader: %v", err)
+		}
+		first.Release()
+	})
+}
+
+func TestAFailedLoadIsTriedAgain(t *testing.T) {
+	for name, c := range map[string]struct {
+		fail, heal func(*fixture)
+	}{
+		"the store refuses": {
+			func(f *fixture) {
+				f.store.Intercept(func(storetest.Op, string) storetest.Fault { return storetest.Fault{Before: syscall.ECONNREFUSED} })
+			},
+			func(f *fixture) { f.store.Intercept(nil) },
+		},
+		"a byte is wrong": {
+			func(f *fixture) { f.store.Damage(f.store.Names()[0], 100) }, func(f *fixture) { f.store.Damage(f.store.Names()[0], 100) },
+		},
+		"the disk is full": {
+			func(f *fixture) { f.fs.Inject(vfs.Fail(vfs.OpWrite).Nth(1)) }, func(*fixture) {},
+		},
+		"the file was deleted": {
+			func(f *fixture) {
+				f.skim(0)
+				f.must(errors.Join(f.fs.RemoveAll("cache"), f.fs.MkdirAll("cache")))
+			},
+			func(*fixture) {},
+		},
+	} {
+		run(t, 1, 8<<20, func(f *fixture) {
+			c.fail(f)
+			if _, _, err := f.read(0); err == nil || len(f.cache.config.Health.Problems()) != 1 {
+				f.Fatalf("%s: %v, problems %v", name, err, f.cache.config.Health.Problems())
+			}
+			c.heal(f)
+			time.Sleep(failurePause)
+			if f.skim(0); len(f.cache.config.Health.Problems()) > 0 {
+				f.Errorf("%s: problems %v", name, f.cache.config.Health.Problems())
+			}
+		})
+	}
+}
+
+func TestASlowStoreIsAProblem(t *testing.T) {
+	run(t, 1, 8<<20, func(f *fixture) {
+		f.store.Intercept(func(storetest.Op, string) storetest.Fault { time.Sleep(2 * slowRead); return storetest.Fault{} })
+		f.skim(0)
+		if p := f.cache.config.Health.Problems(); len(p) != 1 || p[0].Cause != errSlow.Error() {
+			f.Errorf("problems %v", p)
+		}
+	})
+}

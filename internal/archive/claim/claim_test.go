@@ -1,0 +1,46 @@
+package claim
+
+import (
+	"errors"
+	"slices"
+	"strings"
+	"testing"
+
+	"balsa/internal/archive/store"
+	"balsa/internal/archive/store/storetest"
+)
+
+func TestTake(t *testing.T) {
+	for name, c := range map[string]struct {
+		object, content, key, says string
+	}{
+		"empty":              {},
+		"other files":        {object: "photos/cat.png"},
+		"its own, by hand":   {object: Name, content: "\ufeff{\"version\":1,\"cluster\":\"mine\",\"archive\":5}\r\n"},
+		"another cluster's":  {object: Name, content: `{"version":1,"cluster":"theirs"}`, says: "archive of cluster theirs"},
+		"without its claim":  {object: "segments/00/0/x", says: "choose an empty place"},
+		"not balsa's":        {object: Name, content: `{"kind":"cluster"}`, says: "not balsa's"},
+		"of a later release": {object: Name, content: `{"version":2,"cluster":"mine"}`, says: "format version 2"},
+		"no key":             {object: Name, content: `{"version":1,"cluster":"mine","key":"a"}`, says: "set archive-key-file"},
+		"another key":        {object: Name, content: `{"version":1,"cluster":"mine","key":"a"}`, key: "b", says: "has the key b"},
+		"a key too many":     {object: Name, content: `{"version":1,"cluster":"mine"}`, key: "b", says: "not encrypted"},
+	} {
+		memory := storetest.New()
+		s, err := store.Wrap(memory, "")
+		if err == nil && c.object != "" {
+			err = s.Put(t.Context(), c.object, strings.NewReader(c.content), int64(len(c.content)))
+		}
+		if err != nil {
+			t.Fatal(err)
+		}
+		s.Key = c.key
+		before := s.Counts().Puts
+		got, err := Take(t.Context(), s, New(s, "mine", 8), "segments")
+		if c.says == "" && (err != nil || got.Cluster != "mine" || !slices.Contains(memory.Names(), Name)) {
+			t.Errorf("%s: %+v, %v", name, got, err)
+		}
+		if c.says != "" && (!errors.Is(err, store.ErrSettings) || !strings.Contains(err.Error(), c.says) || s.Counts().Puts != before) {
+			t.Errorf("%s: %v", name, err)
+		}
+	}
+}

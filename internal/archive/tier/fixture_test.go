@@ -1,0 +1,115 @@
+package tier
+
+import (
+	"log/slog"
+	"slices"
+	"strings"
+	"testing"
+	"time"
+
+	"balsa/internal/archive/archivetest"
+	"balsa/internal/archive/catalog"
+	"balsa/internal/archive/store/storetest"
+	"balsa/internal/timers"
+)
+
+// fixture is a tiered partition with small segments, none of which stays on the disk. The test takes
+// the steps.
+type fixture struct {
+	*archivetest.Node
+	tier   *Tier
+	tenure *tenure
+	later  int64 // a timestamp behind those of all transaction markers
+}
+
+func newFixture(t *testing.T, configs ...string) *fixture {
+	t.Helper()
+	n := archivetest.New(t, append([]string{
+		"remote.storage.enable=true", "internal.segment.bytes=2000", "local.retention.bytes=0", "file.delete.delay.ms=0", "retention.ms=-1",
+	}, configs...)...)
+	return &fixture{Node: n, tier: New(Config{Store: n.Store, Pace: timers.NewPacer(0), Health: n.Health, Logger: slog.New(slog.DiscardHandler)})}
+}
+
+func (f *fixture) current() *tenure {
+	if l := f.Leader(); f.tenure == nil || f.tenure.Epoch != l.Epoch {
+		f.tenure = &tenure{Leader: l, sweepAt: time.Now().Add(time.Hour)}
+	}
+	return f.tenure
+}
+
+// try takes the steps that are due, up to the first that fails, and trims the log.
+func (f *fixture) try() error {
+	f.T.Helper()
+	defer f.Trim()
+	for range 1000 {
+		s := f.tier.next(f.current())
+		if s == nil {
+			return nil
+		}
+		if err := s.run(f.T.Context()); err != nil {
+			return err
+		}
+	}
+	f.T.Fatal("the steps have no end")
+	return nil
+}
+
+func (f *fixture) settle() {
+	f.T.Helper()
+	f.Must(f.try())
+}
+
+func (f *fixture) sweep() error {
+	f.current().sweepAt = time.Time{}
+	return f.try()
+}
+
+// grow adds about so many segments, each of which becomes an object.
+func (f *fixture) grow(segments int) {
+	f.T.Helper()
+	for range segments {
+		f.Fill(12)
+		f.settle()
+	}
+}
+
+func (f *fixture) catalog() *catalog.Catalog { return f.Leader().View().Catalog }
+
+func (f *fixture) path(k int) string {
+	return f.current().Folder().Path(f.catalog().Segments[k].Object)
+}
+
+// fail gives all requests of a kind a fault.
+func (f *fixture) fail(op storetest.Op, fault storetest.Fault) {
+	f.Store.Intercept(func(o storetest.Op, _ string) storetest.Fault {
+		if o == op {
+			return fault
+		}
+		return storetest.Fault{}
+	})
+}
+
+func (f *fixture) put(name string) {
+	f.Must(f.Store.Put(f.T.Context(), name, strings.NewReader("x"), 1))
+}
+
+// checkStore fails unless the store has exactly the catalog's objects, and the extra ones.
+func (f *fixture) checkStore(extra ...string) {
+	f.T.Helper()
+	want := extra
+	for k := range f.catalog().Segments {
+		want = append(want, f.path(k))
+	}
+	if slices.Sort(want); !slices.Equal(f.Store.Names(), want) {
+		f.T.Errorf("the store has\n%q, want\n%q", f.Store.Names(), want)
+	}
+}
+
+// checkAll fails unless a consumer gets every record of Fill from the log start offset on.
+func (f *fixture) checkAll() {
+	f.T.Helper()
+	start, end, _ := f.Partition().Offsets()
+	if got := f.Consume(start, 1<<20); len(got) != int(end-start) || got[0].Offset != start {
+		f.T.Errorf("a consumer gets %d records, want those from %d to %d", len(got), start, end)
+	}
+}

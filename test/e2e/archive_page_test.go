@@ -1,0 +1,38 @@
+package e2e
+
+import (
+	"fmt"
+	"regexp"
+	"testing"
+
+	"balsa/test/harness"
+)
+
+// The page lets its reader sleep. The test waits for the outcome instead: for a segment that has left
+// the disk, or for a backup that has had a whole round since.
+func TestArchivePage(t *testing.T) {
+	t.Parallel()
+	if !runnable(t, "curl ") {
+		t.Skip("needs curl")
+	}
+	ports, err := harness.FreePorts(2)
+	must(t, err)
+	waits := map[string]string{
+		"sleep 20": `until [ -d archive/segments ] && [ -z "$(find data/logs -name '*.log' -size +100k | xargs -r grep -l 99999)" ]; do sleep 0.2; done`,
+		"sleep 10": `began=$SECONDS; until curl -s $BALSA_ADMIN_LISTEN/metrics |
+			awk -v past=$((SECONDS - began - 7)) '/^balsa_backup_lag_seconds/ { ok = $2 < past } END { exit !ok }'; do sleep 0.2; done`,
+	}
+	steps := []step{{command: fmt.Sprintf(`cd %s; export BALSA_LISTEN=127.0.0.1:%d BALSA_BROKERS=127.0.0.1:%[2]d BALSA_ADMIN_LISTEN=127.0.0.1:%d
+		trap 'kill $(jobs -p); wait' EXIT`, t.TempDir(), ports[0], ports[1])}}
+	for _, s := range stepsOf(t, readPage(t, "docs/archive.md")) {
+		if wait, ok := waits[s.command]; ok {
+			s.command = "timeout 180 bash <<'END'\n" + wait + "\nEND"
+		}
+		steps = append(steps, s)
+	}
+	tell(t, steps, []mask{
+		{regexp.MustCompile(`cluster [\w-]{22}`), "cluster ID"},
+		{regexp.MustCompile(`checked [\d.]+ .iB`), "checked SIZE"},
+		{regexp.MustCompile(`(?m)\d{4}-\d\d-\d\dT\S+$`), "TIME"},
+	})
+}
