@@ -92,9 +92,6 @@ func (r *Rebuild) Finish(ctx context.Context, o *Origin) error {
 	if err := m.Restore(catalog.Join(o.Catalog, o.State)); err != nil {
 		return err
 	}
-	// Reindex derives the last stable offset at each marker from the high watermark. So that has to rise
-	// with the entries, as it does on a follower.
-	p.hw.Store(int64(r.plog.FirstOffset()))
 	if err := r.apply(ctx, m, r.plog.FirstIndex(), o.Index); err != nil {
 		return err
 	}

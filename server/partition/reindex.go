@@ -29,7 +29,7 @@ func (m *machine) Reindex(entries []raft.Entry) {
 		switch {
 		case e.Kind == batch.KindGap:
 		case e.Header.IsControl():
-			m.reindexMarker(e, hw)
+			m.reindexMarker(e)
 		case e.Header.IsTransactional() && e.Header.Count > 0: // compaction may leave an empty batch and remove its marker
 			if _, open := m.covered[e.Header.ProducerID]; !open {
 				m.covered[e.Header.ProducerID] = e.Header.BaseOffset
@@ -42,7 +42,9 @@ func (m *machine) Reindex(entries []raft.Entry) {
 	m.p.wakeAll()
 }
 
-func (m *machine) reindexMarker(e raft.Entry, hw log.Offset) {
+// reindexMarker takes the last stable offset from the marker's own offset. The high watermark may be
+// further on, if the log had the entries when the state was restored.
+func (m *machine) reindexMarker(e raft.Entry) {
 	marker, ok := parseMarker(e)
 	if !ok {
 		return
@@ -51,7 +53,7 @@ func (m *machine) reindexMarker(e raft.Entry, hw log.Offset) {
 	delete(m.covered, marker.ProducerID)
 	if open && !marker.Commit {
 		m.p.plog.AppendAborted(log.AbortedTxn{
-			ProducerID: marker.ProducerID, First: first, Last: e.Header.BaseOffset, LastStable: m.coveredBelow(hw),
+			ProducerID: marker.ProducerID, First: first, Last: e.Header.BaseOffset, LastStable: m.coveredBelow(e.Header.NextOffset()),
 		})
 	}
 }

@@ -137,3 +137,35 @@ func TestReindex(t *testing.T) {
 		}
 	}
 }
+
+// After a restart, or in a restore, the log has the covered entries before Reindex gets them. The high
+// watermark is then beyond each of their markers.
+func TestReindexOfALogThatHasTheEntries(t *testing.T) {
+	open := func() *log.Log {
+		plog, _, err := log.Open("data/log", log.Options{FS: vfs.NewMem()})
+		if err != nil {
+			t.Fatal(err)
+		}
+		return plog
+	}
+	plog := open()
+	var entries []raft.Entry
+	for i, b := range []batch.Batch{
+		transactional(t, 1, 0, 0, "a"), batch.EndTransaction{ProducerID: 1}.Build(1),
+		transactional(t, 2, 0, 0, "b"), batch.EndTransaction{ProducerID: 2}.Build(1),
+	} {
+		if err := plog.Append([]batch.Batch{b}, []log.Epoch{1}, log.FlushNow); err != nil {
+			t.Fatal(err)
+		}
+		entries = append(entries, raft.Entry{Index: log.Index(i + 1), Header: b.Header(), Payload: b})
+	}
+	leader, follower := replicaOf(open()).machine, replicaOf(plog).machine
+	leader.Apply(entries)
+	if err := follower.Restore(leader.Snapshot()); err != nil {
+		t.Fatal(err)
+	}
+	follower.Reindex(entries)
+	if got, err := plog.AbortedTxns(0, 4); err != nil || len(got) != 2 {
+		t.Errorf("aborted %v, %v", got, err)
+	}
+}
