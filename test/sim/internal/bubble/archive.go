@@ -209,8 +209,9 @@ func (a *archive) awaitOrder(ctx context.Context) bool {
 			if time.Since(began) > work.Patience+a.plan.Skew() {
 				return fmt.Errorf("%s", excess)
 			}
-			// The controller looks for deleted topics every hour, and after a deletion.
-			if deleted != "" && looks%10 == 0 && (a.plan.HasBackup() || a.plan.Has(plan.LatePuts) || a.plan.Has(plan.SlowStore) || a.plan.Has(plan.HangStore)) {
+			// A backup keeps the segments of a deleted topic for some time. The controller then looks again
+			// after an hour, or after the next deletion.
+			if deleted != "" && looks%10 == 0 && a.plan.HasBackup() {
 				if err := createAndDelete(c, fmt.Sprint("brief-", looks)); err != nil {
 					return err
 				}

@@ -25,7 +25,7 @@ func (d *Director) take(s plan.Step) {
 			d.Cover("step at", string(s.When))
 		}
 	}
-	if s.Kind == plan.Flap || s.Kind.IsFault() && s.Kind != plan.DropAnswers && s.Target != plan.Client {
+	if s.Disturbs() {
 		defer d.Disturb()()
 	}
 	random := rand.New(rand.NewPCG(s.Seed, 0)) //nolint:gosec // must be repeatable

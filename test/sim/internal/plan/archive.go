@@ -42,6 +42,11 @@ func (w *Work) CanBeTiered() bool {
 	return (w.Kind == Stream || w.Kind == Transactions || w.Kind == Pipeline) && !w.Has(Compaction)
 }
 
+// Disturbs reports whether the backup may fall behind during the step.
+func (s Step) Disturbs() bool {
+	return s.Kind == Flap || s.Kind.IsFault() && s.Kind != DropAnswers && s.Target != Client
+}
+
 // Restored returns the plan of the cluster that is restored from the backup.
 func (p *Plan) Restored() *Plan {
 	nodes := p.Archive.Restore.Nodes
@@ -65,11 +70,11 @@ func (g *generator) archive() {
 		w.Topic = fmt.Sprintf("%s-%d", w.Kind, len(g.Work)+1)
 		g.Work = append(g.Work, w)
 	}
-	if g.IntN(4) > 0 {
-		g.backup()
-	}
 	if !g.Calm() {
 		g.storeFaults(pick(g.Rand, slices.DeleteFunc(slices.Clone(g.Work), func(w Work) bool { return !w.CanBeTiered() })...).Topic)
+	}
+	if g.IntN(4) > 0 {
+		g.backup()
 	}
 }
 
@@ -78,8 +83,18 @@ func (g *generator) backup() {
 	g.Archive.BackupRetention = pick(g.Rand, time.Minute, time.Minute, 24*time.Hour)
 	r := &g.Archive.Restore
 	r.Nodes, r.Failing = pick(g.Rand, g.Nodes, g.Nodes, 1, 3, 4), pick[int64](g.Rand, 0, 0, 10)
-	if g.IntN(3) > 0 {
-		r.At, g.Archive.Warmup = g.between(duration/4, duration+duration/4), BackupLag
+	if g.IntN(4) > 0 {
+		r.At, g.Archive.Warmup = g.between(duration/4, duration+duration/4), max(g.Archive.Warmup, BackupLag)
+		// The backup promises the most while the cluster is healthy, and few plans stay so for long.
+		healthy := duration
+		for _, s := range g.Steps {
+			if s.Disturbs() {
+				healthy = min(healthy, s.At)
+			}
+		}
+		if healthy > duration/4 && g.IntN(3) > 0 {
+			r.At = healthy - g.between(time.Millisecond, time.Second)
+		}
 	}
 	if w := pick(g.Rand, g.Work...); (w.Kind == Stream || w.Kind == Transactions) && g.IntN(2) == 0 {
 		r.Topic = w.Topic

@@ -28,3 +28,22 @@ func TestPlansKeepWithinThePromises(t *testing.T) {
 		}
 	}
 }
+
+func TestAnArchiveOnlyAddsToAPlan(t *testing.T) {
+	const seeds = 400
+	archives := 0
+	for seed := range uint64(seeds) {
+		p, plain := New(seed), WithoutArchive(seed)
+		if p.Archive != nil {
+			archives++
+			p.Steps = slices.DeleteFunc(p.Steps, func(s Step) bool { return !slices.Contains(plain.Steps, s) })
+			p.Archive, p.Work = nil, p.Work[:len(plain.Work)]
+		}
+		if p.String() != plain.String() {
+			t.Fatalf("got %v\nwant %v", &p, &plain)
+		}
+	}
+	if archives < seeds/5 || archives > seeds/3 {
+		t.Errorf("%d of %d plans have an archive, want about a quarter", archives, seeds)
+	}
+}
