@@ -41,10 +41,11 @@ func (*Rebuild) Truncate(log.Index) error {
 }
 
 // Judges returns the judge of open transactions for each partition and shard, by the transactions of
-// all shards.
+// all shards. It first aborts the transactions that their producers had not ended.
 func Judges(shards []*Rebuild) func(raft.GroupID) verdict.Judge {
 	var known []func(txn.Partition, int64, int16) verdict.Outcome
 	for _, s := range shards {
+		s.state.txn.AbortOngoing()
 		known = append(known, s.state.txn.Outcomes())
 	}
 	return func(id raft.GroupID) verdict.Judge {

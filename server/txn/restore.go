@@ -2,6 +2,24 @@ package txn
 
 import "balsa/internal/archive/verdict"
 
+// AbortOngoing aborts and fences each undecided transaction of a restored state. The backup may lack
+// its last records, so its producer must not commit it. And until its timeout it would hold up
+// read_committed consumers.
+func (s *State) AbortOngoing() {
+	for _, t := range s.transactions {
+		if t.Status != Ongoing {
+			continue
+		}
+		version := t.Version
+		if t.exhausted() {
+			version = 0 // the fence of KIP-890 would need a new producer id
+		}
+		if t.Transaction = t.fenced(version, noID, t.UpdateTime); len(t.partitions) == 0 {
+			t.Transaction = t.completed(t.UpdateTime)
+		}
+	}
+}
+
 // Outcomes returns a function that tells a restore what this shard knows of a transaction that is open
 // in a partition. Producers that it does not know have verdict.Abort.
 func (s *State) Outcomes() func(p Partition, producerID int64, epoch int16) verdict.Outcome {

@@ -36,3 +36,26 @@ func TestOutcomes(t *testing.T) {
 		}
 	}
 }
+
+func TestAbortOngoing(t *testing.T) {
+	added := Partition{Partition: 1}
+	for _, c := range []struct {
+		status, want Status
+		version      int8
+		epoch, bump  int16
+	}{
+		{Ongoing, PrepareAbort, 2, 5, 1},
+		{Ongoing, PrepareAbort, 0, 5, 1},
+		{Ongoing, PrepareAbort, 2, lastEpoch, 1},
+		{PrepareCommit, PrepareCommit, 2, 5, 0},
+		{CompleteCommit, CompleteCommit, 2, 5, 0},
+	} {
+		s := NewState()
+		transactionChanged{"a", Transaction{Status: c.status, ProducerID: 7, NextProducerID: noID, Epoch: c.epoch, Version: c.version}}.apply(s)
+		partitionsAdded{id: "a", partitions: []Partition{added}}.apply(s)
+		s.AbortOngoing()
+		if got := s.transactions["a"]; got.Status != c.want || got.Epoch != c.epoch+c.bump || s.Outcomes()(added, 7, c.epoch) != verdict.Abort {
+			t.Errorf("%+v: %+v", c, got.Transaction)
+		}
+	}
+}
