@@ -19,8 +19,8 @@ const (
 	cleanPause = time.Minute
 )
 
-// clean deletes the objects that belong to no partition: those of deleted topics, and the old part of
-// the backup. The controller does this.
+// clean deletes the objects that belong to no partition: those of deleted topics, and the old part
+// of the backup. The controller does this.
 func (a *Archiver) clean(ctx context.Context, w *workers) {
 	var topicsAt, backupAt time.Time
 	seen, led := a.Machine.Image(), w.Metadata.Leadership().Epoch
@@ -41,7 +41,8 @@ func (a *Archiver) clean(ctx context.Context, w *workers) {
 		if !now.Before(topicsAt) {
 			topicsAt = a.after("deleted topics", w.tier.SweepTopics(ctx, a.existing(w.Cluster)), topicsInterval)
 		}
-		// A topic may have come and gone between two looks, and an upload may land after its topic's sweep.
+		// A topic may have come and gone between two looks, and an upload may land after its topic's
+		// sweep.
 		if soon := now.Add(cleanPause); image.Version != seen.Version && soon.Before(topicsAt) {
 			topicsAt = soon
 		}

@@ -116,8 +116,8 @@ func (a *archive) look(image *cluster.Image) {
 	}
 }
 
-// checkStored checks that the store has the segments of a catalog. names is an earlier listing of the
-// store, or nil. It returns the latest listing.
+// checkStored checks that the store has the segments of a catalog. names is an earlier listing of
+// the store, or nil. It returns the latest listing.
 func (a *archive) checkStored(l *led.Leader, c *catalog.Catalog, names []string) []string {
 	for _, s := range c.Segments {
 		name := l.Folder().Path(s.Object)

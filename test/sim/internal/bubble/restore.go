@@ -27,11 +27,12 @@ type remains struct {
 	bucket *bucket.Bucket
 }
 
-// planLoss copies the store at the time at which the plan loses the cluster. The copy equals the store
-// of a cluster that is destroyed then. The cluster itself runs on, so all its other checks apply, and
-// its readers show the records that the backup must be a prefix of.
+// planLoss copies the store at the time at which the plan loses the cluster. The copy equals the
+// store of a cluster that is destroyed then. The cluster itself runs on, so all its other checks
+// apply, and its readers show the records that the backup must be a prefix of.
 //
-// lose makes the copy at once if its time has not come. It returns nil if the plan has no such time.
+// lose makes the copy at once if its time has not come. It returns nil if the plan has no such
+// time.
 func (w *World) planLoss() (lose func() *remains) {
 	if !w.plan.HasBackup() || w.plan.Archive.Restore.At == 0 {
 		return func() *remains { return nil }
@@ -72,7 +73,8 @@ func (w *World) deletedTopic() string {
 	return name
 }
 
-// restoreTopic deletes a topic and brings it back, if the plan says so. It returns false if that fails.
+// restoreTopic deletes a topic and brings it back, if the plan says so. It returns false if that
+// fails.
 func (w *World) restoreTopic(ctx context.Context) bool {
 	name := w.deletedTopic()
 	if name == "" {

@@ -46,7 +46,8 @@ type World struct {
 	servers []weak.Pointer[server.Server]
 }
 
-// New returns the machines for the plan of env. Call it in a bubble. out gets the logs of the nodes.
+// New returns the machines for the plan of env. Call it in a bubble. out gets the logs of the
+// nodes.
 func New(env *work.Env, dir director.Dir, out io.Writer) *World {
 	env.History = history.New()
 	return newWorld(env, dir, out, "first")

@@ -46,7 +46,8 @@ func New(latency time.Duration) *Bucket {
 // Names returns the sorted names of all objects.
 func (b *Bucket) Names() []string { return b.objects.Names() }
 
-// Copy returns a bucket with the present objects, and without faults. Nothing else may run meanwhile.
+// Copy returns a bucket with the present objects, and without faults. Nothing else may run
+// meanwhile.
 func (b *Bucket) Copy(ctx context.Context) (*Bucket, error) {
 	other := New(b.latency)
 	for _, name := range b.Names() {

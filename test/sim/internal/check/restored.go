@@ -55,7 +55,8 @@ func (l Loss) checkPlaces(known *records, reads []*history.Event, r *Report) {
 	}
 }
 
-// oldReads returns the events of a kind, without those of records that were written after the restore.
+// oldReads returns the events of a kind, without those of records that were written after the
+// restore.
 func oldReads(restored []*history.Event, op history.Op) []*history.Event {
 	written := groupBy(of(restored, history.Send), byID)
 	return slices.DeleteFunc(of(restored, op), func(e *history.Event) bool { return written[e.ID] != nil })
@@ -153,8 +154,8 @@ func RestoredCopies(input, output []*history.Event, l Loss, r *Report) {
 	}
 }
 
-// CheckRestored checks a restored queue that a worker has emptied. Messages that were safely accepted
-// stay so. Other safe messages, and those that were sent after the restore, are delivered.
+// CheckRestored checks a restored queue that a worker has emptied. Messages that were safely
+// accepted stay so. Other safe messages, and those that were sent after the restore, are delivered.
 func (q Queue) CheckRestored(events []*history.Event, l Loss, r *Report) {
 	old, restored := l.split(events)
 	purges := of(old, history.Purge)

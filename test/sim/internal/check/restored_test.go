@@ -7,7 +7,8 @@ import (
 	"balsa/test/sim/internal/history"
 )
 
-// lossAt20 is a loss after 20 s, whose backup has the first 10 s. The restored cluster runs from 30 s on.
+// lossAt20 is a loss after 20 s, whose backup has the first 10 s. The restored cluster runs from 30
+// s on.
 func lossAt20() Loss {
 	return Loss{At: 20 * time.Second, Safe: 10 * time.Second, Even: true, Restored: 30 * time.Second}
 }

@@ -60,8 +60,8 @@ func (d *Director) Afterwards(ctx context.Context, kind check.Kind, f func(*work
 	return err == nil
 }
 
-// RestoreTopic deletes a topic, and brings it back as `balsa restore --running` does. find returns the
-// topic as the backup last had it.
+// RestoreTopic deletes a topic, and brings it back as `balsa restore --running` does. find returns
+// the topic as the backup last had it.
 func (d *Director) RestoreTopic(c *work.Client, name string, find func() (old *cluster.Topic, point int64, err error)) error {
 	time.Sleep(plan.BackupLag)
 	now := d.Env.History.Now()

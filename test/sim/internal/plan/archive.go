@@ -7,7 +7,8 @@ import (
 	"time"
 )
 
-// BackupLag is the promise of the backup: a healthy cluster loses only the records of this last span.
+// BackupLag is the promise of the backup: a healthy cluster loses only the records of this last
+// span.
 const BackupLag = 10 * time.Second
 
 // Archive describes the archive of a cluster. All topics that can be tiered are.
@@ -28,7 +29,8 @@ type Archive struct {
 type Restore struct {
 	// Topic is deleted and brought back after the load. Empty: no topic is.
 	Topic string
-	// At is the time after the start of the load at which the cluster is lost. 0: after it has stopped.
+	// At is the time after the start of the load at which the cluster is lost. 0: after it has
+	// stopped.
 	At      time.Duration
 	Nodes   int   // of the new cluster
 	Failing int64 // the percentage of requests that fail while its data is written
@@ -53,8 +55,8 @@ func (p *Plan) Restored() *Plan {
 	return &Plan{Seed: p.Seed, Order: p.Order, Nodes: nodes, Replicas: min(3, nodes), Settings: p.Settings, Archive: p.Archive, Work: p.Work}
 }
 
-// archive gives one plan in four an archive. It has random numbers of its own, so the rest of a plan
-// does not depend on it.
+// archive gives one plan in four an archive. It has random numbers of its own, so the rest of a
+// plan does not depend on it.
 func (g *generator) archive() {
 	if g.Rand = rand.New(rand.NewPCG(g.Seed, 1)); g.IntN(4) != 0 { //nolint:gosec // must be repeatable
 		return

@@ -76,7 +76,8 @@ const (
 	ClockDrift     StepKind = "clock drift"           // the distance in the end
 )
 
-// The faults of the archive's store, as some nodes see it. A comment names the meaning of Step.Value.
+// The faults of the archive's store, as some nodes see it. A comment names the meaning of
+// Step.Value.
 const (
 	StoreOutage      StepKind = "store outage"
 	FailStore        StepKind = "failing store" // the percentage of requests that fail

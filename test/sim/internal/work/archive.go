@@ -147,8 +147,8 @@ func (q *queueWork) CheckRestored(c *Client, loss check.Loss, r *check.Report) e
 	return nil
 }
 
-// CheckRestored checks only the group without workers, because resets bring the messages of the other
-// group back.
+// CheckRestored checks only the group without workers, because resets bring the messages of the
+// other group back.
 func (q *replay) CheckRestored(c *Client, loss check.Loss, r *check.Report) error {
 	if err := errors.Join(q.sendOne(c), q.empty(c, q.idleGroup(), false)); err != nil {
 		return err

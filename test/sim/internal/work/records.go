@@ -213,8 +213,8 @@ type place struct {
 }
 
 // isFalseLoss reports whether err is a false alarm of franz-go. Its position moves past markers and
-// aborted records, but keeps the epoch of the last record that it returned. If it skipped records of
-// a later epoch, it takes the end of the earlier one for a truncation. It then skips them again.
+// aborted records, but keeps the epoch of the last record that it returned. If it skipped records
+// of a later epoch, it takes the end of the earlier one for a truncation. It then skips them again.
 func (c *Client) isFalseLoss(err error) bool {
 	loss, ok := errors.AsType[*kgo.ErrDataLoss](err)
 	if !ok {
