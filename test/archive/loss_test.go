@@ -39,10 +39,12 @@ func TestLostObject(t *testing.T) {
 			}
 			return nil
 		})
-		s.Must(load.Stop(s.Within(patience)))
 		s.Must(s.store.Remove(s.Within(patience), s.segments()[0]))
 		_, err := s.Admin.AlterTopicConfigs(s.Within(patience), []kadm.AlterConfig{{Name: "local.retention.ms", Value: new("1")}}, topic)
 		s.Must(err)
+		s.AwaitArchived(topic)
+		s.flowing(load)
+		s.Must(load.Stop(s.Within(patience)))
 		s.AwaitArchived(topic)
 		s.awaitBackup()
 		s.awaitComplete()

@@ -8,9 +8,11 @@ import (
 	"fmt"
 	"maps"
 	"os"
+	"path"
 	"path/filepath"
 	"slices"
 	"strconv"
+	"strings"
 	"testing"
 	"time"
 
@@ -40,13 +42,13 @@ func TestRestore(t *testing.T) {
 		s.abandonTransaction()
 		s.awaitBusy(h)
 		s.AwaitArchived("events")
-		earlier := s.awaitBackup()
+		earlier := s.awaitCommonRound()
 		if !testing.Short() {
 			s.Must(s.Cluster.Restart(s.Within(patience), s.Cluster.Nodes[s.Rand.IntN(3)], 3*time.Second))
 			s.awaitBusy(h)
 			time.Sleep(20 * time.Second)
 		}
-		s.awaitBackup()
+		s.awaitCommonRound()
 		time.Sleep(s.Random(backup.Period))
 		destroyed := s.destroy()
 		h.close()
@@ -54,7 +56,7 @@ func TestRestore(t *testing.T) {
 		s.run("three nodes", func(s *suite) { s.restoreAll(h, destroyed) })
 		s.run("at a time some topics", func(s *suite) { s.restoreSome(h, earlier) })
 		if !testing.Short() {
-			s.run("one node", func(s *suite) { s.checkShop(h, s.restore(s.withoutArchive(1))) })
+			s.run("one node", func(s *suite) { s.checkShop(h, s.restore(s.withoutArchive(1), s.unlessLate()...)) })
 		}
 		// The store may finish an upload of a killed node, so there may be more objects.
 		after := s.objects()
@@ -88,6 +90,58 @@ func (s *suite) awaitBusy(h *shop) {
 	s.Eventually("all clients work", patience, func(context.Context) error { return h.busy(since) })
 }
 
+// rounds returns the time of the round that a restore takes by default, and of the last one up to it
+// that all three nodes have written. Under load each node has entries for each round.
+func (s *suite) rounds() (latest, common time.Time) {
+	s.Helper()
+	names, err := s.store.Names(s.Within(patience))
+	s.Must(err)
+	writers := map[int64]map[int]bool{}
+	for _, name := range names {
+		var at int64
+		var node int
+		if _, err := fmt.Sscanf(path.Base(name), "%d-%d-", &at, &node); err == nil && strings.HasSuffix(name, ".entries") {
+			if writers[at] == nil {
+				writers[at] = map[int]bool{}
+			}
+			writers[at][node] = true
+		}
+	}
+	times := slices.Sorted(maps.Keys(writers))
+	for _, at := range times[:max(len(times)-1, 0)] {
+		if latest = time.UnixMilli(at); len(writers[at]) == 3 {
+			common = latest
+		}
+	}
+	return latest, common
+}
+
+// awaitCommonRound waits for a round after the present moment that all nodes have written.
+func (s *suite) awaitCommonRound() (common time.Time) {
+	s.Helper()
+	now := time.Now()
+	s.Eventually("all nodes write a round", patience, func(context.Context) error {
+		time.Sleep(400 * time.Millisecond)
+		if _, common = s.rounds(); !common.After(now) {
+			return fmt.Errorf("the last one is of %v", common)
+		}
+		return nil
+	})
+	return common
+}
+
+// unlessLate returns no flags, unless a busy machine has made a node miss the last round. A restore
+// promises one moment only for a round of all nodes (docs/archive.md), so --at then names one.
+func (s *suite) unlessLate() []string {
+	s.Helper()
+	latest, common := s.rounds()
+	if common.Equal(latest) {
+		return nil
+	}
+	s.Logf("a node was late: the restore goes back by %v", latest.Sub(common))
+	return []string{"--at", backup.FormatTime(common.UnixMilli())}
+}
+
 // destroy kills all nodes and deletes their disks.
 func (s *suite) destroy() time.Time {
 	s.Helper()
@@ -103,7 +157,7 @@ func (s *suite) destroy() time.Time {
 func (s *suite) restoreAll(h *shop, destroyed time.Time) {
 	next := *s
 	next.store.Location += "-2"
-	point := s.restore(next.options(3, "--backup"))
+	point := s.restore(next.options(3, "--backup"), s.unlessLate()...)
 	var lost time.Duration
 	for topic, load := range h.loads {
 		if first := load.FirstBeyond(s.Offsets(s.Admin.ListEndOffsets, topic)); !first.IsZero() {

@@ -182,10 +182,14 @@ func (h *shop) copy(ctx context.Context, s *suite) {
 			s.Error(err)
 			return
 		}
+		// Only Close ends the wait for records that were sent to a dead cluster.
+		closing := context.AfterFunc(ctx, session.Close)
 		for n := 1; err == nil && ctx.Err() == nil; n++ {
 			err = h.transact(ctx, session, n%4 != 0)
 		}
-		session.Close()
+		if closing() {
+			session.Close()
+		}
 	}
 }
 

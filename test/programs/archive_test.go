@@ -29,7 +29,7 @@ var codecs = []kgo.CompressionCodec{
 
 // history is the content of the topic of lines, which has one partition.
 type history struct {
-	start              time.Time // record n has the timestamp n seconds later
+	runs               []*kgo.Record // the first record of each run, which begins a new millisecond
 	records, committed int
 	words              map[string]int // of the committed records
 }
@@ -72,7 +72,7 @@ func TestArchive(t *testing.T) {
 	}
 	s.steps(
 		offset("earliest", 0), offset("earliest-local", end), offset("latest-tiered", end-1), offset("earliest-pending-upload", end),
-		offset(fmt.Sprint(h.start.Add(5*time.Second).UnixMilli()), 5),
+		offset(fmt.Sprint(h.runs[30].Timestamp.UnixMilli()), h.runs[30].Offset),
 		step{line: "kafka-configs B --alter --topic lines --add-config remote.storage.enable=false", status: 1, want: []string{"remote.log.delete.on.disable"}},
 		step{line: "kafka-delete-records B --offset-json-file $DIR/cut.json", want: []string{`low_watermark: 7$`}},
 		offset("earliest", 7),
@@ -93,7 +93,7 @@ func (s *suite) steps(steps ...step) {
 // transaction and an aborted one. One aborted transaction spans all of that.
 func (s *suite) writeHistory() *history {
 	s.Helper()
-	h := &history{start: time.Now().Add(-24 * time.Hour).Truncate(time.Second), words: map[string]int{}}
+	h := &history{words: map[string]int{}}
 	long := s.NewClient(s.Brokers, kgo.TransactionalID("long"), kgo.TransactionTimeout(15*time.Minute))
 	s.writeRun(h, s.Client, true)
 	s.Must(long.BeginTransaction())
@@ -126,12 +126,13 @@ func (s *suite) writeHistory() *history {
 
 func (s *suite) writeRun(h *history, cl *kgo.Client, committed bool) {
 	s.Helper()
+	time.Sleep(2 * time.Millisecond)
 	var records []*kgo.Record
 	for range runRecords {
 		words := []string{fmt.Sprint("word-", s.Rand.IntN(vocabulary)), fmt.Sprint("word-", s.Rand.IntN(vocabulary))}
 		key := fmt.Sprint(h.records, "-", strings.Repeat(fmt.Sprint(s.Rand.Uint64()), 25)) // it fills segments
 		records = append(records, &kgo.Record{
-			Topic: wordsInput, Key: []byte(key), Value: []byte(strings.Join(words, " ")), Timestamp: h.start.Add(time.Duration(h.records) * time.Second),
+			Topic: wordsInput, Key: []byte(key), Value: []byte(strings.Join(words, " ")),
 			Headers: []kgo.RecordHeader{{Key: "n", Value: fmt.Append(nil, h.records)}},
 		})
 		if h.records++; committed {
@@ -141,6 +142,7 @@ func (s *suite) writeRun(h *history, cl *kgo.Client, committed bool) {
 		}
 	}
 	s.Must(cl.ProduceSync(s.Within(patience), records...).FirstErr())
+	h.runs = append(h.runs, records[0])
 }
 
 // checksums returns the number of lines and the checksum of each reader's output.
@@ -159,7 +161,7 @@ func (s *suite) checksums(h *history) map[string]string {
 			"-X", "check.crcs=true", "-X", "isolation.level=" + isolation,
 		}
 	}
-	middle := h.records/2 + 17
+	middle := len(h.runs) / 2
 	sums := map[string]string{}
 	for name, reader := range map[string]struct {
 		argv  []string
@@ -169,7 +171,7 @@ func (s *suite) checksums(h *history) map[string]string {
 		"Java, committed":   {java("read_committed", h.committed), h.committed},
 		"kcat, uncommitted": {kcat("read_uncommitted", "0"), h.records},
 		"kcat, committed":   {kcat("read_committed", "0"), h.committed},
-		"kcat, by time":     {kcat("read_uncommitted", fmt.Sprint("s@", h.start.UnixMilli()+int64(middle)*1000)), h.records - middle},
+		"kcat, by time":     {kcat("read_uncommitted", fmt.Sprint("s@", h.runs[middle].Timestamp.UnixMilli())), h.records - middle*runRecords},
 	} {
 		cmd := exec.CommandContext(s.Within(patience), reader.argv[0], reader.argv[1:]...)
 		var stderr bytes.Buffer
