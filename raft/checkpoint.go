@@ -39,6 +39,20 @@ type checkpointer struct {
 	// trimTo is the offset given to SetLogStart. It is not guarded by mu: the state machine changes
 	// it while a save waits for the state machine.
 	trimTo atomic.Int64
+	keep   atomic.Pointer[kept] // see KeepFrom
+	held   bool                 // keep has prevented the last trim, so another is due
+}
+
+// kept are entries that must not be deleted yet.
+type kept struct {
+	from  log.Index
+	until time.Time
+}
+
+// KeepFrom keeps the entries from an index on for some time, even if the log start passes them. It
+// replaces the last call. A backup needs each entry, also of a queue that is drained at once.
+func (g *Group) KeepFrom(i log.Index, d time.Duration) {
+	g.checkpoint.keep.Store(&kept{i, time.Now().Add(d)})
 }
 
 // opened sets the state of a replica that starts from the checkpoint with the given index.
@@ -63,7 +77,7 @@ func (g *Group) checkpointDue(now time.Time) bool {
 	c := &g.checkpoint
 	c.mu.Lock()
 	defer c.mu.Unlock()
-	if g.plog.Trimmable(log.Offset(c.trimTo.Load())) && now.Sub(c.at) > g.trimAge() && g.state.movedFrom(c.index) {
+	if g.plog.Trimmable(log.Offset(c.trimTo.Load())) && now.Sub(c.at) > g.trimAge() && (c.held || g.state.movedFrom(c.index)) {
 		return true
 	}
 	applied := log.Index(g.state.store.applied.Load())
@@ -121,8 +135,13 @@ func (g *Group) Checkpoint() error {
 	if g.disposable {
 		g.SetLogStart(p.baseOffset)
 	}
+	last := p.index
+	if k := c.keep.Load(); k != nil && time.Now().Before(k.until) {
+		last = min(last, k.from-1)
+	}
+	c.held = last < p.index
 	if to := log.Offset(c.trimTo.Load()); to > g.plog.FirstOffset() {
-		if _, err := g.plog.TrimPrefix(to, p.index); err != nil {
+		if _, err := g.plog.TrimPrefix(to, last); err != nil {
 			return fmt.Errorf("trim %s: %w", g.id, err)
 		}
 		c.size = g.plog.Size()

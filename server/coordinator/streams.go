@@ -10,6 +10,7 @@ import (
 	"github.com/twmb/franz-go/pkg/kerr"
 	"github.com/twmb/franz-go/pkg/kmsg"
 
+	"balsa/server/cluster"
 	"balsa/server/group"
 	"balsa/server/internal/parts"
 )
@@ -90,6 +91,9 @@ func createRequest(t *group.TopicsTask) *kmsg.CreateTopicsRequest {
 			topic.ReplicationFactor = -1
 		}
 		for _, name := range slices.Sorted(maps.Keys(internal.Configs)) {
+			if name == cluster.ConfigRestore {
+				continue // it needs a right that nobody has checked
+			}
 			config := kmsg.NewCreateTopicsRequestTopicConfig()
 			config.Name, config.Value = name, kmsg.StringPtr(internal.Configs[name])
 			topic.Configs = append(topic.Configs, config)

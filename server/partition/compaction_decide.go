@@ -47,7 +47,9 @@ func (p *Partition) decideCompaction(ctx context.Context, now time.Time, ask cle
 		return nil
 	}
 	e := compactionEntry{To: dirty.To, After: state.to, Time: now.UnixMilli()}
-	if state.ripe > 0 && now.UnixMilli()-state.ripeSince >= c.DeleteRetentionMs && allCleaned(ctx, g, p.ID, state.to, ask) {
+	// A tombstone must go on hiding older values in the archive, which compaction does not reach.
+	allLocal := p.localStart() == p.logStartOffset()
+	if allLocal && state.ripe > 0 && now.UnixMilli()-state.ripeSince >= c.DeleteRetentionMs && allCleaned(ctx, g, p.ID, state.to, ask) {
 		e.DropTo = state.ripe
 	}
 	p.deciding = g.ProposeIn(l.Epoch, batch.KindCompaction, e.encode())

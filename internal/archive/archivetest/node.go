@@ -36,6 +36,7 @@ type Node struct {
 	host    *raft.Host
 	manager *partition.Manager
 	cache   *cache.Cache
+	damaged int64           // the position of DamageLog
 	open    map[int64]int32 // the next sequence number of each transactional producer
 }
 
@@ -124,6 +125,20 @@ func (n *Node) Leader() replica.Leader {
 
 // Trim deletes the local files that the partition no longer needs.
 func (n *Node) Trim() { n.Must(n.Leader().Group.Checkpoint()) }
+
+// DamageLog inverts a byte of the last batch. Further calls invert the same byte.
+func (n *Node) DamageLog() {
+	l := n.Leader().Log
+	f, err := n.fs.OpenFile(l.Dir()+"/00000000000000000000.log", false)
+	n.Must(err)
+	if n.damaged == 0 {
+		n.damaged = l.Size() - 2
+	}
+	b := []byte{0}
+	_, err = f.ReadAt(b, n.damaged)
+	_, again := f.WriteAt([]byte{^b[0]}, n.damaged)
+	n.Must(errors.Join(err, again, f.Close()))
+}
 
 // Record is a record as a consumer sees it.
 type Record struct {

@@ -110,6 +110,10 @@ func TestDeletedEntriesNeedASnapshot(t *testing.T) {
 	f.Fill(30)
 	_, err := f.Partition().DeleteRecords(t.Context(), 25)
 	f.Must(err)
+	if f.Trim(); f.Leader().Log.FirstOffset() > 0 {
+		t.Error("the log has not kept the entries for the next round")
+	}
+	f.Leader().Group.KeepFrom(1, 0) // as after rounds that have failed
 	f.Trim()
 	f.round()
 	f.round()
@@ -130,7 +134,7 @@ func TestALargeSnapshotIsWrittenBesideTheRounds(t *testing.T) {
 	f.round()
 	f.check(Latest, f.all())
 	f.Store.Lose(f.objects(kindChunks)[0])
-	if got, plan := f.restore(Latest); len(got) > 0 || !errors.Is(plan.Incomplete(), ErrIncomplete) || plan.Groups[0].Snapshot != nil {
+	if got, plan := f.restore(Latest); len(got) != 2 || got[0].Offset != 6 || !errors.Is(plan.Incomplete(), ErrIncomplete) {
 		t.Errorf("%d records, losses %v", len(got), plan.Losses)
 	}
 }
@@ -147,7 +151,7 @@ func TestEveryLostObjectIsNoticed(t *testing.T) {
 	for _, name := range f.Store.Names() {
 		whole, err := store.ReadAll(t.Context(), f.Store, name, 1<<20)
 		f.Must(err)
-		needed := name != closing && name != f.objects(kindEntries)[0] && (!strings.HasSuffix(name, "metadata") || name == f.objects(kindMetadata)[3])
+		needed := name != closing && name != retentionName && name != f.objects(kindEntries)[0] && (!strings.HasSuffix(name, "metadata") || name == f.objects(kindMetadata)[3])
 		for how, harm := range map[string]func(){"lost": func() { f.Store.Lose(name) }, "damaged": func() { f.Store.Damage(name, -1) }} {
 			if !needed {
 				continue
@@ -195,6 +199,77 @@ func TestExpiryKeepsTheLastBackupOfAPartition(t *testing.T) {
 		f.writer.round(t.Context(), f.now, nil)
 	}
 	f.Must(retention.Expire(t.Context(), f.Store))
+	if got, plan := f.restore(Latest); len(got) != 3 || len(plan.Losses) != 1 || !strings.Contains(plan.Losses[0].Error(), "no leader") {
+		t.Errorf("%d records, losses %v", len(got), plan.Losses)
+	}
+}
+
+func TestAnIdlePartitionIsNotStale(t *testing.T) {
+	f := newFixture(t)
+	f.Fill(3)
+	for range 3 * staleAge / Period {
+		f.now = f.now.Add(Period)
+		f.writer.snapshots(t.Context(), f.now, f.writer.follow(false))
+		f.writer.round(t.Context(), f.now, f.writer.follow(false))
+	}
+	if f.check(Latest, f.all()); len(f.objects(kindEntries)) > int(3*staleAge/vouchInterval)+3 {
+		t.Errorf("%d objects", len(f.objects(kindEntries)))
+	}
+	if stored, err := ReadRetention(t.Context(), f.Store); stored != retention || err != nil {
+		t.Errorf("retention %v, %v", stored, err)
+	}
+}
+
+func TestAClockThatWasAhead(t *testing.T) {
+	f := newFixture(t)
+	right := f.now
+	f.now = right.Add(2 * time.Hour)
+	f.Fill(3)
+	f.round()
+	f.round()
+	f.restart()
+	f.now = right
+	for range 5 {
+		f.Fill(3)
+		f.round()
+	}
+	f.round()
+	f.check(Latest, f.all())
+	if ahead := time.UnixMilli(f.writer.last).Sub(f.now); ahead >= 2*time.Hour {
+		t.Errorf("the backup's clock is still %v ahead", ahead)
+	}
+}
+
+func TestASnapshotStaysWithinItsRound(t *testing.T) {
+	f := newFixture(t)
+	f.Fill(2)
+	cut := f.now.Add(Period)
+	f.writer.snapshots(t.Context(), cut, f.writer.follow(false))
+	f.Fill(1)
+	want, chains := f.all(), f.writer.follow(false)
+	f.Fill(4)
+	f.writer.round(t.Context(), cut, chains)
+	f.now = cut
+	f.round()
+	f.check(cut.UnixMilli(), want)
+}
+
+func TestADamagedLogFailsNoOtherObject(t *testing.T) {
+	f := newFixture(t)
+	f.round()
+	f.Fill(1)
+	f.DamageLog()
+	f.round()
+	for range 2 {
+		f.round()
+		if p := f.Health.Problems(); len(p) != 1 || p[0].Subject != "t-0" || !strings.Contains(p[0].Cause, "disk") {
+			t.Errorf("problems %+v", p)
+		}
+	}
+	f.DamageLog() // the same byte, so it is mended
+	f.writer.chains[f.Leader().ID].retryAt = time.Time{}
+	f.round()
+	f.round()
 	f.check(Latest, f.all())
 }
 

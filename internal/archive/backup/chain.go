@@ -1,7 +1,12 @@
 package backup
 
 import (
+	"fmt"
+	"sync/atomic"
+	"time"
+
 	"balsa/internal/archive/catalog"
+	"balsa/internal/archive/object"
 	"balsa/internal/archive/replica"
 	"balsa/log"
 )
@@ -14,6 +19,11 @@ type chain struct {
 	marked  catalog.Mark // the last mark that was proposed
 	cut     log.Index    // the last entry of the present round
 	copying bool         // a large snapshot is being written
+	current bool         // the last round has brought the backup up to its cut
+	// damage is set when an entry could not be read from this disk. Such a group is left out until
+	// retryAt, and then tried by itself, so that it does not fail the objects of the others.
+	damage  atomic.Pointer[error]
+	retryAt time.Time
 }
 
 // newChain continues at the partition's replicated mark. A coordinator shard has none, because its
@@ -33,6 +43,53 @@ func (c *chain) usable() bool { return c.mark.Archive != 0 }
 
 // last returns the last entry that the backup has.
 func (c *chain) last() log.Index { return log.Index(c.mark.Index) }
+
+// isCurrent reports whether the backup has all entries up to the cut.
+func (c *chain) isCurrent() bool { return c.usable() && c.last() >= c.cut }
+
+// describe returns the chunks of a run of this group, and the parts of an object that hold them.
+func (c *chain) describe(run object.Run) (chunks []object.Chunk, parts []object.Part) {
+	for i := range run {
+		part := run[i].Part(nil)
+		chunks, parts = append(chunks, run[i].Chunk), append(parts, object.Part{Size: part.Size, Append: func(b []byte) ([]byte, error) {
+			b, err := part.Append(b)
+			if err != nil {
+				err = fmt.Errorf("%s cannot be read from this node's disk: let another replica lead it: %w", c.Name, err)
+				c.damage.Store(&err)
+			}
+			return b, err
+		}})
+	}
+	return chunks, parts
+}
+
+// damagePause is the time between two attempts with a group that could not be read.
+const damagePause = time.Minute
+
+// mayTry reports whether the group takes part in a round.
+func (c *chain) mayTry() bool {
+	if c.damage.Load() == nil {
+		return true
+	}
+	if time.Now().Before(c.retryAt) {
+		return false
+	}
+	c.retryAt = time.Now().Add(damagePause)
+	return true
+}
+
+// readable reports whether a run can go into an object. It reads the run only after damage.
+func (c *chain) readable(run object.Run) bool {
+	if c.damage.Swap(nil) == nil {
+		return true
+	}
+	_, parts := c.describe(run)
+	var buffer []byte
+	for i := 0; i < len(parts) && c.damage.Load() == nil; i++ {
+		buffer, _ = parts[i].Append(buffer[:0]) // it sets damage
+	}
+	return c.damage.Load() == nil
+}
 
 // check drops the mark if the log no longer has what follows it: the entries were deleted, or
 // compaction may have removed a tombstone among them.
@@ -58,6 +115,7 @@ func (c *chain) snapshotWritten(s *snapshot, at int64) {
 	m := &c.mark
 	if !c.usable() || c.last() < s.Index {
 		m.Index, m.Next = uint64(s.Index), s.Next
+		c.Group.KeepFrom(s.Index+1, keepEntries)
 	}
 	m.Archive, m.Time = c.archive, max(m.Time, at)
 	m.SnapshotTime, m.SnapshotBytes, m.BytesSince, m.Retractions = at, s.bytes, 0, s.retractions

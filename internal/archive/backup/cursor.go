@@ -1,10 +1,12 @@
 package backup
 
 import (
+	"fmt"
 	"math"
 	"sort"
 
 	"balsa/internal/archive/object"
+	"balsa/internal/archive/store"
 	"balsa/log"
 	"balsa/log/batch"
 )
@@ -12,8 +14,8 @@ import (
 // Sink takes the entries of one group, without holes and repetitions. The methods of a Sink are never
 // called concurrently.
 type Sink interface {
-	// Begin is called first, with the index and the offset of the first entry, and an epoch that is not
-	// later than that entry's.
+	// Begin empties the log. It is called first, with the index and the offset of the first entry, and an
+	// epoch that is not later than that entry's.
 	Begin(log.Index, log.Offset, log.Epoch) error
 	// Append takes batches that have their offsets and epochs. They are valid until it returns.
 	Append([]batch.Batch) error
@@ -98,7 +100,7 @@ func (c *cursor) add(index log.Index, h *batch.Header, b batch.Batch) (fits bool
 	if h.Epoch < c.end.Epoch {
 		return true, nil // it was replaced in that way
 	}
-	if index > c.end.Index+1 && !c.skipTo(index, h.BaseOffset) {
+	if index > c.end.Index+1 && !c.skipTo(index, h.BaseOffset, c.end.Epoch) {
 		return false, nil
 	}
 	switch offsets := int64(h.NextOffset() - c.end.Next); {
@@ -124,26 +126,26 @@ func (c *cursor) push(b batch.Batch, epoch log.Epoch) {
 
 // skipTo adds gaps up to an entry, if the snapshot covers the missing entries and they have no
 // records. Segments leave out the internal entries between them.
-func (c *cursor) skipTo(index log.Index, base log.Offset) bool {
+func (c *cursor) skipTo(index log.Index, base log.Offset, epoch log.Epoch) bool {
 	if index > c.fixed+1 || base != c.end.Next {
 		return false
 	}
 	for c.end.Index+1 < index {
-		c.push(batch.Gap(min(int64(index-1-c.end.Index), batch.MaxGap), 0), c.end.Epoch)
+		c.push(batch.Gap(min(int64(index-1-c.end.Index), batch.MaxGap), 0), epoch)
 	}
 	return true
 }
 
-// reach ends the entries of a snapshot. It returns false if some are missing.
-func (c *cursor) reach(s *Snapshot) (bool, error) {
+// reach ends the entries of a snapshot. If some are missing, the error is store.ErrDamaged.
+func (c *cursor) reach(s *Snapshot) error {
 	if !c.begun {
-		return true, c.begin(s.Index+1, s.Next, s.Epoch)
+		return c.begin(s.Index+1, s.Next, s.Epoch)
 	}
 	c.out = c.out[:0]
-	if c.end.Index < s.Index && !c.skipTo(s.Index+1, s.Next) {
-		return false, nil
+	if c.end.Index < s.Index && !c.skipTo(s.Index+1, s.Next, s.Epoch) {
+		return fmt.Errorf("%w: the entries of the snapshot in %s end at offset %d, not %d", store.ErrDamaged, s.in.path(), c.end.Next, s.Next)
 	}
-	return true, c.flush()
+	return c.flush()
 }
 
 func (c *cursor) epochAt(i log.Index) log.Epoch {

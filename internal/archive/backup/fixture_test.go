@@ -49,8 +49,9 @@ func (f *fixture) restart() {
 func (f *fixture) round() int64 {
 	f.Must(f.Leader().Group.Barrier(f.T.Context()))
 	f.now = f.now.Add(Period)
-	f.writer.round(f.T.Context(), f.now, f.writer.follow(false))
+	f.writer.snapshots(f.T.Context(), f.now, f.writer.follow(false))
 	f.writer.large.Wait()
+	f.writer.round(f.T.Context(), f.now, f.writer.follow(false))
 	f.Must(f.Leader().Group.Barrier(f.T.Context())) // a mark may be on its way
 	return f.writer.last
 }
@@ -79,7 +80,7 @@ type memoryLog struct {
 }
 
 func (m *memoryLog) Begin(first log.Index, base log.Offset, _ log.Epoch) error {
-	m.next, m.offset = first, base
+	m.next, m.offset, m.indexes, m.batches = first, base, nil, nil
 	return nil
 }
 

@@ -48,7 +48,8 @@ type Group struct {
 	State   []byte
 
 	cursor cursor
-	young  bool // it was created just before the point, so it may have no snapshot
+	seen   int64 // the last time at which the backup had all of it, or got entries
+	young  bool  // it was created just before the point, so it may have no snapshot
 }
 
 // Name returns a name such as orders-3.
@@ -88,31 +89,34 @@ func (r *Reader) Plan(ctx context.Context, point int64, wanted func(*cluster.Top
 
 // findSnapshots gives each group its latest snapshot.
 func (p *Plan) findSnapshots(ctx context.Context) error {
-	missing, old := map[raft.GroupID]*Group{}, 0
+	groups, missing, old := map[raft.GroupID]*Group{}, len(p.Groups), 0
 	for _, g := range p.Groups {
-		if missing[g.ID] = g; !g.young {
+		if groups[g.ID] = g; !g.young {
 			old++
 		}
 	}
+	found := int64(Latest) // the time of the last snapshot that was taken
 	for read := range readAhead(ctx, p.reader.backward(ctx, kindSnapshots, p.Point), p.reader.snapshots) {
-		if len(missing) == 0 || old == 0 && read.name.time < p.Point-2*youth.Milliseconds() {
+		if read.name.time < found && (missing == 0 || old == 0 && read.name.time < p.Point-2*youth.Milliseconds()) {
 			break
 		}
 		if read.err != nil && !p.reader.skipDamaged(read.name, read.err) {
 			return read.err
 		}
 		for _, s := range read.value {
-			g := missing[s.ID]
-			if g == nil {
+			g := groups[s.ID]
+			if g == nil || !g.prefers(&s) {
 				continue
+			}
+			if g.Snapshot == nil {
+				if missing--; !g.young {
+					old--
+				}
 			}
 			if err := g.begin(s); err != nil {
 				return err
 			}
-			if delete(missing, s.ID); !g.young {
-				old--
-			}
-			p.since = min(p.since, read.name.time)
+			found, p.since = read.name.time, min(p.since, read.name.time)
 		}
 	}
 	for _, g := range p.Groups {
@@ -123,8 +127,14 @@ func (p *Plan) findSnapshots(ctx context.Context) error {
 	return nil
 }
 
+// prefers reports whether a snapshot is better than the group's, which is not older. Two leaders may
+// have written one for the same round.
+func (g *Group) prefers(s *Snapshot) bool {
+	return g.Snapshot == nil || s.in.time == g.Snapshot.in.time && s.Index > g.Snapshot.Index
+}
+
 func (g *Group) begin(s Snapshot) (err error) {
-	g.Snapshot, g.State = &s, s.State
+	g.Snapshot, g.State, g.seen = &s, s.State, s.in.time
 	if !g.Topic.Internal() {
 		if g.Catalog, g.State, err = catalog.Split(s.State); err != nil {
 			return fmt.Errorf("snapshot of %s in %s: %w", g.Name(), s.in.path(), err)

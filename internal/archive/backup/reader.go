@@ -35,10 +35,15 @@ type Reader struct {
 
 // NewReader returns a reader of the backup in a store.
 func NewReader(ctx context.Context, s store.Store) (*Reader, error) {
-	r := &Reader{store: patient{s}, listed: map[string][]name{}, damaged: map[name]error{}}
+	return newReader(ctx, patient{s})
+}
+
+// newReader repeats no request. After an error it returns a reader of nothing.
+func newReader(ctx context.Context, s store.Store) (*Reader, error) {
+	r := &Reader{store: s, listed: map[string][]name{}, damaged: map[name]error{}}
 	folders, err := r.store.List(ctx, Root)
 	if err != nil {
-		return nil, err
+		return r, err
 	}
 	for _, folder := range folders {
 		hour := strings.TrimSuffix(folder, "/")
@@ -130,9 +135,8 @@ func (r *Reader) First(ctx context.Context) (int64, error) {
 
 // Version is the cluster's metadata from a time on.
 type Version struct {
-	Image     *cluster.Image
-	Time      int64 // ms since 1970
-	Retention Retention
+	Image *cluster.Image
+	Time  int64 // ms since 1970
 }
 
 // Versions iterates over the metadata up to a time, the newest first. An error ends it.
@@ -177,7 +181,7 @@ func (r *Reader) metadata(ctx context.Context, n name) (Version, error) {
 		return Version{}, err
 	}
 	image, err := cluster.RestoreImage(table.image)
-	return Version{image, n.time, table.retention}, err
+	return Version{image, n.time}, err
 }
 
 // table reads the table at the start of an object, and returns its size and the object's.

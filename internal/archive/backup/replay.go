@@ -34,13 +34,14 @@ const (
 	clockSlack = time.Minute
 	// smallObject is the size up to which an object with entries is read ahead.
 	smallObject = 2 << 20
+	// staleAge is the time after which a group for which no node has vouched counts as a loss.
+	staleAge = 2*vouchInterval + time.Minute
 )
 
 // Replay reads the backup of the groups up to the point, and checks every byte that it reads. It goes
-// on after a loss, which it adds to Losses. A group whose snapshot is lost has a nil Snapshot
-// afterwards. progress counts the bytes of entries.
+// on after a loss, which it adds to Losses. progress counts the bytes of entries.
 func (p *Plan) Replay(ctx context.Context, target func(*Group) Target, progress *atomic.Int64) error {
-	lost := make([]error, len(p.Groups))
+	lost := make([][]error, len(p.Groups))
 	work, working := errgroup.WithContext(ctx)
 	work.SetLimit(groupConcurrency)
 	groups := map[raft.GroupID]*Group{}
@@ -50,29 +51,24 @@ func (p *Plan) Replay(ctx context.Context, target func(*Group) Target, progress 
 		}
 		t := target(g)
 		groups[g.ID], g.cursor = g, cursor{sink: t.Sink, fixed: g.Snapshot.Index}
-		work.Go(func() error {
-			err := p.replaySnapshot(working, g, t, progress)
-			if isLoss(err) {
-				lost[i], err = fmt.Errorf("%s: %w", g.Name(), err), nil
-			}
+		work.Go(func() (err error) {
+			lost[i], err = p.replaySnapshot(working, g, t, progress)
 			return err
 		})
 	}
 	if err := work.Wait(); err != nil {
 		return err
 	}
-	for i, g := range p.Groups {
-		if lost[i] != nil {
-			p.Losses, g.Snapshot, g.cursor = append(p.Losses, lost[i]), nil, cursor{}
-			delete(groups, g.ID)
-		}
-	}
+	p.Losses = append(p.Losses, slices.Concat(lost...)...)
 	if err := p.replayEntries(ctx, groups, progress); err != nil {
 		return err
 	}
 	for _, g := range p.Groups {
-		if c := &g.cursor; c.beyond > c.end.Index {
+		switch c := &g.cursor; {
+		case c.beyond > c.end.Index:
 			p.Losses = append(p.Losses, fmt.Errorf("the backup of %s has a hole at offset %d: later records cannot be restored", g.Name(), c.end.Next))
+		case g.Snapshot != nil && p.Point-g.seen > staleAge.Milliseconds():
+			p.Losses = append(p.Losses, fmt.Errorf("the backup of %s ends at %s: since then it had no leader that wrote to the archive", g.Name(), FormatTime(g.seen)))
 		}
 	}
 	return nil
@@ -83,32 +79,35 @@ func (p *Plan) Stored(g *Group, s *catalog.Segment) object.Stored {
 	return object.Stored{Store: p.reader.store, Folder: catalog.FolderOf(g.ID.Topic, g.ID.Partition), Segment: s}
 }
 
-func (p *Plan) replaySnapshot(ctx context.Context, g *Group, t Target, progress *atomic.Int64) error {
-	s := g.Snapshot
-	take := func(c *object.Chunk, entries object.Entries) error {
-		progress.Add(int64(c.Bytes))
-		return g.cursor.take(c, entries)
+// replaySnapshot reads the entries up to a group's snapshot. A log cannot have a hole, so after a loss
+// it begins again behind the object.
+func (p *Plan) replaySnapshot(ctx context.Context, g *Group, t Target, progress *atomic.Int64) (lost []error, err error) {
+	s, c := g.Snapshot, &g.cursor
+	take := func(chunk *object.Chunk, entries object.Entries) error {
+		progress.Add(int64(chunk.Bytes))
+		return c.take(chunk, entries)
 	}
+	var reads []func() error
 	for i := 0; t.Segments && i < len(g.Catalog.Segments); i++ {
-		if err := p.Stored(g, &g.Catalog.Segments[i]).Each(ctx, take); err != nil {
-			return err
-		}
+		stored := p.Stored(g, &g.Catalog.Segments[i])
+		reads = append(reads, func() error { return stored.Each(ctx, take) })
 	}
 	if t.Snapshot {
-		if err := p.readChunks(ctx, s.in, s.pos, s.inline, take); err != nil {
-			return err
-		}
+		reads = append(reads, func() error { return p.readChunks(ctx, s.in, s.pos, s.inline, take) })
 		for _, e := range s.extents {
-			if err := p.readChunks(ctx, e.name, 0, e.chunks, take); err != nil {
-				return err
-			}
+			reads = append(reads, func() error { return p.readChunks(ctx, e.name, 0, e.chunks, take) })
 		}
 	}
-	whole, err := g.cursor.reach(s)
-	if err == nil && !whole {
-		err = fmt.Errorf("%w: the entries of the snapshot in %s end at offset %d, not %d", store.ErrDamaged, s.in.path(), g.End().Next, s.Next)
+	reach := func() error { return c.reach(s) }
+	for _, read := range append(reads, reach, reach) { // the second begins an empty log if the first fails
+		if err = read(); isLoss(err) {
+			lost, *c = append(lost, fmt.Errorf("%s lacks its oldest records: %w", g.Name(), err)), cursor{sink: c.sink, fixed: c.fixed}
+			g.Catalog = new(catalog.Catalog)
+		} else if err != nil {
+			return nil, err
+		}
 	}
-	return err
+	return lost, nil
 }
 
 func (p *Plan) readChunks(ctx context.Context, n name, pos int64, chunks []object.Chunk, take func(*object.Chunk, object.Entries) error) error {
@@ -120,10 +119,7 @@ func (p *Plan) readChunks(ctx context.Context, n name, pos int64, chunks []objec
 		return err
 	}
 	defer body.Close()
-	return scan(&object.Scanner{Body: body}, n, chunks, take)
-}
-
-func scan(s *object.Scanner, n name, chunks []object.Chunk, take func(*object.Chunk, object.Entries) error) error {
+	s := object.Scanner{Body: body}
 	for i := range chunks {
 		entries, err := s.Next(&chunks[i])
 		if err != nil {
@@ -224,17 +220,25 @@ func (p *Plan) replayObject(ctx context.Context, n name, s start, groups map[raf
 	if err := p.checkListed(ctx, table.before); err != nil || n.time > p.Point {
 		return err
 	}
+	for _, id := range table.current {
+		if g := groups[id]; g != nil {
+			g.seen = n.time
+		}
+	}
 	chunks := &object.Scanner{Body: body}
 	for _, section := range table.sections {
 		g := groups[section.id]
-		err := scan(chunks, n, section.chunks, func(c *object.Chunk, entries object.Entries) error {
-			if progress.Add(int64(c.Bytes)); g == nil {
-				return nil
+		for i := range section.chunks {
+			c := &section.chunks[i]
+			entries, err := chunks.Next(c)
+			if progress.Add(int64(c.Bytes)); err != nil {
+				err = fmt.Errorf("read %s: %w", n.path(), err)
+			} else if g != nil {
+				g.seen, err = n.time, g.cursor.take(c, entries)
 			}
-			return g.cursor.take(c, entries)
-		})
-		if err != nil {
-			return err
+			if err != nil && !p.reader.skipDamaged(n, err) { // the chunks of other groups may be whole
+				return err
+			}
 		}
 	}
 	return nil

@@ -78,12 +78,14 @@ func (r *Reader) Span(ctx context.Context) (from, to int64, err error) {
 	if err != nil {
 		return 0, 0, err
 	}
-	v, err := r.Version(ctx, to)
+	retention, err := ReadRetention(ctx, r.store)
 	if err != nil {
 		return 0, 0, err
 	}
-	from, err = r.First(ctx)
-	return max(from, to-time.Duration(v.Retention).Milliseconds()), to, err
+	if from, err = r.First(ctx); retention > 0 {
+		from = max(from, to-time.Duration(retention).Milliseconds())
+	}
+	return from, to, err
 }
 
 func (r *Reader) explainNoPoint(ctx context.Context, at int64) error {

@@ -17,7 +17,10 @@ const (
 type entriesTable struct {
 	// before are the objects that the node has written since its last object with such a list. By them
 	// a reader notices that the store has lost one.
-	before   []name
+	before []name
+	// current lists now and then the groups whose backup has all entries of the round before. By them a
+	// reader tells an idle group from one whose backup has stopped.
+	current  []raft.GroupID
 	sections []section
 }
 
@@ -31,6 +34,7 @@ type section struct {
 func (t *entriesTable) Fields(f *wire.Fields) {
 	f.Version(tableVersion)
 	wire.ListOrNil(f, &t.before, leastName, func(n *name) { n.fields(f) })
+	wire.ListOrNil(f, &t.current, leastGroup, func(id *raft.GroupID) { groupFields(f, id) })
 	wire.ListOrNil(f, &t.sections, leastGroup, func(s *section) {
 		groupFields(f, &s.id)
 		chunkFields(f, &s.chunks)
@@ -84,15 +88,11 @@ func (t *snapshotsTable) Fields(f *wire.Fields) {
 }
 
 // metadataTable is an object with the cluster's metadata.
-type metadataTable struct {
-	retention Retention
-	image     []byte
-}
+type metadataTable struct{ image []byte }
 
 // Fields implements wire.Message.
 func (t *metadataTable) Fields(f *wire.Fields) {
 	f.Version(tableVersion)
-	wire.Int(f, &t.retention)
 	f.Rest(&t.image)
 }
 
@@ -110,14 +110,6 @@ func sizeOf(chunks []object.Chunk) (bytes int64) {
 		bytes += chunks[i].Size()
 	}
 	return bytes
-}
-
-// describe returns the chunks of a run, and the parts of an object that hold them.
-func describe(run object.Run) (chunks []object.Chunk, parts []object.Part) {
-	for i := range run {
-		chunks, parts = append(chunks, run[i].Chunk), append(parts, run[i].Part(nil))
-	}
-	return chunks, parts
 }
 
 // withTable returns the parts of an object that begins with a table.

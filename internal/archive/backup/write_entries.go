@@ -5,6 +5,7 @@ import (
 	"errors"
 	"fmt"
 	"slices"
+	"time"
 
 	"golang.org/x/sync/errgroup"
 
@@ -30,9 +31,12 @@ type bundle struct {
 	err   error
 }
 
-// writeEntries writes the entries of the groups up to their cuts. It writes an empty object if a
-// reader needs this round to know that the last one is complete, or with force.
-func (w *Writer) writeEntries(ctx context.Context, at int64, chains []*chain, force bool) error {
+// vouchInterval is how often a node lists the groups whose backup is current.
+const vouchInterval = 2 * time.Minute
+
+// writeEntries writes the entries of the groups up to their cuts. It writes an object without entries
+// if a reader needs this round to know that the last one is complete, or to vouch for idle groups.
+func (w *Writer) writeEntries(ctx context.Context, at int64, chains []*chain) error {
 	runs, err := collect(chains)
 	defer func() {
 		for _, run := range runs {
@@ -40,11 +44,17 @@ func (w *Writer) writeEntries(ctx context.Context, at int64, chains []*chain, fo
 		}
 	}()
 	before := w.takeWritten(at)
-	if len(runs) == 0 && len(before) == 0 && !force {
+	var current []raft.GroupID
+	for _, c := range chains {
+		if at-w.vouched >= vouchInterval.Milliseconds() && (c.current || c.isCurrent()) {
+			current = append(current, c.ID)
+		}
+	}
+	if len(runs) == 0 && len(before) == 0 && len(current) == 0 {
 		return err
 	}
 	bundles := pack(runs)
-	bundles[0].table.before = before
+	bundles[0].table.before, bundles[0].table.current = before, current
 	var uploads errgroup.Group
 	uploads.SetLimit(uploadConcurrency)
 	for part, b := range bundles {
@@ -54,22 +64,27 @@ func (w *Writer) writeEntries(ctx context.Context, at int64, chains []*chain, fo
 		})
 	}
 	err = errors.Join(err, uploads.Wait())
-	advance(bundles, chains, at)
+	if advance(bundles, chains, at); len(current) > 0 && bundles[0].err == nil {
+		w.vouched = at
+	}
 	return err
 }
 
 // collect returns the entries that the groups have beyond their marks.
-func collect(chains []*chain) (runs map[raft.GroupID]object.Run, failed error) {
-	runs = map[raft.GroupID]object.Run{}
+func collect(chains []*chain) (runs map[*chain]object.Run, failed error) {
+	runs = map[*chain]object.Run{}
 	left := int64(roundBytes)
 	for _, c := range chains {
-		if !c.usable() || c.cut <= c.last() || left <= 0 {
+		if !c.usable() || c.cut <= c.last() || left <= 0 || !c.mayTry() {
 			continue
 		}
 		run, err := object.Collect(c.Log, c.last()+1, c.cut, min(left, groupRoundBytes))
-		if err == nil {
-			runs[c.ID], left = run, left-run.Size()
-		} else if !replica.MovedOn(err) && failed == nil {
+		switch {
+		case err == nil && c.readable(run):
+			runs[c], left = run, left-run.Size()
+		case err == nil:
+			run.Release()
+		case !replica.MovedOn(err) && failed == nil:
 			failed = fmt.Errorf("read %s: %w", c.Name, err)
 		}
 	}
@@ -77,9 +92,10 @@ func collect(chains []*chain) (runs map[raft.GroupID]object.Run, failed error) {
 }
 
 // pack divides runs among objects. There is at least one.
-func pack(runs map[raft.GroupID]object.Run) []*bundle {
+func pack(runs map[*chain]object.Run) []*bundle {
 	bundles := []*bundle{{}}
-	for id, run := range runs {
+	for c, run := range runs {
+		chunks, parts := c.describe(run)
 		for i := range run {
 			b := bundles[len(bundles)-1]
 			if b.bytes >= object.MaxBytes {
@@ -87,10 +103,10 @@ func pack(runs map[raft.GroupID]object.Run) []*bundle {
 				bundles = append(bundles, b)
 			}
 			if i == 0 || b.bytes == 0 {
-				b.table.sections = append(b.table.sections, section{id: id})
+				b.table.sections = append(b.table.sections, section{id: c.ID})
 			}
 			s := &b.table.sections[len(b.table.sections)-1]
-			s.chunks, b.parts, b.bytes = append(s.chunks, run[i].Chunk), append(b.parts, run[i].Part(nil)), b.bytes+run[i].Size()
+			s.chunks, b.parts, b.bytes = append(s.chunks, chunks[i]), append(b.parts, parts[i]), b.bytes+run[i].Size()
 		}
 	}
 	return bundles

@@ -37,14 +37,27 @@ type snapshot struct {
 	retractions uint32
 }
 
-// planSnapshots returns the groups that get a small snapshot in this round, and starts large ones.
-// Groups without a usable backup come first.
-func (w *Writer) planSnapshots(ctx context.Context, chains []*chain) (small []*chain) {
-	now, maxAge := w.last, w.Retention.snapshotAge().Milliseconds()
+// snapshots writes the snapshots that are due, as part of the round with a cut that is yet to come.
+func (w *Writer) snapshots(ctx context.Context, cut time.Time, chains []*chain) {
+	if w.failure = w.observe(ctx, cut); w.failure != nil {
+		return
+	}
+	at := w.timeOf(cut)
+	var taken []*snapshot
+	taken, w.failure = w.writeSmall(ctx, at, w.planSnapshots(ctx, at, chains))
+	for _, s := range taken {
+		s.chain.snapshotWritten(s, at)
+	}
+}
+
+// planSnapshots returns the groups that get a small snapshot in a round, and starts large ones. Groups
+// without a usable backup come first.
+func (w *Writer) planSnapshots(ctx context.Context, now int64, chains []*chain) (small []*chain) {
+	maxAge := w.Retention.snapshotAge().Milliseconds()
 	left := int64(object.MaxBytes)
 	for _, usable := range []bool{false, true} {
 		for _, c := range chains {
-			if c.usable() != usable || !c.needsSnapshot(now, maxAge) {
+			if c.usable() != usable || !c.needsSnapshot(now, maxAge) || !c.mayTry() {
 				continue
 			}
 			switch bytes, archivable := c.unarchived(); {
@@ -55,7 +68,7 @@ func (w *Writer) planSnapshots(ctx context.Context, chains []*chain) (small []*c
 			case !usable && archivable > urgentSnapshot, usable && archivable > 2*object.MaxBytes && now-c.mark.SnapshotTime < maxAge:
 				// The segments go up first, or their records would be stored twice.
 			case w.copying < largeConcurrency:
-				w.startLarge(ctx, c)
+				w.startLarge(ctx, now, c)
 			}
 		}
 	}
@@ -83,8 +96,8 @@ func (c *chain) unarchived() (bytes, archivable int64) {
 	return bytes, archivable
 }
 
-// capture returns a snapshot of the group. The caller releases its run. It uses only the chain's
-// Leader, so it may run beside a round.
+// capture returns a snapshot of the group. The caller releases its run. It may run beside a
+// round.
 func (c *chain) capture(ctx context.Context) (*snapshot, error) {
 	// A reader takes the latest snapshot, so a deposed leader must not write its older state.
 	if err := c.Group.ConfirmLeadership(ctx, c.Epoch); err != nil {
@@ -105,6 +118,10 @@ func (c *chain) capture(ctx context.Context) (*snapshot, error) {
 	}
 	if err != nil {
 		return nil, fmt.Errorf("snapshot of %s: %w", c.Name, err)
+	}
+	if !c.readable(s.run) {
+		s.run.Release()
+		return nil, *c.damage.Load()
 	}
 	s.bytes = int64(len(s.State)) + s.run.Size()
 	return s, nil
@@ -145,7 +162,7 @@ func (w *Writer) writeSmall(ctx context.Context, at int64, chains []*chain) ([]*
 	var parts []object.Part
 	for _, s := range taken {
 		defer s.run.Release()
-		chunks, more := describe(s.run)
+		chunks, more := s.chain.describe(s.run)
 		s.inline = chunks
 		table.snapshots, parts = append(table.snapshots, s.Snapshot), append(parts, more...)
 	}
@@ -164,10 +181,8 @@ type largeResult struct {
 	time     int64
 }
 
-// startLarge writes a snapshot in the background. It belongs to the next round, whose cut it does not
-// exceed.
-func (w *Writer) startLarge(ctx context.Context, c *chain) {
-	at := max(nextRound(time.Now()).UnixMilli(), w.last+1)
+// startLarge writes a snapshot in the background.
+func (w *Writer) startLarge(ctx context.Context, at int64, c *chain) {
 	c.copying = true
 	w.copying++
 	w.large.Go(func() {
@@ -190,7 +205,7 @@ func (w *Writer) writeLarge(ctx context.Context, at int64, c *chain) (*snapshot,
 		for bytes := int64(0); n < len(rest) && bytes < object.MaxBytes; n++ {
 			bytes += rest[n].Size()
 		}
-		chunks, parts := describe(rest[:n])
+		chunks, parts := c.describe(rest[:n])
 		e := extent{newName(at, w.Node, len(s.extents), kindChunks), chunks}
 		if err := w.put(ctx, e.name, parts); err != nil {
 			return nil, err

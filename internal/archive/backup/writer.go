@@ -14,6 +14,7 @@ import (
 	"balsa/internal/archive/replica"
 	"balsa/internal/archive/store"
 	"balsa/internal/timers"
+	"balsa/log"
 	"balsa/raft"
 	"balsa/server/cluster"
 )
@@ -21,15 +22,6 @@ import (
 // Period is the time between two rounds. A restore leaves out the last round, which some nodes may
 // not have finished. So it loses two periods and the time of an upload at most.
 const Period = 3 * time.Second
-
-// Retention is how far back a restore can go.
-type Retention time.Duration
-
-// snapshotAge is the age at which a snapshot is renewed, so that older objects can be deleted.
-func (r Retention) snapshotAge() time.Duration { return min(time.Duration(r)/4, 24*time.Hour) }
-
-// Keep returns how long a backup may refer to a segment after it has left its partition.
-func (r Retention) Keep() time.Duration { return time.Duration(r) + 2*r.snapshotAge() }
 
 // Config configures a Writer. All fields are required.
 type Config struct {
@@ -52,10 +44,14 @@ type Writer struct {
 
 	// Used by the goroutine of Run only.
 	chains   map[raft.GroupID]*chain
-	last     int64 // the time of the last round
+	last     int64 // the time of the last round; see timeOf
+	unsure   bool  // the store may have later times than last
+	vouched  int64 // the time of the last round that listed the current groups
+	failure  error // of the present round's snapshots
 	metadata struct {
-		version uint64
-		time    int64
+		leads               bool
+		version             uint64
+		time, retentionTime int64
 	}
 	large    sync.WaitGroup // the goroutines that write large snapshots
 	finished chan largeResult
@@ -70,7 +66,7 @@ type Writer struct {
 
 // NewWriter returns a Writer.
 func NewWriter(c Config) *Writer {
-	return &Writer{Config: c, chains: map[raft.GroupID]*chain{}, finished: make(chan largeResult, largeConcurrency)}
+	return &Writer{Config: c, chains: map[raft.GroupID]*chain{}, finished: make(chan largeResult, largeConcurrency), unsure: true}
 }
 
 // Status returns the last time at which the backup had everything of this node; zero if it never
@@ -85,17 +81,24 @@ func (w *Writer) Status() (current time.Time, waiting int) {
 // nextRound returns the time of the first round after now. All nodes have the same times.
 func nextRound(now time.Time) time.Time { return now.Truncate(Period).Add(Period) }
 
+// snapshotLead is how long before a round its snapshots are taken. So they do not go beyond its cut.
+const snapshotLead = Period / 3
+
 // Run writes rounds until ctx ends.
 func (w *Writer) Run(ctx context.Context) {
 	defer w.large.Wait()
-	at := nextRound(time.Now())
-	w.PlanCut(at)
-	// The wait has a bound in case the clock is set back.
-	for timers.Sleep(ctx, min(time.Until(at), Period)) {
-		chains := w.follow(false)
-		cut := at
-		at = nextRound(time.Now())
-		w.PlanCut(at)
+	// The waits have a bound in case the clock is set back.
+	sleepUntil := func(t time.Time) bool { return timers.Sleep(ctx, min(time.Until(t), Period)) }
+	next := nextRound(time.Now())
+	w.PlanCut(next)
+	for sleepUntil(next.Add(-snapshotLead)) {
+		w.snapshots(ctx, nextRound(time.Now()), w.follow(false))
+		if !sleepUntil(next) {
+			return
+		}
+		cut, chains := next, w.follow(false)
+		next = nextRound(time.Now())
+		w.PlanCut(next)
 		w.round(ctx, cut, chains)
 	}
 }
@@ -104,8 +107,13 @@ func (w *Writer) Run(ctx context.Context) {
 func (w *Writer) Finish(ctx context.Context) {
 	defer w.large.Wait()
 	w.PlanCut(time.Now().Add(time.Hour))
-	w.round(ctx, time.Now(), w.follow(true))
-	w.round(ctx, time.Now(), nil) // a reader leaves out the last round
+	for _, n := range w.written { // a snapshot belongs to a round that has not come
+		w.last = max(w.last, n.time)
+	}
+	now := time.UnixMilli(max(time.Now().UnixMilli(), w.last+1))
+	w.snapshots(ctx, now, w.follow(true))
+	w.round(ctx, now, w.follow(true))
+	w.round(ctx, time.UnixMilli(w.last+1), nil) // a reader leaves out the last round
 }
 
 // follow returns the chains of the groups that this node leads, cut at the planned time. A stopping
@@ -120,6 +128,7 @@ func (w *Writer) follow(stopping bool) []*chain {
 		c := w.chains[l.ID]
 		if c == nil || c.Epoch != l.Epoch {
 			c = newChain(l, w.Archive)
+			w.last, w.unsure, w.vouched = max(w.last, c.mark.Time), true, 0
 		}
 		led[l.ID] = c
 	}
@@ -132,50 +141,60 @@ func (w *Writer) follow(stopping bool) []*chain {
 	return chains
 }
 
-// round writes the objects of one round.
+// round writes the entries up to a cut, and the metadata.
 func (w *Writer) round(ctx context.Context, cut time.Time, chains []*chain) {
-	// A reader takes the objects in the order of their times, so this clock must not fall behind that
-	// of an earlier leader.
-	at := max(cut.UnixMilli(), w.last+1)
-	for _, c := range chains {
-		at = max(at, c.mark.Time+1)
+	image := w.Metadata(ctx, false)
+	w.unsure, w.metadata.leads = w.unsure || image != nil && !w.metadata.leads, image != nil
+	err := w.observe(ctx, cut)
+	if err == nil {
+		w.last = w.timeOf(cut)
+		var work sync.WaitGroup
+		var metadataErr error
+		work.Go(func() { metadataErr = w.writeMetadata(ctx, w.last, image) })
+		err = w.writeEntries(ctx, w.last, chains)
+		work.Wait()
+		err = errors.Join(err, metadataErr, w.failure)
 	}
-	w.last = at
-	var work sync.WaitGroup
-	var entriesErr, metadataErr error
-	small := w.planSnapshots(ctx, chains)
-	work.Go(func() { entriesErr = w.writeEntries(ctx, at, chains, len(small) > 0) })
-	work.Go(func() { metadataErr = w.writeMetadata(ctx, at) })
-	taken, snapshotsErr := w.writeSmall(ctx, at, small)
-	work.Wait()
-	for _, s := range taken {
-		s.chain.snapshotWritten(s, at)
-	}
-	err := errors.Join(entriesErr, metadataErr, snapshotsErr)
 	w.Health.Report(health.Backup, "", err)
 	waiting, complete := 0, err == nil
 	for _, c := range chains {
-		c.replicateMark(at)
+		c.replicateMark(w.last)
+		if c.current = c.isCurrent(); c.current {
+			c.Group.KeepFrom(c.last()+1, keepEntries)
+		}
 		if !c.usable() {
 			waiting++
 		}
-		complete = complete && c.usable() && c.last() >= c.cut
+		if damage := c.damage.Load(); damage != nil {
+			w.Health.Report(health.Backup, c.Name, *damage)
+		}
+		complete = complete && c.current
 	}
 	if w.waiting.Store(int64(waiting)); complete {
 		w.current.Store(cut.UnixMilli())
 	}
 }
 
+// keepEntries is how long a log keeps the entries for the next round. A backup that is behind keeps
+// none, so it cannot fill the disk.
+const keepEntries = 4 * Period
+
 // writeMetadata writes the metadata if this node leads its group, and it has changed or is old.
-func (w *Writer) writeMetadata(ctx context.Context, at int64) error {
-	image, last := w.Metadata(ctx, false), &w.metadata
-	if image == nil || image.Version == last.version && at-last.time < w.Retention.snapshotAge().Milliseconds() {
+func (w *Writer) writeMetadata(ctx context.Context, at int64, image *cluster.Image) error {
+	last := &w.metadata
+	old := at-last.time >= w.Retention.snapshotAge().Milliseconds()
+	if image == nil || image.Version == last.version && !old {
 		return nil
 	}
 	if image = w.Metadata(ctx, true); image == nil {
 		return nil
 	}
-	err := w.put(ctx, newName(at, w.Node, 0, kindMetadata), withTable(&metadataTable{w.Retention, image.Snapshot()}, nil))
+	err := w.put(ctx, newName(at, w.Node, 0, kindMetadata), withTable(&metadataTable{image.Snapshot()}, nil))
+	if err == nil && at-last.retentionTime >= w.Retention.snapshotAge().Milliseconds() {
+		if err = w.Retention.write(ctx, w.Store); err == nil {
+			last.retentionTime = at
+		}
+	}
 	if err == nil {
 		last.version, last.time = image.Version, at
 	}
@@ -186,7 +205,7 @@ func (w *Writer) writeMetadata(ctx context.Context, at int64) error {
 // too late for the promise of ten seconds.
 func (w *Writer) put(ctx context.Context, n name, parts []object.Part) error {
 	err := object.Put(ctx, w.Store, n.path(), parts)
-	if err != nil && ctx.Err() == nil {
+	if err != nil && ctx.Err() == nil && !errors.Is(err, log.ErrCorrupt) {
 		err = object.Put(ctx, w.Store, n.path(), parts)
 	}
 	if errors.Is(err, store.ErrDamaged) {

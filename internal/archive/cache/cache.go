@@ -57,6 +57,8 @@ type Cache struct {
 	tables shelf
 	chunks shelf
 	files  uint64 // numbers the files
+	// turnedAway has the partitions whose readers found no room; nil while no timer runs for them.
+	turnedAway map[catalog.Folder]func()
 }
 
 // New returns an empty cache. Its files need not survive a restart, so none of them is fsynced.
@@ -178,9 +180,7 @@ func (c *Cache) get(w *want, notify func()) (*item, error) {
 	}
 	if it == nil {
 		if it = c.start(w, now); it == nil {
-			if notify != nil {
-				time.AfterFunc(busyPause, notify)
-			}
+			c.tellLater(w.item.key.folder, notify)
 			return nil, ErrLoading
 		}
 	}
@@ -191,6 +191,27 @@ func (c *Cache) get(w *want, notify func()) (*item, error) {
 		it.notify = notify
 	}
 	return nil, ErrLoading
+}
+
+// tellLater makes the readers of a partition try again after busyPause. There is one timer for all,
+// because each call wakes all readers of its partition. The caller holds c.mu.
+func (c *Cache) tellLater(partition catalog.Folder, notify func()) {
+	if notify == nil {
+		return
+	}
+	if c.turnedAway == nil {
+		c.turnedAway = map[catalog.Folder]func(){}
+		time.AfterFunc(busyPause, func() {
+			c.mu.Lock()
+			all := c.turnedAway
+			c.turnedAway = nil
+			c.mu.Unlock()
+			for _, notify := range all {
+				notify()
+			}
+		})
+	}
+	c.turnedAway[partition] = notify
 }
 
 // start adds an item and loads it. It returns nil if there is no room. The caller holds c.mu.

@@ -94,6 +94,27 @@ func Take(ctx context.Context, s *store.Opened, wanted Claim, ownFolders ...stri
 	return c, c.Check(s, wanted.Cluster)
 }
 
+// startedName is an empty object that exists once a cluster has worked with the archive.
+const startedName = "started"
+
+// Start notes that the archive's cluster runs. A restore makes a cluster with the same id each time, so
+// the claim alone does not keep a second one away.
+func Start(ctx context.Context, s *store.Opened) error {
+	if started, err := HasStarted(ctx, s); started || err != nil {
+		return err
+	}
+	return s.Plain.Put(ctx, startedName, bytes.NewReader(nil), 0)
+}
+
+// HasStarted reports whether Start was called for the archive.
+func HasStarted(ctx context.Context, s *store.Opened) (bool, error) {
+	_, err := store.ReadAll(ctx, s.Plain, startedName, maxBytes)
+	if errors.Is(err, store.ErrNotFound) {
+		return false, nil
+	}
+	return err == nil, err
+}
+
 func checkUnused(ctx context.Context, s *store.Opened, cluster string, folders []string) error {
 	for _, folder := range folders {
 		names, err := s.List(ctx, folder)

@@ -42,7 +42,11 @@ func (t *Tier) SweepTopics(ctx context.Context, topics Topics) error {
 }
 
 func (t *Tier) sweepTopic(ctx context.Context, folder string) error {
-	if t.Keep == 0 {
+	keep, err := t.Keep(ctx)
+	if err != nil {
+		return err
+	}
+	if keep == 0 {
 		return store.DeleteFolder(ctx, t.Store, folder)
 	}
 	names, err := t.Store.List(ctx, folder)
@@ -51,7 +55,7 @@ func (t *Tier) sweepTopic(ctx context.Context, folder string) error {
 	}
 	for _, name := range names {
 		if since, err := strconv.ParseInt(strings.TrimPrefix(name, deletedPrefix), 10, 64); err == nil {
-			if time.Since(time.UnixMilli(since)) < t.Keep {
+			if time.Since(time.UnixMilli(since)) < keep {
 				return nil
 			}
 			return store.DeleteFolder(ctx, t.Store, folder) // by the order of names, the note goes last

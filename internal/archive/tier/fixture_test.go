@@ -1,6 +1,7 @@
 package tier
 
 import (
+	"context"
 	"log/slog"
 	"slices"
 	"strings"
@@ -19,6 +20,7 @@ type fixture struct {
 	*archivetest.Node
 	tier   *Tier
 	tenure *tenure
+	keep   time.Duration
 	later  int64 // a timestamp behind those of all transaction markers
 }
 
@@ -27,7 +29,12 @@ func newFixture(t *testing.T, configs ...string) *fixture {
 	n := archivetest.New(t, append([]string{
 		"remote.storage.enable=true", "internal.segment.bytes=2000", "local.retention.bytes=0", "file.delete.delay.ms=0", "retention.ms=-1",
 	}, configs...)...)
-	return &fixture{Node: n, tier: New(Config{Store: n.Store, Pace: timers.NewPacer(0), Health: n.Health, Logger: slog.New(slog.DiscardHandler)})}
+	f := &fixture{Node: n}
+	f.tier = New(Config{
+		Store: n.Store, Pace: timers.NewPacer(0), Health: n.Health, Logger: slog.New(slog.DiscardHandler),
+		Keep: func(context.Context) (time.Duration, error) { return f.keep, nil },
+	})
+	return f
 }
 
 func (f *fixture) current() *tenure {

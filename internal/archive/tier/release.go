@@ -36,7 +36,7 @@ func (t *Tier) release(p *tenure, v *replica.View) *step {
 // unmark makes a partition forget a backup that was switched off. Its objects may be deleted by hand,
 // so a later backup must begin anew.
 func (t *Tier) unmark(p *tenure, v *replica.View) *step {
-	if t.Keep > 0 || v.Catalog.Backup == (catalog.Mark{}) {
+	if t.Backup || v.Catalog.Backup == (catalog.Mark{}) {
 		return nil
 	}
 	return &step{health.Delete, func(ctx context.Context) error { return p.Change(ctx, catalog.SetMark(catalog.Mark{})) }}
@@ -48,21 +48,28 @@ const maxDeleted = 256
 // deleteReleased deletes the objects of released segments, when neither a reader nor a backup needs
 // them any more.
 func (t *Tier) deleteReleased(p *tenure, v *replica.View) *step {
-	released, oldest := v.Catalog.Released, time.Now().Add(-max(t.Keep, v.DeleteDelay)).UnixMilli()
-	n := 0
-	for n < min(len(released), maxDeleted) && released[n].Time <= oldest {
-		n++
-	}
-	if n == 0 || time.Now().Before(p.deleteAt) {
+	released := v.Catalog.Released
+	if len(released) == 0 || time.Since(time.UnixMilli(released[0].Time)) < v.DeleteDelay || time.Now().Before(p.deleteAt) {
 		return nil
 	}
 	return &step{health.Delete, func(ctx context.Context) error {
-		for _, r := range released[:n] {
-			if err := t.Store.Delete(ctx, p.Folder().Path(r.Object)); err != nil {
-				p.deleteAt = time.Now().Add(firstSweep) // a store that refuses only deletions must not hold up uploads
+		p.deleteAt = time.Now().Add(firstSweep) // a store that refuses only deletions must not hold up uploads
+		keep, err := t.Keep(ctx)
+		if err != nil {
+			return err
+		}
+		due := func(r catalog.Released) time.Time { return time.UnixMilli(r.Time).Add(max(keep, v.DeleteDelay)) }
+		n := 0
+		for ; n < min(len(released), maxDeleted) && !time.Now().Before(due(released[n])); n++ {
+			if err := t.Store.Delete(ctx, p.Folder().Path(released[n].Object)); err != nil {
 				return err
 			}
 		}
+		if n == 0 {
+			p.deleteAt = earlier(due(released[0]), time.Now().Add(sweepInterval))
+			return nil
+		}
+		p.deleteAt = time.Time{}
 		return p.Change(ctx, catalog.Forget(released[n-1].Object))
 	}}
 }

@@ -28,9 +28,11 @@ type Config struct {
 	Store store.Store
 	// Leaders returns the replicas that this node leads.
 	Leaders func() []replica.Leader
-	// Keep is how long a backup may refer to a segment that has left its partition. If it is not 0,
-	// the segments of all topics go up, not only those of tiered ones.
-	Keep   time.Duration
+	// Backup makes the segments of all topics go up, not only those of tiered ones.
+	Backup bool
+	// Keep returns how long the backup in the store may refer to a segment that has left its partition.
+	// It is asked before each deletion, because this node's settings may not be the cluster's.
+	Keep   func(context.Context) (time.Duration, error)
 	Pace   *timers.Pacer // of the uploads
 	Health *health.Board
 	Logger *slog.Logger

@@ -164,10 +164,10 @@ func TestDeletedRecordsLeaveTheStateFirst(t *testing.T) {
 	}
 	f.Store.Intercept(nil)
 	f.Restart()
-	f.tier.Keep = time.Hour
+	f.keep = time.Hour
 	f.Must(f.sweep())
 	f.checkStore(first)
-	f.tier.Keep = 0
+	f.keep, f.current().deleteAt = 0, time.Time{}
 	f.settle()
 	f.checkStore()
 	f.checkAll()
@@ -242,7 +242,7 @@ func TestSweepTopics(t *testing.T) {
 	gone := catalog.FolderOf([16]byte{9}, 3).Path(catalog.Object{})
 	f.put(gone)
 	sweep := func(keep time.Duration) {
-		f.tier.Keep = keep
+		f.keep = keep
 		f.Must(f.tier.SweepTopics(t.Context(), func(context.Context) (func([16]byte) bool, error) {
 			return func(topic [16]byte) bool { return topic == archivetest.Topic() }, nil
 		}))

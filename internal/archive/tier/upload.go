@@ -17,7 +17,7 @@ import (
 // uploads reports whether the partition's segments go up. Those of compacted topics never do, because
 // compaction changes them.
 func (t *Tier) uploads(v *replica.View) bool {
-	return !v.Compacted && (t.Keep > 0 || v.Tiered && !v.CopyDisabled)
+	return !v.Compacted && (t.Backup || v.Tiered && !v.CopyDisabled)
 }
 
 // due returns the offsets of the records that are to go up now. They are stable, because a segment
@@ -32,7 +32,7 @@ func (t *Tier) due(p *tenure, v *replica.View) (from, to log.Offset) {
 		return from, sealed
 	}
 	to = min(v.Stable, p.Log.SealedOffset())
-	if t.Keep > 0 {
+	if t.Backup {
 		to = v.Stable
 	}
 	if bytesBetween(p.Log, from, to) < object.MaxBytes {

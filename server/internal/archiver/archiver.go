@@ -169,9 +169,8 @@ func (a *Archiver) Run(ctx context.Context, c Cluster) {
 
 func (a *Archiver) newWorkers(c Cluster, archive uint64) *workers {
 	w := &workers{Cluster: c}
-	tiering := tier.Config{Store: a.store, Leaders: c.Leaders, Pace: a.pace, Health: a.health, Logger: a.Logger}
+	tiering := tier.Config{Store: a.store, Leaders: c.Leaders, Pace: a.pace, Health: a.health, Logger: a.Logger, Backup: a.Settings.Backup, Keep: a.keep}
 	if retention := backup.Retention(a.Settings.BackupRetention); a.Settings.Backup {
-		tiering.Keep = retention.Keep()
 		w.backup = backup.NewWriter(backup.Config{
 			Store: a.store, Archive: archive, Node: raft.NodeID(a.Settings.NodeID), Retention: retention,
 			Leaders: c.Leaders, PlanCut: c.Host.PlanCut, Health: a.health,
@@ -180,6 +179,15 @@ func (a *Archiver) newWorkers(c Cluster, archive uint64) *workers {
 	}
 	w.tier = tier.New(tiering)
 	return w
+}
+
+// keep implements tier.Config.Keep. The longer one of this node's retention and the backup's counts.
+func (a *Archiver) keep(ctx context.Context) (time.Duration, error) {
+	retention, err := backup.ReadRetention(ctx, a.store)
+	if a.Settings.Backup {
+		retention = max(retention, backup.Retention(a.Settings.BackupRetention))
+	}
+	return retention.Keep(), err
 }
 
 // lastRoundPatience bounds the time that a stopping node spends on the backup.

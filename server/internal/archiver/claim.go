@@ -52,6 +52,9 @@ func (a *Archiver) awaitClaim(ctx context.Context, c Cluster) (claimed claim.Cla
 	}
 	for pause := firstPause; ; pause = min(2*pause, longestPause) {
 		claimed, err := a.claim(ctx, c)
+		if err == nil {
+			err = claim.Start(ctx, a.store)
+		}
 		if err == nil || errors.Is(err, store.ErrSettings) {
 			a.tellStart(err)
 		}

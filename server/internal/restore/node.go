@@ -84,6 +84,13 @@ func (n *Node) checkArchive(ctx context.Context) error {
 		case err == nil && c.Cluster != n.Image.ClusterID:
 			return fmt.Errorf("%w: %s is the archive of cluster %s, and this restore makes cluster %s. If that is another node's restore, "+
 				"use its --at, --topics and settings. Otherwise choose an empty place", store.ErrSettings, n.place.Archive.Location, c.Cluster, n.Image.ClusterID)
+		case err != nil:
+			return err
+		}
+		started, err := claim.HasStarted(ctx, n.place.Archive)
+		if started {
+			return fmt.Errorf("%w: a restored cluster has already run with %s. If it still runs, start this node empty, with --join. If it is lost, "+
+				"restore from that archive. For another restore of this backup, choose an empty place", store.ErrSettings, n.place.Archive.Location)
 		}
 		return err
 	})

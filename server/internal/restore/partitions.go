@@ -116,10 +116,6 @@ func (p *partitions) finish(ctx context.Context, judge func(raft.GroupID) verdic
 	work, working := errgroup.WithContext(ctx)
 	work.SetLimit(concurrency)
 	for _, r := range p.all {
-		if r.from.Snapshot == nil {
-			work.Go(func() error { return errors.Join(r.Close(), p.FS.RemoveAll(path.Join(p.dir, r.id.String()))) })
-			continue
-		}
 		origin := partition.Origin{
 			State: r.from.State, Index: r.from.Snapshot.Index, Catalog: new(catalog.Catalog), Judge: judge(r.id), Time: p.plan.Point, Voters: r.voters,
 		}

@@ -61,7 +61,7 @@ func (c *listCmd) Run(ctx context.Context, std *stdio.Streams) error {
 		return show.JSON(std.Out, l)
 	}
 	fmt.Fprintf(std.Out, "backup of cluster %s, %s\n", l.Cluster, map[bool]string{true: "encrypted", false: "not encrypted"}[l.Encrypted])
-	fmt.Fprintf(std.Out, "from %s to %s; the last change was %s ago\n", l.From, l.To, human.Roughly(time.Since(time.UnixMilli(to))))
+	fmt.Fprintf(std.Out, "from %s to %s, which was %s ago\n", l.From, l.To, human.Roughly(time.Since(time.UnixMilli(to))))
 	if len(l.Topics) == 0 {
 		return nil
 	}

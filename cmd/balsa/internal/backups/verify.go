@@ -4,6 +4,7 @@ import (
 	"context"
 	"fmt"
 	"sync/atomic"
+	"time"
 
 	"balsa/cmd/balsa/internal/exit"
 	"balsa/cmd/balsa/internal/stdio"
@@ -17,6 +18,9 @@ type verifyCmd struct {
 	Topics []string `placeholder:"NAME" help:"Only these topics, comma separated."`
 	Quick  bool     `help:"Of the archived segments, check only that they are there."`
 }
+
+// quietAge is longer than an idle cluster leaves its backup alone.
+const quietAge = 10 * time.Minute
 
 // Run fails if a restore would lack anything.
 func (c *verifyCmd) Run(ctx context.Context, std *stdio.Streams) error {
@@ -43,6 +47,9 @@ func (c *verifyCmd) Run(ctx context.Context, std *stdio.Streams) error {
 	if printLosses(std.Out, plan.Losses); len(plan.Losses) > 0 {
 		return exit.Failf("a cluster that has just got the setting backup needs time for its first snapshots: see `balsa cluster status`. "+
 			"`balsa restore --partial` restores what is left", "the backup at %s is not complete", backup.FormatTime(plan.Point))
+	}
+	if age := time.Since(time.UnixMilli(plan.Point)); c.At == "" && age > quietAge {
+		stdio.Warnf(std, "the cluster has written nothing for %s: it is stopped, or cannot reach the archive", human.Roughly(age))
 	}
 	fmt.Fprintf(std.Out, "the backup at %s is complete: %s; checked %s\n", backup.FormatTime(plan.Point), contents(plan), human.Bytes(read.Load()))
 	return nil

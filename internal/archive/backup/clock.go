@@ -1,0 +1,35 @@
+package backup
+
+import (
+	"context"
+	"time"
+)
+
+// A reader takes objects in the order of their times. So a node's times must not fall behind those of an
+// earlier leader, even if that one's clock was ahead.
+
+// timeOf returns the time for the objects of the round with a cut. It is that of the cut, unless the
+// backup has later times already. Those then advance at half speed, until the clock catches up.
+func (w *Writer) timeOf(cut time.Time) int64 {
+	if at := cut.UnixMilli(); at > w.last {
+		return at
+	}
+	return w.last + (Period / 2).Milliseconds()
+}
+
+// observe learns the latest time in the store, if this node has begun to lead a group.
+func (w *Writer) observe(ctx context.Context, cut time.Time) error {
+	if !w.unsure {
+		return nil
+	}
+	r, err := newReader(ctx, w.Store)
+	for i := len(r.hours) - 1; err == nil && i >= 0 && r.hours[i] >= hourOf(cut.UnixMilli()); i-- {
+		var names []name
+		// Nodes whose clocks are right may have begun the next round.
+		if names, err = r.list(ctx, r.hours[i]); len(names) > 0 && names[len(names)-1].time > max(cut.UnixMilli(), time.Now().UnixMilli())+Period.Milliseconds() {
+			w.last = max(w.last, names[len(names)-1].time)
+		}
+	}
+	w.unsure = err != nil
+	return err
+}

@@ -1,0 +1,86 @@
+package backup
+
+import (
+	"bytes"
+	"context"
+	"errors"
+	"fmt"
+	"time"
+
+	"balsa/internal/archive/object"
+	"balsa/internal/archive/store"
+	"balsa/internal/wire"
+	"balsa/server/cluster"
+)
+
+// Retention is how far back a restore can go.
+type Retention time.Duration
+
+// snapshotAge is the age at which a snapshot is renewed, so that older objects can be deleted.
+func (r Retention) snapshotAge() time.Duration { return min(time.Duration(r)/4, 24*time.Hour) }
+
+// Keep returns how long a backup may refer to a segment after it has left its partition.
+func (r Retention) Keep() time.Duration { return time.Duration(r) + 2*r.snapshotAge() }
+
+// retentionName is the object with the controller's retention. So a node that was started without the
+// setting backup deletes nothing that the backup needs.
+const retentionName = Root + "/retention"
+
+// Fields implements wire.Message.
+func (r *Retention) Fields(f *wire.Fields) {
+	f.Version(tableVersion)
+	wire.Int(f, r)
+}
+
+func (r Retention) write(ctx context.Context, s store.Store) error {
+	return object.Put(ctx, s, retentionName, withTable(&r, nil))
+}
+
+// ReadRetention returns the retention of the backup in a store; 0 if there is no backup.
+func ReadRetention(ctx context.Context, s store.Store) (r Retention, err error) {
+	const maxBytes = 1 << 10
+	b, err := store.ReadAll(ctx, s, retentionName, maxBytes)
+	if errors.Is(err, store.ErrNotFound) {
+		return 0, nil
+	}
+	if err == nil {
+		_, _, err = object.ReadTable(bytes.NewReader(b), &r)
+	}
+	if err != nil {
+		return 0, fmt.Errorf("read %s: %w", retentionName, err)
+	}
+	return r, nil
+}
+
+// ExpiryInterval returns how often one node of the cluster should call Expire.
+func (r Retention) ExpiryInterval() time.Duration { return r.snapshotAge() }
+
+// Expire deletes the hours that no restore within the retention needs. It counts back from the last
+// round and not from the clock, and keeps the snapshots of that time however old they are. So the last
+// backup of a partition is never deleted, even if it got no newer one for long.
+func (r Retention) Expire(ctx context.Context, s store.Store) error {
+	reader, err := NewReader(ctx, s)
+	if err != nil {
+		return err
+	}
+	point, err := reader.Point(ctx, time.Now().UnixMilli())
+	var plan *Plan
+	if err == nil {
+		plan, err = reader.Plan(ctx, point-time.Duration(r).Milliseconds(), func(*cluster.Topic) bool { return true })
+	}
+	if errors.Is(err, ErrNoBackup) {
+		return nil // it is younger than the retention
+	}
+	if err != nil {
+		return err
+	}
+	for _, hour := range reader.hours {
+		if hour >= hourOf(plan.since-clockSlack.Milliseconds()) {
+			break
+		}
+		if err := store.DeleteFolder(ctx, s, Root+"/"+hour); err != nil {
+			return err
+		}
+	}
+	return nil
+}

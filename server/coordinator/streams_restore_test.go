@@ -1,0 +1,18 @@
+package coordinator
+
+import (
+	"testing"
+
+	"balsa/server/cluster"
+	"balsa/server/group"
+	"balsa/server/streams"
+)
+
+// The broker creates internal topics itself, past the guard that a restore has to pass.
+func TestAStreamsApplicationCannotOrderARestore(t *testing.T) {
+	configs := map[string]string{cluster.ConfigRestore: cluster.RestoreOrder{}.String(), "segment.ms": "5"}
+	got := createRequest(&group.TopicsTask{Topics: []streams.InternalTopic{{Name: "mine", Configs: configs}}}).Topics[0].Configs
+	if len(got) != 1 || got[0].Name != "segment.ms" {
+		t.Errorf("configs %+v", got)
+	}
+}
