@@ -190,7 +190,7 @@ func (r *Reader) table(ctx context.Context, n name, table wire.Message) (size, w
 	if err != nil {
 		return 0, 0, err
 	}
-	defer body.Close()
+	defer func() { _ = body.Close() }()
 	if _, size, err = object.ReadTable(body, table); err != nil {
 		return 0, 0, fmt.Errorf("read %s: %w", n.path(), err)
 	}

@@ -118,7 +118,7 @@ func (p *Plan) readChunks(ctx context.Context, n name, pos int64, chunks []objec
 	if err != nil {
 		return err
 	}
-	defer body.Close()
+	defer func() { _ = body.Close() }()
 	s := object.Scanner{Body: body}
 	for i := range chunks {
 		entries, err := s.Next(&chunks[i])
@@ -198,7 +198,7 @@ func (p *Plan) readStart(ctx context.Context, n name) (start, error) {
 	if err != nil {
 		return start{}, err
 	}
-	defer body.Close()
+	defer func() { _ = body.Close() }()
 	s := start{bytes: make([]byte, min(size, smallObject)), more: size > smallObject}
 	return s, object.ReadFull(body, s.bytes)
 }
@@ -210,7 +210,7 @@ func (p *Plan) replayObject(ctx context.Context, n name, s start, groups map[raf
 		if err != nil {
 			return err
 		}
-		defer rest.Close()
+		defer func() { _ = rest.Close() }()
 		body = io.MultiReader(body, rest)
 	}
 	var table entriesTable

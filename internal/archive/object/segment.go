@@ -114,7 +114,7 @@ func (s Stored) Table(ctx context.Context) (*SegmentTable, error) {
 	if err != nil {
 		return nil, err
 	}
-	defer body.Close()
+	defer func() { _ = body.Close() }()
 	table := new(SegmentTable)
 	checksum, _, err := ReadTable(body, table)
 	if err == nil && checksum != s.Segment.Checksum {
@@ -149,7 +149,7 @@ func (s Stored) Each(ctx context.Context, visit func(*Chunk, Entries) error) err
 	if err != nil {
 		return err
 	}
-	defer body.Close()
+	defer func() { _ = body.Close() }()
 	chunks := Scanner{Body: body}
 	for i := range table.Chunks {
 		entries, err := chunks.Next(&table.Chunks[i].Chunk)

@@ -18,7 +18,7 @@ const maxChecked = 64
 // evict applies local.retention.ms and local.retention.bytes to the records that the archive has. If
 // the store is away, the files stay, whatever these limits say.
 func (t *Tier) evict(p *tenure, v *replica.View) *step {
-	if !v.Tiered || v.CopyDisabled || v.LocalAge < 0 && v.LocalBytes < 0 {
+	if !v.Tiered || v.CopyDisabled || v.LocalAge < 0 && v.LocalBytes < 0 || v.Catalog.End() <= v.Catalog.LocalStart {
 		return nil
 	}
 	point := p.Log.RetentionPoint(v.LocalAge, v.LocalBytes, min(v.Catalog.End(), p.Log.SealedOffset()), time.Now())

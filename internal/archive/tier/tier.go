@@ -20,6 +20,7 @@ import (
 	"balsa/internal/archive/replica"
 	"balsa/internal/archive/store"
 	"balsa/internal/timers"
+	"balsa/log"
 	"balsa/raft"
 )
 
@@ -41,6 +42,8 @@ type Config struct {
 const (
 	// interval is how often the partitions are looked at.
 	interval = time.Second
+	// longestRest is how long one that does not change is left alone.
+	longestRest = 5 * time.Minute
 	// concurrency bounds the partitions of a node that work with the store at once. So a new archive
 	// gets the old data little by little.
 	concurrency = 4
@@ -63,6 +66,11 @@ func (t *Tier) Pending() int64 { return t.pending.Load() }
 // tenure is one epoch in which this node leads a partition.
 type tenure struct {
 	replica.Leader
+	// The fields up to busy belong to the goroutine of Run.
+	seen      replica.View // at the last look that found nothing to do
+	sealed    log.Offset   // likewise
+	restUntil time.Time
+	pending   int64 // bytes
 	// busy is set while a goroutine works for the partition. The fields below are its own meanwhile.
 	busy     atomic.Bool
 	pause    time.Duration
@@ -93,8 +101,8 @@ func (t *Tier) Run(ctx context.Context) {
 				p = &tenure{Leader: l, sweepAt: time.Now().Add(firstSweep + rand.N(firstSweep))}
 				tenures[l.ID] = p
 			}
-			pending += t.pendingBytes(p)
-			if !p.busy.Load() && time.Now().After(p.retryAt) && t.next(p) != nil {
+			due := t.look(p)
+			if pending += p.pending; due {
 				p.busy.Store(true)
 				running.Go(func() { t.work(ctx, p, slots) })
 			}
@@ -102,6 +110,33 @@ func (t *Tier) Run(ctx context.Context) {
 		maps.DeleteFunc(tenures, func(id raft.GroupID, p *tenure) bool { return !led[id] && !p.busy.Load() })
 		t.pending.Store(pending)
 	})
+}
+
+// look reports whether a step is due. A partition that has not changed rests until one can be due,
+// because a log that is read keeps its files open.
+func (t *Tier) look(p *tenure) (due bool) {
+	now, v, sealed := time.Now(), p.View(), p.Log.SealedOffset()
+	if v == p.seen && sealed == p.sealed && now.Before(p.restUntil) {
+		return false
+	}
+	p.pending, p.restUntil = t.pendingBytes(p), time.Time{}
+	if p.busy.Load() || now.Before(p.retryAt) {
+		return false
+	}
+	if t.next(p) != nil {
+		return true
+	}
+	p.seen, p.sealed, p.restUntil = v, sealed, now.Add(longestRest)
+	if v.Tiered && v.LocalAge >= 0 {
+		p.restUntil = earlier(p.restUntil, now.Add(v.LocalAge/4))
+	}
+	if p.sweepAt.After(now) {
+		p.restUntil = earlier(p.restUntil, p.sweepAt)
+	}
+	if len(v.Catalog.Released) > 0 {
+		p.restUntil = earlier(p.restUntil, now.Add(v.DeleteDelay/4))
+	}
+	return false
 }
 
 // step is a piece of work for a partition.

@@ -257,3 +257,15 @@ func TestSweepTopics(t *testing.T) {
 	sweep(0)
 	f.checkStore()
 }
+
+func TestAnIdlePartitionRests(t *testing.T) {
+	f := newFixture(t)
+	f.grow(2)
+	p := f.current()
+	if f.tier.look(p) || time.Until(p.restUntil) < time.Minute {
+		t.Errorf("rests until %v", p.restUntil)
+	}
+	if f.Fill(12); !f.tier.look(p) || p.pending == 0 {
+		t.Errorf("a sealed segment does not end the rest; %d bytes are pending", p.pending)
+	}
+}
