@@ -32,6 +32,8 @@ type GroupConfig struct {
 	// covers them. Coordinators set it: they need only their state. Partitions do not: their log is
 	// the data.
 	Disposable bool
+	// Seeded says that Seed has just made the log, so the node has no term of the group yet.
+	Seeded bool
 }
 
 // Open starts a replica of a partition or of a coordinator shard.
@@ -43,6 +45,11 @@ func (h *Host) Open(c GroupConfig) (*Group, error) {
 	}
 	if err := g.joiner.load(stable); err != nil {
 		return nil, fmt.Errorf("open raft group %s: %w", c.ID, err)
+	}
+	if c.Seeded && !stable.used() {
+		if err := stable.SetUint64(currentTerm, uint64(c.Log.LastEpoch())); err != nil {
+			return nil, fmt.Errorf("open raft group %s: %w", c.ID, err)
+		}
 	}
 	if c.Checkpoint.State == nil && !g.Joining() {
 		if stable.used() {

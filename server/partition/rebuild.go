@@ -36,6 +36,7 @@ func (m *Manager) awaitRestore(r *replica, t *cluster.Topic) error {
 	if m.Restore == nil {
 		return errNoArchive
 	}
+	r.seeded = true
 	return m.Restore(t, r.id.Partition, r.dir)
 }
 

@@ -22,6 +22,7 @@ type replica struct {
 	group     *raft.Group
 	partition *Partition // nil for a coordinator shard
 	shard     int32
+	seeded    bool // its log has just come from a backup
 }
 
 // shardConfig configures the logs of coordinator shards. Segments are small, because the log before
@@ -66,7 +67,7 @@ func (m *Manager) start(r *replica, t *cluster.Topic, config cluster.TopicConfig
 	placed := t.Partitions[r.id.Partition]
 	c := raft.GroupConfig{
 		ID: r.id, Log: r.plog, Checkpoint: checkpoint, Voters: placed.Original(),
-		Joins: m.joins(placed),
+		Joins: m.joins(placed), Seeded: r.seeded && checkpoint.State != nil,
 	}
 	if t.ID == cluster.CoordinatorTopic {
 		c.Machine, c.NeedPayload, c.Disposable = m.Shards.Machine(r.shard), true, true
