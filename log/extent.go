@@ -2,8 +2,8 @@ package log
 
 import "fmt"
 
-// IndexOf returns the index and the base offset of the batch that contains offset o. For the log end
-// offset it returns the next index. Other offsets outside the log are ErrOffsetOutOfRange.
+// IndexOf returns the index and the base offset of the batch that contains offset o. For the log
+// end offset it returns the next index. Other offsets outside the log are ErrOffsetOutOfRange.
 func (l *Log) IndexOf(o Offset) (Index, Offset, error) {
 	for {
 		v, err := l.view()

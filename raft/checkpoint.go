@@ -18,12 +18,13 @@ const (
 	// ...or for this long, before the next one. That bounds how much a restart reads again.
 	checkpointAge = 5 * time.Second
 	// A position is saved less often if little is read again without it: if the log has grown by
-	// less than checkpointLittle, or by less than this multiple of the state's size. Each save costs
-	// two fsyncs, and a node may have thousands of partitions with a few records a second.
+	// less than checkpointLittle, or by less than this multiple of the state's size. Each save
+	// costs two fsyncs, and a node may have thousands of partitions with a few records a second.
 	checkpointLittle = 1 << 20
 	checkpointRatio  = 4
 	// A replica that opens with more entries than this after its checkpoint saves its position once
-	// it has applied them. Otherwise a node that is killed again and again reads more at each start.
+	// it has applied them. Otherwise a node that is killed again and again reads more at each
+	// start.
 	checkpointBacklog = 1000
 )
 

@@ -83,6 +83,6 @@ func (t *groupTransport) acceptsBeat(ctx context.Context, node NodeID, term uint
 	return nextBeatResult(&d) == beatAccepted
 }
 
-// Barrier returns nil when this replica has committed an entry as leader, and applied all before it.
-// Its state then has every change that any replica had applied when the call began.
+// Barrier returns nil when this replica has committed an entry as leader, and applied all before
+// it. Its state then has every change that any replica had applied when the call began.
 func (g *Group) Barrier(ctx context.Context) error { return g.await(ctx, g.raft.Barrier(0)) }

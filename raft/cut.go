@@ -7,8 +7,8 @@ import (
 	"balsa/log"
 )
 
-// PlanCut makes every replica of this node note how far it has applied its log at a time to come. It
-// replaces the last plan. See Group.Cut.
+// PlanCut makes every replica of this node note how far it has applied its log at a time to come.
+// It replaces the last plan. See Group.Cut.
 //
 // An entry is applied before a client hears of it. So if the clocks of the nodes agree, the cuts of
 // all groups at one time contain no entry without the entries that led to it. Reading the positions

@@ -48,7 +48,8 @@ func SeedTerms(dir string, epochs map[GroupID]log.Epoch) error {
 }
 
 // SeedMetadata writes the metadata of a new cluster, which begins with a state instead of empty.
-// dir is that of OpenMetadata. The next entry follows index. Each of the members needs the same state.
+// dir is that of OpenMetadata. The next entry follows index. Each of the members needs the same
+// state.
 func SeedMetadata(dir string, members []NodeID, index log.Index, state []byte) error {
 	const term = 1
 	snaps, err := hraft.NewFileSnapshotStoreWithLogger(dir, retainedSnapshots, newHclog(slog.New(slog.DiscardHandler)))

@@ -26,10 +26,10 @@ var (
 	ErrSameArchive = errors.New("a restored cluster needs an archive of its own, so that the backup stays as it is")
 )
 
-// RestoreOn writes the data directory of a node of a new cluster from a backup, for `balsa restore`.
-// Each node in c.Peers needs the same request. It returns the plan that it has carried out, and the
-// id of the new cluster. After an error a server refuses the directory, and RestoreOn may be called
-// again.
+// RestoreOn writes the data directory of a node of a new cluster from a backup, for `balsa
+// restore`. Each node in c.Peers needs the same request. It returns the plan that it has carried
+// out, and the id of the new cluster. After an error a server refuses the directory, and RestoreOn
+// may be called again.
 func RestoreOn(ctx context.Context, p platform.Platform, c config.Config, q *backup.Request) (plan *backup.Plan, clusterID string, err error) {
 	if err := c.Validate(); err != nil {
 		return nil, "", err

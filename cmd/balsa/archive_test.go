@@ -27,7 +27,8 @@ import (
 	"balsa/server/config"
 )
 
-// A failing store is a warning for scripts that wait for a healthy cluster, and a fault for the doctor.
+// A failing store is a warning for scripts that wait for a healthy cluster, and a fault for the
+// doctor.
 func TestArchiveInStatusAndDoctor(t *testing.T) {
 	p := newPatient(t)
 	s := transcript{kafka: p.kafka}

@@ -33,12 +33,13 @@ type Archive struct {
 type ArchiveProblem struct {
 	Text   string `json:"text"`
 	Remedy string `json:"remedy"`
-	// Fault means that records cannot be read, or are not kept safe. Other problems can wait a while.
+	// Fault means that records cannot be read, or are not kept safe. Other problems can wait a
+	// while.
 	Fault bool `json:"fault"`
 }
 
-// JudgeArchive sums up the reports of nodes, and names the problems. It returns nil if no node knows
-// of an archive.
+// JudgeArchive sums up the reports of nodes, and names the problems. It returns nil if no node
+// knows of an archive.
 func JudgeArchive(reports []*protocol.Health) *Archive {
 	reports = slices.DeleteFunc(slices.Clone(reports), func(h *protocol.Health) bool { return h == nil || h.Archive == nil })
 	if len(reports) == 0 {
@@ -86,7 +87,8 @@ func (a *Archive) add(fault bool, remedy, format string, args ...any) {
 	a.Problems = append(a.Problems, ArchiveProblem{Text: fmt.Sprintf(format, args...), Remedy: remedy, Fault: fault})
 }
 
-// nodesWhere names the nodes whose reports match, such as "nodes 1, 3". It is empty if none matches.
+// nodesWhere names the nodes whose reports match, such as "nodes 1, 3". It is empty if none
+// matches.
 func nodesWhere(reports []*protocol.Health, matches func(*protocol.ArchiveHealth) bool) string {
 	var ids []string
 	for _, h := range reports {
@@ -103,8 +105,8 @@ func nodesWhere(reports []*protocol.Health, matches func(*protocol.ArchiveHealth
 	return "nodes " + strings.Join(ids, ", ")
 }
 
-// judgeFailures adds one problem for each activity that fails, with its oldest failure. A store that
-// is away fails on all nodes and for many partitions, and one line should say so.
+// judgeFailures adds one problem for each activity that fails, with its oldest failure. A store
+// that is away fails on all nodes and for many partitions, and one line should say so.
 func (a *Archive) judgeFailures(reports []*protocol.Health) {
 	type failure struct {
 		protocol.ArchiveFailure
@@ -132,7 +134,8 @@ func (a *Archive) judgeFailures(reports []*protocol.Health) {
 	}
 }
 
-// describeActivity names an activity of protocol.ArchiveFailure, and begins the remedy of its failure.
+// describeActivity names an activity of protocol.ArchiveFailure, and begins the remedy of its
+// failure.
 func describeActivity(activity string) (work, remedy string) {
 	const mend = "mend the store, or the nodes' access to it; "
 	switch activity {

@@ -37,8 +37,8 @@ func (c *Cluster) LocalStarts(ctx context.Context, topics ...Topic) map[Partitio
 	return starts
 }
 
-// Archived returns the offsets that the leaders must read from the archive. A partition without such
-// offsets is missing, and so is one whose leader does not tell them.
+// Archived returns the offsets that the leaders must read from the archive. A partition without
+// such offsets is missing, and so is one whose leader does not tell them.
 func (c *Cluster) Archived(ctx context.Context, topics ...Topic) Extents {
 	local := c.LocalStarts(ctx, topics...)
 	if maps.DeleteFunc(local, func(_ Partition, offset int64) bool { return offset <= 0 }); len(local) == 0 {

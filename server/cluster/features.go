@@ -26,14 +26,14 @@ const (
 	// credentials, delegation tokens and several listeners in the metadata. A request that needs it
 	// raises it, if all brokers support it. For level 2 see OwnersLevel.
 	FeatureSecurity = "security.version"
-	// FeatureQueue is queue.version, which only balsa has. It allows the configs that name it as their
-	// ConfigDef.Feature: level 1 those of topics, and level 2 the filters of share groups. A request
-	// that sets one raises it, if all brokers support it. At level 2 they also check
+	// FeatureQueue is queue.version, which only balsa has. It allows the configs that name it as
+	// their ConfigDef.Feature: level 1 those of topics, and level 2 the filters of share groups. A
+	// request that sets one raises it, if all brokers support it. At level 2 they also check
 	// protocol.TagDelivery, and can read share.Run.FirstSecond.
 	FeatureQueue = "queue.version"
-	// FeatureArchive is archive.version, which only balsa has. Level 1 means that the cluster has an
-	// archive, so partitions may have a list of archived segments. A broker with the setting archive
-	// raises it, if all brokers support it.
+	// FeatureArchive is archive.version, which only balsa has. Level 1 means that the cluster has
+	// an archive, so partitions may have a list of archived segments. A broker with the setting
+	// archive raises it, if all brokers support it.
 	FeatureArchive = "archive.version"
 	// FeatureMetadata is metadata.version. It has no effect here, but Kafka's tools and clients
 	// expect one.
@@ -133,8 +133,8 @@ func queueLevel(records []Record) (level int16) {
 	return level
 }
 
-// raise adds the features that the records of a decision need to the cluster's. old is a broker that
-// does not support one of them, or nil.
+// raise adds the features that the records of a decision need to the cluster's. old is a broker
+// that does not support one of them, or nil.
 func (d *Decision) raise(img *Image, old *OldBroker) error {
 	for _, f := range []struct {
 		name   string

@@ -10,9 +10,9 @@ import (
 // ConfigRestore is the topic config with a RestoreOrder.
 const ConfigRestore = "balsa.restore"
 
-// RestoreOrder makes a new topic begin with the records that a topic had at a point of the cluster's
-// backup. The first replica of each partition reads the backup. The others copy that replica, as in a
-// reassignment.
+// RestoreOrder makes a new topic begin with the records that a topic had at a point of the
+// cluster's backup. The first replica of each partition reads the backup. The others copy that
+// replica, as in a reassignment.
 type RestoreOrder struct {
 	Topic      TopicID
 	Point      int64 // ms since 1970
@@ -54,8 +54,8 @@ func (t *Topic) OwnConfigs() map[string]string {
 	return configs
 }
 
-// checkRestoreOrder allows an order only for a new topic of a cluster with an archive. Clients do not
-// see it, so a request that replaces all configs keeps it.
+// checkRestoreOrder allows an order only for a new topic of a cluster with an archive. Clients do
+// not see it, so a request that replaces all configs keeps it.
 func checkRestoreOrder(img *Image, old *Topic, configs map[string]string) *failure {
 	order, set := configs[ConfigRestore]
 	if old == nil {

@@ -36,8 +36,8 @@ func (r *Resolver) whyNotTiered(img *Image, t *Topic) string {
 	return ""
 }
 
-// deletesArchived reports whether a topic's own configs ask to delete its archived records. A changed
-// default must never do that.
+// deletesArchived reports whether a topic's own configs ask to delete its archived records. A
+// changed default must never do that.
 func deletesArchived(configs map[string]string) bool {
 	value, set := configs[configTiered]
 	return set && !isTrue(value) && isTrue(configs[configDeleteOnDisable])
@@ -77,8 +77,8 @@ func (d *Decider) checkTiering(img *Image, old *Topic, configs map[string]string
 	return nil
 }
 
-// checkLocalRetention compares a retention config of a tiered topic with its local counterpart, if the
-// topic sets that itself. A default that is too large does no harm.
+// checkLocalRetention compares a retention config of a tiered topic with its local counterpart, if
+// the topic sets that itself. A default that is too large does no harm.
 func (r *Resolver) checkLocalRetention(img *Image, t *Topic, name string) *failure {
 	const followsRetention = -2
 	value, set := t.Configs["local."+name]

@@ -43,8 +43,8 @@ type TopicConfig struct {
 
 	// Tiered is remote.storage.enable. It is false for compacted topics and queues.
 	Tiered bool
-	// LocalRetentionMs and LocalRetentionBytes are local.retention.ms and local.retention.bytes; only
-	// with Tiered. If they are negative, only the topic's retention deletes local files.
+	// LocalRetentionMs and LocalRetentionBytes are local.retention.ms and local.retention.bytes;
+	// only with Tiered. If they are negative, only the topic's retention deletes local files.
 	LocalRetentionMs, LocalRetentionBytes int64
 	CopyDisabled                          bool // remote.log.copy.disable
 	// DeleteArchived says that the topic itself has remote.storage.enable=false and

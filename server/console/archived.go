@@ -13,11 +13,11 @@ import (
 // archivePatience is how long one fetch of a page waits for the archive.
 const archivePatience = 5 * time.Second
 
-// awaitArchive looks at the answer of a fetch for windows whose records are in the archive. A broker
-// answers without records while it loads them, which a window would take for the end of its
-// partition. So awaitArchive fetches again, and waits. It gives up the windows for which the archive
-// fails or is too slow, and returns the other windows with the answer for them. Without an answer
-// they need another request.
+// awaitArchive looks at the answer of a fetch for windows whose records are in the archive. A
+// broker answers without records while it loads them, which a window would take for the end of its
+// partition. So awaitArchive fetches again, and waits. It gives up the windows for which the
+// archive fails or is too slow, and returns the other windows with the answer for them. Without an
+// answer they need another request.
 func (r *reading) awaitArchive(ctx context.Context, windows []*window, got answers) ([]*window, answers, error) {
 	refused := func(w *window) bool { return codeOf(got, w) == kerr.KafkaStorageError.Code }
 	if !isEmpty(got) && !slices.ContainsFunc(windows, refused) {

@@ -40,8 +40,8 @@ func (*Rebuild) Truncate(log.Index) error {
 	return errors.New("the backup of a coordinator shard has two different entries with one index")
 }
 
-// Judges returns the judge of open transactions for each partition and shard, by the transactions of
-// all shards. It first aborts the transactions that their producers had not ended.
+// Judges returns the judge of open transactions for each partition and shard, by the transactions
+// of all shards. It first aborts the transactions that their producers had not ended.
 func Judges(shards []*Rebuild) func(raft.GroupID) verdict.Judge {
 	var known []func(txn.Partition, int64, int16) verdict.Outcome
 	for _, s := range shards {

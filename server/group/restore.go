@@ -2,9 +2,9 @@ package group
 
 import "balsa/internal/archive/verdict"
 
-// Reconcile fits a state from a backup to the partitions and transactions that were restored with it.
-// An offset beyond the end of its partition moves back, because its group would skip the records that
-// are written there next.
+// Reconcile fits a state from a backup to the partitions and transactions that were restored with
+// it. An offset beyond the end of its partition moves back, because its group would skip the
+// records that are written there next.
 func (s *State) Reconcile(judge verdict.Judge, end verdict.End) {
 	for id, p := range sorted(s.producers) {
 		outcome := judge(id, p.epoch)

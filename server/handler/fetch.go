@@ -80,7 +80,8 @@ func (b *Broker) fetch(_ context.Context, r *Request) Reply {
 }
 
 // archiveWaitMillis is the least wait for records from the archive, as Kafka's
-// remote.fetch.max.wait.ms. A client that does not wait takes an empty answer for the end of the log.
+// remote.fetch.max.wait.ms. A client that does not wait takes an empty answer for the end of the
+// log.
 const archiveWaitMillis = 500
 
 // run evaluates the request until it can be answered.
@@ -326,8 +327,8 @@ func (f *fetching) reply(r *Request) Reply {
 	return reply
 }
 
-// takeTurns moves the partitions with records to the end of the session's order if there was no room
-// for others. So each gets its turn when answers are limited in size.
+// takeTurns moves the partitions with records to the end of the session's order if there was no
+// room for others. So each gets its turn when answers are limited in size.
 func (f *fetching) takeTurns() {
 	if !f.starved {
 		return

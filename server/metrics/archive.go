@@ -12,8 +12,8 @@ import (
 type Archive struct {
 	Requests store.Counts
 	Problems []health.Problem
-	// Segments and Bytes are in the archive, and PendingBytes are due for it. They count the partitions
-	// that this node leads.
+	// Segments and Bytes are in the archive, and PendingBytes are due for it. They count the
+	// partitions that this node leads.
 	Segments, Bytes, PendingBytes int64
 	CacheBytes                    int64
 

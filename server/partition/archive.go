@@ -19,8 +19,8 @@ import (
 	"balsa/server/cluster"
 )
 
-// A tiered partition has its oldest records only in the archive. The local log is always asked first,
-// and the archive for the offsets before it:
+// A tiered partition has its oldest records only in the archive. The local log is always asked
+// first, and the archive for the offsets before it:
 //
 //	log start          local log's first offset      archive's end           high watermark
 //	|---- archive only ----|---- archive and disk ----|---- disk only ----|

@@ -35,8 +35,8 @@ type Fetched struct {
 	// largest epoch that both logs may share. In this log it ends at DivergingEnd.
 	DivergingEpoch log.Epoch
 	DivergingEnd   log.Offset
-	// Loading says that the records are on their way from the archive. Their arrival counts among the
-	// partition's Changes, and wakes its Waiters.
+	// Loading says that the records are on their way from the archive. Their arrival counts among
+	// the partition's Changes, and wakes its Waiters.
 	Loading bool
 }
 
@@ -81,8 +81,8 @@ func (p *Partition) Fetch(a FetchArgs) (Fetched, error) {
 }
 
 // read reads batches between two offsets. With committed it also returns the aborted transactions
-// among them. It does not wait for the archive. Errors: OFFSET_OUT_OF_RANGE, and KAFKA_STORAGE_ERROR,
-// which may wrap cache.ErrLoading.
+// among them. It does not wait for the archive. Errors: OFFSET_OUT_OF_RANGE, and
+// KAFKA_STORAGE_ERROR, which may wrap cache.ErrLoading.
 func (p *Partition) read(from, limit log.Offset, maxBytes int, minOne, committed bool) (s log.Slice, aborted []log.AbortedTxn, err error) {
 	s, aborted, err = p.readLocal(from, limit, maxBytes, minOne, committed)
 	if errors.Is(err, log.ErrOffsetOutOfRange) && p.logStartOffset() <= from && from < p.archived().End() {

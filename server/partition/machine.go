@@ -144,8 +144,8 @@ func (m *machine) compact(e raft.Entry) {
 // compaction, 3 no share groups, 4 no deletions of share groups.
 const machineVersion = 5
 
-// Snapshot encodes the state: the catalog if there is one, the version, and the parts in the order of
-// the code below.
+// Snapshot encodes the state: the catalog if there is one, the version, and the parts in the order
+// of the code below.
 func (m *machine) Snapshot() []byte {
 	m.mu.Lock()
 	defer m.mu.Unlock()

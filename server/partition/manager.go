@@ -66,9 +66,9 @@ type ManagerConfig struct {
 	Verdict func(image *cluster.Image, group, topic string) owner.Verdict
 	// Archive reads archived segments. Nil: this node has no archive.
 	Archive *cache.Cache
-	// Restore is called before a new replica of a topic with a cluster.RestoreOrder is opened, if this
-	// node founds its group. It returns nil when the replica's log is in dir, and ErrRestoring until
-	// then. It must not wait. Nil: this node has no archive.
+	// Restore is called before a new replica of a topic with a cluster.RestoreOrder is opened, if
+	// this node founds its group. It returns nil when the replica's log is in dir, and ErrRestoring
+	// until then. It must not wait. Nil: this node has no archive.
 	Restore func(t *cluster.Topic, partition int32, dir string) error
 }
 

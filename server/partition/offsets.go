@@ -25,8 +25,8 @@ const (
 
 // ListOffset answers ListOffsets for one partition. timestamp is in ms since 1970, or one of the
 // constants above. The offset is -1 if no record qualifies. With readCommitted the partition ends
-// at the last stable offset instead of the high watermark. A lookup by time may wait for the archive.
-// Errors are those of Fetch.
+// at the last stable offset instead of the high watermark. A lookup by time may wait for the
+// archive. Errors are those of Fetch.
 func (p *Partition) ListOffset(timestamp int64, currentEpoch log.Epoch, readCommitted bool) (log.TimestampedOffset, error) {
 	none := log.TimestampedOffset{Timestamp: -1, Offset: -1, Epoch: -1}
 	_, l, err := p.leader(currentEpoch)

@@ -83,8 +83,8 @@ func (p *Partition) setLogStart(o log.Offset) {
 	p.allowTrim()
 }
 
-// localStart returns the offset below which this replica needs no files: the records are deleted, or
-// have moved to the archive.
+// localStart returns the offset below which this replica needs no files: the records are deleted,
+// or have moved to the archive.
 func (p *Partition) localStart() log.Offset { return max(p.logStartOffset(), p.archived().LocalStart) }
 
 // allowTrim lets the Raft group, if it is open, delete the entries below localStart.
@@ -95,8 +95,8 @@ func (p *Partition) allowTrim() {
 }
 
 // lastStableOffset returns the last stable offset as clients see it. The log start offset may lie
-// within an open transaction: then it is the log start offset. It is never above the high watermark,
-// although the log start offset of a follower that catches up may be.
+// within an open transaction: then it is the log start offset. It is never above the high
+// watermark, although the log start offset of a follower that catches up may be.
 func (p *Partition) lastStableOffset() log.Offset {
 	return min(max(p.rawLastStable(), p.logStartOffset()), p.highWatermark())
 }

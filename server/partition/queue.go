@@ -104,8 +104,8 @@ func (p *Partition) proposeStart(g *raft.Group, epoch log.Epoch, to log.Offset) 
 
 // ExpireQueue removes old records from a queue with cleanup.policy=ack,delete: records that have
 // been available for longer than retention.ms, and those beyond retention.bytes. Every share group
-// gives them up, unless a member holds them. They are deleted after their dead letters were written.
-// Only one goroutine may call it.
+// gives them up, unless a member holds them. They are deleted after their dead letters were
+// written. Only one goroutine may call it.
 func (p *Partition) ExpireQueue() {
 	g, l, err := p.leader(-1)
 	c := p.config.Load()

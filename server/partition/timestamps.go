@@ -28,8 +28,9 @@ func (p *Partition) maxTimestamp(from, limit log.Offset) (log.TimestampedOffset,
 	})
 }
 
-// lookUpArchive completes a lookup in the local log. A record that search finds before that log wins.
-// The local lookup comes first, so that records whose files are deleted meanwhile are not missed.
+// lookUpArchive completes a lookup in the local log. A record that search finds before that log
+// wins. The local lookup comes first, so that records whose files are deleted meanwhile are not
+// missed.
 func (p *Partition) lookUpArchive(from, limit log.Offset, local log.TimestampedOffset, ok bool, err error,
 	search func(context.Context, *cache.Search) (log.TimestampedOffset, bool, error),
 ) (log.TimestampedOffset, bool, error) {

@@ -2,8 +2,8 @@ package txn
 
 import "balsa/internal/archive/verdict"
 
-// AbortOngoing aborts and fences each undecided transaction of a restored state. The backup may lack
-// its last records, so its producer must not commit it. And until its timeout it would hold up
+// AbortOngoing aborts and fences each undecided transaction of a restored state. The backup may
+// lack its last records, so its producer must not commit it. And until its timeout it would hold up
 // read_committed consumers.
 func (s *State) AbortOngoing() {
 	for _, t := range s.transactions {
@@ -20,8 +20,8 @@ func (s *State) AbortOngoing() {
 	}
 }
 
-// Outcomes returns a function that tells a restore what this shard knows of a transaction that is open
-// in a partition. Producers that it does not know have verdict.Abort.
+// Outcomes returns a function that tells a restore what this shard knows of a transaction that is
+// open in a partition. Producers that it does not know have verdict.Abort.
 func (s *State) Outcomes() func(p Partition, producerID int64, epoch int16) verdict.Outcome {
 	byProducer := make(map[int64]*stored, len(s.transactions))
 	for _, t := range s.transactions {

@@ -22,7 +22,7 @@ import (
 
 var (
 	rounds = flag.Int("rounds", 30, "faults of nodes for each store; 30 has each with each fault of the store. The short form has 6")
-	rate   = flag.Int("rate", 1000, "records per second during these faults")
+	rate   = flag.Int("rate", 400, "records per second during these faults")
 )
 
 // storeFaults has one element more than nodeFaults, so that all pairs come up in turn.
@@ -79,7 +79,10 @@ func TestCrash(t *testing.T) {
 			n = len(storeFaults)
 		}
 		for round := range n {
-			c.round(round, load)
+			// On a busy machine the faults would end every upload, and later ones would hit no other step.
+			if c.round(round, load); round%4 == 3 && !testing.Short() {
+				s.AwaitArchived(topic)
+			}
 		}
 		s.Must(load.Stop(s.Within(patience)))
 		s.AwaitArchived(topic)

@@ -8,8 +8,8 @@ import (
 	"balsa/test/harness"
 )
 
-// The page lets its reader sleep. The test waits for the outcome instead: for a segment that has left
-// the disk, or for a backup that has had a whole round since.
+// The page lets its reader sleep. The test waits for the outcome instead: for a segment that has
+// left the disk, or for a backup that has had a whole round since.
 func TestArchivePage(t *testing.T) {
 	t.Parallel()
 	if !runnable(t, "curl ") {
@@ -37,7 +37,8 @@ func TestArchivePage(t *testing.T) {
 	})
 }
 
-// The archive in testdata has a tiered topic, a compacted one and a queue with an acknowledged message.
+// The archive in testdata has a tiered topic, a compacted one and a queue with an acknowledged
+// message.
 func TestArchiveOfFormatVersion1Restores(t *testing.T) {
 	t.Parallel()
 	ports, err := harness.FreePorts(1)

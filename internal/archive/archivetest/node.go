@@ -1,5 +1,6 @@
-// Package archivetest runs one partition on one node, with its disk and its archive in memory, for the
-// tests of the packages that archive it. Nothing in it runs in the background but Raft and the cache.
+// Package archivetest runs one partition on one node, with its disk and its archive in memory, for
+// the tests of the packages that archive it. Nothing in it runs in the background but Raft and the
+// cache.
 package archivetest
 
 import (
@@ -151,8 +152,8 @@ type Record struct {
 // NoProducer is the producer of records outside of transactions.
 const NoProducer = -1
 
-// Produce appends one batch whose records have a timestamp. With a producer it belongs to that one's
-// transaction.
+// Produce appends one batch whose records have a timestamp. With a producer it belongs to that
+// one's transaction.
 func (n *Node) Produce(producer, timestamp int64, values ...string) {
 	n.T.Helper()
 	var records []batch.Record
@@ -234,8 +235,8 @@ func (n *Node) Consume(from log.Offset, maxBytes int) (records []Record) {
 	}
 }
 
-// committed follows the rule of Kafka's consumer: an aborted transaction lasts from its first offset to
-// the next marker of its producer.
+// committed follows the rule of Kafka's consumer: an aborted transaction lasts from its first
+// offset to the next marker of its producer.
 func (n *Node) committed(stored batch.Batch, from log.Offset, aborted []log.AbortedTxn) (records []Record) {
 	later := map[log.AbortedTxn]bool{}
 	for _, a := range aborted {

@@ -91,7 +91,7 @@ func (c *chain) readable(run object.Run) bool {
 	return c.damage.Load() == nil
 }
 
-// check drops the mark if the log no longer has what follows it: the entries were deleted, or
+// check drops the mark if the log no longer has the entries behind it: they were deleted, or
 // compaction may have removed a tombstone among them.
 func (c *chain) check() {
 	if c.last()+1 < c.Log.FirstIndex() || c.View != nil && c.mark.Next < c.View().Dropped {
@@ -128,8 +128,8 @@ const (
 	markInterval = 15_000
 )
 
-// replicateMark proposes the mark now and then. It does not wait: with an older mark the next leader
-// only uploads some entries again.
+// replicateMark proposes the mark now and then. It does not wait: with an older mark the next
+// leader only uploads some entries again.
 func (c *chain) replicateMark(now int64) {
 	saved := c.mark.BytesSince - c.marked.BytesSince
 	if c.mark.SnapshotTime != c.marked.SnapshotTime {

@@ -5,11 +5,11 @@ import (
 	"time"
 )
 
-// A reader takes objects in the order of their times. So a node's times must not fall behind those of an
-// earlier leader, even if that one's clock was ahead.
+// A reader takes objects in the order of their times. So a node's times must not fall behind those
+// of an earlier leader, even if that one's clock was ahead.
 
-// timeOf returns the time for the objects of the round with a cut. It is that of the cut, unless the
-// backup has later times already. Those then advance at half speed, until the clock catches up.
+// timeOf returns the time for the objects of the round with a cut. It is that of the cut, unless
+// the backup has later times already. Those then advance at half speed, until the clock catches up.
 func (w *Writer) timeOf(cut time.Time) int64 {
 	if at := cut.UnixMilli(); at > w.last {
 		return at

@@ -11,11 +11,11 @@ import (
 	"balsa/log/batch"
 )
 
-// Sink takes the entries of one group, without holes and repetitions. The methods of a Sink are never
-// called concurrently.
+// Sink takes the entries of one group, without holes and repetitions. The methods of a Sink are
+// never called concurrently.
 type Sink interface {
-	// Begin empties the log. It is called first, with the index and the offset of the first entry, and an
-	// epoch that is not later than that entry's.
+	// Begin empties the log. It is called first, with the index and the offset of the first entry,
+	// and an epoch that is not later than that entry's.
 	Begin(log.Index, log.Offset, log.Epoch) error
 	// Append takes batches that have their offsets and epochs. They are valid until it returns.
 	Append([]batch.Batch) error
@@ -33,8 +33,8 @@ type End struct {
 // End returns how far Replay has brought the group; zero if the backup has nothing of it.
 func (g *Group) End() End { return g.cursor.end }
 
-// cursor joins the chunks of one group to a log. Chunks may overlap, because a new leader begins at a
-// mark that may be old.
+// cursor joins the chunks of one group to a log. Chunks may overlap, because a new leader begins at
+// a mark that may be old.
 type cursor struct {
 	sink   Sink // nil: the entries are only counted
 	begun  bool

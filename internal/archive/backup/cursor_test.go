@@ -10,8 +10,8 @@ import (
 	"balsa/log/batch"
 )
 
-// chunkOf makes a chunk from "index@offset" and its entries: a letter is a record with that value, "-"
-// a no-op, and "gapEO" a gap of E entries and O offsets. A digit in front is the epoch.
+// chunkOf makes a chunk from "index@offset" and its entries: a letter is a record with that value,
+// "-" a no-op, and "gapEO" a gap of E entries and O offsets. A digit in front is the epoch.
 func chunkOf(t *testing.T, text string) (*object.Chunk, object.Entries) {
 	t.Helper()
 	var c object.Chunk

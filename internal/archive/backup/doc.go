@@ -1,10 +1,10 @@
 // Package backup writes and reads the continuous backup of a cluster.
 //
 // The backup of a Raft group is a snapshot and the entries that follow it. A snapshot has the state
-// of the group's machine, and those entries of its log that are not in archived segments. Every three
-// seconds each node writes one object with the new entries of all groups that it leads, so the number
-// of requests does not grow with the number of partitions. That is a round. All nodes cut their logs
-// at the same times, so a round shows the cluster at one moment.
+// of the group's machine, and those entries of its log that are not in archived segments. Every
+// three seconds each node writes one object with the new entries of all groups that it leads, so
+// the number of requests does not grow with the number of partitions. That is a round. All nodes
+// cut their logs at the same times, so a round shows the cluster at one moment.
 //
 // A Writer does the work of one node. A Reader finds the objects for a point in time, a Plan, and
 // replays them. docs/adr/0023-archive.md has the reasons.

@@ -20,8 +20,8 @@ const (
 	firstPause = 100 * time.Millisecond
 )
 
-// Retry calls request until it succeeds, or fails in a way that does not pass, or has failed for half
-// a minute.
+// Retry calls request until it succeeds, or fails in a way that does not pass, or has failed for
+// half a minute.
 func Retry(ctx context.Context, request func() error) error {
 	for attempt, pause := 1, firstPause; ; attempt, pause = attempt+1, 2*pause {
 		err := request()

@@ -19,7 +19,8 @@ type Plan struct {
 	Point  int64 // ms since 1970
 	Image  *cluster.Image
 	Groups []*Group // ordered by topic and partition
-	// Losses are the objects and entries that the backup should have, and has not. Replay adds to them.
+	// Losses are the objects and entries that the backup should have, and has not. Replay adds to
+	// them.
 	Losses []error
 
 	reader *Reader
@@ -127,8 +128,8 @@ func (p *Plan) findSnapshots(ctx context.Context) error {
 	return nil
 }
 
-// prefers reports whether a snapshot is better than the group's, which is not older. Two leaders may
-// have written one for the same round.
+// prefers reports whether a snapshot is better than the group's, which is not older. Two leaders
+// may have written one for the same round.
 func (g *Group) prefers(s *Snapshot) bool {
 	return g.Snapshot == nil || s.in.time == g.Snapshot.in.time && s.Index > g.Snapshot.Index
 }

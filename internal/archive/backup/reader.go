@@ -28,8 +28,8 @@ type Reader struct {
 	store  store.Store
 	hours  []string          // the folders, oldest first
 	listed map[string][]name // by hour
-	// damaged are the objects that could not be read. A failed upload may leave one in some stores, so
-	// it is a loss only if a later round lists it.
+	// damaged are the objects that could not be read. A failed upload may leave one in some stores,
+	// so it is a loss only if a later round lists it.
 	damaged map[name]error
 }
 

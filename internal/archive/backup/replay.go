@@ -18,12 +18,12 @@ import (
 	"balsa/raft"
 )
 
-// Target says what Replay does with a group.
+// Target tells Replay how to treat a group.
 type Target struct {
 	// Sink takes the group's entries. If it is nil, they are only checked.
 	Sink Sink
-	// Segments and Snapshot say whether the entries before the snapshot's index are read: those of the
-	// archived segments, and those of the snapshot itself. Segments needs Snapshot.
+	// Segments and Snapshot say whether the entries before the snapshot's index are read: those of
+	// the archived segments, and those of the snapshot itself. Segments needs Snapshot.
 	Segments, Snapshot bool
 }
 
@@ -38,8 +38,8 @@ const (
 	staleAge = 2*vouchInterval + time.Minute
 )
 
-// Replay reads the backup of the groups up to the point, and checks every byte that it reads. It goes
-// on after a loss, which it adds to Losses. progress counts the bytes of entries.
+// Replay reads the backup of the groups up to the point, and checks every byte that it reads. It
+// goes on after a loss, which it adds to Losses. progress counts the bytes of entries.
 func (p *Plan) Replay(ctx context.Context, target func(*Group) Target, progress *atomic.Int64) error {
 	lost := make([][]error, len(p.Groups))
 	work, working := errgroup.WithContext(ctx)
@@ -79,8 +79,8 @@ func (p *Plan) Stored(g *Group, s *catalog.Segment) object.Stored {
 	return object.Stored{Store: p.reader.store, Folder: catalog.FolderOf(g.ID.Topic, g.ID.Partition), Segment: s}
 }
 
-// replaySnapshot reads the entries up to a group's snapshot. A log cannot have a hole, so after a loss
-// it begins again behind the object.
+// replaySnapshot reads the entries up to a group's snapshot. A log cannot have a hole, so after a
+// loss it begins again behind the object.
 func (p *Plan) replaySnapshot(ctx context.Context, g *Group, t Target, progress *atomic.Int64) (lost []error, err error) {
 	s, c := g.Snapshot, &g.cursor
 	take := func(chunk *object.Chunk, entries object.Entries) error {
@@ -147,8 +147,8 @@ func (p *Plan) entryObjects(ctx context.Context, to int64) (names []name, err er
 	return names, nil
 }
 
-// Digest identifies the objects that the plan reads. Nodes that have the same digest restore the same
-// logs.
+// Digest identifies the objects that the plan reads. Nodes that have the same digest restore the
+// same logs.
 func (p *Plan) Digest(ctx context.Context) ([]byte, error) {
 	names, err := p.entryObjects(ctx, p.Point)
 	sum := sha256.New()

@@ -13,7 +13,8 @@ import (
 	"balsa/server/cluster"
 )
 
-// Open returns a reader of the backup in an archive. It checks that the store's key is the archive's.
+// Open returns a reader of the backup in an archive. It checks that the store's key is the
+// archive's.
 func Open(ctx context.Context, s *store.Opened) (*Reader, error) {
 	err := Retry(ctx, func() error {
 		_, err := claim.Read(ctx, s)
@@ -37,7 +38,7 @@ type Request struct {
 	Source *store.Opened
 	At     int64    // ms since 1970, or Latest
 	Topics []string // none: all
-	// Partial restores what is left if the backup has lost something.
+	// Partial restores the remaining records if the backup has lost something.
 	Partial bool
 	// Progress counts the bytes that were read or copied. It may be nil.
 	Progress *atomic.Int64

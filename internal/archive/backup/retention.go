@@ -22,8 +22,8 @@ func (r Retention) snapshotAge() time.Duration { return min(time.Duration(r)/4, 
 // Keep returns how long a backup may refer to a segment after it has left its partition.
 func (r Retention) Keep() time.Duration { return time.Duration(r) + 2*r.snapshotAge() }
 
-// retentionName is the object with the controller's retention. So a node that was started without the
-// setting backup deletes nothing that the backup needs.
+// retentionName is the object with the controller's retention. So a node that was started without
+// the setting backup deletes nothing that the backup needs.
 const retentionName = Root + "/retention"
 
 // Fields implements wire.Message.
@@ -56,8 +56,8 @@ func ReadRetention(ctx context.Context, s store.Store) (r Retention, err error) 
 func (r Retention) ExpiryInterval() time.Duration { return r.snapshotAge() }
 
 // Expire deletes the hours that no restore within the retention needs. It counts back from the last
-// round and not from the clock, and keeps the snapshots of that time however old they are. So the last
-// backup of a partition is never deleted, even if it got no newer one for long.
+// round and not from the clock, and keeps the snapshots of that time however old they are. So the
+// last backup of a partition is never deleted, even if it got no newer one for long.
 func (r Retention) Expire(ctx context.Context, s store.Store) error {
 	reader, err := NewReader(ctx, s)
 	if err != nil {

@@ -15,11 +15,11 @@ const (
 
 // entriesTable begins an object with entries.
 type entriesTable struct {
-	// before are the objects that the node has written since its last object with such a list. By them
-	// a reader notices that the store has lost one.
+	// before are the objects that the node has written since its last object with such a list. By
+	// them a reader notices that the store has lost one.
 	before []name
-	// current lists now and then the groups whose backup has all entries of the round before. By them a
-	// reader tells an idle group from one whose backup has stopped.
+	// current lists now and then the groups whose backup has all entries of the round before. By
+	// them a reader tells an idle group from one whose backup has stopped.
 	current  []raft.GroupID
 	sections []section
 }
@@ -51,8 +51,8 @@ type Snapshot struct {
 	// before the snapshot's entries.
 	State []byte
 
-	// The entries from the segments up to Index are in the snapshot's object, or in objects of their
-	// own.
+	// The entries from the segments up to Index are in the snapshot's object, or in objects of
+	// their own.
 	inline  []object.Chunk
 	extents []extent
 

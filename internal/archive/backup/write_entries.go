@@ -15,8 +15,8 @@ import (
 )
 
 const (
-	// groupRoundBytes bounds the entries of one group in a round, and roundBytes those of all. After an
-	// outage the backup catches up in steps.
+	// groupRoundBytes bounds the entries of one group in a round, and roundBytes those of all.
+	// After an outage the backup catches up in steps.
 	groupRoundBytes = 512 << 20
 	roundBytes      = 2 << 30
 	// uploadConcurrency bounds the objects of a round that are on their way.
@@ -34,8 +34,9 @@ type bundle struct {
 // vouchInterval is how often a node lists the groups whose backup is current.
 const vouchInterval = 2 * time.Minute
 
-// writeEntries writes the entries of the groups up to their cuts. It writes an object without entries
-// if a reader needs this round to know that the last one is complete, or to vouch for idle groups.
+// writeEntries writes the entries of the groups up to their cuts. It writes an object without
+// entries if a reader needs this round to know that the last one is complete, or to vouch for idle
+// groups.
 func (w *Writer) writeEntries(ctx context.Context, at int64, chains []*chain) error {
 	runs, err := collect(chains)
 	defer func() {

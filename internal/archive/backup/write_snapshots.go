@@ -18,11 +18,12 @@ import (
 )
 
 const (
-	// smallSnapshot is the size of the entries up to which a snapshot is written within a round. Larger
-	// ones are written in the background, largeConcurrency at a time.
+	// smallSnapshot is the size of the entries up to which a snapshot is written within a round.
+	// Larger ones are written in the background, largeConcurrency at a time.
 	smallSnapshot    = 4 << 20
 	largeConcurrency = 4
-	// urgentSnapshot is the size up to which a group without a backup does not wait for its segments.
+	// urgentSnapshot is the size up to which a group without a backup does not wait for its
+	// segments.
 	urgentSnapshot = 1 << 30
 	// confirmConcurrency bounds the groups that confirm their leadership at once.
 	confirmConcurrency = 64
@@ -50,8 +51,8 @@ func (w *Writer) snapshots(ctx context.Context, cut time.Time, chains []*chain) 
 	}
 }
 
-// planSnapshots returns the groups that get a small snapshot in a round, and starts large ones. Groups
-// without a usable backup come first.
+// planSnapshots returns the groups that get a small snapshot in a round, and starts large ones.
+// Groups without a usable backup come first.
 func (w *Writer) planSnapshots(ctx context.Context, now int64, chains []*chain) (small []*chain) {
 	maxAge := w.Retention.snapshotAge().Milliseconds()
 	left := int64(object.MaxBytes)
@@ -83,7 +84,8 @@ func firstUnarchived(v *replica.View, c *catalog.Catalog) log.Offset {
 	return max(v.LogStart, c.End())
 }
 
-// unarchived returns the bytes of the entries of a snapshot, and how many of them will become segments.
+// unarchived returns the bytes of the entries of a snapshot, and how many of them will become
+// segments.
 func (c *chain) unarchived() (bytes, archivable int64) {
 	if c.View == nil {
 		return 0, 0
@@ -143,7 +145,7 @@ func (s *snapshot) collect(v *replica.View) error {
 	return err
 }
 
-// writeSmall writes the snapshots of some groups as one object, and returns those that it has written.
+// writeSmall writes the snapshots of some groups as one object, and returns them.
 func (w *Writer) writeSmall(ctx context.Context, at int64, chains []*chain) ([]*snapshot, error) {
 	taken := make([]*snapshot, len(chains))
 	var captures errgroup.Group

@@ -32,8 +32,8 @@ type Config struct {
 	// Leaders returns the replicas that this node leads.
 	Leaders func() []replica.Leader
 	PlanCut func(time.Time) // raft.Host.PlanCut
-	// Metadata returns the latest metadata if this node leads its group, and else nil. With confirm it
-	// first makes sure that there is no later leader.
+	// Metadata returns the latest metadata if this node leads its group, and else nil. With confirm
+	// it first makes sure that there is no later leader.
 	Metadata func(ctx context.Context, confirm bool) *cluster.Image
 	Health   *health.Board
 }
@@ -81,7 +81,8 @@ func (w *Writer) Status() (current time.Time, waiting int) {
 // nextRound returns the time of the first round after now. All nodes have the same times.
 func nextRound(now time.Time) time.Time { return now.Truncate(Period).Add(Period) }
 
-// snapshotLead is how long before a round its snapshots are taken. So they do not go beyond its cut.
+// snapshotLead is how long before a round its snapshots are taken. So they do not go beyond its
+// cut.
 const snapshotLead = Period / 3
 
 // Run writes rounds until ctx ends.
@@ -117,7 +118,7 @@ func (w *Writer) Finish(ctx context.Context) {
 }
 
 // follow returns the chains of the groups that this node leads, cut at the planned time. A stopping
-// node keeps those that it has led until now, because it may have no successor.
+// node also keeps the groups that it has just given up, because it may have no successor.
 func (w *Writer) follow(stopping bool) []*chain {
 	w.takeLarge()
 	led := make(map[raft.GroupID]*chain, len(w.chains))

@@ -83,7 +83,7 @@ func (c *Cache) Close() error {
 	return c.config.FS.RemoveAll(c.config.Dir)
 }
 
-// Size returns the bytes of the files, including those that are being loaded.
+// Size returns the bytes of the files, including chunks that are still loading.
 func (c *Cache) Size() int64 {
 	c.mu.Lock()
 	defer c.mu.Unlock()
@@ -113,7 +113,7 @@ type item struct {
 	ahead int // how many chunks a reader of this one loads ahead
 }
 
-// shelf holds items up to a limit, and makes room by dropping those that were used longest ago.
+// shelf holds items up to a limit, and drops the least recently used ones.
 type shelf struct {
 	limit, bytes int64
 	unread       int64 // the bytes of items that no reader has got yet
@@ -193,7 +193,7 @@ func (c *Cache) get(w *want, notify func()) (*item, error) {
 	return nil, ErrLoading
 }
 
-// tellLater makes the readers of a partition try again after busyPause. There is one timer for all,
+// tellLater makes the readers of a partition try again after busyPause. All share one timer,
 // because each call wakes all readers of its partition. The caller holds c.mu.
 func (c *Cache) tellLater(partition catalog.Folder, notify func()) {
 	if notify == nil {

@@ -15,12 +15,12 @@ import (
 	"balsa/log/vfs"
 )
 
-// chunkFile holds the data batches of a chunk, so that they leave with sendfile like those of a log.
-// A file is never written again, because a socket may still refer to its pages.
+// chunkFile holds the data batches of a chunk, so that they leave with sendfile like those of a
+// log. A file is never written again, because a socket may still refer to its pages.
 type chunkFile struct {
 	path string
-	// marks are boundaries between batches. The first is the start of the file, and the last its end.
-	// Every batch begins less than markInterval behind a mark.
+	// marks are boundaries between batches. The first is the start of the file, and the last its
+	// end. Every batch begins less than markInterval behind a mark.
 	marks []boundary
 
 	mu    sync.Mutex // guards the fields below, and serialises opening
@@ -113,8 +113,8 @@ func (f *chunkFile) find(from, limit log.Offset, maxBytes int64, minOne bool) (l
 	return log.Range{File: f.file, Pos: start.pos, Len: end.pos - start.pos}, max(end.next, from), err
 }
 
-// lastBoundary returns the last boundary that is within, and the one after it if there is one. within
-// must hold for a prefix of the boundaries.
+// lastBoundary returns the last boundary that is within, and the one after it if there is one.
+// within must hold for a prefix of the boundaries.
 func (f *chunkFile) lastBoundary(within func(boundary) bool) (last, following boundary, err error) {
 	k := f.lastMark(within)
 	mark := f.marks[k]

@@ -37,8 +37,8 @@ type Result struct {
 	Beyond bool
 }
 
-// maxAhead is the largest number of chunks that are loaded ahead of a reader. It begins with one and
-// doubles, so that a look at one record costs little.
+// maxAhead is the largest number of chunks that are loaded ahead of a reader. It begins with one
+// and doubles, so that a look at one record costs little.
 const maxAhead = 16
 
 // place is a chunk in a partition's archive.
@@ -97,8 +97,8 @@ func (c *Cache) pin(r *Request) (*object.SegmentTable, []*item, error) {
 	}
 }
 
-// advance makes at a chunk that exists, which may be in the next segment. It returns false at the end
-// of the archive, and if the segment's table is not loaded. The caller holds c.mu.
+// advance makes at a chunk that exists, which may be in the next segment. It returns false at the
+// end of the archive, and if the segment's table is not loaded. The caller holds c.mu.
 func (c *Cache) advance(r *Request, at *place, notify func()) (bool, error) {
 	for at.table == nil || at.chunk >= len(at.table.Chunks) {
 		if at.table != nil {
@@ -117,8 +117,8 @@ func (c *Cache) advance(r *Request, at *place, notify func()) (bool, error) {
 	return true, nil
 }
 
-// loadAhead starts to load n chunks. Chunks that nobody has read take half of the cache at most. The
-// caller holds c.mu.
+// loadAhead starts to load n chunks. Chunks that nobody has read take half of the cache at most.
+// The caller holds c.mu.
 func (c *Cache) loadAhead(r *Request, at place, n int) {
 	for left := n; left > 0 && c.chunks.unread < c.chunks.limit/2; left-- {
 		if more, _ := c.advance(r, &at, nil); !more {

@@ -10,8 +10,8 @@ import (
 	"balsa/log/batch"
 )
 
-// Search is a lookup by time among the archived records between two offsets. It waits for the store,
-// and usually reads one table and one chunk.
+// Search is a lookup by time among the archived records between two offsets. It waits for the
+// store, and usually reads one table and one chunk.
 type Search struct {
 	Partition
 	From, Limit log.Offset

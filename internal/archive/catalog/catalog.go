@@ -15,8 +15,8 @@ type Catalog struct {
 	// Segments follow each other without a hole from the log start offset on.
 	Segments []Segment
 	Bytes    int64 // of Segments
-	// Epochs has the first offset of each leader epoch in Segments. The local log forgets the epochs
-	// of deleted files, but consumers ask for them (KIP-320).
+	// Epochs has the first offset of each leader epoch in Segments. The local log forgets the
+	// epochs of deleted files, but consumers ask for them (KIP-320).
 	Epochs []EpochStart
 	// LocalStart is the offset below which replicas delete their files. A segment ends there.
 	LocalStart batch.Offset
@@ -46,7 +46,8 @@ type Mark struct {
 	Index   uint64       // a log.Index
 	Next    batch.Offset // the offset after entry Index
 	Time    int64        // of the object with entry Index, in ms since 1970
-	// SnapshotTime and SnapshotBytes describe the last snapshot, and BytesSince the entries after it.
+	// SnapshotTime and SnapshotBytes describe the last snapshot, and BytesSince the entries after
+	// it.
 	SnapshotTime, SnapshotBytes, BytesSince int64
 	// Retractions is Catalog.Retractions of the last snapshot.
 	Retractions uint32

@@ -10,8 +10,8 @@ import (
 // with the version of the partition's own format, which is below 128.
 const envelopeVersion = 128
 
-// Join returns the state of a partition with its catalog. A partition that has never used an archive
-// keeps its state as it is, so that releases without archives can read it.
+// Join returns the state of a partition with its catalog. A partition that has never used an
+// archive keeps its state as it is, so that releases without archives can read it.
 func Join(c *Catalog, state []byte) []byte {
 	if c.IsZero() {
 		return state

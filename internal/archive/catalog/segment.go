@@ -56,8 +56,8 @@ func ParseObject(name string) (o Object, ok bool) {
 // Root is the folder of the store that has the segments of all topics.
 const Root = "segments"
 
-// TopicFolder returns the folder of a topic. It is named by the id, because a new topic may have the
-// name of a deleted one.
+// TopicFolder returns the folder of a topic. It is named by the id, because a new topic may have
+// the name of a deleted one.
 func TopicFolder(topic [16]byte) string { return Root + "/" + hex.EncodeToString(topic[:]) }
 
 // ParseTopicFolder returns the topic of a folder in Root.

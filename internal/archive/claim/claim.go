@@ -1,5 +1,5 @@
-// Package claim says to which cluster an archive belongs. A cluster writes to no archive but its own,
-// because it deletes the objects that it does not know.
+// Package claim says to which cluster an archive belongs. A cluster writes to no archive but its
+// own, because it deletes the objects that it does not know.
 package claim
 
 import (
@@ -24,7 +24,8 @@ const (
 type Claim struct {
 	Version int    `json:"version"`
 	Cluster string `json:"cluster"`
-	// Archive is a random number. If it changes, the archive is a new one, and the backup begins anew.
+	// Archive is a random number. If it changes, the archive is a new one, and the backup begins
+	// anew.
 	Archive uint32 `json:"archive"`
 	Key     string `json:"key,omitempty"` // the fingerprint of the key that encrypts
 }
@@ -97,8 +98,8 @@ func Take(ctx context.Context, s *store.Opened, wanted Claim, ownFolders ...stri
 // startedName is an empty object that exists once a cluster has worked with the archive.
 const startedName = "started"
 
-// Start notes that the archive's cluster runs. A restore makes a cluster with the same id each time, so
-// the claim alone does not keep a second one away.
+// Start notes that the archive's cluster runs. A restore makes a cluster with the same id each
+// time, so the claim alone does not keep a second one away.
 func Start(ctx context.Context, s *store.Opened) error {
 	if started, err := HasStarted(ctx, s); started || err != nil {
 		return err

@@ -42,10 +42,11 @@ type Problem struct {
 }
 
 const (
-	// maxProblems bounds the problems of one activity. A store that is away fails for all partitions.
+	// maxProblems bounds the problems of one activity. A store that is away fails for all
+	// partitions.
 	maxProblems = 16
-	// memory is how long a problem stays after its last failure, if nothing succeeds. A consumer may
-	// give up, and a partition may get another leader.
+	// memory is how long a problem stays after its last failure, if nothing succeeds. A consumer
+	// may give up, and a partition may get another leader.
 	memory = 5 * time.Minute
 	// logInterval is the time between two log lines about one activity.
 	logInterval = time.Minute
@@ -65,8 +66,8 @@ func NewBoard(logger *slog.Logger) *Board {
 	return &Board{logger: logger, problems: map[Activity]map[string]Problem{}}
 }
 
-// Report notes the outcome of an activity. Success ends the subject's problem. Work that was canceled
-// changes nothing.
+// Report notes the outcome of an activity. Success ends the subject's problem. Work that was
+// canceled changes nothing.
 func (b *Board) Report(activity Activity, subject string, err error) {
 	if errors.Is(err, context.Canceled) {
 		return

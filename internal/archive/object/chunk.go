@@ -1,6 +1,6 @@
-// Package object is the format of the objects in an archive. An object consists of chunks, which are
-// runs of a log's entries, and of a table that describes them. Each has a checksum, so a range of an
-// object can be checked by itself. FORMAT.md in the folder above has the bytes.
+// Package object is the format of the objects in an archive. An object consists of chunks, which
+// are runs of a log's entries, and of a table that describes them. Each has a checksum, so a range
+// of an object can be checked by itself. FORMAT.md in the folder above has the bytes.
 package object
 
 import (
@@ -16,8 +16,8 @@ import (
 )
 
 const (
-	// ChunkBytes is the largest size of a chunk with more than one entry. A consumer's read from the
-	// store is one chunk.
+	// ChunkBytes is the largest size of a chunk with more than one entry. A consumer's read from
+	// the store is one chunk.
 	ChunkBytes = 1 << 20
 	// MaxBytes is the size of the entries after which an object takes no further chunk. So one PUT
 	// stores an object, and there are no multipart uploads to clean up.

@@ -14,12 +14,12 @@ type Source struct {
 	slice log.Slice
 }
 
-// Run is a sequence of chunks that follow each other. It keeps its files open until Release, even if
-// the log deletes them.
+// Run is a sequence of chunks that follow each other. It keeps its files open until Release, even
+// if the log deletes them.
 type Run []Source
 
-// Collect returns the committed entries from first to last, or the first of them that have maxBytes.
-// It reads only indexes and headers.
+// Collect returns the committed entries from first to last, or the first of them that have
+// maxBytes. It reads only indexes and headers.
 func Collect(l *log.Log, first, last log.Index, maxBytes int64) (Run, error) {
 	var run Run
 	for bytes := int64(0); first <= last && bytes < maxBytes; {

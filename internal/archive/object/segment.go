@@ -70,8 +70,8 @@ type Upload struct {
 	Aborted []log.AbortedTxn
 }
 
-// Put stores the segment. It returns its description, without the time of the upload, and the epochs
-// of its entries.
+// Put stores the segment. It returns its description, without the time of the upload, and the
+// epochs of its entries.
 func (u *Upload) Put(ctx context.Context, s store.Store) (catalog.Segment, []catalog.EpochStart, error) {
 	segment := catalog.Segment{Object: u.Object, Next: u.Run[len(u.Run)-1].Next, MaxTimestamp: batch.NoTimestamp, Bytes: u.Run.Size()}
 	table := SegmentTable{Chunks: make([]SegmentChunk, len(u.Run)), Aborted: u.Aborted}
@@ -108,7 +108,7 @@ type Stored struct {
 // Path returns the name of the segment's object.
 func (s Stored) Path() string { return s.Folder.Path(s.Segment.Object) }
 
-// Table reads the segment's table, and checks that it is the one that was uploaded.
+// Table reads the segment's table, and compares its checksum with the catalog's.
 func (s Stored) Table(ctx context.Context) (*SegmentTable, error) {
 	body, _, err := s.Store.Get(ctx, s.Path(), s.Segment.Bytes, int64(s.Segment.TableBytes))
 	if err != nil {

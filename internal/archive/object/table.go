@@ -57,8 +57,8 @@ func ReadTable(r io.Reader, table wire.Message) (checksum uint32, size int64, er
 	return checksum, int64(tableHeaderLen) + length, nil
 }
 
-// ReadFull fills p from an object. An object that ends before is store.ErrDamaged. A connection that
-// breaks is not, although io.ReadFull has the same error for both.
+// ReadFull fills p from an object. An object that ends before is store.ErrDamaged. A connection
+// that breaks is not, although io.ReadFull has the same error for both.
 func ReadFull(r io.Reader, p []byte) error {
 	for len(p) > 0 {
 		n, err := r.Read(p)

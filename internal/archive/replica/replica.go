@@ -51,8 +51,8 @@ type Policy struct {
 // Folder returns the folder of the partition's segments.
 func (l *Leader) Folder() catalog.Folder { return catalog.FolderOf(l.ID.Topic, l.ID.Partition) }
 
-// Propose proposes a change of the catalog. It fails if another epoch has begun, so a deposed leader
-// changes nothing.
+// Propose proposes a change of the catalog. It fails if another epoch has begun, so a deposed
+// leader changes nothing.
 func (l *Leader) Propose(c catalog.Change) *raft.Proposal {
 	return l.Group.ProposeIn(l.Epoch, c.Kind(), wire.Append(nil, &c))
 }
@@ -60,8 +60,8 @@ func (l *Leader) Propose(c catalog.Change) *raft.Proposal {
 // Change is Propose, and waits until the change is applied.
 func (l *Leader) Change(ctx context.Context, c catalog.Change) error { return l.Propose(c).Wait(ctx) }
 
-// MovedOn reports whether an error is no fault: the partition got another leader during the work, or
-// has deleted the entries.
+// MovedOn reports whether an error is no fault: the partition got another leader during the work,
+// or has deleted the entries.
 func MovedOn(err error) bool {
 	return slices.ContainsFunc([]error{
 		raft.ErrNotLeader, raft.ErrLeadershipLost, raft.ErrClosed, log.ErrClosed, log.ErrOffsetOutOfRange, log.ErrIndexNotFound,

@@ -84,9 +84,9 @@ func (f *folder) checkTop() error {
 	return err
 }
 
-// checkPlace is checkTop before a request for an object. It also refuses a folder without its anchor:
-// an unmounted share leaves an empty folder on the local disk, and the next mount would hide every
-// object in it.
+// checkPlace is checkTop before a request for an object. It also refuses a folder without its
+// anchor: an unmounted share leaves an empty folder on the local disk, and the next mount would
+// hide every object in it.
 func (f *folder) checkPlace(name string) error {
 	anchor := f.anchor.Load()
 	if anchor == nil || name == *anchor {

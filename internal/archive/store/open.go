@@ -82,8 +82,8 @@ func newOpened(s Store, c *counters, keyFile string) (*Opened, error) {
 }
 
 // Anchor names an object that the store has and keeps. While a folder lacks it, the folder takes no
-// other object and reports none as missing: those requests fail with ErrSettings. Anchor does nothing
-// for S3, because a bucket cannot be unmounted.
+// other object and reports none as missing: those requests fail with ErrSettings. Anchor does
+// nothing for S3, because a bucket cannot be unmounted.
 func (o *Opened) Anchor(name string) {
 	if o.folder != nil {
 		o.folder.anchor.Store(&name)

@@ -15,11 +15,13 @@ type Store interface {
 	// Put stores the size bytes of body, durably. Nobody sees a part of an object. It reads body
 	// once, and not after it has returned. After an error the object may or may not exist.
 	Put(ctx context.Context, name string, body io.Reader, size int64) error
-	// Get reads length bytes of an object from byte from on, or fewer if the object ends before. With
-	// ToEnd it reads the rest. It also returns the size of the whole object. The caller closes body.
+	// Get reads length bytes of an object from byte from on, or fewer if the object ends before.
+	// With ToEnd it reads the rest. It also returns the size of the whole object. The caller closes
+	// body.
 	Get(ctx context.Context, name string, from, length int64) (body io.ReadCloser, size int64, err error)
 	// List returns the sorted base names of the objects and folders in a folder; "" is the top. The
-	// name of a folder ends with a slash. A folder without objects does not exist: its list is empty.
+	// name of a folder ends with a slash. A folder without objects does not exist: its list is
+	// empty.
 	List(ctx context.Context, folder string) ([]string, error)
 	// Delete deletes an object. It is no error if there is none.
 	Delete(ctx context.Context, name string) error

@@ -15,12 +15,12 @@ import (
 // created before the call.
 type Topics func(context.Context) (exists func(topic [16]byte) bool, err error)
 
-// deletedPrefix begins the name of an empty object in the folder of a deleted topic. The rest is the
-// time at which that was noticed, in ms since 1970.
+// deletedPrefix begins the name of an empty object in the folder of a deleted topic. The rest is
+// the time at which that was noticed, in ms since 1970.
 const deletedPrefix = "deleted-"
 
-// SweepTopics deletes the segments of deleted topics, once no backup refers to them. One node of the
-// cluster calls it now and then.
+// SweepTopics deletes the segments of deleted topics, once no backup refers to them. One node of
+// the cluster calls it now and then.
 func (t *Tier) SweepTopics(ctx context.Context, topics Topics) error {
 	// The listing comes first: a folder in it belongs to a topic that was created before.
 	folders, err := t.Store.List(ctx, catalog.Root)

@@ -15,8 +15,8 @@ import (
 // maxChecked bounds the segments that one step checks.
 const maxChecked = 64
 
-// evict applies local.retention.ms and local.retention.bytes to the records that the archive has. If
-// the store is away, the files stay, whatever these limits say.
+// evict applies local.retention.ms and local.retention.bytes to the records that the archive has.
+// If the store is away, the files stay beyond these limits.
 func (t *Tier) evict(p *tenure, v *replica.View) *step {
 	if !v.Tiered || v.CopyDisabled || v.LocalAge < 0 && v.LocalBytes < 0 || v.Catalog.End() <= v.Catalog.LocalStart {
 		return nil

@@ -14,8 +14,8 @@ import (
 	"balsa/internal/timers"
 )
 
-// fixture is a tiered partition with small segments, none of which stays on the disk. The test takes
-// the steps.
+// fixture is a tiered partition with small segments, none of which stays on the disk. The test
+// takes the steps.
 type fixture struct {
 	*archivetest.Node
 	tier   *Tier

@@ -33,8 +33,8 @@ func (t *Tier) release(p *tenure, v *replica.View) *step {
 	}}
 }
 
-// unmark makes a partition forget a backup that was switched off. Its objects may be deleted by hand,
-// so a later backup must begin anew.
+// unmark makes a partition forget a backup that was switched off. Its objects may be deleted by
+// hand, so a later backup must begin anew.
 func (t *Tier) unmark(p *tenure, v *replica.View) *step {
 	if t.Backup || v.Catalog.Backup == (catalog.Mark{}) {
 		return nil

@@ -13,7 +13,8 @@ import (
 )
 
 const (
-	// A new leader sweeps after one to two times firstSweep, and so does one whose upload has failed.
+	// A new leader sweeps after one to two times firstSweep, and so does one whose upload has
+	// failed.
 	firstSweep = 30 * time.Second
 	// sweepInterval is the time between further sweeps.
 	sweepInterval = 24 * time.Hour
@@ -50,9 +51,9 @@ func (t *Tier) sweep(p *tenure, v *replica.View) *step {
 // compare returns the names that are orphans, and the segments that have no name.
 //
 // The proof that no catalog will ever name an orphan: the entry of an object is written only in the
-// object's epoch. This leader has applied all entries of earlier epochs that will ever be committed.
-// In its own epoch it has no upload under way, and knows the outcome of each entry. Objects of later
-// epochs are left alone, so even a deposed leader deletes nothing that is needed.
+// object's epoch. This leader has applied all entries of earlier epochs that will ever be
+// committed. In its own epoch it has no upload under way, and knows the outcome of each entry.
+// Objects of later epochs are left alone, so even a deposed leader deletes nothing that is needed.
 func compare(c *catalog.Catalog, names []string, l replica.Leader) (orphans []string, lost []catalog.Segment) {
 	unlisted := make(map[string]bool, len(c.Segments)+len(c.Released))
 	for i := range c.Segments {
@@ -75,8 +76,8 @@ func compare(c *catalog.Catalog, names []string, l replica.Leader) (orphans []st
 	return orphans, lost
 }
 
-// checkLost asks for segments that a listing lacks, because listings may lag. A lost one is uploaded
-// again if the local files have it. Otherwise it is an error.
+// checkLost asks for segments that a listing lacks, because listings may lag. A lost one is
+// uploaded again if the local files have it. Otherwise it is an error.
 func (t *Tier) checkLost(ctx context.Context, p *tenure, v *replica.View, lost []catalog.Segment) (gone error) {
 	for i := range lost {
 		s := &lost[i]

@@ -1,5 +1,5 @@
-// Package tier moves segments to the archive, and deletes the objects that are no longer needed. The
-// leader of each partition does this, one step at a time. The order of the steps makes a crash
+// Package tier moves segments to the archive, and deletes the objects that are no longer needed.
+// The leader of each partition does this, one step at a time. The order of the steps makes a crash
 // harmless:
 //
 //	upload, read back, add to the catalog     a crash leaves an orphan, which a sweep deletes
@@ -31,8 +31,9 @@ type Config struct {
 	Leaders func() []replica.Leader
 	// Backup makes the segments of all topics go up, not only those of tiered ones.
 	Backup bool
-	// Keep returns how long the backup in the store may refer to a segment that has left its partition.
-	// It is asked before each deletion, because this node's settings may not be the cluster's.
+	// Keep returns how long the backup in the store may refer to a segment that has left its
+	// partition. It is asked before each deletion, because this node's settings may not be the
+	// cluster's.
 	Keep   func(context.Context) (time.Duration, error)
 	Pace   *timers.Pacer // of the uploads
 	Health *health.Board
@@ -44,8 +45,8 @@ const (
 	interval = time.Second
 	// longestRest is how long one that does not change is left alone.
 	longestRest = 5 * time.Minute
-	// concurrency bounds the partitions of a node that work with the store at once. So a new archive
-	// gets the old data little by little.
+	// concurrency bounds the partitions of a node that work with the store at once. So a new
+	// archive gets the old data little by little.
 	concurrency = 4
 	// A partition waits firstPause after a failure, and twice as long after each further one.
 	firstPause, longestPause = time.Second, 15 * time.Second
@@ -60,7 +61,8 @@ type Tier struct {
 // New returns a Tier.
 func New(c Config) *Tier { return &Tier{Config: c} }
 
-// Pending returns the bytes of this node's partitions that are due for the archive and not there yet.
+// Pending returns the bytes of this node's partitions that are due for the archive and not there
+// yet.
 func (t *Tier) Pending() int64 { return t.pending.Load() }
 
 // tenure is one epoch in which this node leads a partition.
@@ -71,7 +73,8 @@ type tenure struct {
 	sealed    log.Offset   // likewise
 	restUntil time.Time
 	pending   int64 // bytes
-	// busy is set while a goroutine works for the partition. The fields below are its own meanwhile.
+	// busy is set while a goroutine works for the partition. The fields below are its own
+	// meanwhile.
 	busy     atomic.Bool
 	pause    time.Duration
 	retryAt  time.Time

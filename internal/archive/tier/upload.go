@@ -14,8 +14,8 @@ import (
 	"balsa/raft"
 )
 
-// uploads reports whether the partition's segments go up. Those of compacted topics never do, because
-// compaction changes them.
+// uploads reports whether the partition's segments go up. Those of compacted topics never do,
+// because compaction changes them.
 func (t *Tier) uploads(v *replica.View) bool {
 	return !v.Compacted && (t.Backup || v.Tiered && !v.CopyDisabled)
 }
@@ -41,8 +41,8 @@ func (t *Tier) due(p *tenure, v *replica.View) (from, to log.Offset) {
 	return from, to
 }
 
-// bytesBetween returns the bytes of a log between two offsets. If the log cannot be read, it returns
-// those of a full object, so that the upload reports the error.
+// bytesBetween returns the bytes of a log between two offsets. If the log cannot be read, it
+// returns those of a full object, so that the upload reports the error.
 func bytesBetween(l *log.Log, from, to log.Offset) int64 {
 	if from >= to || l.Size() < object.MaxBytes {
 		return 0

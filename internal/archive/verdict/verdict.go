@@ -4,7 +4,7 @@ package verdict
 
 import "balsa/log/batch"
 
-// Outcome is what becomes of a transaction that is open in a partition, or in a group's offsets.
+// Outcome is the end of a transaction that is open in a partition, or in a group's offsets.
 type Outcome int
 
 // The outcomes.

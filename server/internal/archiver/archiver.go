@@ -1,6 +1,6 @@
-// Package archiver runs the archive of one node: it makes sure that the store is this cluster's, and
-// then runs the tier, the backup and the restores of topics. All methods of a nil Archiver do nothing,
-// so a node without an archive has none of this.
+// Package archiver runs the archive of one node: it makes sure that the store is this cluster's,
+// and then runs the tier, the backup and the restores of topics. All methods of a nil Archiver do
+// nothing, so a node without an archive has none of this.
 package archiver
 
 import (
@@ -27,8 +27,8 @@ import (
 	"balsa/server/internal/restore"
 )
 
-// dirName is the directory in the data directory that has everything of the archive. It may be deleted
-// while the node is stopped.
+// dirName is the directory in the data directory that has everything of the archive. It may be
+// deleted while the node is stopped.
 const dirName = "archive"
 
 // Config configures an Archiver. All fields are required.
@@ -71,8 +71,8 @@ type workers struct {
 	backup *backup.Writer // nil without the setting backup
 }
 
-// OpenStore returns the store at a location, with the endpoint and the key of the settings. It makes
-// no request.
+// OpenStore returns the store at a location, with the endpoint and the key of the settings. It
+// makes no request.
 func OpenStore(p platform.Platform, location string, a *config.Archive) (*store.Opened, error) {
 	if p.Archive != nil {
 		s, err := store.Wrap(p.Archive(location), a.ArchiveKeyFile)
@@ -86,8 +86,8 @@ func OpenStore(p platform.Platform, location string, a *config.Archive) (*store.
 	})
 }
 
-// Open returns nil if the settings name no archive. It makes no request. The caller holds the lock of
-// the data directory.
+// Open returns nil if the settings name no archive. It makes no request. The caller holds the lock
+// of the data directory.
 func Open(c Config) (*Archiver, error) {
 	s := c.Settings
 	if s.ArchiveLocation == "" {
@@ -181,7 +181,8 @@ func (a *Archiver) newWorkers(c Cluster, archive uint64) *workers {
 	return w
 }
 
-// keep implements tier.Config.Keep. The longer one of this node's retention and the backup's counts.
+// keep implements tier.Config.Keep. The longer one of this node's retention and the backup's
+// counts.
 func (a *Archiver) keep(ctx context.Context) (time.Duration, error) {
 	retention, err := backup.ReadRetention(ctx, a.store)
 	if a.Settings.Backup {
@@ -201,8 +202,8 @@ func (w *workers) finish(ctx context.Context) {
 	}
 }
 
-// ledMetadata returns the metadata if this node leads its group, and else nil. With confirm it first
-// makes sure that there is no later leader.
+// ledMetadata returns the metadata if this node leads its group, and else nil. With confirm it
+// first makes sure that there is no later leader.
 func (a *Archiver) ledMetadata(ctx context.Context, c Cluster, confirm bool) *cluster.Image {
 	l := c.Metadata.Leadership()
 	if l.Leader != c.Metadata.Host() || !l.Ready {

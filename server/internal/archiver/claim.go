@@ -18,7 +18,8 @@ import (
 )
 
 const (
-	// claimInterval is how often a working node reads the claim again. A folder may have been unmounted.
+	// claimInterval is how often a working node reads the claim again. A folder may have been
+	// unmounted.
 	claimInterval = 10 * time.Second
 	// A node without the claim tries again after firstPause, then more and more seldom.
 	firstPause, longestPause = 100 * time.Millisecond, 5 * time.Second
@@ -26,9 +27,9 @@ const (
 
 var errUnclaimed = errors.New("the cluster has not begun to use the archive: its controller has no setting archive, or cannot reach the store")
 
-// AwaitStart returns an error if the settings of the archive are new and wrong. A node whose settings
-// have worked before starts whatever the store says, and so does one whose store does not answer in
-// time: the records on its disk do not depend on the archive.
+// AwaitStart returns an error if the settings of the archive are new and wrong. A node whose
+// settings have worked before always starts, and so does one whose store does not answer in time.
+// The records on its disk do not depend on the archive.
 func (a *Archiver) AwaitStart(ctx context.Context, patience time.Duration) error {
 	if a == nil {
 		return nil
@@ -111,8 +112,8 @@ func (a *Archiver) claim(ctx context.Context, c Cluster) (claim.Claim, error) {
 	return claimed, err
 }
 
-// watchClaim returns when ctx ends, or the store no longer has the claim. It also applies the rate of
-// uploads.
+// watchClaim returns when ctx ends, or the store no longer has the claim. It also applies the rate
+// of uploads.
 func (a *Archiver) watchClaim(ctx context.Context, claimed claim.Claim) {
 	ticker := time.NewTicker(claimInterval)
 	defer ticker.Stop()

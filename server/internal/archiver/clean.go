@@ -12,8 +12,8 @@ import (
 const (
 	// cleanCheck is how often a node looks whether it should clean.
 	cleanCheck = 5 * time.Second
-	// topicsInterval is how often the segments of deleted topics are looked for, if the metadata does
-	// not change.
+	// topicsInterval is how often the segments of deleted topics are looked for, if the metadata
+	// does not change.
 	topicsInterval = time.Hour
 	// cleanPause is the wait after a failure, or after a change of the metadata.
 	cleanPause = time.Minute
@@ -41,8 +41,8 @@ func (a *Archiver) clean(ctx context.Context, w *workers) {
 		if !now.Before(topicsAt) {
 			topicsAt = a.after("deleted topics", w.tier.SweepTopics(ctx, a.existing(w.Cluster)), topicsInterval)
 		}
-		// A topic may have come and gone between two looks, and an upload may land after its topic's
-		// sweep.
+		// A topic may have come and gone between two looks, and an upload may land after its
+		// topic's sweep.
 		if soon := now.Add(cleanPause); image.Version != seen.Version && soon.Before(topicsAt) {
 			topicsAt = soon
 		}

@@ -12,17 +12,18 @@ type Status struct {
 	Location string // empty: the node has no archive
 	Problems []health.Problem
 	Requests store.Counts
-	// Segments and Bytes are in the archive, and PendingBytes are due for it. They count the partitions
-	// that this node leads.
+	// Segments and Bytes are in the archive, and PendingBytes are due for it. They count the
+	// partitions that this node leads.
 	Segments, Bytes, PendingBytes int64
 	CacheBytes                    int64
 
 	Backup          bool
 	BackupRetention time.Duration // 0 without Backup
-	// BackupLag is the age of the last moment at which the backup had everything that this node leads.
-	// Until there is one, it counts from the node's start.
+	// BackupLag is the age of the last moment at which the backup had everything that this node
+	// leads. Until there is one, it counts from the node's start.
 	BackupLag time.Duration
-	// BackupWaiting is the number of partitions and coordinator shards that wait for their snapshot.
+	// BackupWaiting is the number of partitions and coordinator shards that wait for their
+	// snapshot.
 	BackupWaiting int
 }
 

@@ -8,8 +8,9 @@ import (
 	"balsa/server/cluster"
 )
 
-// The old cluster may have used versions of the metadata, producer ids and epochs of coordinators that
-// its last backup of them lacks, and that other groups know. The new cluster begins far beyond them.
+// The old cluster may have used versions of the metadata, producer ids and epochs of coordinators
+// that its last backup of them lacks, and that other groups know. The new cluster begins far beyond
+// them.
 const (
 	versionMargin  = 1 << 20
 	producerMargin = 1 << 24
@@ -44,9 +45,9 @@ func newImage(old *cluster.Image, wanted func(*cluster.Topic) bool, nodes []raft
 	return &image
 }
 
-// place returns the replicas of the nth partition: those that it had if the new cluster has nodes
-// with their ids, and otherwise as many as there were, in turn. A shard gets the number that a new
-// cluster of this size would give it.
+// place returns the replicas of the nth partition. It keeps its old ones if the new cluster has
+// nodes with their ids. Otherwise it gets as many others, in turn. A shard gets the number that a
+// new cluster of this size would give it.
 func place(old, nodes []raft.NodeID, nth int, shard bool) []raft.NodeID {
 	count := min(len(old), len(nodes))
 	if shard {

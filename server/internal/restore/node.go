@@ -22,8 +22,8 @@ import (
 	"balsa/server/partition"
 )
 
-// Node is the restore of one node of a new cluster. All nodes compute the same metadata and the same
-// logs from the backup, without talking to each other.
+// Node is the restore of one node of a new cluster. All nodes compute the same metadata and the
+// same logs from the backup, without talking to each other.
 type Node struct {
 	// Image is the metadata of the new cluster.
 	Image *cluster.Image
@@ -56,8 +56,8 @@ func NewNode(ctx context.Context, at Place, plan *backup.Plan, settings *config.
 	return n, n.checkArchive(ctx)
 }
 
-// identify derives the cluster's id from everything that its logs depend on. Nodes that were restored
-// differently then refuse each other, instead of taking their logs for equal.
+// identify derives the cluster's id from everything that its logs depend on. Nodes that were
+// restored differently then refuse each other, instead of taking their logs for equal.
 func (n *Node) identify(ctx context.Context) error {
 	digest, err := n.plan.Digest(ctx)
 	sum := sha256.New()
@@ -96,8 +96,8 @@ func (n *Node) checkArchive(ctx context.Context) error {
 	})
 }
 
-// claimArchive makes the archive that of the new cluster. It comes late, so that a restore that fails
-// can be repeated with other flags.
+// claimArchive makes the archive that of the new cluster. It comes late, so that a restore that
+// fails can be repeated with other flags.
 func (n *Node) claimArchive(ctx context.Context) error {
 	if n.place.Archive == nil {
 		return nil
@@ -116,8 +116,8 @@ func (n *Node) WriteLogs(ctx context.Context) error {
 	if err != nil {
 		return err
 	}
-	// Each node replays all shards and counts the entries of all partitions, so that all come to the
-	// same verdicts.
+	// Each node replays all shards and counts the entries of all partitions, so that all come to
+	// the same verdicts.
 	err = logs.replay(ctx, func(g *backup.Group) backup.Target {
 		if g.Topic.Internal() {
 			return backup.Target{Sink: shards[g.ID.Partition]}
@@ -173,7 +173,7 @@ func (n *Node) voters(id raft.GroupID) (voters []raft.NodeID, held bool) {
 	return p.Replicas, slices.Contains(p.Replicas, raft.NodeID(n.settings.NodeID))
 }
 
-// ends returns the ends of the restored partitions. Those of other topics are 0, and their offsets are
+// ends returns the ends of the restored partitions. Other topics end at 0, and their offsets are
 // deleted when the cluster runs.
 func (n *Node) ends() verdict.End {
 	ends := make(map[raft.GroupID]backup.End, len(n.plan.Groups))

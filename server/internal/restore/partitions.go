@@ -27,7 +27,7 @@ type Place struct {
 	Source *store.Opened
 	// Archive is that of the cluster that gets the logs. If it is nil, all records go to the disk.
 	Archive *store.Opened
-	// Partial restores what is left if the backup has lost something.
+	// Partial restores the remaining records if the backup has lost something.
 	Partial bool
 	// Progress counts the bytes that were read or copied.
 	Progress *atomic.Int64
@@ -66,7 +66,8 @@ func newPartitions(at Place, plan *backup.Plan, dir string) *partitions {
 	}
 }
 
-// add creates the log of a partition. One of which the backup has nothing gets none, and begins empty.
+// add creates the log of a partition. One of which the backup has nothing gets none, and begins
+// empty.
 func (p *partitions) add(from *backup.Group, id raft.GroupID, voters []raft.NodeID, config cluster.TopicConfig) error {
 	if from.Snapshot == nil {
 		return nil

@@ -34,8 +34,8 @@ type TopicsConfig struct {
 	Logger   *slog.Logger
 }
 
-// Topics carries out the cluster.RestoreOrders of a running node, one topic at a time. It is safe for
-// concurrent use.
+// Topics carries out the cluster.RestoreOrders of a running node, one topic at a time. It is safe
+// for concurrent use.
 type Topics struct {
 	TopicsConfig
 	wake chan struct{}
@@ -99,7 +99,7 @@ func (t *Topics) Run(ctx context.Context) {
 	}
 }
 
-// due returns the topics to restore, and forgets those that were deleted.
+// due returns the topics to restore, and forgets deleted ones.
 func (t *Topics) due() (due []*cluster.Topic) {
 	var deleted []cluster.TopicID
 	t.mu.Lock()

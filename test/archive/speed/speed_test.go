@@ -175,7 +175,8 @@ func (c cluster) reaches(timestamp int64, share float64) error {
 	return nil
 }
 
-// plainGets reads all segments in ranges of 1 MiB, 16 at a time, drops the bytes, and returns the MB/s.
+// plainGets reads all segments in ranges of 1 MiB, 16 at a time, drops the bytes, and returns the
+// MB/s.
 func (c cluster) plainGets(s stores.Store) float64 {
 	s.Setenv(c.T)
 	opened, err := store.Open(s.Config())

@@ -39,7 +39,7 @@ type listedTopic struct {
 	Deleted    string `json:"deleted,omitempty"`
 }
 
-// Run lists the topics that exist at the latest point, and those that were deleted before.
+// Run lists the topics that exist at the latest point, and the deleted ones.
 func (c *listCmd) Run(ctx context.Context, std *stdio.Streams) error {
 	source, _, err := c.open(nil)
 	if err != nil {

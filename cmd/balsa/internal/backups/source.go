@@ -1,5 +1,5 @@
-// Package backups has the commands that read a backup: `balsa backup` and `balsa restore`. They talk
-// to the store and not to a cluster, which may be gone.
+// Package backups has the commands that read a backup: `balsa backup` and `balsa restore`. They
+// talk to the store and not to a cluster, which may be gone.
 package backups
 
 import (
@@ -29,7 +29,8 @@ type Source struct {
 	ArchiveKeyFile   string `placeholder:"FILE" help:"The key of an encrypted archive."`
 }
 
-// open returns the backup's store and the settings. flags are further settings; empty ones are ignored.
+// open returns the backup's store and the settings. flags are further settings; empty ones are
+// ignored.
 func (s *Source) open(flags map[string]string) (*store.Opened, config.Config, error) {
 	given := map[string]any{}
 	if s.ArchivePathStyle {
@@ -48,7 +49,8 @@ func (s *Source) open(flags map[string]string) (*store.Opened, config.Config, er
 	if err != nil {
 		return nil, config.Config{}, err
 	}
-	// An endpoint or a key is invalid without an archive, but here they may be meant for --from alone.
+	// An endpoint or a key is invalid without an archive, but here they may be meant for --from
+	// alone.
 	unchecked, _ := settings.Merge(fromFile, os.Environ(), given)
 	from := cmp.Or(s.From, unchecked.ArchiveLocation)
 	if from == "" {

@@ -12,7 +12,8 @@ import (
 	"balsa/internal/operator"
 )
 
-// stallTime is how long a reader waits for a partition before it asks whether the archive is the cause.
+// stallTime is how long a reader waits for a partition before it asks whether the archive is the
+// cause.
 const stallTime = 3 * time.Second
 
 // stalls finds partitions that wait for the archive. The client does not report them: it repeats a
@@ -75,7 +76,8 @@ func (s *stalls) search(ctx context.Context, now map[operator.Partition]int64) *
 			if !waits || next >= archived[p].End {
 				continue
 			}
-			// The client may be further than the last record: it passes over markers and aborted records.
+			// The client may be further than the last record: it passes over markers and aborted
+			// records.
 			next = max(next, archived[p].Start)
 			details, _ := kadm.NewClient(s.client).ListTopics(ctx, p.Topic)
 			reached, found := nextRecord(ctx, s.client, details[p.Topic], p.Number, next, stallTime/3)
