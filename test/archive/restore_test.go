@@ -13,6 +13,7 @@ import (
 	"slices"
 	"strconv"
 	"strings"
+	"syscall"
 	"testing"
 	"time"
 
@@ -145,6 +146,9 @@ func (s *suite) unlessLate() []string {
 // destroy kills all nodes and deletes their disks.
 func (s *suite) destroy() time.Time {
 	s.Helper()
+	for _, n := range s.Cluster.Nodes {
+		s.Must(n.Signal(syscall.SIGSTOP)) // all at once, because each kill waits for its node
+	}
 	at := time.Now()
 	s.Must(s.Cluster.Close())
 	for _, n := range s.Cluster.Nodes {
