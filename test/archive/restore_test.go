@@ -70,7 +70,7 @@ func TestRestore(t *testing.T) {
 
 func (s *suite) newKey(name string) (file string) {
 	s.Helper()
-	identity, err := age.GenerateX25519Identity()
+	identity, err := age.GenerateHybridIdentity()
 	s.Must(err)
 	file = filepath.Join(s.Dir, name)
 	s.Must(os.WriteFile(file, []byte(identity.String()+"\n"), 0o600))
@@ -372,7 +372,7 @@ func (s *suite) checkJobs(h *shop, point time.Time) {
 			s.Errorf("the job at %+v comes again, and was done %v before the point", at, point.Sub(done))
 		}
 	})
-	s.Logf("jobs: all %d open jobs came, and no finished one", n)
+	s.Logf("jobs: all %d open jobs came; %d were done before the end", n, len(h.accepted))
 }
 
 // workOff accepts the messages of a queue until those that are due have come.
