@@ -234,7 +234,7 @@ func (p *Plan) replayObject(ctx context.Context, n name, s start, groups map[raf
 			if progress.Add(int64(c.Bytes)); err != nil {
 				err = fmt.Errorf("read %s: %w", n.path(), err)
 			} else if g != nil {
-				g.seen, err = n.time, g.cursor.take(c, entries)
+				g.seen, g.busyAt, err = n.time, n, g.cursor.take(c, entries)
 			}
 			if err != nil && !p.reader.skipDamaged(n, err) { // the chunks of other groups may be whole
 				return err

@@ -54,6 +54,9 @@ func (q *Request) Plan(ctx context.Context) (*Plan, error) {
 	if errors.Is(err, ErrNoBackup) {
 		return nil, r.explainNoPoint(ctx, q.At)
 	}
+	if err == nil && q.At == Latest {
+		point, err = r.commonPoint(ctx, point)
+	}
 	if err != nil {
 		return nil, err
 	}

@@ -69,6 +69,7 @@ func (c *RestoreCmd) Run(ctx context.Context, std *stdio.Streams) error {
 	if err != nil {
 		return explainNode(err, source.Location)
 	}
+	warnOfLate(ctx, std, plan)
 	point := backup.FormatTime(plan.Point)
 	fmt.Fprintf(std.Out, "restored node %d of cluster %s into %s: %s, as of %s\n", settings.NodeID, id, settings.DataDir, contents(plan), point)
 	if len(settings.Peers) > 1 {

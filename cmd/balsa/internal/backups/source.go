@@ -4,6 +4,7 @@ package backups
 
 import (
 	"cmp"
+	"context"
 	"errors"
 	"fmt"
 	"io"
@@ -12,6 +13,7 @@ import (
 
 	"balsa/cmd/balsa/internal/exit"
 	"balsa/cmd/balsa/internal/settings"
+	"balsa/cmd/balsa/internal/stdio"
 	"balsa/internal/archive/backup"
 	"balsa/internal/archive/store"
 	"balsa/internal/human"
@@ -98,6 +100,14 @@ func explain(err error) error {
 		return exit.Failf("`balsa backup list` shows the times and the topics that a backup has", "%w", err)
 	}
 	return err
+}
+
+// warnOfLate names the partitions that end before the others. The plan has been replayed.
+func warnOfLate(ctx context.Context, std *stdio.Streams, plan *backup.Plan) {
+	if late, since, err := plan.Late(ctx); err == nil && len(late) > 0 {
+		stdio.Warnf(std, "a node was late: the backup of %s, such as %s, ends up to %s earlier. With --at %s all end together",
+			human.Plural(int64(len(late)), "partition"), late[0].Name(), human.Roughly(time.Duration(plan.Point-since)*time.Millisecond), backup.FormatTime(since))
+	}
 }
 
 // shownLosses bounds the losses that are printed.

@@ -48,6 +48,7 @@ func (c *verifyCmd) Run(ctx context.Context, std *stdio.Streams) error {
 		return exit.Failf("a cluster that has just got the setting backup needs time for its first snapshots: see `balsa cluster status`. "+
 			"`balsa restore --partial` restores what is left", "the backup at %s is not complete", backup.FormatTime(plan.Point))
 	}
+	warnOfLate(ctx, std, plan)
 	if age := time.Since(time.UnixMilli(plan.Point)); c.At == "" && age > quietAge {
 		stdio.Warnf(std, "the cluster has written nothing for %s: it is stopped, or cannot reach the archive", human.Roughly(age))
 	}
