@@ -40,7 +40,7 @@ ARCHIVEFLAGS ?=
 BENCH    ?= --records 1000000 --size 1024 --partitions 12
 
 .DEFAULT_GOAL := build
-.PHONY: build install uninstall packages packages-test chart compat run test race lint modules golangci vuln fmt bench cluster demo fuzz clients sqs console kgo suites eos queue hurt archive programs examples crash sim ci clean help
+.PHONY: build install uninstall packages packages-test chart compat run test race lint modules golangci vuln fmt bench cluster demo fuzz clients sqs console kgo suites eos queue hurt archive archive-speed programs examples crash sim ci clean help
 
 build: ## build bin/balsa, one static binary
 	$(GOBUILD) -o $(BINARY) ./cmd/balsa
@@ -153,6 +153,9 @@ ARCHIVELONG := $(if $(filter -short,$(ARCHIVEFLAGS)),,yes)
 archive: build $(filter $(CURDIR)/.bin/%,$(WEED) $(if $(ARCHIVELONG),$(VERSITYGW))) ## try tiered topics and restores with SeaweedFS, versitygw and a folder (needs micromamba; ARCHIVEFLAGS="flags of test/archive")
 	WEED=$(WEED) VERSITYGW=$(VERSITYGW) BALSA_BINARY=$(CURDIR)/bin/balsa go test -tags archive -count 1 -timeout 0 -parallel 4 -v ./test/archive $(ARCHIVEFLAGS)
 	$(if $(ARCHIVELONG),WEED=$(WEED) BALSA_BINARY=$(CURDIR)/bin/balsa go test -tags 'archive programs' -count 1 -timeout 0 -v ./test/programs -run TestArchive)
+
+archive-speed: build $(filter $(CURDIR)/.bin/%,$(WEED)) ## measure producing and replay with an archive (ARCHIVEFLAGS="flags of test/archive/speed")
+	WEED=$(WEED) BALSA_BINARY=$(CURDIR)/bin/balsa go test -tags archive -count 1 -timeout 0 -v ./test/archive/speed $(ARCHIVEFLAGS)
 
 $(CURDIR)/.bin/seaweedfs-$(SEAWEEDFS_VERSION)/bin/weed:
 	micromamba create -qy -p $(CURDIR)/.bin/seaweedfs-$(SEAWEEDFS_VERSION) -c conda-forge seaweedfs=$(SEAWEEDFS_VERSION)

@@ -38,7 +38,17 @@ var (
 const partitions = 3
 
 func kinds() []stores.Kind {
-	return []stores.Kind{{Name: "folder", Start: stores.Folder}, {Name: "SeaweedFS", Start: stores.SeaweedFS}}
+	return []stores.Kind{{Name: "folder", Start: folderInMemory}, {Name: "SeaweedFS", Start: stores.SeaweedFS}}
+}
+
+// folderInMemory stands for a folder on another machine, which does not share the nodes' disk.
+func folderInMemory(t testing.TB) stores.Store {
+	dir, err := os.MkdirTemp("/dev/shm", "balsa-speed-") //nolint:usetesting // t.TempDir is on the disk
+	if err != nil {
+		t.Fatal(err)
+	}
+	t.Cleanup(func() { _ = os.RemoveAll(dir) })
+	return stores.Store{Location: dir}
 }
 
 // cluster is three nodes with the topic "t".
@@ -52,6 +62,9 @@ func start(t *testing.T, s *stores.Store, flags ...string) cluster {
 		options.Flags, options.Env, configs = slices.Concat(options.Flags, s.Flags(), []string{"--archive", s.Location}), s.Env, append(configs, "remote.storage.enable=true")
 	}
 	f := fixture.New(t, fixture.Options{Name: "speed"})
+	if s != nil { // a new SeaweedFS takes its first object only after 15 s
+		f.Must(s.Put(t.Context(), "warm", []byte("up")))
+	}
 	f.Use("", options)
 	f.CreateTopic("t", partitions, 3, configs...)
 	return cluster{f}
