@@ -78,17 +78,17 @@ func (c *chain) mayTry() bool {
 	return true
 }
 
-// readable reports whether a run can go into an object. It reads the run only after damage.
-func (c *chain) readable(run object.Run) bool {
+// tryReading returns an error if a run would fail its object. It reads the run only after damage.
+func (c *chain) tryReading(run object.Run) (err error) {
 	if c.damage.Swap(nil) == nil {
-		return true
+		return nil
 	}
 	_, parts := c.describe(run)
 	var buffer []byte
-	for i := 0; i < len(parts) && c.damage.Load() == nil; i++ {
-		buffer, _ = parts[i].Append(buffer[:0]) // it sets damage
+	for i := 0; i < len(parts) && err == nil; i++ {
+		buffer, err = parts[i].Append(buffer[:0])
 	}
-	return c.damage.Load() == nil
+	return err
 }
 
 // check drops the mark if the log no longer has the entries behind it: they were deleted, or

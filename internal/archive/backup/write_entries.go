@@ -81,7 +81,7 @@ func collect(chains []*chain) (runs map[*chain]object.Run, failed error) {
 		}
 		run, err := object.Collect(c.Log, c.last()+1, c.cut, min(left, groupRoundBytes))
 		switch {
-		case err == nil && c.readable(run):
+		case err == nil && c.tryReading(run) == nil:
 			runs[c], left = run, left-run.Size()
 		case err == nil:
 			run.Release()

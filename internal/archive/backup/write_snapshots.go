@@ -121,9 +121,9 @@ func (c *chain) capture(ctx context.Context) (*snapshot, error) {
 	if err != nil {
 		return nil, fmt.Errorf("snapshot of %s: %w", c.Name, err)
 	}
-	if !c.readable(s.run) {
+	if err := c.tryReading(s.run); err != nil {
 		s.run.Release()
-		return nil, *c.damage.Load()
+		return nil, err
 	}
 	s.bytes = int64(len(s.State)) + s.run.Size()
 	return s, nil
