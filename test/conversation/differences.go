@@ -18,7 +18,7 @@ const (
 
 // differences are the turns to which balsa's answer differs from Kafka's.
 func differences() map[string]difference {
-	const featureLines = `"(eligible\.leader\.replicas|kraft|queue|security)\.version"`
+	const featureLines = `"(archive|eligible\.leader\.replicas|kraft|queue|security)\.version"`
 	d := map[string]difference{
 		"ApiVersions v0: ApiVersions":                              {apiWhy, apiLines},
 		"ApiVersions v1: ApiVersions":                              {apiWhy, apiLines},
