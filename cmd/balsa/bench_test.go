@@ -41,6 +41,17 @@ func TestBench(t *testing.T) {
 	}
 }
 
+func TestBenchWritesToAllPartitions(t *testing.T) {
+	k := newKafka(t, kfake.SeedTopics(3, "t"))
+	// The client draws a partition after each 64 KiB, so 300 draws find all three.
+	k.must("", "bench", "produce", "--topic", "t", "--records", "300", "--size", "65536", "--rate", "3000")
+	for _, partition := range []string{"0", "1", "2"} {
+		if k.must("", "consume", "t", "--partition", partition, "--exit", "--max", "1") == "" {
+			t.Errorf("partition %s is empty", partition)
+		}
+	}
+}
+
 func TestBenchMistakes(t *testing.T) {
 	k := newKafka(t, kfake.SeedTopics(1, "t"))
 	for want, args := range map[string][]string{

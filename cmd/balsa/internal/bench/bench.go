@@ -132,7 +132,7 @@ func awaitLeaders(ctx context.Context, cluster *operator.Cluster, topic string) 
 // producers returns the clients that write.
 func (o *options) producers(ctx context.Context, load *loadFlags) ([]*kgo.Client, error) {
 	options := produce.Cmd{
-		Topic: o.Topic, Compression: load.Compression, Acks: load.Acks, Idempotent: true, Partition: -1, Linger: load.Linger,
+		Topic: o.Topic, Compression: load.Compression, Acks: load.Acks, Idempotent: true, Linger: load.Linger,
 		MaxRecord: load.Size + 1024, DeliveryLimit: time.Minute,
 	}
 	common, err := options.Options()

@@ -82,7 +82,7 @@ func (c *Cmd) Run(ctx context.Context, std *stdio.Streams) error {
 	if err != nil {
 		return err
 	}
-	client, err := c.Dial(ctx, append(options, kgo.AllowAutoTopicCreation())...)
+	client, err := c.Dial(ctx, append(options, kgo.AllowAutoTopicCreation(), kgo.RecordPartitioner(newPartitioner()))...)
 	if err != nil {
 		return err
 	}
@@ -132,7 +132,6 @@ func (c *Cmd) Options() ([]kgo.Opt, error) {
 		kgo.ProducerLinger(c.Linger),
 		kgo.RequiredAcks(acks[c.Acks]),
 		kgo.UnknownTopicRetries(10),
-		kgo.RecordPartitioner(newPartitioner()),
 	}
 	if c.Input != inputJSON {
 		options = append(options, kgo.RecordDeliveryTimeout(c.DeliveryLimit))
