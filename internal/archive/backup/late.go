@@ -3,6 +3,7 @@ package backup
 import (
 	"context"
 
+	"balsa/internal/archive/store"
 	"balsa/raft"
 )
 
@@ -22,7 +23,7 @@ func (r *Reader) commonPoint(ctx context.Context, point int64) (int64, error) {
 			continue
 		}
 		var table entriesTable
-		if _, _, err := r.table(ctx, n, &table); err != nil && !isLoss(err) {
+		if _, _, err := r.table(ctx, n, &table); err != nil && !store.IsLoss(err) {
 			return 0, err
 		}
 		if len(table.sections) > 0 {

@@ -31,12 +31,7 @@ func Retry(ctx context.Context, request func() error) error {
 	}
 }
 
-func isFinal(err error) bool { return isLoss(err) || errors.Is(err, store.ErrSettings) }
-
-// isLoss reports whether the store has answered, but without the bytes that were written.
-func isLoss(err error) bool {
-	return errors.Is(err, store.ErrNotFound) || errors.Is(err, store.ErrDamaged)
-}
+func isFinal(err error) bool { return store.IsLoss(err) || errors.Is(err, store.ErrSettings) }
 
 func (p patient) List(ctx context.Context, folder string) (names []string, err error) {
 	err = Retry(ctx, func() error {

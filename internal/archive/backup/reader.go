@@ -169,10 +169,10 @@ func (r *Reader) Version(ctx context.Context, at int64) (Version, error) {
 
 // skipDamaged reports whether err says that an object is damaged or gone, and notes that.
 func (r *Reader) skipDamaged(n name, err error) bool {
-	if isLoss(err) {
+	if store.IsLoss(err) {
 		r.damaged[n] = err
 	}
-	return isLoss(err)
+	return store.IsLoss(err)
 }
 
 func (r *Reader) metadata(ctx context.Context, n name) (Version, error) {

@@ -100,7 +100,7 @@ func (p *Plan) replaySnapshot(ctx context.Context, g *Group, t Target, progress 
 	}
 	reach := func() error { return c.reach(s) }
 	for _, read := range append(reads, reach, reach) { // the second begins an empty log if the first fails
-		if err = read(); isLoss(err) {
+		if err = read(); store.IsLoss(err) {
 			lost, *c = append(lost, fmt.Errorf("%s lacks its oldest records: %w", g.Name(), err)), cursor{sink: c.sink, fixed: c.fixed}
 			g.Catalog = new(catalog.Catalog)
 		} else if err != nil {

@@ -6,6 +6,8 @@ import (
 	"math"
 
 	"golang.org/x/sync/errgroup"
+
+	"balsa/internal/archive/store"
 )
 
 // CheckSegments reads the table of each archived segment of the groups. A partition cannot have a
@@ -19,7 +21,7 @@ func (p *Plan) CheckSegments(ctx context.Context, groups []*Group) error {
 		for k := range g.Catalog.Segments {
 			work.Go(func() error {
 				_, err := p.Stored(g, &g.Catalog.Segments[k]).Table(working)
-				if isLoss(err) {
+				if store.IsLoss(err) {
 					lost[i][k], err = err, nil
 				}
 				return err

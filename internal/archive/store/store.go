@@ -39,3 +39,6 @@ var (
 	// ErrDamaged means that an object does not have the bytes that were written.
 	ErrDamaged = errors.New("damaged object")
 )
+
+// IsLoss reports whether err says that an object is gone or damaged.
+func IsLoss(err error) bool { return errors.Is(err, ErrNotFound) || errors.Is(err, ErrDamaged) }

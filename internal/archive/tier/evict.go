@@ -2,7 +2,6 @@ package tier
 
 import (
 	"context"
-	"errors"
 	"time"
 
 	"balsa/internal/archive/catalog"
@@ -32,7 +31,7 @@ func (t *Tier) evict(p *tenure, v *replica.View) *step {
 		// The upload was checked, but that may be days ago.
 		for i := range due {
 			_, err := object.Stored{Store: t.Store, Folder: p.Folder(), Segment: &due[i]}.Table(ctx)
-			if errors.Is(err, store.ErrNotFound) || errors.Is(err, store.ErrDamaged) {
+			if store.IsLoss(err) {
 				return t.retract(ctx, p, &due[i], err)
 			}
 			if err != nil {

@@ -142,7 +142,7 @@ func (p *partitions) copy(ctx context.Context, r *rebuilt, s *catalog.Segment) e
 	defer p.Progress.Add(s.Bytes)
 	return backup.Retry(ctx, func() error {
 		_, err := to.Table(ctx)
-		if !errors.Is(err, store.ErrNotFound) && !errors.Is(err, store.ErrDamaged) {
+		if !store.IsLoss(err) {
 			return err
 		}
 		if err := store.Copy(ctx, p.Source, p.plan.Stored(r.from, s).Path(), p.Archive, to.Path()); err != nil {
