@@ -64,7 +64,7 @@ type ArchiveFailure struct {
 type Unguarded struct {
 	WasSecure bool `json:"was_secure,omitempty"` // its data directory has the authority of a secure cluster
 	ACLs      int  `json:"acls,omitempty"`       // that it ignores
-	Users     int  `json:"users,omitempty"`      // who need not log in
+	Users     int  `json:"users,omitempty"`      // whose passwords it does not ask for
 }
 
 // SetHealthTag adds TagHealth.
