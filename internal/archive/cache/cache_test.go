@@ -12,6 +12,7 @@ import (
 	"balsa/internal/archive/catalog"
 	"balsa/internal/archive/health"
 	"balsa/internal/archive/object"
+	"balsa/internal/archive/store"
 	"balsa/internal/archive/store/storetest"
 	"balsa/log"
 	"balsa/log/batch"
@@ -107,6 +108,51 @@ func TestAReplayWaitsOnlyAtItsStart(t *testing.T) {
 		}
 		if f.gets.Load() != 32+4 {
 			f.Errorf("%d requests, want one for each chunk and table", f.gets.Load())
+		}
+	})
+}
+
+func TestALongReplayLoadsSeveralChunksWithEachRequest(t *testing.T) {
+	const segments, chunks = 12, 12 * 8
+	run(t, segments, 128<<20, func(f *fixture) {
+		f.skim(0)
+		for o := range log.Offset(chunks) {
+			if waits := f.skim(o); waits > 0 {
+				f.Errorf("offset %d: %d waits", o, waits)
+			}
+		}
+		if gets := f.gets.Load() - segments; gets > chunks/4 {
+			f.Errorf("%d requests for %d chunks", gets, chunks)
+		}
+	})
+}
+
+func TestADamagedChunkDoesNotHideTheOthersOfItsRequest(t *testing.T) {
+	const damaged = 5*8 + 3
+	run(t, 6, 128<<20, func(f *fixture) {
+		f.store.Damage(f.cache.stored(&Partition{Folder: "f"}, &f.catalog.From(damaged)[0]).Path(), 3*batchBytes+batchBytes/2)
+		for o := range log.Offset(damaged) {
+			f.skim(o)
+		}
+		time.Sleep(failurePause)
+		if _, _, err := f.read(damaged); !errors.Is(err, store.ErrDamaged) {
+			f.Errorf("the damaged chunk: %v", err)
+		}
+		f.skim(damaged + 1)
+	})
+}
+
+func TestALongRequestThatMakesProgressIsNoProblem(t *testing.T) {
+	run(t, 0, 8<<20, func(f *fixture) {
+		f.must(f.cache.withSlot(f.Context(), "p", func(progress func()) error {
+			for range 8 {
+				time.Sleep(slowRead / 2)
+				progress()
+			}
+			return nil
+		}))
+		if p := f.cache.config.Health.Problems(); len(p) > 0 {
+			f.Errorf("problems %v", p)
 		}
 	})
 }

@@ -37,9 +37,14 @@ type Result struct {
 	Beyond bool
 }
 
-// maxAhead is the largest number of chunks that are loaded ahead of a reader. It begins with one
-// and doubles, so that a look at one record costs little.
-const maxAhead = 16
+const (
+	// maxAhead is the largest number of chunks that are loaded ahead of a reader. It begins with
+	// one and doubles, so that a look at one record costs little.
+	maxAhead = 32
+	// requestsAhead is the number of requests that share those chunks. A store bills each request
+	// and spends time on it, but one connection alone is slow.
+	requestsAhead = 4
+)
 
 // place is a chunk in a partition's archive.
 type place struct {
@@ -82,7 +87,7 @@ func (c *Cache) pin(r *Request) (*object.SegmentTable, []*item, error) {
 			c.loadAhead(r, at, ahead)
 			return table, items, nil
 		}
-		it, err := c.get(c.wantChunk(r, at, ahead), notify)
+		it, err := c.get(c.wantChunks(r, at, 1, ahead), notify)
 		if err != nil && len(items) == 0 {
 			return nil, nil, err
 		}
@@ -117,15 +122,16 @@ func (c *Cache) advance(r *Request, at *place, notify func()) (bool, error) {
 	return true, nil
 }
 
-// loadAhead starts to load n chunks. Chunks that nobody has read take half of the cache at most.
-// The caller holds c.mu.
+// loadAhead starts to load the next n chunks; the last request may go further. It stops when chunks
+// that nobody has read take half of the cache. The caller holds c.mu.
 func (c *Cache) loadAhead(r *Request, at place, n int) {
+	count := max(1, min(n/requestsAhead, int(c.chunks.limit/2/requestsAhead/object.ChunkBytes)))
 	for left := n; left > 0 && c.chunks.unread < c.chunks.limit/2; left-- {
 		if more, _ := c.advance(r, &at, nil); !more {
 			return
 		}
 		if c.chunks.items[at.key(r.Folder)] == nil {
-			_, _ = c.get(c.wantChunk(r, at, min(2*n, maxAhead)), nil) // the reader will get the error
+			_, _ = c.get(c.wantChunks(r, at, count, min(2*n, maxAhead)), nil) // the reader will get the error
 		}
 		at.chunk++
 	}
@@ -142,34 +148,49 @@ func (c *Cache) wantTable(p *Partition, s *catalog.Segment) *want {
 	stored := c.stored(p, s)
 	return &want{
 		shelf: &c.tables, subject: p.Name,
-		item: item{key: key{folder: p.Folder, object: s.Object}, bytes: overhead + growth*int64(s.TableBytes)},
-		load: func(ctx context.Context) (*object.SegmentTable, *chunkFile, error) {
+		items: []item{{key: key{folder: p.Folder, object: s.Object}, bytes: overhead + growth*int64(s.TableBytes)}},
+		load: func(ctx context.Context, _ int, loaded func(content)) error {
 			table, err := stored.Table(ctx)
-			return table, nil, err
+			if err == nil {
+				loaded(content{table: table})
+			}
+			return err
 		},
 	}
 }
 
-// wantChunk needs c.mu.
-func (c *Cache) wantChunk(r *Request, at place, ahead int) *want {
+// wantChunks wants a chunk. Its request may load up to count chunks of the segment.
+func (c *Cache) wantChunks(r *Request, at place, count, ahead int) *want {
 	const leastFile = 64 << 10 // bounds the number of files
-	stored, chunk := c.stored(&r.Partition, &at.segments[0]), &at.table.Chunks[at.chunk]
-	c.files++
-	number := c.files
+	stored, chunks := c.stored(&r.Partition, &at.segments[0]), at.table.Chunks[at.chunk:]
+	items := make([]item, min(count, len(chunks)))
+	for i := range items {
+		items[i] = item{key: at.key(r.Folder), bytes: max(chunks[i].Size(), leastFile), ahead: ahead}
+		at.chunk++
+	}
 	return &want{
-		shelf: &c.chunks, subject: r.Name,
-		item: item{key: at.key(r.Folder), bytes: max(chunk.Size(), leastFile), ahead: ahead},
-		load: func(ctx context.Context) (*object.SegmentTable, *chunkFile, error) {
-			buffer := c.buffers.Get(int(chunk.Size()))
-			defer c.buffers.Put(buffer)
-			entries, err := stored.Chunk(ctx, chunk, buffer)
-			if err != nil {
-				return nil, nil, err
-			}
-			file, err := writeChunk(c.config.FS, path.Join(c.config.Dir, strconv.FormatUint(number, 10)), entries)
-			return nil, file, err
+		shelf: &c.chunks, subject: r.Name, items: items,
+		load: func(ctx context.Context, n int, loaded func(content)) error {
+			return c.download(ctx, stored, chunks[:n], loaded)
 		},
 	}
+}
+
+// download writes each chunk to a file.
+func (c *Cache) download(ctx context.Context, stored object.Stored, chunks []object.SegmentChunk, loaded func(content)) error {
+	var largest int64
+	for i := range chunks {
+		largest = max(largest, chunks[i].Size())
+	}
+	buffer := c.buffers.Get(int(largest))
+	defer c.buffers.Put(buffer)
+	return stored.Read(ctx, chunks, buffer, func(_ *object.Chunk, entries object.Entries) error {
+		file, err := writeChunk(c.config.FS, path.Join(c.config.Dir, strconv.FormatUint(c.files.Add(1), 10)), entries)
+		if err == nil {
+			loaded(content{file: file})
+		}
+		return err
+	})
 }
 
 // slice returns the ranges of pinned chunks that a request reads. Its release unpins them.

@@ -61,24 +61,26 @@ func (c *Cache) records(ctx context.Context, s *Search, segment *catalog.Segment
 	if !wanted(segment.MaxTimestamp) {
 		return nil
 	}
-	return c.withSlot(ctx, s.Name, func() error {
+	return c.withSlot(ctx, s.Name, func(progress func()) error {
 		stored := c.stored(&s.Partition, segment)
 		table, err := stored.Table(ctx)
 		if err != nil {
 			return err
 		}
 		for k := table.Find(s.From); k < len(table.Chunks) && (k == 0 || table.Chunks[k-1].Next < s.Limit); k++ {
-			chunk := &table.Chunks[k]
-			if !wanted(chunk.MaxTimestamp) {
+			if !wanted(table.Chunks[k].MaxTimestamp) {
 				continue
 			}
-			entries, err := stored.Chunk(ctx, chunk, make([]byte, chunk.Size()))
+			err := stored.Read(ctx, table.Chunks[k:k+1], nil, func(_ *object.Chunk, entries object.Entries) error {
+				if err := s.scan(entries, wanted, visit); err != nil {
+					return fmt.Errorf("read %s: %w", stored.Path(), err)
+				}
+				return nil
+			})
 			if err != nil {
 				return err
 			}
-			if err := s.scan(entries, wanted, visit); err != nil {
-				return fmt.Errorf("read %s: %w", stored.Path(), err)
-			}
+			progress()
 		}
 		return nil
 	})

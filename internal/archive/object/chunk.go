@@ -16,8 +16,8 @@ import (
 )
 
 const (
-	// ChunkBytes is the largest size of a chunk with more than one entry. A consumer's read from
-	// the store is one chunk.
+	// ChunkBytes is the largest size of a chunk with more than one entry. It is the least that a
+	// consumer's read from the store costs.
 	ChunkBytes = 1 << 20
 	// MaxBytes is the size of the entries after which an object takes no further chunk. So one PUT
 	// stores an object, and there are no multipart uploads to clean up.

@@ -126,39 +126,36 @@ func (s Stored) Table(ctx context.Context) (*SegmentTable, error) {
 	return table, nil
 }
 
-// Chunk reads a chunk of the segment into a buffer of its Size.
-func (s Stored) Chunk(ctx context.Context, c *SegmentChunk, buffer []byte) (Entries, error) {
-	if err := store.ReadAt(ctx, s.Store, s.Path(), c.Pos, buffer); err != nil {
-		return nil, err
+// Read reads chunks that follow each other with one request, and passes each to visit as it
+// arrives. The entries are valid until visit returns. buffer may be nil.
+func (s Stored) Read(ctx context.Context, chunks []SegmentChunk, buffer []byte, visit func(*Chunk, Entries) error) error {
+	if len(chunks) == 0 {
+		return nil
 	}
-	entries, err := c.Check(buffer)
+	first, last := &chunks[0], &chunks[len(chunks)-1]
+	body, _, err := s.Store.Get(ctx, s.Path(), first.Pos, last.Pos+last.Size()-first.Pos)
 	if err != nil {
-		return nil, fmt.Errorf("read %s: %w", s.Path(), err)
+		return err
 	}
-	return entries, nil
+	defer func() { _ = body.Close() }()
+	scanner := Scanner{Body: body, Buffer: buffer}
+	for i := range chunks {
+		entries, err := scanner.Next(&chunks[i].Chunk)
+		if err != nil {
+			return fmt.Errorf("read %s: %w", s.Path(), err)
+		}
+		if err := visit(&chunks[i].Chunk, entries); err != nil {
+			return err
+		}
+	}
+	return nil
 }
 
-// Each reads the whole segment, and passes each chunk to visit. The entries are valid until visit
-// returns.
+// Each is Read for the whole segment.
 func (s Stored) Each(ctx context.Context, visit func(*Chunk, Entries) error) error {
 	table, err := s.Table(ctx)
 	if err != nil {
 		return err
 	}
-	body, _, err := s.Store.Get(ctx, s.Path(), 0, s.Segment.Bytes)
-	if err != nil {
-		return err
-	}
-	defer func() { _ = body.Close() }()
-	chunks := Scanner{Body: body}
-	for i := range table.Chunks {
-		entries, err := chunks.Next(&table.Chunks[i].Chunk)
-		if err != nil {
-			return fmt.Errorf("read %s: %w", s.Path(), err)
-		}
-		if err := visit(&table.Chunks[i].Chunk, entries); err != nil {
-			return err
-		}
-	}
-	return nil
+	return s.Read(ctx, table.Chunks, nil, visit)
 }

@@ -1,0 +1,84 @@
+package cache
+
+import (
+	"container/list"
+	"time"
+
+	"balsa/internal/archive/catalog"
+	"balsa/internal/archive/object"
+)
+
+// key identifies a chunk of a segment, or its table.
+type key struct {
+	folder catalog.Folder
+	object catalog.Object
+	chunk  int
+}
+
+// item is a table or a chunk.
+type item struct {
+	key     key
+	bytes   int64
+	place   *list.Element
+	loaded  time.Time // zero while it loads
+	err     error
+	notify  func() // of the reader that waits; nil: it was loaded ahead
+	read    bool   // a reader has got it
+	readers int    // that use its file now
+
+	content
+	ahead int // how many chunks a reader of this one loads ahead
+}
+
+// content is a loaded table or chunk.
+type content struct {
+	table *object.SegmentTable
+	file  *chunkFile
+}
+
+// shelf holds items up to a limit, and drops the least recently used ones.
+type shelf struct {
+	limit, bytes int64
+	unread       int64 // the bytes of items that no reader has got yet
+	items        map[key]*item
+	order        list.List // of *item, the next to drop first
+}
+
+func (s *shelf) use(it *item) {
+	if !it.read {
+		it.read, s.unread = true, s.unread-it.bytes
+	}
+	s.order.MoveToBack(it.place)
+}
+
+func (s *shelf) drop(it *item) {
+	s.use(it)
+	s.order.Remove(it.place)
+	delete(s.items, it.key)
+	s.bytes -= it.bytes
+}
+
+// add adds an item if it can make room. It also returns the files of the items that it has dropped.
+func (s *shelf) add(it *item, now time.Time) (dropped []*chunkFile, ok bool) {
+	for e := s.order.Front(); e != nil && s.bytes+it.bytes > s.limit; {
+		old, _ := e.Value.(*item)
+		if e = e.Next(); old.needed(now) {
+			continue
+		}
+		if s.drop(old); old.file != nil {
+			dropped = append(dropped, old.file)
+		}
+	}
+	if s.bytes > 0 && s.bytes+it.bytes > s.limit {
+		return dropped, false
+	}
+	it.place, s.items[it.key] = s.order.PushBack(it), it
+	s.bytes, s.unread = s.bytes+it.bytes, s.unread+it.bytes
+	return dropped, true
+}
+
+// needed reports whether the item must stay. Many readers could otherwise drop each other's chunks
+// before any of them is read.
+func (it *item) needed(now time.Time) bool {
+	return it.loaded.IsZero() || it.readers > 0 || it.notify != nil && !it.read && it.err == nil && now.Sub(it.loaded) < unreadPatience
+}
