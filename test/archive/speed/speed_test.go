@@ -30,26 +30,12 @@ import (
 
 var (
 	turns    = flag.Int("turns", 3, "how often each figure is measured; the median counts")
-	duration = flag.Duration("duration", 20*time.Second, "of one turn of producing")
-	rate     = flag.Int("rate", 20_000, "records of 1 KiB per second in the load with a fixed rate")
-	records  = flag.Int("records", 3_000_000, "records of 1 KiB that are replayed")
+	duration = flag.Duration("duration", time.Minute, "of one turn of producing")
+	rate     = flag.Int("rate", 40_000, "records of 1 KiB per second in the load with a fixed rate")
+	records  = flag.Int("records", 4_000_000, "records of 1 KiB that are replayed")
 )
 
 const partitions = 3
-
-func kinds() []stores.Kind {
-	return []stores.Kind{{Name: "folder", Start: folderInMemory}, {Name: "SeaweedFS", Start: stores.SeaweedFS}}
-}
-
-// folderInMemory stands for a folder on another machine, which does not share the nodes' disk.
-func folderInMemory(t testing.TB) stores.Store {
-	dir, err := os.MkdirTemp("/dev/shm", "balsa-speed-") //nolint:usetesting // t.TempDir is on the disk
-	if err != nil {
-		t.Fatal(err)
-	}
-	t.Cleanup(func() { _ = os.RemoveAll(dir) })
-	return stores.Store{Location: dir}
-}
 
 // cluster is three nodes with the topic "t".
 type cluster struct{ *fixture.Fixture }
@@ -62,6 +48,7 @@ func start(t *testing.T, s *stores.Store, flags ...string) cluster {
 		options.Flags, options.Env, configs = slices.Concat(options.Flags, s.Flags(), []string{"--archive", s.Location}), s.Env, append(configs, "remote.storage.enable=true")
 	}
 	f := fixture.New(t, fixture.Options{Name: "speed"})
+	useBalsasCores(t)
 	if s != nil { // a new SeaweedFS takes its first object only after 15 s
 		f.Must(s.Put(t.Context(), "warm", []byte("up")))
 	}
@@ -75,10 +62,16 @@ type result struct {
 	Latency struct {
 		P99 float64 `json:"p99_ms"`
 	} `json:"latency"`
+	Server struct {
+		CPUPerGiB float64 `json:"cpu_seconds_per_gib"`
+	} `json:"server"`
 }
 
 func (c cluster) bench(args ...string) (r result) {
 	c.Helper()
+	for _, n := range c.Cluster.Nodes {
+		args = append(args, "--server-pids", fmt.Sprint(n.PID()))
+	}
 	args = slices.Concat([]string{"bench"}, args, []string{"--topic", "t", "--json", "--quiet", "--brokers", strings.Join(c.Brokers, ",")})
 	out, err := exec.CommandContext(c.Context(), os.Getenv("BALSA_BINARY"), args...).Output()
 	c.Must(errors.Join(err, json.Unmarshal(out, &r)))
@@ -124,10 +117,10 @@ func TestProducing(t *testing.T) {
 	for load, flags := range map[string][]string{"full speed": nil, "fixed rate": {"--rate", fmt.Sprint(*rate)}} {
 		f, names := figures{}, []string{}
 		measure := func(name string, kind *stores.Kind, more ...string) {
-			if !slices.Contains(names, name) {
-				names = append(names, name)
-			}
 			t.Run(load+"/"+name, func(t *testing.T) {
+				if !slices.Contains(names, name) {
+					names = append(names, name)
+				}
 				var s *stores.Store
 				if kind != nil {
 					s = new(kind.Start(t))
@@ -136,6 +129,7 @@ func TestProducing(t *testing.T) {
 				r := c.bench(append([]string{"produce", "--duration", duration.String(), "--records", "1000000000"}, flags...)...)
 				f.add(name+" MB/s", r.MBPerS)
 				f.add(name+" p99 ms", r.Latency.P99)
+				f.add(name+" CPU s/GiB", r.Server.CPUPerGiB)
 				f.add(name+" archived", 100*float64(c.offsets(partition.EarliestPendingUploadTimestamp))/float64(c.offsets(partition.LatestTimestamp)))
 			})
 		}
@@ -150,6 +144,7 @@ func TestProducing(t *testing.T) {
 			t.Logf("%s, %s: %.0f %% were archived at the end", load, name, f.median(name+" archived"))
 			f.compare(t, name+" MB/s", "none MB/s")
 			f.compare(t, name+" p99 ms", "none p99 ms")
+			f.compare(t, name+" CPU s/GiB", "none CPU s/GiB")
 		}
 	}
 }
@@ -171,12 +166,14 @@ func TestReplay(t *testing.T) {
 			c.Eventually("the files to go", 10*time.Minute, func(context.Context) error { return c.reaches(partition.EarliestLocalTimestamp, 1) })
 			unix.Sync()
 			for range *turns {
-				f.add("plain GETs", c.plainGets(s))
+				f.add("plain GETs of 1 MiB", c.plainGets(s, 1<<20))
+				f.add("plain GETs of 8 MiB", c.plainGets(s, 8<<20))
 				f.add("from the archive", replay())
 			}
-			f.compare(t, "from the archive", "plain GETs")
-			f.compare(t, "plain GETs", "plain GETs")
-			f.compare(t, "from the disks", "plain GETs")
+			for _, base := range []string{"plain GETs of 1 MiB", "plain GETs of 8 MiB", "from the disks"} {
+				f.compare(t, base, base)
+				f.compare(t, "from the archive", base)
+			}
 		})
 	}
 }
@@ -188,9 +185,8 @@ func (c cluster) reaches(timestamp int64, share float64) error {
 	return nil
 }
 
-// plainGets reads all segments in ranges of 1 MiB, 16 at a time, drops the bytes, and returns the
-// MB/s.
-func (c cluster) plainGets(s stores.Store) float64 {
+// plainGets reads all segments in ranges, 16 at a time, drops the bytes, and returns the MB/s.
+func (c cluster) plainGets(s stores.Store, rangeBytes int) float64 {
 	s.Setenv(c.T)
 	opened, err := store.Open(s.Config())
 	c.Must(err)
@@ -202,7 +198,7 @@ func (c cluster) plainGets(s stores.Store) float64 {
 	began := time.Now()
 	for _, name := range slices.DeleteFunc(names, func(name string) bool { return !strings.HasSuffix(name, ".segment") }) {
 		gets.Go(func() error {
-			buffer := make([]byte, 1<<20)
+			buffer := make([]byte, rangeBytes)
 			for from, size := int64(0), int64(1); from < size; from += int64(len(buffer)) {
 				body, whole, err := opened.Get(c.Context(), name, from, int64(len(buffer)))
 				if err != nil {

@@ -81,7 +81,13 @@ func Folder(t testing.TB) Store {
 // SeaweedFS starts the program that $WEED names, or else the one in .bin.
 func SeaweedFS(t testing.TB) Store {
 	t.Helper()
-	dir, ports := t.TempDir(), freePorts(t, 8)
+	return SeaweedFSIn(t, t.TempDir())
+}
+
+// SeaweedFSIn is SeaweedFS with its files in dir.
+func SeaweedFSIn(t testing.TB, dir string) Store {
+	t.Helper()
+	ports := freePorts(t, 8)
 	identities := fmt.Sprintf(`{"identities": [{"name": "balsa", "actions": ["Admin", "Read", "Write", "List"],
 		"credentials": [{"accessKey": %q, "secretKey": %q}]}]}`, accessKey, secretKey)
 	if err := os.WriteFile(filepath.Join(dir, "s3.json"), []byte(identities), 0o600); err != nil {
