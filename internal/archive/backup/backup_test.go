@@ -7,6 +7,7 @@ import (
 	"slices"
 	"strings"
 	"testing"
+	"testing/synctest"
 	"time"
 
 	"balsa/internal/archive/archivetest"
@@ -304,6 +305,21 @@ func FuzzTables(f *testing.F) {
 			if err := wire.Decode(wire.Append(nil, table), table); err != nil {
 				t.Error(err)
 			}
+		}
+	})
+}
+
+func TestARoundIsPacedButNotLate(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		f := newFixture(t)
+		f.round()
+		for range 64 {
+			f.Produce(archivetest.NoProducer, 1, strings.Repeat("x", 500_000))
+		}
+		began := time.Now()
+		f.round()
+		if took := time.Since(began); took < paceTime || took > 3*paceTime {
+			t.Errorf("the round took %v, want about %v", took, 2*paceTime)
 		}
 	})
 }

@@ -202,12 +202,17 @@ func (w *Writer) writeMetadata(ctx context.Context, at int64, image *cluster.Ima
 	return err
 }
 
+// paceTime is the longest time over which an upload is spread. The backup is that much further
+// behind, and reading the object back may take as long again.
+const paceTime = 250 * time.Millisecond
+
 // put stores an object, which the next round lists. It tries twice, because the next round may be
 // too late for the promise of ten seconds.
 func (w *Writer) put(ctx context.Context, n name, parts []object.Part) error {
-	err := object.Put(ctx, w.Store, n.path(), parts)
+	paced := store.Paced(w.Store, object.Size(parts), paceTime)
+	err := object.Put(ctx, paced, n.path(), parts)
 	if err != nil && ctx.Err() == nil && !errors.Is(err, log.ErrCorrupt) {
-		err = object.Put(ctx, w.Store, n.path(), parts)
+		err = object.Put(ctx, paced, n.path(), parts)
 	}
 	if errors.Is(err, store.ErrDamaged) {
 		return errors.Join(err, w.Store.Delete(ctx, n.path()))

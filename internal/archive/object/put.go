@@ -21,14 +21,22 @@ func Bytes(b []byte) Part {
 	return Part{Size: int64(len(b)), Append: func(buffer []byte) ([]byte, error) { return append(buffer, b...), nil }}
 }
 
+// Size returns the size of an object.
+func Size(parts []Part) (size int64) {
+	for _, p := range parts {
+		size += p.Size
+	}
+	return size
+}
+
 // Put stores an object and checks that the store has it. It holds one part in memory at a time.
 func Put(ctx context.Context, s store.Store, name string, parts []Part) error {
-	var size, largest int64
+	var largest int64
 	for _, p := range parts {
-		size, largest = size+p.Size, max(largest, p.Size)
+		largest = max(largest, p.Size)
 	}
 	body := &partReader{parts: parts, buffer: make([]byte, 0, largest)}
-	err := store.PutChecked(ctx, s, name, body, size)
+	err := store.PutChecked(ctx, s, name, body, Size(parts))
 	return cmp.Or(body.err, err) // the store's client would hide the cause
 }
 

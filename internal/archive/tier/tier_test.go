@@ -8,6 +8,7 @@ import (
 	"strings"
 	"sync"
 	"testing"
+	"testing/synctest"
 	"time"
 
 	"github.com/twmb/franz-go/pkg/kerr"
@@ -268,4 +269,18 @@ func TestAnIdlePartitionRests(t *testing.T) {
 	if f.Fill(12); !f.tier.look(p) || p.pending == 0 {
 		t.Errorf("a sealed segment does not end the rest; %d bytes are pending", p.pending)
 	}
+}
+
+func TestUploadsArePaced(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		f := newFixture(t, "internal.segment.bytes=4000000")
+		for range 10 {
+			f.Produce(archivetest.NoProducer, 1, strings.Repeat("x", 500_000))
+		}
+		upload, began := f.tier.next(f.current()), time.Now()
+		f.Must(upload.run(t.Context()))
+		if took := time.Since(began); took < 50*time.Millisecond || len(f.catalog().Segments) != 1 {
+			t.Errorf("the segments %v went up in %v", f.catalog().Segments, took)
+		}
+	})
 }

@@ -10,6 +10,7 @@ import (
 	"balsa/internal/archive/health"
 	"balsa/internal/archive/object"
 	"balsa/internal/archive/replica"
+	"balsa/internal/archive/store"
 	"balsa/log"
 	"balsa/raft"
 )
@@ -35,36 +36,42 @@ func (t *Tier) due(p *tenure, v *replica.View) (from, to log.Offset) {
 	if t.Backup {
 		to = v.Stable
 	}
-	if bytesBetween(p.Log, from, to) < object.MaxBytes {
+	if p.Log.Size() < object.MaxBytes {
+		return from, from
+	}
+	// If the log cannot be read, the upload will report the error.
+	if bytes, err := bytesBetween(p.Log, from, to); err == nil && bytes < object.MaxBytes {
 		return from, from
 	}
 	return from, to
 }
 
-// bytesBetween returns the bytes of a log between two offsets. If the log cannot be read, it
-// returns those of a full object, so that the upload reports the error.
-func bytesBetween(l *log.Log, from, to log.Offset) int64 {
-	if from >= to || l.Size() < object.MaxBytes {
-		return 0
+// bytesBetween returns the bytes of a log between two offsets; 0 with an error.
+func bytesBetween(l *log.Log, from, to log.Offset) (int64, error) {
+	if from >= to {
+		return 0, nil
 	}
 	behind, err := l.SizeFrom(to)
-	all, again := l.SizeFrom(from)
-	if err != nil || again != nil {
-		return object.MaxBytes
+	if err != nil {
+		return 0, err
 	}
-	return all - behind
+	all, err := l.SizeFrom(from)
+	if err != nil {
+		return 0, err
+	}
+	return max(all-behind, 0), nil
 }
 
 func (t *Tier) pendingBytes(p *tenure) int64 {
 	v := p.View()
 	from, to := t.due(p, &v)
-	if from >= to {
-		return 0
-	}
-	behind, _ := p.Log.SizeFrom(to)
-	all, _ := p.Log.SizeFrom(from)
-	return max(all-behind, 0)
+	bytes, _ := bytesBetween(p.Log, from, to) // the upload reports the error
+	return bytes
 }
+
+// backlogTime sets the pace of an upload: at that pace, all that is due would take this long. So
+// uploads are gentle, and become faster when they fall behind.
+const backlogTime = 10 * time.Second
 
 func (t *Tier) upload(p *tenure, v *replica.View) *step {
 	from, to := t.due(p, v)
@@ -81,7 +88,7 @@ func (t *Tier) upload(p *tenure, v *replica.View) *step {
 			return err
 		}
 		p.uploaded = true
-		segment, epochs, err := u.Put(ctx, t.Store)
+		segment, epochs, err := u.Put(ctx, store.Paced(t.Store, t.pendingBytes(p), backlogTime))
 		if err != nil {
 			// The object may exist, or come into being later.
 			p.sweepAt = earlier(p.sweepAt, time.Now().Add(firstSweep))
