@@ -143,7 +143,7 @@ func TestReadersOfALostArchive(t *testing.T) {
 }
 
 func testWaitingReaders(t *testing.T, k *kafka) {
-	for _, args := range []string{"consume t", "consume t --group g", "topic export t --quiet"} {
+	for _, args := range []string{"consume t", "consume t --group g", "consume t --group timed --from 2001-01-01", "topic export t --quiet"} {
 		t.Run(args, func(t *testing.T) {
 			t.Parallel()
 			ctx, cancel := context.WithTimeout(t.Context(), time.Minute)

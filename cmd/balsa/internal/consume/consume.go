@@ -111,7 +111,7 @@ func (c *Cmd) Read(ctx context.Context, out io.Writer, print recordtext.Printer,
 	}
 	defer client.Close()
 	loop := consumeLoop{client: client, out: out, print: print, progress: progress, group: c.Group != "", left: cmp.Or(c.Max, -1), follow: follow, patience: c.Patience}
-	loop.stalls = stalls{client: client, cluster: c.Operator(client), progress: progress, warn: c.Stalled, before: progress.positions()}
+	loop.stalls = stalls{client: client, cluster: c.Operator(client), progress: progress, from: from, warn: c.Stalled, before: progress.positions()}
 	err = loop.run(ctx)
 	if c.Group == "" {
 		return err

@@ -2,6 +2,7 @@ package consume
 
 import (
 	"context"
+	"errors"
 	"maps"
 	"slices"
 	"time"
@@ -22,6 +23,7 @@ type stalls struct {
 	client   *kgo.Client
 	cluster  *operator.Cluster
 	progress *Progress
+	from     Position
 	warn     func(error) // nil: the search is off
 
 	// waited is the time in polls since the last search. The time of a slow output does not count.
@@ -50,6 +52,9 @@ func (s *stalls) look(ctx context.Context) {
 	}
 	now := s.progress.positions()
 	stalled := s.search(ctx, now)
+	if stalled == nil {
+		stalled = s.searchByTime(ctx, now)
+	}
 	if stalled != nil && s.stalled == nil {
 		s.warn(stalled)
 	}
@@ -87,6 +92,24 @@ func (s *stalls) search(ctx context.Context, now map[operator.Partition]int64) *
 		}
 	}
 	return nil
+}
+
+// searchByTime returns the error of a partition whose first offset is still unknown, because the
+// time of --from cannot be looked up in the archive.
+func (s *stalls) searchByTime(ctx context.Context, now map[operator.Partition]int64) *operator.ArchiveError {
+	unknown := func(p operator.Partition) bool { return now[p] < 0 && s.before[p] < 0 }
+	names := map[string]bool{}
+	for p := range now {
+		if unknown(p) {
+			names[p.Topic] = true
+		}
+	}
+	if s.from.Kind != fromTime || len(names) == 0 {
+		return nil
+	}
+	_, err := s.cluster.OffsetsAtByName(ctx, time.UnixMilli(s.from.millis), slices.Collect(maps.Keys(names)), unknown)
+	stalled, _ := errors.AsType[*operator.ArchiveError](err)
+	return stalled
 }
 
 // positions returns the next offset of each partition; negative: unknown.
