@@ -122,7 +122,7 @@ func (s *suite) awaitCommonRound() (common time.Time) {
 	s.Helper()
 	now := time.Now()
 	s.Eventually("all nodes write a round", patience, func(context.Context) error {
-		time.Sleep(400 * time.Millisecond)
+		time.Sleep(400 * time.Millisecond) // each attempt lists the store
 		if _, common = s.rounds(); !common.After(now) {
 			return fmt.Errorf("the last one is of %v", common)
 		}

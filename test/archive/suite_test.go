@@ -172,7 +172,7 @@ func (s *suite) awaitBackup() (point time.Time) {
 		// An idle cluster writes no rounds, so this makes a harmless change.
 		forever := fmt.Sprint(time.Now().UnixMilli())
 		_, _ = s.Admin.AlterBrokerConfigs(ctx, []kadm.AlterConfig{{Name: "log.retention.ms", Value: &forever}})
-		time.Sleep(400 * time.Millisecond)
+		time.Sleep(400 * time.Millisecond) // each attempt starts a process and changes the metadata
 		out, err := s.try(s.from("backup", "list", "-o", "json")...)
 		var listed struct{ To time.Time }
 		if err == nil {

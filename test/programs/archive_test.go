@@ -126,7 +126,7 @@ func (s *suite) writeHistory() *history {
 
 func (s *suite) writeRun(h *history, cl *kgo.Client, committed bool) {
 	s.Helper()
-	time.Sleep(2 * time.Millisecond)
+	time.Sleep(2 * time.Millisecond) // each run gets timestamps of its own
 	var records []*kgo.Record
 	for range runRecords {
 		words := []string{fmt.Sprint("word-", s.Rand.IntN(vocabulary)), fmt.Sprint("word-", s.Rand.IntN(vocabulary))}
