@@ -19,7 +19,7 @@ import (
 	"balsa/log/vfs"
 )
 
-// fixture has segments of eight chunks with one batch each. So offsets count chunks.
+// fixture has segments whose chunks have one batch each. So offsets count chunks.
 type fixture struct {
 	*testing.T
 	fs      *vfs.Fault
@@ -38,14 +38,19 @@ func (f *fixture) must(err error) {
 	}
 }
 
+// run runs a test with segments of eight chunks.
 func run(t *testing.T, segments int, cacheBytes int64, test func(*fixture)) {
+	runWith(t, segments, 8, cacheBytes, test)
+}
+
+func runWith(t *testing.T, segments, chunksEach int, cacheBytes int64, test func(*fixture)) {
 	synctest.Test(t, func(t *testing.T) {
 		f := &fixture{T: t, fs: vfs.Injected(vfs.NewMem()), store: storetest.New(), catalog: new(catalog.Catalog)}
 		l, _, err := log.Open("log", log.Options{FS: vfs.NewMem()})
 		f.must(err)
 		for range segments {
 			first, base := l.LastIndex()+1, l.NextOffset()
-			for range 8 {
+			for range chunksEach {
 				f.must(l.Append([]batch.Batch{batch.Build([][]byte{make([]byte, batchBytes)}, 1)}, []log.Epoch{1}, log.FlushNow))
 			}
 			chunks, err := object.Collect(l, first, l.LastIndex(), object.MaxBytes)
@@ -65,11 +70,13 @@ func run(t *testing.T, segments int, cacheBytes int64, test func(*fixture)) {
 }
 
 // read reads one batch, and returns how often it had to wait. Loads ahead have ended then.
-func (f *fixture) read(from log.Offset) (s log.Slice, waits int, err error) {
+func (f *fixture) read(from log.Offset) (s log.Slice, waits int, err error) { return f.fetch(from, 1) }
+
+func (f *fixture) fetch(from log.Offset, maxBytes int) (s log.Slice, waits int, err error) {
 	loaded := make(chan struct{}, 10)
 	for ; ; waits++ {
 		got, err := f.cache.Read(&Request{
-			Partition: Partition{Folder: "f", Catalog: f.catalog}, From: from, Limit: 1 << 40, MaxBytes: 1, MinOne: true,
+			Partition: Partition{Folder: "f", Catalog: f.catalog}, From: from, Limit: 1 << 40, MaxBytes: maxBytes, MinOne: true,
 			Loaded: func() { loaded <- struct{}{} },
 		})
 		if !errors.Is(err, ErrLoading) {
@@ -125,6 +132,29 @@ func TestALongReplayLoadsSeveralChunksWithEachRequest(t *testing.T) {
 			f.Errorf("%d requests for %d chunks", gets, chunks)
 		}
 	})
+}
+
+// A reader that is faster than the store always finds the next chunk missing. Its requests must
+// overlap all the same.
+func TestAReplayFromADistantStoreOverlapsItsRequests(t *testing.T) {
+	const chunks, latency = 128, 30 * time.Millisecond
+	for _, chunksEach := range []int{1, 4, 64} {
+		for _, maxBytes := range []int{1, 1 << 20, 50 << 20} {
+			runWith(t, chunks/chunksEach, chunksEach, 128<<20, func(f *fixture) {
+				f.store.Intercept(func(storetest.Op, string) storetest.Fault { time.Sleep(latency); return storetest.Fault{} })
+				began := time.Now()
+				for next := log.Offset(0); next < chunks; {
+					s, _, err := f.fetch(next, maxBytes)
+					f.must(err)
+					next = s.NextOffset
+					s.Release()
+				}
+				if trips := time.Since(began) / latency; trips > chunks/4 {
+					f.Errorf("segments of %d chunks, fetches of %d bytes: %d round trips for %d chunks", chunksEach, maxBytes, trips, chunks)
+				}
+			})
+		}
+	}
 }
 
 func TestADamagedChunkDoesNotHideTheOthersOfItsRequest(t *testing.T) {

@@ -37,20 +37,12 @@ type Result struct {
 	Beyond bool
 }
 
-const (
-	// maxAhead is the largest number of chunks that are loaded ahead of a reader. It begins with
-	// one and doubles, so that a look at one record costs little.
-	maxAhead = 32
-	// requestsAhead is the number of requests that share those chunks. A store bills each request
-	// and spends time on it, but one connection alone is slow.
-	requestsAhead = 4
-)
-
 // place is a chunk in a partition's archive.
 type place struct {
 	segments []catalog.Segment // from the chunk's segment on
 	table    *object.SegmentTable
 	chunk    int
+	ahead    int // the reader's window: how many chunks are loaded ahead of it
 }
 
 // Read returns the data batches from an offset on that the cache has, within one segment. If it has
@@ -72,37 +64,45 @@ func (c *Cache) Read(r *Request) (Result, error) {
 func (c *Cache) pin(r *Request) (*object.SegmentTable, []*item, error) {
 	c.mu.Lock()
 	defer c.mu.Unlock()
-	at := place{segments: r.Catalog.From(r.From)}
+	at := place{segments: r.Catalog.From(r.From), ahead: 1}
 	var items []*item
-	var table *object.SegmentTable
 	var bytes int64
-	for ahead := 1; ; at.chunk++ {
-		notify := r.Loaded
-		if len(items) > 0 {
-			notify = nil
-		}
-		if more, err := c.advance(r, &at, notify); !more && len(items) == 0 {
-			return nil, nil, err
-		} else if !more || len(items) > 0 && (at.table != table || bytes >= int64(r.MaxBytes)) {
-			c.loadAhead(r, at, ahead)
-			return table, items, nil
-		}
-		it, err := c.get(c.wantChunks(r, at, 1, ahead), notify)
-		if err != nil && len(items) == 0 {
+	for ; len(items) == 0; at.chunk++ {
+		if more, err := c.advance(r, &at, r.Loaded); !more {
 			return nil, nil, err
 		}
+		it, err := c.get(c.wantChunks(r, at, 1, at.ahead), r.Loaded)
 		if err != nil {
-			c.loadAhead(r, at, ahead)
-			return table, items, nil
+			return nil, nil, err
 		}
-		if c.chunks.use(it); it.file.next() > r.From {
-			it.readers++
-			items, table, ahead, bytes = append(items, it), at.table, max(ahead, it.ahead), bytes+it.file.bytesFrom(r.From)
+		if c.take(it, &at); it.file.next() > r.From { // else it has only internal entries from there on
+			items, bytes = append(items, it), it.file.bytesFrom(r.From)
 		}
 	}
+	// A missing chunk is left to loadAhead, which lets the reader's window grow.
+	for ; at.chunk < len(at.table.Chunks) && bytes < int64(r.MaxBytes); at.chunk++ {
+		it := c.chunks.items[at.key(r.Folder)]
+		if it == nil || it.loaded.IsZero() || it.err != nil {
+			break
+		}
+		if c.take(it, &at); it.file.next() > r.From {
+			items, bytes = append(items, it), bytes+it.file.bytesFrom(r.From)
+		}
+	}
+	for _, it := range items {
+		it.readers++
+	}
+	c.loadAhead(r, at)
+	return at.table, items, nil
 }
 
-// advance makes at a chunk that exists, which may be in the next segment. It returns false at the
+// take notes that a reader has reached a chunk. The caller holds c.mu.
+func (c *Cache) take(chunk *item, at *place) {
+	c.chunks.use(chunk)
+	at.ahead = max(at.ahead, chunk.ahead)
+}
+
+// advance makes at a chunk that exists, which may be in a later segment. It returns false at the
 // end of the archive, and if the segment's table is not loaded. The caller holds c.mu.
 func (c *Cache) advance(r *Request, at *place, notify func()) (bool, error) {
 	for at.table == nil || at.chunk >= len(at.table.Chunks) {
@@ -112,29 +112,16 @@ func (c *Cache) advance(r *Request, at *place, notify func()) (bool, error) {
 		if len(at.segments) == 0 {
 			return false, nil
 		}
-		it, err := c.get(c.wantTable(&r.Partition, &at.segments[0]), notify)
+		it, err := c.get(c.wantTable(&r.Partition, &at.segments[0], at.ahead), notify)
 		if err != nil {
 			return false, err
 		}
 		c.tables.use(it)
-		at.table, at.chunk = it.table, it.table.Find(r.From)
+		if at.table, at.chunk = it.table, it.table.Find(r.From); at.chunk == 0 {
+			at.ahead = max(at.ahead, it.ahead) // a replay that enters the segment keeps its window
+		}
 	}
 	return true, nil
-}
-
-// loadAhead starts to load the next n chunks; the last request may go further. It stops when chunks
-// that nobody has read take half of the cache. The caller holds c.mu.
-func (c *Cache) loadAhead(r *Request, at place, n int) {
-	count := max(1, min(n/requestsAhead, int(c.chunks.limit/2/requestsAhead/object.ChunkBytes)))
-	for left := n; left > 0 && c.chunks.unread < c.chunks.limit/2; left-- {
-		if more, _ := c.advance(r, &at, nil); !more {
-			return
-		}
-		if c.chunks.items[at.key(r.Folder)] == nil {
-			_, _ = c.get(c.wantChunks(r, at, count, min(2*n, maxAhead)), nil) // the reader will get the error
-		}
-		at.chunk++
-	}
 }
 
 func (at *place) key(folder catalog.Folder) key { return key{folder, at.segments[0].Object, at.chunk} }
@@ -143,12 +130,12 @@ func (c *Cache) stored(p *Partition, s *catalog.Segment) object.Stored {
 	return object.Stored{Store: c.config.Store, Folder: p.Folder, Segment: s}
 }
 
-func (c *Cache) wantTable(p *Partition, s *catalog.Segment) *want {
+func (c *Cache) wantTable(p *Partition, s *catalog.Segment, ahead int) *want {
 	const overhead, growth = 512, 8 // a table takes more bytes in memory than in the store
 	stored := c.stored(p, s)
 	return &want{
 		shelf: &c.tables, subject: p.Name,
-		items: []item{{key: key{folder: p.Folder, object: s.Object}, bytes: overhead + growth*int64(s.TableBytes)}},
+		items: []item{{key: key{folder: p.Folder, object: s.Object}, bytes: overhead + growth*int64(s.TableBytes), ahead: ahead}},
 		load: func(ctx context.Context, _ int, loaded func(content)) error {
 			table, err := stored.Table(ctx)
 			if err == nil {

@@ -27,7 +27,7 @@ type item struct {
 	readers int    // that use its file now
 
 	content
-	ahead int // how many chunks a reader of this one loads ahead
+	ahead int // the window of a reader that reaches it; see loadAhead
 }
 
 // content is a loaded table or chunk.
