@@ -1,6 +1,10 @@
 package cache
 
-import "balsa/internal/archive/object"
+import (
+	"time"
+
+	"balsa/internal/archive/object"
+)
 
 const (
 	// maxAhead is the largest window: the number of chunks that are loaded ahead of a reader. The
@@ -21,11 +25,12 @@ func (c *Cache) loadAhead(r *Request, at place) {
 	grown := min(2*window, maxAhead)
 	count := max(1, min(window/requestsAhead, int(c.chunks.limit/2/requestsAhead/object.ChunkBytes)))
 	at.ahead = grown
+	c.chunks.abandon(time.Now())
 	for left := window; left > 0 && c.chunks.unread < c.chunks.limit/2; {
 		more, _ := c.advance(r, &at, nil)
 		switch {
 		case more:
-			if c.chunks.items[at.key(r.Folder)] == nil {
+			if it := c.chunks.items[at.key(r.Folder)]; it == nil || it.err != nil {
 				_, _ = c.get(c.wantChunks(r, at, count, grown), nil) // the reader will get the error
 			}
 			at.chunk, left = at.chunk+1, left-1

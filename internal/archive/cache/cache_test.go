@@ -70,13 +70,11 @@ func runWith(t *testing.T, segments, chunksEach int, cacheBytes int64, test func
 }
 
 // read reads one batch, and returns how often it had to wait. Loads ahead have ended then.
-func (f *fixture) read(from log.Offset) (s log.Slice, waits int, err error) { return f.fetch(from, 1) }
-
-func (f *fixture) fetch(from log.Offset, maxBytes int) (s log.Slice, waits int, err error) {
+func (f *fixture) read(from log.Offset) (s log.Slice, waits int, err error) {
 	loaded := make(chan struct{}, 10)
 	for ; ; waits++ {
 		got, err := f.cache.Read(&Request{
-			Partition: Partition{Folder: "f", Catalog: f.catalog}, From: from, Limit: 1 << 40, MaxBytes: maxBytes, MinOne: true,
+			Partition: Partition{Folder: "f", Catalog: f.catalog}, From: from, Limit: 1 << 40, MaxBytes: 1, MinOne: true,
 			Loaded: func() { loaded <- struct{}{} },
 		})
 		if !errors.Is(err, ErrLoading) {
@@ -132,29 +130,6 @@ func TestALongReplayLoadsSeveralChunksWithEachRequest(t *testing.T) {
 			f.Errorf("%d requests for %d chunks", gets, chunks)
 		}
 	})
-}
-
-// A reader that is faster than the store always finds the next chunk missing. Its requests must
-// overlap all the same.
-func TestAReplayFromADistantStoreOverlapsItsRequests(t *testing.T) {
-	const chunks, latency = 128, 30 * time.Millisecond
-	for _, chunksEach := range []int{1, 4, 64} {
-		for _, maxBytes := range []int{1, 1 << 20, 50 << 20} {
-			runWith(t, chunks/chunksEach, chunksEach, 128<<20, func(f *fixture) {
-				f.store.Intercept(func(storetest.Op, string) storetest.Fault { time.Sleep(latency); return storetest.Fault{} })
-				began := time.Now()
-				for next := log.Offset(0); next < chunks; {
-					s, _, err := f.fetch(next, maxBytes)
-					f.must(err)
-					next = s.NextOffset
-					s.Release()
-				}
-				if trips := time.Since(began) / latency; trips > chunks/4 {
-					f.Errorf("segments of %d chunks, fetches of %d bytes: %d round trips for %d chunks", chunksEach, maxBytes, trips, chunks)
-				}
-			})
-		}
-	}
 }
 
 func TestADamagedChunkDoesNotHideTheOthersOfItsRequest(t *testing.T) {

@@ -117,8 +117,10 @@ func (c *Cache) advance(r *Request, at *place, notify func()) (bool, error) {
 			return false, err
 		}
 		c.tables.use(it)
-		if at.table, at.chunk = it.table, it.table.Find(r.From); at.chunk == 0 {
-			at.ahead = max(at.ahead, it.ahead) // a replay that enters the segment keeps its window
+		if at.table, at.chunk = it.table, it.table.Find(r.From); at.chunk == 0 && notify != nil {
+			// A replay that enters the segment keeps its window. Tables stay for long, so a later
+			// reader must not get it.
+			at.ahead, it.ahead = max(at.ahead, it.ahead), 0
 		}
 	}
 	return true, nil

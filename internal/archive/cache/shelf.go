@@ -36,43 +36,65 @@ type content struct {
 	file  *chunkFile
 }
 
-// shelf holds items up to a limit, and drops the least recently used ones.
+// shelf holds items up to a limit. It drops those that were read first, the least recently used
+// before the others, and then those that were loaded ahead.
 type shelf struct {
 	limit, bytes int64
 	unread       int64 // the bytes of items that no reader has got yet
 	items        map[key]*item
-	order        list.List // of *item, the next to drop first
+	// Each item is in one of these lists of *item. The next to drop is first.
+	used, unused list.List
 }
 
 func (s *shelf) use(it *item) {
-	if !it.read {
-		it.read, s.unread = true, s.unread-it.bytes
+	if it.read {
+		s.used.MoveToBack(it.place)
+		return
 	}
-	s.order.MoveToBack(it.place)
+	s.unused.Remove(it.place)
+	it.read, it.place, s.unread = true, s.used.PushBack(it), s.unread-it.bytes
 }
 
 func (s *shelf) drop(it *item) {
 	s.use(it)
-	s.order.Remove(it.place)
+	s.used.Remove(it.place)
 	delete(s.items, it.key)
 	s.bytes -= it.bytes
 }
 
+// abandonedAfter is when an item that was loaded ahead no longer waits for its reader.
+const abandonedAfter = 30 * time.Second
+
+// abandon counts the items as read whose readers have not come. They would otherwise keep the room
+// that other readers need for loading ahead.
+func (s *shelf) abandon(now time.Time) {
+	for e := s.unused.Front(); e != nil; e = s.unused.Front() {
+		it, _ := e.Value.(*item)
+		if it.loaded.IsZero() || now.Sub(it.loaded) < abandonedAfter {
+			return
+		}
+		s.use(it)
+	}
+}
+
 // add adds an item if it can make room. It also returns the files of the items that it has dropped.
 func (s *shelf) add(it *item, now time.Time) (dropped []*chunkFile, ok bool) {
-	for e := s.order.Front(); e != nil && s.bytes+it.bytes > s.limit; {
-		old, _ := e.Value.(*item)
-		if e = e.Next(); old.needed(now) {
-			continue
-		}
-		if s.drop(old); old.file != nil {
-			dropped = append(dropped, old.file)
+	s.abandon(now)
+	for _, order := range [...]*list.List{&s.used, &s.unused} {
+		for e := order.Front(); e != nil && s.bytes+it.bytes > s.limit; {
+			old, _ := e.Value.(*item)
+			if e = e.Next(); old.needed(now) {
+				continue
+			}
+			if s.drop(old); old.file != nil {
+				dropped = append(dropped, old.file)
+			}
 		}
 	}
 	if s.bytes > 0 && s.bytes+it.bytes > s.limit {
 		return dropped, false
 	}
-	it.place, s.items[it.key] = s.order.PushBack(it), it
+	it.place, s.items[it.key] = s.unused.PushBack(it), it
 	s.bytes, s.unread = s.bytes+it.bytes, s.unread+it.bytes
 	return dropped, true
 }

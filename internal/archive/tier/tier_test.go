@@ -271,16 +271,19 @@ func TestAnIdlePartitionRests(t *testing.T) {
 	}
 }
 
-func TestUploadsArePaced(t *testing.T) {
-	synctest.Test(t, func(t *testing.T) {
-		f := newFixture(t, "internal.segment.bytes=4000000")
-		for range 10 {
-			f.Produce(archivetest.NoProducer, 1, strings.Repeat("x", 500_000))
-		}
-		upload, began := f.tier.next(f.current()), time.Now()
-		f.Must(upload.run(t.Context()))
-		if took := time.Since(began); took < 50*time.Millisecond || len(f.catalog().Segments) != 1 {
-			t.Errorf("the segments %v went up in %v", f.catalog().Segments, took)
-		}
-	})
+func TestUploadsArePacedUnlessTheNodeIsBehind(t *testing.T) {
+	for _, pending := range []int64{0, 100 << 30} {
+		synctest.Test(t, func(t *testing.T) {
+			f := newFixture(t, "internal.segment.bytes=4000000")
+			for range 10 {
+				f.Produce(archivetest.NoProducer, 1, strings.Repeat("x", 500_000))
+			}
+			f.tier.pending.Store(pending)
+			upload, began := f.tier.next(f.current()), time.Now()
+			f.Must(upload.run(t.Context()))
+			if took := time.Since(began); (took > 50*time.Millisecond) != (pending == 0) || len(f.catalog().Segments) != 1 {
+				t.Errorf("with %d pending bytes, the segments %v went up in %v", pending, f.catalog().Segments, took)
+			}
+		})
+	}
 }
