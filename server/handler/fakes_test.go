@@ -10,6 +10,7 @@ import (
 	"sync"
 	"sync/atomic"
 	"testing"
+	"time"
 
 	"github.com/twmb/franz-go/pkg/kerr"
 	"github.com/twmb/franz-go/pkg/kmsg"
@@ -347,6 +348,7 @@ type fakeReplica struct {
 	behind     log.Offset // by how many records the other replicas are behind
 	fetches    []partition.FetchArgs
 	listed     log.TimestampedOffset
+	listTime   time.Duration
 	listErr    error
 	deleteErr  error
 	minInsync  int
@@ -524,6 +526,7 @@ func (r *fakeReplica) watching() int {
 }
 
 func (r *fakeReplica) ListOffset(int64, log.Epoch, bool) (log.TimestampedOffset, error) {
+	time.Sleep(r.listTime)
 	return r.listed, r.listErr
 }
 

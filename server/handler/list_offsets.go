@@ -3,9 +3,11 @@ package handler
 import (
 	"context"
 	"slices"
+	"time"
 
 	"github.com/twmb/franz-go/pkg/kerr"
 	"github.com/twmb/franz-go/pkg/kmsg"
+	"golang.org/x/sync/errgroup"
 
 	"balsa/log"
 	"balsa/server/cluster"
@@ -20,6 +22,9 @@ func (b *Broker) listOffsets(ctx context.Context, _ *Request, req *kmsg.ListOffs
 	req.Topics = slices.DeleteFunc(req.Topics, func(t kmsg.ListOffsetsRequestTopic) bool { return len(t.Partitions) == 0 })
 	img := b.Metadata.Image()
 	election := electionWait{work: workOf(ctx)}
+	var lookups errgroup.Group
+	lookups.SetLimit(archiveLookups)
+	hasArchive, began := img.Feature(cluster.FeatureArchive) > 0, time.Now()
 	resp.Topics = make([]kmsg.ListOffsetsResponseTopic, len(req.Topics))
 	for i := range req.Topics {
 		rt, st := &req.Topics[i], &resp.Topics[i]
@@ -37,33 +42,51 @@ func (b *Broker) listOffsets(ctx context.Context, _ *Request, req *kmsg.ListOffs
 				continue // answered already
 			}
 			times[rp.Partition] = 0
-			sp := kmsg.NewListOffsetsResponseTopicPartition()
+			st.Partitions = append(st.Partitions, kmsg.NewListOffsetsResponseTopicPartition())
+			sp := &st.Partitions[len(st.Partitions)-1] // the slice has its full capacity, so this stays valid
 			sp.Partition, sp.Timestamp, sp.Offset, sp.LeaderEpoch = rp.Partition, -1, -1, -1
-			if n > 1 {
-				sp.ErrorCode = kerr.InvalidRequest.Code // as in Kafka: it is unclear which offset the client wants
-			} else {
-				b.listOffset(ctx, &election, img, rt.Topic, req, rp, &sp)
+			var replica Replica
+			var err error
+			switch {
+			case n > 1:
+				err = kerr.InvalidRequest // as in Kafka: it is unclear which offset the client wants
+			case !timestampAllowed(rp.Timestamp, req.Version):
+				err = kerr.UnsupportedVersion
+			default:
+				replica, err = election.awaitNamedReplica(ctx, b, img, rt.Topic, rp.Partition)
 			}
-			st.Partitions = append(st.Partitions, sp)
+			switch {
+			case err != nil:
+				sp.ErrorCode = errorCode(err)
+			case hasArchive && (rp.Timestamp >= 0 || rp.Timestamp == partition.MaxTimestamp):
+				lookups.Go(func() error {
+					if time.Since(began) < lastLookup {
+						listOffset(replica, req, rp, sp)
+					} else {
+						sp.ErrorCode = kerr.RequestTimedOut.Code
+					}
+					return nil
+				})
+			default:
+				listOffset(replica, req, rp, sp)
+			}
 		}
 	}
+	_ = lookups.Wait() // their errors are in the response
 	return resp
 }
 
+const (
+	// archiveLookups bounds the lookups by time that one request makes at once. Each may wait for two
+	// answers of the archive's store.
+	archiveLookups = 16
+	// lastLookup is when a request begins no further lookup. So it is answered within the 30 s that
+	// clients wait, and they ask again for the rest only.
+	lastLookup = 15 * time.Second
+)
+
 // listOffset fills in the answer for one partition. sp is initialized to "no such offset".
-func (b *Broker) listOffset(
-	ctx context.Context, election *electionWait, img *cluster.Image, topic string, req *kmsg.ListOffsetsRequest,
-	rp *kmsg.ListOffsetsRequestTopicPartition, sp *kmsg.ListOffsetsResponseTopicPartition,
-) {
-	if !timestampAllowed(rp.Timestamp, req.Version) {
-		sp.ErrorCode = kerr.UnsupportedVersion.Code
-		return
-	}
-	replica, err := election.awaitNamedReplica(ctx, b, img, topic, rp.Partition)
-	if err != nil {
-		sp.ErrorCode = errorCode(err)
-		return
-	}
+func listOffset(replica Replica, req *kmsg.ListOffsetsRequest, rp *kmsg.ListOffsetsRequestTopicPartition, sp *kmsg.ListOffsetsResponseTopicPartition) {
 	found, err := replica.ListOffset(rp.Timestamp, log.Epoch(rp.CurrentLeaderEpoch), req.IsolationLevel == readCommitted)
 	if err != nil {
 		sp.ErrorCode = errorCode(err)
