@@ -98,11 +98,11 @@ func (p *Plan) findSnapshots(ctx context.Context) error {
 		}
 	}
 	found := int64(Latest) // the time of the last snapshot that was taken
-	for read := range readAhead(ctx, p.reader.backward(ctx, kindSnapshots, p.Point), p.reader.snapshots) {
-		if read.name.time < found && (missing == 0 || old == 0 && read.name.time < p.Point-2*youth.Milliseconds()) {
+	for read := range readAhead(ctx, p.reader.backward(ctx, kindSnapshots, p.Point), aheadObjects, p.reader.snapshots) {
+		if read.key.time < found && (missing == 0 || old == 0 && read.key.time < p.Point-2*youth.Milliseconds()) {
 			break
 		}
-		if read.err != nil && !p.reader.skipDamaged(read.name, read.err) {
+		if read.err != nil && !p.reader.skipDamaged(read.key, read.err) {
 			return read.err
 		}
 		for _, s := range read.value {
@@ -118,7 +118,7 @@ func (p *Plan) findSnapshots(ctx context.Context) error {
 			if err := g.begin(s); err != nil {
 				return err
 			}
-			found, p.since = read.name.time, min(p.since, read.name.time)
+			found, p.since = read.key.time, min(p.since, read.key.time)
 		}
 	}
 	for _, g := range p.Groups {

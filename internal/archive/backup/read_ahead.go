@@ -10,31 +10,31 @@ import (
 // store's latency would otherwise decide how long a restore takes.
 const aheadObjects = 16
 
-// read is an object that was read.
-type read[T any] struct {
-	name  name
+// read is the result of a request.
+type read[K, T any] struct {
+	key   K
 	value T
 	err   error
 }
 
-// readAhead reads objects, several at a time, and iterates over them in their order.
-func readAhead[T any](ctx context.Context, names iter.Seq2[name, error], get func(context.Context, name) (T, error)) iter.Seq[read[T]] {
-	return func(yield func(read[T]) bool) {
+// readAhead calls get for each key, so many at a time, and iterates over the results in order.
+func readAhead[K, T any](ctx context.Context, keys iter.Seq2[K, error], requests int, get func(context.Context, K) (T, error)) iter.Seq[read[K, T]] {
+	return func(yield func(read[K, T]) bool) {
 		var running sync.WaitGroup
 		defer running.Wait()
 		ctx, cancel := context.WithCancel(ctx)
 		defer cancel()
-		var queue []chan read[T]
-		for n, err := range names {
-			result := make(chan read[T], 1)
+		var queue []chan read[K, T]
+		for key, err := range keys {
+			result := make(chan read[K, T], 1)
 			running.Go(func() {
-				r := read[T]{name: n, err: err}
+				r := read[K, T]{key: key, err: err}
 				if err == nil {
-					r.value, r.err = get(ctx, n)
+					r.value, r.err = get(ctx, key)
 				}
 				result <- r
 			})
-			if queue = append(queue, result); len(queue) < aheadObjects {
+			if queue = append(queue, result); len(queue) < requests {
 				continue
 			}
 			if !yield(<-queue[0]) {
@@ -46,6 +46,14 @@ func readAhead[T any](ctx context.Context, names iter.Seq2[name, error], get fun
 			if !yield(<-result) {
 				return
 			}
+		}
+	}
+}
+
+// each iterates over keys for readAhead.
+func each[K any](keys []K) iter.Seq2[K, error] {
+	return func(yield func(K, error) bool) {
+		for i := 0; i < len(keys) && yield(keys[i], nil); i++ {
 		}
 	}
 }

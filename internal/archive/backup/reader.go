@@ -58,33 +58,45 @@ func (r *Reader) list(ctx context.Context, hour string) ([]name, error) {
 	if names, ok := r.listed[hour]; ok || !slices.Contains(r.hours, hour) {
 		return names, nil
 	}
-	bases, err := r.store.List(ctx, Root+"/"+hour)
-	if err != nil {
-		return nil, err
-	}
-	var names []name
-	for _, base := range bases {
-		if n, ok := parseName(base); ok {
-			names = append(names, n)
+	err := r.listAll(ctx, []string{hour})
+	return r.listed[hour], err
+}
+
+// listAll lists those hours at once that are not listed yet.
+func (r *Reader) listAll(ctx context.Context, hours []string) error {
+	hours = slices.DeleteFunc(slices.Clone(hours), func(hour string) bool { _, ok := r.listed[hour]; return ok })
+	list := func(ctx context.Context, hour string) ([]string, error) { return r.store.List(ctx, Root+"/"+hour) }
+	for read := range readAhead(ctx, each(hours), aheadObjects, list) {
+		if read.err != nil {
+			return read.err
 		}
+		var names []name
+		for _, base := range read.value {
+			if n, ok := parseName(base); ok {
+				names = append(names, n)
+			}
+		}
+		r.listed[read.key] = names
 	}
-	r.listed[hour] = names
-	return names, nil
+	return nil
 }
 
 // backward iterates over the objects of a kind up to a time, the newest first. An error ends it.
 func (r *Reader) backward(ctx context.Context, k kind, to int64) iter.Seq2[name, error] {
 	return func(yield func(name, error) bool) {
-		for _, hour := range slices.Backward(r.hours) {
+		ahead := 1 // hours; it doubles, because most searches end in the first
+		for i, hour := range slices.Backward(r.hours) {
 			if to != Latest && hour > hourOf(to) {
 				continue
 			}
-			names, err := r.list(ctx, hour)
-			if err != nil {
-				yield(name{}, err)
-				return
+			if _, ok := r.listed[hour]; !ok {
+				if err := r.listAll(ctx, r.hours[max(i+1-ahead, 0):i+1]); err != nil {
+					yield(name{}, err)
+					return
+				}
+				ahead = min(2*ahead, aheadObjects)
 			}
-			for _, n := range slices.Backward(names) {
+			for _, n := range slices.Backward(r.listed[hour]) {
 				if n.kind == k && n.time <= to && !yield(n, nil) {
 					return
 				}
@@ -142,8 +154,8 @@ type Version struct {
 // Versions iterates over the metadata up to a time, the newest first. An error ends it.
 func (r *Reader) Versions(ctx context.Context, to int64) iter.Seq2[Version, error] {
 	return func(yield func(Version, error) bool) {
-		for read := range readAhead(ctx, r.backward(ctx, kindMetadata, to), r.metadata) {
-			if r.skipDamaged(read.name, read.err) {
+		for read := range readAhead(ctx, r.backward(ctx, kindMetadata, to), aheadObjects, r.metadata) {
+			if r.skipDamaged(read.key, read.err) {
 				continue
 			}
 			if !yield(read.value, read.err) || read.err != nil {

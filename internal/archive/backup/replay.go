@@ -30,9 +30,12 @@ type Target struct {
 const (
 	// groupConcurrency bounds the groups whose snapshots are read at once.
 	groupConcurrency = 8
+	// segmentRequests bounds the requests for the segments of each of them, and roundRequests those
+	// for the rounds. Together with pieceBytes they bound the memory.
+	segmentRequests, roundRequests = 4, 8
 	// clockSlack is how long before a snapshot the search for later entries begins.
 	clockSlack = time.Minute
-	// smallObject is the size up to which an object with entries is read ahead.
+	// smallObject is how much the first request for an object with entries reads.
 	smallObject = 2 << 20
 	// staleAge is the time after which a group for which no node has vouched counts as a loss.
 	staleAge = 2*vouchInterval + time.Minute
@@ -87,11 +90,20 @@ func (p *Plan) replaySnapshot(ctx context.Context, g *Group, t Target, progress 
 		progress.Add(int64(chunk.Bytes))
 		return c.take(chunk, entries)
 	}
-	var reads []func() error
-	for i := 0; t.Segments && i < len(g.Catalog.Segments); i++ {
-		stored := p.Stored(g, &g.Catalog.Segments[i])
-		reads = append(reads, func() error { return stored.Each(ctx, take) })
+	survive := func(err error) error {
+		if !store.IsLoss(err) {
+			return err
+		}
+		lost, *c = append(lost, fmt.Errorf("%s lacks its oldest records: %w", g.Name(), err)), cursor{sink: c.sink, fixed: c.fixed}
+		g.Catalog = new(catalog.Catalog)
+		return nil
 	}
+	if t.Segments {
+		if err := p.readSegments(ctx, g, take, survive); err != nil {
+			return nil, err
+		}
+	}
+	var reads []func() error
 	if t.Snapshot {
 		reads = append(reads, func() error { return p.readChunks(ctx, s.in, s.pos, s.inline, take) })
 		for _, e := range s.extents {
@@ -100,10 +112,7 @@ func (p *Plan) replaySnapshot(ctx context.Context, g *Group, t Target, progress 
 	}
 	reach := func() error { return c.reach(s) }
 	for _, read := range append(reads, reach, reach) { // the second begins an empty log if the first fails
-		if err = read(); store.IsLoss(err) {
-			lost, *c = append(lost, fmt.Errorf("%s lacks its oldest records: %w", g.Name(), err)), cursor{sink: c.sink, fixed: c.fixed}
-			g.Catalog = new(catalog.Catalog)
-		} else if err != nil {
+		if err := survive(read()); err != nil {
 			return nil, err
 		}
 	}
@@ -171,26 +180,29 @@ func (p *Plan) replayEntries(ctx context.Context, groups map[raft.GroupID]*Group
 	if err != nil {
 		return err
 	}
-	each := func(yield func(name, error) bool) {
-		for i := 0; i < len(names) && yield(names[i], nil); i++ {
+	rests := func(yield func(span[read[name, start]]) bool) {
+		for first := range readAhead(ctx, each(names), aheadObjects, p.readStart) {
+			if !yield(span[read[name, start]]{first, first.key.path(), int64(len(first.value.bytes)), first.value.size}) {
+				return
+			}
 		}
 	}
-	for read := range readAhead(ctx, each, p.readStart) {
-		err := read.err
+	return readSpans(ctx, p.reader.store, rests, roundRequests, func(first read[name, start], rest io.Reader) error {
+		err := first.err
 		if err == nil {
-			err = p.replayObject(ctx, read.name, read.value, groups, progress)
+			err = p.replayObject(ctx, first.key, io.MultiReader(bytes.NewReader(first.value.bytes), rest), groups, progress)
 		}
-		if err != nil && !p.reader.skipDamaged(read.name, err) {
-			return err
+		if p.reader.skipDamaged(first.key, err) {
+			return nil
 		}
-	}
-	return nil
+		return err
+	})
 }
 
 // start is the first bytes of an object.
 type start struct {
 	bytes []byte
-	more  bool
+	size  int64 // of the object
 }
 
 func (p *Plan) readStart(ctx context.Context, n name) (start, error) {
@@ -199,20 +211,14 @@ func (p *Plan) readStart(ctx context.Context, n name) (start, error) {
 		return start{}, err
 	}
 	defer func() { _ = body.Close() }()
-	s := start{bytes: make([]byte, min(size, smallObject)), more: size > smallObject}
-	return s, object.ReadFull(body, s.bytes)
+	s := start{bytes: make([]byte, min(size, smallObject)), size: size}
+	if err := object.ReadFull(body, s.bytes); err != nil {
+		return start{}, err
+	}
+	return s, nil
 }
 
-func (p *Plan) replayObject(ctx context.Context, n name, s start, groups map[raft.GroupID]*Group, progress *atomic.Int64) error {
-	var body io.Reader = bytes.NewReader(s.bytes)
-	if s.more {
-		rest, _, err := p.reader.store.Get(ctx, n.path(), smallObject, store.ToEnd)
-		if err != nil {
-			return err
-		}
-		defer func() { _ = rest.Close() }()
-		body = io.MultiReader(body, rest)
-	}
+func (p *Plan) replayObject(ctx context.Context, n name, body io.Reader, groups map[raft.GroupID]*Group, progress *atomic.Int64) error {
 	var table entriesTable
 	if _, _, err := object.ReadTable(body, &table); err != nil {
 		return fmt.Errorf("read %s: %w", n.path(), err)

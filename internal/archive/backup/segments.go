@@ -3,10 +3,12 @@ package backup
 import (
 	"context"
 	"fmt"
+	"io"
 	"math"
 
 	"golang.org/x/sync/errgroup"
 
+	"balsa/internal/archive/object"
 	"balsa/internal/archive/store"
 )
 
@@ -41,4 +43,32 @@ func (p *Plan) CheckSegments(ctx context.Context, groups []*Group) error {
 		}
 	}
 	return nil
+}
+
+// readSegments passes the chunks of a group's segments to take, in order. It passes the error of each
+// segment to survive, and goes on if that returns nil.
+func (p *Plan) readSegments(ctx context.Context, g *Group, take func(*object.Chunk, object.Entries) error, survive func(error) error) error {
+	type table = read[object.Stored, *object.SegmentTable]
+	segments := make([]object.Stored, len(g.Catalog.Segments))
+	for i := range segments {
+		segments[i] = p.Stored(g, &g.Catalog.Segments[i])
+	}
+	readTable := func(ctx context.Context, s object.Stored) (*object.SegmentTable, error) { return s.Table(ctx) }
+	chunks := func(yield func(span[table]) bool) {
+		for t := range readAhead(ctx, each(segments), segmentRequests, readTable) {
+			s := span[table]{known: t, path: t.key.Path()}
+			if t.err == nil {
+				s.to = t.key.Segment.Bytes
+			}
+			if !yield(s) {
+				return
+			}
+		}
+	}
+	return readSpans(ctx, p.reader.store, chunks, segmentRequests, func(t table, body io.Reader) error {
+		if t.err != nil {
+			return survive(t.err)
+		}
+		return survive(t.key.Scan(&object.Scanner{Body: body}, t.value.Chunks, take))
+	})
 }

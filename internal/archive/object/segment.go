@@ -138,7 +138,11 @@ func (s Stored) Read(ctx context.Context, chunks []SegmentChunk, buffer []byte, 
 		return err
 	}
 	defer func() { _ = body.Close() }()
-	scanner := Scanner{Body: body, Buffer: buffer}
+	return s.Scan(&Scanner{Body: body, Buffer: buffer}, chunks, visit)
+}
+
+// Scan is Read for a caller that has asked for the bytes itself.
+func (s Stored) Scan(scanner *Scanner, chunks []SegmentChunk, visit func(*Chunk, Entries) error) error {
 	for i := range chunks {
 		entries, err := scanner.Next(&chunks[i].Chunk)
 		if err != nil {
@@ -149,13 +153,4 @@ func (s Stored) Read(ctx context.Context, chunks []SegmentChunk, buffer []byte, 
 		}
 	}
 	return nil
-}
-
-// Each is Read for the whole segment.
-func (s Stored) Each(ctx context.Context, visit func(*Chunk, Entries) error) error {
-	table, err := s.Table(ctx)
-	if err != nil {
-		return err
-	}
-	return s.Read(ctx, table.Chunks, nil, visit)
 }

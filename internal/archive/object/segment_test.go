@@ -2,6 +2,7 @@ package object
 
 import (
 	"bytes"
+	"context"
 	"errors"
 	"strings"
 	"testing"
@@ -44,7 +45,7 @@ func TestChunksHoldWholeBatches(t *testing.T) {
 		t.Errorf("%+v, %v", segment, epochs)
 	}
 	var ends []log.Offset
-	must(t, Stored{s, "f", &segment}.Each(t.Context(), func(c *Chunk, entries Entries) error {
+	must(t, readAll(t.Context(), Stored{s, "f", &segment}, func(c *Chunk, entries Entries) error {
 		if ends = append(ends, c.Next); len(entries) != int(c.Bytes) {
 			t.Errorf("%+v has %d bytes", c, len(entries))
 		}
@@ -62,7 +63,7 @@ func TestEveryDamagedByteIsNoticed(t *testing.T) {
 	stored := Stored{s, "f", &segment}
 	for pos := range segment.Bytes + int64(segment.TableBytes) {
 		s.Damage(stored.Path(), pos)
-		if err := stored.Each(t.Context(), func(*Chunk, Entries) error { return nil }); !errors.Is(err, store.ErrDamaged) {
+		if err := readAll(t.Context(), stored, func(*Chunk, Entries) error { return nil }); !errors.Is(err, store.ErrDamaged) {
 			t.Errorf("byte %d: %v", pos, err)
 		}
 		s.Damage(stored.Path(), pos)
@@ -112,3 +113,11 @@ func FuzzSegment(f *testing.F) {
 type rawTable []byte
 
 func (t rawTable) Fields(f *wire.Fields) { f.Rest((*[]byte)(&t)) }
+
+func readAll(ctx context.Context, s Stored, visit func(*Chunk, Entries) error) error {
+	table, err := s.Table(ctx)
+	if err != nil {
+		return err
+	}
+	return s.Read(ctx, table.Chunks, nil, visit)
+}
