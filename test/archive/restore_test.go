@@ -375,7 +375,7 @@ func (s *suite) checkJobs(h *shop, point time.Time) {
 	s.Logf("jobs: all %d open jobs came; %d were done before the end", n, len(h.accepted))
 }
 
-// workOff accepts the messages of a queue until those that are due have come.
+// workOff accepts the messages of a queue until all due messages have come.
 func (s *suite) workOff(queue string, due map[place]bool, each func(place)) {
 	s.Helper()
 	ctx := s.Within(patience)

@@ -12,9 +12,9 @@ import (
 // pieceBytes is the size of one request for a span.
 const pieceBytes = 4 << 20
 
-// span is a range of an object, and what is known of the object already. It may be empty.
+// span is a range of an object. It may be empty.
 type span[T any] struct {
-	known    T
+	known    T // is passed to visit with the bytes
 	path     string
 	from, to int64
 }
@@ -33,9 +33,13 @@ func (p *piece[T]) isLast() bool { return p.to >= p.span.to }
 func readSpans[T any](ctx context.Context, s store.Store, spans iter.Seq[span[T]], requests int, visit func(T, io.Reader) error) error {
 	pieces := func(yield func(piece[T], error) bool) {
 		for whole := range spans {
-			for p, first := (piece[T]{span: whole, to: whole.from}), true; first || !p.isLast(); first = false {
-				if p.from, p.to = p.to, min(p.to+pieceBytes, whole.to); !yield(p, nil) {
+			for from := whole.from; ; from += pieceBytes { // an empty span has one piece too
+				p := piece[T]{span: whole, from: from, to: min(from+pieceBytes, whole.to)}
+				if !yield(p, nil) {
 					return
+				}
+				if p.isLast() {
+					break
 				}
 			}
 		}
@@ -56,8 +60,8 @@ func readSpans[T any](ctx context.Context, s store.Store, spans iter.Seq[span[T]
 	return nil
 }
 
-// readRange returns the bytes of an object between two positions. With an error it returns those
-// that came before. The error is io.EOF if the object is too short.
+// readRange returns the bytes of an object between two positions. After an error it still returns
+// the bytes that have arrived. The error is io.EOF if the object is too short.
 func readRange(ctx context.Context, s store.Store, path string, from, to int64) ([]byte, error) {
 	if from >= to {
 		return nil, nil

@@ -36,8 +36,8 @@ type content struct {
 	file  *chunkFile
 }
 
-// shelf holds items up to a limit. It drops those that were read first, the least recently used
-// before the others, and then those that were loaded ahead.
+// shelf holds items up to a limit. To make room it drops used items, the least recently used
+// first. It drops unused items only if that is not enough.
 type shelf struct {
 	limit, bytes int64
 	unread       int64 // the bytes of items that no reader has got yet

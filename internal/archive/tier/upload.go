@@ -88,7 +88,8 @@ func (t *Tier) upload(p *tenure, v *replica.View) *step {
 			return err
 		}
 		p.uploaded = true
-		backlog := max(t.pendingBytes(p), t.Pending()/concurrency) // the partition's, or a share of the node's
+		own, _ := bytesBetween(p.Log, from, to)      // without it the pace is the lowest
+		backlog := max(own, t.Pending()/concurrency) // the partition's, or a share of the node's
 		segment, epochs, err := u.Put(ctx, store.Paced(t.Store, backlog, backlogTime))
 		if err != nil {
 			// The object may exist, or come into being later.

@@ -52,7 +52,7 @@ func (s *stalls) look(ctx context.Context) {
 	}
 	now := s.progress.positions()
 	stalled := s.search(ctx, now)
-	if stalled == nil {
+	if stalled == nil && s.from.Kind == fromTime {
 		stalled = s.searchByTime(ctx, now)
 	}
 	if stalled != nil && s.stalled == nil {
@@ -104,7 +104,7 @@ func (s *stalls) searchByTime(ctx context.Context, now map[operator.Partition]in
 			names[p.Topic] = true
 		}
 	}
-	if s.from.Kind != fromTime || len(names) == 0 {
+	if len(names) == 0 {
 		return nil
 	}
 	_, err := s.cluster.OffsetsAtByName(ctx, time.UnixMilli(s.from.millis), slices.Collect(maps.Keys(names)), unknown)
