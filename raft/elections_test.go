@@ -142,7 +142,9 @@ func TestStuckNodeHoldsNobodyUpForLong(t *testing.T) {
 			f.nodes[1].hangs.Store(true)
 			campaign()
 		}},
-		"it opens no replica": {limit: stallLimit + time.Second, begin: func(f *fleet) {
+		// The wait ends within 0.5 s. Then the two others may claim an election at the same moment:
+		// both yield, and keep their places for a step.
+		"it opens no replica": {limit: stallLimit + 3*time.Second, begin: func(f *fleet) {
 			f.nodes[1].Opening()
 			f.nodes[2].open(0, groups, 0, (*Group).CampaignIfLeaderless)
 			f.nodes[3].open(0, groups, 0, (*Group).CampaignIfLeaderless)

@@ -18,7 +18,7 @@ func TestArchivePage(t *testing.T) {
 	ports, err := harness.FreePorts(2)
 	must(t, err)
 	waits := map[string]string{
-		"sleep 20": `until [ -d archive/segments ] && [ -z "$(find data/logs -name '*.log' -size +100k | xargs -r grep -l 99999)" ]; do sleep 0.2; done`,
+		"sleep 20": `until [ -d archive/segments ] && [ -z "$(find data/logs -name '*.log' -size +100k -exec grep -l 99999 {} + 2>/dev/null)" ]; do sleep 0.2; done`,
 		"sleep 10": `began=$SECONDS; until curl -s $BALSA_ADMIN_LISTEN/metrics |
 			awk -v past=$((SECONDS - began - 7)) '/^balsa_backup_lag_seconds/ { ok = $2 < past } END { exit !ok }'; do sleep 0.2; done`,
 	}
