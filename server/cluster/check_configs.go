@@ -78,6 +78,9 @@ func checkGroupConfigs(configs map[string]string) *failure {
 			}
 		}
 	}
+	if f := checkExceptions(configs); f != nil {
+		return f
+	}
 	return checkEach(groupConfigs, kerr.InvalidConfig, "group", configs)
 }
 

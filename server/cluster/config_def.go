@@ -283,7 +283,11 @@ func (t *configTable) find(name string) *ConfigDef {
 func (t *configTable) unknown(what, name string) error {
 	nearest, best := "", len(name)/2+1 // a name that differs in more than half of its letters is no suggestion
 	for _, d := range t.sorted {
-		if n := editDistance(name, d.Name); n < best {
+		n := editDistance(name, d.Name)
+		if d.Prefix == name+"." { // the name lacks its last part
+			n = 0
+		}
+		if n < best {
 			nearest, best = d.Name, n
 		}
 	}

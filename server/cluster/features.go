@@ -29,7 +29,7 @@ const (
 	// FeatureQueue is queue.version, which only balsa has. It allows the configs that name it as
 	// their ConfigDef.Feature: level 1 those of topics, and level 2 the filters of share groups. A
 	// request that sets one raises it, if all brokers support it. At level 2 they also check
-	// protocol.TagDelivery, and can read share.Run.FirstSecond.
+	// protocol.TagDelivery, and can read share.Run.FirstSecond. For level 3 see JobsLevel.
 	FeatureQueue = "queue.version"
 	// FeatureArchive is archive.version, which only balsa has. Level 1 means that the cluster has
 	// an archive, so partitions may have a list of archived segments. A broker with the setting
@@ -39,6 +39,10 @@ const (
 	// expect one.
 	FeatureMetadata = "metadata.version"
 )
+
+// JobsLevel is the level of queue.version at which all brokers know fair turns, limits by key,
+// priorities, schedules and delays of more than 12 hours.
+const JobsLevel = 3
 
 // Feature is a feature with the levels that this release supports. New clusters begin with the
 // Default level.
@@ -54,7 +58,7 @@ func SupportedFeatures() []Feature {
 		{FeatureArchive, 0, 1, 0},
 		{FeatureGroup, 0, 1, 1},
 		{FeatureMetadata, 7, 30, 30},
-		{FeatureQueue, 0, 2, 2},
+		{FeatureQueue, 0, JobsLevel, JobsLevel},
 		{FeatureSecurity, 0, OwnersLevel, 1},
 		{FeatureShare, 0, 1, 1},
 		{FeatureStreams, 0, 1, 1},

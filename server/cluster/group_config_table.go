@@ -1,8 +1,10 @@
 package cluster
 
+import "balsa/internal/keylimit"
+
 // groupConfigs are the group configs of Kafka 4 (resource type GROUP, 32), those of dead letters
-// (KIP-1191), and two that only balsa has: share.filter.TOPIC and share.ordering. Unlike in KIP-1191, dead letters copy the
-// record by default. Some bounds of share groups are wider than Kafka's, so that queues can have
+// (KIP-1191), and balsa's own: share.ordering and those with a Feature. Unlike in KIP-1191, dead
+// letters copy the record by default. Some bounds of share groups are wider than Kafka's, so that queues can have
 // visibility timeouts of up to 12 hours and many records in flight.
 var groupConfigs = newConfigTable([]ConfigDef{
 	{
@@ -38,6 +40,10 @@ var groupConfigs = newConfigTable([]ConfigDef{
 		Doc: "How many times a record is delivered to a share group before it is given up.",
 	},
 	{
+		Name: keylimit.ConfigFair, Type: typeBool, Default: "false", Hidden: true, Feature: FeatureQueue, Level: JobsLevel,
+		Doc: "Whether the keys of waiting records take turns, so that a key with many records does not hold up the others.",
+	},
+	{
 		Name: "share.filter.TOPIC", Prefix: ShareFilterPrefix, Type: typeString, Default: "{}", Feature: FeatureQueue, Level: 2, check: filterPolicy,
 		Doc: "Which records of this topic a share group gets: a filter policy as that of Amazon SNS, with the names of headers, and $key for the record's key.",
 	},
@@ -48,6 +54,24 @@ var groupConfigs = newConfigTable([]ConfigDef{
 	{
 		Name: "share.isolation.level", Type: typeString, Default: "read_uncommitted", check: oneOf("read_committed", "read_uncommitted"),
 		Doc: "Whether a share group gets only records of committed transactions (read_committed) or also those of open and aborted ones (read_uncommitted).",
+	},
+	{
+		Name: keylimit.ConfigInFlight, Type: typeString, Default: keylimit.None, Hidden: true, Feature: FeatureQueue, Level: JobsLevel, check: keyInFlight,
+		Doc: "How many records with the same key can be in flight, or none for no limit. The records of a partition that have no key count as one key.",
+	},
+	{
+		Name: keylimit.ConfigInFlight + keylimit.For + "KEY", Prefix: keylimit.ConfigInFlight + keylimit.For, Type: typeString, Default: keylimit.None,
+		Feature: FeatureQueue, Level: JobsLevel, check: keyInFlight,
+		Doc: "Takes the place of share.key.max.in.flight for this key. With 0 its records wait.",
+	},
+	{
+		Name: keylimit.ConfigRate, Type: typeString, Default: keylimit.None, Hidden: true, Feature: FeatureQueue, Level: JobsLevel, check: keyRate,
+		Doc: "How many records with the same key are delivered in any period of a length, such as 100/1m, or none for no limit. Repeated deliveries count, too.",
+	},
+	{
+		Name: keylimit.ConfigRate + keylimit.For + "KEY", Prefix: keylimit.ConfigRate + keylimit.For, Type: typeString, Default: keylimit.None,
+		Feature: FeatureQueue, Level: JobsLevel, check: keyRate,
+		Doc: "Takes the place of share.key.rate for this key.",
 	},
 	{
 		Name: "share.ordering", Type: typeString, Default: OrderingNone, check: oneOf(OrderingNone, OrderingKey),

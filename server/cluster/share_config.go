@@ -94,7 +94,7 @@ func (r *Resolver) ShareConfig(img *Image, group string, queue bool) ShareConfig
 // they stay unset: a stored "latest" would skip the messages that wait in a queue.
 func (r *Resolver) dropEchoedDefaults(img *Image, group string, configs map[string]string) {
 	for _, d := range groupConfigs.sorted {
-		if _, set := configs[d.Name]; !set && d.Prefix == "" {
+		if _, set := configs[d.Name]; !set && d.Prefix == "" && !d.Hidden {
 			return
 		}
 	}

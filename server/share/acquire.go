@@ -298,9 +298,9 @@ func (a *acquiring) add(b Batch, next Acquisition) {
 }
 
 // skip archives offsets without records.
-func (a *acquiring) skip(first, last Offset) {
-	a.archiveAvailable(first, last)
-	if first = max(first, a.p.end); first <= last {
-		a.set(Run{First: first, Last: last, State: Archived})
+func (d *decision) skip(first, last Offset) {
+	d.archiveAvailable(first, last)
+	if first = max(first, d.p.end); first <= last {
+		d.set(Run{First: first, Last: last, State: Archived})
 	}
 }

@@ -1,0 +1,39 @@
+package keylimit
+
+// Reason says why the messages of a key wait although they are due.
+type Reason string
+
+// The reasons. Metrics use them as labels.
+const (
+	ByInFlight Reason = "in_flight" // the key has as many messages in flight as it may
+	ByRate     Reason = "rate"      // the key has had as many deliveries as its rate allows
+	ByOrder    Reason = "order"     // an earlier message of the key is in flight or delayed
+)
+
+// Report says why messages of one partition wait for one group. It covers the messages that the
+// partition's leader has indexed.
+type Report struct {
+	// Held counts the waiting messages whose key is held back.
+	Held map[Reason]int64 `json:"held,omitempty"`
+	// Keys has the keys with most of these messages, the largest first.
+	Keys []HeldKey `json:"keys,omitempty"`
+	// High and Low count the waiting messages with these priorities.
+	High int64 `json:"high,omitempty"`
+	Low  int64 `json:"low,omitempty"`
+	// Full means that the index is at its limit: later messages wait until earlier ones are done.
+	Full bool `json:"full,omitempty"`
+}
+
+// HeldKey is a key whose messages wait.
+type HeldKey struct {
+	Key      []byte `json:"key"` // nil: the messages without a key
+	Reason   Reason `json:"reason"`
+	Waiting  int64  `json:"waiting"`
+	InFlight int    `json:"in_flight"`
+	// MaxInFlight is set for ByInFlight, and Rate for ByRate.
+	MaxInFlight int    `json:"max_in_flight,omitempty"`
+	Rate        string `json:"rate,omitempty"`
+	// Until is when the rate or the delay of the earlier message lets the next one go, in ms since
+	// 1970. It is 0 if the key waits for a worker.
+	Until int64 `json:"until,omitempty"`
+}

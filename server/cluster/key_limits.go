@@ -1,0 +1,39 @@
+package cluster
+
+import (
+	"github.com/twmb/franz-go/pkg/kerr"
+
+	"balsa/internal/keylimit"
+)
+
+func keyInFlight(value string) error {
+	_, err := keylimit.ParseInFlight(value)
+	return err
+}
+
+func keyRate(value string) error {
+	_, err := keylimit.ParseRate(value)
+	return err
+}
+
+// maxExceptionKey is the length of the longest key in an exception, in bytes.
+const maxExceptionKey = 1024
+
+// checkExceptions bounds the exceptions from the limits by key, because all brokers keep them in
+// memory.
+func checkExceptions(configs map[string]string) *failure {
+	n := 0
+	for _, name := range sortedKeys(configs) {
+		key, ok := keylimit.KeyOf(name)
+		if !ok {
+			continue
+		}
+		if len(key) > maxExceptionKey {
+			return failf(kerr.InvalidConfig, "The key of %.60s... has %d bytes, the limit is %d.", name, len(key), maxExceptionKey)
+		}
+		if n++; n > keylimit.MaxExceptions {
+			return failf(kerr.InvalidConfig, "A group can have %d exceptions for single keys. Remove some that are not needed.", keylimit.MaxExceptions)
+		}
+	}
+	return nil
+}

@@ -1,0 +1,50 @@
+package delivery
+
+import (
+	"fmt"
+
+	"github.com/twmb/franz-go/pkg/kerr"
+
+	"balsa/log"
+	"balsa/server/share"
+)
+
+// Cancel makes a group skip a record that waits for its delivery. The record gets no dead letter.
+//
+// Errors: INVALID_RECORD_STATE if the record is in flight or done, or if there is none at this offset;
+// NOT_LEADER_OR_FOLLOWER, GROUP_ID_NOT_FOUND, KAFKA_STORAGE_ERROR.
+func (e *Engine) Cancel(group string, offset log.Offset) (*Decision, error) {
+	e.mu.Lock()
+	defer e.mu.Unlock()
+	s, err := e.update(group)
+	if err != nil {
+		return nil, err
+	}
+	if offset >= e.Log.HighWatermark() {
+		return nil, fmt.Errorf("%w: there is no message at offset %d", kerr.InvalidRecordState, offset)
+	}
+	switch s.leader.At(offset).State {
+	case share.Available:
+	case share.Acquired:
+		return nil, fmt.Errorf("%w: the message at offset %d is in flight", kerr.InvalidRecordState, offset)
+	default:
+		return nil, fmt.Errorf("%w: the message at offset %d is done or cancelled already", kerr.InvalidRecordState, offset)
+	}
+	p := e.propose(s, s.leader.Skip([]share.Range{{First: offset, Last: offset}}))
+	e.wakeNextFetch(s) // the next record of its key may be free
+	return &Decision{proposals: []Proposal{p}}, nil
+}
+
+// Done says whether all share groups have acknowledged a record or given it up, by the replicated
+// state. It is false without groups.
+func (e *Engine) Done(offset log.Offset) bool {
+	r := &e.replicated
+	r.mu.Lock()
+	defer r.mu.Unlock()
+	for _, s := range r.groups {
+		if at, ok := s.At(offset); offset >= s.Start() && (!ok || at.State == share.Available || at.State == share.Acquired) {
+			return false
+		}
+	}
+	return len(r.groups) > 0
+}
