@@ -65,7 +65,7 @@ func (q *queueTopics) topic(image *cluster.Image, t *cluster.Topic) (found sqs.T
 		return sqs.Topic{}, false
 	}
 	found = sqs.Topic{ID: t.ID, Extras: sqs.ParseExtras(t.Configs[sqs.ConfigExtras]), Delays: c.DelayMs > 0, Content: c.DeduplicateContent}
-	found.Lock = image.GroupConfigs[t.Name][queue.ConfigVisibility]
+	found.Deduplicates, found.Lock = c.DeduplicateIDs, image.GroupConfigs[t.Name][queue.ConfigVisibility]
 	q.found[t.Name] = found
 	return found, true
 }

@@ -28,6 +28,7 @@ type queueCmd struct {
 	Peek        queuePeekCmd        `cmd:"" help:"Show messages without receiving them."`
 	Purge       queuePurgeCmd       `cmd:"" help:"Delete all messages; shows how many unless --execute."`
 	Stats       queueStatsCmd       `cmd:"" help:"Show how many messages wait, are in flight, delayed or dead."`
+	Limit       queueLimitCmd       `cmd:"" help:"Show or change how many messages of one key are delivered."`
 	DeadLetters queueDeadLettersCmd `cmd:"" help:"List the dead letters of a queue."`
 	Redrive     queueRedriveCmd     `cmd:"" help:"Move dead letters back to their queue."`
 	Subscribe   queueSubscribeCmd   `cmd:"" help:"Give a queue messages of another topic."`
@@ -115,6 +116,9 @@ func queueHint(err error) string {
 	}
 	if _, ok := errors.AsType[*queue.BeyondError](err); ok {
 		return "receive and acknowledge dead letters to delete them"
+	}
+	if _, ok := errors.AsType[*queue.LevelError](err); ok {
+		return "upgrade all nodes, and then run this once as a user who may alter the cluster"
 	}
 	if errors.Is(err, queue.ErrNotHeld) {
 		return notHeldHint

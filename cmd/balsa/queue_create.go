@@ -1,6 +1,7 @@
 package main
 
 import (
+	"cmp"
 	"context"
 	"errors"
 	"fmt"
@@ -37,6 +38,8 @@ type queueCreateCmd struct {
 	TTL           flagvalue.Lifetime `name:"ttl" placeholder:"DURATION" help:"How long a message waits at most, such as 12h or 7d (default: without limit)."`
 	Deduplicate   string             `placeholder:"id|content" help:"Store a message only once if its id (see queue send --deduplication-id), or also its content, is repeated within the window."`
 	Window        flagvalue.Period   `placeholder:"DURATION" help:"How long repeated messages are recognised (default: the broker's, 5m)."`
+	Fair          bool               `help:"Let the keys of waiting messages take turns, so that a busy key does not hold up the others."`
+	keyLimits
 	messageFilter
 	IfNotExists bool `help:"Succeed if the queue exists already. Missing groups are created, and the groups' configs are set."`
 }
@@ -45,6 +48,7 @@ type queueCreateCmd struct {
 func (c *queueCreateCmd) Help() string {
 	return `Examples:
   balsa queue create jobs --visibility 5m
+  balsa queue create exports --fair --per-key 5 --rate 100/1m
   balsa queue create orders --group billing --group shipping --group search --ttl 7d
   balsa queue create orders --if-not-exists --group fraud --filter '{"price": [{"numeric": [">", 1000]}]}'`
 }
@@ -119,7 +123,7 @@ func (c *queueCreateCmd) printExisting(std *stdio.Streams, found queue.Created) 
 }
 
 func (c *queueCreateCmd) check() error {
-	if err := c.messageFilter.check(); err != nil {
+	if err := cmp.Or(c.messageFilter.check(), c.keyLimits.check()); err != nil {
 		return err
 	}
 	switch {
@@ -143,6 +147,7 @@ func (c *queueCreateCmd) spec() queue.Spec {
 		MaxDeliveries: c.MaxDeliveries, MaxInFlight: c.MaxInFlight, Ordered: c.Ordered, TTL: c.TTL.Duration(),
 		DeadLetters: c.DeadLetters.name, NoDeadLetters: c.NoDeadLetters, IfNotExists: c.IfNotExists,
 		Deduplicate: c.Deduplicate, Window: c.Window.Duration(), Filter: c.policy(),
+		Fair: c.Fair, PerKey: c.PerKey, Rate: c.Rate,
 	}
 	if c.DeadLetters.set && spec.DeadLetters == "" {
 		spec.DeadLetters = c.Name + queue.DeadLetterSuffix

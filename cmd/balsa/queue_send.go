@@ -26,12 +26,14 @@ type queueSendCmd struct {
 	Key          string           `short:"k" help:"Key for all messages; an ordered queue delivers those with the same key in order."`
 	KeySeparator string           `short:"K" placeholder:"SEP" help:"Split each message at the first SEP into key and value."`
 	Header       []string         `short:"H" sep:"none" placeholder:"NAME=VALUE" help:"Header for all messages, may be repeated."`
-	Delay        flagvalue.Period `xor:"when" placeholder:"DURATION" help:"Deliver the messages after this time, up to 12h."`
+	Delay        flagvalue.Period `xor:"when" placeholder:"DURATION" help:"Deliver the messages after this time, such as 15m or 365d; up to 10 years."`
 	At           string           `xor:"when" placeholder:"TIME" help:"Deliver the messages at a time, such as 18:30, 2026-01-31 08:00 or the output of date +%s."`
+	Priority     string           `placeholder:"high|normal|low" help:"How urgent the messages are; more urgent ones are delivered first."`
 	ID           string           `name:"deduplication-id" placeholder:"ID" help:"Id of the message; a queue with --deduplicate stores it only once."`
 	Quiet        bool             `short:"q" help:"No summary."`
 
-	due string // for the summary: how --delay or --at was understood
+	due   string        // for the summary: how --delay or --at was understood
+	ahead time.Duration // until the messages are due
 }
 
 // Help is shown below the flags.
@@ -39,6 +41,7 @@ func (c *queueSendCmd) Help() string {
 	return `Examples:
   balsa queue send jobs "resize cat.png" "resize dog.png"
   balsa queue send mails --delay 15m <reminders.txt
+  balsa queue send mails --priority high "reset the password of ada"
   balsa queue send payments --key-separator : alice:10 bob:7
   balsa queue send orders --deduplication-id order-17 "17: two apples"
 
@@ -60,6 +63,13 @@ func (c *queueSendCmd) Run(ctx context.Context, std *stdio.Streams) error {
 		}
 		headers = append(headers, queue.DeduplicationID(c.ID))
 	}
+	if c.Priority != "" {
+		priority, err := queue.ParsePriority(c.Priority)
+		if err != nil {
+			return exit.Usagef("", "--priority: %w", err)
+		}
+		headers = append(headers, priority.Header())
+	}
 	later, err := c.when(time.Now())
 	if err != nil {
 		return err
@@ -78,7 +88,7 @@ func (c *queueSendCmd) Run(ctx context.Context, std *stdio.Streams) error {
 		return err
 	}
 	defer q.close()
-	if err := c.check(ctx, q, later != nil); err != nil {
+	if err := c.check(ctx, q, later != nil || c.Priority != ""); err != nil {
 		return err
 	}
 	tally := produce.NewTally()
@@ -87,10 +97,11 @@ func (c *queueSendCmd) Run(ctx context.Context, std *stdio.Streams) error {
 	return c.finish(std, producer, tally, sendErr)
 }
 
-// when returns the header with the delay or the delivery time, or nothing. It also sets c.due.
+// when returns the header with the delay or the delivery time, or nothing. It also sets c.due and
+// c.ahead.
 func (c *queueSendCmd) when(now time.Time) ([]kgo.RecordHeader, error) {
-	const tooFar = "a message can be held back for 12h at most"
-	if c.Delay.Duration() > queue.MaxDelay {
+	tooFar := queue.ErrTooFar.Error()
+	if c.ahead = c.Delay.Duration(); c.ahead > queue.MaxFarDelay {
 		return nil, exit.Usagef(tooFar, "--delay is too long")
 	}
 	if c.Delay > 0 {
@@ -104,21 +115,24 @@ func (c *queueSendCmd) when(now time.Time) ([]kgo.RecordHeader, error) {
 	if err != nil {
 		return nil, exit.Usagef("", "--at %w", err)
 	}
-	if at.Sub(now) > queue.MaxDelay {
+	if c.ahead = at.Sub(now); c.ahead > queue.MaxFarDelay {
 		return nil, exit.Usagef(tooFar, "--at is too far ahead: %s", human.Describe(at, now))
 	}
 	c.due = ", due at " + human.Describe(at, now)
 	return []kgo.RecordHeader{queue.DeliverAt(at)}, nil
 }
 
-// check fails if the topic does not exist, because sending would create it. A delay needs a queue:
-// other topics ignore it.
-func (c *queueSendCmd) check(ctx context.Context, q *queueClient, delayed bool) error {
+// check fails if the topic does not exist, because sending would create it. A delay or a priority
+// needs a queue: other topics ignore it.
+func (c *queueSendCmd) check(ctx context.Context, q *queueClient, needsQueue bool) error {
 	ctx, cancel := q.limited(ctx)
 	defer cancel()
 	err := q.Exists(ctx, c.Name)
-	if _, other := errors.AsType[*queue.NotQueueError](err); other && !delayed {
+	if _, other := errors.AsType[*queue.NotQueueError](err); other && !needsQueue {
 		return nil
+	}
+	if err == nil {
+		err = q.CheckDelay(ctx, c.ahead)
 	}
 	return q.explain(ctx, err)
 }

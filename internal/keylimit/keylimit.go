@@ -64,6 +64,14 @@ func ParseInFlight(text string) (int, error) {
 	return n, nil
 }
 
+// FormatInFlight returns a text that ParseInFlight reads.
+func FormatInFlight(n int) string {
+	if n == Unlimited {
+		return None
+	}
+	return strconv.Itoa(n)
+}
+
 // ParseRate reads a rate such as 100/1m or 5/s, or None.
 func ParseRate(text string) (Rate, error) {
 	if isNone(text) {

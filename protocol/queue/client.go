@@ -38,6 +38,8 @@ type Queues struct {
 	near   int32                         // the broker in this process, or -1
 	turn   atomic.Uint32                 // chooses the partition of the next messages without a key
 
+	atJobsLevel atomic.Bool // see needJobsLevel
+
 	sends   rounds[string, *sendCall] // by queue
 	settles rounds[settleKey, *settleCall]
 

@@ -15,6 +15,7 @@ import (
 
 	"balsa/internal/deadletter"
 	"balsa/internal/explained"
+	"balsa/internal/keylimit"
 )
 
 // Spec describes a queue to create. The brokers' defaults apply to fields that are zero.
@@ -32,6 +33,9 @@ type Spec struct {
 	MaxInFlight   int           // how many messages of a partition can be received and not acknowledged
 	Ordered       bool          // messages with the same key are delivered in order, one at a time
 	TTL           time.Duration // how long a message waits at most; 0: without limit
+	Fair          bool          // the keys of waiting messages take turns
+	// PerKey and Rate limit the messages of each key: see Limit.
+	PerKey, Rate string
 	// Deduplicate says which messages are stored only once within Window. DeduplicateID: messages
 	// with the same DeduplicationID. DeduplicateContent: also messages with the same value. A
 	// repeated message must go to the same partition, as Send does it if there is a key or an id.
@@ -188,6 +192,15 @@ func (c *creation) groupConfigs(group string) map[string]string {
 	maps.DeleteFunc(configs, func(_, value string) bool { return value == "0" })
 	if c.spec.Ordered {
 		configs[ConfigOrdering] = "key"
+	}
+	if c.spec.Fair {
+		configs[keylimit.ConfigFair] = "true"
+	}
+	if c.spec.PerKey != "" {
+		configs[keylimit.ConfigInFlight] = c.spec.PerKey
+	}
+	if c.spec.Rate != "" {
+		configs[keylimit.ConfigRate] = c.spec.Rate
 	}
 	if c.spec.DeadLetters != "" && c.routed[group] == "" {
 		configs[ConfigDeadLetters] = c.spec.DeadLetters

@@ -6,11 +6,13 @@ import (
 	"fmt"
 	"maps"
 	"slices"
+	"strings"
 
 	"github.com/twmb/franz-go/pkg/kerr"
 	"github.com/twmb/franz-go/pkg/kmsg"
 
 	"balsa/internal/explained"
+	"balsa/internal/keylimit"
 )
 
 // Deleted is the result of Delete.
@@ -232,7 +234,11 @@ func (q *Queues) deleteTopic(ctx context.Context, queue string) error {
 // forgetConfigs removes the configs of deleted groups, which outlive them. A new queue of the same
 // name must not inherit them.
 func (q *Queues) forgetConfigs(ctx context.Context, groups []string) error {
-	filters, err := q.filters(ctx, groups...)
+	// Brokers list these configs only if they are set. Those that do not know one refuse to remove it.
+	optional, err := q.someGroupConfigs(ctx, groups, func(name string) (string, bool) {
+		prefixes := []string{ConfigFilter, keylimit.ConfigFair, keylimit.ConfigInFlight, keylimit.ConfigRate}
+		return name, slices.ContainsFunc(prefixes, func(prefix string) bool { return strings.HasPrefix(name, prefix) })
+	})
 	if err != nil {
 		return err
 	}
@@ -240,8 +246,8 @@ func (q *Queues) forgetConfigs(ctx context.Context, groups []string) error {
 		forgotten := map[string]string{
 			ConfigOffsetReset: "", ConfigVisibility: "", ConfigMaxDeliveries: "", ConfigMaxInFlight: "", ConfigOrdering: "", ConfigDeadLetters: "",
 		}
-		for topic := range filters[group] {
-			forgotten[ConfigFilter+topic] = ""
+		for name := range optional[group] {
+			forgotten[name] = ""
 		}
 		if err := q.setGroupConfigs(ctx, group, forgotten, false); err != nil {
 			return err

@@ -14,6 +14,8 @@ var (
 	ErrUnsupported = errors.New("the brokers do not serve share groups")
 	// ErrReceipt is returned for text that is not a complete receipt.
 	ErrReceipt = errors.New("not a receipt")
+	// ErrTooFar is returned for a delay beyond MaxFarDelay.
+	ErrTooFar = errors.New("a message can be held back for 10 years at most")
 	// ErrNotHeld means that a receipt is no longer valid. It wraps INVALID_RECORD_STATE.
 	ErrNotHeld error = notHeld{}
 )

@@ -17,6 +17,12 @@ const ConfigFilter = "share.filter."
 // filters returns the filters of groups, by group and topic. Groups whose configs the client may not
 // see are left out.
 func (q *Queues) filters(ctx context.Context, groups ...string) (map[string]map[string]string, error) {
+	return q.someGroupConfigs(ctx, groups, func(name string) (string, bool) { return strings.CutPrefix(name, ConfigFilter) })
+}
+
+// someGroupConfigs returns the configs that choose accepts, by group and by the name that choose gives
+// them. Groups whose configs the client may not see are left out.
+func (q *Queues) someGroupConfigs(ctx context.Context, groups []string, choose func(name string) (string, bool)) (map[string]map[string]string, error) {
 	found := make(map[string]map[string]string, len(groups))
 	if len(groups) == 0 {
 		return found, nil
@@ -35,8 +41,8 @@ func (q *Queues) filters(ctx context.Context, groups ...string) (map[string]map[
 		}
 		found[r.ResourceName] = map[string]string{}
 		for _, c := range r.Configs {
-			if topic, ok := strings.CutPrefix(c.Name, ConfigFilter); ok && c.Value != nil {
-				found[r.ResourceName][topic] = *c.Value
+			if name, ok := choose(c.Name); ok && c.Value != nil {
+				found[r.ResourceName][name] = *c.Value
 			}
 		}
 	}

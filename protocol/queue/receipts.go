@@ -40,7 +40,7 @@ func (q *Queues) Receive(ctx context.Context, queue string, o ReceiveOptions) ([
 	}
 	messages, err := member.Receive(ctx, limit, o.Wait)
 	if err == nil {
-		messages = append(messages, member.Close(limit-len(messages))...)
+		messages = member.urgentFirst(append(messages, member.Close(limit-len(messages))...))
 	} else {
 		member.Close(0)
 	}

@@ -38,7 +38,8 @@ type answer struct {
 // leader.
 const pollTime = 5 * time.Second
 
-// Receive returns up to limit messages as soon as there is one, or none when wait is over.
+// Receive returns up to limit messages as soon as there is one, or none when wait is over. The
+// most urgent messages come first.
 //
 // First it fetches from one leader after another without waiting, so that it acquires no more than
 // limit. If there is no message it polls all leaders at once. Then two may answer together, or one
@@ -60,7 +61,7 @@ func (m *Member) Receive(ctx context.Context, limit int, wait time.Duration) ([]
 		}
 		err := m.attempt(ctx, limit, fetchFirst, deadline)
 		if messages := m.takeBuffered(limit); len(messages) > 0 {
-			return messages, nil
+			return m.urgentFirst(messages), nil
 		}
 		if fetchFirst = err != nil; fetchFirst {
 			if err := m.recover(ctx, m.subscribeAfter(ctx, err), m.answered); err != nil {

@@ -23,8 +23,12 @@ func DeduplicationID(id string) kgo.RecordHeader {
 	return kgo.RecordHeader{Key: deduplicationHeader, Value: []byte(id)}
 }
 
-// MaxDelay is how far ahead brokers honour a delivery time.
+// MaxDelay is how far ahead all brokers honour a delivery time. It also bounds visibility timeouts,
+// and the delay of a message that is given back.
 const MaxDelay = 12 * time.Hour
+
+// MaxFarDelay is how far ahead brokers honour a delivery time if Queues.CheckDelay succeeds: ten years.
+const MaxFarDelay = 3653 * 24 * time.Hour
 
 // Delay returns the header of a message that is delivered after d, counted from when the broker
 // stores it.

@@ -84,6 +84,9 @@ func (c *change) set(name, value string) *wire.Error {
 		c.setNumber(name, n)
 		return nil
 	}
+	if config, ok := ownConfigOf(name); ok {
+		return c.setOwn(name, value, config)
+	}
 	switch name {
 	case attrRedrive:
 		return c.setRedrive(value)
@@ -178,6 +181,7 @@ func (c change) withDefaults() change {
 		all.Topic[queue.ConfigDeduplication], all.Group[queue.ConfigOrdering] = queue.DeduplicateID, "key"
 	}
 	maps.Copy(all.Topic, c.Topic)
+	maps.DeleteFunc(all.Topic, func(_, value string) bool { return value == "" })
 	maps.Copy(all.Group, c.Group)
 	return all
 }
@@ -188,12 +192,12 @@ func (c *change) agrees(s queue.Settings, x extras) bool {
 		return false
 	}
 	for name, value := range c.Topic {
-		if s.Topic[name] != value {
+		if effective(name, s.Topic[name]) != effective(name, value) {
 			return false
 		}
 	}
 	for name, value := range c.Group {
-		if s.Group[name] != value {
+		if effective(name, s.Group[name]) != effective(name, value) {
 			return false
 		}
 	}
@@ -242,7 +246,8 @@ func seconds(millis string) string {
 // knownAttribute says whether clients may ask for an attribute of a queue.
 func knownAttribute(name string) bool {
 	_, isNumber := numbers[name]
-	return isNumber || slices.Contains([]string{
+	_, isOwn := ownConfigOf(name)
+	return isNumber || isOwn || slices.Contains([]string{
 		attrAll, attrARN, attrCreated, attrLastModified, attrVisible, attrNotVisible, attrDelayed, attrRedrive, attrRedriveAllow, attrSSE,
 		attrFifo, attrContentBased, attrScope, attrThroughput, "Policy", "KmsMasterKeyId", attrKeyReuse,
 	}, name)

@@ -91,7 +91,7 @@ func addFifo(attributes map[string]string, s queue.Settings, x extras) {
 func (t *topic) checkKind(m *outgoing) *wire.Error {
 	const reason = "is invalid. Reason: The request include parameter that is not valid for this queue type." // as SQS writes it
 	switch {
-	case !t.fifo && m.MessageDeduplicationId != "":
+	case !t.fifo && !t.deduplicates && m.MessageDeduplicationId != "":
 		return wire.InvalidParameterValue.With("Value %.200s for parameter MessageDeduplicationId %s", m.MessageDeduplicationId, reason)
 	case !t.fifo:
 		return nil

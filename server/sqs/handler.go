@@ -70,6 +70,8 @@ type Topic struct {
 	ID     [16]byte
 	Extras Extras
 	Delays bool // messages that do not ask for a delay get one
+	// Deduplicates says that the queue recognises repeated messages by their ids.
+	Deduplicates bool
 	// Content says that messages without an id repeat each other if their bodies are the same.
 	Content bool
 	Lock    string // share.record.lock.duration.ms of the queue's group; empty: the default
@@ -251,6 +253,7 @@ type topic struct {
 	id           [16]byte
 	delays       bool
 	fifo         bool
+	deduplicates bool
 	content      bool // see Topic.Content
 	hidesNothing bool // the visibility timeout is 0
 	extras       extras
@@ -264,6 +267,7 @@ func (h *Handler) anyTopic(ctx context.Context, name string) (topic, bool) {
 	}
 	return topic{
 		id: t.ID, delays: t.Delays, fifo: IsFifo(name), content: t.Content, hidesNothing: t.Extras.hidesNothing(t.Lock), extras: t.Extras.extras,
+		deduplicates: t.Deduplicates,
 	}, true
 }
 

@@ -92,7 +92,7 @@ func (c *call) create(ctx context.Context, r *wire.CreateQueueRequest, wanted ch
 	}
 	all := wanted.withDefaults()
 	all.Topic[ConfigExtras] = config
-	if err := c.queues.Configure(ctx, r.QueueName, queue.Settings{Group: all.Group}); err != nil {
+	if err := c.configureNewGroup(ctx, r.QueueName, all); err != nil {
 		return err
 	}
 	spec := queue.Spec{Name: r.QueueName, NoDeadLetters: true, Configs: all.Topic}
@@ -210,6 +210,7 @@ func (c *call) getQueueAttributes(ctx context.Context, r *wire.GetQueueAttribute
 	if !all {
 		maps.DeleteFunc(attributes, func(name, _ string) bool { return !slices.Contains(r.AttributeNames, name) })
 	}
+	addOwn(attributes, current, r.AttributeNames)
 	return &wire.GetQueueAttributesResult{Attributes: attributes}, nil
 }
 

@@ -11,6 +11,7 @@ import (
 
 	"github.com/twmb/franz-go/pkg/kgo"
 
+	"balsa/internal/priority"
 	"balsa/protocol/queue"
 	"balsa/server/internal/sqsheader"
 	"balsa/server/sqs/wire"
@@ -24,7 +25,7 @@ func reserved() []string { return []string{"balsa.", "sqs.", "__dlq."} }
 
 // isReserved says whether a header is no message attribute.
 func isReserved(header string) bool {
-	return slices.ContainsFunc(reserved(), func(prefix string) bool { return strings.HasPrefix(header, prefix) })
+	return header != priority.Header && slices.ContainsFunc(reserved(), func(prefix string) bool { return strings.HasPrefix(header, prefix) })
 }
 
 // encodingAttribute is a message attribute of messages whose value is not text, as Kafka's clients
@@ -43,6 +44,9 @@ func recordOf(m *outgoing, t topic, now time.Time) (*kgo.Record, *wire.Error) {
 	if limit := t.extras.number(attrMaxSize); size > limit {
 		return nil, wire.InvalidParameterValue.With("One or more parameters are invalid. Reason: Message must be shorter than %d bytes.", limit)
 	}
+	if refused := t.checkPriority(m); refused != nil {
+		return nil, refused
+	}
 	record := &kgo.Record{Value: []byte(m.MessageBody), Timestamp: now}
 	if m.MessageGroupId != "" {
 		record.Key = []byte(m.MessageGroupId)
@@ -54,7 +58,7 @@ func recordOf(m *outgoing, t topic, now time.Time) (*kgo.Record, *wire.Error) {
 		if a.IsBinary() {
 			value = a.BinaryValue
 		}
-		if a.DataType != "String" {
+		if a.DataType != "String" && !isDelay(name) {
 			types[name] = a.DataType
 		}
 		record.Headers = append(record.Headers, kgo.RecordHeader{Key: name, Value: value})
@@ -66,11 +70,10 @@ func recordOf(m *outgoing, t topic, now time.Time) (*kgo.Record, *wire.Error) {
 	if trace, ok := m.MessageSystemAttributes[traceAttribute]; ok {
 		record.Headers = append(record.Headers, kgo.RecordHeader{Key: sqsheader.Trace, Value: []byte(trace.StringValue)})
 	}
-	if t.fifo { // a delay of 0 means that of the queue
+	if t.fifo || t.content || m.MessageDeduplicationId != "" {
 		record.Headers = append(record.Headers, t.deduplicationID(m))
-		return record, nil
 	}
-	if m.DelaySeconds == nil {
+	if _, own, _ := t.ownDelay(m, now); own || m.DelaySeconds == nil || t.fifo { // FIFO: a delay of 0 means that of the queue
 		return record, nil
 	}
 	delay, limits := *m.DelaySeconds, numbers[attrDelay]
@@ -99,7 +102,7 @@ func checkMessage(m *outgoing) (size int, refused *wire.Error) {
 	}
 	size = len(m.MessageBody)
 	for name, a := range m.MessageAttributes {
-		if isReserved(name) {
+		if isReserved(name) && !isDelay(name) {
 			return 0, wire.InvalidParameterValue.With("Invalid message (user) attribute name '%s'. It can't start with %s.", name, strings.Join(reserved(), " or "))
 		}
 		size += len(name) + len(a.DataType) + len(a.StringValue) + len(a.BinaryValue)

@@ -1,0 +1,103 @@
+package main
+
+import (
+	"context"
+	"fmt"
+	"slices"
+
+	"balsa/cmd/balsa/internal/connect"
+	"balsa/cmd/balsa/internal/exit"
+	"balsa/cmd/balsa/internal/show"
+	"balsa/cmd/balsa/internal/stdio"
+	"balsa/internal/keylimit"
+	"balsa/protocol/queue"
+)
+
+type queueLimitCmd struct {
+	connect.Connection
+	show.Format
+	Name  string  `arg:"" help:"Queue whose limits to show or change."`
+	Group string  `short:"g" placeholder:"NAME" help:"Only this group (default: all groups of the queue)."`
+	Key   *string `short:"k" placeholder:"KEY" help:"Make an exception for this key (default: the limit of all other keys)."`
+	keyLimits
+	Reset bool `help:"Remove the exception for --key, or else the limit of all other keys."`
+}
+
+// keyLimits are the flags for the limits of a key.
+type keyLimits struct {
+	PerKey string `placeholder:"N|none" help:"How many messages with the same key can be in flight; 0 pauses."`
+	Rate   string `placeholder:"N/TIME|none" help:"How many messages with the same key are delivered in a time, such as 100/1m."`
+}
+
+func (l *keyLimits) check() error {
+	if _, err := keylimit.ParseInFlight(l.PerKey); err != nil && l.PerKey != "" {
+		return exit.Usagef("", "--per-key: %w", err)
+	}
+	if _, err := keylimit.ParseRate(l.Rate); err != nil && l.Rate != "" {
+		return exit.Usagef("", "--rate: %w", err)
+	}
+	return nil
+}
+
+// Help is shown below the flags.
+func (c *queueLimitCmd) Help() string {
+	return `A change applies at once, also while workers run. The messages of a partition that have no key count as one key.
+
+Examples:
+  balsa queue limit jobs
+  balsa queue limit jobs --per-key 5 --rate 100/1m
+  balsa queue limit jobs --key acme --per-key 50 --rate none
+  balsa queue limit jobs --key acme --reset`
+}
+
+// Run changes a limit if a flag asks for it, and shows the limits.
+func (c *queueLimitCmd) Run(ctx context.Context, std *stdio.Streams) error {
+	key, sets := "", c.keyLimits != keyLimits{}
+	if c.Key != nil {
+		key = *c.Key
+	}
+	switch err := c.check(); {
+	case err != nil:
+		return err
+	case c.Key != nil && key == "": // a script's empty variable must not change the limit of all keys
+		return exit.Usagef("leave it out for the limit of all keys", "--key is empty")
+	case c.Reset && sets:
+		return exit.Usagef("", "--reset excludes --per-key and --rate")
+	}
+	q, ctx, done, err := limitedQueues(ctx, &c.Connection)
+	if err != nil {
+		return err
+	}
+	defer done()
+	if c.Reset {
+		err = q.ResetLimit(ctx, c.Name, c.Group, key)
+	} else if sets {
+		err = q.SetLimit(ctx, c.Name, queue.Limit{Group: c.Group, Key: key, PerKey: c.PerKey, Rate: c.Rate})
+	}
+	if err != nil {
+		return q.explain(ctx, err)
+	}
+	limits, err := q.Limits(ctx, c.Name, c.Group)
+	if err != nil {
+		return q.explain(ctx, err)
+	}
+	return c.print(std, slices.DeleteFunc(limits, func(l queue.Limit) bool { return key != "" && l.Key != "" && l.Key != key }))
+}
+
+func (c *queueLimitCmd) print(std *stdio.Streams, limits []queue.Limit) error {
+	if c.JSON() {
+		return show.JSON(std.Out, limits)
+	}
+	g := show.NewGrid("group", "key", "in flight", "rate")
+	for _, l := range limits {
+		key := "(each)"
+		if l.Key != "" {
+			key = cell([]byte(l.Key))
+		}
+		g.Add(l.Group, key, l.PerKey, l.Rate)
+	}
+	if err := g.Write(std.Out); err != nil {
+		return fmt.Errorf("write output: %w", err)
+	}
+	return nil
+}
