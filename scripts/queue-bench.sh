@@ -8,7 +8,9 @@ cd "$(dirname "${BASH_SOURCE[0]}")/.."
 
 version=4.2.5
 rabbitmq=$PWD/.bin/rabbitmq-$version
-[ -x "$rabbitmq/bin/rabbitmq-server" ] || micromamba create -qy -p "$rabbitmq" -c conda-forge "rabbitmq-server=$version"
+if [[ $* != *-systems* || $* == *rabbitmq* ]]; then
+  [ -x "$rabbitmq/bin/rabbitmq-server" ] || micromamba create -qy -p "$rabbitmq" -c conda-forge "rabbitmq-server=$version"
+fi
 export RABBITMQ_SBIN=$rabbitmq/lib/rabbitmq/sbin PATH=$rabbitmq/lib/erlang/bin:$PATH
 make build
 BALSA_BINARY=$PWD/bin/balsa

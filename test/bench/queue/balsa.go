@@ -4,12 +4,16 @@ import (
 	"context"
 	"errors"
 	"fmt"
+	"math/rand/v2"
 	"sync"
 	"time"
 
 	"github.com/twmb/franz-go/pkg/kadm"
+	"github.com/twmb/franz-go/pkg/kerr"
 	"github.com/twmb/franz-go/pkg/kgo"
+	"github.com/twmb/franz-go/pkg/kmsg"
 
+	"balsa/internal/keylimit"
 	"balsa/test/harness"
 )
 
@@ -18,17 +22,18 @@ import (
 // acknowledge handled messages with their next fetch.
 type balsa struct {
 	*harness.Cluster
+
+	keys int  // each message has one of so many keys; 0: none
+	fair bool // the keys take turns
 }
 
-func startBalsa(ctx context.Context, dir string) (system, error) {
-	binary, err := harness.Build(dir)
-	if err != nil {
-		return nil, err
+// startBalsa starts the nodes of b. An empty binary means the one of this checkout.
+func startBalsa(ctx context.Context, dir, binary string, b *balsa) (_ system, err error) {
+	if binary == "" {
+		if binary, err = harness.Build(dir); err != nil {
+			return nil, err
+		}
 	}
-	return startBuild(ctx, dir, binary)
-}
-
-func startBuild(ctx context.Context, dir, binary string) (system, error) {
 	cluster, err := harness.New(harness.Options{Binary: binary, Dir: dir, Nodes: 3, Flags: []string{"--log-level", "warn"}})
 	if err != nil {
 		return nil, err
@@ -36,7 +41,8 @@ func startBuild(ctx context.Context, dir, binary string) (system, error) {
 	if err := cluster.Start(ctx); err != nil {
 		return nil, errors.Join(err, cluster.Close())
 	}
-	return &balsa{cluster}, nil
+	b.Cluster = cluster
+	return b, nil
 }
 
 func (b *balsa) pids() []int { return b.PIDs() }
@@ -53,15 +59,43 @@ func (b *balsa) create(ctx context.Context, queue string, shards int) error {
 	if _, err := kadm.NewClient(cl).CreateTopic(ctx, int32(shards), 3, map[string]*string{"cleanup.policy": &policy}, queue); err != nil {
 		return fmt.Errorf("create topic: %w", err)
 	}
+	if b.fair {
+		return makeFair(ctx, cl, groupOf(queue))
+	}
 	return nil
 }
 
-type balsaProducer struct{ client *kgo.Client }
+func groupOf(queue string) string { return queue + "-workers" }
+
+func makeFair(ctx context.Context, cl *kgo.Client, group string) error {
+	req := kmsg.NewPtrIncrementalAlterConfigsRequest()
+	req.Resources = []kmsg.IncrementalAlterConfigsRequestResource{{
+		ResourceType: kmsg.ConfigResourceTypeGroupConfig, ResourceName: group,
+		Configs: []kmsg.IncrementalAlterConfigsRequestResourceConfig{{Name: keylimit.ConfigFair, Value: new("true")}},
+	}}
+	resp, err := req.RequestWith(ctx, cl)
+	if err == nil {
+		err = kerr.ErrorForCode(resp.Resources[0].ErrorCode)
+	}
+	if err != nil {
+		return fmt.Errorf("set %s: %w", keylimit.ConfigFair, err)
+	}
+	return nil
+}
+
+type balsaProducer struct {
+	client *kgo.Client
+	keys   [][]byte
+}
 
 func (b *balsa) producer(ctx context.Context, queue string, _, inFlight int) (producer, error) {
+	partitioner := kgo.RoundRobinPartitioner()
+	if b.keys > 0 {
+		partitioner = kgo.StickyKeyPartitioner(nil)
+	}
 	cl, err := kgo.NewClient(
 		kgo.SeedBrokers(b.Addresses()...), kgo.DefaultProduceTopic(queue), kgo.RequiredAcks(kgo.AllISRAcks()),
-		kgo.ProducerBatchCompression(kgo.NoCompression()), kgo.RecordPartitioner(kgo.RoundRobinPartitioner()),
+		kgo.ProducerBatchCompression(kgo.NoCompression()), kgo.RecordPartitioner(partitioner),
 		kgo.MaxBufferedRecords(inFlight), kgo.ProducerLinger(0), kgo.UnknownTopicRetries(-1),
 	)
 	if err != nil {
@@ -74,11 +108,19 @@ func (b *balsa) producer(ctx context.Context, queue string, _, inFlight int) (pr
 		cl.Close()
 		return nil, err
 	}
-	return &balsaProducer{cl}, nil
+	p := &balsaProducer{client: cl}
+	for i := range b.keys {
+		p.keys = append(p.keys, fmt.Appendf(nil, "tenant-%d", i))
+	}
+	return p, nil
 }
 
 func (p *balsaProducer) send(ctx context.Context, body []byte, confirmed func(error)) error {
-	p.client.Produce(ctx, &kgo.Record{Value: body}, func(_ *kgo.Record, err error) { confirmed(err) })
+	r := &kgo.Record{Value: body}
+	if len(p.keys) > 0 {
+		r.Key = p.keys[rand.IntN(len(p.keys))]
+	}
+	p.client.Produce(ctx, r, func(_ *kgo.Record, err error) { confirmed(err) })
 	return ctx.Err()
 }
 
@@ -105,7 +147,7 @@ func (b *balsa) consumer(ctx context.Context, queue string, w work, handle func(
 		maxWait = 100 * time.Millisecond // the client holds acknowledgements back while one of its fetches waits
 	}
 	cl, err := kgo.NewClient(
-		kgo.SeedBrokers(b.Addresses()...), kgo.ShareGroup(queue+"-workers"), kgo.ConsumeTopics(queue),
+		kgo.SeedBrokers(b.Addresses()...), kgo.ShareGroup(groupOf(queue)), kgo.ConsumeTopics(queue),
 		// This limits handled and buffered messages together.
 		kgo.ShareMaxRecords(int32(max(w.inFlight/2, 1))), kgo.MetadataMinAge(100*time.Millisecond),
 		kgo.FetchMaxWait(maxWait),

@@ -44,7 +44,7 @@ func measureLatencies(ctx context.Context, s *settings, dir string) (all []laten
 		}
 	}()
 	for _, name := range s.systems {
-		if systems[name], err = start(ctx, filepath.Join(dir, "latency-"+name), name); err != nil {
+		if systems[name], err = start(ctx, s, filepath.Join(dir, "latency-"+name), name); err != nil {
 			delete(systems, name)
 			return nil, fmt.Errorf("%s: %w", name, err)
 		}

@@ -5,6 +5,7 @@
 //
 //	scripts/queue-bench.sh                         # installs RabbitMQ if need be, and measures
 //	cd test/bench/queue && go run . -systems balsa,nats -workloads 1x100 -passes 1
+//	scripts/queue-bench.sh -systems balsa,balsa-fair,balsa@/path/to/older/balsa -keys 10000 -latency 0
 package main
 
 import (
@@ -13,7 +14,6 @@ import (
 	"errors"
 	"flag"
 	"fmt"
-	"maps"
 	"os"
 	"os/signal"
 	"path/filepath"
@@ -34,6 +34,8 @@ type settings struct {
 	producers int
 	consumers int
 	inFlight  int           // messages unconfirmed, and as many unacknowledged, at most
+	keys      int           // of balsa's messages; 0: they have none
+	backlog   bool          // the consumers begin when the producers have ended
 	duration  time.Duration // how long each measurement produces
 	settle    time.Duration // between the start of clients and the first message
 	latency   time.Duration // how long each system is loaded to measure its latency
@@ -61,13 +63,14 @@ func main() {
 
 func parse() (*settings, error) {
 	s := &settings{payload: measure.Payload()}
-	known := slices.Sorted(maps.Keys(starters))
-	systems := flag.String("systems", "balsa,rabbitmq,nats,nats-fsync", "who is measured: "+strings.Join(known, ", ")+"; balsa@PATH is another build of balsa")
+	systems := flag.String("systems", "balsa,rabbitmq,nats,nats-fsync", "who is measured: "+strings.Join(systemNames, ", ")+"; balsa@PATH is another build of balsa")
 	workloads := flag.String("workloads", "1x1024,1x100,6x1024,6x100", "SHARDSxBYTES of the throughput measurements; empty: none")
 	flag.IntVar(&s.passes, "passes", 3, "passes over all systems; medians are reported")
 	flag.IntVar(&s.producers, "producers", 4, "producers of the throughput measurements")
 	flag.IntVar(&s.consumers, "consumers", 6, "consumers of the throughput measurements")
 	flag.IntVar(&s.inFlight, "in-flight", 2000, "messages unconfirmed, and as many unacknowledged, at most")
+	flag.IntVar(&s.keys, "keys", 0, "each message to balsa has one of so many keys, at random; 0: no key")
+	flag.BoolVar(&s.backlog, "backlog", false, "the consumers wait until the producers have ended; the throughput is that of the consumers alone")
 	flag.DurationVar(&s.duration, "duration", 5*time.Second, "how long each throughput measurement produces")
 	flag.DurationVar(&s.settle, "settle", 3*time.Second, "between the start of clients and the first message")
 	flag.DurationVar(&s.latency, "latency", 60*time.Second, "how long each system is loaded to measure its latency; 0: not at all")
@@ -79,8 +82,8 @@ func parse() (*settings, error) {
 	flag.Parse()
 	s.systems = strings.Split(*systems, ",")
 	for _, name := range s.systems {
-		if name, _, _ = strings.Cut(name, "@"); !slices.Contains(known, name) {
-			return nil, fmt.Errorf("unknown system %q; known: %s", name, strings.Join(known, ", "))
+		if name, _, _ = strings.Cut(name, "@"); !slices.Contains(systemNames, name) {
+			return nil, fmt.Errorf("unknown system %q; known: %s", name, strings.Join(systemNames, ", "))
 		}
 	}
 	for _, text := range strings.FieldsFunc(*workloads, func(r rune) bool { return r == ',' }) {
@@ -99,6 +102,9 @@ func parse() (*settings, error) {
 			return nil, fmt.Errorf("%q is no number of workers", text)
 		}
 		s.workers = append(s.workers, n)
+	}
+	if s.keys < 0 {
+		return nil, fmt.Errorf("-keys %d: want 0 or more", s.keys)
 	}
 	if s.slice <= 0 {
 		return nil, errors.New("a turn must take some time")
@@ -151,7 +157,7 @@ func bench(ctx context.Context, s *settings) (err error) {
 
 // measureSystem runs all measurements on a fresh instance of a system.
 func measureSystem(ctx context.Context, s *settings, dir, name string, pass int, r *results) (err error) {
-	sys, err := start(ctx, dir, name)
+	sys, err := start(ctx, s, dir, name)
 	if err != nil {
 		return err
 	}

@@ -75,9 +75,18 @@ func measureThroughput(ctx context.Context, s *settings, sys system, queue strin
 		return r, err
 	}
 	t := newTally()
+	handle, open := t.handle, make(chan struct{})
+	begin := sync.OnceFunc(func() { close(open) })
+	defer begin()
+	if s.backlog {
+		handle = func(body []byte) {
+			<-open
+			t.handle(body)
+		}
+	}
 	var consumers []consumer
 	for n := range s.consumers {
-		c, err := sys.consumer(ctx, queue, work{number: n, shards: w.Shards, inFlight: max(s.inFlight/s.consumers, 1)}, t.handle)
+		c, err := sys.consumer(ctx, queue, work{number: n, shards: w.Shards, inFlight: max(s.inFlight/s.consumers, 1)}, handle)
 		if err != nil {
 			return r, fmt.Errorf("consumer: %w", err)
 		}
@@ -102,6 +111,7 @@ func measureThroughput(ctx context.Context, s *settings, sys system, queue strin
 		return r, err
 	}
 	r.Produce = time.Since(m.Since).Seconds()
+	begin()
 	r.Messages = int64(t.next.Load())
 	if err := t.await(ctx, r.Messages); err != nil {
 		return r, err

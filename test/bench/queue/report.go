@@ -27,17 +27,23 @@ func (r *results) print(out io.Writer, s *settings) {
 func (r *results) printThroughput(out io.Writer, s *settings, w workload) {
 	fmt.Fprintf(out, "\n### Queue of %d shards, %d B messages, %d producers, %d consumers, %d in flight; medians of %d passes of %v\n\n",
 		w.Shards, w.Size, s.producers, s.consumers, s.inFlight, s.passes, s.duration)
-	fmt.Fprintln(out, "| | k messages/s, produced, consumed and acknowledged | × RabbitMQ | k messages/s produced | server CPU µs/message | client CPU µs/message | disk bytes per byte | redelivered |")
+	title, rate := "produced, consumed and acknowledged", func(t throughput) float64 { return float64(t.Messages) / t.Total / 1e3 }
+	if s.backlog {
+		title, rate = "consumed from a backlog", func(t throughput) float64 { return float64(t.Messages) / (t.Total - t.Produce) / 1e3 }
+	}
+	baseName, base := "RabbitMQ", r.of("rabbitmq", w)
+	if len(base) == 0 {
+		baseName, base = s.systems[0], r.of(s.systems[0], w)
+	}
+	fmt.Fprintf(out, "| | k messages/s, %s | × %s | k messages/s produced | server CPU µs/message | client CPU µs/message | disk bytes per byte | redelivered |\n", title, baseName)
 	fmt.Fprintln(out, "|---|---|---|---|---|---|---|---|")
-	rate := func(t throughput) float64 { return float64(t.Messages) / t.Total / 1e3 }
-	rabbit := r.of("rabbitmq", w)
 	for _, name := range s.systems {
 		all := r.of(name, w)
 		col := func(f func(throughput) float64) float64 { return measure.Median(measure.Each(all, f)) }
 		per := func(seconds func(throughput) float64) float64 {
 			return col(func(t throughput) float64 { return seconds(t) * 1e6 / float64(t.Messages) })
 		}
-		fmt.Fprintf(out, "| %s | %.1f | %s | %.1f | %.1f | %.1f | %.2f | %.0f |\n", name, col(rate), measure.Ratio(measure.Each(all, rate), measure.Each(rabbit, rate)),
+		fmt.Fprintf(out, "| %s | %.1f | %s | %.1f | %.1f | %.1f | %.2f | %.0f |\n", name, col(rate), measure.Ratio(measure.Each(all, rate), measure.Each(base, rate)),
 			col(func(t throughput) float64 { return float64(t.Messages) / t.Produce / 1e3 }),
 			per(func(t throughput) float64 { return t.ServerCPU }), per(func(t throughput) float64 { return t.ClientCPU }),
 			col(func(t throughput) float64 { return float64(t.Written) / float64(t.Messages*int64(w.Size)) }),

@@ -54,27 +54,26 @@ type consumer interface {
 	close() error
 }
 
-// starters start fresh instances of systems in a directory.
-var starters = map[string]func(ctx context.Context, dir string) (system, error){
-	"balsa":      startBalsa,
-	"rabbitmq":   startRabbitMQ,
-	"nats":       func(ctx context.Context, dir string) (system, error) { return startNATS(ctx, dir, false) },
-	"nats-fsync": func(ctx context.Context, dir string) (system, error) { return startNATS(ctx, dir, true) },
-}
+// systemNames are the systems that start knows.
+var systemNames = []string{"balsa", "balsa-fair", "rabbitmq", "nats", "nats-fsync"}
 
 const startTimeout = 2 * time.Minute
 
-// start starts a system by its name.
-func start(ctx context.Context, dir, name string) (system, error) {
+// start starts a fresh instance of a system in a directory.
+func start(ctx context.Context, s *settings, dir, name string) (system, error) {
 	if err := os.MkdirAll(dir, 0o700); err != nil {
 		return nil, err
 	}
 	ctx, cancel := context.WithTimeout(ctx, startTimeout)
 	defer cancel()
-	if _, binary, ok := strings.Cut(name, "@"); ok {
-		return startBuild(ctx, dir, binary)
+	switch kind, binary, _ := strings.Cut(name, "@"); kind {
+	case "rabbitmq":
+		return startRabbitMQ(ctx, dir)
+	case "nats", "nats-fsync":
+		return startNATS(ctx, dir, kind == "nats-fsync")
+	default:
+		return startBalsa(ctx, dir, binary, &balsa{keys: s.keys, fair: kind == "balsa-fair"})
 	}
-	return starters[name](ctx, dir)
 }
 
 // processes are the servers of a system.
