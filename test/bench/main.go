@@ -14,6 +14,7 @@
 //	go run ./test/bench -run topics             # the cost of one more topic beside many others
 //	go run ./test/bench -run sqs                # clients of Amazon SQS, beside ElasticMQ
 //	go run ./test/bench -run polls              # 10,000 calls of ReceiveMessage that wait
+//	go run ./test/bench -run tenants            # quiet tenants beside a noisy one, with real SDKs
 //	go run ./test/bench -peers balsa-3,control -workloads 12x1024 -passes 5
 //	go run ./test/bench -peers balsa-3,balsa-3@/path/to/older/balsa -costs
 //
@@ -70,6 +71,8 @@ func bench(ctx context.Context, s *settings) (err error) {
 		return measureTopics(ctx, s, programs)
 	case "sqs":
 		return measureSQS(ctx, s, programs)
+	case "tenants":
+		return measureTenants(ctx, s, programs)
 	case "polls":
 		return measurePolls(ctx, s, programs)
 	}

@@ -47,6 +47,7 @@ type settings struct {
 	beside          []int // topics beside which more are created
 	clients         []int // concurrent clients of SQS
 	polls           int
+	tenants         tenantSettings
 	costs           bool
 	parent          string // of the directory with the servers' data
 	kafka           string
@@ -58,7 +59,9 @@ var together = []string{"throughput", "spread", "partitions", "java", "curve", "
 const togetherPeers = "balsa-3,kafka-3,kafka-3-fsync"
 
 // alone has the measurements that run alone, with their default peers.
-var alone = map[string]string{"idle": "balsa-3", "topics": "balsa-1", "sqs": "balsa-3,elasticmq", "polls": "balsa-3"}
+var alone = map[string]string{
+	"idle": "balsa-3", "topics": "balsa-1", "sqs": "balsa-3,elasticmq", "polls": "balsa-3", "tenants": "balsa-3,elasticmq",
+}
 
 func parse(flags *flag.FlagSet, args []string) (*settings, error) {
 	s := &settings{}
@@ -89,6 +92,7 @@ func parse(flags *flag.FlagSet, args []string) (*settings, error) {
 	beside := flags.String("beside", "100,10000", "numbers of topics, rising, beside which more are created and deleted")
 	clients := flags.String("clients", "10,100", "numbers of concurrent clients of SQS")
 	flags.IntVar(&s.polls, "polls", 10_000, "calls of ReceiveMessage that wait at once")
+	s.tenants.declare(flags)
 	flags.BoolVar(&s.costs, "costs", false, "print processor time and disk writes, too")
 	flags.StringVar(&s.parent, "dir", "", "where servers keep their data while they run; default a temporary directory")
 	flags.StringVar(&s.kafka, "kafka", "", "directory with the jars of Apache Kafka; default: fetch them with Maven")
@@ -96,7 +100,7 @@ func parse(flags *flag.FlagSet, args []string) (*settings, error) {
 		return nil, err
 	}
 	s.mostSteal = *steal / 100
-	errs := []error{s.choose(*run, *peers), s.check()}
+	errs := []error{s.choose(*run, *peers), s.check(), s.tenants.check()}
 	each := func(name, list string, size int, take func([]int)) {
 		groups, err := numbers(name, list, size)
 		errs = append(errs, err)
@@ -172,7 +176,7 @@ func (s *settings) runs(kind string) bool { return slices.Contains(s.run, kind) 
 func (s *settings) restarting() []string { return slices.DeleteFunc(s.firstPeers(), isControl) }
 
 // forSQS says whether the clients are those of SQS, or those of Kafka.
-func (s *settings) forSQS() bool { return s.run[0] == "sqs" || s.run[0] == "polls" }
+func (s *settings) forSQS() bool { return s.runs("sqs") || s.runs("polls") || s.runs("tenants") }
 
 // measures says whether a peer serves the clients of the measurement.
 func (s *settings) measures(peer string) bool {

@@ -1,6 +1,7 @@
 #!/usr/bin/env bash
 # Lets real clients of Amazon SQS use balsa (README.md): all of them, or those named.
 #   run.sh [--urls URL,...] [--strict] [boto3|boto3-query|node|java|celery|keys|teams]...
+#   run.sh --install      only installs the clients for Python and JavaScript
 # Without --urls it starts three nodes on private ports and ends them. A client whose language is missing is skipped with
 # the reason; --strict counts that as a failure.
 set -uo pipefail
@@ -13,12 +14,13 @@ readonly client_timeout=120
 readonly base_port=${BALSA_CLIENTS_PORT:-31090}
 unset BALSA_CLIENTS_PORT # the server takes every BALSA_ variable for a setting of its own
 
-urls=() strict=0 clients=()
+urls=() strict=0 install=0 clients=()
 while (($#)); do
   case $1 in
   --urls) IFS=, read -ra urls <<<"${2:?--urls needs http://host:port}"; shift ;;
   --strict) strict=1 ;;
-  -h | --help) sed -n '2,5p' "$0"; exit 0 ;;
+  --install) install=1 ;;
+  -h | --help) sed -n '2,6p' "$0"; exit 0 ;;
   *)
     [[ " ${all[*]} " == *" $1 "* ]] || { echo "run.sh: unknown client or option $1; clients: ${all[*]}" >&2; exit 2; }
     clients+=("$1")
@@ -109,6 +111,10 @@ run_client() {
   esac
 }
 
+if ((install)); then
+  python_venv current && node_modules
+  exit
+fi
 ((${#urls[@]})) || start_cluster
 : >"$tmp/results"
 for client in "${clients[@]}"; do

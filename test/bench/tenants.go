@@ -1,0 +1,259 @@
+package main
+
+import (
+	"context"
+	"errors"
+	"flag"
+	"fmt"
+	"os"
+	"os/exec"
+	"path/filepath"
+	"slices"
+	"strconv"
+	"strings"
+	"syscall"
+	"time"
+
+	"balsa/test/bench/measure"
+	"balsa/test/harness"
+)
+
+// sdks are the clients of the tenants measurement. Their programs are in test/sqs.
+var sdks = []string{"boto3", "node", "celery"}
+
+const (
+	// longestBurst ends a burst that a peer does not take in time.
+	longestBurst = time.Minute
+	// longestIdleWait is a median beyond which the queue is not idle: the workers do not keep up.
+	longestIdleWait = 500 * time.Millisecond
+)
+
+// tenantSettings are the flags of the tenants measurement.
+type tenantSettings struct {
+	sdks    string // with commas
+	quiet   int    // tenants that send one message a second each
+	burst   int    // messages of the noisy tenant
+	workers int
+	work    time.Duration // for each message
+	phase   time.Duration // of the warm-up, of the idle queue, and of the time after the burst
+}
+
+func (s *tenantSettings) declare(flags *flag.FlagSet) {
+	flags.StringVar(&s.sdks, "sdks", strings.Join(sdks, ","), "clients of the tenants measurement")
+	flags.IntVar(&s.quiet, "quiet", 99, "tenants that send one message a second each")
+	flags.IntVar(&s.burst, "burst", 100_000, "messages of the noisy tenant")
+	flags.IntVar(&s.workers, "workers", 16, "workers of the tenants measurement")
+	flags.DurationVar(&s.work, "work", 40*time.Millisecond, "how long they work on each message")
+	flags.DurationVar(&s.phase, "phase", 12*time.Second, "length of the warm-up, and of the phases before and after the burst")
+}
+
+func (s *tenantSettings) check() error {
+	if slices.ContainsFunc(strings.Split(s.sdks, ","), func(sdk string) bool { return !slices.Contains(sdks, sdk) }) {
+		return fmt.Errorf("-sdks %q: want some of %s", s.sdks, strings.Join(sdks, ", "))
+	}
+	if s.quiet < 1 || s.burst < 1 || s.workers < 1 || s.phase <= 0 || s.work < 0 {
+		return errors.New("-quiet, -burst, -workers and -phase must be more than 0, and -work at least 0")
+	}
+	return nil
+}
+
+// phase is a span of a tenants measurement, with the waiting times of the quiet tenants' messages
+// that were sent in it.
+type phase struct {
+	name       string
+	begin, end time.Time
+	waits      []time.Duration // sorted; a message that never came has waited until the run ended
+	missing    int             // messages that never came
+	noisy      int             // messages of the noisy tenant that workers got
+}
+
+// measureTenants prints how long the messages of quiet tenants wait while a noisy tenant has a
+// backlog. Each client has a fresh instance of each peer.
+func measureTenants(ctx context.Context, s *settings, programs *programs) error {
+	root, err := harness.Root()
+	if err != nil {
+		return err
+	}
+	if out, err := exec.CommandContext(ctx, filepath.Join(root, "test", "sqs", "run.sh"), "--install").CombinedOutput(); err != nil {
+		return fmt.Errorf("install the clients: %w: %s", err, out)
+	}
+	rows := [][]string{{"client", "server", "queue", "messages", "median in ms", "× idle", "p99 in ms", "× idle", "never came", "noisy messages/s"}}
+	var errs []error
+	for _, sdk := range strings.Split(s.tenants.sdks, ",") {
+		for _, name := range s.peers {
+			fmt.Fprintf(os.Stderr, "%s %s with %s\n", time.Now().Format(time.TimeOnly), name, sdk)
+			p, err := programs.start(ctx, name)
+			if err != nil {
+				return fmt.Errorf("%s: %w", name, err)
+			}
+			run := &tenantRun{tenantSettings: s.tenants, program: sdkProgram(root, sdk), peer: p, dir: programs.dir}
+			phases, err := run.measure(ctx)
+			if err = errors.Join(err, p.stop()); err != nil {
+				errs = append(errs, fmt.Errorf("%s with %s: %w", name, sdk, err))
+			}
+			for _, ph := range phases {
+				rows = append(rows, append([]string{sdk, name}, ph.cells(phases[0])...))
+			}
+		}
+	}
+	measure.Table(os.Stdout, rows)
+	fmt.Printf("\n%d tenants send a message a second each, and one sends %s at once. %d workers take one message each, and work on it for %v. ",
+		s.tenants.quiet, measure.Count(s.tenants.burst), s.tenants.workers, s.tenants.work)
+	fmt.Println("A message waits from before its SendMessage until a worker has it. > marks a message that had not come when the run ended.")
+	return errors.Join(errs...)
+}
+
+func sdkProgram(root, sdk string) []string {
+	dir := filepath.Join(root, "test", "sqs")
+	if sdk == "node" {
+		return []string{"node", filepath.Join(dir, "node", "tenants.mjs")}
+	}
+	return []string{filepath.Join(dir, "python", ".venv", "current", "bin", "python"), "-B", filepath.Join(dir, "python", "tenants.py"), sdk}
+}
+
+// tenantRun is the measurement of one peer with one client.
+type tenantRun struct {
+	tenantSettings
+	program []string
+	peer    *peer
+	dir     string
+	roles   []*harness.Process
+	cut     bool // the burst took longer than longestBurst
+}
+
+// start runs a role of the client. prefix is a command that runs it.
+func (r *tenantRun) start(prefix []string, role string, numbers ...int) (*harness.Process, error) {
+	address := r.peer.sqs[len(r.roles)%len(r.peer.sqs)]
+	p := &harness.Process{
+		Name: role, Log: filepath.Join(r.dir, role+".log"),
+		Argv: slices.Concat(prefix, r.program, []string{"http://" + address, "tenants", role}),
+	}
+	for _, n := range numbers {
+		p.Argv = append(p.Argv, strconv.Itoa(n))
+	}
+	r.roles = append(r.roles, p)
+	return p, errors.Join(os.RemoveAll(p.Log), p.Start())
+}
+
+// measure returns the phases, of which the first has no backlog.
+func (r *tenantRun) measure(ctx context.Context) ([]*phase, error) {
+	defer func() {
+		for _, p := range r.roles {
+			// Celery ends its worker processes at this signal.
+			if p.Running() && p.Signal(syscall.SIGQUIT) == nil {
+				_ = p.Stop(3 * time.Second)
+			}
+		}
+	}()
+	if _, err := createQueue(ctx, r.peer, "tenants"); err != nil {
+		return nil, err
+	}
+	workers, err1 := r.start(nil, "work", r.workers, int(r.work.Milliseconds()))
+	senders, err2 := r.start(nil, "quiet", r.quiet)
+	if err := errors.Join(err1, err2, measure.Sleep(ctx, r.phase)); err != nil { // warms up
+		return nil, err
+	}
+	var phases []*phase
+	during := func(name string, wait func() error) error {
+		ph := &phase{name: name, begin: time.Now()}
+		err := wait()
+		ph.end, phases = time.Now(), append(phases, ph)
+		return err
+	}
+	rest := func() error { return measure.Sleep(ctx, r.phase) }
+	err := errors.Join(
+		during("idle", rest), during("during the burst", func() error { return r.sendBurst(ctx) }), during("after the burst", rest),
+		measure.Sleep(ctx, r.phase/5), // the last messages arrive
+	)
+	for _, p := range []*harness.Process{workers, senders} {
+		if !p.Running() {
+			err = errors.Join(err, fmt.Errorf("the role %s has ended:\n%s", p.Name, p.LastLines(10)))
+		}
+	}
+	ended := time.Now()
+	sent, err1 := os.ReadFile(senders.Log)
+	got, err2 := os.ReadFile(workers.Log)
+	if err := errors.Join(err, err1, err2); err != nil {
+		return nil, err
+	}
+	fillPhases(phases, string(sent), string(got), ended)
+	if r.cut {
+		phases[1].name += " (cut off)"
+	}
+	if median := measure.Percentile(phases[0].waits, 50); median > longestIdleWait {
+		return phases, fmt.Errorf("messages wait for %v without a burst, so the ratios mean nothing: try a smaller -quiet or -work", median)
+	}
+	return phases, nil
+}
+
+// sendBurst gives the noisy tenant the lowest priority for the processors: it stands for a program
+// on another machine.
+func (r *tenantRun) sendBurst(ctx context.Context) error {
+	p, err := r.start([]string{"nice", "-n", "19"}, "burst", r.burst)
+	for began := time.Now(); err == nil && p.Running(); {
+		if r.cut = time.Since(began) > longestBurst; r.cut {
+			return p.Kill()
+		}
+		err = measure.Sleep(ctx, 10*time.Millisecond)
+	}
+	if err != nil {
+		return err
+	}
+	if err := p.Stop(0); err != nil {
+		return fmt.Errorf("burst: %w:\n%s", err, p.LastLines(10))
+	}
+	return nil
+}
+
+// fillPhases reads the outputs of the senders and of the workers, see test/sqs/python/tenants.py.
+func fillPhases(phases []*phase, senders, workers string, ended time.Time) {
+	at := func(micros int64) *phase {
+		for _, ph := range phases {
+			if t := time.UnixMicro(micros); !t.Before(ph.begin) && t.Before(ph.end) {
+				return ph
+			}
+		}
+		return &phase{}
+	}
+	arrivals := map[int64]int64{}
+	for line := range strings.Lines(workers) {
+		var sent, got int64
+		if _, err := fmt.Sscanf(line, "got %d %d\n", &sent, &got); err != nil || !strings.HasSuffix(line, "\n") {
+			continue
+		}
+		if sent == 0 {
+			at(got).noisy++
+		} else if arrivals[sent] == 0 {
+			arrivals[sent] = got
+		}
+	}
+	for line := range strings.Lines(senders) {
+		var sent int64
+		if _, err := fmt.Sscanf(line, "sent %d\n", &sent); err != nil || !strings.HasSuffix(line, "\n") {
+			continue
+		}
+		ph, got := at(sent), arrivals[sent]
+		if got == 0 {
+			ph.missing++
+			got = ended.UnixMicro()
+		}
+		ph.waits = append(ph.waits, time.Duration(got-sent)*time.Microsecond)
+	}
+	for _, ph := range phases {
+		slices.Sort(ph.waits)
+	}
+}
+
+// cells returns the phase's part of a row.
+func (ph *phase) cells(idle *phase) []string {
+	length := ph.end.Sub(ph.begin).Seconds()
+	cells := []string{fmt.Sprintf("%s, %.0f s", ph.name, length), measure.Count(len(ph.waits))}
+	for _, p := range []float64{50, 99} {
+		wait, mark := ms(measure.Percentile(ph.waits, p)), ""
+		if float64(ph.missing) > (1-p/100)*float64(len(ph.waits)) {
+			mark = "> "
+		}
+		cells = append(cells, mark+short(wait), mark+measure.Ratio([]float64{wait}, []float64{ms(measure.Percentile(idle.waits, p))}))
+	}
+	return append(cells, measure.Count(ph.missing), measure.Count(int(float64(ph.noisy)/length)))
+}
