@@ -15,6 +15,9 @@ const (
 	// TagWantOwnerProblems, which has no value.
 	TagOwnerProblems     = 10020
 	TagWantOwnerProblems = 10020
+	// TagScheduleProblems comes with TagOwnerProblems, and has the ScheduleProblems of the whole
+	// cluster as JSON.
+	TagScheduleProblems = 10021
 
 	// TagAdopt, in a group of an IncrementalAlterConfigs request, is the name of a topic. The caller
 	// becomes the owner of the group's hold on that topic, and of its dead-letter topic. Then the
@@ -35,6 +38,13 @@ type OwnerProblem struct {
 	Shared      bool   `json:"shared,omitempty"`       // it is a share group
 	DeadLetters string `json:"dead_letters,omitempty"` // the group's dead-letter topic
 	Reason      string `json:"reason,omitempty"`       // which right is lacking
+}
+
+// ScheduleProblem is a schedule without an owner, or whose owner may not write to its queue.
+type ScheduleProblem struct {
+	Queue  string `json:"queue"`
+	Name   string `json:"name"`
+	Reason string `json:"reason,omitempty"` // why it does not send; empty: it has no owner, and sends
 }
 
 // The kinds of an OwnerProblem.
@@ -63,4 +73,22 @@ func OwnerProblemsTag(tags *kmsg.Tags) (problems []OwnerProblem, ok bool) {
 		}
 	})
 	return problems, ok
+}
+
+// SetScheduleProblemsTag adds TagScheduleProblems, if there are any.
+func SetScheduleProblemsTag(tags *kmsg.Tags, problems []ScheduleProblem) {
+	if value, err := json.Marshal(problems); err == nil && len(problems) > 0 { // strings cannot fail
+		tags.Set(TagScheduleProblems, value)
+	}
+}
+
+// ScheduleProblemsTag returns the value of TagScheduleProblems, or nil if there is no such field or it
+// is malformed.
+func ScheduleProblemsTag(tags *kmsg.Tags) (problems []ScheduleProblem) {
+	tags.Each(func(t uint32, value []byte) {
+		if t == TagScheduleProblems && json.Unmarshal(value, &problems) != nil {
+			problems = nil
+		}
+	})
+	return problems
 }

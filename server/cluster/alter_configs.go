@@ -178,6 +178,9 @@ func (d *Decider) alter(
 	if f := img.checkDeadLetterTopic(res.group, configs[ConfigDeadLetterTopic]); f != nil {
 		return nil, f
 	}
+	if f := d.settleSchedules(img, res.group, configs); f != nil {
+		return nil, f
+	}
 	owners, f := img.ownerChanges(res.group, configs, tags)
 	if f != nil {
 		return nil, f

@@ -16,7 +16,7 @@ import (
 const OwnersLevel = 2
 
 const (
-	// maxOwned bounds the holds, workers and routes of one group.
+	// maxOwned bounds the holds, workers, routes and schedules of one group.
 	maxOwned = 20_000
 	// maxHolds bounds the holds of a user who is no super user, and maxEarlyHolds those of them on
 	// topics that do not exist.
@@ -41,6 +41,10 @@ func (img *Image) ownerChanges(group string, configs map[string]string, tags *km
 	maps.Copy(after, before)
 	route := configs[ConfigDeadLetterTopic]
 	rerouted := route != img.GroupConfigs[group][ConfigDeadLetterTopic]
+	redefined := redefinedSchedules(img.GroupConfigs[group], configs)
+	for _, key := range redefined {
+		delete(after, key) // without an edit, it has no owner
+	}
 	if edit != nil {
 		if f := img.checkHolds(edit, before); f != nil {
 			return nil, f
@@ -48,12 +52,14 @@ func (img *Image) ownerChanges(group string, configs map[string]string, tags *km
 		if rerouted {
 			edit.Begin = append(edit.Begin, owner.TheRoute())
 		}
+		edit.Begin = append(edit.Begin, redefined...)
 		edit.By.Since = img.Version + 1
 		applyEdit(after, edit)
 	}
 	if route == "" || rerouted && edit == nil {
 		delete(after, owner.TheRoute())
 	}
+	dropScheduleOwners(after, configs)
 	if len(after) > max(maxOwned, len(before)) {
 		return nil, failf(kerr.PolicyViolation, "Group %s would have more than %d topics and workers.", group, maxOwned)
 	}

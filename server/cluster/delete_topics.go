@@ -30,6 +30,7 @@ func (d *Decider) deleteTopics(img *Image, req *kmsg.DeleteTopicsRequest) Decisi
 			name := img.Topics[id].Name
 			r.Topic, r.TopicID = &name, id
 			records = append(records, TopicDeleted{ID: id})
+			records = append(records, img.deleteSchedules(name)...)
 		}
 		resp.Topics = append(resp.Topics, r)
 	}

@@ -1,6 +1,9 @@
 package cluster
 
-import "balsa/internal/keylimit"
+import (
+	"balsa/internal/keylimit"
+	"balsa/internal/schedule"
+)
 
 // groupConfigs are the group configs of Kafka 4 (resource type GROUP, 32), those of dead letters
 // (KIP-1191), and balsa's own: share.ordering and those with a Feature. Unlike in KIP-1191, dead
@@ -88,6 +91,11 @@ var groupConfigs = newConfigTable([]ConfigDef{
 	{
 		Name: "share.renew.acknowledge.enable", Type: typeBool, Default: "true",
 		Doc: "Whether a consumer may extend the time for acknowledging a record.",
+	},
+	{
+		// Decider.settleSchedules checks the value.
+		Name: schedule.ConfigPrefix + "NAME", Prefix: schedule.ConfigPrefix, Type: typeString, Default: "{}", Feature: FeatureQueue, Level: JobsLevel,
+		Doc: "A schedule that sends a message to the queue with the group's name: a JSON object with cron and value, and optionally timezone, key, headers and paused.",
 	},
 	{
 		Name: "share.session.timeout.ms", Type: typeInt, Default: "45000", Broker: "group.share.session.timeout.ms", check: between(1000, 1_800_000),

@@ -43,6 +43,7 @@ func (b *Broker) describeLogDirs(_ context.Context, _ *Request, req *kmsg.Descri
 		}
 	}
 	if b.Owners != nil && protocol.HasTag(&req.UnknownTags, protocol.TagWantOwnerProblems) {
+		protocol.SetScheduleProblemsTag(&resp.UnknownTags, b.Owners.ScheduleProblems())
 		if err := protocol.SetOwnerProblemsTag(&resp.UnknownTags, b.Owners.Problems()); err != nil {
 			resp.ErrorCode = kerr.UnknownServerError.Code
 		}

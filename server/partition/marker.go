@@ -40,6 +40,9 @@ func (m *Marker) epochBump() bool { return m.TransactionVersion >= 2 }
 // TRANSACTION_COORDINATOR_FENCED if a later coordinator has written markers. The last two are
 // final.
 func (p *Partition) WriteMarker(m Marker) (*Append, error) {
+	if err := refuseReserved(m.ProducerID); err != nil {
+		return nil, err
+	}
 	p.mu.Lock()
 	defer p.mu.Unlock()
 	g, l, err := p.leaderForProposal()

@@ -8,6 +8,7 @@ import (
 
 	"github.com/twmb/franz-go/pkg/kerr"
 
+	"balsa/internal/schedule"
 	"balsa/log"
 	"balsa/log/batch"
 	"balsa/raft"
@@ -78,6 +79,7 @@ type produceLimits struct {
 	space  raft.Space // refuse the batch when less space than this is left
 	bytes  int        // the largest batch
 	repeat bool       // store records even if they repeat earlier ones (queue.deduplication)
+	tick   bool       // the batch is that of a schedule: see ProduceTick
 	// mayWrite says to which topics the client may write; nil: to all.
 	mayWrite func(topic string) bool
 }
@@ -112,6 +114,9 @@ func (p *Partition) confirmRefusal(g *raft.Group, l raft.Leadership, refusal err
 // checkAndPropose validates a batch, checks its sequence numbers and its transaction, and proposes it.
 func (p *Partition) checkAndPropose(b batch.Batch, v *Verification, rules produceLimits) (*Append, error) {
 	b, h, err := p.validate(b, rules)
+	if err == nil && !rules.tick {
+		err = refuseReserved(h.ProducerID)
+	}
 	if err != nil {
 		return nil, err
 	}
@@ -193,6 +198,9 @@ func (m *machine) admitBatch(a *Append, v *Verification) (*Append, error) {
 	id := a.header.ProducerID
 	if err := m.checkInFlight(id); err != nil {
 		return nil, err
+	}
+	if schedule.IsProducer(id) {
+		return nil, m.admitTick(a)
 	}
 	if err := m.checkBehindLost(&a.header); err != nil {
 		return nil, err

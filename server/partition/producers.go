@@ -8,6 +8,7 @@ import (
 
 	"github.com/twmb/franz-go/pkg/kerr"
 
+	"balsa/internal/schedule"
 	"balsa/log"
 	"balsa/log/batch"
 )
@@ -174,11 +175,11 @@ func (t *producerTable) firstUnstable() log.Offset {
 
 // expire forgets producers that appended nothing for the given number of ticks
 // (producer.id.expiration.ms). A producer with an open transaction is kept, because its marker is
-// still to come.
+// still to come. For schedules see expireSchedules.
 func (t *producerTable) expire(ticks int64) {
 	t.tick++
 	for id, p := range t.producers {
-		if t.tick-p.seen > ticks && !p.open() {
+		if t.tick-p.seen > ticks && !p.open() && !schedule.IsProducer(id) {
 			delete(t.producers, id)
 		}
 	}

@@ -6,6 +6,7 @@ import (
 	"maps"
 	"slices"
 
+	"balsa/internal/schedule"
 	"balsa/internal/wire"
 	"balsa/log"
 )
@@ -84,6 +85,9 @@ type ProducerState struct {
 func (t *producerTable) states() []ProducerState {
 	states := make([]ProducerState, 0, len(t.producers))
 	for _, id := range slices.Sorted(maps.Keys(t.producers)) {
+		if schedule.IsProducer(id) {
+			continue
+		}
 		p := t.producers[id]
 		states = append(states, ProducerState{
 			ProducerID: id, ProducerEpoch: p.epoch, LastSequence: p.lastSequence(), LastTimestamp: p.timestamp,

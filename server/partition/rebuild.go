@@ -10,6 +10,7 @@ import (
 
 	"balsa/internal/archive/catalog"
 	"balsa/internal/archive/verdict"
+	"balsa/internal/schedule"
 	"balsa/log"
 	"balsa/log/batch"
 	"balsa/raft"
@@ -104,8 +105,9 @@ func (r *Rebuild) Finish(ctx context.Context, o *Origin) error {
 		return err
 	}
 	m.Apply(nil) // ends Reindex
-	// A producer that lives on has sequence numbers, or even an epoch, that the backup lacks.
-	maps.DeleteFunc(m.producers.producers, func(_ int64, p *producer) bool { return !p.open() })
+	// A producer that lives on has sequence numbers, or even an epoch, that the backup lacks. A
+	// schedule goes on after the last tick that the backup has.
+	maps.DeleteFunc(m.producers.producers, func(id int64, p *producer) bool { return !p.open() && !schedule.IsProducer(id) })
 	first := r.plog.FirstOffset()
 	if len(o.Catalog.Segments) > 0 {
 		first = o.Catalog.Segments[0].Base

@@ -72,6 +72,7 @@ func (p *Partition) tick(now time.Time, expiryTicks int64) error {
 	}
 	p.machine.mu.Lock()
 	p.machine.producers.expire(expiryTicks)
+	p.expireSchedules()
 	p.machine.mu.Unlock()
 	if c := p.config.Load(); c.Tiered && c.LocalRetentionMs >= 0 {
 		// After the whole time, and not after a part as in retain: each segment becomes an object.

@@ -13,7 +13,8 @@ import (
 // group's resource in AlterConfigs or IncrementalAlterConfigs. So a config and its owner change
 // together, and a controller that knows no owners skips the field.
 type Edit struct {
-	// By becomes the owner of the keys in Begin and Take, and of the route if the request changes it.
+	// By becomes the owner of the keys in Begin and Take, and of the route and the schedules that
+	// the request changes.
 	By    Owner
 	Begin []Key // new things, of which By is also the founder
 	Take  []Key
@@ -62,7 +63,7 @@ func (k *Key) Fields(f *wire.Fields) {
 	wire.Byte(f, &k.Kind)
 	f.Str(&k.Topic)
 	PrincipalFields(f, &k.User)
-	if k.Kind < Hold || k.Kind > Route {
+	if k.Kind < Hold || k.Kind > Schedule {
 		f.Fail(fmt.Errorf("owned things of kind %d are not known to this release", k.Kind))
 	}
 }

@@ -22,12 +22,14 @@ const (
 	Hold   Kind = 1 // owned by the user who made the group read the topic
 	Worker Kind = 2 // a further user who receives or commits for a hold
 	Route  Kind = 3 // owned by the user who named the dead-letter topic
+	// Schedule is owned by the user who defined it. Its group has the name of its queue.
+	Schedule Kind = 4
 )
 
 // Key identifies an owned thing within its group.
 type Key struct {
 	Kind  Kind
-	Topic string        // that is held; empty for a Route
+	Topic string        // that is held; empty for a Route; the name of a Schedule
 	User  acl.Principal // only for a Worker
 }
 
@@ -39,6 +41,9 @@ func WorkerOn(topic string, user acl.Principal) Key { return Key{Worker, topic, 
 
 // TheRoute returns the key of a group's route.
 func TheRoute() Key { return Key{Kind: Route} }
+
+// OfSchedule returns the key of a schedule.
+func OfSchedule(name string) Key { return Key{Kind: Schedule, Topic: name} }
 
 // Compare orders keys.
 func (k Key) Compare(other Key) int {

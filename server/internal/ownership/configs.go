@@ -27,13 +27,18 @@ type GroupChange struct {
 // AlterGroup checks a change to the configs of a group, beyond Kafka's AlterConfigs on the group.
 // It returns the edit that goes to the controller with the change.
 func (r *Rule) AlterGroup(by owner.Owner, c *GroupChange) (*owner.Edit, *Refusal) {
-	if refused := r.mayChange(by, c.Group, alterConfigs); refused != nil {
+	sender := c.schedulesOnly() && r.may(by, write, c.Group)
+	if refused := r.mayChange(by, c.Group, alterConfigs); refused != nil && !sender {
 		return nil, refused
 	}
 	if refused := r.mayFilter(by, c); refused != nil {
 		return nil, refused
 	}
-	edit := &owner.Edit{By: by}
+	taken, refused := r.maySchedule(by, c)
+	if refused != nil {
+		return nil, refused
+	}
+	edit := &owner.Edit{By: by, Take: taken}
 	target, named := c.Set[cluster.ConfigDeadLetterTopic]
 	target = strings.TrimSpace(target)
 	if c.Adopt != "" {

@@ -40,6 +40,7 @@ func (e *examination) judgeOwners() []finding {
 		found = append(found, warningf("mend those above, and run `balsa doctor` again",
 			"more groups have no owner, or one who lacks a right: %s", strings.Join(slices.Compact(groups), ", ")))
 	}
+	found = append(found, e.scheduleFindings()...)
 	return conclude("owners", "all groups of queues have an owner with the rights that they need", found)
 }
 
@@ -65,4 +66,30 @@ func ownerFinding(p protocol.OwnerProblem) finding {
 	}
 	return warningf("if the group is as it should be, "+adopt,
 		"group %s of %s%s has no owner, so no rights are checked for it", p.Group, p.Topic, letters)
+}
+
+// scheduleFindings names the schedules that send without an owner, or do not send. Every broker
+// reports all of them.
+func (e *examination) scheduleFindings() (found []finding) {
+	var problems []protocol.ScheduleProblem
+	for _, c := range e.checkups() {
+		if len(c.scheduleProblems) > len(problems) {
+			problems = c.scheduleProblems
+		}
+	}
+	for _, p := range problems[:min(len(problems), maxOwnerFindings)] {
+		adopt := "`balsa schedule adopt " + safetext.Flag("--queue", p.Queue) + " " + safetext.Arguments(p.Name) + "` makes you its owner"
+		if p.Reason == "" {
+			found = append(found, warningf("if the schedule is as it should be, "+adopt,
+				"schedule %s of queue %s has no owner, so no rights are checked for it", p.Name, p.Queue))
+		} else {
+			found = append(found, warningf("if the schedule should go on, give the right back, or "+adopt,
+				"schedule %s of queue %s sends nothing: %s", p.Name, p.Queue, p.Reason))
+		}
+	}
+	if rest := len(problems) - len(found); rest > 0 {
+		found = append(found, warningf("mend those above, and run `balsa doctor` again",
+			"more schedules have no owner, or one who lacks a right: %d", rest))
+	}
+	return found
 }

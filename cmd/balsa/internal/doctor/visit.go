@@ -63,8 +63,9 @@ type checkup struct {
 	supported map[string]int16 // the highest levels of features
 	finalized map[string]int16 // the levels that the cluster uses
 
-	knowsOwners   bool // it enforces ACLs, and has told ownerProblems
-	ownerProblems []protocol.OwnerProblem
+	knowsOwners      bool // it enforces ACLs, and has told ownerProblems
+	ownerProblems    []protocol.OwnerProblem
+	scheduleProblems []protocol.ScheduleProblem
 }
 
 // served says whether the client can use the address.
@@ -212,6 +213,7 @@ func (c *checkup) ask(ctx context.Context, broker *kgo.Broker) {
 	}
 	c.disks, c.forbidden = answer.Dirs, answer.ErrorCode == kerr.ClusterAuthorizationFailed.Code
 	c.ownerProblems, c.knowsOwners = protocol.OwnerProblemsTag(&answer.UnknownTags)
+	c.scheduleProblems = protocol.ScheduleProblemsTag(&answer.UnknownTags)
 	if c.health = protocol.HealthTag(&answer.UnknownTags); c.health != nil {
 		c.ahead = clockAhead(c.health.Now, sent, time.Now())
 		c.balsa, c.release = true, "balsa "+c.health.Version

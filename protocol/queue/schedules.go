@@ -1,0 +1,216 @@
+package queue
+
+import (
+	"cmp"
+	"context"
+	"errors"
+	"fmt"
+	"maps"
+	"slices"
+	"strings"
+	"time"
+
+	"github.com/twmb/franz-go/pkg/kerr"
+	"github.com/twmb/franz-go/pkg/kgo"
+	"github.com/twmb/franz-go/pkg/kmsg"
+
+	"balsa/internal/explained"
+	"balsa/internal/schedule"
+)
+
+var (
+	// ErrScheduleExists means that a queue has a schedule of that name.
+	ErrScheduleExists = errors.New("exists already")
+	// ErrNoSchedule means that a queue has no schedule of that name.
+	ErrNoSchedule = errors.New("does not exist")
+)
+
+// Schedule sends a message to a queue at each tick: each time that its cron line names. A tick is
+// exactly one message, whichever broker leads. Its header balsa.deduplication.id has the schedule's
+// name and the tick, such as nightly@2027-03-01T02:00:00Z. docs/schedules.md has the rules for summer
+// time and for missed ticks.
+type Schedule struct {
+	Name  string `json:"name"` // unique within the queue
+	Queue string `json:"queue"`
+	// Cron has minute, hour, day, month and weekday, such as "0 3 * * *", or is a word such as @hourly.
+	Cron     string `json:"cron"`
+	Timezone string `json:"timezone,omitempty"` // such as Europe/Berlin; empty: UTC
+
+	// The message is text in UTF-8, of up to 8 KiB in all. The header balsa.priority gives it a priority.
+	Key     string            `json:"key,omitempty"` // empty: none
+	Value   string            `json:"value"`
+	Headers map[string]string `json:"headers,omitempty"`
+
+	Paused bool `json:"paused"`
+}
+
+func (s *Schedule) definition() schedule.Definition {
+	return schedule.Definition{Cron: s.Cron, Timezone: s.Timezone, Key: s.Key, Value: s.Value, Headers: s.Headers}
+}
+
+// Validate returns an error that names the first mistake in the schedule. It asks no broker.
+func (s *Schedule) Validate() error {
+	d := s.definition()
+	return cmp.Or(schedule.CheckName(s.Name), d.Check())
+}
+
+// Next returns the first tick after a time, in the schedule's zone. It is the zero time if the
+// schedule is paused or invalid.
+func (s *Schedule) Next(after time.Time) time.Time {
+	calendar, err := schedule.NewCalendar(s.Cron, s.Timezone)
+	if err != nil || s.Paused {
+		return time.Time{}
+	}
+	return calendar.Next(after).In(calendar.Zone())
+}
+
+// CreateSchedule is SetSchedule, but fails with ErrScheduleExists if the queue has a schedule of that
+// name. Of two creations at the same moment both may succeed, and the later one counts.
+func (q *Queues) CreateSchedule(ctx context.Context, s Schedule) error {
+	if err := s.Validate(); err != nil {
+		return err
+	}
+	switch _, err := q.Schedule(ctx, s.Queue, s.Name); {
+	case err == nil:
+		return fmt.Errorf("schedule %s of queue %s %w", s.Name, s.Queue, ErrScheduleExists)
+	case !errors.Is(err, ErrNoSchedule):
+		return err
+	}
+	return q.SetSchedule(ctx, s)
+}
+
+// SetSchedule creates a schedule, or replaces the one of its name. Its key cannot change. Where ACLs
+// are enforced, the client's user becomes the owner, with whose rights the schedule sends.
+//
+// Errors: those of Validate, *NotFoundError, *NotQueueError, and the brokers' refusal.
+func (q *Queues) SetSchedule(ctx context.Context, s Schedule) error {
+	if err := s.Validate(); err != nil {
+		return err
+	}
+	if err := q.Exists(ctx, s.Queue); err != nil {
+		return err
+	}
+	stored := schedule.Stored{Definition: s.definition(), Paused: s.Paused}
+	return q.alterSchedule(ctx, s.Queue, s.Name, stored.String())
+}
+
+// PauseSchedule makes a schedule skip its ticks. Errors are those of Schedule, and the brokers' refusal.
+func (q *Queues) PauseSchedule(ctx context.Context, queue, name string) error {
+	return q.changeSchedule(ctx, queue, name, schedule.Pause)
+}
+
+// ResumeSchedule ends a pause. The ticks of the pause are not sent. Errors are those of PauseSchedule.
+func (q *Queues) ResumeSchedule(ctx context.Context, queue, name string) error {
+	return q.changeSchedule(ctx, queue, name, schedule.Resume)
+}
+
+// DeleteSchedule deletes a schedule. The messages that it has sent stay. Errors are those of
+// PauseSchedule.
+func (q *Queues) DeleteSchedule(ctx context.Context, queue, name string) error {
+	return q.changeSchedule(ctx, queue, name, "")
+}
+
+// changeSchedule is alterSchedule for a schedule that has to exist.
+func (q *Queues) changeSchedule(ctx context.Context, queue, name, value string) error {
+	if _, err := q.Schedule(ctx, queue, name); err != nil {
+		return err
+	}
+	return q.alterSchedule(ctx, queue, name, value)
+}
+
+// alterSchedule sets the config of a schedule. An empty value removes it.
+func (q *Queues) alterSchedule(ctx context.Context, queue, name, value string) error {
+	err := q.alterConfigs(ctx, kmsg.ConfigResourceTypeGroupConfig, queue, map[string]string{schedule.ConfigPrefix + name: value}, false)
+	if errors.Is(err, kerr.InvalidConfig) && strings.Contains(err.Error(), "Unknown group config name") {
+		err = &explained.Error{Err: kerr.UnsupportedVersion, Text: "The brokers do not know schedules. Upgrade all of them."}
+	}
+	if err != nil {
+		return fmt.Errorf("schedule %s of queue %s: %w", name, queue, err)
+	}
+	return nil
+}
+
+// RunSchedule sends the message of a schedule at once, also if the schedule is paused. It sends with
+// the client's own rights, and the ticks stay as they are. It returns the message with its partition
+// and offset. Errors are those of Schedule and Send.
+func (q *Queues) RunSchedule(ctx context.Context, queue, name string) (*kgo.Record, error) {
+	s, err := q.Schedule(ctx, queue, name)
+	if err != nil {
+		return nil, err
+	}
+	r := &kgo.Record{Value: append([]byte{}, s.Value...)}
+	if s.Key != "" {
+		r.Key = []byte(s.Key)
+	}
+	for _, header := range slices.Sorted(maps.Keys(s.Headers)) {
+		r.Headers = append(r.Headers, kgo.RecordHeader{Key: header, Value: append([]byte{}, s.Headers[header]...)})
+	}
+	// The fraction of a second tells the id from that of any tick.
+	r.Headers = append(r.Headers, DeduplicationID(name+"@"+time.Now().UTC().Format("2006-01-02T15:04:05.000000Z")))
+	return q.Send(ctx, queue, r).First()
+}
+
+// Schedule returns one schedule. Errors: ErrNoSchedule, and those of Schedules.
+func (q *Queues) Schedule(ctx context.Context, queue, name string) (Schedule, error) {
+	all, err := q.Schedules(ctx, queue)
+	if err != nil {
+		return Schedule{}, err
+	}
+	i := slices.IndexFunc(all, func(s Schedule) bool { return s.Name == name })
+	if i < 0 {
+		return Schedule{}, fmt.Errorf("schedule %s of queue %s %w", name, queue, ErrNoSchedule)
+	}
+	return all[i], nil
+}
+
+// describedAtOnce bounds the queues of one request for schedules, so that no answer is too large.
+const describedAtOnce = 1000
+
+// Schedules returns the schedules of a queue, sorted by name. If queue is empty, it returns those of
+// all queues whose groups' configs the client may see, sorted by queue and name.
+//
+// Errors: *NotFoundError, *NotQueueError, and the brokers' error if the client may not see the configs.
+func (q *Queues) Schedules(ctx context.Context, queue string) (all []Schedule, err error) {
+	queues := []string{queue}
+	if queue == "" {
+		queues, err = q.Names(ctx)
+	} else {
+		err = q.Exists(ctx, queue)
+	}
+	if err != nil {
+		return nil, err
+	}
+	all = []Schedule{}
+	for some := range slices.Chunk(queues, describedAtOnce) {
+		groups, err := q.describeConfigs(ctx, kmsg.ConfigResourceTypeGroupConfig, some, nil)
+		if err != nil {
+			return nil, err
+		}
+		for i := range groups {
+			found, err := schedulesOf(&groups[i])
+			if err != nil && (queue != "" || !errors.Is(err, kerr.GroupAuthorizationFailed)) {
+				return nil, fmt.Errorf("read the schedules of queue %s: %w", groups[i].ResourceName, err)
+			}
+			all = append(all, found...)
+		}
+	}
+	slices.SortFunc(all, func(a, b Schedule) int { return cmp.Or(cmp.Compare(a.Queue, b.Queue), cmp.Compare(a.Name, b.Name)) })
+	return all, nil
+}
+
+func schedulesOf(group *kmsg.DescribeConfigsResponseResource) (all []Schedule, err error) {
+	for _, config := range group.Configs {
+		name, ok := strings.CutPrefix(config.Name, schedule.ConfigPrefix)
+		if !ok || config.Value == nil {
+			continue
+		}
+		s, err := schedule.Read(*config.Value)
+		if err != nil {
+			return nil, fmt.Errorf("%s: %w", config.Name, err)
+		}
+		all = append(all, Schedule{
+			Name: name, Queue: group.ResourceName, Cron: s.Cron, Timezone: s.Timezone, Key: s.Key, Value: s.Value, Headers: s.Headers, Paused: s.Paused,
+		})
+	}
+	return all, explained.Code(group.ErrorCode, group.ErrorMessage)
+}

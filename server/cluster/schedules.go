@@ -1,0 +1,139 @@
+package cluster
+
+import (
+	"cmp"
+	"errors"
+	"fmt"
+	"iter"
+	"maps"
+	"strings"
+	"time"
+
+	"github.com/twmb/franz-go/pkg/kerr"
+
+	"balsa/internal/schedule"
+	"balsa/server/internal/owner"
+)
+
+// schedulesIn yields the names and the values of the schedules among the configs of a group.
+func schedulesIn(configs map[string]string) iter.Seq2[string, string] {
+	return func(yield func(string, string) bool) {
+		for config, value := range configs {
+			if name, ok := strings.CutPrefix(config, schedule.ConfigPrefix); ok && !yield(name, value) {
+				return
+			}
+		}
+	}
+}
+
+func countSchedules(configs map[string]string) (n int) {
+	for range schedulesIn(configs) {
+		n++
+	}
+	return n
+}
+
+// settleSchedules takes the configs of a group after a request. It checks the schedules that the
+// request changes, and gives them the form in which they are stored.
+func (d *Decider) settleSchedules(img *Image, group string, configs map[string]string) *failure {
+	before := img.GroupConfigs[group]
+	if f := img.checkScheduleCount(group, countSchedules(before), countSchedules(configs)); f != nil {
+		return f
+	}
+	for _, config := range sortedKeys(configs) {
+		name, ok := strings.CutPrefix(config, schedule.ConfigPrefix)
+		if !ok || has(before, config, configs[config]) {
+			continue
+		}
+		if !d.resolver.IsQueue(img, group) {
+			return failf(kerr.InvalidConfig, "A schedule sends to the queue that has its group's name, and there is no queue %s.", group)
+		}
+		stored, err := d.settleSchedule(img, group, name, configs[config])
+		if err != nil {
+			return failf(kerr.InvalidConfig, "Invalid value for configuration %.140s: %v", config, err)
+		}
+		configs[config] = stored.String()
+	}
+	return nil
+}
+
+// checkScheduleCount refuses further schedules of a queue beyond the limits.
+func (img *Image) checkScheduleCount(queue string, before, after int) *failure {
+	if after <= before {
+		return nil
+	}
+	if after > schedule.MaxPerQueue {
+		return failf(kerr.PolicyViolation, "A queue can have %d schedules. Delete some of %s, or use another queue.", schedule.MaxPerQueue, queue)
+	}
+	all := after - before
+	for _, configs := range img.GroupConfigs {
+		all += countSchedules(configs)
+	}
+	if all > schedule.MaxInCluster {
+		return failf(kerr.PolicyViolation, "A cluster can have %d schedules. Delete some that are not needed.", schedule.MaxInCluster)
+	}
+	return nil
+}
+
+// settleSchedule returns a schedule after a client has given a value to its config.
+func (d *Decider) settleSchedule(img *Image, queue, name, value string) (schedule.Stored, error) {
+	asked, err := schedule.ParseRequest(value)
+	if err = cmp.Or(schedule.CheckName(name), err); err != nil {
+		return schedule.Stored{}, err
+	}
+	old, err := schedule.Read(img.GroupConfigs[queue][schedule.ConfigPrefix+name])
+	exists := err == nil
+	next := old
+	if next.Paused = asked.Paused; !asked.Switch {
+		if err := asked.Check(); err != nil {
+			return next, err
+		}
+		next.Definition = asked.Definition
+	}
+	switch {
+	case !exists && asked.Switch:
+		return next, errors.New("there is no such schedule to pause or resume")
+	case !exists:
+		next.Partition = schedule.PartitionOf(cmp.Or(next.Key, name), len(img.TopicsByName[queue].Partitions))
+		next.Created = img.Version + 1
+	case next.Key != old.Key:
+		return next, fmt.Errorf("its key %.80q cannot change, because it chose the partition: delete the schedule and create it again", old.Key)
+	}
+	if next.Cron != old.Cron || next.Timezone != old.Timezone || old.Paused && !next.Paused {
+		next.Since = d.Now().UTC().Truncate(time.Second)
+	}
+	return next, nil
+}
+
+// redefinedSchedules returns the keys of the schedules that are new in after, or have another
+// definition than in before. To pause or resume a schedule does not redefine it.
+func redefinedSchedules(before, after map[string]string) (keys []owner.Key) {
+	for name, value := range schedulesIn(after) {
+		earlier := before[schedule.ConfigPrefix+name]
+		if value == earlier {
+			continue
+		}
+		old, _ := schedule.Read(earlier) // empty if there was none
+		if next, _ := schedule.Read(value); !next.Equal(&old.Definition) {
+			keys = append(keys, owner.OfSchedule(name))
+		}
+	}
+	return keys
+}
+
+// dropScheduleOwners removes the owners of the schedules that are not among the configs.
+func dropScheduleOwners(owners map[owner.Key]owner.Owner, configs map[string]string) {
+	maps.DeleteFunc(owners, func(key owner.Key, _ owner.Owner) bool {
+		return key.Kind == owner.Schedule && configs[schedule.ConfigPrefix+key.Topic] == ""
+	})
+}
+
+// deleteSchedules returns the records that delete the schedules of a queue, with their owners. A
+// later queue of the same name must not inherit them.
+func (img *Image) deleteSchedules(queue string) []Record {
+	group := resource{scope: ScopeGroup, group: queue, set: img.GroupConfigs[queue]}
+	configs, owners := maps.Clone(group.set), maps.Clone(img.Owners[queue])
+	maps.DeleteFunc(configs, func(name, _ string) bool { return strings.HasPrefix(name, schedule.ConfigPrefix) })
+	dropScheduleOwners(owners, configs)
+	return append(group.changes(configs), ownerRecords(queue, img.Owners[queue], owners)...)
+}

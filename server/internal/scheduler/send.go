@@ -1,0 +1,141 @@
+package scheduler
+
+import (
+	"context"
+	"errors"
+	"maps"
+	"slices"
+	"time"
+
+	"github.com/twmb/franz-go/pkg/kerr"
+
+	"balsa/internal/schedule"
+	"balsa/log/batch"
+	"balsa/server/cluster"
+	"balsa/server/partition"
+)
+
+// Replica is the local replica of a partition. *partition.Partition implements it.
+type Replica interface {
+	LastTick(producer int64) (last time.Time, leads bool)
+	ProduceTick(producer int64, tick time.Time, message batch.Record) (*partition.Append, error)
+}
+
+const (
+	// commitTimeout bounds the wait for the ticks of one round.
+	commitTimeout = 5 * time.Second
+	// never is entry.next of a schedule that cannot send: a second in the year 36812.
+	never = 1 << 40
+)
+
+// proposal is a tick that waits for its commit.
+type proposal struct {
+	entry  *entry
+	append *partition.Append
+}
+
+// send sends the due ticks of some schedules of a partition. Each round proposes one tick of each
+// schedule, so a tick never overtakes an earlier one that fails. Run tries failed ticks again.
+func (s *Scheduler) send(ctx context.Context, at cluster.TopicPartition, entries []*entry) {
+	replica := s.config.Replica(at)
+	for replica != nil && len(entries) > 0 && ctx.Err() == nil {
+		var proposals []proposal
+		for _, e := range entries {
+			if a := s.propose(replica, e); a != nil {
+				proposals = append(proposals, proposal{e, a})
+			}
+		}
+		entries = committed(ctx, proposals)
+	}
+}
+
+// committed waits for proposals, and returns the schedules of those that succeed.
+func committed(ctx context.Context, proposals []proposal) (entries []*entry) {
+	ctx, cancel := context.WithTimeout(ctx, commitTimeout)
+	defer cancel()
+	for _, p := range proposals {
+		if _, err := p.append.Wait(ctx); err == nil {
+			p.entry.warned, entries = "", append(entries, p.entry)
+		}
+	}
+	return entries
+}
+
+// propose updates e.next, and proposes the tick that is due if this node may. Otherwise it returns
+// nil.
+func (s *Scheduler) propose(replica Replica, e *entry) *partition.Append {
+	image, _ := s.config.Watch()
+	if image.GroupConfigs[e.queue][schedule.ConfigPrefix+e.name] != e.value {
+		return nil // Run replaces the entry
+	}
+	last, sends := replica.LastTick(e.producer)
+	if sends {
+		if reason := s.config.Blocked(image, e.queue, e.name); reason != "" {
+			sends = false
+			s.warn(e, reason)
+		}
+	}
+	if !sends && e.next.Load() != 0 && last.Equal(e.last) {
+		return nil
+	}
+	stored, calendar, err := e.read()
+	if err != nil {
+		s.warn(e, err.Error())
+		e.next.Store(never)
+		return nil
+	}
+	done, now := stored.Since, s.config.Now()
+	if e.last = last; last.After(done) {
+		done = last
+	}
+	if done.After(now.Add(schedule.Grace)) {
+		s.warn(e, "a clock was ahead, and the schedule waits until "+done.Format(time.RFC3339)+": delete it and create it again")
+	}
+	if next := calendar.Next(done); next.IsZero() {
+		e.next.Store(never)
+	} else {
+		e.next.Store(next.Unix())
+	}
+	tick, due := calendar.Due(done, now)
+	if !due || !sends {
+		return nil
+	}
+	a, err := replica.ProduceTick(e.producer, tick, message(&stored.Definition, schedule.TickID(e.name, tick), now))
+	if err != nil && !errors.Is(err, kerr.NotLeaderForPartition) && !errors.Is(err, kerr.DuplicateSequenceNumber) {
+		s.warn(e, err.Error())
+	}
+	if first := time.Unix(e.next.Load(), 0).UTC(); err == nil && tick.After(first) {
+		s.config.Logger.Warn("a schedule has missed ticks, and sends the latest", "queue", e.queue, "schedule", e.name, "first", first, "latest", tick)
+	}
+	return a
+}
+
+func (e *entry) read() (schedule.Stored, schedule.Calendar, error) {
+	stored, err := schedule.Read(e.value)
+	if err != nil {
+		return stored, schedule.Calendar{}, err
+	}
+	calendar, err := schedule.NewCalendar(stored.Cron, stored.Timezone)
+	return stored, calendar, err
+}
+
+// warn logs why a schedule does not send, once for each reason.
+func (s *Scheduler) warn(e *entry, reason string) {
+	if e.warned != reason {
+		e.warned = reason
+		s.config.Logger.Warn("a schedule cannot send", "queue", e.queue, "schedule", e.name, "reason", reason)
+	}
+}
+
+// message returns the record of a tick. Its timestamp is now, because a topic may refuse old ones.
+func message(d *schedule.Definition, id string, now time.Time) batch.Record {
+	r := batch.Record{Timestamp: now.UnixMilli(), Value: append([]byte{}, d.Value...)}
+	if d.Key != "" {
+		r.Key = []byte(d.Key)
+	}
+	for _, name := range slices.Sorted(maps.Keys(d.Headers)) {
+		r.Headers = append(r.Headers, batch.RecordHeader{Key: []byte(name), Value: append([]byte{}, d.Headers[name]...)})
+	}
+	r.Headers = append(r.Headers, batch.RecordHeader{Key: []byte(schedule.IDHeader), Value: []byte(id)})
+	return r
+}
