@@ -17,10 +17,11 @@ import (
 	"balsa/server/acl"
 )
 
-// Initial are the topics and queues that a cluster has from its start on.
+// Initial are the topics, queues and schedules that a cluster has from its start on.
 type Initial struct {
-	Topics []Topic
-	Queues []queue.Spec
+	Topics    []Topic
+	Queues    []queue.Spec
+	Schedules []queue.Schedule
 }
 
 // Topic describes a topic to create. The cluster's defaults apply to numbers that are not positive.
@@ -76,7 +77,7 @@ func (s *Server) StartWith(i Initial) { s.stage.initial = i }
 // is refused, or ctx ends.
 func (s *Server) createInitial(ctx context.Context) {
 	defer close(s.stage.hasInitial)
-	if len(s.stage.initial.Topics)+len(s.stage.initial.Queues) == 0 || s.controller.WaitRegistered(ctx) != nil {
+	if len(s.stage.initial.Topics)+len(s.stage.initial.Queues)+len(s.stage.initial.Schedules) == 0 || s.controller.WaitRegistered(ctx) != nil {
 		return
 	}
 	client := s.Client(s.self())
@@ -91,6 +92,9 @@ func (s *Server) createInitial(ctx context.Context) {
 	}
 	for _, spec := range s.stage.initial.Queues {
 		s.insist(ctx, spec.Name, func() error { return createQueue(ctx, queues, spec) })
+	}
+	for _, schedule := range s.stage.initial.Schedules {
+		s.insist(ctx, schedule.Name, func() error { return s.createSchedule(ctx, queues, schedule) })
 	}
 }
 
@@ -130,10 +134,10 @@ func (s *Server) insist(ctx context.Context, name string, create func() error) {
 		case err == nil || ctx.Err() != nil:
 			return
 		case !queue.Temporary(err) && !errors.Is(err, kerr.InvalidReplicationFactor):
-			s.logger.Error("cannot create a topic or queue of the configuration", "name", name, "err", err)
+			s.logger.Error("cannot create a topic, queue or schedule of the configuration", "name", name, "err", err)
 			return
 		case !warned:
-			s.logger.Warn("cannot create a topic or queue of the configuration yet, trying again", "name", name, "err", err)
+			s.logger.Warn("cannot create a topic, queue or schedule of the configuration yet, trying again", "name", name, "err", err)
 			warned = true
 		}
 	}

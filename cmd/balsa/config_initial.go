@@ -21,7 +21,7 @@ import (
 	"balsa/server/config"
 )
 
-// initialConfig has the topics and queues of the configuration.
+// initialConfig has the topics, queues and schedules of the configuration.
 type initialConfig struct {
 	server.Initial
 	lines map[string][]string // the entries of each section, as on the command line
@@ -44,8 +44,11 @@ func mergeInitial(fromFile map[string]settings.Given, environ []string, cfg conf
 		entries, _ := source.Value.([]settings.Entry)
 		for _, entry := range entries {
 			add := checks.addQueue
-			if section == settings.TopicsSection {
+			switch section {
+			case settings.TopicsSection:
 				add = checks.addTopics
+			case settings.SchedulesSection:
+				add = checks.addSchedule
 			}
 			if err := add(entry); err != nil {
 				return nil, entryMistake(entry, section, err)
@@ -86,7 +89,7 @@ func (c *initialConfig) print(w io.Writer) error {
 type initialChecks struct {
 	rehearsal *server.Rehearsal
 	initial   *server.Initial
-	places    map[string]string // of each topic and queue, by name
+	places    map[string]string // of each topic, queue and schedule, by name
 }
 
 func (c *initialChecks) addTopics(entry settings.Entry) error {
@@ -128,6 +131,19 @@ func (c *initialChecks) addQueue(entry settings.Entry) error {
 	return err
 }
 
+func (c *initialChecks) addSchedule(entry settings.Entry) error {
+	var command scheduleCreateCmd
+	if err := parseEntry(&command, entry.Words); err != nil {
+		return err
+	}
+	s, err := command.schedule()
+	if err != nil {
+		return err
+	}
+	c.initial.Schedules = append(c.initial.Schedules, s)
+	return c.once("schedule "+s.Name+" of queue "+s.Queue, entry)
+}
+
 // once refuses a name that another entry has.
 func (c *initialChecks) once(name string, entry settings.Entry) error {
 	if before, twice := c.places[name]; twice {
@@ -146,7 +162,7 @@ func entryMistake(e settings.Entry, section string, err error) error {
 	}
 	place, about := e.Place, ""
 	for option, line := range e.Places {
-		if strings.Contains(err.Error()+hint, option) && len(option) > len(about) {
+		if strings.Contains(strings.ReplaceAll(err.Error(), "time zone", "timezone")+hint, option) && len(option) > len(about) {
 			place, about = line, option
 		}
 	}
@@ -176,7 +192,7 @@ func parseEntry(command any, words []string) error {
 type shared struct {
 	connect.Connection
 	show.Format
-	IfNotExists, Help bool
+	IfNotExists, Replace, Help bool
 }
 
 // sharedFlags returns the names of the flags in shared.

@@ -35,6 +35,7 @@ type cli struct {
 	Produce      produce.Cmd        `cmd:"" help:"Send lines of standard input or of a file as records."`
 	Consume      consume.Cmd        `cmd:"" help:"Print the records of topics."`
 	Queue        queueCmd           `cmd:"" help:"Send, receive and acknowledge messages; create and watch queues, redrive their dead letters."`
+	Schedule     scheduleCmd        `cmd:"" help:"Send messages to queues at the times of cron lines."`
 	Group        groupCmd           `cmd:"" help:"List, describe, reset and delete consumer groups."`
 	Cluster      clusterCmd         `cmd:"" help:"Show the health of a cluster; add, drain and remove nodes."`
 	Backup       backups.Cmd        `cmd:"" help:"List and verify the backup in an archive."`

@@ -156,7 +156,7 @@ func (l *commandLine) values(ctx context.Context, flag *kong.Value, prefix strin
 		names = strings.Split(flag.Enum, ",")
 	case flag.Name == "as":
 		names = l.ask(ctx, "user")
-	case slices.Contains([]string{"topic", "group", "user", "profile"}, flag.Name):
+	case slices.Contains([]string{"topic", "group", "user", "profile", "queue"}, flag.Name):
 		names = l.ask(ctx, flag.Name)
 	}
 	var words []candidate
@@ -210,8 +210,8 @@ func (l *commandLine) connection() connect.Connection {
 	return c
 }
 
-// ask returns the names of all groups, queues, users, profiles or topics. Which of them depends on
-// the parent of the command: `balsa group`, `balsa queue` or another.
+// ask returns the names of all groups, queues, schedules, users, profiles or topics. Which of them
+// depends on the parent of the command: `balsa group`, `balsa queue` or another.
 func (l *commandLine) ask(ctx context.Context, parent string) []string {
 	if parent == "profile" {
 		profiles, _ := profiles.List()
@@ -238,6 +238,13 @@ func (l *commandLine) ask(ctx context.Context, parent string) []string {
 	case "queue":
 		queues, _ := queue.New(client).Names(ctx)
 		return queues
+	case "schedule":
+		schedules, _ := queue.New(client).Schedules(ctx, l.given["queue"])
+		var names []string
+		for _, s := range schedules {
+			names = append(names, s.Name)
+		}
+		return slices.Compact(slices.Sorted(slices.Values(names)))
 	}
 	topics, _ := admin.ListTopics(ctx)
 	return topics.Names()

@@ -9,7 +9,7 @@ import (
 	"github.com/goccy/go-yaml/ast"
 )
 
-// Entry is an entry of the configuration that names topics or a queue.
+// Entry is an entry of the configuration that names topics, a queue or a schedule.
 type Entry struct {
 	Words  []string // as after `balsa topic create`
 	Place  string
@@ -89,6 +89,14 @@ func readEntries(node ast.Node, file string) ([]Entry, error) {
 // optionWords writes an option of the file as flags. A list repeats the flag, and so does a mapping
 // such as config: {retention.ms: 7d}.
 func optionWords(name string, node ast.Node) ([]string, error) {
+	if name == "message" || name == "key" { // text, also if it is true
+		value, _ := valueOf(node)
+		text, ok := value.(string)
+		if !ok {
+			return nil, fmt.Errorf("%s is no text: put it in single quotes", name)
+		}
+		return []string{"--" + name + "=" + text}, nil
+	}
 	if _, single := node.(*ast.MappingValueNode); single || node.Type() == ast.MappingType {
 		pairs, err := topLevel(node)
 		var words []string
@@ -120,13 +128,14 @@ func optionWords(name string, node ast.Node) ([]string, error) {
 	return nil, err
 }
 
-// The configuration can name topics and queues that exist after the first start. An entry has the
-// words of `balsa topic create` or `balsa queue create`, and the parser of these commands reads it.
+// The configuration can name topics, queues and schedules that exist after the first start. An entry
+// has the words of a command such as `balsa topic create`, and the parser of that command reads it.
 // So there is one set of names, units and checks.
 const (
-	TopicsSection = "topics"
-	queuesSection = "queues"
+	TopicsSection    = "topics"
+	queuesSection    = "queues"
+	SchedulesSection = "schedules"
 )
 
 // Sections returns the names of the sections that have entries.
-func Sections() []string { return []string{TopicsSection, queuesSection} }
+func Sections() []string { return []string{TopicsSection, queuesSection, SchedulesSection} }

@@ -60,7 +60,7 @@ func parseConfig(text []byte, path string) (map[string]Given, error) {
 			if slices.Contains(Sections(), name) {
 				entries, err := readEntries(entry.Value, path)
 				if err != nil {
-					return nil, exit.Usagef("write topics as `- orders --partitions 3`, or as `orders: {partitions: 3}`; queues likewise", "configuration: %s: %w", name, err)
+					return nil, exit.Usagef("write topics as `- orders --partitions 3`, or as `orders: {partitions: 3}`; queues and schedules likewise", "configuration: %s: %w", name, err)
 				}
 				values[name] = Given{entries, place}
 				continue

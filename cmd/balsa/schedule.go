@@ -1,0 +1,200 @@
+package main
+
+import (
+	"cmp"
+	"context"
+	"errors"
+	"fmt"
+	"slices"
+	"strings"
+	"time"
+
+	"balsa/cmd/balsa/internal/connect"
+	"balsa/cmd/balsa/internal/exit"
+	"balsa/cmd/balsa/internal/show"
+	"balsa/cmd/balsa/internal/stdio"
+	"balsa/cmd/balsa/internal/suggest"
+	"balsa/internal/human"
+	"balsa/protocol/queue"
+)
+
+type scheduleCmd struct {
+	Create scheduleCreateCmd `cmd:"" help:"Send a message to a queue at the times of a cron line."`
+	List   scheduleListCmd   `cmd:"" help:"List schedules with their next ticks."`
+	Pause  schedulePauseCmd  `cmd:"" help:"Skip the ticks of a schedule until it is resumed."`
+	Resume scheduleResumeCmd `cmd:"" help:"End a pause; its ticks are not sent."`
+	Now    scheduleRunCmd    `cmd:"" name:"run" help:"Send the message of a schedule now, besides its ticks."`
+	Adopt  scheduleAdoptCmd  `cmd:"" help:"Become the user with whose rights a schedule sends."`
+	Delete scheduleDeleteCmd `cmd:"" help:"Delete a schedule; the messages that it has sent stay."`
+}
+
+// scheduleView is a schedule in JSON output.
+type scheduleView struct {
+	queue.Schedule
+
+	Next time.Time `json:"next,omitzero"`
+}
+
+// nextTick writes the next tick of a schedule in the schedule's zone.
+func nextTick(s *queue.Schedule) string {
+	now := time.Now()
+	switch next := s.Next(now); {
+	case s.Paused:
+		return "paused"
+	case next.IsZero(): // this program does not know the zone
+		return "unknown"
+	default:
+		return human.Describe(next, now.In(next.Location()))
+	}
+}
+
+type scheduleListCmd struct {
+	connect.Connection
+	show.Format
+	Queue string `placeholder:"NAME" help:"List only the schedules of this queue."`
+}
+
+// Run lists the schedules, sorted by queue and name.
+func (c *scheduleListCmd) Run(ctx context.Context, std *stdio.Streams) error {
+	q, ctx, done, err := limitedQueues(ctx, &c.Connection)
+	if err != nil {
+		return err
+	}
+	defer done()
+	schedules, err := q.Schedules(ctx, c.Queue)
+	if err != nil {
+		return q.explain(ctx, err)
+	}
+	if c.JSON() {
+		views := make([]scheduleView, len(schedules))
+		for i, s := range schedules {
+			views[i] = scheduleView{s, s.Next(time.Now())}
+		}
+		return show.JSON(std.Out, views)
+	}
+	if len(schedules) == 0 {
+		fmt.Fprintln(std.Err, "no schedules; create one with `balsa schedule create NAME --cron '0 3 * * *' --queue QUEUE MESSAGE`")
+		return nil
+	}
+	g := show.NewGrid("name", "queue", "cron", "time zone", "next tick", "message")
+	for _, s := range schedules {
+		const shown = 40 // characters
+		if runes := []rune(s.Value); len(runes) > shown {
+			s.Value = string(runes[:shown-3]) + "..."
+		}
+		g.Add(s.Name, s.Queue, s.Cron, cmp.Or(s.Timezone, "UTC"), nextTick(&s), s.Value)
+	}
+	return g.Write(std.Out)
+}
+
+// namedSchedule has the arguments of the commands that act on one schedule.
+type namedSchedule struct {
+	connect.Connection
+	Name  string `arg:"" help:"Name of the schedule."`
+	Queue string `placeholder:"NAME" help:"Its queue, if several have a schedule of that name."`
+}
+
+// act finds the schedule, calls do, and prints the line that it returns.
+func (c *namedSchedule) act(ctx context.Context, std *stdio.Streams, do func(context.Context, *queueClient, queue.Schedule) (string, error)) error {
+	q, ctx, done, err := limitedQueues(ctx, &c.Connection)
+	if err != nil {
+		return err
+	}
+	defer done()
+	s, err := c.find(ctx, q)
+	if err != nil {
+		return q.explain(ctx, err)
+	}
+	line, err := do(ctx, q, s)
+	if err != nil {
+		return q.explain(ctx, err)
+	}
+	fmt.Fprintln(std.Out, line)
+	return nil
+}
+
+func (c *namedSchedule) find(ctx context.Context, q *queueClient) (found queue.Schedule, err error) {
+	all, err := q.Schedules(ctx, c.Queue)
+	if err != nil {
+		return found, err
+	}
+	var names, queues []string
+	for _, s := range all {
+		if names = append(names, s.Name); s.Name == c.Name {
+			found, queues = s, append(queues, s.Queue)
+		}
+	}
+	switch len(queues) {
+	case 0:
+		hint := "`balsa schedule list` shows all schedules"
+		if near := suggest.Nearest(c.Name, slices.Compact(names)); near != "" {
+			hint = "did you mean " + near + "? " + hint
+		}
+		return found, exit.Failf(hint, "schedule %s %w", c.Name, queue.ErrNoSchedule)
+	case 1:
+		return found, nil
+	}
+	return found, exit.Usagef("choose one with --queue", "several queues have a schedule %s: %s", c.Name, strings.Join(queues, ", "))
+}
+
+type schedulePauseCmd struct{ namedSchedule }
+
+// Run pauses the schedule.
+func (c *schedulePauseCmd) Run(ctx context.Context, std *stdio.Streams) error {
+	return c.act(ctx, std, func(ctx context.Context, q *queueClient, s queue.Schedule) (string, error) {
+		return fmt.Sprintf("paused schedule %s of queue %s", s.Name, s.Queue), q.PauseSchedule(ctx, s.Queue, s.Name)
+	})
+}
+
+type scheduleResumeCmd struct{ namedSchedule }
+
+// Run resumes the schedule.
+func (c *scheduleResumeCmd) Run(ctx context.Context, std *stdio.Streams) error {
+	return c.act(ctx, std, func(ctx context.Context, q *queueClient, s queue.Schedule) (string, error) {
+		s.Paused = false
+		err := q.ResumeSchedule(ctx, s.Queue, s.Name)
+		return fmt.Sprintf("resumed schedule %s of queue %s, next tick: %s", s.Name, s.Queue, nextTick(&s)), err
+	})
+}
+
+type scheduleRunCmd struct{ namedSchedule }
+
+// Run sends the schedule's message.
+func (c *scheduleRunCmd) Run(ctx context.Context, std *stdio.Streams) error {
+	return c.act(ctx, std, func(ctx context.Context, q *queueClient, s queue.Schedule) (string, error) {
+		_, err := q.RunSchedule(ctx, s.Queue, s.Name)
+		return fmt.Sprintf("sent the message of schedule %s to queue %s", s.Name, s.Queue), err
+	})
+}
+
+type scheduleAdoptCmd struct{ namedSchedule }
+
+// Help is shown below the flags.
+func (c *scheduleAdoptCmd) Help() string {
+	return `With ACLs, a schedule sends with the rights of its owner: the user who created or last replaced it. This command makes you
+the owner. Look at the schedule first: the broker then sends its message with your rights.`
+}
+
+// Run sets the schedule as it is, which makes the user its owner.
+func (c *scheduleAdoptCmd) Run(ctx context.Context, std *stdio.Streams) error {
+	return c.act(ctx, std, func(ctx context.Context, q *queueClient, s queue.Schedule) (string, error) {
+		return fmt.Sprintf("adopted schedule %s of queue %s", s.Name, s.Queue), q.SetSchedule(ctx, s)
+	})
+}
+
+type scheduleDeleteCmd struct {
+	namedSchedule
+	IfExists bool `help:"Succeed if the schedule is not there."`
+}
+
+// Run deletes the schedule.
+func (c *scheduleDeleteCmd) Run(ctx context.Context, std *stdio.Streams) error {
+	err := c.act(ctx, std, func(ctx context.Context, q *queueClient, s queue.Schedule) (string, error) {
+		return fmt.Sprintf("deleted schedule %s of queue %s", s.Name, s.Queue), q.DeleteSchedule(ctx, s.Queue, s.Name)
+	})
+	if c.IfExists && errors.Is(err, queue.ErrNoSchedule) {
+		fmt.Fprintf(std.Out, "schedule %s does not exist\n", c.Name)
+		return nil
+	}
+	return err
+}

@@ -1,0 +1,90 @@
+package main
+
+import (
+	"reflect"
+	"regexp"
+	"strings"
+	"testing"
+
+	"balsa/cmd/balsa/internal/exit"
+	"balsa/protocol/queue"
+)
+
+func TestScheduleCommands(t *testing.T) {
+	t.Parallel()
+	s := &transcript{kafka: newBalsa(t)}
+	run := func(line string, more ...string) { s.run("", append(strings.Fields(line), more...)...) }
+	s.must("", "queue", "create", "reports")
+	s.must("", "queue", "create", "mail")
+	s.must("", "topic", "create", "stream")
+	run("schedule list")
+	run("schedule create leap --queue reports --timezone Europe/Berlin build -k acme -H from=test --priority high --cron", "0 3 29 2 *")
+	run("schedule create leap --queue reports --cron @daily")
+	run("schedule create leap --queue reports --cron @daily --if-not-exists")
+	run("schedule create leap --queue reports --cron @daily --replace")
+	run("schedule create leap --queue mail --cron @daily --paused old")
+	run("schedule create leap --queue mail --cron @yearly --paused --replace -o json new")
+	run("schedule create bad --queue reprots --cron @daily")
+	run("schedule create bad --queue stream --cron @daily")
+	run("schedule create bad --queue mail --cron", "0 24 * * *")
+	run("schedule create bad --queue mail --cron @daily --timezone CEST")
+	run("schedule create bad --queue mail --cron @daily --priority urgent")
+	run("schedule create bad --queue mail --cron @daily -H a=1 -H a=2")
+	run("schedule create a/b --queue mail --cron @daily")
+	run("schedule pause leap")
+	run("schedule pause laep --queue reports")
+	run("schedule pause leap --queue reports")
+	run("schedule list")
+	run("schedule run leap --queue reports")
+	run("queue peek reports -o json")
+	run("schedule delete leap --queue mail")
+	run("schedule delete leap --queue mail --if-exists")
+	run("schedule adopt leap")
+	run("schedule resume leap")
+	run("queue delete reports --yes")
+	s.must("", "queue", "create", "reports")
+	run("schedule list -o json")
+	varying := regexp.MustCompile(`\(in [^)]+\)|@20[^"]+|"timestamp":\d+`)
+	golden(t, "schedule", varying.ReplaceAllString(s.text.String(), "..."))
+}
+
+func TestInitialSchedules(t *testing.T) {
+	want := []queue.Schedule{{
+		Name: "nightly", Queue: "reports", Cron: "0 3 * * *", Timezone: "Europe/Berlin", Key: "false", Value: `{"task": "build"}`,
+		Headers: map[string]string{"from": "file", "balsa.priority": "low"},
+	}}
+	got, err := load(t, `
+schedules:
+  nightly:
+    cron: 0 3 * * *
+    timezone: Europe/Berlin
+    queue: reports
+    key: false
+    header: {from: file}
+    priority: low
+    message: '{"task": "build"}'
+`)
+	var printed strings.Builder
+	if err != nil || got.print(&printed) != nil {
+		t.Fatal(err)
+	}
+	again, err := load(t, printed.String())
+	if err != nil || !reflect.DeepEqual(got.Schedules, want) || !reflect.DeepEqual(again.Schedules, want) {
+		t.Errorf("%+v, and after it was printed %+v, %v", got, again, err)
+	}
+	const begin = "schedules:\n  a:\n    queue: q\n"
+	for file, want := range map[string]string{
+		begin + "    cron: 0 33 * * *":                                      `cron line "0 33 \* \* \*".*line 4`,
+		begin + "    cron: '@daily'\n    timezone: Berlin":                  `time zone "Berlin".*line 5`,
+		begin + "    cron: '@daily'\n    message: {task: a}":                `message is no text.*line 5`,
+		begin + "    cron: '@daily'\n    replace: true":                     `--replace is for the command line.*line 5`,
+		"schedules: ['a --queue q', 'b --queue q']":                         `--cron`,
+		"schedules: [a --queue q --cron @daily;a --queue q --cron @hourly]": `named twice`,
+	} {
+		var text strings.Builder
+		_, err := load(t, file)
+		if code := exit.Report(&text, err); code != exit.Usage || !regexp.MustCompile(want).MatchString(text.String()) {
+			t.Errorf("%s\ngives %s, want %s", file, text.String(), want)
+		}
+	}
+}
