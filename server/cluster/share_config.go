@@ -8,6 +8,8 @@ import (
 	"time"
 
 	"github.com/twmb/franz-go/pkg/kmsg"
+
+	"balsa/internal/keylimit"
 )
 
 // The values of share.ordering.
@@ -52,6 +54,7 @@ type ShareConfig struct {
 	Renew            bool          // share.renew.acknowledge.enable
 	ReadCommitted    bool          // share.isolation.level is read_committed
 	KeyOrder         bool          // share.ordering is key
+	Fair             bool          // share.fair
 	DeadLetterTopic  string        // errors.deadletterqueue.topic.name; empty: none
 	DeadLetterCopies bool          // errors.deadletterqueue.copy.record.enable
 }
@@ -77,6 +80,7 @@ func (r *Resolver) ShareConfig(img *Image, group string, queue bool) ShareConfig
 		Renew:            isTrue(get("share.renew.acknowledge.enable")),
 		ReadCommitted:    get("share.isolation.level") == "read_committed",
 		KeyOrder:         get("share.ordering") == OrderingKey,
+		Fair:             isTrue(get(keylimit.ConfigFair)),
 		DeadLetterTopic:  get(ConfigDeadLetterTopic),
 		DeadLetterCopies: isTrue(get("errors.deadletterqueue.copy.record.enable")),
 	}

@@ -34,9 +34,6 @@ func (e *Engine) Acknowledge(a AcknowledgeArgs) (*Decision, error) {
 	if err != nil {
 		return nil, err
 	}
-	if err := e.learnKeys(s); err != nil {
-		return nil, err
-	}
 	change, err := s.leader.Acknowledge(share.AcknowledgeArgs{
 		Member: a.Member, Now: e.Now().UnixMilli(), Policy: s.policy, Acks: a.Acks,
 		LockMs: clampLock(a.Lock), DelayMs: clampLock(a.Delay),
@@ -105,8 +102,7 @@ func (e *Engine) Return(group, member string, d *Delivery) {
 	}
 }
 
-// maxLock is the longest lock, and the longest delay. A delay that a header asks for counts from
-// the first read of the record for the group.
+// maxLock is the longest lock, and the longest delay of a released record.
 const maxLock = 12 * time.Hour
 
 // clampLock returns a lock or delay that a client asked for, in ms, between 0 and maxLock.

@@ -7,36 +7,46 @@ import (
 	"balsa/server/share"
 )
 
-// Records become available again while an acquisition reads on. It takes none that are before those
-// it has: clients would acknowledge them as gaps, and they would be lost.
+// begin returns an acquisition that has indexed and read all records, and has locked none.
+func (f *fixture) begin(member string, limit int) *acquisition {
+	f.t.Helper()
+	f.engine.Tick()
+	a := &acquisition{engine: f.engine, args: args(member, limit), term: f.engine.term, end: f.log.ReadableEnd(false)}
+	a.args.MinBytes, a.pieces.bytesLeft = 2, 1<<20 // with MinBytes it reads for the response, not only for the index
+	f.step(a, true)
+	f.step(a, false)
+	return a
+}
+
+// step makes the next decision of an acquisition, and the read that it asks for.
+func (f *fixture) step(a *acquisition, lesson bool) {
+	f.t.Helper()
+	next, err := a.decide()
+	if f.must(err); next.lesson != lesson {
+		f.t.Fatalf("the acquisition asks for %+v", next)
+	}
+	if lesson {
+		f.must(a.learn())
+		return
+	}
+	_, err = a.read(&next)
+	f.must(err)
+}
+
+// Records become available again while an acquisition reads on. Its response must have each record
+// once, in ascending order: clients would acknowledge others as gaps, and they would be lost.
 func TestAcquiredOffsetsAscend(t *testing.T) {
 	f := newFixture(t)
 	f.produce("a", "b", "c", "d", "e", "f")
 	f.want("other", f.acquire("other", 9), "0/1", "1/1", "2/1", "3/1", "4/1", "5/1")
 	back := func(first, last batch.Offset) { f.acknowledge("other", share.Return, first, last, false) }
-	back(0, 0)
 	back(3, 3)
-	a := acquisition{engine: f.engine, args: args("m", 9), term: f.engine.term, readBytes: firstReadBytes, bytesLeft: 1 << 20}
-	_, err := a.next()
-	f.must(err)
-	f.want("first read", f.offsets(&a.out), "0/1", "3/1")
-
-	back(5, 5)
-	span, err := a.nextSpan()
-	f.must(err)
-	slice, _, err := f.log.Read(span.from, span.to, 1<<20, false)
-	f.must(err)
-	found, err := f.engine.scan(slice, nil, span)
-	slice.Release()
+	a := f.begin("m", 9)
+	_, err := a.decide()
 	f.must(err)
 	back(1, 1)
-	_, err = a.acquire(span, &found)
-	f.must(err)
-	f.want("a record before them is available during the second read", f.offsets(&a.out), "0/1", "3/1", "5/1")
-
-	back(2, 2)
-	_, err = a.next()
-	f.must(err)
-	f.want("and after it", f.offsets(&a.out), "0/1", "3/1", "5/1")
-	f.want("others get them", f.acquire("n", 9), "1/1", "2/1")
+	f.acknowledge("m", share.Release, 3, 3, false)
+	f.must(a.run())
+	f.want("an earlier record joins, and its own does not come twice", f.offsets(&a.out), "1/1", "3/1")
+	f.want("another member gets that one", f.acquire("n", 9), "3/2")
 }

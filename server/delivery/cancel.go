@@ -14,14 +14,21 @@ import (
 // Errors: INVALID_RECORD_STATE if the record is in flight or done, or if there is none at this offset;
 // NOT_LEADER_OR_FOLLOWER, GROUP_ID_NOT_FOUND, KAFKA_STORAGE_ERROR.
 func (e *Engine) Cancel(group string, offset log.Offset) (*Decision, error) {
+	e.indexFiltered(group, offset+1, newRequestEffort())
 	e.mu.Lock()
 	defer e.mu.Unlock()
 	s, err := e.update(group)
 	if err != nil {
 		return nil, err
 	}
-	if offset >= e.Log.HighWatermark() {
+	if offset >= min(e.Log.HighWatermark(), e.Log.ReadableEnd(s.config.ReadCommitted)) {
 		return nil, fmt.Errorf("%w: there is no message at offset %d", kerr.InvalidRecordState, offset)
+	}
+	if s.filter != nil { // the window must not grow over records that the group does not want
+		if offset >= max(s.index.Fed(), s.leader.End()) {
+			return nil, fmt.Errorf("%w: the group's filter has not reached offset %d yet", kerr.KafkaStorageError, offset)
+		}
+		e.proposePassed(s, s.index.Pass(offset+1))
 	}
 	switch s.leader.At(offset).State {
 	case share.Available:

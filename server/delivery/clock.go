@@ -1,6 +1,7 @@
 package delivery
 
 import (
+	"cmp"
 	"slices"
 	"sync"
 	"time"
@@ -63,14 +64,18 @@ func (s *readSpan) receivedAt(ms int64) int64 {
 	return min(ms, s.now)
 }
 
-// followClock keeps the remaining time of locks and delays if the clock was set since the last
+// followClock keeps the remaining time of locks, delays and rates if the clock was set since the last
 // call. The caller holds e.mu.
 func (e *Engine) followClock(s *sharePartition, now time.Time) {
 	step := s.steps.Next(now)
-	if step == 0 || s.leader.NextDeadline() == 0 {
+	if step == 0 {
 		return
 	}
-	dated := e.datedRecords(s)
+	e.moveCharges(s, func(share.Charge) int64 { return step.Milliseconds() })
+	if s.leader.NextDeadline() == 0 {
+		return
+	}
+	dated := e.readDelays(s, readSpan{onlyDates: true})
 	e.reschedule(s, func(r share.Run) int64 {
 		if _, fixed := dated[r.First]; fixed && r.DeliveryCount == 0 {
 			return r.Until
@@ -80,11 +85,30 @@ func (e *Engine) followClock(s *sharePartition, now time.Time) {
 	e.Logger.Info("the clock was set: locks and delays keep their length", "by", step, "group", s.group, "topic", e.Topic, "partition", e.Partition)
 }
 
-// boundDeadlines shortens locks and delays to maxLock. An earlier leader with a wrong clock may
-// have stored longer ones. The caller holds e.mu.
+// boundDeadlines shortens the locks, delays and charges that an earlier leader has stored while its
+// clock was far ahead. The caller holds e.mu.
 func (e *Engine) boundDeadlines(s *sharePartition, now time.Time) {
-	latest := now.Add(maxLock).UnixMilli()
-	e.reschedule(s, func(r share.Run) int64 { return min(r.Until, latest) })
+	ms, latestLock, latestDelay := now.UnixMilli(), now.Add(maxLock).UnixMilli(), now.Add(e.longestDelay()).UnixMilli()
+	// A far delay may be right. It can be wrong only if its record seems to come from the future.
+	farDelays := sync.OnceValue(func() map[log.Offset]int64 {
+		var suspects readSpan
+		if e.ReceivedBefore != nil {
+			suspects.from = e.ReceivedBefore(now.Add(time.Minute).UnixMilli())
+		}
+		return e.readDelays(s, suspects)
+	})
+	e.reschedule(s, func(r share.Run) int64 {
+		if r.Until <= latestLock || r.DeliveryCount > 0 {
+			return min(r.Until, latestLock)
+		}
+		return min(r.Until, latestDelay, cmp.Or(farDelays()[r.First], r.Until))
+	})
+	e.moveCharges(s, func(c share.Charge) int64 {
+		if c.At-ms > c.Until-c.At { // more than its rounding explains
+			return ms - c.At
+		}
+		return 0
+	})
 }
 
 func (e *Engine) reschedule(s *sharePartition, until func(share.Run) int64) {
@@ -93,13 +117,26 @@ func (e *Engine) reschedule(s *sharePartition, until func(share.Run) int64) {
 	}
 }
 
-// datedRecords returns the records in the window that wait for a date. It leaves out records that
-// it cannot read within maxExpiryReads. The caller holds e.mu.
-func (e *Engine) datedRecords(s *sharePartition) map[log.Offset]struct{} {
-	dated := map[log.Offset]struct{}{}
-	span := e.findDelays(readSpan{to: e.Log.ReadableEnd(false), onlyDates: true})
-	window, reads := s.leader.Partition(), 0
-	for r := range window.Runs(window.Start()) {
+func (e *Engine) moveCharges(s *sharePartition, by func(share.Charge) int64) {
+	changes := s.leader.MoveCharges(by)
+	for _, c := range changes {
+		e.propose(s, c)
+	}
+	if len(changes) > 0 {
+		s.index.Sweep(e.Now().UnixMilli())
+		e.setTimer(s)
+	}
+}
+
+// readDelays reads when the records from span.from on are due, if they wait in the window for their
+// first delivery. It leaves out records that it cannot read within maxExpiryReads. The caller holds
+// e.mu.
+func (e *Engine) readDelays(s *sharePartition, span readSpan) map[log.Offset]int64 {
+	due := map[log.Offset]int64{}
+	span.to = e.Log.ReadableEnd(false)
+	span = e.findDelays(span)
+	reads := 0
+	for r := range s.leader.Partition().Runs(span.from) {
 		if !span.delays || r.Until == 0 || r.DeliveryCount > 0 || r.First < span.from {
 			continue
 		}
@@ -110,10 +147,10 @@ func (e *Engine) datedRecords(s *sharePartition) map[log.Offset]struct{} {
 		}
 		for _, record := range p.records {
 			if record.DeliverAt > 0 {
-				dated[record.Offset] = struct{}{}
+				due[record.Offset] = record.DeliverAt
 			}
 		}
 		span.from = p.next
 	}
-	return dated
+	return due
 }

@@ -47,11 +47,15 @@ func (e *Engine) proposeEntry(s *sharePartition, decided *entry) Proposal {
 func (e *Engine) propose(s *sharePartition, c share.Change) Proposal {
 	var p Proposal
 	if !c.Empty() {
+		e.follow(s, c)
 		p = e.proposeWithDeferred(s, c)
 	}
 	e.followUp(s)
 	return p
 }
+
+// follow tells the index of a change. The caller holds e.mu.
+func (e *Engine) follow(s *sharePartition, c share.Change) { s.index.Follow(c, e.Now().UnixMilli()) }
 
 // followUp sets the timer and starts to write dead letters, after a change of s.leader. The caller
 // holds e.mu.
@@ -97,6 +101,7 @@ const (
 // deferChange adds a change that s.leader has made to the deferred decisions. They are proposed after
 // the delay at the latest. The caller has held e.mu since the change.
 func (e *Engine) deferChange(s *sharePartition, c share.Change, delay time.Duration) *deferredDecisions {
+	e.follow(s, c)
 	if d := s.deferred; d != nil {
 		if both, ok := d.change.Then(c); ok && len(both.Runs) <= maxDeferredRuns {
 			if d.change = both; delay < d.delay {

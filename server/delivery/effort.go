@@ -42,10 +42,12 @@ const (
 // recordBytes is the size of a record without its key, value and headers.
 const recordBytes = 8
 
-// Turns runs the costly filters of a node. The zero value is ready. Safe for concurrent use.
+// Turns runs the costly filters of a node, and reads for indexes in the background. The zero value is
+// ready. Safe for concurrent use.
 type Turns struct {
-	usual turns.Lane
-	long  turns.Lane // for single records that cost more than turnEffort
+	unfiltered turns.Lane
+	usual      turns.Lane
+	long       turns.Lane // for single records that cost more than turnEffort
 }
 
 // effort limits the time that a caller spends with filters.
@@ -92,44 +94,4 @@ func (x *effort) isSpent() bool { return x != nil && x.spent }
 func (x *effort) renew() bool {
 	x.spent = false
 	return x.left > 0
-}
-
-// enterLater is enter in the background, unless that runs for the group already. The goroutine ends
-// when the records have entered, or with the replica. It then wakes a fetch.
-func (e *Engine) enterLater(group string, to log.Offset, limit int) {
-	e.mu.Lock()
-	defer e.mu.Unlock()
-	s, err := e.update(group)
-	if err != nil || s.entering {
-		return
-	}
-	s.entering = true
-	before := s.leader.End()
-	e.background.Go(func() {
-		e.enterInTurns(group, to, limit)
-		e.mu.Lock()
-		defer e.mu.Unlock()
-		s.entering = false
-		if e.partitions[group] == s && s.leader != nil && s.leader.End() != before {
-			e.wakeNextFetch(s)
-		}
-	})
-}
-
-// enterInTurns calls enterPiece once in each turn, until nothing is left or the replica closes.
-func (e *Engine) enterInTurns(group string, to log.Offset, limit int) {
-	var x effort
-	step := func(long bool) (more bool) {
-		x = effort{left: turnEffort, done: e.life.Done(), long: long}
-		_, more = e.enterPiece(group, to, limit, &x)
-		return more
-	}
-	for more := true; more; {
-		if err := e.Turns.usual.Run(e.life, 0, func() bool { return step(false) }); err != nil || !x.spent || x.compared {
-			return
-		}
-		if err := e.Turns.long.Run(e.life, 0, func() bool { more = step(true); return false }); err != nil {
-			return
-		}
-	}
 }

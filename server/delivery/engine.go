@@ -8,13 +8,16 @@ import (
 	"sync"
 	"time"
 
+	"balsa/internal/keylimit"
+	"balsa/log"
 	"balsa/log/batch"
 	"balsa/raft"
+	"balsa/server/internal/lanes"
 	"balsa/server/internal/owner"
 	"balsa/server/share"
 )
 
-// Config configures an Engine. All fields but Turns are required.
+// Config configures an Engine. All fields are required, unless their comment allows nil.
 type Config struct {
 	Topic     string
 	TopicID   [16]byte
@@ -36,17 +39,23 @@ type Config struct {
 	Logger           *slog.Logger
 	// Turns runs costly filters. The Engines of a node share it. If it is nil, the Engine has its own.
 	Turns *Turns
+	// JobsLevel says whether all brokers have level 3 of queue.version. nil: they have not.
+	JobsLevel func() bool
+	// ReceivedBefore returns the offset of the first record that was received at a time in ms since
+	// 1970, or later. If it is nil, a new leader reads all records with far delays.
+	ReceivedBefore func(ms int64) log.Offset
 }
 
 // GroupConfig has the settings of a share group for one topic.
 type GroupConfig struct {
-	// Policy has the settings that package share needs. The Engine sets its limits (MaxWindow,
-	// MaxRuns) and DeadLetters.
+	// Policy has the settings that package share needs. The Engine sets DeadLetters.
 	Policy           share.Policy
-	ReadCommitted    bool   // share.isolation.level is read_committed
-	DeadLetterTopic  string // errors.deadletterqueue.topic.name; empty: none
-	DeadLetterCopies bool   // errors.deadletterqueue.copy.record.enable
-	Filter           string // share.filter.TOPIC: a policy of package filter; empty: the group wants all records
+	ReadCommitted    bool             // share.isolation.level is read_committed
+	DeadLetterTopic  string           // errors.deadletterqueue.topic.name; empty: none
+	DeadLetterCopies bool             // errors.deadletterqueue.copy.record.enable
+	Filter           string           // share.filter.TOPIC: a policy of package filter; empty: the group wants all records
+	Fair             bool             // share.fair
+	Limits           *keylimit.Limits // nil: keys have none
 	// Verdict says what the broker may do for the owners of the group.
 	Verdict owner.Verdict
 }
@@ -61,6 +70,7 @@ type Engine struct {
 	expiry     expiry // used by Expire only
 	verdicts   verdicts
 	leaps      leaps
+	bounds     func(lanes.Rules) lanes.Bounds
 
 	// life ends when the replica closes. background counts the goroutines that then stop.
 	life       context.Context
@@ -77,11 +87,13 @@ func New(life context.Context, c Config) *Engine {
 	if c.Turns == nil {
 		c.Turns = &Turns{}
 	}
-	e := &Engine{Config: c, life: life, partitions: map[string]*sharePartition{}, requests: map[string]stateRequest{}}
+	e := &Engine{Config: c, life: life, bounds: indexBounds, partitions: map[string]*sharePartition{}, requests: map[string]stateRequest{}}
 	e.replicated.updates = map[string]int64{}
 	e.Restore(Snapshot{})
 	return e
 }
+
+func (e *Engine) jobsLevel() bool { return e.JobsLevel != nil && e.JobsLevel() }
 
 // Close waits for the work in the background, whose context has ended, and wakes all fetches.
 func (e *Engine) Close() {
@@ -108,7 +120,7 @@ func (e *Engine) Tick() {
 	slices.Sort(groups)
 	for _, group := range slices.Compact(groups) {
 		if s, err := e.update(group); err == nil {
-			e.followUp(s)
+			e.tendIndex(s)
 			e.wakeNextFetch(s)
 		}
 	}
@@ -151,34 +163,66 @@ func (e *Engine) update(group string) (*sharePartition, error) {
 		}
 	}
 	e.partitions[group] = s
-	if start := e.Log.LogStart(); s.leader.Start() < start {
-		s.leader.AdvanceStart(start)
-	}
-	if version := e.ConfigVersion(); !s.configured || version != s.configVersion {
-		c := e.GroupConfig(group)
-		if c.Verdict.Dormant && !s.config.Verdict.Dormant && e.IsQueue() {
-			e.Logger.Warn("the queue keeps no messages for a group whose owner lacks a right: see `balsa doctor`",
-				"group", group, "topic", e.Topic, "partition", e.Partition)
-		}
-		if err := s.configure(version, c); err != nil {
-			return nil, err
-		}
+	changed, err := e.followConfig(s)
+	if err != nil {
+		return nil, err
 	}
 	now := e.Now()
+	if start := e.Log.LogStart(); s.leader.Start() < start {
+		if c := s.leader.AdvanceStart(start); s.index != nil {
+			e.follow(s, c)
+		}
+	}
+	e.updateIndex(s, changed, now)
 	if e.followClock(s, now); restored {
 		e.boundDeadlines(s, now)
+		e.setTimer(s) // for the locks and delays in the replicated state
 	}
-	ms, next := now.UnixMilli(), s.leader.NextDeadline()
-	if next != 0 && next <= ms && e.proposeAll(s, func() share.Change { return s.leader.Tick(ms, s.policy) }) && !s.refused() {
-		e.waiting.forgetHandOffs(s.group) // locks or delays have ended
-		e.waiting.onAvailable(s.group)
+	if e.endWaits(s, now.UnixMilli()); changed && !restored {
+		e.wakeNextFetch(s) // a limit may have been raised
 	}
 	return s, nil
 }
 
-// setTimer sets the timer to the next end of a lock or delay. The caller holds e.mu.
+// followConfig gives s the group's present settings. The caller holds e.mu.
+func (e *Engine) followConfig(s *sharePartition) (changed bool, err error) {
+	version := e.ConfigVersion()
+	if s.configured && version == s.configVersion {
+		return false, nil
+	}
+	c := e.GroupConfig(s.group)
+	if c.Verdict.Dormant && !s.config.Verdict.Dormant && e.IsQueue() {
+		e.Logger.Warn("the queue keeps no messages for a group whose owner lacks a right: see `balsa doctor`",
+			"group", s.group, "topic", e.Topic, "partition", e.Partition)
+	}
+	return true, s.configure(version, c)
+}
+
+// endWaits ends the locks and delays whose time has come, and opens the keys whose rate allows a
+// record again. The caller holds e.mu.
+func (e *Engine) endWaits(s *sharePartition, now int64) {
+	ended := false
+	if next := s.leader.NextDeadline(); next != 0 && next <= now {
+		ended = e.proposeAll(s, func() share.Change { return s.leader.Tick(now, s.policy) })
+	}
+	if next := s.index.NextAlarm(); next != 0 && next <= now {
+		s.index.Wake(now)
+		e.setTimer(s)
+		ended = true
+	}
+	if ended && !s.refused() {
+		e.waiting.forgetHandOffs(s.group)
+		e.waiting.onAvailable(s.group)
+	}
+}
+
+// setTimer sets the timer to the next end of a lock, a delay or a wait for a rate. The caller holds
+// e.mu.
 func (e *Engine) setTimer(s *sharePartition) {
 	next := s.leader.NextDeadline()
+	if alarm := s.index.NextAlarm(); next == 0 || alarm != 0 && alarm < next {
+		next = alarm
+	}
 	if next == s.timerAt {
 		return
 	}

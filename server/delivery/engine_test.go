@@ -55,18 +55,10 @@ func TestWorkOfAnEarlierTerm(t *testing.T) {
 func TestAcquireInTwoTerms(t *testing.T) {
 	f := newFixture(t)
 	f.produce("a")
-	f.engine.Tick()
-	a := acquisition{engine: f.engine, args: args("m", 9), term: f.engine.term, bytesLeft: 1 << 20}
-	next, err := a.nextSpan()
-	f.must(err)
-	slice, _, err := f.log.Read(next.from, next.to, 1<<20, false)
-	f.must(err)
-	found, err := f.engine.scan(slice, nil, next)
-	slice.Release()
-	f.must(err)
+	a := f.begin("m", 9)
 	f.log.elect()
-	if more, err := a.acquire(next, &found); more || err == nil || a.out.count != 0 {
-		t.Errorf("%d records are acquired, more: %v, %v", a.out.count, more, err)
+	if err := a.run(); err == nil || a.out.count != 0 {
+		t.Errorf("%d records are acquired: %v", a.out.count, err)
 	}
 	f.want("a new acquisition gets it", f.acquire("m", 9), "0/1")
 }

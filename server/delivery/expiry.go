@@ -1,7 +1,6 @@
 package delivery
 
 import (
-	"math"
 	"slices"
 
 	"balsa/log"
@@ -95,12 +94,13 @@ func (e *Engine) learnDelays(term raft.Leadership, a ExpireArgs) log.Offset {
 func (e *Engine) giveUpBelow(groups []string, to log.Offset, delayed []share.Record) {
 	x := &effort{left: choreEffort}
 	for _, group := range groups {
-		e.enter(group, to, math.MaxInt, x)
+		e.indexFiltered(group, to, x)
 		e.mu.Lock()
 		if s, err := e.update(group); err == nil {
 			readable := min(to, e.Log.ReadableEnd(s.config.ReadCommitted)) // an open transaction may abort, and then needs no dead letters
 			if s.filter != nil {
-				readable = min(readable, s.leader.End()) // unwanted records need none either
+				readable = min(readable, s.index.Fed()) // unwanted records need none either
+				e.proposePassed(s, s.index.Pass(readable))
 			}
 			e.proposeAll(s, func() share.Change { return s.leader.ExpireBelow(readable, s.policy, delayed...) })
 			e.wakeNextFetch(s) // later records of a key may be free

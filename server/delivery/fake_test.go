@@ -6,11 +6,13 @@ import (
 	"log/slog"
 	"slices"
 	"sync"
+	"sync/atomic"
 	"testing"
 	"time"
 
 	"github.com/twmb/franz-go/pkg/kerr"
 
+	"balsa/internal/wire"
 	"balsa/log"
 	"balsa/log/batch"
 	"balsa/log/vfs"
@@ -25,6 +27,7 @@ const group = "workers"
 type fakeLog struct {
 	plog   *log.Log
 	engine *Engine
+	read   atomic.Int64 // bytes
 
 	mu        sync.Mutex
 	term      raft.Leadership
@@ -91,6 +94,7 @@ func (l *fakeLog) ReadableEnd(committed bool) log.Offset {
 
 func (l *fakeLog) Read(from, to log.Offset, maxBytes int, _ bool) (log.Slice, []log.AbortedTxn, error) {
 	s, err := l.plog.Read(from, to, maxBytes, true)
+	l.read.Add(s.Bytes)
 	return s, nil, err
 }
 
@@ -188,7 +192,7 @@ func newFixture(t *testing.T) *fixture {
 			f.letters = append(f.letters, records...)
 			return len(records), nil
 		},
-		Now: f.clock, Logger: slog.New(slog.DiscardHandler),
+		JobsLevel: func() bool { return true }, Now: f.clock, Logger: slog.New(slog.DiscardHandler),
 	})
 	f.log.engine = f.engine
 	t.Cleanup(func() {
@@ -231,11 +235,20 @@ func (f *fixture) produceWith(between func(), values ...string) {
 	f.t.Helper()
 	var records []batch.Record
 	for _, v := range values {
-		r := batch.Record{Value: []byte(v), Timestamp: f.clock().UnixMilli()}
+		r := batch.Record{Value: []byte(v)}
 		if f.config.Filter != "" {
 			r.Headers = []batch.RecordHeader{{Key: []byte("v"), Value: r.Value}}
 		}
 		records = append(records, r)
+	}
+	f.write(between, records...)
+}
+
+// write is produceWith for any records.
+func (f *fixture) write(between func(), records ...batch.Record) {
+	f.t.Helper()
+	for i := range records {
+		records[i].Timestamp = f.clock().UnixMilli()
 	}
 	b, err := batch.BuildRecords(records, batch.BuildOptions{})
 	f.must(err)
@@ -332,4 +345,44 @@ func (f *fixture) partition() *sharePartition {
 	f.engine.mu.Lock()
 	defer f.engine.mu.Unlock()
 	return f.engine.partitions[group]
+}
+
+// message returns a record. An empty key is none.
+func message(key, value string) batch.Record {
+	r := batch.Record{Value: []byte(value)}
+	if key != "" {
+		r.Key = []byte(key)
+	}
+	return r
+}
+
+func withHeader(r batch.Record, name, value string) batch.Record {
+	r.Headers = append(slices.Clone(r.Headers), batch.RecordHeader{Key: []byte(name), Value: []byte(value)})
+	return r
+}
+
+// snapshot returns the replicated state as a restart would read it.
+func (f *fixture) snapshot() Snapshot {
+	f.t.Helper()
+	s, err := DecodeSnapshot(&wire.Decoder{B: f.engine.AppendTo(nil)}, true)
+	f.must(err)
+	return s
+}
+
+// recordOffsets returns the offsets of the records in batches.
+func recordOffsets(t *testing.T, data []byte) (offsets []log.Offset) {
+	t.Helper()
+	for len(data) > 0 {
+		b := batch.Batch(data[:batch.Batch(data).Header().Length])
+		r := b.Records(batch.DefaultMaxInflate)
+		for r.Next() {
+			offsets = append(offsets, r.Record().Offset)
+		}
+		if err := r.Err(); err != nil {
+			t.Fatal(err)
+		}
+		r.Close()
+		data = data[len(b):]
+	}
+	return offsets
 }

@@ -9,14 +9,14 @@ import (
 
 	"balsa/log"
 	"balsa/log/batch"
-	"balsa/raft"
 	"balsa/server/filter"
 	"balsa/server/share"
 )
 
 // A share group with a filter (GroupConfig.Filter) passes the records that it does not want: they
-// are archived when the group first reads them. A record that is in the group's window already is
-// not filtered again, so a changed filter applies only to records that the group has not read yet.
+// are archived when the group's window reaches them. A record that is in the window already is not
+// filtered again, so a changed filter applies only to records after the last one that was delivered
+// or delayed.
 //
 // The group's next decision also replicates which records it has passed. If the leader changes
 // before that, the new leader reads these records again.
@@ -24,9 +24,6 @@ import (
 const (
 	// maxPassDelay is the longest time for which the leader defers the entry about passed records.
 	maxPassDelay = time.Second
-	// maxPassBytes bounds the bytes that one call reads in search of wanted records. The next call
-	// continues there.
-	maxPassBytes = 32 << 20
 	// maxFilteredHandOff is the size of the largest batch that HandOff compares with filters. It is
 	// small because the producer waits for the comparison.
 	maxFilteredHandOff = 16 << 10
@@ -45,7 +42,7 @@ func (s *sharePartition) setFilter(text string) error {
 			return fmt.Errorf("%w: the filter of share group %q: %w", kerr.InvalidConfig, s.group, err)
 		}
 	}
-	s.filterText, s.filter = text, policy
+	s.filterText, s.filter, s.index = text, policy, nil
 	return nil
 }
 
@@ -58,92 +55,6 @@ func (e *Engine) proposePassed(s *sharePartition, c share.Change) {
 	}
 	e.deferChange(s, c, maxPassDelay)
 	e.followUp(s)
-}
-
-// PassUnwanted makes groups with a filter pass the records that they do not want, up to the first
-// one that they want. Otherwise a queue would keep these records until a member fetches. Call it now
-// and then on the leader.
-func (e *Engine) PassUnwanted() {
-	x := &effort{left: choreEffort}
-	for _, group := range e.replicated.ids() {
-		e.enter(group, math.MaxInt64, 1, x)
-	}
-}
-
-// enter reads the next records of a group with a filter. Records that the group wants enter its
-// window; the others are passed. enter stops when the group has read up to offset to, or when limit
-// records wait in the window. It does nothing while a fetch of the group reads. When x is spent, the
-// work continues in the background.
-func (e *Engine) enter(group string, to log.Offset, limit int, x *effort) {
-	if s, _, span := e.unreadSpan(group, to, limit); span.empty() || e.isEntering(s) {
-		return
-	}
-	for bytes, more := int64(0), x.renew(); more && !x.spent && bytes < maxPassBytes; {
-		var n int64
-		n, more = e.enterPiece(group, to, limit, x)
-		bytes += n
-	}
-	if x.spent || x.left <= 0 {
-		e.enterLater(group, to, limit)
-	}
-}
-
-func (e *Engine) isEntering(s *sharePartition) bool {
-	e.mu.Lock()
-	defer e.mu.Unlock()
-	return s.entering
-}
-
-// enterPiece is one step of enter. It returns the number of bytes that it has read, and false if
-// there is nothing more to do.
-func (e *Engine) enterPiece(group string, to log.Offset, limit int, x *effort) (bytes int64, more bool) {
-	s, term, span := e.unreadSpan(group, to, limit)
-	if span.empty() {
-		return 0, false
-	}
-	if x.done != nil {
-		s.acquiring.Lock() // the fetch that reads may rely on this work in the background
-	} else if !s.acquiring.TryLock() {
-		return 0, false
-	}
-	defer s.acquiring.Unlock()
-	slice, aborted, err := e.Log.Read(span.from, span.to, maxReadBytes, span.committed)
-	if err != nil {
-		return 0, false
-	}
-	span.effort = x
-	found, err := e.scan(slice, aborted, span)
-	bytes = slice.Bytes
-	slice.Release()
-	if err != nil || e.life.Err() != nil {
-		return 0, false
-	}
-	e.mu.Lock()
-	defer e.mu.Unlock()
-	if again, err := e.update(group); err != nil || again != s || e.term != term || s.leader.End() != span.from {
-		return 0, false // the log or the state has changed meanwhile
-	}
-	e.proposePassed(s, s.leader.Enter(share.EnterArgs{Now: e.Now().UnixMilli(), Policy: s.policy, Limit: limit, Batches: found.batches}))
-	if x.done != nil && s.leader.Counts().Available > 0 {
-		e.wakeNextFetch(s) // it need not wait for the further turns
-	}
-	return bytes, s.leader.End() > span.from
-}
-
-// unreadSpan returns the records that a group with a filter has not read. It is empty if the group
-// has read up to offset to, or if limit records wait in its window already.
-func (e *Engine) unreadSpan(group string, to log.Offset, limit int) (*sharePartition, raft.Leadership, readSpan) {
-	e.mu.Lock()
-	defer e.mu.Unlock()
-	s, err := e.update(group)
-	if err != nil || s.filter == nil || s.config.Verdict.Dormant || s.leader.Counts().Undecided() >= int64(limit) {
-		return nil, raft.Leadership{}, readSpan{}
-	}
-	span := e.spanOf(s, s.leader.End())
-	if span.from >= to {
-		span.to = span.from
-	}
-	return s, e.term, span
 }
 
 // wantedOf returns the records of a produced batch that a group with a filter wants. ok is false if

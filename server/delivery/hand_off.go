@@ -11,8 +11,8 @@ import (
 // proposed right behind the batch, so one round of replication commits both, and the worker gets
 // its records as soon as a plain consumer would.
 //
-// It works only if the batch is the next one for the group, and if keys, delays and transactions
-// need no look at its records. In all other cases the append of the batch wakes a fetch, which
+// It works only if the batch is the next one for the group, and if order, limits, delays,
+// priorities and transactions need no look at its records. In all other cases the append of the batch wakes a fetch, which
 // calls Acquire. A group with a filter is not woken for a small batch without a record that it wants.
 
 // maxHandOffBytes bounds a batch that is handed over. After a larger one, the next proposal might
@@ -32,7 +32,7 @@ func (e *Engine) EndProduce() { e.waiting.resume() }
 // where that is possible. h is its header, with the offset that it will get. Call HandOff between
 // BeginProduce and EndProduce, and propose nothing else meanwhile.
 func (e *Engine) HandOff(term raft.Leadership, b batch.Batch, h *batch.Header) {
-	if e.waiting.total.Load() == 0 || !isSimple(b, h) || e.IsQueue() && (e.Delay() > 0 || mayDelay(b, h)) {
+	if e.waiting.total.Load() == 0 || !isSimple(b, h) || e.IsQueue() && (e.Delay() > 0 || mayHaveRules(b, h)) {
 		return
 	}
 	if !e.mu.TryLock() {
@@ -98,14 +98,10 @@ func (e *Engine) handTo(s *sharePartition, f *WaitingFetch, b batch.Batch, h *ba
 // isNext says whether a proposed batch has the next records for a group, and they can be acquired
 // without reading them. The caller holds e.mu.
 func (e *Engine) isNext(s *sharePartition, h *batch.Header) bool {
-	if s.config.ReadCommitted || s.policy.Ordered {
+	if s.config.ReadCommitted || s.policy.Ordered || s.config.Limits != nil {
 		return false
 	}
-	if _, _, unknown := s.leader.NeedsKeys(s.policy); unknown {
-		return false
-	}
-	from, ok := s.leader.NextFetch(s.policy)
-	return ok && from == h.BaseOffset && e.Log.HasSpace()
+	return !s.index.Full() && s.index.Idle(h.BaseOffset, e.Now().UnixMilli()) && e.Log.HasSpace()
 }
 
 // acquireProposed acquires records of a batch that was proposed and may not be written yet. It

@@ -1,9 +1,50 @@
 package delivery
 
-import "balsa/internal/keylimit"
+import (
+	"balsa/internal/keylimit"
+	"balsa/log"
+	"balsa/log/batch"
+)
+
+// maxReportedKey bounds a key in a report, in bytes. The rest is cut off.
+const maxReportedKey = 256
 
 // Report says why messages of a group wait. It names up to maxKeys keys, and reads one record for
 // each. Errors are those of Progress.
 func (e *Engine) Report(group string, maxKeys int) (keylimit.Report, error) {
-	return keylimit.Report{}, nil
+	e.mu.Lock()
+	s, err := e.update(group)
+	if err != nil || s.config.Verdict.Dormant { // a report would tell what the records contain
+		e.mu.Unlock()
+		return keylimit.Report{}, err
+	}
+	report, examples := s.index.Report(maxKeys, e.Now().UnixMilli())
+	e.setTimer(s)
+	e.mu.Unlock()
+	named := report.Keys[:0]
+	for i, k := range report.Keys {
+		var ok bool
+		if k.Key, ok = e.keyAt(examples[i]); ok {
+			named = append(named, k)
+		}
+	}
+	report.Keys = named
+	return report, nil
+}
+
+// keyAt returns the key of a record. ok is false if it cannot be read, for example because it was just
+// deleted.
+func (e *Engine) keyAt(offset log.Offset) (key []byte, ok bool) {
+	data, err := e.readBatch(offset, 1)
+	if err != nil || len(data) == 0 {
+		return nil, false
+	}
+	r := batch.Batch(data).Records(batch.DefaultMaxInflate)
+	defer r.Close()
+	for r.Next() {
+		if rec := r.Record(); rec.Offset == offset {
+			return clone(rec.Key[:min(len(rec.Key), maxReportedKey)]), true
+		}
+	}
+	return nil, false
 }

@@ -3,15 +3,17 @@ package delivery
 import (
 	"bytes"
 	"fmt"
-	"hash/maphash"
 	"slices"
 	"strconv"
+	"time"
 
 	"github.com/twmb/franz-go/pkg/kerr"
 
+	"balsa/internal/priority"
 	"balsa/log"
 	"balsa/log/batch"
 	"balsa/server/filter"
+	"balsa/server/internal/lanes"
 	"balsa/server/share"
 )
 
@@ -26,22 +28,35 @@ const (
 )
 
 // delayPrefix is the common prefix of both headers.
-const delayPrefix = "balsa.de"
+const delayPrefix = "balsa.del"
+
+// maxDelay is the longest delay that a header can ask for. It is maxLock until all brokers have
+// Config.JobsLevel, because an older leader would shorten it to that.
+const maxDelay = 10 * 366 * 24 * time.Hour
+
+// longestDelay returns the longest delay of a record that was never delivered.
+func (e *Engine) longestDelay() time.Duration {
+	if e.jobsLevel() {
+		return maxDelay
+	}
+	return maxLock
+}
 
 // readSpan is a range of offsets to read, and what to look for there.
 type readSpan struct {
-	from, to  log.Offset
-	committed bool           // leave out records of aborted transactions
-	keys      bool           // find the keys of records
-	delays    bool           // find the delays of records
-	delay     int64          // of records that ask for none, in ms
-	onlyDates bool           // ignore delays that count from the receipt of a record
-	now       int64          // in ms since 1970; delays end at most maxLock later
-	leaps     []leap         // of the clock, until now
-	limit     int            // records that may be acquired, to leave some for other fetches; 0: no limit
-	filter    *filter.Policy // leave out records that it does not match; nil: none
-	effort    *effort        // limits the comparisons with filter
-	unread    log.Offset     // filter applies to records from here on
+	from, to   log.Offset
+	committed  bool           // leave out records of aborted transactions
+	keys       bool           // find the keys of records
+	priorities bool           // find their priorities
+	delays     bool           // find the delays of records
+	delay      int64          // of records that ask for none, in ms
+	onlyDates  bool           // ignore delays that count from the receipt of a record
+	now        int64          // in ms since 1970
+	latest     int64          // delays end then at the latest
+	leaps      []leap         // of the clock, until now
+	filter     *filter.Policy // leave out records that it does not match; nil: none
+	effort     *effort        // limits the comparisons with filter
+	unread     log.Offset     // filter applies to records from here on
 }
 
 func (s *readSpan) empty() bool { return s.from >= s.to }
@@ -51,6 +66,7 @@ func (e *Engine) findDelays(s readSpan) readSpan {
 	now := e.Now()
 	if s.delays, s.now = e.IsQueue(), now.UnixMilli(); s.delays {
 		s.delay, s.leaps = e.Delay().Milliseconds(), e.leaps.until(now)
+		s.latest = now.Add(e.longestDelay()).UnixMilli()
 	}
 	return s
 }
@@ -98,7 +114,7 @@ func (e *Engine) scan(s log.Slice, aborted []log.AbortedTxn, span readSpan) (sca
 		parsed := share.Batch{First: h.BaseOffset, Last: h.LastOffset()}
 		holes := int64(h.Count) != int64(h.LastOffsetDelta)+1 // compaction removed records from the batch
 		filtered := span.filter != nil && parsed.Last >= span.unread
-		if holes || filtered || span.keys || span.delays && (span.delay > 0 || mayDelay(b[:h.Length], &h)) {
+		if holes || filtered || span.keys || span.delay > 0 || (span.delays || span.priorities) && mayHaveRules(b[:h.Length], &h) {
 			if parsed.Records, err = parseRecords(b[:h.Length], &h, span); err != nil {
 				return scanned{}, err
 			}
@@ -132,24 +148,12 @@ func (s *scanned) skip(first, last log.Offset, end int) {
 	s.add(share.Batch{First: first, Last: last, Skip: true}, end)
 }
 
-// records returns the batches that contain acquired records. acquired is in ascending order.
-func (s *scanned) records(acquired []share.Acquisition) []byte {
-	var parts [][]byte // runs of batches
-	start, run := 0, false
-	for i, b := range s.batches {
-		for len(acquired) > 0 && acquired[0].Last < b.First {
-			acquired = acquired[1:]
-		}
-		wanted := len(acquired) > 0 && acquired[0].First <= b.Last && !b.Skip
-		if part := s.data[start:s.ends[i]]; wanted && run {
-			last := &parts[len(parts)-1]
-			*last = (*last)[:len(*last)+len(part)]
-		} else if wanted {
-			parts = append(parts, part)
-		}
-		start, run = s.ends[i], wanted
+// batch returns the bytes of one of the batches.
+func (s *scanned) batch(i int) []byte {
+	if i == 0 {
+		return s.data[:s.ends[0]]
 	}
-	return slices.Concat(parts...)
+	return s.data[s.ends[i-1]:s.ends[i]]
 }
 
 // isAborted says whether a batch belongs to one of the aborted transactions.
@@ -159,17 +163,31 @@ func isAborted(h *batch.Header, aborted []log.AbortedTxn) bool {
 	})
 }
 
-// mayDelay returns false if no record of the batch has a delay header. It does not decode the
-// records.
-func mayDelay(b batch.Batch, h *batch.Header) bool {
-	return h.Codec() != batch.CodecNone || bytes.Contains(b[batch.HeaderLen:], []byte(delayPrefix))
+// mayHaveRules returns false if no record of the batch has a header for a delay or a priority. It
+// does not decode the records.
+func mayHaveRules(b batch.Batch, h *batch.Header) bool {
+	if h.Codec() != batch.CodecNone {
+		return true
+	}
+	for rest := b[batch.HeaderLen:]; ; rest = rest[1:] {
+		i := bytes.Index(rest, []byte("balsa."))
+		if i < 0 {
+			return false
+		}
+		if rest = rest[i:]; bytes.HasPrefix(rest, []byte(delayPrefix)) || bytes.HasPrefix(rest, []byte(priority.Header)) {
+			return true
+		}
+	}
 }
 
-// parseRecords returns the offset of each record in a batch that span wants, with its key and delay
-// if span asks for them. h is the header of b. It stops when span.effort is spent.
+// maxRecordsAhead bounds the memory that is reserved by the count in the header of a batch.
+const maxRecordsAhead = 4096
+
+// parseRecords returns the offset of each record in a batch that span wants, with the properties
+// that span asks for. h is the header of b. It stops when span.effort is spent.
 func parseRecords(b batch.Batch, h *batch.Header, span readSpan) ([]share.Record, error) {
-	received := span.receivedAt(h.MaxTimestamp) // in a queue, the broker writes the time of receipt there
-	out := []share.Record{}                     // not nil, which would mean that every offset has a record
+	received := span.receivedAt(h.MaxTimestamp)                           // in a queue, the broker writes the time of receipt there
+	out := make([]share.Record, 0, min(max(h.Count, 0), maxRecordsAhead)) // not nil, which would mean that every offset has a record
 	r := b.RecordsBehind(h, batch.DefaultMaxInflate)
 	defer r.Close()
 	for !span.effort.isSpent() && r.Next() {
@@ -178,11 +196,14 @@ func parseRecords(b batch.Batch, h *batch.Header, span readSpan) ([]share.Record
 			continue
 		}
 		found := share.Record{Offset: rec.Offset}
-		if span.keys && rec.Key != nil {
-			found.Key = keyHash(rec.Key)
+		if span.keys {
+			found.Key = lanes.KeyHash(rec.Key)
+		}
+		if span.priorities {
+			found.Priority = priorityOf(&rec)
 		}
 		if span.delays && (!span.onlyDates || hasDate(&rec)) {
-			found.DeliverAt = min(deliverAt(&rec, received, span.delay), span.now+maxLock.Milliseconds())
+			found.DeliverAt = min(deliverAt(&rec, received, span.delay), span.latest)
 		}
 		out = append(out, found)
 	}
@@ -194,12 +215,15 @@ func parseRecords(b batch.Batch, h *batch.Header, span readSpan) ([]share.Record
 
 func storageError(err error) error { return fmt.Errorf("%w: %w", kerr.KafkaStorageError, err) }
 
-// keySeed makes the hashes of keys differ between processes. They are never stored, and clients
-// cannot choose keys with equal hashes.
-var keySeed = maphash.MakeSeed()
-
-// keyHash returns a hash of a key. It is never 0, which means "no key".
-func keyHash(key []byte) uint64 { return max(maphash.Bytes(keySeed, key), 1) }
+// priorityOf returns the priority of a record.
+func priorityOf(rec *batch.Record) priority.Level {
+	for _, h := range rec.Headers {
+		if string(h.Key) == priority.Header {
+			return priority.Of(h.Value)
+		}
+	}
+	return priority.Normal
+}
 
 func hasDate(rec *batch.Record) bool {
 	return slices.ContainsFunc(rec.Headers, func(h batch.RecordHeader) bool { return string(h.Key) == DeliverAtHeader })
@@ -229,7 +253,7 @@ func deliverAt(rec *batch.Record, received, delay int64) int64 {
 	return 0
 }
 
-// piece is a part of the log that was read for the keys or delays of its records.
+// piece is a part of the log that was read for the delays of its records, or for a filter.
 type piece struct {
 	records []share.Record // of the batches whose records scan has parsed
 	holes   []share.Range  // offsets without a record that the group wants
@@ -278,27 +302,5 @@ func (e *Engine) readPiece(span readSpan, to log.Offset) (piece, error) {
 func (p *piece) hole(first, last log.Offset) {
 	if first <= last {
 		p.holes = append(p.holes, share.Range{First: first, Last: last})
-	}
-}
-
-// learnKeys gives s.leader the keys of its undecided records. It needs them in a group with key
-// order, after restore. The caller holds e.mu, even during the reads: without the keys no decision
-// is possible.
-func (e *Engine) learnKeys(s *sharePartition) error {
-	for {
-		from, to, needed := s.leader.NeedsKeys(s.policy)
-		if !needed {
-			return nil
-		}
-		end := e.Log.ReadableEnd(false) // the window may reach beyond the high watermark
-		if from >= end {
-			// The record was handed over and released again before it was written.
-			return fmt.Errorf("%w: the record at offset %d is not written yet", kerr.KafkaStorageError, from)
-		}
-		p, err := e.readPiece(readSpan{from: from, to: end, keys: true}, to)
-		if err != nil {
-			return err
-		}
-		e.propose(s, s.leader.LearnKeys(from, p.next, p.records))
 	}
 }

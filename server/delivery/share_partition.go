@@ -10,19 +10,17 @@ import (
 	"balsa/internal/seldom"
 	"balsa/internal/timers"
 	"balsa/server/filter"
+	"balsa/server/internal/lanes"
 	"balsa/server/share"
 )
 
 const (
 	// maxGroups bounds the share groups of one partition.
 	maxGroups = 10_000
-	// maxWindow bounds the records that a share partition tracks while they wait for a delay, or for
-	// an earlier record with the same key.
-	maxWindow = 1_000_000
 	// maxWindowRuns bounds the memory of a share partition. Neighbouring records in the same state
-	// are one run, so records that are done out of order cost memory, too. Each waiting record may
-	// need one run for itself and one for the records after it.
-	maxWindowRuns = 2 * maxWindow
+	// are one run. So records that are done out of order cost memory, and so do delays that end at
+	// different times: about 5 bytes for a run.
+	maxWindowRuns = 16_000_000
 )
 
 // sharePartition is the leader's state of one share group. It ends with the term. Engine.mu guards
@@ -37,6 +35,7 @@ type sharePartition struct {
 	// if a proposal has failed or the state was replaced: then the copy is wrong, and restore makes
 	// a new one.
 	leader   *share.Leader
+	index    *lanes.Index       // of the records that wait in leader; update makes it
 	epoch    int64              // Records.StateEpoch of leader
 	deferred *deferredDecisions // decided, but not proposed yet; nil: none
 	inFlight []Proposal         // in order; the first ones may have settled
@@ -48,12 +47,12 @@ type sharePartition struct {
 	writingDeadLetters bool   // a goroutine writes them
 	blocked            string // the last logged reason why they may not be written
 	limitWarning       seldom.Line
-	entering           bool // a goroutine of enterLater runs
+	indexing           bool // a goroutine of indexLater runs
 
 	configured    bool
 	configVersion uint64
 	config        GroupConfig
-	policy        share.Policy // of config, with the limits above
+	policy        share.Policy // of config, with DeadLetters
 	filterText    string
 	filter        *filter.Policy // compiled filterText; nil: the group wants all records
 }
@@ -71,7 +70,7 @@ func (e *Engine) restore(s *sharePartition) error {
 		return fmt.Errorf("%w: share group %q has no state in %s-%d", kerr.GroupIDNotFound, s.group, e.Topic, e.Partition)
 	}
 	s.leader, s.epoch = share.NewLeader(state), state.Epoch().Term<<32+state.Epoch().Number
-	e.setTimer(s) // for the locks and delays in the replicated state
+	s.index = nil
 	return nil
 }
 
@@ -79,8 +78,10 @@ func (s *sharePartition) configure(version uint64, c GroupConfig) error {
 	if err := s.setFilter(c.Filter); err != nil {
 		return err
 	}
+	if c.ReadCommitted != s.config.ReadCommitted {
+		s.index = nil
+	}
 	s.configured, s.configVersion, s.config, s.policy = true, version, c, c.Policy
-	s.policy.MaxWindow, s.policy.MaxRuns = maxWindow, maxWindowRuns
 	s.policy.DeadLetters = c.DeadLetterTopic != ""
 	s.leader.ExpireBelow(0, s.policy) // no record is overdue, because retention.ms may have grown
 	return nil
@@ -109,7 +110,7 @@ func (s *sharePartition) refused() bool {
 
 // stop drops s.leader and stops the timer.
 func (s *sharePartition) stop() {
-	s.leader, s.timerAt = nil, 0
+	s.leader, s.index, s.timerAt = nil, nil, 0
 	if s.timer != nil {
 		s.timer.Stop()
 	}

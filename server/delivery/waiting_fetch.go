@@ -4,6 +4,8 @@ import (
 	"math"
 	"sync"
 	"sync/atomic"
+
+	"balsa/server/internal/lanes"
 )
 
 // WaitingFetch wakes a ShareFetch that waits for records. It can wait for several partitions. It
@@ -124,7 +126,7 @@ func (e *Engine) Unwatch(f *WaitingFetch, group string, done bool) {
 // wakeNextFetch wakes a waiting fetch of a group if there may be records for it. The caller holds
 // e.mu.
 func (e *Engine) wakeNextFetch(s *sharePartition) {
-	if from, ok := s.leader.NextFetch(s.policy); ok && from < s.leader.End() {
+	if s.leader.Counts().Available > 0 {
 		// A record that was handed over and released again may be written only now. Its append must
 		// then wake a fetch, so this comes before hasRecords.
 		e.waiting.forgetHandOffs(s.group)
@@ -137,14 +139,12 @@ func (e *Engine) wakeNextFetch(s *sharePartition) {
 // hasRecords says whether fetches of a group wait, and there may be records for one of them. The
 // caller holds e.mu.
 func (e *Engine) hasRecords(s *sharePartition) bool {
-	if e.waiting.count(s.group) == 0 {
+	if e.waiting.count(s.group) == 0 || s.leader.Counts().Acquired >= int64(s.policy.MaxLocks) {
 		return false
 	}
-	if _, _, needed := s.leader.NeedsKeys(s.policy); needed {
-		return true // only the fetch finds out, because it reads the keys
-	}
-	from, ok := s.leader.NextFetch(s.policy)
-	return ok && from < e.Log.ReadableEnd(s.config.ReadCommitted)
+	defer e.setTimer(s) // the index may find a key at its rate
+	now := e.Now().UnixMilli()
+	return s.index.Open(now) > 0 || s.index.Need(e.Log.ReadableEnd(s.config.ReadCommitted), now).Kind != lanes.Nothing
 }
 
 // Appended wakes fetches after records were written, before they are committed. bytes is the size

@@ -9,6 +9,7 @@ import (
 	"github.com/twmb/franz-go/pkg/kerr"
 
 	"balsa/internal/archive/cache"
+	"balsa/internal/keylimit"
 	"balsa/log"
 	"balsa/log/batch"
 	"balsa/raft"
@@ -37,6 +38,7 @@ func (m *Manager) newDelivery(p *Partition) *delivery.Engine {
 			return m.DeadLetters.WriteDeadLetters(ctx, topic, p.TopicPartition(), records)
 		},
 		Now: p.now, Logger: m.Logger, Turns: &m.filters,
+		JobsLevel: func() bool { return p.image().Feature(cluster.FeatureQueue) >= cluster.JobsLevel }, ReceivedBefore: p.receivedBefore,
 	})
 }
 
@@ -52,7 +54,7 @@ func (m *Manager) groupConfig(p *Partition, group string) delivery.GroupConfig {
 		},
 		ReadCommitted:   c.ReadCommitted,
 		DeadLetterTopic: c.DeadLetterTopic, DeadLetterCopies: c.DeadLetterCopies,
-		Filter: image.ShareFilter(group, p.Topic),
+		Filter: image.ShareFilter(group, p.Topic), Fair: c.Fair, Limits: keylimit.Read(image.GroupConfigs[group]),
 	}
 	if m.Verdict != nil {
 		config.Verdict = m.Verdict(image, group, p.Topic)

@@ -333,15 +333,15 @@ func TestShareKeyRecords(t *testing.T) {
 	f.want("a released record comes before later ones", f.receive("m2", 9), "x1/2", "x3/1")
 }
 
-// A fetch that has taken later records of one key does not go back for another key.
-func TestShareKeyRecordsAscend(t *testing.T) {
+// A fetch gets the records of a key only up to a delayed one.
+func TestShareKeyRecordsEndAtADelay(t *testing.T) {
 	f := newQueue(t, nil, map[string]string{"share.ordering": "key"})
 	f.keyRecords = 3
 	late := keyed("x", "x3")
 	late.Headers = []batch.RecordHeader{{Key: []byte(delivery.DelayHeader), Value: []byte("60000")}}
 	f.enqueue(keyed("x", "x1"), keyed("y", "y1"), keyed("x", "x2"), late, keyed("x", "x4"))
-	f.want("one key, up to its delayed record", f.receive("m1", 3), "x1/1", "x2/1")
-	f.want("the other key", f.receive("m2", 3), "y1/1")
+	f.want("in the order of the log", f.receive("m1", 4), "x1/1", "y1/1", "x2/1")
+	f.want("the others wait", f.receive("m2", 3))
 }
 
 // letterBox collects dead letters.

@@ -1,12 +1,17 @@
 package share
 
-import "math"
+import (
+	"math"
 
-// Record holds the properties of a record that delay it or order it among the records of its key.
+	"balsa/internal/priority"
+)
+
+// Record holds the properties of a record that decide when it is delivered.
 type Record struct {
 	Offset    Offset
-	Key       uint64 // hash of the record's key; records of one key are delivered in order. 0: no key
+	Key       uint64 // hash of the record's key; 0: no key
 	DeliverAt int64  // earliest time of delivery; 0: at once
+	Priority  priority.Level
 }
 
 // Batch is a range of offsets that the host read from the log.
@@ -69,14 +74,7 @@ type Acquisition struct {
 // Policy.DeliveryLimit times, each delivery takes a smaller part of its batch, and the last one
 // takes the record alone.
 func (l *Leader) Acquire(args AcquireArgs) ([]Acquisition, Change) {
-	a := acquiring{
-		decision: decision{Leader: l}, args: args,
-		until: args.Now + orDefault(args.LockMs, args.Policy.LockMs),
-		limit: math.MaxInt64,
-	}
-	if args.RecordLimit {
-		a.limit = int64(args.MaxRecords)
-	}
+	a := l.beginAcquiring(args)
 	if _, _, needed := l.NeedsKeys(args.Policy); needed {
 		return nil, Change{}
 	}
@@ -96,6 +94,18 @@ func (l *Leader) Acquire(args AcquireArgs) ([]Acquisition, Change) {
 		}
 	}
 	return a.acquired, a.done()
+}
+
+func (l *Leader) beginAcquiring(args AcquireArgs) acquiring {
+	a := acquiring{
+		decision: decision{Leader: l}, args: args,
+		until: args.Now + orDefault(args.LockMs, args.Policy.LockMs),
+		limit: math.MaxInt64,
+	}
+	if args.RecordLimit {
+		a.limit = int64(args.MaxRecords)
+	}
+	return a
 }
 
 func orDefault(v, otherwise int64) int64 {
@@ -295,12 +305,4 @@ func (a *acquiring) add(b Batch, next Acquisition) {
 		}
 	}
 	a.acquired = append(a.acquired, next)
-}
-
-// skip archives offsets without records.
-func (d *decision) skip(first, last Offset) {
-	d.archiveAvailable(first, last)
-	if first = max(first, d.p.end); first <= last {
-		d.set(Run{First: first, Last: last, State: Archived})
-	}
 }

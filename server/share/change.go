@@ -1,5 +1,7 @@
 package share
 
+import "cmp"
+
 // MaxChangeRuns bounds the runs in a Change of Leader.Tick, Leader.ReleaseMember and
 // Leader.ExpireBelow, whose size no request limits. The next call continues with the rest.
 const MaxChangeRuns = 10_000
@@ -13,13 +15,20 @@ type Change struct {
 	// window's start has no effect.
 	Start Offset
 	// Runs set the state of their offsets, and replace any earlier state. Runs at or above End
-	// extend the window. Offsets below Start are skipped: they were decided or removed in the
-	// meantime.
+	// extend the window, and the offsets in between become Available. Offsets below Start are
+	// skipped: they were decided or removed in the meantime.
 	Runs []Run
+	// Charges replace those with the same key and time. Only brokers with level 3 of queue.version can
+	// read them, or HighFrom.
+	Charges []Charge
+	// HighFrom is the offset of Leader.SetHighFrom; 0: it stays.
+	HighFrom Offset
 }
 
 // Empty reports whether the Change has no effect and need not be replicated.
-func (c Change) Empty() bool { return !c.Reset && c.Start == 0 && len(c.Runs) == 0 }
+func (c Change) Empty() bool {
+	return !c.Reset && c.Start == 0 && len(c.Runs) == 0 && len(c.Charges) == 0 && c.HighFrom == 0
+}
 
 // Then combines c and next into one Change. It reports false if one of them is a Reset, because
 // those cannot be combined. The result may reuse the memory of c.
@@ -27,7 +36,7 @@ func (c Change) Then(next Change) (Change, bool) {
 	if c.Reset || next.Reset {
 		return Change{}, false
 	}
-	both := Change{Start: max(c.Start, next.Start), Runs: c.Runs}
+	both := Change{Start: max(c.Start, next.Start), Runs: c.Runs, Charges: append(c.Charges, next.Charges...), HighFrom: cmp.Or(next.HighFrom, c.HighFrom)}
 	if len(next.Runs) > 0 {
 		both.add(next.Runs[0])
 		both.Runs = append(both.Runs, next.Runs[1:]...)

@@ -3,15 +3,17 @@ package share
 import (
 	"fmt"
 	"math"
+	"slices"
 
 	"balsa/internal/wire"
 )
 
 // Versions of the encodings on disk. A release that changes a layout increments its version and
-// still reads the old one.
+// still reads the old one. The latest versions end with HighFrom and the Charges. Without these, the
+// versions before them are written, which brokers below level 3 of queue.version can read.
 const (
-	changeVersion   = 1
-	snapshotVersion = 2 // version 1 has no Epoch
+	changeVersion   = 2
+	snapshotVersion = 3 // version 1 has no Epoch
 )
 
 // Both layouts are a version and a few fields, followed by runs. A run is encoded as:
@@ -35,7 +37,7 @@ const (
 // AppendTo appends the encoded Change.
 func (c Change) AppendTo(b []byte) []byte {
 	e := runEncoder{Encoder: wire.Encoder{B: b}, next: c.Start}
-	e.U8(changeVersion)
+	extended := e.version(changeVersion, c.HighFrom, len(c.Charges))
 	var reset byte
 	if c.Reset {
 		reset = 1
@@ -46,6 +48,9 @@ func (c Change) AppendTo(b []byte) []byte {
 	for _, r := range c.Runs {
 		e.run(r)
 	}
+	if extended {
+		e.extension(c.HighFrom, len(c.Charges), slices.Values(c.Charges))
+	}
 	return e.B
 }
 
@@ -53,7 +58,8 @@ func (c Change) AppendTo(b []byte) []byte {
 // because a Change must not be applied in part.
 func DecodeChange(b []byte) (Change, error) {
 	d := runDecoder{Decoder: wire.Decoder{B: b}}
-	if v := d.U8(); d.Err == nil && v != changeVersion {
+	v := d.U8()
+	if d.Err == nil && (v == 0 || v > changeVersion) {
 		return Change{}, fmt.Errorf("share change has version %d, this release reads %d", v, changeVersion)
 	}
 	var c Change
@@ -65,6 +71,9 @@ func DecodeChange(b []byte) (Change, error) {
 	c.Start = d.offset()
 	d.next = c.Start
 	c.Runs = d.runs()
+	if v == changeVersion {
+		c.HighFrom, c.Charges = d.extension()
+	}
 	if err := d.End(); err != nil {
 		return Change{}, fmt.Errorf("decode share change: %w", err)
 	}
@@ -74,12 +83,15 @@ func DecodeChange(b []byte) (Change, error) {
 // AppendTo appends a snapshot. Equal partitions give equal bytes.
 func (p *Partition) AppendTo(b []byte) []byte {
 	e := runEncoder{Encoder: wire.Encoder{B: b}, next: p.start}
-	e.U8(snapshotVersion)
+	extended := e.version(snapshotVersion, p.highFrom, p.charges.len())
 	p.epoch.AppendTo(&e.Encoder)
 	e.Uvarint(uint64(p.start))
-	e.Uvarint(uint64(p.runs.Len()))
+	e.Uvarint(uint64(p.runs))
 	for r := range p.Runs(p.start) {
 		e.run(r)
+	}
+	if extended {
+		e.extension(p.highFrom, p.charges.len(), p.charges.from(0))
 	}
 	return e.B
 }
@@ -98,16 +110,13 @@ func Decode(b []byte) (p *Partition, rest []byte, err error) {
 	p = New(d.offset())
 	p.epoch = epoch
 	d.next = p.start
-	var before Run
-	for i, r := range d.runs() {
-		switch {
-		case r.First != p.end:
-			d.Fail(fmt.Errorf("a run begins at offset %d instead of %d", r.First, p.end))
-		case i == 0 && r.State.Decided(), i > 0 && r.sameState(before):
-			d.Fail(fmt.Errorf("the run at %d is decided at the start, or in the same state as the run before", r.First))
+	d.window(p)
+	if v == snapshotVersion {
+		var all []Charge
+		p.highFrom, all = d.extension()
+		for _, c := range all {
+			p.charges.set(c)
 		}
-		p.insert(r)
-		p.end, before = r.Last+1, r
 	}
 	if d.Err != nil {
 		return nil, nil, fmt.Errorf("decode share partition snapshot: %w", d.Err)
@@ -200,6 +209,27 @@ func (d *runDecoder) runs() []Run {
 		runs = append(runs, r)
 	}
 	return runs
+}
+
+// window reads the runs of a snapshot into p, a chunk at a time.
+func (d *runDecoder) window(p *Partition) {
+	var before Run
+	runs := make([]Run, 0, maxChunkRuns)
+	for i, n := 0, d.Count(runBytes); i < n && d.Err == nil; i++ {
+		r := d.run()
+		switch {
+		case r.First != p.end:
+			d.Fail(fmt.Errorf("a run begins at offset %d instead of %d", r.First, p.end))
+		case i == 0 && r.State.Decided(), i > 0 && r.sameState(before):
+			d.Fail(fmt.Errorf("the run at %d is decided at the start, or in the same state as the run before", r.First))
+		}
+		p.added(r)
+		p.end, before = r.Last+1, r
+		if runs = append(runs, r); len(runs) == maxChunkRuns || i == n-1 {
+			p.insert(runs)
+			runs = runs[:0]
+		}
+	}
 }
 
 func (d *runDecoder) run() Run {

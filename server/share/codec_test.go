@@ -107,7 +107,7 @@ func unhex(t *testing.T, text string) []byte {
 func TestDecodeRefuses(t *testing.T) {
 	changes := map[string]string{
 		"nothing":                   "",
-		"a version of the future":   "02 00 05 00",
+		"a version of the future":   "03 00 05 00",
 		"unknown flags":             "01 02 05 00",
 		"too few runs":              "01 00 05 02 00 00 04",
 		"too many runs":             "01 00 05 01 00 00 04 00 00 04",
@@ -134,7 +134,7 @@ func TestDecodeRefuses(t *testing.T) {
 	}
 	snapshots := map[string]string{
 		"nothing":                 "",
-		"a version of the future": "03 00 00 00 05 00",
+		"a version of the future": "04 00 00 00 05 00",
 		"a gap":                   "01 05 01 02 00 03 00 00",
 		"an overlap":              "01 05 02 00 02 00 00 01 00 00 00",
 		"a decided start":         "01 05 01 00 00 04",
@@ -196,8 +196,8 @@ func FuzzDecode(f *testing.F) {
 		if err := p.verify(); err != nil {
 			t.Fatal(err)
 		}
-		if p.runs.Len()*runBytes > len(b) || !bytes.HasSuffix(b, rest) {
-			t.Fatalf("%d runs and %d more bytes of %d", p.runs.Len(), len(rest), len(b))
+		if p.runs*runBytes > len(b) || !bytes.HasSuffix(b, rest) {
+			t.Fatalf("%d runs and %d more bytes of %d", p.runs, len(rest), len(b))
 		}
 		again, rest, err := Decode(p.AppendTo(nil))
 		if err != nil || len(rest) > 0 || again.start != p.start || again.end != p.end ||

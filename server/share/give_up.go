@@ -21,10 +21,12 @@ func (l *Leader) Archiving(limit int) []Run {
 	var runs []Run
 	left := int64(limit)
 	l.index.archiving.Ascend(func(first Offset) bool {
-		r, _ := l.p.At(first)
-		r.Last = min(r.Last, r.First+Offset(left)-1)
-		if left -= r.Len(); r.Len() > 0 {
-			runs = append(runs, r)
+		c, _ := l.p.chunkOf(first)
+		for _, r := range c.appendRuns(nil) {
+			if r.State == Archiving && left > 0 {
+				r.Last = min(r.Last, r.First+Offset(left)-1)
+				runs, left = append(runs, r), left-r.Len()
+			}
 		}
 		return left > 0
 	})
@@ -56,7 +58,7 @@ func (l *Leader) ExpireBelow(to Offset, policy Policy, spared ...Record) Change 
 	d := decision{Leader: l}
 	var expired []Run
 	l.overdue.ranges = nil
-	for r := range l.p.Runs(l.p.start) {
+	for r := range l.p.runsIn(l.p.start, hasReady|1<<Available|1<<Acquired) {
 		if r.First >= to || len(expired) >= MaxChangeRuns {
 			break
 		}

@@ -2,21 +2,21 @@ package share
 
 import (
 	"cmp"
+	"strings"
 
 	"github.com/google/btree"
 )
 
-// index finds the runs of the Leader's Partition by their state, deadline or member. It holds the
-// first offset of each run.
+// index finds the runs of the Leader's Partition by their deadline, member or state.
 type index struct {
-	ready     *btree.BTreeG[Offset]   // can be delivered, but for the order of keys
-	deadlines *btree.BTreeG[deadline] // ends of locks and delays
+	deadlines *btree.BTreeG[deadline] // chunks with locks or delays
+	archiving *btree.BTreeG[Offset]   // the first offsets of chunks with Archiving runs
 	held      *btree.BTreeG[holding]  // Acquired runs by member
-	archiving *btree.BTreeG[Offset]
-	keys      *keys // nil unless the group is ordered by key
+	member    string                  // the last one added to held
+	keys      *keys                   // nil unless Leader.Acquire orders by key
 }
 
-// deadline is the time at which a lock or delay ends.
+// deadline is the time at which the first lock or delay of a chunk ends.
 type deadline struct {
 	at    int64
 	first Offset
@@ -31,14 +31,17 @@ type holding struct {
 func newIndex(p *Partition) *index {
 	x := &index{}
 	x.clear()
-	for r := range p.Runs(p.start) {
-		x.added(r)
+	p.chunks.Ascend(func(c chunkAt) bool {
+		x.chunkChanged(chunkAt{}, c)
+		return true
+	})
+	for r := range p.runsIn(p.start, 1<<Acquired) {
+		x.hold(r)
 	}
 	return x
 }
 
 func (x *index) clear() {
-	x.ready = btree.NewOrderedG[Offset](degree)
 	x.archiving = btree.NewOrderedG[Offset](degree)
 	x.deadlines = btree.NewG(degree, func(a, b deadline) bool {
 		return a.at < b.at || a.at == b.at && a.first < b.first
@@ -56,33 +59,37 @@ func (x *index) reset(to Offset) {
 	}
 }
 
-// added and removed must be called for every run that the Partition inserts or removes, also when a
-// run only grows or shrinks.
-func (x *index) added(r Run) {
-	switch {
-	case r.ready():
-		x.ready.ReplaceOrInsert(r.First)
-	case r.State == Available:
-		x.deadlines.ReplaceOrInsert(deadline{r.Until, r.First})
-	case r.State == Acquired:
-		x.deadlines.ReplaceOrInsert(deadline{r.Until, r.First})
-		x.held.ReplaceOrInsert(holding{r.Member, r.First})
-	case r.State == Archiving:
-		x.archiving.ReplaceOrInsert(r.First)
+// hold adds an Acquired run. The member is copied, because it may keep an old chunk in memory.
+func (x *index) hold(r Run) {
+	if r.Member != x.member {
+		x.member = strings.Clone(r.Member)
 	}
+	x.held.ReplaceOrInsert(holding{x.member, r.First})
 }
 
-func (x *index) removed(r Run) {
-	switch {
-	case r.ready():
-		x.ready.Delete(r.First)
-	case r.State == Available:
-		x.deadlines.Delete(deadline{r.Until, r.First})
-	case r.State == Acquired:
-		x.deadlines.Delete(deadline{r.Until, r.First})
-		x.held.Delete(holding{r.Member, r.First})
-	case r.State == Archiving:
-		x.archiving.Delete(r.First)
+// chunkChanged notes that a chunk has replaced one with the same first offset. Either may be zero,
+// and x may be nil.
+func (x *index) chunkChanged(old, next chunkAt) {
+	if x == nil {
+		return
+	}
+	var before, after chunk
+	if old.chunk != nil {
+		before = *old.chunk
+	}
+	if next.chunk != nil {
+		after = *next.chunk
+	}
+	if before.due != after.due && before.due != 0 {
+		x.deadlines.Delete(deadline{before.due, old.first})
+	}
+	if before.due != after.due && after.due != 0 {
+		x.deadlines.ReplaceOrInsert(deadline{after.due, next.first})
+	}
+	if after.states&(1<<Archiving) != 0 {
+		x.archiving.ReplaceOrInsert(next.first)
+	} else if before.states&(1<<Archiving) != 0 {
+		x.archiving.Delete(old.first)
 	}
 }
 

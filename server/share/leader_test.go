@@ -100,7 +100,7 @@ func TestMaxRuns(t *testing.T) {
 		}
 		decide(next, []AckType{Accept, Reject}[i%2])
 	}
-	if n := l.p.runs.Len(); n > policy.MaxRuns || n < policy.MaxRuns-1 {
+	if n := l.p.runs; n > policy.MaxRuns || n < policy.MaxRuns-1 {
 		t.Errorf("%d runs of %d", n, policy.MaxRuns)
 	}
 	decide(0, Release)

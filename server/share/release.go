@@ -1,6 +1,9 @@
 package share
 
-import "slices"
+import (
+	"cmp"
+	"slices"
+)
 
 // NextDeadline returns the time of the next end of a lock or delay; 0: there is none.
 func (l *Leader) NextDeadline() int64 {
@@ -12,13 +15,19 @@ func (l *Leader) NextDeadline() int64 {
 // again, or are given up at the delivery limit. One call handles up to MaxChangeRuns runs: the host
 // calls until the Change is Empty.
 func (l *Leader) Tick(now int64, policy Policy) Change {
-	var due []Offset
+	var due []Run
 	l.index.deadlines.Ascend(func(d deadline) bool {
-		if d.at > now || len(due) == MaxChangeRuns {
+		if d.at > now {
 			return false
 		}
-		due = append(due, d.first)
-		return true
+		c, _ := l.p.chunkOf(d.first)
+		l.p.scratch.old = c.appendRuns(l.p.scratch.old[:0])
+		for _, r := range l.p.scratch.old {
+			if r.Until != 0 && r.Until <= now && len(due) < MaxChangeRuns {
+				due = append(due, r)
+			}
+		}
+		return len(due) < MaxChangeRuns
 	})
 	return l.releaseAll(due, policy)
 }
@@ -28,26 +37,22 @@ func (l *Leader) Tick(now int64, policy Policy) Change {
 // that makes its worker lose the connection would come back for ever. One call handles up to
 // MaxChangeRuns runs: the host calls until the Change is Empty.
 func (l *Leader) ReleaseMember(member string, policy Policy) Change {
-	var held []Offset
+	var held []Run
 	l.index.held.AscendGreaterOrEqual(holding{member: member}, func(h holding) bool {
 		if h.member != member || len(held) == MaxChangeRuns {
 			return false
 		}
-		held = append(held, h.first)
+		held = append(held, l.At(h.first))
 		return true
 	})
 	return l.releaseAll(held, policy)
 }
 
-// releaseAll ends the locks and delays of the runs that begin at the given offsets.
-func (l *Leader) releaseAll(firsts []Offset, policy Policy) Change {
+// releaseAll ends the locks and delays of runs.
+func (l *Leader) releaseAll(runs []Run, policy Policy) Change {
 	d := decision{Leader: l}
-	runs := make([]Run, len(firsts))
 	// In ascending order neighbours merge into one run of the Change.
-	slices.Sort(firsts)
-	for i, first := range firsts {
-		runs[i], _ = l.p.At(first)
-	}
+	slices.SortFunc(runs, func(a, b Run) int { return cmp.Compare(a.First, b.First) })
 	for _, r := range runs {
 		if r.State == Available {
 			r.Until = 0
@@ -73,10 +78,7 @@ func (r Run) released(policy Policy, until int64) Run {
 // The host proposes the Changes in order.
 func (l *Leader) Reschedule(until func(Run) int64) []Change {
 	var moved []Run
-	for r := range l.p.Runs(l.p.start) {
-		if r.Until == 0 {
-			continue
-		}
+	for r := range l.p.runsIn(l.p.start, 1<<Available|1<<Acquired) {
 		if end := max(until(r), 1); end != r.Until {
 			r.Until = end
 			moved = append(moved, r)

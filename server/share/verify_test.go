@@ -12,6 +12,7 @@ import (
 func (p *Partition) verify() error {
 	next, before := p.start, Run{First: -1, State: Acknowledged}
 	var counts Counts
+	runs := 0
 	for r := range p.Runs(p.start) {
 		switch {
 		case r.First != next || r.Last < r.First:
@@ -24,9 +25,10 @@ func (p *Partition) verify() error {
 			return fmt.Errorf("%+v should be %+v", r, r.normalized())
 		}
 		counts.add(r, r.Len())
+		runs++
 		next, before = r.Last+1, r
 	}
-	if next != p.end || counts != p.counts {
+	if next != p.end || counts != p.counts || runs != p.runs {
 		return fmt.Errorf("the window ends at %d and not at %d, or has counts %+v and not %+v", next, p.end, counts, p.counts)
 	}
 	if p.index == nil {
@@ -34,7 +36,7 @@ func (p *Partition) verify() error {
 	}
 	want := newIndex(p)
 	for _, equal := range []bool{
-		sameTree(p.index.ready, want.ready), sameTree(p.index.archiving, want.archiving),
+		sameTree(p.index.archiving, want.archiving),
 		sameTree(p.index.deadlines, want.deadlines), sameTree(p.index.held, want.held),
 	} {
 		if !equal {

@@ -1,0 +1,281 @@
+package lanes
+
+import (
+	"balsa/internal/priority"
+	"balsa/server/share"
+)
+
+// Need names records that the index has to learn.
+type Need struct {
+	From, To share.Offset // To is exclusive; the host may feed fewer records, or more
+	Kind     NeedKind
+}
+
+// NeedKind says why records are needed.
+type NeedKind uint8
+
+// The kinds of needs.
+const (
+	Nothing NeedKind = iota
+	// InFlight records were locked before the index was made. Nothing is delivered until their keys are
+	// known.
+	InFlight
+	// Returned records were released, or their delay has ended.
+	Returned
+	// Unread records are new to the index. Feed needs their delays, and only those that the group wants.
+	Unread
+	// Scouted records are Unread ones further ahead, of which the index keeps those with high priority.
+	// It scouts while it is full, and after a failover.
+	Scouted
+)
+
+// Need returns the records below end that the index has to learn before it can choose the right one.
+// An index whose rules let the oldest record go first learns no more than it needs for that, so a
+// new leader does not read a whole backlog.
+func (x *Index) Need(end share.Offset, now int64) Need {
+	x.advance()
+	if !x.unknown.empty() {
+		r := x.unknown.first()
+		return Need{r.First, r.Last + 1, InFlight}
+	}
+	if !x.returned.empty() && x.returned.first().First < end { // a record that was handed over may not be written yet
+		r := x.returned.first()
+		return Need{r.First, min(r.Last+1, end), Returned}
+	}
+	full := x.Full()
+	if x.rules.Priorities && x.scouted < end {
+		if x.scouted == x.next && !full {
+			return Need{x.next, end, Unread}
+		}
+		if !x.rules.Filtered && x.mayScout() {
+			return Need{x.scouted, end, Scouted}
+		}
+	}
+	if x.next < end && !full && (x.rules.Fair || x.front(x.levelOf(priority.Normal), now) == nil) {
+		return Need{x.next, end, Unread}
+	}
+	return Need{}
+}
+
+// NeedBelow is Need for a host that wants Fed to reach an offset.
+func (x *Index) NeedBelow(to, end share.Offset, now int64) Need {
+	switch next := x.Fed(); {
+	case next >= min(to, end) || x.Full():
+		return Need{}
+	case !x.unknown.empty():
+		return x.Need(end, now)
+	default:
+		return Need{next, end, Unread}
+	}
+}
+
+// mayScout says whether there is room for more records with high priority. They may exceed the
+// Bounds by a quarter.
+func (x *Index) mayScout() bool {
+	b := x.bounds
+	return !x.exceeds(Bounds{Lanes: b.Lanes + b.Lanes/4, Bytes: b.Bytes + b.Bytes/4, Runs: b.Runs + b.Runs/4}, x.scouted)
+}
+
+// advance passes the records that need not be read, because they do not wait.
+func (x *Index) advance() {
+	x.keepOnly(&x.returned, func(r share.Run) bool { return r.State == share.Available && r.Until == 0 })
+	x.keepOnly(&x.unknown, func(r share.Run) bool { return r.State == share.Acquired })
+	if x.rules.Ordered && !x.unknown.empty() {
+		return // nothing would put such a record back into its lane if it is released
+	}
+	x.next = x.leader.NextAvailable(x.next, x.rules.Ordered)
+	if x.scouted = max(x.scouted, x.next); x.scouted > x.next {
+		x.scouted = x.leader.NextAvailable(x.scouted, false)
+	}
+}
+
+// keepOnly drops the first offsets of a set until one has a wanted state.
+func (x *Index) keepOnly(s *offsets, wanted func(share.Run) bool) {
+	for !s.empty() {
+		r := x.leader.At(s.first().First)
+		if wanted(r) {
+			return
+		}
+		s.dropBelow(r.Last + 1)
+	}
+}
+
+// Fed returns the offset below which the index has learnt all records.
+func (x *Index) Fed() share.Offset {
+	x.advance()
+	return x.next
+}
+
+// Idle says whether no record below an offset can be delivered, and the index has learnt them all.
+// The host may then hand over the records from there on without it, unless keys have limits or an
+// order.
+func (x *Index) Idle(below share.Offset, now int64) bool {
+	return x.Fed() == below && x.returned.empty() && x.Open(now) == 0
+}
+
+// Feed gives the index the batches that were read for a Need. They begin with the one that has
+// need.From, and have no gaps between them. The result has the delays of new records, and archives
+// offsets without a wanted record. Feed does nothing if the need has changed meanwhile.
+func (x *Index) Feed(need Need, batches []share.Batch, now int64) share.Change {
+	if len(batches) == 0 {
+		return share.Change{}
+	}
+	f := feeding{Index: x, kind: need.Kind, now: now}
+	end := batches[len(batches)-1].Last + 1
+	switch x.advance(); need.Kind {
+	case InFlight:
+		f.feedSet(&x.unknown, batches, end)
+	case Returned:
+		f.feedSet(&x.returned, batches, end)
+	case Unread:
+		if batches[0].First <= x.next {
+			f.feed(batches, x.next, end)
+			x.next, x.scouted = max(x.next, end), max(x.scouted, end)
+		}
+	case Scouted:
+		if batches[0].First <= x.scouted {
+			f.feed(batches, x.scouted, end)
+			x.scouted = max(x.scouted, end)
+		}
+	case Nothing:
+	}
+	return f.done()
+}
+
+// feeding is the state of one Feed.
+type feeding struct {
+	*Index
+	kind    NeedKind
+	now     int64
+	run     share.Run // the last one that was looked up
+	known   bool      // run is set
+	delayed []share.Record
+	missing []share.Range // in the window
+}
+
+// feedSet feeds the records of a set that the batches have, and takes them out of it.
+func (f *feeding) feedSet(s *offsets, batches []share.Batch, end share.Offset) {
+	for !s.empty() && batches[0].First <= s.first().First && s.first().First < end {
+		r := s.first()
+		to := min(r.Last+1, end)
+		for batches[0].Last < r.First {
+			batches = batches[1:]
+		}
+		f.feed(batches, r.First, to)
+		s.dropBelow(to)
+	}
+}
+
+// feed feeds the offsets between from and to, which is exclusive.
+func (f *feeding) feed(batches []share.Batch, from, to share.Offset) {
+	for i := range batches {
+		b := &batches[i]
+		if b.First >= to {
+			return
+		}
+		next, last := max(b.First, from), min(b.Last, to-1)
+		if b.Records == nil && !b.Skip {
+			f.records(share.Record{Offset: next}, last)
+			continue
+		}
+		for _, r := range recordsFrom(b.Records, next) {
+			if r.Offset > last {
+				break
+			}
+			f.hole(next, r.Offset-1)
+			f.records(r, r.Offset)
+			next = r.Offset + 1
+		}
+		f.hole(next, last)
+	}
+}
+
+// hole notes offsets that have no record, or none that the group wants.
+func (f *feeding) hole(first, last share.Offset) {
+	switch r := (share.Range{First: first, Last: last}); {
+	case first > last:
+	case f.kind == Unread:
+		f.unwanted.add(r)
+	case f.kind == Returned:
+		f.missing = append(f.missing, r)
+	}
+}
+
+// records feeds the records from r.Offset up to last, which are all like r.
+func (f *feeding) records(r share.Record, last share.Offset) {
+	for r.Offset <= last {
+		if !f.known || r.Offset < f.run.First || r.Offset > f.run.Last {
+			f.run, f.known = f.leader.At(r.Offset), true
+		}
+		alike := share.Range{First: r.Offset, Last: min(last, f.run.Last)}
+		f.alike(r, alike)
+		r.Offset = alike.Last + 1
+	}
+}
+
+// alike feeds records that are like r, and in the state f.run.
+func (f *feeding) alike(r share.Record, offsets share.Range) {
+	if f.kind == InFlight {
+		for o := offsets.First; o <= offsets.Last && f.run.State == share.Acquired; o++ {
+			f.addInFlight(o, r.Key)
+		}
+		f.settleKey(r.Key, f.now)
+		return
+	}
+	if f.run.State != share.Available {
+		return
+	}
+	delayed := f.run.Until != 0
+	if f.kind != Returned && !delayed && f.run.DeliveryCount == 0 && r.DeliverAt > f.now {
+		f.delayed, delayed = append(f.delayed, r), true
+	}
+	switch {
+	case f.keepsOrder(r.Key) && f.kind == Returned: // unwatch has put it back, or it never left
+	case f.kind == Scouted && r.Priority != priority.High:
+	case !delayed || f.keepsOrder(r.Key):
+		f.add(f.levelOf(r.Priority), r.Key, offsets, f.now)
+	}
+}
+
+// done makes the decisions of a Feed.
+func (f *feeding) done() share.Change {
+	c := f.leader.Skip(f.missing)
+	if n := len(f.delayed); n > 0 {
+		c, _ = c.Then(f.leader.Skip(f.pass(f.delayed[n-1].Offset)))
+		c, _ = c.Then(f.leader.Delay(f.delayed))
+	}
+	for !f.unwanted.empty() && f.unwanted.first().First <= f.leader.End() {
+		c, _ = c.Then(f.leader.Skip(f.pass(f.unwanted.first().Last + 1)))
+	}
+	return c
+}
+
+// pass takes the unwanted offsets below one out of the index. The caller archives them before the
+// window grows beyond them, where they would count as waiting. Later ones stay, so that they get
+// another chance if the group's filter changes.
+func (x *Index) pass(below share.Offset) (passed []share.Range) {
+	for !x.unwanted.empty() && x.unwanted.first().First < below {
+		r := x.unwanted.first()
+		r.Last = min(r.Last, below-1)
+		passed = append(passed, r)
+		x.unwanted.dropBelow(r.Last + 1)
+	}
+	return passed
+}
+
+// Pass archives the unwanted offsets below one, which is at most Fed.
+func (x *Index) Pass(below share.Offset) share.Change { return x.leader.Skip(x.pass(below)) }
+
+// HighFrom returns an offset below which no record with high priority waits.
+func (x *Index) HighFrom() share.Offset {
+	x.advance()
+	from := x.scouted
+	high := x.levelOf(priority.High)
+	for _, l := range high.lanes {
+		from = min(from, l.first().First)
+	}
+	if !x.returned.empty() {
+		from = min(from, x.returned.first().First)
+	}
+	return from
+}

@@ -1,0 +1,263 @@
+package lanes
+
+import (
+	"github.com/cespare/xxhash/v2"
+	"github.com/google/btree"
+
+	"balsa/internal/keylimit"
+	"balsa/internal/priority"
+	"balsa/server/share"
+)
+
+// Rules say how a group's records are chosen. If they change, the host makes a new Index.
+type Rules struct {
+	Fair       bool // keys take turns
+	Ordered    bool // the records of a key go out in order, to one member at a time
+	Limited    bool // keys have limits: see SetLimits
+	Priorities bool // records have priorities; not with Ordered
+	// Filtered says that Feed gets only the records that the group wants. The others cannot be told
+	// from them once they are in the window, so the index never looks ahead of what it has fed.
+	Filtered bool
+}
+
+// Keyed says whether the index needs the keys of records.
+func (r Rules) Keyed() bool { return r.Fair || r.countsInFlight() }
+
+func (r Rules) countsInFlight() bool { return r.Ordered || r.Limited }
+
+// Bounds limit the memory of an Index. At a bound it learns no more records until earlier ones are
+// delivered.
+type Bounds struct {
+	Lanes   int // so about as many keys
+	Bytes   int // of the offsets in all lanes
+	Runs    int // of the window
+	Charges int // at this bound, keys with a rate wait until charges are forgotten
+	// Late bounds the ranges that came back after a delay or a release. Each takes 16 bytes, and a
+	// fraction of that in a new Index: see Scattered.
+	Late int
+}
+
+// KeyHash returns the value of share.Record.Key for a key. Charges store it, so it must never change.
+// Keys with the same hash share their limits, which happens to one pair in 10^19.
+func KeyHash(key []byte) uint64 {
+	if key == nil {
+		return 0
+	}
+	return max(xxhash.Sum64(key), 1)
+}
+
+// Index is the index of one group in one partition. See the package comment.
+type Index struct {
+	leader *share.Leader
+	rules  Rules
+	bounds Bounds
+
+	levels  [3]level // the most urgent first
+	turns   int64    // the last rank that a lane of a fair group got
+	fetches uint32   // the last Fetch.number
+	lanes   int
+	bytes   int // that lanes need for their offsets
+	late    int // ranges in lanes that came out of order
+
+	next     share.Offset // the records below it were fed
+	scouted  share.Offset // those with high priority were fed up to here; at least next
+	returned offsets      // records that are available again, and in no lane yet
+	unwanted offsets      // fed, and to be archived when the window passes them
+	unknown  offsets      // records in flight whose keys were not fed yet
+
+	limits   limits
+	inFlight map[uint64]int32       // by key
+	watched  *btree.BTreeG[watched] // records whose next change may open a lane
+	alarms   heap[alarm]
+}
+
+// level has the lanes of one priority.
+type level struct {
+	lanes   map[uint64]*lane // by key
+	most    int              // lanes that the map has had
+	line    heap[*lane]      // the open ones
+	waiting int64            // records in all lanes
+	open    int64            // records in open lanes
+	passed  int              // more urgent records that were delivered since its last turn, while it waited
+}
+
+// lane has the waiting records of one key in one level.
+type lane struct {
+	offsets
+	key   uint64
+	rank  int64 // in the line
+	turn  int64 // of a fair group: the rank that it has after its last turn
+	alarm int64 // the time of its alarm; 0: none
+	place int32 // in the line; -1: it is not open
+	held  hold
+	fetch uint32 // the number of the last Fetch that took records of it
+	taken int32  // by that fetch
+}
+
+// New returns the index of a window. It has no records yet.
+func New(leader *share.Leader, rules Rules, bounds Bounds) *Index {
+	x := &Index{
+		leader: leader, rules: rules, bounds: bounds, next: leader.Start(), scouted: leader.Start(),
+		limits: limits{usual: keylimit.Limit{InFlight: keylimit.Unlimited}},
+		alarms: heap[alarm]{less: func(a, b alarm) bool { return a.at < b.at }},
+	}
+	for i := range x.levels {
+		x.levels[i].line = heap[*lane]{
+			less:  func(a, b *lane) bool { return a.rank < b.rank },
+			moved: func(l *lane, to int) { l.place = int32(to) },
+		}
+	}
+	if rules.Priorities && !rules.Filtered {
+		x.scouted = leader.HighFrom()
+	}
+	if rules.countsInFlight() {
+		x.inFlight, x.watched = map[uint64]int32{}, btree.NewG(16, func(a, b watched) bool { return a.offset < b.offset })
+		for r := range leader.InFlight() {
+			x.unknown.add(share.Range{First: r.First, Last: r.Last})
+		}
+	}
+	return x
+}
+
+// Rules returns the rules of the index.
+func (x *Index) Rules() Rules { return x.rules }
+
+func (x *Index) levelOf(p priority.Level) *level {
+	if !x.rules.Priorities {
+		p = priority.Normal
+	}
+	return &x.levels[priority.High-p]
+}
+
+// add adds waiting records to their lane.
+func (x *Index) add(v *level, key uint64, r share.Range, now int64) {
+	if !x.rules.Keyed() {
+		key = 0
+	}
+	l := v.lanes[key]
+	if l == nil {
+		if v.lanes == nil {
+			v.lanes = map[uint64]*lane{}
+		}
+		x.turns++
+		l = &lane{key: key, turn: x.turns, place: -1}
+		v.lanes[key] = l
+		x.lanes, v.most = x.lanes+1, max(v.most, len(v.lanes))
+	}
+	leads := l.empty() || r.First < l.first().First
+	x.change(v, l, func() { l.add(r) })
+	if leads {
+		x.settle(v, l, now)
+	}
+}
+
+// change keeps the sums right while f changes the offsets of a lane.
+func (x *Index) change(v *level, l *lane, f func()) {
+	n, size, late := l.n, l.size(), l.lateRanges()
+	f()
+	x.bytes, x.late = x.bytes+l.size()-size, x.late+l.lateRanges()-late
+	if v.waiting += l.n - n; l.place >= 0 {
+		v.open += l.n - n
+	}
+}
+
+// trim drops the first records of a lane that no longer wait. It returns the state of the first one
+// that does, unless the lane is empty then.
+func (x *Index) trim(v *level, l *lane) (first share.Run) {
+	for !l.empty() {
+		first = x.leader.At(l.first().First)
+		if first.State == share.Available && (first.Until == 0 || x.keepsOrder(l.key)) {
+			break
+		}
+		x.change(v, l, func() { l.dropBelow(first.Last + 1) })
+	}
+	return first
+}
+
+// keepsOrder says whether the records of a key go out in order. Their lane then has the delayed
+// ones, too.
+func (x *Index) keepsOrder(key uint64) bool { return x.rules.Ordered && key != 0 }
+
+// settle opens, holds or removes a lane, as its first record and its key demand.
+func (x *Index) settle(v *level, l *lane, now int64) {
+	first := x.trim(v, l)
+	if l.empty() {
+		x.close(v, l)
+		x.bytes, x.lanes = x.bytes-l.size(), x.lanes-1
+		if delete(v.lanes, l.key); len(v.lanes) == 0 && v.most > smallMap {
+			v.lanes, v.most = nil, 0 // a map keeps the memory of deleted keys
+		}
+		return
+	}
+	if l.held = x.holdOf(l, first, now); l.held != notHeld {
+		x.close(v, l)
+		return
+	}
+	if l.rank = l.turn; !x.rules.Fair {
+		l.rank = int64(l.first().First)
+	}
+	if l.place >= 0 {
+		v.line.fix(int(l.place))
+		return
+	}
+	v.line.push(l)
+	v.open += l.n
+}
+
+// smallMap is a number of keys whose map is not worth freeing.
+const smallMap = 1024
+
+// close takes a lane out of the line.
+func (x *Index) close(v *level, l *lane) {
+	if l.place >= 0 {
+		v.line.remove(int(l.place))
+		l.place, v.open = -1, v.open-l.n
+	}
+}
+
+// front returns the first open lane of a level, or nil. Lanes in the line are checked only here,
+// when they come first.
+func (x *Index) front(v *level, now int64) *lane {
+	for len(v.line.items) > 0 {
+		l := v.line.items[0]
+		if x.settle(v, l, now); l.place == 0 {
+			return l
+		}
+	}
+	return nil
+}
+
+// Open returns about how many of the records that were fed may be delivered now. It is 0 exactly if
+// none may.
+func (x *Index) Open(now int64) (n int64) {
+	for i := range x.levels {
+		x.front(&x.levels[i], now)
+		n += x.levels[i].open
+	}
+	return n
+}
+
+// Full says whether the index is at one of its Bounds for new records.
+func (x *Index) Full() bool { return x.exceeds(x.bounds, x.next) }
+
+// exceeds says whether bounds forbid to feed the records from an offset on. Those in the window are fed
+// however many runs it has, because it shrinks only when they are delivered.
+func (x *Index) exceeds(b Bounds, from share.Offset) bool {
+	return x.lanes >= b.Lanes || x.bytes+x.unwanted.size() >= b.Bytes || from >= x.leader.End() && x.leader.Runs() >= b.Runs
+}
+
+// Scattered says whether the host should make a new Index, which needs less memory.
+func (x *Index) Scattered() bool { return x.late+x.returned.lateRanges() > x.bounds.Late }
+
+// Sweep settles all lanes. Call it now and then while the index is Full: the records of a held lane
+// may have expired.
+func (x *Index) Sweep(now int64) {
+	for i := range x.levels {
+		for _, l := range x.levels[i].lanes {
+			x.settle(&x.levels[i], l, now)
+		}
+	}
+}
+
+// Empty says whether no lane has a record.
+func (x *Index) Empty(now int64) bool { return x.Open(now) == 0 && x.lanes == 0 }

@@ -1,0 +1,193 @@
+package lanes
+
+import (
+	"maps"
+	"math"
+
+	"balsa/internal/keylimit"
+	"balsa/server/share"
+)
+
+// limits are keylimit.Limits by the hashes of keys.
+type limits struct {
+	usual      keylimit.Limit
+	exceptions map[uint64]keylimit.Limit
+}
+
+func (l *limits) of(key uint64) keylimit.Limit {
+	if limit, ok := l.exceptions[key]; ok {
+		return limit
+	}
+	return l.usual
+}
+
+// SetLimits sets the limits of an index with Rules.Limited. They apply at once. Records that are in
+// flight stay so, even if they exceed the new limits.
+func (x *Index) SetLimits(all *keylimit.Limits, now int64) {
+	next := limits{usual: all.Default, exceptions: make(map[uint64]keylimit.Limit, len(all.Exceptions))}
+	for key, limit := range all.Exceptions {
+		next.exceptions[KeyHash([]byte(key))] = limit
+	}
+	if next.usual != x.limits.usual || !maps.Equal(next.exceptions, x.limits.exceptions) {
+		x.limits = next
+		x.Sweep(now)
+	}
+}
+
+// hold is why a lane is not open.
+type hold uint8
+
+const (
+	notHeld hold = iota
+	byOrder
+	byInFlight
+	byRate
+)
+
+// holdOf says why a lane cannot be open, and arranges that it is settled when that may have changed.
+// first is the state of its first record.
+func (x *Index) holdOf(l *lane, first share.Run, now int64) hold {
+	if !x.rules.countsInFlight() {
+		return notHeld
+	}
+	if x.keepsOrder(l.key) && x.inFlight[l.key] > 0 {
+		return byOrder
+	}
+	if first.Until != 0 {
+		x.watched.ReplaceOrInsert(watched{offset: l.first().First, key: l.key})
+		return byOrder
+	}
+	_, held, until := x.room(l.key, now)
+	if held == byRate && until != l.alarm {
+		l.alarm = until
+		x.alarms.push(alarm{until, l.key})
+	}
+	return held
+}
+
+// room returns how many more records of a key its limits allow. If none, held says why, and until
+// when the rate allows one.
+func (x *Index) room(key uint64, now int64) (n int, held hold, until int64) {
+	limit := x.limits.of(key)
+	if n = math.MaxInt32; limit.InFlight != keylimit.Unlimited {
+		if n = limit.InFlight - int(x.inFlight[key]); n <= 0 {
+			return 0, byInFlight, 0
+		}
+	}
+	if limit.Rate.Count == 0 {
+		return n, notHeld, 0
+	}
+	left, until := x.leader.RateLeft(key, limit.Rate.Count, limit.Rate.Per.Milliseconds(), now)
+	if left == 0 {
+		return 0, byRate, until
+	}
+	if charges, first := x.leader.Charges(); charges >= x.bounds.Charges {
+		return 0, byRate, max(first, now) + 1
+	}
+	return min(n, left), notHeld, 0
+}
+
+// charge counts records of a key that were just locked.
+func (x *Index) charge(t *share.Taking, key uint64, r share.Range) {
+	if !x.rules.countsInFlight() {
+		return
+	}
+	for o := r.First; o <= r.Last; o++ {
+		x.addInFlight(o, key)
+	}
+	if rate := x.limits.of(key).Rate; rate.Count > 0 {
+		t.Charge(key, int(length(r)), rate.Per.Milliseconds())
+	}
+}
+
+// watched is a record in flight, or a delayed one that holds the lane of an ordered key.
+type watched struct {
+	offset   share.Offset
+	key      uint64
+	inFlight bool
+}
+
+func (x *Index) addInFlight(o share.Offset, key uint64) {
+	if old, _ := x.watched.ReplaceOrInsert(watched{o, key, true}); !old.inFlight {
+		x.inFlight[key]++
+	}
+}
+
+// Follow tells the index of a decision, after the Leader has made it.
+func (x *Index) Follow(c share.Change, now int64) {
+	for _, r := range c.Runs {
+		if r.State == share.Acquired {
+			continue
+		}
+		if r.State == share.Available && r.Until == 0 {
+			x.returned.add(share.Range{First: r.First, Last: r.Last})
+		}
+		x.unwatch(r, now)
+	}
+	if c.Start > 0 {
+		x.unwatch(share.Run{Last: c.Start - 1, State: share.Archived}, now)
+	}
+}
+
+// unwatch settles the lanes that wait for the records of a run, which is not Acquired.
+func (x *Index) unwatch(r share.Run, now int64) {
+	if x.watched == nil {
+		return
+	}
+	var found []watched
+	x.watched.AscendRange(watched{offset: r.First}, watched{offset: r.Last + 1}, func(w watched) bool {
+		found = append(found, w)
+		return true
+	})
+	for _, w := range found {
+		if x.watched.Delete(w); !w.inFlight {
+			continue
+		}
+		if x.inFlight[w.key]--; x.inFlight[w.key] == 0 {
+			delete(x.inFlight, w.key)
+		}
+		// No later record of the key may go before this one is back in its lane. From next on, Feed
+		// puts it there.
+		if r.State == share.Available && x.keepsOrder(w.key) && w.offset < x.next {
+			x.add(x.levelOf(0), w.key, share.Range{First: w.offset, Last: w.offset}, now)
+		}
+	}
+	for _, w := range found {
+		x.settleKey(w.key, now)
+	}
+}
+
+func (x *Index) settleKey(key uint64, now int64) {
+	for i := range x.levels {
+		if l := x.levels[i].lanes[key]; l != nil {
+			x.settle(&x.levels[i], l, now)
+		}
+	}
+}
+
+// alarm is the time at which the rate of a key allows a record again.
+type alarm struct {
+	at  int64
+	key uint64
+}
+
+// NextAlarm returns when the host should call Wake; 0: never.
+func (x *Index) NextAlarm() int64 {
+	if len(x.alarms.items) == 0 {
+		return 0
+	}
+	return x.alarms.items[0].at
+}
+
+// Wake opens the lanes whose rates allow a record again.
+func (x *Index) Wake(now int64) {
+	for at := x.NextAlarm(); at != 0 && at <= now; at = x.NextAlarm() {
+		key := x.alarms.remove(0).key
+		for i := range x.levels {
+			if l := x.levels[i].lanes[key]; l != nil && l.alarm == at {
+				l.alarm = 0
+			}
+		}
+		x.settleKey(key, now)
+	}
+}

@@ -1,0 +1,88 @@
+package lanes
+
+import (
+	"cmp"
+	"slices"
+
+	"balsa/internal/keylimit"
+	"balsa/internal/priority"
+	"balsa/server/share"
+)
+
+// Report says why records wait. The index knows only the hashes of keys, so Keys lacks the names: for
+// each of them, examples has the offset of a record with that key.
+func (x *Index) Report(maxKeys int, now int64) (r keylimit.Report, examples []share.Offset) {
+	x.Open(now)
+	r.Full = x.Full()
+	if x.rules.Priorities {
+		r.High, r.Low = x.levelOf(priority.High).waiting, x.levelOf(priority.Low).waiting
+	}
+	if !x.rules.countsInFlight() {
+		return r, nil
+	}
+	r.Held = map[keylimit.Reason]int64{}
+	largest := heap[heldKey]{less: func(a, b heldKey) bool { return a.compare(b) > 0 }}
+	for i := range x.levels {
+		for _, l := range x.levels[i].lanes {
+			if k, first := x.heldKey(i, l); first {
+				r.Held[l.held.reason()] += k.waiting
+				if largest.push(k); len(largest.items) > maxKeys {
+					largest.remove(0)
+				}
+			}
+		}
+	}
+	slices.SortFunc(largest.items, heldKey.compare)
+	for _, k := range largest.items {
+		r.Keys, examples = append(r.Keys, x.describe(k, now)), append(examples, k.lane.first().First)
+	}
+	return r, examples
+}
+
+// heldKey is a key whose lanes are held.
+type heldKey struct {
+	lane    *lane // its most urgent one
+	waiting int64 // in all of them
+}
+
+// compare puts the key with more records first.
+func (k heldKey) compare(other heldKey) int {
+	return cmp.Or(cmp.Compare(other.waiting, k.waiting), cmp.Compare(k.lane.first().First, other.lane.first().First))
+}
+
+// heldKey adds up the lanes of a key. first is false unless l is the most urgent of them, and held.
+func (x *Index) heldKey(level int, l *lane) (k heldKey, first bool) {
+	if l.held == notHeld {
+		return k, false
+	}
+	k.lane = l
+	for i := range x.levels {
+		if other := x.levels[i].lanes[l.key]; other != nil && i < level {
+			return k, false
+		} else if other != nil {
+			k.waiting += other.n
+		}
+	}
+	return k, true
+}
+
+func (h hold) reason() keylimit.Reason {
+	return [...]keylimit.Reason{byOrder: keylimit.ByOrder, byInFlight: keylimit.ByInFlight, byRate: keylimit.ByRate}[h]
+}
+
+func (x *Index) describe(k heldKey, now int64) keylimit.HeldKey {
+	l := k.lane
+	d := keylimit.HeldKey{Reason: l.held.reason(), Waiting: k.waiting, InFlight: int(x.inFlight[l.key])}
+	switch limit := x.limits.of(l.key); l.held {
+	case byInFlight:
+		d.MaxInFlight = limit.InFlight
+	case byRate:
+		d.Rate = limit.Rate.String()
+		_, _, d.Until = x.room(l.key, now)
+	default:
+		if d.InFlight == 0 {
+			d.Until = x.leader.At(l.first().First).Until
+		}
+	}
+	return d
+}

@@ -1,0 +1,257 @@
+package lanes
+
+import (
+	"cmp"
+	"math"
+	"slices"
+
+	"balsa/server/share"
+)
+
+const (
+	// urgentPerTurn is how many more urgent records pass a waiting level before it gets one.
+	urgentPerTurn = 20
+	// bulkFrom is the size from which a fetch of a fair group takes a turn's neighbours, too. Strict
+	// turns over many keys would read a batch for each record.
+	bulkFrom = 100
+	// bulkTurns is how many turns fill a bulk fetch at most, if keys have enough records. A smaller
+	// share for each key would leave holes in batches that have to be read again.
+	bulkTurns = 8
+)
+
+// Fetch is one request for records. Serve may be called for it several times, with other decisions in
+// between.
+type Fetch struct {
+	Max int // records
+	// Whole lets the fetch exceed Max to take the rest of a batch. Fair groups ignore it.
+	Whole bool
+	// KeyRecords is how many records of one key an ordered group may give it; 0: one.
+	KeyRecords int
+
+	number    uint32 // tells it from other fetches; 0: not given yet
+	taken     int
+	lastBatch share.Offset // the last offset of the batch that it has taken records from last
+	key       sequence
+	acquired  []share.Acquisition // ascending
+}
+
+// Acquired returns the records that the fetch has got, in ascending order.
+func (f *Fetch) Acquired() []share.Acquisition { return f.acquired }
+
+// has says whether an earlier Serve gave the fetch records of a range. They were released since, but a
+// response can have a record only once.
+func (f *Fetch) has(r share.Range) bool {
+	i, _ := slices.BinarySearchFunc(f.acquired, r.First, func(a share.Acquisition, o share.Offset) int { return cmp.Compare(a.Last, o) })
+	return i < len(f.acquired) && f.acquired[i].First <= r.Last
+}
+
+// sequence has the records of an ordered key that a fetch has taken in a row.
+type sequence struct {
+	key  uint64
+	last share.Offset
+	n    int
+}
+
+// Source has the records that the host has read for a fetch.
+type Source interface {
+	// Batches returns neighbouring batches, one of which has an offset. It returns nil if that one was
+	// not read.
+	Batches(o share.Offset) []share.Batch
+	// Admit says whether the response has room for one of the batches that were returned last.
+	Admit(i int) bool
+}
+
+// Served is the result of Serve.
+type Served struct {
+	Acquired []share.Acquisition // ascending
+	Change   share.Change
+	// Read has the records that the fetch would get next, if Outcome is MustRead.
+	Read    share.Range
+	Outcome Outcome
+}
+
+// Outcome says why Serve has ended.
+type Outcome uint8
+
+// The outcomes.
+const (
+	Filled   Outcome = iota // the fetch can take no more
+	Drained                 // no more of the records that were fed may be delivered now
+	Isolated                // its records failed often, so the response must have no others
+	MustRead                // the source lacks the next record
+)
+
+// Bulk says whether the index needs the keys of the records that the host reads for a fetch.
+func (x *Index) Bulk(f *Fetch) bool {
+	return x.rules.Fair && !x.rules.countsInFlight() && f.Max >= bulkFrom
+}
+
+// Serve locks records for a fetch, turn by turn. It sets the limits of args itself.
+func (x *Index) Serve(f *Fetch, args share.AcquireArgs, from Source) Served {
+	if x.advance(); !x.unknown.empty() {
+		return Served{Outcome: Drained}
+	}
+	if f.number == 0 {
+		x.fetches = max(x.fetches+1, 1)
+		f.number = x.fetches
+	}
+	args.MaxRecords, args.RecordLimit = f.Max-f.taken, !f.Whole || x.rules.Fair
+	args.Others = args.Others || f.taken > 0
+	s := serving{Index: x, fetch: f, now: args.Now, taking: x.leader.Take(args)}
+	var out Served
+	out.Outcome, out.Read = s.serve(from)
+	for s.taking.Taken() > 0 && !x.unwanted.empty() && x.unwanted.first().First <= x.leader.End() {
+		s.pass(x.unwanted.first().Last + 1)
+	}
+	out.Acquired, out.Change = s.taking.Done()
+	if f.acquired = append(f.acquired, out.Acquired...); len(f.acquired) > len(out.Acquired) {
+		slices.SortFunc(f.acquired, func(a, b share.Acquisition) int { return cmp.Compare(a.First, b.First) })
+	}
+	if s.taking.Isolating() {
+		out.Outcome = Isolated
+	}
+	return out
+}
+
+// serving is the state of one Serve.
+type serving struct {
+	*Index
+	fetch  *Fetch
+	now    int64
+	taking *share.Taking
+}
+
+// turn is the right of a lane to deliver up to n records.
+type turn struct {
+	level *level
+	lane  *lane
+	n     int
+}
+
+func (s *serving) serve(from Source) (Outcome, share.Range) {
+	f := s.fetch
+	for !s.taking.Stopped() {
+		// Then only records of the same batch may follow.
+		closing := f.taken >= f.Max || s.taking.Isolating()
+		t, ok := s.nextTurn()
+		if !ok && closing {
+			break
+		}
+		if !ok {
+			return Drained, share.Range{}
+		}
+		next := t.lane.first()
+		batches := from.Batches(next.First)
+		if batches == nil && !closing {
+			return MustRead, next
+		}
+		i, _ := slices.BinarySearchFunc(batches, next.First, func(b share.Batch, o share.Offset) int { return cmp.Compare(b.Last, o) })
+		if closing && (batches == nil || batches[i].Last != f.lastBatch) || f.has(next) || !from.Admit(i) {
+			break
+		}
+		f.lastBatch = batches[i].Last
+		s.take(t, &batches[i], next)
+		if s.Bulk(f) && !s.taking.Isolating() {
+			s.takeNeighbours(t, batches, from)
+		}
+	}
+	return Filled, share.Range{}
+}
+
+// nextTurn chooses the lane whose records go next.
+func (s *serving) nextTurn() (t turn, ok bool) {
+	if next, ok := s.continued(); ok {
+		return next, true
+	}
+	for i := range s.levels {
+		v := &s.levels[i]
+		switch l := s.front(v, s.now); {
+		case l == nil:
+			v.passed = 0
+		case t.lane == nil:
+			t = turn{v, l, math.MaxInt32}
+		case v.passed >= urgentPerTurn && t.n == math.MaxInt32:
+			t = turn{v, l, v.passed / urgentPerTurn}
+		}
+	}
+	if t.lane == nil {
+		return t, false
+	}
+	if s.keepsOrder(t.lane.key) {
+		s.fetch.key, t.n = sequence{key: t.lane.key}, max(s.fetch.KeyRecords, 1)
+	} else if keys := len(t.level.line.items); s.rules.Fair && keys > 1 {
+		t.n = min(t.n, s.share(keys))
+	}
+	if s.rules.Limited {
+		room, _, _ := s.room(t.lane.key, s.now)
+		t.n = min(t.n, room)
+	}
+	return t, true
+}
+
+// share returns how many records one of so many keys gets in a turn.
+func (s *serving) share(keys int) int {
+	if !s.Bulk(s.fetch) {
+		return 1
+	}
+	return (s.fetch.Max-1)/min(keys, bulkTurns) + 1
+}
+
+// continued returns the turn of the ordered key that the fetch has just got records of, if it may get
+// more: it still has them all, and the next one is due.
+func (s *serving) continued() (t turn, ok bool) {
+	k, v := s.fetch.key, s.levelOf(0)
+	l := v.lanes[k.key]
+	if k.n == 0 || k.n >= s.fetch.KeyRecords || l == nil || int(s.inFlight[k.key]) != k.n {
+		return t, false
+	}
+	if first := s.trim(v, l); l.empty() || first.Until != 0 || l.first().First < k.last {
+		s.settle(v, l, s.now)
+		return t, false
+	}
+	room, _, _ := s.room(k.key, s.now)
+	return turn{v, l, min(room, s.fetch.KeyRecords-k.n)}, room > 0
+}
+
+// take locks the first records of a turn's lane. They begin in b.
+func (s *serving) take(t turn, b *share.Batch, r share.Range) {
+	r.Last = min(r.Last, r.First+share.Offset(t.n)-1)
+	next, n := s.lock(t.level, b, r)
+	if n > 0 {
+		s.charge(s.taking, t.lane.key, share.Range{First: r.First, Last: next - 1})
+		s.turns++
+		t.lane.turn, t.lane.fetch, t.lane.taken = s.turns, s.fetch.number, int32(n)
+		if k := &s.fetch.key; s.keepsOrder(t.lane.key) {
+			k.last, k.n = next-1, k.n+n
+		}
+	}
+	s.change(t.level, t.lane, func() { t.lane.dropBelow(next) })
+	if s.rules.Limited {
+		s.settleKey(t.lane.key, s.now)
+	} else {
+		s.settle(t.level, t.lane, s.now)
+	}
+}
+
+// lock locks records of a level, from r.First on. It returns the offset after them, and their number.
+func (s *serving) lock(v *level, b *share.Batch, r share.Range) (next share.Offset, n int) {
+	s.pass(r.First)
+	before := s.taking.Taken()
+	next = s.taking.Lock(*b, r.First, r.Last)
+	if n = s.taking.Taken() - before; n == 0 {
+		return next, 0
+	}
+	s.fetch.taken += n
+	v.passed = max(v.passed-n*urgentPerTurn, 0)
+	for i := len(s.levels) - 1; &s.levels[i] != v; i-- {
+		s.levels[i].passed += n
+	}
+	return next, n
+}
+
+// pass archives the unwanted offsets below one.
+func (s *serving) pass(below share.Offset) {
+	for _, r := range s.Index.pass(below) {
+		s.taking.Skip(r)
+	}
+}

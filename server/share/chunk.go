@@ -1,0 +1,161 @@
+package share
+
+import "encoding/binary"
+
+// maxChunkRuns bounds the runs of a chunk. A change of one run packs its whole chunk anew, so larger
+// chunks save memory and cost time.
+const maxChunkRuns = 32
+
+// chunk packs neighbouring runs into a few bytes each. Fair turns and delays can give every record
+// a run of its own, and a Run has 56 bytes. A chunk never changes, so clones share it. Its bytes are
+// never stored.
+type chunk struct {
+	last   Offset
+	packed string
+	due    int64 // the earliest Run.Until; 0: no run has one
+	states uint8 // a bit for each State that a run has, but hasReady in place of Available without a delay
+}
+
+// chunkAt is a chunk in the tree of a Partition.
+type chunkAt struct {
+	first Offset
+	*chunk
+}
+
+// hasReady is the bit of chunk.states for runs that can be delivered now.
+const hasReady = 1 << 7
+
+// stateBit returns the bit of a run in chunk.states.
+func stateBit(r Run) uint8 {
+	if r.ready() {
+		return hasReady
+	}
+	return 1 << r.State
+}
+
+// A packed run is a byte with its State and these flags, and then the fields that the flags name.
+// Times are relative to the one before.
+const (
+	packedState  = 0x07
+	packedLength = 0x08 // it has more than one offset
+	packedCount  = 0x10 // DeliveryCount, and Reason above it
+	packedUntil  = 0x20
+	packedFirst  = 0x40
+	packedMember = 0x80 // another one than that of the last Acquired run
+)
+
+// pack returns the chunk of runs that follow each other.
+func pack(runs []Run) chunkAt {
+	c := &chunk{last: runs[len(runs)-1].Last}
+	var space [512]byte
+	b := space[:0]
+	var before Run // the last values of the fields
+	for i := range runs {
+		r, at, flags := &runs[i], len(b), byte(runs[i].State)
+		b = append(b, 0)
+		if r.Last > r.First {
+			b, flags = binary.AppendUvarint(b, uint64(r.Last-r.First)), flags|packedLength
+		}
+		if r.DeliveryCount != 0 || r.Reason != 0 {
+			b, flags = binary.AppendUvarint(b, uint64(uint16(r.DeliveryCount))|uint64(r.Reason)<<16), flags|packedCount
+		}
+		if r.Until != 0 {
+			b, flags = binary.AppendVarint(b, r.Until-before.Until), flags|packedUntil
+			if before.Until = r.Until; c.due == 0 || r.Until < c.due {
+				c.due = r.Until
+			}
+		}
+		if r.FirstSecond != 0 {
+			b, flags = binary.AppendVarint(b, int64(r.FirstSecond)-int64(before.FirstSecond)), flags|packedFirst
+			before.FirstSecond = r.FirstSecond
+		}
+		if r.State == Acquired && r.Member != before.Member {
+			b, flags = append(binary.AppendUvarint(b, uint64(len(r.Member))), r.Member...), flags|packedMember
+			before.Member = r.Member
+		}
+		b[at] = flags
+		c.states |= stateBit(*r)
+	}
+	c.packed = string(b)
+	return chunkAt{runs[0].First, c}
+}
+
+func (c chunkAt) unpack() unpacker { return unpacker{packed: c.packed, next: c.first} }
+
+// appendRuns appends the runs of the chunk.
+func (c chunkAt) appendRuns(runs []Run) []Run {
+	u := c.unpack()
+	for u.at < len(u.packed) {
+		runs = append(runs, Run{})
+		u.read(&runs[len(runs)-1])
+	}
+	return runs
+}
+
+// runAt returns the run of an offset of the chunk.
+func (c chunkAt) runAt(o Offset) (r Run) {
+	u := c.unpack()
+	for u.read(&r) && r.Last < o {
+	}
+	return r
+}
+
+// unpacker reads the runs of a chunk.
+type unpacker struct {
+	packed string
+	at     int
+	next   Offset
+	until  int64
+	first  int64
+	member string
+}
+
+// read returns false after the last run.
+func (u *unpacker) read(r *Run) bool {
+	if u.at == len(u.packed) {
+		return false
+	}
+	flags := u.packed[u.at]
+	u.at++
+	*r = Run{First: u.next, Last: u.next, State: State(flags & packedState)}
+	if flags&packedLength != 0 {
+		r.Last += Offset(u.uvarint())
+	}
+	if flags&packedCount != 0 {
+		v := u.uvarint()
+		r.DeliveryCount, r.Reason = int16(v), Reason(v>>16)
+	}
+	if flags&packedUntil != 0 {
+		u.until += u.varint()
+		r.Until = u.until
+	}
+	if flags&packedFirst != 0 {
+		u.first += u.varint()
+		r.FirstSecond = uint32(u.first)
+	}
+	if flags&packedMember != 0 {
+		n := int(u.uvarint())
+		u.member, u.at = u.packed[u.at:u.at+n], u.at+n
+	}
+	if r.State == Acquired {
+		r.Member = u.member
+	}
+	u.next = r.Last + 1
+	return true
+}
+
+// uvarint is binary.Uvarint for a string.
+func (u *unpacker) uvarint() (v uint64) {
+	for shift := 0; ; shift += 7 {
+		b := u.packed[u.at]
+		u.at++
+		if v |= uint64(b&0x7f) << shift; b < 0x80 {
+			return v
+		}
+	}
+}
+
+func (u *unpacker) varint() int64 {
+	v := u.uvarint()
+	return int64(v>>1) ^ -int64(v&1)
+}
