@@ -219,17 +219,17 @@ func (a *acquisition) nextRead(s *sharePartition, wanted share.Range) request {
 	// With read_uncommitted, the span may reach beyond the high watermark. The delivery of a record is
 	// committed only after the record, because its entry follows the record in the log.
 	to, continues := a.pieces.gap(wanted.First, a.engine.Log.ReadableEnd(false))
-	rules, bulk := s.index.Rules(), s.index.Bulk(&a.fetch)
+	rules, keys := s.index.Rules(), s.index.TakesNeighbours(&a.fetch)
 	switch {
 	case continues:
 		a.readBytes = min(max(2*a.readBytes, firstReadBytes), maxReadBytes)
-	case rules.Fair && !bulk:
+	case rules.Fair && !keys:
 		a.readBytes = turnReadBytes
 	default:
 		a.readBytes = firstReadBytes
 	}
 	return request{
-		span:  readSpan{from: wanted.First, to: to, committed: s.config.ReadCommitted, keys: bulk, priorities: bulk && rules.Priorities},
+		span:  readSpan{from: wanted.First, to: to, committed: s.config.ReadCommitted, keys: keys, priorities: keys && rules.Priorities},
 		bytes: min(a.readBytes, max(a.pieces.bytesLeft, 0)),
 	}
 }

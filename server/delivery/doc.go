@@ -1,8 +1,8 @@
 // Package delivery delivers the records of a partition to share groups (KIP-932).
 //
-// An Engine belongs to one replica of a partition. Package share makes the decisions: which member
-// gets which record, and what happens to it then. The Engine reads the records for it, replicates
-// its decisions in the partition's log, and wakes the fetches that wait for records.
+// An Engine belongs to one replica of a partition. Package lanes chooses the next record, and package
+// share decides what happens to it then. The Engine reads the records for them, replicates their
+// decisions in the partition's log, and wakes the fetches that wait for records.
 //
 // # Words
 //
@@ -13,6 +13,7 @@
 //
 // # The life of a record
 //
+//   - The group's index learns of the record (index.go), when a fetch or the background reads it.
 //   - Acquire locks the record for a member. If a fetch waits while the record is produced, HandOff
 //     locks it at once.
 //   - Acknowledge accepts, releases or rejects the record, or renews its lock.
@@ -26,7 +27,7 @@
 //
 // Code that needs several locks takes them in this order:
 //
-//	sharePartition.acquiring  one acquisition of a group at a time; held while records are read
+//	sharePartition.acquiring  held while records of a group are read, for a fetch or for its index
 //	Engine.mu                 from a decision to its proposal, so that entries have the order of decisions
 //	offer.mu                  the offer of a waiting fetch
 //	replicatedState.mu, waitingFetches.mu, verdicts.mu, Memory.mu

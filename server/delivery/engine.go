@@ -202,8 +202,11 @@ func (e *Engine) followConfig(s *sharePartition) (changed bool, err error) {
 // record again. The caller holds e.mu.
 func (e *Engine) endWaits(s *sharePartition, now int64) {
 	ended := false
-	if next := s.leader.NextDeadline(); next != 0 && next <= now {
-		ended = e.proposeAll(s, func() share.Change { return s.leader.Tick(now, s.policy) })
+	if next := s.leader.NextDeadline(); next != 0 && next <= now && !s.overdue {
+		change := s.leader.Tick(now, s.policy)
+		next = s.leader.NextDeadline()
+		s.overdue, ended = next != 0 && next <= now, true
+		e.propose(s, change)
 	}
 	if next := s.index.NextAlarm(); next != 0 && next <= now {
 		s.index.Wake(now)
@@ -246,7 +249,7 @@ func (e *Engine) timerFired(s *sharePartition) {
 	if e.partitions[s.group] != s {
 		return // s was dropped
 	}
-	s.timerAt = 0
+	s.timerAt, s.overdue = 0, false
 	s, err := e.update(s.group) // may begin a new term, and then returns another share partition
 	if err != nil {
 		return // Tick tries again

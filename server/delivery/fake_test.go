@@ -163,7 +163,7 @@ func (l *fakeLog) elect() {
 
 // fixture is an Engine on a fakeLog, with one share group.
 type fixture struct {
-	t       *testing.T
+	t       testing.TB
 	log     *fakeLog
 	engine  *Engine
 	config  GroupConfig
@@ -174,7 +174,7 @@ type fixture struct {
 	letters []batch.Record // dead letters
 }
 
-func newFixture(t *testing.T) *fixture {
+func newFixture(t testing.TB) *fixture {
 	t.Helper()
 	plog, _, err := log.Open("log", log.Options{FS: vfs.NewMem(), Config: log.Config{SegmentBytes: 64 << 20}})
 	if err != nil {
@@ -370,7 +370,7 @@ func (f *fixture) snapshot() Snapshot {
 }
 
 // recordOffsets returns the offsets of the records in batches.
-func recordOffsets(t *testing.T, data []byte) (offsets []log.Offset) {
+func recordOffsets(t testing.TB, data []byte) (offsets []log.Offset) {
 	t.Helper()
 	for len(data) > 0 {
 		b := batch.Batch(data[:batch.Batch(data).Header().Length])

@@ -81,7 +81,7 @@ func (m *rulesModel) run() {
 		case n < 20:
 			m.send()
 		case n < 55:
-			m.fetch([]int{1, 1, 3, 10, 120}[m.IntN(5)])
+			m.fetch([]int{1, 2, 3, 10, 120}[m.IntN(5)])
 		case n < 82:
 			m.settle()
 		case n < 92:

@@ -318,3 +318,26 @@ func TestFullIndex(t *testing.T) {
 	f.acknowledge("m", share.Accept, 0, 0, false)
 	f.want("there is room", f.acquire("m", 20), "8/1", "16/1")
 }
+
+// After an outage very many delays may have ended. No request waits until all of them are.
+func TestDelaysEndInPortions(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		const n = 3 * share.MaxChangeRuns
+		f := newFixture(t)
+		var records []batch.Record
+		for i := range n {
+			records = append(records, withHeader(message("", ""), DelayHeader, strconv.Itoa(1000+i)))
+		}
+		f.write(nil, records...)
+		f.want("too early", f.acquire("m", 1))
+		f.advance(time.Hour)
+		f.want("the first", f.acquire("m", 1), "0/1")
+		if delayed := f.engine.Depths()[0].Delayed; delayed != n-share.MaxChangeRuns {
+			t.Errorf("%d are delayed after one fetch", delayed)
+		}
+		time.Sleep(10 * time.Millisecond)
+		if delayed := f.engine.Depths()[0].Delayed; delayed != 0 {
+			t.Errorf("%d are still delayed", delayed)
+		}
+	})
+}

@@ -41,6 +41,10 @@ type sharePartition struct {
 	inFlight []Proposal         // in order; the first ones may have settled
 	snapshot Proposal           // the last opSnapshot; nil: none
 
+	// overdue says that more locks and delays have ended than one decision holds. The timer ends the
+	// others, so that no request waits for millions of them.
+	overdue bool
+
 	steps              timers.Steps
 	timer              *time.Timer
 	timerAt            int64  // when it fires, in ms since 1970; 0: it is not set
@@ -70,7 +74,7 @@ func (e *Engine) restore(s *sharePartition) error {
 		return fmt.Errorf("%w: share group %q has no state in %s-%d", kerr.GroupIDNotFound, s.group, e.Topic, e.Partition)
 	}
 	s.leader, s.epoch = share.NewLeader(state), state.Epoch().Term<<32+state.Epoch().Number
-	s.index = nil
+	s.index, s.overdue = nil, false
 	return nil
 }
 

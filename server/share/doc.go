@@ -16,11 +16,14 @@
 // A Partition is a window of offsets, from Start to End. All records below Start are decided
 // (Kafka's share-partition start offset, SPSO). Records at or above End have not been looked at,
 // and take no memory. Between Start and End every offset belongs to a Run. Neighbours in the same
-// state form one Run, so a million records in one state take as much memory as one.
+// state form one Run, so a million records in one state take as much memory as one. Runs are packed
+// into a few bytes each (chunk). The Partition also counts recent deliveries by key, for rates (Charge).
 //
 // The life of a record, with the Leader's methods that change its state:
 //
-//	Acquire                from Available to Acquired, until the lock ends
+//	Take, Acquire          from Available to Acquired, until the lock ends
+//	Delay                  Available from a later time on
+//	Skip                   from Available to Archived: cancelled, unwanted, or no record at all
 //	Acknowledge            from Acquired to Acknowledged; or it is released, or given up
 //	Tick, ReleaseMember    from Acquired: released, because the lock or the session has ended
 //	ExpireBelow            from Available: given up at the end of its retention
@@ -38,9 +41,10 @@
 //   - An acknowledgement that names its delivery (Ack.Delivery) has no effect on a later delivery.
 //     There are two exceptions: a reset of the window starts the delivery counts anew, and the
 //     counts stop at 32,767.
-//   - With Policy.Ordered, records of one key are delivered in the order of their offsets, and to one
+//   - With Policy.Ordered, Acquire delivers the records of one key in the order of their offsets, and to one
 //     member at a time. A record is delivered after all earlier records of its key are acknowledged
-//     or given up, or together with them in one Acquire (AcquireArgs.KeyRecords).
+//     or given up, or together with them in one Acquire (AcquireArgs.KeyRecords). With Take, the order
+//     is up to the host.
 //
 // Times are in milliseconds since 1970. Locks and delays end in Tick only. After the end of its
 // lock, a record can at most be accepted (Leader.Acknowledge). Other members get it only after the

@@ -124,3 +124,16 @@ func TestDecidedRanges(t *testing.T) {
 		}
 	}
 }
+
+// Records with delays of their own are a run each. Packed, they take a few bytes.
+func TestRunsAreSmall(t *testing.T) {
+	const n = 100_000
+	before := heap()
+	p := New(0)
+	for o := range Offset(n) {
+		p.Apply(Change{Runs: []Run{{First: o, Last: o, Until: 1_700_000_000_000 + int64(o)*7919%86_400_000}}})
+	}
+	if used := int64(heap() - before); used > 10*n || p.verify() != nil {
+		t.Errorf("%d bytes for %d runs: %v", used, n, p.verify())
+	}
+}

@@ -7,24 +7,71 @@ import (
 	"balsa/server/share"
 )
 
-// takeNeighbours locks the other waiting records of the batches that were read for a turn, up to the
-// share of each key. So keys with similar backlogs are delivered in whole batches.
-func (s *serving) takeNeighbours(t turn, batches []share.Batch, from Source) {
-	keys := len(t.level.line.items)
-	if keys <= 1 || t.level != s.mostUrgent() {
+// Strict turns among many keys would read a batch for each record. So a fetch of a fair group also takes
+// other records of the batches that were read for a turn: their neighbours.
+
+const (
+	// bulkFrom is the size from which a fetch may take any neighbour, also one that is not the oldest
+	// record of its key. Keys with similar backlogs are then delivered in whole batches.
+	bulkFrom = 100
+	// bulkTurns is how many turns fill such a fetch at most, if keys have enough records. A smaller
+	// share for each key would leave holes in batches that have to be read again.
+	bulkTurns = 8
+)
+
+func (x *Index) bulk(f *Fetch) bool {
+	return x.rules.Fair && !x.rules.countsInFlight() && f.Max >= bulkFrom
+}
+
+// TakesNeighbours says whether Serve needs the keys and priorities of the records that the host reads
+// for a fetch.
+func (x *Index) TakesNeighbours(f *Fetch) bool {
+	return x.bulk(f) || x.rules.Fair && 1 < f.Max && f.Max < x.lanes && (f.KeyRecords <= 1 || !x.rules.Ordered)
+}
+
+// takeNeighbours locks other records of a level in the batches that were read for a turn.
+func (s *serving) takeNeighbours(v *level, batches []share.Batch, from Source) {
+	keys := len(v.line.items)
+	if keys <= 1 || !s.TakesNeighbours(s.fetch) || s.taking.Isolating() || v != s.mostUrgent() {
 		return
 	}
-	for i := range batches {
-		if s.taking.Stopped() {
+	for i := 0; i < len(batches) && !s.taking.Stopped(); i++ {
+		if s.bulk(s.fetch) {
+			s.takeShares(v, &batches[i], int32(s.share(keys)), func() bool { return from.Admit(i) })
+		} else if keys > s.fetch.Max {
+			s.takeFirsts(v, &batches[i], s.turns-int64(keys/2), func() bool { return from.Admit(i) })
+		}
+	}
+}
+
+// takeFirsts gives a turn to the open lanes whose first record is in a batch, if their last turn is old.
+// So a key waits at most twice as long as with strict turns.
+func (s *serving) takeFirsts(v *level, b *share.Batch, old int64, admit func() bool) {
+	for _, r := range b.Records {
+		l := v.lanes[r.Key]
+		isNext := func() bool { return l.place >= 0 && l.first().First == r.Offset }
+		if l == nil || l.turn > old || !isNext() {
+			continue
+		}
+		if s.settle(v, l, s.now); !isNext() {
+			continue
+		}
+		next, ok := s.fetch.lacks(l.first())
+		if !ok || s.taking.Stopped() || !admit() {
 			return
 		}
-		s.pass(batches[i].Last + 1)
-		for _, r := range s.neighbours(t.level, &batches[i], int32(s.share(keys))) {
-			if !from.Admit(i) {
-				return
-			}
-			s.lock(t.level, &batches[i], r)
+		s.take(turn{v, l, 1}, b, next)
+	}
+}
+
+// takeShares locks the waiting records of a batch, up to a share for each key.
+func (s *serving) takeShares(v *level, b *share.Batch, most int32, admit func() bool) {
+	s.pass(b.Last + 1)
+	for _, r := range s.neighbours(v, b, most) {
+		if !admit() {
+			return
 		}
+		s.lock(v, b, r)
 	}
 }
 

@@ -11,12 +11,6 @@ import (
 const (
 	// urgentPerTurn is how many more urgent records pass a waiting level before it gets one.
 	urgentPerTurn = 20
-	// bulkFrom is the size from which a fetch of a fair group takes a turn's neighbours, too. Strict
-	// turns over many keys would read a batch for each record.
-	bulkFrom = 100
-	// bulkTurns is how many turns fill a bulk fetch at most, if keys have enough records. A smaller
-	// share for each key would leave holes in batches that have to be read again.
-	bulkTurns = 8
 )
 
 // Fetch is one request for records. Serve may be called for it several times, with other decisions in
@@ -38,11 +32,14 @@ type Fetch struct {
 // Acquired returns the records that the fetch has got, in ascending order.
 func (f *Fetch) Acquired() []share.Acquisition { return f.acquired }
 
-// has says whether an earlier Serve gave the fetch records of a range. They were released since, but a
-// response can have a record only once.
-func (f *Fetch) has(r share.Range) bool {
+// lacks returns the first part of a range that no earlier Serve has given the fetch. ok is false if it
+// has the first record. That one was released since, but a response can have a record only once.
+func (f *Fetch) lacks(r share.Range) (part share.Range, ok bool) {
 	i, _ := slices.BinarySearchFunc(f.acquired, r.First, func(a share.Acquisition, o share.Offset) int { return cmp.Compare(a.Last, o) })
-	return i < len(f.acquired) && f.acquired[i].First <= r.Last
+	if i < len(f.acquired) {
+		r.Last = min(r.Last, f.acquired[i].First-1)
+	}
+	return r, r.First <= r.Last
 }
 
 // sequence has the records of an ordered key that a fetch has taken in a row.
@@ -80,11 +77,6 @@ const (
 	Isolated                // its records failed often, so the response must have no others
 	MustRead                // the source lacks the next record
 )
-
-// Bulk says whether the index needs the keys of the records that the host reads for a fetch.
-func (x *Index) Bulk(f *Fetch) bool {
-	return x.rules.Fair && !x.rules.countsInFlight() && f.Max >= bulkFrom
-}
 
 // Serve locks records for a fetch, turn by turn. It sets the limits of args itself.
 func (x *Index) Serve(f *Fetch, args share.AcquireArgs, from Source) Served {
@@ -140,20 +132,21 @@ func (s *serving) serve(from Source) (Outcome, share.Range) {
 		if !ok {
 			return Drained, share.Range{}
 		}
-		next := t.lane.first()
+		next, ok := f.lacks(t.lane.first())
+		if !ok {
+			break
+		}
 		batches := from.Batches(next.First)
 		if batches == nil && !closing {
 			return MustRead, next
 		}
 		i, _ := slices.BinarySearchFunc(batches, next.First, func(b share.Batch, o share.Offset) int { return cmp.Compare(b.Last, o) })
-		if closing && (batches == nil || batches[i].Last != f.lastBatch) || f.has(next) || !from.Admit(i) {
+		if closing && (batches == nil || batches[i].Last != f.lastBatch) || !from.Admit(i) {
 			break
 		}
 		f.lastBatch = batches[i].Last
 		s.take(t, &batches[i], next)
-		if s.Bulk(f) && !s.taking.Isolating() {
-			s.takeNeighbours(t, batches, from)
-		}
+		s.takeNeighbours(t.level, batches, from)
 	}
 	return Filled, share.Range{}
 }
@@ -191,7 +184,7 @@ func (s *serving) nextTurn() (t turn, ok bool) {
 
 // share returns how many records one of so many keys gets in a turn.
 func (s *serving) share(keys int) int {
-	if !s.Bulk(s.fetch) {
+	if !s.bulk(s.fetch) {
 		return 1
 	}
 	return (s.fetch.Max-1)/min(keys, bulkTurns) + 1
