@@ -38,6 +38,7 @@ type queueCreateCmd struct {
 	TTL           flagvalue.Lifetime `name:"ttl" placeholder:"DURATION" help:"How long a message waits at most, such as 12h or 7d (default: without limit)."`
 	Deduplicate   string             `placeholder:"id|content" help:"Store a message only once if its id (see queue send --deduplication-id), or also its content, is repeated within the window."`
 	Window        flagvalue.Period   `placeholder:"DURATION" help:"How long repeated messages are recognised (default: the broker's, 5m)."`
+	Unique        bool               `help:"Store no message while one with the same id is not done, however long that takes."`
 	Fair          bool               `help:"Let the keys of waiting messages take turns, so that a busy key does not hold up the others."`
 	keyLimits
 	messageFilter
@@ -133,6 +134,8 @@ func (c *queueCreateCmd) check() error {
 		return exit.Usagef("", "--max-deliveries and --max-in-flight must be at least 1")
 	case c.Deduplicate != "" && c.Deduplicate != queue.DeduplicateID && c.Deduplicate != queue.DeduplicateContent:
 		return exit.Usagef("", "--deduplicate %s: want id or content", c.Deduplicate)
+	case c.Window > 0 && c.Unique:
+		return exit.Usagef("", "--window and --unique exclude each other")
 	case c.Window > 0 && c.Deduplicate == "":
 		return exit.Usagef("", "--window is for --deduplicate")
 	case c.DeadLetters.name == c.Name:
@@ -147,7 +150,7 @@ func (c *queueCreateCmd) spec() queue.Spec {
 		MaxDeliveries: c.MaxDeliveries, MaxInFlight: c.MaxInFlight, Ordered: c.Ordered, TTL: c.TTL.Duration(),
 		DeadLetters: c.DeadLetters.name, NoDeadLetters: c.NoDeadLetters, IfNotExists: c.IfNotExists,
 		Deduplicate: c.Deduplicate, Window: c.Window.Duration(), Filter: c.policy(),
-		Fair: c.Fair, PerKey: c.PerKey, Rate: c.Rate,
+		Unique: c.Unique, Fair: c.Fair, PerKey: c.PerKey, Rate: c.Rate,
 	}
 	if c.DeadLetters.set && spec.DeadLetters == "" {
 		spec.DeadLetters = c.Name + queue.DeadLetterSuffix
@@ -199,6 +202,10 @@ func (c *queueCreateCmd) print(std *stdio.Streams, created queue.Created) {
 	fmt.Fprintln(std.Out, line)
 	if ttl := c.TTL.Duration(); ttl > 0 && !created.Existed {
 		fmt.Fprintf(std.Err, "a message waits for %s at most\n", human.Words(ttl))
+	}
+	if c.Unique && created.Existed {
+		fmt.Fprintf(std.Err, "--unique does not change a queue that exists; `balsa topic alter %s --config %s=id --config %s=done` does\n",
+			created.Name, queue.ConfigDeduplication, queue.ConfigUntil)
 	}
 	if created.DeadLetters == "" {
 		fmt.Fprintln(std.Err, "without dead letters a message is gone after its last delivery")

@@ -29,7 +29,7 @@ type queueSendCmd struct {
 	Delay        flagvalue.Period `xor:"when" placeholder:"DURATION" help:"Deliver the messages after this time, such as 15m or 365d; up to 10 years."`
 	At           string           `xor:"when" placeholder:"TIME" help:"Deliver the messages at a time, such as 18:30, 2026-01-31 08:00 or the output of date +%s."`
 	Priority     string           `placeholder:"high|normal|low" help:"How urgent the messages are; more urgent ones are delivered first."`
-	ID           string           `name:"deduplication-id" placeholder:"ID" help:"Id of the message; a queue with --deduplicate stores it only once."`
+	ID           string           `name:"deduplication-id" placeholder:"ID" help:"Id of the message; a queue with --deduplicate or --unique stores it only once."`
 	Quiet        bool             `short:"q" help:"No summary."`
 
 	due   string        // for the summary: how --delay or --at was understood

@@ -41,6 +41,9 @@ type Spec struct {
 	// repeated message must go to the same partition, as Send does it if there is a key or an id.
 	Deduplicate string
 	Window      time.Duration
+	// Unique takes the place of Window: a message is repeated until all groups have acknowledged it or
+	// given it up. An empty Deduplicate then means DeduplicateID.
+	Unique bool
 	// DeadLetters is the topic for messages that are given up. Default: the topic that the groups
 	// use already, or else Name with DeadLetterSuffix. A queue whose name ends with that suffix has
 	// none.
@@ -268,9 +271,12 @@ func (c *creation) create(ctx context.Context) (created Created, err error) {
 	return created, nil
 }
 
-// deduplication returns the configs of the topic for Deduplicate and Window.
+// deduplication returns the configs of the topic for Deduplicate, Window and Unique.
 func (s *Spec) deduplication() map[string]string {
 	configs := map[string]string{}
+	if s.Unique {
+		configs[ConfigDeduplication], configs[ConfigUntil] = DeduplicateID, "done"
+	}
 	if s.Deduplicate != "" {
 		configs[ConfigDeduplication] = s.Deduplicate
 	}

@@ -18,13 +18,14 @@ import (
 )
 
 // Configs of the topic and the groups of a queue. Kafka does not have AckPolicy, ConfigOrdering,
-// ConfigDeduplication and ConfigWindow.
+// ConfigDeduplication, ConfigWindow and ConfigUntil.
 const (
 	ConfigCleanupPolicy = "cleanup.policy"
 	ConfigRetention     = "retention.ms"
 	ConfigDelay         = "queue.delay.ms"
 	ConfigDeduplication = "queue.deduplication"
 	ConfigWindow        = "queue.deduplication.window.ms"
+	ConfigUntil         = "queue.deduplication.until"
 	AckPolicy           = "ack" // of cleanup.policy: messages are deleted when all groups have acknowledged them
 
 	ConfigOffsetReset   = "share.auto.offset.reset"

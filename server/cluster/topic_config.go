@@ -39,6 +39,7 @@ type TopicConfig struct {
 	DelayMs                int64   // queue.delay.ms; only with CleanupAck
 	DeduplicateIDs         bool    // queue.deduplication is id or content; only with CleanupAck
 	DeduplicateContent     bool    // queue.deduplication is content
+	DeduplicateUntilDone   bool    // queue.deduplication.until is done
 	DeduplicationWindowMs  int64   // queue.deduplication.window.ms
 
 	// Tiered is remote.storage.enable. It is false for compacted topics and queues.
@@ -93,6 +94,7 @@ func (r *Resolver) TopicConfig(img *Image, t *Topic) TopicConfig {
 		DelayMs:                number("queue.delay.ms"),
 		DeduplicateIDs:         get("queue.deduplication") != "none",
 		DeduplicateContent:     get("queue.deduplication") == "content",
+		DeduplicateUntilDone:   get("queue.deduplication.until") == "done",
 		DeduplicationWindowMs:  number("queue.deduplication.window.ms"),
 		Tiered:                 r.isTiered(img, t),
 		LocalRetentionMs:       number("local.retention.ms"),

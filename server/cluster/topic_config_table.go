@@ -131,6 +131,10 @@ var topicConfigs = newConfigTable([]ConfigDef{
 		Doc: "In a queue: which records repeat an earlier one and are not stored again. id: those with the same header balsa.deduplication.id. content: also those with the same value, if they have no such header. The queue takes no transactions then.",
 	},
 	{
+		Name: "queue.deduplication.until", Type: typeString, Default: "window", Hidden: true, Feature: FeatureQueue, Level: JobsLevel, check: oneOf("window", "done"),
+		Doc: "How long queue.deduplication recognises the repetitions of a record. window: for queue.deduplication.window.ms. done: until all share groups have acknowledged it or given it up, however long that takes.",
+	},
+	{
 		Name: "queue.deduplication.window.ms", Type: typeLong, Default: "300000", Feature: FeatureQueue, check: between(1, maxWindowMs),
 		Doc: "How long after a record, in ms, queue.deduplication recognises its repetitions, up to one day. Acknowledged records stay on disk, and their ids in memory, for that long.",
 	},

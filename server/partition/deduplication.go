@@ -16,12 +16,14 @@ import (
 	"balsa/server/cluster"
 )
 
-// deduplication knows the messages of a queue's window while this replica leads
+// deduplication knows the messages that may be repeated while this replica leads
 // (queue.deduplication). A leader first reads their ids from the log, because they must be there
 // before it takes its first record: see keptForIDs.
 type deduplication struct {
 	term    raft.Leadership
 	content bool // queue.deduplication is content
+	// untilDone means that queue.deduplication.until is done: the ids are in open, not in recent.
+	untilDone bool
 
 	// read is closed when the ids were read, or when that failed with err. Producers wait for it
 	// until patience ends.
@@ -33,7 +35,8 @@ type deduplication struct {
 	// The fields below belong to readIDs until read is closed. Then Partition.mu guards them.
 	steps    timers.Steps
 	recent   recentIDs              // of committed records
-	inFlight []proposedIDs          // of batches that are not yet in recent, oldest first
+	open     openIDs                // of committed records
+	inFlight []proposedIDs          // of batches that are not yet in recent or open, oldest first
 	proposed map[recordID]recordRef // the records in inFlight
 }
 
@@ -84,14 +87,16 @@ func (p *Partition) deduplicated() (*deduplication, error) {
 
 // fits says whether d is for this term and configuration, and was not given up. d may be nil.
 func (d *deduplication) fits(l raft.Leadership, c *cluster.TopicConfig) bool {
-	return d != nil && d.term == l && d.content == c.DeduplicateContent && d.recent.window == c.DeduplicationWindowMs
+	return d != nil && d.term == l && d.content == c.DeduplicateContent && d.untilDone == c.DeduplicateUntilDone &&
+		d.recent.window == c.DeduplicationWindowMs
 }
 
 // beginReading returns a deduplication whose ids are being read. The caller holds p.mu.
 func (p *Partition) beginReading(l raft.Leadership, c *cluster.TopicConfig) *deduplication {
 	d := &deduplication{
 		term: l, content: c.DeduplicateContent, read: make(chan struct{}), proposed: map[recordID]recordRef{},
-		recent: recentIDs{window: c.DeduplicationWindowMs, memory: p.idMemory},
+		recent:    recentIDs{window: c.DeduplicationWindowMs, memory: p.idMemory},
+		untilDone: c.DeduplicateUntilDone, open: openIDs{done: p.isDone, memory: p.idMemory},
 	}
 	d.patience, d.cancel = context.WithTimeout(p.life, readyPatience)
 	// If the configuration has changed within a term, records may be in flight.
@@ -105,11 +110,36 @@ func (p *Partition) beginReading(l raft.Leadership, c *cluster.TopicConfig) *ded
 			p.ids = nil // the next producer tries again
 		}
 		if p.ids != d {
-			d.recent.clear()
+			d.clear()
 		}
 		close(d.read)
 	})
 	return d
+}
+
+// isDone says whether no share group will get a record any more.
+func (p *Partition) isDone(o log.Offset) bool { return o < p.logStartOffset() || p.delivery.Done(o) }
+
+// remember adds the id of a committed record.
+func (d *deduplication) remember(id recordID, s storedRecord) {
+	if !d.untilDone {
+		d.recent.add(id, s)
+	} else if !d.open.done(s.offset) {
+		d.open.add(id, s)
+	}
+}
+
+// original returns the committed record that a record with this id repeats.
+func (d *deduplication) original(id recordID, now int64) (storedRecord, bool) {
+	if d.untilDone {
+		return d.open.find(id)
+	}
+	return d.recent.find(id, now)
+}
+
+func (d *deduplication) clear() {
+	d.recent.clear()
+	d.open.clear()
 }
 
 // forgetIDs frees the memory for the ids. The caller holds p.mu.
@@ -120,13 +150,13 @@ func (p *Partition) forgetIDs() {
 	}
 	select {
 	case <-d.read:
-		d.recent.clear()
+		d.clear()
 	default: // beginReading clears them
 	}
 }
 
-// expireIDs frees the memory for ids that are not needed any more: those older than the window, or
-// all of them if this replica has lost the leadership.
+// expireIDs frees the memory for ids that are not needed any more: those older than the window or
+// done, or all of them if this replica has lost the leadership.
 func (p *Partition) expireIDs() {
 	p.mu.Lock()
 	defer p.mu.Unlock()
@@ -142,6 +172,7 @@ func (p *Partition) expireIDs() {
 	case <-p.ids.read:
 		p.ids.settle()
 		p.ids.expire(p.now())
+		p.ids.open.tick()
 	default:
 	}
 }
@@ -166,8 +197,8 @@ func (p *Partition) awaitIDReaders() {
 // idReadBytes is the size of the pieces in which the log is read.
 const idReadBytes = 1 << 20
 
-// readIDs reads the ids of the records in the window. Unless settled is true, it first waits for the
-// records that are in flight.
+// readIDs reads the ids of the records that may be repeated. Unless settled is true, it first waits for
+// the records that are in flight.
 func (p *Partition) readIDs(d *deduplication, settled bool) error {
 	if !settled {
 		// This entry changes nothing. When it is committed, so are all records before it.
@@ -176,8 +207,11 @@ func (p *Partition) readIDs(d *deduplication, settled bool) error {
 			return produceError(err)
 		}
 	}
-	end := p.highWatermark()
-	for from := p.keptForIDs(); from < end; {
+	from, end := p.logStartOffset(), p.highWatermark()
+	if !d.untilDone {
+		from = p.keptForIDs()
+	}
+	for from < end {
 		next, err := p.readIDPiece(d, from, end)
 		switch {
 		case p.life.Err() != nil:
@@ -235,7 +269,7 @@ func (d *deduplication) learn(b batch.Batch, h *batch.Header, from log.Offset) e
 	for r.Next() {
 		rec := r.Record()
 		if id := idOf(&rec, d.content); id != (recordID{}) && rec.Offset >= from {
-			d.recent.add(id, storedRecord{rec.Offset, h.MaxTimestamp})
+			d.remember(id, storedRecord{rec.Offset, h.MaxTimestamp})
 		}
 	}
 	if err := r.Err(); err != nil {
@@ -253,7 +287,7 @@ func (p *Partition) keptForIDs() log.Offset {
 
 // withoutKept returns how much of the records below an offset may be deleted.
 func (p *Partition) withoutKept(to log.Offset) log.Offset {
-	if to <= p.logStartOffset() || !p.config.Load().DeduplicateIDs {
+	if c := p.config.Load(); to <= p.logStartOffset() || !c.DeduplicateIDs || c.DeduplicateUntilDone {
 		return to
 	}
 	return min(to, p.keptForIDs())

@@ -72,6 +72,7 @@ func (p *Partition) produceNew(d *deduplication, b batch.Batch, h batch.Header, 
 	}
 	d.settle()
 	d.expire(p.now())
+	d.open.sweep(2 * len(ids)) // faster than ids are added
 	var found repetitions
 	if !rules.repeat {
 		if found, original = d.find(ids, p.logStartOffset(), h.MaxTimestamp); original != nil {
@@ -90,7 +91,7 @@ func (p *Partition) produceNew(d *deduplication, b batch.Batch, h batch.Header, 
 	}
 	if found.newIDs > 0 && p.idMemory.full() {
 		return nil, nil, fmt.Errorf("%w: this broker remembers the ids of %d recent messages, which is the most that it has memory for; "+
-			"shorten queue.deduplication.window.ms, or try again later", kerr.KafkaStorageError, p.idMemory.ids.Load())
+			"shorten queue.deduplication.window.ms, let workers catch up, or try again later", kerr.KafkaStorageError, p.idMemory.ids.Load())
 	}
 	if h.ProducerID >= 0 {
 		if earlier, err := p.machine.admitBatch(a, nil); err != nil || earlier != nil {
@@ -177,12 +178,15 @@ func (d *deduplication) find(ids []recordID, start log.Offset, now int64) (found
 			continue
 		}
 		seen[id] = i
-		stored, ok := d.recent.find(id, now)
+		stored, ok := d.original(id, now)
 		if ref, proposed := d.proposed[id]; proposed {
 			if !ref.in.Settled() || ref.in.proposal.Err() != nil {
 				return found, ref.in
 			}
 			stored, ok = storedRecord{ref.in.base + log.Offset(ref.delta), ref.in.header.MaxTimestamp}, true
+			if d.untilDone {
+				ok = !d.open.done(stored.offset)
+			}
 		}
 		if !ok || stored.offset < start {
 			found.newIDs++
@@ -236,7 +240,7 @@ func (d *deduplication) propose(a *Append, ids []recordID, found *repetitions) {
 	d.inFlight = append(d.inFlight, proposedIDs{a, ids})
 }
 
-// settle moves the records whose batches were committed from proposed to recent, and forgets those
+// settle moves the records whose batches were committed from proposed to the others, and forgets those
 // whose batches have failed.
 func (d *deduplication) settle() {
 	for len(d.inFlight) > 0 && d.inFlight[0].in.Settled() {
@@ -248,7 +252,7 @@ func (d *deduplication) settle() {
 			}
 			delete(d.proposed, id)
 			if a.proposal.Err() == nil {
-				d.recent.add(id, storedRecord{a.base + log.Offset(i), a.header.MaxTimestamp})
+				d.remember(id, storedRecord{a.base + log.Offset(i), a.header.MaxTimestamp})
 			}
 		}
 	}

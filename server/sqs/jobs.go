@@ -53,6 +53,8 @@ func ownConfigOf(name string) (config ownConfig, ok bool) {
 		}}, true
 	case queue.ConfigDeduplication:
 		return ownConfig{ofTopic: true, initial: "none", canonical: choice("none", queue.DeduplicateID, queue.DeduplicateContent)}, true
+	case queue.ConfigUntil:
+		return ownConfig{ofTopic: true, initial: "window", canonical: choice("window", "done")}, true
 	}
 	return config, false
 }

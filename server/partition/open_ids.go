@@ -1,0 +1,84 @@
+package partition
+
+import (
+	"slices"
+
+	"balsa/log"
+)
+
+// openIDs remembers the ids of records until they are done (queue.deduplication.until=done). Its owner
+// provides the locking.
+//
+// Nobody tells it when a record is done. A lookup asks, so an id is free at once. The memory is freed
+// later, by sweep.
+type openIDs struct {
+	done   func(log.Offset) bool
+	memory *idMemory
+	ids    map[recordID]storedRecord
+	turns  []recordID // the keys of ids, in the order in which sweep looks at them
+	peak   int        // the most entries that this map has had
+}
+
+// find returns the record with this id, unless it is done.
+func (o *openIDs) find(id recordID) (storedRecord, bool) {
+	s, ok := o.ids[id]
+	return s, ok && !o.done(s.offset)
+}
+
+// add remembers a record. If its id is known already, this record counts from now on.
+func (o *openIDs) add(id recordID, s storedRecord) {
+	if o.ids == nil {
+		o.ids = map[recordID]storedRecord{}
+	}
+	if _, known := o.ids[id]; !known {
+		o.turns = append(o.turns, id)
+		o.memory.ids.Add(1)
+	}
+	o.ids[id] = s
+	o.peak = max(o.peak, len(o.ids))
+}
+
+// sweep looks at the next n ids, and forgets those whose records are done. It returns their number.
+func (o *openIDs) sweep(n int) (freed int) {
+	for range min(n, len(o.turns)) {
+		id := o.turns[0]
+		if o.turns = o.turns[1:]; o.done(o.ids[id].offset) {
+			delete(o.ids, id)
+			freed++
+		} else {
+			o.turns = append(o.turns, id)
+		}
+	}
+	o.memory.ids.Add(-int64(freed))
+	return freed
+}
+
+// A tick looks at sweepStep ids, and at up to sweepSteps times as many while it finds done ones.
+// Producers wait meanwhile.
+const (
+	sweepStep  = 4096
+	sweepSteps = 32
+)
+
+// tick frees memory without producers.
+func (o *openIDs) tick() {
+	for range sweepSteps {
+		if o.sweep(sweepStep) == 0 {
+			break
+		}
+	}
+	if len(o.ids) >= o.peak/8 {
+		return
+	}
+	smaller := make(map[recordID]storedRecord, len(o.ids)) // a map keeps the memory of deleted entries
+	for _, id := range o.turns {
+		smaller[id] = o.ids[id]
+	}
+	o.ids, o.turns, o.peak = smaller, slices.Clone(o.turns), len(smaller)
+}
+
+// clear forgets all ids.
+func (o *openIDs) clear() {
+	o.memory.ids.Add(-int64(len(o.ids)))
+	o.ids, o.turns, o.peak = nil, nil, 0
+}
