@@ -32,6 +32,10 @@ const (
 	// TagReturn, in a ShareAcknowledge request, means that no application saw the released records,
 	// so this delivery does not count. It has no value.
 	TagReturn = 10002
+	// TagCancel, in a ShareAcknowledge request, cancels records that wait for their delivery, in place of
+	// acknowledging records that the member holds. Each partition names one offset. It has no value,
+	// and needs level 3 of queue.version.
+	TagCancel = 10003
 	// TagDelivery, in a batch of acknowledgements, is the delivery count with which the member received
 	// the records: int16. The broker refuses the batch if one of them was delivered again since. Brokers
 	// with a queue.version below 2 may ignore it.
@@ -60,6 +64,11 @@ const (
 	// no value.
 	TagDecided     = 10003
 	TagWantDecided = 10000
+	// TagReport, in the same place, says why records wait, as JSON. It names keys only if the client may
+	// read the topic. From level 3 of queue.version on, the response has it if the group in the request
+	// has TagWantReport, which has no value.
+	TagReport     = 10004
+	TagWantReport = 10001
 
 	// TagFiltered, in a topic of the same response, means that the group has a filter policy for this
 	// topic. It has no value.
@@ -160,6 +169,16 @@ func CountTag(tags *kmsg.Tags, tag uint32) (n int64, ok bool) {
 // HasTag reports whether there is a tagged field with this number.
 func HasTag(tags *kmsg.Tags, tag uint32) (found bool) {
 	tags.Each(func(t uint32, _ []byte) { found = found || t == tag })
+	return found
+}
+
+// BytesTag returns the value of a tagged field, or nil if there is no such field.
+func BytesTag(tags *kmsg.Tags, tag uint32) (found []byte) {
+	tags.Each(func(t uint32, value []byte) {
+		if t == tag {
+			found = value
+		}
+	})
 	return found
 }
 

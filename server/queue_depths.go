@@ -1,6 +1,7 @@
 package server
 
 import (
+	"balsa/internal/keylimit"
 	"balsa/server/cluster"
 	"balsa/server/delivery"
 	"balsa/server/metrics"
@@ -55,6 +56,14 @@ func (s *depthSums) add(p *partition.Partition, d *delivery.Depth) {
 	sum.InFlight += d.InFlight
 	sum.Delayed += d.Delayed
 	sum.DeadLettering += d.DeadLettering
+	if r, err := p.Delivery().Report(d.Group, 0); err == nil {
+		sum.HeldByInFlight += r.Held[keylimit.ByInFlight]
+		sum.HeldByRate += r.Held[keylimit.ByRate]
+		sum.HeldByOrder += r.Held[keylimit.ByOrder]
+		if r.Full {
+			sum.FullIndexes++
+		}
+	}
 	if d.Waiting+d.InFlight+d.DeadLettering == 0 {
 		return
 	}

@@ -25,6 +25,7 @@ type queueCmd struct {
 	Ack         queueAckCmd         `cmd:"" help:"Acknowledge messages: they are done."`
 	Nack        queueNackCmd        `cmd:"" help:"Release messages to be delivered again, or reject them."`
 	Extend      queueExtendCmd      `cmd:"" help:"Keep messages hidden from others for longer."`
+	Cancel      queueCancelCmd      `cmd:"" help:"Take back messages that nobody has received yet."`
 	Peek        queuePeekCmd        `cmd:"" help:"Show messages without receiving them."`
 	Purge       queuePurgeCmd       `cmd:"" help:"Delete all messages; shows how many unless --execute."`
 	Stats       queueStatsCmd       `cmd:"" help:"Show how many messages wait, are in flight, delayed or dead."`

@@ -13,6 +13,7 @@ import (
 	"balsa/cmd/balsa/internal/recordtext"
 	"balsa/cmd/balsa/internal/show"
 	"balsa/cmd/balsa/internal/stdio"
+	"balsa/protocol/queue"
 )
 
 type queuePeekCmd struct {
@@ -25,7 +26,8 @@ type queuePeekCmd struct {
 
 // Help is shown below the flags.
 func (c *queuePeekCmd) Help() string {
-	return `Shows messages that are not done, from the oldest on, whatever their state: they may be in flight, or delayed.`
+	return `Shows messages that are not done, from the oldest on, whatever their state: they may be in flight, or delayed.
+The id of a message is for ` + "`balsa queue cancel`."
 }
 
 // Run prints the messages.
@@ -59,13 +61,13 @@ func (c *queuePeekCmd) Run(ctx context.Context, std *stdio.Streams) error {
 	if subscribes {
 		partition = "topic/partition"
 	}
-	g := show.NewGrid(partition, "offset", "sent", "key", "value")
+	g := show.NewGrid(partition, "offset", "sent", "key", "value", "id")
 	for _, record := range records {
 		var from any = int64(record.Partition)
 		if subscribes {
 			from = fmt.Sprintf("%s/%d", record.Topic, record.Partition)
 		}
-		g.Add(from, record.Offset, clock(record.Timestamp), short(record.Key), short(record.Value))
+		g.Add(from, record.Offset, clock(record.Timestamp), short(record.Key), short(record.Value), queue.IDOf(record).String())
 	}
 	if err := g.Write(std.Out); err != nil {
 		return fmt.Errorf("write output: %w", err)

@@ -83,9 +83,9 @@ func (c *receiptsCmd) acknowledge(ctx context.Context, std *stdio.Streams, a ack
 // tableHeader begins the table of `balsa queue receive`; no receipt is this word.
 const tableHeader = "RECEIPT"
 
-// parse reads all receipts, so that a mistake in one of them is found before anything is done.
-func (c *receiptsCmd) parse(in io.Reader) ([]queue.Receipt, error) {
-	words := slices.Clone(c.Receipts)
+// withInput returns the arguments of a command. For a dash it adds the first word of each line of in.
+func withInput(arguments []string, in io.Reader) ([]string, error) {
+	words := slices.Clone(arguments)
 	if i := slices.Index(words, "-"); i >= 0 {
 		words = slices.Delete(words, i, i+1)
 		scanner := bufio.NewScanner(textfile.NewReader(in))
@@ -98,6 +98,15 @@ func (c *receiptsCmd) parse(in io.Reader) ([]queue.Receipt, error) {
 		if err := scanner.Err(); err != nil {
 			return nil, fmt.Errorf("read standard input: %w", err)
 		}
+	}
+	return words, nil
+}
+
+// parse reads all receipts, so that a mistake in one of them is found before anything is done.
+func (c *receiptsCmd) parse(in io.Reader) ([]queue.Receipt, error) {
+	words, err := withInput(c.Receipts, in)
+	if err != nil {
+		return nil, err
 	}
 	var receipts []queue.Receipt
 	seen := map[queue.Receipt]bool{}

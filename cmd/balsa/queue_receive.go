@@ -159,7 +159,7 @@ func (c *queueReceiveCmd) explainNothing(ctx context.Context, q *queueClient, er
 	if _, other := errors.AsType[*queue.NotQueueError](q.Exists(ctx, c.Name)); other {
 		nothing.Err = fmt.Errorf("%w; topic %s is not a queue, so a new group gets only later messages", nothing.Err, c.Name)
 	}
-	nothing.Err = q.explainInFlight(ctx, c.Name, c.Group, nothing.Err)
+	nothing.Err = q.explainWaiting(ctx, c.Name, c.Group, nothing.Err)
 	return nothing
 }
 

@@ -30,9 +30,11 @@ type queueSendCmd struct {
 	At           string           `xor:"when" placeholder:"TIME" help:"Deliver the messages at a time, such as 18:30, 2026-01-31 08:00 or the output of date +%s."`
 	Priority     string           `placeholder:"high|normal|low" help:"How urgent the messages are; more urgent ones are delivered first."`
 	ID           string           `name:"deduplication-id" placeholder:"ID" help:"Id of the message; a queue with --deduplicate or --unique stores it only once."`
+	IDs          bool             `name:"ids" help:"Print the id of each message, for queue cancel, and the beginning of its value."`
 	Quiet        bool             `short:"q" help:"No summary."`
 
 	due   string        // for the summary: how --delay or --at was understood
+	last  queue.ID      // for the summary: the message that was stored last
 	ahead time.Duration // until the messages are due
 }
 
@@ -56,6 +58,9 @@ func (c *queueSendCmd) Run(ctx context.Context, std *stdio.Streams) error {
 	}
 	if c.Key != "" && c.KeySeparator != "" {
 		return exit.Usagef("", "--key and --key-separator exclude each other")
+	}
+	if c.IDs && c.JSON() {
+		return exit.Usagef("", "--ids and --output json exclude each other")
 	}
 	if c.ID != "" {
 		if len(c.Messages) != 1 || c.Messages[0] == "-" {
@@ -92,6 +97,11 @@ func (c *queueSendCmd) Run(ctx context.Context, std *stdio.Streams) error {
 		return err
 	}
 	tally := produce.NewTally()
+	tally.Stored = func(record *kgo.Record) {
+		if c.last = queue.IDOf(record); c.IDs {
+			fmt.Fprintf(std.Out, "%s  %s\n", c.last, short(record.Value))
+		}
+	}
 	sendErr := c.send(ctx, q.kafka, std, producer, append(headers, later...), tally)
 	sendErr = errors.Join(sendErr, producer.AwaitAcknowledgements(ctx, q.kafka, std.Err))
 	return c.finish(std, producer, tally, sendErr)
@@ -174,7 +184,11 @@ func (c *queueSendCmd) sendInput(ctx context.Context, client *kgo.Client, std *s
 func (c *queueSendCmd) finish(std *stdio.Streams, producer *produce.Cmd, tally *produce.Tally, sendErr error) error {
 	if !c.JSON() && !c.Quiet {
 		summary := tally.Summary(c.Name)
-		fmt.Fprintf(std.Err, "sent %s to %s%s\n", human.Plural(summary.Records, "message"), c.Name, c.due)
+		id := ""
+		if summary.Records == 1 && c.ahead > 0 && !c.IDs { // there is time to cancel it
+			id = ", id " + c.last.String()
+		}
+		fmt.Fprintf(std.Err, "sent %s to %s%s%s\n", human.Plural(summary.Records, "message"), c.Name, c.due, id)
 	}
 	producer.Quiet = true
 	return producer.Finish(std, tally, sendErr)

@@ -12,6 +12,7 @@ import (
 	"balsa/cmd/balsa/internal/show"
 	"balsa/cmd/balsa/internal/stdio"
 	"balsa/internal/human"
+	"balsa/internal/operator"
 	"balsa/protocol/queue"
 )
 
@@ -26,7 +27,7 @@ func (c *queueStatsCmd) Help() string {
 	return `Prints a line for each group of a queue: how many messages wait, are in flight (received and not yet acknowledged), or are
 delayed; how many dead letters the queue has, of all its groups; and the age of the oldest message
 that is not done. Unknown numbers are dashes, in JSON -1. The group with the queue's name also gets the messages of the
-queue's subscriptions, so they count there.`
+queue's subscriptions, so they count there. Notes below the table say why messages wait although they are due.`
 }
 
 // Run shows one queue or all, in the order of their names and those of their groups.
@@ -64,6 +65,16 @@ func (c *queueStatsCmd) Run(ctx context.Context, std *stdio.Streams) error {
 		if s.InFlightLimit > 0 {
 			fmt.Fprintf(std.Err, "%s: %s\n", s.Queue, inFlightNote(s))
 		}
+		name := s.Queue
+		if s.Group != s.Queue {
+			name += " for " + s.Group
+		}
+		if s.High+s.Low > 0 {
+			fmt.Fprintf(std.Err, "%s: waiting by priority: %d high, %d normal, %d low\n", name, s.High, max(0, s.Waiting-s.High-s.Low), s.Low)
+		}
+		for _, line := range operator.WhyHeld(s.Held) {
+			fmt.Fprintf(std.Err, "%s: %s\n", name, line)
+		}
 		if s.DeadLettering > 0 {
 			fmt.Fprintf(std.Err, "%s: group %s has given up %s that the broker has not written to %s yet; if that lasts, its log says why\n",
 				s.Queue, s.Group, human.Plural(s.DeadLettering, "message"), cmp.Or(s.DeadLetterTopic, "the dead-letter topic"))
@@ -78,18 +89,23 @@ func inFlightNote(s queue.Stats) string {
 		s.Group, s.InFlightLimit)
 }
 
-// explainInFlight adds inFlightNote to the error of a group that got no message, if it applies.
-func (q *queueClient) explainInFlight(ctx context.Context, name, group string, nothing error) error {
+// explainWaiting adds a reason to the error of a group that got no message although some wait.
+func (q *queueClient) explainWaiting(ctx context.Context, name, group string, nothing error) error {
 	ctx, cancel := context.WithTimeout(ctx, time.Second) // the note must not hold up a script
 	defer cancel()
 	groups, _ := q.Describe(ctx, group)
-	if !slices.ContainsFunc(slices.Collect(maps.Values(groups[group][name])), func(s queue.State) bool { return s.InFlight > 0 && s.Lag > s.InFlight+s.Delayed }) {
+	if !slices.ContainsFunc(slices.Collect(maps.Values(groups[group][name])), func(s queue.State) bool { return s.InFlight >= 0 && s.Lag > s.InFlight+s.Delayed }) {
 		return nothing
 	}
 	stats, _ := q.Stats(ctx, name)
 	for _, s := range stats {
 		if s.Group == group && s.InFlightLimit > 0 {
 			return fmt.Errorf("%w; %s", nothing, inFlightNote(s))
+		}
+		if reasons := operator.WhyHeld(s.Held); s.Group == group && len(reasons) > 1 {
+			return fmt.Errorf("%w; %s; `balsa queue stats %s` says more", nothing, reasons[0], name)
+		} else if s.Group == group && len(reasons) == 1 {
+			return fmt.Errorf("%w; %s", nothing, reasons[0])
 		}
 	}
 	return nothing

@@ -1,5 +1,7 @@
 package keylimit
 
+import "encoding/json"
+
 // Reason says why the messages of a key wait although they are due.
 type Reason string
 
@@ -22,6 +24,12 @@ type Report struct {
 	Low  int64 `json:"low,omitempty"`
 	// Full means that the index is at its limit: later messages wait until earlier ones are done.
 	Full bool `json:"full,omitempty"`
+}
+
+// JSON returns the report as brokers send it.
+func (r *Report) JSON() []byte {
+	text, _ := json.Marshal(r) // numbers and bytes cannot fail
+	return text
 }
 
 // HeldKey is a key whose messages wait.

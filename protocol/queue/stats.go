@@ -32,6 +32,11 @@ type Stats struct {
 	DeadLettering int64 `json:"dead_lettering,omitempty"`
 	// InFlightLimit is the group's ConfigMaxInFlight, if a partition has reached it. Otherwise it is 0.
 	InFlightLimit int64 `json:"in_flight_limit,omitempty"`
+	// High and Low count the waiting messages with these priorities.
+	High int64 `json:"high,omitempty"`
+	Low  int64 `json:"low,omitempty"`
+	// Held is nil unless waiting messages are held back by their keys.
+	Held *Held `json:"held,omitempty"`
 }
 
 // PartitionStats are the numbers of one partition.
@@ -100,6 +105,7 @@ func (q *Queues) Stats(ctx context.Context, queues ...string) ([]Stats, error) {
 				q.addSubscriptions(ctx, &s, subscribed[queue], groups[group])
 			}
 			q.addHoldUps(ctx, &s)
+			q.addReports(ctx, &s)
 			stats = append(stats, s)
 		}
 	}

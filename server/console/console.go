@@ -148,6 +148,8 @@ func (c *Console) routes() http.Handler {
 		"POST /queues/{queue}/move":      (*visit).move,
 		"POST /queues/{queue}/again":     (*visit).sendAgain,
 		"POST /queues/{queue}/discard":   (*visit).discard,
+		"POST /queues/{queue}/cancel":    (*visit).cancelMessage,
+		"GET /queues/{queue}/limits":     (*visit).queueLimits,
 		"GET /queues/{queue}/edit":       (*visit).editLetter,
 		"POST /queues/{queue}/edit":      (*visit).sendEdited,
 	} {
@@ -160,6 +162,7 @@ func (c *Console) routes() http.Handler {
 		"/topics/{topic}/delete": (*visit).deleteTopic,
 		"/new/queue":             (*visit).createQueue,
 		"/queues/{queue}/delete": (*visit).deleteQueue,
+		"/queues/{queue}/limit":  (*visit).changeLimit,
 		"/new/user":              (*visit).createUser,
 		"/users/password":        (*visit).changePassword,
 		"/users/delete":          (*visit).deleteUser,

@@ -53,6 +53,9 @@ func explain(err error) *plainError {
 	if _, ok := errors.AsType[*queue.SharedLettersError](err); ok {
 		return &plainError{http.StatusConflict, "These dead letters are shared with another queue", err.Error()}
 	}
+	if _, ok := errors.AsType[*queue.LevelError](err); ok {
+		return &plainError{http.StatusConflict, "The cluster is not ready for this", err.Error()}
+	}
 	if stalled, ok := errors.AsType[*operator.ArchiveError](err); ok {
 		return &plainError{
 			http.StatusServiceUnavailable, fmt.Sprintf("Old messages of partition %d are in the archive, which fails or is slow", stalled.Partition.Number),

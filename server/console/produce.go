@@ -30,10 +30,13 @@ type draft struct {
 	Copied                     string // the message that it began as
 	Queue                      bool   // it is for workers, maybe after a Delay
 	Delay                      string // a duration or a time; empty: none
+	Priority                   string // empty: normal
 	Letter                     bool   // it takes the place of a dead letter
 	Sent                       bool   // the message before was sent, and the user may not read it
 	Action, Back               string // URLs
 	Problem                    *plainError
+
+	ahead time.Duration // until the message is due
 }
 
 func newDraft(topic string) *draft {
@@ -108,14 +111,23 @@ func (d *draft) record(now time.Time) (*kgo.Record, error) {
 		}
 		record.Headers = append(record.Headers, kgo.RecordHeader{Key: string(key), Value: bytes})
 	}
+	return record, d.addQueueHeaders(record, now)
+}
+
+// addQueueHeaders adds the delay and the priority of the form.
+func (d *draft) addQueueHeaders(record *kgo.Record, now time.Time) error {
 	if d.Delay != "" {
-		header, _, err := parseDelay(d.Delay, now)
+		header, at, err := parseDelay(d.Delay, now)
 		if err != nil {
-			return nil, fmt.Errorf("deliver: %w", err)
+			return fmt.Errorf("deliver: %w", err)
 		}
-		record.Headers = append(record.Headers, header)
+		record.Headers, d.ahead = append(record.Headers, header), at.Sub(now)
 	}
-	return record, nil
+	priority, err := queue.ParsePriority(cmp.Or(d.Priority, "normal"))
+	if priority != queue.Normal {
+		record.Headers = append(record.Headers, priority.Header())
+	}
+	return err
 }
 
 // parseDelay reads a duration or a time. It returns the header that delays a message, and the time
@@ -128,8 +140,8 @@ func parseDelay(text string, now time.Time) (header kgo.RecordHeader, at time.Ti
 		return header, at, err
 	}
 	delay := at.Sub(now)
-	if delay < 0 || delay > queue.MaxDelay {
-		return header, at, fmt.Errorf("%q is %s: want a time within the next %s", text, human.Describe(at, now), span(queue.MaxDelay))
+	if delay < 0 || delay > queue.MaxFarDelay {
+		return header, at, fmt.Errorf("%q is %s: want a time within the next 10 years", text, human.Describe(at, now))
 	}
 	if _, err := human.Duration(text); err != nil {
 		return queue.DeliverAt(at), at, nil //nolint:nilerr // the text is a time
@@ -221,7 +233,11 @@ func (d *draft) forQueue() *draft {
 // send stores a message, and shows it in its list.
 func (v *visit) send(d *draft, record *kgo.Record) error {
 	if d.Problem == nil {
-		if err := v.cluster.Queues.Send(v.r.Context(), d.Topic, record).FirstErr(); err != nil {
+		err := v.cluster.Queues.CheckDelay(v.r.Context(), d.ahead)
+		if err == nil {
+			err = v.cluster.Queues.Send(v.r.Context(), d.Topic, record).FirstErr()
+		}
+		if err != nil {
 			d.Problem = explain(err)
 		}
 	}
@@ -255,7 +271,7 @@ func (v *visit) readDraft(topic string) (*draft, *kgo.Record, error) {
 	form := v.r.PostForm
 	d := newDraft(topic)
 	d.Key, d.Value, d.Headers = form.Get("key"), form.Get("value"), form.Get("headers")
-	d.Delay = strings.TrimSpace(form.Get("delay"))
+	d.Delay, d.Priority = strings.TrimSpace(form.Get("delay")), form.Get("priority")
 	d.Tombstone, d.Copied = form.Has("tombstone"), form.Get("copied")
 	record, err := d.record(v.now())
 	if err != nil {

@@ -19,7 +19,9 @@ func (v *visit) createQueue() error {
 		{Name: "ttl", Label: "A message waits at most", Example: "no limit, or 7d", Half: true},
 		{Name: "letters", Label: "Keep messages that are given up as dead letters", Kind: "checkbox", Value: "on"},
 		{Name: "ordered", Label: "Deliver messages with the same key in order, one at a time", Kind: "checkbox"},
-	})
+		{Name: "unique", Label: "Store no message while one with the same deduplication id is not done", Kind: "checkbox"},
+		{Name: "fair", Label: "Let keys take turns, so that a busy key does not hold up the others", Kind: "checkbox"},
+	}, limitFields(queue.Limit{}))
 	return v.ask(d, func(form url.Values) (string, error) {
 		spec, err := readQueue(form)
 		if err == nil {
@@ -34,6 +36,7 @@ func readQueue(form url.Values) (queue.Spec, error) {
 	if spec.Name == "" {
 		return spec, badInput("The queue needs a name", "")
 	}
+	spec.Fair, spec.Unique = form.Has("fair"), form.Has("unique")
 	deliveries, err := positive[int32](form, "deliveries", 0)
 	if spec.MaxDeliveries = int(deliveries); err == nil {
 		spec.Partitions, spec.Replicas, err = readSize(form)
@@ -43,6 +46,9 @@ func readQueue(form url.Values) (queue.Spec, error) {
 	}
 	if err == nil {
 		spec.TTL, err = readPeriod(typed(form, "ttl"))
+	}
+	if err == nil {
+		spec.PerKey, spec.Rate, err = readLimits(form)
 	}
 	return spec, err
 }

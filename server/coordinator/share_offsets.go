@@ -34,7 +34,7 @@ func (h *Host) describeShareOffsets(ctx context.Context, client group.Client, re
 			one.Groups = []kmsg.DescribeShareGroupOffsetsRequestGroup{asked}
 			answer := h.askGroup(ctx, client, asked.GroupID, &one).(*kmsg.DescribeShareGroupOffsetsResponse)
 			resp.Groups[i] = answer.Groups[0]
-			h.fillShareOffsets(ctx, &resp.Groups[i], protocol.HasTag(&asked.UnknownTags, protocol.TagWantDecided))
+			h.fillShareOffsets(ctx, &resp.Groups[i], &asked.UnknownTags)
 		})
 	}
 	wg.Wait()
@@ -68,8 +68,9 @@ func dropRepetitions(groups []kmsg.DescribeShareGroupOffsetsRequestGroup) []kmsg
 	})
 }
 
-// fillShareOffsets asks the leaders of the partitions for the offsets.
-func (h *Host) fillShareOffsets(ctx context.Context, g *kmsg.DescribeShareGroupOffsetsResponseGroup, decided bool) {
+// fillShareOffsets asks the leaders of the partitions for the offsets. asked are the tagged fields of the
+// group in the request.
+func (h *Host) fillShareOffsets(ctx context.Context, g *kmsg.DescribeShareGroupOffsetsResponseGroup, asked *kmsg.Tags) {
 	var partitions []cluster.TopicPartition
 	var places []*kmsg.DescribeShareGroupOffsetsResponseGroupTopicPartition
 	configs := h.config.Image().GroupConfigs[g.GroupID]
@@ -91,11 +92,22 @@ func (h *Host) fillShareOffsets(ctx context.Context, g *kmsg.DescribeShareGroupO
 	}
 	ctx, cancel := context.WithTimeout(ctx, h.config.shareTimeout())
 	defer cancel()
-	states := h.config.Shares.Describe(ctx, g.GroupID, decided, partitions)
+	states := h.shareStates(ctx, g.GroupID, asked, partitions)
 	invariant.Check(len(states) == len(partitions), "%d answers for %d share partitions", len(states), len(partitions))
 	for i, state := range states {
 		describeSharePartition(places[i], state)
 	}
+}
+
+// shareStates returns the states of share partitions, with the details that a request asks for. It can
+// have decided records or reports, not both. Brokers below JobsLevel refuse a request for reports.
+func (h *Host) shareStates(ctx context.Context, group string, asked *kmsg.Tags, partitions []cluster.TopicPartition) []ShareState {
+	decided := protocol.HasTag(asked, protocol.TagWantDecided)
+	reporter, ok := h.config.Shares.(shareReporter)
+	if ok && !decided && protocol.HasTag(asked, protocol.TagWantReport) && h.config.Image().Feature(cluster.FeatureQueue) >= cluster.JobsLevel {
+		return reporter.Report(ctx, group, partitions)
+	}
+	return h.config.Shares.Describe(ctx, group, decided, partitions)
 }
 
 // describeSharePartition copies the state of a share partition into the answer. As in Kafka, it is
@@ -116,6 +128,9 @@ func describeSharePartition(p *kmsg.DescribeShareGroupOffsetsResponseGroupTopicP
 	protocol.SetCountTag(&p.UnknownTags, protocol.TagInFlight, s.InFlight)
 	protocol.SetCountTag(&p.UnknownTags, protocol.TagDelayed, s.Delayed)
 	protocol.SetCountTag(&p.UnknownTags, protocol.TagDeadLettering, s.DeadLettering)
+	if s.Report != "" {
+		p.UnknownTags.Set(protocol.TagReport, []byte(s.Report))
+	}
 	if len(s.Decided) > 0 {
 		ranges := make([]protocol.OffsetRange, len(s.Decided))
 		for i, r := range s.Decided {

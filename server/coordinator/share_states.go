@@ -35,6 +35,12 @@ type ShareStates interface {
 	Describe(ctx context.Context, group string, decided bool, partitions []cluster.TopicPartition) []ShareState
 }
 
+// shareReporter is a ShareStates that can say why records wait.
+type shareReporter interface {
+	// Report is Describe with ShareState.Report, and without ShareState.Decided.
+	Report(ctx context.Context, group string, partitions []cluster.TopicPartition) []ShareState
+}
+
 // MaxDecidedRanges bounds ShareState.Decided.
 const MaxDecidedRanges = 10_000
 
@@ -56,5 +62,7 @@ type ShareState struct {
 	// Decided are the records after Start that will not be delivered again, in at most
 	// MaxDecidedRanges ranges.
 	Decided []share.Range
-	Err     error
+	// Report says why records wait: the value of protocol.TagReport. It is empty unless it was asked for.
+	Report string
+	Err    error
 }

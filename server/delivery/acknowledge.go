@@ -19,6 +19,8 @@ type AcknowledgeArgs struct {
 	// Keep allows the Engine to keep the decision for a few milliseconds and to propose it together
 	// with others (deferChange). Set it if no client waits for the result yet.
 	Keep bool
+	// Cancel makes this a call of Engine.Cancel for the first offset in Acks.
+	Cancel bool
 }
 
 // Acknowledge applies a member's acknowledgements of records that it acquired: all of them, or none
@@ -28,6 +30,9 @@ type AcknowledgeArgs struct {
 // INVALID_REQUEST for malformed acknowledgements; NOT_LEADER_OR_FOLLOWER, GROUP_ID_NOT_FOUND,
 // KAFKA_STORAGE_ERROR.
 func (e *Engine) Acknowledge(a AcknowledgeArgs) (*Decision, error) {
+	if a.Cancel && len(a.Acks) > 0 {
+		return e.Cancel(a.Group, a.Acks[0].First)
+	}
 	e.mu.Lock()
 	defer e.mu.Unlock()
 	s, err := e.update(a.Group)

@@ -2,16 +2,19 @@ package handler
 
 import (
 	"context"
+	"encoding/json"
 
 	"github.com/twmb/franz-go/pkg/kmsg"
 
+	"balsa/internal/keylimit"
 	"balsa/protocol"
+	"balsa/server/access"
 	"balsa/server/cluster"
 )
 
 // describeShareGroupOffsets adds the dead-letter topic of each group to the coordinator's answer. So
 // a client that may describe the group and that topic can count the dead letters, without the right
-// to see configs.
+// to see configs. It also removes the keys that the client may not see.
 func (b *Broker) describeShareGroupOffsets(ctx context.Context, r *Request) Reply {
 	reply := b.coordinate(ctx, r)
 	resp, ok := reply.Message.(*kmsg.DescribeShareGroupOffsetsResponse)
@@ -25,6 +28,24 @@ func (b *Broker) describeShareGroupOffsets(ctx context.Context, r *Request) Repl
 		if topic != "" && g.ErrorCode == 0 && r.Rights.May(kmsg.ACLOperationDescribe, kmsg.ACLResourceTypeTopic, topic) {
 			g.UnknownTags.Set(protocol.TagDeadLetterTopic, []byte(topic))
 		}
+		for j := range g.Topics {
+			hideKeys(&g.Topics[j], r.Rights)
+		}
 	}
 	return reply
+}
+
+// hideKeys removes the keys from the reports about a topic, unless the client may read its records.
+func hideKeys(t *kmsg.DescribeShareGroupOffsetsResponseGroupTopic, rights *access.Rights) {
+	for i := range t.Partitions {
+		tags := &t.Partitions[i].UnknownTags
+		value := protocol.BytesTag(tags, protocol.TagReport)
+		if value == nil || rights.May(kmsg.ACLOperationRead, kmsg.ACLResourceTypeTopic, t.Topic) {
+			continue
+		}
+		var report keylimit.Report
+		_ = json.Unmarshal(value, &report) // a broker has written it
+		report.Keys = nil
+		tags.Set(protocol.TagReport, report.JSON())
+	}
 }

@@ -87,6 +87,7 @@ type acknowledging struct {
 	lock          time.Duration  // new lock of renewed records; 0: the group's setting
 	delay         time.Duration  // before released records are available again
 	unseen        bool           // released records do not count as delivered
+	cancel        bool           // the records wait, and are not to be delivered; see protocol.TagCancel
 	keep          bool           // nobody waits for the outcome soon; see delivery.AcknowledgeArgs
 	election      *electionWait
 	partitions    []acknowledged
@@ -139,6 +140,9 @@ func (a *acknowledging) add(p *acknowledged, first, last int64, types []int8, ta
 	case len(types) != 1 && int64(len(types)-1) != last-first:
 		p.err = fmt.Errorf("%w: %d acknowledgement types for offsets %d to %d, want one or one for each", kerr.InvalidRequest, len(types), first, last)
 		return
+	case a.cancel && (n > 0 || first != last):
+		p.err = fmt.Errorf("%w: a request can cancel one record of a partition", kerr.InvalidRequest)
+		return
 	case malformed != nil:
 		p.err = fmt.Errorf("%w: %w", kerr.InvalidRequest, malformed)
 		return
@@ -180,7 +184,7 @@ func (a *acknowledging) change(waiting context.Context, t *cluster.Topic, p *ack
 		return nil, err
 	}
 	return r.ShareAcknowledge(delivery.AcknowledgeArgs{
-		Group: a.group, Member: a.member, Acks: p.acks, Lock: a.lock, Delay: a.delay, Keep: a.keep,
+		Group: a.group, Member: a.member, Acks: p.acks, Lock: a.lock, Delay: a.delay, Keep: a.keep, Cancel: a.cancel,
 	})
 }
 
@@ -243,6 +247,9 @@ func (b *Broker) beginAcknowledge(r *Request, req *kmsg.ShareAcknowledgeRequest)
 		return nil, nil, err
 	}
 	a.unseen = protocol.HasTag(&req.UnknownTags, protocol.TagReturn)
+	if a.cancel = protocol.HasTag(&req.UnknownTags, protocol.TagCancel); a.cancel && b.Metadata.Image().Feature(cluster.FeatureQueue) < cluster.JobsLevel {
+		return nil, nil, fmt.Errorf("%w: cancelling needs level %d of %s", kerr.UnsupportedVersion, cluster.JobsLevel, cluster.FeatureQueue)
+	}
 	for i := range req.Topics {
 		t := &req.Topics[i]
 		for j := range t.Partitions {

@@ -8,6 +8,7 @@ import (
 
 	"github.com/prometheus/client_golang/prometheus"
 
+	"balsa/internal/keylimit"
 	"balsa/server/coordinator"
 	"balsa/server/handler"
 	"balsa/server/trace"
@@ -181,7 +182,17 @@ func (s sheet) queues(q Queues) (omitted int) {
 		"topic", "group", "state")
 	oldest := s.gauge("queue_oldest_message_timestamp_seconds", "When a share group's oldest unfinished message became due. Missing if all are delayed.",
 		"topic", "group")
+	held := s.gauge("queue_held_messages", "Waiting messages whose key is held back. Missing if there are none.", "topic", "group", "reason")
+	full := s.gauge("queue_full_indexes", "Partitions whose index of a share group's waiting messages is at its limit. Missing if there are none.", "topic", "group")
 	for _, d := range shown {
+		for reason, n := range map[keylimit.Reason]int64{keylimit.ByInFlight: d.HeldByInFlight, keylimit.ByRate: d.HeldByRate, keylimit.ByOrder: d.HeldByOrder} {
+			if n > 0 {
+				held(float64(n), d.Topic, d.Group, string(reason))
+			}
+		}
+		if d.FullIndexes > 0 {
+			full(float64(d.FullIndexes), d.Topic, d.Group)
+		}
 		messages(float64(d.Waiting), d.Topic, d.Group, "waiting")
 		messages(float64(d.InFlight), d.Topic, d.Group, "in_flight")
 		messages(float64(d.Delayed), d.Topic, d.Group, "delayed")

@@ -68,4 +68,7 @@ type Depth struct {
 	Waiting, InFlight, Delayed int64
 	Oldest                     time.Time // since when the oldest message that is not done has been due; zero: there is none
 	DeadLettering              int64     // messages whose dead letters are not written yet
+	// These count the waiting messages whose key is held back, by the reason.
+	HeldByInFlight, HeldByRate, HeldByOrder int64
+	FullIndexes                             int64 // partitions whose index of waiting messages is at its limit
 }

@@ -1,12 +1,11 @@
 package sqs
 
 import (
-	"crypto/sha256"
-	"encoding/binary"
 	"net/http"
 	"regexp"
 	"strings"
 
+	"balsa/internal/messageid"
 	"balsa/server/sqs/wire"
 )
 
@@ -58,8 +57,5 @@ func queueURL(r *http.Request, queue string) string {
 
 // messageID returns the id of a message: a UUID that is the same at each delivery, on every node.
 func messageID(topic [16]byte, partition int32, offset int64) string {
-	place := binary.BigEndian.AppendUint32(topic[:], uint32(partition))
-	sum := sha256.Sum256(binary.BigEndian.AppendUint64(place, uint64(offset)))
-	sum[6], sum[8] = sum[6]&0x0f|0x80, sum[8]&0x3f|0x80 // version 8, RFC 9562
-	return wire.FormatUUID([16]byte(sum[:16]))
+	return wire.FormatUUID(messageid.Of(topic, partition, offset))
 }

@@ -50,6 +50,11 @@ func messages() []messagetest.Example {
 			}},
 		},
 		{
+			Name:    "share partitions with reports",
+			Hex:     "0202" + "0000000000000000" + "0000000000000000" + "00027b7d",
+			Message: &shareAnswer{{Decided: []share.Range{}}, {Decided: []share.Range{}, Report: "{}"}},
+		},
+		{
 			Name:    "dead letters",
 			Hex:     "01010203000000000000000000000000ff8c016261746368",
 			Message: &deadLetterRequest{to: partitions[0], batch: []byte("batch")},
@@ -71,7 +76,7 @@ func TestMessagesAreThoseOfEarlierReleases(t *testing.T) { messagetest.Golden(t,
 
 func TestMessagesRefuseGarbage(t *testing.T) {
 	messagetest.Garbage(t, map[peer.Message][]string{
-		new(shareRequest):      {"", "0207016706a0060a00", "0107016706a0060a00"},
+		new(shareRequest):      {"", "0208016706a0060a00", "0107016706a0060a00"},
 		new(markerBatch):       {"", "01ff01", "0200"},
 		new(floorsQuestion):    {"", "01e807", "01e807ffffffff0f", "0901"},
 		new(deadLetterRequest): {"", "01010203", "09000000000000000000000000000000000000"},

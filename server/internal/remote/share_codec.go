@@ -2,6 +2,7 @@ package remote
 
 import (
 	"fmt"
+	"slices"
 
 	"balsa/server/coordinator"
 	"balsa/server/peer"
@@ -20,6 +21,7 @@ const (
 	shareDescribe
 	shareDescribeDecided
 	shareAdd
+	shareReport // only from cluster.JobsLevel on
 )
 
 type shareRequest struct {
@@ -36,7 +38,7 @@ const shareVersion = 2
 func (r *shareRequest) Fields(f *peer.Fields) {
 	f.Version(shareVersion)
 	peer.Byte(f, &r.op)
-	if r.op < shareInitialize || r.op > shareAdd {
+	if r.op < shareInitialize || r.op > shareReport {
 		f.Fail(fmt.Errorf("unknown operation %d", r.op))
 	}
 	f.Str(&r.group)
@@ -76,4 +78,10 @@ func (a *shareAnswer) Fields(f *peer.Fields) {
 			next = r.Last + 1
 		})
 	})
+	// Only the answer to shareReport goes on, so older brokers can read the others.
+	if !f.Nothing(!slices.ContainsFunc(*a, func(s coordinator.ShareState) bool { return s.Report != "" })) {
+		for i := range *a {
+			f.Str(&(*a)[i].Report)
+		}
+	}
 }

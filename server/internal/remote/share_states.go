@@ -67,6 +67,15 @@ func (s *ShareStates) Describe(
 	if decided {
 		op = shareDescribeDecided
 	}
+	return s.describe(ctx, op, group, partitions)
+}
+
+// Report is Describe with the reasons why records wait. All brokers must have cluster.JobsLevel.
+func (s *ShareStates) Report(ctx context.Context, group string, partitions []cluster.TopicPartition) []coordinator.ShareState {
+	return s.describe(ctx, shareReport, group, partitions)
+}
+
+func (s *ShareStates) describe(ctx context.Context, op shareOp, group string, partitions []cluster.TopicPartition) []coordinator.ShareState {
 	states := s.send(ctx, shareRequest{op: op, group: group, starts: withoutStart(partitions)})
 	for i := range states {
 		if errors.Is(states[i].Err, kerr.GroupIDNotFound) {
@@ -190,10 +199,32 @@ func doShare(ctx context.Context, p *partition.Partition, req *shareRequest, sta
 			ranges = coordinator.MaxDecidedRanges
 		}
 		found, err := p.Delivery().Progress(req.group, ranges)
-		return coordinator.ShareState{
+		state := coordinator.ShareState{
 			Start: int64(found.Start), LeaderEpoch: int32(found.Epoch), Lag: found.Lag,
 			InFlight: found.InFlight, Delayed: found.Delayed, DeadLettering: found.DeadLettering,
 			Decided: found.Decided, Err: err,
 		}
+		if req.op == shareReport && err == nil {
+			state.Report = report(p, req.group)
+		}
+		return state
 	}
+}
+
+// A report names up to reportKeys keys of a partition, and up to reportKeyBytes of each.
+const (
+	reportKeys     = 5
+	reportKeyBytes = 256
+)
+
+// report says why records of a group wait. After an error it is empty: the numbers are still valid.
+func report(p *partition.Partition, group string) string {
+	r, err := p.Delivery().Report(group, reportKeys)
+	if err != nil {
+		return ""
+	}
+	for i, k := range r.Keys {
+		r.Keys[i].Key = k.Key[:min(len(k.Key), reportKeyBytes)]
+	}
+	return string(r.JSON())
 }

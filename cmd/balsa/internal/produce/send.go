@@ -95,6 +95,9 @@ func (c *Cmd) AwaitAcknowledgements(ctx context.Context, client *kgo.Client, out
 
 // Tally counts the outcome of records.
 type Tally struct {
+	// Stored is called for each acknowledged record, one at a time. It may be nil.
+	Stored func(*kgo.Record)
+
 	start   time.Time
 	onFirst func() // called for the first acknowledged record; may be nil
 
@@ -129,6 +132,9 @@ func (t *Tally) Done(record *kgo.Record, err error) {
 	}
 	if t.records++; t.records == 1 && t.onFirst != nil {
 		t.onFirst()
+	}
+	if t.Stored != nil {
+		t.Stored(record)
 	}
 	t.bytes += int64(len(record.Key) + len(record.Value))
 	seen, ok := t.partitions[record.Partition]

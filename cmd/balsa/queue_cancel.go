@@ -1,0 +1,147 @@
+package main
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"slices"
+	"strings"
+
+	"balsa/cmd/balsa/internal/connect"
+	"balsa/cmd/balsa/internal/exit"
+	"balsa/cmd/balsa/internal/show"
+	"balsa/cmd/balsa/internal/stdio"
+	"balsa/internal/human"
+	"balsa/internal/messageid"
+	"balsa/protocol/queue"
+)
+
+type queueCancelCmd struct {
+	connect.Connection
+	show.Format
+	IDs   []string `arg:"" name:"id" help:"Ids of messages, or - to read them from standard input: the first word of each line."`
+	Queue string   `placeholder:"NAME" help:"Queue of the ids that are MessageIds of SQS."`
+	Quiet bool     `short:"q" help:"No summary."`
+}
+
+// Help is shown below the flags.
+func (c *queueCancelCmd) Help() string {
+	return `A message can be cancelled while it waits, but not while a worker has it. No group gets it afterwards, and it does not
+become a dead letter. ` + "`balsa queue send --ids` and `balsa queue peek`" + ` show the ids.
+
+Examples:
+  balsa queue cancel mail/0@17
+  balsa queue cancel --queue mail 5f0c1b1e-7a43-8c11-9d27-0b6f3c1e2a90`
+}
+
+// cancelledMessage is the result for one id.
+type cancelledMessage struct {
+	ID     string   `json:"id"`
+	Groups []string `json:"groups,omitempty"` // for which it was cancelled
+	Done   []string `json:"done,omitempty"`   // groups for which nothing was left to cancel
+	Unsure bool     `json:"unsure,omitempty"`
+	Error  string   `json:"error,omitempty"`
+}
+
+// Run cancels every message, also if that fails for some.
+func (c *queueCancelCmd) Run(ctx context.Context, std *stdio.Streams) error {
+	words, err := stdio.Interruptible(ctx, func() ([]string, error) { return withInput(c.IDs, std.In) })
+	if err != nil {
+		return err
+	}
+	ids, messageIDs, err := c.parse(words)
+	if err != nil {
+		return err
+	}
+	q, err := dialQueues(ctx, &c.Connection)
+	if err != nil {
+		return err
+	}
+	defer q.close()
+	results := []cancelledMessage{}
+	if len(messageIDs) > 0 {
+		found, err := q.FindMessageIDs(ctx, c.Queue, messageIDs...)
+		if err != nil {
+			return q.explain(ctx, err)
+		}
+		for _, text := range messageIDs {
+			if id, ok := found[text]; ok {
+				ids = append(ids, id)
+			} else {
+				results = append(results, cancelledMessage{ID: text, Error: "queue " + c.Queue + " does not have it; it may be done"})
+			}
+		}
+	}
+	seen := map[queue.ID]bool{}
+	cancelled, err := q.Cancel(ctx, slices.DeleteFunc(ids, func(id queue.ID) bool {
+		again := seen[id]
+		seen[id] = true
+		return again
+	})...)
+	if err != nil {
+		return q.explain(ctx, err)
+	}
+	for _, r := range cancelled {
+		m := cancelledMessage{ID: r.ID.String(), Groups: r.Groups, Done: r.Done, Unsure: r.Unsure}
+		if r.Err != nil {
+			m.Error = exit.OneLine(r.Err)
+		}
+		results = append(results, m)
+	}
+	return c.report(std, results)
+}
+
+// parse reads all ids, so that a mistake in one of them is found before anything is done.
+func (c *queueCancelCmd) parse(words []string) (ids []queue.ID, messageIDs []string, err error) {
+	for _, word := range words {
+		id, err := queue.ParseID(word)
+		switch _, isUUID := messageid.Parse(word); {
+		case isUUID && c.Queue == "":
+			return nil, nil, exit.Usagef("name its queue with --queue", "%s is a MessageId of SQS", word)
+		case isUUID:
+			messageIDs = append(messageIDs, word)
+		case err != nil:
+			return nil, nil, exit.Usagef("`balsa queue peek` shows the ids of waiting messages", "%w", err)
+		case c.Queue != "" && id.Queue != c.Queue:
+			return nil, nil, exit.Usagef("", "%s is no message of queue %s", id, c.Queue)
+		default:
+			ids = append(ids, id)
+		}
+	}
+	return ids, messageIDs, nil
+}
+
+// report prints the results. It returns an error unless all messages were cancelled.
+func (c *queueCancelCmd) report(std *stdio.Streams, results []cancelledMessage) error {
+	var failed []string
+	for _, m := range results {
+		switch {
+		case m.Error != "" && len(m.Groups) > 0:
+			failed = append(failed, fmt.Sprintf("message %s cancelled only for %s: %s", m.ID, strings.Join(m.Groups, ", "), m.Error))
+		case m.Error != "":
+			failed = append(failed, fmt.Sprintf("message %s not cancelled: %s", m.ID, m.Error))
+		case c.JSON():
+		case m.Unsure:
+			fmt.Fprintf(std.Err, "message %s: an answer was lost, so a worker may have finished it first\n", m.ID)
+		case len(m.Done) > 0:
+			fmt.Fprintf(std.Err, "message %s: nothing was left to cancel for %s\n", m.ID, strings.Join(m.Done, ", "))
+		}
+	}
+	if c.JSON() {
+		if err := show.JSON(std.Out, results); err != nil {
+			return err
+		}
+	} else if n := len(results) - len(failed); !c.Quiet && (n > 0 || len(failed) == 0) {
+		fmt.Fprintf(std.Err, "cancelled %s\n", human.Plural(int64(n), "message"))
+	}
+	switch len(failed) {
+	case 0:
+		return nil
+	case 1:
+		return errors.New(failed[0])
+	}
+	for _, line := range failed {
+		fmt.Fprintln(std.Err, line)
+	}
+	return fmt.Errorf("%d messages not cancelled", len(failed))
+}

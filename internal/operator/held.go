@@ -1,0 +1,52 @@
+package operator
+
+import (
+	"fmt"
+
+	"github.com/dustin/go-humanize"
+
+	"balsa/protocol/queue"
+)
+
+// WhyHeld returns sentences that say why messages wait although they are due. Keys are quoted and
+// escaped. h may be nil.
+func WhyHeld(h *queue.Held) (lines []string) {
+	if h == nil {
+		return nil
+	}
+	named := map[string]int64{} // messages by reason
+	for _, k := range h.Keys {
+		key := "without a key"
+		if k.Key != nil {
+			key = fmt.Sprintf("key %.60q", *k.Key)
+		}
+		lines = append(lines, fmt.Sprintf("%s: %s: %s", key, waits(k.Waiting), k.Why))
+		named[k.Reason] += k.Waiting
+	}
+	for _, rest := range []struct {
+		n   int64
+		why string
+	}{
+		{h.ByInFlight - named["in_flight"], "at the limit in flight"},
+		{h.ByRate - named["rate"], "at the limit of the rate"},
+		{h.ByOrder - named["order"], "behind an earlier message of the key"},
+	} {
+		switch {
+		case rest.n > 0 && len(h.Keys) > 0:
+			lines = append(lines, "other keys: "+waits(rest.n)+" "+rest.why)
+		case rest.n > 0:
+			lines = append(lines, "some keys: "+waits(rest.n)+" "+rest.why)
+		}
+	}
+	if h.IndexFull {
+		lines = append(lines, "the index of waiting messages is full: later messages wait until earlier ones are done; more partitions hold more")
+	}
+	return lines
+}
+
+func waits(n int64) string {
+	if n == 1 {
+		return "1 message waits"
+	}
+	return humanize.Comma(n) + " messages wait"
+}

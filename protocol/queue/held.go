@@ -1,0 +1,116 @@
+package queue
+
+import (
+	"cmp"
+	"context"
+	"encoding/json"
+	"fmt"
+	"slices"
+	"time"
+
+	"github.com/twmb/franz-go/pkg/kmsg"
+
+	"balsa/internal/keylimit"
+	"balsa/protocol"
+)
+
+// Held says why messages wait for a group although they are due.
+type Held struct {
+	// These count the waiting messages whose key is at its limit in flight, has used up its rate, or has
+	// an earlier message that is not done in an ordered group.
+	ByInFlight int64 `json:"by_in_flight"`
+	ByRate     int64 `json:"by_rate"`
+	ByOrder    int64 `json:"by_order"`
+	// Keys are the few keys with most of these messages, the largest first. Only clients that may read
+	// the messages get them.
+	Keys []HeldKey `json:"keys,omitempty"`
+	// IndexFull means that a leader's index of waiting messages is at its limit. Later messages wait
+	// until earlier ones are done.
+	IndexFull bool `json:"index_full,omitempty"`
+}
+
+// HeldKey is a key whose messages wait in one partition.
+type HeldKey struct {
+	// Key is the beginning of the key, as its producer wrote it: escape it for a terminal. It is nil for
+	// the messages without a key.
+	Key     *string `json:"key"`
+	Waiting int64   `json:"waiting"`
+	Reason  string  `json:"reason"` // in_flight, rate or order
+	Why     string  `json:"why"`    // the reason for people, such as "the key has 5 of 5 in flight"
+}
+
+// maxHeldKeys bounds Held.Keys.
+const maxHeldKeys = 5
+
+// addReports asks the leaders why messages wait. Without an answer it adds nothing, because the
+// reasons are only for display.
+func (q *Queues) addReports(ctx context.Context, s *Stats) {
+	if s.Waiting <= 0 {
+		return
+	}
+	g := kmsg.NewDescribeShareGroupOffsetsRequestGroup()
+	g.GroupID = s.Group
+	g.UnknownTags.Set(protocol.TagWantReport, nil)
+	for _, p := range s.Partitions {
+		name := cmp.Or(p.Topic, s.Queue)
+		if n := len(g.Topics); n == 0 || g.Topics[n-1].Topic != name {
+			g.Topics = append(g.Topics, kmsg.DescribeShareGroupOffsetsRequestGroupTopic{Topic: name})
+		}
+		t := &g.Topics[len(g.Topics)-1]
+		t.Partitions = append(t.Partitions, p.Partition)
+	}
+	req := kmsg.NewPtrDescribeShareGroupOffsetsRequest()
+	req.Groups = append(req.Groups, g)
+	resp, err := request[*kmsg.DescribeShareGroupOffsetsResponse](ctx, q.client, req)
+	if err != nil || len(resp.Groups) != 1 {
+		return
+	}
+	for _, t := range resp.Groups[0].Topics {
+		for _, p := range t.Partitions {
+			var report keylimit.Report
+			if json.Unmarshal(protocol.BytesTag(&p.UnknownTags, protocol.TagReport), &report) == nil {
+				s.addReport(&report, time.Now())
+			}
+		}
+	}
+}
+
+func (s *Stats) addReport(r *keylimit.Report, now time.Time) {
+	s.High, s.Low = s.High+r.High, s.Low+r.Low
+	inFlight, rate, order := r.Held[keylimit.ByInFlight], r.Held[keylimit.ByRate], r.Held[keylimit.ByOrder]
+	if inFlight+rate+order == 0 && !r.Full {
+		return
+	}
+	s.Held = cmp.Or(s.Held, &Held{})
+	h := s.Held
+	h.ByInFlight, h.ByRate, h.ByOrder, h.IndexFull = h.ByInFlight+inFlight, h.ByRate+rate, h.ByOrder+order, h.IndexFull || r.Full
+	for _, k := range r.Keys {
+		held := HeldKey{Waiting: k.Waiting, Reason: string(k.Reason), Why: why(&k, now)}
+		if k.Key != nil {
+			held.Key = kmsg.StringPtr(string(k.Key))
+		}
+		h.Keys = append(h.Keys, held)
+	}
+	slices.SortStableFunc(h.Keys, func(a, b HeldKey) int { return cmp.Compare(b.Waiting, a.Waiting) })
+	h.Keys = h.Keys[:min(len(h.Keys), maxHeldKeys)]
+}
+
+func why(k *keylimit.HeldKey, now time.Time) string {
+	next := ""
+	if k.Until > 0 {
+		next = "; the next can go in " + max(time.UnixMilli(k.Until).Sub(now).Round(time.Second), time.Second).String()
+	}
+	switch {
+	case k.Reason == keylimit.ByInFlight && k.MaxInFlight == 0:
+		return "the key is paused"
+	case k.Reason == keylimit.ByInFlight:
+		return fmt.Sprintf("the key has %d of %d in flight", k.InFlight, k.MaxInFlight)
+	case k.Reason == keylimit.ByRate:
+		return "the key has used up its rate of " + k.Rate + next
+	case k.Reason == keylimit.ByOrder && k.Until > 0:
+		return "an earlier message of the key is delayed" + next
+	case k.Reason == keylimit.ByOrder:
+		return "an earlier message of the key is in flight"
+	}
+	return string(k.Reason) // of a later release
+}
