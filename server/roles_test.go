@@ -25,7 +25,7 @@ import (
 )
 
 // roles is a broker with the queue pay, which subscribes to the topic events, and with a user for
-// each role of docs/queues.md.
+// each role of docs/queues-reference.md.
 type roles struct {
 	*testing.T
 	server *Server

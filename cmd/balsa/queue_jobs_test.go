@@ -2,6 +2,8 @@ package main
 
 import (
 	"net/url"
+	"regexp"
+	"strings"
 	"testing"
 )
 
@@ -46,4 +48,25 @@ func TestConsoleSetsLimitsAndCancels(t *testing.T) {
 	d.page("/queues/jobs/cancel?open=0-0", url.Values{})
 	d.agree("the rest", "high", map[string][2]string{"peek": {d.must("", "queue", "peek", "jobs", "-o", "json"), `(far|high)`}})
 	d.agree("the exceptions", "", map[string][2]string{"the command": {d.must("", "queue", "limit", "jobs"), `(acme)`}})
+}
+
+func TestDoorsSayWhyMessagesWait(t *testing.T) {
+	d := openDoors(t)
+	d.must("", "queue", "create", "jobs", "-p", "1", "--per-key", "2")
+	d.must("", "queue", "limit", "jobs", "--key", "slow", "--rate", "1/1h")
+	d.must(strings.Repeat("x\n", 1202), "queue", "send", "jobs", "--key", "<b>\x1b")
+	d.must("x\nx\n", "queue", "send", "jobs", "--key", "slow", "--priority", "low")
+	d.must("", "queue", "receive", "jobs", "--max", "9", "--visibility", "1h")
+	_, stats, _ := d.balsa("", "queue", "stats")
+	_, nothing, _ := d.balsa("", "queue", "receive", "jobs", "--wait", "0s")
+	const why = `key "<b>\x1b": 1,200 messages wait: the key has 2 of 2 in flight`
+	pattern := "(" + regexp.QuoteMeta(why) + ")"
+	d.agree("the busy key", why, map[string][2]string{
+		"stats": {stats, pattern}, "receive": {nothing, pattern}, "the console": {d.page("/queues/jobs", nil), pattern},
+	})
+	d.agree("the slow key", "1", map[string][2]string{
+		"stats":       {stats, `key "slow": (\d+) message waits: the key has used up its rate of 1/1h; the next can go in`},
+		"priorities":  {stats, `0 high, 1200 normal, (\d+) low`},
+		"the metrics": {d.page("/metrics", nil), `balsa_queue_held_messages\{group="jobs",reason="rate",topic="jobs"\} (\d+)`},
+	})
 }

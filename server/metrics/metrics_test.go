@@ -45,7 +45,7 @@ func busy() Node {
 		},
 		Queues: func() Queues {
 			return Queues{
-				Depths:      []Depth{{Topic: "jobs", Group: "jobs", Waiting: 3, InFlight: 2, Delayed: 1, Oldest: time.UnixMilli(1500)}},
+				Depths:      []Depth{{Topic: "jobs", Group: "jobs", Waiting: 3, InFlight: 2, Delayed: 1, Oldest: time.UnixMilli(1500), HeldByRate: 2, FullIndexes: 1}},
 				DeadLetters: map[string]int64{"jobs.dead": 4},
 			}
 		},
@@ -90,6 +90,7 @@ func TestMetrics(t *testing.T) {
 		"balsa_group_lag_records":                      `[label:{name:"group" value:"g"} label:{name:"topic" value:"t"} gauge:{value:5}]`,
 		"balsa_group_partition_lag_records":            `[label:{name:"group" value:"g"} label:{name:"partition" value:"7"} label:{name:"topic" value:"t"} gauge:{value:5}]`,
 		"balsa_queue_oldest_message_timestamp_seconds": `[label:{name:"group" value:"jobs"} label:{name:"topic" value:"jobs"} gauge:{value:1.5}]`,
+		"balsa_queue_held_messages":                    `[label:{name:"group" value:"jobs"} label:{name:"reason" value:"rate"} label:{name:"topic" value:"jobs"} gauge:{value:2}]`,
 		"balsa_dead_letters":                           `[label:{name:"topic" value:"jobs.dead"} gauge:{value:4}]`,
 		"balsa_disk_full_in_seconds":                   `[gauge:{value:3600}]`,
 		"balsa_elections_total":                        `[counter:{value:9}]`,

@@ -33,7 +33,7 @@ func TestSecurityPage(t *testing.T) {
 func TestFirstPages(t *testing.T) {
 	t.Parallel()
 	steps := []step{{"scripts/cluster.sh up --nodes 1 --sqs", "..."}, {"export BALSA_BROKERS=localhost:9092", ""}}
-	for _, page := range []string{"README.md", "docs/first-steps.md", "docs/queues.md"} {
+	for _, page := range []string{"README.md", "docs/first-steps.md", "docs/queues.md", "docs/fan-out.md", "docs/jobs.md"} {
 		steps = append(steps, stepsOf(t, readPage(t, page))...)
 	}
 	tell(t, steps, nil)

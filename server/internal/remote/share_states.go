@@ -211,20 +211,14 @@ func doShare(ctx context.Context, p *partition.Partition, req *shareRequest, sta
 	}
 }
 
-// A report names up to reportKeys keys of a partition, and up to reportKeyBytes of each.
-const (
-	reportKeys     = 5
-	reportKeyBytes = 256
-)
+// reportKeys is the number of keys that the report of a partition names at most.
+const reportKeys = 5
 
 // report says why records of a group wait. After an error it is empty: the numbers are still valid.
 func report(p *partition.Partition, group string) string {
 	r, err := p.Delivery().Report(group, reportKeys)
 	if err != nil {
 		return ""
-	}
-	for i, k := range r.Keys {
-		r.Keys[i].Key = k.Key[:min(len(k.Key), reportKeyBytes)]
 	}
 	return string(r.JSON())
 }
