@@ -27,8 +27,8 @@ type AcquireArgs struct {
 	OverLimit     bool          // fail if records wait because overLimitFrom or more are in flight
 }
 
-// Records are acquired records. The field Records has whole batches, as they are stored. Only the
-// records in Acquired belong to the member.
+// Records are acquired records. The field Records has their batches, which may have other records,
+// too. Only those in Acquired belong to the member.
 type Records struct {
 	Records  []byte
 	Acquired []share.Acquisition

@@ -1,6 +1,7 @@
 package delivery
 
 import (
+	"cmp"
 	"fmt"
 	"slices"
 
@@ -40,6 +41,7 @@ type acquisition struct {
 	lessonBytes int     // size of the next read for the index
 	indexed     int     // bytes that were read for the index
 	effort      *effort // for the filter
+	unreadable  error   // of a read for the index
 
 	deferred []*deferredDecisions // of its steps before the last
 	out      Delivery
@@ -50,6 +52,7 @@ type request struct {
 	lesson bool     // acquisition.lesson is to be read
 	span   readSpan // otherwise this, for the response
 	bytes  int
+	oldest log.Offset // MinBytes counts from here; only set if it is more than 1
 }
 
 // run acquires records. The caller holds sharePartition.acquiring.
@@ -61,14 +64,14 @@ func (a *acquisition) run() error {
 		switch {
 		case err != nil:
 		case next.lesson:
-			err = a.learn()
+			a.unreadable = a.learn() // the records before them can still be delivered
 		case !next.span.empty():
 			more, err = a.read(&next)
 		default:
 			more = false
 		}
 		if err != nil || !more {
-			return err
+			return cmp.Or(err, a.unreadable)
 		}
 	}
 }
@@ -113,7 +116,8 @@ func (a *acquisition) decide() (request, error) {
 // what is too much for a fetch. The caller holds Engine.mu.
 func (a *acquisition) wantsLesson(s *sharePartition) bool {
 	e := a.engine
-	if a.lesson = e.nextLesson(s, goal{}, a.end); a.lesson.index == nil {
+	if a.lesson = e.nextLesson(s, goal{}, a.end); a.lesson.index == nil || a.unreadable != nil {
+		a.lesson = lesson{}
 		return false
 	}
 	if a.indexed < maxIndexBytes && !a.effort.isSpent() && !s.refused() && (!s.indexing || s.index.Open(e.Now().UnixMilli()) == 0) {
@@ -228,9 +232,14 @@ func (a *acquisition) nextRead(s *sharePartition, wanted share.Range) request {
 	default:
 		a.readBytes = firstReadBytes
 	}
+	var oldest log.Offset
+	if a.args.MinBytes > 1 {
+		oldest = min(s.leader.NextAvailable(s.leader.Start(), false), wanted.First)
+	}
 	return request{
-		span:  readSpan{from: wanted.First, to: to, committed: s.config.ReadCommitted, keys: keys, priorities: keys && rules.Priorities},
-		bytes: min(a.readBytes, max(a.pieces.bytesLeft, 0)),
+		oldest: oldest,
+		span:   readSpan{from: wanted.First, to: to, committed: s.config.ReadCommitted, keys: keys, priorities: keys && rules.Priorities},
+		bytes:  min(a.readBytes, max(a.pieces.bytesLeft, 0)),
 	}
 }
 
@@ -241,7 +250,7 @@ func (a *acquisition) read(r *request) (more bool, err error) {
 		a.dropPieces() // only a fetch that keeps no memory can wait for more
 	}
 	if a.out.count == 0 && a.args.MinBytes > 1 {
-		if enough, err := e.hasBytes(r.span.from, a.end, a.args.MinBytes); err != nil || !enough {
+		if enough, err := e.hasBytes(r.oldest, a.end, a.args.MinBytes); err != nil || !enough {
 			return false, err
 		}
 	}

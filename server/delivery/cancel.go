@@ -14,7 +14,7 @@ import (
 // Errors: INVALID_RECORD_STATE if the record is in flight or done, or if there is none at this offset;
 // NOT_LEADER_OR_FOLLOWER, GROUP_ID_NOT_FOUND, KAFKA_STORAGE_ERROR.
 func (e *Engine) Cancel(group string, offset log.Offset) (*Decision, error) {
-	e.indexFiltered(group, offset+1, newRequestEffort())
+	e.indexBelow(group, offset+1, false, newRequestEffort())
 	e.mu.Lock()
 	defer e.mu.Unlock()
 	s, err := e.update(group)
@@ -43,15 +43,17 @@ func (e *Engine) Cancel(group string, offset log.Offset) (*Decision, error) {
 }
 
 // Done says whether all share groups have acknowledged a record or given it up, by the replicated
-// state. It is false without groups.
+// state. Dormant groups do not count. It is false without groups.
 func (e *Engine) Done(offset log.Offset) bool {
-	r := &e.replicated
-	r.mu.Lock()
-	defer r.mu.Unlock()
-	for _, s := range r.groups {
-		if at, ok := s.At(offset); offset >= s.Start() && (!ok || at.State == share.Available || at.State == share.Acquired) {
+	counted := false
+	for group, undecided := range e.replicated.undecided(offset) {
+		if e.verdict(group).Dormant {
+			continue
+		}
+		if undecided {
 			return false
 		}
+		counted = true
 	}
-	return len(r.groups) > 0
+	return counted
 }

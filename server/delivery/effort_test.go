@@ -55,9 +55,7 @@ func TestCostlyFilterRunsInTheBackground(t *testing.T) {
 		if woken(w) != 1 {
 			t.Error("the background has woken no fetch")
 		}
-		f.want("after the first turn", f.acquire("m", 9), "0/1")
-		synctest.Wait()
-		f.want("after the second turn", f.acquire("m", 9), "2/1")
+		f.want("after the turns", f.acquire("m", 9), "0/1", "2/1")
 	})
 }
 

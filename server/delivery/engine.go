@@ -209,6 +209,7 @@ func (e *Engine) endWaits(s *sharePartition, now int64) {
 		e.propose(s, change)
 	}
 	if next := s.index.NextAlarm(); next != 0 && next <= now {
+		e.propose(s, s.leader.ForgetCharges(now))
 		s.index.Wake(now)
 		e.setTimer(s)
 		ended = true

@@ -1,6 +1,7 @@
 package delivery
 
 import (
+	"math"
 	"slices"
 
 	"balsa/log"
@@ -13,13 +14,24 @@ import (
 type expiry struct {
 	term    raft.Leadership // in which the other fields were read
 	next    log.Offset      // all records below it were read
-	delayed []share.Record  // delayed records below next that have not expired, in ascending order
+	delayed []share.Record  // delayed records below next that have not expired, in ascending order, but no far ones
+	far     *farRecords     // below next; nil: none
+}
+
+// farRecords are delayed for so long that there may be millions. The windows of the groups keep them
+// from expiring, and they are read again before the first is due.
+type farRecords struct {
+	first log.Offset
+	due   int64 // of the earliest, in ms since 1970
 }
 
 const (
 	// maxDelayedExpiry bounds expiry.delayed. At the limit, later records expire only after some of
 	// these have.
 	maxDelayedExpiry = 100_000
+	// farFrom is the remaining delay from which a record is far. Far records are read again when half of
+	// it is left.
+	farFrom = 2 * maxLock
 	// maxExpiryReads bounds the reads in one call of Expire, each of maxReadBytes, because the
 	// queues of a node take turns.
 	maxExpiryReads = 256
@@ -42,20 +54,26 @@ func (e *Engine) Expire(a ExpireArgs) log.Offset {
 	if err != nil {
 		return 0
 	}
-	to := a.Excess
-	var delayed []share.Record
+	p := expiring{excess: a.Excess, to: a.Excess, firstFar: math.MaxInt64}
 	if a.Old > 0 {
-		to = max(to, e.learnDelays(term, a))
-		delayed = e.expiry.delayed
+		p.to = max(p.to, e.learnDelays(term, a))
+		if p.delayed = e.expiry.delayed; e.expiry.far != nil {
+			p.firstFar = max(e.expiry.far.first, a.Excess)
+		}
 	}
-	if to <= e.Log.LogStart() {
+	if p.to <= e.Log.LogStart() {
 		return 0
 	}
 	groups := slices.DeleteFunc(e.replicated.ids(), func(group string) bool { return e.verdict(group).Expires })
-	e.giveUpBelow(groups, to, delayed)
-	starts := e.replicated.starts()
-	if len(delayed) > 0 && (len(groups) == 0 || len(groups) < len(starts)) {
-		to = min(to, delayed[0].Offset) // for a later group, or for one that was left out above
+	x := &effort{left: choreEffort}
+	for _, group := range groups {
+		e.giveUp(group, &p, x)
+	}
+	to, starts := p.to, e.replicated.starts()
+	if len(groups) == 0 || len(groups) < len(starts) { // for a later group, or for one that was left out above
+		if to = min(to, p.firstFar); len(p.delayed) > 0 {
+			to = min(to, p.delayed[0].Offset)
+		}
 	}
 	for group, start := range starts {
 		if !e.verdict(group).Expires {
@@ -73,6 +91,11 @@ func (e *Engine) learnDelays(term raft.Leadership, a ExpireArgs) log.Offset {
 	if x.term != term {
 		*x = expiry{term: term}
 	}
+	now := e.Now()
+	if x.far != nil && x.far.due <= now.Add(farFrom/2).UnixMilli() {
+		x.next, x.far = x.far.first, nil
+		x.delayed = slices.DeleteFunc(x.delayed, func(r share.Record) bool { return r.Offset >= x.next })
+	}
 	x.next = max(x.next, a.Excess)
 	x.delayed = slices.DeleteFunc(x.delayed, func(r share.Record) bool { return r.Offset < a.Excess || r.DeliverAt < a.Oldest })
 	for n := 0; n < maxExpiryReads && x.next < a.Old && len(x.delayed) < maxDelayedExpiry; n++ {
@@ -81,30 +104,49 @@ func (e *Engine) learnDelays(term raft.Leadership, a ExpireArgs) log.Offset {
 			break
 		}
 		for _, r := range p.records {
-			if r.DeliverAt > 0 && r.DeliverAt >= a.Oldest {
-				x.delayed = append(x.delayed, r)
-			}
+			x.add(r, a.Oldest, now.Add(farFrom).UnixMilli())
 		}
 		x.next = p.next
 	}
 	return min(a.Old, x.next)
 }
 
-// giveUpBelow makes share groups give up the records below an offset, except delayed ones.
-func (e *Engine) giveUpBelow(groups []string, to log.Offset, delayed []share.Record) {
-	x := &effort{left: choreEffort}
-	for _, group := range groups {
-		e.indexFiltered(group, to, x)
-		e.mu.Lock()
-		if s, err := e.update(group); err == nil {
-			readable := min(to, e.Log.ReadableEnd(s.config.ReadCommitted)) // an open transaction may abort, and then needs no dead letters
-			if s.filter != nil {
-				readable = min(readable, s.index.Fed()) // unwanted records need none either
-				e.proposePassed(s, s.index.Pass(readable))
-			}
-			e.proposeAll(s, func() share.Change { return s.leader.ExpireBelow(readable, s.policy, delayed...) })
-			e.wakeNextFetch(s) // later records of a key may be free
-		}
-		e.mu.Unlock()
+// add notes a record if it is delayed and has not expired.
+func (x *expiry) add(r share.Record, oldest, far int64) {
+	switch {
+	case r.DeliverAt > far && x.far == nil:
+		x.far = &farRecords{r.Offset, r.DeliverAt}
+	case r.DeliverAt > far:
+		x.far.due = min(x.far.due, r.DeliverAt)
+	case r.DeliverAt > 0 && r.DeliverAt >= oldest:
+		x.delayed = append(x.delayed, r)
 	}
+}
+
+// expiring says which records the groups give up: all below excess, and those below to that are neither
+// far nor in delayed.
+type expiring struct {
+	excess, to log.Offset
+	delayed    []share.Record
+	firstFar   log.Offset
+}
+
+// giveUp makes a group give up the expiring records.
+func (e *Engine) giveUp(group string, p *expiring, x *effort) {
+	e.indexBelow(group, p.to, p.firstFar < p.to, x)
+	e.mu.Lock()
+	defer e.mu.Unlock()
+	s, err := e.update(group)
+	if err != nil {
+		return
+	}
+	to := min(p.to, e.Log.ReadableEnd(s.config.ReadCommitted)) // an open transaction may abort, and then needs no dead letters
+	if s.filter != nil {
+		to = min(to, s.index.Fed()) // unwanted records need none either
+		e.proposePassed(s, s.index.Pass(to))
+	}
+	to = min(to, max(s.index.Fed(), p.firstFar)) // only the index puts far records into the window
+	e.proposeAll(s, func() share.Change { return s.leader.ExpireBelow(min(to, p.excess), s.policy) })
+	e.proposeAll(s, func() share.Change { return s.leader.ExpireDueBelow(to, s.policy, p.delayed) })
+	e.wakeNextFetch(s) // later records of a key may be free
 }

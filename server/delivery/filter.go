@@ -14,9 +14,8 @@ import (
 )
 
 // A share group with a filter (GroupConfig.Filter) passes the records that it does not want: they
-// are archived when the group's window reaches them. A record that is in the window already is not
-// filtered again, so a changed filter applies only to records after the last one that was delivered
-// or delayed.
+// are archived when the group's window reaches them. A changed filter applies to the records that
+// were never delivered, because the group's index is made anew.
 //
 // The group's next decision also replicates which records it has passed. If the leader changes
 // before that, the new leader reads these records again.

@@ -11,9 +11,10 @@ import (
 // proposed right behind the batch, so one round of replication commits both, and the worker gets
 // its records as soon as a plain consumer would.
 //
-// It works only if the batch is the next one for the group, and if order, limits, delays,
-// priorities and transactions need no look at its records. In all other cases the append of the batch wakes a fetch, which
-// calls Acquire. A group with a filter is not woken for a small batch without a record that it wants.
+// It works only if the batch is the next one for the group, and if order, limits, delays, priorities
+// and transactions need no look at its records. In all other cases the append of the batch wakes a
+// fetch, which calls Acquire. A group with a filter is not woken for a small batch without a record
+// that it wants.
 
 // maxHandOffBytes bounds a batch that is handed over. After a larger one, the next proposal might
 // have to wait until there is room for it in flight, with the locks of the partition held.

@@ -16,8 +16,8 @@ import (
 const (
 	// maxIndexBytes bounds the bytes that one call reads for the index.
 	maxIndexBytes = 64 << 20
-	// highFromStep is how far share.Leader.HighFrom may be off before it is replicated anew. So many
-	// records take a new leader a few milliseconds to read.
+	// highFromStep is the least by which share.Leader.HighFrom is moved forwards. A new leader reads
+	// so many records in a few milliseconds.
 	highFromStep = 4096
 )
 
@@ -25,7 +25,7 @@ const (
 func indexBounds(rules lanes.Rules) lanes.Bounds {
 	b := lanes.Bounds{Lanes: 500_000, Bytes: 256 << 20, Runs: maxWindowRuns, Charges: 1_000_000, Late: 2_000_000}
 	if !rules.Fair {
-		b.Lanes *= 2 // it fills only with keys that are held, and nothing else is delivered then
+		b.Lanes *= 2 // such an index fills up only if all its keys are held, and then the group stands still
 	}
 	return b
 }
@@ -70,7 +70,7 @@ func (e *Engine) nextLesson(s *sharePartition, g goal, end log.Offset) lesson {
 	switch {
 	case g.below > 0:
 		need = s.index.NeedBelow(g.below, end, now)
-	case !g.firstWanted || s.leader.Counts().Undecided() == 0 && s.index.Empty(now):
+	case !g.firstWanted || s.leader.Counts().Acquired == 0 && s.index.Empty(now):
 		need = s.index.Need(end, now)
 	}
 	if need.Kind == lanes.Nothing {
@@ -78,13 +78,13 @@ func (e *Engine) nextLesson(s *sharePartition, g goal, end log.Offset) lesson {
 	}
 	rules := s.index.Rules()
 	span := readSpan{from: need.From, to: need.To, committed: s.config.ReadCommitted, keys: rules.Keyed(), priorities: rules.Priorities}
-	switch need.Kind {
-	case lanes.Unread, lanes.Scouted:
-		span.filter, span.unread = s.filter, s.leader.End()
+	if need.Kind == lanes.InFlight {
+		span.committed = false // the group may have had another isolation level then
+	} else {
+		span.filter, span.unread, span.marks = s.filter, s.leader.End(), true
+	}
+	if need.Kind == lanes.Unread || need.Kind == lanes.Scouted {
 		span = e.findDelays(span)
-	case lanes.InFlight: // the group may have had another isolation level then
-		span.committed = false
-	default:
 	}
 	return lesson{s.index, e.term, need, span}
 }
@@ -141,8 +141,8 @@ func (e *Engine) proposeHighFrom(s *sharePartition) {
 		return
 	}
 	// An uncommitted record may be replaced by one with high priority.
-	from := min(s.index.HighFrom(), e.Log.HighWatermark())
-	if stored := s.leader.HighFrom(); max(from-stored, stored-from) >= highFromStep {
+	from := max(min(s.index.HighFrom(), e.Log.HighWatermark()), s.leader.Start(), 1)
+	if stored := s.leader.HighFrom(); from < stored || from >= stored+highFromStep {
 		e.propose(s, s.leader.SetHighFrom(from))
 	}
 }
@@ -151,9 +151,7 @@ func (e *Engine) proposeHighFrom(s *sharePartition) {
 func (e *Engine) tendIndex(s *sharePartition) {
 	now := e.Now().UnixMilli()
 	e.proposeAll(s, func() share.Change { return s.leader.ForgetCharges(now) })
-	if s.index.Full() {
-		s.index.Sweep(now)
-	}
+	s.index.Tidy(now)
 }
 
 // indexNow indexes records of a group up to a goal. It does nothing while a fetch of the group or the
@@ -177,14 +175,14 @@ func (e *Engine) indexNow(group string, g goal, x *effort) {
 	}
 }
 
-// indexFiltered is indexNow for the records below an offset, if the group has a filter. They can then
-// be told from unwanted ones.
-func (e *Engine) indexFiltered(group string, below log.Offset, x *effort) {
+// indexBelow is indexNow for the records below an offset. Unless always is set, it reads only for a
+// group with a filter, which has to tell them from unwanted ones.
+func (e *Engine) indexBelow(group string, below log.Offset, always bool, x *effort) {
 	e.mu.Lock()
 	s, err := e.update(group)
 	filtered := err == nil && s.filter != nil
 	e.mu.Unlock()
-	if filtered {
+	if filtered || always {
 		e.indexNow(group, goal{below: below}, x)
 	}
 }

@@ -106,6 +106,18 @@ func (r *replicatedState) starts() map[string]log.Offset {
 	return starts
 }
 
+// undecided says for each group whether a record waits or is in flight.
+func (r *replicatedState) undecided(o log.Offset) map[string]bool {
+	r.mu.Lock()
+	defer r.mu.Unlock()
+	all := make(map[string]bool, len(r.groups))
+	for group, s := range r.groups {
+		at, _ := s.At(o) // Available beyond the window
+		all[group] = o >= s.Start() && (at.State == share.Available || at.State == share.Acquired)
+	}
+	return all
+}
+
 // stateOf returns a copy of a group's state, or nil if it has none.
 func (r *replicatedState) stateOf(group string) *share.Partition {
 	r.mu.Lock()

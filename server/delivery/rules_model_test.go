@@ -67,7 +67,7 @@ func (m *rulesModel) ms() int64 { return m.clock().UnixMilli() }
 
 func (m *rulesModel) run() {
 	m.config.Policy = share.Policy{LockMs: modelLock, MaxLocks: 10_000, Ordered: m.IntN(4) == 0}
-	if m.IntN(4) == 0 {
+	if m.IntN(3) == 0 {
 		m.config.Filter = `{"v": ["wanted"]}`
 	}
 	if m.tight = m.IntN(4) == 0; m.tight {

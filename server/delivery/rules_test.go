@@ -140,7 +140,7 @@ func TestUrgentFirstAndNobodyStarves(t *testing.T) {
 	f.many(30, at(priority.High))
 	got := f.oneByOne(34)
 	f.want("the first", got[:1], "4/1")
-	f.want("after twenty", got[20:23], "2/1", "0/1", "24/1")
+	f.want("after twenty", got[20:23], "2/1", "24/1", "0/1")
 	f.want("the last", got[32:], "3/1", "1/1")
 }
 

@@ -52,11 +52,12 @@ type readSpan struct {
 	delay      int64          // of records that ask for none, in ms
 	onlyDates  bool           // ignore delays that count from the receipt of a record
 	now        int64          // in ms since 1970
-	latest     int64          // delays end then at the latest
+	longest    int64          // delay, in ms
 	leaps      []leap         // of the clock, until now
 	filter     *filter.Policy // leave out records that it does not match; nil: none
 	effort     *effort        // limits the comparisons with filter
-	unread     log.Offset     // filter applies to records from here on
+	unread     log.Offset     // filter leaves out records from here on
+	marks      bool           // filter marks the unwanted records before unread
 }
 
 func (s *readSpan) empty() bool { return s.from >= s.to }
@@ -66,7 +67,7 @@ func (e *Engine) findDelays(s readSpan) readSpan {
 	now := e.Now()
 	if s.delays, s.now = e.IsQueue(), now.UnixMilli(); s.delays {
 		s.delay, s.leaps = e.Delay().Milliseconds(), e.leaps.until(now)
-		s.latest = now.Add(e.longestDelay()).UnixMilli()
+		s.longest = e.longestDelay().Milliseconds()
 	}
 	return s
 }
@@ -113,7 +114,7 @@ func (e *Engine) scan(s log.Slice, aborted []log.AbortedTxn, span readSpan) (sca
 		}
 		parsed := share.Batch{First: h.BaseOffset, Last: h.LastOffset()}
 		holes := int64(h.Count) != int64(h.LastOffsetDelta)+1 // compaction removed records from the batch
-		filtered := span.filter != nil && parsed.Last >= span.unread
+		filtered := span.filter != nil && (span.marks || parsed.Last >= span.unread)
 		if holes || filtered || span.keys || span.delay > 0 || (span.delays || span.priorities) && mayHaveRules(b[:h.Length], &h) {
 			if parsed.Records, err = parseRecords(b[:h.Length], &h, span); err != nil {
 				return scanned{}, err
@@ -192,10 +193,11 @@ func parseRecords(b batch.Batch, h *batch.Header, span readSpan) ([]share.Record
 	defer r.Close()
 	for !span.effort.isSpent() && r.Next() {
 		rec := r.Record()
-		if span.filter != nil && rec.Offset >= span.unread && !span.effort.wants(span.filter, &rec) {
+		found := share.Record{Offset: rec.Offset}
+		found.Unwanted = span.filter != nil && (span.marks || rec.Offset >= span.unread) && rec.Offset >= span.from && !span.effort.wants(span.filter, &rec)
+		if found.Unwanted && rec.Offset >= span.unread || span.effort.isSpent() {
 			continue
 		}
-		found := share.Record{Offset: rec.Offset}
 		if span.keys {
 			found.Key = lanes.KeyHash(rec.Key)
 		}
@@ -203,7 +205,7 @@ func parseRecords(b batch.Batch, h *batch.Header, span readSpan) ([]share.Record
 			found.Priority = priorityOf(&rec)
 		}
 		if span.delays && (!span.onlyDates || hasDate(&rec)) {
-			found.DeliverAt = min(deliverAt(&rec, received, span.delay), span.latest)
+			found.DeliverAt = min(deliverAt(&rec, received, span.delay), received+span.longest)
 		}
 		out = append(out, found)
 	}
@@ -253,7 +255,7 @@ func deliverAt(rec *batch.Record, received, delay int64) int64 {
 	return 0
 }
 
-// piece is a part of the log that was read for the delays of its records, or for a filter.
+// piece is a part of the log that was read for the delays of its records, or to count them.
 type piece struct {
 	records []share.Record // of the batches whose records scan has parsed
 	holes   []share.Range  // offsets without a record that the group wants

@@ -13,7 +13,7 @@ type chunk struct {
 	last   Offset
 	packed string
 	due    int64 // the earliest Run.Until; 0: no run has one
-	states uint8 // a bit for each State that a run has, but hasReady in place of Available without a delay
+	states uint8 // a bit for each State that a run has, but see hasReady
 }
 
 // chunkAt is a chunk in the tree of a Partition.
@@ -22,13 +22,20 @@ type chunkAt struct {
 	*chunk
 }
 
-// hasReady is the bit of chunk.states for runs that can be delivered now.
-const hasReady = 1 << 7
+// Two kinds of Available runs have bits of their own in chunk.states.
+const (
+	hasReady   = 1 << 7 // can be delivered now
+	hasNotDue  = 1 << 6 // delayed, and never delivered
+	hasDelayed = hasNotDue | 1<<Available
+)
 
 // stateBit returns the bit of a run in chunk.states.
 func stateBit(r Run) uint8 {
-	if r.ready() {
+	switch {
+	case r.ready():
 		return hasReady
+	case r.State == Available && r.DeliveryCount == 0:
+		return hasNotDue
 	}
 	return 1 << r.State
 }

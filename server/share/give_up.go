@@ -55,10 +55,21 @@ func (l *Leader) DeadLettersWritten(runs []Run) Change {
 // Acquired records stay with their members, but are overdue until the next call: this Leader gives
 // them up if they are released.
 func (l *Leader) ExpireBelow(to Offset, policy Policy, spared ...Record) Change {
+	return l.expireBelow(to, policy, spared, hasReady|hasDelayed)
+}
+
+// ExpireDueBelow is ExpireBelow, and also keeps the records that wait in the window for the end of their
+// first delay.
+func (l *Leader) ExpireDueBelow(to Offset, policy Policy, spared []Record) Change {
+	return l.expireBelow(to, policy, spared, hasReady|1<<Available)
+}
+
+// expireBelow gives up the Available records in some states, given as in chunk.states.
+func (l *Leader) expireBelow(to Offset, policy Policy, spared []Record, states uint8) Change {
 	d := decision{Leader: l}
 	var expired []Run
 	l.overdue.ranges = nil
-	for r := range l.p.runsIn(l.p.start, hasReady|1<<Available|1<<Acquired) {
+	for r := range l.p.runsIn(l.p.start, states|1<<Acquired) {
 		if r.First >= to || len(expired) >= MaxChangeRuns {
 			break
 		}

@@ -78,7 +78,7 @@ func (r Run) released(policy Policy, until int64) Run {
 // The host proposes the Changes in order.
 func (l *Leader) Reschedule(until func(Run) int64) []Change {
 	var moved []Run
-	for r := range l.p.runsIn(l.p.start, 1<<Available|1<<Acquired) {
+	for r := range l.p.runsIn(l.p.start, hasDelayed|1<<Acquired) {
 		if end := max(until(r), 1); end != r.Until {
 			r.Until = end
 			moved = append(moved, r)

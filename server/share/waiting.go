@@ -23,7 +23,7 @@ func (l *Leader) At(o Offset) Run {
 func (l *Leader) NextAvailable(from Offset, delayed bool) Offset {
 	states := uint8(hasReady)
 	if delayed {
-		states |= 1 << Available
+		states |= hasDelayed
 	}
 	if n := l.p.counts; from < l.p.end && (n.Available > 0 || delayed && n.Delayed > 0) {
 		for r := range l.p.runsIn(from, states) {

@@ -14,8 +14,8 @@
 //
 // The index is derived from the log and the group's window (share.Leader), and is not replicated.
 // The window is the truth: a lane may still list a record that was cancelled or has expired, and
-// drops it when it comes first. A delayed record is in no lane. It waits in the window, and is read
-// again when it is due. So is a released record.
+// drops it when it comes first. A delayed record waits in the window, and is read again when it is due.
+// So is a released record. Only the lane of an ordered key has them meanwhile.
 //
 //   - Need says which records the index has to learn, and Feed gives them to it.
 //   - Serve locks records for a fetch.

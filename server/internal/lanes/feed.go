@@ -1,6 +1,8 @@
 package lanes
 
 import (
+	"math"
+
 	"balsa/internal/priority"
 	"balsa/server/share"
 )
@@ -22,7 +24,7 @@ const (
 	InFlight
 	// Returned records were released, or their delay has ended.
 	Returned
-	// Unread records are new to the index. Feed needs their delays, and only those that the group wants.
+	// Unread records are new to the index. Feed needs their delays.
 	Unread
 	// Scouted records are Unread ones further ahead, of which the index keeps those with high priority.
 	// It scouts while it is full, and after a failover.
@@ -38,7 +40,7 @@ func (x *Index) Need(end share.Offset, now int64) Need {
 		r := x.unknown.first()
 		return Need{r.First, r.Last + 1, InFlight}
 	}
-	if !x.returned.empty() && x.returned.first().First < end { // a record that was handed over may not be written yet
+	if !x.returned.empty() && x.returned.first().First < end {
 		r := x.returned.first()
 		return Need{r.First, min(r.Last+1, end), Returned}
 	}
@@ -76,16 +78,22 @@ func (x *Index) mayScout() bool {
 	return !x.exceeds(Bounds{Lanes: b.Lanes + b.Lanes/4, Bytes: b.Bytes + b.Bytes/4, Runs: b.Runs + b.Runs/4}, x.scouted)
 }
 
-// advance passes the records that need not be read, because they do not wait.
+// advance moves the index past the records that need not be read, because they do not wait.
 func (x *Index) advance() {
-	x.keepOnly(&x.returned, func(r share.Run) bool { return r.State == share.Available && r.Until == 0 })
 	x.keepOnly(&x.unknown, func(r share.Run) bool { return r.State == share.Acquired })
-	if x.rules.Ordered && !x.unknown.empty() {
-		return // nothing would put such a record back into its lane if it is released
+	// An ordered group stays before records in flight until it has their keys. If one is released
+	// meanwhile, nothing else would put it into its lane.
+	if !x.rules.Ordered || x.unknown.empty() {
+		x.next = x.leader.NextAvailable(x.next, x.rules.Ordered)
 	}
-	x.next = x.leader.NextAvailable(x.next, x.rules.Ordered)
-	if x.scouted = max(x.scouted, x.next); x.scouted > x.next {
+	if x.scouted > x.next {
 		x.scouted = x.leader.NextAvailable(x.scouted, false)
+	} else {
+		x.scoutedFrom, x.scouted = x.next, x.next
+	}
+	x.keepOnly(&x.returned, func(r share.Run) bool { return r.State == share.Available && r.Until == 0 })
+	if !x.returned.empty() && x.returned.first().First >= x.scouted {
+		x.returned = offsets{} // they are read in their turn
 	}
 }
 
@@ -114,13 +122,14 @@ func (x *Index) Idle(below share.Offset, now int64) bool {
 }
 
 // Feed gives the index the batches that were read for a Need. They begin with the one that has
-// need.From, and have no gaps between them. The result has the delays of new records, and archives
+// need.From, and have no gaps between them. Records that the group's filter does not want are
+// marked, or left out if they lie beyond the window. The result has the delays of new records, and archives
 // offsets without a wanted record. Feed does nothing if the need has changed meanwhile.
 func (x *Index) Feed(need Need, batches []share.Batch, now int64) share.Change {
 	if len(batches) == 0 {
 		return share.Change{}
 	}
-	f := feeding{Index: x, kind: need.Kind, now: now}
+	f := feeding{Index: x, kind: need.Kind, now: now, lowestHigh: math.MaxInt64}
 	end := batches[len(batches)-1].Last + 1
 	switch x.advance(); need.Kind {
 	case InFlight:
@@ -145,12 +154,13 @@ func (x *Index) Feed(need Need, batches []share.Batch, now int64) share.Change {
 // feeding is the state of one Feed.
 type feeding struct {
 	*Index
-	kind    NeedKind
-	now     int64
-	run     share.Run // the last one that was looked up
-	known   bool      // run is set
-	delayed []share.Record
-	missing []share.Range // in the window
+	kind       NeedKind
+	now        int64
+	run        share.Run // the last one that was looked up
+	known      bool      // run is set
+	delayed    []share.Record
+	missing    []share.Range // in the window
+	lowestHigh share.Offset  // of the Returned records with high priority
 }
 
 // feedSet feeds the records of a set that the batches have, and takes them out of it.
@@ -225,21 +235,46 @@ func (f *feeding) alike(r share.Record, offsets share.Range) {
 	if f.run.State != share.Available {
 		return
 	}
+	if r.Unwanted && f.run.DeliveryCount == 0 {
+		f.hole(offsets.First, offsets.Last)
+		return
+	}
 	delayed := f.run.Until != 0
 	if f.kind != Returned && !delayed && f.run.DeliveryCount == 0 && r.DeliverAt > f.now {
 		f.delayed, delayed = append(f.delayed, r), true
 	}
-	switch {
-	case f.keepsOrder(r.Key) && f.kind == Returned: // unwatch has put it back, or it never left
-	case f.kind == Scouted && r.Priority != priority.High:
-	case !delayed || f.keepsOrder(r.Key):
+	if offsets = f.unlisted(r, offsets); offsets.First <= offsets.Last && (!delayed || f.keepsOrder(r.Key)) {
 		f.add(f.levelOf(r.Priority), r.Key, offsets, f.now)
 	}
+}
+
+// unlisted returns the part of the offsets that this Feed has to add to their lane. The others are there
+// already, or a later Feed adds them in their order. They are all like r.
+func (f *feeding) unlisted(r share.Record, offsets share.Range) share.Range {
+	high, none := r.Priority == priority.High && f.rules.Priorities, share.Range{Last: -1}
+	switch {
+	case f.kind == Scouted && !high:
+		return none
+	case f.kind == Unread && high && f.scoutedFrom <= r.Offset && r.Offset < f.scouted:
+		return none
+	case f.kind != Returned:
+	case f.keepsOrder(r.Key): // unwatch has put it back, or it never left
+		return none
+	case high:
+		offsets.Last = min(offsets.Last, f.scouted-1)
+		f.lowestHigh = min(f.lowestHigh, r.Offset)
+	default:
+		offsets.Last = min(offsets.Last, f.next-1)
+	}
+	return offsets
 }
 
 // done makes the decisions of a Feed.
 func (f *feeding) done() share.Change {
 	c := f.leader.Skip(f.missing)
+	if f.lowestHigh < f.leader.HighFrom() {
+		c, _ = c.Then(f.leader.SetHighFrom(f.lowestHigh))
+	}
 	if n := len(f.delayed); n > 0 {
 		c, _ = c.Then(f.leader.Skip(f.pass(f.delayed[n-1].Offset)))
 		c, _ = c.Then(f.leader.Delay(f.delayed))

@@ -15,8 +15,8 @@ type Rules struct {
 	Ordered    bool // the records of a key go out in order, to one member at a time
 	Limited    bool // keys have limits: see SetLimits
 	Priorities bool // records have priorities; not with Ordered
-	// Filtered says that Feed gets only the records that the group wants. The others cannot be told
-	// from them once they are in the window, so the index never looks ahead of what it has fed.
+	// Filtered says that the group does not want all records. The index then never scouts, because the
+	// window would count the unwanted records before the scouted ones as waiting.
 	Filtered bool
 }
 
@@ -55,20 +55,24 @@ type Index struct {
 	levels  [3]level // the most urgent first
 	turns   int64    // the last rank that a lane of a fair group got
 	fetches uint32   // the last Fetch.number
+	inHighs bool     // the last record that was delivered had high priority
 	lanes   int
 	bytes   int // that lanes need for their offsets
 	late    int // ranges in lanes that came out of order
 
-	next     share.Offset // the records below it were fed
-	scouted  share.Offset // those with high priority were fed up to here; at least next
-	returned offsets      // records that are available again, and in no lane yet
-	unwanted offsets      // fed, and to be archived when the window passes them
-	unknown  offsets      // records in flight whose keys were not fed yet
+	next share.Offset // the records below it were fed
+	// Those with high priority were also fed from scoutedFrom up to scouted, which is at least next.
+	scoutedFrom, scouted share.Offset
+
+	returned offsets // records that are available again, and in no lane yet
+	unwanted offsets // fed, and to be archived when the window passes them
+	unknown  offsets // records in flight whose keys were not fed yet
 
 	limits   limits
 	inFlight map[uint64]int32       // by key
 	watched  *btree.BTreeG[watched] // records whose next change may open a lane
 	alarms   heap[alarm]
+	gone     *share.Range // has all records that were given up since the last Tidy; nil: none
 }
 
 // level has the lanes of one priority.
@@ -108,7 +112,7 @@ func New(leader *share.Leader, rules Rules, bounds Bounds) *Index {
 		}
 	}
 	if rules.Priorities && !rules.Filtered {
-		x.scouted = leader.HighFrom()
+		x.scoutedFrom, x.scouted = leader.HighFrom(), leader.HighFrom()
 	}
 	if rules.countsInFlight() {
 		x.inFlight, x.watched = map[uint64]int32{}, btree.NewG(16, func(a, b watched) bool { return a.offset < b.offset })
@@ -249,8 +253,23 @@ func (x *Index) exceeds(b Bounds, from share.Offset) bool {
 // Scattered says whether the host should make a new Index, which needs less memory.
 func (x *Index) Scattered() bool { return x.late+x.returned.lateRanges() > x.bounds.Late }
 
-// Sweep settles all lanes. Call it now and then while the index is Full: the records of a held lane
-// may have expired.
+// Tidy drops the first records of held lanes if they have expired or were cancelled. Nothing else would
+// before their lanes open. Call it now and then.
+func (x *Index) Tidy(now int64) {
+	gone := x.gone
+	if x.gone = nil; gone == nil {
+		return
+	}
+	for i := range x.levels {
+		for _, l := range x.levels[i].lanes {
+			if first := l.first().First; l.held != notHeld && gone.First <= first && first <= gone.Last {
+				x.settle(&x.levels[i], l, now)
+			}
+		}
+	}
+}
+
+// Sweep settles all lanes, after their limits or charges have changed.
 func (x *Index) Sweep(now int64) {
 	for i := range x.levels {
 		for _, l := range x.levels[i].lanes {

@@ -65,6 +65,10 @@ func (x *Index) holdOf(l *lane, first share.Run, now int64) hold {
 	return held
 }
 
+// chargesPause is how long keys wait beyond the end of the oldest charge, at Bounds.Charges. Otherwise
+// each charge that ends would wake them all.
+const chargesPause = 1000
+
 // room returns how many more records of a key its limits allow. If none, held says why, and until
 // when the rate allows one.
 func (x *Index) room(key uint64, now int64) (n int, held hold, until int64) {
@@ -82,7 +86,7 @@ func (x *Index) room(key uint64, now int64) (n int, held hold, until int64) {
 		return 0, byRate, until
 	}
 	if charges, first := x.leader.Charges(); charges >= x.bounds.Charges {
-		return 0, byRate, max(first, now) + 1
+		return 0, byRate, max(first, now) + chargesPause
 	}
 	return min(n, left), notHeld, 0
 }
@@ -133,6 +137,12 @@ func (x *Index) Follow(c share.Change, now int64) {
 func (x *Index) unwatch(r share.Run, now int64) {
 	if x.watched == nil {
 		return
+	}
+	if r.State == share.Archived || r.State == share.Archiving {
+		if x.gone == nil {
+			x.gone = &share.Range{First: r.First, Last: r.Last}
+		}
+		x.gone.First, x.gone.Last = min(x.gone.First, r.First), max(x.gone.Last, r.Last)
 	}
 	var found []watched
 	x.watched.AscendRange(watched{offset: r.First}, watched{offset: r.Last + 1}, func(w watched) bool {

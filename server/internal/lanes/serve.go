@@ -123,7 +123,7 @@ type turn struct {
 func (s *serving) serve(from Source) (Outcome, share.Range) {
 	f := s.fetch
 	for !s.taking.Stopped() {
-		// Then only records of the same batch may follow.
+		// A fetch that is filled, or has isolated records, takes only more records of the same batch.
 		closing := f.taken >= f.Max || s.taking.Isolating()
 		t, ok := s.nextTurn()
 		if !ok && closing {
@@ -156,17 +156,7 @@ func (s *serving) nextTurn() (t turn, ok bool) {
 	if next, ok := s.continued(); ok {
 		return next, true
 	}
-	for i := range s.levels {
-		v := &s.levels[i]
-		switch l := s.front(v, s.now); {
-		case l == nil:
-			v.passed = 0
-		case t.lane == nil:
-			t = turn{v, l, math.MaxInt32}
-		case v.passed >= urgentPerTurn && t.n == math.MaxInt32:
-			t = turn{v, l, v.passed / urgentPerTurn}
-		}
-	}
+	t = s.levelTurn()
 	if t.lane == nil {
 		return t, false
 	}
@@ -180,6 +170,26 @@ func (s *serving) nextTurn() (t turn, ok bool) {
 		t.n = min(t.n, room)
 	}
 	return t, true
+}
+
+// levelTurn returns the turn of the most urgent level with an open lane, unless a less urgent one has
+// been passed too often. That never delays the first of some records with high priority.
+func (s *serving) levelTurn() (t turn) {
+	for i := range s.levels {
+		v := &s.levels[i]
+		switch l := s.front(v, s.now); {
+		case len(v.lanes) == 0:
+			v.passed = 0
+		case l == nil:
+		case t.lane == nil && i == 0 && !s.inHighs:
+			return turn{v, l, math.MaxInt32}
+		case t.lane == nil:
+			t = turn{v, l, math.MaxInt32}
+		case v.passed >= urgentPerTurn:
+			return turn{v, l, min(v.passed, max(s.fetch.Max, urgentPerTurn)) / urgentPerTurn}
+		}
+	}
+	return t
 }
 
 // share returns how many records one of so many keys gets in a turn.
@@ -235,9 +245,13 @@ func (s *serving) lock(v *level, b *share.Batch, r share.Range) (next share.Offs
 		return next, 0
 	}
 	s.fetch.taken += n
-	v.passed = max(v.passed-n*urgentPerTurn, 0)
+	s.inHighs = v == &s.levels[0]
+	// A level is owed no more than its part of one fetch.
+	v.passed = max(min(v.passed, max(s.fetch.Max, urgentPerTurn))-n*urgentPerTurn, 0)
 	for i := len(s.levels) - 1; &s.levels[i] != v; i-- {
-		s.levels[i].passed += n
+		if lower := &s.levels[i]; len(lower.lanes) > 0 {
+			lower.passed += n
+		}
 	}
 	return next, n
 }
