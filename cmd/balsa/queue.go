@@ -4,9 +4,11 @@ import (
 	"context"
 	"errors"
 	"fmt"
+	"regexp"
 	"strings"
 	"time"
 
+	"github.com/twmb/franz-go/pkg/kerr"
 	"github.com/twmb/franz-go/pkg/kgo"
 
 	"balsa/cmd/balsa/internal/connect"
@@ -89,6 +91,10 @@ func (q *queueClient) explain(ctx context.Context, err error) error {
 	return err
 }
 
+// unknownToBrokers matches the answer of an older controller to the configs of --fair, --per-key, --rate
+// and --unique.
+var unknownToBrokers = regexp.MustCompile(`config name: (share\.fair|share\.key\.|queue\.deduplication\.until)`)
+
 const notHeldHint = "it is delivered again, or done; `balsa queue receive --visibility` and `balsa queue extend` give more time"
 
 // queueHint returns the remedy of an error of package queue, or "" if there is none.
@@ -120,6 +126,9 @@ func queueHint(err error) string {
 	}
 	if _, ok := errors.AsType[*queue.LevelError](err); ok {
 		return "upgrade all nodes, and then run this once as a user who may alter the cluster"
+	}
+	if errors.Is(err, kerr.InvalidConfig) && unknownToBrokers.MatchString(err.Error()) {
+		return "some brokers do not know this setting; it works when all nodes have this release"
 	}
 	if errors.Is(err, queue.ErrNotHeld) {
 		return notHeldHint
