@@ -212,7 +212,10 @@ func (v *visit) settle(a *action, at queue.Place, o queue.RedriveOptions) error 
 	case report.Truncated > 0:
 		return &plainError{http.StatusConflict, "This dead letter has lost its key and value", "They were too large for the dead-letter topic. Edit it, or delete it."}
 	default:
-		return &plainError{http.StatusConflict, "This message is not there any more, or it is in flight", "Look at the list again."}
+		return &plainError{
+			http.StatusConflict, "This message is not there any more, or it is in flight",
+			"Look at the list again. A message that is delayed, or held back by a limit, can only be cancelled.",
+		}
 	}
 	redirect(v.w, v.r, a.Back())
 	return nil
