@@ -50,6 +50,9 @@ func (s *Schedule) definition() schedule.Definition {
 
 // Validate returns an error that names the first mistake in the schedule. It asks no broker.
 func (s *Schedule) Validate() error {
+	if s.Queue == "" {
+		return errors.New("the schedule names no queue")
+	}
 	d := s.definition()
 	return cmp.Or(schedule.CheckName(s.Name), d.Check())
 }
@@ -121,8 +124,11 @@ func (q *Queues) changeSchedule(ctx context.Context, queue, name, value string) 
 // alterSchedule sets the config of a schedule. An empty value removes it.
 func (q *Queues) alterSchedule(ctx context.Context, queue, name, value string) error {
 	err := q.alterConfigs(ctx, kmsg.ConfigResourceTypeGroupConfig, queue, map[string]string{schedule.ConfigPrefix + name: value}, false)
-	if errors.Is(err, kerr.InvalidConfig) && strings.Contains(err.Error(), "Unknown group config name") {
-		err = &explained.Error{Err: kerr.UnsupportedVersion, Text: "The brokers do not know schedules. Upgrade all of them."}
+	switch {
+	case errors.Is(err, kerr.InvalidConfig) && strings.Contains(err.Error(), "Unknown group config name"):
+		err = &explained.Error{Err: kerr.UnsupportedVersion, Text: "a broker does not know schedules: they need a release with schedules on all brokers"}
+	case errors.Is(err, kerr.UnsupportedVersion): // the controller's reason is lost if a broker forwards the request
+		err = &explained.Error{Err: err, Text: "a broker does not know schedules, or is down and cannot say so: the controller's log names it"}
 	}
 	if err != nil {
 		return fmt.Errorf("schedule %s of queue %s: %w", name, queue, err)
@@ -152,6 +158,9 @@ func (q *Queues) RunSchedule(ctx context.Context, queue, name string) (*kgo.Reco
 
 // Schedule returns one schedule. Errors: ErrNoSchedule, and those of Schedules.
 func (q *Queues) Schedule(ctx context.Context, queue, name string) (Schedule, error) {
+	if queue == "" { // Schedules would look at all
+		return Schedule{}, &NotFoundError{queue}
+	}
 	all, err := q.Schedules(ctx, queue)
 	if err != nil {
 		return Schedule{}, err
