@@ -1,14 +1,21 @@
 package partition
 
 import (
+	"bytes"
+	"encoding/binary"
 	"errors"
 	"testing"
 	"time"
 
 	"github.com/twmb/franz-go/pkg/kerr"
 
+	"balsa/internal/archive/catalog"
 	"balsa/internal/schedule"
+	"balsa/log"
 	"balsa/log/batch"
+	"balsa/log/vfs"
+	"balsa/raft"
+	"balsa/server/cluster"
 )
 
 func (f *fixture) sendTick(producer int64, minute int64) error {
@@ -62,5 +69,29 @@ func TestLastTickLastsAsLongAsItsSchedule(t *testing.T) {
 		if last, _ := p.LastTick(deleted); kept.IsZero() || last.IsZero() != step.forgotten {
 			t.Errorf("after %d rounds: %v of the schedule, %v of the deleted one", step.rounds, kept, last)
 		}
+	}
+}
+
+// A restore forgets the producers of the backup, but not the ticks that it has.
+func TestRebuildKeepsTheLastTick(t *testing.T) {
+	options := log.Options{FS: vfs.NewMem()}
+	r, err := NewRebuild("/log", options, cluster.TopicConfig{SegmentBytes: 1 << 20})
+	if err != nil {
+		t.Fatal(err)
+	}
+	producer := schedule.Producer("nightly", 1)
+	tick := records(t, producer, 0, 100, "build")
+	tick.Stamp(0, 1)
+	origin := &Origin{Catalog: new(catalog.Catalog), Voters: []raft.NodeID{1}}
+	if err := errors.Join(r.Begin(1, 0, 1), r.Append([]batch.Batch{tick}), r.Finish(t.Context(), origin), r.Close()); err != nil {
+		t.Fatal(err)
+	}
+	plog, checkpoint, err := log.Open("/log", options)
+	if err != nil {
+		t.Fatal(err)
+	}
+	defer plog.Close()
+	if !bytes.Contains(checkpoint.State, binary.AppendVarint(nil, producer)) {
+		t.Error("the restored state lacks the schedule")
 	}
 }

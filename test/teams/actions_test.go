@@ -37,6 +37,7 @@ func actions() []action {
 		{"reject what a queue of its own has", (*pair).rejectOwn},
 		{"move messages", (*pair).move},
 		{"add a topic to a group of team B", (*pair).extend},
+		{"schedule messages", (*pair).schedule},
 	}
 }
 

@@ -139,6 +139,7 @@ func (p *pair) round(phase string) {
 	p.administer()
 	p.checkTeamB()
 	p.checkTeamA()
+	p.checkSchedules()
 }
 
 func must(t *testing.T, err error) {
