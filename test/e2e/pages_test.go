@@ -39,6 +39,12 @@ func TestFirstPages(t *testing.T) {
 	tell(t, steps, nil)
 }
 
+func TestSchedulesPage(t *testing.T) {
+	t.Parallel()
+	steps := []step{{"scripts/cluster.sh up --nodes 1", "..."}, {"export BALSA_BROKERS=localhost:9092", ""}}
+	tell(t, append(steps, stepsOf(t, readPage(t, "docs/schedules.md"))...), []mask{{regexp.MustCompile(`[\d-]{10} (03:00:00) \+0[12]:00 \(.*\)`), "$1"}})
+}
+
 // Leaders and replicas are placed differently in each run, so numbers are not compared, except in
 // lines of one word.
 func TestClusterPage(t *testing.T) {
