@@ -67,9 +67,9 @@ func TestSchedulesOfABroker(t *testing.T) {
 				t.Fatal(err)
 			}
 		}
-		want := func(minute time.Duration, ticks string) {
+		want := func(minute int, ticks string) {
 			t.Helper()
-			time.Sleep(time.Until(begin.Add(minute*time.Minute + 10*time.Second)))
+			time.Sleep(time.Until(begin.Add(time.Duration(minute)*time.Minute + 10*time.Second)))
 			messages, err := r.queues("root").Receive(ctx, "jobs", queue.ReceiveOptions{Max: 100, Wait: time.Second})
 			must(err)
 			var ids []string

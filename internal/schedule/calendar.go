@@ -60,7 +60,7 @@ func parseLine(line string) (*cron.SpecSchedule, error) {
 	case fields != 5 && !strings.HasPrefix(line, "@"):
 		return nil, fmt.Errorf("it has %d fields, not 5: %s", fields, want)
 	}
-	parsed, err := cron.NewParser(cronFields).WithMaxSearchYears(searchYears).Parse(line)
+	parsed, err := cron.MustNewParser(cronFields).WithMaxSearchYears(searchYears).Parse(line)
 	if err != nil {
 		return nil, fmt.Errorf("%.120s: %s", err.Error(), want)
 	}

@@ -120,8 +120,10 @@ func TestMissedTicks(t *testing.T) {
 }
 
 func TestMistakesAreNamed(t *testing.T) {
-	for _, line := range []string{"", "0 3 * *", "0 0 3 * * *", "61 3 * * *", "0 3 * * funday", "*/0 * * * *", "0 0 30 2 *", "@every 5m", "@often",
-		"@manual", "TZ=UTC 0 3 * *"} {
+	for _, line := range []string{
+		"", "0 3 * *", "0 0 3 * * *", "61 3 * * *", "0 3 * * funday", "*/0 * * * *", "0 0 30 2 *", "@every 5m", "@often",
+		"@manual", "TZ=UTC 0 3 * *",
+	} {
 		if _, err := NewCalendar(line, ""); err == nil || !strings.Contains(err.Error(), `cron line "`+line+`"`) {
 			t.Errorf("%q: %v", line, err)
 		}

@@ -115,7 +115,8 @@ func (p *pair) describeB() map[string]string {
 	for _, name := range []string{pay, payDead, brief, idle} {
 		settings, err := p.queues.Settings(p.ctx, p.b+name)
 		groups, described := p.queues.Describe(p.ctx, p.b+name)
-		maps.DeleteFunc(settings.Group, func(config, _ string) bool { return strings.HasPrefix(config, "share.schedule.") }) // see checkSchedules
+		// checkSchedules looks at these.
+		maps.DeleteFunc(settings.Group, func(config, _ string) bool { return strings.HasPrefix(config, "share.schedule.") })
 		if name == idle { // it has no group
 			settings.Group = nil
 		}
