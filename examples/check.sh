@@ -77,6 +77,8 @@ order_ids() { awk -v field="$2" '{ print $field }' "$1" | sort -n | xargs; }
 
 cluster up --nodes 1 --sqs --base-port "$port" >/dev/null 2>&1
 "$here/setup.sh" >/dev/null
+"$here/nightly.sh" >/dev/null
+"$python" "$here/python/labels.py" order
 
 # Twenty orders of 100 to 2000 cents. The checkout of order 5 dies, and its customer clicks again.
 customers=(ada grace linus) items=(lamp chair)
@@ -117,4 +119,11 @@ expect "payment: each order is charged once" "$(query payment.db 'SELECT * FROM 
 expect "stock, upsert: 22 messages reserve 20 items" "$(wc -l <stock.out | xargs) $(query stock.db 'SELECT item, count(*) FROM reservations GROUP BY 1')" \
 	"22 ('chair', 10) ('lamp', 10)"
 expect "invoices, replay from offset 0: 20 invoices over 21000 cents" "$(awk '{ sum += $4 } END { print NR, sum }' invoices/*.txt)" "20 21000"
+
+"$python" "$here/python/labels.py" print >labels.out
+expect "labels, fair turns: ada and grace are among the first 3 of 202" "$(head -n 3 labels.out | sort | xargs) $(wc -l <labels.out | xargs)" \
+	"label 1 for ada label 1 for grace label 1 for wholesaler 202"
+expect "nightly: the schedule has outlived kill -9 of the server" "$(balsa schedule list | grep -c '^nightly .* Europe/Berlin .*03:00')" 1
+balsa schedule run nightly >/dev/null
+expect "nightly: a run sends its message" "$(balsa queue receive reports --wait 20s --format '%v\n' --ack)" "sales report"
 exit $failed

@@ -6,8 +6,12 @@ import signal
 import sys
 from collections.abc import Callable, Iterator
 from dataclasses import dataclass
+from typing import TYPE_CHECKING
 
 import boto3
+
+if TYPE_CHECKING:
+    from types_boto3_sqs import SQSClient
 
 
 @dataclass
@@ -18,9 +22,8 @@ class Order:
     cents: int
 
 
-def receive(queue: str) -> Iterator[tuple[Order, Callable[[], None]]]:
-    """Yields each order of a queue, with a function that deletes its message."""
-    sqs = boto3.client(
+def connect() -> "SQSClient":
+    return boto3.client(
         "sqs",
         endpoint_url=os.environ.get("AWS_ENDPOINT_URL_SQS", "http://localhost:9324"),
         region_name="eu",
@@ -28,6 +31,11 @@ def receive(queue: str) -> Iterator[tuple[Order, Callable[[], None]]]:
         aws_access_key_id=os.environ.get("AWS_ACCESS_KEY_ID", "-"),
         aws_secret_access_key=os.environ.get("AWS_SECRET_ACCESS_KEY", "-"),
     )
+
+
+def receive(queue: str) -> Iterator[tuple[Order, Callable[[], None]]]:
+    """Yields each order of a queue, with a function that deletes its message."""
+    sqs = connect()
     url = sqs.get_queue_url(QueueName=queue)["QueueUrl"]
     while True:
         for message in sqs.receive_message(QueueUrl=url, WaitTimeSeconds=20).get("Messages", []):
