@@ -63,6 +63,12 @@ func Memory(pids ...int) (int64, error) {
 	return total, nil
 }
 
+// PeakMemory returns the most resident memory that a process has had, in bytes.
+func PeakMemory(pid int) (int64, error) {
+	kib, err := proc.Field(pid, "status", "VmHWM")
+	return kib << 10, err
+}
+
 // IO has the bytes that a process has read and written.
 type IO struct {
 	ReadCalls  int64 // bytes that read system calls returned, from the page cache, the disk or a socket (rchar)

@@ -23,8 +23,8 @@ import (
 var (
 	spread   = flag.Int("spread", 100, "workers of TestSpread, on one partition")
 	inFlight = flag.Int("in-flight", 100_000, "messages in flight at once in TestInFlight")
-	waiting  = flag.Int("waiting", 1_000_000, "messages waiting in TestWaiting, at first")
-	times    = flag.Int("waiting-times", 10, "times as many messages wait later")
+	waiting  = flag.Int("waiting", 1_000_000, "messages waiting in TestWaiting, at first; low messages in TestBacklogOfLowPriority")
+	times    = flag.Int("waiting-times", 10, "times as many messages wait later, and in the other TestBacklog tests")
 )
 
 // fill writes n messages of 100 bytes, evenly over the partitions.
