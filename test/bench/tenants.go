@@ -139,9 +139,8 @@ func (r *tenantRun) start(prefix []string, role string, numbers ...int) (*harnes
 func (r *tenantRun) measure(ctx context.Context) ([]*phase, error) {
 	defer func() {
 		for _, p := range r.roles {
-			// Celery ends its worker processes at this signal.
-			if p.Running() && p.Signal(syscall.SIGQUIT) == nil {
-				_ = p.Stop(3 * time.Second)
+			if p.Running() {
+				_ = syscall.Kill(-p.PID(), syscall.SIGKILL) // its group has Celery's worker processes as well
 			}
 		}
 	}()
