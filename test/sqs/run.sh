@@ -78,9 +78,16 @@ run() {
   timeout -k 5 $client_timeout "${@:2}" "${urls[@]}" 2>"$tmp/stderr" | grep --line-buffered -E '^(PASS|FAIL) ' | tee "$tmp/lines"
   code=${PIPESTATUS[0]}
   cat "$tmp/lines" >>"$tmp/results"
-  ((code)) || return
+  ((code)) || return 0
   tail -20 "$tmp/stderr" >&2
   grep -q '^FAIL ' "$tmp/lines" || echo "FAIL $1: ended with status $code" | tee -a "$tmp/results"
+}
+
+# fair CLIENT checks that quiet tenants pass a noisy one.
+fair() {
+  local python=$here/python/.venv/current/bin/python
+  [[ $1 != node ]] || python=python3 # it only starts the client
+  run "$1" "$python" -B "$here/python/fair.py" "$1"
 }
 
 run_client() {
@@ -91,6 +98,7 @@ run_client() {
     run "$1" "$python/current/bin/python" -B "$here/python/check.py"
     run "$1" "$python/current/bin/python" -B "$here/python/day.py"
     run "$1" "$python/current/bin/python" -B "$here/python/fifo.py"
+    fair boto3
     ;;
   boto3-query) # the protocol of SDKs from before November 2023
     prepare python3 python_venv query || return
@@ -98,12 +106,12 @@ run_client() {
     run "$1" "$python/query/bin/python" -B "$here/python/day.py"
     CLUSTER='' run "$1" "$python/query/bin/python" -B "$here/python/fifo.py"
     ;;
-  node) prepare node node_modules && run "$1" node "$here/node/day.mjs" ;;
+  node) prepare node node_modules && run "$1" node "$here/node/day.mjs" && prepare python3 true && fair node ;;
   java)
     prepare mvn java_classes &&
       run "$1" java -Xmx256m -XX:+UseSerialGC -XX:TieredStopAtLevel=1 -cp "$here/java/target/classes:$here/java/target/libs/*" balsa.Day
     ;;
-  celery) prepare python3 python_venv current && run "$1" "$python/current/bin/python" -B "$here/python/jobs.py" ;;
+  celery) prepare python3 python_venv current && run "$1" "$python/current/bin/python" -B "$here/python/jobs.py" && fair celery ;;
   keys) # has a cluster of its own, with users
     prepare python3 python_venv current && run "$1" "$here/keys.sh" "$python/current/bin/python" "$((base_port + 400))"
     ;;
