@@ -19,6 +19,7 @@ import (
 // their state: they may be in flight, or delayed. It locks nothing. An empty group is the one with
 // the queue's name, which also has messages of the queue's subscriptions.
 //
+// Peek stops at State.KnownEnd, so it may return no more than 10,000 messages of a partition.
 // Kafka's brokers tell only the start offset of a group; with them the result may have messages
 // behind it that are done.
 func (q *Queues) Peek(ctx context.Context, queue, group string, limit int) ([]*kgo.Record, error) {
@@ -56,6 +57,7 @@ func (q *Queues) peekTopic(ctx context.Context, topic, group string, limit int) 
 	}
 	var records []*kgo.Record
 	for partition, p := range partitions {
+		p.end = min(p.end, p.known)
 		found, err := q.read(ctx, t, partition, p, limit)
 		if err != nil {
 			return nil, fmt.Errorf("read %s/%d: %w", topic, partition, err)
@@ -83,7 +85,7 @@ func (q *Queues) read(ctx context.Context, t topic, partition int32, p *undecide
 
 // readEach is read, but calls f with each message instead of keeping it. An error of f ends it.
 func (q *Queues) readEach(ctx context.Context, t topic, partition int32, p *undecided, limit int, f func(*kgo.Record) error) error {
-	for at, end := p.from, p.after(limit); at < end; {
+	for at, end := p.next(p.from), p.after(limit); at < end; {
 		fetched, err := q.fetch(ctx, t, partition, at, peekBytes)
 		if errors.Is(err, kerr.OffsetOutOfRange) && fetched.LogStartOffset > at {
 			at = fetched.LogStartOffset // the messages before it were deleted meanwhile
@@ -109,7 +111,7 @@ func (q *Queues) readEach(ctx context.Context, t topic, partition int32, p *unde
 		if next <= at {
 			break
 		}
-		at = next
+		at = p.next(next)
 	}
 	return nil
 }
@@ -134,14 +136,29 @@ func sortByAge(records []*kgo.Record) {
 // undecided is the range of a partition that has the messages that are not done for a group.
 type undecided struct {
 	from, end int64
+	known     int64                  // see State.KnownEnd
 	decided   []protocol.OffsetRange // messages in the range that are done; ascending
 }
 
 func (u *undecided) isDecided(offset int64) bool { return contains(u.decided, offset) }
 
+// next returns the first offset from this one on that is not done. Millions may be done behind one
+// delayed message, too many to read.
+func (u *undecided) next(offset int64) int64 {
+	if i, found := findRange(u.decided, offset); found {
+		return u.decided[i].Last + 1
+	}
+	return offset
+}
+
 // contains says whether an offset is in one of the ranges, which are ascending.
 func contains(ranges []protocol.OffsetRange, offset int64) bool {
-	_, found := slices.BinarySearchFunc(ranges, offset, func(r protocol.OffsetRange, offset int64) int {
+	_, found := findRange(ranges, offset)
+	return found
+}
+
+func findRange(ranges []protocol.OffsetRange, offset int64) (index int, found bool) {
+	return slices.BinarySearchFunc(ranges, offset, func(r protocol.OffsetRange, offset int64) int {
 		switch {
 		case r.Last < offset:
 			return -1
@@ -150,7 +167,6 @@ func contains(ranges []protocol.OffsetRange, offset int64) bool {
 		}
 		return 0
 	})
-	return found
 }
 
 // after returns the offset behind the first limit messages that are not done, or the end.
@@ -186,7 +202,7 @@ func (q *Queues) undecided(ctx context.Context, t topic, group string) (map[int3
 	all := map[int32]*undecided{}
 	for _, p := range stored {
 		state := states[t.name][p.Partition] // zero if the group does not read the partition yet
-		all[p.Partition] = &undecided{from: max(p.Start, state.Start), end: p.End, decided: state.Decided}
+		all[p.Partition] = &undecided{from: max(p.Start, state.Start), end: p.End, known: state.KnownEnd(), decided: state.Decided}
 	}
 	return all, nil
 }

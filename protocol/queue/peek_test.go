@@ -28,6 +28,15 @@ func TestUndecided(t *testing.T) {
 	}
 }
 
+func TestPeekJumpsOverDoneMessages(t *testing.T) {
+	u := undecided{decided: []protocol.OffsetRange{{First: 1, Last: 9_000_000}}}
+	for offset, want := range map[int64]int64{0: 0, 1: 9_000_001, 500: 9_000_001, 9_000_001: 9_000_001} {
+		if got := u.next(offset); got != want {
+			t.Errorf("after %d it reads on at %d, want %d", offset, got, want)
+		}
+	}
+}
+
 // The next message is the one with the lowest offset, even if the producers' clocks were wrong.
 func TestPeekOrder(t *testing.T) {
 	var records []*kgo.Record

@@ -241,6 +241,12 @@ func (v *visit) undone(topic, group string) (source, error) {
 		state := states[topic][record.Partition]
 		return !state.Done(record.Offset)
 	}
+	from.note = func(record *kgo.Record) string {
+		if state := states[topic][record.Partition]; record.Offset >= state.KnownEnd() {
+			return "may be done"
+		}
+		return ""
+	}
 	return from, nil
 }
 
