@@ -27,7 +27,7 @@ type queueCancelCmd struct {
 // Help is shown below the flags.
 func (c *queueCancelCmd) Help() string {
 	return `A message can be cancelled while it waits, but not while a worker has it. No group gets it afterwards, and it does not
-become a dead letter. ` + "`balsa queue send --ids` and `balsa queue peek`" + ` show the ids.
+become a dead letter. ` + "`balsa queue send --ids` and `balsa queue peek --ids`" + ` show the ids.
 
 Examples:
   balsa queue cancel mail/0@17
@@ -96,12 +96,13 @@ func (c *queueCancelCmd) parse(words []string) (ids []queue.ID, messageIDs []str
 	for _, word := range words {
 		id, err := queue.ParseID(word)
 		switch _, isUUID := messageid.Parse(word); {
+		case word == "ID" && slices.Contains(c.IDs, "-"): // the header of `balsa queue peek --ids`
 		case isUUID && c.Queue == "":
 			return nil, nil, exit.Usagef("name its queue with --queue", "%s is a MessageId of SQS", word)
 		case isUUID:
 			messageIDs = append(messageIDs, word)
 		case err != nil:
-			return nil, nil, exit.Usagef("`balsa queue peek` shows the ids of waiting messages", "%w", err)
+			return nil, nil, exit.Usagef("`balsa queue peek --ids` shows the ids of waiting messages", "%w", err)
 		case c.Queue != "" && id.Queue != c.Queue:
 			return nil, nil, exit.Usagef("", "%s is no message of queue %s", id, c.Queue)
 		default:

@@ -3,8 +3,13 @@ package main
 import (
 	"net/url"
 	"regexp"
+	"slices"
 	"strings"
 	"testing"
+
+	"github.com/twmb/franz-go/pkg/kgo"
+
+	"balsa/protocol/queue"
 )
 
 func TestQueueLimitAndCancel(t *testing.T) {
@@ -17,6 +22,7 @@ func TestQueueLimitAndCancel(t *testing.T) {
 	s.run("", "queue", "limit", "jobs", "--key", "a\nb", "--reset")
 	s.run("", "queue", "limit", "jobs", "-o", "json")
 	s.run("", "queue", "limit", "jobs", "--key", "", "--per-key", "1")
+	s.run("", "queue", "limit", "jobs", "--key", "acme ", "--per-key", "0")
 	s.run("", "queue", "limit", "jobs", "--per-key", "many")
 	s.run("", "queue", "limit", "jobs", "--group", "nobody", "--per-key", "1")
 	s.run("", "queue", "limit", "jbos")
@@ -30,6 +36,47 @@ func TestQueueLimitAndCancel(t *testing.T) {
 	s.run("", "queue", "cancel", "5f0c1b1e-7a43-8c11-9d27-0b6f3c1e2a90")
 	s.run("", "queue", "cancel", "5f0c1b1e-7a43-8c11-9d27-0b6f3c1e2a90", "--queue", "jobs")
 	golden(t, "queue-jobs", s.text.String())
+	if _, stderr, _ := s.balsa("", "queue", "limit", "jobs", "--key", "\xff", "--per-key", "0"); !strings.Contains(stderr, "is not UTF-8") {
+		t.Errorf("a binary key got %q", stderr)
+	}
+}
+
+// The id of a repeated message is that of its original, also in the middle of a batch.
+func TestIDsOfRepeatedMessages(t *testing.T) {
+	k := newBalsa(t)
+	k.must("", "queue", "create", "jobs", "-p", "1", "--unique", "--deduplicate", "content")
+	k.must("", "queue", "send", "jobs", "a", "b", "c")
+	if got, want := k.must("a\nb\n", "queue", "send", "jobs", "--ids", "c", "-"), "jobs/0@2  c\njobs/0@0  a\njobs/0@1  b\n"; got != want {
+		t.Errorf("got\n%swant\n%s", got, want)
+	}
+	k.must(k.must("", "queue", "peek", "jobs", "--ids"), "queue", "cancel", "-")
+	if left := k.must("", "queue", "peek", "jobs"); left != "" {
+		t.Errorf("these were not cancelled:\n%s", left)
+	}
+}
+
+// Brokers tell only the first 10,000 ranges of messages that are done.
+func TestManyMessagesAreDoneOutOfOrder(t *testing.T) {
+	const pairs = 10_005
+	d := openDoors(t)
+	d.must("", "queue", "create", "jobs", "-p", "1", "--max-in-flight", "20000")
+	d.must("", "queue", "limit", "jobs", "--key", "paused", "--per-key", "0")
+	d.must(strings.Repeat("paused:waits\nfree:finished\n", pairs), "queue", "send", "jobs", "--key-separator", ":")
+	for left := pairs; left > 0; {
+		left -= strings.Count(d.must("", "queue", "receive", "jobs", "--max", "10000", "--ack", "--format", `%v\n`), "\n")
+	}
+	client, err := kgo.NewClient(kgo.SeedBrokers(d.brokers))
+	if err != nil {
+		t.Fatal(err)
+	}
+	defer client.Close()
+	records, err := queue.New(client).Peek(t.Context(), "jobs", "", pairs)
+	if err != nil || len(records) < 10_000 || slices.ContainsFunc(records, func(r *kgo.Record) bool { return string(r.Value) != "waits" }) {
+		t.Errorf("Peek returned %d messages and %v, want 10,000 or more, and none that is done", len(records), err)
+	}
+	if page := d.page("/queues/jobs?find=finished", nil); strings.Count(page, "may be done") != pairs-10_000 {
+		t.Errorf("the console shows messages that are done as waiting:\n%s", page)
+	}
 }
 
 func TestConsoleSetsLimitsAndCancels(t *testing.T) {

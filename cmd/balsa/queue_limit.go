@@ -4,6 +4,9 @@ import (
 	"context"
 	"fmt"
 	"slices"
+	"strconv"
+	"strings"
+	"unicode/utf8"
 
 	"balsa/cmd/balsa/internal/connect"
 	"balsa/cmd/balsa/internal/exit"
@@ -61,6 +64,8 @@ func (c *queueLimitCmd) Run(ctx context.Context, std *stdio.Streams) error {
 		return err
 	case c.Key != nil && key == "": // a script's empty variable must not change the limit of all keys
 		return exit.Usagef("leave it out for the limit of all keys", "--key is empty")
+	case strings.ContainsRune(key, utf8.RuneError): // the parser of flags puts it in place of invalid bytes
+		return exit.Usagef("only keys that are text can have an exception", "--key %.60q is not UTF-8", key)
 	case c.Reset && sets:
 		return exit.Usagef("", "--reset excludes --per-key and --rate")
 	}
@@ -90,14 +95,22 @@ func (c *queueLimitCmd) print(std *stdio.Streams, limits []queue.Limit) error {
 	}
 	g := show.NewGrid("group", "key", "in flight", "rate")
 	for _, l := range limits {
-		key := "(each)"
-		if l.Key != "" {
-			key = cell([]byte(l.Key))
-		}
-		g.Add(l.Group, key, l.PerKey, l.Rate)
+		g.Add(l.Group, keyCell(l.Key), l.PerKey, l.Rate)
 	}
 	if err := g.Write(std.Out); err != nil {
 		return fmt.Errorf("write output: %w", err)
 	}
 	return nil
+}
+
+// keyCell returns the key of a limit for a table. It quotes a key that could be taken for another one.
+func keyCell(key string) string {
+	const each = "(each)"
+	switch {
+	case key == "":
+		return each
+	case key == each, key != strings.TrimSpace(key):
+		return strconv.Quote(key)
+	}
+	return cell([]byte(key))
 }

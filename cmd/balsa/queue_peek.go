@@ -21,19 +21,22 @@ type queuePeekCmd struct {
 	Name   string `arg:"" help:"Queue to look into."`
 	Group  string `short:"g" placeholder:"NAME" help:"Group whose messages to show (default: the one with the queue's name)."`
 	Max    int    `short:"n" default:"10" placeholder:"N" help:"Show the oldest N messages (default ${default})."`
+	IDs    bool   `name:"ids" help:"Begin each line with the id of its message, for queue cancel."`
 	Output string `short:"o" enum:"table,json" default:"table" help:"table, or json: one object per line."`
 }
 
 // Help is shown below the flags.
 func (c *queuePeekCmd) Help() string {
-	return `Shows messages that are not done, from the oldest on, whatever their state: they may be in flight, or delayed.
-The id of a message is for ` + "`balsa queue cancel`."
+	return `Shows messages that are not done, from the oldest on, whatever their state: they may be in flight, or delayed.`
 }
 
 // Run prints the messages.
 func (c *queuePeekCmd) Run(ctx context.Context, std *stdio.Streams) error {
 	if c.Max < 1 || c.Max > maxReceive {
 		return exit.Usagef("", "--max must be 1 to %d", maxReceive)
+	}
+	if c.IDs && c.Output == "json" {
+		return exit.Usagef("", "--ids and --output json exclude each other")
 	}
 	q, ctx, done, err := limitedQueues(ctx, &c.Connection)
 	if err != nil {
@@ -56,23 +59,34 @@ func (c *queuePeekCmd) Run(ctx context.Context, std *stdio.Streams) error {
 		fmt.Fprintln(std.Err, "no messages")
 		return nil
 	}
+	if err := c.table(records).Write(std.Out); err != nil {
+		return fmt.Errorf("write output: %w", err)
+	}
+	return nil
+}
+
+func (c *queuePeekCmd) table(records []*kgo.Record) *show.Grid {
+	if c.IDs {
+		g := show.NewGrid("id", "sent", "key", "value")
+		for _, record := range records {
+			g.Add(queue.IDOf(record).String(), clock(record.Timestamp), short(record.Key), short(record.Value))
+		}
+		return g
+	}
 	partition := "partition"
 	subscribes := slices.ContainsFunc(records, func(r *kgo.Record) bool { return r.Topic != c.Name })
 	if subscribes {
 		partition = "topic/partition"
 	}
-	g := show.NewGrid(partition, "offset", "sent", "key", "value", "id")
+	g := show.NewGrid(partition, "offset", "sent", "key", "value")
 	for _, record := range records {
 		var from any = int64(record.Partition)
 		if subscribes {
 			from = fmt.Sprintf("%s/%d", record.Topic, record.Partition)
 		}
-		g.Add(from, record.Offset, clock(record.Timestamp), short(record.Key), short(record.Value), queue.IDOf(record).String())
+		g.Add(from, record.Offset, clock(record.Timestamp), short(record.Key), short(record.Value))
 	}
-	if err := g.Write(std.Out); err != nil {
-		return fmt.Errorf("write output: %w", err)
-	}
-	return nil
+	return g
 }
 
 // clock formats a time for a table. A record without a timestamp gets a dash.

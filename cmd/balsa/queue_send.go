@@ -4,6 +4,7 @@ import (
 	"context"
 	"errors"
 	"fmt"
+	"sync"
 	"time"
 
 	"github.com/twmb/franz-go/pkg/kgo"
@@ -102,9 +103,54 @@ func (c *queueSendCmd) Run(ctx context.Context, std *stdio.Streams) error {
 			fmt.Fprintf(std.Out, "%s  %s\n", c.last, short(record.Value))
 		}
 	}
+	flush := c.chooseDelivery(context.WithoutCancel(ctx), q, producer, tally)
 	sendErr := c.send(ctx, q.kafka, std, producer, append(headers, later...), tally)
+	flush()
 	sendErr = errors.Join(sendErr, producer.AwaitAcknowledgements(ctx, q.kafka, std.Err))
 	return c.finish(std, producer, tally, sendErr)
+}
+
+// maxIDBatch bounds the messages that wait to be sent with --ids.
+const maxIDBatch = 256
+
+// chooseDelivery sets producer.Deliver. Call flush after the last message.
+//
+// With --ids the messages go through Queues.Send, because only that learns the offset of the original
+// of a repeated message. Kafka's client numbers the records of a batch as if all were stored.
+func (c *queueSendCmd) chooseDelivery(ctx context.Context, q *queueClient, producer *produce.Cmd, tally *produce.Tally) (flush func()) {
+	if !c.IDs {
+		producer.Deliver = func(record *kgo.Record) { q.kafka.Produce(ctx, record, tally.Done) }
+		return func() {}
+	}
+	waiting := make(chan *kgo.Record, maxIDBatch)
+	producer.Deliver = func(record *kgo.Record) { waiting <- record }
+	var sending sync.WaitGroup
+	sending.Go(func() {
+		var failed error // after it nothing is sent, so that a dead cluster costs only one timeout
+		for first := range waiting {
+			records := []*kgo.Record{first}
+			for range len(waiting) {
+				records = append(records, <-waiting)
+			}
+			if failed != nil {
+				for _, record := range records {
+					tally.Done(record, failed)
+				}
+				continue
+			}
+			results := q.Send(ctx, c.Name, records...)
+			for _, result := range results {
+				tally.Done(result.Record, result.Err)
+			}
+			if err := results.FirstErr(); err != nil && queue.Temporary(err) {
+				failed = err
+			}
+		}
+	})
+	return func() {
+		close(waiting)
+		sending.Wait()
+	}
 }
 
 // when returns the header with the delay or the delivery time, or nothing. It also sets c.due and
@@ -165,7 +211,7 @@ func (c *queueSendCmd) send(ctx context.Context, client *kgo.Client, std *stdio.
 			return err
 		}
 		record.Headers = headers
-		client.Produce(context.WithoutCancel(ctx), record, tally.Done)
+		producer.Deliver(record)
 	}
 	return nil
 }

@@ -39,6 +39,9 @@ type Cmd struct {
 	DeliveryLimit time.Duration  `name:"delivery-timeout" default:"30s" help:"How long a record may be retried."`
 	Quiet         bool           `short:"q" help:"No summary and no progress."`
 
+	// Deliver takes the records of Send in place of the client, unless it is nil. It tells the tally.
+	Deliver func(*kgo.Record) `kong:"-"`
+
 	copy *copyTarget // with --input json
 }
 

@@ -55,6 +55,10 @@ func (c *Cmd) Send(ctx context.Context, client *kgo.Client, input io.Reader, hea
 // deliver hands a record to the client. The client's own delivery timeout counts from the record's
 // timestamp, so a record that brings an old one has a timeout here instead.
 func (c *Cmd) deliver(ctx context.Context, client *kgo.Client, record *kgo.Record, tally *Tally) {
+	if c.Deliver != nil {
+		c.Deliver(record)
+		return
+	}
 	if c.Input != inputJSON {
 		client.Produce(ctx, record, tally.Done)
 		return
