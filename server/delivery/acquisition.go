@@ -23,6 +23,10 @@ const (
 	maxSpareBytes = 4 << 20
 )
 
+// maxRestarts is how often an acquisition begins anew because the group has another index. That happens
+// after each failed proposal, so again and again while the leadership is handed over.
+const maxRestarts = 2
+
 // acquisition is a running call of Acquire. It alternates between decisions, which hold Engine.mu,
 // and the reads that they ask for.
 type acquisition struct {
@@ -41,7 +45,8 @@ type acquisition struct {
 	lessonBytes int     // size of the next read for the index
 	indexed     int     // bytes that were read for the index
 	effort      *effort // for the filter
-	unreadable  error   // of a read for the index
+	restarts    int
+	unreadable  error // of a read for the index
 
 	deferred []*deferredDecisions // of its steps before the last
 	out      Delivery
@@ -100,6 +105,11 @@ func (a *acquisition) decide() (request, error) {
 	if err != nil || a.out.count > 0 && s.index != a.index {
 		return request{}, err
 	}
+	if a.lesson.index != nil && a.lesson.index != s.index {
+		if a.restarts++; a.restarts > maxRestarts {
+			return request{}, nil
+		}
+	}
 	if a.lesson.index != nil && e.teach(s, &a.lesson, &a.learnt) {
 		a.reuseLesson()
 	}
@@ -116,11 +126,11 @@ func (a *acquisition) decide() (request, error) {
 // what is too much for a fetch. The caller holds Engine.mu.
 func (a *acquisition) wantsLesson(s *sharePartition) bool {
 	e := a.engine
-	if a.lesson = e.nextLesson(s, goal{}, a.end); a.lesson.index == nil || a.unreadable != nil {
+	if a.lesson = e.nextLesson(s, goal{}, a.end); a.lesson.index == nil || a.unreadable != nil || s.refused() {
 		a.lesson = lesson{}
 		return false
 	}
-	if a.indexed < maxIndexBytes && !a.effort.isSpent() && !s.refused() && (!s.indexing || s.index.Open(e.Now().UnixMilli()) == 0) {
+	if a.indexed < maxIndexBytes && !a.effort.isSpent() && (!s.indexing || s.index.Open(e.Now().UnixMilli()) == 0) {
 		return true
 	}
 	a.lesson = lesson{}

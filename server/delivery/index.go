@@ -52,6 +52,9 @@ func (e *Engine) updateIndex(s *sharePartition, changed bool, now time.Time) {
 type goal struct {
 	below       log.Offset // all records below this offset
 	firstWanted bool       // up to the first record that the group's filter wants
+	// index, unless it is nil, ends the work when the group has another one. A failed proposal replaces
+	// the index, and each fails while the leadership is handed over.
+	index *lanes.Index
 }
 
 // lesson is a read for an index.
@@ -68,6 +71,7 @@ func (e *Engine) nextLesson(s *sharePartition, g goal, end log.Offset) lesson {
 	now := e.Now().UnixMilli()
 	var need lanes.Need
 	switch {
+	case g.index != nil && g.index != s.index:
 	case g.below > 0:
 		need = s.index.NeedBelow(g.below, end, now)
 	case !g.firstWanted || s.leader.Counts().Acquired == 0 && s.index.Empty(now):
@@ -157,9 +161,11 @@ func (e *Engine) tendIndex(s *sharePartition) {
 // indexNow indexes records of a group up to a goal. It does nothing while a fetch of the group or the
 // background reads. When x is spent, the work continues in the background.
 func (e *Engine) indexNow(group string, g goal, x *effort) {
-	if s, l := e.choreLesson(group, g); l.index == nil || e.isIndexing(s) {
+	s, l := e.choreLesson(group, g)
+	if l.index == nil || e.isIndexing(s) {
 		return
 	}
+	g.index = l.index
 	for bytes, more := 0, x.renew(); more && !x.spent && bytes < maxIndexBytes; {
 		var n int
 		n, more = e.indexPiece(group, g, x)
@@ -198,7 +204,7 @@ func (e *Engine) choreLesson(group string, g goal) (*sharePartition, lesson) {
 	e.mu.Lock()
 	defer e.mu.Unlock()
 	s, err := e.update(group)
-	if err != nil || s.config.Verdict.Dormant || s.refused() {
+	if err != nil || s.config.Verdict.Dormant {
 		return nil, lesson{}
 	}
 	return s, e.nextLesson(s, g, e.Log.ReadableEnd(s.config.ReadCommitted))
@@ -230,7 +236,7 @@ func (e *Engine) indexPiece(group string, g goal, x *effort) (bytes int, more bo
 	if again, err := e.update(group); err != nil || again != s || !e.teach(s, &l, &found) {
 		return 0, false
 	}
-	if s.index.Open(e.Now().UnixMilli()) > 0 {
+	if !s.refused() && s.index.Open(e.Now().UnixMilli()) > 0 {
 		e.wakeNextFetch(s) // it need not wait for the further pieces
 	}
 	return len(found.data), true
@@ -242,7 +248,7 @@ func (e *Engine) indexLater(s *sharePartition, g goal) {
 	if s.indexing || e.life.Err() != nil || e.nextLesson(s, g, e.Log.ReadableEnd(s.config.ReadCommitted)).index == nil {
 		return
 	}
-	s.indexing = true
+	s.indexing, g.index = true, s.index
 	filtered := s.filter != nil
 	e.background.Go(func() {
 		learnt := e.indexInTurns(s.group, g, filtered)
@@ -251,7 +257,7 @@ func (e *Engine) indexLater(s *sharePartition, g goal) {
 		if s.indexing = false; !learnt {
 			return
 		}
-		if now, err := e.update(s.group); err == nil && now == s {
+		if now, err := e.update(s.group); err == nil && now == s && s.index == g.index {
 			e.proposeHighFrom(s)
 			e.wakeNextFetch(s)
 		}

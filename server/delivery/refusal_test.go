@@ -2,6 +2,7 @@ package delivery
 
 import (
 	"testing"
+	"testing/synctest"
 	"time"
 
 	"balsa/log"
@@ -56,4 +57,19 @@ func TestRefusedDelayEndsAcquire(t *testing.T) {
 	f.produce("a")
 	f.engine.Log = &refusingLog{fakeLog: f.log}
 	f.want("delivery of a delayed record", f.acquire("m1", 1))
+}
+
+// Each refused decision replaces the index, which then needs the same records again.
+func TestRefusedDelayEndsTheBackground(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		f := newFixture(t)
+		f.engine.Delay = func() time.Duration { return time.Hour }
+		f.produce("a")
+		f.engine.Log = &refusingLog{fakeLog: f.log}
+		f.chores()
+		f.engine.Log = f.log
+		if f.chores(); f.engine.Depths()[0].Delayed != 1 {
+			t.Errorf("when the log takes proposals again: %+v", f.engine.Depths())
+		}
+	})
 }
