@@ -46,8 +46,20 @@ func TestChaos(t *testing.T) {
 		s.CreateTopic(deadTopic, 3, *replicas)
 		configs = append(configs, "errors.deadletterqueue.topic.name="+deadTopic)
 	}
-	s.configureGroup(configs...)
 	c := NewChecker(int32(*limit), *deadLetters)
+	if withRules() {
+		c.Limits = newLimits(limitedKey)
+		for name, value := range c.Limits.configs() {
+			configs = append(configs, name+"="+value)
+		}
+		firstTick := s.startSchedules()
+		defer func() {
+			if !t.Failed() {
+				s.verifyTicks(firstTick)
+			}
+		}()
+	}
+	s.configureGroup(configs...)
 	f := s.hire(*workers, c, s.shareConsumer)
 	p := s.startProducers(4, *rate)
 	started := time.Now()
@@ -154,7 +166,11 @@ func (s *suite) killNodes() (<-chan struct{}, *nodeKills) {
 	go func() {
 		defer close(done)
 		for range *kills {
-			time.Sleep(time.Duration(rng.Int64N(int64(3 * time.Second))))
+			pause := time.Duration(rng.Int64N(int64(3 * time.Second)))
+			if tick := time.Until(time.Now().Truncate(time.Minute).Add(time.Minute)); tick < 5*time.Second {
+				pause = tick + pause/500 // while the schedules send
+			}
+			time.Sleep(pause)
 			n := s.Cluster.Nodes[rng.IntN(len(s.Cluster.Nodes))]
 			killed.at = append(killed.at, time.Now().UnixNano())
 			ctx, cancel := context.WithTimeout(s.Context(), patience)
@@ -216,6 +232,13 @@ func (s *suite) verify(f *staff, r *Report, poison ...Kind) {
 	}
 	if f.checker.Detached {
 		happened["late acknowledgements"] = r.Late
+	}
+	if f.checker.Limits != nil {
+		s.Logf("%d keys have reached their limit in flight, and %d their rate", r.AtLimit, r.AtRate)
+		// On a slow machine the journals may not prove a rate, nor a limit that workers of SQS reach.
+		if !f.checker.Detached {
+			happened["keys at their limit in flight"] = r.AtLimit
+		}
 	}
 	if *deadLetters {
 		for _, k := range poison {

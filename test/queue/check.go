@@ -24,6 +24,8 @@ const (
 	WrongCount    Violation = "wrong count"     // in the dead-letter topic with another delivery count than it had
 	Moved         Violation = "moved"           // at another offset, or with another id, than its producer was told; or stored twice
 	Disordered    Violation = "disordered"      // delivered before an earlier message of its producer was done
+	OverLimit     Violation = "over the limit"  // more messages of a key in flight than it may have
+	OverRate      Violation = "over the rate"   // more deliveries of a key in a period than it may have
 	Phantom       Violation = "phantom"         // never written
 	Corrupt       Violation = "corrupt"         // the value changed
 	Misused       Violation = "misused journal" // the journal of a worker contradicts itself, so the test is wrong
@@ -72,6 +74,7 @@ type Checker struct {
 	// Ordered are the producers whose messages are delivered in order, one at a time. The queue
 	// stores each of them once.
 	Ordered map[int32]bool
+	Limits  *Limits // nil: the group has none
 
 	limit       int32 // maximum number of deliveries of a message
 	deadLetters bool  // the group has a dead-letter topic
@@ -87,16 +90,17 @@ type Checker struct {
 type Report struct {
 	violation.Violations[Violation]
 
-	Written      int64 // acknowledged to producers
-	Deliveries   int64
-	Accepted     int64 // with success
-	Unknown      int64 // acceptances whose answer the worker never got
-	Redeliveries int64 // deliveries after the first of each message
-	Expired      int64 // deliveries that the worker did not acknowledge or release before the lock ended
-	Renewals     int64
-	Late         int64            // attempts to settle a detached delivery when another worker had the message
-	Buried       [kindCount]int64 // dead letters by kind; each message counts once
-	Doubled      int64            // dead letters after the first of a message
+	Written         int64 // acknowledged to producers
+	Deliveries      int64
+	Accepted        int64 // with success
+	Unknown         int64 // acceptances whose answer the worker never got
+	Redeliveries    int64 // deliveries after the first of each message
+	Expired         int64 // deliveries that the worker did not acknowledge or release before the lock ended
+	Renewals        int64
+	Late            int64            // attempts to settle a detached delivery when another worker had the message
+	Buried          [kindCount]int64 // dead letters by kind; each message counts once
+	Doubled         int64            // dead letters after the first of a message
+	AtLimit, AtRate int64            // keys that have provably reached their limit in flight, and their rate
 }
 
 // String returns the counts for the log.
@@ -251,5 +255,6 @@ func (c *Checker) Finish() *Report {
 		c.checkDeadLetters(p, h)
 	}
 	c.checkOrder()
+	c.checkLimits()
 	return &c.report
 }

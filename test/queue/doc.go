@@ -9,7 +9,11 @@
 //     topic;
 //   - no two workers have a lock on the same message at the same time;
 //   - every delivery of a message has a delivery count of its own, up to the limit;
-//   - every poison message is in the dead-letter topic, with the right delivery count.
+//   - every poison message is in the dead-letter topic, with the right delivery count;
+//   - no key has more messages in flight, or more deliveries in a second, than its limits allow;
+//   - each schedule has sent each tick once.
+//
+// The queue is fair, and its messages have keys and priorities. -rules=false leaves all that out.
 //
 // When all messages are done, the topic must use almost no disk space on any replica, also after a
 // restart.
@@ -17,6 +21,9 @@
 // TestSQS does the same with clients of Amazon SQS. Their locks do not end with a connection or a
 // node. On a FIFO queue each message is also stored once, although senders repeat calls, and
 // delivered after the one before it in its group was done.
+//
+// The TestBacklog tests let ten million messages wait in one partition, and check the memory of the
+// nodes and that a message behind them is delivered.
 //
 // The checker has ordinary tests with deliberate violations. The runs take minutes and need the
 // build tag "queue":

@@ -8,6 +8,7 @@ import (
 
 	"github.com/twmb/franz-go/pkg/kgo"
 
+	"balsa/internal/priority"
 	"balsa/test/load"
 )
 
@@ -26,10 +27,14 @@ type producers struct {
 func (s *suite) startProducers(n, rate int) *producers {
 	s.Helper()
 	p := &producers{ledger: newLedger()}
+	partitioner := kgo.RoundRobinPartitioner()
+	if withRules() {
+		partitioner = kgo.StickyKeyPartitioner(nil)
+	}
 	var err error
 	p.Load, err = load.Start(s.Context(), load.Config{
 		Brokers: s.Brokers, Producers: n, Rate: float64(rate), Writer: p.writer,
-		Options: []kgo.Opt{kgo.DefaultProduceTopic(topic), kgo.RecordPartitioner(kgo.RoundRobinPartitioner())},
+		Options: []kgo.Opt{kgo.DefaultProduceTopic(topic), kgo.RecordPartitioner(partitioner)},
 	})
 	s.Must(err)
 	s.Cleanup(p.Close)
@@ -52,7 +57,11 @@ func (p *producers) writer(producer *load.Producer) func() {
 		seq++
 		value := m.AppendValue(nil, filler[:rng.IntN(len(filler))])
 		p.give(m)
-		producer.Produce(m, &kgo.Record{Value: value}, func(r *kgo.Record) {
+		record := &kgo.Record{Value: value}
+		if withRules() {
+			record.Key, record.Headers = []byte(keyOf(m)), []kgo.RecordHeader{{Key: priority.Header, Value: []byte(priorityOf(m))}}
+		}
+		producer.Produce(m, record, func(r *kgo.Record) {
 			_ = p.acknowledge(Place{r.Partition, r.Offset}, m) // the checker compares the places
 			p.bytes.Add(int64(len(value)))
 		})

@@ -9,6 +9,7 @@ import (
 	"strconv"
 	"sync"
 
+	"balsa/internal/priority"
 	"balsa/test/load"
 	"balsa/test/queue/sqsclient"
 )
@@ -125,6 +126,9 @@ func (s *sender) call(
 		entries[i] = sqsclient.Fields{"Id": strconv.Itoa(i), "MessageBody": m.Text(s.filler[:m.Seq%int64(len(s.filler))])}
 		if s.fifo {
 			entries[i]["MessageGroupId"], entries[i]["MessageDeduplicationId"] = fmt.Sprint(s.id), fmt.Sprintf("%d-%d", s.id, m.Seq)
+		} else if withRules() {
+			entries[i]["MessageGroupId"] = keyOf(m)
+			entries[i]["MessageAttributes"] = sqsclient.Fields{priority.Header: sqsclient.Fields{"DataType": "String", "StringValue": priorityOf(m)}}
 		}
 	}
 	var answer struct {

@@ -39,10 +39,22 @@ func TestSQS(t *testing.T) {
 		s.nodes = append(s.nodes, n.SQS)
 	}
 	s.client = sqsclient.New(s.nodes...)
-	s.createQueues(standardQueue, standardLetters, nil)
-	s.createQueues(fifoQueue, fifoLetters, map[string]string{"FifoQueue": "true"})
 	c := NewChecker(receives, true)
 	c.Detached, c.Ordered = true, map[int32]bool{}
+	var rules map[string]string
+	if withRules() {
+		c.Limits = newLimits(func(m Message) string {
+			if c.Ordered[m.Producer] {
+				return ""
+			}
+			return limitedKey(m)
+		})
+		// The FIFO queue has some of the messages, and these workers take none in advance.
+		c.Limits.InFlight, c.Limits.Rate = 2, max(1, c.Limits.Rate/2)
+		rules = c.Limits.configs()
+	}
+	s.createQueues(standardQueue, standardLetters, rules)
+	s.createQueues(fifoQueue, fifoLetters, map[string]string{"FifoQueue": "true"})
 	f := s.hire(*workers, c, s.worker)
 	p := s.startSenders(c.Ordered)
 	started := time.Now()

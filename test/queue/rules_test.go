@@ -1,0 +1,113 @@
+//go:build queue
+
+package queue
+
+import (
+	"cmp"
+	"context"
+	"errors"
+	"flag"
+	"fmt"
+	"strconv"
+	"strings"
+	"time"
+
+	"github.com/twmb/franz-go/pkg/kgo"
+
+	"balsa/internal/keylimit"
+	"balsa/internal/priority"
+	"balsa/internal/schedule"
+	queues "balsa/protocol/queue"
+)
+
+var rulesFlag = flag.Bool("rules", true, "TestChaos and TestSQS have fair turns, limits by key, priorities and schedules")
+
+// withRules says whether the rules are on. Only balsa has them.
+func withRules() bool { return *rulesFlag && *seeds == "" }
+
+// One message in ten has a key with limits. Such a key stands still while a worker hangs with its
+// messages, so the other keys have exceptions without limits.
+const (
+	limitedKeys, freeKeys = 8, 30
+	limitedEvery          = 10
+)
+
+// limitedKey returns the key of a message if it has limits, and "" otherwise.
+func limitedKey(m Message) string {
+	if m.Seq%limitedEvery != 0 {
+		return ""
+	}
+	return "limited-" + strconv.FormatInt((m.Seq/limitedEvery+int64(m.Producer))%limitedKeys, 10)
+}
+
+func freeKey(n int64) string { return "free-" + strconv.FormatInt(n%freeKeys, 10) }
+
+func keyOf(m Message) string { return cmp.Or(limitedKey(m), freeKey(m.Seq+int64(m.Producer))) }
+
+// priorityOf returns the priority of a message. Each key has messages of all levels.
+func priorityOf(m Message) string { return (priority.Low + priority.Level(m.Seq/7%3)).String() }
+
+// newLimits returns limits that a key reaches when it has a backlog, as after the kill of a node.
+func newLimits(key func(Message) string) *Limits {
+	const period = 2 * time.Second
+	usual := *rate * int(period.Seconds()) / limitedEvery / limitedKeys
+	return &Limits{Key: key, InFlight: 3, Rate: max(1, 3*usual), Period: period}
+}
+
+// configs returns the group configs for the limits. They are attributes of SQS as well.
+func (l *Limits) configs() map[string]string {
+	configs := map[string]string{
+		keylimit.ConfigFair:     "true",
+		keylimit.ConfigInFlight: strconv.Itoa(l.InFlight),
+		keylimit.ConfigRate:     keylimit.Rate{Count: l.Rate, Per: l.Period}.String(),
+	}
+	for n := range int64(freeKeys) {
+		configs[keylimit.ConfigInFlight+keylimit.For+freeKey(n)] = keylimit.None
+		configs[keylimit.ConfigRate+keylimit.For+freeKey(n)] = keylimit.None
+	}
+	return configs
+}
+
+// The schedules have a queue without workers, so that their messages stay.
+const (
+	tickQueue = "ticks"
+	schedules = 12
+)
+
+// startSchedules creates schedules that tick each minute, in all partitions. It returns their first tick.
+func (s *suite) startSchedules() time.Time {
+	s.Helper()
+	q := queues.New(s.Client)
+	_, err := q.Create(s.Within(patience), queues.Spec{Name: tickQueue, Partitions: int32(*partitions), Replicas: int16(*replicas), NoDeadLetters: true})
+	s.Must(err)
+	for i := range schedules {
+		name := "s" + strconv.Itoa(i)
+		s.Must(q.SetSchedule(s.Within(patience), queues.Schedule{Name: name, Queue: tickQueue, Cron: "* * * * *", Key: name, Value: name}))
+	}
+	return time.Now().Truncate(time.Minute).Add(time.Minute)
+}
+
+// verifyTicks checks that each schedule has sent each tick once. A short run waits for the first one.
+func (s *suite) verifyTicks(first time.Time) {
+	s.Helper()
+	time.Sleep(time.Until(first))
+	last := time.Now().Truncate(time.Minute)
+	s.Eventually("have each tick once", patience, func(ctx context.Context) error {
+		ticks := map[string][]time.Time{}
+		err := s.Read(ctx, tickQueue, func(r *kgo.Record) {
+			for _, h := range r.Headers {
+				if name, text, _ := strings.Cut(string(h.Value), "@"); h.Key == schedule.IDHeader {
+					tick, _ := time.Parse(time.RFC3339, text) // a wrong one is missing
+					ticks[name] = append(ticks[name], tick)
+				}
+			}
+		})
+		for i := range schedules {
+			if wrong := CheckTicks(ticks["s"+strconv.Itoa(i)], first, last); wrong != nil {
+				err = errors.Join(err, fmt.Errorf("schedule s%d: %w", i, wrong))
+			}
+		}
+		return err
+	})
+	s.Logf("%d schedules have sent %d ticks each", schedules, last.Sub(first)/time.Minute+1)
+}
