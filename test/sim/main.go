@@ -49,7 +49,7 @@ type flags struct {
 	plan, undone     string
 	limit            time.Duration
 	all, cases, race bool
-	archive          bool
+	archive, rules   bool
 	real             string
 	scale            bool
 	nodes            string
@@ -71,6 +71,7 @@ func main() {
 	flag.StringVar(&f.nodes, "nodes", "3,6,9,15", "the `sizes` of the clusters of -scale")
 	flag.IntVar(&f.replicas, "replicas", 300, "replicas on each node, for -scale")
 	flag.BoolVar(&f.archive, "archive", false, "leave out the seeds whose plans have no archive")
+	flag.BoolVar(&f.rules, "rules", false, "leave out the seeds whose plans have no queue with limits, priorities or other rules")
 	flag.BoolVar(&f.all, "all", false, "go on after a failure, and explain none")
 	flag.BoolVar(&f.race, "race", false, "with the race detector")
 	flag.BoolVar(&s.keep, "keep", false, "also keep the logs of runs that pass")
@@ -143,8 +144,9 @@ func (s *session) plans(f flags) (iter.Seq[*plan.Plan], error) {
 	case f.seed == 0:
 		count := cmp.Or(f.count, 300)
 		fmt.Printf("%d seeds from %d on\n", count, f.first)
-		if f.archive {
-			return slices.Values(slices.DeleteFunc(slices.Collect(seeds(f.first, count, f.race)), func(p *plan.Plan) bool { return p.Archive == nil })), nil
+		if f.archive || f.rules {
+			unwanted := func(p *plan.Plan) bool { return f.archive && p.Archive == nil || f.rules && !p.HasRules() }
+			return slices.Values(slices.DeleteFunc(slices.Collect(seeds(f.first, count, f.race)), unwanted)), nil
 		}
 		return seeds(f.first, count, f.race), nil
 	}

@@ -28,6 +28,7 @@ func realPlans(which string, first uint64, count int) (iter.Seq[*plan.Plan], err
 	var plans []*plan.Plan
 	for seed := first; len(plans) < count; seed++ {
 		if p := plan.WithoutArchive(seed).Only(wanted, processes.CanTake); slices.ContainsFunc(p.Steps, func(s plan.Step) bool { return s.Kind.IsFault() }) && !p.Grown {
+			p.TickAt = 0 // a real minute is too long to wait for
 			plans = append(plans, &p)
 		}
 	}

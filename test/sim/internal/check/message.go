@@ -26,6 +26,7 @@ type message struct {
 
 	deliveries []*history.Event // by count
 	decisions  []*history.Event // that did not fail
+	cancels    []*history.Event // that did not fail
 	deaths     []*history.Event
 	purges     []*history.Event // that can have removed it
 }
@@ -38,6 +39,8 @@ func newMessage(q Queue, group string, sends, events, purges []*history.Event, r
 		case e.Op == history.Dead && (e.Group == group || e.Group == ""):
 			m.deaths = append(m.deaths, e)
 		case e.Group != group, e.Outcome == history.Failed:
+		case e.Op == history.Cancel:
+			m.cancels = append(m.cancels, e)
 		case e.Op == history.Receive:
 			m.deliveries = append(m.deliveries, e)
 		default:
@@ -57,10 +60,11 @@ func (m *message) check() {
 	if len(m.deliveries) > 0 && !m.allowed {
 		m.report.Add(Unwanted, m.deliveries[0], "group %s got %s, which is %s", m.group, m.send.ID, m.send.Label)
 	}
-	if m.acknowledged && m.wanted && !m.mayBeRemoved() && len(of(m.decisions, history.Accept)) == 0 {
+	if m.acknowledged && m.wanted && !m.mayBeRemoved() && len(m.cancels) == 0 && len(of(m.decisions, history.Accept)) == 0 {
 		m.report.Add(Lost, m.send, "no worker of %s accepted %s, and it is neither in the queue nor a dead letter", m.group, m.send.ID)
 	}
 	m.checkDeliveries()
+	m.checkCancels()
 	for _, death := range m.deaths {
 		if death.Group != "" && !m.explains(death) {
 			m.report.Add(WrongDeath, death, "%s died in %s after %d deliveries: %s", death.ID, m.group, death.Count, death.Label)
@@ -73,7 +77,8 @@ func (m *message) mayBeRemoved() bool { return len(m.deaths) > 0 || len(m.purges
 
 // mayBeDone reports whether the message can have been done until a time.
 func (m *message) mayBeDone(at time.Duration) bool {
-	return m.mayBeRemoved() || slices.ContainsFunc(of(m.decisions, history.Accept, history.Reject), func(e *history.Event) bool { return e.Begin <= at })
+	ends := append(of(m.decisions, history.Accept, history.Reject), m.cancels...)
+	return m.mayBeRemoved() || slices.ContainsFunc(ends, func(e *history.Event) bool { return e.Begin <= at })
 }
 
 // checkDeliveries follows the message from one delivery to the next.
@@ -121,7 +126,7 @@ func (m *message) checkEnd(e *history.Event, inTime bool, later []*history.Event
 	if e.Outcome != history.OK {
 		return
 	}
-	endedByOthers := m.mayBeRemoved() || slices.ContainsFunc(of(m.decisions, history.Accept, history.Reject), func(other *history.Event) bool {
+	endedByOthers := m.mayBeRemoved() || len(m.cancels) > 0 || slices.ContainsFunc(of(m.decisions, history.Accept, history.Reject), func(other *history.Event) bool {
 		return other.Count > e.Count && other.Begin <= e.End
 	})
 	for _, d := range later {

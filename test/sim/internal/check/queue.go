@@ -19,13 +19,19 @@ type Queue struct {
 	Window        time.Duration // of the deduplication; 0: there is none
 	TTL           time.Duration // 0: for ever
 	Skew          time.Duration // by how much clocks differ
+
+	Fair       bool
+	Unique     bool // an id is taken until its message is done, whatever Window says
+	RatePeriod time.Duration
+	ConfigLag  time.Duration // until a changed limit has reached the leaders; 0: it may take any time
 }
 
 // Check checks the events of the queue.
 func (q Queue) Check(events []*history.Event, r *Report) {
 	purges, filters := of(events, history.Purge), of(events, history.Filter)
-	known := locate(events, func(sends []*history.Event, by time.Duration) bool { return q.mayRepeat(sends, by, purges) }, r)
-	about := groupBy(of(events, history.Receive, history.Accept, history.Release, history.Reject, history.Extend, history.Dead), byID)
+	known := locate(events, func(sends []*history.Event, by time.Duration) bool { return q.mayRepeat(sends, by, events) }, r)
+	about := groupBy(of(events, history.Receive, history.Accept, history.Release, history.Reject, history.Extend, history.Cancel, history.Dead), byID)
+	limits, turns := groupBy(of(events, history.Limit), byGroup), groupBy(of(events, history.Turn), byGroup)
 	for group, labels := range q.Groups {
 		var messages []*message
 		for _, send := range of(events, history.Send) {
@@ -39,21 +45,29 @@ func (q Queue) Check(events []*history.Event, r *Report) {
 			}
 		}
 		if q.Ordered {
-			checkKeyOrder(messages, r)
+			checkKeyOrder(slices.Clone(messages), r)
 		}
+		q.checkLimits(messages, limits[group], r)
+		q.checkTurns(messages, turns[group], r)
+	}
+	if q.Unique {
+		q.checkFreedIDs(events, r)
 	}
 	checkTallies(of(events, history.Tally), r)
 }
 
 // mayRepeat reports whether the window of a message's first send can have ended by a time. A purge
 // may end it, too.
-func (q Queue) mayRepeat(sends []*history.Event, by time.Duration, purges []*history.Event) bool {
+func (q Queue) mayRepeat(sends []*history.Event, by time.Duration, events []*history.Event) bool {
 	for _, e := range sends {
 		if e.Outcome == history.OK { // a late answer may name the offset of the repetition, which is never delivered
 			by = max(by, e.End)
 		}
 	}
-	purged := slices.ContainsFunc(purges, func(p *history.Event) bool { return !p.Before(sends[0]) && p.Begin <= by })
+	purged := slices.ContainsFunc(of(events, history.Purge), func(p *history.Event) bool { return !p.Before(sends[0]) && p.Begin <= by })
+	if q.Unique {
+		return len(sends) > 1 && (purged || q.mayBeDone(sends[0], events, by))
+	}
 	return len(sends) > 1 && (purged || by-sends[0].Begin >= q.Window-q.Skew)
 }
 
@@ -65,7 +79,7 @@ func checkKeyOrder(messages []*message, r *Report) {
 	latest := map[string]*message{} // by key
 	for _, m := range messages {
 		before := latest[m.send.Key]
-		if len(m.deliveries) > 0 || !m.mayBeRemoved() {
+		if len(m.deliveries) > 0 || !m.mayBeRemoved() && len(m.cancels) == 0 {
 			latest[m.send.Key] = m
 		}
 		for _, d := range m.deliveries {
@@ -79,7 +93,7 @@ func checkKeyOrder(messages []*message, r *Report) {
 
 // checkTallies checks that all who counted a group's messages have the same number.
 func checkTallies(tallies []*history.Event, r *Report) {
-	for group, tallies := range groupBy(tallies, func(e *history.Event) string { return e.Group }) {
+	for group, tallies := range groupBy(tallies, byGroup) {
 		for _, e := range tallies[1:] {
 			if first := tallies[0]; e.Count != first.Count {
 				r.Add(Miscounted, e, "group %s has %d messages by %s, and %d by %s", group, first.Count, first.Label, e.Count, e.Label)

@@ -36,6 +36,12 @@ const (
 	Unwanted        Kind = "delivered against the filter"
 	WrongDeath      Kind = "dead letter without a reason"
 	Miscounted      Kind = "miscounted"
+	OverLimit       Kind = "too many of a key in flight"
+	OverRate        Kind = "rate of a key exceeded"
+	Unfair          Kind = "unfair turn"
+	Overtaken       Kind = "less urgent message first"
+	Starved         Kind = "starved"
+	AfterCancel     Kind = "not cancelled"
 	ClientError     Kind = "error of a client"
 )
 
@@ -97,6 +103,8 @@ func groupBy[K comparable](events []*history.Event, key func(*history.Event) K) 
 }
 
 func byID(e *history.Event) string { return e.ID }
+
+func byGroup(e *history.Event) string { return e.Group }
 
 // mayHaveHappened reports whether an operation can have taken effect until a time.
 func mayHaveHappened(e *history.Event, until time.Duration) bool {

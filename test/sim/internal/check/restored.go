@@ -159,10 +159,10 @@ func RestoredCopies(input, output []*history.Event, l Loss, r *Report) {
 func (q Queue) CheckRestored(events []*history.Event, l Loss, r *Report) {
 	old, restored := l.split(events)
 	purges := of(old, history.Purge)
-	known := locate(old, func(sends []*history.Event, by time.Duration) bool { return q.mayRepeat(sends, by, purges) }, new(Report))
+	known := locate(old, func(sends []*history.Event, by time.Duration) bool { return q.mayRepeat(sends, by, old) }, new(Report))
 	l.checkPlaces(known, oldReads(restored, history.Receive), r)
-	before := groupBy(of(old, history.Accept, history.Reject, history.Dead), byID)
-	after := groupBy(of(restored, history.Receive, history.Dead), byID)
+	before := groupBy(of(old, history.Accept, history.Reject, history.Cancel, history.Dead), byID)
+	after := groupBy(of(restored, history.Receive, history.Cancel, history.Dead), byID)
 	for group, labels := range q.Groups {
 		inGroup := func(e *history.Event) bool { return e.Group == group || e.Group == "" }
 		for _, send := range of(events, history.Send) {

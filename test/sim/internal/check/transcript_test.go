@@ -8,6 +8,7 @@ import (
 	"testing"
 	"time"
 
+	"balsa/internal/priority"
 	"balsa/test/sim/internal/history"
 )
 
@@ -33,6 +34,8 @@ func parse(t *testing.T, transcript string) (events []*history.Event) {
 				fmt.Sscanf(value, "%d@%d", &e.Partition, &e.Offset)
 			case "count":
 				e.Count, _ = strconv.Atoi(value)
+			case "priority":
+				e.Priority = priority.Of([]byte(value))
 			case "end":
 				e.End = seconds(value)
 			case "span":

@@ -179,6 +179,8 @@ func (d *Director) create(c *work.Client) error {
 func (d *Director) load() {
 	if a := d.Env.Plan.Archive; a != nil {
 		time.Sleep(a.Warmup)
+	} else if at := d.Env.Plan.TickAt; at > 0 {
+		time.Sleep(time.Until(time.Now().Add(at).Truncate(time.Minute).Add(time.Minute - at)))
 	}
 	if d.OnLoad != nil {
 		d.OnLoad()

@@ -6,6 +6,8 @@ import (
 	"strings"
 	"sync"
 	"time"
+
+	"balsa/internal/priority"
 )
 
 // Op is a kind of event. Its comment names the fields of Event that it uses.
@@ -44,6 +46,20 @@ const (
 	Tally   Op = "tally"  // Group: Label says who counted, Count how many messages are not done
 )
 
+// The events of the rules of queues. All have Group.
+const (
+	Cancel Op = "cancel" // ID, the place
+	Limit  Op = "limit"  // Key; Label is InFlight or Rate, Count is the limit or NoLimit
+	Turn   Op = "turn"   // repeats a Receive of one message, while no other worker was there
+)
+
+// The Labels and the Count of Limit.
+const (
+	InFlight = "in-flight"
+	Rate     = "rate"
+	NoLimit  = -1
+)
+
 // Other is an event that is only checked for its outcome. Label says what it is.
 const Other Op = "other"
 
@@ -76,6 +92,7 @@ type Event struct {
 	Receipt   string // names a delivery where Count does not
 	Count     int
 	Span      time.Duration
+	Priority  priority.Level
 }
 
 // Changed is the ID of a record with a wrong value.
@@ -104,7 +121,10 @@ func (e *Event) String() string {
 			fmt.Fprintf(&b, " %s=%s", f[0], f[1])
 		}
 	}
-	if e.Count != 0 {
+	if e.Priority != priority.Normal {
+		fmt.Fprintf(&b, " priority=%v", e.Priority)
+	}
+	if e.Count != 0 || e.Op == Limit {
 		fmt.Fprintf(&b, " count=%d", e.Count)
 	}
 	if e.Span != 0 {

@@ -57,6 +57,7 @@ func newGenerator(seed uint64) *generator {
 	if !g.Calm() {
 		g.fittingStories()
 	}
+	g.rules()
 	return g
 }
 

@@ -47,3 +47,17 @@ func TestAnArchiveOnlyAddsToAPlan(t *testing.T) {
 		t.Errorf("%d of %d plans have an archive, want about a quarter", archives, seeds)
 	}
 }
+
+func TestTheSeedsOfCIHaveEachRuleWithEachOption(t *testing.T) {
+	var works []Work
+	for seed := range uint64(300) {
+		works = append(works, New(seed+1).Work...)
+	}
+	for _, rule := range Rules() {
+		for _, other := range append(Rules(), Ordered, Delayed, Expiring, Filtered, Deduplicated, Poisoned, SQS, ShareConsumer) {
+			if !slices.ContainsFunc(works, func(w Work) bool { return w.Has(rule) && w.Has(other) }) {
+				t.Errorf("no work has both %s and %s", rule, other)
+			}
+		}
+	}
+}

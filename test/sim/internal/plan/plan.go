@@ -23,6 +23,8 @@ type Plan struct {
 	Grown    bool          // one node has founded the cluster, and the others join it
 	Replicas int           // of the works' topics
 	Duration time.Duration // of the load; all steps begin within it
+	// TickAt is the time after the start of the load at which a minute of the clocks begins. 0: any time.
+	TickAt   time.Duration `json:",omitempty"`
 	Settings Settings
 	Archive  *Archive `json:",omitempty"` // nil: the cluster has none
 	Work     []Work
@@ -135,6 +137,9 @@ func (s Step) String() string {
 func (p *Plan) String() string {
 	var b strings.Builder
 	fmt.Fprintf(&b, "seed %d, order %d: %d nodes (%d founders), %d replicas, %v of load\n  %+v\n", p.Seed, p.Order, p.Nodes, p.Founders(), p.Replicas, p.Duration, p.Settings)
+	if p.TickAt > 0 {
+		fmt.Fprintf(&b, "  schedules tick at %v\n", p.TickAt)
+	}
 	if p.Archive != nil {
 		fmt.Fprintf(&b, "  archive: %+v\n", *p.Archive)
 	}

@@ -135,6 +135,9 @@ func (q *queueWork) CheckRestored(c *Client, loss check.Loss, r *check.Report) e
 	if err := q.sendOne(c); err != nil {
 		return err
 	}
+	if err := q.endRules(c); err != nil {
+		return err
+	}
 	for group := range q.groups() {
 		if err := q.empty(c, group, false); err != nil {
 			return err

@@ -5,12 +5,12 @@ import (
 	"errors"
 	"fmt"
 	"math/rand/v2"
-	"strconv"
 	"sync/atomic"
 	"time"
 
 	"github.com/twmb/franz-go/pkg/kgo"
 
+	"balsa/internal/priority"
 	"balsa/protocol/queue"
 	"balsa/test/sim/internal/check"
 	"balsa/test/sim/internal/history"
@@ -32,6 +32,7 @@ const red, blue, green = "red", "blue", "green"
 type queueWork struct {
 	topic
 	purges atomic.Int32
+	ticks  []tick // set by Create
 }
 
 func (q *queueWork) filteredGroup() string { return q.Topic + ".filtered" }
@@ -43,6 +44,9 @@ func (q *queueWork) groups() map[string][]string {
 	groups := map[string][]string{q.Topic: nil}
 	if q.Has(plan.Filtered) {
 		groups[q.filteredGroup()] = []string{red}
+	}
+	if q.Has(plan.Backlog) {
+		groups[q.backlogGroup()] = groups[q.filteredGroup()]
 	}
 	return groups
 }
@@ -58,6 +62,7 @@ func (q *queueWork) spec() queue.Spec {
 	if q.Has(plan.Expiring) {
 		spec.TTL = timeToLive
 	}
+	q.addRules(&spec)
 	return spec
 }
 
@@ -76,6 +81,9 @@ func (q *queueWork) Create(c *Client) error {
 	if err == nil {
 		_, err = c.queues().Create(c.Ctx, queue.Spec{Name: q.redriven(), Partitions: 1, Replicas: spec.Replicas, NoDeadLetters: true})
 	}
+	if err == nil {
+		err = q.createRules(c)
+	}
 	return err
 }
 
@@ -88,6 +96,9 @@ func (q *queueWork) setFilter(c *Client, labels string) error {
 }
 
 func (q *queueWork) Start() {
+	if q.Has(plan.Exceptions) {
+		q.writers(1, history.Operator+"-of-limits", q.changeExceptions)
+	}
 	if q.Kind == plan.FIFO || q.Has(plan.SQS) {
 		q.writers(1, "sqs-sender", q.sendBySQS)
 		q.writers(2, "sqs-worker", func(c *Client) { work(c, newSQSDoor(c)) })
@@ -117,9 +128,16 @@ func (q *queueWork) newMessage(c *Client, before history.Event) history.Event {
 	if q.spec().Deduplicate != "" && before.ID != "" && rand.IntN(3) == 0 {
 		return before
 	}
-	e := history.Event{Op: history.Send, ID: c.newID(), Key: "k" + strconv.Itoa(rand.IntN(6)), Label: pick(red, blue, green), Offset: -1}
+	key := rand.IntN(keys)
+	e := history.Event{Op: history.Send, ID: c.newID(), Key: keyName(key), Label: pick(red, blue, green), Offset: -1}
 	if q.Has(plan.Delayed) && rand.IntN(2) == 0 {
 		e.Span = rand.N(longestDelay).Truncate(time.Second) + time.Second
+	}
+	if q.Has(plan.FarDelays) && key >= keys-2 && rand.IntN(5) == 0 {
+		e.Span = queue.MaxDelay + rand.N(400*24*time.Hour).Truncate(time.Second)
+	}
+	if q.Has(plan.Prioritised) {
+		e.Priority = pick(priority.Low, priority.Normal, priority.High, priority.High)
 	}
 	return e
 }
@@ -129,31 +147,50 @@ func (q *queueWork) send(c *Client) {
 	queues := c.queues()
 	var e history.Event
 	for c.next() {
-		var records []*kgo.Record
-		var calls []call
 		count := 1 + rand.IntN(2)
 		if q.Has(plan.Rushes) && rand.N(10*time.Second) < q.Pace {
 			count = 40
 		}
+		var messages []history.Event
 		for range count {
 			e = q.newMessage(c, e)
-			r := c.recordOf(e)
-			if e.Span > 0 {
-				r.Headers = append(r.Headers, queue.Delay(e.Span))
-			}
-			if q.Has(plan.Deduplicated) {
-				r.Headers = append(r.Headers, queue.DeduplicationID(e.ID))
-			}
-			records, calls = append(records, r), append(calls, c.begin(e))
+			messages = append(messages, e)
 		}
-		for i, result := range queues.Send(c.Ctx, q.Topic, records...) {
-			err := result.Err
-			if err != nil && !queue.Temporary(err) && c.Ctx.Err() == nil {
-				err = refusal{err}
-			}
-			c.done(calls[i].stored(result.Record.Partition, result.Record.Offset, err))
+		stored := q.sendAll(c, queues, messages)
+		if q.Has(plan.Cancels) && len(stored) > 0 && rand.IntN(4) == 0 && c.sleep(pick(0, 0, rand.N(q.Pace))) {
+			_ = q.cancel(c, stored[0])
 		}
 	}
+}
+
+// sendAll sends messages in one call. It returns the stored ones, with their places.
+func (q *queueWork) sendAll(c *Client, queues *queue.Queues, messages []history.Event) (stored []history.Event) {
+	var records []*kgo.Record
+	var calls []call
+	for _, e := range messages {
+		r := c.recordOf(e)
+		if e.Span > 0 {
+			r.Headers = append(r.Headers, queue.Delay(e.Span))
+		}
+		if e.Priority != priority.Normal {
+			r.Headers = append(r.Headers, queue.Priority(e.Priority).Header())
+		}
+		if q.Has(plan.Deduplicated) {
+			r.Headers = append(r.Headers, queue.DeduplicationID(e.ID))
+		}
+		records, calls = append(records, r), append(calls, c.begin(e))
+	}
+	for i, result := range queues.Send(c.Ctx, q.Topic, records...) {
+		err, e := result.Err, messages[i]
+		if err != nil && !queue.Temporary(err) && c.Ctx.Err() == nil {
+			err = refusal{err}
+		}
+		e.Partition, e.Offset = result.Record.Partition, result.Record.Offset
+		if c.done(calls[i].stored(e.Partition, e.Offset, err)); err == nil {
+			stored = append(stored, e)
+		}
+	}
+	return stored
 }
 
 func (q *queueWork) Operate(c *Client, step plan.Step) bool {
@@ -197,7 +234,12 @@ func (q *queueWork) Check(r *check.Report) { q.promise().Check(q.History.Of(q.To
 
 func (q *queueWork) promise() check.Queue {
 	spec := q.spec()
+	var lag time.Duration
+	if q.Plan.Calm() {
+		lag = configLag
+	}
 	return check.Queue{
+		Fair: spec.Fair, Unique: spec.Unique, RatePeriod: ratePeriod, ConfigLag: lag,
 		Groups: q.groups(), Ordered: spec.Ordered, MaxDeliveries: maxDeliveries, Window: spec.Window, TTL: spec.TTL, Skew: q.Plan.Skew(),
 		// The other doors fetch ahead of their workers.
 		AllSeen: q.Kind == plan.FIFO && q.Plan.Calm(),

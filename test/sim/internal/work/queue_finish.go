@@ -17,7 +17,16 @@ import (
 
 // Finish counts the messages that are left, works them off, and reads the dead letters.
 func (q *queueWork) Finish(c *Client) error {
+	if err := q.endSchedules(c); err != nil {
+		return err
+	}
 	c.sleep(longestDelay + time.Second) // locks end, and messages at their limit die
+	if err := q.endRules(c); err != nil {
+		return err
+	}
+	if q.Has(plan.Backlog) {
+		q.takeTurns(c)
+	}
 	for group := range q.groups() {
 		// The numbers of a filtered group are only bounds, and those of expiring messages change.
 		if err := q.empty(c, group, group == q.Topic && !q.Has(plan.Expiring)); err != nil {

@@ -13,6 +13,7 @@ import (
 	"github.com/twmb/franz-go/pkg/kerr"
 	"github.com/twmb/franz-go/pkg/kgo"
 
+	"balsa/internal/priority"
 	"balsa/test/sim/internal/history"
 	"balsa/test/sim/internal/plan"
 )
@@ -96,6 +97,8 @@ func eventOf(op history.Op, r *kgo.Record) history.Event {
 		switch h.Key {
 		case labelHeader:
 			e.Label = string(h.Value)
+		case priority.Header:
+			e.Priority = priority.Of(h.Value)
 		case idHeader:
 			value = h.Value
 		}

@@ -8,6 +8,7 @@ import (
 	"time"
 
 	"balsa/internal/platform"
+	"balsa/internal/priority"
 	"balsa/test/queue/sqsclient"
 	"balsa/test/sim/internal/history"
 	"balsa/test/sim/internal/plan"
@@ -32,14 +33,20 @@ func (q *queueWork) sendBySQS(c *Client) {
 	var e history.Event
 	for c.next() {
 		request := sqsclient.Fields{"QueueUrl": q.Topic}
+		attributes := sqsclient.Fields{}
 		if q.Kind == plan.FIFO {
 			e = q.newMessage(c, e)
 			request["MessageDeduplicationId"] = e.ID
-		} else if e = q.newMessage(c, history.Event{}); e.Span > 0 {
+		} else if e = q.newMessage(c, history.Event{}); e.Span > longestDelay {
+			attributes["balsa.delay.ms"] = textAttribute(strconv.FormatInt(e.Span.Milliseconds(), 10))
+		} else if e.Span > 0 {
 			request["DelaySeconds"] = int(e.Span.Seconds())
 		}
+		if e.Priority != priority.Normal {
+			attributes[priority.Header] = textAttribute(e.Priority.String())
+		}
 		request["MessageBody"], request["MessageGroupId"] = string(history.Value(e.ID, 0)), e.Key
-		request["MessageAttributes"] = sqsclient.Fields{labelHeader: sqsclient.Fields{"DataType": "String", "StringValue": e.Label}}
+		attributes[labelHeader], request["MessageAttributes"] = textAttribute(e.Label), attributes
 		var answer struct{ SequenceNumber string }
 		call := c.begin(e)
 		err := client.Call(c.Ctx, "SendMessage", request, &answer)
@@ -48,6 +55,10 @@ func (q *queueWork) sendBySQS(c *Client) {
 		}
 		c.done(call.stored(0, offsetOf(answer.SequenceNumber), err))
 	}
+}
+
+func textAttribute(value string) sqsclient.Fields {
+	return sqsclient.Fields{"DataType": "String", "StringValue": value}
 }
 
 // offsetOf returns the offset in a sequence number, or -1. Only FIFO queues have them.

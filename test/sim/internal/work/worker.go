@@ -57,6 +57,9 @@ func work(c *Client, d door) {
 		if len(deliveries) > 0 && !c.Plan.Calm() && rand.IntN(40) == 0 {
 			c.sleep(rand.N(2 * visibility)) // the lock may end
 		}
+		if len(deliveries) > 0 && (c.Has(plan.PerKey) || c.Has(plan.Exceptions)) && rand.IntN(2) == 0 {
+			c.sleep(rand.N(visibility / 8)) // other workers ask meanwhile
+		}
 		for op, deliveries := range decisions {
 			var span time.Duration
 			if d.can(history.Extend) && (op == history.Extend || op == history.Release && rand.IntN(2) == 0) {

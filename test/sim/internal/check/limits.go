@@ -1,0 +1,134 @@
+package check
+
+import (
+	"math"
+	"slices"
+	"strings"
+	"time"
+
+	"balsa/test/internal/perkey"
+	"balsa/test/sim/internal/history"
+)
+
+// span is a delivery with the times that the history proves.
+type span = perkey.Delivery[*history.Event]
+
+// spans returns the deliveries of the message.
+func (m *message) spans() (spans []span) {
+	margin := m.Skew + rounding
+	earliest := max(m.send.Begin, m.send.Begin+m.send.Span-margin)
+	for _, d := range m.deliveries {
+		earliest = max(earliest, d.Begin)
+		s := span{Of: d, Earliest: earliest, Latest: d.End, Held: d.Begin + d.Span - margin}
+		for _, e := range m.decisions {
+			switch {
+			case e.Count != d.Count:
+			case e.Op == history.Extend:
+				s.Held = min(s.Held, e.Begin+e.Span-margin)
+			default:
+				s.Held = min(s.Held, e.Begin)
+			}
+		}
+		for _, p := range m.purges {
+			s.Held = min(s.Held, p.Begin)
+		}
+		spans, earliest = append(spans, s), max(earliest, s.Held)
+	}
+	return spans
+}
+
+// checkLimits checks the limits by key of a group. changes are its Limit events.
+func (q Queue) checkLimits(messages []*message, changes []*history.Event, r *Report) {
+	byKey := map[string][]span{}
+	for _, m := range messages {
+		byKey[m.send.Key] = append(byKey[m.send.Key], m.spans()...)
+	}
+	for key, changes := range groupBy(changes, func(e *history.Event) string { return e.Key }) {
+		kinds := groupBy(changes, func(e *history.Event) string { return e.Label })
+		if crowd := perkey.Crowd(byKey[key], q.limitOf(kinds[history.InFlight])); crowd != nil {
+			r.Add(OverLimit, crowd[len(crowd)-1].Of, "key %s has %d messages in flight: %s", key, len(crowd), idsOf(crowd))
+		}
+		if burst := perkey.Burst(byKey[key], q.RatePeriod-q.Skew-rounding, q.limitOf(kinds[history.Rate])); burst != nil {
+			r.Add(OverRate, burst[len(burst)-1].Of, "key %s has %d deliveries within %v: %s", key, len(burst), q.RatePeriod, idsOf(burst))
+		}
+	}
+}
+
+// limitOf returns the limit that some changes set, one after the other.
+func (q Queue) limitOf(changes []*history.Event) perkey.Limit {
+	return func(from, to time.Duration) int {
+		largest := history.NoLimit
+		for _, e := range changes {
+			replaces := func(later *history.Event) bool {
+				return q.ConfigLag > 0 && e.Before(later) && later.Outcome == history.OK && later.End+q.ConfigLag < from
+			}
+			switch {
+			case !mayHaveHappened(e, to), slices.ContainsFunc(changes, replaces):
+			case e.Count == history.NoLimit:
+				return math.MaxInt
+			default:
+				largest = max(largest, e.Count)
+			}
+		}
+		if largest == history.NoLimit {
+			return math.MaxInt
+		}
+		return largest
+	}
+}
+
+func idsOf(spans []span) string {
+	var ids []string
+	for _, s := range spans {
+		ids = append(ids, s.Of.ID)
+	}
+	return strings.Join(ids, ", ")
+}
+
+// checkCancels checks that a cancelled message was not in flight, and that nothing happens to it later.
+func (m *message) checkCancels() {
+	for _, c := range m.cancels {
+		if c.Outcome != history.OK {
+			continue
+		}
+		for _, s := range m.spans() {
+			if s.Earliest > c.End || s.Held > c.End {
+				m.report.Add(AfterCancel, s.Of, "%s has %s, although %s has cancelled it", s.Of.Client, c.ID, c.Client)
+			}
+		}
+		if i := slices.IndexFunc(m.deaths, func(death *history.Event) bool { return death.Group != "" }); i >= 0 {
+			m.report.Add(AfterCancel, m.deaths[i], "%s died in %s, although %s has cancelled it", c.ID, m.group, c.Client)
+		}
+	}
+}
+
+// mayBeDone reports whether all groups that want a message can have ended it until a time.
+func (q Queue) mayBeDone(send *history.Event, events []*history.Event, by time.Duration) bool {
+	for group, labels := range q.Groups {
+		ends := func(e *history.Event) bool {
+			return e.ID == send.ID && (e.Group == group || e.Group == "") && (e.Op == history.Dead || mayHaveHappened(e, by))
+		}
+		if (labels == nil || slices.Contains(labels, send.Label)) &&
+			!slices.ContainsFunc(of(events, history.Accept, history.Reject, history.Cancel, history.Dead), ends) {
+			return false
+		}
+	}
+	return true
+}
+
+// checkFreedIDs checks that a queue with unique ids stores a message again once all groups have ended
+// it.
+func (q Queue) checkFreedIDs(events []*history.Event, r *Report) {
+	ends := groupBy(of(events, history.Accept, history.Cancel), byID)
+	for _, send := range of(events, history.Send) {
+		groups := map[string]bool{}
+		for _, e := range ends[send.ID] {
+			if send.Outcome == history.OK && send.Offset >= 0 && e.Before(send) && placeOf(e) == placeOf(send) {
+				groups[e.Group] = true
+			}
+		}
+		if len(groups) == len(q.Groups) {
+			r.Add(Lost, send, "%s counts as a repetition of %v, which is done", send.ID, placeOf(send))
+		}
+	}
+}
