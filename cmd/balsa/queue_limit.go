@@ -65,7 +65,7 @@ func (c *queueLimitCmd) Run(ctx context.Context, std *stdio.Streams) error {
 	case c.Key != nil && key == "": // a script's empty variable must not change the limit of all keys
 		return exit.Usagef("leave it out for the limit of all keys", "--key is empty")
 	case strings.ContainsRune(key, utf8.RuneError): // the parser of flags puts it in place of invalid bytes
-		return exit.Usagef("only keys that are text can have an exception", "--key %.60q is not UTF-8", key)
+		return exit.Usagef("a flag takes only text; SetLimit of package protocol/queue takes any key", "--key %.60q is not UTF-8", key)
 	case c.Reset && sets:
 		return exit.Usagef("", "--reset excludes --per-key and --rate")
 	}
