@@ -4,6 +4,9 @@ import (
 	"cmp"
 	"errors"
 	"fmt"
+	"path"
+	"regexp"
+	"slices"
 	"sort"
 	"strings"
 	"time"
@@ -24,6 +27,10 @@ const (
 	cronFields = cron.Minute | cron.Hour | cron.Dom | cron.Month | cron.Dow | cron.Descriptor | cron.DowOrDom | cron.Extended
 )
 
+// typo matches two mistakes in a field that the library accepts. One is an empty item in a list: with
+// only a comma as the minute, it tries every minute of searchYears. The other is "*-5", read as "*".
+var typo = regexp.MustCompile(`^,|,,|,$|[*?]-`)
+
 // Calendar computes the ticks of a cron line in a time zone. Ticks are whole minutes.
 //
 // When the zone's clocks change, a line with all 24 hours follows elapsed time. For other lines, the
@@ -41,10 +48,11 @@ func NewCalendar(line, zone string) (Calendar, error) {
 	if err != nil {
 		return Calendar{}, fmt.Errorf("cron line %.80q: %w", line, err)
 	}
-	// Names in lower case, such as localtime, are files that differ between nodes.
+	// All nodes must read the name alike. Names in lower case, such as localtime, are files that differ
+	// between nodes. A name such as Europe//Berlin works only on a node with zone files.
 	zone = cmp.Or(zone, "UTC")
 	location, err := time.LoadLocation(zone)
-	if err != nil || zone == "Local" || zone[0] < 'A' || zone[0] > 'Z' {
+	if err != nil || zone == "Local" || zone[0] < 'A' || zone[0] > 'Z' || zone != path.Clean(zone) {
 		return Calendar{}, fmt.Errorf("time zone %.80q is unknown: want a name such as Europe/Berlin or UTC", zone)
 	}
 	return Calendar{spec, location}, nil
@@ -52,13 +60,16 @@ func NewCalendar(line, zone string) (Calendar, error) {
 
 func parseLine(line string) (*cron.SpecSchedule, error) {
 	const want = `want minute, hour, day, month and weekday, such as "0 3 * * *"`
-	switch fields := len(strings.Fields(line)); {
+	fields := strings.Fields(line)
+	switch mistyped := slices.IndexFunc(fields, typo.MatchString); {
 	case strings.Contains(line, "TZ="):
 		return nil, fmt.Errorf("the time zone is a setting of its own: %s", want)
 	case strings.HasPrefix(line, "@every"):
 		return nil, errors.New(`an interval has no fixed times: want a line such as "*/5 * * * *"`)
-	case fields != 5 && !strings.HasPrefix(line, "@"):
-		return nil, fmt.Errorf("it has %d fields, not 5: %s", fields, want)
+	case len(fields) != 5 && !strings.HasPrefix(line, "@"):
+		return nil, fmt.Errorf("it has %d fields, not 5: %s", len(fields), want)
+	case mistyped >= 0:
+		return nil, fmt.Errorf(`%.40q is no list, range or step: want a field such as "1,15", "1-5" or "*/5"`, fields[mistyped])
 	}
 	parsed, err := cron.MustNewParser(cronFields).WithMaxSearchYears(searchYears).Parse(line)
 	if err != nil {
@@ -80,7 +91,8 @@ func (c Calendar) Zone() *time.Location { return c.zone }
 // Next returns the first tick after t, in UTC. It is the zero time if there is none.
 func (c Calendar) Next(t time.Time) time.Time {
 	elapsed := c.line.Hour&allHours == allHours
-	// Each round looks at a period in which the zone has one offset, from the second first on.
+	// Each round searches one period in which the zone's offset does not change. first is the first
+	// second that can be the tick.
 	for first := t.Unix() + 1; first < t.AddDate(searchYears, 0, 0).Unix(); {
 		start, end := c.period(first)
 		offset, before := c.offset(first), c.offset(start-1)
@@ -132,6 +144,7 @@ func (c Calendar) Due(done, now time.Time) (tick time.Time, ok bool) {
 	if !tick.Before(late) {
 		return tick, true
 	}
+	// Search for the last tick before late: it is the first minute whose next tick is not before late.
 	after := func(minutes int) time.Time { return time.Unix(tick.Unix()+60*int64(minutes), 0).UTC() }
 	return after(sort.Search(int(late.Unix()-tick.Unix())/60+1, func(minutes int) bool { return !c.Next(after(minutes)).Before(late) })), true
 }

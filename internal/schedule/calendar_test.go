@@ -128,9 +128,19 @@ func TestMistakesAreNamed(t *testing.T) {
 			t.Errorf("%q: %v", line, err)
 		}
 	}
-	for _, zone := range []string{"Europe/Bärlin", "Local", "localtime", "+01:00", "Europe"} {
+	for _, zone := range []string{"Europe/Bärlin", "Local", "localtime", "+01:00", "Europe", "Europe//Berlin", "Europe/./Berlin"} {
 		if _, err := NewCalendar("@daily", zone); err == nil || !strings.Contains(err.Error(), `time zone "`+zone+`"`) {
 			t.Errorf("%q: %v", zone, err)
+		}
+	}
+}
+
+func TestTyposAreRefusedBeforeAnySearch(t *testing.T) {
+	for line, field := range map[string]string{
+		", * * * *": ",", "0 0 , * MON": ",", "1,,2 * * * *": "1,,2", "0 3, * * *": "3,", "*-5 * * * *": "*-5", "0 0 1,?-5 * *": "1,?-5",
+	} {
+		if _, err := NewCalendar(line, ""); err == nil || !strings.Contains(err.Error(), `"`+field+`" is no list`) {
+			t.Errorf("%q: %v", line, err)
 		}
 	}
 }
