@@ -26,9 +26,10 @@ func (c *GroupChange) schedulesOnly() bool {
 	return c.Adopt == "" && len(names) > 0 && !slices.ContainsFunc(names, other)
 }
 
-// maySchedule refuses to define or resume a schedule for a caller who may not write to its queue. It
-// returns the schedules that the caller takes over by setting them as they are. The controller gives
-// new and redefined ones to the caller.
+// maySchedule refuses to define or resume a schedule for a caller who may not write to its queue.
+//
+// A caller who sets a schedule becomes its owner. The controller sees to that if the definition is new
+// or differs. taken has the other schedules: those that the caller sets with the same definition.
 func (r *Rule) maySchedule(by owner.Owner, c *GroupChange) (taken []owner.Key, refused *Refusal) {
 	for _, config := range slices.Sorted(maps.Keys(c.Set)) {
 		name, ok := strings.CutPrefix(config, schedule.ConfigPrefix)
@@ -42,7 +43,7 @@ func (r *Rule) maySchedule(by owner.Owner, c *GroupChange) (taken []owner.Key, r
 		case !writer && (!same || current.Paused && !asked.Paused):
 			return nil, refusef(write, c.Group, "A schedule sends with the rights of the user who made it. To set or resume one needs WRITE on topic %s.",
 				c.Group)
-		case writer && same && !asked.Switch && asked.Paused == current.Paused && !c.Whole:
+		case writer && same && !asked.Switch && !c.Whole:
 			taken = append(taken, owner.OfSchedule(name))
 		}
 	}

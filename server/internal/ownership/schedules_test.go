@@ -49,6 +49,15 @@ func TestScheduleSendsWithTheRightsOfItsOwner(t *testing.T) {
 	f.want("a redefinition does not run with the rights of the earlier owner", f.scheduleOwner(), "other")
 }
 
+func TestReplacementThatOnlyEndsAPauseChangesTheOwner(t *testing.T) {
+	f := newFixture(t, "jobs")
+	f.allow("sender", "jobs", write)
+	f.want("create", f.set("sender", "jobs", nightly, `{"cron":"@daily","value":"build","paused":true}`), "ok")
+	f.deleteUser("sender")
+	f.want("replace", f.set("admin", "jobs", nightly, daily), "ok")
+	f.want("owner", f.scheduleOwner()+f.Rule().ScheduleBlocked("jobs", "nightly"), "admin")
+}
+
 func TestOwnerEndsWithItsSchedule(t *testing.T) {
 	f := newFixture(t, "jobs")
 	f.set("admin", "jobs", nightly, daily)
