@@ -3,9 +3,12 @@ package restore
 import (
 	"maps"
 	"slices"
+	"strings"
 
+	"balsa/internal/schedule"
 	"balsa/raft"
 	"balsa/server/cluster"
+	"balsa/server/internal/owner"
 )
 
 // The old cluster may have used versions of the metadata, producer ids and epochs of coordinators
@@ -42,7 +45,32 @@ func newImage(old *cluster.Image, wanted func(*cluster.Topic) bool, nodes []raft
 		}
 		image.Topics[id], image.TopicsByName[t.Name] = &t, &t
 	}
-	return &image
+	return withoutStraySchedules(&image)
+}
+
+// withoutStraySchedules removes the schedules of the queues that an image lacks, with their owners.
+// Otherwise a later queue of the same name would get their messages. It does not change the maps that
+// the image shares with others.
+func withoutStraySchedules(image *cluster.Image) *cluster.Image {
+	image.GroupConfigs = withoutStrays(image, image.GroupConfigs, func(config string) bool { return strings.HasPrefix(config, schedule.ConfigPrefix) })
+	image.Owners = withoutStrays(image, image.Owners, func(key owner.Key) bool { return key.Kind == owner.Schedule })
+	return image
+}
+
+// withoutStrays copies a map by group. In a group without a topic of its name, it leaves out the keys
+// that are stray.
+func withoutStrays[K comparable, V any](image *cluster.Image, groups map[string]map[K]V, stray func(K) bool) map[string]map[K]V {
+	kept := map[string]map[K]V{}
+	for group, values := range groups {
+		if image.TopicsByName[group] == nil {
+			values = maps.Clone(values)
+			maps.DeleteFunc(values, func(key K, _ V) bool { return stray(key) })
+		}
+		if len(values) > 0 {
+			kept[group] = values
+		}
+	}
+	return kept
 }
 
 // place returns the replicas of the nth partition. It keeps its old ones if the new cluster has
