@@ -86,6 +86,11 @@ func TestSchedulesOfABroker(t *testing.T) {
 		must(r.queues("ann").CreateSchedule(ctx, queue.Schedule{Name: "ann", Queue: "jobs", Cron: "* * * * *"}))
 		want(2, "ann@01 ann@02 file@02")
 
+		// Settings that root writes back must not make it the owner, or ann's ticks would go on below.
+		settings, err := r.queues("root").Settings(ctx, "jobs")
+		must(err)
+		must(r.queues("root").Configure(ctx, "jobs", queue.Settings{Group: settings.Group}))
+
 		must(r.queues("root").PauseSchedule(ctx, "jobs", "file"))
 		stop()
 		time.Sleep(90 * time.Second)
@@ -93,7 +98,7 @@ func TestSchedulesOfABroker(t *testing.T) {
 		want(4, "ann@03 ann@04")
 
 		must(r.queues("root").ResumeSchedule(ctx, "jobs", "file"))
-		_, err := (&kmsg.DeleteACLsRequest{Filters: []kmsg.DeleteACLsRequestFilter{{
+		_, err = (&kmsg.DeleteACLsRequest{Filters: []kmsg.DeleteACLsRequestFilter{{
 			ResourceType: kmsg.ACLResourceTypeTopic, ResourcePatternType: kmsg.ACLResourcePatternTypeAny,
 			Operation: kmsg.ACLOperationAny, PermissionType: kmsg.ACLPermissionTypeAny,
 		}}}).RequestWith(ctx, r.server.Client(r.caller("root")))

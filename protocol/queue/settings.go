@@ -6,18 +6,20 @@ import (
 	"fmt"
 	"maps"
 	"slices"
+	"strings"
 
 	"github.com/twmb/franz-go/pkg/kerr"
 	"github.com/twmb/franz-go/pkg/kmsg"
 
 	"balsa/internal/explained"
+	"balsa/internal/schedule"
 )
 
 // Settings are the configs of a queue's topic, and the configs of the group with the queue's name.
 type Settings struct{ Topic, Group map[string]string }
 
-// Settings returns the effective configs of a queue. Errors: *NotFoundError, *NotQueueError, and
-// the brokers' error if the client may not see the configs.
+// Settings returns the effective configs of a queue, without its schedules. Errors: *NotFoundError,
+// *NotQueueError, and the brokers' error if the client may not see the configs.
 func (q *Queues) Settings(ctx context.Context, queue string) (Settings, error) {
 	topic, err := q.settings(ctx, kmsg.ConfigResourceTypeTopic, queue)
 	if errors.Is(err, kerr.UnknownTopicOrPartition) {
@@ -30,6 +32,8 @@ func (q *Queues) Settings(ctx context.Context, queue string) (Settings, error) {
 		return Settings{}, &NotQueueError{queue, policy}
 	}
 	group, err := q.settings(ctx, kmsg.ConfigResourceTypeGroupConfig, queue)
+	// Given to Configure, a schedule would get the caller as its owner, or be copied to another queue.
+	maps.DeleteFunc(group, func(name, _ string) bool { return strings.HasPrefix(name, schedule.ConfigPrefix) })
 	return Settings{topic, group}, err
 }
 
