@@ -9,6 +9,7 @@ import (
 	"balsa/cmd/balsa/internal/connect"
 	"balsa/cmd/balsa/internal/inspect"
 	"balsa/cmd/balsa/internal/stdio"
+	"balsa/internal/human"
 	"balsa/internal/operator"
 	"balsa/protocol/queue"
 )
@@ -16,14 +17,14 @@ import (
 type queueDeleteCmd struct {
 	connect.Connection
 	ask.Confirmation
-	Name        string `arg:"" help:"Queue to delete, with its messages."`
+	Name        string `arg:"" help:"Queue to delete, with its messages and schedules."`
 	DeadLetters bool   `help:"Also delete its dead letters. Without this flag their topic is deleted only if it is empty."`
 	IfExists    bool   `help:"Succeed if the queue is not there."`
 }
 
 // Help is shown below the flags.
 func (c *queueDeleteCmd) Help() string {
-	return `If the queue has messages, the command asks first at a terminal. In a script it warns and goes on.
+	return `If the queue has messages or schedules, the command asks first at a terminal. In a script it warns and goes on.
 
 Groups that read no other topic are deleted with the queue. Nothing is deleted while one of them has members. If a member
 joins at that very moment, some groups may be deleted already: after that they would get all messages again.
@@ -41,11 +42,15 @@ func (c *queueDeleteCmd) Run(ctx context.Context, std *stdio.Streams) error {
 	if err := c.ConfirmLoss(ctx, std, operator.QueueLoss(ctx, q.Queues, c.Name, c.DeadLetters)); err != nil {
 		return err
 	}
+	schedules := operator.CountSchedules(ctx, q.Queues, c.Name)
 	ctx, cancel := q.limited(ctx)
 	defer cancel()
 	deleted, err := q.Delete(ctx, c.Name, c.DeadLetters)
 	for _, name := range deleted.Queues {
 		fmt.Fprintf(std.Out, "deleted queue %s\n", name)
+		if name == c.Name && schedules > 0 {
+			fmt.Fprintf(std.Out, "deleted %s of queue %s\n", human.Plural(schedules, "schedule"), name)
+		}
 	}
 	for _, topic := range deleted.Kept {
 		fmt.Fprintf(std.Err, "its dead letters stay in %s\n", topic)

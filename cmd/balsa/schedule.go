@@ -92,6 +92,8 @@ type namedSchedule struct {
 	connect.Connection
 	Name  string `arg:"" help:"Name of the schedule."`
 	Queue string `placeholder:"NAME" help:"Its queue, if several have a schedule of that name."`
+
+	missingQueueOK bool // a missing queue counts as one without schedules
 }
 
 // act finds the schedule, calls do, and prints the line that it returns.
@@ -115,7 +117,7 @@ func (c *namedSchedule) act(ctx context.Context, std *stdio.Streams, do func(con
 
 func (c *namedSchedule) find(ctx context.Context, q *queueClient) (found queue.Schedule, err error) {
 	all, err := q.Schedules(ctx, c.Queue)
-	if err != nil {
+	if _, noQueue := errors.AsType[*queue.NotFoundError](err); err != nil && (!noQueue || !c.missingQueueOK) {
 		return found, err
 	}
 	var names, queues []string
@@ -189,6 +191,7 @@ type scheduleDeleteCmd struct {
 
 // Run deletes the schedule.
 func (c *scheduleDeleteCmd) Run(ctx context.Context, std *stdio.Streams) error {
+	c.missingQueueOK = c.IfExists
 	err := c.act(ctx, std, func(ctx context.Context, q *queueClient, s queue.Schedule) (string, error) {
 		return fmt.Sprintf("deleted schedule %s of queue %s", s.Name, s.Queue), q.DeleteSchedule(ctx, s.Queue, s.Name)
 	})

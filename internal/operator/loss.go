@@ -61,10 +61,12 @@ func (g *Group) Loss() string {
 	return lossOf("group "+g.Name, messages, "message")
 }
 
-// QueueLoss names the messages of a queue and, if they are deleted too, its dead letters.
+// QueueLoss names the messages and the schedules of a queue and, if they are deleted too, its dead
+// letters.
 func QueueLoss(ctx context.Context, q *queue.Queues, name string, withLetters bool) string {
 	ctx, cancel := context.WithTimeout(ctx, countPatience)
 	defer cancel()
+	schedules := CountSchedules(ctx, q, name) // first, because counting messages may use up the time
 	groups := countQueue(ctx, q, name)
 	messages, letters := unfinished(groups), int64(0)
 	if len(groups) == 0 && q.Exists(ctx, name) == nil { // the messages wait for the first group
@@ -74,6 +76,9 @@ func QueueLoss(ctx context.Context, q *queue.Queues, name string, withLetters bo
 		letters = storedLetters(ctx, q, groups)
 	}
 	loss := lossOf("queue "+name, messages, "message")
+	if schedules > 0 {
+		loss = cmp.Or(loss, "queue "+name+" with 0 messages") + " and " + human.Plural(schedules, "schedule")
+	}
 	switch someLoss := cmp.Or(loss, "queue "+name+" with 0 messages"); {
 	case withLetters && (messages < 0 || letters < 0):
 		return someLoss + " and all its dead letters"
@@ -81,6 +86,17 @@ func QueueLoss(ctx context.Context, q *queue.Queues, name string, withLetters bo
 		return someLoss + " and up to " + human.Plural(letters, "dead letter")
 	}
 	return loss
+}
+
+// CountSchedules returns the number of a queue's schedules, or 0 if the client cannot read them.
+func CountSchedules(ctx context.Context, q *queue.Queues, name string) int64 {
+	if name == "" { // Schedules would list those of all queues
+		return 0
+	}
+	ctx, cancel := context.WithTimeout(ctx, countPatience)
+	defer cancel()
+	schedules, _ := q.Schedules(ctx, name)
+	return int64(len(schedules))
 }
 
 // storedMessages counts all messages in a queue, or returns backlog.Unknown.

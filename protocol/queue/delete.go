@@ -21,9 +21,10 @@ type Deleted struct {
 	Kept   []string // dead-letter topics that still have dead letters, or may belong to somebody else
 }
 
-// Delete deletes a queue with its messages, and the groups that read nothing else. With letters it
-// also deletes its dead letters; without, their topic is deleted only if it is empty. It stays in
-// any case if the brokers enforce ACLs and the user who named it may not both read and delete it.
+// Delete deletes a queue with its messages and schedules, and the groups that read nothing else. With
+// letters it also deletes its dead letters; without, their topic is deleted only if it is empty. It
+// stays in any case if the brokers enforce ACLs and the user who named it may not both read and
+// delete it.
 //
 // Nothing is deleted while one of the groups has members (NON_EMPTY_GROUP). After any other error,
 // Deleted lists the queues that were deleted before it.
