@@ -62,8 +62,8 @@ func (m *machine) admitTick(a *Append) error {
 	return nil
 }
 
-// scheduleExpiry is the least number of idle rounds of Manager.Run after which the last tick of a
-// deleted schedule is forgotten. It is far longer than a starting node needs for the metadata.
+// scheduleExpiry is how long a replica keeps the last tick of a deleted schedule at least, in rounds of
+// Manager.Run. A starting node has old metadata, in which a schedule seems deleted, for far less time.
 const scheduleExpiry = int64(24 * time.Hour / tickInterval)
 
 // expireSchedules forgets the last ticks of schedules that were deleted. Those of other schedules

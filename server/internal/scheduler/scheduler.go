@@ -1,6 +1,6 @@
 // Package scheduler sends the messages of schedules to the partitions that this node leads.
 //
-// It keeps nothing that matters. The partition knows the last tick of each schedule, and refuses that
+// It stores nothing. The partition knows the last tick of each schedule, and refuses that
 // tick and earlier ones. So the scheduler may try a tick any number of times, on any node, whatever
 // its clock says. See docs/adr/0025-schedules.md.
 package scheduler
@@ -42,7 +42,7 @@ type Scheduler struct {
 	queues map[string]*queue // those with schedules, by name
 	// local has the schedules that are not paused, of the partitions with a replica on this node.
 	local map[cluster.TopicPartition][]*entry
-	busy  sync.Map // has the cluster.TopicPartition of each running send
+	busy  sync.Map // its keys are the partitions for which send is running
 }
 
 // queue has the schedules among the configs of a group.
@@ -60,7 +60,7 @@ type entry struct {
 	producer    int64
 	next        atomic.Int64 // the first tick that was not sent, in seconds since 1970; 0: unknown
 
-	// The fields below belong to the send of the partition.
+	// Only send uses the fields below. It runs once at a time for each partition.
 	last   time.Time // the replica's last tick when next was computed
 	warned string    // the problem that was logged last
 }
@@ -162,8 +162,8 @@ func sameMap[V any](a, b map[string]V) bool {
 	return reflect.ValueOf(a).UnsafePointer() == reflect.ValueOf(b).UnsafePointer()
 }
 
-// readQueue returns the schedules among the configs of a group, or nil if there are none. It keeps
-// the entries of before, which may be nil, that have not changed.
+// readQueue returns the schedules among the configs of a group, or nil if there are none. A schedule
+// that has not changed keeps its entry from before, which may be nil.
 func readQueue(name string, configs map[string]string, before *queue) *queue {
 	q := &queue{byConfig: map[string]*entry{}}
 	for _, config := range slices.Sorted(maps.Keys(configs)) {

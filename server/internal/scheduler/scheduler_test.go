@@ -114,7 +114,8 @@ func (w *world) wantUncommitted(n *node, want bool) {
 	}
 }
 
-// One node is down for all of May, so that it gets the last ticks from a snapshot.
+// One node is down for all of May, so that it gets the last ticks from a snapshot. With -short,
+// only every tenth tick and those on the first of a month have a mishap.
 func TestEachTickOnceInAYear(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		w := newWorld(t, time.Date(2027, 1, 1, 0, 0, 0, 0, time.UTC), map[string]schedule.Definition{
@@ -123,8 +124,14 @@ func TestEachTickOnceInAYear(t *testing.T) {
 			"twice":   {Cron: "0 12 1 1,7 *"},
 		})
 		ticks, mishaps := ticksOf2027(), mishaps()
+		var calm []string // the ticks since the last mishap
 		for i, second := range slices.Sorted(maps.Keys(ticks)) {
 			tick, m := time.Unix(second, 0).UTC(), mishaps[i%len(mishaps)]
+			if testing.Short() && i%10 != 0 && tick.Day() != 1 && i < len(ticks)-1 {
+				w.setClock(tick)
+				calm = append(calm, ticks[second]...)
+				continue
+			}
 			if tick.Month() == time.May {
 				m = mishap{"a node is down", func(w *world, _ *node, tick time.Time) []string {
 					w.kill(w.nodes[0])
@@ -138,9 +145,10 @@ func TestEachTickOnceInAYear(t *testing.T) {
 			w.setClock(tick.Add(-time.Second))
 			early := w.work()
 			got := append(m.run(w, w.leader(), tick), w.work()...)
-			if len(early) > 0 || !slices.Equal(got, ticks[second]) {
-				t.Fatalf("%s: got %v before the tick and %v after it, want %v", m.name, early, got, ticks[second])
+			if !slices.Equal(early, calm) || !slices.Equal(got, ticks[second]) {
+				t.Fatalf("%s: got %v before the tick and %v after it, want %v and %v", m.name, early, got, calm, ticks[second])
 			}
+			calm = nil
 		}
 		t.Logf("%d times with ticks", len(ticks))
 	})

@@ -76,7 +76,7 @@ func (s *Scheduler) propose(replica Replica, e *entry) *partition.Append {
 		}
 	}
 	if !sends && e.next.Load() != 0 && last.Equal(e.last) {
-		return nil
+		return nil // e.next is still right
 	}
 	stored, calendar, err := e.read()
 	if err != nil {
