@@ -55,6 +55,24 @@ func TestIDsOfRepeatedMessages(t *testing.T) {
 	}
 }
 
+// A group does not keep the id of a message that its filter refuses, however far behind its workers are.
+func TestUniqueWithAFilter(t *testing.T) {
+	k := newBalsa(t)
+	k.must("", "queue", "create", "jobs", "-p", "1", "--unique")
+	k.must("", "queue", "create", "jobs", "--if-not-exists", "--group", "idle", "--pattern", "wanted")
+	send := func(key, value string) {
+		k.must("", "queue", "send", "jobs", "--key", key, "--deduplication-id", key, value)
+	}
+	for _, round := range []struct{ value, want string }{{"1", "wanted 1\nother 1\n"}, {"2", "other 2\n"}} {
+		send("wanted", round.value)
+		send("other", round.value)
+		send("other", "repeated")
+		if got := k.must("", "queue", "receive", "jobs", "--max", "9", "--ack", "--wait", "2s", "--format", `%k %v\n`); got != round.want {
+			t.Errorf("got %q, want %q", got, round.want)
+		}
+	}
+}
+
 // Brokers tell only the first 10,000 ranges of messages that are done.
 func TestManyMessagesAreDoneOutOfOrder(t *testing.T) {
 	const pairs = 10_005

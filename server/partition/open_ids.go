@@ -38,6 +38,13 @@ func (o *openIDs) add(id recordID, s storedRecord) {
 	o.peak = max(o.peak, len(o.ids))
 }
 
+// free makes an id count as done, unless it belongs to another record by now.
+func (o *openIDs) free(id recordID, offset log.Offset) {
+	if s, ok := o.ids[id]; ok && s.offset == offset {
+		o.ids[id] = storedRecord{offset: noOffset} // below the log start
+	}
+}
+
 // sweep looks at the next n ids, and forgets those whose records are done. It returns their number.
 func (o *openIDs) sweep(n int) (freed int) {
 	for range min(n, len(o.turns)) {

@@ -33,6 +33,9 @@ func (p *Partition) produceOnce(b batch.Batch, h batch.Header, rules produceLimi
 	if err != nil {
 		return nil, err
 	}
+	if d.untilDone {
+		p.freeRefusedIDs(d, ids)
+	}
 	ctx, cancel := context.WithTimeout(p.life, readyPatience)
 	defer cancel()
 	for {
@@ -42,6 +45,29 @@ func (p *Partition) produceOnce(b batch.Batch, h batch.Header, rules produceLimi
 		}
 		if err := original.proposal.Wait(ctx); err != nil {
 			return nil, produceError(err)
+		}
+	}
+}
+
+// freeRefusedIDs frees those of the ids whose records wait only for groups that do not want them.
+// Otherwise a repetition would be dropped although no worker will get its original.
+func (p *Partition) freeRefusedIDs(d *deduplication, ids []recordID) {
+	taken := map[recordID]log.Offset{}
+	p.mu.Lock()
+	if p.ids == d {
+		d.settle()
+		for _, id := range ids {
+			if s, ok := d.open.find(id); ok {
+				taken[id] = s.offset
+			}
+		}
+	}
+	p.mu.Unlock()
+	for id, offset := range taken {
+		if p.delivery.Refused(offset) {
+			p.mu.Lock()
+			d.open.free(id, offset)
+			p.mu.Unlock()
 		}
 	}
 }
