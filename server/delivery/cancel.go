@@ -15,13 +15,18 @@ import (
 // NOT_LEADER_OR_FOLLOWER, GROUP_ID_NOT_FOUND, KAFKA_STORAGE_ERROR.
 func (e *Engine) Cancel(group string, offset log.Offset) (*Decision, error) {
 	e.indexBelow(group, offset+1, false, newRequestEffort())
+	_, found, unreadable := e.keyAt(offset)
 	e.mu.Lock()
 	defer e.mu.Unlock()
 	s, err := e.update(group)
 	if err != nil {
 		return nil, err
 	}
-	if offset >= min(e.Log.HighWatermark(), e.Log.ReadableEnd(s.config.ReadCommitted)) {
+	if unreadable != nil {
+		return nil, unreadable
+	}
+	// A repeated message leaves an offset without a record. A deleted message is done.
+	if offset >= min(e.Log.HighWatermark(), e.Log.ReadableEnd(s.config.ReadCommitted)) || !found && offset >= e.Log.LogStart() {
 		return nil, fmt.Errorf("%w: there is no message at offset %d", kerr.InvalidRecordState, offset)
 	}
 	if s.filter != nil { // the window must not grow over records that the group does not want

@@ -1,6 +1,10 @@
 package delivery
 
 import (
+	"errors"
+
+	"github.com/twmb/franz-go/pkg/kerr"
+
 	"balsa/internal/keylimit"
 	"balsa/log"
 	"balsa/log/batch"
@@ -24,8 +28,8 @@ func (e *Engine) Report(group string, maxKeys int) (keylimit.Report, error) {
 	e.mu.Unlock()
 	named := report.Keys[:0]
 	for i, k := range report.Keys {
-		var ok bool
-		if k.Key, ok = e.keyAt(examples[i]); ok {
+		var found bool
+		if k.Key, found, _ = e.keyAt(examples[i]); found { // it may have been deleted just now
 			named = append(named, k)
 		}
 	}
@@ -33,19 +37,24 @@ func (e *Engine) Report(group string, maxKeys int) (keylimit.Report, error) {
 	return report, nil
 }
 
-// keyAt returns the key of a record. ok is false if it cannot be read, for example because it was just
-// deleted.
-func (e *Engine) keyAt(offset log.Offset) (key []byte, ok bool) {
+// keyAt returns the beginning of the key of a record. found is false if the offset has no record.
+func (e *Engine) keyAt(offset log.Offset) (key []byte, found bool, err error) {
 	data, err := e.readBatch(offset, 1)
+	if errors.Is(err, kerr.OffsetOutOfRange) {
+		return nil, false, nil
+	}
 	if err != nil || len(data) == 0 {
-		return nil, false
+		return nil, false, err
 	}
 	r := batch.Batch(data).Records(batch.DefaultMaxInflate)
 	defer r.Close()
 	for r.Next() {
 		if rec := r.Record(); rec.Offset == offset {
-			return clone(rec.Key[:min(len(rec.Key), maxReportedKey)]), true
+			return clone(rec.Key[:min(len(rec.Key), maxReportedKey)]), true, nil
 		}
 	}
-	return nil, false
+	if err := r.Err(); err != nil {
+		return nil, false, storageError(err)
+	}
+	return nil, false, nil
 }

@@ -267,11 +267,16 @@ func TestCancel(t *testing.T) {
 	f := newFixture(t)
 	f.config.Policy.Ordered = true
 	f.write(nil, withHeader(message("k", ""), DelayHeader, "60000"), message("k", ""))
+	b, err := batch.BuildRecords([]batch.Record{message("", "repeated")}, batch.BuildOptions{})
+	f.must(err)
+	b, err = b.Filter(batch.DefaultMaxInflate, func(batch.Record) bool { return false })
+	f.must(err)
+	f.must(f.log.plog.Append([]batch.Batch{b}, []log.Epoch{1}, log.FlushNow))
 	f.want("behind a delayed record", f.acquire("m", 9))
 	for _, c := range []struct {
 		offset log.Offset
 		want   string
-	}{{0, ""}, {0, "cancelled already"}, {1, "in flight"}, {2, "no message"}} {
+	}{{0, ""}, {0, "cancelled already"}, {1, "in flight"}, {2, "no message"}, {3, "no message"}} {
 		if _, err := f.engine.Cancel(group, c.offset); (err == nil) != (c.want == "") || err != nil && !strings.Contains(err.Error(), c.want) {
 			t.Errorf("offset %d: %v, want %q", c.offset, err, c.want)
 		}
