@@ -63,6 +63,7 @@ type phase struct {
 	name       string
 	begin, end time.Time
 	waits      []time.Duration // sorted; a message that never came has waited until the run ended
+	passed     []int           // sorted; for each message, those of the noisy tenant that workers got while it waited
 	missing    int             // messages that never came
 	noisy      int             // messages of the noisy tenant that workers got
 }
@@ -77,7 +78,7 @@ func measureTenants(ctx context.Context, s *settings, programs *programs) error 
 	if out, err := exec.CommandContext(ctx, filepath.Join(root, "test", "sqs", "run.sh"), "--install").CombinedOutput(); err != nil {
 		return fmt.Errorf("install the clients: %w: %s", err, out)
 	}
-	rows := [][]string{{"client", "server", "queue", "messages", "median in ms", "× idle", "p99 in ms", "× idle", "never came", "noisy messages/s"}}
+	rows := [][]string{{"client", "server", "queue", "messages", "median in ms", "× idle", "p99 in ms", "× idle", "passed by, median / p99", "never came", "noisy messages/s"}}
 	var errs []error
 	for _, sdk := range strings.Split(s.tenants.sdks, ",") {
 		for _, name := range s.peers {
@@ -100,6 +101,7 @@ func measureTenants(ctx context.Context, s *settings, programs *programs) error 
 	fmt.Printf("\n%d tenants send a message a second each, and one sends %s at once. %d workers take one message each, and work on it for %v. ",
 		s.tenants.quiet, measure.Count(s.tenants.burst), s.tenants.workers, s.tenants.work)
 	fmt.Println("A message waits from before its SendMessage until a worker has it. > marks a message that had not come when the run ended.")
+	fmt.Println(`"Passed by" counts the noisy tenant's messages that workers got meanwhile. It depends less on the processors than the times do.`)
 	return errors.Join(errs...)
 }
 
@@ -215,6 +217,7 @@ func fillPhases(phases []*phase, senders, workers string, ended time.Time) {
 		return &phase{}
 	}
 	arrivals := map[int64]int64{}
+	var noisy []int64
 	for line := range strings.Lines(workers) {
 		var sent, got int64
 		if _, err := fmt.Sscanf(line, "got %d %d\n", &sent, &got); err != nil || !strings.HasSuffix(line, "\n") {
@@ -222,10 +225,12 @@ func fillPhases(phases []*phase, senders, workers string, ended time.Time) {
 		}
 		if sent == 0 {
 			at(got).noisy++
+			noisy = append(noisy, got)
 		} else if arrivals[sent] == 0 {
 			arrivals[sent] = got
 		}
 	}
+	slices.Sort(noisy)
 	for line := range strings.Lines(senders) {
 		var sent int64
 		if _, err := fmt.Sscanf(line, "sent %d\n", &sent); err != nil || !strings.HasSuffix(line, "\n") {
@@ -237,9 +242,13 @@ func fillPhases(phases []*phase, senders, workers string, ended time.Time) {
 			got = ended.UnixMicro()
 		}
 		ph.waits = append(ph.waits, time.Duration(got-sent)*time.Microsecond)
+		from, _ := slices.BinarySearch(noisy, sent)
+		to, _ := slices.BinarySearch(noisy, got)
+		ph.passed = append(ph.passed, to-from)
 	}
 	for _, ph := range phases {
 		slices.Sort(ph.waits)
+		slices.Sort(ph.passed)
 	}
 }
 
@@ -254,5 +263,9 @@ func (ph *phase) cells(idle *phase) []string {
 		}
 		cells = append(cells, mark+short(wait), mark+measure.Ratio([]float64{wait}, []float64{ms(measure.Percentile(idle.waits, p))}))
 	}
-	return append(cells, measure.Count(ph.missing), measure.Count(int(float64(ph.noisy)/length)))
+	passed := "–"
+	if n := len(ph.passed); n > 0 {
+		passed = measure.Count(ph.passed[n/2]) + " / " + measure.Count(ph.passed[n*99/100])
+	}
+	return append(cells, passed, measure.Count(ph.missing), measure.Count(int(float64(ph.noisy)/length)))
 }
