@@ -130,11 +130,19 @@ func (a *acquisition) wantsLesson(s *sharePartition) bool {
 		a.lesson = lesson{}
 		return false
 	}
-	if a.indexed < maxIndexBytes && !a.effort.isSpent() && (!s.indexing || s.index.Open(e.Now().UnixMilli()) == 0) {
+	// While the background reads, a fetch that has something to deliver only looks for high priority,
+	// and only until one fetch has found that there is too much to read.
+	urgent := a.lesson.need.Urgent && s.filter == nil && !s.behind
+	limit := maxIndexBytes
+	if urgent {
+		limit = maxUrgentBytes
+	}
+	if a.indexed < limit && !a.effort.isSpent() && (urgent || !s.indexing || s.index.Open(e.Now().UnixMilli()) == 0) {
 		return true
 	}
 	a.lesson = lesson{}
 	e.indexLater(s, goal{})
+	s.behind = s.indexing && (s.behind || urgent)
 	return false
 }
 

@@ -16,6 +16,8 @@ import (
 const (
 	// maxIndexBytes bounds the bytes that one call reads for the index.
 	maxIndexBytes = 64 << 20
+	// maxUrgentBytes bounds them for a fetch that looks for records with high priority.
+	maxUrgentBytes = 256 << 20
 	// highFromStep is the least by which share.Leader.HighFrom is moved forwards. A new leader reads
 	// so many records in a few milliseconds.
 	highFromStep = 4096
@@ -254,7 +256,7 @@ func (e *Engine) indexLater(s *sharePartition, g goal) {
 		learnt := e.indexInTurns(s.group, g, filtered)
 		e.mu.Lock()
 		defer e.mu.Unlock()
-		if s.indexing = false; !learnt {
+		if s.indexing, s.behind = false, false; !learnt {
 			return
 		}
 		if now, err := e.update(s.group); err == nil && now == s && s.index == g.index {

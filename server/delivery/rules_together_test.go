@@ -278,3 +278,16 @@ func TestFarDelayExpiresAfterItIsDue(t *testing.T) {
 	}
 	expire(time.Hour, 2)
 }
+
+func TestFetchLooksForHighPriorityWhileTheBackgroundReads(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		f := newFixture(t)
+		f.many(10, at(priority.Low))
+		f.want("low", f.acquire("m", 1), "0/1")
+		resume := f.hold(&f.engine.Turns.unfiltered)
+		defer resume()
+		f.write(nil, at(priority.High))
+		f.engine.PassUnwanted()
+		f.want("high", f.acquire("m", 1), "10/1")
+	})
+}

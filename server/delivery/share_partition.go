@@ -52,6 +52,7 @@ type sharePartition struct {
 	blocked            string // the last logged reason why they may not be written
 	limitWarning       seldom.Line
 	indexing           bool // a goroutine of indexLater runs
+	behind             bool // it has more than maxUrgentBytes to read
 
 	configured    bool
 	configVersion uint64

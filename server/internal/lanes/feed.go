@@ -11,6 +11,7 @@ import (
 type Need struct {
 	From, To share.Offset // To is exclusive; the host may feed fewer records, or more
 	Kind     NeedKind
+	Urgent   bool // records with high priority may be among them
 }
 
 // NeedKind says why records are needed.
@@ -38,23 +39,23 @@ func (x *Index) Need(end share.Offset, now int64) Need {
 	x.advance()
 	if !x.unknown.empty() {
 		r := x.unknown.first()
-		return Need{r.First, r.Last + 1, InFlight}
+		return Need{From: r.First, To: r.Last + 1, Kind: InFlight}
 	}
 	if !x.returned.empty() && x.returned.first().First < end {
 		r := x.returned.first()
-		return Need{r.First, min(r.Last+1, end), Returned}
+		return Need{From: r.First, To: min(r.Last+1, end), Kind: Returned, Urgent: x.rules.Priorities}
 	}
 	full := x.Full()
 	if x.rules.Priorities && x.scouted < end {
 		if x.scouted == x.next && !full {
-			return Need{x.next, end, Unread}
+			return Need{From: x.next, To: end, Kind: Unread, Urgent: true}
 		}
 		if !x.rules.Filtered && x.mayScout() {
-			return Need{x.scouted, end, Scouted}
+			return Need{From: x.scouted, To: end, Kind: Scouted, Urgent: true}
 		}
 	}
 	if x.next < end && !full && (x.rules.Fair || x.front(x.levelOf(priority.Normal), now) == nil) {
-		return Need{x.next, end, Unread}
+		return Need{From: x.next, To: end, Kind: Unread}
 	}
 	return Need{}
 }
@@ -67,7 +68,7 @@ func (x *Index) NeedBelow(to, end share.Offset, now int64) Need {
 	case !x.unknown.empty():
 		return x.Need(end, now)
 	default:
-		return Need{next, end, Unread}
+		return Need{From: next, To: end, Kind: Unread}
 	}
 }
 
