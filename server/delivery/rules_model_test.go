@@ -190,7 +190,7 @@ func (m *rulesModel) held(o int, slack int64, together []int) string {
 
 func (m *rulesModel) fetch(most int) (n int) {
 	a := args(fmt.Sprint("m", m.IntN(3)), most)
-	a.KeyRecords = m.IntN(4)
+	a.KeyRecords, a.RecordLimit = m.IntN(4), m.IntN(3) > 0
 	d, err := m.engine.Acquire(a)
 	m.must(err)
 	var got []int
@@ -209,6 +209,9 @@ func (m *rulesModel) fetch(most int) (n int) {
 		}
 	}
 	m.seen["bulk"] += len(got) / 100
+	if a.RecordLimit && len(got) > most {
+		m.t.Fatalf("got %d of at most %d", len(got), most)
+	}
 	m.checkLeft(got, most)
 	return len(got)
 }
@@ -232,9 +235,6 @@ func (m *rulesModel) delivered(d *Delivery) (offsets []int) {
 // checkLeft checks the messages that a fetch has left: none may go if it had room, and none with high
 // priority if it has got only others.
 func (m *rulesModel) checkLeft(got []int, most int) {
-	if len(got) > most {
-		m.t.Fatalf("got %d of at most %d", len(got), most)
-	}
 	if report, _ := m.engine.Report(group, 0); m.tight {
 		if report.Full {
 			m.seen["full"]++

@@ -346,3 +346,18 @@ func TestDelaysEndInPortions(t *testing.T) {
 		}
 	})
 }
+
+// Like other groups, a fair one gives a client that allows it the rest of a batch.
+func TestBulkFetchTakesTheRestOfItsBatch(t *testing.T) {
+	f := newFixture(t)
+	f.config.Fair = true
+	for range 2 {
+		f.keyed(strings.Repeat("abcdefghijklmnopqrstuvwxy", 10))
+	}
+	a := args("m", 100)
+	a.RecordLimit = false
+	d, err := f.engine.Acquire(a)
+	if f.must(err); d.count != 250 {
+		t.Errorf("got %+v", d.Acquired())
+	}
+}

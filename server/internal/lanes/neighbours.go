@@ -36,6 +36,9 @@ func (s *serving) takeNeighbours(v *level, batches []share.Batch, from Source) {
 		return
 	}
 	for i := 0; i < len(batches) && !s.taking.Stopped(); i++ {
+		if s.fetch.taken >= s.fetch.Max && batches[i].Last != s.fetch.lastBatch {
+			continue
+		}
 		if s.bulk(s.fetch) {
 			s.takeShares(v, &batches[i], int32(s.share(keys)), func() bool { return from.Admit(i) })
 		} else if keys > s.fetch.Max {
@@ -90,8 +93,11 @@ func (s *serving) mostUrgent() *level {
 func (s *serving) neighbours(v *level, b *share.Batch, most int32) (chosen []share.Range) {
 	var at share.Run
 	room := s.fetch.Max - s.fetch.taken
+	if s.fetch.Whole {
+		room = len(b.Records)
+	}
 	for i, r := range b.Records {
-		if room == 0 || r.Offset >= s.next {
+		if room <= 0 || r.Offset >= s.next {
 			break
 		}
 		entered := i == 0 || r.Offset > at.Last

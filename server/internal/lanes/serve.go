@@ -17,7 +17,7 @@ const (
 // between.
 type Fetch struct {
 	Max int // records
-	// Whole lets the fetch exceed Max to take the rest of a batch. Fair groups ignore it.
+	// Whole lets the fetch exceed Max to take the rest of a batch. A fair group allows that from bulkFrom on.
 	Whole bool
 	// KeyRecords is how many records of one key an ordered group may give it; 0: one.
 	KeyRecords int
@@ -87,7 +87,7 @@ func (x *Index) Serve(f *Fetch, args share.AcquireArgs, from Source) Served {
 		x.fetches = max(x.fetches+1, 1)
 		f.number = x.fetches
 	}
-	args.MaxRecords, args.RecordLimit = f.Max-f.taken, !f.Whole || x.rules.Fair
+	args.MaxRecords, args.RecordLimit = f.Max-f.taken, !f.Whole || x.rules.Fair && !x.bulk(f)
 	args.Others = args.Others || f.taken > 0
 	s := serving{Index: x, fetch: f, now: args.Now, taking: x.leader.Take(args)}
 	var out Served
@@ -126,7 +126,7 @@ func (s *serving) serve(from Source) (Outcome, share.Range) {
 		// A fetch that is filled, or has isolated records, takes only more records of the same batch.
 		closing := f.taken >= f.Max || s.taking.Isolating()
 		t, ok := s.nextTurn()
-		if !ok && closing {
+		if closing && (!ok || s.rules.Fair) {
 			break
 		}
 		if !ok {
