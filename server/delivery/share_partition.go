@@ -19,7 +19,7 @@ const (
 	maxGroups = 10_000
 	// maxWindowRuns bounds the memory of a share partition. Neighbouring records in the same state
 	// are one run. So records that are done out of order cost memory, and so do delays that end at
-	// different times: about 5 bytes for a run.
+	// different times: 5 to 9 bytes for a run.
 	maxWindowRuns = 16_000_000
 )
 

@@ -144,8 +144,13 @@ func (p *Partition) Apply(c Change) {
 	} else {
 		p.AdvanceStart(c.Start)
 	}
-	for _, r := range c.Runs {
-		p.place(r.normalized())
+	for runs := c.Runs; len(runs) > 0; {
+		if runs[0].First >= p.end && (p.index == nil || p.index.keys == nil) {
+			runs = p.extend(runs)
+			continue
+		}
+		p.place(runs[0].normalized())
+		runs = runs[1:]
 	}
 	p.passDecided()
 	for _, charge := range c.Charges {

@@ -47,6 +47,31 @@ func (p *Partition) place(r Run) {
 	}
 }
 
+// extend is place for the first runs, as far as each lies beyond the window. It packs them only once,
+// and returns the others.
+func (p *Partition) extend(runs []Run) (rest []Run) {
+	chunks, all := p.chunksOf(p.end-1, p.end-1), p.scratch.next[:0]
+	for _, c := range chunks {
+		all = c.appendRuns(all)
+	}
+	add := func(r Run) {
+		if n := len(all); n > 0 && all[n-1].sameState(r) {
+			p.removed(all[n-1])
+			r.First, all = all[n-1].First, all[:n-1]
+		}
+		p.added(r)
+		all, p.end = append(all, r), r.Last+1
+	}
+	for ; len(runs) > 0 && runs[0].First >= p.end && len(all) < 8*maxChunkRuns; runs = runs[1:] {
+		if runs[0].First > p.end {
+			add(Run{First: p.end, Last: runs[0].First - 1})
+		}
+		add(runs[0].normalized())
+	}
+	p.repack(chunks, all)
+	return runs
+}
+
 // replace removes an old run that r overlaps or continues.
 func (p *Partition) replace(old, r Run, overlaps bool) {
 	if p.index != nil && overlaps {

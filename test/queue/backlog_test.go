@@ -29,8 +29,9 @@ const (
 // backlog is a fair queue of one partition in which many messages wait.
 type backlog struct {
 	*suite
-	queues *queues.Queues
-	value  []byte
+	queues     *queues.Queues
+	value      []byte
+	mostMemory int64
 	// whileReading is how many more messages may pass while a leader reads the backlog for its index. It
 	// delivers meanwhile, but only to the keys that it has reached.
 	whileReading int
@@ -41,7 +42,7 @@ func newBacklog(t *testing.T, configs ...string) *backlog {
 	if *seeds != "" {
 		t.Skip("it starts its own nodes")
 	}
-	b := &backlog{suite: newSuite(t), value: make([]byte, 100)}
+	b := &backlog{suite: newSuite(t), value: make([]byte, 100), mostMemory: mostMemory}
 	b.queues = queues.New(b.NewClient(b.Brokers))
 	_, err := b.queues.Create(b.Within(patience), queues.Spec{Name: topic, Groups: []string{group}, Partitions: 1, Replicas: int16(*replicas)})
 	b.Must(err)
@@ -87,6 +88,7 @@ func TestBacklogOfABusyKey(t *testing.T) {
 // TestBacklogOfDelays has only delayed messages, each with a time of its own within a year.
 func TestBacklogOfDelays(t *testing.T) {
 	b := newBacklog(t)
+	b.mostMemory = 750_000_000 // each time is replicated, and the leader has the window twice
 	b.write(*waiting**times, func(i int, r *kgo.Record) {
 		r.Key, r.Headers = tenant(i), []kgo.RecordHeader{queues.Delay(time.Hour + b.Random(365*24*time.Hour))}
 	})
@@ -188,7 +190,7 @@ func (b *backlog) leader() (leader *harness.Node) {
 	return leader
 }
 
-// checkMemory logs the memory of the nodes that run, and compares their peaks with mostMemory.
+// checkMemory logs the memory of the nodes that run, and compares their peaks with b.mostMemory.
 func (b *backlog) checkMemory() {
 	b.Helper()
 	leader := b.leader()
@@ -201,8 +203,8 @@ func (b *backlog) checkMemory() {
 		peak, err := harness.PeakMemory(n.PID())
 		b.Must(err)
 		b.Logf("  node %d (leader: %t) has %d MB, at its peak %d MB", n.ID, n == leader, now/1e6, peak/1e6)
-		if peak > mostMemory {
-			b.Errorf("node %d had %d MB, want at most %d", n.ID, peak/1e6, int(mostMemory/1e6))
+		if peak > b.mostMemory {
+			b.Errorf("node %d had %d MB, want at most %d", n.ID, peak/1e6, int(b.mostMemory/1e6))
 		}
 	}
 }
