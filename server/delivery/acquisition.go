@@ -164,10 +164,12 @@ func (a *acquisition) learn() (err error) {
 // read next anyway. That is so for a member that keeps up. The caller holds Engine.mu.
 func (a *acquisition) reuseLesson() {
 	size := len(a.learnt.data)
-	modest := !readsAhead(a.lesson.index.Rules()) || size <= 2*firstReadBytes || len(a.learnt.batches) == 1
+	modest := !readsAhead(a.lesson.index.Rules()) || size <= pooledFrom || len(a.learnt.batches) == 1
 	useful := a.lesson.need.Kind != lanes.InFlight && a.args.MinBytes <= 1 && !a.effort.isSpent()
 	if modest && useful && a.indexed <= maxReadBytes && a.args.Memory.Grow(int64(size)) {
 		a.keep(a.learnt)
+	} else {
+		a.engine.recycle(&a.learnt)
 	}
 	a.lesson, a.learnt = lesson{}, scanned{}
 }

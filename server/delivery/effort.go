@@ -3,6 +3,7 @@ package delivery
 import (
 	"time"
 
+	"balsa/internal/bytepool"
 	"balsa/internal/turns"
 	"balsa/log"
 	"balsa/log/batch"
@@ -45,6 +46,7 @@ const recordBytes = 8
 // Turns runs the costly filters of a node, and reads for indexes in the background. The zero value is
 // ready. Safe for concurrent use.
 type Turns struct {
+	buffers    bytepool.Pool // for these reads
 	unfiltered turns.Lane
 	usual      turns.Lane
 	long       turns.Lane // for single records that cost more than turnEffort

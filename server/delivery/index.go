@@ -106,7 +106,21 @@ func (e *Engine) readLesson(l *lesson, maxBytes int, x *effort) (scanned, error)
 		return scanned{}, err
 	}
 	defer slice.Release()
+	if slice.Bytes > pooledFrom {
+		span.buffer = e.Turns.buffers.Get(int(slice.Bytes))[:0]
+	}
 	return e.scan(slice, aborted, span)
+}
+
+// pooledFrom is the size above which the memory of a lesson is reused. Otherwise the heap would grow
+// while a backlog is indexed.
+const pooledFrom = 2 * firstReadBytes
+
+// recycle ends the use of what readLesson has returned.
+func (e *Engine) recycle(found *scanned) {
+	if len(found.data) > pooledFrom {
+		e.Turns.buffers.Put(found.data)
+	}
 }
 
 // teach gives the index the records of a lesson. It returns false if it has learnt nothing. The caller
@@ -230,6 +244,7 @@ func (e *Engine) indexPiece(group string, g goal, x *effort) (bytes int, more bo
 		return 0, false
 	}
 	found, err := e.readLesson(&l, maxReadBytes, x)
+	defer e.recycle(&found)
 	if err != nil || e.life.Err() != nil {
 		return 0, false
 	}

@@ -57,6 +57,7 @@ type readSpan struct {
 	filter     *filter.Policy // leave out records that it does not match; nil: none
 	effort     *effort        // limits the comparisons with filter
 	unread     log.Offset     // filter leaves out records from here on
+	buffer     []byte         // empty, with room for the batches; nil: scan makes one
 	marks      bool           // filter marks the unwanted records before unread
 }
 
@@ -83,7 +84,7 @@ type scanned struct {
 // transaction markers, aborted transactions, and holes that compaction has left. An empty slice
 // means that all of span is a hole. The result ends before a record that span.effort does not allow.
 func (e *Engine) scan(s log.Slice, aborted []log.AbortedTxn, span readSpan) (scanned, error) {
-	data, err := s.AppendTo(nil)
+	data, err := s.AppendTo(span.buffer)
 	if err != nil {
 		return scanned{}, storageError(err)
 	}

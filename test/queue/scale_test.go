@@ -227,8 +227,9 @@ func TestWaiting(t *testing.T) {
 	many := s.settled()
 	t.Logf("%d messages wait: memory of the nodes %v MiB", *waiting**times, many)
 	// The sum over the nodes varies less than each node's memory, which depends on when Go last
-	// collected garbage. Allowed are that noise and the sparse indexes of the segments.
-	const tolerated = 32
+	// collected garbage. Allowed are the sparse indexes of the segments, and on each of three nodes the
+	// garbage of a leader that has just read its new messages for their priorities.
+	const tolerated = 3 * 36
 	if more := sum(many) - sum(few); more > tolerated {
 		t.Errorf("the nodes have %d MiB more with %d messages waiting than with %d", more, *waiting**times, *waiting)
 	}
