@@ -235,7 +235,7 @@ func (q *Queues) deleteTopic(ctx context.Context, queue string) error {
 // forgetConfigs removes the configs of deleted groups, which outlive them. A new queue of the same
 // name must not inherit them.
 func (q *Queues) forgetConfigs(ctx context.Context, groups []string) error {
-	// Brokers list these configs only if they are set. Those that do not know one refuse to remove it.
+	// Brokers list these configs only if they are set. A broker refuses to remove an unknown one.
 	optional, err := q.someGroupConfigs(ctx, groups, func(name string) (string, bool) {
 		prefixes := []string{ConfigFilter, keylimit.ConfigFair, keylimit.ConfigInFlight, keylimit.ConfigRate}
 		return name, slices.ContainsFunc(prefixes, func(prefix string) bool { return strings.HasPrefix(name, prefix) })

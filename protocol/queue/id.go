@@ -36,7 +36,7 @@ func ParseID(text string) (ID, error) {
 }
 
 // FindMessageIDs returns the ids of the messages that have these MessageIds of SQS. It leaves out
-// those that the queue does not store. A MessageId is a hash of the message's place, so FindMessageIDs
+// messages that the queue lacks. A MessageId is a hash of the message's place, so FindMessageIDs
 // tries all places of the queue, some millions in a second. It reads no message, and so does not find
 // a dead letter, which keeps the MessageId of its first place.
 func (q *Queues) FindMessageIDs(ctx context.Context, queue string, messageIDs ...string) (map[string]ID, error) {

@@ -95,8 +95,7 @@ func (a *acquisition) update() (*sharePartition, error) {
 	return s, err
 }
 
-// decide teaches the index what was read for it, and locks the records that were read for the
-// response.
+// decide gives the index its last lesson. Then it locks the records that were read for the response.
 func (a *acquisition) decide() (request, error) {
 	e := a.engine
 	e.mu.Lock()
@@ -122,8 +121,8 @@ func (a *acquisition) decide() (request, error) {
 	return a.serve(s), nil
 }
 
-// wantsLesson says whether to read for the index, and sets a.lesson. It leaves to the background
-// what is too much for a fetch. The caller holds Engine.mu.
+// wantsLesson says whether to read for the index, and sets a.lesson. If there is too much for a
+// fetch, the background reads the rest. The caller holds Engine.mu.
 func (a *acquisition) wantsLesson(s *sharePartition) bool {
 	e := a.engine
 	if a.lesson = e.nextLesson(s, goal{}, a.end); a.lesson.index == nil || a.unreadable != nil || s.refused() {
