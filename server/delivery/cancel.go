@@ -50,15 +50,20 @@ func (e *Engine) Cancel(group string, offset log.Offset) (*Decision, error) {
 // Done says whether all share groups have acknowledged a record or given it up, by the replicated
 // state. Dormant groups do not count. It is false without groups.
 func (e *Engine) Done(offset log.Offset) bool {
-	counted := false
+	open, groups := e.undecidedGroups(offset)
+	return groups > 0 && len(open) == 0
+}
+
+// undecidedGroups returns the groups for which a record waits or is in flight, and the number of all
+// groups. Both leave out dormant groups.
+func (e *Engine) undecidedGroups(offset log.Offset) (open []string, all int) {
 	for group, undecided := range e.replicated.undecided(offset) {
 		if e.verdict(group).Dormant {
 			continue
 		}
-		if undecided {
-			return false
+		if all++; undecided {
+			open = append(open, group)
 		}
-		counted = true
 	}
-	return counted
+	return open, all
 }
