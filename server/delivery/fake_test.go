@@ -163,13 +163,13 @@ func (l *fakeLog) elect() {
 
 // fixture is an Engine on a fakeLog, with one share group.
 type fixture struct {
-	t       testing.TB
-	log     *fakeLog
-	engine  *Engine
-	config  GroupConfig
-	version uint64 // of config
+	t      testing.TB
+	log    *fakeLog
+	engine *Engine
 
 	mu      sync.Mutex
+	config  GroupConfig // after the first request, change it with reconfigure: timers read it
+	version uint64      // of config
 	now     time.Time
 	letters []batch.Record // dead letters
 }
@@ -185,7 +185,8 @@ func newFixture(t testing.TB) *fixture {
 		config: GroupConfig{Policy: share.Policy{LockMs: 30_000, DeliveryLimit: 5, MaxLocks: 10_000}},
 	}
 	f.engine = New(t.Context(), Config{
-		Topic: "t", Log: f.log, IsQueue: func() bool { return true }, Delay: func() time.Duration { return 0 }, GroupConfig: func(string) GroupConfig { return f.config }, ConfigVersion: func() uint64 { return f.version },
+		Topic: "t", Log: f.log, IsQueue: func() bool { return true }, Delay: func() time.Duration { return 0 },
+		GroupConfig: f.groupConfig, ConfigVersion: f.configVersion,
 		WriteDeadLetters: func(_ context.Context, _ string, records []batch.Record) (int, error) {
 			f.mu.Lock()
 			defer f.mu.Unlock()
@@ -201,6 +202,25 @@ func newFixture(t testing.TB) *fixture {
 	})
 	f.must(f.engine.Initialize(t.Context(), group, share.Epoch{}, 0))
 	return f
+}
+
+func (f *fixture) groupConfig(string) GroupConfig {
+	f.mu.Lock()
+	defer f.mu.Unlock()
+	return f.config
+}
+
+func (f *fixture) configVersion() uint64 {
+	f.mu.Lock()
+	defer f.mu.Unlock()
+	return f.version
+}
+
+func (f *fixture) reconfigure(change func(*GroupConfig)) {
+	f.mu.Lock()
+	defer f.mu.Unlock()
+	change(&f.config)
+	f.version++
 }
 
 func (f *fixture) clock() time.Time {

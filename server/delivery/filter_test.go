@@ -59,8 +59,7 @@ func TestChangedFilter(t *testing.T) {
 	f.want("first", f.acquire("m", 9), "0/1")
 	f.must(f.acknowledge("m", share.Release, 0, 0, false).Wait(t.Context()))
 	f.produce("a", "b")
-	f.config.Filter = `{"v": ["b"]}`
-	f.engine.ConfigVersion = func() uint64 { return 2 }
+	f.reconfigure(func(c *GroupConfig) { c.Filter = `{"v": ["b"]}` })
 	f.want("after the change", f.acquire("m", 9), "0/2", "3/1")
 }
 

@@ -6,6 +6,7 @@ import (
 	"slices"
 	"strconv"
 	"testing"
+	"testing/synctest"
 	"time"
 
 	"balsa/internal/keylimit"
@@ -26,8 +27,10 @@ func TestRulesAtRandom(t *testing.T) {
 	seen := map[string]int{}
 	for seed := range seeds {
 		t.Run(fmt.Sprint("seed=", seed), func(t *testing.T) {
-			m := &rulesModel{fixture: newFixture(t), Rand: rand.New(rand.NewPCG(uint64(seed), 25)), seen: seen, rated: map[string][]int64{}}
-			m.run()
+			synctest.Test(t, func(t *testing.T) { // so that no timer fires at a moment that the seed does not decide
+				m := &rulesModel{fixture: newFixture(t), Rand: rand.New(rand.NewPCG(uint64(seed), 25)), seen: seen, rated: map[string][]int64{}}
+				m.run()
+			})
 		})
 	}
 	for _, event := range []string{"in flight", "rate", "order", "priority", "bulk", "full", "failover", "cancel", "again"} {
@@ -109,8 +112,7 @@ func (m *rulesModel) configure() {
 	if m.IntN(5) == 0 {
 		m.configs[keylimit.ConfigInFlight+keylimit.For+"k1"] = []string{"0", "5", "none"}[m.IntN(3)]
 	}
-	m.config.Fair, m.config.Limits = m.IntN(2) == 0, keylimit.Read(m.configs)
-	m.version++
+	m.reconfigure(func(c *GroupConfig) { c.Fair, c.Limits = m.IntN(2) == 0, keylimit.Read(m.configs) })
 }
 
 func (m *rulesModel) send() {
@@ -293,8 +295,7 @@ func (m *rulesModel) cancel() {
 
 // drain works off all messages.
 func (m *rulesModel) drain() {
-	m.config.Limits = nil
-	m.version++
+	m.reconfigure(func(c *GroupConfig) { c.Limits = nil })
 	m.pass(modelLock)
 	for m.fetch(500) > 0 {
 		for o := range m.messages {

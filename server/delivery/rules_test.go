@@ -25,8 +25,7 @@ func (f *fixture) limit(configs ...string) {
 		name, value, _ := strings.Cut(config, "=")
 		all[name] = value
 	}
-	f.config.Limits = keylimit.Read(all)
-	f.version++
+	f.reconfigure(func(c *GroupConfig) { c.Limits = keylimit.Read(all) })
 }
 
 // keyed writes a batch with one record for each letter, which is its key.

@@ -205,8 +205,7 @@ func TestNewFilterAppliesBeforeADelayedRecord(t *testing.T) {
 		f.many(3, withHeader(message("", ""), "v", "no"))
 		f.write(nil, withHeader(withHeader(message("", ""), "v", "no"), DelayHeader, "60000"))
 		f.chores()
-		f.config.Filter = `{"v": ["yes"]}`
-		f.version++
+		f.reconfigure(func(c *GroupConfig) { c.Filter = `{"v": ["yes"]}` })
 		f.want("nobody has fetched before the filter", f.acquire("m", 9))
 	})
 }
@@ -252,8 +251,7 @@ func TestNewFilterAppliesBeforeAnUrgentRecord(t *testing.T) {
 	f.many(3, withHeader(message("", ""), "v", "no"))
 	f.write(nil, at(priority.High))
 	f.work(1)
-	f.config.Filter = `{"v": ["yes"]}`
-	f.version++
+	f.reconfigure(func(c *GroupConfig) { c.Filter = `{"v": ["yes"]}` })
 	f.want("no worker has received them", f.acquire("m", 9))
 }
 

@@ -12,8 +12,7 @@ import (
 
 // judge changes the verdict about the fixture's group, as a change of the ACLs does.
 func (f *fixture) judge(v owner.Verdict) {
-	f.config.DeadLetterTopic, f.config.DeadLetterCopies, f.config.Verdict = "dead", true, v
-	f.version++
+	f.reconfigure(func(c *GroupConfig) { c.DeadLetterTopic, c.DeadLetterCopies, c.Verdict = "dead", true, v })
 	f.engine.Tick()
 	f.engine.background.Wait()
 }
