@@ -73,7 +73,32 @@ func TestKeysTakeTurns(t *testing.T) {
 	f.keyed("d")
 	f.want("together", f.acquire("m", 3), "2/1", "7/1", "9/1")
 	f.acknowledge("m", share.Release, 8, 8, false)
-	f.want("a released record has a turn again", f.oneByOne(3), "3/1", "8/2", "4/1")
+	f.want("a released record has a turn again", f.oneByOne(3), "8/2", "3/1", "4/1")
+}
+
+func TestQuietKeyGetsTheNextWorker(t *testing.T) {
+	f := newFixture(t)
+	f.config.Fair = true
+	f.many(1000, message("busy", ""))
+	f.oneByOne(3)
+	f.keyed("q")
+	f.want("after a turn of the busy key", f.oneByOne(2), "1000/1", "3/1")
+
+	f.keyed("q")
+	f.want("again", f.oneByOne(1), "1001/1")
+	f.keyed("q")
+	f.want("but not twice in a row", f.oneByOne(2), "4/1", "1002/1")
+
+	busy := 0
+	for i := range 200 {
+		f.write(nil, message(fmt.Sprint("new", i), ""))
+		if f.acquire("m", 1)[0] == fmt.Sprintf("%d/1", 5+busy) {
+			busy++
+		}
+	}
+	if busy < 5 {
+		t.Errorf("the busy key has had %d of 200 turns beside a stream of new keys", busy)
+	}
 }
 
 // Strict turns would read a batch for each record.

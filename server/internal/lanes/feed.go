@@ -280,10 +280,15 @@ func (f *feeding) done() share.Change {
 		c, _ = c.Then(f.leader.Skip(f.pass(f.delayed[n-1].Offset)))
 		c, _ = c.Then(f.leader.Delay(f.delayed))
 	}
-	for !f.unwanted.empty() && f.unwanted.first().First <= f.leader.End() {
+	for f.reachedUnwanted() {
 		c, _ = c.Then(f.leader.Skip(f.pass(f.unwanted.first().Last + 1)))
 	}
 	return c
+}
+
+// reachedUnwanted says whether the window has reached the first unwanted offset.
+func (x *Index) reachedUnwanted() bool {
+	return !x.unwanted.empty() && x.unwanted.first().First <= x.leader.End()
 }
 
 // pass takes the unwanted offsets below one out of the index. The caller archives them before the

@@ -53,9 +53,9 @@ type Index struct {
 	bounds Bounds
 
 	levels  [3]level // the most urgent first
-	turns   int64    // the last rank that a lane of a fair group got
-	fetches uint32   // the last Fetch.number
-	inHighs bool     // the last record that was delivered had high priority
+	turns   turns
+	fetches uint32 // the last Fetch.number
+	inHighs bool   // the last record that was delivered had high priority
 	lanes   int
 	bytes   int // that lanes need for their offsets
 	late    int // ranges in lanes that came out of order
@@ -143,8 +143,7 @@ func (x *Index) add(v *level, key uint64, r share.Range, now int64) {
 		if v.lanes == nil {
 			v.lanes = map[uint64]*lane{}
 		}
-		x.turns++
-		l = &lane{key: key, turn: x.turns, place: -1}
+		l = &lane{key: key, turn: x.turns.join(key), place: -1}
 		v.lanes[key] = l
 		x.lanes, v.most = x.lanes+1, max(v.most, len(v.lanes))
 	}

@@ -42,7 +42,7 @@ func (s *serving) takeNeighbours(v *level, batches []share.Batch, from Source) {
 		if s.bulk(s.fetch) {
 			s.takeShares(v, &batches[i], int32(s.share(keys)), func() bool { return from.Admit(i) })
 		} else if keys > s.fetch.Max {
-			s.takeFirsts(v, &batches[i], s.turns-int64(keys/2), func() bool { return from.Admit(i) })
+			s.takeFirsts(v, &batches[i], s.turns.last-int64(keys/2), func() bool { return from.Admit(i) })
 		}
 	}
 }
@@ -130,8 +130,7 @@ func (s *serving) count(l *lane, o share.Offset, most int32) bool {
 		return false
 	}
 	if l.taken++; l.first().First == o {
-		s.turns++
-		l.turn = s.turns
+		l.turn = s.turns.give(l.key)
 	}
 	return true
 }

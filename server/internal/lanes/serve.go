@@ -92,7 +92,7 @@ func (x *Index) Serve(f *Fetch, args share.AcquireArgs, from Source) Served {
 	s := serving{Index: x, fetch: f, now: args.Now, taking: x.leader.Take(args)}
 	var out Served
 	out.Outcome, out.Read = s.serve(from)
-	for s.taking.Taken() > 0 && !x.unwanted.empty() && x.unwanted.first().First <= x.leader.End() {
+	for s.taking.Taken() > 0 && x.reachedUnwanted() {
 		s.pass(x.unwanted.first().Last + 1)
 	}
 	out.Acquired, out.Change = s.taking.Done()
@@ -222,8 +222,7 @@ func (s *serving) take(t turn, b *share.Batch, r share.Range) {
 	next, n := s.lock(t.level, b, r)
 	if n > 0 {
 		s.charge(s.taking, t.lane.key, share.Range{First: r.First, Last: next - 1})
-		s.turns++
-		t.lane.turn, t.lane.fetch, t.lane.taken = s.turns, s.fetch.number, int32(n)
+		t.lane.turn, t.lane.fetch, t.lane.taken = s.turns.give(t.lane.key), s.fetch.number, int32(n)
 		if k := &s.fetch.key; s.keepsOrder(t.lane.key) {
 			k.last, k.n = next-1, k.n+n
 		}
