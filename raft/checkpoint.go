@@ -56,6 +56,16 @@ func (g *Group) KeepFrom(i log.Index, d time.Duration) {
 	g.checkpoint.keep.Store(&kept{i, time.Now().Add(d)})
 }
 
+// Kept returns the index of the last call of KeepFrom. ok is false if there was none, or its time
+// has passed.
+func (g *Group) Kept() (from log.Index, ok bool) {
+	k := g.checkpoint.keep.Load()
+	if k == nil || !time.Now().Before(k.until) {
+		return 0, false
+	}
+	return k.from, true
+}
+
 // opened sets the state of a replica that starts from the checkpoint with the given index.
 func (c *checkpointer) opened(index log.Index, plog *log.Log) {
 	c.index, c.size, c.at = index, plog.Size(), time.Now()
@@ -137,8 +147,8 @@ func (g *Group) Checkpoint() error {
 		g.SetLogStart(p.baseOffset)
 	}
 	last := p.index
-	if k := c.keep.Load(); k != nil && time.Now().Before(k.until) {
-		last = min(last, k.from-1)
+	if from, ok := g.Kept(); ok {
+		last = min(last, from-1)
 	}
 	c.held = last < p.index
 	if to := log.Offset(c.trimTo.Load()); to > g.plog.FirstOffset() {

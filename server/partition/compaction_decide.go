@@ -39,7 +39,7 @@ func (p *Partition) decideCompaction(ctx context.Context, now time.Time, ask cle
 	if p.plog.CleanedTo() < state.to {
 		return nil
 	}
-	dirty, err := p.plog.Dirty(min(p.highWatermark(), p.rawLastStable()), milliseconds(c.MinCompactionLagMs), now)
+	dirty, err := p.plog.Dirty(p.compactionLimit(g), milliseconds(c.MinCompactionLagMs), now)
 	if err != nil {
 		return fmt.Errorf("decide on compaction: %w", err)
 	}
@@ -54,6 +54,19 @@ func (p *Partition) decideCompaction(ctx context.Context, now time.Time, ask cle
 	}
 	p.deciding = g.ProposeIn(l.Epoch, batch.KindCompaction, e.encode())
 	return nil
+}
+
+// compactionLimit returns the offset up to which the log may be compacted. It spares the entries
+// that the backup keeps for its next round. That round would lack the values that were overwritten
+// after its cut. And the backup would need a new snapshot, because a tombstone may have gone.
+func (p *Partition) compactionLimit(g *raft.Group) log.Offset {
+	limit := min(p.highWatermark(), p.rawLastStable())
+	if from, ok := g.Kept(); ok {
+		if kept, err := p.plog.OffsetOf(from); err == nil { // else the entries are gone already
+			limit = min(limit, kept)
+		}
+	}
+	return limit
 }
 
 // decisionSettled says whether no decision is in flight. The next decision has to know the previous

@@ -61,6 +61,9 @@ func (w *Writer) planSnapshots(ctx context.Context, now int64, chains []*chain) 
 			if c.usable() != usable || !c.needsSnapshot(now, maxAge) || !c.mayTry() {
 				continue
 			}
+			if !usable { // the entries after the snapshot must outlast its upload
+				c.Group.KeepFrom(c.cut+1, keepEntries)
+			}
 			switch bytes, archivable := c.unarchived(); {
 			case bytes <= smallSnapshot:
 				if left > 0 {

@@ -176,8 +176,8 @@ func (w *Writer) round(ctx context.Context, cut time.Time, chains []*chain) {
 	}
 }
 
-// keepEntries is how long a log keeps the entries for the next round. A backup that is behind keeps
-// none, so it cannot fill the disk.
+// keepEntries is how long a log keeps the entries for the next round from deletion and compaction.
+// A backup that is behind keeps none, so it cannot fill the disk.
 const keepEntries = 4 * Period
 
 // writeMetadata writes the metadata if this node leads its group, and it has changed or is old.
