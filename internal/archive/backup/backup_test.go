@@ -210,8 +210,8 @@ func TestAnIdlePartitionIsNotStale(t *testing.T) {
 	f.Fill(3)
 	for range 3 * staleAge / Period {
 		f.now = f.now.Add(Period)
-		f.writer.snapshots(t.Context(), f.now, f.writer.follow(false))
-		f.writer.round(t.Context(), f.now, f.writer.follow(false))
+		f.writer.snapshots(t.Context(), f.now, f.writer.follow())
+		f.writer.round(t.Context(), f.now, f.writer.follow())
 	}
 	if f.check(Latest, f.all()); len(f.objects(kindEntries)) > int(3*staleAge/vouchInterval)+3 {
 		t.Errorf("%d objects", len(f.objects(kindEntries)))
@@ -245,9 +245,9 @@ func TestASnapshotStaysWithinItsRound(t *testing.T) {
 	f := newFixture(t)
 	f.Fill(2)
 	cut := f.now.Add(Period)
-	f.writer.snapshots(t.Context(), cut, f.writer.follow(false))
+	f.writer.snapshots(t.Context(), cut, f.writer.follow())
 	f.Fill(1)
-	want, chains := f.all(), f.writer.follow(false)
+	want, chains := f.all(), f.writer.follow()
 	f.Fill(4)
 	f.writer.round(t.Context(), cut, chains)
 	f.now = cut

@@ -20,6 +20,9 @@ type chain struct {
 	cut     log.Index    // the last entry of the present round
 	copying bool         // a large snapshot is being written
 	current bool         // the last round has brought the backup up to its cut
+	// givenUp is set when this node no longer leads the group. One more round takes its entries,
+	// because the group may have no leader in that round.
+	givenUp bool
 	// damage is set when an entry could not be read from this disk. Such a group is left out until
 	// retryAt, and then tried by itself, so that it does not fail the objects of the others.
 	damage  atomic.Pointer[error]
@@ -46,6 +49,12 @@ func (c *chain) last() log.Index { return log.Index(c.mark.Index) }
 
 // isCurrent reports whether the backup has all entries up to the cut.
 func (c *chain) isCurrent() bool { return c.usable() && c.last() >= c.cut }
+
+// staysBehind reports whether the backup lacks entries up to the cut even with a run, which may be
+// empty. The next leader answers for a group that was given up.
+func (c *chain) staysBehind(run object.Run) bool {
+	return !c.givenUp && !c.isCurrent() && (len(run) == 0 || run[len(run)-1].Last < c.cut)
+}
 
 // describe returns the chunks of a run of this group, and the parts of an object that hold them.
 func (c *chain) describe(run object.Run) (chunks []object.Chunk, parts []object.Part) {
@@ -106,7 +115,7 @@ const replayBytes = 256 << 20
 // needsSnapshot reports whether a snapshot is due. now and maxAge are in ms.
 func (c *chain) needsSnapshot(now, maxAge int64) bool {
 	m := &c.mark
-	return !c.copying && (!c.usable() || now-m.SnapshotTime >= maxAge || m.BytesSince > max(replayBytes, m.SnapshotBytes) ||
+	return !c.copying && !c.givenUp && (!c.usable() || now-m.SnapshotTime >= maxAge || m.BytesSince > max(replayBytes, m.SnapshotBytes) ||
 		c.View != nil && c.View().Catalog.Retractions != m.Retractions)
 }
 

@@ -55,10 +55,10 @@ func compactAt(t *testing.T, moment string) {
 		return storetest.Fault{}
 	})
 	f.now = f.now.Add(Period)
-	f.writer.snapshots(t.Context(), f.now, f.writer.follow(false))
+	f.writer.snapshots(t.Context(), f.now, f.writer.follow())
 	f.Fill(2)
 	at("before the cut")
-	want, chains := f.all(), f.writer.follow(false)
+	want, chains := f.all(), f.writer.follow()
 	at("after the cut")
 	f.writer.round(t.Context(), f.now, chains)
 	point := f.writer.last

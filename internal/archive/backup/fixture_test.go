@@ -49,9 +49,9 @@ func (f *fixture) restart() {
 func (f *fixture) round() int64 {
 	f.Must(f.Leader().Group.Barrier(f.T.Context()))
 	f.now = f.now.Add(Period)
-	f.writer.snapshots(f.T.Context(), f.now, f.writer.follow(false))
+	f.writer.snapshots(f.T.Context(), f.now, f.writer.follow())
 	f.writer.large.Wait()
-	f.writer.round(f.T.Context(), f.now, f.writer.follow(false))
+	f.writer.round(f.T.Context(), f.now, f.writer.follow())
 	f.Must(f.Leader().Group.Barrier(f.T.Context())) // a mark may be on its way
 	return f.writer.last
 }

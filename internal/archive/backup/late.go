@@ -33,8 +33,23 @@ func (r *Reader) commonPoint(ctx context.Context, point int64) (int64, error) {
 	return point, nil
 }
 
+// lag is the latest series of rounds that have left a group behind.
+type lag struct {
+	since int64 // the time of the round before the series
+	last  name
+}
+
+// add notes an object that names the group as behind.
+func (l *lag) add(n name) {
+	if before := n.time - Period.Milliseconds(); l.last.time < before {
+		l.since = before
+	}
+	l.last = n
+}
+
 // Late returns, after Replay, the groups whose backup ends before the point, and the time at which
-// the earliest of them ends. At that time the backup shows one moment.
+// the earliest of them ends. At that time the backup shows one moment. A group is late if its node
+// has missed the round, or has named the group as behind.
 func (p *Plan) Late(ctx context.Context) (late []*Group, since int64, err error) {
 	names, err := p.entryObjects(ctx, p.Point)
 	last := map[raft.NodeID]int64{}
@@ -43,7 +58,9 @@ func (p *Plan) Late(ctx context.Context) (late []*Group, since int64, err error)
 	}
 	since = p.Point
 	for _, g := range p.Groups {
-		if at := g.busyAt; at.time > 0 && at.time < p.Point && at.time == g.seen && at.time == last[at.node] {
+		if at := g.behind.last; at.time > 0 && at.time >= g.seen && at.time == last[at.node] {
+			late, since = append(late, g), min(since, g.behind.since)
+		} else if at := g.busyAt; at.time > 0 && at.time < p.Point && at.time == g.seen && at.time == last[at.node] {
 			late, since = append(late, g), min(since, at.time)
 		}
 	}

@@ -1,9 +1,13 @@
 package backup
 
 import (
+	"strings"
 	"testing"
+	"time"
 
+	"balsa/internal/archive/archivetest"
 	"balsa/internal/archive/object"
+	"balsa/internal/archive/replica"
 )
 
 func TestALateNode(t *testing.T) {
@@ -25,5 +29,96 @@ func TestALateNode(t *testing.T) {
 		if want := map[bool]int64{true: last, false: plan.Point}[missed < 2]; point != want || err != nil {
 			t.Errorf("%d missed: point %d, %v; want %d", missed, point, err, want)
 		}
+	}
+}
+
+func TestARoundNamesTheGroupsThatItLacks(t *testing.T) {
+	for name, fault := range map[string]func(*fixture) (mend func()){
+		"the entries are deleted before the cut": func(f *fixture) func() {
+			f.dropEntries()
+			f.writer.follow()
+			return func() {}
+		},
+		"the entries are deleted after the cut": func(f *fixture) func() {
+			f.dropEntries()
+			return func() {}
+		},
+		"the log is damaged": func(f *fixture) func() {
+			c := f.writer.chains[f.Leader().ID]
+			c.damage.Store(&errStore)
+			c.retryAt = time.Now().Add(time.Hour)
+			return func() { c.retryAt = time.Time{} }
+		},
+	} {
+		t.Run(name, func(t *testing.T) {
+			f := newFixture(t, "internal.segment.bytes=1000")
+			f.Fill(2)
+			whole := f.round()
+			f.Fill(30)
+			chains := f.writer.follow()
+			mend := fault(f)
+			for range 2 {
+				f.now = f.now.Add(Period)
+				f.writer.round(t.Context(), f.now, chains)
+			}
+			lacking := f.writer.last
+			mend()
+			for range 3 {
+				f.round()
+			}
+			f.checkLate(whole, 0, whole)
+			f.checkLate(lacking, 1, whole)
+			f.checkLate(f.writer.last, 0, 0)
+		})
+	}
+}
+
+// dropEntries deletes entries that the backup lacks, as after rounds that have failed.
+func (f *fixture) dropEntries() {
+	_, err := f.Partition().DeleteRecords(f.T.Context(), 25)
+	f.Must(err)
+	f.Leader().Group.KeepFrom(1, 0)
+	f.Trim()
+}
+
+// checkLate fails unless so many groups are late at a time, and the last whole round is since.
+func (f *fixture) checkLate(at int64, groups int, since int64) {
+	f.T.Helper()
+	_, plan := f.restore(at)
+	late, got, err := plan.Late(f.T.Context())
+	if f.Must(err); len(late) != groups || groups > 0 && got != since {
+		f.T.Errorf("at %d, %d groups are late since %d, want %d since %d", at, len(late), got, groups, since)
+	}
+}
+
+func TestAnIdleGroupIsNotLateAfterALargeSnapshot(t *testing.T) {
+	f := newFixture(t, "cleanup.policy=compact")
+	for range 6 {
+		f.Produce(archivetest.NoProducer, 1, strings.Repeat("x", 1_000_000))
+	}
+	chains := f.writer.follow()
+	f.writer.snapshots(t.Context(), f.now, chains)
+	f.writer.large.Wait()
+	for range 2 { // the writer has not noted the snapshot yet
+		f.writer.round(t.Context(), f.now, chains)
+		f.now = f.now.Add(Period)
+	}
+	f.round()
+	f.round()
+	f.checkLate(Latest, 0, 0)
+}
+
+func TestAFormerLeaderWritesItsLastEntries(t *testing.T) {
+	f := newFixture(t)
+	f.round()
+	f.Fill(2)
+	f.writer.Leaders = func() []replica.Leader { return nil } // and the election takes some rounds
+	point, want := f.round(), f.all()
+	f.Fill(1)
+	f.round()
+	f.round()
+	f.check(point, want)
+	if f.check(Latest, want); len(f.writer.chains) > 0 {
+		t.Error("the writer still follows the group")
 	}
 }

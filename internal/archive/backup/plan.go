@@ -51,7 +51,8 @@ type Group struct {
 	cursor cursor
 	seen   int64 // the last time at which the backup had all of it, or got entries
 	busyAt name  // the last object with its entries
-	young  bool  // it was created just before the point, so it may have no snapshot
+	behind lag
+	young  bool // it was created just before the point, so it may have no snapshot
 }
 
 // Name returns a name such as orders-3.

@@ -234,6 +234,9 @@ func (p *Plan) replayObject(ctx context.Context, n name, body io.Reader, groups 
 	chunks := &object.Scanner{Body: body}
 	for _, section := range table.sections {
 		g := groups[section.id]
+		if g != nil && len(section.chunks) == 0 {
+			g.behind.add(n)
+		}
 		for i := range section.chunks {
 			c := &section.chunks[i]
 			entries, err := chunks.Next(c)

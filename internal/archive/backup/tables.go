@@ -24,7 +24,8 @@ type entriesTable struct {
 	sections []section
 }
 
-// section is a run of one group's entries.
+// section is a run of one group's entries. One without chunks says that the backup lacks some of
+// the group's entries up to the round's cut.
 type section struct {
 	id     raft.GroupID
 	chunks []object.Chunk

@@ -29,14 +29,16 @@ type bundle struct {
 	parts []object.Part
 	bytes int64
 	err   error
+	// point says that a restore should be able to end with this object, even if it has no entries.
+	point bool
 }
 
 // vouchInterval is how often a node lists the groups whose backup is current.
 const vouchInterval = 2 * time.Minute
 
-// writeEntries writes the entries of the groups up to their cuts. It writes an object without
-// entries if a reader needs this round to know that the last one is complete, or to vouch for idle
-// groups.
+// writeEntries writes the entries of the groups up to their cuts, and names the groups that stay
+// behind. It writes an object without entries if a reader needs this round to know that the last
+// one is complete or that a group has caught up, or to vouch for idle groups.
 func (w *Writer) writeEntries(ctx context.Context, at int64, chains []*chain) error {
 	runs, err := collect(chains)
 	defer func() {
@@ -46,16 +48,23 @@ func (w *Writer) writeEntries(ctx context.Context, at int64, chains []*chain) er
 	}()
 	before := w.takeWritten(at)
 	var current []raft.GroupID
+	var behind []section
 	for _, c := range chains {
+		if c.staysBehind(runs[c]) {
+			behind = append(behind, section{id: c.ID})
+		}
 		if at-w.vouched >= vouchInterval.Milliseconds() && (c.current || c.isCurrent()) {
 			current = append(current, c.ID)
 		}
 	}
-	if len(runs) == 0 && len(before) == 0 && len(current) == 0 {
+	point := w.lacked || len(behind) > 0
+	w.lacked = len(behind) > 0
+	if len(runs) == 0 && len(before) == 0 && len(current) == 0 && !point {
 		return err
 	}
 	bundles := pack(runs)
 	bundles[0].table.before, bundles[0].table.current = before, current
+	bundles[0].table.sections, bundles[0].point = append(bundles[0].table.sections, behind...), point
 	var uploads errgroup.Group
 	uploads.SetLimit(uploadConcurrency)
 	for part, b := range bundles {
@@ -113,15 +122,15 @@ func pack(runs map[*chain]object.Run) []*bundle {
 	return bundles
 }
 
-// putBundle stores a bundle. One without entries is not listed by the next round, so that an idle
-// node writes nothing.
+// putBundle stores a bundle. One without entries is not listed by the next round unless it is a
+// point, so that an idle node writes nothing.
 func (w *Writer) putBundle(ctx context.Context, n name, b *bundle) error {
 	err := w.put(ctx, n, withTable(&b.table, b.parts))
 	w.mu.Lock()
 	defer w.mu.Unlock()
 	if err != nil {
 		w.written = append(w.written, b.table.before...)
-	} else if b.bytes == 0 {
+	} else if b.bytes == 0 && !b.point {
 		w.written = slices.DeleteFunc(w.written, func(other name) bool { return other == n })
 	}
 	return err
@@ -148,7 +157,7 @@ func advance(bundles []*bundle, chains []*chain, at int64) {
 	}
 	for _, b := range bundles {
 		for _, s := range b.table.sections {
-			if c := byID[s.id]; b.err == nil && s.chunks[0].First == c.last()+1 {
+			if c := byID[s.id]; b.err == nil && len(s.chunks) > 0 && s.chunks[0].First == c.last()+1 {
 				m, last := &c.mark, s.chunks[len(s.chunks)-1]
 				m.Index, m.Next, m.Time, m.BytesSince = uint64(last.Last), last.Next, at, m.BytesSince+sizeOf(s.chunks)
 			}

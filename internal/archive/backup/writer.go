@@ -47,6 +47,7 @@ type Writer struct {
 	last     int64 // the time of the last round; see timeOf
 	unsure   bool  // the store may have later times than last
 	vouched  int64 // the time of the last round that listed the current groups
+	lacked   bool  // the last round has left a group behind
 	failure  error // of the present round's snapshots
 	metadata struct {
 		leads               bool
@@ -93,11 +94,11 @@ func (w *Writer) Run(ctx context.Context) {
 	next := nextRound(time.Now())
 	w.PlanCut(next)
 	for sleepUntil(next.Add(-snapshotLead)) {
-		w.snapshots(ctx, nextRound(time.Now()), w.follow(false))
+		w.snapshots(ctx, nextRound(time.Now()), w.follow())
 		if !sleepUntil(next) {
 			return
 		}
-		cut, chains := next, w.follow(false)
+		cut, chains := next, w.follow()
 		next = nextRound(time.Now())
 		w.PlanCut(next)
 		w.round(ctx, cut, chains)
@@ -112,18 +113,17 @@ func (w *Writer) Finish(ctx context.Context) {
 		w.last = max(w.last, n.time)
 	}
 	now := time.UnixMilli(max(time.Now().UnixMilli(), w.last+1))
-	w.snapshots(ctx, now, w.follow(true))
-	w.round(ctx, now, w.follow(true))
+	w.snapshots(ctx, now, w.follow())
+	w.round(ctx, now, w.follow())
 	w.round(ctx, time.UnixMilli(w.last+1), nil) // a reader leaves out the last round
 }
 
-// follow returns the chains of the groups that this node leads, cut at the planned time. A stopping
-// node also keeps the groups that it has just given up, because it may have no successor.
-func (w *Writer) follow(stopping bool) []*chain {
+// follow returns the chains of the groups that this node leads, or has led since the last round.
+// They are cut at the planned time.
+func (w *Writer) follow() []*chain {
 	w.takeLarge()
-	led := make(map[raft.GroupID]*chain, len(w.chains))
-	if stopping {
-		maps.Copy(led, w.chains)
+	for _, c := range w.chains {
+		c.givenUp = true
 	}
 	for _, l := range w.Leaders() {
 		c := w.chains[l.ID]
@@ -131,10 +131,9 @@ func (w *Writer) follow(stopping bool) []*chain {
 			c = newChain(l, w.Archive)
 			w.last, w.unsure, w.vouched = max(w.last, c.mark.Time), true, 0
 		}
-		led[l.ID] = c
+		w.chains[l.ID], c.givenUp = c, false
 	}
-	w.chains = led
-	chains := slices.Collect(maps.Values(led))
+	chains := slices.Collect(maps.Values(w.chains))
 	for _, c := range chains {
 		c.cut = c.Group.Cut()
 		c.check()
@@ -159,6 +158,10 @@ func (w *Writer) round(ctx context.Context, cut time.Time, chains []*chain) {
 	w.Health.Report(health.Backup, "", err)
 	waiting, complete := 0, err == nil
 	for _, c := range chains {
+		if c.givenUp {
+			delete(w.chains, c.ID)
+			continue
+		}
 		c.replicateMark(w.last)
 		if c.current = c.isCurrent(); c.current {
 			c.Group.KeepFrom(c.last()+1, keepEntries)
