@@ -128,17 +128,7 @@ func (p *Plan) readChunks(ctx context.Context, n name, pos int64, chunks []objec
 		return err
 	}
 	defer func() { _ = body.Close() }()
-	s := object.Scanner{Body: body}
-	for i := range chunks {
-		entries, err := s.Next(&chunks[i])
-		if err != nil {
-			return fmt.Errorf("read %s: %w", n.path(), err)
-		}
-		if err := take(&chunks[i], entries); err != nil {
-			return err
-		}
-	}
-	return nil
+	return object.Scan(&object.Scanner{Body: body}, n.path(), chunks, take)
 }
 
 // entryObjects returns the objects with entries from the oldest snapshot up to a time, in order.

@@ -69,6 +69,6 @@ func (p *Plan) readSegments(ctx context.Context, g *Group, take func(*object.Chu
 		if t.err != nil {
 			return survive(t.err)
 		}
-		return survive(t.key.Scan(&object.Scanner{Body: body}, t.value.Chunks, take))
+		return survive(object.Scan(&object.Scanner{Body: body}, t.key.Path(), t.value.Chunks, take))
 	})
 }

@@ -43,6 +43,8 @@ func (c *Chunk) Fields(f *wire.Fields) {
 	}
 }
 
+func (c *Chunk) chunk() *Chunk { return c }
+
 // Size returns the bytes of the chunk in an object: its entries and their checksum.
 func (c *Chunk) Size() int64 { return int64(c.Bytes) + checksumLen }
 

@@ -1,6 +1,7 @@
 package object
 
 import (
+	"fmt"
 	"io"
 	"slices"
 )
@@ -25,4 +26,26 @@ func (s *Scanner) Next(c *Chunk) (Entries, error) {
 		missing -= n
 	}
 	return c.Check(s.Buffer)
+}
+
+// described is a pointer to a Chunk or a SegmentChunk.
+type described[C any] interface {
+	*C
+	chunk() *Chunk
+}
+
+// Scan reads chunks that follow each other, and passes each to visit as it arrives. The entries are
+// valid until visit returns. path names the object in errors.
+func Scan[C any, P described[C]](s *Scanner, path string, chunks []C, visit func(*Chunk, Entries) error) error {
+	for i := range chunks {
+		c := P(&chunks[i]).chunk()
+		entries, err := s.Next(c)
+		if err != nil {
+			return fmt.Errorf("read %s: %w", path, err)
+		}
+		if err := visit(c, entries); err != nil {
+			return err
+		}
+	}
+	return nil
 }

@@ -138,19 +138,5 @@ func (s Stored) Read(ctx context.Context, chunks []SegmentChunk, buffer []byte, 
 		return err
 	}
 	defer func() { _ = body.Close() }()
-	return s.Scan(&Scanner{Body: body, Buffer: buffer}, chunks, visit)
-}
-
-// Scan is Read for a caller that has asked for the bytes itself.
-func (s Stored) Scan(scanner *Scanner, chunks []SegmentChunk, visit func(*Chunk, Entries) error) error {
-	for i := range chunks {
-		entries, err := scanner.Next(&chunks[i].Chunk)
-		if err != nil {
-			return fmt.Errorf("read %s: %w", s.Path(), err)
-		}
-		if err := visit(&chunks[i].Chunk, entries); err != nil {
-			return err
-		}
-	}
-	return nil
+	return Scan(&Scanner{Body: body, Buffer: buffer}, s.Path(), chunks, visit)
 }
