@@ -109,6 +109,9 @@ func run(ctx context.Context, args []string, std *stdio.Streams) (code exit.Code
 	if err != nil {
 		return exit.Report(std.Err, usageError(err))
 	}
+	if err := refuseLongValues(command); err != nil {
+		return exit.Report(std.Err, err)
+	}
 	if !slices.Contains([]string{"server", "complete"}, args[0]) { // the server checks all variables itself
 		settings.WarnOfMisspeltVariables(guarded, os.Environ())
 	}

@@ -30,8 +30,8 @@ same commands: to delete some of them, receive and acknowledge them. ` + "`balsa
 
 // letterFilter is embedded by the commands that choose among dead letters.
 type letterFilter struct {
-	Reason   string `placeholder:"TEXT" help:"Only dead letters whose reason contains this text."`
-	MatchKey string `placeholder:"REGEXP" help:"Only dead letters whose key matches."`
+	Reason   string `placeholder:"TEXT" unbounded:"" help:"Only dead letters whose reason contains this text."`
+	MatchKey string `placeholder:"REGEXP" unbounded:"" help:"Only dead letters whose key matches."`
 	Group    string `short:"g" placeholder:"NAME" help:"Only dead letters that this group gave up."`
 }
 

@@ -21,7 +21,7 @@ type queueLimitCmd struct {
 	show.Format
 	Name  string  `arg:"" help:"Queue whose limits to show or change."`
 	Group string  `short:"g" placeholder:"NAME" help:"Only this group (default: all groups of the queue)."`
-	Key   *string `short:"k" placeholder:"KEY" help:"Make an exception for this key (default: the limit of all other keys)."`
+	Key   *string `short:"k" placeholder:"KEY" unbounded:"" help:"Make an exception for this key (default: the limit of all other keys)."`
 	keyLimits
 	Reset bool `help:"Remove the exception for --key, or else the limit of all other keys."`
 }
@@ -66,6 +66,8 @@ func (c *queueLimitCmd) Run(ctx context.Context, std *stdio.Streams) error {
 		return exit.Usagef("leave it out for the limit of all keys", "--key is empty")
 	case strings.ContainsRune(key, utf8.RuneError): // the parser of flags puts it in place of invalid bytes
 		return exit.Usagef("a flag takes only text; SetLimit of package protocol/queue takes any key", "--key %.60q is not UTF-8", key)
+	case len(key) > keylimit.MaxExceptionKey:
+		return exit.Usagef("", "--key has %d bytes, and the key of an exception can have at most %d", len(key), keylimit.MaxExceptionKey)
 	case c.Reset && sets:
 		return exit.Usagef("", "--reset excludes --per-key and --rate")
 	}

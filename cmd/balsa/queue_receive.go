@@ -32,9 +32,9 @@ type queueReceiveCmd struct {
 	Wait       *flagvalue.Period `short:"w" placeholder:"DURATION" help:"Wait that long for the first message (default 20s; with --exec, end when none comes for that long)."`
 	Visibility flagvalue.Period  `placeholder:"DURATION" help:"Hide the messages from others for that long (default: as the queue was created)."`
 	Ack        bool              `help:"Acknowledge the messages once they are printed."`
-	Format     string            `short:"f" placeholder:"FORMAT" help:"How to print a message, see above (default: a table)."`
+	Format     string            `short:"f" placeholder:"FORMAT" unbounded:"" help:"How to print a message, see above (default: a table)."`
 	Output     string            `short:"o" enum:"table,json" default:"table" help:"table, or json: one object per line."`
-	Exec       string            `short:"x" placeholder:"COMMAND" help:"Run a shell command for each message, see above."`
+	Exec       string            `short:"x" placeholder:"COMMAND" unbounded:"" help:"Run a shell command for each message, see above."`
 	Parallel   int               `default:"1" placeholder:"N" help:"With --exec: run up to N commands at once."`
 	NackDelay  *flagvalue.Period `placeholder:"DURATION" help:"With --exec: deliver a message again after this time if its command failed (default: 1s, then four times longer each time, up to 15m)."`
 	Quiet      bool              `short:"q" help:"With --exec: do not tell which commands failed, and no summary."`

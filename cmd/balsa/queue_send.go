@@ -23,14 +23,14 @@ type queueSendCmd struct {
 	connect.Connection
 	show.Format
 	Name         string           `arg:"" help:"Queue to send to."`
-	Messages     []string         `arg:"" optional:"" name:"message" help:"Messages (default, and for -: one for each line of standard input)."`
-	Key          string           `short:"k" help:"Key for all messages; an ordered queue delivers those with the same key in order."`
+	Messages     []string         `arg:"" optional:"" name:"message" unbounded:"" help:"Messages (default, and for -: one for each line of standard input)."`
+	Key          string           `short:"k" unbounded:"" help:"Key for all messages; an ordered queue delivers those with the same key in order."`
 	KeySeparator string           `short:"K" placeholder:"SEP" help:"Split each message at the first SEP into key and value."`
-	Header       []string         `short:"H" sep:"none" placeholder:"NAME=VALUE" help:"Header for all messages, may be repeated."`
+	Header       []string         `short:"H" sep:"none" placeholder:"NAME=VALUE" unbounded:"" help:"Header for all messages, may be repeated."`
 	Delay        flagvalue.Period `xor:"when" placeholder:"DURATION" help:"Deliver the messages after this time, such as 15m or 365d; up to 10 years."`
 	At           string           `xor:"when" placeholder:"TIME" help:"Deliver the messages at a time, such as 18:30, 2026-01-31 08:00 or the output of date +%s."`
 	Priority     string           `placeholder:"high|normal|low" help:"How urgent the messages are; more urgent ones are delivered first."`
-	ID           string           `name:"deduplication-id" placeholder:"ID" help:"Id of the message; a queue with --deduplicate or --unique stores it only once."`
+	ID           string           `name:"deduplication-id" placeholder:"ID" unbounded:"" help:"Id of the message; a queue with --deduplicate or --unique stores it only once."`
 	IDs          bool             `name:"ids" help:"Print the id of each message, for queue cancel, and the beginning of its value."`
 	Quiet        bool             `short:"q" help:"No summary."`
 

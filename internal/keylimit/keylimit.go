@@ -29,6 +29,8 @@ const (
 	MaxPeriod = 31 * human.Day
 	// MaxExceptions bounds the exceptions of one group.
 	MaxExceptions = 10_000
+	// MaxExceptionKey is the length of the longest key in an exception, in bytes.
+	MaxExceptionKey = 1024
 )
 
 // Unlimited is the number of messages in flight for None.

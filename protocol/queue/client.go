@@ -69,6 +69,10 @@ func (q *Queues) patience() time.Duration {
 // request sends a request whose response has the type R. If only some brokers answer, there is a
 // response together with an error.
 func request[R kmsg.Response](ctx context.Context, to kmsg.Requestor, req kmsg.Request) (R, error) {
+	if err := checkStrings(req); err != nil {
+		var none R
+		return none, err
+	}
 	answer, err := to.Request(ctx, req)
 	resp, ok := answer.(R)
 	if err == nil && !ok {

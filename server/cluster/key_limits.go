@@ -16,9 +16,6 @@ func keyRate(value string) error {
 	return err
 }
 
-// maxExceptionKey is the length of the longest key in an exception, in bytes.
-const maxExceptionKey = 1024
-
 // checkExceptions bounds the exceptions from the limits by key, because all brokers keep them in
 // memory.
 func checkExceptions(configs map[string]string) *failure {
@@ -28,8 +25,8 @@ func checkExceptions(configs map[string]string) *failure {
 		if !ok {
 			continue
 		}
-		if len(key) > maxExceptionKey {
-			return failf(kerr.InvalidConfig, "The key of %.60s... has %d bytes, the limit is %d.", name, len(key), maxExceptionKey)
+		if len(key) > keylimit.MaxExceptionKey {
+			return failf(kerr.InvalidConfig, "The key of %.60s... has %d bytes, the limit is %d.", name, len(key), keylimit.MaxExceptionKey)
 		}
 		if n++; n > keylimit.MaxExceptions {
 			return failf(kerr.InvalidConfig, "A group can have %d exceptions for single keys. Remove some that are not needed.", keylimit.MaxExceptions)

@@ -24,7 +24,7 @@ import (
 // WordsCmd prints the words that can stand at the end of a command line, each with its help
 // after a tab.
 type WordsCmd struct {
-	Words []string `arg:"" optional:"" help:"The words after balsa, up to the cursor; the last may be empty or incomplete."`
+	Words []string `arg:"" optional:"" unbounded:"" help:"The words after balsa, up to the cursor; the last may be empty or incomplete."`
 }
 
 // completionPatience limits the time for reading names from a broker after the tab key.

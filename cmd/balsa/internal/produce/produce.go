@@ -27,8 +27,8 @@ type Cmd struct {
 
 	Input         string         `short:"i" enum:"lines,json,file" default:"lines" help:"lines: each line is a record; json: each line is a record as 'balsa consume -o json' prints it; file: each file is a record."`
 	KeySeparator  string         `short:"K" placeholder:"SEP" help:"Split each line at the first SEP into key and value."`
-	Key           string         `short:"k" help:"Key for all records."`
-	Header        []string       `short:"H" sep:"none" placeholder:"NAME=VALUE" help:"Header for all records, may be repeated."`
+	Key           string         `short:"k" unbounded:"" help:"Key for all records."`
+	Header        []string       `short:"H" sep:"none" placeholder:"NAME=VALUE" unbounded:"" help:"Header for all records, may be repeated."`
 	Partition     int32          `short:"p" default:"-1" help:"Partition to write to (default: by hash of the key, or spread)."`
 	ByKey         bool           `help:"With --input json: let the key choose the partition, and not the line."`
 	Compression   string         `short:"z" enum:"none,gzip,snappy,lz4,zstd" default:"none" help:"none, gzip, snappy, lz4 or zstd."`
