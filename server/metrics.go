@@ -29,6 +29,7 @@ func (s *Server) metrics() http.Handler {
 		Replicas:     s.replicaCounts,
 		Lags:         s.lags,
 		Queues:       s.queueDepths,
+		Schedules:    s.scheduleCounts,
 	}
 	if s.tracer != nil {
 		n.Traces = s.tracer.Counts

@@ -12,6 +12,7 @@ import (
 	"balsa/protocol/queue"
 	"balsa/server/cluster"
 	"balsa/server/internal/scheduler"
+	"balsa/server/metrics"
 )
 
 // runSchedules sends the ticks of schedules until ctx ends. It begins when the broker serves clients,
@@ -22,7 +23,11 @@ func (s *Server) runSchedules(ctx context.Context) {
 	case <-ctx.Done():
 		return
 	}
-	scheduler.New(scheduler.Config{
+	s.scheduler.Run(ctx)
+}
+
+func (s *Server) newScheduler() *scheduler.Scheduler {
+	return scheduler.New(scheduler.Config{
 		Node:     s.node,
 		Watch:    s.machine.Watch,
 		Resolver: s.resolver,
@@ -35,7 +40,16 @@ func (s *Server) runSchedules(ctx context.Context) {
 		Blocked: s.guard.scheduleBlocked,
 		Now:     time.Now,
 		Logger:  s.logger,
-	}).Run(ctx)
+	})
+}
+
+func (s *Server) scheduleCounts() metrics.Schedules {
+	stats := s.scheduler.Stats()
+	counts := metrics.Schedules{Sent: stats.Sent, Skipped: stats.Skipped, Failures: stats.Failures}
+	for _, next := range stats.Next {
+		counts.Next = append(counts.Next, metrics.NextTick(next))
+	}
+	return counts
 }
 
 // scheduleBlocked returns the reason why a schedule may not send, or "" if it may.

@@ -23,6 +23,7 @@ import (
 	"balsa/server/internal/membership"
 	"balsa/server/internal/remote"
 	"balsa/server/internal/resources"
+	"balsa/server/internal/scheduler"
 	"balsa/server/internal/secure"
 	"balsa/server/partition"
 	"balsa/server/peer"
@@ -61,6 +62,7 @@ type Server struct {
 	producerIDs *controller.ProducerIDs
 	markers     *remote.Markers
 	remote      remote.Services
+	scheduler   *scheduler.Scheduler
 
 	archive *archiver.Archiver // nil without config.Archive
 
@@ -113,6 +115,7 @@ func NewOn(p platform.Platform, c config.Config, logger *slog.Logger) (*Server, 
 	s.doors.descriptors = resources.DivideDescriptors(resources.DescriptorLimit())
 	s.doors.descriptors.Warn(resources.DescriptorLimit(), c.MaxConnections, logger)
 	s.machine.Observe(s.guard.logins)
+	s.scheduler = s.newScheduler()
 	if err := s.open(); err != nil {
 		return nil, errors.Join(err, s.Close())
 	}

@@ -64,6 +64,12 @@ groups:
         labels: {severity: warning}
         annotations:
           summary: "{{ $labels.topic }} has {{ $value }} dead letters."
+      - alert: BalsaScheduleOverdue
+        expr: time() - max by (job, topic, schedule) (balsa_schedule_next_tick_timestamp_seconds) > 180
+        for: 2m
+        labels: {severity: warning}
+        annotations:
+          summary: "Schedule {{ $labels.schedule }} of {{ $labels.topic }} is {{ $value | humanizeDuration }} late."
       - alert: BalsaArchiveFailing
         expr: balsa_archive_failing > 0
         for: 10m

@@ -99,3 +99,17 @@ tests:
         exp_alerts:
           - exp_labels: {severity: warning, job: balsa, instance: a}
             exp_annotations: {summary: "The backup of a is 10m 0s behind."}
+
+  - name: one schedule does not send, and another only has a replica that is behind
+    interval: 1m
+    input_series:
+      - {series: 'balsa_schedule_next_tick_timestamp_seconds{job="balsa", instance="a", topic="jobs", schedule="stuck"}', values: 60x20}
+      - {series: 'balsa_schedule_next_tick_timestamp_seconds{job="balsa", instance="a", topic="jobs", schedule="fine"}', values: 60x20}
+      - {series: 'balsa_schedule_next_tick_timestamp_seconds{job="balsa", instance="b", topic="jobs", schedule="fine"}', values: 60+60x20}
+    alert_rule_test:
+      - {eval_time: 5m, alertname: BalsaScheduleOverdue, exp_alerts: []}
+      - eval_time: 10m
+        alertname: BalsaScheduleOverdue
+        exp_alerts:
+          - exp_labels: {severity: warning, job: balsa, topic: jobs, schedule: stuck}
+            exp_annotations: {summary: "Schedule stuck of jobs is 9m 0s late."}

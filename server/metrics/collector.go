@@ -40,6 +40,9 @@ func (c collector) Collect(out chan<- prometheus.Metric) {
 	if c.node.Archive != nil {
 		s.archive(c.node.Archive())
 	}
+	if c.node.Schedules != nil {
+		s.schedules(c.node.Schedules())
+	}
 	omitted := s.gauge("metrics_omitted", "Groups, partitions of groups, queues or topics that this scrape left out, because there are too many or their names are too long.", "kind")
 	lags := c.node.Lags()
 	omitted(float64(s.groups(lags)), "groups")

@@ -28,6 +28,8 @@ type Node struct {
 	Queues   func() Queues
 	Traces   func() trace.Counts // nil: there are no traces
 	Archive  func() Archive      // nil: the node has no archive
+
+	Schedules func() Schedules // nil: the node sends no schedules
 }
 
 // Action has the counters of one action of Amazon SQS.

@@ -41,11 +41,12 @@ type world struct {
 }
 
 type node struct {
-	id      raft.NodeID
-	dir     string
-	disk    *vfs.Mem
-	manager *partition.Manager
-	stop    func() // nil while the node is down
+	id        raft.NodeID
+	dir       string
+	disk      *vfs.Mem
+	manager   *partition.Manager
+	scheduler *Scheduler
+	stop      func() // nil while the node is down
 
 	listener *listener // guarded by world.mu
 	cut      bool      // it has no connections; guarded by world.mu
@@ -153,12 +154,11 @@ func (w *world) start(n *node) {
 	ctx, cancel := context.WithCancel(context.Background())
 	var running sync.WaitGroup
 	running.Go(func() { manager.Run(ctx) })
-	running.Go(func() {
-		New(Config{
-			Node: n.id, Watch: w.watch, Resolver: resolver, Blocked: w.isBlocked, Now: w.clock, Logger: logger,
-			Replica: func(cluster.TopicPartition) Replica { return p },
-		}).Run(ctx)
+	n.scheduler = New(Config{
+		Node: n.id, Watch: w.watch, Resolver: resolver, Blocked: w.isBlocked, Now: w.clock, Logger: logger,
+		Replica: func(cluster.TopicPartition) Replica { return p },
 	})
+	running.Go(func() { n.scheduler.Run(ctx) })
 	n.stop = func() {
 		cancel()
 		running.Wait()

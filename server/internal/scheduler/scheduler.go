@@ -35,7 +35,7 @@ type Config struct {
 	Logger  *slog.Logger
 }
 
-// Scheduler sends the ticks of a node. Its fields belong to Run, except for busy.
+// Scheduler sends the ticks of a node. Its fields belong to Run, except for busy and counters.
 type Scheduler struct {
 	config Config
 	image  *cluster.Image
@@ -43,6 +43,8 @@ type Scheduler struct {
 	// local has the schedules that are not paused, of the partitions with a replica on this node.
 	local map[cluster.TopicPartition][]*entry
 	busy  sync.Map // its keys are the partitions for which send is running
+
+	counters counters
 }
 
 // queue has the schedules among the configs of a group.
@@ -155,6 +157,7 @@ func (s *Scheduler) follow(image *cluster.Image) {
 			}
 		}
 	}
+	s.counters.local.Store(new(s.local))
 }
 
 // sameMap says whether two images share a map. Then its content is the same.

@@ -30,8 +30,9 @@ const (
 
 // proposal is a tick that waits for its commit.
 type proposal struct {
-	entry  *entry
-	append *partition.Append
+	entry   *entry
+	append  *partition.Append // nil: no tick was proposed
+	skipped int64             // the missed ticks before it
 }
 
 // send sends the due ticks of some schedules of a partition. Each round proposes one tick of each
@@ -41,32 +42,35 @@ func (s *Scheduler) send(ctx context.Context, at cluster.TopicPartition, entries
 	for replica != nil && len(entries) > 0 && ctx.Err() == nil {
 		var proposals []proposal
 		for _, e := range entries {
-			if a := s.propose(replica, e); a != nil {
-				proposals = append(proposals, proposal{e, a})
+			if p := s.propose(replica, e); p.append != nil {
+				proposals = append(proposals, p)
 			}
 		}
-		entries = committed(ctx, proposals)
+		entries = s.committed(ctx, proposals)
 	}
 }
 
 // committed waits for proposals, and returns the schedules of those that succeed.
-func committed(ctx context.Context, proposals []proposal) (entries []*entry) {
+func (s *Scheduler) committed(ctx context.Context, proposals []proposal) (entries []*entry) {
 	ctx, cancel := context.WithTimeout(ctx, commitTimeout)
 	defer cancel()
 	for _, p := range proposals {
-		if _, err := p.append.Wait(ctx); err == nil {
-			p.entry.warned, entries = "", append(entries, p.entry)
+		if _, err := p.append.Wait(ctx); err != nil {
+			s.counters.failures.Add(1)
+			continue
 		}
+		s.counters.sent.Add(1)
+		s.counters.skipped.Add(p.skipped)
+		p.entry.warned, entries = "", append(entries, p.entry)
 	}
 	return entries
 }
 
-// propose updates e.next, and proposes the tick that is due if this node may. Otherwise it returns
-// nil.
-func (s *Scheduler) propose(replica Replica, e *entry) *partition.Append {
+// propose updates e.next, and proposes the tick that is due if this node may.
+func (s *Scheduler) propose(replica Replica, e *entry) proposal {
 	image, _ := s.config.Watch()
 	if image.GroupConfigs[e.queue][schedule.ConfigPrefix+e.name] != e.value {
-		return nil // Run replaces the entry
+		return proposal{} // Run replaces the entry
 	}
 	last, sends := replica.LastTick(e.producer)
 	if sends {
@@ -76,13 +80,13 @@ func (s *Scheduler) propose(replica Replica, e *entry) *partition.Append {
 		}
 	}
 	if !sends && e.next.Load() != 0 && last.Equal(e.last) {
-		return nil // e.next is still right
+		return proposal{} // e.next is still right
 	}
 	stored, calendar, err := e.read()
 	if err != nil {
 		s.warn(e, err.Error())
 		e.next.Store(never)
-		return nil
+		return proposal{}
 	}
 	done, now := stored.Since, s.config.Now()
 	if e.last = last; last.After(done) {
@@ -98,16 +102,18 @@ func (s *Scheduler) propose(replica Replica, e *entry) *partition.Append {
 	}
 	tick, due := calendar.Due(done, now)
 	if !due || !sends {
-		return nil
+		return proposal{}
 	}
 	a, err := replica.ProduceTick(e.producer, tick, message(&stored.Definition, schedule.TickID(e.name, tick), now))
 	if err != nil && !errors.Is(err, kerr.NotLeaderForPartition) && !errors.Is(err, kerr.DuplicateSequenceNumber) {
 		s.warn(e, err.Error())
 	}
+	p := proposal{entry: e, append: a}
 	if first := time.Unix(e.next.Load(), 0).UTC(); err == nil && tick.After(first) {
+		p.skipped = countTicks(calendar, first, tick)
 		s.config.Logger.Warn("a schedule has missed ticks, and sends the latest", "queue", e.queue, "schedule", e.name, "first", first, "latest", tick)
 	}
-	return a
+	return p
 }
 
 func (e *entry) read() (schedule.Stored, schedule.Calendar, error) {
@@ -119,8 +125,9 @@ func (e *entry) read() (schedule.Stored, schedule.Calendar, error) {
 	return stored, calendar, err
 }
 
-// warn logs why a schedule does not send, once for each reason.
+// warn counts a failure, and logs why the schedule does not send, once for each reason.
 func (s *Scheduler) warn(e *entry, reason string) {
+	s.counters.failures.Add(1)
 	if e.warned != reason {
 		e.warned = reason
 		s.config.Logger.Warn("a schedule cannot send", "queue", e.queue, "schedule", e.name, "reason", reason)

@@ -1,0 +1,30 @@
+package metrics
+
+import "time"
+
+// Schedules describes the schedules of a node.
+type Schedules struct {
+	Sent, Skipped int64 // ticks
+	Failures      int64 // attempts to send a tick
+	// Next has the schedules whose partition has a replica on this node. A cluster has at most
+	// 10,000, so a scrape leaves out none.
+	Next []NextTick
+}
+
+// NextTick is the first tick of a schedule that was not sent.
+type NextTick struct {
+	Queue, Schedule string
+	Time            time.Time
+}
+
+func (s sheet) schedules(all Schedules) {
+	ticks := s.counter("schedule_ticks_total", "Ticks of schedules that this node has sent, or has skipped because they were too late. One gap counts as 1,000 at most.", "result")
+	ticks(float64(all.Sent), "sent")
+	ticks(float64(all.Skipped), "skipped")
+	s.counter("schedule_failures_total", "Attempts of this node to send a tick that were refused or did not commit. A tick is tried twice a second.")(float64(all.Failures))
+	next := s.gauge("schedule_next_tick_timestamp_seconds", "The first tick of a schedule that was not sent, on each node with a replica of its partition. Missing while it is paused.",
+		"topic", "schedule")
+	for _, t := range all.Next {
+		next(float64(t.Time.Unix()), t.Queue, t.Schedule)
+	}
+}
