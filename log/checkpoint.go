@@ -1,9 +1,13 @@
 package log
 
 import (
+	"bufio"
+	"bytes"
 	"encoding/binary"
 	"fmt"
 	"hash/crc32"
+	"io"
+	"iter"
 	"path"
 )
 
@@ -34,6 +38,9 @@ type checkpointFile struct {
 	cleanedTo  Offset // see Log.CleanedTo
 	segments   []checkpointSegment
 	epochs     epochs // up to Index
+	// pieces follow State in the file; nil: none. They have pieceBytes bytes together.
+	pieces     iter.Seq[[]byte]
+	pieceBytes int
 }
 
 // checkpointSegment is a segment that begins at or before entry Index+1.
@@ -49,9 +56,41 @@ const (
 	checkpointEpochLen   = 4 + 8 + 8
 )
 
+// maxCheckpointBuffer bounds the buffer for writing a checkpoint. A smaller file takes one write.
+const maxCheckpointBuffer = 1 << 20
+
 func (c *checkpointFile) encode() []byte {
+	var b bytes.Buffer
+	_ = c.write(&b) // a Buffer does not fail
+	return b.Bytes()
+}
+
+// write writes the file: the header, the state and the checksum of both.
+func (c *checkpointFile) write(to io.Writer) error {
+	header, sum := c.header(), crc32.New(castagnoli)
+	buffered := bufio.NewWriterSize(to, min(len(header)+len(c.State)+c.pieceBytes+crc32.Size, maxCheckpointBuffer))
+	w, written := io.MultiWriter(sum, buffered), 0
+	_, _ = w.Write(header) // Flush reports the first error
+	_, _ = w.Write(c.State)
+	if c.pieces != nil {
+		for piece := range c.pieces {
+			if _, err := w.Write(piece); err != nil {
+				return err
+			}
+			written += len(piece)
+		}
+	}
+	if written != c.pieceBytes {
+		return fmt.Errorf("the state had %d bytes at first, and then %d", c.pieceBytes, written)
+	}
+	_, _ = buffered.Write(sum.Sum(nil))
+	return buffered.Flush()
+}
+
+// header returns the bytes before the state.
+func (c *checkpointFile) header() []byte {
 	be := binary.BigEndian
-	b := make([]byte, 0, checkpointHeaderLen+8+len(c.segments)*(checkpointSegmentLen+4)+len(c.epochs)*checkpointEpochLen+len(c.State)+4)
+	b := make([]byte, 0, checkpointHeaderLen+8+len(c.segments)*(checkpointSegmentLen+4)+len(c.epochs)*checkpointEpochLen)
 	b = append(b, checkpointMagic...)
 	b = be.AppendUint16(b, checkpointVersion)
 	flags := uint16(0)
@@ -65,7 +104,7 @@ func (c *checkpointFile) encode() []byte {
 	b = be.AppendUint32(b, uint32(c.prevEpoch))
 	b = be.AppendUint32(b, uint32(len(c.segments)))
 	b = be.AppendUint32(b, uint32(len(c.epochs)))
-	b = be.AppendUint32(b, uint32(len(c.State)))
+	b = be.AppendUint32(b, uint32(len(c.State)+c.pieceBytes))
 	b = be.AppendUint64(b, uint64(c.cleanedTo))
 	for _, s := range c.segments {
 		b = be.AppendUint64(b, uint64(s.name.offset))
@@ -83,11 +122,11 @@ func (c *checkpointFile) encode() []byte {
 		b = be.AppendUint64(b, uint64(e.Index))
 		b = be.AppendUint64(b, uint64(e.Offset))
 	}
-	b = append(b, c.State...)
-	return be.AppendUint32(b, crc32.Checksum(b, castagnoli))
+	return b
 }
 
-// parseCheckpoint is the inverse of encode. It checks version, lengths and checksum.
+// parseCheckpoint is the inverse of encode. It checks version, lengths and checksum. The State of
+// the result is a part of b.
 func parseCheckpoint(b []byte) (*checkpointFile, error) {
 	be := binary.BigEndian
 	if len(b) < checkpointHeaderLen+4 || string(b[:8]) != checkpointMagic {
@@ -141,7 +180,7 @@ func parseCheckpoint(b []byte) (*checkpointFile, error) {
 		p = p[checkpointEpochLen:]
 	}
 	if state > 0 {
-		c.State = append([]byte(nil), p...)
+		c.State = p[:state:state]
 	}
 	return c, nil
 }
@@ -167,7 +206,21 @@ func (s checkpointSegment) open(on disk, dir string) *segment {
 
 // SaveCheckpoint replaces the saved checkpoint atomically and durably. c.Index must lie between
 // FirstIndex-1 and DurableIndex.
-func (l *Log) SaveCheckpoint(c Checkpoint) error {
+func (l *Log) SaveCheckpoint(c Checkpoint) error { return l.saveCheckpoint(c, nil, 0) }
+
+// StreamCheckpoint is SaveCheckpoint for a state that need not be in memory as a whole: c.State is
+// its beginning, and the pieces of rest follow. It returns the size of rest.
+//
+// The file has the size before the state. So rest is read twice, and must yield the same bytes both
+// times. It may reuse the memory of a piece.
+func (l *Log) StreamCheckpoint(c Checkpoint, rest iter.Seq[[]byte]) (size int, err error) {
+	for piece := range rest {
+		size += len(piece)
+	}
+	return size, l.saveCheckpoint(c, rest, size)
+}
+
+func (l *Log) saveCheckpoint(c Checkpoint, pieces iter.Seq[[]byte], pieceBytes int) error {
 	l.adminMu.Lock()
 	defer l.adminMu.Unlock()
 	if err := l.usable(); err != nil {
@@ -187,6 +240,7 @@ func (l *Log) SaveCheckpoint(c Checkpoint) error {
 	if err != nil {
 		return fmt.Errorf("save checkpoint of %s: %w", l.dir, err)
 	}
+	file.pieces, file.pieceBytes = pieces, pieceBytes
 	if err := l.writeCheckpoint(file); err != nil {
 		return fmt.Errorf("save checkpoint of %s: %w", l.dir, err)
 	}

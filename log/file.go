@@ -3,6 +3,7 @@ package log
 import (
 	"errors"
 	"fmt"
+	"io"
 	"io/fs"
 
 	"balsa/log/vfs"
@@ -38,13 +39,21 @@ func createEmpty(fsys vfs.FS, path string) (vfs.File, error) {
 // writeAtomically replaces the file at path, or leaves it as it was. The replacement is durable
 // after a SyncDir of its directory.
 func writeAtomically(fsys vfs.FS, path string, content []byte) error {
+	return streamAtomically(fsys, path, func(w io.Writer) error {
+		_, err := w.Write(content)
+		return err
+	})
+}
+
+// streamAtomically is writeAtomically for content that a function writes.
+func streamAtomically(fsys vfs.FS, path string, write func(io.Writer) error) error {
 	temp := path + tempSuffix
 	f, err := fsys.OpenFile(temp, true)
 	if err != nil {
 		return fmt.Errorf("write %s: %w", path, err)
 	}
 	if err = f.Truncate(0); err == nil {
-		_, err = f.WriteAt(content, 0)
+		err = write(io.NewOffsetWriter(f, 0))
 	}
 	if err == nil {
 		err = f.Sync()
@@ -62,7 +71,7 @@ func writeAtomically(fsys vfs.FS, path string, content []byte) error {
 }
 
 func writeCheckpoint(fsys vfs.FS, dir string, c *checkpointFile) error {
-	if err := writeAtomically(fsys, checkpointPath(dir), c.encode()); err != nil {
+	if err := streamAtomically(fsys, checkpointPath(dir), c.write); err != nil {
 		return err
 	}
 	return fsys.SyncDir(dir)
