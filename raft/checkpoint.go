@@ -125,7 +125,7 @@ func (g *Group) Checkpoint() error {
 	c := &g.checkpoint
 	c.mu.Lock()
 	defer c.mu.Unlock()
-	p := g.state.capture()
+	p, machine := g.state.captureStream()
 	if p.index < c.index {
 		return nil // resetTo has saved a later position, which the state machine has yet to get
 	}
@@ -139,10 +139,12 @@ func (g *Group) Checkpoint() error {
 	if err := g.locate(&p); err != nil {
 		return fmt.Errorf("checkpoint of %s: %w", g.id, err)
 	}
-	if err := g.plog.SaveCheckpoint(log.Checkpoint{Index: p.index, State: p.encode()}); err != nil {
+	// The machine's state is the last field of a position.
+	stateSize, err := g.plog.StreamCheckpoint(log.Checkpoint{Index: p.index, State: p.encode()}, machine)
+	if err != nil {
 		return fmt.Errorf("checkpoint of %s: %w", g.id, err)
 	}
-	c.index, c.size, c.stateSize, c.at = p.index, g.plog.Size(), int64(len(p.machine)), time.Now()
+	c.index, c.size, c.stateSize, c.at = p.index, g.plog.Size(), int64(stateSize), time.Now()
 	if g.disposable {
 		g.SetLogStart(p.baseOffset)
 	}

@@ -110,6 +110,7 @@ func (g *Group) prepare(c GroupConfig) (*entryStore, error) {
 	if err := g.state.restore(start); err != nil {
 		return nil, err
 	}
+	start.machine = nil // the library does not restore it (NoSnapshotRestoreOnStart), and it may be large
 	g.snaps = &snapshotStore{plog: c.Log, state: g.state, start: start, reset: g.resetTo}
 	g.fsm, g.proposals.store = g.state, store
 	store.removed, store.changing = g.correctLastEntry, g.checkMembersStored

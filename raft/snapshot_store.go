@@ -26,8 +26,10 @@ const (
 type snapshotStore struct {
 	plog    *log.Log
 	state   *replicaState
-	start   position
+	start   position // without the machine's state, which may be large
 	started atomic.Bool
+	// received is the encoded position that the leader has sent, until the library opens it.
+	received []byte
 	// reset empties the log and saves the received position, see Group.resetTo.
 	reset func(position) error
 }
@@ -71,8 +73,10 @@ func (s *snapshotStore) Open(id string) (*hraft.SnapshotMeta, io.ReadCloser, err
 		p, body := s.install()
 		return s.meta(installSnapshot, p, len(body)), io.NopCloser(bytes.NewReader(body)), nil
 	case startSnapshot:
-		body := s.start.encode()
-		return s.meta(startSnapshot, s.start, len(body)), io.NopCloser(bytes.NewReader(body)), nil
+		if body := s.received; body != nil {
+			s.received = nil
+			return s.meta(startSnapshot, s.start, len(body)), io.NopCloser(bytes.NewReader(body)), nil
+		}
 	}
 	return nil, nil, fmt.Errorf("no snapshot %q", id)
 }
@@ -109,10 +113,10 @@ func (k *positionSink) Close() error {
 		return errors.New("the received position is not the announced one")
 	}
 	p.config, p.configIndex = k.config, k.configIndex
-	p.machine = bytes.Clone(p.machine)
 	if err := k.store.reset(p); err != nil {
 		return fmt.Errorf("reset log to index %d: %w", p.index, err)
 	}
+	k.store.received, p.machine = p.encode(), nil
 	k.store.start = p
 	return nil
 }

@@ -4,6 +4,7 @@ import (
 	"errors"
 	"fmt"
 	"io"
+	"iter"
 	"sync"
 	"sync/atomic"
 
@@ -158,11 +159,23 @@ func (f *replicaState) restore(p position) error {
 func (f *replicaState) capture() position {
 	f.mu.Lock()
 	defer f.mu.Unlock()
+	p := f.position()
+	p.machine = f.machine.Snapshot()
+	return p
+}
+
+// captureStream is capture, but returns the machine's state apart from the position, in pieces.
+func (f *replicaState) captureStream() (position, iter.Seq[[]byte]) {
+	f.mu.Lock()
+	defer f.mu.Unlock()
+	return f.position(), StreamSnapshot(f.machine)
+}
+
+// position returns the position after the last applied entry, without the machine's state. The
+// caller holds f.mu.
+func (f *replicaState) position() position {
 	f.skipUnapplied()
-	return position{
-		index:        log.Index(f.store.applied.Load()),
-		machineIndex: f.applied, config: f.config, configIndex: f.configIndex, machine: f.machine.Snapshot(),
-	}
+	return position{index: log.Index(f.store.applied.Load()), machineIndex: f.applied, config: f.config, configIndex: f.configIndex}
 }
 
 // skipUnapplied advances applied over committed no-ops and barriers, which the library does not

@@ -4,6 +4,8 @@ import (
 	"encoding/hex"
 	"errors"
 	"fmt"
+	"iter"
+	"slices"
 	"strconv"
 	"strings"
 
@@ -155,6 +157,22 @@ type StateMachine interface {
 // order.
 type Reindexer interface {
 	Reindex(entries []Entry)
+}
+
+// Streamer is a StateMachine whose state can be large. A checkpoint writes it piece by piece, and
+// does not hold up Apply meanwhile.
+type Streamer interface {
+	// StreamSnapshot is called in place of Snapshot. Each iteration of the result yields the bytes
+	// that Snapshot would have returned, whatever was applied since. A piece is valid until the next.
+	StreamSnapshot() iter.Seq[[]byte]
+}
+
+// StreamSnapshot returns the snapshot of any StateMachine as a Streamer does.
+func StreamSnapshot(m StateMachine) iter.Seq[[]byte] {
+	if s, ok := m.(Streamer); ok {
+		return s.StreamSnapshot()
+	}
+	return slices.Values([][]byte{m.Snapshot()})
 }
 
 // Compacted is a StateMachine whose log is compacted. Compaction can remove an entry that revokes
