@@ -101,7 +101,7 @@ func FuzzDecodeEntry(f *testing.F) {
 	f.Add((&entry{op: opInitialise, group: "g", start: 7}).encode())
 	f.Add((&entry{op: opChange, group: "g", change: share.Change{Runs: []share.Run{{First: 1, Last: 2}}}}).encode())
 	f.Add((&entry{op: opSnapshot, group: "g", state: someShares()}).encode())
-	f.Add(groupStates{"g": share.New(5)}.appendTo(nil))
+	f.Add(share.New(5).AppendTo([]byte{1, 1, 'g'})) // the states of one group
 	f.Fuzz(func(t *testing.T, b []byte) {
 		if e, err := decodeEntry(b); err == nil {
 			if again, err := decodeEntry(e.encode()); err != nil || !bytes.Equal(again.encode(), e.encode()) {

@@ -3,6 +3,7 @@ package delivery
 import (
 	"encoding/binary"
 	"fmt"
+	"iter"
 	"maps"
 	"slices"
 	"sync"
@@ -148,10 +149,27 @@ func (r *replicatedState) latestEpoch(group string, shard int32) (latest share.E
 
 // AppendTo appends the replicated state to b. The partition stores it in its snapshots.
 func (e *Engine) AppendTo(b []byte) []byte {
+	for piece := range e.Stream() {
+		b = append(b, piece...)
+	}
+	return b
+}
+
+// Stream returns the bytes of AppendTo in pieces. Each iteration yields the state at the time of
+// the call, and holds no lock. A piece is valid until the next.
+func (e *Engine) Stream() iter.Seq[[]byte] {
 	r := &e.replicated
 	r.mu.Lock()
 	defer r.mu.Unlock()
-	return r.deletions.appendTo(r.groups.appendTo(b))
+	groups, deleted := make(groupStates, len(r.groups)), r.deletions.appendTo(nil)
+	for id, s := range r.groups {
+		groups[id] = s.Clone()
+	}
+	return func(yield func([]byte) bool) {
+		if groups.stream(yield) {
+			yield(deleted)
+		}
+	}
 }
 
 // Snapshot is a decoded replicated state.
@@ -192,14 +210,19 @@ func (e *Engine) Restore(s Snapshot) {
 // groupStates holds the state of each share group by its id.
 type groupStates map[string]*share.Partition
 
-func (g groupStates) appendTo(b []byte) []byte {
-	b = binary.AppendUvarint(b, uint64(len(g)))
+// stream yields the encoded states in pieces. It returns false if yield did.
+func (g groupStates) stream(yield func([]byte) bool) bool {
+	b := binary.AppendUvarint(nil, uint64(len(g)))
 	for _, id := range slices.Sorted(maps.Keys(g)) {
-		b = binary.AppendUvarint(b, uint64(len(id)))
-		b = append(b, id...)
-		b = g[id].AppendTo(b)
+		b = append(binary.AppendUvarint(b, uint64(len(id))), id...)
+		for piece := range g[id].Stream(b) {
+			if !yield(piece) {
+				return false
+			}
+			b = piece[:0]
+		}
 	}
-	return b
+	return yield(b)
 }
 
 func decodeGroupStates(d *wire.Decoder) (groupStates, error) {

@@ -4,6 +4,7 @@ import (
 	"encoding/binary"
 	"errors"
 	"fmt"
+	"iter"
 	"maps"
 	"sync"
 
@@ -145,8 +146,21 @@ func (m *machine) compact(e raft.Entry) {
 const machineVersion = 5
 
 // Snapshot encodes the state: the catalog if there is one, the version, and the parts in the order
-// of the code below.
+// of StreamSnapshot.
 func (m *machine) Snapshot() []byte {
+	pieces, size := m.StreamSnapshot(), 0
+	for piece := range pieces {
+		size += len(piece)
+	}
+	b := make([]byte, 0, size) // a buffer that grows would allocate five times as much
+	for piece := range pieces {
+		b = append(b, piece...)
+	}
+	return b
+}
+
+// StreamSnapshot implements raft.Streamer. Only the share groups are encoded later.
+func (m *machine) StreamSnapshot() iter.Seq[[]byte] {
 	m.mu.Lock()
 	defer m.mu.Unlock()
 	e := wire.Encoder{B: []byte{machineVersion}}
@@ -154,8 +168,18 @@ func (m *machine) Snapshot() []byte {
 	e.Varint(int64(m.p.logStartOffset()))
 	coveredFields(e.Fields(), &m.covered)
 	m.compaction.Fields(e.Fields())
-	b := m.p.delivery.AppendTo(e.B)
-	return catalog.Join(m.p.archived(), m.producers.appendTo(b))
+	head, groups, producers := catalog.Join(m.p.archived(), e.B), m.p.delivery.Stream(), m.producers.appendTo(nil)
+	return func(yield func([]byte) bool) {
+		if !yield(head) {
+			return
+		}
+		for piece := range groups {
+			if !yield(piece) {
+				return
+			}
+		}
+		yield(producers)
+	}
 }
 
 var errMachineState = errors.New("malformed partition state")

@@ -4,7 +4,9 @@ import (
 	"context"
 	"errors"
 	"fmt"
+	"iter"
 	"path"
+	"runtime"
 	"slices"
 	"sync/atomic"
 	"time"
@@ -30,6 +32,11 @@ type replica struct {
 var shardConfig = log.Config{
 	SegmentBytes: 16 << 20, SegmentAge: 7 * 24 * time.Hour, IndexIntervalBytes: 4096, FlushEveryAppend: true,
 }
+
+// largeCheckpoint is the size from which a checkpoint's bytes are collected as soon as they are
+// decoded. A collection during the decoding finds the state twice, as bytes and decoded. Without
+// another one, the heap would grow to the double of both.
+const largeCheckpoint = 32 << 20
 
 // LogsDir is the directory of the replicas' logs in the data directory.
 const LogsDir = "logs"
@@ -57,8 +64,12 @@ func (m *Manager) open(id raft.GroupID, t *cluster.Topic) (*replica, error) {
 			"cut", done.CutBytes, "rebuilt indexes", done.RebuiltIndexes)
 	}
 	r.plog = plog
+	large := len(checkpoint.State) >= largeCheckpoint
 	if err := m.start(r, t, topic, checkpoint); err != nil {
 		return nil, errors.Join(err, plog.Close())
+	}
+	if large {
+		runtime.GC()
 	}
 	return r, nil
 }
@@ -121,6 +132,9 @@ func (o *observed) Reindex(entries []raft.Entry) {
 		r.Reindex(entries)
 	}
 }
+
+// StreamSnapshot implements raft.Streamer, which the wrapped machine may not.
+func (o *observed) StreamSnapshot() iter.Seq[[]byte] { return raft.StreamSnapshot(o.StateMachine) }
 
 // Compacted implements raft.Compacted, which the wrapped machine may not.
 func (o *observed) Compacted() bool {

@@ -2,6 +2,7 @@ package share
 
 import (
 	"fmt"
+	"iter"
 	"math"
 	"slices"
 
@@ -82,13 +83,40 @@ func DecodeChange(b []byte) (Change, error) {
 
 // AppendTo appends a snapshot. Equal partitions give equal bytes.
 func (p *Partition) AppendTo(b []byte) []byte {
+	return p.encode(b, func(*runEncoder) bool { return true })
+}
+
+// pieceBytes is the size at which Stream ends a piece. Only the Charges can make one much larger.
+const pieceBytes = 64 << 10
+
+// Stream yields the bytes of AppendTo(b) in pieces, and so needs little memory for a large window.
+// Each piece overwrites the one before, and may overwrite b.
+func (p *Partition) Stream(b []byte) iter.Seq[[]byte] {
+	return func(yield func([]byte) bool) {
+		more := true
+		last := p.encode(b, func(e *runEncoder) bool {
+			if len(e.B) >= pieceBytes {
+				more, e.B = yield(e.B), e.B[:0]
+			}
+			return more
+		})
+		if more {
+			yield(last)
+		}
+	}
+}
+
+// encode appends a snapshot. It calls afterRun after each run, and gives up if that returns false.
+func (p *Partition) encode(b []byte, afterRun func(*runEncoder) bool) []byte {
 	e := runEncoder{Encoder: wire.Encoder{B: b}, next: p.start}
 	extended := e.version(snapshotVersion, p.highFrom, p.charges.len())
 	p.epoch.AppendTo(&e.Encoder)
 	e.Uvarint(uint64(p.start))
 	e.Uvarint(uint64(p.runs))
 	for r := range p.Runs(p.start) {
-		e.run(r)
+		if e.run(r); !afterRun(&e) {
+			return nil
+		}
 	}
 	if extended {
 		e.extension(p.highFrom, p.charges.len(), p.charges.from(0))
