@@ -2,9 +2,24 @@ package share
 
 import "encoding/binary"
 
-// maxChunkRuns bounds the runs of a chunk. A change of one run packs its whole chunk anew, so larger
-// chunks save memory and cost time.
+// maxChunkRuns bounds the runs of a chunk in most windows. A change of one run packs its whole chunk
+// anew, so larger chunks save memory and cost time.
 const maxChunkRuns = 32
+
+// A window with manyDelays delayed records has chunks of up to largeChunkRuns. Most of its runs do
+// not change for long, and a chunk with its places in the trees costs a leader some 200 bytes.
+const (
+	manyDelays     = 1 << 18
+	largeChunkRuns = 150
+)
+
+// chunkRuns returns the most runs of a chunk that is packed now.
+func (p *Partition) chunkRuns() int {
+	if p.counts.Delayed >= manyDelays {
+		return largeChunkRuns
+	}
+	return maxChunkRuns
+}
 
 // chunk packs neighbouring runs into a few bytes each. Fair turns and delays can give every record
 // a run of its own, and a Run has 56 bytes. A chunk never changes, so clones share it. Its bytes are
@@ -51,10 +66,24 @@ const (
 	packedMember = 0x80 // another one than that of the last Acquired run
 )
 
+// A single record that waits for its first delivery is packed into five bytes if its time is far
+// from the one before. They have packedFar in place of a State, and the distance above it.
+const (
+	packedFar = 0x07
+	leastFar  = 1 << 27 // ms; a smaller distance has a varint of up to four bytes
+	mostFar   = 1 << 36 // ms, two years
+)
+
+// isFar reports whether a run whose time has a distance from the one before is packed as packedFar.
+func isFar(r *Run, distance int64) bool {
+	distance = max(distance, -distance)
+	return leastFar <= distance && distance < mostFar && *r == Run{First: r.First, Last: r.First, Until: r.Until}
+}
+
 // pack returns the chunk of runs that follow each other.
 func pack(runs []Run) chunkAt {
 	c := &chunk{last: runs[len(runs)-1].Last}
-	var space [512]byte
+	var space [1024]byte
 	b := space[:0]
 	var before Run // the last values of the fields
 	for i := range runs {
@@ -67,7 +96,11 @@ func pack(runs []Run) chunkAt {
 			b, flags = binary.AppendUvarint(b, uint64(uint16(r.DeliveryCount))|uint64(r.Reason)<<16), flags|packedCount
 		}
 		if r.Until != 0 {
-			b, flags = binary.AppendVarint(b, r.Until-before.Until), flags|packedUntil
+			if distance := r.Until - before.Until; isFar(r, distance) {
+				b, flags = binary.LittleEndian.AppendUint32(b, uint32(distance>>5)), byte(distance<<3)|packedFar
+			} else {
+				b, flags = binary.AppendVarint(b, distance), flags|packedUntil
+			}
 			if before.Until = r.Until; c.due == 0 || r.Until < c.due {
 				c.due = r.Until
 			}
@@ -124,6 +157,13 @@ func (u *unpacker) read(r *Run) bool {
 	}
 	flags := u.packed[u.at]
 	u.at++
+	if flags&packedState == packedFar {
+		high := int32(binary.LittleEndian.Uint32([]byte(u.packed[u.at : u.at+4])))
+		u.until += int64(high)<<5 | int64(flags>>3)
+		*r = Run{First: u.next, Last: u.next, Until: u.until}
+		u.at, u.next = u.at+4, u.next+1
+		return true
+	}
 	*r = Run{First: u.next, Last: u.next, State: State(flags & packedState)}
 	if flags&packedLength != 0 {
 		r.Last += Offset(u.uvarint())

@@ -253,7 +253,7 @@ func (d *runDecoder) window(p *Partition) {
 		}
 		p.added(r)
 		p.end, before = r.Last+1, r
-		if runs = append(runs, r); len(runs) == maxChunkRuns || i == n-1 {
+		if runs = append(runs, r); len(runs) >= p.chunkRuns() || i == n-1 {
 			p.insert(runs)
 			runs = runs[:0]
 		}

@@ -134,10 +134,10 @@ func (p *Partition) repack(old []chunkAt, runs []Run) {
 			p.index.chunkChanged(c, chunkAt{})
 		}
 	}
-	for len(runs) > 0 {
-		n := min(len(runs), maxChunkRuns)
+	for most := p.chunkRuns(); len(runs) > 0; {
+		n := min(len(runs), most)
 		if n < len(runs) && runs[len(runs)-1].Last+1 < p.end { // at End, later runs fill the last chunk
-			n = len(runs) / ((len(runs)-1)/maxChunkRuns + 1)
+			n = len(runs) / ((len(runs)-1)/most + 1)
 		}
 		p.insert(runs[:n])
 		runs = runs[n:]

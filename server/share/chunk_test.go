@@ -1,0 +1,32 @@
+package share
+
+import (
+	"slices"
+	"testing"
+)
+
+// Times come back exactly, at both limits of packedFar and in both directions.
+func TestPackFarTimes(t *testing.T) {
+	const base = 1 << 41
+	for distance, size := range map[int64]int{
+		leastFar - 1: 5, leastFar: 5, leastFar + 31: 5, mostFar - 1: 5, mostFar: 7,
+	} {
+		for _, until := range []int64{base + distance, base - distance} {
+			runs := []Run{{Until: base}, {First: 1, Last: 1, Until: until}}
+			c := pack(runs)
+			if got := c.appendRuns(nil); !slices.Equal(got, runs) || c.due != min(base, until) {
+				t.Errorf("%+v is unpacked as %+v, due at %d", runs, got, c.due)
+			}
+			if got := len(c.packed) - len(pack(runs[:1]).packed); got != size {
+				t.Errorf("a distance of %d takes %d bytes, want %d", until-base, got, size)
+			}
+		}
+	}
+	others := []Run{
+		{Until: base}, {First: 1, Last: 2, Until: base + leastFar}, {First: 3, Last: 3, Until: base, DeliveryCount: 1},
+		{First: 4, Last: 4, Until: base + leastFar, State: Acquired, Member: "m"},
+	}
+	if got := pack(others).appendRuns(nil); !slices.Equal(got, others) {
+		t.Errorf("%+v is unpacked as %+v", others, got)
+	}
+}
