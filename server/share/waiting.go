@@ -60,7 +60,13 @@ func (d *decision) skip(first, last Offset) {
 // Delay makes records wait until their DeliverAt. They are in ascending order, Available, and were
 // never delivered. Offsets between End and a record enter the window as Available.
 func (l *Leader) Delay(records []Record) Change {
-	var c Change
+	runs := 0 // counted first, because a slice that grows allocates four times as much
+	for i, r := range records {
+		if i == 0 || r.DeliverAt != records[i-1].DeliverAt || r.Offset != records[i-1].Offset+1 {
+			runs++
+		}
+	}
+	c := Change{Runs: slices.Grow([]Run(nil), runs)}
 	for _, r := range records {
 		c.add(Run{First: r.Offset, Last: r.Offset, Until: r.DeliverAt})
 	}
