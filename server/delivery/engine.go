@@ -163,6 +163,7 @@ func (e *Engine) update(group string) (*sharePartition, error) {
 		}
 	}
 	e.partitions[group] = s
+	e.replicated.lendTo(s)
 	changed, err := e.followConfig(s)
 	if err != nil {
 		return nil, err

@@ -129,6 +129,17 @@ func (r *replicatedState) stateOf(group string) *share.Partition {
 	return nil
 }
 
+// lendTo lets s.leader use the memory of the replicated state where both are equal, if that frees
+// enough. The caller holds Engine.mu.
+func (r *replicatedState) lendTo(s *sharePartition) {
+	if !s.leader.ShouldAdopt() {
+		return
+	}
+	if state := r.stateOf(s.group); state != nil {
+		s.leader.Adopt(state)
+	}
+}
+
 // ids returns the ids of the groups, in no order.
 func (r *replicatedState) ids() []string {
 	r.mu.Lock()

@@ -29,6 +29,7 @@ type chunk struct {
 	packed string
 	due    int64 // the earliest Run.Until; 0: no run has one
 	states uint8 // a bit for each State that a run has, but see hasReady
+	own    bool  // a Leader has packed it, see Leader.Adopt
 }
 
 // chunkAt is a chunk in the tree of a Partition.

@@ -11,7 +11,8 @@
 //
 // The host replicates the Changes in the order of the decisions, and answers a request when its
 // Change is committed. If replication of a Change fails, the Leader's copy is wrong: the host drops
-// the Leader and makes a new one from the replicated Partition.
+// the Leader and makes a new one from the replicated Partition. Leader.Adopt keeps a large window
+// from being in memory twice.
 //
 // A Partition is a window of offsets, from Start to End. All records below Start are decided
 // (Kafka's share-partition start offset, SPSO). Records at or above End have not been looked at,

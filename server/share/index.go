@@ -14,6 +14,8 @@ type index struct {
 	held      *btree.BTreeG[holding]  // Acquired runs by member
 	member    string                  // the last one added to held
 	keys      *keys                   // nil unless Leader.Acquire orders by key
+	own       int                     // chunks with chunk.own
+	leastOwn  int                     // the lowest value of own since Leader.Adopt
 }
 
 // deadline is the time at which the first lock or delay of a chunk ends.
@@ -42,6 +44,7 @@ func newIndex(p *Partition) *index {
 }
 
 func (x *index) clear() {
+	x.own, x.leastOwn = 0, 0
 	x.archiving = btree.NewOrderedG[Offset](degree)
 	x.deadlines = btree.NewG(degree, func(a, b deadline) bool {
 		return a.at < b.at || a.at == b.at && a.first < b.first
@@ -80,6 +83,13 @@ func (x *index) chunkChanged(old, next chunkAt) {
 	if next.chunk != nil {
 		after = *next.chunk
 	}
+	if before.own {
+		x.own--
+	}
+	if after.own {
+		x.own++
+	}
+	x.leastOwn = min(x.leastOwn, x.own)
 	if before.due != after.due && before.due != 0 {
 		x.deadlines.Delete(deadline{before.due, old.first})
 	}

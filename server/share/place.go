@@ -147,6 +147,12 @@ func (p *Partition) repack(old []chunkAt, runs []Run) {
 // insert packs runs into a chunk. It replaces the chunk that begins at the same offset.
 func (p *Partition) insert(runs []Run) {
 	c := pack(runs)
+	c.own = p.index != nil
+	p.put(c)
+}
+
+// put adds a chunk to the tree. It replaces the chunk that begins at the same offset.
+func (p *Partition) put(c chunkAt) {
 	old, _ := p.chunks.ReplaceOrInsert(c)
 	p.index.chunkChanged(old, c)
 }

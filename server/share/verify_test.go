@@ -37,7 +37,7 @@ func (p *Partition) verify() error {
 	want := newIndex(p)
 	for _, equal := range []bool{
 		sameTree(p.index.archiving, want.archiving),
-		sameTree(p.index.deadlines, want.deadlines), sameTree(p.index.held, want.held),
+		sameTree(p.index.deadlines, want.deadlines), sameTree(p.index.held, want.held), p.index.own == want.own,
 	} {
 		if !equal {
 			return errors.New("the index is not that of the runs")
