@@ -29,9 +29,8 @@ const (
 // backlog is a fair queue of one partition in which many messages wait.
 type backlog struct {
 	*suite
-	queues     *queues.Queues
-	value      []byte
-	mostMemory int64
+	queues *queues.Queues
+	value  []byte
 	// whileReading is how many more messages may pass while a leader reads the backlog for its index. It
 	// delivers meanwhile, but only to the keys that it has reached.
 	whileReading int
@@ -42,7 +41,7 @@ func newBacklog(t *testing.T, configs ...string) *backlog {
 	if *seeds != "" {
 		t.Skip("it starts its own nodes")
 	}
-	b := &backlog{suite: newSuite(t), value: make([]byte, 100), mostMemory: mostMemory}
+	b := &backlog{suite: newSuite(t), value: make([]byte, 100)}
 	b.queues = queues.New(b.NewClient(b.Brokers))
 	_, err := b.queues.Create(b.Within(patience), queues.Spec{Name: topic, Groups: []string{group}, Partitions: 1, Replicas: int16(*replicas)})
 	b.Must(err)
@@ -88,10 +87,51 @@ func TestBacklogOfABusyKey(t *testing.T) {
 // TestBacklogOfDelays has only delayed messages, each with a time of its own within a year.
 func TestBacklogOfDelays(t *testing.T) {
 	b := newBacklog(t)
-	b.mostMemory = 750_000_000 // each time is replicated, and the leader has the window twice
 	b.write(*waiting**times, func(i int, r *kgo.Record) {
-		r.Key, r.Headers = tenant(i), []kgo.RecordHeader{queues.Delay(time.Hour + b.Random(365*24*time.Hour))}
+		r.Key, r.Headers = tenant(i), []kgo.RecordHeader{b.farDelay()}
 	})
+	b.pass(0)
+	b.restart()
+}
+
+// TestBacklogOfDelaysThatEnd has as many messages, but one in fifty comes due, in no order. So all
+// parts of the window change while a worker takes them.
+func TestBacklogOfDelaysThatEnd(t *testing.T) {
+	const period = 50
+	b := newBacklog(t)
+	all := *waiting * *times
+	spread := time.Duration(all) * 5 * time.Microsecond // about as long as the writing takes
+	from := time.Now().Add(spread)
+	b.write(all, func(i int, r *kgo.Record) {
+		delay := b.farDelay()
+		if i%period == 0 {
+			delay = queues.Delay(max(time.Until(from), 0) + b.Random(spread))
+		}
+		r.Key, r.Headers = tenant(i), []kgo.RecordHeader{delay}
+	})
+	worker := b.member(5000)
+	const part = 10_000 // has patience of its own
+	for left := (all + period - 1) / period; left > 0; left -= part {
+		b.take(worker, min(left, part))
+	}
+	b.checkMemory()
+}
+
+func (b *backlog) farDelay() kgo.RecordHeader {
+	return queues.Delay(time.Hour + b.Random(365*24*time.Hour))
+}
+
+// restart stops the nodes that run, which saves their states, and starts all nodes again. Then it
+// sends messages behind the backlog.
+func (b *backlog) restart() {
+	b.Helper()
+	for _, n := range b.Cluster.Nodes {
+		if n.Running() {
+			b.Must(n.Stop(patience))
+		}
+	}
+	b.Must(b.Cluster.Start(b.Within(patience)))
+	b.Logf("all nodes were restarted")
 	b.pass(0)
 }
 
@@ -190,7 +230,7 @@ func (b *backlog) leader() (leader *harness.Node) {
 	return leader
 }
 
-// checkMemory logs the memory of the nodes that run, and compares their peaks with b.mostMemory.
+// checkMemory logs the memory of the nodes that run, and compares their peaks with mostMemory.
 func (b *backlog) checkMemory() {
 	b.Helper()
 	leader := b.leader()
@@ -203,8 +243,8 @@ func (b *backlog) checkMemory() {
 		peak, err := harness.PeakMemory(n.PID())
 		b.Must(err)
 		b.Logf("  node %d (leader: %t) has %d MB, at its peak %d MB", n.ID, n == leader, now/1e6, peak/1e6)
-		if peak > b.mostMemory {
-			b.Errorf("node %d had %d MB, want at most %d", n.ID, peak/1e6, int(b.mostMemory/1e6))
+		if peak > mostMemory {
+			b.Errorf("node %d had %d MB, want at most %d", n.ID, peak/1e6, int(mostMemory/1e6))
 		}
 	}
 }
