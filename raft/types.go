@@ -163,7 +163,8 @@ type Reindexer interface {
 // does not hold up Apply meanwhile.
 type Streamer interface {
 	// StreamSnapshot is called in place of Snapshot. Each iteration of the result yields the bytes
-	// that Snapshot would have returned, whatever was applied since. A piece is valid until the next.
+	// that Snapshot would have returned, whatever was applied since. A piece is valid until the
+	// next.
 	StreamSnapshot() iter.Seq[[]byte]
 }
 

@@ -10,7 +10,7 @@ import (
 	"balsa/server/share"
 )
 
-// A checkpoint does not hold the encoding of a large window in memory, and the window comes back.
+// The snapshot for a checkpoint needs little memory, and ignores later changes.
 func TestCheckpointOfALargeWindow(t *testing.T) {
 	f := newQueue(t, nil, nil)
 	window := share.New(0)

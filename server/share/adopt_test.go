@@ -6,8 +6,8 @@ import (
 	"testing"
 )
 
-// Adopt changes no state, however far the replica is behind and wherever it has cut its chunks. When
-// the replica has caught up, the Leader has no chunk of its own.
+// Adopt changes no state, however far the replica is behind and wherever it has cut its chunks.
+// When the replica has caught up, the Leader has no chunk of its own.
 func TestAdopt(t *testing.T) {
 	for name, first := range map[string]int{"small chunks": 500, "large chunks": manyDelays - 500} {
 		t.Run(name, func(t *testing.T) {

@@ -2,8 +2,8 @@ package share
 
 import "encoding/binary"
 
-// maxChunkRuns bounds the runs of a chunk in most windows. A change of one run packs its whole chunk
-// anew, so larger chunks save memory and cost time.
+// maxChunkRuns bounds the runs of a chunk in most windows. A change of one run packs its whole
+// chunk anew, so larger chunks save memory and cost time.
 const maxChunkRuns = 32
 
 // A window with manyDelays delayed records has chunks of up to largeChunkRuns. Most of its runs do

@@ -23,7 +23,9 @@ func TestPackFarTimes(t *testing.T) {
 		}
 	}
 	others := []Run{
-		{Until: base}, {First: 1, Last: 2, Until: base + leastFar}, {First: 3, Last: 3, Until: base, DeliveryCount: 1},
+		{Until: base},
+		{First: 1, Last: 2, Until: base + leastFar},
+		{First: 3, Last: 3, Until: base, DeliveryCount: 1},
 		{First: 4, Last: 4, Until: base + leastFar, State: Acquired, Member: "m"},
 	}
 	if got := pack(others).appendRuns(nil); !slices.Equal(got, others) {
