@@ -20,6 +20,7 @@ type chain struct {
 	cut     log.Index    // the last entry of the present round
 	copying bool         // a large snapshot is being written
 	current bool         // the last round has brought the backup up to its cut
+	behind  bool         // the last round has named the group as behind
 	// givenUp is set when this node no longer leads the group. One more round takes its entries,
 	// because the group may have no leader in that round.
 	givenUp bool
@@ -51,9 +52,9 @@ func (c *chain) last() log.Index { return log.Index(c.mark.Index) }
 func (c *chain) isCurrent() bool { return c.usable() && c.last() >= c.cut }
 
 // staysBehind reports whether the backup lacks entries up to the cut even with a run, which may be
-// empty. The next leader answers for a group that was given up.
+// empty. The next leader answers for a group that was given up, unless that was behind before.
 func (c *chain) staysBehind(run object.Run) bool {
-	return !c.givenUp && !c.isCurrent() && (len(run) == 0 || run[len(run)-1].Last < c.cut)
+	return (!c.givenUp || c.behind) && !c.isCurrent() && (len(run) == 0 || run[len(run)-1].Last < c.cut)
 }
 
 // describe returns the chunks of a run of this group, and the parts of an object that hold them.

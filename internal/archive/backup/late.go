@@ -2,6 +2,7 @@ package backup
 
 import (
 	"context"
+	"slices"
 
 	"balsa/internal/archive/store"
 	"balsa/raft"
@@ -33,18 +34,42 @@ func (r *Reader) commonPoint(ctx context.Context, point int64) (int64, error) {
 	return point, nil
 }
 
-// lag is the latest series of rounds that have left a group behind.
+// lag is the latest series of rounds that have left a group behind. It ends with a round that has
+// entries of the group or vouches for it, and does not name it as behind.
 type lag struct {
-	since int64 // the time of the round before the series
-	last  name
+	since int64 // the time of the round before the series; 0: there is none
+	last  int64 // the time of its last round
 }
 
-// add notes an object that names the group as behind.
-func (l *lag) add(n name) {
-	if before := n.time - Period.Milliseconds(); l.last.time < before {
-		l.since = before
+// see notes that the round at a time has entries of the group, or vouches for it.
+func (g *Group) see(at int64) {
+	g.endLag(at)
+	g.seen = at
+}
+
+// seeEntries is see for an object with entries of the group.
+func (g *Group) seeEntries(n name) {
+	if len(g.busyAt) > 0 && g.busyAt[0].time != n.time {
+		g.busyAt = g.busyAt[:0]
 	}
-	l.last = n
+	if g.see(n.time); !slices.Contains(g.busyAt, n) {
+		g.busyAt = append(g.busyAt, n)
+	}
+}
+
+// seeBehind notes that the round at a time names the group as behind.
+func (g *Group) seeBehind(at int64) {
+	if g.endLag(at); g.behind.since == 0 {
+		g.behind.since = at - Period.Milliseconds()
+	}
+	g.behind.last = at
+}
+
+// endLag forgets the group's lag if a round before a time has ended it.
+func (g *Group) endLag(before int64) {
+	if g.behind.last < g.seen && g.seen < before {
+		g.behind = lag{}
+	}
 }
 
 // Late returns, after Replay, the groups whose backup ends before the point, and the time at which
@@ -58,10 +83,11 @@ func (p *Plan) Late(ctx context.Context) (late []*Group, since int64, err error)
 	}
 	since = p.Point
 	for _, g := range p.Groups {
-		if at := g.behind.last; at.time > 0 && at.time >= g.seen && at.time == last[at.node] {
+		wroteNoMore := func(n name) bool { return n.time < p.Point && n.time == g.seen && n.time == last[n.node] }
+		if g.behind.since > 0 && g.behind.last >= g.seen {
 			late, since = append(late, g), min(since, g.behind.since)
-		} else if at := g.busyAt; at.time > 0 && at.time < p.Point && at.time == g.seen && at.time == last[at.node] {
-			late, since = append(late, g), min(since, at.time)
+		} else if slices.ContainsFunc(g.busyAt, wroteNoMore) {
+			late, since = append(late, g), min(since, g.seen)
 		}
 	}
 	return late, since, err

@@ -73,6 +73,40 @@ func TestARoundNamesTheGroupsThatItLacks(t *testing.T) {
 	}
 }
 
+func TestAGroupStaysLateUntilItHasCaughtUp(t *testing.T) {
+	for name, then := range map[string]func(*fixture){
+		"rounds are skipped": func(f *fixture) { f.now = f.now.Add(5 * Period) },
+		"it has no leader":   func(f *fixture) { f.writer.Leaders = func() []replica.Leader { return nil } },
+	} {
+		t.Run(name, func(t *testing.T) {
+			f := newFixture(t)
+			f.Fill(2)
+			whole := f.round()
+			f.Fill(2)
+			c := f.writer.chains[f.Leader().ID]
+			c.damage.Store(&errStore)
+			c.retryAt = time.Now().Add(time.Hour)
+			f.round()
+			then(f)
+			for range 4 {
+				f.round()
+			}
+			f.checkLate(Latest, 1, whole)
+		})
+	}
+}
+
+func TestAGroupWithoutASnapshotIsLate(t *testing.T) {
+	f := newFixture(t)
+	f.Fill(2)
+	first := f.now.UnixMilli()
+	for range 2 {
+		f.now = f.now.Add(Period)
+		f.writer.round(t.Context(), f.now, f.writer.follow())
+	}
+	f.checkLate(Latest, 1, first)
+}
+
 // dropEntries deletes entries that the backup lacks, as after rounds that have failed.
 func (f *fixture) dropEntries() {
 	_, err := f.Partition().DeleteRecords(f.T.Context(), 25)

@@ -49,8 +49,8 @@ type Group struct {
 	State   []byte
 
 	cursor cursor
-	seen   int64 // the last time at which the backup had all of it, or got entries
-	busyAt name  // the last object with its entries
+	seen   int64  // the last time at which the backup had all of it, or got entries
+	busyAt []name // the objects of the last round with its entries; after an election, two nodes write them
 	behind lag
 	young  bool // it was created just before the point, so it may have no snapshot
 }

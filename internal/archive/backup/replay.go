@@ -49,11 +49,11 @@ func (p *Plan) Replay(ctx context.Context, target func(*Group) Target, progress 
 	work.SetLimit(groupConcurrency)
 	groups := map[raft.GroupID]*Group{}
 	for i, g := range p.Groups {
-		if g.Snapshot == nil {
+		if groups[g.ID] = g; g.Snapshot == nil {
 			continue
 		}
 		t := target(g)
-		groups[g.ID], g.cursor = g, cursor{sink: t.Sink, fixed: g.Snapshot.Index}
+		g.cursor = cursor{sink: t.Sink, fixed: g.Snapshot.Index}
 		work.Go(func() (err error) {
 			lost[i], err = p.replaySnapshot(working, g, t, progress)
 			return err
@@ -217,23 +217,24 @@ func (p *Plan) replayObject(ctx context.Context, n name, body io.Reader, groups 
 		return err
 	}
 	for _, id := range table.current {
-		if g := groups[id]; g != nil {
-			g.seen = n.time
+		if g := groups[id]; g != nil && g.Snapshot != nil {
+			g.see(n.time)
 		}
 	}
 	chunks := &object.Scanner{Body: body}
 	for _, section := range table.sections {
 		g := groups[section.id]
 		if g != nil && len(section.chunks) == 0 {
-			g.behind.add(n)
+			g.seeBehind(n.time)
 		}
 		for i := range section.chunks {
 			c := &section.chunks[i]
 			entries, err := chunks.Next(c)
 			if progress.Add(int64(c.Bytes)); err != nil {
 				err = fmt.Errorf("read %s: %w", n.path(), err)
-			} else if g != nil {
-				g.seen, g.busyAt, err = n.time, n, g.cursor.take(c, entries)
+			} else if g != nil && g.Snapshot != nil {
+				g.seeEntries(n)
+				err = g.cursor.take(c, entries)
 			}
 			if err != nil && !p.reader.skipDamaged(n, err) { // the chunks of other groups may be whole
 				return err

@@ -49,16 +49,18 @@ func (w *Writer) writeEntries(ctx context.Context, at int64, chains []*chain) er
 	before := w.takeWritten(at)
 	var current []raft.GroupID
 	var behind []section
+	point := false
 	for _, c := range chains {
-		if c.staysBehind(runs[c]) {
+		wasBehind := c.behind
+		if c.behind = c.staysBehind(runs[c]); c.behind {
 			behind = append(behind, section{id: c.ID})
 		}
-		if at-w.vouched >= vouchInterval.Milliseconds() && (c.current || c.isCurrent()) {
+		caughtUp := wasBehind && c.isCurrent() // by a snapshot; entries speak for themselves
+		if caughtUp || at-w.vouched >= vouchInterval.Milliseconds() && (c.current || c.isCurrent()) {
 			current = append(current, c.ID)
 		}
+		point = point || wasBehind || c.behind
 	}
-	point := w.lacked || len(behind) > 0
-	w.lacked = len(behind) > 0
 	if len(runs) == 0 && len(before) == 0 && len(current) == 0 && !point {
 		return err
 	}

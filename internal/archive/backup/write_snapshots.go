@@ -61,7 +61,7 @@ func (w *Writer) planSnapshots(ctx context.Context, now int64, chains []*chain) 
 			if c.usable() != usable || !c.needsSnapshot(now, maxAge) || !c.mayTry() {
 				continue
 			}
-			if !usable { // the entries after the snapshot must outlast its upload
+			if !usable { // if the upload takes longer, another snapshot may be needed
 				c.Group.KeepFrom(c.cut+1, keepEntries)
 			}
 			switch bytes, archivable := c.unarchived(); {

@@ -47,7 +47,6 @@ type Writer struct {
 	last     int64 // the time of the last round; see timeOf
 	unsure   bool  // the store may have later times than last
 	vouched  int64 // the time of the last round that listed the current groups
-	lacked   bool  // the last round has left a group behind
 	failure  error // of the present round's snapshots
 	metadata struct {
 		leads               bool
