@@ -5,6 +5,7 @@ import (
 	"fmt"
 	"io"
 	"iter"
+	"slices"
 	"sync"
 	"sync/atomic"
 
@@ -157,10 +158,15 @@ func (f *replicaState) restore(p position) error {
 
 // capture returns the position after the last applied entry.
 func (f *replicaState) capture() position {
-	f.mu.Lock()
-	defer f.mu.Unlock()
-	p := f.position()
-	p.machine = f.machine.Snapshot()
+	p, pieces := f.captureStream()
+	size := 0
+	for piece := range pieces {
+		size += len(piece)
+	}
+	p.machine = slices.Grow(p.machine, size) // a buffer that grows would allocate five times as much
+	for piece := range pieces {
+		p.machine = append(p.machine, piece...)
+	}
 	return p
 }
 
@@ -168,14 +174,9 @@ func (f *replicaState) capture() position {
 func (f *replicaState) captureStream() (position, iter.Seq[[]byte]) {
 	f.mu.Lock()
 	defer f.mu.Unlock()
-	return f.position(), StreamSnapshot(f.machine)
-}
-
-// position returns the position after the last applied entry, without the machine's state. The
-// caller holds f.mu.
-func (f *replicaState) position() position {
 	f.skipUnapplied()
-	return position{index: log.Index(f.store.applied.Load()), machineIndex: f.applied, config: f.config, configIndex: f.configIndex}
+	p := position{index: log.Index(f.store.applied.Load()), machineIndex: f.applied, config: f.config, configIndex: f.configIndex}
+	return p, StreamSnapshot(f.machine)
 }
 
 // skipUnapplied advances applied over committed no-ops and barriers, which the library does not

@@ -147,13 +147,8 @@ const machineVersion = 5
 
 // Snapshot encodes the state: the catalog if there is one, the version, and the parts in the order
 // of StreamSnapshot.
-func (m *machine) Snapshot() []byte {
-	pieces, size := m.StreamSnapshot(), 0
-	for piece := range pieces {
-		size += len(piece)
-	}
-	b := make([]byte, 0, size) // a buffer that grows would allocate five times as much
-	for piece := range pieces {
+func (m *machine) Snapshot() (b []byte) {
+	for piece := range m.StreamSnapshot() {
 		b = append(b, piece...)
 	}
 	return b
