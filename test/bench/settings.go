@@ -60,7 +60,7 @@ const togetherPeers = "balsa-3,kafka-3,kafka-3-fsync"
 
 // alone has the measurements that run alone, with their default peers.
 var alone = map[string]string{
-	"idle": "balsa-3", "topics": "balsa-1", "sqs": "balsa-3,elasticmq", "polls": "balsa-3", "tenants": "balsa-3,elasticmq",
+	"idle": "balsa-3", "topics": "balsa-1", "sqs": "balsa-3,elasticmq", "polls": "balsa-3", "tenants": "balsa-1,elasticmq",
 }
 
 func parse(flags *flag.FlagSet, args []string) (*settings, error) {

@@ -14,6 +14,7 @@ import (
 	"syscall"
 	"time"
 
+	"balsa/internal/keylimit"
 	"balsa/test/bench/measure"
 	"balsa/test/harness"
 )
@@ -22,8 +23,9 @@ import (
 var sdks = []string{"boto3", "node", "celery"}
 
 const (
+	tenantQueue = "tenants"
 	// longestBurst ends a burst that a peer does not take in time.
-	longestBurst = time.Minute
+	longestBurst = 2 * time.Minute
 	// longestIdleWait is a median beyond which the queue is not idle: the workers do not keep up.
 	longestIdleWait = 500 * time.Millisecond
 )
@@ -34,6 +36,7 @@ type tenantSettings struct {
 	quiet   int    // tenants that send one message a second each
 	burst   int    // messages of the noisy tenant
 	workers int
+	perKey  int           // balsa's limit for the messages of a tenant in flight; 0: none
 	work    time.Duration // for each message
 	phase   time.Duration // of the warm-up, of the idle queue, and of the time after the burst
 }
@@ -43,18 +46,29 @@ func (s *tenantSettings) declare(flags *flag.FlagSet) {
 	flags.IntVar(&s.quiet, "quiet", 99, "tenants that send one message a second each")
 	flags.IntVar(&s.burst, "burst", 100_000, "messages of the noisy tenant")
 	flags.IntVar(&s.workers, "workers", 16, "workers of the tenants measurement")
+	flags.IntVar(&s.perKey, "per-key", 2, "limit for the messages of a tenant in flight, in a second run of balsa; 0: no such run")
 	flags.DurationVar(&s.work, "work", 40*time.Millisecond, "how long they work on each message")
-	flags.DurationVar(&s.phase, "phase", 12*time.Second, "length of the warm-up, and of the phases before and after the burst")
+	flags.DurationVar(&s.phase, "phase", 30*time.Second, "length of the phases before and after the burst")
 }
 
 func (s *tenantSettings) check() error {
 	if slices.ContainsFunc(strings.Split(s.sdks, ","), func(sdk string) bool { return !slices.Contains(sdks, sdk) }) {
 		return fmt.Errorf("-sdks %q: want some of %s", s.sdks, strings.Join(sdks, ", "))
 	}
-	if s.quiet < 1 || s.burst < 1 || s.workers < 1 || s.phase <= 0 || s.work < 0 {
-		return errors.New("-quiet, -burst, -workers and -phase must be more than 0, and -work at least 0")
+	if s.quiet < 1 || s.burst < 1 || s.workers < 1 || s.phase <= 0 || s.work < 0 || s.perKey < 0 {
+		return errors.New("-quiet, -burst, -workers and -phase must be more than 0, and -work and -per-key at least 0")
 	}
 	return nil
+}
+
+// runsOf returns the settings of each run of a peer. Only balsa has limits by key.
+func (s *tenantSettings) runsOf(peer string) []tenantSettings {
+	unlimited := *s
+	unlimited.perKey = 0
+	if peer == elasticMQ || s.perKey == 0 {
+		return []tenantSettings{unlimited}
+	}
+	return []tenantSettings{unlimited, *s}
 }
 
 // phase is a span of a tenants measurement, with the waiting times of the quiet tenants' messages
@@ -82,18 +96,23 @@ func measureTenants(ctx context.Context, s *settings, programs *programs) error 
 	var errs []error
 	for _, sdk := range strings.Split(s.tenants.sdks, ",") {
 		for _, name := range s.peers {
-			fmt.Fprintf(os.Stderr, "%s %s with %s\n", time.Now().Format(time.TimeOnly), name, sdk)
-			p, err := programs.start(ctx, name)
-			if err != nil {
-				return fmt.Errorf("%s: %w", name, err)
-			}
-			run := &tenantRun{tenantSettings: s.tenants, program: sdkProgram(root, sdk), peer: p, dir: programs.dir}
-			phases, err := run.measure(ctx)
-			if err = errors.Join(err, p.stop()); err != nil {
-				errs = append(errs, fmt.Errorf("%s with %s: %w", name, sdk, err))
-			}
-			for _, ph := range phases {
-				rows = append(rows, append([]string{sdk, name}, ph.cells(phases[0])...))
+			for _, settings := range s.tenants.runsOf(name) {
+				run := &tenantRun{tenantSettings: settings, program: sdkProgram(root, sdk), dir: programs.dir}
+				server := name
+				if settings.perKey > 0 {
+					server += fmt.Sprint(", --per-key ", settings.perKey)
+				}
+				fmt.Fprintf(os.Stderr, "%s %s with %s\n", time.Now().Format(time.TimeOnly), server, sdk)
+				if run.peer, err = programs.start(ctx, name); err != nil {
+					return fmt.Errorf("%s: %w", name, err)
+				}
+				phases, err := run.measure(ctx)
+				if err = errors.Join(err, run.peer.stop()); err != nil {
+					errs = append(errs, fmt.Errorf("%s with %s: %w", server, sdk, err))
+				}
+				for _, ph := range phases {
+					rows = append(rows, append([]string{sdk, server}, ph.cells(phases[0])...))
+				}
 			}
 		}
 	}
@@ -120,15 +139,15 @@ type tenantRun struct {
 	peer    *peer
 	dir     string
 	roles   []*harness.Process
-	cut     bool // the burst took longer than longestBurst
+	cut     bool // the last burst was not sent in time
 }
 
 // start runs a role of the client. prefix is a command that runs it.
-func (r *tenantRun) start(prefix []string, role string, numbers ...int) (*harness.Process, error) {
+func (r *tenantRun) start(prefix []string, queue, role string, numbers ...int) (*harness.Process, error) {
 	address := r.peer.sqs[len(r.roles)%len(r.peer.sqs)]
 	p := &harness.Process{
 		Name: role, Log: filepath.Join(r.dir, role+".log"),
-		Argv: slices.Concat(prefix, r.program, []string{"http://" + address, "tenants", role}),
+		Argv: slices.Concat(prefix, r.program, []string{"http://" + address, queue, role}),
 	}
 	for _, n := range numbers {
 		p.Argv = append(p.Argv, strconv.Itoa(n))
@@ -146,12 +165,12 @@ func (r *tenantRun) measure(ctx context.Context) ([]*phase, error) {
 			}
 		}
 	}()
-	if _, err := createQueue(ctx, r.peer, "tenants"); err != nil {
+	if err := r.createQueue(ctx); err != nil {
 		return nil, err
 	}
-	workers, err1 := r.start(nil, "work", r.workers, int(r.work.Milliseconds()))
-	senders, err2 := r.start(nil, "quiet", r.quiet)
-	if err := errors.Join(err1, err2, measure.Sleep(ctx, r.phase)); err != nil { // warms up
+	workers, err1 := r.start(nil, tenantQueue, "work", r.workers, int(r.work.Milliseconds()))
+	senders, err2 := r.start(nil, tenantQueue, "quiet", r.quiet)
+	if err := errors.Join(err1, err2, measure.Sleep(ctx, r.phase/2)); err != nil { // warms up
 		return nil, err
 	}
 	var phases []*phase
@@ -163,7 +182,11 @@ func (r *tenantRun) measure(ctx context.Context) ([]*phase, error) {
 	}
 	rest := func() error { return measure.Sleep(ctx, r.phase) }
 	err := errors.Join(
-		during("idle", rest), during("during the burst", func() error { return r.sendBurst(ctx) }), during("after the burst", rest),
+		during("idle", rest),
+		// The queue is still idle, but the machine is as busy as in the next phase.
+		during("burst elsewhere", func() error { return r.sendBurst(ctx, "elsewhere", r.phase) }),
+		during("during the burst", func() error { return r.sendBurst(ctx, tenantQueue, longestBurst) }),
+		during("after the burst", rest),
 		measure.Sleep(ctx, r.phase/5), // the last messages arrive
 	)
 	for _, p := range []*harness.Process{workers, senders} {
@@ -179,7 +202,7 @@ func (r *tenantRun) measure(ctx context.Context) ([]*phase, error) {
 	}
 	fillPhases(phases, string(sent), string(got), ended)
 	if r.cut {
-		phases[1].name += " (cut off)"
+		phases[2].name += " (cut off)"
 	}
 	if median := measure.Percentile(phases[0].waits, 50); median > longestIdleWait {
 		return phases, fmt.Errorf("messages wait for %v without a burst, so the ratios mean nothing: try a smaller -quiet or -work", median)
@@ -187,12 +210,26 @@ func (r *tenantRun) measure(ctx context.Context) ([]*phase, error) {
 	return phases, nil
 }
 
-// sendBurst gives the noisy tenant the lowest priority for the processors: it stands for a program
-// on another machine.
-func (r *tenantRun) sendBurst(ctx context.Context) error {
-	p, err := r.start([]string{"nice", "-n", "19"}, "burst", r.burst)
+func (r *tenantRun) createQueue(ctx context.Context) error {
+	if r.perKey == 0 {
+		_, err := createQueue(ctx, r.peer, tenantQueue)
+		return err
+	}
+	c, err := dialSQS(ctx, r.peer.sqs[0])
+	if err != nil {
+		return err
+	}
+	defer c.conn.Close()
+	_, err = c.ask("CreateQueue", fmt.Sprintf(`{"QueueName":%q,"Attributes":{%q:"%d"}}`, tenantQueue, keylimit.ConfigInFlight, r.perKey))
+	return err
+}
+
+// sendBurst sends the noisy tenant's messages, and gives up after the longest time. The sender gets a
+// processor only when that is idle, because it stands for a program on another machine.
+func (r *tenantRun) sendBurst(ctx context.Context, queue string, longest time.Duration) error {
+	p, err := r.start([]string{"chrt", "--idle", "0"}, queue, "burst", r.burst)
 	for began := time.Now(); err == nil && p.Running(); {
-		if r.cut = time.Since(began) > longestBurst; r.cut {
+		if r.cut = time.Since(began) > longest; r.cut {
 			return p.Kill()
 		}
 		err = measure.Sleep(ctx, 10*time.Millisecond)

@@ -8,7 +8,9 @@ Times are microseconds since 1970. A message holds the time before its call, or 
 a worker "got TIME NOW".
 """
 
+import multiprocessing
 import os
+import signal
 import sys
 import time
 from concurrent.futures import ThreadPoolExecutor
@@ -49,6 +51,15 @@ def in_threads(threads, task, arguments):
         list(pool.map(guarded, arguments))
 
 
+def in_processes(processes, task):
+    """Ends when the first one does. Threads would wait for each other: Python runs one at a time."""
+    for _ in range(processes):
+        multiprocessing.get_context("fork").Process(target=task, daemon=True).start()
+    signal.signal(signal.SIGTERM, lambda *_: sys.exit())  # ends the others as well
+    os.wait()
+    sys.exit(1)
+
+
 class Boto3:
     def __init__(self, url, queue):
         keys = {"aws_access_key_id": "any", "aws_secret_access_key": "any"}
@@ -68,13 +79,14 @@ class Boto3:
         in_threads(SENDERS, batch, range(0, messages, 10))
 
     def work(self, workers, milliseconds):
-        def worker(_):
+        def worker():
             while True:
                 for message in self.sqs.receive_message(**self.queue, WaitTimeSeconds=20).get("Messages", []):
                     handle(int(message["Body"]), milliseconds)
                     self.sqs.delete_message(**self.queue, ReceiptHandle=message["ReceiptHandle"])
 
-        in_threads(workers, worker, range(workers))
+        self.sqs.close()  # each process makes a connection of its own
+        in_processes(workers, worker)
 
 
 class Jobs:
