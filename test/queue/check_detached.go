@@ -108,7 +108,8 @@ func (c *Checker) checkHolders(all []*history) {
 		if longest.delivery != nil && longest.call() == l.call() {
 			holder = other
 		}
-		if l.received < holder.until {
+		// A paused worker may read an answer whose lock has ended, and was given before the holder's.
+		if l.received < holder.until && (l.received < l.until || l.sent >= holder.received) {
 			c.violate(Shared, l.of, l.of.message.Place(), "worker %d got it when worker %d had an earlier message:%v", l.worker, holder.worker, holder.of)
 			return
 		}

@@ -31,6 +31,16 @@ func checkOrdered(entries []told, nodeKilled int64, written ...Message) *Report 
 	return c.Finish()
 }
 
+func TestAnAnswerThatIsReadAfterItsLock(t *testing.T) {
+	good, first, next := ordered()
+	paused := good[0]
+	paused.At = 17 * second // while worker 2 has the next message
+	then := []told{got(2, next, 1, 15*second), did(2, Accept, next, 18*second), did(2, OK, next, 19*second)}
+	if err := checkOrdered(slices.Concat([]told{paused}, good[1:4], then), 30*second, first, next).Err(); err != nil {
+		t.Error(err)
+	}
+}
+
 func TestDetachedLocks(t *testing.T) {
 	good, first, next := ordered()
 	if err := checkOrdered(good, 30*second, first, next).Err(); err != nil {
