@@ -143,7 +143,10 @@ func (x *Index) add(v *level, key uint64, r share.Range, now int64) {
 		if v.lanes == nil {
 			v.lanes = map[uint64]*lane{}
 		}
-		l = &lane{key: key, turn: x.turns.join(key), place: -1}
+		l = &lane{key: key, place: -1}
+		if x.rules.Fair {
+			l.turn = x.turns.join(key)
+		}
 		v.lanes[key] = l
 		x.lanes, v.most = x.lanes+1, max(v.most, len(v.lanes))
 	}
