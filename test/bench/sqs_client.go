@@ -8,6 +8,7 @@ import (
 	"io"
 	"net"
 	"strconv"
+	"strings"
 )
 
 // sqsClient is one connection of a client of Amazon SQS. It shares the machine with the servers
@@ -105,14 +106,15 @@ func member(answer []byte, name string) string {
 	return string(text)
 }
 
-// createQueue creates a queue at a peer, and returns its URL.
-func createQueue(ctx context.Context, p *peer, name string) (string, error) {
+// createQueue creates a queue at a peer, and returns its URL. members are further parts of the
+// request, in JSON.
+func createQueue(ctx context.Context, p *peer, name string, members ...string) (string, error) {
 	c, err := dialSQS(ctx, p.sqs[0])
 	if err != nil {
 		return "", err
 	}
 	defer c.conn.Close()
-	answer, err := c.ask("CreateQueue", `{"QueueName":"`+name+`"}`)
+	answer, err := c.ask("CreateQueue", "{", strings.Join(append([]string{`"QueueName":"` + name + `"`}, members...), ","), "}")
 	if err != nil {
 		return "", err
 	}

@@ -38,7 +38,7 @@ type tenantSettings struct {
 	workers int
 	perKey  int           // balsa's limit for the messages of a tenant in flight; 0: none
 	work    time.Duration // for each message
-	phase   time.Duration // of the warm-up, of the idle queue, and of the time after the burst
+	phase   time.Duration // before and after the burst; the warm-up takes half as long
 }
 
 func (s *tenantSettings) declare(flags *flag.FlagSet) {
@@ -47,7 +47,7 @@ func (s *tenantSettings) declare(flags *flag.FlagSet) {
 	flags.IntVar(&s.burst, "burst", 100_000, "messages of the noisy tenant")
 	flags.IntVar(&s.workers, "workers", 16, "workers of the tenants measurement")
 	flags.IntVar(&s.perKey, "per-key", 2, "limit for the messages of a tenant in flight, in a second run of balsa; 0: no such run")
-	flags.DurationVar(&s.work, "work", 40*time.Millisecond, "how long they work on each message")
+	flags.DurationVar(&s.work, "work", 40*time.Millisecond, "how long a worker works on each message")
 	flags.DurationVar(&s.phase, "phase", 30*time.Second, "length of the phases before and after the burst")
 }
 
@@ -69,6 +69,14 @@ func (s *tenantSettings) runsOf(peer string) []tenantSettings {
 		return []tenantSettings{unlimited}
 	}
 	return []tenantSettings{unlimited, *s}
+}
+
+// label names a peer with these settings.
+func (s *tenantSettings) label(peer string) string {
+	if s.perKey == 0 {
+		return peer
+	}
+	return fmt.Sprint(peer, ", --per-key ", s.perKey)
 }
 
 // phase is a span of a tenants measurement, with the waiting times of the quiet tenants' messages
@@ -98,10 +106,7 @@ func measureTenants(ctx context.Context, s *settings, programs *programs) error 
 		for _, name := range s.peers {
 			for _, settings := range s.tenants.runsOf(name) {
 				run := &tenantRun{tenantSettings: settings, program: sdkProgram(root, sdk), dir: programs.dir}
-				server := name
-				if settings.perKey > 0 {
-					server += fmt.Sprint(", --per-key ", settings.perKey)
-				}
+				server := settings.label(name)
 				fmt.Fprintf(os.Stderr, "%s %s with %s\n", time.Now().Format(time.TimeOnly), server, sdk)
 				if run.peer, err = programs.start(ctx, name); err != nil {
 					return fmt.Errorf("%s: %w", name, err)
@@ -165,7 +170,11 @@ func (r *tenantRun) measure(ctx context.Context) ([]*phase, error) {
 			}
 		}
 	}()
-	if err := r.createQueue(ctx); err != nil {
+	var limit []string
+	if r.perKey > 0 {
+		limit = []string{fmt.Sprintf(`"Attributes":{%q:"%d"}`, keylimit.ConfigInFlight, r.perKey)}
+	}
+	if _, err := createQueue(ctx, r.peer, tenantQueue, limit...); err != nil {
 		return nil, err
 	}
 	workers, err1 := r.start(nil, tenantQueue, "work", r.workers, int(r.work.Milliseconds()))
@@ -208,20 +217,6 @@ func (r *tenantRun) measure(ctx context.Context) ([]*phase, error) {
 		return phases, fmt.Errorf("messages wait for %v without a burst, so the ratios mean nothing: try a smaller -quiet or -work", median)
 	}
 	return phases, nil
-}
-
-func (r *tenantRun) createQueue(ctx context.Context) error {
-	if r.perKey == 0 {
-		_, err := createQueue(ctx, r.peer, tenantQueue)
-		return err
-	}
-	c, err := dialSQS(ctx, r.peer.sqs[0])
-	if err != nil {
-		return err
-	}
-	defer c.conn.Close()
-	_, err = c.ask("CreateQueue", fmt.Sprintf(`{"QueueName":%q,"Attributes":{%q:"%d"}}`, tenantQueue, keylimit.ConfigInFlight, r.perKey))
-	return err
 }
 
 // sendBurst sends the noisy tenant's messages, and gives up after the longest time. The sender gets a
