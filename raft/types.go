@@ -162,9 +162,9 @@ type Reindexer interface {
 // Streamer is a StateMachine whose state can be large. A checkpoint writes it piece by piece, and
 // does not hold up Apply meanwhile.
 type Streamer interface {
-	// StreamSnapshot is called in place of Snapshot. Each iteration of the result yields the bytes
-	// that Snapshot would have returned, whatever was applied since. A piece is valid until the
-	// next.
+	// StreamSnapshot is called in place of Snapshot. Each iteration of the result yields the same
+	// bytes as Snapshot at the time of the call. Later entries do not change them. A piece is valid
+	// until the next.
 	StreamSnapshot() iter.Seq[[]byte]
 }
 

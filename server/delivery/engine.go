@@ -56,7 +56,7 @@ type GroupConfig struct {
 	Filter           string           // share.filter.TOPIC: a policy of package filter; empty: the group wants all records
 	Fair             bool             // share.fair
 	Limits           *keylimit.Limits // nil: keys have none
-	// Verdict says what the broker may do for the owners of the group.
+	// Verdict has the rights of the group's owners, for whom the broker acts.
 	Verdict owner.Verdict
 }
 

@@ -116,7 +116,7 @@ func (e *Engine) readLesson(l *lesson, maxBytes int, x *effort) (scanned, error)
 // while a backlog is indexed.
 const pooledFrom = 2 * firstReadBytes
 
-// recycle ends the use of what readLesson has returned.
+// recycle returns the memory of a lesson to the pool. The caller must not use it afterwards.
 func (e *Engine) recycle(found *scanned) {
 	if len(found.data) > pooledFrom {
 		e.Turns.buffers.Put(found.data)

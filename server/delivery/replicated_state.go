@@ -158,7 +158,7 @@ func (r *replicatedState) latestEpoch(group string, shard int32) (latest share.E
 	return r.deletions[shard], false
 }
 
-// AppendTo appends the replicated state to b. The partition stores it in its snapshots.
+// AppendTo appends the replicated state to b.
 func (e *Engine) AppendTo(b []byte) []byte {
 	for piece := range e.Stream() {
 		b = append(b, piece...)
@@ -166,8 +166,8 @@ func (e *Engine) AppendTo(b []byte) []byte {
 	return b
 }
 
-// Stream returns the bytes of AppendTo in pieces. Each iteration yields the state at the time of
-// the call, and holds no lock. A piece is valid until the next.
+// Stream returns the bytes of AppendTo in pieces, for the partition's snapshots. Each iteration
+// yields the state at the time of the call, and holds no lock. A piece is valid until the next.
 func (e *Engine) Stream() iter.Seq[[]byte] {
 	r := &e.replicated
 	r.mu.Lock()

@@ -232,9 +232,9 @@ func hasDate(rec *batch.Record) bool {
 	return slices.ContainsFunc(rec.Headers, func(h batch.RecordHeader) bool { return string(h.Key) == DeliverAtHeader })
 }
 
-// deliverAt returns the time at which a record becomes available, in ms since 1970, or 0 if it has
-// no delay. received is the time at which the broker received it. delay is the delay of records
-// without a delay header, in ms.
+// deliverAt returns the time at which a record becomes available, in ms since 1970. It returns 0
+// without a delay. The broker got the record at the time received. If the record has no delay header,
+// it waits for delay ms.
 func deliverAt(rec *batch.Record, received, delay int64) int64 {
 	for _, h := range rec.Headers {
 		var base int64

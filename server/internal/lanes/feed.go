@@ -122,8 +122,8 @@ func (x *Index) Idle(below share.Offset, now int64) bool {
 	return x.Fed() == below && x.returned.empty() && x.Open(now) == 0
 }
 
-// Feed gives the index the batches that were read for a Need. They begin with the one that has
-// need.From, and have no gaps between them. Records that the group's filter does not want are
+// Feed gives the index the batches that were read for a Need. The first batch has need.From,
+// and there are no gaps between them. Records that the group's filter does not want are
 // marked, or left out if they lie beyond the window. The result has the delays of new records, and archives
 // offsets without a wanted record. Feed does nothing if the need has changed meanwhile.
 func (x *Index) Feed(need Need, batches []share.Batch, now int64) share.Change {

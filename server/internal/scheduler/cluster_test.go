@@ -32,7 +32,7 @@ type world struct {
 	t     *testing.T
 	nodes []*node
 
-	mu      sync.Mutex // guards the fields below, and those of node that say so
+	mu      sync.Mutex // guards the fields below, and the marked fields of each node
 	now     time.Time
 	image   *cluster.Image
 	changed chan struct{}

@@ -1,8 +1,8 @@
 // Package scheduler sends the messages of schedules to the partitions that this node leads.
 //
 // It stores nothing. The partition knows the last tick of each schedule, and refuses that
-// tick and earlier ones. So the scheduler may try a tick any number of times, on any node, whatever
-// its clock says. See docs/adr/0025-schedules.md.
+// tick and earlier ones. So the scheduler may try a tick any number of times, on any node, even
+// with a wrong clock. See docs/adr/0025-schedules.md.
 package scheduler
 
 import (
