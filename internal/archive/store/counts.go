@@ -11,7 +11,7 @@ import (
 // list and each retry is a request, a copy within the store is a put, and bytes are ciphertext.
 type Counts struct {
 	Puts, Gets, Lists, Deletes int64
-	// Failures counts failed calls. ErrNotFound and a cancelled context are no failures.
+	// Failures counts failed calls. A missing object, a taken name and a cancelled context are none.
 	Failures int64
 	// BytesUp and BytesDown count the bytes of objects.
 	BytesUp, BytesDown int64
@@ -30,7 +30,8 @@ func (c *counters) load() Counts {
 
 // result counts err if it is a failure, and returns it.
 func (c *counters) result(err error) error {
-	if err != nil && !errors.Is(err, ErrNotFound) && !errors.Is(err, context.Canceled) {
+	expected := errors.Is(err, ErrNotFound) || errors.Is(err, ErrExists) || errors.Is(err, errors.ErrUnsupported)
+	if err != nil && !expected && !errors.Is(err, context.Canceled) {
 		c.failures.Add(1)
 	}
 	return err
@@ -66,6 +67,16 @@ type counted struct {
 func (c counted) Put(ctx context.Context, name string, body io.Reader, size int64) error {
 	c.puts.Add(1)
 	return c.result(c.below.Put(ctx, name, &countedReader{source: body, bytes: &c.up}, size))
+}
+
+func (c counted) PutIfAbsent(ctx context.Context, name string, content []byte) error {
+	below, ok := c.below.(Conditional)
+	if !ok {
+		return errors.ErrUnsupported
+	}
+	c.puts.Add(1)
+	c.up.Add(int64(len(content)))
+	return c.result(below.PutIfAbsent(ctx, name, content))
 }
 
 func (c counted) Get(ctx context.Context, name string, from, length int64) (io.ReadCloser, int64, error) {

@@ -83,6 +83,10 @@ func (f *fakeS3) ServeHTTP(w http.ResponseWriter, r *http.Request) {
 		data := must(store.ReadAll(r.Context(), f.objects, source, 1<<30))
 		_ = f.objects.Put(r.Context(), name, bytes.NewReader(data), int64(len(data)))
 		io.WriteString(w, "<CopyObjectResult></CopyObjectResult>")
+	case r.Method == http.MethodPut && r.Header.Get("If-None-Match") == "*":
+		if f.objects.PutIfAbsent(r.Context(), name, must(io.ReadAll(r.Body))) != nil {
+			refuse(w, 412, "PreconditionFailed", "")
+		}
 	case r.Method == http.MethodPut:
 		if f.objects.Put(r.Context(), name, r.Body, r.ContentLength) != nil {
 			refuse(w, 400, "IncompleteBody", "")

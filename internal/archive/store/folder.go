@@ -1,6 +1,7 @@
 package store
 
 import (
+	"bytes"
 	"context"
 	"crypto/rand"
 	"errors"
@@ -108,6 +109,22 @@ type upload struct {
 }
 
 func (f *folder) Put(ctx context.Context, name string, body io.Reader, size int64) error {
+	return f.put(ctx, name, body, size, (*upload).rename)
+}
+
+// PutIfAbsent implements Conditional with a hard link, which is atomic on NFS too. O_EXCL is no
+// substitute where links are missing, because a crash would leave a part of the object.
+func (f *folder) PutIfAbsent(ctx context.Context, name string, content []byte) error {
+	if !f.real {
+		return errors.ErrUnsupported
+	}
+	return f.put(ctx, name, bytes.NewReader(content), int64(len(content)), (*upload).link)
+}
+
+// placement gives the temporary file of an upload its final path.
+type placement func(u *upload, target string) error
+
+func (f *folder) put(ctx context.Context, name string, body io.Reader, size int64, place placement) error {
 	target := path.Join(f.top, name)
 	u := &upload{folder: f, temp: target + "." + rand.Text()[:16] + ".tmp"}
 	h := handle{guard: &f.guard, ctx: ctx, release: u.discard}
@@ -130,7 +147,7 @@ func (f *folder) Put(ctx context.Context, name string, body io.Reader, size int6
 	if err := h.run(u.finish); err != nil {
 		return f.explain("put", name, err)
 	}
-	return f.explain("put", name, h.run(func() error { return u.publish(name) }))
+	return f.explain("put", name, h.run(func() error { return u.publish(name, place) }))
 }
 
 func (u *upload) create(name string) (err error) {
@@ -172,13 +189,30 @@ func (u *upload) finish() error {
 	return file.Close()
 }
 
-// publish renames the file, and syncs every folder above it. The creator of a folder may be another
+func (u *upload) rename(target string) error {
+	err := u.fs.Rename(u.temp, target)
+	u.left = err != nil
+	return err
+}
+
+func (u *upload) link(target string) error {
+	err := os.Link(u.temp, target) //nolint:forbidigo // vfs has no links
+	u.left = u.fs.Remove(u.temp) != nil
+	switch {
+	case errors.Is(err, fs.ErrExist):
+		return ErrExists
+	case err != nil: // file systems refuse links with many codes, and a real fault will fail the Put too
+		return errors.ErrUnsupported
+	}
+	return nil
+}
+
+// publish names the file, and syncs every folder above it. The creator of a folder may be another
 // process that has not synced it yet.
-func (u *upload) publish(name string) error {
-	if err := u.fs.Rename(u.temp, path.Join(u.top, name)); err != nil {
+func (u *upload) publish(name string, place placement) error {
+	if err := place(u, path.Join(u.top, name)); err != nil {
 		return err
 	}
-	u.left = false
 	for dir := path.Dir(name); dir != "."; dir = path.Dir(dir) {
 		// A missing folder means that somebody has deleted the object already.
 		if err := u.fs.SyncDir(path.Join(u.top, dir)); err != nil && !isMissing(err) {

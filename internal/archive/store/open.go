@@ -37,6 +37,8 @@ type Opened struct {
 	key      *key    // nil without encryption
 	bucket   *bucket // nil unless the store is S3
 	folder   *folder // nil unless the store is a folder
+
+	conditional Conditional // nil if the store has no conditional write
 }
 
 // Open returns the store that c describes. It reads the key file, but makes no request. Every error
@@ -61,15 +63,16 @@ func Open(c Config) (*Opened, error) {
 	return o, nil
 }
 
-// Wrap adds counting to a store, and encryption if keyFile is not "".
+// Wrap adds counting to a store, and encryption if keyFile is not "". Create uses the conditional
+// write of a store that implements Conditional.
 func Wrap(s Store, keyFile string) (*Opened, error) {
 	c := new(counters)
 	return newOpened(counted{s, c}, c, keyFile)
 }
 
 func newOpened(s Store, c *counters, keyFile string) (*Opened, error) {
-	s = checked{s}
-	o := &Opened{Store: s, Plain: s, counters: c}
+	o := &Opened{Store: checked{s}, Plain: checked{s}, counters: c}
+	o.conditional, _ = s.(Conditional)
 	if keyFile == "" {
 		return o, nil
 	}
@@ -77,15 +80,19 @@ func newOpened(s Store, c *counters, keyFile string) (*Opened, error) {
 	if err != nil {
 		return nil, fmt.Errorf("%w: %w", ErrSettings, err)
 	}
-	o.Store, o.Key, o.key = checked{newEncrypted(s, k)}, k.fingerprint, k
+	o.Store, o.Key, o.key = checked{newEncrypted(o.Plain, k)}, k.fingerprint, k
 	return o, nil
 }
 
 // Anchor names an object that the store has and keeps. While a folder lacks it, the folder takes no
 // other object and reports none as missing: those requests fail with ErrSettings. Anchor does
-// nothing for S3, because a bucket cannot be unmounted.
+// nothing for S3, because a bucket cannot be unmounted. The name "" removes the anchor.
 func (o *Opened) Anchor(name string) {
-	if o.folder != nil {
+	switch {
+	case o.folder == nil:
+	case name == "":
+		o.folder.anchor.Store(nil)
+	default:
 		o.folder.anchor.Store(&name)
 	}
 }

@@ -10,6 +10,7 @@ import (
 	"slices"
 	"strings"
 	"sync"
+	"sync/atomic"
 
 	"github.com/minio/minio-go/v7"
 	"github.com/minio/minio-go/v7/pkg/credentials"
@@ -25,6 +26,9 @@ type bucket struct {
 	prefix   string // "" or with a slash at its end
 	endpoint endpoint
 	region   string // "" if the client asks Amazon for it
+
+	// At most one of them is set, when the answers have shown how the store treats If-None-Match.
+	keepsConditions, ignoresConditions atomic.Bool
 }
 
 func openBucket(c Config, place location) (*Opened, error) {

@@ -4,7 +4,9 @@ package storetest
 
 import (
 	"bytes"
+	"cmp"
 	"context"
+	"errors"
 	"fmt"
 	"io"
 	"maps"
@@ -44,9 +46,14 @@ type Memory struct {
 	mu        sync.Mutex        // guards all fields
 	objects   map[string][]byte // the bytes never change
 	intercept func(Op, string) Fault
+	// unconditional makes PutIfAbsent unsupported.
+	unconditional bool
 }
 
-var _ store.Store = (*Memory)(nil)
+var (
+	_ store.Store       = (*Memory)(nil)
+	_ store.Conditional = (*Memory)(nil)
+)
 
 // New returns an empty store.
 func New() *Memory { return &Memory{objects: map[string][]byte{}} }
@@ -121,6 +128,40 @@ func (m *Memory) Put(ctx context.Context, name string, body io.Reader, size int6
 	if !fault.Drop {
 		m.mu.Lock()
 		defer m.mu.Unlock()
+		m.objects[name] = data
+	}
+	return fault.After
+}
+
+// SetConditional switches conditional writes on or off. A new store has them.
+func (m *Memory) SetConditional(on bool) {
+	m.mu.Lock()
+	defer m.mu.Unlock()
+	m.unconditional = !on
+}
+
+// PutIfAbsent implements store.Conditional. Intercept sees it as a Put.
+func (m *Memory) PutIfAbsent(ctx context.Context, name string, content []byte) error {
+	m.mu.Lock()
+	unconditional := m.unconditional
+	m.mu.Unlock()
+	if unconditional {
+		return errors.ErrUnsupported
+	}
+	fault, err := m.begin(ctx, Put, name)
+	if err != nil {
+		return err
+	}
+	data := slices.Clone(content)
+	if fault.Change != nil {
+		data = fault.Change(data)
+	}
+	m.mu.Lock()
+	defer m.mu.Unlock()
+	if _, taken := m.objects[name]; taken {
+		return cmp.Or(fault.After, fmt.Errorf("put %s: %w", name, store.ErrExists))
+	}
+	if !fault.Drop {
 		m.objects[name] = data
 	}
 	return fault.After
