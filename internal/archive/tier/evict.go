@@ -9,6 +9,7 @@ import (
 	"balsa/internal/archive/object"
 	"balsa/internal/archive/replica"
 	"balsa/internal/archive/store"
+	"balsa/log"
 )
 
 // maxChecked bounds the segments that one step checks.
@@ -21,7 +22,7 @@ func (t *Tier) evict(p *tenure, v *replica.View) *step {
 		return nil
 	}
 	point := p.Log.RetentionPoint(v.LocalAge, v.LocalBytes, min(v.Catalog.End(), p.Log.SealedOffset()), time.Now())
-	below := v.Catalog.Below(point)
+	below := v.Catalog.Below(roundUp(p, v, point))
 	due := below[min(len(v.Catalog.Below(max(v.Catalog.LocalStart, v.LogStart))), len(below)):]
 	if len(due) == 0 {
 		return nil
@@ -40,6 +41,30 @@ func (t *Tier) evict(p *tenure, v *replica.View) *step {
 		}
 		return p.Change(ctx, catalog.Evict(due[len(due)-1].Next))
 	}}
+}
+
+// excessParts: the local files may exceed local.retention.bytes by one of this many parts of it,
+// because a segment is evicted whole.
+const excessParts = 4
+
+// roundUp moves a retention point that lies inside an archived segment to the segment's end, if
+// keeping that segment would exceed local.retention.bytes by much. After a burst one segment holds
+// many local files, and no further record may come to push the point past it. A point that
+// local.retention.ms sets passes the segment with time.
+func roundUp(p *tenure, v *replica.View, point log.Offset) log.Offset {
+	rest := v.Catalog.From(point)
+	if v.LocalBytes < 0 || len(rest) == 0 {
+		return point
+	}
+	from := max(rest[0].Base, p.Log.FirstOffset())
+	if from >= point {
+		return point
+	}
+	// If the log cannot be read, its files stay.
+	if kept, err := p.Log.SizeFrom(from); err != nil || kept-v.LocalBytes <= v.LocalBytes/excessParts {
+		return point
+	}
+	return rest[0].Next
 }
 
 // retract has a segment that the store has lost uploaded again from the local files, and all
