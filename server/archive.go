@@ -21,6 +21,9 @@ func (s *Server) openArchive() (err error) {
 	s.archive, err = archiver.Open(archiver.Config{
 		Settings: &s.config, Platform: s.platform, Machine: s.machine, Resolver: s.resolver, Logger: s.logger,
 	})
+	if cache := s.archive.Cache(); cache != nil {
+		s.storage.disk.SetCache(cache)
+	}
 	return err
 }
 

@@ -15,7 +15,7 @@ type Archive struct {
 	ArchivePathStyle  bool          `yaml:"archive-path-style" koanf:"archive-path-style" help:"Names the bucket in the path of requests instead of the host name, as many stores other than Amazon S3 need it."`
 	ArchiveKeyFile    string        `yaml:"archive-key-file" koanf:"archive-key-file" help:"A file from age-keygen. Every object of the archive is encrypted with its key. Without that key nothing can be read or restored."`
 	ArchiveAfter      time.Duration `yaml:"archive-after" koanf:"archive-after" help:"Makes all topics tiered, except compacted ones and queues: records of this age leave the disks, and are read from the archive. 0: only topics with remote.storage.enable are tiered."`
-	ArchiveCacheBytes int64         `yaml:"archive-cache-bytes" koanf:"archive-cache-bytes" unit:"bytes" help:"The space in the data directory for records that were read from the archive."`
+	ArchiveCacheBytes int64         `yaml:"archive-cache-bytes" koanf:"archive-cache-bytes" unit:"bytes" help:"The most space in the data directory for records that were read from the archive. They take at most half of the free space."`
 	Backup            bool          `yaml:"backup" koanf:"backup" help:"Keeps a continuous backup of the whole cluster in the archive, at most 10 s behind."`
 	BackupRetention   time.Duration `yaml:"backup-retention" koanf:"backup-retention" help:"How far back a restore can go."`
 }

@@ -1,6 +1,7 @@
 // Package cache reads archived segments for consumers. A read never waits for the store: it starts
 // to load the chunk, and the reader is told when to ask again. Chunks are loaded ahead of readers
-// and kept in files, whose total size has a limit.
+// and kept in files, whose total size has a limit. The files give way to the logs when the disk
+// fills up, and a few chunks are then kept in memory.
 package cache
 
 import (
@@ -52,10 +53,15 @@ type Cache struct {
 	slots   chan struct{}
 	buffers bytepool.Pool
 	files   atomic.Uint64 // numbers the files
+	onDisk  atomic.Int64  // bytes of the files that exist
+	fitting sync.Mutex    // serialises Fit, so that no call returns while another still removes files
 
 	mu     sync.Mutex // guards the fields below and all items; never held during I/O
 	tables shelf
 	chunks shelf
+	// inMemory is set while the disk has no room for chunks.
+	inMemory bool
+	refused  time.Time // when the disk last had no space for a file
 	// turnedAway has the partitions whose readers found no room; nil while no timer runs for them.
 	turnedAway map[catalog.Folder]func()
 }
@@ -82,7 +88,7 @@ func (c *Cache) Close() error {
 	return c.config.FS.RemoveAll(c.config.Dir)
 }
 
-// Size returns the bytes of the files, including chunks that are still loading.
+// Size returns the bytes of the chunks, including those that are still loading.
 func (c *Cache) Size() int64 {
 	c.mu.Lock()
 	defer c.mu.Unlock()

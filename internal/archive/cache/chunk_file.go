@@ -1,15 +1,18 @@
 package cache
 
 import (
+	"bytes"
 	"errors"
 	"fmt"
 	"io"
 	"sort"
 	"sync"
+	"sync/atomic"
 	"time"
 
 	"balsa/internal/archive/health"
 	"balsa/internal/archive/object"
+	"balsa/internal/sendfile"
 	"balsa/log"
 	"balsa/log/batch"
 	"balsa/log/vfs"
@@ -18,7 +21,9 @@ import (
 // chunkFile holds the data batches of a chunk, so that they leave with sendfile like those of a
 // log. A file is never written again, because a socket may still refer to its pages.
 type chunkFile struct {
-	path string
+	path    string
+	data    []byte // takes the place of the file if path is empty
+	removed atomic.Bool
 	// marks are boundaries between batches. The first is the start of the file, and the last its
 	// end. Every batch begins less than markInterval behind a mark.
 	marks []boundary
@@ -36,9 +41,9 @@ type boundary struct {
 
 const markInterval = 16 << 10
 
-// writeChunk writes the data batches among entries to a file. It moves them within entries.
-func writeChunk(fs vfs.FS, path string, entries object.Entries) (*chunkFile, error) {
-	f := &chunkFile{path: path, marks: []boundary{{}}}
+// packChunk moves the data batches among entries to their start, and returns their boundaries.
+func packChunk(entries object.Entries) *chunkFile {
+	f := &chunkFile{marks: []boundary{{}}}
 	var end boundary
 	for h, b := range entries.All() {
 		if h.IsInternal() {
@@ -53,9 +58,23 @@ func writeChunk(fs vfs.FS, path string, entries object.Entries) (*chunkFile, err
 		end = boundary{end.pos + int64(len(b)), h.NextOffset()}
 	}
 	f.marks = append(f.marks, end)
+	return f
+}
+
+// chunkInMemory returns a copy of the data batches among entries. It moves them within entries.
+func chunkInMemory(entries object.Entries) *chunkFile {
+	f := packChunk(entries)
+	f.data = bytes.Clone(entries[:f.size()])
+	return f
+}
+
+// writeChunk writes the data batches among entries to a file. It moves them within entries.
+func writeChunk(fs vfs.FS, path string, entries object.Entries) (*chunkFile, error) {
+	f := packChunk(entries)
+	f.path = path
 	file, err := fs.OpenFile(path, true)
 	if err == nil {
-		_, err = file.WriteAt(entries[:end.pos], 0)
+		_, err = file.WriteAt(entries[:f.size()], 0)
 		if err = errors.Join(err, file.Close()); err != nil {
 			_ = fs.Remove(path) // the first error tells more
 		}
@@ -66,12 +85,22 @@ func writeChunk(fs vfs.FS, path string, entries object.Entries) (*chunkFile, err
 	return f, nil
 }
 
+func (f *chunkFile) size() int64 { return f.marks[len(f.marks)-1].pos }
+
+// reader returns the batches. The file must be acquired.
+func (f *chunkFile) reader() io.ReaderAt {
+	if f.path == "" {
+		return sendfile.Bytes(f.data)
+	}
+	return f.file
+}
+
 // next returns the offset after the last batch; 0 if there is none.
 func (f *chunkFile) next() log.Offset { return f.marks[len(f.marks)-1].next }
 
 // bytesFrom returns about how many bytes follow an offset; never too few.
 func (f *chunkFile) bytesFrom(o log.Offset) int64 {
-	return f.marks[len(f.marks)-1].pos - f.marks[f.lastMark(func(b boundary) bool { return b.next <= o })].pos
+	return f.size() - f.marks[f.lastMark(func(b boundary) bool { return b.next <= o })].pos
 }
 
 func (f *chunkFile) lastMark(within func(boundary) bool) int {
@@ -82,7 +111,7 @@ func (f *chunkFile) lastMark(within func(boundary) bool) int {
 func (f *chunkFile) acquire(fs vfs.FS) (err error) {
 	f.mu.Lock()
 	defer f.mu.Unlock()
-	if f.users == 0 {
+	if f.users == 0 && f.path != "" {
 		if f.file, err = fs.OpenFile(f.path, false); err != nil {
 			return err
 		}
@@ -94,7 +123,7 @@ func (f *chunkFile) acquire(fs vfs.FS) (err error) {
 func (f *chunkFile) release() {
 	f.mu.Lock()
 	defer f.mu.Unlock()
-	if f.users--; f.users == 0 {
+	if f.users--; f.users == 0 && f.path != "" {
 		_ = f.file.Close() // it was only read
 	}
 }
@@ -110,7 +139,7 @@ func (f *chunkFile) find(from, limit log.Offset, maxBytes int64, minOne bool) (l
 		maxBytes = max(maxBytes, following.pos-start.pos)
 	}
 	end, _, err := f.lastBoundary(func(b boundary) bool { return b.pos <= start.pos || b.pos-start.pos <= maxBytes && b.next <= limit })
-	return log.Range{File: f.file, Pos: start.pos, Len: end.pos - start.pos}, max(end.next, from), err
+	return log.Range{File: f.reader(), Pos: start.pos, Len: end.pos - start.pos}, max(end.next, from), err
 }
 
 // lastBoundary returns the last boundary that is within, and the one after it if there is one.
@@ -122,7 +151,7 @@ func (f *chunkFile) lastBoundary(within func(boundary) bool) (last, following bo
 		return mark, mark, nil
 	}
 	window := make([]byte, min(f.marks[k+1].pos-mark.pos, markInterval+batch.HeaderLen))
-	if n, err := f.file.ReadAt(window, mark.pos); n < len(window) {
+	if n, err := f.reader().ReadAt(window, mark.pos); n < len(window) {
 		return mark, mark, fmt.Errorf("read %s: %w", f.path, errors.Join(io.ErrUnexpectedEOF, err))
 	}
 	for last = mark; last.pos-mark.pos < int64(len(window)); last = following {
@@ -140,7 +169,7 @@ func (f *chunkFile) lastBoundary(within func(boundary) bool) (last, following bo
 // lost notes that the file of an item cannot be read, so that it is loaded again. It returns err.
 func (c *Cache) lost(it *item, subject string, err error) error {
 	c.config.Health.Report(health.Read, subject, err)
-	_ = c.config.FS.Remove(it.file.path) // it may be gone already
+	c.remove(it.file)
 	c.mu.Lock()
 	defer c.mu.Unlock()
 	it.err, it.loaded = err, time.Now()

@@ -2,6 +2,7 @@ package cache
 
 import (
 	"context"
+	"errors"
 	"fmt"
 	"time"
 
@@ -81,9 +82,7 @@ func (c *Cache) start(w *want, now time.Time) *item {
 	}
 	if n > 0 || len(dropped) > 0 {
 		c.loads.Go(func() {
-			for _, f := range dropped {
-				_ = c.config.FS.Remove(f.path) // if that fails, the file stays until the next start
-			}
+			c.remove(dropped...)
 			if n > 0 {
 				c.load(w, n)
 			}
@@ -100,15 +99,30 @@ func (c *Cache) start(w *want, now time.Time) *item {
 func (c *Cache) load(w *want, n int) {
 	done := 0
 	err := c.withSlot(c.life, w.subject, func(progress func()) error {
-		return w.load(c.life, n, func(loaded content) {
+		err := w.load(c.life, n, func(loaded content) {
 			c.finish(&w.items[done], loaded, nil)
 			done++
 			progress()
 		})
+		if !errors.Is(err, errNoRoom) {
+			return err
+		}
+		for ; done < n; done++ {
+			c.cancel(&w.items[done])
+		}
+		return nil
 	})
 	for ; done < n; done++ {
 		c.finish(&w.items[done], content{}, err)
 	}
+}
+
+// cancel drops a chunk that was not loaded. Its reader asks for it again.
+func (c *Cache) cancel(chunk *item) {
+	c.mu.Lock()
+	defer c.mu.Unlock()
+	c.chunks.drop(chunk)
+	c.tellLater(chunk.key.folder, chunk.notify)
 }
 
 func (c *Cache) finish(it *item, loaded content, err error) {

@@ -2,8 +2,6 @@ package cache
 
 import (
 	"context"
-	"path"
-	"strconv"
 
 	"balsa/internal/archive/catalog"
 	"balsa/internal/archive/object"
@@ -148,7 +146,8 @@ func (c *Cache) wantTable(p *Partition, s *catalog.Segment, ahead int) *want {
 	}
 }
 
-// wantChunks wants a chunk. Its request may load up to count chunks of the segment.
+// wantChunks wants a chunk. Its request may load up to count chunks of the segment. The caller
+// holds c.mu.
 func (c *Cache) wantChunks(r *Request, at place, count, ahead int) *want {
 	const leastFile = 64 << 10 // bounds the number of files
 	stored, chunks := c.stored(&r.Partition, &at.segments[0]), at.table.Chunks[at.chunk:]
@@ -157,16 +156,19 @@ func (c *Cache) wantChunks(r *Request, at place, count, ahead int) *want {
 		items[i] = item{key: at.key(r.Folder), bytes: max(chunks[i].Size(), leastFile), ahead: ahead}
 		at.chunk++
 	}
+	inMemory := c.inMemory // decided now, because the shelf's present limit admits the chunks
 	return &want{
 		shelf: &c.chunks, subject: r.Name, items: items,
 		load: func(ctx context.Context, n int, loaded func(content)) error {
-			return c.download(ctx, stored, chunks[:n], loaded)
+			return c.download(ctx, stored, chunks[:n], inMemory, loaded)
 		},
 	}
 }
 
-// download writes each chunk to a file.
-func (c *Cache) download(ctx context.Context, stored object.Stored, chunks []object.SegmentChunk, loaded func(content)) error {
+// download writes each chunk to a file, or copies it to memory.
+func (c *Cache) download(
+	ctx context.Context, stored object.Stored, chunks []object.SegmentChunk, inMemory bool, loaded func(content),
+) error {
 	var largest int64
 	for i := range chunks {
 		largest = max(largest, chunks[i].Size())
@@ -174,7 +176,11 @@ func (c *Cache) download(ctx context.Context, stored object.Stored, chunks []obj
 	buffer := c.buffers.Get(int(largest))
 	defer c.buffers.Put(buffer)
 	return stored.Read(ctx, chunks, buffer, func(_ *object.Chunk, entries object.Entries) error {
-		file, err := writeChunk(c.config.FS, path.Join(c.config.Dir, strconv.FormatUint(c.files.Add(1), 10)), entries)
+		if inMemory {
+			loaded(content{file: chunkInMemory(entries)})
+			return nil
+		}
+		file, err := c.write(entries)
 		if err == nil {
 			loaded(content{file: file})
 		}

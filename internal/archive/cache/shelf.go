@@ -80,10 +80,22 @@ func (s *shelf) abandon(now time.Time) {
 // add adds an item if it can make room. It also returns the files of the items that it has dropped.
 func (s *shelf) add(it *item, now time.Time) (dropped []*chunkFile, ok bool) {
 	s.abandon(now)
+	dropped = s.shrink(s.limit-it.bytes, func(old *item) bool { return old.needed(now) })
+	if s.bytes > 0 && s.bytes+it.bytes > s.limit {
+		return dropped, false
+	}
+	it.place, s.items[it.key] = s.unused.PushBack(it), it
+	s.bytes, s.unread = s.bytes+it.bytes, s.unread+it.bytes
+	return dropped, true
+}
+
+// shrink drops items until the rest has at most the given bytes, or must stay. It returns the files
+// of the dropped items.
+func (s *shelf) shrink(bytes int64, stays func(*item) bool) (dropped []*chunkFile) {
 	for _, order := range [...]*list.List{&s.used, &s.unused} {
-		for e := order.Front(); e != nil && s.bytes+it.bytes > s.limit; {
+		for e := order.Front(); e != nil && s.bytes > bytes; {
 			old, _ := e.Value.(*item)
-			if e = e.Next(); old.needed(now) {
+			if e = e.Next(); stays(old) {
 				continue
 			}
 			if s.drop(old); old.file != nil {
@@ -91,12 +103,7 @@ func (s *shelf) add(it *item, now time.Time) (dropped []*chunkFile, ok bool) {
 			}
 		}
 	}
-	if s.bytes > 0 && s.bytes+it.bytes > s.limit {
-		return dropped, false
-	}
-	it.place, s.items[it.key] = s.unused.PushBack(it), it
-	s.bytes, s.unread = s.bytes+it.bytes, s.unread+it.bytes
-	return dropped, true
+	return dropped
 }
 
 // needed reports whether the item must stay. Many readers could otherwise drop each other's chunks

@@ -35,10 +35,24 @@ type Disk struct {
 	logger  *slog.Logger
 	last    atomic.Uint32 // the raft.Space found by the last check
 	near    atomic.Bool   // the reserve may be reached before the next regular check
+	cache   Cache         // nil if there is none
 
 	mu       sync.Mutex
 	forecast diskForecast // guarded by mu
 }
+
+// Cache has files on the disk that give way to all other writes.
+type Cache interface {
+	// Fit deletes files so that the cache suits the free bytes above the reserve. They are negative
+	// if the reserve is in use.
+	Fit(free int64)
+	// DiskBytes returns the size of the files.
+	DiskBytes() int64
+}
+
+// SetCache makes a cache give way before clients are refused. Call it before the Disk is used
+// concurrently.
+func (d *Disk) SetCache(c Cache) { d.cache = c }
 
 // NewDisk returns a Disk for a data directory.
 func NewDisk(dir string, measure platform.DiskUsage, logger *slog.Logger) *Disk {
@@ -117,14 +131,32 @@ func (d *Disk) Space() raft.Space {
 	if !d.near.Load() {
 		return s
 	}
-	if seen, err := d.look(); err == nil {
+	if seen, err := d.look(false); err == nil {
 		return seen
 	}
 	return s
 }
 
-func (d *Disk) look() (raft.Space, error) {
-	total, usable, err := d.usage()
+// usageAfterFit is usage after the cache has given way. Between the regular checks the cache is
+// asked only if clients would be refused.
+func (d *Disk) usageAfterFit(regular bool) (total, usable int64, err error) {
+	if d.cache == nil {
+		return d.usage()
+	}
+	cached := d.cache.DiskBytes() // before the measurement, because another call may be deleting files
+	total, usable, err = d.usage()
+	free := usable - reserveOf(total)
+	if err != nil || !regular && (free >= 0 || cached == 0) {
+		return total, usable, err
+	}
+	if d.cache.Fit(free); free >= 0 {
+		return total, usable, nil
+	}
+	return d.usage()
+}
+
+func (d *Disk) look(regular bool) (raft.Space, error) {
+	total, usable, err := d.usageAfterFit(regular)
 	if err != nil {
 		return raft.SpaceAmple, err
 	}
@@ -151,6 +183,9 @@ func (d *Disk) watch(now time.Time) {
 		return
 	}
 	if _, free, err := d.ForClients(); err == nil {
+		if d.cache != nil {
+			free += d.cache.DiskBytes() // a replay does not bring a full disk nearer
+		}
 		d.forecast.observe(now, free)
 	}
 }
@@ -167,7 +202,7 @@ func (d *Disk) TimeLeft() (left time.Duration, known bool) {
 func (d *Disk) Run(ctx context.Context) {
 	blind := false
 	check := func() {
-		_, err := d.look()
+		_, err := d.look(true)
 		if err != nil && !blind {
 			d.logger.Error("cannot read the free disk space", "dir", d.dir, "err", err)
 		}

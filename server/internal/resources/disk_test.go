@@ -106,3 +106,46 @@ func TestJournalFiles(t *testing.T) {
 		}
 	}
 }
+
+// halvingCache gives way as the cache of the archive does.
+type halvingCache struct{ bytes int64 }
+
+func (c *halvingCache) DiskBytes() int64 { return c.bytes }
+
+func (c *halvingCache) Fit(free int64) {
+	if c.bytes = min(c.bytes, (c.bytes+free)/2); free < 0 {
+		c.bytes = 0
+	}
+}
+
+func TestTheCacheGivesWayBeforeAProducerIsRefused(t *testing.T) {
+	const total, reserve = 100 << 20, 5 << 20
+	cache, logs := &halvingCache{bytes: 60 << 20}, int64(0)
+	measure := func(string) (int64, int64, error) { return total, total - logs - cache.bytes, nil }
+	d := NewDisk("", measure, slog.New(slog.DiscardHandler))
+	d.SetCache(cache)
+	if _, err := d.look(true); err != nil || cache.bytes != (total-reserve)/2 {
+		t.Fatalf("after a regular check the cache has %d bytes: %v", cache.bytes, err)
+	}
+	for ; logs <= total-reserve; logs += 1 << 20 {
+		if s := d.Space(); s != raft.SpaceAmple {
+			t.Fatalf("space is %v with %d bytes of logs and %d in the cache", s, logs, cache.bytes)
+		}
+	}
+	if s := d.Space(); s != raft.SpaceLow {
+		t.Errorf("space is %v although the logs have reached the reserve", s)
+	}
+}
+
+func TestAGrowingCacheIsNoFillingDisk(t *testing.T) {
+	cache := new(halvingCache)
+	d := NewDisk("", func(string) (int64, int64, error) { return 1 << 40, 1<<30 - cache.bytes, nil }, nil)
+	d.SetCache(cache)
+	for i := range 2 * forecastLeast {
+		cache.bytes += 10 << 20
+		d.watch(time.Unix(0, 0).Add(time.Duration(i) * forecastInterval))
+	}
+	if left, known := d.TimeLeft(); known {
+		t.Errorf("the disk is said to be full in %v", left)
+	}
+}
