@@ -19,6 +19,8 @@ type Counts struct {
 
 type counters struct {
 	puts, gets, lists, deletes, failures, up, down atomic.Int64
+
+	deleteMarkers atomic.Int64 // the deletes that only hid an object of a versioned bucket
 }
 
 func (c *counters) load() Counts {

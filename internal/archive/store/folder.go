@@ -94,6 +94,10 @@ func (f *folder) checkPlace(name string) error {
 		return f.checkTop()
 	}
 	ok, err := f.fs.Exists(path.Join(f.top, *anchor))
+	if err == nil && !ok {
+		f.forgetMisses(*anchor)
+		ok, err = f.fs.Exists(path.Join(f.top, *anchor))
+	}
 	if isMissing(err) || err == nil && !ok {
 		return fmt.Errorf("%w: the folder %s no longer has %s: is it mounted?", ErrSettings, f.top, *anchor)
 	}
@@ -166,6 +170,7 @@ func (u *upload) create(name string) (err error) {
 		if !errors.Is(err, fs.ErrNotExist) && !errors.Is(err, fs.ErrExist) && !errors.Is(err, syscall.ESTALE) {
 			break
 		}
+		u.forgetMisses(name)
 	}
 	return err
 }
@@ -241,7 +246,7 @@ func (u *upload) discard() {
 
 func (f *folder) Delete(ctx context.Context, name string) error {
 	_, err := f.guard.run(ctx, func(func()) error {
-		err := f.fs.Remove(path.Join(f.top, name))
+		err := f.lookTwice(name, func() error { return f.fs.Remove(path.Join(f.top, name)) })
 		if isMissing(err) {
 			return f.checkPlace(name)
 		}

@@ -1,6 +1,7 @@
 package store
 
 import (
+	"cmp"
 	"context"
 	"errors"
 	"io"
@@ -39,7 +40,11 @@ func (f *folder) Get(ctx context.Context, name string, from, length int64) (io.R
 	}}
 	var size int64
 	err := d.handle.run(func() (err error) {
-		if size, err = d.open(path.Join(f.top, name)); !isMissing(err) {
+		err = f.lookTwice(name, func() (err error) {
+			size, err = d.open(path.Join(f.top, name))
+			return err
+		})
+		if !isMissing(err) {
 			return err
 		}
 		if err := f.checkPlace(name); err != nil {
@@ -72,14 +77,12 @@ func (d *download) open(name string) (size int64, err error) {
 	if err != nil {
 		return 0, err
 	}
-	d.file = file
 	info, err := file.Stat()
-	if err != nil {
-		return 0, err
+	if err != nil || info.IsDir() {
+		_ = file.Close()
+		return 0, cmp.Or(err, fs.ErrNotExist)
 	}
-	if info.IsDir() {
-		return 0, fs.ErrNotExist
-	}
+	d.file = file
 	return info.Size(), nil
 }
 
@@ -126,6 +129,10 @@ func (f *folder) List(ctx context.Context, folder string) ([]string, error) {
 	var names []string
 	_, err := f.guard.run(ctx, func(progress func()) (err error) {
 		next := func() error { progress(); return ctx.Err() }
+		if names, err = f.list(path.Join(f.top, folder), false, next); err != nil || len(names) > 0 {
+			return err
+		}
+		f.forgetMisses(folder)
 		if names, err = f.list(path.Join(f.top, folder), false, next); err == nil && len(names) == 0 {
 			return f.checkPlace(folder)
 		}

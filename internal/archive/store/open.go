@@ -2,6 +2,7 @@ package store
 
 import (
 	"fmt"
+	"slices"
 
 	"balsa/log/vfs"
 )
@@ -11,8 +12,13 @@ type Config struct {
 	// Location is s3://bucket/prefix, or the path of a folder, with or without file://.
 	Location string
 	// Endpoint is the URL of an S3 store other than Amazon's; a bare host means https. Endpoint and
-	// Region fall back on the environment variables of the AWS tools.
+	// Region fall back on the environment variables of the AWS tools, and then on their profile.
 	Endpoint, Region string
+	// FollowRegion makes Region a first guess: if the store names another one, that is used.
+	FollowRegion bool
+	// Profile names a profile of the AWS tools. It replaces all their environment variables that
+	// give credentials, an endpoint or a region.
+	Profile string
 	// PathStyle puts the bucket into the path of a URL instead of its host. It is automatic if the
 	// endpoint is an IP address or localhost.
 	PathStyle bool
@@ -95,6 +101,16 @@ func (o *Opened) Anchor(name string) {
 	default:
 		o.folder.anchor.Store(&name)
 	}
+}
+
+// Notices returns sentences about things that work, but that the operator should change. It makes
+// no request. A notice appears when an answer of the store has shown its cause.
+func (o *Opened) Notices() []string {
+	var notices []string
+	if o.bucket != nil {
+		notices = append(notices, o.bucket.versionsNotice(), o.bucket.keys.notice())
+	}
+	return slices.DeleteFunc(notices, func(notice string) bool { return notice == "" })
 }
 
 // Counts returns the requests and bytes since Open, those of Plain included.

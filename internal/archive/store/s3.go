@@ -6,75 +6,29 @@ import (
 	"fmt"
 	"io"
 	"net/http"
-	"os"
 	"slices"
 	"strings"
-	"sync"
 	"sync/atomic"
 
 	"github.com/minio/minio-go/v7"
-	"github.com/minio/minio-go/v7/pkg/credentials"
-	"github.com/minio/minio-go/v7/pkg/s3utils"
 )
 
 // bucket keeps objects below a prefix in a bucket of S3.
 type bucket struct {
-	client   minio.Core
 	keys     *accessKeys
 	counters *counters
 	name     string
 	prefix   string // "" or with a slash at its end
 	endpoint endpoint
-	region   string // "" if the client asks Amazon for it
+	lookup   minio.BucketLookupType
+	network  http.RoundTripper
+	follows  bool // see Config.FollowRegion
+	current  atomic.Pointer[regionalClient]
 
-	// At most one of them is set, when the answers have shown how the store treats If-None-Match.
+	// What the answers of the store have shown about it.
 	keepsConditions, ignoresConditions atomic.Bool
-}
-
-func openBucket(c Config, place location) (*Opened, error) {
-	b, err := newBucket(c, place)
-	if err != nil {
-		return nil, fmt.Errorf("%w: %w", ErrSettings, err)
-	}
-	o, err := newOpened(b, b.counters, c.KeyFile)
-	if err != nil {
-		return nil, err
-	}
-	o.bucket, o.Location = b, b.where("")
-	return o, nil
-}
-
-func newBucket(c Config, place location) (*bucket, error) {
-	given := cmp.Or(c.Endpoint, os.Getenv("AWS_ENDPOINT_URL_S3"), os.Getenv("AWS_ENDPOINT_URL"))
-	e, err := parseEndpoint(cmp.Or(given, "s3.amazonaws.com"))
-	if err != nil {
-		return nil, err
-	}
-	b := &bucket{counters: new(counters), name: place.bucket, endpoint: e}
-	if place.path != "" {
-		b.prefix = place.path + "/"
-	}
-	b.region = cmp.Or(c.Region, os.Getenv("AWS_REGION"), os.Getenv("AWS_DEFAULT_REGION"), s3utils.GetRegionFromURL(e.URL))
-	if b.region == "" && !e.isAmazon() {
-		b.region = "us-east-1" // most other stores accept it, and not all can be asked
-	}
-	network, err := newHTTPTransport()
-	if err != nil {
-		return nil, err
-	}
-	b.keys = newAccessKeys(network, roleSource(os.Getenv, given != ""), b.region)
-	client, err := minio.New(e.Host, &minio.Options{
-		Creds: credentials.New(b.keys), Secure: e.Scheme == "https", Region: b.region,
-		BucketLookup: e.lookup(b.name, c.PathStyle),
-		Transport:    &transport{below: network, counters: b.counters},
-		MaxRetries:   1, // one attempt: the transport decides about a second
-	})
-	if err != nil {
-		return nil, fmt.Errorf("endpoint %s: %w", e.Host, err)
-	}
-	client.SetS3EnableDualstack(false) // as the AWS tools: not all private networks reach those hosts
-	b.client = minio.Core{Client: client}
-	return b, nil
+	takesStreams, needsChecksum        atomic.Bool
+	versions                           versions
 }
 
 // where names an object for people.
@@ -86,60 +40,29 @@ func (b *bucket) where(name string) string {
 	return where + " at " + b.endpoint.Host
 }
 
-// call runs one operation with current credentials, and explains and counts its error.
+// call is callOnce for a request that can be repeated. It may follow the bucket to its region.
 func (b *bucket) call(ctx context.Context, op, name string, request func() error) error {
-	err := b.keys.refresh(ctx)
-	if err == nil {
-		if err = request(); err == nil {
-			return nil
-		}
-		err = b.explain(err)
-	}
-	return b.counters.result(fmt.Errorf("%s %s: %w", op, b.where(name), cmp.Or(ctx.Err(), err)))
-}
-
-func (b *bucket) Put(ctx context.Context, name string, body io.Reader, size int64) error {
-	lent := &lentReader{source: &countedReader{source: body, bytes: &b.counters.up}}
-	return b.call(ctx, "put", name, func() error {
-		// Core sends one PUT. The option replaces chunk signatures with UNSIGNED-PAYLOAD.
-		_, err := b.client.PutObject(ctx, b.name, b.prefix+name, lent, size, "", "",
-			minio.PutObjectOptions{DisableContentSha256: true})
-		if readErr := lent.takeBack(); readErr != nil {
-			return bodyError{readErr}
+	return b.callOnce(ctx, op, name, func() error {
+		region := b.client().region
+		err := request()
+		named := minio.ToErrorResponse(err).Region
+		if b.follows && named != "" && named != region && isWrongRegion(minio.ToErrorResponse(err)) && b.connect(named) == nil {
+			return request()
 		}
 		return err
 	})
 }
 
-// bodyError is an error of the body of a Put. It says nothing about this store.
-type bodyError struct{ error }
-
-// lentReader lends the body of a Put to net/http, which may still read after it has a response.
-type lentReader struct {
-	mu     sync.Mutex // guards all fields, and is held during a read
-	source io.Reader  // nil after takeBack
-	err    error
-}
-
-func (r *lentReader) Read(p []byte) (int, error) {
-	r.mu.Lock()
-	defer r.mu.Unlock()
-	if r.source == nil {
-		return 0, io.EOF
+// callOnce runs one operation with current credentials, and explains and counts its error.
+func (b *bucket) callOnce(ctx context.Context, op, name string, request func() error) error {
+	err := b.keys.refresh(ctx)
+	if err == nil {
+		if err = request(); err == nil {
+			return nil
+		}
+		err = b.explain(op, err)
 	}
-	n, err := r.source.Read(p)
-	if err != nil && err != io.EOF {
-		r.err = err
-	}
-	return n, err
-}
-
-// takeBack ends all reading, and returns the source's error.
-func (r *lentReader) takeBack() error {
-	r.mu.Lock()
-	defer r.mu.Unlock()
-	r.source = nil
-	return r.err
+	return b.counters.result(fmt.Errorf("%s %s: %w", op, b.where(name), cmp.Or(ctx.Err(), err)))
 }
 
 func (b *bucket) Get(ctx context.Context, name string, from, length int64) (body io.ReadCloser, size int64, err error) {
@@ -161,7 +84,7 @@ func (b *bucket) get(ctx context.Context, name string, from, length int64) (io.R
 	} else if from > 0 {
 		options.Set("Range", fmt.Sprintf("bytes=%d-", from))
 	}
-	body, info, header, err := b.client.GetObject(ctx, b.name, b.prefix+name, options)
+	body, info, header, err := b.client().GetObject(ctx, b.name, b.prefix+name, options)
 	if minio.ToErrorResponse(err).StatusCode == http.StatusRequestedRangeNotSatisfiable {
 		size, sizeErr := b.size(ctx, name)
 		if sizeErr != nil || size > from {
@@ -202,7 +125,7 @@ func checkRange(contentRange string, contentLength, from, length int64) (int64, 
 }
 
 func (b *bucket) size(ctx context.Context, name string) (int64, error) {
-	info, err := b.client.StatObject(ctx, b.name, b.prefix+name, minio.StatObjectOptions{})
+	info, err := b.client().StatObject(ctx, b.name, b.prefix+name, minio.StatObjectOptions{})
 	if err == nil && info.Size < 0 {
 		return 0, fmt.Errorf("%w: the store sends no Content-Length: check the proxies before it", ErrSettings)
 	}
@@ -231,7 +154,7 @@ func (b *bucket) List(ctx context.Context, folder string) ([]string, error) {
 	var names []string
 	err := b.call(ctx, "list", folder, func() error {
 		options := minio.ListObjectsOptions{Prefix: prefix, FetchOwner: new(false)}
-		for object := range b.client.ListObjectsIter(ctx, b.name, options) {
+		for object := range b.client().ListObjectsIter(ctx, b.name, options) {
 			if object.Err != nil {
 				return object.Err
 			}
@@ -251,9 +174,12 @@ func (b *bucket) List(ctx context.Context, folder string) ([]string, error) {
 
 func (b *bucket) Delete(ctx context.Context, name string) error {
 	return b.call(ctx, "delete", name, func() error {
-		err := b.client.RemoveObject(ctx, b.name, b.prefix+name, minio.RemoveObjectOptions{})
+		err := b.client().RemoveObject(ctx, b.name, b.prefix+name, minio.RemoveObjectOptions{})
 		if minio.ToErrorResponse(err).Code == minio.NoSuchKey {
 			return nil
+		}
+		if err == nil {
+			b.checkVersions(ctx)
 		}
 		return err
 	})
@@ -268,7 +194,7 @@ func (b *bucket) copyFrom(ctx context.Context, from *bucket, fromName, toName st
 	if err != nil {
 		return false
 	}
-	_, err = b.client.CopyObject(ctx, from.name, from.prefix+fromName, b.name, b.prefix+toName,
+	_, err = b.client().CopyObject(ctx, from.name, from.prefix+fromName, b.name, b.prefix+toName,
 		nil, minio.CopySrcOptions{}, minio.PutObjectOptions{})
 	if err != nil {
 		return false

@@ -1,10 +1,7 @@
 package store
 
 import (
-	"bytes"
 	"context"
-	"crypto/md5" //nolint:gosec // S3 prescribes it as a checksum
-	"encoding/base64"
 	"errors"
 	"net/http"
 
@@ -37,14 +34,11 @@ func (b *bucket) PutIfAbsent(ctx context.Context, name string, content []byte) e
 }
 
 func (b *bucket) putIfNoneMatch(ctx context.Context, name string, content []byte) error {
-	options := minio.PutObjectOptions{DisableContentSha256: true}
+	options := putOptions()
 	options.SetMatchETagExcept("*")
-	sum := md5.Sum(content) //nolint:gosec // see the import
 	return b.call(ctx, "create", name, func() error {
 		for try := 1; ; try++ {
-			b.counters.up.Add(int64(len(content)))
-			_, err := b.client.PutObject(ctx, b.name, b.prefix+name, bytes.NewReader(content), int64(len(content)),
-				base64.StdEncoding.EncodeToString(sum[:]), "", options)
+			err := b.putBytes(ctx, name, content, options)
 			switch r := minio.ToErrorResponse(err); {
 			case r.StatusCode == http.StatusPreconditionFailed:
 				b.keepsConditions.Store(true)

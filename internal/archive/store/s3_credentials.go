@@ -7,7 +7,6 @@ import (
 	"fmt"
 	"net/http"
 	"os"
-	"path/filepath"
 	"strings"
 	"sync/atomic"
 	"time"
@@ -16,8 +15,12 @@ import (
 	"golang.org/x/sync/singleflight"
 )
 
-// renewalPause is the least time between two attempts to renew credentials that are still valid.
-const renewalPause = 10 * time.Second
+const (
+	// renewalPause is the least time between two attempts to renew credentials that are still valid.
+	renewalPause = 10 * time.Second
+	// expiryMargin is the time before their end from which requests wait for new credentials.
+	expiryMargin = 30 * time.Second
+)
 
 // The services that hand out the credentials of a role.
 const (
@@ -26,14 +29,15 @@ const (
 	instanceRole  = "the instance's role"
 )
 
-// roleSource returns the service that may be asked for credentials, or "".
-func roleSource(getenv func(string) string, hasEndpoint bool) string {
+// roleSource returns the service that may be asked for credentials, or "". An instance's role is of
+// no use at a store other than Amazon's.
+func roleSource(getenv func(string) string, otherStore bool) string {
 	switch {
 	case getenv("AWS_WEB_IDENTITY_TOKEN_FILE") != "":
 		return webIdentity
 	case getenv("AWS_CONTAINER_CREDENTIALS_RELATIVE_URI") != "", getenv("AWS_CONTAINER_CREDENTIALS_FULL_URI") != "":
 		return containerRole
-	case hasEndpoint, strings.EqualFold(getenv("AWS_EC2_METADATA_DISABLED"), "true"):
+	case otherStore, strings.EqualFold(getenv("AWS_EC2_METADATA_DISABLED"), "true"):
 		return ""
 	}
 	return instanceRole
@@ -44,6 +48,8 @@ func roleSource(getenv func(string) string, hasEndpoint bool) string {
 type accessKeys struct {
 	client       *http.Client
 	role, region string
+	profile      string      // Config.Profile
+	failing      atomic.Bool // the last update has failed
 	current      atomic.Pointer[accessKey]
 	handed       atomic.Pointer[accessKey] // the client has this one
 
@@ -55,23 +61,32 @@ type accessKeys struct {
 type accessKey struct {
 	credentials.Value
 	source string
+	// skipped is the problem of a default profile that was meant to give credentials, or "".
+	skipped string
 }
 
-func newAccessKeys(network *http.Transport, role, region string) *accessKeys {
+func newAccessKeys(network *http.Transport, role, region, profile string) *accessKeys {
 	if role != webIdentity { // the other services are local, so a proxy cannot reach them
 		network = network.Clone()
 		network.Proxy = nil
 	}
-	return &accessKeys{client: &http.Client{Transport: network}, role: role, region: region}
+	return &accessKeys{client: &http.Client{Transport: network}, role: role, region: region, profile: profile}
 }
 
 // refresh makes sure that the client has current credentials. The goroutine of an update outlives a
 // caller that gives up; its requests end after stallLimit.
 func (k *accessKeys) refresh(ctx context.Context) error {
+	updated := k.flight.DoChan("", func() (any, error) { return nil, k.update() })
+	// The source may hang, so a valid key does not wait for it. A key without an end comes from a
+	// file, whose change counts at once.
+	if key := k.current.Load(); key != nil &&
+		(time.Until(key.Expiration) > expiryMargin || key.Expiration.IsZero() && k.failing.Load()) {
+		return nil
+	}
 	stall := time.NewTimer(stallLimit)
 	defer stall.Stop()
 	select {
-	case result := <-k.flight.DoChan("", func() (any, error) { return nil, k.update() }):
+	case result := <-updated:
 		return result.Err
 	case <-ctx.Done():
 		return ctx.Err()
@@ -88,7 +103,7 @@ func (k *accessKeys) update() error {
 	ctx, cancel := context.WithTimeout(context.Background(), stallLimit/2)
 	defer cancel()
 	found, err := k.find(&credentials.CredContext{Client: k.client, Context: ctx})
-	if err != nil {
+	if k.failing.Store(err != nil); err != nil {
 		if old == nil || !old.Expiration.IsZero() && now.After(old.Expiration) {
 			return err
 		}
@@ -107,11 +122,7 @@ func (k *accessKeys) update() error {
 // profileVersions returns a text that changes when a profile file changes.
 func profileVersions() string {
 	var versions []byte
-	home, _ := os.UserHomeDir()
-	for _, file := range []string{
-		cmp.Or(os.Getenv("AWS_SHARED_CREDENTIALS_FILE"), filepath.Join(home, ".aws", "credentials")),
-		cmp.Or(os.Getenv("AWS_CONFIG_FILE"), filepath.Join(home, ".aws", "config")),
-	} {
+	for _, file := range profileFiles() {
 		if info, err := os.Stat(file); err == nil {
 			versions = fmt.Appendln(versions, file, info.Size(), info.ModTime().UnixNano())
 		}
@@ -119,28 +130,40 @@ func profileVersions() string {
 	return string(versions)
 }
 
+// environmentKey returns the credentials of the environment, which may be empty.
+func environmentKey() credentials.Value {
+	value, _ := new(credentials.EnvAWS).RetrieveWithCredContext(nil)
+	return value
+}
+
 func (k *accessKeys) find(c *credentials.CredContext) (*accessKey, error) {
-	value, _ := new(credentials.EnvAWS).RetrieveWithCredContext(c)
-	if value.AccessKeyID != "" && value.SecretAccessKey != "" {
-		return &accessKey{value, "the environment"}, nil
-	}
-	if value.AccessKeyID != "" || value.SecretAccessKey != "" {
+	switch value := environmentKey(); {
+	case k.profile != "":
+	case value.AccessKeyID != "" && value.SecretAccessKey != "":
+		return &accessKey{Value: value, source: "the environment"}, nil
+	case value.AccessKeyID != "" || value.SecretAccessKey != "":
 		return nil, fmt.Errorf("%w: only one of AWS_ACCESS_KEY_ID and AWS_SECRET_ACCESS_KEY is set: set both", ErrSettings)
 	}
-	profile := os.Getenv("AWS_PROFILE")
-	source := fmt.Sprintf("the profile %q", cmp.Or(profile, "default"))
-	value, err := new(credentials.FileAWSCredentials).RetrieveWithCredContext(c)
+	named := cmp.Or(k.profile, os.Getenv("AWS_PROFILE"))
+	p := readProfile(cmp.Or(named, "default"))
+	source := fmt.Sprintf("the profile %q", p.name)
+	value, err := p.credentials(c)
 	if err == nil && value.AccessKeyID != "" {
-		return &accessKey{value, source}, nil
+		return &accessKey{Value: value, source: source}, nil
 	}
 	tried := source + ": " + profileProblem(err)
-	if k.role != "" && profile == "" {
+	if k.role != "" && named == "" {
 		role := &credentials.IAM{Region: k.region}
 		if k.role == webIdentity {
-			role.Endpoint = cmp.Or(os.Getenv("AWS_ENDPOINT_URL_STS"), os.Getenv("AWS_ENDPOINT_URL"))
+			role.Endpoint = cmp.Or(os.Getenv("AWS_ENDPOINT_URL_STS"), os.Getenv("AWS_ENDPOINT_URL"),
+				stsEndpoint(cmp.Or(os.Getenv("AWS_REGION"), k.region)))
 		}
 		if value, err = role.RetrieveWithCredContext(c); err == nil && value.AccessKeyID != "" {
-			return &accessKey{value, k.role}, nil
+			key := &accessKey{Value: value, source: k.role}
+			if p.offersCredentials() {
+				key.skipped = tried
+			}
+			return key, nil
 		}
 		err = cmp.Or(err, errors.New("the answer has no key"))
 		if k.role != instanceRole || k.current.Load() != nil { // the service exists, and may come back
@@ -171,6 +194,16 @@ func profileProblem(err error) string {
 func (k *accessKeys) describe() string {
 	key := k.current.Load()
 	return fmt.Sprintf("the access key …%s from %s", key.AccessKeyID[max(0, len(key.AccessKeyID)-4):], key.source)
+}
+
+// notice names a broken profile that has given way to a role, or returns "".
+func (k *accessKeys) notice() string {
+	key := k.current.Load()
+	if key == nil || key.skipped == "" {
+		return ""
+	}
+	return fmt.Sprintf("the archive uses %s, because a profile gives no credentials (%s): correct or remove it",
+		key.source, key.skipped)
 }
 
 // Retrieve implements credentials.Provider. It needs a successful refresh before it.

@@ -38,8 +38,6 @@ func parseEndpoint(text string) (endpoint, error) {
 	return endpoint{url.URL{Scheme: u.Scheme, Host: strings.TrimSuffix(u.Host, defaultPort)}}, nil
 }
 
-func (e endpoint) isAmazon() bool { return s3utils.IsAmazonEndpoint(e.URL) }
-
 // lookup decides whether the bucket is a part of the host or of the path.
 func (e endpoint) lookup(bucket string, pathStyle bool) minio.BucketLookupType {
 	host := e.Hostname()

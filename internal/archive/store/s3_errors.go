@@ -8,18 +8,19 @@ import (
 	"net"
 	"net/http"
 	"net/url"
+	"slices"
 	"strings"
 
 	"github.com/minio/minio-go/v7"
 )
 
 // explain turns an error of the client into a cause and a remedy.
-func (b *bucket) explain(err error) error {
+func (b *bucket) explain(op string, err error) error {
 	if body, ok := errors.AsType[bodyError](err); ok {
 		return fmt.Errorf("read the body: %w", body.error)
 	}
 	if response, ok := errors.AsType[minio.ErrorResponse](err); ok {
-		return b.explainResponse(response)
+		return b.explainResponse(op, response)
 	}
 	request, ok := errors.AsType[*url.Error](err)
 	if !ok {
@@ -33,8 +34,13 @@ func (b *bucket) explain(err error) error {
 	if errors.Is(err, http.ErrSchemeMismatch) {
 		return fmt.Errorf("%w: the store does not speak TLS: use the endpoint http://%s", ErrSettings, b.endpoint.Host)
 	}
-	if dns, ok := errors.AsType[*net.DNSError](err); ok && dns.IsNotFound && strings.HasPrefix(dns.Name, b.name+".") {
-		return fmt.Errorf("%w: check the endpoint, or switch path style on", err)
+	if dns, ok := errors.AsType[*net.DNSError](err); ok && dns.IsNotFound {
+		if b.endpoint.isAmazon() {
+			return fmt.Errorf("%w: check the name of the region, and the DNS", err)
+		}
+		if strings.HasPrefix(dns.Name, b.name+".") {
+			return fmt.Errorf("%w: check the endpoint, or switch path style on", err)
+		}
 	}
 	if op, ok := errors.AsType[*net.OpError](err); ok && op.Op == "dial" {
 		return fmt.Errorf("%w: check that the store runs, and that the endpoint is right", err)
@@ -42,12 +48,22 @@ func (b *bucket) explain(err error) error {
 	return err
 }
 
-func (b *bucket) explainResponse(r minio.ErrorResponse) error {
+func (b *bucket) explainResponse(op string, r minio.ErrorResponse) error {
 	if r.Code == minio.NoSuchKey {
 		return ErrNotFound
 	}
 	answer := fmt.Sprintf("status %d, %.60q: %.200q", r.StatusCode, r.Code, strings.TrimSpace(r.Message))
+	// Time mends these, so they are no ErrSettings.
+	switch {
+	case op == "delete" && isLocked(r):
+		return fmt.Errorf("a lock of the bucket keeps the object: it can be deleted when its retention ends (%s)", answer)
+	case op == "put" && lacksChecksum(r):
+		return fmt.Errorf("the bucket now wants checksums, as with Object Lock: the next upload has one (%s)", answer)
+	}
 	if remedy := b.remedy(r); remedy != "" {
+		if op == "delete" && r.Code == minio.AccessDenied {
+			remedy += "; a lock or a legal hold also forbids a deletion"
+		}
 		return fmt.Errorf("%w: %s (%s)", ErrSettings, remedy, answer)
 	}
 	return fmt.Errorf("the store answered with %s", answer)
@@ -67,20 +83,49 @@ func (b *bucket) remedy(r minio.ErrorResponse) string {
 		return "the session token of " + key + " has expired or is wrong: renew it"
 	case "RequestTimeTooSkewed":
 		return "the clocks of this machine and of the store differ too much: set them with NTP"
-	case "AuthorizationHeaderMalformed", "InvalidRegion", "PermanentRedirect", "IllegalLocationConstraintException":
-		return b.regionRemedy(r)
+	case "InvalidObjectState":
+		return "the object is in a storage class that cannot be read at once, such as Glacier: bring it back with " +
+			"`aws s3api restore-object`, copy it to a standard class, and remove the lifecycle rule that moved it"
 	}
+	refused := r.StatusCode == http.StatusForbidden || r.StatusCode == http.StatusUnauthorized
 	switch {
-	case r.StatusCode == http.StatusMovedPermanently && r.Region != "":
-		return b.regionRemedy(r)
-	case r.StatusCode == http.StatusForbidden, r.StatusCode == http.StatusUnauthorized:
-		return "the store refuses " + key + ": allow it s3:ListBucket, s3:GetObject, s3:PutObject and s3:DeleteObject"
+	case isWrongRegion(r):
+		return fmt.Sprintf("the bucket is not in the region %q: set the region to %s",
+			b.client().region, cmp.Or(r.Region, "the bucket's"))
+	case isLocked(r):
+		return "a lock of the bucket forbids replacing the object: use a lock that keeps versions, as Object Lock does"
+	case refused && mentions(r, "kms:", "kms key"), strings.HasPrefix(r.Code, "KMS.") && !mentions(r, "throttl", "internal"):
+		return "the bucket encrypts with a KMS key: check that this is enabled, and allow " + key +
+			" kms:GenerateDataKey and kms:Decrypt"
+	case refused && mentions(r, "quota", "cap exceeded"):
+		return "the bucket or the account has reached a limit: raise it"
+	case refused:
+		return "the store refuses " + key + ": allow it s3:ListBucket, s3:GetObject, s3:PutObject and s3:DeleteObject. " +
+			"With SSE-KMS it also needs kms:GenerateDataKey and kms:Decrypt, and Ceph needs s3:ListBucket " +
+			"without a condition on s3:prefix"
 	case r.StatusCode == http.StatusBadRequest && strings.Contains(r.Message, "HTTPS"):
 		return "the store wants TLS: use the endpoint https://" + b.endpoint.Host
 	}
 	return ""
 }
 
-func (b *bucket) regionRemedy(r minio.ErrorResponse) string {
-	return fmt.Sprintf("the bucket is not in the region %q: set the region to %s", b.region, cmp.Or(r.Region, "the bucket's"))
+func isWrongRegion(r minio.ErrorResponse) bool {
+	switch r.Code {
+	case "AuthorizationHeaderMalformed", "InvalidRegion", "PermanentRedirect", "IllegalLocationConstraintException":
+		return true
+	}
+	return r.StatusCode == http.StatusMovedPermanently && r.Region != ""
+}
+
+// isLocked reports whether a retention period or a legal hold caused a refusal. Each store has its
+// own code for that.
+func isLocked(r minio.ErrorResponse) bool {
+	return r.StatusCode < http.StatusInternalServerError && !lacksChecksum(r) &&
+		mentions(r, "object lock", "objectlocked", "worm protected", "retention policy", "retentionpolicy", "legal hold")
+}
+
+// mentions reports whether the code or the message of a response has one of these lower-case words.
+func mentions(r minio.ErrorResponse, words ...string) bool {
+	text := strings.ToLower(r.Code + " " + r.Message)
+	return slices.ContainsFunc(words, func(word string) bool { return strings.Contains(text, word) })
 }

@@ -29,7 +29,8 @@ const (
 )
 
 // newHTTPTransport speaks HTTP/1.1 only: parallel ranges are faster on connections of their own.
-func newHTTPTransport() (*http.Transport, error) {
+// profileBundle is the ca_bundle of the profile, or "".
+func newHTTPTransport(profileBundle string) (*http.Transport, error) {
 	t := &http.Transport{
 		Proxy:               http.ProxyFromEnvironment,
 		DialContext:         dial,
@@ -38,17 +39,23 @@ func newHTTPTransport() (*http.Transport, error) {
 		IdleConnTimeout:     idleTimeout,
 		DisableCompression:  true,
 	}
-	file := os.Getenv("AWS_CA_BUNDLE")
+	file, source, roots := os.Getenv("AWS_CA_BUNDLE"), "AWS_CA_BUNDLE", x509.NewCertPool()
+	if file == "" && profileBundle != "" {
+		file, source = profileBundle, "ca_bundle of the profile"
+		if system, err := x509.SystemCertPool(); err == nil { // the profile may be meant for another store
+			roots = system
+		}
+	}
 	if file == "" {
 		return t, nil
 	}
 	text, err := vfs.OS{}.ReadFile(file)
 	if err != nil {
-		return nil, fmt.Errorf("AWS_CA_BUNDLE: %w", err)
+		return nil, fmt.Errorf("%s: %w", source, err)
 	}
-	t.TLSClientConfig = &tls.Config{RootCAs: x509.NewCertPool()}
+	t.TLSClientConfig = &tls.Config{RootCAs: roots}
 	if !t.TLSClientConfig.RootCAs.AppendCertsFromPEM(text) {
-		return nil, fmt.Errorf("AWS_CA_BUNDLE: %s has no certificate: want the PEM format", file)
+		return nil, fmt.Errorf("%s: %s has no certificate: want the PEM format", source, file)
 	}
 	return t, nil
 }
@@ -72,7 +79,8 @@ type transport struct {
 func (t *transport) RoundTrip(request *http.Request) (*http.Response, error) {
 	response, err := t.attempt(request)
 	reset := errors.Is(err, syscall.ECONNRESET) || errors.Is(err, io.EOF)
-	if request.Method != http.MethodPut && (reset || err == nil && response.StatusCode == http.StatusServiceUnavailable) {
+	repeatable := request.Method != http.MethodPut && request.Method != http.MethodPost
+	if repeatable && (reset || err == nil && response.StatusCode == http.StatusServiceUnavailable) {
 		if err == nil {
 			_ = response.Body.Close()
 		}
@@ -80,6 +88,9 @@ func (t *transport) RoundTrip(request *http.Request) (*http.Response, error) {
 			return nil, request.Context().Err()
 		}
 		response, err = t.attempt(request)
+	}
+	if err == nil && request.Method == http.MethodDelete && response.Header.Get("X-Amz-Delete-Marker") == "true" {
+		t.counters.deleteMarkers.Add(1)
 	}
 	if err == nil && response.StatusCode == http.StatusNotFound && request.Method != http.MethodHead {
 		return checkNotFound(response)
@@ -105,7 +116,7 @@ func checkNotFound(response *http.Response) (*http.Response, error) {
 
 func (t *transport) count(request *http.Request) {
 	switch {
-	case request.Method == http.MethodPut:
+	case request.Method == http.MethodPut, request.Method == http.MethodPost:
 		t.counters.puts.Add(1)
 	case request.Method == http.MethodDelete:
 		t.counters.deletes.Add(1)
