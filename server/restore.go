@@ -38,6 +38,9 @@ func RestoreOn(ctx context.Context, p platform.Platform, c config.Config, q *bac
 		return nil, "", errors.New("a node that joins a cluster gets its data from that cluster: restore the nodes in peers, and start this one empty")
 	}
 	at := restore.Place{FS: p.FS, Source: q.Source, Partial: q.Partial, Progress: cmp.Or(q.Progress, new(atomic.Int64))}
+	if _, err := checkArchivePlace(p, &c); err != nil {
+		return nil, "", err
+	}
 	if c.ArchiveLocation != "" {
 		if at.Archive, err = archiver.OpenStore(p, c.ArchiveLocation, &c.Archive); err != nil {
 			return nil, "", fmt.Errorf("archive: %w", err)

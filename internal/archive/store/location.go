@@ -26,6 +26,14 @@ func CheckLocation(location string) error {
 	return err
 }
 
+// FolderOf returns the path of a Config.Location, or "" if that is no folder.
+func FolderOf(location string) string {
+	if place, err := parseLocation(location); err == nil && place.bucket == "" {
+		return place.path
+	}
+	return ""
+}
+
 func parseLocation(text string) (location, error) {
 	scheme, rest, isURL := strings.Cut(text, "://")
 	scheme = strings.ToLower(scheme)
