@@ -29,11 +29,55 @@ type Source struct {
 	ArchiveRegion    string `placeholder:"NAME" help:"The bucket's region."`
 	ArchivePathStyle bool   `help:"Name the bucket in the path of requests."`
 	ArchiveKeyFile   string `placeholder:"FILE" help:"The key of an encrypted archive."`
+
+	Other access `embed:"" prefix:"from-" group:"If --from differs from the settings"`
+}
+
+// access are the flags that reach a place which differs from the archive of the settings.
+type access struct {
+	Endpoint   string `placeholder:"URL" help:"Its store; s3.amazonaws.com for Amazon S3."`
+	Region     string `placeholder:"NAME" help:"Its region."`
+	PathStyle  bool   `help:"Name its bucket in the path of requests."`
+	KeyFile    string `placeholder:"FILE" help:"Its key; none: it is not encrypted."`
+	AWSProfile string `name:"aws-profile" placeholder:"NAME" help:"The profile in ~/.aws that has its credentials."`
+}
+
+// config describes the store at a location. The settings give the values that no flag gives.
+func (a *access) config(location string, settings *config.Archive) store.Config {
+	c := store.Config{
+		Location: location, Profile: a.AWSProfile,
+		Endpoint:  cmp.Or(a.Endpoint, settings.ArchiveEndpoint),
+		Region:    cmp.Or(a.Region, settings.ArchiveRegion),
+		PathStyle: a.PathStyle || settings.ArchivePathStyle,
+		KeyFile:   cmp.Or(a.KeyFile, settings.ArchiveKeyFile),
+	}
+	if a.KeyFile == "none" {
+		c.KeyFile = ""
+	}
+	return c
 }
 
 // open returns the backup's store and the settings. flags are further settings; empty ones are
 // ignored.
 func (s *Source) open(flags map[string]string) (*store.Opened, config.Config, error) {
+	c, place, err := s.settings(flags)
+	if err != nil {
+		return nil, c, err
+	}
+	opened, err := store.Open(s.config(&place))
+	return opened, c, err
+}
+
+// config describes the backup's store. Its region need not be right, because the settings may be
+// those of a new cluster in another region.
+func (s *Source) config(place *config.Archive) store.Config {
+	c := s.Other.config(place.ArchiveLocation, place)
+	c.FollowRegion = true
+	return c
+}
+
+// settings returns the server's settings, and those of its archive with the backup as the location.
+func (s *Source) settings(flags map[string]string) (c config.Config, place config.Archive, err error) {
 	given := map[string]any{}
 	if s.ArchivePathStyle {
 		given["archive-path-style"] = true
@@ -49,32 +93,27 @@ func (s *Source) open(flags map[string]string) (*store.Opened, config.Config, er
 	}
 	fromFile, err := settings.ReadFile(s.Config)
 	if err != nil {
-		return nil, config.Config{}, err
+		return c, place, err
 	}
 	// An endpoint or a key is invalid without an archive, but here they may be meant for --from
 	// alone.
 	unchecked, _ := settings.Merge(fromFile, os.Environ(), given)
 	from := cmp.Or(s.From, unchecked.ArchiveLocation)
 	if from == "" {
-		return nil, unchecked, exit.Usagef("name it with --from s3://bucket/prefix or --from FOLDER", "where is the backup?")
+		return c, place, exit.Usagef("name it with --from s3://bucket/prefix or --from FOLDER", "where is the backup?")
 	}
 	if err := store.CheckLocation(from); err != nil {
-		return nil, unchecked, exit.Usagef("", "--from: %w", err)
+		return c, place, exit.Usagef("", "--from: %w", err)
 	}
 	if unchecked.ArchiveLocation == "" {
 		given["archive"] = from
 	}
-	c, err := settings.Merge(fromFile, os.Environ(), given)
-	if err != nil {
-		return nil, c, err
-	}
-	opened, err := store.Open(store.Config{
-		Location: from, Endpoint: c.ArchiveEndpoint, Region: c.ArchiveRegion, PathStyle: c.ArchivePathStyle, KeyFile: c.ArchiveKeyFile,
-	})
-	if unchecked.ArchiveLocation == "" {
+	c, err = settings.Merge(fromFile, os.Environ(), given)
+	place = c.Archive
+	if place.ArchiveLocation = from; unchecked.ArchiveLocation == "" {
 		c.Archive = config.Default().Archive
 	}
-	return opened, c, err
+	return c, place, err
 }
 
 // Moment is the flag that names a point in time.
