@@ -39,6 +39,7 @@ type cli struct {
 	Group        groupCmd           `cmd:"" help:"List, describe, reset and delete consumer groups."`
 	Cluster      clusterCmd         `cmd:"" help:"Show the health of a cluster; add, drain and remove nodes."`
 	Backup       backups.Cmd        `cmd:"" help:"List and verify the backup in an archive."`
+	Archive      backups.ArchiveCmd `cmd:"" help:"Copy an archive to another place or key."`
 	Restore      backups.RestoreCmd `cmd:"" help:"Make a new cluster from a backup, or bring a deleted topic back."`
 	Doctor       doctor.Cmd         `cmd:"" help:"Find out what is wrong between this machine and a cluster, and how to mend it."`
 	Top          topCmd             `cmd:"" help:"Watch the traffic of topics, and how far groups are behind."`
