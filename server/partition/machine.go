@@ -179,53 +179,65 @@ func (m *machine) StreamSnapshot() iter.Seq[[]byte] {
 
 var errMachineState = errors.New("malformed partition state")
 
+// machineState is a decoded snapshot without its catalog.
+type machineState struct {
+	hw, start   int64
+	covered     map[int64]log.Offset
+	compaction  compaction
+	shareGroups delivery.Snapshot
+	producers   *producerTable
+}
+
+func decodeMachineState(state []byte) (s machineState, err error) {
+	if len(state) == 0 {
+		return machineState{producers: newProducerTable()}, nil
+	}
+	version := state[0]
+	if version == 0 || version > machineVersion {
+		return s, fmt.Errorf("%w: version %d, this release reads versions 1 to %d", errMachineState, version, machineVersion)
+	}
+	d := wire.Decoder{B: state[1:]}
+	s.hw, s.start = d.Varint(), d.Varint()
+	if version > 1 {
+		coveredFields(d.Fields(), &s.covered)
+	}
+	if version > 2 {
+		s.compaction.Fields(d.Fields())
+	}
+	if version > 3 {
+		if s.shareGroups, err = delivery.DecodeSnapshot(&d, version > 4); err != nil {
+			return s, fmt.Errorf("%w: %w", errMachineState, err)
+		}
+	}
+	if d.Err != nil || s.start < 0 || s.hw < 0 {
+		return s, fmt.Errorf("%w: high watermark %d, log start %d", errMachineState, s.hw, s.start)
+	}
+	s.producers, err = decodeProducers(d.B, version)
+	return s, err
+}
+
 // Restore replaces the state by one that Snapshot encoded, here or on the leader.
 func (m *machine) Restore(snapshot []byte) error {
 	archived, state, err := catalog.Split(snapshot)
 	if err != nil {
 		return fmt.Errorf("%w: %w", errMachineState, err)
 	}
-	table, hw, start := newProducerTable(), int64(0), int64(0)
-	var covered map[int64]log.Offset
-	var compact compaction
-	var shareGroups delivery.Snapshot
-	if len(state) > 0 {
-		version := state[0]
-		if version == 0 || version > machineVersion {
-			return fmt.Errorf("%w: version %d, this release reads versions 1 to %d", errMachineState, version, machineVersion)
-		}
-		d := wire.Decoder{B: state[1:]}
-		hw, start = d.Varint(), d.Varint()
-		if version > 1 {
-			coveredFields(d.Fields(), &covered)
-		}
-		if version > 2 {
-			compact.Fields(d.Fields())
-		}
-		if version > 3 {
-			if shareGroups, err = delivery.DecodeSnapshot(&d, version > 4); err != nil {
-				return fmt.Errorf("%w: %w", errMachineState, err)
-			}
-		}
-		if d.Err != nil || start < 0 || hw < 0 {
-			return fmt.Errorf("%w: high watermark %d, log start %d", errMachineState, hw, start)
-		}
-		if table, err = decodeProducers(d.B, version); err != nil {
-			return err
-		}
+	s, err := decodeMachineState(state)
+	if err != nil {
+		return err
 	}
 	m.mu.Lock()
 	defer m.mu.Unlock()
-	m.producers, m.covered, m.compaction = table, covered, compact
-	m.p.delivery.Restore(shareGroups)
+	m.producers, m.covered, m.compaction = s.producers, s.covered, s.compaction
+	m.p.delivery.Restore(s.shareGroups)
 	m.forgetInFlight()
 	end := m.p.plog.NextOffset()
-	hw = min(hw, int64(end)) // a leader's state may be ahead of this log: see Reindex
+	hw := min(s.hw, int64(end)) // a leader's state may be ahead of this log: see Reindex
 	maps.DeleteFunc(m.covered, func(_ int64, first log.Offset) bool { return first >= end })
 	m.p.hw.Store(hw)
-	m.p.lso.Store(int64(m.coveredBelow(table.stableBelow(log.Offset(hw)))))
+	m.p.lso.Store(int64(m.coveredBelow(s.producers.stableBelow(log.Offset(hw)))))
 	m.p.catalog.Store(archived)
-	m.p.setLogStart(log.Offset(start))
+	m.p.setLogStart(log.Offset(s.start))
 	m.p.changes.Add(1)
 	return nil
 }

@@ -83,6 +83,9 @@ type Origin struct {
 	Judge   verdict.Judge
 	Time    int64 // of the markers that end transactions, in ms since 1970
 	Voters  []raft.NodeID
+	// The share group OldName is called NewName in the restored log. The group of a queue has the
+	// queue's name, so its state follows a topic that is restored under another name.
+	OldName, NewName string
 }
 
 // Finish applies the entries, ends the transactions that no coordinator will end, and makes the log
@@ -99,6 +102,9 @@ func (r *Rebuild) Finish(ctx context.Context, o *Origin) error {
 	}
 	applied := r.plog.LastIndex()
 	if err := r.endTransactions(m.producers, o); err != nil {
+		return err
+	}
+	if err := r.renameGroup(p.delivery, o); err != nil {
 		return err
 	}
 	if err := r.apply(ctx, m, applied+1, o.Index); err != nil {
@@ -171,4 +177,15 @@ func (r *Rebuild) endTransactions(t *producerTable, o *Origin) error {
 		}
 	}
 	return r.Append(markers)
+}
+
+// renameGroup appends the entries that rename a share group.
+func (r *Rebuild) renameGroup(groups *delivery.Engine, o *Origin) error {
+	var entries []batch.Batch
+	for _, payload := range groups.RenameEntries(o.OldName, o.NewName) {
+		b := batch.Internal(batch.KindShare, payload)
+		b.Stamp(0, r.plog.LastEpoch())
+		entries = append(entries, b)
+	}
+	return r.Append(entries)
 }
