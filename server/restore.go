@@ -56,7 +56,12 @@ func RestoreOn(ctx context.Context, p platform.Platform, c config.Config, q *bac
 	if err != nil {
 		return plan, "", err
 	}
-	return plan, node.Image.ClusterID, writeRestored(ctx, p, &c, node)
+	if err = writeRestored(ctx, p, &c, node); err == nil && q.Warn != nil {
+		for _, warning := range node.Warnings() {
+			q.Warn(warning)
+		}
+	}
+	return plan, node.Image.ClusterID, err
 }
 
 func writeRestored(ctx context.Context, p platform.Platform, c *config.Config, node *restore.Node) (err error) {

@@ -42,6 +42,8 @@ type Request struct {
 	Partial bool
 	// Progress counts the bytes that were read or copied. It may be nil.
 	Progress *atomic.Int64
+	// Warn is told what does not come back, or will not stay. It may be nil.
+	Warn func(string)
 }
 
 // Plan returns the plan for the request. It has the coordinator shards in any case.

@@ -33,7 +33,8 @@ type Node struct {
 	plan     *backup.Plan
 	settings *config.Config
 	resolver *cluster.Resolver
-	archive  uint32 // identifies the new cluster's archive
+	archive  uint32      // identifies the new cluster's archive
+	logs     *partitions // set by WriteLogs
 }
 
 // NewNode plans the restore of the node with these settings. It writes nothing.
@@ -62,8 +63,10 @@ func (n *Node) identify(ctx context.Context) error {
 	digest, err := n.plan.Digest(ctx)
 	sum := sha256.New()
 	fmt.Fprintln(sum, digest, n.plan.Point, n.Nodes, n.place.Archive != nil)
-	for _, t := range n.Image.SortedTopics() {
-		fmt.Fprintln(sum, t.ID, n.place.Archive != nil && n.resolver.TopicConfig(n.Image, t).Tiered)
+	tiered := wereTiered(n.plan)
+	for _, g := range n.plan.Groups { // the settings count only where they decide about a segment
+		config := n.resolver.TopicConfig(n.Image, n.Image.Topics[g.ID.Topic])
+		fmt.Fprintln(sum, g.ID, n.place.Archive != nil && len(g.Catalog.Segments) > 0 && isTiered(&config, tiered[g.ID.Topic]))
 	}
 	id := sum.Sum(nil)
 	id[0] &= 0x7f // the id's text must not begin with a dash
@@ -112,6 +115,7 @@ func (n *Node) claimArchive(ctx context.Context) error {
 func (n *Node) WriteLogs(ctx context.Context) error {
 	logs := newPartitions(n.place, n.plan, path.Join(n.settings.DataDir, partition.LogsDir))
 	defer logs.close()
+	n.logs = logs
 	shards, err := n.begin(logs)
 	if err != nil {
 		return err

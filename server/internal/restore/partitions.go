@@ -6,15 +6,16 @@ import (
 	"fmt"
 	"path"
 	"sync/atomic"
+	"time"
 
 	"golang.org/x/sync/errgroup"
 
 	"balsa/internal/archive/backup"
 	"balsa/internal/archive/catalog"
-	"balsa/internal/archive/object"
 	"balsa/internal/archive/store"
 	"balsa/internal/archive/verdict"
 	"balsa/log"
+	"balsa/log/batch"
 	"balsa/log/vfs"
 	"balsa/raft"
 	"balsa/server/cluster"
@@ -48,6 +49,8 @@ type partitions struct {
 	options log.Options
 	all     []*rebuilt
 	byGroup map[*backup.Group]*rebuilt
+	tiered  map[cluster.TopicID]bool // see wereTiered
+	rename  string                   // the new name of the only topic; empty: all keep their names
 }
 
 // rebuilt is one of them.
@@ -57,26 +60,49 @@ type rebuilt struct {
 	id     raft.GroupID
 	voters []raft.NodeID
 	tiered bool // its segments stay in an archive
+	// outline gets the same entries as the log.
+	outline *partition.Outline
+	expiry  int64 // records before this time are beyond the retention, in ms since 1970
+}
+
+// Begin implements backup.Sink.
+func (r *rebuilt) Begin(first log.Index, base log.Offset, epoch log.Epoch) error {
+	return errors.Join(r.outline.Begin(first, base, epoch), r.Rebuild.Begin(first, base, epoch))
+}
+
+// Append implements backup.Sink.
+func (r *rebuilt) Append(batches []batch.Batch) error {
+	return errors.Join(r.outline.Append(batches), r.Rebuild.Append(batches))
+}
+
+// Truncate implements backup.Sink.
+func (r *rebuilt) Truncate(from log.Index) error {
+	return errors.Join(r.outline.Truncate(from), r.Rebuild.Truncate(from))
 }
 
 func newPartitions(at Place, plan *backup.Plan, dir string) *partitions {
 	return &partitions{
-		Place: at, plan: plan, dir: dir, byGroup: map[*backup.Group]*rebuilt{},
+		Place: at, plan: plan, dir: dir, byGroup: map[*backup.Group]*rebuilt{}, tiered: wereTiered(plan),
 		options: log.Options{FS: at.FS, Files: log.NewOpenFiles(openFiles)},
 	}
 }
 
 // add creates the log of a partition. One of which the backup has nothing gets none, and begins
 // empty.
-func (p *partitions) add(from *backup.Group, id raft.GroupID, voters []raft.NodeID, config cluster.TopicConfig) error {
+func (p *partitions) add(from *backup.Group, id raft.GroupID, voters []raft.NodeID, config cluster.TopicConfig) (err error) {
 	if from.Snapshot == nil {
 		return nil
 	}
-	l, err := partition.NewRebuild(path.Join(p.dir, id.String()), p.options, config)
-	if err != nil {
+	r := &rebuilt{from: from, id: id, voters: voters, tiered: p.Archive != nil && isTiered(&config, p.tiered[from.Topic.ID])}
+	if config.CleanupDelete && config.RetentionMs >= 0 {
+		r.expiry = time.Now().UnixMilli() - config.RetentionMs
+	}
+	if r.outline, err = partition.NewOutline(from.State, from.Snapshot.Index, r.expiry); err != nil {
 		return err
 	}
-	r := &rebuilt{Rebuild: l, from: from, id: id, voters: voters, tiered: config.Tiered && p.Archive != nil}
+	if r.Rebuild, err = partition.NewRebuild(path.Join(p.dir, id.String()), p.options, config); err != nil {
+		return err
+	}
 	p.all, p.byGroup[from] = append(p.all, r), r
 	return nil
 }
@@ -88,6 +114,12 @@ func (p *partitions) replay(ctx context.Context, others func(*backup.Group) back
 		groups = append(groups, r.from)
 	}
 	if err := p.plan.CheckSegments(ctx, groups); err != nil {
+		return err
+	}
+	if err := p.checkLosses(); err != nil {
+		return err
+	}
+	if err := p.checkTiered(ctx); err != nil {
 		return err
 	}
 	if err := p.checkLosses(); err != nil {
@@ -120,6 +152,9 @@ func (p *partitions) finish(ctx context.Context, judge func(raft.GroupID) verdic
 		origin := partition.Origin{
 			State: r.from.State, Index: r.from.Snapshot.Index, Catalog: new(catalog.Catalog), Judge: judge(r.id), Time: p.plan.Point, Voters: r.voters,
 		}
+		if p.rename != "" {
+			origin.OldName, origin.NewName = r.from.Topic.Name, p.rename
+		}
 		if r.tiered {
 			origin.Catalog = r.from.Catalog
 		}
@@ -134,23 +169,6 @@ func (p *partitions) finish(ctx context.Context, judge func(raft.GroupID) verdic
 		})
 	}
 	return work.Wait()
-}
-
-// copy copies a segment, unless another replica or an earlier attempt has.
-func (p *partitions) copy(ctx context.Context, r *rebuilt, s *catalog.Segment) error {
-	to := object.Stored{Store: p.Archive, Folder: catalog.FolderOf(r.id.Topic, r.id.Partition), Segment: s}
-	defer p.Progress.Add(s.Bytes)
-	return backup.Retry(ctx, func() error {
-		_, err := to.Table(ctx)
-		if !store.IsLoss(err) {
-			return err
-		}
-		if err := store.Copy(ctx, p.Source, p.plan.Stored(r.from, s).Path(), p.Archive, to.Path()); err != nil {
-			return err
-		}
-		_, err = to.Table(ctx)
-		return err
-	})
 }
 
 // close closes the logs that finish has not.

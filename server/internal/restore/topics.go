@@ -5,6 +5,7 @@ import (
 	"errors"
 	"fmt"
 	"log/slog"
+	"maps"
 	"path"
 	"slices"
 	"sync"
@@ -40,20 +41,36 @@ type Topics struct {
 	TopicsConfig
 	wake chan struct{}
 
-	mu    sync.Mutex               // guards ready
-	ready map[cluster.TopicID]bool // the topics that were asked for; true when their logs are in Dir
+	mu   sync.Mutex              // guards jobs
+	jobs map[cluster.TopicID]job // the topics that were asked for
 }
+
+// job is the restore of one topic.
+type job struct {
+	name  string
+	ready bool  // the logs are in Dir
+	final error // a failure that another attempt would repeat
+}
+
+// isFinal reports whether the backup lacks something that a restore needs.
+func isFinal(err error) bool {
+	return errors.Is(err, backup.ErrIncomplete) || errors.Is(err, backup.ErrNoBackup) || errors.Is(err, errNoTopic)
+}
+
+var errNoTopic = errors.New("the backup of this cluster has no such topic")
 
 // NewTopics returns Topics. After a restart the work begins anew.
 func NewTopics(c TopicsConfig) (*Topics, error) {
-	return &Topics{TopicsConfig: c, wake: make(chan struct{}, 1), ready: map[cluster.TopicID]bool{}}, c.FS.RemoveAll(c.Dir)
+	return &Topics{TopicsConfig: c, wake: make(chan struct{}, 1), jobs: map[cluster.TopicID]job{}}, c.FS.RemoveAll(c.Dir)
 }
 
 // Take implements partition.ManagerConfig.Restore.
 func (t *Topics) Take(topic *cluster.Topic, number int32, dir string) error {
 	t.mu.Lock()
-	ready, known := t.ready[topic.ID]
-	t.ready[topic.ID] = ready
+	j, known := t.jobs[topic.ID]
+	if !known {
+		t.jobs[topic.ID] = job{name: topic.Name}
+	}
 	t.mu.Unlock()
 	if !known {
 		select {
@@ -61,7 +78,7 @@ func (t *Topics) Take(topic *cluster.Topic, number int32, dir string) error {
 		default:
 		}
 	}
-	if !ready {
+	if !j.ready {
 		return partition.ErrRestoring
 	}
 	from := path.Join(t.topicDir(topic.ID), raft.GroupID{Topic: topic.ID, Partition: number}.String())
@@ -81,14 +98,21 @@ func (t *Topics) topicDir(id cluster.TopicID) string {
 // retryPause is the time between two attempts, and between two looks for deleted topics.
 const retryPause = 10 * time.Second
 
-// Run works until ctx ends.
+// Run works until ctx ends. It repeats a failed restore, unless the backup lacks something. That
+// failure stays on the health board until the topic is deleted or the node restarts.
 func (t *Topics) Run(ctx context.Context) {
 	for ctx.Err() == nil {
 		for _, topic := range t.due() {
 			err := t.restore(ctx, topic)
+			j := job{name: topic.Name, ready: err == nil}
+			if isFinal(err) {
+				err = fmt.Errorf("%w; the node has given up: delete the topic, and restore it again", err)
+				j.final = err
+				_ = t.FS.RemoveAll(t.topicDir(topic.ID)) // or else at the next start
+			}
 			t.Health.Report(health.Restore, topic.Name, err)
 			t.mu.Lock()
-			t.ready[topic.ID] = err == nil
+			t.jobs[topic.ID] = j
 			t.mu.Unlock()
 		}
 		select {
@@ -99,22 +123,23 @@ func (t *Topics) Run(ctx context.Context) {
 	}
 }
 
-// due returns the topics to restore, and forgets deleted ones.
+// due returns the topics to restore. It forgets deleted ones with their failures, and renews the
+// reports of final failures.
 func (t *Topics) due() (due []*cluster.Topic) {
-	var deleted []cluster.TopicID
 	t.mu.Lock()
-	image := t.Image()
-	for id, ready := range t.ready {
-		if topic := image.Topics[id]; topic == nil {
-			deleted = append(deleted, id)
-			delete(t.ready, id)
-		} else if !ready {
+	image, jobs := t.Image(), maps.Clone(t.jobs)
+	maps.DeleteFunc(t.jobs, func(id cluster.TopicID, _ job) bool { return image.Topics[id] == nil })
+	t.mu.Unlock()
+	for id, j := range jobs {
+		switch topic := image.Topics[id]; {
+		case topic == nil:
+			t.Health.Report(health.Restore, j.name, nil)
+			_ = t.FS.RemoveAll(t.topicDir(id)) // or else at the next start
+		case j.final != nil:
+			t.Health.Report(health.Restore, j.name, j.final)
+		case !j.ready:
 			due = append(due, topic)
 		}
-	}
-	t.mu.Unlock()
-	for _, id := range deleted {
-		_ = t.FS.RemoveAll(t.topicDir(id)) // or else at the next start
 	}
 	return due
 }
@@ -141,6 +166,7 @@ func (t *Topics) restore(ctx context.Context, topic *cluster.Topic) error {
 	at := Place{FS: t.FS, Source: t.Archive, Archive: t.Archive, Partial: order.Partial, Progress: new(atomic.Int64)}
 	logs := newPartitions(at, plan, t.topicDir(topic.ID))
 	defer logs.close()
+	logs.rename = topic.Name
 	if err := errors.Join(t.FS.RemoveAll(logs.dir), t.add(logs, topic)); err != nil {
 		return err
 	}
@@ -162,7 +188,7 @@ func (t *Topics) plan(ctx context.Context, order cluster.RestoreOrder) (*backup.
 	}
 	plan, err := reader.Plan(ctx, order.Point, func(old *cluster.Topic) bool { return old.ID == order.Topic && !old.Internal() })
 	if err == nil && len(plan.Groups) == 0 {
-		err = fmt.Errorf("the backup of this cluster has no topic %s at %s: delete the new topic", order.Topic, backup.FormatTime(order.Point))
+		err = fmt.Errorf("%w: id %s at %s", errNoTopic, order.Topic, backup.FormatTime(order.Point))
 	}
 	return plan, err
 }

@@ -1,0 +1,109 @@
+package restore
+
+import (
+	"context"
+	"fmt"
+	"math"
+	"slices"
+
+	"golang.org/x/sync/errgroup"
+
+	"balsa/internal/archive/backup"
+	"balsa/internal/archive/catalog"
+	"balsa/internal/archive/object"
+	"balsa/internal/archive/store"
+	"balsa/server/cluster"
+)
+
+// wereTiered returns the topics that the old cluster tiered. It may have done so by its setting
+// archive-after, which the backup lacks. The sizes of the segments tell: only a tiered topic uploads
+// the rest of a sealed file, and all others wait until they can fill an object.
+func wereTiered(plan *backup.Plan) map[cluster.TopicID]bool {
+	isRest := func(s catalog.Segment) bool { return s.Bytes < object.MaxBytes-object.ChunkBytes }
+	tiered := map[cluster.TopicID]bool{}
+	for _, g := range plan.Groups {
+		if slices.ContainsFunc(g.Catalog.Segments, isRest) {
+			tiered[g.Topic.ID] = true
+		}
+	}
+	return tiered
+}
+
+// isTiered reports whether the segments of a restored topic belong in an archive: it is tiered by
+// its present config, or it was tiered and its config does not rule that out.
+func isTiered(c *cluster.TopicConfig, was bool) bool {
+	return c.Tiered || was && !c.CleanupCompact && !c.CleanupAck && !c.DeleteArchived
+}
+
+// checkTiered reads the segments that finish will copy, because a copy within a store checks no byte.
+// A partition begins behind its last damaged segment, on every replica.
+func (p *partitions) checkTiered(ctx context.Context) error {
+	lost := make([][]error, len(p.all))
+	work, working := errgroup.WithContext(ctx)
+	work.SetLimit(concurrency)
+	for i, r := range p.all {
+		if !r.tiered {
+			continue
+		}
+		lost[i] = make([]error, len(r.from.Catalog.Segments))
+		for k := range lost[i] {
+			work.Go(func() error {
+				err := p.check(working, r, &r.from.Catalog.Segments[k])
+				if store.IsLoss(err) {
+					lost[i][k], err = err, nil
+				}
+				return err
+			})
+		}
+	}
+	if err := work.Wait(); err != nil {
+		return err
+	}
+	for i, r := range p.all {
+		all := r.from.Catalog
+		for k, err := range lost[i] {
+			if next := all.Segments[k].Next; err != nil {
+				p.plan.Losses = append(p.plan.Losses, fmt.Errorf("%s cannot be restored before offset %d: %w", r.from.Name(), next, err))
+				r.from.Catalog = all.Part(next, math.MaxInt64)
+			}
+		}
+	}
+	return nil
+}
+
+// check reads a segment, unless another replica or an earlier attempt has checked and copied it.
+func (p *partitions) check(ctx context.Context, r *rebuilt, s *catalog.Segment) error {
+	if _, err := p.copyOf(r, s).Table(ctx); err == nil {
+		return nil
+	}
+	from := p.plan.Stored(r.from, s)
+	table, err := from.Table(ctx)
+	if err != nil {
+		return err
+	}
+	return from.Read(ctx, table.Chunks, nil, func(c *object.Chunk, _ object.Entries) error {
+		p.Progress.Add(int64(c.Bytes))
+		return nil
+	})
+}
+
+func (p *partitions) copyOf(r *rebuilt, s *catalog.Segment) object.Stored {
+	return object.Stored{Store: p.Archive, Folder: catalog.FolderOf(r.id.Topic, r.id.Partition), Segment: s}
+}
+
+// copy copies a segment, unless another replica or an earlier attempt has.
+func (p *partitions) copy(ctx context.Context, r *rebuilt, s *catalog.Segment) error {
+	to := p.copyOf(r, s)
+	defer p.Progress.Add(s.Bytes)
+	return backup.Retry(ctx, func() error {
+		_, err := to.Table(ctx)
+		if !store.IsLoss(err) {
+			return err
+		}
+		if err := store.Copy(ctx, p.Source, p.plan.Stored(r.from, s).Path(), p.Archive, to.Path()); err != nil {
+			return err
+		}
+		_, err = to.Table(ctx)
+		return err
+	})
+}

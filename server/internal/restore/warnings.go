@@ -1,0 +1,130 @@
+package restore
+
+import (
+	"fmt"
+	"maps"
+	"slices"
+	"strings"
+	"time"
+
+	"balsa/internal/deadletter"
+	"balsa/internal/human"
+	"balsa/raft"
+	"balsa/server/cluster"
+)
+
+// Warnings returns, after WriteLogs, the differences between the new cluster and the old one that an
+// operator must know.
+func (n *Node) Warnings() []string {
+	return slices.Concat(n.tieringWarnings(), n.retentionWarnings(), n.replicaWarnings(), leftOutWarnings(n.plan.Image, n.Image))
+}
+
+// maxNamed bounds the names in one warning.
+const maxNamed = 5
+
+// named returns a text such as "topics a, b".
+func named(noun string, set map[string]bool) string {
+	names := slices.Sorted(maps.Keys(set))
+	if len(names) > 1 {
+		noun += "s"
+	}
+	if len(names) > maxNamed {
+		return fmt.Sprintf("%s %s and %d more", noun, strings.Join(names[:maxNamed], ", "), len(names)-maxNamed)
+	}
+	return noun + " " + strings.Join(names, ", ")
+}
+
+func (n *Node) config(id cluster.TopicID) cluster.TopicConfig {
+	return n.resolver.TopicConfig(n.Image, n.Image.Topics[id])
+}
+
+func (n *Node) tieringWarnings() (warnings []string) {
+	onDisk, bySetting := map[string]bool{}, map[string]bool{}
+	var bytes int64
+	for _, r := range n.logs.all {
+		config, name := n.config(r.id.Topic), r.from.Topic.Name
+		switch {
+		case len(r.from.Catalog.Segments) == 0:
+		case r.tiered && !config.Tiered:
+			bySetting[name] = true
+		case !r.tiered && isTiered(&config, n.logs.tiered[r.id.Topic]):
+			onDisk[name], bytes = true, bytes+r.from.Catalog.Bytes
+		}
+	}
+	if len(onDisk) > 0 {
+		warnings = append(warnings, fmt.Sprintf("the new cluster has no archive, so %s of tiered records of %s went to the disk. "+
+			"With --archive they stay in an archive", human.Bytes(bytes), named("topic", onDisk)))
+	}
+	if len(bySetting) > 0 {
+		warnings = append(warnings, fmt.Sprintf("the tiered records of %s are in the new archive. "+
+			"Further records move there only if the servers have the setting archive-after", named("topic", bySetting)))
+	}
+	return warnings
+}
+
+func (n *Node) retentionWarnings() (warnings []string) {
+	expired := map[*cluster.Topic]int64{}
+	for _, r := range n.logs.all {
+		end := max(r.outline.Expired(), r.from.Catalog.RetentionPoint(r.expiry, -1))
+		if start := r.outline.Start(); r.expiry > 0 && end > start {
+			expired[r.from.Topic] += int64(end - start)
+		}
+	}
+	for _, t := range slices.SortedFunc(maps.Keys(expired), func(a, b *cluster.Topic) int { return strings.Compare(a.Name, b.Name) }) {
+		retention := human.Words(time.Duration(n.config(t.ID).RetentionMs) * time.Millisecond)
+		warnings = append(warnings, fmt.Sprintf("%s of topic %s on this node will not stay: its retention is %s. To keep them, "+
+			"start the servers with a long --log-retention-check, and raise retention.ms with `balsa topic alter`",
+			human.Plural(expired[t], "record"), t.Name, retention))
+	}
+	return warnings
+}
+
+// replicaWarnings names the topics that a larger cluster leaves with the replicas of the smaller one.
+func (n *Node) replicaWarnings() []string {
+	want, few := min(len(n.Nodes), cluster.CoordinatorReplicas), map[string]bool{}
+	for _, t := range n.Image.Topics {
+		if !t.Internal() && slices.ContainsFunc(t.Partitions, func(p cluster.Partition) bool { return len(p.Replicas) < want }) {
+			few[t.Name] = true
+		}
+	}
+	if len(few) == 0 || len(n.Nodes) <= len(n.plan.Image.Brokers) {
+		return nil
+	}
+	return []string{fmt.Sprintf("the partitions of %s have fewer replicas than the new cluster has nodes. "+
+		"When it runs, add replicas with `balsa topic reassign NAME --replicas %d`", named("topic", few), want)}
+}
+
+// leftOutWarnings names the parts of the old metadata that the new metadata lacks, or refers to in
+// vain.
+func leftOutWarnings(old, restored *cluster.Image) (warnings []string) {
+	leftOut := func(topic string) bool { return old.TopicsByName[topic] != nil && restored.TopicsByName[topic] == nil }
+	letters, sources := map[string]bool{}, map[string]bool{}
+	for group, configs := range restored.GroupConfigs {
+		if leftOut(group) {
+			continue
+		}
+		for name, value := range configs {
+			if name == cluster.ConfigDeadLetterTopic && leftOut(value) && !leftOut(strings.TrimSuffix(value, deadletter.TopicSuffix)) {
+				letters[value] = true
+			}
+			if topic, ok := strings.CutPrefix(name, cluster.ShareFilterPrefix); ok && leftOut(topic) && restored.TopicsByName[group] != nil {
+				sources[topic] = true
+			}
+		}
+	}
+	if len(letters) > 0 {
+		warnings = append(warnings, fmt.Sprintf("--topics leaves out the %s, with the dead letters", named("dead-letter queue", letters)))
+	}
+	if len(sources) > 0 {
+		warnings = append(warnings, fmt.Sprintf("--topics leaves out %s, to which restored queues subscribe", named("topic", sources)))
+	}
+	if len(restored.Topics) < len(old.Topics) {
+		warnings = append(warnings, "the offsets of groups in the other topics, and the schedules of other queues, do not come back")
+	}
+	for node, configs := range old.BrokerConfigs {
+		if node != raft.NoNode && len(configs) > 0 {
+			return append(warnings, "the dynamic configs of single brokers do not come back: set them again with kafka-configs.sh")
+		}
+	}
+	return warnings
+}
