@@ -29,8 +29,11 @@ type RestoreCmd struct {
 	Peers   string `group:"A node of a new cluster" placeholder:"ID@HOST:PORT,..." help:"All nodes of the new cluster; none: a single node."`
 	Archive string `group:"A node of a new cluster" placeholder:"PLACE" help:"The new cluster's own archive; none: all records go to the disk."`
 
-	Running            bool   `group:"A running cluster" help:"Bring --topics back into the running cluster whose backup this is."`
-	Rename             string `group:"A running cluster" placeholder:"NAME" help:"Give the restored topic another name."`
+	ArchiveAfter string `group:"A node of a new cluster" placeholder:"DURATION" help:"The server's setting of that name. Topics that were tiered stay so without it."`
+
+	Running            bool     `group:"A running cluster" help:"Bring --topics back into the running cluster whose backup this is."`
+	Rename             string   `group:"A running cluster" placeholder:"NAME" help:"Give the restored topic another name."`
+	TopicConfig        []string `group:"A running cluster" sep:"none" placeholder:"NAME=VALUE" help:"Give the restored topics another config, such as retention.ms=30d; may be repeated."`
 	connect.Connection `group:"A running cluster"`
 }
 
@@ -41,7 +44,8 @@ func (c *RestoreCmd) Help() string {
 A lost cluster: run this on each node with the settings of its server, then start the servers.
   balsa restore --from s3://bucket/old --archive s3://bucket/new --data-dir data
 
-A deleted topic:
+A deleted topic or queue: the nodes read their own archive. This command checks the backup first, so it
+needs the store's credentials and the key too.
   balsa restore --from s3://bucket/prefix --topics orders --running`
 }
 
@@ -50,7 +54,9 @@ func (c *RestoreCmd) Run(ctx context.Context, std *stdio.Streams) error {
 	if err := c.checkFlags(); err != nil {
 		return err
 	}
-	source, settings, err := c.open(map[string]string{"data-dir": c.DataDir, "node-id": c.NodeID, "peers": c.Peers, "archive": c.Archive})
+	source, settings, err := c.open(map[string]string{
+		"data-dir": c.DataDir, "node-id": c.NodeID, "peers": c.Peers, "archive": c.Archive, "archive-after": c.ArchiveAfter,
+	})
 	if err != nil {
 		return err
 	}
@@ -61,6 +67,8 @@ func (c *RestoreCmd) Run(ctx context.Context, std *stdio.Streams) error {
 	if c.Running {
 		return explain(c.restoreTopics(ctx, std, request))
 	}
+	var warnings []string
+	request.Warn = func(warning string) { warnings = append(warnings, warning) }
 	stop := stdio.ShowProgress(ctx, std.Err, func() string { return "read " + human.Bytes(request.Progress.Load()) })
 	plan, id, err := server.RestoreOn(ctx, platform.OS(), settings, request)
 	if stop(); plan != nil {
@@ -70,6 +78,12 @@ func (c *RestoreCmd) Run(ctx context.Context, std *stdio.Streams) error {
 		return explainNode(err, source.Location)
 	}
 	warnOfLate(ctx, std, plan)
+	for _, warning := range warnings {
+		stdio.Warnf(std, "%s", warning)
+	}
+	if err := warnOfNamesakes(ctx, std, request, plan); err != nil {
+		stdio.Warnf(std, "cannot tell whether other topics had these names: %v", err)
+	}
 	point := backup.FormatTime(plan.Point)
 	fmt.Fprintf(std.Out, "restored node %d of cluster %s into %s: %s, as of %s\n", settings.NodeID, id, settings.DataDir, contents(plan), point)
 	if len(settings.Peers) > 1 {
@@ -82,8 +96,10 @@ func (c *RestoreCmd) checkFlags() error {
 	switch {
 	case c.Running && len(c.Topics) == 0:
 		return exit.Usagef("`balsa backup list` shows the topics", "--running needs --topics")
-	case c.Running && c.DataDir+c.NodeID+c.Peers+c.Archive != "":
-		return exit.Usagef("leave them out, or leave --running out", "--data-dir, --node-id, --peers and --archive describe a new cluster")
+	case c.Running && c.DataDir+c.NodeID+c.Peers+c.Archive+c.ArchiveAfter != "":
+		return exit.Usagef("leave them out, or leave --running out", "--data-dir, --node-id, --peers, --archive and --archive-after describe a new cluster")
+	case len(c.TopicConfig) > 0 && !c.Running:
+		return exit.Usagef("", "--topic-config needs --running")
 	case c.Rename != "" && (!c.Running || len(c.Topics) != 1):
 		return exit.Usagef("", "--rename needs --running and one topic")
 	}

@@ -5,6 +5,7 @@ import (
 	"context"
 	"errors"
 	"fmt"
+	"slices"
 	"time"
 
 	"github.com/twmb/franz-go/pkg/kerr"
@@ -13,17 +14,49 @@ import (
 	"balsa/cmd/balsa/internal/exit"
 	"balsa/cmd/balsa/internal/stdio"
 	"balsa/internal/archive/backup"
+	"balsa/internal/deadletter"
+	"balsa/internal/denial"
 	"balsa/internal/human"
 	"balsa/internal/operator"
-	"balsa/internal/timers"
+	"balsa/protocol/queue"
 	"balsa/server/cluster"
 )
+
+// topicRestore is one call of `balsa restore --running`.
+type topicRestore struct {
+	*RestoreCmd
+	std      *stdio.Streams
+	request  *backup.Request
+	operated *operator.Cluster
+	queues   *queue.Queues
+	brokers  []int32 // that are alive
+
+	reader *backup.Reader
+	latest *cluster.Image // the newest metadata in the backup
+	topics []*wanted      // in the order of their creation
+}
 
 // wanted is a topic to bring back.
 type wanted struct {
 	name  string // of the new topic
-	old   *cluster.Topic
 	point int64
+	// ending says that point is just before the topic's deletion.
+	ending  bool
+	image   *cluster.Image // at the point
+	old     *cluster.Topic
+	configs map[string]string // of the new topic
+
+	// Set by check.
+	contents  *topicContents
+	groups    []*restoredGroup
+	schedules map[string]string // by name
+	warnings  []string
+
+	ordered time.Time
+}
+
+func (w *wanted) warnf(format string, args ...any) {
+	w.warnings = append(w.warnings, fmt.Sprintf(format, args...))
 }
 
 // restoreTopics checks all topics, has the cluster restore them, and waits for that.
@@ -37,101 +70,222 @@ func (c *RestoreCmd) restoreTopics(ctx context.Context, std *stdio.Streams, q *b
 	if err != nil {
 		return err
 	}
-	reader, err := backup.Open(ctx, q.Source)
-	if err != nil {
+	r := &topicRestore{RestoreCmd: c, std: std, request: q, operated: c.Operator(client), queues: queue.New(client)}
+	for _, b := range running.Brokers {
+		r.brokers = append(r.brokers, b.NodeID)
+	}
+	if err := r.find(ctx, running.ClusterID); err != nil {
 		return err
 	}
-	var topics []wanted
-	for _, name := range q.Topics {
-		w := wanted{name: cmp.Or(c.Rename, name)}
-		if w.old, w.point, err = reader.LastOf(ctx, name, q.At); err != nil {
-			return err
-		}
-		if err := c.checkTopic(ctx, std, reader, w, running.ClusterID); err != nil {
-			return err
-		}
-		topics = append(topics, w)
+	if err := r.checkAll(ctx); err != nil {
+		return err
 	}
-	operated := c.Operator(client)
-	for _, w := range topics {
-		if err := c.order(ctx, operated, w, len(running.Brokers)); err != nil {
-			return err
-		}
-	}
-	for _, w := range topics {
-		if err := c.await(ctx, std, operated, w); err != nil {
-			return err
-		}
-		fmt.Fprintf(std.Out, "restored topic %s: %s, as of %s\n", w.name, human.Plural(int64(len(w.old.Partitions)), "partition"), backup.FormatTime(w.point))
-	}
-	return nil
+	return r.carryOut(ctx)
 }
 
-// checkTopic makes sure that the nodes will find the topic in their own archive.
-func (c *RestoreCmd) checkTopic(ctx context.Context, std *stdio.Streams, reader *backup.Reader, w wanted, clusterID *string) error {
-	plan, err := reader.Plan(ctx, w.point, func(t *cluster.Topic) bool { return t.ID == w.old.ID })
+// find chooses the topics and their points.
+func (r *topicRestore) find(ctx context.Context, clusterID *string) (err error) {
+	if r.reader, err = backup.Open(ctx, r.request.Source); err != nil {
+		return err
+	}
+	from, to, err := r.reader.Span(ctx)
 	if err != nil {
 		return err
 	}
-	if clusterID == nil || *clusterID != plan.Image.ClusterID {
+	latest, err := r.reader.Version(ctx, to)
+	if err != nil {
+		return err
+	}
+	if r.latest = latest.Image; clusterID == nil || *clusterID != r.latest.ClusterID {
 		return exit.Failf("restore a new cluster from it without --running, and copy the topic with `balsa topic export` and `import`",
-			"this is the backup of cluster %s, not of the cluster that answers", plan.Image.ClusterID)
+			"this is the backup of cluster %s, not of the cluster that answers", r.latest.ClusterID)
 	}
-	if err := plan.CheckSegments(ctx, plan.Groups); err != nil {
+	found, err := r.reader.Candidates(ctx, r.Topics, min(from, r.request.At), to)
+	if err != nil {
 		return err
 	}
-	if printLosses(std.Err, plan.Losses); !c.Partial && plan.Incomplete() != nil {
-		return exit.Failf(partialHint, "%w", plan.Incomplete())
+	for _, name := range r.Topics {
+		if r.restores(name) != nil {
+			continue
+		}
+		c, err := r.choose(ctx, name, found[name])
+		if err != nil {
+			return err
+		}
+		// The point is not rounded down to an object: that would hide the loss of the last rounds.
+		w := &wanted{name: cmp.Or(r.Rename, name), point: min(r.request.At, c.Last), ending: !c.exists && r.request.At >= c.Last}
+		version, err := r.reader.Version(ctx, w.point)
+		if err != nil {
+			return err
+		}
+		w.image, w.old = version.Image, version.Image.Topics[c.Topic.ID]
+		if w.configs, err = r.withTopicConfigs(w.old.OwnConfigs()); err != nil {
+			return err
+		}
+		r.topics = append(r.topics, w)
 	}
 	return nil
 }
 
-// order creates the topic with the configs that it had, and with the order to fill it.
-func (c *RestoreCmd) order(ctx context.Context, operated *operator.Cluster, w wanted, brokers int) error {
-	order := cluster.RestoreOrder{Topic: w.old.ID, Point: w.point, Partitions: int32(len(w.old.Partitions)), Partial: c.Partial}
-	spec := operator.TopicSpec{
-		Partitions: order.Partitions, Replicas: int16(min(len(w.old.Partitions[0].Target()), brokers)),
-		Configs: map[string]*string{cluster.ConfigRestore: new(order.String())},
+// restores returns the wanted topic that had a name, or nil.
+func (r *topicRestore) restores(name string) *wanted {
+	if i := slices.IndexFunc(r.topics, func(w *wanted) bool { return w.old.Name == name }); i >= 0 {
+		return r.topics[i]
 	}
-	for name, value := range w.old.OwnConfigs() {
-		spec.Configs[name] = &value
-	}
-	ctx, cancel := context.WithTimeout(ctx, c.Timeout)
+	return nil
+}
+
+// topicID returns the id of a topic of the running cluster; zero if there is none.
+func (r *topicRestore) topicID(ctx context.Context, name string) (cluster.TopicID, error) {
+	ctx, cancel := context.WithTimeout(ctx, r.Timeout)
 	defer cancel()
-	_, err := operated.CreateTopic(ctx, spec, w.name)
-	switch {
-	case errors.Is(err, kerr.TopicAlreadyExists):
-		return exit.Failf("a restore overwrites nothing: delete that topic, or restore beside it with --rename", "topic %s exists", w.name)
-	case errors.Is(err, kerr.TopicAuthorizationFailed):
-		return exit.Failf("a restore needs the rights Create on the topic and Alter on the cluster", "restore topic %s: %w", w.name, err)
+	topic, err := r.operated.Topic(ctx, name)
+	if errors.Is(err, kerr.UnknownTopicOrPartition) || denial.Is(err) { // the creation reports a missing right
+		return cluster.TopicID{}, nil
+	}
+	return topic.ID, err
+}
+
+// checkAll makes sure that the nodes will succeed, before anything is created. It adds the dead-letter
+// queues that were deleted with the queues.
+func (r *topicRestore) checkAll(ctx context.Context) error {
+	for _, w := range r.topics { // the quick checks come first
+		if _, err := r.create(ctx, w, true); err != nil {
+			return err
+		}
+	}
+	if err := r.checkNodes(ctx); err != nil {
+		return err
+	}
+	for _, w := range slices.Clone(r.topics) {
+		if err := r.check(ctx, w); err != nil {
+			return err
+		}
+		if err := r.addDeadLetters(ctx, w); err != nil {
+			return err
+		}
+	}
+	for _, w := range r.topics {
+		if err := r.planGroups(ctx, w); err != nil {
+			return err
+		}
+	}
+	return nil
+}
+
+// addDeadLetters adds the queue's own dead-letter queue if that is gone, and warns of other
+// dead-letter topics that are gone.
+func (r *topicRestore) addDeadLetters(ctx context.Context, w *wanted) error {
+	seen := map[string]bool{"": true}
+	for _, group := range w.groupNames() {
+		name := w.image.GroupConfigs[group][cluster.ConfigDeadLetterTopic]
+		if seen[name] || r.restores(name) != nil {
+			continue
+		}
+		seen[name] = true
+		present, err := r.topicID(ctx, name)
+		if err != nil {
+			return err
+		}
+		if present != (cluster.TopicID{}) {
+			continue
+		}
+		if old := w.image.TopicsByName[name]; old != nil && name == w.old.Name+deadletter.TopicSuffix {
+			letters := &wanted{name: name, point: w.point, image: w.image, old: old, configs: old.OwnConfigs()}
+			if _, err := r.create(ctx, letters, true); err == nil {
+				r.topics = slices.Insert(r.topics, 0, letters)
+				if err := r.check(ctx, letters); err != nil {
+					return err
+				}
+				continue
+			}
+		}
+		w.warnf("the dead-letter queue %s of %s is missing, and does not come back: restore it too, or create it", name, w.name)
+	}
+	return nil
+}
+
+// carryOut creates the topics, and waits for them. After a failure it still completes the topics that
+// it has created.
+func (r *topicRestore) carryOut(ctx context.Context) (failed error) {
+	for i, w := range r.topics {
+		if failed = r.order(ctx, w); failed != nil {
+			r.topics = r.topics[:i]
+			break
+		}
+	}
+	restored := false
+	for _, w := range r.topics {
+		err := r.await(ctx, w)
+		if err == nil {
+			restored = true
+			fmt.Fprintf(r.std.Out, "restored topic %s: %s, as of %s\n", w.name,
+				human.Plural(int64(len(w.old.Partitions)), "partition"), backup.FormatTime(w.point))
+			err = r.subscribeGroups(ctx, w)
+		} else {
+			w.warnOfUnsubscribed(w.groups, "the command has ended early")
+		}
+		r.printWarnings(w)
+		if failed == nil {
+			failed = err
+		} else if err != nil && ctx.Err() == nil {
+			stdio.Warnf(r.std, "%v", err)
+		}
+	}
+	if restored {
+		fmt.Fprintln(r.std.Err, "the offsets of consumer groups do not come back: set them with `balsa group reset-offsets`")
+	}
+	return failed
+}
+
+func (r *topicRestore) printWarnings(w *wanted) {
+	for _, warning := range w.warnings {
+		stdio.Warnf(r.std, "%s", warning)
+	}
+	w.warnings = nil
+}
+
+// order sets the rules of the groups, so that they hold for the first delivery. Then it creates the
+// topic, and the schedules.
+func (r *topicRestore) order(ctx context.Context, w *wanted) error {
+	r.printWarnings(w)
+	err := r.configureGroups(ctx, w)
+	if w.ordered = time.Now(); err == nil {
+		_, err = r.create(ctx, w, false)
+	}
+	if err == nil {
+		r.createSchedules(ctx, w)
+	} else if _, refused := errors.AsType[*kerr.Error](err); refused { // otherwise the topic may exist
+		r.resetGroups(ctx, w)
 	}
 	return err
 }
 
-const (
-	awaitInterval = 500 * time.Millisecond
-	// awaitQuietly is how long the command waits before it says where to look.
-	awaitQuietly = 20 * time.Second
-)
-
-// await waits until each partition has a leader and all its replicas.
-func (c *RestoreCmd) await(ctx context.Context, std *stdio.Streams, operated *operator.Cluster, w wanted) error {
-	for began, told := time.Now(), false; ; {
-		limited, cancel := context.WithTimeout(ctx, c.Timeout)
-		topic, err := operated.Topic(limited, w.name)
-		cancel()
-		if r := topic.Replication(); err == nil && r.Leaderless == 0 && r.UnderReplicated == 0 {
-			return nil
-		}
-		if errors.Is(err, kerr.UnknownTopicOrPartition) && time.Since(began) > c.Timeout {
-			return fmt.Errorf("topic %s was deleted during its restore", w.name)
-		}
-		if !told && time.Since(began) > awaitQuietly {
-			told = true
-			fmt.Fprintf(std.Err, "the nodes are restoring %s, and go on if this command ends; `balsa doctor` shows if they fail\n", w.name)
-		}
-		if !timers.Sleep(ctx, awaitInterval) {
-			return ctx.Err()
-		}
+// create creates the topic with its configs, and with the order to fill it.
+func (r *topicRestore) create(ctx context.Context, w *wanted, onlyCheck bool) (operator.CreatedTopic, error) {
+	order := cluster.RestoreOrder{Topic: w.old.ID, Point: w.point, Partitions: int32(len(w.old.Partitions)), Partial: r.Partial}
+	spec := operator.TopicSpec{
+		Partitions: order.Partitions, Replicas: int16(min(len(w.old.Partitions[0].Target()), len(r.brokers))),
+		Configs: map[string]*string{cluster.ConfigRestore: new(order.String())}, OnlyCheck: onlyCheck,
 	}
+	for name, value := range w.configs {
+		spec.Configs[name] = &value
+	}
+	ctx, cancel := context.WithTimeout(ctx, r.Timeout)
+	defer cancel()
+	created, err := r.operated.CreateTopic(ctx, spec, w.name)
+	switch {
+	case errors.Is(err, kerr.TopicAlreadyExists):
+		err = exit.Failf("a restore overwrites nothing: restore beside it with --rename, or delete that topic", "%w", existsError(w.name))
+	case errors.Is(err, kerr.TopicAuthorizationFailed):
+		err = exit.Failf("a restore needs the rights Create on the topic and Alter on the cluster", "restore topic %s: %w", w.name, err)
+	}
+	return created, err
 }
+
+// existsError is the name of a topic that exists already.
+type existsError string
+
+func (e existsError) Error() string { return "topic " + string(e) + " exists" }
+
+func (existsError) Unwrap() error { return kerr.TopicAlreadyExists }

@@ -1,0 +1,275 @@
+package main
+
+import (
+	"bytes"
+	"fmt"
+	"io/fs"
+	"os"
+	"path/filepath"
+	"regexp"
+	"slices"
+	"strings"
+	"testing"
+	"time"
+
+	"github.com/twmb/franz-go/pkg/kgo"
+
+	"balsa/broker"
+	"balsa/cmd/balsa/internal/exit"
+	"balsa/server/config"
+)
+
+// backedUp is a node with a backup in a folder.
+type backedUp struct {
+	*kafka
+	archive string
+}
+
+func newBackedUp(t *testing.T, opts ...broker.Option) *backedUp {
+	t.Helper()
+	t.Parallel()
+	b := &backedUp{archive: t.TempDir()}
+	settings := broker.Settings(func(c *config.Config) { c.ArchiveLocation, c.Backup = b.archive, true })
+	b.kafka = newBalsa(t, append([]broker.Option{settings, broker.Topic("ticks", 1)}, opts...)...)
+	return b
+}
+
+// do runs commands whose arguments have no spaces.
+func (b *backedUp) do(commands ...string) (stdout string) {
+	b.Helper()
+	for _, command := range commands {
+		stdout = b.must("", strings.Fields(command)...)
+	}
+	return stdout
+}
+
+type backupListing struct {
+	To     time.Time
+	Topics []struct{ Name, Deleted string }
+}
+
+// awaitBackup returns when the backup has all that happened before the call.
+func (b *backedUp) awaitBackup() (l backupListing) {
+	b.Helper()
+	for now, poll := time.Now(), time.Tick(500*time.Millisecond); !l.To.After(now); <-poll {
+		b.must("tick\n", "produce", "ticks")
+		if stdout, _, code := balsa(b.T, "", "backup", "list", "--from", b.archive, "-o", "json"); code == exit.OK {
+			decode(b.T, stdout, &l)
+		}
+	}
+	return l
+}
+
+// expect checks the result of a command, and returns all its output.
+func expect(t *testing.T, stdout, stderr string, code, wantCode exit.Code, want ...string) string {
+	t.Helper()
+	for _, text := range want {
+		if !strings.Contains(stdout+stderr, text) {
+			t.Errorf("the output lacks %q:\n%s%s", text, stdout, stderr)
+		}
+	}
+	if code != wantCode {
+		t.Fatalf("exit code %d, want %d:\n%s%s", code, wantCode, stdout, stderr)
+	}
+	return stdout + stderr
+}
+
+// restore runs `balsa restore --running`.
+func (b *backedUp) restore(flags string, wantCode exit.Code, want ...string) string {
+	b.Helper()
+	stdout, stderr, code := b.balsa("", append([]string{"restore", "--running", "--from", b.archive}, strings.Fields(flags)...)...)
+	return expect(b.T, stdout, stderr, code, wantCode, want...)
+}
+
+// offline runs a command that needs only the archive.
+func (b *backedUp) offline(args string, wantCode exit.Code, want ...string) string {
+	b.Helper()
+	stdout, stderr, code := balsa(b.T, "", append(strings.Fields(args), "--from", b.archive)...)
+	return expect(b.T, stdout, stderr, code, wantCode, want...)
+}
+
+func (b *backedUp) checkRecords(topic, want string) {
+	b.Helper()
+	if got := strings.Join(strings.Fields(b.do("consume --exit "+topic)), " "); got != want {
+		b.Errorf("%s has %q, want %q", topic, got, want)
+	}
+}
+
+// objects returns the files of an archive that contain a text.
+func objects(t *testing.T, archive, suffix, text string) (paths []string) {
+	t.Helper()
+	_ = filepath.WalkDir(archive, func(path string, _ fs.DirEntry, _ error) error {
+		if content, _ := os.ReadFile(path); strings.HasSuffix(path, suffix) && bytes.Contains(content, []byte(text)) {
+			paths = append(paths, path)
+		}
+		return nil
+	})
+	return paths
+}
+
+// copyArchive returns the node with a copy of its archive, in which it mends nothing.
+func (b *backedUp) copyArchive() *backedUp {
+	b.Helper()
+	for {
+		dir := b.TempDir()
+		if err := os.CopyFS(dir, os.DirFS(b.archive)); err == nil {
+			return &backedUp{b.kafka, dir}
+		} else if !os.IsNotExist(err) { // an upload has ended
+			b.Fatal(err)
+		}
+	}
+}
+
+func TestRestoreChoosesAmongNamesakes(t *testing.T) {
+	b := newBackedUp(t)
+	b.must("a\nb\n", "produce", "orders")
+	b.awaitBackup()
+	b.do("topic delete orders --yes")
+	b.must("late\n", "produce", "orders")
+	listed := b.awaitBackup().Topics
+	b.restore("--topics orders --rename one", exit.OK, "taking the one deleted", "takes the one that exists now, with 1 record")
+	b.checkRecords("one", "a b")
+	deleted := listed[slices.IndexFunc(listed, func(t struct{ Name, Deleted string }) bool { return t.Deleted != "" })].Deleted
+	b.restore("--topics orders --rename two --at "+deleted, exit.OK)
+	b.checkRecords("two", "a b")
+	b.offline("restore --topics orders --data-dir "+t.TempDir(), exit.OK, "Another one of that name was deleted")
+
+	b.do("topic delete orders --yes")
+	b.awaitBackup()
+	said := b.restore("--topics orders", exit.Failed, "with 2 records", "with 1 record", "nothing was restored")
+	b.restore("--topics orders --at "+regexp.MustCompile(`--at (\S+) .* 1 record`).FindStringSubmatch(said)[1], exit.OK)
+	b.checkRecords("orders", "late")
+}
+
+func TestRestoreNamesLosses(t *testing.T) {
+	b := newBackedUp(t)
+	b.do("topic create orders")
+	for _, value := range []string{"early", "middle", "late"} {
+		b.awaitBackup()
+		b.must(value+"\n", "produce", "orders", "-z", "none")
+	}
+	b.awaitBackup()
+	b.do("topic delete orders --yes")
+	b.awaitBackup()
+	whole := b.copyArchive()
+	for _, path := range objects(t, b.archive, "", "middle") {
+		if err := os.Remove(path); err != nil {
+			t.Fatal(err)
+		}
+	}
+	b.restore("--topics orders", exit.Failed, "lost: ", "nothing was restored")
+	if list := b.do("topic list"); strings.Contains(list, "orders") {
+		t.Errorf("the topic was created:\n%s", list)
+	}
+	// Only the node sees the loss. The topic of this attempt gets into the backup.
+	whole.restore("--topics orders", exit.Failed, "node 1 has failed to restore topic orders", "has given up")
+	b.awaitBackup()
+	b.do("topic delete orders --yes")
+	b.restore("--topics orders --partial", exit.OK, "lost: ", "from a restore that did not finish")
+	b.checkRecords("orders", "early")
+}
+
+func TestRestoreQueue(t *testing.T) {
+	b := newBackedUp(t)
+	receive := func(queue, group string) string {
+		stdout, stderr, code := b.balsa("", "queue", "receive", queue, "--group", group, "--max", "9", "--wait", "1s", "--format", "%v ")
+		if code != exit.OK && code != exit.Nothing {
+			t.Fatal(stderr)
+		}
+		return strings.TrimSpace(stdout)
+	}
+	b.do("topic create events", "queue create pay --ordered --visibility 10m", "queue subscribe pay --to events",
+		`queue create pay --if-not-exists --group europe --filter {"region":["eu"]}`,
+		"queue create pay --if-not-exists --group paused --per-key 0",
+		"queue send pay --key k -H region=eu --delay 1h open", "queue send pay --key done -H region=us done",
+		"queue receive pay --ack", "queue send pay --key x -H region=eu first", "queue send pay --key x -H region=us second")
+	b.must("", "schedule", "create", "nightly", "--queue", "pay", "--cron", "0 0 29 2 *", "report")
+	b.awaitBackup()
+
+	b.restore("--topics pay --rename copy", exit.OK, "groups of copy with their rules: copy, europe, paused",
+		"schedule nightly of copy is paused", "`balsa queue subscribe --to events")
+	check := func(queue string) {
+		t.Helper()
+		for group, want := range map[string]string{queue: "first", "europe": "first", "paused": ""} {
+			if got := receive(queue, group); got != want {
+				t.Errorf("group %s of %s gets %q, want %q", group, queue, got, want)
+			}
+		}
+		if list := b.do("schedule list --queue " + queue); !strings.Contains(list, "nightly") {
+			t.Errorf("schedules of %s: %s", queue, list)
+		}
+	}
+	check("copy")
+	b.do("queue delete copy --yes", "queue unsubscribe pay --from events", "queue delete pay --yes")
+	b.awaitBackup()
+	if said := b.restore("--topics pay", exit.OK, "restored topic pay.dead", "restored the schedules of pay"); strings.Contains(said, "is paused") {
+		t.Error(said)
+	}
+	check("pay")
+}
+
+// `balsa queue delete` deletes the groups first, and a round may end just then.
+func TestRestoreQueueWhoseGroupWentFirst(t *testing.T) {
+	b := newBackedUp(t)
+	b.do("queue create jobs --no-dead-letters", "queue send jobs one")
+	b.awaitBackup()
+	b.do("group delete jobs --yes")
+	const period = 3 * time.Second
+	<-time.After(time.Until(time.Now().Truncate(period).Add(period + period/3)))
+	b.do("topic delete jobs --yes")
+	b.awaitBackup()
+	b.restore("--topics jobs", exit.OK, "groups of jobs with their rules: jobs")
+}
+
+func TestRestoreWarnsOfRetention(t *testing.T) {
+	b := newBackedUp(t, broker.Settings(func(c *config.Config) { c.RetentionCheck = time.Hour }))
+	b.do("topic create old -c retention.ms=1d", "queue create jobs")
+	b.produce(&kgo.Record{Topic: "old"}, &kgo.Record{Topic: "old"}, &kgo.Record{Topic: "old", Timestamp: time.Now()})
+	b.awaitBackup()
+	b.restore("--topics old --rename one", exit.OK, "2 records of one will not stay", "offsets of consumer groups")
+	if said := b.restore("--topics old --rename two --topic-config retention.ms=-1", exit.OK); strings.Contains(said, "not stay") {
+		t.Error(said)
+	}
+	b.offline("restore --topics old,jobs --peers 1@a:1,2@b:1,3@c:1 --data-dir "+t.TempDir(), exit.OK,
+		"2 records of topic old on this node will not stay", "leaves out the dead-letter queue jobs.dead", "topic reassign NAME --replicas 3")
+}
+
+func TestRestoreKeepsTieredRecordsInTheArchive(t *testing.T) {
+	b := newBackedUp(t, broker.Settings(func(c *config.Config) { c.ArchiveAfter, c.BackupRetention = time.Millisecond, time.Minute }))
+	b.do("topic create t -c segment.bytes=1MiB")
+	for range 4 {
+		b.produce(&kgo.Record{Topic: "t", Value: noise(600 << 10), Timestamp: time.Now()})
+	}
+	restore := func(archive string, flags string, code exit.Code, want ...string) string {
+		t.Helper()
+		return b.offline(fmt.Sprintf("restore --topics t --data-dir %s --archive %s %s", t.TempDir(), archive, flags), code, want...)
+	}
+	for b.awaitBackup(); !strings.Contains(b.offline("restore --topics t --data-dir "+t.TempDir(), exit.OK), "went to the disk"); {
+		b.awaitBackup() // until a snapshot refers to the segments
+	}
+	b = b.copyArchive()
+	second, id := t.TempDir(), regexp.MustCompile(`of cluster \S+`)
+	said := restore(second, "", exit.OK, "the tiered records of topic t are in the new archive")
+	if len(objects(t, second, ".segment", "")) == 0 {
+		t.Error("the new archive has no segments")
+	}
+	restore(second, "--archive-after 1d", exit.OK, id.FindString(said))
+
+	first := slices.MaxFunc(objects(t, second, ".segment", ""), func(a, b string) int { return strings.Compare(b, a) })
+	flipByte(t, filepath.Join(b.archive, strings.TrimPrefix(first, second)))
+	restore(t.TempDir(), "", exit.Failed, "t-0 cannot be restored before offset")
+	restore(t.TempDir(), "--partial", exit.OK, "lost: t-0 cannot be restored before offset")
+}
+
+// flipByte damages the first chunk of a segment.
+func flipByte(t *testing.T, path string) {
+	t.Helper()
+	content, err := os.ReadFile(path)
+	if err == nil {
+		content[1000] ^= 1
+		err = os.WriteFile(path, content, 0o600)
+	}
+	if err != nil {
+		t.Fatal(err)
+	}
+}
