@@ -22,6 +22,7 @@ import (
 	"balsa/internal/archive/backup"
 	"balsa/internal/archive/catalog"
 	"balsa/internal/archive/claim"
+	"balsa/internal/archive/inventory"
 	"balsa/internal/archive/store"
 )
 
@@ -109,6 +110,14 @@ func (j *Job) copyFolder(ctx context.Context, copies *errgroup.Group, folder str
 		return err
 	}
 	present, err := list(ctx, j.To, folder)
+	// The inventories come before the segments are listed, or they could promise later ones.
+	names = slices.DeleteFunc(names, func(base string) bool {
+		_, isInventory := inventory.ParseName(base)
+		if isInventory && err == nil {
+			err = j.copyObject(ctx, path.Join(folder, base), slices.Contains(present, base))
+		}
+		return isInventory
+	})
 	for i := 0; i < len(names) && err == nil; i++ {
 		name := path.Join(folder, names[i])
 		_, isPresent := slices.BinarySearch(present, names[i])

@@ -203,3 +203,18 @@ func TestAWrongCopyIsNotSkippedLater(t *testing.T) {
 		t.Error("the wrong copy has stayed")
 	}
 }
+
+func TestAnInventoryPromisesOnlyCopiedSegments(t *testing.T) {
+	const inventory = "segments/inventory-1"
+	from, to := newArchive(t, false), newPlace(t, false)
+	from.put(from, inventory, "old")
+	from.memory.Intercept(func(op storetest.Op, name string) storetest.Fault {
+		if op == storetest.List && name == "segments/ab/0" {
+			from.put(from, inventory, "new")
+		}
+		return storetest.Fault{}
+	})
+	if must(run(from, to, false)); to.get(to, inventory) != "old" {
+		t.Error("the inventory is newer than the listing of the segments")
+	}
+}

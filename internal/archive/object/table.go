@@ -7,6 +7,7 @@ import (
 	"fmt"
 	"hash/crc32"
 	"io"
+	"iter"
 
 	"balsa/internal/archive/store"
 	"balsa/internal/wire"
@@ -55,6 +56,21 @@ func ReadTable(r io.Reader, table wire.Message) (checksum uint32, size int64, er
 		return 0, 0, fmt.Errorf("%w: its table cannot be read, perhaps because a later release wrote it: %w", store.ErrDamaged, err)
 	}
 	return checksum, int64(tableHeaderLen) + length, nil
+}
+
+// TableStarts yields the positions at which a table could begin that ends with b, the last first.
+func TableStarts(b []byte) iter.Seq[int] {
+	return func(yield func(int) bool) {
+		for at := len(b); ; {
+			if at = bytes.LastIndex(b[:at], []byte(tableMagic)); at < 0 {
+				return
+			}
+			rest := len(b) - at - tableHeaderLen
+			if rest >= 0 && int64(binary.BigEndian.Uint32(b[at+len(tableMagic):])) == int64(rest) && !yield(at) {
+				return
+			}
+		}
+	}
 }
 
 // ReadFull fills p from an object. An object that ends before is store.ErrDamaged. A connection
