@@ -21,9 +21,12 @@ import (
 // object has the fields of Kubernetes' objects that the tests look at.
 type object struct {
 	Kind     string
-	Metadata struct{ Name string }
-	Data     map[string]string
-	Spec     struct {
+	Metadata struct {
+		Name        string
+		Annotations map[string]string
+	}
+	Data map[string]string
+	Spec struct {
 		Replicas       int
 		Ports          []port
 		UpdateStrategy struct {
@@ -31,12 +34,20 @@ type object struct {
 		} `yaml:"updateStrategy"`
 		Template struct {
 			Metadata any
-			Spec     struct{ Containers []container }
+			Spec     struct {
+				Containers     []container
+				InitContainers []container `yaml:"initContainers"`
+				ServiceAccount string      `yaml:"serviceAccountName"`
+				Volumes        []struct{ Name string }
+			}
 		}
 	}
 }
 
 type container struct {
+	Name         string
+	Args         []string
+	VolumeMounts []struct{ Name string } `yaml:"volumeMounts"`
 	Env          any
 	Ports        []port
 	StartupProbe struct{ Exec struct{ Command []string } } `yaml:"startupProbe"`

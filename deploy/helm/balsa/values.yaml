@@ -30,6 +30,25 @@ joinToken: ""
 # More environment variables of the server.
 env: []
 
+# The account of the pods, to which a cloud binds the role for the archive. Without one they use the namespace's default.
+serviceAccount:
+  create: false
+  name: "" # with create: the name of the release
+  annotations: {} # such as eks.amazonaws.com/role-arn
+
+# More volumes, such as a Secret with the archive's key, a CA bundle or a share. The server and the restore mount them.
+volumes: []
+volumeMounts: []
+# They run before the restore and the server. The volume of the data directory is called data.
+initContainers: []
+
+# Fills empty volumes from a backup before the servers start. It needs a new, empty place as settings.archive. A pod
+# that has data, or whose cluster has already run, skips it. See docs/install.md.
+restore:
+  from: "" # the archive of the old cluster
+  at: "" # a fixed time, so that all pods take the same; default: the end of the backup
+  args: [] # more flags of `balsa restore`, such as --from-key-file=/keys/old.key
+
 resources:
   requests:
     cpu: 250m

@@ -24,6 +24,8 @@ type RestoreCmd struct {
 	Topics  []string `placeholder:"NAME" help:"Only these topics, comma separated."`
 	Partial bool     `help:"Restore what is left if the backup has lost something."`
 
+	IfNeeded bool `group:"A node of a new cluster" help:"For a script that runs before each start: a node with data stays as it is, and an empty one joins if the new cluster has already run."`
+
 	DataDir string `group:"A node of a new cluster" placeholder:"DIR" help:"The node's empty data directory (default data)."`
 	NodeID  string `group:"A node of a new cluster" name:"node-id" placeholder:"N" help:"Id of the node (default 1)."`
 	Peers   string `group:"A node of a new cluster" placeholder:"ID@HOST:PORT,..." help:"All nodes of the new cluster; none: a single node."`
@@ -51,6 +53,9 @@ needs the store's credentials and the key too.
 
 // Run restores a node, or topics.
 func (c *RestoreCmd) Run(ctx context.Context, std *stdio.Streams) error {
+	if skip, err := c.isNeedless(ctx, std); skip || err != nil {
+		return err
+	}
 	if err := c.checkFlags(); err != nil {
 		return err
 	}

@@ -47,3 +47,36 @@ helm.sh/chart: {{ printf "balsa-%s" .Chart.Version | replace "+" "-" }}
 - {name: sqs, port: {{ . }}, targetPort: sqs}
 {{- end }}
 {{- end }}
+
+{{- /* The service account of the nodes; empty for the default of the namespace. */ -}}
+{{- define "balsa.serviceAccount" -}}
+{{- $account := .Values.serviceAccount | default dict -}}
+{{- $account.name | default (ternary .Release.Name "" (eq (toString $account.create) "true")) -}}
+{{- end }}
+
+{{- /* The fields that the containers of the server and of the restore share. */ -}}
+{{- define "balsa.container" -}}
+image: {{ include "balsa.image" . }}
+imagePullPolicy: {{ .Values.image.pullPolicy }}
+env:
+- name: POD
+  valueFrom: {fieldRef: {fieldPath: metadata.name}}
+- name: BALSA_NODE_ID
+  valueFrom: {fieldRef: {fieldPath: "metadata.labels['apps.kubernetes.io/pod-index']"}}
+- name: BALSA_JOIN_TOKEN
+  valueFrom: {secretKeyRef: {name: {{ .Release.Name }}-join, key: token, optional: true}}
+{{- with .Values.env }}
+{{- toYaml . | nindent 0 }}
+{{- end }}
+resources: {{- toYaml .Values.resources | nindent 2 }}
+securityContext:
+  allowPrivilegeEscalation: false
+  readOnlyRootFilesystem: true
+  capabilities: {drop: [ALL]}
+volumeMounts:
+- {name: data, mountPath: /var/lib/balsa}
+- {name: config, mountPath: /etc/balsa}
+{{- with .Values.volumeMounts }}
+{{- toYaml . | nindent 0 }}
+{{- end }}
+{{- end }}

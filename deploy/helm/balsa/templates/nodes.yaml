@@ -3,6 +3,16 @@ listen for one another. The name of a new pod may not be in DNS yet, so it is em
 others learn their address from it. */ -}}
 {{- $begin := dict "role" "nodes" "name" .Release.Name "first" 0 "nodes" .Values.nodes "host" "" "peers" (printf "--peers=%s" (include "balsa.peers" (dict "root" . "ids" true))) }}
 {{- $join := dict "role" "joined" "name" (printf "%s-joined" .Release.Name) "first" .Values.nodes "nodes" .Values.joined "host" (printf "$(POD).%s" (include "balsa.domain" .)) "peers" (printf "--join=%s" (include "balsa.peers" (dict "root" .))) }}
+{{- $settings := .Values.settings | default dict }}
+{{- $restore := .Values.restore | default dict }}
+{{- if $restore.from }}
+{{- if eq (toString $settings.archive | trimSuffix "/") (trimSuffix "/" $restore.from) | and (not $restore.args) }}
+{{- fail "restore.from: is the same as settings.archive: give the restored cluster a new, empty archive" }}
+{{- end }}
+{{- if not (or $settings.archive (contains "BALSA_ARCHIVE\"" (toJson .Values.env))) }}
+{{- fail "restore.from: needs settings.archive, a new and empty place" }}
+{{- end }}
+{{- end }}
 {{- range $set := list $begin $join }}
 {{- if $set.nodes }}
 ---
@@ -42,6 +52,10 @@ spec:
     spec:
       # A node hands its partitions over before it ends.
       terminationGracePeriodSeconds: 90
+      {{- with include "balsa.serviceAccount" $ }}
+      serviceAccountName: {{ quote . }}
+      {{- end }}
+      # balsa does not use the API. IRSA and EKS Pod Identity mount tokens of their own.
       automountServiceAccountToken: false
       enableServiceLinks: false
       securityContext:
@@ -57,10 +71,31 @@ spec:
         whenUnsatisfiable: ScheduleAnyway
         labelSelector:
           matchLabels: {{- include "balsa.selector" $ | nindent 12 }}
+      {{- $restores := and $restore.from (eq $set.role "nodes") }}
+      {{- if or $.Values.initContainers $restores }}
+      initContainers:
+      {{- with $.Values.initContainers }}
+      {{- toYaml . | nindent 6 }}
+      {{- end }}
+      {{- if $restores }}
+      - name: restore
+        args:
+        - restore
+        - --if-needed
+        - --config=/etc/balsa/balsa.conf
+        - {{ $set.peers }}
+        - {{ printf "--from=%s" $restore.from | quote }}
+        {{- with $restore.at }}
+        - {{ printf "--at=%v" . | quote }}
+        {{- end }}
+        {{- range $restore.args }}
+        - {{ quote . }}
+        {{- end }}
+        {{- include "balsa.container" $ | nindent 8 }}
+      {{- end }}
+      {{- end }}
       containers:
       - name: balsa
-        image: {{ include "balsa.image" $ }}
-        imagePullPolicy: {{ $.Values.image.pullPolicy }}
         args:
         - server
         - --config=/etc/balsa/balsa.conf
@@ -69,16 +104,7 @@ spec:
         - --peer-listen={{ $set.host }}:9192
         - --admin-listen=:9292
         - {{ $set.peers }}
-        env:
-        - name: POD
-          valueFrom: {fieldRef: {fieldPath: metadata.name}}
-        - name: BALSA_NODE_ID
-          valueFrom: {fieldRef: {fieldPath: "metadata.labels['apps.kubernetes.io/pod-index']"}}
-        - name: BALSA_JOIN_TOKEN
-          valueFrom: {secretKeyRef: {name: {{ $.Release.Name }}-join, key: token, optional: true}}
-        {{- with $.Values.env }}
-        {{- toYaml . | nindent 8 }}
-        {{- end }}
+        {{- include "balsa.container" $ | nindent 8 }}
         ports:
         - {name: kafka, containerPort: 9092}
         - {name: peers, containerPort: 9192}
@@ -103,17 +129,12 @@ spec:
           tcpSocket: {port: admin}
           periodSeconds: 10
           failureThreshold: 6
-        resources: {{- toYaml $.Values.resources | nindent 10 }}
-        securityContext:
-          allowPrivilegeEscalation: false
-          readOnlyRootFilesystem: true
-          capabilities: {drop: [ALL]}
-        volumeMounts:
-        - {name: data, mountPath: /var/lib/balsa}
-        - {name: config, mountPath: /etc/balsa}
       volumes:
       - name: config
         configMap: {name: {{ $.Release.Name }}}
+      {{- with $.Values.volumes }}
+      {{- toYaml . | nindent 6 }}
+      {{- end }}
   volumeClaimTemplates:
   - metadata:
       name: data
