@@ -26,6 +26,13 @@ func TestKeyRecipe(t *testing.T) {
 		target := s.store
 		target.Location += "-2"
 		s.followCopyRecipe(target, s.newKey("new.key"))
+
+		// A restore changes the key too.
+		third := []string{s.store.Location + "-3", "--archive-key-file", s.newKey("third.key")}
+		s.balsa(slices.Concat([]string{
+			"restore", "--data-dir", filepath.Join(s.Dir, "restored"), "--from", s.store.Location, "--from-key-file", s.keyFile,
+			"--archive",
+		}, third, s.store.Flags())...)
 	})
 }
 

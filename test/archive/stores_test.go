@@ -29,6 +29,7 @@ func TestStores(t *testing.T) {
 			s.Setenv(t)
 			t.Run("contract", func(t *testing.T) { storeContract(t, s, kind.Name) })
 			t.Run("copy", func(t *testing.T) { storeCopies(t, s) })
+			t.Run("create", func(t *testing.T) { storeCreates(t, s) })
 			if s.Endpoint != "" {
 				t.Run("wrong settings", func(t *testing.T) { storeRefuses(t, s) })
 				t.Run("pages", func(t *testing.T) { storeListsPages(t, s) })
@@ -115,6 +116,18 @@ func storeCopies(t *testing.T, s stores.Store) {
 		if err := store.Copy(t.Context(), from, "missing", to, "f"); !errors.Is(err, store.ErrNotFound) {
 			t.Errorf("%s: got %v for a missing object", mode, err)
 		}
+	}
+}
+
+func storeCreates(t *testing.T, s stores.Store) {
+	o := openStore(t, s, "create", "")
+	for range 2 {
+		if exclusive, err := o.Create(t.Context(), "a/b", []byte("one")); err != nil || !exclusive {
+			t.Errorf("got %v, %v", exclusive, err)
+		}
+	}
+	if _, err := o.Create(t.Context(), "a/b", []byte("two")); !errors.Is(err, store.ErrExists) {
+		t.Errorf("got %v for a taken name", err)
 	}
 }
 
