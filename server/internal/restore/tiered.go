@@ -19,7 +19,8 @@ import (
 // archive-after, which the backup lacks. The sizes of the segments tell: only a tiered topic uploads
 // the rest of a sealed file, and all others wait until they can fill an object.
 func wereTiered(plan *backup.Plan) map[cluster.TopicID]bool {
-	isRest := func(s catalog.Segment) bool { return s.Bytes < object.MaxBytes-object.ChunkBytes }
+	const slack = 1 << 10 // a segment leaves out the internal entries at its ends
+	isRest := func(s catalog.Segment) bool { return s.Bytes < object.MaxBytes-slack }
 	tiered := map[cluster.TopicID]bool{}
 	for _, g := range plan.Groups {
 		if slices.ContainsFunc(g.Catalog.Segments, isRest) {

@@ -38,19 +38,12 @@ func (c *RestoreCmd) withTopicConfigs(own map[string]string) (map[string]string,
 
 // check reads all that the nodes will read of a topic, and notes the things that will differ.
 func (r *topicRestore) check(ctx context.Context, w *wanted) error {
-	created, err := r.create(ctx, w, true)
-	if err != nil {
-		return err
-	}
-	config := func(name string) string { return cmp.Or(created.Configs[name], w.configs[name]) }
-	how, retention := reading{everything: true, progress: r.request.Progress}, time.Duration(0)
-	if ms, err := strconv.ParseInt(config("retention.ms"), 10, 64); err == nil && strings.Contains(cmp.Or(config("cleanup.policy"), "delete"), "delete") {
-		if retention = operator.Retention(ms); retention > 0 {
-			how.expiry = time.Now().Add(-retention).UnixMilli()
-		}
+	how, retention := reading{everything: true, progress: r.request.Progress}, w.retention()
+	if retention > 0 {
+		how.expiry = time.Now().Add(-retention).UnixMilli()
 	}
 	stop := stdio.ShowProgress(ctx, r.std.Err, func() string { return "checked " + human.Bytes(how.progress.Load()) })
-	err = r.read(ctx, w, how)
+	err := r.read(ctx, w, how)
 	if stop(); err != nil {
 		return err
 	}
@@ -74,6 +67,16 @@ func (r *topicRestore) check(ctx context.Context, w *wanted) error {
 	}
 	r.checkACLs(w)
 	return nil
+}
+
+// retention returns the age at which the new topic deletes records; 0 if it does not.
+func (w *wanted) retention() time.Duration {
+	config := func(name string) string { return cmp.Or(w.effective[name], w.configs[name]) }
+	ms, err := strconv.ParseInt(config("retention.ms"), 10, 64)
+	if err != nil || !strings.Contains(cmp.Or(config("cleanup.policy"), "delete"), "delete") {
+		return 0
+	}
+	return operator.Retention(ms)
 }
 
 // read sets the contents of a topic. `balsa queue delete` deletes the groups just before the topic, so

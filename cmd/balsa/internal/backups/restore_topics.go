@@ -46,7 +46,8 @@ type wanted struct {
 	old     *cluster.Topic
 	configs map[string]string // of the new topic
 
-	// Set by check.
+	// Set by checkAll.
+	effective map[string]string // configs with the brokers' defaults
 	contents  *topicContents
 	groups    []*restoredGroup
 	schedules map[string]string // by name
@@ -150,7 +151,7 @@ func (r *topicRestore) topicID(ctx context.Context, name string) (cluster.TopicI
 // queues that were deleted with the queues.
 func (r *topicRestore) checkAll(ctx context.Context) error {
 	for _, w := range r.topics { // the quick checks come first
-		if _, err := r.create(ctx, w, true); err != nil {
+		if err := r.create(ctx, w, true); err != nil {
 			return err
 		}
 	}
@@ -192,7 +193,7 @@ func (r *topicRestore) addDeadLetters(ctx context.Context, w *wanted) error {
 		}
 		if old := w.image.TopicsByName[name]; old != nil && name == w.old.Name+deadletter.TopicSuffix {
 			letters := &wanted{name: name, point: w.point, image: w.image, old: old, configs: old.OwnConfigs()}
-			if _, err := r.create(ctx, letters, true); err == nil {
+			if err := r.create(ctx, letters, true); err == nil {
 				r.topics = slices.Insert(r.topics, 0, letters)
 				if err := r.check(ctx, letters); err != nil {
 					return err
@@ -251,7 +252,7 @@ func (r *topicRestore) order(ctx context.Context, w *wanted) error {
 	r.printWarnings(w)
 	err := r.configureGroups(ctx, w)
 	if w.ordered = time.Now(); err == nil {
-		_, err = r.create(ctx, w, false)
+		err = r.create(ctx, w, false)
 	}
 	if err == nil {
 		r.createSchedules(ctx, w)
@@ -262,7 +263,7 @@ func (r *topicRestore) order(ctx context.Context, w *wanted) error {
 }
 
 // create creates the topic with its configs, and with the order to fill it.
-func (r *topicRestore) create(ctx context.Context, w *wanted, onlyCheck bool) (operator.CreatedTopic, error) {
+func (r *topicRestore) create(ctx context.Context, w *wanted, onlyCheck bool) error {
 	order := cluster.RestoreOrder{Topic: w.old.ID, Point: w.point, Partitions: int32(len(w.old.Partitions)), Partial: r.Partial}
 	spec := operator.TopicSpec{
 		Partitions: order.Partitions, Replicas: int16(min(len(w.old.Partitions[0].Target()), len(r.brokers))),
@@ -274,13 +275,13 @@ func (r *topicRestore) create(ctx context.Context, w *wanted, onlyCheck bool) (o
 	ctx, cancel := context.WithTimeout(ctx, r.Timeout)
 	defer cancel()
 	created, err := r.operated.CreateTopic(ctx, spec, w.name)
-	switch {
+	switch w.effective = created.Configs; {
 	case errors.Is(err, kerr.TopicAlreadyExists):
 		err = exit.Failf("a restore overwrites nothing: restore beside it with --rename, or delete that topic", "%w", existsError(w.name))
 	case errors.Is(err, kerr.TopicAuthorizationFailed):
 		err = exit.Failf("a restore needs the rights Create on the topic and Alter on the cluster", "restore topic %s: %w", w.name, err)
 	}
-	return created, err
+	return err
 }
 
 // existsError is the name of a topic that exists already.
