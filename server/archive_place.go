@@ -27,7 +27,7 @@ func checkArchivePlace(p platform.Platform, c *config.Config) (notice string, er
 	inUse, err := p.FS.Exists(filepath.Join(folder, claim.Name))
 	emptiedAtStart := below("archive/cache") || below("archive/restore")
 	if emptiedAtStart || below("archive") && !inUse && err == nil {
-		return "", fmt.Errorf("archive: %w: %s is in the folder of the node's cache, which may be deleted at any start: "+
+		return "", fmt.Errorf("archive: %w: %s is in the folder of the node's cache, which may be deleted: "+
 			"name a place outside the data directory", store.ErrSettings, folder)
 	}
 	return fmt.Sprintf("the archive %s is inside the data directory, so it is lost or deleted with it: "+

@@ -19,9 +19,9 @@ import (
 // node. It returns the reason why the node is to start without a restore, or "". from is the
 // normalised location of the backup, which is not read: it may be gone.
 //
-// If the new cluster has run, its nodes have gone on from the backup. An empty data directory is then
-// marked as that of a node which joins.
-func RestoreNeededOn(ctx context.Context, p platform.Platform, c config.Config, from string) (whyNot string, err error) {
+// If the new cluster has run, its nodes have gone on from the backup. An empty data directory is
+// then marked as that of a node which joins.
+func RestoreNeededOn(ctx context.Context, p platform.Platform, c config.Config, from string) (string, error) {
 	if c.ArchiveLocation == "" {
 		return "", errors.New("--if-needed needs the setting archive: only that shows whether the new cluster has run")
 	}
@@ -48,7 +48,7 @@ func RestoreNeededOn(ctx context.Context, p platform.Platform, c config.Config, 
 	if err != nil || !started {
 		return "", err
 	}
-	whyNot = "a cluster has run with " + archive.Location + ", so this node will join its peers"
+	whyNot := "a cluster has run with " + archive.Location + ", so this node will join its peers"
 	return whyNot, prepareJoin(p, c.DataDir, raft.NodeID(c.NodeID))
 }
 

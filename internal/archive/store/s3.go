@@ -45,8 +45,8 @@ func (b *bucket) call(ctx context.Context, op, name string, request func() error
 	return b.callOnce(ctx, op, name, func() error {
 		region := b.client().region
 		err := request()
-		named := minio.ToErrorResponse(err).Region
-		if b.follows && named != "" && named != region && isWrongRegion(minio.ToErrorResponse(err)) && b.connect(named) == nil {
+		r := minio.ToErrorResponse(err)
+		if b.follows && isWrongRegion(r) && r.Region != "" && r.Region != region && b.connect(r.Region) == nil {
 			return request()
 		}
 		return err

@@ -56,7 +56,7 @@ func (b *bucket) explainResponse(op string, r minio.ErrorResponse) error {
 	// Time mends these, so they are no ErrSettings.
 	switch {
 	case op == "delete" && isLocked(r):
-		return fmt.Errorf("a lock of the bucket keeps the object: it can be deleted when its retention ends (%s)", answer)
+		return fmt.Errorf("the bucket locks the object: it can be deleted when its retention ends (%s)", answer)
 	case op == "put" && lacksChecksum(r):
 		return fmt.Errorf("the bucket now wants checksums, as with Object Lock: the next upload has one (%s)", answer)
 	}
@@ -94,15 +94,16 @@ func (b *bucket) remedy(r minio.ErrorResponse) string {
 			b.client().region, cmp.Or(r.Region, "the bucket's"))
 	case isLocked(r):
 		return "a lock of the bucket forbids replacing the object: use a lock that keeps versions, as Object Lock does"
-	case refused && mentions(r, "kms:", "kms key"), strings.HasPrefix(r.Code, "KMS.") && !mentions(r, "throttl", "internal"):
+	case refused && mentions(r, "kms:", "kms key"),
+		strings.HasPrefix(r.Code, "KMS.") && !mentions(r, "throttl", "internal"):
 		return "the bucket encrypts with a KMS key: check that this is enabled, and allow " + key +
 			" kms:GenerateDataKey and kms:Decrypt"
 	case refused && mentions(r, "quota", "cap exceeded"):
 		return "the bucket or the account has reached a limit: raise it"
 	case refused:
-		return "the store refuses " + key + ": allow it s3:ListBucket, s3:GetObject, s3:PutObject and s3:DeleteObject. " +
-			"With SSE-KMS it also needs kms:GenerateDataKey and kms:Decrypt, and Ceph needs s3:ListBucket " +
-			"without a condition on s3:prefix"
+		return "the store refuses " + key + ": allow it s3:ListBucket, s3:GetObject, s3:PutObject and " +
+			"s3:DeleteObject. With SSE-KMS it also needs kms:GenerateDataKey and kms:Decrypt, and Ceph needs " +
+			"s3:ListBucket without a condition on s3:prefix"
 	case r.StatusCode == http.StatusBadRequest && strings.Contains(r.Message, "HTTPS"):
 		return "the store wants TLS: use the endpoint https://" + b.endpoint.Host
 	}

@@ -62,8 +62,8 @@ func (p profile) has(keys ...string) bool {
 
 // offersCredentials reports whether the profile is meant to give credentials.
 func (p profile) offersCredentials() bool {
-	return p.broken ||
-		p.has("aws_access_key_id", "aws_secret_access_key", "credential_process", "role_arn", "sso_session", "sso_start_url")
+	return p.broken || p.has("aws_access_key_id", "aws_secret_access_key", "credential_process",
+		"role_arn", "sso_session", "sso_start_url")
 }
 
 func (p profile) credentials(c *credentials.CredContext) (credentials.Value, error) {
@@ -100,8 +100,8 @@ func runCredentialProcess(c *credentials.CredContext, line string) (credentials.
 		Expiration                                 *time.Time
 	}{&value.AccessKeyID, &value.SecretAccessKey, &value.SessionToken, &value.Expiration}
 	// The parser's error may quote a secret.
-	if json.Unmarshal(out, &answer) != nil || value.AccessKeyID == "" || value.SecretAccessKey == "" { //nolint:musttag // AWS's names
-		return credentials.Value{}, errors.New("its credential_process must print JSON with AccessKeyId and SecretAccessKey")
+	if json.Unmarshal(out, &answer) != nil || value.AccessKeyID == "" || value.SecretAccessKey == "" {
+		return credentials.Value{}, errors.New("its credential_process prints no JSON with an access key")
 	}
 	return value, nil
 }

@@ -17,7 +17,7 @@ import (
 )
 
 // A bucket with Object Lock takes only uploads that begin with their checksum, so the object must
-// pass through memory. Other buckets get a stream, once they have taken one upload without a checksum.
+// pass through memory. Other buckets get a stream, once one upload has worked without a checksum.
 const (
 	// maxBuffered is the largest object that is held in memory. A segment of the default size fits.
 	maxBuffered = 80 << 20

@@ -40,7 +40,8 @@ func (b *bucket) checkVersions(ctx context.Context) {
 // expiresVersions reports whether a rule removes all old versions of this store's objects.
 func (b *bucket) expiresVersions(rule lifecycle.Rule) bool {
 	filter, expiry := rule.RuleFilter, rule.NoncurrentVersionExpiration
-	onlySome := !filter.Tag.IsEmpty() || !filter.And.IsEmpty() || filter.ObjectSizeLessThan+filter.ObjectSizeGreaterThan > 0
+	onlySome := !filter.Tag.IsEmpty() || !filter.And.IsEmpty() ||
+		filter.ObjectSizeLessThan+filter.ObjectSizeGreaterThan > 0
 	return rule.Status == "Enabled" && expiry.NoncurrentDays > 0 && expiry.NewerNoncurrentVersions == 0 && !onlySome &&
 		strings.HasPrefix(b.prefix, rule.Prefix+filter.Prefix)
 }

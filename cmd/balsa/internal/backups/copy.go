@@ -15,7 +15,7 @@ import (
 
 type copyCmd struct {
 	Source
-	To      string `required:"" placeholder:"PLACE" help:"An empty place, or an earlier copy: s3://bucket/prefix or a folder."`
+	To      string `required:"" placeholder:"PLACE" help:"The bucket or folder: an empty place, or an earlier copy."`
 	Compare bool   `help:"Also read the objects that the target has, and replace those that differ."`
 	Target  access `embed:"" prefix:"to-" group:"If --to differs from the settings"`
 }
@@ -59,7 +59,7 @@ func (c *copyCmd) Run(ctx context.Context, std *stdio.Streams) error {
 			human.Plural(int64(len(result.Damaged)), "damaged object"))
 	}
 	if result.InUse || result.Vanished > 0 {
-		fmt.Fprintln(std.Out, "a node still runs, or did not stop cleanly: the copy is whole only if no node ran meanwhile")
+		fmt.Fprintln(std.Out, "a node still runs, or did not stop cleanly: copy again when none runs")
 	}
 	return nil
 }
