@@ -44,12 +44,41 @@ type ArchiveHealth struct {
 	Bytes        int64 `json:"bytes,omitempty"`
 	PendingBytes int64 `json:"pending_bytes,omitempty"`
 
+	// Timeline is the highest timeline of the archive that the broker knows. It is 0 if the broker
+	// has not read the archive, or its release has no timelines.
+	Timeline int `json:"timeline,omitempty"`
+	// Leased says that the broker may write to the archive.
+	Leased bool `json:"leased,omitempty"`
+	// Copy is the reason why the broker is fenced: it only reads the archive until a promotion.
+	Copy string `json:"copy,omitempty"`
+	// Rival names the host and the directory of a process that has the lease of a fenced broker,
+	// while that process may still be running.
+	Rival string `json:"rival,omitempty"`
+	// Notices are properties of the store that its operator should know.
+	Notices []string `json:"notices,omitempty"`
+
 	Backup          bool          `json:"backup,omitempty"` // without it the fields below are zero
 	BackupRetention time.Duration `json:"backup_retention_ns,omitempty"`
-	// BackupLag is the age of the last moment at which the backup had everything that the broker leads.
-	BackupLag time.Duration `json:"backup_lag_ns,omitempty"`
+	// BackupPoint is the last time for which the broker had proof that a restore to it has every
+	// partition of the cluster. BackupLag is its age; without a point, that of the broker's process.
+	BackupPoint time.Time     `json:"backup_point,omitzero"`
+	BackupLag   time.Duration `json:"backup_lag_ns,omitempty"`
+	// BackupUnconfirmed says that the broker has no proof at present: it has just started, or the
+	// backup is getting new snapshots.
+	BackupUnconfirmed bool `json:"backup_unconfirmed,omitempty"`
+	// BackupLacking names some of the partitions that keep the backup's point from advancing.
+	BackupLacking string `json:"backup_lacking,omitempty"`
 	// BackupWaiting counts the partitions and coordinator shards that wait for their first snapshot.
 	BackupWaiting int `json:"backup_waiting,omitempty"`
+	// BackupLoss is the controller's finding about the last 30 hours; nil if nothing is missing.
+	BackupLoss *BackupLoss `json:"backup_loss,omitempty"`
+}
+
+// BackupLoss describes the objects of the backup that the store has lost.
+type BackupLoss struct {
+	Objects int       `json:"objects"`
+	From    time.Time `json:"from"` // the time of the first
+	To      time.Time `json:"to"`   // the time of the last
 }
 
 // ArchiveFailure is work with the archive that fails.

@@ -27,6 +27,7 @@ func (s *Server) openArchive() (err error) {
 	}
 	s.archive, err = archiver.Open(archiver.Config{
 		Settings: &s.config, Platform: s.platform, Machine: s.machine, Resolver: s.resolver, Logger: s.logger,
+		Leaders: s.Led, Joining: s.identity.Joining(), Notice: notice,
 	})
 	if cache := s.archive.Cache(); cache != nil {
 		s.storage.disk.SetCache(cache)
@@ -36,8 +37,8 @@ func (s *Server) openArchive() (err error) {
 
 func (s *Server) runArchive(ctx context.Context) {
 	s.archive.Run(ctx, archiver.Cluster{
-		Host: s.host, Metadata: s.metadata.Group, Leaders: s.manager.Leaders, Registered: s.controller.WaitRegistered,
-		RaiseFeature: s.raiseArchive,
+		Host: s.host, Metadata: s.metadata.Group, Registered: s.controller.WaitRegistered,
+		RaiseFeature: s.raiseArchive, Peers: s.peers,
 	})
 }
 

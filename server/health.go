@@ -39,7 +39,13 @@ func (s *Server) archiveHealth() *protocol.ArchiveHealth {
 	status := s.archive.Status()
 	h := &protocol.ArchiveHealth{
 		Location: status.Location, Segments: status.Segments, Bytes: status.Bytes, PendingBytes: status.PendingBytes,
-		Backup: status.Backup, BackupRetention: status.BackupRetention, BackupLag: status.BackupLag, BackupWaiting: status.BackupWaiting,
+		Timeline: status.Lease.Timeline, Leased: status.Lease.Held, Copy: status.Lease.Copy, Rival: status.Lease.Rival,
+		Notices: status.Notices, Backup: status.Backup, BackupRetention: status.BackupRetention,
+		BackupPoint: status.BackupPoint, BackupLag: status.BackupLag, BackupUnconfirmed: status.BackupUnconfirmed,
+		BackupLacking: status.BackupLacking, BackupWaiting: status.BackupWaiting,
+	}
+	if a := status.Audit; a.Lost > 0 {
+		h.BackupLoss = &protocol.BackupLoss{Objects: a.Lost, From: time.UnixMilli(a.From), To: time.UnixMilli(a.To)}
 	}
 	for _, p := range status.Problems {
 		h.Failures = append(h.Failures, protocol.ArchiveFailure{

@@ -45,6 +45,7 @@ func (s *Server) archiveCounts() metrics.Archive {
 	return metrics.Archive{
 		Requests: a.Requests, Problems: a.Problems, Segments: a.Segments, Bytes: a.Bytes, PendingBytes: a.PendingBytes,
 		CacheBytes: a.CacheBytes, Backup: a.Backup, BackupLag: a.BackupLag, BackupWaiting: a.BackupWaiting,
+		Fenced: a.Lease.Copy != "", BackupConfirmed: !a.BackupUnconfirmed, BackupLost: a.Audit.Lost,
 	}
 }
 

@@ -79,6 +79,7 @@ func (s *Server) Run(ctx context.Context) error {
 		}
 	})
 	s.host.Drain()
+	s.archive.PrepareStop(grace)
 	if !errors.Is(context.Cause(ctx), ErrClusterStops) {
 		s.leaders.HandOver(grace)
 	}

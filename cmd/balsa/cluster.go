@@ -93,6 +93,8 @@ func printHealth(w io.Writer, s *operator.Health) {
 	verdict := "healthy"
 	if !s.Healthy {
 		verdict = "UNHEALTHY"
+	} else if s.Archive.HasFault() {
+		verdict = "serving, but its ARCHIVE FAILS"
 	}
 	fmt.Fprintf(w, "cluster %s  %s  controller %s  %s, %s\n", s.Cluster, verdict, show.Count(int64(s.Controller)),
 		human.Plural(int64(s.Topics), "topic"), human.Plural(int64(s.Partitions), "partition"))

@@ -38,7 +38,7 @@ type cli struct {
 	Schedule     scheduleCmd        `cmd:"" help:"Send messages to queues at the times of cron lines."`
 	Group        groupCmd           `cmd:"" help:"List, describe, reset and delete consumer groups."`
 	Cluster      clusterCmd         `cmd:"" help:"Show the health of a cluster; add, drain and remove nodes."`
-	Backup       backups.Cmd        `cmd:"" help:"List and verify the backup in an archive."`
+	Backup       backups.Cmd        `cmd:"" help:"List and verify the backup in an archive, or ask for new snapshots."`
 	Archive      backups.ArchiveCmd `cmd:"" help:"Copy an archive to another place or key."`
 	Restore      backups.RestoreCmd `cmd:"" help:"Make a new cluster from a backup, or bring a deleted topic back."`
 	Doctor       doctor.Cmd         `cmd:"" help:"Find out what is wrong between this machine and a cluster, and how to mend it."`

@@ -76,6 +76,16 @@ groups:
         labels: {severity: warning}
         annotations:
           summary: "The archive's activity {{ $labels.activity }} fails on {{ $labels.instance }}. balsa cluster status names the cause."
+      - alert: BalsaArchiveFenced
+        expr: balsa_archive_fenced > 0
+        labels: {severity: critical}
+        annotations:
+          summary: "{{ $labels.instance }} runs from a copy of a data directory, and writes nothing to the archive."
+      - alert: BalsaBackupLostObjects
+        expr: balsa_backup_lost_objects > 0
+        labels: {severity: warning}
+        annotations:
+          summary: "The store has lost {{ $value }} objects of the backup. balsa cluster status names the times."
       - alert: BalsaBackupBehind
         expr: balsa_backup_lag_seconds > 30
         for: 5m

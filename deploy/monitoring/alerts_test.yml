@@ -100,6 +100,25 @@ tests:
           - exp_labels: {severity: warning, job: balsa, instance: a}
             exp_annotations: {summary: "The backup of a is 10m 0s behind."}
 
+  - name: one node is a copy, and the store of another has lost objects
+    interval: 1m
+    input_series:
+      - {series: 'balsa_archive_fenced{job="balsa", instance="a"}', values: 0 1x5}
+      - {series: 'balsa_backup_lost_objects{job="balsa", instance="b"}', values: 0 3x5}
+    alert_rule_test:
+      - {eval_time: 0m, alertname: BalsaArchiveFenced, exp_alerts: []}
+      - {eval_time: 0m, alertname: BalsaBackupLostObjects, exp_alerts: []}
+      - eval_time: 1m
+        alertname: BalsaArchiveFenced
+        exp_alerts:
+          - exp_labels: {severity: critical, job: balsa, instance: a}
+            exp_annotations: {summary: "a runs from a copy of a data directory, and writes nothing to the archive."}
+      - eval_time: 1m
+        alertname: BalsaBackupLostObjects
+        exp_alerts:
+          - exp_labels: {severity: warning, job: balsa, instance: b}
+            exp_annotations: {summary: "The store has lost 3 objects of the backup. balsa cluster status names the times."}
+
   - name: one schedule does not send, and another only has a replica that is behind
     interval: 1m
     input_series:

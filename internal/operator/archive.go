@@ -12,10 +12,6 @@ import (
 	"balsa/protocol"
 )
 
-// maxBackupLag is three times the lag that the backup promises. The alert in deploy/monitoring has
-// the same limit.
-const maxBackupLag = 30 * time.Second
-
 // Archive is the state of a cluster's archive, as far as its nodes answer.
 type Archive struct {
 	Location string `json:"location"` // as the first node spells it; empty: no node has the setting
@@ -24,9 +20,18 @@ type Archive struct {
 	// PendingBytes are due for the archive, and stay on the disks until it has them.
 	PendingBytes int64 `json:"pending_bytes"`
 	Backup       bool  `json:"backup"`
-	// BackupLagSeconds is the lag of the node whose backup is behind most.
-	BackupLagSeconds float64          `json:"backup_lag_seconds"`
-	Problems         []ArchiveProblem `json:"problems"`
+	// BackupConfirmed says that a node has proof that a restore to BackupPoint has all partitions of
+	// the cluster. BackupLagSeconds is the age of that point; without proof it promises nothing.
+	BackupConfirmed  bool      `json:"backup_confirmed"`
+	BackupPoint      time.Time `json:"backup_point,omitzero"`
+	BackupLagSeconds float64   `json:"backup_lag_seconds"`
+	Timeline         int       `json:"timeline,omitempty"` // the highest that a node knows
+	// Fenced says that a node is a copy, and only reads the archive.
+	Fenced   bool             `json:"fenced"`
+	Problems []ArchiveProblem `json:"problems"`
+
+	// Reports are those of the nodes that have the setting archive, by id.
+	Reports []*protocol.Health `json:"-"`
 }
 
 // ArchiveProblem is one thing that is wrong with the archive or the backup.
@@ -56,12 +61,20 @@ func JudgeArchive(reports []*protocol.Health) *Archive {
 		n := h.Archive
 		a.Location, a.Backup = cmp.Or(a.Location, n.Location), a.Backup || n.Backup
 		a.Segments, a.Bytes, a.PendingBytes = a.Segments+n.Segments, a.Bytes+n.Bytes, a.PendingBytes+n.PendingBytes
-		a.BackupLagSeconds = max(a.BackupLagSeconds, n.BackupLag.Round(time.Millisecond).Seconds())
+		a.Timeline, a.Fenced = max(a.Timeline, n.Timeline), a.Fenced || n.Copy != ""
 	}
+	a.Reports = reports
+	a.judgeCopies(reports)
 	a.judgeFailures(reports)
 	a.judgeBackupSettings(reports)
 	a.judgeBackup(reports)
+	a.judgeNotices(reports)
 	return a
+}
+
+// HasFault reports whether one of the problems is a fault. a may be nil.
+func (a *Archive) HasFault() bool {
+	return a != nil && slices.ContainsFunc(a.Problems, func(p ArchiveProblem) bool { return p.Fault })
 }
 
 // Summary describes the archive and the backup in one line, without the problems.
@@ -69,18 +82,25 @@ func (a *Archive) Summary() string {
 	if a.Location == "" {
 		return "unknown: no node that answers has the setting"
 	}
-	text := fmt.Sprintf("%s has %s in %s", a.Location, human.Bytes(a.Bytes), human.Plural(a.Segments, "segment"))
+	text := a.Location
+	if a.Timeline > 1 {
+		text += fmt.Sprintf(" (timeline %d)", a.Timeline)
+	}
+	if a.Segments > 0 {
+		text += fmt.Sprintf(" has %s in %s", human.Bytes(a.Bytes), human.Plural(a.Segments, "segment"))
+	} else if !a.Backup {
+		text += " has no segments yet"
+	}
 	if a.PendingBytes > 0 {
 		text += ", and " + human.Bytes(a.PendingBytes) + " are due"
 	}
-	if !a.Backup {
+	switch {
+	case !a.Backup:
 		return text + "; no backup"
+	case !a.BackupConfirmed:
+		return text + "; the backup is not confirmed"
 	}
 	return text + "; the backup is " + a.backupLag() + " behind"
-}
-
-func (a *Archive) backupLag() string {
-	return human.Roughly(time.Duration(a.BackupLagSeconds * float64(time.Second)))
 }
 
 func (a *Archive) add(fault bool, remedy, format string, args ...any) {
@@ -115,6 +135,9 @@ func (a *Archive) judgeFailures(reports []*protocol.Health) {
 	oldest := map[string]failure{}
 	for _, h := range reports {
 		for _, f := range h.Archive.Failures {
+			if f.Activity == "lease" && h.Archive.Copy != "" {
+				continue // judgeCopies names it
+			}
 			if first, known := oldest[f.Activity]; !known || h.Now.Sub(f.Since) > first.age {
 				oldest[f.Activity] = failure{f, max(h.Now.Sub(f.Since), 0)}
 			}
@@ -141,6 +164,8 @@ func describeActivity(activity string) (work, remedy string) {
 	switch activity {
 	case "open":
 		return "opening the archive", "check the archive settings, and that the nodes reach the store; "
+	case "lease":
+		return "renewing the archive's lease", mend + "nothing is written to the archive until then; "
 	case "read":
 		return "reading from the archive", mend + "readers of archived records wait until then; "
 	case "upload":
@@ -157,41 +182,22 @@ func describeActivity(activity string) (work, remedy string) {
 	return "the archive's activity " + activity, "" // of a later release
 }
 
-func (a *Archive) judgeBackupSettings(reports []*protocol.Health) {
-	if without := nodesWhere(reports, func(n *protocol.ArchiveHealth) bool { return !n.Backup }); a.Backup && without != "" {
-		a.add(true, "start every node with the setting backup, or none",
-			"the setting backup is missing on %s: the backup lacks the partitions that are led there", without)
+// judgeCopies adds one problem for all fenced nodes.
+func (a *Archive) judgeCopies(reports []*protocol.Health) {
+	isCopy := func(n *protocol.ArchiveHealth) bool { return n.Copy != "" }
+	if i := slices.IndexFunc(reports, func(h *protocol.Health) bool { return isCopy(h.Archive) }); i >= 0 {
+		a.add(true, "a test copy can stay as it is. If it is meant to go on in place of the original, run `balsa archive promote`; "+
+			"see docs/archive.md#copies-of-a-node",
+			"the archive is read-only for %s. Node %d says: %s", nodesWhere(reports, isCopy), reports[i].Node, reports[i].Archive.Copy)
 	}
-	retentions := map[time.Duration]bool{}
-	for _, h := range reports {
-		if h.Archive.Backup {
-			retentions[h.Archive.BackupRetention] = true
-		}
-	}
-	if len(retentions) < 2 {
-		return
-	}
-	var values []string
-	for _, retention := range slices.Sorted(maps.Keys(retentions)) {
-		nodes := nodesWhere(reports, func(n *protocol.ArchiveHealth) bool { return n.Backup && n.BackupRetention == retention })
-		values = append(values, human.Words(retention)+" on "+nodes)
-	}
-	a.add(false, "start every node with the same backup-retention; rely only on the shortest until then",
-		"the nodes differ in backup-retention: %s", strings.Join(values, "; "))
 }
 
-func (a *Archive) judgeBackup(reports []*protocol.Health) {
-	if behind := nodesWhere(reports, func(n *protocol.ArchiveHealth) bool { return n.BackupLag > maxBackupLag }); behind != "" {
-		a.add(false, "if nothing else is wrong, the store is too slow; see docs/archive.md#when-the-store-fails",
-			"the backup is up to %s behind on %s: a restore would lack the records since then", a.backupLag(), behind)
-	}
-	var waiting int64
+func (a *Archive) judgeNotices(reports []*protocol.Health) {
+	var notices []string
 	for _, h := range reports {
-		waiting += int64(h.Archive.BackupWaiting)
+		notices = append(notices, h.Archive.Notices...)
 	}
-	if waiting > 0 {
-		a.add(false, "wait: a large partition takes a while; if the number does not fall, look at the logs of the nodes",
-			"the backup still lacks the first snapshot of %s, on %s", human.Plural(waiting, "partition"),
-			nodesWhere(reports, func(n *protocol.ArchiveHealth) bool { return n.BackupWaiting > 0 }))
+	for _, notice := range slices.Compact(slices.Sorted(slices.Values(notices))) {
+		a.add(false, "see docs/archive.md#set-it-up", "%s", notice)
 	}
 }

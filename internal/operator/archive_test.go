@@ -21,7 +21,28 @@ func TestJudgeArchive(t *testing.T) {
 	}{
 		"fine, with two spellings": {func(_, b *node) { b.Location = "/mnt/a/" }, ""},
 		"lag at the limit":         {func(a, _ *node) { a.BackupLag = maxBackupLag }, ""},
-		"lag beyond it":            {func(_, b *node) { b.BackupLag = maxBackupLag + time.Second }, "warning: the backup is up to 31s behind on node 2"},
+		"lag beyond it":            {func(_, b *node) { b.BackupLag = maxBackupLag + time.Second }, "warning: the backup is 31s behind"},
+		"no node has proof": {
+			func(a, b *node) { a.BackupUnconfirmed, b.BackupUnconfirmed, b.BackupLacking = true, true, "t-0" },
+			"warning: the backup is not confirmed: no node has proof that a restore would be whole; it lacks t-0",
+		},
+		"one node's proof is about all": {func(a, b *node) { a.BackupPoint, b.BackupUnconfirmed, b.BackupLag = now, true, time.Hour }, ""},
+		"a proof from before a loss": {
+			func(a, b *node) { a.BackupPoint, b.BackupLoss = now, &protocol.BackupLoss{Objects: 2, To: now} },
+			"fault: the backup is broken: the store has lost 2 objects",
+		},
+		"a loss that is mended": {
+			func(a, _ *node) { a.BackupPoint, a.BackupLoss = now, &protocol.BackupLoss{Objects: 1} },
+			"warning: the store has lost 1 object",
+		},
+		"copies": {
+			func(a, b *node) {
+				a.Copy, a.Failures, a.BackupUnconfirmed = "it is old", fails("lease", "", 0), true
+				*b = *a
+			},
+			"fault: the archive is read-only for nodes 1, 2. Node 1 says: it is old",
+		},
+		"a notice": {func(a, b *node) { a.Notices, b.Notices = []string{"versions"}, []string{"versions"} }, "warning: versions"},
 		"snapshots": {
 			func(a, b *node) { a.BackupWaiting, b.BackupWaiting = 1, 2 },
 			"warning: the backup still lacks the first snapshot of 3 partitions, on nodes 1, 2",

@@ -86,6 +86,18 @@ func (c *Cluster) AlterConfigs(ctx context.Context, topic string, configs map[st
 	return nil
 }
 
+// SetClusterConfig sets a broker config for all nodes.
+func (c *Cluster) SetClusterConfig(ctx context.Context, name, value string) error {
+	resp, err := alterConfigs(kmsg.ConfigResourceTypeBroker, "", map[string]*string{name: &value}).RequestWith(ctx, c.Client)
+	if err == nil {
+		err = alterError(resp)
+	}
+	if err != nil {
+		return fmt.Errorf("set %s: %w", name, err)
+	}
+	return nil
+}
+
 func alterConfigs(kind kmsg.ConfigResourceType, name string, configs map[string]*string) *kmsg.IncrementalAlterConfigsRequest {
 	resource := kmsg.IncrementalAlterConfigsRequestResource{ResourceType: kind, ResourceName: name}
 	for _, config := range slices.Sorted(maps.Keys(configs)) {

@@ -10,7 +10,7 @@ import (
 	"balsa/log/vfs"
 )
 
-// Platform is the disk and the network of one broker. All fields but Archive are required.
+// Platform is the disk and the network of one broker. Archive and Instance are optional.
 //
 // The terms, votes and metadata of Raft are not in FS, because bbolt maps their files into memory.
 // Neither are certificates and the logouts of the console.
@@ -22,6 +22,9 @@ type Platform struct {
 	Dial   Dial
 	// Archive returns the store at a location. nil: a folder or a bucket of the real world.
 	Archive func(location string) store.Store
+	// Instance identifies a directory within one boot of one machine. A copy of the directory has
+	// another instance. It returns "" if the system cannot tell.
+	Instance func(dir string) string
 }
 
 // DiskUsage returns the size of dir's file system, and how many bytes can still be written there.
@@ -45,5 +48,6 @@ func OS() Platform {
 		DiskUsage: diskUsage,
 		Listen:    func(address string) (net.Listener, error) { return net.Listen("tcp", address) },
 		Dial:      new(net.Dialer).DialContext,
+		Instance:  instance,
 	}
 }

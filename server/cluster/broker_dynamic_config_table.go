@@ -86,7 +86,7 @@ func dynamicBrokerDefs() []ConfigDef {
 			Doc: keptForTools + "A broker has one log directory.",
 		},
 	}
-	defs = append(defs, slices.Concat(threadDefs(), coordinatorBufferDefs(), tieredDefs())...)
+	defs = append(defs, slices.Concat(archiveOrderDefs(), threadDefs(), coordinatorBufferDefs(), tieredDefs())...)
 	for i := range defs {
 		defs[i].Dynamic = true
 	}

@@ -20,6 +20,10 @@ type Archive struct {
 	Backup        bool
 	BackupLag     time.Duration
 	BackupWaiting int // partitions and coordinator shards without a snapshot
+
+	Fenced          bool // the node is a copy, and only reads the archive
+	BackupConfirmed bool // the node has proof of the point that BackupLag counts from
+	BackupLost      int  // objects that the store has lost
 }
 
 func (s sheet) archive(a Archive) {
@@ -39,8 +43,15 @@ func (s sheet) archive(a Archive) {
 	for _, activity := range health.Activities() {
 		failing(number(slices.ContainsFunc(a.Problems, func(p health.Problem) bool { return p.Activity == activity })), string(activity))
 	}
+	s.gauge("archive_fenced",
+		"1 if this node's data directory is a copy, so that it neither writes nor deletes in the archive.")(number(a.Fenced))
 	if a.Backup {
-		s.gauge("backup_lag_seconds", "Age of the last moment at which the backup had everything that this node leads.")(a.BackupLag.Seconds())
+		s.gauge("backup_lag_seconds",
+			"Age of the last point at which the backup was proven whole for all partitions of the cluster.")(a.BackupLag.Seconds())
+		s.gauge("backup_confirmed",
+			"0 while this node has no proof of that point: after its start, and after a loss.")(number(a.BackupConfirmed))
+		s.gauge("backup_lost_objects",
+			"Objects of the last 30 hours of the backup that the store has lost. The controller counts them.")(float64(a.BackupLost))
 		s.gauge("backup_waiting_partitions", "Partitions and coordinator shards that this node leads and that wait for their first snapshot in the backup.")(float64(a.BackupWaiting))
 	}
 }

@@ -31,6 +31,7 @@ const (
 	Extents      = 19 // tells which offsets the partitions have that a broker leads
 	Laggards     = 20 // tells which followers are behind in the partitions that a broker leads
 	InSync       = 21 // as Laggards, and confirms that replicas have caught up
+	Archive      = 22 // tells a broker's standing with the archive, and what it has backed up
 	Logouts      = 30 // reports the logout of a session of the console, or asks for one
 	Connections  = 31 // lists the Kafka clients of a broker for the console
 )
@@ -67,6 +68,7 @@ var services = [...]limits{
 	Extents:      {"Extents", time.Second, small},
 	Laggards:     {"Laggards", time.Second, small},
 	InSync:       {"InSync", time.Second, lists},
+	Archive:      {"Archive", time.Second, small},
 	Logouts:      {"Logouts", time.Second, small},
 	Connections:  {"Connections", 2 * time.Second, small},
 }

@@ -28,12 +28,20 @@ type chain struct {
 	// retryAt, and then tried by itself, so that it does not fail the objects of the others.
 	damage  atomic.Pointer[error]
 	retryAt time.Time
+
+	born time.Time
+	// bornNext was the log's end then. Earlier leaders have acknowledged no record beyond it.
+	bornNext log.Offset
+	planned  bool         // planSnapshots has seen the chain
+	previous catalog.Mark // mark after the last round
+	// provenSince is the first of an unbroken series of rounds in which the backup was whole.
+	provenSince int64
 }
 
 // newChain continues at the partition's replicated mark. A coordinator shard has none, because its
 // snapshots are small.
 func newChain(l replica.Leader, archive uint64) *chain {
-	c := &chain{Leader: l, archive: archive}
+	c := &chain{Leader: l, archive: archive, born: time.Now(), bornNext: l.Log.NextOffset()}
 	if l.View != nil {
 		if mark := l.View().Catalog.Backup; mark.Archive == archive {
 			c.mark, c.marked = mark, mark
@@ -113,11 +121,17 @@ func (c *chain) check() {
 // larger. It bounds what a restored node needs of a tiered partition.
 const replayBytes = 256 << 20
 
-// needsSnapshot reports whether a snapshot is due. now and maxAge are in ms.
-func (c *chain) needsSnapshot(now, maxAge int64) bool {
+// needsSnapshot reports whether a snapshot is due. All times are in ms; renewal is that of
+// Writer.Renew.
+func (c *chain) needsSnapshot(now, maxAge, renewal int64) bool {
 	m := &c.mark
-	return !c.copying && !c.givenUp && (!c.usable() || now-m.SnapshotTime >= maxAge || m.BytesSince > max(replayBytes, m.SnapshotBytes) ||
-		c.View != nil && c.View().Catalog.Retractions != m.Retractions)
+	due := !c.usable() || now-m.SnapshotTime >= maxAge || m.BytesSince > max(replayBytes, m.SnapshotBytes)
+	return !c.copying && !c.givenUp && (due || now > renewal && c.isSuspect(renewal))
+}
+
+// isSuspect reports whether the store may have lost an object that the snapshot depends on.
+func (c *chain) isSuspect(renewal int64) bool {
+	return c.mark.SnapshotTime <= renewal || c.View != nil && c.View().Catalog.Retractions != c.mark.Retractions
 }
 
 // snapshotWritten notes a snapshot that the store has. at is the time of its object.
@@ -138,15 +152,15 @@ const (
 	markInterval = 15_000
 )
 
-// replicateMark proposes the mark now and then. It does not wait: with an older mark the next
+// replicateMark proposes a mark now and then. It does not wait: with an older mark the next
 // leader only uploads some entries again.
-func (c *chain) replicateMark(now int64) {
-	saved := c.mark.BytesSince - c.marked.BytesSince
-	if c.mark.SnapshotTime != c.marked.SnapshotTime {
-		saved = c.mark.SnapshotBytes + c.mark.BytesSince
+func (c *chain) replicateMark(m catalog.Mark, now int64) {
+	saved := m.BytesSince - c.marked.BytesSince
+	if m.SnapshotTime != c.marked.SnapshotTime {
+		saved = m.SnapshotBytes + m.BytesSince
 	}
-	if c.View != nil && c.usable() && saved >= markBytes && now-c.marked.Time >= markInterval {
-		c.marked = c.mark
-		c.Propose(catalog.SetMark(c.mark))
+	if c.View != nil && m.Archive != 0 && saved >= markBytes && now-c.marked.Time >= markInterval {
+		c.marked = m
+		c.Propose(catalog.SetMark(m))
 	}
 }

@@ -22,7 +22,7 @@ func (w *Writer) observe(ctx context.Context, cut time.Time) error {
 	if !w.unsure {
 		return nil
 	}
-	r, err := newReader(ctx, w.Store)
+	r, err := newReader(ctx, w.Store, w.Timeline)
 	for i := len(r.hours) - 1; err == nil && i >= 0 && r.hours[i] >= hourOf(cut.UnixMilli()); i-- {
 		var names []name
 		// Nodes whose clocks are right may have begun the next round.

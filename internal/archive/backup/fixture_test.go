@@ -2,6 +2,8 @@ package backup
 
 import (
 	"context"
+	"encoding/json"
+	"log/slog"
 	"reflect"
 	"slices"
 	"strings"
@@ -10,17 +12,41 @@ import (
 	"time"
 
 	"balsa/internal/archive/archivetest"
+	"balsa/internal/archive/claim"
+	"balsa/internal/archive/health"
+	"balsa/internal/archive/lease"
+	"balsa/internal/archive/store"
 	"balsa/internal/archive/store/storetest"
 	"balsa/log"
 	"balsa/log/batch"
+	"balsa/raft"
 	"balsa/server/cluster"
 )
 
 // fixture is a Writer whose rounds the test takes, at times that the test chooses.
 type fixture struct {
 	*archivetest.Node
-	writer *Writer
-	now    time.Time
+	opened  *store.Opened
+	claim   claim.Claim
+	lease   *testLease
+	writer  *Writer
+	auditor *auditor
+	now     time.Time
+}
+
+// testLease writes the lease of node 1 at each change, behind the back of the store's faults.
+type testLease struct {
+	f        *fixture
+	progress lease.Progress
+}
+
+func (l *testLease) Progress() lease.Progress { return l.progress }
+
+func (l *testLease) Publish(_ bool, change func(*lease.Progress)) {
+	change(&l.progress)
+	b, err := json.Marshal(lease.Lease{Claim: l.f.claim, Node: 1, Term: lease.Term{Process: "p"}, Backup: &l.progress})
+	l.f.Must(err)
+	l.f.Store.Set(lease.Name(1), b)
 }
 
 const retention = Retention(24 * time.Hour)
@@ -28,15 +54,37 @@ const retention = Retention(24 * time.Hour)
 func newFixture(t *testing.T, configs ...string) *fixture {
 	t.Helper()
 	f := &fixture{Node: archivetest.New(t, configs...), now: time.Now().Add(time.Minute)}
+	var err error
+	f.opened, err = store.Wrap(f.Store, "")
+	f.Must(err)
+	f.claim, f.lease = claim.New(f.opened, "test", 1), &testLease{f: f}
+	f.Must(f.claim.Write(t.Context(), f.opened))
 	f.newWriter()
 	return f
 }
 
 func (f *fixture) newWriter() {
 	f.writer = NewWriter(Config{
-		Store: f.Store, Archive: 1, Node: 1, Retention: retention, Leaders: f.Manager().Leaders, PlanCut: func(time.Time) {}, Health: f.Health,
-		Metadata: func(context.Context, bool) *cluster.Image { return f.Image },
+		Store: f.opened, Archive: f.claim.ID(), Timeline: TimelineOf(f.claim), Node: 1, Retention: retention, Lease: f.lease,
+		Leaders: f.Manager().Leaders, PlanCut: func(time.Time) {}, Health: f.Health, Logger: slog.New(slog.DiscardHandler),
+		Metadata:      func(context.Context, bool) *cluster.Image { return f.Image },
+		LacksSegments: func(raft.GroupID) bool { return false },
 	})
+	f.auditor = &auditor{Writer: f.writer, hours: map[string]*auditedHour{}}
+}
+
+// audit takes a step of the audit.
+func (f *fixture) audit() Audit {
+	f.T.Helper()
+	_, err := f.auditor.step(f.T.Context(), f.now)
+	f.Must(err)
+	return f.writer.Audit()
+}
+
+// confirmed returns the point that the writer proves.
+func (f *fixture) confirmed() int64 {
+	point, _ := Confirm([]*Report{f.writer.Report()})
+	return point
 }
 
 // restart gives the partition a new leader, which knows only the replicated mark.
@@ -51,7 +99,7 @@ func (f *fixture) round() int64 {
 	f.now = f.now.Add(Period)
 	f.writer.snapshots(f.T.Context(), f.now, f.writer.follow())
 	f.writer.large.Wait()
-	f.writer.round(f.T.Context(), f.now, f.writer.follow())
+	f.Health.Report(health.Backup, "", f.writer.round(f.T.Context(), f.now, f.writer.follow()))
 	f.Must(f.Leader().Group.Barrier(f.T.Context())) // a mark may be on its way
 	return f.writer.last
 }
@@ -119,7 +167,7 @@ func (m *memoryLog) records() (records []archivetest.Record) {
 func (f *fixture) restore(at int64) ([]archivetest.Record, *Plan) {
 	f.T.Helper()
 	ctx := f.T.Context()
-	r, err := NewReader(ctx, f.Store)
+	r, err := NewReader(ctx, f.opened, at)
 	f.Must(err)
 	point, err := r.Point(ctx, at)
 	f.Must(err)

@@ -18,7 +18,7 @@ func TestALateNode(t *testing.T) {
 		last := f.round()
 		for n := range missed + 1 {
 			other := newName(last+(n+1)*Period.Milliseconds(), 2, 0, kindEntries)
-			f.Must(object.Put(t.Context(), f.Store, other.path(), withTable(new(entriesTable), nil)))
+			f.Must(object.Put(t.Context(), f.Store, f.writer.Timeline.path(other), withTable(new(entriesTable), nil)))
 		}
 		_, plan := f.restore(Latest)
 		late, since, err := plan.Late(t.Context())
@@ -99,10 +99,11 @@ func TestAGroupStaysLateUntilItHasCaughtUp(t *testing.T) {
 func TestAGroupWithoutASnapshotIsLate(t *testing.T) {
 	f := newFixture(t)
 	f.Fill(2)
-	first := f.now.UnixMilli()
+	first, chains := f.now.UnixMilli(), f.writer.follow()
+	f.Fill(1) // after the cut, so a snapshot would show another moment
 	for range 2 {
 		f.now = f.now.Add(Period)
-		f.writer.round(t.Context(), f.now, f.writer.follow())
+		f.writer.round(t.Context(), f.now, chains)
 	}
 	f.checkLate(Latest, 1, first)
 }

@@ -45,7 +45,18 @@ func (n name) base() string {
 	return fmt.Sprintf("%013d-%d-%04d-%08x.%s", n.time, n.node, n.part, n.nonce, n.kind)
 }
 
-func (n name) path() string { return Root + "/" + hourOf(n.time) + "/" + n.base() }
+// isRound reports whether the object is the first of a round. Only that lists earlier objects.
+func (n name) isRound() bool { return n.kind == kindEntries && n.part == 0 }
+
+// parseNames skips the names that are not those of the backup.
+func parseNames(bases []string) (names []name) {
+	for _, base := range bases {
+		if n, ok := parseName(base); ok {
+			names = append(names, n)
+		}
+	}
+	return names
+}
 
 // parseName is the inverse of base.
 func parseName(base string) (n name, ok bool) {

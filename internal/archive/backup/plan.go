@@ -22,9 +22,13 @@ type Plan struct {
 	// Losses are the objects and entries that the backup should have, and has not. Replay adds to
 	// them.
 	Losses []error
+	// Missing are objects that are gone although the restore does not need them. Replay adds to
+	// them.
+	Missing []error
 
 	reader *Reader
-	since  int64 // the time of the oldest object that is needed
+	since  int64         // the time of the oldest object that is needed
+	listed map[name]bool // the needed objects that a round or a lease lists
 }
 
 // ErrIncomplete means that a backup has lost something.
@@ -77,7 +81,8 @@ func (r *Reader) Plan(ctx context.Context, point int64, wanted func(*cluster.Top
 	if err != nil {
 		return nil, err
 	}
-	p := &Plan{Point: point, Image: now.Image, reader: r, since: now.Time}
+	p := &Plan{Point: point, Image: now.Image, reader: r, since: now.Time, listed: map[name]bool{}}
+	p.Missing = slices.Clone(r.missing)
 	for _, t := range now.Image.Topics {
 		for n := 0; n < len(t.Partitions) && wanted(t); n++ {
 			_, old := earlier.Image.Partition(t.ID, int32(n))
@@ -100,7 +105,7 @@ func (p *Plan) findSnapshots(ctx context.Context) error {
 	}
 	found := int64(Latest) // the time of the last snapshot that was taken
 	for read := range readAhead(ctx, p.reader.backward(ctx, kindSnapshots, p.Point), aheadObjects, p.reader.snapshots) {
-		if read.key.time < found && (missing == 0 || old == 0 && read.key.time < p.Point-2*youth.Milliseconds()) {
+		if read.key.time < found-rivalWindow.Milliseconds() && (missing == 0 || old == 0 && read.key.time < p.Point-2*youth.Milliseconds()) {
 			break
 		}
 		if read.err != nil && !p.reader.skipDamaged(read.key, read.err) {
@@ -123,6 +128,9 @@ func (p *Plan) findSnapshots(ctx context.Context) error {
 		}
 	}
 	for _, g := range p.Groups {
+		if g.Snapshot == nil { // the store may have lost it
+			p.since = min(p.since, p.Point-2*youth.Milliseconds())
+		}
 		if g.Snapshot == nil && !g.young {
 			p.Losses = append(p.Losses, fmt.Errorf("the backup has nothing of %s up to %s", g.Name(), FormatTime(p.Point)))
 		}
@@ -130,17 +138,28 @@ func (p *Plan) findSnapshots(ctx context.Context) error {
 	return nil
 }
 
+// rivalWindow is how long after the snapshot of its successor a deposed leader may write its own.
+// See chain.capture.
+const rivalWindow = 2 * youth
+
 // prefers reports whether a snapshot is better than the group's, which is not older. Two leaders
-// may have written one for the same round.
+// may have written one at about the same time.
 func (g *Group) prefers(s *Snapshot) bool {
-	return g.Snapshot == nil || s.in.time == g.Snapshot.in.time && s.Index > g.Snapshot.Index
+	if g.Snapshot == nil {
+		return true
+	}
+	age := g.Snapshot.in.time - s.in.time
+	if s.Epoch != g.Snapshot.Epoch {
+		return s.Epoch > g.Snapshot.Epoch && age <= rivalWindow.Milliseconds()
+	}
+	return age == 0 && s.Index > g.Snapshot.Index
 }
 
 func (g *Group) begin(s Snapshot) (err error) {
 	g.Snapshot, g.State, g.seen = &s, s.State, s.in.time
 	if !g.Topic.Internal() {
 		if g.Catalog, g.State, err = catalog.Split(s.State); err != nil {
-			return fmt.Errorf("snapshot of %s in %s: %w", g.Name(), s.in.path(), err)
+			return fmt.Errorf("snapshot of %s in %s: %w", g.Name(), s.in.base(), err)
 		}
 	}
 	return nil
@@ -158,7 +177,7 @@ func (r *Reader) snapshots(ctx context.Context, n name) ([]Snapshot, error) {
 		pos += sizeOf(s.inline)
 	}
 	if pos != size {
-		return nil, fmt.Errorf("%w: %s has %d bytes, want %d", store.ErrDamaged, n.path(), size, pos)
+		return nil, fmt.Errorf("%w: %s has %d bytes, want %d", store.ErrDamaged, r.timeline.path(n), size, pos)
 	}
 	return table.snapshots, nil
 }

@@ -10,9 +10,11 @@ import (
 	"strings"
 	"time"
 
+	"balsa/internal/archive/lease"
 	"balsa/internal/archive/object"
 	"balsa/internal/archive/store"
 	"balsa/internal/wire"
+	"balsa/raft"
 	"balsa/server/cluster"
 )
 
@@ -22,26 +24,44 @@ var ErrNoBackup = errors.New("no backup")
 // Latest is the time with which a Reader takes the newest point.
 const Latest = math.MaxInt64
 
-// Reader reads a backup. It lists each folder once, so it does not see later objects. It changes
-// nothing in the store, and is not safe for concurrent use.
+// Reader reads one timeline of a backup. It lists each folder once, so it does not see later
+// objects. It changes nothing in the store, and is not safe for concurrent use.
 type Reader struct {
-	store  store.Store
-	hours  []string          // the folders, oldest first
-	listed map[string][]name // by hour
+	store    store.Store
+	timeline Timeline
+	hours    []string          // the folders, oldest first
+	listed   map[string][]name // by hour
 	// damaged are the objects that could not be read. A failed upload may leave one in some stores,
 	// so it is a loss only if a later round lists it.
 	damaged map[name]error
+
+	// Set by NewReader.
+	timelines []Timeline
+	heads     map[raft.NodeID]*lease.Progress // of the nodes that write to the timeline
+	missing   []error                         // see Plan.Missing
 }
 
-// NewReader returns a reader of the backup in a store.
-func NewReader(ctx context.Context, s store.Store) (*Reader, error) {
-	return newReader(ctx, patient{s})
+// NewReader returns a reader of the timeline that a time falls into; see Timeline. It checks that
+// the store's key is the archive's. An archive that has lost its claim can still be read.
+func NewReader(ctx context.Context, s *store.Opened, at int64) (*Reader, error) {
+	// The leases come before all listings, so each object that they name was there by then.
+	var found archive
+	if err := Retry(ctx, func() (err error) { found, err = readArchive(ctx, s); return err }); err != nil {
+		return nil, err
+	}
+	timelines, err := listTimelines(ctx, patient{s}, TimelineOf(found.claim))
+	if err != nil {
+		return nil, err
+	}
+	r, err := newReader(ctx, patient{s}, timelineAt(timelines, at))
+	r.timelines, r.heads, r.missing = timelines, headsIn(found.leases, r.timeline), found.missing
+	return r, err
 }
 
-// newReader repeats no request. After an error it returns a reader of nothing.
-func newReader(ctx context.Context, s store.Store) (*Reader, error) {
-	r := &Reader{store: s, listed: map[string][]name{}, damaged: map[name]error{}}
-	folders, err := r.store.List(ctx, Root)
+// newReader repeats no request, and knows no leases. After an error it returns a reader of nothing.
+func newReader(ctx context.Context, s store.Store, timeline Timeline) (*Reader, error) {
+	r := &Reader{store: s, timeline: timeline, listed: map[string][]name{}, damaged: map[name]error{}}
+	folders, err := r.store.List(ctx, timeline.folder())
 	if err != nil {
 		return r, err
 	}
@@ -65,18 +85,14 @@ func (r *Reader) list(ctx context.Context, hour string) ([]name, error) {
 // listAll lists those hours at once that are not listed yet.
 func (r *Reader) listAll(ctx context.Context, hours []string) error {
 	hours = slices.DeleteFunc(slices.Clone(hours), func(hour string) bool { _, ok := r.listed[hour]; return ok })
-	list := func(ctx context.Context, hour string) ([]string, error) { return r.store.List(ctx, Root+"/"+hour) }
+	list := func(ctx context.Context, hour string) ([]string, error) {
+		return r.store.List(ctx, r.timeline.hour(hour))
+	}
 	for read := range readAhead(ctx, each(hours), aheadObjects, list) {
 		if read.err != nil {
 			return read.err
 		}
-		var names []name
-		for _, base := range read.value {
-			if n, ok := parseName(base); ok {
-				names = append(names, n)
-			}
-		}
-		r.listed[read.key] = names
+		r.listed[read.key] = parseNames(read.value)
 	}
 	return nil
 }
@@ -114,21 +130,40 @@ func (r *Reader) newest(ctx context.Context, k kind, to int64) (name, error) {
 }
 
 // Point returns the time of the last complete round up to a time, in ms since 1970. A round is
-// complete if the cluster lived to write a later one.
+// complete if the cluster lived to write a later one. Rounds that the store has lost count too, so
+// that a plan names the loss and does not end earlier in silence.
 func (r *Reader) Point(ctx context.Context, at int64) (int64, error) {
 	last, err := r.newest(ctx, kindEntries, Latest)
 	if err != nil {
 		return 0, err
 	}
-	point := int64(-1)
+	for _, head := range r.heads {
+		for _, n := range parseNames(head.Objects) {
+			if n.kind == kindEntries && n.time > last.time {
+				last = n
+			}
+		}
+	}
+	limit, point := min(at, last.time-1), int64(-1)
 	for _, k := range []kind{kindEntries, kindSnapshots, kindMetadata} {
-		n, err := r.newest(ctx, k, min(at, last.time-1))
+		n, err := r.newest(ctx, k, limit)
 		if err != nil && (k == kindMetadata || !errors.Is(err, ErrNoBackup)) {
 			return 0, err
 		}
 		point = max(point, n.time)
 	}
-	return point, nil
+	lists, err := r.listsAfter(ctx, limit)
+	for _, list := range lists {
+		if _, broken := brokenAfter(list, limit); broken {
+			return limit, err
+		}
+		for _, n := range list {
+			if n.time <= limit {
+				point = max(point, n.time)
+			}
+		}
+	}
+	return point, err
 }
 
 // First returns the time of the oldest metadata, in ms since 1970. No restore goes further back.
@@ -198,13 +233,13 @@ func (r *Reader) metadata(ctx context.Context, n name) (Version, error) {
 
 // table reads the table at the start of an object, and returns its size and the object's.
 func (r *Reader) table(ctx context.Context, n name, table wire.Message) (size, whole int64, err error) {
-	body, whole, err := r.store.Get(ctx, n.path(), 0, store.ToEnd)
+	body, whole, err := r.store.Get(ctx, r.timeline.path(n), 0, store.ToEnd)
 	if err != nil {
 		return 0, 0, err
 	}
 	defer func() { _ = body.Close() }()
 	if _, size, err = object.ReadTable(body, table); err != nil {
-		return 0, 0, fmt.Errorf("read %s: %w", n.path(), err)
+		return 0, 0, fmt.Errorf("read %s: %w", r.timeline.path(n), err)
 	}
 	return size, whole, nil
 }

@@ -66,6 +66,9 @@ func (p *Plan) Replay(ctx context.Context, target func(*Group) Target, progress 
 	if err := p.replayEntries(ctx, groups, progress); err != nil {
 		return err
 	}
+	if err := p.checkListed(ctx); err != nil {
+		return err
+	}
 	for _, g := range p.Groups {
 		switch c := &g.cursor; {
 		case c.beyond > c.end.Index:
@@ -123,12 +126,12 @@ func (p *Plan) readChunks(ctx context.Context, n name, pos int64, chunks []objec
 	if len(chunks) == 0 {
 		return nil
 	}
-	body, _, err := p.reader.store.Get(ctx, n.path(), pos, sizeOf(chunks))
+	body, _, err := p.reader.store.Get(ctx, p.reader.timeline.path(n), pos, sizeOf(chunks))
 	if err != nil {
 		return err
 	}
 	defer func() { _ = body.Close() }()
-	return object.Scan(&object.Scanner{Body: body}, n.path(), chunks, take)
+	return object.Scan(&object.Scanner{Body: body}, p.reader.timeline.path(n), chunks, take)
 }
 
 // entryObjects returns the objects with entries from the oldest snapshot up to a time, in order.
@@ -163,16 +166,15 @@ func (p *Plan) Digest(ctx context.Context) ([]byte, error) {
 	return sum.Sum(nil), err
 }
 
-// replayEntries reads each object with entries once, and passes its chunks to their groups. Of the
-// rounds just after the point it reads only which objects they list.
+// replayEntries reads each object with entries once, and passes its chunks to their groups.
 func (p *Plan) replayEntries(ctx context.Context, groups map[raft.GroupID]*Group, progress *atomic.Int64) error {
-	names, err := p.entryObjects(ctx, p.Point+youth.Milliseconds())
+	names, err := p.entryObjects(ctx, p.Point)
 	if err != nil {
 		return err
 	}
 	rests := func(yield func(span[read[name, start]]) bool) {
 		for first := range readAhead(ctx, each(names), aheadObjects, p.readStart) {
-			if !yield(span[read[name, start]]{first, first.key.path(), int64(len(first.value.bytes)), first.value.size}) {
+			if !yield(span[read[name, start]]{first, p.reader.timeline.path(first.key), int64(len(first.value.bytes)), first.value.size}) {
 				return
 			}
 		}
@@ -196,7 +198,7 @@ type start struct {
 }
 
 func (p *Plan) readStart(ctx context.Context, n name) (start, error) {
-	body, size, err := p.reader.store.Get(ctx, n.path(), 0, smallObject)
+	body, size, err := p.reader.store.Get(ctx, p.reader.timeline.path(n), 0, smallObject)
 	if err != nil {
 		return start{}, err
 	}
@@ -211,11 +213,9 @@ func (p *Plan) readStart(ctx context.Context, n name) (start, error) {
 func (p *Plan) replayObject(ctx context.Context, n name, body io.Reader, groups map[raft.GroupID]*Group, progress *atomic.Int64) error {
 	var table entriesTable
 	if _, _, err := object.ReadTable(body, &table); err != nil {
-		return fmt.Errorf("read %s: %w", n.path(), err)
+		return fmt.Errorf("read %s: %w", p.reader.timeline.path(n), err)
 	}
-	if err := p.checkListed(ctx, table.before); err != nil || n.time > p.Point {
-		return err
-	}
+	p.expect(table.before)
 	for _, id := range table.current {
 		if g := groups[id]; g != nil && g.Snapshot != nil {
 			g.see(n.time)
@@ -231,7 +231,7 @@ func (p *Plan) replayObject(ctx context.Context, n name, body io.Reader, groups 
 			c := &section.chunks[i]
 			entries, err := chunks.Next(c)
 			if progress.Add(int64(c.Bytes)); err != nil {
-				err = fmt.Errorf("read %s: %w", n.path(), err)
+				err = fmt.Errorf("read %s: %w", p.reader.timeline.path(n), err)
 			} else if g != nil && g.Snapshot != nil {
 				g.seeEntries(n)
 				err = g.cursor.take(c, entries)
@@ -239,25 +239,6 @@ func (p *Plan) replayObject(ctx context.Context, n name, body io.Reader, groups 
 			if err != nil && !p.reader.skipDamaged(n, err) { // the chunks of other groups may be whole
 				return err
 			}
-		}
-	}
-	return nil
-}
-
-// checkListed notes the objects that were written, are needed, and are missing or damaged.
-func (p *Plan) checkListed(ctx context.Context, written []name) error {
-	for _, n := range written {
-		if n.time < p.since || n.time > p.Point {
-			continue
-		}
-		names, err := p.reader.list(ctx, hourOf(n.time))
-		if err != nil {
-			return err
-		}
-		if damage := p.reader.damaged[n]; damage != nil {
-			p.Losses = append(p.Losses, damage)
-		} else if !slices.Contains(names, n) {
-			p.Losses = append(p.Losses, fmt.Errorf("the store has lost %s", n.path()))
 		}
 	}
 	return nil

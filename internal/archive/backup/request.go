@@ -4,34 +4,34 @@ import (
 	"context"
 	"errors"
 	"fmt"
+	"maps"
 	"slices"
 	"sync/atomic"
 	"time"
 
 	"balsa/internal/archive/claim"
+	"balsa/internal/archive/lease"
 	"balsa/internal/archive/store"
 	"balsa/server/cluster"
 )
 
-// Open returns a reader of the backup in an archive. It checks that the store's key is the
-// archive's.
-func Open(ctx context.Context, s *store.Opened) (*Reader, error) {
-	err := Retry(ctx, func() error {
-		_, err := claim.Read(ctx, s)
-		return err
-	})
-	if errors.Is(err, store.ErrNotFound) {
-		return nil, fmt.Errorf("%w in %s: it has no %s, so it is no archive", ErrNoBackup, s.Location, claim.Name)
+// Open is NewReader, but fails with ErrNoBackup if the timeline has no objects.
+func Open(ctx context.Context, s *store.Opened, at int64) (*Reader, error) {
+	r, err := NewReader(ctx, s, at)
+	switch {
+	case err != nil || len(r.hours) > 0:
+		return r, err
+	case slices.ContainsFunc(slices.Collect(maps.Values(r.heads)), hasObjects):
+		return nil, fmt.Errorf("%w: %s has lost the folder %s", ErrIncomplete, s.Location, r.timeline.folder())
+	case len(r.heads) > 0 || len(r.timelines) > 1:
+		return nil, r.explainNoPoint(ctx, at)
+	case slices.Contains(r.missing, errNoClaim):
+		return nil, fmt.Errorf("%w in %s: it has neither a folder %s nor a %s", ErrNoBackup, s.Location, Root, claim.Name)
 	}
-	if err != nil {
-		return nil, err
-	}
-	r, err := NewReader(ctx, s)
-	if err == nil && len(r.hours) == 0 {
-		err = fmt.Errorf("%w in %s: its cluster does not have the setting backup", ErrNoBackup, s.Location)
-	}
-	return r, err
+	return nil, fmt.Errorf("%w in %s: its cluster does not have the setting backup", ErrNoBackup, s.Location)
 }
+
+func hasObjects(head *lease.Progress) bool { return len(head.Objects) > 0 }
 
 // Request asks for the restore of a node of a new cluster.
 type Request struct {
@@ -48,7 +48,7 @@ type Request struct {
 
 // Plan returns the plan for the request. It has the coordinator shards in any case.
 func (q *Request) Plan(ctx context.Context) (*Plan, error) {
-	r, err := Open(ctx, q.Source)
+	r, err := Open(ctx, q.Source, q.At)
 	if err != nil {
 		return nil, err
 	}
@@ -88,6 +88,9 @@ func (r *Reader) Span(ctx context.Context) (from, to int64, err error) {
 	if err != nil {
 		return 0, 0, err
 	}
+	if next, ok := r.nextTimeline(); ok { // a rival may have written for some seconds more
+		to = min(to, next.Began-1)
+	}
 	if from, err = r.First(ctx); retention > 0 {
 		from = max(from, to-time.Duration(retention).Milliseconds())
 	}
@@ -95,8 +98,16 @@ func (r *Reader) Span(ctx context.Context) (from, to int64, err error) {
 }
 
 func (r *Reader) explainNoPoint(ctx context.Context, at int64) error {
-	if first, err := r.First(ctx); err == nil && first > at {
-		return fmt.Errorf("%w at %s: it begins at %s", ErrNoBackup, FormatTime(at), FormatTime(first))
+	first, err := r.First(ctx)
+	switch {
+	case err != nil && !errors.Is(err, ErrNoBackup):
+		return err
+	case err == nil && first > at:
+		return fmt.Errorf("%w at %s: it begins at %s%s", ErrNoBackup, FormatTime(at), FormatTime(first), r.EarlierHint())
+	case err != nil && slices.ContainsFunc(slices.Collect(maps.Values(r.heads)), wasConfirmed):
+		return fmt.Errorf("%w: the store has lost the cluster's metadata", ErrIncomplete)
 	}
-	return fmt.Errorf("%w yet: its first round is not complete", ErrNoBackup)
+	return fmt.Errorf("%w yet: its first round is not complete%s", ErrNoBackup, r.EarlierHint())
 }
+
+func wasConfirmed(head *lease.Progress) bool { return head.Confirmed > 0 }

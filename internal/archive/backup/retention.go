@@ -5,6 +5,7 @@ import (
 	"context"
 	"errors"
 	"fmt"
+	"slices"
 	"time"
 
 	"balsa/internal/archive/object"
@@ -58,15 +59,16 @@ func (r Retention) ExpiryInterval() time.Duration { return r.snapshotAge() }
 // Expire deletes the hours that no restore within the retention needs. It counts back from the last
 // round and not from the clock, and keeps the snapshots of that time however old they are. So the
 // last backup of a partition is never deleted, even if it got no newer one for long.
-func (r Retention) Expire(ctx context.Context, s store.Store) error {
-	reader, err := NewReader(ctx, s)
+func (r Retention) Expire(ctx context.Context, s store.Store, present Timeline) error {
+	reader, err := newReader(ctx, patient{s}, present)
 	if err != nil {
 		return err
 	}
 	point, err := reader.Point(ctx, time.Now().UnixMilli())
+	oldest := point - time.Duration(r).Milliseconds()
 	var plan *Plan
 	if err == nil {
-		plan, err = reader.Plan(ctx, point-time.Duration(r).Milliseconds(), func(*cluster.Topic) bool { return true })
+		plan, err = reader.Plan(ctx, oldest, func(*cluster.Topic) bool { return true })
 	}
 	if errors.Is(err, ErrNoBackup) {
 		return nil // it is younger than the retention
@@ -74,11 +76,28 @@ func (r Retention) Expire(ctx context.Context, s store.Store) error {
 	if err != nil {
 		return err
 	}
-	for _, hour := range reader.hours {
-		if hour >= hourOf(plan.since-clockSlack.Milliseconds()) {
-			break
+	expired, _ := slices.BinarySearch(reader.hours, hourOf(plan.since-clockSlack.Milliseconds()))
+	if err := reader.deleteHours(ctx, reader.hours[:expired]); err != nil {
+		return err
+	}
+	return deleteAbandoned(ctx, s, present)
+}
+
+// deleteAbandoned deletes the timelines before the present one, which covers the whole retention.
+func deleteAbandoned(ctx context.Context, s store.Store, present Timeline) error {
+	timelines, err := listTimelines(ctx, s, present)
+	for i := 0; err == nil && timelines[i].Number < present.Number; i++ {
+		var reader *Reader
+		if reader, err = newReader(ctx, s, timelines[i]); err == nil {
+			err = reader.deleteHours(ctx, reader.hours)
 		}
-		if err := store.DeleteFolder(ctx, s, Root+"/"+hour); err != nil {
+	}
+	return err
+}
+
+func (r *Reader) deleteHours(ctx context.Context, hours []string) error {
+	for _, hour := range hours {
+		if err := store.DeleteFolder(ctx, r.store, r.timeline.hour(hour)); err != nil {
 			return err
 		}
 	}

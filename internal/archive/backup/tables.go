@@ -15,8 +15,8 @@ const (
 
 // entriesTable begins an object with entries.
 type entriesTable struct {
-	// before are the objects that the node has written since its last object with such a list. By
-	// them a reader notices that the store has lost one.
+	// before are the node's latest objects, see ledger. By them a reader notices that the store has
+	// lost one.
 	before []name
 	// current lists now and then the groups whose backup has all entries of the round before. By
 	// them a reader tells an idle group from one whose backup has stopped.

@@ -4,7 +4,6 @@ import (
 	"context"
 	"errors"
 	"fmt"
-	"slices"
 	"time"
 
 	"golang.org/x/sync/errgroup"
@@ -46,7 +45,7 @@ func (w *Writer) writeEntries(ctx context.Context, at int64, chains []*chain) er
 			run.Release()
 		}
 	}()
-	before := w.takeWritten(at)
+	before, open := w.ledger.list(at)
 	var current []raft.GroupID
 	var behind []section
 	point := false
@@ -61,7 +60,7 @@ func (w *Writer) writeEntries(ctx context.Context, at int64, chains []*chain) er
 		}
 		point = point || wasBehind || c.behind
 	}
-	if len(runs) == 0 && len(before) == 0 && len(current) == 0 && !point {
+	if len(runs) == 0 && !open && len(current) == 0 && !point {
 		return err
 	}
 	bundles := pack(runs)
@@ -124,31 +123,15 @@ func pack(runs map[*chain]object.Run) []*bundle {
 	return bundles
 }
 
-// putBundle stores a bundle. One without entries is not listed by the next round unless it is a
-// point, so that an idle node writes nothing.
+// putBundle stores a bundle. One without entries needs no later round unless it is a point, so that
+// an idle node writes nothing.
 func (w *Writer) putBundle(ctx context.Context, n name, b *bundle) error {
-	err := w.put(ctx, n, withTable(&b.table, b.parts))
-	w.mu.Lock()
-	defer w.mu.Unlock()
-	if err != nil {
-		w.written = append(w.written, b.table.before...)
-	} else if b.bytes == 0 && !b.point {
-		w.written = slices.DeleteFunc(w.written, func(other name) bool { return other == n })
+	err := w.upload(ctx, n, withTable(&b.table, b.parts))
+	if err == nil {
+		w.ledger.noteListed(b.table.before)
+		w.ledger.add(n, b.bytes > 0 || b.point)
 	}
 	return err
-}
-
-// takeWritten returns the objects of earlier rounds that no round has listed yet.
-func (w *Writer) takeWritten(at int64) (before []name) {
-	w.mu.Lock()
-	defer w.mu.Unlock()
-	w.written = slices.DeleteFunc(w.written, func(n name) bool {
-		if n.time < at {
-			before = append(before, n)
-		}
-		return n.time < at
-	})
-	return before
 }
 
 // advance moves the marks over the entries that the store has without a hole.

@@ -14,6 +14,7 @@ import (
 	"balsa/internal/archive/object"
 	"balsa/internal/archive/replica"
 	"balsa/log"
+	"balsa/log/batch"
 	"balsa/raft"
 )
 
@@ -44,21 +45,42 @@ func (w *Writer) snapshots(ctx context.Context, cut time.Time, chains []*chain) 
 		return
 	}
 	at := w.timeOf(cut)
-	var taken []*snapshot
-	taken, w.failure = w.writeSmall(ctx, at, w.planSnapshots(ctx, at, chains))
-	for _, s := range taken {
-		s.chain.snapshotWritten(s, at)
+	w.failure = w.writeSmall(ctx, at, w.planSnapshots(ctx, at, chains), func(*snapshot) bool { return true })
+}
+
+// lateSnapshots writes the snapshots of the groups that this node has begun to lead just before a
+// cut. It leaves out those that have changed since the cut, because a round shows one moment.
+func (w *Writer) lateSnapshots(ctx context.Context, at int64, chains []*chain) error {
+	fresh := slices.DeleteFunc(slices.Clone(chains), func(c *chain) bool {
+		if c.planned || c.usable() {
+			return true
+		}
+		bytes, _ := c.unarchived()
+		return bytes > smallSnapshot
+	})
+	return w.writeSmall(ctx, at, w.planSnapshots(ctx, at, fresh), (*snapshot).showsCut)
+}
+
+// showsCut reports whether the snapshot has no records, or only the entries of an election beyond
+// the cut.
+func (s *snapshot) showsCut() bool {
+	for i := s.chain.cut + 1; i <= s.Index && s.Next > 0; i++ {
+		info, err := s.chain.Log.Info(i)
+		if err != nil || info.Header.Kind != batch.KindNoop && info.Header.Kind != batch.KindBarrier {
+			return false
+		}
 	}
+	return true
 }
 
 // planSnapshots returns the groups that get a small snapshot in a round, and starts large ones.
 // Groups without a usable backup come first.
 func (w *Writer) planSnapshots(ctx context.Context, now int64, chains []*chain) (small []*chain) {
-	maxAge := w.Retention.snapshotAge().Milliseconds()
+	maxAge, renewal := w.Retention.snapshotAge().Milliseconds(), w.renewal.Load()
 	left := int64(object.MaxBytes)
 	for _, usable := range []bool{false, true} {
 		for _, c := range chains {
-			if c.usable() != usable || !c.needsSnapshot(now, maxAge) || !c.mayTry() {
+			if c.planned = true; c.usable() != usable || !c.needsSnapshot(now, maxAge, renewal) || !c.mayTry() {
 				continue
 			}
 			if !usable { // if the upload takes longer, another snapshot may be needed
@@ -104,9 +126,13 @@ func (c *chain) unarchived() (bytes, archivable int64) {
 // capture returns a snapshot of the group. The caller releases its run. It may run beside a
 // round.
 func (c *chain) capture(ctx context.Context) (*snapshot, error) {
-	// A reader takes the latest snapshot, so a deposed leader must not write its older state.
-	if err := c.Group.ConfirmLeadership(ctx, c.Epoch); err != nil {
-		return nil, err
+	// A reader takes the latest snapshot, so a deposed leader must not write its older state. A new
+	// leader may, because a reader compares the epochs within rivalWindow. So the last node of a
+	// cluster that stops can write its snapshots without a majority.
+	if time.Since(c.born) > youth {
+		if err := c.Group.ConfirmLeadership(ctx, c.Epoch); err != nil {
+			return nil, err
+		}
 	}
 	var v replica.View
 	if c.View != nil {
@@ -148,8 +174,9 @@ func (s *snapshot) collect(v *replica.View) error {
 	return err
 }
 
-// writeSmall writes the snapshots of some groups as one object, and returns them.
-func (w *Writer) writeSmall(ctx context.Context, at int64, chains []*chain) ([]*snapshot, error) {
+// writeSmall writes the snapshots of some groups as one object. It leaves out those that are not
+// wanted.
+func (w *Writer) writeSmall(ctx context.Context, at int64, chains []*chain, wanted func(*snapshot) bool) error {
 	taken := make([]*snapshot, len(chains))
 	var captures errgroup.Group
 	captures.SetLimit(confirmConcurrency)
@@ -162,7 +189,13 @@ func (w *Writer) writeSmall(ctx context.Context, at int64, chains []*chain) ([]*
 		})
 	}
 	failed := captures.Wait()
-	taken = slices.DeleteFunc(taken, func(s *snapshot) bool { return s == nil })
+	taken = slices.DeleteFunc(taken, func(s *snapshot) bool {
+		if s != nil && !wanted(s) {
+			s.run.Release()
+			return true
+		}
+		return s == nil
+	})
 	var table snapshotsTable
 	var parts []object.Part
 	for _, s := range taken {
@@ -173,10 +206,13 @@ func (w *Writer) writeSmall(ctx context.Context, at int64, chains []*chain) ([]*
 	}
 	if len(taken) > 0 {
 		if err := w.put(ctx, newName(at, w.Node, 0, kindSnapshots), withTable(&table, parts)); err != nil {
-			return nil, err
+			return err
 		}
 	}
-	return taken, failed
+	for _, s := range taken {
+		s.chain.snapshotWritten(s, at)
+	}
+	return failed
 }
 
 // largeResult is the outcome of a large snapshot.

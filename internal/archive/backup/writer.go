@@ -1,8 +1,11 @@
 package backup
 
 import (
+	"cmp"
 	"context"
 	"errors"
+	"fmt"
+	"log/slog"
 	"maps"
 	"slices"
 	"sync"
@@ -10,10 +13,10 @@ import (
 	"time"
 
 	"balsa/internal/archive/health"
+	"balsa/internal/archive/lease"
 	"balsa/internal/archive/object"
 	"balsa/internal/archive/replica"
 	"balsa/internal/archive/store"
-	"balsa/internal/timers"
 	"balsa/log"
 	"balsa/raft"
 	"balsa/server/cluster"
@@ -25,17 +28,28 @@ const Period = 3 * time.Second
 
 // Config configures a Writer. All fields are required.
 type Config struct {
-	Store     store.Store
-	Archive   uint64 // identifies the store's content; not 0
+	Store     *store.Opened
+	Archive   uint64 // identifies the store's content and the timeline; not 0
+	Timeline  Timeline
 	Node      raft.NodeID
 	Retention Retention
+	Lease     Lease
 	// Leaders returns the replicas that this node leads.
 	Leaders func() []replica.Leader
 	PlanCut func(time.Time) // raft.Host.PlanCut
 	// Metadata returns the latest metadata if this node leads its group, and else nil. With confirm
 	// it first makes sure that there is no later leader.
 	Metadata func(ctx context.Context, confirm bool) *cluster.Image
-	Health   *health.Board
+	// LacksSegments reports whether the store has lost segments of a partition that no disk has.
+	LacksSegments func(raft.GroupID) bool
+	Health        *health.Board
+	Logger        *slog.Logger
+}
+
+// Lease keeps the end of a node's backup beyond the life of a Writer. A lease.Holder implements it.
+type Lease interface {
+	Progress() lease.Progress
+	Publish(now bool, change func(*lease.Progress))
 }
 
 // Writer writes the backup of the groups that one node leads.
@@ -53,29 +67,44 @@ type Writer struct {
 		version             uint64
 		time, retentionTime int64
 	}
+	proof    prover
 	large    sync.WaitGroup // the goroutines that write large snapshots
 	finished chan largeResult
 	copying  int // their number
 
-	mu      sync.Mutex // guards written
-	written []name     // since the last list in an entriesTable
-
-	current atomic.Int64 // see Status
+	ledger  ledger
+	prepare chan chan struct{} // see PrepareStop
+	renewal atomic.Int64       // see Renew
 	waiting atomic.Int64
+	report  atomic.Pointer[Report]
+	audited atomic.Pointer[Audit]
 }
 
-// NewWriter returns a Writer.
+// NewWriter returns a Writer that goes on at the end which the lease has.
 func NewWriter(c Config) *Writer {
-	return &Writer{Config: c, chains: map[raft.GroupID]*chain{}, finished: make(chan largeResult, largeConcurrency), unsure: true}
+	progress := c.Lease.Progress()
+	w := &Writer{
+		Config: c, chains: map[raft.GroupID]*chain{}, last: max(progress.Last, c.Timeline.Began), unsure: true,
+		finished: make(chan largeResult, largeConcurrency), prepare: make(chan chan struct{}),
+	}
+	for _, n := range parseNames(progress.Objects) {
+		w.ledger.add(n, false)
+	}
+	if progress.Since == 0 {
+		c.Lease.Publish(true, func(p *lease.Progress) { p.Since = time.Now().UnixMilli() - 1 })
+	}
+	return w
 }
 
-// Status returns the last time at which the backup had everything of this node; zero if it never
-// had. waiting is the number of groups that have no usable snapshot yet.
-func (w *Writer) Status() (current time.Time, waiting int) {
-	if ms := w.current.Load(); ms > 0 {
-		current = time.UnixMilli(ms)
+// Waiting returns the number of groups that have no usable snapshot yet.
+func (w *Writer) Waiting() int { return int(w.waiting.Load()) }
+
+// Renew declares the objects up to a time unreliable, in ms since 1970. Each group whose snapshot
+// is not later gets a new one, and so does the metadata. Until then they count as not whole.
+func (w *Writer) Renew(upTo int64) {
+	for old := w.renewal.Load(); upTo > old && !w.renewal.CompareAndSwap(old, upTo); {
+		old = w.renewal.Load()
 	}
-	return current, int(w.waiting.Load())
 }
 
 // nextRound returns the time of the first round after now. All nodes have the same times.
@@ -85,36 +114,72 @@ func nextRound(now time.Time) time.Time { return now.Truncate(Period).Add(Period
 // cut.
 const snapshotLead = Period / 3
 
-// Run writes rounds until ctx ends.
+// Run writes rounds until ctx ends. On the controller it also audits the backup.
 func (w *Writer) Run(ctx context.Context) {
+	var auditing sync.WaitGroup
+	auditing.Go(func() { w.runAudit(ctx) })
+	defer auditing.Wait()
 	defer w.large.Wait()
-	// The waits have a bound in case the clock is set back.
-	sleepUntil := func(t time.Time) bool { return timers.Sleep(ctx, min(time.Until(t), Period)) }
 	next := nextRound(time.Now())
 	w.PlanCut(next)
-	for sleepUntil(next.Add(-snapshotLead)) {
+	for w.sleepUntil(ctx, next.Add(-snapshotLead)) {
 		w.snapshots(ctx, nextRound(time.Now()), w.follow())
-		if !sleepUntil(next) {
+		if !w.sleepUntil(ctx, next) {
 			return
 		}
 		cut, chains := next, w.follow()
 		next = nextRound(time.Now())
 		w.PlanCut(next)
-		w.round(ctx, cut, chains)
+		w.Health.Report(health.Backup, "", w.round(ctx, cut, chains))
 	}
 }
 
-// Finish writes a last round after Run, so that the backup of a stopped cluster lacks nothing.
-func (w *Writer) Finish(ctx context.Context) {
-	defer w.large.Wait()
-	w.PlanCut(time.Now().Add(time.Hour))
-	for _, n := range w.written { // a snapshot belongs to a round that has not come
-		w.last = max(w.last, n.time)
+// sleepUntil serves PrepareStop meanwhile. It returns false if ctx has ended.
+func (w *Writer) sleepUntil(ctx context.Context, t time.Time) bool {
+	timer := time.NewTimer(min(time.Until(t), Period)) // the clock may be set back
+	defer timer.Stop()
+	for ctx.Err() == nil {
+		select {
+		case <-timer.C:
+			return ctx.Err() == nil
+		case done := <-w.prepare:
+			w.snapshots(ctx, nextRound(time.Now()), w.follow())
+			close(done)
+		case <-ctx.Done():
+		}
 	}
+	return false
+}
+
+// PrepareStop has Run write the snapshots that are due, and waits for that while ctx lasts. A
+// stopping node calls it before it hands its groups over: afterwards it can add only entries.
+func (w *Writer) PrepareStop(ctx context.Context) {
+	done := make(chan struct{})
+	select {
+	case w.prepare <- done:
+	case <-ctx.Done():
+	}
+	select {
+	case <-done:
+	case <-ctx.Done():
+	}
+}
+
+// Finish writes a last round after Run, so that the backup of a stopped cluster lacks nothing. The
+// error says why it does lack something.
+func (w *Writer) Finish(ctx context.Context) error {
+	w.PlanCut(time.Now().Add(time.Hour))
+	w.last = max(w.last, w.ledger.last()) // a snapshot belongs to a round that has not come
 	now := time.UnixMilli(max(time.Now().UnixMilli(), w.last+1))
 	w.snapshots(ctx, now, w.follow())
-	w.round(ctx, now, w.follow())
-	w.round(ctx, time.UnixMilli(w.last+1), nil) // a reader leaves out the last round
+	w.large.Wait()
+	chains := w.follow()
+	err := w.round(ctx, now, chains)
+	err = cmp.Or(err, w.round(ctx, time.UnixMilli(w.last+1), nil)) // a reader leaves out the last round
+	if i := slices.IndexFunc(chains, func(c *chain) bool { return c.behind }); i >= 0 && err == nil {
+		err = fmt.Errorf("the backup of %s has not caught up", chains[i].Name)
+	}
+	return err
 }
 
 // follow returns the chains of the groups that this node leads, or has led since the last round.
@@ -141,7 +206,7 @@ func (w *Writer) follow() []*chain {
 }
 
 // round writes the entries up to a cut, and the metadata.
-func (w *Writer) round(ctx context.Context, cut time.Time, chains []*chain) {
+func (w *Writer) round(ctx context.Context, cut time.Time, chains []*chain) error {
 	image := w.Metadata(ctx, false)
 	w.unsure, w.metadata.leads = w.unsure || image != nil && !w.metadata.leads, image != nil
 	err := w.observe(ctx, cut)
@@ -150,19 +215,23 @@ func (w *Writer) round(ctx context.Context, cut time.Time, chains []*chain) {
 		var work sync.WaitGroup
 		var metadataErr error
 		work.Go(func() { metadataErr = w.writeMetadata(ctx, w.last, image) })
-		err = w.writeEntries(ctx, w.last, chains)
+		err = errors.Join(w.lateSnapshots(ctx, w.last, chains), w.writeEntries(ctx, w.last, chains))
 		work.Wait()
 		err = errors.Join(err, metadataErr, w.failure)
+		w.ledger.publish(w.Lease)
+		w.prove(cut.UnixMilli(), chains, image)
 	}
-	w.Health.Report(health.Backup, "", err)
-	waiting, complete := 0, err == nil
+	waiting := 0
 	for _, c := range chains {
 		if c.givenUp {
 			delete(w.chains, c.ID)
 			continue
 		}
-		c.replicateMark(w.last)
-		if c.current = c.isCurrent(); c.current {
+		// The next leader relies on the objects behind a mark, so a round must have listed them.
+		if w.ledger.isListed(c.previous.Time) {
+			c.replicateMark(c.previous, w.last)
+		}
+		if c.previous, c.current = c.mark, c.isCurrent(); c.current {
 			c.Group.KeepFrom(c.last()+1, keepEntries)
 		}
 		if !c.usable() {
@@ -171,11 +240,9 @@ func (w *Writer) round(ctx context.Context, cut time.Time, chains []*chain) {
 		if damage := c.damage.Load(); damage != nil {
 			w.Health.Report(health.Backup, c.Name, *damage)
 		}
-		complete = complete && c.current
 	}
-	if w.waiting.Store(int64(waiting)); complete {
-		w.current.Store(cut.UnixMilli())
-	}
+	w.waiting.Store(int64(waiting))
+	return err
 }
 
 // keepEntries is how long a log keeps the entries for the next round from deletion and compaction.
@@ -185,7 +252,9 @@ const keepEntries = 4 * Period
 // writeMetadata writes the metadata if this node leads its group, and it has changed or is old.
 func (w *Writer) writeMetadata(ctx context.Context, at int64, image *cluster.Image) error {
 	last := &w.metadata
-	old := at-last.time >= w.Retention.snapshotAge().Milliseconds()
+	renewal := w.renewal.Load()
+	suspect := last.time <= renewal && renewal < at
+	old := suspect || at-last.time >= w.Retention.snapshotAge().Milliseconds()
 	if image == nil || image.Version == last.version && !old {
 		return nil
 	}
@@ -193,7 +262,7 @@ func (w *Writer) writeMetadata(ctx context.Context, at int64, image *cluster.Ima
 		return nil
 	}
 	err := w.put(ctx, newName(at, w.Node, 0, kindMetadata), withTable(&metadataTable{image.Snapshot()}, nil))
-	if err == nil && at-last.retentionTime >= w.Retention.snapshotAge().Milliseconds() {
+	if err == nil && (suspect || at-last.retentionTime >= w.Retention.snapshotAge().Milliseconds()) {
 		if err = w.Retention.write(ctx, w.Store); err == nil {
 			last.retentionTime = at
 		}
@@ -208,21 +277,25 @@ func (w *Writer) writeMetadata(ctx context.Context, at int64, image *cluster.Ima
 // behind, and reading the object back may take as long again.
 const paceTime = 250 * time.Millisecond
 
-// put stores an object, which the next round lists. It tries twice, because the next round may be
-// too late for the promise of ten seconds.
+// put stores an object that a restore needs, and which the next round lists.
 func (w *Writer) put(ctx context.Context, n name, parts []object.Part) error {
-	paced := store.Paced(w.Store, object.Size(parts), paceTime)
-	err := object.Put(ctx, paced, n.path(), parts)
+	err := w.upload(ctx, n, parts)
+	if err == nil {
+		w.ledger.add(n, true)
+	}
+	return err
+}
+
+// upload stores an object. It tries twice, because the next round may be too late for the promise
+// of ten seconds.
+func (w *Writer) upload(ctx context.Context, n name, parts []object.Part) error {
+	paced, path := store.Paced(w.Store, object.Size(parts), paceTime), w.Timeline.path(n)
+	err := object.Put(ctx, paced, path, parts)
 	if err != nil && ctx.Err() == nil && !errors.Is(err, log.ErrCorrupt) {
-		err = object.Put(ctx, paced, n.path(), parts)
+		err = object.Put(ctx, paced, path, parts)
 	}
 	if errors.Is(err, store.ErrDamaged) {
-		return errors.Join(err, w.Store.Delete(ctx, n.path()))
-	}
-	if err == nil {
-		w.mu.Lock()
-		defer w.mu.Unlock()
-		w.written = append(w.written, n)
+		return errors.Join(err, w.Store.Delete(ctx, path))
 	}
 	return err
 }

@@ -1,5 +1,5 @@
-// Package claim says to which cluster an archive belongs. A cluster writes to no archive but its
-// own, because it deletes the objects that it does not know.
+// Package claim says to which cluster an archive belongs, and which timeline of that cluster may
+// write to it. A cluster writes to no archive but its own.
 package claim
 
 import (
@@ -8,16 +8,20 @@ import (
 	"encoding/json"
 	"errors"
 	"fmt"
+	"time"
 
 	"balsa/internal/archive/store"
+	"balsa/internal/timers"
 )
 
 // Name is the name of the claim's object. It is never encrypted, so that a wrong key can be named.
 const Name = "cluster.json"
 
 const (
-	version  = 1
-	maxBytes = 64 << 10
+	version = 1
+	// timelineVersion is the version after a promotion. Releases without timelines refuse it.
+	timelineVersion = 2
+	maxBytes        = 64 << 10
 )
 
 // Claim is the content of the object.
@@ -28,6 +32,8 @@ type Claim struct {
 	// anew.
 	Archive uint32 `json:"archive"`
 	Key     string `json:"key,omitempty"` // the fingerprint of the key that encrypts
+	// Promotion began the present timeline. It is zero in the first timeline.
+	Promotion Promotion `json:"promotion,omitzero"`
 }
 
 // New returns the claim of a cluster on a store. random identifies the archive.
@@ -52,18 +58,55 @@ func Read(ctx context.Context, s *store.Opened) (c Claim, err error) {
 	if err := json.Unmarshal(bytes.TrimPrefix(b, []byte("\ufeff")), &c); err != nil || c.Cluster == "" {
 		return c, fmt.Errorf("%w: %s in %s is not balsa's: choose another place", store.ErrSettings, Name, s.Location)
 	}
-	switch {
-	case c.Version != version:
-		return c, fmt.Errorf("%w: %s has format version %d, this balsa reads version %d", store.ErrSettings, s.Location, c.Version, version)
-	case c.Key == s.Key:
-		s.Anchor(Name)
-		return c, nil
-	case s.Key == "":
-		return c, fmt.Errorf("%w: %s is encrypted: set archive-key-file to the key with the fingerprint %s", store.ErrSettings, s.Location, c.Key)
-	case c.Key == "":
-		return c, fmt.Errorf("%w: %s is not encrypted, and an archive cannot change that: leave archive-key-file out", store.ErrSettings, s.Location)
+	if err := c.CheckReadable(s); err != nil {
+		return c, err
 	}
-	return c, fmt.Errorf("%w: %s is encrypted with the key %s, but archive-key-file has the key %s", store.ErrSettings, s.Location, c.Key, s.Key)
+	s.Anchor(Name)
+	return c, nil
+}
+
+// CheckReadable returns store.ErrSettings unless this release and the store's key can read the
+// archive.
+func (c Claim) CheckReadable(s *store.Opened) error {
+	switch {
+	case c.Version != version && c.Version != timelineVersion:
+		return fmt.Errorf("%w: %s has format version %d, this balsa reads versions up to %d",
+			store.ErrSettings, s.Location, c.Version, timelineVersion)
+	case c.Key == s.Key:
+		return nil
+	case s.Key == "":
+		return fmt.Errorf("%w: %s is encrypted: set archive-key-file to the key with the fingerprint %s",
+			store.ErrSettings, s.Location, c.Key)
+	case c.Key == "":
+		return fmt.Errorf("%w: %s is not encrypted: leave archive-key-file out, or encrypt a copy with `balsa archive copy`",
+			store.ErrSettings, s.Location)
+	}
+	return fmt.Errorf("%w: %s is encrypted with the key %s, but archive-key-file has the key %s",
+		store.ErrSettings, s.Location, c.Key, s.Key)
+}
+
+// Write replaces the claim of a store.
+func (c Claim) Write(ctx context.Context, s *store.Opened) error {
+	return s.Plain.Put(ctx, Name, bytes.NewReader(c.content()), int64(len(c.content())))
+}
+
+func (c Claim) content() []byte { return []byte(c.String() + "\n") }
+
+// settleTime is how long a rival's write may take to land in a store without conditional writes.
+const settleTime = 2 * time.Second
+
+// Create writes a small object unless its name is taken, and returns the content that has won.
+func Create(ctx context.Context, s *store.Opened, name string, content []byte) ([]byte, error) {
+	exclusive, err := s.Create(ctx, name, content)
+	switch {
+	case err == nil && exclusive:
+		return content, nil
+	case err != nil && !errors.Is(err, store.ErrExists):
+		return nil, err
+	case err == nil && !timers.Sleep(ctx, settleTime):
+		return nil, ctx.Err()
+	}
+	return store.ReadAll(ctx, s.Plain, name, maxBytes)
 }
 
 // Check returns store.ErrSettings unless the archive belongs to a cluster.
@@ -83,8 +126,7 @@ func Take(ctx context.Context, s *store.Opened, wanted Claim, ownFolders ...stri
 		if err := checkUnused(ctx, s, wanted.Cluster, ownFolders); err != nil {
 			return c, err
 		}
-		content := []byte(wanted.String() + "\n")
-		if err := s.Plain.Put(ctx, Name, bytes.NewReader(content), int64(len(content))); err != nil {
+		if _, err := Create(ctx, s, Name, wanted.content()); err != nil {
 			return c, err
 		}
 		c, err = Read(ctx, s)

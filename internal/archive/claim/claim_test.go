@@ -20,7 +20,7 @@ func TestTake(t *testing.T) {
 		"another cluster's":  {object: Name, content: `{"version":1,"cluster":"theirs"}`, says: "archive of cluster theirs"},
 		"without its claim":  {object: "segments/00/0/x", says: "choose an empty place"},
 		"not balsa's":        {object: Name, content: `{"kind":"cluster"}`, says: "not balsa's"},
-		"of a later release": {object: Name, content: `{"version":2,"cluster":"mine"}`, says: "format version 2"},
+		"of a later release": {object: Name, content: `{"version":3,"cluster":"mine"}`, says: "format version 3"},
 		"no key":             {object: Name, content: `{"version":1,"cluster":"mine","key":"a"}`, says: "set archive-key-file"},
 		"another key":        {object: Name, content: `{"version":1,"cluster":"mine","key":"a"}`, key: "b", says: "has the key b"},
 		"a key too many":     {object: Name, content: `{"version":1,"cluster":"mine"}`, key: "b", says: "not encrypted"},

@@ -21,16 +21,19 @@ type Activity string
 // The activities.
 const (
 	Open    Activity = "open"    // checking the settings, and that the archive is this cluster's
+	Lease   Activity = "lease"   // holding the right to write
 	Read    Activity = "read"    // reading for consumers
 	Upload  Activity = "upload"  // uploading segments
-	Check   Activity = "check"   // comparing the store with the lists of segments
+	Check   Activity = "check"   // comparing the store with the lists of segments and with the backup
 	Delete  Activity = "delete"  // deleting objects
 	Backup  Activity = "backup"  // writing the continuous backup
 	Restore Activity = "restore" // bringing a deleted topic back
 )
 
 // Activities returns all activities.
-func Activities() []Activity { return []Activity{Open, Read, Upload, Check, Delete, Backup, Restore} }
+func Activities() []Activity {
+	return []Activity{Open, Lease, Read, Upload, Check, Delete, Backup, Restore}
+}
 
 // Problem is an activity that fails.
 type Problem struct {

@@ -67,3 +67,9 @@ func MovedOn(err error) bool {
 		raft.ErrNotLeader, raft.ErrLeadershipLost, raft.ErrClosed, log.ErrClosed, log.ErrOffsetOutOfRange, log.ErrIndexNotFound,
 	}, func(passing error) bool { return errors.Is(err, passing) })
 }
+
+// EndsBefore reports whether the group certainly has no record just below an offset. A deposed
+// leader may lack records, so it first confirms the leadership.
+func (l *Leader) EndsBefore(ctx context.Context, next log.Offset) bool {
+	return l.Log.NextOffset() < next && l.Group.ConfirmLeadership(ctx, l.Epoch) == nil
+}

@@ -3,7 +3,6 @@ package tier
 import (
 	"context"
 	"fmt"
-	"strconv"
 	"strings"
 	"time"
 
@@ -11,55 +10,73 @@ import (
 	"balsa/internal/archive/store"
 )
 
-// Topics returns a function that says whether a topic exists. It must know every topic that was
-// created before the call.
-type Topics func(context.Context) (exists func(topic [16]byte) bool, err error)
-
-// deletedPrefix begins the name of an empty object in the folder of a deleted topic. The rest is
-// the time at which that was noticed, in ms since 1970.
+// deletedPrefix begins the name of the marker in the folder of a deleted topic.
 const deletedPrefix = "deleted-"
 
-// SweepTopics deletes the segments of deleted topics, once no backup refers to them. One node of
-// the cluster calls it now and then.
-func (t *Tier) SweepTopics(ctx context.Context, topics Topics) error {
-	// The listing comes first: a folder in it belongs to a topic that was created before.
-	folders, err := t.Store.List(ctx, catalog.Root)
-	if err != nil || len(folders) == 0 {
-		return err
-	}
-	exists, err := topics(ctx)
-	if err != nil {
-		return err
-	}
-	for _, name := range folders {
-		if topic, ok := catalog.ParseTopicFolder(name); ok && !exists(topic) {
-			if err := t.sweepTopic(ctx, catalog.TopicFolder(topic)); err != nil {
-				return fmt.Errorf("delete the segments of a deleted topic: %w", err)
-			}
+// MarkTopics writes a marker into the folder of each topic that is gone, unless it has one. The
+// caller needs evidence for that: the record of the deletion, or an operator's promotion.
+func MarkTopics(ctx context.Context, s store.Store, timeline int, gone func(topic [16]byte) bool) error {
+	folders, err := s.List(ctx, catalog.Root)
+	for i := 0; i < len(folders) && err == nil; i++ {
+		topic, ok := catalog.ParseTopicFolder(folders[i])
+		if !ok || !gone(topic) {
+			continue
+		}
+		var names []string
+		names, err = s.List(ctx, catalog.TopicFolder(topic))
+		// Some stores list a folder for a while after its last object has gone.
+		if _, marked := deletedAt(names, timeline); err == nil && !marked && len(names) > 0 {
+			err = putMarker(ctx, s, catalog.TopicFolder(topic)+"/"+deletedPrefix, timeline)
 		}
 	}
-	return nil
+	return err
 }
 
-func (t *Tier) sweepTopic(ctx context.Context, folder string) error {
-	keep, err := t.Keep(ctx)
-	if err != nil {
-		return err
-	}
-	if keep == 0 {
-		return store.DeleteFolder(ctx, t.Store, folder)
-	}
-	names, err := t.Store.List(ctx, folder)
-	if err != nil || len(names) == 0 { // some stores list a folder for a while after its last object has gone
-		return err
-	}
+// deletedAt returns the time of the latest marker of a timeline among the names in a topic's folder.
+func deletedAt(names []string, timeline int) (at int64, marked bool) {
 	for _, name := range names {
-		if since, err := strconv.ParseInt(strings.TrimPrefix(name, deletedPrefix), 10, 64); err == nil {
-			if time.Since(time.UnixMilli(since)) < keep {
-				return nil
-			}
-			return store.DeleteFolder(ctx, t.Store, folder) // by the order of names, the note goes last
+		text, found := strings.CutPrefix(name, deletedPrefix)
+		if m, ok := parseMarker(text); found && ok && m.timeline == timeline {
+			at, marked = max(at, m.time), true
 		}
 	}
-	return t.Store.Put(ctx, folder+"/"+deletedPrefix+strconv.FormatInt(time.Now().UnixMilli(), 10), strings.NewReader(""), 0)
+	return at, marked
+}
+
+// SweepTopics deletes the segments of the topics whose marker is older than the grace time. It
+// returns when the next are due; zero if none wait. One node of the cluster calls it now and then.
+func (t *Tier) SweepTopics(ctx context.Context, exists func(topic [16]byte) bool) (next time.Time, err error) {
+	folders, err := t.Store.List(ctx, catalog.Root)
+	if err != nil {
+		return next, err
+	}
+	for _, name := range folders {
+		topic, ok := catalog.ParseTopicFolder(name)
+		if !ok || exists(topic) {
+			continue
+		}
+		due, err := t.sweepTopic(ctx, catalog.TopicFolder(topic))
+		if err != nil {
+			return next, fmt.Errorf("delete the segments of a deleted topic: %w", err)
+		}
+		if next.IsZero() || !due.IsZero() && due.Before(next) {
+			next = due
+		}
+	}
+	return next, nil
+}
+
+// sweepTopic returns when the folder is due, if it has a marker and stays.
+func (t *Tier) sweepTopic(ctx context.Context, folder string) (due time.Time, err error) {
+	names, err := t.Store.List(ctx, folder)
+	since, marked := deletedAt(names, t.Timeline)
+	if err != nil || !marked {
+		return due, err
+	}
+	grace, err := t.grace(ctx)
+	if due = t.deletable(since, grace); err != nil || time.Now().Before(due) {
+		return due, err
+	}
+	t.Logger.Info("deleting the segments of a deleted topic in the archive", "folder", folder)
+	return time.Time{}, store.DeleteFolder(ctx, t.Store, folder) // by the order of names, the marker goes last
 }

@@ -21,6 +21,7 @@ type fixture struct {
 	tier   *Tier
 	tenure *tenure
 	keep   time.Duration
+	renew  int64 // the last argument of Renew
 	later  int64 // a timestamp behind those of all transaction markers
 }
 
@@ -32,14 +33,15 @@ func newFixture(t *testing.T, configs ...string) *fixture {
 	f := &fixture{Node: n}
 	f.tier = New(Config{
 		Store: n.Store, Pace: timers.NewPacer(0), Health: n.Health, Logger: slog.New(slog.DiscardHandler),
-		Keep: func(context.Context) (time.Duration, error) { return f.keep, nil },
+		Keep:     func(context.Context) (time.Duration, error) { return f.keep, nil },
+		Timeline: 1, Renew: func(upTo int64) { f.renew = upTo },
 	})
 	return f
 }
 
 func (f *fixture) current() *tenure {
 	if l := f.Leader(); f.tenure == nil || f.tenure.Epoch != l.Epoch {
-		f.tenure = &tenure{Leader: l, sweepAt: time.Now().Add(time.Hour)}
+		f.tenure = &tenure{Leader: l, unswept: true, sweepAt: time.Now().Add(time.Hour)}
 	}
 	return f.tenure
 }

@@ -53,12 +53,12 @@ func (t *Tier) deleteReleased(p *tenure, v *replica.View) *step {
 		return nil
 	}
 	return &step{health.Delete, func(ctx context.Context) error {
-		p.deleteAt = time.Now().Add(firstSweep) // a store that refuses only deletions must not hold up uploads
+		p.deleteAt = time.Now().Add(retryPause) // a store that refuses only deletions must not hold up uploads
 		keep, err := t.Keep(ctx)
 		if err != nil {
 			return err
 		}
-		due := func(r catalog.Released) time.Time { return time.UnixMilli(r.Time).Add(max(keep, v.DeleteDelay)) }
+		due := func(r catalog.Released) time.Time { return t.deletable(r.Time, max(keep, v.DeleteDelay)) }
 		n := 0
 		for ; n < min(len(released), maxDeleted) && !time.Now().Before(due(released[n])); n++ {
 			if err := t.Store.Delete(ctx, p.Folder().Path(released[n].Object)); err != nil {
@@ -66,7 +66,7 @@ func (t *Tier) deleteReleased(p *tenure, v *replica.View) *step {
 			}
 		}
 		if n == 0 {
-			p.deleteAt = earlier(due(released[0]), time.Now().Add(sweepInterval))
+			p.deleteAt = earlier(due(released[0]), time.Now().Add(longestSweepInterval))
 			return nil
 		}
 		p.deleteAt = time.Time{}

@@ -4,6 +4,9 @@ import (
 	"context"
 	"errors"
 	"fmt"
+	"math/rand/v2"
+	"path"
+	"slices"
 	"time"
 
 	"balsa/internal/archive/catalog"
@@ -13,85 +16,136 @@ import (
 )
 
 const (
-	// A new leader sweeps after one to two times firstSweep, and so does one whose upload has
-	// failed.
-	firstSweep = 30 * time.Second
-	// sweepInterval is the time between further sweeps.
-	sweepInterval = 24 * time.Hour
+	// pagePause paces the sweeps: a node lists one page in that time, for all its partitions
+	// together.
+	pagePause = 10 * time.Second
+	pageNames = 1000
+	// Each partition is swept at least once in longestSweepInterval.
+	longestSweepInterval = 24 * time.Hour
+	// A new leader sweeps after earliestSweep, and at most sweepSpread later.
+	earliestSweep, sweepSpread = 3 * time.Second, time.Minute
+	// retryPause is the time after a failed sweep, upload or deletion until the next sweep or
+	// deletion.
+	retryPause = 30 * time.Second
 )
 
-// sweep compares the partition's folder with its catalog. It deletes orphans, and reports segments
-// that the store has lost.
+// listingPages returns the cost of a partition's sweep; 0 if it has no objects.
+func listingPages(v replica.View) int64 {
+	objects := int64(len(v.Catalog.Segments) + len(v.Catalog.Released))
+	return (objects + pageNames - 1) / pageNames
+}
+
+func (t *Tier) sweepInterval() time.Duration {
+	return min(time.Duration(max(t.pages.Load(), 1))*pagePause, longestSweepInterval)
+}
+
+func (t *Tier) firstSweep() time.Duration {
+	return earliestSweep + rand.N(min(t.sweepInterval(), sweepSpread))
+}
+
+// sweep compares the partition's folder with its catalog. It finds orphans, and segments that the
+// store has lost.
 func (t *Tier) sweep(p *tenure, v *replica.View) *step {
-	if p.inDoubt || time.Now().Before(p.sweepAt) || !p.uploaded && len(v.Catalog.Segments) == 0 && !v.Tiered {
+	if p.inDoubt || time.Now().Before(p.sweepAt) || !p.unswept && listingPages(*v) == 0 {
 		return nil
 	}
 	return &step{health.Check, func(ctx context.Context) error {
-		p.sweepAt = time.Now().Add(2 * firstSweep) // after a failure; the other steps go on meanwhile
+		p.sweepAt = time.Now().Add(retryPause) // after a failure; the other steps go on meanwhile
 		names, err := t.Store.List(ctx, string(p.Folder()))
 		if err != nil {
 			return err
 		}
 		v := p.View()
-		orphans, lost := compare(v.Catalog, names, p.Leader)
-		for _, name := range orphans {
-			if err := t.Store.Delete(ctx, string(p.Folder())+"/"+name); err != nil {
-				return err
-			}
-			t.Logger.Info("deleted an orphan in the archive", "partition", p.Name, "object", name)
+		unknown, absent := compare(v.Catalog, names)
+		err = errors.Join(t.checkReleased(ctx, p, &v, absent), t.checkLost(ctx, p, &v, absent))
+		if err = errors.Join(err, t.sweepOrphans(ctx, p, &v, unknown)); err == nil {
+			p.sweepAt, p.unswept = time.Now().Add(t.sweepInterval()), len(unknown) > 0
 		}
-		if err := t.checkLost(ctx, p, &v, lost); err != nil {
-			return err
-		}
-		p.sweepAt = time.Now().Add(sweepInterval)
-		return nil
+		return err
 	}}
 }
 
-// compare returns the names that are orphans, and the segments that have no name.
-//
-// The proof that no catalog will ever name an orphan: the entry of an object is written only in the
-// object's epoch. This leader has applied all entries of earlier epochs that will ever be
-// committed. In its own epoch it has no upload under way, and knows the outcome of each entry.
-// Objects of later epochs are left alone, so even a deposed leader deletes nothing that is needed.
-func compare(c *catalog.Catalog, names []string, l replica.Leader) (orphans []string, lost []catalog.Segment) {
-	unlisted := make(map[string]bool, len(c.Segments)+len(c.Released))
+// compare returns the names that the catalog lacks, and the catalog's names that are absent.
+func compare(c *catalog.Catalog, names []string) (unknown []string, absent map[string]bool) {
+	absent = make(map[string]bool, len(c.Segments)+len(c.Released))
 	for i := range c.Segments {
-		unlisted[c.Segments[i].Name()] = true
+		absent[c.Segments[i].Name()] = true
 	}
 	for _, r := range c.Released {
-		unlisted[r.Name()] = true
+		absent[r.Name()] = true
 	}
 	for _, name := range names {
-		if o, ok := catalog.ParseObject(name); ok && o.Epoch <= l.Epoch && !unlisted[name] {
-			orphans = append(orphans, name)
+		if !absent[name] {
+			unknown = append(unknown, name)
 		}
-		delete(unlisted, name)
+		delete(absent, name)
 	}
-	for _, s := range c.Segments {
-		if unlisted[s.Name()] {
-			lost = append(lost, s)
-		}
-	}
-	return orphans, lost
+	return unknown, absent
 }
 
-// checkLost asks for segments that a listing lacks, because listings may lag. A lost one is
-// uploaded again if the local files have it. Otherwise it is an error.
-func (t *Tier) checkLost(ctx context.Context, p *tenure, v *replica.View, lost []catalog.Segment) (gone error) {
-	for i := range lost {
-		s := &lost[i]
-		err := store.ReadAt(ctx, t.Store, p.Folder().Path(s.Object), 0, make([]byte, 1))
-		switch {
-		case err == nil, s.Next <= v.LogStart:
-		case !errors.Is(err, store.ErrNotFound):
+// probe asks for a segment that a listing lacks, because listings may lag.
+func (t *Tier) probe(ctx context.Context, p *tenure, o catalog.Object) error {
+	return store.ReadAt(ctx, t.Store, p.Folder().Path(o), 0, make([]byte, 1))
+}
+
+// checkReleased tells the backup of a lost segment that has left the log. The snapshots from before
+// still refer to it.
+func (t *Tier) checkReleased(ctx context.Context, p *tenure, v *replica.View, absent map[string]bool) error {
+	for _, r := range slices.Backward(v.Catalog.Released) {
+		if !t.Backup || !absent[r.Name()] || r.Time <= p.renewed {
+			continue
+		}
+		if err := t.probe(ctx, p, r.Object); store.IsLoss(err) {
+			p.renewed = r.Time
+			t.Renew(r.Time)
+		} else if err != nil {
 			return err
-		case s.Next > v.Catalog.LocalStart:
-			return errors.Join(gone, t.retract(ctx, p, s, err))
-		case gone == nil:
-			gone = fmt.Errorf("the archive has lost offsets %d to %d: put the object back, or delete the records before offset %d: %w",
-				s.Base, s.Next-1, s.Next, err)
 		}
 	}
+	return nil
+}
+
+// checkLost has a lost segment uploaded again if the local files have it. Otherwise it is an error.
+func (t *Tier) checkLost(ctx context.Context, p *tenure, v *replica.View, absent map[string]bool) (gone error) {
+	for i := range v.Catalog.Segments {
+		s := &v.Catalog.Segments[i]
+		if !absent[s.Name()] || s.Next <= v.LogStart || gone != nil && s.Next <= v.Catalog.LocalStart {
+			continue
+		}
+		switch err := t.probe(ctx, p, s.Object); {
+		case err == nil:
+		case !store.IsLoss(err):
+			return errors.Join(gone, err)
+		case s.Next > v.Catalog.LocalStart:
+			return errors.Join(gone, t.retract(ctx, p, s, err))
+		default:
+			t.lacking.Store(p.ID, true)
+			gone = fmt.Errorf("the archive has lost offsets %d to %d: put the object back, "+
+				"or delete the records before offset %d: %w", s.Base, s.Next-1, s.Next, err)
+		}
+	}
+	if gone == nil {
+		t.lacking.Delete(p.ID)
+	}
 	return gone
+}
+
+// Ahead looks for a segment that begins beyond the end of its partition's log. That is a sign that
+// the node's disk is older than the archive. It returns "" if there is none.
+func Ahead(ctx context.Context, s store.Store, led []replica.Leader) (string, error) {
+	const mostPartitions = 100
+	folders, err := s.List(ctx, catalog.Root)
+	led = slices.DeleteFunc(slices.Clone(led), func(l replica.Leader) bool {
+		return !slices.Contains(folders, path.Base(catalog.TopicFolder(l.ID.Topic))+"/")
+	})
+	for i := 0; i < min(len(led), mostPartitions) && err == nil; i++ {
+		var names []string
+		names, err = s.List(ctx, string(led[i].Folder()))
+		for _, name := range names {
+			if o, ok := catalog.ParseObject(name); ok && led[i].EndsBefore(ctx, o.Base+1) {
+				return "the archive has later records of " + led[i].Name, nil
+			}
+		}
+	}
+	return "", err
 }

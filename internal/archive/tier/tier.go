@@ -2,16 +2,18 @@
 // The leader of each partition does this, one step at a time. The order of the steps makes a crash
 // harmless:
 //
-//	upload, read back, add to the catalog     a crash leaves an orphan, which a sweep deletes
+//	upload, read back, add to the catalog     a crash leaves an orphan, which a sweep finds
 //	check the object, evict the local files   a crash leaves both copies
 //	release in the catalog, delete, forget    a crash leaves a deletion to repeat
+//
+// An object is deleted only on evidence that its records have left the log or have another object,
+// and after a grace time. An object that the cluster merely does not know stays.
 package tier
 
 import (
 	"context"
 	"log/slog"
 	"maps"
-	"math/rand/v2"
 	"sync"
 	"sync/atomic"
 	"time"
@@ -34,7 +36,16 @@ type Config struct {
 	// Keep returns how long the backup in the store may refer to a segment that has left its
 	// partition. It is asked before each deletion, because this node's settings may not be the
 	// cluster's.
-	Keep   func(context.Context) (time.Duration, error)
+	Keep func(context.Context) (time.Duration, error)
+	// DeleteDelay is the grace time of orphans and deleted topics if there is no backup.
+	DeleteDelay time.Duration
+	// Timeline is the archive's. No segment is deleted before KeepUntil, because an abandoned timeline
+	// may need it.
+	Timeline  int
+	KeepUntil time.Time
+	// Renew tells the backup that its snapshots up to a time may refer to a lost segment. The time
+	// is in ms since 1970.
+	Renew  func(upTo int64)
 	Pace   *timers.Pacer // of the uploads
 	Health *health.Board
 	Logger *slog.Logger
@@ -56,6 +67,8 @@ const (
 type Tier struct {
 	Config
 	pending atomic.Int64 // see Pending
+	pages   atomic.Int64 // of the listings of all partitions that are swept
+	lacking sync.Map     // of raft.GroupID; see LacksSegments
 }
 
 // New returns a Tier.
@@ -64,6 +77,13 @@ func New(c Config) *Tier { return &Tier{Config: c} }
 // Pending returns the bytes of this node's partitions that are due for the archive and not there
 // yet.
 func (t *Tier) Pending() int64 { return t.pending.Load() }
+
+// LacksSegments reports whether the last sweep of a partition found a segment lost that no disk
+// has.
+func (t *Tier) LacksSegments(id raft.GroupID) bool {
+	_, lacks := t.lacking.Load(id)
+	return lacks
+}
 
 // tenure is one epoch in which this node leads a partition.
 type tenure struct {
@@ -80,7 +100,8 @@ type tenure struct {
 	retryAt  time.Time
 	sweepAt  time.Time
 	deleteAt time.Time
-	uploaded bool // an upload was begun
+	unswept  bool  // the folder may have objects that the catalog lacks
+	renewed  int64 // the last argument of Renew
 	// inDoubt is set if the entry of a segment may be committed without this node knowing it yet.
 	inDoubt bool
 }
@@ -93,7 +114,7 @@ func (t *Tier) Run(ctx context.Context) {
 	tenures := map[raft.GroupID]*tenure{}
 	timers.Every(ctx, interval, func() {
 		led := map[raft.GroupID]bool{}
-		var pending int64
+		var pending, pages int64
 		for _, l := range t.Leaders() {
 			if l.View == nil {
 				continue
@@ -101,10 +122,11 @@ func (t *Tier) Run(ctx context.Context) {
 			led[l.ID] = true
 			p := tenures[l.ID]
 			if p == nil || p.Epoch != l.Epoch && !p.busy.Load() {
-				p = &tenure{Leader: l, sweepAt: time.Now().Add(firstSweep + rand.N(firstSweep))}
+				p = &tenure{Leader: l, unswept: l.View().Tiered, sweepAt: time.Now().Add(t.firstSweep())}
 				tenures[l.ID] = p
 			}
 			due := t.look(p)
+			pages += listingPages(p.View())
 			if pending += p.pending; due {
 				p.busy.Store(true)
 				running.Go(func() { t.work(ctx, p, slots) })
@@ -112,6 +134,12 @@ func (t *Tier) Run(ctx context.Context) {
 		}
 		maps.DeleteFunc(tenures, func(id raft.GroupID, p *tenure) bool { return !led[id] && !p.busy.Load() })
 		t.pending.Store(pending)
+		t.pages.Store(pages)
+		for id := range t.lacking.Range {
+			if !led[id.(raft.GroupID)] {
+				t.lacking.Delete(id)
+			}
+		}
 	})
 }
 

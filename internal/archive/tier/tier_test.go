@@ -14,7 +14,6 @@ import (
 	"github.com/twmb/franz-go/pkg/kerr"
 
 	"balsa/internal/archive/archivetest"
-	"balsa/internal/archive/catalog"
 	"balsa/internal/archive/replica"
 	"balsa/internal/archive/store"
 	"balsa/internal/archive/store/storetest"
@@ -44,7 +43,8 @@ func TestNothingLeavesTheDiskWithoutACopy(t *testing.T) {
 				t.Error("no bytes are pending")
 			}
 			f.Store.Intercept(nil)
-			f.Must(f.sweep())
+			f.settle()
+			f.Must(errors.Join(f.sweep(), f.sweep())) // the first marks orphans
 			if f.checkStore(); f.Leader().Log.FirstOffset() == 0 {
 				t.Error("the files stay although the store works again")
 			}
@@ -88,29 +88,9 @@ func TestADeposedLeaderChangesNothing(t *testing.T) {
 	v := old.View()
 	old.View = func() replica.View { v.Catalog = before; return v }
 	f.Must(f.tier.sweep(old, &v).run(t.Context()))
+	f.Must(errors.Join(f.sweep(), f.sweep())) // its own upload is an orphan
 	f.checkStore()
 	f.checkAll()
-}
-
-func TestSweepDeletesOnlyOrphans(t *testing.T) {
-	f := newFixture(t)
-	f.grow(3)
-	f.Restart()
-	folder, epoch := f.current().Folder(), f.current().Epoch
-	later, foreign := folder.Path(catalog.Object{Epoch: epoch + 1}), string(folder)+"/notes.txt"
-	for _, name := range []string{
-		later, foreign, folder.Path(catalog.Object{Epoch: epoch - 1}), folder.Path(catalog.Object{Epoch: epoch}), f.path(0) + ".1234.tmp",
-	} {
-		f.put(name)
-	}
-	f.current().inDoubt = true
-	before := f.Store.Names()
-	if f.Must(f.sweep()); !slices.Equal(f.Store.Names(), before) {
-		t.Error("swept while the outcome of an entry was unknown")
-	}
-	f.current().inDoubt = false
-	f.Must(f.sweep())
-	f.checkStore(later, foreign)
 }
 
 func TestALostObjectIsUploadedAgain(t *testing.T) {
@@ -141,12 +121,17 @@ func TestALostObjectWithoutALocalCopyIsAnError(t *testing.T) {
 	if err := f.sweep(); !errors.Is(err, store.ErrNotFound) || !strings.Contains(err.Error(), "before offset "+strconv.Itoa(int(lost.Next))) {
 		t.Errorf("sweep: %v", err)
 	}
+	if !f.tier.LacksSegments(f.current().ID) {
+		t.Error("the backup does not learn of the loss")
+	}
 	if _, err := f.Fetch(lost.Base, 1<<20); !errors.Is(err, kerr.KafkaStorageError) || len(f.Health.Problems()) != 1 {
 		t.Errorf("fetch: %v, problems %v", err, f.Health.Problems())
 	}
 	_, err := f.Partition().DeleteRecords(t.Context(), lost.Next)
 	f.Must(errors.Join(err, f.sweep()))
-	f.checkAll()
+	if f.checkAll(); f.tier.LacksSegments(f.current().ID) {
+		t.Error("the loss outlasts its records")
+	}
 }
 
 func TestDeletedRecordsLeaveTheStateFirst(t *testing.T) {
@@ -235,28 +220,6 @@ func TestSwitchingTieringOff(t *testing.T) {
 	f.grow(1)
 	f.checkStore()
 	f.checkAll()
-}
-
-func TestSweepTopics(t *testing.T) {
-	f := newFixture(t)
-	f.grow(2)
-	gone := catalog.FolderOf([16]byte{9}, 3).Path(catalog.Object{})
-	f.put(gone)
-	sweep := func(keep time.Duration) {
-		f.keep = keep
-		f.Must(f.tier.SweepTopics(t.Context(), func(context.Context) (func([16]byte) bool, error) {
-			return func(topic [16]byte) bool { return topic == archivetest.Topic() }, nil
-		}))
-	}
-	sweep(time.Hour)
-	if sweep(time.Hour); !slices.Contains(f.Store.Names(), gone) {
-		t.Error("deleted a segment that the backup needs")
-	}
-	sweep(time.Nanosecond)
-	f.checkStore()
-	f.put(gone)
-	sweep(0)
-	f.checkStore()
 }
 
 func TestAnIdlePartitionRests(t *testing.T) {

@@ -87,13 +87,13 @@ func (t *Tier) upload(p *tenure, v *replica.View) *step {
 		if err := t.Pace.Wait(ctx, int(u.Run.Size())); err != nil {
 			return err
 		}
-		p.uploaded = true
+		p.unswept = true
 		own, _ := bytesBetween(p.Log, from, to)      // without it the pace is the lowest
 		backlog := max(own, t.Pending()/concurrency) // the partition's, or a share of the node's
 		segment, epochs, err := u.Put(ctx, store.Paced(t.Store, backlog, backlogTime))
 		if err != nil {
 			// The object may exist, or come into being later.
-			p.sweepAt = earlier(p.sweepAt, time.Now().Add(firstSweep))
+			p.sweepAt = earlier(p.sweepAt, time.Now().Add(retryPause))
 			return err
 		}
 		segment.Uploaded = time.Now().UnixMilli()

@@ -1,6 +1,6 @@
 // Package archiver runs the archive of one node: it makes sure that the store is this cluster's,
-// and then runs the tier, the backup and the restores of topics. All methods of a nil Archiver do
-// nothing, so a node without an archive has none of this.
+// takes the node's lease, and then runs the tier, the backup and the restores of topics. All methods
+// of a nil Archiver do nothing, so a node without an archive has none of this.
 package archiver
 
 import (
@@ -13,18 +13,18 @@ import (
 	"sync/atomic"
 	"time"
 
-	"balsa/internal/archive/backup"
 	"balsa/internal/archive/cache"
 	"balsa/internal/archive/health"
+	"balsa/internal/archive/lease"
 	"balsa/internal/archive/replica"
 	"balsa/internal/archive/store"
-	"balsa/internal/archive/tier"
 	"balsa/internal/platform"
 	"balsa/internal/timers"
 	"balsa/raft"
 	"balsa/server/cluster"
 	"balsa/server/config"
 	"balsa/server/internal/restore"
+	"balsa/server/peer"
 )
 
 // dirName is the directory in the data directory that has everything of the archive. It may be
@@ -37,14 +37,18 @@ type Config struct {
 	Platform platform.Platform
 	Machine  *cluster.Machine
 	Resolver *cluster.Resolver
+	Leaders  func() []replica.Leader // is not called before Run or Status
 	Logger   *slog.Logger
+	// Joining says that the data directory is new, and its node joins a cluster.
+	Joining bool
+	Notice  string // about the archive's place, for Status; may be empty
 }
 
 // Cluster is the running node, for Run. All fields are required.
 type Cluster struct {
 	Host     *raft.Host
 	Metadata *raft.Group
-	Leaders  func() []replica.Leader
+	Peers    *peer.Peers
 	// Registered waits until the node has the cluster's present metadata.
 	Registered func(context.Context) error
 	// RaiseFeature switches cluster.FeatureArchive on.
@@ -54,21 +58,19 @@ type Cluster struct {
 // Archiver is safe for concurrent use.
 type Archiver struct {
 	Config
-	store   *store.Opened
+	store   *store.Opened // for reading, and for the claim
+	leased  *store.Opened // for all workers
+	lease   *lease.Holder
 	health  *health.Board
 	cache   *cache.Cache
 	topics  *restore.Topics
+	deleted *deletions
 	pace    *timers.Pacer
-	started chan error // gets the verdict on the settings, once
+	started chan error    // gets the verdict on the settings, once
+	led     chan struct{} // closed when the partitions have had time to elect leaders
 	opened  time.Time
-	running atomic.Pointer[workers]
-}
-
-// workers are the parts that write to the store.
-type workers struct {
-	Cluster
-	tier   *tier.Tier
-	backup *backup.Writer // nil without the setting backup
+	running atomic.Pointer[workers] // nil without the lease
+	proof   atomic.Pointer[proof]
 }
 
 // OpenStore returns the store at a location, with the endpoint and the key of the settings. It
@@ -87,7 +89,7 @@ func OpenStore(p platform.Platform, location string, a *config.Archive) (*store.
 }
 
 // Open returns nil if the settings name no archive. It makes no request. The caller holds the lock
-// of the data directory.
+// of the data directory, and has not opened the metadata yet.
 func Open(c Config) (*Archiver, error) {
 	s := c.Settings
 	if s.ArchiveLocation == "" {
@@ -97,10 +99,17 @@ func Open(c Config) (*Archiver, error) {
 	if err != nil {
 		return nil, fmt.Errorf("archive: %w", err)
 	}
-	a := &Archiver{Config: c, store: opened, health: health.NewBoard(c.Logger), pace: timers.NewPacer(0), started: make(chan error, 1), opened: time.Now()}
 	dir := filepath.Join(s.DataDir, dirName)
+	a := &Archiver{
+		Config: c, store: opened, health: health.NewBoard(c.Logger), pace: timers.NewPacer(0), opened: time.Now(),
+		started: make(chan error, 1), led: make(chan struct{}), deleted: newDeletions(c.Platform.FS, dir),
+	}
+	c.Machine.Observe(a.deleted)
+	if err := a.openLease(); err != nil {
+		return nil, err
+	}
 	a.topics, err = restore.NewTopics(restore.TopicsConfig{
-		Node: raft.NodeID(s.NodeID), FS: c.Platform.FS, Dir: filepath.Join(dir, "restore"), Archive: opened,
+		Node: raft.NodeID(s.NodeID), FS: c.Platform.FS, Dir: filepath.Join(dir, "restore"), Archive: a.leased,
 		Resolver: c.Resolver, Image: c.Machine.Image, Health: a.health, Logger: c.Logger,
 	})
 	if err != nil {
@@ -137,68 +146,33 @@ func (a *Archiver) Close() error {
 	return a.cache.Close()
 }
 
-// Run works until ctx ends. It writes to the store only while that has this cluster's claim.
+// Run works until ctx ends. It writes to the store only while the node has its lease.
 func (a *Archiver) Run(ctx context.Context, c Cluster) {
-	if a == nil || c.Registered(ctx) != nil {
+	if a == nil {
 		return
 	}
+	peer.Handle(c.Peers, standingService, a.serveStanding)
+	if c.Registered(ctx) != nil {
+		return
+	}
+	var watching sync.WaitGroup
+	defer watching.Wait()
+	watching.Go(func() { a.watchCluster(ctx, c) })
+	watching.Go(func() { a.followConfigs(ctx) })
 	for {
-		claimed, ok := a.awaitClaim(ctx, c)
+		claimed, ok := a.awaitLease(ctx, c)
 		if !ok {
+			a.reportStop(lease.ErrNotHeld)
 			return
 		}
-		w := a.newWorkers(c, uint64(claimed.Archive))
+		w := a.newWorkers(c, claimed)
 		a.running.Store(w)
-		working, stop := context.WithCancel(ctx)
-		var wg sync.WaitGroup
-		wg.Go(func() { w.tier.Run(working) })
-		wg.Go(func() { a.topics.Run(working) })
-		wg.Go(func() { a.clean(working, w) })
-		if w.backup != nil {
-			wg.Go(func() { w.backup.Run(working) })
-		}
-		a.watchClaim(ctx, claimed)
-		stop()
-		wg.Wait()
+		a.work(ctx, w)
 		if ctx.Err() != nil {
-			w.finish(ctx)
+			a.finish(ctx, w)
 			return
 		}
-	}
-}
-
-func (a *Archiver) newWorkers(c Cluster, archive uint64) *workers {
-	w := &workers{Cluster: c}
-	tiering := tier.Config{Store: a.store, Leaders: c.Leaders, Pace: a.pace, Health: a.health, Logger: a.Logger, Backup: a.Settings.Backup, Keep: a.keep}
-	if retention := backup.Retention(a.Settings.BackupRetention); a.Settings.Backup {
-		w.backup = backup.NewWriter(backup.Config{
-			Store: a.store, Archive: archive, Node: raft.NodeID(a.Settings.NodeID), Retention: retention,
-			Leaders: c.Leaders, PlanCut: c.Host.PlanCut, Health: a.health,
-			Metadata: func(ctx context.Context, confirm bool) *cluster.Image { return a.ledMetadata(ctx, c, confirm) },
-		})
-	}
-	w.tier = tier.New(tiering)
-	return w
-}
-
-// keep implements tier.Config.Keep. The longer one of this node's retention and the backup's
-// counts.
-func (a *Archiver) keep(ctx context.Context) (time.Duration, error) {
-	retention, err := backup.ReadRetention(ctx, a.store)
-	if a.Settings.Backup {
-		retention = max(retention, backup.Retention(a.Settings.BackupRetention))
-	}
-	return retention.Keep(), err
-}
-
-// lastRoundPatience bounds the time that a stopping node spends on the backup.
-const lastRoundPatience = 5 * time.Second
-
-func (w *workers) finish(ctx context.Context) {
-	if w.backup != nil {
-		ctx, cancel := context.WithTimeout(context.WithoutCancel(ctx), lastRoundPatience)
-		defer cancel()
-		w.backup.Finish(ctx)
+		a.running.Store(nil)
 	}
 }
 

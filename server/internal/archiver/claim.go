@@ -1,28 +1,21 @@
 package archiver
 
 import (
+	"cmp"
 	"context"
 	"errors"
 	"fmt"
 	"path/filepath"
-	"strconv"
+	"slices"
 	"time"
 
 	"balsa/internal/archive/backup"
 	"balsa/internal/archive/catalog"
 	"balsa/internal/archive/claim"
-	"balsa/internal/archive/health"
+	"balsa/internal/archive/lease"
 	"balsa/internal/archive/store"
-	"balsa/internal/timers"
+	"balsa/internal/platform"
 	"balsa/server/cluster"
-)
-
-const (
-	// claimInterval is how often a working node reads the claim again. A folder may have been
-	// unmounted.
-	claimInterval = 10 * time.Second
-	// A node without the claim tries again after firstPause, then more and more seldom.
-	firstPause, longestPause = 100 * time.Millisecond, 5 * time.Second
 )
 
 var errUnclaimed = errors.New("the cluster has not begun to use the archive: its controller has no setting archive, or cannot reach the store")
@@ -34,6 +27,7 @@ func (a *Archiver) AwaitStart(ctx context.Context, patience time.Duration) error
 	if a == nil {
 		return nil
 	}
+	close(a.led)
 	proven := a.isProven()
 	select {
 	case err := <-a.started:
@@ -46,33 +40,6 @@ func (a *Archiver) AwaitStart(ctx context.Context, patience time.Duration) error
 	return nil
 }
 
-// awaitClaim returns the archive's claim when it is this cluster's. ok is false if ctx has ended.
-func (a *Archiver) awaitClaim(ctx context.Context, c Cluster) (claimed claim.Claim, ok bool) {
-	if a.isProven() {
-		a.tellStart(nil)
-	}
-	for pause := firstPause; ; pause = min(2*pause, longestPause) {
-		claimed, err := a.claim(ctx, c)
-		if err == nil {
-			err = claim.Start(ctx, a.store)
-		}
-		if err == nil || errors.Is(err, store.ErrSettings) {
-			a.tellStart(err)
-		}
-		if !errors.Is(err, errUnclaimed) || pause == longestPause {
-			a.health.Report(health.Open, "", err)
-		}
-		if err == nil {
-			a.noteProven()
-			a.Logger.Info("using the archive", "location", a.store.Location, "encrypted", a.store.Key != "", "backup", a.Settings.Backup)
-			return claimed, true
-		}
-		if !timers.Sleep(ctx, pause) {
-			return claimed, false
-		}
-	}
-}
-
 func (a *Archiver) tellStart(verdict error) {
 	select {
 	case a.started <- verdict:
@@ -80,16 +47,33 @@ func (a *Archiver) tellStart(verdict error) {
 	}
 }
 
-// claim returns the claim of this cluster. Only the controller writes it, and then raises
-// cluster.FeatureArchive. So a node that looks at another place, such as a folder on its own disk,
-// finds no claim and is refused.
-func (a *Archiver) claim(ctx context.Context, c Cluster) (claim.Claim, error) {
+// claim returns the claim of this cluster, and whether the store has lost its object. Only the
+// controller writes the first one, and then raises cluster.FeatureArchive. So a node that looks at
+// another place, such as a folder on its own disk, finds no claim and is refused.
+func (a *Archiver) claim(ctx context.Context, c Cluster) (claimed claim.Claim, lost bool, err error) {
 	image := a.Machine.Image()
 	fresh := claim.New(a.store, image.ClusterID, uint32(time.Now().UnixNano()))
-	inUse := image.Feature(cluster.FeatureArchive) > 0
-	if !inUse && a.ledMetadata(ctx, c, false) != nil {
-		claimed, err := claim.Take(ctx, a.store, fresh, catalog.Root, backup.Root)
-		if err != nil {
+	if image.Feature(cluster.FeatureArchive) == 0 {
+		claimed, err = a.firstClaim(ctx, c, fresh)
+		return claimed, false, err
+	}
+	claimed, lost, err = lease.ReadClaim(ctx, a.store)
+	if errors.Is(err, store.ErrNotFound) {
+		err = fmt.Errorf("%w: the cluster has an archive, but %s is not it. All nodes need the same bucket, or a folder that they share: "+
+			"is it mounted? If the archive is lost for good, begin a new one with a file %s there that contains %s",
+			store.ErrSettings, a.store.Location, claim.Name, fresh)
+	}
+	if err != nil {
+		return claimed, false, err
+	}
+	return claimed, lost, claimed.Check(a.store, image.ClusterID)
+}
+
+// firstClaim begins the archive if this node is the controller. Other nodes only check that the
+// place is not another cluster's.
+func (a *Archiver) firstClaim(ctx context.Context, c Cluster, fresh claim.Claim) (claimed claim.Claim, err error) {
+	if a.ledMetadata(ctx, c, false) != nil {
+		if claimed, err = claim.Take(ctx, a.store, fresh, catalog.Root, backup.Root); err != nil {
 			return claimed, err
 		}
 		if err := c.RaiseFeature(ctx); err != nil {
@@ -97,43 +81,14 @@ func (a *Archiver) claim(ctx context.Context, c Cluster) (claim.Claim, error) {
 		}
 		return claimed, nil
 	}
-	claimed, err := claim.Read(ctx, a.store)
-	if err == nil {
-		err = claimed.Check(a.store, image.ClusterID)
-	}
-	switch missing := errors.Is(err, store.ErrNotFound); {
-	case !inUse && (err == nil || missing):
-		return claimed, errUnclaimed
-	case missing:
-		return claimed, fmt.Errorf("%w: the cluster has an archive, but %s is not it. All nodes need the same bucket, or a folder that they share: "+
-			"is it mounted? If the archive is lost for good, begin a new one with a file %s there that contains %s",
-			store.ErrSettings, a.store.Location, claim.Name, fresh)
-	}
-	return claimed, err
-}
-
-// watchClaim returns when ctx ends, or the store no longer has the claim. It also applies the rate
-// of uploads.
-func (a *Archiver) watchClaim(ctx context.Context, claimed claim.Claim) {
-	ticker := time.NewTicker(claimInterval)
-	defer ticker.Stop()
-	for {
-		image, changed := a.Machine.Watch()
-		if rate, err := strconv.ParseFloat(a.Resolver.BrokerValue(image, cluster.ConfigUploadRate), 64); err == nil {
-			a.pace.SetRate(rate)
-		}
-		select {
-		case <-ctx.Done():
-			return
-		case <-changed:
-		case <-ticker.C:
-			now, err := claim.Read(ctx, a.store)
-			if err == nil && now != claimed || errors.Is(err, store.ErrNotFound) {
-				return
-			}
-			a.health.Report(health.Open, "", err)
+	// It lists first, because a client of NFS remembers for a minute that a name was missing.
+	names, err := a.store.List(ctx, "")
+	if err == nil && slices.Contains(names, claim.Name) {
+		if claimed, err = claim.Read(ctx, a.store); err == nil {
+			err = claimed.Check(a.store, fresh.Cluster)
 		}
 	}
+	return claimed, cmp.Or(err, errUnclaimed)
 }
 
 // provenFile holds the location and the key with which this node has reached its archive.
@@ -152,12 +107,7 @@ func (a *Archiver) noteProven() {
 		return
 	}
 	path, content := a.provenFile()
-	f, err := a.Platform.FS.OpenFile(path, true)
-	if err == nil {
-		_, err = f.WriteAt([]byte(content), 0)
-		err = errors.Join(err, f.Truncate(int64(len(content))), f.Sync(), f.Close(),
-			a.Platform.FS.SyncDir(filepath.Dir(path)), a.Platform.FS.SyncDir(a.Settings.DataDir))
-	}
+	err := errors.Join(platform.ReplaceFile(a.Platform.FS, path, []byte(content)), a.Platform.FS.SyncDir(a.Settings.DataDir))
 	if err != nil {
 		a.Logger.Warn("cannot note that the archive's settings work", "err", err)
 	}

@@ -6,51 +6,71 @@ import (
 
 	"balsa/internal/archive/backup"
 	"balsa/internal/archive/health"
+	"balsa/internal/archive/tier"
 	"balsa/internal/timers"
+	"balsa/log"
 )
 
 const (
 	// cleanCheck is how often a node looks whether it should clean.
 	cleanCheck = 5 * time.Second
-	// topicsInterval is how often the segments of deleted topics are looked for, if the metadata
-	// does not change.
+	// topicsInterval is how often the markers of deleted topics are looked for, if none is due.
 	topicsInterval = time.Hour
-	// cleanPause is the wait after a failure, or after a change of the metadata.
+	// cleanPause is the wait after a failure, and between two looks at the folders of deleted topics.
 	cleanPause = time.Minute
+	// lateUploads is how long after a topic's deletion an upload may still create its folder.
+	lateUploads = cleanPause
 )
 
-// clean deletes the objects that belong to no partition: those of deleted topics, and the old part
-// of the backup. The controller does this.
+// cleaner has the times of a node's cleaning.
+type cleaner struct {
+	*Archiver
+	*workers
+	led                          log.Epoch // of the metadata, at the last look
+	markedAt, topicsAt, backupAt time.Time
+}
+
+// clean deletes the objects that belong to no partition. Each node marks deleted topics. The
+// controller deletes their segments, and the old part of the backup.
 func (a *Archiver) clean(ctx context.Context, w *workers) {
-	var topicsAt, backupAt time.Time
-	seen, led := a.Machine.Image(), w.Metadata.Leadership().Epoch
+	c := cleaner{Archiver: a, workers: w}
 	timers.Every(ctx, cleanCheck, func() {
+		c.markTopics(ctx)
 		image, now := a.ledMetadata(ctx, w.Cluster, false), time.Now()
 		if image == nil {
 			return
 		}
 		// An earlier controller may have left work undone, even if it was this node.
-		if epoch := w.Metadata.Leadership().Epoch; epoch != led {
-			led, topicsAt = epoch, now
+		if epoch := w.Metadata.Leadership().Epoch; epoch != c.led {
+			c.led, c.topicsAt = epoch, now
 		}
-		for id := range seen.Topics {
-			if image.Topics[id] == nil {
-				topicsAt = now
+		if !now.Before(c.topicsAt) {
+			due, err := w.tier.SweepTopics(ctx, func(topic [16]byte) bool { return image.Topics[topic] != nil })
+			if c.topicsAt = a.after("deleted topics", err, topicsInterval); !due.IsZero() && due.Before(c.topicsAt) {
+				c.topicsAt = due
 			}
 		}
-		if !now.Before(topicsAt) {
-			topicsAt = a.after("deleted topics", w.tier.SweepTopics(ctx, a.existing(w.Cluster)), topicsInterval)
-		}
-		// A topic may have come and gone between two looks, and an upload may land after its
-		// topic's sweep.
-		if soon := now.Add(cleanPause); image.Version != seen.Version && soon.Before(topicsAt) {
-			topicsAt = soon
-		}
-		seen = image
-		if retention := backup.Retention(a.Settings.BackupRetention); w.backup != nil && !now.Before(backupAt) {
-			backupAt = a.after("old backups", retention.Expire(ctx, a.store), retention.ExpiryInterval())
+		if retention := backup.Retention(a.Settings.BackupRetention); w.backup != nil && !now.Before(c.backupAt) {
+			c.backupAt = a.after("old backups", retention.Expire(ctx, a.leased, backup.TimelineOf(w.claim)), retention.ExpiryInterval())
 		}
 	})
+}
+
+// markTopics writes the markers of the topics whose deletion this node has seen.
+func (c *cleaner) markTopics(ctx context.Context) {
+	now := time.Now()
+	topics, newest := c.deleted.pending()
+	if len(topics) == 0 || newest.Before(c.markedAt) && now.Sub(c.markedAt) < cleanPause {
+		return
+	}
+	c.markedAt, c.topicsAt = now, now
+	err := tier.MarkTopics(ctx, c.leased, c.workers.claim.Timeline(), func(topic [16]byte) bool {
+		_, deleted := topics[topic]
+		return deleted
+	})
+	if c.health.Report(health.Delete, "markers of deleted topics", err); err == nil {
+		c.deleted.forget(now.Add(-lateUploads))
+	}
 }
 
 // after reports the outcome of a job, and returns when it is due again.
@@ -59,16 +79,4 @@ func (a *Archiver) after(job string, err error, interval time.Duration) time.Tim
 		interval = min(interval, cleanPause)
 	}
 	return time.Now().Add(interval)
-}
-
-// existing returns a tier.Topics.
-func (a *Archiver) existing(c Cluster) func(context.Context) (func([16]byte) bool, error) {
-	return func(ctx context.Context) (func([16]byte) bool, error) {
-		// Another node may have applied a new topic before this one. A barrier brings that in.
-		if c.Metadata.Barrier(ctx) != nil {
-			return func([16]byte) bool { return true }, nil // the next controller does it
-		}
-		image := a.Machine.Image()
-		return func(topic [16]byte) bool { return image.Topics[topic] != nil }, nil
-	}
 }

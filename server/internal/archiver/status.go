@@ -3,28 +3,33 @@ package archiver
 import (
 	"time"
 
+	"balsa/internal/archive/backup"
 	"balsa/internal/archive/health"
+	"balsa/internal/archive/lease"
 	"balsa/internal/archive/store"
 )
 
-// Status is the state of a node's work with the archive.
+// Status is the state of a node's work with the archive. protocol.ArchiveHealth describes most
+// fields.
 type Status struct {
 	Location string // empty: the node has no archive
+	Lease    lease.State
 	Problems []health.Problem
+	Notices  []string
 	Requests store.Counts
 	// Segments and Bytes are in the archive, and PendingBytes are due for it. They count the
 	// partitions that this node leads.
 	Segments, Bytes, PendingBytes int64
 	CacheBytes                    int64
 
-	Backup          bool
-	BackupRetention time.Duration // 0 without Backup
-	// BackupLag is the age of the last moment at which the backup had everything that this node
-	// leads. Until there is one, it counts from the node's start.
-	BackupLag time.Duration
-	// BackupWaiting is the number of partitions and coordinator shards that wait for their
-	// snapshot.
-	BackupWaiting int
+	Backup            bool // without it the fields below are zero
+	BackupRetention   time.Duration
+	BackupPoint       time.Time
+	BackupLag         time.Duration
+	BackupUnconfirmed bool
+	BackupLacking     string
+	BackupWaiting     int
+	Audit             backup.Audit
 }
 
 // Status returns the present state. Its cost grows with the number of partitions.
@@ -33,27 +38,43 @@ func (a *Archiver) Status() Status {
 		return Status{}
 	}
 	s := Status{
-		Location: a.store.Location, Problems: a.health.Problems(), Requests: a.store.Counts(), CacheBytes: a.cache.Size(),
-		Backup: a.Settings.Backup,
+		Location: a.store.Location, Lease: a.lease.State(), Problems: a.health.Problems(), Requests: a.store.Counts(),
+		Notices: a.store.Notices(), CacheBytes: a.cache.Size(), Backup: a.Settings.Backup,
 	}
-	current := a.opened
-	if w := a.running.Load(); w != nil {
+	if a.Notice != "" {
+		s.Notices = append(s.Notices, a.Notice)
+	}
+	for _, l := range a.Leaders() {
+		if l.View != nil {
+			c := l.View().Catalog
+			s.Segments, s.Bytes = s.Segments+int64(len(c.Segments)), s.Bytes+c.Bytes
+		}
+	}
+	w := a.running.Load()
+	if w != nil {
 		s.PendingBytes = w.tier.Pending()
-		for _, l := range w.Leaders() {
-			if l.View != nil {
-				c := l.View().Catalog
-				s.Segments, s.Bytes = s.Segments+int64(len(c.Segments)), s.Bytes+c.Bytes
-			}
-		}
-		if w.backup != nil {
-			var last time.Time
-			if last, s.BackupWaiting = w.backup.Status(); !last.IsZero() {
-				current = last
-			}
-		}
 	}
 	if s.Backup {
-		s.BackupRetention, s.BackupLag = a.Settings.BackupRetention, max(time.Since(current), 0)
+		a.addBackup(&s, w)
 	}
 	return s
+}
+
+// addBackup fills in the fields of the backup. w is nil without the lease.
+func (a *Archiver) addBackup(s *Status, w *workers) {
+	s.BackupRetention, s.BackupUnconfirmed = a.Settings.BackupRetention, true
+	point := a.lease.Progress().Confirmed
+	if w != nil {
+		s.BackupWaiting, s.Audit = w.backup.Waiting(), w.backup.Audit()
+		if p := a.proof.Load(); p.holdsFor(w.backup.Report()) {
+			s.BackupLacking = a.describeLacking(p.lacking)
+			if p.point > 0 {
+				point, s.BackupUnconfirmed = p.point, false
+			}
+		}
+	}
+	if s.BackupLag = time.Since(a.opened); point > 0 {
+		s.BackupPoint = time.UnixMilli(point)
+		s.BackupLag = max(time.Since(s.BackupPoint), 0)
+	}
 }

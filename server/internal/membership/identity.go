@@ -7,6 +7,7 @@ import (
 	"os"
 	"path/filepath"
 
+	"balsa/internal/platform"
 	"balsa/log/vfs"
 	"balsa/raft"
 	"balsa/server/partition"
@@ -88,28 +89,7 @@ func writeJSON(fs vfs.FS, dir, name string, content any) error {
 	if err != nil {
 		return fmt.Errorf("write %s: %w", path, err)
 	}
-	temporary := path + ".tmp"
-	f, err := fs.OpenFile(temporary, true)
-	if err != nil {
-		return fmt.Errorf("write %s: %w", path, err)
-	}
-	_, err = f.WriteAt(b, 0)
-	if err == nil {
-		err = f.Truncate(int64(len(b)))
-	}
-	if err == nil {
-		err = f.Sync()
-	}
-	if err = errors.Join(err, f.Close()); err == nil {
-		err = fs.Rename(temporary, path)
-	}
-	if err == nil {
-		err = fs.SyncDir(dir)
-	}
-	if err != nil {
-		return fmt.Errorf("write %s: %w", path, err)
-	}
-	return nil
+	return platform.ReplaceFile(fs, path, b)
 }
 
 // checkComplete returns an error if the directory has partition logs, but not the metadata or the

@@ -5,6 +5,7 @@ import (
 	"slices"
 	"strings"
 
+	"balsa/internal/archive/order"
 	"balsa/internal/schedule"
 	"balsa/raft"
 	"balsa/server/cluster"
@@ -26,7 +27,10 @@ func newImage(old *cluster.Image, wanted func(*cluster.Topic) bool, nodes []raft
 	image.Version, image.NextProducer = old.Version+versionMargin, old.NextProducer+producerMargin
 	image.Brokers, image.Unregistered = empty.Brokers, empty.Unregistered
 	image.Topics, image.TopicsByName, image.BrokerConfigs = empty.Topics, empty.TopicsByName, empty.BrokerConfigs
-	if defaults := old.BrokerConfigs[raft.NoNode]; defaults != nil {
+	defaults := maps.Clone(old.BrokerConfigs[raft.NoNode])
+	delete(defaults, order.PromoteConfig) // the orders were about the old archive
+	delete(defaults, order.SnapshotConfig)
+	if len(defaults) > 0 {
 		image.BrokerConfigs[raft.NoNode] = defaults // the configs of single brokers belong to the old machines
 	}
 	if image.Features = maps.Clone(old.Features); !hasArchive {

@@ -182,7 +182,7 @@ func (t *Topics) restore(ctx context.Context, topic *cluster.Topic) error {
 }
 
 func (t *Topics) plan(ctx context.Context, order cluster.RestoreOrder) (*backup.Plan, error) {
-	reader, err := backup.NewReader(ctx, t.Archive)
+	reader, err := backup.NewReader(ctx, t.Archive, order.Point)
 	if err != nil {
 		return nil, err
 	}

@@ -3,6 +3,7 @@ package backups
 import (
 	"cmp"
 	"context"
+	"errors"
 	"fmt"
 	"slices"
 	"time"
@@ -10,27 +11,39 @@ import (
 	"balsa/cmd/balsa/internal/show"
 	"balsa/cmd/balsa/internal/stdio"
 	"balsa/internal/archive/backup"
+	"balsa/internal/archive/store"
 	"balsa/internal/human"
 	"balsa/server/cluster"
 )
 
 // Cmd is `balsa backup`.
 type Cmd struct {
-	List   listCmd   `cmd:"" help:"Show the times and the topics that a backup has."`
-	Verify verifyCmd `cmd:"" help:"Read a backup as a restore would, and check every byte."`
+	List     listCmd     `cmd:"" help:"Show the times and the topics that a backup has."`
+	Verify   verifyCmd   `cmd:"" help:"Read a backup as a restore would, and check every byte."`
+	Snapshot snapshotCmd `cmd:"" help:"Have a running cluster write new snapshots, so that its backup needs no earlier round."`
 }
 
 type listCmd struct {
 	Source
+	Moment
 	show.Format
 }
 
 type listing struct {
-	Cluster   string        `json:"cluster"`
-	Encrypted bool          `json:"encrypted"`
-	From      string        `json:"from"`
-	To        string        `json:"to"`
-	Topics    []listedTopic `json:"topics"`
+	Cluster   string `json:"cluster"`
+	Encrypted bool   `json:"encrypted"`
+	From      string `json:"from"`
+	To        string `json:"to"`
+	Timeline  int    `json:"timeline"`
+	// Others are the other timelines that can be restored.
+	Others []listedTimeline `json:"other_timelines,omitempty"`
+	Topics []listedTopic    `json:"topics"`
+}
+
+type listedTimeline struct {
+	Timeline int    `json:"timeline"`
+	From     string `json:"from"`
+	To       string `json:"to"`
 }
 
 type listedTopic struct {
@@ -39,13 +52,18 @@ type listedTopic struct {
 	Deleted    string `json:"deleted,omitempty"`
 }
 
-// Run lists the topics that exist at the latest point, and the deleted ones.
+// Run lists the topics that exist at the latest point, and the deleted ones. --at chooses the
+// timeline.
 func (c *listCmd) Run(ctx context.Context, std *stdio.Streams) error {
 	source, _, err := c.open(nil)
 	if err != nil {
 		return err
 	}
-	reader, err := backup.Open(ctx, source)
+	at, err := c.millis()
+	if err != nil {
+		return err
+	}
+	reader, err := backup.Open(ctx, source, at)
 	if err != nil {
 		return err
 	}
@@ -57,11 +75,18 @@ func (c *listCmd) Run(ctx context.Context, std *stdio.Streams) error {
 	if err := l.addTopics(ctx, reader, from, to); err != nil {
 		return err
 	}
+	if err := l.addTimelines(ctx, source, reader); err != nil {
+		return err
+	}
 	if c.JSON() {
 		return show.JSON(std.Out, l)
 	}
 	fmt.Fprintf(std.Out, "backup of cluster %s, %s\n", l.Cluster, map[bool]string{true: "encrypted", false: "not encrypted"}[l.Encrypted])
 	fmt.Fprintf(std.Out, "from %s to %s, which was %s ago\n", l.From, l.To, human.Roughly(time.Since(time.UnixMilli(to))))
+	for _, t := range l.Others {
+		fmt.Fprintf(std.Out, "this is timeline %d; timeline %d goes from %s to %s, and --at takes a time in it\n",
+			l.Timeline, t.Timeline, t.From, t.To)
+	}
 	if len(l.Topics) == 0 {
 		return nil
 	}
@@ -71,6 +96,27 @@ func (c *listCmd) Run(ctx context.Context, std *stdio.Streams) error {
 		g.Add(t.Name, t.Partitions, cmp.Or(t.Deleted, "-"))
 	}
 	return g.Write(std.Out)
+}
+
+func (l *listing) addTimelines(ctx context.Context, source *store.Opened, shown *backup.Reader) error {
+	l.Timeline = shown.Timeline().Number
+	for _, t := range shown.Timelines() {
+		if t == shown.Timeline() {
+			continue
+		}
+		var from, to int64
+		reader, err := backup.Open(ctx, source, t.Began)
+		if err == nil {
+			from, to, err = reader.Span(ctx)
+		}
+		switch {
+		case err == nil:
+			l.Others = append(l.Others, listedTimeline{t.Number, backup.FormatTime(from), backup.FormatTime(to)})
+		case !errors.Is(err, backup.ErrNoBackup) && !errors.Is(err, backup.ErrIncomplete): // it may have expired
+			return err
+		}
+	}
+	return nil
 }
 
 func (l *listing) addTopics(ctx context.Context, reader *backup.Reader, from, to int64) error {

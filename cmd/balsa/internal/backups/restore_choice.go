@@ -138,7 +138,7 @@ func warnOfNamesakes(ctx context.Context, std *stdio.Streams, q *backup.Request,
 	if len(q.Topics) == 0 {
 		return nil
 	}
-	reader, err := backup.Open(ctx, q.Source)
+	reader, err := backup.Open(ctx, q.Source, q.At)
 	if err != nil {
 		return err
 	}

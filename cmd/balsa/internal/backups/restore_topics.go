@@ -86,7 +86,7 @@ func (c *RestoreCmd) restoreTopics(ctx context.Context, std *stdio.Streams, q *b
 
 // find chooses the topics and their points.
 func (r *topicRestore) find(ctx context.Context, clusterID *string) (err error) {
-	if r.reader, err = backup.Open(ctx, r.request.Source); err != nil {
+	if r.reader, err = backup.Open(ctx, r.request.Source, r.request.At); err != nil {
 		return err
 	}
 	from, to, err := r.reader.Span(ctx)

@@ -75,6 +75,13 @@ func (m *Memory) Names() []string {
 	return slices.Sorted(maps.Keys(m.objects))
 }
 
+// Set stores an object without a request.
+func (m *Memory) Set(name string, data []byte) {
+	m.mu.Lock()
+	defer m.mu.Unlock()
+	m.objects[name] = data
+}
+
 // Lose removes an object without a request.
 func (m *Memory) Lose(name string) {
 	m.mu.Lock()

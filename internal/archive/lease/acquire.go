@@ -1,0 +1,254 @@
+package lease
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"strings"
+	"time"
+
+	"balsa/internal/archive/claim"
+	"balsa/internal/timers"
+)
+
+// Cluster is the knowledge about the node's cluster that Acquire needs. All fields are required.
+type Cluster struct {
+	// Promotion is the id of the last promotion in the cluster's metadata; empty if there is none.
+	Promotion string
+	// Peers returns the states of the other nodes that answer.
+	Peers func(context.Context) map[int32]State
+	// Ahead is asked if the store has no lease of this node. It says how the archive's objects are
+	// ahead of the node's disk, or returns "". renewed is the time of the last renewal that the disk
+	// knows; zero if there was none.
+	Ahead func(ctx context.Context, renewed time.Time) (string, error)
+}
+
+// Acquire takes the lease in the timeline of a claim. It may wait for WatchTime. The error is
+// ErrFenced if the node is a copy; it has then changed nothing in the store.
+func (h *Holder) Acquire(ctx context.Context, c claim.Claim, cluster Cluster) error {
+	h.renewing.Lock()
+	defer h.renewing.Unlock()
+	h.claim = c
+	h.change(func(s *State) { s.Held, s.Timeline = false, max(c.Timeline(), h.witness.Timeline) })
+	if reason := h.follow(c, cluster.Promotion); reason != "" {
+		return h.standBy(ctx, reason)
+	}
+	if h.witness.Copy != "" {
+		return h.standBy(ctx, h.witness.Copy)
+	}
+	h.change(func(s *State) { s.Copy, s.CopyIn, s.Rival = "", 0, "" })
+	l, err := h.await(ctx, cluster)
+	if err == nil {
+		h.witness.Obeyed = cluster.Promotion
+		err = h.take(ctx, l)
+	}
+	if copied, ok := errors.AsType[copyError](err); ok {
+		h.witness.Copy = string(copied)
+		if err := h.witness.write(h.FS, h.Witness); err != nil {
+			h.Logger.Warn("cannot note that this node is a copy", "err", err)
+		}
+		return h.standBy(ctx, h.witness.Copy)
+	}
+	return err
+}
+
+// MayPromote reports whether the node is to carry out a promotion that its metadata orders.
+func (h *Holder) MayPromote(id string) bool {
+	h.renewing.Lock()
+	defer h.renewing.Unlock()
+	return h.State().Copy != "" && id != h.witness.Obeyed
+}
+
+// copyError is evidence that the node's disk is a copy.
+type copyError string
+
+func (e copyError) Error() string { return string(e) }
+
+// follow moves the witness to the timeline of a claim. It returns the reason if that timeline is
+// another cluster's.
+func (h *Holder) follow(c claim.Claim, promotion string) (reason string) {
+	w, p := &h.witness, c.Promotion
+	switch {
+	case w.isIn(c):
+		return ""
+	case w.Archive == c.Archive && w.Timeline > c.Timeline():
+		return fmt.Sprintf("the archive is from before this cluster's promotion to timeline %d", w.Timeline)
+	case p.ID != "" && p.ID != promotion:
+		return fmt.Sprintf("another copy of this cluster was promoted at %s, and has timeline %d",
+			formatTime(time.UnixMilli(p.Began)), p.Timeline)
+	}
+	w.enter(c)
+	h.Publish(false, func(p *Progress) { *p = Progress{} })
+	return ""
+}
+
+// standBy fences the node, and notes whether another process uses its lease.
+func (h *Holder) standBy(ctx context.Context, reason string) error {
+	rival := ""
+	if l, err := Read(ctx, h.Store, h.Node); err != nil {
+		rival = h.State().Rival
+	} else if l != nil && !l.Released && l.Process != h.process && h.unchangedFor(l.Term) < WatchTime {
+		rival = l.Holder
+	}
+	var copyIn uint64
+	if h.witness.isIn(h.claim) {
+		copyIn = h.claim.ID()
+	}
+	h.change(func(s *State) { s.Checked, s.Copy, s.CopyIn, s.Rival = true, reason, copyIn, rival })
+	return fmt.Errorf("%w: %s", ErrFenced, reason)
+}
+
+// unchangedFor returns the time since this process first saw a term of another one.
+func (h *Holder) unchangedFor(t Term) time.Duration {
+	if t != h.seen || h.seenAt.IsZero() {
+		h.seen, h.seenAt = t, time.Now()
+	}
+	return time.Since(h.seenAt)
+}
+
+func formatTime(t time.Time) string { return t.UTC().Format(time.RFC3339) }
+
+// peerWait bounds the wait for nodes that have not compared their disks with the store yet.
+const peerWait = 3 * time.Second
+
+// await returns the node's lease, or nil, once no other process can be using it.
+func (h *Holder) await(ctx context.Context, cluster Cluster) (*Lease, error) {
+	var last Lease
+	// Only the pauses count. While a request hangs, those of a living holder may hang as well.
+	var waited, unchanged time.Duration
+	for {
+		l, err := h.read(ctx)
+		if err == nil {
+			err = h.vet(ctx, l, cluster, waited == 0)
+		}
+		if err != nil {
+			return nil, err
+		}
+		h.change(func(s *State) { s.Checked = true })
+		if l != nil && (l.Term != last.Term || !l.Renewed.Equal(last.Renewed)) {
+			last, unchanged = *l, 0
+		}
+		pause := shortPause
+		if h.isVacant(l) || unchanged >= WatchTime {
+			inherits := l != nil && !h.witness.knows(l.Term)
+			if agreed, err := h.askPeers(ctx, cluster, inherits, waited < peerWait); agreed || err != nil {
+				return l, err
+			}
+			pause /= 5
+		}
+		if !timers.Sleep(ctx, pause) {
+			return nil, ctx.Err()
+		}
+		waited, unchanged = waited+pause, unchanged+pause
+	}
+}
+
+// vet returns a copyError if the store is ahead of the disk.
+func (h *Holder) vet(ctx context.Context, l *Lease, cluster Cluster, first bool) error {
+	switch w := &h.witness; {
+	case l != nil && !w.knows(l.Term) && !w.Joined:
+		return copyError(fmt.Sprintf(
+			"its data directory is a copy of the past: node %d has used the archive since, at %s from %s",
+			h.Node, formatTime(l.Renewed), l.Holder))
+	case l == nil && first && !w.Joined && h.State().Term == Term{} && (w.Promotion == "" || len(w.Terms) > 0):
+		ahead, err := cluster.Ahead(ctx, w.Renewed)
+		if ahead != "" {
+			return copyError("its data directory is a copy of the past: " + ahead)
+		}
+		return err
+	}
+	return nil
+}
+
+// isVacant reports whether no other process can be using a lease. A copy of a stopped node must
+// wait although the lease is released, so that the original comes first if both start.
+func (h *Holder) isVacant(l *Lease) bool {
+	if l == nil {
+		return len(h.witness.Terms) == 0 || h.State().Term != Term{}
+	}
+	// This process has the lock of the data directory, so an earlier one in that directory has ended.
+	sameDirectory := h.Instance != "" && l.Instance == h.Instance
+	return l.Process == h.process || sameDirectory || l.Released && l.Holder == h.Holder
+}
+
+// askPeers reports whether the cluster is the archive's. A node with a lease proves that. Otherwise
+// the whole cluster has been down, and one copy among the nodes shows that all are: the images of
+// the others may be too young to tell. A node that inherits a lease needs the proof.
+func (h *Holder) askPeers(ctx context.Context, cluster Cluster, inherits, patient bool) (bool, error) {
+	var copied error
+	unchecked := false
+	for node, peer := range cluster.Peers(ctx) {
+		switch {
+		case peer.Held:
+			return true, nil
+		case peer.CopyIn != 0 && peer.CopyIn == h.claim.ID():
+			copied = copyError(fmt.Sprintf("node %d of its cluster is a copy of the past", node))
+		case !peer.Checked:
+			unchecked = true
+		}
+	}
+	if copied == nil && inherits {
+		return false, errors.New("this node has a new disk, and takes its lease when another node of the cluster has one")
+	}
+	return copied == nil && !(unchecked && patient), copied
+}
+
+// take makes this process the holder. Of several that try it from the same lease, a token lets one
+// through.
+func (h *Holder) take(ctx context.Context, l *Lease) error {
+	if l != nil && !h.witness.knows(l.Term) {
+		h.witness.note(l.Term)
+		if l.Backup != nil {
+			h.Publish(false, func(p *Progress) { *p = *l.Backup })
+		}
+	}
+	h.witness.Joined = false
+	token, err := h.race(ctx, l)
+	if err != nil {
+		return err
+	}
+	began := time.Now()
+	switch now, err := h.read(ctx); {
+	case err != nil:
+		return err
+	case now != nil && !h.witness.knows(now.Term):
+		return errLostRace
+	}
+	if err := h.write(ctx, began, false); err != nil {
+		return err
+	}
+	h.mu.Lock()
+	h.due = began.Add(renewInterval)
+	h.mu.Unlock()
+	h.deleteTokens(ctx, token)
+	return nil
+}
+
+const errLostRace = copyError("another copy of its data directory has started at the same time, and has the lease")
+
+// race creates the token for the succession to a lease, and returns its base name.
+func (h *Holder) race(ctx context.Context, l *Lease) (string, error) {
+	after := Term{Process: "none", Sequence: uint64(h.claim.Timeline())}
+	if l != nil {
+		after = l.Term
+	}
+	token := fmt.Sprintf("%s%d-%s-%d", tokenPrefix(h.Node), h.claim.Archive, after.Process, after.Sequence)
+	if _, err := h.advance(); err != nil {
+		return "", err
+	}
+	won, err := claim.Create(ctx, h.Store, claim.LeasesFolder+"/"+token, []byte(h.process))
+	if err != nil || h.witness.knows(Term{Process: string(won)}) { // an earlier process may have crashed here
+		return token, err
+	}
+	return "", errLostRace
+}
+
+// deleteTokens deletes the node's tokens but one. That one tells readers that there is a lease.
+func (h *Holder) deleteTokens(ctx context.Context, kept string) {
+	names, _ := h.Store.Plain.List(ctx, claim.LeasesFolder) // the next start tries again
+	for _, name := range names {
+		if name != kept && strings.HasPrefix(name, tokenPrefix(h.Node)) {
+			_ = h.Store.Plain.Delete(ctx, claim.LeasesFolder+"/"+name)
+		}
+	}
+}

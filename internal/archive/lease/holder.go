@@ -1,0 +1,180 @@
+package lease
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"log/slog"
+	"math/rand/v2"
+	"sync"
+	"time"
+
+	"balsa/internal/archive/claim"
+	"balsa/internal/archive/store"
+	"balsa/log/vfs"
+)
+
+const (
+	// renewInterval is the longest time between two renewals, and validity the time after the start
+	// of one in which the node may begin a write.
+	renewInterval = 6 * time.Second
+	validity      = 9 * time.Second
+	// WatchTime is how long a starting node watches a lease whose holder may be alive.
+	WatchTime = 12 * time.Second
+	// shortPause is the time between two looks at a lease, and the delay of the renewal after a
+	// write. Some stores take one write a second to an object.
+	shortPause = time.Second
+)
+
+// Config configures a Holder. All fields but Instance and Joining are required.
+type Config struct {
+	Store   *store.Opened
+	FS      vfs.FS
+	Witness string // the path of the witness
+	Node    int32
+	// Holder and Instance are those of the Lease.
+	Holder, Instance string
+	// Joining says that the data directory is new, and its node joins a cluster.
+	Joining bool
+	Backup  bool // the node has the setting backup
+	Logger  *slog.Logger
+}
+
+// State is a node's standing with its lease.
+type State struct {
+	// Checked says that the node has compared its disk with the store.
+	Checked bool `json:"checked,omitempty"`
+	Held    bool `json:"held,omitempty"`
+	Term    Term `json:"term,omitzero"` // of the last renewal that the store has confirmed
+	// Copy is the reason why the node is fenced; empty if it is not.
+	Copy string `json:"copy,omitempty"`
+	// CopyIn is the claim.Claim.ID in which the node's disk is a copy. It is 0 if the node is fenced
+	// only because it does not know the present timeline.
+	CopyIn uint64 `json:"copy_in,omitempty"`
+	// Rival is the holder of the lease of a fenced node, as long as that may still be running.
+	Rival string `json:"rival,omitempty"`
+	// Timeline is the highest timeline that the disk or the store knows.
+	Timeline int `json:"timeline,omitempty"`
+}
+
+// Errors of a Holder.
+var (
+	// ErrFenced means that the node's disk is a copy, and the archive has gone on without it.
+	ErrFenced = errors.New("this node neither writes nor deletes in the archive")
+	// ErrNotHeld means that the node has no lease at present.
+	ErrNotHeld = errors.New("this node has no lease for the archive")
+)
+
+// Holder takes and keeps the lease of one node. One goroutine calls Acquire, Keep and Release in
+// turn. The other methods are safe for concurrent use.
+type Holder struct {
+	Config
+	process string
+	wake    chan struct{} // tells Keep that due has changed
+
+	// renewing serialises the I/O of renewals, and guards the fields up to mu.
+	renewing sync.Mutex
+	witness  witness
+	claim    claim.Claim
+	seen     Term      // the lease of another process at the last look
+	seenAt   time.Time // when it first had that term
+
+	mu       sync.Mutex // guards the fields below
+	state    State
+	progress Progress
+	renewed  time.Time // the start of the last renewal that has succeeded
+	due      time.Time // of the next renewal
+}
+
+// New reads the witness. It makes no request.
+func New(c Config) (*Holder, error) {
+	w, err := readWitness(c.FS, c.Witness)
+	if err == nil && c.Joining && !w.Joined && len(w.Terms) == 0 {
+		w.Joined = true
+		err = w.write(c.FS, c.Witness)
+	}
+	return &Holder{
+		Config: c, process: fmt.Sprintf("%016x", rand.Uint64()), wake: make(chan struct{}, 1),
+		witness: w, progress: w.Progress, state: State{Copy: w.Copy, Timeline: w.Timeline},
+	}, err
+}
+
+// State returns the present state.
+func (h *Holder) State() State {
+	h.mu.Lock()
+	defer h.mu.Unlock()
+	return h.state
+}
+
+func (h *Holder) change(f func(*State)) {
+	h.mu.Lock()
+	defer h.mu.Unlock()
+	f(&h.state)
+}
+
+// Progress returns the end of the node's backup. It outlasts restarts.
+func (h *Holder) Progress() Progress {
+	h.mu.Lock()
+	defer h.mu.Unlock()
+	return h.progress
+}
+
+// Publish changes the progress. The next renewal stores it. With now set, that begins at once.
+func (h *Holder) Publish(now bool, change func(*Progress)) {
+	h.mu.Lock()
+	change(&h.progress)
+	h.mu.Unlock()
+	if now {
+		h.renewWithin(0)
+	}
+}
+
+func (h *Holder) renewWithin(d time.Duration) {
+	h.mu.Lock()
+	defer h.mu.Unlock()
+	if at := time.Now().Add(d); at.Before(h.due) {
+		h.due = at
+		select {
+		case h.wake <- struct{}{}:
+		default:
+		}
+	}
+}
+
+// Keep renews the lease, and passes the outcome of each attempt to report. It returns when ctx ends
+// or the lease is lost. It goes on while the store fails.
+func (h *Holder) Keep(ctx context.Context, report func(error)) {
+	timer := time.NewTimer(renewInterval)
+	defer timer.Stop()
+	for h.State().Held && ctx.Err() == nil {
+		h.mu.Lock()
+		wait := time.Until(h.due)
+		h.mu.Unlock()
+		if wait <= 0 {
+			if err := h.renewIf(ctx, func() bool { return true }, false); h.State().Held {
+				report(err)
+			}
+			continue
+		}
+		timer.Reset(wait)
+		select {
+		case <-timer.C:
+		case <-h.wake:
+		case <-ctx.Done():
+		}
+	}
+}
+
+// Release marks the lease as that of a node that has stopped, so that its next start need not wait.
+func (h *Holder) Release(ctx context.Context) error {
+	defer h.change(func(s *State) { s.Held = false })
+	return h.renewIf(ctx, func() bool { return true }, true)
+}
+
+// isValid reports whether a write may begin. It asks the wall clock too, because the monotonic one
+// stands still while a machine is suspended.
+func (h *Holder) isValid() bool {
+	h.mu.Lock()
+	defer h.mu.Unlock()
+	return h.state.Held && max(time.Since(h.renewed), time.Since(h.renewed.Round(0))) < validity
+}

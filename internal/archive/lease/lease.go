@@ -1,0 +1,128 @@
+package lease
+
+import (
+	"bytes"
+	"cmp"
+	"context"
+	"encoding/json"
+	"errors"
+	"fmt"
+	"slices"
+	"strings"
+	"time"
+
+	"balsa/internal/archive/claim"
+	"balsa/internal/archive/store"
+)
+
+// Lease is the content of a node's object. It is not encrypted, like the claim.
+type Lease struct {
+	// Claim repeats the archive's claim, so that its loss can be mended.
+	Claim claim.Claim `json:"claim"`
+	Node  int32       `json:"node"`
+	Term
+	Renewed  time.Time `json:"renewed"`
+	Holder   string    `json:"holder"`             // the host and the data directory
+	Instance string    `json:"instance,omitempty"` // see platform.Platform.Instance
+	Released bool      `json:"released,omitempty"` // the process has stopped cleanly
+	Backup   *Progress `json:"backup,omitempty"`   // nil without the setting backup
+}
+
+// Term names one renewal of a lease.
+type Term struct {
+	Process  string `json:"process"` // random, new at each start
+	Sequence uint64 `json:"sequence"`
+}
+
+// Progress is the end of a node's part of the backup. Times are in ms since 1970.
+type Progress struct {
+	// Since is the time from which the node's rounds list all its objects.
+	Since int64 `json:"since,omitempty"`
+	// Last is the time of the node's latest object.
+	Last int64 `json:"last,omitempty"`
+	// Confirmed is the last point that the node has found whole for the entire cluster.
+	Confirmed int64 `json:"confirmed,omitempty"`
+	// Objects are the base names of the node's latest objects. By them a reader notices that the
+	// store has lost the end of the backup.
+	Objects []string `json:"objects,omitempty"`
+}
+
+// maxBytes bounds a lease that is read.
+const maxBytes = 4 << 20
+
+func baseName(node int32) string { return fmt.Sprintf("node-%d.json", node) }
+
+// Name returns the name of a node's lease in the store.
+func Name(node int32) string { return claim.LeasesFolder + "/" + baseName(node) }
+
+// tokenPrefix begins the base names of a node's tokens. A process creates one when it takes the
+// lease over.
+func tokenPrefix(node int32) string { return fmt.Sprintf("node-%d.after-", node) }
+
+// Read returns the lease of a node, or nil if it is missing or damaged.
+func Read(ctx context.Context, s *store.Opened, node int32) (*Lease, error) {
+	b, err := store.ReadAll(ctx, s.Plain, Name(node), maxBytes)
+	if err != nil && !store.IsLoss(err) {
+		return nil, err
+	}
+	l := new(Lease)
+	if valid := json.Unmarshal(b, l) == nil && l.Process != "" && l.Node == node; !valid {
+		l = nil
+	}
+	return l, nil
+}
+
+func (l *Lease) write(ctx context.Context, s *store.Opened) error {
+	b, err := json.Marshal(l)
+	if err != nil {
+		return err
+	}
+	return s.Plain.Put(ctx, Name(l.Node), bytes.NewReader(b), int64(len(b)))
+}
+
+// ReadAll returns the leases of all nodes. lost are the nodes whose lease is missing or damaged.
+func ReadAll(ctx context.Context, s *store.Opened) (leases []*Lease, lost []int32, err error) {
+	names, err := s.Plain.List(ctx, claim.LeasesFolder)
+	if err != nil {
+		return nil, nil, err
+	}
+	var nodes []int32
+	for _, name := range names {
+		var node int32
+		if _, err := fmt.Sscanf(name, "node-%d.", &node); err == nil && !slices.Contains(nodes, node) &&
+			(name == baseName(node) || strings.HasPrefix(name, tokenPrefix(node))) {
+			nodes = append(nodes, node)
+		}
+	}
+	for _, node := range nodes {
+		switch l, err := Read(ctx, s, node); {
+		case err != nil:
+			return nil, nil, err
+		case l == nil:
+			lost = append(lost, node)
+		default:
+			leases = append(leases, l)
+		}
+	}
+	return leases, lost, nil
+}
+
+// ReadClaim is claim.Read, but takes the claim from the leases if the store has lost its object. It
+// then returns lost. The archive must have had a claim before.
+func ReadClaim(ctx context.Context, s *store.Opened) (c claim.Claim, lost bool, err error) {
+	c, missing := claim.Read(ctx, s)
+	if !errors.Is(missing, store.ErrNotFound) {
+		return c, false, missing
+	}
+	// A folder without its anchor answers no request. Here the leases prove that it is mounted.
+	s.Anchor("")
+	leases, _, err := ReadAll(ctx, s)
+	if err != nil || len(leases) == 0 {
+		s.Anchor(claim.Name)
+		return c, false, cmp.Or(err, missing)
+	}
+	c = slices.MaxFunc(leases, func(a, b *Lease) int {
+		return cmp.Or(cmp.Compare(a.Claim.Timeline(), b.Claim.Timeline()), a.Renewed.Compare(b.Renewed))
+	}).Claim
+	return c, true, c.CheckReadable(s)
+}

@@ -1,0 +1,104 @@
+package lease
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"time"
+
+	"balsa/internal/archive/claim"
+	"balsa/internal/archive/store"
+)
+
+// renewIf renews a lease that is held, if that is still needed when its turn has come.
+func (h *Holder) renewIf(ctx context.Context, needed func() bool, release bool) error {
+	if !h.State().Held {
+		return ErrNotHeld // without waiting for Acquire
+	}
+	h.renewing.Lock()
+	defer h.renewing.Unlock()
+	switch {
+	case !h.State().Held:
+		return ErrNotHeld
+	case !needed():
+		return nil
+	}
+	began := time.Now()
+	h.mu.Lock()
+	h.due = began.Add(renewInterval)
+	h.mu.Unlock()
+	err := h.checkStillHeld(ctx)
+	if err == nil {
+		err = h.write(ctx, began, release)
+	}
+	if err != nil {
+		h.renewWithin(shortPause) // this also wakes Keep if the lease is lost
+		return fmt.Errorf("renew %s: %w", Name(h.Node), err)
+	}
+	return nil
+}
+
+// checkStillHeld gives the lease up if the store has another claim, or another holder. Acquire then
+// finds out why. A lease that is missing or older is written again: the store has lost a write.
+func (h *Holder) checkStillHeld(ctx context.Context) error {
+	c, err := claim.Read(ctx, h.Store)
+	lost := err == nil && c != h.claim || errors.Is(err, store.ErrNotFound)
+	if err == nil && !lost {
+		var l *Lease
+		l, err = h.read(ctx)
+		lost = l != nil && !h.witness.knows(l.Term)
+	}
+	if lost {
+		h.change(func(s *State) { s.Held = false })
+		return ErrNotHeld
+	}
+	return err
+}
+
+// read returns the node's lease in the present timeline, or nil.
+func (h *Holder) read(ctx context.Context) (*Lease, error) {
+	l, err := Read(ctx, h.Store, h.Node)
+	if l != nil && !h.witness.isIn(l.Claim) {
+		l = nil
+	}
+	return l, err
+}
+
+// advance stores the next term in the witness, and returns it.
+func (h *Holder) advance() (Term, error) {
+	next := h.witness
+	term := Term{Process: h.process, Sequence: next.sequence() + 1}
+	next.note(term)
+	next.Renewed, next.Progress = time.Now().UTC(), h.Progress()
+	if err := next.write(h.FS, h.Witness); err != nil {
+		return Term{}, err
+	}
+	h.witness = next
+	return term, nil
+}
+
+// write writes the lease. It is valid from began on: the store was read after that time.
+func (h *Holder) write(ctx context.Context, began time.Time, release bool) error {
+	term, err := h.advance()
+	if held := h.State(); err != nil && held.Held {
+		// Uploads are the remedy for a full disk, so they go on under the last term.
+		term, err = held.Term, nil
+	}
+	if err != nil {
+		return err
+	}
+	l := Lease{
+		Claim: h.claim, Node: h.Node, Term: term, Renewed: time.Now().UTC(),
+		Holder: h.Holder, Instance: h.Instance, Released: release,
+	}
+	if h.Backup {
+		l.Backup = new(h.Progress())
+	}
+	if err := l.write(ctx, h.Store); err != nil {
+		return err
+	}
+	h.mu.Lock()
+	defer h.mu.Unlock()
+	h.renewed, h.state.Term, h.state.Held = began, term, true
+	return nil
+}

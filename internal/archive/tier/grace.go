@@ -1,0 +1,54 @@
+package tier
+
+import (
+	"context"
+	"fmt"
+	"strings"
+	"time"
+
+	"balsa/internal/archive/store"
+)
+
+// marker is an empty object that dates the evidence for a deletion. It outlasts leaders, so the
+// grace time does not begin anew with each. It counts only in the timeline that wrote it.
+type marker struct {
+	time     int64 // ms since 1970
+	timeline int
+}
+
+// String returns the end of the marker's name.
+func (m marker) String() string {
+	if m.timeline <= 1 {
+		return fmt.Sprint(m.time)
+	}
+	return fmt.Sprintf("%d-%d", m.time, m.timeline)
+}
+
+// parseMarker is the inverse of String.
+func parseMarker(text string) (m marker, ok bool) {
+	m.timeline = 1
+	_, _ = fmt.Sscanf(text, "%d-%d", &m.time, &m.timeline) // the second number is optional
+	return m, m.String() == text
+}
+
+// putMarker writes a marker with the present time. prefix is the beginning of its name.
+func putMarker(ctx context.Context, s store.Store, prefix string, timeline int) error {
+	return s.Put(ctx, prefix+marker{time.Now().UnixMilli(), timeline}.String(), strings.NewReader(""), 0)
+}
+
+// grace returns the time from a marker to the deletion.
+func (t *Tier) grace(ctx context.Context) (time.Duration, error) {
+	keep, err := t.Keep(ctx)
+	if keep == 0 {
+		keep = t.DeleteDelay
+	}
+	return keep, err
+}
+
+// deletable returns the time at which a grace time from since on ends. since is in ms since 1970.
+func (t *Tier) deletable(since int64, grace time.Duration) time.Time {
+	if end := time.UnixMilli(since).Add(grace); end.After(t.KeepUntil) {
+		return end
+	}
+	return t.KeepUntil
+}

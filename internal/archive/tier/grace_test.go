@@ -1,0 +1,132 @@
+package tier
+
+import (
+	"errors"
+	"slices"
+	"testing"
+	"testing/synctest"
+	"time"
+
+	"balsa/internal/archive/archivetest"
+	"balsa/internal/archive/catalog"
+)
+
+func (f *fixture) has(name string) bool { return slices.Contains(f.Store.Names(), name) }
+
+func TestSweepDeletesOnlyOrphansAfterTheGraceTime(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		f := newFixture(t)
+		f.tier.DeleteDelay = time.Hour
+		f.grow(3)
+		f.Restart()
+		folder, epoch := f.current().Folder(), f.current().Epoch
+		strangers := []string{
+			folder.Path(catalog.Object{Epoch: epoch + 1}),
+			folder.Path(catalog.Object{Epoch: epoch - 1, Base: f.catalog().End()}), // the log has not passed it
+			string(folder) + "/notes.txt",
+		}
+		orphans := []string{
+			folder.Path(catalog.Object{Epoch: epoch - 1}), folder.Path(catalog.Object{Epoch: epoch}), f.path(0) + ".1234.tmp",
+		}
+		for _, name := range slices.Concat(strangers, orphans) {
+			f.put(name)
+		}
+		f.current().inDoubt = true
+		before := f.Store.Names()
+		if f.Must(f.sweep()); !slices.Equal(f.Store.Names(), before) {
+			t.Error("swept while the outcome of an entry was unknown")
+		}
+		f.current().inDoubt = false
+		f.Must(f.sweep())
+		time.Sleep(time.Hour - time.Second)
+		f.Restart() // the grace time outlasts the leader
+		strangers[0] = folder.Path(catalog.Object{Epoch: f.current().Epoch + 1})
+		f.Store.Lose(folder.Path(catalog.Object{Epoch: epoch + 1}))
+		f.put(strangers[0])
+		if f.Must(f.sweep()); slices.ContainsFunc(orphans, func(name string) bool { return !f.has(name) }) {
+			t.Errorf("within the grace time the store has %q", f.Store.Names())
+		}
+		time.Sleep(time.Second)
+		f.Must(f.sweep())
+		f.checkStore(strangers...)
+	})
+}
+
+func TestOnlyAMarkedTopicIsDeleted(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		f := newFixture(t)
+		f.grow(2)
+		f.keep, f.tier.DeleteDelay = 2*time.Hour, time.Minute
+		deleted := catalog.FolderOf([16]byte{9}, 3).Path(catalog.Object{})
+		unknown := catalog.FolderOf([16]byte{8}, 0).Path(catalog.Object{})
+		f.put(deleted)
+		f.put(unknown)
+		mark := func(timeline int, id byte) {
+			f.Must(MarkTopics(t.Context(), f.Store, timeline, func(topic [16]byte) bool { return topic[0] == id }))
+		}
+		sweep := func() time.Time {
+			next, err := f.tier.SweepTopics(t.Context(), func(topic [16]byte) bool { return topic == archivetest.Topic() })
+			f.Must(err)
+			return next
+		}
+		mark(1, 9)
+		mark(2, 8) // by a promotion that has failed
+		if next := sweep(); !f.has(deleted) || time.Until(next) != f.keep {
+			t.Errorf("the next is due in %v, and the store has %q", time.Until(next), f.Store.Names())
+		}
+		time.Sleep(f.keep)
+		if mark(1, 9); !sweep().IsZero() || f.has(deleted) || !f.has(unknown) {
+			t.Errorf("after the grace time the store has %q", f.Store.Names())
+		}
+	})
+}
+
+func TestNothingIsDeletedThatAnAbandonedTimelineNeeds(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		f := newFixture(t)
+		f.tier.Timeline, f.tier.KeepUntil = 2, time.Now().Add(time.Hour)
+		f.grow(3)
+		released, topic := f.path(0), catalog.FolderOf([16]byte{9}, 0).Path(catalog.Object{})
+		orphan := f.current().Folder().Path(catalog.Object{})
+		f.put(topic)
+		f.put(orphan)
+		_, err := f.Partition().DeleteRecords(t.Context(), f.catalog().Segments[0].Next)
+		f.Must(errors.Join(err, MarkTopics(t.Context(), f.Store, 2, func(id [16]byte) bool { return id[0] == 9 })))
+		clean := func() {
+			_, err := f.tier.SweepTopics(t.Context(), func(id [16]byte) bool { return id[0] != 9 })
+			f.Must(errors.Join(err, f.sweep(), f.sweep()))
+		}
+		if clean(); !f.has(released) || !f.has(topic) || !f.has(orphan) {
+			t.Errorf("the store has %q", f.Store.Names())
+		}
+		time.Sleep(time.Hour)
+		clean()
+		f.checkStore()
+	})
+}
+
+func TestTheBackupLearnsOfALostSegmentThatHasLeftTheLog(t *testing.T) {
+	f := newFixture(t)
+	f.tier.Backup, f.keep = true, time.Hour
+	f.grow(3)
+	first := f.path(0)
+	_, err := f.Partition().DeleteRecords(t.Context(), f.catalog().Segments[0].Next)
+	if f.Must(errors.Join(err, f.sweep())); f.renew != 0 {
+		t.Error("renewed without a loss")
+	}
+	f.Store.Lose(first)
+	if f.Must(f.sweep()); f.renew != f.catalog().Released[0].Time {
+		t.Errorf("renewed up to %d, want the time of %+v", f.renew, f.catalog().Released)
+	}
+}
+
+func TestASegmentBeyondTheLogShowsACopy(t *testing.T) {
+	f := newFixture(t)
+	f.grow(2)
+	for _, want := range []string{"", "the archive has later records of t-0"} {
+		if got, err := Ahead(t.Context(), f.Store, f.Manager().Leaders()); got != want || err != nil {
+			t.Errorf("%q, %v; want %q", got, err, want)
+		}
+		f.put(f.current().Folder().Path(catalog.Object{Base: f.Leader().Log.NextOffset()}))
+	}
+}

@@ -1,0 +1,68 @@
+package tier
+
+import (
+	"context"
+	"strings"
+	"time"
+
+	"balsa/internal/archive/catalog"
+	"balsa/internal/archive/replica"
+)
+
+// orphanInfix stands between the name of an orphan and the rest of its marker's name.
+const orphanInfix = ".orphan-"
+
+// isOrphan reports whether an object that the catalog does not name is certainly not needed.
+//
+// No catalog will ever name it: the entry of an object is written only in the object's epoch. This
+// leader has applied all entries of earlier epochs that will ever be committed. In its own epoch it
+// has no upload under way, and knows the outcome of each entry. Objects of later epochs are left
+// alone, so even a deposed leader deletes nothing that is needed.
+//
+// And the replicated state has passed it: another segment has its first record, or the log starts
+// behind that.
+func isOrphan(name string, v *replica.View, l replica.Leader) bool {
+	o, ok := catalog.ParseObject(name)
+	return ok && o.Epoch <= l.Epoch && o.Base < max(v.Catalog.End(), v.LogStart)
+}
+
+// sweepOrphans marks the orphans among the names that the catalog lacks, and deletes those whose
+// grace time has passed.
+func (t *Tier) sweepOrphans(ctx context.Context, p *tenure, v *replica.View, unknown []string) error {
+	orphans, markers := map[string]int64{}, map[string]string{} // the times of markers; their objects
+	for _, name := range unknown {                              // a marker sorts behind its object
+		object, text, _ := strings.Cut(name, orphanInfix)
+		m, isMarker := parseMarker(text)
+		if since, orphan := orphans[object]; isMarker && orphan && m.timeline == t.Timeline {
+			orphans[object] = max(since, m.time)
+		}
+		if isMarker {
+			markers[name] = object
+		} else if isOrphan(name, v, p.Leader) {
+			orphans[name] = 0
+		}
+	}
+	if len(orphans)+len(markers) == 0 {
+		return nil
+	}
+	folder := string(p.Folder()) + "/"
+	grace, err := t.grace(ctx)
+	for name, since := range orphans {
+		switch {
+		case err != nil:
+		case since == 0:
+			err = putMarker(ctx, t.Store, folder+name+orphanInfix, t.Timeline)
+		case !time.Now().Before(t.deletable(since, grace)):
+			if err = t.Store.Delete(ctx, folder+name); err == nil {
+				delete(orphans, name)
+				t.Logger.Info("deleted an orphan in the archive", "partition", p.Name, "object", name)
+			}
+		}
+	}
+	for name, object := range markers {
+		if _, waits := orphans[object]; !waits && err == nil {
+			err = t.Store.Delete(ctx, folder+name)
+		}
+	}
+	return err
+}

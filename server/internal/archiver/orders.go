@@ -1,0 +1,80 @@
+package archiver
+
+import (
+	"context"
+	"strconv"
+	"time"
+
+	"balsa/internal/archive/backup"
+	"balsa/internal/archive/claim"
+	"balsa/internal/archive/lease"
+	"balsa/internal/archive/order"
+	"balsa/internal/archive/tier"
+	"balsa/server/cluster"
+)
+
+// promotion returns the last promotion that an operator has ordered; zero if there is none.
+func (a *Archiver) promotion() order.Promote {
+	p, _ := order.ParsePromote(a.Resolver.BrokerValue(a.Machine.Image(), order.PromoteConfig))
+	return p
+}
+
+// promote begins a timeline, and returns the claim after that.
+func (a *Archiver) promote(ctx context.Context, claimed claim.Claim, ordered order.Promote) (claim.Claim, error) {
+	leases, _, err := lease.ReadAll(ctx, a.store)
+	if err != nil {
+		return claimed, err
+	}
+	began := max(time.Now().UnixMilli(), claimed.Promotion.Began+1)
+	for _, l := range leases {
+		if l.Backup != nil { // the original's clock may be ahead
+			began = max(began, l.Backup.Last+1)
+		}
+	}
+	keep, err := a.keep(ctx)
+	if err != nil {
+		return claimed, err
+	}
+	keep = max(keep, backup.Retention(a.Settings.BackupRetention).Keep())
+	// The operator abandons the topics that this cluster does not have. Their markers count only if
+	// the timeline begins.
+	image := a.Machine.Image()
+	unknown := func(topic [16]byte) bool { return image.Topics[topic] == nil }
+	if err := tier.MarkTopics(ctx, a.store, ordered.Timeline, unknown); err != nil {
+		return claimed, err
+	}
+	claimed, err = claimed.Promote(ctx, a.store, claim.Promotion{
+		Timeline: ordered.Timeline, ID: ordered.ID, Began: began,
+		KeepUntil: max(began+keep.Milliseconds(), claimed.Promotion.KeepUntil),
+	})
+	if p := claimed.Promotion; err == nil && p.ID == ordered.ID {
+		a.Logger.Warn("this cluster is promoted: the archive has a new timeline", "timeline", p.Timeline,
+			"began", backup.FormatTime(p.Began), "abandoned segments are kept until", backup.FormatTime(p.KeepUntil))
+	}
+	return claimed, err
+}
+
+// orderedRenewal returns the time up to which an operator has asked for new snapshots. An order
+// from a clock that is ahead waits for its time.
+func (a *Archiver) orderedRenewal() int64 {
+	upTo, err := strconv.ParseInt(a.Resolver.BrokerValue(a.Machine.Image(), order.SnapshotConfig), 10, 64)
+	if err != nil || upTo > time.Now().UnixMilli() {
+		return 0
+	}
+	return upTo
+}
+
+// followConfigs applies the rate of uploads until ctx ends.
+func (a *Archiver) followConfigs(ctx context.Context) {
+	for {
+		image, changed := a.Machine.Watch()
+		if rate, err := strconv.ParseFloat(a.Resolver.BrokerValue(image, cluster.ConfigUploadRate), 64); err == nil {
+			a.pace.SetRate(rate)
+		}
+		select {
+		case <-ctx.Done():
+			return
+		case <-changed:
+		}
+	}
+}

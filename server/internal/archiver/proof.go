@@ -1,0 +1,130 @@
+package archiver
+
+import (
+	"context"
+	"fmt"
+	"slices"
+	"time"
+
+	"balsa/internal/archive/backup"
+	"balsa/internal/archive/health"
+	"balsa/internal/archive/lease"
+	"balsa/internal/human"
+	"balsa/internal/timers"
+	"balsa/raft"
+)
+
+// proof is this node's knowledge about the backup of the whole cluster.
+type proof struct {
+	archive uint64 // and renewal are those of the reports that it rests on
+	renewal int64
+	point   int64 // ms since 1970; 0: none since the renewal
+	lacking []raft.GroupID
+}
+
+const (
+	// askInterval is how often a node asks the others for their standing.
+	askInterval = backup.Period / 3
+	// placeInterval is how often it looks whether they write to the same place.
+	placeInterval = time.Minute
+)
+
+// place is the last finding whether another node writes to this node's store.
+type place struct {
+	process string
+	checked time.Time
+	same    bool
+}
+
+// watchCluster joins the reports of all nodes to a proof, until ctx ends.
+func (a *Archiver) watchCluster(ctx context.Context, c Cluster) {
+	places := map[raft.NodeID]place{}
+	defer a.deleted.save()
+	timers.Every(ctx, askInterval, func() {
+		a.deleted.save()
+		w := a.running.Load()
+		if w == nil {
+			return
+		}
+		var reports []*backup.Report
+		for node, s := range a.askPeers(ctx, c) {
+			if !s.lease.Held {
+				continue
+			}
+			if places[node] = a.checkPlace(ctx, node, s.lease.Term, places[node]); places[node].same {
+				reports = append(reports, &s.backup)
+			}
+		}
+		if w.backup != nil {
+			a.confirm(w, reports)
+		}
+	})
+}
+
+// checkPlace compares a node's word with its lease in this node's store. The claim cannot tell an
+// archive from a copy of it.
+func (a *Archiver) checkPlace(ctx context.Context, node raft.NodeID, term lease.Term, last place) place {
+	interval := placeInterval
+	if !last.same {
+		interval = longestPause
+	}
+	if last.process == term.Process && time.Since(last.checked) < interval {
+		return last
+	}
+	l, err := lease.Read(ctx, a.store, int32(node))
+	now := place{process: term.Process, checked: time.Now()}
+	if err != nil {
+		now.same = last.same && last.process == term.Process // the renewal reports the error
+		return now
+	}
+	now.same = l != nil && (l.Process == term.Process && l.Sequence >= term.Sequence || l.Sequence > term.Sequence)
+	// The first miss may be a lease that the store has lost, and that its node writes again.
+	if now.same || !last.same && last.process == term.Process {
+		if !now.same {
+			err = fmt.Errorf("it writes to another place than %s: all nodes need the same archive", a.store.Location)
+		}
+		a.health.Report(health.Open, fmt.Sprint("node ", node), err)
+	}
+	return now
+}
+
+// confirm adds this node's report to those of the others, and stores the proof.
+func (a *Archiver) confirm(w *workers, reports []*backup.Report) {
+	reports = slices.DeleteFunc(reports, func(r *backup.Report) bool { return r.Archive != w.claim.ID() })
+	for _, r := range reports {
+		w.backup.Renew(r.Renewal)
+	}
+	w.backup.Renew(a.orderedRenewal())
+	own := w.backup.Report()
+	reports = slices.DeleteFunc(append(reports, own), func(r *backup.Report) bool { return r.Renewal != own.Renewal })
+	next := &proof{archive: own.Archive, renewal: own.Renewal}
+	next.point, next.lacking = backup.Confirm(reports)
+	if last := a.proof.Load(); last.holdsFor(own) {
+		next.point = max(next.point, last.point)
+	}
+	a.proof.Store(next)
+	a.lease.Publish(false, func(p *lease.Progress) { p.Confirmed = max(p.Confirmed, next.point) })
+}
+
+// holdsFor reports whether a proof allows for all that a report knows. p may be nil.
+func (p *proof) holdsFor(r *backup.Report) bool {
+	return p != nil && p.archive == r.Archive && p.renewal == r.Renewal
+}
+
+// describeLacking names the first of some groups.
+func (a *Archiver) describeLacking(groups []raft.GroupID) string {
+	image := a.Machine.Image()
+	var names []string
+	for _, id := range groups {
+		if t := image.Topics[id.Topic]; t != nil {
+			names = append(names, fmt.Sprintf("%s-%d", t.Name, id.Partition))
+		}
+	}
+	switch len(names) {
+	case 0:
+		return ""
+	case 1:
+		return names[0]
+	}
+	return slices.Max(names) + " and " + human.Plural(int64(len(names)-1), "other partition") // internal names sort first
+}

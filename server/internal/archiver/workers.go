@@ -1,0 +1,118 @@
+package archiver
+
+import (
+	"context"
+	"errors"
+	"sync"
+	"time"
+
+	"balsa/internal/archive/backup"
+	"balsa/internal/archive/claim"
+	"balsa/internal/archive/health"
+	"balsa/internal/archive/inventory"
+	"balsa/internal/archive/lease"
+	"balsa/internal/archive/tier"
+	"balsa/raft"
+	"balsa/server/cluster"
+)
+
+// workers are the parts that write to the store. They live as long as the node has its lease.
+type workers struct {
+	Cluster
+	claim     claim.Claim
+	tier      *tier.Tier
+	inventory *inventory.Writer
+	backup    *backup.Writer // nil without the setting backup
+}
+
+func (a *Archiver) newWorkers(c Cluster, claimed claim.Claim) *workers {
+	w, s := &workers{Cluster: c, claim: claimed}, a.Settings
+	w.tier = tier.New(tier.Config{
+		Store: a.leased, Leaders: a.Leaders, Pace: a.pace, Health: a.health, Logger: a.Logger,
+		Backup: s.Backup, Keep: a.keep, DeleteDelay: s.ArchiveDeleteDelay, Renew: func(upTo int64) { w.backup.Renew(upTo) },
+		Timeline: claimed.Timeline(), KeepUntil: time.UnixMilli(claimed.Promotion.KeepUntil),
+	})
+	w.inventory = inventory.NewWriter(inventory.Config{
+		Store: a.leased, Node: raft.NodeID(s.NodeID), Timeline: claimed.Timeline(),
+		Leaders: a.Leaders, Image: a.Machine.Image, Health: a.health,
+	})
+	if s.Backup {
+		w.backup = backup.NewWriter(backup.Config{
+			Store: a.leased, Archive: claimed.ID(), Timeline: backup.TimelineOf(claimed), Node: raft.NodeID(s.NodeID),
+			Retention: backup.Retention(s.BackupRetention), Lease: a.lease, Leaders: a.Leaders, PlanCut: c.Host.PlanCut,
+			LacksSegments: w.tier.LacksSegments, Health: a.health, Logger: a.Logger,
+			Metadata: func(ctx context.Context, confirm bool) *cluster.Image { return a.ledMetadata(ctx, c, confirm) },
+		})
+	}
+	return w
+}
+
+// work runs the workers until ctx ends or the lease is lost.
+func (a *Archiver) work(ctx context.Context, w *workers) {
+	working, stop := context.WithCancel(ctx)
+	var wg sync.WaitGroup
+	wg.Go(func() { w.tier.Run(working) })
+	wg.Go(func() { w.inventory.Run(working) })
+	wg.Go(func() { a.topics.Run(working) })
+	wg.Go(func() { a.clean(working, w) })
+	if w.backup != nil {
+		wg.Go(func() { w.backup.Run(working) })
+	}
+	a.lease.Keep(ctx, func(err error) { a.health.Report(health.Lease, "", err) })
+	stop()
+	wg.Wait()
+}
+
+// keep implements tier.Config.Keep. The longer one of this node's retention and the backup's
+// counts.
+func (a *Archiver) keep(ctx context.Context) (time.Duration, error) {
+	retention, err := backup.ReadRetention(ctx, a.store)
+	if a.Settings.Backup {
+		retention = max(retention, backup.Retention(a.Settings.BackupRetention))
+	}
+	return retention.Keep(), err
+}
+
+// The timeouts of the steps of a stop.
+const (
+	prepareTimeout   = 2 * time.Second
+	lastRoundTimeout = 5 * time.Second
+	releaseTimeout   = 3 * time.Second
+)
+
+// PrepareStop writes the snapshots that the last round needs. Call it while the node still leads
+// its partitions.
+func (a *Archiver) PrepareStop(ctx context.Context) {
+	if a == nil {
+		return
+	}
+	if w := a.running.Load(); w != nil && w.backup != nil {
+		ctx, cancel := context.WithTimeout(ctx, prepareTimeout)
+		defer cancel()
+		w.backup.PrepareStop(ctx)
+	}
+}
+
+// finish writes the last round and releases the lease. ctx has ended.
+func (a *Archiver) finish(ctx context.Context, w *workers) {
+	var lacks error
+	if w.backup != nil {
+		ctx, cancel := context.WithTimeout(context.WithoutCancel(ctx), lastRoundTimeout)
+		defer cancel()
+		lacks = w.backup.Finish(ctx)
+	}
+	ctx, cancel := context.WithTimeout(context.WithoutCancel(ctx), releaseTimeout)
+	defer cancel()
+	w.inventory.Finish(ctx)
+	if err := a.lease.Release(ctx); err != nil && !errors.Is(err, lease.ErrNotHeld) {
+		a.Logger.Warn("cannot release the archive's lease", "err", err)
+	}
+	a.reportStop(lacks)
+}
+
+// reportStop is the last word on the backup: err is the reason why it lacks records.
+func (a *Archiver) reportStop(err error) {
+	if err != nil && a.Settings.Backup {
+		a.Logger.Error("the backup lacks the newest records of this node: keep its data directory", "err", err)
+	}
+}
