@@ -14,6 +14,9 @@ import (
 // thousands of requests, and must not end because one of them fails.
 type patient struct{ store.Store }
 
+// Patient returns a store that repeats failed reads as a Reader does.
+func Patient(s store.Store) store.Store { return patient{s} }
+
 // attempts and firstPause give a request about half a minute.
 const (
 	attempts   = 9

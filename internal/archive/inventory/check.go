@@ -222,7 +222,8 @@ func (c *Check) judge(v *survey, all []*partition) *Result {
 			r.Known, exists[t.ID] = append(r.Known, t.Name), true
 		}
 	} else if len(v.losses) == 0 && (len(all) > 0 || c.Backup == nil) {
-		r.Unproven = append(r.Unproven, "an earlier release wrote this archive, so it has no inventory: the first or the last segments of a partition may be missing")
+		r.Unproven = append(r.Unproven, "the archive has no inventory, as earlier releases wrote none: "+
+			"the first or the last segments of a partition may be missing")
 	}
 	for _, node := range v.silent {
 		r.Unproven = append(r.Unproven, fmt.Sprintf("node %d has written no inventory: the last segments of its partitions may be missing", node))

@@ -82,7 +82,12 @@ func (c *RestoreCmd) Run(ctx context.Context, std *stdio.Streams) error {
 	if err != nil {
 		return explainNode(err, source.Location)
 	}
-	warnOfLate(ctx, std, plan)
+	if late := lateWarning(ctx, plan); late != "" {
+		warnings = append(warnings, late)
+	}
+	for _, missing := range plan.Missing {
+		warnings = append(warnings, missing.Error())
+	}
 	for _, warning := range warnings {
 		stdio.Warnf(std, "%s", warning)
 	}

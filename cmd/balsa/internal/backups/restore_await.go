@@ -61,7 +61,7 @@ func (n *nodeReport) obstacle(reads bool) error {
 		return errors.New("it lacks the setting archive")
 	}
 	for _, f := range n.health.Archive.Failures {
-		if f.Activity == string(health.Open) || f.Activity == "lease" {
+		if f.Activity == string(health.Open) || f.Activity == string(health.Lease) {
 			return errors.New(f.Cause)
 		}
 	}

@@ -51,6 +51,11 @@ func (r *topicRestore) check(ctx context.Context, w *wanted) error {
 	if printLosses(r.std.Err, plan.Losses); !r.Partial && plan.Incomplete() != nil {
 		return exit.Failf(partialHint, "nothing was restored: %w", plan.Incomplete())
 	}
+	for _, missing := range plan.Missing {
+		if w == r.topics[len(r.topics)-1] { // they are the same for all topics
+			w.warnf("%v", missing)
+		}
+	}
 	if late, since, err := plan.Late(ctx); err == nil && len(late) > 0 && w.point-since > backup.Period.Milliseconds() {
 		w.warnf("the backup of %s ends at %s: later records do not come back", late[0].Name(), backup.FormatTime(since))
 	}

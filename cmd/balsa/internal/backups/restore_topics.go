@@ -93,11 +93,10 @@ func (r *topicRestore) find(ctx context.Context, clusterID *string) (err error) 
 	if err != nil {
 		return err
 	}
-	latest, err := r.reader.Version(ctx, to)
-	if err != nil {
+	if r.latest, err = r.latestImage(ctx); err != nil {
 		return err
 	}
-	if r.latest = latest.Image; clusterID == nil || *clusterID != r.latest.ClusterID {
+	if clusterID == nil || *clusterID != r.latest.ClusterID {
 		return exit.Failf("restore a new cluster from it without --running, and copy the topic with `balsa topic export` and `import`",
 			"this is the backup of cluster %s, not of the cluster that answers", r.latest.ClusterID)
 	}
@@ -126,6 +125,19 @@ func (r *topicRestore) find(ctx context.Context, clusterID *string) (err error) 
 		r.topics = append(r.topics, w)
 	}
 	return nil
+}
+
+// latestImage returns the newest metadata in the backup, also if --at is in an abandoned timeline.
+func (r *topicRestore) latestImage(ctx context.Context) (*cluster.Image, error) {
+	if r.request.At != backup.Latest {
+		if present, err := backup.Open(ctx, r.request.Source, backup.Latest); err == nil {
+			if v, err := present.Version(ctx, backup.Latest); err == nil {
+				return v.Image, nil
+			}
+		}
+	}
+	v, err := r.reader.Version(ctx, backup.Latest)
+	return v.Image, err
 }
 
 // restores returns the wanted topic that had a name, or nil.

@@ -13,7 +13,6 @@ import (
 
 	"balsa/cmd/balsa/internal/exit"
 	"balsa/cmd/balsa/internal/settings"
-	"balsa/cmd/balsa/internal/stdio"
 	"balsa/internal/archive/backup"
 	"balsa/internal/archive/store"
 	"balsa/internal/human"
@@ -141,12 +140,16 @@ func explain(err error) error {
 	return err
 }
 
-// warnOfLate names the partitions that end before the others. The plan has been replayed.
-func warnOfLate(ctx context.Context, std *stdio.Streams, plan *backup.Plan) {
-	if late, since, err := plan.Late(ctx); err == nil && len(late) > 0 {
-		stdio.Warnf(std, "a node was late: the backup of %s, such as %s, ends up to %s earlier. With --at %s all end together",
-			human.Plural(int64(len(late)), "partition"), late[0].Name(), human.Roughly(time.Duration(plan.Point-since)*time.Millisecond), backup.FormatTime(since))
+// lateWarning names the partitions that end before the others; it is empty if none does. The plan has
+// been replayed.
+func lateWarning(ctx context.Context, plan *backup.Plan) string {
+	late, since, err := plan.Late(ctx)
+	if err != nil || len(late) == 0 {
+		return ""
 	}
+	return fmt.Sprintf("a node was late: the backup of %s, such as %s, ends up to %s earlier. With --at %s all end together",
+		human.Plural(int64(len(late)), "partition"), late[0].Name(),
+		human.Roughly(time.Duration(plan.Point-since)*time.Millisecond), backup.FormatTime(since))
 }
 
 // shownLosses bounds the losses that are printed.

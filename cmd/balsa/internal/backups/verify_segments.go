@@ -1,0 +1,106 @@
+package backups
+
+import (
+	"context"
+	"errors"
+	"slices"
+	"strings"
+
+	"balsa/cmd/balsa/internal/exit"
+	"balsa/internal/archive/backup"
+	"balsa/internal/archive/catalog"
+	"balsa/internal/archive/claim"
+	"balsa/internal/archive/inventory"
+	"balsa/internal/archive/lease"
+	"balsa/internal/archive/store"
+	"balsa/raft"
+)
+
+// archiveHeads is what the claim and the leases say about an archive.
+type archiveHeads struct {
+	backup  bool          // it has a backup, or should have one
+	nodes   []raft.NodeID // that have taken a lease, and so keep an inventory
+	missing []error
+	unused  bool // a restore has written it, and no node has run with it
+}
+
+// readHeads also checks that the store's key is the archive's.
+func readHeads(ctx context.Context, s *store.Opened) (h archiveHeads, err error) {
+	err = backup.Retry(ctx, func() error {
+		h = archiveHeads{}
+		_, lost, err := lease.ReadClaim(ctx, s)
+		if lost || errors.Is(err, store.ErrNotFound) {
+			s.Anchor("")
+			h.missing = append(h.missing, errors.New("the store has lost "+claim.Name))
+		} else if err != nil {
+			return err
+		}
+		leases, gone, err := lease.ReadAll(ctx, s)
+		if err != nil {
+			return err
+		}
+		for _, l := range leases {
+			h.nodes, h.backup = append(h.nodes, raft.NodeID(l.Node)), h.backup || l.Backup != nil
+		}
+		for _, node := range gone {
+			h.nodes, h.missing = append(h.nodes, raft.NodeID(node)), append(h.missing, errors.New("the store has lost "+lease.Name(node)))
+		}
+		started, err := claim.HasStarted(ctx, s)
+		if err != nil {
+			return err
+		}
+		h.unused = !started && len(h.nodes) == 0
+		top, err := s.List(ctx, "")
+		h.backup = h.backup || slices.Contains(top, backup.Root+"/")
+		// A place without any of these is no archive, and the reader of backups says so.
+		h.backup = h.backup || !slices.Contains(top, claim.Name) && !slices.Contains(top, catalog.Root+"/")
+		return err
+	})
+	return h, err
+}
+
+// isAboutSegment says whether a loss names the object of a segment.
+func isAboutSegment(loss error) bool { return strings.Contains(loss.Error(), catalog.Root+"/") }
+
+// checkSegments compares the segments with the inventories. It does not read those again that the
+// backup's snapshots name.
+func (v *verification) checkSegments(ctx context.Context, nodes []raft.NodeID) error {
+	read := map[string]bool{}
+	check := inventory.Check{
+		Store: backup.Patient(v.request.Source), Writers: nodes, Topics: v.request.Topics, Progress: v.request.Progress,
+		Skip: func(path string) bool { return v.Quick || read[path] },
+	}
+	if v.plan != nil {
+		check.Backup = []inventory.Topic{}
+		for _, t := range v.plan.Image.SortedTopics() {
+			check.Backup = append(check.Backup, inventory.Topic{ID: t.ID, Name: t.Name, Partitions: int32(len(t.Partitions))})
+		}
+		for _, g := range v.plan.Groups {
+			for i := range g.Catalog.Segments {
+				read[v.plan.Stored(g, &g.Catalog.Segments[i]).Path()] = true
+			}
+		}
+	}
+	result, err := check.Run(ctx)
+	if err != nil {
+		return err
+	}
+	for _, loss := range result.Losses {
+		if errors.Is(loss, inventory.ErrNoInventory) {
+			v.unneeded = append(v.unneeded, loss)
+		} else {
+			v.inSegments = append(v.inSegments, loss)
+		}
+	}
+	v.Segments, v.Warnings = result.Segments, append(v.Warnings, result.Unproven...)
+	if v.plan != nil { // the backup has the records of the segments that no snapshot names
+		return nil
+	}
+	v.verdict.Topics, v.Partitions, v.unproven = result.Topics, result.Partitions, len(result.Unproven) > 0
+	for _, name := range v.request.Topics {
+		if result.Inventory && !slices.Contains(result.Known, name) {
+			return exit.Failf("`balsa topic list` shows the topics", "the archive knows no topic %q", name)
+		}
+	}
+	return nil
+}
