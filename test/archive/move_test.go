@@ -52,7 +52,9 @@ func (s *suite) followCopyRecipe(target stores.Store, keyFile string) {
 		copying = append(copying, "--to-key-file", keyFile)
 	}
 	fill("before")
-	s.balsa(copying...)
+	if out := s.balsa(copying...); !strings.Contains(out, "still runs") {
+		s.Errorf("the first copy: %s", out)
+	}
 	fill("between")
 	for _, n := range s.Cluster.Nodes {
 		s.Must(n.Stop(time.Minute))

@@ -19,7 +19,7 @@ import (
 
 const (
 	startedName  = "started"
-	leasesFolder = "leases"
+	leasesFolder = claim.LeasesFolder
 	// maxHeadBytes bounds an object that is not encrypted.
 	maxHeadBytes = 4 << 20
 )
