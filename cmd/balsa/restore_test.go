@@ -77,7 +77,8 @@ func expect(t *testing.T, stdout, stderr string, code, wantCode exit.Code, want 
 // restore runs `balsa restore --running`.
 func (b *backedUp) restore(flags string, wantCode exit.Code, want ...string) string {
 	b.Helper()
-	stdout, stderr, code := b.balsa("", append([]string{"restore", "--running", "--from", b.archive}, strings.Fields(flags)...)...)
+	stdout, stderr, code := b.balsa("", append([]string{"restore", "--running", "--from", b.archive},
+		strings.Fields(flags)...)...)
 	return expect(b.T, stdout, stderr, code, wantCode, want...)
 }
 
@@ -127,9 +128,11 @@ func TestRestoreChoosesAmongNamesakes(t *testing.T) {
 	b.do("topic delete orders --yes")
 	b.must("late\n", "produce", "orders")
 	listed := b.awaitBackup().Topics
-	b.restore("--topics orders --rename one", exit.OK, "taking the one deleted", "takes the one that exists now, with 1 record")
+	b.restore("--topics orders --rename one", exit.OK, "taking the one deleted",
+		"takes the one that exists now, with 1 record")
 	b.checkRecords("one", "a b")
-	deleted := listed[slices.IndexFunc(listed, func(t struct{ Name, Deleted string }) bool { return t.Deleted != "" })].Deleted
+	deleted := listed[slices.IndexFunc(listed,
+		func(t struct{ Name, Deleted string }) bool { return t.Deleted != "" })].Deleted
 	b.restore("--topics orders --rename two --at "+deleted, exit.OK)
 	b.checkRecords("two", "a b")
 	b.offline("restore --topics orders --data-dir "+t.TempDir(), exit.OK, "Another one of that name was deleted")
@@ -172,7 +175,8 @@ func TestRestoreNamesLosses(t *testing.T) {
 func TestRestoreQueue(t *testing.T) {
 	b := newBackedUp(t)
 	receive := func(queue, group string) string {
-		stdout, stderr, code := b.balsa("", "queue", "receive", queue, "--group", group, "--max", "9", "--wait", "1s", "--format", "%v ")
+		stdout, stderr, code := b.balsa("", "queue", "receive", queue, "--group", group, "--max", "9", "--wait", "1s",
+			"--format", "%v ")
 		if code != exit.OK && code != exit.Nothing {
 			t.Fatal(stderr)
 		}
@@ -182,7 +186,8 @@ func TestRestoreQueue(t *testing.T) {
 		`queue create pay --if-not-exists --group europe --filter {"region":["eu"]}`,
 		"queue create pay --if-not-exists --group paused --per-key 0",
 		"queue send pay --key k -H region=eu --delay 1h open", "queue send pay --key done -H region=us done",
-		"queue receive pay --ack", "queue send pay --key x -H region=eu first", "queue send pay --key x -H region=us second")
+		"queue receive pay --ack", "queue send pay --key x -H region=eu first", "queue send pay --key x -H region=us "+
+			"second")
 	b.must("", "schedule", "create", "nightly", "--queue", "pay", "--cron", "0 0 29 2 *", "report")
 	b.awaitBackup()
 
@@ -202,7 +207,8 @@ func TestRestoreQueue(t *testing.T) {
 	check("copy")
 	b.do("queue delete copy --yes", "queue unsubscribe pay --from events", "queue delete pay --yes")
 	b.awaitBackup()
-	if said := b.restore("--topics pay", exit.OK, "restored topic pay.dead", "restored the schedules of pay"); strings.Contains(said, "is paused") {
+	said := b.restore("--topics pay", exit.OK, "restored topic pay.dead", "restored the schedules of pay")
+	if strings.Contains(said, "is paused") {
 		t.Error(said)
 	}
 	check("pay")
@@ -227,24 +233,30 @@ func TestRestoreWarnsOfRetention(t *testing.T) {
 	b.produce(&kgo.Record{Topic: "old"}, &kgo.Record{Topic: "old"}, &kgo.Record{Topic: "old", Timestamp: time.Now()})
 	b.awaitBackup()
 	b.restore("--topics old --rename one", exit.OK, "2 records of one will not stay", "offsets of consumer groups")
-	if said := b.restore("--topics old --rename two --topic-config retention.ms=-1", exit.OK); strings.Contains(said, "not stay") {
+	said := b.restore("--topics old --rename two --topic-config retention.ms=-1", exit.OK)
+	if strings.Contains(said, "not stay") {
 		t.Error(said)
 	}
 	b.offline("restore --topics old,jobs --peers 1@a:1,2@b:1,3@c:1 --data-dir "+t.TempDir(), exit.OK,
-		"2 records of topic old on this node will not stay", "leaves out the dead-letter queue jobs.dead", "topic reassign NAME --replicas 3")
+		"2 records of topic old on this node will not stay", "leaves out the dead-letter queue jobs.dead",
+		"topic reassign NAME --replicas 3")
 }
 
 func TestRestoreKeepsTieredRecordsInTheArchive(t *testing.T) {
-	b := newBackedUp(t, broker.Settings(func(c *config.Config) { c.ArchiveAfter, c.BackupRetention = time.Millisecond, time.Minute }))
+	b := newBackedUp(t, broker.Settings(func(c *config.Config) {
+		c.ArchiveAfter, c.BackupRetention = time.Millisecond, time.Minute
+	}))
 	b.do("topic create t -c segment.bytes=1MiB")
 	for range 4 {
 		b.produce(&kgo.Record{Topic: "t", Value: noise(600 << 10), Timestamp: time.Now()})
 	}
 	restore := func(archive string, flags string, code exit.Code, want ...string) string {
 		t.Helper()
-		return b.offline(fmt.Sprintf("restore --topics t --data-dir %s --archive %s %s", t.TempDir(), archive, flags), code, want...)
+		return b.offline(fmt.Sprintf("restore --topics t --data-dir %s --archive %s %s", t.TempDir(), archive, flags),
+			code, want...)
 	}
-	for b.awaitBackup(); !strings.Contains(b.offline("restore --topics t --data-dir "+t.TempDir(), exit.OK), "went to the disk"); {
+	for b.awaitBackup(); !strings.Contains(b.offline("restore --topics t --data-dir "+t.TempDir(), exit.OK),
+		"went to the disk"); {
 		b.awaitBackup() // until a snapshot refers to the segments
 	}
 	b = b.copyArchive()

@@ -24,7 +24,8 @@ type verified struct {
 
 func (b *backedUp) verify(flags string, wantCode exit.Code) (v verified) {
 	b.Helper()
-	stdout, stderr, code := balsa(b.T, "", append(strings.Fields("backup verify -o json "+flags), "--from", b.archive)...)
+	stdout, stderr, code := balsa(b.T, "",
+		append(strings.Fields("backup verify -o json "+flags), "--from", b.archive)...)
 	expect(b.T, stdout, stderr, code, wantCode)
 	if decode(b.T, stdout, &v); v.OK != (code == exit.OK) || v.OK != (v.Error == "") {
 		b.Errorf("exit code %d with %s", code, stdout)
@@ -48,20 +49,23 @@ func stopped(t *testing.T, settings func(*config.Config), work func(*backedUp)) 
 	t.Parallel()
 	b := &backedUp{archive: t.TempDir()}
 	t.Run("node", func(t *testing.T) {
-		b.kafka = newBalsa(t, broker.Topic("ticks", 1), broker.Settings(func(c *config.Config) { c.ArchiveLocation = b.archive }), broker.Settings(settings))
+		b.kafka = newBalsa(t, broker.Topic("ticks", 1),
+			broker.Settings(func(c *config.Config) { c.ArchiveLocation = b.archive }), broker.Settings(settings))
 		work(b)
 	})
 	b.kafka = &kafka{T: t}
 	return b
 }
 
-// fillTiered returns when the archive has three segments of a topic, and the disk no longer has them.
+// fillTiered returns when the archive has three segments of a topic, and the disk no longer has
+// them.
 func (b *backedUp) fillTiered() {
 	b.do("topic create t -c segment.bytes=1MiB -c remote.storage.enable=true -c local.retention.bytes=0")
 	for range 4 {
 		b.produce(&kgo.Record{Topic: "t", Value: noise(600 << 10), Timestamp: time.Now()})
 	}
-	for poll := time.Tick(50 * time.Millisecond); !strings.Contains(b.do("topic describe t -o json"), `"local_start_offset": 3`); {
+	for poll := time.Tick(50 * time.Millisecond); !strings.Contains(b.do("topic describe t -o json"),
+		`"local_start_offset": 3`); {
 		<-poll
 	}
 }
@@ -87,7 +91,8 @@ func TestVerifyForCron(t *testing.T) {
 		"cluster.json":                           "no restore needs",
 		"segments/inventory-1":                   "no restore needs",
 	} {
-		if v := b.without(path).verify("", exit.Failed); v.Complete || len(v.Losses) == 0 || !strings.Contains(v.Hint, hint) || strings.Contains(v.Hint, "first snapshots") {
+		if v := b.without(path).verify("", exit.Failed); v.Complete || len(v.Losses) == 0 ||
+			!strings.Contains(v.Hint, hint) || strings.Contains(v.Hint, "first snapshots") {
 			t.Errorf("without %s: %+v", path, v)
 		}
 	}
@@ -98,10 +103,12 @@ func TestVerifyForCron(t *testing.T) {
 
 func TestVerifyWithoutABackup(t *testing.T) {
 	b := stopped(t, func(*config.Config) {}, (*backedUp).fillTiered)
-	b.offline("backup verify", exit.OK, "the archive has no backup; its tiered topics are complete: 1 topic, 1 partition")
+	b.offline("backup verify", exit.OK, "the archive has no backup; its tiered topics are complete: 1 topic, "+
+		"1 partition")
 	b.offline("backup verify --max-age 1h", exit.Failed, "has no backup")
 	b.offline("backup verify --topics other", exit.Failed, "no topic")
-	for _, path := range append(objects(t, b.archive, ".segment", ""), "segments", "cluster.json", "leases/node-1.json") {
+	for _, path := range append(objects(t, b.archive, ".segment", ""), "segments", "cluster.json",
+		"leases/node-1.json") {
 		b.without(path).offline("backup verify --quick", exit.Failed, "lost: ")
 	}
 	released := b.without("leases").without("segments/inventory-1")

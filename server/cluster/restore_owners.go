@@ -15,8 +15,8 @@ type PastOwner struct {
 	Lapsed bool          // the user was deleted, or lacks a right that the broker would use
 }
 
-// RouteOwner returns the owner of a group's dead-letter topic. now is a later image: its ACLs decide
-// whether the owner may still copy the records of a topic there.
+// RouteOwner returns the owner of a group's dead-letter topic. now is a later image: its ACLs
+// decide whether the owner may still copy the records of a topic there.
 func (img *Image) RouteOwner(now *Image, group, topic string) PastOwner {
 	o, owned := img.Owners[group][owner.TheRoute()]
 	target := img.GroupConfigs[group][ConfigDeadLetterTopic]

@@ -36,7 +36,8 @@ func TestPastOwnersLapse(t *testing.T) {
 		if now.ACLs = now.ACLs.With(c.acls...); !c.deleted {
 			now.SCRAM = old.SCRAM
 		}
-		if r, s := old.RouteOwner(now, "q", "q"), old.ScheduleOwner(now, "q", "s"); r.Lapsed != c.route || s.Lapsed != c.schedule {
+		if r, s := old.RouteOwner(now, "q", "q"), old.ScheduleOwner(now, "q", "s"); r.Lapsed != c.route ||
+			s.Lapsed != c.schedule {
 			t.Errorf("%s: route %+v, schedule %+v", name, r, s)
 		}
 		if o := old.ScheduleOwner(now, "q", "without"); o != (PastOwner{}) {

@@ -22,6 +22,7 @@ func (e *Engine) RenameEntries(from, to string) [][]byte {
 	if state == nil || e.replicated.stateOf(to) != nil {
 		return nil
 	}
-	moved, deleted := entry{op: opSnapshot, group: to, state: state}, entry{op: opDelete, group: from, epoch: state.Epoch()}
+	moved := entry{op: opSnapshot, group: to, state: state}
+	deleted := entry{op: opDelete, group: from, epoch: state.Epoch()}
 	return [][]byte{moved.encode(), deleted.encode()}
 }

@@ -39,7 +39,8 @@ func TestDeleted(t *testing.T) {
 		// Alice may create and read any topic. She must not read the backup through a new one.
 		s.refused("Alter on the cluster", restoreAs("alice", "--topics", "events", "--rename", "mine")...)
 		s.refused("Alter on the cluster", restoreAs("alice", "--topics", "events")...)
-		if said, err := s.try(restoreAs("keeper", "--topics", "events,jobs")...); err != nil || !strings.Contains(said, "group jobs of jobs does not come back") {
+		if said, err := s.try(restoreAs("keeper", "--topics", "events,jobs")...); err != nil ||
+			!strings.Contains(said, "group jobs of jobs does not come back") {
 			s.Fatalf("the keeper has no rights on groups: %v: %s", err, said)
 		}
 
@@ -70,16 +71,21 @@ func TestRenamedQueue(t *testing.T) {
 		s.createUsers("alice")
 		rights := []string{"--user", "alice", "--allow", "all", "--topic", "*", "--group", "*"}
 		s.balsa(append([]string{"acl", "add"}, rights...)...)
-		asAlice := []string{"--brokers", s.sasl, "--as", "alice", "--mechanism", "SCRAM-SHA-256", "--password-file", filepath.Join(s.Dir, "password")}
+		asAlice := []string{
+			"--brokers", s.sasl, "--as", "alice", "--mechanism", "SCRAM-SHA-256", "--password-file",
+			filepath.Join(s.Dir, "password"),
+		}
 		s.balsa(append([]string{"queue", "create", "jobs", "--partitions", "1"}, asAlice...)...)
-		s.balsa(append([]string{"schedule", "create", "leap", "--queue", "jobs", "--cron", "0 0 29 2 *", "day"}, asAlice...)...)
+		s.balsa(append([]string{"schedule", "create", "leap", "--queue", "jobs", "--cron", "0 0 29 2 *", "day"},
+			asAlice...)...)
 		s.balsa("queue", "send", "jobs", "--delay", "1h", "waits")
 		s.balsa("queue", "send", "jobs", "done", "open")
 		s.balsa(append([]string{"queue", "receive", "jobs", "--ack"}, asAlice...)...)
 		s.awaitBackup()
 		s.awaitComplete()
 		restore := func(name string, want ...string) {
-			said, err := s.try(s.from("restore", "--running", "--brokers", s.Brokers[0], "--topics", "jobs", "--rename", name)...)
+			said, err := s.try(s.from("restore", "--running", "--brokers", s.Brokers[0], "--topics", "jobs",
+				"--rename", name)...)
 			for _, text := range want {
 				if err != nil || !strings.Contains(said, text) {
 					s.Fatalf("want %q: %v: %s", text, err, said)
@@ -90,7 +96,8 @@ func TestRenamedQueue(t *testing.T) {
 		for _, order := range []string{"1,2", "2", "3"} {
 			s.balsa("topic", "reassign", "copy", "--nodes", order)
 			s.Eventually("the group has only its open messages", patience, func(context.Context) error {
-				if out, err := s.try("queue", "peek", "copy", "--brokers", s.Brokers[0]); err != nil || strings.Contains(out, "done") || !strings.Contains(out, "open") {
+				if out, err := s.try("queue", "peek", "copy", "--brokers", s.Brokers[0]); err != nil ||
+					strings.Contains(out, "done") || !strings.Contains(out, "open") {
 					return fmt.Errorf("%v: %s", err, out)
 				}
 				return nil

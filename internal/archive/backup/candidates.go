@@ -38,7 +38,8 @@ func (r *Reader) Candidates(ctx context.Context, names []string, from, to int64)
 				found[name] = append(known, Candidate{Topic: t, Created: v.Time, Deleted: later, Last: later - 1})
 			}
 		}
-		if later = v.Time; v.Time <= from && !slices.ContainsFunc(names, func(name string) bool { return found[name] == nil }) {
+		if later = v.Time; v.Time <= from &&
+			!slices.ContainsFunc(names, func(name string) bool { return found[name] == nil }) {
 			break
 		}
 	}

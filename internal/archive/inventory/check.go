@@ -26,7 +26,8 @@ type Check struct {
 	Writers []raft.NodeID
 	// Topics are the names of the topics to check; none: all.
 	Topics []string
-	// Backup has the topics in the backup; nil if there is no backup. They count if there is no inventory.
+	// Backup has the topics in the backup; nil if there is no backup. They count if there is no
+	// inventory.
 	Backup []Topic
 	// Skip says of a segment's object that only its table is to be read.
 	Skip func(path string) bool
@@ -174,8 +175,9 @@ func (c *Check) readSegment(ctx context.Context, folder catalog.Folder, f *found
 	return err
 }
 
-// losses returns the holes in the range that the inventory promises, and the damaged segments beyond
-// it. A damaged object within the range may be the remnant of an upload, so it counts only with a hole.
+// losses returns the holes in the range that the inventory promises, and the damaged segments
+// beyond it. A damaged object within the range may be the remnant of an upload, so it counts only
+// with a hole.
 func (p *partition) losses() (losses []error) {
 	a := &p.expected
 	damage := func(from, to int64) (errs []error) {
@@ -187,12 +189,15 @@ func (p *partition) losses() (losses []error) {
 		return errs
 	}
 	for _, h := range holes(a.from, a.to, p.segments) {
-		cause := cmp.Or(append(damage(int64(h.from), int64(h.to)), fmt.Errorf("%w in %s", store.ErrNotFound, p.folder()))...)
-		losses = append(losses, fmt.Errorf("the archive lacks the offsets %d to %d of %s: %w", h.from, h.to-1, p.name, cause))
+		cause := cmp.Or(append(damage(int64(h.from), int64(h.to)),
+			fmt.Errorf("%w in %s", store.ErrNotFound, p.folder()))...)
+		losses = append(losses, p.lacks(h, cause))
 	}
 	if len(losses) == 0 && a.from < a.to && !hasOwn(a, p.segments) {
-		cause := cmp.Or(append(damage(int64(a.from), int64(a.to)), fmt.Errorf("%w in %s", store.ErrNotFound, p.folder()))...)
-		losses = append(losses, fmt.Errorf("the archive lacks a segment of %s, and has only another upload of its records: %w", p.name, cause))
+		cause := cmp.Or(append(damage(int64(a.from), int64(a.to)),
+			fmt.Errorf("%w in %s", store.ErrNotFound, p.folder()))...)
+		losses = append(losses, fmt.Errorf("the archive lacks a segment of %s, "+
+			"and has only another upload of its records: %w", p.name, cause))
 	}
 	for _, err := range damage(int64(a.to), -1) {
 		losses = append(losses, fmt.Errorf("a segment of %s is damaged: %w", p.name, err))
@@ -200,9 +205,14 @@ func (p *partition) losses() (losses []error) {
 	return losses
 }
 
+func (p *partition) lacks(h hole, cause error) error {
+	return fmt.Errorf("the archive lacks the offsets %d to %d of %s: %w", h.from, h.to-1, p.name, cause)
+}
+
 // gaps returns the holes between the segments that no inventory describes.
 func (p *partition) gaps() []hole {
-	// Retention deletes the oldest first, so the segments before one that has vanished do not count.
+	// Retention deletes the oldest first, so the segments before one that has vanished do not
+	// count.
 	segments := p.segments
 	for i, s := range p.segments {
 		if s.Base < p.expected.to || errors.Is(s.err, store.ErrNotFound) {
@@ -226,7 +236,8 @@ func (c *Check) judge(v *survey, all []*partition) *Result {
 			"the first or the last segments of a partition may be missing")
 	}
 	for _, node := range v.silent {
-		r.Unproven = append(r.Unproven, fmt.Sprintf("node %d has written no inventory: the last segments of its partitions may be missing", node))
+		r.Unproven = append(r.Unproven, fmt.Sprintf("node %d has written no inventory: "+
+			"the last segments of its partitions may be missing", node))
 	}
 	topics := map[[16]byte]bool{}
 	for _, p := range all {
@@ -235,11 +246,13 @@ func (c *Check) judge(v *survey, all []*partition) *Result {
 		}
 		r.Losses = append(r.Losses, p.losses()...)
 		for _, h := range p.gaps() {
-			// A backup keeps released segments, and the log start offset may have jumped behind them.
-			if gap := fmt.Errorf("the archive lacks the offsets %d to %d of %s: %w", h.from, h.to-1, p.name, store.ErrNotFound); c.Backup == nil {
-				r.Losses = append(r.Losses, gap)
+			// A backup keeps released segments, and the log start offset may have jumped behind
+			// them.
+			if c.Backup == nil {
+				r.Losses = append(r.Losses, p.lacks(h, store.ErrNotFound))
 			} else {
-				r.Unproven = append(r.Unproven, fmt.Sprintf("no segment has the offsets %d to %d of %s: they were deleted, or are lost", h.from, h.to-1, p.name))
+				r.Unproven = append(r.Unproven, fmt.Sprintf("no segment has the offsets %d to %d of %s: "+
+					"they were deleted, or are lost", h.from, h.to-1, p.name))
 			}
 		}
 		if len(p.segments) > 0 {

@@ -1,8 +1,8 @@
 // Package inventory lets a reader tell from the objects alone that a segment is missing.
 //
 // Each node keeps one object in the store: the topics that exist, and the archived range of each
-// partition that it leads or has led. The object follows the catalogs within a few seconds. The nodes
-// never act on it, so a wrong or lost inventory harms no record.
+// partition that it leads or has led. The object follows the catalogs within a few seconds. The
+// nodes never act on it, so a wrong or lost inventory harms no record.
 package inventory
 
 import (

@@ -46,7 +46,10 @@ func (f *fixture) must(err error) {
 }
 
 func newFixture(t *testing.T) *fixture {
-	f := &fixture{T: t, store: storetest.New(), image: cluster.NewImage(), view: replica.View{Catalog: new(catalog.Catalog)}, leads: 1}
+	f := &fixture{
+		T: t, store: storetest.New(), image: cluster.NewImage(),
+		view: replica.View{Catalog: new(catalog.Catalog)}, leads: 1,
+	}
 	topic := &cluster.Topic{ID: cluster.TopicID{7}, Name: "t", Partitions: make([]cluster.Partition, 1)}
 	f.image.Topics[topic.ID], f.image.TopicsByName["t"], f.image.Brokers[1] = topic, topic, cluster.Broker{}
 	f.leader = replica.Leader{ID: raft.GroupID{Topic: topic.ID}, Epoch: 1, View: func() replica.View { return f.view }}
@@ -229,7 +232,8 @@ func example() *inventory {
 }
 
 func TestGoldenBytes(t *testing.T) {
-	const want = "0102ac02010201070000000000000000000000000000000174040107000000000000000000000000000000020608120000000000000005"
+	const want = "0102ac0201020107000000000000000000000000000000017404" +
+		"0107000000000000000000000000000000020608120000000000000005"
 	if got := hex.EncodeToString(wire.Append(nil, example())); got != want {
 		t.Errorf("got %s", got)
 	}
@@ -244,7 +248,8 @@ func FuzzInventory(f *testing.F) {
 		if wire.Decode(b, &first) != nil {
 			return
 		}
-		if err := wire.Decode(wire.Append(nil, &first), &second); err != nil || !slices.Equal(first.ranges, second.ranges) {
+		if err := wire.Decode(wire.Append(nil, &first), &second); err != nil ||
+			!slices.Equal(first.ranges, second.ranges) {
 			t.Errorf("%+v became %+v: %v", first, second, err)
 		}
 	})

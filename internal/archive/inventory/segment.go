@@ -18,7 +18,8 @@ type found struct {
 	err  error      // the object is damaged or gone
 }
 
-// A table is searched in the last firstTail bytes of a segment, and then in ever more, up to lastTail.
+// A table is searched in the last firstTail bytes of a segment, and then in ever more, up to
+// lastTail.
 const firstTail, lastTail = 16 << 10, 64 << 20
 
 // readTable reads the table of a segment without the catalog, which has its position.
@@ -44,7 +45,8 @@ func readTable(ctx context.Context, s store.Store, path string) (*object.Segment
 	return nil, fmt.Errorf("read %s: %w: it does not end with a table", path, store.ErrDamaged)
 }
 
-// findTable returns the table with which a tail ends, or nil. from is the tail's position in its object.
+// findTable returns the table with which a tail ends, or nil. from is the tail's position in its
+// object.
 func findTable(tail []byte, from int64) *object.SegmentTable {
 	for at := range object.TableStarts(tail) {
 		table := new(object.SegmentTable)
@@ -58,11 +60,12 @@ func findTable(tail []byte, from int64) *object.SegmentTable {
 	return nil
 }
 
-// maxChoices bounds the sums that hasOwn keeps for one offset. Each remnant of an upload doubles them.
+// maxChoices bounds the sums that hasOwn keeps for one offset. Each remnant of an upload doubles
+// them.
 const maxChoices = 1024
 
-// hasOwn reports whether the segments of the catalog are among those that cover a range. segments are
-// ordered by their offsets. With too many remnants it takes any cover for the catalog's.
+// hasOwn reports whether the segments of the catalog are among those that cover a range. segments
+// are ordered by their offsets. With too many remnants it takes any cover for the catalog's.
 func hasOwn(a *archived, segments []found) bool {
 	sums := map[log.Offset]map[uint64]bool{a.from: {0: true}} // of the chains that end at an offset
 	for _, s := range segments {

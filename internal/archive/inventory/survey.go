@@ -45,7 +45,8 @@ func takeSurvey(ctx context.Context, s store.Store, writers []raft.NodeID) (*sur
 			continue
 		case err != nil:
 			return nil, err
-		case v.newest == nil || one.timeline > v.newest.timeline || one.timeline == v.newest.timeline && one.version > v.newest.version:
+		case v.newest == nil || one.timeline > v.newest.timeline ||
+			one.timeline == v.newest.timeline && one.version > v.newest.version:
 			v.newest = one
 		}
 		all[node] = one
@@ -71,8 +72,8 @@ func takeSurvey(ctx context.Context, s store.Store, writers []raft.NodeID) (*sur
 	return v, nil
 }
 
-// listTopics returns the topics that have folders, for an archive that says nothing else about them.
-// It leaves out those that are marked as deleted.
+// listTopics returns the topics that have folders, for an archive that says nothing else about
+// them. It leaves out those that are marked as deleted.
 func (v *survey) listTopics(ctx context.Context, s store.Store) (topics []Topic, err error) {
 	for _, folder := range v.folders {
 		id, ok := catalog.ParseTopicFolder(folder)

@@ -97,7 +97,8 @@ func (w *Writer) look() {
 		now := known{archivedOf(&l, &v), v.Catalog, v.LogStart}
 		// The log start offset of a partition without segments moves often, as in a queue.
 		stillEmpty := old.catalog != nil && old.from == old.to && now.from == now.to
-		w.known[l.ID], w.changed = now, w.changed || now.epoch != old.epoch || !stillEmpty && now.archived != old.archived
+		w.known[l.ID], w.changed = now, w.changed || now.epoch != old.epoch ||
+			!stillEmpty && now.archived != old.archived
 	}
 	if image := w.Image(); w.image == nil || image.Version != w.image.Version {
 		w.image, w.changed = image, true
@@ -136,7 +137,10 @@ func (w *Writer) adopt(stored *inventory) {
 }
 
 func (w *Writer) content() *inventory {
-	v := &inventory{timeline: int32(w.Timeline), version: w.image.Version, nodes: slices.Sorted(maps.Keys(w.image.Brokers))}
+	v := &inventory{
+		timeline: int32(w.Timeline), version: w.image.Version,
+		nodes: slices.Sorted(maps.Keys(w.image.Brokers)),
+	}
 	for _, t := range w.image.SortedTopics() {
 		if !t.Internal() {
 			v.topics = append(v.topics, Topic{t.ID, t.Name, int32(len(t.Partitions))})

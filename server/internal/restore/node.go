@@ -66,7 +66,8 @@ func (n *Node) identify(ctx context.Context) error {
 	tiered := wereTiered(n.plan)
 	for _, g := range n.plan.Groups { // the settings count only where they decide about a segment
 		config := n.resolver.TopicConfig(n.Image, n.Image.Topics[g.ID.Topic])
-		fmt.Fprintln(sum, g.ID, n.place.Archive != nil && len(g.Catalog.Segments) > 0 && isTiered(&config, tiered[g.ID.Topic]))
+		fmt.Fprintln(sum, g.ID, n.place.Archive != nil && len(g.Catalog.Segments) > 0 &&
+			isTiered(&config, tiered[g.ID.Topic]))
 	}
 	id := sum.Sum(nil)
 	id[0] &= 0x7f // the id's text must not begin with a dash

@@ -89,11 +89,14 @@ func newPartitions(at Place, plan *backup.Plan, dir string) *partitions {
 
 // add creates the log of a partition. One of which the backup has nothing gets none, and begins
 // empty.
-func (p *partitions) add(from *backup.Group, id raft.GroupID, voters []raft.NodeID, config cluster.TopicConfig) (err error) {
+func (p *partitions) add(
+	from *backup.Group, id raft.GroupID, voters []raft.NodeID, config cluster.TopicConfig,
+) (err error) {
 	if from.Snapshot == nil {
 		return nil
 	}
-	r := &rebuilt{from: from, id: id, voters: voters, tiered: p.Archive != nil && isTiered(&config, p.tiered[from.Topic.ID])}
+	r := &rebuilt{from: from, id: id, voters: voters}
+	r.tiered = p.Archive != nil && isTiered(&config, p.tiered[from.Topic.ID])
 	if config.CleanupDelete && config.RetentionMs >= 0 {
 		r.expiry = time.Now().UnixMilli() - config.RetentionMs
 	}

@@ -16,8 +16,8 @@ import (
 )
 
 // wereTiered returns the topics that the old cluster tiered. It may have done so by its setting
-// archive-after, which the backup lacks. The sizes of the segments tell: only a tiered topic uploads
-// the rest of a sealed file, and all others wait until they can fill an object.
+// archive-after, which the backup lacks. The sizes of the segments tell: only a tiered topic
+// uploads the rest of a sealed file, and all others wait until they can fill an object.
 func wereTiered(plan *backup.Plan) map[cluster.TopicID]bool {
 	const slack = 1 << 10 // a segment leaves out the internal entries at its ends
 	isRest := func(s catalog.Segment) bool { return s.Bytes < object.MaxBytes-slack }
@@ -36,8 +36,8 @@ func isTiered(c *cluster.TopicConfig, was bool) bool {
 	return c.Tiered || was && !c.CleanupCompact && !c.CleanupAck && !c.DeleteArchived
 }
 
-// checkTiered reads the segments that finish will copy, because a copy within a store checks no byte.
-// A partition begins behind its last damaged segment, on every replica.
+// checkTiered reads the segments that finish will copy, because a copy within a store checks no
+// byte. A partition begins behind its last damaged segment, on every replica.
 func (p *partitions) checkTiered(ctx context.Context) error {
 	lost := make([][]error, len(p.all))
 	work, working := errgroup.WithContext(ctx)
@@ -64,7 +64,8 @@ func (p *partitions) checkTiered(ctx context.Context) error {
 		all := r.from.Catalog
 		for k, err := range lost[i] {
 			if next := all.Segments[k].Next; err != nil {
-				p.plan.Losses = append(p.plan.Losses, fmt.Errorf("%s cannot be restored before offset %d: %w", r.from.Name(), next, err))
+				p.plan.Losses = append(p.plan.Losses,
+					fmt.Errorf("%s cannot be restored before offset %d: %w", r.from.Name(), next, err))
 				r.from.Catalog = all.Part(next, math.MaxInt64)
 			}
 		}

@@ -61,7 +61,10 @@ var errNoTopic = errors.New("the backup of this cluster has no such topic")
 
 // NewTopics returns Topics. After a restart the work begins anew.
 func NewTopics(c TopicsConfig) (*Topics, error) {
-	return &Topics{TopicsConfig: c, wake: make(chan struct{}, 1), jobs: map[cluster.TopicID]job{}}, c.FS.RemoveAll(c.Dir)
+	return &Topics{
+		TopicsConfig: c, wake: make(chan struct{}, 1),
+		jobs: map[cluster.TopicID]job{},
+	}, c.FS.RemoveAll(c.Dir)
 }
 
 // Take implements partition.ManagerConfig.Restore.

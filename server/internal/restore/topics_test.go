@@ -24,7 +24,8 @@ func TestAFinalFailureIsReportedAndNotRepeated(t *testing.T) {
 		archive, _ := store.Wrap(new(storetest.Memory), "") // without a key it cannot fail
 		logger := slog.New(slog.DiscardHandler)
 		topics, err := NewTopics(TopicsConfig{
-			FS: vfs.NewMem(), Dir: "/restore", Archive: archive, Image: image.Load, Health: health.NewBoard(logger), Logger: logger,
+			FS: vfs.NewMem(), Dir: "/restore", Archive: archive, Image: image.Load,
+			Health: health.NewBoard(logger), Logger: logger,
 		})
 		if err != nil {
 			t.Fatal(err)

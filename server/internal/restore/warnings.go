@@ -13,10 +13,11 @@ import (
 	"balsa/server/cluster"
 )
 
-// Warnings returns, after WriteLogs, the differences between the new cluster and the old one that an
-// operator must know.
+// Warnings returns, after WriteLogs, the differences between the new cluster and the old one that
+// an operator must know.
 func (n *Node) Warnings() []string {
-	return slices.Concat(n.tieringWarnings(), n.retentionWarnings(), n.replicaWarnings(), leftOutWarnings(n.plan.Image, n.Image))
+	return slices.Concat(n.tieringWarnings(), n.retentionWarnings(), n.replicaWarnings(),
+		leftOutWarnings(n.plan.Image, n.Image))
 }
 
 // maxNamed bounds the names in one warning.
@@ -52,7 +53,8 @@ func (n *Node) tieringWarnings() (warnings []string) {
 		}
 	}
 	if len(onDisk) > 0 {
-		warnings = append(warnings, fmt.Sprintf("the new cluster has no archive, so %s of tiered records of %s went to the disk. "+
+		warnings = append(warnings, fmt.Sprintf("the new cluster has no archive, "+
+			"so %s of tiered records of %s went to the disk. "+
 			"With --archive they stay in an archive", human.Bytes(bytes), named("topic", onDisk)))
 	}
 	if len(bySetting) > 0 {
@@ -70,20 +72,24 @@ func (n *Node) retentionWarnings() (warnings []string) {
 			expired[r.from.Topic] += int64(end - start)
 		}
 	}
-	for _, t := range slices.SortedFunc(maps.Keys(expired), func(a, b *cluster.Topic) int { return strings.Compare(a.Name, b.Name) }) {
+	byName := func(a, b *cluster.Topic) int { return strings.Compare(a.Name, b.Name) }
+	for _, t := range slices.SortedFunc(maps.Keys(expired), byName) {
 		retention := human.Words(time.Duration(n.config(t.ID).RetentionMs) * time.Millisecond)
-		warnings = append(warnings, fmt.Sprintf("%s of topic %s on this node will not stay: its retention is %s. To keep them, "+
+		warnings = append(warnings, fmt.Sprintf("%s of topic %s on this node will not stay: its retention is %s. "+
+			"To keep them, "+
 			"start the servers with a long --log-retention-check, and raise retention.ms with `balsa topic alter`",
 			human.Plural(expired[t], "record"), t.Name, retention))
 	}
 	return warnings
 }
 
-// replicaWarnings names the topics that a larger cluster leaves with the replicas of the smaller one.
+// replicaWarnings names the topics that a larger cluster leaves with the replicas of the smaller
+// one.
 func (n *Node) replicaWarnings() []string {
 	want, few := min(len(n.Nodes), cluster.CoordinatorReplicas), map[string]bool{}
+	hasFew := func(p cluster.Partition) bool { return len(p.Replicas) < want }
 	for _, t := range n.Image.Topics {
-		if !t.Internal() && slices.ContainsFunc(t.Partitions, func(p cluster.Partition) bool { return len(p.Replicas) < want }) {
+		if !t.Internal() && slices.ContainsFunc(t.Partitions, hasFew) {
 			few[t.Name] = true
 		}
 	}
@@ -104,26 +110,32 @@ func leftOutWarnings(old, restored *cluster.Image) (warnings []string) {
 			continue
 		}
 		for name, value := range configs {
-			if name == cluster.ConfigDeadLetterTopic && leftOut(value) && !leftOut(strings.TrimSuffix(value, deadletter.TopicSuffix)) {
+			queue, own := strings.CutSuffix(value, deadletter.TopicSuffix)
+			if name == cluster.ConfigDeadLetterTopic && leftOut(value) && (!own || !leftOut(queue)) {
 				letters[value] = true
 			}
-			if topic, ok := strings.CutPrefix(name, cluster.ShareFilterPrefix); ok && leftOut(topic) && restored.TopicsByName[group] != nil {
+			if topic, ok := strings.CutPrefix(name, cluster.ShareFilterPrefix); ok && leftOut(topic) &&
+				restored.TopicsByName[group] != nil {
 				sources[topic] = true
 			}
 		}
 	}
 	if len(letters) > 0 {
-		warnings = append(warnings, fmt.Sprintf("--topics leaves out the %s, with the dead letters", named("dead-letter queue", letters)))
+		warnings = append(warnings, fmt.Sprintf("--topics leaves out the %s, with the dead letters",
+			named("dead-letter queue", letters)))
 	}
 	if len(sources) > 0 {
-		warnings = append(warnings, fmt.Sprintf("--topics leaves out %s, to which restored queues subscribe", named("topic", sources)))
+		warnings = append(warnings, fmt.Sprintf("--topics leaves out %s, to which restored queues subscribe",
+			named("topic", sources)))
 	}
 	if len(restored.Topics) < len(old.Topics) {
-		warnings = append(warnings, "the offsets of groups in the other topics, and the schedules of other queues, do not come back")
+		warnings = append(warnings, "the offsets of groups in the other topics, and the schedules of other queues, "+
+			"do not come back")
 	}
 	for node, configs := range old.BrokerConfigs {
 		if node != raft.NoNode && len(configs) > 0 {
-			return append(warnings, "the dynamic configs of single brokers do not come back: set them again with kafka-configs.sh")
+			return append(warnings, "the dynamic configs of single brokers do not come back: "+
+				"set them again with kafka-configs.sh")
 		}
 	}
 	return warnings

@@ -60,7 +60,8 @@ func (c *RestoreCmd) Run(ctx context.Context, std *stdio.Streams) error {
 		return err
 	}
 	source, settings, err := c.open(map[string]string{
-		"data-dir": c.DataDir, "node-id": c.NodeID, "peers": c.Peers, "archive": c.Archive, "archive-after": c.ArchiveAfter,
+		"data-dir": c.DataDir, "node-id": c.NodeID, "peers": c.Peers, "archive": c.Archive,
+		"archive-after": c.ArchiveAfter,
 	})
 	if err != nil {
 		return err
@@ -107,7 +108,8 @@ func (c *RestoreCmd) checkFlags() error {
 	case c.Running && len(c.Topics) == 0:
 		return exit.Usagef("`balsa backup list` shows the topics", "--running needs --topics")
 	case c.Running && c.DataDir+c.NodeID+c.Peers+c.Archive+c.ArchiveAfter != "":
-		return exit.Usagef("leave them out, or leave --running out", "--data-dir, --node-id, --peers, --archive and --archive-after describe a new cluster")
+		return exit.Usagef("leave them out, or leave --running out",
+			"--data-dir, --node-id, --peers, --archive and --archive-after describe a new cluster")
 	case len(c.TopicConfig) > 0 && !c.Running:
 		return exit.Usagef("", "--topic-config needs --running")
 	case c.Rename != "" && (!c.Running || len(c.Topics) != 1):

@@ -41,16 +41,17 @@ func (r *topicRestore) report(ctx context.Context, node int32) nodeReport {
 	if err != nil {
 		return nodeReport{err: err}
 	}
-	full := slices.ContainsFunc(resp.Dirs, func(dir kmsg.DescribeLogDirsResponseDir) bool { return operator.DiskOf(&dir).Full() })
+	full := slices.ContainsFunc(resp.Dirs,
+		func(dir kmsg.DescribeLogDirsResponseDir) bool { return operator.DiskOf(&dir).Full() })
 	return nodeReport{health: protocol.HealthTag(&resp.UnknownTags), full: full}
 }
 
-// obstacle returns the reason why the node cannot take a replica, or nil. reads says that the node must
-// also read the backup.
+// obstacle returns the reason why the node cannot take a replica, or nil. reads says that the node
+// must also read the backup.
 func (n *nodeReport) obstacle(reads bool) error {
 	switch {
 	case n.err != nil:
-		return fmt.Errorf("it does not answer: %v", n.err) //nolint:errorlint // other nodes answer, so the cluster is not unreachable
+		return fmt.Errorf("it does not answer: %w", n.err)
 	case n.full:
 		return errors.New("its disk is full")
 	case !reads:
@@ -92,7 +93,8 @@ func (r *topicRestore) checkNodes(ctx context.Context) error {
 				break
 			}
 			if time.Since(began) > obstacleTimeout {
-				return exit.Failf("`balsa cluster status` names the remedy", "nothing was restored: node %d cannot restore: %w", node, err)
+				return exit.Failf("`balsa cluster status` names the remedy",
+					"nothing was restored: node %d cannot restore: %w", node, err)
 			}
 			if !timers.Sleep(ctx, awaitInterval) {
 				return ctx.Err()
@@ -113,7 +115,9 @@ const failedHint = "`balsa cluster status` shows whether the nodes go on. To beg
 
 // look judges the topic by the reports of the nodes that still have work. It returns done if all
 // partitions have leaders, and no missing replica can come. lacking then says why some are missing.
-func (w *watch) look(topic *operator.Topic, report func(int32) nodeReport, now time.Time) (done bool, lacking, failed error) {
+func (w *watch) look(
+	topic *operator.Topic, report func(int32) nodeReport, now time.Time,
+) (done bool, lacking, failed error) {
 	reads := map[int32]bool{} // by node; false: it only copies from a leader
 	for _, p := range topic.Partitions {
 		for i, node := range p.Replicas {
@@ -125,9 +129,12 @@ func (w *watch) look(topic *operator.Topic, report func(int32) nodeReport, now t
 	done = topic.Replication().Leaderless == 0
 	for node, reads := range reads {
 		r := report(node)
-		// An older failure may be that of an earlier topic with this name, which the node forgets soon.
-		if cause, age := r.failure(w.topic); cause != "" && (age <= now.Sub(w.ordered) || now.Sub(w.ordered) > obstacleTimeout) {
-			return false, nil, exit.Failf(failedHint, "node %d has failed to restore topic %s: %s", node, w.topic, cause)
+		// An older failure may be that of an earlier topic with this name, which the node forgets
+		// soon.
+		if cause, age := r.failure(w.topic); cause != "" &&
+			(age <= now.Sub(w.ordered) || now.Sub(w.ordered) > obstacleTimeout) {
+			return false, nil, exit.Failf(failedHint, "node %d has failed to restore topic %s: %s", node, w.topic,
+				cause)
 		}
 		err := r.obstacle(reads)
 		if _, known := w.blocked[node]; err == nil || !known {
@@ -155,7 +162,8 @@ func (r *topicRestore) await(ctx context.Context, w *wanted) error {
 		switch {
 		case err == nil:
 			seen = time.Now()
-			done, lacking, failed := watch.look(&topic, func(node int32) nodeReport { return r.report(ctx, node) }, seen)
+			done, lacking, failed := watch.look(&topic, func(node int32) nodeReport { return r.report(ctx, node) },
+				seen)
 			if done && lacking != nil {
 				w.warnf("%v", lacking)
 			}

@@ -64,11 +64,13 @@ func (r *topicRestore) check(ctx context.Context, w *wanted) error {
 			human.Plural(int64(len(empty)), "partition"), w.old.Name, empty[0].Name())
 	}
 	if w.contents.expired > 0 {
-		w.warnf("%s of %s will not stay: they are older than its retention of %s. To keep them, restore with --topic-config retention.ms=-1",
+		w.warnf("%s of %s will not stay: they are older than its retention of %s. To keep them, "+
+			"restore with --topic-config retention.ms=-1",
 			human.Plural(w.contents.expired, "record"), w.name, human.Words(retention))
 	}
 	if had := len(w.old.Partitions[0].Target()); had > len(r.brokers) {
-		w.warnf("%s gets %d of its %d replicas, because no more nodes are up: add them later with `balsa topic reassign`", w.name, len(r.brokers), had)
+		w.warnf("%s gets %d of its %d replicas, because no more nodes are up: "+
+			"add them later with `balsa topic reassign`", w.name, len(r.brokers), had)
 	}
 	r.checkACLs(w)
 	return nil
@@ -84,10 +86,11 @@ func (w *wanted) retention() time.Duration {
 	return operator.Retention(ms)
 }
 
-// read sets the contents of a topic. `balsa queue delete` deletes the groups just before the topic, so
-// the last round may have the queue without them. Then read takes the round before.
+// read sets the contents of a topic. `balsa queue delete` deletes the groups just before the topic,
+// so the last round may have the queue without them. Then read takes the round before.
 func (r *topicRestore) read(ctx context.Context, w *wanted, how reading) (err error) {
-	if w.contents, err = readTopic(ctx, r.reader, w.old.ID, w.point, how); err != nil || !w.ending || !w.contents.groupDeleted {
+	if w.contents, err = readTopic(ctx, r.reader, w.old.ID, w.point, how); err != nil || !w.ending ||
+		!w.contents.groupDeleted {
 		return err
 	}
 	point := w.point - backup.Period.Milliseconds()
@@ -106,11 +109,13 @@ func (r *topicRestore) read(ctx context.Context, w *wanted, how reading) (err er
 // checkACLs warns of the ACLs that named the old topic, and do not hold for the new one.
 func (r *topicRestore) checkACLs(w *wanted) {
 	covers := func(b *acl.Binding, topic string) bool {
-		return b.Name == topic || b.Name == acl.Wildcard || b.Pattern == kmsg.ACLResourcePatternTypePrefixed && strings.HasPrefix(topic, b.Name)
+		return b.Name == topic || b.Name == acl.Wildcard ||
+			b.Pattern == kmsg.ACLResourcePatternTypePrefixed && strings.HasPrefix(topic, b.Name)
 	}
 	var gone int64
 	for b := range w.image.ACLs.All() {
-		if b.Type != kmsg.ACLResourceTypeTopic || !covers(&b, w.old.Name) || covers(&b, w.name) && r.latest.ACLs.Has(b) {
+		if b.Type != kmsg.ACLResourceTypeTopic || !covers(&b, w.old.Name) ||
+			covers(&b, w.name) && r.latest.ACLs.Has(b) {
 			continue
 		}
 		if b.Name = w.name; !r.latest.ACLs.Has(b) {
@@ -118,6 +123,7 @@ func (r *topicRestore) checkACLs(w *wanted) {
 		}
 	}
 	if gone > 0 {
-		w.warnf("ACLs do not come back: %s had %s that %s lacks; see `balsa acl list`", w.old.Name, human.Plural(gone, "ACL"), w.name)
+		w.warnf("ACLs do not come back: %s had %s that %s lacks; see `balsa acl list`", w.old.Name,
+			human.Plural(gone, "ACL"), w.name)
 	}
 }

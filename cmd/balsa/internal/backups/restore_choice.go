@@ -77,8 +77,8 @@ func meant(all []*candidate, at int64) []*candidate {
 // maxCounted bounds the candidates of a name whose records are counted, and that are printed.
 const maxCounted = 10
 
-// choose returns the topic that the operator means by a name. If there are others, it names them. If
-// the choice is open, it lists them and fails.
+// choose returns the topic that the operator means by a name. If there are others, it names them.
+// If the choice is open, it lists them and fails.
 func (r *topicRestore) choose(ctx context.Context, name string, found []backup.Candidate) (*candidate, error) {
 	present, err := r.topicID(ctx, name)
 	if err != nil {
@@ -102,9 +102,11 @@ func (r *topicRestore) choose(ctx context.Context, name string, found []backup.C
 			backup.FormatTime(r.request.At), backup.FormatTime(all[len(all)-1].Created))
 	case len(chosen) > 1:
 		listCandidates(r.std, all, nil)
-		return nil, exit.Failf("choose one with its --at", "the backup has %d topics with the name %s; nothing was restored", len(all), name)
+		return nil, exit.Failf("choose one with its --at",
+			"the backup has %d topics with the name %s; nothing was restored", len(all), name)
 	case len(all) > 1:
-		fmt.Fprintf(r.std.Err, "the backup has %d topics with the name %s; taking the one %v\n", len(all), name, chosen[0])
+		fmt.Fprintf(r.std.Err, "the backup has %d topics with the name %s; taking the one %v\n", len(all), name,
+			chosen[0])
 		listCandidates(r.std, all, chosen[0])
 	}
 	return chosen[0], nil
@@ -116,7 +118,8 @@ func (c *candidate) count(ctx context.Context, reader *backup.Reader, progress *
 		return err
 	}
 	order, _ := c.Topic.RestoreOrder()
-	c.unfinished = slices.ContainsFunc(contents.without(), func(g *backup.Group) bool { return g.ID.Partition < order.Partitions })
+	c.unfinished = slices.ContainsFunc(contents.without(),
+		func(g *backup.Group) bool { return g.ID.Partition < order.Partitions })
 	c.counted, c.records, c.unused = true, contents.records, contents.written == 0 && len(contents.plan.Losses) == 0
 	return nil
 }
@@ -150,7 +153,8 @@ func warnOfNamesakes(ctx context.Context, std *stdio.Streams, q *backup.Request,
 	for _, name := range q.Topics {
 		for _, c := range found[name] {
 			if c.Topic.ID != plan.Image.TopicsByName[name].ID && c.Deleted > 0 {
-				stdio.Warnf(std, "took the topic %s that existed at %s. Another one of that name was deleted: --at %s takes it",
+				stdio.Warnf(std, "took the topic %s that existed at %s. Another one of that name was deleted: "+
+					"--at %s takes it",
 					name, backup.FormatTime(plan.Point), backup.FormatTime(c.Last))
 			}
 		}

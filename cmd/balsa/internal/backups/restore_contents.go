@@ -30,7 +30,9 @@ type reading struct {
 }
 
 // readTopic replays a topic as the nodes would, and keeps no records.
-func readTopic(ctx context.Context, reader *backup.Reader, id cluster.TopicID, point int64, how reading) (*topicContents, error) {
+func readTopic(
+	ctx context.Context, reader *backup.Reader, id cluster.TopicID, point int64, how reading,
+) (*topicContents, error) {
 	plan, err := reader.Plan(ctx, point, func(t *cluster.Topic) bool { return t.ID == id })
 	if err == nil && how.everything {
 		err = plan.CheckSegments(ctx, plan.Groups)

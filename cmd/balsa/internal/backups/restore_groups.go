@@ -28,8 +28,8 @@ type restoredGroup struct {
 	changes  map[string]string // an empty value removes a config
 }
 
-// groupNames returns the old names of the groups that may come back. A queue's own group has configs
-// before it has a state.
+// groupNames returns the old names of the groups that may come back. A queue's own group has
+// configs before it has a state.
 func (w *wanted) groupNames() []string {
 	names := w.contents.groups
 	if isQueue(w.old) && w.image.GroupConfigs[w.old.Name] != nil && !slices.Contains(names, w.old.Name) {
@@ -56,7 +56,8 @@ func (r *topicRestore) planGroups(ctx context.Context, w *wanted) error {
 		}
 		switch {
 		case denial.Is(err):
-			w.warnf("group %s of %s does not come back, because you may not set it up. Before its workers start, create it with its configs: %s",
+			w.warnf("group %s of %s does not come back, because you may not set it up. Before its workers start, "+
+				"create it with its configs: %s",
 				g.name, w.name, formatConfigs(w.rulesOf(old)))
 		case err != nil:
 			return fmt.Errorf("nothing was restored: group %s of %s: %w", g.name, w.name, err)
@@ -67,8 +68,8 @@ func (r *topicRestore) planGroups(ctx context.Context, w *wanted) error {
 	return r.planSchedules(ctx, w)
 }
 
-// comesBack reports whether a group is to read the new topic. The group of another queue does so only
-// if both have their old names: its workers must not get the messages of a copy.
+// comesBack reports whether a group is to read the new topic. The group of another queue does so
+// only if both have their old names: its workers must not get the messages of a copy.
 func (r *topicRestore) comesBack(ctx context.Context, w *wanted, group string) (bool, error) {
 	if group == w.old.Name || !isQueue(w.image.TopicsByName[group]) {
 		return true, nil
@@ -122,7 +123,8 @@ func (r *topicRestore) planGroup(ctx context.Context, w *wanted, old string, g *
 		g.changes = maps.Clone(rules)
 		maps.DeleteFunc(g.changes, func(name, _ string) bool { return name != filter })
 		if delete(rules, filter); len(rules) > 0 {
-			w.warnf("group %s reads other topics too, so it keeps its present configs. For %s it had: %s", g.name, w.old.Name, formatConfigs(rules))
+			w.warnf("group %s reads other topics too, so it keeps its present configs. For %s it had: %s", g.name,
+				w.old.Name, formatConfigs(rules))
 		}
 	}
 	r.checkRoute(w, old, g)
@@ -132,8 +134,8 @@ func (r *topicRestore) planGroup(ctx context.Context, w *wanted, old string, g *
 	return r.alterGroup(ctx, g.name, g.changes, true)
 }
 
-// checkRoute leaves out a dead-letter topic whose owner has lost its rights. It pauses the group, which
-// would otherwise delete the messages that it gives up.
+// checkRoute leaves out a dead-letter topic whose owner has lost its rights. It pauses the group,
+// which would otherwise delete the messages that it gives up.
 func (r *topicRestore) checkRoute(w *wanted, old string, g *restoredGroup) {
 	target := g.changes[cluster.ConfigDeadLetterTopic]
 	if target == "" {
@@ -142,7 +144,8 @@ func (r *topicRestore) checkRoute(w *wanted, old string, g *restoredGroup) {
 	owner := w.image.RouteOwner(r.latest, old, w.old.Name)
 	if !owner.Lapsed {
 		if r.isAnother(owner.User) {
-			w.warnf("the dead letters of group %s are now written with your rights. %s gets the group back with `balsa queue adopt`", g.name, owner.User)
+			w.warnf("the dead letters of group %s are now written with your rights. "+
+				"%s gets the group back with `balsa queue adopt`", g.name, owner.User)
 		}
 		return
 	}
@@ -153,7 +156,8 @@ func (r *topicRestore) checkRoute(w *wanted, old string, g *restoredGroup) {
 		}
 	}
 	g.changes[cluster.ConfigDeadLetterTopic], g.changes[keylimit.ConfigInFlight] = "", "0"
-	w.warnf("group %s is paused and has no dead-letter queue: %s named it, and may no longer copy messages there. To go on with your rights, set %s",
+	w.warnf("group %s is paused and has no dead-letter queue: %s named it, and may no longer copy messages there. "+
+		"To go on with your rights, set %s",
 		g.name, owner.User, formatConfigs(withheld))
 }
 
@@ -162,14 +166,15 @@ func (r *topicRestore) isAnother(user acl.Principal) bool {
 	return user != acl.Principal{} && user != acl.User(r.ConnectedUser())
 }
 
-// warnOfSubscriptions names the other topics that a queue read. Its position in them is in their logs,
-// not in the queue's.
+// warnOfSubscriptions names the other topics that a queue read. Its position in them is in their
+// logs, not in the queue's.
 func (r *topicRestore) warnOfSubscriptions(w *wanted, own *restoredGroup) {
 	configs := w.image.GroupConfigs[w.old.Name]
 	for _, name := range slices.Sorted(maps.Keys(configs)) {
 		topic, isFilter := strings.CutPrefix(name, cluster.ShareFilterPrefix)
 		if isFilter && topic != w.old.Name && own.present[name] == "" && r.restores(topic) == nil {
-			w.warnf("the subscription of %s to topic %s does not come back: `balsa queue subscribe %s %s %s` makes it", w.old.Name, topic,
+			w.warnf("the subscription of %s to topic %s does not come back: "+
+				"`balsa queue subscribe %s %s %s` makes it", w.old.Name, topic,
 				safetext.Flag("--to", topic), safetext.Flag("--filter", configs[name]), safetext.Arguments(w.name))
 		}
 	}
@@ -242,7 +247,8 @@ func (r *topicRestore) subscribeGroups(ctx context.Context, w *wanted) (failed e
 func (w *wanted) warnOfUnsubscribed(groups []*restoredGroup, why string) {
 	for _, g := range groups {
 		if g.hasState && isQueue(w.old) {
-			w.warnf("group %s has its rules, but is not subscribed to %s: %s. `balsa queue create --if-not-exists %s %s` subscribes it",
+			w.warnf("group %s has its rules, but is not subscribed to %s: %s. "+
+				"`balsa queue create --if-not-exists %s %s` subscribes it",
 				g.name, w.name, why, safetext.Flag("--group", g.name), safetext.Arguments(w.name))
 		}
 	}
@@ -253,7 +259,10 @@ func (r *topicRestore) groupConfigs(ctx context.Context, group string) (map[stri
 	ctx, cancel := context.WithTimeout(ctx, r.Timeout)
 	defer cancel()
 	req := kmsg.NewPtrDescribeConfigsRequest()
-	req.Resources = []kmsg.DescribeConfigsRequestResource{{ResourceType: kmsg.ConfigResourceTypeGroupConfig, ResourceName: group}}
+	req.Resources = []kmsg.DescribeConfigsRequestResource{{
+		ResourceType: kmsg.ConfigResourceTypeGroupConfig,
+		ResourceName: group,
+	}}
 	resp, err := req.RequestWith(ctx, r.operated.Client)
 	if err != nil {
 		return nil, err
@@ -279,7 +288,10 @@ func (r *topicRestore) alterGroup(ctx context.Context, group string, changes map
 	}
 	ctx, cancel := context.WithTimeout(ctx, r.Timeout)
 	defer cancel()
-	resource := kmsg.IncrementalAlterConfigsRequestResource{ResourceType: kmsg.ConfigResourceTypeGroupConfig, ResourceName: group}
+	resource := kmsg.IncrementalAlterConfigsRequestResource{
+		ResourceType: kmsg.ConfigResourceTypeGroupConfig,
+		ResourceName: group,
+	}
 	for _, name := range slices.Sorted(maps.Keys(changes)) {
 		change := kmsg.IncrementalAlterConfigsRequestResourceConfig{Name: name, Op: kmsg.IncrementalAlterConfigOpDelete}
 		if value := changes[name]; value != "" {

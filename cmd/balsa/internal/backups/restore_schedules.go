@@ -11,8 +11,8 @@ import (
 	"balsa/internal/schedule"
 )
 
-// planSchedules sets the schedules of a queue. Those of a copy are paused while the original has them
-// too, or each job would run twice.
+// planSchedules sets the schedules of a queue. Those of a copy are paused while the original has
+// them too, or each job would run twice.
 func (r *topicRestore) planSchedules(ctx context.Context, w *wanted) error {
 	w.schedules = map[string]string{}
 	configs := w.image.GroupConfigs[w.old.Name]
@@ -39,13 +39,16 @@ func (r *topicRestore) planSchedules(ctx context.Context, w *wanted) error {
 		switch {
 		case owner.Lapsed:
 			s.Paused = true
-			w.warnf("schedule %s of %s is paused: %s defined it, and may no longer send to the queue. If it is resumed, it sends with your rights",
+			w.warnf("schedule %s of %s is paused: %s defined it, and may no longer send to the queue. "+
+				"If it is resumed, it sends with your rights",
 				name, w.name, owner.User)
 		case !s.Paused && w.name != w.old.Name && original[config] != "":
 			s.Paused = true
-			w.warnf("schedule %s of %s is paused, because %s has it too: `balsa schedule resume` starts it", name, w.name, w.old.Name)
+			w.warnf("schedule %s of %s is paused, because %s has it too: `balsa schedule resume` starts it", name,
+				w.name, w.old.Name)
 		case r.isAnother(owner.User):
-			w.warnf("schedule %s of %s now sends with your rights. %s gets it back with `balsa schedule adopt`", name, w.name, owner.User)
+			w.warnf("schedule %s of %s now sends with your rights. %s gets it back with `balsa schedule adopt`", name,
+				w.name, owner.User)
 		}
 		w.schedules[name] = (&schedule.Stored{Definition: s.Definition, Paused: s.Paused}).String()
 	}
@@ -55,7 +58,8 @@ func (r *topicRestore) planSchedules(ctx context.Context, w *wanted) error {
 // createSchedules needs the queue. It warns of each schedule that the brokers refuse.
 func (r *topicRestore) createSchedules(ctx context.Context, w *wanted) {
 	for _, name := range slices.Sorted(maps.Keys(w.schedules)) {
-		if err := r.alterGroup(ctx, w.name, map[string]string{schedule.ConfigPrefix + name: w.schedules[name]}, false); err != nil {
+		change := map[string]string{schedule.ConfigPrefix + name: w.schedules[name]}
+		if err := r.alterGroup(ctx, w.name, change, false); err != nil {
 			w.warnf("schedule %s of %s does not come back: %v. It was %s", name, w.name, err, w.schedules[name])
 			delete(w.schedules, name)
 		}

@@ -64,7 +64,10 @@ func TestMeant(t *testing.T) {
 func TestTheWaitEnds(t *testing.T) {
 	ordered := time.Unix(1000, 0)
 	failing := func(activity, subject string, age time.Duration) nodeReport {
-		failure := protocol.ArchiveFailure{Activity: activity, Subject: subject, Cause: "the cause", Since: ordered.Add(-age)}
+		failure := protocol.ArchiveFailure{
+			Activity: activity, Subject: subject, Cause: "the cause",
+			Since: ordered.Add(-age),
+		}
 		archive := &protocol.ArchiveHealth{Location: "a", Failures: []protocol.ArchiveFailure{failure}}
 		return nodeReport{health: &protocol.Health{Now: ordered, Archive: archive}}
 	}
@@ -84,9 +87,13 @@ func TestTheWaitEnds(t *testing.T) {
 		"follower copies": {1, failing("lease", "", 0), "waits", "waits"},
 	} {
 		w := watch{topic: "t", ordered: ordered, blocked: map[int32]time.Time{}}
-		topic := operator.Topic{Partitions: []kmsg.MetadataResponseTopicPartition{{Leader: c.leader, Replicas: []int32{1, 2}, ISR: []int32{1}}}}
+		topic := operator.Topic{Partitions: []kmsg.MetadataResponseTopicPartition{{
+			Leader:   c.leader,
+			Replicas: []int32{1, 2}, ISR: []int32{1},
+		}}}
 		for i, want := range []string{c.atOnce, c.later} {
-			done, lacking, failed := w.look(&topic, func(int32) nodeReport { return c.report }, ordered.Add(time.Duration(i)*time.Minute))
+			done, lacking, failed := w.look(&topic, func(int32) nodeReport { return c.report },
+				ordered.Add(time.Duration(i)*time.Minute))
 			got := "waits"
 			if done || failed != nil {
 				got = fmt.Sprint(errors.Join(lacking, failed))

@@ -113,7 +113,8 @@ func (r *topicRestore) find(ctx context.Context, clusterID *string) (err error) 
 			return err
 		}
 		// The point is not rounded down to an object: that would hide the loss of the last rounds.
-		w := &wanted{name: cmp.Or(r.Rename, name), point: min(r.request.At, c.Last), ending: !c.exists && r.request.At >= c.Last}
+		w := &wanted{name: cmp.Or(r.Rename, name), point: min(r.request.At, c.Last), ending: !c.exists &&
+			r.request.At >= c.Last}
 		version, err := r.reader.Version(ctx, w.point)
 		if err != nil {
 			return err
@@ -159,8 +160,8 @@ func (r *topicRestore) topicID(ctx context.Context, name string) (cluster.TopicI
 	return topic.ID, err
 }
 
-// checkAll makes sure that the nodes will succeed, before anything is created. It adds the dead-letter
-// queues that were deleted with the queues.
+// checkAll makes sure that the nodes will succeed, before anything is created. It adds the
+// dead-letter queues that were deleted with the queues.
 func (r *topicRestore) checkAll(ctx context.Context) error {
 	for _, w := range r.topics { // the quick checks come first
 		if err := r.create(ctx, w, true); err != nil {
@@ -213,13 +214,14 @@ func (r *topicRestore) addDeadLetters(ctx context.Context, w *wanted) error {
 				continue
 			}
 		}
-		w.warnf("the dead-letter queue %s of %s is missing, and does not come back: restore it too, or create it", name, w.name)
+		w.warnf("the dead-letter queue %s of %s is missing, and does not come back: restore it too, or create it",
+			name, w.name)
 	}
 	return nil
 }
 
-// carryOut creates the topics, and waits for them. After a failure it still completes the topics that
-// it has created.
+// carryOut creates the topics, and waits for them. After a failure it still completes the topics
+// that it has created.
 func (r *topicRestore) carryOut(ctx context.Context) (failed error) {
 	for i, w := range r.topics {
 		if failed = r.order(ctx, w); failed != nil {
@@ -246,7 +248,8 @@ func (r *topicRestore) carryOut(ctx context.Context) (failed error) {
 		}
 	}
 	if restored {
-		fmt.Fprintln(r.std.Err, "the offsets of consumer groups do not come back: set them with `balsa group reset-offsets`")
+		fmt.Fprintln(r.std.Err, "the offsets of consumer groups do not come back: "+
+			"set them with `balsa group reset-offsets`")
 	}
 	return failed
 }
@@ -276,7 +279,10 @@ func (r *topicRestore) order(ctx context.Context, w *wanted) error {
 
 // create creates the topic with its configs, and with the order to fill it.
 func (r *topicRestore) create(ctx context.Context, w *wanted, onlyCheck bool) error {
-	order := cluster.RestoreOrder{Topic: w.old.ID, Point: w.point, Partitions: int32(len(w.old.Partitions)), Partial: r.Partial}
+	order := cluster.RestoreOrder{
+		Topic: w.old.ID, Point: w.point, Partitions: int32(len(w.old.Partitions)),
+		Partial: r.Partial,
+	}
 	spec := operator.TopicSpec{
 		Partitions: order.Partitions, Replicas: int16(min(len(w.old.Partitions[0].Target()), len(r.brokers))),
 		Configs: map[string]*string{cluster.ConfigRestore: new(order.String())}, OnlyCheck: onlyCheck,
@@ -289,9 +295,11 @@ func (r *topicRestore) create(ctx context.Context, w *wanted, onlyCheck bool) er
 	created, err := r.operated.CreateTopic(ctx, spec, w.name)
 	switch w.effective = created.Configs; {
 	case errors.Is(err, kerr.TopicAlreadyExists):
-		err = exit.Failf("a restore overwrites nothing: restore beside it with --rename, or delete that topic", "%w", existsError(w.name))
+		err = exit.Failf("a restore overwrites nothing: restore beside it with --rename, or delete that topic", "%w",
+			existsError(w.name))
 	case errors.Is(err, kerr.TopicAuthorizationFailed):
-		err = exit.Failf("a restore needs the rights Create on the topic and Alter on the cluster", "restore topic %s: %w", w.name, err)
+		err = exit.Failf("a restore needs the rights Create on the topic and Alter on the cluster",
+			"restore topic %s: %w", w.name, err)
 	}
 	return err
 }

@@ -27,7 +27,8 @@ type verifyCmd struct {
 
 // Help is shown below the flags.
 func (c *verifyCmd) Help() string {
-	return `It also checks the segments of tiered topics, with or without a backup. The exit code is 1 if anything is lost.
+	return `It also checks the segments of tiered topics, with or without a backup.
+The exit code is 1 if anything is lost.
 
 For a cron job:
   balsa backup verify --from s3://bucket/prefix --max-age 10m -o json`
@@ -42,7 +43,8 @@ type verdict struct {
 
 	Backup bool   `json:"backup"`
 	Point  string `json:"point,omitempty"` // that a restore takes
-	// Reach is the time up to which the backup has all partitions. An idle cluster moves only Reach.
+	// Reach is the time up to which the backup has all partitions. An idle cluster moves only
+	// Reach.
 	Reach      string   `json:"reach,omitempty"`
 	AgeSeconds *float64 `json:"age_seconds,omitempty"` // of Reach
 
@@ -75,7 +77,8 @@ const quietAge = 10 * time.Minute
 func (c *verifyCmd) Run(ctx context.Context, std *stdio.Streams) error {
 	v := &verification{verifyCmd: c, verdict: verdict{Losses: []string{}, Warnings: []string{}}}
 	v.request = backup.Request{Topics: c.Topics, Progress: new(atomic.Int64)}
-	stop := stdio.ShowProgress(ctx, std.Err, func() string { return "checked " + human.Bytes(v.request.Progress.Load()) })
+	stop := stdio.ShowProgress(ctx, std.Err,
+		func() string { return "checked " + human.Bytes(v.request.Progress.Load()) })
 	err := v.check(ctx)
 	stop()
 	losses := slices.Concat(v.inBackup, v.inSegments, v.unneeded)
@@ -138,7 +141,8 @@ func (v *verification) checkBackup(ctx context.Context) (err error) {
 		v.inBackup = append(v.inBackup, err)
 		return exit.Failf(snapshotHint, "%w", err)
 	case errors.Is(err, backup.ErrNoBackup) && v.At == "" && len(v.verifyCmd.Topics) == 0:
-		return exit.Failf("a new backup needs a few seconds. An older one has lost its objects: "+snapshotHint, "%w", err)
+		return exit.Failf("a new backup needs a few seconds. An older one has lost its objects: "+snapshotHint, "%w",
+			err)
 	case err != nil:
 		return explain(err)
 	}
@@ -169,7 +173,8 @@ func (v *verification) checkBackup(ctx context.Context) (err error) {
 		v.Warnings = append(v.Warnings, warning)
 	}
 	if v.At == "" && v.MaxAge == 0 && v.age > quietAge {
-		v.Warnings = append(v.Warnings, fmt.Sprintf("the backup ends %s ago: %s. With --max-age this is an error", human.Roughly(v.age), oldCauses))
+		v.Warnings = append(v.Warnings, fmt.Sprintf("the backup ends %s ago: %s. With --max-age this is an error",
+			human.Roughly(v.age), oldCauses))
 	}
 	return nil
 }
@@ -189,22 +194,26 @@ func (v *verification) judge() error {
 	hint := ""
 	switch {
 	case len(v.inSegments) > 0:
-		hint = "put the object back from a copy or an earlier version. A running cluster uploads it again if its disks still have the records: " +
+		hint = "put the object back from a copy or an earlier version. " +
+			"A running cluster uploads it again if its disks still have the records: " +
 			"see docs/archive.md#when-the-store-fails"
 		if v.plan != nil {
 			hint += ". Then " + snapshotHint + ". " + restoreHint
 		}
 	case len(v.inBackup) > 0 && len(v.inBackup) <= withoutSnapshot(v.plan):
-		hint = "a cluster that has just got the setting backup needs time for its first snapshots: see `balsa cluster status`. " +
+		hint = "a cluster that has just got the setting backup needs time for its first snapshots: " +
+			"see `balsa cluster status`. " +
 			"An older one has lost them: " + snapshotHint
 	case len(v.inBackup) > 0:
 		hint = snapshotHint + ". " + restoreHint
 	case len(v.unneeded) > 0:
 		hint = "no restore needs these objects, and running nodes write them again. Find out what has deleted them"
 	case v.MaxAge > 0 && v.plan == nil:
-		return exit.Failf("start the servers with the setting backup, or leave --max-age out", "%s has no backup", v.request.Source.Location)
+		return exit.Failf("start the servers with the setting backup, or leave --max-age out", "%s has no backup",
+			v.request.Source.Location)
 	case v.MaxAge > 0 && v.age > v.MaxAge:
-		return exit.Failf(oldCauses+": see `balsa cluster status`", "the backup ends at %s, which was %s ago: that is more than --max-age %s",
+		return exit.Failf(oldCauses+": see `balsa cluster status`",
+			"the backup ends at %s, which was %s ago: that is more than --max-age %s",
 			v.Reach, human.Roughly(v.age), human.Words(v.MaxAge))
 	default:
 		return nil
@@ -226,7 +235,8 @@ func (v *verification) summary() string {
 		finding = "the segments that it has are whole"
 	}
 	return fmt.Sprintf("the archive has no backup; %s: %s, %s, %s", finding,
-		human.Plural(v.verdict.Topics, "topic"), human.Plural(v.Partitions, "partition"), human.Plural(v.Segments, "segment"))
+		human.Plural(v.verdict.Topics, "topic"), human.Plural(v.Partitions, "partition"), human.Plural(v.Segments,
+			"segment"))
 }
 
 // count counts the topics and partitions of a plan.

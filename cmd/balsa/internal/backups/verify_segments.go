@@ -43,7 +43,8 @@ func readHeads(ctx context.Context, s *store.Opened) (h archiveHeads, err error)
 			h.nodes, h.backup = append(h.nodes, raft.NodeID(l.Node)), h.backup || l.Backup != nil
 		}
 		for _, node := range gone {
-			h.nodes, h.missing = append(h.nodes, raft.NodeID(node)), append(h.missing, errors.New("the store has lost "+lease.Name(node)))
+			h.nodes, h.missing = append(h.nodes, raft.NodeID(node)), append(h.missing,
+				errors.New("the store has lost "+lease.Name(node)))
 		}
 		started, err := claim.HasStarted(ctx, s)
 		if err != nil {
@@ -73,7 +74,8 @@ func (v *verification) checkSegments(ctx context.Context, nodes []raft.NodeID) e
 	if v.plan != nil {
 		check.Backup = []inventory.Topic{}
 		for _, t := range v.plan.Image.SortedTopics() {
-			check.Backup = append(check.Backup, inventory.Topic{ID: t.ID, Name: t.Name, Partitions: int32(len(t.Partitions))})
+			check.Backup = append(check.Backup,
+				inventory.Topic{ID: t.ID, Name: t.Name, Partitions: int32(len(t.Partitions))})
 		}
 		for _, g := range v.plan.Groups {
 			for i := range g.Catalog.Segments {
