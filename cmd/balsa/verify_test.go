@@ -98,7 +98,7 @@ func TestVerifyForCron(t *testing.T) {
 	}
 	flipByte(t, objects(t, b.archive, ".segment", "")[0]) // no snapshot names it, and the rounds have its records
 	b.offline("backup verify", exit.Failed, "lost: the archive lacks the offsets 0 to")
-	(&backedUp{b.kafka, t.TempDir()}).verify("", exit.Failed)
+	(&backedUp{b.kafka, t.TempDir()}).offline("backup verify -o json", exit.Failed, `"ok": false`, "is no archive")
 }
 
 func TestVerifyWithoutABackup(t *testing.T) {

@@ -123,10 +123,15 @@ func (v *verification) check(ctx context.Context) (err error) {
 	if err != nil {
 		return err
 	}
-	if v.Backup = heads.backup; v.Backup || v.At != "" {
+	switch v.Backup = heads.backup; {
+	case v.Backup || v.At != "":
 		err = v.checkBackup(ctx)
-	} else if v.unneeded = heads.missing; heads.unused {
+	case heads.empty:
+		err = exit.Failf("check --from, and that the folder is mounted", "%s is no archive", v.request.Source.Location)
+	case heads.unused:
 		err = exit.Failf("start the servers first", "no cluster has run with %s yet", v.request.Source.Location)
+	default:
+		v.unneeded = heads.missing
 	}
 	if err != nil || v.At != "" { // the inventories describe the present
 		return err

@@ -22,6 +22,7 @@ type archiveHeads struct {
 	nodes   []raft.NodeID // that have taken a lease, and so keep an inventory
 	missing []error
 	unused  bool // a restore has written it, and no node has run with it
+	empty   bool // it has no claim, no lease and no segment
 }
 
 // readHeads also checks that the store's key is the archive's.
@@ -53,8 +54,7 @@ func readHeads(ctx context.Context, s *store.Opened) (h archiveHeads, err error)
 		h.unused = !started && len(h.nodes) == 0
 		top, err := s.List(ctx, "")
 		h.backup = h.backup || slices.Contains(top, backup.Root+"/")
-		// A place without any of these is no archive, and the reader of backups says so.
-		h.backup = h.backup || !slices.Contains(top, claim.Name) && !slices.Contains(top, catalog.Root+"/")
+		h.empty = len(h.nodes) == 0 && !slices.Contains(top, claim.Name) && !slices.Contains(top, catalog.Root+"/")
 		return err
 	})
 	return h, err
