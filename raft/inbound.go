@@ -22,6 +22,7 @@ type inbound struct {
 	host   *Host
 	nc     net.Conn // replaced by greet; see HostConfig.Secure
 	from   NodeID
+	caller hello
 	memory *semaphore.Weighted // bytes of requests that are not answered yet
 	own    atomic.Int64        // the part of them that counts in no frameBudget
 	out    outbox
@@ -73,6 +74,10 @@ func (in *inbound) serve(ctx context.Context) error {
 		if _, err := r.Peek(1); err != nil {
 			return nil // the peer ended the connection, or is gone: its own link says more
 		}
+		// The caller may have connected before this node had reached the original.
+		if err := in.host.checkSingle(in.caller); err != nil {
+			return err
+		}
 		f, err := in.read(ctx, r)
 		if err != nil {
 			if ctx.Err() != nil {
@@ -114,7 +119,7 @@ func (in *inbound) greet(ctx context.Context) (bool, error) {
 		in.respond(f, nil, err)
 		return false, err
 	}
-	in.from = h.from
+	in.from, in.caller = h.from, h
 	answer := hello{from: in.host.node, to: h.from, class: h.class, incarnation: in.host.incarnation}
 	in.respond(f, wire.Append(nil, &answer), nil)
 	return true, in.nc.SetDeadline(time.Time{})
@@ -138,7 +143,7 @@ func (in *inbound) admit(h hello) error {
 		// this check one cluster could overwrite the logs of another.
 		return fmt.Errorf("node %d has the data of cluster %s, but node %d that of cluster %s", h.from, h.cluster, in.host.node, own)
 	}
-	return nil
+	return in.host.checkSingle(h)
 }
 
 // respond answers a request and returns its memory to the pool.

@@ -22,7 +22,7 @@ func Introduce(ctx context.Context, nc net.Conn, node NodeID, service uint8, pay
 	}
 	var pool buffers
 	c := newConn(nc, &pool)
-	who, err := c.greet(hello{from: node, to: NoNode, class: classControl, incarnation: 1})
+	who, err := c.greet(hello{from: node, to: NoNode, class: classControl, incarnation: anonymous})
 	if err != nil {
 		return NoNode, nil, fmt.Errorf("greet %s: %w", nc.RemoteAddr(), err)
 	}

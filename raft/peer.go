@@ -23,6 +23,7 @@ type peer struct {
 	changed chan struct{} // closed and replaced when session changes
 
 	incarnation atomic.Uint64 // of the last session; 0: there was none
+	duplicates  duplicates
 
 	beats heartbeats
 }
@@ -204,6 +205,9 @@ func (p *peer) greet(nc net.Conn, class uint8) (*conn, uint64, error) {
 	}
 	if answer.from != p.node {
 		return nil, 0, fmt.Errorf("node %d answers at the address of node %d", answer.from, p.node)
+	}
+	if err := p.checkNoCopy(answer.incarnation); err != nil {
+		return nil, 0, err
 	}
 	return c, answer.incarnation, nc.SetDeadline(time.Time{})
 }

@@ -52,6 +52,19 @@ func (h *Holder) Acquire(ctx context.Context, c claim.Claim, cluster Cluster) er
 	return err
 }
 
+// Inspect returns ErrFenced if the lease shows at first sight that the node is a copy. It is for a
+// node that has not found its cluster, and it changes nothing but the State.
+func (h *Holder) Inspect(ctx context.Context, c claim.Claim) error {
+	h.renewing.Lock()
+	defer h.renewing.Unlock()
+	h.claim = c
+	l, err := h.read(ctx)
+	if l == nil || h.witness.Joined || h.witness.knows(l.Term) {
+		return err
+	}
+	return h.standBy(ctx, h.copyOf(l).Error())
+}
+
 // MayPromote reports whether the node is to carry out a promotion that its metadata orders.
 func (h *Holder) MayPromote(id string) bool {
 	h.renewing.Lock()
@@ -147,9 +160,7 @@ func (h *Holder) await(ctx context.Context, cluster Cluster) (*Lease, error) {
 func (h *Holder) vet(ctx context.Context, l *Lease, cluster Cluster, first bool) error {
 	switch w := &h.witness; {
 	case l != nil && !w.knows(l.Term) && !w.Joined:
-		return copyError(fmt.Sprintf(
-			"its data directory is a copy of the past: node %d has used the archive since, at %s from %s",
-			h.Node, formatTime(l.Renewed), l.Holder))
+		return h.copyOf(l)
 	case l == nil && first && !w.Joined && h.State().Term == Term{} && (w.Promotion == "" || len(w.Terms) > 0):
 		ahead, err := cluster.Ahead(ctx, w.Renewed)
 		if ahead != "" {
@@ -158,6 +169,11 @@ func (h *Holder) vet(ctx context.Context, l *Lease, cluster Cluster, first bool)
 		return err
 	}
 	return nil
+}
+
+func (h *Holder) copyOf(l *Lease) copyError {
+	return copyError(fmt.Sprintf("its data directory is a copy of the past: node %d has used the archive since, at %s from %s",
+		h.Node, formatTime(l.Renewed), l.Holder))
 }
 
 // isVacant reports whether no other process can be using a lease. A copy of a stopped node must

@@ -152,7 +152,7 @@ func (a *Archiver) Run(ctx context.Context, c Cluster) {
 		return
 	}
 	peer.Handle(c.Peers, standingService, a.serveStanding)
-	if c.Registered(ctx) != nil {
+	if a.awaitCluster(ctx, c) != nil {
 		return
 	}
 	var watching sync.WaitGroup

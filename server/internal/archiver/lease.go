@@ -6,6 +6,7 @@ import (
 	"fmt"
 	"os"
 	"path/filepath"
+	"sync"
 	"time"
 
 	"balsa/internal/archive/backup"
@@ -14,6 +15,7 @@ import (
 	"balsa/internal/archive/lease"
 	"balsa/internal/archive/store"
 	"balsa/internal/archive/tier"
+	"balsa/internal/timers"
 	"balsa/server/cluster"
 )
 
@@ -35,6 +37,25 @@ func (a *Archiver) openLease() (err error) {
 		a.leased = a.lease.Guarded()
 	}
 	return err
+}
+
+// awaitCluster waits until the node is registered. A copy of one node may never be, so it looks at
+// its lease meanwhile, for the log and the metrics.
+func (a *Archiver) awaitCluster(ctx context.Context, c Cluster) error {
+	waiting, stop := context.WithCancel(ctx)
+	var looking sync.WaitGroup
+	looking.Go(func() {
+		timers.Every(waiting, longestPause, func() {
+			if claimed, err := claim.Read(waiting, a.store); err == nil {
+				if err := a.lease.Inspect(waiting, claimed); errors.Is(err, lease.ErrFenced) {
+					a.health.Report(health.Lease, "", err)
+				}
+			}
+		})
+	})
+	defer looking.Wait()
+	defer stop()
+	return c.Registered(ctx)
 }
 
 // awaitLease returns the archive's claim when this node has its lease. ok is false if ctx has ended.
