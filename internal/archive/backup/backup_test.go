@@ -45,6 +45,19 @@ func TestEachRoundIsAPointButTheLast(t *testing.T) {
 	}
 }
 
+func TestTheBackupKnowsWhichTopicsWereTiered(t *testing.T) {
+	f := newFixture(t)
+	before := f.round()
+	f.Configure("remote.storage.enable=true")
+	f.round()
+	f.round()
+	for at, want := range map[int64]int{before: 0, Latest: 1} {
+		if _, plan := f.restore(at); len(plan.Tiered) != want {
+			t.Errorf("at %d these topics were tiered: %v", at, plan.Tiered)
+		}
+	}
+}
+
 func TestAStoppingNodeLosesNothing(t *testing.T) {
 	f := newFixture(t)
 	f.round()
@@ -272,7 +285,7 @@ func FuzzTables(f *testing.F) {
 	f.Add(wire.Append(nil, &entriesTable{before: []name{n}, sections: []section{{}}}))
 	f.Add(wire.Append(nil, &snapshotsTable{[]Snapshot{{State: []byte{1}, extents: []extent{{name: n}}}}}))
 	f.Fuzz(func(t *testing.T, b []byte) {
-		for _, table := range []wire.Message{new(entriesTable), new(snapshotsTable), new(metadataTable)} {
+		for _, table := range []wire.Message{new(entriesTable), new(snapshotsTable), new(metadataTable), new(tieredTable), new(Report)} {
 			if wire.Decode(b, table) != nil {
 				continue
 			}

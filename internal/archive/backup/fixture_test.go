@@ -68,6 +68,7 @@ func (f *fixture) newWriter() {
 		Store: f.opened, Archive: f.claim.ID(), Timeline: TimelineOf(f.claim), Node: 1, Retention: retention, Lease: f.lease,
 		Leaders: f.Manager().Leaders, PlanCut: func(time.Time) {}, Health: f.Health, Logger: slog.New(slog.DiscardHandler),
 		Metadata:      func(context.Context, bool) *cluster.Image { return f.Image },
+		IsTiered:      func(_ *cluster.Image, t *cluster.Topic) bool { return t.Configs["remote.storage.enable"] == "true" },
 		LacksSegments: func(raft.GroupID) bool { return false },
 	})
 	f.auditor = &auditor{Writer: f.writer, hours: map[string]*auditedHour{}}

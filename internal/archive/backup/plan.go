@@ -18,7 +18,8 @@ import (
 type Plan struct {
 	Point  int64 // ms since 1970
 	Image  *cluster.Image
-	Groups []*Group // ordered by topic and partition
+	Tiered []cluster.TopicID // see Version
+	Groups []*Group          // ordered by topic and partition
 	// Losses are the objects and entries that the backup should have, and has not. Replay adds to
 	// them.
 	Losses []error
@@ -81,7 +82,7 @@ func (r *Reader) Plan(ctx context.Context, point int64, wanted func(*cluster.Top
 	if err != nil {
 		return nil, err
 	}
-	p := &Plan{Point: point, Image: now.Image, reader: r, since: now.Time, listed: map[name]bool{}}
+	p := &Plan{Point: point, Image: now.Image, Tiered: now.Tiered, reader: r, since: now.Time, listed: map[name]bool{}}
 	p.Missing = slices.Clone(r.missing)
 	for _, t := range now.Image.Topics {
 		for n := 0; n < len(t.Partitions) && wanted(t); n++ {

@@ -184,6 +184,8 @@ func (r *Reader) First(ctx context.Context) (int64, error) {
 type Version struct {
 	Image *cluster.Image
 	Time  int64 // ms since 1970
+	// Tiered are the topics that were tiered. Release b9896ac does not record them.
+	Tiered []cluster.TopicID
 }
 
 // Versions iterates over the metadata up to a time, the newest first. An error ends it.
@@ -223,12 +225,22 @@ func (r *Reader) skipDamaged(n name, err error) bool {
 }
 
 func (r *Reader) metadata(ctx context.Context, n name) (Version, error) {
-	var table metadataTable
-	if _, _, err := r.table(ctx, n, &table); err != nil {
+	body, whole, err := r.store.Get(ctx, r.timeline.path(n), 0, store.ToEnd)
+	if err != nil {
 		return Version{}, err
 	}
+	defer func() { _ = body.Close() }()
+	var table metadataTable
+	var tiered tieredTable
+	_, size, err := object.ReadTable(body, &table)
+	if err == nil && size < whole {
+		_, _, err = object.ReadTable(body, &tiered)
+	}
+	if err != nil {
+		return Version{}, fmt.Errorf("read %s: %w", r.timeline.path(n), err)
+	}
 	image, err := cluster.RestoreImage(table.image)
-	return Version{image, n.time}, err
+	return Version{image, n.time, tiered.topics}, err
 }
 
 // table reads the table at the start of an object, and returns its size and the object's.

@@ -5,6 +5,7 @@ import (
 	"balsa/internal/wire"
 	"balsa/log"
 	"balsa/raft"
+	"balsa/server/cluster"
 )
 
 const (
@@ -95,6 +96,16 @@ type metadataTable struct{ image []byte }
 func (t *metadataTable) Fields(f *wire.Fields) {
 	f.Version(tableVersion)
 	f.Rest(&t.image)
+}
+
+// tieredTable follows a metadataTable. It has the topics that are tiered, because the setting
+// archive-after decides that too, and the metadata lacks it.
+type tieredTable struct{ topics []cluster.TopicID }
+
+// Fields implements wire.Message.
+func (t *tieredTable) Fields(f *wire.Fields) {
+	f.Version(tableVersion)
+	wire.ListOrNil(f, &t.topics, uint64(len(cluster.TopicID{})), func(id *cluster.TopicID) { wire.ID(f, id) })
 }
 
 func groupFields(f *wire.Fields, id *raft.GroupID) {

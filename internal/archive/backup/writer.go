@@ -40,6 +40,7 @@ type Config struct {
 	// Metadata returns the latest metadata if this node leads its group, and else nil. With confirm
 	// it first makes sure that there is no later leader.
 	Metadata func(ctx context.Context, confirm bool) *cluster.Image
+	IsTiered func(*cluster.Image, *cluster.Topic) bool
 	// LacksSegments reports whether the store has lost segments of a partition that no disk has.
 	LacksSegments func(raft.GroupID) bool
 	Health        *health.Board
@@ -261,7 +262,14 @@ func (w *Writer) writeMetadata(ctx context.Context, at int64, image *cluster.Ima
 	if image = w.Metadata(ctx, true); image == nil {
 		return nil
 	}
-	err := w.put(ctx, newName(at, w.Node, 0, kindMetadata), withTable(&metadataTable{image.Snapshot()}, nil))
+	var tiered tieredTable
+	for id, t := range image.Topics {
+		if w.IsTiered(image, t) {
+			tiered.topics = append(tiered.topics, id)
+		}
+	}
+	parts := withTable(&metadataTable{image.Snapshot()}, withTable(&tiered, nil))
+	err := w.put(ctx, newName(at, w.Node, 0, kindMetadata), parts)
 	if err == nil && (suspect || at-last.retentionTime >= w.Retention.snapshotAge().Milliseconds()) {
 		if err = w.Retention.write(ctx, w.Store); err == nil {
 			last.retentionTime = at

@@ -41,6 +41,7 @@ func (a *Archiver) newWorkers(c Cluster, claimed claim.Claim) *workers {
 			Store: a.leased, Archive: claimed.ID(), Timeline: backup.TimelineOf(claimed), Node: raft.NodeID(s.NodeID),
 			Retention: backup.Retention(s.BackupRetention), Lease: a.lease, Leaders: a.Leaders, PlanCut: c.Host.PlanCut,
 			LacksSegments: w.tier.LacksSegments, Health: a.health, Logger: a.Logger,
+			IsTiered: func(image *cluster.Image, t *cluster.Topic) bool { return a.Resolver.TopicConfig(image, t).Tiered },
 			Metadata: func(ctx context.Context, confirm bool) *cluster.Image { return a.ledMetadata(ctx, c, confirm) },
 		})
 	}

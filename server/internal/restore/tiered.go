@@ -15,13 +15,16 @@ import (
 	"balsa/server/cluster"
 )
 
-// wereTiered returns the topics that the old cluster tiered. It may have done so by its setting
-// archive-after, which the backup lacks. The sizes of the segments tell: only a tiered topic
-// uploads the rest of a sealed file, and all others wait until they can fill an object.
+// wereTiered returns the topics that the old cluster tiered. The backup names those of its point.
+// The sizes of the segments tell of earlier times and earlier releases: only a tiered topic uploads
+// the rest of a sealed file, and all others wait until they can fill an object.
 func wereTiered(plan *backup.Plan) map[cluster.TopicID]bool {
 	const slack = 1 << 10 // a segment leaves out the internal entries at its ends
 	isRest := func(s catalog.Segment) bool { return s.Bytes < object.MaxBytes-slack }
 	tiered := map[cluster.TopicID]bool{}
+	for _, id := range plan.Tiered {
+		tiered[id] = true
+	}
 	for _, g := range plan.Groups {
 		if slices.ContainsFunc(g.Catalog.Segments, isRest) {
 			tiered[g.Topic.ID] = true
