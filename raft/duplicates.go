@@ -53,8 +53,8 @@ func (d *duplicates) isCopy(incarnation uint64) bool {
 // checkNoCopy returns an error if a process has run beside another one of the peer.
 func (p *peer) checkNoCopy(incarnation uint64) error {
 	if p.duplicates.isCopy(incarnation) {
-		return fmt.Errorf("this process has run beside another node %d, so one has a copy of the other's data directory: "+
-			"node %d refuses it until it restarts", p.node, p.host.node)
+		return fmt.Errorf("this process has run beside another node %d, "+
+			"so one has a copy of the other's data directory: node %d refuses it until it restarts", p.node, p.host.node)
 	}
 	return nil
 }

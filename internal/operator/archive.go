@@ -186,9 +186,10 @@ func describeActivity(activity string) (work, remedy string) {
 func (a *Archive) judgeCopies(reports []*protocol.Health) {
 	isCopy := func(n *protocol.ArchiveHealth) bool { return n.Copy != "" }
 	if i := slices.IndexFunc(reports, func(h *protocol.Health) bool { return isCopy(h.Archive) }); i >= 0 {
-		a.add(true, "a test copy can stay as it is. If it is meant to go on in place of the original, run `balsa archive promote`; "+
-			"see docs/archive.md#copies-of-a-node",
-			"the archive is read-only for %s. Node %d says: %s", nodesWhere(reports, isCopy), reports[i].Node, reports[i].Archive.Copy)
+		a.add(true, "a test copy can stay as it is. If it is meant to go on in place of the original, "+
+			"run `balsa archive promote`; see docs/archive.md#copies-of-a-node",
+			"the archive is read-only for %s. Node %d says: %s",
+			nodesWhere(reports, isCopy), reports[i].Node, reports[i].Archive.Copy)
 	}
 }
 

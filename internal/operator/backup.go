@@ -20,7 +20,8 @@ func (a *Archive) backupLag() string {
 }
 
 func (a *Archive) judgeBackupSettings(reports []*protocol.Health) {
-	if without := nodesWhere(reports, func(n *protocol.ArchiveHealth) bool { return !n.Backup }); a.Backup && without != "" {
+	without := nodesWhere(reports, func(n *protocol.ArchiveHealth) bool { return !n.Backup })
+	if a.Backup && without != "" {
 		a.add(true, "start every node with the setting backup, or none",
 			"the setting backup is missing on %s: the backup lacks the partitions that are led there", without)
 	}
@@ -35,7 +36,9 @@ func (a *Archive) judgeBackupSettings(reports []*protocol.Health) {
 	}
 	var values []string
 	for _, retention := range slices.Sorted(maps.Keys(retentions)) {
-		nodes := nodesWhere(reports, func(n *protocol.ArchiveHealth) bool { return n.Backup && n.BackupRetention == retention })
+		nodes := nodesWhere(reports, func(n *protocol.ArchiveHealth) bool {
+			return n.Backup && n.BackupRetention == retention
+		})
 		values = append(values, human.Words(retention)+" on "+nodes)
 	}
 	a.add(false, "start every node with the same backup-retention; rely only on the shortest until then",
@@ -72,7 +75,8 @@ func (a *Archive) judgeBackup(reports []*protocol.Health) {
 	var waiting int64
 	for _, h := range reports {
 		n := h.Archive
-		loss, lacking, waiting = cmp.Or(loss, n.BackupLoss), cmp.Or(lacking, n.BackupLacking), waiting+int64(n.BackupWaiting)
+		loss, lacking = cmp.Or(loss, n.BackupLoss), cmp.Or(lacking, n.BackupLacking)
+		waiting += int64(n.BackupWaiting)
 	}
 	a.findPoint(reports, loss)
 	if lacking != "" {
@@ -88,7 +92,8 @@ func (a *Archive) judgeBackup(reports []*protocol.Health) {
 			"the backup is not confirmed: no node has proof that a restore would be whole%s", lacking)
 	}
 	if a.BackupConfirmed && a.BackupLagSeconds > maxBackupLag.Seconds() {
-		a.add(false, remedy, "the backup is %s behind: a restore may lack the records since then%s", a.backupLag(), lacking)
+		a.add(false, remedy, "the backup is %s behind: a restore may lack the records since then%s",
+			a.backupLag(), lacking)
 	}
 	if waiting > 0 {
 		a.add(false, "wait: a large partition takes a while; if the number does not fall, look at the logs of the nodes",

@@ -88,7 +88,8 @@ func (c *Cluster) AlterConfigs(ctx context.Context, topic string, configs map[st
 
 // SetClusterConfig sets a broker config for all nodes.
 func (c *Cluster) SetClusterConfig(ctx context.Context, name, value string) error {
-	resp, err := alterConfigs(kmsg.ConfigResourceTypeBroker, "", map[string]*string{name: &value}).RequestWith(ctx, c.Client)
+	req := alterConfigs(kmsg.ConfigResourceTypeBroker, "", map[string]*string{name: &value})
+	resp, err := req.RequestWith(ctx, c.Client)
 	if err == nil {
 		err = alterError(resp)
 	}

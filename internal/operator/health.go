@@ -35,6 +35,8 @@ type Health struct {
 	Archive *Archive `json:"archive,omitempty"`
 
 	Moves Moves `json:"-"`
+	// Unreplicated counts the partitions of users that have only one replica.
+	Unreplicated int `json:"-"`
 	// Refused says that the client may not describe the cluster. Moves, disks and the archive are
 	// unknown then.
 	Refused bool `json:"-"`
@@ -149,7 +151,9 @@ func (h *Health) count(p *kmsg.MetadataResponseTopicPartition, internal bool) {
 	if internal {
 		return
 	}
-	h.Partitions++
+	if h.Partitions++; len(p.Replicas) == 1 {
+		h.Unreplicated++
+	}
 	for _, id := range p.Replicas {
 		h.node(id).Replicas++
 	}

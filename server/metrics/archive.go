@@ -44,14 +44,14 @@ func (s sheet) archive(a Archive) {
 		failing(number(slices.ContainsFunc(a.Problems, func(p health.Problem) bool { return p.Activity == activity })), string(activity))
 	}
 	s.gauge("archive_fenced",
-		"1 if this node's data directory is a copy, so that it neither writes nor deletes in the archive.")(number(a.Fenced))
+		"1 if this node's data directory is a copy, so that it only reads the archive.")(number(a.Fenced))
 	if a.Backup {
 		s.gauge("backup_lag_seconds",
-			"Age of the last point at which the backup was proven whole for all partitions of the cluster.")(a.BackupLag.Seconds())
+			"Age of the last point that is proven for all partitions of the cluster.")(a.BackupLag.Seconds())
 		s.gauge("backup_confirmed",
-			"0 while this node has no proof of that point: after its start, and after a loss.")(number(a.BackupConfirmed))
+			"0 while this node has no proof of the backup: after a start or a loss.")(number(a.BackupConfirmed))
 		s.gauge("backup_lost_objects",
-			"Objects of the last 30 hours of the backup that the store has lost. The controller counts them.")(float64(a.BackupLost))
+			"On the controller: objects of the last 30 hours that the store has lost.")(float64(a.BackupLost))
 		s.gauge("backup_waiting_partitions", "Partitions and coordinator shards that this node leads and that wait for their first snapshot in the backup.")(float64(a.BackupWaiting))
 	}
 }

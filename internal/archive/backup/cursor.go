@@ -143,7 +143,8 @@ func (c *cursor) reach(s *Snapshot) error {
 	}
 	c.out = c.out[:0]
 	if c.end.Index < s.Index && !c.skipTo(s.Index+1, s.Next, s.Epoch) {
-		return fmt.Errorf("%w: the entries of the snapshot in %s end at offset %d, not %d", store.ErrDamaged, s.in.base(), c.end.Next, s.Next)
+		return fmt.Errorf("%w: the entries of the snapshot in %s end at offset %d, not %d",
+			store.ErrDamaged, s.in.base(), c.end.Next, s.Next)
 	}
 	return c.flush()
 }

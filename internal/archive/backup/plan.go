@@ -106,7 +106,8 @@ func (p *Plan) findSnapshots(ctx context.Context) error {
 	}
 	found := int64(Latest) // the time of the last snapshot that was taken
 	for read := range readAhead(ctx, p.reader.backward(ctx, kindSnapshots, p.Point), aheadObjects, p.reader.snapshots) {
-		if read.key.time < found-rivalWindow.Milliseconds() && (missing == 0 || old == 0 && read.key.time < p.Point-2*youth.Milliseconds()) {
+		enough := missing == 0 || old == 0 && read.key.time < p.Point-2*youth.Milliseconds()
+		if enough && read.key.time < found-rivalWindow.Milliseconds() {
 			break
 		}
 		if read.err != nil && !p.reader.skipDamaged(read.key, read.err) {

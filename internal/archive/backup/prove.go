@@ -1,6 +1,7 @@
 package backup
 
 import (
+	"cmp"
 	"slices"
 	"time"
 
@@ -78,7 +79,7 @@ func extend(since int64, whole bool, cut int64) int64 {
 func (p *prover) noteTopics(image *cluster.Image, cut int64) {
 	topics := make(map[cluster.TopicID]TopicProof, len(image.Topics))
 	for id, t := range image.Topics {
-		topics[id] = TopicProof{ID: id, Partitions: int32(len(t.Partitions)), Since: extend(p.topics[id].Since, true, cut)}
+		topics[id] = TopicProof{ID: id, Partitions: int32(len(t.Partitions)), Since: cmp.Or(p.topics[id].Since, cut)}
 	}
 	p.topics = topics
 }

@@ -174,7 +174,8 @@ func (p *Plan) replayEntries(ctx context.Context, groups map[raft.GroupID]*Group
 	}
 	rests := func(yield func(span[read[name, start]]) bool) {
 		for first := range readAhead(ctx, each(names), aheadObjects, p.readStart) {
-			if !yield(span[read[name, start]]{first, p.reader.timeline.path(first.key), int64(len(first.value.bytes)), first.value.size}) {
+			path := p.reader.timeline.path(first.key)
+			if !yield(span[read[name, start]]{first, path, int64(len(first.value.bytes)), first.value.size}) {
 				return
 			}
 		}

@@ -26,7 +26,8 @@ func Open(ctx context.Context, s *store.Opened, at int64) (*Reader, error) {
 	case len(r.heads) > 0 || len(r.timelines) > 1:
 		return nil, r.explainNoPoint(ctx, at)
 	case slices.Contains(r.missing, errNoClaim):
-		return nil, fmt.Errorf("%w in %s: it has neither a folder %s nor a %s", ErrNoBackup, s.Location, Root, claim.Name)
+		return nil, fmt.Errorf("%w in %s: it has neither a folder %s nor a %s",
+			ErrNoBackup, s.Location, Root, claim.Name)
 	}
 	return nil, fmt.Errorf("%w in %s: its cluster does not have the setting backup", ErrNoBackup, s.Location)
 }

@@ -78,7 +78,8 @@ func (c Claim) CheckReadable(s *store.Opened) error {
 		return fmt.Errorf("%w: %s is encrypted: set archive-key-file to the key with the fingerprint %s",
 			store.ErrSettings, s.Location, c.Key)
 	case c.Key == "":
-		return fmt.Errorf("%w: %s is not encrypted: leave archive-key-file out, or encrypt a copy with `balsa archive copy`",
+		return fmt.Errorf("%w: %s is not encrypted: leave archive-key-file out, "+
+			"or encrypt a copy with `balsa archive copy`",
 			store.ErrSettings, s.Location)
 	}
 	return fmt.Errorf("%w: %s is encrypted with the key %s, but archive-key-file has the key %s",

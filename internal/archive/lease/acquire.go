@@ -172,7 +172,8 @@ func (h *Holder) vet(ctx context.Context, l *Lease, cluster Cluster, first bool)
 }
 
 func (h *Holder) copyOf(l *Lease) copyError {
-	return copyError(fmt.Sprintf("its data directory is a copy of the past: node %d has used the archive since, at %s from %s",
+	return copyError(fmt.Sprintf("its data directory is a copy of the past: "+
+		"node %d has used the archive since, at %s from %s",
 		h.Node, formatTime(l.Renewed), l.Holder))
 }
 
@@ -204,7 +205,7 @@ func (h *Holder) askPeers(ctx context.Context, cluster Cluster, inherits, patien
 		}
 	}
 	if copied == nil && inherits {
-		return false, errors.New("this node has a new disk, and takes its lease when another node of the cluster has one")
+		return false, errors.New("this node has a new disk, and waits until another node has its lease")
 	}
 	return copied == nil && !(unchecked && patient), copied
 }

@@ -59,7 +59,8 @@ func (a *Archiver) claim(ctx context.Context, c Cluster) (claimed claim.Claim, l
 	}
 	claimed, lost, err = lease.ReadClaim(ctx, a.store)
 	if errors.Is(err, store.ErrNotFound) {
-		err = fmt.Errorf("%w: the cluster has an archive, but %s is not it. All nodes need the same bucket, or a folder that they share: "+
+		err = fmt.Errorf("%w: the cluster has an archive, but %s is not it. "+
+			"All nodes need the same bucket, or a folder that they share: "+
 			"is it mounted? If the archive is lost for good, begin a new one with a file %s there that contains %s",
 			store.ErrSettings, a.store.Location, claim.Name, fresh)
 	}
@@ -77,7 +78,8 @@ func (a *Archiver) firstClaim(ctx context.Context, c Cluster, fresh claim.Claim)
 			return claimed, err
 		}
 		if err := c.RaiseFeature(ctx); err != nil {
-			return claimed, fmt.Errorf("the archive begins when all nodes run, with a release that has archives: %w", err)
+			return claimed, fmt.Errorf("the archive begins when all nodes run, with a release that has archives: %w",
+				err)
 		}
 		return claimed, nil
 	}
@@ -107,7 +109,8 @@ func (a *Archiver) noteProven() {
 		return
 	}
 	path, content := a.provenFile()
-	err := errors.Join(platform.ReplaceFile(a.Platform.FS, path, []byte(content)), a.Platform.FS.SyncDir(a.Settings.DataDir))
+	err := errors.Join(platform.ReplaceFile(a.Platform.FS, path, []byte(content)),
+		a.Platform.FS.SyncDir(a.Settings.DataDir))
 	if err != nil {
 		a.Logger.Warn("cannot note that the archive's settings work", "err", err)
 	}

@@ -51,7 +51,8 @@ func (a *Archiver) clean(ctx context.Context, w *workers) {
 			}
 		}
 		if retention := backup.Retention(a.Settings.BackupRetention); w.backup != nil && !now.Before(c.backupAt) {
-			c.backupAt = a.after("old backups", retention.Expire(ctx, a.leased, backup.TimelineOf(w.claim)), retention.ExpiryInterval())
+			err := retention.Expire(ctx, a.leased, backup.TimelineOf(w.claim))
+			c.backupAt = a.after("old backups", err, retention.ExpiryInterval())
 		}
 	})
 }

@@ -27,8 +27,9 @@ func (a *Archiver) openLease() (err error) {
 	host, _ := os.Hostname()         // it only helps people
 	absolute, _ := filepath.Abs(dir) // likewise
 	c := lease.Config{
-		Store: a.store, FS: a.Platform.FS, Witness: filepath.Join(dir, lease.WitnessFile), Node: int32(a.Settings.NodeID),
-		Holder: host + ":" + absolute, Joining: a.Joining, Backup: a.Settings.Backup, Logger: a.Logger,
+		Store: a.store, FS: a.Platform.FS, Witness: filepath.Join(dir, lease.WitnessFile),
+		Node: int32(a.Settings.NodeID), Holder: host + ":" + absolute,
+		Joining: a.Joining, Backup: a.Settings.Backup, Logger: a.Logger,
 	}
 	if a.Platform.Instance != nil {
 		c.Instance = a.Platform.Instance(dir)
@@ -78,8 +79,9 @@ func (a *Archiver) awaitLease(ctx context.Context, c Cluster) (claimed claim.Cla
 			claimed, err = a.acquire(ctx, c, claimed, lost)
 			if errors.Is(err, lease.ErrFenced) && !told {
 				told = true
-				a.Logger.Error("this node is fenced: it only reads the archive. If this copy is meant to go on in place of "+
-					"the original, run `balsa archive promote`", "location", a.store.Location, "reason", a.lease.State().Copy)
+				a.Logger.Error("this node is fenced: it only reads the archive. "+
+					"If this copy is meant to go on in place of the original, run `balsa archive promote`",
+					"location", a.store.Location, "reason", a.lease.State().Copy)
 			}
 			a.health.Report(health.Lease, "", err)
 		}
@@ -120,7 +122,9 @@ func (a *Archiver) acquire(ctx context.Context, c Cluster, claimed claim.Claim, 
 	err = a.lease.Acquire(ctx, claimed, lease.Cluster{
 		Promotion: ordered.ID,
 		Peers:     func(ctx context.Context) map[int32]lease.State { return a.peerLeases(ctx, c) },
-		Ahead:     func(ctx context.Context, renewed time.Time) (string, error) { return a.ahead(ctx, c, claimed, renewed) },
+		Ahead: func(ctx context.Context, renewed time.Time) (string, error) {
+			return a.ahead(ctx, c, claimed, renewed)
+		},
 	})
 	if err == nil && lost {
 		a.Logger.Warn("the store has lost the archive's claim, which is written again", "object", claim.Name)

@@ -111,7 +111,7 @@ func (p *proof) holdsFor(r *backup.Report) bool {
 	return p != nil && p.archive == r.Archive && p.renewal == r.Renewal
 }
 
-// describeLacking names the first of some groups.
+// describeLacking names one of some groups, and counts the others.
 func (a *Archiver) describeLacking(groups []raft.GroupID) string {
 	image := a.Machine.Image()
 	var names []string
@@ -126,5 +126,6 @@ func (a *Archiver) describeLacking(groups []raft.GroupID) string {
 	case 1:
 		return names[0]
 	}
-	return slices.Max(names) + " and " + human.Plural(int64(len(names)-1), "other partition") // internal names sort first
+	// The last name is seldom that of an internal topic.
+	return slices.Max(names) + " and " + human.Plural(int64(len(names)-1), "other partition")
 }

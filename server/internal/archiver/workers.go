@@ -29,7 +29,8 @@ func (a *Archiver) newWorkers(c Cluster, claimed claim.Claim) *workers {
 	w, s := &workers{Cluster: c, claim: claimed}, a.Settings
 	w.tier = tier.New(tier.Config{
 		Store: a.leased, Leaders: a.Leaders, Pace: a.pace, Health: a.health, Logger: a.Logger,
-		Backup: s.Backup, Keep: a.keep, DeleteDelay: s.ArchiveDeleteDelay, Renew: func(upTo int64) { w.backup.Renew(upTo) },
+		Backup: s.Backup, Keep: a.keep, DeleteDelay: s.ArchiveDeleteDelay,
+		Renew:    func(upTo int64) { w.backup.Renew(upTo) },
 		Timeline: claimed.Timeline(), KeepUntil: time.UnixMilli(claimed.Promotion.KeepUntil),
 	})
 	w.inventory = inventory.NewWriter(inventory.Config{
@@ -41,7 +42,9 @@ func (a *Archiver) newWorkers(c Cluster, claimed claim.Claim) *workers {
 			Store: a.leased, Archive: claimed.ID(), Timeline: backup.TimelineOf(claimed), Node: raft.NodeID(s.NodeID),
 			Retention: backup.Retention(s.BackupRetention), Lease: a.lease, Leaders: a.Leaders, PlanCut: c.Host.PlanCut,
 			LacksSegments: w.tier.LacksSegments, Health: a.health, Logger: a.Logger,
-			IsTiered: func(image *cluster.Image, t *cluster.Topic) bool { return a.Resolver.TopicConfig(image, t).Tiered },
+			IsTiered: func(image *cluster.Image, t *cluster.Topic) bool {
+				return a.Resolver.TopicConfig(image, t).Tiered
+			},
 			Metadata: func(ctx context.Context, confirm bool) *cluster.Image { return a.ledMetadata(ctx, c, confirm) },
 		})
 	}

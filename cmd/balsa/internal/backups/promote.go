@@ -24,9 +24,9 @@ type promoteCmd struct {
 
 // Help is shown below the flags.
 func (c *promoteCmd) Help() string {
-	return `A cluster that was started from old disk images only reads its archive. After this command it writes again, in a
-new timeline. The abandoned history stays for backup-retention: ` + "`balsa backup list`" + ` shows its times, and
---at restores them. See docs/archive.md#copies-of-a-node.`
+	return `A cluster that was started from old disk images only reads its archive. After this command it writes again,
+in a new timeline. The abandoned history stays for backup-retention:
+` + "`balsa backup list`" + ` shows its times, and --at restores them. See docs/archive.md#copies-of-a-node.`
 }
 
 // promoteWait bounds each wait for the nodes. They need lease.WatchTime to see that nobody renews
@@ -59,13 +59,16 @@ func (c *promoteCmd) Run(ctx context.Context, std *stdio.Streams) error {
 		return err
 	}
 	a, ok, err := r.await(ctx, promoteWait, func(a *operator.Archive) bool {
-		return find(a, func(n *protocol.ArchiveHealth) bool { return !n.Leased || n.Timeline != promotion.Timeline }) == nil
+		return find(a, func(n *protocol.ArchiveHealth) bool {
+			return !n.Leased || n.Timeline != promotion.Timeline
+		}) == nil
 	})
 	if err != nil {
 		return err
 	}
 	if !ok {
-		return exit.Failf("the nodes keep trying: see `balsa cluster status`", "not all nodes write yet%s", firstProblem(a))
+		return exit.Failf("the nodes keep trying: see `balsa cluster status`",
+			"not all nodes write yet%s", firstProblem(a))
 	}
 	fmt.Fprintf(std.Out, "promoted: this cluster writes to %s, in timeline %d\n", a.Location, promotion.Timeline)
 	if a.Backup {

@@ -96,7 +96,7 @@ func (r *topicRestore) choose(ctx context.Context, name string, found []backup.C
 	chosen := meant(all, r.request.At)
 	switch {
 	case len(all) == 0:
-		return nil, fmt.Errorf("%w of a topic %q", backup.ErrNoBackup, name)
+		return nil, fmt.Errorf("%w of a topic %q%s", backup.ErrNoBackup, name, r.reader.EarlierHint())
 	case len(chosen) == 0:
 		return nil, fmt.Errorf("%w of a topic %q at %s: it begins at %s", backup.ErrNoBackup, name,
 			backup.FormatTime(r.request.At), backup.FormatTime(all[len(all)-1].Created))

@@ -36,7 +36,8 @@ func (r *running) archive(ctx context.Context) (*operator.Archive, error) {
 	case err != nil:
 		return nil, err
 	case h.Refused:
-		return nil, exit.Failf("it needs the rights Describe and AlterConfigs on the cluster", "you may not describe the cluster")
+		return nil, exit.Failf("it needs the rights Describe and AlterConfigs on the cluster",
+			"you may not describe the cluster")
 	case h.Archive == nil || len(h.Archive.Reports) == 0:
 		return nil, exit.Failf("see docs/archive.md#set-it-up", "no node that answers has the setting archive")
 	}

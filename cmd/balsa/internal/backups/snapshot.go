@@ -53,8 +53,10 @@ func (c *snapshotCmd) Run(ctx context.Context, std *stdio.Streams) error {
 		return err
 	}
 	if !ok {
-		return exit.Failf("the nodes go on: see `balsa cluster status`", "the new snapshots are not complete yet%s", firstProblem(a))
+		return exit.Failf("the nodes go on: see `balsa cluster status`",
+			"the new snapshots are not complete yet%s", firstProblem(a))
 	}
-	fmt.Fprintf(std.Out, "all partitions have new snapshots; the backup is confirmed up to %s\n", backup.FormatTime(a.BackupPoint.UnixMilli()))
+	fmt.Fprintf(std.Out, "all partitions have new snapshots; the backup is confirmed up to %s\n",
+		backup.FormatTime(a.BackupPoint.UnixMilli()))
 	return nil
 }

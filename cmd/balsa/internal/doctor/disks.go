@@ -56,5 +56,9 @@ func (e *examination) judgePartitions() []finding {
 	if problems := e.cluster.PartitionProblems(); len(problems) > 0 {
 		found = append(found, faultf("start the nodes that are down; `balsa cluster status` names the partitions", "%s", strings.Join(problems, "; ")))
 	}
+	if n := e.cluster.Unreplicated; n > 0 && len(e.cluster.Nodes) >= 3 {
+		found = append(found, warningf("give their topics three replicas with `balsa topic reassign`",
+			"%s with only one replica: the loss of one disk loses records", human.Plural(int64(n), "partition")))
+	}
 	return conclude("partitions", human.Plural(int64(e.cluster.Partitions), "partition")+", and none lacks a leader or a replica", found)
 }
