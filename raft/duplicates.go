@@ -19,8 +19,8 @@ const (
 	maxDuplicates  = 16
 )
 
-// duplicates has the processes that have called with a peer's id while another one answered. A copy
-// stays out until it restarts, so it cannot take the place of an original that stops for a while.
+// duplicates has the processes that have called with a peer's id while another one answered. This host
+// keeps refusing a copy, so that cannot take the place of an original that stops for a while.
 type duplicates struct {
 	mu   sync.Mutex // guards seen
 	seen []duplicate

@@ -82,8 +82,8 @@ func (a *Archive) judgeBackup(reports []*protocol.Health) {
 	if lacking != "" {
 		lacking = "; it lacks " + lacking
 	}
-	const remedy = "each partition needs a leader that can write to the store, and the store must keep up; " +
-		"see docs/archive.md#how-far-it-is-behind"
+	const remedy = "each partition needs a leader that can write to the store, the store must keep up, " +
+		"and the nodes' clocks must agree; see docs/archive.md#how-far-it-is-behind"
 	switch {
 	case loss != nil:
 		a.judgeLoss(loss)

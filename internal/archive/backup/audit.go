@@ -106,7 +106,7 @@ func (a *auditor) step(ctx context.Context, now time.Time) (pages int, err error
 			since = min(since, head.Since)
 		}
 	}
-	a.Renew(since) // no list proves that earlier objects are complete
+	a.Suspect(since) // no list proves that earlier objects are complete
 	a.from = max(a.auditFrom(now), since)
 	for _, head := range heads {
 		a.expect(parseNames(head.Objects))
@@ -183,8 +183,8 @@ func (a *auditor) newHours() (hours []string) {
 	return hours
 }
 
-// survey is the content of an hour in the store.
-type survey struct {
+// listing is the content of an hour in the store.
+type listing struct {
 	names []name
 	lists map[name][]name // of the rounds that were read
 	// damaged are the rounds that could not be read.
@@ -193,14 +193,14 @@ type survey struct {
 
 // check compares some hours with the store, and returns the number of pages that it has listed.
 func (a *auditor) check(ctx context.Context, hours []string) (pages int, err error) {
-	surveys := map[string]survey{}
+	listings := map[string]listing{}
 	for read := range readAhead(ctx, each(hours), aheadObjects, a.survey) {
 		if read.err != nil {
 			return pages, read.err
 		}
-		surveys[read.key], pages = read.value, pages+1+len(read.value.names)/pageNames
+		listings[read.key], pages = read.value, pages+1+len(read.value.names)/pageNames
 	}
-	for _, s := range surveys {
+	for _, s := range listings {
 		for round, list := range s.lists {
 			a.note(round, func(f *finding) { f.covered = true })
 			a.expect(list)
@@ -209,7 +209,7 @@ func (a *auditor) check(ctx context.Context, hours []string) (pages int, err err
 			a.note(round, func(f *finding) { f.covered, f.damaged = true, true })
 		}
 	}
-	for hour, s := range surveys {
+	for hour, s := range listings {
 		if err := a.compare(ctx, a.hours[hour], s.names); err != nil {
 			return pages, err
 		}
@@ -220,12 +220,12 @@ func (a *auditor) check(ctx context.Context, hours []string) (pages int, err err
 
 // survey lists an hour, and reads the rounds whose lists are not known. It changes nothing in the
 // auditor, so several may run at once.
-func (a *auditor) survey(ctx context.Context, hour string) (survey, error) {
+func (a *auditor) survey(ctx context.Context, hour string) (listing, error) {
 	bases, err := a.Store.List(ctx, a.Timeline.hour(hour))
 	if err != nil {
-		return survey{}, err
+		return listing{}, err
 	}
-	s := survey{names: parseNames(bases), lists: map[name][]name{}}
+	s := listing{names: parseNames(bases), lists: map[name][]name{}}
 	r, covered := Reader{store: a.Store, timeline: a.Timeline}, map[name]bool{}
 	for _, n := range slices.Backward(s.names) {
 		if !n.isRound() || n.time < a.from || covered[n] || a.hours[hour].objects[n].covered {
@@ -296,6 +296,6 @@ func (a *auditor) conclude(now time.Time) {
 		a.Logger.Warn("the store has lost objects of the backup: partitions that depend on them get new snapshots",
 			"objects", result.Lost, "from", FormatTime(result.From), "to", FormatTime(result.To))
 	}
-	a.Renew(result.To)
+	a.Suspect(result.To)
 	a.audited.Store(result)
 }

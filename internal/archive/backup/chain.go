@@ -121,17 +121,17 @@ func (c *chain) check() {
 // larger. It bounds what a restored node needs of a tiered partition.
 const replayBytes = 256 << 20
 
-// needsSnapshot reports whether a snapshot is due. All times are in ms; renewal is that of
-// Writer.Renew.
-func (c *chain) needsSnapshot(now, maxAge, renewal int64) bool {
+// needsSnapshot reports whether a snapshot is due. All times are in ms; suspectUpTo is that of
+// Writer.Suspect.
+func (c *chain) needsSnapshot(now, maxAge, suspectUpTo int64) bool {
 	m := &c.mark
 	due := !c.usable() || now-m.SnapshotTime >= maxAge || m.BytesSince > max(replayBytes, m.SnapshotBytes)
-	return !c.copying && !c.givenUp && (due || now > renewal && c.isSuspect(renewal))
+	return !c.copying && !c.givenUp && (due || now > suspectUpTo && c.isSuspect(suspectUpTo))
 }
 
 // isSuspect reports whether the store may have lost an object that the snapshot depends on.
-func (c *chain) isSuspect(renewal int64) bool {
-	return c.mark.SnapshotTime <= renewal || c.View != nil && c.View().Catalog.Retractions != c.mark.Retractions
+func (c *chain) isSuspect(suspectUpTo int64) bool {
+	return c.mark.SnapshotTime <= suspectUpTo || c.View != nil && c.View().Catalog.Retractions != c.mark.Retractions
 }
 
 // snapshotWritten notes a snapshot that the store has. at is the time of its object.

@@ -17,6 +17,9 @@ func (w *Writer) timeOf(cut time.Time) int64 {
 	return w.last + (Period / 2).Milliseconds()
 }
 
+// Ahead returns how far the times of the objects are ahead of this node's clock.
+func (w *Writer) Ahead() time.Duration { return time.Duration(w.ahead.Load()) * time.Millisecond }
+
 // observe learns the latest time in the store, if this node has begun to lead a group.
 func (w *Writer) observe(ctx context.Context, cut time.Time) error {
 	if !w.unsure {

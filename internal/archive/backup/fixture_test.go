@@ -44,7 +44,7 @@ func (l *testLease) Progress() lease.Progress { return l.progress }
 
 func (l *testLease) Publish(_ bool, change func(*lease.Progress)) {
 	change(&l.progress)
-	b, err := json.Marshal(lease.Lease{Claim: l.f.claim, Node: 1, Term: lease.Term{Process: "p"}, Backup: &l.progress})
+	b, err := json.Marshal(lease.Lease{Claim: l.f.claim, Node: 1, Version: lease.Version{Process: "p"}, Backup: &l.progress})
 	l.f.Must(err)
 	l.f.Store.Set(lease.Name(1), b)
 }

@@ -3,6 +3,7 @@ package backup
 import (
 	"context"
 	"slices"
+	"time"
 
 	"balsa/internal/archive/store"
 	"balsa/raft"
@@ -11,12 +12,12 @@ import (
 // A node that has written entries also writes the next round. If that is missing, the node was
 // dead, cut off from the store, or too slow, and its groups end before the others.
 
-// commonPoint returns the round before the point if a busy node has written that one but not the
-// point's. Nodes seldom fail in the same instant, and a state of one moment is worth three seconds.
+// commonPoint returns the round before the point if that is the last of a busy node.
+// Nodes seldom fail in the same instant, and a state of one moment is worth three seconds.
 // It goes back no further, because the records of the other nodes would be lost.
 func (r *Reader) commonPoint(ctx context.Context, point int64) (int64, error) {
 	before, seen := point-Period.Milliseconds(), map[raft.NodeID]bool{}
-	for n, err := range r.backward(ctx, kindEntries, point) {
+	for n, err := range r.backward(ctx, kindEntries, Latest) {
 		if err != nil || n.time < before {
 			return point, err
 		}
@@ -76,6 +77,10 @@ func (g *Group) endLag(before int64) {
 // the earliest of them ends. At that time the backup shows one moment. A group is late if its node
 // has missed the round, or has named the group as behind.
 func (p *Plan) Late(ctx context.Context) (late []*Group, since int64, err error) {
+	// No object is between the latest point and a later time, so a proof for that holds for the point.
+	if confirmed, err := p.confirmed(ctx); confirmed >= p.Point || err != nil {
+		return nil, p.Point, err
+	}
 	names, err := p.entryObjects(ctx, p.Point)
 	last := map[raft.NodeID]int64{}
 	for _, n := range names {
@@ -91,4 +96,32 @@ func (p *Plan) Late(ctx context.Context) (late []*Group, since int64, err error)
 		}
 	}
 	return late, since, err
+}
+
+// confirmed returns the last time that a node has confirmed, if the plan has the end of the backup.
+// Otherwise it returns 0.
+func (p *Plan) confirmed(ctx context.Context) (at int64, err error) {
+	if latest, err := p.isLatest(ctx); !latest {
+		return 0, err
+	}
+	var last int64
+	for _, head := range p.reader.heads {
+		if last = max(last, head.Last); head.Confirmed <= time.Now().Add(clockSlack).UnixMilli() {
+			at = max(at, head.Confirmed)
+		}
+	}
+	if p.Point > last+clockSlack.Milliseconds() { // a release without leases has gone on
+		return 0, nil
+	}
+	return at, nil
+}
+
+// Reach returns, after Replay, the time up to which the backup has all groups, in ms since 1970. An
+// idle cluster writes no rounds, so for the latest point it may be later than the point.
+func (p *Plan) Reach(ctx context.Context) (int64, error) {
+	if confirmed, err := p.confirmed(ctx); confirmed > 0 || err != nil {
+		return confirmed, err
+	}
+	_, since, err := p.Late(ctx)
+	return since, err
 }

@@ -32,6 +32,20 @@ func TestALateNode(t *testing.T) {
 	}
 }
 
+func TestTheLatestPointStaysIfANodeHasOnlyMissedARound(t *testing.T) {
+	f := newFixture(t)
+	f.round()
+	f.Fill(2)
+	point := f.round() + Period.Milliseconds()
+	other := newName(point, 2, 0, kindEntries)
+	f.Must(object.Put(t.Context(), f.Store, f.writer.Timeline.path(other), withTable(new(entriesTable), nil)))
+	f.now = f.now.Add(Period)
+	f.round()
+	if plan, err := (&Request{Source: f.opened, At: Latest}).Plan(t.Context()); err != nil || plan.Point != point {
+		t.Errorf("plan %+v, %v; want the point %d", plan, err, point)
+	}
+}
+
 func TestARoundNamesTheGroupsThatItLacks(t *testing.T) {
 	for name, fault := range map[string]func(*fixture) (mend func()){
 		"the entries are deleted before the cut": func(f *fixture) func() {

@@ -50,8 +50,9 @@ func (r *Reader) listsAfter(ctx context.Context, point int64) (map[raft.NodeID][
 	return lists, nil
 }
 
-// brokenAfter returns the link of a list if that is after a point. In the list of a node's first
-// round after the point such a link is lost, and with it the list that covers the point.
+// brokenAfter returns the oldest round in a list, and whether it is after a point. The list of a
+// node's first round after the point should reach back to the point. If it does not, the rounds
+// that it names are lost, and nothing tells which objects the point needs.
 func brokenAfter(list []name, point int64) (name, bool) {
 	oldest, ok := link(list)
 	return oldest, ok && oldest.time > point
@@ -96,10 +97,10 @@ func (p *Plan) checkListed(ctx context.Context) error {
 	return err
 }
 
-// isLatest reports whether the plan has the end of its timeline; see Reader.commonPoint.
+// isLatest reports whether the plan has the end of its timeline.
 func (p *Plan) isLatest(ctx context.Context) (bool, error) {
 	latest, err := p.reader.Point(ctx, Latest)
-	return err == nil && p.Point >= latest-Period.Milliseconds(), err
+	return err == nil && p.Point >= latest, err
 }
 
 // findLost returns an error for each of the objects that is missing or damaged, the oldest first.
@@ -141,18 +142,4 @@ func exists(ctx context.Context, s store.Store, path string) (bool, error) {
 		return false, nil
 	}
 	return err == nil, err
-}
-
-// Reach returns, after Replay, the time up to which the backup has all groups, in ms since 1970. An
-// idle cluster writes no rounds, so for the latest point it may be later than the point.
-func (p *Plan) Reach(ctx context.Context) (int64, error) {
-	var confirmed int64
-	for _, head := range p.reader.heads {
-		confirmed = max(confirmed, head.Confirmed)
-	}
-	if latest, err := p.isLatest(ctx); err != nil || latest && confirmed > 0 {
-		return confirmed, err
-	}
-	_, since, err := p.Late(ctx)
-	return since, err
 }

@@ -17,9 +17,9 @@ const reportRounds = 12
 type prover struct {
 	// cut and at are the last round's cut and the time of its objects. cut is 0 if that round proves
 	// nothing.
-	cut, at int64
-	renewal int64
-	rounds  []int64 // that were reported
+	cut, at     int64
+	suspectUpTo int64
+	rounds      []int64 // that were reported
 
 	metadataSince int64
 	topics        map[cluster.TopicID]TopicProof
@@ -27,30 +27,31 @@ type prover struct {
 
 // Report returns the node's latest proof.
 func (w *Writer) Report() *Report {
-	if r := w.report.Load(); r != nil && r.Renewal == w.renewal.Load() {
+	if r := w.report.Load(); r != nil && r.SuspectUpTo == w.suspectUpTo.Load() {
 		return r
 	}
-	return &Report{Archive: w.Archive, Renewal: w.renewal.Load()}
+	return &Report{Archive: w.Archive, SuspectUpTo: w.suspectUpTo.Load()}
 }
 
 // prove reports the round before the one that has just been written, and notes which groups are
 // whole now. image is the metadata of the round if this node is the controller.
 func (w *Writer) prove(cut int64, chains []*chain, image *cluster.Image) {
-	p, renewal := &w.proof, w.renewal.Load()
-	if p.renewal != renewal {
-		*p = prover{renewal: renewal}
+	p, suspectUpTo := &w.proof, w.suspectUpTo.Load()
+	if p.suspectUpTo != suspectUpTo {
+		*p = prover{suspectUpTo: suspectUpTo}
 	}
 	if p.cut != 0 && w.ledger.isListed(p.at) {
 		p.rounds = append(p.rounds[max(len(p.rounds)+1-reportRounds, 0):], p.cut)
 		w.report.Store(w.makeReport(chains, image))
 	}
 	// Objects with a later time are no part of a restore to the cut. If the backup's clock is far
-	// ahead, only the latest restore has a meaning, and that has them.
+	// ahead, the proof is for the latest restore, and the status warns of that.
+	w.ahead.Store(w.last - cut)
 	if p.cut, p.at = cut, w.last; cut < p.at && p.at <= cut+Period.Milliseconds() {
 		p.cut = 0
 	}
 	// An older snapshot may depend on objects that the audit does not check.
-	reliable := max(renewal, w.auditFrom(time.Now())-1)
+	reliable := max(suspectUpTo, w.auditFrom(time.Now())-1)
 	for _, c := range chains {
 		whole := c.isCurrent() && c.mark.Time <= p.at && c.mark.Next >= c.bornNext &&
 			!c.isSuspect(reliable) && !w.LacksSegments(c.ID)
@@ -87,9 +88,11 @@ func (p *prover) noteTopics(image *cluster.Image, cut int64) {
 // makeReport leaves out the groups that this node no longer leads, and deleted topics.
 func (w *Writer) makeReport(chains []*chain, image *cluster.Image) *Report {
 	p := &w.proof
-	r := &Report{Archive: w.Archive, Renewal: p.renewal, Rounds: slices.Clone(p.rounds)}
+	r := &Report{Archive: w.Archive, SuspectUpTo: p.suspectUpTo, Rounds: slices.Clone(p.rounds)}
 	for _, c := range chains {
-		if c.provenSince != 0 && !c.givenUp {
+		if w.LacksSegments(c.ID) {
+			r.LacksSegments = true
+		} else if c.provenSince != 0 && !c.givenUp {
 			r.Groups = append(r.Groups, GroupProof{c.ID, c.provenSince})
 		}
 	}

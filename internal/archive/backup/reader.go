@@ -37,7 +37,8 @@ type Reader struct {
 
 	// Set by NewReader.
 	timelines []Timeline
-	heads     map[raft.NodeID]*lease.Progress // of the nodes that write to the timeline
+	heads     map[raft.NodeID]*lease.Progress // the ends of the nodes' backups, from their leases
+	isOn      bool                            // the cluster has the setting backup
 	missing   []error                         // see Plan.Missing
 }
 
@@ -55,6 +56,7 @@ func NewReader(ctx context.Context, s *store.Opened, at int64) (*Reader, error) 
 	}
 	r, err := newReader(ctx, patient{s}, timelineAt(timelines, at))
 	r.timelines, r.heads, r.missing = timelines, headsIn(found.leases, r.timeline), found.missing
+	r.isOn = lease.BackupIsOn(found.leases)
 	return r, err
 }
 

@@ -13,10 +13,12 @@ import (
 // All times are in ms since 1970. A Report never changes.
 type Report struct {
 	Archive uint64 // Config.Archive
-	// Renewal is the time of Writer.Renew that the proof allows for.
-	Renewal int64
-	Rounds  []int64 // the latest cuts, oldest first
-	Groups  []GroupProof
+	// SuspectUpTo is the time of Writer.Suspect that the proof allows for.
+	SuspectUpTo int64
+	Rounds      []int64 // the latest cuts, oldest first
+	Groups      []GroupProof
+	// LacksSegments says that a group has lost records for good, so earlier points are not whole either.
+	LacksSegments bool
 
 	// MetadataSince and Topics are the controller's proof for the metadata. It includes the audit.
 	MetadataSince int64 // 0: there is none
@@ -39,12 +41,13 @@ type TopicProof struct {
 // Fields implements wire.Message.
 func (r *Report) Fields(f *wire.Fields) {
 	wire.Uint(f, &r.Archive)
-	wire.Int(f, &r.Renewal)
+	wire.Int(f, &r.SuspectUpTo)
 	wire.ListOrNil(f, &r.Rounds, 1, func(at *int64) { wire.Int(f, at) })
 	wire.ListOrNil(f, &r.Groups, leastGroup, func(g *GroupProof) {
 		groupFields(f, &g.ID)
 		wire.Int(f, &g.Since)
 	})
+	f.Bool(&r.LacksSegments)
 	wire.Int(f, &r.MetadataSince)
 	wire.ListOrNil(f, &r.Topics, leastGroup, func(t *TopicProof) {
 		wire.ID(f, &t.ID)
@@ -55,7 +58,7 @@ func (r *Report) Fields(f *wire.Fields) {
 
 // Confirm returns the latest round at which the reports together prove the metadata and every
 // partition of every topic, or 0. lacking are the groups that no report proves at all. The reports
-// must agree in Archive and Renewal.
+// must agree in Archive and SuspectUpTo.
 func Confirm(reports []*Report) (point int64, lacking []raft.GroupID) {
 	type proof struct {
 		rounds []int64

@@ -70,7 +70,7 @@ func TestThePointStopsWithoutProof(t *testing.T) {
 		for range 3 {
 			f.round()
 		}
-		if f.confirmed() > whole {
+		if f.confirmed() > whole || f.writer.Report().LacksSegments != (name == "a segment is lost") {
 			t.Errorf("%s: confirmed %d, want at most %d", name, f.confirmed(), whole)
 		}
 	}

@@ -21,9 +21,9 @@ func Open(ctx context.Context, s *store.Opened, at int64) (*Reader, error) {
 	switch {
 	case err != nil || len(r.hours) > 0:
 		return r, err
-	case slices.ContainsFunc(slices.Collect(maps.Values(r.heads)), hasObjects):
+	case r.isOn && slices.ContainsFunc(slices.Collect(maps.Values(r.heads)), hasObjects):
 		return nil, fmt.Errorf("%w: %s has lost the folder %s", ErrIncomplete, s.Location, r.timeline.folder())
-	case len(r.heads) > 0 || len(r.timelines) > 1:
+	case r.isOn || len(r.timelines) > 1:
 		return nil, r.explainNoPoint(ctx, at)
 	case slices.Contains(r.missing, errNoClaim):
 		return nil, fmt.Errorf("%w in %s: it has neither a folder %s nor a %s",

@@ -76,11 +76,11 @@ func (s *snapshot) showsCut() bool {
 // planSnapshots returns the groups that get a small snapshot in a round, and starts large ones.
 // Groups without a usable backup come first.
 func (w *Writer) planSnapshots(ctx context.Context, now int64, chains []*chain) (small []*chain) {
-	maxAge, renewal := w.Retention.snapshotAge().Milliseconds(), w.renewal.Load()
+	maxAge, suspectUpTo := w.Retention.snapshotAge().Milliseconds(), w.suspectUpTo.Load()
 	left := int64(object.MaxBytes)
 	for _, usable := range []bool{false, true} {
 		for _, c := range chains {
-			if c.planned = true; c.usable() != usable || !c.needsSnapshot(now, maxAge, renewal) || !c.mayTry() {
+			if c.planned = true; c.usable() != usable || !c.needsSnapshot(now, maxAge, suspectUpTo) || !c.mayTry() {
 				continue
 			}
 			if !usable { // if the upload takes longer, another snapshot may be needed

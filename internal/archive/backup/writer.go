@@ -73,12 +73,13 @@ type Writer struct {
 	finished chan largeResult
 	copying  int // their number
 
-	ledger  ledger
-	prepare chan chan struct{} // see PrepareStop
-	renewal atomic.Int64       // see Renew
-	waiting atomic.Int64
-	report  atomic.Pointer[Report]
-	audited atomic.Pointer[Audit]
+	ledger      ledger
+	prepare     chan chan struct{} // see PrepareStop
+	suspectUpTo atomic.Int64       // see Suspect
+	waiting     atomic.Int64
+	ahead       atomic.Int64 // see Ahead
+	report      atomic.Pointer[Report]
+	audited     atomic.Pointer[Audit]
 }
 
 // NewWriter returns a Writer that goes on at the end which the lease has.
@@ -100,11 +101,11 @@ func NewWriter(c Config) *Writer {
 // Waiting returns the number of groups that have no usable snapshot yet.
 func (w *Writer) Waiting() int { return int(w.waiting.Load()) }
 
-// Renew declares the objects up to a time unreliable, in ms since 1970. Each group whose snapshot
+// Suspect declares the objects up to a time unreliable, in ms since 1970. Each group whose snapshot
 // is not later gets a new one, and so does the metadata. Until then they count as not whole.
-func (w *Writer) Renew(upTo int64) {
-	for old := w.renewal.Load(); upTo > old && !w.renewal.CompareAndSwap(old, upTo); {
-		old = w.renewal.Load()
+func (w *Writer) Suspect(upTo int64) {
+	for old := w.suspectUpTo.Load(); upTo > old && !w.suspectUpTo.CompareAndSwap(old, upTo); {
+		old = w.suspectUpTo.Load()
 	}
 }
 
@@ -253,8 +254,8 @@ const keepEntries = 4 * Period
 // writeMetadata writes the metadata if this node leads its group, and it has changed or is old.
 func (w *Writer) writeMetadata(ctx context.Context, at int64, image *cluster.Image) error {
 	last := &w.metadata
-	renewal := w.renewal.Load()
-	suspect := last.time <= renewal && renewal < at
+	suspectUpTo := w.suspectUpTo.Load()
+	suspect := last.time <= suspectUpTo && suspectUpTo < at
 	old := suspect || at-last.time >= w.Retention.snapshotAge().Milliseconds()
 	if image == nil || image.Version == last.version && !old {
 		return nil

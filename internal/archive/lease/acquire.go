@@ -29,25 +29,27 @@ func (h *Holder) Acquire(ctx context.Context, c claim.Claim, cluster Cluster) er
 	h.renewing.Lock()
 	defer h.renewing.Unlock()
 	h.claim = c
-	h.change(func(s *State) { s.Held, s.Timeline = false, max(c.Timeline(), h.witness.Timeline) })
-	if reason := h.follow(c, cluster.Promotion); reason != "" {
-		return h.standBy(ctx, reason)
-	}
-	if h.witness.Copy != "" {
-		return h.standBy(ctx, h.witness.Copy)
-	}
-	h.change(func(s *State) { s.Copy, s.CopyIn, s.Rival = "", 0, "" })
-	l, err := h.await(ctx, cluster)
+	h.change(func(s *State) { s.Held, s.Timeline = false, max(c.Timeline(), h.disk.Timeline) })
+	err := h.follow(c, cluster.Promotion)
+	var l *Lease
 	if err == nil {
-		h.witness.Obeyed = cluster.Promotion
+		l, err = h.await(ctx, cluster)
+	}
+	if err == nil {
+		h.disk.LastOrder = cluster.Promotion
 		err = h.take(ctx, l)
 	}
 	if copied, ok := errors.AsType[copyError](err); ok {
-		h.witness.Copy = string(copied)
-		if err := h.witness.write(h.FS, h.Witness); err != nil {
-			h.Logger.Warn("cannot note that this node is a copy", "err", err)
+		if h.disk.Copy == "" {
+			h.disk.Copy = string(copied)
+			if err := h.disk.write(h.FS, h.Record); err != nil {
+				h.Logger.Warn("cannot note that this node is a copy", "err", err)
+			}
 		}
-		return h.standBy(ctx, h.witness.Copy)
+		return h.standBy(ctx, string(copied))
+	}
+	if suspected, ok := errors.AsType[suspicion](err); ok {
+		return h.standBy(ctx, string(suspected))
 	}
 	return err
 }
@@ -59,7 +61,7 @@ func (h *Holder) Inspect(ctx context.Context, c claim.Claim) error {
 	defer h.renewing.Unlock()
 	h.claim = c
 	l, err := h.read(ctx)
-	if l == nil || h.witness.Joined || h.witness.knows(l.Term) {
+	if l == nil || h.disk.Joining || h.disk.knows(l.Version) {
 		return err
 	}
 	return h.standBy(ctx, h.copyOf(l).Error())
@@ -69,7 +71,7 @@ func (h *Holder) Inspect(ctx context.Context, c claim.Claim) error {
 func (h *Holder) MayPromote(id string) bool {
 	h.renewing.Lock()
 	defer h.renewing.Unlock()
-	return h.State().Copy != "" && id != h.witness.Obeyed
+	return h.State().Copy != "" && id != h.disk.LastOrder
 }
 
 // copyError is evidence that the node's disk is a copy.
@@ -77,22 +79,31 @@ type copyError string
 
 func (e copyError) Error() string { return string(e) }
 
-// follow moves the witness to the timeline of a claim. It returns the reason if that timeline is
-// another cluster's.
-func (h *Holder) follow(c claim.Claim, promotion string) (reason string) {
-	w, p := &h.witness, c.Promotion
-	switch {
+// suspicion fences a node only while its cause lasts.
+type suspicion string
+
+func (e suspicion) Error() string { return string(e) }
+
+// follow moves the disk record to the timeline of a claim. It fails if that timeline is another
+// cluster's, or if the node is known to be a copy.
+func (h *Holder) follow(c claim.Claim, promotion string) error {
+	switch w, p := &h.disk, c.Promotion; {
 	case w.isIn(c):
-		return ""
 	case w.Archive == c.Archive && w.Timeline > c.Timeline():
-		return fmt.Sprintf("the archive is from before this cluster's promotion to timeline %d", w.Timeline)
+		return suspicion(fmt.Sprintf("the archive is from before this cluster's promotion to timeline %d", w.Timeline))
 	case p.ID != "" && p.ID != promotion:
-		return fmt.Sprintf("another copy of this cluster was promoted at %s, and has timeline %d",
-			formatTime(time.UnixMilli(p.Began)), p.Timeline)
+		return copyError(fmt.Sprintf("another copy of this cluster was promoted at %s, and has timeline %d",
+			formatTime(time.UnixMilli(p.Began)), p.Timeline))
+	default:
+		w.enter(c)
+		h.copiedPeer = nil
+		h.Publish(false, func(p *Progress) { *p = Progress{} })
+		h.change(func(s *State) { s.Copy, s.CopyIn, s.Rival = w.Copy, 0, "" })
 	}
-	w.enter(c)
-	h.Publish(false, func(p *Progress) { *p = Progress{} })
-	return ""
+	if h.disk.Copy != "" {
+		return copyError(h.disk.Copy)
+	}
+	return nil
 }
 
 // standBy fences the node, and notes whether another process uses its lease.
@@ -100,19 +111,19 @@ func (h *Holder) standBy(ctx context.Context, reason string) error {
 	rival := ""
 	if l, err := Read(ctx, h.Store, h.Node); err != nil {
 		rival = h.State().Rival
-	} else if l != nil && !l.Released && l.Process != h.process && h.unchangedFor(l.Term) < WatchTime {
+	} else if l != nil && !l.Released && l.Process != h.process && h.unchangedFor(l.Version) < WatchTime {
 		rival = l.Holder
 	}
 	var copyIn uint64
-	if h.witness.isIn(h.claim) {
+	if h.disk.Copy != "" && h.disk.isIn(h.claim) {
 		copyIn = h.claim.ID()
 	}
 	h.change(func(s *State) { s.Checked, s.Copy, s.CopyIn, s.Rival = true, reason, copyIn, rival })
 	return fmt.Errorf("%w: %s", ErrFenced, reason)
 }
 
-// unchangedFor returns the time since this process first saw a term of another one.
-func (h *Holder) unchangedFor(t Term) time.Duration {
+// unchangedFor returns the time since this process first saw a version of another one.
+func (h *Holder) unchangedFor(t Version) time.Duration {
 	if t != h.seen || h.seenAt.IsZero() {
 		h.seen, h.seenAt = t, time.Now()
 	}
@@ -138,12 +149,12 @@ func (h *Holder) await(ctx context.Context, cluster Cluster) (*Lease, error) {
 			return nil, err
 		}
 		h.change(func(s *State) { s.Checked = true })
-		if l != nil && (l.Term != last.Term || !l.Renewed.Equal(last.Renewed)) {
+		if l != nil && (l.Version != last.Version || !l.Renewed.Equal(last.Renewed)) {
 			last, unchanged = *l, 0
 		}
 		pause := shortPause
 		if h.isVacant(l) || unchanged >= WatchTime {
-			inherits := l != nil && !h.witness.knows(l.Term)
+			inherits := l != nil && !h.disk.knows(l.Version)
 			if agreed, err := h.askPeers(ctx, cluster, inherits, waited < peerWait); agreed || err != nil {
 				return l, err
 			}
@@ -158,10 +169,10 @@ func (h *Holder) await(ctx context.Context, cluster Cluster) (*Lease, error) {
 
 // vet returns a copyError if the store is ahead of the disk.
 func (h *Holder) vet(ctx context.Context, l *Lease, cluster Cluster, first bool) error {
-	switch w := &h.witness; {
-	case l != nil && !w.knows(l.Term) && !w.Joined:
+	switch w := &h.disk; {
+	case l != nil && !w.knows(l.Version) && !w.Joining:
 		return h.copyOf(l)
-	case l == nil && first && !w.Joined && h.State().Term == Term{} && (w.Promotion == "" || len(w.Terms) > 0):
+	case l == nil && first && !w.Joining && h.State().Version == Version{} && (w.Promotion == "" || len(w.Versions) > 0):
 		ahead, err := cluster.Ahead(ctx, w.Renewed)
 		if ahead != "" {
 			return copyError("its data directory is a copy of the past: " + ahead)
@@ -181,7 +192,7 @@ func (h *Holder) copyOf(l *Lease) copyError {
 // wait although the lease is released, so that the original comes first if both start.
 func (h *Holder) isVacant(l *Lease) bool {
 	if l == nil {
-		return len(h.witness.Terms) == 0 || h.State().Term != Term{}
+		return len(h.disk.Versions) == 0 || h.State().Version != Version{}
 	}
 	// This process has the lock of the data directory, so an earlier one in that directory has ended.
 	sameDirectory := h.Instance != "" && l.Instance == h.Instance
@@ -192,34 +203,42 @@ func (h *Holder) isVacant(l *Lease) bool {
 // the whole cluster has been down, and one copy among the nodes shows that all are: the images of
 // the others may be too young to tell. A node that inherits a lease needs the proof.
 func (h *Holder) askPeers(ctx context.Context, cluster Cluster, inherits, patient bool) (bool, error) {
-	var copied error
 	unchecked := false
 	for node, peer := range cluster.Peers(ctx) {
 		switch {
 		case peer.Held:
 			return true, nil
 		case peer.CopyIn != 0 && peer.CopyIn == h.claim.ID():
-			copied = copyError(fmt.Sprintf("node %d of its cluster is a copy of the past", node))
+			h.copiedPeer = &node
 		case !peer.Checked:
 			unchecked = true
+		case h.copiedPeer != nil && *h.copiedPeer == node: // it has joined with an empty disk
+			h.copiedPeer = nil
 		}
 	}
-	if copied == nil && inherits {
+	switch {
+	case h.copiedPeer != nil:
+		return false, suspicion(fmt.Sprintf("node %d of its cluster is a copy of the past, so this node may be one too. "+
+			"If only that node was rolled back, let it join with an empty data directory", *h.copiedPeer))
+	case inherits:
 		return false, errors.New("this node has a new disk, and waits until another node has its lease")
 	}
-	return copied == nil && !(unchecked && patient), copied
+	return !unchecked || !patient, nil
 }
 
 // take makes this process the holder. Of several that try it from the same lease, a token lets one
 // through.
 func (h *Holder) take(ctx context.Context, l *Lease) error {
-	if l != nil && !h.witness.knows(l.Term) {
-		h.witness.note(l.Term)
-		if l.Backup != nil {
+	if l != nil {
+		if !h.disk.knows(l.Version) && l.Backup != nil {
 			h.Publish(false, func(p *Progress) { *p = *l.Backup })
 		}
+		h.disk.note(l.Version) // so that many failed starts do not push it out
 	}
-	h.witness.Joined = false
+	if !h.Backup { // its objects may be deleted by hand now
+		h.Publish(false, func(p *Progress) { *p = Progress{} })
+	}
+	h.disk.Joining = false
 	token, err := h.race(ctx, l)
 	if err != nil {
 		return err
@@ -228,14 +247,14 @@ func (h *Holder) take(ctx context.Context, l *Lease) error {
 	switch now, err := h.read(ctx); {
 	case err != nil:
 		return err
-	case now != nil && !h.witness.knows(now.Term):
+	case now != nil && !h.disk.knows(now.Version):
 		return errLostRace
 	}
 	if err := h.write(ctx, began, false); err != nil {
 		return err
 	}
 	h.mu.Lock()
-	h.due = began.Add(renewInterval)
+	h.due, h.state.Copy, h.state.CopyIn, h.state.Rival = began.Add(renewInterval), "", 0, ""
 	h.mu.Unlock()
 	h.deleteTokens(ctx, token)
 	return nil
@@ -245,16 +264,16 @@ const errLostRace = copyError("another copy of its data directory has started at
 
 // race creates the token for the succession to a lease, and returns its base name.
 func (h *Holder) race(ctx context.Context, l *Lease) (string, error) {
-	after := Term{Process: "none", Sequence: uint64(h.claim.Timeline())}
+	after := Version{Process: "none", Sequence: uint64(h.claim.Timeline())}
 	if l != nil {
-		after = l.Term
+		after = l.Version
 	}
 	token := fmt.Sprintf("%s%d-%s-%d", tokenPrefix(h.Node), h.claim.Archive, after.Process, after.Sequence)
 	if _, err := h.advance(); err != nil {
 		return "", err
 	}
 	won, err := claim.Create(ctx, h.Store, claim.LeasesFolder+"/"+token, []byte(h.process))
-	if err != nil || h.witness.knows(Term{Process: string(won)}) { // an earlier process may have crashed here
+	if err != nil || h.disk.knows(Version{Process: string(won)}) { // an earlier process may have crashed here
 		return token, err
 	}
 	return "", errLostRace

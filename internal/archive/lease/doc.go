@@ -2,7 +2,7 @@
 //
 // Each node has one object in the store, its lease. The node renews it every few seconds and soon
 // after each write, with a higher sequence number. It stores that number on its own disk first, in
-// the witness. So a disk knows every lease that its node has written. A disk that does not know the
+// the disk record. So a disk knows every lease that its node has written. A disk that does not know the
 // store's lease is an image of the past, and its node is fenced: it may only read.
 //
 // An image that is seconds old may still know the lease. So a starting node watches the lease until

@@ -2,6 +2,7 @@ package lease
 
 import (
 	"context"
+	"fmt"
 	"io"
 
 	"balsa/internal/archive/store"
@@ -33,8 +34,8 @@ func (h *Holder) underLease(ctx context.Context, change func() error) error {
 		if err := h.renewIf(ctx, expired, false); err != nil {
 			return err
 		}
-		if expired() { // the store took that long
-			return ErrNotHeld
+		if expired() {
+			return fmt.Errorf("%w: the store took more than %v to renew it", ErrNotHeld, validity)
 		}
 	}
 	defer h.renewWithin(shortPause)

@@ -28,10 +28,10 @@ const (
 
 // Config configures a Holder. All fields but Instance and Joining are required.
 type Config struct {
-	Store   *store.Opened
-	FS      vfs.FS
-	Witness string // the path of the witness
-	Node    int32
+	Store  *store.Opened
+	FS     vfs.FS
+	Record string // the path of the disk record
+	Node   int32
 	// Holder and Instance are those of the Lease.
 	Holder, Instance string
 	// Joining says that the data directory is new, and its node joins a cluster.
@@ -43,13 +43,13 @@ type Config struct {
 // State is a node's standing with its lease.
 type State struct {
 	// Checked says that the node has compared its disk with the store.
-	Checked bool `json:"checked,omitempty"`
-	Held    bool `json:"held,omitempty"`
-	Term    Term `json:"term,omitzero"` // of the last renewal that the store has confirmed
+	Checked bool    `json:"checked,omitempty"`
+	Held    bool    `json:"held,omitempty"`
+	Version Version `json:"version,omitzero"` // of the last renewal that the store has confirmed
 	// Copy is the reason why the node is fenced; empty if it is not.
 	Copy string `json:"copy,omitempty"`
-	// CopyIn is the claim.Claim.ID in which the node's disk is a copy. It is 0 if the node is fenced
-	// only because it does not know the present timeline.
+	// CopyIn is the claim.Claim.ID of the timeline for which the node's own disk is too old. It is 0
+	// if the node is fenced for another reason.
 	CopyIn uint64 `json:"copy_in,omitempty"`
 	// Rival is the holder of the lease of a fenced node, as long as that may still be running.
 	Rival string `json:"rival,omitempty"`
@@ -73,11 +73,12 @@ type Holder struct {
 	wake    chan struct{} // tells Keep that due has changed
 
 	// renewing serialises the I/O of renewals, and guards the fields up to mu.
-	renewing sync.Mutex
-	witness  witness
-	claim    claim.Claim
-	seen     Term      // the lease of another process at the last look
-	seenAt   time.Time // when it first had that term
+	renewing   sync.Mutex
+	disk       diskRecord
+	claim      claim.Claim
+	seen       Version   // the lease of another process at the last look
+	seenAt     time.Time // when it first had that version
+	copiedPeer *int32    // a node of the cluster that was a copy when it last answered
 
 	mu       sync.Mutex // guards the fields below
 	state    State
@@ -86,16 +87,16 @@ type Holder struct {
 	due      time.Time // of the next renewal
 }
 
-// New reads the witness. It makes no request.
+// New reads the disk record. It makes no request.
 func New(c Config) (*Holder, error) {
-	w, err := readWitness(c.FS, c.Witness)
-	if err == nil && c.Joining && !w.Joined && len(w.Terms) == 0 {
-		w.Joined = true
-		err = w.write(c.FS, c.Witness)
+	w, err := readDiskRecord(c.FS, c.Record)
+	if err == nil && c.Joining && !w.Joining && len(w.Versions) == 0 {
+		w.Joining = true
+		err = w.write(c.FS, c.Record)
 	}
 	return &Holder{
 		Config: c, process: fmt.Sprintf("%016x", rand.Uint64()), wake: make(chan struct{}, 1),
-		witness: w, progress: w.Progress, state: State{Copy: w.Copy, Timeline: w.Timeline},
+		disk: w, progress: w.Progress, state: State{Copy: w.Copy, Timeline: w.Timeline},
 	}, err
 }
 

@@ -20,7 +20,7 @@ type Lease struct {
 	// Claim repeats the archive's claim, so that its loss can be mended.
 	Claim claim.Claim `json:"claim"`
 	Node  int32       `json:"node"`
-	Term
+	Version
 	Renewed  time.Time `json:"renewed"`
 	Holder   string    `json:"holder"`             // the host and the data directory
 	Instance string    `json:"instance,omitempty"` // see platform.Platform.Instance
@@ -28,8 +28,8 @@ type Lease struct {
 	Backup   *Progress `json:"backup,omitempty"`   // nil without the setting backup
 }
 
-// Term names one renewal of a lease.
-type Term struct {
+// Version names one renewal of a lease.
+type Version struct {
 	Process  string `json:"process"` // random, new at each start
 	Sequence uint64 `json:"sequence"`
 }
@@ -121,8 +121,17 @@ func ReadClaim(ctx context.Context, s *store.Opened) (c claim.Claim, lost bool, 
 		s.Anchor(claim.Name)
 		return c, false, cmp.Or(err, missing)
 	}
-	c = slices.MaxFunc(leases, func(a, b *Lease) int {
-		return cmp.Or(cmp.Compare(a.Claim.Timeline(), b.Claim.Timeline()), a.Renewed.Compare(b.Renewed))
-	}).Claim
+	c = latest(leases).Claim
 	return c, true, c.CheckReadable(s)
 }
+
+// latest returns the lease that was renewed last. It has the cluster's present settings,
+// whereas the lease of a removed node stays as it was: it fences that node's images.
+func latest(leases []*Lease) *Lease {
+	return slices.MaxFunc(leases, func(a, b *Lease) int {
+		return cmp.Or(cmp.Compare(a.Claim.Timeline(), b.Claim.Timeline()), a.Renewed.Compare(b.Renewed))
+	})
+}
+
+// BackupIsOn reports whether the cluster of these leases has the setting backup.
+func BackupIsOn(leases []*Lease) bool { return len(leases) > 0 && latest(leases).Backup != nil }

@@ -82,19 +82,19 @@ func (w *world) running() *node {
 	return n
 }
 
-const witnessPath = "data/" + WitnessFile
+const recordPath = "data/" + RecordFile
 
 func (n *node) image(name string) *node {
 	image := n.w.newNode(name)
-	if b, err := n.fs.ReadFile(witnessPath); err == nil {
-		n.w.must(platform.ReplaceFile(image.fs, witnessPath, b))
+	if b, err := n.fs.ReadFile(recordPath); err == nil {
+		n.w.must(platform.ReplaceFile(image.fs, recordPath, b))
 	}
 	return image
 }
 
 func (n *node) start() (err error) {
 	n.Holder, err = New(Config{
-		Store: n.opened, FS: n.fs, Witness: witnessPath, Node: 1, Holder: n.name, Instance: n.name + n.boot,
+		Store: n.opened, FS: n.fs, Record: recordPath, Node: 1, Holder: n.name, Instance: n.name + n.boot,
 		Joining: n.joining, Backup: true, Logger: slog.New(slog.DiscardHandler),
 	})
 	n.w.must(err)
@@ -162,6 +162,10 @@ func TestAnImageIsFencedInPlaceOfAnOriginalThatHasWrittenSince(t *testing.T) {
 		}
 		w.memory.Lose(Name(1))
 		image.checkFenced("copy of the past")
+		w.claim = claim.New(image.opened, "c", 7) // the archive is lost, and is begun anew
+		w.must(w.claim.Write(w.Context(), image.opened))
+		image.checkFenced("copy of the past")
+		w.must(original.start())
 	})
 }
 
@@ -259,7 +263,7 @@ func TestTheLeaseOutlastsFaults(t *testing.T) {
 			"the lease is lost":    func() { w.memory.Lose(Name(1)) },
 			"the lease is damaged": func() { w.memory.Damage(Name(1), 0) },
 			"the lease is old":     func() { w.memory.Set(Name(1), old) },
-			"the disk is full":     func() { w.must(n.fs.MkdirAll(witnessPath + ".tmp")) },
+			"the disk is full":     func() { w.must(n.fs.MkdirAll(recordPath + ".tmp")) },
 		} {
 			fault()
 			time.Sleep(time.Minute)
@@ -268,10 +272,27 @@ func TestTheLeaseOutlastsFaults(t *testing.T) {
 			if l, _ := Read(w.Context(), n.opened, 1); err != nil || l == nil || time.Since(l.Renewed) > renewInterval {
 				w.Errorf("%s: %v, lease %+v", name, err, l)
 			}
-			w.must(n.fs.RemoveAll(witnessPath + ".tmp"))
+			w.must(n.fs.RemoveAll(recordPath + ".tmp"))
 			n.end()
 			w.must(n.start())
 		}
+	})
+}
+
+func TestManyFailedStartsFenceNobody(t *testing.T) {
+	inBothStores(t, func(w *world) {
+		n := w.running()
+		n.stop()
+		w.memory.Intercept(func(op storetest.Op, _ string) storetest.Fault {
+			return storetest.Fault{Before: map[storetest.Op]error{storetest.Put: store.ErrSettings}[op]}
+		})
+		for range maxVersions + 1 {
+			if err := n.start(); !errors.Is(err, store.ErrSettings) {
+				w.Fatal(err)
+			}
+		}
+		w.memory.Intercept(nil)
+		w.must(n.start())
 	})
 }
 
@@ -296,6 +317,14 @@ func TestPeersDecideForAnImageThatIsTooYoung(t *testing.T) {
 		n.stop()
 		delete(peers, 3)
 		n.checkFenced("node 2 of its cluster")
+		delete(peers, 2)
+		if err := n.acquire(); !errors.Is(err, ErrFenced) {
+			w.Errorf("while the copy is stopped: %v", err)
+		}
+		peers[2] = State{Checked: true} // it has a new disk
+		if w.must(n.acquire()); n.State().Copy != "" {
+			w.Errorf("state %+v", n.State())
+		}
 	})
 }
 

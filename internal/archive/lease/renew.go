@@ -1,9 +1,11 @@
 package lease
 
 import (
+	"cmp"
 	"context"
 	"errors"
 	"fmt"
+	"sync"
 	"time"
 
 	"balsa/internal/archive/claim"
@@ -41,54 +43,55 @@ func (h *Holder) renewIf(ctx context.Context, needed func() bool, release bool) 
 // checkStillHeld gives the lease up if the store has another claim, or another holder. Acquire then
 // finds out why. A lease that is missing or older is written again: the store has lost a write.
 func (h *Holder) checkStillHeld(ctx context.Context) error {
-	c, err := claim.Read(ctx, h.Store)
-	lost := err == nil && c != h.claim || errors.Is(err, store.ErrNotFound)
-	if err == nil && !lost {
-		var l *Lease
-		l, err = h.read(ctx)
-		lost = l != nil && !h.witness.knows(l.Term)
-	}
+	var c claim.Claim
+	var claimErr error
+	var reading sync.WaitGroup
+	reading.Go(func() { c, claimErr = claim.Read(ctx, h.Store) })
+	l, err := h.read(ctx)
+	reading.Wait()
+	lost := claimErr == nil && c != h.claim || errors.Is(claimErr, store.ErrNotFound) ||
+		l != nil && !h.disk.knows(l.Version)
 	if lost {
 		h.change(func(s *State) { s.Held = false })
 		return ErrNotHeld
 	}
-	return err
+	return cmp.Or(claimErr, err)
 }
 
 // read returns the node's lease in the present timeline, or nil.
 func (h *Holder) read(ctx context.Context) (*Lease, error) {
 	l, err := Read(ctx, h.Store, h.Node)
-	if l != nil && !h.witness.isIn(l.Claim) {
+	if l != nil && !h.disk.isIn(l.Claim) {
 		l = nil
 	}
 	return l, err
 }
 
-// advance stores the next term in the witness, and returns it.
-func (h *Holder) advance() (Term, error) {
-	next := h.witness
-	term := Term{Process: h.process, Sequence: next.sequence() + 1}
-	next.note(term)
+// advance stores the next version in the disk record, and returns it.
+func (h *Holder) advance() (Version, error) {
+	next := h.disk
+	version := Version{Process: h.process, Sequence: next.sequence() + 1}
+	next.note(version)
 	next.Renewed, next.Progress = time.Now().UTC(), h.Progress()
-	if err := next.write(h.FS, h.Witness); err != nil {
-		return Term{}, err
+	if err := next.write(h.FS, h.Record); err != nil {
+		return Version{}, err
 	}
-	h.witness = next
-	return term, nil
+	h.disk = next
+	return version, nil
 }
 
 // write writes the lease. It is valid from began on: the store was read after that time.
 func (h *Holder) write(ctx context.Context, began time.Time, release bool) error {
-	term, err := h.advance()
+	version, err := h.advance()
 	if held := h.State(); err != nil && held.Held {
-		// Uploads are the remedy for a full disk, so they go on under the last term.
-		term, err = held.Term, nil
+		// Uploads are the remedy for a full disk, so they go on under the last version.
+		version, err = held.Version, nil
 	}
 	if err != nil {
 		return err
 	}
 	l := Lease{
-		Claim: h.claim, Node: h.Node, Term: term, Renewed: time.Now().UTC(),
+		Claim: h.claim, Node: h.Node, Version: version, Renewed: time.Now().UTC(),
 		Holder: h.Holder, Instance: h.Instance, Released: release,
 	}
 	if h.Backup {
@@ -99,6 +102,6 @@ func (h *Holder) write(ctx context.Context, began time.Time, release bool) error
 	}
 	h.mu.Lock()
 	defer h.mu.Unlock()
-	h.renewed, h.state.Term, h.state.Held = began, term, true
+	h.renewed, h.state.Version, h.state.Held = began, version, true
 	return nil
 }

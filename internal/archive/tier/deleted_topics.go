@@ -4,6 +4,7 @@ import (
 	"context"
 	"fmt"
 	"strings"
+	"sync"
 	"time"
 
 	"balsa/internal/archive/catalog"
@@ -14,14 +15,16 @@ import (
 const deletedPrefix = "deleted-"
 
 // MarkTopics writes a marker into the folder of each topic that is gone, unless it has one. The
-// caller needs evidence for that: the record of the deletion, or an operator's promotion.
-func MarkTopics(ctx context.Context, s store.Store, timeline int, gone func(topic [16]byte) bool) error {
+// caller needs evidence for that: the record of the deletion, or an operator's promotion. found says
+// that one of them has a folder.
+func MarkTopics(ctx context.Context, s store.Store, timeline int, gone func([16]byte) bool) (found bool, err error) {
 	folders, err := s.List(ctx, catalog.Root)
 	for i := 0; i < len(folders) && err == nil; i++ {
 		topic, ok := catalog.ParseTopicFolder(folders[i])
 		if !ok || !gone(topic) {
 			continue
 		}
+		found = true
 		var names []string
 		names, err = s.List(ctx, catalog.TopicFolder(topic))
 		// Some stores list a folder for a while after its last object has gone.
@@ -29,7 +32,7 @@ func MarkTopics(ctx context.Context, s store.Store, timeline int, gone func(topi
 			err = putMarker(ctx, s, catalog.TopicFolder(topic)+"/"+deletedPrefix, timeline)
 		}
 	}
-	return err
+	return found, err
 }
 
 // deletedAt returns the time of the latest marker of a timeline among the names in a topic's folder.
@@ -50,16 +53,21 @@ func (t *Tier) SweepTopics(ctx context.Context, exists func(topic [16]byte) bool
 	if err != nil {
 		return next, err
 	}
+	known := t.graceEnds
+	t.graceEnds = map[string]time.Time{}
+	grace := sync.OnceValues(func() (time.Duration, error) { return t.grace(ctx) })
 	for _, name := range folders {
 		topic, ok := catalog.ParseTopicFolder(name)
 		if !ok || exists(topic) {
 			continue
 		}
-		due, err := t.sweepTopic(ctx, catalog.TopicFolder(topic))
-		if err != nil {
-			return next, fmt.Errorf("delete the segments of a deleted topic: %w", err)
+		due := known[name]
+		if !time.Now().Before(due) {
+			if due, err = t.sweepTopic(ctx, catalog.TopicFolder(topic), grace); err != nil {
+				return next, fmt.Errorf("delete the segments of a deleted topic: %w", err)
+			}
 		}
-		if next.IsZero() || !due.IsZero() && due.Before(next) {
+		if t.graceEnds[name] = due; next.IsZero() || !due.IsZero() && due.Before(next) {
 			next = due
 		}
 	}
@@ -67,14 +75,14 @@ func (t *Tier) SweepTopics(ctx context.Context, exists func(topic [16]byte) bool
 }
 
 // sweepTopic returns when the folder is due, if it has a marker and stays.
-func (t *Tier) sweepTopic(ctx context.Context, folder string) (due time.Time, err error) {
+func (t *Tier) sweepTopic(ctx context.Context, folder string, grace func() (time.Duration, error)) (time.Time, error) {
 	names, err := t.Store.List(ctx, folder)
 	since, marked := deletedAt(names, t.Timeline)
 	if err != nil || !marked {
-		return due, err
+		return time.Time{}, err
 	}
-	grace, err := t.grace(ctx)
-	if due = t.deletable(since, grace); err != nil || time.Now().Before(due) {
+	wait, err := grace()
+	if due := t.deletable(since, wait); err != nil || time.Now().Before(due) {
 		return due, err
 	}
 	t.Logger.Info("deleting the segments of a deleted topic in the archive", "folder", folder)

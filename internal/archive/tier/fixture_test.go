@@ -18,11 +18,11 @@ import (
 // takes the steps.
 type fixture struct {
 	*archivetest.Node
-	tier   *Tier
-	tenure *tenure
-	keep   time.Duration
-	renew  int64 // the last argument of Renew
-	later  int64 // a timestamp behind those of all transaction markers
+	tier    *Tier
+	tenure  *tenure
+	keep    time.Duration
+	suspect int64 // the last argument of Suspect
+	later   int64 // a timestamp behind those of all transaction markers
 }
 
 func newFixture(t *testing.T, configs ...string) *fixture {
@@ -34,7 +34,7 @@ func newFixture(t *testing.T, configs ...string) *fixture {
 	f.tier = New(Config{
 		Store: n.Store, Pace: timers.NewPacer(0), Health: n.Health, Logger: slog.New(slog.DiscardHandler),
 		Keep:     func(context.Context) (time.Duration, error) { return f.keep, nil },
-		Timeline: 1, Renew: func(upTo int64) { f.renew = upTo },
+		Timeline: 1, Suspect: func(upTo int64) { f.suspect = upTo },
 	})
 	return f
 }

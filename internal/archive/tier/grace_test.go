@@ -9,6 +9,7 @@ import (
 
 	"balsa/internal/archive/archivetest"
 	"balsa/internal/archive/catalog"
+	"balsa/internal/archive/store/storetest"
 )
 
 func (f *fixture) has(name string) bool { return slices.Contains(f.Store.Names(), name) }
@@ -62,7 +63,8 @@ func TestOnlyAMarkedTopicIsDeleted(t *testing.T) {
 		f.put(deleted)
 		f.put(unknown)
 		mark := func(timeline int, id byte) {
-			f.Must(MarkTopics(t.Context(), f.Store, timeline, func(topic [16]byte) bool { return topic[0] == id }))
+			_, err := MarkTopics(t.Context(), f.Store, timeline, func(topic [16]byte) bool { return topic[0] == id })
+			f.Must(err)
 		}
 		sweep := func() time.Time {
 			next, err := f.tier.SweepTopics(t.Context(), func(topic [16]byte) bool { return topic == archivetest.Topic() })
@@ -73,6 +75,18 @@ func TestOnlyAMarkedTopicIsDeleted(t *testing.T) {
 		mark(2, 8) // by a promotion that has failed
 		if next := sweep(); !f.has(deleted) || time.Until(next) != f.keep {
 			t.Errorf("the next is due in %v, and the store has %q", time.Until(next), f.Store.Names())
+		}
+		f.Store.Intercept(func(_ storetest.Op, name string) (none storetest.Fault) {
+			if name == catalog.TopicFolder([16]byte{9}) {
+				t.Error("a folder is listed again within its grace time")
+			}
+			return none
+		})
+		sweep()
+		f.Store.Intercept(nil)
+		known := func(topic [16]byte) bool { return topic == archivetest.Topic() }
+		if topic, found, err := UnmarkedTopic(t.Context(), f.Store, known); topic[0] != 8 || !found || err != nil {
+			t.Errorf("unmarked: %x, %v, %v", topic, found, err)
 		}
 		time.Sleep(f.keep)
 		if mark(1, 9); !sweep().IsZero() || f.has(deleted) || !f.has(unknown) {
@@ -91,7 +105,8 @@ func TestNothingIsDeletedThatAnAbandonedTimelineNeeds(t *testing.T) {
 		f.put(topic)
 		f.put(orphan)
 		_, err := f.Partition().DeleteRecords(t.Context(), f.catalog().Segments[0].Next)
-		f.Must(errors.Join(err, MarkTopics(t.Context(), f.Store, 2, func(id [16]byte) bool { return id[0] == 9 })))
+		_, marking := MarkTopics(t.Context(), f.Store, 2, func(id [16]byte) bool { return id[0] == 9 })
+		f.Must(errors.Join(err, marking))
 		clean := func() {
 			_, err := f.tier.SweepTopics(t.Context(), func(id [16]byte) bool { return id[0] != 9 })
 			f.Must(errors.Join(err, f.sweep(), f.sweep()))
@@ -111,12 +126,12 @@ func TestTheBackupLearnsOfALostSegmentThatHasLeftTheLog(t *testing.T) {
 	f.grow(3)
 	first := f.path(0)
 	_, err := f.Partition().DeleteRecords(t.Context(), f.catalog().Segments[0].Next)
-	if f.Must(errors.Join(err, f.sweep())); f.renew != 0 {
-		t.Error("renewed without a loss")
+	if f.Must(errors.Join(err, f.sweep())); f.suspect != 0 {
+		t.Error("suspected without a loss")
 	}
 	f.Store.Lose(first)
-	if f.Must(f.sweep()); f.renew != f.catalog().Released[0].Time {
-		t.Errorf("renewed up to %d, want the time of %+v", f.renew, f.catalog().Released)
+	if f.Must(f.sweep()); f.suspect != f.catalog().Released[0].Time {
+		t.Errorf("suspected up to %d, want the time of %+v", f.suspect, f.catalog().Released)
 	}
 }
 

@@ -4,8 +4,6 @@ import (
 	"context"
 	"errors"
 	"fmt"
-	"math/rand/v2"
-	"path"
 	"slices"
 	"time"
 
@@ -22,8 +20,6 @@ const (
 	pageNames = 1000
 	// Each partition is swept at least once in longestSweepInterval.
 	longestSweepInterval = 24 * time.Hour
-	// A new leader sweeps after earliestSweep, and at most sweepSpread later.
-	earliestSweep, sweepSpread = 3 * time.Second, time.Minute
 	// retryPause is the time after a failed sweep, upload or deletion until the next sweep or
 	// deletion.
 	retryPause = 30 * time.Second
@@ -37,10 +33,6 @@ func listingPages(v replica.View) int64 {
 
 func (t *Tier) sweepInterval() time.Duration {
 	return min(time.Duration(max(t.pages.Load(), 1))*pagePause, longestSweepInterval)
-}
-
-func (t *Tier) firstSweep() time.Duration {
-	return earliestSweep + rand.N(min(t.sweepInterval(), sweepSpread))
 }
 
 // sweep compares the partition's folder with its catalog. It finds orphans, and segments that the
@@ -92,12 +84,12 @@ func (t *Tier) probe(ctx context.Context, p *tenure, o catalog.Object) error {
 // still refer to it.
 func (t *Tier) checkReleased(ctx context.Context, p *tenure, v *replica.View, absent map[string]bool) error {
 	for _, r := range slices.Backward(v.Catalog.Released) {
-		if !t.Backup || !absent[r.Name()] || r.Time <= p.renewed {
+		if !t.Backup || !absent[r.Name()] || r.Time <= p.suspected {
 			continue
 		}
 		if err := t.probe(ctx, p, r.Object); store.IsLoss(err) {
-			p.renewed = r.Time
-			t.Renew(r.Time)
+			p.suspected = r.Time
+			t.Suspect(r.Time)
 		} else if err != nil {
 			return err
 		}
@@ -128,24 +120,4 @@ func (t *Tier) checkLost(ctx context.Context, p *tenure, v *replica.View, absent
 		t.lacking.Delete(p.ID)
 	}
 	return gone
-}
-
-// Ahead looks for a segment that begins beyond the end of its partition's log. That is a sign that
-// the node's disk is older than the archive. It returns "" if there is none.
-func Ahead(ctx context.Context, s store.Store, led []replica.Leader) (string, error) {
-	const mostPartitions = 100
-	folders, err := s.List(ctx, catalog.Root)
-	led = slices.DeleteFunc(slices.Clone(led), func(l replica.Leader) bool {
-		return !slices.Contains(folders, path.Base(catalog.TopicFolder(l.ID.Topic))+"/")
-	})
-	for i := 0; i < min(len(led), mostPartitions) && err == nil; i++ {
-		var names []string
-		names, err = s.List(ctx, string(led[i].Folder()))
-		for _, name := range names {
-			if o, ok := catalog.ParseObject(name); ok && led[i].EndsBefore(ctx, o.Base+1) {
-				return "the archive has later records of " + led[i].Name, nil
-			}
-		}
-	}
-	return "", err
 }

@@ -43,12 +43,12 @@ type Config struct {
 	// may need it.
 	Timeline  int
 	KeepUntil time.Time
-	// Renew tells the backup that its snapshots up to a time may refer to a lost segment. The time
+	// Suspect tells the backup that its snapshots up to a time may refer to a lost segment. The time
 	// is in ms since 1970.
-	Renew  func(upTo int64)
-	Pace   *timers.Pacer // of the uploads
-	Health *health.Board
-	Logger *slog.Logger
+	Suspect func(upTo int64)
+	Pace    *timers.Pacer // of the uploads
+	Health  *health.Board
+	Logger  *slog.Logger
 }
 
 const (
@@ -69,6 +69,8 @@ type Tier struct {
 	pending atomic.Int64 // see Pending
 	pages   atomic.Int64 // of the listings of all partitions that are swept
 	lacking sync.Map     // of raft.GroupID; see LacksSegments
+	// graceEnds has the ends of the grace times of deleted topics. It belongs to the caller of SweepTopics.
+	graceEnds map[string]time.Time
 }
 
 // New returns a Tier.
@@ -95,13 +97,13 @@ type tenure struct {
 	pending   int64 // bytes
 	// busy is set while a goroutine works for the partition. The fields below are its own
 	// meanwhile.
-	busy     atomic.Bool
-	pause    time.Duration
-	retryAt  time.Time
-	sweepAt  time.Time
-	deleteAt time.Time
-	unswept  bool  // the folder may have objects that the catalog lacks
-	renewed  int64 // the last argument of Renew
+	busy      atomic.Bool
+	pause     time.Duration
+	retryAt   time.Time
+	sweepAt   time.Time
+	deleteAt  time.Time
+	unswept   bool  // the folder may have objects that the catalog lacks
+	suspected int64 // the last argument of Suspect
 	// inDoubt is set if the entry of a segment may be committed without this node knowing it yet.
 	inDoubt bool
 }
@@ -122,7 +124,7 @@ func (t *Tier) Run(ctx context.Context) {
 			led[l.ID] = true
 			p := tenures[l.ID]
 			if p == nil || p.Epoch != l.Epoch && !p.busy.Load() {
-				p = &tenure{Leader: l, unswept: l.View().Tiered, sweepAt: time.Now().Add(t.firstSweep())}
+				p = &tenure{Leader: l, unswept: l.View().Tiered} // it sweeps at once
 				tenures[l.ID] = p
 			}
 			due := t.look(p)

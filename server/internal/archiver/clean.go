@@ -64,11 +64,14 @@ func (c *cleaner) markTopics(ctx context.Context) {
 	if len(topics) == 0 || newest.Before(c.markedAt) && now.Sub(c.markedAt) < cleanPause {
 		return
 	}
-	c.markedAt, c.topicsAt = now, now
-	err := tier.MarkTopics(ctx, c.leased, c.workers.claim.Timeline(), func(topic [16]byte) bool {
+	c.markedAt = now
+	found, err := tier.MarkTopics(ctx, c.leased, c.workers.claim.Timeline(), func(topic [16]byte) bool {
 		_, deleted := topics[topic]
 		return deleted
 	})
+	if found {
+		c.topicsAt = now
+	}
 	if c.health.Report(health.Delete, "markers of deleted topics", err); err == nil {
 		c.deleted.forget(now.Add(-lateUploads))
 	}

@@ -10,6 +10,7 @@ import (
 	"time"
 
 	"balsa/internal/archive/backup"
+	"balsa/internal/archive/catalog"
 	"balsa/internal/archive/claim"
 	"balsa/internal/archive/health"
 	"balsa/internal/archive/lease"
@@ -27,7 +28,7 @@ func (a *Archiver) openLease() (err error) {
 	host, _ := os.Hostname()         // it only helps people
 	absolute, _ := filepath.Abs(dir) // likewise
 	c := lease.Config{
-		Store: a.store, FS: a.Platform.FS, Witness: filepath.Join(dir, lease.WitnessFile),
+		Store: a.store, FS: a.Platform.FS, Record: filepath.Join(dir, lease.RecordFile),
 		Node: int32(a.Settings.NodeID), Holder: host + ":" + absolute,
 		Joining: a.Joining, Backup: a.Settings.Backup, Logger: a.Logger,
 	}
@@ -153,5 +154,30 @@ func (a *Archiver) ahead(ctx context.Context, c Cluster, claimed claim.Claim, re
 	if reason, err := backup.Ahead(ctx, a.store, timeline, present, a.Leaders()); reason != "" || err != nil {
 		return reason, err
 	}
-	return tier.Ahead(ctx, a.store, a.Leaders())
+	if reason, err := tier.Ahead(ctx, a.store, a.Leaders()); reason != "" || err != nil {
+		return reason, err
+	}
+	return a.laterTopic(ctx)
+}
+
+// laterTopic looks for the segments of a topic that the cluster has never had. That is a sign only
+// before the first lease: a release without leases marks or deletes the folders of all unknown
+// topics.
+func (a *Archiver) laterTopic(ctx context.Context) (string, error) {
+	if leases, lost, err := lease.ReadAll(ctx, a.store); len(leases)+len(lost) > 0 || err != nil {
+		return "", err
+	}
+	isKnown := func(topic [16]byte) bool {
+		deleted, _ := a.deleted.pending()
+		return a.Machine.Image().Topics[topic] != nil || !deleted[topic].IsZero()
+	}
+	topic, found, err := tier.UnmarkedTopic(ctx, a.store, isKnown)
+	if !found || err != nil {
+		return "", err
+	}
+	// This node's metadata may lag behind that of the topic's leaders.
+	if a.awaitChange(ctx, longestPause, func() bool { return isKnown(topic) }); isKnown(topic) || ctx.Err() != nil {
+		return "", ctx.Err()
+	}
+	return "the archive has segments of a later topic, in " + catalog.TopicFolder(topic), nil
 }

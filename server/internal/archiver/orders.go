@@ -40,7 +40,7 @@ func (a *Archiver) promote(ctx context.Context, claimed claim.Claim, ordered ord
 	// the timeline begins.
 	image := a.Machine.Image()
 	unknown := func(topic [16]byte) bool { return image.Topics[topic] == nil }
-	if err := tier.MarkTopics(ctx, a.store, ordered.Timeline, unknown); err != nil {
+	if _, err := tier.MarkTopics(ctx, a.store, ordered.Timeline, unknown); err != nil {
 		return claimed, err
 	}
 	claimed, err = claimed.Promote(ctx, a.store, claim.Promotion{
@@ -54,9 +54,9 @@ func (a *Archiver) promote(ctx context.Context, claimed claim.Claim, ordered ord
 	return claimed, err
 }
 
-// orderedRenewal returns the time up to which an operator has asked for new snapshots. An order
+// orderedSnapshots returns the time up to which an operator has asked for new snapshots. An order
 // from a clock that is ahead waits for its time.
-func (a *Archiver) orderedRenewal() int64 {
+func (a *Archiver) orderedSnapshots() int64 {
 	upTo, err := strconv.ParseInt(a.Resolver.BrokerValue(a.Machine.Image(), order.SnapshotConfig), 10, 64)
 	if err != nil || upTo > time.Now().UnixMilli() {
 		return 0

@@ -1,6 +1,7 @@
 package archiver
 
 import (
+	"cmp"
 	"context"
 	"fmt"
 	"slices"
@@ -16,21 +17,21 @@ import (
 
 // proof is this node's knowledge about the backup of the whole cluster.
 type proof struct {
-	archive uint64 // and renewal are those of the reports that it rests on
-	renewal int64
-	point   int64 // ms since 1970; 0: none since the renewal
-	lacking []raft.GroupID
+	archive     uint64 // Report.Archive of the reports that it rests on
+	suspectUpTo int64  // their Report.SuspectUpTo
+	point       int64  // ms since 1970; 0: none that allows for that
+	lacking     []raft.GroupID
 }
 
 const (
 	// askInterval is how often a node asks the others for their standing.
 	askInterval = backup.Period / 3
-	// placeInterval is how often it looks whether they write to the same place.
-	placeInterval = time.Minute
+	// storeInterval is how often it looks whether they write to the same place.
+	storeInterval = time.Minute
 )
 
-// place is the last finding whether another node writes to this node's store.
-type place struct {
+// storeCheck is the last finding whether another node writes to this node's store.
+type storeCheck struct {
 	process string
 	checked time.Time
 	same    bool
@@ -38,7 +39,7 @@ type place struct {
 
 // watchCluster joins the reports of all nodes to a proof, until ctx ends.
 func (a *Archiver) watchCluster(ctx context.Context, c Cluster) {
-	places := map[raft.NodeID]place{}
+	checks := map[raft.NodeID]storeCheck{}
 	defer a.deleted.save()
 	timers.Every(ctx, askInterval, func() {
 		a.deleted.save()
@@ -51,7 +52,7 @@ func (a *Archiver) watchCluster(ctx context.Context, c Cluster) {
 			if !s.lease.Held {
 				continue
 			}
-			if places[node] = a.checkPlace(ctx, node, s.lease.Term, places[node]); places[node].same {
+			if checks[node] = a.checkStore(ctx, node, s.lease.Version, checks[node]); checks[node].same {
 				reports = append(reports, &s.backup)
 			}
 		}
@@ -61,25 +62,25 @@ func (a *Archiver) watchCluster(ctx context.Context, c Cluster) {
 	})
 }
 
-// checkPlace compares a node's word with its lease in this node's store. The claim cannot tell an
+// checkStore compares a node's word with its lease in this node's store. The claim cannot tell an
 // archive from a copy of it.
-func (a *Archiver) checkPlace(ctx context.Context, node raft.NodeID, term lease.Term, last place) place {
-	interval := placeInterval
+func (a *Archiver) checkStore(ctx context.Context, node raft.NodeID, version lease.Version, last storeCheck) storeCheck {
+	interval := storeInterval
 	if !last.same {
 		interval = longestPause
 	}
-	if last.process == term.Process && time.Since(last.checked) < interval {
+	if last.process == version.Process && time.Since(last.checked) < interval {
 		return last
 	}
 	l, err := lease.Read(ctx, a.store, int32(node))
-	now := place{process: term.Process, checked: time.Now()}
+	now := storeCheck{process: version.Process, checked: time.Now()}
 	if err != nil {
-		now.same = last.same && last.process == term.Process // the renewal reports the error
+		now.same = last.same && last.process == version.Process // the renewal of the lease reports the error
 		return now
 	}
-	now.same = l != nil && (l.Process == term.Process && l.Sequence >= term.Sequence || l.Sequence > term.Sequence)
+	now.same = l != nil && (l.Process == version.Process && l.Sequence >= version.Sequence || l.Sequence > version.Sequence)
 	// The first miss may be a lease that the store has lost, and that its node writes again.
-	if now.same || !last.same && last.process == term.Process {
+	if now.same || !last.same && last.process == version.Process {
 		if !now.same {
 			err = fmt.Errorf("it writes to another place than %s: all nodes need the same archive", a.store.Location)
 		}
@@ -92,23 +93,24 @@ func (a *Archiver) checkPlace(ctx context.Context, node raft.NodeID, term lease.
 func (a *Archiver) confirm(w *workers, reports []*backup.Report) {
 	reports = slices.DeleteFunc(reports, func(r *backup.Report) bool { return r.Archive != w.claim.ID() })
 	for _, r := range reports {
-		w.backup.Renew(r.Renewal)
+		w.backup.Suspect(r.SuspectUpTo)
 	}
-	w.backup.Renew(a.orderedRenewal())
+	w.backup.Suspect(a.orderedSnapshots())
 	own := w.backup.Report()
-	reports = slices.DeleteFunc(append(reports, own), func(r *backup.Report) bool { return r.Renewal != own.Renewal })
-	next := &proof{archive: own.Archive, renewal: own.Renewal}
+	reports = slices.DeleteFunc(append(reports, own), func(r *backup.Report) bool { return r.SuspectUpTo != own.SuspectUpTo })
+	next := &proof{archive: own.Archive, suspectUpTo: own.SuspectUpTo}
 	next.point, next.lacking = backup.Confirm(reports)
-	if last := a.proof.Load(); last.holdsFor(own) {
+	broken := slices.ContainsFunc(reports, func(r *backup.Report) bool { return r.LacksSegments })
+	if last := a.proof.Load(); last.holdsFor(own) && !broken && last.point <= time.Now().UnixMilli() {
 		next.point = max(next.point, last.point)
 	}
 	a.proof.Store(next)
-	a.lease.Publish(false, func(p *lease.Progress) { p.Confirmed = max(p.Confirmed, next.point) })
+	a.lease.Publish(false, func(p *lease.Progress) { p.Confirmed = cmp.Or(next.point, p.Confirmed) })
 }
 
 // holdsFor reports whether a proof allows for all that a report knows. p may be nil.
 func (p *proof) holdsFor(r *backup.Report) bool {
-	return p != nil && p.archive == r.Archive && p.renewal == r.Renewal
+	return p != nil && p.archive == r.Archive && p.suspectUpTo == r.SuspectUpTo
 }
 
 // describeLacking names one of some groups, and counts the others.

@@ -66,6 +66,10 @@ func (a *Archiver) addBackup(s *Status, w *workers) {
 	point := a.lease.Progress().Confirmed
 	if w != nil {
 		s.BackupWaiting, s.Audit = w.backup.Waiting(), w.backup.Audit()
+		if w.backup.Ahead() > backup.Period {
+			s.Notices = append(s.Notices, "a node's clock was ahead, so the times in the backup are too late. "+
+				"Until the clocks have caught up, --at takes an older state than it names; the latest restore is right")
+		}
 		if p := a.proof.Load(); p.holdsFor(w.backup.Report()) {
 			s.BackupLacking = a.describeLacking(p.lacking)
 			if p.point > 0 {

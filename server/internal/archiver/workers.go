@@ -30,7 +30,7 @@ func (a *Archiver) newWorkers(c Cluster, claimed claim.Claim) *workers {
 	w.tier = tier.New(tier.Config{
 		Store: a.leased, Leaders: a.Leaders, Pace: a.pace, Health: a.health, Logger: a.Logger,
 		Backup: s.Backup, Keep: a.keep, DeleteDelay: s.ArchiveDeleteDelay,
-		Renew:    func(upTo int64) { w.backup.Renew(upTo) },
+		Suspect:  func(upTo int64) { w.backup.Suspect(upTo) },
 		Timeline: claimed.Timeline(), KeepUntil: time.UnixMilli(claimed.Promotion.KeepUntil),
 	})
 	w.inventory = inventory.NewWriter(inventory.Config{

@@ -41,7 +41,7 @@ func readHeads(ctx context.Context, s *store.Opened) (h archiveHeads, err error)
 			return err
 		}
 		for _, l := range leases {
-			h.nodes, h.backup = append(h.nodes, raft.NodeID(l.Node)), h.backup || l.Backup != nil
+			h.nodes = append(h.nodes, raft.NodeID(l.Node))
 		}
 		for _, node := range gone {
 			h.nodes, h.missing = append(h.nodes, raft.NodeID(node)), append(h.missing,
@@ -53,7 +53,7 @@ func readHeads(ctx context.Context, s *store.Opened) (h archiveHeads, err error)
 		}
 		h.unused = !started && len(h.nodes) == 0
 		top, err := s.List(ctx, "")
-		h.backup = h.backup || slices.Contains(top, backup.Root+"/")
+		h.backup = lease.BackupIsOn(leases) || slices.Contains(top, backup.Root+"/")
 		h.empty = len(h.nodes) == 0 && !slices.Contains(top, claim.Name) && !slices.Contains(top, catalog.Root+"/")
 		return err
 	})
