@@ -18,20 +18,30 @@ import (
 	"balsa/test/sim/internal/work"
 )
 
-// linkOldData gives a run the data of one of the releases. The data is kept in the user's cache, so
-// that the run can be repeated.
-func (s *session) linkOldData(ctx context.Context, dir director.Dir, seed uint64) error {
-	s.oldData.Lock()
-	defer s.oldData.Unlock()
+// withRelease returns a plan that names the release whose data it inherits. So a saved plan keeps
+// its meaning when the list of releases grows.
+func withRelease(p *plan.Plan) (*plan.Plan, error) {
+	if !p.Inherits() || p.Release != "" {
+		return p, nil
+	}
 	commits, err := releases.Commits()
 	if err != nil {
-		return err
+		return p, err
 	}
+	named := *p
+	named.Release = commits[p.Seed%uint64(len(commits))]
+	return &named, nil
+}
+
+// linkOldData gives a run the data of a release. The data is kept in the user's cache, so that the
+// run can be repeated.
+func (s *session) linkOldData(ctx context.Context, dir director.Dir, commit string) error {
+	s.oldData.Lock()
+	defer s.oldData.Unlock()
 	cache, err := os.UserCacheDir()
 	if err != nil {
 		return err
 	}
-	commit := commits[seed%uint64(len(commits))]
 	data := filepath.Join(cache, "balsa-sim", commit)
 	if _, err := os.Stat(data); err != nil {
 		if err := writeOldData(context.WithoutCancel(ctx), commit, data); err != nil {

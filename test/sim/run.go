@@ -62,9 +62,12 @@ func inBubble(binary string) runner {
 
 func (s *session) runPlan(ctx context.Context, with runner, p *plan.Plan) *run {
 	r := &run{plan: p, dir: director.Dir(filepath.Join(s.scratch, fmt.Sprint("run", s.runs.Add(1))))}
-	err := r.dir.WritePlan(p)
+	var err error
+	if r.plan, err = withRelease(p); err == nil {
+		err = r.dir.WritePlan(r.plan)
+	}
 	if err == nil && p.Inherits() {
-		err = s.linkOldData(ctx, r.dir, p.Seed)
+		err = s.linkOldData(ctx, r.dir, r.plan.Release)
 	}
 	if err != nil {
 		r.Violations = check.Report{{Kind: check.Crash, Text: err.Error()}}

@@ -18,7 +18,9 @@ type Plan struct {
 	Seed  uint64
 	// Order seeds what the plan leaves open: the order of goroutines, the delay of each packet, the
 	// choices of the clients.
-	Order    uint64
+	Order uint64
+	// Release is the commit whose data the cluster inherits. Empty: the seed chooses one.
+	Release  string `json:",omitempty"`
 	Nodes    int
 	Grown    bool          // one node has founded the cluster, and the others join it
 	Replicas int           // of the works' topics
