@@ -26,11 +26,16 @@ import (
 	"balsa/test/harness"
 )
 
-// A secure cluster of the newest release is killed, and comes back with one upgraded node. Then the
-// others follow. Its authority, users, ACLs, tokens and keys work as before, and so does the profile.
+// A secure cluster of a release is killed, and comes back with one upgraded node. Then the others
+// follow. Its authority, users, ACLs, tokens and keys work as before, and so does the profile.
 func TestSecureCluster(t *testing.T) {
-	releases := released(t)
-	u := &upgrade{fixture.New(t, fixture.Options{Name: "secure"}), build(t, releases[len(releases)-1]), current(t)}
+	for _, commit := range released(t)[1:] { // the first has no users
+		t.Run(commit, func(t *testing.T) { upgradeSecure(t, build(t, commit)) })
+	}
+}
+
+func upgradeSecure(t *testing.T, r release) {
+	u := &upgrade{fixture.New(t, fixture.Options{Name: "secure"}), r, current(t)}
 	u.startSecure()
 	u.old("topic", "create", "orders", "salaries", "--partitions", "1")
 	_, password, _ := strings.Cut(strings.TrimSpace(u.old("user", "create", "shop", "--save")), "now): ")

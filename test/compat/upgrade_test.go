@@ -15,14 +15,18 @@ import (
 	"balsa/test/harness"
 )
 
-// TestRollingUpgrade upgrades a cluster of the newest release node by node, as docs/operations.md
-// describes it, except that one node is killed. Meanwhile clients write, also in transactions, a
-// consumer group reads, and workers empty a queue. No acknowledged record is lost.
+// TestRollingUpgrade upgrades a cluster of each release but the first node by node, as
+// docs/operations.md describes it, except that one node is killed. Meanwhile clients write, also in
+// transactions, a consumer group reads, and workers empty a queue. No acknowledged record is lost.
 func TestRollingUpgrade(t *testing.T) {
 	t.Parallel()
+	for _, commit := range released(t)[1:] {
+		t.Run(commit, func(t *testing.T) { upgradeUnderLoad(t, build(t, commit), current(t)) })
+	}
+}
+
+func upgradeUnderLoad(t *testing.T, old release, binary string) {
 	const topic, partitions = "upgrade", 12
-	releases := released(t)
-	old, binary := build(t, releases[len(releases)-1]), current(t)
 	f := fixture.New(t, fixture.Options{Name: "upgrade"})
 	f.Use("", harness.Options{Nodes: 3, Binary: old.binary, Flags: []string{"--log-level", "info"}})
 	f.CreateTopic(topic, partitions, 3)
