@@ -199,6 +199,6 @@ func (a *Archive) judgeNotices(reports []*protocol.Health) {
 		notices = append(notices, h.Archive.Notices...)
 	}
 	for _, notice := range slices.Compact(slices.Sorted(slices.Values(notices))) {
-		a.add(false, "see docs/archive.md#set-it-up", "%s", notice)
+		a.add(false, "see docs/archive.md", "%s", notice)
 	}
 }

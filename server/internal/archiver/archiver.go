@@ -58,19 +58,20 @@ type Cluster struct {
 // Archiver is safe for concurrent use.
 type Archiver struct {
 	Config
-	store   *store.Opened // for reading, and for the claim
-	leased  *store.Opened // for all workers
-	lease   *lease.Holder
-	health  *health.Board
-	cache   *cache.Cache
-	topics  *restore.Topics
-	deleted *deletions
-	pace    *timers.Pacer
-	started chan error    // gets the verdict on the settings, once
-	led     chan struct{} // closed when the partitions have had time to elect leaders
-	opened  time.Time
-	running atomic.Pointer[workers] // nil without the lease
-	proof   atomic.Pointer[proof]
+	store     *store.Opened // for reading, and for the claim
+	leased    *store.Opened // for all workers
+	lease     *lease.Holder
+	health    *health.Board
+	cache     *cache.Cache
+	topics    *restore.Topics
+	deleted   *deletions
+	pace      *timers.Pacer
+	started   chan error    // gets the verdict on the settings, once
+	led       chan struct{} // closed when the partitions have had time to elect leaders
+	opened    time.Time
+	running   atomic.Pointer[workers]   // nil without the lease
+	acquiring atomic.Pointer[time.Time] // the start of the present attempt to take the lease
+	proof     atomic.Pointer[proof]
 }
 
 // OpenStore returns the store at a location, with the endpoint and the key of the settings. It

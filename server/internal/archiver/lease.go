@@ -120,6 +120,8 @@ func (a *Archiver) acquire(ctx context.Context, c Cluster, claimed claim.Claim, 
 			return claimed, fmt.Errorf("begin timeline %d: %w", ordered.Timeline, err)
 		}
 	}
+	a.acquiring.Store(new(time.Now()))
+	defer a.acquiring.Store(nil)
 	err = a.lease.Acquire(ctx, claimed, lease.Cluster{
 		Promotion: ordered.ID,
 		Peers:     func(ctx context.Context) map[int32]lease.State { return a.peerLeases(ctx, c) },

@@ -1,6 +1,7 @@
 package archiver
 
 import (
+	"fmt"
 	"time"
 
 	"balsa/internal/archive/backup"
@@ -32,6 +33,9 @@ type Status struct {
 	Audit             backup.Audit
 }
 
+// quickLease is the time in which a node takes a lease that it need not watch.
+const quickLease = 3 * time.Second
+
 // Status returns the present state. Its cost grows with the number of partitions.
 func (a *Archiver) Status() Status {
 	if a == nil {
@@ -43,6 +47,10 @@ func (a *Archiver) Status() Status {
 	}
 	if a.Notice != "" {
 		s.Notices = append(s.Notices, a.Notice)
+	}
+	if began := a.acquiring.Load(); began != nil && time.Since(*began) > quickLease && s.Lease.Copy == "" {
+		s.Notices = append(s.Notices, fmt.Sprintf("node %d writes nothing to the archive yet: "+
+			"it first makes sure that it is no copy of another", a.Settings.NodeID))
 	}
 	for _, l := range a.Leaders() {
 		if l.View != nil {
