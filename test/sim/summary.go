@@ -37,7 +37,7 @@ const enoughRuns = 300
 // uncovered returns the faults that never fired, the operations that never succeeded, the
 // moments at which no step was taken, and the uses of the archive that never happened.
 func (s *summary) uncovered() (missing []string) {
-	for _, k := range append(plan.Faults(), plan.StoreFaults()...) {
+	for _, k := range slices.Concat(plan.Faults(), plan.StoreFaults(), plan.StoreLosses()) {
 		missing = append(missing, "fault: "+string(k))
 	}
 	for _, k := range plan.Operations() {

@@ -4,16 +4,20 @@ import (
 	"cmp"
 	"context"
 	"fmt"
+	"maps"
 	"math"
 	"path"
 	"slices"
 	"strconv"
 	"strings"
+	"sync"
+	"sync/atomic"
 	"time"
 
 	"balsa/internal/archive/backup"
 	"balsa/internal/archive/catalog"
 	led "balsa/internal/archive/replica"
+	"balsa/internal/archive/store"
 	"balsa/internal/archive/store/storetest"
 	"balsa/log"
 	"balsa/log/batch"
@@ -32,6 +36,15 @@ type archive struct {
 	location string
 	bucket   *bucket.Bucket
 
+	fenced    atomic.Bool // the nodes are copies, and must not change the store
+	abandoned check.Span  // by the rollback that has begun this cluster
+
+	sampling sync.Mutex // guards reports
+	reports  reports
+
+	counting sync.Mutex    // guards writes
+	writes   map[int32]int // by node
+
 	// Used by look only.
 	epochs map[raft.GroupID]log.Epoch // the latest that a leader had
 	// floors has an entry for each node that lacked a partition at a look. It is the first offset that
@@ -43,12 +56,12 @@ type archive struct {
 func newArchive(w *World) *archive {
 	return &archive{
 		World: w, location: "s3://sim/" + w.name, bucket: bucket.New(w.plan.Archive.Latency),
-		epochs: map[raft.GroupID]log.Epoch{}, floors: map[replica]int64{},
+		epochs: map[raft.GroupID]log.Epoch{}, floors: map[replica]int64{}, writes: map[int32]int{},
 	}
 }
 
 // connect returns the store for a process of a node.
-func (a *archive) connect(n *node, in *instance) *bucket.Client {
+func (a *archive) connect(n *node, in *instance) store.Store {
 	observe := func(op storetest.Op, name string) {
 		switch parts := strings.Split(name, "/"); {
 		case parts[0] != catalog.Root || len(parts) < 3:
@@ -60,7 +73,26 @@ func (a *archive) connect(n *node, in *instance) *bucket.Client {
 			a.countRead(n, parts[1])
 		}
 	}
-	return &bucket.Client{Bucket: a.bucket, Node: n.id, Ended: in.killed.Load, Observe: observe}
+	changes := func(op storetest.Op, name string) {
+		if a.fenced.Load() {
+			a.Violate(check.NoFence, "%s, which runs on a disk image, sends a %s of %s", in.name, op, name)
+		}
+		a.counting.Lock()
+		defer a.counting.Unlock()
+		a.writes[n.id]++
+	}
+	client := &bucket.Client{Bucket: a.bucket, Node: n.id, Ended: in.killed.Load, Observe: observe, Changes: changes}
+	if a.plan.Archive.Conditional {
+		return bucket.Conditional{Client: client}
+	}
+	return client
+}
+
+// countWrites returns how often each node has changed the store.
+func (a *archive) countWrites() map[int32]int {
+	a.counting.Lock()
+	defer a.counting.Unlock()
+	return maps.Clone(a.writes)
 }
 
 func (a *archive) countRead(n *node, folder string) {
@@ -122,6 +154,13 @@ func (a *archive) checkStored(l *led.Leader, c *catalog.Catalog, names []string)
 	for _, s := range c.Segments {
 		name := l.Folder().Path(s.Object)
 		if _, found := slices.BinarySearch(names, name); found {
+			continue
+		}
+		if a.bucket.HasLost(name) {
+			// The store loses these segments before their first eviction can be due.
+			if s.Next <= c.LocalStart && !strings.HasPrefix(l.Name, plan.WitnessTopic) {
+				a.Violate(check.Unarchived, "%s has left the disks up to offset %d, although the store had lost %s", l.Name, c.LocalStart, name)
+			}
 			continue
 		}
 		if names = a.bucket.Names(); !slices.Contains(names, name) && a.newest().Image().Topics[l.ID.Topic] != nil {

@@ -55,6 +55,9 @@ func then(fired bool, heal ...func()) healer {
 func counting(heal func() int64) healer { return func() bool { return heal() > 0 } }
 
 func (w *World) inflictOnNode(s plan.Step, n *node, random *rand.Rand) healer {
+	if s.Kind == plan.LoseObjects {
+		return w.archive.lose(s.Lost, s.Seed)
+	}
 	if s.Kind.IsStoreFault() {
 		return counting(w.archive.bucket.Inflict(n.id, s.Kind, s.Value))
 	}

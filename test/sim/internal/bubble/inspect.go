@@ -38,14 +38,7 @@ func (w *World) inspect() {
 		w.Violate(check.Leak, "%s", w.orphan(image))
 	}
 	w.Note("the cluster stops")
-	for _, n := range w.memberNodes() {
-		n.hold()
-		if in := n.process(); in != nil {
-			in.asked.Store(true)
-			in.stop(server.ErrClusterStops)
-		}
-	}
-	if !settle(func() bool { return w.running.Load() == 0 && leftGoroutines() == "" }) {
+	if _, err := w.stopNodes(); err != nil || !settle(func() bool { return w.running.Load() == 0 && leftGoroutines() == "" }) {
 		w.Violate(check.Leak, "goroutines outlive their programs:\n%s", leftGoroutines())
 		return
 	}

@@ -79,22 +79,43 @@ func (w *World) Run(ctx context.Context) director.Result {
 	watching, stop := context.WithCancel(ctx)
 	go w.watch(watching)
 	lose := w.planLoss()
+	takeImages, stopListening := w.planImages(), func() {}
+	if w.archive != nil {
+		stopListening = w.archive.listen(ctx)
+	}
 	healed := w.Director.Run(ctx)
 	lost := lose()
 	stop()
 	took := w.Env.History.Now()
-	if healed && w.archive != nil {
-		healed = w.restoreTopic(ctx) && w.archive.awaitOrder(ctx)
-	}
-	if healed {
+	if w.archive != nil {
+		healed = healed && w.haveAccident(ctx, takeImages)
+		stopListening()
+		w.finishArchive(ctx, healed, lost, takeImages)
+	} else if healed {
 		w.inspect()
-	}
-	if healed && w.plan.HasBackup() && len(w.Result().Violations) == 0 {
-		w.restoreCluster(ctx, lost)
 	}
 	result := w.Result()
 	result.Duration = took
 	return result
+}
+
+// finishArchive stops a cluster that has an archive, and uses its backup.
+func (w *World) finishArchive(ctx context.Context, healed bool, lost *remains, takeImages func() *images) {
+	last := w.archive.storeNow()
+	if healed = healed && w.restoreTopic(ctx) && w.archive.awaitOrder(ctx); healed {
+		w.inspect()
+	}
+	if !w.plan.HasBackup() || !w.archive.checkReports(ctx, last) || !healed || len(w.Result().Violations) > 0 {
+		return
+	}
+	switch {
+	case !w.plan.HasAccident(plan.Rollback):
+		w.restoreCluster(ctx, lost)
+	case w.plan.Archive.Accident.Killed:
+		w.rollBack(ctx, takeImages(), last)
+	default:
+		w.rollBack(ctx, takeImages(), w.archive.storeNow())
+	}
 }
 
 // must ends the run if the simulation itself fails, for example without space for its files.

@@ -26,8 +26,12 @@ var (
 type Bucket struct {
 	objects *storetest.Memory
 	latency time.Duration
+	began   time.Time
+	writing sync.Mutex // makes a conditional write atomic
 
-	mu     sync.Mutex         // guards faults
+	mu     sync.Mutex // guards the fields below
+	lost   map[string]bool
+	losses []time.Duration    // their times since began
 	faults map[int32][]*fault // by node; a list is replaced as a whole
 }
 
@@ -40,7 +44,9 @@ type fault struct {
 
 // New returns an empty bucket. A request takes one to two times latency.
 func New(latency time.Duration) *Bucket {
-	return &Bucket{objects: storetest.New(), latency: latency, faults: map[int32][]*fault{}}
+	return &Bucket{
+		objects: storetest.New(), latency: latency, began: time.Now(), lost: map[string]bool{}, faults: map[int32][]*fault{},
+	}
 }
 
 // Names returns the sorted names of all objects.
@@ -62,7 +68,8 @@ func (b *Bucket) Copy(ctx context.Context) (*Bucket, error) {
 	return other, nil
 }
 
-// Inflict begins one of plan.StoreFaults for a node. heal returns how many requests it has hit.
+// Inflict begins one of plan.StoreFaults or plan.ForgetPuts for a node. heal returns how many
+// requests it has hit.
 func (b *Bucket) Inflict(node int32, kind plan.StepKind, value int64) (heal func() int64) {
 	f := &fault{kind: kind, value: value, healed: make(chan struct{})}
 	b.mu.Lock()

@@ -1,13 +1,15 @@
 package bucket
 
 import (
-	"bytes"
 	"context"
 	"io"
 	"math/rand/v2"
+	"path"
+	"strings"
 	"testing/iotest"
 	"time"
 
+	"balsa/internal/archive/catalog"
 	"balsa/internal/archive/store"
 	"balsa/internal/archive/store/storetest"
 	"balsa/internal/timers"
@@ -23,11 +25,19 @@ type Client struct {
 	// Observe is called before a listing, after the effect of a Put, and after a Get that ends before
 	// its object does. It may block, and may be nil.
 	Observe func(op storetest.Op, name string)
+	// Changes is called when a Put or a Delete reaches the store. It may be nil.
+	Changes func(op storetest.Op, name string)
 }
 
 func (c *Client) observe(op storetest.Op, name string) {
 	if c.Observe != nil {
 		c.Observe(op, name)
+	}
+}
+
+func (c *Client) changes(op storetest.Op, name string) {
+	if c.Changes != nil {
+		c.Changes(op, name)
 	}
 }
 
@@ -86,23 +96,31 @@ func (c *Client) Put(ctx context.Context, name string, body io.Reader, size int6
 	if _, err := io.ReadFull(body, data); err != nil {
 		return err
 	}
+	return c.upload(ctx, name, data, c.Bucket.put, nil)
+}
+
+// upload carries out a write. If put does not store the object, the outcome is refusal.
+func (c *Client) upload(
+	ctx context.Context, name string, data []byte, put func(context.Context, string, []byte) bool, refusal error,
+) error {
 	if err := c.send(ctx); err != nil {
 		return err
 	}
-	if size > 0 && c.hit(plan.ChangePuts) != nil {
-		data[rand.N(size)] ^= 0xff
+	c.changes(storetest.Put, name)
+	if len(data) > 0 && c.hit(plan.ChangePuts) != nil {
+		data[rand.N(len(data))] ^= 0xff
 	}
-	objects, background := c.Bucket.objects, context.WithoutCancel(ctx)
-	land := func() { _ = objects.Put(background, name, bytes.NewReader(data), size) } // it has no faults
+	land := func() bool { return put(context.WithoutCancel(ctx), name, data) }
 	if f := c.hit(plan.LatePuts); f != nil {
-		time.AfterFunc(rand.N(time.Duration(f.value)), land)
+		time.AfterFunc(rand.N(time.Duration(f.value)), func() { land() })
 		return errNoAnswer
 	}
-	if c.hit(plan.DropPuts) == nil {
-		land()
+	var outcome error
+	if c.hit(plan.DropPuts) == nil && !land() {
+		outcome = refusal
 	}
 	c.observe(storetest.Put, name)
-	return c.answer(ctx, nil)
+	return c.answer(ctx, outcome)
 }
 
 // Get implements store.Store.
@@ -111,6 +129,10 @@ func (c *Client) Get(ctx context.Context, name string, from, length int64) (io.R
 		return nil, 0, err
 	}
 	body, size, err := c.Bucket.objects.Get(ctx, name, from, length)
+	// Only the check of an upload reads a segment to its end in this way.
+	if err == nil && length == store.ToEnd && isSegment(name) && c.hit(plan.ForgetPuts) != nil {
+		c.Bucket.Lose(name)
+	}
 	failed := c.answer(ctx, err)
 	if err == nil && failed != nil && size > from { // the connection breaks in the body
 		some := io.LimitReader(body, rand.N(size-from))
@@ -123,6 +145,11 @@ func (c *Client) Get(ctx context.Context, name string, from, length int64) (io.R
 		c.observe(storetest.Get, name)
 	}
 	return body, size, nil
+}
+
+func isSegment(name string) bool {
+	_, ok := catalog.ParseObject(path.Base(name))
+	return ok && strings.HasPrefix(name, catalog.Root)
 }
 
 // List implements store.Store.
@@ -143,5 +170,6 @@ func (c *Client) Delete(ctx context.Context, name string) error {
 	if err := c.send(ctx); err != nil {
 		return err
 	}
+	c.changes(storetest.Delete, name)
 	return c.answer(ctx, c.Bucket.objects.Delete(ctx, name))
 }

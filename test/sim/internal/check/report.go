@@ -56,6 +56,10 @@ const (
 	Unarchived Kind = "missing from the archive"
 	Recopied   Kind = "archived records copied"
 	NoRestore  Kind = "restore fails"
+	Unvouched  Kind = "backup is not as reported"
+	NoFence    Kind = "copy is not fenced"
+	FalseCopy  Kind = "original is called a copy"
+	Mixed      Kind = "histories are mixed"
 	Crash      Kind = "crash"
 )
 

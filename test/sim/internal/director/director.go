@@ -135,7 +135,7 @@ func (d *Director) direct(c *work.Client) error {
 	}
 	d.load()
 	d.Cluster.Note("all faults have ended")
-	if err := d.awaitHealth(c); err != nil {
+	if err := d.AwaitHealth(c); err != nil {
 		return err
 	}
 	d.Cluster.Note("the cluster is healthy")
@@ -151,11 +151,11 @@ func (d *Director) direct(c *work.Client) error {
 			return err
 		}
 	}
-	return errors.Join(d.checkScratchTopics(c), d.awaitHealth(c))
+	return errors.Join(d.checkScratchTopics(c), d.AwaitHealth(c))
 }
 
 func (d *Director) create(c *work.Client) error {
-	if err := d.awaitHealth(c); err != nil {
+	if err := d.AwaitHealth(c); err != nil {
 		return fmt.Errorf("at the start: %w", err)
 	}
 	if err := d.spreadShards(c); err != nil {

@@ -13,9 +13,9 @@ import (
 	"balsa/test/sim/internal/work"
 )
 
-// awaitHealth waits until `balsa cluster status` would call the cluster healthy, whichever node it
+// AwaitHealth waits until `balsa cluster status` would call the cluster healthy, whichever node it
 // asks, and no partition moves.
-func (d *Director) awaitHealth(c *work.Client) error {
+func (d *Director) AwaitHealth(c *work.Client) error {
 	cluster := work.OperatorOf(c.Kafka())
 	return c.Await("the cluster is not healthy", func(ctx context.Context) error {
 		nodes := d.Cluster.Nodes()

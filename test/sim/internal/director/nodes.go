@@ -111,7 +111,7 @@ func (d *Director) removeNode(c *work.Client, node int32) error {
 	d.leaving.Store(true)
 	defer d.leaving.Store(false)
 	if d.lostDisk.Load() {
-		if err := d.awaitHealth(c); err != nil {
+		if err := d.AwaitHealth(c); err != nil {
 			return err
 		}
 	}

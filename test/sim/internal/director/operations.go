@@ -110,5 +110,5 @@ func (d *Director) spreadShards(c *work.Client) error {
 	if err != nil || len(moves) == 0 {
 		return err
 	}
-	return errors.Join(cluster.Move(c.Ctx, moves), d.awaitHealth(c))
+	return errors.Join(cluster.Move(c.Ctx, moves), d.AwaitHealth(c))
 }

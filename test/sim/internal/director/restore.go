@@ -90,7 +90,7 @@ func (d *Director) RestoreTopic(c *work.Client, name string, find func() (old *c
 // CheckRestored waits until the cluster is healthy, and checks the topics of some works after their
 // restore.
 func (d *Director) CheckRestored(c *work.Client, loss check.Loss, works []plan.Work) error {
-	if err := d.awaitHealth(c); err != nil {
+	if err := d.AwaitHealth(c); err != nil {
 		return fmt.Errorf("after the restore: %w", err)
 	}
 	var report check.Report
@@ -113,6 +113,9 @@ func (d *Director) Add(r Result) {
 	defer d.mu.Unlock()
 	d.result.Violations = append(d.result.Violations, r.Violations...)
 	for what, n := range r.Covered {
+		if d.result.Covered == nil {
+			d.result.Covered = map[string]int{}
+		}
 		d.result.Covered[what] += n
 	}
 }

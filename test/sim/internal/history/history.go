@@ -144,6 +144,9 @@ type History struct {
 // New returns a history that begins now.
 func New() *History { return &History{began: time.Now()} }
 
+// Branch returns an empty history with the same times.
+func (h *History) Branch() *History { return &History{began: h.began} }
+
 // Now returns the time since the start of the run.
 func (h *History) Now() time.Duration { return time.Since(h.began) }
 

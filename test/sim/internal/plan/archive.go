@@ -11,6 +11,9 @@ import (
 // span.
 const BackupLag = 10 * time.Second
 
+// DeleteDelay is the setting archive-delete-delay.
+const DeleteDelay = 5 * time.Second
+
 // Archive describes the archive of a cluster. All topics that can be tiered are.
 type Archive struct {
 	Latency        time.Duration // of a request to the store
@@ -20,9 +23,12 @@ type Archive struct {
 	// Warmup passes between the creation of the topics and the load. A leader first sweeps after 30
 	// to 60 s.
 	Warmup time.Duration
-	// BackupRetention is 0 without a backup. With a backup the run ends with a Restore.
+	// BackupRetention is 0 without a backup. With a backup the run ends with a Restore or a
+	// Rollback.
 	BackupRetention time.Duration
 	Restore         Restore
+	Conditional     bool     `json:",omitempty"` // the store has conditional writes
+	Accident        Accident `json:",omitzero"`
 }
 
 // Restore describes how a run uses its backup.
@@ -42,6 +48,13 @@ func (p *Plan) HasBackup() bool { return p.Archive != nil && p.Archive.BackupRet
 // CanBeTiered reports whether the work writes records to topics that may use the archive.
 func (w *Work) CanBeTiered() bool {
 	return (w.Kind == Stream || w.Kind == Transactions || w.Kind == Pipeline) && !w.Has(Compaction)
+}
+
+// KeepsAll reports whether a topic removes no record and compresses none.
+func (p *Plan) KeepsAll(topic string) bool {
+	return topic == WitnessTopic || !p.Has(Truncate) && slices.ContainsFunc(p.Work, func(w Work) bool {
+		return w.Topic == topic && w.CanBeTiered() && !w.Has(Retention) && !w.Has(Compressed)
+	})
 }
 
 // Disturbs reports whether the backup may fall behind during the step.
@@ -146,9 +159,19 @@ const (
 	RestoredStopped  Goal = "restore of a stopped cluster"
 	RestoredHealthy  Goal = "restore of a cluster that was lost under load"
 	RestoredFaulty   Goal = "restore of a cluster that was lost during faults"
+
+	RestoredVouched   Goal = "restore to the time of a report"
+	RestoredEarlier   Goal = "restore to the time of an earlier report"
+	RestoredAbandoned Goal = "restore to a time that a rollback has abandoned"
+	Cloned            Goal = "a clone beside the cluster"
+	RolledBack        Goal = "a rollback and its promotion"
+	LostLater         Goal = "a loss of objects in a healthy cluster"
 )
 
 // ArchiveGoals lists all goals.
 func ArchiveGoals() []Goal {
-	return []Goal{StreamRead, TransactionsRead, Joined, TopicRestored, RestoredStopped, RestoredHealthy, RestoredFaulty}
+	return []Goal{
+		StreamRead, TransactionsRead, Joined, TopicRestored, RestoredStopped, RestoredHealthy, RestoredFaulty,
+		RestoredVouched, RestoredEarlier, RestoredAbandoned, Cloned, RolledBack, LostLater,
+	}
 }

@@ -29,6 +29,7 @@ type generator struct {
 func New(seed uint64) Plan {
 	g := newGenerator(seed)
 	g.archive()
+	g.accident()
 	return g.sorted()
 }
 

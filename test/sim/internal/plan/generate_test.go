@@ -22,7 +22,7 @@ func TestPlansKeepWithinThePromises(t *testing.T) {
 			}
 		}
 	}
-	for _, k := range slices.Concat(Faults(), StoreFaults(), Operations()) {
+	for _, k := range slices.Concat(Faults(), StoreFaults(), StoreLosses(), Operations()) {
 		if !seen[k] {
 			t.Errorf("no plan has a %s", k)
 		}

@@ -89,6 +89,12 @@ const (
 	ChangePuts       StepKind = "changed uploads"           // likewise
 )
 
+// The faults in which the store loses objects that it had.
+const (
+	ForgetPuts  StepKind = "segments lost after their check" // their percentage
+	LoseObjects StepKind = "lost objects"                    // Step.Lost
+)
+
 // The operations.
 const (
 	HandOver     StepKind = "hand-over"
@@ -112,6 +118,9 @@ func StoreFaults() []StepKind {
 	return []StepKind{StoreOutage, FailStore, SlowStore, HangStore, LoseStoreAnswers, LatePuts, DropPuts, ChangePuts}
 }
 
+// StoreLosses lists the faults in which the store loses objects.
+func StoreLosses() []StepKind { return []StepKind{ForgetPuts, LoseObjects} }
+
 // Faults lists the faults of machines and of the network.
 func Faults() []StepKind {
 	return []StepKind{
@@ -133,7 +142,9 @@ func Operations() []StepKind {
 func (k StepKind) IsFault() bool { return slices.Contains(Faults(), k) || k.IsStoreFault() }
 
 // IsStoreFault reports whether k is a fault of the store.
-func (k StepKind) IsStoreFault() bool { return slices.Contains(StoreFaults(), k) }
+func (k StepKind) IsStoreFault() bool {
+	return slices.Contains(StoreFaults(), k) || slices.Contains(StoreLosses(), k)
+}
 
 // IsStall reports whether k makes some functions stall.
 func (k StepKind) IsStall() bool {

@@ -68,6 +68,7 @@ type Step struct {
 	Topic  string        // of a work: where the target is, or what the operation changes
 	For    time.Duration // until the fault ends, or the operation is undone
 	Value  int64         // see the StepKind
+	Lost   Objects       `json:",omitempty"` // for LoseObjects
 	Seed   uint64        // for the choices that depend on the state of the cluster
 }
 
@@ -130,8 +131,11 @@ func (s Step) String() string {
 	switch s.Kind {
 	case SlowDisk, Delay, Busy, Stall, StallRequests, StallProposals, StallFetches, Flap, ClockJump, ClockDrift, SlowStore, LatePuts:
 		text += fmt.Sprintf(", by %v", time.Duration(s.Value))
-	case FailDisk, FullDisk, Reset, DropAnswers, Silence, FailStore, LoseStoreAnswers, DropPuts, ChangePuts:
+	case FailDisk, FullDisk, Reset, DropAnswers, Silence, FailStore, LoseStoreAnswers, DropPuts, ChangePuts,
+		ForgetPuts:
 		text += fmt.Sprintf(", %d %%", s.Value)
+	case LoseObjects:
+		text += fmt.Sprintf(", %s", s.Lost)
 	}
 	return text
 }

@@ -1,0 +1,19 @@
+package disk
+
+import (
+	"errors"
+	"io/fs"
+	"os"
+)
+
+// CopyTo gives another disk the present content of d, as a snapshot of a volume does. No goroutine
+// may change d during the call, and no process may use the other disk yet.
+func (d *Disk) CopyTo(other *Disk) error {
+	d.mu.Lock()
+	defer d.mu.Unlock()
+	other.mem = d.mem.Kill()
+	if _, err := os.Stat(d.real); errors.Is(err, fs.ErrNotExist) { // no process has used it
+		return nil
+	}
+	return os.CopyFS(other.real, os.DirFS(d.real))
+}

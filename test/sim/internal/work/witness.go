@@ -1,0 +1,98 @@
+package work
+
+import (
+	"context"
+	"encoding/json"
+	"errors"
+	"fmt"
+	"math/rand/v2"
+	"time"
+
+	"github.com/twmb/franz-go/pkg/kadm"
+	"github.com/twmb/franz-go/pkg/kmsg"
+
+	"balsa/protocol"
+	"balsa/test/sim/internal/history"
+	"balsa/test/sim/internal/plan"
+)
+
+// WitnessPartitions is the number of partitions of plan.WitnessTopic.
+const WitnessPartitions = 2
+
+// CreateWitness creates plan.WitnessTopic, unless it exists. It is tiered.
+func (c *Client) CreateWitness() error {
+	if topics, err := c.Admin().ListTopics(c.Ctx); err != nil || topics.Has(plan.WitnessTopic) {
+		return err
+	}
+	configs := pointers(ArchiveConfigs(c.Plan.Archive, true))
+	_, err := c.Admin().CreateTopic(c.Ctx, WitnessPartitions, int16(c.Plan.Replicas), configs, plan.WitnessTopic)
+	return err
+}
+
+// Witness writes to the first partitions of plan.WitnessTopic for some time, one record after
+// another.
+func (c *Client) Witness(partitions int32, span, pace time.Duration) error {
+	for end := c.History.Now() + span; c.History.Now() < end; c.sleep(pace) {
+		e := history.Event{Op: history.Send, Topic: plan.WitnessTopic, ID: c.newID(), Offset: -1}
+		e.Partition = rand.Int32N(partitions)
+		r := c.recordOf(e)
+		r.Value = history.Value(e.ID, c.Plan.Archive.SegmentBytes/3)
+		ctx, cancel := context.WithTimeout(c.Ctx, Patience)
+		call := c.begin(e)
+		err := c.Kafka().ProduceSync(ctx, r).FirstErr()
+		cancel()
+		if call.end(err, func(e *history.Event) { e.Offset = r.Offset }) != nil {
+			return fmt.Errorf("write to %s: %w", plan.WitnessTopic, err)
+		}
+	}
+	return nil
+}
+
+// ArchiveReport is what a node says about the archive.
+type ArchiveReport struct {
+	// Good is the time up to which the backup is good; zero if the node promises nothing.
+	Good     time.Time `json:"-"`
+	Failures []protocol.ArchiveFailure
+	// The simulation also runs on releases that lack these fields.
+	Copy        bool `json:"copy"`
+	Timeline    int  `json:"timeline"`
+	Unconfirmed bool `json:"backup_unconfirmed"`
+}
+
+// AskArchive asks a node for its report, as `balsa cluster status` does.
+func (c *Client) AskArchive(node int32) (report ArchiveReport, err error) {
+	ctx, cancel := context.WithTimeout(c.Ctx, time.Second)
+	defer cancel()
+	req := &kmsg.DescribeLogDirsRequest{Topics: []kmsg.DescribeLogDirsRequestTopic{}}
+	req.UnknownTags.Set(protocol.TagWantHealth, nil)
+	resp, err := req.RequestWith(ctx, c.Kafka().Broker(int(node)))
+	if err != nil {
+		return report, err
+	}
+	h := protocol.HealthTag(&resp.UnknownTags)
+	if h == nil || h.Archive == nil {
+		return report, errors.New("the answer has no report")
+	}
+	if err = json.Unmarshal(must(json.Marshal(h.Archive)), &report); h.Archive.Backup && !report.Unconfirmed {
+		report.Good = h.Now.Add(-h.Archive.BackupLag)
+	}
+	return report, err
+}
+
+// Promote does what `balsa archive promote` does.
+func (c *Client) Promote() error {
+	timeline := 0
+	for _, n := range c.Cluster.Nodes() {
+		report, err := c.AskArchive(n.ID)
+		if err != nil {
+			return err
+		}
+		timeline = max(timeline, report.Timeline)
+	}
+	order := fmt.Sprintf("%d/%016x", timeline+1, rand.Uint64())
+	changed, err := c.Admin().AlterBrokerConfigs(c.Ctx, []kadm.AlterConfig{{Name: "balsa.archive.promote", Value: &order}})
+	for _, r := range changed {
+		err = errors.Join(err, r.Err)
+	}
+	return err
+}
