@@ -38,7 +38,7 @@ func (s sheet) archive(a Archive) {
 	s.gauge("archive_segments", "Segments in the archive, of the partitions that this node leads.")(float64(a.Segments))
 	s.gauge("archive_size_bytes", "Bytes of the segments in the archive, of the partitions that this node leads.")(float64(a.Bytes))
 	s.gauge("archive_pending_bytes", "Bytes that are due for the archive, of the partitions that this node leads.")(float64(a.PendingBytes))
-	s.gauge("archive_cache_bytes", "Bytes on this node's disk that were read from the archive.")(float64(a.CacheBytes))
+	s.gauge("archive_cache_bytes", "Bytes in this node's cache of the archive.")(float64(a.CacheBytes))
 	failing := s.gauge("archive_failing", "1 if an activity with the archive fails on this node.", "activity")
 	for _, activity := range health.Activities() {
 		failing(number(slices.ContainsFunc(a.Problems, func(p health.Problem) bool { return p.Activity == activity })), string(activity))
