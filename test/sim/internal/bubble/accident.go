@@ -26,7 +26,7 @@ const witnessPace = 400 * time.Millisecond
 func (w *World) haveAccident(ctx context.Context, takeImages func() *images) bool {
 	accident := w.plan.Archive.Accident
 	if accident.Kind == "" {
-		return true
+		return !w.plan.HasBackup() || w.Afterwards(ctx, check.Stuck, w.archive.awaitVouch)
 	}
 	return w.Afterwards(ctx, check.Stuck, func(c *work.Client) error {
 		err := c.CreateWitness()

@@ -125,7 +125,10 @@ func (a *archive) leaders() map[raft.GroupID]led.Leader {
 // look checks the promises that hold at all times, and notes whether the cluster is healthy.
 func (a *archive) look(image *cluster.Image) {
 	leaders := a.leaders()
-	healthy := !slices.ContainsFunc(a.memberNodes(), func(n *node) bool { b := n.serving.Load(); return b == nil || !b.ready() })
+	healthy := !slices.ContainsFunc(a.memberNodes(), func(n *node) bool {
+		b := n.serving.Load()
+		return b == nil || !b.ready() || !b.leased.Load()
+	})
 	var stored []string
 	for _, t := range image.SortedTopics() {
 		for number := range int32(len(t.Partitions)) {
@@ -233,9 +236,9 @@ func (n *node) firstRecord(id raft.GroupID) (offset int64, ok bool) {
 // awaitOrder waits until the archive and the disks of a healed cluster have nothing in excess, and
 // reports whether they get there.
 func (a *archive) awaitOrder(ctx context.Context) bool {
-	return a.Afterwards(ctx, check.Leak, func(c *work.Client) error {
+	return a.Afterwards(ctx, check.Leak, func(*work.Client) error {
 		began, keep := time.Now(), backup.Retention(a.plan.Archive.BackupRetention).Keep()
-		for looks := 1; ; looks++ {
+		for {
 			image := a.newest().Image()
 			a.look(image)
 			excess, deleted := a.excess(image), ""
@@ -248,32 +251,16 @@ func (a *archive) awaitOrder(ctx context.Context) bool {
 			if time.Since(began) > work.Patience+a.plan.Skew() {
 				return fmt.Errorf("%s", excess)
 			}
-			// A backup keeps the segments of a deleted topic for some time. The controller then looks again
-			// after an hour, or after the next deletion.
-			if deleted != "" && looks%10 == 0 && a.plan.HasBackup() {
-				if err := createAndDelete(c, fmt.Sprint("brief-", looks)); err != nil {
-					return err
-				}
-			}
 			time.Sleep(2 * time.Second)
 		}
 	})
-}
-
-func createAndDelete(c *work.Client, topic string) error {
-	_, err := c.Admin().CreateTopic(c.Ctx, 1, 1, nil, topic)
-	if err == nil {
-		time.Sleep(6 * time.Second) // the controller must have seen it
-		_, err = c.Admin().DeleteTopic(c.Ctx, topic)
-	}
-	return err
 }
 
 // ofDeletedTopic describes an object of a deleted topic, if there is one.
 func (a *archive) ofDeletedTopic(image *cluster.Image) string {
 	for _, name := range a.bucket.Names() {
 		if parts := strings.Split(name, "/"); parts[0] == catalog.Root {
-			if id, _ := catalog.ParseTopicFolder(parts[1]); image.Topics[id] == nil {
+			if id, ok := catalog.ParseTopicFolder(parts[1]); ok && image.Topics[id] == nil {
 				return fmt.Sprintf("the store keeps %s of a deleted topic", name)
 			}
 		}
@@ -306,6 +293,15 @@ func (a *archive) excessObject(l *led.Leader, v *led.View, names []string) strin
 	}
 	for _, r := range v.Catalog.Released {
 		needed[l.Folder().Path(r.Object)] = a.plan.HasBackup()
+	}
+	for _, name := range names {
+		// An orphan stays until the partition has passed it, and then for a grace time behind a marker.
+		// With a backup that time is too long to wait for.
+		if object, _, isMarker := strings.Cut(name, ".orphan-"); isMarker && a.plan.HasBackup() {
+			needed[name], needed[object] = true, true
+		} else if o, ok := catalog.ParseObject(path.Base(name)); ok && o.Base >= max(v.Catalog.End(), v.LogStart) {
+			needed[name] = true
+		}
 	}
 	for _, name := range names {
 		if path.Dir(name) == string(l.Folder()) && !needed[name] {

@@ -80,6 +80,7 @@ func (w *World) inflictOnNode(s plan.Step, n *node, random *rand.Rand) healer {
 		release := n.hold()
 		n.end(n.process(), true)
 		n.disk.Wipe()
+		n.boots.Add(1)
 		n.joins.Store(true)
 		return then(true, release)
 	case plan.Damage:

@@ -157,7 +157,7 @@ func (c *images) useAsCopy(client *work.Client) error {
 	}
 	return client.Await("the images do not say that they are a copy", func(context.Context) error {
 		for _, n := range c.memberNodes() {
-			if report, err := client.AskArchive(n.id); len(c.Result().Violations) == 0 && (err != nil || !report.Copy) {
+			if report, err := client.AskArchive(n.id); len(c.Result().Violations) == 0 && (err != nil || report.Copy == "") {
 				return errors.Join(err, fmt.Errorf("node %d says %+v", n.id, report))
 			}
 		}

@@ -28,6 +28,9 @@ func (h logHandler) Handle(_ context.Context, r slog.Record) error {
 	})
 	line.WriteByte('\n')
 	h.node.world.writeLine(h.in.name, line.String())
+	if r.Message == "using the archive" {
+		h.in.leased.Store(true)
+	}
 	h.node.world.moments.onLog(h.node, r.Message, line.String())
 	return nil
 }

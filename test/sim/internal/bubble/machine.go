@@ -41,6 +41,7 @@ type instance struct {
 	stop   context.CancelCauseFunc
 	asked  atomic.Bool // to stop
 	killed atomic.Bool
+	leased atomic.Bool // it has begun to use the archive; after a crash it first waits for its lease
 	// detach leaves the disk to the next process. Nil: the machine has none.
 	detach func(powerCut bool)
 }

@@ -32,16 +32,18 @@ type node struct {
 	id      int32
 	disk    *disk.Disk
 	harm    harm
-	joins   atomic.Bool // it is started with --join
+	joins   atomic.Bool  // it is started with --join
+	boots   atomic.Int32 // of the machine, after the first
 	serving atomic.Pointer[broker]
 }
 
 // broker is a process of a node.
 type broker struct {
 	*instance
-	mount  *disk.Mount
-	server atomic.Pointer[server.Server] // nil while it opens
-	err    error                         // with which it has ended
+	mount   *disk.Mount
+	server  atomic.Pointer[server.Server] // nil while it opens
+	stopped atomic.Bool                   // it has ended without an error
+	err     error                         // with which it has ended
 }
 
 func nodeIP(id int32) netip.Addr { return netip.AddrFrom4([4]byte{10, 0, 0, byte(id)}) }
@@ -96,9 +98,13 @@ func (n *node) boot(in *instance) func(context.Context) {
 	in.detach = func(powerCut bool) {
 		n.serving.Store(nil)
 		w.whileStill(func() {
-			if powerCut {
+			switch {
+			case powerCut:
+				n.boots.Add(1)
 				w.must(b.mount.PowerOff(w.plan.Seed))
-			} else {
+			case b.stopped.Load():
+				b.mount.Unmount()
+			default:
 				w.must(b.mount.Kill())
 			}
 		})
@@ -107,6 +113,9 @@ func (n *node) boot(in *instance) func(context.Context) {
 	on := platform.Platform{FS: b.mount, DiskUsage: b.mount.Usage, Listen: in.host.Listen, Dial: in.host.DialContext}
 	if w.archive != nil {
 		on.Archive = func(string) store.Store { return w.archive.connect(n, in) }
+	}
+	if w.archive != nil && w.plan.Archive.KnowsBoot {
+		on.Instance = func(string) string { return fmt.Sprint(w.name, "/", n.name, "/", n.boots.Load()) }
 	}
 	logger := slog.New(newLogHandler(n, in))
 	return func(ctx context.Context) {
@@ -118,6 +127,7 @@ func (n *node) boot(in *instance) func(context.Context) {
 			b.server.Store(nil)
 		}
 		b.err = err
+		b.stopped.Store(err == nil)
 	}
 }
 

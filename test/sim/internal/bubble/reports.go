@@ -106,9 +106,10 @@ func (a *archive) listen(ctx context.Context) (stop func()) {
 func (a *archive) ask(c *work.Client, node int32) {
 	v := check.Vouch{Node: node, Asked: c.History.Now(), Skew: a.plan.Skew(), Abandoned: a.abandoned}
 	answer, err := c.AskArchive(node)
-	if err == nil && answer.Copy {
-		a.Violate(check.FalseCopy, "node %d calls itself a copy: %+v", node, answer.Failures)
+	if answer.Copy != "" {
+		a.Violate(check.FalseCopy, "node %d calls itself a copy: %s", node, answer.Copy)
 	}
+	a.writeLine("monitor", fmt.Sprintf("DEBUG node %d says %+v, %v\n", node, answer, err))
 	newest := a.newest()
 	if err != nil || answer.Good.IsZero() || newest == nil {
 		return

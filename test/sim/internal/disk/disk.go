@@ -123,6 +123,14 @@ func (m *Mount) OpenFiles() int64 { return m.open.Load() }
 // using m change a copy. None of them may run during the call.
 func (m *Mount) Kill() error { return m.detach(m.mem.Kill()) }
 
+// Unmount is Kill for a process that has closed its files. The next one gets the same Dir.
+func (m *Mount) Unmount() {
+	m.detached.Store(true)
+	m.disk.mu.Lock()
+	defer m.disk.mu.Unlock()
+	m.disk.mem = m.mem.Kill()
+}
+
 // PowerOff is Kill for a power cut: seed decides which unsynced changes are lost.
 func (m *Mount) PowerOff(seed uint64) error {
 	m.disk.records.powerCut()

@@ -64,7 +64,7 @@ func (g *generator) accident() {
 		return
 	}
 	g.Rand = rand.New(rand.NewPCG(g.Seed, 3)) //nolint:gosec // must be repeatable
-	g.Archive.Conditional = g.IntN(2) == 0
+	g.Archive.Conditional, g.Archive.KnowsBoot = g.IntN(2) == 0, g.Seed%3 > 0
 	switch n := g.IntN(12); {
 	case n < 2:
 		g.images(Clone)

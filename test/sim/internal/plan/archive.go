@@ -27,8 +27,10 @@ type Archive struct {
 	// Rollback.
 	BackupRetention time.Duration
 	Restore         Restore
-	Conditional     bool     `json:",omitempty"` // the store has conditional writes
-	Accident        Accident `json:",omitzero"`
+	Conditional     bool `json:",omitempty"` // the store has conditional writes
+	// KnowsBoot lets a node prove that it restarts in the same boot, so that it waits for no lease.
+	KnowsBoot bool     `json:",omitempty"`
+	Accident  Accident `json:",omitzero"`
 }
 
 // Restore describes how a run uses its backup.

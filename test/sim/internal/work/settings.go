@@ -20,6 +20,7 @@ func BrokerConfig(p *plan.Plan, node int32) config.Config {
 	if a := p.Archive; a != nil {
 		const leastCache = 4 << 20
 		c.ArchiveCacheBytes, c.Backup, c.BackupRetention = leastCache, p.HasBackup(), a.BackupRetention
+		c.ArchiveDeleteDelay = plan.DeleteDelay
 		if a.ByDefault {
 			c.ArchiveAfter = a.LocalRetention
 		}

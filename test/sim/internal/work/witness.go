@@ -51,12 +51,11 @@ func (c *Client) Witness(partitions int32, span, pace time.Duration) error {
 // ArchiveReport is what a node says about the archive.
 type ArchiveReport struct {
 	// Good is the time up to which the backup is good; zero if the node promises nothing.
-	Good     time.Time `json:"-"`
-	Failures []protocol.ArchiveFailure
+	Good time.Time `json:"-"`
 	// The simulation also runs on releases that lack these fields.
-	Copy        bool `json:"copy"`
-	Timeline    int  `json:"timeline"`
-	Unconfirmed bool `json:"backup_unconfirmed"`
+	Copy        string `json:"copy"`
+	Timeline    int    `json:"timeline"`
+	Unconfirmed bool   `json:"backup_unconfirmed"`
 }
 
 // AskArchive asks a node for its report, as `balsa cluster status` does.
