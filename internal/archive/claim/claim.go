@@ -9,6 +9,7 @@ import (
 	"errors"
 	"fmt"
 	"time"
+	"unicode/utf8"
 
 	"balsa/internal/archive/store"
 	"balsa/internal/timers"
@@ -86,9 +87,17 @@ func (c Claim) CheckReadable(s *store.Opened) error {
 		store.ErrSettings, s.Location, c.Key, s.Key)
 }
 
-// Write replaces the claim of a store.
+// Write replaces the claim of a store. If the store changes its bytes, Write deletes it: the nodes
+// mend a missing claim, but take a changed one for another cluster's.
 func (c Claim) Write(ctx context.Context, s *store.Opened) error {
-	return s.Plain.Put(ctx, Name, bytes.NewReader(c.content()), int64(len(c.content())))
+	if err := s.Plain.Put(ctx, Name, bytes.NewReader(c.content()), int64(len(c.content()))); err != nil {
+		return err
+	}
+	stored, err := store.ReadAll(ctx, s.Plain, Name, maxBytes)
+	if err != nil || utf8.Valid(stored) && json.Valid(stored) { // another claim may have replaced it
+		return err
+	}
+	return errors.Join(fmt.Errorf("%w: the store has changed %s", store.ErrDamaged, Name), s.Plain.Delete(ctx, Name))
 }
 
 func (c Claim) content() []byte { return []byte(c.String() + "\n") }

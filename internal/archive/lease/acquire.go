@@ -1,6 +1,7 @@
 package lease
 
 import (
+	"cmp"
 	"context"
 	"errors"
 	"fmt"
@@ -152,13 +153,16 @@ func (h *Holder) await(ctx context.Context, cluster Cluster) (*Lease, error) {
 		if l != nil && (l.Version != last.Version || !l.Renewed.Equal(last.Renewed)) {
 			last, unchanged = *l, 0
 		}
-		pause := shortPause
+		pause, inherits := shortPause, l != nil && !h.disk.knows(l.Version)
 		if h.isVacant(l) || unchanged >= WatchTime {
-			inherits := l != nil && !h.disk.knows(l.Version)
 			if agreed, err := h.askPeers(ctx, cluster, inherits, waited < peerWait); agreed || err != nil {
 				return l, err
 			}
 			pause /= 5
+		} else if inherits { // a new disk in a copy would wait for ever, because the original renews
+			if _, err := h.askPeers(ctx, cluster, false, false); err != nil {
+				return nil, err
+			}
 		}
 		if !timers.Sleep(ctx, pause) {
 			return nil, ctx.Err()
@@ -276,7 +280,26 @@ func (h *Holder) race(ctx context.Context, l *Lease) (string, error) {
 	if err != nil || h.disk.knows(Version{Process: string(won)}) { // an earlier process may have crashed here
 		return token, err
 	}
-	return "", errLostRace
+	return "", h.awaitWinner(ctx, claim.LeasesFolder+"/"+token)
+}
+
+var errStaleToken = errors.New("deleted the token of a process that never took the lease")
+
+// awaitWinner returns errLostRace when the owner of a token has written the lease. The token alone
+// proves no rival: it may be damaged, or its owner may have died together with its disk.
+func (h *Holder) awaitWinner(ctx context.Context, token string) error {
+	for waited := time.Duration(0); ; waited += shortPause {
+		switch l, err := h.read(ctx); {
+		case err != nil:
+			return err
+		case l != nil && !h.disk.knows(l.Version):
+			return errLostRace
+		case waited >= WatchTime:
+			return cmp.Or(h.Store.Plain.Delete(ctx, token), errStaleToken)
+		case !timers.Sleep(ctx, shortPause):
+			return ctx.Err()
+		}
+	}
 }
 
 // deleteTokens deletes the node's tokens but one. That one tells readers that there is a lease.

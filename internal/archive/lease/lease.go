@@ -7,6 +7,7 @@ import (
 	"encoding/json"
 	"errors"
 	"fmt"
+	"hash/crc32"
 	"slices"
 	"strings"
 	"time"
@@ -66,7 +67,7 @@ func Read(ctx context.Context, s *store.Opened, node int32) (*Lease, error) {
 		return nil, err
 	}
 	l := new(Lease)
-	if valid := json.Unmarshal(b, l) == nil && l.Process != "" && l.Node == node; !valid {
+	if valid := isIntact(b) && json.Unmarshal(b, l) == nil && l.Process != "" && l.Node == node; !valid {
 		l = nil
 	}
 	return l, nil
@@ -77,7 +78,24 @@ func (l *Lease) write(ctx context.Context, s *store.Opened) error {
 	if err != nil {
 		return err
 	}
+	fields := bytes.TrimSuffix(b, []byte("}"))
+	b = append(fields, checksumOf(fields)...)
 	return s.Plain.Put(ctx, Name(l.Node), bytes.NewReader(b), int64(len(b)))
+}
+
+// checksumField begins the last field of a lease. It covers the bytes before it. A lease with a
+// changed byte may still be JSON, and would then pass for that of another process.
+const checksumField = `,"crc32c":`
+
+// checksumOf returns the end of a lease's object.
+func checksumOf(fields []byte) string {
+	return fmt.Sprintf("%s%d}", checksumField, crc32.Checksum(fields, crc32.MakeTable(crc32.Castagnoli)))
+}
+
+// isIntact reports whether an object has the right checksum, or none.
+func isIntact(b []byte) bool {
+	end := bytes.LastIndex(b, []byte(checksumField))
+	return end < 0 || string(bytes.TrimSpace(b[end:])) == checksumOf(b[:end])
 }
 
 // ReadAll returns the leases of all nodes. lost are the nodes whose lease is missing or damaged.

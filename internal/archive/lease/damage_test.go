@@ -1,0 +1,102 @@
+package lease
+
+import (
+	"context"
+	"errors"
+	"strings"
+	"testing"
+	"time"
+
+	"balsa/internal/archive/claim"
+	"balsa/internal/archive/store"
+	"balsa/internal/archive/store/storetest"
+)
+
+func TestAChangedLeaseDoesNotFenceItsHolder(t *testing.T) {
+	inBothStores(t, func(w *world) {
+		n := w.running()
+		content, err := store.ReadAll(w.Context(), w.memory, Name(1), maxBytes)
+		w.must(err)
+		for pos := range int64(len(content) - 10) { // later leases may be a few bytes shorter
+			w.memory.Damage(Name(1), pos)
+			if time.Sleep(renewInterval); !n.State().Held {
+				w.Fatalf("the lease is lost after a change of byte %d of %s", pos, content)
+			}
+		}
+	})
+}
+
+// changePuts makes the store change the sixth byte of some objects.
+func (w *world) changePuts(prefix string) {
+	w.memory.Intercept(func(op storetest.Op, name string) (fault storetest.Fault) {
+		if op == storetest.Put && strings.HasPrefix(name, prefix) {
+			fault.Change = func(b []byte) []byte { b[5] ^= 0xff; return b }
+		}
+		return fault
+	})
+}
+
+func TestAChangedTokenIsNoRival(t *testing.T) {
+	inBothStores(t, func(w *world) {
+		n := w.newNode("original")
+		w.changePuts(claim.LeasesFolder + "/" + tokenPrefix(1))
+		err := n.start()
+		if w.memory.Intercept(nil); errors.Is(err, errStaleToken) {
+			err = n.acquire()
+		}
+		w.must(err)
+	})
+}
+
+func TestTheTokenOfALostDiskIsNoRival(t *testing.T) {
+	inBothStores(t, func(w *world) {
+		w.memory.Intercept(func(op storetest.Op, name string) (fault storetest.Fault) {
+			if op == storetest.Put && name == Name(1) {
+				fault.Before = errors.New("the machine dies")
+			}
+			return fault
+		})
+		if err := w.newNode("lost").start(); err == nil {
+			w.Fatal("it has written its lease")
+		}
+		w.memory.Intercept(nil)
+		n := w.newNode("new")
+		n.joining = true
+		if err := n.start(); !errors.Is(err, errStaleToken) {
+			w.Fatal(err)
+		}
+		w.must(n.acquire())
+	})
+}
+
+func TestANewDiskInACopyIsFenced(t *testing.T) {
+	inBothStores(t, func(w *world) {
+		w.running()
+		n := w.newNode("new")
+		n.joining = true
+		n.cluster.Peers = func(context.Context) map[int32]State {
+			return map[int32]State{2: {Checked: true, Copy: "yes", CopyIn: w.claim.ID()}}
+		}
+		ctx, cancel := context.WithTimeout(w.Context(), time.Minute)
+		defer cancel()
+		var err error
+		n.Holder, err = New(Config{Store: n.opened, FS: n.fs, Record: recordPath, Node: 1, Joining: true})
+		w.must(err)
+		if err := n.Acquire(ctx, w.claim, n.cluster); !errors.Is(err, ErrFenced) {
+			w.Errorf("beside the running original: %v", err)
+		}
+	})
+}
+
+func TestAChangedClaimDoesNotStay(t *testing.T) {
+	inBothStores(t, func(w *world) {
+		n := w.running()
+		w.changePuts(claim.Name)
+		if err := w.claim.Write(w.Context(), n.opened); !errors.Is(err, store.ErrDamaged) {
+			w.Errorf("write: %v", err)
+		}
+		if c, lost, err := ReadClaim(w.Context(), n.opened); c != w.claim || !lost || err != nil {
+			w.Errorf("the claim is %v, lost %t: %v", c, lost, err)
+		}
+	})
+}
