@@ -16,10 +16,9 @@ const syncsInterval = time.Minute
 // health returns the state of this node, for `balsa doctor` and `balsa cluster status`.
 func (s *Server) health() protocol.Health {
 	left, _ := s.storage.disk.TimeLeft()
-	return protocol.Health{
+	h := protocol.Health{
 		Node:           int32(s.node),
 		Version:        s.Version,
-		Now:            time.Now(),
 		Sync:           s.storage.syncs.Quantile(0.99),
 		DiskFullIn:     left,
 		OpenFiles:      resources.OpenDescriptors(),
@@ -29,6 +28,16 @@ func (s *Server) health() protocol.Health {
 		Unguarded:      s.unguarded(),
 		Archive:        s.archiveHealth(),
 	}
+	return dated(h, time.Now())
+}
+
+// dated sets the time of a report. Clients subtract the backup's lag from it, and a restore to a
+// moment before the point would lack the point's whole round. So both come from one reading.
+func dated(h protocol.Health, now time.Time) protocol.Health {
+	if h.Now = now; h.Archive != nil && !h.Archive.BackupPoint.IsZero() {
+		h.Archive.BackupLag = max(now.Sub(h.Archive.BackupPoint), 0)
+	}
+	return h
 }
 
 // archiveHealth returns nil if neither this node nor its cluster has an archive.
