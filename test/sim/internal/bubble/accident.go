@@ -25,34 +25,37 @@ const witnessPace = 400 * time.Millisecond
 // reports whether the cluster is healthy afterwards.
 func (w *World) haveAccident(ctx context.Context, takeImages func() *images) bool {
 	accident := w.plan.Archive.Accident
-	if accident.Kind == "" {
-		return !w.plan.HasBackup() || w.Afterwards(ctx, check.Stuck, w.archive.awaitVouch)
-	}
 	return w.Afterwards(ctx, check.Stuck, func(c *work.Client) error {
-		err := c.CreateWitness()
-		if err == nil {
-			err = c.Witness(work.WitnessPartitions, 5*time.Second, witnessPace)
-		}
-		if err != nil {
-			return err
-		}
-		if accident.Kind == plan.Loss {
-			err = w.archive.outliveLoss(c, accident.Lost)
-		} else {
-			var copies *images
-			w.archive.sampleAnew()
-			if copies, err = w.outgrow(c, takeImages); err == nil && accident.Kind == plan.Clone {
-				err = w.runClone(ctx, c, copies)
-			}
-		}
-		if err == nil && w.plan.HasBackup() {
-			err = w.archive.awaitVouch(c)
-		}
-		if err != nil {
+		if err := w.runAccident(ctx, c, takeImages); err != nil {
 			return fmt.Errorf("%s: %w", accident.Kind, err)
 		}
-		return w.AwaitHealth(c)
+		if err := errors.Join(c.AwaitArchive(), w.AwaitHealth(c)); err != nil || !w.plan.HasBackup() {
+			return err
+		}
+		return w.archive.awaitVouch(c)
 	}) && len(w.Result().Violations) == 0
+}
+
+func (w *World) runAccident(ctx context.Context, c *work.Client, takeImages func() *images) error {
+	accident := w.plan.Archive.Accident
+	if accident.Kind == "" {
+		return nil
+	}
+	if err := errors.Join(c.AwaitArchive(), c.CreateWitness()); err != nil {
+		return err
+	}
+	if err := c.Witness(work.WitnessPartitions, 5*time.Second, witnessPace); err != nil {
+		return err
+	}
+	if accident.Kind == plan.Loss {
+		return w.archive.outliveLoss(c, accident.Lost)
+	}
+	w.archive.sampleAnew()
+	copies, err := w.outgrow(c, takeImages)
+	if err == nil && accident.Kind == plan.Clone {
+		err = w.runClone(ctx, c, copies)
+	}
+	return err
 }
 
 // outliveLoss lets the store lose objects, and writes on until the nodes must know of that. One

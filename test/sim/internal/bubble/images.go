@@ -182,7 +182,7 @@ func (w *World) rollBack(ctx context.Context, c *images, from storeState) {
 		if err := client.Await("promote", func(context.Context) error { return client.Promote() }); err != nil {
 			return err
 		}
-		if err := c.AwaitHealth(client); err != nil {
+		if err := errors.Join(client.AwaitArchive(), c.AwaitHealth(client)); err != nil {
 			return fmt.Errorf("after the promotion: %w", err)
 		}
 		defer a.listen(ctx)()

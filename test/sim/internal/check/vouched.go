@@ -52,8 +52,8 @@ func (v Vouch) Check(events []*history.Event, restored map[int32]Partition, whol
 			return
 		}
 	}
-	for _, e := range of(events, history.Send) {
-		if e.Begin > v.Abandoned.From && e.Begin < v.Abandoned.To && restored[e.Partition].IDs[e.ID] {
+	for _, sends := range groupBy(of(events, history.Send), byID) {
+		if e := sends[0]; e.Begin > v.Abandoned.From && e.Begin < v.Abandoned.To && restored[e.Partition].IDs[e.ID] {
 			r.Add(Mixed, e, "a restore to %v has %s, which belongs to another history", v.Good, e.ID)
 			return
 		}

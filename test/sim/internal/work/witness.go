@@ -6,6 +6,7 @@ import (
 	"errors"
 	"fmt"
 	"math/rand/v2"
+	"slices"
 	"time"
 
 	"github.com/twmb/franz-go/pkg/kadm"
@@ -51,7 +52,8 @@ func (c *Client) Witness(partitions int32, span, pace time.Duration) error {
 // ArchiveReport is what a node says about the archive.
 type ArchiveReport struct {
 	// Good is the time up to which the backup is good; zero if the node promises nothing.
-	Good time.Time `json:"-"`
+	Good     time.Time                 `json:"-"`
+	Failures []protocol.ArchiveFailure `json:"failures"`
 	// The simulation also runs on releases that lack these fields.
 	Copy        string `json:"copy"`
 	Timeline    int    `json:"timeline"`
@@ -76,6 +78,21 @@ func (c *Client) AskArchive(node int32) (report ArchiveReport, err error) {
 		report.Good = h.Now.Add(-h.Archive.BackupLag)
 	}
 	return report, err
+}
+
+// AwaitArchive waits until no node is fenced, or fails with the archive as a whole. The failure
+// of one partition stays on show for minutes if the partition gets another leader.
+func (c *Client) AwaitArchive() error {
+	return c.Await("the archive is not healthy", func(context.Context) error {
+		for _, n := range c.Cluster.Nodes() {
+			report, err := c.AskArchive(n.ID)
+			fails := slices.ContainsFunc(report.Failures, func(f protocol.ArchiveFailure) bool { return f.Subject == "" })
+			if err != nil || fails || report.Copy != "" {
+				return errors.Join(err, fmt.Errorf("node %d says %+v", n.ID, report))
+			}
+		}
+		return nil
+	})
 }
 
 // Promote does what `balsa archive promote` does.
