@@ -17,6 +17,14 @@ type patient struct{ store.Store }
 // Patient returns a store that repeats failed reads as a Reader does.
 func Patient(s store.Store) store.Store { return patient{s} }
 
+// PatientOpened is Patient for both views of a store. Work of many reads needs it: under Retry all
+// of them would have to succeed in a row.
+func PatientOpened(s *store.Opened) *store.Opened {
+	repeating := *s
+	repeating.Store, repeating.Plain = patient{s.Store}, patient{s.Plain}
+	return &repeating
+}
+
 // attempts and firstPause give a request about half a minute.
 const (
 	attempts   = 9

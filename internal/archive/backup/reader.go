@@ -46,8 +46,8 @@ type Reader struct {
 // the store's key is the archive's. An archive that has lost its claim can still be read.
 func NewReader(ctx context.Context, s *store.Opened, at int64) (*Reader, error) {
 	// The leases come before all listings, so each object that they name was there by then.
-	var found archive
-	if err := Retry(ctx, func() (err error) { found, err = readArchive(ctx, s); return err }); err != nil {
+	found, err := readArchive(ctx, PatientOpened(s))
+	if err != nil {
 		return nil, err
 	}
 	timelines, err := listTimelines(ctx, patient{s}, TimelineOf(found.claim))

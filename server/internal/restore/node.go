@@ -106,8 +106,9 @@ func (n *Node) claimArchive(ctx context.Context) error {
 	if n.place.Archive == nil {
 		return nil
 	}
-	return backup.Retry(ctx, func() error {
-		_, err := claim.Take(ctx, n.place.Archive, claim.New(n.place.Archive, n.Image.ClusterID, n.archive), catalog.Root, backup.Root)
+	archive := backup.PatientOpened(n.place.Archive)
+	return backup.Retry(ctx, func() error { // for the write
+		_, err := claim.Take(ctx, archive, claim.New(archive, n.Image.ClusterID, n.archive), catalog.Root, backup.Root)
 		return err
 	})
 }

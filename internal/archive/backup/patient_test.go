@@ -1,0 +1,30 @@
+package backup
+
+import (
+	"testing"
+	"testing/synctest"
+
+	"balsa/internal/archive/claim"
+	"balsa/internal/archive/store"
+	"balsa/internal/archive/store/storetest"
+)
+
+func TestAReaderOpensAlthoughEverySecondRequestFails(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		memory, requests := storetest.New(), 0
+		opened, err := store.Wrap(memory, "")
+		if err != nil {
+			t.Fatal(err)
+		}
+		memory.Set(claim.Name, []byte(claim.New(opened, "test", 1).String()))
+		memory.Intercept(func(storetest.Op, string) (fault storetest.Fault) {
+			if requests++; requests%2 == 0 {
+				fault.Before = errStore
+			}
+			return fault
+		})
+		if _, err := NewReader(t.Context(), opened, Latest); err != nil {
+			t.Error(err)
+		}
+	})
+}
