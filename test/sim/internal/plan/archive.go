@@ -82,6 +82,9 @@ func (g *generator) archive() {
 		LocalRetention: pick(g.Rand, time.Millisecond, 500*time.Millisecond, 2*time.Second),
 		ByDefault:      g.IntN(3) == 0,
 	}
+	if w := &g.Work[0]; w.Has(Inherited) && w.Has(Compaction) {
+		g.Archive.ByDefault = false // the old topic would be tiered, and could not become compacted
+	}
 	if !slices.ContainsFunc(g.Work, func(w Work) bool { return w.CanBeTiered() }) {
 		w := Work{Kind: Transactions, Partitions: pick(g.Rand, 1, 2), Pace: g.spread(200*time.Millisecond, 500*time.Millisecond)}
 		w.Topic = fmt.Sprintf("%s-%d", w.Kind, len(g.Work)+1)
