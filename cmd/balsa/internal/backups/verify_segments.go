@@ -27,36 +27,33 @@ type archiveHeads struct {
 
 // readHeads also checks that the store's key is the archive's.
 func readHeads(ctx context.Context, s *store.Opened) (h archiveHeads, err error) {
-	err = backup.Retry(ctx, func() error {
-		h = archiveHeads{}
-		_, lost, err := lease.ReadClaim(ctx, s)
-		if lost || errors.Is(err, store.ErrNotFound) {
-			s.Anchor("")
-			h.missing = append(h.missing, errors.New("the store has lost "+claim.Name))
-		} else if err != nil {
-			return err
-		}
-		leases, gone, err := lease.ReadAll(ctx, s)
-		if err != nil {
-			return err
-		}
-		for _, l := range leases {
-			h.nodes = append(h.nodes, raft.NodeID(l.Node))
-		}
-		for _, node := range gone {
-			h.nodes, h.missing = append(h.nodes, raft.NodeID(node)), append(h.missing,
-				errors.New("the store has lost "+lease.Name(node)))
-		}
-		started, err := claim.HasStarted(ctx, s)
-		if err != nil {
-			return err
-		}
-		h.unused = !started && len(h.nodes) == 0
-		top, err := s.List(ctx, "")
-		h.backup = lease.BackupIsOn(leases) || slices.Contains(top, backup.Root+"/")
-		h.empty = len(h.nodes) == 0 && !slices.Contains(top, claim.Name) && !slices.Contains(top, catalog.Root+"/")
-		return err
-	})
+	s = backup.PatientOpened(s)
+	_, lost, err := lease.ReadClaim(ctx, s)
+	if lost || errors.Is(err, store.ErrNotFound) {
+		s.Anchor("")
+		h.missing = append(h.missing, errors.New("the store has lost "+claim.Name))
+	} else if err != nil {
+		return h, err
+	}
+	leases, gone, err := lease.ReadAll(ctx, s)
+	if err != nil {
+		return h, err
+	}
+	for _, l := range leases {
+		h.nodes = append(h.nodes, raft.NodeID(l.Node))
+	}
+	for _, node := range gone {
+		h.nodes, h.missing = append(h.nodes, raft.NodeID(node)), append(h.missing,
+			errors.New("the store has lost "+lease.Name(node)))
+	}
+	started, err := claim.HasStarted(ctx, s)
+	if err != nil {
+		return h, err
+	}
+	h.unused = !started && len(h.nodes) == 0
+	top, err := s.List(ctx, "")
+	h.backup = lease.BackupIsOn(leases) || slices.Contains(top, backup.Root+"/")
+	h.empty = len(h.nodes) == 0 && !slices.Contains(top, claim.Name) && !slices.Contains(top, catalog.Root+"/")
 	return h, err
 }
 
