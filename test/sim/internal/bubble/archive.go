@@ -160,9 +160,10 @@ func (a *archive) checkStored(l *led.Leader, c *catalog.Catalog, names []string)
 			continue
 		}
 		if a.bucket.HasLost(name) {
-			// The store loses these segments before their first eviction can be due.
+			// The store loses these before their eviction can be due. An accident loses evicted ones.
 			if s.Next <= c.LocalStart && !strings.HasPrefix(l.Name, plan.WitnessTopic) {
-				a.Violate(check.Unarchived, "%s has left the disks up to offset %d, although the store had lost %s", l.Name, c.LocalStart, name)
+				a.Violate(check.Unarchived, "%s has left the disks up to offset %d, although the store had lost %s",
+					l.Name, c.LocalStart, name)
 			}
 			continue
 		}
@@ -295,8 +296,8 @@ func (a *archive) excessObject(l *led.Leader, v *led.View, names []string) strin
 		needed[l.Folder().Path(r.Object)] = a.plan.HasBackup()
 	}
 	for _, name := range names {
-		// An orphan stays until the partition has passed it, and then for a grace time behind a marker.
-		// With a backup that time is too long to wait for.
+		// An orphan stays until the partition has passed it, and then for a grace time behind a
+		// marker. With a backup that time is too long to wait for.
 		if object, _, isMarker := strings.Cut(name, ".orphan-"); isMarker && a.plan.HasBackup() {
 			needed[name], needed[object] = true, true
 		} else if o, ok := catalog.ParseObject(path.Base(name)); ok && o.Base >= max(v.Catalog.End(), v.LogStart) {
