@@ -4,6 +4,7 @@ import (
 	"cmp"
 	"context"
 	"fmt"
+	"iter"
 	"maps"
 	"math"
 	"path"
@@ -224,14 +225,27 @@ func (n *node) segmentBases(id raft.GroupID) (bases []int64) {
 // firstRecord returns the offset of the first record in the files of a replica.
 func (n *node) firstRecord(id raft.GroupID) (offset int64, ok bool) {
 	for _, file := range n.segmentFiles(id) {
-		rest, _ := n.disk.Files().ReadFile(file)
-		for h, err := batch.ParseHeader(rest); err == nil && int(h.Length) <= len(rest); h, err = batch.ParseHeader(rest) {
-			if rest = rest[h.Length:]; h.Kind == batch.KindData {
+		content, _ := n.disk.Files().ReadFile(file)
+		for h := range headers(content) {
+			if h.Kind == batch.KindData {
 				return int64(h.BaseOffset), true
 			}
 		}
 	}
 	return 0, false
+}
+
+// headers yields the headers of the whole batches in a segment.
+func headers(rest []byte) iter.Seq[batch.Header] {
+	return func(yield func(batch.Header) bool) {
+		for {
+			h, err := batch.ParseHeader(rest)
+			if err != nil || int(h.Length) > len(rest) || !yield(h) {
+				return
+			}
+			rest = rest[h.Length:]
+		}
+	}
 }
 
 // awaitOrder waits until the archive and the disks of a healed cluster have nothing in excess, and

@@ -15,8 +15,7 @@ import (
 	"balsa/test/sim/internal/work"
 )
 
-// copyTime is how long a copy runs before it must know that it is one. It covers an election and
-// the wait for a lease.
+// copyTime is the least time for which a clone runs. It covers an election and the wait for a lease.
 const copyTime = 20 * time.Second
 
 // images are the disk images of all nodes, in machines that have a network of their own.
@@ -72,9 +71,8 @@ func (w *World) stopNodes() (release func(), err error) {
 			in.stop(server.ErrClusterStops)
 		}
 	}
-	if !settle(func() bool {
-		return !slices.ContainsFunc(w.memberNodes(), func(n *node) bool { return n.process() != nil })
-	}) {
+	runs := func(n *node) bool { return n.process() != nil }
+	if !settle(func() bool { return !slices.ContainsFunc(w.memberNodes(), runs) }) {
 		err = errors.New("the nodes do not stop")
 	}
 	return func() { then(true, releases...)() }, err
@@ -98,8 +96,8 @@ func (w *World) outgrow(c *work.Client, take func() *images) (*images, error) {
 	}
 	copies := take()
 	behind := func(n *node) bool { return w.archive.countWrites()[n.id] == copies.writes[n.id] }
-	for began := time.Now(); accident.Stopped && slices.ContainsFunc(w.memberNodes(), behind) && time.Since(began) < copyTime; {
-		time.Sleep(time.Second)
+	if accident.Stopped {
+		settle(func() bool { return !slices.ContainsFunc(w.memberNodes(), behind) })
 	}
 	left := accident.Age - (c.History.Now() - copies.taken)
 	return copies, c.Witness(work.WitnessPartitions, left, max(witnessPace, left/20))
@@ -149,7 +147,8 @@ func (c *images) begin(original *World) {
 
 // useAsCopy writes to the images, and waits until each node says that it is a copy.
 func (c *images) useAsCopy(client *work.Client) error {
-	if err := client.Await("create a topic in the copy", func(context.Context) error { return client.CreateWitness() }); err != nil {
+	create := func(context.Context) error { return client.CreateWitness() }
+	if err := client.Await("create a topic in the copy", create); err != nil {
 		return err
 	}
 	if err := client.Witness(work.WitnessPartitions, 4*time.Second, witnessPace); err != nil {
@@ -157,7 +156,8 @@ func (c *images) useAsCopy(client *work.Client) error {
 	}
 	return client.Await("the images do not say that they are a copy", func(context.Context) error {
 		for _, n := range c.memberNodes() {
-			if report, err := client.AskArchive(n.id); len(c.Result().Violations) == 0 && (err != nil || report.Copy == "") {
+			report, err := client.AskArchive(n.id)
+			if (err != nil || report.Copy == "") && len(c.Result().Violations) == 0 { // it may have written
 				return errors.Join(err, fmt.Errorf("node %d says %+v", n.id, report))
 			}
 		}

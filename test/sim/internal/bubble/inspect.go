@@ -38,7 +38,8 @@ func (w *World) inspect() {
 		w.Violate(check.Leak, "%s", w.orphan(image))
 	}
 	w.Note("the cluster stops")
-	if _, err := w.stopNodes(); err != nil || !settle(func() bool { return w.running.Load() == 0 && leftGoroutines() == "" }) {
+	_, err := w.stopNodes()
+	if err != nil || !settle(func() bool { return w.running.Load() == 0 && leftGoroutines() == "" }) {
 		w.Violate(check.Leak, "goroutines outlive their programs:\n%s", leftGoroutines())
 		return
 	}

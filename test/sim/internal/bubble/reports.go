@@ -13,7 +13,6 @@ import (
 	"balsa/internal/archive/store"
 	"balsa/internal/platform"
 	"balsa/internal/timers"
-	"balsa/log/batch"
 	"balsa/log/vfs"
 	"balsa/raft"
 	"balsa/server"
@@ -169,7 +168,8 @@ func (a *archive) checkReport(ctx context.Context, r *report, from storeState, g
 		return true
 	}
 	n, p, err := a.restoreTo(ctx, r, from.bucket)
-	a.Note("a restore to %v from the store of %v, for the report of node %d at %v: %v", r.Good, from.at, r.Node, r.Asked, err)
+	a.Note("a restore to %v from the store of %v, for the report of node %d at %v: %v",
+		r.Good, from.at, r.Node, r.Asked, err)
 	if err != nil {
 		namesLoss := errors.Is(err, backup.ErrIncomplete) || errors.Is(err, backup.ErrNoBackup) || store.IsLoss(err)
 		if namesLoss && r.MayRefuse(from.losses, plan.DetectionTime) {
@@ -213,7 +213,8 @@ func (a *archive) restoreTo(ctx context.Context, r *report, from *bucket.Bucket)
 	}
 	if errors.Is(err, backup.ErrIncomplete) && p != nil && !slices.ContainsFunc(p.Losses, matters) {
 		q.Partial = true
-		if p, _, err = server.RestoreOn(ctx, on, n.config(mount.Dir), q); err == nil && slices.ContainsFunc(p.Losses, matters) {
+		p, _, err = server.RestoreOn(ctx, on, n.config(mount.Dir), q)
+		if err == nil && slices.ContainsFunc(p.Losses, matters) {
 			err = p.Incomplete()
 		}
 	}
@@ -227,12 +228,12 @@ func (n *node) partitions(t *cluster.Topic) map[int32]check.Partition {
 		id, p := raft.GroupID{Topic: t.ID, Partition: number}, check.Partition{IDs: map[string]bool{}}
 		p.End = slices.Max(append(n.segmentBases(id), 0))
 		for _, file := range n.segmentFiles(id) {
-			rest, _ := n.disk.Files().ReadFile(file)
-			for id := range history.IDsIn(rest) {
+			content, _ := n.disk.Files().ReadFile(file)
+			for id := range history.IDsIn(content) {
 				p.IDs[id] = true
 			}
-			for h, err := batch.ParseHeader(rest); err == nil && int(h.Length) <= len(rest); h, err = batch.ParseHeader(rest) {
-				rest, p.End = rest[h.Length:], max(p.End, int64(h.NextOffset()))
+			for h := range headers(content) {
+				p.End = max(p.End, int64(h.NextOffset()))
 			}
 		}
 		all[number] = p

@@ -45,7 +45,8 @@ type fault struct {
 // New returns an empty bucket. A request takes one to two times latency.
 func New(latency time.Duration) *Bucket {
 	return &Bucket{
-		objects: storetest.New(), latency: latency, began: time.Now(), lost: map[string]bool{}, faults: map[int32][]*fault{},
+		objects: storetest.New(), latency: latency, began: time.Now(),
+		lost: map[string]bool{}, faults: map[int32][]*fault{},
 	}
 }
 

@@ -27,7 +27,8 @@ func TestVouch(t *testing.T) {
 		plant("the start is missing", Unvouched, "final id=a at=0@0", "assign"),
 		plant("a partition is missing", Unvouched, "send id=a at=0@0", "send id=a at=1@0"),
 		plant("a record without an answer is missing", "", "29.5 p send", "28 p send outcome=unknown"),
-		plant("a record of the abandoned history", Mixed, "40 r final id=a", "40 r final id=undone at=0@0\n40 r final id=a"),
+		plant("a record of the abandoned history", Mixed,
+			"40 r final id=a", "40 r final id=undone at=0@0\n40 r final id=a"),
 	)
 }
 

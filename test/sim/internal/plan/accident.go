@@ -80,8 +80,8 @@ func (g *generator) accident() {
 	}
 	if !g.Calm() && (g.HasAccident(Loss) || !g.HasBackup()) && g.IntN(3) > 0 {
 		g.add(Step{
-			At: g.between(0, duration*3/4), Kind: ForgetPuts, Target: AllNodes, For: g.between(2*time.Second, 8*time.Second),
-			Value: pick[int64](g.Rand, 10, 50, 100),
+			At: g.between(0, duration*3/4), Kind: ForgetPuts, Target: AllNodes,
+			For: g.between(2*time.Second, 8*time.Second), Value: pick[int64](g.Rand, 10, 50, 100),
 		})
 	}
 }
@@ -110,8 +110,8 @@ func (g *generator) losses() {
 	}
 	for range g.IntN(3) {
 		g.add(Step{
-			At: g.between(duration/4, duration), Kind: LoseObjects, Target: AnyNode, For: g.between(time.Second, 15*time.Second),
-			Lost: pick(g.Rand, mendable...),
+			At: g.between(duration/4, duration), Kind: LoseObjects, Target: AnyNode,
+			For: g.between(time.Second, 15*time.Second), Lost: pick(g.Rand, mendable...),
 		})
 	}
 }

@@ -106,7 +106,8 @@ func (c *Client) Promote() error {
 		timeline = max(timeline, report.Timeline)
 	}
 	order := fmt.Sprintf("%d/%016x", timeline+1, rand.Uint64())
-	changed, err := c.Admin().AlterBrokerConfigs(c.Ctx, []kadm.AlterConfig{{Name: "balsa.archive.promote", Value: &order}})
+	set := []kadm.AlterConfig{{Name: "balsa.archive.promote", Value: &order}}
+	changed, err := c.Admin().AlterBrokerConfigs(c.Ctx, set)
 	for _, r := range changed {
 		err = errors.Join(err, r.Err)
 	}
