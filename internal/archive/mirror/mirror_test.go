@@ -45,7 +45,7 @@ func newPlace(t *testing.T, encrypted bool) place {
 	keyFile, m := "", storetest.New()
 	if encrypted {
 		keyFile = filepath.Join(t.TempDir(), "key")
-		os.WriteFile(keyFile, []byte(must(age.GenerateX25519Identity()).String()), 0o600)
+		os.WriteFile(keyFile, []byte(must(age.GenerateHybridIdentity()).String()), 0o600)
 	}
 	return place{must(store.Wrap(m, keyFile)), m, t}
 }

@@ -201,7 +201,7 @@ func (u *upload) rename(target string) error {
 }
 
 func (u *upload) link(target string) error {
-	err := os.Link(u.temp, target) //nolint:forbidigo // vfs has no links
+	err := os.Link(u.temp, target) // vfs has no links
 	u.left = u.fs.Remove(u.temp) != nil
 	switch {
 	case errors.Is(err, fs.ErrExist):

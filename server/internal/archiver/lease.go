@@ -29,7 +29,7 @@ func (a *Archiver) openLease() (err error) {
 	absolute, _ := filepath.Abs(dir) // likewise
 	c := lease.Config{
 		Store: a.store, FS: a.Platform.FS, Record: filepath.Join(dir, lease.RecordFile),
-		Node: int32(a.Settings.NodeID), Holder: host + ":" + absolute,
+		Node: a.Settings.NodeID, Holder: host + ":" + absolute,
 		Joining: a.Joining, Backup: a.Settings.Backup, Logger: a.Logger,
 	}
 	if a.Platform.Instance != nil {

@@ -32,7 +32,7 @@ func TestFromFlagsLeaveTheSettings(t *testing.T) {
 
 func TestCopyDecryptsOnlyIfAsked(t *testing.T) {
 	key := filepath.Join(t.TempDir(), "key")
-	identity, _ := age.GenerateX25519Identity()
+	identity, _ := age.GenerateHybridIdentity()
 	os.WriteFile(key, []byte(identity.String()), 0o600)
 	for flag, encrypted := range map[string]bool{"": true, "none": false} {
 		c := copyCmd{Source: Source{From: "old", Other: access{KeyFile: key}}, To: "new", Target: access{KeyFile: flag}}

@@ -196,7 +196,7 @@ func (v *verification) judge() error {
 	if v.plan != nil {
 		subject = "the backup at " + v.Point
 	}
-	hint := ""
+	var hint string
 	switch {
 	case len(v.inSegments) > 0:
 		hint = "put the object back from a copy or an earlier version. " +
