@@ -65,6 +65,7 @@ func (s *suite) followCopyRecipe(target stores.Store, keyFile string) {
 	s.retire()
 	oldFlags := len(s.storeFlags())
 	s.store, s.keyFile = target, keyFile
+	s.balsa(s.from("backup", "verify")...) // before a node can mend the copy
 	for _, n := range s.Cluster.Nodes {
 		at := slices.Index(n.Argv, "--archive") + 1
 		n.Argv = slices.Concat(n.Argv[:at], []string{target.Location}, s.storeFlags(), n.Argv[at+1+oldFlags:])

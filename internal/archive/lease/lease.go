@@ -98,6 +98,21 @@ func isIntact(b []byte) bool {
 	return end < 0 || string(bytes.TrimSpace(b[end:])) == checksumOf(b[:end])
 }
 
+// Edit returns the object of a lease with a changed JSON, and a checksum for that. change gets the
+// JSON without the checksum. A damaged object is returned as it is, so it stays damaged.
+func Edit(object []byte, change func([]byte) []byte) []byte {
+	end := bytes.LastIndex(object, []byte(checksumField))
+	switch {
+	case end < 0:
+		return change(object)
+	case !isIntact(object):
+		return object
+	}
+	changed := change(append(bytes.Clone(object[:end]), '}'))
+	fields := bytes.TrimSuffix(bytes.TrimSpace(changed), []byte("}"))
+	return append(fields, checksumOf(fields)...)
+}
+
 // ReadAll returns the leases of all nodes. lost are the nodes whose lease is missing or damaged.
 func ReadAll(ctx context.Context, s *store.Opened) (leases []*Lease, lost []int32, err error) {
 	names, err := s.Plain.List(ctx, claim.LeasesFolder)

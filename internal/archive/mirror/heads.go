@@ -14,6 +14,7 @@ import (
 	"balsa/internal/archive/backup"
 	"balsa/internal/archive/catalog"
 	"balsa/internal/archive/claim"
+	"balsa/internal/archive/lease"
 	"balsa/internal/archive/store"
 )
 
@@ -180,7 +181,7 @@ func (j *Job) writeHeads(ctx context.Context, source heads, names []string) erro
 			continue
 		}
 		if j.From.Key != j.To.Key {
-			content = withKey(content, j.To.Key)
+			content = lease.Edit(content, func(b []byte) []byte { return withKey(b, j.To.Key) })
 		}
 		if err := store.PutChecked(ctx, j.To.Plain, name, bytes.NewReader(content), int64(len(content))); err != nil {
 			return fmt.Errorf("copy %s: %w", name, err)
