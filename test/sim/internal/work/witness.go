@@ -55,9 +55,10 @@ type ArchiveReport struct {
 	Good     time.Time                 `json:"-"`
 	Failures []protocol.ArchiveFailure `json:"failures"`
 	// The simulation also runs on releases that lack these fields.
-	Copy        string `json:"copy"`
-	Timeline    int    `json:"timeline"`
-	Unconfirmed bool   `json:"backup_unconfirmed"`
+	Copy        string    `json:"copy"`
+	Point       time.Time `json:"backup_point"`
+	Timeline    int       `json:"timeline"`
+	Unconfirmed bool      `json:"backup_unconfirmed"`
 }
 
 // AskArchive asks a node for its report, as `balsa cluster status` does.
@@ -75,7 +76,10 @@ func (c *Client) AskArchive(node int32) (report ArchiveReport, err error) {
 		return report, errors.New("the answer has no report")
 	}
 	if err = json.Unmarshal(must(json.Marshal(h.Archive)), &report); h.Archive.Backup && !report.Unconfirmed {
-		report.Good = h.Now.Add(-h.Archive.BackupLag)
+		// A lag is never negative, so it does not lead to a point that is ahead of the node's clock.
+		if report.Good = h.Now.Add(-h.Archive.BackupLag); report.Point.After(h.Now) {
+			report.Good = report.Point
+		}
 	}
 	return report, err
 }
