@@ -145,7 +145,7 @@ func TestImageOfRelease(t *testing.T) {
 }
 
 func (a *archived) makeKey() {
-	identity, err := age.GenerateX25519Identity()
+	identity, err := age.GenerateHybridIdentity()
 	a.Must(err)
 	a.key = []string{"--archive-key-file", filepath.Join(a.Dir, "key")}
 	a.Must(os.WriteFile(a.key[1], []byte(identity.String()+"\n"), 0o600))

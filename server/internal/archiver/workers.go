@@ -116,7 +116,11 @@ func (a *Archiver) finish(ctx context.Context, w *workers) {
 
 // reportStop is the last word on the backup: err is the reason why it lacks records.
 func (a *Archiver) reportStop(err error) {
-	if err != nil && a.Settings.Backup {
+	switch copied := a.lease.State().Copy; {
+	case err == nil || !a.Settings.Backup:
+	case copied != "":
+		a.Logger.Warn("this node is fenced, so the backup has none of its new records", "reason", copied)
+	default:
 		a.Logger.Error("the backup lacks the newest records of this node: keep its data directory", "err", err)
 	}
 }
