@@ -3,7 +3,6 @@ package backup
 import (
 	"context"
 	"slices"
-	"time"
 
 	"balsa/internal/archive/store"
 	"balsa/raft"
@@ -96,32 +95,4 @@ func (p *Plan) Late(ctx context.Context) (late []*Group, since int64, err error)
 		}
 	}
 	return late, since, err
-}
-
-// confirmed returns the last time that a node has confirmed, if the plan has the end of the backup.
-// Otherwise it returns 0.
-func (p *Plan) confirmed(ctx context.Context) (at int64, err error) {
-	if latest, err := p.isLatest(ctx); !latest {
-		return 0, err
-	}
-	var last int64
-	for _, head := range p.reader.heads {
-		if last = max(last, head.Last); head.Confirmed <= time.Now().Add(clockSlack).UnixMilli() {
-			at = max(at, head.Confirmed)
-		}
-	}
-	if p.Point > last+clockSlack.Milliseconds() { // a release without leases has gone on
-		return 0, nil
-	}
-	return at, nil
-}
-
-// Reach returns, after Replay, the time up to which the backup has all groups, in ms since 1970. An
-// idle cluster writes no rounds, so for the latest point it may be later than the point.
-func (p *Plan) Reach(ctx context.Context) (int64, error) {
-	if confirmed, err := p.confirmed(ctx); confirmed > 0 || err != nil {
-		return confirmed, err
-	}
-	_, since, err := p.Late(ctx)
-	return since, err
 }

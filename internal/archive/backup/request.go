@@ -111,4 +111,4 @@ func (r *Reader) explainNoPoint(ctx context.Context, at int64) error {
 	return fmt.Errorf("%w yet: its first round is not complete%s", ErrNoBackup, r.EarlierHint())
 }
 
-func wasConfirmed(head *lease.Progress) bool { return head.Confirmed > 0 }
+func wasConfirmed(head *lease.Progress) bool { return len(head.Confirmed) > 0 }

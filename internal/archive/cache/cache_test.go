@@ -226,3 +226,24 @@ func TestASlowStoreIsAProblem(t *testing.T) {
 		}
 	})
 }
+
+func TestADamagedFileIsLoadedAgain(t *testing.T) {
+	run(t, 1, 8<<20, func(f *fixture) {
+		f.skim(7)
+		names, err := f.fs.ReadDir("cache")
+		f.must(err)
+		file, err := f.fs.OpenFile("cache/"+names[0], false)
+		f.must(err)
+		_, err = file.WriteAt([]byte{1}, batchBytes/2)
+		f.must(errors.Join(err, file.Close()))
+		time.Sleep(checkInterval)
+		if s, _, err := f.read(7); err == nil {
+			s.Release()
+			f.Fatal("the damage is served")
+		}
+		time.Sleep(time.Minute)
+		if f.skim(7) == 0 {
+			f.Error("the chunk is not loaded again")
+		}
+	})
+}

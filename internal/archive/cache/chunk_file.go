@@ -12,6 +12,7 @@ import (
 
 	"balsa/internal/archive/health"
 	"balsa/internal/archive/object"
+	"balsa/internal/bytepool"
 	"balsa/internal/sendfile"
 	"balsa/log"
 	"balsa/log/batch"
@@ -28,9 +29,10 @@ type chunkFile struct {
 	// end. Every batch begins less than markInterval behind a mark.
 	marks []boundary
 
-	mu    sync.Mutex // guards the fields below, and serialises opening
-	file  vfs.File
-	users int
+	mu      sync.Mutex // guards the fields below, and serialises opening and checking
+	file    vfs.File
+	users   int
+	checked time.Time // when the file was written, or last found whole
 }
 
 // boundary is a position between two batches.
@@ -71,7 +73,7 @@ func chunkInMemory(entries object.Entries) *chunkFile {
 // writeChunk writes the data batches among entries to a file. It moves them within entries.
 func writeChunk(fs vfs.FS, path string, entries object.Entries) (*chunkFile, error) {
 	f := packChunk(entries)
-	f.path = path
+	f.path, f.checked = path, time.Now()
 	file, err := fs.OpenFile(path, true)
 	if err == nil {
 		_, err = file.WriteAt(entries[:f.size()], 0)
@@ -126,6 +128,34 @@ func (f *chunkFile) release() {
 	if f.users--; f.users == 0 && f.path != "" {
 		_ = f.file.Close() // it was only read
 	}
+}
+
+// checkInterval is how long a file counts as whole. A replay reads its chunks sooner, so it pays
+// nothing for the check.
+const checkInterval = 2 * time.Second
+
+// check compares the checksums of the batches, unless that was done lately. sendfile would pass damage
+// on, and the store still has the right bytes. The file must be acquired.
+func (f *chunkFile) check(buffers *bytepool.Pool) error {
+	f.mu.Lock()
+	defer f.mu.Unlock()
+	if f.path == "" || time.Since(f.checked) < checkInterval {
+		return nil
+	}
+	data := buffers.Get(int(f.size()))
+	defer buffers.Put(data)
+	if n, err := f.file.ReadAt(data, 0); n < len(data) {
+		return fmt.Errorf("read %s: %w", f.path, errors.Join(io.ErrUnexpectedEOF, err))
+	}
+	for rest := data; len(rest) > 0; {
+		h, err := batch.ParseHeader(rest)
+		if err != nil || int(h.Length) > len(rest) || !batch.Batch(rest[:h.Length]).CheckCRC() {
+			return fmt.Errorf("the cache's file %s is damaged, and is loaded again", f.path)
+		}
+		rest = rest[h.Length:]
+	}
+	f.checked = time.Now()
+	return nil
 }
 
 // find returns the range with the batches between two offsets, and the offset after them. See

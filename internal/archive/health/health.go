@@ -111,6 +111,15 @@ func (b *Board) note(p Problem, err error) (ended bool) {
 	return false
 }
 
+// Forget ends the problems of some activities, whose work begins anew.
+func (b *Board) Forget(activities ...Activity) {
+	b.mu.Lock()
+	defer b.mu.Unlock()
+	for _, activity := range activities {
+		delete(b.problems, activity)
+	}
+}
+
 func forgetOld(problems map[string]Problem, now time.Time) {
 	maps.DeleteFunc(problems, func(_ string, p Problem) bool { return now.Sub(p.last) > memory })
 }

@@ -240,7 +240,7 @@ func (h *Holder) take(ctx context.Context, l *Lease) error {
 		h.disk.note(l.Version) // so that many failed starts do not push it out
 	}
 	if !h.Backup { // its objects may be deleted by hand now
-		h.Publish(false, func(p *Progress) { *p = Progress{} })
+		h.Publish(false, func(p *Progress) { *p = Progress{Confirmed: p.Confirmed} })
 	}
 	h.disk.Joining = false
 	token, err := h.race(ctx, l)

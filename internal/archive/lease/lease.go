@@ -35,19 +35,6 @@ type Version struct {
 	Sequence uint64 `json:"sequence"`
 }
 
-// Progress is the end of a node's part of the backup. Times are in ms since 1970.
-type Progress struct {
-	// Since is the time from which the node's rounds list all its objects.
-	Since int64 `json:"since,omitempty"`
-	// Last is the time of the node's latest object.
-	Last int64 `json:"last,omitempty"`
-	// Confirmed is the last point that the node has found whole for the entire cluster.
-	Confirmed int64 `json:"confirmed,omitempty"`
-	// Objects are the base names of the node's latest objects. By them a reader notices that the
-	// store has lost the end of the backup.
-	Objects []string `json:"objects,omitempty"`
-}
-
 // maxBytes bounds a lease that is read.
 const maxBytes = 4 << 20
 

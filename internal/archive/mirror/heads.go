@@ -36,7 +36,8 @@ func readHeads(ctx context.Context, s *store.Opened) (heads, error) {
 	}
 	names := []string{claim.Name, startedName}
 	for _, name := range leases {
-		if !strings.HasSuffix(name, "/") {
+		// Other programs leave copies of a lease, such as node-1.json.bak.
+		if !strings.HasSuffix(name, "/") && !strings.Contains(name, ".json.") {
 			names = append(names, leasesFolder+"/"+name)
 		}
 	}

@@ -22,7 +22,7 @@ func (t *Tier) evict(p *tenure, v *replica.View) *step {
 		return nil
 	}
 	point := p.Log.RetentionPoint(v.LocalAge, v.LocalBytes, min(v.Catalog.End(), p.Log.SealedOffset()), time.Now())
-	below := v.Catalog.Below(roundUp(p, v, point))
+	below := v.Catalog.Below(max(roundUp(p, v, point), min(uploadedLongAgo(v), p.Log.SealedOffset())))
 	due := below[min(len(v.Catalog.Below(max(v.Catalog.LocalStart, v.LogStart))), len(below)):]
 	if len(due) == 0 {
 		return nil
@@ -41,6 +41,18 @@ func (t *Tier) evict(p *tenure, v *replica.View) *step {
 		}
 		return p.Change(ctx, catalog.Evict(due[len(due)-1].Next))
 	}}
+}
+
+// uploadedLongAgo returns the end of the local segments that were uploaded local.retention.ms ago.
+// Their records are at least that old, even if a producer has dated them in the future.
+func uploadedLongAgo(v *replica.View) (end log.Offset) {
+	for _, s := range v.Catalog.From(v.Catalog.LocalStart) {
+		if v.LocalAge < 0 || time.Since(time.UnixMilli(s.Uploaded)) <= v.LocalAge {
+			break
+		}
+		end = s.Next
+	}
+	return end
 }
 
 // excessParts: the local files may exceed local.retention.bytes by one of this many parts of it,

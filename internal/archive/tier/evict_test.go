@@ -3,6 +3,10 @@ package tier
 import (
 	"strconv"
 	"testing"
+	"testing/synctest"
+	"time"
+
+	"balsa/internal/archive/archivetest"
 )
 
 // A burst puts many local files into one archived segment, and nothing is written after it.
@@ -41,4 +45,18 @@ func TestASegmentStaysIfItExceedsTheLimitByLittle(t *testing.T) {
 	if f.settle(); f.catalog().LocalStart == 0 {
 		t.Errorf("kept %d bytes with a limit of %d", size, limit-2)
 	}
+}
+
+func TestARecordFromTheFutureLeavesTheDisk(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		f := newFixture(t, "local.retention.bytes=-2", "local.retention.ms=60000")
+		f.Produce(archivetest.NoProducer, time.Now().Add(50*time.Minute).UnixMilli(), "early")
+		if f.grow(3); f.catalog().LocalStart != 0 {
+			t.Error("evicted at once")
+		}
+		time.Sleep(61 * time.Second)
+		if f.settle(); f.catalog().LocalStart != f.catalog().End() {
+			t.Errorf("local from %d, archived up to %d", f.catalog().LocalStart, f.catalog().End())
+		}
+	})
 }

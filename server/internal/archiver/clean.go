@@ -64,7 +64,6 @@ func (c *cleaner) markTopics(ctx context.Context) {
 	if len(topics) == 0 || newest.Before(c.markedAt) && now.Sub(c.markedAt) < cleanPause {
 		return
 	}
-	c.markedAt = now
 	found, err := tier.MarkTopics(ctx, c.leased, c.workers.claim.Timeline(), func(topic [16]byte) bool {
 		_, deleted := topics[topic]
 		return deleted
@@ -73,6 +72,7 @@ func (c *cleaner) markTopics(ctx context.Context) {
 		c.topicsAt = now
 	}
 	if c.health.Report(health.Delete, "markers of deleted topics", err); err == nil {
+		c.markedAt = now
 		c.deleted.forget(now.Add(-lateUploads))
 	}
 }

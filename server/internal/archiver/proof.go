@@ -1,7 +1,6 @@
 package archiver
 
 import (
-	"cmp"
 	"context"
 	"fmt"
 	"slices"
@@ -82,7 +81,8 @@ func (a *Archiver) checkStore(ctx context.Context, node raft.NodeID, version lea
 	// The first miss may be a lease that the store has lost, and that its node writes again.
 	if now.same || !last.same && last.process == version.Process {
 		if !now.same {
-			err = fmt.Errorf("it writes to another place than %s: all nodes need the same archive", a.store.Location)
+			err = fmt.Errorf("it and node %d write to different places, such as copies of %s: all nodes need the same archive",
+				a.Settings.NodeID, a.store.Location)
 		}
 		a.health.Report(health.Open, fmt.Sprint("node ", node), err)
 	}
@@ -105,7 +105,11 @@ func (a *Archiver) confirm(w *workers, reports []*backup.Report) {
 		next.point = max(next.point, last.point)
 	}
 	a.proof.Store(next)
-	a.lease.Publish(false, func(p *lease.Progress) { p.Confirmed = cmp.Or(next.point, p.Confirmed) })
+	if next.point > 0 {
+		before := a.lease.Progress()
+		endsGap := next.point-before.Point() > lease.SpanGap.Milliseconds() // readers should learn that at once
+		a.lease.Publish(endsGap, func(p *lease.Progress) { p.Confirm(next.point) })
+	}
 }
 
 // holdsFor reports whether a proof allows for all that a report knows. p may be nil.

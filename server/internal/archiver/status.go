@@ -71,7 +71,8 @@ func (a *Archiver) Status() Status {
 // addBackup fills in the fields of the backup. w is nil without the lease.
 func (a *Archiver) addBackup(s *Status, w *workers) {
 	s.BackupRetention, s.BackupUnconfirmed = a.Settings.BackupRetention, true
-	point := a.lease.Progress().Confirmed
+	progress := a.lease.Progress()
+	point := progress.Point()
 	if w != nil {
 		s.BackupWaiting, s.Audit = w.backup.Waiting(), w.backup.Audit()
 		if w.backup.Ahead() > backup.Period {

@@ -53,6 +53,7 @@ func (a *Archiver) newWorkers(c Cluster, claimed claim.Claim) *workers {
 
 // work runs the workers until ctx ends or the lease is lost.
 func (a *Archiver) work(ctx context.Context, w *workers) {
+	a.health.Forget(health.Upload, health.Check, health.Delete, health.Backup) // of earlier workers
 	working, stop := context.WithCancel(ctx)
 	var wg sync.WaitGroup
 	wg.Go(func() { w.tier.Run(working) })

@@ -37,8 +37,18 @@ type listing struct {
 	Timeline  int    `json:"timeline"`
 	// Others are the other timelines that can be restored.
 	Others []listedTimeline `json:"other_timelines,omitempty"`
-	Topics []listedTopic    `json:"topics"`
+	// Gaps are the times between From and To for which no node has confirmed the backup.
+	Gaps   []listedGap   `json:"gaps,omitempty"`
+	Topics []listedTopic `json:"topics"`
 }
+
+type listedGap struct {
+	From string `json:"from"`
+	To   string `json:"to"`
+}
+
+// shownGaps bounds the gaps that are printed without -o json.
+const shownGaps = 10
 
 type listedTimeline struct {
 	Timeline int    `json:"timeline"`
@@ -78,11 +88,20 @@ func (c *listCmd) Run(ctx context.Context, std *stdio.Streams) error {
 	if err := l.addTimelines(ctx, source, reader); err != nil {
 		return err
 	}
+	if err := l.addGaps(ctx, reader, from, to); err != nil {
+		return err
+	}
 	if c.JSON() {
 		return show.JSON(std.Out, l)
 	}
 	fmt.Fprintf(std.Out, "backup of cluster %s, %s\n", l.Cluster, map[bool]string{true: "encrypted", false: "not encrypted"}[l.Encrypted])
 	fmt.Fprintf(std.Out, "from %s to %s, which was %s ago\n", l.From, l.To, human.Roughly(time.Since(time.UnixMilli(to))))
+	for _, gap := range l.Gaps[max(len(l.Gaps)-shownGaps, 0):] {
+		fmt.Fprintf(std.Out, "not confirmed from %s to %s\n", gap.From, gap.To)
+	}
+	if more := len(l.Gaps) - shownGaps; more > 0 {
+		fmt.Fprintf(std.Out, "and in %s, see --output json\n", human.Plural(int64(more), "earlier gap"))
+	}
 	for _, t := range l.Others {
 		fmt.Fprintf(std.Out, "this is timeline %d; timeline %d goes from %s to %s, and --at takes a time in it\n",
 			l.Timeline, t.Timeline, t.From, t.To)
@@ -96,6 +115,20 @@ func (c *listCmd) Run(ctx context.Context, std *stdio.Streams) error {
 		g.Add(t.Name, t.Partitions, cmp.Or(t.Deleted, "-"))
 	}
 	return g.Write(std.Out)
+}
+
+func (l *listing) addGaps(ctx context.Context, reader *backup.Reader, from, to int64) error {
+	gaps, err := reader.Gaps(ctx)
+	if err != nil {
+		return err
+	}
+	_, endsInGap, err := reader.GapAt(ctx, to)
+	for _, gap := range gaps {
+		if gap.To > from && gap.From < to && (gap.To != backup.Latest || endsInGap) {
+			l.Gaps = append(l.Gaps, listedGap{backup.FormatTime(gap.From), backup.FormatTime(min(gap.To, to))})
+		}
+	}
+	return err
 }
 
 func (l *listing) addTimelines(ctx context.Context, source *store.Opened, shown *backup.Reader) error {

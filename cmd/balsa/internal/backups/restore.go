@@ -83,9 +83,8 @@ func (c *RestoreCmd) Run(ctx context.Context, std *stdio.Streams) error {
 	if err != nil {
 		return explainNode(err, source.Location)
 	}
-	if late := lateWarning(ctx, plan); late != "" {
-		warnings = append(warnings, late)
-	}
+	short, _ := timeWarnings(ctx, plan, request.At)
+	warnings = append(warnings, short...)
 	for _, missing := range plan.Missing {
 		warnings = append(warnings, missing.Error())
 	}

@@ -40,6 +40,8 @@ type topicRestore struct {
 type wanted struct {
 	name  string // of the new topic
 	point int64
+	// confirmed is the last confirmed time before point, if that is in a gap.
+	confirmed int64
 	// ending says that point is just before the topic's deletion.
 	ending  bool
 	image   *cluster.Image // at the point
@@ -123,9 +125,22 @@ func (r *topicRestore) find(ctx context.Context, clusterID *string) (err error) 
 		if w.configs, err = r.withTopicConfigs(w.old.OwnConfigs()); err != nil {
 			return err
 		}
+		if err := r.checkTime(ctx, w); err != nil {
+			return err
+		}
 		r.topics = append(r.topics, w)
 	}
 	return nil
+}
+
+// checkTime warns if the backup may end before a topic's point.
+func (r *topicRestore) checkTime(ctx context.Context, w *wanted) error {
+	gap, unconfirmed, err := r.reader.GapAt(ctx, w.point)
+	if w.warnings = append(w.warnings, futureWarning(r.request.At)...); unconfirmed {
+		w.warnf("%s: %s", w.name, gapWarning(gap))
+		w.confirmed = gap.From
+	}
+	return err
 }
 
 // latestImage returns the newest metadata in the backup, also if --at is in an abandoned timeline.
@@ -235,7 +250,7 @@ func (r *topicRestore) carryOut(ctx context.Context) (failed error) {
 		if err == nil {
 			restored = true
 			fmt.Fprintf(r.std.Out, "restored topic %s: %s, as of %s\n", w.name,
-				human.Plural(int64(len(w.old.Partitions)), "partition"), backup.FormatTime(w.point))
+				human.Plural(int64(len(w.old.Partitions)), "partition"), backup.FormatTime(cmp.Or(w.confirmed, w.point)))
 			err = r.subscribeGroups(ctx, w)
 		} else {
 			w.warnOfUnsubscribed(w.groups, "the command has ended early")

@@ -4,7 +4,6 @@ package backups
 
 import (
 	"cmp"
-	"context"
 	"errors"
 	"fmt"
 	"io"
@@ -117,7 +116,7 @@ func (s *Source) settings(flags map[string]string) (c config.Config, place confi
 
 // Moment is the flag that names a point in time.
 type Moment struct {
-	At string `placeholder:"TIME" help:"The state at this time, such as \"2026-01-31 08:00\" or \"2h ago\" (default: the latest)."`
+	At string `placeholder:"TIME" help:"The state at this time, such as \"2026-01-31 08:00\" in this machine's zone, or \"2h ago\" (default: the latest)."`
 }
 
 // millis returns the time in ms since 1970, or backup.Latest.
@@ -138,18 +137,6 @@ func explain(err error) error {
 		return exit.Failf("`balsa backup list` shows the times and the topics that a backup has", "%w", err)
 	}
 	return err
-}
-
-// lateWarning names the partitions that end before the others; it is empty if none does. The plan has
-// been replayed.
-func lateWarning(ctx context.Context, plan *backup.Plan) string {
-	late, since, err := plan.Late(ctx)
-	if err != nil || len(late) == 0 {
-		return ""
-	}
-	return fmt.Sprintf("a node was late: the backup of %s, such as %s, ends up to %s earlier. With --at %s all end together",
-		human.Plural(int64(len(late)), "partition"), late[0].Name(),
-		human.Roughly(time.Duration(plan.Point-since)*time.Millisecond), backup.FormatTime(since))
 }
 
 // shownLosses bounds the losses that are printed.

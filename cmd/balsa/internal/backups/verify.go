@@ -67,7 +67,9 @@ type verification struct {
 	// The losses by their remedies: of the backup's objects, of segments, and of objects that no
 	// restore needs.
 	inBackup, inSegments, unneeded []error
-	unproven                       bool
+	// unproven says that no inventory vouches for the segments, and unconfirmed that no node vouches
+	// for the time.
+	unproven, unconfirmed bool
 }
 
 // quietAge is longer than an idle cluster leaves its backup alone.
@@ -82,7 +84,7 @@ func (c *verifyCmd) Run(ctx context.Context, std *stdio.Streams) error {
 	err := v.check(ctx)
 	stop()
 	losses := slices.Concat(v.inBackup, v.inSegments, v.unneeded)
-	if v.Complete = err == nil && len(losses) == 0 && !v.unproven; err == nil {
+	if v.Complete = err == nil && len(losses) == 0 && !v.unproven && !v.unconfirmed; err == nil {
 		err = v.judge()
 	} else if _, explained := errors.AsType[*exit.Error](err); !explained && ctx.Err() == nil {
 		err = exit.Failf("", "%w", err) // a store that is away is no broker that is away
@@ -174,8 +176,10 @@ func (v *verification) checkBackup(ctx context.Context) (err error) {
 	}
 	v.age = max(time.Since(time.UnixMilli(reach)), 0).Round(time.Millisecond)
 	v.Reach, v.AgeSeconds = backup.FormatTime(reach), new(v.age.Seconds())
-	if warning := lateWarning(ctx, plan); warning != "" && len(plan.Losses) == 0 {
-		v.Warnings = append(v.Warnings, warning)
+	if len(plan.Losses) == 0 {
+		var warnings []string
+		warnings, v.unconfirmed = timeWarnings(ctx, plan, v.request.At)
+		v.Warnings = append(v.Warnings, warnings...)
 	}
 	if v.At == "" && v.MaxAge == 0 && v.age > quietAge {
 		v.Warnings = append(v.Warnings, fmt.Sprintf("the backup ends %s ago: %s. With --max-age this is an error",
@@ -232,6 +236,9 @@ func withoutSnapshot(plan *backup.Plan) int {
 }
 
 func (v *verification) summary() string {
+	if v.unconfirmed {
+		return fmt.Sprintf("the backup at %s has lost no object, but may lack records: %s", v.Point, contents(v.plan))
+	}
 	if v.plan != nil {
 		return fmt.Sprintf("the backup at %s is complete: %s", v.Point, contents(v.plan))
 	}

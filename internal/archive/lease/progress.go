@@ -1,0 +1,63 @@
+package lease
+
+import (
+	"slices"
+	"time"
+)
+
+// Progress is the end of a node's part of the backup. Times are in ms since 1970.
+type Progress struct {
+	// Since is the time from which the node's rounds list all its objects.
+	Since int64 `json:"since,omitempty"`
+	// Last is the time of the node's latest object.
+	Last int64 `json:"last,omitempty"`
+	// Confirmed has the spans in which the node has found the backup whole for the entire cluster,
+	// the oldest first. By them a reader tells an idle cluster from one that could not write.
+	Confirmed []Span `json:"confirmed,omitempty"`
+	// Objects are the base names of the node's latest objects. By them a reader notices that the
+	// store has lost the end of the backup.
+	Objects []string `json:"objects,omitempty"`
+}
+
+// Span is a first and a last time.
+type Span struct {
+	From int64 `json:"from"`
+	To   int64 `json:"to"`
+}
+
+const (
+	// SpanGap is the longest time between two points of one span. A change of leaders skips some.
+	SpanGap  = 9 * time.Second
+	maxSpans = 64
+)
+
+// Point returns the last confirmed point, or 0.
+func (p *Progress) Point() int64 {
+	if len(p.Confirmed) == 0 {
+		return 0
+	}
+	return p.Confirmed[len(p.Confirmed)-1].To
+}
+
+// Confirm makes a point the last one. It allocates a new slice. If there are too many spans, it
+// joins the two that are closest.
+func (p *Progress) Confirm(point int64) {
+	// Later spans are those of a clock that was ahead.
+	spans := slices.DeleteFunc(slices.Clone(p.Confirmed), func(s Span) bool { return s.From > point })
+	if last := len(spans) - 1; last >= 0 && point-spans[last].To <= SpanGap.Milliseconds() {
+		spans[last].To = point
+	} else {
+		spans = append(spans, Span{point, point})
+	}
+	if len(spans) > maxSpans {
+		closest := 1
+		for i := 2; i < len(spans); i++ {
+			if spans[i].From-spans[i-1].To < spans[closest].From-spans[closest-1].To {
+				closest = i
+			}
+		}
+		spans[closest-1].To = spans[closest].To
+		spans = slices.Delete(spans, closest, closest+1)
+	}
+	p.Confirmed = spans
+}
