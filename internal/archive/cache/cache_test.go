@@ -236,7 +236,6 @@ func TestADamagedFileIsLoadedAgain(t *testing.T) {
 		f.must(err)
 		_, err = file.WriteAt([]byte{1}, batchBytes/2)
 		f.must(errors.Join(err, file.Close()))
-		time.Sleep(checkInterval)
 		if s, _, err := f.read(7); err == nil {
 			s.Release()
 			f.Fatal("the damage is served")

@@ -29,10 +29,11 @@ type chunkFile struct {
 	// end. Every batch begins less than markInterval behind a mark.
 	marks []boundary
 
-	mu      sync.Mutex // guards the fields below, and serialises opening and checking
+	mu      sync.Mutex // guards the fields below, and serialises opening
 	file    vfs.File
 	users   int
-	checked time.Time // when the file was written, or last found whole
+	written time.Time
+	served  int64 // the end of the furthest range that was served
 }
 
 // boundary is a position between two batches.
@@ -73,7 +74,7 @@ func chunkInMemory(entries object.Entries) *chunkFile {
 // writeChunk writes the data batches among entries to a file. It moves them within entries.
 func writeChunk(fs vfs.FS, path string, entries object.Entries) (*chunkFile, error) {
 	f := packChunk(entries)
-	f.path, f.checked = path, time.Now()
+	f.path, f.written = path, time.Now()
 	file, err := fs.OpenFile(path, true)
 	if err == nil {
 		_, err = file.WriteAt(entries[:f.size()], 0)
@@ -130,21 +131,23 @@ func (f *chunkFile) release() {
 	}
 }
 
-// checkInterval is how long a file counts as whole. A replay reads its chunks sooner, so it pays
-// nothing for the check.
-const checkInterval = 2 * time.Second
+// freshTime is how long a file counts as whole for its first reader. A replay comes sooner, so it
+// pays nothing for checks.
+const freshTime = 2 * time.Second
 
-// check compares the checksums of the batches, unless that was done lately. sendfile would pass damage
-// on, and the store still has the right bytes. The file must be acquired.
-func (f *chunkFile) check(buffers *bytepool.Pool) error {
+// check compares the checksums of the batches in a range, unless they have just been written.
+// sendfile would pass damage on, and the store still has the right bytes. The file must be acquired.
+func (f *chunkFile) check(r log.Range, buffers *bytepool.Pool) error {
 	f.mu.Lock()
-	defer f.mu.Unlock()
-	if f.path == "" || time.Since(f.checked) < checkInterval {
+	fresh := r.Pos >= f.served && time.Since(f.written) < freshTime
+	f.served = max(f.served, r.Pos+r.Len)
+	f.mu.Unlock()
+	if f.path == "" || fresh {
 		return nil
 	}
-	data := buffers.Get(int(f.size()))
+	data := buffers.Get(int(r.Len))
 	defer buffers.Put(data)
-	if n, err := f.file.ReadAt(data, 0); n < len(data) {
+	if n, err := r.File.ReadAt(data, r.Pos); n < len(data) {
 		return fmt.Errorf("read %s: %w", f.path, errors.Join(io.ErrUnexpectedEOF, err))
 	}
 	for rest := data; len(rest) > 0; {
@@ -154,7 +157,6 @@ func (f *chunkFile) check(buffers *bytepool.Pool) error {
 		}
 		rest = rest[h.Length:]
 	}
-	f.checked = time.Now()
 	return nil
 }
 

@@ -211,7 +211,7 @@ func (c *Cache) slice(r *Request, items []*item) (log.Slice, error) {
 		opened = append(opened, it.file)
 		found, end, err := it.file.find(next, r.Limit, left, r.MinOne && len(ranges) == 0)
 		if err == nil && found.Len > 0 {
-			err = it.file.check(&c.buffers)
+			err = it.file.check(found, &c.buffers)
 		}
 		if err != nil {
 			release()
