@@ -261,7 +261,7 @@ func TestRestoreKeepsTieredRecordsInTheArchive(t *testing.T) {
 	}
 	b = b.copyArchive()
 	second, id := t.TempDir(), regexp.MustCompile(`of cluster \S+`)
-	said := restore(second, "", exit.OK, "the tiered records of topic t are in the new archive")
+	said := restore(second, "", exit.OK, "the old cluster tiered topic t by its setting")
 	if len(objects(t, second, ".segment", "")) == 0 {
 		t.Error("the new archive has no segments")
 	}
@@ -271,6 +271,17 @@ func TestRestoreKeepsTieredRecordsInTheArchive(t *testing.T) {
 	flipByte(t, filepath.Join(b.archive, strings.TrimPrefix(first, second)))
 	restore(t.TempDir(), "", exit.Failed, "t-0 cannot be restored before offset")
 	restore(t.TempDir(), "--partial", exit.OK, "lost: t-0 cannot be restored before offset")
+}
+
+func TestRestoreNamesTieredRecordsThatNoSnapshotHas(t *testing.T) {
+	b := newBackedUp(t, broker.Settings(func(c *config.Config) { c.ArchiveAfter = time.Hour }))
+	b.do("topic create t")
+	for range 8 {
+		b.produce(&kgo.Record{Topic: "t", Value: noise(600 << 10), Timestamp: time.Now()})
+	}
+	b.awaitBackup()
+	b.offline("restore --data-dir "+t.TempDir(), exit.OK, "has no archive", "tiered records of topic t went to the disk")
+	b.offline("restore --archive "+t.TempDir()+" --data-dir "+t.TempDir(), exit.OK, "The servers archive them again")
 }
 
 // flipByte damages the first chunk of a segment.

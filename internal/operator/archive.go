@@ -171,7 +171,7 @@ func describeActivity(activity string) (work, remedy string) {
 	case "upload":
 		return "uploading to the archive", mend + "the records stay on the disks until then; "
 	case "check":
-		return "checking the archive", "if an object is missing, bring it back from a copy of the store; "
+		return "checking the archive", "mend the store if it does not answer, or put a missing object back from a copy; "
 	case "delete":
 		return "deleting from the archive", "let the nodes delete objects; the archive grows until then; "
 	case "backup":

@@ -246,3 +246,11 @@ func TestADamagedFileIsLoadedAgain(t *testing.T) {
 		}
 	})
 }
+
+func TestADeletedFolderIsMadeAgain(t *testing.T) {
+	run(t, 1, 8<<20, func(f *fixture) {
+		f.skim(0)
+		f.must(f.fs.RemoveAll("cache"))
+		f.skim(7)
+	})
+}

@@ -59,6 +59,7 @@ func (c *Cache) write(entries object.Entries) (*chunkFile, error) {
 	if inMemory {
 		return nil, errNoRoom
 	}
+	_ = c.config.FS.MkdirAll(c.config.Dir) // an operator may have deleted it; the write reports a failure
 	f, err := writeChunk(c.config.FS, path.Join(c.config.Dir, strconv.FormatUint(c.files.Add(1), 10)), entries)
 	if errors.Is(err, vfs.ErrNoSpace) || errors.Is(err, syscall.EDQUOT) {
 		c.mu.Lock()

@@ -61,7 +61,8 @@ func (a *Archiver) claim(ctx context.Context, c Cluster) (claimed claim.Claim, l
 	if errors.Is(err, store.ErrNotFound) {
 		err = fmt.Errorf("%w: the cluster has an archive, but %s is not it. "+
 			"All nodes need the same bucket, or a folder that they share: "+
-			"is it mounted? If the archive is lost for good, begin a new one with a file %s there that contains %s",
+			"is it mounted? To move the archive, use `balsa archive copy`. "+
+			"If it is lost for good, begin a new one with a file %s there that contains %s",
 			store.ErrSettings, a.store.Location, claim.Name, fresh)
 	}
 	if err != nil {

@@ -59,7 +59,8 @@ type rebuilt struct {
 	from   *backup.Group
 	id     raft.GroupID
 	voters []raft.NodeID
-	tiered bool // its segments stay in an archive
+	tiered bool  // its segments stay in an archive
+	bytes  int64 // that were appended to the log
 	// outline gets the same entries as the log.
 	outline *partition.Outline
 	expiry  int64 // records before this time are beyond the retention, in ms since 1970
@@ -72,6 +73,9 @@ func (r *rebuilt) Begin(first log.Index, base log.Offset, epoch log.Epoch) error
 
 // Append implements backup.Sink.
 func (r *rebuilt) Append(batches []batch.Batch) error {
+	for _, b := range batches {
+		r.bytes += int64(len(b))
+	}
 	return errors.Join(r.outline.Append(batches), r.Rebuild.Append(batches))
 }
 

@@ -39,27 +39,39 @@ func (n *Node) config(id cluster.TopicID) cluster.TopicConfig {
 	return n.resolver.TopicConfig(n.Image, n.Image.Topics[id])
 }
 
+// notableBytes is the size of a tiered partition's log from which a restore speaks of it.
+const notableBytes = 4 << 20
+
 func (n *Node) tieringWarnings() (warnings []string) {
 	onDisk, bySetting := map[string]bool{}, map[string]bool{}
 	var bytes int64
 	for _, r := range n.logs.all {
 		config, name := n.config(r.id.Topic), r.from.Topic.Name
-		switch {
-		case len(r.from.Catalog.Segments) == 0:
-		case r.tiered && !config.Tiered:
+		if !isTiered(&config, n.logs.tiered[r.id.Topic]) {
+			continue
+		}
+		hasSegments := len(r.from.Catalog.Segments) > 0
+		if r.bytes >= notableBytes || hasSegments && !r.tiered {
+			onDisk[name], bytes = true, bytes+r.bytes
+		}
+		if r.tiered && !config.Tiered && (hasSegments || onDisk[name]) {
 			bySetting[name] = true
-		case !r.tiered && isTiered(&config, n.logs.tiered[r.id.Topic]):
-			onDisk[name], bytes = true, bytes+r.from.Catalog.Bytes
 		}
 	}
-	if len(onDisk) > 0 {
+	switch {
+	case len(onDisk) == 0:
+	case n.place.Archive == nil:
 		warnings = append(warnings, fmt.Sprintf("the new cluster has no archive, "+
 			"so %s of tiered records of %s went to the disk. "+
 			"With --archive they stay in an archive", human.Bytes(bytes), named("topic", onDisk)))
+	default:
+		warnings = append(warnings, fmt.Sprintf("%s of tiered records of %s went to the disk, because they are "+
+			"newer than the backup's last snapshot. The servers archive them again",
+			human.Bytes(bytes), named("topic", onDisk)))
 	}
 	if len(bySetting) > 0 {
-		warnings = append(warnings, fmt.Sprintf("the tiered records of %s are in the new archive. "+
-			"Further records move there only if the servers have the setting archive-after", named("topic", bySetting)))
+		warnings = append(warnings, fmt.Sprintf("the old cluster tiered %s by its setting archive-after. "+
+			"Further records move to the new archive only if the servers have that setting", named("topic", bySetting)))
 	}
 	return warnings
 }
