@@ -189,6 +189,27 @@ func TestNothingIsConfirmedWithoutAnAudit(t *testing.T) {
 	}
 }
 
+func TestAFailedUploadOfASnapshotIsNoLoss(t *testing.T) {
+	for _, confirmed := range []bool{false, true} {
+		f := newFixture(t)
+		f.Fill(2)
+		f.writer.Suspect(f.round())
+		if !confirmed {
+			f.failPuts(storetest.Fault{After: errStore})
+		}
+		f.writer.snapshots(t.Context(), f.now.Add(Period), f.writer.follow())
+		f.Store.Intercept(nil)
+		f.Store.Damage(f.objects(kindSnapshots)[1], -1)
+		for range 2 {
+			f.now = f.now.Add(Period)
+			_ = f.writer.round(t.Context(), f.now, f.writer.follow()) // it reports the snapshot's failure
+		}
+		if got, plan := f.restore(Latest); len(got) != 2 || (len(plan.Losses) > 0) != confirmed {
+			t.Errorf("confirmed %v: %d records, losses %v", confirmed, len(got), plan.Losses)
+		}
+	}
+}
+
 func TestAFailedLastRoundIsAnError(t *testing.T) {
 	f := newFixture(t)
 	f.round()

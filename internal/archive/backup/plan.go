@@ -9,6 +9,7 @@ import (
 	"time"
 
 	"balsa/internal/archive/catalog"
+	"balsa/internal/archive/object"
 	"balsa/internal/archive/store"
 	"balsa/raft"
 	"balsa/server/cluster"
@@ -104,8 +105,9 @@ func (p *Plan) findSnapshots(ctx context.Context) error {
 			old++
 		}
 	}
-	found := int64(Latest) // the time of the last snapshot that was taken
-	for read := range readAhead(ctx, p.reader.backward(ctx, kindSnapshots, p.Point), aheadObjects, p.reader.snapshots) {
+	damaged := map[*Group]*Snapshot{} // for groups that have no other
+	found := int64(Latest)            // the time of the last snapshot that was taken
+	for read := range readAhead(ctx, p.reader.backward(ctx, kindSnapshots, p.Point), aheadObjects, p.snapshots) {
 		enough := missing == 0 || old == 0 && read.key.time < p.Point-2*youth.Milliseconds()
 		if enough && read.key.time < found-rivalWindow.Milliseconds() {
 			break
@@ -115,6 +117,12 @@ func (p *Plan) findSnapshots(ctx context.Context) error {
 		}
 		for _, s := range read.value {
 			g := groups[s.ID]
+			if g != nil && p.reader.skipDamaged(read.key, s.damage) {
+				if p.since = min(p.since, read.key.time); !g.young && damaged[g] == nil {
+					damaged[g] = &s
+				}
+				continue
+			}
 			if g == nil || !g.prefers(&s) {
 				continue
 			}
@@ -130,6 +138,11 @@ func (p *Plan) findSnapshots(ctx context.Context) error {
 		}
 	}
 	for _, g := range p.Groups {
+		if s := damaged[g]; s != nil && g.Snapshot == nil {
+			if err := g.begin(*s); err != nil {
+				return err
+			}
+		}
 		if g.Snapshot == nil { // the store may have lost it
 			p.since = min(p.since, p.Point-2*youth.Milliseconds())
 		}
@@ -167,19 +180,38 @@ func (g *Group) begin(s Snapshot) (err error) {
 	return nil
 }
 
-func (r *Reader) snapshots(ctx context.Context, n name) ([]Snapshot, error) {
-	var table snapshotsTable
-	pos, size, err := r.table(ctx, n, &table)
+// retryWindow is the time in which a leader replaces a snapshot whose upload has failed.
+const retryWindow = 2 * time.Minute
+
+// snapshots returns the snapshots in an object. A failed upload may leave one that is damaged, so
+// the chunks of recent ones are checked before a plan relies on them.
+func (p *Plan) snapshots(ctx context.Context, n name) ([]Snapshot, error) {
+	path := p.reader.timeline.path(n)
+	body, size, err := p.reader.store.Get(ctx, path, 0, store.ToEnd)
 	if err != nil {
 		return nil, err
 	}
+	defer func() { _ = body.Close() }()
+	var table snapshotsTable
+	_, pos, err := object.ReadTable(body, &table)
+	if err != nil {
+		return nil, fmt.Errorf("read %s: %w", path, err)
+	}
+	chunks, recent := &object.Scanner{Body: body}, p.Point-n.time <= retryWindow.Milliseconds()
 	for i := range table.snapshots {
 		s := &table.snapshots[i]
 		s.in, s.pos = n, pos
 		pos += sizeOf(s.inline)
+		for k := 0; k < len(s.inline) && recent; k++ {
+			if _, err := chunks.Next(&s.inline[k]); store.IsLoss(err) {
+				s.damage = fmt.Errorf("read %s: %w", path, err)
+			} else if err != nil {
+				return nil, err
+			}
+		}
 	}
 	if pos != size {
-		return nil, fmt.Errorf("%w: %s has %d bytes, want %d", store.ErrDamaged, r.timeline.path(n), size, pos)
+		return nil, fmt.Errorf("%w: %s has %d bytes, want %d", store.ErrDamaged, path, size, pos)
 	}
 	return table.snapshots, nil
 }

@@ -59,8 +59,9 @@ type Snapshot struct {
 	extents []extent
 
 	// Set by a Reader.
-	in  name  // the snapshot's object
-	pos int64 // of inline in it
+	in     name  // the snapshot's object
+	pos    int64 // of inline in it
+	damage error // of inline; see Plan.snapshots
 }
 
 // extent is an object with chunks.
