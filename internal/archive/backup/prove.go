@@ -44,11 +44,9 @@ func (w *Writer) prove(cut int64, chains []*chain, image *cluster.Image) {
 		p.rounds = append(p.rounds[max(len(p.rounds)+1-reportRounds, 0):], p.cut)
 		w.report.Store(w.makeReport(chains, image))
 	}
-	// Objects with a later time are no part of a restore to the cut. If the backup's clock is far
-	// ahead, the proof is for the latest restore, and the status warns of that.
 	w.ahead.Store(w.last - cut)
-	if p.cut, p.at = cut, w.last; cut < p.at && p.at <= cut+Period.Milliseconds() {
-		p.cut = 0
+	if p.cut, p.at = cut, w.last; cut < p.at {
+		p.cut = 0 // objects with a later time are no part of a restore to the cut
 	}
 	// An older snapshot may depend on objects that the audit does not check.
 	reliable := max(suspectUpTo, w.auditFrom(time.Now())-1)

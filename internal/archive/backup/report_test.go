@@ -3,6 +3,7 @@ package backup
 import (
 	"reflect"
 	"testing"
+	"time"
 
 	"balsa/internal/archive/archivetest"
 	"balsa/internal/archive/object"
@@ -60,6 +61,7 @@ func TestThePointStopsWithoutProof(t *testing.T) {
 	for name, fault := range map[string]func(*fixture){
 		"the partition has no leader": func(f *fixture) { f.writer.Leaders = func() []replica.Leader { return nil } },
 		"a segment is lost":           func(f *fixture) { f.writer.LacksSegments = func(raft.GroupID) bool { return true } },
+		"a clock was ahead":           func(f *fixture) { f.writer.last += time.Minute.Milliseconds() },
 		"its log is damaged":          func(f *fixture) { f.Fill(1); f.DamageLog() },
 	} {
 		f := newFixture(t)

@@ -75,9 +75,9 @@ func (a *Archiver) addBackup(s *Status, w *workers) {
 	point := progress.Point()
 	if w != nil {
 		s.BackupWaiting, s.Audit = w.backup.Waiting(), w.backup.Audit()
-		if w.backup.Ahead() > backup.Period {
+		if ahead := w.backup.Ahead(); ahead > backup.Period {
 			s.Notices = append(s.Notices, "a node's clock was ahead, so the times in the backup are too late. "+
-				"Until the clocks have caught up, --at takes an older state than it names; the latest restore is right")
+				"The backup goes on, but no point is confirmed until the clocks have caught up, in "+(2*ahead).Round(time.Second).String())
 		}
 		if p := a.proof.Load(); p.holdsFor(w.backup.Report()) {
 			s.BackupLacking = a.describeLacking(p.lacking)
