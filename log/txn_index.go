@@ -102,7 +102,7 @@ func (x *txnIndex) collect(c *abortedRange) error {
 	for err == nil && k < n && !c.complete {
 		some := make([]AbortedTxn, min(n-k, txnReadEntries))
 		if err = x.read(h, some, k); err == nil {
-			c.add(some)
+			c.addStored(some)
 		}
 		k += len(some)
 	}
@@ -130,9 +130,19 @@ func (x *txnIndex) replace(txns []AbortedTxn) error {
 // marker.
 type abortedRange struct {
 	from, to Offset
+	recent   []AbortedTxn // those that were in memory when the search began
 	found    []AbortedTxn
 	latest   Offset // Last of the latest one seen. A crash while compaction joins segments leaves some in two files.
 	complete bool   // no later one has records in the range
+}
+
+// addStored adds entries of a file, unless they belong to recent. A checkpoint may move those to
+// several files during the search, and the search may have passed the first of them.
+func (c *abortedRange) addStored(txns []AbortedTxn) {
+	if len(c.recent) > 0 {
+		txns = txns[:sort.Search(len(txns), func(k int) bool { return txns[k].Last >= c.recent[0].Last })]
+	}
+	c.add(txns)
 }
 
 func (c *abortedRange) add(txns []AbortedTxn) {
@@ -170,15 +180,13 @@ func (l *Log) AppendAborted(t AbortedTxn) {
 func (l *Log) AbortedTxns(from, to Offset) ([]AbortedTxn, error) {
 	for {
 		l.mu.RLock()
-		// Taken first: a transaction that moves from memory to a file meanwhile is then seen twice,
-		// and not missed.
-		recent := l.aborted
+		recent := l.aborted // taken first, because a checkpoint moves them to the files
 		l.mu.RUnlock()
 		v, err := l.view()
 		if err != nil {
 			return nil, err
 		}
-		c := abortedRange{from: from, to: to, latest: -1}
+		c := abortedRange{from: from, to: to, recent: recent, latest: -1}
 		for k := max(v.byOffset(from), 0); k < len(v.segments) && err == nil && !c.complete; k++ {
 			err = v.segments[k].txns.collect(&c)
 		}

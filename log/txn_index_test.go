@@ -301,3 +301,30 @@ func TestReadCommittedIsOfOneState(t *testing.T) {
 		})
 	}
 }
+
+// A checkpoint moves transactions to the files of several segments. A reader that has passed the
+// first file already must not take the entries of the second as a sign that it has seen all before.
+func TestAbortedTxnsDuringACheckpoint(t *testing.T) {
+	fs := vfs.NewFault(newMem(t), nil)
+	r := &txnRun{t: t, fs: fs, rnd: rand.New(rand.NewPCG(1, 5))}
+	r.open()
+	checkpoint := func() {
+		if err := r.l.SaveCheckpoint(Checkpoint{Index: r.l.LastIndex(), State: []byte("s")}); err != nil {
+			t.Error(err)
+		}
+	}
+	for i := range 30 {
+		if r.append(); i == 3 {
+			checkpoint()
+		}
+	}
+	want, err := r.l.AbortedTxns(0, r.l.NextOffset())
+	if err != nil {
+		t.Fatal(err)
+	}
+	hits := fs.Inject(vfs.Call(checkpoint, vfs.OpRead).Nth(1))
+	got, err := r.l.AbortedTxns(0, r.l.NextOffset())
+	if err != nil || hits() != 1 || !slices.Equal(got, want) {
+		t.Errorf("%v after %d checkpoints:\n%v, want\n%v", err, hits(), got, want)
+	}
+}
