@@ -98,17 +98,22 @@ func (p *partitions) copyOf(r *rebuilt, s *catalog.Segment) object.Stored {
 
 // copy copies a segment, unless another replica or an earlier attempt has.
 func (p *partitions) copy(ctx context.Context, r *rebuilt, s *catalog.Segment) error {
-	to := p.copyOf(r, s)
 	defer p.Progress.Add(s.Bytes)
-	return backup.Retry(ctx, func() error {
+	return p.copySegment(ctx, p.plan.Stored(r.from, s).Path(), p.copyOf(r, s))
+}
+
+// copySegment repeats each read by itself, because a flaky store seldom answers all in a row.
+func (p *Place) copySegment(ctx context.Context, from string, to object.Stored) error {
+	source, archive := backup.PatientOpened(p.Source), backup.PatientOpened(p.Archive)
+	to.Store = archive
+	if _, err := to.Table(ctx); !store.IsLoss(err) {
+		return err
+	}
+	return backup.Retry(ctx, func() error { // for the write
+		if err := store.Copy(ctx, source, from, archive, to.Path()); err != nil {
+			return err
+		}
 		_, err := to.Table(ctx)
-		if !store.IsLoss(err) {
-			return err
-		}
-		if err := store.Copy(ctx, p.Source, p.plan.Stored(r.from, s).Path(), p.Archive, to.Path()); err != nil {
-			return err
-		}
-		_, err = to.Table(ctx)
 		return err
 	})
 }
