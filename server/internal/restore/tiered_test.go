@@ -31,7 +31,7 @@ func TestASegmentIsCopiedThoughEverySecondReadFails(t *testing.T) {
 		})
 		flaky, _ := store.Wrap(memory, "") // without a key it cannot fail
 		place := Place{Source: flaky, Archive: flaky}
-		to := object.Stored{Segment: &catalog.Segment{TableBytes: uint32(len(table)), Checksum: checksum}}
+		to := object.Stored{Folder: "copies", Segment: &catalog.Segment{TableBytes: uint32(len(table)), Checksum: checksum}}
 		if err := place.copySegment(t.Context(), "original", to); err != nil || len(memory.Names()) != 2 {
 			t.Errorf("%v; the store has %v", err, memory.Names())
 		}
