@@ -13,13 +13,17 @@ import (
 
 	"balsa/log"
 	"balsa/log/batch"
+	"balsa/log/vfs"
 )
 
 // ship sends a follower the position at the leader's log start, as the library does for a follower
 // that is behind it.
 func ship(t *testing.T, from, to *testNode, term uint64) hraft.InstallSnapshotResponse {
 	t.Helper()
-	p, body := from.group.snaps.install()
+	p, body, err := from.group.snaps.install()
+	if err != nil {
+		t.Fatal(err)
+	}
 	req := &hraft.InstallSnapshotRequest{
 		RPCHeader: rpcHeader(from.id), SnapshotVersion: hraft.SnapshotVersionMax, Term: term, Size: int64(len(body)),
 		LastLogIndex: uint64(p.index), LastLogTerm: uint64(p.term),
@@ -30,6 +34,20 @@ func ship(t *testing.T, from, to *testNode, term uint64) hraft.InstallSnapshotRe
 		t.Fatal(err)
 	}
 	return resp
+}
+
+func TestNoPositionIsSentBetweenAResetAndItsRestore(t *testing.T) {
+	leads := false
+	entries := newEntryStore(t, vfs.NewMem(), &leads)
+	if err := entries.plog.Reset(39, 14, 1, []byte("state")); err != nil {
+		t.Fatal(err)
+	}
+	entries.handled = func() log.Index { return 0 }
+	s := &snapshotStore{plog: entries.plog, state: &replicaState{plog: entries.plog, store: entries, machine: &recorder{}}}
+	s.started.Store(true)
+	if list, err := s.List(); !errors.Is(err, errRestoring) {
+		t.Errorf("List returns %v, %v", list, err)
+	}
 }
 
 // A replica must not be reset to the leader's log start if it has the entries after it. The library
@@ -58,7 +76,7 @@ func TestShippedPositionTakesNothingAway(t *testing.T) {
 		t.Errorf("a former leader is answered %+v in term %d", resp, term)
 	}
 	// The follower may also catch up while the position is on its way.
-	if p, _ := leader.group.snaps.install(); !errors.Is(follower.group.resetTo(p), errHeld) {
+	if p, _, err := leader.group.snaps.install(); err != nil || !errors.Is(follower.group.resetTo(p), errHeld) {
 		t.Error("a late position is taken")
 	}
 	if now := follower.plog.LastIndex(); now != last {

@@ -42,7 +42,10 @@ func (s *snapshotStore) List() ([]*hraft.SnapshotMeta, error) {
 	if s.plog.FirstIndex() <= 1 {
 		return nil, nil
 	}
-	p, body := s.install()
+	p, body, err := s.install()
+	if err != nil {
+		return nil, err
+	}
 	return []*hraft.SnapshotMeta{s.meta(installSnapshot, p, len(body))}, nil
 }
 
@@ -53,15 +56,25 @@ func (s *snapshotStore) meta(id string, p position, size int) *hraft.SnapshotMet
 	}
 }
 
+// errRestoring means that the log has been reset to a position, and the state machine not yet.
+var errRestoring = errors.New("the state machine is behind the log start")
+
 // install returns the position before the first entry in the log, and its encoding.
-func (s *snapshotStore) install() (position, []byte) {
+//
+// A deposed leader may still call it after the new leader has reset its log. It must not wait for
+// the state machine then: a replica that stops never restores it.
+func (s *snapshotStore) install() (position, []byte, error) {
 	for {
+		first := s.plog.FirstIndex()
 		p := s.state.capture()
-		p.index, p.term, p.baseOffset = s.plog.FirstIndex()-1, s.plog.PrevEpoch(), s.plog.FirstOffset()
-		// Retention may have trimmed the log since the state was captured. The state then lacks the
-		// trimmed entries, so capture it again.
-		if s.plog.FirstIndex()-1 == p.index && p.machineIndex >= p.index {
-			return p, p.encode()
+		p.index, p.term, p.baseOffset = first-1, s.plog.PrevEpoch(), s.plog.FirstOffset()
+		switch {
+		case s.plog.FirstIndex() != first:
+			// Retention has trimmed the log meanwhile. The state may lack the trimmed entries.
+		case p.machineIndex < p.index:
+			return position{}, nil, errRestoring
+		default:
+			return p, p.encode(), nil
 		}
 	}
 }
@@ -70,7 +83,10 @@ func (s *snapshotStore) install() (position, []byte) {
 func (s *snapshotStore) Open(id string) (*hraft.SnapshotMeta, io.ReadCloser, error) {
 	switch id {
 	case installSnapshot:
-		p, body := s.install()
+		p, body, err := s.install()
+		if err != nil {
+			return nil, nil, err
+		}
 		return s.meta(installSnapshot, p, len(body)), io.NopCloser(bytes.NewReader(body)), nil
 	case startSnapshot:
 		if body := s.received; body != nil {
