@@ -49,7 +49,7 @@ func readDiskRecord(fsys vfs.FS, path string) (r diskRecord, err error) {
 		r = diskRecord{} // it then knows no lease, which is safe
 	}
 	if err != nil {
-		return r, fmt.Errorf("read %s: %r", path, err)
+		return r, fmt.Errorf("read %s: %w", path, err)
 	}
 	return r, nil
 }
