@@ -52,7 +52,7 @@ func (w *Writer) auditFrom(now time.Time) int64 {
 }
 
 // auditor has the objects that the lists of all nodes name. Each step compares some hours with the
-// store: the present one, those that are new to it, and one of the others in turn.
+// store: the present hour, all unchecked hours, and one older hour in turn.
 type auditor struct {
 	*Writer
 	hours map[string]*auditedHour

@@ -33,7 +33,7 @@ func (w *Writer) Report() *Report {
 	return &Report{Archive: w.Archive, SuspectUpTo: w.suspectUpTo.Load()}
 }
 
-// prove reports the round before the one that has just been written, and notes which groups are
+// prove reports the previous round, and notes which groups are
 // whole now. image is the metadata of the round if this node is the controller.
 func (w *Writer) prove(cut int64, chains []*chain, image *cluster.Image) {
 	p, suspectUpTo := &w.proof, w.suspectUpTo.Load()

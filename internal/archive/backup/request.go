@@ -43,7 +43,7 @@ type Request struct {
 	Partial bool
 	// Progress counts the bytes that were read or copied. It may be nil.
 	Progress *atomic.Int64
-	// Warn is told what does not come back, or will not stay. It may be nil.
+	// Warn gets a warning for each thing that is not restored, or will soon be deleted. It may be nil.
 	Warn func(string)
 }
 

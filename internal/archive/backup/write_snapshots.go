@@ -49,7 +49,7 @@ func (w *Writer) snapshots(ctx context.Context, cut time.Time, chains []*chain) 
 }
 
 // lateSnapshots writes the snapshots of the groups that this node has begun to lead just before a
-// cut. It leaves out those that have changed since the cut, because a round shows one moment.
+// cut. It leaves out a group that has changed since the cut, because a round shows one moment.
 func (w *Writer) lateSnapshots(ctx context.Context, at int64, chains []*chain) error {
 	fresh := slices.DeleteFunc(slices.Clone(chains), func(c *chain) bool {
 		if c.planned || c.usable() {

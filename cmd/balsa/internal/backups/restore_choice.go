@@ -124,7 +124,7 @@ func (c *candidate) count(ctx context.Context, reader *backup.Reader, progress *
 	return nil
 }
 
-// listCandidates prints the candidates, except the one that was taken.
+// listCandidates prints all candidates except taken.
 func listCandidates(std *stdio.Streams, all []*candidate, taken *candidate) {
 	for _, c := range all[:min(len(all), maxCounted)] {
 		if c != taken {

@@ -14,8 +14,8 @@ import (
 // topicContents is a topic in the backup at one point.
 type topicContents struct {
 	plan *backup.Plan // replayed, with its losses
-	// records counts the offsets in the logs, and expired those of them that are beyond the
-	// retention. written also counts the offsets that were deleted.
+	// records counts the offsets in the logs. expired counts only offsets beyond the retention.
+	// written also counts deleted offsets.
 	records, expired, written int64
 	groups                    []string // the share groups that have a state, sorted
 	states                    int      // of all groups in all partitions

@@ -11,8 +11,8 @@ import (
 	"balsa/internal/schedule"
 )
 
-// planSchedules sets the schedules of a queue. Those of a copy are paused while the original has
-// them too, or each job would run twice.
+// planSchedules sets the schedules of a queue. A copy's schedules are paused while the original
+// has them too, or each job would run twice.
 func (r *topicRestore) planSchedules(ctx context.Context, w *wanted) error {
 	w.schedules = map[string]string{}
 	configs := w.image.GroupConfigs[w.old.Name]

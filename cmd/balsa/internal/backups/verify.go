@@ -48,7 +48,7 @@ type verdict struct {
 	Reach      string   `json:"reach,omitempty"`
 	AgeSeconds *float64 `json:"age_seconds,omitempty"` // of Reach
 
-	// Without a backup, Topics and Partitions count those that have segments.
+	// Without a backup, a topic or a partition is counted only if it has segments.
 	Topics       int64    `json:"topics"`
 	Partitions   int64    `json:"partitions"`
 	Segments     int64    `json:"segments"`
@@ -110,7 +110,7 @@ func (c *verifyCmd) Run(ctx context.Context, std *stdio.Streams) error {
 	return err
 }
 
-// check returns an error only if it cannot tell what is lost.
+// check returns an error only if it cannot finish. A loss is no error.
 func (v *verification) check(ctx context.Context) (err error) {
 	if v.MaxAge < 0 || v.MaxAge > 0 && v.At != "" {
 		return exit.Usagef("", "--max-age needs a positive duration, and no --at")
