@@ -230,12 +230,12 @@ func (in *inbound) heartbeats(f frame) {
 		}
 		a := &answers[i]
 		a.group, a.joins = g, g.Joining()
-		if g.hearsAgain(in.from, term, &now) {
+		if g.hearsAgain(in.caller.from, term, &now) {
 			a.term = term
 			continue
 		}
 		a.later = make(chan hraft.RPCResponse, 1)
-		g.trans.heartbeat(in.from, term, a.later)
+		g.trans.heartbeat(in.caller.from, term, a.later)
 	}
 	body := wire.Encoder{B: make([]byte, 0, 1+n*(1+appendResponseLen))}
 	status := in.host.status()

@@ -257,8 +257,8 @@ func (h *Host) accept() {
 			in := newInbound(h, nc)
 			if err := in.serve(h.ctx); err != nil && h.ctx.Err() == nil {
 				var peer []any
-				if in.from != NoNode {
-					peer = []any{"peer", in.from}
+				if in.caller.from != NoNode {
+					peer = []any{"peer", in.caller.from}
 				}
 				h.complain(time.Now(), "peer connection ended", hostOf(nc), err, peer...)
 			}

@@ -20,9 +20,8 @@ import (
 // inbound is one accepted connection. It reads requests of one peer, and answers them in any order.
 type inbound struct {
 	host   *Host
-	nc     net.Conn // replaced by greet; see HostConfig.Secure
-	from   NodeID
-	caller hello
+	nc     net.Conn            // replaced by greet; see HostConfig.Secure
+	caller hello               // its from is NoNode until greet has admitted it
 	memory *semaphore.Weighted // bytes of requests that are not answered yet
 	own    atomic.Int64        // the part of them that counts in no frameBudget
 	out    outbox
@@ -53,7 +52,8 @@ const (
 
 func newInbound(h *Host, nc net.Conn) *inbound {
 	return &inbound{
-		host: h, nc: nc, from: NoNode, memory: semaphore.NewWeighted(inboundMemory), out: outbox{nc: nc, pool: &h.pool},
+		host: h, nc: nc, caller: hello{from: NoNode},
+		memory: semaphore.NewWeighted(inboundMemory), out: outbox{nc: nc, pool: &h.pool},
 	}
 }
 
@@ -119,7 +119,7 @@ func (in *inbound) greet(ctx context.Context) (bool, error) {
 		in.respond(f, nil, err)
 		return false, err
 	}
-	in.from, in.caller = h.from, h
+	in.caller = h
 	answer := hello{from: in.host.node, to: h.from, class: h.class, incarnation: in.host.incarnation}
 	in.respond(f, wire.Append(nil, &answer), nil)
 	return true, in.nc.SetDeadline(time.Time{})
@@ -182,9 +182,9 @@ func (in *inbound) dispatch(ctx context.Context, f frame) {
 }
 
 func (in *inbound) append(ctx context.Context, f frame) {
-	g, req, err := decodeAppend(in.from, f.body)
+	g, req, err := decodeAppend(in.caller.from, f.body)
 	if err != nil {
-		in.host.logger.Error("refused entries from a peer", "peer", in.from, "group", g, "err", err)
+		in.host.logger.Error("refused entries from a peer", "peer", in.caller.from, "group", g, "err", err)
 		in.respond(f, nil, err)
 		return
 	}
@@ -280,12 +280,12 @@ func (in *inbound) election(ctx context.Context, f frame) {
 	switch f.typ {
 	case frameVote:
 		cmd = &hraft.RequestVoteRequest{
-			RPCHeader: rpcHeader(in.from), Term: v.term, LastLogIndex: v.lastIndex, LastLogTerm: v.lastTerm,
+			RPCHeader: rpcHeader(in.caller.from), Term: v.term, LastLogIndex: v.lastIndex, LastLogTerm: v.lastTerm,
 			LeadershipTransfer: v.transfer,
 		}
 	case framePreVote:
 		cmd = &hraft.RequestPreVoteRequest{
-			RPCHeader: rpcHeader(in.from), Term: v.term, LastLogIndex: v.lastIndex, LastLogTerm: v.lastTerm,
+			RPCHeader: rpcHeader(in.caller.from), Term: v.term, LastLogIndex: v.lastIndex, LastLogTerm: v.lastTerm,
 		}
 	default:
 		if in.host.draining.Load() {
@@ -296,7 +296,7 @@ func (in *inbound) election(ctx context.Context, f frame) {
 			in.respond(f, nil, errStalled)
 			return
 		}
-		cmd = &hraft.TimeoutNowRequest{RPCHeader: rpcHeader(in.from)}
+		cmd = &hraft.TimeoutNowRequest{RPCHeader: rpcHeader(in.caller.from)}
 	}
 	resp, err := in.deliver(ctx, v.group, hraft.RPC{Command: cmd})
 	if err != nil {
@@ -320,7 +320,7 @@ func (in *inbound) snapshot(ctx context.Context, f frame) {
 		return
 	}
 	g, req := r.group, &r.install
-	req.RPCHeader, req.Size = rpcHeader(in.from), int64(len(r.snapshot))
+	req.RPCHeader, req.Size = rpcHeader(in.caller.from), int64(len(r.snapshot))
 	rpc := hraft.RPC{Command: req, Reader: bytes.NewReader(r.snapshot)}
 	if group := in.host.lookup(g); group != nil && group.holds(req.LastLogIndex, req.LastLogTerm) {
 		// The log must stay as it is (Ongaro and Ousterhout, "In Search of an Understandable
@@ -350,6 +350,6 @@ func (in *inbound) call(ctx context.Context, f frame) {
 		return
 	}
 	service, payload := f.body[0], f.body[1:]
-	answer, err := in.host.answer(ctx, in.from, service, payload)
+	answer, err := in.host.answer(ctx, in.caller.from, service, payload)
 	in.respond(f, answer, err)
 }

@@ -60,7 +60,7 @@ func TestClosingGroupDoesNotAnswer(t *testing.T) {
 		defer near.Close()
 		defer far.Close()
 		in := newInbound(g.host, far)
-		in.from = 2
+		in.caller.from = 2
 		for _, closing := range []bool{false, true} {
 			if closing {
 				g.trans.cancel()
