@@ -31,18 +31,30 @@ const (
 	firstPause = 100 * time.Millisecond
 )
 
-// Retry calls request until it succeeds, or fails in a way that does not pass, or has failed for
-// half a minute.
+// Retry calls request until it succeeds, fails for good, or has failed for half a minute. Calls may
+// nest: if an inner one gives up, the outer ones do too.
 func Retry(ctx context.Context, request func() error) error {
 	for attempt, pause := 1, firstPause; ; attempt, pause = attempt+1, 2*pause {
-		err := request()
-		if err == nil || attempt == attempts || isFinal(err) || !timers.Sleep(ctx, pause) {
+		switch err := request(); {
+		case err == nil || isFinal(err):
+			return err
+		case attempt == attempts:
+			return exhaustedError{err}
+		case !timers.Sleep(ctx, pause):
 			return err
 		}
 	}
 }
 
-func isFinal(err error) bool { return store.IsLoss(err) || errors.Is(err, store.ErrSettings) }
+// exhaustedError is the error of the last attempt of a Retry.
+type exhaustedError struct{ error }
+
+func (e exhaustedError) Unwrap() error { return e.error }
+
+func isFinal(err error) bool {
+	_, exhausted := errors.AsType[exhaustedError](err)
+	return exhausted || store.IsLoss(err) || errors.Is(err, store.ErrSettings)
+}
 
 func (p patient) List(ctx context.Context, folder string) (names []string, err error) {
 	err = Retry(ctx, func() error {

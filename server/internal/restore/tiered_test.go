@@ -5,6 +5,7 @@ import (
 	"errors"
 	"testing"
 	"testing/synctest"
+	"time"
 
 	"balsa/internal/archive/catalog"
 	"balsa/internal/archive/object"
@@ -34,6 +35,20 @@ func TestASegmentIsCopiedThoughEverySecondReadFails(t *testing.T) {
 		to := object.Stored{Folder: "copies", Segment: &catalog.Segment{TableBytes: uint32(len(table)), Checksum: checksum}}
 		if err := place.copySegment(t.Context(), "original", to); err != nil || len(memory.Names()) != 2 {
 			t.Errorf("%v; the store has %v", err, memory.Names())
+		}
+	})
+}
+
+func TestACopyGivesUpWithinAMinuteWhenTheSourceIsAway(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		away, errAway := storetest.New(), errors.New("the store is unavailable")
+		away.Intercept(func(storetest.Op, string) storetest.Fault { return storetest.Fault{Before: errAway} })
+		source, _ := store.Wrap(away, "") // without a key it cannot fail
+		archive, _ := store.Wrap(storetest.New(), "")
+		place, began := Place{Source: source, Archive: archive}, time.Now()
+		err := place.copySegment(t.Context(), "original", object.Stored{Folder: "copies", Segment: new(catalog.Segment)})
+		if took := time.Since(began); !errors.Is(err, errAway) || took > time.Minute {
+			t.Errorf("after %v: %v", took, err)
 		}
 	})
 }
