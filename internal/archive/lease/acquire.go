@@ -88,18 +88,18 @@ func (e suspicion) Error() string { return string(e) }
 // follow moves the disk record to the timeline of a claim. It fails if that timeline is another
 // cluster's, or if the node is known to be a copy.
 func (h *Holder) follow(c claim.Claim, promotion string) error {
-	switch w, p := &h.disk, c.Promotion; {
-	case w.isIn(c):
-	case w.Archive == c.Archive && w.Timeline > c.Timeline():
-		return suspicion(fmt.Sprintf("the archive is from before this cluster's promotion to timeline %d", w.Timeline))
+	switch disk, p := &h.disk, c.Promotion; {
+	case disk.isIn(c):
+	case disk.Archive == c.Archive && disk.Timeline > c.Timeline():
+		return suspicion(fmt.Sprintf("the archive is from before this cluster's promotion to timeline %d", disk.Timeline))
 	case p.ID != "" && p.ID != promotion:
 		return copyError(fmt.Sprintf("another copy of this cluster was promoted at %s, and has timeline %d",
 			formatTime(time.UnixMilli(p.Began)), p.Timeline))
 	default:
-		w.enter(c)
+		disk.enter(c)
 		h.copiedPeer = nil
 		h.Publish(false, func(p *Progress) { *p = Progress{} })
-		h.change(func(s *State) { s.Copy, s.CopyIn, s.Rival = w.Copy, 0, "" })
+		h.change(func(s *State) { s.Copy, s.CopyIn, s.Rival = disk.Copy, 0, "" })
 	}
 	if h.disk.Copy != "" {
 		return copyError(h.disk.Copy)
@@ -123,10 +123,10 @@ func (h *Holder) standBy(ctx context.Context, reason string) error {
 	return fmt.Errorf("%w: %s", ErrFenced, reason)
 }
 
-// unchangedFor returns the time since this process first saw a version of another one.
-func (h *Holder) unchangedFor(t Version) time.Duration {
-	if t != h.seen || h.seenAt.IsZero() {
-		h.seen, h.seenAt = t, time.Now()
+// unchangedFor returns the time since this process first saw a version of another process's lease.
+func (h *Holder) unchangedFor(v Version) time.Duration {
+	if v != h.seen || h.seenAt.IsZero() {
+		h.seen, h.seenAt = v, time.Now()
 	}
 	return time.Since(h.seenAt)
 }
@@ -173,11 +173,12 @@ func (h *Holder) await(ctx context.Context, cluster Cluster) (*Lease, error) {
 
 // vet returns a copyError if the store is ahead of the disk.
 func (h *Holder) vet(ctx context.Context, l *Lease, cluster Cluster, first bool) error {
-	switch w := &h.disk; {
-	case l != nil && !w.knows(l.Version) && !w.Joining:
+	switch disk := &h.disk; {
+	case l != nil && !disk.knows(l.Version) && !disk.Joining:
 		return h.copyOf(l)
-	case l == nil && first && !w.Joining && h.State().Version == Version{} && (w.Promotion == "" || len(w.Versions) > 0):
-		ahead, err := cluster.Ahead(ctx, w.Renewed)
+	case l == nil && first && !disk.Joining && h.State().Version == Version{} &&
+		(disk.Promotion == "" || len(disk.Versions) > 0):
+		ahead, err := cluster.Ahead(ctx, disk.Renewed)
 		if ahead != "" {
 			return copyError("its data directory is a copy of the past: " + ahead)
 		}

@@ -78,29 +78,29 @@ func (r *diskRecord) enter(c claim.Claim) {
 }
 
 // knows reports whether the disk was there when a version was written.
-func (r *diskRecord) knows(t Version) bool {
+func (r *diskRecord) knows(v Version) bool {
 	return slices.ContainsFunc(r.Versions, func(own Version) bool {
-		return own.Process == t.Process && own.Sequence >= t.Sequence
+		return own.Process == v.Process && own.Sequence >= v.Sequence
 	})
 }
 
 // note adds a version, or moves the later one of its process to the end. It allocates a new slice.
-func (r *diskRecord) note(t Version) {
+func (r *diskRecord) note(v Version) {
 	var others []Version
 	for _, own := range r.Versions {
-		if own.Process == t.Process {
-			t.Sequence = max(t.Sequence, own.Sequence)
+		if own.Process == v.Process {
+			v.Sequence = max(v.Sequence, own.Sequence)
 		} else {
 			others = append(others, own)
 		}
 	}
-	r.Versions = append(others[max(len(others)+1-maxVersions, 0):], t)
+	r.Versions = append(others[max(len(others)+1-maxVersions, 0):], v)
 }
 
 // sequence returns the highest sequence number.
 func (r *diskRecord) sequence() (highest uint64) {
-	for _, t := range r.Versions {
-		highest = max(highest, t.Sequence)
+	for _, v := range r.Versions {
+		highest = max(highest, v.Sequence)
 	}
 	return highest
 }

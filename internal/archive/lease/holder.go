@@ -89,14 +89,14 @@ type Holder struct {
 
 // New reads the disk record. It makes no request.
 func New(c Config) (*Holder, error) {
-	w, err := readDiskRecord(c.FS, c.Record)
-	if err == nil && c.Joining && !w.Joining && len(w.Versions) == 0 {
-		w.Joining = true
-		err = w.write(c.FS, c.Record)
+	disk, err := readDiskRecord(c.FS, c.Record)
+	if err == nil && c.Joining && !disk.Joining && len(disk.Versions) == 0 {
+		disk.Joining = true
+		err = disk.write(c.FS, c.Record)
 	}
 	return &Holder{
 		Config: c, process: fmt.Sprintf("%016x", rand.Uint64()), wake: make(chan struct{}, 1),
-		disk: w, progress: w.Progress, state: State{Copy: w.Copy, Timeline: w.Timeline},
+		disk: disk, progress: disk.Progress, state: State{Copy: disk.Copy, Timeline: disk.Timeline},
 	}, err
 }
 

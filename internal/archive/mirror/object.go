@@ -38,39 +38,30 @@ func (j *Job) copyObject(ctx context.Context, name string, present bool) error {
 	case err == nil:
 		j.Bytes.Add(from.size)
 		j.note(func(r *Result) { r.Copied++ })
-	case errors.Is(from.err, store.ErrNotFound):
+	case errors.Is(from.Err, store.ErrNotFound):
 		j.note(func(r *Result) { r.Vanished++ })
-	case errors.Is(from.err, store.ErrDamaged):
-		j.note(func(r *Result) { r.Damaged = append(r.Damaged, from.err) })
+	case errors.Is(from.Err, store.ErrDamaged):
+		j.note(func(r *Result) { r.Damaged = append(r.Damaged, from.Err) })
 	default:
 		return fmt.Errorf("copy %s: %w", name, err)
 	}
 	return nil
 }
 
-// source is the body of an object of the source. It keeps its error apart from the target's.
+// source is an object of the source. Its Err is that of the Get or of a read, never the target's.
 type source struct {
-	body io.ReadCloser
+	store.TrackedBody
 	size int64
-	err  error
-}
-
-func (s *source) Read(p []byte) (int, error) {
-	n, err := s.body.Read(p)
-	if err != nil && err != io.EOF {
-		s.err = err
-	}
-	return n, err
 }
 
 // transfer does not let the store make the copy, because only the size of that would be checked.
 func (j *Job) transfer(ctx context.Context, name string, from *source) error {
 	body, size, err := j.From.Get(ctx, name, 0, store.ToEnd)
-	if from.err = err; err != nil {
+	if from.Err = err; err != nil {
 		return err
 	}
 	defer func() { _ = body.Close() }()
-	from.body, from.size = body, size
+	from.ReadCloser, from.size = body, size
 	return store.PutChecked(ctx, j.To, name, from, size)
 }
 

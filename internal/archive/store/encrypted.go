@@ -53,7 +53,7 @@ func (e *encrypted) Get(ctx context.Context, name string, from, length int64) (i
 	if err != nil {
 		return nil, 0, err
 	}
-	r := &plaintext{store: e, name: name, source: source{body: body}}
+	r := &plaintext{store: e, name: name, source: TrackedBody{ReadCloser: body}}
 	size, err := r.openWhole(sealedSize)
 	if err != nil {
 		_ = body.Close()
@@ -92,25 +92,11 @@ func parseLayout(start []byte, sealedSize int64) (layout, error) {
 // chunkStart returns the position of a chunk in the file.
 func (l layout) chunkStart(chunk int64) int64 { return min(l.head+chunk*sealedChunk, l.sealed) }
 
-// source reads ciphertext and keeps the store's error. A broken connection is no damaged object.
-type source struct {
-	body io.ReadCloser
-	err  error
-}
-
-func (s *source) Read(p []byte) (int, error) {
-	n, err := s.body.Read(p)
-	if err != nil && err != io.EOF {
-		s.err = err
-	}
-	return n, err
-}
-
 // plaintext is the body of a Get. It returns authenticated bytes only.
 type plaintext struct {
 	store     *encrypted
 	name      string
-	source    source
+	source    TrackedBody // of the ciphertext; a broken connection is no damaged object
 	decrypted io.Reader
 	left      int64
 	err       error
@@ -171,11 +157,11 @@ func (r *plaintext) Read(p []byte) (int, error) {
 	return n, nil
 }
 
-func (r *plaintext) Close() error { return r.source.body.Close() }
+func (r *plaintext) Close() error { return r.source.Close() }
 
 func (r *plaintext) explain(err error) error {
-	if r.source.err != nil {
-		return r.source.err
+	if r.source.Err != nil {
+		return r.source.Err
 	}
 	return r.store.explain(r.name, err)
 }

@@ -102,7 +102,7 @@ func (e *encrypted) openRange(ctx context.Context, name string, known *ends, loa
 	if err != nil {
 		return nil, err
 	}
-	r := &plaintext{store: e, name: name, source: source{body: body}, left: length}
+	r := &plaintext{store: e, name: name, source: TrackedBody{ReadCloser: body}, left: length}
 	if sealedSize != known.sealed {
 		err = fmt.Errorf("its size changed from %d to %d bytes", known.sealed, sealedSize)
 	} else {
