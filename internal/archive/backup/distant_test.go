@@ -98,7 +98,8 @@ func TestARestoreBeginsBehindASegmentWithALaterPieceDamaged(t *testing.T) {
 	f.round()
 	f.check(Latest, f.all())
 	f.Store.Damage(damaged, pieceBytes+100)
-	if got, plan := f.restore(Latest); !slices.Equal(got, f.all()[lost:]) || len(plan.Losses) != 1 {
+	if got, plan := f.restore(Latest); !slices.Equal(got, f.all()[lost:]) ||
+		len(plan.Losses) != 1 || !IsSegmentLoss(plan.Losses[0]) {
 		t.Errorf("restored %d records, want the %d of the second segment; losses: %v", len(got), len(f.all())-lost, plan.Losses)
 	}
 }

@@ -2,19 +2,42 @@ package backup
 
 import (
 	"context"
+	"errors"
 	"fmt"
 	"io"
 	"math"
 
 	"golang.org/x/sync/errgroup"
 
+	"balsa/internal/archive/catalog"
 	"balsa/internal/archive/object"
 	"balsa/internal/archive/store"
 )
 
-// CheckSegments reads the table of each archived segment of the groups. A partition cannot have a
-// hole, so it then begins behind its last segment that is lost.
+// segmentLoss is the loss of a segment's object. A new snapshot of the backup does not mend it.
+type segmentLoss struct{ error }
+
+func (e segmentLoss) Unwrap() error { return e.error }
+
+// IsSegmentLoss reports whether one of Plan.Losses is a missing or damaged segment.
+func IsSegmentLoss(err error) bool {
+	_, ok := errors.AsType[segmentLoss](err)
+	return ok
+}
+
+// CheckSegments is CheckSegmentsWith, and reads only the table of each segment.
 func (p *Plan) CheckSegments(ctx context.Context, groups []*Group) error {
+	return p.CheckSegmentsWith(ctx, groups, func(ctx context.Context, g *Group, s *catalog.Segment) error {
+		_, err := p.Stored(g, s).Table(ctx)
+		return err
+	})
+}
+
+// CheckSegmentsWith calls check for each archived segment of the groups, concurrently, and adds the
+// lost ones to Losses. A partition cannot have a hole, so it then begins behind its last lost segment.
+func (p *Plan) CheckSegmentsWith(
+	ctx context.Context, groups []*Group, check func(context.Context, *Group, *catalog.Segment) error,
+) error {
 	lost := make([][]error, len(groups))
 	work, working := errgroup.WithContext(ctx)
 	work.SetLimit(aheadObjects)
@@ -22,9 +45,9 @@ func (p *Plan) CheckSegments(ctx context.Context, groups []*Group) error {
 		lost[i] = make([]error, len(g.Catalog.Segments))
 		for k := range g.Catalog.Segments {
 			work.Go(func() error {
-				_, err := p.Stored(g, &g.Catalog.Segments[k]).Table(working)
+				err := check(working, g, &g.Catalog.Segments[k])
 				if store.IsLoss(err) {
-					lost[i][k], err = err, nil
+					lost[i][k], err = segmentLoss{err}, nil
 				}
 				return err
 			})
@@ -66,9 +89,13 @@ func (p *Plan) readSegments(ctx context.Context, g *Group, take func(*object.Chu
 		}
 	}
 	return readSpans(ctx, p.reader.store, chunks, segmentRequests, func(t table, body io.Reader) error {
-		if t.err != nil {
-			return survive(t.err)
+		err := t.err
+		if err == nil {
+			err = object.Scan(&object.Scanner{Body: body}, t.key.Path(), t.value.Chunks, take)
 		}
-		return survive(object.Scan(&object.Scanner{Body: body}, t.key.Path(), t.value.Chunks, take))
+		if store.IsLoss(err) {
+			err = segmentLoss{err}
+		}
+		return survive(err)
 	})
 }

@@ -2,11 +2,7 @@ package restore
 
 import (
 	"context"
-	"fmt"
-	"math"
 	"slices"
-
-	"golang.org/x/sync/errgroup"
 
 	"balsa/internal/archive/backup"
 	"balsa/internal/archive/catalog"
@@ -42,38 +38,15 @@ func isTiered(c *cluster.TopicConfig, was bool) bool {
 // checkTiered reads the segments that finish will copy, because a copy within a store checks no
 // byte. A partition begins behind its last damaged segment, on every replica.
 func (p *partitions) checkTiered(ctx context.Context) error {
-	lost := make([][]error, len(p.all))
-	work, working := errgroup.WithContext(ctx)
-	work.SetLimit(concurrency)
-	for i, r := range p.all {
-		if !r.tiered {
-			continue
-		}
-		lost[i] = make([]error, len(r.from.Catalog.Segments))
-		for k := range lost[i] {
-			work.Go(func() error {
-				err := p.check(working, r, &r.from.Catalog.Segments[k])
-				if store.IsLoss(err) {
-					lost[i][k], err = err, nil
-				}
-				return err
-			})
+	var groups []*backup.Group
+	for _, r := range p.all {
+		if r.tiered {
+			groups = append(groups, r.from)
 		}
 	}
-	if err := work.Wait(); err != nil {
-		return err
-	}
-	for i, r := range p.all {
-		all := r.from.Catalog
-		for k, err := range lost[i] {
-			if next := all.Segments[k].Next; err != nil {
-				p.plan.Losses = append(p.plan.Losses,
-					fmt.Errorf("%s cannot be restored before offset %d: %w", r.from.Name(), next, err))
-				r.from.Catalog = all.Part(next, math.MaxInt64)
-			}
-		}
-	}
-	return nil
+	return p.plan.CheckSegmentsWith(ctx, groups, func(ctx context.Context, g *backup.Group, s *catalog.Segment) error {
+		return p.check(ctx, p.byGroup[g], s)
+	})
 }
 
 // check reads a segment, unless another replica or an earlier attempt has checked and copied it.

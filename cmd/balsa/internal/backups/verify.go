@@ -163,7 +163,7 @@ func (v *verification) checkBackup(ctx context.Context) (err error) {
 		return err
 	}
 	for _, loss := range plan.Losses {
-		if isAboutSegment(loss) {
+		if backup.IsSegmentLoss(loss) {
 			v.inSegments = append(v.inSegments, loss)
 		} else {
 			v.inBackup = append(v.inBackup, loss)

@@ -4,7 +4,6 @@ import (
 	"context"
 	"errors"
 	"slices"
-	"strings"
 
 	"balsa/cmd/balsa/internal/exit"
 	"balsa/internal/archive/backup"
@@ -56,9 +55,6 @@ func readHeads(ctx context.Context, s *store.Opened) (h archiveHeads, err error)
 	h.empty = len(h.nodes) == 0 && !slices.Contains(top, claim.Name) && !slices.Contains(top, catalog.Root+"/")
 	return h, err
 }
-
-// isAboutSegment says whether a loss names the object of a segment.
-func isAboutSegment(loss error) bool { return strings.Contains(loss.Error(), catalog.Root+"/") }
 
 // checkSegments compares the segments with the inventories. It does not read those again that the
 // backup's snapshots name.
