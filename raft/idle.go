@@ -13,23 +13,25 @@ type restingPlace struct {
 	awake    atomic.Pointer[chan struct{}] // closed when there may be news; nil: nobody rests
 }
 
+// news returns a channel that the next wake closes. Call it before the decision to rest, so that no
+// wake is missed.
+func (p *restingPlace) news() <-chan struct{} {
+	for {
+		if awake := p.awake.Load(); awake != nil {
+			return *awake
+		}
+		p.awake.CompareAndSwap(nil, new(make(chan struct{})))
+	}
+}
+
 // rest waits until there may be news for a follower that has everything up to an entry, and knows
 // that it is committed.
-func (p *restingPlace) rest(index uint64, s *session, closed <-chan struct{}) {
-	awake := p.awake.Load()
-	for awake == nil {
-		fresh := make(chan struct{})
-		if p.awake.CompareAndSwap(nil, &fresh) {
-			awake = &fresh
-		} else {
-			awake = p.awake.Load()
-		}
-	}
+func (p *restingPlace) rest(news <-chan struct{}, index uint64, s *session, closed <-chan struct{}) {
 	if p.stored.Load() > index || p.restless.Load() {
 		return // wake may have been called before
 	}
 	select {
-	case <-*awake:
+	case <-news:
 	case <-s.done: // the follower may have restarted, and then has to learn the commit index again
 	case <-closed:
 	}

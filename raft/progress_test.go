@@ -2,6 +2,7 @@ package raft
 
 import (
 	"testing"
+	"testing/synctest"
 	"time"
 
 	hraft "github.com/hashicorp/raft"
@@ -49,5 +50,30 @@ func TestAnswerOfAnEarlierTermIsIgnored(t *testing.T) {
 	trans.remember(2, s, &hraft.AppendEntriesRequest{Term: 5, PrevLogEntry: 3}, &hraft.AppendEntriesResponse{Term: 7}, time.Now())
 	if f := trans.follower(2); !f.acked || f.prevIndex != 9 {
 		t.Errorf("acknowledged: %t, up to %d", f.acked, f.prevIndex)
+	}
+}
+
+// A member that is removed and added in one term has two of the library's goroutines for a while. The
+// old one may get the last answer, and an idle group sends no further append by itself.
+func TestALateAnswerOfThisTermIsCorrected(t *testing.T) {
+	for _, success := range []bool{true, false} {
+		synctest.Test(t, func(t *testing.T) {
+			c, _ := newBubbleCluster(t, 3, everyAppend, Timing{})
+			defer c.stop()
+			c.write("a", 3)
+			time.Sleep(time.Minute) // the group is idle
+			leader, f := c.leader(), c.follower()
+			g := leader.group
+			late := &hraft.AppendEntriesRequest{Term: uint64(g.Leadership().Epoch), PrevLogEntry: 1}
+			g.trans.remember(f.id, leader.host.peer(f.id).current(), late,
+				&hraft.AppendEntriesResponse{Success: success}, time.Now())
+			time.Sleep(time.Minute)
+			for _, p := range g.Progress() {
+				if uint64(p.Match) != g.trans.lastIndex() {
+					t.Errorf("after a late answer with success %t, node %d has %d of %d entries",
+						success, p.Node, p.Match, g.trans.lastIndex())
+				}
+			}
+		})
 	}
 }

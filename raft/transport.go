@@ -134,11 +134,13 @@ func (t *groupTransport) appendTo(node NodeID, req *hraft.AppendEntriesRequest, 
 			return err
 		}
 	}
-	if len(req.Entries) == 0 && t.alreadyAcked(node, s, req, resp) {
-		if req.LeaderCommitIndex >= req.PrevLogEntry {
-			t.idle.rest(req.PrevLogEntry, s, t.ctx.Done())
+	if len(req.Entries) == 0 {
+		if news := t.idle.news(); t.alreadyAcked(node, s, req, resp) {
+			if req.LeaderCommitIndex >= req.PrevLogEntry {
+				t.idle.rest(news, req.PrevLogEntry, s, t.ctx.Done())
+			}
+			return nil
 		}
-		return nil
 	}
 	if err := t.holdBackRemoval(node, req); err != nil {
 		return err
@@ -297,6 +299,11 @@ func (t *groupTransport) remember(n NodeID, s *session, req *hraft.AppendEntries
 	f := t.follower(n)
 	if req.Term < f.term {
 		return // it comes late, and in an idle group no further answer would correct it
+	}
+	if f.acked && (!resp.Success || last < f.prevIndex || s != f.ackSession) {
+		// The answer may be late, from before the node was removed and added again. The goroutine
+		// that replicates now may rest, and must ask once more.
+		t.idle.wake()
 	}
 	f.ackSession, f.acked = s, resp.Success
 	if resp.Success {
