@@ -14,7 +14,9 @@ import (
 // Errors: INVALID_RECORD_STATE if the record is in flight or done, or if there is none at this offset;
 // NOT_LEADER_OR_FOLLOWER, GROUP_ID_NOT_FOUND, KAFKA_STORAGE_ERROR.
 func (e *Engine) Cancel(group string, offset log.Offset) (*Decision, error) {
-	e.indexBelow(group, offset+1, false, newRequestEffort())
+	// The window will grow over the earlier offsets. Only the index knows which of them are delayed,
+	// unwanted or without a record.
+	e.indexNow(group, goal{below: offset + 1}, newRequestEffort())
 	_, found, unreadable := e.keyAt(offset)
 	e.mu.Lock()
 	defer e.mu.Unlock()
@@ -29,12 +31,10 @@ func (e *Engine) Cancel(group string, offset log.Offset) (*Decision, error) {
 	if offset >= min(e.Log.HighWatermark(), e.Log.ReadableEnd(s.config.ReadCommitted)) || !found && offset >= e.Log.LogStart() {
 		return nil, fmt.Errorf("%w: there is no message at offset %d", kerr.InvalidRecordState, offset)
 	}
-	if s.filter != nil { // the window must not grow over records that the group does not want
-		if offset >= max(s.index.Fed(), s.leader.End()) {
-			return nil, fmt.Errorf("%w: the group's filter has not reached offset %d yet", kerr.KafkaStorageError, offset)
-		}
-		e.proposePassed(s, s.index.Pass(offset+1))
+	if s.filter != nil && offset >= max(s.index.Fed(), s.leader.End()) {
+		return nil, fmt.Errorf("%w: the group's filter has not reached offset %d yet", kerr.KafkaStorageError, offset)
 	}
+	e.proposePassed(s, s.index.Pass(min(offset+1, s.index.Fed())))
 	switch s.leader.At(offset).State {
 	case share.Available:
 	case share.Acquired:

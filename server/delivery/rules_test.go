@@ -287,15 +287,21 @@ func TestFarDelay(t *testing.T) {
 	f.want("a year later", f.acquire("m", 1), "0/1")
 }
 
-func TestCancel(t *testing.T) {
-	f := newFixture(t)
-	f.config.Policy.Ordered = true
-	f.write(nil, withHeader(message("k", ""), DelayHeader, "60000"), message("k", ""))
+// writeRepetition writes an offset without a record, as a repeated message leaves it.
+func (f *fixture) writeRepetition() {
+	f.t.Helper()
 	b, err := batch.BuildRecords([]batch.Record{message("", "repeated")}, batch.BuildOptions{})
 	f.must(err)
 	b, err = b.Filter(batch.DefaultMaxInflate, func(batch.Record) bool { return false })
 	f.must(err)
 	f.must(f.log.plog.Append([]batch.Batch{b}, []log.Epoch{1}, log.FlushNow))
+}
+
+func TestCancel(t *testing.T) {
+	f := newFixture(t)
+	f.config.Policy.Ordered = true
+	f.write(nil, withHeader(message("k", ""), DelayHeader, "60000"), message("k", ""))
+	f.writeRepetition()
 	f.want("behind a delayed record", f.acquire("m", 9))
 	for _, c := range []struct {
 		offset log.Offset
@@ -306,6 +312,26 @@ func TestCancel(t *testing.T) {
 		}
 		if c.want == "" {
 			f.want("the next of its key", f.acquire("m", 9), "1/1")
+		}
+	}
+}
+
+// A cancel moves the group's window over the records before it, which no fetch has read yet.
+func TestCancelKeepsTheCountsOfEarlierOffsets(t *testing.T) {
+	for name, first := range map[string]batch.Record{
+		"plain": message("", "first"), "delayed": withHeader(message("", "first"), DelayHeader, "60000"),
+	} {
+		f := newFixture(t)
+		f.write(nil, first)
+		f.writeRepetition()
+		f.produce("cancelled")
+		d, err := f.engine.Cancel(group, 2)
+		f.must(err)
+		f.must(d.Wait(t.Context()))
+		p, err := f.engine.Progress(group, 0)
+		f.must(err)
+		if p.Lag != 1 || (p.Delayed == 1) != (name == "delayed") {
+			t.Errorf("%s: lag %d, of which %d are delayed; want only the first record", name, p.Lag, p.Delayed)
 		}
 	}
 }
