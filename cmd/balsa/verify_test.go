@@ -1,6 +1,8 @@
 package main
 
 import (
+	"bytes"
+	"log/slog"
 	"os"
 	"path/filepath"
 	"strings"
@@ -116,4 +118,23 @@ func TestVerifyWithoutABackup(t *testing.T) {
 		t.Errorf("without an inventory: %+v", v)
 	}
 	released.without("started").offline("backup verify", exit.Failed, "no cluster has run")
+}
+
+func TestAStopWithoutTheStoreSaysThatTheBackupLacksRecords(t *testing.T) {
+	t.Parallel()
+	var logged bytes.Buffer // read only after the node has stopped
+	b := &backedUp{archive: filepath.Join(t.TempDir(), "archive")}
+	t.Run("node", func(t *testing.T) {
+		b.kafka = newBalsa(t, broker.Topic("ticks", 1), broker.Logger(slog.New(slog.NewTextHandler(&logged, nil))),
+			broker.Settings(func(c *config.Config) { c.ArchiveLocation, c.Backup = b.archive, true }))
+		b.awaitBackup()
+		if err := os.Rename(b.archive, b.archive+"-away"); err != nil {
+			t.Fatal(err)
+		}
+		b.must("late\n", "produce", "ticks")
+	})
+	if _, after, said := strings.Cut(logged.String(), "the backup lacks the newest records"); !said ||
+		strings.Contains(after, "works again") {
+		t.Errorf("the log:\n%s", &logged)
+	}
 }

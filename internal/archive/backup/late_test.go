@@ -6,6 +6,7 @@ import (
 	"time"
 
 	"balsa/internal/archive/archivetest"
+	"balsa/internal/archive/lease"
 	"balsa/internal/archive/object"
 	"balsa/internal/archive/replica"
 )
@@ -30,6 +31,26 @@ func TestALateNode(t *testing.T) {
 			t.Errorf("%d missed: point %d, %v; want %d", missed, point, err, want)
 		}
 	}
+}
+
+// Another node has led the group since, and the nodes have confirmed that point together.
+func TestNoGroupIsLateAtAConfirmedPoint(t *testing.T) {
+	f := newFixture(t)
+	f.now = time.Now().Add(-time.Hour) // a point in the future does not count
+	f.round()
+	f.Fill(2)
+	last := f.round()
+	point := last + 2*Period.Milliseconds()
+	for _, at := range []int64{last + Period.Milliseconds(), point} {
+		other := f.writer.Timeline.path(newName(at, 2, 0, kindEntries))
+		f.Must(object.Put(t.Context(), f.Store, other, withTable(new(entriesTable), nil)))
+	}
+	f.checkLate(Latest, 1, last)
+	f.lease.Publish(false, func(p *lease.Progress) {
+		p.Last = point
+		p.Confirm(point)
+	})
+	f.checkLate(Latest, 0, 0)
 }
 
 func TestTheLatestPointStaysIfANodeHasOnlyMissedARound(t *testing.T) {
