@@ -243,7 +243,6 @@ func (h *Holder) take(ctx context.Context, l *Lease) error {
 	if !h.Backup { // its objects may be deleted by hand now
 		h.Publish(false, func(p *Progress) { *p = Progress{Confirmed: p.Confirmed} })
 	}
-	h.disk.Joining = false
 	token, err := h.race(ctx, l)
 	if err != nil {
 		return err
@@ -257,6 +256,10 @@ func (h *Holder) take(ctx context.Context, l *Lease) error {
 	}
 	if err := h.write(ctx, began, false); err != nil {
 		return err
+	}
+	if h.disk.Joining {
+		h.disk.Joining = false
+		_ = h.disk.write(h.FS, h.Record) // the next renewal writes it too
 	}
 	h.mu.Lock()
 	h.due, h.state.Copy, h.state.CopyIn, h.state.Rival = began.Add(renewInterval), "", 0, ""

@@ -69,6 +69,32 @@ func TestTheTokenOfALostDiskIsNoRival(t *testing.T) {
 	})
 }
 
+// The backup has objects of the node's lost disk. By a clock that went back, they are later than the
+// first attempt of the new disk.
+func TestANewDiskIsNoCopyUntilItHasHadTheLease(t *testing.T) {
+	inBothStores(t, func(w *world) {
+		w.memory.Intercept(func(op storetest.Op, name string) (fault storetest.Fault) {
+			if op == storetest.Put && name == Name(1) {
+				fault.Before = errors.New("the store is unavailable")
+			}
+			return fault
+		})
+		n := w.newNode("new")
+		n.joining = true
+		n.cluster.Ahead = func(context.Context, time.Time) (string, error) { return "it has written since", nil }
+		if err := n.start(); err == nil {
+			w.Fatal("it has written its lease")
+		}
+		w.memory.Intercept(nil)
+		n.joining = false
+		w.must(n.start())
+		image := n.image("image")
+		time.Sleep(time.Minute)
+		n.stop()
+		image.checkFenced("copy of the past")
+	})
+}
+
 func TestANewDiskInACopyIsFenced(t *testing.T) {
 	inBothStores(t, func(w *world) {
 		w.running()
