@@ -133,10 +133,12 @@ func (a *archive) sampleAnew() {
 	a.reports.turn()
 }
 
-// awaitVouch waits until a node calls the backup good up to the present.
+// awaitVouch waits until a node calls the backup good up to the present. After a clock was ahead, no
+// point is confirmed for twice that time (docs/archive.md).
 func (a *archive) awaitVouch(c *work.Client) error {
 	now := c.History.Now()
-	if settle(func() bool { a.sampling.Lock(); defer a.sampling.Unlock(); return a.reports.newest > now }) {
+	vouched := func() bool { a.sampling.Lock(); defer a.sampling.Unlock(); return a.reports.newest > now }
+	if settleWithin(max(work.Patience, 2*a.plan.Skew()+time.Minute), vouched) {
 		return nil
 	}
 	return fmt.Errorf("no node calls the backup good up to %v", now)

@@ -247,9 +247,12 @@ func (w *World) RunClient(ctx context.Context, name, topic string, p work.Progra
 }
 
 // settle waits for at most work.Patience until done holds, and reports whether it does.
-func settle(done func() bool) bool {
+func settle(done func() bool) bool { return settleWithin(work.Patience, done) }
+
+// settleWithin is settle with another limit.
+func settleWithin(limit time.Duration, done func() bool) bool {
 	for began := time.Now(); !done(); time.Sleep(250 * time.Millisecond) {
-		if time.Since(began) > work.Patience {
+		if time.Since(began) > limit {
 			return false
 		}
 	}
