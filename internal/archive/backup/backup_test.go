@@ -228,6 +228,20 @@ func TestAClockThatWasAhead(t *testing.T) {
 	}
 }
 
+// The clock is ahead for the snapshots of a round, and right again for its entries.
+func TestEntriesAreNotDatedBeforeTheirSnapshot(t *testing.T) {
+	f := newFixture(t)
+	f.round()
+	f.Fill(3)
+	f.writer.snapshots(t.Context(), f.now.Add(retention.snapshotAge()+time.Hour), f.writer.follow())
+	for range 2 {
+		f.Fill(3)
+		f.round()
+	}
+	f.round()
+	f.check(Latest, f.all())
+}
+
 func TestASnapshotStaysWithinItsRound(t *testing.T) {
 	f := newFixture(t)
 	f.Fill(2)

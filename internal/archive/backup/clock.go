@@ -20,16 +20,26 @@ func (w *Writer) timeOf(cut time.Time) int64 {
 // Ahead returns how far the times of the objects are ahead of this node's clock.
 func (w *Writer) Ahead() time.Duration { return time.Duration(w.ahead.Load()) * time.Millisecond }
 
-// observe learns the latest time in the store, if this node has begun to lead a group.
+// isAhead reports whether an object's time comes from a clock that was ahead. Nodes whose clocks are
+// right may have begun the round after a cut.
+func isAhead(at int64, cut time.Time) bool {
+	return at > max(cut.UnixMilli(), time.Now().UnixMilli())+Period.Milliseconds()
+}
+
+// observe learns the latest time of the node's objects. If the node has begun to lead a group, it
+// also learns the latest time in the store.
 func (w *Writer) observe(ctx context.Context, cut time.Time) error {
+	// The clock may have been ahead for a snapshot alone. Later entries continue that snapshot.
+	if own := w.ledger.last(); own > w.timeOf(cut) && isAhead(own, cut) {
+		w.last = own
+	}
 	if !w.unsure {
 		return nil
 	}
 	r, err := newReader(ctx, w.Store, w.Timeline)
 	for i := len(r.hours) - 1; err == nil && i >= 0 && r.hours[i] >= hourOf(cut.UnixMilli()); i-- {
 		var names []name
-		// Nodes whose clocks are right may have begun the next round.
-		if names, err = r.list(ctx, r.hours[i]); len(names) > 0 && names[len(names)-1].time > max(cut.UnixMilli(), time.Now().UnixMilli())+Period.Milliseconds() {
+		if names, err = r.list(ctx, r.hours[i]); len(names) > 0 && isAhead(names[len(names)-1].time, cut) {
 			w.last = max(w.last, names[len(names)-1].time)
 		}
 	}
