@@ -144,7 +144,8 @@ func (m *message) explains(death *history.Event) bool {
 	case strings.Contains(death.Label, "rejected"):
 		return len(of(m.decisions, history.Reject)) > 0
 	case strings.Contains(death.Label, "expired"):
-		return m.TTL > 0 && death.End >= m.send.Begin+m.send.Span+m.TTL-m.Skew-rounding
+		// A slow clock may have dated the message, and also its dead letter.
+		return m.TTL > 0 && death.End >= m.send.Begin+m.send.Span+m.TTL-2*m.Skew-rounding
 	}
 	return death.Count == m.MaxDeliveries
 }
