@@ -119,12 +119,15 @@ func (p *Partition) epochEnd(epoch, current log.Epoch) (log.Epoch, log.Offset) {
 	if e, end, ok := p.plog.EpochEnd(epoch); ok {
 		return e, max(end, p.logStartOffset())
 	}
-	epochs := p.epochs()
-	if k := sort.Search(len(epochs), func(k int) bool { return epochs[k].Epoch > epoch }); 0 < k && k < len(epochs) {
-		return epochs[k-1].Epoch, max(epochs[k].Offset, p.logStartOffset()) // only the archive has it
+	next, epochs := p.plog.NextOffset(), p.epochs() // only the archive may have the epoch
+	switch k := sort.Search(len(epochs), func(k int) bool { return epochs[k].Epoch > epoch }); k {
+	case 0: // retention has deleted all records of this epoch and of the earlier ones
+		return epoch, p.logStartOffset()
+	case len(epochs): // the disk has no entry, and no later epoch has a record
+		return epochs[k-1].Epoch, next
+	default:
+		return epochs[k-1].Epoch, max(epochs[k].Offset, p.logStartOffset())
 	}
-	// Retention deleted all records of this epoch and of those before it.
-	return epoch, p.logStartOffset()
 }
 
 // DeleteRecords moves the log start offset of all replicas to before (-1: the high watermark) and

@@ -90,6 +90,26 @@ func TestConsumersNoticeNothing(t *testing.T) {
 	}
 }
 
+// A consumer asks a new leader for the end of its last epoch. With too low an answer it goes back.
+func TestTheLastEpochEndsAtTheLogEndAlthoughTheDiskHasNoEntry(t *testing.T) {
+	f := newFixture(t)
+	f.grow(1)
+	f.Must(f.Leader().Log.RollAged(0))
+	f.settle()
+	last := f.Leader().Epoch
+	f.Restart()
+	plog := f.Leader().Log
+	_, err := plog.RollDrained(plog.NextOffset(), 0)
+	f.Must(err)
+	f.Trim()
+	if _, err := plog.TrimPrefix(plog.NextOffset(), plog.LastIndex()); err != nil || len(plog.Epochs()) > 0 {
+		t.Fatalf("the disk has the epochs %v: %v", plog.Epochs(), err)
+	}
+	if epoch, end, err := f.Partition().EpochEnd(-1, last); epoch != last || end != plog.NextOffset() || err != nil {
+		t.Errorf("epoch %d ends at %d: %v; want epoch %d and offset %d", epoch, end, err, last, plog.NextOffset())
+	}
+}
+
 func TestSpecialOffsets(t *testing.T) {
 	f := newFixture(t)
 	check := func(local, tiered, pending log.Offset) {
