@@ -22,6 +22,9 @@ func TestNewNodes(t *testing.T) {
 		const topic, records, recordBytes = "events", 30_000, 500
 		s.Use("", s.options(3))
 		s.createTiered(topic, 1)
+		// AwaitArchived asks only the leader, and followers delete their files a little later. So the
+		// leader must not be the node that is lost.
+		s.lead(topic, 1, 2, 3)
 		load := s.fill(topic, 1, records)
 		s.AwaitArchived(topic)
 		serves := func(n *harness.Node) {
