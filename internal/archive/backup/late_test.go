@@ -11,6 +11,12 @@ import (
 	"balsa/internal/archive/replica"
 )
 
+// roundOfAnotherNode writes an empty round of node 2.
+func (f *fixture) roundOfAnotherNode(at int64) {
+	path := f.writer.Timeline.path(newName(at, 2, 0, kindEntries))
+	f.Must(object.Put(f.T.Context(), f.Store, path, withTable(new(entriesTable), nil)))
+}
+
 func TestALateNode(t *testing.T) {
 	for missed := range int64(3) { // complete rounds that only another node has written
 		f := newFixture(t)
@@ -18,8 +24,7 @@ func TestALateNode(t *testing.T) {
 		f.Fill(2)
 		last := f.round()
 		for n := range missed + 1 {
-			other := newName(last+(n+1)*Period.Milliseconds(), 2, 0, kindEntries)
-			f.Must(object.Put(t.Context(), f.Store, f.writer.Timeline.path(other), withTable(new(entriesTable), nil)))
+			f.roundOfAnotherNode(last + (n+1)*Period.Milliseconds())
 		}
 		_, plan := f.restore(Latest)
 		late, since, err := plan.Late(t.Context())
@@ -41,10 +46,8 @@ func TestNoGroupIsLateAtAConfirmedPoint(t *testing.T) {
 	f.Fill(2)
 	last := f.round()
 	point := last + 2*Period.Milliseconds()
-	for _, at := range []int64{last + Period.Milliseconds(), point} {
-		other := f.writer.Timeline.path(newName(at, 2, 0, kindEntries))
-		f.Must(object.Put(t.Context(), f.Store, other, withTable(new(entriesTable), nil)))
-	}
+	f.roundOfAnotherNode(last + Period.Milliseconds())
+	f.roundOfAnotherNode(point)
 	f.checkLate(Latest, 1, last)
 	f.lease.Publish(false, func(p *lease.Progress) {
 		p.Last = point
@@ -58,8 +61,7 @@ func TestTheLatestPointStaysIfANodeHasOnlyMissedARound(t *testing.T) {
 	f.round()
 	f.Fill(2)
 	point := f.round() + Period.Milliseconds()
-	other := newName(point, 2, 0, kindEntries)
-	f.Must(object.Put(t.Context(), f.Store, f.writer.Timeline.path(other), withTable(new(entriesTable), nil)))
+	f.roundOfAnotherNode(point)
 	f.now = f.now.Add(Period)
 	f.round()
 	if plan, err := (&Request{Source: f.opened, At: Latest}).Plan(t.Context()); err != nil || plan.Point != point {

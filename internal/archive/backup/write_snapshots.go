@@ -174,8 +174,8 @@ func (s *snapshot) collect(v *replica.View) error {
 	return err
 }
 
-// writeSmall writes the snapshots of some groups as one object. It leaves out those that are not
-// wanted.
+// writeSmall writes the snapshots of some groups as one object. It leaves out a snapshot if wanted
+// returns false.
 func (w *Writer) writeSmall(ctx context.Context, at int64, chains []*chain, wanted func(*snapshot) bool) error {
 	taken := make([]*snapshot, len(chains))
 	var captures errgroup.Group

@@ -50,12 +50,7 @@ func TestAChangedTokenIsNoRival(t *testing.T) {
 
 func TestTheTokenOfALostDiskIsNoRival(t *testing.T) {
 	inBothStores(t, func(w *world) {
-		w.memory.Intercept(func(op storetest.Op, name string) (fault storetest.Fault) {
-			if op == storetest.Put && name == Name(1) {
-				fault.Before = errors.New("the machine dies")
-			}
-			return fault
-		})
+		w.refuseLease()
 		if err := w.newNode("lost").start(); err == nil {
 			w.Fatal("it has written its lease")
 		}
@@ -73,12 +68,7 @@ func TestTheTokenOfALostDiskIsNoRival(t *testing.T) {
 // first attempt of the new disk.
 func TestANewDiskIsNoCopyUntilItHasHadTheLease(t *testing.T) {
 	inBothStores(t, func(w *world) {
-		w.memory.Intercept(func(op storetest.Op, name string) (fault storetest.Fault) {
-			if op == storetest.Put && name == Name(1) {
-				fault.Before = errors.New("the store is unavailable")
-			}
-			return fault
-		})
+		w.refuseLease()
 		n := w.newNode("new")
 		n.joining = true
 		n.cluster.Ahead = func(context.Context, time.Time) (string, error) { return "it has written since", nil }
@@ -124,5 +114,15 @@ func TestAChangedClaimDoesNotStay(t *testing.T) {
 		if c, lost, err := ReadClaim(w.Context(), n.opened); c != w.claim || !lost || err != nil {
 			w.Errorf("the claim is %v, lost %t: %v", c, lost, err)
 		}
+	})
+}
+
+// refuseLease makes each write of node 1's lease fail.
+func (w *world) refuseLease() {
+	w.memory.Intercept(func(op storetest.Op, name string) (fault storetest.Fault) {
+		if op == storetest.Put && name == Name(1) {
+			fault.Before = errors.New("the write does not reach the store")
+		}
+		return fault
 	})
 }

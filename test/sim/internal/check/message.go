@@ -12,7 +12,7 @@ import (
 // rounding covers that brokers keep times in whole milliseconds.
 const rounding = 2 * time.Millisecond
 
-// message is what one group did with one message.
+// message is the history of one message in one group.
 type message struct {
 	Queue
 	report *Report
