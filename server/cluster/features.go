@@ -29,7 +29,8 @@ const (
 	// FeatureQueue is queue.version, which only balsa has. It allows the configs that name it as
 	// their ConfigDef.Feature: level 1 those of topics, and level 2 the filters of share groups. A
 	// request that sets one raises it, if all brokers support it. At level 2 they also check
-	// protocol.TagDelivery, and can read share.Run.FirstSecond. For level 3 see JobsLevel.
+	// protocol.TagDelivery, and can read share.Run.FirstSecond. For levels 3 and 4 see JobsLevel
+	// and PauseLevel.
 	FeatureQueue = "queue.version"
 	// FeatureArchive is archive.version, which only balsa has. Level 1 means that the cluster has
 	// an archive, so partitions may have a list of archived segments. A broker with the setting
@@ -43,6 +44,10 @@ const (
 // JobsLevel is the level of queue.version at which all brokers know fair turns, limits by key,
 // priorities, schedules and delays of more than 12 hours.
 const JobsLevel = 3
+
+// PauseLevel is the level of queue.version at which all brokers know paused groups, the later
+// fields of schedules, and queues whose acknowledged messages are freed in the middle of the log.
+const PauseLevel = 4
 
 // Feature is a feature with the levels that this release supports. New clusters begin with the
 // Default level.
@@ -58,7 +63,7 @@ func SupportedFeatures() []Feature {
 		{FeatureArchive, 0, 1, 0},
 		{FeatureGroup, 0, 1, 1},
 		{FeatureMetadata, 7, 30, 30},
-		{FeatureQueue, 0, JobsLevel, JobsLevel},
+		{FeatureQueue, 0, PauseLevel, PauseLevel},
 		{FeatureSecurity, 0, OwnersLevel, 1},
 		{FeatureShare, 0, 1, 1},
 		{FeatureStreams, 0, 1, 1},
