@@ -99,7 +99,7 @@ func (e *Engine) handTo(s *sharePartition, f *WaitingFetch, b batch.Batch, h *ba
 // isNext says whether a proposed batch has the next records for a group, and they can be acquired
 // without reading them. The caller holds e.mu.
 func (e *Engine) isNext(s *sharePartition, h *batch.Header) bool {
-	if s.config.ReadCommitted || s.policy.Ordered || s.config.Limits != nil {
+	if s.config.ReadCommitted || s.policy.Ordered || s.config.Limits != nil || h.BaseOffset > s.leader.End() {
 		return false
 	}
 	return !s.index.Full() && s.index.Idle(h.BaseOffset, e.Now().UnixMilli()) && e.Log.HasSpace()
@@ -110,9 +110,16 @@ func (e *Engine) isNext(s *sharePartition, h *batch.Header) bool {
 // proposal fails at once. The caller holds e.mu.
 func (e *Engine) acquireProposed(s *sharePartition, a *AcquireArgs, b share.Batch, size int) *Delivery {
 	args := e.acquireArgs(s, a)
-	args.Batches = []share.Batch{b}
 	limitRecords(&args, e.fairLimit(s, int(b.Last-b.First)+1))
-	acquired, change := s.leader.Acquire(args)
+	t := s.leader.Take(args)
+	for from := b.First; from <= b.Last; {
+		next := t.Lock(b, from, b.Last) // one stretch of wanted or unwanted records
+		if next == from {
+			break
+		}
+		from = next
+	}
+	acquired, change := t.Done()
 	if len(acquired) == 0 {
 		e.propose(s, change)
 		return nil

@@ -26,7 +26,7 @@ type Batch struct {
 	Records []Record
 }
 
-// AcquireArgs are the arguments of Leader.Acquire.
+// AcquireArgs are the arguments of Leader.Take.
 type AcquireArgs struct {
 	Member     string
 	Now        int64
@@ -44,7 +44,8 @@ type AcquireArgs struct {
 	// Others is set if the same response already has records of other partitions. Then records that
 	// are isolated because they failed often are left for a later response.
 	Others bool
-	// Batches were read from the log starting at the offset that NextFetch returned, in ascending
+	// Batches are only for the deprecated Acquire.
+	// They were read from the log starting at the offset that NextFetch returned, in ascending
 	// order. Offsets between two batches do not exist and are archived. A gap before the first
 	// batch or after the last one must be passed as a Batch with Skip. If the first batch begins
 	// above End, it was read for an earlier Leader, and nothing is acquired.
@@ -69,11 +70,9 @@ type Acquisition struct {
 // are its first undecided ones, without a gap. While a member holds any of them, no other Acquire
 // gets records of the key. So an Acquire that can take several records of a key takes as few keys as
 // fill its request, and leaves the others to other members.
+// Records that failed often are isolated as in Take.
 //
-// As since Kafka 4.2, records that failed often are isolated, so that a record that kills its
-// worker takes no other records with it. Once a record has been delivered half of
-// Policy.DeliveryLimit times, each delivery takes a smaller part of its batch, and the last one
-// takes the record alone.
+// Deprecated: The broker chooses records itself, and locks them with Take.
 func (l *Leader) Acquire(args AcquireArgs) ([]Acquisition, Change) {
 	a := l.beginAcquiring(args)
 	if _, _, needed := l.NeedsKeys(args.Policy); needed {
@@ -116,7 +115,7 @@ func orDefault(v, otherwise int64) int64 {
 	return otherwise
 }
 
-// acquiring is the state of one Acquire.
+// acquiring is the state of one Take or Acquire.
 type acquiring struct {
 	decision
 	args      AcquireArgs

@@ -6,12 +6,13 @@ import (
 	"testing"
 )
 
-var benchPolicy = Policy{LockMs: 30_000, DeliveryLimit: 5, MaxLocks: 1 << 30, MaxWindow: 1 << 30}
+var benchPolicy = Policy{LockMs: 30_000, DeliveryLimit: 5, MaxLocks: 1 << 30}
 
 // BenchmarkBatches acquires and accepts batches of 500 records. Two replicas apply the Changes.
 func BenchmarkBatches(b *testing.B) {
 	replicas := []*Partition{New(0), New(0)}
 	l := NewLeader(replicas[0])
+	x := NewChooser(l, false)
 	apply := func(c Change) {
 		encoded := c.AppendTo(nil)
 		for _, p := range replicas {
@@ -24,17 +25,17 @@ func BenchmarkBatches(b *testing.B) {
 	}
 	b.ReportAllocs()
 	for b.Loop() {
-		from, _ := l.NextFetch(benchPolicy)
-		_, c := l.Acquire(AcquireArgs{
-			Member: "member", Now: 1, Policy: benchPolicy, MaxRecords: 500, Batches: []Batch{{First: from, Last: from + 499}},
-		})
-		apply(c)
+		from := l.End()
+		args := AcquireArgs{Member: "member", Now: 1, Policy: benchPolicy, MaxRecords: 500}
+		_, changes := x.Fetch(args, []Batch{{First: from, Last: from + 499}})
+		apply(changes[0])
 		c, err := l.Acknowledge(AcknowledgeArgs{
 			Member: "member", Now: 2, Policy: benchPolicy, Acks: []Ack{{First: from, Last: from + 499, Types: []AckType{Accept}}},
 		})
 		if err != nil {
 			b.Fatal(err)
 		}
+		x.Follow(c, 2)
 		apply(c)
 	}
 	b.ReportMetric(500*float64(b.N)/b.Elapsed().Seconds(), "records/s")
@@ -51,26 +52,26 @@ func BenchmarkInFlight(b *testing.B) {
 			b.ReportAllocs()
 			for b.Loop() {
 				l := NewLeader(New(0))
+				x := NewChooser(l, ordered)
 				for o := range Offset(inFlight) {
 					batch := Batch{First: o, Last: o}
 					if ordered {
 						batch.Records = []Record{{Offset: o, Key: uint64(o) + 1}}
 					}
-					from, _ := l.NextFetch(policy)
-					got, _ := l.Acquire(AcquireArgs{
-						Member: "member", Now: int64(o), Policy: policy, MaxRecords: 1, RecordLimit: true, Batches: []Batch{batch},
-					})
-					if from != o || len(got) != 1 {
-						b.Fatal(from, got)
+					args := AcquireArgs{Member: "member", Now: int64(o), Policy: policy, MaxRecords: 1, RecordLimit: true}
+					if got, _ := x.Fetch(args, []Batch{batch}); len(got) != 1 {
+						b.Fatal(o, got)
 					}
 				}
 				for _, odd := range []Offset{0, 1} {
 					for o := odd; o < inFlight; o += 2 {
-						if _, err := l.Acknowledge(AcknowledgeArgs{
+						c, err := l.Acknowledge(AcknowledgeArgs{
 							Member: "member", Policy: policy, Acks: []Ack{{First: o, Last: o, Types: []AckType{Accept}}},
-						}); err != nil {
+						})
+						if err != nil {
 							b.Fatal(err)
 						}
+						x.Follow(c, 2)
 					}
 				}
 				if l.Start() != inFlight {
@@ -89,22 +90,23 @@ func BenchmarkRecords(b *testing.B) {
 			policy := benchPolicy
 			policy.Ordered = ordered
 			l := NewLeader(New(0))
+			x := NewChooser(l, ordered)
 			records := make([]Record, 500)
 			b.ReportAllocs()
 			for b.Loop() {
-				from, _ := l.NextFetch(policy)
+				from := l.End()
 				for i := range records {
 					records[i] = Record{Offset: from + Offset(i), Key: uint64(i + 1)}
 				}
-				l.Acquire(AcquireArgs{
-					Member: "member", Now: 1, Policy: policy, MaxRecords: 500,
-					Batches: []Batch{{First: from, Last: from + 499, Records: records}},
-				})
-				if _, err := l.Acknowledge(AcknowledgeArgs{
+				args := AcquireArgs{Member: "member", Now: 1, Policy: policy, MaxRecords: 500}
+				x.Fetch(args, []Batch{{First: from, Last: from + 499, Records: records}})
+				c, err := l.Acknowledge(AcknowledgeArgs{
 					Member: "member", Now: 2, Policy: policy, Acks: []Ack{{First: from, Last: from + 499, Types: []AckType{Accept}}},
-				}); err != nil {
+				})
+				if err != nil {
 					b.Fatal(err)
 				}
+				x.Follow(c, 2)
 			}
 			b.ReportMetric(float64(b.Elapsed().Nanoseconds())/float64(b.N)/500, "ns/record")
 		})
@@ -130,11 +132,11 @@ func scattered(n int) *Partition {
 func BenchmarkWideWindow(b *testing.B) {
 	const runs = 1_000_000
 	p := scattered(runs)
-	b.Run("NextFetch", func(b *testing.B) {
+	b.Run("NextAvailable", func(b *testing.B) {
 		l := NewLeader(p)
 		for b.Loop() {
-			if from, ok := l.NextFetch(benchPolicy); !ok || from != 0 {
-				b.Fatal(from, ok)
+			if from := l.NextAvailable(0, false); from != 0 {
+				b.Fatal(from)
 			}
 		}
 	})
@@ -146,13 +148,11 @@ func BenchmarkWideWindow(b *testing.B) {
 			}
 		}
 	})
-	b.Run("AcquireOne", func(b *testing.B) {
-		l := NewLeader(p)
+	b.Run("TakeOne", func(b *testing.B) {
+		l, from := NewLeader(p), Offset(0)
 		for b.Loop() {
-			from, _ := l.NextFetch(benchPolicy)
-			l.Acquire(AcquireArgs{
-				Member: "member", Now: 1, Policy: benchPolicy, MaxRecords: 1, Batches: []Batch{{First: from, Last: from}},
-			})
+			from = l.NextAvailable(from, false)
+			takeBatch(l, AcquireArgs{Member: "member", Now: 1, Policy: benchPolicy}, Batch{First: from, Last: from})
 		}
 	})
 	b.Run("Clone", func(b *testing.B) {
@@ -205,10 +205,8 @@ func BenchmarkMemory(b *testing.B) {
 				before := heap()
 				p := m.build()
 				l := NewLeader(p)
-				l.Acquire(AcquireArgs{
-					Member: "member", Now: 1, Policy: benchPolicy, MaxRecords: 500, RecordLimit: true,
-					Batches: []Batch{{First: 0, Last: m.waiting + 499}},
-				})
+				args := AcquireArgs{Member: "member", Now: 1, Policy: benchPolicy, MaxRecords: 500, RecordLimit: true}
+				takeBatch(l, args, Batch{First: 0, Last: m.waiting + 499})
 				used = heap() - before
 				runtime.KeepAlive(p)
 				runtime.KeepAlive(l)

@@ -22,7 +22,7 @@
 //
 // The life of a record, with the Leader's methods that change its state:
 //
-//	Take, Acquire          from Available to Acquired, until the lock ends
+//	Take                   from Available to Acquired, until the lock ends
 //	Delay                  Available from a later time on
 //	Skip                   from Available to Archived: cancelled, unwanted, or no record at all
 //	Acknowledge            from Acquired to Acknowledged; or it is released, or given up
@@ -42,16 +42,16 @@
 //   - An acknowledgement that names its delivery (Ack.Delivery) has no effect on a later delivery.
 //     There are two exceptions: a reset of the window starts the delivery counts anew, and the
 //     counts stop at 32,767.
-//   - With Policy.Ordered, Acquire delivers the records of one key in the order of their offsets, and to one
-//     member at a time. A record is delivered after all earlier records of its key are acknowledged
-//     or given up, or together with them in one Acquire (AcquireArgs.KeyRecords). With Take, the order
-//     is up to the host.
+//
+// The host chooses the records that Take locks. So order by key, fair queues, limits by key and
+// priorities are the promises of the broker's index, server/internal/lanes. The tests of this
+// package acquire through that index. Acquire, which chooses in the order of the log, is deprecated.
 //
 // Times are in milliseconds since 1970. Locks and delays end in Tick only. After the end of its
 // lock, a record can at most be accepted (Leader.Acknowledge). Other members get it only after the
 // host has called Tick. If the clock is set, the host calls Reschedule.
 //
 // The package reads no clock, starts no goroutine and does no I/O. No type is safe for concurrent
-// use, but a Clone is independent of its original. Policy limits the acquired records and the size
-// of the window, and MaxChangeRuns the size of a Change.
+// use, but a Clone is independent of its original. Policy limits the acquired records, and
+// MaxChangeRuns the size of a Change. The host limits the size of the window.
 package share

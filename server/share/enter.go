@@ -1,6 +1,8 @@
 package share
 
 // EnterArgs are the arguments of Leader.Enter.
+//
+// Deprecated: Use Leader.Skip and Leader.Delay.
 type EnterArgs struct {
 	Now    int64
 	Policy Policy
@@ -13,6 +15,8 @@ type EnterArgs struct {
 // Enter takes new records into the window without delivering them. They become Available, and
 // offsets without a record are archived. So the group passes records that the host has left out of
 // Batches, although nobody fetches. Enter also stops where Policy limits the window.
+//
+// Deprecated: Use Leader.Skip and Leader.Delay.
 func (l *Leader) Enter(args EnterArgs) Change {
 	e := entering{decision: decision{Leader: l}, args: args}
 	if len(args.Batches) == 0 || args.Batches[0].First > l.p.end {

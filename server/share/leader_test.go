@@ -32,7 +32,7 @@ func TestMaxChangeRuns(t *testing.T) {
 func TestLeaderIsIndependentOfWhatItWasMadeFrom(t *testing.T) {
 	p := New(0)
 	l := NewLeader(p)
-	got, c := l.Acquire(AcquireArgs{Member: "m", Policy: Policy{LockMs: 1, MaxLocks: 9}, MaxRecords: 9, Batches: []Batch{{Last: 4}}})
+	got, c := takeBatch(l, AcquireArgs{Member: "m", Policy: Policy{LockMs: 1, MaxLocks: 9}, MaxRecords: 9}, Batch{Last: 4})
 	if len(got) != 1 || p.End() != 0 || l.End() != 5 {
 		t.Fatalf("%+v, replica ends at %d", got, p.End())
 	}
@@ -46,14 +46,14 @@ func TestLeaderIsIndependentOfWhatItWasMadeFrom(t *testing.T) {
 func TestNothingToDoIsEmpty(t *testing.T) {
 	l := NewLeader(New(7))
 	policy := Policy{MaxLocks: 1, Ordered: true}
-	_, acquired := l.Acquire(AcquireArgs{Policy: policy, MaxRecords: 1})
+	_, acquired := l.Take(AcquireArgs{Policy: policy, MaxRecords: 1}).Done()
 	acknowledged, err := l.Acknowledge(AcknowledgeArgs{Policy: policy, Acks: []Ack{{First: 1, Last: 2, Types: []AckType{Accept}}}})
 	if err != nil {
 		t.Error(err)
 	}
 	for i, c := range []Change{
 		acquired, acknowledged, l.Tick(1, policy), l.ReleaseMember("m", policy), l.ExpireBelow(7, policy), l.AdvanceStart(7),
-		l.DeadLettersWritten([]Run{{First: 1, Last: 9}}), l.LearnKeys(0, 9, nil),
+		l.DeadLettersWritten([]Run{{First: 1, Last: 9}}), l.Skip(nil), l.Delay(nil),
 	} {
 		if !c.Empty() {
 			t.Errorf("%d: %+v", i, c)
@@ -70,54 +70,11 @@ func TestDetached(t *testing.T) {
 	}
 }
 
-// TestMaxRuns: no new record is acquired while the window has MaxRuns runs, because its first
-// record is undecided and the following ones end in different states.
-func TestMaxRuns(t *testing.T) {
-	policy := Policy{LockMs: 1000, MaxLocks: 5, MaxRuns: 10}
-	l := NewLeader(New(0))
-	next := Offset(0)
-	acquire := func(n int) int {
-		from, ok := l.NextFetch(policy)
-		if !ok {
-			return 0
-		}
-		got, _ := l.Acquire(AcquireArgs{Member: "m", Policy: policy, MaxRecords: n, RecordLimit: true, Batches: []Batch{{First: from, Last: from + 99}}})
-		if len(got) > 0 {
-			next = got[len(got)-1].Last
-		}
-		return len(got)
-	}
-	decide := func(o Offset, typ AckType) {
-		t.Helper()
-		if _, err := l.Acknowledge(AcknowledgeArgs{Member: "m", Policy: policy, Acks: []Ack{{First: o, Last: o, Types: []AckType{typ}}}}); err != nil {
-			t.Fatal(err)
-		}
-	}
-	acquire(1)
-	for i := range 100 {
-		if acquire(1) == 0 {
-			break
-		}
-		decide(next, []AckType{Accept, Reject}[i%2])
-	}
-	if n := l.p.runs; n > policy.MaxRuns || n < policy.MaxRuns-1 {
-		t.Errorf("%d runs of %d", n, policy.MaxRuns)
-	}
-	decide(0, Release)
-	if acquire(9) != 1 || next != 0 {
-		t.Errorf("the one in the way is not delivered again, or others are: %d", next)
-	}
-	decide(0, Accept)
-	if acquire(1) != 1 || next < 9 {
-		t.Error("it does not go on")
-	}
-}
-
 // The counts of deliveries begin anew at a reset, so a late acknowledgement may have an earlier one.
 func TestLateAcceptAfterAReset(t *testing.T) {
 	l, policy := NewLeader(New(0)), Policy{LockMs: 10, MaxLocks: 9}
 	deliver := func(member string) {
-		l.Acquire(AcquireArgs{Member: member, Policy: policy, MaxRecords: 1, Batches: []Batch{{}}})
+		takeBatch(l, AcquireArgs{Member: member, Policy: policy, MaxRecords: 1}, Batch{})
 		l.Tick(10, policy)
 	}
 	deliver("before")
@@ -132,7 +89,7 @@ func TestLateAcceptAfterAReset(t *testing.T) {
 // A receipt from before a reset is out of date, not malformed.
 func TestAcknowledgementBeyondTheEndAfterAReset(t *testing.T) {
 	l, policy := NewLeader(New(0)), Policy{LockMs: 10, MaxLocks: 9}
-	l.Acquire(AcquireArgs{Member: "m", Policy: policy, MaxRecords: 1, Batches: []Batch{{}}})
+	takeBatch(l, AcquireArgs{Member: "m", Policy: policy, MaxRecords: 1}, Batch{})
 	l.SetStart(0)
 	for delivery, want := range []error{ErrInvalidRequest, ErrInvalidRecordState} {
 		_, err := l.Acknowledge(AcknowledgeArgs{Member: "m", Policy: policy, Acks: []Ack{{Types: []AckType{Accept}, Delivery: int16(delivery)}}})

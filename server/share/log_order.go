@@ -8,6 +8,8 @@ package share
 // NextFetch returns the offset from which the host should read records for Acquire. It is the first
 // offset that can be delivered as of the last Tick, else End. ok is false if reading is useless:
 // all locks are taken, the window is full, or NeedsKeys asks for other records first.
+//
+// Deprecated: It serves Acquire. With Take, use NextAvailable.
 func (l *Leader) NextFetch(policy Policy) (from Offset, ok bool) {
 	if _, _, needed := l.NeedsKeys(policy); needed || l.p.counts.Acquired >= int64(policy.MaxLocks) {
 		return 0, false
@@ -43,6 +45,8 @@ func (l *Leader) followOrdering(policy Policy) {
 // NeedsKeys returns a range of offsets, to exclusive. The host has to read its records and pass
 // them to LearnKeys before any record can be acquired. This happens in an ordered group after a
 // failover, or when the group has just become ordered.
+//
+// Deprecated: It serves Acquire. With Take, the host keeps the order of keys.
 func (l *Leader) NeedsKeys(policy Policy) (from, to Offset, ok bool) {
 	l.followOrdering(policy)
 	if l.index.keys == nil {
@@ -54,6 +58,8 @@ func (l *Leader) NeedsKeys(policy Policy) (from, to Offset, ok bool) {
 // LearnKeys takes the records from offset from up to to, exclusive, in ascending order. from must
 // not be above the start of the range that NeedsKeys returned; to may be below its end. Missing
 // records were compacted away and are archived.
+//
+// Deprecated: It serves Acquire. With Take, the host keeps the order of keys.
 func (l *Leader) LearnKeys(from, to Offset, records []Record) Change {
 	d := decision{Leader: l}
 	k := l.index.keys

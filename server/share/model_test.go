@@ -21,9 +21,6 @@ type rec struct {
 	until  int64
 	reason Reason
 
-	known bool // the leader knows the key
-	key   uint64
-
 	overdue bool // it was acquired when it expired
 
 	last  *handover // the latest delivery that counts
@@ -51,6 +48,22 @@ func (m *model) extend(o Offset) *rec {
 	}
 	m.recs = append(m.recs, rec{})
 	return m.at(o)
+}
+
+// reach extends the window to an offset.
+func (m *model) reach(o Offset) *rec {
+	for m.end() <= o {
+		m.extend(m.end())
+	}
+	return m.at(o)
+}
+
+// state returns the state of an offset in the window or beyond it.
+func (m *model) state(o Offset) *rec {
+	if m.tracked(o) {
+		return m.at(o)
+	}
+	return &rec{}
 }
 
 func (r *rec) undecided() bool { return r.state == Available || r.state == Acquired }
@@ -96,46 +109,10 @@ func (m *model) advanceStart(to Offset) {
 	m.pass()
 }
 
-func (m *model) forgetKeys() {
-	for i := range m.recs {
-		m.recs[i].known, m.recs[i].key = false, 0
-	}
-}
-
 func (m *model) forgetOverdue() {
 	for i := range m.recs {
 		m.recs[i].overdue = false
 	}
-}
-
-// frontier returns the first undecided offset whose key is not known.
-func (m *model) frontier(p Policy) Offset {
-	for o := m.start; o < m.end() && p.Ordered; o++ {
-		if r := m.at(o); r.undecided() && !r.known {
-			return o
-		}
-	}
-	return math.MaxInt64
-}
-
-// blocked reports whether an earlier record of the key is undecided.
-func (m *model) blocked(o Offset, key uint64) bool {
-	for before := m.start; before < o && before < m.end() && key != 0; before++ {
-		if r := m.at(before); r.undecided() && r.known && r.key == key {
-			return true
-		}
-	}
-	return false
-}
-
-// busy reports whether a member holds a record of the key.
-func (m *model) busy(key uint64) bool {
-	return key != 0 && slices.ContainsFunc(m.recs, func(r rec) bool { return r.state == Acquired && r.known && r.key == key })
-}
-
-func (m *model) deliverable(o Offset, p Policy) bool {
-	r := m.at(o)
-	return r.ready() && (!p.Ordered || r.known && !m.blocked(o, r.key) && !m.busy(r.key))
 }
 
 func (m *model) counts() (c Counts) {
@@ -156,18 +133,6 @@ func (m *model) counts() (c Counts) {
 		}
 	}
 	return c
-}
-
-func (m *model) nextFetch(p Policy) (Offset, bool) {
-	if m.counts().Acquired >= int64(p.MaxLocks) || m.frontier(p) != math.MaxInt64 {
-		return 0, false
-	}
-	for o := m.start; o < m.end(); o++ {
-		if m.deliverable(o, p) {
-			return o, true
-		}
-	}
-	return m.end(), true
 }
 
 func (m *model) nextDeadline() (next int64) {
@@ -196,10 +161,10 @@ type modelAcquire struct {
 	isolating bool
 	stopped   bool
 	out       []delivered
-	keys      []uint64 // that may be acquired
 }
 
-func (m *model) acquire(args AcquireArgs) []delivered {
+// acquire locks the candidates in their order, until a limit is reached.
+func (m *model) acquire(args AcquireArgs, log []Batch, candidates []Offset) []delivered {
 	a := &modelAcquire{model: m, args: args, cap: math.MaxInt}
 	a.until = args.Now + args.Policy.LockMs
 	if args.LockMs > 0 {
@@ -208,122 +173,17 @@ func (m *model) acquire(args AcquireArgs) []delivered {
 	if args.RecordLimit {
 		a.cap = args.MaxRecords
 	}
-	if args.Batches == nil || args.Batches[0].First > m.end() || m.frontier(args.Policy) != math.MaxInt64 {
-		return nil
-	}
-	a.choose()
-	next := args.Batches[0].First
-	for _, b := range args.Batches {
-		if a.stopped || a.taken >= args.MaxRecords {
+	var last Batch
+	for _, o := range candidates {
+		b := log[slices.IndexFunc(log, func(b Batch) bool { return o <= b.Last })]
+		if a.stopped || (a.taken >= args.MaxRecords || a.isolating) && b.Last != last.Last {
 			break
 		}
-		for ; next < b.First; next++ {
-			a.hole(next)
-		}
-		present := map[Offset]Record{}
-		for _, r := range b.Records {
-			present[r.Offset] = r
-		}
-		for o := max(b.First, m.start); o <= b.Last && !a.stopped; o++ {
-			r, ok := present[o]
-			if b.Records == nil && !b.Skip {
-				r, ok = Record{Offset: o}, true
-			}
-			if ok {
-				a.record(b, r)
-			} else {
-				a.hole(o)
-			}
-		}
-		a.stopped = a.stopped || a.isolating
-		next = b.Last + 1
+		a.take(b, o, m.state(o).count)
+		last = b
 	}
 	m.pass()
 	return a.out
-}
-
-func (a *modelAcquire) hole(o Offset) {
-	switch {
-	case o < a.start:
-	case o == a.end():
-		a.extend(o).become(Archived)
-	case a.at(o).state == Available:
-		a.at(o).become(Archived)
-	}
-}
-
-func (a *modelAcquire) record(b Batch, r Record) {
-	p := a.args.Policy
-	if a.tracked(r.Offset) {
-		if at := a.at(r.Offset); a.deliverable(r.Offset, p) && a.chosen(at.key) || at.ready() && p.Ordered && a.continues(r.Offset, at.key) {
-			a.take(b, r.Offset, a.at(r.Offset).count)
-		}
-		return
-	}
-	c := a.counts()
-	delayed, blocked := r.DeliverAt > a.args.Now, p.Ordered && a.blocked(r.Offset, r.Key) && !a.continues(r.Offset, r.Key) || !a.chosen(r.Key)
-	if !delayed && !blocked {
-		if a.take(b, r.Offset, 0); !a.tracked(r.Offset) {
-			return
-		}
-	} else {
-		if c.Available+c.Delayed >= int64(p.MaxWindow) {
-			a.stopped = true
-			return
-		}
-		a.extend(r.Offset)
-		if delayed {
-			a.at(r.Offset).until = r.DeliverAt
-		}
-	}
-	if p.Ordered {
-		a.at(r.Offset).known, a.at(r.Offset).key = true, r.Key
-	}
-}
-
-func (a *modelAcquire) chosen(key uint64) bool {
-	return !a.args.Policy.Ordered || a.args.KeyRecords <= 1 || key == 0 || slices.Contains(a.keys, key)
-}
-
-// choose selects keys until their records and the records without a key fill the request.
-func (a *modelAcquire) choose() {
-	left := a.args.MaxRecords
-	waits := func(r Record) bool {
-		return a.tracked(r.Offset) && a.at(r.Offset).ready() || r.Offset >= a.end() && r.DeliverAt <= a.args.Now
-	}
-	for _, b := range a.args.Batches {
-		for _, r := range b.Records {
-			first := a.tracked(r.Offset) && a.deliverable(r.Offset, a.args.Policy) || r.Offset >= a.end() && !a.blocked(r.Offset, r.Key)
-			if left <= 0 || !waits(r) || r.Key != 0 && (a.chosen(r.Key) || !first) {
-				continue
-			}
-			n := 0
-			for _, b := range a.args.Batches {
-				for _, other := range b.Records {
-					if waits(other) && (other == r || r.Key != 0 && other.Key == r.Key) {
-						n++
-					}
-				}
-			}
-			a.keys = append(a.keys, r.Key)
-			left -= min(n, max(a.args.KeyRecords, 1))
-		}
-	}
-}
-
-// continues reports whether a record may follow others of its key: this acquire has taken all that are
-// undecided before it, and fewer than KeyRecords.
-func (a *modelAcquire) continues(o Offset, key uint64) bool {
-	n := 0
-	for before := a.start; before < min(o, a.end()); before++ {
-		if r := a.at(before); r.undecided() && r.known && r.key == key {
-			if !slices.ContainsFunc(a.out, func(d delivered) bool { return d.offset == before }) {
-				return false
-			}
-			n++
-		}
-	}
-	return key != 0 && n > 0 && n < a.args.KeyRecords
 }
 
 func (a *modelAcquire) take(b Batch, o Offset, count int16) {
@@ -351,10 +211,7 @@ func (a *modelAcquire) take(b Batch, o Offset, count int16) {
 		a.stopped = true
 		return
 	}
-	if !a.tracked(o) {
-		a.extend(o)
-	}
-	r := a.at(o)
+	r := a.reach(o)
 	r.state, r.member, r.until, r.count = Acquired, a.args.Member, a.until, count+1
 	a.taken++
 	*a.handovers++
@@ -519,28 +376,6 @@ func (m *model) deadLettersWritten(runs []Run) {
 			if r := m.at(o); r.state == Archiving {
 				r.become(Archived)
 			}
-		}
-	}
-	m.pass()
-}
-
-// learnKeys learns the keys of the records in [from, to).
-func (m *model) learnKeys(from, to Offset, records []Record) {
-	present := map[Offset]Record{}
-	for _, r := range records {
-		present[r.Offset] = r
-	}
-	for o := max(from, m.start); o < min(to, m.end()); o++ {
-		at := m.at(o)
-		r, there := present[o]
-		switch {
-		case !at.undecided() || at.known:
-		case there:
-			at.known, at.key = true, r.Key
-		case at.state == Available:
-			at.become(Archived)
-		default:
-			at.known = true
 		}
 	}
 	m.pass()

@@ -7,6 +7,7 @@ type Policy struct {
 	MaxLocks      int   // share.partition.max.record.locks: records that may be Acquired at a time
 	// MaxWindow bounds the Available records in the window. They are delayed, or wait for an
 	// earlier record of their key. At the limit, a new record that would have to wait is not added.
+	// Only the deprecated Acquire and Enter look at MaxWindow and MaxRuns.
 	MaxWindow int
 	// MaxRuns bounds the runs of the window, including records that are decided out of order or
 	// wait for their dead letter. At the limit no new record is added until the records at the

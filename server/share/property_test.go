@@ -10,6 +10,7 @@ import (
 )
 
 // TestRandomOperations runs random operations on a Leader and on the model, and compares them.
+// The broker's index chooses the records (Chooser).
 // Requests, policies, clocks and failures are random. The log has gaps, markers, keys and delays.
 // The name of a failed test contains its seed.
 func TestRandomOperations(t *testing.T) {
@@ -30,7 +31,7 @@ func TestRandomOperations(t *testing.T) {
 	for name, n := range map[string]int{
 		"deliveries": total.deliveries, "redeliveries": total.redeliveries, "acknowledged": total.acknowledged,
 		"refused": total.refused, "failovers": total.failovers, "lost changes": total.lost, "given up": total.archiving,
-		"isolated": total.isolated, "held back": total.blocked, "delayed": total.delayed, "keys learned": total.learned,
+		"isolated": total.isolated, "held back": total.blocked, "delayed": total.delayed, "gaps": total.gaps,
 		"superseded": total.superseded, "together": total.together, "old receipts": total.old, "late": total.late,
 	} {
 		if n < seeds/2 {
@@ -48,7 +49,7 @@ func FuzzOperations(f *testing.F) {
 
 // tally counts events.
 type tally struct {
-	deliveries, redeliveries, acknowledged, refused, failovers, lost, archiving, isolated, blocked, delayed, learned, superseded int
+	deliveries, redeliveries, acknowledged, refused, failovers, lost, archiving, isolated, blocked, delayed, gaps, superseded int
 
 	together  int // records that were delivered with the one before of their key
 	old, late int // uses of receipts
@@ -65,7 +66,7 @@ func (t *tally) add(o tally) {
 	t.isolated += o.isolated
 	t.blocked += o.blocked
 	t.delayed += o.delayed
-	t.learned += o.learned
+	t.gaps += o.gaps
 	t.superseded += o.superseded
 	t.together += o.together
 	t.old += o.old
@@ -98,7 +99,6 @@ var operations = []struct {
 	{"commit", 18, (*world).commit},
 	{"clock", 12, (*world).clock},
 	{"tick", 6, (*world).tick},
-	{"learn", 5, (*world).learn},
 	{"release member", 2, (*world).releaseMember},
 	{"dead letters", 6, (*world).deadLetters},
 	{"compact", 3, (*world).compact},
@@ -112,112 +112,7 @@ var operations = []struct {
 	{"whole", 1, (*world).proposeWhole},
 }
 
-const operationWeights = 130
-
-func (w *world) acquire() {
-	from, ok := w.leader.NextFetch(w.policy)
-	if !ok || w.one(10) {
-		from = w.model.start + Offset(w.IntN(len(w.model.recs)+1))
-	}
-	if from == w.model.end() && len(w.model.recs) > 250 {
-		return
-	}
-	if w.one(50) { // the batches were read for an earlier Leader
-		from = w.model.end() + Offset(w.IntN(20))
-	}
-	args := AcquireArgs{
-		Member: w.members[w.IntN(len(w.members))], Now: w.now, Policy: w.policy, MaxRecords: 1 + w.IntN(12),
-		BatchSize: w.IntN(8), RecordLimit: w.one(2), KeyRecords: w.IntN(5), Others: w.one(8), Batches: w.read(max(from, w.logStart), 1+w.IntN(4)),
-	}
-	if w.one(5) {
-		args.LockMs = int64(1 + w.IntN(500))
-	}
-	before := w.model.clone()
-	want := w.model.acquire(args)
-	got, c := w.leader.Acquire(args)
-	w.checkAcquired(args, before, got, want)
-	for _, d := range want {
-		w.receipts = append(w.receipts, receipt{args.Member, d.offset, d.count, w.model.at(d.offset).last})
-	}
-	w.propose(c)
-}
-
-// checkAcquired compares acquired records with the model. Then it checks the guarantees of the
-// package without the model's rules for acquiring.
-func (w *world) checkAcquired(args AcquireArgs, before *model, got []Acquisition, want []delivered) {
-	var records []delivered
-	ofKey := map[uint64]int{}
-	for _, acquisition := range got {
-		for o := acquisition.First; o <= acquisition.Last; o++ {
-			records = append(records, delivered{o, acquisition.DeliveryCount, acquisition.FirstSecond})
-			state := rec{}
-			if before.tracked(o) {
-				state = *before.at(o)
-			} else if o < before.start {
-				w.failf("offset %d delivered below the start %d", o, before.start)
-			}
-			if state.state != Available || state.until != 0 {
-				w.failf("offset %d delivered, which was %+v", o, state)
-			}
-			if acquisition.DeliveryCount != state.count+1 {
-				w.failf("offset %d delivered with count %d after %d", o, acquisition.DeliveryCount, state.count)
-			}
-			if state.count > 0 {
-				w.redeliveries++
-			}
-			if key := w.keys[o]; key != 0 && args.Policy.Ordered {
-				w.checkOrder(before, records, o)
-				ofKey[key]++
-				w.together += min(ofKey[key]-1, 1)
-				if ofKey[key] > max(args.KeyRecords, 1) {
-					w.failf("%d of key %d at a time, the last at %d", ofKey[key], key, o)
-				}
-			}
-		}
-	}
-	if !slices.Equal(records, want) {
-		w.failf("acquired %v, want %v with %+v", records, want, args)
-	}
-	if args.RecordLimit && len(records) > args.MaxRecords {
-		w.failf("%d records instead of %d", len(records), args.MaxRecords)
-	}
-	w.deliveries += len(records)
-	if len(records) > 0 && args.Policy.isolation(records[0].count-1) > 0 {
-		w.isolated++
-	}
-	w.checkCuts(args, got)
-}
-
-// checkOrder checks that no member holds a record with the key of the last acquired one, and that the
-// earlier records of the key are done or acquired before it.
-func (w *world) checkOrder(before *model, acquired []delivered, last Offset) {
-	for o := before.start; o < before.end(); o++ {
-		r := before.at(o)
-		if _, there := w.find(o); !there || w.keys[o] != w.keys[last] || !r.undecided() {
-			continue
-		}
-		if r.state == Acquired {
-			w.failf("offset %d of key %d delivered when %s has offset %d", last, w.keys[o], r.member, o)
-		}
-		if o < last && !slices.ContainsFunc(acquired, func(d delivered) bool { return d.offset == o }) {
-			w.failf("offset %d of key %d delivered before offset %d", last, w.keys[o], o)
-		}
-	}
-}
-
-// checkCuts checks that acquisitions end at the right offsets.
-func (w *world) checkCuts(args AcquireArgs, got []Acquisition) {
-	for i := 1; i < len(got); i++ {
-		last, next := got[i-1], got[i]
-		if last.Last+1 != next.First || last.DeliveryCount != next.DeliveryCount || last.FirstSecond != next.FirstSecond {
-			continue
-		}
-		begins := slices.ContainsFunc(args.Batches, func(b Batch) bool { return b.First == next.First })
-		if args.BatchSize == 0 || args.RecordLimit || !begins || int(last.Last-last.First)+1 < args.BatchSize {
-			w.failf("cut between %+v and %+v with %+v", last, next, args)
-		}
-	}
-}
+const operationWeights = 125
 
 func (w *world) acknowledge() {
 	args := AcknowledgeArgs{Member: w.members[w.IntN(len(w.members))], Now: w.now, Policy: w.policy}
@@ -352,6 +247,7 @@ func (w *world) clock() {
 	default:
 		w.now += int64(w.IntN(60))
 	}
+	w.latest = max(w.latest, w.now)
 }
 
 func (w *world) tick() {
@@ -381,29 +277,6 @@ func (w *world) deadLetters() {
 	w.propose(w.leader.DeadLettersWritten(runs))
 }
 
-// learn reads the records that NeedsKeys asks for and passes them to LearnKeys, as a host does.
-func (w *world) learn() {
-	from, to, ok := w.leader.NeedsKeys(w.policy)
-	if !ok {
-		return
-	}
-	to = min(to, from+Offset(1+w.IntN(60)))
-	if w.one(4) {
-		from = max(from-Offset(w.IntN(5)), 0)
-	}
-	var records []Record
-	for _, b := range w.batches {
-		for _, r := range b.Records {
-			if w.one(20) || from <= r.Offset && r.Offset < to {
-				records = append(records, r)
-			}
-		}
-	}
-	w.learned++
-	w.model.learnKeys(from, to, records)
-	w.propose(w.leader.LearnKeys(from, to, records))
-}
-
 func (w *world) expire() {
 	to := w.model.start + Offset(w.IntN(int(w.logEnd-w.model.start)+1))
 	var spared []Record
@@ -430,6 +303,7 @@ func (w *world) moveLogStart() {
 		w.propose(c)
 		return
 	}
+	w.chooser.Follow(c, w.now)
 	w.appliedLogStart = to
 	w.replicated.AdvanceStart(to)
 	w.committed.advanceStart(to)
@@ -446,7 +320,8 @@ func (w *world) reset() {
 	to := w.logStart + Offset(w.IntN(int(w.logEnd-w.logStart)+1))
 	w.model.setStart(to)
 	w.receipts = nil // the counts begin anew
-	w.propose(w.leader.SetStart(to))
+	w.replicate(w.leader.SetStart(to))
+	w.newChooser()
 }
 
 // check compares the Leader and the replica with the model.
@@ -470,13 +345,6 @@ func (w *world) check() {
 		w.failf("the counts %+v are not those of a window of %d", c, w.leader.End()-w.leader.Start())
 	}
 	w.delayed += int(min(c.Delayed, 1))
-	from, ok := w.leader.NextFetch(w.policy)
-	if wantFrom, want := w.model.nextFetch(w.policy); from != wantFrom || ok != want {
-		w.failf("NextFetch is %d, %v, want %d, %v", from, ok, wantFrom, want)
-	}
-	if ok && w.policy.Ordered && c.Available > 0 && from == w.model.end() {
-		w.blocked++
-	}
 	if got, want := w.leader.NextDeadline(), w.model.nextDeadline(); got != want {
 		w.failf("NextDeadline is %d, want %d", got, want)
 	}
@@ -488,9 +356,5 @@ func (w *world) check() {
 	}
 	if want := w.model.archiving(7); !slices.Equal(archiving, want) {
 		w.failf("Archiving is %v, want %v", archiving, want)
-	}
-	frontier, _, ok := w.leader.NeedsKeys(w.policy)
-	if want := w.model.frontier(w.policy); ok != (want != w.model.frontier(Policy{})) || ok && frontier != want {
-		w.failf("NeedsKeys is %d, %v, want %d", frontier, ok, want)
 	}
 }

@@ -16,7 +16,8 @@ var update = flag.Bool("update", false, "write what the scenarios give into thei
 
 // TestScenarios runs the transcripts in testdata. Lines that begin with "> " are commands. The
 // lines below a command are its result, followed by the window if the command changed it. Every
-// Change is replicated at once. See script.command for the commands.
+// Change is replicated at once. The broker's index chooses the records (Chooser).
+// See script.command for the commands.
 func TestScenarios(t *testing.T) {
 	files, err := filepath.Glob("testdata/*.txt")
 	if err != nil || len(files) == 0 {
@@ -48,13 +49,16 @@ type script struct {
 	policy     Policy
 	replicated *Partition
 	leader     *Leader
+	chooser    Chooser
+	log        []Batch
 	out        strings.Builder
 }
 
 func newScript(t *testing.T) *script {
 	p := New(0)
-	policy := Policy{LockMs: 100, DeliveryLimit: 5, MaxLocks: 1000, MaxWindow: 1000, Renew: true}
-	return &script{T: t, policy: policy, replicated: p, leader: NewLeader(p)}
+	policy := Policy{LockMs: 100, DeliveryLimit: 5, MaxLocks: 1000, Renew: true}
+	l := NewLeader(p)
+	return &script{T: t, policy: policy, replicated: p, leader: l, chooser: NewChooser(l, false)}
 }
 
 func (s *script) run(text string) string {
@@ -63,7 +67,12 @@ func (s *script) run(text string) string {
 			s.out.WriteString(line)
 			words := strings.Fields(command)
 			before := s.window()
-			s.changed(s.command(words[0], words[1:]))
+			c := s.command(words[0], words[1:])
+			if s.changed(c); c.Reset {
+				s.newChooser()
+			} else if words[0] != "acquire" {
+				s.chooser.Follow(c, 0)
+			}
 			if after := s.window(); after != before {
 				s.printf("%s", after)
 			}
@@ -73,6 +82,8 @@ func (s *script) run(text string) string {
 	}
 	return s.out.String()
 }
+
+func (s *script) newChooser() { s.chooser = NewChooser(s.leader, s.policy.Ordered) }
 
 func (s *script) printf(format string, args ...any) { fmt.Fprintf(&s.out, format+"\n", args...) }
 
@@ -135,12 +146,11 @@ func (s *script) command(name string, words []string) Change {
 		}
 	}
 	switch name {
-	case "policy": // lock=MS limit=N locks=N window=N dead-letters=0|1 renew=0|1 ordered=0|1
+	case "policy": // lock=MS limit=N locks=N dead-letters=0|1 renew=0|1 ordered=0|1
 		s.setPolicy(options)
-	case "next": // the offset to read from
-		from, ok := s.leader.NextFetch(s.policy)
-		s.printf("next %d %v", from, ok)
-	case "acquire": // MEMBER now=MS max=N exact=1 size=N lock=MS BATCH...; a batch is 0-9, skip:0-9, or 0-9[0,1=key,2@MS]
+	case "log": // BATCH...; a batch is 0-9, skip:0-9, or 0-9[0,1=key,2@MS]
+		s.write(rest)
+	case "acquire": // MEMBER now=MS max=N exact=1 size=N lock=MS together=N
 		return s.acquire(options, rest)
 	case "ack": // MEMBER now=MS delay=MS lock=MS delivery=N RANGE:TYPE,... ...
 		return s.acknowledge(options, rest)
@@ -169,14 +179,9 @@ func (s *script) command(name string, words []string) Change {
 		return s.leader.DeadLettersWritten(runs)
 	case "counts":
 		s.printf("%+v", s.leader.Counts())
-	case "keys": // the range whose keys are missing
-		from, to, ok := s.leader.NeedsKeys(s.policy)
-		s.printf("keys [%d, %d) %v", from, to, ok)
-	case "learn": // RANGE RECORD...
-		first, last := s.span(rest[0])
-		return s.leader.LearnKeys(first, last+1, s.records(rest[1:]))
 	case "failover":
 		s.leader = NewLeader(s.replicated)
+		s.newChooser()
 	default:
 		s.Fatalf("unknown command %q", name)
 	}
@@ -192,21 +197,20 @@ func (s *script) setPolicy(options map[string]int64) {
 			s.policy.DeliveryLimit = int16(v)
 		case "locks":
 			s.policy.MaxLocks = int(v)
-		case "window":
-			s.policy.MaxWindow = int(v)
 		case "dead-letters":
 			s.policy.DeadLetters = v == 1
 		case "renew":
 			s.policy.Renew = v == 1
 		case "ordered":
 			s.policy.Ordered = v == 1
+			s.newChooser()
 		default:
 			s.Fatalf("unknown setting %q", name)
 		}
 	}
 }
 
-func (s *script) acquire(options map[string]int64, words []string) Change {
+func (s *script) acquire(options map[string]int64, words []string) (all Change) {
 	args := AcquireArgs{
 		Member: words[0], Now: options["now"], Policy: s.policy, LockMs: options["lock"], MaxRecords: 1000,
 		BatchSize: int(options["size"]), RecordLimit: options["exact"] == 1, KeyRecords: int(options["together"]),
@@ -214,7 +218,19 @@ func (s *script) acquire(options map[string]int64, words []string) Change {
 	if n, ok := options["max"]; ok {
 		args.MaxRecords = int(n)
 	}
-	for _, word := range words[1:] {
+	got, changes := s.chooser.Fetch(args, withoutGaps(s.log, 0))
+	for _, a := range got {
+		s.printf("%s gets %s #%d", args.Member, span(a.First, a.Last), a.DeliveryCount)
+	}
+	for _, c := range changes {
+		all, _ = all.Then(c)
+	}
+	return all
+}
+
+// write appends batches to the log. A batch replaces those that do not end before it.
+func (s *script) write(words []string) {
+	for _, word := range words {
 		var b Batch
 		word, b.Skip = strings.CutPrefix(word, "skip:")
 		word, records, looked := strings.Cut(strings.TrimSuffix(word, "]"), "[")
@@ -222,13 +238,8 @@ func (s *script) acquire(options map[string]int64, words []string) Change {
 		if looked {
 			b.Records = s.records(strings.Split(records, ","))
 		}
-		args.Batches = append(args.Batches, b)
+		s.log = append(slices.DeleteFunc(s.log, func(old Batch) bool { return old.Last >= b.First }), b)
 	}
-	got, c := s.leader.Acquire(args)
-	for _, a := range got {
-		s.printf("%s gets %s #%d", args.Member, span(a.First, a.Last), a.DeliveryCount)
-	}
-	return c
 }
 
 func (s *script) records(words []string) []Record {

@@ -90,7 +90,11 @@ func (l *Leader) SetHighFrom(o Offset) Change {
 type Taking struct{ acquiring }
 
 // Take begins a Taking. It ignores these fields of args: KeyRecords, Batches, and Policy.Ordered.
-// Records that failed often are isolated as in Acquire.
+//
+// As since Kafka 4.2, records that failed often are isolated, so that a record that kills its
+// worker takes no other records with it. Once a record has been delivered half of
+// Policy.DeliveryLimit times, each delivery takes a smaller part of its batch, and the last one
+// takes the record alone.
 func (l *Leader) Take(args AcquireArgs) *Taking { return &Taking{l.beginAcquiring(args)} }
 
 // Lock locks records of a batch that can be delivered now, from first on and at most up to last, and

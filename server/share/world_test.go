@@ -14,6 +14,7 @@ type world struct {
 	*rand.Rand
 	tally
 	now     int64
+	latest  int64 // the highest value that now has had
 	policy  Policy
 	members []string
 	doing   string
@@ -23,6 +24,7 @@ type world struct {
 	keys             map[Offset]uint64
 
 	leader     *Leader
+	chooser    Chooser
 	model      *model // of leader
 	replicated *Partition
 	committed  *model
@@ -88,15 +90,18 @@ func (entry committedEntry) apply(p *Partition) {
 func newWorld(t testing.TB, random *rand.Rand) *world {
 	start := Offset(random.IntN(3) * 100)
 	w := &world{
-		TB: t, Rand: random, now: 1_000_000, members: []string{"a", "b", "detached-c"}, keys: map[Offset]uint64{},
+		TB: t, Rand: random, now: 1_000_000, latest: 1_000_000, members: []string{"a", "b", "detached-c"}, keys: map[Offset]uint64{},
 		logStart: start, logEnd: start, replicated: New(start), committed: &model{start: start, handovers: new(int)},
 	}
 	w.model = w.committed.clone()
 	w.leader, w.snapshot = NewLeader(w.replicated), w.replicated.AppendTo(nil)
 	w.changePolicy()
 	w.policy.Ordered = w.IntN(2) == 0
+	w.newChooser()
 	return w
 }
+
+func (w *world) newChooser() { w.chooser = NewChooser(w.leader, w.policy.Ordered) }
 
 func (w *world) one(in int) bool { return w.IntN(in) == 0 }
 
@@ -107,16 +112,14 @@ func (w *world) failf(format string, args ...any) {
 
 func (w *world) changePolicy() {
 	pick := func(values ...int) int { return values[w.IntN(len(values))] }
-	ordered := w.policy.Ordered
-	if w.one(8) {
-		ordered = !ordered
-	}
+	toggle := w.one(8)
+	ordered := w.policy.Ordered != toggle
 	w.policy = Policy{
 		LockMs: int64(pick(1, 50, 1000)), DeliveryLimit: int16(pick(0, 1, 2, 3, 5, 6, 10)),
-		MaxLocks: pick(3, 20, 100), MaxWindow: pick(0, 3, 30, 100), DeadLetters: w.one(2), Renew: !w.one(4), Ordered: ordered, KeepFirst: !w.one(4),
+		MaxLocks: pick(3, 20, 100), DeadLetters: w.one(2), Renew: !w.one(4), Ordered: ordered, KeepFirst: !w.one(4),
 	}
-	if !ordered {
-		w.model.forgetKeys()
+	if toggle {
+		w.newChooser()
 	}
 }
 
@@ -149,46 +152,36 @@ func (w *world) produce() {
 	}
 }
 
-// read returns batches from an offset on, as a host does.
-func (w *world) read(from Offset, atMost int) []Batch {
-	var read []Batch
-	for _, b := range w.batches {
-		if b.Last < from || len(read) == atMost {
-			continue
-		}
-		if len(read) == 0 && b.First > from && (b.First <= w.model.end() || !w.one(50)) && (b.First > w.model.end() || w.one(2)) {
-			read = append(read, Batch{First: from, Last: b.First - 1, Skip: true})
-		}
-		read = append(read, b)
-	}
-	if len(read) == 0 && from < w.logEnd {
-		read = append(read, Batch{First: from, Last: w.logEnd - 1, Skip: true})
-	}
-	for i := range read {
-		b := &read[i]
-		special := func(r Record) bool { return r.DeliverAt > w.now || w.policy.Ordered && r.Key != 0 }
-		complete := len(b.Records) == int(b.Last-b.First)+1 || !w.policy.Ordered
-		if !b.Skip && complete && !slices.ContainsFunc(b.Records, special) && w.one(2) {
-			b.Records = nil // as if the host had not decoded the batch
+// read returns the log, as a host reads it.
+func (w *world) read() []Batch {
+	log := withoutGaps(w.batches, w.logEnd)
+	special := func(r Record) bool { return r.DeliverAt > 0 || w.policy.Ordered && r.Key != 0 }
+	for i, b := range log {
+		if len(b.Records) == int(b.Last-b.First)+1 && !slices.ContainsFunc(b.Records, special) && w.one(2) {
+			log[i].Records = nil // as if the host had not decoded the batch
 		}
 	}
-	return read
+	return log
 }
 
-// find returns a record if the log still has it.
-func (w *world) find(o Offset) (Record, bool) {
+// records returns the records that the log still has.
+func (w *world) records() map[Offset]Record {
+	records := map[Offset]Record{}
 	for _, b := range w.batches {
 		for _, r := range b.Records {
-			if r.Offset == o {
-				return r, true
-			}
+			records[r.Offset] = r
 		}
 	}
-	return Record{}, false
+	return records
 }
 
-// propose adds a Change to the pending entries.
+// propose tells the index of a Change, and adds it to the pending entries.
 func (w *world) propose(c Change) {
+	w.chooser.Follow(c, w.now)
+	w.replicate(c)
+}
+
+func (w *world) replicate(c Change) {
 	if c.Empty() {
 		return
 	}
@@ -261,9 +254,9 @@ func (w *world) failover() {
 	w.pending = nil
 	w.receipts = slices.DeleteFunc(w.receipts, func(r receipt) bool { return r.of.number > w.durable })
 	w.model = w.committed.clone()
-	w.model.forgetKeys()
 	w.model.forgetOverdue()
 	w.leader = NewLeader(w.replicated)
+	w.newChooser()
 }
 
 func (w *world) takeSnapshot() {

@@ -5,6 +5,31 @@ import (
 	"testing"
 )
 
+// The deprecated chooser keeps the order of a key, also after a failover.
+func TestAcquireInLogOrder(t *testing.T) {
+	policy := Policy{LockMs: 10, MaxLocks: 9, MaxWindow: 9, Ordered: true}
+	records := []Record{{Offset: 0, Key: 1}, {Offset: 1, Key: 1}, {Offset: 2, Key: 1}, {Offset: 3, DeliverAt: 50}}
+	args := AcquireArgs{Member: "m", Policy: policy, MaxRecords: 9, Batches: []Batch{{Last: 4, Records: records}}}
+	l := NewLeader(New(0))
+	if got, _ := l.Acquire(args); !slices.Equal(got, []Acquisition{{DeliveryCount: 1}}) {
+		t.Errorf("acquired %v", got)
+	}
+	l = NewLeader(l.Partition())
+	from, to, needed := l.NeedsKeys(policy)
+	if _, ok := l.NextFetch(policy); ok || !needed {
+		t.Fatal("a new Leader delivers before it knows the keys")
+	}
+	l.LearnKeys(from, to, records)
+	if _, err := l.Acknowledge(AcknowledgeArgs{Member: "m", Acks: []Ack{{Types: []AckType{Accept}}}}); err != nil {
+		t.Fatal(err)
+	}
+	from, _ = l.NextFetch(policy)
+	args.KeyRecords = 2
+	if got, _ := l.Acquire(args); from != 1 || !slices.Equal(got, []Acquisition{{First: 1, Last: 2, DeliveryCount: 1}}) {
+		t.Errorf("acquired %v from %d", got, from)
+	}
+}
+
 func TestEnter(t *testing.T) {
 	wide := Policy{MaxWindow: 10, MaxLocks: 10}
 	read := []Batch{

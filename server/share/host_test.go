@@ -1,0 +1,35 @@
+package share
+
+// Chooser chooses records for a Leader as the broker does, with the index of package lanes. That
+// package imports this one, so only the external test package can implement it (lanes_test.go).
+type Chooser interface {
+	// Follow tells the index of a decision that was made without it.
+	Follow(c Change, now int64)
+	// Fetch reads a log that has no gaps, and locks records. It returns them and its decisions.
+	Fetch(args AcquireArgs, log []Batch) ([]Acquisition, []Change)
+}
+
+// NewChooser is set by lanes_test.go.
+var NewChooser func(l *Leader, ordered bool) Chooser
+
+// takeBatch locks the records of a batch with Take, until one cannot be delivered.
+func takeBatch(l *Leader, args AcquireArgs, b Batch) ([]Acquisition, Change) {
+	t := l.Take(args)
+	t.Lock(b, b.First, b.Last)
+	return t.Done()
+}
+
+// withoutGaps returns the batches of a log that ends before an offset, and a Skip for each gap.
+func withoutGaps(batches []Batch, end Offset) (log []Batch) {
+	next := Offset(0)
+	for _, b := range batches {
+		if next < b.First {
+			log = append(log, Batch{First: next, Last: b.First - 1, Skip: true})
+		}
+		log, next = append(log, b), b.Last+1
+	}
+	if next < end {
+		log = append(log, Batch{First: next, Last: end - 1, Skip: true})
+	}
+	return log
+}
