@@ -45,7 +45,7 @@ func (s *Server) newScheduler() *scheduler.Scheduler {
 
 func (s *Server) scheduleCounts() metrics.Schedules {
 	stats := s.scheduler.Stats()
-	counts := metrics.Schedules{Sent: stats.Sent, Skipped: stats.Skipped, Failures: stats.Failures}
+	counts := metrics.Schedules{Sent: stats.Sent, Skipped: stats.Skipped, Overlaps: stats.Overlaps, Failures: stats.Failures}
 	for _, next := range stats.Next {
 		counts.Next = append(counts.Next, metrics.NextTick(next))
 	}

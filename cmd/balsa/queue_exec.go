@@ -326,6 +326,11 @@ func (w *worker) acknowledgeOne(ctx context.Context, message queue.Message, kind
 // environment describes the message to the command. The names do not begin with BALSA_, which is
 // for settings.
 func environment(message queue.Message) []string {
+	var tick string
+	scheduleName, at, scheduled := queue.TickOf(message.Record)
+	if scheduled {
+		tick = at.UTC().Format(time.RFC3339Nano)
+	}
 	return []string{
 		"MESSAGE_RECEIPT=" + message.Receipt.String(),
 		"MESSAGE_DELIVERIES=" + strconv.Itoa(message.Deliveries),
@@ -336,6 +341,8 @@ func environment(message queue.Message) []string {
 		"MESSAGE_PARTITION=" + strconv.Itoa(int(message.Partition)),
 		"MESSAGE_OFFSET=" + strconv.FormatInt(message.Offset, 10),
 		"MESSAGE_GROUP=" + message.Receipt.Group,
+		"MESSAGE_SCHEDULE=" + scheduleName,
+		"MESSAGE_TICK=" + tick,
 	}
 }
 

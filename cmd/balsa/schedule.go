@@ -35,7 +35,7 @@ type scheduleView struct {
 	Next time.Time `json:"next,omitzero"`
 }
 
-// nextTick writes the next tick of a schedule in the schedule's zone.
+// nextTick writes the next tick of a schedule in the schedule's zone, with its weekday.
 func nextTick(s *queue.Schedule) string {
 	now := time.Now()
 	switch next := s.Next(now); {
@@ -44,7 +44,7 @@ func nextTick(s *queue.Schedule) string {
 	case next.IsZero(): // this program does not know the zone
 		return "unknown"
 	default:
-		return human.Describe(next, now.In(next.Location()))
+		return strings.Replace(human.Describe(next, now.In(next.Location())), "(", "("+next.Weekday().String()+", ", 1)
 	}
 }
 
@@ -81,6 +81,9 @@ func (c *scheduleListCmd) Run(ctx context.Context, std *stdio.Streams) error {
 		const shown = 40 // characters
 		if runes := []rune(s.Value); len(runes) > shown {
 			s.Value = string(runes[:shown-3]) + "..."
+		}
+		if s.SkipOverlap {
+			s.Cron += " (skips overlap)"
 		}
 		g.Add(s.Name, s.Queue, s.Cron, cmp.Or(s.Timezone, "UTC"), nextTick(&s), s.Value)
 	}
@@ -165,6 +168,9 @@ type scheduleRunCmd struct{ namedSchedule }
 func (c *scheduleRunCmd) Run(ctx context.Context, std *stdio.Streams) error {
 	return c.act(ctx, std, func(ctx context.Context, q *queueClient, s queue.Schedule) (string, error) {
 		_, err := q.RunSchedule(ctx, s.Queue, s.Name)
+		if err == nil && s.SkipOverlap {
+			stdio.Warnf(std, "--skip-overlap holds only among ticks, so this message may overlap with one")
+		}
 		return fmt.Sprintf("sent the message of schedule %s to queue %s", s.Name, s.Queue), err
 	})
 }

@@ -5,6 +5,9 @@ import (
 	"context"
 	"errors"
 	"fmt"
+	"io"
+	"maps"
+	"slices"
 	"strings"
 	"time"
 
@@ -15,7 +18,10 @@ import (
 	"balsa/cmd/balsa/internal/produce"
 	"balsa/cmd/balsa/internal/show"
 	"balsa/cmd/balsa/internal/stdio"
+	"balsa/cmd/balsa/internal/textfile"
 	"balsa/internal/priority"
+	"balsa/internal/safetext"
+	"balsa/internal/schedule"
 	"balsa/protocol/queue"
 )
 
@@ -23,24 +29,27 @@ type scheduleCreateCmd struct {
 	connect.Connection
 	show.Format
 	Name        string   `arg:"" help:"Name of the schedule."`
-	Message     string   `arg:"" optional:"" help:"Message to send at each tick."`
+	Message     string   `arg:"" optional:"" help:"Message to send at each tick; - reads it from standard input."`
 	Queue       string   `required:"" placeholder:"NAME" help:"Queue to send to."`
 	Cron        string   `required:"" placeholder:"LINE" help:"Minute, hour, day, month and weekday, such as '0 3 * * *'; or @hourly, @daily, @weekly, @monthly."`
 	Timezone    string   `placeholder:"ZONE" help:"Time zone of the cron line, such as Europe/Berlin (default: UTC)."`
 	Key         string   `short:"k" help:"Key of the message."`
 	Header      []string `short:"H" sep:"none" placeholder:"NAME=VALUE" help:"Header of the message, may be repeated."`
 	Priority    string   `placeholder:"LEVEL" help:"Priority of the message: high, normal or low."`
+	SkipOverlap bool     `help:"Skip a tick while the message of the last one waits or is in flight."`
 	Paused      bool     `help:"Send nothing until the schedule is resumed."`
 	Replace     bool     `xor:"exists" help:"Replace the schedule if it exists."`
 	IfNotExists bool     `xor:"exists" help:"Succeed, and change nothing, if the schedule exists."`
-	// A mapping in the configuration file has only options.
-	MessageOption string `name:"message" hidden:"" help:"Message to send at each tick."`
+	// A mapping in the configuration file has only options. The message is called value in JSON.
+	MessageOption string `name:"message" aliases:"value" hidden:"" help:"Message to send at each tick."`
 }
 
 // Help is shown below the flags.
 func (c *scheduleCreateCmd) Help() string {
 	return `Each tick is exactly one message, also if nodes fail. A tick that is up to 10 minutes late is still sent; of those that were
 missed for longer, only the latest. A time that summer time skips is sent right after the gap, and a repeated one once.
+
+Weekdays are SUN to SAT, or 0 to 7 with 1 for Monday. Quartz and AWS count Sunday as 1.
 
 Examples:
   balsa schedule create nightly --cron '0 3 * * *' --timezone Europe/Berlin --queue reports build
@@ -51,7 +60,7 @@ Examples:
 func (c *scheduleCreateCmd) schedule() (queue.Schedule, error) {
 	s := queue.Schedule{
 		Name: c.Name, Queue: c.Queue, Cron: c.Cron, Timezone: c.Timezone, Key: c.Key, Value: cmp.Or(c.Message, c.MessageOption),
-		Headers: map[string]string{}, Paused: c.Paused,
+		Headers: map[string]string{}, Paused: c.Paused, SkipOverlap: c.SkipOverlap,
 	}
 	if c.Message != "" && c.MessageOption != "" {
 		return s, exit.Usagef("leave out --message", "the message is given twice")
@@ -82,6 +91,9 @@ func (c *scheduleCreateCmd) schedule() (queue.Schedule, error) {
 
 // Run creates the schedule, and prints its next tick.
 func (c *scheduleCreateCmd) Run(ctx context.Context, std *stdio.Streams) error {
+	if err := c.readMessage(ctx, std); err != nil {
+		return err
+	}
 	s, err := c.schedule()
 	if err != nil {
 		return err
@@ -91,14 +103,20 @@ func (c *scheduleCreateCmd) Run(ctx context.Context, std *stdio.Streams) error {
 		return err
 	}
 	defer done()
+	var replaced queue.Schedule
 	did, err := "created", q.CreateSchedule(ctx, s)
 	switch {
 	case !errors.Is(err, queue.ErrScheduleExists):
 	case c.Replace:
-		did, err = "replaced", q.SetSchedule(ctx, s)
+		if replaced, err = q.Schedule(ctx, s.Queue, s.Name); err == nil || errors.Is(err, queue.ErrNoSchedule) {
+			did, err = "replaced", q.SetSchedule(ctx, s)
+		}
 	case c.IfNotExists:
+		asked := s
 		did = "kept"
-		s, err = q.Schedule(ctx, s.Queue, s.Name)
+		if s, err = q.Schedule(ctx, s.Queue, s.Name); err == nil {
+			warnKept(std, &s, &asked)
+		}
 	default:
 		return exit.Failf("--replace changes it, and --if-not-exists keeps it", "%w", err)
 	}
@@ -108,9 +126,81 @@ func (c *scheduleCreateCmd) Run(ctx context.Context, std *stdio.Streams) error {
 	if err != nil {
 		return q.explain(ctx, err)
 	}
+	c.warnDropped(std, &replaced, &s)
+	warnSurprises(ctx, std, q, &s)
 	if c.JSON() {
 		return show.JSON(std.Out, scheduleView{s, s.Next(time.Now())})
 	}
 	fmt.Fprintf(std.Out, "%s schedule %s of queue %s, next tick: %s\n", did, s.Name, s.Queue, nextTick(&s))
 	return nil
+}
+
+// readMessage replaces a dash by all of standard input, without its last line end.
+func (c *scheduleCreateCmd) readMessage(ctx context.Context, std *stdio.Streams) error {
+	if c.Message != "-" {
+		return nil
+	}
+	if stdio.IsTerminal(std.In) {
+		fmt.Fprintln(std.Err, "type the message; Ctrl-D ends")
+	}
+	text, err := stdio.Interruptible(ctx, func() ([]byte, error) {
+		return io.ReadAll(io.LimitReader(textfile.NewReader(std.In), schedule.MaxBytes+1))
+	})
+	if err != nil {
+		return fmt.Errorf("read standard input: %w", err)
+	}
+	if len(text) > schedule.MaxBytes {
+		return exit.Usagef("let the message point to the data", "the message has more than %d bytes", schedule.MaxBytes)
+	}
+	if c.Message = strings.TrimSuffix(strings.TrimSuffix(string(text), "\n"), "\r"); c.Message == "" {
+		c.Message = "-"
+		stdio.Warnf(std, "standard input is empty, so the message is a dash")
+	}
+	return nil
+}
+
+// warnKept names the options that --if-not-exists has passed over. A pause is none of them, because
+// somebody may have paused or resumed the schedule since.
+func warnKept(std *stdio.Streams, found, asked *queue.Schedule) {
+	differences := slices.DeleteFunc(found.Differences(asked), func(name string) bool { return name == "paused" && !asked.Paused })
+	if len(differences) > 0 {
+		stdio.Warnf(std, "schedule %s exists, and differs in: %s; --replace changes it", found.Name, strings.Join(differences, ", "))
+	}
+}
+
+// warnDropped names the options of a replaced schedule that the command has left out.
+func (c *scheduleCreateCmd) warnDropped(std *stdio.Streams, before, after *queue.Schedule) {
+	var dropped []string
+	if c.Timezone == "" && before.Timezone != "" && !strings.EqualFold(before.Timezone, "UTC") {
+		dropped = append(dropped, safetext.Flag("--timezone", before.Timezone)+" (it is in UTC now)")
+	}
+	if before.Value != "" && after.Value == "" {
+		dropped = append(dropped, "its message")
+	}
+	for _, name := range slices.Sorted(maps.Keys(before.Headers)) {
+		if _, kept := after.Headers[name]; !kept {
+			dropped = append(dropped, "header "+safetext.Word(name))
+		}
+	}
+	if before.SkipOverlap && !after.SkipOverlap {
+		dropped = append(dropped, "--skip-overlap")
+	}
+	if before.Paused && !after.Paused {
+		dropped = append(dropped, "--paused")
+	}
+	if len(dropped) > 0 {
+		stdio.Warnf(std, "--replace sets the whole schedule, so it no longer has %s", strings.Join(dropped, ", "))
+	}
+}
+
+// warnSurprises says where a schedule may not do what its owner expects.
+func warnSurprises(ctx context.Context, std *stdio.Streams, q *queueClient, s *queue.Schedule) {
+	if warning := schedule.Ambiguity(s.Cron); warning != "" {
+		stdio.Warnf(std, "%s", warning)
+	}
+	settings, _ := q.Settings(ctx, s.Queue) // the user may lack the right
+	if settings.Topic[queue.ConfigUntil] == "done" && !s.SkipOverlap {
+		stdio.Warnf(std, "queue %s has --unique, but each tick has an id of its own and is stored: "+
+			"--skip-overlap skips a tick while the last one is not done", s.Queue)
+	}
 }

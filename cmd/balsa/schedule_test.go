@@ -47,7 +47,14 @@ func TestScheduleCommands(t *testing.T) {
 	run("queue delete mail")
 	s.must("", "queue", "create", "reports")
 	run("schedule list -o json")
-	varying := regexp.MustCompile(`\(in [^)]+\)|@20[^"]+|"timestamp":\d+`)
+	s.must("", "queue", "create", "once", "--unique")
+	run("schedule create report --queue once --cron", "0 9 ? * 2 *")
+	run("schedule create report --queue once --timezone Asia/Tokyo -H a=b --paused old --cron", "0 9 ? * 2")
+	run("schedule create report --queue once --cron @daily --skip-overlap --replace -")
+	s.run("two\nlines\n", strings.Fields("schedule create report --queue once --cron @daily --skip-overlap --replace -")...)
+	run("schedule run report")
+	run("queue receive once --wait 1s --exec", `cat; echo " of $MESSAGE_SCHEDULE@$MESSAGE_TICK\""`)
+	varying := regexp.MustCompile(`\(\w+day, in [^)]+\)|@20[^"]+|20[\d-]+T[^"]+|"timestamp":\d+`)
 	golden(t, "schedule", varying.ReplaceAllString(s.text.String(), "..."))
 }
 

@@ -1,16 +1,12 @@
 package schedule
 
 import (
-	"cmp"
-	"errors"
 	"fmt"
 	"path"
-	"regexp"
-	"slices"
 	"sort"
 	"strings"
 	"time"
-	_ "time/tzdata" // the container image has no files of time zones
+	_ "time/tzdata" // for a host without zone files
 
 	cron "github.com/netresearch/go-cron"
 )
@@ -23,13 +19,7 @@ const (
 	// in 40 years at worst.
 	searchYears = 50
 	allHours    = 1<<24 - 1
-	// cronFields are those of crontab(5), with its rule that either of two restricted days suffices.
-	cronFields = cron.Minute | cron.Hour | cron.Dom | cron.Month | cron.Dow | cron.Descriptor | cron.DowOrDom | cron.Extended
 )
-
-// typo matches two mistakes in a field that the library accepts. One is an empty item in a list: with
-// only a comma as the minute, it tries every minute of searchYears. The other is "*-5", read as "*".
-var typo = regexp.MustCompile(`^,|,,|,$|[*?]-`)
 
 // Calendar computes the ticks of a cron line in a time zone. Ticks are whole minutes.
 //
@@ -50,39 +40,14 @@ func NewCalendar(line, zone string) (Calendar, error) {
 	}
 	// All nodes must read the name alike. Names in lower case, such as localtime, are files that differ
 	// between nodes. A name such as Europe//Berlin works only on a node with zone files.
-	zone = cmp.Or(zone, "UTC")
+	if zone == "" || strings.EqualFold(zone, "UTC") {
+		zone = "UTC"
+	}
 	location, err := time.LoadLocation(zone)
 	if err != nil || zone == "Local" || zone[0] < 'A' || zone[0] > 'Z' || zone != path.Clean(zone) {
 		return Calendar{}, fmt.Errorf("time zone %.80q is unknown: want a name such as Europe/Berlin or UTC", zone)
 	}
 	return Calendar{spec, location}, nil
-}
-
-func parseLine(line string) (*cron.SpecSchedule, error) {
-	const want = `want minute, hour, day, month and weekday, such as "0 3 * * *"`
-	fields := strings.Fields(line)
-	switch mistyped := slices.IndexFunc(fields, typo.MatchString); {
-	case strings.Contains(line, "TZ="):
-		return nil, fmt.Errorf("the time zone is a setting of its own: %s", want)
-	case strings.HasPrefix(line, "@every"):
-		return nil, errors.New(`an interval has no fixed times: want a line such as "*/5 * * * *"`)
-	case len(fields) != 5 && !strings.HasPrefix(line, "@"):
-		return nil, fmt.Errorf("it has %d fields, not 5: %s", len(fields), want)
-	case mistyped >= 0:
-		return nil, fmt.Errorf(`%.40q is no list, range or step: want a field such as "1,15", "1-5" or "*/5"`, fields[mistyped])
-	}
-	parsed, err := cron.MustNewParser(cronFields).WithMaxSearchYears(searchYears).Parse(line)
-	if err != nil {
-		return nil, fmt.Errorf("%.120s: %s", err.Error(), want)
-	}
-	spec, ok := parsed.(*cron.SpecSchedule)
-	if ok {
-		spec.Location = time.UTC
-	}
-	if !ok || spec.Next(time.Unix(0, 0).UTC()).IsZero() {
-		return nil, fmt.Errorf("it names no day that exists: %s", want)
-	}
-	return spec, nil
 }
 
 // Zone returns the calendar's time zone.

@@ -6,6 +6,7 @@
 package schedule
 
 import (
+	"cmp"
 	"crypto/sha256"
 	"encoding/binary"
 	"encoding/json"
@@ -25,9 +26,6 @@ import (
 // ConfigPrefix begins the name of a schedule's config. The schedule's name follows.
 const ConfigPrefix = "share.schedule."
 
-// IDHeader is the header that names the schedule and the tick of a message.
-const IDHeader = "balsa.deduplication.id"
-
 // The limits of schedules. All brokers keep all schedules in memory.
 const (
 	MaxName      = 100     // bytes
@@ -43,6 +41,14 @@ type Definition struct {
 	Key      string            `json:"key,omitempty"`      // empty: the message has none
 	Value    string            `json:"value"`
 	Headers  map[string]string `json:"headers,omitempty"`
+	// SkipOverlap skips a tick while the message of the last tick is not done.
+	SkipOverlap bool `json:"skip_overlap,omitempty"`
+}
+
+// Extended says whether the first release with schedules would refuse or misread the definition.
+func (d *Definition) Extended() bool {
+	_, rewritten := rewrite(d.Cron)
+	return d.SkipOverlap || rewritten || d.Timezone != "UTC" && strings.EqualFold(d.Timezone, "UTC")
 }
 
 // Stored is the value of a schedule's config. The controller sets Created, Since and Partition, and
@@ -87,7 +93,8 @@ func ParseRequest(value string) (Request, error) {
 	var sent struct {
 		Stored
 
-		Paused *bool `json:"paused"`
+		Paused  *bool  `json:"paused"`
+		Message string `json:"message"` // the name of Value in the configuration file
 	}
 	d := json.NewDecoder(strings.NewReader(value))
 	d.DisallowUnknownFields()
@@ -95,6 +102,10 @@ func ParseRequest(value string) (Request, error) {
 	if _, end := d.Token(); err == nil && !errors.Is(end, io.EOF) {
 		err = errors.New("text follows the object")
 	}
+	if err == nil && sent.Message != "" && sent.Value != "" {
+		err = errors.New("message is another name of value, and both are given")
+	}
+	sent.Value = cmp.Or(sent.Value, sent.Message)
 	if err != nil {
 		return Request{}, fmt.Errorf(`%.120s: want JSON such as {"cron":"0 3 * * *","timezone":"Europe/Berlin","value":"build"}`, err.Error())
 	}
@@ -114,7 +125,7 @@ func (s *Stored) String() string {
 // Equal says whether two definitions are the same.
 func (d *Definition) Equal(other *Definition) bool {
 	return d.Cron == other.Cron && d.Timezone == other.Timezone && d.Key == other.Key && d.Value == other.Value &&
-		maps.Equal(d.Headers, other.Headers)
+		maps.Equal(d.Headers, other.Headers) && d.SkipOverlap == other.SkipOverlap
 }
 
 // CheckName returns an error if a schedule cannot have this name.
@@ -151,7 +162,7 @@ func checkHeader(name, value string) error {
 	switch {
 	case name == "":
 		return errors.New("a header has no name")
-	case name == IDHeader || strings.HasPrefix(name, deadletter.HeaderPrefix):
+	case name == IDHeader || IsOrigin(name) || strings.HasPrefix(name, deadletter.HeaderPrefix):
 		return fmt.Errorf("header %.80q is the broker's: leave it out", name)
 	case name == priority.Header:
 		_, err := priority.Parse(value)
@@ -159,9 +170,6 @@ func checkHeader(name, value string) error {
 	}
 	return nil
 }
-
-// TickID returns the value of IDHeader for a tick.
-func TickID(name string, tick time.Time) string { return name + "@" + tick.UTC().Format(time.RFC3339) }
 
 // A schedule writes as a producer whose id has producerMark in its first byte. The controller counts
 // the ids of clients up from 0, and never gets there.

@@ -26,13 +26,13 @@ var (
 )
 
 // Schedule sends a message to a queue at each tick: each time that its cron line names. A tick is
-// exactly one message, whichever broker leads. Its header balsa.deduplication.id has the schedule's
-// name and the tick, such as nightly@2027-03-01T02:00:00Z. docs/schedules.md has the rules for summer
-// time and for missed ticks.
+// exactly one message, whichever broker leads. TickOf returns its schedule and its tick.
+// docs/schedules.md has the rules for summer time and for missed ticks.
 type Schedule struct {
 	Name  string `json:"name"` // unique within the queue
 	Queue string `json:"queue"`
 	// Cron has minute, hour, day, month and weekday, such as "0 3 * * *", or is a word such as @hourly.
+	// Weekday 1 is Monday, also in a line with "?": Quartz and AWS count from Sunday.
 	Cron     string `json:"cron"`
 	Timezone string `json:"timezone,omitempty"` // such as Europe/Berlin; empty: UTC
 
@@ -42,10 +42,49 @@ type Schedule struct {
 	Headers map[string]string `json:"headers,omitempty"`
 
 	Paused bool `json:"paused"`
+	// SkipOverlap skips a tick while the message of the last tick waits or is in flight for any group.
+	SkipOverlap bool `json:"skip_overlap,omitempty"`
+}
+
+// TickOf returns the name of the schedule that has sent a message, and the time for which it was due.
+// Both survive as a dead letter and after a redrive. After RunSchedule the time is that of the call.
+// ok is false for other messages.
+func TickOf(r *kgo.Record) (name string, tick time.Time, ok bool) {
+	for _, h := range r.Headers {
+		switch h.Key {
+		case schedule.NameHeader:
+			name = string(h.Value)
+		case schedule.TickHeader:
+			tick, _ = time.Parse(time.RFC3339, string(h.Value)) // any producer can set the header
+		}
+	}
+	if schedule.CheckName(name) != nil || tick.IsZero() {
+		return "", time.Time{}, false
+	}
+	return name, tick, true
 }
 
 func (s *Schedule) definition() schedule.Definition {
-	return schedule.Definition{Cron: s.Cron, Timezone: s.Timezone, Key: s.Key, Value: s.Value, Headers: s.Headers}
+	return schedule.Definition{
+		Cron: s.Cron, Timezone: s.Timezone, Key: s.Key, Value: s.Value, Headers: s.Headers, SkipOverlap: s.SkipOverlap,
+	}
+}
+
+// Differences returns the settings in which two schedules differ, by the names of their options in
+// the configuration file. It leaves out Name and Queue.
+func (s *Schedule) Differences(other *Schedule) (names []string) {
+	for name, same := range map[string]bool{
+		"cron":     slices.Equal(strings.Fields(s.Cron), strings.Fields(other.Cron)),
+		"timezone": strings.EqualFold(cmp.Or(s.Timezone, "UTC"), cmp.Or(other.Timezone, "UTC")),
+		"key":      s.Key == other.Key, "message": s.Value == other.Value, "header": maps.Equal(s.Headers, other.Headers),
+		"paused": s.Paused == other.Paused, "skip-overlap": s.SkipOverlap == other.SkipOverlap,
+	} {
+		if !same {
+			names = append(names, name)
+		}
+	}
+	slices.Sort(names)
+	return names
 }
 
 // Validate returns an error that names the first mistake in the schedule. It asks no broker.
@@ -127,8 +166,10 @@ func (q *Queues) alterSchedule(ctx context.Context, queue, name, value string) e
 	switch {
 	case errors.Is(err, kerr.InvalidConfig) && strings.Contains(err.Error(), "Unknown group config name"):
 		err = &explained.Error{Err: kerr.UnsupportedVersion, Text: "a broker does not know schedules: they need a release with schedules on all brokers"}
+	case errors.Is(err, kerr.InvalidConfig) && strings.Contains(err.Error(), `unknown field "skip_overlap"`):
+		err = &explained.Error{Err: kerr.UnsupportedVersion, Text: "a broker cannot skip overlapping ticks: upgrade all brokers"}
 	case errors.Is(err, kerr.UnsupportedVersion): // the controller's reason is lost if a broker forwards the request
-		err = &explained.Error{Err: err, Text: "a broker does not know schedules, or is down and cannot say so: the controller's log names it"}
+		err = &explained.Error{Err: err, Text: "a broker is too old for this schedule, or is down and cannot say so: the controller's log names it"}
 	}
 	if err != nil {
 		return fmt.Errorf("schedule %s of queue %s: %w", name, queue, err)
@@ -137,8 +178,9 @@ func (q *Queues) alterSchedule(ctx context.Context, queue, name, value string) e
 }
 
 // RunSchedule sends the message of a schedule at once, also if the schedule is paused. It sends with
-// the client's own rights, and the ticks stay as they are. It returns the message with its partition
-// and offset. Errors are those of Schedule and Send.
+// the client's own rights, and the ticks stay as they are: SkipOverlap neither holds this message
+// back, nor skips a tick for it. It returns the message with its partition and offset. Errors are
+// those of Schedule and Send.
 func (q *Queues) RunSchedule(ctx context.Context, queue, name string) (*kgo.Record, error) {
 	s, err := q.Schedule(ctx, queue, name)
 	if err != nil {
@@ -148,11 +190,10 @@ func (q *Queues) RunSchedule(ctx context.Context, queue, name string) (*kgo.Reco
 	if s.Key != "" {
 		r.Key = []byte(s.Key)
 	}
-	for _, header := range slices.Sorted(maps.Keys(s.Headers)) {
-		r.Headers = append(r.Headers, kgo.RecordHeader{Key: header, Value: append([]byte{}, s.Headers[header]...)})
+	d := s.definition()
+	for _, h := range d.RunHeaders(name, time.Now()) {
+		r.Headers = append(r.Headers, kgo.RecordHeader{Key: h.Name, Value: append([]byte{}, h.Value...)})
 	}
-	// The fraction of a second tells the id from that of any tick.
-	r.Headers = append(r.Headers, DeduplicationID(name+"@"+time.Now().UTC().Format("2006-01-02T15:04:05.000000Z")))
 	return q.Send(ctx, queue, r).First()
 }
 
@@ -218,7 +259,8 @@ func schedulesOf(group *kmsg.DescribeConfigsResponseResource) (all []Schedule, e
 			return nil, fmt.Errorf("%s: %w", config.Name, err)
 		}
 		all = append(all, Schedule{
-			Name: name, Queue: group.ResourceName, Cron: s.Cron, Timezone: s.Timezone, Key: s.Key, Value: s.Value, Headers: s.Headers, Paused: s.Paused,
+			Name: name, Queue: group.ResourceName, Cron: s.Cron, Timezone: s.Timezone, Key: s.Key, Value: s.Value,
+			Headers: s.Headers, Paused: s.Paused, SkipOverlap: s.SkipOverlap,
 		})
 	}
 	return all, explained.Code(group.ErrorCode, group.ErrorMessage)

@@ -136,6 +136,7 @@ func queueLevel(records []Record) (level int16) {
 				need(topicConfigs, r.Key)
 			case r.Scope == ScopeGroup:
 				need(groupConfigs, r.Key)
+				level = max(level, scheduleLevel(r.Key, *r.Value))
 			}
 		}
 	}

@@ -95,7 +95,7 @@ var groupConfigs = newConfigTable([]ConfigDef{
 	{
 		// Decider.settleSchedules checks the value.
 		Name: schedule.ConfigPrefix + "NAME", Prefix: schedule.ConfigPrefix, Type: typeString, Default: "{}", Feature: FeatureQueue, Level: JobsLevel,
-		Doc: "A schedule that sends a message to the queue with the group's name: a JSON object with cron and value, and optionally timezone, key, headers and paused.",
+		Doc: "A schedule that sends a message to the queue with the group's name: a JSON object with cron and value, and optionally timezone, key, headers, skip_overlap and paused.",
 	},
 	{
 		Name: "share.session.timeout.ms", Type: typeInt, Default: "45000", Broker: "group.share.session.timeout.ms", check: between(1000, 1_800_000),

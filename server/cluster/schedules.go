@@ -105,6 +105,17 @@ func (d *Decider) settleSchedule(img *Image, queue, name, value string) (schedul
 	return next, nil
 }
 
+// scheduleLevel returns PauseLevel if a group's config is a schedule that needs it, or else 0.
+func scheduleLevel(config, value string) int16 {
+	if !strings.HasPrefix(config, schedule.ConfigPrefix) {
+		return 0
+	}
+	if stored, _ := schedule.Read(value); stored.Extended() {
+		return PauseLevel
+	}
+	return 0
+}
+
 // redefinedSchedules returns the keys of the schedules that are new in after, or have another
 // definition than in before. To pause or resume a schedule does not redefine it.
 func redefinedSchedules(before, after map[string]string) (keys []owner.Key) {

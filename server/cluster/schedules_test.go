@@ -112,3 +112,18 @@ func TestScheduleRaisesItsFeature(t *testing.T) {
 		t.Errorf("raises %v, %v", d.Raises, err)
 	}
 }
+
+func TestLaterFormsOfSchedulesRaiseTheFeature(t *testing.T) {
+	w := newWorld(t, 1)
+	w.create("jobs", 1, 1, "cleanup.policy", "ack")
+	w.apply([]Record{FeatureSet{Name: FeatureQueue, Level: JobsLevel}})
+	for value, raises := range map[string]int{
+		`{"cron":"0  3 * * mon-fri/2","timezone":"UTC","message":"a"}`: 0, `{"cron":"@daily","skip_overlap":true}`: 1,
+		`{"cron":"@DAILY"}`: 1, `{"cron":"*/60 * * * *"}`: 1, `{"cron":"@daily","timezone":"utc"}`: 1,
+	} {
+		d, err := w.decider.Decide(w.image, incremental(onGroup, "jobs", "share.schedule.s="+value))
+		if err != nil || len(d.Records) == 0 || len(d.Raises) != raises || raises > 0 && d.Raises[0].Level != PauseLevel {
+			t.Errorf("%s raises %v, %v", value, d.Raises, err)
+		}
+	}
+}

@@ -11,6 +11,7 @@ import (
 	"time"
 
 	"balsa/internal/priority"
+	"balsa/internal/schedule"
 	"balsa/protocol/queue"
 )
 
@@ -29,6 +30,9 @@ type scheduleRow struct {
 	NextTick time.Time // in the person's zone; zero: it is paused
 	Query    url.Values
 }
+
+// Ambiguity returns the warning about the cron line, or "".
+func (r scheduleRow) Ambiguity() string { return schedule.Ambiguity(r.Cron) }
 
 // URL returns the URL of an action on the schedule.
 func (r scheduleRow) URL(action string) string {
@@ -73,6 +77,7 @@ func (v *visit) createSchedule() error {
 		{Name: "priority", Label: "Priority", Kind: "select", Options: []string{"normal", "high", "low"}, Half: true},
 		{Name: "value", Label: "Message", Kind: "textarea"},
 		{Name: "headers", Label: "Headers", Kind: "textarea", Example: "NAME: VALUE, one in each line"},
+		{Name: "skip-overlap", Label: "Skip a tick while the message of the last one is not done", Kind: "checkbox"},
 	}}
 	return v.ask(d, func(form url.Values) (string, error) {
 		s, err := readSchedule(form)
@@ -87,6 +92,7 @@ func readSchedule(form url.Values) (queue.Schedule, error) {
 	s := queue.Schedule{
 		Name: typed(form, "name"), Queue: typed(form, "queue"), Cron: typed(form, "cron"), Timezone: typed(form, "timezone"), Key: form.Get("key"),
 		Value: strings.ReplaceAll(form.Get("value"), "\r\n", "\n"), Headers: map[string]string{}, // browsers send line ends as CR LF
+		SkipOverlap: form.Get("skip-overlap") != "",
 	}
 	lines := form.Get("headers")
 	if level := typed(form, "priority"); level != "" && level != priority.Normal.String() {
@@ -153,7 +159,7 @@ func (v *visit) resumeSchedule() error {
 }
 
 func (v *visit) runSchedule() error {
-	d := &dialog{Title: runTitle, Button: "Send the message now", Text: "This sends one more message, and its ticks stay as they are."}
+	d := &dialog{Title: runTitle, Button: "Send the message now", Text: "This sends one more message, and its ticks stay as they are. It may overlap with one."}
 	return v.askAboutSchedule(d, func(ctx context.Context, queueName, name string) error {
 		_, err := v.cluster.Queues.RunSchedule(ctx, queueName, name)
 		return err

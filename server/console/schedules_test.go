@@ -11,7 +11,7 @@ func TestSchedules(t *testing.T) {
 	root, guest, _ := startGuarded(t)
 	root.post("/new/queue", formOf(t, "name=jobs&partitions=1"))
 	const good, named = "queue=jobs&cron=0+3+29+2+*&", "?queue=jobs&name=leap"
-	root.post("/new/schedule", formOf(t, good+"name=leap&priority=high&key=k&headers=from:+console&value="+markup))
+	root.post("/new/schedule", formOf(t, good+"name=leap&skip-overlap=on&priority=high&key=k&headers=from:+console&value="+markup))
 	for _, test := range []struct {
 		path, form string
 		status     int
@@ -40,6 +40,10 @@ func TestSchedules(t *testing.T) {
 	}
 	if page := root.get(root.post("/schedules/run"+named, nil)); !strings.Contains(page, "The message of leap was sent") {
 		t.Errorf("after a run: %s", page)
+	}
+	list := root.get(root.post("/new/schedule", formOf(t, "queue=jobs&name=quartz&cron=0+9+%3F+*+2")))
+	if !strings.Contains(list, "skips overlap") || !strings.Contains(list, "weekday 2 means Tuesday") {
+		t.Errorf("the list: %s", list)
 	}
 	page := root.get("/queues/jobs?open=0-0")
 	for _, want := range []string{"balsa.priority</dt><dd>high", "from</dt><dd>console", "<dd>leap@20"} {

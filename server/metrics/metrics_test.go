@@ -94,7 +94,7 @@ func TestMetrics(t *testing.T) {
 		"balsa_group_partition_lag_records":            `[label:{name:"group" value:"g"} label:{name:"partition" value:"7"} label:{name:"topic" value:"t"} gauge:{value:5}]`,
 		"balsa_queue_oldest_message_timestamp_seconds": `[label:{name:"group" value:"jobs"} label:{name:"topic" value:"jobs"} gauge:{value:1.5}]`,
 		"balsa_queue_held_messages":                    `[label:{name:"group" value:"jobs"} label:{name:"reason" value:"rate"} label:{name:"topic" value:"jobs"} gauge:{value:2}]`,
-		"balsa_schedule_ticks_total":                   `[label:{name:"result" value:"sent"} counter:{value:5} label:{name:"result" value:"skipped"} counter:{value:2}]`,
+		"balsa_schedule_ticks_total":                   `[label:{name:"result" value:"overlap"} counter:{value:0} label:{name:"result" value:"sent"} counter:{value:5} label:{name:"result" value:"skipped"} counter:{value:2}]`,
 		"balsa_schedule_failures_total":                `[counter:{value:3}]`,
 		"balsa_schedule_next_tick_timestamp_seconds":   `[label:{name:"schedule" value:"nightly"} label:{name:"topic" value:"jobs"} gauge:{value:60}]`,
 		"balsa_dead_letters":                           `[label:{name:"topic" value:"jobs.dead"} gauge:{value:4}]`,

@@ -70,6 +70,8 @@ func (m *machine) Apply(entries []raft.Entry) {
 			m.p.delivery.Apply(e.Index, e.Payload)
 		case batch.KindArchive, batch.KindBackup:
 			m.changeCatalog(e)
+		case batch.KindSkippedTick:
+			m.applySkippedTick(e)
 		}
 	}
 	stable := m.producers.stableBelow(hw)

@@ -7,7 +7,10 @@ import (
 
 	"github.com/twmb/franz-go/pkg/kerr"
 
+	"balsa/internal/invariant"
 	"balsa/internal/schedule"
+	"balsa/internal/wire"
+	"balsa/log"
 	"balsa/log/batch"
 	"balsa/raft"
 )
@@ -16,8 +19,9 @@ import (
 // since 1970. So one entry has both the message and the fact that the tick was sent, and that fact
 // outlives the message in every replica and snapshot. See docs/adr/0025-schedules.md.
 
-// LastTick returns the last tick of a schedule that this replica has applied, or the zero time. It
-// also says whether this replica leads. Unlike a client's request, it does not hurry an election.
+// LastTick returns the last tick of a schedule that this replica has applied, sent or skipped, or the
+// zero time. It also says whether this replica leads. Unlike a client's request, it does not hurry
+// an election.
 func (p *Partition) LastTick(producer int64) (last time.Time, leads bool) {
 	if g := p.group.Load(); g != nil {
 		l := g.Leadership()
@@ -35,13 +39,77 @@ func (p *Partition) LastTick(producer int64) (last time.Time, leads bool) {
 // DUPLICATE_SEQUENCE_NUMBER if that tick or a later one is committed or in flight.
 func (p *Partition) ProduceTick(producer int64, tick time.Time, message batch.Record) (*Append, error) {
 	b, err := batch.BuildRecords([]batch.Record{message}, batch.BuildOptions{
-		Producer: &batch.Producer{ID: producer, Sequence: int32(tick.Unix() / 60)},
+		Producer: &batch.Producer{ID: producer, Sequence: sequenceOf(tick)},
 	})
 	if err != nil {
 		return nil, err
 	}
 	// A client's message with the tick's deduplication id must not take its place.
 	return p.produce(b, nil, produceLimits{space: raft.SpaceAmple, bytes: largestBatch(p.config.Load()), repeat: true, tick: true})
+}
+
+func sequenceOf(tick time.Time) int32 { return int32(tick.Unix() / 60) }
+
+// skippedTick is the payload of batch.KindSkippedTick. An empty batch could carry the sequence number
+// too, but its offset would count as a waiting message.
+type skippedTick struct {
+	producer int64
+	sequence int32
+}
+
+func (s *skippedTick) fields(f *wire.Fields) {
+	wire.Int(f, &s.producer)
+	wire.Int(f, &s.sequence)
+}
+
+// SkipOverlap proposes to skip a tick if the last message of its schedule is not done. It returns nil
+// if the tick is to be sent. Errors: NOT_LEADER_OR_FOLLOWER, and DUPLICATE_SEQUENCE_NUMBER while a tick
+// of the schedule is in flight.
+func (p *Partition) SkipOverlap(producer int64, tick time.Time) (*raft.Proposal, error) {
+	g, l, err := p.leader(-1)
+	if err != nil {
+		return nil, err
+	}
+	last, err := p.lastMessage(producer)
+	if err != nil || last == noOffset || p.isDone(last) || p.delivery.Refused(last) {
+		return nil, err
+	}
+	var e wire.Encoder
+	(&skippedTick{producer, sequenceOf(tick)}).fields(e.Fields())
+	return g.ProposeIn(l.Epoch, batch.KindSkippedTick, e.B), nil
+}
+
+// lastMessage returns the offset of a schedule's last message, or noOffset. Errors are those of
+// SkipOverlap.
+func (p *Partition) lastMessage(producer int64) (log.Offset, error) {
+	p.mu.Lock()
+	defer p.mu.Unlock()
+	if _, _, err := p.leaderForProposal(); err != nil {
+		return noOffset, err
+	}
+	m := p.machine
+	m.mu.Lock()
+	defer m.mu.Unlock()
+	if m.forgetFailed(producer); len(m.inFlight[producer]) > 0 {
+		return noOffset, fmt.Errorf("%w: a tick is in flight", kerr.DuplicateSequenceNumber)
+	}
+	if state := m.producers.producers[producer]; state != nil && len(state.batches) > 0 {
+		return state.batches[len(state.batches)-1].base, nil
+	}
+	return noOffset, nil
+}
+
+// applySkippedTick extends the sequence numbers of a schedule's last batch up to the tick. So
+// snapshots have the skip without a field of its own. The caller holds m.mu.
+func (m *machine) applySkippedTick(e raft.Entry) {
+	var skipped skippedTick
+	d := wire.Decoder{B: e.Payload}
+	skipped.fields(d.Fields())
+	invariant.Check(d.End() == nil, "entry %d of a skipped tick cannot be read", e.Index)
+	if state := m.producers.producers[skipped.producer]; state != nil && len(state.batches) > 0 {
+		last := &state.batches[len(state.batches)-1]
+		last.last, state.seen = max(last.last, skipped.sequence), m.producers.tick
+	}
 }
 
 // refuseReserved refuses a client's write under the producer id of a schedule.

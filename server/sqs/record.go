@@ -12,6 +12,7 @@ import (
 	"github.com/twmb/franz-go/pkg/kgo"
 
 	"balsa/internal/priority"
+	"balsa/internal/schedule"
 	"balsa/protocol/queue"
 	"balsa/server/internal/sqsheader"
 	"balsa/server/sqs/wire"
@@ -25,7 +26,8 @@ func reserved() []string { return []string{"balsa.", "sqs.", "__dlq."} }
 
 // isReserved says whether a header is no message attribute.
 func isReserved(header string) bool {
-	return header != priority.Header && slices.ContainsFunc(reserved(), func(prefix string) bool { return strings.HasPrefix(header, prefix) })
+	return header != priority.Header && !schedule.IsOrigin(header) &&
+		slices.ContainsFunc(reserved(), func(prefix string) bool { return strings.HasPrefix(header, prefix) })
 }
 
 // encodingAttribute is a message attribute of messages whose value is not text, as Kafka's clients
@@ -91,7 +93,7 @@ func checkMessage(m *outgoing) (size int, refused *wire.Error) {
 	if refused := wire.CheckBody(m.MessageBody); refused != nil {
 		return 0, refused
 	}
-	if refused := wire.CheckAttributes(m.MessageAttributes); refused != nil {
+	if refused := checkAttributes(m.MessageAttributes); refused != nil {
 		return 0, refused
 	}
 	if refused := checkID("MessageGroupId", m.MessageGroupId); refused != nil {
@@ -113,6 +115,22 @@ func checkMessage(m *outgoing) (size int, refused *wire.Error) {
 		}
 	}
 	return size, nil
+}
+
+// checkAttributes is wire.CheckAttributes, but the name and the tick of a schedule do not count for
+// the limit of ten. So a worker can pass on a message with all attributes that it has received.
+func checkAttributes(attributes map[string]wire.MessageAttributeValue) *wire.Error {
+	own := attributes
+	for _, name := range []string{schedule.NameHeader, schedule.TickHeader} {
+		if a, ok := own[name]; ok {
+			if refused := wire.CheckAttributes(map[string]wire.MessageAttributeValue{name: a}); refused != nil {
+				return refused
+			}
+			own = maps.Clone(own)
+			delete(own, name)
+		}
+	}
+	return wire.CheckAttributes(own)
 }
 
 // messageLabel matches the ids that clients give to groups and messages.

@@ -230,15 +230,21 @@ func (w *world) work() (ids []string) {
 	return ids
 }
 
-// idsIn returns the last header of each record.
+// idsIn returns the deduplication id of each record.
 func (w *world) idsIn(batches []byte) (ids []string) {
 	for len(batches) > 0 {
 		h, err := batch.ParseHeader(batches)
 		w.must(err)
 		records := batch.Batch(batches[:h.Length]).Records(1 << 20)
 		for records.Next() {
-			headers := records.Record().Headers
-			ids = append(ids, string(headers[len(headers)-1].Value))
+			headers := map[string]string{}
+			for _, h := range records.Record().Headers {
+				headers[string(h.Key)] = string(h.Value)
+			}
+			if headers[schedule.NameHeader]+"@"+headers[schedule.TickHeader] != headers[schedule.IDHeader] {
+				w.t.Errorf("the name and the tick are not those of the id: %v", headers)
+			}
+			ids = append(ids, headers[schedule.IDHeader])
 		}
 		records.Close()
 		batches = batches[h.Length:]

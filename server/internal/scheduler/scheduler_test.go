@@ -201,3 +201,58 @@ func TestTicksThatAreNotSentInTime(t *testing.T) {
 		want("after the deletion", 300, "")
 	})
 }
+
+func TestOverlappingTicksAreSkippedForGood(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		begin := time.Date(2027, 1, 1, 0, 0, 0, 0, time.UTC)
+		w := newWorld(t, begin, map[string]schedule.Definition{"s": {Cron: "* * * * *", SkipOverlap: true}})
+		minute := func(n int) time.Time { return begin.Add(time.Duration(n) * time.Minute) }
+		pass := func(n int) *node {
+			w.setClock(minute(n))
+			return w.leader()
+		}
+		want := func(when string, tick int) {
+			t.Helper()
+			got := w.work()
+			if got = append(got, w.work()...); !slices.Equal(got, []string{schedule.TickID("s", minute(tick))}) {
+				t.Errorf("%s: got %v, want only minute %d", when, got, tick)
+			}
+		}
+		pass(1)
+		leader := pass(3)
+		if stats := leader.scheduler.Stats(); stats.Sent != 1 || stats.Overlaps != 2 || stats.Skipped != 0 {
+			t.Errorf("the leader counts %+v", stats)
+		}
+		time.Sleep(commitTimeout) // followers learn of the last commit later
+		for _, n := range w.nodes {
+			if next := n.scheduler.Stats().Next; !next[0].Time.Equal(minute(4)) {
+				t.Errorf("node %d takes %v for overdue", n.id, next)
+			}
+		}
+		if depths := w.replica(leader).Delivery().Depths(); depths[0].Waiting != 1 {
+			t.Errorf("skipped ticks count as messages: %+v", depths)
+		}
+		want("without a fault", 1)
+
+		pass(4)
+		leader = pass(5)
+		want("before a failover", 4)
+		w.kill(leader)
+		if got := w.work(); len(got) > 0 {
+			t.Errorf("the next leader sends %v", got)
+		}
+
+		w.startAll()
+		w.kill(pass(6))
+		w.startAll()
+		pass(7)
+		w.kill(w.nodes...)
+		w.setClock(minute(60))
+		w.startAll()
+		want("after an outage", 6)
+		w.kill(w.nodes...)
+		w.startAll()
+		pass(61)
+		want("after a restart", 61)
+	})
+}

@@ -3,14 +3,13 @@ package scheduler
 import (
 	"context"
 	"errors"
-	"maps"
-	"slices"
 	"time"
 
 	"github.com/twmb/franz-go/pkg/kerr"
 
 	"balsa/internal/schedule"
 	"balsa/log/batch"
+	"balsa/raft"
 	"balsa/server/cluster"
 	"balsa/server/partition"
 )
@@ -19,6 +18,7 @@ import (
 type Replica interface {
 	LastTick(producer int64) (last time.Time, leads bool)
 	ProduceTick(producer int64, tick time.Time, message batch.Record) (*partition.Append, error)
+	SkipOverlap(producer int64, tick time.Time) (*raft.Proposal, error)
 }
 
 const (
@@ -31,8 +31,18 @@ const (
 // proposal is a tick that waits for its commit.
 type proposal struct {
 	entry   *entry
-	append  *partition.Append // nil: no tick was proposed
+	tick    time.Time
+	append  *partition.Append // of its message; nil if it has none
+	overlap *raft.Proposal    // skips it, because the last message is not done; else nil
 	skipped int64             // the missed ticks before it
+}
+
+func (p *proposal) wait(ctx context.Context) error {
+	if p.overlap != nil {
+		return p.overlap.Wait(ctx)
+	}
+	_, err := p.append.Wait(ctx)
+	return err
 }
 
 // send sends the due ticks of some schedules of a partition. Each round proposes one tick of each
@@ -42,7 +52,7 @@ func (s *Scheduler) send(ctx context.Context, at cluster.TopicPartition, entries
 	for replica != nil && len(entries) > 0 && ctx.Err() == nil {
 		var proposals []proposal
 		for _, e := range entries {
-			if p := s.propose(replica, e); p.append != nil {
+			if p := s.propose(replica, e); p.append != nil || p.overlap != nil {
 				proposals = append(proposals, p)
 			}
 		}
@@ -55,11 +65,17 @@ func (s *Scheduler) committed(ctx context.Context, proposals []proposal) (entrie
 	ctx, cancel := context.WithTimeout(ctx, commitTimeout)
 	defer cancel()
 	for _, p := range proposals {
-		if _, err := p.append.Wait(ctx); err != nil {
+		if p.wait(ctx) != nil {
 			s.counters.failures.Add(1)
 			continue
 		}
-		s.counters.sent.Add(1)
+		if p.overlap == nil {
+			s.counters.sent.Add(1)
+		} else {
+			s.counters.overlaps.Add(1)
+			s.config.Logger.Info("a schedule skips a tick, because its last message is not done",
+				"queue", p.entry.queue, "schedule", p.entry.name, "tick", p.tick)
+		}
 		s.counters.skipped.Add(p.skipped)
 		p.entry.warned, entries = "", append(entries, p.entry)
 	}
@@ -104,11 +120,16 @@ func (s *Scheduler) propose(replica Replica, e *entry) proposal {
 	if !due || !sends {
 		return proposal{}
 	}
-	a, err := replica.ProduceTick(e.producer, tick, message(&stored.Definition, schedule.TickID(e.name, tick), now))
+	p := proposal{entry: e, tick: tick}
+	if stored.SkipOverlap {
+		p.overlap, err = replica.SkipOverlap(e.producer, tick)
+	}
+	if p.overlap == nil && err == nil {
+		p.append, err = replica.ProduceTick(e.producer, tick, message(&stored.Definition, e.name, tick, now))
+	}
 	if err != nil && !errors.Is(err, kerr.NotLeaderForPartition) && !errors.Is(err, kerr.DuplicateSequenceNumber) {
 		s.warn(e, err.Error())
 	}
-	p := proposal{entry: e, append: a}
 	if first := time.Unix(e.next.Load(), 0).UTC(); err == nil && tick.After(first) {
 		p.skipped = countTicks(calendar, first, tick)
 		s.config.Logger.Warn("a schedule has missed ticks, and sends the latest", "queue", e.queue, "schedule", e.name, "first", first, "latest", tick)
@@ -135,14 +156,13 @@ func (s *Scheduler) warn(e *entry, reason string) {
 }
 
 // message returns the record of a tick. Its timestamp is now, because a topic may refuse old ones.
-func message(d *schedule.Definition, id string, now time.Time) batch.Record {
+func message(d *schedule.Definition, name string, tick, now time.Time) batch.Record {
 	r := batch.Record{Timestamp: now.UnixMilli(), Value: append([]byte{}, d.Value...)}
 	if d.Key != "" {
 		r.Key = []byte(d.Key)
 	}
-	for _, name := range slices.Sorted(maps.Keys(d.Headers)) {
-		r.Headers = append(r.Headers, batch.RecordHeader{Key: []byte(name), Value: append([]byte{}, d.Headers[name]...)})
+	for _, h := range d.TickHeaders(name, tick) {
+		r.Headers = append(r.Headers, batch.RecordHeader{Key: []byte(h.Name), Value: append([]byte{}, h.Value...)})
 	}
-	r.Headers = append(r.Headers, batch.RecordHeader{Key: []byte(schedule.IDHeader), Value: []byte(id)})
 	return r
 }

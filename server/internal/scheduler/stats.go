@@ -12,6 +12,8 @@ import (
 type Stats struct {
 	Sent    int64 // ticks that this node has proposed and seen committed
 	Skipped int64 // missed ticks before those, which will never be sent; see maxSkipped
+	// Overlaps counts the ticks that were skipped because the last message was not done.
+	Overlaps int64
 	// Failures counts the attempts that were refused or did not commit in time. A tick that is due
 	// is tried every retryPause.
 	Failures int64
@@ -28,7 +30,7 @@ type NextTick struct {
 
 // counters is the part of a Scheduler that Stats reads.
 type counters struct {
-	sent, skipped, failures atomic.Int64
+	sent, skipped, overlaps, failures atomic.Int64
 	// local is Scheduler.local, which is replaced and never changed.
 	local atomic.Pointer[map[cluster.TopicPartition][]*entry]
 }
@@ -36,7 +38,7 @@ type counters struct {
 // Stats returns the present numbers. It is safe for concurrent use.
 func (s *Scheduler) Stats() Stats {
 	c := &s.counters
-	stats := Stats{Sent: c.sent.Load(), Skipped: c.skipped.Load(), Failures: c.failures.Load()}
+	stats := Stats{Sent: c.sent.Load(), Skipped: c.skipped.Load(), Overlaps: c.overlaps.Load(), Failures: c.failures.Load()}
 	local := c.local.Load()
 	if local == nil {
 		return stats
