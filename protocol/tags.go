@@ -73,6 +73,8 @@ const (
 	// TagFiltered, in a topic of the same response, means that the group has a filter policy for this
 	// topic. It has no value.
 	TagFiltered = 10000
+	// TagPaused, in the same place, means that the group is paused in this topic. It has no value.
+	TagPaused = 10001
 
 	// TagDeadLetterTopic, in a group of the same response, is the name of the group's dead-letter
 	// topic. The response has it if the client may describe that topic.

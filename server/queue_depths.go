@@ -60,6 +60,7 @@ func (s *depthSums) add(p *partition.Partition, d *delivery.Depth) {
 		sum.HeldByInFlight += r.Held[keylimit.ByInFlight]
 		sum.HeldByRate += r.Held[keylimit.ByRate]
 		sum.HeldByOrder += r.Held[keylimit.ByOrder]
+		sum.Paused = sum.Paused || r.Paused
 		if r.Full {
 			sum.FullIndexes++
 		}

@@ -24,6 +24,8 @@ type Report struct {
 	Low  int64 `json:"low,omitempty"`
 	// Full means that the index is at its limit: later messages wait until earlier ones are done.
 	Full bool `json:"full,omitempty"`
+	// Paused means that the leader knows of a pause of the group.
+	Paused bool `json:"paused,omitempty"`
 }
 
 // JSON returns the report as brokers send it.

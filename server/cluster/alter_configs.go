@@ -123,7 +123,7 @@ func (d *Decider) incrementalAlterConfigs(img *Image, req *kmsg.IncrementalAlter
 }
 
 // alterConfigs answers AlterConfigs. The request lists all configs of a resource; those not listed
-// are removed.
+// are removed, except pauses.
 func (d *Decider) alterConfigs(img *Image, req *kmsg.AlterConfigsRequest) Decision {
 	resp := req.ResponseKind().(*kmsg.AlterConfigsResponse)
 	resp.Resources = []kmsg.AlterConfigsResponseResource{}
@@ -132,8 +132,12 @@ func (d *Decider) alterConfigs(img *Image, req *kmsg.AlterConfigsRequest) Decisi
 	}
 	var records []Record
 	for r, times := range eachOnce(req.Resources, keyOf) {
-		changes, f := d.alter(img, keyOf(r), times, &r.UnknownTags, func(resource) (map[string]string, *failure) {
-			return replaceConfigs(r.Configs)
+		changes, f := d.alter(img, keyOf(r), times, &r.UnknownTags, func(res resource) (map[string]string, *failure) {
+			configs, f := replaceConfigs(r.Configs)
+			if f == nil && res.scope == ScopeGroup {
+				keepPauses(res.set, configs)
+			}
+			return configs, f
 		})
 		records = append(records, changes...)
 		answer := kmsg.NewAlterConfigsResponseResource()

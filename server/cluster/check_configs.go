@@ -5,6 +5,8 @@ import (
 	"strings"
 
 	"github.com/twmb/franz-go/pkg/kerr"
+
+	"balsa/internal/keylimit"
 )
 
 // checkTopicConfigs checks the configs that are set for a topic, each by itself and all together.
@@ -72,7 +74,11 @@ func checkDynamic(name string) *failure {
 
 func checkGroupConfigs(configs map[string]string) *failure {
 	for _, name := range sortedKeys(configs) {
-		if topic, ok := strings.CutPrefix(name, ShareFilterPrefix); ok {
+		topic, ok := strings.CutPrefix(name, ShareFilterPrefix)
+		if !ok {
+			topic, ok = strings.CutPrefix(name, keylimit.PausedPrefix)
+		}
+		if ok {
 			if err := ValidateTopicName(topic); err != nil {
 				return failf(kerr.InvalidConfig, "%s does not end with the name of a topic: %v", name, err)
 			}

@@ -85,6 +85,16 @@ var groupConfigs = newConfigTable([]ConfigDef{
 		Doc: "The largest number of records of one partition that are delivered and not yet acknowledged. In a queue the default is 120000.",
 	},
 	{
+		Name: keylimit.ConfigPaused, Type: typeBool, Default: "false", Hidden: true,
+		Feature: FeatureQueue, Level: PauseLevel,
+		Doc: "Whether a share group gets no records. AlterConfigs keeps a pause that it does not name.",
+	},
+	{
+		Name: keylimit.PausedPrefix + "TOPIC", Prefix: keylimit.PausedPrefix, Type: typeBool, Default: "false",
+		Feature: FeatureQueue, Level: PauseLevel,
+		Doc: "Whether a share group gets no records of this topic.",
+	},
+	{
 		Name: "share.record.lock.duration.ms", Type: typeInt, Default: "30000", Broker: "group.share.record.lock.duration.ms", check: between(1000, 12*3600*1000),
 		Doc: "The time in ms for acknowledging a record, after which it is delivered again (the visibility timeout).",
 	},

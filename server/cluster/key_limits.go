@@ -34,3 +34,13 @@ func checkExceptions(configs map[string]string) *failure {
 	}
 	return nil
 }
+
+// keepPauses copies the pauses of a group to the configs that replace its present ones, unless these
+// name them. A deployment that writes its whole list must not end an operator's pause.
+func keepPauses(present, configs map[string]string) {
+	for name, value := range present {
+		if _, named := configs[name]; !named && keylimit.IsPause(name) {
+			configs[name] = value
+		}
+	}
+}

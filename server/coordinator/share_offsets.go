@@ -10,6 +10,7 @@ import (
 
 	"balsa/internal/distinct"
 	"balsa/internal/invariant"
+	"balsa/internal/keylimit"
 	"balsa/protocol"
 	"balsa/server/cluster"
 	"balsa/server/group"
@@ -78,6 +79,9 @@ func (h *Host) fillShareOffsets(ctx context.Context, g *kmsg.DescribeShareGroupO
 		t := &g.Topics[i]
 		if _, filtered := configs[cluster.ShareFilterPrefix+t.Topic]; filtered {
 			t.UnknownTags.Set(protocol.TagFiltered, nil)
+		}
+		if keylimit.Paused(configs, t.Topic) {
+			t.UnknownTags.Set(protocol.TagPaused, nil)
 		}
 		if t.TopicID == (cluster.TopicID{}) {
 			continue // a topic that does not exist has no offsets

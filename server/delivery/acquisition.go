@@ -112,6 +112,9 @@ func (a *acquisition) decide() (request, error) {
 	if a.lesson.index != nil && e.teach(s, &a.lesson, &a.learnt) {
 		a.reuseLesson()
 	}
+	if s.config.Paused {
+		return request{}, nil
+	}
 	if s.leader.Counts().Acquired >= int64(s.policy.MaxLocks) {
 		return request{}, e.reportLimit(s, a.args.OverLimit)
 	}

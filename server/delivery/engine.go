@@ -55,6 +55,7 @@ type GroupConfig struct {
 	DeadLetterCopies bool             // errors.deadletterqueue.copy.record.enable
 	Filter           string           // share.filter.TOPIC: a policy of package filter; empty: the group wants all records
 	Fair             bool             // share.fair
+	Paused           bool             // share.paused: the group gets no records
 	Limits           *keylimit.Limits // nil: keys have none
 	// Verdict has the rights of the group's owners, for whom the broker acts.
 	Verdict owner.Verdict

@@ -99,6 +99,9 @@ func (e *Engine) handTo(s *sharePartition, f *WaitingFetch, b batch.Batch, h *ba
 // isNext says whether a proposed batch has the next records for a group, and they can be acquired
 // without reading them. The caller holds e.mu.
 func (e *Engine) isNext(s *sharePartition, h *batch.Header) bool {
+	if s.config.Paused {
+		return false
+	}
 	if s.config.ReadCommitted || s.policy.Ordered || s.config.Limits != nil || h.BaseOffset > s.leader.End() {
 		return false
 	}

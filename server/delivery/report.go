@@ -20,10 +20,11 @@ func (e *Engine) Report(group string, maxKeys int) (keylimit.Report, error) {
 	e.mu.Lock()
 	s, err := e.update(group)
 	if err != nil || s.config.Verdict.Dormant { // a report would tell what the records contain
-		e.mu.Unlock()
-		return keylimit.Report{}, err
+		defer e.mu.Unlock()
+		return keylimit.Report{Paused: err == nil && s.config.Paused}, err
 	}
 	report, examples := s.index.Report(maxKeys, e.Now().UnixMilli())
+	report.Paused = s.config.Paused
 	e.setTimer(s)
 	e.mu.Unlock()
 	named := report.Keys[:0]

@@ -139,7 +139,7 @@ func (e *Engine) wakeNextFetch(s *sharePartition) {
 // hasRecords says whether fetches of a group wait, and there may be records for one of them. The
 // caller holds e.mu.
 func (e *Engine) hasRecords(s *sharePartition) bool {
-	if e.waiting.count(s.group) == 0 || s.leader.Counts().Acquired >= int64(s.policy.MaxLocks) {
+	if s.config.Paused || e.waiting.count(s.group) == 0 || s.leader.Counts().Acquired >= int64(s.policy.MaxLocks) {
 		return false
 	}
 	defer e.setTimer(s) // the index may find a key at its rate
@@ -163,3 +163,6 @@ func (e *Engine) Committed(bytes int64) { e.waiting.onCommit(bytes) }
 // WakeAll wakes all waiting fetches, because their answers may have changed: after a change of
 // leadership or of the log start offset.
 func (e *Engine) WakeAll() { e.waiting.wakeAll("") }
+
+// WakeGroup wakes the waiting fetches of a group, because its pause has ended.
+func (e *Engine) WakeGroup(group string) { e.waiting.wakeAll(group) }

@@ -187,11 +187,15 @@ func (s sheet) queues(q Queues) (omitted int) {
 		"topic", "group")
 	held := s.gauge("queue_held_messages", "Waiting messages whose key is held back. Missing if there are none.", "topic", "group", "reason")
 	full := s.gauge("queue_full_indexes", "Partitions whose index of a share group's waiting messages is at its limit. Missing if there are none.", "topic", "group")
+	paused := s.gauge("queue_paused", "1 while a share group is paused. Missing otherwise.", "topic", "group")
 	for _, d := range shown {
 		for reason, n := range map[keylimit.Reason]int64{keylimit.ByInFlight: d.HeldByInFlight, keylimit.ByRate: d.HeldByRate, keylimit.ByOrder: d.HeldByOrder} {
 			if n > 0 {
 				held(float64(n), d.Topic, d.Group, string(reason))
 			}
+		}
+		if d.Paused {
+			paused(1, d.Topic, d.Group)
 		}
 		if d.FullIndexes > 0 {
 			full(float64(d.FullIndexes), d.Topic, d.Group)

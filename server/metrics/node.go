@@ -73,4 +73,5 @@ type Depth struct {
 	// These count the waiting messages whose key is held back, by the reason.
 	HeldByInFlight, HeldByRate, HeldByOrder int64
 	FullIndexes                             int64 // partitions whose index of waiting messages is at its limit
+	Paused                                  bool
 }

@@ -55,6 +55,7 @@ func (m *Manager) groupConfig(p *Partition, group string) delivery.GroupConfig {
 		ReadCommitted:   c.ReadCommitted,
 		DeadLetterTopic: c.DeadLetterTopic, DeadLetterCopies: c.DeadLetterCopies,
 		Filter: image.ShareFilter(group, p.Topic), Fair: c.Fair, Limits: keylimit.Read(image.GroupConfigs[group]),
+		Paused: keylimit.Paused(image.GroupConfigs[group], p.Topic),
 	}
 	if m.Verdict != nil {
 		config.Verdict = m.Verdict(image, group, p.Topic)
