@@ -32,6 +32,8 @@ type queueCmd struct {
 	Purge       queuePurgeCmd       `cmd:"" help:"Delete all messages; shows how many unless --execute."`
 	Stats       queueStatsCmd       `cmd:"" help:"Show how many messages wait, are in flight, delayed or dead."`
 	Limit       queueLimitCmd       `cmd:"" help:"Show or change how many messages of one key are delivered."`
+	Pause       queuePauseCmd       `cmd:"" help:"Deliver no messages until resume."`
+	Resume      queueResumeCmd      `cmd:"" help:"End a pause."`
 	DeadLetters queueDeadLettersCmd `cmd:"" help:"List the dead letters of a queue."`
 	Redrive     queueRedriveCmd     `cmd:"" help:"Move dead letters back to their queue."`
 	Subscribe   queueSubscribeCmd   `cmd:"" help:"Give a queue messages of another topic."`
@@ -92,8 +94,8 @@ func (q *queueClient) explain(ctx context.Context, err error) error {
 }
 
 // unknownToBrokers matches the answer of an older controller to the configs of --fair, --per-key, --rate
-// and --unique.
-var unknownToBrokers = regexp.MustCompile(`config name: (share\.fair|share\.key\.|queue\.deduplication\.until)`)
+// and --unique, and to a pause.
+var unknownToBrokers = regexp.MustCompile(`config name: (share\.fair|share\.paused|share\.key\.|queue\.deduplication\.until)`)
 
 const notHeldHint = "it is delivered again, or done; `balsa queue receive --visibility` and `balsa queue extend` give more time"
 
@@ -111,6 +113,9 @@ func queueHint(err error) string {
 	}
 	if none, ok := errors.AsType[*queue.NoDeadLettersError](err); ok {
 		return "`balsa queue create " + none.Queue + " --if-not-exists --dead-letters` makes it keep them from now on"
+	}
+	if paused, ok := errors.AsType[*queue.PausedError](err); ok {
+		return "`balsa queue resume " + paused.Queue + "` ends the pause"
 	}
 	if _, ok := errors.AsType[*queue.LeaderError](err); ok {
 		return "see `balsa cluster status`"

@@ -82,6 +82,9 @@ func (c *queueCreateCmd) Run(ctx context.Context, std *stdio.Streams) error {
 		return err
 	}
 	defer done()
+	if c.IfNotExists {
+		defer q.watchLimits(ctx, std, c.Name)()
+	}
 	created, err := q.Create(ctx, c.spec())
 	if denial.Is(err) {
 		if found, ok := c.existing(ctx, q); ok {

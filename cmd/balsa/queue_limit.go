@@ -28,7 +28,7 @@ type queueLimitCmd struct {
 
 // keyLimits are the flags for the limits of a key.
 type keyLimits struct {
-	PerKey string `placeholder:"N|none" help:"How many messages with the same key can be in flight; 0 pauses."`
+	PerKey string `placeholder:"N|none" help:"How many messages with the same key can be in flight; with 0 they wait."`
 	Rate   string `placeholder:"N/TIME|none" help:"How many messages with the same key are delivered in a time, such as 100/1m."`
 }
 
@@ -76,6 +76,7 @@ func (c *queueLimitCmd) Run(ctx context.Context, std *stdio.Streams) error {
 		return err
 	}
 	defer done()
+	before, _ := q.Limits(ctx, c.Name, c.Group) // only for notes
 	if c.Reset {
 		err = q.ResetLimit(ctx, c.Name, c.Group, key)
 	} else if sets {
@@ -88,7 +89,8 @@ func (c *queueLimitCmd) Run(ctx context.Context, std *stdio.Streams) error {
 	if err != nil {
 		return q.explain(ctx, err)
 	}
-	return c.print(std, slices.DeleteFunc(limits, func(l queue.Limit) bool { return key != "" && l.Key != "" && l.Key != key }))
+	defer noteLimits(std, c.Name, before, limits)
+	return c.print(std, slices.DeleteFunc(slices.Clone(limits), func(l queue.Limit) bool { return key != "" && l.Key != "" && l.Key != key }))
 }
 
 func (c *queueLimitCmd) print(std *stdio.Streams, limits []queue.Limit) error {

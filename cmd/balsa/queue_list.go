@@ -39,6 +39,11 @@ func (c *queueListCmd) Run(ctx context.Context, std *stdio.Streams) error {
 		g.Add(queue.Name, queue.Partitions, queue.Replicas, names(queue.Groups), names(queue.DeadLetters), names(queue.Subscriptions))
 	}
 	g.Print(std.Out)
+	for _, queue := range queues {
+		if len(queue.Paused) > 0 {
+			fmt.Fprintln(std.Err, pausedNote(queue.Name, queue.Paused...))
+		}
+	}
 	return nil
 }
 

@@ -62,6 +62,9 @@ func (c *queueStatsCmd) Run(ctx context.Context, std *stdio.Streams) error {
 	}
 	g.Print(std.Out)
 	for _, s := range stats {
+		if s.Paused {
+			fmt.Fprintln(std.Err, pausedNote(s.Queue, s.Group))
+		}
 		if s.InFlightLimit > 0 {
 			fmt.Fprintf(std.Err, "%s: %s\n", s.Queue, inFlightNote(s))
 		}
@@ -94,7 +97,11 @@ func (q *queueClient) explainWaiting(ctx context.Context, name, group string, no
 	ctx, cancel := context.WithTimeout(ctx, time.Second) // the note must not hold up a script
 	defer cancel()
 	groups, _ := q.Describe(ctx, group)
-	if !slices.ContainsFunc(slices.Collect(maps.Values(groups[group][name])), func(s queue.State) bool { return s.InFlight >= 0 && s.Lag > s.InFlight+s.Delayed }) {
+	states := slices.Collect(maps.Values(groups[group][name]))
+	if len(states) > 0 && states[0].Paused {
+		return fmt.Errorf("%w; %s", nothing, pausedNote(name, group))
+	}
+	if !slices.ContainsFunc(states, func(s queue.State) bool { return s.InFlight >= 0 && s.Lag > s.InFlight+s.Delayed }) {
 		return nothing
 	}
 	stats, _ := q.Stats(ctx, name)

@@ -2,6 +2,7 @@ package operator
 
 import (
 	"fmt"
+	"strings"
 
 	"github.com/dustin/go-humanize"
 
@@ -49,4 +50,12 @@ func waits(n int64) string {
 		return "1 message waits"
 	}
 	return humanize.Comma(n) + " messages wait"
+}
+
+// QueueFor names a queue, and some of its groups unless they are just the one with the queue's name.
+func QueueFor(name string, groups ...string) string {
+	if len(groups) == 1 && groups[0] == name {
+		return "queue " + name
+	}
+	return "queue " + name + " for " + strings.Join(groups, ", ")
 }

@@ -237,7 +237,9 @@ func (q *Queues) deleteTopic(ctx context.Context, queue string) error {
 func (q *Queues) forgetConfigs(ctx context.Context, groups []string) error {
 	// Brokers list these configs only if they are set. A broker refuses to remove an unknown one.
 	optional, err := q.someGroupConfigs(ctx, groups, func(name string) (string, bool) {
-		prefixes := []string{ConfigFilter, keylimit.ConfigFair, keylimit.ConfigInFlight, keylimit.ConfigRate}
+		prefixes := []string{
+			ConfigFilter, keylimit.ConfigFair, keylimit.ConfigInFlight, keylimit.ConfigRate, keylimit.ConfigPaused,
+		}
 		return name, slices.ContainsFunc(prefixes, func(prefix string) bool { return strings.HasPrefix(name, prefix) })
 	})
 	if err != nil {

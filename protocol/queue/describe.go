@@ -27,6 +27,7 @@ type State struct {
 	Decided []protocol.OffsetRange
 	// Filtered says that the group has a filter for the topic. Only balsa's brokers tell it.
 	Filtered bool
+	Paused   bool  // the group gets no records of the topic
 	Err      error // why the partition's leader did not answer
 
 	deadLetters string // the group's dead-letter topic, if the broker tells it
@@ -143,6 +144,7 @@ func states(topics []kmsg.DescribeShareGroupOffsetsResponseGroupTopic) States {
 		for _, p := range topic.Partitions {
 			state := State{Start: p.StartOffset, Lag: p.Lag, InFlight: -1, Delayed: -1, DeadLettering: -1}
 			state.Filtered = protocol.HasTag(&topic.UnknownTags, protocol.TagFiltered)
+			state.Paused = protocol.HasTag(&topic.UnknownTags, protocol.TagPaused)
 			if state.Err = explained.Code(p.ErrorCode, p.ErrorMessage); state.Err != nil {
 				state.Start, state.Lag = -1, -1
 			}

@@ -8,6 +8,8 @@ import (
 
 	"github.com/twmb/franz-go/pkg/kerr"
 	"github.com/twmb/franz-go/pkg/kmsg"
+
+	"balsa/internal/keylimit"
 )
 
 // ConfigFilter begins the names of the group configs that say which messages of a topic a group
@@ -49,16 +51,18 @@ func (q *Queues) someGroupConfigs(ctx context.Context, groups []string, choose f
 	return found, nil
 }
 
-// forgetFilters makes the groups of a deleted topic forget their filters for it. A new topic with its
-// name must not inherit them.
+// forgetFilters makes the groups of a deleted topic forget their filters and pauses for it. A new topic
+// with its name must not inherit them.
 func (q *Queues) forgetFilters(ctx context.Context, topic string, groups []string) error {
-	filters, err := q.filters(ctx, groups...)
+	found, err := q.someGroupConfigs(ctx, groups, func(name string) (string, bool) {
+		return name, name == ConfigFilter+topic || name == keylimit.PausedPrefix+topic
+	})
 	if err != nil {
 		return err
 	}
 	for _, group := range groups {
-		if _, ok := filters[group][topic]; ok {
-			if err := q.setGroupConfigs(ctx, group, map[string]string{ConfigFilter + topic: ""}, false); err != nil {
+		for name := range found[group] {
+			if err := q.setGroupConfigs(ctx, group, map[string]string{name: ""}, false); err != nil {
 				return err
 			}
 		}

@@ -21,10 +21,12 @@ type Limit struct {
 	Group string `json:"group"`
 	// Key makes this an exception for one key. Empty: the limit of all other keys.
 	Key string `json:"key,omitempty"`
-	// PerKey is how many messages of a key can be in flight, such as "5", or NoLimit. "0" pauses a key.
+	// PerKey is how many messages of a key can be in flight, such as "5", or NoLimit. With "0" they wait.
 	PerKey string `json:"per_key"`
 	// Rate is how many messages of a key are delivered in any period, such as "100/1m", or NoLimit.
 	Rate string `json:"rate"`
+	// Paused means that the group is paused, whatever its limits are. SetLimit ignores it.
+	Paused bool `json:"paused,omitempty"`
 }
 
 // Limits returns the limits of a group, or of all groups of a queue if group is empty. The limit of
@@ -42,8 +44,9 @@ func (q *Queues) Limits(ctx context.Context, queue, group string) ([]Limit, erro
 			return nil, err
 		}
 		limits := cmp.Or(keylimit.Read(configs), &keylimit.Limits{Default: keylimit.Limit{InFlight: keylimit.Unlimited}})
+		paused := keylimit.Paused(configs, queue)
 		add := func(key string, l keylimit.Limit) {
-			all = append(all, Limit{group, key, keylimit.FormatInFlight(l.InFlight), l.Rate.String()})
+			all = append(all, Limit{group, key, keylimit.FormatInFlight(l.InFlight), l.Rate.String(), paused})
 		}
 		add("", limits.Default)
 		for _, key := range slices.Sorted(maps.Keys(limits.Exceptions)) {

@@ -14,6 +14,8 @@ type Info struct {
 	DeadLetters []string `json:"dead_letters"` // topics
 	// Subscriptions are the topics whose messages the queue gets besides its own.
 	Subscriptions []string `json:"subscriptions,omitempty"`
+	// Paused are the groups that get no messages until Resume.
+	Paused []string `json:"paused,omitempty"`
 }
 
 // Names returns the names of all queues, sorted. It needs fewer requests than List.
@@ -69,7 +71,7 @@ func (q *Queues) List(ctx context.Context) ([]Info, error) {
 		readers := groups.of(t.name)
 		queues = append(queues, Info{
 			Name: t.name, Partitions: len(t.partitions), Replicas: t.replicas(), Groups: readers,
-			DeadLetters: distinct(deadLetters, readers), Subscriptions: subscribed[t.name],
+			DeadLetters: distinct(deadLetters, readers), Subscriptions: subscribed[t.name], Paused: groups.pausedIn(t.name),
 		})
 	}
 	return queues, nil

@@ -131,6 +131,11 @@ func (r *redrive) move(ctx context.Context, topic string) error {
 			l.member.Acknowledge(ctx, Renew, redriveLock, l.left)
 		}
 	}
+	if err == nil && r.Limit == 0 && int64(r.report.Moved) < r.total { // a pause may have begun meanwhile
+		if groups, _ := r.Describe(ctx, topic); groups[topic].paused(topic) {
+			err = &PausedError{topic}
+		}
+	}
 	return errors.Join(err, r.releaseLeft(ctx, topic, &l))
 }
 
@@ -155,6 +160,9 @@ func (r *redrive) begin(ctx context.Context, name string) (topic, error) {
 		if groups, err = r.Describe(ctx, name); err != nil {
 			return t, err
 		}
+	}
+	if groups[name].paused(name) {
+		return t, &PausedError{name}
 	}
 	r.total += max(0, countStates(groups[name][name]).Waiting)
 	if !foreign { // Kafka's brokers may refuse so many locks. The next request reads how many they allow.

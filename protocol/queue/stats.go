@@ -37,6 +37,8 @@ type Stats struct {
 	Low  int64 `json:"low,omitempty"`
 	// Held is nil unless waiting messages are held back by their keys.
 	Held *Held `json:"held,omitempty"`
+	// Paused means that the group gets no messages until Resume.
+	Paused bool `json:"paused,omitempty"`
 }
 
 // PartitionStats are the numbers of one partition.
@@ -95,6 +97,7 @@ func (q *Queues) Stats(ctx context.Context, queues ...string) ([]Stats, error) {
 		for _, group := range readers {
 			s := countStates(q.withNew(ctx, t, groups[group][queue]))
 			s.Queue, s.Group, s.DeadLetters, s.OldestSeconds = queue, group, -1, -1
+			s.Paused = groups[group].paused(queue)
 			if topic, ok := deadLetters[group]; ok {
 				s.DeadLetterTopic, s.DeadLetters = topic, letters.of(ctx, queue, topic)
 			}

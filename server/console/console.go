@@ -164,6 +164,8 @@ func (c *Console) routes() http.Handler {
 		"/new/queue":             (*visit).createQueue,
 		"/queues/{queue}/delete": (*visit).deleteQueue,
 		"/queues/{queue}/limit":  (*visit).changeLimit,
+		"/queues/{queue}/pause":  (*visit).pauseQueue,
+		"/queues/{queue}/resume": (*visit).resumeQueue,
 		"/new/schedule":          (*visit).createSchedule,
 		"/schedules/pause":       (*visit).pauseSchedule,
 		"/schedules/resume":      (*visit).resumeSchedule,

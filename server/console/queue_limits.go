@@ -15,7 +15,12 @@ import (
 )
 
 // Reasons says why messages wait although they are due.
-func (s queueStats) Reasons() []string { return operator.WhyHeld(s.Held) }
+func (s queueStats) Reasons() []string {
+	if s.Paused {
+		return []string{operator.QueueFor(s.Queue, s.Group) + " is paused"}
+	}
+	return operator.WhyHeld(s.Held)
+}
 
 // LimitsURL returns the page with the limits of this group.
 func (s queueStats) LimitsURL() string { return queueURL(s.Queue, "/limits", s.Group, nil) }

@@ -18,6 +18,7 @@ import (
 	"balsa/cmd/balsa/internal/exit"
 	"balsa/internal/operator"
 	"balsa/protocol"
+	"balsa/protocol/queue"
 )
 
 // examination is what a client sees of a cluster.
@@ -32,6 +33,7 @@ type examination struct {
 	nodes    []examinedNode // by id
 	idle     []idleGroup
 	moreIdle bool // there may be more of them
+	queues   []queue.Info
 }
 
 // examinedNode is a node of the cluster, as the metadata has it and as it answers.
@@ -129,6 +131,9 @@ func (e *examination) enter(ctx context.Context, v *visitor, client *kgo.Client)
 	}
 	e.idle, err = findIdleGroups(ctx, cluster)
 	e.moreIdle = err != nil
+	if err == nil { // a node that does not tell its groups would make List wait
+		e.queues, _ = queue.New(client).List(ctx) // Kafka may have no share groups
+	}
 	return nil
 }
 

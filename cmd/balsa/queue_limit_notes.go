@@ -1,0 +1,85 @@
+package main
+
+import (
+	"context"
+	"fmt"
+	"slices"
+
+	"balsa/cmd/balsa/internal/stdio"
+	"balsa/internal/human"
+	"balsa/internal/operator"
+	"balsa/protocol/queue"
+)
+
+// noteLimits prints what a table of limits does not show. before has the limits before the command.
+func noteLimits(std *stdio.Streams, name string, before, after []queue.Limit) {
+	for _, old := range before {
+		if old.PerKey != "0" || limitOf(after, old.Group, old.Key).PerKey == "0" {
+			continue
+		}
+		of := ""
+		if old.Key != "" {
+			of = fmt.Sprintf(" of key %.60q", old.Key)
+		}
+		if old.Key == "" || limitOf(before, old.Group, "").PerKey != "0" { // else it followed the group's limit
+			fmt.Fprintf(std.Err, "%s: the limit of 0%s is lifted, and no longer holds messages back\n",
+				operator.QueueFor(name, old.Group), of)
+		}
+	}
+	var paused []string
+	for _, l := range after {
+		if l.Paused && l.Key == "" {
+			paused = append(paused, l.Group)
+		}
+	}
+	if len(paused) > 0 {
+		fmt.Fprintln(std.Err, pausedNote(name, paused...))
+	}
+	noteZeroLimits(std, name, after)
+}
+
+// noteZeroLimits names the groups whose limit in flight is 0, and counts the keys that pass it.
+func noteZeroLimits(std *stdio.Streams, name string, limits []queue.Limit) {
+	for _, l := range limits {
+		if l.Key != "" || l.PerKey != "0" || l.Paused {
+			continue
+		}
+		passing := int64(0)
+		for _, other := range limits {
+			if other.Group == l.Group && other.PerKey != "0" {
+				passing++
+			}
+		}
+		what := "its limit of 0 holds messages back until any command sets another"
+		if passing > 0 {
+			what = "messages are still delivered for " + human.Plural(passing, "key") + " with an exception"
+		}
+		fmt.Fprintf(std.Err, "%s: %s; `balsa queue pause %s` stops all keys, and keeps the limits\n",
+			operator.QueueFor(name, l.Group), what, name)
+	}
+}
+
+// limitOf returns the limit that holds for a key of a group.
+func limitOf(limits []queue.Limit, group, key string) queue.Limit {
+	if i := slices.IndexFunc(limits, func(l queue.Limit) bool { return l.Group == group && l.Key == key }); i >= 0 {
+		return limits[i]
+	}
+	if key != "" {
+		return limitOf(limits, group, "")
+	}
+	return queue.Limit{}
+}
+
+// watchLimits reads the limits of a queue that may exist. The function that it returns reads them again,
+// and prints noteLimits. Both are silent after an error, because the user may not see the configs.
+func (q *queueClient) watchLimits(ctx context.Context, std *stdio.Streams, name string) (note func()) {
+	before, err := q.Limits(ctx, name, "")
+	return func() {
+		if err != nil {
+			return
+		}
+		if after, err := q.Limits(ctx, name, ""); err == nil {
+			noteLimits(std, name, before, after)
+		}
+	}
+}
