@@ -1,7 +1,7 @@
 #!/usr/bin/env bash
 # Builds the packages of balsa into dist/: archives, .deb, .rpm, container images and the Helm chart. `make packages`
 # runs it, with VERSION and COMMIT in the environment. TARGETS limits it to some kinds of machines, such as
-# "linux/amd64". The same commit makes the same bytes.
+# "linux/amd64". The same commit makes the same bytes; for an image, with the same release of the time zones.
 set -euo pipefail
 cd "$(dirname "${BASH_SOURCE[0]}")/.."
 : "${VERSION:?run make packages}" "${COMMIT:?run make packages}"
@@ -34,7 +34,9 @@ for target in "${targets[@]}"; do
 	for kind in deb rpm; do
 		ARCH=$arch go tool -modfile=scripts/tools/go.mod nfpm package --config deploy/linux/nfpm.yaml --packager $kind --target "$dist"
 	done
+	[ -n "${zones:-}" ] || zones=$(deploy/zones.sh "$work/zones")
 	go run ./deploy/image -binary "$work/balsa-linux-$arch" -arch "$arch" -version "$VERSION" -commit "$COMMIT" \
+		-zones "$zones" -goroot "$(go env GOROOT)" \
 		-licences "$work/licences" -created "$SOURCE_DATE_EPOCH" -o "$dist/balsa-$VERSION-image-$arch.tar"
 done
 

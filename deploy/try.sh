@@ -149,6 +149,7 @@ try_image() {
 	# shellcheck source=/dev/null
 	. ./run.sh
 	for layer in "${layers[@]}"; do tar -xf "$layer" -C image; done
+	[ -s image/usr/share/zoneinfo/Canada/Pacific ] || fail "the image has no time zones"
 	PATH=/tmp/image/usr/bin:$PATH
 	serve "${inside[@]}" "${command[@]}"
 	produce one

@@ -9,6 +9,7 @@ import (
 
 	"github.com/twmb/franz-go/pkg/kerr"
 
+	"balsa/internal/schedule"
 	"balsa/protocol/queue"
 	"balsa/server/cluster"
 	"balsa/server/internal/scheduler"
@@ -37,9 +38,10 @@ func (s *Server) newScheduler() *scheduler.Scheduler {
 			}
 			return nil
 		},
-		Blocked: s.guard.scheduleBlocked,
-		Now:     time.Now,
-		Logger:  s.logger,
+		Blocked:     s.guard.scheduleBlocked,
+		ZoneSources: schedule.ZoneSources(),
+		Now:         time.Now,
+		Logger:      s.logger,
 	})
 }
 

@@ -64,6 +64,7 @@ func (i *image) config(layer string) imageConfig {
 			WorkingDir: dataDir,
 			Labels: map[string]string{
 				"org.opencontainers.image.title": "balsa", "org.opencontainers.image.version": i.version, "org.opencontainers.image.revision": i.commit,
+				"balsa.tzdata": i.zones.release,
 			},
 		},
 		RootFS:  rootFS{Type: "layers", DiffIDs: []string{layer}},

@@ -26,6 +26,7 @@ type image struct {
 	version, commit string
 	created         time.Time
 	licences        fs.FS // of everything that is compiled into balsa
+	zones           *zones
 }
 
 // descriptor refers to a blob by its content, see the image specification of the OCI.
@@ -172,6 +173,7 @@ func (i *image) layer(balsa []byte) ([]byte, error) {
 	f.file("etc/hosts", []byte("127.0.0.1 localhost\n::1 localhost\n")) // for engines that mount none
 	f.file("etc/ssl/certs/ca-certificates.crt", authorities())
 	f.add(&tar.Header{Typeflag: tar.TypeReg, Name: "usr/bin/balsa", Mode: 0o755}, balsa)
+	i.zones.addTo(f)
 	f.copy(i.licences, "licences")
 	if f.err == nil {
 		f.err = f.tar.Close()

@@ -35,9 +35,13 @@ func unpack(t *testing.T, archive []byte) (content map[string][]byte, headers ma
 
 func build(t *testing.T) []byte {
 	t.Helper()
+	z, err := zonesOf("2026f")
+	if err != nil {
+		t.Fatal(err)
+	}
 	i := image{
 		arch: "arm64", version: "1.2.0+5", commit: "abc", created: time.Unix(1_700_000_000, 0).UTC(),
-		licences: fstest.MapFS{"htmx/LICENSE": {Data: []byte("a licence")}},
+		licences: fstest.MapFS{"htmx/LICENSE": {Data: []byte("a licence")}}, zones: z,
 	}
 	var out bytes.Buffer
 	if err := i.write(&out, []byte("a binary")); err != nil {
@@ -86,6 +90,9 @@ func TestImageIsComplete(t *testing.T) {
 	if string(layer["licences/htmx/LICENSE"]) != "a licence" {
 		t.Error("the layer has no licences")
 	}
+	if link := headers[zoneDir+"/Canada/Pacific"]; link == nil || string(layer[link.Linkname]) != "rules" {
+		t.Error("the layer has no time zones")
+	}
 	if headers["var/lib/balsa/"].Uid != user {
 		t.Error("the server does not own its data directory")
 	}
@@ -96,5 +103,20 @@ func TestImageIsComplete(t *testing.T) {
 	decode(files["manifest.json"], &docker)
 	if docker[0].RepoTags[0] != "balsa:1.2.0-5" || files[docker[0].Config] == nil || files[docker[0].Layers[0]] == nil {
 		t.Errorf("Docker's manifest %+v", docker)
+	}
+}
+
+func zonesOf(release string) (*zones, error) {
+	return readZones(fstest.MapFS{
+		"tzdata.zi":         {Data: []byte("# version " + release + "\nZ America/Vancouver -8\nL America/Vancouver Canada/Pacific\n")},
+		"America/Vancouver": {Data: []byte("rules")},
+	}, fstest.MapFS{"lib/time/update.bash": {Data: []byte("CODE=2026b\nDATA=2026b\n")}})
+}
+
+func TestZonesOlderThanThoseOfGoAreRefused(t *testing.T) {
+	for release, ok := range map[string]bool{"2025c": false, "2026a": false, "2026b": true, "2027a": true, "unknown": false} {
+		if _, err := zonesOf(release); (err == nil) != ok {
+			t.Errorf("%s: %v", release, err)
+		}
 	}
 }

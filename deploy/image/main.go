@@ -1,5 +1,5 @@
-// Command image writes a container image with nothing in it but balsa. It needs neither a container
-// engine nor root, and equal input makes equal bytes.
+// Command image writes a container image with balsa, root certificates and time zones. It needs
+// neither a container engine nor root, and equal input makes equal bytes.
 //
 // The file is an OCI layout and has Docker's manifest.json as well, so docker, podman, skopeo and
 // containerd all load it.
@@ -19,11 +19,18 @@ func main() {
 	out := flag.String("o", "", "the file to write")
 	created := flag.Int64("created", 0, "time of all files, in Unix seconds")
 	licences := flag.String("licences", "", "a directory that deploy/licences.sh has filled")
+	zoneFiles := flag.String("zones", "", "the directory that deploy/zones.sh prints")
+	goroot := flag.String("goroot", "", "GOROOT of the Go that has built balsa")
 	flag.StringVar(&i.arch, "arch", "", "amd64 or arm64")
 	flag.StringVar(&i.version, "version", "", "version of balsa")
 	flag.StringVar(&i.commit, "commit", "", "commit of balsa")
 	flag.Parse()
 	i.created, i.licences = time.Unix(*created, 0).UTC(), os.DirFS(*licences)
+	var err error
+	if i.zones, err = readZones(os.DirFS(*zoneFiles), os.DirFS(*goroot)); err != nil {
+		fmt.Fprintf(os.Stderr, "image: time zones in %s: %v\n", *zoneFiles, err)
+		os.Exit(1)
+	}
 	if err := write(&i, *binary, *out); err != nil {
 		fmt.Fprintln(os.Stderr, "image:", err)
 		os.Exit(1)

@@ -39,5 +39,7 @@ scripts:
 overrides:
   deb:
     depends: [passwd]
+    recommends: [tzdata] # the zones in the binary grow old
   rpm:
     depends: [shadow-utils]
+    recommends: [tzdata]

@@ -31,11 +31,13 @@ type Config struct {
 	Replica func(cluster.TopicPartition) Replica
 	// Blocked returns the reason why a schedule may not send, or "" if it may.
 	Blocked func(image *cluster.Image, queue, name string) string
-	Now     func() time.Time
-	Logger  *slog.Logger
+	// ZoneSources are those of schedule.ZoneSources.
+	ZoneSources []string
+	Now         func() time.Time
+	Logger      *slog.Logger
 }
 
-// Scheduler sends the ticks of a node. Its fields belong to Run, except for busy and counters.
+// Scheduler sends the ticks of a node. Its fields belong to Run, except for busy, zones and counters.
 type Scheduler struct {
 	config Config
 	image  *cluster.Image
@@ -43,6 +45,7 @@ type Scheduler struct {
 	// local has the schedules that are not paused, of the partitions with a replica on this node.
 	local map[cluster.TopicPartition][]*entry
 	busy  sync.Map // its keys are the partitions for which send is running
+	zones sync.Map // its keys are the time zones that checkZone has seen
 
 	counters counters
 }

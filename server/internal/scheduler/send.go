@@ -3,6 +3,7 @@ package scheduler
 import (
 	"context"
 	"errors"
+	"runtime"
 	"time"
 
 	"github.com/twmb/franz-go/pkg/kerr"
@@ -104,6 +105,7 @@ func (s *Scheduler) propose(replica Replica, e *entry) proposal {
 		e.next.Store(never)
 		return proposal{}
 	}
+	s.checkZone(calendar.Zone().String())
 	done, now := stored.Since, s.config.Now()
 	if e.last = last; last.After(done) {
 		done = last
@@ -144,6 +146,14 @@ func (e *entry) read() (schedule.Stored, schedule.Calendar, error) {
 	}
 	calendar, err := schedule.NewCalendar(stored.Cron, stored.Timezone)
 	return stored, calendar, err
+}
+
+// checkZone warns once if the rules of a zone are those in the binary.
+func (s *Scheduler) checkZone(zone string) {
+	if _, seen := s.zones.LoadOrStore(zone, nil); !seen && schedule.IsBuiltIn(zone, s.config.ZoneSources) {
+		s.config.Logger.Warn("a schedule uses the time zone data in the binary, which may be out of date",
+			"zone", zone, "data", "of "+runtime.Version(), "remedy", "install the package tzdata, or set ZONEINFO")
+	}
 }
 
 // warn counts a failure, and logs why the schedule does not send, once for each reason.

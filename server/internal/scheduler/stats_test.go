@@ -1,6 +1,10 @@
 package scheduler
 
 import (
+	"log/slog"
+	"os"
+	"path/filepath"
+	"strings"
 	"testing"
 	"testing/synctest"
 	"time"
@@ -54,4 +58,19 @@ func TestStats(t *testing.T) {
 			t.Error("a paused schedule has a next tick")
 		}
 	})
+}
+
+func TestZoneOfTheBinaryIsLoggedOnce(t *testing.T) {
+	var text strings.Builder
+	files := t.TempDir()
+	if err := os.WriteFile(filepath.Join(files, "Japan"), nil, 0o600); err != nil {
+		t.Fatal(err)
+	}
+	s := New(Config{ZoneSources: []string{"", "none.zip", files}, Logger: slog.New(slog.NewTextHandler(&text, nil))})
+	for _, zone := range []string{"UTC", "Japan", "Cuba", "Cuba"} {
+		s.checkZone(zone)
+	}
+	if strings.Count(text.String(), "zone=") != 1 || !strings.Contains(text.String(), "zone=Cuba") {
+		t.Error(text.String())
+	}
 }
