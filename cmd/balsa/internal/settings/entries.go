@@ -89,7 +89,7 @@ func readEntries(node ast.Node, file string) ([]Entry, error) {
 // optionWords writes an option of the file as flags. A list repeats the flag, and so does a mapping
 // such as config: {retention.ms: 7d}.
 func optionWords(name string, node ast.Node) ([]string, error) {
-	if name == "message" || name == "key" { // text, also if it is true
+	if name == "message" || name == "value" || name == "key" { // text, also if it is true
 		value, _ := valueOf(node)
 		text, ok := value.(string)
 		if !ok {

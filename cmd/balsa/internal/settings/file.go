@@ -1,9 +1,11 @@
 package settings
 
 import (
+	"bytes"
 	"errors"
 	"fmt"
 	"path/filepath"
+	"regexp"
 	"slices"
 	"strings"
 	"unicode/utf8"
@@ -29,11 +31,23 @@ func ReadFile(path string) (map[string]Given, error) {
 		return nil, exit.Usagef("", "configuration file: %w", err)
 	}
 	values, err := parseConfig(text, path)
+	if line := firstUnquoted(text); err != nil && line > 0 {
+		return nil, exit.Usagef("put the value in single quotes, such as cron: '*/5 * * * *'",
+			"configuration file %s, line %d: in YAML a value without quotes cannot begin with * or @", path, line)
+	}
 	if line := textfile.FirstProperty(text); err != nil && line > 0 {
 		return nil, exit.Usagef("write `name: value` in place of name=value; `balsa server --print-config` prints a file with all settings",
 			"configuration file %s, line %d: this looks like a Java properties file, such as Kafka's server.properties, but balsa reads YAML", path, line)
 	}
 	return values, err
+}
+
+// unquoted matches a line with a cron line that needs quotes. An alias such as *name is none.
+var unquoted = regexp.MustCompile(`^[^#'"]*\bcron:[ \t]+(@|\*([^\w]|$))`)
+
+// firstUnquoted returns the number of the first line that unquoted matches, or 0.
+func firstUnquoted(text []byte) int {
+	return slices.IndexFunc(bytes.Split(text, []byte("\n")), unquoted.Match) + 1
 }
 
 // parseConfig reads the settings in the text of a file.
@@ -43,12 +57,20 @@ func parseConfig(text []byte, path string) (map[string]Given, error) {
 		return nil, exit.Usagef("write one `name: value` to a line, without tabs", "configuration file %s, %w", path, textfile.YAMLProblem(err))
 	}
 	values := map[string]Given{}
+	aliases := anchors{values: map[string]anchored{}}
 	for _, document := range file.Docs {
-		entries, err := topLevel(document.Body)
+		body, err := aliases.resolve(document.Body)
+		if err != nil {
+			return nil, exit.Usagef("define &NAME before *NAME, or put the value in single quotes", "configuration file %s, %w", path, err)
+		}
+		entries, err := topLevel(body)
 		if err != nil {
 			return nil, exit.Usagef("write one `name: value` to a line", "configuration file %s, %w", path, err)
 		}
 		for _, entry := range entries {
+			if strings.HasPrefix(entry.Key.GetToken().Value, "x-") { // holds anchors, as in Docker Compose
+				continue
+			}
 			place := fmt.Sprintf("%s, line %d", filepath.Base(path), entry.Key.GetToken().Position.Line)
 			name, err := settingOf(entry.Key.GetToken().Value, place)
 			if err != nil {
