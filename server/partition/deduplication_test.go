@@ -107,6 +107,21 @@ func TestRepeatedRecordsAreNamed(t *testing.T) {
 	}
 }
 
+// A batch that is sent again after a lost answer is no duplicate of itself.
+func TestRetryNamesOnlyRealDuplicates(t *testing.T) {
+	f := newDeduplicated(t, "id")
+	f.sendOnce(nil, message("1", "a"))
+	for range 2 {
+		records := []batch.Record{message("2", "b"), message("1", "a again")}
+		b, err := batch.BuildRecords(records, batch.BuildOptions{Producer: &batch.Producer{ID: 9}})
+		f.must(err)
+		got, err := f.produce(b)
+		if f.must(err); fmt.Sprint(got.Repeated) != "[{1 0}]" {
+			t.Errorf("the duplicates are %v", got.Repeated)
+		}
+	}
+}
+
 // An idempotent producer's sequence numbers go on, whether or not its records are stored. If it
 // sends a batch again, it gets the same answer.
 func TestRepeatedRecordsOfIdempotentProducers(t *testing.T) {

@@ -4,6 +4,7 @@ import (
 	"context"
 	"errors"
 	"fmt"
+	"slices"
 	"sync"
 
 	"github.com/twmb/franz-go/pkg/kerr"
@@ -262,6 +263,10 @@ func (a *Append) Wait(ctx context.Context) (Produced, error) {
 // answer completes r with the offsets of the originals, if the batch has repeated records.
 func (a *Append) answer(r Produced) Produced {
 	r.Repeated = a.repeated.list(r.BaseOffset)
+	if a.header.ProducerID >= 0 { // the retry of a stored batch finds its own records, which are no duplicates
+		own := func(d Repeated) bool { return d.Original == r.BaseOffset+log.Offset(d.Index) }
+		r.Repeated = slices.DeleteFunc(r.Repeated, own)
+	}
 	if a.original != nil {
 		r.BaseOffset = *a.original
 	}
