@@ -42,7 +42,7 @@ type queueCreateCmd struct {
 	Fair          bool               `help:"Let the keys of waiting messages take turns, so that a busy key does not hold up the others."`
 	keyLimits
 	messageFilter
-	IfNotExists bool `help:"Succeed if the queue exists already. Missing groups are created, and the groups' configs are set."`
+	IfNotExists bool `help:"Succeed if the queue exists already. Missing groups are created, and the groups' configs are set. Other flags that differ from the queue get a warning."`
 }
 
 // Help is shown below the flags.
@@ -73,7 +73,7 @@ func (o *optionalName) Decode(ctx *kong.DecodeContext) error {
 func (o *optionalName) IsBool() bool { return true }
 
 // Run creates all of the queue, or nothing.
-func (c *queueCreateCmd) Run(ctx context.Context, std *stdio.Streams) error {
+func (c *queueCreateCmd) Run(ctx context.Context, std *stdio.Streams, command *kong.Context) error {
 	if err := c.check(); err != nil {
 		return err
 	}
@@ -85,17 +85,26 @@ func (c *queueCreateCmd) Run(ctx context.Context, std *stdio.Streams) error {
 	if c.IfNotExists {
 		defer q.watchLimits(ctx, std, c.Name)()
 	}
-	created, err := q.Create(ctx, c.spec())
-	if denial.Is(err) {
+	spec, compared := c.compare(ctx, q, command)
+	created, err := q.Create(ctx, spec)
+	if denial.Is(err) && len(spec.GroupConfigs) == 0 {
 		if found, ok := c.existing(ctx, q); ok {
+			unapplied := slices.DeleteFunc(compared.differences, func(d queue.Difference) bool { return d.Applied })
+			defer c.tell(std, comparison{differences: unapplied})
 			return c.printExisting(std, found)
 		}
 	}
 	if err != nil {
 		return c.explain(ctx, q, err)
 	}
+	if created.Existed {
+		defer c.tell(std, compared)
+	}
 	if c.JSON() {
-		return show.JSON(std.Out, created)
+		return show.JSON(std.Out, struct {
+			queue.Created
+			Differences []queue.Difference `json:"differences,omitempty"`
+		}{created, compared.differences})
 	}
 	c.print(std, created)
 	return nil
@@ -205,10 +214,6 @@ func (c *queueCreateCmd) print(std *stdio.Streams, created queue.Created) {
 	fmt.Fprintln(std.Out, line)
 	if ttl := c.TTL.Duration(); ttl > 0 && !created.Existed {
 		fmt.Fprintf(std.Err, "a message waits for %s at most\n", human.Words(ttl))
-	}
-	if c.Unique && created.Existed {
-		fmt.Fprintf(std.Err, "--unique does not change a queue that exists; `balsa topic alter %s --config %s=id --config %s=done` does\n",
-			created.Name, queue.ConfigDeduplication, queue.ConfigUntil)
 	}
 	if created.DeadLetters == "" {
 		fmt.Fprintln(std.Err, "without dead letters a message is gone after its last delivery")

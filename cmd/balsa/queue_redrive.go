@@ -32,6 +32,9 @@ func (c *queueRedriveCmd) Help() string {
 acknowledged. So an interrupt can duplicate a message, but loses none. Every group of a fan-out queue gets it again. Dead
 letters that arrive meanwhile are not moved, so a message that fails again does not loop.
 
+A queue with --unique stays unique: a dead letter is deleted as a duplicate if a later message with its id is not done. If
+another group still holds the very message that died, the dead letter stays for a later redrive.
+
 Examples:
   balsa queue redrive orders --reason expired --plan
   balsa queue redrive orders --match-key '^user-7' --rate 100`
@@ -96,6 +99,14 @@ func (c *queueRedriveCmd) print(std *stdio.Streams, report queue.Redriven) {
 		fmt.Fprintf(std.Err, ", %d in flight", report.Held)
 	}
 	fmt.Fprintln(std.Err)
+	if report.Duplicates > 0 {
+		fmt.Fprintf(std.Err, "%s deleted and not stored again: the queue has a message with the same id\n",
+			human.Plural(int64(report.Duplicates), "duplicate"))
+	}
+	if report.Blocked > 0 {
+		fmt.Fprintf(std.Err, "%s left: the queue is unique, and another group is not done with the same message; "+
+			"redrive again when it is\n", human.Plural(int64(report.Blocked), "dead letter"))
+	}
 	tellTruncated(std, report.Truncated)
 	tellHomeless(std, report.Homeless)
 }

@@ -4,7 +4,6 @@ import (
 	"context"
 	"errors"
 	"fmt"
-	"sync"
 	"time"
 
 	"github.com/twmb/franz-go/pkg/kgo"
@@ -32,10 +31,11 @@ type queueSendCmd struct {
 	Priority     string           `placeholder:"high|normal|low" help:"How urgent the messages are; more urgent ones are delivered first."`
 	ID           string           `name:"deduplication-id" placeholder:"ID" unbounded:"" help:"Id of the message; a queue with --deduplicate or --unique stores it only once."`
 	IDs          bool             `name:"ids" help:"Print the id of each message, for queue cancel, and the beginning of its value."`
-	Quiet        bool             `short:"q" help:"No summary."`
+	Quiet        bool             `short:"q" help:"No summary. Duplicates are still reported."`
 
 	due   string        // for the summary: how --delay or --at was understood
 	last  queue.ID      // for the summary: the message that was stored last
+	twin  queue.ID      // for the summary: the earlier message of the last duplicate
 	ahead time.Duration // until the messages are due
 }
 
@@ -48,7 +48,8 @@ func (c *queueSendCmd) Help() string {
   balsa queue send payments --key-separator : alice:10 bob:7
   balsa queue send orders --deduplication-id order-17 "17: two apples"
 
-The exit code is 0 only if every message was acknowledged: then it is on the disks of a majority of its replicas.`
+The exit code is 0 only if every message was acknowledged: then it is on the disks of a majority of its replicas.
+A duplicate that the queue does not store is reported, and is no error.`
 }
 
 // Run sends the messages and waits for the acknowledgements.
@@ -84,6 +85,7 @@ func (c *queueSendCmd) Run(ctx context.Context, std *stdio.Streams) error {
 	producer := &produce.Cmd{
 		Connection: c.Connection, Format: c.Format, Topic: c.Name, Key: c.Key, KeySeparator: c.KeySeparator, Partition: -1, Compression: "none", Acks: "all",
 		Idempotent: true, Linger: time.Millisecond, MaxRecord: 1 << 20, DeliveryLimit: 30 * time.Second, Quiet: c.Quiet,
+		TellsDuplicates: true,
 	}
 	options, err := producer.Options()
 	if err != nil {
@@ -97,60 +99,48 @@ func (c *queueSendCmd) Run(ctx context.Context, std *stdio.Streams) error {
 	if err := c.check(ctx, q, later != nil || c.Priority != ""); err != nil {
 		return err
 	}
-	tally := produce.NewTally()
-	tally.Stored = func(record *kgo.Record) {
-		if c.last = queue.IDOf(record); c.IDs {
-			fmt.Fprintf(std.Out, "%s  %s\n", c.last, short(record.Value))
-		}
+	for _, note := range q.Ineffective(ctx, c.Name, headers) {
+		stdio.Warnf(std, "%s", note)
 	}
-	flush := c.chooseDelivery(context.WithoutCancel(ctx), q, producer, tally)
+	tally := produce.NewTally()
+	tally.Stored = func(record *kgo.Record) { c.acknowledged(std, record) }
+	flush := c.chooseDelivery(ctx, q, producer, tally)
 	sendErr := c.send(ctx, q.kafka, std, producer, append(headers, later...), tally)
 	flush()
 	sendErr = errors.Join(sendErr, producer.AwaitAcknowledgements(ctx, q.kafka, std.Err))
 	return c.finish(std, producer, tally, sendErr)
 }
 
-// maxIDBatch bounds the messages that wait to be sent with --ids.
-const maxIDBatch = 256
-
-// chooseDelivery sets producer.Deliver. Call flush after the last message.
-//
-// With --ids the messages go through Queues.Send, because only that learns the offset of the original
-// of a repeated message. Kafka's client numbers the records of a batch as if all were stored.
+// chooseDelivery sets producer.Deliver. Call flush after the last message. Kafka's client is faster,
+// but cannot tell duplicates, so it sends only where there are none.
 func (c *queueSendCmd) chooseDelivery(ctx context.Context, q *queueClient, producer *produce.Cmd, tally *produce.Tally) (flush func()) {
-	if !c.IDs {
-		producer.Deliver = func(record *kgo.Record) { q.kafka.Produce(ctx, record, tally.Done) }
-		return func() {}
+	whole := context.WithoutCancel(ctx)
+	if deduplicates, known := producer.Deduplicates(ctx, q.kafka); deduplicates || !known || c.IDs {
+		return producer.DeliverTo(whole, q.Queues, tally)
 	}
-	waiting := make(chan *kgo.Record, maxIDBatch)
-	producer.Deliver = func(record *kgo.Record) { waiting <- record }
-	var sending sync.WaitGroup
-	sending.Go(func() {
-		var failed error // after it nothing is sent, so that a dead cluster costs only one timeout
-		for first := range waiting {
-			records := []*kgo.Record{first}
-			for range len(waiting) {
-				records = append(records, <-waiting)
-			}
-			if failed != nil {
-				for _, record := range records {
-					tally.Done(record, failed)
-				}
-				continue
-			}
-			results := q.Send(ctx, c.Name, records...)
-			for _, result := range results {
-				tally.Done(result.Record, result.Err)
-			}
-			if err := results.FirstErr(); err != nil && queue.Temporary(err) {
-				failed = err
-			}
-		}
-	})
-	return func() {
-		close(waiting)
-		sending.Wait()
+	producer.Deliver = func(record *kgo.Record) { q.kafka.Produce(whole, record, tally.Done) }
+	return func() {}
+}
+
+// acknowledged notes the id of a message. With --ids it prints it.
+func (c *queueSendCmd) acknowledged(std *stdio.Streams, record *kgo.Record) {
+	id := queue.IDOf(record)
+	if c.IDs {
+		fmt.Fprintf(std.Out, "%s  %s\n", id, short(record.Value))
 	}
+	if !queue.IsDuplicate(record) {
+		c.last = id
+	} else if c.twin = id; c.IDs {
+		c.tellTwin(std)
+	}
+}
+
+func (c *queueSendCmd) tellTwin(std *stdio.Streams) {
+	same := "id or content"
+	if c.ID != "" {
+		same = "id"
+	}
+	fmt.Fprintf(std.Err, "not stored: %s has this %s\n", c.twin, same)
 }
 
 // when returns the header with the delay or the delivery time, or nothing. It also sets c.due and
@@ -228,13 +218,20 @@ func (c *queueSendCmd) sendInput(ctx context.Context, client *kgo.Client, std *s
 
 // finish prints the summary in the words of queues.
 func (c *queueSendCmd) finish(std *stdio.Streams, producer *produce.Cmd, tally *produce.Tally, sendErr error) error {
-	if !c.JSON() && !c.Quiet {
-		summary := tally.Summary(c.Name)
+	summary := tally.Summary(c.Name)
+	if !c.JSON() && !c.Quiet && (summary.Records > 0 || summary.Duplicates == 0) {
 		id := ""
 		if summary.Records == 1 && c.ahead > 0 && !c.IDs { // there is time to cancel it
 			id = ", id " + c.last.String()
 		}
 		fmt.Fprintf(std.Err, "sent %s to %s%s%s\n", human.Plural(summary.Records, "message"), c.Name, c.due, id)
+	}
+	switch {
+	case c.JSON() || c.IDs || summary.Duplicates == 0:
+	case summary.Duplicates == 1 && summary.Records == 0:
+		c.tellTwin(std)
+	default:
+		fmt.Fprintf(std.Err, "not stored: %s of messages in %s\n", human.Plural(summary.Duplicates, "duplicate"), c.Name)
 	}
 	producer.Quiet = true
 	return producer.Finish(std, tally, sendErr)

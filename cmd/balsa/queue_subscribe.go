@@ -1,9 +1,11 @@
 package main
 
 import (
+	"cmp"
 	"context"
 	"errors"
 	"fmt"
+	"slices"
 
 	"github.com/twmb/franz-go/pkg/kerr"
 
@@ -13,6 +15,7 @@ import (
 	"balsa/cmd/balsa/internal/inspect"
 	"balsa/cmd/balsa/internal/stdio"
 	"balsa/internal/operator"
+	"balsa/internal/safetext"
 	"balsa/protocol/queue"
 )
 
@@ -48,6 +51,7 @@ func (c *queueSubscribeCmd) Run(ctx context.Context, std *stdio.Streams) error {
 	}
 	defer done()
 	s := queue.Subscription{Queue: c.Name, Topic: c.To, Filter: c.policy(), FromStart: c.FromStart}
+	before, _ := q.Subscriptions(ctx, c.Name) // AddSubscription reports what is wrong
 	if err := q.AddSubscription(ctx, s); err != nil {
 		if missing, ok := errors.AsType[*queue.NotFoundError](err); ok && missing.Queue == c.To {
 			return inspect.UnknownTopic(ctx, c.Operator(q.kafka), c.To)
@@ -55,7 +59,22 @@ func (c *queueSubscribeCmd) Run(ctx context.Context, std *stdio.Streams) error {
 		return q.explainSubscription(ctx, err)
 	}
 	fmt.Fprintf(std.Out, "queue %s subscribes to %s\n", c.Name, c.To)
+	if i := slices.IndexFunc(before, func(old queue.Subscription) bool { return old.Topic == c.To }); i >= 0 {
+		c.tellChanges(std, before[i])
+	}
 	return nil
+}
+
+// tellChanges says what the flags did to a subscription that existed.
+func (c *queueSubscribeCmd) tellChanges(std *stdio.Streams, old queue.Subscription) {
+	if from, to := cmp.Or(old.Filter, "{}"), cmp.Or(c.policy(), "{}"); from != to {
+		fmt.Fprintf(std.Out, "changed filter from %s to %s\n", from, to)
+	}
+	if c.FromStart {
+		stdio.Warnf(std, "--from-start does not change a subscription that exists, which goes on where it is; "+
+			"to get the topic's messages again, first run `balsa queue unsubscribe %s %s`",
+			safetext.Arguments(c.Name), safetext.Flag("--from", c.To))
+	}
 }
 
 type queueUnsubscribeCmd struct {

@@ -1,10 +1,14 @@
 package main
 
 import (
+	"cmp"
 	"context"
 	"errors"
 	"fmt"
+	"maps"
 	"slices"
+	"strconv"
+	"strings"
 
 	"github.com/twmb/franz-go/pkg/kerr"
 
@@ -15,6 +19,7 @@ import (
 	"balsa/cmd/balsa/internal/stdio"
 	"balsa/internal/human"
 	"balsa/internal/operator"
+	"balsa/protocol/queue"
 )
 
 type topicCreateCmd struct {
@@ -24,7 +29,7 @@ type topicCreateCmd struct {
 	Partitions  int32    `short:"p" default:"-1" help:"Number of partitions (default: the broker's num.partitions)."`
 	Replicas    int16    `short:"r" aliases:"replication-factor" default:"-1" help:"Replicas of each partition (default: the broker's choice)."`
 	Config      []string `short:"c" sep:"none" placeholder:"NAME=VALUE" help:"Topic config, may be repeated."`
-	IfNotExists bool     `help:"Succeed if the topic is already there."`
+	IfNotExists bool     `help:"Succeed if the topic is already there. Flags that differ from it get a warning."`
 	tiering
 }
 
@@ -72,6 +77,7 @@ func (c *topicCreateCmd) Run(ctx context.Context, std *stdio.Streams) error {
 		switch err := topic.Err; {
 		case c.IfNotExists && errors.Is(err, kerr.TopicAlreadyExists):
 			result.Existed = true
+			c.warnOfDifferences(ctx, std, cluster, topic.Name, configs)
 		case err != nil:
 			result.Error = exit.OneLine(err)
 			failed = errors.Join(failed, c.explain(fmt.Errorf("create topic %s: %w", topic.Name, err)))
@@ -97,4 +103,38 @@ func (c *topicCreateCmd) Run(ctx context.Context, std *stdio.Streams) error {
 		}
 	}
 	return failed
+}
+
+// warnOfDifferences warns of each flag whose value an existing topic does not have.
+func (c *topicCreateCmd) warnOfDifferences(
+	ctx context.Context, std *stdio.Streams, cluster *operator.Cluster, name string, configs map[string]*string,
+) {
+	warn := func(flag string, d queue.Difference) {
+		if d.Have = cmp.Or(d.Have, "unknown"); !strings.EqualFold(d.Have, d.Want) {
+			warnUnchanged(std, flag, "topic", name, d)
+		}
+	}
+	var partitions, replicas string
+	if topic, err := inspect.Topic(ctx, cluster, name); err == nil {
+		partitions, replicas = strconv.Itoa(len(topic.Partitions)), strconv.Itoa(topic.Replication().Replicas)
+	}
+	if c.Partitions > 0 {
+		warn("--partitions", queue.Difference{Setting: "partitions", Have: partitions, Want: fmt.Sprint(c.Partitions)})
+	}
+	if c.Replicas > 0 {
+		warn("--replicas", queue.Difference{Setting: "replicas", Have: replicas, Want: fmt.Sprint(c.Replicas)})
+	}
+	if len(configs) == 0 {
+		return
+	}
+	have, _ := inspect.TopicConfigs(ctx, cluster, name) // after an error the values are unknown
+	for _, config := range slices.Sorted(maps.Keys(configs)) {
+		flag, want := "--config", *configs[config]
+		if c.ArchiveAfter != nil && (config == "remote.storage.enable" || config == "local.retention.ms") {
+			flag = "--archive-after"
+		}
+		if value, known := have.All[config]; !known || value != want {
+			warn(flag, queue.Difference{Setting: config, Have: value, Want: want, Configs: []string{config + "=" + want}})
+		}
+	}
 }

@@ -52,8 +52,10 @@ type Spec struct {
 	// Configs are further configs of the queue's topic.
 	Configs map[string]string
 	// IfNotExists makes it a success that the queue exists. Missing groups are created, and the
-	// groups' configs are set.
+	// groups' configs are set. The topic stays as it is: see Differences.
 	IfNotExists bool
+	// GroupConfigs are further configs of each group. An empty value returns one to its default.
+	GroupConfigs map[string]string
 }
 
 // Values of Spec.Deduplicate.
@@ -211,6 +213,7 @@ func (c *creation) groupConfigs(group string) map[string]string {
 	if c.spec.Filter != "" {
 		configs[ConfigFilter+c.spec.Name] = c.spec.Filter
 	}
+	maps.Copy(configs, c.spec.GroupConfigs)
 	return configs
 }
 
@@ -275,7 +278,7 @@ func (c *creation) create(ctx context.Context) (created Created, err error) {
 func (s *Spec) deduplication() map[string]string {
 	configs := map[string]string{}
 	if s.Unique {
-		configs[ConfigDeduplication], configs[ConfigUntil] = DeduplicateID, "done"
+		configs[ConfigDeduplication], configs[ConfigUntil] = DeduplicateID, untilDone
 	}
 	if s.Deduplicate != "" {
 		configs[ConfigDeduplication] = s.Deduplicate

@@ -50,11 +50,17 @@ type Redriven struct {
 	Held      int64    `json:"in_flight"`          // locked by others, for example by a redrive that was killed
 	Failed    int      `json:"failed"`
 	Seconds   float64  `json:"seconds"`
+	// Duplicates were deleted and not moved, because the queue has a message with the same id.
+	Duplicates int `json:"duplicates,omitempty"`
+	// Blocked, of Left, have the id of a message that is not done and cannot stand in for them: usually
+	// the message that died, which another group still holds. A later redrive moves them.
+	Blocked int `json:"blocked,omitempty"`
 }
 
 // Redrive moves dead letters back to their queue, or to another. Each is sent again as a new
 // message, without the headers that say why it died, and then acknowledged. So an interrupt can
 // duplicate a message, but loses none. A queue with Spec.Deduplicate takes each dead letter once.
+// One with Spec.Unique takes none while a message with its id is not done: see Redriven.Duplicates.
 // Dead letters that arrive meanwhile are not moved, so a message that fails again does not loop.
 //
 // The end of ctx ends the redrive after the batch that is under way. The result is complete, also
@@ -62,7 +68,7 @@ type Redriven struct {
 func (q *Queues) Redrive(ctx context.Context, queue string, o RedriveOptions) (Redriven, error) {
 	r := redrive{
 		Queues: q, RedriveOptions: o, queue: queue, started: time.Now(), report: Redriven{Queue: queue},
-		deduplicates: map[string]bool{}, homes: letterHomes{queues: q},
+		targets: map[string]deduplicating{}, homes: letterHomes{queues: q},
 	}
 	topics, err := []string{queue}, error(nil)
 	if !o.Own {
@@ -92,10 +98,16 @@ type redrive struct {
 	total   int64 // number of dead letters at the start
 	most    int   // locks that the group can have in a partition; 0: unknown
 
-	foreign      []string // dead-letter topics whose groups must stay as they are
-	homes        letterHomes
-	deduplicates map[string]bool // whether a queue has Spec.Deduplicate; see takesOnce
+	foreign []string // dead-letter topics whose groups must stay as they are
+	homes   letterHomes
+	targets map[string]deduplicating // by queue
 }
+
+// finished returns how many dead letters have left their topic.
+func (r *redrive) finished() int { return r.report.Moved + r.report.Duplicates }
+
+// target returns the queue that gets the message of a dead letter; empty: there is none.
+func (r *redrive) target(l *DeadLetter) string { return cmp.Or(r.To, l.Queue) }
 
 // letters are the dead letters of a topic that a redrive has received.
 type letters struct {
@@ -119,13 +131,13 @@ func (r *redrive) move(ctx context.Context, topic string) error {
 		return err
 	}
 	locked := time.Now()
-	for err == nil && (r.Limit == 0 || r.report.Moved < r.Limit) {
+	for err == nil && (r.Limit == 0 || r.finished() < r.Limit) {
 		var messages []Message
 		if messages, err = l.member.Receive(ctx, r.batch(), redriveWait); err != nil || len(messages) == 0 {
 			break
 		}
 		chosen, unknown := r.choose(ctx, &l, messages)
-		err = errors.Join(r.send(ctx, l.member, chosen), unknown)
+		err = errors.Join(r.send(ctx, &l, chosen), unknown)
 		if time.Since(locked) > redriveLock/2 { // otherwise they would be delivered again before the others
 			locked = time.Now()
 			l.member.Acknowledge(ctx, Renew, redriveLock, l.left)
@@ -188,7 +200,7 @@ func (r *redrive) choose(ctx context.Context, l *letters, messages []Message) (c
 			continue
 		}
 		matches := r.Filter.matches(r.queue, &letter)
-		wanted := r.Limit == 0 || r.report.Moved+len(chosen) < r.Limit
+		wanted := r.Limit == 0 || r.finished()+len(chosen) < r.Limit
 		old := l.there[message.Partition] != nil && message.Offset < l.there[message.Partition].end
 		if old && wanted && matches && (r.Discard || cmp.Or(r.To, letter.Queue) != "" && (!letter.Truncated || r.Edit != nil)) {
 			chosen = append(chosen, letter)
@@ -210,7 +222,7 @@ func (r *redrive) choose(ctx context.Context, l *letters, messages []Message) (c
 func (r *redrive) batch() int {
 	n := redriveBatch
 	if r.Limit > 0 && r.Filter == (LetterFilter{}) {
-		n = min(n, r.Limit-r.report.Moved)
+		n = min(n, r.Limit-r.finished())
 	}
 	if r.Rate > 0 {
 		n = min(n, max(1, int(r.Rate)))
@@ -223,97 +235,80 @@ func (r *redrive) pause(ctx context.Context, n int) bool {
 	if r.Rate <= 0 {
 		return ctx.Err() == nil
 	}
-	due := r.started.Add(time.Duration(float64(r.report.Moved+n) / r.Rate * float64(time.Second)))
+	due := r.started.Add(time.Duration(float64(r.finished()+r.report.Blocked+n) / r.Rate * float64(time.Second)))
 	return timers.Sleep(ctx, max(0, time.Until(due)))
 }
 
-// send sends the messages of dead letters, and acknowledges the dead letters whose message was
-// stored. If some were not, it releases those and returns an error.
-func (r *redrive) send(ctx context.Context, member *Member, chosen []DeadLetter) error {
+// outcomes sorts the dead letters of a batch by what became of their messages.
+type outcomes struct {
+	moved, duplicates, blocked, failed []Place
+	first                              error // of those that failed
+}
+
+// send sends the messages of dead letters, and acknowledges the dead letters whose message the queue
+// has. If some failed, it releases those and returns an error.
+func (r *redrive) send(ctx context.Context, l *letters, chosen []DeadLetter) error {
 	whole := context.WithoutCancel(ctx) // an interrupt must not come between sending and acknowledging
-	var done, failed []Place
-	var first error
-	queues := map[string][]int{} // several queues can share a dead-letter topic
-	if r.pause(ctx, len(chosen)) {
-		for i := range chosen {
-			to := cmp.Or(r.To, chosen[i].Queue)
-			queues[to] = append(queues[to], i)
-		}
-	} else {
-		for i := range chosen {
-			failed = append(failed, chosen[i].place())
-		}
-	}
-	for queue, indexes := range queues {
-		if r.Discard {
-			for _, i := range indexes {
-				done = append(done, chosen[i].place())
-			}
-			continue
-		}
-		records := make([]*kgo.Record, len(indexes))
-		once, err := r.takesOnce(whole, queue)
-		if err != nil {
-			for _, i := range indexes {
-				failed = append(failed, chosen[i].place())
-			}
-			first = err
-			continue
-		}
-		for j, i := range indexes {
-			if records[j] = chosen[i].Message(); r.Edit != nil {
-				r.Edit(records[j])
-			}
-			if once {
-				chosen[i].renew(records[j])
-			}
-		}
-		for j, result := range r.Send(whole, queue, records...) {
-			place := chosen[indexes[j]].place()
-			if result.Err == nil {
-				done = append(done, place)
-				continue
-			}
-			failed = append(failed, place)
-			if first == nil {
-				first = fmt.Errorf("send to %s: %w", queue, result.Err)
-			}
+	var o outcomes
+	queues := map[string][]*DeadLetter{} // several queues can share a dead-letter topic
+	allowed := r.pause(ctx, len(chosen))
+	for i := range chosen {
+		switch letter := &chosen[i]; {
+		case !allowed:
+			o.failed = append(o.failed, letter.place())
+		case r.Discard:
+			o.moved = append(o.moved, letter.place())
+		default:
+			queues[r.target(letter)] = append(queues[r.target(letter)], letter)
 		}
 	}
-	if errs := member.Acknowledge(whole, Accept, 0, done); len(errs) > 0 && first == nil {
-		first = fmt.Errorf("%d dead letters moved, but not acknowledged, so they may be moved again: %w", len(errs), anyOf(errs))
+	for queue, letters := range queues {
+		r.sendTo(whole, queue, letters, &o)
 	}
-	member.Acknowledge(whole, Release, 0, failed)
-	r.report.Moved += len(done)
-	if first != nil {
-		r.report.Failed += len(failed)
+	if errs := l.member.Acknowledge(whole, Accept, 0, slices.Concat(o.moved, o.duplicates)); len(errs) > 0 && o.first == nil {
+		o.first = fmt.Errorf("%d dead letters moved, but not acknowledged, so they may be moved again: %w", len(errs), anyOf(errs))
+	}
+	l.member.Acknowledge(whole, Release, 0, o.failed)
+	l.left = append(l.left, o.blocked...)
+	r.report.Moved += len(o.moved)
+	r.report.Duplicates += len(o.duplicates)
+	r.report.Blocked += len(o.blocked)
+	if o.first != nil {
+		r.report.Failed += len(o.failed)
 	}
 	if r.Progress != nil {
-		r.Progress(r.report.Moved, r.total)
+		r.Progress(r.finished(), r.total)
 	}
-	return errors.Join(first, ctx.Err())
+	return errors.Join(o.first, ctx.Err())
 }
 
-// takesOnce says whether a queue has Spec.Deduplicate.
-func (r *redrive) takesOnce(ctx context.Context, queue string) (bool, error) {
-	if once, known := r.deduplicates[queue]; known {
-		return once, nil
-	}
-	configs, err := r.configs(ctx, kmsg.ConfigResourceTypeTopic, []string{queue}, ConfigDeduplication)
+// sendTo sends the messages of dead letters to one queue.
+func (r *redrive) sendTo(ctx context.Context, queue string, letters []*DeadLetter, o *outcomes) {
+	d, err := r.deduplicates(ctx, queue)
 	if err != nil {
-		return false, err
+		for _, letter := range letters {
+			o.failed = append(o.failed, letter.place())
+		}
+		o.first = err
+		return
 	}
-	value := configs[queue][ConfigDeduplication]
-	r.deduplicates[queue] = value != "" && value != "none"
-	return r.deduplicates[queue], nil
-}
-
-// renew gives a message that was a dead letter an id that no other has. With its old one, the queue
-// could take it for a repetition of the message that died.
-func (l *DeadLetter) renew(record *kgo.Record) {
-	r := l.Record
-	id := fmt.Sprintf("%s/%d@%d %d", r.Topic, r.Partition, r.Offset, r.Timestamp.UnixMilli())
-	record.Headers = append(slices.DeleteFunc(record.Headers, func(h kgo.RecordHeader) bool { return h.Key == deduplicationHeader }), DeduplicationID(id))
+	records, renewed := make([]*kgo.Record, len(letters)), make([]bool, len(letters))
+	for i, letter := range letters {
+		records[i], renewed[i] = r.message(letter, d)
+	}
+	for i, result := range r.Send(ctx, queue, records...) {
+		switch place := letters[i].place(); {
+		case result.Err != nil:
+			o.failed = append(o.failed, place)
+			o.first = cmp.Or(o.first, fmt.Errorf("send to %s: %w", queue, result.Err))
+		case !IsDuplicate(result.Record):
+			o.moved = append(o.moved, place)
+		case !renewed[i] && r.needsLetter(letters[i], IDOf(result.Record)):
+			o.blocked = append(o.blocked, place)
+		default:
+			o.duplicates = append(o.duplicates, place)
+		}
+	}
 }
 
 // place returns the place of a dead letter in its topic.

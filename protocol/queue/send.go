@@ -12,7 +12,8 @@ import (
 
 // Send sends messages to a queue, and returns when they are on the disks of a majority of the
 // replicas. It sets their partitions, offsets and timestamps. It returns one result for each
-// message, in the order of the messages. Send does not create the queue.
+// message, in the order of the messages. Send does not create the queue. IsDuplicate says
+// whether a queue that deduplicates has dropped a message.
 //
 // Concurrent calls share requests. While messages are on their way to a queue, the messages of
 // later calls gather. Then they leave together. A call that is alone waits for nobody.
@@ -29,12 +30,14 @@ func (q *Queues) Send(ctx context.Context, queue string, records ...*kgo.Record)
 	if err := q.sends.do(ctx, queue, c, q.sendTogether); err != nil {
 		for i, record := range records {
 			results[i] = kgo.ProduceResult{Record: record, Err: err}
+			setDuplicate(record, false)
 		}
 		return results
 	}
 	for i, record := range records {
 		m := &c.messages[i]
 		record.Partition, record.Offset = m.partition, m.offset
+		setDuplicate(record, m.duplicate)
 		results[i] = kgo.ProduceResult{Record: record, Err: m.err}
 	}
 	return results
@@ -61,6 +64,7 @@ type outgoing struct {
 	// The result.
 	partition int32
 	offset    int64 // -1 if it is unknown
+	duplicate bool  // offset is that of the earlier message
 	err       error
 }
 

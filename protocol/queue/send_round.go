@@ -71,7 +71,7 @@ func settle(messages []*outgoing, s stored, err error) {
 	}
 	for _, r := range s.repeated {
 		if i := int(r.Index); i >= 0 && i < len(messages) {
-			messages[i].offset = r.Original
+			messages[i].offset, messages[i].duplicate = r.Original, true
 		}
 	}
 	for _, m := range messages {

@@ -32,6 +32,9 @@ type action struct {
 	Done    bool
 	Left    int // messages that cannot be moved
 	Problem *plainError
+
+	Duplicates int64 // deleted, because the queue has a message with the same id
+	Blocked    int   // see queue.Redriven; Left does not count them
 }
 
 // Thing and Things return the word for the messages of the action, in the singular and in the
@@ -164,19 +167,21 @@ var errShared = badInput("Several groups need the messages of this queue", "Its 
 // step goes on with an action for a moment, and shows the progress.
 func (v *visit) step(a *action, o queue.RedriveOptions) error {
 	moved, _ := strconv.ParseInt(v.r.PostForm.Get("moved"), 10, 64)
+	duplicates, _ := strconv.ParseInt(v.r.PostForm.Get("duplicates"), 10, 64)
 	count, err := strconv.ParseInt(v.r.PostForm.Get("count"), 10, 64)
 	if a.Started = true; err == nil && count >= 0 { // those that died again meanwhile stay
 		a.Count = count
 	}
-	o.Limit = int(max(1, a.Count-max(0, moved)))
+	o.Limit = int(max(1, a.Count-max(0, moved)-max(0, duplicates)))
 	ctx, cancel := context.WithTimeout(v.r.Context(), moveStep)
 	defer cancel()
 	report, err := v.cluster.Queues.Redrive(ctx, a.Queue.Queue, o)
 	if err != nil && !errors.Is(err, context.DeadlineExceeded) {
 		a.Problem = explain(err)
 	}
-	a.Moved, a.Left = max(0, moved)+int64(report.Moved), report.Left
-	a.Done = a.Problem != nil || err == nil || a.Moved >= a.Count
+	a.Moved, a.Left = max(0, moved)+int64(report.Moved), report.Left-report.Blocked
+	a.Duplicates, a.Blocked = max(0, duplicates)+int64(report.Duplicates), report.Blocked
+	a.Done = a.Problem != nil || err == nil || a.Moved+a.Duplicates >= a.Count
 	v.answer(v.wanted("progress"), "action", "queues", a.Queue.Queue, a)
 	return nil
 }
@@ -209,6 +214,16 @@ func (v *visit) settle(a *action, at queue.Place, o queue.RedriveOptions) error 
 	case report.Moved == 1:
 	case err != nil:
 		return err
+	case report.Duplicates > 0:
+		return &plainError{
+			http.StatusConflict, "This message was a duplicate, and was not stored again",
+			"The queue has a message with the same id that takes its place, so this one is deleted.",
+		}
+	case report.Blocked > 0:
+		return &plainError{
+			http.StatusConflict, "This message was not moved",
+			"The queue is unique, and a message with the same id is not done yet. Try again when it is.",
+		}
 	case report.Truncated > 0:
 		return &plainError{http.StatusConflict, "This dead letter has lost its key and value", "They were too large for the dead-letter topic. Edit it, or delete it."}
 	default:

@@ -26,14 +26,15 @@ const (
 // header has a line of its own: NAME: VALUE.
 type draft struct {
 	Topic, Key, Value, Headers string
-	Tombstone                  bool   // it has no value
-	Copied                     string // the message that it began as
-	Queue                      bool   // it is for workers, maybe after a Delay
-	Delay                      string // a duration or a time; empty: none
-	Priority                   string // empty: normal
-	Letter                     bool   // it takes the place of a dead letter
-	Sent                       bool   // the message before was sent, and the user may not read it
-	Action, Back               string // URLs
+	Tombstone                  bool     // it has no value
+	Copied                     string   // the message that it began as
+	Queue                      bool     // it is for workers, maybe after a Delay
+	Delay                      string   // a duration or a time; empty: none
+	Priority                   string   // empty: normal
+	Letter                     bool     // it takes the place of a dead letter
+	Sent                       bool     // the message before was sent, and the user may not read it
+	Notes                      []string // about the message before: which of its headers have no effect
+	Action, Back               string   // URLs
 	Problem                    *plainError
 
 	ahead time.Duration // until the message is due
@@ -239,10 +240,24 @@ func (v *visit) send(d *draft, record *kgo.Record) error {
 		}
 		if err != nil {
 			d.Problem = explain(err)
+		} else if queue.IsDuplicate(record) {
+			d.Problem = &plainError{
+				http.StatusConflict, "Not stored: " + queue.IDOf(record).String() + " has this id or content",
+				"The queue stores no duplicates. The earlier message keeps its own value, priority and delay.",
+			}
 		}
 	}
 	if d.Problem != nil { // show the form again, so that the text in it is not lost
 		v.show(d.Problem.Status, "produce", d.section(), "Send to "+d.Topic, d)
+		return nil
+	}
+	if notes := v.cluster.Queues.Ineffective(v.r.Context(), d.Topic, record.Headers); len(notes) > 0 {
+		next := newDraft(d.Topic)
+		if d.Queue {
+			next.forQueue()
+		}
+		next.Sent, next.Notes = true, notes
+		v.show(http.StatusOK, "produce", d.section(), "Send to "+d.Topic, next)
 		return nil
 	}
 	// A refusal on the next page would look as if the message was not sent.

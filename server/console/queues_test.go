@@ -39,8 +39,25 @@ func TestDelayedMessage(t *testing.T) {
 	if stats, err := b.cluster.Queues.Stats(t.Context(), "q"); err != nil || stats[0].Delayed != 1 {
 		t.Errorf("%+v %v, want one delayed message", stats, err)
 	}
-	if w := b.send(request(http.MethodPost, "/queues/q/send", url.Values{"value": {"never"}, "delay": {"1 year"}})); w.Code != http.StatusBadRequest || !strings.Contains(w.Body.String(), "never") {
+	if w := b.send(request(http.MethodPost, "/queues/q/send", url.Values{"value": {"never"}, "delay": {"1 moon"}})); w.Code != http.StatusBadRequest || !strings.Contains(w.Body.String(), "never") {
 		t.Errorf("a delay that is none: %d %s", w.Code, w.Body)
+	}
+}
+
+// TestDuplicateInTheForm: the form says that a message was not stored, or that its id has no effect.
+func TestDuplicateInTheForm(t *testing.T) {
+	b := start(t, nil)
+	for _, spec := range []queue.Spec{{Name: "once", Unique: true}, {Name: "plain"}} {
+		if _, err := b.cluster.Queues.Create(t.Context(), spec); err != nil {
+			t.Fatal(err)
+		}
+	}
+	form := url.Values{"value": {"job"}, "headers": {"balsa.deduplication.id=a"}}
+	b.post("/queues/once/send", form)
+	for name, want := range map[string]string{"once": "Not stored: once/0@0", "plain": "id has no effect"} {
+		if page := b.send(request(http.MethodPost, "/queues/"+name+"/send", form)).Body.String(); !strings.Contains(page, want) {
+			t.Errorf("%s: %s", name, page)
+		}
 	}
 }
 

@@ -4,6 +4,7 @@ import (
 	"context"
 	"crypto/rand"
 	"encoding/base64"
+	"fmt"
 	"slices"
 	"strings"
 	"time"
@@ -119,13 +120,16 @@ func (c *call) runMove(source string, m move) {
 	type progress struct{ moved, total int64 }
 	latest, ended := make(chan progress, 1), make(chan error, 1)
 	go func() {
-		_, err := c.queues.Redrive(ctx, source, queue.RedriveOptions{To: m.To, Rate: float64(m.Rate), Own: true, Progress: func(moved int, total int64) {
+		report, err := c.queues.Redrive(ctx, source, queue.RedriveOptions{To: m.To, Rate: float64(m.Rate), Own: true, Progress: func(moved int, total int64) {
 			select {
 			case <-latest: // nobody has read the one before
 			default:
 			}
 			latest <- progress{int64(moved), total}
 		}})
+		if err == nil && report.Blocked > 0 {
+			err = fmt.Errorf("%d messages stay: their queue is unique, and another group is not done with them", report.Blocked)
+		}
 		ended <- err
 	}()
 	ticker := time.NewTicker(moveReport)

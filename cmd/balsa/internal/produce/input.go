@@ -50,7 +50,9 @@ func (c *Cmd) readPieces(ctx context.Context, input io.Reader) <-chan piece {
 		number := 1
 		scanner := bufio.NewScanner(input)
 		scanner.Buffer(make([]byte, 0, min(limit+3, 64<<10)), limit+3) // the line, its end, and one byte that shows that it is too long
+		var last []byte                                                // what the scanner has looked at last
 		scanner.Split(func(data []byte, atEOF bool) (int, []byte, error) {
+			last = data
 			return split(data, atEOF && ctx.Err() == nil) // after an interrupt, a rest is only a part of a record
 		})
 		for scanner.Scan() {
@@ -63,7 +65,9 @@ func (c *Cmd) readPieces(ctx context.Context, input io.Reader) <-chan piece {
 		}
 		err := scanner.Err()
 		if errors.Is(err, bufio.ErrTooLong) {
-			err = c.tooLong(number)
+			if err = c.tooLong(number); number == 1 && c.Input != inputFile && hasLoneCR(last) {
+				err = exit.Failf(loneCRHint, "%w", err)
+			}
 		}
 		if err != nil {
 			pieces <- piece{err: err}
@@ -71,6 +75,13 @@ func (c *Cmd) readPieces(ctx context.Context, input io.Reader) <-chan piece {
 	}()
 	return pieces
 }
+
+// loneCRHint is for a file whose lines end as on the classic Mac OS. A carriage return may also be a part
+// of a record, so it ends no line.
+const loneCRHint = "a carriage return alone ends no line; if it should, convert the input with `tr '\\r' '\\n'`"
+
+// hasLoneCR says whether a line has a carriage return before its end.
+func hasLoneCR(line []byte) bool { return bytes.IndexByte(bytes.TrimRight(line, "\r\n"), '\r') >= 0 }
 
 // lineFinisher ends its input after an interrupt, at the end of a line. So the next reader of a pipe
 // begins with a whole line.
@@ -123,6 +134,14 @@ func (c *Cmd) Record(number int, text []byte) (*kgo.Record, error) {
 	record := &kgo.Record{Value: text, Partition: -1}
 	switch {
 	case c.Input == inputJSON:
+		if bytes.HasPrefix(bytes.TrimSpace(text), []byte("[")) {
+			return nil, exit.Failf("convert it with `jq -c '.[]'`",
+				"line %d begins a JSON array, but --input json reads one object on each line", number)
+		}
+		if string(bytes.TrimSpace(text)) == "{" {
+			return nil, exit.Failf("convert it with `jq -c .`",
+				"line %d begins an object of several lines, but --input json reads one object on each line", number)
+		}
 		var from recordtext.Origin
 		var err error
 		if record, from, err = recordtext.ParseJSON(text); err != nil {

@@ -41,6 +41,8 @@ type Cmd struct {
 
 	// Deliver takes the records of Send in place of the client, unless it is nil. It tells the tally.
 	Deliver func(*kgo.Record) `kong:"-"`
+	// TellsDuplicates says that the caller reports duplicates, and Finish does not.
+	TellsDuplicates bool `kong:"-"`
 
 	copy *copyTarget // with --input json
 }
@@ -102,7 +104,9 @@ func (c *Cmd) Run(ctx context.Context, std *stdio.Streams) error {
 	if stdio.IsTerminal(std.In) && c.Files[0] == "-" && !c.Quiet {
 		fmt.Fprintln(std.Err, "type one record per line; Ctrl-D ends")
 	}
+	flush := c.countDuplicates(ctx, std, client, headers, tally)
 	readErr := c.sendFiles(ctx, client, std, total, headers, tally)
+	flush()
 	// An interrupt ends the reading. Records that were read are still delivered.
 	readErr = errors.Join(readErr, c.AwaitAcknowledgements(ctx, client, std.Err))
 	return c.Finish(std, tally, readErr)
@@ -155,6 +159,12 @@ func (c *Cmd) Finish(std *stdio.Streams, tally *Tally, readErr error) error {
 	} else if !c.Quiet {
 		fmt.Fprintf(std.Err, "produced %s (%s) to %s in %.2f s\n",
 			human.Plural(summary.Records, "record"), human.Bytes(summary.Bytes), c.Topic, summary.Seconds)
+	}
+	if summary.Duplicates > 0 && !c.JSON() && !c.TellsDuplicates {
+		fmt.Fprintf(std.Err, "not stored: %s of records in %s\n", human.Plural(summary.Duplicates, "duplicate"), c.Topic)
+	}
+	if summary.loneCR {
+		stdio.Warnf(std, "the whole input was one record: %s", loneCRHint)
 	}
 	if summary.Failed > 0 {
 		err := tally.firstError()

@@ -10,7 +10,9 @@ import (
 
 	"github.com/twmb/franz-go/pkg/kgo"
 
+	"balsa/cmd/balsa/internal/exit"
 	"balsa/internal/human"
+	"balsa/protocol/queue"
 )
 
 // inputGrace is how long a read may still take after an interrupt.
@@ -20,7 +22,7 @@ const inputGrace = 250 * time.Millisecond
 // still be in flight.
 func (c *Cmd) Send(ctx context.Context, client *kgo.Client, input io.Reader, headers []kgo.RecordHeader, tally *Tally) error {
 	pieces := c.readPieces(ctx, input)
-	number := 0
+	number, hasCR := 0, false // the first line has a carriage return
 	for {
 		var next piece
 		var more bool
@@ -33,16 +35,24 @@ func (c *Cmd) Send(ctx context.Context, client *kgo.Client, input io.Reader, hea
 			}
 		}
 		if !more {
+			if hasCR && number == 1 {
+				tally.noteLoneCR()
+			}
 			return ctx.Err()
 		}
 		if next.err != nil {
 			return next.err
 		}
-		number++
+		if number++; number == 1 {
+			hasCR = c.Input != inputFile && hasLoneCR(next.text)
+		}
 		if c.skips(next.text) {
 			continue
 		}
 		record, err := c.Record(number, next.text)
+		if err != nil && hasCR && number == 1 {
+			return exit.Failf(loneCRHint, "%w", err)
+		}
 		if err != nil {
 			return err
 		}
@@ -99,7 +109,7 @@ func (c *Cmd) AwaitAcknowledgements(ctx context.Context, client *kgo.Client, out
 
 // Tally counts the outcome of records.
 type Tally struct {
-	// Stored is called for each acknowledged record, one at a time. It may be nil.
+	// Stored is called for each acknowledged record, also a duplicate, one at a time. It may be nil.
 	Stored func(*kgo.Record)
 
 	start   time.Time
@@ -109,6 +119,8 @@ type Tally struct {
 	records    int64
 	bytes      int64
 	failed     int64
+	duplicates int64
+	loneCR     bool // an input was one line with carriage returns in it
 	first      error
 	partitions map[int32]offsetRange
 }
@@ -134,12 +146,18 @@ func (t *Tally) Done(record *kgo.Record, err error) {
 		}
 		return
 	}
-	if t.records++; t.records == 1 && t.onFirst != nil {
+	duplicate := queue.IsDuplicate(record)
+	if !duplicate && t.records == 0 && t.onFirst != nil {
 		t.onFirst()
 	}
 	if t.Stored != nil {
 		t.Stored(record)
 	}
+	if duplicate {
+		t.duplicates++
+		return
+	}
+	t.records++
 	t.bytes += int64(len(record.Key) + len(record.Value))
 	seen, ok := t.partitions[record.Partition]
 	if !ok {
@@ -162,6 +180,12 @@ func (t *Tally) progress(read, total int64) string {
 	return text
 }
 
+func (t *Tally) noteLoneCR() {
+	t.mu.Lock()
+	defer t.mu.Unlock()
+	t.loneCR = true
+}
+
 func (t *Tally) firstError() error {
 	t.mu.Lock()
 	defer t.mu.Unlock()
@@ -171,11 +195,14 @@ func (t *Tally) firstError() error {
 // Summary is the outcome, as --output json prints it.
 type Summary struct {
 	Topic      string                `json:"topic"`
-	Records    int64                 `json:"records"` // acknowledged
+	Records    int64                 `json:"records"` // acknowledged, without Duplicates
 	Bytes      int64                 `json:"bytes"`   // keys and values of the acknowledged
 	Failed     int64                 `json:"failed"`
+	Duplicates int64                 `json:"duplicates,omitempty"` // not stored: the queue has their id or content
 	Seconds    float64               `json:"seconds"`
 	Partitions map[int32]offsetRange `json:"partitions"`
+
+	loneCR bool
 }
 
 // Summary returns the outcome so far.
@@ -183,7 +210,7 @@ func (t *Tally) Summary(topic string) Summary {
 	t.mu.Lock()
 	defer t.mu.Unlock()
 	return Summary{
-		Topic: topic, Records: t.records, Bytes: t.bytes, Failed: t.failed,
-		Seconds: time.Since(t.start).Seconds(), Partitions: t.partitions,
+		Topic: topic, Records: t.records, Bytes: t.bytes, Failed: t.failed, Duplicates: t.duplicates,
+		Seconds: time.Since(t.start).Seconds(), Partitions: t.partitions, loneCR: t.loneCR,
 	}
 }

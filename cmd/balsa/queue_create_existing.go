@@ -1,0 +1,108 @@
+package main
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"strconv"
+
+	"github.com/alecthomas/kong"
+
+	"balsa/cmd/balsa/internal/stdio"
+	"balsa/internal/keylimit"
+	"balsa/internal/safetext"
+	"balsa/protocol/queue"
+)
+
+// switchedOff returns the spec with the settings that a flag turns off, such as --fair=false. For a
+// new queue they are off anyway. Create applies only those of the groups.
+func (c *queueCreateCmd) switchedOff(command *kong.Context) queue.Spec {
+	spec := c.spec()
+	spec.Configs, spec.GroupConfigs = map[string]string{}, map[string]string{}
+	for _, element := range command.Path {
+		if element.Flag == nil {
+			continue
+		}
+		switch name := element.Flag.Name; {
+		case name == "fair" && !c.Fair:
+			spec.GroupConfigs[keylimit.ConfigFair] = ""
+		case name == "ordered" && !c.Ordered:
+			spec.GroupConfigs[queue.ConfigOrdering] = ""
+		case name == "no-dead-letters" && c.NoDeadLetters:
+			spec.GroupConfigs[queue.ConfigDeadLetters] = ""
+		case name == "unique" && !c.Unique:
+			spec.Configs[queue.ConfigUntil] = "window"
+		case name == "ttl" && spec.TTL == 0:
+			spec.Configs[queue.ConfigRetention] = "-1"
+		}
+	}
+	return spec
+}
+
+// comparison says how an existing queue differs from the flags.
+type comparison struct {
+	differences []queue.Difference
+	err         error // why that is unknown
+}
+
+// compare returns the spec to create, and how an existing queue differs from it.
+func (c *queueCreateCmd) compare(ctx context.Context, q *queueClient, command *kong.Context) (queue.Spec, comparison) {
+	if !c.IfNotExists {
+		return c.spec(), comparison{}
+	}
+	spec := c.switchedOff(command)
+	differences, err := q.Differences(ctx, spec)
+	if _, missing := errors.AsType[*queue.NotFoundError](err); missing {
+		return c.spec(), comparison{}
+	}
+	spec.Configs = nil
+	return spec, comparison{differences, err}
+}
+
+// tell prints the changes, unless the output is JSON, and warns of each flag that had no effect.
+func (c *queueCreateCmd) tell(std *stdio.Streams, found comparison) {
+	if found.err != nil {
+		stdio.Warnf(std, "cannot compare queue %s with the flags; its topic stays as it is: %v", c.Name, found.err)
+	}
+	for _, d := range found.differences {
+		switch {
+		case !d.Applied:
+			flag := d.Setting
+			switch {
+			case flag == "deduplicate" && c.Deduplicate == "":
+				flag = "unique"
+			case flag == "unique" && c.Window > 0:
+				flag = "window"
+			}
+			warnUnchanged(std, "--"+flag, "queue", c.Name, d)
+		case c.JSON():
+		case d.Setting == "group":
+			fmt.Fprintf(std.Out, "added group %s\n", d.Group)
+		case d.Group == c.Name:
+			fmt.Fprintf(std.Out, "changed %s from %s to %s\n", d.Setting, d.Have, d.Want)
+		default:
+			fmt.Fprintf(std.Out, "changed %s of group %s from %s to %s\n", d.Setting, d.Group, d.Have, d.Want)
+		}
+	}
+}
+
+// warnUnchanged warns of a flag that --if-not-exists does not apply to a topic or a queue.
+func warnUnchanged(std *stdio.Streams, flag, kind, name string, d queue.Difference) {
+	have, _ := strconv.Atoi(d.Have)
+	want, _ := strconv.Atoi(d.Want)
+	remedy := "`balsa topic alter " + safetext.Arguments(name)
+	switch {
+	case d.Setting == "replicas":
+		remedy = "`balsa topic reassign " + safetext.Arguments(name) + " --replicas " + d.Want + "` changes it"
+	case d.Setting == "partitions" && want < have:
+		remedy = "partitions cannot be removed, so only a new " + kind + " can have fewer"
+	case d.Setting == "partitions":
+		remedy += " --partitions " + d.Want + "` changes it"
+	default:
+		for _, config := range d.Configs {
+			remedy += " " + safetext.Flag("--config", config)
+		}
+		remedy += "` changes it"
+	}
+	stdio.Warnf(std, "%s does not change %s %s, which exists: %s; %s", flag, kind, name, d, remedy)
+}
