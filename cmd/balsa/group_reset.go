@@ -31,7 +31,7 @@ type groupResetCmd struct {
 	ToTime     string `xor:"to" placeholder:"TIME" help:"To the first record at or after a time, such as 08:30, 2026-01-31 or 1h (ago)."`
 	ShiftBy    *int64 `xor:"to" placeholder:"N" help:"Forward by N records, or back if negative."`
 
-	Execute bool `xor:"execute" help:"Do it. Without this flag the plan is only shown."`
+	Execute bool `xor:"execute" aliases:"yes" help:"Do it. Without this flag the plan is only shown."`
 
 	// The flags of Kafka's tool.
 	ToDatetime string `hidden:"" xor:"to"` // --to-time, but in UTC unless it has a zone

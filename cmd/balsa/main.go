@@ -115,6 +115,7 @@ func run(ctx context.Context, args []string, std *stdio.Streams) (code exit.Code
 	}
 	if !slices.Contains([]string{"server", "complete"}, args[0]) { // the server checks all variables itself
 		settings.WarnOfMisspeltVariables(guarded, os.Environ())
+		warnOfCapitalM(guarded, command, args)
 	}
 	return exit.Report(std.Err, command.Run())
 }

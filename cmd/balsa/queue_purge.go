@@ -14,7 +14,7 @@ type queuePurgeCmd struct {
 	connect.Connection
 	show.Format
 	Name    string `arg:"" help:"Queue to empty."`
-	Execute bool   `help:"Delete them. Without this flag the command only shows how many there are."`
+	Execute bool   `short:"y" aliases:"yes" help:"Delete them. Without this flag the command only shows how many there are."`
 }
 
 // Help is shown below the flags.

@@ -25,8 +25,8 @@ type queueStatsCmd struct {
 // Help is shown below the flags.
 func (c *queueStatsCmd) Help() string {
 	return `Prints a line for each group of a queue: how many messages wait, are in flight (received and not yet acknowledged), or are
-delayed; how many dead letters the queue has, of all its groups; and the age of the oldest message
-that is not done. Unknown numbers are dashes, in JSON -1. The group with the queue's name also gets the messages of the
+delayed; how many dead letters the queue has, of all its groups; and how long the oldest message that is not done has
+been due. Unknown numbers are dashes, in JSON -1. The group with the queue's name also gets the messages of the
 queue's subscriptions, so they count there. Notes below the table say why messages wait although they are due.`
 }
 

@@ -43,12 +43,14 @@ func unitOf(word string) time.Duration {
 		return Day
 	case "w", "week", "weeks":
 		return 7 * Day
+	case "y", "yr", "yrs", "year", "years":
+		return 365 * Day
 	}
 	return 0
 }
 
-// Duration reads a duration: 500ms, 1h30m, 7d, "2 weeks", -1h or PT5M. A number without a unit is
-// refused, except 0, because everyone guesses another unit.
+// Duration reads a duration: 500ms, 1h30m, 7d, "2 weeks", -1h or PT5M. A year (1y) has 365 days.
+// A number without a unit is refused, except 0, because everyone guesses another unit.
 func Duration(text string) (time.Duration, error) {
 	rest, negative := strings.CutPrefix(strings.ToLower(strings.TrimSpace(text)), "-")
 	if rest == "0" {

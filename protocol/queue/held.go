@@ -45,7 +45,7 @@ const maxHeldKeys = 5
 // addReports asks the leaders why messages wait. Without an answer it adds nothing, because the
 // reasons are only for display.
 func (q *Queues) addReports(ctx context.Context, s *Stats) {
-	if s.Waiting <= 0 {
+	if s.Waiting <= 0 && s.Delayed <= 0 {
 		return
 	}
 	g := kmsg.NewDescribeShareGroupOffsetsRequestGroup()
@@ -65,13 +65,23 @@ func (q *Queues) addReports(ctx context.Context, s *Stats) {
 	if err != nil || len(resp.Groups) != 1 {
 		return
 	}
+	told, oldest := 0, -1.0
 	for _, t := range resp.Groups[0].Topics {
 		for _, p := range t.Partitions {
 			var report keylimit.Report
 			if json.Unmarshal(protocol.BytesTag(&p.UnknownTags, protocol.TagReport), &report) == nil {
 				s.addReport(&report, time.Now())
 			}
+			if report.DueSince != 0 {
+				told++
+			}
+			if report.DueSince > 0 {
+				oldest = max(oldest, time.Since(time.UnixMilli(report.DueSince)).Seconds(), 0)
+			}
 		}
+	}
+	if told == len(s.Partitions) && s.OldestSeconds >= 0 { // only the leaders know which messages are due
+		s.OldestSeconds = oldest
 	}
 }
 

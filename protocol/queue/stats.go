@@ -26,7 +26,7 @@ type Stats struct {
 	Delayed         int64            `json:"delayed"`
 	DeadLetters     int64            `json:"dead_letters"` // of all groups of the queue, in DeadLetterTopic
 	DeadLetterTopic string           `json:"dead_letter_topic,omitempty"`
-	OldestSeconds   float64          `json:"oldest_seconds"` // age of the oldest message that is not done; -1: there is none
+	OldestSeconds   float64          `json:"oldest_seconds"` // how long the oldest message that is not done has been due; -1: there is none
 	Partitions      []PartitionStats `json:"partitions"`
 	// DeadLettering counts messages that were given up, and whose dead letters are not written yet.
 	DeadLettering int64 `json:"dead_lettering,omitempty"`

@@ -34,7 +34,10 @@ func (e *Engine) Report(group string, maxKeys int) (keylimit.Report, error) {
 			named = append(named, k)
 		}
 	}
-	report.Keys = named
+	report.Keys, report.DueSince = named, -1
+	if since, ok := e.DueSince(group); ok {
+		report.DueSince = since.UnixMilli()
+	}
 	return report, nil
 }
 

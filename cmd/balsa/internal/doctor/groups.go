@@ -10,6 +10,7 @@ import (
 	"balsa/internal/backlog"
 	"balsa/internal/operator"
 	"balsa/internal/safetext"
+	"balsa/protocol/queue"
 )
 
 // idleGroup is a consumer group or queue without members for which records wait.
@@ -20,15 +21,19 @@ type idleGroup struct {
 }
 
 // findIdleGroups returns an error if there may be more of them.
-func findIdleGroups(ctx context.Context, cluster *operator.Cluster) (idle []idleGroup, err error) {
+func findIdleGroups(ctx context.Context, cluster *operator.Cluster, queues *queue.Queues) (idle []idleGroup, err error) {
 	groups, unlisted := cluster.Groups(ctx)
 	groups = slices.DeleteFunc(groups, func(g operator.Group) bool { return g.State != operator.EmptyGroup })
 	topics, err := cluster.Topics(ctx)
 	if err == nil {
 		err = cluster.Measure(ctx, groups, topics)
 	}
+	stats := queueStats(ctx, queues, groups)
 	for _, g := range groups {
 		lag := g.Lag()
+		if waiting, ok := unattended(g.Name, stats); ok && g.Type == operator.ShareGroup {
+			lag = waiting
+		}
 		if err != nil || g.Err != nil {
 			lag = backlog.Unknown
 		}
@@ -37,6 +42,41 @@ func findIdleGroups(ctx context.Context, cluster *operator.Cluster) (idle []idle
 		}
 	}
 	return idle, unlisted
+}
+
+// queueStats returns the numbers of the topics in which share groups have a lag; none after an error.
+func queueStats(ctx context.Context, queues *queue.Queues, groups []operator.Group) []queue.Stats {
+	var topics []string
+	for _, g := range groups {
+		if g.Type == operator.ShareGroup && g.Lag() > 0 {
+			for i := range g.Progress {
+				topics = append(topics, g.Progress[i].Topic)
+			}
+		}
+	}
+	if slices.Sort(topics); len(topics) == 0 {
+		return nil
+	}
+	stats, _ := queues.Stats(ctx, slices.Compact(topics)...)
+	return stats
+}
+
+// unattended returns how many messages wait only because a share group has no worker. balsa's workers
+// and SQS clients do not join the group, but a message in flight shows that one runs. Messages that are
+// delayed, paused or held back by a limit need no worker yet. ok is false if stats lack the group's numbers.
+func unattended(group string, stats []queue.Stats) (waiting int64, ok bool) {
+	stats = slices.DeleteFunc(slices.Clone(stats), func(s queue.Stats) bool { return s.Group != group })
+	if i := slices.IndexFunc(stats, func(s queue.Stats) bool { return s.Queue == group }); i >= 0 {
+		stats = stats[i : i+1] // it includes the queue's subscriptions
+	}
+	for _, s := range stats {
+		if needsNone := s.InFlight > 0 || s.Paused; needsNone || s.Waiting < 0 {
+			return 0, needsNone
+		}
+		held := cmp.Or(s.Held, &queue.Held{})
+		waiting += max(s.Waiting-held.ByInFlight-held.ByRate-held.ByOrder, 0)
+	}
+	return waiting, len(stats) > 0
 }
 
 // judgeGroups only warns: a group may belong to a job that runs once a day.

@@ -129,7 +129,7 @@ func (e *examination) enter(ctx context.Context, v *visitor, client *kgo.Client)
 	for i, visit := range v.all(ctx, addresses) {
 		e.nodes[i].visit = visit
 	}
-	e.idle, err = findIdleGroups(ctx, cluster)
+	e.idle, err = findIdleGroups(ctx, cluster, queue.New(client))
 	e.moreIdle = err != nil
 	if err == nil { // a node that does not tell its groups would make List wait
 		e.queues, _ = queue.New(client).List(ctx) // Kafka may have no share groups

@@ -1,0 +1,97 @@
+package main
+
+import (
+	"strings"
+	"testing"
+)
+
+func TestDuplicateIsNotCalledSent(t *testing.T) {
+	k := newBalsa(t)
+	k.must("", "queue", "create", "jobs", "-p", "1", "--unique", "--deduplicate", "content")
+	const send = "queue send jobs --deduplication-id a "
+	k.says("", send+"--delay 1y x", "sent 1 message to jobs, due after 365 days", "!not stored", "!warning")
+	k.says("", send+"--delay 2s x", "not stored: jobs/0@0 has this id\n", "!sent", "!due")
+	k.says("", send+"-q x", "not stored: jobs/0@0")
+	k.says("", send+"-q --ids x", "jobs/0@0  x\n", "not stored: jobs/0@0")
+	k.says("", send+"-o json x", `"records": 0`, `"duplicates": 1`)
+	k.says("b\nc\nb\nb\n", "queue send jobs", "sent 2 messages", "not stored: 2 duplicates")
+	k.says("b\nd\n", "produce jobs", "produced 1 record ", "not stored: 1 duplicate ")
+	k.says("b\n", "produce jobs -p 0", "counts them as produced")
+}
+
+func TestPointlessFlagsOfSend(t *testing.T) {
+	k := newBalsa(t)
+	k.must("", "queue", "create", "plain")
+	k.must("", "queue", "create", "fan", "--ordered", "-g", "a", "-g", "b")
+	k.says("", "queue send plain --priority high --deduplication-id a x", "sent 1", "id has no effect", "!priority")
+	k.says("", "queue send fan --priority high x", "no effect for group a", "no effect for group b", "!deduplication")
+}
+
+// reject lets the next message of a group die, and waits until the queue has so many dead letters.
+func (k *kafka) reject(name, group string, letters int) {
+	k.Helper()
+	receipt := k.must("", "queue", "receive", name, "-g", group, "--format", "%r")
+	k.must("", "queue", "nack", "--reject", strings.TrimSpace(receipt))
+	for strings.Count(k.must("", "queue", "peek", name+".dead", "--ids"), ".dead/") < letters ||
+		strings.Contains(k.must("", "queue", "peek", name, "-g", group, "--ids"), name+"/") {
+		if k.Context().Err() != nil {
+			k.Fatal("no dead letter")
+		}
+	}
+}
+
+func TestRedriveKeepsUniqueness(t *testing.T) {
+	k := newBalsa(t)
+	k.must("", "queue", "create", "jobs", "-p", "1", "--unique")
+	for i := range 3 {
+		k.says("", "queue send jobs --deduplication-id a x", "sent 1")
+		k.reject("jobs", "jobs", i+1)
+	}
+	k.says("", "queue redrive jobs", "moved 1 dead letter ", "2 duplicates deleted")
+	k.says("", "queue send jobs --deduplication-id a x", "not stored")
+
+	// The twin is the message that died. Group b still needs it, and group a must get it again.
+	k.must("", "queue", "create", "fan", "-p", "1", "--unique", "-g", "a", "-g", "b")
+	k.must("", "queue", "send", "fan", "--deduplication-id", "a", "job")
+	k.reject("fan", "a", 1)
+	k.says("", "queue redrive fan", "moved 0", "1 dead letter left", "!duplicate")
+	k.says("", "queue receive fan -g b --ack", "job")
+	k.says("", "queue redrive fan", "moved 1", "!left")
+	k.says("", "queue receive fan -g a --ack", "job")
+
+	k.must("", "queue", "create", "window", "-p", "1", "--deduplicate", "id")
+	k.must("", "queue", "send", "window", "--deduplication-id", "a", "x")
+	k.reject("window", "window", 1)
+	k.says("", "queue redrive window", "moved 1", "!duplicate")
+}
+
+func TestInputsThatMislead(t *testing.T) {
+	k := newBalsa(t)
+	k.must("", "queue", "create", "jobs")
+	for _, six := range []string{"--delay 6M", "--delay=1h6M"} {
+		k.says("", "queue send jobs x "+six, "M means minutes", "sent 1")
+	}
+	for _, six := range []string{"6m", "PT6M", "6MIN", "6MS"} {
+		k.says("", "queue send jobs 6M --delay "+six, "!warning", "sent 1")
+	}
+	k.says("", "queue limit jobs --rate 5/1M", "M means minutes")
+	k.says("a\rb\r", "queue send jobs", "carriage return alone")
+	k.says("a\rb\r\nc\r\n", "queue send jobs", "!warning")
+	k.says(strings.Repeat("a\r", 99), "produce jobs --max-record 9", "carriage return alone")
+	k.says("{\"value\":1}\r{\"value\":2}", "produce jobs -i json", "carriage return alone")
+	k.says("[\n{\"value\":1}\n]\n", "produce jobs -i json", "begins a JSON array")
+	k.says("", "queue purge jobs --yes", "messages deleted")
+}
+
+func TestDelayedMessageNeedsNoWorker(t *testing.T) {
+	k := newBalsa(t)
+	k.must("", "queue", "create", "jobs", "-p", "1")
+	k.must("", "queue", "send", "jobs", "--delay", "1h", "later")
+	k.says("", "doctor", "!start their workers")
+	k.says("", "queue stats jobs -o json", `"oldest_seconds": -1`)
+	k.must("", "queue", "send", "jobs", "one", "two")
+	k.says("", "doctor", "start their workers", "jobs (2)")
+	k.says("", "queue stats jobs -o json", `!"oldest_seconds": -1`)
+	k.must("", "queue", "receive", "jobs")
+	k.says("", "doctor", "!start their workers")
+}
