@@ -348,6 +348,7 @@ func TestReport(t *testing.T) {
 		{Key: []byte("a"), Reason: keylimit.ByInFlight, Waiting: 4, InFlight: 2, MaxInFlight: 2},
 		{Key: []byte("r"), Reason: keylimit.ByRate, Waiting: 2, InFlight: 1, Rate: "1/32s", Until: f.clock().UnixMilli() + 32_001},
 	}}
+	want.DueSince = f.clock().UnixMilli()
 	if !reflect.DeepEqual(got, want) {
 		t.Errorf("got  %+v\nwant %+v", got, want)
 	}

@@ -45,7 +45,7 @@ func hideKeys(t *kmsg.DescribeShareGroupOffsetsResponseGroupTopic, rights *acces
 		}
 		var report keylimit.Report
 		_ = json.Unmarshal(value, &report) // a broker has written it
-		report.Keys = nil
+		report.Keys, report.DueSince = nil, 0
 		tags.Set(protocol.TagReport, report.JSON())
 	}
 }

@@ -6,7 +6,7 @@ type Chooser interface {
 	// Follow tells the index of a decision that was made without it.
 	Follow(c Change, now int64)
 	// Fetch reads a log that has no gaps, and locks records. It returns them and its decisions.
-	Fetch(args AcquireArgs, log []Batch) ([]Acquisition, []Change)
+	Fetch(args AcquireArgs, plog []Batch) ([]Acquisition, []Change)
 }
 
 // NewChooser is set by lanes_test.go.
@@ -20,16 +20,16 @@ func takeBatch(l *Leader, args AcquireArgs, b Batch) ([]Acquisition, Change) {
 }
 
 // withoutGaps returns the batches of a log that ends before an offset, and a Skip for each gap.
-func withoutGaps(batches []Batch, end Offset) (log []Batch) {
+func withoutGaps(batches []Batch, end Offset) (plog []Batch) {
 	next := Offset(0)
 	for _, b := range batches {
 		if next < b.First {
-			log = append(log, Batch{First: next, Last: b.First - 1, Skip: true})
+			plog = append(plog, Batch{First: next, Last: b.First - 1, Skip: true})
 		}
-		log, next = append(log, b), b.Last+1
+		plog, next = append(plog, b), b.Last+1
 	}
 	if next < end {
-		log = append(log, Batch{First: next, Last: end - 1, Skip: true})
+		plog = append(plog, Batch{First: next, Last: end - 1, Skip: true})
 	}
-	return log
+	return plog
 }

@@ -3,24 +3,26 @@ package share_test
 import (
 	"cmp"
 	"slices"
+	"testing"
 
 	"balsa/server/internal/lanes"
 	"balsa/server/share"
 )
 
-func init() {
+func TestMain(m *testing.M) {
 	share.NewChooser = func(l *share.Leader, ordered bool) share.Chooser {
 		const wide = 1 << 30
 		bounds := lanes.Bounds{Lanes: wide, Bytes: wide, Runs: wide, Charges: wide, Late: wide}
 		return chooser{lanes.New(l, lanes.Rules{Ordered: ordered}, bounds)}
 	}
+	m.Run()
 }
 
 // chooser drives an index as package delivery does: it feeds and serves in turn.
 type chooser struct{ *lanes.Index }
 
-func (x chooser) Fetch(args share.AcquireArgs, log []share.Batch) (_ []share.Acquisition, changes []share.Change) {
-	if len(log) == 0 {
+func (x chooser) Fetch(args share.AcquireArgs, plog []share.Batch) (_ []share.Acquisition, changes []share.Change) {
+	if len(plog) == 0 {
 		return nil, nil
 	}
 	decided := func(c share.Change) {
@@ -30,9 +32,9 @@ func (x chooser) Fetch(args share.AcquireArgs, log []share.Batch) (_ []share.Acq
 		}
 	}
 	feed := func() bool {
-		need := x.Need(log[len(log)-1].Last+1, args.Now)
+		need := x.Need(plog[len(plog)-1].Last+1, args.Now)
 		if need.Kind != lanes.Nothing {
-			decided(x.Feed(need, source(log).from(need.From, 3), args.Now))
+			decided(x.Feed(need, source(plog).from(need.From, 3), args.Now))
 		}
 		return need.Kind != lanes.Nothing
 	}
@@ -40,7 +42,7 @@ func (x chooser) Fetch(args share.AcquireArgs, log []share.Batch) (_ []share.Acq
 	}
 	f := lanes.Fetch{Max: args.MaxRecords, Whole: !args.RecordLimit, KeyRecords: args.KeyRecords}
 	for {
-		served := x.Serve(&f, args, source(log))
+		served := x.Serve(&f, args, source(plog))
 		if decided(served.Change); served.Outcome != lanes.Drained || !feed() {
 			return f.Acquired(), changes
 		}

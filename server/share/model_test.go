@@ -164,7 +164,7 @@ type modelAcquire struct {
 }
 
 // acquire locks the candidates in their order, until a limit is reached.
-func (m *model) acquire(args AcquireArgs, log []Batch, candidates []Offset) []delivered {
+func (m *model) acquire(args AcquireArgs, plog []Batch, candidates []Offset) []delivered {
 	a := &modelAcquire{model: m, args: args, cap: math.MaxInt}
 	a.until = args.Now + args.Policy.LockMs
 	if args.LockMs > 0 {
@@ -175,7 +175,7 @@ func (m *model) acquire(args AcquireArgs, log []Batch, candidates []Offset) []de
 	}
 	var last Batch
 	for _, o := range candidates {
-		b := log[slices.IndexFunc(log, func(b Batch) bool { return o <= b.Last })]
+		b := plog[slices.IndexFunc(plog, func(b Batch) bool { return o <= b.Last })]
 		if a.stopped || (a.taken >= args.MaxRecords || a.isolating) && b.Last != last.Last {
 			break
 		}

@@ -15,8 +15,8 @@ func (w *world) acquire() {
 	if w.one(5) {
 		args.LockMs = int64(1 + w.IntN(500))
 	}
-	log, records := w.read(), w.records()
-	got, changes := w.chooser.Fetch(args, log)
+	plog, records := w.read(), w.records()
+	got, changes := w.chooser.Fetch(args, plog)
 	var all Change
 	for _, c := range changes {
 		all, _ = all.Then(c)
@@ -28,10 +28,10 @@ func (w *world) acquire() {
 		candidates = w.ready(records)
 	}
 	before := w.model.clone()
-	want := w.model.acquire(args, log, candidates)
+	want := w.model.acquire(args, plog, candidates)
 	w.checkAcquired(args, before, records, got, want)
 	if len(changes) == 1 && !args.Policy.Ordered {
-		w.checkCuts(args, log, got)
+		w.checkCuts(args, plog, got)
 	}
 	for _, d := range want {
 		w.receipts = append(w.receipts, receipt{args.Member, d.offset, d.count, w.model.at(d.offset).last})
@@ -41,11 +41,11 @@ func (w *world) acquire() {
 
 // followIndex checks the gaps and delays that the index has found, and applies them to the model. It
 // returns the offsets that were locked, in the order of the decisions.
-func (w *world) followIndex(changes []Change, log map[Offset]Record) (locked []Offset) {
+func (w *world) followIndex(changes []Change, plog map[Offset]Record) (locked []Offset) {
 	for _, c := range changes {
 		for _, run := range c.Runs {
 			for o := run.First; o <= run.Last; o++ {
-				r, there := log[o]
+				r, there := plog[o]
 				switch at := w.model.state(o); {
 				case run.State == Acquired:
 					locked = append(locked, o)
@@ -64,9 +64,9 @@ func (w *world) followIndex(changes []Change, log map[Offset]Record) (locked []O
 }
 
 // ready returns the records that are neither acquired, decided nor known to be delayed.
-func (w *world) ready(log map[Offset]Record) (offsets []Offset) {
+func (w *world) ready(plog map[Offset]Record) (offsets []Offset) {
 	for o := w.model.start; o < w.logEnd; o++ {
-		if _, there := log[o]; there && w.model.state(o).ready() {
+		if _, there := plog[o]; there && w.model.state(o).ready() {
 			offsets = append(offsets, o)
 		}
 	}
@@ -74,7 +74,7 @@ func (w *world) ready(log map[Offset]Record) (offsets []Offset) {
 }
 
 // checkOldest checks that an ordered group does not pass over the oldest record that may go.
-func (w *world) checkOldest(args AcquireArgs, log map[Offset]Record, got []Acquisition) {
+func (w *world) checkOldest(args AcquireArgs, plog map[Offset]Record, got []Acquisition) {
 	if w.model.counts().Acquired >= int64(args.Policy.MaxLocks) {
 		return
 	}
@@ -83,7 +83,7 @@ func (w *world) checkOldest(args AcquireArgs, log map[Offset]Record, got []Acqui
 		waits[w.keys[o]] = waits[w.keys[o]] || w.model.at(o).state == Acquired
 	}
 	for o := w.model.start; o < w.logEnd; o++ {
-		_, there := log[o]
+		_, there := plog[o]
 		at, key := w.model.state(o), w.keys[o]
 		switch {
 		case !there || !at.ready():
@@ -102,14 +102,14 @@ func (w *world) checkOldest(args AcquireArgs, log map[Offset]Record, got []Acqui
 
 // checkAcquired compares acquired records with the model. Then it checks the guarantees of the
 // package without the model's rules for acquiring.
-func (w *world) checkAcquired(args AcquireArgs, before *model, log map[Offset]Record, got []Acquisition, want []delivered) {
+func (w *world) checkAcquired(args AcquireArgs, before *model, plog map[Offset]Record, got []Acquisition, want []delivered) {
 	var records []delivered
 	ofKey := map[uint64]int{}
 	for _, acquisition := range got {
 		for o := acquisition.First; o <= acquisition.Last; o++ {
 			records = append(records, delivered{o, acquisition.DeliveryCount, acquisition.FirstSecond})
 			state := before.state(o)
-			if r, there := log[o]; !there || o < before.start || r.DeliverAt > w.latest {
+			if r, there := plog[o]; !there || o < before.start || r.DeliverAt > w.latest {
 				w.failf("offset %d delivered, which is gone or not due: %+v", o, r)
 			}
 			if state.state != Available || state.until != 0 {
@@ -122,7 +122,7 @@ func (w *world) checkAcquired(args AcquireArgs, before *model, log map[Offset]Re
 				w.redeliveries++
 			}
 			if key := w.keys[o]; key != 0 && args.Policy.Ordered {
-				w.checkOrder(before, log, records, o)
+				w.checkOrder(before, plog, records, o)
 				ofKey[key]++
 				w.together += min(ofKey[key]-1, 1)
 				if ofKey[key] > max(args.KeyRecords, 1) {
@@ -146,10 +146,10 @@ func (w *world) checkAcquired(args AcquireArgs, before *model, log map[Offset]Re
 
 // checkOrder checks that no member holds a record with the key of the last acquired one, and that the
 // earlier records of the key are done or acquired before it.
-func (w *world) checkOrder(before *model, log map[Offset]Record, acquired []delivered, last Offset) {
+func (w *world) checkOrder(before *model, plog map[Offset]Record, acquired []delivered, last Offset) {
 	for o := before.start; o < w.logEnd; o++ {
 		r := before.state(o)
-		if _, there := log[o]; !there || w.keys[o] != w.keys[last] || !r.undecided() {
+		if _, there := plog[o]; !there || w.keys[o] != w.keys[last] || !r.undecided() {
 			continue
 		}
 		if r.state == Acquired {
@@ -162,13 +162,13 @@ func (w *world) checkOrder(before *model, log map[Offset]Record, acquired []deli
 }
 
 // checkCuts checks that acquisitions end at the right offsets.
-func (w *world) checkCuts(args AcquireArgs, log []Batch, got []Acquisition) {
+func (w *world) checkCuts(args AcquireArgs, plog []Batch, got []Acquisition) {
 	for i := 1; i < len(got); i++ {
 		last, next := got[i-1], got[i]
 		if last.Last+1 != next.First || last.DeliveryCount != next.DeliveryCount || last.FirstSecond != next.FirstSecond {
 			continue
 		}
-		begins := slices.ContainsFunc(log, func(b Batch) bool { return b.First == next.First })
+		begins := slices.ContainsFunc(plog, func(b Batch) bool { return b.First == next.First })
 		if args.BatchSize == 0 || args.RecordLimit || !begins || int(last.Last-last.First)+1 < args.BatchSize {
 			w.failf("cut between %+v and %+v with %+v", last, next, args)
 		}

@@ -154,14 +154,14 @@ func (w *world) produce() {
 
 // read returns the log, as a host reads it.
 func (w *world) read() []Batch {
-	log := withoutGaps(w.batches, w.logEnd)
+	plog := withoutGaps(w.batches, w.logEnd)
 	special := func(r Record) bool { return r.DeliverAt > 0 || w.policy.Ordered && r.Key != 0 }
-	for i, b := range log {
+	for i, b := range plog {
 		if len(b.Records) == int(b.Last-b.First)+1 && !slices.ContainsFunc(b.Records, special) && w.one(2) {
-			log[i].Records = nil // as if the host had not decoded the batch
+			plog[i].Records = nil // as if the host had not decoded the batch
 		}
 	}
-	return log
+	return plog
 }
 
 // records returns the records that the log still has.
