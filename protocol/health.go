@@ -29,6 +29,24 @@ type Health struct {
 	Unguarded Unguarded `json:"unguarded,omitzero"`
 	// Archive is nil if neither the broker nor its cluster has an archive.
 	Archive *ArchiveHealth `json:"archive,omitempty"`
+	// Queues is nil if the broker knows no problem of a queue.
+	Queues *QueueHealth `json:"queues,omitempty"`
+}
+
+// QueueHealth has the problems that a broker sees in queues, and in other topics of share groups.
+type QueueHealth struct {
+	Misplaced map[string]Misplaced `json:"misplaced,omitempty"` // by topic; not all if there are many
+}
+
+// Misplaced counts messages that their producers sent to another partition than Java's producer and
+// package queue would. Limits, order and deduplication hold within a partition, so they may miss such
+// messages. A broker forgets the counts a day after the last one, and when it restarts.
+type Misplaced struct {
+	Keys    int64     `json:"keys,omitempty"`    // messages whose key belongs to another partition
+	IDs     int64     `json:"ids,omitempty"`     // messages without a key whose duplicates do
+	Keyless int64     `json:"keyless,omitempty"` // messages without a key that escape a limit
+	Last    time.Time `json:"last"`
+	Client  string    `json:"client,omitempty"` // the client id that sent the last one, as it wrote it
 }
 
 // ArchiveHealth is the state of a broker's work with the archive.

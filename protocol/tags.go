@@ -85,6 +85,9 @@ const (
 	// has TagWantIsQueue, which has no value.
 	TagIsQueue     = 10005
 	TagWantIsQueue = 10005
+	// TagGather, in the same place, means that the messages without a key and an id belong into
+	// partition 0, because the queue limits them or compares their content. It has no value.
+	TagGather = 10012
 
 	// TagAccessKey, in a CreateDelegationToken request, asks for an access key: a token that is valid
 	// until it is deleted, and whose secret only the answer to this request has. It has no value.

@@ -27,6 +27,7 @@ func (s *Server) health() protocol.Health {
 		MaxConnections: s.connectionLimits().All,
 		Unguarded:      s.unguarded(),
 		Archive:        s.archiveHealth(),
+		Queues:         s.queueHealth(),
 	}
 	return dated(h, time.Now())
 }

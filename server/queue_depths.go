@@ -33,7 +33,11 @@ func (s *Server) queueDepths() metrics.Queues {
 			letters[p.Topic] = n + undone
 		}
 	}
-	return metrics.Queues{Depths: sums.depths, DeadLetters: letters}
+	misplaced := map[string]int64{}
+	for topic, m := range s.misplaced() {
+		misplaced[topic] = m.Total()
+	}
+	return metrics.Queues{Depths: sums.depths, DeadLetters: letters, Misplaced: misplaced}
 }
 
 // depthSums has a depth for each topic and group.

@@ -107,6 +107,9 @@ func (c *queueCreateCmd) Run(ctx context.Context, std *stdio.Streams, command *k
 		}{created, compared.differences})
 	}
 	c.print(std, created)
+	if !created.Existed || c.limiting() {
+		notePartitions(std, int(created.Partitions), c.limiting(), c.Unique || c.Deduplicate != "")
+	}
 	return nil
 }
 

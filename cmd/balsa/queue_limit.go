@@ -89,6 +89,9 @@ func (c *queueLimitCmd) Run(ctx context.Context, std *stdio.Streams) error {
 	if err != nil {
 		return q.explain(ctx, err)
 	}
+	if key == "" && c.limiting() {
+		defer notePartitions(std, q.spreadOf(ctx, c.Name).partitions, true, false)
+	}
 	defer noteLimits(std, c.Name, before, limits)
 	return c.print(std, slices.DeleteFunc(slices.Clone(limits), func(l queue.Limit) bool { return key != "" && l.Key != "" && l.Key != key }))
 }

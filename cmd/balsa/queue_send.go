@@ -15,6 +15,7 @@ import (
 	"balsa/cmd/balsa/internal/show"
 	"balsa/cmd/balsa/internal/stdio"
 	"balsa/internal/human"
+	"balsa/internal/jobheader"
 	"balsa/protocol/queue"
 )
 
@@ -81,6 +82,9 @@ func (c *queueSendCmd) Run(ctx context.Context, std *stdio.Streams) error {
 	if err != nil {
 		return err
 	}
+	if err := c.checkHeaders(append(headers, later...)); err != nil {
+		return err
+	}
 	// A queue is a topic, so `balsa produce` does the work: it sends standard input in large batches.
 	producer := &produce.Cmd{
 		Connection: c.Connection, Format: c.Format, Topic: c.Name, Key: c.Key, KeySeparator: c.KeySeparator, Partition: -1, Compression: "none", Acks: "all",
@@ -115,7 +119,8 @@ func (c *queueSendCmd) Run(ctx context.Context, std *stdio.Streams) error {
 // but cannot tell duplicates, so it sends only where there are none.
 func (c *queueSendCmd) chooseDelivery(ctx context.Context, q *queueClient, producer *produce.Cmd, tally *produce.Tally) (flush func()) {
 	whole := context.WithoutCancel(ctx)
-	if deduplicates, known := producer.Deduplicates(ctx, q.kafka); deduplicates || !known || c.IDs {
+	gathers := c.Key == "" && q.spreadOf(ctx, c.Name).gathers // Kafka's client would spread the messages
+	if deduplicates, known := producer.Deduplicates(ctx, q.kafka); deduplicates || !known || c.IDs || gathers {
 		return producer.DeliverTo(whole, q.Queues, tally)
 	}
 	producer.Deliver = func(record *kgo.Record) { q.kafka.Produce(whole, record, tally.Done) }
@@ -166,6 +171,18 @@ func (c *queueSendCmd) when(now time.Time) ([]kgo.RecordHeader, error) {
 	}
 	c.due = ", due at " + human.Describe(at, now)
 	return []kgo.RecordHeader{queue.DeliverAt(at)}, nil
+}
+
+// checkHeaders refuses a --header that contradicts another flag. It sets c.ahead for a delay in a header.
+func (c *queueSendCmd) checkHeaders(headers []kgo.RecordHeader) error {
+	checker := jobheader.Checker{Now: time.Now().UnixMilli()}
+	for _, h := range headers {
+		if err := checker.Add([]byte(h.Key), h.Value); err != nil {
+			return exit.Usagef("give it only once, as a flag or as a header", "%w", err)
+		}
+	}
+	c.ahead = max(c.ahead, time.Duration(checker.Ahead())*time.Millisecond)
+	return nil
 }
 
 // check fails if the topic does not exist, because sending would create it. A delay or a priority

@@ -78,6 +78,9 @@ func (c *queueStatsCmd) Run(ctx context.Context, std *stdio.Streams) error {
 		for _, line := range operator.WhyHeld(s.Held) {
 			fmt.Fprintf(std.Err, "%s: %s\n", name, line)
 		}
+		for _, a := range operator.WhyMisplaced(s.Misplaced, time.Now()) {
+			fmt.Fprintf(std.Err, "%s: %s; %s\n", name, a.Problem, a.Remedy)
+		}
 		if s.DeadLettering > 0 {
 			fmt.Fprintf(std.Err, "%s: group %s has given up %s that the broker has not written to %s yet; if that lasts, its log says why\n",
 				s.Queue, s.Group, human.Plural(s.DeadLettering, "message"), cmp.Or(s.DeadLetterTopic, "the dead-letter topic"))

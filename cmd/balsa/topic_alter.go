@@ -12,7 +12,9 @@ import (
 	"balsa/cmd/balsa/internal/inspect"
 	"balsa/cmd/balsa/internal/stdio"
 	"balsa/cmd/balsa/internal/suggest"
+	"balsa/internal/keylimit"
 	"balsa/internal/operator"
+	"balsa/protocol/queue"
 )
 
 type topicAlterCmd struct {
@@ -64,6 +66,10 @@ func (c *topicAlterCmd) Run(ctx context.Context, std *stdio.Streams) error {
 		return err
 	}
 	fmt.Fprintf(std.Out, "topic %s: %d partitions\n", c.Name, *c.Partitions)
+	if configs, err := inspect.TopicConfigs(ctx, cluster, c.Name); err == nil &&
+		queue.IsQueue(configs.All[queue.ConfigCleanupPolicy]) {
+		fmt.Fprintf(std.Err, "if this queue has limits, order or deduplication: %s\n", keylimit.GrowthRisk)
+	}
 	return nil
 }
 

@@ -29,6 +29,8 @@ type Report struct {
 	// DueSince says since when the oldest message that is not done has been due, in ms since 1970.
 	// It is -1 if none is due, and 0 if the broker does not tell.
 	DueSince int64 `json:"due_since,omitempty"`
+	// Misplaced is about the partition, for all its groups. It is nil if there are no such messages.
+	Misplaced *Misplaced `json:"misplaced,omitempty"`
 }
 
 // JSON returns the report as brokers send it.

@@ -20,7 +20,7 @@ import (
 	"unicode/utf8"
 
 	"balsa/internal/deadletter"
-	"balsa/internal/priority"
+	"balsa/internal/jobheader"
 )
 
 // ConfigPrefix begins the name of a schedule's config. The schedule's name follows.
@@ -142,9 +142,9 @@ func (d *Definition) Check() error {
 	if _, err := NewCalendar(d.Cron, d.Timezone); err != nil {
 		return err
 	}
-	texts := []string{d.Key, d.Value}
+	texts, checker := []string{d.Key, d.Value}, jobheader.Checker{Now: lastTick}
 	for _, name := range slices.Sorted(maps.Keys(d.Headers)) {
-		if err := checkHeader(name, d.Headers[name]); err != nil {
+		if err := checkHeader(&checker, name, d.Headers[name]); err != nil {
 			return err
 		}
 		texts = append(texts, name, d.Headers[name])
@@ -158,17 +158,18 @@ func (d *Definition) Check() error {
 	return nil
 }
 
-func checkHeader(name, value string) error {
+// lastTick is the year 2200 in ms since 1970. A schedule's headers are checked as of then, because
+// its messages have no one time.
+const lastTick = 7_258_118_400_000
+
+func checkHeader(checker *jobheader.Checker, name, value string) error {
 	switch {
 	case name == "":
 		return errors.New("a header has no name")
 	case name == IDHeader || IsOrigin(name) || strings.HasPrefix(name, deadletter.HeaderPrefix):
 		return fmt.Errorf("header %.80q is the broker's: leave it out", name)
-	case name == priority.Header:
-		_, err := priority.Parse(value)
-		return err
 	}
-	return nil
+	return checker.AddTyped(name, value)
 }
 
 // A schedule writes as a producer whose id has producerMark in its first byte. The controller counts

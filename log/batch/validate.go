@@ -51,7 +51,9 @@ type Summary struct {
 //
 // Errors wrap ErrCorrupt, ErrInvalidRecord, ErrInvalidTimestamp, ErrUnsupportedFormat,
 // ErrUnsupportedCodec or ErrTooLarge.
-func Validate(b []byte, limits Limits) (Summary, error) {
+func Validate(b []byte, limits Limits) (Summary, error) { return validate(b, limits, Inspection{}) }
+
+func validate(b []byte, limits Limits, in Inspection) (Summary, error) {
 	if limits.MaxBytes > 0 && len(b) > limits.MaxBytes {
 		return Summary{}, fmt.Errorf("%w: %d bytes, at most %d allowed", ErrTooLarge, len(b), limits.MaxBytes)
 	}
@@ -69,6 +71,7 @@ func Validate(b []byte, limits Limits) (Summary, error) {
 		return Summary{}, err
 	}
 	w := walk{base: h.BaseTimestamp, count: h.Count, minTimestamp: math.MaxInt64, maxTimestamp: NoTimestamp, prefix: limits.HeaderPrefix}
+	w.in = in
 	if h.Codec() == CodecNone {
 		err = w.slice(b[HeaderLen:])
 	} else {

@@ -18,6 +18,7 @@ type walk struct {
 	maxTimestamp int64
 	prefix       string // Limits.HeaderPrefix
 	hasPrefix    bool
+	in           Inspection
 }
 
 // maxHeaders bounds the headers of a record. An empty one takes two bytes before compression, but
@@ -67,6 +68,7 @@ func (w *walk) record(p []byte, seq int32) error {
 	if n, _ := varint(p, i); n == -1 {
 		w.withoutKey++
 	}
+	keyAt, wanted := i, w.in.AllKeys
 	i = skipBytes(p, i, true)
 	i = skipBytes(p, i, true)
 	headers, i := varint(p, i)
@@ -80,14 +82,23 @@ func (w *walk) record(p []byte, seq int32) error {
 		if w.prefix != "" {
 			w.headerKey(p[i:])
 		}
+		at := i
 		i = skipBytes(p, i, false)
 		i = skipBytes(p, i, true)
 		if i < 0 {
 			return fmt.Errorf("%w: record %d has a malformed header", ErrInvalidRecord, seq)
 		}
+		if w.in.Inspector != nil && w.in.wants(p[at:]) {
+			w.in.header(p[at:])
+			wanted = true
+		}
 	}
 	if i != len(p) {
 		return fmt.Errorf("%w: record %d has %d bytes too many", ErrInvalidRecord, seq, len(p)-i)
+	}
+	if wanted && w.in.Inspector != nil {
+		key, _ := field(p, keyAt)
+		w.in.Inspector.Record(seq, key)
 	}
 	return w.timestamp(delta, seq)
 }
@@ -192,14 +203,11 @@ func (b *bounded) skip(n int64) {
 	}
 }
 
-// bytes skips a length-prefixed field and returns its length, which is -1 for null.
-func (b *bounded) bytes(nullable bool) int64 {
-	n := b.varint()
-	if n == -1 && nullable {
-		return n
+// bytes skips a length-prefixed field.
+func (b *bounded) bytes(nullable bool) {
+	if n := b.varint(); n != -1 || !nullable {
+		b.skip(n)
 	}
-	b.skip(n)
-	return n
 }
 
 // large checks a record that is larger than the buffer.
@@ -209,7 +217,8 @@ func (w *walk) large(b *bounded, seq int32) error {
 	if b.err == nil && offset != int64(seq) {
 		return fmt.Errorf("%w: record %d has offset delta %d", ErrInvalidRecord, seq, offset)
 	}
-	if b.bytes(true) == -1 {
+	key, wanted := b.head(true), w.in.AllKeys
+	if key == nil {
 		w.withoutKey++
 	}
 	b.bytes(true)
@@ -225,6 +234,10 @@ func (w *walk) large(b *bounded, seq int32) error {
 			p, _ := b.r.Peek(binary.MaxVarintLen64 + len(w.prefix)) // b.bytes reports what is missing
 			w.headerKey(p)
 		}
+		if w.in.Inspector != nil && w.in.largeHeader(b) {
+			wanted = true
+			continue
+		}
 		b.bytes(false)
 		b.bytes(true)
 	}
@@ -233,6 +246,8 @@ func (w *walk) large(b *bounded, seq int32) error {
 		return fmt.Errorf("record %d: %w", seq, b.err)
 	case b.left != 0:
 		return fmt.Errorf("%w: record %d has %d bytes too many", ErrInvalidRecord, seq, b.left)
+	case wanted && w.in.Inspector != nil:
+		w.in.Inspector.Record(seq, key)
 	}
 	return w.timestamp(delta, seq)
 }

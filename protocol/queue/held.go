@@ -45,7 +45,7 @@ const maxHeldKeys = 5
 // addReports asks the leaders why messages wait. Without an answer it adds nothing, because the
 // reasons are only for display.
 func (q *Queues) addReports(ctx context.Context, s *Stats) {
-	if s.Waiting <= 0 && s.Delayed <= 0 {
+	if s.Waiting <= 0 && s.Delayed <= 0 && len(s.Partitions) <= 1 { // one partition has no misplaced messages
 		return
 	}
 	g := kmsg.NewDescribeShareGroupOffsetsRequestGroup()
@@ -87,6 +87,10 @@ func (q *Queues) addReports(ctx context.Context, s *Stats) {
 
 func (s *Stats) addReport(r *keylimit.Report, now time.Time) {
 	s.High, s.Low = s.High+r.High, s.Low+r.Low
+	if r.Misplaced != nil {
+		s.Misplaced = cmp.Or(s.Misplaced, &protocol.Misplaced{})
+		(*keylimit.Misplaced)(s.Misplaced).Add(*r.Misplaced)
+	}
 	inFlight, rate, order := r.Held[keylimit.ByInFlight], r.Held[keylimit.ByRate], r.Held[keylimit.ByOrder]
 	if inFlight+rate+order == 0 && !r.Full {
 		return

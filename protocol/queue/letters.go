@@ -15,6 +15,7 @@ import (
 	"github.com/twmb/franz-go/pkg/kmsg"
 
 	"balsa/internal/deadletter"
+	"balsa/internal/jobheader"
 )
 
 // letterHeaders begins the names of the headers of a dead letter.
@@ -73,10 +74,14 @@ func letterNumber(text string) int64 {
 }
 
 // Message returns the original message, as Redrive sends it again: without the headers of the dead
-// letter, and without the delay, which has passed.
+// letter, and without the delay, which has passed. A priority that a queue would refuse is left out too.
 func (l *DeadLetter) Message() *kgo.Record {
 	record := &kgo.Record{Topic: l.Queue, Key: l.Record.Key, Value: l.Record.Value}
+	var checker jobheader.Checker
 	for _, header := range l.Record.Headers {
+		if checker.Add([]byte(header.Key), header.Value) != nil {
+			continue
+		}
 		if header.Key == deadletter.KeylessHeader {
 			record.Key = nil
 		}

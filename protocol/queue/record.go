@@ -5,16 +5,18 @@ import (
 	"time"
 
 	"github.com/twmb/franz-go/pkg/kgo"
+
+	"balsa/internal/jobheader"
 )
 
 // Headers of a message that is to be delivered later.
 const (
-	deliverAtHeader = "balsa.deliver.at" // milliseconds since 1970, in decimal digits
-	delayHeader     = "balsa.delay.ms"   // counted from when the broker stores the message
+	deliverAtHeader = jobheader.DeliverAt // milliseconds since 1970, in decimal digits
+	delayHeader     = jobheader.Delay     // counted from when the broker stores the message
 )
 
 // deduplicationHeader says which messages are the same.
-const deduplicationHeader = "balsa.deduplication.id"
+const deduplicationHeader = jobheader.ID
 
 // DeduplicationID returns the header of a message that a queue with Spec.Deduplicate stores only
 // once, however often a message with this id is sent within the window. An empty id means that the

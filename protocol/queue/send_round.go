@@ -101,7 +101,7 @@ const diskPatience = 3 * time.Second
 // place chooses the partitions of the messages. Those with a key go where Kafka's clients send them.
 // The others of a round go to one partition, as long as they fit into a batch, because a batch costs
 // the brokers about the same whatever its size. The next round takes the next partition, so workers
-// get messages from several leaders.
+// get messages from several leaders. In a queue that gathers them, they all go to partition 0.
 func (r *sendRound) place(t topic) map[int32][]*outgoing {
 	led := r.led(t)
 	byKey := kgo.StickyKeyPartitioner(nil).ForTopic(t.name)
@@ -111,7 +111,7 @@ func (r *sendRound) place(t topic) map[int32][]*outgoing {
 		if m.placeKey != nil {
 			m.partition = t.partitions[byKey.Partition(&kgo.Record{Key: m.placeKey}, len(t.partitions))].Partition
 		} else {
-			if room < m.size && len(led) > 0 {
+			if room < m.size && len(led) > 0 && !t.gathers {
 				next, room = led[int(r.turn.Add(1)%uint32(len(led)))], batchBytes
 			}
 			m.partition = next

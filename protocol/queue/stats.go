@@ -14,6 +14,7 @@ import (
 	"balsa/internal/denial"
 	"balsa/internal/explained"
 	"balsa/log/batch"
+	"balsa/protocol"
 )
 
 // Stats are the numbers of a queue for one of its groups. Those of the group with the queue's name
@@ -39,6 +40,8 @@ type Stats struct {
 	Held *Held `json:"held,omitempty"`
 	// Paused means that the group gets no messages until Resume.
 	Paused bool `json:"paused,omitempty"`
+	// Misplaced is nil unless producers have lately sent messages to the wrong partitions.
+	Misplaced *protocol.Misplaced `json:"misplaced,omitempty"`
 }
 
 // PartitionStats are the numbers of one partition.

@@ -43,6 +43,7 @@ type topic struct {
 	partitions []kmsg.MetadataResponseTopicPartition // in their order
 	// isQueue is valid if toldQueue is true. Kafka's brokers, and older ones of balsa, do not tell.
 	isQueue, toldQueue bool
+	gathers            bool // see protocol.TagGather
 	unreadable         bool // the client may not read it; only visibleTopics asks
 }
 
@@ -141,6 +142,7 @@ func topicOf(name string, t *kmsg.MetadataResponseTopic) topic {
 	may := func(op kmsg.ACLOperation) bool { return t.AuthorizedOperations&(1<<op) != 0 }
 	return topic{
 		name: name, id: t.TopicID, partitions: t.Partitions, isQueue: isQueue == 1, toldQueue: told,
+		gathers:    protocol.HasTag(&t.UnknownTags, protocol.TagGather),
 		unreadable: may(kmsg.ACLOperationDescribe) && !may(kmsg.ACLOperationRead), // neither, if the broker does not tell
 	}
 }

@@ -44,3 +44,12 @@ func keepPauses(present, configs map[string]string) {
 		}
 	}
 }
+
+// Gathers says whether the messages of a queue that have no key belong into one partition. Only there
+// a limit holds for all of them, and equal content is noticed. The metadata does not say which groups
+// read a queue, so only the group with its name counts.
+func (img *Image) Gathers(queue string) bool {
+	t := img.TopicsByName[queue]
+	return t != nil && len(t.Partitions) > 1 &&
+		(keylimit.LimitsKeyless(img.GroupConfigs[queue]) || t.Configs["queue.deduplication"] == "content")
+}

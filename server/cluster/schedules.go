@@ -95,6 +95,9 @@ func (d *Decider) settleSchedule(img *Image, queue, name, value string) (schedul
 		return next, errors.New("there is no such schedule to pause or resume")
 	case !exists:
 		next.Partition = schedule.PartitionOf(cmp.Or(next.Key, name), len(img.TopicsByName[queue].Partitions))
+		if next.Key == "" && img.Gathers(queue) {
+			next.Partition = 0
+		}
 		next.Created = img.Version + 1
 	case next.Key != old.Key:
 		return next, fmt.Errorf("its key %.80q cannot change, because it chose the partition: delete the schedule and create it again", old.Key)

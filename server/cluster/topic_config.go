@@ -39,6 +39,7 @@ type TopicConfig struct {
 	DelayMs                int64   // queue.delay.ms; only with CleanupAck
 	DeduplicateIDs         bool    // queue.deduplication is id or content; only with CleanupAck
 	DeduplicateContent     bool    // queue.deduplication is content
+	IgnoreInvalidHeaders   bool    // queue.invalid.headers is ignore
 	DeduplicateUntilDone   bool    // queue.deduplication.until is done
 	DeduplicationWindowMs  int64   // queue.deduplication.window.ms
 
@@ -94,6 +95,7 @@ func (r *Resolver) TopicConfig(img *Image, t *Topic) TopicConfig {
 		DelayMs:                number("queue.delay.ms"),
 		DeduplicateIDs:         get("queue.deduplication") != "none",
 		DeduplicateContent:     get("queue.deduplication") == "content",
+		IgnoreInvalidHeaders:   get("queue.invalid.headers") == "ignore",
 		DeduplicateUntilDone:   get("queue.deduplication.until") == "done",
 		DeduplicationWindowMs:  number("queue.deduplication.window.ms"),
 		Tiered:                 r.isTiered(img, t),

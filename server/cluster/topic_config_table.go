@@ -143,6 +143,11 @@ var topicConfigs = newConfigTable([]ConfigDef{
 		Doc: "In a queue: how long, in ms, a record is held back after the broker received it, up to 12 hours. Records with a header balsa.delay.ms or balsa.deliver.at have their own delay.",
 	},
 	{
+		Name: "queue.invalid.headers", Type: typeString, Default: "refuse", Hidden: true,
+		Feature: FeatureQueue, Level: PauseLevel, check: oneOf("refuse", "ignore"),
+		Doc: "In a queue: whether a record with an invalid delay or priority is refused, or stored with a warning.",
+	},
+	{
 		Name: configCopyDisable, Type: typeBool, Default: "false",
 		Doc: "In a tiered topic: no further records move to the archive. Those that are there can be read until retention deletes them.",
 	},

@@ -96,7 +96,7 @@ func explainCode(err error) *plainError {
 	case kerr.SecurityDisabled:
 		return &plainError{http.StatusConflict, "This cluster enforces no ACLs", "Start the nodes with --authorize or --secure."}
 	case kerr.InvalidConfig, kerr.InvalidTopicException, kerr.InvalidPartitions, kerr.InvalidReplicationFactor, kerr.InvalidRequest,
-		kerr.PolicyViolation, kerr.UnacceptableCredential:
+		kerr.InvalidRecord, kerr.PolicyViolation, kerr.UnacceptableCredential:
 		return &plainError{http.StatusBadRequest, "The cluster refuses this", err.Error()}
 	}
 	return nil

@@ -8,6 +8,7 @@ import (
 	"slices"
 	"strings"
 
+	"balsa/internal/keylimit"
 	"balsa/internal/operator"
 	"balsa/protocol/queue"
 )
@@ -137,6 +138,9 @@ func (v *visit) growTopic() error {
 	}
 	d.Text = "The topic has " + plural(len(t.Partitions), "partition") + ". Partitions cannot be removed, and " +
 		"later messages of a key may go to another partition than earlier ones."
+	if v.cluster.Queues.Exists(v.r.Context(), t.Name) == nil {
+		d.Warning = "If this queue has limits, order or deduplication: " + keylimit.GrowthRisk + "."
+	}
 	d.Fields, d.Button = []field{{Name: "partitions", Label: "New total", Kind: "number", Required: true, Half: true}}, "Add partitions"
 	return v.ask(d, func(form url.Values) (string, error) {
 		total, err := positive[int32](form, "partitions", 0)

@@ -9,6 +9,7 @@ import (
 	"time"
 
 	"balsa/internal/keylimit"
+	"balsa/internal/seldom"
 	"balsa/log"
 	"balsa/log/batch"
 	"balsa/raft"
@@ -71,6 +72,7 @@ type Engine struct {
 	expiry     expiry // used by Expire only
 	verdicts   verdicts
 	leaps      leaps
+	warnings   seldom.Lines[struct{}] // see checkHeaders
 	bounds     func(lanes.Rules) lanes.Bounds
 
 	// life ends when the replica closes. background counts the goroutines that then stop.

@@ -4,11 +4,11 @@ import (
 	"bytes"
 	"fmt"
 	"slices"
-	"strconv"
 	"time"
 
 	"github.com/twmb/franz-go/pkg/kerr"
 
+	"balsa/internal/jobheader"
 	"balsa/internal/priority"
 	"balsa/log"
 	"balsa/log/batch"
@@ -17,14 +17,14 @@ import (
 	"balsa/server/share"
 )
 
-// Headers by which the producer of a record in a queue asks for a delay. Values are decimal
-// numbers. Other values mean no delay.
+// Headers by which the producer of a record in a queue asks for a delay. The leader refuses
+// invalid values. In a stored record they mean no delay.
 const (
 	// DeliverAtHeader is the time at which the record becomes available, in ms since 1970.
-	DeliverAtHeader = "balsa.deliver.at"
+	DeliverAtHeader = jobheader.DeliverAt
 	// DelayHeader is the time between the broker's receipt of the record and its availability, in
 	// ms.
-	DelayHeader = "balsa.delay.ms"
+	DelayHeader = jobheader.Delay
 )
 
 // delayPrefix is the common prefix of both headers.
@@ -32,7 +32,7 @@ const delayPrefix = "balsa.del"
 
 // maxDelay is the longest delay that a header can ask for. It is maxLock until all brokers have
 // Config.JobsLevel, because an older leader would shorten it to that.
-const maxDelay = 10 * 366 * 24 * time.Hour
+const maxDelay = jobheader.MaxDelay
 
 // longestDelay returns the longest delay of a record that was never delivered.
 func (e *Engine) longestDelay() time.Duration {
@@ -58,6 +58,7 @@ type readSpan struct {
 	effort     *effort        // limits the comparisons with filter
 	unread     log.Offset     // filter leaves out records from here on
 	buffer     []byte         // empty, with room for the batches; nil: scan makes one
+	checker    *Engine        // logs invalid delays and priorities; set with delays
 	marks      bool           // filter marks the unwanted records before unread
 }
 
@@ -68,7 +69,7 @@ func (e *Engine) findDelays(s readSpan) readSpan {
 	now := e.Now()
 	if s.delays, s.now = e.IsQueue(), now.UnixMilli(); s.delays {
 		s.delay, s.leaps = e.Delay().Milliseconds(), e.leaps.until(now)
-		s.longest = e.longestDelay().Milliseconds()
+		s.longest, s.checker = e.longestDelay().Milliseconds(), e
 	}
 	return s
 }
@@ -208,6 +209,9 @@ func parseRecords(b batch.Batch, h *batch.Header, span readSpan) ([]share.Record
 		if span.delays && (!span.onlyDates || hasDate(&rec)) {
 			found.DeliverAt = min(deliverAt(&rec, received, span.delay), received+span.longest)
 		}
+		if span.checker != nil {
+			span.checker.checkHeaders(&rec, received)
+		}
 		out = append(out, found)
 	}
 	if err := r.Err(); err != nil {
@@ -237,16 +241,16 @@ func hasDate(rec *batch.Record) bool {
 // it waits for delay ms.
 func deliverAt(rec *batch.Record, received, delay int64) int64 {
 	for _, h := range rec.Headers {
-		var base int64
+		name, base := DeliverAtHeader, int64(0)
 		switch string(h.Key) {
 		case DeliverAtHeader:
 		case DelayHeader:
-			base = received
+			name, base = DelayHeader, received
 		default:
 			continue
 		}
 		delay = 0
-		if ms, err := strconv.ParseInt(string(h.Value), 10, 64); err == nil && ms > 0 && base+ms > 0 {
+		if ms, ok := jobheader.Millis(name, h.Value); ok && ms > 0 && base+ms > 0 {
 			return base + ms
 		}
 	}

@@ -46,6 +46,9 @@ func hideKeys(t *kmsg.DescribeShareGroupOffsetsResponseGroupTopic, rights *acces
 		var report keylimit.Report
 		_ = json.Unmarshal(value, &report) // a broker has written it
 		report.Keys, report.DueSince = nil, 0
+		if report.Misplaced != nil {
+			report.Misplaced.Client = ""
+		}
 		tags.Set(protocol.TagReport, report.JSON())
 	}
 }

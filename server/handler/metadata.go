@@ -71,6 +71,9 @@ func (b *Broker) markQueues(img *cluster.Image, req *kmsg.MetadataRequest, topic
 			isQueue := int64(0)
 			if b.Configs.IsQueue(img, *mt.Topic) {
 				isQueue = 1
+				if img.Gathers(*mt.Topic) {
+					mt.UnknownTags.Set(protocol.TagGather, nil)
+				}
 			}
 			protocol.SetCountTag(&mt.UnknownTags, protocol.TagIsQueue, isQueue)
 		}

@@ -190,8 +190,12 @@ func (p *producing) propose(t *cluster.Topic, rp *kmsg.ProduceRequestTopicPartit
 		}
 		verification = check.verification
 	}
-	if local, ok := replica.(localReplica); ok && p.rights != nil {
-		return asAppend(local.ProduceAs(batch.Batch(rp.Records), verification, p.mayWrite))
+	if local, ok := replica.(localReplica); ok {
+		var mayWrite func(string) bool
+		if p.rights != nil {
+			mayWrite = p.mayWrite
+		}
+		return asAppend(local.ProduceFrom(p.clientID, batch.Batch(rp.Records), verification, mayWrite))
 	}
 	return replica.Produce(batch.Batch(rp.Records), verification)
 }

@@ -214,6 +214,11 @@ func (s sheet) queues(q Queues) (omitted int) {
 	for topic, n := range q.DeadLetters {
 		letters(float64(n), topic)
 	}
+	misplaced := s.gauge("queue_misplaced_messages",
+		"Messages that a producer sent to the wrong partition. Missing a day after the last one.", "topic")
+	for topic, n := range q.Misplaced {
+		misplaced(float64(n), topic)
+	}
 	return len(q.Depths) - len(shown)
 }
 

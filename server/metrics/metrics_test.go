@@ -45,7 +45,8 @@ func busy() Node {
 		},
 		Queues: func() Queues {
 			return Queues{
-				Depths:      []Depth{{Topic: "jobs", Group: "jobs", Waiting: 3, InFlight: 2, Delayed: 1, Oldest: time.UnixMilli(1500), HeldByRate: 2, FullIndexes: 1}},
+				Depths:      []Depth{{Topic: "jobs", Group: "jobs", Waiting: 3, InFlight: 2, Delayed: 1, Oldest: time.UnixMilli(1500), HeldByRate: 2, FullIndexes: 1, Paused: true}},
+				Misplaced:   map[string]int64{"jobs": 1},
 				DeadLetters: map[string]int64{"jobs.dead": 4},
 			}
 		},

@@ -62,6 +62,7 @@ type Replicas struct {
 type Queues struct {
 	Depths      []Depth
 	DeadLetters map[string]int64 // messages by dead-letter topic
+	Misplaced   map[string]int64 // messages that belong to another partition, by topic
 }
 
 // Depth is the state of one share group in one topic.

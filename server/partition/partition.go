@@ -11,6 +11,7 @@ import (
 
 	"balsa/internal/archive/cache"
 	"balsa/internal/archive/catalog"
+	"balsa/internal/seldom"
 	"balsa/log"
 	"balsa/log/batch"
 	"balsa/raft"
@@ -64,6 +65,9 @@ type Partition struct {
 	next      log.Offset              // offset of the next proposed batch: only the leader of term leading assigns offsets
 	leading   raft.Leadership         // the term to which verifying, next and machine.inFlight belong
 	ids       *deduplication          // of queue.deduplication; nil until it is needed
+
+	placements placements
+	warnings   *seldom.Lines[warning] // of the node
 
 	idMemory   *idMemory      // of the node
 	readingIDs sync.WaitGroup // see beginReading

@@ -56,7 +56,15 @@ func (p *Partition) Produce(b batch.Batch, v *Verification) (*Append, error) {
 // ProduceAs is Produce for a client that may write only to some topics. It marks the records that
 // pose as dead letters of other topics. If mayWrite is nil, the client may write to all.
 func (p *Partition) ProduceAs(b batch.Batch, v *Verification, mayWrite func(topic string) bool) (*Append, error) {
-	return p.produce(b, v, produceLimits{space: raft.SpaceAmple, bytes: largestBatch(p.config.Load()), mayWrite: mayWrite})
+	return p.ProduceFrom("", b, v, mayWrite)
+}
+
+// ProduceFrom is ProduceAs with the id of the client, for warnings about its records.
+func (p *Partition) ProduceFrom(
+	client string, b batch.Batch, v *Verification, mayWrite func(topic string) bool,
+) (*Append, error) {
+	bytes := largestBatch(p.config.Load())
+	return p.produce(b, v, produceLimits{space: raft.SpaceAmple, bytes: bytes, mayWrite: mayWrite, client: client})
 }
 
 // largestDeadLetter bounds a batch of dead letters, in bytes. Clients must be able to fetch it.
@@ -83,6 +91,9 @@ type produceLimits struct {
 	tick   bool       // the batch is that of a schedule: see ProduceTick
 	// mayWrite says to which topics the client may write; nil: to all.
 	mayWrite func(topic string) bool
+	client   string // its id
+	// inspector is nil for dead letters and ticks: nobody could mend their headers.
+	inspector *inspector
 }
 
 func (p *Partition) produce(b batch.Batch, v *Verification, rules produceLimits) (*Append, error) {
@@ -92,6 +103,9 @@ func (p *Partition) produce(b batch.Batch, v *Verification, rules produceLimits)
 	}
 	if g.Space() > rules.space {
 		return nil, &FullDiskError{Nodes: g.FullDisks()}
+	}
+	if !rules.repeat {
+		rules.inspector = p.newInspector()
 	}
 	a, err := p.checkAndPropose(b, v, rules)
 	if errors.Is(err, kerr.OutOfOrderSequenceNumber) {

@@ -111,6 +111,7 @@ func (m *Manager) newPartition(r *replica, t *cluster.Topic, config cluster.Topi
 		Topic: t.Name, ID: r.id, now: m.Now, queueSegment: m.queueSegment(),
 		plog: r.plog, verifying: map[int64]*Verification{}, decisionApplied: m.cleaner.decisionApplied, slots: m.slots, idMemory: m.idMemory,
 		logger: m.Logger, image: m.image.Load, resolver: m.Resolver, changes: new(atomic.Uint64), cache: m.Archive,
+		warnings: &m.warnings,
 	}
 	p.life, p.end = context.WithCancel(context.Background())
 	p.SetConfig(config)

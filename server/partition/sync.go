@@ -35,6 +35,7 @@ func (m *Manager) follow(image *cluster.Image) (looked int) {
 	for _, c := range changes {
 		if c.After != nil {
 			m.configure(image, c.After)
+			m.warnOfGrowth(c.Before, c.After)
 			missing = append(missing, m.missing(image, c.After)...)
 		}
 		looked += c.Partitions()

@@ -17,7 +17,7 @@ func (p *Partition) validate(b batch.Batch, rules produceLimits) (batch.Batch, b
 	if rules.mayWrite != nil {
 		limits.HeaderPrefix = deadletter.HeaderPrefix
 	}
-	s, err := batch.Validate(b, limits)
+	s, err := batch.Inspect(b, limits, rules.inspector.inspection())
 	if err != nil {
 		return nil, batch.Header{}, err
 	}
@@ -27,6 +27,11 @@ func (p *Partition) validate(b batch.Batch, rules produceLimits) (batch.Batch, b
 	now := p.now().UnixMilli()
 	if err := newRecordRules(c, now).check(b, &s); err != nil {
 		return nil, batch.Header{}, err
+	}
+	if rules.inspector != nil {
+		if err := p.judge(rules.inspector, &s.Header, rules.client); err != nil {
+			return nil, batch.Header{}, err
+		}
 	}
 	if s.HasHeaderPrefix {
 		if b, err = p.markPosing(b, &s.Header, rules.mayWrite); err != nil {

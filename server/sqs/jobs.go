@@ -6,14 +6,13 @@ import (
 	"errors"
 	"fmt"
 	"maps"
-	"math"
 	"slices"
-	"strconv"
 	"strings"
 	"time"
 
 	"github.com/twmb/franz-go/pkg/kerr"
 
+	"balsa/internal/jobheader"
 	"balsa/internal/keylimit"
 	"balsa/internal/priority"
 	"balsa/protocol/queue"
@@ -132,8 +131,8 @@ func (c *call) configureNewGroup(ctx context.Context, name string, all change) e
 
 // Message attributes that hold a message back. ReceiveMessage does not return them.
 const (
-	delayAttribute     = "balsa.delay.ms"
-	deliverAtAttribute = "balsa.deliver.at" // ms since 1970
+	delayAttribute     = jobheader.Delay
+	deliverAtAttribute = jobheader.DeliverAt // ms since 1970
 )
 
 func isDelay(attribute string) bool {
@@ -149,14 +148,11 @@ func (t *topic) checkPriority(m *outgoing) *wire.Error {
 	if t.fifo {
 		return wire.InvalidParameterValue.With("Message attribute %s is not for FIFO queues: they keep the order of a group.", priority.Header)
 	}
-	if _, err := priority.Parse(a.StringValue); err != nil || a.IsBinary() {
+	if new(jobheader.Checker).AddTyped(priority.Header, a.StringValue) != nil || a.IsBinary() {
 		return wire.InvalidParameterValue.With("Message attribute %s must be the String high, normal or low, not %.40q.", priority.Header, a.StringValue)
 	}
 	return nil
 }
-
-// leastTime is March 1973 in ms since 1970. A smaller time was meant as seconds.
-const leastTime = 100_000_000_000
 
 // ownDelay returns the delay that the attributes of a message ask for. ok is false if they do not.
 func (t *topic) ownDelay(m *outgoing, now time.Time) (delay time.Duration, ok bool, refused *wire.Error) {
@@ -166,8 +162,8 @@ func (t *topic) ownDelay(m *outgoing, now time.Time) (delay time.Duration, ok bo
 	if absolute {
 		name = deliverAtAttribute
 	}
-	text := m.MessageAttributes[name].StringValue
-	ms, err := strconv.ParseUint(text, 10, 63)
+	checker := jobheader.Checker{Now: now.UnixMilli()}
+	err := checker.AddTyped(name, m.MessageAttributes[name].StringValue)
 	switch {
 	case !relative && !absolute:
 		return 0, false, nil
@@ -176,15 +172,9 @@ func (t *topic) ownDelay(m *outgoing, now time.Time) (delay time.Duration, ok bo
 	case relative && absolute, m.DelaySeconds != nil && *m.DelaySeconds != 0:
 		return 0, false, wire.InvalidParameterValue.With("A message can have only one of DelaySeconds, %s and %s.", delayAttribute, deliverAtAttribute)
 	case err != nil:
-		return 0, false, wire.InvalidParameterValue.With("Message attribute %s must be a whole number of milliseconds, not %.40q.", name, text)
-	case absolute && ms < leastTime:
-		return 0, false, wire.InvalidParameterValue.With("Message attribute %s must be milliseconds since 1970: %d looks like seconds.", name, ms)
+		return 0, false, wire.InvalidParameterValue.With("A message attribute is invalid: %v.", err)
 	}
-	span := int64(ms)
-	if absolute {
-		span -= now.UnixMilli()
-	}
-	return time.Duration(min(span, math.MaxInt64/int64(time.Millisecond))) * time.Millisecond, true, nil
+	return time.Duration(checker.Ahead()) * time.Millisecond, true, nil
 }
 
 // delayChecker has a call of *queue.Queues. Without it in Queues, delays end at queue.MaxDelay.

@@ -220,5 +220,6 @@ func report(p *partition.Partition, group string) string {
 	if err != nil {
 		return ""
 	}
+	r.Misplaced = p.Misplaced()
 	return string(r.JSON())
 }

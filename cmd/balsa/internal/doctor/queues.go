@@ -1,13 +1,20 @@
 package doctor
 
 import (
+	"maps"
+	"slices"
+	"time"
+
+	"balsa/internal/keylimit"
 	"balsa/internal/operator"
+	"balsa/protocol"
 )
 
 // maxQueueFindings is how many queues get a line of their own for one kind of finding.
 const maxQueueFindings = 20
 
-// judgeQueues only warns, and is silent if there is nothing to say: a pause is made on purpose.
+// judgeQueues only warns, and is silent if there is nothing to say. A pause is made on
+// purpose, and producers that all hash alike do no harm.
 func (e *examination) judgeQueues() []finding {
 	var found []finding
 	paused := 0
@@ -23,8 +30,33 @@ func (e *examination) judgeQueues() []finding {
 	if paused > maxQueueFindings {
 		found = append(found, warningf("`balsa queue list` names them", "more queues are paused: %d", paused-maxQueueFindings))
 	}
-	if len(found) == 0 {
+	if found = append(found, e.misplacedFindings()...); len(found) == 0 {
 		return nil
 	}
 	return conclude("queues", "", found)
+}
+
+// misplacedFindings names the topics whose producers send messages to the wrong partitions.
+func (e *examination) misplacedFindings() (found []finding) {
+	sums := map[string]keylimit.Misplaced{}
+	for _, c := range e.checkups() {
+		if c.health == nil || c.health.Queues == nil {
+			continue
+		}
+		for topic, m := range c.health.Queues.Misplaced {
+			sum := sums[topic]
+			sum.Add(keylimit.Misplaced(m))
+			sums[topic] = sum
+		}
+	}
+	topics := slices.Sorted(maps.Keys(sums))
+	for _, topic := range topics[:min(len(topics), maxQueueFindings)] {
+		for _, a := range operator.WhyMisplaced(new(protocol.Misplaced(sums[topic])), time.Now()) {
+			found = append(found, warningf(a.Remedy, "%s: %s", topic, a.Problem))
+		}
+	}
+	if rest := len(topics) - maxQueueFindings; rest > 0 {
+		found = append(found, warningf("`balsa queue stats` names them", "more topics get misplaced messages: %d", rest))
+	}
+	return found
 }

@@ -15,6 +15,7 @@ import (
 	"balsa/cmd/balsa/internal/show"
 	"balsa/cmd/balsa/internal/stdio"
 	"balsa/internal/human"
+	"balsa/internal/jobheader"
 	"balsa/internal/operator"
 )
 
@@ -174,13 +175,18 @@ func (c *Cmd) Finish(std *stdio.Streams, tally *Tally, readErr error) error {
 	return readErr
 }
 
-// ParseHeaders reads headers that are written as NAME=VALUE.
+// ParseHeaders reads headers that are written as NAME=VALUE. It refuses a delay or a priority that a
+// queue would refuse or overlook.
 func ParseHeaders(pairs []string) ([]kgo.RecordHeader, error) {
+	checker := jobheader.Checker{Now: time.Now().UnixMilli()}
 	var headers []kgo.RecordHeader
 	for _, pair := range pairs {
 		name, value, ok := operator.CutPair(pair)
 		if !ok {
 			return nil, exit.Usagef("for example --header source=sensor-7", "header %q is not name=value", pair)
+		}
+		if err := checker.AddTyped(name, value); err != nil {
+			return nil, exit.Usagef("`balsa queue send` has --delay, --at and --priority", "%w", err)
 		}
 		headers = append(headers, kgo.RecordHeader{Key: name, Value: []byte(value)})
 	}

@@ -1,0 +1,130 @@
+package partition
+
+import (
+	"time"
+
+	"github.com/twmb/franz-go/pkg/kerr"
+
+	"balsa/internal/jobheader"
+	"balsa/internal/keylimit"
+	"balsa/log/batch"
+)
+
+// inspector looks at the keys and headers of a client's batch while it is validated. It finds delays
+// and priorities that the topic cannot follow, and records in the wrong partition.
+type inspector struct {
+	*placement
+
+	now int64 // in ms since 1970
+
+	// These are about the present record.
+	headers jobheader.Checker
+	wrong   error
+	hasID   bool // it has a DeduplicationHeader; only the first counts
+	idHome  int32
+
+	invalid   RecordErrors
+	misspelt  error // of the first such header
+	asks      bool  // some record asks for a delay or a priority
+	misplaced keylimit.Misplaced
+}
+
+// newInspector returns nil if no share group reads the topic and it is no queue.
+func (p *Partition) newInspector() *inspector {
+	now := p.now()
+	rules := p.placementAt(now)
+	if !rules.shared && !p.IsQueue() {
+		return nil
+	}
+	return &inspector{placement: rules, now: now.UnixMilli(), headers: jobheader.Checker{Now: now.UnixMilli()}}
+}
+
+// inspection returns the parts of the records that in needs. in may be nil.
+func (in *inspector) inspection() batch.Inspection {
+	if in == nil {
+		return batch.Inspection{}
+	}
+	return batch.Inspection{Prefix: jobheader.Prefix, AllKeys: in.matters(), Inspector: in}
+}
+
+// Header implements batch.Inspector.
+func (in *inspector) Header(key, value []byte) {
+	switch {
+	case jobheader.Asks(key):
+		if in.asks = true; in.wrong == nil {
+			in.wrong = in.headers.Add(key, value)
+		}
+	case string(key) == DeduplicationHeader:
+		if !in.hasID && in.matters() {
+			in.hasID, in.idHome = true, in.homeOfID(value)
+		}
+	case in.misspelt == nil:
+		in.misspelt = jobheader.Misspelt(key)
+	}
+}
+
+// Record implements batch.Inspector.
+func (in *inspector) Record(index int32, key []byte) {
+	if in.wrong != nil {
+		if in.invalid.total++; in.invalid.total <= maxRecordErrors {
+			in.invalid.Records = append(in.invalid.Records, RecordError{index, in.wrong.Error()})
+		}
+	}
+	switch {
+	case !in.matters():
+	case key != nil:
+		if in.homeOf(key) != in.partition {
+			in.misplaced.Keys++
+		}
+	case in.ids && in.hasID && in.idHome != in.partition, in.content && !in.hasID && in.partition != 0:
+		in.misplaced.IDs++
+	case in.keyless && in.partition != 0:
+		in.misplaced.Keyless++
+	}
+	in.headers, in.wrong, in.hasID = jobheader.Checker{Now: in.now}, nil, false
+}
+
+// warningInterval is the least time between two lines about one problem of a topic.
+const warningInterval = 10 * time.Minute
+
+// warning is a problem of a topic.
+type warning struct{ topic, problem string }
+
+// maxClientID bounds a client id in the log and in reports, in bytes.
+const maxClientID = 100
+
+// warn logs a problem of the topic, but seldom.
+func (p *Partition) warn(message string, args ...any) {
+	if _, due := p.warnings.Due(warning{p.Topic, message}, p.now(), warningInterval); due {
+		p.logger.Warn(message, append([]any{"topic", p.Topic, "partition", p.ID.Partition}, args...)...)
+	}
+}
+
+// judge reports the findings of an inspector about a valid batch. It returns a *RecordErrors if the
+// batch is refused. It logs that too, because many clients hide the broker's message.
+func (p *Partition) judge(in *inspector, h *batch.Header, client string) error {
+	client = client[:min(len(client), maxClientID)]
+	if in.misspelt != nil {
+		p.warn("a producer has misspelt a header", "client", client, "problem", in.misspelt)
+	}
+	switch c := p.config.Load(); {
+	case in.asks && !c.CleanupAck:
+		p.warn("share groups ignore balsa.delay.ms, balsa.deliver.at and balsa.priority in a topic that is no queue",
+			"client", client)
+	case in.invalid.total == 0:
+	case c.IgnoreInvalidHeaders:
+		p.warn("storing messages whose delay or priority is invalid", "client", client,
+			"problem", in.invalid.Records[0].Message)
+	default:
+		p.warn("refusing messages whose delay or priority is invalid", "client", client,
+			"problem", in.invalid.Records[0].Message,
+			"remedy", "mend the producer; for copies of old messages set the topic config queue.invalid.headers=ignore")
+		in.invalid.Cause, in.invalid.count = kerr.InvalidRecord, h.Count
+		return &in.invalid
+	}
+	if in.misplaced.Total() > 0 {
+		in.misplaced.Last, in.misplaced.Client = time.UnixMilli(in.now), client
+		p.noteMisplaced(in.misplaced)
+	}
+	return nil
+}
