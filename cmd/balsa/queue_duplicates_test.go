@@ -59,6 +59,12 @@ func TestRedriveKeepsUniqueness(t *testing.T) {
 	k.says("", "queue redrive fan", "moved 1", "!left")
 	k.says("", "queue receive fan -g a --ack", "job")
 
+	k.must("", "queue", "create", "content", "-p", "1", "--unique", "--deduplicate", "content")
+	k.must("", "queue", "send", "content", "x")
+	k.reject("content", "content", 1)
+	k.must("", "queue", "send", "content", "x")
+	k.says("", "queue redrive content", "moved 0", "1 duplicate deleted")
+
 	k.must("", "queue", "create", "window", "-p", "1", "--deduplicate", "id")
 	k.must("", "queue", "send", "window", "--deduplication-id", "a", "x")
 	k.reject("window", "window", 1)

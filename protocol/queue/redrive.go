@@ -265,8 +265,10 @@ func (r *redrive) send(ctx context.Context, l *letters, chosen []DeadLetter) err
 	for queue, letters := range queues {
 		r.sendTo(whole, queue, letters, &o)
 	}
-	if errs := l.member.Acknowledge(whole, Accept, 0, slices.Concat(o.moved, o.duplicates)); len(errs) > 0 && o.first == nil {
-		o.first = fmt.Errorf("%d dead letters moved, but not acknowledged, so they may be moved again: %w", len(errs), anyOf(errs))
+	errs := l.member.Acknowledge(whole, Accept, 0, slices.Concat(o.moved, o.duplicates))
+	if len(errs) > 0 && o.first == nil {
+		o.first = fmt.Errorf("%d dead letters moved, but not acknowledged, so they may be moved again: %w",
+			len(errs), anyOf(errs))
 	}
 	l.member.Acknowledge(whole, Release, 0, o.failed)
 	l.left = append(l.left, o.blocked...)

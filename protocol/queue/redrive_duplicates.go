@@ -2,6 +2,7 @@ package queue
 
 import (
 	"context"
+	"crypto/sha256"
 	"fmt"
 	"slices"
 
@@ -30,10 +31,13 @@ func (r *redrive) message(l *DeadLetter, d deduplicating) (record *kgo.Record, r
 		r.Edit(record)
 	}
 	id, named := headerOf(record.Headers, deduplicationHeader)
-	identified := len(id) > 0 || d.content && !named
+	if d.content && !named { // the id that the broker derives; as a header, it also chooses the partition
+		id = fmt.Appendf(nil, "%x", sha256.Sum256(record.Value))
+		record.Headers = append(record.Headers, DeduplicationID(string(id)))
+	}
 	// A message that moves within its queue takes its own place, so it is no twin of itself.
 	within := l.Record.Topic == r.target(l)
-	if !d.ids || d.unique && identified && !within {
+	if !d.ids || d.unique && len(id) > 0 && !within {
 		return record, false
 	}
 	old := l.Record

@@ -52,10 +52,11 @@ func TestDuplicateInTheForm(t *testing.T) {
 			t.Fatal(err)
 		}
 	}
-	form := url.Values{"value": {"job"}, "headers": {"balsa.deduplication.id=a"}}
+	form := url.Values{"value": {"job"}, "headers": {"balsa.deduplication.id: a"}}
 	b.post("/queues/once/send", form)
 	for name, want := range map[string]string{"once": "Not stored: once/0@0", "plain": "id has no effect"} {
-		if page := b.send(request(http.MethodPost, "/queues/"+name+"/send", form)).Body.String(); !strings.Contains(page, want) {
+		page := b.send(request(http.MethodPost, "/queues/"+name+"/send", form)).Body.String()
+		if !strings.Contains(page, want) {
 			t.Errorf("%s: %s", name, page)
 		}
 	}

@@ -128,7 +128,8 @@ func (c *call) runMove(source string, m move) {
 			latest <- progress{int64(moved), total}
 		}})
 		if err == nil && report.Blocked > 0 {
-			err = fmt.Errorf("%d messages stay: their queue is unique, and another group is not done with them", report.Blocked)
+			err = fmt.Errorf("%d messages stay: their queue is unique, and another group is not done with them",
+				report.Blocked)
 		}
 		ended <- err
 	}()

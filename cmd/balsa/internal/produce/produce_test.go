@@ -27,7 +27,7 @@ func TestJSONRecords(t *testing.T) {
 		`{"user":"ada"}`:                   "user",
 		`{"key":"k"}`:                      "no value",
 		`hello`:                            "line 1: not JSON",
-		`["a"]`:                            "line 1: want a JSON object, not JSON of type array",
+		`["a"]`:                            "line 1 begins a JSON array",
 		`{"value":"x"`:                     "line 1: the JSON ends too early",
 		`{"value":"x","headers":1}`:        "line 1: headers must be an object",
 		`{"value":"x","timestamp":"soon"}`: `line 1: timestamp "soon" is not a time`,
