@@ -68,7 +68,19 @@ class KafkaPython:
         self.producer = kafka.KafkaProducer(**self.conf, acks="all", enable_idempotence=True, delivery_timeout_ms=int(LIMIT * 1000))
 
     def write(self, value):
-        self.producer.send(self.topic, value=value.encode()).get(LIMIT)
+        sent, end = self.producer.send(self.topic, value=value.encode()), time.monotonic() + LIMIT
+        while not sent.is_done and time.monotonic() < end:
+            self.revive_metadata(self.producer._metadata)
+            time.sleep(0.01)
+        sent.get(1)
+
+    @staticmethod
+    def revive_metadata(cluster):
+        """kafka-python never asks for leaders again if a node dies between its TCP and TLS handshakes: the
+        ConnectionResetError ends its loop for metadata. This starts the loop again."""
+        if cluster._refresh_loop_future is not None and cluster._refresh_loop_future.failed():
+            cluster._refresh_loop_future = None
+            cluster.request_update()
 
     def read(self):
         consumer = self.kafka.KafkaConsumer(**self.conf, consumer_timeout_ms=1000)
