@@ -23,6 +23,8 @@ const (
 	frameTimeoutNow
 	frameSnapshot
 	frameCall
+	framePart
+	frameLargeSnapshot
 
 	frameResponse frameType = 0x80 // added to the type of the request
 	frameError    frameType = 0xff // body: see encodeError

@@ -59,6 +59,7 @@ type Host struct {
 	identify    func(nc net.Conn, node NodeID) error                     // may be nil
 	newcomers   newcomers
 	frames      frameBudgets
+	large       *largePositions
 	complaints  seldom.Lines[string]
 	cluster     func() string
 	space       func() Space
@@ -101,7 +102,7 @@ func NewHost(c HostConfig) (*Host, error) {
 	h := &Host{
 		node: c.Node, logger: c.Logger, timing: c.Timing.withDefaults(), dial: c.Dial, secure: c.Secure, identify: c.Identify, stable: stable,
 		cluster: c.Cluster, space: c.Space, listener: c.Listener, groups: map[GroupID]*Group{}, awaited: map[GroupID]*awaitedGroup{}, linked: make(chan struct{}), peers: map[NodeID]*peer{},
-		services: map[uint8]Service{}, frames: newFrameBudgets(),
+		services: map[uint8]Service{}, frames: newFrameBudgets(), large: newLargePositions(),
 	}
 	if h.space == nil {
 		h.space = func() Space { return SpaceAmple }

@@ -25,6 +25,7 @@ type inbound struct {
 	memory *semaphore.Weighted // bytes of requests that are not answered yet
 	own    atomic.Int64        // the part of them that counts in no frameBudget
 	out    outbox
+	parts  partCollector
 
 	handlers sync.WaitGroup
 }
@@ -53,12 +54,13 @@ const (
 func newInbound(h *Host, nc net.Conn) *inbound {
 	return &inbound{
 		host: h, nc: nc, caller: hello{from: NoNode},
-		memory: semaphore.NewWeighted(inboundMemory), out: outbox{nc: nc, pool: &h.pool},
+		memory: semaphore.NewWeighted(inboundMemory), out: outbox{nc: nc, pool: &h.pool}, parts: partCollector{limits: h.large},
 	}
 }
 
 // serve reads requests until the connection breaks or ctx ends.
 func (in *inbound) serve(ctx context.Context) error {
+	defer in.parts.drop()
 	defer in.handlers.Wait()
 	ctx, cancel := context.WithCancel(ctx)
 	defer cancel()
@@ -172,7 +174,9 @@ func (in *inbound) dispatch(ctx context.Context, f frame) {
 		in.handlers.Go(func() { in.append(ctx, f) })
 	case frameVote, framePreVote, frameTimeoutNow:
 		in.handlers.Go(func() { in.election(ctx, f) })
-	case frameSnapshot:
+	case framePart:
+		in.handlers.Go(func() { in.part(ctx, f) })
+	case frameSnapshot, frameLargeSnapshot:
 		in.handlers.Go(func() { in.snapshot(ctx, f) })
 	case frameCall:
 		in.handlers.Go(func() { in.call(ctx, f) })
@@ -315,7 +319,11 @@ func (in *inbound) election(ctx context.Context, f frame) {
 
 func (in *inbound) snapshot(ctx context.Context, f frame) {
 	var r snapshotRequest
-	if err := decodeBody(f.body, &r); err != nil {
+	err := decodeBody(f.body, &r)
+	if err == nil && f.typ == frameLargeSnapshot {
+		err = in.parts.complete(&r)
+	}
+	if err != nil {
 		in.respond(f, nil, err)
 		return
 	}

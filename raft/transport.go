@@ -12,7 +12,6 @@ import (
 	hraft "github.com/hashicorp/raft"
 
 	"balsa/internal/timers"
-	"balsa/internal/wire"
 	"balsa/log"
 )
 
@@ -338,11 +337,7 @@ func (t *groupTransport) installOn(node NodeID, req *hraft.InstallSnapshotReques
 	if err != nil {
 		return fmt.Errorf("read snapshot: %w", err)
 	}
-	if len(snapshot) > maxFrame/2 {
-		return fmt.Errorf("the state machine's state has %d bytes, at most %d can be sent", len(snapshot), maxFrame/2)
-	}
-	body := wire.Append(nil, &snapshotRequest{group: t.group, install: *req, snapshot: snapshot})
-	answer, err := p.request(t.ctx, dataClass(t.group), frameSnapshot, body)
+	answer, err := t.sendSnapshot(p, snapshotRequest{group: t.group, install: *req, snapshot: snapshot})
 	if err != nil {
 		return err
 	}

@@ -16,8 +16,9 @@ import (
 const (
 	tableMagic     = "balsaarc"
 	tableHeaderLen = len(tableMagic) + 4 + checksumLen
-	// maxTableBytes bounds the memory for the table of an object from a store.
-	maxTableBytes = 512 << 20
+	// maxTableBytes bounds the memory for the table of an object from a store. A snapshot's table
+	// has the state of a partition, which may have nearly that size.
+	maxTableBytes = 3 << 30
 )
 
 // AppendTable appends a table with its header: a magic, its length and its checksum.
