@@ -266,7 +266,7 @@ func (c *compaction) clean(ctx context.Context, v *view, keep *recordFilter) err
 			}
 			keep = before
 		}
-		if err := c.rewrite(ctx, g, keep); err != nil {
+		if _, err := c.rewrite(ctx, g, keep, keep.upTo); err != nil {
 			return err
 		}
 		c.done.SegmentsWritten++

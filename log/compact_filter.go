@@ -51,8 +51,16 @@ func (r *recordFilter) clone() *recordFilter {
 	return &c
 }
 
-// keep returns the batch with the records that stay; nil when nothing stays. b is entry i.
+// keep implements batchFilter.
 func (r *recordFilter) keep(b batch.Batch, h *batch.Header, i Index) (batch.Batch, error) {
+	kept, err := r.filter(b, h, i)
+	if kept == nil && err == nil && h.Kind != batch.KindGap {
+		r.done.Batches++
+	}
+	return kept, err
+}
+
+func (r *recordFilter) filter(b batch.Batch, h *batch.Header, i Index) (batch.Batch, error) {
 	switch {
 	case h.BaseOffset >= r.upTo:
 		return b, nil

@@ -17,8 +17,14 @@ type batchSink interface {
 	drop(h *batch.Header) error
 }
 
+// batchFilter decides what stays of each batch.
+type batchFilter interface {
+	// keep returns the batch with the records that stay; nil when nothing stays. b is entry i.
+	keep(b batch.Batch, h *batch.Header, i Index) (batch.Batch, error)
+}
+
 // filterSegment applies r to each batch of a segment and passes the result to out.
-func (c *compaction) filterSegment(ctx context.Context, s *segment, r *recordFilter, out batchSink) error {
+func (c *compaction) filterSegment(ctx context.Context, s *segment, r batchFilter, out batchSink) error {
 	in, err := c.newReader(ctx, s)
 	if err != nil {
 		return err
@@ -35,9 +41,6 @@ func (c *compaction) filterSegment(ctx context.Context, s *segment, r *recordFil
 		case err != nil:
 			return err
 		case kept == nil:
-			if in.header.Kind != batch.KindGap {
-				r.done.Batches++
-			}
 			err = out.drop(&in.header)
 		default:
 			h := kept.Header()
@@ -115,11 +118,12 @@ func (g *gapRun) add(h *batch.Header) bool {
 	return true
 }
 
-// rewrite replaces a group of segments by one with the batches and records that r keeps.
-func (c *compaction) rewrite(ctx context.Context, g group, r *recordFilter) error {
+// rewrite replaces a group of segments by one with the batches and records that r keeps, and
+// returns it. r removes all records of the aborted transactions that ended below abortedTo.
+func (c *compaction) rewrite(ctx context.Context, g group, r batchFilter, abortedTo Offset) (*segment, error) {
 	w, err := c.newWriter(ctx, g)
 	if err != nil {
-		return err
+		return nil, err
 	}
 	for _, s := range g.segments {
 		if err = c.filterSegment(ctx, s, r, w); err != nil {
@@ -127,7 +131,7 @@ func (c *compaction) rewrite(ctx context.Context, g group, r *recordFilter) erro
 		}
 	}
 	if err == nil {
-		err = w.finish(g, r.upTo)
+		err = w.finish(g, abortedTo)
 	}
 	if err == nil {
 		err = c.log.replace(g.segments, w.segment)
@@ -141,7 +145,7 @@ func (c *compaction) rewrite(ctx context.Context, g group, r *recordFilter) erro
 	default:
 		w.segment.retire(ErrFailed) // the checkpoint on the disk may refer to the files
 	}
-	return err
+	return w.segment, err
 }
 
 // segmentWriter writes a compacted segment and its index.

@@ -24,6 +24,8 @@ type segment struct {
 	timeKnown    bool
 
 	firstTimestamp int64 // of the first data batch, ms; unknownTimestamp until it is needed. Guarded by Log.appendMu.
+
+	usage usage // see Reclaim
 }
 
 func newSegment(on disk, dir string, name segmentName, baseIndex Index) *segment {

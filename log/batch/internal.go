@@ -22,6 +22,7 @@ const (
 	KindArchive                   // changes the list of archived segments
 	KindBackup                    // how far the backup has this log; only the last one counts
 	KindSkippedTick               // a schedule sends no message for a tick; the payload belongs to server/partition
+	KindReclaim                   // the offset below which a queue may remove finished records; the payload belongs to server/partition
 )
 
 // MaxGap is the largest number of entries in one gap. It limits the work that a few bytes from

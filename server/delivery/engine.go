@@ -67,13 +67,14 @@ type GroupConfig struct {
 // concurrent use.
 type Engine struct {
 	Config
-	replicated replicatedState
-	waiting    waitingFetches
-	expiry     expiry // used by Expire only
-	verdicts   verdicts
-	leaps      leaps
-	warnings   seldom.Lines[struct{}] // see checkHeaders
-	bounds     func(lanes.Rules) lanes.Bounds
+	replicated   replicatedState
+	waiting      waitingFetches
+	expiry       expiry // used by Expire only
+	verdicts     verdicts
+	leaps        leaps
+	warnings     seldom.Lines[struct{}] // see checkHeaders
+	bounds       func(lanes.Rules) lanes.Bounds
+	maxStateRuns int
 
 	// life ends when the replica closes. background counts the goroutines that then stop.
 	life       context.Context
@@ -90,7 +91,10 @@ func New(life context.Context, c Config) *Engine {
 	if c.Turns == nil {
 		c.Turns = &Turns{}
 	}
-	e := &Engine{Config: c, life: life, bounds: indexBounds, partitions: map[string]*sharePartition{}, requests: map[string]stateRequest{}}
+	e := &Engine{
+		Config: c, life: life, bounds: indexBounds, maxStateRuns: maxStateRuns,
+		partitions: map[string]*sharePartition{}, requests: map[string]stateRequest{},
+	}
 	e.replicated.updates = map[string]int64{}
 	e.Restore(Snapshot{})
 	return e
@@ -112,7 +116,7 @@ func (e *Engine) Close() {
 // fetches that missed their records. Call Tick every few seconds, on followers too.
 func (e *Engine) Tick() {
 	e.leaps.until(e.Now())
-	groups := e.replicated.ids()
+	groups, runs := e.replicated.ids(), e.replicated.runsForEach(e.maxStateRuns)
 	e.mu.Lock()
 	defer e.mu.Unlock()
 	if err := e.checkTerm(); err != nil {
@@ -123,6 +127,7 @@ func (e *Engine) Tick() {
 	slices.Sort(groups)
 	for _, group := range slices.Compact(groups) {
 		if s, err := e.update(group); err == nil {
+			s.index.SetMaxRuns(min(runs, e.bounds(s.index.Rules()).Runs))
 			e.tendIndex(s)
 			e.wakeNextFetch(s)
 		}

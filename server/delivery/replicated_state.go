@@ -107,6 +107,20 @@ func (r *replicatedState) starts() map[string]log.Offset {
 	return starts
 }
 
+// runsForEach returns how many runs a group may have, if all together may have about most.
+func (r *replicatedState) runsForEach(most int) int {
+	r.mu.Lock()
+	defer r.mu.Unlock()
+	sum := 0
+	for _, s := range r.groups {
+		sum += s.Len()
+	}
+	if sum < most {
+		return most
+	}
+	return most / len(r.groups)
+}
+
 // undecided says for each group whether a record waits or is in flight.
 func (r *replicatedState) undecided(o log.Offset) map[string]bool {
 	r.mu.Lock()

@@ -21,6 +21,9 @@ const (
 	// are one run. So records that are done out of order cost memory, and so do delays that end at
 	// different times: 5 to 9 bytes for a run.
 	maxWindowRuns = 16_000_000
+	// maxStateRuns bounds the runs of all groups together. Beyond it, only a group with less than its
+	// share takes more. So the state always fits into a checkpoint and into the backup.
+	maxStateRuns = 100_000_000
 )
 
 // sharePartition is the leader's state of one share group. It ends with the term. Engine.mu guards
@@ -47,9 +50,10 @@ type sharePartition struct {
 
 	steps              timers.Steps
 	timer              *time.Timer
-	timerAt            int64  // when it fires, in ms since 1970; 0: it is not set
-	writingDeadLetters bool   // a goroutine writes them
-	blocked            string // the last logged reason why they may not be written
+	timerAt            int64        // when it fires, in ms since 1970; 0: it is not set
+	writingDeadLetters bool         // a goroutine writes them
+	blocked            string       // the last logged reason why they may not be written
+	lastEnd            share.Offset // of the window, at the last call of PassStalled
 	limitWarning       seldom.Line
 	indexing           bool // a goroutine of indexLater runs
 	behind             bool // it has more than maxUrgentBytes to read

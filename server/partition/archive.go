@@ -125,14 +125,22 @@ func (m *Manager) Leaders() []archive.Leader {
 	return led
 }
 
+// outgrownByArchive says whether a queue has reclaimed most of what its archived segments hold. The
+// archive then releases them all, and begins again with the records that are left.
+func (p *Partition) outgrownByArchive() bool {
+	c, start := p.archived(), p.logStartOffset()
+	return c.LocalStart <= start && p.reclaimState().reached > start && c.Bytes > 2*p.plog.Size()+p.queueSegment
+}
+
 func (p *Partition) archiveView() archive.View {
 	c := p.config.Load()
 	return archive.View{
 		Catalog: p.archived(), LogStart: p.logStartOffset(), Stable: p.lastStableOffset(),
 		Dropped: p.compactionState().ripe, // no decision drops more
 		Policy: archive.Policy{
-			Tiered: c.Tiered, CopyDisabled: c.CopyDisabled, DeleteArchived: c.DeleteArchived, Compacted: c.CleanupCompact,
-			LocalAge: milliseconds(c.LocalRetentionMs), LocalBytes: c.LocalRetentionBytes, DeleteDelay: milliseconds(c.FileDeleteDelayMs),
+			Tiered: c.Tiered, CopyDisabled: c.CopyDisabled, DeleteArchived: c.DeleteArchived,
+			Compacted: c.CleanupCompact || p.outgrownByArchive(),
+			LocalAge:  milliseconds(c.LocalRetentionMs), LocalBytes: c.LocalRetentionBytes, DeleteDelay: milliseconds(c.FileDeleteDelayMs),
 		},
 	}
 }

@@ -33,10 +33,10 @@ type CleanerStats struct {
 type cleaner struct {
 	m      *Manager
 	config atomic.Pointer[cluster.CleanerConfig]
-	// wake ends the pause of work, decideNow that of decide.
-	wake, decideNow chan struct{}
-	threads         *semaphore
-	pace            *timers.Pacer
+	// wake ends the pause of work, decideNow that of decide, and reclaimDue that of reclaimAll.
+	wake, decideNow, reclaimDue chan struct{}
+	threads                     *semaphore
+	pace                        *timers.Pacer
 
 	compactions, failures, running                              atomic.Int64
 	bytesRead, bytesWritten, freed, recordsRead, recordsRemoved atomic.Int64
@@ -45,7 +45,7 @@ type cleaner struct {
 func newCleaner(m *Manager) *cleaner {
 	config := m.Resolver.CleanerConfig(cluster.NewImage())
 	c := &cleaner{
-		m: m, wake: make(chan struct{}, 1), decideNow: make(chan struct{}, 1),
+		m: m, wake: make(chan struct{}, 1), decideNow: make(chan struct{}, 1), reclaimDue: make(chan struct{}, 1),
 		threads: newSemaphore(config.Threads), pace: timers.NewPacer(config.BytesPerSecond),
 	}
 	c.config.Store(&config)
@@ -75,11 +75,13 @@ func (m *Manager) CleanerStats() CleanerStats {
 	}
 }
 
-// RunCleaner decides about compactions and runs them until ctx ends.
+// RunCleaner decides about compactions and runs them until ctx ends. It also frees the finished
+// records of queues.
 func (m *Manager) RunCleaner(ctx context.Context) {
 	var wg sync.WaitGroup
 	wg.Go(func() { m.cleaner.decide(ctx) })
 	wg.Go(func() { m.cleaner.work(ctx) })
+	wg.Go(func() { m.cleaner.reclaimAll(ctx) })
 	wg.Wait()
 }
 

@@ -91,8 +91,11 @@ func (l deliveryLog) Read(from, to log.Offset, maxBytes int, committed bool) (lo
 	return s, aborted, err
 }
 
-func (l deliveryLog) Compacted() bool { return l.p.machine.Compacted() }
-func (l deliveryLog) HasSpace() bool  { return l.p.group.Load().Space() != raft.SpaceCritical }
+func (l deliveryLog) Compacted() bool {
+	return l.p.machine.Compacted() || l.p.reclaimState().reached > 0
+}
+
+func (l deliveryLog) HasSpace() bool { return l.p.group.Load().Space() != raft.SpaceCritical }
 
 func (l deliveryLog) Propose(epoch log.Epoch, entry []byte) delivery.Proposal {
 	return deliveryProposal{l.p.group.Load().ProposeIn(epoch, batch.KindShare, entry)}

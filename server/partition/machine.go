@@ -28,6 +28,9 @@ type machine struct {
 	producers *producerTable
 	// compaction says up to which offset the log is to be compacted.
 	compaction compaction
+	reclaim    reclaimState
+	// lastMark is the last entry of batch.KindBackup that this process has applied.
+	lastMark log.Index
 	// covered is non-nil only while a follower that took a leader's state receives the entries that
 	// this state covers. It holds, by producer id, the first offset of each transaction whose
 	// marker has not arrived yet. See Reindex.
@@ -62,16 +65,22 @@ func (m *machine) Apply(entries []raft.Entry) {
 			m.applyBatch(e, hw)
 		case batch.KindGap:
 			hw = max(hw, e.Header.NextOffset())
+			m.reclaim.To = 0 // the gap may hide a lower limit; a later entry sets the present one
 		case batch.KindLogStart:
 			moved = m.moveLogStart(e.Payload, hw) || moved
 		case batch.KindCompaction:
 			m.compact(e)
 		case batch.KindShare:
 			m.p.delivery.Apply(e.Index, e.Payload)
-		case batch.KindArchive, batch.KindBackup:
+		case batch.KindReclaim:
+			m.applyReclaim(e)
+		case batch.KindArchive:
 			m.changeCatalog(e)
 		case batch.KindSkippedTick:
 			m.applySkippedTick(e)
+		case batch.KindBackup:
+			m.changeCatalog(e)
+			m.lastMark = e.Index
 		}
 	}
 	stable := m.producers.stableBelow(hw)
@@ -144,8 +153,9 @@ func (m *machine) compact(e raft.Entry) {
 }
 
 // machineVersion is the version of the encoded state. Version 1 had no transactions, 2 no
-// compaction, 3 no share groups, 4 no deletions of share groups.
-const machineVersion = 5
+// compaction, 3 no share groups, 4 no deletions of share groups, and 5 no reclaimState. Version 5 is
+// written until there is one, so that earlier releases can read it.
+const machineVersion = 6
 
 // Snapshot encodes the state: the catalog if there is one, the version, and the parts in the order
 // of StreamSnapshot.
@@ -165,6 +175,11 @@ func (m *machine) StreamSnapshot() iter.Seq[[]byte] {
 	e.Varint(int64(m.p.logStartOffset()))
 	coveredFields(e.Fields(), &m.covered)
 	m.compaction.Fields(e.Fields())
+	if m.reclaim.index > 0 {
+		m.reclaim.Fields(e.Fields())
+	} else {
+		e.B[0] = machineVersion - 1
+	}
 	head, groups, producers := catalog.Join(m.p.archived(), e.B), m.p.delivery.Stream(), m.producers.appendTo(nil)
 	return func(yield func([]byte) bool) {
 		if !yield(head) {
@@ -186,6 +201,7 @@ type machineState struct {
 	hw, start   int64
 	covered     map[int64]log.Offset
 	compaction  compaction
+	reclaim     reclaimState
 	shareGroups delivery.Snapshot
 	producers   *producerTable
 }
@@ -205,6 +221,9 @@ func decodeMachineState(state []byte) (s machineState, err error) {
 	}
 	if version > 2 {
 		s.compaction.Fields(d.Fields())
+	}
+	if version > 5 {
+		s.reclaim.Fields(d.Fields())
 	}
 	if version > 3 {
 		if s.shareGroups, err = delivery.DecodeSnapshot(&d, version > 4); err != nil {
@@ -230,7 +249,7 @@ func (m *machine) Restore(snapshot []byte) error {
 	}
 	m.mu.Lock()
 	defer m.mu.Unlock()
-	m.producers, m.covered, m.compaction = s.producers, s.covered, s.compaction
+	m.producers, m.covered, m.compaction, m.reclaim = s.producers, s.covered, s.compaction, s.reclaim
 	m.p.delivery.Restore(s.shareGroups)
 	m.forgetInFlight()
 	end := m.p.plog.NextOffset()

@@ -56,6 +56,9 @@ type Partition struct {
 	decisionApplied func()
 	deciding        *raft.Proposal // this leader's last decision about compaction; used by the cleaner's goroutine only
 
+	reclaimDue chan<- struct{} // wakes the cleaner; may be nil
+	reclaimer  reclaimDecider
+
 	seen log.Index // the end of the log at the last tick; used by the Manager's goroutine only
 
 	// mu is held from the check of a batch or marker to its proposal, so that they are proposed in

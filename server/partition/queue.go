@@ -55,16 +55,19 @@ type Reclaimable struct {
 	to     log.Offset
 	epoch  log.Epoch
 	shared bool // there were share groups then
+	// limit is that of reclaimLimit, if decides is set.
+	limit   log.Offset
+	decides bool
 }
 
 // Reclaimable returns the part of a queue that every share group has finished. ok is false if there
-// is none or this replica does not lead.
+// is none, not even behind unfinished records, or if this replica does not lead.
 //
 // Call it before asking the consumer groups for their committed offsets. A consumer group that
 // joins after that must get all records that are produced from then on, even if the share groups
 // finish them at once.
 func (p *Partition) Reclaimable() (r Reclaimable, ok bool) {
-	_, l, err := p.leader(-1)
+	g, l, err := p.leader(-1)
 	if err != nil || !p.IsQueue() {
 		return Reclaimable{}, false
 	}
@@ -74,7 +77,8 @@ func (p *Partition) Reclaimable() (r Reclaimable, ok bool) {
 		r.to = min(r.to, start)
 	}
 	r.to = p.withoutKept(r.to)
-	return r, r.to > p.logStartOffset()
+	r.limit, r.decides = p.reclaimLimit(g)
+	return r, r.to > p.logStartOffset() || r.decides
 }
 
 // ReclaimQueue deletes the records that no group needs any more. r is the part that the share
@@ -85,6 +89,9 @@ func (p *Partition) Reclaimable() (r Reclaimable, ok bool) {
 func (p *Partition) ReclaimQueue(r Reclaimable, committed log.Offset) {
 	g := p.group.Load()
 	starts := p.delivery.Starts()
+	if g != nil && r.decides {
+		p.decideReclaim(g, r.epoch, min(r.limit, committed))
+	}
 	if g == nil || committed == NothingNeeded && (!r.shared || len(starts) == 0) {
 		return
 	}

@@ -45,6 +45,7 @@ func (m *Manager) awaitRestore(r *replica, t *cluster.Topic) error {
 type Rebuild struct {
 	plog   *log.Log
 	epochs []log.Epoch // reused by Append
+	gapEnd log.Offset  // the end of the last gap that has offsets
 }
 
 // NewRebuild creates an empty log in dir.
@@ -64,7 +65,10 @@ func (r *Rebuild) Begin(first log.Index, base log.Offset, epoch log.Epoch) error
 func (r *Rebuild) Append(batches []batch.Batch) error {
 	r.epochs = r.epochs[:0]
 	for _, b := range batches {
-		r.epochs = append(r.epochs, b.Header().Epoch)
+		h := b.Header()
+		if r.epochs = append(r.epochs, h.Epoch); h.Kind == batch.KindGap && h.NextOffset() > h.BaseOffset {
+			r.gapEnd = h.NextOffset()
+		}
 	}
 	return r.plog.Append(batches, r.epochs, log.FlushAsConfigured)
 }
@@ -111,6 +115,10 @@ func (r *Rebuild) Finish(ctx context.Context, o *Origin) error {
 		return err
 	}
 	m.Apply(nil) // ends Reindex
+	if r.gapEnd > m.reclaim.reached && m.compaction.to == 0 {
+		// A backup that was behind has copied the gaps of a queue, and ends before the entry that allowed them.
+		m.reclaim.reached, m.reclaim.index = r.gapEnd, max(m.reclaim.index, 1)
+	}
 	// A producer that lives on has sequence numbers, or even an epoch, that the backup lacks. A
 	// schedule goes on after the last tick that the backup has.
 	maps.DeleteFunc(m.producers.producers, func(id int64, p *producer) bool { return !p.open() && !schedule.IsProducer(id) })

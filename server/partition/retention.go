@@ -64,6 +64,7 @@ func (p *Partition) tick(now time.Time, expiryTicks int64) error {
 	p.forgetFailed()
 	p.expireIDs()
 	p.delivery.Tick()
+	p.tendReclaim()
 	if err := p.plog.Tick(now); err != nil {
 		return err
 	}

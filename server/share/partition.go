@@ -58,8 +58,11 @@ func (p *Partition) End() Offset { return p.end }
 // Counts returns the number of offsets of the window in each state.
 func (p *Partition) Counts() Counts { return p.counts }
 
+// Len returns the number of runs and Charges.
+func (p *Partition) Len() int { return p.runs + p.charges.len() }
+
 // Size returns a lower bound, in bytes, for the output of AppendTo. It takes constant time.
-func (p *Partition) Size() int { return (p.runs + p.charges.len()) * runBytes }
+func (p *Partition) Size() int { return p.Len() * runBytes }
 
 // Clone returns an independent copy in constant time. Both copies share the data that neither has
 // changed since.
@@ -90,10 +93,17 @@ func (p *Partition) chunkOf(o Offset) (at chunkAt, ok bool) {
 
 // Runs iterates over the runs of the window from an offset on. The first run may begin before it.
 // The partition must not change during the iteration.
-func (p *Partition) Runs(from Offset) iter.Seq[Run] { return p.runsIn(from, math.MaxUint8) }
+func (p *Partition) Runs(from Offset) iter.Seq[Run] { return p.runsIn(from, allStates) }
+
+const allStates = math.MaxUint8
 
 // runsIn is Runs for some states, given as in chunk.states.
 func (p *Partition) runsIn(from Offset, states uint8) iter.Seq[Run] {
+	return p.runsBetween(from, math.MaxInt64, states)
+}
+
+// runsBetween is runsIn for the runs that have an offset below to.
+func (p *Partition) runsBetween(from, to Offset, states uint8) iter.Seq[Run] {
 	return func(yield func(Run) bool) {
 		begin := chunkAt{first: from}
 		if c, ok := p.chunkOf(from); ok {
@@ -101,12 +111,12 @@ func (p *Partition) runsIn(from Offset, states uint8) iter.Seq[Run] {
 		}
 		p.chunks.AscendGreaterOrEqual(begin, func(c chunkAt) bool {
 			if c.states&states == 0 {
-				return true
+				return c.last < to
 			}
 			u := c.unpack()
 			var r Run
 			for u.read(&r) {
-				if r.Last >= from && stateBit(r)&states != 0 && !yield(r) {
+				if max(r.First, from) >= to || r.Last >= from && stateBit(r)&states != 0 && !yield(r) {
 					return false
 				}
 			}

@@ -307,6 +307,15 @@ func (x *Index) pass(below share.Offset) (passed []share.Range) {
 // Pass archives the unwanted offsets below one, which is at most Fed.
 func (x *Index) Pass(below share.Offset) share.Change { return x.leader.Skip(x.pass(below)) }
 
+// PassFirst archives the first n ranges of unwanted offsets, as far as the window has room for them.
+func (x *Index) PassFirst(n int) share.Change {
+	var passed []share.Range
+	for n = min(n, (x.bounds.Runs-x.leader.Runs())/2); len(passed) < n && !x.unwanted.empty(); {
+		passed = append(passed, x.pass(x.unwanted.first().Last+1)...)
+	}
+	return x.leader.Skip(passed)
+}
+
 // HighFrom returns an offset below which no record with high priority waits.
 func (x *Index) HighFrom() share.Offset {
 	x.advance()

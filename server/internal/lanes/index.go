@@ -243,6 +243,9 @@ func (x *Index) Open(now int64) (n int64) {
 	return n
 }
 
+// SetMaxRuns changes Bounds.Runs.
+func (x *Index) SetMaxRuns(n int) { x.bounds.Runs = n }
+
 // Full says whether the index is at one of its Bounds for new records.
 func (x *Index) Full() bool { return x.exceeds(x.bounds, x.next) }
 

@@ -1,0 +1,164 @@
+package partition
+
+import (
+	"slices"
+	"sync"
+	"time"
+
+	"balsa/internal/wire"
+	"balsa/log"
+	"balsa/log/batch"
+	"balsa/raft"
+	"balsa/server/cluster"
+	"balsa/server/delivery"
+)
+
+const (
+	// reclaimPause is how long the log start must lag behind finished records before they are reclaimed.
+	// It is also the time between two raises of the limit.
+	reclaimPause = 5 * time.Second
+	// reclaimParts divides the size of a segment into the least bytes that are worth an entry.
+	reclaimParts = 16
+	// restateCost bounds the cost of restating: one byte of state for so many bytes of changes.
+	restateCost = 4
+)
+
+// reclaimDecider has what a queue's leader remembers between two decisions.
+type reclaimDecider struct {
+	mu sync.Mutex // guards the fields below
+	// reach is delivery.Windows.Reach at the time since. The groups have not passed it yet.
+	reach     log.Offset
+	since     time.Time
+	raised    time.Time
+	passed    time.Time // of the last call of PassStalled
+	proposal  *raft.Proposal
+	restating chan struct{} // is closed when the goroutine of startRestating ends; nil: none runs
+	restated  log.Index     // for the next entry
+}
+
+// reclaimLimit returns the offset below which finished records may go, unless a consumer group needs
+// them. ok is false if the leader has nothing to decide.
+func (p *Partition) reclaimLimit(g *raft.Group) (limit log.Offset, ok bool) {
+	if p.image().Feature(cluster.FeatureQueue) < cluster.PauseLevel {
+		return 0, false
+	}
+	held := p.plog.Size() >= p.leastReclaim() && p.isHeld()
+	if !held && !p.mayReclaim() {
+		return 0, false
+	}
+	return p.withoutKept(p.compactionLimit(g)), true
+}
+
+// leastReclaim returns the bytes of records or of changes that are worth an entry.
+func (p *Partition) leastReclaim() int64 {
+	return logConfig(*p.config.Load(), p.queueSegment).SegmentBytes / reclaimParts
+}
+
+// isHeld says whether unfinished records have held back the log start for reclaimPause. That never
+// happens in a queue that is worked off in order, so such a queue rewrites nothing.
+func (p *Partition) isHeld() bool {
+	d, now := &p.reclaimer, p.now()
+	d.mu.Lock()
+	defer d.mu.Unlock()
+	if hasLasted(d.passed, now) {
+		d.passed = now
+		p.delivery.PassStalled()
+	}
+	w := p.delivery.Windows()
+	if w.Start >= d.reach || w.Reach == 0 {
+		d.reach, d.since = w.Reach, now
+	}
+	return d.reach > w.Start && hasLasted(d.since, now)
+}
+
+// hasLasted says whether reclaimPause has passed since a time, or the clock was set back by that much.
+func hasLasted(since, now time.Time) bool { return now.Sub(since).Abs() >= reclaimPause }
+
+// decideReclaim proposes a new limit if the last one is too high, or if raising it frees enough.
+func (p *Partition) decideReclaim(g *raft.Group, epoch log.Epoch, limit log.Offset) {
+	held := p.isHeld()
+	d, now := &p.reclaimer, p.now()
+	d.mu.Lock()
+	defer d.mu.Unlock()
+	if d.proposal != nil && !d.proposal.Settled() {
+		return
+	}
+	last, start, w := p.reclaimState(), p.logStartOffset(), p.delivery.Windows()
+	next := reclaimEntry{To: limit, Restated: max(d.restated, last.Restated), Dormant: w.Dormant}
+	switch {
+	case last.To > start && (limit < last.To || !slices.Equal(w.Dormant, last.Dormant)):
+		next.To = min(limit, last.To)
+	case !held || limit <= start || !hasLasted(d.raised, now) || p.startRestating(g, &w, next.Restated):
+		return
+	case next.Restated == last.Restated && p.bytesBetween(max(last.To, start), limit) < p.leastReclaim():
+		return
+	default:
+		d.raised = now
+	}
+	d.proposal = g.ProposeIn(epoch, batch.KindReclaim, wire.Append(nil, &next))
+}
+
+// bytesBetween returns the size of the log between two offsets; 0 if it cannot be read.
+func (p *Partition) bytesBetween(from, to log.Offset) int64 {
+	all, err := p.plog.SizeFrom(from)
+	behind, again := p.plog.SizeFrom(to)
+	if err != nil || again != nil {
+		return 0
+	}
+	return all - behind
+}
+
+// startRestating restates the share groups in the background, if their changes after the entry last
+// are much larger than their states. The caller holds p.reclaimer.mu.
+func (p *Partition) startRestating(g *raft.Group, w *delivery.Windows, last log.Index) (started bool) {
+	d := &p.reclaimer
+	if d.restating != nil || last > p.reclaimState().Restated || p.life.Err() != nil {
+		return false
+	}
+	upTo := g.Cut()
+	if kept, ok := g.Kept(); ok {
+		upTo = min(upTo, kept-1) // the backup needs the later entries
+	}
+	// ChangeBytes lacks the entries from before this process.
+	entries := int64(upTo) - int64(max(last, p.plog.FirstIndex()))
+	if entries <= 0 || max(w.ChangeBytes, entries*batch.HeaderLen) < max(p.leastReclaim(), restateCost*w.StateBytes) {
+		return false
+	}
+	done := make(chan struct{})
+	d.restating = done
+	go func() {
+		defer close(done)
+		err := p.delivery.Restate(p.life)
+		d.mu.Lock()
+		defer d.mu.Unlock()
+		if d.restating = nil; err == nil { // after an error a later decision starts again
+			d.restated = upTo
+		}
+	}()
+	return true
+}
+
+// awaitRestating waits for the goroutine of startRestating. The partition's life has ended.
+func (p *Partition) awaitRestating() {
+	d := &p.reclaimer
+	d.mu.Lock()
+	running := d.restating
+	d.mu.Unlock()
+	if running != nil {
+		<-running
+	}
+}
+
+// tendReclaim wakes the cleaner, because records may have been finished since it last looked. If the
+// topic is no queue any more, its leader takes back the limit.
+func (p *Partition) tendReclaim() {
+	last := p.reclaimState()
+	if last.To <= p.logStartOffset() {
+		return
+	}
+	if p.IsQueue() {
+		notify(p.reclaimDue)
+	} else if g, l, err := p.leader(-1); err == nil {
+		g.ProposeIn(l.Epoch, batch.KindReclaim, wire.Append(nil, &reclaimEntry{}))
+	}
+}

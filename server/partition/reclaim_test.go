@@ -1,0 +1,236 @@
+package partition
+
+import (
+	"bytes"
+	"fmt"
+	"maps"
+	"math/rand/v2"
+	"slices"
+	"strings"
+	"testing"
+	"testing/synctest"
+	"time"
+
+	"balsa/log"
+	"balsa/log/batch"
+	"balsa/raft"
+	"balsa/server/cluster"
+	"balsa/server/delivery"
+	"balsa/server/share"
+)
+
+const reclaimSegment = 32 << 10
+
+// heldQueue is a queue with small segments, in which far jobs hold back the log start.
+type heldQueue struct {
+	*compactedQueue
+	committed log.Offset // of a consumer group
+	far       []string   // the far jobs, as receive returns them
+}
+
+func testHeldQueue(t *testing.T, topic map[string]string, test func(*heldQueue)) {
+	synctest.Test(t, func(t *testing.T) {
+		configs := map[string]string{"internal.segment.bytes": fmt.Sprint(reclaimSegment)}
+		maps.Copy(configs, topic)
+		f := newQueue(t, configs, map[string]string{"share.key.rate": "1000000/1h", "share.record.lock.duration.ms": "60000"})
+		f.image.Features[cluster.FeatureQueue] = cluster.PauseLevel
+		test(&heldQueue{compactedQueue: &compactedQueue{fixture: f, rnd: rand.New(rand.NewPCG(1, 2))}, committed: NothingNeeded})
+	})
+}
+
+func (f *heldQueue) farJob() {
+	r := value(fmt.Sprint("far", len(f.far)))
+	r.Headers = []batch.RecordHeader{{Key: []byte(delivery.DelayHeader), Value: []byte("31536000000")}}
+	f.far = append(f.far, string(r.Value)+"/1")
+	f.enqueue(r)
+}
+
+// pass sends n batches of jobs, each of 1 KB, and lets the groups finish them.
+func (f *heldQueue) pass(n int, groups ...string) {
+	f.t.Helper()
+	for range n {
+		f.enqueueBatch(slices.Repeat([]batch.Record{keyed(fmt.Sprint(f.rnd.IntN(5)), strings.Repeat("x", 250))}, 4)...)
+		for _, g := range groups {
+			f.finish(g)
+		}
+	}
+}
+
+// finish lets a group accept all jobs that are due, and returns their number.
+func (f *heldQueue) finish(g string) (n int) {
+	f.t.Helper()
+	for e := f.partition().Delivery(); ; {
+		d, err := e.Acquire(delivery.AcquireArgs{Group: g, Member: "m", MaxRecords: 100, MaxBytes: 1 << 20, MinOne: true})
+		if f.must(err); d == nil {
+			return n
+		}
+		for _, r := range d.Acquired() {
+			n += int(r.Last-r.First) + 1
+			ack := share.Ack{First: r.First, Last: r.Last, Types: []share.AckType{share.Accept}}
+			c, err := e.Acknowledge(delivery.AcknowledgeArgs{Group: g, Member: "m", Acks: []share.Ack{ack}})
+			f.must(err)
+			f.must(c.Wait(f.t.Context()))
+		}
+	}
+}
+
+// tend does the chores of the leader and of the cleaner for half a minute.
+func (f *heldQueue) tend() {
+	f.t.Helper()
+	for range 6 {
+		f.advance(reclaimPause)
+		f.partition().Delivery().PassUnwanted()
+		f.reclaim(f.committed)
+		synctest.Wait()
+		if r := f.manager.lookup(f.settled().ID); r.partition.mayReclaim() {
+			f.manager.cleaner.reclaim(f.t.Context(), r)
+		}
+	}
+	if stats := f.manager.CleanerStats(); stats.Failures > 0 {
+		f.t.Fatalf("the cleaner failed: %+v", stats)
+	}
+}
+
+func (f *heldQueue) wantFreed(freed bool) {
+	f.t.Helper()
+	if size := f.partition().Size(); freed != (size < reclaimSegment) {
+		f.t.Fatalf("the log has %d bytes; freed: want %v", size, freed)
+	}
+}
+
+func (f *heldQueue) wantFarJobs() {
+	f.t.Helper()
+	f.want("before their time", f.receive("m", 100))
+	f.advance(366 * 24 * time.Hour)
+	f.want("a year later", f.receive("m", 100), f.far...)
+}
+
+// Replicas that replay the log with its gaps, from any earlier state, get the leader's state.
+func TestFinishedJobsLeaveTheDiskBehindFarOnes(t *testing.T) {
+	testHeldQueue(t, nil, func(f *heldQueue) {
+		for range 12 {
+			f.farJob()
+			f.pass(60, group)
+			f.save()
+			f.tend()
+			f.wantFreed(true)
+		}
+		want := groupStates(f.t, f.settled())
+		for _, from := range append(f.saved, savedShares{}) {
+			if got := f.replay(from); !bytes.Equal(got, want) {
+				f.t.Fatalf("after entry %d:\n%x\nthe leader has\n%x", from.at, got, want)
+			}
+		}
+		f.restart()
+		f.wantFarJobs()
+	})
+}
+
+func TestAQueueInOrderRewritesNothing(t *testing.T) {
+	testHeldQueue(t, nil, func(f *heldQueue) {
+		f.pass(200)
+		for first := log.Offset(0); first < 800; first += 50 {
+			f.receive("m", 50)
+			f.tend()
+			f.must(f.acknowledge("m", share.Accept, first, first+49))
+			f.tend()
+		}
+		if state, stats := f.partition().reclaimState(), f.manager.CleanerStats(); state.index != 0 || stats.BytesRead > 0 {
+			f.t.Errorf("the leader has decided %+v, and the cleaner has done %+v", state, stats)
+		}
+	})
+}
+
+func TestReclaimWaitsForEveryShareGroup(t *testing.T) {
+	testHeldQueue(t, nil, func(f *heldQueue) {
+		f.must(f.partition().ShareInitialize(f.t.Context(), "slow", f.asked()))
+		f.farJob()
+		f.pass(100, group)
+		f.tend()
+		if n := f.finish("slow"); n != 400 {
+			f.t.Fatalf("the slow group got %d jobs", n)
+		}
+		f.tend()
+		f.wantFreed(true)
+		f.must(f.partition().ShareReset(f.t.Context(), group, f.asked(), EarliestTimestamp))
+		f.finish(group) // it passes the gaps
+		f.wantFarJobs()
+	})
+}
+
+func TestReclaimWaitsForAConsumerGroupThatComesLater(t *testing.T) {
+	testHeldQueue(t, nil, func(f *heldQueue) {
+		f.farJob()
+		f.pass(10, group)
+		f.pass(100)
+		f.tend()
+		f.committed = 41
+		f.tend()
+		f.finish(group)
+		f.tend()
+		if n := len(f.values(f.committed)); n != 400 {
+			f.t.Fatalf("the consumer group finds %d records", n)
+		}
+		f.committed = NothingNeeded
+		f.tend()
+		f.wantFreed(true)
+	})
+}
+
+func TestReclaimWaitsForTheDeduplicationWindow(t *testing.T) {
+	testHeldQueue(t, map[string]string{"queue.deduplication": "id"}, func(f *heldQueue) {
+		f.farJob()
+		f.pass(100, group)
+		f.tend()
+		f.wantFreed(false)
+		f.advance(5 * time.Minute)
+		f.tend()
+		f.wantFreed(true)
+	})
+}
+
+func TestReclaimWaitsForTheBackup(t *testing.T) {
+	testHeldQueue(t, nil, func(f *heldQueue) {
+		f.farJob()
+		p := f.partition()
+		next := p.plog.LastIndex() + 1
+		p.group.Load().KeepFrom(next, time.Hour)
+		f.pass(100, group)
+		f.tend()
+		if slices.ContainsFunc(f.entries(next-1), func(e raft.Entry) bool { return e.Kind == batch.KindGap }) {
+			f.t.Fatal("entries are gone that the backup has yet to copy")
+		}
+		p.group.Load().KeepFrom(p.plog.LastIndex()+1, time.Hour)
+		f.tend()
+		f.wantFreed(true)
+	})
+}
+
+func TestReclaimNeedsItsFeatureLevel(t *testing.T) {
+	testHeldQueue(t, nil, func(f *heldQueue) {
+		f.image.Features[cluster.FeatureQueue] = cluster.JobsLevel
+		f.farJob()
+		f.pass(100, group)
+		f.tend()
+		f.wantFreed(false)
+		if version := f.partition().machine.Snapshot()[0]; version != machineVersion-1 {
+			f.t.Errorf("the state has version %d, which earlier releases cannot read", version)
+		}
+	})
+}
+
+func TestAFilterWithoutWorkersKeepsOnlyWhatItWants(t *testing.T) {
+	testHeldQueue(t, nil, func(f *heldQueue) {
+		f.image.GroupConfigs["picky"] = map[string]string{"share.filter.t": `{"kind":["rare"]}`}
+		f.must(f.partition().ShareInitialize(f.t.Context(), "picky", f.asked()))
+		f.pass(1, group)
+		f.enqueue(batch.Record{Value: []byte("v"), Headers: []batch.RecordHeader{{Key: []byte("kind"), Value: []byte("rare")}}})
+		f.pass(100, group)
+		f.tend()
+		f.tend()
+		f.wantFreed(true)
+		if n := f.finish("picky"); n != 1 {
+			f.t.Errorf("the group got %d jobs", n)
+		}
+	})
+}
