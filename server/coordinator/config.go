@@ -84,6 +84,7 @@ func (c Config) environments() environments {
 			Topics: func() group.Topics { return topics{c.Image()} },
 
 			ProducerIDExpiration: expiration,
+			IsQueue:              func(topic string) bool { return c.Resolver != nil && c.Resolver.IsQueue(c.Image(), topic) },
 			GroupConfig: func(group, name string) (string, bool) {
 				if c.Resolver != nil {
 					return c.Resolver.GroupValue(c.Image(), group, name), true

@@ -34,6 +34,8 @@ type Environment struct {
 	ProducerIDExpiration func() time.Duration
 	// GroupConfig returns a config that was set for a single group; ok is false if it was not set.
 	GroupConfig func(group, name string) (value string, ok bool)
+	// IsQueue says whether a topic has cleanup.policy=ack. If it is nil, none has.
+	IsQueue func(topic string) bool
 	// Keeps says whether the offsets or share partitions of a group count for what a queue keeps.
 	// Nil: they always do.
 	Keeps func(group, topic string) bool

@@ -84,7 +84,7 @@ func (c *shareChange) retarget() {
 	}
 	in := g.assignorInput(c.leader.env.Topics())
 	changed := 0
-	for i, target := range assignSimple(in) {
+	for i, target := range assignShares(in, c.leader.env.isQueue) {
 		if m := &in.members[i]; !target.equal(m.previous) {
 			changed++
 			c.do(shareTargetStored{g.id, m.id, target})
