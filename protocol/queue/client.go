@@ -40,8 +40,9 @@ type Queues struct {
 
 	atJobsLevel atomic.Bool // see needJobsLevel
 
-	sends   rounds[string, *sendCall] // by queue
-	settles rounds[settleKey, *settleCall]
+	rotations rotations
+	sends     rounds[string, *sendCall] // by queue
+	settles   rounds[settleKey, *settleCall]
 
 	mu        sync.Mutex
 	producers []*producer // those that no round uses; guarded by mu

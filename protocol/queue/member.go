@@ -7,7 +7,6 @@ import (
 	"encoding/base64"
 	"errors"
 	"math"
-	randv2 "math/rand/v2"
 	"slices"
 	"sync"
 	"sync/atomic"
@@ -62,7 +61,6 @@ type Member struct {
 	polls    int         // polls whose answer was not taken yet
 	buffer   []Message   // received, but not yet returned to the caller
 	answered time.Time   // when a broker last answered
-	turn     int         // counts the calls of leaders
 	extended time.Time   // when readNewPartitions last asked
 }
 
@@ -75,7 +73,6 @@ func (q *Queues) Join(ctx context.Context, config MemberConfig) (*Member, error)
 	m := &Member{
 		queues: q, config: config, id: cmp.Or(config.ID, newID()),
 		links: map[int32]*link{}, leader: map[source]*link{}, unread: map[string]struct{}{},
-		turn: randv2.IntN(1 << 20), // many members receive only once, but every leader has its turn
 	}
 	m.ctx, m.cancel = context.WithCancel(context.WithoutCancel(ctx))
 	if err := m.refresh(ctx); err != nil {
@@ -178,13 +175,7 @@ func (m *Member) checkTopic(ctx context.Context) error {
 	return nil
 }
 
-// fairTurn is how often the broker of this process is not asked before the others.
-const fairTurn = 4
-
-// leaders returns the links whose broker leads a partition, in the order in which they are asked. The
-// broker of this process comes first, because it is asked without the network. But in every call with
-// the number fairTurn another link is first, so that every leader's messages have their turn. Without a
-// broker in this process that is so in every call.
+// leaders returns the links whose broker leads a partition, in the order in which they are asked.
 func (m *Member) leaders() []*link {
 	m.mu.Lock()
 	defer m.mu.Unlock()
@@ -198,13 +189,8 @@ func (m *Member) leaders() []*link {
 		return nil
 	}
 	slices.SortFunc(links, func(a, b *link) int { return int(a.node - b.node) })
-	m.turn++
-	first := m.turn % len(links)
-	if near := slices.IndexFunc(links, func(l *link) bool { return l.node == m.queues.near }); near >= 0 {
-		if first = near; m.turn%fairTurn == 0 {
-			first = m.turn / fairTurn % len(links)
-		}
-	}
+	near := slices.IndexFunc(links, func(l *link) bool { return l.node == m.queues.near })
+	first := m.queues.rotations.first(rotationKey{m.config.Queue, m.config.Group}, len(links), near, time.Now())
 	return slices.Concat(links[first:], links[:first])
 }
 

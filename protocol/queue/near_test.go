@@ -1,33 +1,29 @@
 package queue
 
 import (
-	"fmt"
 	"slices"
 	"testing"
+	"time"
 
 	"github.com/twmb/franz-go/pkg/kmsg"
 )
 
-// The broker of this process is asked first most times, and every other leader has its turn.
-func TestNearBrokerIsAskedFirst(t *testing.T) {
-	for near, want := range map[int32]string{-1: "[2 3 1 2 3 1 2 3 1 2 3 1]", 2: "[2 2 2 2 2 2 2 3 2 2 2 1]"} {
-		m := &Member{queues: &Queues{near: near}, links: map[int32]*link{}}
-		for node := range int32(5) {
-			m.links[node] = newLink(node)
-			if node%4 > 0 {
-				m.links[node].partitions = []source{{"q", node}}
-			}
-		}
-		var first []int32
+// A busy member asks the broker of this process first most times. The calls of a slow worker go round.
+func TestLeadersTakeTurns(t *testing.T) {
+	for _, c := range []struct {
+		near  int
+		pause time.Duration
+		want  [3]int
+	}{{-1, 0, [3]int{4, 4, 4}}, {1, 0, [3]int{1, 10, 1}}, {1, time.Second, [3]int{4, 4, 4}}} {
+		var r rotations
+		var first [3]int
+		now := time.Unix(1_700_000_000, 0)
 		for range 12 {
-			links := m.leaders()
-			if len(links) != 3 {
-				t.Fatalf("%d leaders", len(links))
-			}
-			first = append(first, links[0].node)
+			first[r.first(rotationKey{"q", "g"}, 3, c.near, now)]++
+			now = now.Add(c.pause)
 		}
-		if got := fmt.Sprint(first); got != want {
-			t.Errorf("with broker %d in this process, the first are %s, want %s", near, got, want)
+		if first != c.want {
+			t.Errorf("%+v: the leaders were first %v times", c, first)
 		}
 	}
 }

@@ -3,6 +3,7 @@ package delivery
 import (
 	"errors"
 	"fmt"
+	"slices"
 	"time"
 
 	"github.com/twmb/franz-go/pkg/kerr"
@@ -33,13 +34,16 @@ func (e *Engine) Acknowledge(a AcknowledgeArgs) (*Decision, error) {
 	if a.Cancel && len(a.Acks) > 0 {
 		return e.Cancel(a.Group, a.Acks[0].First)
 	}
+	if slices.ContainsFunc(a.Acks, returns) {
+		e.indexNow(a.Group, goal{inFlight: true}, newRequestEffort()) // a refund needs their keys
+	}
 	e.mu.Lock()
 	defer e.mu.Unlock()
 	s, err := e.update(a.Group)
 	if err != nil {
 		return nil, err
 	}
-	change, err := s.leader.Acknowledge(share.AcknowledgeArgs{
+	change, err := s.acknowledge(share.AcknowledgeArgs{
 		Member: a.Member, Now: e.Now().UnixMilli(), Policy: s.policy, Acks: a.Acks,
 		LockMs: clampLock(a.Lock), DelayMs: clampLock(a.Delay),
 	})
@@ -62,6 +66,19 @@ func (e *Engine) Acknowledge(a AcknowledgeArgs) (*Decision, error) {
 	}
 	e.wakeNextFetch(s) // for released records, and for those that waited for a key or a lock
 	return d, nil
+}
+
+func returns(ack share.Ack) bool { return slices.Contains(ack.Types, share.Return) }
+
+// acknowledge is share.Leader.Acknowledge. A delivery that is returned costs its key neither rate nor
+// turn. The caller holds Engine.mu.
+func (s *sharePartition) acknowledge(args share.AcknowledgeArgs) (share.Change, error) {
+	unseen := s.leader.Returned(args.Acks)
+	change, err := s.leader.Acknowledge(args)
+	if err == nil && len(unseen) > 0 {
+		change, _ = change.Then(s.index.Refund(unseen, args.Now))
+	}
+	return change, err
 }
 
 // Release releases all records that a member holds, because its session has ended. A member whose
@@ -100,7 +117,7 @@ func (e *Engine) Return(group, member string, d *Delivery) {
 	if len(acks) == 0 {
 		return
 	}
-	change, err := s.leader.Acknowledge(share.AcknowledgeArgs{Member: member, Now: e.Now().UnixMilli(), Policy: s.policy, Acks: acks})
+	change, err := s.acknowledge(share.AcknowledgeArgs{Member: member, Now: e.Now().UnixMilli(), Policy: s.policy, Acks: acks})
 	if err == nil {
 		e.propose(s, change)
 		e.wakeNextFetch(s)

@@ -57,8 +57,8 @@ func (d *Delivery) Taken() (records, bytes int) { return d.count, d.size }
 // Acquired returns the records of the decision, whether it is committed or not.
 func (d *Delivery) Acquired() []share.Acquisition { return d.records.Acquired }
 
-// Alone says that the response must have no other records. These records failed often. If they
-// crash the worker, that must not count as a failed delivery of other records.
+// Alone says that the response must have no other records. These are urgent, or have failed
+// often: if they crash the worker, that must not count as a failed delivery of other records.
 func (d *Delivery) Alone() bool { return d.alone }
 
 // Wait returns the records when the decision is committed. So a later leader knows of every

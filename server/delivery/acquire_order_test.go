@@ -13,6 +13,7 @@ func (f *fixture) begin(member string, limit int) *acquisition {
 	f.engine.Tick()
 	a := &acquisition{engine: f.engine, args: args(member, limit), term: f.engine.term, end: f.log.ReadableEnd(false)}
 	a.args.MinBytes, a.pieces.bytesLeft = 2, 1<<20 // with MinBytes it reads for the response, not only for the index
+	a.pieces.reopen = a.reopen
 	f.step(a, true)
 	f.step(a, false)
 	return a

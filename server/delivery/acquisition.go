@@ -62,6 +62,7 @@ type request struct {
 
 // run acquires records. The caller holds sharePartition.acquiring.
 func (a *acquisition) run() error {
+	a.pieces.reopen = a.reopen
 	defer a.finish()
 	for {
 		next, err := a.decide()
@@ -200,7 +201,10 @@ func (a *acquisition) serve(s *sharePartition) request {
 	args := e.acquireArgs(s, &a.args)
 	if a.index != s.index {
 		limitRecords(&args, e.fairLimit(s, int(s.index.Open(args.Now))+int(max(a.end-s.index.Fed(), 0))))
-		a.index, a.fetch = s.index, lanes.Fetch{Max: args.MaxRecords, Whole: !args.RecordLimit, KeyRecords: args.KeyRecords}
+		a.index, a.fetch = s.index, lanes.Fetch{
+			Max: args.MaxRecords, Whole: !args.RecordLimit, KeyRecords: args.KeyRecords,
+			Sorts: share.Detached(args.Member), // package queue does
+		}
 	}
 	served := s.index.Serve(&a.fetch, args, &a.pieces)
 	a.out.count += countRecords(served.Acquired)
@@ -309,7 +313,11 @@ func (a *acquisition) finish() {
 	}
 	r := &a.out.records
 	r.Acquired = a.fetch.Acquired()
-	r.Records = a.pieces.records(r.Acquired, a.index.Rules().Fair)
+	if a.index.Rules().Fair {
+		r.Records = a.pieces.records(r.Acquired, a.cut)
+	} else {
+		r.Records = a.pieces.records(r.Acquired, nil)
+	}
 	a.out.size = len(r.Records)
 	a.args.Memory.Keep(a.out.size)
 }

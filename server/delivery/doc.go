@@ -30,7 +30,7 @@
 //	sharePartition.acquiring  held while records of a group are read, for a fetch or for its index
 //	Engine.mu                 from a decision to its proposal, so that entries have the order of decisions
 //	offer.mu                  the offer of a waiting fetch
-//	replicatedState.mu, waitingFetches.mu, verdicts.mu, Memory.mu
+//	replicatedState.mu, waitingFetches.mu, verdicts.mu, openBatches.mu, Memory.mu
 //
 // HandOff is the exception: it takes Engine.mu before sharePartition.acquiring. It only tries to
 // take the first three locks, and gives up if one of them is taken. So it cannot cause a deadlock,

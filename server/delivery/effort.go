@@ -1,6 +1,7 @@
 package delivery
 
 import (
+	"sync/atomic"
 	"time"
 
 	"balsa/internal/bytepool"
@@ -47,6 +48,7 @@ const recordBytes = 8
 // ready. Safe for concurrent use.
 type Turns struct {
 	buffers    bytepool.Pool // for these reads
+	openBytes  atomic.Int64  // see openBatches
 	unfiltered turns.Lane
 	usual      turns.Lane
 	long       turns.Lane // for single records that cost more than turnEffort

@@ -6,6 +6,7 @@ import (
 	"maps"
 	"slices"
 	"sync"
+	"sync/atomic"
 	"time"
 
 	"balsa/internal/keylimit"
@@ -72,7 +73,8 @@ type Engine struct {
 	expiry       expiry // used by Expire only
 	verdicts     verdicts
 	leaps        leaps
-	warnings     seldom.Lines[struct{}] // see checkHeaders
+	open         openBatches
+	urgentSeen   atomic.Int64 // when a record with high priority last waited, in ms since 1970
 	bounds       func(lanes.Rules) lanes.Bounds
 	maxStateRuns int
 
@@ -95,7 +97,7 @@ func New(life context.Context, c Config) *Engine {
 		Config: c, life: life, bounds: indexBounds, maxStateRuns: maxStateRuns,
 		partitions: map[string]*sharePartition{}, requests: map[string]stateRequest{},
 	}
-	e.replicated.updates = map[string]int64{}
+	e.replicated.updates, e.open.node = map[string]int64{}, &c.Turns.openBytes
 	e.Restore(Snapshot{})
 	return e
 }
@@ -108,6 +110,7 @@ func (e *Engine) Close() {
 	e.dropAll()
 	e.mu.Unlock()
 	e.background.Wait()
+	e.open.closeIdle(time.Time{}, 0)
 	e.WakeAll()
 }
 
@@ -116,6 +119,7 @@ func (e *Engine) Close() {
 // fetches that missed their records. Call Tick every few seconds, on followers too.
 func (e *Engine) Tick() {
 	e.leaps.until(e.Now())
+	e.open.closeIdle(e.Now(), openIdle)
 	groups, runs := e.replicated.ids(), e.replicated.runsForEach(e.maxStateRuns)
 	e.mu.Lock()
 	defer e.mu.Unlock()

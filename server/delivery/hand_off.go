@@ -131,6 +131,7 @@ func (e *Engine) acquireProposed(s *sharePartition, a *AcquireArgs, b share.Batc
 	if p.Failed() {
 		return nil
 	}
+	s.index.Handed(acquired)
 	e.setTimer(s)
 	return &Delivery{
 		Decision: Decision{proposals: []Proposal{p}},

@@ -54,6 +54,7 @@ func (e *Engine) updateIndex(s *sharePartition, changed bool, now time.Time) {
 type goal struct {
 	below       log.Offset // all records below this offset
 	firstWanted bool       // up to the first record that the group's filter wants
+	inFlight    bool       // only the keys of the records in flight, if keys have limits
 	// index, unless it is nil, ends the work when the group has another one. A failed proposal replaces
 	// the index, and each fails while the leadership is handed over.
 	index *lanes.Index
@@ -74,6 +75,10 @@ func (e *Engine) nextLesson(s *sharePartition, g goal, end log.Offset) lesson {
 	var need lanes.Need
 	switch {
 	case g.index != nil && g.index != s.index:
+	case g.inFlight:
+		if s.config.Limits != nil {
+			need = s.index.NeedInFlight()
+		}
 	case g.below > 0:
 		need = s.index.NeedBelow(g.below, end, now)
 	case !g.firstWanted || s.leader.Counts().Acquired == 0 && s.index.Empty(now):
@@ -130,6 +135,7 @@ func (e *Engine) teach(s *sharePartition, l *lesson, found *scanned) bool {
 		return false
 	}
 	e.proposePassed(s, s.index.Feed(l.need, found.batches, e.Now().UnixMilli()))
+	e.noteUrgent(s)
 	return true
 }
 
@@ -144,6 +150,7 @@ func (e *Engine) PassUnwanted() {
 		s, err := e.update(group)
 		filtered := err == nil && s.filter != nil
 		if err == nil && !filtered {
+			e.noteUrgent(s)
 			e.proposeHighFrom(s)
 			e.indexLater(s, goal{})
 		}

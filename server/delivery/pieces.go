@@ -5,7 +5,6 @@ import (
 	"slices"
 
 	"balsa/log"
-	"balsa/log/batch"
 	"balsa/server/share"
 )
 
@@ -16,6 +15,8 @@ type pieces struct {
 	current   int           // the piece that Batches has returned last
 	bytesLeft int           // that the response has room for
 	anySize   bool          // the next batch is admitted whatever its size (KIP-74)
+	// reopen adds the piece with an offset if that needs no read.
+	reopen func(log.Offset) bool
 }
 
 // readBatches is one piece.
@@ -58,7 +59,11 @@ func (p *pieces) add(found scanned) bool {
 
 // Batches implements lanes.Source.
 func (p *pieces) Batches(o log.Offset) []share.Batch {
-	if p.current = p.search(o); p.current == len(p.all) || p.all[p.current].batches[0].First > o {
+	has := func() bool {
+		p.current = p.search(o)
+		return p.current < len(p.all) && p.all[p.current].batches[0].First <= o
+	}
+	if !has() && !(p.reopen(o) && has()) {
 		return nil
 	}
 	return p.all[p.current].batches
@@ -78,9 +83,9 @@ func (p *pieces) Admit(i int) bool {
 	return true
 }
 
-// records returns the batches that contain acquired records. acquired is in ascending order. With
-// cut, large batches lose their other records.
-func (p *pieces) records(acquired []share.Acquisition, cut bool) []byte {
+// records returns the batches that contain acquired records. acquired is in ascending order. Unless cut
+// is nil, it returns what to send of a batch.
+func (p *pieces) records(acquired []share.Acquisition, cut func(*scanned, int, []share.Acquisition) []byte) []byte {
 	var parts [][]byte
 	for i := range p.all {
 		piece := &p.all[i]
@@ -90,40 +95,12 @@ func (p *pieces) records(acquired []share.Acquisition, cut bool) []byte {
 			}
 			switch {
 			case len(acquired) == 0 || acquired[0].First > b.Last || b.Skip:
-			case cut:
-				parts = append(parts, cutBatch(piece.batch(j), b, acquired))
+			case cut != nil:
+				parts = append(parts, cut(&piece.scanned, j, acquired))
 			default:
 				parts = append(parts, piece.batch(j))
 			}
 		}
 	}
 	return slices.Concat(parts...)
-}
-
-// cutFrom is the size of the smallest batch that is worth cutting.
-const cutFrom = 8 << 10
-
-// cutBatch returns a batch with only its acquired records, if they are less than a quarter. Fair
-// turns may take one record from each of many large batches.
-func cutBatch(data batch.Batch, b share.Batch, acquired []share.Acquisition) []byte {
-	n := log.Offset(0)
-	for _, a := range acquired {
-		if a.First > b.Last {
-			break
-		}
-		n += min(a.Last, b.Last) - max(a.First, b.First) + 1
-	}
-	if len(data) < cutFrom || 4*n >= b.Last-b.First+1 {
-		return data
-	}
-	kept, err := data.Filter(batch.DefaultMaxInflate, func(r batch.Record) bool {
-		for len(acquired) > 0 && acquired[0].Last < r.Offset {
-			acquired = acquired[1:]
-		}
-		return len(acquired) > 0 && acquired[0].First <= r.Offset
-	})
-	if err != nil || len(kept) > len(data) {
-		return data // the client reports a damaged batch
-	}
-	return kept
 }

@@ -214,7 +214,7 @@ func (m *rulesModel) fetch(most int) (n int) {
 	if a.RecordLimit && len(got) > most {
 		m.t.Fatalf("got %d of at most %d", len(got), most)
 	}
-	m.checkLeft(got, most)
+	m.checkLeft(got, most, d != nil && d.Alone())
 	return len(got)
 }
 
@@ -235,8 +235,8 @@ func (m *rulesModel) delivered(d *Delivery) (offsets []int) {
 }
 
 // checkLeft checks the messages that a fetch has left: none may go if it had room, and none with high
-// priority if it has got only others.
-func (m *rulesModel) checkLeft(got []int, most int) {
+// priority if it has got only others. A response may end early after urgent messages or a quiet key.
+func (m *rulesModel) checkLeft(got []int, most int, early bool) {
 	if report, _ := m.engine.Report(group, 0); m.tight {
 		if report.Full {
 			m.seen["full"]++
@@ -248,7 +248,7 @@ func (m *rulesModel) checkLeft(got []int, most int) {
 		switch why := m.held(o, modelPeriod/32, nil); {
 		case why != "":
 			m.seen[why]++
-		case len(got) < most:
+		case len(got) < most && !(early && (urgent && m.messages[o].level != priority.High || !urgent && m.config.Fair)):
 			m.t.Fatalf("offset %d was left by a fetch of %d that got %v: %+v, with %v", o, most, got, m.messages[o], m.configs)
 		case m.messages[o].level == priority.High && !m.config.Policy.Ordered && most >= 10:
 			if m.seen["priority"]++; !urgent {

@@ -79,20 +79,29 @@ func TestKeysTakeTurns(t *testing.T) {
 func TestQuietKeyGetsTheNextWorker(t *testing.T) {
 	f := newFixture(t)
 	f.config.Fair = true
+	work := func(n int) (got []string) {
+		for range n {
+			d, err := f.engine.Acquire(args("m", 1))
+			f.must(err)
+			got = append(got, f.offsets(d)...)
+			f.acknowledge("m", share.Accept, d.Acquired()[0].First, d.Acquired()[0].Last, false)
+		}
+		return got
+	}
 	f.many(1000, message("busy", ""))
-	f.oneByOne(3)
+	work(3)
 	f.keyed("q")
-	f.want("after a turn of the busy key", f.oneByOne(2), "1000/1", "3/1")
+	f.want("after a turn of the busy key", work(2), "1000/1", "3/1")
 
 	f.keyed("q")
-	f.want("again", f.oneByOne(1), "1001/1")
+	f.want("again", work(1), "1001/1")
 	f.keyed("q")
-	f.want("but not twice in a row", f.oneByOne(2), "4/1", "1002/1")
+	f.want("but not twice in a row", work(2), "4/1", "1002/1")
 
 	busy := 0
 	for i := range 200 {
 		f.write(nil, message(fmt.Sprint("new", i), ""))
-		if f.acquire("m", 1)[0] == fmt.Sprintf("%d/1", 5+busy) {
+		if work(1)[0] == fmt.Sprintf("%d/1", 5+busy) {
 			busy++
 		}
 	}

@@ -79,6 +79,7 @@ type scanned struct {
 	data    []byte // the batches as they are stored
 	ends    []int  // where each of batches ends in data; a skipped hole has no bytes in data
 	batches []share.Batch
+	open    *openBatch // the only batch, if it was not read because it is open
 }
 
 // scan splits a slice that was read for span into batches. It marks the offsets to skip:

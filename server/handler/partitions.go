@@ -144,6 +144,8 @@ func (r localReplica) ShareAcquire(a delivery.AcquireArgs) (ShareAcquiring, erro
 	return taken, nil
 }
 
+func (r localReplica) shareUrgent(group string) bool { return r.Delivery().Urgent(group) }
+
 func (r localReplica) ShareAcknowledge(a delivery.AcknowledgeArgs) (ShareChange, error) {
 	c, err := r.Delivery().Acknowledge(a)
 	if err != nil {

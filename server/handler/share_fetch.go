@@ -270,7 +270,7 @@ func (f *shareFetching) findReplicas(waiting context.Context) {
 func (f *shareFetching) acquire(least int) {
 	f.records, f.bytes, f.alone, f.newError = 0, 0, false, false
 	defer f.memory.ReleaseUnused()
-	for i := range f.results {
+	for _, i := range f.broker.shareSessionCache.turns.order(f.group, f.results) {
 		r := &f.results[i]
 		if r.replica != nil {
 			r.fail(nil)
@@ -338,6 +338,9 @@ func (f *shareFetching) acquireFrom(r *shareFetched, least int) {
 	if r.acquiring = taking; taking != nil {
 		n, size := taking.Taken()
 		f.records, f.bytes, f.alone = f.records+n, f.bytes+size, taking.Alone()
+		if len(f.results) > 1 {
+			f.broker.shareSessionCache.turns.give(f.group, r.TopicPartition)
+		}
 	}
 }
 

@@ -457,7 +457,7 @@ func TestShareFetchIsolates(t *testing.T) {
 	w.shares(sharesFrom("m", 0, t0, t1), "t0 0-1, t1")
 	w.replica(idT, 0).shares.alone = false
 	w.replica(idT, 0).commit(records(2))
-	w.shares(sharesFrom("m", 1), "t1 0-1, t0 2-3")
+	w.shares(sharesFrom("m", 1), "t0 2-3, t1 0-1")
 	for p, want := range map[int32]bool{0: true, 1: false} {
 		asked := w.replica(idT, p).shares.acquires
 		if got := asked[len(asked)-1].Others; got != want {

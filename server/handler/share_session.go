@@ -31,7 +31,7 @@ type shareSession struct {
 	lastUsed time.Time
 
 	epoch int32             // of the next request
-	order []*sharePartition // in which the next fetch serves them
+	order []*sharePartition // in which they were added
 	byKey map[cluster.TopicPartition]*sharePartition
 	// forgotten are partitions that the member no longer fetches but may have acquired records of.
 	// Those are released at the end of the session.
@@ -143,13 +143,11 @@ type shareTarget struct {
 }
 
 // noteAnswer updates the session for an answer with these results, which are those of c.partitions
-// in their order. It returns which of them the answer must name. Partitions with records move to
-// the end of the session's order, so that each gets its turn when answers are limited in size.
+// in their order. It returns which of them the answer must name.
 func (c *shareContext) noteAnswer(results []shareFetched) (include []bool) {
 	include = make([]bool, len(results))
 	c.cache.mu.Lock()
 	defer c.cache.mu.Unlock()
-	served := make(map[*sharePartition]bool)
 	for i := range results {
 		a := &results[i].answer
 		include[i] = a.ErrorCode != 0 || len(a.Acquired) > 0
@@ -159,12 +157,8 @@ func (c *shareContext) noteAnswer(results []shareFetched) (include []bool) {
 		}
 		include[i] = include[i] || p.unnamed || p.lastError != 0 // also to tell that an error is gone
 		p.unnamed, p.lastError = false, a.ErrorCode
-		if len(a.Acquired) > 0 {
-			p.acquired = true
-			served[p] = true
-		}
+		p.acquired = p.acquired || len(a.Acquired) > 0
 	}
-	c.session.order = rotated(c.session.order, served)
 	return include
 }
 

@@ -31,6 +31,7 @@ func defaultShareSessionLimits(sessions int) shareSessionLimits {
 // shareSessionCache is the cache of share sessions. Safe for concurrent use.
 type shareSessionCache struct {
 	limits shareSessionLimits
+	turns  shareTurns
 
 	mu         sync.Mutex
 	sessions   map[shareKey][]*shareSession // of each member, at most one for each connection

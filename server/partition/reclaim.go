@@ -91,6 +91,8 @@ func (p *Partition) reclaimArgs() log.ReclaimArgs {
 			switch kind {
 			case batch.KindShare:
 				return delivery.IsChange(payload)
+			case batch.KindSkippedTick:
+				return p.machine.hasLaterTick(payload)
 			case batch.KindBackup:
 				return i < lastMark
 			default:

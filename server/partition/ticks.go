@@ -112,6 +112,18 @@ func (m *machine) applySkippedTick(e raft.Entry) {
 	}
 }
 
+// hasLaterTick says whether a schedule has sent or skipped a tick after the one in an entry of
+// batch.KindSkippedTick, or is forgotten.
+func (m *machine) hasLaterTick(payload []byte) bool {
+	var skipped skippedTick
+	d := wire.Decoder{B: payload}
+	skipped.fields(d.Fields())
+	m.mu.Lock()
+	defer m.mu.Unlock()
+	state := m.producers.producers[skipped.producer]
+	return d.End() == nil && (state == nil || state.lastSequence() > skipped.sequence)
+}
+
 // refuseReserved refuses a client's write under the producer id of a schedule.
 func refuseReserved(producer int64) error {
 	if schedule.IsProducer(producer) {

@@ -3,6 +3,7 @@ package share
 import (
 	"errors"
 	"fmt"
+	"slices"
 )
 
 var (
@@ -88,6 +89,24 @@ func (l *Leader) Acknowledge(args AcknowledgeArgs) (Change, error) {
 		}
 	}
 	return d.done(), nil
+}
+
+// Returned returns the states of the acquired records that acks would Return.
+func (l *Leader) Returned(acks []Ack) (runs []Run) {
+	d := decision{Leader: l}
+	for _, ack := range acks {
+		if !slices.Contains(ack.Types, Return) || ack.validate(Policy{Renew: true}) != nil {
+			continue
+		}
+		for _, r := range d.pieces(ack.First, ack.Last) {
+			for o := r.First; o <= r.Last && r.State == Acquired; o++ {
+				if ack.typeOf(o) == Return {
+					runs = append(runs, r.withRange(o, o))
+				}
+			}
+		}
+	}
+	return runs
 }
 
 func (ack Ack) validate(policy Policy) error {

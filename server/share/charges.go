@@ -97,10 +97,45 @@ func (l *Leader) RateLeft(key uint64, count int, periodMs, now int64) (left int,
 	return max(left, 0), next
 }
 
+// ChargeTime returns Charge.At for a delivery now, under a rate with a period.
+func ChargeTime(periodMs, now int64) int64 {
+	step := max(periodMs/chargeSteps, 1)
+	return (now + step - 1) / step * step
+}
+
+// Refund names the Charge of one delivery.
+type Refund struct {
+	Key uint64
+	At  int64
+	// OrLater says that At is only a time before the delivery. The first Charge since then is refunded.
+	// The right one lapses no earlier, so the rate still holds.
+	OrLater bool
+}
+
+// Refund takes deliveries out of their Charges, because no worker has seen them.
+func (l *Leader) Refund(refunds []Refund, now int64) Change {
+	d := decision{Leader: l}
+	for _, r := range refunds {
+		if l.p.charges.len() == 0 {
+			break
+		}
+		var c Charge
+		l.p.charges.byKey.AscendGreaterOrEqual(Charge{Key: r.Key, At: r.At}, func(first Charge) bool {
+			c = first
+			return false
+		})
+		mayHaveLapsed := r.At+c.Until-c.At <= now
+		if c.Count > 0 && c.Key == r.Key && (c.At == r.At || r.OrLater && !mayHaveLapsed) {
+			c.Count--
+			d.setCharge(c)
+		}
+	}
+	return d.change
+}
+
 // charge counts deliveries of a key.
 func (d *decision) charge(key uint64, n int, periodMs, now int64) {
-	step := max(periodMs/chargeSteps, 1)
-	at := (now + step - 1) / step * step
+	at := ChargeTime(periodMs, now)
 	d.addCharge(Charge{Key: key, At: at, Until: at + periodMs, Count: int32(n)})
 }
 

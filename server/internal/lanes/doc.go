@@ -7,8 +7,8 @@
 // A lane has the offsets of the waiting records with one priority and one key, a few bytes for each.
 // If no rule looks at keys, there is one lane for each priority. A lane is open if its first record
 // may be delivered, and held if a limit or the order of its key forbids that. A level has the lanes
-// of one priority. Its open lanes are in line: by their last turn in a fair group, and otherwise by
-// their first offset.
+// of one priority. Its open lanes are in line. In a fair group the key with the fewest records in
+// flight is first, and of equal ones that whose last turn is oldest. Otherwise the first offset decides.
 //
 // # Use
 //
@@ -20,6 +20,7 @@
 //   - Need says which records the index has to learn, and Feed gives them to it.
 //   - Serve locks records for a fetch.
 //   - Follow tells the index of each decision that was made without it.
+//   - Refund takes back a delivery that no worker has seen.
 //
 // The package reads no clock, starts no goroutine and does no I/O. Nothing in it is safe for
 // concurrent use. Times are in ms since 1970.

@@ -20,8 +20,8 @@ type NeedKind uint8
 // The kinds of needs.
 const (
 	Nothing NeedKind = iota
-	// InFlight records were locked before the index was made. Nothing is delivered until their keys are
-	// known.
+	// InFlight records were locked without the index. With limits or an order, nothing is delivered
+	// until their keys are known. A fair group needs the keys only when it has a choice.
 	InFlight
 	// Returned records were released, or their delay has ended.
 	Returned
@@ -37,9 +37,8 @@ const (
 // new leader does not read a whole backlog.
 func (x *Index) Need(end share.Offset, now int64) Need {
 	x.advance()
-	if !x.unknown.empty() {
-		r := x.unknown.first()
-		return Need{From: r.First, To: r.Last + 1, Kind: InFlight}
+	if x.lacksKeys() {
+		return x.NeedInFlight()
 	}
 	if !x.returned.empty() && x.returned.first().First < end {
 		r := x.returned.first()
@@ -57,15 +56,30 @@ func (x *Index) Need(end share.Offset, now int64) Need {
 	if x.next < end && !full && (x.rules.Fair || x.front(x.levelOf(priority.Normal), now) == nil) {
 		return Need{From: x.next, To: end, Kind: Unread}
 	}
+	if need := x.NeedInFlight(); x.lanes > 1 && need.To <= end { // a record may be handed over before it is written
+		return need
+	}
 	return Need{}
 }
+
+// NeedInFlight is Need for the records in flight only.
+func (x *Index) NeedInFlight() Need {
+	if x.advance(); x.unknown.empty() {
+		return Need{}
+	}
+	r := x.unknown.first()
+	return Need{From: r.First, To: r.Last + 1, Kind: InFlight}
+}
+
+// lacksKeys says whether nothing can be delivered until the keys of the records in flight are known.
+func (x *Index) lacksKeys() bool { return x.rules.holdsKeys() && !x.unknown.empty() }
 
 // NeedBelow is Need for a host that wants Fed to reach an offset.
 func (x *Index) NeedBelow(to, end share.Offset, now int64) Need {
 	switch next := x.Fed(); {
 	case next >= min(to, end) || x.Full():
 		return Need{}
-	case !x.unknown.empty():
+	case x.lacksKeys():
 		return x.Need(end, now)
 	default:
 		return Need{From: next, To: end, Kind: Unread}
@@ -228,7 +242,9 @@ func (f *feeding) records(r share.Record, last share.Offset) {
 func (f *feeding) alike(r share.Record, offsets share.Range) {
 	if f.kind == InFlight {
 		for o := offsets.First; o <= offsets.Last && f.run.State == share.Acquired; o++ {
-			f.addInFlight(o, r.Key)
+			if !f.watched.Has(watched{offset: o}) { // else it was delivered again since
+				f.addInFlight(watched{offset: o, key: r.Key, charged: f.inherited})
+			}
 		}
 		f.settleKey(r.Key, f.now)
 		return

@@ -11,7 +11,7 @@ import (
 
 // Rules say how a group's records are chosen. If they change, the host makes a new Index.
 type Rules struct {
-	Fair       bool // keys take turns
+	Fair       bool // the key with the fewest records in flight goes first; equal ones take turns
 	Ordered    bool // the records of a key go out in order, to one member at a time
 	Limited    bool // keys have limits: see SetLimits
 	Priorities bool // records have priorities; not with Ordered
@@ -21,9 +21,10 @@ type Rules struct {
 }
 
 // Keyed says whether the index needs the keys of records.
-func (r Rules) Keyed() bool { return r.Fair || r.countsInFlight() }
+func (r Rules) Keyed() bool { return r.Fair || r.holdsKeys() }
 
-func (r Rules) countsInFlight() bool { return r.Ordered || r.Limited }
+// holdsKeys says whether a key may have to wait although workers are free.
+func (r Rules) holdsKeys() bool { return r.Ordered || r.Limited }
 
 // Bounds limit the memory of an Index. At a bound it learns no more records until earlier ones are
 // delivered.
@@ -56,6 +57,7 @@ type Index struct {
 	turns   turns
 	fetches uint32 // the last Fetch.number
 	inHighs bool   // the last record that was delivered had high priority
+	short   int    // responses in a row that have ended early; see ahead
 	lanes   int
 	bytes   int // that lanes need for their offsets
 	late    int // ranges in lanes that came out of order
@@ -71,8 +73,11 @@ type Index struct {
 	limits   limits
 	inFlight map[uint64]int32       // by key
 	watched  *btree.BTreeG[watched] // records whose next change may open a lane
-	alarms   heap[alarm]
-	gone     *share.Range // has all records that were given up since the last Tidy; nil: none
+	found    []watched              // reused by watchedIn
+	// inherited is watched.charged for the records that were in flight before the index.
+	inherited int64
+	alarms    heap[alarm]
+	gone      *share.Range // has all records that were given up since the last Tidy; nil: none
 }
 
 // level has the lanes of one priority.
@@ -89,7 +94,8 @@ type level struct {
 type lane struct {
 	offsets
 	key   uint64
-	rank  int64 // in the line
+	load  int32 // see Index.load; the line is sorted by it, and then by rank
+	rank  int64
 	turn  int64 // of a fair group: the rank that it has after its last turn
 	alarm int64 // the time of its alarm; 0: none
 	place int32 // in the line; -1: it is not open
@@ -107,14 +113,17 @@ func New(leader *share.Leader, rules Rules, bounds Bounds) *Index {
 	}
 	for i := range x.levels {
 		x.levels[i].line = heap[*lane]{
-			less:  func(a, b *lane) bool { return a.rank < b.rank },
+			less:  func(a, b *lane) bool { return a.load < b.load || a.load == b.load && a.rank < b.rank },
 			moved: func(l *lane, to int) { l.place = int32(to) },
 		}
 	}
 	if rules.Priorities && !rules.Filtered {
 		x.scoutedFrom, x.scouted = leader.HighFrom(), leader.HighFrom()
 	}
-	if rules.countsInFlight() {
+	if n, _ := leader.Charges(); n > 0 {
+		x.inherited = unknownCharge
+	}
+	if rules.Keyed() {
 		x.inFlight, x.watched = map[uint64]int32{}, btree.NewG(16, func(a, b watched) bool { return a.offset < b.offset })
 		for r := range leader.InFlight() {
 			x.unknown.add(share.Range{First: r.First, Last: r.Last})
@@ -199,7 +208,7 @@ func (x *Index) settle(v *level, l *lane, now int64) {
 		x.close(v, l)
 		return
 	}
-	if l.rank = l.turn; !x.rules.Fair {
+	if l.load, l.rank = x.load(l.key), l.turn; !x.rules.Fair {
 		l.rank = int64(l.first().First)
 	}
 	if l.place >= 0 {

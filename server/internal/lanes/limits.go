@@ -47,7 +47,7 @@ const (
 // holdOf says why a lane cannot be open, and arranges that it is settled when that may have changed.
 // first is the state of its first record.
 func (x *Index) holdOf(l *lane, first share.Run, now int64) hold {
-	if !x.rules.countsInFlight() {
+	if !x.rules.holdsKeys() {
 		return notHeld
 	}
 	if x.keepsOrder(l.key) && x.inFlight[l.key] > 0 {
@@ -89,82 +89,6 @@ func (x *Index) room(key uint64, now int64) (n int, held hold, until int64) {
 		return 0, byRate, max(first, now) + chargesPause
 	}
 	return min(n, left), notHeld, 0
-}
-
-// charge counts records of a key that were just locked.
-func (x *Index) charge(t *share.Taking, key uint64, r share.Range) {
-	if !x.rules.countsInFlight() {
-		return
-	}
-	for o := r.First; o <= r.Last; o++ {
-		x.addInFlight(o, key)
-	}
-	if rate := x.limits.of(key).Rate; rate.Count > 0 {
-		t.Charge(key, int(length(r)), rate.Per.Milliseconds())
-	}
-}
-
-// watched is a record in flight, or a delayed one that holds the lane of an ordered key.
-type watched struct {
-	offset   share.Offset
-	key      uint64
-	inFlight bool
-}
-
-func (x *Index) addInFlight(o share.Offset, key uint64) {
-	if old, _ := x.watched.ReplaceOrInsert(watched{o, key, true}); !old.inFlight {
-		x.inFlight[key]++
-	}
-}
-
-// Follow tells the index of a decision, after the Leader has made it.
-func (x *Index) Follow(c share.Change, now int64) {
-	for _, r := range c.Runs {
-		if r.State == share.Acquired {
-			continue
-		}
-		if r.State == share.Available && r.Until == 0 {
-			x.returned.add(share.Range{First: r.First, Last: r.Last})
-		}
-		x.unwatch(r, now)
-	}
-	if c.Start > 0 {
-		x.unwatch(share.Run{Last: c.Start - 1, State: share.Archived}, now)
-	}
-}
-
-// unwatch settles the lanes that wait for the records of a run, which is not Acquired.
-func (x *Index) unwatch(r share.Run, now int64) {
-	if x.watched == nil {
-		return
-	}
-	if r.State == share.Archived || r.State == share.Archiving {
-		if x.gone == nil {
-			x.gone = &share.Range{First: r.First, Last: r.Last}
-		}
-		x.gone.First, x.gone.Last = min(x.gone.First, r.First), max(x.gone.Last, r.Last)
-	}
-	var found []watched
-	x.watched.AscendRange(watched{offset: r.First}, watched{offset: r.Last + 1}, func(w watched) bool {
-		found = append(found, w)
-		return true
-	})
-	for _, w := range found {
-		if x.watched.Delete(w); !w.inFlight {
-			continue
-		}
-		if x.inFlight[w.key]--; x.inFlight[w.key] == 0 {
-			delete(x.inFlight, w.key)
-		}
-		// No later record of the key may go before this one is back in its lane. From next on, Feed
-		// puts it there.
-		if r.State == share.Available && x.keepsOrder(w.key) && w.offset < x.next {
-			x.add(x.levelOf(0), w.key, share.Range{First: w.offset, Last: w.offset}, now)
-		}
-	}
-	for _, w := range found {
-		x.settleKey(w.key, now)
-	}
 }
 
 func (x *Index) settleKey(key uint64, now int64) {

@@ -20,7 +20,7 @@ const (
 )
 
 func (x *Index) bulk(f *Fetch) bool {
-	return x.rules.Fair && !x.rules.countsInFlight() && f.Max >= bulkFrom
+	return x.rules.Fair && !x.rules.holdsKeys() && f.Max >= bulkFrom
 }
 
 // TakesNeighbours says whether Serve needs the keys and priorities of the records that the host reads
@@ -53,7 +53,7 @@ func (s *serving) takeFirsts(v *level, b *share.Batch, old int64, admit func() b
 	for _, r := range b.Records {
 		l := v.lanes[r.Key]
 		isNext := func() bool { return l.place >= 0 && l.first().First == r.Offset }
-		if l == nil || l.turn > old || !isNext() {
+		if l == nil || l.turn > old || !isNext() || s.load(l.key) > s.leastLoad(v) {
 			continue
 		}
 		if s.settle(v, l, s.now); !isNext() {
@@ -74,8 +74,23 @@ func (s *serving) takeShares(v *level, b *share.Batch, most int32, admit func() 
 		if !admit() {
 			return
 		}
-		s.lock(v, b, r)
+		next, _ := s.lock(v, b, r)
+		// A lane takes its new place in the line when it comes first.
+		for _, record := range recordsFrom(b.Records, r.First) {
+			if record.Offset >= next {
+				break
+			}
+			s.addInFlight(watched{offset: record.Offset, key: record.Key, turn: s.turns.last})
+		}
 	}
+}
+
+// leastLoad returns the load of the key that is next in a level.
+func (s *serving) leastLoad(v *level) int32 {
+	if l := s.front(v, s.now); l != nil {
+		return l.load
+	}
+	return 0
 }
 
 // mostUrgent returns the first level with an open lane, or nil.
@@ -92,6 +107,7 @@ func (s *serving) mostUrgent() *level {
 // lanes drop them when they come first.
 func (s *serving) neighbours(v *level, b *share.Batch, most int32) (chosen []share.Range) {
 	var at share.Run
+	heavy := s.leastLoad(v) + most // a key with more records in flight gets none
 	room := s.fetch.Max - s.fetch.taken
 	if s.fetch.Whole {
 		room = len(b.Records)
@@ -104,7 +120,8 @@ func (s *serving) neighbours(v *level, b *share.Batch, most int32) (chosen []sha
 		if entered {
 			at = s.leader.At(r.Offset)
 		}
-		if at.State != share.Available || at.Until != 0 || at.DeliveryCount > 0 || s.levelOf(r.Priority) != v || !s.count(v.lanes[r.Key], r.Offset, most) {
+		waits := at.State == share.Available && at.Until == 0 && at.DeliveryCount == 0
+		if !waits || s.levelOf(r.Priority) != v || s.load(r.Key) > heavy || !s.count(v.lanes[r.Key], r.Offset, most) {
 			continue
 		}
 		if n := len(chosen); n > 0 && chosen[n-1].Last+1 == r.Offset && !entered {

@@ -18,7 +18,7 @@ func (x *Index) Report(maxKeys int, now int64) (r keylimit.Report, examples []sh
 	if x.rules.Priorities {
 		r.High, r.Low = x.levelOf(priority.High).waiting, x.levelOf(priority.Low).waiting
 	}
-	if !x.rules.countsInFlight() {
+	if !x.rules.holdsKeys() {
 		return r, nil
 	}
 	r.Held = map[keylimit.Reason]int64{}

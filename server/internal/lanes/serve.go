@@ -21,7 +21,10 @@ type Fetch struct {
 	Whole bool
 	// KeyRecords is how many records of one key an ordered group may give it; 0: one.
 	KeyRecords int
+	// Sorts says that the client puts urgent records first itself, so the response need not end after them.
+	Sorts bool
 
+	ahead     ahead
 	number    uint32 // tells it from other fetches; 0: not given yet
 	taken     int
 	lastBatch share.Offset // the last offset of the batch that it has taken records from last
@@ -74,13 +77,13 @@ type Outcome uint8
 const (
 	Filled   Outcome = iota // the fetch can take no more
 	Drained                 // no more of the records that were fed may be delivered now
-	Isolated                // its records failed often, so the response must have no others
+	Isolated                // the response must have no other records: these failed often, or are urgent
 	MustRead                // the source lacks the next record
 )
 
 // Serve locks records for a fetch, turn by turn. It sets the limits of args itself.
 func (x *Index) Serve(f *Fetch, args share.AcquireArgs, from Source) Served {
-	if x.advance(); !x.unknown.empty() {
+	if x.advance(); x.lacksKeys() {
 		return Served{Outcome: Drained}
 	}
 	if f.number == 0 {
@@ -88,6 +91,7 @@ func (x *Index) Serve(f *Fetch, args share.AcquireArgs, from Source) Served {
 		f.number = x.fetches
 	}
 	args.MaxRecords, args.RecordLimit = f.Max-f.taken, !f.Whole || x.rules.Fair && !x.bulk(f)
+	f.Sorts = f.Sorts || args.Others // the response has a backlog already
 	args.Others = args.Others || f.taken > 0
 	s := serving{Index: x, fetch: f, now: args.Now, taking: x.leader.Take(args)}
 	var out Served
@@ -98,6 +102,11 @@ func (x *Index) Serve(f *Fetch, args share.AcquireArgs, from Source) Served {
 	out.Acquired, out.Change = s.taking.Done()
 	if f.acquired = append(f.acquired, out.Acquired...); len(f.acquired) > len(out.Acquired) {
 		slices.SortFunc(f.acquired, func(a, b share.Acquisition) int { return cmp.Compare(a.First, b.First) })
+	}
+	if out.Outcome == Isolated {
+		x.short++
+	} else if out.Outcome != MustRead && f.taken > 0 && !f.Sorts {
+		x.short = 0
 	}
 	if s.taking.Isolating() {
 		out.Outcome = Isolated
@@ -145,8 +154,16 @@ func (s *serving) serve(from Source) (Outcome, share.Range) {
 			break
 		}
 		f.lastBatch = batches[i].Last
-		s.take(t, &batches[i], next)
-		s.takeNeighbours(t.level, batches, from)
+		first := f.taken == 0
+		if s.take(t, &batches[i], next); f.taken > 0 {
+			s.noteAhead(t, first)
+		}
+		if !s.endsAhead() {
+			s.takeNeighbours(t.level, batches, from)
+		}
+		if s.endsAhead() {
+			return Isolated, share.Range{}
+		}
 	}
 	return Filled, share.Range{}
 }
@@ -221,7 +238,7 @@ func (s *serving) take(t turn, b *share.Batch, r share.Range) {
 	r.Last = min(r.Last, r.First+share.Offset(t.n)-1)
 	next, n := s.lock(t.level, b, r)
 	if n > 0 {
-		s.charge(s.taking, t.lane.key, share.Range{First: r.First, Last: next - 1})
+		s.delivered(t.lane, share.Range{First: r.First, Last: next - 1})
 		t.lane.turn, t.lane.fetch, t.lane.taken = s.turns.give(t.lane.key), s.fetch.number, int32(n)
 		if k := &s.fetch.key; s.keepsOrder(t.lane.key) {
 			k.last, k.n = next-1, k.n+n

@@ -16,6 +16,15 @@ func (t *turns) give(key uint64) int64 {
 	return t.last
 }
 
+// forget makes the recent turns of a key count as those of no key.
+func (t *turns) forget(key uint64) {
+	for i := range t.keys {
+		if t.keys[i] == key {
+			t.keys[i] = ^key
+		}
+	}
+}
+
 // join returns the number for a new lane: that of its key's last turn. If that is forgotten, the lane
 // goes before all that had a recent one. So a quiet key gets the next free worker.
 func (t *turns) join(key uint64) int64 {

@@ -1,0 +1,178 @@
+package delivery
+
+import (
+	"cmp"
+	"slices"
+	"sync"
+	"sync/atomic"
+	"time"
+
+	"balsa/log"
+	"balsa/log/batch"
+	"balsa/raft"
+	"balsa/server/internal/lanes"
+	"balsa/server/share"
+)
+
+// A fair group may take one record from each of many large batches, and the next ones with the next
+// fetch. A batch can only be decompressed as a whole. So the leader keeps such batches open: in memory,
+// decompressed, and with the keys of their records.
+
+const (
+	// maxOpenBytes bounds the open batches of a node. One partition may have half of that.
+	maxOpenBytes = 128 << 20
+	// A batch is closed when its last record is delivered, or when it was not used for openIdle. If room
+	// is short, it is closed after openCrowded. To close the oldest would not do: turns go round.
+	openIdle    = 5 * time.Second
+	openCrowded = time.Second
+	// shareRecordBytes is the size of a share.Record.
+	shareRecordBytes = 32
+)
+
+// openBatch is a batch whose records are at hand.
+type openBatch struct {
+	share.Batch // with keys and priorities
+	stored      []byte
+	inflated    *batch.Inflated
+	used        time.Time // guarded by openBatches.mu
+}
+
+// openStored decompresses a stored batch.
+func openStored(stored batch.Batch, b share.Batch) (*openBatch, error) {
+	open := &openBatch{Batch: share.Batch{First: b.First, Last: b.Last}, stored: slices.Clone(stored)}
+	var err error
+	open.inflated, err = stored.Inflate(batch.DefaultMaxInflate, func(r *batch.Record) {
+		open.Records = append(open.Records, share.Record{Offset: r.Offset, Key: lanes.KeyHash(r.Key), Priority: priorityOf(r)})
+	})
+	return open, err
+}
+
+func (b *openBatch) size() int64 {
+	return int64(len(b.stored) + b.inflated.Size() + cap(b.Records)*shareRecordBytes)
+}
+
+// openBatches has the open batches of one partition. Safe for concurrent use.
+type openBatches struct {
+	node *atomic.Int64 // the bytes of all partitions
+
+	mu    sync.Mutex      // guards the fields below
+	term  raft.Leadership // in which the batches were read: another leader may have replaced them
+	all   []*openBatch    // ascending
+	bytes int64
+}
+
+// search returns the position of the batch with an offset. The caller holds o.mu.
+func (o *openBatches) search(offset log.Offset) (i int, found bool) {
+	i, _ = slices.BinarySearchFunc(o.all, offset, func(b *openBatch, offset log.Offset) int { return cmp.Compare(b.Last, offset) })
+	return i, i < len(o.all) && o.all[i].First <= offset
+}
+
+// find returns the open batch with an offset, or nil.
+func (o *openBatches) find(term raft.Leadership, offset log.Offset, now time.Time) *openBatch {
+	o.mu.Lock()
+	defer o.mu.Unlock()
+	i, found := o.search(offset)
+	if !found || term != o.term {
+		return nil
+	}
+	o.all[i].used = now
+	return o.all[i]
+}
+
+// add keeps a batch open if there is room.
+func (o *openBatches) add(term raft.Leadership, b *openBatch, now time.Time) {
+	o.mu.Lock()
+	defer o.mu.Unlock()
+	if term != o.term {
+		o.closeIf(func(*openBatch) bool { return true })
+		o.term = term
+	}
+	size := b.size()
+	fits := func() bool { return o.bytes+size <= maxOpenBytes/2 && o.node.Load()+size <= maxOpenBytes }
+	if !fits() {
+		o.closeIf(func(old *openBatch) bool { return now.Sub(old.used).Abs() >= openCrowded })
+	}
+	if i, found := o.search(b.First); !found && fits() {
+		b.used, o.all, o.bytes = now, slices.Insert(o.all, i, b), o.bytes+size
+		o.node.Add(size)
+	}
+}
+
+// close closes one batch.
+func (o *openBatches) close(b *openBatch) {
+	o.mu.Lock()
+	defer o.mu.Unlock()
+	o.closeIf(func(other *openBatch) bool { return other == b })
+}
+
+// closeIdle closes the batches that were not used for a time.
+func (o *openBatches) closeIdle(now time.Time, idle time.Duration) {
+	o.mu.Lock()
+	defer o.mu.Unlock()
+	o.closeIf(func(b *openBatch) bool { return now.Sub(b.used).Abs() >= idle })
+}
+
+// closeIf closes some batches. The caller holds o.mu.
+func (o *openBatches) closeIf(closes func(*openBatch) bool) {
+	o.all = slices.DeleteFunc(o.all, func(b *openBatch) bool {
+		if !closes(b) {
+			return false
+		}
+		o.bytes -= b.size()
+		o.node.Add(-b.size())
+		return true
+	})
+}
+
+// reopen adds the open batch with an offset to the pieces of an acquisition. It returns false if there
+// is none, or no memory for it. The caller holds Engine.mu.
+func (a *acquisition) reopen(offset log.Offset) bool {
+	if !a.index.Rules().Fair || a.args.MinBytes > 1 || a.pieces.bytes >= a.args.MaxBytes+maxSpareBytes {
+		return false
+	}
+	b := a.engine.open.find(a.term, offset, a.engine.Now())
+	if b == nil || !a.args.Memory.Grow(int64(len(b.stored))) {
+		return false
+	}
+	return a.keep(scanned{data: b.stored, ends: []int{len(b.stored)}, batches: []share.Batch{b.Batch}, open: b})
+}
+
+// Batches are worth cutting from cutFrom bytes on. So are smaller ones that hide cutRecords records
+// behind compression.
+const (
+	cutFrom    = 8 << 10
+	cutRecords = 32
+)
+
+// cut returns batch i of a piece with only its acquired records, if they are less than a quarter, or if
+// the batch is open anyway. acquired begins with the first range in that batch.
+func (a *acquisition) cut(piece *scanned, i int, acquired []share.Acquisition) []byte {
+	stored, b := batch.Batch(piece.batch(i)), piece.batches[i]
+	var ranges [][2]log.Offset
+	var n log.Offset
+	for ; len(acquired) > 0 && acquired[0].First <= b.Last; acquired = acquired[1:] {
+		first, last := max(acquired[0].First, b.First), min(acquired[0].Last, b.Last)
+		ranges, n = append(ranges, [2]log.Offset{first, last}), n+last-first+1
+	}
+	open, h := piece.open, stored.Header()
+	small := len(stored) < cutFrom && (h.Codec() == batch.CodecNone || h.Count < cutRecords)
+	if open == nil && (small || 4*n >= b.Last-b.First+1) {
+		return stored
+	}
+	ends := ranges[len(ranges)-1][1] == b.Last
+	if open == nil {
+		var err error
+		if open, err = openStored(stored, b); err != nil {
+			return stored // the client reports a damaged batch
+		}
+		if !ends {
+			a.engine.open.add(a.term, open, a.engine.Now())
+		}
+	} else if ends {
+		a.engine.open.close(open)
+	}
+	if picked := open.inflated.Pick(ranges...); len(picked) < len(stored) {
+		return picked
+	}
+	return stored
+}
