@@ -74,7 +74,8 @@ type Engine struct {
 	verdicts     verdicts
 	leaps        leaps
 	open         openBatches
-	urgentSeen   atomic.Int64 // when a record with high priority last waited, in ms since 1970
+	urgentSeen   atomic.Int64           // when a record with high priority last waited, in ms since 1970
+	warnings     seldom.Lines[struct{}] // see checkHeaders
 	bounds       func(lanes.Rules) lanes.Bounds
 	maxStateRuns int
 
