@@ -162,8 +162,8 @@ func (t *topic) ownDelay(m *outgoing, now time.Time) (delay time.Duration, ok bo
 	if absolute {
 		name = deliverAtAttribute
 	}
-	checker := jobheader.Checker{Now: now.UnixMilli()}
-	err := checker.AddTyped(name, m.MessageAttributes[name].StringValue)
+	text, checker := m.MessageAttributes[name].StringValue, jobheader.Checker{Now: now.UnixMilli()}
+	err := checker.AddTyped(name, text)
 	switch {
 	case !relative && !absolute:
 		return 0, false, nil
@@ -171,6 +171,9 @@ func (t *topic) ownDelay(m *outgoing, now time.Time) (delay time.Duration, ok bo
 		return 0, false, wire.InvalidParameterValue.With("Message attribute %s is not for FIFO queues: their messages have no delays of their own.", name)
 	case relative && absolute, m.DelaySeconds != nil && *m.DelaySeconds != 0:
 		return 0, false, wire.InvalidParameterValue.With("A message can have only one of DelaySeconds, %s and %s.", delayAttribute, deliverAtAttribute)
+	case strings.HasPrefix(strings.TrimSpace(text), "-"): // as for DelaySeconds
+		return 0, false, wire.InvalidParameterValue.With(
+			"Message attribute %s cannot be negative: want a whole number of milliseconds, not %.40q.", name, text)
 	case err != nil:
 		return 0, false, wire.InvalidParameterValue.With("A message attribute is invalid: %v.", err)
 	}
