@@ -95,7 +95,8 @@ func (q *queueClient) explain(ctx context.Context, err error) error {
 
 // unknownToBrokers matches the answer of an older controller to the configs of --fair, --per-key, --rate
 // and --unique, and to a pause.
-var unknownToBrokers = regexp.MustCompile(`config name: (share\.fair|share\.paused|share\.key\.|queue\.deduplication\.until)`)
+var unknownToBrokers = regexp.MustCompile(
+	`config name: (share\.fair|share\.paused|share\.key\.|queue\.deduplication\.until)`)
 
 const notHeldHint = "it is delivered again, or done; `balsa queue receive --visibility` and `balsa queue extend` give more time"
 

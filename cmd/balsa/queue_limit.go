@@ -93,7 +93,8 @@ func (c *queueLimitCmd) Run(ctx context.Context, std *stdio.Streams) error {
 		defer notePartitions(std, q.spreadOf(ctx, c.Name).partitions, true, false)
 	}
 	defer noteLimits(std, c.Name, before, limits)
-	return c.print(std, slices.DeleteFunc(slices.Clone(limits), func(l queue.Limit) bool { return key != "" && l.Key != "" && l.Key != key }))
+	other := func(l queue.Limit) bool { return key != "" && l.Key != "" && l.Key != key }
+	return c.print(std, slices.DeleteFunc(slices.Clone(limits), other))
 }
 
 func (c *queueLimitCmd) print(std *stdio.Streams, limits []queue.Limit) error {

@@ -30,8 +30,8 @@ type queuePauseCmd struct{ pauseFlags }
 
 // Help is shown below the flags.
 func (c *queuePauseCmd) Help() string {
-	return `No worker gets a message until ` + "`balsa queue resume`" + `. Messages can still be sent, and those in flight can be
-acknowledged. Limits stay as they are, and setting them does not end the pause.
+	return `No worker gets a message until ` + "`balsa queue resume`" + `. Messages can still be sent,
+and those in flight can be acknowledged. Limits stay as they are, and setting them does not end the pause.
 
 Examples:
   balsa queue pause payments
@@ -79,8 +79,8 @@ func (c *pauseFlags) run(ctx context.Context, std *stdio.Streams, pause bool) er
 		printPause(std, result, pause)
 	}
 	if result.Unconfirmed {
-		fmt.Fprintln(std.Err, "not all leaders have confirmed this yet; each follows when it has the cluster's metadata: "+
-			"see `balsa cluster status`")
+		fmt.Fprintln(std.Err, "not all leaders have confirmed this yet; "+
+			"each follows when it has the cluster's metadata: see `balsa cluster status`")
 	}
 	if pause {
 		q.warnOfExpiry(ctx, std, c.Name)
@@ -89,8 +89,8 @@ func (c *pauseFlags) run(ctx context.Context, std *stdio.Streams, pause bool) er
 		noteZeroLimits(std, c.Name, limits)
 	}
 	if err == nil && len(result.Kept) > 0 {
-		return exit.Failf("`balsa queue resume "+safetext.Flag("--group", result.Kept[0])+" "+c.Name+"` resumes it in all",
-			"still paused, in other topics too: group %s", strings.Join(result.Kept, ", "))
+		hint := "`balsa queue resume " + safetext.Flag("--group", result.Kept[0]) + " " + c.Name + "` resumes it in all"
+		return exit.Failf(hint, "still paused, in other topics too: group %s", strings.Join(result.Kept, ", "))
 	}
 	return q.explain(ctx, err)
 }
@@ -103,7 +103,7 @@ func printPause(std *stdio.Streams, r queue.PauseResult, pause bool) {
 	if len(r.Changed) > 0 {
 		fmt.Fprintf(std.Out, done, operator.QueueFor(r.Queue, r.Changed...))
 	}
-	same := slices.DeleteFunc(slices.Clone(r.Groups), func(group string) bool { return slices.Contains(r.Changed, group) })
+	same := slices.DeleteFunc(slices.Clone(r.Groups), func(g string) bool { return slices.Contains(r.Changed, g) })
 	if len(same) > 0 {
 		fmt.Fprintf(std.Out, already, operator.QueueFor(r.Queue, same...))
 	}
@@ -113,8 +113,10 @@ func printPause(std *stdio.Streams, r queue.PauseResult, pause bool) {
 func (q *queueClient) warnOfExpiry(ctx context.Context, std *stdio.Streams, name string) {
 	s, _ := q.Settings(ctx, name) // the user may not see the configs
 	ms, _ := strconv.ParseInt(s.Topic[queue.ConfigRetention], 10, 64)
-	if strings.Contains(s.Topic[queue.ConfigCleanupPolicy], "delete") && ms > 0 && ms <= queue.MaxFarDelay.Milliseconds() {
-		fmt.Fprintf(std.Err, "messages still expire after waiting for %s\n", human.Words(time.Duration(ms)*time.Millisecond))
+	expires := strings.Contains(s.Topic[queue.ConfigCleanupPolicy], "delete")
+	if expires && ms > 0 && ms <= queue.MaxFarDelay.Milliseconds() {
+		ttl := time.Duration(ms) * time.Millisecond
+		fmt.Fprintf(std.Err, "messages still expire after waiting for %s\n", human.Words(ttl))
 	}
 }
 

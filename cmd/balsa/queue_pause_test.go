@@ -61,3 +61,15 @@ func TestPauseOfOneQueueOfAGroup(t *testing.T) {
 		t.Errorf("the new queue has the old pause: %s", stderr)
 	}
 }
+
+// To resume a topic does not end the pause of a queue that subscribes to it.
+func TestResumeKeepsThePauseOfASubscriber(t *testing.T) {
+	k := newBalsa(t)
+	k.must("", "queue", "create", "a", "-p", "1", "--no-dead-letters")
+	k.must("", "queue", "create", "b", "-p", "1", "--no-dead-letters")
+	k.must("", "queue", "subscribe", "b", "--to", "a")
+	k.must("", "queue", "pause", "b")
+	if _, stderr, code := k.balsa("", "queue", "resume", "a"); code == 0 || !strings.Contains(stderr, "still paused") {
+		t.Errorf("exit code %d: %s", code, stderr)
+	}
+}

@@ -35,3 +35,18 @@ func TestInspect(t *testing.T) {
 		}
 	}
 }
+
+// An Inspector does not change which records are valid.
+func FuzzInspect(f *testing.F) {
+	b, err := BuildRecords([]Record{{Headers: []RecordHeader{{Key: []byte("own.a"), Value: []byte("1")}}}}, BuildOptions{})
+	if err != nil {
+		f.Fatal(err)
+	}
+	f.Add([]byte(b[HeaderLen:]))
+	f.Fuzz(func(t *testing.T, records []byte) {
+		plain, inspected := walk{count: 1}, walk{count: 1, in: Inspection{"own.", true, new(seenParts)}}
+		if want, got := plain.slice(records), inspected.slice(records); (want == nil) != (got == nil) {
+			t.Errorf("got %v, want %v", got, want)
+		}
+	})
+}

@@ -71,7 +71,8 @@ func (q *Queues) List(ctx context.Context) ([]Info, error) {
 		readers := groups.of(t.name)
 		queues = append(queues, Info{
 			Name: t.name, Partitions: len(t.partitions), Replicas: t.replicas(), Groups: readers,
-			DeadLetters: distinct(deadLetters, readers), Subscriptions: subscribed[t.name], Paused: groups.pausedIn(t.name),
+			DeadLetters: distinct(deadLetters, readers), Subscriptions: subscribed[t.name],
+			Paused: groups.pausedIn(t.name),
 		})
 	}
 	return queues, nil

@@ -29,8 +29,11 @@ func (v *visit) resumeQueue() error {
 	return v.askAboutPause(d, v.cluster.Queues.Resume)
 }
 
+// pauseChange is Pause or Resume of queue.Queues.
+type pauseChange func(ctx context.Context, name, group string) (queue.PauseResult, error)
+
 // askAboutPause shows a dialog for the group of the page, or for all groups of its queue.
-func (v *visit) askAboutPause(d *dialog, change func(context.Context, string, string) (queue.PauseResult, error)) error {
+func (v *visit) askAboutPause(d *dialog, change pauseChange) error {
 	name := v.r.PathValue("queue")
 	group := cmp.Or(v.r.URL.Query().Get("group"), name)
 	stats, err := v.cluster.Queues.Stats(v.r.Context(), name)

@@ -28,7 +28,8 @@ func (e *examination) judgeQueues() []finding {
 		}
 	}
 	if paused > maxQueueFindings {
-		found = append(found, warningf("`balsa queue list` names them", "more queues are paused: %d", paused-maxQueueFindings))
+		found = append(found, warningf("`balsa queue list` names them",
+			"more queues are paused: %d", paused-maxQueueFindings))
 	}
 	if found = append(found, e.misplacedFindings()...); len(found) == 0 {
 		return nil
