@@ -68,51 +68,101 @@ func (t *Topic) create(ctx context.Context, client kmsg.Requestor, validateOnly 
 	return err
 }
 
-// StartWith makes Run create the topics and queues that do not exist, before it lets clients in.
-// Otherwise the first client could create a topic of that name with other configs. Existing ones
-// are not changed. Several brokers may start with the same ones. Call it before Run.
+// StartWith makes Run create the topics, queues and schedules that do not exist, before it lets clients
+// in. Otherwise the first client could create a topic of that name with other configs. Existing ones
+// are not changed: each difference is logged as a warning. Several brokers may start with the same
+// ones. Call it before Run.
+//
+// Run fails with a *queue.NotFoundError or a *queue.NotQueueError if a new schedule has no queue.
 func (s *Server) StartWith(i Initial) { s.stage.initial = i }
 
-// createInitial creates the topics and queues of StartWith. It tries until it succeeds, a request
-// is refused, or ctx ends.
+// startup compares the cluster with Initial, and creates the missing things. It belongs to createInitial.
+type startup struct {
+	*Server
+
+	initial *Initial
+	names   []configured // of initial
+	history history      // nil if the configuration has never named anything
+	queues  *queue.Queues
+}
+
+// createInitial creates the things of StartWith. It tries until it succeeds, a request is refused, or
+// ctx ends.
 func (s *Server) createInitial(ctx context.Context) {
 	defer close(s.stage.hasInitial)
-	if len(s.stage.initial.Topics)+len(s.stage.initial.Queues)+len(s.stage.initial.Schedules) == 0 || s.controller.WaitRegistered(ctx) != nil {
+	start := &startup{Server: s, initial: &s.stage.initial, names: s.stage.initial.names(), history: s.readHistory()}
+	if len(start.names)+len(start.history) == 0 || s.controller.WaitRegistered(ctx) != nil {
 		return
 	}
-	client := s.Client(s.self())
-	queues := queue.New(client)
-	for _, t := range s.stage.initial.Topics {
+	if s.stage.mistake = start.checkSchedules(); s.stage.mistake != nil {
+		return
+	}
+	start.queues = queue.New(s.Client(s.self()))
+	start.run(ctx)
+}
+
+func (s *startup) run(ctx context.Context) {
+	before, client := s.Image(), s.Client(s.self())
+	for _, t := range s.initial.Topics {
 		s.insist(ctx, t.Name, func() error {
-			if s.Image().TopicsByName[t.Name] != nil {
+			if found := s.Image().TopicsByName[t.Name]; found != nil {
+				s.compareTopic(&t, found)
 				return nil
 			}
-			return t.create(ctx, client, false)
+			err := t.create(ctx, client, false)
+			if err == nil {
+				s.noteCreation(configured{Kind: topicKind, Name: t.Name})
+			}
+			return err
 		})
 	}
-	for _, spec := range s.stage.initial.Queues {
-		s.insist(ctx, spec.Name, func() error { return createQueue(ctx, queues, spec) })
+	var existing []queue.Spec
+	for _, spec := range s.initial.Queues {
+		s.insist(ctx, spec.Name, func() error { return s.createQueue(ctx, spec) })
+		if s.resolver.IsQueue(before, spec.Name) {
+			existing = append(existing, spec)
+		}
 	}
-	for _, schedule := range s.stage.initial.Schedules {
-		s.insist(ctx, schedule.Name, func() error { return s.createSchedule(ctx, queues, schedule) })
+	for _, wanted := range s.initial.Schedules {
+		s.insist(ctx, wanted.Name, func() error { return s.createSchedule(ctx, &wanted) })
 	}
+	for _, spec := range existing {
+		if err := s.compareQueue(ctx, &spec); err != nil && ctx.Err() == nil {
+			s.logger.Warn("cannot compare a queue with the configuration", "queue", spec.Name, "err", err)
+		}
+	}
+	if ctx.Err() != nil {
+		return
+	}
+	s.warnOfDropped(func(group, name string) bool {
+		_, lacks := errors.AsType[*queue.GroupError](s.queues.Reads(ctx, group, name))
+		return !lacks
+	})
+	s.writeHistory()
+}
+
+func groupsOf(spec *queue.Spec) []string {
+	if len(spec.Groups) == 0 {
+		return []string{spec.Name}
+	}
+	return spec.Groups
 }
 
 // createQueue creates a queue, or those of its groups that do not exist: an earlier start may have
 // ended half-way.
-func createQueue(ctx context.Context, queues *queue.Queues, spec queue.Spec) error {
-	if len(spec.Groups) == 0 {
-		spec.Groups = []string{spec.Name}
-	}
-	err := queues.Exists(ctx, spec.Name)
+func (s *startup) createQueue(ctx context.Context, spec queue.Spec) error {
+	spec.Groups = groupsOf(&spec)
+	created := []configured{{Kind: queueKind, Name: spec.Name}}
+	err := s.queues.Exists(ctx, spec.Name)
 	if _, missing := errors.AsType[*queue.NotFoundError](err); !missing {
 		var lacking []string
+		created = nil
 		for _, group := range spec.Groups {
 			if err == nil {
-				err = queues.Reads(ctx, group, spec.Name)
+				err = s.queues.Reads(ctx, group, spec.Name)
 			}
 			if _, lacks := errors.AsType[*queue.GroupError](err); lacks {
-				lacking, err = append(lacking, group), nil
+				lacking, created, err = append(lacking, group), append(created, configured{groupKind, group, spec.Name}), nil
 			}
 		}
 		if err != nil || len(lacking) == 0 {
@@ -121,8 +171,23 @@ func createQueue(ctx context.Context, queues *queue.Queues, spec queue.Spec) err
 		spec.Groups = lacking
 	}
 	spec.IfNotExists = true // another node may create it at the same time
-	_, err = queues.Create(ctx, spec)
-	return err
+	if _, err = s.queues.Create(ctx, spec); err != nil {
+		return err
+	}
+	for _, c := range created {
+		s.noteCreation(c)
+	}
+	return nil
+}
+
+// initialMistake returns the mistake that createInitial has found in the configuration, or nil.
+func (s *Server) initialMistake() error {
+	select {
+	case <-s.stage.hasInitial:
+		return s.stage.mistake
+	default: // it looks for mistakes before it waits for anything
+		return nil
+	}
 }
 
 // insist repeats a creation that fails for a reason that may pass. One of them is that fewer

@@ -24,6 +24,7 @@ var ErrClusterStops = errors.New("all brokers of the cluster stop")
 // stages tell how far Run has come.
 type stages struct {
 	initial    Initial       // set before Run
+	mistake    error         // in initial; set before hasInitial is closed
 	opened     func()        // tells the other nodes that the replicas are open, see raft.Host.Opening
 	hasAdmin   chan struct{} // closed when createAdmin has ended
 	hasInitial chan struct{} // closed when createInitial has ended
@@ -128,6 +129,9 @@ func (s *Server) serve(ctx, background context.Context, asked <-chan struct{}) e
 	}
 	await(starting, s.stage.hasAdmin)   // so that the first commands of the user succeed
 	await(starting, s.stage.hasInitial) // it may time out: a topic may need brokers that join later
+	if err := s.initialMistake(); err != nil {
+		return err
+	}
 	s.warnUnguarded()
 	failed := s.serveClients()
 	close(s.stage.ready)

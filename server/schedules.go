@@ -2,15 +2,9 @@ package server
 
 import (
 	"context"
-	"errors"
-	"fmt"
-	"maps"
 	"time"
 
-	"github.com/twmb/franz-go/pkg/kerr"
-
 	"balsa/internal/schedule"
-	"balsa/protocol/queue"
 	"balsa/server/cluster"
 	"balsa/server/internal/scheduler"
 	"balsa/server/metrics"
@@ -60,24 +54,4 @@ func (g *guard) scheduleBlocked(image *cluster.Image, queue, name string) string
 		return ""
 	}
 	return g.owners.RuleAt(image).ScheduleBlocked(queue, name)
-}
-
-// createSchedule creates a schedule of the configuration, unless it exists. One that differs stays as it
-// is, because nodes with different files would otherwise change it at each start.
-func (s *Server) createSchedule(ctx context.Context, queues *queue.Queues, wanted queue.Schedule) error {
-	if err := wanted.Validate(); err != nil {
-		return fmt.Errorf("%w: %w", kerr.InvalidConfig, err)
-	}
-	found, err := queues.Schedule(ctx, wanted.Queue, wanted.Name)
-	if errors.Is(err, queue.ErrNoSchedule) {
-		err = queues.SetSchedule(ctx, wanted)
-	} else if err == nil && (found.Cron != wanted.Cron || found.Timezone != wanted.Timezone || found.Key != wanted.Key ||
-		found.Value != wanted.Value || !maps.Equal(found.Headers, wanted.Headers)) {
-		s.logger.Warn("a schedule differs from the configuration, and stays as it is: `balsa schedule create --replace` changes it",
-			"queue", wanted.Queue, "schedule", wanted.Name)
-	}
-	if _, other := errors.AsType[*queue.NotQueueError](err); other {
-		return fmt.Errorf("%w: %w", kerr.InvalidConfig, err) // so that insist gives up
-	}
-	return err
 }

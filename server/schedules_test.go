@@ -35,17 +35,24 @@ func (l *unvisited) Close() error {
 
 func (*unvisited) Addr() net.Addr { return &net.TCPAddr{IP: net.IPv4(127, 0, 0, 1), Port: 9092} }
 
-// startInBubble starts a broker with ACLs whose configuration has the queue jobs and a schedule.
-func startInBubble(t *testing.T, dir string) (r roles, stop func()) {
+// newInBubble returns a broker with ACLs, for a synctest bubble.
+func newInBubble(t *testing.T, dir string, logger *slog.Logger) *Server {
 	t.Helper()
 	c, p := config.Default(), platform.OS()
 	c.Listen, c.DataDir, c.Authorize, c.SuperUsers = "127.0.0.1:9092", dir, true, []string{"User:root"}
 	p.Listen = func(string) (net.Listener, error) { return &unvisited{closed: make(chan struct{})}, nil }
 	p.Dial = func(context.Context, string, string) (net.Conn, error) { return nil, net.ErrClosed }
-	s, err := NewOn(p, c, slog.New(slog.DiscardHandler))
+	s, err := NewOn(p, c, logger)
 	if err != nil {
 		t.Fatal(err)
 	}
+	return s
+}
+
+// startInBubble starts a broker whose configuration has the queue jobs and a schedule.
+func startInBubble(t *testing.T, dir string) (r roles, stop func()) {
+	t.Helper()
+	s := newInBubble(t, dir, slog.New(slog.DiscardHandler))
 	s.StartWith(Initial{Queues: []queue.Spec{{Name: "jobs"}}, Schedules: []queue.Schedule{{Name: "file", Queue: "jobs", Cron: "*/2 * * * *"}}})
 	ctx, cancel := context.WithCancel(t.Context())
 	var running sync.WaitGroup

@@ -1,6 +1,7 @@
 package main
 
 import (
+	"cmp"
 	"errors"
 	"fmt"
 	"io"
@@ -15,6 +16,7 @@ import (
 	"balsa/cmd/balsa/internal/flagvalue"
 	"balsa/cmd/balsa/internal/settings"
 	"balsa/cmd/balsa/internal/show"
+	"balsa/cmd/balsa/internal/suggest"
 	"balsa/cmd/balsa/internal/textfile"
 	"balsa/protocol/queue"
 	"balsa/server"
@@ -25,6 +27,8 @@ import (
 type initialConfig struct {
 	server.Initial
 	lines map[string][]string // the entries of each section, as on the command line
+	// scheduleEntries has the entry of each of Schedules.
+	scheduleEntries []settings.Entry
 }
 
 // mergeInitial returns the topics and queues of the configuration. The error names the place of the
@@ -53,6 +57,9 @@ func mergeInitial(fromFile map[string]settings.Given, environ []string, cfg conf
 			if err := add(entry); err != nil {
 				return nil, entryMistake(entry, section, err)
 			}
+			if section == settings.SchedulesSection {
+				initial.scheduleEntries = append(initial.scheduleEntries, entry)
+			}
 			initial.lines[section] = append(initial.lines[section], entry.Line())
 		}
 	}
@@ -71,6 +78,31 @@ func checkInitialRights(cfg config.Config, initial *initialConfig) error {
 			"configuration: queues: with authorize, nodes create queues together only if they prove who they are")
 	}
 	return nil
+}
+
+// mistake adds the place in the configuration to the error of a server whose schedule has no queue.
+// It returns nil for other errors.
+func (c *initialConfig) mistake(err error) error {
+	var name, problem string
+	if missing, ok := errors.AsType[*queue.NotFoundError](err); ok {
+		name, problem = missing.Queue, "queue "+missing.Queue+" does not exist"
+	} else if other, ok := errors.AsType[*queue.NotQueueError](err); ok {
+		name, problem = other.Topic, other.Error()
+	}
+	at := slices.IndexFunc(c.Schedules, func(s queue.Schedule) bool { return s.Queue == name })
+	if at < 0 {
+		return nil
+	}
+	hint, entry := "name an existing queue, or add this one under queues", c.scheduleEntries[at]
+	var known []string
+	for _, spec := range c.Queues {
+		known = append(known, spec.Name)
+	}
+	if near := suggest.Nearest(name, known); near != "" {
+		hint = "did you mean " + near + "? " + hint
+	}
+	return exit.Usagef(hint, "configuration: schedules: %s: %s (%s)", c.Schedules[at].Name, problem,
+		cmp.Or(entry.Places["queue"], entry.Place))
 }
 
 // print writes the sections in the format of the file.

@@ -145,7 +145,8 @@ func (c *serverCmd) Run(ctx context.Context, std *stdio.Streams, parsed *kong.Co
 			fresh.introduce(addressesOf(srv, &cfg))
 		}
 	}()
-	return startError(cfg, srv.Run(ctx))
+	err = srv.Run(ctx)
+	return cmp.Or(initial.mistake(err), startError(cfg, err))
 }
 
 // load reads the configuration. It reads the file only once, because the file may be a pipe.
