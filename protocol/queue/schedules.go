@@ -194,7 +194,17 @@ func (q *Queues) RunSchedule(ctx context.Context, queue, name string) (*kgo.Reco
 	for _, h := range d.RunHeaders(name, time.Now()) {
 		r.Headers = append(r.Headers, kgo.RecordHeader{Key: h.Name, Value: append([]byte{}, h.Value...)})
 	}
-	return q.Send(ctx, queue, r).First()
+	// Order and limits hold within a partition, so the message goes where the ticks go.
+	config := schedule.ConfigPrefix + name
+	configs, err := q.configs(ctx, kmsg.ConfigResourceTypeGroupConfig, []string{queue}, config)
+	if err != nil {
+		return nil, err
+	}
+	stored, err := schedule.Read(configs[queue][config])
+	if err != nil { // it was deleted meanwhile
+		return nil, fmt.Errorf("schedule %s of queue %s %w", name, queue, ErrNoSchedule)
+	}
+	return q.sendTo(ctx, queue, &stored.Partition, []*kgo.Record{r}).First()
 }
 
 // Schedule returns one schedule. Errors: ErrNoSchedule, and those of Schedules.

@@ -22,11 +22,17 @@ import (
 // Temporary, a message may have been stored. If ctx ends, it may still be stored later: do not
 // change the bytes of its key, value and headers.
 func (q *Queues) Send(ctx context.Context, queue string, records ...*kgo.Record) kgo.ProduceResults {
+	return q.sendTo(ctx, queue, nil, records)
+}
+
+// sendTo is Send to one partition, or to those of the messages' keys if partition is nil.
+func (q *Queues) sendTo(ctx context.Context, queue string, partition *int32, records []*kgo.Record) kgo.ProduceResults {
 	results := make(kgo.ProduceResults, len(records))
 	if len(records) == 0 {
 		return results
 	}
 	c := newSendCall(queue, records)
+	c.partition = partition
 	if err := q.sends.do(ctx, queue, c, q.sendTogether); err != nil {
 		for i, record := range records {
 			results[i] = kgo.ProduceResult{Record: record, Err: err}
@@ -45,9 +51,10 @@ func (q *Queues) Send(ctx context.Context, queue string, records ...*kgo.Record)
 
 // sendCall is a call of Send.
 type sendCall struct {
-	messages []outgoing
-	open     atomic.Int64  // messages without a result
-	done     chan struct{} // closed when all messages have a result
+	messages  []outgoing
+	partition *int32        // of all messages; nil: their keys decide
+	open      atomic.Int64  // messages without a result
+	done      chan struct{} // closed when all messages have a result
 }
 
 func (c *sendCall) ended() <-chan struct{} { return c.done }

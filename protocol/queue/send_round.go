@@ -108,7 +108,9 @@ func (r *sendRound) place(t topic) map[int32][]*outgoing {
 	parts := map[int32][]*outgoing{}
 	next, room := int32(0), 0 // for messages without a key
 	for _, m := range r.messages {
-		if m.placeKey != nil {
+		if p := m.call.partition; p != nil && int(*p) < len(t.partitions) {
+			m.partition = *p
+		} else if m.placeKey != nil {
 			m.partition = t.partitions[byKey.Partition(&kgo.Record{Key: m.placeKey}, len(t.partitions))].Partition
 		} else {
 			if room < m.size && len(led) > 0 && !t.gathers {

@@ -94,9 +94,10 @@ func (d *Decider) settleSchedule(img *Image, queue, name, value string) (schedul
 	case !exists && asked.Switch:
 		return next, errors.New("there is no such schedule to pause or resume")
 	case !exists:
-		next.Partition = schedule.PartitionOf(cmp.Or(next.Key, name), len(img.TopicsByName[queue].Partitions))
-		if next.Key == "" && img.Gathers(queue) {
-			next.Partition = 0
+		// Without a key it takes partition 0, so that a limit counts all such messages as one key.
+		// The limit may be set later, when the partition can no longer change.
+		if next.Key != "" {
+			next.Partition = schedule.PartitionOf(next.Key, len(img.TopicsByName[queue].Partitions))
 		}
 		next.Created = img.Version + 1
 	case next.Key != old.Key:

@@ -127,3 +127,14 @@ func TestLaterFormsOfSchedulesRaiseTheFeature(t *testing.T) {
 		}
 	}
 }
+
+func TestSchedulesWithoutAKeyShareAPartition(t *testing.T) {
+	w := newWorld(t, 1)
+	w.create("jobs", 6, 1, "cleanup.policy", "ack")
+	for _, name := range []string{"a", "b", "c"} {
+		w.alter(onGroup, "jobs", schedule.ConfigPrefix+name+`={"cron":"@daily"}`)
+		if s, err := schedule.Read(w.image.GroupConfigs["jobs"][schedule.ConfigPrefix+name]); err != nil || s.Partition != 0 {
+			t.Errorf("%s: partition %d, %v", name, s.Partition, err)
+		}
+	}
+}
