@@ -82,10 +82,11 @@ func (c *scheduleListCmd) Run(ctx context.Context, std *stdio.Streams) error {
 		if runes := []rune(s.Value); len(runes) > shown {
 			s.Value = string(runes[:shown-3]) + "..."
 		}
+		line := s.Cron
 		if s.SkipOverlap {
-			s.Cron += " (skips overlap)"
+			line += " (skips overlap)"
 		}
-		g.Add(s.Name, s.Queue, s.Cron, cmp.Or(s.Timezone, "UTC"), nextTick(&s), s.Value)
+		g.Add(s.Name, s.Queue, line, cmp.Or(s.Timezone, "UTC"), nextTick(&s), s.Value)
 	}
 	return g.Write(std.Out)
 }

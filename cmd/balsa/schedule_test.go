@@ -52,6 +52,9 @@ func TestScheduleCommands(t *testing.T) {
 	run("schedule create report --queue once --timezone Asia/Tokyo -H a=b --paused old --cron", "0 9 ? * 2")
 	run("schedule create report --queue once --cron @daily --skip-overlap --replace -")
 	s.run("two\nlines\n", strings.Fields("schedule create report --queue once --cron @daily --skip-overlap --replace -")...)
+	if list := s.must("", "schedule", "list"); !regexp.MustCompile(`@daily \(skips overlap\) +UTC +20`).MatchString(list) {
+		t.Error(list)
+	}
 	run("schedule run report")
 	run("queue receive once --wait 1s --exec", `cat; echo " of $MESSAGE_SCHEDULE@$MESSAGE_TICK\""`)
 	varying := regexp.MustCompile(`\(\w+day, in [^)]+\)|@20[^"]+|20[\d-]+T[^"]+|"timestamp":\d+`)
