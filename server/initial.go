@@ -76,7 +76,8 @@ func (t *Topic) create(ctx context.Context, client kmsg.Requestor, validateOnly 
 // Run fails with a *queue.NotFoundError or a *queue.NotQueueError if a new schedule has no queue.
 func (s *Server) StartWith(i Initial) { s.stage.initial = i }
 
-// startup compares the cluster with Initial, and creates the missing things. It belongs to createInitial.
+// startup compares the cluster with Initial, and creates the missing things. Only createInitial
+// uses it.
 type startup struct {
 	*Server
 
@@ -162,7 +163,8 @@ func (s *startup) createQueue(ctx context.Context, spec queue.Spec) error {
 				err = s.queues.Reads(ctx, group, spec.Name)
 			}
 			if _, lacks := errors.AsType[*queue.GroupError](err); lacks {
-				lacking, created, err = append(lacking, group), append(created, configured{groupKind, group, spec.Name}), nil
+				lacking, err = append(lacking, group), nil
+				created = append(created, configured{groupKind, group, spec.Name})
 			}
 		}
 		if err != nil || len(lacking) == 0 {

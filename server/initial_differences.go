@@ -28,20 +28,25 @@ func (s *startup) compareTopic(wanted *Topic, t *cluster.Topic) {
 	count("replicas", len(t.Partitions[0].Replicas), int(wanted.Replicas))
 	req := kmsg.NewPtrDescribeConfigsRequest()
 	req.SetVersion(req.MaxVersion())
-	req.Resources = []kmsg.DescribeConfigsRequestResource{{ResourceType: kmsg.ConfigResourceTypeTopic, ResourceName: t.Name}}
+	req.Resources = []kmsg.DescribeConfigsRequestResource{
+		{ResourceType: kmsg.ConfigResourceTypeTopic, ResourceName: t.Name},
+	}
 	for _, config := range s.resolver.DescribeConfigs(s.Image(), req).Resources[0].Configs {
 		if config.Value == nil {
 			continue
 		}
 		want, named := wanted.Configs[config.Name]
 		_, set := t.Configs[config.Name]
-		d := queue.Difference{Setting: config.Name, Have: *config.Value, Want: want, Configs: []string{config.Name + "=" + want}}
+		d := queue.Difference{Setting: config.Name, Have: *config.Value, Want: want}
+		d.Configs = []string{config.Name + "=" + want}
 		switch {
 		case named && !strings.EqualFold(strings.ReplaceAll(want, " ", ""), strings.ReplaceAll(d.Have, " ", "")):
 			s.warnOfDifference(topicKind, t.Name, d, topicRemedy(t.Name, d))
-		case !named && set && !strings.HasPrefix(config.Name, "balsa.") && !strings.HasSuffix(config.Name, ".throttled.replicas"):
+		case !named && set && !strings.HasPrefix(config.Name, "balsa.") &&
+			!strings.HasSuffix(config.Name, ".throttled.replicas"):
 			d.Want = "the default"
-			s.warnOfDifference(topicKind, t.Name, d, "balsa topic alter --delete-config "+config.Name+" "+safetext.Arguments(t.Name))
+			s.warnOfDifference(topicKind, t.Name, d,
+				"balsa topic alter --delete-config "+config.Name+" "+safetext.Arguments(t.Name))
 		}
 	}
 }
@@ -83,7 +88,9 @@ func (s *startup) withDefaults(spec queue.Spec, group string) queue.Spec {
 		ofTopic[queue.ConfigWindow] = "300000"
 	}
 	// A group has its configs for all its queues, so any of those may name an option.
-	sharing := slices.DeleteFunc(slices.Clone(s.initial.Queues), func(q queue.Spec) bool { return !slices.Contains(groupsOf(&q), group) })
+	sharing := slices.DeleteFunc(slices.Clone(s.initial.Queues), func(q queue.Spec) bool {
+		return !slices.Contains(groupsOf(&q), group)
+	})
 	for config, names := range map[string]func(queue.Spec) bool{
 		queue.ConfigVisibility:         func(q queue.Spec) bool { return q.Visibility > 0 },
 		queue.ConfigMaxDeliveries:      func(q queue.Spec) bool { return q.MaxDeliveries > 0 },
@@ -112,7 +119,8 @@ func (s *startup) withDefaults(spec queue.Spec, group string) queue.Spec {
 	case len(sharing) > 1 || spec.DeadLetters != "":
 	case spec.NoDeadLetters:
 		ofGroup[queue.ConfigDeadLetters] = ""
-	case !strings.HasSuffix(set[queue.ConfigDeadLetters], queue.DeadLetterSuffix) && !strings.HasSuffix(spec.Name, queue.DeadLetterSuffix):
+	case !strings.HasSuffix(set[queue.ConfigDeadLetters], queue.DeadLetterSuffix) &&
+		!strings.HasSuffix(spec.Name, queue.DeadLetterSuffix):
 		spec.DeadLetters = spec.Name + queue.DeadLetterSuffix
 	}
 	maps.Copy(ofTopic, spec.Configs)

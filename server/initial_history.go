@@ -89,7 +89,7 @@ func (s *Server) readHistory() (h history) {
 	return h
 }
 
-// writeHistory notes the things of the configuration, and the schedules that have left it and still run.
+// writeHistory notes the things of the configuration, and the dropped schedules that still run.
 func (s *startup) writeHistory() {
 	image, next := s.Image(), history{}
 	for _, c := range s.names {
@@ -126,8 +126,15 @@ func (s *startup) warnOfDropped(reads func(group, queue string) bool) {
 		case e.Kind == scheduleKind:
 			s.logger.Warn(message, e.Kind, e.Name, "queue", e.Queue, "remedy", deleteCommand(e.Queue, e.Name))
 		case e.Kind == groupKind:
+			remedy := "balsa group delete " + name
+			same := func(c configured) bool { return c.Kind == groupKind && c.Name == e.Name }
+			if slices.ContainsFunc(s.names, same) {
+				// The group must go on reading its other queues.
+				remedy = "kafka-share-groups.sh --bootstrap-server HOST:PORT --delete-offsets " +
+					safetext.Flag("--group", e.Name) + " " + safetext.Flag("--topic", e.Queue)
+			}
 			if inFile(queueKind, e.Queue) && reads(e.Name, e.Queue) {
-				s.logger.Warn(message, e.Kind, e.Name, "queue", e.Queue, "remedy", "balsa group delete "+name)
+				s.logger.Warn(message, e.Kind, e.Name, "queue", e.Queue, "remedy", remedy)
 			}
 		case !inFile(topicKind, e.Name) && !inFile(queueKind, e.Name):
 			s.logger.Warn(message, e.Kind, e.Name, "remedy", "balsa "+e.Kind+" delete "+name)

@@ -22,7 +22,8 @@ import (
 func (s *startup) checkSchedules() error {
 	image := s.Image()
 	for _, wanted := range s.initial.Schedules {
-		if s.history.has(configured{scheduleKind, wanted.Name, wanted.Queue}) || s.resolver.IsQueue(image, wanted.Queue) {
+		if s.history.has(configured{scheduleKind, wanted.Name, wanted.Queue}) ||
+			s.resolver.IsQueue(image, wanted.Queue) {
 			continue
 		}
 		makes := func(spec queue.Spec) bool {
@@ -79,7 +80,8 @@ func (s *startup) createSchedule(ctx context.Context, wanted *queue.Schedule) er
 	for _, twin := range s.twins(wanted) {
 		if !s.history.has(name) && !s.history.has(configured{scheduleKind, twin.Name, twin.Queue}) {
 			s.logger.Warn("another queue has a schedule with the name of a new one of the configuration; both send",
-				"schedule", wanted.Name, "queue", wanted.Queue, "other", twin.Queue, "remedy", deleteCommand(twin.Queue, twin.Name))
+				"schedule", wanted.Name, "queue", wanted.Queue, "other", twin.Queue,
+				"remedy", deleteCommand(twin.Queue, twin.Name))
 		}
 	}
 	return nil
@@ -107,7 +109,7 @@ func (s *startup) warnIfMoved(wanted *queue.Schedule) bool {
 		if s.history.has(configured{scheduleKind, twin.Name, twin.Queue}) ||
 			s.history.has(configured{scheduleKind, wanted.Name, wanted.Queue}) ||
 			s.history == nil && twin.Cron == wanted.Cron && twin.Value == wanted.Value {
-			s.logger.Warn("a schedule is on another queue than the configuration says, and stays there so that it does not run twice",
+			s.logger.Warn("a schedule stays on another queue than the configuration says, so that it does not run twice",
 				"schedule", wanted.Name, "queue", twin.Queue, "configured", wanted.Queue,
 				"remedy", deleteCommand(twin.Queue, twin.Name)+" && "+createCommand(wanted))
 			return true
@@ -142,7 +144,8 @@ func scheduleCommand(verb, queueName, name string, flags ...string) string {
 func deleteCommand(queueName, name string) string { return scheduleCommand("delete", queueName, name) }
 
 func createCommand(s *queue.Schedule, flags ...string) string {
-	for _, option := range [][2]string{{"--cron", s.Cron}, {"--timezone", s.Timezone}, {"--key", s.Key}, {"--message", s.Value}} {
+	options := [][2]string{{"--cron", s.Cron}, {"--timezone", s.Timezone}, {"--key", s.Key}, {"--message", s.Value}}
+	for _, option := range options {
 		if option[1] != "" {
 			flags = append(flags, safetext.Flag(option[0], option[1]))
 		}

@@ -66,9 +66,11 @@ func wantWarnings(t *testing.T, dir string, i Initial, during func(*queue.Queues
 func TestEditedTopicsAndQueuesAreNamed(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		dir, before := t.TempDir(), Initial{
-			Topics: []Topic{{Name: "old"}, {Name: "t", Configs: map[string]string{"retention.ms": "1000", "compression.type": "zstd"}}},
+			Topics: []Topic{{Name: "old"}, {Name: "t", Configs: map[string]string{"retention.ms": "1000",
+				"compression.type": "zstd"}}},
 			Queues: []queue.Spec{
-				{Name: "calls", Rate: "100/1m", Fair: true, Visibility: time.Hour, TTL: time.Hour, Unique: true, DeadLetters: "lost"},
+				{Name: "calls", Rate: "100/1m", Fair: true, Visibility: time.Hour,
+					TTL: time.Hour, Unique: true, DeadLetters: "lost"},
 				{Name: "mail", Groups: []string{"a", "b"}, PerKey: "2"},
 				{Name: "more", Groups: []string{"a"}},
 				{Name: "bare", NoDeadLetters: true, Deduplicate: queue.DeduplicateContent},
@@ -83,7 +85,8 @@ func TestEditedTopicsAndQueuesAreNamed(t *testing.T) {
 		after.Queues = append(after.Queues, before.Queues[2:]...)
 		lasting := []string{
 			"alter --partitions 3 t", "--config retention.ms=2000 t", "--delete-config compression.type t",
-			"create --if-not-exists --rate=10/1m calls", "--fair=false", "--visibility='30 seconds'", "--dead-letters=calls.dead",
+			"create --if-not-exists --rate=10/1m calls", "--fair=false",
+			"--visibility='30 seconds'", "--dead-letters=calls.dead",
 			"retention.ms=-1 calls", "queue.deduplication=none", "queue.deduplication.until=window",
 		}
 		wantWarnings(t, dir, after, nil, append(lasting, "balsa topic delete old", "balsa group delete b")...)
@@ -129,7 +132,8 @@ func TestEditedSchedulesAreNamed(t *testing.T) {
 func TestScheduleWithoutAQueueStopsTheStart(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		dir := t.TempDir()
-		i := Initial{Topics: []Topic{{Name: "t"}}, Schedules: []queue.Schedule{{Name: "s", Queue: "jobs", Cron: "@daily"}}}
+		i := Initial{Topics: []Topic{{Name: "t"}},
+			Schedules: []queue.Schedule{{Name: "s", Queue: "jobs", Cron: "@daily"}}}
 		if _, err := restart(t, dir, i, nil); !errors.As(err, new(*queue.NotFoundError)) {
 			t.Errorf("without the queue: %v", err)
 		}
@@ -170,7 +174,8 @@ func TestRunGoesToThePartitionOfTheTicks(t *testing.T) {
 			}
 			for range 5 {
 				time.Sleep(time.Second)
-				if r, err := q.RunSchedule(t.Context(), "jobs", "s"); err != nil || r.Partition != ticks[0].Partition {
+				if r, err := q.RunSchedule(t.Context(), "jobs", "s"); err != nil ||
+					r.Partition != ticks[0].Partition {
 					t.Errorf("%v, %v, want partition %d", r, err, ticks[0].Partition)
 				}
 			}

@@ -43,7 +43,7 @@ func readZones(folder, goroot fs.FS) (*zones, error) {
 	case own == nil || ofGo == nil:
 		return nil, errors.New("tzdata.zi or Go's lib/time/update.bash names no release")
 	case string(own[1]) < string(ofGo[1]):
-		return nil, fmt.Errorf("release %s is older than Go's own, %s: run apt-get update, or set ZONEINFO to newer files",
+		return nil, fmt.Errorf("release %s is older than Go's own, %s: run apt-get update, or set ZONEINFO",
 			own[1], ofGo[1])
 	}
 	z := &zones{release: string(own[1]), files: map[string][]byte{}, aliases: map[string]string{}}
@@ -79,7 +79,8 @@ func (z *zones) addTo(f *folder) {
 	}
 	for _, name := range slices.Sorted(maps.Keys(z.aliases)) {
 		if zone := z.aliases[name]; z.files[zone] != nil {
-			link := tar.Header{Typeflag: tar.TypeLink, Name: path.Join(zoneDir, name), Linkname: path.Join(zoneDir, zone), Mode: 0o644}
+			link := tar.Header{Typeflag: tar.TypeLink, Name: path.Join(zoneDir, name),
+				Linkname: path.Join(zoneDir, zone), Mode: 0o644}
 			f.add(&link, nil)
 		}
 	}

@@ -13,7 +13,8 @@ import (
 )
 
 // cronFields are those of crontab(5), with its rule that either of two restricted days suffices.
-const cronFields = cron.Minute | cron.Hour | cron.Dom | cron.Month | cron.Dow | cron.Descriptor | cron.DowOrDom | cron.Extended
+const cronFields = cron.Minute | cron.Hour | cron.Dom | cron.Month | cron.Dow |
+	cron.Descriptor | cron.DowOrDom | cron.Extended
 
 // The places of two fields in a line, and the number of all.
 const dayField, weekdayField, fieldCount = 2, 4, 5
@@ -37,7 +38,8 @@ func fieldAt(i int) field {
 		{"hour", 0, 24, `0 to 23, such as "6,18", "8-17" or "*/2"; a step begins anew on each day`},
 		{"day of the month", 1, 31, `1 to 31, such as "1,15" or "1-7"; or L, L-3, LW or 15W`},
 		{"month", 1, 12, `1 to 12 or JAN to DEC, such as "1,7", "JUN-AUG" or "*/3"`},
-		{"weekday", 0, 7, `SUN to SAT, or 0 to 7 from Sunday to Sunday; MON#1 is a month's first Monday, FRI#L its last Friday`},
+		{"weekday", 0, 7, `SUN to SAT, or 0 to 7 from Sunday to Sunday; ` +
+			`MON#1 is a month's first Monday, FRI#L its last Friday`},
 	}[i]
 }
 
@@ -47,8 +49,8 @@ var (
 	// as "*".
 	typo = regexp.MustCompile(`^,|,,|,$|[*?]-`)
 	// longName matches the full names of months and weekdays.
-	longName = regexp.MustCompile(`(?i)\b((sun|mon|tues|wednes|thurs|fri|satur)day|january|february|march|april|june|july|` +
-		`august|september|october|november|december)\b`)
+	longName = regexp.MustCompile(`(?i)\b((sun|mon|tues|wednes|thurs|fri|satur)day|january|february|` +
+		`march|april|june|july|august|september|october|november|december)\b`)
 	// stepped matches an item with a step, and gives its first value, its last value and the step.
 	stepped = regexp.MustCompile(`^(\w+|[*?])(?:-(\w+))?/(\d{1,2})$`)
 	// numberedDay matches a weekday field that names a day by its number.
@@ -70,7 +72,8 @@ func parseLine(line string) (*cron.SpecSchedule, error) {
 	case len(fields) < fieldCount:
 		return nil, fmt.Errorf("it has %d fields, not 5: %s", len(fields), wantLine)
 	case mistyped >= 0:
-		return nil, fmt.Errorf(`%.40q is no list, range or step: want a field such as "1,15", "1-5" or "*/5"`, fields[mistyped])
+		return nil, fmt.Errorf(`%.40q is no list, range or step: want a field such as "1,15", "1-5" or "*/5"`,
+			fields[mistyped])
 	}
 	parser := cron.MustNewParser(cronFields).WithMaxSearchYears(searchYears)
 	parsed, err := parser.Parse(plain)

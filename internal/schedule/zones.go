@@ -12,7 +12,8 @@ import (
 // ZoneSources returns the places where package time looks for a zone before it takes the one in the
 // binary.
 func ZoneSources() []string {
-	return []string{os.Getenv("ZONEINFO"), "/usr/share/zoneinfo", "/usr/share/lib/zoneinfo", "/usr/lib/locale/TZ", "/etc/zoneinfo"}
+	return []string{os.Getenv("ZONEINFO"),
+		"/usr/share/zoneinfo", "/usr/share/lib/zoneinfo", "/usr/lib/locale/TZ", "/etc/zoneinfo"}
 }
 
 // IsBuiltIn says whether none of the sources has a valid zone, so that its rules are as old as the Go

@@ -35,10 +35,12 @@ func (a *anchors) resolve(node ast.Node) (_ ast.Node, err error) {
 	case *ast.AliasNode:
 		value, ok := a.values[node.Value.GetToken().Value]
 		if !ok {
-			return nil, fmt.Errorf("line %d: * begins an alias, but no anchor has its name", node.GetToken().Position.Line)
+			return nil, fmt.Errorf("line %d: * begins an alias, but no anchor has its name",
+				node.GetToken().Position.Line)
 		}
 		if a.seen, a.aliased = a.seen+value.size, a.aliased+value.size; a.aliased > maxAliased {
-			return nil, fmt.Errorf("line %d: the aliases stand for more than %d values", node.GetToken().Position.Line, maxAliased)
+			return nil, fmt.Errorf("line %d: the aliases stand for more than %d values",
+				node.GetToken().Position.Line, maxAliased)
 		}
 		return value.node, nil
 	case *ast.SequenceNode:
