@@ -7,6 +7,7 @@ import (
 
 	"balsa/internal/jobheader"
 	"balsa/internal/keylimit"
+	"balsa/internal/schedule"
 	"balsa/log/batch"
 )
 
@@ -22,6 +23,7 @@ type inspector struct {
 	wrong   error
 	hasID   bool // it has a DeduplicationHeader; only the first counts
 	idHome  int32
+	isRun   bool // of a schedule, whose partition it takes
 
 	invalid   RecordErrors
 	misspelt  error // of the first such header
@@ -58,6 +60,8 @@ func (in *inspector) Header(key, value []byte) {
 		if !in.hasID && in.matters() {
 			in.hasID, in.idHome = true, in.homeOfID(value)
 		}
+	case string(key) == schedule.NameHeader:
+		in.isRun = true
 	case in.misspelt == nil:
 		in.misspelt = jobheader.Misspelt(key)
 	}
@@ -71,7 +75,7 @@ func (in *inspector) Record(index int32, key []byte) {
 		}
 	}
 	switch {
-	case !in.matters():
+	case !in.matters(), in.isRun:
 	case key != nil:
 		if in.homeOf(key) != in.partition {
 			in.misplaced.Keys++
@@ -81,7 +85,7 @@ func (in *inspector) Record(index int32, key []byte) {
 	case in.keyless && in.partition != 0:
 		in.misplaced.Keyless++
 	}
-	in.headers, in.wrong, in.hasID = jobheader.Checker{Now: in.now}, nil, false
+	in.headers, in.wrong, in.hasID, in.isRun = jobheader.Checker{Now: in.now}, nil, false, false
 }
 
 // warningInterval is the least time between two lines about one problem of a topic.

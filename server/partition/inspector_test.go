@@ -95,7 +95,8 @@ func TestMisplacedKeys(t *testing.T) {
 		topic := f.image.Topics[topicID]
 		topic.Partitions = append(topic.Partitions, cluster.Partition{Replicas: []raft.NodeID{2}})
 		// With two partitions, murmur2 puts "a" into partition 0 and "d" into partition 1.
-		logged, err := f.sendFrom(batch.CodecZstd, batch.Record{Key: []byte("a")}, batch.Record{Key: []byte("d")})
+		run := batch.Record{Key: []byte("d"), Headers: []batch.RecordHeader{{Key: []byte("balsa.schedule.name")}}}
+		logged, err := f.sendFrom(batch.CodecZstd, batch.Record{Key: []byte("a")}, run, batch.Record{Key: []byte("d")})
 		f.must(err)
 		got := f.partition().Misplaced()
 		if (got != nil) != (c.want > 0) || got != nil && (got.Keys != c.want || got.Client != "app") ||
