@@ -67,6 +67,9 @@ func (c *scheduleCreateCmd) schedule() (queue.Schedule, error) {
 	}
 	pairs := c.Header
 	if c.Priority != "" {
+		if _, err := priority.Parse(c.Priority); err != nil {
+			return s, usageWithRemedy(err)
+		}
 		pairs = append(pairs, priority.Header+"="+c.Priority)
 	}
 	headers, err := produce.ParseHeaders(pairs)
@@ -80,13 +83,18 @@ func (c *scheduleCreateCmd) schedule() (queue.Schedule, error) {
 		s.Headers[h.Key] = string(h.Value)
 	}
 	if err := s.Validate(); err != nil {
-		problem, remedy, _ := strings.Cut(err.Error(), ": want ")
-		if remedy != "" {
-			remedy = "want " + remedy
-		}
-		return s, exit.Usagef(remedy, "%s", problem)
+		return s, usageWithRemedy(err)
 	}
 	return s, nil
+}
+
+// usageWithRemedy returns a usage error whose hint is the part of err that begins with "want".
+func usageWithRemedy(err error) error {
+	problem, remedy, _ := strings.Cut(err.Error(), ": want ")
+	if remedy != "" {
+		remedy = "want " + remedy
+	}
+	return exit.Usagef(remedy, "%s", problem)
 }
 
 // Run creates the schedule, and prints its next tick.
