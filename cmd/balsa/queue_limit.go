@@ -92,7 +92,7 @@ func (c *queueLimitCmd) Run(ctx context.Context, std *stdio.Streams) error {
 	if key == "" && c.limiting() {
 		defer notePartitions(std, q.spreadOf(ctx, c.Name).partitions, true, false)
 	}
-	defer noteLimits(std, c.Name, before, limits)
+	defer q.noteLimits(ctx, std, c.Name, before, limits)
 	other := func(l queue.Limit) bool { return key != "" && l.Key != "" && l.Key != key }
 	return c.print(std, slices.DeleteFunc(slices.Clone(limits), other))
 }

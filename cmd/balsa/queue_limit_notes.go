@@ -12,7 +12,7 @@ import (
 )
 
 // noteLimits prints what a table of limits does not show. before has the limits before the command.
-func noteLimits(std *stdio.Streams, name string, before, after []queue.Limit) {
+func (q *queueClient) noteLimits(ctx context.Context, std *stdio.Streams, name string, before, after []queue.Limit) {
 	for _, old := range before {
 		if old.PerKey != "0" || limitOf(after, old.Group, old.Key).PerKey == "0" {
 			continue
@@ -26,22 +26,30 @@ func noteLimits(std *stdio.Streams, name string, before, after []queue.Limit) {
 				operator.QueueFor(name, old.Group), of)
 		}
 	}
-	var paused []string
-	for _, l := range after {
-		if l.Paused && l.Key == "" {
-			paused = append(paused, l.Group)
-		}
-	}
+	paused := q.pausedGroups(ctx, name, after)
 	if len(paused) > 0 {
 		fmt.Fprintln(std.Err, pausedNote(name, paused...))
 	}
-	noteZeroLimits(std, name, after)
+	isPaused := func(l queue.Limit) bool { return slices.Contains(paused, l.Group) }
+	noteZeroLimits(std, name, slices.DeleteFunc(slices.Clone(after), isPaused))
+}
+
+// pausedGroups returns the groups with these limits that are paused in a queue.
+func (q *queueClient) pausedGroups(ctx context.Context, name string, limits []queue.Limit) []string {
+	var groups []string
+	for _, l := range limits {
+		if l.Key == "" {
+			groups = append(groups, l.Group)
+		}
+	}
+	states, _ := q.Describe(ctx, groups...) // only for a note
+	return slices.DeleteFunc(groups, func(group string) bool { return !states[group][name][0].Paused })
 }
 
 // noteZeroLimits names the groups whose limit in flight is 0, and counts the keys that pass it.
 func noteZeroLimits(std *stdio.Streams, name string, limits []queue.Limit) {
 	for _, l := range limits {
-		if l.Key != "" || l.PerKey != "0" || l.Paused {
+		if l.Key != "" || l.PerKey != "0" {
 			continue
 		}
 		passing := int64(0)
@@ -79,7 +87,7 @@ func (q *queueClient) watchLimits(ctx context.Context, std *stdio.Streams, name 
 			return
 		}
 		if after, err := q.Limits(ctx, name, ""); err == nil {
-			noteLimits(std, name, before, after)
+			q.noteLimits(ctx, std, name, before, after)
 		}
 	}
 }

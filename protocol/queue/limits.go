@@ -25,8 +25,6 @@ type Limit struct {
 	PerKey string `json:"per_key"`
 	// Rate is how many messages of a key are delivered in any period, such as "100/1m", or NoLimit.
 	Rate string `json:"rate"`
-	// Paused means that the group is paused, whatever its limits are. SetLimit ignores it.
-	Paused bool `json:"paused,omitempty"`
 }
 
 // Limits returns the limits of a group, or of all groups of a queue if group is empty. The limit of
@@ -44,9 +42,8 @@ func (q *Queues) Limits(ctx context.Context, queue, group string) ([]Limit, erro
 			return nil, err
 		}
 		limits := cmp.Or(keylimit.Read(configs), &keylimit.Limits{Default: keylimit.Limit{InFlight: keylimit.Unlimited}})
-		paused := keylimit.Paused(configs, queue)
 		add := func(key string, l keylimit.Limit) {
-			all = append(all, Limit{group, key, keylimit.FormatInFlight(l.InFlight), l.Rate.String(), paused})
+			all = append(all, Limit{group, key, keylimit.FormatInFlight(l.InFlight), l.Rate.String()})
 		}
 		add("", limits.Default)
 		for _, key := range slices.Sorted(maps.Keys(limits.Exceptions)) {
