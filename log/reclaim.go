@@ -55,6 +55,7 @@ func (l *Log) Reclaim(ctx context.Context, a ReclaimArgs) (Compacted, error) {
 type reclaiming struct {
 	compaction
 	ReclaimArgs
+	surveyedProducers map[int64]ActiveProducer // nil until a survey needs them
 }
 
 func (r *reclaiming) run(ctx context.Context) error {

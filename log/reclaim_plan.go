@@ -122,7 +122,12 @@ func (r *reclaiming) survey(s *segment, size int64, finished []OffsetRange) (sur
 			if next-1 <= r.ObsoleteTo && h.Kind != batch.KindGap {
 				garbage = int64(h.Length)
 			}
-		case !h.IsControl() && h.Count > 0:
+		case h.IsControl():
+		case h.Count == 0: // all its messages were repeated ones, or a rewrite has kept the header
+			if liveOffsets(&finished, h) == 0 && !r.isLastOfProducer(h) {
+				garbage = int64(h.Length)
+			}
+		default:
 			live := liveOffsets(&finished, h)
 			garbage = int64(h.Length) * max(int64(h.Count)-live, 0) / int64(h.Count)
 		}
@@ -134,6 +139,15 @@ func (r *reclaiming) survey(s *segment, size int64, finished []OffsetRange) (sur
 		return true
 	})
 	return found, err
+}
+
+// isLastOfProducer says whether a batch was the last of a known producer when this run first asked.
+func (r *reclaiming) isLastOfProducer(h *batch.Header) bool {
+	if r.surveyedProducers == nil && r.Active != nil {
+		r.surveyedProducers = r.Active()
+	}
+	p, active := r.surveyedProducers[h.ProducerID]
+	return active && p.LastBatch == h.BaseOffset
 }
 
 // plan returns the groups to rewrite. Only the segments before the position covered may be in them.

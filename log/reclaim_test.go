@@ -207,3 +207,20 @@ func TestReclaimKeepsWhatProducersNeed(t *testing.T) {
 		t.Errorf("batches at %v are left, want %v; %v", left, want, err)
 	}
 }
+
+// A queue stores a batch of repeated messages without its records.
+func TestReclaimFreesEmptyBatches(t *testing.T) {
+	r := newEvenLog(t, 1)
+	r.live[0] = true
+	for range 2000 {
+		b, err := batch.Build([][]byte{nil}, 1).Filter(batch.MaxLen, func(batch.Record) bool { return false })
+		if err != nil {
+			t.Fatal(err)
+		}
+		r.append(b, 1)
+	}
+	r.to = r.next
+	if r.reclaim(); r.l.Size() > r.config.SegmentBytes {
+		t.Errorf("the log has %d bytes", r.l.Size())
+	}
+}
