@@ -39,6 +39,7 @@ type session struct {
 	out      string // for the files of failed runs
 	parallel int
 	keep     bool
+	with     string // see only
 	runs     atomic.Int64
 	oldData  sync.Mutex // held while a release writes its data
 }
@@ -72,6 +73,7 @@ func main() {
 	flag.IntVar(&f.replicas, "replicas", 300, "replicas on each node, for -scale")
 	flag.BoolVar(&f.archive, "archive", false, "leave out the seeds whose plans have no archive")
 	flag.BoolVar(&f.rules, "rules", false, "leave out the seeds whose plans have no queue with limits, priorities or other rules")
+	flag.StringVar(&s.with, "with", "", "run only the works with one of these `options`, such as far-jobs,slow-workers")
 	flag.BoolVar(&f.all, "all", false, "go on after a failure, and explain none")
 	flag.BoolVar(&f.race, "race", false, "with the race detector")
 	flag.BoolVar(&s.keep, "keep", false, "also keep the logs of runs that pass")
@@ -148,7 +150,7 @@ func (s *session) plans(f flags) (iter.Seq[*plan.Plan], error) {
 			unwanted := func(p *plan.Plan) bool { return f.archive && p.Archive == nil || f.rules && !p.HasRules() }
 			return slices.Values(slices.DeleteFunc(slices.Collect(seeds(f.first, count, f.race)), unwanted)), nil
 		}
-		return seeds(f.first, count, f.race), nil
+		return s.only(seeds(f.first, count, f.race)), nil
 	}
 	fmt.Print(p)
 	return repeat(p, cmp.Or(f.count, 10)), nil
@@ -170,7 +172,7 @@ func (s *session) search(ctx context.Context, with runner, plans iter.Seq[*plan.
 		}
 	}
 	sum.print(time.Since(began))
-	if missing := sum.uncovered(); failed == nil && len(missing) > 0 && len(sum.seeds) >= enoughRuns {
+	if missing := sum.uncovered(); failed == nil && len(missing) > 0 && s.with == "" && len(sum.seeds) >= enoughRuns {
 		return fmt.Errorf("the runs prove too little, because they lack this: %s", strings.Join(missing, "; "))
 	}
 	if failed == nil {

@@ -133,6 +133,24 @@ func seeds(first uint64, count int, race bool) iter.Seq[*plan.Plan] {
 	}
 }
 
+// only reduces plans to the works that have an option of the flag -with, and leaves out plans without any.
+func (s *session) only(plans iter.Seq[*plan.Plan]) iter.Seq[*plan.Plan] {
+	if s.with == "" {
+		return plans
+	}
+	options := strings.Split(s.with, ",")
+	wanted := func(w plan.Work) bool {
+		return slices.ContainsFunc(options, func(o string) bool { return w.Has(plan.Option(o)) })
+	}
+	return func(yield func(*plan.Plan) bool) {
+		for p := range plans {
+			if less := p.Only(wanted, func(plan.Step) bool { return true }); len(less.Work) > 0 && !yield(&less) {
+				return
+			}
+		}
+	}
+}
+
 // cases yields the plans in test/sim/cases, each in some orders.
 func (s *session) cases() (iter.Seq[*plan.Plan], error) {
 	const orders = 2

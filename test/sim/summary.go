@@ -35,12 +35,12 @@ func (s *summary) add(r *run) {
 const enoughRuns = 300
 
 // uncovered returns the faults that never fired, the operations that never succeeded, the
-// moments at which no step was taken, and the uses of the archive that never happened.
+// moments at which no step was taken, and the goals that were never reached.
 func (s *summary) uncovered() (missing []string) {
 	for _, k := range slices.Concat(plan.Faults(), plan.StoreFaults(), plan.StoreLosses()) {
 		missing = append(missing, "fault: "+string(k))
 	}
-	for _, k := range plan.Operations() {
+	for _, k := range append(plan.Operations(), plan.PauseQueue) {
 		missing = append(missing, "operation: "+string(k))
 	}
 	for _, m := range plan.Moments() {
@@ -48,6 +48,9 @@ func (s *summary) uncovered() (missing []string) {
 	}
 	for _, what := range plan.ArchiveGoals() {
 		missing = append(missing, "archive: "+string(what))
+	}
+	for _, what := range plan.QueueGoals() {
+		missing = append(missing, "queue: "+string(what))
 	}
 	return slices.DeleteFunc(missing, func(what string) bool { return s.covered[what] > 0 })
 }

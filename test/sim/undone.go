@@ -57,7 +57,7 @@ func (s *session) lookFor(ctx context.Context, name string, changed map[string]s
 	within, cancel := context.WithTimeout(ctx, limit)
 	defer cancel()
 	began, runs := time.Now(), 0
-	for r := range s.runAll(within, inBubble(binary), seeds(first, math.MaxInt32, race)) {
+	for r := range s.runAll(within, inBubble(binary), s.only(seeds(first, math.MaxInt32, race))) {
 		if runs++; r.failed() {
 			fmt.Printf("%s found after %v, in run %d: %s; see %s\n", name, time.Since(began).Round(time.Second), runs, r.headline(), s.save(r, "-"+name))
 			return true, nil

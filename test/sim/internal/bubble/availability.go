@@ -36,6 +36,11 @@ func (h *harm) begin(k plan.StepKind) (heal func()) {
 	case plan.LoseDisk, plan.Damage:
 		h.lostData.Store(true)
 	}
+	return h.count()
+}
+
+// count counts a fault until heal is called.
+func (h *harm) count() (heal func()) {
 	h.faults.Add(1)
 	return func() {
 		h.faults.Add(-1)

@@ -23,6 +23,9 @@ type healer = func() (fired bool)
 func (w *World) Inflict(s plan.Step, nodes []int32) healer {
 	random := rand.New(rand.NewPCG(s.Seed, 1)) //nolint:gosec // must be repeatable
 	var healers []healer
+	if hinders(s) {
+		healers = append(healers, then(false, w.hindrance.count()))
+	}
 	for _, id := range nodes {
 		healers = append(healers, w.inflictOnNode(s, w.node(id), random), then(false, w.node(id).harm.begin(s.Kind)))
 	}

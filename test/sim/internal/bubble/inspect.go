@@ -46,7 +46,7 @@ func (w *World) inspect() {
 	for _, topic := range image.Topics {
 		for number, p := range topic.Partitions {
 			id := raft.GroupID{Topic: topic.ID, Partition: int32(number)}
-			if err := w.compareReplicas(id, p.Replicas, ends[id], strings.Contains(topic.Configs["cleanup.policy"], "compact")); err != nil {
+			if err := w.compareReplicas(id, p.Replicas, ends[id], topic.Configs["cleanup.policy"]); err != nil {
 				w.Violate(check.Diverged, "%s/%d: %v", topic.Name, number, err)
 			}
 		}

@@ -16,7 +16,7 @@ import (
 // moments holds the steps that wait for a node to reach a moment. It learns of moments from the
 // logs and the disks of the nodes.
 type moments struct {
-	waits atomic.Int64
+	waits, rewrites atomic.Int64
 
 	mu      sync.Mutex
 	waiting []*waitingStep
@@ -33,7 +33,7 @@ type waitingStep struct {
 // others also take a coordinator shard or the metadata.
 func (w *World) Await(m plan.Moment, name string, most time.Duration) (node int32, release func()) {
 	step := &waitingStep{moment: m, reached: make(chan int32, 1), taken: make(chan struct{})}
-	if topic := w.topic(name); topic != nil && w.moments.waits.Add(1)%4 != 0 && m != plan.Fsync {
+	if topic := w.topic(name); topic != nil && (m == plan.Rewrite || w.moments.waits.Add(1)%4 != 0 && m != plan.Fsync) {
 		step.group = hex.EncodeToString(topic.ID[:])
 	}
 	w.moments.mu.Lock()
@@ -71,10 +71,15 @@ func (m *moments) reach(n *node, moment plan.Moment, where string) {
 // onDisk is called before a broker changes its disk.
 func (m *moments) onDisk(n *node, b *broker, op vfs.Op) {
 	name := path.Base(op.Path)
+	rewrites := hasGeneration(name)
+	const stride = 7 // so that faults hit each step of a rewrite, up to the removal of the old files
+	if (rewrites || op.Kind == vfs.OpRemove) && b.ready() && m.rewrites.Add(1)%stride == 0 {
+		m.reach(n, plan.Rewrite, op.Path)
+	}
 	switch {
 	case !b.ready():
 		m.reach(n, plan.Recovery, op.Path)
-	case strings.Count(name, ".") > 1 && strings.Contains(name, ".log"): // it has a generation
+	case rewrites:
 		m.reach(n, plan.Compacting, op.Path)
 	case strings.HasPrefix(name, "checkpoint"):
 		m.reach(n, plan.Checkpoint, op.Path)
@@ -114,6 +119,9 @@ var logged = map[string]plan.Moment{
 
 // onLog is called for each line that a broker logs.
 func (m *moments) onLog(n *node, message, line string) {
+	if message == "finished messages freed" {
+		n.world.Cover("queue", string(plan.Rewritten))
+	}
 	if moment, ok := logged[message]; ok {
 		n.world.Cover("state", message)
 		m.reach(n, moment, line)

@@ -5,6 +5,8 @@ import (
 	"errors"
 	"fmt"
 	"path"
+	"reflect"
+	"strings"
 
 	"balsa/log"
 	"balsa/log/batch"
@@ -29,7 +31,7 @@ func (w *World) logEnds(image *cluster.Image) map[raft.GroupID]int64 {
 
 // compareReplicas checks that the replicas of a partition have the same bytes, and reach an
 // offset. What a leader writes while the cluster stops may be missing from the others.
-func (w *World) compareReplicas(id raft.GroupID, replicas []raft.NodeID, end int64, compacts bool) error {
+func (w *World) compareReplicas(id raft.GroupID, replicas []raft.NodeID, end int64, policy string) error {
 	var first *log.Log
 	for _, replica := range replicas {
 		l, _, err := log.Open(path.Join(partition.LogsDir, id.String()), log.Options{FS: w.node(int32(replica)).disk.Files()})
@@ -42,7 +44,7 @@ func (w *World) compareReplicas(id raft.GroupID, replicas []raft.NodeID, end int
 		}
 		if first == nil {
 			first = l
-		} else if err := compareLogs(first, l, compacts); err != nil {
+		} else if err := compareLogs(first, l, policy); err != nil {
 			return fmt.Errorf("nodes %d and %d: %w", replicas[0], replica, err)
 		}
 	}
@@ -50,7 +52,8 @@ func (w *World) compareReplicas(id raft.GroupID, replicas []raft.NodeID, end int
 }
 
 // compareLogs leaves out the entries that one of the logs lacks or has compacted.
-func compareLogs(a, b *log.Log, compacts bool) error {
+func compareLogs(a, b *log.Log, policy string) error {
+	compacts, isQueue := strings.Contains(policy, "compact"), strings.Contains(policy, "ack")
 	compacted := max(a.CleanedTo(), b.CleanedTo())
 	for i := max(a.FirstIndex(), b.FirstIndex()); i <= min(a.LastIndex(), b.LastIndex()); i++ {
 		x, errA := a.Entry(i)
@@ -61,9 +64,40 @@ func compareLogs(a, b *log.Log, compacts bool) error {
 		hx, hy := x.Header(), y.Header()
 		// The stop may have interrupted a compaction, which moves CleanedTo only in the end.
 		cleaned := hx.BaseOffset < compacted || hx.Kind == batch.KindGap || hy.Kind == batch.KindGap || compacts && hx.Count != hy.Count
-		if !bytes.Equal(x, y) && !cleaned {
+		if !bytes.Equal(x, y) && !cleaned && (!isQueue || !areThinned(x, y)) {
 			return fmt.Errorf("entry %d differs: %+v and %+v", i, hx, hy)
 		}
 	}
 	return nil
+}
+
+// areThinned reports whether two batches of a queue differ only in the records that they have lost.
+func areThinned(x, y batch.Batch) bool {
+	hx, hy := x.Header(), y.Header()
+	if hx.IsInternal() || hy.IsInternal() || hx.BaseOffset != hy.BaseOffset || hx.LastOffset() != hy.LastOffset() ||
+		hx.MaxTimestamp != hy.MaxTimestamp || hx.ProducerID != hy.ProducerID || hx.BaseSequence != hy.BaseSequence {
+		return false
+	}
+	others := recordsOf(y)
+	for offset, r := range recordsOf(x) {
+		if other, ok := others[offset]; ok && !reflect.DeepEqual(r, other) {
+			return false
+		}
+	}
+	return min(hx.Count, hy.Count) <= hx.LastOffsetDelta
+}
+
+// recordsOf returns copies of the records of a batch, by offset.
+func recordsOf(b batch.Batch) map[batch.Offset]batch.Record {
+	all, records := map[batch.Offset]batch.Record{}, b.Records(batch.MaxLen)
+	defer records.Close()
+	for records.Next() {
+		r := records.Record()
+		own := batch.Record{Offset: r.Offset, Timestamp: r.Timestamp, Key: bytes.Clone(r.Key), Value: bytes.Clone(r.Value)}
+		for _, h := range r.Headers {
+			own.Headers = append(own.Headers, batch.RecordHeader{Key: bytes.Clone(h.Key), Value: bytes.Clone(h.Value)})
+		}
+		all[r.Offset] = own
+	}
+	return all
 }

@@ -19,6 +19,7 @@ const lookInterval = 100 * time.Millisecond
 func (w *World) watch(ctx context.Context) {
 	available := availability{w, map[int32]int64{}, map[raft.GroupID]time.Duration{}}
 	synced := inSync{World: w, seenOut: map[view]time.Duration{}}
+	space := newSpace(w)
 	image := cluster.NewImage()
 	for looks := 0; timers.Sleep(ctx, lookInterval); looks++ {
 		// Brokers that have just started know nothing until the metadata has a leader.
@@ -28,6 +29,7 @@ func (w *World) watch(ctx context.Context) {
 		synced.look(image, w.Env.History.Now())
 		if looks%5 == 0 {
 			available.look(image, w.Env.History.Now())
+			space.look(image, w.Env.History.Now())
 			if w.archive != nil {
 				w.archive.look(image)
 			}

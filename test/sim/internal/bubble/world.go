@@ -34,6 +34,8 @@ type World struct {
 	network *network.Network
 	moments moments
 	archive *archive // nil: the plan has none
+	// hindrance counts the steps for which hinders holds.
+	hindrance harm
 
 	processes atomic.Int64 // that were started
 	running   atomic.Int64 // programs that have not returned, also killed ones
@@ -93,6 +95,9 @@ func (w *World) Run(ctx context.Context) director.Result {
 		w.finishArchive(ctx, healed, lost, takeImages)
 	} else if healed {
 		w.inspect()
+	}
+	if healed {
+		w.compareWithSingle(ctx)
 	}
 	result := w.Result()
 	result.Duration = took

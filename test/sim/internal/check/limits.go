@@ -85,6 +85,17 @@ func idsOf(spans []span) string {
 	return strings.Join(ids, ", ")
 }
 
+// checkPauses checks that a paused queue delivers nothing, once its leaders must know of the pause.
+func (q Queue) checkPauses(events []*history.Event, r *Report) {
+	for _, pause := range of(events, history.Pause) {
+		for _, d := range of(events, history.Receive) {
+			if q.ConfigLag > 0 && pause.Outcome == history.OK && d.Begin > pause.End+q.ConfigLag && d.End < pause.End+pause.Span {
+				r.Add(WhilePaused, d, "%s got %s, although %s has paused the queue", d.Client, d.ID, pause.Client)
+			}
+		}
+	}
+}
+
 // checkCancels checks that a cancelled message was not in flight, and that nothing happens to it later.
 func (m *message) checkCancels() {
 	for _, c := range m.cancels {

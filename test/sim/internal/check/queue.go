@@ -32,6 +32,7 @@ func (q Queue) Check(events []*history.Event, r *Report) {
 	known := locate(events, func(sends []*history.Event, by time.Duration) bool { return q.mayRepeat(sends, by, events) }, r)
 	about := groupBy(of(events, history.Receive, history.Accept, history.Release, history.Reject, history.Extend, history.Cancel, history.Dead), byID)
 	limits, turns := groupBy(of(events, history.Limit), byGroup), groupBy(of(events, history.Turn), byGroup)
+	freed := groupBy(of(events, history.Freed), placeOf)
 	for group, labels := range q.Groups {
 		var messages []*message
 		for _, send := range of(events, history.Send) {
@@ -41,6 +42,7 @@ func (q Queue) Check(events []*history.Event, r *Report) {
 				m.allowed = m.wanted || slices.ContainsFunc(filters, func(f *history.Event) bool { return f.Group == group && f.Label == send.Label })
 				m.place, m.placed = known.places[send.ID]
 				m.check()
+				m.checkFreed(freed)
 				messages = append(messages, m)
 			}
 		}
@@ -49,7 +51,10 @@ func (q Queue) Check(events []*history.Event, r *Report) {
 		}
 		q.checkLimits(messages, limits[group], r)
 		q.checkTurns(messages, turns[group], r)
+		checkPartitions(messages, of(events, history.Led), r)
 	}
+	q.checkPauses(events, r)
+	checkConsumed(events, known, freed, r)
 	if q.Unique {
 		q.checkFreedIDs(events, r)
 	}

@@ -42,6 +42,9 @@ const (
 	Overtaken       Kind = "less urgent message first"
 	Starved         Kind = "starved"
 	AfterCancel     Kind = "not cancelled"
+	WhilePaused     Kind = "delivered during a pause"
+	FreedEarly      Kind = "freed while it was needed"
+	Unlike          Kind = "unlike one partition"
 	ClientError     Kind = "error of a client"
 )
 
@@ -53,6 +56,7 @@ const (
 	FalseSync  Kind = "wrongly in sync"
 	Elected    Kind = "election without a reason"
 	Leak       Kind = "left behind"
+	NotFreed   Kind = "space is not freed"
 	Unarchived Kind = "missing from the archive"
 	Recopied   Kind = "archived records copied"
 	NoRestore  Kind = "restore fails"

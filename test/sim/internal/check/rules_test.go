@@ -120,3 +120,14 @@ func TestTurns(t *testing.T) {
 		})
 	}
 }
+
+func TestPause(t *testing.T) {
+	findsAll(t, Queue{Groups: map[string][]string{"g": nil}, MaxDeliveries: 3, ConfigLag: time.Second}.Check, `
+1 s send id=a at=0@0
+2 o pause span=5
+8 w receive id=a at=0@0 group=g count=1
+9 w accept id=a group=g count=1`,
+		plant("the pause is ignored", WhilePaused, "8 w", "4 w"),
+		plant("the pause has no answer", "", "8 w", "4 w", "span=5", "span=5 outcome=unknown"),
+	)
+}

@@ -46,12 +46,32 @@ const (
 	Tally   Op = "tally"  // Group: Label says who counted, Count how many messages are not done
 )
 
-// The events of the rules of queues. All have Group.
+// The events of the rules of queues. All but Pause have Group.
 const (
 	Cancel Op = "cancel" // ID, the place
 	Limit  Op = "limit"  // Key; Label is InFlight or Rate, Count is the limit or NoLimit
+	Pause  Op = "pause"  // all groups; none is resumed until Span after End
 	Turn   Op = "turn"   // repeats a Receive of one message, while no other worker was there
 )
+
+// The events that the simulation sees in the nodes of a queue. Client is the node.
+const (
+	Freed Op = "freed" // the place; a replica has a gap there
+	Led   Op = "led"   // Partition has one working leader from Begin to End, and clients can know it
+)
+
+// Measure is a figure of a compared work. Group is the kind of client, Label the task, Key what was
+// counted.
+const Measure Op = "measure"
+
+// The tasks of a compared work, besides InFlight and Rate.
+const (
+	Wait   = "wait"
+	Unique = "unique"
+)
+
+// Singly is the Label of a Receive by a worker that takes one message at a time.
+const Singly = "singly"
 
 // The Labels and the Count of Limit.
 const (

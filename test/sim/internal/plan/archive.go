@@ -152,10 +152,10 @@ func (g *generator) storeFaults(topic string) {
 	}
 }
 
-// Goal is a use of the archive that a batch of runs must cover.
+// Goal is something that a batch of runs must cover.
 type Goal string
 
-// The goals.
+// The goals of the archive.
 const (
 	StreamRead       Goal = "a consumer's read of a stream"
 	TransactionsRead Goal = "a consumer's read of transactions"
@@ -173,7 +173,7 @@ const (
 	LostLater         Goal = "a loss of objects in a healthy cluster"
 )
 
-// ArchiveGoals lists all goals.
+// ArchiveGoals lists the goals of the archive.
 func ArchiveGoals() []Goal {
 	return []Goal{
 		StreamRead, TransactionsRead, Joined, TopicRestored, RestoredStopped, RestoredHealthy, RestoredFaulty,

@@ -59,6 +59,7 @@ func newGenerator(seed uint64) *generator {
 		g.fittingStories()
 	}
 	g.rules()
+	g.space()
 	return g
 }
 

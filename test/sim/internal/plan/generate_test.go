@@ -54,7 +54,7 @@ func TestTheSeedsOfCIHaveEachRuleWithEachOption(t *testing.T) {
 		works = append(works, New(seed+1).Work...)
 	}
 	for _, rule := range Rules() {
-		for _, other := range append(Rules(), Ordered, Delayed, Expiring, Filtered, Deduplicated, Poisoned, SQS, ShareConsumer) {
+		for _, other := range append(Rules(), Ordered, Delayed, Expiring, Filtered, Deduplicated, Poisoned, SQS, ShareConsumer, FarJobs, PausedJobs) {
 			if !slices.ContainsFunc(works, func(w Work) bool { return w.Has(rule) && w.Has(other) }) {
 				t.Errorf("no work has both %s and %s", rule, other)
 			}

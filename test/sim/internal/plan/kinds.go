@@ -14,6 +14,7 @@ const (
 	FIFO         WorkKind = "fifo"         // a FIFO queue, through SQS
 	Replay       WorkKind = "replay"       // a queue whose group is reset again and again
 	Registers    WorkKind = "registers"    // offsets and configs that several clients set and get
+	Compared     WorkKind = "compared"     // fixed tasks for queues, which run again on one partition of one node
 )
 
 // Option varies a work.
@@ -178,6 +179,7 @@ const (
 	Recovery   Moment = "write of a recovery"
 	Opening    Moment = "opening of a replica"
 	Compacting Moment = "write of a compaction"
+	Rewrite    Moment = "rewrite of a queue"
 	Checkpoint Moment = "checkpoint"
 	Deletion   Moment = "deletion of a file"
 	Fsync      Moment = "fsync"
@@ -187,5 +189,8 @@ const (
 
 // Moments lists all moments.
 func Moments() []Moment {
-	return []Moment{Candidacy, Election, Transfer, Membership, Conflict, Recovery, Opening, Compacting, Checkpoint, Deletion, Fsync, Upload, Sweep}
+	return []Moment{
+		Candidacy, Election, Transfer, Membership, Conflict, Recovery, Opening,
+		Compacting, Rewrite, Checkpoint, Deletion, Fsync, Upload, Sweep,
+	}
 }

@@ -90,6 +90,7 @@ func (d *queueDoor) close() {
 // shareDoor is franz-go's share consumer.
 type shareDoor struct {
 	client *Client
+	group  string
 	kafka  *kgo.Client
 
 	mu      sync.Mutex
@@ -104,10 +105,10 @@ type arrival struct {
 	at    time.Time
 }
 
-func newShareDoor(c *Client) door {
-	d := &shareDoor{client: c, results: map[int32]error{}, fetched: map[[2]int64]arrival{}, answers: map[int32]time.Time{}}
-	d.kafka = c.connect(kgo.ShareGroup(c.Topic), kgo.ConsumeTopics(c.Topic), kgo.FetchMaxWait(time.Second),
-		kgo.ShareAckCallback(d.acknowledged), kgo.WithHooks(d))
+func newShareDoor(c *Client, group string, options ...kgo.Opt) door {
+	d := &shareDoor{client: c, group: group, results: map[int32]error{}, fetched: map[[2]int64]arrival{}, answers: map[int32]time.Time{}}
+	d.kafka = c.connect(append(options, kgo.ShareGroup(group), kgo.ConsumeTopics(c.Topic), kgo.FetchMaxWait(time.Second),
+		kgo.ShareAckCallback(d.acknowledged), kgo.WithHooks(d))...)
 	return d
 }
 
@@ -117,7 +118,7 @@ func (d *shareDoor) receive(_ int, wait time.Duration) (deliveries []delivery, e
 	fetches := d.kafka.PollFetches(ctx)
 	for r := range fetches.RecordsAll() {
 		e := eventOf(history.Receive, r)
-		e.Begin, e.Group, e.Count = longAgo, d.client.Topic, int(r.DeliveryCount())
+		e.Begin, e.Group, e.Count = longAgo, d.group, int(r.DeliveryCount())
 		deliveries = append(deliveries, delivery{e, r})
 	}
 	if err = fetches.Err(); errors.Is(err, context.DeadlineExceeded) {

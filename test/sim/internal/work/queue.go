@@ -31,8 +31,8 @@ const red, blue, green = "red", "blue", "green"
 // queueWork is a queue with senders and workers. Its first group has the queue's name.
 type queueWork struct {
 	topic
-	purges atomic.Int32
-	ticks  []tick // set by Create
+	purges, pauses atomic.Int32
+	ticks          []tick // set by Create
 }
 
 func (q *queueWork) filteredGroup() string { return q.Topic + ".filtered" }
@@ -48,6 +48,9 @@ func (q *queueWork) groups() map[string][]string {
 	if q.Has(plan.Backlog) {
 		groups[q.backlogGroup()] = groups[q.filteredGroup()]
 	}
+	if q.Has(plan.SlowWorkers) {
+		groups[q.commandsGroup()], groups[q.kafkaGroup()] = nil, nil
+	}
 	return groups
 }
 
@@ -61,6 +64,12 @@ func (q *queueWork) spec() queue.Spec {
 	}
 	if q.Has(plan.Expiring) {
 		spec.TTL = timeToLive
+	}
+	if q.Has(plan.Transacted) {
+		spec.GroupConfigs = map[string]string{"share.isolation.level": "read_committed"}
+	}
+	if q.Has(plan.SlowWorkers) {
+		spec.Groups = []string{q.Topic, q.commandsGroup(), q.kafkaGroup()}
 	}
 	q.addRules(&spec)
 	return spec
@@ -84,6 +93,12 @@ func (q *queueWork) Create(c *Client) error {
 	if err == nil {
 		err = q.createRules(c)
 	}
+	if err == nil && q.Stays() {
+		err = q.createStaying(c)
+	}
+	if err == nil && q.Has(plan.SlowWorkers) {
+		err = q.createBacklog(c)
+	}
 	return err
 }
 
@@ -96,6 +111,16 @@ func (q *queueWork) setFilter(c *Client, labels string) error {
 }
 
 func (q *queueWork) Start() {
+	if q.Has(plan.SlowWorkers) {
+		q.startSlowWorkers()
+		return
+	}
+	if q.Has(plan.Consumed) {
+		q.writers(1, "consumer", q.consume)
+	}
+	if q.Has(plan.Transacted) {
+		q.writers(1, "transactor", q.sendInTransactions)
+	}
 	if q.Has(plan.Exceptions) {
 		q.writers(1, history.Operator+"-of-limits", q.changeExceptions)
 	}
@@ -115,7 +140,7 @@ func (q *queueWork) Start() {
 	q.writers(receivers, "receiver", func(c *Client) { work(c, newReceiveDoor(c, q.Topic)) })
 	q.writers(1, "member", func(c *Client) { work(c, newMemberDoor(c)) })
 	if q.Has(plan.ShareConsumer) {
-		q.writers(1, "share-consumer", func(c *Client) { work(c, newShareDoor(c)) })
+		q.writers(1, "share-consumer", func(c *Client) { work(c, newShareDoor(c, q.Topic)) })
 	}
 	if q.Has(plan.Filtered) {
 		q.writers(1, "filtered", func(c *Client) { work(c, newReceiveDoor(c, q.filteredGroup())) })
@@ -163,22 +188,26 @@ func (q *queueWork) send(c *Client) {
 	}
 }
 
+func (q *queueWork) recordOfMessage(c *Client, e history.Event) *kgo.Record {
+	r := c.recordOf(e)
+	if e.Span > 0 {
+		r.Headers = append(r.Headers, queue.Delay(e.Span))
+	}
+	if e.Priority != priority.Normal {
+		r.Headers = append(r.Headers, queue.Priority(e.Priority).Header())
+	}
+	if q.spec().Deduplicate != "" {
+		r.Headers = append(r.Headers, queue.DeduplicationID(e.ID))
+	}
+	return r
+}
+
 // sendAll sends messages in one call. It returns the stored ones, with their places.
 func (q *queueWork) sendAll(c *Client, queues *queue.Queues, messages []history.Event) (stored []history.Event) {
 	var records []*kgo.Record
 	var calls []call
 	for _, e := range messages {
-		r := c.recordOf(e)
-		if e.Span > 0 {
-			r.Headers = append(r.Headers, queue.Delay(e.Span))
-		}
-		if e.Priority != priority.Normal {
-			r.Headers = append(r.Headers, queue.Priority(e.Priority).Header())
-		}
-		if q.Has(plan.Deduplicated) {
-			r.Headers = append(r.Headers, queue.DeduplicationID(e.ID))
-		}
-		records, calls = append(records, r), append(calls, c.begin(e))
+		records, calls = append(records, q.recordOfMessage(c, e)), append(calls, c.begin(e))
 	}
 	for i, result := range queues.Send(c.Ctx, q.Topic, records...) {
 		err, e := result.Err, messages[i]
@@ -206,6 +235,8 @@ func (q *queueWork) Operate(c *Client, step plan.Step) bool {
 		return errors.Join(err, c.Record("restore the filter", func() error { return q.setFilter(c, `"red"`) })) == nil
 	case step.Kind == plan.LimitSize && q.Kind == plan.Queue:
 		return q.limitSize(c, step.For) == nil
+	case step.Kind == plan.PauseQueue && !q.Has(plan.Inherited) && q.pauses.Add(1) == 1:
+		return q.pause(c, step.For) == nil
 	case step.Kind == plan.Redrive:
 		return c.Record("redrive", func() error {
 			_, err := c.queues().Redrive(c.Ctx, q.Topic, queue.RedriveOptions{To: q.redriven()})

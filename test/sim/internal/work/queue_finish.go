@@ -21,6 +21,9 @@ func (q *queueWork) Finish(c *Client) error {
 		return err
 	}
 	c.sleep(longestDelay + time.Second) // locks end, and messages at their limit die
+	if q.Stays() {
+		c.sleep(FreeingTime(q.Plan) - longestDelay) // for the last check of the space
+	}
 	if err := q.endRules(c); err != nil {
 		return err
 	}
@@ -28,8 +31,9 @@ func (q *queueWork) Finish(c *Client) error {
 		q.takeTurns(c)
 	}
 	for group := range q.groups() {
-		// The numbers of a filtered group are only bounds, and those of expiring messages change.
-		if err := q.empty(c, group, group == q.Topic && !q.Has(plan.Expiring)); err != nil {
+		// The numbers of a filtered group are only bounds, and those of expiring messages change. Those of
+		// transactions include markers and aborted records.
+		if err := q.empty(c, group, group == q.Topic && !q.Has(plan.Expiring) && !q.Has(plan.Transacted)); err != nil {
 			return err
 		}
 	}

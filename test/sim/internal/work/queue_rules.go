@@ -128,6 +128,20 @@ func (q *queueWork) changeExceptions(c *Client) {
 	}
 }
 
+// pause pauses all groups of the queue for some time.
+func (q *queueWork) pause(c *Client, during time.Duration) error {
+	call := c.begin(history.Event{Op: history.Pause, Topic: q.Topic, Span: during, Offset: -1})
+	_, err := c.queues().Pause(c.Ctx, q.Topic, "")
+	err = call.end(err)
+	c.sleep(during)
+	return errors.Join(err, c.Await("resume "+q.Topic, func(ctx context.Context) error { return q.resume(ctx, c) }))
+}
+
+func (q *queueWork) resume(ctx context.Context, c *Client) error {
+	_, err := c.queues().Resume(ctx, q.Topic, "")
+	return err
+}
+
 // endRules lets a last worker empty the queue in a short time. The usual limit in flight stays.
 func (q *queueWork) endRules(c *Client) (err error) {
 	await := func(what string, try func(context.Context) error) {
@@ -151,7 +165,13 @@ func (q *queueWork) endRules(c *Client) (err error) {
 			}
 		}
 	}
-	if q.Has(plan.FarDelays) {
+	if (q.Plan.Has(plan.PauseQueue) || q.Plan.HasBackup()) && !q.Has(plan.Inherited) { // a pause without an answer may have come late
+		await("end the pause", func(ctx context.Context) error { return q.resume(ctx, c) })
+	}
+	if q.Has(plan.PausedJobs) {
+		await("resume the jobs that stay", func(context.Context) error { return q.resumeStaying(c) })
+	}
+	if q.Has(plan.FarDelays) || q.Has(plan.FarJobs) {
 		await("cancel the far delays", func(ctx context.Context) error { return q.cancelFar(ctx, c) })
 	}
 	return err

@@ -42,6 +42,9 @@ func (t topic) configs() map[string]string {
 	if t.Plan.Archive != nil {
 		maps.Copy(configs, ArchiveConfigs(t.Plan.Archive, t.CanBeTiered()))
 	}
+	if t.Stays() {
+		configs["internal.segment.bytes"] = strconv.Itoa(plan.StayingSegmentBytes)
+	}
 	return configs
 }
 

@@ -47,6 +47,8 @@ func New(env *Env, w plan.Work) Work {
 		return &transactions{t}
 	case plan.Pipeline:
 		return &pipeline{t}
+	case plan.Compared:
+		return &compared{topic: t}
 	case plan.Queue, plan.FIFO:
 		return &queueWork{topic: t}
 	case plan.Replay:
@@ -105,6 +107,16 @@ func (e *Env) BeginLoad() { e.loadEnd = e.History.Now() + e.Plan.Duration }
 
 // Healed tells the writers to show that they work again, and to end then.
 func (e *Env) Healed() { close(e.healed) }
+
+// HasHealed reports whether Healed was called.
+func (e *Env) HasHealed() bool {
+	select {
+	case <-e.healed:
+		return true
+	default:
+		return false
+	}
+}
 
 // Stop tells all clients to end.
 func (e *Env) Stop() { e.stop() }
