@@ -14,6 +14,7 @@ import (
 // Errors: INVALID_RECORD_STATE if the record is in flight or done, or if there is none at this offset;
 // NOT_LEADER_OR_FOLLOWER, GROUP_ID_NOT_FOUND, KAFKA_STORAGE_ERROR.
 func (e *Engine) Cancel(group string, offset log.Offset) (*Decision, error) {
+	freed := e.FreedBelow != nil && offset < e.FreedBelow() && e.Done(offset)
 	// The window will grow over the earlier offsets. Only the index knows which of them are delayed,
 	// unwanted or without a record.
 	e.indexNow(group, goal{below: offset + 1}, newRequestEffort())
@@ -27,9 +28,12 @@ func (e *Engine) Cancel(group string, offset log.Offset) (*Decision, error) {
 	if unreadable != nil {
 		return nil, unreadable
 	}
-	// A repeated message leaves an offset without a record. A deleted message is done.
-	if offset >= min(e.Log.HighWatermark(), e.Log.ReadableEnd(s.config.ReadCommitted)) || !found && offset >= e.Log.LogStart() {
+	// A repeated message leaves an offset without a record. A deleted or freed message is done.
+	if offset >= e.Log.HighWatermark() || !found && !freed && offset >= e.Log.LogStart() {
 		return nil, fmt.Errorf("%w: there is no message at offset %d", kerr.InvalidRecordState, offset)
+	}
+	if offset >= e.Log.ReadableEnd(s.config.ReadCommitted) {
+		return nil, fmt.Errorf("%w: offset %d is behind an open transaction", kerr.KafkaStorageError, offset)
 	}
 	if s.filter != nil && offset >= max(s.index.Fed(), s.leader.End()) {
 		return nil, fmt.Errorf("%w: the group's filter has not reached offset %d yet", kerr.KafkaStorageError, offset)

@@ -46,6 +46,8 @@ type Config struct {
 	// ReceivedBefore returns the offset of the first record that was received at a time in ms since
 	// 1970, or later. If it is nil, a new leader reads all records with far delays.
 	ReceivedBefore func(ms int64) log.Offset
+	// FreedBelow returns the offset below which the log may lack finished records. nil: it has all.
+	FreedBelow func() log.Offset
 }
 
 // GroupConfig has the settings of a share group for one topic.
