@@ -11,6 +11,7 @@ import (
 type Inflated struct {
 	header  [HeaderLen]byte
 	payload []byte
+	owned   bool // payload is no part of the stored batch
 	records []located
 }
 
@@ -21,24 +22,35 @@ type located struct {
 }
 
 // Inflate decompresses b. limit is the maximum decompressed size in bytes. visit is called with each
-// record, which is valid only during the call.
+// record, which is valid only during the call. The result uses the memory of b if that is not compressed.
 func (b Batch) Inflate(limit int64, visit func(*Record)) (*Inflated, error) {
-	r := b.Records(limit)
-	defer r.Close()
-	in := &Inflated{payload: make([]byte, 0, len(b))}
+	h, err := ParseHeader(b)
+	if err != nil || int(h.Length) > len(b) {
+		return nil, cmp.Or(err, ErrCorrupt)
+	}
+	in := &Inflated{header: [HeaderLen]byte(b), payload: b[HeaderLen:h.Length]}
+	if in.owned = h.Codec() != CodecNone; in.owned {
+		if in.payload, err = Decompress(h.Codec(), in.payload, limit); err != nil {
+			return nil, err
+		}
+	}
+	in.records = make([]located, 0, min(max(int(h.Count), 0), len(in.payload)))
+	r := Records{header: h, rest: in.payload, left: h.Count}
 	for r.Next() {
 		visit(&r.rec)
-		in.payload = append(appendVarint(in.payload, int64(len(r.raw))), r.raw...)
-		in.records = append(in.records, located{r.rec.Offset, len(in.payload)})
+		in.records = append(in.records, located{r.rec.Offset, len(in.payload) - len(r.rest)})
 	}
-	copy(in.header[:], b)
 	return in, r.err
 }
 
-// Size returns the bytes of memory that the batch takes.
+// Size returns the bytes of memory that it takes beside the stored batch.
 func (in *Inflated) Size() int {
 	const locatedBytes = 16
-	return HeaderLen + cap(in.payload) + cap(in.records)*locatedBytes
+	size := HeaderLen + cap(in.records)*locatedBytes
+	if in.owned {
+		size += cap(in.payload)
+	}
+	return size
 }
 
 // Pick returns a batch without compression that has only the records in some ranges of offsets, and the

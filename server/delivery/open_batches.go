@@ -32,7 +32,7 @@ const (
 // openBatch is a batch whose records are at hand.
 type openBatch struct {
 	share.Batch // with keys and priorities
-	stored      []byte
+	stored      batch.Batch
 	inflated    *batch.Inflated
 	used        time.Time // guarded by openBatches.mu
 }
@@ -40,8 +40,9 @@ type openBatch struct {
 // openStored decompresses a stored batch.
 func openStored(stored batch.Batch, b share.Batch) (*openBatch, error) {
 	open := &openBatch{Batch: share.Batch{First: b.First, Last: b.Last}, stored: slices.Clone(stored)}
+	open.Records = make([]share.Record, 0, min(max(stored.Header().Count, 0), maxRecordsAhead))
 	var err error
-	open.inflated, err = stored.Inflate(batch.DefaultMaxInflate, func(r *batch.Record) {
+	open.inflated, err = open.stored.Inflate(batch.DefaultMaxInflate, func(r *batch.Record) {
 		open.Records = append(open.Records, share.Record{Offset: r.Offset, Key: lanes.KeyHash(r.Key), Priority: priorityOf(r)})
 	})
 	return open, err

@@ -13,10 +13,19 @@ const (
 	largeChunkRuns = 150
 )
 
+// A window with fewer than fewRuns runs has chunks of up to smallChunkRuns: its memory does not matter.
+const (
+	fewRuns        = 4096
+	smallChunkRuns = 8
+)
+
 // chunkRuns returns the most runs of a chunk that is packed now.
 func (p *Partition) chunkRuns() int {
-	if p.counts.Delayed >= manyDelays {
+	switch {
+	case p.counts.Delayed >= manyDelays:
 		return largeChunkRuns
+	case p.runs < fewRuns:
+		return smallChunkRuns
 	}
 	return maxChunkRuns
 }

@@ -123,7 +123,7 @@ func (p *Partition) chunksOf(first, last Offset) []chunkAt {
 
 // repack replaces neighbouring chunks by those of runs, which end at the same offset or at End.
 func (p *Partition) repack(old []chunkAt, runs []Run) {
-	if n := len(runs); 0 < n && n < maxChunkRuns/4 && runs[n-1].Last+1 < p.end { // tiny chunks would waste memory
+	if n := len(runs); 0 < n && n < min(p.chunkRuns(), maxChunkRuns)/4 && runs[n-1].Last+1 < p.end { // tiny chunks would waste memory
 		next, _ := p.chunkOf(runs[n-1].Last + 1)
 		old, runs = append(old, next), next.appendRuns(runs)
 	}

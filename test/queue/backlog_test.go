@@ -153,7 +153,17 @@ func tenant(i int) []byte { return fmt.Appendf(nil, "tenant-%d", i*7919%manyKeys
 func (b *backlog) write(n int, complete func(i int, r *kgo.Record)) {
 	b.Helper()
 	began := time.Now()
-	cl := b.NewClient(b.Brokers, kgo.DefaultProduceTopic(topic), kgo.ProducerBatchCompression(kgo.NoCompression()))
+	b.writeWith(b.producer(), n, complete)
+	b.Logf("%d messages were written in %v", n, time.Since(began).Round(time.Millisecond))
+}
+
+func (b *backlog) producer(opts ...kgo.Opt) *kgo.Client {
+	usual := []kgo.Opt{kgo.DefaultProduceTopic(topic), kgo.ProducerBatchCompression(kgo.NoCompression())}
+	return b.NewClient(b.Brokers, append(usual, opts...)...)
+}
+
+func (b *backlog) writeWith(cl *kgo.Client, n int, complete func(i int, r *kgo.Record)) {
+	b.Helper()
 	promise := kgo.AbortingFirstErrPromise(cl)
 	for i := range n {
 		r := &kgo.Record{Value: b.value}
@@ -161,7 +171,6 @@ func (b *backlog) write(n int, complete func(i int, r *kgo.Record)) {
 		cl.Produce(b.Context(), r, promise.Promise())
 	}
 	b.Must(promise.Err())
-	b.Logf("%d messages were written in %v", n, time.Since(began).Round(time.Millisecond))
 }
 
 // pass sends messages behind the backlog. At most ahead other messages may be delivered before each.
