@@ -108,20 +108,20 @@ func (l *Log) rollIfActive(s *segment) error {
 
 // rewriteGroup replaces a group of segments by one with the batches that are still needed.
 func (r *reclaiming) rewriteGroup(ctx context.Context, g group) error {
+	ranges := r.Finished(g.segments[0].base, g.next.base) // the filter removes at least these
 	f, err := r.newFilter(g)
 	if err != nil {
 		return err
 	}
-	finished := countFrom(f.finished, 0)
 	s, err := r.rewrite(ctx, g, f, 0)
 	if err != nil {
 		return err
 	}
+	finished := countFrom(ranges, 0)
 	s.usage = usage{
 		finished: finished, size: s.size, changed: r.log.now(), current: true,
-		surveyed: survey{inner: countFrom(r.Finished(s.base, g.next.base), r.Start), obsoleteTo: r.ObsoleteTo},
+		surveyed: survey{inner: countFrom(ranges, r.Start), live: s.rel(g.next.base) - finished, obsoleteTo: r.ObsoleteTo},
 	}
-	s.usage.surveyed.live = s.rel(g.next.base) - finished
 	for _, old := range g.segments {
 		r.done.BytesBefore += old.size
 	}

@@ -10,7 +10,7 @@ type reclaimFilter struct {
 	finished []OffsetRange
 	active   map[int64]ActiveProducer
 	// lastBatch is the base offset of the last batch that consumers see. It stays, if only as an empty
-	// one, so that a consumer that reads to the end of the log gets there.
+	// one, so that a consumer gets past the gaps even if the later segments are truncated.
 	lastBatch Offset
 	// lastMarker has the offset of each producer's last transaction marker.
 	lastMarker map[int64]Offset
@@ -22,6 +22,10 @@ func (r *reclaiming) newFilter(g group) (*reclaimFilter, error) {
 	f := &reclaimFilter{
 		args: &r.ReclaimArgs, done: &r.done.Removed, finished: r.Finished(g.segments[0].base, g.next.base),
 		lastBatch: -1, lastMarker: map[int64]Offset{}, emptied: map[int64]bool{},
+	}
+	if g.next.base == r.log.NextOffset() {
+		// The last record of the log stays, because many programs read until they have its offset.
+		f.finished = r.Finished(g.segments[0].base, g.next.base-1)
 	}
 	if r.Active != nil {
 		f.active = r.Active()

@@ -122,6 +122,7 @@ func (r *reclaimedLog) appendEven(n int, options batch.BuildOptions) {
 	}
 }
 
+// The live records stay, and so does the last one.
 func TestReclaimLeavesFewSmallSegments(t *testing.T) {
 	r := newEvenLog(t, 0)
 	var written, passed int64
@@ -132,8 +133,12 @@ func TestReclaimLeavesFewSmallSegments(t *testing.T) {
 		r.to, passed = r.next, passed+r.l.Size()-before
 		written += r.reclaim()
 	}
-	if got := readKeyed(t, r.l, 0, 1<<20); len(got) != 50 || len(r.l.segments) > 12 || written > passed/10 {
+	got := readKeyed(t, r.l, 0, 1<<20)
+	if got[len(got)-1].offset != r.next-1 || len(got) > 50+len(r.l.segments) || len(r.l.segments) > 12 || written > passed/10 {
 		t.Errorf("%d records in %d segments, after writing %d bytes for %d", len(got), len(r.l.segments), written, passed)
+	}
+	if left := slices.DeleteFunc(got, func(k keyed) bool { return !r.live[k.offset] }); len(left) != 50 {
+		t.Errorf("%d live records are left", len(left))
 	}
 	r.now = r.now.Add(quietTime)
 	if again := r.reclaim(); again > 0 {
@@ -172,7 +177,7 @@ func TestReclaimKeepsTheTimeOfABatch(t *testing.T) {
 	r.append(b, 1)
 	r.live[4], r.to = true, r.next
 	r.reclaim()
-	if info, err := r.l.Info(1); err != nil || info.Header.Count != 1 || info.Header.MaxTimestamp != 777 {
+	if info, err := r.l.Info(1); err != nil || info.Header.Count != 2 || info.Header.MaxTimestamp != 777 {
 		t.Errorf("the batch is %+v, %v", info.Header, err)
 	}
 }

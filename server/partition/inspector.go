@@ -9,6 +9,7 @@ import (
 	"balsa/internal/keylimit"
 	"balsa/internal/schedule"
 	"balsa/log/batch"
+	"balsa/server/cluster"
 )
 
 // inspector looks at the keys and headers of a client's batch while it is validated. It finds delays
@@ -116,7 +117,8 @@ func (p *Partition) judge(in *inspector, h *batch.Header, client string) error {
 		p.warn("share groups ignore balsa.delay.ms, balsa.deliver.at and balsa.priority in a topic that is no queue",
 			"client", client)
 	case in.invalid.total == 0:
-	case c.IgnoreInvalidHeaders:
+	case c.IgnoreInvalidHeaders, p.image().Feature(cluster.FeatureQueue) < cluster.PauseLevel:
+		// An upgrade alone must not stop a producer.
 		p.warn("storing messages whose delay or priority is invalid", "client", client,
 			"problem", in.invalid.Records[0].Message)
 	default:

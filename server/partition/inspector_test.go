@@ -36,6 +36,7 @@ func (f *fixture) sendFrom(codec batch.Codec, records ...batch.Record) (logged s
 
 func TestQueueRefusesAnInvalidDelay(t *testing.T) {
 	f := newQueue(t, nil, nil)
+	f.image.Features[cluster.FeatureQueue] = cluster.PauseLevel
 	for i, codec := range []batch.Codec{batch.CodecNone, batch.CodecGzip} {
 		logged, err := f.sendFrom(codec, value("a"), headed("balsa.delay.ms", "24h"), headed("balsa.delay.ms", "5"))
 		refused, ok := errors.AsType[*RecordErrors](err)
@@ -64,6 +65,7 @@ func TestHeadersThatAreOnlyLogged(t *testing.T) {
 	} {
 		record := headed(c.name, c.value)
 		f := newQueue(t, c.configs, nil)
+		f.image.Features[cluster.FeatureQueue] = cluster.PauseLevel
 		record.Timestamp = f.clock().UnixMilli()
 		if logged, err := f.sendFrom(batch.CodecNone, record); err != nil || !strings.Contains(logged, c.logged) {
 			t.Errorf("%s=%s: %v, logged %q", c.name, c.value, err, logged)
@@ -73,6 +75,7 @@ func TestHeadersThatAreOnlyLogged(t *testing.T) {
 
 func TestDeadLetterKeepsAnInvalidPriority(t *testing.T) {
 	f := newQueue(t, nil, nil)
+	f.image.Features[cluster.FeatureQueue] = cluster.PauseLevel
 	b, err := batch.BuildRecords([]batch.Record{headed("balsa.priority", "urgent")}, batch.BuildOptions{})
 	f.must(err)
 	a, err := f.partition().ProduceDeadLetters(b)
@@ -107,4 +110,11 @@ func TestMisplacedKeys(t *testing.T) {
 			t.Errorf("%v: still reported after a day", c.group)
 		}
 	}
+}
+
+func TestAnUpgradeAloneRefusesNoHeader(t *testing.T) {
+	f := newQueue(t, nil, nil)
+	f.image.Features[cluster.FeatureQueue] = cluster.JobsLevel
+	f.enqueue(batch.Record{Value: []byte("v"), Headers: []batch.RecordHeader{{Key: []byte("balsa.priority"), Value: []byte("9")}}})
+	f.want("stored", f.receive("m", 1), "v/1")
 }

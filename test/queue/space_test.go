@@ -4,6 +4,7 @@ package queue
 
 import (
 	"context"
+	"errors"
 	"flag"
 	"fmt"
 	"maps"
@@ -32,7 +33,7 @@ const segmentBytes = 64 << 20
 // segments.
 func TestSpaceBehindFarJobs(t *testing.T) {
 	const farJobs, steps, kills = 1000, 50, 5
-	b := newBacklog(t)
+	b := newBacklog(t, "share.record.lock.duration.ms=4000") // a kill strands locks
 	b.value = make([]byte, 1<<10)
 	perStep := *passBytes / len(b.value) / steps
 	farEvery := perStep / (farJobs / steps)
@@ -95,9 +96,12 @@ func (b *backlog) lag() (lag int64) {
 	b.Helper()
 	b.Eventually("describe the group", patience, func(ctx context.Context) error {
 		described, err := b.Admin.DescribeShareGroupOffsets(ctx, group)
+		if err != nil {
+			return err
+		}
 		o, ok := described[group].Offsets.Lookup(topic, 0)
-		if err != nil || !ok || o.Err != nil || o.Lag < 0 {
-			return fmt.Errorf("%+v: %w", o, err)
+		if !ok || o.Err != nil || o.Lag < 0 {
+			return fmt.Errorf("the answer is %+v", o)
 		}
 		lag = o.Lag
 		return nil
@@ -160,7 +164,7 @@ func (b *backlog) replaceDisk() {
 		}
 		_, _ = b.Admin.AlterPartitionAssignments(ctx, kadm.AlterPartitionAssignmentsReq{topic: {0: replicas}})
 		_, err := b.Admin.ElectLeaders(ctx, kadm.ElectPreferredReplica, kadm.TopicsSet{topic: {0: {}}})
-		return fmt.Errorf("it does not lead yet: %w", err)
+		return errors.Join(errors.New("it does not lead yet"), err)
 	})
 	b.Logf("a new replica leads after %v", time.Since(began).Round(100*time.Millisecond))
 }
