@@ -4,6 +4,7 @@ import (
 	"context"
 	"errors"
 	"fmt"
+	"sync"
 
 	"balsa/log/batch"
 )
@@ -23,6 +24,9 @@ type ReclaimArgs struct {
 	// Raft's own entries. The payload is valid during the call.
 	Obsolete   func(i Index, kind batch.Kind, payload []byte) bool
 	ObsoleteTo Index
+	// LeastGain is the garbage, in bytes, below which nothing is rewritten. Each rewrite also writes the
+	// checkpoint, which may be large.
+	LeastGain int64
 	// Covered, Active and Throttle are those of CompactArgs.
 	Covered  Index
 	Active   func() map[int64]ActiveProducer
@@ -40,6 +44,7 @@ func (l *Log) Reclaim(ctx context.Context, a ReclaimArgs) (Compacted, error) {
 	ctx, cancel := context.WithCancel(ctx)
 	defer cancel()
 	r := &reclaiming{compaction: compaction{log: l, args: CompactArgs{Throttle: a.Throttle}}, ReclaimArgs: a}
+	r.producers = sync.OnceValue(r.activeProducers)
 	err := l.beginCompaction(cancel)
 	if err == nil {
 		err = r.run(ctx)
@@ -55,7 +60,14 @@ func (l *Log) Reclaim(ctx context.Context, a ReclaimArgs) (Compacted, error) {
 type reclaiming struct {
 	compaction
 	ReclaimArgs
-	surveyedProducers map[int64]ActiveProducer // nil until a survey needs them
+	producers func() map[int64]ActiveProducer // the result of Active, for the estimates
+}
+
+func (r *reclaiming) activeProducers() map[int64]ActiveProducer {
+	if r.Active == nil {
+		return nil
+	}
+	return r.Active()
 }
 
 func (r *reclaiming) run(ctx context.Context) error {
@@ -117,11 +129,11 @@ func (r *reclaiming) rewriteGroup(ctx context.Context, g group) error {
 	if err != nil {
 		return err
 	}
-	finished := countFrom(ranges, 0)
-	s.usage = usage{
-		finished: finished, size: s.size, changed: r.log.now(), current: true,
-		surveyed: survey{inner: countFrom(ranges, r.Start), live: s.rel(g.next.base) - finished, obsoleteTo: r.ObsoleteTo},
-	}
+	finished, now := countFrom(ranges, 0), r.log.now()
+	s.usage = usage{finished: finished, size: s.size, changed: now, current: true, surveyed: survey{
+		inner: countFrom(ranges, r.Start), live: s.rel(g.next.base) - finished, obsoleteTo: r.ObsoleteTo,
+		at: now, headers: f.keptHeaders,
+	}}
 	for _, old := range g.segments {
 		r.done.BytesBefore += old.size
 	}

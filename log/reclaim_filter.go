@@ -15,20 +15,18 @@ type reclaimFilter struct {
 	// lastMarker has the offset of each producer's last transaction marker.
 	lastMarker map[int64]Offset
 	// emptied has the producers of which nothing was kept since their last marker.
-	emptied map[int64]bool
+	emptied     map[int64]bool
+	keptHeaders bool // see survey.headers
 }
 
 func (r *reclaiming) newFilter(g group) (*reclaimFilter, error) {
 	f := &reclaimFilter{
 		args: &r.ReclaimArgs, done: &r.done.Removed, finished: r.Finished(g.segments[0].base, g.next.base),
-		lastBatch: -1, lastMarker: map[int64]Offset{}, emptied: map[int64]bool{},
+		active: r.activeProducers(), lastBatch: -1, lastMarker: map[int64]Offset{}, emptied: map[int64]bool{},
 	}
 	if g.next.base == r.log.NextOffset() {
 		// The last record of the log stays, because many programs read until they have its offset.
 		f.finished = r.Finished(g.segments[0].base, g.next.base-1)
-	}
-	if r.Active != nil {
-		f.active = r.Active()
 	}
 	for _, s := range g.segments {
 		_, err := s.headers(s.size, func(h *batch.Header) bool {
@@ -94,19 +92,14 @@ func (f *reclaimFilter) keepMarker(b batch.Batch, h *batch.Header) bool {
 func (f *reclaimFilter) filterRecords(b batch.Batch, h *batch.Header) (batch.Batch, error) {
 	f.done.RecordsRead += int64(h.Count)
 	live := liveOffsets(&f.finished, h)
-	p, active := f.active[h.ProducerID]
-	needsHeader := h.BaseOffset == f.lastBatch || active && p.LastBatch == h.BaseOffset
-	if live == 0 && !needsHeader {
+	ofProducer := isLastOfProducer(f.active, h)
+	if live == 0 && !ofProducer && h.BaseOffset != f.lastBatch {
 		return nil, nil
 	}
+	f.keptHeaders = f.keptHeaders || live == 0 && ofProducer
 	if live <= int64(h.LastOffsetDelta) {
 		finished := f.finished
-		kept, err := b.Filter(batch.MaxLen, func(r batch.Record) bool {
-			for len(finished) > 0 && finished[0].Last < r.Offset {
-				finished = finished[1:]
-			}
-			return len(finished) == 0 || r.Offset < finished[0].First
-		})
+		kept, err := b.Filter(batch.MaxLen, func(r batch.Record) bool { return isLive(&finished, r.Offset) })
 		if err != nil {
 			return nil, err
 		}
@@ -117,4 +110,10 @@ func (f *reclaimFilter) filterRecords(b batch.Batch, h *batch.Header) (batch.Bat
 	}
 	f.done.RecordsKept += int64(b.Header().Count)
 	return b, nil
+}
+
+// isLastOfProducer says whether a replica learns the state of an active producer from this batch.
+func isLastOfProducer(active map[int64]ActiveProducer, h *batch.Header) bool {
+	p, ok := active[h.ProducerID]
+	return ok && p.LastBatch == h.BaseOffset
 }

@@ -4,8 +4,6 @@ import (
 	"context"
 	"slices"
 	"time"
-
-	"balsa/log/batch"
 )
 
 // A segment is due for a rewrite when half of it is garbage: finished records and obsolete entries.
@@ -15,6 +13,8 @@ const (
 	busyFraction  = 2
 	quietFraction = 8
 	quietTime     = time.Minute
+	// recheckTime is the least time between two looks at a segment that can only find a little more.
+	recheckTime = time.Hour
 
 	// The least garbage that is worth a rewrite, as parts of segment.bytes. The active segment needs
 	// more, because it has to be rolled first.
@@ -34,29 +34,21 @@ type usage struct {
 	size     int64     // at the last look
 	changed  time.Time // when one of these two last changed; zero: there was no look yet
 	surveyed survey
-	current  bool // nothing has changed since the survey
-}
-
-// survey is an estimate of a segment's garbage, made from the headers of its batches.
-type survey struct {
-	garbage    int64 // bytes from the log start offset on
-	front      int64 // bytes of garbage before the log start offset
-	inner      int64 // finished offsets from the log start offset on
-	live       int64 // offsets that are not finished
-	obsoleteTo Index
+	current  bool      // nothing has changed since the survey
+	measured time.Time // when its records were last read
 }
 
 // findDue returns the positions of the segments that are due, in ascending order.
 func (r *reclaiming) findDue(ctx context.Context, v *view) (due []int, err error) {
 	_, _, config := r.log.activeState()
-	now := r.log.now()
+	now, gain := r.log.now(), int64(0)
 	for k, s := range v.segments {
 		size, _, next := v.end(k)
 		if size == 0 || next <= r.Start {
 			continue
 		}
 		if err = ctx.Err(); err == nil {
-			err = r.look(v, k, now)
+			err = r.look(ctx, v, k, now)
 		}
 		if err != nil && r.log.changedSince(*v) {
 			return nil, errOvertaken
@@ -72,8 +64,11 @@ func (r *reclaiming) findDue(ctx context.Context, v *view) (due []int, err error
 			least = config.SegmentBytes / activeGarbageParts
 		}
 		if garbage > least && garbage*fraction >= size {
-			due = append(due, k)
+			due, gain = append(due, k), gain+garbage
 		}
+	}
+	if gain < r.LeastGain {
+		return nil, nil
 	}
 	return due, nil
 }
@@ -82,7 +77,7 @@ func (u *usage) isQuiet(now time.Time) bool { return now.Sub(u.changed) >= quiet
 
 // look brings the usage of segment k up to date. It reads the segment only if the result may be quite
 // different from the last survey. So it does not read a backlog that merely waits.
-func (r *reclaiming) look(v *view, k int, now time.Time) error {
+func (r *reclaiming) look(ctx context.Context, v *view, k int, now time.Time) error {
 	s, u := v.segments[k], &v.segments[k].usage
 	size, nextIndex, next := v.end(k)
 	ranges := r.Finished(s.base, next)
@@ -99,55 +94,23 @@ func (r *reclaiming) look(v *view, k int, now time.Time) error {
 	was := &u.surveyed
 	moreFinished := inner > was.inner && (inner-was.inner)*quietFraction >= was.live
 	moreObsolete := max(was.obsoleteTo, s.baseIndex-1) < min(r.ObsoleteTo, nextIndex-1)
-	if !moreFinished && !moreObsolete && inner >= was.inner && (u.current || finished == 0 || !u.isQuiet(now)) {
+	stale := !u.current && finished > 0 && u.isQuiet(now) || was.headers && now.Sub(was.at) >= recheckTime
+	if moreFinished || moreObsolete || inner < was.inner || stale {
+		found, err := r.survey(s, size, ranges)
+		if err != nil {
+			return err
+		}
+		found.at, found.inner, found.live = now, inner, s.rel(next)-finished
+		u.surveyed, u.current = found, true
+	}
+	sure := was.garbage + was.front
+	undecided := sure*quietFraction < size && (sure+was.unsure)*quietFraction >= size
+	if !undecided || !u.isQuiet(now) || now.Sub(u.measured) < recheckTime || k == len(v.segments)-1 {
 		return nil
 	}
-	found, err := r.survey(s, size, ranges)
-	if err != nil {
-		return err
-	}
-	found.inner, found.live = inner, s.rel(next)-finished
-	u.surveyed, u.current = found, true
-	return nil
-}
-
-// survey estimates the garbage in the first bytes of a segment. It assumes that the records of a batch
-// have the same size.
-func (r *reclaiming) survey(s *segment, size int64, finished []OffsetRange) (survey, error) {
-	found, next := survey{obsoleteTo: r.ObsoleteTo}, s.baseIndex
-	_, err := s.headers(size, func(h *batch.Header) bool {
-		var garbage int64
-		switch next += Index(h.Entries()); {
-		case h.IsInternal():
-			if next-1 <= r.ObsoleteTo && h.Kind != batch.KindGap {
-				garbage = int64(h.Length)
-			}
-		case h.IsControl():
-		case h.Count == 0: // all its messages were repeated ones, or a rewrite has kept the header
-			if liveOffsets(&finished, h) == 0 && !r.isLastOfProducer(h) {
-				garbage = int64(h.Length)
-			}
-		default:
-			live := liveOffsets(&finished, h)
-			garbage = int64(h.Length) * max(int64(h.Count)-live, 0) / int64(h.Count)
-		}
-		if h.BaseOffset < r.Start {
-			found.front += garbage
-		} else {
-			found.garbage += garbage
-		}
-		return true
-	})
-	return found, err
-}
-
-// isLastOfProducer says whether a batch was the last of a known producer when this run first asked.
-func (r *reclaiming) isLastOfProducer(h *batch.Header) bool {
-	if r.surveyedProducers == nil && r.Active != nil {
-		r.surveyedProducers = r.Active()
-	}
-	p, active := r.surveyedProducers[h.ProducerID]
-	return active && p.LastBatch == h.BaseOffset
+	garbage, err := r.measure(ctx, s, ranges)
+	was.garbage, was.unsure, u.measured = max(was.garbage, garbage-was.front), 0, now
+	return err
 }
 
 // plan returns the groups to rewrite. Only the segments before the position covered may be in them.
@@ -198,28 +161,4 @@ func (j *joining) add(k int) bool {
 	}
 	j.from, j.to, j.kept, j.gain = from, to, j.kept+kept, j.gain+gain
 	return true
-}
-
-// countFrom returns how many offsets of the ranges are at least from.
-func countFrom(ranges []OffsetRange, from Offset) (n int64) {
-	for _, r := range ranges {
-		n += int64(max(r.Last+1-max(r.First, from), 0))
-	}
-	return n
-}
-
-// liveOffsets returns how many offsets of a batch are not finished. It drops the ranges that end before
-// the batch, so batches must come in order.
-func liveOffsets(finished *[]OffsetRange, h *batch.Header) int64 {
-	for len(*finished) > 0 && (*finished)[0].Last < h.BaseOffset {
-		*finished = (*finished)[1:]
-	}
-	live := int64(h.LastOffsetDelta) + 1
-	for _, r := range *finished {
-		if r.First > h.LastOffset() {
-			break
-		}
-		live -= int64(min(r.Last, h.LastOffset())-max(r.First, h.BaseOffset)) + 1
-	}
-	return live
 }

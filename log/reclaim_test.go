@@ -15,10 +15,11 @@ import (
 // reclaimedLog is a keyedLog in which all offsets below to are finished, except the live ones.
 type reclaimedLog struct {
 	*keyedLog
-	live  map[Offset]bool
-	start Offset
-	to    Offset
-	now   time.Time
+	live   map[Offset]bool
+	start  Offset
+	to     Offset
+	now    time.Time
+	active map[int64]ActiveProducer
 }
 
 func newReclaimedLog(t *testing.T, seed uint64, fs vfs.FS) *reclaimedLog {
@@ -30,6 +31,7 @@ func newReclaimedLog(t *testing.T, seed uint64, fs vfs.FS) *reclaimedLog {
 func (r *reclaimedLog) args() ReclaimArgs {
 	return ReclaimArgs{
 		Start: r.start, ObsoleteTo: Index(len(r.terms)), Obsolete: func(Index, batch.Kind, []byte) bool { return true },
+		Active: func() map[int64]ActiveProducer { return r.active },
 		Finished: func(from, to Offset) (finished []OffsetRange) {
 			for o := from; o < min(to, r.to); o++ {
 				if !r.live[o] {
@@ -190,13 +192,12 @@ func TestReclaimKeepsWhatProducersNeed(t *testing.T) {
 		r.append(batch.EndTransaction{ProducerID: 9, Commit: i != 5}.Build(1), 1)
 	}
 	r.live[23], r.to = true, r.next
-	args := r.args()
-	args.Active = func() map[int64]ActiveProducer { return map[int64]ActiveProducer{8: {LastBatch: 2}} }
+	r.active = map[int64]ActiveProducer{8: {LastBatch: 2}}
 	if err := r.l.rollIfActive(r.l.segments[0]); err != nil {
 		t.Fatal(err)
 	}
 	r.save()
-	if _, err := r.l.Reclaim(t.Context(), args); err != nil {
+	if _, err := r.l.Reclaim(t.Context(), r.args()); err != nil {
 		t.Fatal(err)
 	}
 	var left []Offset
@@ -227,5 +228,54 @@ func TestReclaimFreesEmptyBatches(t *testing.T) {
 	r.to = r.next
 	if r.reclaim(); r.l.Size() > r.config.SegmentBytes {
 		t.Errorf("the log has %d bytes", r.l.Size())
+	}
+}
+
+func TestReclaimFindsLargeFinishedRecordsAmongSmallLiveOnes(t *testing.T) {
+	r := newEvenLog(t, 0)
+	for range 20 {
+		records := append(make([]batch.Record, 9), batch.Record{Value: make([]byte, 4000)})
+		b, err := batch.BuildRecords(records, batch.BuildOptions{})
+		if err != nil {
+			t.Fatal(err)
+		}
+		for o := range Offset(9) {
+			r.live[r.next+o] = true
+		}
+		r.append(b, 1)
+	}
+	r.to = r.next
+	r.reclaim()
+	r.now = r.now.Add(quietTime)
+	if r.reclaim(); r.l.Size() > 2*r.config.SegmentBytes {
+		t.Errorf("%d bytes are left", r.l.Size())
+	}
+}
+
+func TestReclaimDropsTheHeadersOfExpiredProducers(t *testing.T) {
+	r := newEvenLog(t, 0)
+	r.active = map[int64]ActiveProducer{}
+	for id := range int64(1000) {
+		r.active[id] = ActiveProducer{LastBatch: r.next}
+		r.appendEven(1, batch.BuildOptions{Producer: &batch.Producer{ID: id}})
+	}
+	r.to = r.next
+	if r.reclaim(); r.l.Size() < 1000*batch.HeaderLen {
+		t.Fatalf("only %d bytes are left", r.l.Size())
+	}
+	r.active, r.now = nil, r.now.Add(recheckTime)
+	if r.reclaim(); r.l.Size() > 4000 {
+		t.Errorf("%d bytes are left", r.l.Size())
+	}
+}
+
+func TestReclaimWaitsForMoreGarbageThanItsCheckpointCosts(t *testing.T) {
+	r := newEvenLog(t, 400)
+	r.save()
+	r.to = r.next
+	args := r.args()
+	args.LeastGain = r.l.Size() + 1
+	if done, err := r.l.Reclaim(t.Context(), args); err != nil || done.SegmentsWritten > 0 {
+		t.Errorf("%+v, %v", done, err)
 	}
 }

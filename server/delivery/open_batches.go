@@ -19,7 +19,8 @@ import (
 // decompressed, and with the keys of their records.
 
 const (
-	// maxOpenBytes bounds the open batches of a node. One partition may have half of that.
+	// maxOpenBytes bounds the open batches of a node. A partition may take as much as it leaves
+	// free, so there is always room for another.
 	maxOpenBytes = 128 << 20
 	// A batch is closed when its last record is delivered, or when it was not used for openIdle. If room
 	// is short, it is closed after openCrowded. To close the oldest would not do: turns go round.
@@ -89,7 +90,7 @@ func (o *openBatches) add(term raft.Leadership, b *openBatch, now time.Time) {
 		o.term = term
 	}
 	size := b.size()
-	fits := func() bool { return o.bytes+size <= maxOpenBytes/2 && o.node.Load()+size <= maxOpenBytes }
+	fits := func() bool { return o.bytes+size <= maxOpenBytes-(o.node.Load()+size) }
 	if !fits() {
 		o.closeIf(func(old *openBatch) bool { return now.Sub(old.used).Abs() >= openCrowded })
 	}

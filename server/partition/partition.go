@@ -56,8 +56,9 @@ type Partition struct {
 	decisionApplied func()
 	deciding        *raft.Proposal // this leader's last decision about compaction; used by the cleaner's goroutine only
 
-	reclaimDue chan<- struct{} // wakes the cleaner; may be nil
-	reclaimer  reclaimDecider
+	reclaimDue    chan<- struct{} // wakes the cleaner; may be nil
+	reclaimWanted atomic.Bool     // see wakeReclaim
+	reclaimer     reclaimDecider
 
 	seen log.Index // the end of the log at the last tick; used by the Manager's goroutine only
 

@@ -58,7 +58,13 @@ func (m *machine) applyReclaim(e raft.Entry) {
 	invariant.Check(err == nil, "reclaim entry %d: %v", e.Index, err)
 	decision.Restated = max(decision.Restated, m.reclaim.Restated)
 	m.reclaim = reclaimState{decision, e.Index, max(m.reclaim.reached, decision.To)}
-	notify(m.p.reclaimDue)
+	m.p.wakeReclaim()
+}
+
+// wakeReclaim makes the cleaner look at this replica.
+func (p *Partition) wakeReclaim() {
+	p.reclaimWanted.Store(true)
+	notify(p.reclaimDue)
 }
 
 func (p *Partition) reclaimState() reclaimState {
@@ -78,6 +84,7 @@ func (p *Partition) reclaimArgs() log.ReclaimArgs {
 	p.machine.mu.Unlock()
 	return log.ReclaimArgs{
 		Start: p.logStartOffset(), Covered: state.index, ObsoleteTo: state.Restated, Active: p.machine.activeProducers,
+		LeastGain: restateCost * p.delivery.Windows().StateBytes,
 		Finished: func(from, to log.Offset) []log.OffsetRange {
 			// The limit is read before and after the states. So it holds for the moment that they show.
 			before := p.reclaimState()
@@ -111,7 +118,7 @@ func (c *cleaner) reclaimAll(ctx context.Context) {
 		case <-c.reclaimDue:
 		}
 		for _, r := range c.m.partitions() {
-			if r.plog.Failed() == nil && r.partition.mayReclaim() {
+			if r.partition.reclaimWanted.Swap(false) && r.plog.Failed() == nil && r.partition.mayReclaim() {
 				c.reclaim(ctx, r)
 			}
 		}

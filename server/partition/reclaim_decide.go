@@ -19,7 +19,8 @@ const (
 	reclaimPause = 5 * time.Second
 	// reclaimParts divides the size of a segment into the least bytes that are worth an entry.
 	reclaimParts = 16
-	// restateCost bounds the cost of restating: one byte of state for so many bytes of changes.
+	// restateCost bounds the cost of writing the groups' state, in the log or in a checkpoint: one byte
+	// of it for so many bytes that are freed.
 	restateCost = 4
 )
 
@@ -157,7 +158,7 @@ func (p *Partition) tendReclaim() {
 		return
 	}
 	if p.IsQueue() {
-		notify(p.reclaimDue)
+		p.wakeReclaim()
 	} else if g, l, err := p.leader(-1); err == nil {
 		g.ProposeIn(l.Epoch, batch.KindReclaim, wire.Append(nil, &reclaimEntry{}))
 	}

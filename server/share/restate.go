@@ -31,7 +31,8 @@ func (r *Restatement) Done() bool { return r.done }
 
 // Restate returns the next part of the state as a Change that changes nothing. The host proposes it like
 // a decision, and may make others between two calls. A replica that has missed earlier Changes has the
-// right state again once it has applied all parts, and the decisions since the first.
+// right state again once it has applied all parts, and the decisions since the first. It may
+// keep Charges that were removed meanwhile: they count until they lapse, and go when it leads.
 func (l *Leader) Restate(r *Restatement) Change {
 	c := Change{Start: min(l.p.start, r.To), HighFrom: l.p.highFrom}
 	for run := range l.p.runsBetween(r.next, r.To, allStates) {

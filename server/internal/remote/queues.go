@@ -57,7 +57,10 @@ func (q *Queues) look(ctx context.Context) {
 	floors, err := q.floors(ctx, topics) // must follow the call of Reclaimable
 	if err != nil {
 		q.complain(time.Now(), err)
-		return // an unknown consumer group may still need the records
+		for p, r := range due {
+			p.ReclaimQueue(r, 0) // an unknown consumer group may need all records
+		}
+		return
 	}
 	q.warning = seldom.Line{}
 	for p, r := range due {
