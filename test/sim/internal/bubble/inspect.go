@@ -20,10 +20,6 @@ import (
 // send the entries again. A follower that lags for so long still counts as in sync.
 const silenceNoticed = 20 * time.Second
 
-// longestBackoff is how long hashicorp/raft may pause before it sends entries again that a follower
-// could not store. The follower still counts as in sync.
-const longestBackoff = 11 * time.Second
-
 // inspect stops a cluster that has healed, and checks what it leaves behind.
 func (w *World) inspect() {
 	ends := w.logEnds(w.newest().Image())
@@ -31,7 +27,7 @@ func (w *World) inspect() {
 	if w.plan.Has(plan.Silence) {
 		time.Sleep(silenceNoticed)
 	} else if w.plan.Has(plan.FullDisk) {
-		time.Sleep(longestBackoff)
+		time.Sleep(plan.LongestBackoff)
 	}
 	image := w.newest().Image()
 	if !settle(func() bool { return w.orphan(image) == "" }) {

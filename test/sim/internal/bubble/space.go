@@ -1,6 +1,7 @@
 package bubble
 
 import (
+	"fmt"
 	"hash/crc32"
 	"path"
 	"slices"
@@ -18,7 +19,7 @@ import (
 )
 
 // spaceInterval is the time between two looks into the files of the queues.
-const spaceInterval = time.Second
+const spaceInterval = 2 * time.Second
 
 // space reads the files of queues. It notes the records that a replica has removed, and checks that it
 // removes enough of them.
@@ -89,6 +90,7 @@ func (s *space) lookAtQueue(w plan.Work, t *cluster.Topic, now time.Duration) {
 }
 
 func (s *space) judge(found check.Space, at *history.Event) {
+	s.writeLine(at.Client, fmt.Sprintf("DEBUG %s/%d may have %d bytes: %+v\n", at.Topic, at.Partition, found.Allowed(), found))
 	var report check.Report
 	found.Check(at, &report)
 	for _, v := range report {

@@ -46,7 +46,7 @@ func (s *steady) aftermath() time.Duration {
 	case s.plan.Has(plan.Silence):
 		return silenceNoticed
 	case s.hasDiskFaults():
-		return longestBackoff
+		return plan.LongestBackoff
 	}
 	return 0
 }

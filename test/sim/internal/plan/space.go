@@ -21,6 +21,10 @@ const (
 // PauseQueue is an operation that only space adds. The queue is resumed after Step.For.
 const PauseQueue StepKind = "paused queue"
 
+// LongestBackoff is how long hashicorp/raft may pause before it sends entries again that a follower
+// could not store. The follower still counts as in sync.
+const LongestBackoff = 11 * time.Second
+
 // StayingSegmentBytes is the size of a segment in a queue whose first jobs stay.
 const StayingSegmentBytes = 4 << 10
 

@@ -22,7 +22,7 @@ func (q *queueWork) Finish(c *Client) error {
 	}
 	c.sleep(longestDelay + time.Second) // locks end, and messages at their limit die
 	if q.Stays() {
-		c.sleep(FreeingTime(q.Plan) - longestDelay) // for the last check of the space
+		q.awaitFreeing(c)
 	}
 	if err := q.endRules(c); err != nil {
 		return err

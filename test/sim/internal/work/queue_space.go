@@ -24,6 +24,15 @@ func FreeingTime(p *plan.Plan) time.Duration {
 	return usual
 }
 
+// awaitFreeing leaves the time for a last check of the space. Finish has waited for 4 s already.
+func (q *queueWork) awaitFreeing(c *Client) {
+	wait := FreeingTime(q.Plan) - time.Second
+	if q.Plan.Has(plan.FailDisk) || q.Plan.Has(plan.FullDisk) {
+		wait += plan.LongestBackoff
+	}
+	c.sleep(wait)
+}
+
 // Garbage returns a function that reports whether a queue has not needed a record since a time.
 func (e *Env) Garbage(w plan.Work, since time.Duration) func(record *history.Event) bool {
 	q := (&queueWork{topic: topic{e, w}}).promise()
