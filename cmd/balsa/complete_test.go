@@ -72,7 +72,7 @@ func inShell(t *testing.T, shell, script string, args ...string) string {
 
 func TestCompletionInBash(t *testing.T) {
 	for words, want := range map[string]string{ // as bash breaks them, with the spaces of the line
-		"balsa queue re":                                        "receive redrive\n",
+		"balsa queue re":                                        "receive resume redrive\n",
 		"balsa produce x --acks|=|a":                            "all\n",
 		"balsa produce x --acks|=":                              "all 1 0\n",
 		"balsa consume x --brokers|=|127.0.0.1|:|1 --output te": "text\n",
@@ -92,7 +92,7 @@ func TestCompletionInBash(t *testing.T) {
 // Outside the line editor zsh has no completion, so the test stands in for its functions.
 func TestCompletionInZsh(t *testing.T) {
 	for words, want := range map[string]string{
-		"balsa queue re":           "receive redrive\n",
+		"balsa queue re":           "receive resume redrive\n",
 		"balsa produce x --acks=a": "--acks=all\n",
 		"balsa produce x ":         "files\n",
 	} {
@@ -111,7 +111,7 @@ func TestCompletionInZsh(t *testing.T) {
 
 func TestCompletionInFish(t *testing.T) {
 	for words, want := range map[string]string{
-		"balsa queue re":           "receive redrive\n",
+		"balsa queue re":           "receive redrive resume\n",
 		"balsa produce x --acks=a": "--acks=all\n",
 	} {
 		got := inShell(t, "fish", `
