@@ -243,7 +243,8 @@ func (m *rulesModel) checkLeft(got []int, most int, early bool) {
 		}
 		return
 	}
-	urgent := slices.ContainsFunc(got, func(o int) bool { return m.messages[o].level == priority.High })
+	urgent := !m.config.Policy.Ordered &&
+		slices.ContainsFunc(got, func(o int) bool { return m.messages[o].level == priority.High })
 	for o := range m.messages {
 		switch why := m.held(o, modelPeriod/32, nil); {
 		case why != "":

@@ -137,10 +137,11 @@ func TestBusyKeyGetsItsShareOfABulkFetch(t *testing.T) {
 	f.many(3000, message("busy", strings.Repeat("x", 100)))
 	f.many(3000, message("other", strings.Repeat("x", 100)))
 	f.keyed("q")
+	f.want("the quiet key", f.acquire("m", 300), "6000/1")
 	d, err := f.engine.Acquire(args("m", 300))
 	f.must(err)
 	got := f.offsets(d)
-	f.want("where the keys change", slices.Concat(got[198:200], got[298:]), "198/1", "3000/1", "3099/1", "6000/1")
+	f.want("where the keys change", slices.Concat(got[149:151], got[299:]), "149/1", "3000/1", "3149/1")
 	if sent := len(recordOffsets(t, d.records.Records)); sent != 300 {
 		t.Errorf("the response has %d records", sent)
 	}

@@ -1,5 +1,7 @@
 package lanes
 
+import "slices"
+
 // Kafka's clients hand out the records of a response by offset. A record with high priority, or one of
 // a quiet key, is usually the newest, so it would be the last of hundreds. So a response that has such
 // records ends before the backlog.
@@ -7,6 +9,10 @@ package lanes
 // maxShortResponses is how many responses in a row may end early. Then one is filled, or a steady flow
 // of urgent records would keep the backlog from workers that have time for it.
 const maxShortResponses = 8
+
+// maxQuietSearch is the largest number of open lanes among which a fetch looks for quiet ones. More
+// lanes keep their strict turns.
+const maxQuietSearch = 64
 
 // ahead says why the records of a fetch go ahead of the backlog.
 type ahead uint8
@@ -39,7 +45,42 @@ func (s *serving) endsAhead() bool {
 	if s.fetch.ahead == aheadHigh {
 		return v != &s.levels[0]
 	}
-	return v != nil && v.line.items[0].n >= bulkFrom
+	return v != nil && v != &s.levels[0] && v.line.items[0].isBacklog() && s.quietLane(v) == nil
+}
+
+func (l *lane) isBacklog() bool { return l.n >= bulkFrom }
+
+// quietLane returns a lane that goes before the backlog whose turn it is, or nil. One turn empties it,
+// and its key has no more records in flight. Without this, both would share a response.
+func (s *serving) quietLane(v *level) *lane {
+	f := s.fetch
+	if !s.rules.Fair || f.Sorts || f.Max < bulkFrom || s.short >= maxShortResponses ||
+		f.taken > 0 && f.ahead != aheadQuiet || len(v.line.items) > maxQuietSearch || v != s.mostUrgent() {
+		return nil
+	}
+	for front := s.front(v, s.now); front != nil && front.isBacklog(); front = s.front(v, s.now) {
+		var quiet *lane
+		most := int64(s.share(len(v.line.items)))
+		for _, l := range v.line.items {
+			if !l.isBacklog() && l.n <= most && l.load <= front.load && (quiet == nil || l.rank < quiet.rank) {
+				quiet = l
+			}
+		}
+		if quiet == nil {
+			break
+		}
+		if s.settle(v, quiet, s.now); quiet.place >= 0 && quiet.load <= front.load {
+			return quiet
+		}
+	}
+	return nil
+}
+
+// beforeBacklog says whether the response has only records of quiet keys, while a backlog waits in a
+// level. It then takes no neighbours, which could be records of the backlog.
+func (s *serving) beforeBacklog(v *level) bool {
+	return s.fetch.ahead == aheadQuiet && len(v.line.items) <= maxQuietSearch &&
+		slices.ContainsFunc(v.line.items, (*lane).isBacklog)
 }
 
 // Urgent says whether the next record has high priority.

@@ -158,7 +158,7 @@ func (s *serving) serve(from Source) (Outcome, share.Range) {
 		if s.take(t, &batches[i], next); f.taken > 0 {
 			s.noteAhead(t, first)
 		}
-		if !s.endsAhead() {
+		if !s.endsAhead() && !s.beforeBacklog(t.level) {
 			s.takeNeighbours(t.level, batches, from)
 		}
 		if s.endsAhead() {
@@ -176,6 +176,9 @@ func (s *serving) nextTurn() (t turn, ok bool) {
 	t = s.levelTurn()
 	if t.lane == nil {
 		return t, false
+	}
+	if quiet := s.quietLane(t.level); quiet != nil {
+		t.lane = quiet
 	}
 	if s.keepsOrder(t.lane.key) {
 		s.fetch.key, t.n = sequence{key: t.lane.key}, max(s.fetch.KeyRecords, 1)
