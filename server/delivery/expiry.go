@@ -143,9 +143,9 @@ func (e *Engine) giveUp(group string, p *expiring, x *effort) {
 	to := min(p.to, e.Log.ReadableEnd(s.config.ReadCommitted)) // an open transaction may abort, and then needs no dead letters
 	if s.filter != nil {
 		to = min(to, s.index.Fed()) // unwanted records need none either
-		e.proposePassed(s, s.index.Pass(to))
 	}
-	to = min(to, max(s.index.Fed(), p.firstFar)) // only the index puts far records into the window
+	e.proposePassed(s, s.index.Pass(min(to, s.index.Fed()))) // nor do gaps
+	to = min(to, max(s.index.Fed(), p.firstFar))             // only the index puts far records into the window
 	e.proposeAll(s, func() share.Change { return s.leader.ExpireBelow(min(to, p.excess), s.policy) })
 	e.proposeAll(s, func() share.Change { return s.leader.ExpireDueBelow(to, s.policy, p.delayed) })
 	e.wakeNextFetch(s) // later records of a key may be free

@@ -147,7 +147,8 @@ func IsChange(payload []byte) bool {
 
 // PassStalled lets each group with a filter pass the records that it does not want, also behind one that
 // it wants. It does so only if the group has not moved on since the last call, because a passed record
-// gets no second chance when the filter changes.
+// gets no second chance when the filter changes. Groups without a filter pass the gaps that their index
+// knows, which Depths would count as waiting.
 func (e *Engine) PassStalled() {
 	x := &effort{left: choreEffort}
 	for _, group := range e.replicated.ids() {
@@ -157,16 +158,17 @@ func (e *Engine) PassStalled() {
 	}
 }
 
+// passStalled returns true if the group has a filter and has not moved on.
 func (e *Engine) passStalled(group string) (stalled bool) {
 	e.mu.Lock()
 	defer e.mu.Unlock()
 	s, err := e.update(group)
-	if err != nil || s.filter == nil || s.config.Verdict.Dormant {
+	if err != nil || s.config.Verdict.Dormant {
 		return false
 	}
 	if stalled = s.leader.End() == s.lastEnd; stalled {
 		e.propose(s, s.index.PassFirst(share.MaxChangeRuns))
 	}
 	s.lastEnd = s.leader.End()
-	return stalled
+	return stalled && s.filter != nil
 }
