@@ -1,6 +1,6 @@
 #!/usr/bin/env bash
 # Runs the client scenario (README.md) with every Kafka client, or with those named.
-#   run.sh [--bootstrap HOST:PORT,...] [--replication-factor N] [--strict] [--calm] [kcat|franz-go|sarama|kafka-python|confluent-kafka|kafkajs|java|java-admin|java-transactions|java-groups|java-share|login]...
+#   run.sh [--bootstrap HOST:PORT,...] [--replication-factor N] [--strict] [--calm] [kcat|franz-go|sarama|kafka-python|confluent-kafka|confluent-share|kafkajs|java|java-admin|java-transactions|java-groups|java-share|login]...
 # Without --bootstrap it starts three nodes of balsa on private ports and ends them. A client whose language is missing is
 # skipped with the reason; --strict counts that as a failure. Our nodes are killed while java-transactions, java-groups and java-share
 # run, except with --calm.
@@ -9,7 +9,7 @@ set -uo pipefail
 here=$(cd "$(dirname "${BASH_SOURCE[0]}")" && pwd)
 root=$(cd "$here/../.." && pwd)
 readonly here root
-readonly all=(kcat franz-go sarama kafka-python confluent-kafka kafkajs java java-admin java-transactions java-groups java-share login)
+readonly all=(kcat franz-go sarama kafka-python confluent-kafka confluent-share kafkajs java java-admin java-transactions java-groups java-share login)
 readonly client_timeout=300
 readonly base_port=${BALSA_CLIENTS_PORT:-31490}
 unset BALSA_CLIENTS_PORT # the server takes every BALSA_ variable for a setting of its own
@@ -116,10 +116,11 @@ setup() {
     need go && prepare "building" go_build "$here/sarama" "$tmp/sarama" || return
     cmd=("$tmp/sarama" -bootstrap "$bootstrap" -replication-factor "$replication")
     ;;
-  kafka-python | confluent-kafka)
+  kafka-python | confluent-kafka | confluent-share)
     need python3 && prepare "installing Python packages" python_venv || return
     local script=kafka_python_client.py
     [[ $1 == confluent-kafka ]] && script=confluent_client.py
+    [[ $1 == confluent-share ]] && script=confluent_share.py
     cmd=("$here/python/.venv/bin/python" -B "$here/python/$script" "$bootstrap" "$replication")
     ;;
   kafkajs)

@@ -61,7 +61,12 @@ final class Cluster implements AutoCloseable {
 
     /** Creates a topic and returns its name. */
     String topic(String name, int partitions) throws Exception {
-        admin.createTopics(List.of(new NewTopic(unique(name), partitions, replicationFactor))).all().get(60, TimeUnit.SECONDS);
+        return topic(name, partitions, Map.of());
+    }
+
+    String topic(String name, int partitions, Map<String, String> configs) throws Exception {
+        var topic = new NewTopic(unique(name), partitions, replicationFactor).configs(configs);
+        admin.createTopics(List.of(topic)).all().get(60, TimeUnit.SECONDS);
         return unique(name);
     }
 

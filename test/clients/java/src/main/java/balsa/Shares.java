@@ -40,7 +40,7 @@ public final class Shares {
     public static void main(String[] args) throws Exception {
         try (var cluster = new Cluster(args)) {
             var s = new Shares(cluster);
-            boolean ok = new Steps("java-share")
+            var steps = new Steps("java-share")
                     .add("implicit", s::implicit)
                     .add("explicit", s::explicit)
                     .add("strictness", s::strictness)
@@ -53,8 +53,16 @@ public final class Shares {
                     .add("two-members", s::twoMembers)
                     .add("two-groups", s::twoGroups)
                     .add("isolation", s::isolation)
-                    .add("admin", () -> new ShareAdmin(cluster).run())
-                    .run();
+                    .add("admin", () -> new ShareAdmin(cluster).run());
+            var q = new Queues(cluster);
+            if (q.supported()) {
+                steps.add("urgent-first", q::urgentFirst)
+                        .add("quiet-first", q::quietFirst)
+                        .add("hot-partition", q::hotPartition);
+            } else {
+                System.out.println("SKIP java-share queues: the cluster has no queues");
+            }
+            boolean ok = steps.run();
             // Not beside other steps: it kills nodes, which ends the locks of others early.
             ok &= new Steps("java-share").add("failover", s::failover).run();
             System.exit(ok ? 0 : 1);
