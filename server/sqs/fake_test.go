@@ -24,14 +24,15 @@ import (
 
 // cluster has queues in memory. Its messages are delivered once, in order.
 type cluster struct {
-	mu      sync.Mutex
-	queues  map[string]*fakeQueue
-	groups  map[string]map[string]string // configs
-	settled []string                     // decisions about messages, such as "1 jobs/0"
-	redrive func(ctx context.Context, name string, o queue.RedriveOptions) error
-	arrived chan struct{} // gets a value when a Receive begins to wait
-	callers []access.Caller
-	expired bool // the visibility timeout of all messages has ended
+	mu       sync.Mutex
+	queues   map[string]*fakeQueue
+	groups   map[string]map[string]string // configs
+	settled  []string                     // decisions about messages, such as "1 jobs/0"
+	redrive  func(ctx context.Context, name string, o queue.RedriveOptions) error
+	redriven queue.Redriven // the result of redrive
+	arrived  chan struct{}  // gets a value when a Receive begins to wait
+	callers  []access.Caller
+	expired  bool // the visibility timeout of all messages has ended
 }
 
 type fakeQueue struct {
@@ -210,7 +211,7 @@ func (c *cluster) Settle(_ context.Context, kind queue.Kind, span time.Duration,
 }
 
 func (c *cluster) Redrive(ctx context.Context, name string, o queue.RedriveOptions) (queue.Redriven, error) {
-	return queue.Redriven{}, c.redrive(ctx, name, o)
+	return c.redriven, c.redrive(ctx, name, o)
 }
 
 // client sends requests to a Handler.

@@ -139,6 +139,26 @@ func TestErrorsOfTheCluster(t *testing.T) {
 	}
 }
 
+func TestMoveFailsIfAUniqueQueueKeepsMessagesOut(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		c := newClient(t, newCluster())
+		const dead = arnPrefix + "dead"
+		c.do("CreateQueue", `{"QueueName":"dead"}`)
+		policy := fmt.Sprintf(`{"deadLetterTargetArn":%q,"maxReceiveCount":"3"}`, dead)
+		c.do("CreateQueue", fmt.Sprintf(`{"QueueName":"jobs","Attributes":{"RedrivePolicy":%q}}`, policy))
+		c.cluster.redrive = func(context.Context, string, queue.RedriveOptions) error { return nil }
+		c.cluster.redriven.Blocked = 2
+		source := fmt.Sprintf(`{"SourceArn":%q}`, dead)
+		c.do("StartMessageMoveTask", source)
+		synctest.Wait()
+		got := fmt.Sprint(c.do("ListMessageMoveTasks", source))
+		if !strings.Contains(got, "Status:FAILED") || !strings.Contains(got, "2 messages stay: their queue is unique") {
+			t.Errorf("the tasks are %s", got)
+		}
+		c.handler.Stop(t.Context())
+	})
+}
+
 func TestMoves(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		c := newClient(t, newCluster())
