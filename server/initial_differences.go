@@ -1,7 +1,6 @@
 package server
 
 import (
-	"cmp"
 	"context"
 	"maps"
 	"slices"
@@ -11,6 +10,7 @@ import (
 	"github.com/twmb/franz-go/pkg/kmsg"
 
 	"balsa/internal/keylimit"
+	"balsa/internal/operator"
 	"balsa/internal/safetext"
 	"balsa/protocol/queue"
 	"balsa/server/cluster"
@@ -151,17 +151,8 @@ func groupRemedy(spec *queue.Spec, d queue.Difference) string {
 
 // topicRemedy returns the command that gives a topic the wanted value.
 func topicRemedy(topic string, d queue.Difference) string {
-	have, _ := strconv.Atoi(d.Have)
-	want, _ := strconv.Atoi(d.Want)
-	flags := ""
-	for _, config := range d.Configs {
-		flags += " " + safetext.Flag("--config", config)
+	if command, ok := operator.TopicRemedy(topic, d); ok {
+		return command
 	}
-	switch {
-	case d.Setting == "replicas":
-		return "balsa topic reassign --replicas " + d.Want + " " + safetext.Arguments(topic)
-	case d.Setting == "partitions" && want < have:
-		return "partitions cannot be removed: put " + d.Have + " into the configuration"
-	}
-	return "balsa topic alter" + cmp.Or(flags, " --partitions "+d.Want) + " " + safetext.Arguments(topic)
+	return "partitions cannot be removed: put " + d.Have + " into the configuration"
 }

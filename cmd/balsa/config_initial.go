@@ -29,6 +29,7 @@ type initialConfig struct {
 	lines map[string][]string // the entries of each section, as on the command line
 	// scheduleEntries has the entry of each of Schedules.
 	scheduleEntries []settings.Entry
+	notes           []string // about options without an effect
 }
 
 // mergeInitial returns the topics and queues of the configuration. The error names the place of the
@@ -39,7 +40,7 @@ func mergeInitial(fromFile map[string]settings.Given, environ []string, cfg conf
 		return nil, err
 	}
 	initial := &initialConfig{lines: map[string][]string{}}
-	checks := initialChecks{server.NewRehearsal(cfg), &initial.Initial, map[string]string{}}
+	checks := initialChecks{server.NewRehearsal(cfg), initial, map[string]string{}}
 	for _, section := range settings.Sections() {
 		source, ok := fromEnvironment[section]
 		if !ok {
@@ -120,13 +121,13 @@ func (c *initialConfig) print(w io.Writer) error {
 // initialChecks adds entries to initial after it has checked them.
 type initialChecks struct {
 	rehearsal *server.Rehearsal
-	initial   *server.Initial
+	initial   *initialConfig
 	places    map[string]string // of each topic, queue and schedule, by name
 }
 
 func (c *initialChecks) addTopics(entry settings.Entry) error {
 	var command topicCreateCmd
-	if err := parseEntry(&command, entry.Words); err != nil {
+	if _, err := parseEntry(&command, entry.Words); err != nil {
 		return err
 	}
 	configs, err := command.check()
@@ -148,14 +149,18 @@ func (c *initialChecks) addTopics(entry settings.Entry) error {
 
 func (c *initialChecks) addQueue(entry settings.Entry) error {
 	var command queueCreateCmd
-	if err := parseEntry(&command, entry.Words); err != nil {
+	parsed, err := parseEntry(&command, entry.Words)
+	if err != nil {
 		return err
+	}
+	for _, note := range command.zeroNotes(parsed) {
+		c.initial.notes = append(c.initial.notes, "queue "+command.Name+": "+note)
 	}
 	if err := errors.Join(command.check(), c.once(command.Name, entry)); err != nil {
 		return err
 	}
 	spec := command.spec()
-	err := c.rehearsal.Queue(spec)
+	err = c.rehearsal.Queue(spec)
 	if refused, ok := errors.AsType[*queue.ConfigError](err); ok && command.flagOf(refused.Config) != "" {
 		return exit.Usagef("choose another value for "+command.flagOf(refused.Config), "%w", refused.Err)
 	}
@@ -165,7 +170,7 @@ func (c *initialChecks) addQueue(entry settings.Entry) error {
 
 func (c *initialChecks) addSchedule(entry settings.Entry) error {
 	var command scheduleCreateCmd
-	if err := parseEntry(&command, entry.Words); err != nil {
+	if _, err := parseEntry(&command, entry.Words); err != nil {
 		return err
 	}
 	s, err := command.schedule()
@@ -203,21 +208,21 @@ func entryMistake(e settings.Entry, section string, err error) error {
 
 // parseEntry reads the words of an entry into a command. It refuses the flags that say how a
 // command runs, such as --output.
-func parseEntry(command any, words []string) error {
+func parseEntry(command any, words []string) (*kong.Context, error) {
 	parser, err := kong.New(command, flagvalue.Durations(), kong.Writers(io.Discard, io.Discard), kong.Exit(func(int) {}))
 	if err != nil {
-		return fmt.Errorf("build command line: %w", err)
+		return nil, fmt.Errorf("build command line: %w", err)
 	}
 	parsed, err := parser.Parse(words)
 	if err != nil {
-		return err
+		return nil, err
 	}
 	for _, element := range parsed.Path {
 		if element.Flag != nil && slices.Contains(sharedFlags(), element.Flag.Name) {
-			return fmt.Errorf("--%s is for the command line", element.Flag.Name)
+			return nil, fmt.Errorf("--%s is for the command line", element.Flag.Name)
 		}
 	}
-	return nil
+	return parsed, nil
 }
 
 // shared has the flags that an entry cannot have: they say how a command runs.

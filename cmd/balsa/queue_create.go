@@ -77,6 +77,9 @@ func (c *queueCreateCmd) Run(ctx context.Context, std *stdio.Streams, command *k
 	if err := c.check(); err != nil {
 		return err
 	}
+	for _, note := range c.zeroNotes(command) {
+		stdio.Warnf(std, "%s", note)
+	}
 	q, ctx, done, err := limitedQueues(ctx, &c.Connection)
 	if err != nil {
 		return err
@@ -98,6 +101,7 @@ func (c *queueCreateCmd) Run(ctx context.Context, std *stdio.Streams, command *k
 		return c.explain(ctx, q, err)
 	}
 	if created.Existed {
+		defer c.warnOfUnpaused(ctx, std, q, compared)
 		defer c.tell(std, compared)
 	}
 	if c.JSON() {
@@ -136,6 +140,10 @@ func (c *queueCreateCmd) printExisting(std *stdio.Streams, found queue.Created) 
 	fmt.Fprintf(std.Out, "queue %s already exists: %s, %s each\n", found.Name,
 		human.Plural(int64(found.Partitions), "partition"), human.Plural(int64(found.Replicas), "replica"))
 	return nil
+}
+
+func (c *queueCreateCmd) zeroNotes(command *kong.Context) []string {
+	return zeroNotes(command, "visibility", "max-deliveries", "max-in-flight", "window")
 }
 
 func (c *queueCreateCmd) check() error {

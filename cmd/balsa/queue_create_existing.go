@@ -4,12 +4,13 @@ import (
 	"context"
 	"errors"
 	"fmt"
-	"strconv"
+	"slices"
 
 	"github.com/alecthomas/kong"
 
 	"balsa/cmd/balsa/internal/stdio"
 	"balsa/internal/keylimit"
+	"balsa/internal/operator"
 	"balsa/internal/safetext"
 	"balsa/protocol/queue"
 )
@@ -86,23 +87,26 @@ func (c *queueCreateCmd) tell(std *stdio.Streams, found comparison) {
 	}
 }
 
+// warnOfUnpaused warns of each group that was added while other groups of the queue are paused.
+func (c *queueCreateCmd) warnOfUnpaused(ctx context.Context, std *stdio.Streams, q *queueClient, found comparison) {
+	for _, d := range found.differences {
+		if d.Setting != "group" {
+			continue
+		}
+		queues, _ := q.List(ctx) // only for a warning
+		i := slices.IndexFunc(queues, func(info queue.Info) bool { return info.Name == c.Name })
+		if i >= 0 && len(queues[i].Paused) > 0 && !slices.Contains(queues[i].Paused, d.Group) {
+			stdio.Warnf(std, "the new group %s is not paused, and gets messages; `balsa queue pause %s %s` pauses it",
+				d.Group, safetext.Flag("--group", d.Group), safetext.Arguments(c.Name))
+		}
+	}
+}
+
 // warnUnchanged warns of a flag that --if-not-exists does not apply to a topic or a queue.
 func warnUnchanged(std *stdio.Streams, flag, kind, name string, d queue.Difference) {
-	have, _ := strconv.Atoi(d.Have)
-	want, _ := strconv.Atoi(d.Want)
-	remedy := "`balsa topic alter " + safetext.Arguments(name)
-	switch {
-	case d.Setting == "replicas":
-		remedy = "`balsa topic reassign " + safetext.Arguments(name) + " --replicas " + d.Want + "` changes it"
-	case d.Setting == "partitions" && want < have:
-		remedy = "partitions cannot be removed, so only a new " + kind + " can have fewer"
-	case d.Setting == "partitions":
-		remedy += " --partitions " + d.Want + "` changes it"
-	default:
-		for _, config := range d.Configs {
-			remedy += " " + safetext.Flag("--config", config)
-		}
-		remedy += "` changes it"
+	remedy := "partitions cannot be removed, so only a new " + kind + " can have fewer"
+	if command, ok := operator.TopicRemedy(name, d); ok {
+		remedy = "`" + command + "` changes it"
 	}
 	stdio.Warnf(std, "%s does not change %s %s, which exists: %s; %s", flag, kind, name, d, remedy)
 }

@@ -27,7 +27,7 @@ func TestIfNotExistsAppliesOrNamesEachFlag(t *testing.T) {
 	k.says("", create+"--ttl 1h --deduplicate content --window 1m -p 3",
 		"--ttl does not change queue jobs, which exists: ttl is unlimited, not 1 hour",
 		"--config retention.ms=3600000 --config", "deduplicate is id, not content", "window is 5 minutes, not 1 minute",
-		"--window does not change queue jobs, which exists: unique is true", "`balsa topic alter jobs --partitions 3`")
+		"--window does not change queue jobs, which exists: unique is true", "`balsa topic alter --partitions 3 jobs`")
 	k.says("", create+"--unique=false --ttl 0 -p 1", "unique is true, not false", "cannot be removed", "!--ttl")
 	const off = create + "--fair=false --ordered=false --no-dead-letters --rate 1/1s --max-deliveries 9"
 	k.says("", off, "changed fair from true to false", "changed ordered from true to false",
@@ -44,4 +44,13 @@ func TestIfNotExistsAppliesOrNamesEachFlag(t *testing.T) {
 
 	k.says("", `queue subscribe jobs --to log --from-start --filter {"a":["b"]}`, "subscribes", "!warning", "!changed")
 	k.says("", "queue subscribe jobs --to log --from-start", `changed filter from {"a":["b"]} to {}`, "--from-start does not")
+}
+
+func TestGroupThatIsAddedDuringAPauseIsNamed(t *testing.T) {
+	k := newBalsa(t)
+	k.says("", "queue create jobs", "created")
+	k.says("", "queue create jobs --if-not-exists -g early", "added group early", "!paused")
+	k.says("", "queue pause jobs", "paused")
+	k.says("", "queue create jobs --if-not-exists -g late", "the new group late is not paused")
+	k.says("", "queue create jobs --if-not-exists -g early", "!not paused")
 }

@@ -3,6 +3,8 @@ package main
 import (
 	"context"
 
+	"github.com/alecthomas/kong"
+
 	"balsa/cmd/balsa/internal/flagvalue"
 	"balsa/cmd/balsa/internal/stdio"
 	"balsa/protocol/queue"
@@ -22,6 +24,7 @@ Example:
 }
 
 // Run extends the visibility timeout of the messages.
-func (c *queueExtendCmd) Run(ctx context.Context, std *stdio.Streams) error {
+func (c *queueExtendCmd) Run(ctx context.Context, std *stdio.Streams, command *kong.Context) error {
+	warnOfZeroVisibility(std, command)
 	return c.acknowledge(ctx, std, acknowledgement{kind: queue.Renew, span: c.Visibility.Duration(), past: "extended"})
 }

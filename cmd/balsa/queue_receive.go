@@ -12,6 +12,7 @@ import (
 	"unicode"
 	"unicode/utf8"
 
+	"github.com/alecthomas/kong"
 	"github.com/twmb/franz-go/pkg/kgo"
 
 	"balsa/cmd/balsa/internal/connect"
@@ -68,10 +69,11 @@ const (
 )
 
 // Run receives once, or works until it is interrupted.
-func (c *queueReceiveCmd) Run(ctx context.Context, std *stdio.Streams) error {
+func (c *queueReceiveCmd) Run(ctx context.Context, std *stdio.Streams, command *kong.Context) error {
 	if err := c.check(); err != nil {
 		return err
 	}
+	warnOfZeroVisibility(std, command)
 	print, err := c.printer()
 	if err != nil {
 		return err

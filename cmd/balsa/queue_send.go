@@ -22,17 +22,17 @@ import (
 type queueSendCmd struct {
 	connect.Connection
 	show.Format
-	Name         string           `arg:"" help:"Queue to send to."`
-	Messages     []string         `arg:"" optional:"" name:"message" unbounded:"" help:"Messages (default, and for -: one for each line of standard input)."`
-	Key          string           `short:"k" unbounded:"" help:"Key for all messages; an ordered queue delivers those with the same key in order."`
-	KeySeparator string           `short:"K" placeholder:"SEP" help:"Split each message at the first SEP into key and value."`
-	Header       []string         `short:"H" sep:"none" placeholder:"NAME=VALUE" unbounded:"" help:"Header for all messages, may be repeated."`
-	Delay        flagvalue.Period `xor:"when" placeholder:"DURATION" help:"Deliver the messages after this time, such as 15m or 365d; up to 10 years."`
-	At           string           `xor:"when" placeholder:"TIME" help:"Deliver the messages at a time, such as 18:30, 2026-01-31 08:00 or the output of date +%s."`
-	Priority     string           `placeholder:"high|normal|low" help:"How urgent the messages are; more urgent ones are delivered first."`
-	ID           string           `name:"deduplication-id" placeholder:"ID" unbounded:"" help:"Id of the message; a queue with --deduplicate or --unique stores it only once."`
-	IDs          bool             `name:"ids" help:"Print the id of each message, for queue cancel, and the beginning of its value."`
-	Quiet        bool             `short:"q" help:"No summary. Duplicates are still reported."`
+	Name         string            `arg:"" help:"Queue to send to."`
+	Messages     []string          `arg:"" optional:"" name:"message" unbounded:"" help:"Messages (default, and for -: one for each line of standard input)."`
+	Key          string            `short:"k" unbounded:"" help:"Key for all messages; an ordered queue delivers those with the same key in order."`
+	KeySeparator string            `short:"K" placeholder:"SEP" help:"Split each message at the first SEP into key and value."`
+	Header       []string          `short:"H" sep:"none" placeholder:"NAME=VALUE" unbounded:"" help:"Header for all messages, may be repeated."`
+	Delay        *flagvalue.Period `xor:"when" placeholder:"DURATION" help:"Deliver the messages after this time, such as 15m or 365d; up to 10 years."`
+	At           string            `xor:"when" placeholder:"TIME" help:"Deliver the messages at a time, such as 18:30, 2026-01-31 08:00 or the output of date +%s."`
+	Priority     string            `placeholder:"high|normal|low" help:"How urgent the messages are; more urgent ones are delivered first."`
+	ID           string            `name:"deduplication-id" placeholder:"ID" unbounded:"" help:"Id of the message; a queue with --deduplicate or --unique stores it only once."`
+	IDs          bool              `name:"ids" help:"Print the id of each message, for queue cancel, and the beginning of its value."`
+	Quiet        bool              `short:"q" help:"No summary. Duplicates are still reported."`
 
 	due   string        // for the summary: how --delay or --at was understood
 	last  queue.ID      // for the summary: the message that was stored last
@@ -100,7 +100,7 @@ func (c *queueSendCmd) Run(ctx context.Context, std *stdio.Streams) error {
 		return err
 	}
 	defer q.close()
-	if err := c.check(ctx, q, later != nil || c.Priority != ""); err != nil {
+	if err := c.check(ctx, q, c.due != "" || c.Priority != ""); err != nil {
 		return err
 	}
 	for _, note := range q.Ineffective(ctx, c.Name, headers) {
@@ -152,12 +152,14 @@ func (c *queueSendCmd) tellTwin(std *stdio.Streams) {
 // c.ahead.
 func (c *queueSendCmd) when(now time.Time) ([]kgo.RecordHeader, error) {
 	tooFar := queue.ErrTooFar.Error()
-	if c.ahead = c.Delay.Duration(); c.ahead > queue.MaxFarDelay {
-		return nil, exit.Usagef(tooFar, "--delay is too long")
-	}
-	if c.Delay > 0 {
-		c.due = ", due after " + human.Words(c.Delay.Duration())
-		return []kgo.RecordHeader{queue.Delay(c.Delay.Duration())}, nil
+	if c.Delay != nil {
+		if c.ahead = c.Delay.Duration(); c.ahead > queue.MaxFarDelay {
+			return nil, exit.Usagef(tooFar, "--delay is too long")
+		}
+		if c.ahead > 0 {
+			c.due = ", due after " + human.Words(c.ahead)
+		}
+		return []kgo.RecordHeader{queue.Delay(c.ahead)}, nil // 0 overrides the delay of the queue
 	}
 	if c.At == "" {
 		return nil, nil

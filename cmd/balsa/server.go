@@ -116,6 +116,9 @@ func (c *serverCmd) Run(ctx context.Context, std *stdio.Streams, parsed *kong.Co
 	if _, foreign, _ := settings.EnvironmentValues(os.Environ()); len(foreign) > 0 {
 		logger.Warn("ignored environment variables that are no settings", "names", strings.Join(foreign, " "))
 	}
+	for _, note := range initial.notes {
+		logger.Warn("ignored an option of the configuration", "reason", note)
+	}
 	daemon.Prepare(logger)
 	defer runtime.KeepAlive(daemon.Ballast())
 	if err := enroll(ctx, &cfg, logger); err != nil {

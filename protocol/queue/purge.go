@@ -18,7 +18,7 @@ func messages(partitions []Stored) (n int64) {
 	return n
 }
 
-// Purgeable returns what Purge would delete.
+// Purgeable returns what Purge would delete. It counts the messages that some group still needs.
 func (q *Queues) Purgeable(ctx context.Context, queue string) ([]Stored, error) {
 	t, err := q.queue(ctx, queue)
 	if err != nil {
@@ -28,6 +28,7 @@ func (q *Queues) Purgeable(ctx context.Context, queue string) ([]Stored, error) 
 	if err != nil {
 		return nil, err
 	}
+	q.countUnfinished(ctx, queue, partitions)
 	subscriptions, err := q.Subscriptions(ctx, queue)
 	if err != nil || len(subscriptions) == 0 {
 		return partitions, err
@@ -61,7 +62,7 @@ func (q *Queues) Purge(ctx context.Context, queue string) ([]Stored, error) {
 	}
 	ends := map[string]map[int32]int64{}
 	for _, p := range partitions {
-		if p.Messages == 0 {
+		if p.Start >= p.End || p.Topic != "" && p.Messages == 0 {
 			continue
 		}
 		if ends[p.Topic] == nil {

@@ -254,7 +254,7 @@ type Stored struct {
 	Partition int32 `json:"partition"`
 	Start     int64 `json:"start_offset"`
 	End       int64 `json:"end_offset"` // excluded
-	Messages  int64 `json:"messages"`   // between them; some may be done
+	Messages  int64 `json:"messages"`   // between them; some may be done, except for Purge
 	// Topic is that of a subscription, and empty for the queue's own. Only Purge and Purgeable return
 	// subscriptions.
 	Topic string `json:"topic,omitempty"`

@@ -1,0 +1,27 @@
+package operator
+
+import (
+	"cmp"
+	"strconv"
+
+	"balsa/internal/safetext"
+	"balsa/protocol/queue"
+)
+
+// TopicRemedy returns the command that gives an existing topic the wanted value. ok is false if the
+// topic would have to lose partitions, which no command does.
+func TopicRemedy(topic string, d queue.Difference) (command string, ok bool) {
+	have, _ := strconv.Atoi(d.Have)
+	want, _ := strconv.Atoi(d.Want)
+	switch {
+	case d.Setting == "replicas":
+		return "balsa topic reassign --replicas " + d.Want + " " + safetext.Arguments(topic), true
+	case d.Setting == "partitions" && want < have:
+		return "", false
+	}
+	flags := ""
+	for _, config := range d.Configs {
+		flags += " " + safetext.Flag("--config", config)
+	}
+	return "balsa topic alter" + cmp.Or(flags, " --partitions "+d.Want) + " " + safetext.Arguments(topic), true
+}
