@@ -10,7 +10,7 @@ import (
 	"github.com/twmb/franz-go/pkg/kmsg"
 
 	"balsa/internal/keylimit"
-	"balsa/internal/operator"
+	"balsa/internal/remedy"
 	"balsa/internal/safetext"
 	"balsa/protocol/queue"
 	"balsa/server/cluster"
@@ -129,9 +129,9 @@ func (s *startup) withDefaults(spec queue.Spec, group string) queue.Spec {
 	return spec
 }
 
-func (s *startup) warnOfDifference(kind, name string, d queue.Difference, remedy string) {
+func (s *startup) warnOfDifference(kind, name string, d queue.Difference, command string) {
 	s.logger.Warn("a topic or queue differs from the configuration, and stays as it is",
-		kind, name, "difference", d.String(), "remedy", remedy)
+		kind, name, "difference", d.String(), "remedy", command)
 }
 
 // groupRemedy returns the command that gives a group of a queue the wanted value.
@@ -151,7 +151,7 @@ func groupRemedy(spec *queue.Spec, d queue.Difference) string {
 
 // topicRemedy returns the command that gives a topic the wanted value.
 func topicRemedy(topic string, d queue.Difference) string {
-	if command, ok := operator.TopicRemedy(topic, d); ok {
+	if command, ok := remedy.Topic(topic, d); ok {
 		return command
 	}
 	return "partitions cannot be removed: put " + d.Have + " into the configuration"

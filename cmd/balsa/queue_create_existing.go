@@ -10,7 +10,7 @@ import (
 
 	"balsa/cmd/balsa/internal/stdio"
 	"balsa/internal/keylimit"
-	"balsa/internal/operator"
+	"balsa/internal/remedy"
 	"balsa/internal/safetext"
 	"balsa/protocol/queue"
 )
@@ -104,9 +104,9 @@ func (c *queueCreateCmd) warnOfUnpaused(ctx context.Context, std *stdio.Streams,
 
 // warnUnchanged warns of a flag that --if-not-exists does not apply to a topic or a queue.
 func warnUnchanged(std *stdio.Streams, flag, kind, name string, d queue.Difference) {
-	remedy := "partitions cannot be removed, so only a new " + kind + " can have fewer"
-	if command, ok := operator.TopicRemedy(name, d); ok {
-		remedy = "`" + command + "` changes it"
+	advice := "partitions cannot be removed, so only a new " + kind + " can have fewer"
+	if command, ok := remedy.Topic(name, d); ok {
+		advice = "`" + command + "` changes it"
 	}
-	stdio.Warnf(std, "%s does not change %s %s, which exists: %s; %s", flag, kind, name, d, remedy)
+	stdio.Warnf(std, "%s does not change %s %s, which exists: %s; %s", flag, kind, name, d, advice)
 }

@@ -1,4 +1,6 @@
-package operator
+// Package remedy names the command that removes a difference between a topic and its wanted settings.
+// The commands and the configuration file give the same advice.
+package remedy
 
 import (
 	"cmp"
@@ -8,9 +10,9 @@ import (
 	"balsa/protocol/queue"
 )
 
-// TopicRemedy returns the command that gives an existing topic the wanted value. ok is false if the
+// Topic returns the command that gives an existing topic the wanted value. ok is false if the
 // topic would have to lose partitions, which no command does.
-func TopicRemedy(topic string, d queue.Difference) (command string, ok bool) {
+func Topic(topic string, d queue.Difference) (command string, ok bool) {
 	have, _ := strconv.Atoi(d.Have)
 	want, _ := strconv.Atoi(d.Want)
 	switch {
