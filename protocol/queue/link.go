@@ -30,7 +30,9 @@ type link struct {
 	opened  bool     // a session was opened
 	fetched []source // partitions of the session; none if it was opened to acknowledge
 
-	polling bool // a poll is under way; only for the receiving goroutine
+	// Only the receiving goroutine uses the fields below.
+	polling bool      // a poll is under way
+	pollEnd time.Time // when its wait is over
 }
 
 func newLink(node int32) *link { return &link{node: node, mutex: make(chan struct{}, 1)} }

@@ -124,15 +124,14 @@ func (m *Member) attempt(ctx context.Context, limit int, fetchFirst bool, deadli
 			return err
 		}
 	}
-	wait := min(time.Until(deadline), pollTime)
-	if wait <= 0 || m.retired() {
+	if !time.Now().Before(deadline) || m.retired() {
 		return nil
 	}
 	if len(links) == 0 {
 		return fmt.Errorf("no partition of %s has a leader", m.config.Queue)
 	}
-	m.startPolls(links, limit, wait)
-	return m.awaitAnswer(ctx)
+	m.startPolls(links, limit, deadline)
+	return m.awaitAnswer(ctx, deadline)
 }
 
 // fetchNow fetches from one leader after another, without waiting, until the buffer has limit
@@ -157,8 +156,9 @@ func (m *Member) fetchNow(ctx context.Context, links []*link, limit int) (failed
 
 // startPolls starts a poll at every leader that has none. Each poll asks for an equal part of
 // limit.
-func (m *Member) startPolls(links []*link, limit int, wait time.Duration) {
-	part := (limit + len(links) - 1) / len(links)
+func (m *Member) startPolls(links []*link, limit int, deadline time.Time) {
+	part, now := (limit+len(links)-1)/len(links), time.Now()
+	wait := min(max(deadline.Sub(now), 0), pollTime)
 	if m.answers == nil {
 		m.answers = make(chan answer, maxPolls)
 	}
@@ -166,7 +166,7 @@ func (m *Member) startPolls(links []*link, limit int, wait time.Duration) {
 		if l.polling || m.polls >= maxPolls {
 			continue
 		}
-		l.polling = true
+		l.polling, l.pollEnd = true, now.Add(wait)
 		m.polls++
 		m.running.Go(func() {
 			messages, err := m.fetch(m.ctx, l, part, wait)
@@ -223,20 +223,37 @@ func (m *Member) releaseUnseen(messages []Message) {
 	m.strand(since, slices.Collect(maps.Keys(failed)))
 }
 
-// awaitAnswer returns when a poll brings messages or an error, or when all polls have ended.
-func (m *Member) awaitAnswer(ctx context.Context) error {
-	for m.polls > 0 {
+// awaitAnswer returns when a poll brings messages or an error. Before the deadline it also returns
+// when a poll ends without them, so that its leader is polled again. After the deadline it waits
+// only for the polls that end by then: those of an earlier call may last longer.
+func (m *Member) awaitAnswer(ctx context.Context, deadline time.Time) error {
+	over := time.NewTimer(time.Until(deadline))
+	defer over.Stop()
+	for m.polls > 0 && (time.Now().Before(deadline) || m.hasPollUntil(deadline)) {
 		select {
 		case a := <-m.answers:
-			if err := m.take(a); err != nil || len(m.buffer) > 0 || m.retired() {
+			if err := m.take(a); err != nil || len(m.buffer) > 0 || m.retired() || time.Now().Before(deadline) {
 				m.takeAnswers()
 				return err
 			}
+		case <-over.C:
 		case <-ctx.Done():
 			return ctx.Err()
 		}
 	}
 	return nil
+}
+
+// hasPollUntil says whether a poll is under way whose wait is over by the deadline.
+func (m *Member) hasPollUntil(deadline time.Time) bool {
+	m.mu.Lock()
+	defer m.mu.Unlock()
+	for _, l := range m.links {
+		if l.polling && !l.pollEnd.After(deadline) {
+			return true
+		}
+	}
+	return false
 }
 
 // take puts the messages of an answer into the buffer, and returns the answer's error.
