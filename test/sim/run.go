@@ -133,7 +133,8 @@ func seeds(first uint64, count int, race bool) iter.Seq[*plan.Plan] {
 	}
 }
 
-// only reduces plans to the works that have an option of the flag -with, and leaves out plans without any.
+// only reduces plans to the works that have an option of the flag -with, and leaves out plans
+// without any.
 func (s *session) only(plans iter.Seq[*plan.Plan]) iter.Seq[*plan.Plan] {
 	if s.with == "" {
 		return plans

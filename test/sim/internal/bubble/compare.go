@@ -9,8 +9,8 @@ import (
 	"balsa/test/sim/internal/work"
 )
 
-// compareWithSingle repeats the compared works of the plan on one partition of one node, and compares
-// the figures. The cluster has stopped.
+// compareWithSingle repeats the compared works of the plan on one partition of one node, and
+// compares the figures. The cluster has stopped.
 func (w *World) compareWithSingle(ctx context.Context) {
 	p := w.plan.Only(func(w plan.Work) bool { return w.Kind == plan.Compared }, func(plan.Step) bool { return false })
 	if len(p.Work) == 0 || w.plan.Nodes == 1 {

@@ -93,7 +93,8 @@ func recordsOf(b batch.Batch) map[batch.Offset]batch.Record {
 	defer records.Close()
 	for records.Next() {
 		r := records.Record()
-		own := batch.Record{Offset: r.Offset, Timestamp: r.Timestamp, Key: bytes.Clone(r.Key), Value: bytes.Clone(r.Value)}
+		own := batch.Record{Offset: r.Offset, Timestamp: r.Timestamp}
+		own.Key, own.Value = bytes.Clone(r.Key), bytes.Clone(r.Value)
 		for _, h := range r.Headers {
 			own.Headers = append(own.Headers, batch.RecordHeader{Key: bytes.Clone(h.Key), Value: bytes.Clone(h.Value)})
 		}

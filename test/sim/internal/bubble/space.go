@@ -21,8 +21,8 @@ import (
 // spaceInterval is the time between two looks into the files of the queues.
 const spaceInterval = 2 * time.Second
 
-// space reads the files of queues. It notes the records that a replica has removed, and checks that it
-// removes enough of them.
+// space reads the files of queues. It notes the records that a replica has removed, and checks that
+// it removes enough of them.
 type space struct {
 	*steady
 	looked time.Duration
@@ -41,7 +41,9 @@ type entry struct {
 func entryOf(id raft.GroupID, b batch.Batch) entry { return entry{id, crc32.ChecksumIEEE(b)} }
 
 func newSpace(w *World) *space {
-	return &space{steady: newSteady(w), freed: map[raft.GroupID]map[batch.Offset]bool{}, written: map[entry]time.Duration{}}
+	return &space{
+		steady: newSteady(w), freed: map[raft.GroupID]map[batch.Offset]bool{}, written: map[entry]time.Duration{},
+	}
 }
 
 func (s *space) look(image *cluster.Image, now time.Duration) {
@@ -72,7 +74,9 @@ func (s *space) lookAtQueue(w plan.Work, t *cluster.Topic, now time.Duration) {
 		id := raft.GroupID{Topic: t.ID, Partition: int32(number)}
 		for _, replica := range p.Replicas {
 			n := s.node(int32(replica))
-			at := history.Event{Client: n.name, Outcome: history.OK, Begin: now, End: now, Topic: t.Name, Partition: id.Partition}
+			at := history.Event{
+				Client: n.name, Outcome: history.OK, Begin: now, End: now, Topic: t.Name, Partition: id.Partition,
+			}
 			rewritten, others := n.batches(id)
 			batches := slices.Concat(rewritten, others)
 			s.noteEntries(id, batches, now)
@@ -90,7 +94,8 @@ func (s *space) lookAtQueue(w plan.Work, t *cluster.Topic, now time.Duration) {
 }
 
 func (s *space) judge(found check.Space, at *history.Event) {
-	s.writeLine(at.Client, fmt.Sprintf("DEBUG %s/%d may have %d bytes: %+v\n", at.Topic, at.Partition, found.Allowed(), found))
+	line := fmt.Sprintf("DEBUG %s/%d may have %d bytes: %+v\n", at.Topic, at.Partition, found.Allowed(), found)
+	s.writeLine(at.Client, line)
 	var report check.Report
 	found.Check(at, &report)
 	for _, v := range report {
@@ -127,7 +132,8 @@ func (s *space) noteEntries(id raft.GroupID, batches []batch.Batch, now time.Dur
 	}
 }
 
-// noteFreed adds the offsets that a replica lacks to the history, unless another one has lacked them.
+// noteFreed adds the offsets that a replica lacks to the history, unless another one has lacked
+// them.
 func (s *space) noteFreed(id raft.GroupID, at history.Event, batches []batch.Batch) {
 	if s.freed[id] == nil {
 		s.freed[id] = map[batch.Offset]bool{}
@@ -148,7 +154,9 @@ func (s *space) noteFreed(id raft.GroupID, at history.Event, batches []batch.Bat
 }
 
 // measure divides the batches of a replica. Internal entries from before since are garbage.
-func (s *space) measure(id raft.GroupID, batches []batch.Batch, since time.Duration, isGarbage func(*history.Event) bool) check.Space {
+func (s *space) measure(
+	id raft.GroupID, batches []batch.Batch, since time.Duration, isGarbage func(*history.Event) bool,
+) check.Space {
 	found := check.Space{Segment: plan.StayingSegmentBytes}
 	for _, b := range batches {
 		found.Size, found.Segment = found.Size+len(b), max(found.Segment, len(b))
@@ -158,7 +166,8 @@ func (s *space) measure(id raft.GroupID, batches []batch.Batch, since time.Durat
 			found.Needed += len(b)
 		case !h.IsInternal():
 			for offset, r := range recordsOf(b) {
-				if !isGarbage(&history.Event{ID: history.IDOf(r.Value), Partition: id.Partition, Offset: int64(offset)}) {
+				record := history.Event{ID: history.IDOf(r.Value), Partition: id.Partition, Offset: int64(offset)}
+				if !isGarbage(&record) {
 					// The broker assumes that the records of a batch have the same size.
 					found.Needed, found.Records = found.Needed+max(r.Size(), len(b)/int(h.Count)), found.Records+1
 				}
@@ -168,7 +177,8 @@ func (s *space) measure(id raft.GroupID, batches []batch.Batch, since time.Durat
 	return found
 }
 
-// batches returns the whole batches in the files of a replica: those of rewritten segments, and others.
+// batches returns the whole batches in the files of a replica: those of rewritten segments, and
+// others.
 func (n *node) batches(id raft.GroupID) (rewritten, others []batch.Batch) {
 	files, dir := n.disk.Files(), path.Join(partition.LogsDir, id.String())
 	names, _ := files.ReadDir(dir)
@@ -181,7 +191,11 @@ func (n *node) batches(id raft.GroupID) (rewritten, others []batch.Batch) {
 			into = &rewritten
 		}
 		rest, _ := files.ReadFile(path.Join(dir, name))
-		for h, err := batch.ParseHeader(rest); err == nil && int(h.Length) <= len(rest); h, err = batch.ParseHeader(rest) {
+		for {
+			h, err := batch.ParseHeader(rest)
+			if err != nil || int(h.Length) > len(rest) {
+				break
+			}
 			if b := batch.Batch(rest[:h.Length]); b.CheckCRC() {
 				*into = append(*into, b)
 			}

@@ -10,7 +10,8 @@ import (
 	"balsa/test/sim/internal/plan"
 )
 
-// leaderNoticed is how long a client may take to find a leader. A member reads the metadata every 5 s.
+// leaderNoticed is how long a client may take to find a leader. A member reads the metadata every 5
+// s.
 const leaderNoticed = 6 * time.Second
 
 // hinders reports whether a step may delay the work of a queue although all its nodes are well.

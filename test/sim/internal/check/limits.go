@@ -89,7 +89,8 @@ func idsOf(spans []span) string {
 func (q Queue) checkPauses(events []*history.Event, r *Report) {
 	for _, pause := range of(events, history.Pause) {
 		for _, d := range of(events, history.Receive) {
-			if q.ConfigLag > 0 && pause.Outcome == history.OK && d.Begin > pause.End+q.ConfigLag && d.End < pause.End+pause.Span {
+			if q.ConfigLag > 0 && pause.Outcome == history.OK &&
+				d.Begin > pause.End+q.ConfigLag && d.End < pause.End+pause.Span {
 				r.Add(WhilePaused, d, "%s got %s, although %s has paused the queue", d.Client, d.ID, pause.Client)
 			}
 		}

@@ -7,12 +7,13 @@ import (
 )
 
 // PassedReceives is how many messages of other partitions a worker may get while a partition waits.
-// Leaders take turns in each process that receives, and partitions at each leader. The worst case has
-// SQS calls that go round five nodes, and three leaders of which one has four partitions: 4 * (5*2 + 1).
+// Leaders take turns in each process that receives, and partitions at each leader. The worst case
+// has SQS calls that go round five nodes, and three leaders of which one has four partitions: 4 *
+// (5*2 + 1).
 const PassedReceives = 44
 
-// checkPartitions checks that a group with one worker serves each partition that has a message and a
-// working leader. The proof of a waiting message is that it had its first delivery afterwards.
+// checkPartitions checks that a group with one worker serves each partition that has a message and
+// a working leader. The proof of a waiting message is that it had its first delivery afterwards.
 func checkPartitions(messages []*message, led []*history.Event, r *Report) {
 	var deliveries []*history.Event
 	partitions := map[string]int32{} // SQS does not name them
@@ -35,7 +36,8 @@ func checkPartitions(messages []*message, led []*history.Event, r *Report) {
 				continue
 			}
 			first := passed[len(passed)-PassedReceives-1]
-			if i := slices.IndexFunc(messages, func(m *message) bool { return m.waitsIn(stretch.Partition, first, d) }); i >= 0 {
+			waits := func(m *message) bool { return m.waitsIn(stretch.Partition, first, d) }
+			if i := slices.IndexFunc(messages, waits); i >= 0 {
 				r.Add(Starved, d, "group %s got %d messages of other partitions, while %s waited in partition %d",
 					d.Group, PassedReceives+1, messages[i].send.ID, stretch.Partition)
 				return

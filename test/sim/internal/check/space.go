@@ -14,7 +14,8 @@ func (m *message) checkFreed(freed map[place][]*history.Event) {
 	}
 	for _, e := range freed[m.place] {
 		if !m.mayBeDone(e.End) {
-			m.report.Add(FreedEarly, m.send, "%s lacks %s at %v, when %s was not done with it", e.Client, m.send.ID, e.End, m.group)
+			m.report.Add(FreedEarly, m.send, "%s lacks %s at %v, when %s was not done with it",
+				e.Client, m.send.ID, e.End, m.group)
 		}
 	}
 }
@@ -34,8 +35,8 @@ func checkConsumed(events []*history.Event, known *records, freed map[place][]*h
 	}
 }
 
-// Garbage returns a function that reports whether nobody has needed a record since a time. kept is how
-// long the queue keeps each record after it was sent.
+// Garbage returns a function that reports whether nobody has needed a record since a time. kept is
+// how long the queue keeps each record after it was sent.
 func (q Queue) Garbage(events []*history.Event, since, kept time.Duration) func(record *history.Event) bool {
 	ended := func(e *history.Event) bool { return e.Outcome == history.OK && e.End < since }
 	sends, commits := groupBy(of(events, history.Send), byID), groupBy(of(events, history.Set), byPartition)
@@ -49,7 +50,8 @@ func (q Queue) Garbage(events []*history.Event, since, kept time.Duration) func(
 		}
 		for group, labels := range q.Groups {
 			wants := labels == nil || slices.Contains(labels, own[0].Label)
-			if wants && !slices.ContainsFunc(ends[record.ID], func(e *history.Event) bool { return e.Group == group && ended(e) }) {
+			finishes := func(e *history.Event) bool { return e.Group == group && ended(e) }
+			if wants && !slices.ContainsFunc(ends[record.ID], finishes) {
 				return false
 			}
 		}
@@ -65,8 +67,8 @@ type Space struct {
 	Segment int
 }
 
-// Allowed returns the size that the replica may have. A segment is rewritten when about half of it is
-// garbage. Each record also needs a header, gaps around it, and changes in the groups' states.
+// Allowed returns the size that the replica may have. A segment is rewritten when about half of it
+// is garbage. Each record also needs a header, gaps around it, and changes in the groups' states.
 func (s Space) Allowed() int {
 	const perRecord, spareSegments = 150, 3
 	return (s.Needed+s.Records*perRecord)*5/2 + spareSegments*s.Segment

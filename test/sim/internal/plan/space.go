@@ -13,8 +13,8 @@ const (
 	PausedJobs Option = "paused-jobs" // each partition begins with a job of a paused key
 	Consumed   Option = "consumed"    // a consumer group lags behind the workers
 	Transacted Option = "transacted"  // a sender commits and aborts transactions
-	// SlowWorkers gives a queue a backlog in its first partition, and one group for each kind of client.
-	// Each group has one worker, which takes one message at a time.
+	// SlowWorkers gives a queue a backlog in its first partition, and one group for each kind of
+	// client. Each group has one worker, which takes one message at a time.
 	SlowWorkers Option = "slow-workers"
 )
 
@@ -52,8 +52,8 @@ func (p Plan) Single() *Plan {
 	return &p
 }
 
-// space gives two queues in five a job that stays, and one plan in twelve a queue with slow workers. It
-// has random numbers of its own, so the rest of a plan does not depend on it.
+// space gives two queues in five a job that stays, and one plan in twelve a queue with slow
+// workers. It has random numbers of its own, so the rest of a plan does not depend on it.
 func (g *generator) space() {
 	g.Rand = rand.New(rand.NewPCG(g.Seed, 39)) //nolint:gosec // must be repeatable
 	for i := range g.Work {
@@ -89,12 +89,15 @@ func (g *generator) space() {
 func (g *generator) pauses() {
 	for _, w := range g.Work {
 		if (w.Kind == Queue || w.Kind == FIFO) && !w.Has(Inherited) && len(g.Steps) > 0 && g.IntN(5) == 0 {
-			g.add(Step{At: g.between(0, duration), Kind: PauseQueue, Topic: w.Topic, For: g.between(2*time.Second, 5*time.Second)})
+			g.add(Step{
+				At: g.between(0, duration), Kind: PauseQueue, Topic: w.Topic, For: g.between(2*time.Second, 5*time.Second),
+			})
 		}
 	}
 }
 
-// rewriteFaults adds steps that matter to a queue that rewrites its segments, which begins after 5 s.
+// rewriteFaults adds steps that matter to a queue that rewrites its segments, which begins after 5
+// s.
 func (g *generator) rewriteFaults(topic string) {
 	add := func(s Step) {
 		s.Topic = topic

@@ -25,8 +25,8 @@ const (
 	kafkaKind        = "kafka"
 )
 
-// compared gives each kind of client the same tasks, each in a queue of its own. The tasks depend only
-// on the seed. They run when the faults have ended.
+// compared gives each kind of client the same tasks, each in a queue of its own. The tasks depend
+// only on the seed. They run when the faults have ended.
 type compared struct{ topic }
 
 func (*compared) Create(*Client) error                                   { return nil }
@@ -51,7 +51,8 @@ func (w *compared) Finish(*Client) error {
 		kafkaKind:  func(c *Client) door { return newSingleShareDoor(c, c.Topic) },
 	}
 	tasks := map[string]func(*task) error{
-		history.Wait: (*task).waits, history.InFlight: (*task).inFlight, history.Rate: (*task).rates, history.Unique: (*task).unique,
+		history.Wait: (*task).waits, history.InFlight: (*task).inFlight,
+		history.Rate: (*task).rates, history.Unique: (*task).unique,
 	}
 	random := rand.New(rand.NewPCG(w.Plan.Seed, w.Plan.Order)) //nolint:gosec // must be repeatable
 	var keys []string
@@ -98,12 +99,13 @@ func (t *task) measure(key string, count int) {
 	t.note(history.Event{Op: history.Measure, Group: t.kind, Label: t.name, Key: key, Count: count, Offset: -1})
 }
 
-// waits counts the receives until a slow worker has got the only job of each quiet key. A backlog of
-// another key came first.
+// waits counts the receives until a slow worker has got the only job of each quiet key. A backlog
+// of another key came first.
 func (t *task) waits() error {
 	const backlog = 60
 	quiet := slices.Clone(t.keys[1:])
-	if err := errors.Join(t.create(queue.Spec{Fair: true}), t.send(backlog, t.keys[0]), t.send(1, quiet...)); err != nil {
+	err := errors.Join(t.create(queue.Spec{Fair: true}), t.send(backlog, t.keys[0]), t.send(1, quiet...))
+	if err != nil {
 		return err
 	}
 	d, receives := t.open(t.Client), 0
@@ -131,20 +133,22 @@ func (t *task) waits() error {
 
 // inFlight counts the jobs that a worker gets if it finishes none.
 func (t *task) inFlight() error {
-	if err := errors.Join(t.create(queue.Spec{PerKey: strconv.Itoa(comparedLimit)}), t.send(jobsOfKey, t.keys...)); err != nil {
+	err := errors.Join(t.create(queue.Spec{PerKey: strconv.Itoa(comparedLimit)}), t.send(jobsOfKey, t.keys...))
+	if err != nil {
 		return err
 	}
 	if t.kind != kafkaKind {
 		return t.count(t.open(t.Client), false, working)
 	}
-	// The next poll would accept the jobs. So one poll takes what the consumer has fetched from all leaders.
+	// The next poll would accept the jobs. So one poll takes what the consumer has fetched from all
+	// leaders.
 	d := newShareDoor(t.Client, t.Topic)
 	t.sleep(joining)
 	return t.count(d, false, 0)
 }
 
-// rates counts the jobs that a worker gets within the period of a rate. It polls all leaders when they
-// come, so it gets more than it takes. What it gives back must cost no rate.
+// rates counts the jobs that a worker gets within the period of a rate. It polls all leaders when
+// they come, so it gets more than it takes. What it gives back must cost no rate.
 func (t *task) rates() (err error) {
 	if err := t.create(queue.Spec{Rate: fmt.Sprint(comparedLimit, "/1h")}); err != nil {
 		return err
@@ -174,8 +178,8 @@ func (t *task) sendInRounds() (err error) {
 	return err
 }
 
-// count measures the jobs of each key, and closes the door. It receives for some time and while jobs
-// come, or only once if that time is 0.
+// count measures the jobs of each key, and closes the door. It receives for some time and while
+// jobs come, or only once if that time is 0.
 func (t *task) count(d door, accepts bool, during time.Duration) (err error) {
 	defer d.close()
 	counts := map[string]int{}

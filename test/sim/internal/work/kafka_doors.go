@@ -106,7 +106,10 @@ type arrival struct {
 }
 
 func newShareDoor(c *Client, group string, options ...kgo.Opt) door {
-	d := &shareDoor{client: c, group: group, results: map[int32]error{}, fetched: map[[2]int64]arrival{}, answers: map[int32]time.Time{}}
+	d := &shareDoor{
+		client: c, group: group,
+		results: map[int32]error{}, fetched: map[[2]int64]arrival{}, answers: map[int32]time.Time{},
+	}
 	d.kafka = c.connect(append(options, kgo.ShareGroup(group), kgo.ConsumeTopics(c.Topic), kgo.FetchMaxWait(time.Second),
 		kgo.ShareAckCallback(d.acknowledged), kgo.WithHooks(d))...)
 	return d

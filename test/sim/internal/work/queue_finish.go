@@ -31,8 +31,8 @@ func (q *queueWork) Finish(c *Client) error {
 		q.takeTurns(c)
 	}
 	for group := range q.groups() {
-		// The numbers of a filtered group are only bounds, and those of expiring messages change. Those of
-		// transactions include markers and aborted records.
+		// The numbers of a filtered group are only bounds, and those of expiring messages change.
+		// Those of transactions include markers and aborted records.
 		if err := q.empty(c, group, group == q.Topic && !q.Has(plan.Expiring) && !q.Has(plan.Transacted)); err != nil {
 			return err
 		}

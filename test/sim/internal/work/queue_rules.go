@@ -165,7 +165,8 @@ func (q *queueWork) endRules(c *Client) (err error) {
 			}
 		}
 	}
-	if (q.Plan.Has(plan.PauseQueue) || q.Plan.HasBackup()) && !q.Has(plan.Inherited) { // a pause without an answer may have come late
+	// A pause without an answer may have come late, and a backup may have one.
+	if (q.Plan.Has(plan.PauseQueue) || q.Plan.HasBackup()) && !q.Has(plan.Inherited) {
 		await("end the pause", func(ctx context.Context) error { return q.resume(ctx, c) })
 	}
 	if q.Has(plan.PausedJobs) {

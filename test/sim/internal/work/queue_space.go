@@ -14,8 +14,8 @@ import (
 	"balsa/test/sim/internal/plan"
 )
 
-// FreeingTime is how long a healthy queue may keep its garbage. Its leader waits 5 s before it sets a
-// limit, and 5 s between two limits. A backup must have the records first.
+// FreeingTime is how long a healthy queue may keep its garbage. Its leader waits 5 s before it sets
+// a limit, and 5 s between two limits. A backup must have the records first.
 func FreeingTime(p *plan.Plan) time.Duration {
 	const usual = 13 * time.Second
 	if p.HasBackup() {
@@ -89,7 +89,8 @@ func (q *queueWork) resumeStaying(c *Client) (err error) {
 	return err
 }
 
-// consume moves the offsets of a consumer group. They lag more than the limit of a queue does by itself.
+// consume moves the offsets of a consumer group. They lag more than the limit of a queue does by
+// itself.
 func (q *queueWork) consume(c *Client) {
 	const lag = 7 * time.Second
 	for c.next() && c.sleep(time.Second) {
@@ -110,7 +111,9 @@ func (q *queueWork) commit(c *Client, before time.Duration) error {
 	group := q.Topic + ".consumers"
 	for partition, end := range ends {
 		offsets.AddOffset(q.Topic, int32(partition), end, -1)
-		calls = append(calls, c.begin(history.Event{Op: history.Set, Topic: q.Topic, Group: group, Partition: int32(partition), Offset: end}))
+		calls = append(calls, c.begin(history.Event{
+			Op: history.Set, Topic: q.Topic, Group: group, Partition: int32(partition), Offset: end,
+		}))
 	}
 	ctx, cancel := context.WithTimeout(c.Ctx, requestTimeout)
 	defer cancel()
@@ -121,8 +124,8 @@ func (q *queueWork) commit(c *Client, before time.Duration) error {
 	return err
 }
 
-// sendInTransactions is a sender whose messages count as stored when their transaction is committed,
-// and as refused if it is aborted.
+// sendInTransactions is a sender whose messages count as stored when their transaction is
+// committed, and as refused if it is aborted.
 func (q *queueWork) sendInTransactions(c *Client) {
 	kafka := c.connect(c.transactionOptions()...)
 	defer func() { kafka.Close() }()
