@@ -189,10 +189,13 @@ func (e *Engine) update(group string) (*sharePartition, error) {
 			e.follow(s, c)
 		}
 	}
-	e.updateIndex(s, changed, now)
+	limited := e.updateIndex(s, changed, now)
 	if e.followClock(s, now); restored {
 		e.boundDeadlines(s, now)
 		e.setTimer(s) // for the locks and delays in the replicated state
+	}
+	if limited {
+		e.moveCharges(s, func(c share.Charge) int64 { return s.index.ChargeShift(c, now.UnixMilli()) })
 	}
 	if e.endWaits(s, now.UnixMilli()); changed && !restored {
 		e.wakeNextFetch(s) // a limit may have been raised

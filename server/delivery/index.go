@@ -32,11 +32,11 @@ func indexBounds(rules lanes.Rules) lanes.Bounds {
 	return b
 }
 
-// updateIndex gives s an index that fits its settings. changed says that they may have changed. The
-// caller holds e.mu.
-func (e *Engine) updateIndex(s *sharePartition, changed bool, now time.Time) {
+// updateIndex gives s an index that fits its settings. changed says that they may have changed. It
+// returns true if the index has got new limits. The caller holds e.mu.
+func (e *Engine) updateIndex(s *sharePartition, changed bool, now time.Time) (limited bool) {
 	if !changed && s.index != nil && !s.index.Scattered() {
-		return
+		return false
 	}
 	c := &s.config
 	rules := lanes.Rules{
@@ -45,9 +45,7 @@ func (e *Engine) updateIndex(s *sharePartition, changed bool, now time.Time) {
 	if s.index == nil || s.index.Rules() != rules || s.index.Scattered() {
 		s.index = lanes.New(s.leader, rules, e.bounds(rules))
 	}
-	if c.Limits != nil {
-		s.index.SetLimits(c.Limits, now.UnixMilli())
-	}
+	return c.Limits != nil && s.index.SetLimits(c.Limits, now.UnixMilli())
 }
 
 // goal says how far to index. The zero value means as far as the index needs.

@@ -289,3 +289,14 @@ func TestFetchLooksForHighPriorityWhileTheBackgroundReads(t *testing.T) {
 		f.want("high", f.acquire("m", 1), "10/1")
 	})
 }
+
+func TestAShorterPeriodOfARateHoldsAtOnce(t *testing.T) {
+	f := newFixture(t)
+	f.limit("share.key.rate=1/24h")
+	f.keyed("aaa")
+	f.want("the first of a day", f.acquire("m", 9), "0/1")
+	f.limit("share.key.rate=1/1s")
+	f.want("in the same second", f.acquire("m", 9))
+	f.advance(1100 * time.Millisecond)
+	f.want("a second later", f.acquire("m", 9), "1/1")
+}

@@ -22,16 +22,27 @@ func (l *limits) of(key uint64) keylimit.Limit {
 }
 
 // SetLimits sets the limits of an index with Rules.Limited. They apply at once. Records that are in
-// flight stay so, even if they exceed the new limits.
-func (x *Index) SetLimits(all *keylimit.Limits, now int64) {
+// flight stay so, even if they exceed the new limits. It returns false if the index has these already.
+func (x *Index) SetLimits(all *keylimit.Limits, now int64) (changed bool) {
 	next := limits{usual: all.Default, exceptions: make(map[uint64]keylimit.Limit, len(all.Exceptions))}
 	for key, limit := range all.Exceptions {
 		next.exceptions[KeyHash([]byte(key))] = limit
 	}
-	if next.usual != x.limits.usual || !maps.Equal(next.exceptions, x.limits.exceptions) {
+	if changed = next.usual != x.limits.usual || !maps.Equal(next.exceptions, x.limits.exceptions); changed {
 		x.limits = next
 		x.Sweep(now)
 	}
+	return changed
+}
+
+// ChargeShift returns how far to move a charge whose key has got a rate with a shorter period. Its time
+// was rounded up by the longer one, and would hold the key back for many of the new periods.
+func (x *Index) ChargeShift(c share.Charge, now int64) int64 {
+	rate := x.limits.of(c.Key).Rate
+	if period := rate.Per.Milliseconds(); rate.Count > 0 && period < c.Until-c.At {
+		return min(share.ChargeTime(period, now)-c.At, 0)
+	}
+	return 0
 }
 
 // hold is why a lane is not open.
