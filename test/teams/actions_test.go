@@ -38,6 +38,7 @@ func actions() []action {
 		{"move messages", (*pair).move},
 		{"add a topic to a group of team B", (*pair).extend},
 		{"schedule messages", (*pair).schedule},
+		{"pause and resume", (*pair).pause},
 	}
 }
 
@@ -112,6 +113,21 @@ func (p *pair) changeGroups() {
 	group := p.b + pick(p, pay, brief)
 	p.configure(group, pick(p, queue.ConfigFilter+group+`={"never": ["sent"]}`, queue.ConfigDeadLetters+"="+p.a+"own.dead", queue.ConfigMaxDeliveries+"=1"))
 	p.teamA.request(&kmsg.DeleteGroupsRequest{Groups: []string{group}})
+}
+
+// pause pauses and resumes queues of team B. A pause of one of A's own groups in them is allowed, but
+// must not make them keep messages.
+func (p *pair) pause() {
+	queues, name := p.teamA.queues, p.b+pick(p, pay, brief)
+	group := p.unique()
+	p.configure(group, "share.paused."+name+"=true")
+	p.join(group, name)
+	if p.allGroups && p.rights.has(read, alterConfigs, remove) {
+		return
+	}
+	_, _ = queues.Resume(p.ctx, name, pick(p, "", name))
+	_, _ = queues.Pause(p.ctx, name, name)
+	p.configure(name, "share.paused=true")
 }
 
 // configure sets a config of a group, given as name=value.
