@@ -12,6 +12,7 @@ import (
 	"balsa/internal/keylimit"
 	"balsa/internal/priority"
 	"balsa/log"
+	"balsa/log/batch"
 	"balsa/server/internal/lanes"
 	"balsa/server/share"
 )
@@ -232,6 +233,18 @@ func TestReportLeavesOutExpiredRecords(t *testing.T) {
 	f.engine.Tick()
 	if r, _ := f.engine.Report(group, 5); r.Held[keylimit.ByInFlight] != 0 {
 		t.Errorf("all expired: %+v", r)
+	}
+}
+
+func TestReportLeavesOutDelayedRecords(t *testing.T) {
+	f := newFixture(t)
+	f.reconfigure(func(c *GroupConfig) { c.Policy.Ordered = true })
+	delayed := func(key string) batch.Record { return withHeader(message(key, ""), DelayHeader, "60000") }
+	f.write(nil, delayed("a"), message("a", ""), delayed("b"), delayed("a"), message("c", ""), message("a", ""))
+	f.want("only c is free", f.acquire("m", 9), "4/1")
+	r, _ := f.engine.Report(group, 5)
+	if r.Held[keylimit.ByOrder] != 2 || len(r.Keys) != 1 || r.Keys[0].Waiting != 2 {
+		t.Errorf("two messages of a are due: %+v", r)
 	}
 }
 

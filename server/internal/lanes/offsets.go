@@ -2,6 +2,7 @@ package lanes
 
 import (
 	"encoding/binary"
+	"iter"
 
 	"balsa/server/share"
 )
@@ -100,6 +101,23 @@ func (s *offsets) first() share.Range {
 		return s.late.items[0]
 	}
 	return s.head
+}
+
+// all iterates over the ranges, in no certain order. The set must not change meanwhile.
+func (s *offsets) all() iter.Seq[share.Range] {
+	return func(yield func(share.Range) bool) {
+		rest := *s
+		for rest.late = nil; rest.ranges > 0; rest.dropBelow(rest.head.Last + 1) {
+			if !yield(rest.head) {
+				return
+			}
+		}
+		for i := range s.lateRanges() {
+			if !yield(s.late.items[i]) {
+				return
+			}
+		}
+	}
 }
 
 // dropBelow removes the offsets below one.

@@ -23,9 +23,14 @@ func (x *Index) Report(maxKeys int, now int64) (r keylimit.Report, examples []sh
 	}
 	r.Held = map[keylimit.Reason]int64{}
 	largest := heap[heldKey]{less: func(a, b heldKey) bool { return a.compare(b) > 0 }}
+	lookups := maxReportLookups
 	for i := range x.levels {
 		for _, l := range x.levels[i].lanes {
-			if k, first := x.heldKey(i, l); first {
+			k, first := x.heldKey(i, l)
+			if first && x.keepsOrder(l.key) {
+				k.waiting -= x.delayedIn(l, &lookups)
+			}
+			if first && k.waiting > 0 {
 				r.Held[l.held.reason()] += k.waiting
 				if largest.push(k); len(largest.items) > maxKeys {
 					largest.remove(0)
@@ -38,6 +43,34 @@ func (x *Index) Report(maxKeys int, now int64) (r keylimit.Report, examples []sh
 		r.Keys, examples = append(r.Keys, x.describe(k, now)), append(examples, k.lane.first().First)
 	}
 	return r, examples
+}
+
+// maxReportLookups bounds the runs that a report looks up, because fetches wait meanwhile.
+const maxReportLookups = 20_000
+
+// delayedIn counts the delayed records in a held lane that keeps order. When the lookups are used up,
+// it knows only of the first record.
+func (x *Index) delayedIn(l *lane, lookups *int) (n int64) {
+	if x.leader.Counts().Delayed == 0 {
+		return 0
+	}
+	for r := range l.all() {
+		for ; r.First <= r.Last && r.First < x.leader.End() && *lookups > 0; *lookups-- {
+			at := x.leader.At(r.First)
+			last := min(at.Last, r.Last)
+			if at.State == share.Available && at.Until != 0 {
+				n += length(share.Range{First: r.First, Last: last})
+			}
+			r.First = last + 1
+		}
+		if *lookups--; *lookups <= 0 {
+			break
+		}
+	}
+	if l.held == byOrder && x.inFlight[l.key] == 0 {
+		return max(n, 1)
+	}
+	return n
 }
 
 // heldKey is a key whose lanes are held.
