@@ -113,6 +113,7 @@ func (s *Server) serve(ctx, background context.Context, asked <-chan struct{}) e
 	// behind.
 	image := s.machine.Image()
 	s.manager.Sync(image)
+	s.manager.CaughtUp()
 	s.stage.opened()
 	if err := s.manager.RemoveOrphans(image); err != nil {
 		s.logger.Warn("cannot remove deleted replicas", "err", err)

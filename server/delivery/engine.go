@@ -48,6 +48,9 @@ type Config struct {
 	ReceivedBefore func(ms int64) log.Offset
 	// FreedBelow returns the offset below which the log may lack finished records. nil: it has all.
 	FreedBelow func() log.Offset
+	// CaughtUp says whether the node has caught up with the metadata since its start. Until then,
+	// GroupConfig may return old settings. nil: it has.
+	CaughtUp func() bool
 }
 
 // GroupConfig has the settings of a share group for one topic.
@@ -179,6 +182,7 @@ func (e *Engine) update(group string) (*sharePartition, error) {
 	}
 	e.partitions[group] = s
 	e.replicated.lendTo(s)
+	caughtUp := e.CaughtUp == nil || e.CaughtUp() // before the settings are read
 	changed, err := e.followConfig(s)
 	if err != nil {
 		return nil, err
@@ -196,6 +200,9 @@ func (e *Engine) update(group string) (*sharePartition, error) {
 	}
 	if limited {
 		e.moveCharges(s, func(c share.Charge) int64 { return s.index.ChargeShift(c, now.UnixMilli()) })
+	}
+	if caughtUp { // an old limit may be too low
+		e.followDeliveryLimit(s)
 	}
 	if e.endWaits(s, now.UnixMilli()); changed && !restored {
 		e.wakeNextFetch(s) // a limit may have been raised
@@ -215,6 +222,18 @@ func (e *Engine) followConfig(s *sharePartition) (changed bool, err error) {
 			"group", s.group, "topic", e.Topic, "partition", e.Partition)
 	}
 	return true, s.configure(version, c)
+}
+
+// followDeliveryLimit gives up the waiting records that have reached a lowered delivery limit. It may
+// have been lowered before this term. The caller holds e.mu.
+func (e *Engine) followDeliveryLimit(s *sharePartition) {
+	before := s.deliveryLimit
+	if s.deliveryLimit = s.policy.DeliveryLimit; s.deliveryLimit == 0 || before != 0 && before <= s.deliveryLimit {
+		return
+	}
+	for _, c := range s.leader.GiveUpExhausted(s.policy) {
+		e.propose(s, c)
+	}
 }
 
 // endWaits ends the locks and delays whose time has come, and opens the keys whose rate allows a

@@ -47,6 +47,8 @@ type sharePartition struct {
 	// overdue says that more locks and delays have ended than one decision holds. The timer ends the
 	// others, so that no request waits for millions of them.
 	overdue bool
+	// deliveryLimit is a limit that no waiting record has reached; 0: none is known.
+	deliveryLimit int16
 
 	steps              timers.Steps
 	timer              *time.Timer
@@ -79,7 +81,7 @@ func (e *Engine) restore(s *sharePartition) error {
 		return fmt.Errorf("%w: share group %q has no state in %s-%d", kerr.GroupIDNotFound, s.group, e.Topic, e.Partition)
 	}
 	s.leader, s.epoch = share.NewLeader(state), state.Epoch().Term<<32+state.Epoch().Number
-	s.index, s.overdue = nil, false
+	s.index, s.overdue, s.deliveryLimit = nil, false, 0
 	return nil
 }
 

@@ -40,6 +40,7 @@ func (m *Manager) newDelivery(p *Partition) *delivery.Engine {
 		Now: p.now, Logger: m.Logger, Turns: &m.filters,
 		JobsLevel: func() bool { return p.image().Feature(cluster.FeatureQueue) >= cluster.JobsLevel }, ReceivedBefore: p.receivedBefore,
 		FreedBelow: func() log.Offset { return p.reclaimState().reached },
+		CaughtUp:   m.caughtUp.Load,
 	})
 }
 

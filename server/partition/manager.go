@@ -103,6 +103,8 @@ type Manager struct {
 	warnings      seldom.Lines[warning] // about producers
 	suspects      suspects
 	removalFailed atomic.Bool // data of a replica that is not assigned may be left: see retryRemovals
+
+	caughtUp atomic.Bool // see CaughtUp
 }
 
 const (

@@ -17,6 +17,10 @@ const openConcurrency = 16
 // older than the latest one is ignored.
 func (m *Manager) Sync(image *cluster.Image) { m.follow(image) }
 
+// CaughtUp says that Sync has had an image that is newer than this node's start. Earlier images may
+// have configs that were changed long ago.
+func (m *Manager) CaughtUp() { m.caughtUp.Store(true) }
+
 // follow implements Sync. It returns the number of partitions that it looked at. These are the
 // partitions of changed topics, or all partitions if the configuration of a broker has changed.
 func (m *Manager) follow(image *cluster.Image) (looked int) {

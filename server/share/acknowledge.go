@@ -206,6 +206,9 @@ func (d *decision) acknowledge(args AcknowledgeArgs, first, last Offset, t AckTy
 			r = r.released(args.Policy, until)
 		case Return:
 			r.State, r.DeliveryCount, r.Until = Available, r.DeliveryCount-1, 0
+			if r.exhausted(args.Policy) { // the limit was lowered meanwhile
+				r = r.givenUp(args.Policy, DeliveryLimit)
+			}
 		case Reject:
 			r = r.givenUp(args.Policy, Rejected)
 		case Renew:

@@ -15,6 +15,24 @@ func (r Run) givenUp(policy Policy, why Reason) Run {
 	return r.normalized()
 }
 
+// GiveUpExhausted gives up the Available records that have reached the delivery limit. There are such
+// records only after the limit was lowered. It takes time proportional to the number of runs. The host
+// proposes the Changes in order.
+func (l *Leader) GiveUpExhausted(policy Policy) []Change {
+	var exhausted []Run
+	for r := range l.p.runsIn(l.p.start, hasReady|1<<Available) {
+		if r.exhausted(policy) {
+			exhausted = append(exhausted, r.givenUp(policy, DeliveryLimit))
+		}
+	}
+	return l.setAll(exhausted)
+}
+
+// exhausted reports whether a run has reached the delivery limit.
+func (r Run) exhausted(policy Policy) bool {
+	return policy.DeliveryLimit > 0 && r.DeliveryCount >= policy.DeliveryLimit
+}
+
 // Archiving returns the oldest Archiving records, at most limit of them. The host writes their dead
 // letters.
 func (l *Leader) Archiving(limit int) []Run {

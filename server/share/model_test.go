@@ -303,7 +303,9 @@ func (m *model) acknowledgeOne(args AcknowledgeArgs, r *rec, t AckType) {
 		if r.count == 0 {
 			r.first = 0
 		}
-		if r.overdue {
+		if limit := args.Policy.DeliveryLimit; limit > 0 && r.count >= limit {
+			r.giveUp(args.Policy, DeliveryLimit)
+		} else if r.overdue {
 			r.giveUp(args.Policy, Expired)
 		}
 	case Reject:

@@ -67,7 +67,7 @@ func (l *Leader) releaseAll(runs []Run, policy Policy) Change {
 // released returns the state of an acquired run after its lock ended or the member released it:
 // Available, from the time until on, or given up if the delivery limit is reached.
 func (r Run) released(policy Policy, until int64) Run {
-	if policy.DeliveryLimit > 0 && r.DeliveryCount >= policy.DeliveryLimit {
+	if r.exhausted(policy) {
 		return r.givenUp(policy, DeliveryLimit)
 	}
 	r.State, r.Until = Available, until
@@ -84,8 +84,13 @@ func (l *Leader) Reschedule(until func(Run) int64) []Change {
 			moved = append(moved, r)
 		}
 	}
+	return l.setAll(moved)
+}
+
+// setAll sets the states of ascending runs, in as many Changes as that takes.
+func (l *Leader) setAll(all []Run) []Change {
 	var changes []Change
-	for runs := range slices.Chunk(moved, MaxChangeRuns) {
+	for runs := range slices.Chunk(all, MaxChangeRuns) {
 		d := decision{Leader: l}
 		for _, r := range runs {
 			d.set(r)
