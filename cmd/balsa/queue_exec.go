@@ -48,6 +48,7 @@ type worker struct {
 	std    *stdio.Streams
 	member *queue.Member
 	ended  chan outcome
+	guards guards
 	free   int // of --parallel
 	left   int // messages to start; negative: no limit
 
@@ -77,6 +78,8 @@ func (c *queueReceiveCmd) work(ctx context.Context, std *stdio.Streams, member *
 	if c.Max != nil {
 		w.left = *c.Max
 	}
+	w.guards = make(guards, c.Parallel)
+	defer w.guards.stop()
 	commands, end := context.WithCancel(context.WithoutCancel(ctx))
 	defer end()
 	w.commands = commands
@@ -105,7 +108,7 @@ func (c *queueReceiveCmd) work(ctx context.Context, std *stdio.Streams, member *
 // interrupted waits for the second interrupt and then calls end, which terminates the running
 // commands, so that their messages are released. Without it the second interrupt would end this
 // process at once. Then the messages would stay hidden until their visibility timeout ends, and the
-// commands would go on.
+// commands would be killed without a chance to clean up.
 func (w *worker) interrupted(end context.CancelFunc) {
 	again, stop := signal.NotifyContext(w.commands, stdio.Interrupts()...)
 	defer stop()
@@ -238,7 +241,7 @@ func (w *worker) handle(ctx context.Context, message queue.Message) outcome {
 	extended := make(chan error, 1)
 	go func() { extended <- w.extend(working, message) }()
 	w.running.Add(1)
-	o.command = command.Run()
+	o.command = w.guards.run(command)
 	w.running.Add(-1)
 	stop()
 	lost := <-extended

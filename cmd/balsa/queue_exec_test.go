@@ -79,3 +79,33 @@ func TestQueueExecAtATerminal(t *testing.T) {
 		}
 	}
 }
+
+// The message of a killed worker is delivered again, so its command and the children of that must end.
+func TestQueueExecEndsWithItsWorker(t *testing.T) {
+	k := newQueues(t)
+	k.must("", "queue", "create", "jobs", "-p", "1", "-r", "1")
+	k.must("", "queue", "send", "jobs", "one", strings.Repeat("x", 500_000))
+	// The second command has the guard of the first. Its message is larger than a pipe, so the worker
+	// has had time to tell the guard when the command has read it.
+	worker := exec.CommandContext(t.Context(), os.Args[0], "queue", "receive", "jobs",
+		"--brokers", strings.Join(k.cluster.ListenAddrs(), ","),
+		"--exec", `[ "$(cat)" = one ] || { (echo started; sleep 20; echo survived) & wait; }`)
+	worker.Env = append(os.Environ(), "TEST_BALSA_MAIN=1")
+	worker.SysProcAttr = &syscall.SysProcAttr{Setpgid: true}
+	pipe, err := worker.StdoutPipe()
+	if err != nil {
+		t.Fatal(err)
+	}
+	if err := worker.Start(); err != nil {
+		t.Fatal(err)
+	}
+	last := ""
+	for lines := bufio.NewScanner(pipe); lines.Scan(); { // until no process has the pipe
+		if last = lines.Text(); last == "started" {
+			_ = syscall.Kill(-worker.Process.Pid, syscall.SIGKILL)
+		}
+	}
+	if _ = worker.Wait(); last != "started" {
+		t.Errorf("the last line is %q", last)
+	}
+}

@@ -50,12 +50,13 @@ Formats are those of ` + "`balsa consume`" + `, with %r receipt and %d number of
 
 With --exec the value of each message is the standard input of the command, and the environment has MESSAGE_RECEIPT,
 MESSAGE_DELIVERIES, MESSAGE_KEY, MESSAGE_HEADERS, MESSAGE_TIME, MESSAGE_TOPIC, MESSAGE_PARTITION, MESSAGE_OFFSET and
-MESSAGE_GROUP. For a message of a schedule, MESSAGE_SCHEDULE has its name and MESSAGE_TICK the tick in UTC.
+MESSAGE_GROUP. MESSAGE_TIME is in milliseconds since 1970. For a message of a schedule, MESSAGE_SCHEDULE has its name and
+MESSAGE_TICK the tick in UTC.
 
 The message stays hidden from others for as long as the command runs. When that succeeds its message is
 acknowledged, else it is delivered again, later each time, and the exit code is 1 at the end. If the command's own program is
 missing, the receiving ends, and its message keeps its deliveries. It also ends after status 126 or 127 for ten new messages
-in a row. Ctrl-C waits for commands that run; another one ends them.
+in a row. Ctrl-C or SIGTERM waits for commands that run; another one ends them. If this process is killed, they are too.
 
 Examples:
   receipt=$(balsa queue receive jobs --format %r) && do-it && balsa queue ack $receipt
