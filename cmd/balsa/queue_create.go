@@ -104,6 +104,7 @@ func (c *queueCreateCmd) Run(ctx context.Context, std *stdio.Streams, command *k
 		defer c.warnOfUnpaused(ctx, std, q, compared)
 		defer c.tell(std, compared)
 	}
+	defer warnOfFifo(std, c.Name, int(created.Partitions))
 	if c.JSON() {
 		return show.JSON(std.Out, struct {
 			queue.Created

@@ -5,6 +5,7 @@ import (
 	"errors"
 	"fmt"
 	"slices"
+	"strconv"
 
 	"github.com/alecthomas/kong"
 
@@ -65,6 +66,7 @@ func (c *queueCreateCmd) tell(std *stdio.Streams, found comparison) {
 	if found.err != nil {
 		stdio.Warnf(std, "cannot compare queue %s with the flags; its topic stays as it is: %v", c.Name, found.err)
 	}
+	noted := map[string]bool{} // several groups get a note once
 	for _, d := range found.differences {
 		switch {
 		case !d.Applied:
@@ -84,6 +86,10 @@ func (c *queueCreateCmd) tell(std *stdio.Streams, found comparison) {
 		default:
 			fmt.Fprintf(std.Out, "changed %s of group %s from %s to %s\n", d.Setting, d.Group, d.Have, d.Want)
 		}
+		if note := effectOnStored(d); note != "" && !noted[note] {
+			noted[note] = true
+			fmt.Fprintln(std.Err, note)
+		}
 	}
 }
 
@@ -100,6 +106,22 @@ func (c *queueCreateCmd) warnOfUnpaused(ctx context.Context, std *stdio.Streams,
 				d.Group, safetext.Flag("--group", d.Group), safetext.Arguments(c.Name))
 		}
 	}
+}
+
+// effectOnStored says what a changed setting does to the messages that exist, if that is not obvious.
+func effectOnStored(d queue.Difference) string {
+	have, _ := strconv.Atoi(d.Have)
+	want, _ := strconv.Atoi(d.Want)
+	switch {
+	case !d.Applied:
+	case d.Setting == "max-deliveries" && want < have:
+		return "waiting messages that have had " + d.Want + " or more deliveries are given up now"
+	case d.Setting == "visibility":
+		return "messages in flight keep their visibility timeout"
+	case d.Setting == "dead-letters" && d.Have != "none":
+		return "earlier dead letters stay in " + d.Have
+	}
+	return ""
 }
 
 // warnUnchanged warns of a flag that --if-not-exists does not apply to a topic or a queue.

@@ -54,3 +54,22 @@ func TestGroupThatIsAddedDuringAPauseIsNamed(t *testing.T) {
 	k.says("", "queue create jobs --if-not-exists -g late", "the new group late is not paused")
 	k.says("", "queue create jobs --if-not-exists -g early", "!not paused")
 }
+
+func TestChangedSettingsAndStoredMessages(t *testing.T) {
+	k := newBalsa(t)
+	const create = "queue create jobs --if-not-exists "
+	k.says("", create+"--max-deliveries 10", "created queue")
+	k.must("", "queue", "send", "jobs", "a")
+	k.must("", "queue", "nack", k.must("", "queue", "receive", "jobs", "--format", "%r"))
+	k.says("", create+"--max-deliveries 1", "1 or more deliveries are given up now")
+	k.says("", "queue receive jobs.dead --wait 20s --format <%v>", "<a>")
+	k.says("", create+"--max-deliveries 2 --visibility 1m --dead-letters=other",
+		"!given up", "in flight keep their visibility timeout", "earlier dead letters stay in jobs.dead")
+}
+
+func TestFifoQueueWithSeveralPartitions(t *testing.T) {
+	k := newBalsa(t)
+	k.says("", "queue create a.fifo -p 6", "created queue", "a FIFO queue of SQS needs one")
+	k.says("", "queue create b.fifo -p 1", "created queue", "!warning")
+	k.says("", "queue create c -p 6", "created queue", "!warning")
+}

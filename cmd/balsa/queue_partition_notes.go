@@ -9,6 +9,7 @@ import (
 	"balsa/cmd/balsa/internal/stdio"
 	"balsa/internal/keylimit"
 	"balsa/protocol"
+	"balsa/server/sqs"
 )
 
 // spread is how the messages of a queue are spread over partitions.
@@ -53,5 +54,14 @@ func notePartitions(std *stdio.Streams, partitions int, limits, ids bool) {
 	if limits || ids {
 		fmt.Fprintln(std.Err, "Kafka's producers need a key, and must hash it with murmur2: "+
 			"librdkafka needs partitioner=murmur2_random")
+	}
+}
+
+// warnOfFifo warns of a FIFO queue with several partitions, whose attributes promise too much.
+func warnOfFifo(std *stdio.Streams, name string, partitions int) {
+	if partitions > 1 && sqs.IsFifo(name) {
+		stdio.Warnf(std, "%s has %d partitions, but a FIFO queue of SQS needs one (--partitions 1 for a new queue): "+
+			"one deduplication id in two message groups may be stored twice, although DeduplicationScope is queue",
+			name, partitions)
 	}
 }
