@@ -66,11 +66,15 @@ func wantWarnings(t *testing.T, dir string, i Initial, during func(*queue.Queues
 func TestEditedTopicsAndQueuesAreNamed(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		dir, before := t.TempDir(), Initial{
-			Topics: []Topic{{Name: "old"}, {Name: "t", Configs: map[string]string{"retention.ms": "1000",
-				"compression.type": "zstd"}}},
+			Topics: []Topic{{Name: "old"}, {Name: "t", Configs: map[string]string{
+				"retention.ms":     "1000",
+				"compression.type": "zstd",
+			}}},
 			Queues: []queue.Spec{
-				{Name: "calls", Rate: "100/1m", Fair: true, Visibility: time.Hour,
-					TTL: time.Hour, Unique: true, DeadLetters: "lost"},
+				{
+					Name: "calls", Rate: "100/1m", Fair: true, Visibility: time.Hour,
+					TTL: time.Hour, Unique: true, DeadLetters: "lost",
+				},
 				{Name: "mail", Groups: []string{"a", "b"}, PerKey: "2"},
 				{Name: "more", Groups: []string{"a"}},
 				{Name: "bare", NoDeadLetters: true, Deduplicate: queue.DeduplicateContent},
@@ -132,8 +136,10 @@ func TestEditedSchedulesAreNamed(t *testing.T) {
 func TestScheduleWithoutAQueueStopsTheStart(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		dir := t.TempDir()
-		i := Initial{Topics: []Topic{{Name: "t"}},
-			Schedules: []queue.Schedule{{Name: "s", Queue: "jobs", Cron: "@daily"}}}
+		i := Initial{
+			Topics:    []Topic{{Name: "t"}},
+			Schedules: []queue.Schedule{{Name: "s", Queue: "jobs", Cron: "@daily"}},
+		}
 		if _, err := restart(t, dir, i, nil); !errors.As(err, new(*queue.NotFoundError)) {
 			t.Errorf("without the queue: %v", err)
 		}

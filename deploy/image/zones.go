@@ -79,8 +79,10 @@ func (z *zones) addTo(f *folder) {
 	}
 	for _, name := range slices.Sorted(maps.Keys(z.aliases)) {
 		if zone := z.aliases[name]; z.files[zone] != nil {
-			link := tar.Header{Typeflag: tar.TypeLink, Name: path.Join(zoneDir, name),
-				Linkname: path.Join(zoneDir, zone), Mode: 0o644}
+			link := tar.Header{
+				Typeflag: tar.TypeLink, Name: path.Join(zoneDir, name),
+				Linkname: path.Join(zoneDir, zone), Mode: 0o644,
+			}
 			f.add(&link, nil)
 		}
 	}

@@ -5,6 +5,7 @@ package remedy
 import (
 	"cmp"
 	"strconv"
+	"strings"
 
 	"balsa/internal/safetext"
 	"balsa/protocol/queue"
@@ -21,9 +22,10 @@ func Topic(topic string, d queue.Difference) (command string, ok bool) {
 	case d.Setting == "partitions" && want < have:
 		return "", false
 	}
-	flags := ""
+	var flags strings.Builder
 	for _, config := range d.Configs {
-		flags += " " + safetext.Flag("--config", config)
+		flags.WriteString(" " + safetext.Flag("--config", config))
 	}
-	return "balsa topic alter" + cmp.Or(flags, " --partitions "+d.Want) + " " + safetext.Arguments(topic), true
+	change := cmp.Or(flags.String(), " --partitions "+d.Want)
+	return "balsa topic alter" + change + " " + safetext.Arguments(topic), true
 }

@@ -12,8 +12,10 @@ import (
 // ZoneSources returns the places where package time looks for a zone before it takes the one in the
 // binary.
 func ZoneSources() []string {
-	return []string{os.Getenv("ZONEINFO"),
-		"/usr/share/zoneinfo", "/usr/share/lib/zoneinfo", "/usr/lib/locale/TZ", "/etc/zoneinfo"}
+	return []string{
+		os.Getenv("ZONEINFO"),
+		"/usr/share/zoneinfo", "/usr/share/lib/zoneinfo", "/usr/lib/locale/TZ", "/etc/zoneinfo",
+	}
 }
 
 // IsBuiltIn says whether none of the sources has a valid zone, so that its rules are as old as the Go
@@ -28,7 +30,7 @@ func IsBuiltIn(zone string, sources []string) bool {
 		if err != nil {
 			return false
 		}
-		defer archive.Close()
+		defer func() { _ = archive.Close() }() // it was only read
 		_, err = fs.Stat(archive, zone)
 		return err == nil
 	}

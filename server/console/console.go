@@ -156,7 +156,13 @@ func (c *Console) routes() http.Handler {
 	} {
 		mux.Handle(pattern, c.page(page))
 	}
-	for path, ask := range map[string]func(*visit) error{ // see dialog
+	c.routeDialogs(mux)
+	return mux
+}
+
+// routeDialogs maps paths to pages that ask with GET and act with POST. See dialog.
+func (c *Console) routeDialogs(mux *http.ServeMux) {
+	for path, ask := range map[string]func(*visit) error{
 		"/new/topic":             (*visit).createTopic,
 		"/topics/{topic}/config": (*visit).changeConfig,
 		"/topics/{topic}/grow":   (*visit).growTopic,
@@ -180,7 +186,6 @@ func (c *Console) routes() http.Handler {
 		mux.Handle("GET "+path, c.page(ask))
 		mux.Handle("POST "+path, c.page(ask))
 	}
-	return mux
 }
 
 // visit is one request of a person for a page.

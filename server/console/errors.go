@@ -54,8 +54,10 @@ func explain(err error) *plainError {
 		return &plainError{http.StatusConflict, "These dead letters are shared with another queue", err.Error()}
 	}
 	if paused, ok := errors.AsType[*queue.PausedError](err); ok {
-		return &plainError{http.StatusConflict, "Queue " + paused.Queue + " is paused",
-			"To move or delete a message is to receive it. Resume the queue first, or cancel the message."}
+		return &plainError{
+			http.StatusConflict, "Queue " + paused.Queue + " is paused",
+			"To move or delete a message is to receive it. Resume the queue first, or cancel the message.",
+		}
 	}
 	if _, ok := errors.AsType[*queue.LevelError](err); ok {
 		return &plainError{http.StatusConflict, "The cluster is not ready for this", err.Error()}

@@ -53,11 +53,15 @@ func (v *visit) askAboutPause(d *dialog, change pauseChange) error {
 		switch {
 		case err != nil:
 		case len(result.Kept) > 0:
-			err = &plainError{http.StatusConflict, "Group " + result.Kept[0] + " is still paused",
-				"Its pause also holds for other topics. Resume only this group to end it in all."}
+			err = &plainError{
+				http.StatusConflict, "Group " + result.Kept[0] + " is still paused",
+				"Its pause also holds for other topics. Resume only this group to end it in all.",
+			}
 		case result.Unconfirmed:
-			err = &plainError{http.StatusConflict, "Not all leaders have confirmed this yet",
-				"The change is stored. Each leader follows it when it has the cluster's metadata."}
+			err = &plainError{
+				http.StatusConflict, "Not all leaders have confirmed this yet",
+				"The change is stored. Each leader follows it when it has the cluster's metadata.",
+			}
 		}
 		return back, err
 	})
