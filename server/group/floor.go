@@ -100,7 +100,8 @@ func (l *Leader) reads(group string, now time.Time) func(topic string) bool {
 	case g == nil || len(g.members) == 0 || !g.isConsumer():
 		return func(string) bool { return false }
 	case g.state == statePreparingRebalance:
-		return func(string) bool { return true } // the subscriptions are complete when all members have joined
+		topics := g.offeredTopics() // a rebalance may last for minutes, and must not stop other queues
+		return func(topic string) bool { return topics == nil || topics.has(topic) }
 	}
 	return g.isSubscribed
 }

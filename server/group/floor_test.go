@@ -63,7 +63,7 @@ func TestFloors(t *testing.T) {
 	h.expect("a newer topic of the name", h.floors("t"), "")
 }
 
-// TestFloorsOfClassicGroup: the topics of a classic group are known when all members have joined.
+// TestFloorsOfClassicGroup: a classic group holds only the topics of its members, also in a rebalance.
 func TestFloorsOfClassicGroup(t *testing.T) {
 	h := newHarness(t)
 	c := h.classic("a")
@@ -72,7 +72,8 @@ func TestFloorsOfClassicGroup(t *testing.T) {
 			c.id = answer.(*kmsg.JoinGroupResponse).MemberID
 		}
 	}
-	h.expect("it gathers members", h.floors("u"), "0=0 1=0 2=0")
+	h.expect("it gathers members", h.floors("t"), "0=0 1=0 2=0")
+	h.expect("another topic meanwhile", h.floors("u"), "")
 	h.advance(h.config.InitialRebalanceDelay)
 	h.expect("a topic that they read", h.floors("t"), "0=0 1=0 2=0")
 	h.expect("a topic that they do not read", h.floors("u"), "")

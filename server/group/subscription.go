@@ -22,3 +22,21 @@ func (g *classicGroup) subscribedTopics() *topicSet {
 	}
 	return set
 }
+
+// offeredTopics is subscribedTopics during a rebalance, when no protocol is chosen. It returns the
+// topics of all protocols that the members have last offered.
+func (g *classicGroup) offeredTopics() *topicSet {
+	set := &topicSet{names: map[string]bool{}}
+	for _, m := range g.members {
+		for _, p := range m.protocols {
+			topics, err := parseSubscription(p.metadata)
+			if err != nil {
+				return nil
+			}
+			for _, t := range topics {
+				set.names[t] = true
+			}
+		}
+	}
+	return set
+}
