@@ -86,7 +86,7 @@ func (q *Queues) raiseLevel(ctx context.Context, what string) error {
 	if err == nil && len(resp.Results) > 0 {
 		err = explained.Code(resp.Results[0].ErrorCode, resp.Results[0].ErrorMessage)
 	}
-	if err == nil {
+	if raised, _ := hasJobsLevel(ctx, q.client); raised || err == nil { // another client may have gone higher
 		err = q.awaitLevel(ctx)
 	}
 	if err != nil {

@@ -32,7 +32,7 @@ func (h *loginHook) OnBrokerRead(_ kgo.BrokerMetadata, _ int16, _ int, _, _ time
 }
 
 // loginError explains why a broker that answers does not serve this user. It returns nil if the
-// login is not the cause. Old brokers close the connection where others send an error.
+// login is not known to be the cause. Old brokers close the connection where others send an error.
 func (id *Identity) loginError(ctx context.Context, c dial.Connector, address string, err error) error {
 	from := ""
 	if id.Profile != "" {
@@ -45,9 +45,9 @@ func (id *Identity) loginError(ctx context.Context, c dial.Connector, address st
 	if !noUsers && !dial.IsHangUp(err) && !errors.Is(err, kerr.UnsupportedSaslMechanism) {
 		return nil
 	}
-	wanted := c.WantedLogin(ctx, address)
+	wanted, unknown := c.WantedLogin(ctx, address)
 	switch {
-	case !c.Login && wanted == nil:
+	case unknown != nil && !noUsers, !c.Login && wanted == nil:
 		return nil
 	case !c.Login:
 		return exit.Failf("name one with --as USER, or a profile with --profile NAME", "%s wants a user (%s)", address, strings.Join(wanted, ", "))

@@ -18,13 +18,13 @@ func IsHangUp(err error) bool {
 }
 
 // WantedLogin returns the SASL mechanisms of the listener at an address, or nil if it takes no
-// users.
-func (c Connector) WantedLogin(ctx context.Context, address string) []string {
+// users. After an error that is not known.
+func (c Connector) WantedLogin(ctx context.Context, address string) ([]string, error) {
 	ctx, cancel := context.WithTimeout(ctx, probePatience)
 	defer cancel()
 	conn, err := c.open(ctx, address)
 	if err != nil {
-		return nil
+		return nil, err
 	}
 	defer func() { _ = conn.Close() }()
 	var mechanisms []string
@@ -32,10 +32,7 @@ func (c Connector) WantedLogin(ctx context.Context, address string) []string {
 		mechanisms, err = askMechanisms(conn)
 		return err
 	})
-	if err != nil {
-		return nil
-	}
-	return mechanisms
+	return mechanisms, err
 }
 
 // askMechanisms asks for a mechanism that does not exist. The broker refuses it, and its answer
