@@ -17,6 +17,8 @@ import (
 	"syscall"
 	"time"
 
+	"github.com/twmb/franz-go/pkg/kerr"
+
 	"balsa/cmd/balsa/internal/exit"
 	"balsa/cmd/balsa/internal/recordtext"
 	"balsa/cmd/balsa/internal/stdio"
@@ -31,6 +33,9 @@ const (
 	// short, because acknowledgements wait for the fetch on the same connection.
 	workingWait = 250 * time.Millisecond
 	idleWait    = 5 * time.Second
+
+	// leastRenewalTime is the least time that a leader gets to answer a renewal.
+	leastRenewalTime = 2 * time.Second
 
 	// The delay of a message after its command has failed for the first time, and the longest
 	// delay. Each delay is four times the one before.
@@ -303,7 +308,8 @@ func (w *worker) extend(ctx context.Context, message queue.Message) (lost error)
 	if lock == 0 {
 		lock = time.Until(message.LockedUntil)
 	}
-	ticker := time.NewTicker(max(lock/3, 100*time.Millisecond))
+	interval := max(lock/3, 100*time.Millisecond)
+	ticker := time.NewTicker(interval)
 	defer ticker.Stop()
 	for {
 		select {
@@ -313,7 +319,16 @@ func (w *worker) extend(ctx context.Context, message queue.Message) (lost error)
 		}
 		// A failure is reported only when the command has ended, because a later renewal may
 		// succeed.
-		if err := w.acknowledgeOne(context.WithoutCancel(ctx), message, queue.Renew, w.Visibility.Duration()); err != nil {
+		// The time limit leaves room to ask the successor of a leader that hangs.
+		attempt, cancel := context.WithTimeout(context.WithoutCancel(ctx), max(lock/6, leastRenewalTime))
+		err := w.acknowledgeOne(attempt, message, queue.Renew, w.Visibility.Duration())
+		cancel()
+		if errors.Is(err, context.DeadlineExceeded) {
+			ticker.Reset(workingWait)
+		} else {
+			ticker.Reset(interval)
+		}
+		if err != nil {
 			lost = err
 		}
 	}
@@ -323,7 +338,11 @@ func (w *worker) acknowledgeOne(ctx context.Context, message queue.Message, kind
 	if latest, _ := w.latest.Load(message.Receipt); latest != message.Record {
 		return queue.ErrNotHeld
 	}
-	return w.member.Settle(ctx, kind, span, message.Receipt)[message.Receipt]
+	err := w.member.Settle(ctx, kind, span, message.Receipt)[message.Receipt]
+	if errors.Is(err, kerr.InvalidRecordState) {
+		return queue.ErrNotHeld
+	}
+	return err
 }
 
 // environment describes the message to the command. The names do not begin with BALSA_, which is

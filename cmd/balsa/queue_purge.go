@@ -3,6 +3,7 @@ package main
 import (
 	"context"
 	"fmt"
+	"time"
 
 	"balsa/cmd/balsa/internal/connect"
 	"balsa/cmd/balsa/internal/show"
@@ -21,7 +22,9 @@ type queuePurgeCmd struct {
 func (c *queuePurgeCmd) Help() string {
 	return `Deletes all messages that the queue has now, for all of its groups, including those in flight or delayed. Messages that are
 sent meanwhile stay. The deleted messages do not become dead letters, and existing dead letters stay. Messages of topics to
-which the queue subscribes are gone from the queue, but stay in their topics.`
+which the queue subscribes are gone from the queue, but stay in their topics.
+
+Jobs that are running go on, but no longer count for --per-key or --ordered: the next message of their key can run beside them.`
 }
 
 // Run prints the number of messages. With --execute it deletes them.
@@ -31,6 +34,7 @@ func (c *queuePurgeCmd) Run(ctx context.Context, std *stdio.Streams) error {
 		return err
 	}
 	defer done()
+	warnOfRunningJobs(ctx, std, q, c.Name)
 	count := q.Purge
 	if !c.Execute {
 		count = q.Purgeable
@@ -59,4 +63,19 @@ func (c *queuePurgeCmd) Run(ctx context.Context, std *stdio.Streams) error {
 	}
 	fmt.Fprintln(std.Err, "nothing deleted yet; add --execute to do it")
 	return nil
+}
+
+// warnOfRunningJobs says that a purge does not stop the workers. It is silent if the numbers take long.
+func warnOfRunningJobs(ctx context.Context, std *stdio.Streams, q *queueClient, name string) {
+	ctx, cancel := context.WithTimeout(ctx, 2*time.Second)
+	defer cancel()
+	groups, _ := q.Stats(ctx, name) // only for a warning
+	var running int64
+	for i := range groups {
+		running += max(groups[i].InFlight, 0)
+	}
+	if running > 0 {
+		stdio.Warnf(std, "%s in flight: such jobs go on after a purge, and the next message of their key can run beside them",
+			human.Plural(running, "message"))
+	}
 }

@@ -81,6 +81,14 @@ func (m *Member) Settle(ctx context.Context, kind Kind, span time.Duration, rece
 func (m *Member) settleEach(ctx context.Context, kind Kind, span time.Duration, receipts []Receipt, settled func(Receipt, error)) {
 	d := acknowledgement{member: m, kind: kind, span: span, work: chunked(receipts), settled: settled}
 	began := time.Now()
+	if m.unanswered.Swap(false) {
+		_ = m.refresh(ctx) // after an error the known leaders are tried
+	}
+	defer func() {
+		if errors.Is(ctx.Err(), context.DeadlineExceeded) {
+			m.unanswered.Store(true)
+		}
+	}()
 	for len(d.work) > 0 {
 		err := d.round(ctx)
 		if err == nil {

@@ -42,6 +42,8 @@ type Member struct {
 	// needsSession says that the brokers take acknowledgements only in a session, as Kafka's do.
 	needsSession atomic.Bool
 	stranded     stranded
+	// unanswered says that an acknowledgement ran out of time. Its leader may hang, and have a successor.
+	unanswered atomic.Bool
 
 	// Polls end with this context. running counts their goroutines.
 	ctx     context.Context

@@ -2,6 +2,7 @@ package queue
 
 import (
 	"context"
+	"sync/atomic"
 	"testing"
 	"time"
 
@@ -49,5 +50,27 @@ func TestALongPollHoldsUpNoOtherLeader(t *testing.T) {
 	}
 	if messages, err := m.Receive(ctx, 1, 10*time.Millisecond); err != nil || len(messages) > 0 {
 		t.Errorf("a short call: %q, %v", values(messages), err)
+	}
+}
+
+func TestAfterATimeoutTheNextAcknowledgementFindsTheNewLeader(t *testing.T) {
+	q := newQueue(t, nil)
+	q.send("0a")
+	m := q.member(0)
+	held := q.receive(m, 1, time.Minute)
+	if err := q.cluster.MoveTopicPartition("q", 0, 1); err != nil {
+		t.Fatal(err)
+	}
+	over, cancel := context.WithTimeout(t.Context(), 0)
+	defer cancel()
+	m.Settle(over, Renew, 0, held[0].Receipt)
+	var askedOld atomic.Bool
+	q.cluster.ControlKey(int16(kmsg.ShareAcknowledge), func(kmsg.Request) (kmsg.Response, error, bool) {
+		q.cluster.KeepControl()
+		askedOld.CompareAndSwap(false, q.cluster.CurrentNode() == 0)
+		return nil, nil, false
+	})
+	if q.done(m, Accept, held...); askedOld.Load() {
+		t.Error("the old leader was asked")
 	}
 }

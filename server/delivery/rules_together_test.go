@@ -248,6 +248,20 @@ func TestReportLeavesOutDelayedRecords(t *testing.T) {
 	}
 }
 
+func TestReportLeavesOutCancelledRecords(t *testing.T) {
+	f := newFixture(t)
+	f.limit(keylimit.ConfigInFlight + "=1")
+	f.keyed("aaaaa")
+	f.want("one is in flight", f.acquire("m", 9), "0/1")
+	for _, o := range []log.Offset{2, 4} {
+		_, err := f.engine.Cancel(group, o)
+		f.must(err)
+	}
+	if r, _ := f.engine.Report(group, 5); r.Held[keylimit.ByInFlight] != 2 {
+		t.Errorf("two messages wait: %+v", r)
+	}
+}
+
 func TestRecordsBehindManyFarDelaysExpire(t *testing.T) {
 	f := newFixture(t)
 	f.many(130_000, withHeader(message("", ""), DelayHeader, fmt.Sprint((365*24*time.Hour).Milliseconds())))

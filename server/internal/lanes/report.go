@@ -27,8 +27,8 @@ func (x *Index) Report(maxKeys int, now int64) (r keylimit.Report, examples []sh
 	for i := range x.levels {
 		for _, l := range x.levels[i].lanes {
 			k, first := x.heldKey(i, l)
-			if first && x.keepsOrder(l.key) {
-				k.waiting -= x.delayedIn(l, &lookups)
+			for j := i; first && j < len(x.levels); j++ {
+				k.waiting -= x.notWaitingIn(x.levels[j].lanes[l.key], &lookups)
 			}
 			if first && k.waiting > 0 {
 				r.Held[l.held.reason()] += k.waiting
@@ -48,17 +48,22 @@ func (x *Index) Report(maxKeys int, now int64) (r keylimit.Report, examples []sh
 // maxReportLookups bounds the runs that a report looks up, because fetches wait meanwhile.
 const maxReportLookups = 20_000
 
-// delayedIn counts the delayed records in a held lane that keeps order. When the lookups are used up,
-// it knows only of the first record.
-func (x *Index) delayedIn(l *lane, lookups *int) (n int64) {
-	if x.leader.Counts().Delayed == 0 {
+// notWaitingIn counts the records in a held lane that were cancelled, or are delayed in a lane that keeps
+// order. When the lookups are used up, it knows only of the first record. l may be nil.
+func (x *Index) notWaitingIn(l *lane, lookups *int) (n int64) {
+	if l == nil {
+		return 0
+	}
+	counts := x.leader.Counts()
+	delays := counts.Delayed > 0 && x.keepsOrder(l.key)
+	if !delays && counts.Decided == 0 {
 		return 0
 	}
 	for r := range l.all() {
 		for ; r.First <= r.Last && r.First < x.leader.End() && *lookups > 0; *lookups-- {
 			at := x.leader.At(r.First)
 			last := min(at.Last, r.Last)
-			if at.State == share.Available && at.Until != 0 {
+			if at.State.Decided() || delays && at.State == share.Available && at.Until != 0 {
 				n += length(share.Range{First: r.First, Last: last})
 			}
 			r.First = last + 1
@@ -67,7 +72,7 @@ func (x *Index) delayedIn(l *lane, lookups *int) (n int64) {
 			break
 		}
 	}
-	if l.held == byOrder && x.inFlight[l.key] == 0 {
+	if delays && l.held == byOrder && x.inFlight[l.key] == 0 {
 		return max(n, 1)
 	}
 	return n
