@@ -90,6 +90,7 @@ type Engine struct {
 
 	mu         sync.Mutex                 // held from a decision to its proposal, to keep them in order; guards the fields below
 	term       raft.Leadership            // the term to which the fields below belong
+	closed     bool                       // a late request may still find this replica leading
 	partitions map[string]*sharePartition // by group
 	requests   map[string]stateRequest    // by group: those in flight, and some that have ended
 }
@@ -113,6 +114,7 @@ func (e *Engine) jobsLevel() bool { return e.JobsLevel != nil && e.JobsLevel() }
 // Close waits for the work in the background, whose context has ended, and wakes all fetches.
 func (e *Engine) Close() {
 	e.mu.Lock()
+	e.closed = true
 	e.dropAll()
 	e.mu.Unlock()
 	e.background.Wait()
@@ -272,7 +274,7 @@ func (e *Engine) setTimer(s *sharePartition) {
 		s.timer.Stop()
 	}
 	s.timerAt = next
-	if next == 0 {
+	if next == 0 || e.closed { // a timer for next year would keep a closed engine in memory
 		return
 	}
 	// At least 1 ms: the deadline is in whole milliseconds, and the clock may be a fraction before

@@ -221,3 +221,14 @@ func (f *fixture) randomStep(rnd *rand.Rand) {
 		}
 	}
 }
+
+func TestARequestAfterCloseSetsNoTimer(t *testing.T) {
+	f := newFixture(t)
+	f.write(nil, withHeader(message("", ""), DelayHeader, "86400000"))
+	f.want("it is delayed", f.acquire("m", 1))
+	f.engine.Close()
+	f.engine.Tick()
+	if s := f.engine.partitions[group]; s != nil && s.timer != nil {
+		t.Error("a timer keeps the engine in memory")
+	}
+}

@@ -83,11 +83,11 @@ func (w *World) watchMemory(s weak.Pointer[server.Server]) {
 // checkMemory checks that nothing refers to a broker that has stopped, such as a timer.
 func (w *World) checkMemory() {
 	alive := func(s weak.Pointer[server.Server]) bool { return s.Value() != nil }
-	// The runtime keeps stopped timers, and what they refer to, until they are a quarter of all
-	// timers.
-	for range 1000 {
-		time.AfterFunc(time.Hour, func() {}).Stop()
-	}
+	// A bubble keeps stopped timers, and what they refer to, until they are due. A delay may be years
+	// away. But it removes them all when a timer fires that was reset.
+	sweep := time.AfterFunc(time.Hour, func() {})
+	sweep.Reset(time.Millisecond)
+	time.Sleep(2 * time.Millisecond)
 	for range 3 { // pools keep their content for two collections
 		if runtime.GC(); !slices.ContainsFunc(w.servers, alive) {
 			return
