@@ -23,3 +23,16 @@ func TestRefusedProduceTellsTheLogStart(t *testing.T) {
 		}
 	}
 }
+
+func TestAFencedTransactionIsNotToldTheLogStart(t *testing.T) {
+	for _, err := range []*kerr.Error{kerr.InvalidProducerEpoch, kerr.OutOfOrderSequenceNumber} {
+		w := newWorld(t)
+		w.broker.Transactions = &fakeTransactions{answers: []error{nil}}
+		r := w.replica(idT, 0)
+		r.start, r.produceErr = 7, err
+		p := ask[*kmsg.ProduceResponse](w, transactionTo(t, 12, 0)).Topics[0].Partitions[0]
+		if p.ErrorCode != err.Code || p.LogStartOffset != -1 {
+			t.Errorf("%v comes with the log start offset %d", kerr.ErrorForCode(p.ErrorCode), p.LogStartOffset)
+		}
+	}
+}
