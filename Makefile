@@ -80,7 +80,7 @@ test: ## run every Go test
 
 # Not test/e2e and test/teams, whose processes are built without the detector. Not test/arch, which only reads the source.
 race: ## run the Go tests under the race detector, the long random ones with fewer seeds
-	CGO_ENABLED=1 go test -race -short -vet=off $(AT_ONCE) $$(go list $(SLOW) $(PACKAGES) | grep -vE '/test/(e2e|teams|arch)$$')
+	CGO_ENABLED=1 go test -race -short -timeout 18m -vet=off $(AT_ONCE) $$(go list $(SLOW) $(PACKAGES) | grep -vE '/test/(e2e|teams|arch)$$')
 
 lint: ## check format, vet, staticcheck, the shell scripts and the Python examples; Go's tools are pinned in scripts/tools/go.mod
 	@unformatted=$$($(TOOL) gofumpt -l $$(git ls-files -co --exclude-standard '*.go')); \
