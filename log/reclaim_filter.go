@@ -20,13 +20,13 @@ type reclaimFilter struct {
 }
 
 func (r *reclaiming) newFilter(g group) (*reclaimFilter, error) {
-	f := &reclaimFilter{
-		args: &r.ReclaimArgs, done: &r.done.Removed, finished: r.Finished(g.segments[0].base, g.next.base),
-		active: r.activeProducers(), lastBatch: -1, lastMarker: map[int64]Offset{}, emptied: map[int64]bool{},
+	to := g.next.base
+	if to == r.log.NextOffset() {
+		to-- // the last record of the log stays, because many programs read until they have its offset
 	}
-	if g.next.base == r.log.NextOffset() {
-		// The last record of the log stays, because many programs read until they have its offset.
-		f.finished = r.Finished(g.segments[0].base, g.next.base-1)
+	f := &reclaimFilter{
+		args: &r.ReclaimArgs, done: &r.done.Removed, finished: r.Finished(g.segments[0].base, to),
+		active: r.activeProducers(), lastBatch: -1, lastMarker: map[int64]Offset{}, emptied: map[int64]bool{},
 	}
 	for _, s := range g.segments {
 		_, err := s.headers(s.size, func(h *batch.Header) bool {

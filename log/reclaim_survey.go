@@ -16,7 +16,7 @@ type survey struct {
 	unsure  int64
 	headers bool // empty batches stay until their producers expire
 
-	// What the estimate was made from:
+	// The inputs of the estimate:
 	at         time.Time
 	inner      int64 // finished offsets from the log start offset on
 	live       int64 // offsets that are not finished

@@ -38,7 +38,7 @@ func (l *keyLimits) limiting() bool {
 		l.PerKey != "0"
 }
 
-// notePartitions tells a user who has set limits or deduplication what senders must do for them.
+// notePartitions prints the rules for senders that limits or deduplication need.
 func notePartitions(std *stdio.Streams, partitions int, limits, ids bool) {
 	if partitions <= 1 {
 		return

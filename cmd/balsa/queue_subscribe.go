@@ -51,7 +51,7 @@ func (c *queueSubscribeCmd) Run(ctx context.Context, std *stdio.Streams) error {
 	}
 	defer done()
 	s := queue.Subscription{Queue: c.Name, Topic: c.To, Filter: c.policy(), FromStart: c.FromStart}
-	before, _ := q.Subscriptions(ctx, c.Name) // AddSubscription reports what is wrong
+	before, _ := q.Subscriptions(ctx, c.Name) // AddSubscription reports any error
 	if err := q.AddSubscription(ctx, s); err != nil {
 		if missing, ok := errors.AsType[*queue.NotFoundError](err); ok && missing.Queue == c.To {
 			return inspect.UnknownTopic(ctx, c.Operator(q.kafka), c.To)
@@ -65,7 +65,7 @@ func (c *queueSubscribeCmd) Run(ctx context.Context, std *stdio.Streams) error {
 	return nil
 }
 
-// tellChanges says what the flags did to a subscription that existed.
+// tellChanges prints the effect of the flags on an existing subscription.
 func (c *queueSubscribeCmd) tellChanges(std *stdio.Streams, old queue.Subscription) {
 	if from, to := cmp.Or(old.Filter, "{}"), cmp.Or(c.policy(), "{}"); from != to {
 		fmt.Fprintf(std.Out, "changed filter from %s to %s\n", from, to)

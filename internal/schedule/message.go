@@ -4,12 +4,14 @@ import (
 	"maps"
 	"slices"
 	"time"
+
+	"balsa/internal/jobheader"
 )
 
 // The headers that each message of a schedule gets.
 const (
 	// IDHeader has the name and the tick. A redrive may replace it.
-	IDHeader = "balsa.deduplication.id"
+	IDHeader = jobheader.ID
 	// NameHeader has the name of the schedule.
 	NameHeader = "balsa.schedule.name"
 	// TickHeader has the tick in UTC, in the form of RFC 3339. For a run by hand it has the time of

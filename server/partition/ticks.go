@@ -57,7 +57,8 @@ type skippedTick struct {
 	sequence int32
 }
 
-func (s *skippedTick) fields(f *wire.Fields) {
+// Fields implements wire.Message.
+func (s *skippedTick) Fields(f *wire.Fields) {
 	wire.Int(f, &s.producer)
 	wire.Int(f, &s.sequence)
 }
@@ -74,9 +75,8 @@ func (p *Partition) SkipOverlap(producer int64, tick time.Time) (*raft.Proposal,
 	if err != nil || last == noOffset || p.isDone(last) || p.delivery.Refused(last) {
 		return nil, err
 	}
-	var e wire.Encoder
-	(&skippedTick{producer, sequenceOf(tick)}).fields(e.Fields())
-	return g.ProposeIn(l.Epoch, batch.KindSkippedTick, e.B), nil
+	payload := wire.Append(nil, &skippedTick{producer, sequenceOf(tick)})
+	return g.ProposeIn(l.Epoch, batch.KindSkippedTick, payload), nil
 }
 
 // lastMessage returns the offset of a schedule's last message, or noOffset. Errors are those of
@@ -103,9 +103,7 @@ func (p *Partition) lastMessage(producer int64) (log.Offset, error) {
 // snapshots have the skip without a field of its own. The caller holds m.mu.
 func (m *machine) applySkippedTick(e raft.Entry) {
 	var skipped skippedTick
-	d := wire.Decoder{B: e.Payload}
-	skipped.fields(d.Fields())
-	invariant.Check(d.End() == nil, "entry %d of a skipped tick cannot be read", e.Index)
+	invariant.Check(wire.Decode(e.Payload, &skipped) == nil, "entry %d of a skipped tick cannot be read", e.Index)
 	if state := m.producers.producers[skipped.producer]; state != nil && len(state.batches) > 0 {
 		last := &state.batches[len(state.batches)-1]
 		last.last, state.seen = max(last.last, skipped.sequence), m.producers.tick
@@ -116,12 +114,11 @@ func (m *machine) applySkippedTick(e raft.Entry) {
 // batch.KindSkippedTick, or is forgotten.
 func (m *machine) hasLaterTick(payload []byte) bool {
 	var skipped skippedTick
-	d := wire.Decoder{B: payload}
-	skipped.fields(d.Fields())
+	err := wire.Decode(payload, &skipped)
 	m.mu.Lock()
 	defer m.mu.Unlock()
 	state := m.producers.producers[skipped.producer]
-	return d.End() == nil && (state == nil || state.lastSequence() > skipped.sequence)
+	return err == nil && (state == nil || state.lastSequence() > skipped.sequence)
 }
 
 // refuseReserved refuses a client's write under the producer id of a schedule.
