@@ -7,6 +7,8 @@ type Chooser interface {
 	Follow(c Change, now int64)
 	// Fetch reads a log that has no gaps, and locks records. It returns them and its decisions.
 	Fetch(args AcquireArgs, plog []Batch) ([]Acquisition, []Change)
+	// Fed returns the offset below which the index knows all records.
+	Fed() Offset
 }
 
 // NewChooser is set by lanes_test.go.

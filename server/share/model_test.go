@@ -164,7 +164,7 @@ type modelAcquire struct {
 }
 
 // acquire locks the candidates in their order, until a limit is reached.
-func (m *model) acquire(args AcquireArgs, plog []Batch, candidates []Offset) []delivered {
+func (m *model) acquire(args AcquireArgs, plog []Batch, candidates []Offset, fed Offset) []delivered {
 	a := &modelAcquire{model: m, args: args, cap: math.MaxInt}
 	a.until = args.Now + args.Policy.LockMs
 	if args.LockMs > 0 {
@@ -176,7 +176,9 @@ func (m *model) acquire(args AcquireArgs, plog []Batch, candidates []Offset) []d
 	var last Batch
 	for _, o := range candidates {
 		b := plog[slices.IndexFunc(plog, func(b Batch) bool { return o <= b.Last })]
-		if a.stopped || (a.taken >= args.MaxRecords || a.isolating) && b.Last != last.Last {
+		// A full fetch takes the rest of its batch, as far as the index knows it. After a failover the
+		// index may know only a part.
+		if a.stopped || (a.taken >= args.MaxRecords || a.isolating) && (b.Last != last.Last || o >= fed) {
 			break
 		}
 		a.take(b, o, m.state(o).count)

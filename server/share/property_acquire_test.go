@@ -28,7 +28,7 @@ func (w *world) acquire() {
 		candidates = w.ready(records)
 	}
 	before := w.model.clone()
-	want := w.model.acquire(args, plog, candidates)
+	want := w.model.acquire(args, plog, candidates, w.chooser.Fed())
 	w.checkAcquired(args, before, records, got, want)
 	if len(changes) == 1 && !args.Policy.Ordered {
 		w.checkCuts(args, plog, got)

@@ -42,6 +42,7 @@ func TestRandomOperations(t *testing.T) {
 
 func FuzzOperations(f *testing.F) {
 	f.Add(uint64(1), uint16(50))
+	f.Add(uint64(14268), uint16(80)) // after a failover, the index knows a part of a batch
 	f.Fuzz(func(t *testing.T, seed uint64, steps uint16) {
 		newWorld(t, rand.New(rand.NewPCG(seed, 2))).run(min(int(steps), 3000))
 	})
