@@ -51,7 +51,9 @@ type backupListing struct {
 // awaitBackup returns when the backup has all that happened before the call.
 func (b *backedUp) awaitBackup() (l backupListing) {
 	b.Helper()
-	for now, poll := time.Now(), time.Tick(500*time.Millisecond); !l.To.After(now); <-poll {
+	// The snapshots of a round are taken a second before it, so a new topic may have to wait for the next.
+	from := time.Now().Add(time.Second)
+	for poll := time.Tick(500 * time.Millisecond); !l.To.After(from); <-poll {
 		b.must("tick\n", "produce", "ticks")
 		if stdout, _, code := balsa(b.T, "", "backup", "list", "--from", b.archive, "-o", "json"); code == exit.OK {
 			decode(b.T, stdout, &l)
