@@ -57,18 +57,11 @@ func (q *Queues) look(ctx context.Context) {
 	floors, err := q.floors(ctx, topics) // must follow the call of Reclaimable
 	if err != nil {
 		q.complain(time.Now(), err)
-		for p, r := range due {
-			p.ReclaimQueue(r, 0) // an unknown consumer group may need all records
-		}
-		return
+	} else {
+		q.warning = seldom.Line{}
 	}
-	q.warning = seldom.Line{}
 	for p, r := range due {
-		floor, ok := floors[p.TopicPartition()]
-		if !ok {
-			floor = partition.NothingNeeded
-		}
-		p.ReclaimQueue(r, floor)
+		p.ReclaimQueue(r, floors.of(p.TopicPartition()))
 	}
 }
 
@@ -82,21 +75,35 @@ func (q *Queues) complain(now time.Time, err error) {
 // errShards means that some coordinator shard has no leader that answers.
 var errShards = errors.New("some group coordinators do not answer")
 
-// floors returns the lowest offset that any consumer group still needs, for each partition that
-// groups use.
-func (q *Queues) floors(ctx context.Context, topics map[cluster.TopicID]struct{}) (map[cluster.TopicPartition]log.Offset, error) {
+// floors has the lowest offset that any consumer group still needs, for each partition that groups
+// use. nil means that they are unknown.
+type floors map[cluster.TopicPartition]log.Offset
+
+// of returns the offset from which the records of a partition must stay.
+func (f floors) of(p cluster.TopicPartition) log.Offset {
+	if f == nil {
+		return 0 // an unknown consumer group may need all records
+	}
+	if floor, ok := f[p]; ok {
+		return floor
+	}
+	return partition.NothingNeeded
+}
+
+// floors asks all coordinators. It returns nil and an error unless each shard has answered.
+func (q *Queues) floors(ctx context.Context, topics map[cluster.TopicID]struct{}) (floors, error) {
 	image := q.Image()
 	question := floorsQuestion{version: image.Version, topics: slices.Collect(maps.Keys(topics))}
 	asked := map[int32]bool{}
-	floors := map[cluster.TopicPartition]log.Offset{}
+	lowest := floors{}
 	add := func(_ raft.NodeID, answer floorsAnswer, _ error) { // after an error, its shards are missing in asked
 		for _, s := range answer.shards {
 			asked[s] = true
 		}
 		for _, f := range answer.floors {
 			p := cluster.TopicPartition{Topic: f.Topic, Partition: f.Partition}
-			if known, ok := floors[p]; !ok || log.Offset(f.Offset) < known {
-				floors[p] = log.Offset(f.Offset)
+			if known, ok := lowest[p]; !ok || log.Offset(f.Offset) < known {
+				lowest[p] = log.Offset(f.Offset)
 			}
 		}
 	}
@@ -107,7 +114,7 @@ func (q *Queues) floors(ctx context.Context, topics map[cluster.TopicID]struct{}
 	if shards == nil || len(asked) < len(shards.Partitions) {
 		return nil, fmt.Errorf("%w: only %d shards answered", errShards, len(asked))
 	}
-	return floors, nil
+	return lowest, nil
 }
 
 // serve returns the floors of the shards that this node leads. If its metadata is older than the

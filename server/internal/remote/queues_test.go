@@ -10,6 +10,7 @@ import (
 	"balsa/internal/seldom"
 	"balsa/server/cluster"
 	"balsa/server/coordinator"
+	"balsa/server/partition"
 	"balsa/server/peer"
 	"balsa/server/peer/peertest"
 )
@@ -32,7 +33,7 @@ func TestQueuesComplain(t *testing.T) {
 }
 
 // A broker with older metadata may not know the topic or all its partitions, nor the groups that
-// need its records. So it must not answer.
+// need its records. So it must not answer, and all records stay.
 func TestFloorsOfBrokersThatLag(t *testing.T) {
 	const node, other = 1, 2
 	at := func(version uint64) func() *cluster.Image {
@@ -54,13 +55,14 @@ func TestFloorsOfBrokersThatLag(t *testing.T) {
 			committed: func([]cluster.TopicID) ([]int32, []coordinator.CommittedFloor) { return nil, nil },
 		}
 		got, err := here.floors(t.Context(), map[cluster.TopicID]struct{}{{1}: {}})
+		used, unused := cluster.TopicPartition{Topic: cluster.TopicID{1}}, cluster.TopicPartition{Topic: cluster.TopicID{2}}
 		if version < 10 {
-			if !errors.Is(err, errShards) {
+			if !errors.Is(err, errShards) || got.of(unused) != 0 {
 				t.Errorf("version %d: %v, %v", version, got, err)
 			}
 			continue
 		}
-		if err != nil || got[cluster.TopicPartition{Topic: cluster.TopicID{1}}] != 5 {
+		if err != nil || got.of(used) != 5 || got.of(unused) != partition.NothingNeeded {
 			t.Errorf("version %d: %v, %v", version, got, err)
 		}
 	}
