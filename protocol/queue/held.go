@@ -48,30 +48,24 @@ func (q *Queues) addReports(ctx context.Context, s *Stats) {
 	if s.Waiting <= 0 && s.Delayed <= 0 && len(s.Partitions) <= 1 { // one partition has no misplaced messages
 		return
 	}
-	g := kmsg.NewDescribeShareGroupOffsetsRequestGroup()
-	g.GroupID = s.Group
-	g.UnknownTags.Set(protocol.TagWantReport, nil)
+	var topics []kmsg.DescribeShareGroupOffsetsRequestGroupTopic
 	for _, p := range s.Partitions {
 		name := cmp.Or(p.Topic, s.Queue)
-		if n := len(g.Topics); n == 0 || g.Topics[n-1].Topic != name {
-			g.Topics = append(g.Topics, kmsg.DescribeShareGroupOffsetsRequestGroupTopic{Topic: name})
+		if n := len(topics); n == 0 || topics[n-1].Topic != name {
+			topics = append(topics, kmsg.DescribeShareGroupOffsetsRequestGroupTopic{Topic: name})
 		}
-		t := &g.Topics[len(g.Topics)-1]
+		t := &topics[len(topics)-1]
 		t.Partitions = append(t.Partitions, p.Partition)
 	}
-	req := kmsg.NewPtrDescribeShareGroupOffsetsRequest()
-	req.Groups = append(req.Groups, g)
-	resp, err := request[*kmsg.DescribeShareGroupOffsetsResponse](ctx, q.client, req)
-	if err != nil || len(resp.Groups) != 1 {
+	answer, ok := q.askLeaders(ctx, s.Group, topics)
+	if !ok {
 		return
 	}
 	told, oldest := 0, -1.0
-	for _, t := range resp.Groups[0].Topics {
+	for _, t := range answer {
 		for _, p := range t.Partitions {
-			var report keylimit.Report
-			if json.Unmarshal(protocol.BytesTag(&p.UnknownTags, protocol.TagReport), &report) == nil {
-				s.addReport(&report, time.Now())
-			}
+			report := reportIn(&p.UnknownTags)
+			s.addReport(&report, time.Now())
 			if report.DueSince != 0 {
 				told++
 			}
@@ -83,6 +77,30 @@ func (q *Queues) addReports(ctx context.Context, s *Stats) {
 	if told == len(s.Partitions) && s.OldestSeconds >= 0 { // only the leaders know which messages are due
 		s.OldestSeconds = oldest
 	}
+}
+
+// askLeaders describes a group with the reports of its partitions' leaders. nil asks for all topics.
+func (q *Queues) askLeaders(
+	ctx context.Context, group string, topics []kmsg.DescribeShareGroupOffsetsRequestGroupTopic,
+) (answer []kmsg.DescribeShareGroupOffsetsResponseGroupTopic, ok bool) {
+	g := kmsg.NewDescribeShareGroupOffsetsRequestGroup()
+	g.GroupID, g.Topics = group, topics
+	g.UnknownTags.Set(protocol.TagWantReport, nil)
+	req := kmsg.NewPtrDescribeShareGroupOffsetsRequest()
+	req.Groups = append(req.Groups, g)
+	resp, err := request[*kmsg.DescribeShareGroupOffsetsResponse](ctx, q.client, req)
+	if err != nil || len(resp.Groups) != 1 || resp.Groups[0].ErrorCode != 0 {
+		return nil, false
+	}
+	return resp.Groups[0].Topics, true
+}
+
+// reportIn returns the report in the tags of a partition. It is zero if the leader has sent none.
+func reportIn(tags *kmsg.Tags) (report keylimit.Report) {
+	if json.Unmarshal(protocol.BytesTag(tags, protocol.TagReport), &report) != nil {
+		return keylimit.Report{}
+	}
+	return report
 }
 
 func (s *Stats) addReport(r *keylimit.Report, now time.Time) {

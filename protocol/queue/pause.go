@@ -2,7 +2,6 @@ package queue
 
 import (
 	"context"
-	"encoding/json"
 	"errors"
 	"slices"
 	"time"
@@ -113,16 +112,11 @@ func (q *Queues) awaitPause(ctx context.Context, queue string, groups []string, 
 }
 
 func (q *Queues) leadersAgree(ctx context.Context, queue, group string, paused bool) bool {
-	g := kmsg.NewDescribeShareGroupOffsetsRequestGroup()
-	g.GroupID = group
-	g.UnknownTags.Set(protocol.TagWantReport, nil)
-	req := kmsg.NewPtrDescribeShareGroupOffsetsRequest()
-	req.Groups = append(req.Groups, g)
-	resp, err := request[*kmsg.DescribeShareGroupOffsetsResponse](ctx, q.client, req)
-	if err != nil || len(resp.Groups) != 1 || resp.Groups[0].ErrorCode != 0 {
+	topics, ok := q.askLeaders(ctx, group, nil)
+	if !ok {
 		return false
 	}
-	for _, t := range resp.Groups[0].Topics {
+	for _, t := range topics {
 		if t.Topic != queue && (group != queue || !paused) { // a subscription may have a pause of its own
 			continue
 		}
@@ -130,9 +124,7 @@ func (q *Queues) leadersAgree(ctx context.Context, queue, group string, paused b
 			return false // the coordinator would still show the old state
 		}
 		for _, p := range t.Partitions {
-			var report keylimit.Report
-			_ = json.Unmarshal(protocol.BytesTag(&p.UnknownTags, protocol.TagReport), &report) // none: not paused
-			if p.ErrorCode != 0 || p.StartOffset >= 0 && report.Paused != paused {
+			if p.ErrorCode != 0 || p.StartOffset >= 0 && reportIn(&p.UnknownTags).Paused != paused {
 				return false
 			}
 		}
