@@ -47,6 +47,7 @@ func TestRedriveKeepsUniqueness(t *testing.T) {
 		k.says("", "queue send jobs --deduplication-id a x", "sent 1")
 		k.reject("jobs", "jobs", i+1)
 	}
+	k.says("", "queue redrive jobs --plan", "3 dead letters would be moved", "queue jobs is unique")
 	k.says("", "queue redrive jobs", "moved 1 dead letter ", "2 duplicates deleted")
 	k.says("", "queue send jobs --deduplication-id a x", "not stored")
 
@@ -68,6 +69,7 @@ func TestRedriveKeepsUniqueness(t *testing.T) {
 	k.must("", "queue", "create", "window", "-p", "1", "--deduplicate", "id")
 	k.must("", "queue", "send", "window", "--deduplication-id", "a", "x")
 	k.reject("window", "window", 1)
+	k.says("", "queue redrive window --plan", "1 dead letter would be moved", "!unique")
 	k.says("", "queue redrive window", "moved 1", "!duplicate")
 }
 

@@ -34,7 +34,7 @@ func (c *queuePurgeCmd) Run(ctx context.Context, std *stdio.Streams) error {
 		return err
 	}
 	defer done()
-	warnOfRunningJobs(ctx, std, q, c.Name)
+	running := runningJobs(ctx, q, c.Name)
 	count := q.Purge
 	if !c.Execute {
 		count = q.Purgeable
@@ -42,6 +42,9 @@ func (c *queuePurgeCmd) Run(ctx context.Context, std *stdio.Streams) error {
 	partitions, err := count(ctx, c.Name)
 	if err != nil {
 		return q.explainSubscription(ctx, err)
+	}
+	if running != "" {
+		stdio.Warnf(std, "%s: such jobs go on after a purge, and the next message of their key can run beside them", running)
 	}
 	if c.JSON() {
 		return show.JSON(std.Out, map[string]any{"queue": c.Name, "executed": c.Execute, "partitions": partitions})
@@ -65,17 +68,21 @@ func (c *queuePurgeCmd) Run(ctx context.Context, std *stdio.Streams) error {
 	return nil
 }
 
-// warnOfRunningJobs says that a purge does not stop the workers. It is silent if the numbers take long.
-func warnOfRunningJobs(ctx context.Context, std *stdio.Streams, q *queueClient, name string) {
+// runningJobs says how many messages are in flight. It is empty if there are certainly none.
+func runningJobs(ctx context.Context, q *queueClient, name string) string {
 	ctx, cancel := context.WithTimeout(ctx, 2*time.Second)
 	defer cancel()
-	groups, _ := q.Stats(ctx, name) // only for a warning
-	var running int64
+	groups, err := q.Stats(ctx, name)
+	running, known := int64(0), err == nil
 	for i := range groups {
 		running += max(groups[i].InFlight, 0)
+		known = known && groups[i].InFlight >= 0
 	}
-	if running > 0 {
-		stdio.Warnf(std, "%s in flight: such jobs go on after a purge, and the next message of their key can run beside them",
-			human.Plural(running, "message"))
+	switch {
+	case running > 0:
+		return human.Plural(running, "message") + " in flight"
+	case !known:
+		return "messages may be in flight"
 	}
+	return ""
 }

@@ -4,11 +4,13 @@ import (
 	"cmp"
 	"context"
 	"fmt"
+	"maps"
 	"slices"
 	"time"
 
 	"balsa/cmd/balsa/internal/connect"
 	"balsa/cmd/balsa/internal/exit"
+	"balsa/cmd/balsa/internal/inspect"
 	"balsa/cmd/balsa/internal/show"
 	"balsa/cmd/balsa/internal/stdio"
 	"balsa/internal/human"
@@ -140,9 +142,27 @@ func (c *queueRedriveCmd) plan(ctx context.Context, std *stdio.Streams, q *queue
 		}
 	}
 	fmt.Fprintf(std.Err, "%s would be moved to %s\n", human.Plural(int64(len(letters)), "dead letter"), cmp.Or(c.To, c.Name))
+	c.tellUnique(ctx, std, q, letters)
 	tellTruncated(std, truncated)
 	tellHomeless(std, homeless)
 	return nil
+}
+
+// tellUnique says that a plan may count too many. Only a queue's leaders know which ids are taken.
+func (c *queueRedriveCmd) tellUnique(ctx context.Context, std *stdio.Streams, q *queueClient, planned []queue.DeadLetter) {
+	targets := map[string]bool{}
+	for i := range planned {
+		targets[cmp.Or(c.To, planned[i].Queue)] = true
+	}
+	for _, name := range slices.Sorted(maps.Keys(targets)) {
+		configs, err := inspect.TopicConfigs(ctx, c.Operator(q.kafka), name)
+		const effect = "a dead letter is not moved while a message with its id is not done"
+		if err != nil {
+			fmt.Fprintf(std.Err, "if queue %s is unique, %s\n", name, effect)
+		} else if configs.All[queue.ConfigUntil] == "done" {
+			fmt.Fprintf(std.Err, "queue %s is unique: %s\n", name, effect)
+		}
+	}
 }
 
 func tellTruncated(std *stdio.Streams, n int) {
