@@ -1,6 +1,9 @@
 package delivery
 
-import "balsa/log"
+import (
+	"balsa/log"
+	"balsa/server/share"
+)
 
 // Depth is how many records of a partition a share group has in each state.
 type Depth struct {
@@ -24,11 +27,32 @@ func (e *Engine) Depths() []Depth {
 	defer r.mu.Unlock()
 	depths := make([]Depth, 0, len(r.groups))
 	for group, s := range r.groups {
-		n := s.Counts()
-		depths = append(depths, Depth{
-			Group: group, Start: s.Start(), Waiting: n.Available + max(0, int64(end-s.End())), InFlight: n.Acquired, Delayed: n.Delayed,
-			DeadLettering: n.Archiving,
-		})
+		depths = append(depths, depthOf(group, s, end))
 	}
 	return depths
+}
+
+// FollowedBacklog returns 0 unless this replica is a follower and knows of records that wait for a group.
+// Then it returns a version, which changes when records come or go.
+func (e *Engine) FollowedBacklog(group string) (version int64) {
+	if _, err := e.Log.Leadership(); err == nil {
+		return 0
+	}
+	end := e.Log.HighWatermark()
+	r := &e.replicated
+	r.mu.Lock()
+	defer r.mu.Unlock()
+	if s := r.groups[group]; s == nil || depthOf(group, s, end).Waiting == 0 {
+		return 0
+	}
+	return int64(end) + r.updates[group]
+}
+
+// depthOf returns the depth of a group in a log that ends before an offset.
+func depthOf(group string, s *share.Partition, end log.Offset) Depth {
+	n := s.Counts()
+	return Depth{
+		Group: group, Start: s.Start(), Waiting: n.Available + max(0, int64(end-s.End())),
+		InFlight: n.Acquired, Delayed: n.Delayed, DeadLettering: n.Archiving,
+	}
 }

@@ -146,6 +146,8 @@ func (r localReplica) ShareAcquire(a delivery.AcquireArgs) (ShareAcquiring, erro
 
 func (r localReplica) shareUrgent(group string) bool { return r.Delivery().Urgent(group) }
 
+func (r localReplica) followedBacklog(group string) int64 { return r.Delivery().FollowedBacklog(group) }
+
 func (r localReplica) ShareAcknowledge(a delivery.AcknowledgeArgs) (ShareChange, error) {
 	c, err := r.Delivery().Acknowledge(a)
 	if err != nil {

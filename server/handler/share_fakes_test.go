@@ -24,6 +24,7 @@ type fakeShares struct {
 	err      error                  // of ShareAcquire
 	waitErr  error                  // of waiting for an acquisition
 	ackErr   error                  // of waiting for an acknowledgement
+	followed int64                  // the result of followedBacklog
 	hold     chan struct{}          // if set, changes are durable only after it is closed
 	waiters  map[*fakeWaiter]bool
 	missed   func() // called when a member finds no records
@@ -295,3 +296,5 @@ func (r *fakeReplica) shareWatching() int {
 	defer r.mu.Unlock()
 	return len(r.shares.waiters)
 }
+
+func (r *fakeReplica) followedBacklog(string) int64 { return r.shares.followed }

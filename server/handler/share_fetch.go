@@ -165,7 +165,7 @@ func (f *shareFetching) run(waiting context.Context) {
 		f.acquire(0)
 		return
 	}
-	timer := time.NewTimer(f.request.login.maxWait(f.req.MaxWaitMillis))
+	timer := time.NewTimer(f.maxWait())
 	defer timer.Stop()
 	for !f.acquireOrWait(waiting, timer.C) {
 	}

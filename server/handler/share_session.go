@@ -30,6 +30,9 @@ type shareSession struct {
 
 	lastUsed time.Time
 
+	backlogVersion int64     // see shareContext.backlogMoves
+	backlogChanged time.Time // when a fetch first saw that version
+
 	epoch int32             // of the next request
 	order []*sharePartition // in which they were added
 	byKey map[cluster.TopicPartition]*sharePartition

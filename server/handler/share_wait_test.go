@@ -108,6 +108,37 @@ func TestShareFetchWaits(t *testing.T) {
 	}
 }
 
+// The client fetches partition 0 here, and this node follows partition 1.
+func TestLibrdkafkaIsNotHeldWhileABacklogMovesElsewhere(t *testing.T) {
+	const full = 500 * time.Millisecond
+	for software, moving := range map[Software]time.Duration{
+		{Name: "confluent-kafka-python", Version: "2.16.1-rdkafka-2.16.1"}: briefShareWait,
+		{Name: "librdkafka", Version: "2.16.1"}:                            briefShareWait,
+		{Name: "apache-kafka-java", Version: "4.2.0"}:                      full,
+	} {
+		synctest.Test(t, func(t *testing.T) {
+			w := newWorld(t)
+			w.session.software.Store(&software)
+			for epoch, step := range []struct {
+				after   time.Duration
+				backlog int64
+				want    time.Duration
+			}{
+				{0, 0, full}, {0, 5, moving}, {0, 5, moving}, {backlogStall, 5, full}, {time.Minute, 6, moving}, {0, 0, full},
+			} {
+				time.Sleep(step.after)
+				w.replica(idT, 1).shares.followed = step.backlog
+				req := sharesFrom("m", int32(epoch), t0)
+				req.MaxWaitMillis = int32(full.Milliseconds())
+				start := time.Now()
+				if w.answer(w.start(t.Context(), req), req); time.Since(start) != step.want {
+					t.Errorf("%s, fetch %d: waited %v, want %v", software.Name, epoch, time.Since(start), step.want)
+				}
+			}
+		})
+	}
+}
+
 // A record that is committed between the attempt and the wait must not be missed.
 func TestShareFetchNoLostWakeup(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
