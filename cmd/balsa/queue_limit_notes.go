@@ -7,6 +7,7 @@ import (
 
 	"balsa/cmd/balsa/internal/stdio"
 	"balsa/internal/human"
+	"balsa/internal/keylimit"
 	"balsa/internal/operator"
 	"balsa/protocol/queue"
 )
@@ -26,12 +27,30 @@ func (q *queueClient) noteLimits(ctx context.Context, std *stdio.Streams, name s
 				operator.QueueFor(name, old.Group), of)
 		}
 	}
+	noteLongerPeriods(std, name, before, after)
 	paused := q.pausedGroups(ctx, name, after)
 	if len(paused) > 0 {
 		fmt.Fprintln(std.Err, pausedNote(name, paused...))
 	}
 	isPaused := func(l queue.Limit) bool { return slices.Contains(paused, l.Group) }
 	noteZeroLimits(std, name, slices.DeleteFunc(slices.Clone(after), isPaused))
+}
+
+// noteLongerPeriods names the groups in which a rate has got a longer period. Brokers remember a
+// delivery only for the period that held then.
+func noteLongerPeriods(std *stdio.Streams, name string, before, after []queue.Limit) {
+	var groups []string
+	for _, l := range slices.Concat(before, after) {
+		old, _ := keylimit.ParseRate(limitOf(before, l.Group, l.Key).Rate) // brokers store only valid rates
+		now, _ := keylimit.ParseRate(limitOf(after, l.Group, l.Key).Rate)
+		if 0 < old.Per && old.Per < now.Per && !slices.Contains(groups, l.Group) {
+			groups = append(groups, l.Group)
+		}
+	}
+	if len(groups) > 0 {
+		fmt.Fprintf(std.Err, "%s: the rate has a longer period now, but deliveries older than the earlier period "+
+			"do not count for it\n", operator.QueueFor(name, groups...))
+	}
 }
 
 // pausedGroups returns the groups with these limits that are paused in a queue.

@@ -42,6 +42,23 @@ func TestLimitOfAWholeQueue(t *testing.T) {
 	}
 }
 
+func TestLongerPeriodOfARateIsNoted(t *testing.T) {
+	k := newBalsa(t)
+	k.says("", "queue create api --rate 1/1s", "!period")
+	k.says("", "queue limit api --rate 5/1m", "queue api: the rate has a longer period")
+	k.says("", "queue limit api --rate 1/1m", "!period")
+	k.says("", "queue limit api --key a --rate 1/1s", "!period")
+	k.says("", "queue limit api --key a --reset", "longer period")
+	k.says("", "queue create api --if-not-exists --rate 1/1h", "longer period")
+}
+
+func TestHeldMessagesWithoutAKeyNameTheirPartition(t *testing.T) {
+	k := newBalsa(t)
+	k.must("", "queue", "create", "api", "-p", "2", "--per-key", "0")
+	k.must("x\n", "produce", "api", "-p", "1")
+	k.says("", "queue stats api", "without a key: 1 message waits: the key is paused (partition 1)")
+}
+
 func TestMisplacedMessagesAreReported(t *testing.T) {
 	k := newBalsa(t)
 	k.must("", "queue", "create", "sync", "-p", "2", "--per-key", "1", "--unique")

@@ -65,7 +65,11 @@ func (q *Queues) addReports(ctx context.Context, s *Stats) {
 	for _, t := range answer {
 		for _, p := range t.Partitions {
 			report := reportIn(&p.UnknownTags)
-			s.addReport(&report, time.Now())
+			where := ""
+			if len(s.Partitions) > 1 {
+				where = fmt.Sprintf(" (partition %d)", p.Partition)
+			}
+			s.addReport(&report, where, time.Now())
 			if report.DueSince != 0 {
 				told++
 			}
@@ -103,7 +107,9 @@ func reportIn(tags *kmsg.Tags) (report keylimit.Report) {
 	return report
 }
 
-func (s *Stats) addReport(r *keylimit.Report, now time.Time) {
+// addReport adds the report of a partition. where names it for the messages without a key, which each
+// partition may have.
+func (s *Stats) addReport(r *keylimit.Report, where string, now time.Time) {
 	s.High, s.Low = s.High+r.High, s.Low+r.Low
 	if r.Misplaced != nil {
 		s.Misplaced = cmp.Or(s.Misplaced, &protocol.Misplaced{})
@@ -120,6 +126,8 @@ func (s *Stats) addReport(r *keylimit.Report, now time.Time) {
 		held := HeldKey{Waiting: k.Waiting, Reason: string(k.Reason), Why: why(&k, now)}
 		if k.Key != nil {
 			held.Key = kmsg.StringPtr(string(k.Key))
+		} else {
+			held.Why += where
 		}
 		h.Keys = append(h.Keys, held)
 	}
