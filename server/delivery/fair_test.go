@@ -2,6 +2,7 @@ package delivery
 
 import (
 	"fmt"
+	"slices"
 	"strings"
 	"testing"
 
@@ -37,14 +38,16 @@ func (l *countingLog) Read(from, to log.Offset, maxBytes int, committed bool) (l
 }
 
 func TestFairTurnsDecompressABatchOnce(t *testing.T) {
-	const keys, perKey = 40, 200
+	const keys, perKey = 40, 1000 // more than maxSpareOpenBytes
 	for codec := range batch.Codec(5) {
 		f := newFixture(t)
 		counted := &countingLog{Log: f.log}
 		f.config.Fair, f.engine.Log = true, counted
 		f.writeByKey(keys, perKey, codec)
 		for range keys * perKey / 50 {
-			d, err := f.engine.Acquire(args("m", 50))
+			a := args("m", 50)
+			a.MaxBytes = 50 << 20 // the default of Kafka's clients
+			d, err := f.engine.Acquire(a)
 			f.must(err)
 			got, err := d.Wait(t.Context())
 			f.must(err)
@@ -81,6 +84,29 @@ func TestOpenBatchesAreLimited(t *testing.T) {
 	f.advance(openIdle)
 	if f.engine.Tick(); open.Load() != 0 {
 		t.Errorf("%d bytes stay open in an idle queue", open.Load())
+	}
+}
+
+// Each batch has two records that are due, of keys that have no others. The rest waits for a paused key.
+func TestScatteredRecordsKeepFewBatchesOpen(t *testing.T) {
+	const batches = 20
+	f := newFixture(t)
+	f.config.Fair = true
+	f.limit(keylimit.ConfigInFlight + keylimit.For + "paused=0")
+	for i := range batches {
+		records := slices.Repeat([]batch.Record{message("paused", strings.Repeat("x", 50<<10))}, 10)
+		records[0], records[1] = message(fmt.Sprint("a", i), ""), message(fmt.Sprint("b", i), "")
+		f.write(nil, records...)
+	}
+	f.acquire("m", 1)
+	f.engine.background.Wait()
+	for range 2*batches - 1 {
+		if got := f.acquire("m", 1); len(got) != 1 {
+			t.Fatalf("got %v", got)
+		}
+	}
+	if open := f.engine.Turns.openBytes.Load(); open == 0 || open > maxSpareOpenBytes {
+		t.Errorf("%d bytes are open", open)
 	}
 }
 

@@ -22,6 +22,9 @@ const (
 	// maxOpenBytes bounds the open batches of a node. A partition may take as much as it leaves
 	// free, so there is always room for another.
 	maxOpenBytes = 128 << 20
+	// maxSpareOpenBytes bounds the spare batches of a partition: those that no key is known to need again.
+	// Turns of other keys often follow in the last few. With scattered records, more would only take memory.
+	maxSpareOpenBytes = 4 << 20
 	// A batch is closed when its last record is delivered, or when it was not used for openIdle. If room
 	// is short, it is closed after openCrowded. To close the oldest would not do: turns go round.
 	openIdle    = 5 * time.Second
@@ -35,13 +38,14 @@ type openBatch struct {
 	share.Batch // with keys and priorities
 	stored      batch.Batch
 	inflated    *batch.Inflated
+	spare       bool      // see maxSpareOpenBytes
 	used        time.Time // guarded by openBatches.mu
 }
 
 // openStored decompresses a stored batch.
 func openStored(stored batch.Batch, b share.Batch) (*openBatch, error) {
 	open := &openBatch{Batch: share.Batch{First: b.First, Last: b.Last}, stored: slices.Clone(stored)}
-	open.Records = make([]share.Record, 0, min(max(stored.Header().Count, 0), maxRecordsAhead))
+	open.Records = roomForRecords(new(stored.Header()))
 	var err error
 	open.inflated, err = open.stored.Inflate(batch.DefaultMaxInflate, func(r *batch.Record) {
 		open.Records = append(open.Records, share.Record{Offset: r.Offset, Key: lanes.KeyHash(r.Key), Priority: priorityOf(r)})
@@ -90,6 +94,9 @@ func (o *openBatches) add(term raft.Leadership, b *openBatch, now time.Time) {
 		o.term = term
 	}
 	size := b.size()
+	if b.spare {
+		o.closeSpares(maxSpareOpenBytes - size)
+	}
 	fits := func() bool { return o.bytes+size <= maxOpenBytes-(o.node.Load()+size) }
 	if !fits() {
 		o.closeIf(func(old *openBatch) bool { return now.Sub(old.used).Abs() >= openCrowded })
@@ -97,6 +104,27 @@ func (o *openBatches) add(term raft.Leadership, b *openBatch, now time.Time) {
 	if i, found := o.search(b.First); !found && fits() {
 		b.used, o.all, o.bytes = now, slices.Insert(o.all, i, b), o.bytes+size
 		o.node.Add(size)
+	}
+}
+
+// closeSpares closes spare batches, the least recently used first, until the others have at most so many
+// bytes. The caller holds o.mu.
+func (o *openBatches) closeSpares(most int64) {
+	for {
+		var oldest *openBatch
+		var bytes int64
+		for _, b := range o.all {
+			if !b.spare {
+				continue
+			}
+			if bytes += b.size(); oldest == nil || b.used.Before(oldest.used) {
+				oldest = b
+			}
+		}
+		if oldest == nil || bytes <= most {
+			return
+		}
+		o.closeIf(func(b *openBatch) bool { return b == oldest })
 	}
 }
 
@@ -156,25 +184,40 @@ func (a *acquisition) cut(piece *scanned, i int, acquired []share.Acquisition) [
 		first, last := max(acquired[0].First, b.First), min(acquired[0].Last, b.Last)
 		ranges, n = append(ranges, [2]log.Offset{first, last}), n+last-first+1
 	}
-	open, h := piece.open, stored.Header()
+	h := stored.Header()
 	small := len(stored) < cutFrom && (h.Codec() == batch.CodecNone || h.Count < cutRecords)
-	if open == nil && (small || 4*n >= b.Last-b.First+1) {
+	if piece.open == nil && (small || 4*n >= b.Last-b.First+1) {
 		return stored
 	}
-	ends := ranges[len(ranges)-1][1] == b.Last
-	if open == nil {
-		var err error
-		if open, err = openStored(stored, b); err != nil {
-			return stored // the client reports a damaged batch
-		}
-		if !ends {
-			a.engine.open.add(a.term, open, a.engine.Now())
-		}
-	} else if ends {
-		a.engine.open.close(open)
+	inflated, err := a.inflate(piece, i, ranges[len(ranges)-1][1] == b.Last)
+	if err != nil {
+		return stored // the client reports a damaged batch
 	}
-	if picked := open.inflated.Pick(ranges...); len(picked) < len(stored) {
+	if picked := inflated.Pick(ranges...); len(picked) < len(stored) {
 		return picked
 	}
 	return stored
+}
+
+// inflate returns the records of batch i of a piece. It keeps the batch open if the next fetch may need
+// it. ends says that this fetch has its last record.
+func (a *acquisition) inflate(piece *scanned, i int, ends bool) (*batch.Inflated, error) {
+	if open := piece.open; open != nil {
+		if ends {
+			a.engine.open.close(open)
+		}
+		return open.inflated, nil
+	}
+	stored, b := batch.Batch(piece.batch(i)), piece.batches[i]
+	spare := !a.fetch.Revisits(b)
+	if ends || spare && a.pieces.bytes > maxSpareOpenBytes { // its other batches would take this one's place
+		return stored.Inflate(batch.DefaultMaxInflate, func(*batch.Record) {})
+	}
+	open, err := openStored(stored, b)
+	if err != nil {
+		return nil, err
+	}
+	open.spare = spare
+	a.engine.open.add(a.term, open, a.engine.Now())
+	return open.inflated, nil
 }

@@ -184,14 +184,18 @@ func mayHaveRules(b batch.Batch, h *batch.Header) bool {
 	}
 }
 
-// maxRecordsAhead bounds the memory that is reserved by the count in the header of a batch.
-const maxRecordsAhead = 4096
+// roomForRecords returns an empty list with room for the records of a batch. The size of the batch
+// bounds it, because the count in the header may be wrong.
+func roomForRecords(h *batch.Header) []share.Record {
+	const anySize, leastRecordBytes = 4096, 7
+	return make([]share.Record, 0, min(max(int(h.Count), 0), max(anySize, int(h.Length)/leastRecordBytes)))
+}
 
 // parseRecords returns the offset of each record in a batch that span wants, with the properties
 // that span asks for. h is the header of b. It stops when span.effort is spent.
 func parseRecords(b batch.Batch, h *batch.Header, span readSpan) ([]share.Record, error) {
-	received := span.receivedAt(h.MaxTimestamp)                           // in a queue, the broker writes the time of receipt there
-	out := make([]share.Record, 0, min(max(h.Count, 0), maxRecordsAhead)) // not nil, which would mean that every offset has a record
+	received := span.receivedAt(h.MaxTimestamp) // in a queue, the broker writes the time of receipt there
+	out := roomForRecords(h)                    // not nil, which would mean that every offset has a record
 	r := b.RecordsBehind(h, batch.DefaultMaxInflate)
 	defer r.Close()
 	for !span.effort.isSpent() && r.Next() {

@@ -30,7 +30,11 @@ type Fetch struct {
 	lastBatch share.Offset // the last offset of the batch that it has taken records from last
 	key       sequence
 	acquired  []share.Acquisition // ascending
+	revisited []share.Offset      // the last offsets of the batches for which Revisits is true
 }
+
+// Revisits says whether a key that has had a turn in a batch needs it again for its next turn.
+func (f *Fetch) Revisits(b share.Batch) bool { return slices.Contains(f.revisited, b.Last) }
 
 // Acquired returns the records that the fetch has got, in ascending order.
 func (f *Fetch) Acquired() []share.Acquisition { return f.acquired }
@@ -248,6 +252,9 @@ func (s *serving) take(t turn, b *share.Batch, r share.Range) {
 		}
 	}
 	s.change(t.level, t.lane, func() { t.lane.dropBelow(next) })
+	if f := s.fetch; s.rules.Fair && !t.lane.empty() && t.lane.first().First <= b.Last && !f.Revisits(*b) {
+		f.revisited = append(f.revisited, b.Last)
+	}
 	if s.rules.Limited {
 		s.settleKey(t.lane.key, s.now)
 	} else {
