@@ -250,6 +250,9 @@ func (a *acquisition) nextRead(s *sharePartition, wanted share.Range) request {
 	// committed only after the record, because its entry follows the record in the log.
 	to, continues := a.pieces.gap(wanted.First, a.engine.Log.ReadableEnd(false))
 	rules, keys := s.index.Rules(), s.index.TakesNeighbours(&a.fetch)
+	if rules.Fair {
+		to = a.engine.open.next(wanted.First, to)
+	}
 	switch {
 	case continues:
 		a.readBytes = min(max(2*a.readBytes, firstReadBytes), maxReadBytes)

@@ -2,6 +2,7 @@ package delivery
 
 import (
 	"fmt"
+	"math/rand/v2"
 	"slices"
 	"strings"
 	"testing"
@@ -30,11 +31,13 @@ func (f *fixture) writeByKey(keys, n int, codec batch.Codec) {
 type countingLog struct {
 	Log
 	reads int
+	bytes int64
 }
 
 func (l *countingLog) Read(from, to log.Offset, maxBytes int, committed bool) (log.Slice, []log.AbortedTxn, error) {
-	l.reads++
-	return l.Log.Read(from, to, maxBytes, committed)
+	s, aborted, err := l.Log.Read(from, to, maxBytes, committed)
+	l.reads, l.bytes = l.reads+1, l.bytes+s.Bytes
+	return s, aborted, err
 }
 
 func TestFairTurnsDecompressABatchOnce(t *testing.T) {
@@ -68,6 +71,28 @@ func TestFairTurnsDecompressABatchOnce(t *testing.T) {
 	}
 }
 
+// The next records of many mixed keys drift apart, so their turns use many batches at a time.
+func TestMixedKeysReadABatchOnlyAFewTimes(t *testing.T) {
+	const batches, perBatch = 300, 100
+	f, random := newFixture(t), rand.New(rand.NewPCG(1, 2))
+	counted := &countingLog{Log: f.log}
+	f.config.Fair, f.engine.Log = true, counted
+	for range batches {
+		records := make([]batch.Record, perBatch)
+		for i := range records {
+			records[i] = message(fmt.Sprint(random.IntN(1000)), strings.Repeat("x", 300))
+		}
+		f.write(nil, records...)
+	}
+	f.workOff(1, 1)
+	f.engine.background.Wait()
+	counted.bytes = 0 // those of the index
+	f.workOff(batches*perBatch-1, 50)
+	if times := float64(counted.bytes) / float64(f.log.plog.Size()); times > 1.5 {
+		t.Errorf("the log was read %.1f times", times)
+	}
+}
+
 func TestOpenBatchesAreLimited(t *testing.T) {
 	f := newFixture(t)
 	f.config.Fair = true
@@ -87,7 +112,7 @@ func TestOpenBatchesAreLimited(t *testing.T) {
 	}
 }
 
-// Each batch has two records that are due, of keys that have no others. The rest waits for a paused key.
+// Each batch has one record that is due, of a key that has no others. The rest waits for a paused key.
 func TestScatteredRecordsKeepFewBatchesOpen(t *testing.T) {
 	const batches = 20
 	f := newFixture(t)
@@ -95,12 +120,12 @@ func TestScatteredRecordsKeepFewBatchesOpen(t *testing.T) {
 	f.limit(keylimit.ConfigInFlight + keylimit.For + "paused=0")
 	for i := range batches {
 		records := slices.Repeat([]batch.Record{message("paused", strings.Repeat("x", 50<<10))}, 10)
-		records[0], records[1] = message(fmt.Sprint("a", i), ""), message(fmt.Sprint("b", i), "")
+		records[0] = message(fmt.Sprint(i), "")
 		f.write(nil, records...)
 	}
 	f.acquire("m", 1)
 	f.engine.background.Wait()
-	for range 2*batches - 1 {
+	for range batches - 1 {
 		if got := f.acquire("m", 1); len(got) != 1 {
 			t.Fatalf("got %v", got)
 		}

@@ -22,10 +22,10 @@ const (
 	// maxOpenBytes bounds the open batches of a node. A partition may take as much as it leaves
 	// free, so there is always room for another.
 	maxOpenBytes = 128 << 20
-	// maxSpareOpenBytes bounds the spare batches of a partition: those that no key is known to need again.
-	// Turns of other keys often follow in the last few. With scattered records, more would only take memory.
+	// maxSpareOpenBytes bounds the spare batches of a partition: those that were used only once, and that
+	// no key is known to need again. Without it, scattered records would fill the memory for nothing.
 	maxSpareOpenBytes = 4 << 20
-	// A batch is closed when its last record is delivered, or when it was not used for openIdle. If room
+	// A batch is closed when all its records were sent, or when it was not used for openIdle. If room
 	// is short, it is closed after openCrowded. To close the oldest would not do: turns go round.
 	openIdle    = 5 * time.Second
 	openCrowded = time.Second
@@ -38,8 +38,9 @@ type openBatch struct {
 	share.Batch // with keys and priorities
 	stored      batch.Batch
 	inflated    *batch.Inflated
-	spare       bool      // see maxSpareOpenBytes
-	used        time.Time // guarded by openBatches.mu
+	sent        atomic.Int64 // records in responses
+	spare       bool         // see maxSpareOpenBytes; guarded by openBatches.mu
+	used        time.Time    // guarded by openBatches.mu
 }
 
 // openStored decompresses a stored batch.
@@ -81,8 +82,18 @@ func (o *openBatches) find(term raft.Leadership, offset log.Offset, now time.Tim
 	if !found || term != o.term {
 		return nil
 	}
-	o.all[i].used = now
+	o.all[i].used, o.all[i].spare = now, false
 	return o.all[i]
+}
+
+// next returns the first offset of the first open batch after an offset, but at most end.
+func (o *openBatches) next(offset, end log.Offset) log.Offset {
+	o.mu.Lock()
+	defer o.mu.Unlock()
+	if i, found := o.search(offset); !found && i < len(o.all) {
+		return min(o.all[i].First, end)
+	}
+	return end
 }
 
 // add keeps a batch open if there is room.
@@ -189,7 +200,7 @@ func (a *acquisition) cut(piece *scanned, i int, acquired []share.Acquisition) [
 	if piece.open == nil && (small || 4*n >= b.Last-b.First+1) {
 		return stored
 	}
-	inflated, err := a.inflate(piece, i, ranges[len(ranges)-1][1] == b.Last)
+	inflated, err := a.inflate(piece, i, int64(n))
 	if err != nil {
 		return stored // the client reports a damaged batch
 	}
@@ -199,25 +210,25 @@ func (a *acquisition) cut(piece *scanned, i int, acquired []share.Acquisition) [
 	return stored
 }
 
-// inflate returns the records of batch i of a piece. It keeps the batch open if the next fetch may need
-// it. ends says that this fetch has its last record.
-func (a *acquisition) inflate(piece *scanned, i int, ends bool) (*batch.Inflated, error) {
-	if open := piece.open; open != nil {
-		if ends {
-			a.engine.open.close(open)
+// inflate returns batch i of a piece, of which the response has n records. It keeps the batch open if a
+// later fetch may need it.
+func (a *acquisition) inflate(piece *scanned, i int, n int64) (*batch.Inflated, error) {
+	e, open := a.engine, piece.open
+	if open == nil {
+		stored, b := batch.Batch(piece.batch(i)), piece.batches[i]
+		spare := !a.fetch.Revisits(b)
+		if spare && a.pieces.bytes > maxSpareOpenBytes { // its other batches would take this one's place
+			return stored.Inflate(batch.DefaultMaxInflate, func(*batch.Record) {})
 		}
-		return open.inflated, nil
+		var err error
+		if open, err = openStored(stored, b); err != nil {
+			return nil, err
+		}
+		open.spare = spare
+		e.open.add(a.term, open, e.Now())
 	}
-	stored, b := batch.Batch(piece.batch(i)), piece.batches[i]
-	spare := !a.fetch.Revisits(b)
-	if ends || spare && a.pieces.bytes > maxSpareOpenBytes { // its other batches would take this one's place
-		return stored.Inflate(batch.DefaultMaxInflate, func(*batch.Record) {})
+	if open.sent.Add(n) >= int64(len(open.Records)) {
+		e.open.close(open)
 	}
-	open, err := openStored(stored, b)
-	if err != nil {
-		return nil, err
-	}
-	open.spare = spare
-	a.engine.open.add(a.term, open, a.engine.Now())
 	return open.inflated, nil
 }
