@@ -251,7 +251,7 @@ func (a *acquisition) nextRead(s *sharePartition, wanted share.Range) request {
 	to, continues := a.pieces.gap(wanted.First, a.engine.Log.ReadableEnd(false))
 	rules, keys := s.index.Rules(), s.index.TakesNeighbours(&a.fetch)
 	if rules.Fair {
-		to = a.engine.open.next(wanted.First, to)
+		to = a.engine.open.next(a.term, wanted.First, to) // open batches need no read
 	}
 	switch {
 	case continues:

@@ -87,10 +87,10 @@ func (o *openBatches) find(term raft.Leadership, offset log.Offset, now time.Tim
 }
 
 // next returns the first offset of the first open batch after an offset, but at most end.
-func (o *openBatches) next(offset, end log.Offset) log.Offset {
+func (o *openBatches) next(term raft.Leadership, offset, end log.Offset) log.Offset {
 	o.mu.Lock()
 	defer o.mu.Unlock()
-	if i, found := o.search(offset); !found && i < len(o.all) {
+	if i, found := o.search(offset); !found && i < len(o.all) && term == o.term {
 		return min(o.all[i].First, end)
 	}
 	return end
