@@ -71,13 +71,22 @@ type status struct {
 	} `json:"nodes"`
 }
 
-// placed returns the replicas of the partitions of a topic.
+// placed returns the replicas of the partitions of a topic. It asks the controller, as the commands do
+// when they wait for a move. Other nodes may learn of its end a moment later.
 func placed(t *testing.T, c *harness.Cluster, topic string) map[int32][]int32 {
 	t.Helper()
-	m, err := admin(t, c).Metadata(within(t), topic)
-	must(t, err)
+	cl, req := client(t, c), kmsg.NewPtrMetadataRequest()
+	req.Topics = []kmsg.MetadataRequestTopic{{Topic: &topic}}
+	var m *kmsg.MetadataResponse
+	eventually(t, "the controller answers", func() bool {
+		first, err := req.RequestWith(within(t), cl)
+		if err == nil {
+			m, err = req.RequestWith(within(t), cl.Broker(int(first.ControllerID)))
+		}
+		return err == nil && m.ControllerID == first.ControllerID
+	})
 	at := map[int32][]int32{}
-	for _, p := range m.Topics[topic].Partitions {
+	for _, p := range m.Topics[0].Partitions {
 		at[p.Partition] = p.Replicas
 	}
 	return at
