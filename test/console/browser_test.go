@@ -37,6 +37,9 @@ func open(t *testing.T, c *cluster, width int64) *browser {
 	chromedp.ListenTarget(ctx, func(event any) {
 		switch event := event.(type) {
 		case *log.EventEntryAdded:
+			if strings.HasPrefix(event.Entry.Text, "Autofocus processing was blocked") {
+				return // the test has reached a field before the page's first frame
+			}
 			if expected := w.refused.Load().(string); expected == "" || !strings.Contains(event.Entry.Text, expected) {
 				t.Errorf("the browser says: %s (%s)", event.Entry.Text, event.Entry.URL)
 			}
