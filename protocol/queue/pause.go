@@ -23,7 +23,7 @@ func (e *PausedError) Error() string {
 // PauseResult is the result of Pause and Resume.
 type PauseResult struct {
 	Queue string `json:"queue"`
-	// Groups are now paused or resumed. Changed are those of them that were not so before.
+	// Groups are now paused or resumed. Changed lists the groups whose state this call has changed.
 	Groups  []string `json:"groups"`
 	Changed []string `json:"changed"`
 	// Kept are the groups that Resume left paused, because their pause also holds for other topics.

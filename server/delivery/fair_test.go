@@ -86,7 +86,7 @@ func TestMixedKeysReadABatchOnlyAFewTimes(t *testing.T) {
 	}
 	f.workOff(1, 1)
 	f.engine.background.Wait()
-	counted.bytes = 0 // those of the index
+	counted.bytes = 0 // the reads for the index do not count
 	f.workOff(batches*perBatch-1, 50)
 	if times := float64(counted.bytes) / float64(f.log.plog.Size()); times > 1.5 {
 		t.Errorf("the log was read %.1f times", times)

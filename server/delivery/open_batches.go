@@ -22,8 +22,8 @@ const (
 	// maxOpenBytes bounds the open batches of a node. A partition may take as much as it leaves
 	// free, so there is always room for another.
 	maxOpenBytes = 128 << 20
-	// maxSpareOpenBytes bounds the spare batches of a partition: those that were used only once, and that
-	// no key is known to need again. Without it, scattered records would fill the memory for nothing.
+	// maxSpareOpenBytes bounds the spare batches of a partition. A batch is spare if it was used only once,
+	// and no key is known to need it again. Without the bound, scattered records would fill the memory.
 	maxSpareOpenBytes = 4 << 20
 	// A batch is closed when all its records were sent, or when it was not used for openIdle. If room
 	// is short, it is closed after openCrowded. To close the oldest would not do: turns go round.
