@@ -91,6 +91,7 @@ const (
 
 	// TagAccessKey, in a CreateDelegationToken request, asks for an access key: a token that is valid
 	// until it is deleted, and whose secret only the answer to this request has. It has no value.
+	// A positive MaxLifetimeMs gives the key an end, which the answer has as ExpiryTimestampMs.
 	TagAccessKey = 10000
 
 	// TagRepeated, in a partition of a Produce response, lists the records that were not stored because

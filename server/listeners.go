@@ -37,7 +37,10 @@ func (s *Server) openListeners() error {
 			opened.security.Mechanisms = l.Mechanisms
 		}
 		if l.TLS() {
-			if err := opened.openTLS(stores, mapping, s.logger); err != nil {
+			opened.security.Principal = func(c *x509.Certificate) (acl.Principal, error) {
+				return s.principalOf(c, mapping, l.SASL())
+			}
+			if err := opened.openTLS(stores, s.logger); err != nil {
 				return fmt.Errorf("listener %s: %w", l.Name, err)
 			}
 		}
@@ -50,7 +53,7 @@ func (s *Server) openListeners() error {
 	return nil
 }
 
-func (l *clientListener) openTLS(stores map[tlsfiles.Files]*tlsfiles.Store, mapping *tlsfiles.Mapping, logger *slog.Logger) error {
+func (l *clientListener) openTLS(stores map[tlsfiles.Files]*tlsfiles.Store, logger *slog.Logger) error {
 	files := tlsfiles.Files{Cert: l.Cert, Key: l.Key, CA: l.ClientCA}
 	store := stores[files]
 	if store == nil {
@@ -68,17 +71,23 @@ func (l *clientListener) openTLS(stores map[tlsfiles.Files]*tlsfiles.Store, mapp
 	auth := map[string]tls.ClientAuthType{
 		config.ClientAuthRequested: tls.VerifyClientCertIfGiven, config.ClientAuthRequired: tls.RequireAndVerifyClientCert,
 	}[l.ClientAuth]
-	l.security.Principal = func(c *x509.Certificate) (acl.Principal, error) {
-		subject := tlsfiles.Subject(c)
-		name, ok := mapping.Name(subject)
-		if !ok {
-			return acl.Principal{}, fmt.Errorf("no rule of tls-principal-mapping-rules names the client %q", subject)
-		}
-		return acl.User(name), nil
-	}
 	var err error
 	l.security.TLS, err = store.ServerConfig(auth)
 	return err
+}
+
+// principalOf returns the user that a client's certificate names. With sasl the name does not
+// count, because the client logs in as well.
+func (s *Server) principalOf(c *x509.Certificate, mapping *tlsfiles.Mapping, sasl bool) (acl.Principal, error) {
+	subject := tlsfiles.Subject(c)
+	name, literal, ok := mapping.Match(subject)
+	if !ok {
+		return acl.Principal{}, fmt.Errorf("no rule of tls-principal-mapping-rules names the client %q", subject)
+	}
+	if err := s.security.CheckExternal(name); err != nil && !sasl && !literal && !s.security.Signed(c) {
+		return acl.Principal{}, fmt.Errorf("client %q: %w", subject, err)
+	}
+	return acl.User(name), nil
 }
 
 // warnOfStrangers logs a line if clients from other machines need no authentication.

@@ -35,6 +35,7 @@ func (s *Server) authentication() (*handler.SASL, error) {
 		Now:          time.Now,
 		Audit:        s.newAudit(),
 		Logins:       s.guard.logins,
+		CheckBearer:  s.security.CheckExternal,
 	}, nil
 }
 

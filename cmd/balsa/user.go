@@ -263,7 +263,8 @@ func (c *userDeleteCmd) Run(ctx context.Context, std *stdio.Streams) error {
 	for _, user := range c.Names {
 		err := cluster.DeleteUser(ctx, user)
 		if _, missing := errors.AsType[*operator.UserError](err); missing {
-			err = exit.Failf("`balsa user list` shows the users", "%w", err)
+			err = exit.Failf("`balsa user list` shows the users; of a login with a token or a certificate, "+
+				"remove the ACLs and the keys that `balsa user list-keys` shows", "%w", err)
 		}
 		if err != nil {
 			failed = errors.Join(failed, err)

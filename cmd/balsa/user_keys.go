@@ -38,7 +38,8 @@ type userCreateKeyCmd struct {
 // Help is shown below the flags.
 func (c *userCreateKeyCmd) Help() string {
 	return `Clients of Amazon SQS sign their requests with an access key. It has the rights of its owner, and is valid until
-it is deleted. The output sets the variables that the AWS SDKs read:
+it is deleted. If you log in with a token or a certificate, a key for yourself ends with it.
+The output sets the variables that the AWS SDKs read:
   eval "$(balsa user create-key ada)"
   python3 -c 'import boto3; print(boto3.client("sqs").list_queues())'`
 }
@@ -49,6 +50,15 @@ type accessKey struct {
 	Secret  string    `json:"secret_access_key,omitempty"`
 	User    string    `json:"user"`
 	Created time.Time `json:"created"`
+	Expires time.Time `json:"expires,omitzero"`
+}
+
+// keyEnd returns the end of an access key with this expiry timestamp; zero if it has none.
+func keyEnd(millis int64) time.Time {
+	if millis == cluster.Never {
+		return time.Time{}
+	}
+	return time.UnixMilli(millis).UTC()
 }
 
 // Run creates the key, and prints it as settings for a shell.
@@ -81,6 +91,9 @@ func (c *userCreateKeyCmd) printKey(w io.Writer, key accessKey) error {
 		return show.JSON(w, key)
 	}
 	fmt.Fprintf(w, "# Access key of %s. The secret is shown only now.\n", safetext.Word(key.User))
+	if !key.Expires.IsZero() {
+		fmt.Fprintf(w, "# It ends with your token or certificate, at %s.\n", key.Expires.Format(time.RFC3339))
+	}
 	export(w, "AWS_ACCESS_KEY_ID", key.ID)
 	_, err := fmt.Fprintf(w, "export AWS_SECRET_ACCESS_KEY=%s\n", safetext.Word(key.Secret)) // also fails after an earlier error
 	return err
@@ -116,7 +129,10 @@ func (c *userCreateKeyCmd) create(ctx context.Context, client *kgo.Client) (acce
 		_ = expireToken(ctx, client, resp.HMAC)
 		return accessKey{}, exit.Failf("upgrade all nodes to this release of balsa", "these brokers give out no access keys")
 	}
-	return accessKey{resp.TokenID, base64.StdEncoding.EncodeToString(resp.HMAC), resp.PrincipalName, time.UnixMilli(resp.IssueTimestamp).UTC()}, nil
+	return accessKey{
+		ID: resp.TokenID, Secret: base64.StdEncoding.EncodeToString(resp.HMAC), User: resp.PrincipalName,
+		Created: time.UnixMilli(resp.IssueTimestamp).UTC(), Expires: keyEnd(resp.ExpiryTimestamp),
+	}, nil
 }
 
 // sqsPort returns the port at which the first broker of the client serves SQS. If that broker does
@@ -190,7 +206,10 @@ func (c *userListKeysCmd) Run(ctx context.Context, std *stdio.Streams) error {
 	keys := []accessKey{}
 	for _, token := range resp.TokenDetails {
 		if token.MaxTimestamp == cluster.Never && (len(c.Names) == 0 || slices.Contains(c.Names, token.PrincipalName)) {
-			keys = append(keys, accessKey{ID: token.TokenID, User: token.PrincipalName, Created: time.UnixMilli(token.IssueTimestamp).UTC()})
+			keys = append(keys, accessKey{
+				ID: token.TokenID, User: token.PrincipalName,
+				Created: time.UnixMilli(token.IssueTimestamp).UTC(), Expires: keyEnd(token.ExpiryTimestamp),
+			})
 		}
 	}
 	slices.SortFunc(keys, func(a, b accessKey) int {
@@ -208,6 +227,11 @@ func (c *userListKeysCmd) Run(ctx context.Context, std *stdio.Streams) error {
 		g.Add(key.User, key.ID, key.Created.Format(time.RFC3339))
 	}
 	g.Print(std.Out)
+	for _, key := range keys {
+		if !key.Expires.IsZero() {
+			fmt.Fprintf(std.Err, "%s is valid until %s\n", key.ID, key.Expires.Format(time.RFC3339))
+		}
+	}
 	return nil
 }
 

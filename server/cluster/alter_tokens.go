@@ -22,7 +22,7 @@ const (
 
 	hmacBytes = 64 // as HMAC-SHA-512 in Kafka
 
-	// MaxAccessKeys bounds the access keys of a user, because they do not end by themselves.
+	// MaxAccessKeys bounds the access keys of a user, because most never end.
 	MaxAccessKeys = 20
 	// The id of an access key and its secret in base64 are as long as those of AWS: 20 and 40
 	// characters. Some programs check that.
@@ -59,6 +59,9 @@ func (d *Decider) createToken(img *Image, req *kmsg.CreateDelegationTokenRequest
 	if accessKey {
 		t.ID = base32.StdEncoding.WithPadding(base32.NoPadding).EncodeToString(d.Secret(accessKeyIDBytes))
 		t.HMAC, t.ExpiryTime, t.MaxTime = d.Secret(accessKeySecretBytes), Never, Never
+		if asked := req.MaxLifetimeMillis; asked > 0 && asked < Never-now {
+			t.ExpiryTime = now + asked
+		}
 	} else {
 		t.MaxTime = after(now, d.Config.TokenMaxLifetime, req.MaxLifetimeMillis)
 		t.ExpiryTime = min(t.MaxTime, after(now, d.Config.TokenExpiry, 0))
@@ -143,7 +146,11 @@ func (d *Decider) expireToken(img *Image, req *kmsg.ExpireDelegationTokenRequest
 		resp.ErrorCode = kerr.DelegationTokenExpired.Code
 		return Decision{Response: resp}
 	}
-	t.ExpiryTime = now.UnixMilli() + min(req.ExpiryPeriodMillis, t.MaxTime-now.UnixMilli())
+	last := t.MaxTime
+	if t.IsAccessKey() { // its end may be that of the login that made it
+		last = t.ExpiryTime
+	}
+	t.ExpiryTime = now.UnixMilli() + min(req.ExpiryPeriodMillis, last-now.UnixMilli())
 	resp.ExpiryTimestamp = t.ExpiryTime
 	return Decision{Records: []Record{TokenSet{t}}, Response: resp}
 }

@@ -25,8 +25,8 @@ type DelegationToken struct {
 // Never is the end of an access key.
 const Never = math.MaxInt64
 
-// IsAccessKey says whether the token is an access key. It is valid until it is deleted, so nobody can
-// read its secret after it was created.
+// IsAccessKey says whether the token is an access key. It is valid until it is deleted, or until
+// its ExpiryTime. Nobody can read its secret after it was created.
 func (t *DelegationToken) IsAccessKey() bool { return t.MaxTime == Never }
 
 // Handle returns the bytes that DescribeDelegationToken shows as the HMAC. Requests to renew or

@@ -97,11 +97,11 @@ func TestCreateToken(t *testing.T) {
 	}
 }
 
-// An access key has no end, and no later answer has its secret.
+// An access key without a lifetime has no end, and no later answer has its secret.
 func TestAccessKeys(t *testing.T) {
 	w := newTokens(t)
 	create := kmsg.NewPtrCreateDelegationTokenRequest()
-	create.Version, create.MaxLifetimeMillis = 3, 1000
+	create.Version, create.MaxLifetimeMillis = 3, -1
 	create.UnknownTags.Set(protocol.TagAccessKey, nil)
 	key := w.ask(ada, create).(*kmsg.CreateDelegationTokenResponse)
 	secret := base64.StdEncoding.EncodeToString(key.HMAC)

@@ -2,10 +2,12 @@ package handler
 
 import (
 	"context"
+	"time"
 
 	"github.com/twmb/franz-go/pkg/kerr"
 	"github.com/twmb/franz-go/pkg/kmsg"
 
+	"balsa/protocol"
 	"balsa/server/access"
 	"balsa/server/acl"
 	"balsa/server/cluster"
@@ -24,9 +26,42 @@ func controlTokens[R kmsg.Response](ctx context.Context, b *Broker, caller acces
 	return controlFor[R](ctx, b, caller.Principal, req, 0)
 }
 
+// controlMargin is taken off the life of a token, because the controller begins to count later.
+const controlMargin = time.Second
+
+// createWithinLogin has the controller create a token or an access key. It ends with the token or
+// the certificate of the caller, whom the cluster cannot delete. The key for another user does not:
+// it is the work of an administrator, like that user's password.
+func (b *Broker) createWithinLogin(
+	ctx context.Context, r *Request, req *kmsg.CreateDelegationTokenRequest,
+) (*kmsg.CreateDelegationTokenResponse, error) {
+	me := r.Caller.Principal
+	forOther := protocol.HasTag(&req.UnknownTags, protocol.TagAccessKey) && cluster.TokenOwner(req, me) != me
+	if r.login.credentialEnd.IsZero() || forOther {
+		return controlTokens[*kmsg.CreateDelegationTokenResponse](ctx, b, r.Caller, req)
+	}
+	left := (time.Until(r.login.credentialEnd) - controlMargin).Milliseconds()
+	if left <= 0 {
+		return nil, kerr.DelegationTokenRequestNotAllowed
+	}
+	if req.MaxLifetimeMillis <= 0 || req.MaxLifetimeMillis > left {
+		req.MaxLifetimeMillis = left
+	}
+	resp, err := controlTokens[*kmsg.CreateDelegationTokenResponse](ctx, b, r.Caller, req)
+	if err != nil || resp.ExpiryTimestamp != cluster.Never {
+		return resp, err
+	}
+	// A controller of an earlier release gives no key an end. Nobody gets the secret of this one, so
+	// it does no harm if it stays.
+	remove := kmsg.NewPtrExpireDelegationTokenRequest()
+	remove.Version, remove.HMAC, remove.ExpiryPeriodMillis = 1, []byte(resp.TokenID), -1
+	_, _ = controlTokens[*kmsg.ExpireDelegationTokenResponse](ctx, b, r.Caller, remove)
+	return nil, kerr.DelegationTokenRequestNotAllowed
+}
+
 // createDelegationToken answers CreateDelegationToken.
 func (b *Broker) createDelegationToken(ctx context.Context, r *Request, req *kmsg.CreateDelegationTokenRequest) kmsg.Response {
-	resp, err := controlTokens[*kmsg.CreateDelegationTokenResponse](ctx, b, r.Caller, req)
+	resp, err := b.createWithinLogin(ctx, r, req)
 	if r.login.ended() != nil {
 		// The token may be younger than the deletion of its user, which then has not removed it. Its
 		// secret must not leave the broker.

@@ -123,7 +123,7 @@ func (s *Session) Start(waiting context.Context, frame *protocol.Frame) (*Pendin
 		Client: Client{ID: h.ClientID, Host: s.host}, Caller: s.note(s.Caller(h.ClientID)), Header: h, Waiting: waiting, Size: len(frame.Bytes()),
 		session: s, began: work.since, work: work,
 	}}
-	if s.sasl != nil {
+	if p.call.login.credentialEnd = s.connection.Expires; s.sasl != nil {
 		p.call.login = s.sasl.login
 	}
 	if h.Version < api.min || h.Version > api.max {

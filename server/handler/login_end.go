@@ -27,6 +27,9 @@ var ErrLoginEnded = errors.New("the login has ended")
 type login struct {
 	lasts   context.Context // ends with the user or the token; nil: this cluster stores neither
 	expires time.Time       // end of the session; zero: never
+	// credentialEnd is the end of the token or the certificate that the client has shown. It is zero
+	// for a password. The client gets no secret for itself that is valid for longer.
+	credentialEnd time.Time
 }
 
 // ended returns an error that wraps ErrLoginEnded if the user or the token is gone.

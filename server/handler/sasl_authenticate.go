@@ -77,6 +77,11 @@ func (a *authentication) step(waiting context.Context, message []byte) (answer [
 		err = &sasl.Error{User: who.User, Reason: "another principal", Message: fmt.Sprintf(
 			"Cannot change principals during re-authentication from User.%s: User.%s", a.who.User, who.User)}
 	}
+	if err == nil && who != nil && a.running.mechanism == sasl.OAuthBearer && a.config.CheckBearer != nil {
+		if refused := a.config.CheckBearer(who.User); refused != nil {
+			err = &sasl.Error{User: who.User, Reason: refused.Error(), Message: refused.Error()}
+		}
+	}
 	var lasts context.Context
 	if err == nil && who != nil {
 		if lasts = a.lifeOf(who); lasts != nil && lasts.Err() != nil { // it ended between two messages
@@ -93,7 +98,7 @@ func (a *authentication) step(waiting context.Context, message []byte) (answer [
 		return answer, 0, nil
 	}
 	now := a.config.Now()
-	a.expires = who.Expires
+	a.expires, a.credentialEnd = who.Expires, who.Expires
 	if end := now.Add(a.config.MaxReauth); a.config.MaxReauth > 0 && (a.expires.IsZero() || end.Before(a.expires)) {
 		a.expires = end
 	}

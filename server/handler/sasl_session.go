@@ -35,6 +35,9 @@ type SASL struct {
 	Audit *access.Audit
 	// Logins ends the connections of users and tokens that are gone. Nil: they stay open.
 	Logins Logins
+	// CheckBearer refuses the name in a valid token of OAUTHBEARER. The client sees the error. Nil:
+	// all names pass.
+	CheckBearer func(user string) error
 }
 
 // Kafka's defaults for SASL.
@@ -100,6 +103,7 @@ type Connection struct {
 	Listener string // its name
 	// Principal is that of the client's TLS certificate. Zero: it has none.
 	Principal acl.Principal
+	Expires   time.Time // the end of that certificate
 	// Mechanisms are those of SASL that the listener offers. If there are any, the client must
 	// authenticate with one of them.
 	Mechanisms []string

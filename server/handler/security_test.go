@@ -3,12 +3,14 @@ package handler
 import (
 	"errors"
 	"reflect"
+	"strings"
 	"testing"
 	"time"
 
 	"github.com/twmb/franz-go/pkg/kerr"
 	"github.com/twmb/franz-go/pkg/kmsg"
 
+	"balsa/protocol"
 	"balsa/server/acl"
 	"balsa/server/cluster"
 )
@@ -139,6 +141,33 @@ func TestKeysOfOthers(t *testing.T) {
 		expire.Version, expire.HMAC, expire.ExpiryPeriodMillis = 2, []byte(test.handle), -1
 		if _, err := w.dispatcher.Do(t.Context(), alice, expire); err != nil || w.asker != test.asker {
 			t.Errorf("%s with %d ACLs: the controller is asked by %v, %v", test.handle, len(test.bindings), w.asker, err)
+		}
+	}
+}
+
+// A controller of an earlier release gives no access key an end. A client whose login has one must
+// not get such a key, and neither may a client whose certificate has ended.
+func TestNoEndlessKeyForALoginThatEnds(t *testing.T) {
+	for left, want := range map[time.Duration]string{time.Hour: "create, remove key", -time.Hour: ""} {
+		w := newWorld(t)
+		var asked []string
+		w.control = func(req kmsg.Request) (kmsg.Response, error) {
+			if remove, ok := req.(*kmsg.ExpireDelegationTokenRequest); ok {
+				asked = append(asked, "remove "+string(remove.HMAC))
+				return req.ResponseKind(), nil
+			}
+			asked = append(asked, "create")
+			return &kmsg.CreateDelegationTokenResponse{
+				Version: 3, TokenID: "key", HMAC: []byte("secret"), ExpiryTimestamp: cluster.Never,
+			}, nil
+		}
+		w.session = w.dispatcher.Open(Connection{Principal: alice.Principal, Expires: time.Now().Add(left)})
+		req := kmsg.NewPtrCreateDelegationTokenRequest()
+		req.Version = 3
+		req.UnknownTags.Set(protocol.TagAccessKey, nil)
+		resp := ask[*kmsg.CreateDelegationTokenResponse](w, req)
+		if got := strings.Join(asked, ", "); resp.ErrorCode == 0 || len(resp.HMAC) > 0 || got != want {
+			t.Errorf("%v left: %+v after %q, want a refusal after %q", left, resp, got, want)
 		}
 	}
 }

@@ -42,6 +42,7 @@ func (c *conn) open() error {
 			if client.Principal, err = c.security.Principal(shown[0]); err != nil {
 				return err
 			}
+			client.Expires = shown[0].NotAfter
 		}
 	}
 	c.begin(client)

@@ -70,15 +70,23 @@ func shorten(s string) string {
 // Name returns the user's name for a subject. ok is false if no rule matches: Kafka refuses that
 // client.
 func (m *Mapping) Name(subject string) (name string, ok bool) {
+	name, _, ok = m.Match(subject)
+	return name, ok
+}
+
+// Match is Name. literal says that the rule spells the name out, and takes none of it from the
+// subject.
+func (m *Mapping) Match(subject string) (name string, literal, ok bool) {
 	for _, r := range m.rules {
 		if r.pattern == nil {
-			return subject, true
+			return subject, false, true
 		}
 		if groups := r.pattern.FindStringSubmatch(subject); groups != nil {
-			return r.change(expand(r.replacement, groups)), true
+			name = expand(r.replacement, groups)
+			return r.change(name), name == r.replacement, true
 		}
 	}
-	return "", false
+	return "", false, false
 }
 
 // expand puts groups into a replacement as Java does: $1 is the first group, $12 the twelfth or, if

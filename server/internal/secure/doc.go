@@ -7,4 +7,5 @@
 //     certificate.
 //   - PeerTLS, which reads the certificates for the connections between brokers.
 //   - Node.CreateAdmin, which gives the first user a password.
+//   - Node.CheckExternal, which keeps tokens and certificates from taking that user's name.
 package secure

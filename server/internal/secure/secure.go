@@ -34,6 +34,8 @@ type Node struct {
 	authority *clusterca.Authority
 	describe  func() clusterca.Node
 	logger    *slog.Logger
+	// choseAdmin says that Admin is a super user although the configuration does not name it.
+	choseAdmin bool
 }
 
 // renewInterval is how often a node looks at its certificate.
@@ -124,7 +126,7 @@ func (n *Node) configure(c *config.Config) {
 	}
 	c.PeerTLSCA = cmp.Or(c.PeerTLSCA, ca)
 	c.Authorize = true
-	if len(c.SuperUsers) == 0 {
+	if n.choseAdmin = len(c.SuperUsers) == 0; n.choseAdmin {
 		c.SuperUsers = []string{acl.User(Admin).String()}
 	}
 }

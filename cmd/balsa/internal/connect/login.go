@@ -39,6 +39,9 @@ func (id *Identity) loginError(ctx context.Context, c dial.Connector, address st
 		from = " (profile " + id.Profile + ")"
 	}
 	if errors.Is(err, kerr.SaslAuthenticationFailed) {
+		if id.Mechanism == OAuthBearer {
+			return exit.Failf("get another token, or log in with a password", "%s refuses the token%s: %w", address, from, err)
+		}
 		return id.refused(address, from)
 	}
 	noUsers := errors.Is(err, kerr.IllegalSaslState)

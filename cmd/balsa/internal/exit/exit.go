@@ -143,7 +143,7 @@ var hints = []struct {
 	{kerr.GroupAuthorizationFailed, RefusedHint},
 	{kerr.ClusterAuthorizationFailed, RefusedHint},
 	{kerr.TransactionalIDAuthorizationFailed, RefusedHint},
-	{kerr.DelegationTokenRequestNotAllowed, "connect as a user, with --as; without users the brokers take any access key"},
+	{kerr.DelegationTokenRequestNotAllowed, "connect as a user with a password, with --as; without users the brokers take any access key"},
 	{kerr.DelegationTokenAuthorizationFailed, "an administrator makes keys for others; without a name, the key is for yourself"},
 	{kerr.DelegationTokenOwnerMismatch, "only its owner or an administrator may delete an access key"},
 	{kerr.DelegationTokenNotFound, "`balsa user list-keys` shows the access keys"},
