@@ -40,11 +40,15 @@ type OwnerProblem struct {
 	Reason      string `json:"reason,omitempty"`       // which right is lacking
 }
 
-// ScheduleProblem is a schedule without an owner, or whose owner may not write to its queue.
+// ScheduleProblem is a schedule without an owner, or whose owner may not write to its queue, or
+// whose owner is no longer a super user.
 type ScheduleProblem struct {
 	Queue  string `json:"queue"`
 	Name   string `json:"name"`
-	Reason string `json:"reason,omitempty"` // why it does not send; empty: it has no owner, and sends
+	Reason string `json:"reason,omitempty"` // why it does not send; empty: it sends
+	// Former is the super user for whom it still sends, although that user was deleted or is no
+	// longer in super-users. If this and Reason are empty, the schedule has no owner.
+	Former string `json:"former_super_user,omitempty"`
 }
 
 // The kinds of an OwnerProblem.

@@ -142,7 +142,8 @@ func ownerRecords(group string, before, after map[owner.Key]owner.Owner) (record
 }
 
 // disown returns the records that mark deleted users wherever they are owners. ACLs outlive their
-// user, so the broker would otherwise go on acting for it.
+// user, so the broker would otherwise go on acting for it. It does go on for a super user, whose
+// schedules are marked only to be reported.
 func (img *Image) disown(deleted map[acl.Principal]bool) (records []Record) {
 	if len(deleted) == 0 {
 		return nil
@@ -150,7 +151,7 @@ func (img *Image) disown(deleted map[acl.Principal]bool) (records []Record) {
 	for _, group := range sortedKeys(img.Owners) {
 		changed := map[owner.Key]owner.Owner{}
 		for key, o := range img.Owners[group] {
-			if deleted[o.User] && !o.Super && !o.Deleted {
+			if deleted[o.User] && (!o.Super || key.Kind == owner.Schedule) && !o.Deleted {
 				o.Deleted = true
 				changed[key] = o
 			}

@@ -51,10 +51,10 @@ func (r *Rule) maySchedule(by owner.Owner, c *GroupChange) (taken []owner.Key, r
 }
 
 // ScheduleProblems returns the schedules that are not paused and have no owner, or one who may not
-// write to their queue. It covers the whole cluster.
+// write to their queue, or a former super user. It covers the whole cluster.
 func (g *Registry) ScheduleProblems() []protocol.ScheduleProblem {
 	r := g.Rule()
-	var blocked, unowned []protocol.ScheduleProblem
+	var blocked, unchecked []protocol.ScheduleProblem
 	for _, queue := range slices.Sorted(maps.Keys(r.image.GroupConfigs)) {
 		configs := r.image.GroupConfigs[queue]
 		for _, config := range slices.Sorted(maps.Keys(configs)) {
@@ -62,17 +62,20 @@ func (g *Registry) ScheduleProblems() []protocol.ScheduleProblem {
 			if !ok {
 				continue
 			}
-			_, owned := r.image.Owners[queue][owner.OfSchedule(name)]
+			o, owned := r.image.Owners[queue][owner.OfSchedule(name)]
 			p := protocol.ScheduleProblem{Queue: queue, Name: name, Reason: r.ScheduleBlocked(queue, name)}
 			switch stored, _ := schedule.Read(configs[config]); {
 			case stored.Paused:
 			case p.Reason != "":
 				blocked = append(blocked, p)
 			case !owned:
-				unowned = append(unowned, p)
+				unchecked = append(unchecked, p)
+			case o.Super && (o.Deleted || !slices.Contains(r.by.SuperUsers, o.User)):
+				p.Former = o.User.String()
+				unchecked = append(unchecked, p)
 			}
 		}
 	}
-	all := slices.Concat(blocked, unowned)
+	all := slices.Concat(blocked, unchecked)
 	return all[:min(len(all), maxProblems)]
 }

@@ -6,6 +6,7 @@ import (
 	"github.com/twmb/franz-go/pkg/kmsg"
 
 	"balsa/internal/schedule"
+	"balsa/server/acl"
 	"balsa/server/internal/owner"
 )
 
@@ -37,7 +38,7 @@ func TestScheduleSendsWithTheRightsOfItsOwner(t *testing.T) {
 	f.want("problems", f.ScheduleProblems(), "[]")
 
 	f.revoke("sender", "jobs", write)
-	f.want("without the right", f.ScheduleProblems(), "[{jobs nightly User:sender has no right to WRITE topic jobs}]")
+	f.want("without the right", f.ScheduleProblems(), "[{jobs nightly User:sender has no right to WRITE topic jobs }]")
 	f.allow("sender", "jobs", write)
 	f.deleteUser("sender")
 	f.want("without the user", f.Rule().ScheduleBlocked("jobs", "nightly"), "User:sender was deleted")
@@ -47,6 +48,19 @@ func TestScheduleSendsWithTheRightsOfItsOwner(t *testing.T) {
 	f.allow("other", "jobs", write)
 	f.want("redefine", f.set("other", "jobs", nightly, `{"cron":"@daily","value":"drop"}`), "ok")
 	f.want("a redefinition does not run with the rights of the earlier owner", f.scheduleOwner(), "other")
+}
+
+func TestScheduleOfAFormerSuperUserSendsAndIsReported(t *testing.T) {
+	f := newFixture(t, "jobs")
+	f.want("create", f.set("admin", "jobs", nightly, daily), "ok")
+	f.deleteUser("admin")
+	f.want("deleted", f.ScheduleProblems(), "[{jobs nightly  User:admin}]")
+	f.want("a later user of that name adopts", f.set("admin", "jobs", nightly, daily), "ok")
+	f.want("adopted", f.ScheduleProblems(), "[]")
+
+	f.config.Authorizer = func() *acl.Authorizer { return &acl.Authorizer{} }
+	f.apply()
+	f.want("taken out of super-users", f.ScheduleProblems(), "[{jobs nightly  User:admin}]")
 }
 
 func TestReplacementThatOnlyEndsAPauseChangesTheOwner(t *testing.T) {
@@ -70,7 +84,7 @@ func TestOwnerEndsWithItsSchedule(t *testing.T) {
 		Configs: []kmsg.IncrementalAlterConfigsRequestResourceConfig{{Name: nightly, Value: new(`{"cron":"@hourly"}`)}},
 	}}})
 	f.must(err)
-	f.want("redefined at a broker without ACLs", f.ScheduleProblems(), "[{jobs nightly }]")
+	f.want("redefined at a broker without ACLs", f.ScheduleProblems(), "[{jobs nightly  }]")
 
 	f.set("admin", "jobs", nightly, daily)
 	_, err = f.control(t.Context(), &kmsg.DeleteTopicsRequest{TopicNames: []string{"jobs"}})

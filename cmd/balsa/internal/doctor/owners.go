@@ -68,8 +68,8 @@ func ownerFinding(p protocol.OwnerProblem) finding {
 		"group %s of %s%s has no owner, so no rights are checked for it", p.Group, p.Topic, letters)
 }
 
-// scheduleFindings names the schedules that send without an owner, or do not send. Every broker
-// reports all of them.
+// scheduleFindings names the schedules that send without a check of rights, or do not send. Every
+// broker reports all of them.
 func (e *examination) scheduleFindings() (found []finding) {
 	var problems []protocol.ScheduleProblem
 	for _, c := range e.checkups() {
@@ -79,10 +79,14 @@ func (e *examination) scheduleFindings() (found []finding) {
 	}
 	for _, p := range problems[:min(len(problems), maxOwnerFindings)] {
 		adopt := "`balsa schedule adopt " + safetext.Flag("--queue", p.Queue) + " " + safetext.Arguments(p.Name) + "` makes you its owner"
-		if p.Reason == "" {
+		switch {
+		case p.Former != "":
+			found = append(found, warningf("delete the schedule, or if it should go on, "+adopt,
+				"schedule %s of queue %s still sends for %s, who was deleted or is no longer a super user", p.Name, p.Queue, p.Former))
+		case p.Reason == "":
 			found = append(found, warningf("if the schedule is as it should be, "+adopt,
 				"schedule %s of queue %s has no owner, so no rights are checked for it", p.Name, p.Queue))
-		} else {
+		default:
 			found = append(found, warningf("if the schedule should go on, give the right back, or "+adopt,
 				"schedule %s of queue %s sends nothing: %s", p.Name, p.Queue, p.Reason))
 		}
