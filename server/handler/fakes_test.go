@@ -486,7 +486,7 @@ func (r *fakeReplica) Fetch(a partition.FetchArgs) (partition.Fetched, error) {
 	}
 	if len(data) > 0 {
 		f.Slice = log.Slice{
-			Ranges: []log.Range{{File: bytes.NewReader(data), Len: int64(len(data))}}, Bytes: int64(len(data)),
+			Ranges: []log.Range{{File: bytes.NewReader(data), Len: int64(len(data))}}, Bytes: int64(len(data)), NextOffset: at,
 		}
 	}
 	return f, nil

@@ -34,6 +34,7 @@ type fetching struct {
 	exists  bool // at least one of the partitions exists
 	ready   bool // there is an error, a diverging epoch or a preferred replica, which the client needs now
 	starved bool // a partition has records for which there was no room
+	full    bool // the answer has records, and a limit has kept others out: waiting would not add them
 	loading bool // a partition's records are on their way from the archive
 }
 
@@ -47,7 +48,8 @@ type fetched struct {
 	slice     log.Slice
 }
 
-// fetch answers Fetch as soon as min.bytes are available, or with less after max.wait.
+// fetch answers Fetch as soon as min.bytes are available or a limit is full, or with less after
+// max.wait.
 func (b *Broker) fetch(_ context.Context, r *Request) Reply {
 	req, _ := r.Body.(*kmsg.FetchRequest)
 	if req.ReplicaID >= 0 || req.ReplicaState.ID >= 0 {
@@ -108,7 +110,7 @@ func (f *fetching) run(r *Request) {
 // enough says whether the last results can be sent. It is no use to wait for partitions that do not
 // exist.
 func (f *fetching) enough() bool {
-	return f.ready || f.bytes >= f.min || !f.exists
+	return f.ready || f.full || f.bytes >= f.min || !f.exists
 }
 
 // wait waits until enough bytes were committed to evaluate the request again. It returns false
@@ -178,7 +180,7 @@ func (f *fetching) evaluate() {
 	if f.results = f.results[:0]; all {
 		f.results = slices.Grow(f.results, len(s.order))
 	}
-	f.bytes, f.exists, f.ready, f.starved, f.loading = 0, false, false, false, false
+	f.bytes, f.exists, f.ready, f.starved, f.full, f.loading = 0, false, false, false, false, false
 	for _, p := range s.order {
 		if !all && p.quiet() {
 			f.exists = true
@@ -220,6 +222,9 @@ func (f *fetching) read(img *cluster.Image, p *sessionPartition) fetched {
 	}
 	if log.Offset(p.offset) < f.readable(&r) && !got.Loading {
 		f.starved = f.starved || got.Slice.Bytes == 0
+		// Only whole batches are sent, so a limit is hardly ever reached to the byte.
+		next := got.Slice.NextOffset
+		f.full = f.full || next > log.Offset(p.offset) && next < f.readable(&r) || got.Slice.Bytes == 0 && f.bytes > 0
 		p.changes = nil
 	}
 	return r

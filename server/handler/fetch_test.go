@@ -340,6 +340,32 @@ func TestFetchMinBeyondMax(t *testing.T) {
 	})
 }
 
+// Whole batches stay just below a limit, which is often the same as min.bytes.
+func TestFetchWithAFullLimitDoesNotWait(t *testing.T) {
+	size := int32(len(records(1)))
+	for name, test := range map[string]struct {
+		partition, all int32
+		want           time.Duration
+	}{
+		"the limit of the partition": {3*size - 1, 1 << 20, 0},
+		"the limit of the request":   {1 << 20, 3*size - 1, 0},
+		"no limit":                   {1 << 20, 1 << 20, 10 * time.Second},
+	} {
+		synctest.Test(t, func(t *testing.T) {
+			w := newWorld(t)
+			for range 4 {
+				w.replica(idT, 0).commit(records(1))
+			}
+			req, start := fetchFrom(12, t0, t1), time.Now()
+			req.Topics[0].Partitions[0].PartitionMaxBytes, req.MaxBytes = test.partition, test.all
+			req.MinBytes, req.MaxWaitMillis = min(test.partition, test.all), 10_000
+			if ask[*kmsg.FetchResponse](w, req); time.Since(start) != test.want {
+				t.Errorf("%s: waited %v, want %v", name, time.Since(start), test.want)
+			}
+		})
+	}
+}
+
 func TestErrorMapping(t *testing.T) {
 	for _, test := range []struct {
 		err  error
