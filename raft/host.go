@@ -9,9 +9,12 @@ import (
 	"log/slog"
 	"net"
 	"path/filepath"
+	"reflect"
 	"sync"
 	"sync/atomic"
 	"time"
+
+	hraft "github.com/hashicorp/raft"
 
 	"balsa/internal/histogram"
 	"balsa/internal/invariant"
@@ -92,6 +95,9 @@ type Host struct {
 
 // NewHost opens the node's store of terms and votes, and starts to listen. Close releases both.
 func NewHost(c HostConfig) (*Host, error) {
+	if err := checkLibrary(reflect.TypeFor[hraft.Raft]()); err != nil {
+		return nil, err
+	}
 	stable, err := openStableDB(filepath.Join(c.Dir, StableFile))
 	if err != nil {
 		return nil, err

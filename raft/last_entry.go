@@ -29,10 +29,8 @@ func (g *Group) correctLastEntry() {
 	*libraryField[uint64](r, "lastLogIndex"), *libraryField[uint64](r, "lastLogTerm") = index, term
 }
 
-// libraryField returns the address of an unexported field of the library. The tests of
-// correctLastEntry fail with a version of the library that lacks the field.
+// libraryField returns the address of one of libraryFields. NewHost has checked its type.
 func libraryField[T any](r *hraft.Raft, name string) *T {
-	f := reflect.ValueOf(r).Elem().FieldByName(name)
-	invariant.Check(f.IsValid() && f.Type() == reflect.TypeFor[T](), "hashicorp/raft has no field %s of the expected type", name)
-	return (*T)(f.Addr().UnsafePointer())
+	invariant.Check(libraryFields()[name] == reflect.TypeFor[T](), "checkLibrary does not check the field %s", name)
+	return (*T)(reflect.ValueOf(r).Elem().FieldByName(name).Addr().UnsafePointer())
 }
