@@ -45,6 +45,14 @@ func TestDataDirectoryOfAnotherNodeIsRefused(t *testing.T) {
 	if err == nil || !strings.Contains(err.Error(), "belongs to node 1") || !strings.Contains(err.Error(), "--node-id 1") {
 		t.Errorf("node 2 in node 1's directory: %v", err)
 	}
+	// Node 1 of the cluster is another machine, so that id would be wrong.
+	c := config.Default()
+	c.NodeID, c.DataDir, c.Listen = 2, dir, "127.0.0.1:0"
+	c.Peers = []config.Peer{{ID: 1, Address: "127.0.0.1:1"}, {ID: 2, Address: "127.0.0.1:2"}, {ID: 3, Address: "127.0.0.1:3"}}
+	_, err = New(c, slog.New(slog.DiscardHandler))
+	if err == nil || !strings.Contains(err.Error(), "move the directory away") || strings.Contains(err.Error(), "--node-id 1") {
+		t.Errorf("node 2 of a cluster in the directory of a single node: %v", err)
+	}
 	if err := runOnce(t, dir, 1); err != nil {
 		t.Errorf("its own node: %v", err)
 	}

@@ -136,7 +136,7 @@ func (c *serverCmd) Run(ctx context.Context, std *stdio.Streams, parsed *kong.Co
 		fresh.invite()
 	}
 	go func() {
-		hasMetadata := func() bool { return len(srv.Image().Brokers) > 0 }
+		hasMetadata := func() bool { return len(srv.Image().Brokers) > 1 } // one: the node ran alone so far
 		if !awaitReady(ctx, srv.Ready(), hasMetadata, cfg, logger) {
 			return
 		}

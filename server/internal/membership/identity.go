@@ -72,10 +72,26 @@ func claimDataDir(fs vfs.FS, dir string, node raft.NodeID, joins bool, checkUnkn
 			"start the balsa that wrote it, or use another --data-dir", dir, id.Version, identityVersion)
 	}
 	if id.NodeID != node {
-		return id, fmt.Errorf("data directory %s belongs to node %d, this is node %d: use --node-id %d or another --data-dir",
-			dir, id.NodeID, node, id.NodeID)
+		return id, &otherNodeError{dir: dir, owner: id.NodeID, node: node}
 	}
 	return id, checkComplete(fs, dir)
+}
+
+// otherNodeError means that a data directory belongs to another node.
+type otherNodeError struct {
+	dir         string
+	owner, node raft.NodeID
+	clustered   bool // the node's settings name other nodes
+}
+
+func (e *otherNodeError) Error() string {
+	problem := fmt.Sprintf("data directory %s belongs to node %d, this is node %d: ", e.dir, e.owner, e.node)
+	if !e.clustered {
+		return problem + fmt.Sprintf("use --node-id %d or another --data-dir", e.owner)
+	}
+	// The owner's id would be wrong advice: another machine of the cluster has it.
+	return problem + fmt.Sprintf("if this machine ran balsa alone before, move the directory away, and it starts empty "+
+		"as node %d. If the directory is that of node %d of this cluster, correct node-id or data-dir", e.node, e.owner)
 }
 
 func writeIdentity(fs vfs.FS, dir string, id identity) error {

@@ -2,6 +2,7 @@ package membership
 
 import (
 	"cmp"
+	"errors"
 	"log/slog"
 
 	"balsa/log/vfs"
@@ -51,6 +52,9 @@ func Claim(c NodeConfig) (*Node, error) {
 	n.identity, err = claimDataDir(c.FS, c.Settings.DataDir, n.id, c.Settings.Join != "", func() error {
 		return checkUnknown(c.Dialer, n.id, n.otherPeers())
 	})
+	if other, ok := errors.AsType[*otherNodeError](err); ok {
+		other.clustered = len(n.namedOthers()) > 0
+	}
 	if err == nil {
 		n.loadAddresses()
 	}
