@@ -24,7 +24,7 @@ func (s *Server) console() (*console.Console, error) {
 	})
 	c := console.Config{
 		Cluster: clusters.of, OwnHost: s.isOwnHost, Connections: s.kafkaClients, Node: int32(s.node), Logger: s.logger, Now: time.Now,
-		OtherConnections: s.clientsOfOthers, Strangers: s.newAudit(),
+		OtherConnections: s.clientsOfOthers, Strangers: s.newAudit(), Isolation: s.leaders.Contact,
 	}
 	if s.needsLogin() {
 		people, err := s.newLogin(c.Strangers)

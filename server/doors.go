@@ -63,6 +63,7 @@ func (s *Server) openKafka() error {
 		ShareMemory:   delivery.NewMemory(shareMemory),
 		ShareSessions: s.config.MaxShareSessions,
 		RackAware:     s.config.ReplicaSelector == config.RackAwareReplicaSelector,
+		Isolation:     s.leaders.Contact,
 		Tracer:        s.tracer,
 	})
 	s.doors.gateway = gateway.New(gateway.Config{

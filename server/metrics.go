@@ -18,7 +18,7 @@ import (
 func (s *Server) metrics() http.Handler {
 	n := metrics.Node{
 		Version:      func() string { return s.Version },
-		Ready:        func() bool { return s.checkServing().Status == admin.OK },
+		Ready:        func() bool { return s.checkServing().Status == admin.OK && s.checkMetadata().Status == admin.OK },
 		Connections:  s.connections,
 		Kafka:        s.doors.requests.Traffic,
 		SQS:          s.sqsTraffic,
@@ -88,11 +88,13 @@ func (s *Server) replicaCounts() metrics.Replicas {
 	image := s.Image()
 	r := metrics.Replicas{
 		Controller: s.Controller() == s.node, OutOfService: len(s.manager.OutOfService()), Elections: s.leaders.Elected(),
+		Isolated: s.leaders.Contact.Isolated(), LeaderlessByTopic: map[string]int{},
 	}
 	for _, t := range image.Topics {
 		for n := range t.Partitions {
 			if !s.leaders.HasLeader(raft.GroupID{Topic: t.ID, Partition: int32(n)}) {
 				r.Leaderless++
+				r.LeaderlessByTopic[t.Name]++
 			}
 		}
 	}

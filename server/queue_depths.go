@@ -11,10 +11,11 @@ import (
 // queueDepths adds up the share groups of the partitions that this node leads.
 func (s *Server) queueDepths() metrics.Queues {
 	sums := depthSums{at: map[[2]string]int{}}
-	letters := map[string]int64{}
+	// A topic gets a number only where it has a leader. Otherwise 0 would stand for unknown.
+	letters, hasLetters := map[string]int64{}, map[string]bool{}
 	for _, configs := range s.Image().GroupConfigs {
 		if topic := configs[cluster.ConfigDeadLetterTopic]; topic != "" {
-			letters[topic] = 0
+			hasLetters[topic] = true
 		}
 	}
 	for _, p := range s.manager.Partitions() {
@@ -29,8 +30,8 @@ func (s *Server) queueDepths() metrics.Queues {
 				undone = d.Waiting + d.InFlight + d.Delayed
 			}
 		}
-		if n, ok := letters[p.Topic]; ok {
-			letters[p.Topic] = n + undone
+		if hasLetters[p.Topic] {
+			letters[p.Topic] += undone
 		}
 	}
 	misplaced := map[string]int64{}

@@ -3,16 +3,11 @@ package server
 import (
 	"context"
 	"sync"
-	"time"
 
 	"balsa/protocol/queue"
 	"balsa/server/cluster"
 	"balsa/server/sqs"
 )
-
-// topicWait is how long a node waits for the metadata of a queue that it does not know: another
-// node may have created it a moment ago.
-const topicWait = 200 * time.Millisecond
 
 // queueTopics finds the topics of queues. It remembers them until the metadata changes, because
 // every request asks for one.
@@ -26,27 +21,12 @@ type queueTopics struct {
 }
 
 // find returns the topic of a queue.
-func (q *queueTopics) find(ctx context.Context, name string) (sqs.Topic, bool) {
-	var timeout <-chan time.Time
-	for {
-		image, changed := q.machine.Watch()
-		if t := image.TopicsByName[name]; t != nil {
-			return q.topic(image, t)
-		}
-		if len(image.Brokers) <= 1 {
-			return sqs.Topic{}, false
-		}
-		if timeout == nil {
-			timeout = time.After(topicWait)
-		}
-		select {
-		case <-changed:
-		case <-timeout:
-			return sqs.Topic{}, false
-		case <-ctx.Done():
-			return sqs.Topic{}, false
-		}
+func (q *queueTopics) find(_ context.Context, name string) (sqs.Topic, bool) {
+	image := q.machine.Image()
+	if t := image.TopicsByName[name]; t != nil {
+		return q.topic(image, t)
 	}
+	return sqs.Topic{}, false
 }
 
 // topic returns the properties of a topic that package sqs needs; ok is false if the topic is not a

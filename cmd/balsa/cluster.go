@@ -47,6 +47,7 @@ const pollInterval = 100 * time.Millisecond
 
 // Run prints the status, and fails if the cluster is unhealthy.
 func (c *clusterStatusCmd) Run(ctx context.Context, std *stdio.Streams) error {
+	c.Observer = true
 	deadline := time.Now().Add(c.Wait)
 	for {
 		status, err := c.look(ctx)

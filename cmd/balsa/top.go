@@ -6,6 +6,7 @@ import (
 	"fmt"
 	"io"
 	"os"
+	"strings"
 	"time"
 
 	"golang.org/x/term"
@@ -85,10 +86,12 @@ type measurement struct {
 	Time   time.Time   `json:"time"`
 	Topics []topicRate `json:"topics"`
 	Groups []groupRate `json:"groups"`
+	// Missing says what the numbers lack.
+	Missing []string `json:"missing,omitempty"`
 }
 
 func (p *positions) measure(earlier *positions) *measurement {
-	return &measurement{p.at, p.topicRates(earlier), p.groupRates(earlier)}
+	return &measurement{p.at, p.topicRates(earlier), p.groupRates(earlier), p.missing}
 }
 
 func (c *topCmd) show(w io.Writer, m *measurement, rows int, isTerminal bool) error {
@@ -133,6 +136,9 @@ func (m *measurement) print(w io.Writer, rows int) {
 		written += t.Written
 	}
 	fmt.Fprintf(w, "%s  %s, %.0f records/s\n", m.Time.Format(time.TimeOnly), human.Plural(int64(len(m.Topics)), "topic"), written)
+	if len(m.Missing) > 0 {
+		fmt.Fprintf(w, "incomplete, not counted: %s\n", strings.Join(m.Missing, "; "))
+	}
 	g := show.NewGrid("topic", "written/s")
 	for _, t := range m.Topics[:min(rows, len(m.Topics))] {
 		g.Add(t.Topic, show.Number(fmt.Sprintf("%.0f", t.Written)))

@@ -6,14 +6,16 @@ import (
 	"slices"
 	"time"
 
+	"balsa/internal/human"
 	"balsa/internal/operator"
 )
 
 // positions are the offsets of a cluster at one moment.
 type positions struct {
-	at     time.Time
-	ends   map[operator.Partition]int64
-	groups map[string]map[operator.Partition]groupPosition
+	at      time.Time
+	ends    map[operator.Partition]int64
+	groups  map[string]map[operator.Partition]groupPosition
+	missing []string // says what could not be read
 }
 
 // groupPosition is how far a group is in a partition.
@@ -39,7 +41,7 @@ type groupRate struct {
 	SlowestLag int64   `json:"slowest_partition_lag"`
 }
 
-// readPositions leaves out the partitions and groups of nodes that do not answer.
+// readPositions leaves out the partitions and groups of nodes that do not answer, and says so.
 func readPositions(ctx context.Context, cluster *operator.Cluster) (*positions, error) {
 	topics, err := cluster.Topics(ctx)
 	if err != nil {
@@ -54,7 +56,17 @@ func readPositions(ctx context.Context, cluster *operator.Cluster) (*positions, 
 	for partition, extent := range extents {
 		p.ends[partition] = extent.End
 	}
-	groups, _ := cluster.Groups(ctx)
+	unread := -len(extents)
+	for i := range topics {
+		unread += len(topics[i].Partitions)
+	}
+	if unread > 0 {
+		p.missing = append(p.missing, human.Plural(int64(unread), "partition")+" without an answer")
+	}
+	groups, unlisted := cluster.Groups(ctx)
+	if unlisted != nil {
+		p.missing = append(p.missing, "the groups of a node that does not answer")
+	}
 	if err := cluster.Measure(ctx, groups, topics); err != nil {
 		return nil, err
 	}

@@ -9,8 +9,17 @@ groups:
         labels: {severity: critical}
         annotations:
           summary: "{{ $labels.instance }} does not answer."
+      - alert: BalsaNodeIsolated
+        expr: balsa_isolated == 1
+        for: 1m
+        labels: {severity: critical}
+        annotations:
+          summary: "{{ $labels.instance }} has no contact with a majority of its cluster."
       - alert: BalsaPartitionsWithoutLeader
-        expr: max by (job) (balsa_partitions_leaderless) > 0
+        # An isolated node knows no leaders, although the others may have them.
+        expr: >-
+          (max by (job) (balsa_partitions_leaderless unless balsa_isolated == 1)
+            or max by (job) (balsa_partitions_leaderless)) > 0
         for: 1m
         labels: {severity: critical}
         annotations:

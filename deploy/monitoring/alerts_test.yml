@@ -36,6 +36,21 @@ tests:
           - exp_labels: {severity: critical, job: balsa}
             exp_annotations: {summary: "4 partitions can be neither written nor read: a majority of their replicas is missing."}
 
+  - name: one node is cut off, and the others lead its partitions
+    interval: 1m
+    input_series:
+      - {series: 'balsa_partitions_leaderless{job="balsa", instance="a"}', values: 4x5}
+      - {series: 'balsa_isolated{job="balsa", instance="a"}', values: 1x5}
+      - {series: 'balsa_partitions_leaderless{job="balsa", instance="b"}', values: 0x5}
+      - {series: 'balsa_isolated{job="balsa", instance="b"}', values: 0x5}
+    alert_rule_test:
+      - {eval_time: 3m, alertname: BalsaPartitionsWithoutLeader, exp_alerts: []}
+      - eval_time: 3m
+        alertname: BalsaNodeIsolated
+        exp_alerts:
+          - exp_labels: {severity: critical, job: balsa, instance: a}
+            exp_annotations: {summary: "a has no contact with a majority of its cluster."}
+
   - name: one group falls behind, another catches up
     interval: 1m
     input_series:

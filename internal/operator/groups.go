@@ -10,6 +10,8 @@ import (
 
 	"github.com/twmb/franz-go/pkg/kerr"
 	"github.com/twmb/franz-go/pkg/kmsg"
+
+	"balsa/internal/isolation"
 )
 
 // GroupType is the protocol by which the members of a group get their partitions.
@@ -61,7 +63,7 @@ func (e *ForeignGroupError) Error() string {
 // Groups lists the groups, sorted by name. With an error it returns the groups of the brokers that
 // have answered.
 func (c *Cluster) Groups(ctx context.Context) ([]Group, error) {
-	resp, err := kmsg.NewPtrListGroupsRequest().RequestWith(ctx, c.Client)
+	resp, err := isolation.Groups(ctx, c.Client, kmsg.NewPtrListGroupsRequest())
 	if resp == nil {
 		return nil, fmt.Errorf("list the groups: %w", err)
 	}
@@ -74,7 +76,7 @@ func (c *Cluster) Groups(ctx context.Context) ([]Group, error) {
 		groups = append(groups, Group{Name: g.Group, Type: kind, State: g.GroupState})
 	}
 	slices.SortFunc(groups, func(a, b Group) int { return strings.Compare(a.Name, b.Name) })
-	if err = cmp.Or(err, kerr.ErrorForCode(resp.ErrorCode)); err != nil {
+	if err != nil {
 		return groups, fmt.Errorf("list the groups: %w", err)
 	}
 	return groups, nil

@@ -14,6 +14,7 @@ import (
 	"github.com/twmb/franz-go/pkg/kmsg"
 
 	"balsa/internal/human"
+	"balsa/internal/isolation"
 )
 
 // Health is the state of a cluster. Its JSON is the output of `balsa cluster status`.
@@ -34,12 +35,22 @@ type Health struct {
 	// disks are served, and a rolling restart that waits for health may be their remedy.
 	Archive *Archive `json:"archive,omitempty"`
 
+	// Isolated says that the node that answered has no contact with a majority. All other fields are
+	// its view then: nodes that it does not hear may serve.
+	Isolated bool `json:"isolated,omitempty"`
+
 	Moves Moves `json:"-"`
 	// Unreplicated counts the partitions of users that have only one replica.
 	Unreplicated int `json:"-"`
+	// Paired counts those with two replicas, see TwoReplicas.
+	Paired int `json:"-"`
+	// ThinInternal counts the partitions of internal topics with fewer than three replicas.
+	ThinInternal int `json:"-"`
 	// Refused says that the client may not describe the cluster. Moves, disks and the archive are
 	// unknown then.
 	Refused bool `json:"-"`
+
+	led []ledPartition // the partitions that have a leader, by the metadata
 }
 
 // States of a node. A node that does not serve has stateDown, with the reason behind it.
@@ -48,6 +59,13 @@ const (
 	stateCordoned = "up, cordoned"
 	stateDown     = "down: "
 )
+
+// TwoReplicas is the warning for partitions with two replicas. Users of Kafka expect one to be enough.
+const TwoReplicas = "a partition with two replicas needs both, so it stops when either node does"
+
+// IsolatedView explains a Health that is Isolated.
+const IsolatedView = "the node that answered has no contact with a majority: " +
+	"this is its view, and nodes that it does not hear may serve"
 
 // noHeartbeats is the reason of a node that the cluster has given up.
 const noHeartbeats = "no heartbeats"
@@ -103,8 +121,10 @@ func (c *Cluster) Survey(ctx context.Context, broker kmsg.Requestor) (*Health, e
 		return nil, err
 	}
 	h := &Health{Cluster: text(metadata.ClusterID), Controller: metadata.ControllerID, Troubled: []Troubled{}, Problems: []string{}}
-	h.Moves, err = listMoves(ctx, broker) // a broker that cannot list reassignments has none
-	h.Moving, h.Refused = len(h.Moves), errors.Is(err, kerr.ClusterAuthorizationFailed)
+	if h.Isolated = isolation.Marked(&metadata.UnknownTags); !h.Isolated {
+		h.Moves, err = listMoves(ctx, broker) // a broker that cannot list reassignments has none
+		h.Moving, h.Refused = len(h.Moves), errors.Is(err, kerr.ClusterAuthorizationFailed)
+	}
 	h.Nodes, _ = listNodes(ctx, broker, metadata) // an older broker cannot list the fenced nodes
 	for _, t := range topicsOf(metadata) {
 		if !t.Internal {
@@ -149,10 +169,16 @@ func (h *Health) count(p *kmsg.MetadataResponseTopicPartition, internal bool) {
 		}
 	}
 	if internal {
+		if len(p.Replicas) < internalReplicas {
+			h.ThinInternal++
+		}
 		return
 	}
-	if h.Partitions++; len(p.Replicas) == 1 {
+	switch h.Partitions++; len(p.Replicas) {
+	case 1:
 		h.Unreplicated++
+	case 2:
+		h.Paired++
 	}
 	for _, id := range p.Replicas {
 		h.node(id).Replicas++
@@ -188,6 +214,8 @@ func (h *Health) check(topic string, p *kmsg.MetadataResponseTopicPartition) {
 	if p.Leader < 0 {
 		problem = "leaderless"
 		h.Leaderless++
+	} else {
+		h.led = append(h.led, ledPartition{topic, p})
 	}
 	if problem != "" {
 		h.Troubled = append(h.Troubled, Troubled{topic, p.Partition, problem, p.Leader, p.Replicas, p.ISR})
@@ -218,6 +246,9 @@ func (h *Health) Judge(wantNodes int) {
 	}
 	if h.Controller < 0 {
 		h.Problems = append(h.Problems, "there is no controller")
+	}
+	if h.Isolated {
+		h.Problems = append(h.Problems, IsolatedView)
 	}
 	h.Problems = append(h.Problems, h.PartitionProblems()...)
 	h.Healthy = len(h.Problems) == 0

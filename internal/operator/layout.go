@@ -11,6 +11,7 @@ import (
 	"github.com/twmb/franz-go/pkg/kmsg"
 
 	"balsa/internal/balance"
+	"balsa/internal/isolation"
 )
 
 // Layout says which nodes have which replicas. Moves are planned from it.
@@ -26,7 +27,7 @@ type Layout struct {
 
 // Layout reads the layout from the brokers.
 func (c *Cluster) Layout(ctx context.Context) (*Layout, error) {
-	metadata, err := kmsg.NewPtrMetadataRequest().RequestWith(ctx, c.Client)
+	metadata, err := isolation.Metadata(ctx, c.Client, kmsg.NewPtrMetadataRequest())
 	if err != nil {
 		return nil, fmt.Errorf("read metadata: %w", err)
 	}

@@ -15,6 +15,7 @@ import (
 
 	"balsa/internal/balance"
 	"balsa/internal/explained"
+	"balsa/internal/isolation"
 )
 
 // Moving is a partition that is being reassigned.
@@ -121,7 +122,7 @@ func (c *Cluster) Cordon(ctx context.Context, node int32, closed bool) error {
 func (c *Cluster) askNodeOrOther(
 	ctx context.Context, node int32, req *kmsg.IncrementalAlterConfigsRequest,
 ) (resp *kmsg.IncrementalAlterConfigsResponse, err error) {
-	metadata, err := onlyBrokers().RequestWith(ctx, c.Client)
+	metadata, err := isolation.Metadata(ctx, c.Client, onlyBrokers())
 	if err != nil {
 		return nil, err
 	}

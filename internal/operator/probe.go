@@ -8,6 +8,7 @@ import (
 
 	"github.com/twmb/franz-go/pkg/kmsg"
 
+	"balsa/internal/isolation"
 	"balsa/protocol"
 )
 
@@ -38,10 +39,11 @@ func (d Disk) problem() string {
 	return ""
 }
 
-// probe asks all nodes at once whether they serve and whether their disks take records, and for
-// the state of the archive.
+// probe asks all nodes at once whether they serve, what they lead and whether their disks take
+// records, and for the state of the archive.
 func (c *Cluster) probe(ctx context.Context, h *Health) {
 	reports := make([]*protocol.Health, len(h.Nodes))
+	views := make([]*kmsg.MetadataResponse, len(h.Nodes))
 	var wait sync.WaitGroup
 	for i := range h.Nodes {
 		n := &h.Nodes[i]
@@ -49,17 +51,64 @@ func (c *Cluster) probe(ctx context.Context, h *Health) {
 			continue
 		}
 		wait.Go(func() {
-			if _, err := onlyBrokers().RequestWith(ctx, c.Broker(n.ID)); err != nil {
+			view, err := kmsg.NewPtrMetadataRequest().RequestWith(ctx, c.Broker(n.ID))
+			switch {
+			case err != nil:
 				n.State = stateDown + c.probeFailure(err)
-				return
-			}
-			if n.State = stateUp; !h.Refused { // a refusal would be a line in the audit log
-				reports[i] = c.probeDisk(ctx, n)
+			case isolation.Marked(&view.UnknownTags) && !h.Isolated:
+				n.State = stateDown + "it has no contact with the controller"
+			default:
+				if n.State, views[i] = stateUp, view; !h.Refused { // a refusal would be a line in the audit log
+					reports[i] = c.probeDisk(ctx, n)
+				}
 			}
 		})
 	}
 	wait.Wait()
+	h.checkLeaders(views)
 	h.Archive = JudgeArchive(reports)
+}
+
+// ledPartition is a partition for which the metadata names a leader.
+type ledPartition struct {
+	topic string
+	*kmsg.MetadataResponseTopicPartition
+}
+
+// checkLeaders counts a partition as leaderless if its leader says that it has none. The other nodes
+// name a leader that has stepped down until it has a successor. views are in the order of h.Nodes.
+func (h *Health) checkLeaders(views []*kmsg.MetadataResponse) {
+	type claim struct {
+		node int32
+		Partition
+	}
+	disowned := map[claim]bool{}
+	for i, view := range views {
+		for _, t := range orEmpty(view).Topics {
+			for _, p := range t.Partitions {
+				if p.Leader < 0 {
+					disowned[claim{h.Nodes[i].ID, Partition{text(t.Topic), p.Partition}}] = true
+				}
+			}
+		}
+	}
+	troubled := map[Partition]int{} // places in h.Troubled
+	for i, t := range h.Troubled {
+		troubled[Partition{t.Topic, t.Partition}] = i
+	}
+	for _, p := range h.led {
+		name := Partition{p.topic, p.Partition}
+		if !disowned[claim{p.Leader, name}] {
+			continue
+		}
+		h.Leaderless++
+		found := Troubled{p.topic, p.Partition, "leaderless", -1, p.Replicas, p.ISR}
+		if i, ok := troubled[name]; ok {
+			h.Troubled[i] = found
+		} else {
+			h.Troubled = append(h.Troubled, found)
+		}
+	}
 }
 
 // onlyBrokers returns a request for the metadata without any topic.
@@ -121,7 +170,7 @@ func (c *Cluster) countUnwritable(ctx context.Context, h *Health) {
 			topics = append(topics, p.Topic)
 		}
 	}
-	if topics = slices.Compact(topics); len(topics) == 0 {
+	if topics = slices.Compact(topics); len(topics) == 0 || h.Isolated {
 		return
 	}
 	resp, _ := describeConfigs(topics, config).RequestWith(ctx, c.Client) // unknown limits count nothing

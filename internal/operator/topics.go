@@ -13,6 +13,7 @@ import (
 
 	"balsa/internal/explained"
 	"balsa/internal/human"
+	"balsa/internal/isolation"
 )
 
 // InternalTopics returns the topics in which brokers keep the state of groups and transactions.
@@ -84,7 +85,7 @@ func (c *Cluster) Topics(ctx context.Context, names ...string) ([]Topic, error) 
 	for _, name := range names {
 		req.Topics = append(req.Topics, kmsg.MetadataRequestTopic{Topic: &name})
 	}
-	resp, err := req.RequestWith(ctx, c.Client)
+	resp, err := isolation.Metadata(ctx, c.Client, req)
 	if err != nil {
 		return nil, err
 	}

@@ -93,7 +93,7 @@ func (c *Cluster) CheckVoters(ctx context.Context, h *Health) {
 		return
 	}
 	voters, err := listVoters(ctx, c.Broker(h.Controller))
-	if errors.Is(err, kerr.LeaderNotAvailable) {
+	if err != nil && !errors.Is(err, kerr.ClusterAuthorizationFailed) {
 		h.Problems = append(h.Problems, "the controller does not tell who votes on the metadata")
 	}
 	var nodes []int32

@@ -12,7 +12,7 @@ import (
 	"github.com/twmb/franz-go/pkg/kmsg"
 
 	"balsa/internal/denial"
-	"balsa/internal/explained"
+	"balsa/internal/isolation"
 	"balsa/internal/timers"
 )
 
@@ -20,15 +20,12 @@ import (
 type shareGroups map[string]States
 
 // shareGroups reads the share groups from all brokers. It retries while one of them does not
-// answer.
+// answer. The brokers themselves wait for the election of a coordinator.
 func (q *Queues) shareGroups(ctx context.Context) (shareGroups, error) {
 	for begun := time.Now(); ; {
 		req := kmsg.NewPtrListGroupsRequest()
 		req.TypesFilter = []string{"share"}
-		resp, err := request[*kmsg.ListGroupsResponse](ctx, q.client, req)
-		if err == nil {
-			err = explained.Code(resp.ErrorCode, nil)
-		}
+		resp, err := isolation.Groups(ctx, q.client, req)
 		if err == nil {
 			names := make([]string, len(resp.Groups))
 			for i := range resp.Groups {
@@ -36,7 +33,7 @@ func (q *Queues) shareGroups(ctx context.Context) (shareGroups, error) {
 			}
 			return q.Describe(ctx, names...)
 		}
-		if !Temporary(err) || time.Since(begun) >= q.patience() || !timers.Sleep(ctx, retryPause) {
+		if !Temporary(err) || errors.Is(err, isolation.ErrIncomplete) || time.Since(begun) >= q.patience() || !timers.Sleep(ctx, retryPause) {
 			return nil, fmt.Errorf("list share groups: %w", err)
 		}
 	}

@@ -124,11 +124,11 @@ func (m *Member) attempt(ctx context.Context, limit int, fetchFirst bool, deadli
 			return err
 		}
 	}
+	if len(links) == 0 && !m.retired() {
+		return fmt.Errorf("no partition of %s has a leader", m.config.Queue)
+	}
 	if !time.Now().Before(deadline) || m.retired() {
 		return nil
-	}
-	if len(links) == 0 {
-		return fmt.Errorf("no partition of %s has a leader", m.config.Queue)
 	}
 	m.startPolls(links, limit, deadline)
 	return m.awaitAnswer(ctx, deadline)

@@ -13,6 +13,7 @@ import (
 	"github.com/twmb/franz-go/pkg/kmsg"
 
 	"balsa/internal/denial"
+	"balsa/internal/isolation"
 	"balsa/internal/timers"
 	"balsa/protocol"
 )
@@ -110,7 +111,7 @@ func (q *Queues) lookUp(ctx context.Context, names []string, rights bool) (found
 		asked.Topic = &name
 		req.Topics = append(req.Topics, asked)
 	}
-	resp, err := request[*kmsg.MetadataResponse](ctx, q.client, req)
+	resp, err := q.metadata(ctx, req)
 	if err != nil {
 		return nil, nil, fmt.Errorf("find topic %s: %w", names[0], err)
 	}
@@ -127,6 +128,14 @@ func (q *Queues) lookUp(ctx context.Context, names []string, rights bool) (found
 		}
 	}
 	return found, refused, nil
+}
+
+// metadata asks for topics, and takes no isolated node's word that one does not exist.
+func (q *Queues) metadata(ctx context.Context, req *kmsg.MetadataRequest) (*kmsg.MetadataResponse, error) {
+	if err := checkStrings(req); err != nil {
+		return nil, err
+	}
+	return isolation.Metadata(ctx, q.client, req)
 }
 
 // newMetadataRequest returns a request that also asks which topics are queues.
@@ -149,7 +158,7 @@ func topicOf(name string, t *kmsg.MetadataResponseTopic) topic {
 
 // allTopics returns all topics but the internal ones, sorted by name.
 func (q *Queues) allTopics(ctx context.Context) ([]topic, error) {
-	resp, err := request[*kmsg.MetadataResponse](ctx, q.client, newMetadataRequest())
+	resp, err := q.metadata(ctx, newMetadataRequest())
 	if err != nil {
 		return nil, fmt.Errorf("list the topics: %w", err)
 	}

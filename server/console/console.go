@@ -21,6 +21,7 @@ import (
 	"github.com/twmb/franz-go/pkg/kmsg"
 
 	"balsa/internal/httpserver"
+	"balsa/internal/isolation"
 	"balsa/internal/operator"
 	"balsa/protocol/queue"
 	"balsa/server/access"
@@ -61,8 +62,10 @@ type Config struct {
 	// OtherConnections returns the connections to the other nodes, and the nodes that do not tell
 	// them. Nil: the console shows only those of this node.
 	OtherConnections func(context.Context) (byNode map[int32][]Connection, silent []int32)
-	Logger           *slog.Logger
-	Now              func() time.Time
+	// Isolation knows whether this node is in contact with its cluster. Nil: it always is.
+	Isolation isolation.Node
+	Logger    *slog.Logger
+	Now       func() time.Time
 }
 
 // Console answers browsers. Safe for concurrent use.
@@ -217,10 +220,22 @@ func (c *Console) page(answer func(*visit) error) http.Handler {
 		defer context.AfterFunc(lasts, cancel)()
 		v := &visit{Console: c, w: w, r: r.WithContext(ctx), caller: caller, lasts: lasts, cluster: c.config.Cluster(caller)}
 		v.ops = &operator.Cluster{Client: v.cluster.Requestor, Broker: v.cluster.Broker, Timeout: pageTime}
-		if err := answer(v); err != nil {
+		if v.mustNotAnswer() {
+			v.fail(isolation.Err)
+		} else if err := answer(v); err != nil {
 			v.fail(err)
 		}
 	})
+}
+
+// mustNotAnswer says whether the page would show an isolated node's old knowledge as the cluster's.
+// The pages about the nodes work, because they say what this node hears.
+func (v *visit) mustNotAnswer() bool {
+	switch v.r.Pattern {
+	case "GET /cluster", "GET /connections", "GET /{$}":
+		return false
+	}
+	return v.config.Isolation != nil && v.config.Isolation.Isolated()
 }
 
 // callerOf returns the caller of a request that nobody has logged in for.

@@ -8,6 +8,7 @@ import (
 
 	"github.com/twmb/franz-go/pkg/kerr"
 
+	"balsa/internal/isolation"
 	"balsa/internal/operator"
 	"balsa/internal/safetext"
 	"balsa/protocol/queue"
@@ -66,6 +67,12 @@ func explain(err error) *plainError {
 		return &plainError{
 			http.StatusServiceUnavailable, fmt.Sprintf("Old messages of partition %d are in the archive, which fails or is slow", stalled.Partition.Number),
 			archiveHelp,
+		}
+	}
+	if errors.Is(err, isolation.Err) {
+		return &plainError{
+			http.StatusServiceUnavailable, "This node has no contact with a majority of its cluster",
+			"So it does not know what this page would show. Open the console of another node. The page Cluster names the nodes that are down.",
 		}
 	}
 	if plain := explainCode(err); plain != nil {

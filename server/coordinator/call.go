@@ -2,6 +2,7 @@ package coordinator
 
 import (
 	"context"
+	"sync/atomic"
 	"time"
 
 	"github.com/twmb/franz-go/pkg/kerr"
@@ -14,6 +15,9 @@ import (
 type call struct {
 	req    kmsg.Request
 	answer chan kmsg.Response // gets exactly one response; capacity 1
+	// confirmed, if set, makes the shard confirm its leadership before it answers, unless it is true
+	// already. The shard sets it when that succeeds.
+	confirmed *atomic.Bool
 }
 
 func newCall(req kmsg.Request) *call { return &call{req: req, answer: make(chan kmsg.Response, 1)} }

@@ -35,6 +35,17 @@ func TestDeposedCoordinatorTellsNoOffsets(t *testing.T) {
 	})
 }
 
+func TestDeposedCoordinatorDeniesNoGroup(t *testing.T) {
+	in(t, 2, 1, func(t *testing.T, c *testCluster) {
+		c.shards[0].depose()
+		wantCode(t, "commit", commitCode(c.ask(2, commitRequest("new", 5))), nil)
+		req := &kmsg.DescribeGroupsRequest{Version: 6, Groups: []string{"other", "new"}}
+		for _, g := range c.ask(1, req).(*kmsg.DescribeGroupsResponse).Groups {
+			wantCode(t, g.Group, g.ErrorCode, kerr.NotCoordinator)
+		}
+	})
+}
+
 func TestDeposedCoordinatorDecidesNoTransaction(t *testing.T) {
 	in(t, 2, 1, func(t *testing.T, c *testCluster) {
 		first := kmsg.NewPtrInitProducerIDRequest()

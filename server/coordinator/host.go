@@ -170,7 +170,10 @@ func (h *Host) askGroup(ctx context.Context, client group.Client, id string, req
 
 // send passes a request to the shard of a group, and returns before the answer is known.
 func (h *Host) send(client group.Client, id string, req kmsg.Request) *call {
-	c := newCall(req)
+	return h.pass(client, id, newCall(req))
+}
+
+func (h *Host) pass(client group.Client, id string, c *call) *call {
 	if _, s, err := h.shardOf(id); err != nil {
 		c.fail(err)
 	} else {

@@ -219,11 +219,15 @@ func (s *shard) handle(client group.Client, c *call) {
 			c.fail(err)
 			return
 		}
+		if c.confirmed != nil {
+			c.confirmed.Store(true)
+		}
 		s.leader.Handle(time.Now(), client, c.req, c.reply)
 		s.collectAndWake()
 	}
-	if c.req.Key() == kmsg.OffsetFetch.Int16() {
-		s.confirm(answer) // committed offsets are linearizable
+	// Committed offsets are linearizable.
+	if c.req.Key() == kmsg.OffsetFetch.Int16() || c.confirmed != nil && !c.confirmed.Load() {
+		s.confirm(answer)
 		return
 	}
 	answer(nil)

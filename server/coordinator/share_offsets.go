@@ -33,7 +33,7 @@ func (h *Host) describeShareOffsets(ctx context.Context, client group.Client, re
 			defer func() { <-slots }()
 			one := *req
 			one.Groups = []kmsg.DescribeShareGroupOffsetsRequestGroup{asked}
-			answer := h.askGroup(ctx, client, asked.GroupID, &one).(*kmsg.DescribeShareGroupOffsetsResponse)
+			answer := h.groupAsker(ctx, client)(asked.GroupID, &one).(*kmsg.DescribeShareGroupOffsetsResponse)
 			resp.Groups[i] = answer.Groups[0]
 			h.fillShareOffsets(ctx, &resp.Groups[i], &asked.UnknownTags)
 		})

@@ -3,6 +3,7 @@ package coordinator
 import (
 	"context"
 	"slices"
+	"sync/atomic"
 	"time"
 
 	"github.com/twmb/franz-go/pkg/kerr"
@@ -143,9 +144,18 @@ func (h *Host) listGroups(ctx context.Context, client group.Client, req *kmsg.Li
 	return resp
 }
 
-// groupAsker returns askGroup for one client.
+// groupAsker returns askGroup for one request that describes groups. A deposed leader would deny the
+// groups that began since. So the first question to each shard confirms its leadership.
 func (h *Host) groupAsker(ctx context.Context, client group.Client) func(id string, req kmsg.Request) kmsg.Response {
-	return func(id string, req kmsg.Request) kmsg.Response { return h.askGroup(ctx, client, id, req) }
+	confirmed := map[int32]*atomic.Bool{}
+	return func(id string, req kmsg.Request) kmsg.Response {
+		c, shard := newCall(req), h.Shard(id)
+		if confirmed[shard] == nil {
+			confirmed[shard] = new(atomic.Bool)
+		}
+		c.confirmed = confirmed[shard]
+		return h.pass(client, id, c).wait(ctx, h.config.CommitTimeout)
+	}
 }
 
 func (h *Host) deleteGroups(ctx context.Context, client group.Client, req *kmsg.DeleteGroupsRequest) kmsg.Response {

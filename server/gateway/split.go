@@ -126,7 +126,8 @@ func (c *Client) askCoordinator(ctx context.Context, req kmsg.Request, key strin
 	return resp, err
 }
 
-// askEverybody joins the lists of all brokers. A shard that moves meanwhile is asked for again.
+// askEverybody joins the lists of all brokers. A shard that moves meanwhile is asked for again. If
+// one stays out of reach, the list is incomplete, and comes with an error.
 func (c *Client) askEverybody(ctx context.Context, req kmsg.Request) (joined kmsg.Response, err error) {
 	follow.Leader(ctx, patience, func() bool {
 		var nodes []raft.NodeID
@@ -142,6 +143,9 @@ func (c *Client) askEverybody(ctx context.Context, req kmsg.Request) (joined kms
 		joined, err = c.askAll(ctx, nodes, func(raft.NodeID) kmsg.Request { return req })
 		return err == nil && (moved(parts.FirstCode(joined)) || c.leaderless())
 	})
+	if err == nil && c.leaderless() {
+		return joined, kerr.CoordinatorNotAvailable
+	}
 	return joined, err
 }
 

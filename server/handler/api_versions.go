@@ -8,6 +8,7 @@ import (
 	"github.com/twmb/franz-go/pkg/kmsg"
 
 	"balsa/internal/invariant"
+	"balsa/internal/isolation"
 	"balsa/server/cluster"
 )
 
@@ -16,7 +17,7 @@ import (
 var softwareName = regexp.MustCompile(`^[a-zA-Z0-9](?:[a-zA-Z0-9\-.]*[a-zA-Z0-9])?$`)
 
 // apiVersions answers ApiVersions.
-func (b *Broker) apiVersions(_ context.Context, _ *Request, req *kmsg.ApiVersionsRequest) kmsg.Response {
+func (b *Broker) apiVersions(_ context.Context, r *Request, req *kmsg.ApiVersionsRequest) kmsg.Response {
 	resp := newResponse[*kmsg.ApiVersionsResponse](req)
 	resp.ApiKeys = make([]kmsg.ApiVersionsResponseApiKey, 0, 64)
 	if req.Version >= 3 && (!softwareName.MatchString(req.ClientSoftwareName) || !softwareName.MatchString(req.ClientSoftwareVersion)) {
@@ -28,6 +29,9 @@ func (b *Broker) apiVersions(_ context.Context, _ *Request, req *kmsg.ApiVersion
 	}
 	if req.Version >= 3 {
 		addFeatures(resp, b.Metadata.Image())
+	}
+	if r.Header.ClientID == isolation.ObserverID && b.isolated() {
+		isolation.Mark(&resp.UnknownTags)
 	}
 	return resp
 }

@@ -8,6 +8,7 @@ import (
 
 	"github.com/twmb/franz-go/pkg/kmsg"
 
+	"balsa/internal/isolation"
 	"balsa/log"
 	"balsa/protocol"
 	"balsa/server/access"
@@ -126,6 +127,9 @@ func (c *call) finish(ctx context.Context) Reply {
 	if c.verdict.Complete != nil {
 		c.complete(&reply)
 	}
+	if reply.Close == nil && c.doubtsRefusal(b) {
+		reply.Close = isolation.Err
+	}
 	b.Audit.Answered(c.Caller, c.Rights, c.Body, reply.Message)
 	b.charge(&c.Request, &reply)
 	c.api.meter.answered(&c.Request, &reply)
@@ -141,6 +145,9 @@ func (c *call) handle(ctx context.Context, b *Broker) Reply {
 		return Reply{Close: err}
 	}
 	if c.verdict.Refused == nil && c.api.answer != nil {
+		if err := c.checkContact(ctx, b); err != nil {
+			return Reply{Close: err}
+		}
 		c.work.resume()
 		if c.admit(b) {
 			return c.api.answer(b, ctx, &c.Request)

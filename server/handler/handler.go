@@ -10,6 +10,7 @@ import (
 
 	"github.com/twmb/franz-go/pkg/kmsg"
 
+	"balsa/internal/isolation"
 	"balsa/log"
 	"balsa/protocol"
 	"balsa/raft"
@@ -171,6 +172,9 @@ type Broker struct {
 	Hurry func(topic cluster.TopicID, partition int32)
 	// SQSPort returns the port for clients of Amazon SQS, or 0 if there is none. May be nil.
 	SQSPort func() uint16
+
+	// Isolation knows whether this broker is in contact with its cluster. Nil: it always is.
+	Isolation isolation.Node
 
 	Tracer *trace.Tracer // nil: there are no traces
 

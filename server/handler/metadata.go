@@ -21,30 +21,58 @@ const operationsOmitted = math.MinInt32
 // metadata answers Metadata: brokers, topics and leaders. Requests before version 4 cannot forbid
 // the creation of missing topics.
 func (b *Broker) metadata(ctx context.Context, r *Request, req *kmsg.MetadataRequest) kmsg.Response {
-	resp := newResponse[*kmsg.MetadataResponse](req)
-	create := b.AutoCreate && (req.Version < 4 || req.AllowAutoTopicCreation)
+	unconfirmed := b.isolated() || mayDeny(b.Metadata.Image(), req) && b.confirm(ctx) != nil
 	var failed map[string]error
-	if create {
+	if !unconfirmed && b.AutoCreate && (req.Version < 4 || req.AllowAutoTopicCreation) {
 		failed = b.createMissing(ctx, req.Topics, r.Rights)
 	}
-	img := b.imageFor(r) // taken after the creation, to include the new topics
-	resp.Brokers = make([]kmsg.MetadataResponseBroker, 0, len(img.Brokers))
-	for _, broker := range img.SortedBrokers() {
-		if !b.Metadata.Alive(broker.ID) {
-			continue
-		}
-		mb := kmsg.NewMetadataResponseBroker()
-		mb.NodeID, mb.Host, mb.Port, mb.Rack = int32(broker.ID), broker.Host, broker.Port, rack(broker)
-		resp.Brokers = append(resp.Brokers, mb)
+	resp := b.describeTopics(b.imageFor(r), req, failed)
+	if unconfirmed || b.isolated() { // the list of brokers may have shrunk meanwhile
+		b.redirect(r, req, resp)
 	}
+	return resp
+}
+
+// asksForAll says whether a request asks for all topics. In version 0 an empty list means that, in
+// later versions null does.
+func asksForAll(req *kmsg.MetadataRequest) bool {
+	return req.Topics == nil || req.Version == 0 && len(req.Topics) == 0
+}
+
+// mayDeny says whether the answer would tell the client that some topic does not exist.
+func mayDeny(img *cluster.Image, req *kmsg.MetadataRequest) bool {
+	return asksForAll(req) || slices.ContainsFunc(req.Topics, func(t kmsg.MetadataRequestTopic) bool {
+		return img.TopicByClientID(t.TopicID) == nil && (t.Topic == nil || img.TopicsByName[*t.Topic] == nil)
+	})
+}
+
+// metadataBrokers describes the registered brokers that pass a test.
+func metadataBrokers(img *cluster.Image, named func(raft.NodeID) bool) []kmsg.MetadataResponseBroker {
+	brokers := make([]kmsg.MetadataResponseBroker, 0, len(img.Brokers))
+	for _, broker := range img.SortedBrokers() {
+		if named(broker.ID) {
+			mb := kmsg.NewMetadataResponseBroker()
+			mb.NodeID, mb.Host, mb.Port, mb.Rack = int32(broker.ID), broker.Host, broker.Port, rack(broker)
+			brokers = append(brokers, mb)
+		}
+	}
+	return brokers
+}
+
+// describeTopics makes the response from an image. failed holds the errors of topics that could not
+// be created.
+func (b *Broker) describeTopics(
+	img *cluster.Image, req *kmsg.MetadataRequest, failed map[string]error,
+) *kmsg.MetadataResponse {
+	resp := newResponse[*kmsg.MetadataResponse](req)
+	resp.Brokers = metadataBrokers(img, b.Metadata.Alive)
 	resp.ClusterID = &img.ClusterID
 	resp.ControllerID = int32(b.Metadata.Controller())
 	resp.AuthorizedOperations = operationsOmitted
 	if req.IncludeClusterAuthorizedOperations {
 		resp.AuthorizedOperations = clusterOperations
 	}
-	// In version 0 an empty list means all topics, in later versions null does.
-	if req.Topics == nil || (req.Version == 0 && len(req.Topics) == 0) {
+	if asksForAll(req) {
 		resp.Topics = make([]kmsg.MetadataResponseTopic, 0, len(img.TopicsByName))
 		for _, t := range img.SortedTopics() {
 			resp.Topics = append(resp.Topics, b.metadataTopic(img, t, req))

@@ -10,6 +10,8 @@ import (
 	"github.com/twmb/franz-go/pkg/kerr"
 	"github.com/twmb/franz-go/pkg/kmsg"
 
+	"balsa/internal/isolation"
+	"balsa/internal/timers"
 	"balsa/protocol"
 	"balsa/server/sasl"
 )
@@ -23,7 +25,7 @@ func (b *Broker) saslAuthenticate(_ context.Context, _ *Request, req *kmsg.SASLA
 	return resp
 }
 
-// authenticate answers SaslAuthenticate. It returns an error only if waiting ended.
+// authenticate answers SaslAuthenticate. After an error the connection must be closed.
 func (a *authentication) authenticate(waiting context.Context, req *kmsg.SASLAuthenticateRequest) (kmsg.Response, error) {
 	resp := newResponse[*kmsg.SASLAuthenticateResponse](req)
 	answer, lifetime, err := a.step(waiting, req.SASLAuthBytes)
@@ -92,6 +94,10 @@ func (a *authentication) step(waiting context.Context, message []byte) (answer [
 	case err != nil:
 		if failed := (*sasl.Error)(nil); errors.As(err, &failed) {
 			a.fail(a.running.mechanism, err)
+			if a.isolated() { // the user may be new, and clients give up after a refusal
+				timers.Sleep(waiting, a.config.FailureDelay)
+				return nil, 0, isolation.Err
+			}
 		}
 		return nil, 0, err
 	case who == nil:

@@ -73,6 +73,7 @@ var (
 type authentication struct {
 	config   *SASL
 	metadata Metadata
+	isolated func() bool
 	client   Connection
 	done     atomic.Bool  // the client is authenticated
 	running  *saslAttempt // nil: the client has not begun, or is authenticated
@@ -118,7 +119,7 @@ func (d *Dispatcher) Open(c Connection) *Session {
 	s.connection = c
 	if len(c.Mechanisms) > 0 {
 		invariant.Check(d.broker.SASL != nil, "listener %s offers SASL, but the broker has none", c.Listener)
-		s.sasl = &authentication{config: d.broker.SASL, metadata: d.broker.Metadata, client: c}
+		s.sasl = &authentication{config: d.broker.SASL, metadata: d.broker.Metadata, isolated: d.broker.isolated, client: c}
 	}
 	return s
 }

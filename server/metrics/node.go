@@ -49,7 +49,10 @@ type Disk struct {
 type Replicas struct {
 	Leading, Following int // partitions on this node
 	// Leaderless counts the partitions of the whole cluster without a known leader.
-	Leaderless int
+	Leaderless        int
+	LeaderlessByTopic map[string]int
+	// Isolated says that this node has no contact with a majority of the cluster.
+	Isolated bool
 	// UnderReplicated counts the partitions that this node leads and that lack a replica.
 	UnderReplicated int
 	OutOfService    int   // replicas on this node that do not work

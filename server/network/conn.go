@@ -11,6 +11,7 @@ import (
 	"sync/atomic"
 	"time"
 
+	"balsa/internal/isolation"
 	"balsa/protocol"
 	"balsa/server/handler"
 )
@@ -128,7 +129,16 @@ func (c *conn) serve() {
 	c.stopWriting()
 	c.session.Close()
 	c.logEnd(err)
+	c.resetIfIsolated(err)
 	c.close()
+}
+
+// resetIfIsolated ends the connection with a TCP reset if the client must go to another broker.
+// After an orderly close kafkajs connects to the same address again, and franz-go suspects TLS.
+func (c *conn) resetIfIsolated(reason error) {
+	if tcp, ok := c.socket.(*net.TCPConn); ok && errors.Is(reason, isolation.Err) && tcp.SetLinger(0) == nil {
+		c.cut()
+	}
 }
 
 // startWriting starts the writing goroutine unless there is one.

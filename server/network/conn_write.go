@@ -31,6 +31,7 @@ func (c *conn) writeLoop() {
 			}
 			if failed != nil {
 				c.listener.logger.Debug("cannot write an answer, closing the connection", "peer", c.peer, "err", failed)
+				c.resetIfIsolated(failed)
 				c.cut()
 			}
 		}

@@ -32,6 +32,8 @@ const (
 	Laggards     = 20 // tells which followers are behind in the partitions that a broker leads
 	InSync       = 21 // as Laggards, and confirms that replicas have caught up
 	Archive      = 22 // tells a broker's standing with the archive, and what it has backed up
+	ReadIndex    = 26 // tells the controller's version of the metadata, confirmed by a majority
+	Hearsay      = 27 // tells which of some brokers a broker hears, and what they lead
 	Logouts      = 30 // reports the logout of a session of the console, or asks for one
 	Connections  = 31 // lists the Kafka clients of a broker for the console
 )
@@ -69,6 +71,8 @@ var services = [...]limits{
 	Laggards:     {"Laggards", time.Second, small},
 	InSync:       {"InSync", time.Second, lists},
 	Archive:      {"Archive", time.Second, small},
+	ReadIndex:    {"ReadIndex", 3 * time.Second, small},
+	Hearsay:      {"Hearsay", time.Second, small},
 	Logouts:      {"Logouts", time.Second, small},
 	Connections:  {"Connections", 2 * time.Second, small},
 }

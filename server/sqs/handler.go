@@ -14,6 +14,7 @@ import (
 
 	"github.com/twmb/franz-go/pkg/kgo"
 
+	"balsa/internal/isolation"
 	"balsa/internal/turns"
 	"balsa/protocol/queue"
 	"balsa/server/access"
@@ -48,6 +49,10 @@ type Config struct {
 	Queues func(access.Caller) Queues
 	// Topic finds the topic of a queue in this node's metadata; ok is false if there is none.
 	Topic func(ctx context.Context, name string) (t Topic, ok bool)
+	// Isolation knows whether this node is in contact with its cluster. Nil: it always is.
+	Isolation isolation.Node
+	// Led says whether some partition of a topic has a leader that this node reaches. Nil: all have.
+	Led func(topic [16]byte) bool
 	// Key finds an access key by its id. If it is nil, clients need no valid credentials.
 	Key func(id string) (key Key, ok bool)
 	// Lasts returns a context that ends with an access key. Calls that wait, and move tasks, end with
@@ -149,6 +154,8 @@ type call struct {
 	lasts  context.Context // ends with the caller's access key
 	queues Queues
 	hidden atomic.Bool // the caller has named a queue that it may not describe
+	// unknown says that the caller has named a queue about which this node cannot be sure.
+	unknown atomic.Bool
 }
 
 func (h *Handler) now() time.Time { return h.config.Now() }
@@ -178,6 +185,9 @@ func (h *Handler) ServeHTTP(w http.ResponseWriter, r *http.Request) {
 	began := time.Now()
 	response, err := h.serve(r, body, decoded.Action, decoded.Request)
 	h.meter(decoded.Action).answered(began, err)
+	if errors.Is(err, isolation.Err) {
+		w.Header().Set("Connection", "close") // so that a load balancer or the DNS can choose another node
+	}
 	if err != nil {
 		decoded.Refuse(w, refusal(err))
 		return
@@ -187,19 +197,25 @@ func (h *Handler) ServeHTTP(w http.ResponseWriter, r *http.Request) {
 
 // serve carries out a request for the caller who signed it.
 func (h *Handler) serve(r *http.Request, body []byte, action string, request any) (response any, err error) {
+	if h.config.Isolation != nil && h.config.Isolation.Useless() {
+		return nil, isolation.Err
+	}
 	c, err := h.authenticate(r, body)
 	if err == nil {
 		err = c.checkKey()
 	}
 	if err != nil {
-		return nil, err
+		return nil, h.doubt(err)
 	}
 	ctx, cancel := context.WithTimeout(r.Context(), callTime)
 	defer cancel()
 	c.action, c.queues = action, h.config.Queues(c.caller)
 	response, err = c.answer(ctx, request)
-	if err != nil && c.hidden.Load() {
-		return nil, errHidden
+	switch {
+	case err != nil && c.hidden.Load():
+		return nil, h.doubt(errHidden)
+	case err != nil && c.unknown.Load():
+		return nil, isolation.Err
 	}
 	return response, err
 }

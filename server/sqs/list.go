@@ -15,6 +15,9 @@ const maxPage = 1000
 
 // listQueues lists the queues that the caller may describe.
 func (c *call) listQueues(ctx context.Context, r *wire.ListQueuesRequest) (any, error) {
+	if err := c.confirm(ctx); err != nil {
+		return nil, err
+	}
 	names, err := c.queues.Names(ctx)
 	if err != nil {
 		return nil, err

@@ -33,7 +33,7 @@ var only = []struct {
 	},
 	{
 		"github.com/twmb/franz-go/pkg/kmsg",
-		[]string{"protocol", "server", "server/handler", "server/gateway", "server/group", "server/offsets", "server/txn", "server/cluster", "server/coordinator", "server/controller", "server/access", "server/acl", "server/admin", "cmd/balsa", "internal/operator", "protocol/queue", "server/console", "server/internal/owner", "server/internal/parts", "server/internal/ownership", "server/internal/leadership", "server/internal/membership", "server/internal/remote", "server/internal/secure"},
+		[]string{"protocol", "server", "server/handler", "server/gateway", "server/group", "server/offsets", "server/txn", "server/cluster", "server/coordinator", "server/controller", "server/access", "server/acl", "server/admin", "cmd/balsa", "internal/isolation", "internal/operator", "protocol/queue", "server/console", "server/internal/owner", "server/internal/parts", "server/internal/ownership", "server/internal/leadership", "server/internal/membership", "server/internal/remote", "server/internal/secure"},
 		"the log, replication and partitions know no protocol messages",
 	},
 	{
@@ -72,8 +72,8 @@ var only = []struct {
 // or replaced without the rest.
 var narrow = map[string][]string{
 	// It must work with a cluster that it knows only by Kafka's requests.
-	"internal/operator": {"internal/backlog", "internal/balance", "internal/explained", "internal/human", "internal/keylimit", "internal/timers", "protocol", "protocol/queue", "server/acl"},
-	"protocol/queue":    {"protocol", "log/batch", "internal/backlog", "internal/explained", "internal/deadletter", "internal/denial", "internal/schedule", "internal/timers", "internal/keylimit", "internal/jobheader", "internal/priority", "internal/messageid", "internal/human", "server/share"},
+	"internal/operator": {"internal/backlog", "internal/balance", "internal/explained", "internal/isolation", "internal/human", "internal/keylimit", "internal/timers", "protocol", "protocol/queue", "server/acl"},
+	"protocol/queue":    {"protocol", "log/batch", "internal/backlog", "internal/explained", "internal/isolation", "internal/deadletter", "internal/denial", "internal/schedule", "internal/timers", "internal/keylimit", "internal/jobheader", "internal/priority", "internal/messageid", "internal/human", "server/share"},
 	// It reads the table of the handlers, but calls them only through an interface.
 	"server/gateway": {"internal/follow", "internal/timers", "raft", "server/access", "server/cluster", "server/handler", "server/internal/facts", "server/internal/parts", "server/peer"},
 }

@@ -41,6 +41,9 @@ const (
 	// Awaited requests change the metadata, and their answer waits until all live brokers have the
 	// change. So the client's next request succeeds on any broker.
 	Awaited
+	// Confirmed requests read the metadata. The broker first confirms that it has every change that
+	// was acknowledged before, so it never denies what exists.
+	Confirmed
 )
 
 // Has reports whether t includes a trait.

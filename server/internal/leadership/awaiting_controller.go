@@ -80,7 +80,7 @@ func (v *metadataVersion) Fields(f *peer.Fields) { peer.Fixed64(f, v) }
 // ends.
 func (c *AwaitingController) awaitEverywhere(ctx context.Context) {
 	v := c.view
-	alive := slices.DeleteFunc(v.Brokers(), func(n raft.NodeID) bool { return !v.Alive(n) })
+	alive := slices.DeleteFunc(v.Brokers(), func(n raft.NodeID) bool { return !v.host.Alive(n) })
 	peer.CallEach(ctx, v.peers, alive, metadataService, metadataVersion(v.Image().Version), func(raft.NodeID, peer.Empty, error) {})
 }
 

@@ -9,5 +9,7 @@
 //     of service (outages.go) and the laggards (laggards.go, confirm.go).
 //   - View.Learn before the broker serves clients, View.Run while it runs, and View.HandOver before
 //     it stops. The last two move leaderships (balance.go).
+//   - Contact, which tells the front ends whether this broker is isolated (contact.go). What others
+//     know about brokers that this one does not hear is hearsay (hearsay.go).
 //   - Elections, Quorum and AwaitingController, which serve the requests of administrators.
 package leadership

@@ -137,12 +137,15 @@ func (t *Table) Forget(changes []cluster.TopicChange) {
 }
 
 // led returns all groups that this node leads, with their epochs.
-func (t *Table) led() map[raft.GroupID]log.Epoch {
+func (t *Table) led() map[raft.GroupID]log.Epoch { return t.ledBy(t.node) }
+
+// ledBy returns all groups whose last known leader is node, with their epochs.
+func (t *Table) ledBy(node raft.NodeID) map[raft.GroupID]log.Epoch {
 	t.mu.RLock()
 	defer t.mu.RUnlock()
 	all := map[raft.GroupID]log.Epoch{}
 	for id, l := range t.leaders {
-		if l.Leader == t.node && l.Ready {
+		if l.Leader == node && t.serves(l) {
 			all[id] = l.Epoch
 		}
 	}

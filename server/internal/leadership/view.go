@@ -36,6 +36,7 @@ type View struct {
 	Elections *Elections
 	Quorum    *Quorum
 	Control   *AwaitingController
+	Contact   *Contact
 
 	host     *raft.Host
 	peers    *peer.Peers
@@ -44,6 +45,7 @@ type View struct {
 	replicas *partition.Manager
 	laggards *laggards
 	balancer *balancer
+	hearsay  *hearsay
 }
 
 var _ handler.Metadata = (*View)(nil)
@@ -85,6 +87,13 @@ func New(c Config) *View {
 		notBefore: map[raft.GroupID]time.Time{},
 	}
 	v.Elections = &Elections{peers: c.Peers, image: c.Machine.Image, leader: c.Table.get, balancer: v.balancer}
+	v.Contact = &Contact{
+		peers: c.Peers, group: c.Metadata, machine: c.Machine, alive: c.Host.Alive, leadsAny: v.leadsAny,
+		logger: c.Logger, turn: make(chan struct{}, 1),
+	}
+	v.hearsay = &hearsay{peers: c.Peers, table: c.Table, brokers: v.Brokers, alive: c.Host.Alive}
+	peer.Handle(c.Peers, readIndexService, v.Contact.serve)
+	peer.Handle(c.Peers, hearsayService, v.hearsay.serve)
 	peer.Handle(c.Peers, leadersService, c.Table.serve)
 	peer.Handle(c.Peers, outagesService, v.Outages.serve)
 	peer.Handle(c.Peers, laggardsService, v.laggards.serve)
@@ -103,6 +112,8 @@ func (v *View) Run(ctx context.Context, ready <-chan struct{}) {
 	wg.Go(func() { v.Outages.run(ctx, v.Brokers, v.peers) })
 	wg.Go(func() { v.laggards.run(ctx, ready, v.Brokers, v.peers) })
 	wg.Go(func() { v.balancer.run(ctx) })
+	wg.Go(func() { v.Contact.run(ctx, ready) })
+	wg.Go(func() { v.hearsay.run(ctx) })
 	wg.Wait()
 }
 
@@ -165,8 +176,8 @@ func (v *View) Brokers() []raft.NodeID { return slices.Collect(maps.Keys(v.Image
 // Controller returns the leader of the metadata group.
 func (v *View) Controller() raft.NodeID { return v.metadata.Leadership().Leader }
 
-// Alive reports whether a broker answers.
-func (v *View) Alive(node raft.NodeID) bool { return v.host.Alive(node) }
+// Alive reports whether a broker answers this one, or another broker that does.
+func (v *View) Alive(node raft.NodeID) bool { return v.host.Alive(node) || v.hearsay.has(node) }
 
 // InService reports whether a broker answers and its replica of a partition is in service.
 func (v *View) InService(node raft.NodeID, topic cluster.TopicID, p int32) bool {
@@ -178,13 +189,34 @@ func (v *View) InSync(node raft.NodeID, topic cluster.TopicID, p int32) bool {
 	return v.InService(node, topic, p) && !v.laggards.has(node, raft.GroupID{Topic: topic, Partition: p})
 }
 
-// HasLeader reports whether a partition has a leader that works. The Table alone does not tell: it
-// keeps the last leader until there is another.
-func (v *View) HasLeader(id raft.GroupID) bool {
-	leader := v.get(id).Leader
-	if leader == v.node {
-		g := v.replicas.Group(id)
-		return g != nil && g.Leadership().Leader == v.node
+// Leader returns the leader of a partition, or NoNode if it is unknown. The Table keeps the last
+// leader until there is another, but this node knows when it has stepped down itself.
+func (v *View) Leader(topic cluster.TopicID, p int32) raft.Leadership {
+	id := raft.GroupID{Topic: topic, Partition: p}
+	l := v.get(id)
+	if l.Leader == v.node && !v.leads(id) {
+		return raft.Leadership{Leader: raft.NoNode, Epoch: l.Epoch}
 	}
-	return leader != raft.NoNode && v.host.Alive(leader)
+	return l
+}
+
+// HasLeader reports whether a partition has a leader that works.
+func (v *View) HasLeader(id raft.GroupID) bool {
+	leader := v.Leader(id.Topic, id.Partition).Leader
+	return leader != raft.NoNode && v.Alive(leader)
+}
+
+func (v *View) leads(id raft.GroupID) bool {
+	g := v.replicas.Group(id)
+	return g != nil && g.Leadership().Leader == v.node
+}
+
+// leadsAny reports whether this node leads a partition or a coordinator shard.
+func (v *View) leadsAny() bool {
+	for id := range v.led() {
+		if v.leads(id) {
+			return true
+		}
+	}
+	return false
 }

@@ -25,6 +25,8 @@ type Connection struct {
 	Credentials
 
 	Network platform.Dial `kong:"-"` // nil: that of the operating system
+	// Observer says that the command wants the view of a node even if that is isolated from its cluster.
+	Observer bool `kong:"-"`
 }
 
 // Dial returns a client after one broker has answered. Without that check franz-go would retry for
@@ -94,7 +96,7 @@ func (c *Connection) dialAs(ctx context.Context, id *Identity, opts []kgo.Opt) (
 	if err != nil {
 		return nil, err
 	}
-	how := dial.Connector{TLS: id.TLS, Login: id.LogsIn(), Network: c.Network}
+	how := dial.Connector{TLS: id.TLS, Login: id.LogsIn(), Network: c.Network, Observer: c.Observer}
 	dialer := dial.New(how, c.Timeout, seeds...)
 	answering, errs := dialer.First(ctx, seeds)
 	if len(answering) == 0 {
@@ -104,13 +106,16 @@ func (c *Connection) dialAs(ctx context.Context, id *Identity, opts []kgo.Opt) (
 		}
 		return nil, dial.Unreachable(seeds, errs)
 	}
+	if c.Observer { // one seed only: the client would mix the views of all
+		answering = []string{how.Vantage(ctx, answering)}
+	}
 	pingCtx, timedOut := context.WithTimeout(ctx, c.Timeout)
 	defer timedOut()
 	pingCtx, stop := context.WithCancelCause(pingCtx)
 	defer stop(nil)
 	base := []kgo.Opt{
 		kgo.SeedBrokers(answering...),
-		kgo.ClientID("balsa-cli"),
+		kgo.ClientID(how.ClientID()),
 		kgo.Dialer(dialer.DialContext),
 		// The client takes a connection that ends at once for one to a port with TLS. The dialer
 		// has had an answer, so the broker has died since.
@@ -145,6 +150,9 @@ func (c *Connection) dialAs(ctx context.Context, id *Identity, opts []kgo.Opt) (
 		}
 		if refused := id.loginError(ctx, how, answering[0], err); refused != nil {
 			return nil, refused
+		}
+		if dial.IsHangUp(err) && how.Isolated(ctx, answering[0]) {
+			err = dial.ErrIsolated
 		}
 		return nil, dial.Unreachable(seeds, map[string]error{answering[0]: err})
 	}

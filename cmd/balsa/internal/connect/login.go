@@ -48,6 +48,9 @@ func (id *Identity) loginError(ctx context.Context, c dial.Connector, address st
 	if !noUsers && !dial.IsHangUp(err) && !errors.Is(err, kerr.UnsupportedSaslMechanism) {
 		return nil
 	}
+	if dial.IsHangUp(err) && c.Isolated(ctx, address) { // it refuses no login: it may have old passwords
+		return nil
+	}
 	wanted, unknown := c.WantedLogin(ctx, address)
 	switch {
 	case unknown != nil && !noUsers, !c.Login && wanted == nil:

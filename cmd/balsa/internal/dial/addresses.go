@@ -23,6 +23,9 @@ func Unreachable(addresses []string, errs map[string]error) error {
 		if refused, ok := errors.AsType[*Refusal](TLSReason(err)); ok {
 			problem, hint = "cannot connect to ", refused.Hint
 		}
+		if errors.Is(err, ErrIsolated) {
+			problem, hint = "no broker serves at ", exit.IsolatedHint
+		}
 	}
 	return &exit.Error{Err: errors.New(problem + strings.Join(reasons, "; ")), Hint: hint, Code: exit.Unreachable}
 }

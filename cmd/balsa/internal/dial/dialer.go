@@ -12,7 +12,7 @@ import (
 
 // Dialer connects to brokers that answer. An open connection proves little, because the
 // kernel accepts connections for a process that hangs. So the dialer sends a request of its own on
-// each new connection, see [greetBroker].
+// each new connection, see [Connector.Connect].
 //
 // A hung broker delays a command by the patience at most. Then DialContext returns a timeout, and
 // the client tries again, with another broker if any will do. The attempt continues in the

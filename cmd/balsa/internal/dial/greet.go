@@ -14,6 +14,7 @@ import (
 	"github.com/twmb/franz-go/pkg/kmsg"
 
 	"balsa/cmd/balsa/internal/exit"
+	"balsa/internal/isolation"
 	"balsa/internal/platform"
 )
 
@@ -70,6 +71,16 @@ type Connector struct {
 	// nothing was sent, because Kafka ends one that sends ApiVersions twice before that.
 	Login   bool
 	Network platform.Dial // nil: that of the operating system
+	// Observer says that a node that is isolated from its cluster will do.
+	Observer bool
+}
+
+// ClientID returns the client id for the connections.
+func (c Connector) ClientID() string {
+	if c.Observer {
+		return isolation.ObserverID
+	}
+	return "balsa-cli"
 }
 
 // Connect returns a connection to a broker that has answered.
@@ -78,13 +89,16 @@ func (c Connector) Connect(ctx context.Context, address string) (net.Conn, error
 	if err != nil {
 		return nil, err
 	}
-	err = within(ctx, conn, func() error { return greetBroker(conn) })
+	err = within(ctx, conn, func() error { return c.greet(conn) })
 	if err == nil && !c.Login {
 		return conn, nil
 	}
 	_ = conn.Close()
 	if err == nil {
 		return c.open(ctx, address)
+	}
+	if errors.Is(err, ErrHungUp) && c.Isolated(ctx, address) {
+		return nil, dialError(address, ErrIsolated)
 	}
 	if c.TLS == nil && (errors.Is(err, ErrHungUp) || errors.Is(err, ErrNotKafka)) && c.speaksTLS(ctx, address) {
 		err = ErrWantsTLS
@@ -134,30 +148,36 @@ func within(ctx context.Context, conn net.Conn, talk func() error) error {
 	return err
 }
 
-// greetBroker sends ApiVersions in version 0, which every broker understands, and reads the whole
-// answer. The client then uses the connection as if it were new.
-func greetBroker(conn net.Conn) error {
+// greet sends ApiVersions in version 0, which every broker understands, and reads the whole answer.
+// The client then uses the connection as if it were new.
+func (c Connector) greet(conn net.Conn) error {
+	_, err := exchange(conn, c.ClientID(), kmsg.NewPtrApiVersionsRequest())
+	return err
+}
+
+// exchange sends a request and returns the body of the answer, whose header must have no tags.
+func exchange(conn net.Conn, clientID string, request kmsg.Request) ([]byte, error) {
 	const correlation, largest = 1, 1 << 20
-	request := kmsg.NewPtrApiVersionsRequest()
-	formatter := kmsg.NewRequestFormatter(kmsg.FormatterClientID("balsa-cli"))
+	formatter := kmsg.NewRequestFormatter(kmsg.FormatterClientID(clientID))
 	if _, err := conn.Write(formatter.AppendRequest(nil, request, correlation)); err != nil {
-		return fmt.Errorf("send a request: %w", err)
+		return nil, fmt.Errorf("send a request: %w", err)
 	}
 	var head [8]byte // length and correlation id
 	if _, err := io.ReadFull(conn, head[:]); err != nil {
 		if IsHangUp(err) {
-			return ErrHungUp
+			return nil, ErrHungUp
 		}
-		return fmt.Errorf("read the answer: %w", err)
+		return nil, fmt.Errorf("read the answer: %w", err)
 	}
 	length := binary.BigEndian.Uint32(head[:4])
 	if length < 4 || length > largest || binary.BigEndian.Uint32(head[4:]) != correlation {
-		return ErrNotKafka
+		return nil, ErrNotKafka
 	}
-	if _, err := io.CopyN(io.Discard, conn, int64(length-4)); err != nil {
-		return fmt.Errorf("read the answer: %w", err)
+	body := make([]byte, length-4)
+	if _, err := io.ReadFull(conn, body); err != nil {
+		return nil, fmt.Errorf("read the answer: %w", err)
 	}
-	return nil
+	return body, nil
 }
 
 // Reason is the text of a dialer's error without the address, which the message has already named.

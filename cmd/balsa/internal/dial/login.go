@@ -2,13 +2,14 @@ package dial
 
 import (
 	"context"
-	"encoding/binary"
 	"errors"
 	"io"
 	"net"
 	"syscall"
 
 	"github.com/twmb/franz-go/pkg/kmsg"
+
+	"balsa/internal/isolation"
 )
 
 // IsHangUp reports whether the broker has closed the connection. The error depends on whether the
@@ -38,22 +39,10 @@ func (c Connector) WantedLogin(ctx context.Context, address string) ([]string, e
 // askMechanisms asks for a mechanism that does not exist. The broker refuses it, and its answer
 // lists the supported mechanisms.
 func askMechanisms(conn net.Conn) ([]string, error) {
-	const largest = 1 << 16
 	request := kmsg.NewPtrSASLHandshakeRequest()
 	request.Version, request.Mechanism = 1, "?"
-	if _, err := conn.Write(kmsg.NewRequestFormatter().AppendRequest(nil, request, 1)); err != nil {
-		return nil, err
-	}
-	var head [8]byte // length and correlation id
-	if _, err := io.ReadFull(conn, head[:]); err != nil {
-		return nil, err
-	}
-	length := binary.BigEndian.Uint32(head[:4])
-	if length < 4 || length > largest {
-		return nil, ErrNotKafka
-	}
-	body := make([]byte, length-4)
-	if _, err := io.ReadFull(conn, body); err != nil {
+	body, err := exchange(conn, isolation.ObserverID, request)
+	if err != nil {
 		return nil, err
 	}
 	response := kmsg.NewPtrSASLHandshakeResponse()

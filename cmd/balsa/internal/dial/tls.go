@@ -65,7 +65,7 @@ func (c Connector) speaksPlaintext(ctx context.Context, address string) bool {
 		return false
 	}
 	defer func() { _ = conn.Close() }()
-	return within(ctx, conn, func() error { return greetBroker(conn) }) == nil
+	return within(ctx, conn, func() error { return c.greet(conn) }) == nil
 }
 
 // TLSReason says in plain words why a TLS handshake failed. It returns other errors as they are.

@@ -9,6 +9,7 @@ import (
 
 	"balsa/cmd/balsa/internal/show"
 	"balsa/internal/human"
+	"balsa/internal/operator"
 	"balsa/internal/safetext"
 	"balsa/protocol"
 )
@@ -55,7 +56,13 @@ func (e *examination) judgeNodes() []finding {
 	var found []finding
 	for _, n := range e.nodes {
 		switch {
+		case n.down == "" && n.visit.isolated && !e.cluster.Isolated:
+			found = append(found, faultf("open the ports for brokers (`--peer-listen`) between these two",
+				"node %d has no contact with the controller, node %d", n.id, e.cluster.Controller))
 		case n.down == "":
+		case n.visit.served() && e.cluster.Isolated:
+			found = append(found, faultf("open the ports for brokers (`--peer-listen`) between the nodes",
+				"node %d answers here at %s, but the node at --brokers hears nothing from it", n.id, n.address))
 		case n.visit.served():
 			found = append(found, faultf("open its port for brokers (`--peer-listen`) to the other nodes",
 				"node %d answers here at %s, but the other nodes hear nothing from it", n.id, n.address))
@@ -65,6 +72,9 @@ func (e *examination) judgeNodes() []finding {
 	}
 	if e.cluster.Controller < 0 {
 		found = append(found, faultf("start a majority of the nodes", "there is no controller, so nothing can be created or changed"))
+	}
+	if e.cluster.Isolated {
+		found = append(found, faultf("name the other nodes with --brokers", "%s", operator.IsolatedView))
 	}
 	return conclude("nodes", human.Plural(int64(len(e.nodes)), "node")+" in the cluster, none is down", found)
 }

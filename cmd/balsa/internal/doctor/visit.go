@@ -16,6 +16,7 @@ import (
 	"balsa/cmd/balsa/internal/connect"
 	"balsa/cmd/balsa/internal/dial"
 	"balsa/cmd/balsa/internal/exit"
+	"balsa/internal/isolation"
 	"balsa/internal/operator"
 	"balsa/protocol"
 	"balsa/protocol/queue"
@@ -62,6 +63,7 @@ type checkup struct {
 	forbidden bool   // the user may not ask for disks and health
 	release   string // such as "Kafka v4.1"; empty: unknown
 	balsa     bool
+	isolated  bool             // it has no contact with a majority of the cluster
 	supported map[string]int16 // the highest levels of features
 	finalized map[string]int16 // the levels that the cluster uses
 
@@ -100,10 +102,15 @@ func (c *Cmd) examine(ctx context.Context) (*examination, error) {
 	defer cancel()
 	hurried := c.Connection
 	hurried.Timeout /= doctorHurry
-	v := visitor{&hurried, id, dial.Connector{TLS: id.TLS, Login: id.LogsIn()}}
+	hurried.Observer = true
+	v := visitor{&hurried, id, dial.Connector{TLS: id.TLS, Login: id.LogsIn(), Observer: true}}
 	e := &examination{user: id.User, profile: id.Profile, tls: id.TLS != nil, doors: v.all(limited, seeds)}
 	defer e.close()
-	if i := slices.IndexFunc(e.doors, (*visit).served); i >= 0 {
+	i := slices.IndexFunc(e.doors, func(v *visit) bool { return v.served() && !v.isolated })
+	if i < 0 {
+		i = slices.IndexFunc(e.doors, (*visit).served)
+	}
+	if i >= 0 {
 		err = e.enter(limited, &v, e.doors[i].client)
 	}
 	if ctx.Err() != nil {
@@ -128,6 +135,10 @@ func (e *examination) enter(ctx context.Context, v *visitor, client *kgo.Client)
 	}
 	for i, visit := range v.all(ctx, addresses) {
 		e.nodes[i].visit = visit
+	}
+	if health.Isolated {
+		e.moreIdle = true
+		return nil
 	}
 	e.idle, err = findIdleGroups(ctx, cluster, queue.New(client))
 	e.moreIdle = err != nil
@@ -206,6 +217,7 @@ func (c *checkup) ask(ctx context.Context, broker *kgo.Broker) {
 	versions.ClientSoftwareName, versions.ClientSoftwareVersion = "balsa-cli", "1" // Kafka refuses empty ones
 	if answer, err := versions.RequestWith(ctx, broker); err == nil && answer.ErrorCode == 0 {
 		c.learnRelease(answer)
+		c.isolated = isolation.Marked(&answer.UnknownTags)
 	}
 	request := kmsg.NewPtrDescribeLogDirsRequest()
 	request.Topics = []kmsg.DescribeLogDirsRequestTopic{}

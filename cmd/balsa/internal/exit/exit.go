@@ -9,11 +9,13 @@ import (
 	"io"
 	"net"
 	"strings"
+	"syscall"
 
 	"github.com/twmb/franz-go/pkg/kerr"
 	"github.com/twmb/franz-go/pkg/kgo"
 
 	"balsa/cmd/balsa/internal/stdio"
+	"balsa/internal/isolation"
 	"balsa/internal/operator"
 	"balsa/internal/safetext"
 	"balsa/protocol/queue"
@@ -105,6 +107,9 @@ func Explain(err error) (hint string, code Code) {
 	if _, ok := errors.AsType[*operator.ArchiveError](err); ok {
 		return ArchiveHint, Failed
 	}
+	if errors.Is(err, isolation.Err) || errors.Is(err, syscall.ECONNRESET) {
+		return IsolatedHint, Unreachable
+	}
 	for _, known := range hints {
 		if errors.Is(err, known.err) {
 			return known.hint, Failed
@@ -122,6 +127,9 @@ func Explain(err error) (hint string, code Code) {
 // UnreachableHint is the remedy when no broker answers.
 const UnreachableHint = "is a broker running there? start one with `balsa server`, or name another with --brokers host:port"
 
+// IsolatedHint is the remedy when the nodes that answer have lost their cluster.
+const IsolatedHint = "`balsa cluster status` names the nodes that are down: start them, or name others with --brokers"
+
 // ArchiveHint is the remedy when records do not come from the archive.
 const ArchiveHint = "`balsa cluster status` names the cause; newer records are on the disks, and `balsa topic describe` shows from which offset"
 
@@ -137,6 +145,7 @@ var hints = []struct {
 	{kerr.TopicAlreadyExists, "`--if-not-exists` makes this a success; change a topic with `balsa topic alter`"},
 	{kerr.InvalidReplicationFactor, "the cluster has too few brokers for --replicas; see `balsa cluster status`"},
 	{kerr.NonEmptyGroup, "the group has members; stop its consumers first (`balsa group describe` shows them)"},
+	{kerr.CoordinatorNotAvailable, "`balsa cluster status` names the nodes that are down"},
 	{kerr.GroupIDNotFound, "list the groups with `balsa group list`"},
 	{kerr.InvalidConfig, "configs are Kafka's topic configs, see `balsa topic describe NAME --configs`"},
 	{kerr.TopicAuthorizationFailed, RefusedHint},

@@ -6,6 +6,8 @@ import (
 	"github.com/twmb/franz-go/pkg/kerr"
 	"github.com/twmb/franz-go/pkg/kgo"
 	"github.com/twmb/franz-go/pkg/kmsg"
+
+	"balsa/internal/isolation"
 )
 
 // rights has a bit for each operation that the user may do. A command looks at them before a request
@@ -27,7 +29,7 @@ func LookAtTopic(ctx context.Context, client *kgo.Client, name string, create bo
 	request := kmsg.NewPtrMetadataRequest()
 	request.Topics, request.IncludeTopicAuthorizedOperations = []kmsg.MetadataRequestTopic{{Topic: &name}}, true
 	request.AllowAutoTopicCreation = create
-	response, err := request.RequestWith(ctx, client)
+	response, err := isolation.Metadata(ctx, client, request)
 	if err != nil {
 		return seenTopic{}, err
 	}

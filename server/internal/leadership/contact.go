@@ -1,0 +1,151 @@
+package leadership
+
+import (
+	"context"
+	"errors"
+	"log/slog"
+	"sync/atomic"
+	"time"
+
+	"balsa/internal/follow"
+	"balsa/internal/isolation"
+	"balsa/internal/timers"
+	"balsa/log"
+	"balsa/raft"
+	"balsa/server/cluster"
+	"balsa/server/peer"
+)
+
+const (
+	// controllerPatience is how long Confirm waits. An election after a silent death takes up to 3 s.
+	controllerPatience = 5 * time.Second
+	// missedChecks is the number of checks without a controller after which a node is isolated. They
+	// begin when it has noticed the loss, and then an election takes under a second.
+	missedChecks = 3
+	// contactInterval is how often a node notes whether it hears a controller.
+	contactInterval = time.Second
+)
+
+// metadataGroup is this node's replica of the metadata group, a *raft.Metadata.
+type metadataGroup interface {
+	Leadership() raft.Leadership
+	Voters() []raft.NodeID
+	ConfirmLeadership(ctx context.Context, epoch log.Epoch) error
+}
+
+// Contact knows whether this node is in contact with its cluster. It implements isolation.Node.
+type Contact struct {
+	peers    *peer.Peers
+	group    metadataGroup
+	machine  *cluster.Machine
+	alive    func(raft.NodeID) bool
+	leadsAny func() bool
+	logger   *slog.Logger
+
+	abandoned atomic.Bool // the node has heard no controller at the last missedChecks checks
+	useless   atomic.Bool // at the last check
+
+	rounds    atomic.Uint64 // of Confirm that have begun
+	turn      chan struct{} // holds a token during a round; guards confirmed
+	confirmed uint64        // the last round that succeeded
+}
+
+var _ isolation.Node = (*Contact)(nil)
+
+// Isolated implements isolation.Node.
+func (c *Contact) Isolated() bool {
+	voters, alive := c.group.Voters(), 0
+	for _, v := range voters {
+		if c.alive(v) {
+			alive++
+		}
+	}
+	return 2*alive <= len(voters) || c.abandoned.Load() && !c.hearsController()
+}
+
+// Useless implements isolation.Node. It costs one read from memory while the node is well.
+func (c *Contact) Useless() bool { return c.useless.Load() && c.Isolated() }
+
+func (c *Contact) hearsController() bool {
+	leader := c.group.Leadership().Leader
+	return leader != raft.NoNode && c.alive(leader)
+}
+
+// run follows the contact from the time when ready is closed until ctx ends.
+func (c *Contact) run(ctx context.Context, ready <-chan struct{}) {
+	select {
+	case <-ready:
+	case <-ctx.Done():
+		return
+	}
+	missed, was := 0, false // checks count, not the time: a paused node has not waited
+	timers.Every(ctx, contactInterval, func() {
+		if missed++; c.hearsController() {
+			missed = 0
+		}
+		c.abandoned.Store(missed >= missedChecks)
+		is := c.Isolated()
+		c.useless.Store(is && !c.leadsAny())
+		switch {
+		case is && !was:
+			c.logger.Warn("this node is isolated: it has no contact with a majority of its cluster, and sends clients to the others")
+		case was && !is:
+			c.logger.Info("this node has contact with a majority of its cluster again")
+		}
+		was = is
+	})
+}
+
+// Confirm implements isolation.Node, as Raft's ReadIndex does. Concurrent calls share a round.
+func (c *Contact) Confirm(ctx context.Context) error {
+	before := c.rounds.Load()
+	ctx, cancel := context.WithTimeout(ctx, controllerPatience)
+	defer cancel()
+	select {
+	case c.turn <- struct{}{}:
+		defer func() { <-c.turn }()
+	case <-ctx.Done():
+		return isolation.Err
+	}
+	ok := c.confirmed > before // a round that began after this call
+	follow.Leader(ctx, controllerPatience, func() bool {
+		if ok || c.Isolated() {
+			return false
+		}
+		round := c.rounds.Add(1)
+		if ok = c.catchUp(ctx); ok {
+			c.confirmed = round
+		}
+		return !ok
+	})
+	if !ok {
+		return isolation.Err
+	}
+	return nil
+}
+
+// catchUp asks the controller for its version of the metadata, and waits until this node has it.
+func (c *Contact) catchUp(ctx context.Context) bool {
+	leader := c.group.Leadership().Leader
+	if leader == raft.NoNode {
+		return false
+	}
+	version, err := peer.Call(ctx, c.peers, leader, readIndexService, peer.Empty{})
+	if err != nil {
+		return errors.Is(err, peer.ErrNoService) // of an earlier release: only its life can be proved
+	}
+	_, err = c.machine.WaitVersion(ctx, uint64(version))
+	return err == nil
+}
+
+const readIndexService peer.Service[peer.Empty, metadataVersion] = peer.ReadIndex
+
+// serve returns the version of the metadata if a majority confirms that this node leads it.
+func (c *Contact) serve(ctx context.Context, _ raft.NodeID, _ peer.Empty) (metadataVersion, error) {
+	l := c.group.Leadership()
+	if l.Leader != c.peers.Node() || !l.Ready {
+		return 0, raft.ErrNotLeader
+	}
+	version := c.machine.Image().Version
+	return metadataVersion(version), c.group.ConfirmLeadership(ctx, l.Epoch)
+}

@@ -1,0 +1,121 @@
+package e2e
+
+import (
+	"errors"
+	"fmt"
+	"io"
+	"net"
+	"net/http"
+	"strings"
+	"sync"
+	"syscall"
+	"testing"
+
+	"github.com/twmb/franz-go/pkg/kgo"
+	"github.com/twmb/franz-go/pkg/kmsg"
+
+	"balsa/test/fixture"
+	"balsa/test/harness"
+)
+
+// survivor is node 1 of a cluster whose other two nodes were killed.
+type survivor struct {
+	*harness.Cluster
+	admin string
+}
+
+func startSurvivor(t *testing.T, commands ...string) survivor {
+	t.Helper()
+	ports, err := harness.FreePorts(3)
+	must(t, err)
+	address := func(node int32) string { return fmt.Sprint("127.0.0.1:", ports[node-1]) }
+	c := fixture.Start(t, harness.Options{
+		Binary: balsa, Dir: t.TempDir(), Nodes: 3, SQS: true, Flags: []string{"--log-level", "warn"},
+		Command: func(n *harness.Node) []string { return append(n.Argv, "--admin-listen", address(n.ID)) },
+	})
+	for _, words := range append(commands, "queue create parcels", "queue send parcels a b c") {
+		if _, all, code := command(t, c, strings.Fields(words)...); code != 0 {
+			t.Fatalf("%s: %s", words, all)
+		}
+	}
+	must(t, errors.Join(c.Nodes[1].Kill(), c.Nodes[2].Kill()))
+	s := survivor{c, address(1)}
+	eventually(t, "node 1 leads no partition with three replicas", func() bool {
+		got := metrics(t, s.admin)
+		return got["balsa_isolated{}"] == 1 && got["balsa_topic_partitions_leaderless{topic=__consumer_offsets}"] == 16 &&
+			got["balsa_topic_partitions_leaderless{topic=parcels}"] == 1 &&
+			got["balsa_topic_partitions_leaderless{topic=parcels.dead}"] == 1
+	})
+	return s
+}
+
+// admitsIgnorance asks for lists and counts at every door.
+func (s survivor) admitsIgnorance(t *testing.T) {
+	t.Helper()
+	var asking sync.WaitGroup
+	for _, words := range []string{
+		"topic list", "topic describe new", "group list", "group describe parcels", "queue list", "queue stats",
+		"queue stats parcels -o json", "queue peek parcels", "queue receive parcels", "schedule list", "user list", "top -n 1",
+	} {
+		asking.Go(func() {
+			stdout, all, code := command(t, s.Cluster, append(strings.Fields(words), "--timeout", "1s")...)
+			if code != 1 && code != 3 || stdout != "" || strings.Contains(all, "does not exist") {
+				t.Errorf("%s: exit code %d\n%s", words, code, all)
+			}
+		})
+	}
+	asking.Wait()
+	if _, all, code := command(t, s.Cluster, "cluster", "status"); code != 1 || !strings.Contains(all, "this is its view") {
+		t.Errorf("cluster status: exit code %d\n%s", code, all)
+	}
+	for action, body := range map[string]string{
+		"ListQueues": `{}`, "GetQueueUrl": `{"QueueName":"new"}`, "ReceiveMessage": `{"QueueUrl":"parcels"}`,
+		"SendMessage": `{"QueueUrl":"parcels","MessageBody":"x"}`, "GetQueueAttributes": `{"QueueUrl":"parcels"}`,
+	} {
+		if status, answer := askSQS(t, s.Nodes[0].SQS, accessKey{}, action, body); status != http.StatusServiceUnavailable {
+			t.Errorf("%s: status %d, %v", action, status, answer)
+		}
+	}
+	for page, want := range map[string]int{"/topics": 503, "/queues": 503, "/groups": 503, "/readyz": 503, "/cluster": 200} {
+		r, err := http.NewRequestWithContext(within(t), http.MethodGet, "http://"+s.admin+page, nil)
+		must(t, err)
+		resp, err := http.DefaultClient.Do(r)
+		must(t, err)
+		if must(t, resp.Body.Close()); resp.StatusCode != want {
+			t.Errorf("%s: status %d", page, resp.StatusCode)
+		}
+	}
+	got := metrics(t, s.admin)
+	if _, told := got["balsa_dead_letters{topic=parcels.dead}"]; told || got["balsa_ready{}"] != 0 {
+		t.Errorf("the metrics count dead letters (%t), or call the node ready", told)
+	}
+}
+
+func TestNodeWithoutAMajorityDeniesNothing(t *testing.T) {
+	t.Parallel()
+	s := startSurvivor(t)
+	eventually(t, "node 1 resets the connections of clients", func() bool {
+		conn, err := new(net.Dialer).DialContext(within(t), "tcp", s.Nodes[0].Address)
+		must(t, err)
+		defer conn.Close()
+		_, err = conn.Write(kmsg.NewRequestFormatter().AppendRequest(nil, kmsg.NewPtrApiVersionsRequest(), 1))
+		must(t, err)
+		_, err = io.ReadFull(conn, make([]byte, 1))
+		return errors.Is(err, syscall.ECONNRESET)
+	})
+	if _, all, _ := command(t, s.Cluster, "topic", "list"); !strings.Contains(all, "no contact with a majority") {
+		t.Errorf("topic list does not name the cause: %s", all)
+	}
+	s.admitsIgnorance(t)
+}
+
+func TestPartitionWorksWithoutAController(t *testing.T) {
+	t.Parallel()
+	s := startSurvivor(t, "topic create alone --replicas 1", "topic reassign alone --nodes 1")
+	producer := client(t, s.Cluster, kgo.DisableIdempotentWrite()) // producer ids come from the controller
+	must(t, producer.ProduceSync(within(t), &kgo.Record{Topic: "alone", Value: []byte("still here")}).FirstErr())
+	if stdout, all, code := command(t, s.Cluster, "consume", "alone", "--exit"); code != 0 || stdout != "still here\n" {
+		t.Errorf("exit code %d: %s", code, all)
+	}
+	s.admitsIgnorance(t)
+}
