@@ -224,6 +224,9 @@ func (c *queueCreateCmd) print(std *stdio.Streams, created queue.Created) {
 		line += ", dead letters in " + created.DeadLetters
 	}
 	fmt.Fprintln(std.Out, line)
+	if !created.Existed {
+		warnOfTwoReplicas(std, int(created.Replicas))
+	}
 	if ttl := c.TTL.Duration(); ttl > 0 && !created.Existed {
 		fmt.Fprintf(std.Err, "a message waits for %s at most\n", human.Words(ttl))
 	}

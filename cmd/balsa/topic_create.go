@@ -86,6 +86,7 @@ func (c *topicCreateCmd) Run(ctx context.Context, std *stdio.Streams) error {
 	}
 	if slices.ContainsFunc(results, func(t createdTopic) bool { return !t.Existed && t.Error == "" }) {
 		defer c.tell(std)
+		defer warnOfTwoReplicas(std, int(slices.MaxFunc(results, byReplicas).Replicas))
 		defer inspect.TellRetention(std, configs)
 	}
 	if c.JSON() {
@@ -103,6 +104,15 @@ func (c *topicCreateCmd) Run(ctx context.Context, std *stdio.Streams) error {
 		}
 	}
 	return failed
+}
+
+func byReplicas(a, b createdTopic) int { return int(a.Replicas - b.Replicas) }
+
+// warnOfTwoReplicas warns if partitions get two replicas.
+func warnOfTwoReplicas(std *stdio.Streams, replicas int) {
+	if replicas == 2 {
+		stdio.Warnf(std, "%s; three replicas on three nodes survive the loss of one", operator.TwoReplicas)
+	}
 }
 
 // warnOfDifferences warns of each flag whose value an existing topic does not have.

@@ -54,6 +54,9 @@ func (c *topicReassignCmd) Run(ctx context.Context, std *stdio.Streams) error {
 		if err != nil {
 			return err
 		}
+		if slices.ContainsFunc(moves, func(m balance.Move) bool { return len(m.To) == 2 && len(m.From) != 2 }) {
+			warnOfTwoReplicas(std, 2)
+		}
 		return m.move(ctx, layout, moves)
 	})
 }

@@ -26,6 +26,15 @@ func TestDoctor(t *testing.T) {
 			t.Errorf("no answer about %s: %+v", check, checks)
 		}
 	}
+	for _, kind := range []string{"topic", "queue"} {
+		if _, all, code := command(t, c, kind, "create", kind, "--replicas", "2"); code != 0 || !strings.Contains(all, "needs both") {
+			t.Errorf("a %s with two replicas: exit code %d, %s", kind, code, all)
+		}
+	}
+	checks, _ = examine()
+	if !slices.ContainsFunc(checks, func(f finding) bool { return f.Status == "warning" && strings.Contains(f.Text, "needs both") }) {
+		t.Errorf("no warning of two replicas: %+v", checks)
+	}
 	if err := c.Nodes[1].Kill(); err != nil {
 		t.Fatal(err)
 	}

@@ -60,5 +60,13 @@ func (e *examination) judgePartitions() []finding {
 		found = append(found, warningf("give their topics three replicas with `balsa topic reassign`",
 			"%s with only one replica: the loss of one disk loses records", human.Plural(int64(n), "partition")))
 	}
+	if n := e.cluster.Paired; n > 0 {
+		found = append(found, warningf("give their topics three replicas with `balsa topic reassign`; that needs three nodes",
+			"%s with two replicas: %s", human.Plural(int64(n), "partition"), operator.TwoReplicas))
+	}
+	if e.cluster.ThinInternal > 0 && len(e.cluster.Nodes) >= 3 {
+		found = append(found, warningf("`balsa topic reassign __consumer_offsets --replicas 3`",
+			"__consumer_offsets has fewer than three replicas: groups and transactions stop with one node"))
+	}
 	return conclude("partitions", human.Plural(int64(e.cluster.Partitions), "partition")+", and none lacks a leader or a replica", found)
 }
