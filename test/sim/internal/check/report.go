@@ -45,6 +45,7 @@ const (
 	WhilePaused     Kind = "delivered during a pause"
 	FreedEarly      Kind = "freed while it was needed"
 	Unlike          Kind = "unlike one partition"
+	Denied          Kind = "denied although it exists"
 	ClientError     Kind = "error of a client"
 )
 

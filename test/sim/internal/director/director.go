@@ -113,6 +113,7 @@ func (d *Director) Run(ctx context.Context) (healed bool) {
 		d.Violate(check.Stuck, "%v", err)
 	}
 	events := d.Env.History.Events(func(*history.Event) bool { return true })
+	check.Denials(events, &report)
 	check.Errors(events, d.Env.Plan.Calm(), &report)
 	for _, e := range events {
 		if e.Op != history.Other {

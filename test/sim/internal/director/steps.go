@@ -3,6 +3,7 @@ package director
 import (
 	"math/rand/v2"
 	"slices"
+	"sync"
 	"time"
 
 	"balsa/test/sim/internal/history"
@@ -51,6 +52,9 @@ func (d *Director) take(s plan.Step) {
 	d.Cluster.Note("begins at nodes %v: %v", nodes, s)
 	heal := d.Cluster.Inflict(s, nodes)
 	release()
+	var inquiry sync.WaitGroup
+	defer inquiry.Wait()
+	inquiry.Go(func() { d.inquire(s, nodes) })
 	time.Sleep(s.For)
 	d.Cluster.Note("ends at nodes %v: %s", nodes, s.Kind)
 	if heal() {

@@ -80,6 +80,12 @@ const (
 	NoLimit  = -1
 )
 
+// The events of an inquiry at a node that is kept from the others. ID names a thing.
+const (
+	Create Op = "create"
+	Deny   Op = "deny" // the node in Key has answered the request in Label as if the thing did not exist
+)
+
 // Other is an event that is only checked for its outcome. Label says what it is.
 const Other Op = "other"
 
