@@ -56,6 +56,7 @@ func (c Calendar) Zone() *time.Location { return c.zone }
 // Next returns the first tick after t, in UTC. It is the zero time if there is none.
 func (c Calendar) Next(t time.Time) time.Time {
 	elapsed := c.line.Hour&allHours == allHours
+	var wall, searched time.Time // wall is the line's first time after searched
 	// Each round searches one period in which the zone's offset does not change. first is the first
 	// second that can be the tick.
 	for first := t.Unix() + 1; first < t.AddDate(searchYears, 0, 0).Unix(); {
@@ -67,7 +68,10 @@ func (c Calendar) Next(t time.Time) time.Time {
 			// repeated times.
 			from = start + before
 		}
-		wall := c.line.Next(time.Unix(from-1, 0).UTC())
+		// A rare tick is many periods away, and one search serves all of them.
+		if after := time.Unix(from-1, 0).UTC(); wall.IsZero() || after.Before(searched) || !wall.After(after) {
+			wall, searched = c.line.Next(after), after
+		}
 		if wall.IsZero() {
 			break
 		}

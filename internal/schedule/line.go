@@ -10,6 +10,8 @@ import (
 	"time"
 
 	cron "github.com/netresearch/go-cron"
+
+	"balsa/internal/distinct"
 )
 
 // cronFields are those of crontab(5), with its rule that either of two restricted days suffices.
@@ -83,11 +85,32 @@ func parseLine(line string) (*cron.SpecSchedule, error) {
 	spec, ok := parsed.(*cron.SpecSchedule)
 	if ok {
 		spec.Location = time.UTC
+		simplify(spec)
 	}
 	if !ok || spec.Next(time.Unix(0, 0).UTC()).IsZero() {
 		return nil, fmt.Errorf("it names no day that exists: %s", wantLine)
 	}
 	return spec, nil
+}
+
+// simplify removes the items such as 15W and MON#1 that make no difference. The library tries each
+// of them on each day of a search. A remaining day of the month occurs at least in each leap year.
+func simplify(spec *cron.SpecSchedule) {
+	const everyDay = 1<<32 - 2
+	longest := 0 // of the line's months, in days
+	for month := time.January; month <= time.December; month++ {
+		if spec.Month&(1<<month) != 0 {
+			longest = max(longest, time.Date(2000, month+1, 0, 0, 0, 0, 0, time.UTC).Day())
+		}
+	}
+	days, weekdays := distinct.Set[cron.DomConstraint]{}, distinct.Set[cron.DowConstraint]{}
+	spec.DomConstraints = slices.DeleteFunc(spec.DomConstraints, func(c cron.DomConstraint) bool {
+		never := c.Type == cron.DomNearestWeekday && c.N > longest || c.Type == cron.DomLastOffset && c.N >= longest
+		return never || spec.Dom&everyDay == everyDay || !days.Add(c)
+	})
+	spec.DowConstraints = slices.DeleteFunc(spec.DowConstraints, func(c cron.DowConstraint) bool {
+		return !weekdays.Add(c)
+	})
 }
 
 // explain replaces the library's error by one that names the wrong field and its values.

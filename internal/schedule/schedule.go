@@ -29,6 +29,7 @@ const ConfigPrefix = "share.schedule."
 // The limits of schedules. All brokers keep all schedules in memory.
 const (
 	MaxName      = 100     // bytes
+	maxLine      = 512     // bytes of a cron line; one that lists every value has less
 	MaxBytes     = 8 << 10 // of a Definition as JSON
 	MaxPerQueue  = 1000
 	MaxInCluster = 10_000
@@ -139,6 +140,9 @@ func CheckName(name string) error {
 
 // Check returns an error that names the first mistake in a definition.
 func (d *Definition) Check() error {
+	if len(d.Cron) > maxLine {
+		return fmt.Errorf("the cron line has %d bytes, the limit is %d: use ranges and steps", len(d.Cron), maxLine)
+	}
 	if _, err := NewCalendar(d.Cron, d.Timezone); err != nil {
 		return err
 	}
