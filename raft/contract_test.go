@@ -60,7 +60,7 @@ func TestMetadataLeaderStoresAChangeOfMembers(t *testing.T) {
 		defer c.stop()
 		c.leader()
 		store := &refusingLog{hraft.NewInmemStore(), time.Now().Add(time.Minute)}
-		l := &metadataLog{store, c.nodes[0].group}
+		l := &metadataLog{store, c.nodes[0].group, nil}
 		if err := l.StoreLog(&hraft.Log{Index: 1, Type: hraft.LogCommand}); !errors.Is(err, vfs.ErrNoSpace) {
 			t.Errorf("a command: %v", err)
 		}

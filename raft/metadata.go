@@ -26,7 +26,8 @@ const retainedSnapshots = 2
 // Metadata is the replica of the cluster-metadata group.
 type Metadata struct {
 	*Group
-	bolt *raftboltdb.BoltStore // its log, term and vote
+	bolt    *raftboltdb.BoltStore // its log, term and vote
+	trimmer *trimmer
 }
 
 // OpenMetadata starts the node's replica of the cluster-metadata group. The group is small, so it
@@ -51,7 +52,7 @@ func (h *Host) OpenMetadata(dir string, members []NodeID, machine StateMachine) 
 	if err != nil {
 		return nil, errors.Join(fmt.Errorf("open metadata group: %w", err), bolt.Close())
 	}
-	m := &Metadata{Group: g, bolt: bolt}
+	m := &Metadata{Group: g, bolt: bolt, trimmer: &trimmer{group: g}}
 	if err := h.startMetadata(m, dir, members); err != nil {
 		return nil, errors.Join(err, bolt.Close())
 	}
@@ -83,7 +84,7 @@ func (h *Host) startMetadata(m *Metadata, dir string, members []NodeID) error {
 			return fmt.Errorf("bootstrap metadata group: %w", err)
 		}
 	}
-	return h.startGroup(m.Group, conf, &metadataLog{m.bolt, m.Group}, m.bolt, snaps)
+	return h.startGroup(m.Group, conf, &metadataLog{m.bolt, m.Group, m.trimmer}, m.bolt, snaps)
 }
 
 // MetadataVoters is the number of brokers that vote on the metadata. Five can lose two.
@@ -99,7 +100,9 @@ func metadataConfiguration(members []NodeID) hraft.Configuration {
 
 // Close stops the replica and closes its log.
 func (m *Metadata) Close() error {
-	return errors.Join(m.Group.Close(), m.bolt.Close())
+	err := m.Group.Close()
+	m.trimmer.running.Wait()
+	return errors.Join(err, m.bolt.Close())
 }
 
 // metadataState is the hraft.FSM of the metadata's StateMachine.

@@ -13,6 +13,8 @@ import (
 type metadataLog struct {
 	hraft.LogStore
 	group *Group
+	// trimmer counts the stored bytes. It may be nil.
+	trimmer *trimmer
 }
 
 // StoreLog implements hraft.LogStore.
@@ -31,6 +33,7 @@ func (m *metadataLog) StoreLogs(logs []*hraft.Log) error {
 	defer g.disk.appending.clear()
 	err := m.LogStore.StoreLogs(logs)
 	if err == nil {
+		m.trimmer.stored(logs)
 		return nil
 	}
 	g.appendRefused()
