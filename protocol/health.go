@@ -31,6 +31,22 @@ type Health struct {
 	Archive *ArchiveHealth `json:"archive,omitempty"`
 	// Queues is nil if the broker knows no problem of a queue.
 	Queues *QueueHealth `json:"queues,omitempty"`
+	// Limits is nil if the broker has refused no request at a limit in the last minutes.
+	Limits *LimitHealth `json:"limits,omitempty"`
+}
+
+// LimitHealth has the limits at which a broker has refused requests lately.
+type LimitHealth struct {
+	Reached []ReachedLimit `json:"reached"`
+}
+
+// ReachedLimit counts the requests that a broker has refused at one limit for one user.
+type ReachedLimit struct {
+	Name    string    `json:"name"`           // as in the manual
+	User    string    `json:"user,omitempty"` // empty: it is the limit for all users
+	Refused int64     `json:"refused"`
+	Last    time.Time `json:"last"`   // by the clock of the broker
+	Reason  string    `json:"reason"` // of the last refusal, with its remedy
 }
 
 // QueueHealth has the problems that a broker sees in queues, and in other topics of share groups.

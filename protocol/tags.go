@@ -93,6 +93,9 @@ const (
 	// until it is deleted, and whose secret only the answer to this request has. It has no value.
 	// A positive MaxLifetimeMs gives the key an end, which the answer has as ExpiryTimestampMs.
 	TagAccessKey = 10000
+	// TagReason, in a CreateDelegationToken response, names the limit at which the request was
+	// refused, as text. Kafka's response has no message.
+	TagReason = 10000
 
 	// TagRepeated, in a partition of a Produce response, lists the records that were not stored because
 	// they repeat earlier ones, as SetRepeatedTag encodes them. The response has it if there are any,

@@ -65,6 +65,9 @@ func (s *Server) openKafka() error {
 		RackAware:     s.config.ReplicaSelector == config.RackAwareReplicaSelector,
 		Isolation:     s.leaders.Contact,
 		Tracer:        s.tracer,
+		Bounds:        s.bounds,
+
+		MaxConnections: func() int { return s.connectionLimits().All },
 	})
 	s.doors.gateway = gateway.New(gateway.Config{
 		Node:    s.node,

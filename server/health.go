@@ -29,6 +29,9 @@ func (s *Server) health() protocol.Health {
 		Archive:        s.archiveHealth(),
 		Queues:         s.queueHealth(),
 	}
+	if reached := s.bounds.Reached(); reached != nil {
+		h.Limits = &protocol.LimitHealth{Reached: reached}
+	}
 	return dated(h, time.Now())
 }
 

@@ -4,7 +4,11 @@ import (
 	"log/slog"
 	"math"
 	"strconv"
+	"time"
 
+	"github.com/twmb/franz-go/pkg/kmsg"
+
+	"balsa/internal/bounds"
 	"balsa/server/cluster"
 	"balsa/server/network"
 )
@@ -22,6 +26,17 @@ func (s *Server) logLevel() *slog.LevelVar {
 		return h.LogLevel()
 	}
 	return nil
+}
+
+// newBounds returns the guard of the limits on what users store and hold.
+func (s *Server) newBounds() *bounds.Guard {
+	c := bounds.Config{Percent: s.config.LimitsPercent, Now: time.Now, Logger: s.logger}
+	if s.config.Authorize {
+		c.UserOf = func(r bounds.Resource, name string) string {
+			return s.machine.Image().ACLs.UserOf(kmsg.ACLResourceType(r), name)
+		}
+	}
+	return bounds.New(c)
 }
 
 // connectionLimits returns the current limits of the connections of Kafka clients. The connections

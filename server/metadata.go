@@ -31,6 +31,7 @@ func (s *Server) openMetadata() error {
 	random := randv2.New(randv2.NewPCG(seed.Uint64(), uint64(s.node)))
 	decider := cluster.NewDecider(&s.config, s.host.Alive, random)
 	decider.MaxReplicas = resources.MaxReplicas(resources.Memory()) // assumes that all nodes have as much memory as this one
+	decider.Bounds = s.bounds
 	s.controller = controller.New(controller.Options{
 		Broker:  broker,
 		Machine: s.machine,

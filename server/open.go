@@ -32,6 +32,7 @@ import (
 // from openHost on. They get peer.ErrNoService until the service's step has run.
 func (s *Server) open() error {
 	fs, leaders := s.platform.FS, leadership.NewTable(s.node)
+	s.bounds = s.newBounds()
 	if err := s.openDataDir(fs); err != nil {
 		return err
 	}
@@ -137,6 +138,7 @@ func (s *Server) openReplicas(fs vfs.FS, leaders *leadership.Table) error {
 		QueueSegmentBytes: s.storage.disk.QueueSegment(),
 		OnLeadership:      s.leadershipChanged,
 		Verdict:           s.guard.verdict,
+		Bounds:            s.bounds,
 		Archive:           s.archive.Cache(),
 		Restore:           s.archive.RestoreTopic,
 		Now:               time.Now,
@@ -165,6 +167,7 @@ func (s *Server) openCoordinator(reach remote.Config) (err error) {
 		Shares:        &remote.ShareStates{Config: reach},
 		CreateTopics:  s.control,
 		Keeps:         s.guard.keeps,
+		Bounds:        s.bounds,
 		CommitTimeout: coordinator.DefaultCommitTimeout,
 		Logger:        s.logger,
 	})

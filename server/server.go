@@ -7,6 +7,7 @@ import (
 	"net"
 	"strconv"
 
+	"balsa/internal/bounds"
 	"balsa/internal/histogram"
 	"balsa/internal/platform"
 	"balsa/log/journal"
@@ -67,9 +68,10 @@ type Server struct {
 	archive *archiver.Archiver // nil without config.Archive
 
 	// Clients.
-	guard guard
-	doors doors
-	stage stages
+	guard  guard
+	bounds *bounds.Guard
+	doors  doors
+	stage  stages
 }
 
 // storage is the data directory, with the parts that all its logs share.

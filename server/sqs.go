@@ -10,6 +10,7 @@ import (
 
 	"github.com/twmb/franz-go/pkg/kmsg"
 
+	"balsa/internal/bounds"
 	"balsa/protocol/queue"
 	"balsa/raft"
 	"balsa/server/access"
@@ -50,9 +51,11 @@ func (s *Server) openSQS() error {
 		Strangers:     s.newAudit(),
 		DiskEncrypted: s.config.SQSDiskEncrypted,
 		Limits:        sqs.DefaultLimits(),
+		Bounds:        s.bounds,
 		Now:           time.Now,
 		Logger:        s.logger,
 	}
+	c.Limits.Waiting = int(s.bounds.Limit(bounds.WaitingCalls))
 	if s.needsLogin() {
 		c.Key, c.Lasts = s.accessKey, s.guard.logins.Token
 	}

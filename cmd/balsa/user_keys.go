@@ -23,6 +23,7 @@ import (
 	"balsa/cmd/balsa/internal/profiles"
 	"balsa/cmd/balsa/internal/show"
 	"balsa/cmd/balsa/internal/stdio"
+	"balsa/internal/explained"
 	"balsa/internal/safetext"
 	"balsa/protocol"
 	"balsa/server/acl"
@@ -121,6 +122,13 @@ func (c *userCreateKeyCmd) create(ctx context.Context, client *kgo.Client) (acce
 		err = kerr.ErrorForCode(resp.ErrorCode)
 	}
 	switch {
+	case errors.Is(err, kerr.PolicyViolation) && protocol.HasTag(&resp.UnknownTags, protocol.TagReason):
+		resp.UnknownTags.Each(func(tag uint32, reason []byte) {
+			if tag == protocol.TagReason {
+				err = explained.By(err, string(reason))
+			}
+		})
+		return accessKey{}, fmt.Errorf("create an access key: %w", err)
 	case errors.Is(err, kerr.PolicyViolation):
 		return accessKey{}, exit.Failf("`balsa user delete-key` deletes those that nobody uses", "user %s has %d access keys, and may have no more", owner, cluster.MaxAccessKeys)
 	case err != nil:

@@ -26,13 +26,13 @@ import (
 // ConfigPrefix begins the name of a schedule's config. The schedule's name follows.
 const ConfigPrefix = "share.schedule."
 
-// The limits of schedules. All brokers keep all schedules in memory.
+// The limits of schedules. All brokers keep all schedules in memory. Package bounds has the limit
+// for the cluster.
 const (
-	MaxName      = 100     // bytes
-	maxLine      = 512     // bytes of a cron line; one that lists every value has less
-	MaxBytes     = 8 << 10 // of a Definition as JSON
-	MaxPerQueue  = 1000
-	MaxInCluster = 10_000
+	MaxName     = 100     // bytes
+	maxLine     = 512     // bytes of a cron line; one that lists every value has less
+	MaxBytes    = 8 << 10 // of a Definition as JSON
+	MaxPerQueue = 1000
 )
 
 // Definition is the part of a schedule that its owner chooses.

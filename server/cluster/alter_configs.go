@@ -11,6 +11,7 @@ import (
 
 	"balsa/internal/distinct"
 	"balsa/raft"
+	"balsa/server/internal/owner"
 )
 
 // resource has dynamic configs. It is a topic, a broker, all brokers, a group, or a subscription to
@@ -73,7 +74,9 @@ func (d *Decider) findResource(img *Image, key resourceKey) (resource, *failure)
 		if key.name == "" {
 			return resource{}, failf(kerr.InvalidRequest, "Default group resources are not allowed.")
 		}
-		return resource{scope: ScopeGroup, group: key.name, table: groupConfigs, set: img.GroupConfigs[key.name], check: checkGroupConfigs}, nil
+		set := img.GroupConfigs[key.name]
+		check := func(configs map[string]string) *failure { return checkGroupConfigs(set, configs) }
+		return resource{scope: ScopeGroup, group: key.name, table: groupConfigs, set: set, check: check}, nil
 	case configResourceClientMetrics:
 		if key.name == "" {
 			return resource{}, failf(kerr.InvalidRequest, "Subscription name can't be empty")
@@ -163,6 +166,9 @@ func (d *Decider) alter(
 		return nil, f
 	}
 	configs, f := next(res)
+	if f == nil {
+		f = d.budget.workOnConfigs(res.set, configs)
+	}
 	if f != nil {
 		return nil, f
 	}
@@ -175,21 +181,32 @@ func (d *Decider) alter(
 	for name, value := range configs {
 		configs[name] = strings.TrimSpace(value)
 	}
-	if res.scope != ScopeGroup {
-		return res.changes(configs), nil
+	var before, owners map[owner.Key]owner.Owner
+	if res.scope == ScopeGroup {
+		before = img.Owners[res.group]
+		if owners, f = d.settleGroup(img, res.group, configs, tags); f != nil {
+			return nil, f
+		}
 	}
-	d.resolver.dropEchoedDefaults(img, res.group, configs)
-	if f := img.checkDeadLetterTopic(res.group, configs[ConfigDeadLetterTopic]); f != nil {
+	if f := d.budget.takeConfigs(&res, configs, owners); f != nil {
 		return nil, f
 	}
-	if f := d.settleSchedules(img, res.group, configs); f != nil {
+	return append(res.changes(configs), ownerRecords(res.group, before, owners)...), nil
+}
+
+// settleGroup gives the new configs of a group the form in which they are stored, and returns the
+// owners that the group has with them.
+func (d *Decider) settleGroup(
+	img *Image, group string, configs map[string]string, tags *kmsg.Tags,
+) (map[owner.Key]owner.Owner, *failure) {
+	d.resolver.dropEchoedDefaults(img, group, configs)
+	if f := img.checkDeadLetterTopic(group, configs[ConfigDeadLetterTopic]); f != nil {
 		return nil, f
 	}
-	owners, f := img.ownerChanges(res.group, configs, tags)
-	if f != nil {
+	if f := d.settleSchedules(img, group, configs); f != nil {
 		return nil, f
 	}
-	return append(res.changes(configs), owners...), nil
+	return img.nextOwners(group, configs, tags)
 }
 
 // changes returns the records that change r.set to configs.

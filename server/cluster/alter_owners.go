@@ -24,13 +24,15 @@ const (
 	maxEarlyHolds = 1000
 )
 
-// ownerChanges returns the records that change the owners of a group along with its configs. tags
-// are those of the group's resource in the request, and configs are the configs after it.
+// nextOwners returns the owners of a group after a request about its configs. tags are those of the
+// group's resource in the request, and configs are the configs after it.
 //
-// Without OwnersLevel there are no such records, because some broker may not be able to read them.
-func (img *Image) ownerChanges(group string, configs map[string]string, tags *kmsg.Tags) ([]Record, *failure) {
+// Without OwnersLevel they do not change, because some broker may not be able to read the records.
+func (img *Image) nextOwners(
+	group string, configs map[string]string, tags *kmsg.Tags,
+) (map[owner.Key]owner.Owner, *failure) {
 	if img.Feature(FeatureSecurity) < OwnersLevel {
-		return nil, nil
+		return img.Owners[group], nil
 	}
 	edit, err := owner.EditIn(tags)
 	if err != nil {
@@ -63,7 +65,7 @@ func (img *Image) ownerChanges(group string, configs map[string]string, tags *km
 	if len(after) > max(maxOwned, len(before)) {
 		return nil, failf(kerr.PolicyViolation, "Group %s would have more than %d topics and workers.", group, maxOwned)
 	}
-	return ownerRecords(group, before, after), nil
+	return after, nil
 }
 
 // checkHolds refuses new holds of a user who would have too many. owners are those of the group.

@@ -6,6 +6,8 @@ import (
 
 	"github.com/twmb/franz-go/pkg/kerr"
 	"github.com/twmb/franz-go/pkg/kmsg"
+
+	"balsa/internal/bounds"
 )
 
 // alterClientQuotas answers AlterClientQuotas. Each entity succeeds or fails by itself; an entity
@@ -31,7 +33,7 @@ func (d *Decider) alterClientQuotas(img *Image, req *kmsg.AlterClientQuotasReque
 			f = duplicateQuota(entity)
 			times[entity] = 0
 		default:
-			changes, f = quotaChanges(img, entity, asked.Ops)
+			changes, f = d.quotaChanges(img, entity, asked.Ops)
 		}
 		records = append(records, changes...)
 		answer := kmsg.NewAlterClientQuotasResponseEntry()
@@ -86,8 +88,11 @@ func duplicateQuota(e QuotaEntity) *failure {
 }
 
 // quotaChanges returns the records for the operations on one entity.
-func quotaChanges(img *Image, entity QuotaEntity, ops []kmsg.AlterClientQuotasRequestEntryOp) ([]Record, *failure) {
+func (d *Decider) quotaChanges(
+	img *Image, entity QuotaEntity, ops []kmsg.AlterClientQuotasRequestEntryOp,
+) ([]Record, *failure) {
 	var records []Record
+	var added int64
 	named := make(map[string]bool, len(ops))
 	for _, op := range ops {
 		if named[op.Key] {
@@ -98,6 +103,7 @@ func quotaChanges(img *Image, entity QuotaEntity, ops []kmsg.AlterClientQuotasRe
 		if op.Remove { // as in Kafka, it need not exist
 			if set {
 				records = append(records, QuotaChanged{Entity: entity, Key: op.Key})
+				added--
 			}
 			continue
 		}
@@ -107,6 +113,12 @@ func quotaChanges(img *Image, entity QuotaEntity, ops []kmsg.AlterClientQuotasRe
 		if value := op.Value; !set || current != value {
 			records = append(records, QuotaChanged{Entity: entity, Key: op.Key, Value: &value})
 		}
+		if !set {
+			added++
+		}
+	}
+	if f := d.budget.takeUndivided(bounds.Quotas, added*quotaBytes(entity)); f != nil {
+		return nil, f
 	}
 	return records, nil
 }

@@ -7,13 +7,14 @@ import (
 	"github.com/twmb/franz-go/pkg/kerr"
 	"github.com/twmb/franz-go/pkg/kmsg"
 
+	"balsa/internal/bounds"
 	"balsa/server/acl"
 	"balsa/server/sasl"
 )
 
 const (
 	// MaxSCRAMUsers bounds the users with SCRAM credentials.
-	MaxSCRAMUsers = 100_000
+	MaxSCRAMUsers = bounds.MaxUsers
 
 	// MinSCRAMIterations is Kafka's lower limit for the iterations of both mechanisms.
 	MinSCRAMIterations = 4096
@@ -38,7 +39,6 @@ type scramKey struct {
 func (d *Decider) alterSCRAM(img *Image, req *kmsg.AlterUserSCRAMCredentialsRequest, old *OldBroker) Decision {
 	changes := map[string]*scramChange{}
 	seen := map[scramKey]bool{}
-	added := 0
 	var users []string // in the order of the answer
 	add := func(key scramKey, r SCRAMChanged, f *failure) {
 		c := changes[key.user]
@@ -46,9 +46,6 @@ func (d *Decider) alterSCRAM(img *Image, req *kmsg.AlterUserSCRAMCredentialsRequ
 			c = &scramChange{}
 			changes[key.user] = c
 			users = append(users, key.user)
-			if img.SCRAM[key.user] == nil {
-				added++
-			}
 		}
 		switch {
 		case c.failed != nil:
@@ -58,8 +55,8 @@ func (d *Decider) alterSCRAM(img *Image, req *kmsg.AlterUserSCRAMCredentialsRequ
 			c.failed = f
 		case old != nil:
 			c.failed = old.failure()
-		case img.SCRAM[key.user] == nil && len(img.SCRAM)+added > MaxSCRAMUsers:
-			c.failed = failf(kerr.PolicyViolation, "The cluster has %d users with SCRAM credentials, the most that are allowed.", len(img.SCRAM))
+		case img.SCRAM[key.user] == nil && len(c.records) == 0:
+			c.failed = d.budget.takeUndivided(bounds.Users, 1)
 		}
 		seen[key] = true
 		c.records = append(c.records, r)

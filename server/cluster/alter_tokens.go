@@ -10,13 +10,14 @@ import (
 	"github.com/twmb/franz-go/pkg/kerr"
 	"github.com/twmb/franz-go/pkg/kmsg"
 
+	"balsa/internal/bounds"
 	"balsa/protocol"
 	"balsa/server/acl"
 )
 
 const (
-	// MaxTokens bounds the delegation tokens of a cluster, including expired ones.
-	MaxTokens = 10_000
+	// MaxTokens is how many delegation tokens one user can have, including expired ones.
+	MaxTokens = bounds.MaxUserTokens
 	// maxRenewers bounds the renewers of a token.
 	maxRenewers = 100
 
@@ -51,8 +52,7 @@ func (d *Decider) createToken(img *Image, req *kmsg.CreateDelegationTokenRequest
 	case old != nil:
 		resp.ErrorCode = old.failure().code()
 		return Decision{Response: resp}
-	case len(img.Tokens) >= MaxTokens || len(req.Renewers) > maxRenewers || t.tooLong() ||
-		accessKey && img.accessKeys(t.Owner) >= MaxAccessKeys:
+	case len(req.Renewers) > maxRenewers || t.tooLong() || accessKey && img.accessKeys(t.Owner) >= MaxAccessKeys:
 		resp.ErrorCode = kerr.PolicyViolation.Code
 		return Decision{Response: resp}
 	}
@@ -66,6 +66,11 @@ func (d *Decider) createToken(img *Image, req *kmsg.CreateDelegationTokenRequest
 		t.MaxTime = after(now, d.Config.TokenMaxLifetime, req.MaxLifetimeMillis)
 		t.ExpiryTime = min(t.MaxTime, after(now, d.Config.TokenExpiry, 0))
 		t.HMAC = d.Secret(hmacBytes)
+	}
+	if f := d.budget.take(charge{d.budget.ledger(bounds.Tokens), t.user(), t.count()}); f != nil {
+		resp.ErrorCode = f.code()
+		resp.UnknownTags.Set(protocol.TagReason, []byte(f.message))
+		return Decision{Response: resp}
 	}
 	resp.TokenID, resp.HMAC = t.ID, t.HMAC
 	resp.IssueTimestamp, resp.ExpiryTimestamp, resp.MaxTimestamp = t.IssueTime, t.ExpiryTime, t.MaxTime

@@ -1,21 +1,50 @@
 package cluster
 
-import "github.com/twmb/franz-go/pkg/kerr"
+import (
+	"maps"
+	"math"
+	"slices"
 
-// checkCapacity refuses new partitions if a broker would get more replicas than it may hold. The
-// partitions must be in l already. On failure they are removed from l.
-func (d *Decider) checkCapacity(l loads, partitions []Partition) *failure {
-	for _, p := range partitions {
-		for _, id := range p.Replicas {
-			if f := d.checkReplicas(int32(id), l.of(id).replicas); f != nil {
-				for _, p := range partitions {
-					l.remove(p)
-				}
-				return f
-			}
+	"github.com/twmb/franz-go/pkg/kerr"
+	"github.com/twmb/franz-go/pkg/kmsg"
+)
+
+// checkCapacity refuses new partitions of a topic if a broker would get more replicas than it may
+// hold, in all or for the topic's user. Otherwise it takes them from the budget, with the further
+// charges. The partitions must be in l already. On failure they are removed from l.
+func (d *Decider) checkCapacity(l loads, topic string, partitions []Partition, charges ...charge) *failure {
+	u := d.usageOf(d.budget.image)
+	user, on := u.userOf(kmsg.ACLResourceTypeTopic, topic), replicasOn(partitions)
+	var f *failure
+	for _, id := range slices.Sorted(maps.Keys(on)) {
+		c := charge{u.replicasOf(id), user, on[id]}
+		c.ledger.SetLimit(d.replicaLimit())
+		if f = d.checkReplicas(int32(id), l.of(id).replicas); f != nil {
+			_ = c.ledger.Check(user, c.n) // for the log and the doctor: f has the better words
+			break
+		}
+		charges = append(charges, c)
+	}
+	if f == nil {
+		f = d.budget.take(charges...)
+	}
+	if f != nil {
+		for _, p := range partitions {
+			l.remove(p)
 		}
 	}
-	return nil
+	return f
+}
+
+// replicaLimit returns how many replicas a broker may hold.
+func (d *Decider) replicaLimit() int64 {
+	limit := int64(math.MaxInt64)
+	for _, most := range []int{d.MaxReplicas, d.Config.MaxReplicas} {
+		if most > 0 {
+			limit = min(limit, int64(most))
+		}
+	}
+	return limit
 }
 
 // checkReplicas refuses n replicas on a broker if they exceed its memory or the setting max-replicas.

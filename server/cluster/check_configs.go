@@ -1,6 +1,7 @@
 package cluster
 
 import (
+	"maps"
 	"slices"
 	"strings"
 
@@ -72,7 +73,8 @@ func checkDynamic(name string) *failure {
 	return nil
 }
 
-func checkGroupConfigs(configs map[string]string) *failure {
+// checkGroupConfigs checks the configs of a group. before are those that it has.
+func checkGroupConfigs(before, configs map[string]string) *failure {
 	for _, name := range sortedKeys(configs) {
 		topic, ok := strings.CutPrefix(name, ShareFilterPrefix)
 		if !ok {
@@ -87,7 +89,11 @@ func checkGroupConfigs(configs map[string]string) *failure {
 	if f := checkExceptions(configs); f != nil {
 		return f
 	}
-	return checkEach(groupConfigs, kerr.InvalidConfig, "group", configs)
+	unchecked := maps.Clone(configs) // to compile all filters again would make each request costly
+	maps.DeleteFunc(unchecked, func(name, value string) bool {
+		return strings.HasPrefix(name, ShareFilterPrefix) && has(before, name, value)
+	})
+	return checkEach(groupConfigs, kerr.InvalidConfig, "group", unchecked)
 }
 
 // checkEach checks every config by itself, in the order of their names, so that the same request

@@ -12,6 +12,7 @@ import (
 
 	"github.com/twmb/franz-go/pkg/kmsg"
 
+	"balsa/internal/bounds"
 	"balsa/internal/levenshtein"
 	"balsa/server/filter"
 )
@@ -45,6 +46,8 @@ type ConfigDef struct {
 	// check returns an error for a value that has the right Type and is still wrong; nil if there
 	// is no further condition.
 	check func(value string) error
+	// bound is the limit for which the configs of a family count.
+	bound bounds.Kind
 }
 
 // maxConfigValueLen is the longest config value in bytes, as in Kafka.

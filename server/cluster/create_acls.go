@@ -6,12 +6,13 @@ import (
 	"github.com/twmb/franz-go/pkg/kerr"
 	"github.com/twmb/franz-go/pkg/kmsg"
 
+	"balsa/internal/bounds"
 	"balsa/server/acl"
 )
 
 const (
 	// MaxACLs bounds the ACLs of a cluster.
-	MaxACLs = 100_000
+	MaxACLs = bounds.MaxACLs
 	// maxACLsPerRequest is the number of ACLs that one request may create or delete, as in Kafka.
 	maxACLsPerRequest = 10_000
 	// maxPrincipalBytes bounds names of users, principals and hosts. The subject of a certificate
@@ -34,11 +35,10 @@ func (d *Decider) createACLs(img *Image, req *kmsg.CreateACLsRequest, old *OldBr
 		case img.ACLs.Has(b) || seen[b]:
 		case old != nil:
 			f = old.failure()
-		case img.ACLs.Len()+len(created) >= MaxACLs:
-			f = failf(kerr.PolicyViolation, "The cluster has %d ACLs, the most that are allowed. Prefixed ACLs can replace many of them.", MaxACLs)
 		default:
-			created = append(created, b)
-			seen[b] = true
+			if f = d.budget.takeUndivided(bounds.ACLs, aclCount(b)); f == nil {
+				created, seen[b] = append(created, b), true
+			}
 		}
 		r := kmsg.NewCreateACLsResponseResult()
 		if r.ErrorCode, r.ErrorMessage = f.code(), f.text(); f == nil {

@@ -54,6 +54,9 @@ func (d *Decider) addPartitions(img *Image, l loads, t *kmsg.CreatePartitionsReq
 	case more > most:
 		return PartitionsAdded{}, tooManyPartitions()
 	}
+	if f := d.budget.work(int64(more) * partitionWork); f != nil {
+		return PartitionsAdded{}, f
+	}
 	added := PartitionsAdded{Topic: topic.ID, First: int32(have)}
 	factor := len(topic.Partitions[0].Target()) // the replication factor after a reassignment in progress
 	known := d.knownBrokers(img)
@@ -62,7 +65,7 @@ func (d *Decider) addPartitions(img *Image, l loads, t *kmsg.CreatePartitionsReq
 			return PartitionsAdded{}, d.tooManyReplicas(img, factor)
 		}
 		added.Partitions = d.newPlacer(img, l, topic.Partitions, factor).placeAll(more, factor)
-		return added, d.checkCapacity(l, added.Partitions)
+		return added, d.checkCapacity(l, t.Topic, added.Partitions)
 	}
 	if len(t.Assignment) != more {
 		return PartitionsAdded{}, failf(kerr.InvalidReplicaAssignment,
@@ -78,5 +81,5 @@ func (d *Decider) addPartitions(img *Image, l loads, t *kmsg.CreatePartitionsReq
 	for _, p := range added.Partitions {
 		l.add(p)
 	}
-	return added, d.checkCapacity(l, added.Partitions)
+	return added, d.checkCapacity(l, t.Topic, added.Partitions)
 }

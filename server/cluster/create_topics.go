@@ -60,6 +60,9 @@ func (d *Decider) newTopic(c *creation, t *kmsg.CreateTopicsRequestTopic) (*Topi
 	if other := c.names.find(t.Topic); other != "" {
 		return nil, failf(kerr.InvalidTopicException, "Topic '%s' collides with existing topic: %s", t.Topic, other)
 	}
+	if f := d.budget.work(d.creationWork(c, t)); f != nil {
+		return nil, f
+	}
 	configs, f := newTopicConfigs(t.Configs)
 	if f == nil {
 		f = d.checkTiering(img, nil, configs)
@@ -74,12 +77,29 @@ func (d *Decider) newTopic(c *creation, t *kmsg.CreateTopicsRequestTopic) (*Topi
 		partitions, f = d.placeReplicas(c, t)
 	}
 	if f == nil {
-		f = d.checkCapacity(c.loads, partitions)
+		f = d.checkCapacity(c.loads, t.Topic, partitions, d.budget.topicConfigs(t.Topic, nil, configs))
 	}
 	if f != nil {
 		return nil, f
 	}
 	return &Topic{ID: d.newTopicID(img), Name: t.Topic, Partitions: partitions, Configs: configs}, nil
+}
+
+// creationWork returns the cost of checking and placing a topic, whether it is accepted or not.
+func (d *Decider) creationWork(c *creation, t *kmsg.CreateTopicsRequestTopic) int64 {
+	n, partitions := topicWork, max(int(t.NumPartitions), len(t.ReplicaAssignment))
+	if partitions <= 0 {
+		partitions = int(d.Config.NumPartitions)
+	}
+	if partitions <= c.left { // more are refused at once
+		n += partitions * partitionWork
+	}
+	for _, config := range t.Configs {
+		if n += entryBytes; config.Value != nil {
+			n += len(*config.Value)
+		}
+	}
+	return int64(n)
 }
 
 func newTopicConfigs(requested []kmsg.CreateTopicsRequestTopicConfig) (map[string]string, *failure) {

@@ -11,6 +11,7 @@ import (
 	"github.com/twmb/franz-go/pkg/kerr"
 	"github.com/twmb/franz-go/pkg/kmsg"
 
+	"balsa/internal/bounds"
 	"balsa/raft"
 	"balsa/server/acl"
 	"balsa/server/config"
@@ -20,8 +21,12 @@ import (
 // request may create, as in Kafka.
 const MaxPartitionsPerRequest = 10_000
 
-// MaxEntryBytes bounds the records of one request.
+// MaxEntryBytes bounds the records of one request that adds something.
 const MaxEntryBytes = 8 << 20
+
+// maxRemovalBytes bounds the records of other requests. Whatever fits into the limits of package
+// bounds can be removed at once.
+const maxRemovalBytes = 64 << 20
 
 // Decider answers controller requests on the leader of the metadata group. From an image and a
 // request it makes records, and the response that is correct once the records are applied. It
@@ -36,6 +41,8 @@ type Decider struct {
 	Rand    *rand.Rand
 	// MaxReplicas bounds the replicas on a broker when partitions are created; 0 is no bound.
 	MaxReplicas int
+	// Bounds has the limits on the metadata, and learns of refusals. It may be nil.
+	Bounds *bounds.Guard
 	// Now is the clock for the lifetime of delegation tokens.
 	Now func() time.Time
 	// Secret returns n random bytes that nobody can guess.
@@ -45,6 +52,9 @@ type Decider struct {
 
 	counted *Image // the image that loads is about; nil: none
 	loads   loads
+
+	usage  *usage  // nil before the first request that needs it
+	budget *budget // of the request that is being decided
 }
 
 // NewDecider returns the decider of a broker with the configuration c.
@@ -84,6 +94,8 @@ func (d *Decider) Decide(img *Image, req kmsg.Request) (Decision, error) {
 // DecideFor is Decide for a principal. old is a broker that does not support a feature; nil if none
 // is known.
 func (d *Decider) DecideFor(img *Image, req kmsg.Request, by acl.Principal, old *OldBroker) (Decision, error) {
+	d.budget = d.newBudget(img)
+	defer d.budget.release()
 	decision, err := d.answer(img, req, by, old)
 	if err != nil {
 		return Decision{}, err
@@ -91,8 +103,13 @@ func (d *Decider) DecideFor(img *Image, req kmsg.Request, by acl.Principal, old 
 	if err := decision.raise(img, old); err != nil {
 		return Decision{}, err
 	}
-	if size := len(appendRecords(nil, decision.Records)); size > MaxEntryBytes {
-		return Decision{}, failf(kerr.PolicyViolation, "The request makes %d bytes of cluster metadata; at most %d are allowed.", size, MaxEntryBytes)
+	most := maxRemovalBytes
+	if d.budget.grows {
+		most = MaxEntryBytes
+	}
+	if size := len(appendRecords(nil, decision.Records)); size > most {
+		return Decision{}, failf(kerr.PolicyViolation,
+			"The request makes %d bytes of cluster metadata; at most %d are allowed.", size, most)
 	}
 	return decision, nil
 }

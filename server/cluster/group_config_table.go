@@ -1,6 +1,7 @@
 package cluster
 
 import (
+	"balsa/internal/bounds"
 	"balsa/internal/keylimit"
 	"balsa/internal/schedule"
 )
@@ -48,7 +49,8 @@ var groupConfigs = newConfigTable([]ConfigDef{
 	},
 	{
 		Name: "share.filter.TOPIC", Prefix: ShareFilterPrefix, Type: typeString, Default: "{}", Feature: FeatureQueue, Level: 2, check: filterPolicy,
-		Doc: "Which records of this topic a share group gets: a filter policy as that of Amazon SNS, with the names of headers, and $key for the record's key.",
+		bound: bounds.Filters,
+		Doc:   "Which records of this topic a share group gets: a filter policy as that of Amazon SNS, with the names of headers, and $key for the record's key.",
 	},
 	{
 		Name: "share.heartbeat.interval.ms", Type: typeInt, Default: "5000", Broker: "group.share.heartbeat.interval.ms", check: between(1000, 300_000),
@@ -64,7 +66,7 @@ var groupConfigs = newConfigTable([]ConfigDef{
 	},
 	{
 		Name: keylimit.ConfigInFlight + keylimit.For + "KEY", Prefix: keylimit.ConfigInFlight + keylimit.For, Type: typeString, Default: keylimit.None,
-		Feature: FeatureQueue, Level: JobsLevel, check: keyInFlight,
+		Feature: FeatureQueue, Level: JobsLevel, check: keyInFlight, bound: bounds.Exceptions,
 		Doc: "Takes the place of share.key.max.in.flight for this key. With 0 its records wait.",
 	},
 	{
@@ -73,7 +75,7 @@ var groupConfigs = newConfigTable([]ConfigDef{
 	},
 	{
 		Name: keylimit.ConfigRate + keylimit.For + "KEY", Prefix: keylimit.ConfigRate + keylimit.For, Type: typeString, Default: keylimit.None,
-		Feature: FeatureQueue, Level: JobsLevel, check: keyRate,
+		Feature: FeatureQueue, Level: JobsLevel, check: keyRate, bound: bounds.Exceptions,
 		Doc: "Takes the place of share.key.rate for this key.",
 	},
 	{
@@ -91,7 +93,7 @@ var groupConfigs = newConfigTable([]ConfigDef{
 	},
 	{
 		Name: keylimit.PausedPrefix + "TOPIC", Prefix: keylimit.PausedPrefix, Type: typeBool, Default: "false",
-		Feature: FeatureQueue, Level: PauseLevel,
+		Feature: FeatureQueue, Level: PauseLevel, bound: bounds.GroupConfigs,
 		Doc: "Whether a share group gets no records of this topic.",
 	},
 	{
@@ -105,7 +107,8 @@ var groupConfigs = newConfigTable([]ConfigDef{
 	{
 		// Decider.settleSchedules checks the value.
 		Name: schedule.ConfigPrefix + "NAME", Prefix: schedule.ConfigPrefix, Type: typeString, Default: "{}", Feature: FeatureQueue, Level: JobsLevel,
-		Doc: "A schedule that sends a message to the queue with the group's name: a JSON object with cron and value, and optionally timezone, key, headers, skip_overlap and paused.",
+		bound: bounds.Schedules,
+		Doc:   "A schedule that sends a message to the queue with the group's name: a JSON object with cron and value, and optionally timezone, key, headers, skip_overlap and paused.",
 	},
 	{
 		Name: "share.session.timeout.ms", Type: typeInt, Default: "45000", Broker: "group.share.session.timeout.ms", check: between(1000, 1_800_000),

@@ -26,6 +26,8 @@ func schedulesIn(configs map[string]string) iter.Seq2[string, string] {
 	}
 }
 
+func isSchedule(config string) bool { return strings.HasPrefix(config, schedule.ConfigPrefix) }
+
 func countSchedules(configs map[string]string) (n int) {
 	for range schedulesIn(configs) {
 		n++
@@ -37,8 +39,9 @@ func countSchedules(configs map[string]string) (n int) {
 // request changes, and gives them the form in which they are stored.
 func (d *Decider) settleSchedules(img *Image, group string, configs map[string]string) *failure {
 	before := img.GroupConfigs[group]
-	if f := img.checkScheduleCount(group, countSchedules(before), countSchedules(configs)); f != nil {
-		return f
+	if countSchedules(configs) > max(countSchedules(before), schedule.MaxPerQueue) {
+		return failf(kerr.PolicyViolation, "A queue can have %d schedules. Delete some of %s, or use another queue.",
+			schedule.MaxPerQueue, group)
 	}
 	for _, config := range sortedKeys(configs) {
 		name, ok := strings.CutPrefix(config, schedule.ConfigPrefix)
@@ -53,24 +56,6 @@ func (d *Decider) settleSchedules(img *Image, group string, configs map[string]s
 			return failf(kerr.InvalidConfig, "Invalid value for configuration %.140s: %v", config, err)
 		}
 		configs[config] = stored.String()
-	}
-	return nil
-}
-
-// checkScheduleCount refuses further schedules of a queue beyond the limits.
-func (img *Image) checkScheduleCount(queue string, before, after int) *failure {
-	if after <= before {
-		return nil
-	}
-	if after > schedule.MaxPerQueue {
-		return failf(kerr.PolicyViolation, "A queue can have %d schedules. Delete some of %s, or use another queue.", schedule.MaxPerQueue, queue)
-	}
-	all := after - before
-	for _, configs := range img.GroupConfigs {
-		all += countSchedules(configs)
-	}
-	if all > schedule.MaxInCluster {
-		return failf(kerr.PolicyViolation, "A cluster can have %d schedules. Delete some that are not needed.", schedule.MaxInCluster)
 	}
 	return nil
 }
@@ -111,7 +96,7 @@ func (d *Decider) settleSchedule(img *Image, queue, name, value string) (schedul
 
 // scheduleLevel returns PauseLevel if a group's config is a schedule that needs it, or else 0.
 func scheduleLevel(config, value string) int16 {
-	if !strings.HasPrefix(config, schedule.ConfigPrefix) {
+	if !isSchedule(config) {
 		return 0
 	}
 	if stored, _ := schedule.Read(value); stored.Extended() {
@@ -148,7 +133,7 @@ func dropScheduleOwners(owners map[owner.Key]owner.Owner, configs map[string]str
 func (img *Image) deleteSchedules(queue string) []Record {
 	group := resource{scope: ScopeGroup, group: queue, set: img.GroupConfigs[queue]}
 	configs, owners := maps.Clone(group.set), maps.Clone(img.Owners[queue])
-	maps.DeleteFunc(configs, func(name, _ string) bool { return strings.HasPrefix(name, schedule.ConfigPrefix) })
+	maps.DeleteFunc(configs, func(name, _ string) bool { return isSchedule(name) })
 	dropScheduleOwners(owners, configs)
 	return append(group.changes(configs), ownerRecords(queue, img.Owners[queue], owners)...)
 }

@@ -9,6 +9,7 @@ import (
 	"github.com/twmb/franz-go/pkg/kerr"
 	"github.com/twmb/franz-go/pkg/kmsg"
 
+	"balsa/internal/bounds"
 	"balsa/internal/schedule"
 )
 
@@ -79,7 +80,7 @@ func TestNumberOfSchedules(t *testing.T) {
 	for i := range schedule.MaxPerQueue {
 		ops = append(ops, fmt.Sprintf(`share.schedule.%d={"cron":"@daily"}`, i))
 	}
-	for i := range schedule.MaxInCluster - schedule.MaxPerQueue - 1 {
+	for i := range int(bounds.Schedules.Bound().All) - schedule.MaxPerQueue - 1 {
 		others = append(others, ConfigChanged{Scope: ScopeGroup, Group: fmt.Sprint(i % 10), Key: fmt.Sprint("share.schedule.", i), Value: new("{}")})
 	}
 	w.create("a", 1, 1, "cleanup.policy", "ack")
@@ -93,7 +94,7 @@ func TestNumberOfSchedules(t *testing.T) {
 		{"a", ops, ""},
 		{"a", []string{`share.schedule.more={"cron":"@daily"}`}, "A queue can have 1000 schedules"},
 		{"b", ops[:1], ""},
-		{"b", ops[:2], "A cluster can have 10000 schedules"},
+		{"b", ops[:2], "The limit on schedules in the cluster is reached: 12000."},
 		{"a", []string{"share.schedule.0=" + schedule.Pause}, ""},
 	} {
 		if r := w.alter(onGroup, step.queue, step.ops...); (r.ErrorCode == 0) != (step.want == "") || !strings.Contains(text(r.ErrorMessage), step.want) {

@@ -114,7 +114,9 @@ func TestSCRAMUserLimit(t *testing.T) {
 	}
 	w.image = w.image.Apply(w.image.Version+1, records)
 	got := w.alterSCRAM(nil, upsertion("a", 1, 4096), upsertion("b", 1, 4096), upsertion("7", 1, 4096))
-	if want := "a; b: 44 The cluster has 99999 users with SCRAM credentials, the most that are allowed.; 7"; got != want || len(w.image.SCRAM) != MaxSCRAMUsers {
+	const want = "a; b: 44 The limit on users with a password in the cluster is reached: 100000. " +
+		"Delete users that are not needed. An administrator can raise limits-percent.; 7"
+	if got != want || len(w.image.SCRAM) != MaxSCRAMUsers {
 		t.Errorf("%s; %d users", got, len(w.image.SCRAM))
 	}
 	if got := w.alterSCRAM(nil, upsertion(strings.Repeat("x", maxPrincipalBytes+1), 1, 4096)); !strings.Contains(got, "Username must not have more than 2048 bytes") {

@@ -49,7 +49,7 @@ func TestQueueConfigs(t *testing.T) {
 		}
 	}
 	for value, valid := range map[string]bool{"": true, "dead": true, "a/b": false} {
-		if f := checkGroupConfigs(map[string]string{"errors.deadletterqueue.topic.name": value}); (f == nil) != valid {
+		if f := checkGroupConfigs(nil, map[string]string{"errors.deadletterqueue.topic.name": value}); (f == nil) != valid {
 			t.Errorf("dead-letter topic %q: %v", value, f)
 		}
 	}

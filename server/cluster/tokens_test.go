@@ -8,6 +8,7 @@ import (
 	"github.com/twmb/franz-go/pkg/kerr"
 	"github.com/twmb/franz-go/pkg/kmsg"
 
+	"balsa/internal/bounds"
 	"balsa/protocol"
 	"balsa/server/acl"
 )
@@ -88,7 +89,7 @@ func TestCreateToken(t *testing.T) {
 	if r := w.create(0, renewers...); r.ErrorCode != kerr.PolicyViolation.Code {
 		t.Errorf("%d renewers: code %d", len(renewers), r.ErrorCode)
 	}
-	for i := range MaxTokens {
+	for i := range bounds.Tokens.Bound().All {
 		id := string(rune(i))
 		w.image.Tokens[id] = DelegationToken{ID: id}
 	}

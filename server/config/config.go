@@ -75,6 +75,7 @@ type Limits struct {
 	FetchSessionCacheSize int           `yaml:"fetch-session-cache-size" koanf:"fetch-session-cache-size" kafka:"max.incremental.fetch.session.cache.slots"`
 	MaxShareSessions      int           `yaml:"max-share-sessions" koanf:"max-share-sessions" kafka:"group.share.max.share.sessions"`
 	MaxReplicas           int           `yaml:"max-replicas" koanf:"max-replicas" help:"The largest number of replicas on one broker. The controller refuses partitions beyond it, and beyond what fits into memory. 0: only memory counts."`
+	LimitsPercent         int           `yaml:"limits-percent" koanf:"limits-percent" help:"Scales the limits on what users store, such as schedules, offsets and deduplication ids. 200 doubles them. Give all nodes the same value."`
 }
 
 // Log holds the defaults for topics without configs of their own. Comments give the topic config in
@@ -134,6 +135,7 @@ func Default() Config {
 			MaxRequestBytes: 100 << 20, MaxConnections: 10_000, MaxConnectionsPerIP: 10_000,
 			ConnectionsMaxIdle: 10 * time.Minute, MaxInFlight: 100, QueuedMaxBytes: 512 << 20,
 			FetchMaxBytes: 55 << 20, FetchSessionCacheSize: 1000, MaxShareSessions: 2000, MaxReplicas: 12_000,
+			LimitsPercent: 100,
 		},
 		Log: Log{
 			SegmentBytes: 1 << 30, SegmentMs: (7 * 24 * time.Hour).Milliseconds(),

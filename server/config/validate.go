@@ -111,6 +111,7 @@ func (l *Limits) validate(v *validation) {
 	v.atLeast("fetch-session-cache-size", int64(l.FetchSessionCacheSize), 0)
 	v.atLeast("max-share-sessions", int64(l.MaxShareSessions), 1)
 	v.atLeast("max-replicas", int64(l.MaxReplicas), 0)
+	v.between("limits-percent", int64(l.LimitsPercent), 0, 10_000) // 0 is that of a program that does not set it
 }
 
 func (l *Log) validate(v *validation) {

@@ -68,6 +68,8 @@ type Controller struct {
 	Options
 	peers *peer.Peers   // over Options.Call
 	turn  chan struct{} // a semaphore: one decision at a time is made and replicated
+
+	callers callers
 }
 
 // New returns a Controller. Run must be started, too: it registers this node and sets up a new
@@ -131,7 +133,8 @@ func (c *Controller) Do(ctx context.Context, req kmsg.Request) (kmsg.Response, e
 	return c.DoFor(ctx, acl.Anonymous, req)
 }
 
-// DoFor is Do for a client that has authenticated. That matters for delegation tokens.
+// DoFor is Do for a client that has authenticated. That matters for delegation tokens, and users
+// take turns.
 func (c *Controller) DoFor(ctx context.Context, by acl.Principal, req kmsg.Request) (kmsg.Response, error) {
 	if !cluster.Served(req.Key()) {
 		return nil, fmt.Errorf("%w: %s", cluster.ErrNotServed, kmsg.NameForKey(req.Key()))

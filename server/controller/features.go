@@ -44,7 +44,12 @@ func (c *Controller) answer(ctx context.Context, epoch log.Epoch, req inquiry) (
 		return d, nil
 	}
 	for {
+		leave, err := c.callers.enter(ctx, req)
+		if err != nil {
+			return answer{}, err
+		}
 		a, err := c.decide(ctx, req.identity, decide)
+		leave()
 		if err == nil && !a.written && c.Confirm != nil {
 			// A successor may have changed the image, so that the request has work to do after all.
 			err = c.Confirm(ctx, epoch)

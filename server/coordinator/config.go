@@ -11,6 +11,7 @@ import (
 
 	"github.com/twmb/franz-go/pkg/kmsg"
 
+	"balsa/internal/bounds"
 	"balsa/raft"
 	"balsa/server/cluster"
 	"balsa/server/group"
@@ -45,7 +46,9 @@ type Config struct {
 	// UNSUPPORTED_VERSION.
 	CreateTopics func(ctx context.Context, req kmsg.Request) (kmsg.Response, error)
 	// Keeps is group.Environment.Keeps. It may be nil.
-	Keeps  func(group, topic string) bool
+	Keeps func(group, topic string) bool
+	// Bounds has the limits on what a shard holds. It may be nil.
+	Bounds *bounds.Guard
 	Logger *slog.Logger
 }
 
@@ -93,6 +96,7 @@ func (c Config) environments() environments {
 				return value, ok
 			},
 			Keeps:  c.Keeps,
+			Bounds: c.Bounds,
 			NewID:  newUUID,
 			Logger: c.Logger,
 		},
@@ -101,6 +105,7 @@ func (c Config) environments() environments {
 			ProducerID:         c.ProducerIDs.Take,
 			TopicName:          func(id [16]byte) (string, bool) { return topicName(c.Image(), id) },
 			TransactionVersion: func() int8 { return int8(c.Image().Feature(cluster.FeatureTransaction)) },
+			Bounds:             c.Bounds,
 			Logger:             c.Logger,
 		},
 	}

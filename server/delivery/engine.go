@@ -9,6 +9,7 @@ import (
 	"sync/atomic"
 	"time"
 
+	"balsa/internal/bounds"
 	"balsa/internal/keylimit"
 	"balsa/internal/seldom"
 	"balsa/log"
@@ -51,6 +52,10 @@ type Config struct {
 	// CaughtUp says whether the node has caught up with the metadata since its start. Until then,
 	// GroupConfig may return old settings. nil: it has.
 	CaughtUp func() bool
+	// Bounds has the limit on share groups, and learns of refusals. It may be nil.
+	Bounds *bounds.Guard
+	// Indexes counts the memory of the indexes of all Engines of a node. nil: it has no limit.
+	Indexes *bounds.Ledger
 }
 
 // GroupConfig has the settings of a share group for one topic.
@@ -140,6 +145,7 @@ func (e *Engine) Tick() {
 	for _, group := range slices.Compact(groups) {
 		if s, err := e.update(group); err == nil {
 			s.index.SetMaxRuns(min(runs, e.bounds(s.index.Rules()).Runs))
+			e.countIndex(s, 0)
 			e.tendIndex(s)
 			e.wakeNextFetch(s)
 		}

@@ -69,6 +69,7 @@ type lesson struct {
 // nextLesson returns what the index of s has to learn of the records below end. The caller holds
 // e.mu.
 func (e *Engine) nextLesson(s *sharePartition, g goal, end log.Offset) lesson {
+	e.countIndex(s, countStep)
 	now := e.Now().UnixMilli()
 	var need lanes.Need
 	switch {

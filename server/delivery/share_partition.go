@@ -7,6 +7,7 @@ import (
 
 	"github.com/twmb/franz-go/pkg/kerr"
 
+	"balsa/internal/bounds"
 	"balsa/internal/seldom"
 	"balsa/internal/timers"
 	"balsa/server/filter"
@@ -15,8 +16,6 @@ import (
 )
 
 const (
-	// maxGroups bounds the share groups of one partition.
-	maxGroups = 10_000
 	// maxWindowRuns bounds the memory of a share partition. Neighbouring records in the same state
 	// are one run. So records that are done out of order cost memory, and so do delays that end at
 	// different times: 5 to 9 bytes for a run.
@@ -43,6 +42,10 @@ type sharePartition struct {
 	deferred *deferredDecisions // decided, but not proposed yet; nil: none
 	inFlight []Proposal         // in order; the first ones may have settled
 	snapshot Proposal           // the last opSnapshot; nil: none
+
+	memory  *bounds.Account // of index; nil before the first countIndex
+	counted int             // the amount of memory
+	crowded bool            // the group's user is at the limit for indexes
 
 	// overdue says that more locks and delays have ended than one decision holds. The timer ends the
 	// others, so that no request waits for millions of them.
@@ -122,6 +125,8 @@ func (s *sharePartition) refused() bool {
 // stop drops s.leader and stops the timer.
 func (s *sharePartition) stop() {
 	s.leader, s.index, s.timerAt = nil, nil, 0
+	s.memory.Close()
+	s.counted = 0
 	if s.timer != nil {
 		s.timer.Stop()
 	}

@@ -67,8 +67,10 @@ func (e *Engine) proposeState(request *entry) (Proposal, error) {
 		return nil, err
 	}
 	group := request.group
-	if request.op != opDelete && e.replicated.stateOf(group) == nil && len(e.replicated.ids()) >= maxGroups {
-		return nil, fmt.Errorf("%w: the partition has %d share groups, which is the limit", kerr.InvalidRequest, maxGroups)
+	if request.op != opDelete && e.replicated.stateOf(group) == nil {
+		if err := e.admitGroup(group); err != nil {
+			return nil, err
+		}
 	}
 	s := e.partitions[group]
 	if s == nil {

@@ -3,6 +3,7 @@ package delivery
 import (
 	"sync"
 
+	"balsa/internal/bounds"
 	"balsa/log"
 	"balsa/server/internal/owner"
 )
@@ -19,7 +20,8 @@ func (e *Engine) verdict(group string) owner.Verdict {
 	v := &e.verdicts
 	v.mu.Lock()
 	defer v.mu.Unlock()
-	if version := e.ConfigVersion(); v.known == nil || version != v.version || len(v.known) > maxGroups {
+	tooMany := int64(len(v.known)) > e.Bounds.Limit(bounds.ShareGroups)
+	if version := e.ConfigVersion(); v.known == nil || version != v.version || tooMany {
 		v.version, v.known = version, map[string]owner.Verdict{}
 	}
 	verdict, ok := v.known[group]

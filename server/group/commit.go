@@ -40,12 +40,17 @@ func (l *Leader) commitOffsets(now time.Time, req *kmsg.OffsetCommitRequest, rep
 	if err == nil && commitBytes(req.Group, records) > l.env.Config.MaxRecordBytes {
 		err = kerr.InvalidCommitOffsetSize
 	}
+	var written func()
+	if err == nil {
+		written, err = l.admitOffsets(now, req.Group, records)
+	}
 	if err != nil {
 		fail(err)
 		reply(resp)
 		return
 	}
 	l.write(req.Group, records, true, func(_ time.Time, err *kerr.Error) {
+		written()
 		if err != nil {
 			fail(err)
 		}

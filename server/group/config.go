@@ -59,8 +59,7 @@ type Config struct {
 	// More gets INVALID_REQUEST.
 	MaxMemberBytes int
 	// MaxGroupBytes limits the metadata of all members of a group together. More gets
-	// GROUP_MAX_SIZE_REACHED. It also limits all groups of a shard together, but then only members
-	// with more than smallMember bytes are refused.
+	// GROUP_MAX_SIZE_REACHED.
 	MaxGroupBytes int
 }
 

@@ -85,9 +85,6 @@ func (l *Leader) updateConsumerMember(b consumerCall) *refusal {
 	if namesSize(req.SubscribedTopicNames) > l.env.Config.MaxMemberBytes {
 		return refuse(kerr.InvalidRequest, "The subscription is too large.")
 	}
-	if l.shardFull(req.MemberID, namesSize(req.SubscribedTopicNames)) {
-		return refuse(kerr.GroupMaxSizeReached, "The subscriptions of all groups of this coordinator are too large together.")
-	}
 	c, r := l.consumerGroupFor(b)
 	if r != nil {
 		return r

@@ -13,6 +13,8 @@ import (
 
 	"github.com/twmb/franz-go/pkg/kerr"
 	"github.com/twmb/franz-go/pkg/kmsg"
+
+	"balsa/internal/bounds"
 )
 
 // start is the time at which every test begins.
@@ -67,6 +69,7 @@ func (f *fakeTopics) Version() uint64 { return f.version }
 
 // harness is a shard without a cluster. It commits writes at once, or when the test says so.
 type harness struct {
+	bounds  *bounds.Guard
 	regexes Regexes
 	rights  Rights // of all clients
 	keeper  Keeper // likewise
@@ -93,7 +96,7 @@ func newHarness(t testing.TB) *harness {
 
 func (h *harness) env() Environment {
 	return Environment{
-		Config: h.config, Regexes: h.regexes,
+		Config: h.config, Regexes: h.regexes, Bounds: h.bounds,
 		Topics: func() Topics { return h.topics },
 		GroupConfig: func(group, name string) (string, bool) {
 			v, ok := h.configs[group+"/"+name]

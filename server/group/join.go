@@ -69,9 +69,6 @@ func (l *Leader) join(now time.Time, client Client, req *kmsg.JoinGroupRequest, 
 			"protocols", len(req.Protocols), "bytes", protocolsSize(req.Protocols), "limit", l.env.Config.MaxMemberBytes)
 		j.refuse(req.MemberID, kerr.InvalidRequest)
 		return
-	case l.shardFull(req.MemberID, protocolsSize(req.Protocols)):
-		j.refuse("", kerr.GroupMaxSizeReached)
-		return
 	}
 	if g := l.consumers[req.Group]; g != nil {
 		if len(g.members) > 0 {

@@ -8,6 +8,7 @@ import (
 	"github.com/twmb/franz-go/pkg/kerr"
 	"github.com/twmb/franz-go/pkg/kmsg"
 
+	"balsa/internal/bounds"
 	"balsa/internal/timers"
 )
 
@@ -42,6 +43,8 @@ type Environment struct {
 	// Regexes matches the regular expressions of members. If it is nil, the Leader matches them
 	// itself, however long that takes.
 	Regexes Regexes
+	// Bounds has the limits on groups, offsets and members, and learns of refusals. It may be nil.
+	Bounds *bounds.Guard
 	// NewID returns a random UUID in its text form.
 	NewID  func() string
 	Logger *slog.Logger
@@ -88,6 +91,7 @@ type Leader struct {
 	closed     *kerr.Error         // error for all later responses; nil before Close
 	rights     Rights              // of the client whose request is being handled
 	keepers    map[string][]Keeper // by group: the users of its members
+	tallies    tallies
 }
 
 // NewLeader returns a Leader for the groups of state. The host continues to replay records into
@@ -108,6 +112,7 @@ func NewLeader(env Environment, state *State, now time.Time) *Leader {
 		parked:     map[*altering]struct{}{},
 		keepers:    map[string][]Keeper{},
 	}
+	l.tallies = l.newTallies()
 	for id, s := range sorted(state.groups) {
 		if s.consumer != nil {
 			g := l.newConsumerGroup(id, s.consumer.clone())
@@ -153,6 +158,10 @@ func (l *Leader) Handle(now time.Time, client Client, req kmsg.Request, reply Re
 	versioned := func(r kmsg.Response) {
 		r.SetVersion(version)
 		reply(r)
+	}
+	if refused := l.refuseMember(now, client, req); refused != nil {
+		versioned(refused)
+		return
 	}
 	switch req := req.(type) {
 	case *kmsg.JoinGroupRequest:
@@ -275,6 +284,9 @@ func (l *Leader) write(group string, records []record, offsetsOnly bool, done fu
 	encoded := make([][]byte, len(records))
 	for i, r := range records {
 		encoded[i] = encodeRecord(r)
+	}
+	if !offsetsOnly {
+		l.tallies.wrote(encoded)
 	}
 	count(l.writing, group, 1)
 	l.writes = append(l.writes, Write{

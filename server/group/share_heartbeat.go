@@ -60,9 +60,6 @@ func (l *Leader) updateShareMember(b shareCall) *refusal {
 	if namesSize(req.SubscribedTopicNames) > l.env.Config.MaxMemberBytes {
 		return refuse(kerr.InvalidRequest, "The subscription is too large.")
 	}
-	if l.shardFull(req.MemberID, namesSize(req.SubscribedTopicNames)) {
-		return refuse(kerr.GroupMaxSizeReached, "The subscriptions of all groups of this coordinator are too large together.")
-	}
 	c, r := l.shareGroupFor(b)
 	if r != nil {
 		return r

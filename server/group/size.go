@@ -6,7 +6,7 @@ import (
 
 // The metadata of members stays in memory while they are in their group, and the leader of a
 // classic group gets all of it in one response. So it is limited for each member and for each
-// group.
+// group. For all groups of a shard see tallies.
 
 // protocolsSize returns the size of the protocols in a JoinGroup, in bytes.
 func protocolsSize(requested []kmsg.JoinGroupRequestProtocol) (n int) {
@@ -33,50 +33,31 @@ func namesSize(names []string) (n int) {
 	return n
 }
 
-// smallMember is the size of metadata, in bytes, up to which shardFull admits a member.
-const smallMember = 16 << 10
-
-// shardFull reports whether all groups of the shard together would exceed MaxGroupBytes if the
-// member had this much metadata. Without this limit a client could fill the memory with many
-// groups.
-func (l *Leader) shardFull(member string, bytes int) bool {
-	if bytes <= smallMember {
-		return false // ordinary joins need not add up all groups
-	}
-	for _, g := range l.classics {
-		bytes += g.size(member)
-	}
-	for _, g := range l.consumers {
-		bytes += g.size(member)
-	}
-	for _, g := range l.shares {
-		bytes += g.size(member)
-	}
-	for _, g := range l.streams {
-		bytes += g.size(member)
-	}
-	return bytes > l.env.Config.MaxGroupBytes
-}
-
 // size returns the size of the members' metadata in bytes, without that of one member.
 func (g *classicGroup) size(without string) (n int) {
 	for _, m := range g.members {
 		if m.id != without {
-			n += storedSize(m.protocols)
+			n += m.size()
 		}
 	}
 	return n
 }
 
+func (m *member) size() int { return storedSize(m.protocols) }
+
 func (g *consumerGroup) size(without string) (n int) {
 	for id, m := range g.members {
-		if id == without {
-			continue
+		if id != without {
+			n += m.size()
 		}
-		n += len(m.regex) + namesSize(m.topics)
-		if m.classic != nil {
-			n += storedSize(m.classic.protocols)
-		}
+	}
+	return n
+}
+
+func (m *consumerMember) size() int {
+	n := len(m.regex) + namesSize(m.topics)
+	if m.classic != nil {
+		n += storedSize(m.classic.protocols)
 	}
 	return n
 }
@@ -92,12 +73,16 @@ func (g *shareGroup) size(without string) (n int) {
 
 func (g *streamsGroup) size(without string) (n int) {
 	for id, m := range g.members {
-		if id == without {
-			continue
+		if id != without {
+			n += m.size()
 		}
-		for key, value := range m.tags {
-			n += len(key) + len(value) + 2*stringBytes
-		}
+	}
+	return n
+}
+
+func (m *streamsMember) size() (n int) {
+	for key, value := range m.tags {
+		n += len(key) + len(value) + 2*stringBytes
 	}
 	return n
 }

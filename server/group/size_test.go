@@ -2,7 +2,6 @@ package group
 
 import (
 	"bytes"
-	"fmt"
 	"log/slog"
 	"strings"
 	"testing"
@@ -70,43 +69,6 @@ func TestSubscriptionLimits(t *testing.T) {
 		share.Version, share.GroupID, share.MemberID, share.SubscribedTopicNames = 1, "s", test.member, names(test.size)
 		h.expect("share group: "+test.name, errorName((*h.send("c", share)).(*kmsg.ShareGroupHeartbeatResponse).ErrorCode), test.want)
 	}
-}
-
-// TestShardLimit: all groups of a shard share a limit, which refuses large members only.
-func TestShardLimit(t *testing.T) {
-	const large = smallMember + 1
-	h := newHarness(t)
-	h.config.MaxMemberBytes, h.config.MaxGroupBytes = large, 3*large
-	h.lead()
-	for _, test := range []struct {
-		group string
-		size  int
-		want  string
-	}{
-		{"a", large, "parked"},
-		{"b", large, "parked"},
-		{"c", large, "parked"},
-		{"d", large, "GROUP_MAX_SIZE_REACHED"},
-		{"d", smallMember, "parked"},
-	} {
-		join := kmsg.NewPtrJoinGroupRequest()
-		join.Version, join.Group, join.SessionTimeoutMillis, join.ProtocolType = 3, test.group, 10_000, "other"
-		join.Protocols = []kmsg.JoinGroupRequestProtocol{{Name: "p", Metadata: make([]byte, test.size-1)}}
-		got := "parked"
-		if resp, ok := (*h.send("c", join)).(*kmsg.JoinGroupResponse); ok {
-			got = errorName(resp.ErrorCode)
-		}
-		h.expect(fmt.Sprintf("%d bytes in group %s", test.size, test.group), got, test.want)
-	}
-	names := []string{strings.Repeat("x", large-stringBytes)}
-	consumer := kmsg.NewPtrConsumerGroupHeartbeatRequest()
-	consumer.Version, consumer.Group, consumer.MemberID = 1, "e", "m"
-	consumer.RebalanceTimeoutMillis, consumer.SubscribedTopicNames = 10_000, names
-	consumer.Topics = []kmsg.ConsumerGroupHeartbeatRequestTopic{}
-	h.expect("consumer group", errorName((*h.send("c", consumer)).(*kmsg.ConsumerGroupHeartbeatResponse).ErrorCode), "GROUP_MAX_SIZE_REACHED")
-	share := kmsg.NewPtrShareGroupHeartbeatRequest()
-	share.Version, share.GroupID, share.MemberID, share.SubscribedTopicNames = 1, "f", "m", names
-	h.expect("share group", errorName((*h.send("c", share)).(*kmsg.ShareGroupHeartbeatResponse).ErrorCode), "GROUP_MAX_SIZE_REACHED")
 }
 
 // TestLongReason: a client's long reason is cut off in the log.

@@ -33,8 +33,6 @@ func (l *Leader) streamsHeartbeat(now time.Time, client Client, req *kmsg.Stream
 		r = refuse(kerr.InvalidRequest, "The topology is too large.")
 	case tagsSize(req.ClientTags) > l.env.Config.MaxMemberBytes:
 		r = refuse(kerr.InvalidRequest, "The client tags are too large.")
-	case l.shardFull(req.MemberID, tagsSize(req.ClientTags)):
-		r = refuse(kerr.GroupMaxSizeReached, "The client tags of all groups of this coordinator are too large together.")
 	case req.MemberEpoch < 0:
 		r = l.leaveStreams(b)
 	case l.metadataLags(): // an application stops if it is told that a source topic is missing

@@ -67,6 +67,10 @@ func (l *Leader) CommitTransactional(now time.Time, v *Verification, req *kmsg.T
 	if err == nil && commitBytes(req.Group, records) > l.env.Config.MaxRecordBytes {
 		err = kerr.InvalidCommitOffsetSize
 	}
+	var written func()
+	if err == nil {
+		written, err = l.admitOffsets(now, req.Group, records)
+	}
 	if err != nil {
 		fail(err)
 		reply(resp)
@@ -74,6 +78,7 @@ func (l *Leader) CommitTransactional(now time.Time, v *Verification, req *kmsg.T
 	}
 	count(l.committing, req.ProducerID, 1)
 	l.write(req.Group, records, true, func(_ time.Time, err *kerr.Error) {
+		written()
 		count(l.committing, req.ProducerID, -1)
 		if err != nil {
 			fail(err)

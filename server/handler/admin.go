@@ -11,14 +11,11 @@ import (
 	"balsa/server/acl"
 )
 
-// control sends req to the controller and waits for at most timeoutMillis; if that is 0 or less,
-// the controller's own limit applies.
-func control[R kmsg.Response](ctx context.Context, b *Broker, req kmsg.Request, timeoutMillis int32) (R, error) {
-	return controlFor[R](ctx, b, acl.Anonymous, req, timeoutMillis)
-}
-
-// controlFor is control for a request whose outcome depends on who makes it.
-func controlFor[R kmsg.Response](ctx context.Context, b *Broker, by acl.Principal, req kmsg.Request, timeoutMillis int32) (R, error) {
+// control sends a user's request to the controller and waits for at most timeoutMillis; if that is
+// 0 or less, the controller's own limit applies.
+func control[R kmsg.Response](
+	ctx context.Context, b *Broker, by acl.Principal, req kmsg.Request, timeoutMillis int32,
+) (R, error) {
 	if timeoutMillis > 0 {
 		var cancel context.CancelFunc
 		ctx, cancel = context.WithTimeout(ctx, time.Duration(timeoutMillis)*time.Millisecond)

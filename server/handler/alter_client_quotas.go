@@ -7,8 +7,8 @@ import (
 )
 
 // alterClientQuotas answers AlterClientQuotas.
-func (b *Broker) alterClientQuotas(ctx context.Context, _ *Request, req *kmsg.AlterClientQuotasRequest) kmsg.Response {
-	resp, err := control[*kmsg.AlterClientQuotasResponse](ctx, b, req, 0)
+func (b *Broker) alterClientQuotas(ctx context.Context, r *Request, req *kmsg.AlterClientQuotasRequest) kmsg.Response {
+	resp, err := control[*kmsg.AlterClientQuotasResponse](ctx, b, r.Caller.Principal, req, 0)
 	if err == nil {
 		return resp
 	}

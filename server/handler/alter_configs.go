@@ -27,7 +27,7 @@ func (b *Broker) alterConfigs(ctx context.Context, r *Request, req *kmsg.AlterCo
 		}
 		admitted.Resources = append(admitted.Resources, asked)
 	}
-	answered, err := control[*kmsg.AlterConfigsResponse](ctx, b, admitted, 0)
+	answered, err := control[*kmsg.AlterConfigsResponse](ctx, b, r.Caller.Principal, admitted, 0)
 	if err == nil {
 		resp.Resources = append(resp.Resources, answered.Resources...)
 		return resp

@@ -8,8 +8,8 @@ import (
 
 // alterPartitionReassignments answers AlterPartitionReassignments: it starts, changes and cancels
 // reassignments. The partitions' leaders carry them out.
-func (b *Broker) alterPartitionReassignments(ctx context.Context, _ *Request, req *kmsg.AlterPartitionAssignmentsRequest) kmsg.Response {
-	resp, err := control[*kmsg.AlterPartitionAssignmentsResponse](ctx, b, req, req.TimeoutMillis)
+func (b *Broker) alterPartitionReassignments(ctx context.Context, r *Request, req *kmsg.AlterPartitionAssignmentsRequest) kmsg.Response {
+	resp, err := control[*kmsg.AlterPartitionAssignmentsResponse](ctx, b, r.Caller.Principal, req, req.TimeoutMillis)
 	if err == nil {
 		return resp
 	}

@@ -16,13 +16,13 @@ func (b *Broker) alterUserSCRAMCredentials(ctx context.Context, r *Request, req 
 	me := r.Caller.Principal.Name
 	mine := func(u kmsg.AlterUserSCRAMCredentialsRequestUpsertion) bool { return u.Name == me }
 	if r.login.credentialEnd.IsZero() || !slices.ContainsFunc(req.Upsertions, mine) {
-		return b.alterCredentials(ctx, req)
+		return b.alterCredentials(ctx, r, req)
 	}
 	others := *req // the changes of one user fail together
 	others.Upsertions = slices.DeleteFunc(slices.Clone(req.Upsertions), mine)
 	others.Deletions = slices.DeleteFunc(slices.Clone(req.Deletions),
 		func(d kmsg.AlterUserSCRAMCredentialsRequestDeletion) bool { return d.Name == me })
-	resp := b.alterCredentials(ctx, &others)
+	resp := b.alterCredentials(ctx, r, &others)
 	refused := kmsg.NewAlterUserSCRAMCredentialsResponseResult()
 	refused.User, refused.ErrorCode = me, kerr.UnacceptableCredential.Code
 	refused.ErrorMessage = new("A login with a token or a certificate cannot set its own password. " +
@@ -32,9 +32,9 @@ func (b *Broker) alterUserSCRAMCredentials(ctx context.Context, r *Request, req 
 }
 
 func (b *Broker) alterCredentials(
-	ctx context.Context, req *kmsg.AlterUserSCRAMCredentialsRequest,
+	ctx context.Context, r *Request, req *kmsg.AlterUserSCRAMCredentialsRequest,
 ) *kmsg.AlterUserSCRAMCredentialsResponse {
-	resp, err := control[*kmsg.AlterUserSCRAMCredentialsResponse](ctx, b, req, 0)
+	resp, err := control[*kmsg.AlterUserSCRAMCredentialsResponse](ctx, b, r.Caller.Principal, req, 0)
 	if err == nil {
 		return resp
 	}

@@ -14,11 +14,11 @@ func (b *Broker) authorizes() bool { return b.Authorizer != nil && b.Authorizer(
 var errNoAuthorizer = kafkaErrorf(kerr.SecurityDisabled, "No Authorizer is configured.")
 
 // createACLs answers CreateAcls.
-func (b *Broker) createACLs(ctx context.Context, _ *Request, req *kmsg.CreateACLsRequest) kmsg.Response {
+func (b *Broker) createACLs(ctx context.Context, r *Request, req *kmsg.CreateACLsRequest) kmsg.Response {
 	err := errNoAuthorizer
 	if b.authorizes() {
 		var resp *kmsg.CreateACLsResponse
-		if resp, err = control[*kmsg.CreateACLsResponse](ctx, b, req, 0); err == nil {
+		if resp, err = control[*kmsg.CreateACLsResponse](ctx, b, r.Caller.Principal, req, 0); err == nil {
 			return resp
 		}
 	}

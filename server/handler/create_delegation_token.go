@@ -23,7 +23,7 @@ func controlTokens[R kmsg.Response](ctx context.Context, b *Broker, caller acces
 	if !mayHaveTokens(caller) {
 		return none, kerr.DelegationTokenRequestNotAllowed
 	}
-	return controlFor[R](ctx, b, caller.Principal, req, 0)
+	return control[R](ctx, b, caller.Principal, req, 0)
 }
 
 // controlMargin is taken off the life of a token, because the controller begins to count later.

@@ -32,7 +32,7 @@ func (b *Broker) createPartitions(ctx context.Context, r *Request, req *kmsg.Cre
 		limited.Topics = admitted
 		req = &limited
 	}
-	resp := b.createAdmittedPartitions(ctx, req)
+	resp := b.createAdmittedPartitions(ctx, r, req)
 	for i := range resp.Topics {
 		if t := &resp.Topics[i]; t.ErrorCode != 0 {
 			m.refund(more[t.Topic])
@@ -49,8 +49,10 @@ func (b *Broker) createPartitions(ctx context.Context, r *Request, req *kmsg.Cre
 }
 
 // createAdmittedPartitions has the controller add the partitions that the quota admitted.
-func (b *Broker) createAdmittedPartitions(ctx context.Context, req *kmsg.CreatePartitionsRequest) *kmsg.CreatePartitionsResponse {
-	resp, err := control[*kmsg.CreatePartitionsResponse](ctx, b, req, req.TimeoutMillis)
+func (b *Broker) createAdmittedPartitions(
+	ctx context.Context, r *Request, req *kmsg.CreatePartitionsRequest,
+) *kmsg.CreatePartitionsResponse {
+	resp, err := control[*kmsg.CreatePartitionsResponse](ctx, b, r.Caller.Principal, req, req.TimeoutMillis)
 	if err == nil {
 		return resp
 	}

@@ -30,7 +30,7 @@ func (b *Broker) createTopics(ctx context.Context, r *Request, req *kmsg.CreateT
 		limited.Topics = admitted
 		req = &limited
 	}
-	resp := b.createAdmitted(ctx, req)
+	resp := b.createAdmitted(ctx, r, req)
 	for i := range resp.Topics {
 		if t := &resp.Topics[i]; t.ErrorCode != 0 {
 			m.refund(size[t.Topic])
@@ -45,8 +45,10 @@ func (b *Broker) createTopics(ctx context.Context, r *Request, req *kmsg.CreateT
 }
 
 // createAdmitted has the controller create the topics that the quota admitted.
-func (b *Broker) createAdmitted(ctx context.Context, req *kmsg.CreateTopicsRequest) *kmsg.CreateTopicsResponse {
-	resp, err := control[*kmsg.CreateTopicsResponse](ctx, b, req, req.TimeoutMillis)
+func (b *Broker) createAdmitted(
+	ctx context.Context, r *Request, req *kmsg.CreateTopicsRequest,
+) *kmsg.CreateTopicsResponse {
+	resp, err := control[*kmsg.CreateTopicsResponse](ctx, b, r.Caller.Principal, req, req.TimeoutMillis)
 	if err == nil {
 		return resp
 	}

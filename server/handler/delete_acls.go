@@ -7,11 +7,11 @@ import (
 )
 
 // deleteACLs answers DeleteAcls.
-func (b *Broker) deleteACLs(ctx context.Context, _ *Request, req *kmsg.DeleteACLsRequest) kmsg.Response {
+func (b *Broker) deleteACLs(ctx context.Context, r *Request, req *kmsg.DeleteACLsRequest) kmsg.Response {
 	err := errNoAuthorizer
 	if b.authorizes() {
 		var resp *kmsg.DeleteACLsResponse
-		if resp, err = control[*kmsg.DeleteACLsResponse](ctx, b, req, 0); err == nil {
+		if resp, err = control[*kmsg.DeleteACLsResponse](ctx, b, r.Caller.Principal, req, 0); err == nil {
 			return resp
 		}
 	}

@@ -39,7 +39,7 @@ func (b *Broker) deleteTopics(ctx context.Context, r *Request, req *kmsg.DeleteT
 			refuse(t.Topic, t.TopicID)
 		}
 	}
-	resp := b.deleteAdmitted(ctx, &limited)
+	resp := b.deleteAdmitted(ctx, r, &limited)
 	for i := range resp.Topics {
 		if t := &resp.Topics[i]; t.ErrorCode != 0 {
 			m.refund(deletedPartitions(img, t.Topic, t.TopicID))
@@ -63,8 +63,10 @@ func deletedPartitions(img *cluster.Image, name *string, id cluster.TopicID) int
 }
 
 // deleteAdmitted has the controller delete the topics that the quota admitted.
-func (b *Broker) deleteAdmitted(ctx context.Context, req *kmsg.DeleteTopicsRequest) *kmsg.DeleteTopicsResponse {
-	resp, err := control[*kmsg.DeleteTopicsResponse](ctx, b, req, req.TimeoutMillis)
+func (b *Broker) deleteAdmitted(
+	ctx context.Context, r *Request, req *kmsg.DeleteTopicsRequest,
+) *kmsg.DeleteTopicsResponse {
+	resp, err := control[*kmsg.DeleteTopicsResponse](ctx, b, r.Caller.Principal, req, req.TimeoutMillis)
 	if err == nil {
 		return resp
 	}

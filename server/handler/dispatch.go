@@ -9,6 +9,7 @@ import (
 
 	"github.com/twmb/franz-go/pkg/kmsg"
 
+	"balsa/internal/bounds"
 	"balsa/protocol"
 	"balsa/server/access"
 	"balsa/server/internal/facts"
@@ -30,7 +31,8 @@ type Dispatcher struct {
 // NewDispatcher returns the Dispatcher of b. A broker has only one.
 func NewDispatcher(b *Broker) *Dispatcher {
 	b.fetchSessionCache = newFetchSessionCache(defaultFetchSessionLimits(b.FetchSessions), b.Partitions)
-	b.shareSessionCache = newShareSessionCache(defaultShareSessionLimits(b.ShareSessions))
+	b.shareSessionCache = newShareSessionCache(defaultShareSessionLimits(b.ShareSessions), b.Bounds)
+	b.connections = b.Bounds.Ledger(bounds.Connections)
 	b.limiter = quota.NewLimiter(time.Now)
 	d := &Dispatcher{broker: b}
 	d.direct = &Session{dispatcher: d, direct: true}
@@ -66,6 +68,8 @@ type Session struct {
 	latest        atomic.Pointer[access.Caller] // of the last request
 	order         produceOrder
 	shareSessions map[*shareSession]struct{} // its open share sessions; guarded by shareSessionCache.mu
+	counted       bool                       // see countConnection
+	user          string                     // for whom it is counted
 }
 
 // NewSession returns the Session for a connection from host, in Kafka's notation (/127.0.0.1).
@@ -77,6 +81,7 @@ func (d *Dispatcher) NewSession(host string) *Session {
 // was answered.
 func (s *Session) Close() {
 	s.sasl.unfollow()
+	s.uncountConnection()
 	s.dispatcher.broker.closeShares(s)
 }
 
@@ -107,6 +112,9 @@ func (s *Session) Start(waiting context.Context, frame *protocol.Frame) (*Pendin
 		if p, err := s.sasl.start(waiting, frame); p != nil || err != nil {
 			return p, err
 		}
+	}
+	if err := s.countConnection(); err != nil {
+		return nil, err
 	}
 	var work stopwatch
 	work.resume()

@@ -10,6 +10,7 @@ import (
 
 	"github.com/twmb/franz-go/pkg/kmsg"
 
+	"balsa/internal/bounds"
 	"balsa/internal/isolation"
 	"balsa/log"
 	"balsa/protocol"
@@ -46,7 +47,8 @@ type Metadata interface {
 type Controller interface {
 	// Do takes a request of an API that the controller serves, and returns its response.
 	Do(ctx context.Context, req kmsg.Request) (kmsg.Response, error)
-	// DoFor is Do for a client that has authenticated. That matters for delegation tokens.
+	// DoFor is Do for a client that has authenticated. That matters for delegation tokens, and
+	// users take turns.
 	DoFor(ctx context.Context, by acl.Principal, req kmsg.Request) (kmsg.Response, error)
 }
 
@@ -155,6 +157,10 @@ type Broker struct {
 	RackAware     bool
 	FetchSessions int // max.incremental.fetch.session.cache.slots; 0: no fetch sessions
 	ShareSessions int // group.share.max.share.sessions
+	// MaxConnections returns max.connections, of which one user may not have all. May be nil.
+	MaxConnections func() int
+	// Bounds learns of refusals at the limits on connections and share sessions. It may be nil.
+	Bounds *bounds.Guard
 	// ShareMemory bounds the memory for records of share fetches; nil: no bound.
 	ShareMemory *delivery.Memory
 	// Authorizer returns the present authorizer. It must return the same pointer until the rules
@@ -188,6 +194,7 @@ type Broker struct {
 	fetchSessionCache *fetchSessionCache // set by NewDispatcher
 	shareSessionCache *shareSessionCache // set by NewDispatcher
 	limiter           *quota.Limiter     // set by NewDispatcher
+	connections       *bounds.Ledger     // set by NewDispatcher
 	rights            access.Cache
 
 	offsetsMemory atomic.Int64 // bytes of records of __consumer_offsets that wait to be sent

@@ -35,7 +35,7 @@ func (b *Broker) incrementalAlterConfigs(ctx context.Context, r *Request, req *k
 	}
 	resp := newResponse[*kmsg.IncrementalAlterConfigsResponse](req)
 	if len(replicated.Resources) > 0 || len(local) == 0 {
-		resp.Resources = b.alterReplicated(ctx, replicated)
+		resp.Resources = b.alterReplicated(ctx, r, replicated)
 	}
 	for i := range resp.Resources {
 		if answer := &resp.Resources[i]; answer.ErrorCode == 0 && adopted[answer.ResourceName] {
@@ -47,8 +47,10 @@ func (b *Broker) incrementalAlterConfigs(ctx context.Context, r *Request, req *k
 }
 
 // alterReplicated has the controller change the configs that are part of the cluster's metadata.
-func (b *Broker) alterReplicated(ctx context.Context, req *kmsg.IncrementalAlterConfigsRequest) []kmsg.IncrementalAlterConfigsResponseResource {
-	resp, err := control[*kmsg.IncrementalAlterConfigsResponse](ctx, b, req, 0)
+func (b *Broker) alterReplicated(
+	ctx context.Context, r *Request, req *kmsg.IncrementalAlterConfigsRequest,
+) []kmsg.IncrementalAlterConfigsResponseResource {
+	resp, err := control[*kmsg.IncrementalAlterConfigsResponse](ctx, b, r.Caller.Principal, req, 0)
 	if err == nil {
 		return resp.Resources
 	}

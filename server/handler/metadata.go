@@ -11,7 +11,6 @@ import (
 	"balsa/internal/distinct"
 	"balsa/protocol"
 	"balsa/raft"
-	"balsa/server/access"
 	"balsa/server/cluster"
 )
 
@@ -24,7 +23,7 @@ func (b *Broker) metadata(ctx context.Context, r *Request, req *kmsg.MetadataReq
 	unconfirmed := b.isolated() || mayDeny(b.Metadata.Image(), req) && b.confirm(ctx) != nil
 	var failed map[string]error
 	if !unconfirmed && b.AutoCreate && (req.Version < 4 || req.AllowAutoTopicCreation) {
-		failed = b.createMissing(ctx, req.Topics, r.Rights)
+		failed = b.createMissing(ctx, r, req.Topics)
 	}
 	resp := b.describeTopics(b.imageFor(r), req, failed)
 	if unconfirmed || b.isolated() { // the list of brokers may have shrunk meanwhile
@@ -242,7 +241,7 @@ func (b *Broker) connectable(img *cluster.Image, node raft.NodeID) bool {
 // this node's image has them, so that the answer already describes them. Their partitions have no
 // leader until the first election. The returned errors are for topics that are missing from the
 // image.
-func (b *Broker) createMissing(ctx context.Context, topics []kmsg.MetadataRequestTopic, rights *access.Rights) map[string]error {
+func (b *Broker) createMissing(ctx context.Context, r *Request, topics []kmsg.MetadataRequestTopic) map[string]error {
 	img := b.Metadata.Image()
 	req := kmsg.NewPtrCreateTopicsRequest()
 	req.Version = 7
@@ -254,7 +253,7 @@ func (b *Broker) createMissing(ctx context.Context, topics []kmsg.MetadataReques
 			cluster.ReservedTopic(*t.Topic) { // tools ask for these, and they would always be empty
 			continue
 		}
-		if !mayCreate(rights, *t.Topic) {
+		if !mayCreate(r.Rights, *t.Topic) {
 			failed[*t.Topic] = kerr.TopicAuthorizationFailed
 			continue
 		}
@@ -267,7 +266,7 @@ func (b *Broker) createMissing(ctx context.Context, topics []kmsg.MetadataReques
 		return failed
 	}
 	busy := workOf(ctx).idle()
-	resp, err := b.Controller.Do(ctx, req)
+	resp, err := b.Controller.DoFor(ctx, r.Caller.Principal, req)
 	busy()
 	created, ok := resp.(*kmsg.CreateTopicsResponse)
 	if err != nil || !ok {

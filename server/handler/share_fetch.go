@@ -9,6 +9,7 @@ import (
 	"github.com/twmb/franz-go/pkg/kerr"
 	"github.com/twmb/franz-go/pkg/kmsg"
 
+	"balsa/internal/bounds"
 	"balsa/protocol"
 	"balsa/server/cluster"
 	"balsa/server/delivery"
@@ -113,7 +114,8 @@ func (b *Broker) beginShareFetch(r *Request) (*shareFetching, error) {
 		return nil, err
 	}
 	var ended []*endedShareSession
-	f.context, ended, err = b.shareSessionCache.open(r.session, shareKey{f.group, f.member}, req, len(f.acks.partitions) > 0)
+	by := shareOpener{r.session, bounds.Caller(r.Caller.Principal)}
+	f.context, ended, err = b.shareSessionCache.open(by, shareKey{f.group, f.member}, req, len(f.acks.partitions) > 0)
 	b.releaseShares(ended...)
 	return f, err
 }

@@ -26,6 +26,7 @@ type shareSession struct {
 	shareKey
 
 	owner *Session      // the connection that opened it
+	user  string        // for whom it counts in the limits
 	ended chan struct{} // closed at its end
 
 	lastUsed time.Time

@@ -8,16 +8,16 @@ import (
 	"github.com/twmb/franz-go/pkg/kerr"
 	"github.com/twmb/franz-go/pkg/kmsg"
 
+	"balsa/internal/bounds"
 	"balsa/server/cluster"
 	"balsa/server/share"
 )
 
 // shareSessionLimits bounds the memory for share sessions.
 type shareSessionLimits struct {
-	sessions   int // group.share.max.share.sessions
-	direct     int // sessions of front ends in a broker's process, which do not count in sessions
-	partitions int // in all sessions together
-	now        func() time.Time
+	sessions int // group.share.max.share.sessions
+	direct   int // sessions of front ends in a broker's process, which do not count in sessions
+	now      func() time.Time
 }
 
 // abandonedAfter is how long a session that belongs to no connection may be unused before another
@@ -25,7 +25,7 @@ type shareSessionLimits struct {
 const abandonedAfter = 10 * time.Minute
 
 func defaultShareSessionLimits(sessions int) shareSessionLimits {
-	return shareSessionLimits{sessions: sessions, direct: 100_000, partitions: 1_000_000, now: time.Now}
+	return shareSessionLimits{sessions: sessions, direct: 100_000, now: time.Now}
 }
 
 // shareSessionCache is the cache of share sessions. Safe for concurrent use.
@@ -35,13 +35,24 @@ type shareSessionCache struct {
 
 	mu         sync.Mutex
 	sessions   map[shareKey][]*shareSession // of each member, at most one for each connection
-	count      int                          // of sessions
-	direct     int                          // of those sessions that belong to no connection
-	partitions int                          // in all sessions together
+	direct     int                          // counts the sessions that belong to no connection
+	connected  *bounds.Ledger               // counts the others
+	partitions *bounds.Ledger               // of all sessions
 }
 
-func newShareSessionCache(limits shareSessionLimits) *shareSessionCache {
-	return &shareSessionCache{limits: limits, sessions: make(map[shareKey][]*shareSession)}
+func newShareSessionCache(limits shareSessionLimits, guard *bounds.Guard) *shareSessionCache {
+	s := &shareSessionCache{
+		limits: limits, sessions: make(map[shareKey][]*shareSession),
+		connected: guard.Ledger(bounds.ShareSessions), partitions: guard.Ledger(bounds.SessionPartitions),
+	}
+	s.connected.SetLimit(int64(limits.sessions))
+	return s
+}
+
+// shareOpener is the connection and the user of a request that may open a session.
+type shareOpener struct {
+	owner *Session
+	user  string
 }
 
 // endedShareSession names the partitions of which the member's records have to be released, because
@@ -57,17 +68,17 @@ type endedShareSession struct {
 // after an error. Errors: ShareSessionNotFound, InvalidShareSessionEpoch, ShareSessionLimitReached,
 // and InvalidRequest if the request opens a session and acknowledges records.
 func (s *shareSessionCache) open(
-	owner *Session, key shareKey, req *kmsg.ShareFetchRequest, acknowledges bool,
+	by shareOpener, key shareKey, req *kmsg.ShareFetchRequest, acknowledges bool,
 ) (c *shareContext, ended []*endedShareSession, err error) {
 	s.mu.Lock()
 	defer s.mu.Unlock()
-	session := s.of(owner, key)
+	session := s.of(by.owner, key)
 	switch {
 	case req.ShareSessionEpoch == initialEpoch:
 		if acknowledges {
 			return nil, nil, kerr.InvalidRequest
 		}
-		session, ended, err = s.openNew(owner, key, requestedShares(req))
+		session, ended, err = s.openNew(by, key, requestedShares(req))
 	case session == nil:
 		err = kerr.ShareSessionNotFound
 	case req.ShareSessionEpoch == finalEpoch:
@@ -138,23 +149,23 @@ func (s *shareSessionCache) of(owner *Session, key shareKey) *shareSession {
 //
 // The caller holds s.mu.
 func (s *shareSessionCache) openNew(
-	owner *Session, key shareKey, partitions []cluster.TopicPartition,
+	by shareOpener, key shareKey, partitions []cluster.TopicPartition,
 ) (session *shareSession, ended []*endedShareSession, err error) {
-	if !s.fits(owner, partitions) {
+	if by.owner.direct && s.direct >= s.limits.direct || !s.partitions.Fits(by.user, int64(len(partitions))) {
 		ended = s.endAbandoned()
 	}
-	previous := s.of(owner, key)
+	previous := s.of(by.owner, key)
 	for _, other := range slices.Clone(s.sessions[key]) {
 		if other != previous && other.knowsAny(partitions) {
 			ended = append(ended, s.end(other))
 		}
 	}
 	if previous == nil {
-		session, err = s.create(owner, key, partitions)
+		session, err = s.create(by, key, partitions)
 		return session, ended, err
 	}
 	replaced := s.end(previous)
-	session, err = s.create(owner, key, partitions)
+	session, err = s.create(by, key, partitions)
 	if err != nil {
 		return nil, append(ended, replaced), err
 	}
@@ -162,13 +173,13 @@ func (s *shareSessionCache) openNew(
 	return session, ended, nil
 }
 
-// fits says whether there is room for another session. The caller holds s.mu.
-func (s *shareSessionCache) fits(owner *Session, partitions []cluster.TopicPartition) bool {
-	room := s.count-s.direct < s.limits.sessions
-	if owner.direct {
-		room = s.direct < s.limits.direct
+// checkShareLimit returns SHARE_SESSION_LIMIT_REACHED, with the name of the limit, if a user may
+// not have n more.
+func checkShareLimit(l *bounds.Ledger, user string, n int) error {
+	if err := l.Check(user, int64(n)); err != nil {
+		return kafkaErrorf(kerr.ShareSessionLimitReached, "%v", err)
 	}
-	return room && s.partitions+len(partitions) <= s.limits.partitions
+	return nil
 }
 
 // endAbandoned ends the sessions without a connection that were not used lately. The caller holds
@@ -185,20 +196,27 @@ func (s *shareSessionCache) endAbandoned() (ended []*endedShareSession) {
 }
 
 // create opens a session with partitions. The caller holds s.mu.
-func (s *shareSessionCache) create(owner *Session, key shareKey, partitions []cluster.TopicPartition) (*shareSession, error) {
-	if !s.fits(owner, partitions) {
-		return nil, kerr.ShareSessionLimitReached
+func (s *shareSessionCache) create(
+	by shareOpener, key shareKey, partitions []cluster.TopicPartition,
+) (*shareSession, error) {
+	owner, err := by.owner, checkShareLimit(s.partitions, by.user, len(partitions))
+	switch {
+	case err != nil:
+	case !owner.direct:
+		err = checkShareLimit(s.connected, by.user, 1)
+	case s.direct >= s.limits.direct:
+		err = kerr.ShareSessionLimitReached
+	}
+	if err != nil {
+		return nil, err
 	}
 	session := &shareSession{
-		shareKey: key, owner: owner, ended: make(chan struct{}),
+		shareKey: key, owner: owner, user: by.user, ended: make(chan struct{}),
 		byKey: make(map[cluster.TopicPartition]*sharePartition, len(partitions)),
 	}
 	s.resize(session, func() { session.add(partitions) })
 	s.sessions[key] = append(s.sessions[key], session)
-	s.count++
-	if owner.direct {
-		s.direct++
-	}
+	s.count(session, 1)
 	if owner.shareSessions == nil {
 		owner.shareSessions = make(map[*shareSession]struct{})
 	}
@@ -206,11 +224,20 @@ func (s *shareSessionCache) create(owner *Session, key shareKey, partitions []cl
 	return session, nil
 }
 
+// count adds n for a session to the number of sessions. The caller holds s.mu.
+func (s *shareSessionCache) count(session *shareSession, n int) {
+	if session.owner.direct {
+		s.direct += n
+	} else {
+		s.connected.Add(session.user, int64(n))
+	}
+}
+
 // update applies an incremental request to its session. The caller holds s.mu.
 func (s *shareSessionCache) update(session *shareSession, req *kmsg.ShareFetchRequest) error {
 	partitions := requestedShares(req)
-	if s.partitions+len(partitions) > s.limits.partitions { // an estimate: some may not be new
-		return kerr.ShareSessionLimitReached
+	if err := checkShareLimit(s.partitions, session.user, len(partitions)); err != nil { // some may not be new
+		return err
 	}
 	s.resize(session, func() {
 		session.add(partitions)
@@ -222,9 +249,9 @@ func (s *shareSessionCache) update(session *shareSession, req *kmsg.ShareFetchRe
 // resize calls change, which adds or removes partitions of a session, and keeps s.partitions up to
 // date. The caller holds s.mu.
 func (s *shareSessionCache) resize(session *shareSession, change func()) {
-	s.partitions -= session.size()
+	before := session.size()
 	change()
-	s.partitions += session.size()
+	s.partitions.Add(session.user, int64(session.size()-before))
 }
 
 // end removes a session from the cache. Records of partitions that the member now fetches on
@@ -235,11 +262,8 @@ func (s *shareSessionCache) end(session *shareSession) *endedShareSession {
 		delete(s.sessions, session.shareKey)
 	}
 	delete(session.owner.shareSessions, session)
-	s.count--
-	if session.owner.direct {
-		s.direct--
-	}
-	s.partitions -= session.size()
+	s.count(session, -1)
+	s.partitions.Add(session.user, -int64(session.size()))
 	close(session.ended)
 	e := &endedShareSession{shareKey: session.shareKey, partitions: make([]cluster.TopicPartition, 0, session.size())}
 	add := func(p cluster.TopicPartition) {

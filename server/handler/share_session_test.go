@@ -3,6 +3,7 @@ package handler
 import (
 	"errors"
 	"fmt"
+	"strings"
 	"sync"
 	"testing"
 	"testing/synctest"
@@ -60,7 +61,7 @@ func TestShareSessionEpochs(t *testing.T) {
 	w.shares(sharesFrom("m", 0, t0), "t0")
 	acknowledge(-1, "NONE")
 	acknowledge(-1, none)
-	if n := len(w.broker.shareSessionCache.sessions) + w.broker.shareSessionCache.partitions + len(w.session.shareSessions); n != 0 {
+	if n := len(w.broker.shareSessionCache.sessions) + w.broker.shareSessionCache.counted() + len(w.session.shareSessions); n != 0 {
 		t.Errorf("%d things are left of sessions", n)
 	}
 }
@@ -75,12 +76,12 @@ func TestShareSessionPartitions(t *testing.T) {
 	w.replica(idT, 1).commit(records(1))
 	w.shares(sharesFrom("m", 3), "t1 0-0")
 	w.shares(forget(sharesFrom("m", 4, t0), 1), "t0 0-0")
-	w.shares(forget(sharesFrom("m", 5, t1), 1), "")         // as in Kafka, partitions are removed after others were added
-	if n := w.broker.shareSessionCache.partitions; n != 2 { // one is t1, because the member may still acknowledge its records
+	w.shares(forget(sharesFrom("m", 5, t1), 1), "")                  // as in Kafka, partitions are removed after others were added
+	if n := w.broker.shareSessionCache.partitions.Held(""); n != 2 { // one is t1, because the member may still acknowledge its records
 		t.Errorf("%d partitions", n)
 	}
 	w.shares(sharesFrom("m", 6, t1), "t1")
-	if n := w.broker.shareSessionCache.partitions; n != 2 {
+	if n := w.broker.shareSessionCache.partitions.Held(""); n != 2 {
 		t.Errorf("%d partitions", n)
 	}
 	// A topic that is deleted and created again has another id.
@@ -113,11 +114,12 @@ func TestShareSessionLimit(t *testing.T) {
 }
 
 func TestShareSessionPartitionLimit(t *testing.T) {
-	s := newShareSessionCache(shareSessionLimits{sessions: 10, partitions: 3, now: time.Now})
+	s := newShareSessionCache(shareSessionLimits{sessions: 10, now: time.Now}, nil)
+	s.partitions.SetLimit(3)
 	owner := &Session{}
 	open := func(req *kmsg.ShareFetchRequest, want error) {
 		t.Helper()
-		if _, _, err := s.open(owner, shareKey{"g", *req.MemberID}, req, false); !errors.Is(err, want) {
+		if _, _, err := s.open(shareOpener{owner: owner}, shareKey{"g", *req.MemberID}, req, false); !errors.Is(err, want) {
 			t.Errorf("%s in epoch %d: %v, want %v", *req.MemberID, req.ShareSessionEpoch, err, want)
 		}
 	}
@@ -127,8 +129,8 @@ func TestShareSessionPartitionLimit(t *testing.T) {
 	open(sharesFrom("b", 1, t1), kerr.ShareSessionLimitReached)
 	open(forget(sharesFrom("a", 1), 0), nil)
 	open(sharesFrom("b", 1, t1), nil) // the refused request changed nothing
-	if s.partitions != 3 {
-		t.Errorf("%d partitions", s.partitions)
+	if n := s.partitions.Held(""); n != 3 {
+		t.Errorf("%d partitions", n)
 	}
 }
 
@@ -164,7 +166,7 @@ func TestShareSessionEndsWithItsConnection(t *testing.T) {
 	calls("acquire")
 	second.Close()
 	calls("release g/b")
-	if n := len(w.broker.shareSessionCache.sessions) + w.broker.shareSessionCache.count + w.broker.shareSessionCache.partitions; n != 0 {
+	if n := len(w.broker.shareSessionCache.sessions) + w.broker.shareSessionCache.counted(); n != 0 {
 		t.Errorf("%d things are left of sessions", n)
 	}
 }
@@ -266,7 +268,7 @@ func TestShareSessionsSideBySide(t *testing.T) {
 			t.Errorf("the record in partition %d is not given back", p)
 		}
 	}
-	if n := len(w.broker.shareSessionCache.sessions) + w.broker.shareSessionCache.count + w.broker.shareSessionCache.partitions; n != 0 {
+	if n := len(w.broker.shareSessionCache.sessions) + w.broker.shareSessionCache.counted(); n != 0 {
 		t.Errorf("%d things are left of sessions", n)
 	}
 }
@@ -306,7 +308,7 @@ func TestShareSessionAnew(t *testing.T) {
 			t.Errorf("partition %d: %q", p, calls)
 		}
 	}
-	if n := len(w.broker.shareSessionCache.sessions) + w.broker.shareSessionCache.count + w.broker.shareSessionCache.partitions; n != 0 {
+	if n := len(w.broker.shareSessionCache.sessions) + w.broker.shareSessionCache.counted(); n != 0 {
 		t.Errorf("%d things are left of sessions", n)
 	}
 }
@@ -321,7 +323,7 @@ func TestShareSessionsOfManyConnections(t *testing.T) {
 				owner := w.dispatcher.NewSession("/127.0.0.1")
 				key := shareKey{"g", fmt.Sprint(i % 4)} // each member has two connections
 				for epoch, req := range []*kmsg.ShareFetchRequest{sharesFrom("", 0, t0, t1), forget(sharesFrom("", 1), 0), sharesFrom("", 2, t0)} {
-					c, replaced, err := w.broker.shareSessionCache.open(owner, key, req, false)
+					c, replaced, err := w.broker.shareSessionCache.open(shareOpener{owner: owner}, key, req, false)
 					w.broker.releaseShares(replaced...)
 					if err != nil {
 						continue
@@ -339,7 +341,7 @@ func TestShareSessionsOfManyConnections(t *testing.T) {
 		})
 	}
 	wg.Wait()
-	if n := len(w.broker.shareSessionCache.sessions) + w.broker.shareSessionCache.count + w.broker.shareSessionCache.partitions; n != 0 {
+	if n := len(w.broker.shareSessionCache.sessions) + w.broker.shareSessionCache.counted(); n != 0 {
 		t.Errorf("%d things are left of sessions", n)
 	}
 }
@@ -347,13 +349,13 @@ func TestShareSessionsOfManyConnections(t *testing.T) {
 // TestShareSessionKeepsFinishedOnes: a request still gets its answer after its session was
 // replaced.
 func TestShareSessionKeepsFinishedOnes(t *testing.T) {
-	s := newShareSessionCache(defaultShareSessionLimits(10))
+	s := newShareSessionCache(defaultShareSessionLimits(10), nil)
 	owner, key := &Session{}, shareKey{"g", "m"}
-	c, _, err := s.open(owner, key, sharesFrom("m", 0, t0, t1), false)
+	c, _, err := s.open(shareOpener{owner: owner}, key, sharesFrom("m", 0, t0, t1), false)
 	if err != nil {
 		t.Fatal(err)
 	}
-	if _, _, err := s.open(owner, key, sharesFrom("m", 0, t1), false); err != nil || !c.over() {
+	if _, _, err := s.open(shareOpener{owner: owner}, key, sharesFrom("m", 0, t1), false); err != nil || !c.over() {
 		t.Fatalf("%v, over %v", err, c.over())
 	}
 	results := make([]shareFetched, 2)
@@ -363,5 +365,35 @@ func TestShareSessionKeepsFinishedOnes(t *testing.T) {
 	}
 	if c.end() != nil || len(s.sessions) != 1 {
 		t.Error("it ended the session that replaced it")
+	}
+}
+
+// counted returns the sessions and the partitions that count for clients without a login.
+func (s *shareSessionCache) counted() int {
+	return s.direct + int(s.connected.Held("")+s.partitions.Held(""))
+}
+
+func TestOneUserCannotTakeAllShareSessions(t *testing.T) {
+	s := newShareSessionCache(defaultShareSessionLimits(6), nil)
+	open := func(by shareOpener, member string) error {
+		_, _, err := s.open(by, shareKey{"g", member}, sharesFrom(member, 0, t0), false)
+		return err
+	}
+	a, b := shareOpener{&Session{}, "User:a"}, shareOpener{&Session{}, "User:b"}
+	for _, member := range []string{"1", "2", "3", "4", "5"} {
+		if err := open(a, member); err != nil {
+			t.Fatal(err)
+		}
+	}
+	err := open(a, "6")
+	if !errors.Is(err, kerr.ShareSessionLimitReached) || !strings.Contains(err.Error(), "share sessions at a node") {
+		t.Errorf("one session too many: %v", err)
+	}
+	if err := open(b, "7"); err != nil {
+		t.Errorf("another user: %v", err)
+	}
+	s.endAll(a.owner)
+	if err := open(a, "6"); err != nil {
+		t.Errorf("after the others have ended: %v", err)
 	}
 }

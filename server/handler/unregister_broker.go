@@ -24,8 +24,8 @@ const (
 // unregisterBroker answers UnregisterBroker: it removes a broker from the cluster's metadata, and
 // waits until the broker has left the metadata group. Before that the cluster survives fewer
 // failures than its remaining brokers suggest. A repeated request continues the wait.
-func (b *Broker) unregisterBroker(ctx context.Context, _ *Request, req *kmsg.UnregisterBrokerRequest) kmsg.Response {
-	resp, err := control[*kmsg.UnregisterBrokerResponse](ctx, b, req, 0)
+func (b *Broker) unregisterBroker(ctx context.Context, r *Request, req *kmsg.UnregisterBrokerRequest) kmsg.Response {
+	resp, err := control[*kmsg.UnregisterBrokerResponse](ctx, b, r.Caller.Principal, req, 0)
 	id, waited := raft.NodeID(req.BrokerID), false
 	if err == nil && (resp.ErrorCode == 0 || resp.ErrorCode == kerr.BrokerIDNotRegistered.Code && b.Metadata.Image().Unregistered[id]) {
 		waited, err = b.awaitLeave(ctx, id)

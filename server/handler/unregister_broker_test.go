@@ -51,7 +51,7 @@ func TestUnregisterBrokerAwaitsTheEndOfItsVote(t *testing.T) {
 					return &kmsg.UnregisterBrokerResponse{ErrorCode: c.controller}, nil
 				}
 				b := &Broker{Metadata: w, Controller: w, Quorum: &c.story}
-				resp := b.unregisterBroker(t.Context(), nil, &kmsg.UnregisterBrokerRequest{BrokerID: 3})
+				resp := b.unregisterBroker(t.Context(), &Request{}, &kmsg.UnregisterBrokerRequest{BrokerID: 3})
 				if code := resp.(*kmsg.UnregisterBrokerResponse).ErrorCode; code != c.want {
 					t.Errorf("code %d, want %d", code, c.want)
 				}

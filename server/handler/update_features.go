@@ -7,8 +7,8 @@ import (
 )
 
 // updateFeatures answers UpdateFeatures.
-func (b *Broker) updateFeatures(ctx context.Context, _ *Request, req *kmsg.UpdateFeaturesRequest) kmsg.Response {
-	resp, err := control[*kmsg.UpdateFeaturesResponse](ctx, b, req, req.TimeoutMillis)
+func (b *Broker) updateFeatures(ctx context.Context, r *Request, req *kmsg.UpdateFeaturesRequest) kmsg.Response {
+	resp, err := control[*kmsg.UpdateFeaturesResponse](ctx, b, r.Caller.Principal, req, req.TimeoutMillis)
 	if err == nil {
 		return resp
 	}

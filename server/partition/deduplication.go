@@ -9,6 +9,7 @@ import (
 
 	"github.com/twmb/franz-go/pkg/kerr"
 
+	"balsa/internal/bounds"
 	"balsa/internal/timers"
 	"balsa/log"
 	"balsa/log/batch"
@@ -24,6 +25,7 @@ type deduplication struct {
 	content bool // queue.deduplication is content
 	// untilDone means that queue.deduplication.until is done: the ids are in open, not in recent.
 	untilDone bool
+	memory    *bounds.Account // counts the ids in recent, open and proposed
 
 	// read is closed when the ids were read, or when that failed with err. Producers wait for it
 	// until patience ends.
@@ -95,8 +97,9 @@ func (d *deduplication) fits(l raft.Leadership, c *cluster.TopicConfig) bool {
 func (p *Partition) beginReading(l raft.Leadership, c *cluster.TopicConfig) *deduplication {
 	d := &deduplication{
 		term: l, content: c.DeduplicateContent, read: make(chan struct{}), proposed: map[recordID]recordRef{},
-		recent:    recentIDs{window: c.DeduplicationWindowMs, memory: p.idMemory},
-		untilDone: c.DeduplicateUntilDone, open: openIDs{done: p.isDone, memory: p.idMemory},
+		recent:    recentIDs{window: c.DeduplicationWindowMs, memory: p.accounts.ids},
+		memory:    p.accounts.ids,
+		untilDone: c.DeduplicateUntilDone, open: openIDs{done: p.isDone, memory: p.accounts.ids},
 	}
 	d.patience, d.cancel = context.WithTimeout(p.life, readyPatience)
 	// If the configuration has changed within a term, records may be in flight.
@@ -140,6 +143,9 @@ func (d *deduplication) original(id recordID, now int64) (storedRecord, bool) {
 func (d *deduplication) clear() {
 	d.recent.clear()
 	d.open.clear()
+	d.memory.Add(-int64(len(d.proposed)))
+	clear(d.proposed)
+	d.inFlight = nil
 }
 
 // forgetIDs frees the memory for the ids. The caller holds p.mu.

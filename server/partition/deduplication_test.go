@@ -11,6 +11,7 @@ import (
 
 	"github.com/twmb/franz-go/pkg/kerr"
 
+	"balsa/internal/bounds"
 	"balsa/log"
 	"balsa/log/batch"
 	"balsa/server/share"
@@ -253,12 +254,12 @@ func TestDeadLettersAreNeverRepeated(t *testing.T) {
 // If there is no memory for more ids, new messages are refused until old ones are forgotten.
 func TestMemoryForIDs(t *testing.T) {
 	f := newDeduplicated(t, "id")
-	f.manager.idMemory.limit = 2
+	f.manager.ledgers.ids.SetLimit(2)
 	f.sendOnce(nil, message("1", "a"), message("2", "b"))
 	b, err := batch.BuildRecords([]batch.Record{message("3", "c")}, batch.BuildOptions{})
 	f.must(err)
 	f.sendOnce(nil, value("without an id"))
-	if _, err := f.produce(slices.Clone(b)); !errors.Is(err, kerr.KafkaStorageError) {
+	if _, err := f.produce(slices.Clone(b)); !errors.Is(err, kerr.PolicyViolation) {
 		t.Errorf("one id too many: %v", err)
 	}
 	f.wantOffset("a repeated one", f.sendOnce(nil, message("2", "b")), 1)
@@ -267,7 +268,7 @@ func TestMemoryForIDs(t *testing.T) {
 		t.Error(err)
 	}
 	f.stop()
-	if n := f.manager.idMemory.ids.Load(); n != 0 {
+	if n := f.manager.ledgers.ids.Held(bounds.Queue("t")); n != 0 {
 		t.Errorf("%d ids are counted after the end", n)
 	}
 }

@@ -41,6 +41,8 @@ func (m *Manager) newDelivery(p *Partition) *delivery.Engine {
 		JobsLevel: func() bool { return p.image().Feature(cluster.FeatureQueue) >= cluster.JobsLevel }, ReceivedBefore: p.receivedBefore,
 		FreedBelow: func() log.Offset { return p.reclaimState().reached },
 		CaughtUp:   m.caughtUp.Load,
+		Bounds:     m.Bounds,
+		Indexes:    m.ledgers.indexes,
 	})
 }
 

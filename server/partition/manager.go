@@ -18,6 +18,7 @@ import (
 	"github.com/twmb/franz-go/pkg/kerr"
 
 	"balsa/internal/archive/cache"
+	"balsa/internal/bounds"
 	"balsa/internal/seldom"
 	"balsa/internal/timers"
 	"balsa/log"
@@ -38,7 +39,7 @@ type Shards interface {
 }
 
 // ManagerConfig configures a Manager. All fields but OpenFiles, Journal, QueueSegmentBytes,
-// OnLeadership, Verdict, Archive and Restore are required.
+// OnLeadership, Verdict, Bounds, Archive and Restore are required.
 type ManagerConfig struct {
 	Node           raft.NodeID
 	Dir            string // the data directory
@@ -65,6 +66,8 @@ type ManagerConfig struct {
 	OnLeadership func(raft.GroupID, raft.Leadership)
 	// Verdict returns what the broker may do for a share group on a topic. Nil: everything.
 	Verdict func(image *cluster.Image, group, topic string) owner.Verdict
+	// Bounds has the limits on the memory of partitions, and learns of refusals.
+	Bounds *bounds.Guard
 	// Archive reads archived segments. Nil: this node has no archive.
 	Archive *cache.Cache
 	// Restore is called before a new replica of a topic with a cluster.RestoreOrder is opened, if
@@ -83,9 +86,8 @@ type Manager struct {
 	slots   chan struct{}  // see Partition.slots
 	reads   *log.Memory    // for reads of compacted logs
 	filters delivery.Turns // for the costly filters of share groups
-	// idMemory counts the ids of queues with deduplication.
-	idMemory *idMemory
-	image    atomic.Pointer[cluster.Image]
+	ledgers ledgers
+	image   atomic.Pointer[cluster.Image]
 
 	syncing sync.Mutex // held while replicas are opened or removed; guards the next two fields
 	// mayDelete is false while a starting node replays old metadata, until RemoveOrphans. Data must
@@ -111,8 +113,6 @@ const (
 	// readMemory bounds the memory for reads of compacted logs on this node. Larger reads are sent
 	// in pieces.
 	readMemory = 64 << 20
-	// recentIDsMemory bounds the memory for queue.deduplication on this node.
-	recentIDsMemory = 256 << 20
 	// tickInterval is how often Run does the periodic work of the replicas, except retention.
 	tickInterval = 5 * time.Second
 )
@@ -121,8 +121,9 @@ const (
 func NewManager(c ManagerConfig) (*Manager, error) {
 	m := &Manager{
 		ManagerConfig: c, peers: peer.New(peer.CallFunc(c.Host.Call), c.Logger), logsDir: path.Join(c.Dir, LogsDir), replicas: map[raft.GroupID]*replica{},
-		slots: make(chan struct{}, runtime.GOMAXPROCS(0)), reads: log.NewMemory(readMemory), idMemory: newIDMemory(recentIDsMemory),
-		aside: map[raft.GroupID]setAside{}, asides: rand.Uint64() | 1, rejoining: c.Rejoining,
+		slots: make(chan struct{}, runtime.GOMAXPROCS(0)), reads: log.NewMemory(readMemory),
+		ledgers: newLedgers(c.Bounds),
+		aside:   map[raft.GroupID]setAside{}, asides: rand.Uint64() | 1, rejoining: c.Rejoining,
 		suspects: suspects{ids: map[raft.GroupID]struct{}{}},
 	}
 	m.cleaner = newCleaner(m)

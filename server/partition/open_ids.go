@@ -3,6 +3,7 @@ package partition
 import (
 	"slices"
 
+	"balsa/internal/bounds"
 	"balsa/log"
 )
 
@@ -13,7 +14,7 @@ import (
 // later, by sweep.
 type openIDs struct {
 	done   func(log.Offset) bool
-	memory *idMemory
+	memory *bounds.Account
 	ids    map[recordID]storedRecord
 	turns  []recordID // the keys of ids, in the order in which sweep looks at them
 	peak   int        // the most entries that this map has had
@@ -32,7 +33,7 @@ func (o *openIDs) add(id recordID, s storedRecord) {
 	}
 	if _, known := o.ids[id]; !known {
 		o.turns = append(o.turns, id)
-		o.memory.ids.Add(1)
+		o.memory.Add(1)
 	}
 	o.ids[id] = s
 	o.peak = max(o.peak, len(o.ids))
@@ -56,7 +57,7 @@ func (o *openIDs) sweep(n int) (freed int) {
 			o.turns = append(o.turns, id)
 		}
 	}
-	o.memory.ids.Add(-int64(freed))
+	o.memory.Add(-int64(freed))
 	return freed
 }
 
@@ -86,6 +87,6 @@ func (o *openIDs) tick() {
 
 // clear forgets all ids.
 func (o *openIDs) clear() {
-	o.memory.ids.Add(-int64(len(o.ids)))
+	o.memory.Add(-int64(len(o.ids)))
 	o.ids, o.turns, o.peak = nil, nil, 0
 }

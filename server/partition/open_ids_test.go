@@ -5,6 +5,7 @@ import (
 	"testing"
 	"time"
 
+	"balsa/internal/bounds"
 	"balsa/log/batch"
 	"balsa/server/share"
 )
@@ -59,8 +60,8 @@ func TestDoneIDsAreFreed(t *testing.T) {
 	f.must(f.acknowledge("m", share.Accept, 1, 99))
 	wantIDs := func(want int64) {
 		t.Helper()
-		if f.partition().expireIDs(); f.manager.idMemory.ids.Load() != want {
-			t.Errorf("%d ids are remembered, want %d", f.manager.idMemory.ids.Load(), want)
+		if f.partition().expireIDs(); f.manager.ledgers.ids.Held(bounds.Queue("t")) != want {
+			t.Errorf("%d ids are remembered, want %d", f.manager.ledgers.ids.Held(bounds.Queue("t")), want)
 		}
 	}
 	wantIDs(1)

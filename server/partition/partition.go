@@ -73,7 +73,7 @@ type Partition struct {
 	placements placements
 	warnings   *seldom.Lines[warning] // of the node
 
-	idMemory   *idMemory      // of the node
+	accounts   accounts
 	readingIDs sync.WaitGroup // see beginReading
 }
 

@@ -48,7 +48,7 @@ type Produced struct {
 //
 // Errors: NOT_LEADER_OR_FOLLOWER, CORRUPT_MESSAGE, INVALID_RECORD, MESSAGE_TOO_LARGE,
 // INVALID_TIMESTAMP, OUT_OF_ORDER_SEQUENCE_NUMBER, INVALID_PRODUCER_EPOCH, INVALID_TXN_STATE,
-// KAFKA_STORAGE_ERROR.
+// KAFKA_STORAGE_ERROR, and POLICY_VIOLATION at a limit of package bounds.
 func (p *Partition) Produce(b batch.Batch, v *Verification) (*Append, error) {
 	return p.ProduceAs(b, v, nil)
 }
@@ -150,6 +150,9 @@ func (p *Partition) checkAndPropose(b batch.Batch, v *Verification, rules produc
 	h.BaseOffset = 0 // the log assigns offsets, not the client
 	a := &Append{partition: p, batch: b, header: h}
 	if h.ProducerID >= 0 {
+		if err := p.admitProducer(h.ProducerID, rules); err != nil {
+			return nil, err
+		}
 		if earlier, err := p.machine.admitBatch(a, v); err != nil || earlier != nil {
 			return earlier, err
 		}

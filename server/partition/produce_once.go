@@ -115,11 +115,13 @@ func (p *Partition) produceNew(d *deduplication, b batch.Batch, h batch.Header, 
 			return a, nil, nil
 		}
 	}
-	if found.newIDs > 0 && p.idMemory.full() {
-		return nil, nil, fmt.Errorf("%w: this broker remembers the ids of %d recent messages, which is the most that it has memory for; "+
-			"shorten queue.deduplication.window.ms, let workers catch up, or try again later", kerr.KafkaStorageError, p.idMemory.ids.Load())
+	if err := d.memory.Check(int64(found.newIDs)); err != nil {
+		return nil, nil, err
 	}
 	if h.ProducerID >= 0 {
+		if err := p.admitProducer(h.ProducerID, rules); err != nil {
+			return nil, nil, err
+		}
 		if earlier, err := p.machine.admitBatch(a, nil); err != nil || earlier != nil {
 			return earlier, nil, err
 		}
@@ -258,17 +260,20 @@ func (a *Append) remove(found *repetitions) error {
 
 // propose remembers the new records of a batch that was just proposed.
 func (d *deduplication) propose(a *Append, ids []recordID, found *repetitions) {
+	before := len(d.proposed)
 	for i, id := range ids {
 		if id != (recordID{}) && (found.count == 0 || found.originals[i].offset == noOffset) {
 			d.proposed[id] = recordRef{a, i}
 		}
 	}
+	d.memory.Add(int64(len(d.proposed) - before))
 	d.inFlight = append(d.inFlight, proposedIDs{a, ids})
 }
 
 // settle moves the records whose batches were committed from proposed to the others, and forgets those
 // whose batches have failed.
 func (d *deduplication) settle() {
+	before := len(d.proposed)
 	for len(d.inFlight) > 0 && d.inFlight[0].in.Settled() {
 		a, ids := d.inFlight[0].in, d.inFlight[0].ids
 		d.inFlight = d.inFlight[1:]
@@ -282,4 +287,5 @@ func (d *deduplication) settle() {
 			}
 		}
 	}
+	d.memory.Add(int64(len(d.proposed) - before))
 }

@@ -4,8 +4,8 @@ import (
 	"crypto/sha256"
 	"encoding/hex"
 	"slices"
-	"sync/atomic"
 
+	"balsa/internal/bounds"
 	"balsa/log"
 	"balsa/log/batch"
 )
@@ -42,19 +42,6 @@ func digest(id []byte) recordID {
 	return recordID(sum[:])
 }
 
-// idMemory counts the ids that the partitions of a node remember, and limits them.
-type idMemory struct {
-	limit int64
-	ids   atomic.Int64
-}
-
-// bytesPerID is the memory of one id in recentIDs, on average.
-const bytesPerID = 64
-
-func newIDMemory(bytes int64) *idMemory { return &idMemory{limit: bytes / bytesPerID} }
-
-func (m *idMemory) full() bool { return m.ids.Load() >= m.limit }
-
 // recentIDs remembers the ids of the records of a time window, with their offsets. Its owner
 // provides the time, in ms since 1970, and the locking.
 //
@@ -62,7 +49,7 @@ func (m *idMemory) full() bool { return m.ids.Load() >= m.limit }
 // of its ids are too old, so nothing is deleted one by one, and the memory is freed.
 type recentIDs struct {
 	window int64 // ms
-	memory *idMemory
+	memory *bounds.Account
 	parts  []idPart // oldest first
 }
 
@@ -101,7 +88,7 @@ func (r *recentIDs) add(id recordID, s storedRecord) {
 	before := len(part.ids)
 	part.ids[id] = s
 	part.newest = max(part.newest, s.time)
-	r.memory.ids.Add(int64(len(part.ids) - before))
+	r.memory.Add(int64(len(part.ids) - before))
 }
 
 // expire frees the memory of ids that are older than the window.
@@ -128,7 +115,7 @@ func (r *recentIDs) drop(old func(idPart) bool) {
 		if !old(p) {
 			return false
 		}
-		r.memory.ids.Add(-int64(len(p.ids)))
+		r.memory.Add(-int64(len(p.ids)))
 		return true
 	})
 }

@@ -109,7 +109,7 @@ func (m *Manager) joins(placed cluster.Partition) bool {
 func (m *Manager) newPartition(r *replica, t *cluster.Topic, config cluster.TopicConfig) *Partition {
 	p := &Partition{
 		Topic: t.Name, ID: r.id, now: m.Now, queueSegment: m.queueSegment(),
-		plog: r.plog, verifying: map[int64]*Verification{}, slots: m.slots, idMemory: m.idMemory,
+		plog: r.plog, verifying: map[int64]*Verification{}, slots: m.slots, accounts: m.openAccounts(t.Name),
 		decisionApplied: m.cleaner.decisionApplied, reclaimDue: m.cleaner.reclaimDue,
 		logger: m.Logger, image: m.image.Load, resolver: m.Resolver, changes: new(atomic.Uint64), cache: m.Archive,
 		warnings: &m.warnings,
@@ -168,6 +168,7 @@ func (r *replica) close(shards Shards) error {
 		r.partition.awaitRestating()
 		r.partition.delivery.Close()
 		r.partition.awaitIDReaders()
+		r.partition.countProducers()
 		r.partition.wakeAll()
 	}
 	return errors.Join(err, r.plog.Close())

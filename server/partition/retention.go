@@ -62,6 +62,7 @@ func milliseconds(ms int64) time.Duration {
 // that were idle for expiryTicks.
 func (p *Partition) tick(now time.Time, expiryTicks int64) error {
 	p.forgetFailed()
+	p.accounts.followACLs(p.Topic)
 	p.expireIDs()
 	p.delivery.Tick()
 	p.tendReclaim()
@@ -75,6 +76,7 @@ func (p *Partition) tick(now time.Time, expiryTicks int64) error {
 	p.machine.producers.expire(expiryTicks)
 	p.expireSchedules()
 	p.machine.mu.Unlock()
+	p.countProducers()
 	if c := p.config.Load(); c.Tiered && c.LocalRetentionMs >= 0 {
 		// After the whole time, and not after a part as in retain: each segment becomes an object.
 		return p.plog.RollAged(milliseconds(c.LocalRetentionMs))

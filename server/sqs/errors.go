@@ -8,6 +8,7 @@ import (
 
 	"github.com/twmb/franz-go/pkg/kerr"
 
+	"balsa/internal/bounds"
 	"balsa/protocol/queue"
 	"balsa/server/sigv4"
 	"balsa/server/sqs/wire"
@@ -37,6 +38,9 @@ func refusal(err error) *wire.Error {
 	errors.As(err, &code)
 	if isOldBroker(err, code) {
 		return wire.ServiceUnavailable.With("Some brokers run an earlier release, which cannot store this. Upgrade them, and try again: %v", err)
+	}
+	if code == kerr.PolicyViolation && bounds.IsRefusal(err.Error()) {
+		return wire.OverLimit.With("%v", err)
 	}
 	switch code {
 	case kerr.TopicAuthorizationFailed, kerr.GroupAuthorizationFailed, kerr.ClusterAuthorizationFailed:

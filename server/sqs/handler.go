@@ -14,6 +14,7 @@ import (
 
 	"github.com/twmb/franz-go/pkg/kgo"
 
+	"balsa/internal/bounds"
 	"balsa/internal/isolation"
 	"balsa/internal/turns"
 	"balsa/protocol/queue"
@@ -66,6 +67,7 @@ type Config struct {
 	// SqsManagedSseEnabled.
 	DiskEncrypted bool
 	Limits        Limits
+	Bounds        *bounds.Guard // learns of refusals at Limits.Waiting; may be nil
 	Logger        *slog.Logger
 	Now           func() time.Time
 }
@@ -95,7 +97,9 @@ type Limits struct {
 }
 
 // DefaultLimits returns limits for a node of any size.
-func DefaultLimits() Limits { return Limits{BodyBytes: 256 << 20, Waiting: 50_000} }
+func DefaultLimits() Limits {
+	return Limits{BodyBytes: 256 << 20, Waiting: int(bounds.WaitingCalls.Bound().All)}
+}
 
 const (
 	// maxBodyBytes is the size of the largest request: a megabyte of messages, in JSON or a form. There
@@ -109,10 +113,10 @@ const (
 // Handler answers the requests of clients of SQS. Safe for concurrent use.
 type Handler struct {
 	config  Config
-	bytes   atomic.Int64 // of request bodies in memory
-	waiting atomic.Int64 // calls that wait for messages
-	meters  sync.Map     // *meter by the name of the action
-	lists   turns.Lane   // see respond
+	bytes   atomic.Int64   // of request bodies in memory
+	waiting *bounds.Ledger // calls that wait for messages
+	meters  sync.Map       // *meter by the name of the action
+	lists   turns.Lane     // see respond
 
 	stopping context.Context // ends when the node stops
 	stop     context.CancelFunc
@@ -124,7 +128,7 @@ type Handler struct {
 
 // New returns a Handler. Call Stop at the end.
 func New(c Config) *Handler {
-	h := &Handler{config: c, changes: make(chan struct{}, 1)}
+	h := &Handler{config: c, changes: make(chan struct{}, 1), waiting: c.Bounds.Ledger(bounds.WaitingCalls)}
 	h.stopping, h.stop = context.WithCancel(context.Background())
 	return h
 }

@@ -11,6 +11,7 @@ import (
 	"github.com/twmb/franz-go/pkg/kerr"
 	"github.com/twmb/franz-go/pkg/kgo"
 
+	"balsa/internal/bounds"
 	"balsa/internal/deadletter"
 	"balsa/protocol/queue"
 	"balsa/server/internal/sqsheader"
@@ -84,11 +85,12 @@ func receiptsOf(messages []queue.Message) []queue.Receipt {
 // receive waits for messages. The wait ends when the node stops, or when the access key ends.
 func (c *call) receive(ctx context.Context, name string, o queue.ReceiveOptions) ([]queue.Message, error) {
 	if o.Wait > 0 {
-		if c.waiting.Add(1) > int64(c.config.Limits.Waiting) {
-			c.waiting.Add(-1)
-			return nil, wire.RequestThrottled.With("This node is at its limit of %d calls that wait for messages. Spread the workers over more nodes.", c.config.Limits.Waiting)
+		user := bounds.Caller(c.caller.Principal)
+		c.waiting.SetLimit(int64(c.config.Limits.Waiting))
+		if err := c.waiting.Take(user, 1); err != nil {
+			return nil, wire.RequestThrottled.With("%v", err)
 		}
-		defer c.waiting.Add(-1)
+		defer c.waiting.Add(user, -1)
 	}
 	waiting, cancel := context.WithCancel(ctx)
 	defer cancel()

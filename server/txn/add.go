@@ -103,10 +103,19 @@ func (l *Leader) add(id string, requests []*waiting, now time.Time) {
 	if len(accepted) == 0 {
 		return
 	}
-	l.write(id, addRecords(id, t, accepted, added, now), func(_ time.Time, err *kerr.Error) {
+	reply := func(err *kerr.Error) {
 		for _, w := range accepted {
 			w.reply(err)
 		}
+	}
+	written, err := l.admit(now, id, t.partitionGrowth(len(added)))
+	if err != nil {
+		reply(err)
+		return
+	}
+	l.write(id, addRecords(id, t, accepted, added, now), func(_ time.Time, err *kerr.Error) {
+		written()
+		reply(err)
 	})
 }
 

@@ -9,6 +9,8 @@ import (
 
 	"github.com/twmb/franz-go/pkg/kerr"
 	"github.com/twmb/franz-go/pkg/kmsg"
+
+	"balsa/internal/bounds"
 )
 
 // harness is a coordinator shard without Raft. Writes are committed at once, or while hold is set
@@ -16,6 +18,7 @@ import (
 type harness struct {
 	t       testing.TB
 	config  Config
+	bounds  *bounds.Guard
 	version int8 // level of the feature transaction.version
 	state   *State
 	leader  *Leader
@@ -38,7 +41,7 @@ func newHarness(t testing.TB) *harness {
 func (h *harness) lead() {
 	h.epoch++
 	h.leader = NewLeader(Environment{
-		Config: h.config,
+		Config: h.config, Bounds: h.bounds,
 		ProducerID: func() (int64, bool) {
 			if h.noIDs {
 				return 0, false

@@ -25,11 +25,16 @@ func (l *Leader) initProducerID(now time.Time, req *kmsg.InitProducerIDRequest, 
 	}
 	id := *req.TransactionalID
 	next, err := l.initialize(now, id, req)
+	var written func()
+	if err == nil {
+		written, err = l.admit(now, id, l.idGrowth(id))
+	}
 	if err != nil {
 		answer(0, 0, err)
 		return
 	}
 	l.write(id, []record{transactionChanged{id, next}}, func(_ time.Time, err *kerr.Error) {
+		written()
 		switch {
 		case err != nil:
 			answer(0, 0, err)

@@ -7,6 +7,7 @@ import (
 	"github.com/twmb/franz-go/pkg/kerr"
 	"github.com/twmb/franz-go/pkg/kmsg"
 
+	"balsa/internal/bounds"
 	"balsa/internal/timers"
 )
 
@@ -21,7 +22,9 @@ type Environment struct {
 	// TransactionVersion returns the finalized level of the feature transaction.version. It applies
 	// to aborts by the coordinator itself; for a client's request the request's version decides.
 	TransactionVersion func() int8
-	Logger             *slog.Logger
+	// Bounds has the limit on transactional ids, and learns of refusals. It may be nil.
+	Bounds *bounds.Guard
+	Logger *slog.Logger
 }
 
 // Reply receives the answer to a request. It is called once, possibly before the method that got it
@@ -67,6 +70,7 @@ type Leader struct {
 	cleanup     timers.Timer
 	steps       timers.Steps
 	closed      bool
+	tally       *bounds.Tally
 }
 
 // active is the leader's in-memory state of one transactional id.
@@ -85,6 +89,7 @@ type active struct {
 // shard's leader epoch. Markers carry it, and partitions refuse markers of earlier leaders.
 func NewLeader(env Environment, state *State, epoch int32, now time.Time) *Leader {
 	l := &Leader{env: env, state: state, epoch: epoch, active: map[string]*active{}}
+	l.tally = env.Bounds.Tally(bounds.TransactionalIDs, l.countIDs)
 	for id, t := range sorted(state.transactions) {
 		if t.Status.open() {
 			l.proceed(l.activate(id), now)

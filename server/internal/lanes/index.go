@@ -52,6 +52,8 @@ type Index struct {
 	leader *share.Leader
 	rules  Rules
 	bounds Bounds
+	// crowded means that all indexes of the node together are at their limit: see SetCrowded.
+	crowded bool
 
 	levels  [3]level // the most urgent first
 	turns   turns
@@ -255,12 +257,25 @@ func (x *Index) Open(now int64) (n int64) {
 // SetMaxRuns changes Bounds.Runs.
 func (x *Index) SetMaxRuns(n int) { x.bounds.Runs = n }
 
+// Memory estimates the bytes of the index and of its window.
+func (x *Index) Memory() int {
+	const laneBytes, runBytes, lateBytes = 160, 9, 16
+	return x.lanes*laneBytes + x.bytes + x.unwanted.size() + x.leader.Runs()*runBytes + x.late*lateBytes
+}
+
+// SetCrowded lowers the Bounds, or ends that. A crowded index still takes enough records for its
+// group to go on.
+func (x *Index) SetCrowded(crowded bool) { x.crowded = crowded }
+
 // Full says whether the index is at one of its Bounds for new records.
 func (x *Index) Full() bool { return x.exceeds(x.bounds, x.next) }
 
 // exceeds says whether bounds forbid to feed the records from an offset on. Those in the window are fed
 // however many runs it has, because it shrinks only when they are delivered.
 func (x *Index) exceeds(b Bounds, from share.Offset) bool {
+	if x.crowded {
+		b.Lanes, b.Bytes, b.Runs = min(b.Lanes, 200), min(b.Bytes, 16<<10), min(b.Runs, 4000)
+	}
 	return x.lanes >= b.Lanes || x.bytes+x.unwanted.size() >= b.Bytes || from >= x.leader.End() && x.leader.Runs() >= b.Runs
 }
 

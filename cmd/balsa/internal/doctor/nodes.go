@@ -145,7 +145,7 @@ func (e *examination) judgeHealth() []finding {
 		return []finding{{Check: "health", Status: isUnknown, Text: "clocks, fsync times and descriptors: these brokers do not tell"}}
 	}
 	slices.SortFunc(all, func(a, b node) int { return int(a.id) - int(b.id) })
-	return slices.Concat(judgeClocks(all), judgeSyncs(all), judgeDescriptors(all))
+	return slices.Concat(judgeClocks(all), judgeSyncs(all), judgeDescriptors(all), judgeLimits(all))
 }
 
 // node is a node that tells its health.
@@ -206,4 +206,28 @@ func judgeDescriptors(all []node) []finding {
 		}
 	}
 	return conclude("descriptors", "enough for files and connections", found)
+}
+
+// judgeLimits names the limits at which nodes have refused requests lately. It says nothing if
+// there are none, because nodes of earlier releases do not tell.
+func judgeLimits(all []node) []finding {
+	var found []finding
+	for _, n := range all {
+		if n.Limits == nil {
+			continue
+		}
+		for _, l := range n.Limits.Reached {
+			whose := ""
+			if l.User != "" {
+				whose = " for " + l.User
+			}
+			ago := human.Roughly(max(n.Now.Sub(l.Last).Round(time.Second), time.Second))
+			found = append(found, warningf(l.Reason, "node %d has reached the limit on %s%s: %s, the last %s ago",
+				n.id, l.Name, whose, human.Plural(l.Refused, "refusal"), ago))
+		}
+	}
+	if len(found) == 0 {
+		return nil
+	}
+	return conclude("limits", "", found)
 }

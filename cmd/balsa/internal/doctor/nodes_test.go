@@ -18,3 +18,21 @@ func TestDoctorBlamesTheClockHere(t *testing.T) {
 		t.Errorf("%+v", found)
 	}
 }
+
+func TestReachedLimits(t *testing.T) {
+	now := time.Unix(1000, 0)
+	reached := protocol.ReachedLimit{Name: "filters", User: "User:a", Refused: 3, Reason: "why"}
+	reached.Last = now.Add(-time.Minute)
+	limits := &protocol.LimitHealth{Reached: []protocol.ReachedLimit{reached}}
+	all := []node{
+		{id: 1, Health: &protocol.Health{Now: now}},
+		{id: 2, Health: &protocol.Health{Now: now, Limits: limits}},
+	}
+	if got := judgeLimits(all[:1]); got != nil {
+		t.Errorf("without refusals: %+v", got)
+	}
+	const want = "node 2 has reached the limit on filters for User:a: 3 refusals, the last 1m0s ago"
+	if got := judgeLimits(all); len(got) != 1 || got[0].Text != want || got[0].Remedy != "why" {
+		t.Errorf("%+v", got)
+	}
+}

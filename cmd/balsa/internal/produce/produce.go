@@ -7,6 +7,7 @@ import (
 	"fmt"
 	"time"
 
+	"github.com/twmb/franz-go/pkg/kerr"
 	"github.com/twmb/franz-go/pkg/kgo"
 
 	"balsa/cmd/balsa/internal/connect"
@@ -14,6 +15,7 @@ import (
 	"balsa/cmd/balsa/internal/flagvalue"
 	"balsa/cmd/balsa/internal/show"
 	"balsa/cmd/balsa/internal/stdio"
+	"balsa/internal/explained"
 	"balsa/internal/human"
 	"balsa/internal/jobheader"
 	"balsa/internal/operator"
@@ -170,6 +172,10 @@ func (c *Cmd) Finish(std *stdio.Streams, tally *Tally, readErr error) error {
 	if summary.Failed > 0 {
 		err := tally.firstError()
 		hint, _ := exit.Explain(err)
+		if errors.Is(err, kerr.PolicyViolation) { // the client drops the broker's message
+			err = explained.By(err, "the node is at its limit on deduplication ids, or on producer ids")
+			hint = "`balsa doctor` and the node's log name the limit and its remedy"
+		}
 		return exit.Failf(hint, "%s not acknowledged, the first because: %w", human.Plural(summary.Failed, "record"), err)
 	}
 	return readErr

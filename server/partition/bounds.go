@@ -1,0 +1,65 @@
+package partition
+
+import (
+	"cmp"
+
+	"balsa/internal/bounds"
+	"balsa/internal/schedule"
+)
+
+// ledgers count the memory of all partitions of a node.
+type ledgers struct{ ids, producers, indexes *bounds.Ledger }
+
+func newLedgers(g *bounds.Guard) ledgers {
+	return ledgers{g.Ledger(bounds.DeduplicationIDs), g.Ledger(bounds.ProducerIDs), g.Ledger(bounds.Indexes)}
+}
+
+// accounts are a partition's part of the ledgers. They belong to the user of its topic.
+type accounts struct {
+	guard     *bounds.Guard
+	ids       *bounds.Account // the deduplication ids of a leader
+	producers *bounds.Account // the producers that a replica knows; exact after each tick
+}
+
+func (m *Manager) openAccounts(topic string) accounts {
+	a := accounts{guard: m.Bounds, ids: m.ledgers.ids.Open(""), producers: m.ledgers.producers.Open("")}
+	a.followACLs(topic)
+	return a
+}
+
+// followACLs gives the accounts to the present user of the topic.
+func (a accounts) followACLs(topic string) {
+	user := a.guard.UserOf(bounds.Topic, topic)
+	a.ids.Assign(cmp.Or(user, bounds.Queue(topic)))
+	a.producers.Assign(user)
+}
+
+// countProducers brings the account of the producers up to date. A closed partition has none.
+func (p *Partition) countProducers() {
+	p.machine.mu.Lock()
+	defer p.machine.mu.Unlock()
+	n := len(p.machine.producers.producers)
+	if p.life.Err() != nil {
+		n = 0
+	}
+	p.accounts.producers.Set(int64(n))
+}
+
+// admitProducer refuses a client's producer that the partition does not know, if the node remembers
+// too many. The caller holds p.mu.
+func (p *Partition) admitProducer(id int64, rules produceLimits) error {
+	if rules.repeat || schedule.IsProducer(id) { // the broker's own
+		return nil
+	}
+	p.machine.mu.Lock()
+	known := p.machine.producers.producers[id] != nil || len(p.machine.inFlight[id]) > 0
+	p.machine.mu.Unlock()
+	if known {
+		return nil
+	}
+	err := p.accounts.producers.Check(1)
+	if err == nil {
+		p.accounts.producers.Add(1)
+	}
+	return err
+}
