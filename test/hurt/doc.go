@@ -5,7 +5,8 @@
 //
 // TestHurtHandshakes does the same with a thousand connections that never authenticate.
 // TestHurtCrowds does it with costly patterns and with many connections to each port; each is a row
-// in crowds.
+// in crowds. TestHurtLimits lets one user reach each limit of package bounds beside another user;
+// each is a row in limitCases. TestHurtController floods the controller.
 //
 // The tests take some minutes, need Linux, and have the build tag "hurt":
 //
