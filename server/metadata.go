@@ -39,12 +39,12 @@ func (s *Server) openMetadata() error {
 		Cluster: s.identity.ClusterID,
 		Propose: controller.FromGroup(m.Group),
 		Confirm: m.Group.ConfirmLeadership,
-		Call:    s.host.Call,
+		Call:    s.peers.CallEncoded,
 		Nonce:   randv2.Uint64,
 		Logger:  s.logger,
 	})
-	s.host.Handle(controller.Service, s.controller.Serve)
-	s.host.Handle(controller.FeaturesService, controller.ServeFeatures)
+	s.peers.HandleEncoded(controller.Service, s.controller.Serve)
+	s.peers.HandleEncoded(controller.FeaturesService, controller.ServeFeatures)
 	return nil
 }
 

@@ -130,6 +130,7 @@ func (s *Server) openReplicas(fs vfs.FS, leaders *leadership.Table) error {
 		Syncer:            s.storage.syncer,
 		Journal:           s.storage.journal,
 		Host:              s.host,
+		Call:              s.peers.CallEncoded,
 		Resolver:          s.resolver,
 		Shards:            s.coordinator,
 		DeadLetters:       &remote.DeadLetters{Config: reach},
@@ -148,7 +149,7 @@ func (s *Server) openReplicas(fs vfs.FS, leaders *leadership.Table) error {
 		return err
 	}
 	s.host.SetRepairer(s.manager)
-	s.host.Handle(partition.CleanedService, s.manager.ServeCleaned)
+	s.peers.HandleEncoded(partition.CleanedService, s.manager.ServeCleaned)
 	s.remote = remote.Serve(reach, s.manager, s.coordinator)
 	return nil
 }

@@ -1,6 +1,7 @@
 package server
 
 import (
+	"context"
 	"errors"
 	"fmt"
 	"net"
@@ -39,7 +40,17 @@ func (s *Server) openHost() error {
 		}
 		return err
 	}
-	s.host, s.peers = host, peer.New(host, s.logger)
+	s.host = host
+	s.peers = peer.NewWithState(host, peer.State{
+		Process: host.Incarnation,
+		Leadership: func() raft.Leadership {
+			l, _ := s.machine.WatchLeadership()
+			return l
+		},
+		Version:      func() uint64 { return s.machine.Image().Version },
+		Started:      s.isReady,
+		AwaitVersion: func(ctx context.Context, version uint64) { _, _ = s.machine.WaitVersion(ctx, version) },
+	}, s.logger)
 	for _, p := range s.config.Peers {
 		s.host.Connect(raft.NodeID(p.ID))
 	}

@@ -54,8 +54,8 @@ type Options struct {
 	// Confirm is ConfirmLeadership of the metadata group. Without it, a leader that is cut off may
 	// answer a request that changes nothing in its old image.
 	Confirm func(ctx context.Context, epoch log.Epoch) error
-	// Call is raft.Host.Call. On every node, Serve must be registered under the number Service, and
-	// ServeFeatures under FeaturesService.
+	// Call is peer.Peers.CallEncoded or raft.Host.Call. On every node, Serve must be registered under
+	// the number Service, and ServeFeatures under FeaturesService.
 	Call func(ctx context.Context, to raft.NodeID, service uint8, payload []byte) ([]byte, error)
 	// Nonce returns random numbers. It must be safe for concurrent use.
 	Nonce   func() uint64

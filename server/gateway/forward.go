@@ -39,6 +39,17 @@ func (r *request) Fields(f *peer.Fields) {
 	f.Rest(&r.body)
 }
 
+// RequiredMetadata tells package peer which metadata the other broker needs. Requests that move
+// records need none, so that a leader that cannot reach the controller keeps its queues working.
+func (r *request) RequiredMetadata(callers uint64) uint64 {
+	switch kmsg.Key(r.key) {
+	case kmsg.Produce, kmsg.Fetch, kmsg.ShareFetch, kmsg.ShareAcknowledge, kmsg.ShareGroupHeartbeat:
+		return 0
+	default:
+		return callers
+	}
+}
+
 // response is the encoded body of a Kafka response.
 type response struct{ body []byte }
 

@@ -7,7 +7,11 @@ import (
 	"testing/synctest"
 	"time"
 
+	"github.com/twmb/franz-go/pkg/kerr"
 	"github.com/twmb/franz-go/pkg/kmsg"
+
+	"balsa/raft"
+	"balsa/server/peer"
 )
 
 func TestOldBroker(t *testing.T) {
@@ -42,4 +46,35 @@ func TestStartingBroker(t *testing.T) {
 			t.Errorf("errors %v, answered %s", got, asked)
 		}
 	})
+}
+
+// A broker with older metadata would deny topics, groups and rights. It only keeps moving records,
+// unless it is starting.
+func TestBrokerWithOlderMetadata(t *testing.T) {
+	for _, started := range []bool{true, false} {
+		synctest.Test(t, func(t *testing.T) {
+			b := newBrokers(t)
+			start := func(node raft.NodeID, version uint64) *Gateway {
+				c := b.client.gateway.config
+				c.Node, c.Local = node, &local{b, node}
+				c.Peers = b.network.NodeWithState(node, peer.State{
+					Version: func() uint64 { return version }, Started: func() bool { return started },
+				})
+				return New(c)
+			}
+			start(2, 9)
+			client := start(1, 10).Client(caller)
+			resp, err := client.Request(t.Context(), &kmsg.DescribeGroupsRequest{Groups: []string{"1"}})
+			if err != nil {
+				t.Fatal(err)
+			}
+			if g := resp.(*kmsg.DescribeGroupsResponse).Groups[0]; g.ErrorCode != kerr.CoordinatorNotAvailable.Code {
+				t.Errorf("started %v: %+v", started, g)
+			}
+			want := map[bool]int16{false: kerr.LeaderNotAvailable.Code}[started]
+			if resp, err = client.Request(t.Context(), produceTo(1)); err != nil || codes(t, resp)[1] != want {
+				t.Errorf("started %v: %+v, %v", started, resp, err)
+			}
+		})
+	}
 }

@@ -16,6 +16,7 @@ import (
 	"balsa/server/cluster"
 	"balsa/server/internal/facts"
 	"balsa/server/internal/parts"
+	"balsa/server/peer"
 )
 
 // patience is how long a request follows leaders and coordinators that move. An election takes
@@ -91,13 +92,16 @@ func (c *Client) place(at place, of parts.Part) raft.NodeID {
 	return node
 }
 
-// askOne has one broker answer. If there is none now, or if the connection to it breaks, the
-// response has an error.
+// askOne has one broker answer. If there is none now, if its metadata is too old, or if the
+// connection to it breaks, the response has an error.
 func (c *Client) askOne(ctx context.Context, node raft.NodeID, req kmsg.Request) (kmsg.Response, error) {
 	if node == raft.NoNode {
 		return c.gateway.unavailable(req, false), nil
 	}
 	resp, err := c.gateway.ask(ctx, c.caller, node, req)
+	if errors.Is(err, peer.ErrNotKnown) {
+		return c.gateway.unavailable(req, false), nil
+	}
 	if errors.Is(err, raft.ErrUnreachable) {
 		return c.gateway.unavailable(req, true), nil
 	}

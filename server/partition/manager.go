@@ -38,7 +38,7 @@ type Shards interface {
 	Detach(shard int32)
 }
 
-// ManagerConfig configures a Manager. All fields but OpenFiles, Journal, QueueSegmentBytes,
+// ManagerConfig configures a Manager. All fields but OpenFiles, Journal, Call, QueueSegmentBytes,
 // OnLeadership, Verdict, Bounds, Archive and Restore are required.
 type ManagerConfig struct {
 	Node           raft.NodeID
@@ -48,6 +48,7 @@ type ManagerConfig struct {
 	Syncer         log.Syncer
 	Journal        *journal.Journal // nil: each log fsyncs its own files
 	Host           *raft.Host
+	Call           peer.CallFunc // nil: Host.Call, which sends no basis
 	Resolver       *cluster.Resolver
 	Shards         Shards
 	DeadLetters    DeadLetters
@@ -80,7 +81,7 @@ type ManagerConfig struct {
 // cluster's metadata says. It is safe for concurrent use.
 type Manager struct {
 	ManagerConfig
-	peers   *peer.Peers // over Host
+	peers   *peer.Peers // over Call
 	logsDir string
 	cleaner *cleaner
 	slots   chan struct{}  // see Partition.slots
@@ -119,9 +120,13 @@ const (
 
 // NewManager returns a Manager without replicas.
 func NewManager(c ManagerConfig) (*Manager, error) {
+	if c.Call == nil {
+		c.Call = c.Host.Call
+	}
 	m := &Manager{
-		ManagerConfig: c, peers: peer.New(peer.CallFunc(c.Host.Call), c.Logger), logsDir: path.Join(c.Dir, LogsDir), replicas: map[raft.GroupID]*replica{},
-		slots: make(chan struct{}, runtime.GOMAXPROCS(0)), reads: log.NewMemory(readMemory),
+		ManagerConfig: c, peers: peer.New(c.Call, c.Logger), logsDir: path.Join(c.Dir, LogsDir),
+		replicas: map[raft.GroupID]*replica{},
+		slots:    make(chan struct{}, runtime.GOMAXPROCS(0)), reads: log.NewMemory(readMemory),
 		ledgers: newLedgers(c.Bounds),
 		aside:   map[raft.GroupID]setAside{}, asides: rand.Uint64() | 1, rejoining: c.Rejoining,
 		suspects: suspects{ids: map[raft.GroupID]struct{}{}},

@@ -5,7 +5,6 @@ import (
 	"errors"
 	"fmt"
 	"log/slog"
-	"strings"
 	"sync"
 	"sync/atomic"
 	"time"
@@ -40,6 +39,10 @@ func (c CallFunc) Call(ctx context.Context, to raft.NodeID, service uint8, paylo
 type Peers struct {
 	transport Transport
 	logger    *slog.Logger
+	state     *State // nil: calls have no basis, as those of earlier releases
+
+	linksMu sync.Mutex // guards links
+	links   map[raft.NodeID]link
 
 	calls [len(services)]counters
 
@@ -70,9 +73,18 @@ func (p *Peers) Counts() []Count {
 	return counts
 }
 
-// New returns a Peers for the broker of a transport.
+// New returns a Peers that neither sends nor compares a basis. Its transport may do so, see
+// CallEncoded.
 func New(t Transport, logger *slog.Logger) *Peers {
 	return &Peers{transport: t, logger: logger, handlers: map[uint8]any{}}
+}
+
+// NewWithState returns the Peers of a broker. Its calls and answers carry their basis, and it
+// refuses the stale ones.
+func NewWithState(t Transport, state State, logger *slog.Logger) *Peers {
+	p := New(t, logger)
+	p.state, p.links = &state, map[raft.NodeID]link{}
+	return p
 }
 
 // Node returns the id of this broker.
@@ -88,11 +100,36 @@ func Handle[Q, A any, PQ message[Q], PA message[A]](
 	p *Peers, s Service[Q, A], answer func(ctx context.Context, from raft.NodeID, request Q) (A, error),
 ) {
 	invariant.Check(services[s].name != "", "service %d is not in the list of services", s)
+	checked := func(call basis) func(context.Context, raft.NodeID, Q) (A, error) {
+		return func(ctx context.Context, from raft.NodeID, request Q) (none A, err error) {
+			if err := p.admit(ctx, uint8(s), from, call, PQ(&request)); err != nil {
+				return none, err
+			}
+			a, err := answer(ctx, from, request)
+			if stale := p.checkLeader(uint8(s), call); stale != nil {
+				return none, stale
+			}
+			return a, err
+		}
+	}
 	p.mu.Lock()
-	p.handlers[uint8(s)] = answer
+	p.handlers[uint8(s)] = checked(basis{})
 	p.mu.Unlock()
-	p.transport.Handle(uint8(s), Encoded[Q, A, PQ, PA](s, answer))
+	p.register(uint8(s), func(call basis) raft.Service { return Encoded[Q, A, PQ, PA](s, checked(call)) })
 }
+
+// HandleEncoded is Handle for a handler from Encoded.
+func (p *Peers) HandleEncoded(service uint8, answer raft.Service) {
+	Handle(p, Service[encoded, encoded](service), func(ctx context.Context, from raft.NodeID, r encoded) (encoded, error) {
+		return answer(ctx, from, r)
+	})
+}
+
+// encoded is a message of any type.
+type encoded []byte
+
+// Fields implements Message.
+func (e *encoded) Fields(f *Fields) { f.Rest((*[]byte)(e)) }
 
 // Encoded returns a handler that takes and returns encoded messages, for raft.Host.Handle.
 func Encoded[Q, A any, PQ message[Q], PA message[A]](
@@ -121,7 +158,8 @@ func Encoded[Q, A any, PQ message[Q], PA message[A]](
 // called directly and gets the request itself, not a copy.
 //
 // The error is raft.ErrUnreachable if there is no connection, ErrNoService if the broker runs an
-// earlier release or is starting, or a *raft.RemoteError if the request failed there.
+// earlier release or is starting, ErrNotKnown if the call or the answer is stale, or a
+// *raft.RemoteError if the request failed there.
 func Call[Q, A any, PQ message[Q], PA message[A]](
 	ctx context.Context, p *Peers, to raft.NodeID, s Service[Q, A], request Q,
 ) (A, error) {
@@ -163,7 +201,7 @@ func CallEach[Q, A any, PQ message[Q], PA message[A]](
 
 func send[A any, PA message[A]](ctx context.Context, p *Peers, to raft.NodeID, service uint8, payload []byte) (answer A, err error) {
 	count, began := &p.calls[service], time.Now()
-	b, err := p.transport.Call(ctx, to, service, payload)
+	b, err := p.CallEncoded(ctx, to, service, payload)
 	count.calls.Add(1)
 	count.nanoseconds.Add(int64(time.Since(began)))
 	if err == nil {
@@ -174,7 +212,7 @@ func send[A any, PA message[A]](ctx context.Context, p *Peers, to raft.NodeID, s
 	}
 	count.failed.Add(1)
 	var zero A
-	if remote := (*raft.RemoteError)(nil); errors.As(err, &remote) && strings.HasPrefix(remote.Text, "no service ") {
+	if lacksService(err) {
 		err = fmt.Errorf("%w: %w", ErrNoService, err)
 	}
 	if !errors.Is(err, raft.ErrUnreachable) && !errors.Is(ctx.Err(), context.Canceled) {

@@ -11,7 +11,7 @@ type Service[Q, A any] uint8
 
 // The services of a broker. The numbers are sent to other brokers, so they never change, and the
 // number of a removed service is not used again. 0 and 255 belong to package raft. 5, 8 and 9 were
-// used by early versions.
+// used by early versions. Numbers stay below 127, see enveloped.
 const (
 	Controller   = 1  // runs a controller request on the leader of the metadata
 	Leaders      = 2  // announces the partitions that a broker leads, or asks for them
@@ -38,11 +38,12 @@ const (
 	Connections  = 31 // lists the Kafka clients of a broker for the console
 )
 
-// limits are what one call of a service may take. Both sides apply them.
-type limits struct {
-	name    string
-	timeout time.Duration // the caller's context may end earlier
-	bytes   int           // of a request
+// rules are the limits and the requirements of a service's calls. Both sides apply them.
+type rules struct {
+	name     string
+	timeout  time.Duration // the caller's context may end earlier
+	bytes    int           // of a request
+	requires requirement
 }
 
 const (
@@ -51,30 +52,30 @@ const (
 	whole = 1 << 30 // the limit of a frame in package raft is lower
 )
 
-var services = [...]limits{
-	Controller:   {"Controller", 30 * time.Second, whole},
-	Leaders:      {"Leaders", 2 * time.Second, lists},
-	Metadata:     {"Metadata", 2 * time.Second, small},
-	Outages:      {"Outages", 2 * time.Second, lists},
-	Elections:    {"Elections", time.Minute, lists},
-	Quorum:       {"Quorum", 2 * time.Second, small},
-	Markers:      {"Markers", 5 * time.Second, small},
-	Transactions: {"Transactions", 2 * time.Second, lists},
-	Join:         {"Join", 3 * time.Second, small},
-	Compacted:    {"Compacted", 2 * time.Second, small},
-	ShareStates:  {"ShareStates", 2 * time.Second, lists},
-	DeadLetters:  {"DeadLetters", 5 * time.Second, whole},
-	Floors:       {"Floors", 2 * time.Second, lists},
-	Features:     {"Features", 2 * time.Second, small},
-	Requests:     {"Requests", 5 * time.Minute, whole},
-	Extents:      {"Extents", time.Second, small},
-	Laggards:     {"Laggards", time.Second, small},
-	InSync:       {"InSync", time.Second, lists},
-	Archive:      {"Archive", time.Second, small},
-	ReadIndex:    {"ReadIndex", 3 * time.Second, small},
-	Hearsay:      {"Hearsay", time.Second, small},
-	Logouts:      {"Logouts", time.Second, small},
-	Connections:  {"Connections", 2 * time.Second, small},
+var services = [...]rules{
+	Controller:   {"Controller", 30 * time.Second, whole, fenced},
+	Leaders:      {"Leaders", 2 * time.Second, lists, liveProcess},
+	Metadata:     {"Metadata", 2 * time.Second, small, callersMetadata},
+	Outages:      {"Outages", 2 * time.Second, lists, liveProcess},
+	Elections:    {"Elections", time.Minute, lists, callersMetadata},
+	Quorum:       {"Quorum", 2 * time.Second, small, liveProcess | metadataLeader},
+	Markers:      {"Markers", 5 * time.Second, small, fenced},
+	Transactions: {"Transactions", 2 * time.Second, lists, fenced},
+	Join:         {"Join", 3 * time.Second, small, fenced},
+	Compacted:    {"Compacted", 2 * time.Second, small, liveProcess},
+	ShareStates:  {"ShareStates", 2 * time.Second, lists, callersMetadata},
+	DeadLetters:  {"DeadLetters", 5 * time.Second, whole, fenced},
+	Floors:       {"Floors", 2 * time.Second, lists, liveProcess | callersMetadata},
+	Features:     {"Features", 2 * time.Second, small, liveProcess},
+	Requests:     {"Requests", 5 * time.Minute, whole, callersMetadata},
+	Extents:      {"Extents", time.Second, small, liveProcess},
+	Laggards:     {"Laggards", time.Second, small, liveProcess},
+	InSync:       {"InSync", time.Second, lists, liveProcess},
+	Archive:      {"Archive", time.Second, small, liveProcess},
+	ReadIndex:    {"ReadIndex", 3 * time.Second, small, fenced},
+	Hearsay:      {"Hearsay", time.Second, small, liveProcess},
+	Logouts:      {"Logouts", time.Second, small, fenced},
+	Connections:  {"Connections", 2 * time.Second, small, liveProcess},
 }
 
 // Name returns the name of a service for logs and errors.

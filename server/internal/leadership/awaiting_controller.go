@@ -76,6 +76,9 @@ type metadataVersion uint64
 // Fields implements peer.Message.
 func (v *metadataVersion) Fields(f *peer.Fields) { peer.Fixed64(f, v) }
 
+// RequiredMetadata names the version to package peer, also for a caller that sends no basis.
+func (v *metadataVersion) RequiredMetadata(uint64) uint64 { return uint64(*v) }
+
 // awaitEverywhere waits until all live brokers have this broker's version of the metadata, or ctx
 // ends.
 func (c *AwaitingController) awaitEverywhere(ctx context.Context) {
@@ -84,10 +87,9 @@ func (c *AwaitingController) awaitEverywhere(ctx context.Context) {
 	peer.CallEach(ctx, v.peers, alive, metadataService, metadataVersion(v.Image().Version), func(raft.NodeID, peer.Empty, error) {})
 }
 
-// serve answers when this broker has a version of the metadata.
-func (c *AwaitingController) serve(ctx context.Context, _ raft.NodeID, version metadataVersion) (peer.Empty, error) {
-	_, err := c.view.machine.WaitVersion(ctx, uint64(version))
-	return peer.Empty{}, err
+// serveMetadata has nothing to do: package peer has waited for the version.
+func serveMetadata(context.Context, raft.NodeID, metadataVersion) (peer.Empty, error) {
+	return peer.Empty{}, nil
 }
 
 // groups returns the Raft groups of the topics. A topic that was only validated does not exist and

@@ -85,11 +85,8 @@ func unixMillis(t time.Time) int64 {
 	return t.UnixMilli()
 }
 
-// serve describes the group if this node leads it.
+// serve describes the group. Package peer lets only its leader answer.
 func (q *Quorum) serve(context.Context, raft.NodeID, peer.Empty) (quorumState, error) {
-	if q.group.Leadership().Leader != q.peers.Node() {
-		return quorumState{}, raft.ErrNotLeader
-	}
 	return quorumState(q.state()), nil
 }
 

@@ -32,7 +32,8 @@ func quorumOfLeaderlessNode(leader raft.NodeID) *Quorum {
 		}
 		return ctx.Err()
 	}}
-	second := &Quorum{peers: network.Node(2), group: replicaOfThree{leader}}
+	group := replicaOfThree{leader}
+	second := &Quorum{peers: network.NodeWithState(2, peer.State{Leadership: group.Leadership}), group: group}
 	peer.Handle(second.peers, quorumService, second.serve)
 	return &Quorum{peers: network.Node(3), group: replicaOfThree{raft.NoNode}}
 }

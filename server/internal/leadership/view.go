@@ -100,7 +100,7 @@ func New(c Config) *View {
 	peer.Handle(c.Peers, inSyncService, v.laggards.serveDoubts)
 	peer.Handle(c.Peers, electionsService, v.Elections.serve)
 	peer.Handle(c.Peers, quorumService, v.Quorum.serve)
-	peer.Handle(c.Peers, metadataService, v.Control.serve)
+	peer.Handle(c.Peers, metadataService, serveMetadata)
 	return v
 }
 

@@ -117,12 +117,9 @@ func (q *Queues) floors(ctx context.Context, topics map[cluster.TopicID]struct{}
 	return lowest, nil
 }
 
-// serve returns the floors of the shards that this node leads. If its metadata is older than the
-// asker's, it answers for no shards.
+// serve returns the floors of the shards that this node leads.
 func (q *Queues) serve(_ context.Context, _ raft.NodeID, question floorsQuestion) (answer floorsAnswer, err error) {
-	if q.Image().Version >= question.version {
-		answer.shards, answer.floors = q.committed(question.topics)
-	}
+	answer.shards, answer.floors = q.committed(question.topics)
 	return answer, nil
 }
 
@@ -141,6 +138,9 @@ func (q *floorsQuestion) Fields(f *peer.Fields) {
 	peer.Uint(f, &q.version)
 	peer.List(f, &q.topics, 16, func(id *cluster.TopicID) { peer.ID(f, id) })
 }
+
+// RequiredMetadata names the version to package peer, also for a caller that sends no basis.
+func (q *floorsQuestion) RequiredMetadata(uint64) uint64 { return q.version }
 
 // floorsAnswer has the shards that a broker leads, and the lowest offsets that they know.
 type floorsAnswer struct {

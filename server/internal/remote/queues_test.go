@@ -33,7 +33,8 @@ func TestQueuesComplain(t *testing.T) {
 }
 
 // A broker with older metadata may not know the topic or all its partitions, nor the groups that
-// need its records. So it must not answer, and all records stay.
+// need its records. So it must not answer, and all records stay. That also holds for a caller of an
+// earlier release, which sends no basis.
 func TestFloorsOfBrokersThatLag(t *testing.T) {
 	const node, other = 1, 2
 	at := func(version uint64) func() *cluster.Image {
@@ -49,7 +50,8 @@ func TestFloorsOfBrokersThatLag(t *testing.T) {
 		there := &Queues{Config: Config{Image: at(version)}, committed: func([]cluster.TopicID) ([]int32, []coordinator.CommittedFloor) {
 			return []int32{0}, floors
 		}}
-		peer.Handle(network.Node(other), floorsService, there.serve)
+		state := peer.State{Version: func() uint64 { return version }}
+		peer.Handle(network.NodeWithState(other, state), floorsService, there.serve)
 		here := &Queues{
 			Config:    Config{Peers: network.Node(node), Image: at(10)},
 			committed: func([]cluster.TopicID) ([]int32, []coordinator.CommittedFloor) { return nil, nil },

@@ -24,13 +24,39 @@ type Network struct {
 
 // Node returns the Peers of a new broker.
 func (n *Network) Node(id raft.NodeID) *peer.Peers {
+	return peer.New(n.start(id), slog.New(slog.DiscardHandler))
+}
+
+// NodeWithState returns the Peers of a new broker whose calls have a basis. To it, a broker from
+// Node looks like one of an earlier release. Without the fields of state, the broker has started,
+// and knows no processes, no leader and no metadata.
+func (n *Network) NodeWithState(id raft.NodeID, state peer.State) *peer.Peers {
+	if state.Process == nil {
+		state.Process = func(raft.NodeID) uint64 { return 0 }
+	}
+	if state.Leadership == nil {
+		state.Leadership = func() raft.Leadership { return raft.Leadership{Leader: raft.NoNode} }
+	}
+	if state.Version == nil {
+		state.Version = func() uint64 { return 0 }
+	}
+	if state.Started == nil {
+		state.Started = func() bool { return true }
+	}
+	if state.AwaitVersion == nil {
+		state.AwaitVersion = func(context.Context, uint64) {}
+	}
+	return peer.NewWithState(n.start(id), state, slog.New(slog.DiscardHandler))
+}
+
+func (n *Network) start(id raft.NodeID) transport {
 	n.mu.Lock()
 	defer n.mu.Unlock()
 	if n.services == nil {
 		n.services = map[raft.NodeID]map[uint8]raft.Service{}
 	}
 	n.services[id] = map[uint8]raft.Service{}
-	return peer.New(transport{n, id}, slog.New(slog.DiscardHandler))
+	return transport{n, id}
 }
 
 type transport struct {

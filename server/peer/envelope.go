@@ -1,0 +1,128 @@
+package peer
+
+import (
+	"context"
+	"errors"
+	"strings"
+
+	"balsa/raft"
+)
+
+// enveloped is added to the number of a service whose messages travel in envelopes. An earlier
+// release has no such service, so it gets the bare message under the plain number.
+const enveloped = 128
+
+// envelope is a call or an answer with its basis.
+type envelope struct {
+	basis
+	refusal string // why the call is stale; empty in a call, and if there is an answer
+	message []byte
+}
+
+// Fields implements Message.
+func (e *envelope) Fields(f *Fields) {
+	f.Version(1)
+	Fixed64(f, &e.process)
+	Int(f, &e.term)
+	Uint(f, &e.metadata)
+	f.Str(&e.refusal)
+	f.Rest(&e.message)
+}
+
+// register passes the calls of a service to the handler that serve returns for their basis.
+func (p *Peers) register(service uint8, serve func(call basis) raft.Service) {
+	if p.state != nil { // first, see CallEncoded
+		p.transport.Handle(enveloped+service, func(ctx context.Context, from raft.NodeID, payload []byte) ([]byte, error) {
+			var call, answer envelope
+			err := Decode(payload, &call)
+			if err != nil {
+				return nil, err
+			}
+			answer.basis = p.state.basis(p.Node())
+			answer.message, err = serve(call.basis)(ctx, from, call.message)
+			// An error that only wraps a staleError is from a call that the handler has made.
+			if reason, refused := err.(staleError); refused { //nolint:errorlint // see above
+				answer.refusal = string(reason)
+			} else if err != nil {
+				return nil, err
+			}
+			return Encode(&answer), nil
+		})
+	}
+	p.transport.Handle(service, serve(basis{}))
+}
+
+// CallEncoded is raft.Host.Call with a basis, for packages that have their own Peers. The error
+// wraps ErrNotKnown if the call or the answer is stale.
+func (p *Peers) CallEncoded(ctx context.Context, to raft.NodeID, service uint8, payload []byte) ([]byte, error) {
+	if p.state == nil {
+		return p.transport.Call(ctx, to, service, payload)
+	}
+	before := p.link(to)
+	if !before.earlier {
+		message, err := p.callEnveloped(ctx, to, service, payload)
+		if !lacksService(err) {
+			return message, err
+		}
+	}
+	message, err := p.transport.Call(ctx, to, service, payload)
+	if err != nil {
+		return nil, err
+	}
+	// A starting broker lacks services, too. But it never has the plain number without the other.
+	// So only a process that had served this service before is known to be of an earlier release.
+	p.noteBare(to, before.process, service, before.bare[service])
+	return message, p.accept(service, to, basis{process: before.process})
+}
+
+func (p *Peers) callEnveloped(ctx context.Context, to raft.NodeID, service uint8, payload []byte) ([]byte, error) {
+	call := envelope{basis: p.state.basis(p.Node()), message: payload}
+	b, err := p.transport.Call(ctx, to, enveloped+service, Encode(&call))
+	if err != nil {
+		return nil, err
+	}
+	var answer envelope
+	if err := Decode(b, &answer); err != nil {
+		return nil, err
+	}
+	if answer.refusal != "" {
+		return nil, staleError(answer.refusal)
+	}
+	return answer.message, p.accept(service, to, answer.basis)
+}
+
+// lacksService reports whether a call failed because the other broker has no such service.
+func lacksService(err error) bool {
+	var remote *raft.RemoteError
+	return errors.As(err, &remote) && strings.HasPrefix(remote.Text, "no service ")
+}
+
+// link is the knowledge about the process of another node.
+type link struct {
+	process uint64
+	ended   uint64              // the process before; the numbers are random, so they have no order
+	bare    [len(services)]bool // the services that the process has served without an envelope
+	earlier bool                // its release knows no envelopes
+}
+
+// link returns the knowledge about the process to which this broker is connected.
+func (p *Peers) link(node raft.NodeID) link {
+	p.linksMu.Lock()
+	defer p.linksMu.Unlock()
+	l := p.links[node]
+	if process := p.state.Process(node); process != l.process {
+		l = link{process: process, ended: l.process}
+		p.links[node] = l
+	}
+	return l
+}
+
+// noteBare records that a process has served a call without an envelope.
+func (p *Peers) noteBare(node raft.NodeID, process uint64, service uint8, earlier bool) {
+	p.linksMu.Lock()
+	defer p.linksMu.Unlock()
+	if l := p.links[node]; l.process == process {
+		l.bare[service], l.earlier = true, l.earlier || earlier
+		p.links[node] = l
+	}
+}
