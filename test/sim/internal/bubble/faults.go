@@ -120,7 +120,7 @@ func (w *World) inflict(s plan.Step, m *machine, random *rand.Rand) healer {
 		return then(false)
 	case plan.Busy:
 		return then(true, m.addLoad(&process.Busy{Longest: value}))
-	case plan.Stall, plan.StallRequests, plan.StallProposals, plan.StallFetches:
+	case plan.Stall, plan.StallRequests, plan.StallProposals, plan.StallFetches, plan.StallAppends:
 		var fired atomic.Bool
 		heal := m.addLoad(process.NewStalls(stalledFunctions(s), value, func(function string, d time.Duration) {
 			fired.Store(true)
@@ -149,6 +149,8 @@ func stalledFunctions(s plan.Step) process.Choice {
 		return process.Choice{OneIn: 1, Among: []string{"balsa/server/delivery.(*waitingFetches).postpone"}}
 	case plan.StallFetches:
 		return process.Choice{OneIn: 1, Among: []string{"balsa/server/delivery.(*acquisition)."}}
+	case plan.StallAppends:
+		return process.Choice{OneIn: 1, CallsOneIn: 2, Among: []string{"github.com/hashicorp/raft.(*Raft).replicateTo"}}
 	case plan.StallRequests:
 		packages := []string{"partition", "delivery", "handler", "coordinator"}
 		return process.Choice{Seed: s.Seed, OneIn: 3, Rest: rest, Among: []string{"balsa/server/" + packages[s.Seed%uint64(len(packages))] + "."}}

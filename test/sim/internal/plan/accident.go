@@ -78,10 +78,12 @@ func (g *generator) accident() {
 	case n < 7 && g.HasBackup():
 		g.losses()
 	}
-	if !g.Calm() && (g.HasAccident(Loss) || !g.HasBackup()) && g.IntN(3) > 0 {
+	// Other plans restore without time to mend the backup. The fault is long, because a slow work
+	// fills only a few segments.
+	if !g.Calm() && (g.HasAccident(Loss) || !g.HasBackup()) {
 		g.add(Step{
-			At: g.between(0, duration*3/4), Kind: ForgetPuts, Target: AllNodes,
-			For: g.between(2*time.Second, 8*time.Second), Value: pick[int64](g.Rand, 10, 50, 100),
+			At: g.between(0, duration/2), Kind: ForgetPuts, Target: AllNodes,
+			For: g.between(duration/2, duration*3/4), Value: pick[int64](g.Rand, 30, 50, 100),
 		})
 	}
 }

@@ -60,6 +60,7 @@ func newGenerator(seed uint64) *generator {
 	}
 	g.rules()
 	g.space()
+	g.conflictingTails()
 	return g
 }
 

@@ -77,6 +77,10 @@ const (
 	ClockDrift     StepKind = "clock drift"           // the distance in the end
 )
 
+// StallAppends holds up a leader's goroutines between their look at the log and their append
+// request. Step.Value is the longest wait. Only a story has it, so it is not among the Faults.
+const StallAppends StepKind = "stalled appends"
+
 // The faults of the archive's store, as some nodes see it. A comment names the meaning of
 // Step.Value.
 const (
@@ -140,7 +144,9 @@ func Operations() []StepKind {
 }
 
 // IsFault reports whether k is a fault.
-func (k StepKind) IsFault() bool { return slices.Contains(Faults(), k) || k.IsStoreFault() }
+func (k StepKind) IsFault() bool {
+	return slices.Contains(Faults(), k) || k.IsStall() || k.IsStoreFault()
+}
 
 // IsStoreFault reports whether k is a fault of the store.
 func (k StepKind) IsStoreFault() bool {
@@ -149,7 +155,7 @@ func (k StepKind) IsStoreFault() bool {
 
 // IsStall reports whether k makes some functions stall.
 func (k StepKind) IsStall() bool {
-	return k == Stall || k == StallRequests || k == StallProposals || k == StallFetches
+	return k == Stall || k == StallRequests || k == StallProposals || k == StallFetches || k == StallAppends
 }
 
 // Target says which machines a fault hits.

@@ -129,7 +129,8 @@ func (s Step) String() string {
 	}
 	text += fmt.Sprintf(" (%s) for %v", s.Topic, s.For)
 	switch s.Kind {
-	case SlowDisk, Delay, Busy, Stall, StallRequests, StallProposals, StallFetches, Flap, ClockJump, ClockDrift, SlowStore, LatePuts:
+	case SlowDisk, Delay, Busy, Stall, StallRequests, StallProposals, StallFetches, StallAppends,
+		Flap, ClockJump, ClockDrift, SlowStore, LatePuts:
 		text += fmt.Sprintf(", by %v", time.Duration(s.Value))
 	case FailDisk, FullDisk, Reset, DropAnswers, Silence, FailStore, LoseStoreAnswers, DropPuts, ChangePuts,
 		ForgetPuts:

@@ -1,6 +1,10 @@
 package plan
 
-import "time"
+import (
+	"math/rand/v2"
+	"slices"
+	"time"
+)
 
 // story adds steps that belong together, and that chance would seldom combine.
 func (g *generator) story(at time.Duration, topic string) {
@@ -104,5 +108,28 @@ func (g *generator) failedOpening(at time.Duration) {
 	g.add(Step{At: at, Kind: FailDisk, Target: AnyNode, For: g.between(time.Second, 3*time.Second), Value: 100})
 	for range 2 { // every second topic is deleted again
 		g.add(Step{At: at + 10*time.Millisecond, Kind: CreateTopic, For: time.Second})
+	}
+}
+
+// conflictingTails lets a leader die with uncommitted entries, in one of five plans with faults. Its
+// successor's first request to it ends before these entries. If that request is late, later entries
+// are committed by then. The story has random numbers of its own, so the rest of a plan does not
+// depend on it.
+func (g *generator) conflictingTails() {
+	if g.Rand = rand.New(rand.NewPCG(g.Seed, 4)); g.Calm() || g.IntN(5) != 0 { //nolint:gosec // must be repeatable
+		return
+	}
+	const turn, down = 3 * time.Second, time.Second
+	const cut = 1300 * time.Millisecond // ends before the others elect a leader
+	// The clients of a stream write the most steadily.
+	w := g.Work[max(slices.IndexFunc(g.Work, func(w Work) bool { return w.Kind == Stream }), 0)]
+	for at := g.between(time.Second, turn); at < duration-turn; at += turn {
+		isolation := g.add(Step{At: at, Kind: Isolate, Target: Leader, Topic: w.Topic, For: cut})
+		end := at + cut - time.Millisecond
+		g.add(Step{At: end, Kind: Kill, Target: Leader, Topic: w.Topic, For: down})
+		g.Steps[len(g.Steps)-1].Seed = isolation.Seed // the same partition
+		// The successor prepares its requests while it writes its first entry.
+		g.add(Step{At: end, Kind: SlowDisk, Target: AllNodes, For: down, Value: int64(time.Millisecond)})
+		g.add(Step{At: end, Kind: StallAppends, Target: AllNodes, For: down, Value: int64(300 * time.Millisecond)})
 	}
 }

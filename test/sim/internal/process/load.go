@@ -59,6 +59,9 @@ type Choice struct {
 	// Rest is how much longer a function rests for each call since its last stall. So the other work
 	// goes on at its usual speed, and overtakes the functions that stall.
 	Rest time.Duration
+	// CallsOneIn replaces the rests if it is not 0: each call stalls by chance. That suits a function
+	// that many Raft groups call at the same moment.
+	CallsOneIn int
 }
 
 // NewStalls returns a load that calls hit for each stall.
@@ -96,7 +99,11 @@ func (s *Stalls) next() (function string, d time.Duration) {
 		at = cmp.Or(known.byName[at.function], at)
 		known.byStack[calls], known.byName[at.function] = at, at
 	}
-	if at.calls++; at.function == "" || time.Until(at.rests) > 0 {
+	spared := time.Until(at.rests) > 0
+	if n := s.choice.CallsOneIn; n > 0 && at.function != "" {
+		spared = rand.IntN(n) != 0
+	}
+	if at.calls++; at.function == "" || spared {
 		return "", 0
 	}
 	d = s.longest/10 + rand.N(s.longest)
