@@ -35,7 +35,7 @@ func (s *Server) openGuard() error {
 		Authorizer: authorizer,
 		Configs:    s.resolver,
 		Groups:     s.coordinator,
-		Control:    s.leaders.Control.Do,
+		Control:    s.leaders.Control.DoFor,
 		Now:        time.Now,
 		Logger:     s.logger,
 	})

@@ -12,7 +12,6 @@ package console
 
 import (
 	"context"
-	"errors"
 	"html/template"
 	"log/slog"
 	"net/http"
@@ -74,8 +73,8 @@ type Console struct {
 	templates map[string]*template.Template // by the name of the page
 	handler   http.Handler
 	trends    *trends
-	reading   chan struct{} // holds a token for each request that reads messages
-	waiting   chan struct{} // likewise for new messages
+	reading   *slots // for the requests that read messages
+	waiting   *slots // for those that wait for new messages
 }
 
 const (
@@ -98,7 +97,7 @@ func New(c Config) (*Console, error) {
 	}
 	console := &Console{
 		config: c, templates: templates, trends: &trends{groups: map[string][]sample{}},
-		reading: make(chan struct{}, maxReading), waiting: make(chan struct{}, maxWaiting),
+		reading: newSlots(maxReading), waiting: newSlots(maxWaiting),
 	}
 	console.handler = console.guard(console.routes())
 	return console, nil
@@ -242,18 +241,6 @@ func (v *visit) mustNotAnswer() bool {
 func callerOf(r *http.Request) access.Caller {
 	return access.Caller{Principal: acl.Anonymous, Host: "/" + httpserver.ClientHost(r), ClientID: clientID}
 }
-
-// begin waits until a limit allows this request. The caller calls done afterwards.
-func (v *visit) begin(limit chan struct{}) (done func(), err error) {
-	select {
-	case limit <- struct{}{}:
-		return func() { <-limit }, nil
-	case <-v.r.Context().Done():
-		return nil, errBusy
-	}
-}
-
-var errBusy = errors.New("many people read messages in this console")
 
 func (v *visit) home() error {
 	redirect(v.w, v.r, "/topics")

@@ -5,9 +5,24 @@ import (
 	"errors"
 	"fmt"
 
+	"github.com/twmb/franz-go/pkg/kmsg"
+
 	"balsa/raft"
 	"balsa/server/cluster"
 )
+
+// awaitOwn returns when no other request of the same user waits for the turn or has it. So a
+// request waits for at most one of each other user. Call leave when it is decided. The error is
+// ctx's.
+//
+// Requests that only brokers send wait for no client here, not even for anonymous ones.
+func (c *Controller) awaitOwn(ctx context.Context, req inquiry) (leave func(), err error) {
+	switch kmsg.Key(req.Key()) {
+	case kmsg.AllocateProducerIDs, kmsg.BrokerRegistration, kmsg.AlterPartition:
+		return func() {}, nil
+	}
+	return c.users.Enter(ctx, req.by, 1)
+}
 
 // decide makes a decision from the current image and replicates it. It returns when the decision is
 // applied here. Decisions are made one at a time, so each sees the changes of the previous one.

@@ -44,7 +44,7 @@ func (c *Controller) answer(ctx context.Context, epoch log.Epoch, req inquiry) (
 		return d, nil
 	}
 	for {
-		leave, err := c.callers.enter(ctx, req)
+		leave, err := c.awaitOwn(ctx, req)
 		if err != nil {
 			return answer{}, err
 		}

@@ -177,7 +177,7 @@ func (h *Host) pass(client group.Client, id string, c *call) *call {
 	if _, s, err := h.shardOf(id); err != nil {
 		c.fail(err)
 	} else {
-		s.handle(client, c)
+		s.handleFor(id, client, c)
 	}
 	return c
 }

@@ -12,6 +12,7 @@ import (
 	"github.com/twmb/franz-go/pkg/kerr"
 	"github.com/twmb/franz-go/pkg/kmsg"
 
+	"balsa/internal/bounds"
 	"balsa/raft"
 	"balsa/server/group"
 )
@@ -273,4 +274,24 @@ func TestShardsArePartOfTheFormat(t *testing.T) {
 			t.Errorf("hashToShard(%q, 16) = %d, want %d", key, got, want)
 		}
 	}
+}
+
+func TestUsersTakeTurnsAtAShard(t *testing.T) {
+	in(t, 1, 1, func(t *testing.T, c *testCluster) {
+		s := c.hosts[1].shard(0)
+		s.config.Bounds = bounds.New(bounds.Config{UserOf: func(_ bounds.Resource, name string) string { return name[:1] }})
+		leave, _ := s.users.Enter(t.Context(), "a", 1) // as during a costly request
+		answered := make(chan string, 2)
+		for _, group := range []string{"a-1", "b-1"} {
+			go func() {
+				c.ask(1, commitRequest(group, 1))
+				answered <- group
+			}()
+			time.Sleep(time.Minute)
+		}
+		leave()
+		if first, second := <-answered, <-answered; first != "b-1" {
+			t.Errorf("%s was answered before %s", first, second)
+		}
+	})
 }

@@ -9,7 +9,9 @@ import (
 	"github.com/twmb/franz-go/pkg/kerr"
 	"github.com/twmb/franz-go/pkg/kmsg"
 
+	"balsa/internal/bounds"
 	"balsa/internal/invariant"
+	"balsa/internal/turns"
 	"balsa/log/batch"
 	"balsa/protocol"
 	"balsa/raft"
@@ -29,6 +31,8 @@ type shard struct {
 	wake chan struct{} // wakes the run loop; capacity 1
 	stop chan struct{} // closed by close
 	done chan struct{} // closed when the run loop has ended
+
+	users turns.Gates[string] // see handleFor
 
 	mu         sync.Mutex // guards the fields below; never held during I/O
 	group      Group      // nil before start
@@ -204,6 +208,16 @@ func (s *shard) stepDown() {
 		then(kerr.NotCoordinator)
 	}
 	s.unconfirmed = nil
+}
+
+// handleFor is handle for a request about one group. Only one request of each user waits for s.mu,
+// so many costly assignments of one user delay another by only one of them.
+func (s *shard) handleFor(id string, client group.Client, c *call) {
+	if user := s.config.Bounds.UserOf(bounds.Group, id); user != "" {
+		leave, _ := s.users.Enter(context.Background(), user, 1) // like s.mu, it does not fail
+		defer leave()
+	}
+	s.handle(client, c)
 }
 
 // handle answers a request about a group, or fails it if this node does not coordinate.

@@ -69,7 +69,7 @@ func (f *fixture) apply(records ...cluster.Record) {
 	f.image = restored
 }
 
-func (f *fixture) control(_ context.Context, req kmsg.Request) (kmsg.Response, error) {
+func (f *fixture) control(_ context.Context, _ acl.Principal, req kmsg.Request) (kmsg.Response, error) {
 	f.writes++
 	d, err := f.decider.DecideFor(f.image, req, acl.Anonymous, f.old)
 	if len(d.Records) > 0 {
@@ -120,7 +120,7 @@ func (f *fixture) revoke(user, topic string, ops ...kmsg.ACLOperation) {
 // deleteUser creates a user with a password, and deletes it.
 func (f *fixture) deleteUser(user string) {
 	f.apply(cluster.SCRAMChanged{User: user, Mechanism: cluster.SCRAMSHA256, Credential: &cluster.SCRAMCredential{}})
-	_, err := f.control(f.t.Context(), &kmsg.AlterUserSCRAMCredentialsRequest{
+	_, err := f.control(f.t.Context(), acl.Anonymous, &kmsg.AlterUserSCRAMCredentialsRequest{
 		Deletions: []kmsg.AlterUserSCRAMCredentialsRequestDeletion{{Name: user, Mechanism: cluster.SCRAMSHA256}},
 	})
 	f.must(err)
@@ -175,7 +175,7 @@ func (f *fixture) alter(user string, c GroupChange) string {
 		resource.Configs = append(resource.Configs, kmsg.IncrementalAlterConfigsRequestResourceConfig{Name: name, Op: kmsg.IncrementalAlterConfigOpDelete})
 	}
 	edit.Attach(&resource.UnknownTags)
-	resp, err := f.control(f.t.Context(), &kmsg.IncrementalAlterConfigsRequest{Resources: []kmsg.IncrementalAlterConfigsRequestResource{resource}})
+	resp, err := f.control(f.t.Context(), acl.Anonymous, &kmsg.IncrementalAlterConfigsRequest{Resources: []kmsg.IncrementalAlterConfigsRequestResource{resource}})
 	f.must(err)
 	if message := resp.(*kmsg.IncrementalAlterConfigsResponse).Resources[0].ErrorMessage; message != nil {
 		return *message

@@ -4,6 +4,7 @@ import (
 	"context"
 	"time"
 
+	"balsa/server/acl"
 	"balsa/server/cluster"
 	"balsa/server/internal/owner"
 )
@@ -40,7 +41,7 @@ func (g *Registry) Hold(ctx context.Context, by owner.Owner, use Use, group stri
 	if len(edit.Begin)+len(edit.Take) == 0 || !g.Enable(ctx) {
 		return nil
 	}
-	return g.store(ctx, map[string]*owner.Edit{group: edit})
+	return g.store(ctx, edit.By.User, map[string]*owner.Edit{group: edit})
 }
 
 // plan adds a hold to the edit if the caller becomes its owner: if the hold is new, or if the caller
@@ -113,7 +114,8 @@ func (g *Registry) Work(by owner.Owner, group, topic string) {
 }
 
 func (g *Registry) storeWorker(ctx context.Context, w worker) error {
-	err := g.store(ctx, map[string]*owner.Edit{w.group: {By: w.user, Take: []owner.Key{owner.WorkerOn(w.topic, w.user.User)}}})
+	edit := &owner.Edit{By: w.user, Take: []owner.Key{owner.WorkerOn(w.topic, w.user.User)}}
+	err := g.store(ctx, w.user.User, map[string]*owner.Edit{w.group: edit})
 	g.mu.Lock()
 	defer g.mu.Unlock()
 	delete(g.waiting, w)
@@ -164,7 +166,7 @@ func (g *Registry) sweep(ctx context.Context) error {
 	if swept == 0 {
 		return nil
 	}
-	return g.store(ctx, edits)
+	return g.store(ctx, acl.Anonymous, edits)
 }
 
 // isUnused says whether the next sweep may remove the owner of a hold.

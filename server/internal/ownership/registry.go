@@ -33,8 +33,9 @@ type Config struct {
 	Authorizer func() *acl.Authorizer
 	Configs    *cluster.Resolver
 	Groups     Groups
-	// Control answers a request to the controller. It returns when this node has the change.
-	Control func(context.Context, kmsg.Request) (kmsg.Response, error)
+	// Control answers a request to the controller, in the turn of a user. It returns when this node
+	// has the change.
+	Control func(context.Context, acl.Principal, kmsg.Request) (kmsg.Response, error)
 	Now     func() time.Time
 	Logger  *slog.Logger
 }
@@ -120,13 +121,13 @@ func (g *Registry) Enable(ctx context.Context) bool {
 	req.Version, req.FeatureUpdates = 1, append(req.FeatureUpdates, update)
 	ctx, cancel := context.WithTimeout(ctx, storeTimeout)
 	defer cancel()
-	_, _ = g.config.Control(ctx, req) // the controller logs which broker is in the way
+	_, _ = g.config.Control(ctx, acl.Anonymous, req) // the controller logs which broker is in the way
 	g.raiseAt = g.config.Now().Add(raisePause)
 	return enabled()
 }
 
 // store has the controller apply edits, by group.
-func (g *Registry) store(ctx context.Context, edits map[string]*owner.Edit) error {
+func (g *Registry) store(ctx context.Context, by acl.Principal, edits map[string]*owner.Edit) error {
 	req := kmsg.NewPtrIncrementalAlterConfigsRequest()
 	req.Version = 1 // the first with tagged fields
 	for group, edit := range edits {
@@ -137,7 +138,7 @@ func (g *Registry) store(ctx context.Context, edits map[string]*owner.Edit) erro
 	}
 	ctx, cancel := context.WithTimeout(ctx, storeTimeout)
 	defer cancel()
-	resp, err := g.config.Control(ctx, req)
+	resp, err := g.config.Control(ctx, by, req)
 	if err != nil {
 		return fmt.Errorf("%w: store the owners of groups: %w", kerr.CoordinatorNotAvailable, err)
 	}

@@ -79,7 +79,7 @@ func TestOwnerEndsWithItsSchedule(t *testing.T) {
 	f.want("owners after a deletion", f.image.Owners, "map[]")
 
 	f.set("admin", "jobs", nightly, daily)
-	_, err := f.control(t.Context(), &kmsg.IncrementalAlterConfigsRequest{Resources: []kmsg.IncrementalAlterConfigsRequestResource{{
+	_, err := f.control(t.Context(), acl.Anonymous, &kmsg.IncrementalAlterConfigsRequest{Resources: []kmsg.IncrementalAlterConfigsRequestResource{{
 		ResourceType: kmsg.ConfigResourceTypeGroupConfig, ResourceName: "jobs",
 		Configs: []kmsg.IncrementalAlterConfigsRequestResourceConfig{{Name: nightly, Value: new(`{"cron":"@hourly"}`)}},
 	}}})
@@ -87,7 +87,7 @@ func TestOwnerEndsWithItsSchedule(t *testing.T) {
 	f.want("redefined at a broker without ACLs", f.ScheduleProblems(), "[{jobs nightly  }]")
 
 	f.set("admin", "jobs", nightly, daily)
-	_, err = f.control(t.Context(), &kmsg.DeleteTopicsRequest{TopicNames: []string{"jobs"}})
+	_, err = f.control(t.Context(), acl.Anonymous, &kmsg.DeleteTopicsRequest{TopicNames: []string{"jobs"}})
 	f.must(err)
 	f.want("owners after the queue's deletion", f.image.Owners, "map[]")
 }

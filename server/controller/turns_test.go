@@ -13,13 +13,13 @@ import (
 
 func TestUsersTakeTurns(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
-		var c callers
+		var c Controller
 		ctx, cancel := context.WithCancel(t.Context())
 		defer cancel()
 		entered, proceed := make(chan string, 10), make(chan struct{})
 		send := func(name string, by acl.Principal, req kmsg.Request) {
 			go func() {
-				if leave, err := c.enter(ctx, inquiry{Request: req, by: by}); err == nil {
+				if leave, err := c.awaitOwn(ctx, inquiry{Request: req, by: by}); err == nil {
 					entered <- name
 					<-proceed
 					leave()
@@ -50,8 +50,5 @@ func TestUsersTakeTurns(t *testing.T) {
 		synctest.Wait()
 		close(proceed)
 		want()
-		if len(c.lines) != 0 {
-			t.Errorf("lines are left: %v", c.lines)
-		}
 	})
 }
