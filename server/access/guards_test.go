@@ -121,6 +121,20 @@ func TestGuards(t *testing.T) {
 			"READ topic t", "secret/0/29",
 		},
 		{
+			"offsets in a transaction, by the topic's id", TxnOffsetCommit,
+			func() kmsg.Request {
+				return of(6, func(r *kmsg.TxnOffsetCommitRequest) {
+					r.TransactionalID, r.Group = "x", "g"
+					for _, id := range [][16]byte{{10}, {11}} {
+						r.Topics = append(r.Topics, kmsg.TxnOffsetCommitRequestTopic{
+							TopicID: id, Partitions: []kmsg.TxnOffsetCommitRequestTopicPartition{{Partition: int32(id[0])}},
+						})
+					}
+				})
+			},
+			"WRITE txn x,READ group g,READ topic t", "11/29",
+		},
+		{
 			"transactional ids come first", TxnOffsetCommit,
 			func() kmsg.Request {
 				return of(3, func(r *kmsg.TxnOffsetCommitRequest) {

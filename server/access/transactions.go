@@ -68,7 +68,9 @@ func TxnOffsetCommit(r *Rights, request kmsg.Request) Verdict {
 	if v := r.member(req.Group, req); v.Refused != nil {
 		return v
 	}
-	refused := takeOut(&req.Topics, func(t *kmsg.TxnOffsetCommitRequestTopic) bool { return r.needTopic(kmsg.ACLOperationRead, t.Topic) })
+	refused := takeOut(&req.Topics, func(t *kmsg.TxnOffsetCommitRequestTopic) bool {
+		return r.needTopicOrID(kmsg.ACLOperationRead, t.Topic, t.TopicID)
+	})
 	v := refusePart(refused, kerr.TopicAuthorizationFailed)
 	if len(req.Topics) == 0 && len(refused) > 0 {
 		return v.alone(req)

@@ -81,6 +81,8 @@ func bindingOf(c *kmsg.CreateACLsRequestCreation) (acl.Binding, *failure) {
 	case !strings.Contains(b.Principal, ":"):
 		return b, failf(kerr.InvalidRequest, "Could not parse principal from `%s` "+
 			"(no colon is present separating the principal type from the principal name)", b.Principal)
+	case b.Host == "":
+		return b, failf(kerr.InvalidRequest, "Host pattern cannot be null or empty")
 	case len(b.Principal) > maxPrincipalBytes || len(b.Host) > maxPrincipalBytes:
 		return b, failf(kerr.InvalidRequest, "The principal or the host has more than %d bytes.", maxPrincipalBytes)
 	}

@@ -78,3 +78,15 @@ func TestBrokerWithOlderMetadata(t *testing.T) {
 		})
 	}
 }
+
+// Brokers of the releases refuse later versions, so a rolling upgrade needs these.
+func TestVersionsThatEarlierReleasesServe(t *testing.T) {
+	for key, want := range map[kmsg.Key]int16{
+		kmsg.ApiVersions: 4, kmsg.TxnOffsetCommit: 5, kmsg.DeleteGroups: 2,
+		kmsg.StreamsGroupHeartbeat: 0, kmsg.StreamsGroupDescribe: 0,
+	} {
+		if got := lastVersion(key.Request()); got != want {
+			t.Errorf("%s is sent in version %d, want %d", key.Name(), got, want)
+		}
+	}
+}

@@ -38,6 +38,17 @@ func lastVersion(request kmsg.Request) int16 {
 				return 9
 			}
 		}
+	case *kmsg.TxnOffsetCommitRequest:
+		if len(req.Topics) == 0 || req.Topics[0].TopicID == noID {
+			return 5
+		}
+	// Brokers of earlier releases refuse the later versions of these, which front ends do not need.
+	case *kmsg.ApiVersionsRequest:
+		return 4
+	case *kmsg.DeleteGroupsRequest:
+		return 2
+	case *kmsg.StreamsGroupHeartbeatRequest, *kmsg.StreamsGroupDescribeRequest:
+		return 0
 	case *kmsg.AddPartitionsToTxnRequest:
 		return 3 // later ones are for brokers
 	case *kmsg.FindCoordinatorRequest:

@@ -108,8 +108,8 @@ func (l *Leader) validateEpochCommit(g epochGroup, req *kmsg.OffsetCommitRequest
 	})
 }
 
-// validateEpochTransactional checks a TxnOffsetCommit. Its clients know no member epochs, so they
-// get the error of a wrong generation.
+// validateEpochTransactional checks a TxnOffsetCommit. Clients of earlier versions know no member
+// epochs, so they get the error of a wrong generation.
 func (l *Leader) validateEpochTransactional(g epochGroup, req *kmsg.TxnOffsetCommitRequest) *kerr.Error {
 	anonymous := req.Generation < 0 && req.MemberID == "" && req.InstanceID == nil
 	if anonymous || req.Generation < 0 && g.memberCount() == 0 {
@@ -117,15 +117,15 @@ func (l *Leader) validateEpochTransactional(g epochGroup, req *kmsg.TxnOffsetCom
 	}
 	err := validateMember(g, req.MemberID, req.Generation, func(yield func(committedPartition) bool) {
 		for _, t := range req.Topics {
-			id, _, _ := l.env.Topics().ByName(t.Topic)
+			name, id, _, _ := resolve(l.env.Topics(), t.Topic, t.TopicID, req.Version >= txnCommitTopicID)
 			for _, p := range t.Partitions {
-				if !yield(committedPartition{t.Topic, id, p.Partition}) {
+				if !yield(committedPartition{name, id, p.Partition}) {
 					return
 				}
 			}
 		}
 	})
-	if err == kerr.StaleMemberEpoch {
+	if err == kerr.StaleMemberEpoch && req.Version < txnCommitTopicID {
 		return kerr.IllegalGeneration
 	}
 	return err

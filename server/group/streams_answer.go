@@ -25,12 +25,16 @@ const (
 // expected.
 const streamsWait = 100 * time.Millisecond
 
+// taskOffsetInterval is how often a member reports the offsets of its tasks, in ms, as in Kafka.
+const taskOffsetInterval = 60_000
+
 // streamsAnswer returns the response to a heartbeat. before is the member before the request, nil
 // for a new one.
 func (l *Leader) streamsAnswer(g *streamsGroup, b streamsCall, before, m *streamsMember) *kmsg.StreamsGroupHeartbeatResponse {
 	resp := kmsg.NewPtrStreamsGroupHeartbeatResponse()
 	resp.MemberID, resp.MemberEpoch = m.id, m.epoch
 	resp.HeartbeatIntervalMillis = int32(l.nextHeartbeat(g, b.now).Milliseconds())
+	resp.TaskOffsetIntervalMillis = taskOffsetInterval
 	resp.Status = g.statuses(m)
 
 	changed := before == nil || !m.assigned.samePartitions(before.assigned)
@@ -172,6 +176,13 @@ const (
 	streamsProtocolType = "streams"
 )
 
+const (
+	// streamsAssignor is Kafka's name for the only assignor (KIP-1357).
+	streamsAssignor = "sticky"
+	// topologyNotStored is the answer of a Kafka without a plugin for descriptions (KIP-1331).
+	topologyNotStored = 1
+)
+
 // describeStreams answers StreamsGroupDescribe for one group, req.Groups[0].
 func (l *Leader) describeStreams(req *kmsg.StreamsGroupDescribeRequest) *kmsg.StreamsGroupDescribeResponse {
 	resp := kmsg.NewPtrStreamsGroupDescribeResponse()
@@ -182,6 +193,10 @@ func (l *Leader) describeStreams(req *kmsg.StreamsGroupDescribeRequest) *kmsg.St
 		g.describe(&d, layout.plan)
 		if req.IncludeAuthorizedOperations {
 			d.AuthorizedOperations = authorizedOperations
+		}
+		d.AssignorName = new(streamsAssignor)
+		if req.IncludeTopologyDescription {
+			d.TopologyDescriptionStatus = topologyNotStored
 		}
 	} else {
 		r := l.notFound(d.Group, streamsType)

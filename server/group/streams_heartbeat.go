@@ -149,7 +149,7 @@ func (l *Leader) prepareStreamsGroup(c *streamsChange, b streamsCall, topology *
 }
 
 // effectiveTopology returns the group's topology. The first member brings it, and it cannot change
-// while the group exists, as in Kafka 4.3. A member with a lower topology epoch may join, and its
+// while the group exists, as in Kafka. A member with a lower topology epoch may join, and its
 // status says that it is behind.
 func (g *streamsGroup) effectiveTopology(req *kmsg.StreamsGroupHeartbeatRequestTopology) (*streams.Topology, *refusal) {
 	if req == nil {

@@ -11,8 +11,8 @@ import (
 )
 
 // validateStreamsHeartbeat checks the fields of a request, in the order and with the messages of
-// Kafka 4.3. Like Kafka 4.3, the coordinator supports no static members, no warm-up tasks and no
-// regular expressions for source topics.
+// Kafka. The coordinator supports no static members, no warm-up tasks and no regular expressions
+// for source topics. It ignores the offsets of tasks, which serve only to place warm-up tasks.
 func validateStreamsHeartbeat(req *kmsg.StreamsGroupHeartbeatRequest) *refusal {
 	if r := refuseUnsupported(req); r != nil {
 		return r
@@ -62,10 +62,6 @@ func refuseUnsupported(req *kmsg.StreamsGroupHeartbeatRequest) *refusal {
 	switch {
 	case req.InstanceID != nil:
 		return refuse(kerr.InvalidRequest, "Static membership is not yet supported.")
-	case req.TaskOffsets != nil:
-		return refuse(kerr.InvalidRequest, "TaskOffsets are not supported yet.")
-	case req.TaskEndOffsets != nil:
-		return refuse(kerr.InvalidRequest, "TaskEndOffsets are not supported yet.")
 	case len(req.WarmupTasks) > 0:
 		return refuse(kerr.InvalidRequest, "WarmupTasks are not supported yet.")
 	case req.Topology == nil:

@@ -7,6 +7,10 @@ import (
 	"github.com/twmb/franz-go/pkg/kmsg"
 )
 
+// txnCommitTopicID is the first version of TxnOffsetCommit that names topics by id. Its clients know
+// GROUP_ID_NOT_FOUND and STALE_MEMBER_EPOCH, too (KIP-1319).
+const txnCommitTopicID = 6
+
 // Verification is a TxnOffsetCommit whose transaction is being verified. Only the transaction's
 // coordinator knows whether the transaction is open. If the transaction ends between the
 // coordinator's answer and the commit, nothing would commit or drop the offsets. So ended is set,
@@ -94,14 +98,16 @@ func (l *Leader) pendingRecords(now time.Time, req *kmsg.TxnOffsetCommitRequest,
 	topics := l.env.Topics()
 	version := topics.Version()
 	for _, rt := range req.Topics {
-		id, partitions, exists := topics.ByName(rt.Topic)
+		name, id, partitions, err := resolve(topics, rt.Topic, rt.TopicID, req.Version >= txnCommitTopicID)
 		t := kmsg.NewTxnOffsetCommitResponseTopic()
-		t.Topic = rt.Topic
+		t.Topic, t.TopicID = rt.Topic, rt.TopicID
 		for _, rp := range rt.Partitions {
 			p := kmsg.NewTxnOffsetCommitResponseTopicPartition()
 			p.Partition = rp.Partition
 			switch {
-			case !exists || rp.Partition < 0 || rp.Partition >= partitions:
+			case err != nil:
+				p.ErrorCode = err.Code
+			case rp.Partition < 0 || rp.Partition >= partitions:
 				p.ErrorCode = kerr.UnknownTopicOrPartition.Code
 			case javaLength(rp.Metadata) > l.env.Config.OffsetMetadataMaxBytes:
 				p.ErrorCode = kerr.OffsetMetadataTooLarge.Code
@@ -112,7 +118,7 @@ func (l *Leader) pendingRecords(now time.Time, req *kmsg.TxnOffsetCommitRequest,
 				if rp.Metadata != nil {
 					o.Metadata = *rp.Metadata
 				}
-				committed := offsetCommitted{req.Group, rt.Topic, rp.Partition, o, version}
+				committed := offsetCommitted{req.Group, name, rp.Partition, o, version}
 				records = append(records, offsetPending{req.ProducerID, req.ProducerEpoch, committed})
 			}
 			t.Partitions = append(t.Partitions, p)
@@ -139,6 +145,9 @@ func (l *Leader) validateTransactional(req *kmsg.TxnOffsetCommitRequest) *kerr.E
 	if g == nil {
 		if req.Generation < 0 {
 			return nil // the commit creates a simple group
+		}
+		if req.Version >= txnCommitTopicID {
+			return kerr.GroupIDNotFound
 		}
 		return kerr.IllegalGeneration
 	}

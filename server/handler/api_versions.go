@@ -24,6 +24,10 @@ func (b *Broker) apiVersions(_ context.Context, r *Request, req *kmsg.ApiVersion
 		resp.ErrorCode = kerr.InvalidRequest.Code
 		return resp
 	}
+	if err := b.checkTarget(req); err != nil {
+		resp.ErrorCode = err.Code
+		return resp
+	}
 	for _, a := range apis() {
 		resp.ApiKeys = append(resp.ApiKeys, apiVersionsKey(a))
 	}
@@ -34,6 +38,21 @@ func (b *Broker) apiVersions(_ context.Context, r *Request, req *kmsg.ApiVersion
 		isolation.Mark(&resp.UnknownTags)
 	}
 	return resp
+}
+
+// checkTarget refuses a client that means to reach another node or another cluster (KIP-1242): the
+// address in its metadata has changed hands. A node that does not know its cluster's id yet
+// compares only the node id.
+func (b *Broker) checkTarget(req *kmsg.ApiVersionsRequest) *kerr.Error {
+	switch ours := b.Metadata.Image().ClusterID; {
+	case req.Version < 5 || req.ClusterID == nil && req.NodeID == -1:
+		return nil
+	case req.ClusterID == nil || req.NodeID == -1:
+		return kerr.InvalidRequest
+	case req.NodeID != int32(b.Node) || ours != "" && *req.ClusterID != ours:
+		return kerr.RebootstrapRequired
+	}
+	return nil
 }
 
 // addFeatures adds the supported and the finalized features (KIP-584). Up to version 3 a supported

@@ -21,7 +21,9 @@ func (b *Broker) deleteGroups(ctx context.Context, r *Request) Reply {
 		refused := rule.DeleteGroup(by, group)
 		if refused != nil {
 			audit(r, refused)
-			answers = append(answers, kmsg.DeleteGroupsResponseGroup{Group: group, ErrorCode: kerr.GroupAuthorizationFailed.Code})
+			answers = append(answers, kmsg.DeleteGroupsResponseGroup{
+				Group: group, ErrorCode: kerr.GroupAuthorizationFailed.Code, ErrorMessage: new(refused.Error()),
+			})
 		}
 		return refused != nil
 	})

@@ -72,6 +72,9 @@ func heldBy(img *cluster.Image, request kmsg.Request) (use ownership.Use, group 
 		group = req.Group
 	case *kmsg.TxnOffsetCommitRequest:
 		for _, t := range req.Topics {
+			if known := img.TopicByClientID(t.TopicID); known != nil {
+				t.Topic = known.Name
+			}
 			topics = append(topics, t.Topic)
 		}
 		group = req.Group

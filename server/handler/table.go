@@ -40,7 +40,7 @@ func Facts() map[kmsg.Key]facts.API {
 	return all
 }
 
-// apis returns all APIs that are served and announced, with the versions of Kafka 4.3. A range has
+// apis returns all APIs that are served and announced, with the versions of Kafka 4.4. A range has
 // no gaps, because some clients look only at the highest version.
 //
 // Produce is announced from version 0, although versions 0 to 2 are refused: librdkafka before 2.8
@@ -72,7 +72,7 @@ func apis() []api { //nolint:funlen // a table: a row for each API
 		{kmsg.DescribeGroups, 0, 6, coordinators, heavy | repeatable, access.DescribeGroups, (*Broker).coordinate},
 		{kmsg.ListGroups, 0, 5, everybody, heavy | repeatable, access.ListGroups, whole((*Broker).coordinate)},
 		{kmsg.SASLHandshake, 0, 1, anywhere, 0, access.Anyone, message((*Broker).saslHandshake)},
-		{kmsg.ApiVersions, 0, 4, anywhere, 0, access.Anyone, message((*Broker).apiVersions)},
+		{kmsg.ApiVersions, 0, 5, anywhere, 0, access.Anyone, message((*Broker).apiVersions)},
 		{kmsg.CreateTopics, 2, 7, anywhere, heavy | awaited, access.CreateTopics, message((*Broker).createTopics)},
 		{kmsg.DeleteTopics, 1, 6, anywhere, heavy | awaited, access.DeleteTopics, message((*Broker).deleteTopics)},
 		{kmsg.DeleteRecords, 0, 2, leaders, repeatable, access.DeleteRecords, untimed(message((*Broker).deleteRecords))},
@@ -82,7 +82,7 @@ func apis() []api { //nolint:funlen // a table: a row for each API
 		{kmsg.AddOffsetsToTxn, 0, 4, ofTxn, 0, access.AddOffsetsToTxn, (*Broker).coordinate},
 		{kmsg.EndTxn, 0, 5, ofTxn, 0, access.EndTxn, (*Broker).coordinate},
 		{kmsg.WriteTxnMarkers, 1, 2, anywhere, 0, access.WriteTxnMarkers, untimed(message((*Broker).writeTxnMarkers))},
-		{kmsg.TxnOffsetCommit, 0, 5, ofGroup, 0, access.TxnOffsetCommit, holding(untimed(message((*Broker).txnOffsetCommit)))},
+		{kmsg.TxnOffsetCommit, 0, 6, ofGroup, 0, access.TxnOffsetCommit, holding(untimed(message((*Broker).txnOffsetCommit)))},
 		{kmsg.DescribeACLs, 1, 3, anywhere, confirmed, access.Cluster(describe), message((*Broker).describeACLs)},
 		{kmsg.CreateACLs, 1, 3, anywhere, heavy | awaited, access.Cluster(alter), message((*Broker).createACLs)},
 		{kmsg.DeleteACLs, 1, 3, anywhere, heavy | awaited, access.Cluster(alter), message((*Broker).deleteACLs)},
@@ -96,7 +96,7 @@ func apis() []api { //nolint:funlen // a table: a row for each API
 		{kmsg.RenewDelegationToken, 1, 2, anywhere, awaited, access.Anyone, message((*Broker).renewDelegationToken)},
 		{kmsg.ExpireDelegationToken, 1, 2, anywhere, awaited, access.Anyone, message((*Broker).expireDelegationToken)},
 		{kmsg.DescribeDelegationToken, 1, 3, anywhere, confirmed, access.DescribeDelegationToken, message((*Broker).describeDelegationToken)},
-		{kmsg.DeleteGroups, 0, 2, coordinators, heavy, access.DeleteGroups, (*Broker).deleteGroups},
+		{kmsg.DeleteGroups, 0, 3, coordinators, heavy, access.DeleteGroups, (*Broker).deleteGroups},
 		{kmsg.ElectLeaders, 0, 2, anywhere, heavy, access.Cluster(alter), untimed(message((*Broker).electLeaders))},
 		{kmsg.IncrementalAlterConfigs, 0, 1, anywhere, heavy | awaited, access.IncrementalAlterConfigs, message((*Broker).incrementalAlterConfigs)},
 		{kmsg.AlterPartitionAssignments, 0, 1, anywhere, heavy | awaited, access.Cluster(alter), message((*Broker).alterPartitionReassignments)},
@@ -123,8 +123,8 @@ func apis() []api { //nolint:funlen // a table: a row for each API
 		{kmsg.ShareGroupDescribe, 1, 1, coordinators, heavy | repeatable, access.ShareGroupDescribe, requires(shares, (*Broker).coordinate)},
 		{kmsg.ShareFetch, 1, 2, anywhere, 0, access.ShareFetch, working((*Broker).shareFetch)},
 		{kmsg.ShareAcknowledge, 1, 2, anywhere, 0, access.ShareAcknowledge, (*Broker).shareAcknowledge},
-		{kmsg.StreamsGroupHeartbeat, 0, 0, ofGroup, 0, access.StreamsGroupHeartbeat, requires(streams, (*Broker).streamsGroupHeartbeat)},
-		{kmsg.StreamsGroupDescribe, 0, 0, coordinators, heavy | repeatable, access.StreamsGroupDescribe, requires(streams, (*Broker).coordinate)},
+		{kmsg.StreamsGroupHeartbeat, 0, 1, ofGroup, 0, access.StreamsGroupHeartbeat, requires(streams, (*Broker).streamsGroupHeartbeat)},
+		{kmsg.StreamsGroupDescribe, 0, 1, coordinators, heavy | repeatable, access.StreamsGroupDescribe, requires(streams, (*Broker).coordinate)},
 		{kmsg.DescribeShareGroupOffsets, 0, 1, coordinators, heavy | repeatable, access.DescribeShareGroupOffsets, requires(shares, (*Broker).describeShareGroupOffsets)},
 		{kmsg.AlterShareGroupOffsets, 0, 0, ofGroup, heavy, access.AlterShareGroupOffsets, requires(shares, holding((*Broker).coordinate))},
 		{kmsg.DeleteShareGroupOffsets, 0, 0, ofGroup, heavy, access.DeleteShareGroupOffsets, requires(shares, (*Broker).coordinate)},

@@ -18,16 +18,16 @@ import (
 // served lists the served APIs with their lowest and highest version.
 var served = map[int16][2]int16{
 	0: {0, 13}, 1: {4, 18}, 2: {1, 11}, 3: {0, 13}, 8: {2, 10}, 9: {1, 10}, 10: {0, 6}, 11: {0, 9}, 12: {0, 4}, 13: {0, 5},
-	14: {0, 5}, 15: {0, 6}, 16: {0, 5}, 18: {0, 4}, 19: {2, 7}, 20: {1, 6}, 21: {0, 2}, 22: {0, 5}, 23: {2, 4}, 24: {0, 5}, 25: {0, 4}, 26: {0, 5}, 27: {1, 2}, 28: {0, 5}, 32: {1, 4},
-	33: {0, 2}, 35: {1, 5}, 37: {0, 3}, 42: {0, 2}, 44: {0, 1}, 47: {0, 0}, 60: {0, 2}, 65: {0, 0}, 66: {0, 2},
+	14: {0, 5}, 15: {0, 6}, 16: {0, 5}, 18: {0, 5}, 19: {2, 7}, 20: {1, 6}, 21: {0, 2}, 22: {0, 5}, 23: {2, 4}, 24: {0, 5}, 25: {0, 4}, 26: {0, 5}, 27: {1, 2}, 28: {0, 6}, 32: {1, 4},
+	33: {0, 2}, 35: {1, 5}, 37: {0, 3}, 42: {0, 3}, 44: {0, 1}, 47: {0, 0}, 60: {0, 2}, 65: {0, 0}, 66: {0, 2},
 	43: {0, 2}, 45: {0, 1}, 46: {0, 0}, 55: {0, 2}, 64: {0, 0}, 75: {0, 0},
 	17: {0, 1}, 29: {1, 3}, 30: {1, 3}, 31: {1, 3}, 34: {1, 2}, 36: {0, 2}, 38: {1, 3}, 39: {1, 2}, 40: {1, 2}, 41: {1, 3},
-	48: {0, 1}, 49: {0, 1}, 50: {0, 0}, 51: {0, 0}, 57: {0, 2}, 68: {0, 1}, 69: {0, 1}, 71: {0, 0}, 72: {0, 0}, 74: {0, 1}, 76: {1, 1}, 77: {1, 1}, 78: {1, 2}, 79: {1, 2}, 88: {0, 0}, 89: {0, 0}, 90: {0, 1}, 91: {0, 0}, 92: {0, 0}, 61: {0, 0},
+	48: {0, 1}, 49: {0, 1}, 50: {0, 0}, 51: {0, 0}, 57: {0, 2}, 68: {0, 1}, 69: {0, 1}, 71: {0, 0}, 72: {0, 0}, 74: {0, 1}, 76: {1, 1}, 77: {1, 1}, 78: {1, 2}, 79: {1, 2}, 88: {0, 1}, 89: {0, 1}, 90: {0, 1}, 91: {0, 0}, 92: {0, 0}, 61: {0, 0},
 }
 
 func TestServedVersions(t *testing.T) {
 	w := newWorld(t)
-	for version := int16(0); version <= 4; version++ {
+	for version := int16(0); version <= 5; version++ {
 		req := kmsg.NewPtrApiVersionsRequest()
 		req.Version, req.ClientSoftwareName, req.ClientSoftwareVersion = version, "test", "1.0"
 		resp := ask[*kmsg.ApiVersionsResponse](w, req)
@@ -51,7 +51,7 @@ func TestServedVersions(t *testing.T) {
 func TestApiVersionsOfTheFuture(t *testing.T) {
 	w := newWorld(t)
 	req := kmsg.NewPtrApiVersionsRequest()
-	for _, version := range []int16{5, 99} {
+	for _, version := range []int16{6, 99} {
 		req.Version = version
 		p := w.start(context.Background(), req)
 		reply := p.Finish(context.Background())
@@ -59,7 +59,7 @@ func TestApiVersionsOfTheFuture(t *testing.T) {
 		if !ok || resp.Version != 0 || resp.ErrorCode != kerr.UnsupportedVersion.Code || len(resp.ApiKeys) != 1 {
 			t.Fatalf("v%d: %+v", version, reply.Message)
 		}
-		if k := resp.ApiKeys[0]; k.ApiKey != 18 || k.MinVersion != 0 || k.MaxVersion != 4 {
+		if k := resp.ApiKeys[0]; k.ApiKey != 18 || k.MinVersion != 0 || k.MaxVersion != 5 {
 			t.Errorf("v%d: %+v", version, k)
 		}
 	}
@@ -177,7 +177,6 @@ func TestUnservedRequests(t *testing.T) {
 		{"an API of controllers", kmsg.Vote, 0, protocol.ErrUnknownAPI},
 		{"no API at all", kmsg.Key(999), 0, protocol.ErrUnknownAPI},
 		{"below the minimum", kmsg.Fetch, 3, ErrUnsupportedVersion},
-		{"above the maximum, known to kmsg", kmsg.DeleteGroups, 3, ErrUnsupportedVersion},
 		{"above what kmsg knows", kmsg.Fetch, 99, protocol.ErrUnknownAPI},
 	}
 	for _, test := range tests {

@@ -8,6 +8,7 @@ import (
 	"testing"
 	"time"
 
+	"balsa/internal/testenv"
 	"balsa/test/fixture"
 	"balsa/test/harness"
 )
@@ -19,9 +20,9 @@ var generous = flag.Bool("generous", false, "the Apache Kafka has allow.everyone
 // recorded returns the file with Kafka's answers.
 func recorded(generous bool) string {
 	if generous {
-		return "testdata/kafka-4.3.1-generous.txt"
+		return "testdata/kafka-4.4.0-generous.txt"
 	}
-	return "testdata/kafka-4.3.1.txt"
+	return "testdata/kafka-4.4.0.txt"
 }
 
 // recordPause is how long Kafka may take until its answers show a change.
@@ -66,11 +67,11 @@ func sets(all []question) []string {
 
 func TestRecord(t *testing.T) {
 	if *record == "" {
-		t.Skip("needs -record")
+		testenv.Skip(t, "needs -record")
 	}
 	plain, sasl, _ := strings.Cut(*record, ",")
 	answers := answersOf(t, plain, sasl, recordPause, *generous)
-	if err := os.WriteFile(recorded(*generous), []byte("The answers of Apache Kafka 4.3.1; see doc.go.\n"+answers), 0o644); err != nil {
+	if err := os.WriteFile(recorded(*generous), []byte("The answers of Apache Kafka 4.4.0; see doc.go.\n"+answers), 0o644); err != nil {
 		t.Fatal(err)
 	}
 }

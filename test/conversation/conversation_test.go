@@ -39,7 +39,9 @@ func conversations() []conversation {
 		{name: "offsets", turns: offsetTurns(), known: offsetDifferences()},
 		{name: "transactions", turns: transactionTurns(), known: transactionDifferences()},
 		{name: "groups", turns: groupTurns(), known: groupDifferences()},
-		{name: "consumer-groups", turns: consumerGroupTurns()},
+		{name: "consumer-groups", turns: consumerGroupTurns(), known: knownDifferences{turns: map[string]difference{
+			"ConsumerGroupDescribe v1: two: empty": {emptyWhy, `"AssignmentEpoch"`},
+		}}},
 		{name: "records", turns: recordTurns(), known: recordDifferences()},
 		{name: "streams-groups", turns: streamsGroupTurns(), known: streamsGroupDifferences()},
 		{name: "authentication", turns: authenticationTurns(), known: authenticationDifferences(), start: startAuthenticating},
@@ -51,7 +53,7 @@ func conversations() []conversation {
 func TestConversation(t *testing.T) {
 	for _, c := range conversations() {
 		t.Run(c.name, func(t *testing.T) {
-			recorded := "testdata/kafka-4.3.1-" + c.name + ".txt"
+			recorded := "testdata/kafka-4.4.0-" + c.name + ".txt"
 			if *record != "" {
 				c.record(t, recorded)
 				return
@@ -160,7 +162,7 @@ const separator = "\n=== "
 
 func transcript(turns []Turn, answers []string) string {
 	var b strings.Builder
-	b.WriteString("The answers of Apache Kafka 4.3.1 to the conversation; see play.go.\n")
+	b.WriteString("The answers of Apache Kafka 4.4.0 to the conversation; see play.go.\n")
 	for i, a := range answers {
 		fmt.Fprintf(&b, "%s%s\n%s", separator, title(turns[i]), a)
 	}

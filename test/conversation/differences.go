@@ -5,12 +5,16 @@ package conversation
 type difference struct{ why, lines string }
 
 const (
-	apiLines = `"ApiKey":(71|72|8[0-7]),`
-	apiWhy   = "client telemetry (71, 72) is served, and what KRaft's controllers and the coordinators of share groups say to each other does not exist here"
+	apiLines = `"ApiKey":(71|72|8[0-7]|9[34]),`
+	apiWhy   = "client telemetry (71, 72) is served, and what KRaft's controllers and the coordinators of share groups say to each other does not exist here; neither do descriptions of topologies (93)"
 
-	topicLines = `"(queue\.[a-z.]*|flush\.(messages|ms)|log\.flush\..*|min\.insync\.replicas|(log\.)?segment\.(bytes|ms|jitter\.ms)|` +
+	// laterConfigs are the configs of topics for features of Kafka 4.4 that balsa lacks or needs no switch for.
+	laterConfigs = `"(errors\.deadletterqueue\.group\.enable|max\.decompressed\.message\.bytes|(log\.)?remote\.copy\.lag\.[a-z]*)"|`
+
+	topicLines = laterConfigs + `"(queue\.[a-z.]*|flush\.(messages|ms)|log\.flush\..*|min\.insync\.replicas|(log\.)?segment\.(bytes|ms|jitter\.ms)|` +
 		`(log\.)?retention\.(ms|hours)|log\.roll\..*)","Value"|^\],"ConfigType"`
-	offsetsLines = `"Name":"__consumer_offsets"`
+	offsetsLines = `"Name":"__(consumer_offsets|transaction_state)"`
+	emptyWhy     = "an empty group keeps the epoch of its last assignment here, because no member asks for a new one"
 	offsetsWhy   = "Kafka creates its topic of offsets when the first group needs it, here it is there from the start"
 
 	topicWhy = "records are fsynced before they are acknowledged by default; Kafka counts some values in hours, too, and has no queues; it was recorded with static configs"
@@ -18,20 +22,22 @@ const (
 
 // differences are the turns to which balsa's answer differs from Kafka's.
 func differences() map[string]difference {
-	const featureLines = `"(archive|eligible\.leader\.replicas|kraft|queue|security)\.version"`
+	const featureLines = `"(archive|eligible\.leader\.replicas|kraft|metadata|queue|security|share)\.version"`
 	d := map[string]difference{
 		"ApiVersions v0: ApiVersions":                              {apiWhy, apiLines},
 		"ApiVersions v1: ApiVersions":                              {apiWhy, apiLines},
 		"ApiVersions v2: ApiVersions":                              {apiWhy, apiLines},
 		"ApiVersions v3: ApiVersions":                              {apiWhy, apiLines + "|" + featureLines},
 		"ApiVersions v4: ApiVersions":                              {apiWhy, apiLines + "|" + featureLines},
+		"ApiVersions v5: ApiVersions":                              {apiWhy, apiLines + "|" + featureLines},
+		"ApiVersions v5: ApiVersions for this node":                {apiWhy, apiLines + "|" + featureLines},
 		"ApiVersions v4: features after a change":                  {apiWhy, apiLines + "|" + featureLines},
 		"UpdateFeatures v2: kraft.version":                         {"there is no KRaft", ""},
 		"AlterClientQuotas v1: not a number":                       {"Kafka accepts it, and cannot measure by it", ""},
 		"AlterClientQuotas v1: address and user":                   {"a space that Kafka forgot", ""},
 		"ListConfigResources v1: ListConfigResources of all types": {offsetsWhy, offsetsLines},
 		"ListConfigResources v1: ListConfigResources of topics":    {offsetsWhy, offsetsLines},
-		"CreateTopics v7: with configs":                            {topicWhy, `"Name":"(queue\.|flush\.|min\.insync\.replicas|segment\.bytes)`},
+		"CreateTopics v7: with configs":                            {topicWhy, laterConfigs + `"Name":"(queue\.|flush\.|min\.insync\.replicas|segment\.bytes)`},
 		"DescribeConfigs v4: DescribeConfigs of a topic":           {topicWhy, topicLines},
 		"DescribeConfigs v4: after IncrementalAlterConfigs":        {topicWhy, topicLines},
 		"DescribeConfigs v4: topic after changes of brokers":       {topicWhy, topicLines},
@@ -42,7 +48,7 @@ func differences() map[string]difference {
 		"IncrementalAlterConfigs v1: unknown broker config":        {"Kafka keeps configs that nobody knows, for plugins", ""},
 		"IncrementalAlterConfigs v1: unregistered broker":          {"here any broker can be asked about any broker's configs", ""},
 		"IncrementalAlterConfigs v1: group config, out of bounds":  {"bounds of groups are wider and not configurable", ""},
-		"DescribeConfigs v4: DescribeConfigs of a group":           {"dead letters come with Kafka 4.4, and the order by key is ours", `"(errors\.deadletterqueue\..*|share\.ordering)"|^\],"ConfigType"`},
+		"DescribeConfigs v4: DescribeConfigs of a group":           {"dead letters have other defaults, the order by key is ours, and streams have one assignor", `"(errors\.deadletterqueue\..*|share\.ordering|(group\.)?streams\.(assignor|rack).*)"|^\],"ConfigType"`},
 		"DescribeConfigs v4: DescribeConfigs of a broker":          {"Kafka has 340 configs of brokers; here are those that mean something, and those that programs set", ""},
 		"DescribeConfigs v4: DescribeConfigs of all brokers":       {"Kafka sets min.insync.replicas because of its eligible leader replicas", ""},
 		"DescribeConfigs v4: all brokers after changes":            {"as before", `"min\.insync\.replicas"|^\],"ConfigType"`},
@@ -51,5 +57,9 @@ func differences() map[string]difference {
 		"DescribeConfigs v4: broker after changes":                 {"other defaults", `"(max\.connections(\.per\.ip)?|log\.retention\.(ms|minutes|hours))"`},
 		"DescribeConfigs v4: broker after AlterConfigs":            {"other defaults, and with them other synonyms", ""},
 	}
+	for _, name := range []string{"lower, safe", "lower, unsafe", "too low", "higher", "off"} {
+		d["UpdateFeatures v2: metadata.version "+name] = difference{"the message names a later level, of KRaft's records", ""}
+	}
+	d["IncrementalAlterConfigs v1: set errors.deadletterqueue.group.enable=perhaps"] = difference{"every topic may get dead letters here", ""}
 	return d
 }

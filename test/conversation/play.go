@@ -6,9 +6,11 @@
 //
 //	go test ./test/conversation -run TestConversation/fetch -record 127.0.0.1:9092
 //
-// The conversations do not disturb each other, except that "administration" needs a node without
-// topics of its own, and "security" one with the settings authorizer.class.name of the
-// StandardAuthorizer and super.users=User:ANONYMOUS.
+// "administration" needs a node without topics, and "groups" one without groups. "security" needs
+// the settings authorizer.class.name of the StandardAuthorizer and super.users=User:ANONYMOUS.
+// So that no answer depends on the clock, set log.initial.task.delay.ms=3600000 for those with
+// records, and group.consumer.assignment.interval.ms=0 for "consumer-groups". All have
+// auto.create.topics.enable=false and group.initial.rebalance.delay.ms=0.
 package conversation
 
 import (

@@ -33,15 +33,29 @@ func versionTurns() []Turn {
 	named := func(r *kmsg.ApiVersionsRequest) {
 		r.ClientSoftwareName, r.ClientSoftwareVersion = "conversation", "1.0"
 	}
-	var turns []Turn
-	for v := int16(0); v <= 4; v++ {
+	var ours *string
+	target := func(name string, cluster func() *string, node int32) Turn {
+		return later("ApiVersions for "+name, 5, kmsg.NewPtrApiVersionsRequest(), func(r *kmsg.ApiVersionsRequest) {
+			named(r)
+			r.ClusterID, r.NodeID = cluster(), node
+		})
+	}
+	this, other, none := func() *string { return ours }, func() *string { return ptr("other") }, func() *string { return nil }
+	learn := keep(turn("the id of the cluster", 0, kmsg.NewPtrDescribeClusterRequest(), nil),
+		func(r *kmsg.DescribeClusterResponse) { ours = &r.ClusterID })
+	learn.Setup = true
+	turns := []Turn{
+		learn, target("this node", this, 1), target("another node", this, 2), target("another cluster", other, 1),
+		target("no node", this, -1), target("no cluster", none, 1),
+	}
+	for v := int16(0); v <= 5; v++ {
 		turns = append(turns, turn("ApiVersions", v, kmsg.NewPtrApiVersionsRequest(), named))
 	}
 	return append(turns,
 		turn("ApiVersions, bad software name", 3, kmsg.NewPtrApiVersionsRequest(), func(r *kmsg.ApiVersionsRequest) {
 			r.ClientSoftwareName, r.ClientSoftwareVersion = "not a name!", "1.0"
 		}),
-		turn("ApiVersions of the future", 5, kmsg.NewPtrApiVersionsRequest(), named),
+		turn("ApiVersions of the future", 6, kmsg.NewPtrApiVersionsRequest(), named),
 	)
 }
 

@@ -68,7 +68,7 @@ func createTopic(name, topic string, pairs ...string) Turn {
 	})
 }
 
-// topicKeys has the topic configs of Kafka 4.3, each with a value that it refuses.
+// topicKeys has the topic configs of Kafka, each with a value that it refuses.
 var topicKeys = [][2]string{
 	{"cleanup.policy", "shred"},
 	{"cleanup.policy", "delete,delete"},

@@ -165,5 +165,6 @@ func deleteOffsetTurns() []Turn {
 		groups("a group, an unknown one and none", 2, "g5", "unknown", ""),
 		groups("the same group twice", 2, "g6", "g6"),
 		groups("no groups", 2),
+		groups("an unknown group and none", 3, "unknown", ""),
 	}
 }

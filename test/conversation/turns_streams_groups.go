@@ -5,10 +5,12 @@ import "github.com/twmb/franz-go/pkg/kmsg"
 // streamsGroupTurns are about groups of the streams protocol (KIP-1071). The application reads the
 // topic "lines" and has a store.
 func streamsGroupTurns() []Turn {
-	turns := append(newTopic("lines", 2, &place{}), streamsConfigs())
+	lines := &place{}
+	turns := append(newTopic("lines", 2, lines), streamsConfigs())
 	turns = append(turns, oddStreamsTurns()...)
 	turns = append(turns, runningStreamsTurns()...)
 	turns = append(turns, streamsOffsetTurns()...)
+	turns = append(turns, streamsTransactionTurns(lines)...)
 	return append(turns, endingStreamsTurns()...)
 }
 
@@ -76,12 +78,18 @@ func oddStreamsTurns() []Turn {
 		{"no group", 0, func(r *streamsRequest) { r.Group = "" }},
 		{"a blank member", 0, func(r *streamsRequest) { r.MemberID = " " }},
 		{"an empty rack", 0, func(r *streamsRequest) { r.RackID = ptr("") }},
-		{"a static member", 0, func(r *streamsRequest) { r.InstanceID = ptr("i") }},
+		{"a static member", 0, func(r *streamsRequest) {
+			r.Group, r.InstanceID, r.Topology.Subtopologies[0].SourceTopics = "static", ptr("i"), []string{"nowhere"}
+		}},
 		{"no time to rebalance", 0, func(r *streamsRequest) { r.RebalanceTimeoutMillis = -1 }},
 		{"no topology", 0, func(r *streamsRequest) { r.Topology = nil }},
 		{"tasks from the start", 0, owns(0)},
 		{"warm-up tasks", 0, func(r *streamsRequest) { r.WarmupTasks = []kmsg.TaskIDs{{SubtopologyID: "0"}} }},
-		{"offsets of tasks", 0, func(r *streamsRequest) { r.TaskOffsets = []kmsg.TaskOffset{} }},
+		{"offsets of tasks", 0, func(r *streamsRequest) {
+			r.Group, r.Topology.Subtopologies[0].SourceTopics = "offsets", []string{"nowhere"}
+			r.TaskOffsets = []kmsg.TaskOffset{{SubtopologyID: "0", Offset: 3}}
+			r.TaskEndOffsets = r.TaskOffsets
+		}},
 		{"a regular expression", 0, first(func(s *subtopology) { s.SourceTopicRegex = []string{"l.*"} })},
 		{"a changelog with partitions", 0, first(func(s *subtopology) { s.StateChangelogTopics[0].NumPartitions = 3 })},
 		{"an internal topic", 0, first(func(s *subtopology) { s.SourceTopics = []string{"__consumer_offsets"} })},
@@ -139,7 +147,15 @@ func runningStreamsTurns() []Turn {
 		beat("the second one's task", "b", 4, nil),
 		beat("the second one has it", "b", 4, owns(1)),
 		describeStreams("describe a group of two", "app", "nobody"),
-		turn("list streams groups", 5, kmsg.NewPtrListGroupsRequest(), func(r *kmsg.ListGroupsRequest) { r.TypesFilter = []string{"Streams"} }),
+		turn("describe it with its topology", 1, kmsg.NewPtrStreamsGroupDescribeRequest(), func(r *kmsg.StreamsGroupDescribeRequest) {
+			r.Groups, r.IncludeTopologyDescription = []string{"app", "nobody"}, true
+		}),
+		turn("nothing new", 1, kmsg.NewPtrStreamsGroupHeartbeatRequest(), func(r *streamsRequest) {
+			r.Group, r.MemberID, r.MemberEpoch, r.EndpointInformationEpoch = "app", "b", 4, 0
+		}),
+		turn("list streams groups", 5, kmsg.NewPtrListGroupsRequest(), func(r *kmsg.ListGroupsRequest) {
+			r.TypesFilter, r.StatesFilter = []string{"Streams"}, []string{"Stable"}
+		}),
 		turn("describe it as a consumer group", 0, kmsg.NewPtrConsumerGroupDescribeRequest(), func(r *kmsg.ConsumerGroupDescribeRequest) {
 			r.Groups = []string{"app"}
 		}),
@@ -190,6 +206,21 @@ func streamsOffsetTurns() []Turn {
 	}
 }
 
+// streamsTransactionTurns commit in a transaction with an epoch that the member does not have.
+func streamsTransactionTurns(lines *place) []Turn {
+	p := &transactor{name: "app-a"}
+	commit := func(version int16) Turn {
+		return later("a stale epoch", version, kmsg.NewPtrTxnOffsetCommitRequest(), func(r *kmsg.TxnOffsetCommitRequest) {
+			r.TransactionalID, r.ProducerID, r.ProducerEpoch = p.name, p.id, p.epoch
+			r.Group, r.MemberID, r.Generation = "app", "a", 2
+			r.Topics = []kmsg.TxnOffsetCommitRequestTopic{{
+				Topic: "lines", TopicID: lines.id, Partitions: make([]kmsg.TxnOffsetCommitRequestTopicPartition, 1),
+			}}
+		})
+	}
+	return []Turn{p.begin("a producer"), commit(5), commit(6), p.end("abort", 5, false, nil)}
+}
+
 func endingStreamsTurns() []Turn {
 	remove := func(name string) Turn {
 		return turn(name, 2, kmsg.NewPtrDeleteGroupsRequest(), func(r *kmsg.DeleteGroupsRequest) { r.Groups = []string{"app"} })
@@ -218,10 +249,14 @@ func endingStreamsTurns() []Turn {
 func streamsGroupDifferences() knownDifferences {
 	return knownDifferences{
 		turns: map[string]difference{
-			"StreamsGroupHeartbeat v0: the epoch before": {"a member that missed its last assignment gets it again", ""},
+			"StreamsGroupHeartbeat v0: the epoch before":       {"a member that missed its last assignment gets it again", ""},
+			"StreamsGroupDescribe v0: describe an empty group": {emptyWhy, `"AssignmentEpoch"`},
+			"StreamsGroupHeartbeat v0: a static member":        {"streams groups have no static members here", ""},
+			"StreamsGroupHeartbeat v0: warm-up tasks":          {"there are none here, so the message is another", ""},
 		},
 		everywhere: map[string]string{
 			`"HeartbeatIntervalMillis":(100|5000)`: "while internal topics are being created, members are asked to come back sooner",
+			`"AcceptableRecoveryLag":(-1|10000)`:   "there are no warm-up tasks, for which the lag matters",
 		},
 	}
 }

@@ -205,7 +205,9 @@ func transactionalOffsetTurns(at *place) []Turn {
 			part := kmsg.NewTxnOffsetCommitRequestTopicPartition()
 			part.Offset = 3
 			r.TransactionalID, r.Group, r.ProducerID, r.ProducerEpoch, r.Generation = p.name, "tg", p.id, p.epoch, -1
-			r.Topics = append(r.Topics, kmsg.TxnOffsetCommitRequestTopic{Topic: "t", Partitions: []kmsg.TxnOffsetCommitRequestTopicPartition{part}})
+			r.Topics = append(r.Topics, kmsg.TxnOffsetCommitRequestTopic{
+				Topic: "t", TopicID: at.id, Partitions: []kmsg.TxnOffsetCommitRequestTopicPartition{part},
+			})
 			if change != nil {
 				change(r)
 			}
@@ -227,6 +229,7 @@ func transactionalOffsetTurns(at *place) []Turn {
 			return r.Topics[0].Partitions[0].ErrorCode == kerr.UnstableOffsetCommit.Code
 		})
 	}
+	stranger := func(r *kmsg.TxnOffsetCommitRequest) { r.Group, r.MemberID, r.Generation = "none", "nobody", 4 }
 	turns := []Turn{p.begin("offsets: begin"), commit("offsets: before the group is added", 3, nil), addGroup("offsets: no group", 3, "")}
 	for version := int16(0); version <= 4; version++ {
 		turns = append(turns,
@@ -247,6 +250,14 @@ func transactionalOffsetTurns(at *place) []Turn {
 		commit("offsets: the group is added by the commit", 5, nil),
 		p.end("offsets: end again", 5, false, nil),
 		ended(fetch("offsets: aborted", true)),
+		commit("offsets: by id", 6, func(r *kmsg.TxnOffsetCommitRequest) { r.Topics[0].Partitions[0].Offset = 4 }),
+		commit("offsets: an unknown id", 6, func(r *kmsg.TxnOffsetCommitRequest) { r.Topics[0].TopicID = [16]byte{9} }),
+		commit("offsets: no id", 6, func(r *kmsg.TxnOffsetCommitRequest) { r.Topics[0].TopicID = [16]byte{} }),
+		commit("offsets: a missing partition", 6, func(r *kmsg.TxnOffsetCommitRequest) { r.Topics[0].Partitions[0].Partition = 9 }),
+		commit("offsets: a member of no group", 5, stranger),
+		commit("offsets: a member of no group", 6, stranger),
+		p.end("offsets: end by id", 5, true, nil),
+		ended(fetch("offsets: committed by id", true)),
 	)
 }
 

@@ -19,11 +19,11 @@ import (
 
 var (
 	kafkaSeeds = flag.String("kafka", "", "host:port of an Apache Kafka, of which to record the transcripts instead of comparing with them")
-	transcript = "testdata/transactions-kafka-4.3.1.txt"
+	transcript = "testdata/transactions-kafka-4.4.0.txt"
 )
 
 // TestTransactionProtocol runs every step of the transaction protocol, also invalid ones. The
-// answers must be those of Apache Kafka 4.3.1 in testdata, which were recorded with
+// answers must be those of Apache Kafka 4.4.0 in testdata, which were recorded with
 //
 //	go test ./test/e2e -run TestTransactionProtocol -kafka 127.0.0.1:9092
 //
