@@ -37,6 +37,9 @@ func fetchJars(program, module string) (string, error) {
 	}
 	module = filepath.Join(root, module)
 	dir := filepath.Join(module, "target", "libs")
+	if err := os.RemoveAll(dir); err != nil { // jars of another version
+		return "", err
+	}
 	fmt.Fprintf(os.Stderr, "fetching %s with Maven\n", program)
 	fetch := exec.Command("mvn", "-q", "-B", "dependency:copy-dependencies", "-DincludeScope=runtime", "-DoutputDirectory="+dir)
 	fetch.Dir = module

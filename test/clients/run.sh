@@ -95,7 +95,7 @@ node_modules() {
 }
 
 java_classes() {
-  (cd "$here/java" && mvn -q -B compile dependency:copy-dependencies -DoutputDirectory=target/libs)
+  (cd "$here/java" && rm -rf target/libs && mvn -q -B compile dependency:copy-dependencies -DoutputDirectory=target/libs)
 }
 
 go_build() { (cd "$1" && go build -o "$2" .); }

@@ -31,6 +31,7 @@ type worker struct {
 // worker that runs the tasks is stopped meanwhile.
 func TestConnect(t *testing.T) {
 	s := newSuite(t)
+	s.useConnect()
 	workers := []worker{s.connectWorker(0), s.connectWorker(1)}
 	for _, w := range workers {
 		s.Eventually("Connect's REST interface", patience, func(ctx context.Context) error {

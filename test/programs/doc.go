@@ -1,6 +1,6 @@
 // Package programs runs programs for Apache Kafka against balsa, unmodified: Kafka Streams with
-// exactly-once processing, Kafka Connect, MirrorMaker 2, Kafka's console tools and Redpanda's rpk.
-// Each test also passes against Apache Kafka 4.3.1 (-against kafka), so a failure here is balsa's.
+// exactly-once processing, Kafka Connect, MirrorMaker 2 and Kafka's console tools.
+// Each test also runs against Apache Kafka (-against kafka), which tells whose a failure is.
 //
 // They need Java 17, Maven and some minutes, and the build tag "programs":
 //

@@ -52,6 +52,7 @@ func TestMirrorMaker(t *testing.T) {
 		"old.offset.storage.replication.factor=1", "old.status.storage.replication.factor=1", "old.config.storage.replication.factor=1",
 		"dedicated.mode.enable.internal.rest=false",
 	))
+	s.useConnect()
 	s.background("mirror-maker", s.java("640m", "org.apache.kafka.connect.mirror.MirrorMaker", config))
 
 	const copied = "orders"

@@ -75,9 +75,26 @@ func (s *suite) write(name, content string) string {
 	return path
 }
 
-// buildJava builds the Maven module with the programs, which also fetches Kafka's jars. It returns
-// the class path.
-var buildJava = sync.OnceValues(func() (string, error) {
+var (
+	buildJava    = sync.OnceValues(func() (string, error) { return buildModule("programs") })
+	buildConnect = sync.OnceValues(func() (string, error) { return buildModule("connect") })
+	// maven serialises the runs of Maven, which share its local repository.
+	maven sync.Mutex
+)
+
+// useConnect gives the programs that start from here on the jars of Connect and MirrorMaker 2.
+func (s *suite) useConnect() {
+	s.Helper()
+	var err error
+	s.classpath, err = buildConnect()
+	s.Must(err)
+}
+
+// buildModule builds a Maven module with programs, which also fetches Kafka's jars. It returns the
+// class path.
+func buildModule(name string) (string, error) {
+	maven.Lock()
+	defer maven.Unlock()
 	root, err := harness.Root()
 	if err != nil {
 		return "", err
@@ -86,12 +103,15 @@ var buildJava = sync.OnceValues(func() (string, error) {
 	defer cancel()
 	cmd := exec.CommandContext(ctx, "mvn", "-q", "-B", "compile", "dependency:copy-dependencies",
 		"-DincludeScope=runtime", "-DoutputDirectory=target/libs")
-	cmd.Dir = filepath.Join(root, "test", "clients", "java", "programs")
+	cmd.Dir = filepath.Join(root, "test", "clients", "java", name)
+	if err := os.RemoveAll(filepath.Join(cmd.Dir, "target", "libs")); err != nil { // jars of another version
+		return "", err
+	}
 	if out, err := cmd.CombinedOutput(); err != nil {
 		return "", fmt.Errorf("mvn: %w\n%s", err, out)
 	}
 	return filepath.Join(cmd.Dir, "target", "libs", "*") + ":" + filepath.Join(cmd.Dir, "target", "classes"), nil
-})
+}
 
 // jars returns the part of the class path that matches Kafka's jars.
 func (s *suite) jars() string {

@@ -48,7 +48,7 @@ public final class AdminSweep {
     /** Methods of the Admin interface that send no request. */
     private static final Set<String> LOCAL = Set.of("close", "create", "metrics", "registerMetricForSubscription", "unregisterMetricFromSubscription");
     /** Methods that need KRaft's controllers, which a client of the brokers cannot reach. */
-    private static final Set<String> KRAFT = Set.of("addRaftVoter", "removeRaftVoter");
+    private static final Set<String> KRAFT = Set.of("addRaftVoter", "removeRaftVoter", "unregisterController");
 
     private final Admin admin;
     private final String bootstrap;
