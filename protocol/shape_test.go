@@ -13,6 +13,8 @@ import (
 	"time"
 
 	"github.com/twmb/franz-go/pkg/kmsg"
+
+	"balsa/internal/testenv"
 )
 
 // filler fills a message with random values.
@@ -324,7 +326,7 @@ func allocated(key, version int16, body []byte) uint64 {
 // cost is accepted because real requests have many short names.
 func TestDecodeAmplification(t *testing.T) {
 	if raceEnabled {
-		t.Skip("the race detector keeps append(a, make([]T, n)...) from being one allocation")
+		testenv.Skip(t, "the race detector keeps append(a, make([]T, n)...) from being one allocation")
 	}
 	const perElement = 160
 	var worstRatio float64

@@ -131,6 +131,18 @@ func TestFullDiskOnTheLeader(t *testing.T) {
 
 // A follower must not store an entry that was damaged on the network or in the leader's page cache.
 func TestDamagedEntriesAreNotTaken(t *testing.T) {
+	const attempts = 10
+	for range attempts {
+		looked := false
+		if !t.Run("attempt", func(t *testing.T) { looked = damageAnEntry(t) }) || looked {
+			return
+		}
+	}
+	t.Fatalf("the leadership moved in each of %d attempts", attempts)
+}
+
+// damageAnEntry returns false if the leadership moved before the damage was done.
+func damageAnEntry(t *testing.T) bool {
 	c, faults := withFaults(t, 3, everyAppend)
 	want := c.write("a", 3)
 	c.same(want)
@@ -140,6 +152,7 @@ func TestDamagedEntriesAreNotTaken(t *testing.T) {
 	if err != nil {
 		t.Fatal(err)
 	}
+	defer f.Close()
 	var behind *testNode
 	for _, n := range c.nodes {
 		if n != leader {
@@ -150,7 +163,7 @@ func TestDamagedEntriesAreNotTaken(t *testing.T) {
 	position := leader.plog.Size()
 	lost := c.write("b", 1)
 	if c.leader() != leader {
-		t.Skip("leadership moved by itself: nothing to look at")
+		return false
 	}
 	flip := make([]byte, 1)
 	if _, err := f.ReadAt(flip, position+batch.HeaderLen+8); err != nil {
@@ -170,7 +183,5 @@ func TestDamagedEntriesAreNotTaken(t *testing.T) {
 		t.Fatal(err)
 	}
 	eventually(t, "the follower caught up", func() bool { return behind.plog.LastIndex() == c.leader().plog.LastIndex() })
-	if err := f.Close(); err != nil {
-		t.Fatal(err)
-	}
+	return true
 }

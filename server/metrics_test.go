@@ -13,6 +13,7 @@ import (
 	"github.com/twmb/franz-go/pkg/kmsg"
 
 	"balsa/internal/platform"
+	"balsa/internal/testenv"
 	"balsa/server/access"
 	"balsa/server/config"
 )
@@ -91,7 +92,7 @@ func TestReadinessOfANode(t *testing.T) {
 func TestUsualAdminAddressIsInUse(t *testing.T) {
 	socket, err := listen(platform.OS(), config.DefaultAdminListen, slog.New(slog.DiscardHandler))
 	if err != nil {
-		t.Skipf("another process has the address, and may leave it during the test: %v", err)
+		testenv.Skip(t, "another process has the address, and may leave it during the test: "+err.Error())
 	}
 	defer func() {
 		for _, s := range socket {

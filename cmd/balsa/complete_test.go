@@ -10,6 +10,7 @@ import (
 	"github.com/twmb/franz-go/pkg/kfake"
 
 	"balsa/cmd/balsa/internal/exit"
+	"balsa/internal/testenv"
 )
 
 func TestComplete(t *testing.T) {
@@ -53,10 +54,7 @@ func TestComplete(t *testing.T) {
 // inShell runs a script in a shell that finds balsa, and returns what it prints.
 func inShell(t *testing.T, shell, script string, args ...string) string {
 	t.Helper()
-	path, err := exec.LookPath(shell)
-	if err != nil {
-		t.Skip("no " + shell)
-	}
+	path := testenv.Tool(t, shell)
 	folder := t.TempDir()
 	if err := os.Symlink(os.Args[0], filepath.Join(folder, "balsa")); err != nil {
 		t.Fatal(err)

@@ -8,6 +8,8 @@ import (
 	"os/exec"
 	"strings"
 	"testing"
+
+	"balsa/internal/testenv"
 )
 
 func TestLine(t *testing.T) {
@@ -85,9 +87,7 @@ func TestArguments(t *testing.T) {
 	if got := Arguments("orders", "Zürich") + " " + Flag("--group", "a") + " " + Flag("--user", "-b"); got != "orders Zürich --group a --user=-b" {
 		t.Errorf("ordinary names: %s", got)
 	}
-	if _, err := exec.LookPath("bash"); err != nil {
-		t.Skip("no bash")
-	}
+	testenv.Tool(t, "bash")
 	names := []string{"--brokers=x", "", "a b", "it's", "$(echo x);y", "`echo x`", `\'; echo x; '`, "a\nb\x1b1", "\xffé\u202e", "*", "~", "!!"}
 	out, err := exec.CommandContext(t.Context(), "bash", "-c", `printf '%s\0' `+Arguments(names...)).Output()
 	if want := "--\x00" + strings.Join(names, "\x00") + "\x00"; err != nil || string(out) != want {

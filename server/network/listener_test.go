@@ -17,6 +17,7 @@ import (
 
 	"github.com/twmb/franz-go/pkg/kmsg"
 
+	"balsa/internal/testenv"
 	"balsa/log/vfs"
 	"balsa/server/handler"
 )
@@ -399,7 +400,7 @@ func TestMaxConnectionsPerIP(t *testing.T) {
 	d := net.Dialer{LocalAddr: &net.TCPAddr{IP: net.IPv4(127, 0, 0, 2)}}
 	nc, err := d.DialContext(t.Context(), "tcp", address)
 	if err != nil {
-		t.Skipf("no second address to connect from: %v", err)
+		testenv.Missing(t, "no second address to connect from: "+err.Error())
 	}
 	other, _ := nc.(*net.TCPConn)
 	b := &client{t, other}

@@ -6,6 +6,7 @@ import (
 	"go/ast"
 	"go/parser"
 	"go/token"
+	"go/types"
 	"io/fs"
 	"os"
 	"os/exec"
@@ -16,6 +17,8 @@ import (
 	"strings"
 	"sync"
 	"testing"
+
+	"balsa/internal/testenv"
 )
 
 const module = "balsa"
@@ -297,6 +300,22 @@ func TestNoInitFunctions(t *testing.T) {
 	}
 }
 
+// A plain skip would be missing from the summary of CI.
+func TestSkipsGoThroughTestenv(t *testing.T) {
+	skips := []string{"t.Skip", "t.Skipf", "t.SkipNow", "b.Skip", "tb.Skip"}
+	for _, s := range load(t) {
+		if s.pkg == "internal/testenv" || !slices.Contains(s.imports(), "testing") {
+			continue
+		}
+		ast.Inspect(s.file, func(n ast.Node) bool {
+			if call, ok := n.(*ast.CallExpr); ok && slices.Contains(skips, types.ExprString(call.Fun)) {
+				t.Errorf("%s: call testenv.Skip, or testenv.Missing for a tool", s.fileSet.Position(call.Pos()))
+			}
+			return true
+		})
+	}
+}
+
 func TestFilesStaySmall(t *testing.T) {
 	for _, s := range load(t) {
 		switch {
@@ -312,7 +331,7 @@ func TestFilesStaySmall(t *testing.T) {
 // be committed.
 func TestSourceIsNotIgnored(t *testing.T) {
 	if err := exec.CommandContext(t.Context(), "git", "-C", "../..", "rev-parse", "--git-dir").Run(); err != nil {
-		t.Skip("not a git checkout")
+		testenv.Missing(t, "not a git checkout")
 	}
 	for _, name := range []string{"log", "log/log.go", "cmd/balsa", "bin.go"} {
 		// check-ignore fails with code 1 if nothing ignores the path.

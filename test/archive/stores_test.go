@@ -18,6 +18,7 @@ import (
 
 	"balsa/internal/archive/store"
 	"balsa/internal/archive/store/storetest"
+	"balsa/internal/testenv"
 	"balsa/test/archive/stores"
 )
 
@@ -90,7 +91,7 @@ func storeContract(t *testing.T, s stores.Store, kind string) {
 				case kind == "seaweedfs":
 					o = withoutEmptyFolders{o}
 				case kind == "versitygw" && clause.Name == "concurrent use":
-					t.Skip("versitygw refuses a PUT with 409 while a DELETE removes its folder; callers try again")
+					testenv.Skip(t, "versitygw refuses a PUT with 409 while a DELETE removes its folder; callers try again")
 				}
 				if err := clause.Check(t.Context(), o); err != nil {
 					t.Error(err)

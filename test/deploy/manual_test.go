@@ -8,12 +8,14 @@ import (
 	"runtime"
 	"slices"
 	"testing"
+
+	"balsa/internal/testenv"
 )
 
 // No command in the manual of a package needs a checkout, and its links to files lead somewhere.
 func TestManualOfPackages(t *testing.T) {
 	if runtime.GOOS != "linux" || exec.CommandContext(t.Context(), "git", "rev-parse").Run() != nil {
-		t.Skip("packages are built on Linux, in a clone")
+		testenv.Missing(t, "packages are built on Linux, in a clone")
 	}
 	dir := t.TempDir()
 	if out, err := exec.CommandContext(t.Context(), "../../deploy/manual.sh", dir).CombinedOutput(); err != nil {

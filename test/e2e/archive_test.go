@@ -5,6 +5,7 @@ import (
 	"regexp"
 	"testing"
 
+	"balsa/internal/testenv"
 	"balsa/test/harness"
 )
 
@@ -12,9 +13,7 @@ import (
 // left the disk, or for a backup that has had a whole round since.
 func TestArchivePage(t *testing.T) {
 	t.Parallel()
-	if !runnable(t, "curl ") {
-		t.Skip("needs curl")
-	}
+	testenv.Tool(t, "curl")
 	ports, err := harness.FreePorts(2)
 	must(t, err)
 	waits := map[string]string{

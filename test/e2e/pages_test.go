@@ -11,6 +11,7 @@ import (
 	"strings"
 	"testing"
 
+	"balsa/internal/testenv"
 	"balsa/test/harness"
 )
 
@@ -119,13 +120,22 @@ func runnable(t *testing.T, command string) bool {
 	t.Helper()
 	for _, client := range []string{"kcat", "curl"} {
 		if _, err := exec.LookPath(client); err != nil && strings.Contains(command, client+" ") {
-			return false
+			return without(t, client)
 		}
 	}
 	if strings.HasPrefix(command, "python3 ") {
-		return exec.CommandContext(t.Context(), "python3", "-c", "import boto3").Run() == nil
+		return exec.CommandContext(t.Context(), "python3", "-c", "import boto3").Run() == nil || without(t, "boto3")
 	}
 	return strings.HasSuffix(command, " &") || !regexp.MustCompile(`^(make|export PATH|balsa server)\b|10\.0\.0\.`).MatchString(command)
+}
+
+// without leaves out a command whose client is missing, unless every check must run.
+func without(t *testing.T, client string) bool {
+	t.Helper()
+	if testenv.Strict() {
+		testenv.Missing(t, client+" is not installed")
+	}
+	return false
 }
 
 // tell runs the steps in one shell. Each must print its output, after the masks were applied to both.

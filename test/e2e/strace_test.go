@@ -17,6 +17,7 @@ import (
 	"testing"
 	"time"
 
+	"balsa/internal/testenv"
 	"balsa/test/harness"
 )
 
@@ -70,14 +71,12 @@ type tracer struct {
 	done chan error
 }
 
-// trace attaches strace to every node, or skips the test if that is impossible. The trace has an
+// trace attaches strace to every node, or ends the test if that is impossible. The trace has an
 // exact beginning and end: trace returns when all threads are attached, and tracer.stop when all
 // are detached.
 func trace(t *testing.T, c *harness.Cluster) []*tracer {
 	t.Helper()
-	if _, err := exec.LookPath("strace"); err != nil {
-		t.Skip("strace is not installed: apt-get install strace")
-	}
+	testenv.Tool(t, "strace")
 	var all []*tracer
 	for _, n := range c.Nodes {
 		all = append(all, attach(t, n))
@@ -107,7 +106,7 @@ func attach(t *testing.T, n *harness.Node) *tracer {
 		}()
 		switch {
 		case strings.Contains(line, "ermission denied"), strings.Contains(line, "not permitted"):
-			t.Skipf("ptrace is refused here: %s", strings.TrimSpace(line))
+			testenv.Missing(t, "ptrace is refused here: "+strings.TrimSpace(line))
 		case !strings.Contains(line, "attached"):
 			t.Fatalf("attach strace to %s: %q", n.Name, line)
 		}
@@ -170,7 +169,7 @@ func (tr *tracer) stop(t *testing.T) []call {
 			}
 			for _, f := range c.files {
 				if strings.HasPrefix(f, "socket:[") {
-					t.Skip("strace cannot tell sockets apart here: the kernel has no sock_diag")
+					testenv.Missing(t, "strace cannot tell sockets apart here: the kernel has no sock_diag")
 				}
 			}
 			calls = append(calls, c)

@@ -14,6 +14,7 @@ import (
 
 	"balsa/internal/keylimit"
 	"balsa/internal/priority"
+	"balsa/internal/testenv"
 	queues "balsa/protocol/queue"
 	"balsa/test/harness"
 )
@@ -39,7 +40,7 @@ type backlog struct {
 func newBacklog(t *testing.T, configs ...string) *backlog {
 	t.Helper()
 	if *seeds != "" {
-		t.Skip("it starts its own nodes")
+		testenv.Skip(t, "it starts its own nodes")
 	}
 	b := &backlog{suite: newSuite(t), value: make([]byte, 100)}
 	b.queues = queues.New(b.NewClient(b.Brokers))

@@ -12,6 +12,7 @@ import (
 	"github.com/twmb/franz-go/pkg/kgo"
 
 	"balsa/internal/keylimit"
+	"balsa/internal/testenv"
 	"balsa/test/harness"
 )
 
@@ -27,7 +28,7 @@ type layout struct {
 // A worker receives 50 messages at a time.
 func TestFairCost(t *testing.T) {
 	if *fairCost == 0 {
-		t.Skip("it is a measurement: see -fair-cost")
+		testenv.Skip(t, "it is a measurement: see -fair-cost")
 	}
 	codecs := map[string]kgo.CompressionCodec{
 		"none": kgo.NoCompression(), "gzip": kgo.GzipCompression(), "snappy": kgo.SnappyCompression(),

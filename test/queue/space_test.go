@@ -17,6 +17,7 @@ import (
 	"github.com/twmb/franz-go/pkg/kadm"
 	"github.com/twmb/franz-go/pkg/kgo"
 
+	"balsa/internal/testenv"
 	queues "balsa/protocol/queue"
 	"balsa/test/harness"
 )
@@ -69,7 +70,7 @@ func TestSpaceBehindFarJobs(t *testing.T) {
 // TestNewReplicaGetsALargeState has so many delays in two groups that their state needs several frames.
 func TestNewReplicaGetsALargeState(t *testing.T) {
 	if !*largeStates {
-		t.Skip("it needs -large-state")
+		testenv.Skip(t, "it needs -large-state")
 	}
 	const second = "second"
 	b := newBacklog(t)

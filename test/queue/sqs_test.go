@@ -13,6 +13,7 @@ import (
 
 	"github.com/twmb/franz-go/pkg/kgo"
 
+	"balsa/internal/testenv"
 	"balsa/test/harness"
 	"balsa/test/queue/sqsclient"
 )
@@ -31,7 +32,7 @@ const (
 // others a standard queue. Here a lock outlives its worker and the node that gave it.
 func TestSQS(t *testing.T) {
 	if *seeds != "" {
-		t.Skip("it starts its own nodes")
+		testenv.Skip(t, "it starts its own nodes")
 	}
 	lockTime = *lockFlag
 	s := &sqsSuite{suite: startSuite(t, harness.Options{Nodes: 3, SQS: true, Flags: []string{"--num-partitions", "3"}})}

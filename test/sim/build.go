@@ -3,9 +3,11 @@ package main
 import (
 	"encoding/json"
 	"fmt"
+	"go/version"
 	"os"
 	"os/exec"
 	"path/filepath"
+	"runtime"
 	"strings"
 
 	"balsa/test/sim/internal/process"
@@ -22,13 +24,29 @@ func command(dir, name string, args ...string) (string, error) {
 	return strings.TrimSpace(string(out)), nil
 }
 
+// toolchain is the release of Go for whose runtime process.Overlay is written.
+const toolchain = "go1.26.8"
+
+// toolchainFor returns the value of GOTOOLCHAIN on a machine with this version of Go. Other patch
+// releases of the pinned one serve as well, so that nobody needs a download for those.
+func toolchainFor(installed string) string {
+	if version.Lang(installed) == version.Lang(toolchain) {
+		return installed
+	}
+	return toolchain
+}
+
 // goroot returns the installation of Go. An overlay must not change the module cache, so a
 // toolchain that the go command has downloaded gets a second name.
 func (s *session) goroot() (string, error) {
-	root, err := command(s.root, "go", "env", "GOROOT")
+	installed, _, _ := strings.Cut(strings.Fields(runtime.Version())[0], "-") // without experiments
+	find := exec.Command("env", "GOTOOLCHAIN="+toolchainFor(installed), "go", "env", "GOROOT")
+	find.Dir, find.Stderr = s.root, os.Stderr // a download is announced there
+	out, err := find.Output()
 	if err != nil {
-		return "", err
+		return "", fmt.Errorf("find Go %s for the simulation: %w", toolchainFor(installed), err)
 	}
+	root := strings.TrimSpace(string(out))
 	cache, err := command(s.root, "go", "env", "GOMODCACHE")
 	if err != nil || !strings.HasPrefix(root, cache) {
 		return root, err
@@ -63,7 +81,7 @@ func (s *session) build(changed map[string]string, race bool) (binary string, er
 		return "", err
 	}
 	binary = filepath.Join(dir, "sim")
-	args := []string{"GOROOT=" + goroot}
+	args := []string{"GOROOT=" + goroot, "GOTOOLCHAIN=local"}
 	if race {
 		args = append(args, "CGO_ENABLED=1")
 	}

@@ -8,6 +8,7 @@ import (
 	"slices"
 	"time"
 
+	"balsa/internal/testenv"
 	"balsa/test/harness"
 	"balsa/test/internal/lossy"
 	"balsa/test/sim/internal/director"
@@ -42,7 +43,7 @@ func (s *session) withProcesses() (runner, error) {
 		return nil, err
 	}
 	lossyFS, err := lossy.Build(s.scratch)
-	if errors.Is(err, lossy.ErrUnavailable) {
+	if errors.Is(err, lossy.ErrUnavailable) && !testenv.Strict() {
 		fmt.Println("the disks have no faults:", err)
 	} else if err != nil {
 		return nil, err

@@ -13,6 +13,7 @@ import (
 	"time"
 
 	"balsa/internal/platform"
+	"balsa/internal/testenv"
 	"balsa/raft"
 )
 
@@ -42,7 +43,7 @@ func TestDiskGuardLooksAgain(t *testing.T) {
 	d.last.Store(uint32(raft.SpaceLow))
 	d.near.Store(true)
 	if got := d.Space(); got == raft.SpaceLow {
-		t.Skip("the disk really is full")
+		testenv.Skip(t, "the disk really is full")
 	}
 	if d.QueueSegment() < minQueueSegment {
 		t.Errorf("segments of queues have at most %d bytes", d.QueueSegment())
@@ -80,7 +81,7 @@ func TestDiskUsageForClients(t *testing.T) {
 	d := NewDisk(t.TempDir(), platform.OS().DiskUsage, slog.New(slog.DiscardHandler))
 	total, usable, err := d.ForClients()
 	if err != nil {
-		t.Skip(err)
+		testenv.Missing(t, err.Error())
 	}
 	if _, free, _ := d.usage(); usable < 0 || usable > 0 && usable+reserveOf(total)/2 > free {
 		t.Errorf("%d bytes are usable of %d that are free, with a reserve of %d", usable, free, reserveOf(total))

@@ -8,6 +8,7 @@ import (
 	"syscall"
 	"testing"
 
+	"balsa/internal/testenv"
 	"balsa/test/harness"
 )
 
@@ -15,11 +16,11 @@ import (
 type Disks map[int32]*Disk
 
 // Under returns a function that changes the options of a cluster, so that each node gets a disk
-// until the test ends. It skips the test if the machine cannot mount one.
+// until the test ends. It ends the test if the machine cannot mount one.
 func (disks Disks) Under(t *testing.T) func(*harness.Options) {
 	must := func(err error) {
 		if errors.Is(err, ErrUnavailable) {
-			t.Skip(err)
+			testenv.Missing(t, err.Error())
 		} else if err != nil {
 			t.Fatal(err)
 		}

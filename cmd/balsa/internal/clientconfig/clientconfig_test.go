@@ -8,6 +8,7 @@ import (
 
 	"balsa/cmd/balsa/internal/connect"
 	"balsa/internal/safetext"
+	"balsa/internal/testenv"
 )
 
 // settingsOf returns settings with characters that each format has to escape.
@@ -64,9 +65,7 @@ func TestClientConfigKeepsAnyText(t *testing.T) {
 			t.Errorf("embedded: %q", got)
 		}
 	}
-	if _, err := exec.LookPath("node"); err != nil {
-		t.Skip("no node")
-	}
+	testenv.Tool(t, "node")
 	script := fmt.Sprintf("const require = () => ({ Kafka: function (c) { process.stdout.write(c.sasl.password) } });\n%s", s.node())
 	if out, err := exec.CommandContext(t.Context(), "node", "-e", "{"+script+"}").CombinedOutput(); err != nil || string(out) != s.Password {
 		t.Errorf("node reads %q: %v", out, err)

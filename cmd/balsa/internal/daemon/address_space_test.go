@@ -6,6 +6,8 @@ import (
 	"runtime/debug"
 	"syscall"
 	"testing"
+
+	"balsa/internal/testenv"
 )
 
 func TestAddressSpaceLimitsMemory(t *testing.T) {
@@ -15,7 +17,7 @@ func TestAddressSpaceLimitsMemory(t *testing.T) {
 		t.Fatal(err)
 	}
 	if before.Max < space {
-		t.Skip("the address space is limited already")
+		testenv.Skip(t, "the address space is limited already")
 	}
 	memory := debug.SetMemoryLimit(-1)
 	t.Cleanup(func() {

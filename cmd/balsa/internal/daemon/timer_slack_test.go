@@ -11,13 +11,15 @@ import (
 	"time"
 
 	"golang.org/x/sys/unix"
+
+	"balsa/internal/testenv"
 )
 
 func TestRelaxTimers(t *testing.T) {
 	for before, want := range map[time.Duration]time.Duration{defaultSlack: timerSlack, time.Microsecond: time.Microsecond} {
 		_, _, errno := syscall.AllThreadsSyscall(unix.SYS_PRCTL, unix.PR_SET_TIMERSLACK, uintptr(before), 0)
 		if errors.Is(errno, syscall.ENOTSUP) {
-			t.Skip("the test is linked with cgo")
+			testenv.Skip(t, "the test is linked with cgo")
 		}
 		if err := relaxTimers(); err != nil || errno != 0 {
 			t.Fatal(err, errno)

@@ -10,6 +10,7 @@ import (
 	"time"
 
 	"balsa/cmd/balsa/consumetest"
+	"balsa/internal/testenv"
 	"balsa/test/sim/internal/director"
 	"balsa/test/sim/internal/process"
 	"balsa/test/sim/internal/work"
@@ -19,7 +20,7 @@ import (
 // with process.Overlay, and starts it once for each run, because a broker's panic ends it.
 func TestPlan(t *testing.T) {
 	if !process.Supported {
-		t.Skip("`make sim` runs this test")
+		testenv.Skip(t, "`make sim` runs this test")
 	}
 	const dir = director.Dir(".")
 	p, err := dir.ReadPlan()

@@ -8,6 +8,7 @@ import (
 	"testing"
 	"testing/synctest"
 
+	"balsa/internal/testenv"
 	"balsa/test/sim/internal/director"
 	"balsa/test/sim/internal/process"
 	"balsa/test/sim/internal/scale"
@@ -17,7 +18,7 @@ import (
 // TestMeasure is the program that measures a cluster of one size. See TestPlan.
 func TestMeasure(t *testing.T) {
 	if !process.Supported {
-		t.Skip("`make sim SIMFLAGS=-scale` runs this test")
+		testenv.Skip(t, "`make sim SIMFLAGS=-scale` runs this test")
 	}
 	const dir = director.Dir(".")
 	p, err := dir.ReadPlan()

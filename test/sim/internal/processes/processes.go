@@ -17,6 +17,7 @@ import (
 	"github.com/twmb/franz-go/pkg/kgo"
 
 	"balsa/internal/platform"
+	"balsa/internal/testenv"
 	"balsa/test/harness"
 	"balsa/test/internal/lossy"
 	"balsa/test/sim/internal/check"
@@ -86,7 +87,7 @@ func (c *cluster) add(h *harness.Node) error {
 	if n.DataDir = dir; c.lossyFS != "" {
 		if n.disk, err = lossy.New(c.lossyFS, dir); err == nil {
 			n.DataDir = n.disk.DataDir()
-		} else if n.disk = nil; !errors.Is(err, lossy.ErrUnavailable) {
+		} else if n.disk = nil; !errors.Is(err, lossy.ErrUnavailable) || testenv.Strict() {
 			return err
 		}
 	}

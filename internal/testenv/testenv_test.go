@@ -1,0 +1,34 @@
+package testenv
+
+import (
+	"os"
+	"path/filepath"
+	"runtime"
+	"sync"
+	"testing"
+)
+
+// outcome is a test that notes how it ends.
+type outcome struct {
+	testing.TB
+	ended string
+}
+
+func (o *outcome) Fatalf(string, ...any) { o.ended = "failed"; runtime.Goexit() }
+func (o *outcome) Skip(...any)           { o.ended = "skipped"; runtime.Goexit() }
+
+func TestMissingTool(t *testing.T) {
+	for ci, want := range map[string]string{"true": "failed ", "": "skipped TestMissingTool: none-such is not installed\n"} {
+		list := filepath.Join(t.TempDir(), "skipped")
+		t.Setenv("CI", ci)
+		t.Setenv("BALSA_SKIPPED", list)
+		o := &outcome{TB: t}
+		var done sync.WaitGroup
+		done.Go(func() { Tool(o, "none-such") })
+		done.Wait()
+		noted, _ := os.ReadFile(list)
+		if got := o.ended + " " + string(noted); got != want {
+			t.Errorf("CI=%s: %q, want %q", ci, got, want)
+		}
+	}
+}
