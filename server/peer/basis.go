@@ -136,7 +136,7 @@ func (p *Peers) accept(service uint8, from raft.NodeID, answer basis) error {
 	}
 	if requires(service, metadataLeader) && answer.term != 0 {
 		if term := p.state.basis(p.Node()).term; answer.term < term {
-			return stalef("node %d answered in term %d of the metadata group, which is in term %d", from, answer.term, term)
+			return stalef("node %d answered in term %d of the metadata group, not in %d", from, answer.term, term)
 		}
 	}
 	return nil

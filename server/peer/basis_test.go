@@ -96,7 +96,9 @@ func TestStaleCallsAndAnswers(t *testing.T) {
 		{"a leader that is deposed meanwhile", peer.Quorum, func(caller, callee *broker) {
 			callee.meanwhile = func() { caller.leadership = led(1, 6) }
 		}, dropped},
-		{"a candidate's term", peer.Quorum, func(caller, _ *broker) { caller.leadership = led(raft.NoNode, 9) }, answered},
+		{"a candidate's term", peer.Quorum, func(caller, _ *broker) {
+			caller.leadership = led(raft.NoNode, 9)
+		}, answered},
 	} {
 		synctest.Test(t, func(t *testing.T) {
 			var network peertest.Network

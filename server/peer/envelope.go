@@ -32,9 +32,9 @@ func (e *envelope) Fields(f *Fields) {
 // register passes the calls of a service to the handler that serve returns for their basis.
 func (p *Peers) register(service uint8, serve func(call basis) raft.Service) {
 	if p.state != nil { // first, see CallEncoded
-		p.transport.Handle(enveloped+service, func(ctx context.Context, from raft.NodeID, payload []byte) ([]byte, error) {
+		p.transport.Handle(enveloped+service, func(ctx context.Context, from raft.NodeID, b []byte) ([]byte, error) {
 			var call, answer envelope
-			err := Decode(payload, &call)
+			err := Decode(b, &call)
 			if err != nil {
 				return nil, err
 			}

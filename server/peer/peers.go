@@ -120,7 +120,8 @@ func Handle[Q, A any, PQ message[Q], PA message[A]](
 
 // HandleEncoded is Handle for a handler from Encoded.
 func (p *Peers) HandleEncoded(service uint8, answer raft.Service) {
-	Handle(p, Service[encoded, encoded](service), func(ctx context.Context, from raft.NodeID, r encoded) (encoded, error) {
+	s := Service[encoded, encoded](service)
+	Handle(p, s, func(ctx context.Context, from raft.NodeID, r encoded) (encoded, error) {
 		return answer(ctx, from, r)
 	})
 }

@@ -37,7 +37,8 @@ const enoughRuns = 300
 // uncovered returns the faults that never fired, the operations that never succeeded, the
 // moments at which no step was taken, and the goals that were never reached.
 func (s *summary) uncovered() (missing []string) {
-	for _, k := range slices.Concat(plan.Faults(), plan.StoreFaults(), plan.StoreLosses(), []plan.StepKind{plan.StallAppends}) {
+	faults := slices.Concat(plan.Faults(), plan.StoreFaults(), plan.StoreLosses())
+	for _, k := range append(faults, plan.StallAppends) {
 		missing = append(missing, "fault: "+string(k))
 	}
 	for _, k := range append(plan.Operations(), plan.PauseQueue) {
