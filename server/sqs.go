@@ -12,7 +12,6 @@ import (
 
 	"balsa/internal/bounds"
 	"balsa/protocol/queue"
-	"balsa/raft"
 	"balsa/server/access"
 	"balsa/server/sqs"
 	"balsa/server/tlsfiles"
@@ -47,7 +46,6 @@ func (s *Server) openSQS() error {
 		Queues:        queues,
 		Topic:         topics.find,
 		Isolation:     s.leaders.Contact,
-		Led:           s.anyLed,
 		Strangers:     s.newAudit(),
 		DiskEncrypted: s.config.SQSDiskEncrypted,
 		Limits:        sqs.DefaultLimits(),
@@ -76,18 +74,6 @@ func (s *Server) openSQS() error {
 		Overrides: func() map[netip.Addr]int { return s.resolver.ConnectionOverrides(s.Image()) },
 	})
 	return nil
-}
-
-// anyLed says whether some partition of a topic has a leader.
-func (s *Server) anyLed(topic [16]byte) bool {
-	if t := s.Image().Topics[topic]; t != nil {
-		for n := range t.Partitions {
-			if s.leaders.HasLeader(raft.GroupID{Topic: t.ID, Partition: int32(n)}) {
-				return true
-			}
-		}
-	}
-	return false
 }
 
 // SQSAddr returns the address at which clients of SQS reach this broker; empty without

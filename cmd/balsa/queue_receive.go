@@ -89,11 +89,11 @@ func (c *queueReceiveCmd) Run(ctx context.Context, std *stdio.Streams, command *
 		return err
 	}
 	if c.Exec != "" {
-		return c.explainNothing(ctx, q, c.work(ctx, std, member))
+		return c.explainNothing(ctx, q, member, c.work(ctx, std, member))
 	}
 	messages, err := c.receive(ctx, member)
 	if err != nil {
-		return c.explainNothing(ctx, q, err)
+		return c.explainNothing(ctx, q, member, err)
 	}
 	if err := print(std.Out, messages); err != nil {
 		return fmt.Errorf("write output: %w", err)
@@ -156,10 +156,13 @@ func (c *queueReceiveCmd) receive(ctx context.Context, member *queue.Member) ([]
 
 // explainNothing adds a reason to an error with exit.Nothing. A topic that has records may deliver
 // none: if it is no queue, a new group starts at its end.
-func (c *queueReceiveCmd) explainNothing(ctx context.Context, q *queueClient, err error) error {
+func (c *queueReceiveCmd) explainNothing(ctx context.Context, q *queueClient, member *queue.Member, err error) error {
 	nothing, ok := errors.AsType[*exit.Error](err)
 	if !ok || nothing.Code != exit.Nothing {
 		return err
+	}
+	if leaderless := member.CheckLeaders(ctx); leaderless != nil { // scripts take exit.Nothing for an empty queue
+		return exit.Failf("see `balsa cluster status`", "%w, but %w", nothing.Err, leaderless)
 	}
 	if _, other := errors.AsType[*queue.NotQueueError](q.Exists(ctx, c.Name)); other {
 		nothing.Err = fmt.Errorf("%w; topic %s is not a queue, so a new group gets only later messages", nothing.Err, c.Name)

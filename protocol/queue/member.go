@@ -50,13 +50,14 @@ type Member struct {
 	cancel  context.CancelFunc
 	running sync.WaitGroup
 
-	mu        sync.Mutex          // guards the fields below
-	refreshed time.Time           // when topics, links and leader were last read from the metadata
-	topics    map[string][16]byte // ids of the topics that it reads
-	links     map[int32]*link     // by node
-	leader    map[source]*link
-	unread    map[string]struct{} // topics with partitions that the group does not read
-	receiving bool                // Receive or Close is running: polls hand over their messages
+	mu         sync.Mutex          // guards the fields below
+	refreshed  time.Time           // when topics, links and leader were last read from the metadata
+	topics     map[string][16]byte // ids of the topics that it reads
+	links      map[int32]*link     // by node
+	leader     map[source]*link
+	leaderless error               // names a partition that had no leader then; may be nil
+	unread     map[string]struct{} // topics with partitions that the group does not read
+	receiving  bool                // Receive or Close is running: polls hand over their messages
 
 	// Only the receiving goroutine uses the fields below.
 	answers  chan answer // of polls; has room for maxPolls; nil before the first
@@ -121,7 +122,7 @@ func (m *Member) refresh(ctx context.Context) error {
 	if id, known := m.topics[m.config.Queue]; known && id != topics[0].id {
 		return &NotFoundError{Queue: m.config.Queue}
 	}
-	m.refreshed, m.topics = time.Now(), map[string][16]byte{}
+	m.refreshed, m.topics, m.leaderless = time.Now(), map[string][16]byte{}, nil
 	clear(m.leader)
 	for _, l := range m.links {
 		l.partitions = nil
@@ -138,6 +139,7 @@ func (m *Member) follow(t topic) {
 	for i := range t.partitions {
 		p := &t.partitions[i]
 		if p.Leader < 0 {
+			m.leaderless = &LeaderError{Topic: t.name, Partition: p.Partition}
 			continue
 		}
 		l := m.links[p.Leader]
@@ -149,6 +151,20 @@ func (m *Member) follow(t topic) {
 		l.partitions = append(l.partitions, from)
 		m.leader[from] = l
 	}
+}
+
+// CheckLeaders returns a *LeaderError if a partition that the member reads has no leader. Receive
+// goes on with the other partitions, so it may return nothing although messages wait.
+func (m *Member) CheckLeaders(ctx context.Context) error {
+	leaderless := func() error {
+		m.mu.Lock()
+		defer m.mu.Unlock()
+		return m.leaderless
+	}
+	if leaderless() != nil {
+		_ = m.refresh(ctx) // the election may be over; after an error the old result stands
+	}
+	return leaderless()
 }
 
 // refreshInterval is how often a member that keeps receiving looks for partitions that were added

@@ -15,12 +15,12 @@ import (
 type group struct {
 	*operator.Group
 
-	Lag   int64 // -1: it reads no partition
+	Lag   int64 // -1: it reads no partition, or the lag in one is unknown
 	Trend trend
 }
 
 func groupOf(g *operator.Group) group {
-	if len(g.Progress) == 0 {
+	if len(g.Progress) == 0 || slices.ContainsFunc(g.Progress, func(p operator.Progress) bool { return p.Lag < 0 }) {
 		return group{Group: g, Lag: backlog.Unknown}
 	}
 	return group{Group: g, Lag: g.Lag()}

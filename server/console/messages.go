@@ -13,6 +13,7 @@ import (
 	"github.com/twmb/franz-go/pkg/kmsg"
 
 	"balsa/internal/human"
+	"balsa/internal/backlog"
 	"balsa/internal/operator"
 )
 
@@ -140,6 +141,9 @@ func (v *visit) list(page *messagesPage, from source) error {
 	page.Messages, page.Failed = r.first(), r.failed
 	if r.stalled != nil {
 		page.Stalled = explain(r.stalled)
+	}
+	if len(page.Failed) > 0 {
+		page.Stored = backlog.Unknown
 	}
 	slices.Sort(page.Failed)
 	page.Failed = slices.Compact(page.Failed)

@@ -29,10 +29,7 @@ func (v *visit) topicHead(tab string) (topicHead, operator.Topic, operator.Exten
 	if err != nil {
 		return topicHead{}, t, nil, err
 	}
-	head := topicHead{Topic: t.Name, Tab: tab, Partitions: len(t.Partitions)}
-	for _, e := range extents {
-		head.Stored += e.End - e.Start
-	}
+	head := topicHead{Topic: t.Name, Tab: tab, Partitions: len(t.Partitions), Stored: extents.Records(&t)}
 	return head, t, extents, nil
 }
 

@@ -46,10 +46,12 @@ func (v *visit) topics() error {
 	for _, t := range all {
 		row := topicRow{Replication: t.Replication(), Name: t.Name, Partitions: len(t.Partitions), Stored: extents.Records(&t)}
 		for _, p := range t.All() {
-			row.Size += sizes[p]
-		}
-		if sizes == nil {
-			row.Size = backlog.Unknown
+			size, known := sizes[p]
+			if !known {
+				row.Size = backlog.Unknown
+				break
+			}
+			row.Size += size
 		}
 		page.Topics = append(page.Topics, row)
 	}

@@ -6,7 +6,6 @@ import (
 	"net/http"
 
 	"balsa/internal/httpserver"
-	"balsa/internal/isolation"
 	"balsa/server/access"
 	"balsa/server/acl"
 	"balsa/server/sigv4"
@@ -75,19 +74,15 @@ func (c *call) topic(ctx context.Context, name string) (topic, bool) {
 		c.hidden.Store(true)
 		return topic{}, false
 	}
-	t, ok := c.anyTopic(ctx, name)
-	switch {
-	case c.config.Isolation == nil:
-	case ok && c.config.Led != nil && !c.config.Led(t.id) && c.isolated(), !ok && c.confirm(ctx) != nil:
+	if t, ok := c.anyTopic(ctx, name); ok {
+		return t, true
+	}
+	if c.confirm(ctx) != nil { // another node may have created it
 		c.unknown.Store(true)
 		return topic{}, false
-	case !ok: // another node may have created it a moment ago
-		return c.anyTopic(ctx, name)
 	}
-	return t, ok
+	return c.anyTopic(ctx, name)
 }
-
-func (h *Handler) isolated() bool { return h.config.Isolation != nil && h.config.Isolation.Isolated() }
 
 // confirm returns nil when this node's metadata has all queues that were created before.
 func (h *Handler) confirm(ctx context.Context) error {
@@ -95,13 +90,4 @@ func (h *Handler) confirm(ctx context.Context) error {
 		return nil
 	}
 	return h.config.Isolation.Confirm(ctx)
-}
-
-// doubt returns a refusal by keys or ACLs, unless this node is isolated and may have old ones. SDKs
-// would not repeat the call after a refusal.
-func (h *Handler) doubt(refusal error) error {
-	if h.isolated() {
-		return isolation.Err
-	}
-	return refusal
 }

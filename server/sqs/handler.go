@@ -52,8 +52,6 @@ type Config struct {
 	Topic func(ctx context.Context, name string) (t Topic, ok bool)
 	// Isolation knows whether this node is in contact with its cluster. Nil: it always is.
 	Isolation isolation.Node
-	// Led says whether some partition of a topic has a leader that this node reaches. Nil: all have.
-	Led func(topic [16]byte) bool
 	// Key finds an access key by its id. If it is nil, clients need no valid credentials.
 	Key func(id string) (key Key, ok bool)
 	// Lasts returns a context that ends with an access key. Calls that wait, and move tasks, end with
@@ -201,7 +199,7 @@ func (h *Handler) ServeHTTP(w http.ResponseWriter, r *http.Request) {
 
 // serve carries out a request for the caller who signed it.
 func (h *Handler) serve(r *http.Request, body []byte, action string, request any) (response any, err error) {
-	if h.config.Isolation != nil && h.config.Isolation.Useless() {
+	if h.config.Isolation != nil && h.config.Isolation.Isolated() { // its queues, keys and ACLs may be old
 		return nil, isolation.Err
 	}
 	c, err := h.authenticate(r, body)
@@ -209,7 +207,7 @@ func (h *Handler) serve(r *http.Request, body []byte, action string, request any
 		err = c.checkKey()
 	}
 	if err != nil {
-		return nil, h.doubt(err)
+		return nil, err
 	}
 	ctx, cancel := context.WithTimeout(r.Context(), callTime)
 	defer cancel()
@@ -217,7 +215,7 @@ func (h *Handler) serve(r *http.Request, body []byte, action string, request any
 	response, err = c.answer(ctx, request)
 	switch {
 	case err != nil && c.hidden.Load():
-		return nil, h.doubt(errHidden)
+		return nil, errHidden
 	case err != nil && c.unknown.Load():
 		return nil, isolation.Err
 	}

@@ -18,13 +18,14 @@ import (
 	"balsa/test/harness"
 )
 
-// survivor is node 1 of a cluster whose other two nodes were killed.
+// survivor is node 1 of a cluster in which other nodes were killed.
 type survivor struct {
 	*harness.Cluster
 	admin string
 }
 
-func startSurvivor(t *testing.T, commands ...string) survivor {
+// startAndKill runs commands on three nodes, and then kills all nodes from one on.
+func startAndKill(t *testing.T, from int, commands ...string) survivor {
 	t.Helper()
 	ports, err := harness.FreePorts(3)
 	must(t, err)
@@ -33,13 +34,34 @@ func startSurvivor(t *testing.T, commands ...string) survivor {
 		Binary: balsa, Dir: t.TempDir(), Nodes: 3, SQS: true, Flags: []string{"--log-level", "warn"},
 		Command: func(n *harness.Node) []string { return append(n.Argv, "--admin-listen", address(n.ID)) },
 	})
-	for _, words := range append(commands, "queue create parcels", "queue send parcels a b c") {
+	for _, words := range commands {
 		if _, all, code := command(t, c, strings.Fields(words)...); code != 0 {
 			t.Fatalf("%s: %s", words, all)
 		}
 	}
-	must(t, errors.Join(c.Nodes[1].Kill(), c.Nodes[2].Kill()))
-	s := survivor{c, address(1)}
+	for _, n := range c.Nodes[from-1:] {
+		must(t, n.Kill())
+	}
+	return survivor{c, address(1)}
+}
+
+// page returns a page of the console.
+func (s survivor) page(t *testing.T, path string) (status int, html string) {
+	t.Helper()
+	r, err := http.NewRequestWithContext(within(t), http.MethodGet, "http://"+s.admin+path, nil)
+	must(t, err)
+	resp, err := http.DefaultClient.Do(r)
+	must(t, err)
+	defer resp.Body.Close()
+	body, err := io.ReadAll(resp.Body)
+	must(t, err)
+	return resp.StatusCode, string(body)
+}
+
+// startIsolated returns a node without a majority, which has a replica of the queue parcels.
+func startIsolated(t *testing.T, commands ...string) survivor {
+	t.Helper()
+	s := startAndKill(t, 2, append(commands, "queue create parcels", "queue send parcels a b c")...)
 	eventually(t, "node 1 leads no partition with three replicas", func() bool {
 		got := metrics(t, s.admin)
 		return got["balsa_isolated{}"] == 1 && got["balsa_topic_partitions_leaderless{topic=__consumer_offsets}"] == 16 &&
@@ -77,12 +99,8 @@ func (s survivor) admitsIgnorance(t *testing.T) {
 		}
 	}
 	for page, want := range map[string]int{"/topics": 503, "/queues": 503, "/groups": 503, "/readyz": 503, "/cluster": 200} {
-		r, err := http.NewRequestWithContext(within(t), http.MethodGet, "http://"+s.admin+page, nil)
-		must(t, err)
-		resp, err := http.DefaultClient.Do(r)
-		must(t, err)
-		if must(t, resp.Body.Close()); resp.StatusCode != want {
-			t.Errorf("%s: status %d", page, resp.StatusCode)
+		if status, _ := s.page(t, page); status != want {
+			t.Errorf("%s: status %d", page, status)
 		}
 	}
 	got := metrics(t, s.admin)
@@ -93,7 +111,7 @@ func (s survivor) admitsIgnorance(t *testing.T) {
 
 func TestNodeWithoutAMajorityDeniesNothing(t *testing.T) {
 	t.Parallel()
-	s := startSurvivor(t)
+	s := startIsolated(t)
 	eventually(t, "node 1 resets the connections of clients", func() bool {
 		conn, err := new(net.Dialer).DialContext(within(t), "tcp", s.Nodes[0].Address)
 		must(t, err)
@@ -111,11 +129,37 @@ func TestNodeWithoutAMajorityDeniesNothing(t *testing.T) {
 
 func TestPartitionWorksWithoutAController(t *testing.T) {
 	t.Parallel()
-	s := startSurvivor(t, "topic create alone --replicas 1", "topic reassign alone --nodes 1")
+	s := startIsolated(t, "topic create alone --replicas 1", "topic reassign alone --nodes 1")
 	producer := client(t, s.Cluster, kgo.DisableIdempotentWrite()) // producer ids come from the controller
 	must(t, producer.ProduceSync(within(t), &kgo.Record{Topic: "alone", Value: []byte("still here")}).FirstErr())
 	if stdout, all, code := command(t, s.Cluster, "consume", "alone", "--exit"); code != 0 || stdout != "still here\n" {
 		t.Errorf("exit code %d: %s", code, all)
 	}
 	s.admitsIgnorance(t)
+}
+
+// The cluster has its majority, but one partition of a queue has died with its only replica.
+func TestPartitionWithoutALeaderIsNotCalledEmpty(t *testing.T) {
+	t.Parallel()
+	s := startAndKill(t, 3, "queue create jobs --replicas 1 --partitions 2", "topic reassign jobs --nodes 0=1 --nodes 1=3",
+		"topic reassign jobs.dead --nodes 3")
+	eventually(t, "the coordinators have moved", func() bool { return metrics(t, s.admin)["balsa_partitions_leaderless{}"] == 3 })
+	var asking sync.WaitGroup
+	for words, want := range map[string]string{
+		"queue receive jobs --wait 100ms": "but partition jobs/1 has no leader", "top -n 1 -i 100ms": "incomplete",
+	} {
+		asking.Go(func() {
+			if _, all, code := command(t, s.Cluster, strings.Fields(words)...); code == 4 || !strings.Contains(all, want) {
+				t.Errorf("%s: exit code %d\n%s", words, code, all)
+			}
+		})
+	}
+	for _, path := range []string{"/topics/jobs", "/queues/jobs", "/queues/jobs/dead"} {
+		asking.Go(func() {
+			if _, html := s.page(t, path); !strings.Contains(html, "are missing") || strings.Contains(html, `class="empty"`) {
+				t.Errorf("%s does not say that messages are missing, or says that there are none", path)
+			}
+		})
+	}
+	asking.Wait()
 }
