@@ -18,7 +18,8 @@ func (o *outcome) Fatalf(string, ...any) { o.ended = "failed"; runtime.Goexit() 
 func (o *outcome) Skip(...any)           { o.ended = "skipped"; runtime.Goexit() }
 
 func TestMissingTool(t *testing.T) {
-	for ci, want := range map[string]string{"true": "failed ", "": "skipped TestMissingTool: none-such is not installed\n"} {
+	const skipped = "skipped TestMissingTool: none-such is not installed\n"
+	for ci, want := range map[string]string{"true": "failed ", "": skipped} {
 		list := filepath.Join(t.TempDir(), "skipped")
 		t.Setenv("CI", ci)
 		t.Setenv("BALSA_SKIPPED", list)

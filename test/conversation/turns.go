@@ -40,7 +40,8 @@ func versionTurns() []Turn {
 			r.ClusterID, r.NodeID = cluster(), node
 		})
 	}
-	this, other, none := func() *string { return ours }, func() *string { return ptr("other") }, func() *string { return nil }
+	this, none := func() *string { return ours }, func() *string { return nil }
+	other := func() *string { return ptr("other") }
 	learn := keep(turn("the id of the cluster", 0, kmsg.NewPtrDescribeClusterRequest(), nil),
 		func(r *kmsg.DescribeClusterResponse) { ours = &r.ClusterID })
 	learn.Setup = true

@@ -82,7 +82,8 @@ func (e *examination) scheduleFindings() (found []finding) {
 		switch {
 		case p.Former != "":
 			found = append(found, warningf("delete the schedule, or if it should go on, "+adopt,
-				"schedule %s of queue %s still sends for %s, who was deleted or is no longer a super user", p.Name, p.Queue, p.Former))
+				"schedule %s of queue %s still sends for %s, who was deleted or is no longer a super user",
+				p.Name, p.Queue, p.Former))
 		case p.Reason == "":
 			found = append(found, warningf("if the schedule is as it should be, "+adopt,
 				"schedule %s of queue %s has no owner, so no rights are checked for it", p.Name, p.Queue))

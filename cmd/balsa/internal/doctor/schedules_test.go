@@ -12,7 +12,8 @@ import (
 // Every broker reports all schedules, and each gets one line.
 func TestSchedulesWithoutRights(t *testing.T) {
 	told := &visit{client: new(kgo.Client), checkup: checkup{knowsOwners: true, scheduleProblems: []protocol.ScheduleProblem{
-		{Queue: "jobs", Name: "nightly", Reason: "User:ann was deleted"}, {Queue: "jobs", Name: "early"},
+		{Queue: "jobs", Name: "nightly", Reason: "User:ann was deleted"},
+		{Queue: "jobs", Name: "early"},
 		{Queue: "jobs", Name: "late", Former: "User:ops"},
 	}}}
 	found := (&examination{nodes: []examinedNode{{id: 1, visit: told}, {id: 2, visit: told}}}).judgeOwners()
