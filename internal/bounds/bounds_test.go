@@ -27,7 +27,7 @@ func TestRoomForEachUser(t *testing.T) {
 		{"beside two", map[string]int64{"a": 500, "b": 84}, "c", 14},
 		{"beside a user far beyond the limit", map[string]int64{"a": 9000}, "b", 84},
 		{"beyond the limit", map[string]int64{"a": 9000}, "a", 0},
-		{"beside an administrator with everything", map[string]int64{"": 600}, "a", 0},
+		{"beside an administrator with everything", map[string]int64{"": 600}, "a", 84},
 	} {
 		l := (*Guard)(nil).Ledger(Schedules)
 		for user, n := range test.held {

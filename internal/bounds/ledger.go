@@ -22,14 +22,9 @@ type Ledger struct {
 }
 
 // counted returns how much of a user's amount counts against other users. A user may be beyond its
-// limit after an upgrade, a failover or a change of ACLs. That must not take the room of the
-// others.
-func (l *Ledger) counted(user string, n int64) int64 {
-	if user == "" {
-		return n
-	}
-	return min(n, ForOne(l.limit))
-}
+// limit after an upgrade, a failover or a change of ACLs, and the user "" at any time. That must not
+// take the room of the others.
+func (l *Ledger) counted(n int64) int64 { return min(n, ForOne(l.limit)) }
 
 // SetLimit changes the limit for all users. It is for kinds whose limit is a setting.
 func (l *Ledger) SetLimit(limit int64) {
@@ -39,8 +34,8 @@ func (l *Ledger) SetLimit(limit int64) {
 		return
 	}
 	l.limit, l.all = limit, 0
-	for user, n := range l.held {
-		l.all += l.counted(user, n)
+	for _, n := range l.held {
+		l.all += l.counted(n)
 	}
 }
 
@@ -60,7 +55,7 @@ func (l *Ledger) Add(user string, n int64) {
 
 func (l *Ledger) add(user string, n int64) {
 	before := l.held[user]
-	l.all += l.counted(user, before+n) - l.counted(user, before)
+	l.all += l.counted(before+n) - l.counted(before)
 	if l.held[user] = before + n; before+n == 0 {
 		delete(l.held, user)
 	}
@@ -94,7 +89,7 @@ func (l *Ledger) Take(user string, n int64) error {
 
 func (l *Ledger) refusal(user string, n int64) *Refusal {
 	own := l.held[user]
-	room := max(l.limit-(l.all-l.counted(user, own)), 0)
+	room := max(l.limit-(l.all-l.counted(own)), 0)
 	if user != "" {
 		room = ForOne(room)
 	}
