@@ -52,7 +52,7 @@ func (d *Decider) createToken(img *Image, req *kmsg.CreateDelegationTokenRequest
 	case old != nil:
 		resp.ErrorCode = old.failure().code()
 		return Decision{Response: resp}
-	case len(req.Renewers) > maxRenewers || t.tooLong() || accessKey && img.accessKeys(t.Owner) >= MaxAccessKeys:
+	case len(req.Renewers) > maxRenewers || t.tooLong() || accessKey && img.accessKeys(t.Owner, time.UnixMilli(now)) >= MaxAccessKeys:
 		resp.ErrorCode = kerr.PolicyViolation.Code
 		return Decision{Response: resp}
 	}
@@ -77,10 +77,10 @@ func (d *Decider) createToken(img *Image, req *kmsg.CreateDelegationTokenRequest
 	return Decision{Records: []Record{TokenSet{t}}, Response: resp}
 }
 
-// accessKeys returns how many access keys a principal has.
-func (img *Image) accessKeys(owner acl.Principal) (n int) {
+// accessKeys returns how many access keys of a principal are valid.
+func (img *Image) accessKeys(owner acl.Principal, now time.Time) (n int) {
 	for _, t := range img.Tokens {
-		if t.Owner == owner && t.IsAccessKey() {
+		if t.Owner == owner && t.IsAccessKey() && !t.Expired(now) {
 			n++
 		}
 	}

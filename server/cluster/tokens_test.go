@@ -99,6 +99,20 @@ func TestCreateToken(t *testing.T) {
 }
 
 // An access key without a lifetime has no end, and no later answer has its secret.
+// The keys of a login with a token end with it, long before they are removed.
+func TestExpiredAccessKeysDoNotCount(t *testing.T) {
+	w := newTokens(t)
+	create := kmsg.NewPtrCreateDelegationTokenRequest()
+	create.Version, create.MaxLifetimeMillis = 3, 1000
+	create.UnknownTags.Set(protocol.TagAccessKey, nil)
+	for i := range MaxAccessKeys + 1 {
+		if r := w.ask(ada, create).(*kmsg.CreateDelegationTokenResponse); r.ErrorCode != 0 {
+			t.Fatalf("key %d: error %d", i, r.ErrorCode)
+		}
+		w.now = w.now.Add(time.Minute)
+	}
+}
+
 func TestAccessKeys(t *testing.T) {
 	w := newTokens(t)
 	create := kmsg.NewPtrCreateDelegationTokenRequest()
