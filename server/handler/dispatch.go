@@ -12,6 +12,7 @@ import (
 	"balsa/internal/bounds"
 	"balsa/protocol"
 	"balsa/server/access"
+	"balsa/server/acl"
 	"balsa/server/internal/facts"
 	"balsa/server/quota"
 )
@@ -179,6 +180,9 @@ const heavyRequest = 64 << 10
 func (p *Pending) Heavy() bool {
 	return p.call.Size >= heavyRequest && p.call.api != nil && p.call.api.is.Has(facts.Heavy)
 }
+
+// Principal returns who has sent the request.
+func (p *Pending) Principal() acl.Principal { return p.call.Caller.Principal }
 
 // Ready says whether the outcome of a Produce request is known, so that Finish returns at once. For
 // requests whose work is done by Finish it is false.

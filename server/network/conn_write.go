@@ -48,15 +48,11 @@ func (c *conn) answer(p *handler.Pending) error {
 		}
 	}
 	if p.Heavy() {
-		select {
-		case c.listener.heavy <- struct{}{}:
-		case <-c.ctx.Done():
-			return c.ctx.Err()
+		done, err := c.awaitHeavy(p)
+		if err != nil {
+			return err
 		}
-		defer func() {
-			<-c.listener.heavy
-			c.writeBy = time.Time{}
-		}()
+		defer done()
 	}
 	reply := p.Finish(c.ctx)
 	// The reply may refer to the request's buffer, so it is released first.
@@ -71,6 +67,26 @@ func (c *conn) answer(p *handler.Pending) error {
 		return errors.Join(c.write(p.Header.CorrelationID, &reply), c.flush())
 	}
 	return c.write(p.Header.CorrelationID, &reply)
+}
+
+// awaitHeavy waits until no other heavy request is answered. Only one request of each user waits for
+// that, so a user with many connections delays the others by one request.
+func (c *conn) awaitHeavy(p *handler.Pending) (done func(), err error) {
+	leave, err := c.listener.heavyUsers.Enter(c.ctx, p.Principal(), 1)
+	if err != nil {
+		return nil, err
+	}
+	select {
+	case c.listener.heavy <- struct{}{}:
+	case <-c.ctx.Done():
+		leave()
+		return nil, c.ctx.Err()
+	}
+	return func() {
+		<-c.listener.heavy
+		leave()
+		c.writeBy = time.Time{}
+	}, nil
 }
 
 // write sends a reply, or adds it to c.out if it has no records. The reply is empty for requests

@@ -17,6 +17,8 @@ import (
 
 	"balsa/internal/bytepool"
 	"balsa/internal/seldom"
+	"balsa/internal/turns"
+	"balsa/server/acl"
 	"balsa/server/handler"
 	"balsa/server/quota"
 )
@@ -127,9 +129,10 @@ type Listener struct {
 	decoding   sync.Mutex           // held while a large request is decoded; see largeDecode
 	notices    seldom.Lines[string] // by message
 	// copying counts the answers whose records are being copied to their connections.
-	copying atomic.Int64
-	heavy   chan struct{} // holds a token while a heavy request is answered; see handler.Pending.Heavy
-	turns   backlogTurns
+	copying    atomic.Int64
+	heavy      chan struct{} // holds a token while a heavy request is answered; see handler.Pending.Heavy
+	heavyUsers turns.Gates[acl.Principal]
+	turns      backlogTurns
 
 	ctx    context.Context // ends all work of all connections
 	cancel context.CancelFunc
