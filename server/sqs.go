@@ -113,6 +113,10 @@ func (s *Server) accessKey(id string) (sqs.Key, bool) {
 func (s *Server) mayDescribe(cache *access.Cache) func(caller access.Caller, action, queue string) bool {
 	return func(caller access.Caller, action, queue string) bool {
 		rights := cache.Rights(caller, s.guard.authorizer(), s.Image())
+		if !rights.May(kmsg.ACLOperationDescribe, kmsg.ACLResourceTypeTopic, queue) &&
+			s.leaders.Contact.Confirm(context.Background()) == nil { // the ACL may be new
+			rights = cache.Rights(caller, s.guard.authorizer(), s.Image())
+		}
 		if rights.Need(kmsg.ACLOperationDescribe, kmsg.ACLResourceTypeTopic, queue) {
 			return true
 		}

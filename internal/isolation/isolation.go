@@ -20,7 +20,7 @@ type Node interface {
 	// Isolated says whether the node lacks a majority of the metadata's voters, or has been without a
 	// controller for longer than an election takes.
 	Isolated() bool
-	// Useless says whether the node is isolated and leads no partition, so that it can serve nobody.
+	// Useless says whether the node hears no majority and leads no partition, so it can serve nobody.
 	Useless() bool
 	// Confirm returns nil when the node's metadata has every change that was acknowledged before the
 	// call. It waits a few seconds for a controller. The error is Err.

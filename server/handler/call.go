@@ -127,7 +127,7 @@ func (c *call) finish(ctx context.Context) Reply {
 	if c.verdict.Complete != nil {
 		c.complete(&reply)
 	}
-	if reply.Close == nil && c.doubtsRefusal(b) {
+	if reply.Close == nil && c.doubtsRefusal(ctx, b) {
 		reply.Close = isolation.Err
 	}
 	b.Audit.Answered(c.Caller, c.Rights, c.Body, reply.Message)

@@ -50,26 +50,38 @@ func (c *call) checkContact(ctx context.Context, b *Broker) error {
 
 // doubtsRefusal says whether the request was refused by ACLs that may be old. Clients give up after
 // such an answer.
-func (c *call) doubtsRefusal(b *Broker) bool { return len(c.Rights.Refused()) > 0 && b.isolated() }
+func (c *call) doubtsRefusal(ctx context.Context, b *Broker) bool {
+	if len(c.Rights.Refused()) == 0 || b.Isolation == nil {
+		return false
+	}
+	return b.Isolation.Confirm(ctx) != nil || b.Authorizer() != c.authorizer
+}
+
+// doubtsLogin says whether a login that failed by a version of the metadata might have succeeded.
+// Clients give up after a failed login, too.
+func (b *Broker) doubtsLogin(ctx context.Context, seen uint64) bool {
+	return b.Isolation != nil && (b.Isolation.Confirm(ctx) != nil || b.Metadata.Image().Version != seen)
+}
 
 // redirect completes the Metadata response of a broker that cannot confirm its metadata, so that
 // the client asks another broker next. It names the brokers that this one does not hear, because the
 // client may reach them. It names this broker only if the client may have a use for it.
 func (b *Broker) redirect(r *Request, req *kmsg.MetadataRequest, resp *kmsg.MetadataResponse) {
-	allLed, leadsOne := len(req.Topics) > 0, false
+	// Only its own leaderships are sure. Another broker on its side may have been deposed.
+	leadsAll, leadsOne := len(req.Topics) > 0, false
 	for i := range resp.Topics {
 		t := &resp.Topics[i]
 		if t.ErrorCode == kerr.UnknownTopicOrPartition.Code || t.ErrorCode == kerr.UnknownTopicID.Code {
 			t.ErrorCode = kerr.LeaderNotAvailable.Code
 		}
-		allLed = allLed && t.ErrorCode == 0
+		leadsAll = leadsAll && t.ErrorCode == 0
 		for j := range t.Partitions {
-			leader := raft.NodeID(t.Partitions[j].Leader)
-			allLed, leadsOne = allLed && leader != raft.NoNode, leadsOne || leader == b.Node
+			leads := raft.NodeID(t.Partitions[j].Leader) == b.Node
+			leadsAll, leadsOne = leadsAll && leads, leadsOne || leads
 		}
 	}
 	resp.ControllerID = int32(raft.NoNode)
-	if !allLed {
+	if !leadsAll {
 		isolation.Mark(&resp.UnknownTags)
 	}
 	if r.observes() {
@@ -81,7 +93,7 @@ func (b *Broker) redirect(r *Request, req *kmsg.MetadataRequest, resp *kmsg.Meta
 	if req.Version == kafkaJSMetadata {
 		omitLeaderErrors(resp)
 	}
-	if drain := r.session.connection.Drain; !allLed && drain != nil {
+	if drain := r.session.connection.Drain; !leadsAll && drain != nil {
 		drain() // or a client that has only this connection would ask here again
 	}
 }

@@ -73,7 +73,7 @@ var (
 type authentication struct {
 	config   *SASL
 	metadata Metadata
-	isolated func() bool
+	doubts   func(ctx context.Context, seen uint64) bool // see Broker.doubtsLogin
 	client   Connection
 	done     atomic.Bool  // the client is authenticated
 	running  *saslAttempt // nil: the client has not begun, or is authenticated
@@ -119,7 +119,7 @@ func (d *Dispatcher) Open(c Connection) *Session {
 	s.connection = c
 	if len(c.Mechanisms) > 0 {
 		invariant.Check(d.broker.SASL != nil, "listener %s offers SASL, but the broker has none", c.Listener)
-		s.sasl = &authentication{config: d.broker.SASL, metadata: d.broker.Metadata, isolated: d.broker.isolated, client: c}
+		s.sasl = &authentication{config: d.broker.SASL, metadata: d.broker.Metadata, doubts: d.broker.doubtsLogin, client: c}
 	}
 	return s
 }

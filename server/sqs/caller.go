@@ -33,11 +33,18 @@ func (h *Handler) authenticate(r *http.Request, body []byte) (*call, error) {
 	var key Key
 	var named string // the id of the key, if the signature is well-formed
 	var known bool
+	var unconfirmed error
 	_, err := sigv4.Verify(r, body, func(id string) (string, bool) {
 		named = id
-		key, known = h.config.Key(id)
+		if key, known = h.config.Key(id); !known { // another node may have created it
+			unconfirmed = h.confirm(r.Context())
+			key, known = h.config.Key(id)
+		}
 		return key.Secret, known
 	}, h.now())
+	if unconfirmed != nil && !known {
+		return nil, unconfirmed
+	}
 	if refused, ok := errors.AsType[*sigv4.Error](err); ok {
 		user, reason := named, refused.Code
 		switch {

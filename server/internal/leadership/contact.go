@@ -54,17 +54,21 @@ var _ isolation.Node = (*Contact)(nil)
 
 // Isolated implements isolation.Node.
 func (c *Contact) Isolated() bool {
+	return !c.hearsMajority() || c.abandoned.Load() && !c.hearsController()
+}
+
+// Useless implements isolation.Node. It costs one read from memory while the node is well.
+func (c *Contact) Useless() bool { return c.useless.Load() && !c.hearsMajority() }
+
+func (c *Contact) hearsMajority() bool {
 	voters, alive := c.group.Voters(), 0
 	for _, v := range voters {
 		if c.alive(v) {
 			alive++
 		}
 	}
-	return 2*alive <= len(voters) || c.abandoned.Load() && !c.hearsController()
+	return 2*alive > len(voters)
 }
-
-// Useless implements isolation.Node. It costs one read from memory while the node is well.
-func (c *Contact) Useless() bool { return c.useless.Load() && c.Isolated() }
 
 func (c *Contact) hearsController() bool {
 	leader := c.group.Leadership().Leader
@@ -84,13 +88,13 @@ func (c *Contact) run(ctx context.Context, ready <-chan struct{}) {
 			missed = 0
 		}
 		c.abandoned.Store(missed >= missedChecks)
+		c.useless.Store(!c.hearsMajority() && !c.leadsAny())
 		is := c.Isolated()
-		c.useless.Store(is && !c.leadsAny())
 		switch {
 		case is && !was:
-			c.logger.Warn("this node is isolated: it has no contact with a majority of its cluster, and sends clients to the others")
+			c.logger.Warn("this node is isolated: it hears no majority or no controller, and sends clients to the others")
 		case was && !is:
-			c.logger.Info("this node has contact with a majority of its cluster again")
+			c.logger.Info("this node is no longer isolated")
 		}
 		was = is
 	})

@@ -21,6 +21,8 @@ func (r rights) Allow(operation kmsg.ACLOperation) bool { return r <= 0 || r&(1<
 type seenTopic struct {
 	Partitions int
 	Rights     rights
+	// NoController says that the cluster has none now. Its brokers then tell no configs.
+	NoController bool
 }
 
 // LookAtTopic asks for a topic, and creates it only if create is true. With a producer's client, kadm
@@ -34,7 +36,8 @@ func LookAtTopic(ctx context.Context, client *kgo.Client, name string, create bo
 		return seenTopic{}, err
 	}
 	for _, found := range response.Topics {
-		return seenTopic{len(found.Partitions), rights(found.AuthorizedOperations)}, kerr.ErrorForCode(found.ErrorCode)
+		seen := seenTopic{len(found.Partitions), rights(found.AuthorizedOperations), response.ControllerID < 0}
+		return seen, kerr.ErrorForCode(found.ErrorCode)
 	}
 	return seenTopic{}, kerr.UnknownTopicOrPartition
 }

@@ -19,7 +19,7 @@ func (c *Cmd) Deduplicates(ctx context.Context, client *kgo.Client) (deduplicate
 	ctx, cancel := context.WithTimeout(ctx, c.Timeout)
 	defer cancel()
 	topic, err := inspect.LookAtTopic(ctx, client, c.Topic, false)
-	if err != nil || !topic.Rights.Allow(kmsg.ACLOperationDescribeConfigs) {
+	if err != nil || topic.NoController || !topic.Rights.Allow(kmsg.ACLOperationDescribeConfigs) {
 		return false, err != nil
 	}
 	configs, err := inspect.TopicConfigs(ctx, c.Operator(client), c.Topic)
