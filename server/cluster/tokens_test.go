@@ -2,6 +2,7 @@ package cluster
 
 import (
 	"encoding/base64"
+	"fmt"
 	"testing"
 	"time"
 
@@ -91,7 +92,7 @@ func TestCreateToken(t *testing.T) {
 	}
 	for i := range bounds.Tokens.Bound().All {
 		id := string(rune(i))
-		w.image.Tokens[id] = DelegationToken{ID: id}
+		w.image.Tokens[id] = DelegationToken{ID: id, Requester: acl.User(fmt.Sprint("user", i%10))}
 	}
 	if r := w.create(0); r.ErrorCode != kerr.PolicyViolation.Code {
 		t.Errorf("beyond the limit: code %d", r.ErrorCode)
