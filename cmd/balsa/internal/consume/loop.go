@@ -11,6 +11,7 @@ import (
 	"time"
 
 	"github.com/twmb/franz-go/pkg/kadm"
+	"github.com/twmb/franz-go/pkg/kerr"
 	"github.com/twmb/franz-go/pkg/kgo"
 
 	"balsa/cmd/balsa/internal/exit"
@@ -95,13 +96,26 @@ func (l *consumeLoop) poll(ctx context.Context, batch int) kgo.Fetches {
 	return l.client.PollRecords(ctx, batch)
 }
 
+// rejoins says whether an error only means that the member has lost contact with its group. The client
+// joins again by itself.
+func rejoins(err error) bool {
+	if _, ok := errors.AsType[*kgo.ErrGroupSession](err); !ok {
+		return false
+	}
+	code, answered := errors.AsType[*kerr.Error](err)
+	return !answered || code.Retriable || code == kerr.UnknownMemberID || code == kerr.IllegalGeneration
+}
+
 func (l *consumeLoop) handle(ctx context.Context, fetches kgo.Fetches) error {
 	if ctx.Err() != nil {
 		return ctx.Err()
 	}
 	var failed error
 	fetches.EachError(func(topic string, partition int32, err error) {
-		if failed == nil && !errors.Is(err, context.DeadlineExceeded) && !errors.Is(err, context.Canceled) {
+		switch {
+		case failed != nil, errors.Is(err, context.DeadlineExceeded), errors.Is(err, context.Canceled):
+		case l.follow && rejoins(err):
+		default:
 			failed = fmt.Errorf("read %s/%d: %w", topic, partition, err)
 		}
 	})
