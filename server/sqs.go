@@ -56,6 +56,7 @@ func (s *Server) openSQS() error {
 	c.Limits.Waiting = int(s.bounds.Limit(bounds.WaitingCalls))
 	if s.needsLogin() {
 		c.Key, c.Lasts = s.accessKey, s.guard.logins.Token
+		c.MaxConnections = func() int { return s.connectionLimits().All }
 	}
 	if s.guard.authorizer != nil {
 		c.MayDescribe = s.mayDescribe(new(access.Cache))

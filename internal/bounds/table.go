@@ -172,7 +172,7 @@ var table = [end]Bound{
 	},
 	WaitingCalls: {
 		Name: "calls that wait for messages", Scope: atNode, All: 60_000,
-		Remedy: "Spread the workers over more nodes",
+		Remedy: "Spread the workers over more nodes, or raise max-connections if it is this limit",
 	},
 }
 

@@ -52,6 +52,9 @@ type Config struct {
 	Topic func(ctx context.Context, name string) (t Topic, ok bool)
 	// Isolation knows whether this node is in contact with its cluster. Nil: it always is.
 	Isolation isolation.Node
+	// MaxConnections returns the limit of the port. Each waiting call has a connection, so a user's
+	// share of the calls is its share of the port. May be nil.
+	MaxConnections func() int
 	// Key finds an access key by its id. If it is nil, clients need no valid credentials.
 	Key func(id string) (key Key, ok bool)
 	// Lasts returns a context that ends with an access key. Calls that wait, and move tasks, end with
@@ -187,11 +190,12 @@ func (h *Handler) ServeHTTP(w http.ResponseWriter, r *http.Request) {
 	began := time.Now()
 	response, err := h.serve(r, body, decoded.Action, decoded.Request)
 	h.meter(decoded.Action).answered(began, err)
-	if errors.Is(err, isolation.Err) {
-		w.Header().Set("Connection", "close") // so that a load balancer or the DNS can choose another node
-	}
 	if err != nil {
-		decoded.Refuse(w, refusal(err))
+		refused := refusal(err)
+		if errors.Is(err, isolation.Err) || refused.Type == wire.RequestThrottled.Type {
+			w.Header().Set("Connection", "close") // for other users; and the next try may reach another node
+		}
+		decoded.Refuse(w, refused)
 		return
 	}
 	h.respond(r.Context(), w, decoded, response)

@@ -31,6 +31,8 @@ func TestStopAnswersWaitingCalls(t *testing.T) {
 		go func() { answered <- c.do("ReceiveMessage", `{"QueueUrl":"jobs"}`) }()
 		<-c.cluster.arrived
 		c.refused("RequestThrottled", "ReceiveMessage", `{"QueueUrl":"jobs"}`)
+		c.handler.config.Limits.Waiting, c.handler.config.MaxConnections = 100, func() int { return 1 }
+		c.refused("RequestThrottled", "ReceiveMessage", `{"QueueUrl":"jobs"}`)
 		c.do("ReceiveMessage", `{"QueueUrl":"jobs","WaitTimeSeconds":0}`)
 		c.handler.Stop(t.Context())
 		if got := <-answered; len(got) != 0 {

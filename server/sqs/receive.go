@@ -86,7 +86,11 @@ func receiptsOf(messages []queue.Message) []queue.Receipt {
 func (c *call) receive(ctx context.Context, name string, o queue.ReceiveOptions) ([]queue.Message, error) {
 	if o.Wait > 0 {
 		user := bounds.Caller(c.caller.Principal)
-		c.waiting.SetLimit(int64(c.config.Limits.Waiting))
+		limit := c.config.Limits.Waiting
+		if c.config.MaxConnections != nil {
+			limit = min(limit, c.config.MaxConnections())
+		}
+		c.waiting.SetLimit(int64(limit))
 		if err := c.waiting.Take(user, 1); err != nil {
 			return nil, wire.RequestThrottled.With("%v", err)
 		}
