@@ -62,6 +62,11 @@ func (c *queueStatsCmd) Run(ctx context.Context, std *stdio.Streams) error {
 	}
 	g.Print(std.Out)
 	for _, s := range stats {
+		if i := slices.IndexFunc(s.Partitions, func(p queue.PartitionStats) bool { return p.Lag < 0 }); i >= 0 {
+			p := s.Partitions[i]
+			fmt.Fprintf(std.Err, "%s: some numbers are unknown, because partition %s/%d does not answer; see `balsa cluster status`\n",
+				s.Queue, cmp.Or(p.Topic, s.Queue), p.Partition)
+		}
 		if s.Paused {
 			fmt.Fprintln(std.Err, pausedNote(s.Queue, s.Group))
 		}

@@ -76,9 +76,9 @@ func (q *Queues) deleteEmpty(ctx context.Context, queue string, topics []string,
 		_, isGone := errors.AsType[*NotFoundError](err)
 		switch {
 		case isGone: // it was deleted before
-		case err != nil:
+		case err != nil && !Temporary(err):
 			return err
-		case messages(partitions) > 0:
+		case err != nil, messages(partitions) > 0: // without a leader it may have some
 			done.Kept = append(done.Kept, topic)
 		case topic == queue+DeadLetterSuffix && q.idle(ctx, []string{topic}, groups) == nil:
 			if err := q.deleteQueue(ctx, topic, groups); err != nil {
@@ -185,11 +185,21 @@ func (q *Queues) groupsToDelete(ctx context.Context, queue string) (shareGroups,
 
 func (q *Queues) deleteQueue(ctx context.Context, queue string, groups shareGroups) error {
 	own := groups.only(queue)
-	if err := q.deleteGroups(ctx, queue, own); err != nil {
-		return err
+	steps := []func() error{
+		func() error { return q.deleteGroups(ctx, queue, own) },
+		func() error { return q.deleteTopic(ctx, queue) },
 	}
-	if err := q.deleteTopic(ctx, queue); err != nil {
-		return err
+	for _, group := range own {
+		// The deletion of a group waits for the leaders of its partitions, as long as the topic exists.
+		if leaderless(map[string]States{group: {queue: groups[group][queue]}}) {
+			slices.Reverse(steps)
+			break
+		}
+	}
+	for _, step := range steps {
+		if err := step(); err != nil {
+			return err
+		}
 	}
 	if err := q.forgetFilters(ctx, queue, groups.of(queue)); err != nil {
 		return err

@@ -9,6 +9,7 @@ import (
 	"strings"
 	"time"
 
+	"github.com/twmb/franz-go/pkg/kerr"
 	"github.com/twmb/franz-go/pkg/kmsg"
 
 	"balsa/internal/denial"
@@ -31,12 +32,32 @@ func (q *Queues) shareGroups(ctx context.Context) (shareGroups, error) {
 			for i := range resp.Groups {
 				names[i] = resp.Groups[i].Group
 			}
-			return q.Describe(ctx, names...)
+			return q.describeListed(ctx, names)
 		}
 		if !Temporary(err) || errors.Is(err, isolation.ErrIncomplete) || time.Since(begun) >= q.patience() || !timers.Sleep(ctx, retryPause) {
 			return nil, fmt.Errorf("list share groups: %w", err)
 		}
 	}
+}
+
+// describeListed leaves out the groups that the client may not describe. A list has those too if the
+// client may describe the cluster.
+func (q *Queues) describeListed(ctx context.Context, names []string) (shareGroups, error) {
+	groups, err := q.Describe(ctx, names...)
+	if !errors.Is(err, kerr.GroupAuthorizationFailed) {
+		return groups, err
+	}
+	found, failed := request[*kmsg.FindCoordinatorResponse](ctx, q.client, &kmsg.FindCoordinatorRequest{CoordinatorKeys: names})
+	if failed != nil {
+		return nil, err
+	}
+	var allowed []string
+	for _, c := range found.Coordinators {
+		if c.ErrorCode != kerr.GroupAuthorizationFailed.Code {
+			allowed = append(allowed, c.Key)
+		}
+	}
+	return q.Describe(ctx, allowed...)
 }
 
 // of returns the groups that read a topic, sorted.
