@@ -31,8 +31,17 @@ type Health struct {
 	Archive *ArchiveHealth `json:"archive,omitempty"`
 	// Queues is nil if the broker knows no problem of a queue.
 	Queues *QueueHealth `json:"queues,omitempty"`
+	// Partitions counts those of all topics, whatever the client may describe.
+	Partitions PartitionHealth `json:"partitions,omitzero"`
 	// Limits is nil if the broker has refused no request at a limit in the last minutes.
 	Limits *LimitHealth `json:"limits,omitempty"`
+}
+
+// PartitionHealth counts the partitions of the cluster, including internal ones.
+type PartitionHealth struct {
+	All             int `json:"all"`
+	Leaderless      int `json:"leaderless"`       // as far as the broker knows
+	UnderReplicated int `json:"under_replicated"` // of those that the broker leads
 }
 
 // LimitHealth has the limits at which a broker has refused requests lately.

@@ -29,6 +29,11 @@ func (s *Server) health() protocol.Health {
 		Archive:        s.archiveHealth(),
 		Queues:         s.queueHealth(),
 	}
+	replicas := s.replicaCounts()
+	h.Partitions = protocol.PartitionHealth{Leaderless: replicas.Leaderless, UnderReplicated: replicas.UnderReplicated}
+	for _, t := range s.Image().Topics {
+		h.Partitions.All += len(t.Partitions)
+	}
 	if reached := s.bounds.Reached(); reached != nil {
 		h.Limits = &protocol.LimitHealth{Reached: reached}
 	}

@@ -99,6 +99,9 @@ func printHealth(w io.Writer, s *operator.Health) {
 	}
 	fmt.Fprintf(w, "cluster %s  %s  controller %s  %s, %s\n", s.Cluster, verdict, show.Count(int64(s.Controller)),
 		human.Plural(int64(s.Topics), "topic"), human.Plural(int64(s.Partitions), "partition"))
+	if s.Hidden > 0 {
+		fmt.Fprintf(w, "and %s of topics that you may not describe\n", human.Plural(int64(s.Hidden), "partition"))
+	}
 	if s.Moving > 0 {
 		fmt.Fprintf(w, "%s on the move\n", human.Plural(int64(s.Moving), "partition"))
 	}

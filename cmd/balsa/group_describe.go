@@ -111,6 +111,8 @@ func (d *describedGroup) print(w io.Writer) {
 	lag := strconv.FormatInt(d.TotalLag, 10)
 	if slices.ContainsFunc(d.Offsets, func(offset describedOffset) bool { return offset.Lag < 0 }) {
 		lag = "at least " + lag
+	} else if len(d.Offsets) == 0 { // brokers leave out the other topics
+		lag = "unknown: no offsets in topics that you may describe"
 	}
 	fmt.Fprintf(w, "group %s  state %s  coordinator %d  members %d  lag %s\n", d.Group, d.State, d.Coordinator, len(d.Members), lag)
 	if len(d.Members) > 0 {

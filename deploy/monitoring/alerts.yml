@@ -14,7 +14,7 @@ groups:
         for: 1m
         labels: {severity: critical}
         annotations:
-          summary: "{{ $labels.instance }} has no contact with a majority of its cluster."
+          summary: "{{ $labels.instance }} has no contact with a majority of its cluster, or with the controller."
       - alert: BalsaPartitionsWithoutLeader
         # An isolated node knows no leaders, although the others may have them.
         expr: >-

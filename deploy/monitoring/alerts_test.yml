@@ -49,7 +49,7 @@ tests:
         alertname: BalsaNodeIsolated
         exp_alerts:
           - exp_labels: {severity: critical, job: balsa, instance: a}
-            exp_annotations: {summary: "a has no contact with a majority of its cluster."}
+            exp_annotations: {summary: "a has no contact with a majority of its cluster, or with the controller."}
 
   - name: one group falls behind, another catches up
     interval: 1m

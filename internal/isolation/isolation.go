@@ -31,7 +31,7 @@ type Node interface {
 // BROKER_NOT_AVAILABLE, so clients repeat the request.
 var Err error = &explained.Error{
 	Err:  kerr.BrokerNotAvailable,
-	Text: "the node has no contact with a majority of its cluster, so it does not know the answer",
+	Text: "the node has no contact with a majority of its cluster or with the controller, so it does not know the answer",
 }
 
 // ObserverID is the client id of commands that examine the cluster. An isolated node sends other

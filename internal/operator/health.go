@@ -15,6 +15,7 @@ import (
 
 	"balsa/internal/human"
 	"balsa/internal/isolation"
+	"balsa/protocol"
 )
 
 // Health is the state of a cluster. Its JSON is the output of `balsa cluster status`.
@@ -39,6 +40,10 @@ type Health struct {
 	// its view then: nodes that it does not hear may serve.
 	Isolated bool `json:"isolated,omitempty"`
 
+	// Hidden counts the partitions of topics that the client may not describe, if the nodes tell that.
+	// They count as Leaderless and UnderReplicated, but are not in Troubled.
+	Hidden int `json:"hidden_partitions,omitempty"`
+
 	Moves Moves `json:"-"`
 	// Unreplicated counts the partitions of users that have only one replica.
 	Unreplicated int `json:"-"`
@@ -50,7 +55,8 @@ type Health struct {
 	// unknown then.
 	Refused bool `json:"-"`
 
-	led []ledPartition // the partitions that have a leader, by the metadata
+	seesInternal bool           // the client may describe the internal topics, so probably all
+	led          []ledPartition // the partitions that have a leader, by the metadata
 }
 
 // States of a node. A node that does not serve has stateDown, with the reason behind it.
@@ -63,8 +69,8 @@ const (
 // TwoReplicas is the warning for partitions with two replicas. Users of Kafka expect one to be enough.
 const TwoReplicas = "a partition with two replicas needs both, so it stops when either node does"
 
-// IsolatedView explains a Health that is Isolated.
-const IsolatedView = "the node that answered has no contact with a majority: " +
+// isolatedView explains a Health that is Isolated.
+const isolatedView = "the node that answered is isolated, without a majority or without a controller: " +
 	"this is its view, and nodes that it does not hear may serve"
 
 // noHeartbeats is the reason of a node that the cluster has given up.
@@ -127,7 +133,7 @@ func (c *Cluster) Survey(ctx context.Context, broker kmsg.Requestor) (*Health, e
 	}
 	h.Nodes, _ = listNodes(ctx, broker, metadata) // an older broker cannot list the fenced nodes
 	for _, t := range topicsOf(metadata) {
-		if !t.Internal {
+		if h.seesInternal = h.seesInternal || t.Internal; !t.Internal {
 			h.Topics++
 		}
 		for i := range t.Partitions {
@@ -222,6 +228,23 @@ func (h *Health) check(topic string, p *kmsg.MetadataResponseTopicPartition) {
 	}
 }
 
+// CountHidden adds what the nodes report about partitions that the client may not describe. Reports
+// may be nil.
+func (h *Health) CountHidden(reports []*protocol.Health) {
+	if h.seesInternal {
+		return
+	}
+	underReplicated := 0
+	for _, r := range reports {
+		if r != nil {
+			h.Hidden = max(h.Hidden, r.Partitions.All-h.Partitions)
+			h.Leaderless = max(h.Leaderless, r.Partitions.Leaderless)
+			underReplicated += r.Partitions.UnderReplicated
+		}
+	}
+	h.UnderReplicated = max(h.UnderReplicated, underReplicated)
+}
+
 // Up returns how many nodes serve.
 func (h *Health) Up() (n int) {
 	for i := range h.Nodes {
@@ -244,11 +267,11 @@ func (h *Health) Judge(wantNodes int) {
 	if h.Up() < wantNodes {
 		h.Problems = append(h.Problems, fmt.Sprintf("%d of %d nodes are up", h.Up(), wantNodes))
 	}
-	if h.Controller < 0 {
+	if h.Controller < 0 && !(h.Isolated && 2*h.Up() > len(h.Nodes)) { // else the others have one
 		h.Problems = append(h.Problems, "there is no controller")
 	}
 	if h.Isolated {
-		h.Problems = append(h.Problems, IsolatedView)
+		h.Problems = append(h.Problems, isolatedView)
 	}
 	h.Problems = append(h.Problems, h.PartitionProblems()...)
 	h.Healthy = len(h.Problems) == 0

@@ -66,6 +66,7 @@ func (c *Cluster) probe(ctx context.Context, h *Health) {
 	}
 	wait.Wait()
 	h.checkLeaders(views)
+	h.CountHidden(reports)
 	h.Archive = JudgeArchive(reports)
 }
 

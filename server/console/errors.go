@@ -71,7 +71,7 @@ func explain(err error) *plainError {
 	}
 	if errors.Is(err, isolation.Err) {
 		return &plainError{
-			http.StatusServiceUnavailable, "This node has no contact with a majority of its cluster",
+			http.StatusServiceUnavailable, "This node has no contact with a majority of its cluster, or with the controller",
 			"So it does not know what this page would show. Open the console of another node. The page Cluster names the nodes that are down.",
 		}
 	}

@@ -12,8 +12,8 @@ import (
 	"github.com/twmb/franz-go/pkg/kgo"
 	"github.com/twmb/franz-go/pkg/kmsg"
 
-	"balsa/internal/human"
 	"balsa/internal/backlog"
+	"balsa/internal/human"
 	"balsa/internal/operator"
 )
 

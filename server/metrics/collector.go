@@ -109,7 +109,7 @@ func (s sheet) replicas(r Replicas) {
 	for topic, n := range r.LeaderlessByTopic {
 		leaderless(float64(n), topic)
 	}
-	s.gauge("isolated", "1 if this node has no contact with a majority of its cluster.")(number(r.Isolated))
+	s.gauge("isolated", "1 if this node has no contact with a majority of its cluster, or with the controller.")(number(r.Isolated))
 	s.gauge("partitions_under_replicated", "Partitions that this node leads and that lack a replica, or have one that is behind.")(float64(r.UnderReplicated))
 	s.gauge("replicas_out_of_service", "Replicas on this node that do not work, because their log is damaged or has failed.")(float64(r.OutOfService))
 	s.counter("elections_total", "Elections of partitions that this node has won.")(float64(r.Elections))

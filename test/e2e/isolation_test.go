@@ -78,10 +78,11 @@ func (s survivor) admitsIgnorance(t *testing.T) {
 	for _, words := range []string{
 		"topic list", "topic describe new", "group list", "group describe parcels", "queue list", "queue stats",
 		"queue stats parcels -o json", "queue peek parcels", "queue receive parcels", "schedule list", "user list", "top -n 1",
+		"topic create new", "topic delete parcels",
 	} {
 		asking.Go(func() {
 			stdout, all, code := command(t, s.Cluster, append(strings.Fields(words), "--timeout", "1s")...)
-			if code != 1 && code != 3 || stdout != "" || strings.Contains(all, "does not exist") {
+			if code != 3 || stdout != "" || !strings.Contains(all, "no contact with a majority") {
 				t.Errorf("%s: exit code %d\n%s", words, code, all)
 			}
 		})
@@ -121,9 +122,6 @@ func TestNodeWithoutAMajorityDeniesNothing(t *testing.T) {
 		_, err = io.ReadFull(conn, make([]byte, 1))
 		return errors.Is(err, syscall.ECONNRESET)
 	})
-	if _, all, _ := command(t, s.Cluster, "topic", "list"); !strings.Contains(all, "no contact with a majority") {
-		t.Errorf("topic list does not name the cause: %s", all)
-	}
 	s.admitsIgnorance(t)
 }
 
@@ -147,6 +145,7 @@ func TestPartitionWithoutALeaderIsNotCalledEmpty(t *testing.T) {
 	var asking sync.WaitGroup
 	for words, want := range map[string]string{
 		"queue receive jobs --wait 100ms": "but partition jobs/1 has no leader", "top -n 1 -i 100ms": "incomplete",
+		"queue stats jobs": "partition jobs/1 does not answer",
 	} {
 		asking.Go(func() {
 			if _, all, code := command(t, s.Cluster, strings.Fields(words)...); code == 4 || !strings.Contains(all, want) {
@@ -162,4 +161,7 @@ func TestPartitionWithoutALeaderIsNotCalledEmpty(t *testing.T) {
 		})
 	}
 	asking.Wait()
+	if _, all, code := command(t, s.Cluster, "queue", "delete", "jobs", "--yes"); code != 0 || !strings.Contains(all, "deleted queue jobs") {
+		t.Errorf("queue delete: exit code %d\n%s", code, all)
+	}
 }

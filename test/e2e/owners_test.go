@@ -140,3 +140,23 @@ func TestRedriveOfAReader(t *testing.T) {
 	}
 	g.shows("doctor", "all groups of queues have an owner")
 }
+
+// A user who may describe the cluster gets a list of all groups, but sees only its own topics.
+func TestTeamThatMayDescribeTheCluster(t *testing.T) {
+	t.Parallel()
+	g := startGuarded(t)
+	for _, words := range []string{
+		"queue create a-jobs", "queue create b-jobs", "queue send b-jobs x", "acl add --user team --allow describe --cluster",
+		"acl add --user team --allow describe --group b-jobs",
+	} {
+		g.admin(words)
+	}
+	for words, want := range map[string]string{
+		"queue list": "a-jobs", "queue stats a-jobs": "a-jobs", "group describe b-jobs": "lag unknown",
+		"cluster status": "18 partitions of topics that you may not describe", "doctor": "- groups",
+	} {
+		if out, _ := g.try(true, words); !strings.Contains(out, want) || strings.Contains(out, "AUTHORIZATION") {
+			t.Errorf("%s does not say %q:\n%s", words, want, out)
+		}
+	}
+}

@@ -11,9 +11,11 @@ import (
 
 	"github.com/twmb/franz-go/pkg/kerr"
 	"github.com/twmb/franz-go/pkg/kgo"
+	"github.com/twmb/franz-go/pkg/kmsg"
 
 	"balsa/cmd/balsa/internal/dial"
 	"balsa/cmd/balsa/internal/exit"
+	"balsa/internal/isolation"
 	"balsa/internal/platform"
 	"balsa/internal/safetext"
 )
@@ -27,6 +29,8 @@ type Connection struct {
 	Network platform.Dial `kong:"-"` // nil: that of the operating system
 	// Observer says that the command wants the view of a node even if that is isolated from its cluster.
 	Observer bool `kong:"-"`
+	// OnlyRecords says that the command reads or writes partitions, which may work on an isolated node.
+	OnlyRecords bool `kong:"-"`
 }
 
 // Dial returns a client after one broker has answered. Without that check franz-go would retry for
@@ -140,23 +144,45 @@ func (c *Connection) dialAs(ctx context.Context, id *Identity, opts []kgo.Opt) (
 		return nil, exit.Usagef("", "client options: %w", err)
 	}
 	context.AfterFunc(client.Context(), dialer.Close)
-	if err := client.Ping(pingCtx); err != nil {
-		client.Close()
-		if ctx.Err() != nil {
-			return nil, ctx.Err()
-		}
-		if refused, ok := errors.AsType[*exit.Error](context.Cause(pingCtx)); ok {
-			return nil, refused
-		}
-		if refused := id.loginError(ctx, how, answering[0], err); refused != nil {
-			return nil, refused
-		}
-		if dial.IsHangUp(err) && how.Isolated(ctx, answering[0]) {
-			err = dial.ErrIsolated
-		}
-		return nil, dial.Unreachable(seeds, map[string]error{answering[0]: err})
+	if err = client.Ping(pingCtx); err == nil && !c.Observer && !c.OnlyRecords {
+		err = reachesMajority(pingCtx, client)
 	}
-	return client, nil
+	if err == nil {
+		return client, nil
+	}
+	client.Close()
+	if ctx.Err() != nil {
+		return nil, ctx.Err()
+	}
+	if refused, ok := errors.AsType[*exit.Error](context.Cause(pingCtx)); ok {
+		return nil, refused
+	}
+	return nil, id.pingError(ctx, how, answering[0], err)
+}
+
+// reachesMajority returns dial.ErrIsolated if only isolated nodes answer. Each request would otherwise
+// fail in a way of its own, and none would name the cause.
+func reachesMajority(ctx context.Context, client *kgo.Client) error {
+	onlyBrokers := &kmsg.MetadataRequest{Topics: []kmsg.MetadataRequestTopic{}}
+	resp, err := onlyBrokers.RequestWith(ctx, client.SeedBrokers()[0])
+	if err == nil && !isolation.Marked(&resp.UnknownTags) {
+		return nil
+	}
+	if _, failed := isolation.Metadata(ctx, client, onlyBrokers); failed != nil && (err == nil || errors.Is(failed, isolation.Err)) {
+		return dial.ErrIsolated
+	}
+	return nil // the command's own requests report other errors
+}
+
+// pingError explains why the broker at an address, which has answered before, does not serve.
+func (id *Identity) pingError(ctx context.Context, how dial.Connector, address string, err error) error {
+	if refused := id.loginError(ctx, how, address, err); refused != nil {
+		return refused
+	}
+	if dial.IsHangUp(err) && how.Isolated(ctx, address) {
+		err = dial.ErrIsolated
+	}
+	return dial.Unreachable([]string{address}, map[string]error{address: err})
 }
 
 // Kafka returns a client, and a context that ends with the timeout. The caller calls done when

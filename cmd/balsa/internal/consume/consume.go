@@ -124,6 +124,7 @@ func (c *Cmd) Read(ctx context.Context, out io.Writer, print recordtext.Printer,
 
 // Connect checks the topics, resolves the positions and returns a client that reads.
 func (c *Cmd) Connect(ctx context.Context, from Position, follow bool, progress *Progress, options ...kgo.Opt) (*kgo.Client, error) {
+	c.OnlyRecords = c.Group == ""
 	cluster, limited, done, err := c.Operate(ctx)
 	if err != nil {
 		return nil, err

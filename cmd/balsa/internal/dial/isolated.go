@@ -14,7 +14,9 @@ var ErrIsolated error = isolatedError{}
 // isolatedError is a timeout, so that the client tries again: the outage may end.
 type isolatedError struct{ silentError }
 
-func (isolatedError) Error() string { return "the node has no contact with a majority of its cluster" }
+func (isolatedError) Error() string {
+	return "the node has no contact with a majority of its cluster, or with the controller"
+}
 
 func (isolatedError) Unwrap() error { return isolation.Err }
 

@@ -95,6 +95,8 @@ func (e *examination) judgeGroups() []finding {
 	switch {
 	case len(e.idle) == 0 && e.moreIdle:
 		return []finding{{Check: "groups", Status: isUnknown, Text: "not all nodes tell their groups"}}
+	case len(e.idle) == 0 && e.cluster.Hidden > 0:
+		return []finding{{Check: "groups", Status: isUnknown, Text: "records may wait in topics that this user may not describe"}}
 	case len(e.idle) == 0:
 		return conclude("groups", "no records wait for a group without consumers", nil)
 	case len(waiting) == 0:

@@ -9,7 +9,6 @@ import (
 
 	"balsa/cmd/balsa/internal/show"
 	"balsa/internal/human"
-	"balsa/internal/operator"
 	"balsa/internal/safetext"
 	"balsa/protocol"
 )
@@ -60,9 +59,6 @@ func (e *examination) judgeNodes() []finding {
 			found = append(found, faultf("open the ports for brokers (`--peer-listen`) between these two",
 				"node %d has no contact with the controller, node %d", n.id, e.cluster.Controller))
 		case n.down == "":
-		case n.visit.served() && e.cluster.Isolated:
-			found = append(found, faultf("open the ports for brokers (`--peer-listen`) between the nodes",
-				"node %d answers here at %s, but the node at --brokers hears nothing from it", n.id, n.address))
 		case n.visit.served():
 			found = append(found, faultf("open its port for brokers (`--peer-listen`) to the other nodes",
 				"node %d answers here at %s, but the other nodes hear nothing from it", n.id, n.address))
@@ -72,9 +68,6 @@ func (e *examination) judgeNodes() []finding {
 	}
 	if e.cluster.Controller < 0 {
 		found = append(found, faultf("start a majority of the nodes", "there is no controller, so nothing can be created or changed"))
-	}
-	if e.cluster.Isolated {
-		found = append(found, faultf("name the other nodes with --brokers", "%s", operator.IsolatedView))
 	}
 	return conclude("nodes", human.Plural(int64(len(e.nodes)), "node")+" in the cluster, none is down", found)
 }

@@ -32,6 +32,7 @@ type examination struct {
 	// All below is empty if no door has a broker that serves the user.
 	cluster  operator.Health
 	nodes    []examinedNode // by id
+	former   []examinedNode // as an isolated node had named them; kept only to be closed
 	idle     []idleGroup
 	moreIdle bool // there may be more of them
 	queues   []queue.Info
@@ -137,9 +138,13 @@ func (e *examination) enter(ctx context.Context, v *visitor, client *kgo.Client)
 		e.nodes[i].visit = visit
 	}
 	if health.Isolated {
-		e.moreIdle = true
-		return nil
+		return e.enterElsewhere(ctx, v)
 	}
+	var reports []*protocol.Health
+	for _, c := range e.checkups() {
+		reports = append(reports, c.health)
+	}
+	e.cluster.CountHidden(reports)
 	e.idle, err = findIdleGroups(ctx, cluster, queue.New(client))
 	e.moreIdle = err != nil
 	if err == nil { // a node that does not tell its groups would make List wait
@@ -148,11 +153,22 @@ func (e *examination) enter(ctx context.Context, v *visitor, client *kgo.Client)
 	return nil
 }
 
+// enterElsewhere begins again at a node that is not isolated, if one has answered.
+func (e *examination) enterElsewhere(ctx context.Context, v *visitor) error {
+	i := slices.IndexFunc(e.nodes, func(n examinedNode) bool { return n.visit.served() && !n.visit.isolated })
+	if i < 0 || e.former != nil {
+		e.moreIdle = true
+		return nil
+	}
+	e.former, e.nodes = e.nodes, nil
+	return e.enter(ctx, v, e.former[i].visit.client)
+}
+
 func (e *examination) close() {
 	for _, v := range e.doors {
 		v.close()
 	}
-	for _, n := range e.nodes {
+	for _, n := range slices.Concat(e.nodes, e.former) {
 		n.visit.close()
 	}
 }

@@ -90,6 +90,7 @@ func (c *Cmd) Run(ctx context.Context, std *stdio.Streams) error {
 	if err != nil {
 		return err
 	}
+	c.OnlyRecords = true
 	client, err := c.Dial(ctx, append(options, kgo.AllowAutoTopicCreation(), kgo.RecordPartitioner(newPartitioner()))...)
 	if err != nil {
 		return err
@@ -173,7 +174,7 @@ func (c *Cmd) Finish(std *stdio.Streams, tally *Tally, readErr error) error {
 		err := tally.firstError()
 		hint, _ := exit.Explain(err)
 		if errors.Is(err, kerr.PolicyViolation) { // the client drops the broker's message
-			err = explained.By(err, "the node is at its limit on deduplication ids, or on producer ids")
+			err = explained.By(err, "a limit is reached: on replicas for a new topic, on deduplication ids, or on producer ids")
 			hint = "`balsa doctor` and the node's log name the limit and its remedy"
 		}
 		return exit.Failf(hint, "%s not acknowledged, the first because: %w", human.Plural(summary.Failed, "record"), err)
