@@ -32,11 +32,11 @@ func Missing(t testing.TB, reason string) {
 	Skip(t, reason)
 }
 
-// Skip skips a test that does not apply to this run. It adds a line to the file that BALSA_SKIPPED
+// Skip skips a test that does not apply to this run. It adds a line to the file that SKIPPED_TESTS
 // names, because `go test` shows a skip only with -v.
 func Skip(t testing.TB, reason string) {
 	t.Helper()
-	if path := os.Getenv("BALSA_SKIPPED"); path != "" {
+	if path := os.Getenv("SKIPPED_TESTS"); path != "" {
 		if err := appendLine(path, t.Name()+": "+reason); err != nil {
 			t.Fatalf("note the skip: %v", err)
 		}

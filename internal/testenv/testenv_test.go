@@ -22,7 +22,7 @@ func TestMissingTool(t *testing.T) {
 	for ci, want := range map[string]string{"true": "failed ", "": skipped} {
 		list := filepath.Join(t.TempDir(), "skipped")
 		t.Setenv("CI", ci)
-		t.Setenv("BALSA_SKIPPED", list)
+		t.Setenv("SKIPPED_TESTS", list)
 		o := &outcome{TB: t}
 		var done sync.WaitGroup
 		done.Go(func() { Tool(o, "none-such") })
