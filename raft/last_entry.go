@@ -29,8 +29,10 @@ func (g *Group) correctLastEntry() {
 	*libraryField[uint64](r, "lastLogIndex"), *libraryField[uint64](r, "lastLogTerm") = index, term
 }
 
-// libraryField returns the address of one of libraryFields. NewHost has checked its type.
+// libraryField returns the address of an unexported field of the library. NewHost has checked those
+// in libraryFields.
 func libraryField[T any](r *hraft.Raft, name string) *T {
-	invariant.Check(libraryFields()[name] == reflect.TypeFor[T](), "checkLibrary does not check the field %s", name)
-	return (*T)(reflect.ValueOf(r).Elem().FieldByName(name).Addr().UnsafePointer())
+	f := reflect.ValueOf(r).Elem().FieldByName(name)
+	invariant.Check(f.IsValid() && f.Type() == reflect.TypeFor[T](), "hashicorp/raft has no field %s of the expected type", name)
+	return (*T)(f.Addr().UnsafePointer())
 }
