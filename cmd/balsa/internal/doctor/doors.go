@@ -109,7 +109,10 @@ func (e *examination) judgeAdvertised() []finding {
 			continue // judgeNodes reports it
 		}
 		alive++
-		if wrong := e.wrongAddress(n); wrong != "" {
+		if closes := dial.IsHangUp(n.visit.silent) || errors.Is(n.visit.silent, dial.ErrHungUp); closes && e.isDoor(n.address) {
+			found = append(found, faultf("close connections of clients, or raise max-connections and max-connections-per-ip",
+				"node %d has served one connection from here, but closes further ones", n.id))
+		} else if wrong := e.wrongAddress(n); wrong != "" {
 			found = append(found, faultf(e.advertiseRemedy(n), "node %d tells clients to connect to %s, %s", n.id, n.address, wrong))
 		} else if n.visit.refused != nil {
 			hint, _ := exit.Explain(n.visit.refused)
@@ -117,6 +120,11 @@ func (e *examination) judgeAdvertised() []finding {
 		}
 	}
 	return conclude("advertised", "clients here reach "+human.Plural(alive, "node"), found)
+}
+
+// isDoor says whether the user has given an address, and was served there.
+func (e *examination) isDoor(address string) bool {
+	return slices.ContainsFunc(e.doors, func(v *visit) bool { return v.address == address && v.served() })
 }
 
 // wrongAddress returns the fault of the address that a node advertises, or an empty string.
