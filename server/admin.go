@@ -93,7 +93,8 @@ func (s *Server) checkServing() admin.Check {
 func (s *Server) checkMetadata() admin.Check {
 	leader := s.Controller()
 	if leader == raft.NoNode || s.leaders.Contact.Isolated() {
-		return admin.Check{Name: "metadata", Status: admin.Failed, Reason: "no node leads the cluster's metadata: start a majority of the nodes"}
+		const reason = "this node hears no leader of the cluster's metadata: start a majority of the nodes, or mend the network"
+		return admin.Check{Name: "metadata", Status: admin.Failed, Reason: reason}
 	}
 	return admin.Check{Name: "metadata", Reason: fmt.Sprintf("node %d leads it", leader)}
 }

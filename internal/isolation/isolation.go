@@ -23,8 +23,14 @@ type Node interface {
 	// Useless says whether the node hears no majority and leads no partition, so it can serve nobody.
 	Useless() bool
 	// Confirm returns nil when the node's metadata has every change that was acknowledged before the
-	// call. It waits a few seconds for a controller. The error is Err.
+	// call. It waits a few seconds for a controller, unless the node has been isolated for that long.
+	// The error is Err.
 	Confirm(ctx context.Context) error
+}
+
+// Persists says whether a node is isolated, and stays so for the time that Confirm waits. n may be nil.
+func Persists(ctx context.Context, n Node) bool {
+	return n != nil && n.Isolated() && n.Confirm(ctx) != nil
 }
 
 // Err means that a node cannot answer, because it cannot confirm its metadata. It wraps

@@ -234,7 +234,7 @@ func (v *visit) mustNotAnswer() bool {
 	case "GET /cluster", "GET /connections", "GET /{$}":
 		return false
 	}
-	return v.config.Isolation != nil && v.config.Isolation.Isolated()
+	return isolation.Persists(v.r.Context(), v.config.Isolation)
 }
 
 // callerOf returns the caller of a request that nobody has logged in for.

@@ -203,7 +203,7 @@ func (h *Handler) ServeHTTP(w http.ResponseWriter, r *http.Request) {
 
 // serve carries out a request for the caller who signed it.
 func (h *Handler) serve(r *http.Request, body []byte, action string, request any) (response any, err error) {
-	if h.config.Isolation != nil && h.config.Isolation.Isolated() { // its queues, keys and ACLs may be old
+	if isolation.Persists(r.Context(), h.config.Isolation) { // its queues, keys and ACLs may be old
 		return nil, isolation.Err
 	}
 	c, err := h.authenticate(r, body)

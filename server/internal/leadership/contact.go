@@ -22,6 +22,9 @@ const (
 	// missedChecks is the number of checks without a controller after which a node is isolated. They
 	// begin when it has noticed the loss, and then an election takes under a second.
 	missedChecks = 3
+	// lastingChecks is the number of checks in a row after which an isolation counts as lasting. A busy
+	// node loses its links for a moment, and Confirm waits through that.
+	lastingChecks = 3
 	// contactInterval is how often a node notes whether it hears a controller.
 	contactInterval = time.Second
 )
@@ -43,6 +46,7 @@ type Contact struct {
 	logger   *slog.Logger
 
 	abandoned atomic.Bool // the node has heard no controller at the last missedChecks checks
+	lasting   atomic.Bool // it was isolated at the last lastingChecks checks
 	useless   atomic.Bool // at the last check
 
 	rounds    atomic.Uint64 // of Confirm that have begun
@@ -82,21 +86,23 @@ func (c *Contact) run(ctx context.Context, ready <-chan struct{}) {
 	case <-ctx.Done():
 		return
 	}
-	missed, was := 0, false // checks count, not the time: a paused node has not waited
+	missed, isolated := 0, 0 // checks count, not the time: a paused node has not waited
 	timers.Every(ctx, contactInterval, func() {
 		if missed++; c.hearsController() {
 			missed = 0
 		}
 		c.abandoned.Store(missed >= missedChecks)
 		c.useless.Store(!c.hearsMajority() && !c.leadsAny())
-		is := c.Isolated()
-		switch {
+		if isolated++; !c.Isolated() {
+			isolated = 0
+		}
+		is := isolated >= lastingChecks
+		switch was := c.lasting.Swap(is); {
 		case is && !was:
 			c.logger.Warn("this node is isolated: it hears no majority or no controller, and sends clients to the others")
 		case was && !is:
 			c.logger.Info("this node is no longer isolated")
 		}
-		was = is
 	})
 }
 
@@ -113,7 +119,7 @@ func (c *Contact) Confirm(ctx context.Context) error {
 	}
 	ok := c.confirmed > before // a round that began after this call
 	follow.Leader(ctx, controllerPatience, func() bool {
-		if ok || c.Isolated() {
+		if ok || c.lasting.Load() && c.Isolated() {
 			return false
 		}
 		round := c.rounds.Add(1)

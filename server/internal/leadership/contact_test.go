@@ -6,6 +6,7 @@ import (
 	"log/slog"
 	"slices"
 	"sync"
+	"sync/atomic"
 	"testing"
 	"testing/synctest"
 	"time"
@@ -119,6 +120,28 @@ func TestConfirmWaitsForTheVersionOfTheController(t *testing.T) {
 		controller.set(func() { controller.deposed = true })
 		if err := n.Confirm(t.Context()); !errors.Is(err, isolation.Err) {
 			t.Errorf("by a deposed controller: %v", err)
+		}
+	})
+}
+
+func TestConfirmOutlastsAShortIsolation(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		var cut atomic.Bool
+		network := &peertest.Network{Fault: func(context.Context, raft.NodeID, raft.NodeID, uint8) error {
+			return map[bool]error{true: raft.ErrUnreachable}[cut.Load()]
+		}}
+		newContactNode(t, network, 1)
+		n := newContactNode(t, network, 3)
+		hear := func(silent ...raft.NodeID) { n.set(func() { n.silent = silent }); cut.Store(silent != nil) }
+		hear(1, 2)
+		time.AfterFunc(time.Second, func() { hear() })
+		if isolation.Persists(t.Context(), n) {
+			t.Error("a second without links fails a call")
+		}
+		hear(1, 2)
+		time.Sleep(controllerPatience)
+		if began := time.Now(); !isolation.Persists(t.Context(), n) || time.Since(began) > 0 {
+			t.Errorf("a call at a node that stays isolated takes %v, or succeeds", time.Since(began))
 		}
 	})
 }
