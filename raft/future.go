@@ -21,7 +21,8 @@ func (g *Group) endWithLibrary(f hraft.Future) hraft.Future {
 // The result is the zero Value for a future that has failed at once.
 func shutdownChannel(f hraft.Future) reflect.Value {
 	v := reflect.Indirect(reflect.ValueOf(f))
-	for v.NumField() > 0 && v.Field(0).Kind() == reflect.Struct { // FieldByName allocates if it searches embedded structs
+	// FieldByName allocates if it searches embedded structs.
+	for v.NumField() > 0 && v.Field(0).Kind() == reflect.Struct {
 		v = v.Field(0)
 	}
 	return v.FieldByName("ShutdownCh")

@@ -34,7 +34,8 @@ func (q *Queues) shareGroups(ctx context.Context) (shareGroups, error) {
 			}
 			return q.describeListed(ctx, names)
 		}
-		if !Temporary(err) || errors.Is(err, isolation.ErrIncomplete) || time.Since(begun) >= q.patience() || !timers.Sleep(ctx, retryPause) {
+		final := !Temporary(err) || errors.Is(err, isolation.ErrIncomplete)
+		if final || time.Since(begun) >= q.patience() || !timers.Sleep(ctx, retryPause) {
 			return nil, fmt.Errorf("list share groups: %w", err)
 		}
 	}
@@ -47,7 +48,8 @@ func (q *Queues) describeListed(ctx context.Context, names []string) (shareGroup
 	if !errors.Is(err, kerr.GroupAuthorizationFailed) {
 		return groups, err
 	}
-	found, failed := request[*kmsg.FindCoordinatorResponse](ctx, q.client, &kmsg.FindCoordinatorRequest{CoordinatorKeys: names})
+	req := &kmsg.FindCoordinatorRequest{CoordinatorKeys: names}
+	found, failed := request[*kmsg.FindCoordinatorResponse](ctx, q.client, req)
 	if failed != nil {
 		return nil, err
 	}

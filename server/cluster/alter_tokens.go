@@ -52,7 +52,8 @@ func (d *Decider) createToken(img *Image, req *kmsg.CreateDelegationTokenRequest
 	case old != nil:
 		resp.ErrorCode = old.failure().code()
 		return Decision{Response: resp}
-	case len(req.Renewers) > maxRenewers || t.tooLong() || accessKey && img.accessKeys(t.Owner, time.UnixMilli(now)) >= MaxAccessKeys:
+	case len(req.Renewers) > maxRenewers || t.tooLong(),
+		accessKey && img.accessKeys(t.Owner, time.UnixMilli(now)) >= MaxAccessKeys:
 		resp.ErrorCode = kerr.PolicyViolation.Code
 		return Decision{Response: resp}
 	}

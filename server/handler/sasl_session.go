@@ -119,7 +119,9 @@ func (d *Dispatcher) Open(c Connection) *Session {
 	s.connection = c
 	if len(c.Mechanisms) > 0 {
 		invariant.Check(d.broker.SASL != nil, "listener %s offers SASL, but the broker has none", c.Listener)
-		s.sasl = &authentication{config: d.broker.SASL, metadata: d.broker.Metadata, doubts: d.broker.doubtsLogin, client: c}
+		s.sasl = &authentication{
+			config: d.broker.SASL, metadata: d.broker.Metadata, doubts: d.broker.doubtsLogin, client: c,
+		}
 	}
 	return s
 }

@@ -119,8 +119,10 @@ func (m *Members) AwaitOwnCluster(ctx context.Context, asked <-chan struct{}) bo
 	}
 	for warned := false; m.knowsNoPeer(); warned = true {
 		if !warned {
-			m.node.logger.Warn("the data directory knows none of the other nodes in --peers: it is that of a single node, or of another cluster. "+
-				"Clients wait until one of them has joined, which needs an empty data directory there", "dir", m.node.settings.DataDir, "cluster", m.node.ClusterID())
+			m.node.logger.Warn("the data directory knows none of the other nodes in --peers: "+
+				"it is that of a single node, or of another cluster. "+
+				"Clients wait until one of them has joined, which needs an empty data directory there",
+				"dir", m.node.settings.DataDir, "cluster", m.node.ClusterID())
 		}
 		if !timers.Sleep(ctx, joinInterval) {
 			return false

@@ -27,7 +27,7 @@ type Connection struct {
 	Credentials
 
 	Network platform.Dial `kong:"-"` // nil: that of the operating system
-	// Observer says that the command wants the view of a node even if that is isolated from its cluster.
+	// Observer says that the command wants a node's view even if the node is isolated.
 	Observer bool `kong:"-"`
 	// OnlyRecords says that the command reads or writes partitions, which may work on an isolated node.
 	OnlyRecords bool `kong:"-"`
@@ -168,7 +168,8 @@ func reachesMajority(ctx context.Context, client *kgo.Client) error {
 	if err == nil && !isolation.Marked(&resp.UnknownTags) {
 		return nil
 	}
-	if _, failed := isolation.Metadata(ctx, client, onlyBrokers); failed != nil && (err == nil || errors.Is(failed, isolation.Err)) {
+	_, failed := isolation.Metadata(ctx, client, onlyBrokers)
+	if errors.Is(failed, isolation.Err) || failed != nil && err == nil {
 		return dial.ErrIsolated
 	}
 	return nil // the command's own requests report other errors

@@ -68,5 +68,6 @@ func (e *examination) judgePartitions() []finding {
 		found = append(found, warningf("`balsa topic reassign __consumer_offsets --replicas 3`",
 			"__consumer_offsets has fewer than three replicas: groups and transactions stop with one node"))
 	}
-	return conclude("partitions", human.Plural(int64(e.cluster.Partitions+e.cluster.Hidden), "partition")+", and none lacks a leader or a replica", found)
+	all := human.Plural(int64(e.cluster.Partitions+e.cluster.Hidden), "partition")
+	return conclude("partitions", all+", and none lacks a leader or a replica", found)
 }

@@ -109,7 +109,8 @@ func (e *examination) judgeAdvertised() []finding {
 			continue // judgeNodes reports it
 		}
 		alive++
-		if closes := dial.IsHangUp(n.visit.silent) || errors.Is(n.visit.silent, dial.ErrHungUp); closes && e.isDoor(n.address) {
+		closes := dial.IsHangUp(n.visit.silent) || errors.Is(n.visit.silent, dial.ErrHungUp)
+		if closes && e.isDoor(n.address) {
 			found = append(found, faultf("close connections of clients, or raise max-connections and max-connections-per-ip",
 				"node %d has served one connection from here, but closes further ones", n.id))
 		} else if wrong := e.wrongAddress(n); wrong != "" {
