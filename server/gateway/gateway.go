@@ -131,6 +131,9 @@ func (c *Client) prepare(ctx context.Context, req kmsg.Request) error {
 		return fmt.Errorf("%s is not served", kmsg.NameForKey(req.Key()))
 	}
 	req.SetVersion(min(highest, lastVersion(req)))
+	if req.Key() == kmsg.ShareAcknowledge.Int16() {
+		return nil // the locks of its messages would end meanwhile, and they would be delivered again
+	}
 	c.mu.Lock()
 	wait := time.Until(c.mutedUntil)
 	c.mu.Unlock()

@@ -399,6 +399,10 @@ func TestThrottledCaller(t *testing.T) {
 				t.Errorf("request %d after %v", i, took)
 			}
 		}
+		begun = time.Now()
+		if _, err := b.client.Request(t.Context(), kmsg.NewPtrShareAcknowledgeRequest()); err != nil || time.Since(begun) > 0 {
+			t.Errorf("an acknowledgement waits for %v: %v", time.Since(begun), err)
+		}
 	})
 }
 
