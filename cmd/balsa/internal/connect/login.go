@@ -14,6 +14,7 @@ import (
 
 	"balsa/cmd/balsa/internal/dial"
 	"balsa/cmd/balsa/internal/exit"
+	"balsa/internal/explained"
 	"balsa/internal/safetext"
 )
 
@@ -62,7 +63,10 @@ func (id *Identity) loginError(ctx context.Context, c dial.Connector, address st
 	case !slices.Contains(wanted, id.Mechanism):
 		return exit.Failf("choose one of them with --mechanism", "%w", &mechanismError{address, id.Mechanism, wanted})
 	}
-	return id.refused(address, from)
+	closes := &explained.Error{Err: kerr.SaslAuthenticationFailed, Text: fmt.Sprintf(
+		"%s closes the connections of user %s%s: the user is at its limit on connections, or the password is wrong",
+		address, id.User, from)}
+	return exit.Failf("the node's log has the reason, and an administrator's `balsa doctor` names a limit", "%w", closes)
 }
 
 func (id *Identity) refused(address, from string) error {

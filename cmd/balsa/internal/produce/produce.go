@@ -173,6 +173,9 @@ func (c *Cmd) Finish(std *stdio.Streams, tally *Tally, readErr error) error {
 	if summary.Failed > 0 {
 		err := tally.firstError()
 		hint, _ := exit.Explain(err)
+		if errors.Is(err, kerr.ClusterAuthorizationFailed) { // as in Kafka, a producer id needs `write` on some topic
+			err = &explained.Error{Err: err, Text: "this user may not write to " + c.Topic + ", nor to any other topic"}
+		}
 		if errors.Is(err, kerr.PolicyViolation) { // the client drops the broker's message
 			err = explained.By(err, "a limit is reached: on replicas for a new topic, on deduplication ids, or on producer ids")
 			hint = "`balsa doctor` and the node's log name the limit and its remedy"
