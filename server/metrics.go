@@ -27,6 +27,7 @@ func (s *Server) metrics() http.Handler {
 		Commits:      s.host.CommitTimes(),
 		Disk:         s.diskState,
 		Replicas:     s.replicaCounts,
+		Leaderless:   s.leaderless,
 		Lags:         s.lags,
 		Queues:       s.queueDepths,
 		Schedules:    s.scheduleCounts,
@@ -88,15 +89,10 @@ func (s *Server) replicaCounts() metrics.Replicas {
 	image := s.Image()
 	r := metrics.Replicas{
 		Controller: s.Controller() == s.node, OutOfService: len(s.manager.OutOfService()), Elections: s.leaders.Elected(),
-		Isolated: s.leaders.Contact.Isolated(), LeaderlessByTopic: map[string]int{},
+		Isolated: s.leaders.Contact.Isolated(),
 	}
-	for _, t := range image.Topics {
-		for n := range t.Partitions {
-			if !s.leaders.HasLeader(raft.GroupID{Topic: t.ID, Partition: int32(n)}) {
-				r.Leaderless++
-				r.LeaderlessByTopic[t.Name]++
-			}
-		}
+	for _, n := range s.leaderless() {
+		r.Leaderless += n
 	}
 	for _, p := range s.manager.Partitions() {
 		r.Bytes += p.Size()
@@ -110,6 +106,19 @@ func (s *Server) replicaCounts() metrics.Replicas {
 		}
 	}
 	return r
+}
+
+// leaderless counts the partitions without a leader, by topic.
+func (s *Server) leaderless() map[string]int {
+	byTopic := map[string]int{}
+	for _, t := range s.Image().Topics {
+		for n := range t.Partitions {
+			if !s.leaders.HasLeader(raft.GroupID{Topic: t.ID, Partition: int32(n)}) {
+				byTopic[t.Name]++
+			}
+		}
+	}
+	return byTopic
 }
 
 // lacksReplica says whether a replica of a partition that this node leads does not work, or is

@@ -34,6 +34,9 @@ func (c collector) Collect(out chan<- prometheus.Metric) {
 	s.sqs(c.node.SQS())
 	s.disk(c.node)
 	s.replicas(c.node.Replicas())
+	if c.node.Leaderless != nil {
+		s.leaderless(c.node.Leaderless())
+	}
 	if c.node.Traces != nil {
 		s.traces(c.node.Traces())
 	}
@@ -104,17 +107,20 @@ func (s sheet) replicas(r Replicas) {
 	partitions(float64(r.Leading), "leader")
 	partitions(float64(r.Following), "follower")
 	s.gauge("partitions_leaderless", "Partitions of the whole cluster for which this node knows no leader.")(float64(r.Leaderless))
-	leaderless := s.gauge("topic_partitions_leaderless",
-		"The same for each topic that has any. Its lag and its messages are then counted too low.", "topic")
-	for topic, n := range r.LeaderlessByTopic {
-		leaderless(float64(n), topic)
-	}
 	s.gauge("isolated", "1 if this node has no contact with a majority of its cluster, or with the controller.")(number(r.Isolated))
 	s.gauge("partitions_under_replicated", "Partitions that this node leads and that lack a replica, or have one that is behind.")(float64(r.UnderReplicated))
 	s.gauge("replicas_out_of_service", "Replicas on this node that do not work, because their log is damaged or has failed.")(float64(r.OutOfService))
 	s.counter("elections_total", "Elections of partitions that this node has won.")(float64(r.Elections))
 	s.gauge("controller", "1 if this node leads the metadata of the cluster.")(number(r.Controller))
 	s.gauge("log_size_bytes", "Bytes of the logs of all partitions on this node.")(float64(r.Bytes))
+}
+
+func (s sheet) leaderless(byTopic map[string]int) {
+	partitions := s.gauge("topic_partitions_leaderless",
+		"Partitions of a topic without a known leader. Its lag and its messages are then counted too low.", "topic")
+	for topic, n := range byTopic {
+		partitions(float64(n), topic)
+	}
 }
 
 // maxGroups is how many pairs of a group and a topic a node shows, and likewise for queues.

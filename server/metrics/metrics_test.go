@@ -38,10 +38,9 @@ func busy() Node {
 		},
 		SQS:          func() []Action { return []Action{{Name: "SendMessage", Times: times, Failed: 1}} },
 		SegmentSyncs: times, JournalSyncs: times, Commits: times,
-		Disk: func() (Disk, error) { return Disk{Size: 100, Free: 50, Left: time.Hour}, nil },
-		Replicas: func() Replicas {
-			return Replicas{Leading: 4, Following: 2, Elections: 9, LeaderlessByTopic: map[string]int{"t": 1}}
-		},
+		Disk:       func() (Disk, error) { return Disk{Size: 100, Free: 50, Left: time.Hour}, nil },
+		Replicas:   func() Replicas { return Replicas{Leading: 4, Following: 2, Elections: 9} },
+		Leaderless: func() map[string]int { return map[string]int{"t": 1} },
 		Lags: func() []coordinator.Lag {
 			return []coordinator.Lag{{Group: "g", Topic: "t", Records: 5, Partitions: []coordinator.PartitionLag{{Partition: 7, Records: 5}}}}
 		},

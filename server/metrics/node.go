@@ -29,6 +29,9 @@ type Node struct {
 	Traces   func() trace.Counts // nil: there are no traces
 	Archive  func() Archive      // nil: the node has no archive
 
+	// Leaderless counts the partitions without a known leader by topic. May be nil.
+	Leaderless func() map[string]int
+
 	Schedules func() Schedules // nil: the node sends no schedules
 }
 
@@ -49,8 +52,7 @@ type Disk struct {
 type Replicas struct {
 	Leading, Following int // partitions on this node
 	// Leaderless counts the partitions of the whole cluster without a known leader.
-	Leaderless        int
-	LeaderlessByTopic map[string]int
+	Leaderless int
 	// Isolated says that this node has no contact with a majority of the cluster.
 	Isolated bool
 	// UnderReplicated counts the partitions that this node leads and that lack a replica.
