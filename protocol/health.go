@@ -31,6 +31,8 @@ type Health struct {
 	Archive *ArchiveHealth `json:"archive,omitempty"`
 	// Queues is nil if the broker knows no problem of a queue.
 	Queues *QueueHealth `json:"queues,omitempty"`
+	// Unheard is a broker that this one does not hear, although others do. Nil: there is none.
+	Unheard *int32 `json:"unheard,omitempty"`
 	// Partitions counts those of all topics, whatever the client may describe.
 	Partitions PartitionHealth `json:"partitions,omitzero"`
 	// Limits is nil if the broker has refused no request at a limit in the last minutes.

@@ -76,7 +76,7 @@ func (s *Server) openKafka() error {
 		Trusted: s.trustsPeers(),
 		Image:   s.machine.Image,
 		Leader:  s.leaders.Leader,
-		Alive:   s.host.Alive,
+		Alive:   s.relay.Reaches,
 		Shard:   s.coordinator.Shard,
 	})
 	s.doors.kafka, err = network.NewListener(s.listenerConfig(), s.doors.requests, s.logger)

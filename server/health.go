@@ -1,7 +1,9 @@
 package server
 
 import (
+	"maps"
 	"math"
+	"slices"
 	"time"
 
 	"balsa/internal/safetext"
@@ -28,6 +30,9 @@ func (s *Server) health() protocol.Health {
 		Unguarded:      s.unguarded(),
 		Archive:        s.archiveHealth(),
 		Queues:         s.queueHealth(),
+	}
+	if routes := s.relay.Routes(); len(routes) > 0 {
+		h.Unheard = new(int32(slices.Min(slices.Collect(maps.Keys(routes)))))
 	}
 	replicas := s.replicaCounts()
 	h.Partitions = protocol.PartitionHealth{Leaderless: replicas.Leaderless, UnderReplicated: replicas.UnderReplicated}

@@ -101,7 +101,7 @@ func (s *Server) openReplicas(fs vfs.FS, leaders *leadership.Table) error {
 		Peers:   s.peers,
 		Image:   s.machine.Image,
 		Leader:  leaders.Leader,
-		Alive:   s.host.Alive,
+		Alive:   s.relay.Reaches,
 		Control: s.control,
 		Logger:  s.logger,
 	}
@@ -181,6 +181,7 @@ func (s *Server) watchBrokers(leaders *leadership.Table) {
 		Table:      leaders,
 		Host:       s.host,
 		Peers:      s.peers,
+		Relay:      s.relay,
 		Machine:    s.machine,
 		Metadata:   s.metadata,
 		Controller: s.controller,

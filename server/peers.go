@@ -9,6 +9,7 @@ import (
 
 	"balsa/raft"
 	"balsa/server/config"
+	"balsa/server/internal/relay"
 	"balsa/server/peer"
 )
 
@@ -40,8 +41,8 @@ func (s *Server) openHost() error {
 		}
 		return err
 	}
-	s.host = host
-	s.peers = peer.NewWithState(host, peer.State{
+	s.host, s.relay = host, relay.New(host, host.Alive)
+	s.peers = peer.NewWithState(s.relay, peer.State{
 		Process: host.Incarnation,
 		Leadership: func() raft.Leadership {
 			l, _ := s.machine.WatchLeadership()

@@ -22,6 +22,7 @@ import (
 	"balsa/server/internal/leadership"
 	"balsa/server/internal/logins"
 	"balsa/server/internal/membership"
+	"balsa/server/internal/relay"
 	"balsa/server/internal/remote"
 	"balsa/server/internal/resources"
 	"balsa/server/internal/scheduler"
@@ -49,7 +50,8 @@ type Server struct {
 
 	// The cluster.
 	host       *raft.Host
-	peers      *peer.Peers // typed calls to the other brokers, over host
+	relay      *relay.Transport
+	peers      *peer.Peers // typed calls to the other brokers, over relay and host
 	machine    *cluster.Machine
 	resolver   *cluster.Resolver
 	metadata   *raft.Metadata

@@ -34,6 +34,8 @@ const (
 	Archive      = 22 // tells a broker's standing with the archive, and what it has backed up
 	ReadIndex    = 26 // tells the controller's version of the metadata, confirmed by a majority
 	Hearsay      = 27 // tells which of some brokers a broker hears, and what they lead
+	Relay        = 28 // passes a call on to a broker that the caller does not reach
+	Relayed      = 29 // answers a call that was passed on
 	Logouts      = 30 // reports the logout of a session of the console, or asks for one
 	Connections  = 31 // lists the Kafka clients of a broker for the console
 )
@@ -74,8 +76,20 @@ var services = [...]rules{
 	Archive:      {"Archive", time.Second, small, liveProcess},
 	ReadIndex:    {"ReadIndex", 3 * time.Second, small, fenced},
 	Hearsay:      {"Hearsay", time.Second, small, liveProcess},
+	Relay:        {"Relay", 5 * time.Minute, whole, fenced},
+	Relayed:      {"Relayed", 5 * time.Minute, whole, fenced},
 	Logouts:      {"Logouts", time.Second, small, fenced},
 	Connections:  {"Connections", 2 * time.Second, small, liveProcess},
+}
+
+// MayRelay says whether a third broker may pass on the calls with this number. That holds for the
+// work of clients. The other services judge brokers, for which a broken link must show.
+func MayRelay(number uint8) bool {
+	switch number % enveloped {
+	case Markers, Transactions, ShareStates, DeadLetters, Floors, Requests, Extents:
+		return true
+	}
+	return false
 }
 
 // Name returns the name of a service for logs and errors.

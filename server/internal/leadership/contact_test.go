@@ -15,6 +15,7 @@ import (
 	"balsa/log"
 	"balsa/raft"
 	"balsa/server/cluster"
+	"balsa/server/internal/relay"
 	"balsa/server/peer"
 	"balsa/server/peer/peertest"
 )
@@ -170,13 +171,15 @@ func TestHearsay(t *testing.T) {
 		first := node(1, func(n raft.NodeID) bool { return n != 3 })
 		second := node(2, func(n raft.NodeID) bool { return n != 3 || time.Now().Before(death) })
 		second.table.record(3, leaderships{group: 4})
+		var routed atomic.Bool
+		first.found = func(r relay.Routes) { routed.Store(r[3] == 2) }
 		go first.run(t.Context())
 		time.Sleep(3*hearsayInterval + time.Millisecond)
-		if l := first.table.get(group); !first.has(3) || l.Leader != 3 || l.Epoch != 4 {
-			t.Errorf("hears of node 3: %t, leadership %+v", first.has(3), l)
+		if l := first.table.get(group); !routed.Load() || l.Leader != 3 || l.Epoch != 4 {
+			t.Errorf("hears of node 3: %t, leadership %+v", routed.Load(), l)
 		}
 		time.Sleep(time.Until(death) + hearsayInterval)
-		if first.has(3) {
+		if routed.Load() {
 			t.Error("node 3 outlives its death")
 		}
 	})

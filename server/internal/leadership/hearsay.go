@@ -3,11 +3,11 @@ package leadership
 import (
 	"context"
 	"slices"
-	"sync/atomic"
 	"time"
 
 	"balsa/internal/timers"
 	"balsa/raft"
+	"balsa/server/internal/relay"
 	"balsa/server/peer"
 )
 
@@ -26,14 +26,7 @@ type hearsay struct {
 	table   *Table
 	brokers func() []raft.NodeID
 	alive   func(raft.NodeID) bool // by this node's own link
-
-	heard atomic.Pointer[[]raft.NodeID] // by others in the last round; may be nil
-}
-
-// has reports whether another broker hears a node that this one does not.
-func (h *hearsay) has(node raft.NodeID) bool {
-	heard := h.heard.Load()
-	return heard != nil && slices.Contains(*heard, node)
+	found   func(relay.Routes)     // gets the result of each round
 }
 
 // run asks until ctx ends. It sends nothing while this node hears all brokers.
@@ -56,16 +49,16 @@ func (h *hearsay) run(ctx context.Context) {
 }
 
 func (h *hearsay) ask(ctx context.Context, witnesses []raft.NodeID, silent nodeList) {
-	var heard []raft.NodeID
+	routes := relay.Routes{}
 	if len(silent) > 0 {
-		peer.CallEach(ctx, h.peers, witnesses, hearsayService, silent, func(_ raft.NodeID, told sightings, _ error) {
+		peer.CallEach(ctx, h.peers, witnesses, hearsayService, silent, func(witness raft.NodeID, told sightings, _ error) {
 			for _, s := range told {
 				h.table.record(s.node, s.leads)
-				heard = append(heard, s.node)
+				routes[s.node] = witness
 			}
 		})
 	}
-	h.heard.Store(&heard)
+	h.found(routes)
 }
 
 // serve tells which of the nodes this one hears itself, and what they lead.

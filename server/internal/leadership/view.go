@@ -13,6 +13,7 @@ import (
 	"balsa/server/cluster"
 	"balsa/server/controller"
 	"balsa/server/handler"
+	"balsa/server/internal/relay"
 	"balsa/server/partition"
 	"balsa/server/peer"
 )
@@ -22,6 +23,7 @@ type Config struct {
 	Table      *Table
 	Host       *raft.Host
 	Peers      *peer.Peers
+	Relay      *relay.Transport
 	Machine    *cluster.Machine
 	Metadata   *raft.Metadata
 	Controller *controller.Controller
@@ -40,6 +42,7 @@ type View struct {
 
 	host     *raft.Host
 	peers    *peer.Peers
+	relay    *relay.Transport
 	machine  *cluster.Machine
 	metadata *raft.Metadata
 	replicas *partition.Manager
@@ -58,6 +61,7 @@ func New(c Config) *View {
 		Quorum:   &Quorum{peers: c.Peers, group: c.Metadata},
 		host:     c.Host,
 		peers:    c.Peers,
+		relay:    c.Relay,
 		machine:  c.Machine,
 		metadata: c.Metadata,
 		replicas: c.Replicas,
@@ -91,7 +95,7 @@ func New(c Config) *View {
 		peers: c.Peers, group: c.Metadata, machine: c.Machine, alive: c.Host.Alive, leadsAny: v.leadsAny,
 		logger: c.Logger, turn: make(chan struct{}, 1),
 	}
-	v.hearsay = &hearsay{peers: c.Peers, table: c.Table, brokers: v.Brokers, alive: c.Host.Alive}
+	v.hearsay = &hearsay{peers: c.Peers, table: c.Table, brokers: v.Brokers, alive: c.Host.Alive, found: c.Relay.SetRoutes}
 	peer.Handle(c.Peers, readIndexService, v.Contact.serve)
 	peer.Handle(c.Peers, hearsayService, v.hearsay.serve)
 	peer.Handle(c.Peers, leadersService, c.Table.serve)
@@ -177,7 +181,7 @@ func (v *View) Brokers() []raft.NodeID { return slices.Collect(maps.Keys(v.Image
 func (v *View) Controller() raft.NodeID { return v.metadata.Leadership().Leader }
 
 // Alive reports whether a broker answers this one, or another broker that does.
-func (v *View) Alive(node raft.NodeID) bool { return v.host.Alive(node) || v.hearsay.has(node) }
+func (v *View) Alive(node raft.NodeID) bool { return v.relay.Reaches(node) }
 
 // InService reports whether a broker answers and its replica of a partition is in service.
 func (v *View) InService(node raft.NodeID, topic cluster.TopicID, p int32) bool {

@@ -58,6 +58,9 @@ func (e *examination) judgeNodes() []finding {
 		case n.down == "" && n.visit.isolated && !e.cluster.Isolated:
 			found = append(found, faultf("open the ports for brokers (`--peer-listen`) between these two",
 				"node %d has no contact with the controller, node %d", n.id, e.cluster.Controller))
+		case n.down == "" && n.visit.health != nil && n.visit.health.Unheard != nil:
+			found = append(found, faultf("open the ports for brokers (`--peer-listen`) between these two",
+				"node %d does not hear node %d, although other nodes do", n.id, *n.visit.health.Unheard))
 		case n.down == "":
 		case n.visit.served():
 			found = append(found, faultf("open its port for brokers (`--peer-listen`) to the other nodes",
