@@ -2,8 +2,8 @@ package handler
 
 import "balsa/internal/bounds"
 
-// countConnection counts a connection for its user, at its first request after the login. At the
-// limit it fails, and the connection is closed as at max.connections. An error of SASL could name
+// countConnection counts a connection for its user, as soon as that is known. At the limit it
+// fails, and the connection is closed as at max.connections. An error of SASL could name
 // the limit, but clients take that for a wrong password and give up.
 func (s *Session) countConnection() error {
 	b := s.dispatcher.broker

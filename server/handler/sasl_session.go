@@ -161,10 +161,10 @@ func (s *Session) Expects(limit int) (maxBytes int, bare bool) {
 // Ended returns an error if no further request may be read: the started ones are answered, then the
 // connection is closed. Only the goroutine that calls Start may call it.
 func (s *Session) Ended() error {
-	if s.sasl == nil {
-		return nil
+	if s.sasl != nil && s.sasl.ended != nil {
+		return s.sasl.ended
 	}
-	return s.sasl.ended
+	return s.countConnection() // a client may log in, and then send nothing
 }
 
 // start looks at a request before anything else does. It returns nil and no error if the request

@@ -352,3 +352,15 @@ func TestSessionWithoutSASL(t *testing.T) {
 	}
 	w.start(context.Background(), kmsg.NewPtrMetadataRequest())
 }
+
+func TestSilentConnectionCountsForItsUser(t *testing.T) {
+	w := newSASLWorld(t)
+	w.broker.MaxConnections = func() int { return 6 }
+	for n := 1; n <= 6; n++ {
+		w.connect()
+		w.login("ada", "lovelace")
+		if err := w.session.Ended(); err != nil != (n == 6) {
+			t.Errorf("connection %d of 6: %v", n, err)
+		}
+	}
+}
