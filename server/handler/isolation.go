@@ -42,7 +42,7 @@ func (c *call) checkContact(ctx context.Context, b *Broker) error {
 		return nil
 	case !c.observes() && b.Isolation.Useless():
 		return isolation.Err
-	case c.api.is.Has(facts.Confirmed):
+	case c.api.is.Has(facts.Confirmed), c.api.is.Has(facts.Awaited) && b.isolated(): // it would wait in vain
 		return b.Isolation.Confirm(ctx)
 	}
 	return nil

@@ -127,7 +127,7 @@ func TestUnconfirmedMetadataIsNotDescribed(t *testing.T) {
 	for _, key := range []kmsg.Key{
 		kmsg.DescribeACLs, kmsg.DescribeConfigs, kmsg.DescribeDelegationToken, kmsg.ListPartitionReassignments,
 		kmsg.DescribeClientQuotas, kmsg.DescribeUserSCRAMCredentials, kmsg.ListConfigResources,
-		kmsg.DescribeTopicPartitions, kmsg.DescribeCluster,
+		kmsg.DescribeTopicPartitions, kmsg.DescribeCluster, kmsg.IncrementalAlterConfigs,
 	} {
 		if err := w.closes(key.Request()); !errors.Is(err, isolation.Err) {
 			t.Errorf("%s: %v", key.Name(), err)

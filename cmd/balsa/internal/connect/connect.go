@@ -80,7 +80,7 @@ func (c *Connection) DialUser(ctx context.Context, id *Identity, opts ...kgo.Opt
 // itself, so the user may not know that it chose the address and the way to connect.
 func (id *Identity) blameProfile(err error) error {
 	failure, ok := errors.AsType[*exit.Error](err)
-	if !ok || id.Profile == "" || failure.Code != exit.Unreachable {
+	if !ok || id.Profile == "" || failure.Code != exit.Unreachable || failure.Hint == exit.IsolatedHint {
 		return err
 	}
 	return &exit.Error{Err: fmt.Errorf("%w (profile %s)", failure.Err, id.Profile), Hint: failure.Hint + LeaveProfile(id.Profile), Code: failure.Code}

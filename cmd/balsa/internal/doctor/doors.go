@@ -113,6 +113,9 @@ func (e *examination) judgeAdvertised() []finding {
 		if closes && e.isDoor(n.address) {
 			found = append(found, faultf("close connections of clients, or raise max-connections and max-connections-per-ip",
 				"node %d has served one connection from here, but closes further ones", n.id))
+		} else if closes {
+			found = append(found, faultf("if its log says that it is at max-connections, raise that; else "+e.advertiseRemedy(n),
+				"node %d tells clients to connect to %s, where connections are closed at once", n.id, n.address))
 		} else if wrong := e.wrongAddress(n); wrong != "" {
 			found = append(found, faultf(e.advertiseRemedy(n), "node %d tells clients to connect to %s, %s", n.id, n.address, wrong))
 		} else if n.visit.refused != nil {
