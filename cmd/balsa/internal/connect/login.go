@@ -64,7 +64,7 @@ func (id *Identity) loginError(ctx context.Context, c dial.Connector, address st
 		return exit.Failf("choose one of them with --mechanism", "%w", &mechanismError{address, id.Mechanism, wanted})
 	}
 	closes := &explained.Error{Err: kerr.SaslAuthenticationFailed, Text: fmt.Sprintf(
-		"%s closes the connections of user %s%s: the user is at its limit on connections, or the password is wrong",
+		"%s refuses user %s%s: the name or the password is wrong, or the user is at its limit on connections",
 		address, id.User, from)}
 	return exit.Failf("the node's log has the reason, and an administrator's `balsa doctor` names a limit", "%w", closes)
 }
