@@ -39,6 +39,13 @@ func (l *Ledger) SetLimit(limit int64) {
 	}
 }
 
+// Limit returns the limit for all users.
+func (l *Ledger) Limit() int64 {
+	l.mu.Lock()
+	defer l.mu.Unlock()
+	return l.limit
+}
+
 // Held returns the amount of a user.
 func (l *Ledger) Held(user string) int64 {
 	l.mu.Lock()

@@ -33,12 +33,15 @@ const (
 	RequestWork
 	Offsets
 	Members
+	Patterns
 	TransactionalIDs
 	ProducerIDs
 	DeduplicationIDs
 	ShareGroups
 	Indexes
 	Connections
+	FetchSessions
+	FetchPartitions
 	ShareSessions
 	SessionPartitions
 	WaitingCalls
@@ -55,7 +58,7 @@ type Bound struct {
 	Bytes   bool // the unit is bytes of memory, by estimate; otherwise it counts things
 	Setting string
 	// Undivided means that no room is kept for other users. Only administrators can add such
-	// things, or the limit is that of one request.
+	// things, or the limit is that of one request or group.
 	Undivided bool
 	Remedy    string
 }
@@ -138,6 +141,10 @@ var table = [end]Bound{
 		Name: "members of groups", Scope: inShard, All: 42 * mib, Bytes: true,
 		Remedy: "Stop consumers that are not needed, or subscribe to fewer topics",
 	},
+	Patterns: {
+		Name: "different subscriptions by pattern", Scope: "in a group", All: 200, Undivided: true,
+		Remedy: "Give consumers with different patterns their own groups",
+	},
 	TransactionalIDs: {
 		Name: "transactional ids", Scope: inShard, All: 24 * mib, Bytes: true,
 		Remedy: "Use the same ids again, or shorten transactional-id-expiration",
@@ -161,6 +168,14 @@ var table = [end]Bound{
 	Connections: {
 		Name: "connections", Scope: atNode, Setting: "max-connections",
 		Remedy: "Close clients that are not needed",
+	},
+	FetchSessions: {
+		Name: "fetch sessions", Scope: atNode, Setting: "fetch-session-cache-size",
+		Remedy: "Further consumers work, but name all of their partitions in each fetch",
+	},
+	FetchPartitions: {
+		Name: "partitions of fetch sessions", Scope: atNode, All: 1_200_000,
+		Remedy: "Further consumers work, but name all of their partitions in each fetch",
 	},
 	ShareSessions: {
 		Name: "share sessions", Scope: atNode, Setting: "max-share-sessions",

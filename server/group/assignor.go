@@ -15,8 +15,10 @@ type assignorInput struct {
 type assignorMember struct {
 	id         string
 	instanceID *string
-	topics     []topicID  // existing topics that it subscribes to, ordered by id
 	previous   assignment // target assignment so far
+	// topics are the existing topics that it subscribes to, ordered by id. Members with the same
+	// subscription share the slice.
+	topics []topicID
 }
 
 // assignor computes the target assignment of each member, in the order of the input's members. It
@@ -40,15 +42,45 @@ func assignorNamed(name string) assignor {
 	return nil
 }
 
-// readers returns, by topic, the indexes of the members that read it.
-func (in *assignorInput) readers() map[topicID][]int {
-	readers := map[topicID][]int{}
-	for i := range in.members {
-		for _, topic := range in.members[i].topics {
-			readers[topic] = append(readers[topic], i)
-		}
+// cohort holds the members with the same subscription. Assignors work with cohorts, because one
+// regular expression can give thousands of topics to each of thousands of members.
+type cohort struct {
+	topics  []topicID
+	members []int // indexes, in the order of cohortsOf's argument
+}
+
+// cohortsOf groups the members that share a slice of topics. It also returns the cohorts that
+// subscribe to each topic.
+func cohortsOf(members []assignorMember) (all []*cohort, byTopic map[topicID][]*cohort) {
+	type slice struct {
+		first *topicID
+		size  int
 	}
-	return readers
+	known, byTopic := map[slice]*cohort{}, map[topicID][]*cohort{}
+	for i := range members {
+		topics := members[i].topics
+		key := slice{size: len(topics)}
+		if len(topics) > 0 {
+			key.first = &topics[0]
+		}
+		c := known[key]
+		if c == nil {
+			c = &cohort{topics: topics}
+			known[key], all = c, append(all, c)
+			for _, topic := range topics {
+				byTopic[topic] = append(byTopic[topic], c)
+			}
+		}
+		c.members = append(c.members, i)
+	}
+	return all, byTopic
+}
+
+func countMembersOf(cohorts []*cohort) (n int) {
+	for _, c := range cohorts {
+		n += len(c.members)
+	}
+	return n
 }
 
 // assignRanges divides each topic separately: each member gets a range of its partitions, and the
@@ -72,26 +104,34 @@ func assignRanges(in assignorInput) []assignment {
 		}
 		return cmp.Compare(a.id, b.id)
 	})
-	result := make([]assignment, len(in.members))
-	for i := range result {
-		result[i] = assignment{}
+	ordered, result := make([]assignorMember, len(order)), make([]assignment, len(order))
+	for place, i := range order {
+		ordered[place], result[i] = in.members[i], assignment{}
 	}
-	readers := in.readers()
-	taken := map[topicID]int32{} // members that already have their range
-	next := map[topicID]int32{}  // first partition that is not assigned yet
-	for _, i := range order {
-		for _, topic := range in.members[i].topics {
-			count, n := in.partitions[topic], int32(len(readers[topic]))
-			quota := count / n
-			if taken[topic] < count%n {
+	_, byTopic := cohortsOf(ordered)
+	for topic, cohorts := range byTopic {
+		count, next := int(in.partitions[topic]), int32(0)
+		readers := firstMembers(cohorts, count)
+		for n, place := range readers {
+			quota := count / len(readers)
+			if n < count%len(readers) {
 				quota++
 			}
-			taken[topic]++
+			a := result[order[place]]
 			for range quota {
-				result[i][topic] = append(result[i][topic], next[topic])
-				next[topic]++
+				a[topic] = append(a[topic], next)
+				next++
 			}
 		}
 	}
 	return result
+}
+
+// firstMembers returns up to n members of the cohorts: those with the lowest indexes, in order.
+func firstMembers(cohorts []*cohort, n int) (first []int) {
+	for _, c := range cohorts {
+		first = append(first, c.members[:min(n, len(c.members))]...)
+	}
+	slices.Sort(first)
+	return first[:min(n, len(first))]
 }

@@ -44,9 +44,15 @@ func (in *simpleInput) same() bool {
 	return !slices.ContainsFunc(in.members, func(m assignorMember) bool { return !slices.Equal(m.topics, in.members[0].topics) })
 }
 
+// readers returns, by topic, the indexes of the members that read it.
 func (in *simpleInput) readers() map[topicID][]int {
-	all := assignorInput{members: in.members}
-	return all.readers()
+	readers := map[topicID][]int{}
+	for i := range in.members {
+		for _, topic := range in.members[i].topics {
+			readers[topic] = append(readers[topic], i)
+		}
+	}
+	return readers
 }
 
 // divide divides the partitions of topics among readers, which are members that all subscribe to

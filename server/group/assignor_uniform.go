@@ -1,6 +1,7 @@
 package group
 
 import (
+	"container/heap"
 	"slices"
 )
 
@@ -28,18 +29,30 @@ func assignUniform(in assignorInput) []assignment {
 // uniform is the state of computing an assignment. Members are indexes.
 type uniform struct {
 	in      assignorInput
-	readers map[topicID][]int
-	topics  []topicID         // subscribed topics, ordered by id
-	owner   map[topicID][]int // by partition; nobody if there is none
-	load    []int             // number of partitions by member
-	quota   int               // partitions of a member at least, if all subscribe to the same topics
-	extra   int               // members that get one partition more than quota
+	cohorts []*cohort             // the members of each are a loadHeap
+	readers map[topicID][]*cohort // by topic
+	topics  []topicID             // subscribed topics, ordered by id
+	owner   map[topicID][]int     // by partition; nobody if there is none
+	load    []int                 // number of partitions by member
+	cohort  []*cohort             // by member
+	place   []int                 // by member: its index in its cohort's members
+	quota   int                   // partitions of a member at least, if all subscribe to the same topics
+	extra   int                   // members that get one partition more than quota
 }
 
 const nobody = -1
 
 func newUniform(in assignorInput) *uniform {
-	u := &uniform{in: in, readers: in.readers(), owner: map[topicID][]int{}, load: make([]int, len(in.members))}
+	n := len(in.members)
+	u := &uniform{
+		in: in, owner: map[topicID][]int{}, load: make([]int, n), cohort: make([]*cohort, n), place: make([]int, n),
+	}
+	u.cohorts, u.readers = cohortsOf(in.members)
+	for _, c := range u.cohorts {
+		for place, i := range c.members {
+			u.cohort[i], u.place[i] = c, place
+		}
+	}
 	u.topics = sortedTopics(u.readers)
 	for _, topic := range u.topics {
 		owners := make([]int, in.partitions[topic])
@@ -53,12 +66,7 @@ func newUniform(in assignorInput) *uniform {
 
 // same reports whether all members subscribe to the same topics.
 func (u *uniform) same() bool {
-	for i := range u.in.members {
-		if !slices.Equal(u.in.members[i].topics, u.in.members[0].topics) {
-			return false
-		}
-	}
-	return true
+	return !slices.ContainsFunc(u.cohorts, func(c *cohort) bool { return !slices.Equal(c.topics, u.cohorts[0].topics) })
 }
 
 // keep gives members the partitions that they had before and still subscribe to. If all members
@@ -88,12 +96,15 @@ func (u *uniform) keep() {
 	}
 	for i := range u.in.members {
 		m := &u.in.members[i]
-		for _, topic := range m.topics {
+		for _, topic := range sortedTopics(m.previous) {
+			if _, subscribes := slices.BinarySearchFunc(m.topics, topic, compareTopics); !subscribes {
+				continue
+			}
 			owners := u.owner[topic]
 			for _, partition := range m.previous[topic] {
 				if int(partition) < len(owners) && owners[partition] == nobody && u.load[i] < limit() {
 					owners[partition] = i
-					u.load[i]++
+					u.addLoad(i, 1)
 				}
 			}
 		}
@@ -104,83 +115,86 @@ func (u *uniform) keep() {
 // distribute assigns each partition without an owner to the subscriber with the fewest partitions.
 // Topics with few subscribers go first, because they have the least choice.
 func (u *uniform) distribute() {
+	subscribers := make(map[topicID]int, len(u.topics))
+	for topic, cohorts := range u.readers {
+		subscribers[topic] = countMembersOf(cohorts)
+	}
 	order := slices.Clone(u.topics)
-	slices.SortStableFunc(order, func(a, b topicID) int { return len(u.readers[a]) - len(u.readers[b]) })
+	slices.SortStableFunc(order, func(a, b topicID) int { return subscribers[a] - subscribers[b] })
 	for _, topic := range order {
-		heap := newLoadHeap(u, u.readers[topic])
-		for partition, owner := range u.owner[topic] {
+		owners, cohorts := u.owner[topic], u.readers[topic]
+		for partition, owner := range owners {
 			if owner == nobody {
-				i := heap.least()
-				u.owner[topic][partition] = i
-				u.load[i]++
-				heap.grown()
+				owners[partition] = u.leastLoaded(cohorts)
+				u.addLoad(owners[partition], 1)
 			}
 		}
 	}
 }
+
+// maxBalanceSteps limits the comparisons of balance to a fraction of a second. Only thousands of
+// different subscriptions need more. The next assignment of such a group goes on from this one.
+const maxBalanceSteps = 50_000_000
 
 // balance moves a partition from its owner to a subscriber that has at least two partitions fewer,
 // until there is none. It ends, because each move lowers the sum of the squares of the loads.
 func (u *uniform) balance() {
-	for moved := true; moved; {
+	for moved, steps := true, 0; moved; {
 		moved = false
 		for _, topic := range u.topics {
-			heap := newLoadHeap(u, u.readers[topic])
-			for partition, owner := range u.owner[topic] {
-				i := heap.least()
-				if u.load[owner] < u.load[i]+2 {
+			owners, cohorts := u.owner[topic], u.readers[topic]
+			least := u.leastLoaded(cohorts)
+			steps += len(cohorts) + len(owners)
+			for partition, owner := range owners {
+				if u.load[owner] < u.load[least]+2 {
 					continue
 				}
-				u.owner[topic][partition] = i
-				u.load[i]++
-				u.load[owner]--
-				heap = newLoadHeap(u, u.readers[topic])
-				moved = true
+				if steps += len(cohorts); steps > maxBalanceSteps {
+					return
+				}
+				owners[partition], moved = least, true
+				u.addLoad(least, 1)
+				u.addLoad(owner, -1)
+				least = u.leastLoaded(cohorts)
 			}
 		}
 	}
 }
 
-// loadHeap is a heap of members. The one with the fewest partitions is first; on a tie, the one
-// with the lowest index.
+// leastLoaded returns the first member of the cohorts in the order of less.
+func (u *uniform) leastLoaded(cohorts []*cohort) int {
+	least := cohorts[0].members[0]
+	for _, c := range cohorts[1:] {
+		if u.less(c.members[0], least) {
+			least = c.members[0]
+		}
+	}
+	return least
+}
+
+// less orders members by their numbers of partitions, and then by index.
+func (u *uniform) less(a, b int) bool {
+	return u.load[a] < u.load[b] || u.load[a] == u.load[b] && a < b
+}
+
+// addLoad changes a member's number of partitions, and moves it to its place in its cohort's heap.
+func (u *uniform) addLoad(member, n int) {
+	u.load[member] += n
+	heap.Fix(loadHeap{u, u.cohort[member].members}, u.place[member])
+}
+
+// loadHeap implements heap.Interface for the members of a cohort. Its size does not change.
 type loadHeap struct {
 	u       *uniform
 	members []int
 }
 
-func newLoadHeap(u *uniform, readers []int) *loadHeap {
-	h := &loadHeap{u, slices.Clone(readers)}
-	for i := len(h.members)/2 - 1; i >= 0; i-- {
-		h.down(i)
-	}
-	return h
-}
+func (h loadHeap) Len() int           { return len(h.members) }
+func (h loadHeap) Less(i, j int) bool { return h.u.less(h.members[i], h.members[j]) }
+func (loadHeap) Push(any)             {}
+func (loadHeap) Pop() any             { return nil }
 
-func (h *loadHeap) less(i, j int) bool {
-	a, b := h.members[i], h.members[j]
-	if h.u.load[a] != h.u.load[b] {
-		return h.u.load[a] < h.u.load[b]
-	}
-	return a < b
-}
-
-func (h *loadHeap) least() int { return h.members[0] }
-
-// grown restores the order after the first member has got another partition.
-func (h *loadHeap) grown() { h.down(0) }
-
-func (h *loadHeap) down(i int) {
-	for {
-		least := i
-		for child := 2*i + 1; child <= 2*i+2 && child < len(h.members); child++ {
-			if h.less(child, least) {
-				least = child
-			}
-		}
-		if least == i {
-			return
-		}
-		h.members[i], h.members[least] = h.members[least], h.members[i]
-		i = least
-	}
+func (h loadHeap) Swap(i, j int) {
+	h.members[i], h.members[j] = h.members[j], h.members[i]
+	h.u.place[h.members[i]], h.u.place[h.members[j]] = i, j
 }

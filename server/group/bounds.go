@@ -1,6 +1,8 @@
 package group
 
 import (
+	"iter"
+	"maps"
 	"slices"
 	"time"
 
@@ -16,7 +18,10 @@ const (
 	groupBytes  = 512
 	memberBytes = 1024
 	offsetBytes = 96
-	topicBytes  = 256 // the map for the offsets of one topic
+	topicBytes  = 256 // a map for the partitions of one topic
+	// targetPartitionBytes is for a partition or task in the target, in its member, and in the index
+	// of owners.
+	targetPartitionBytes = 64
 	// sharePartitionBytes is mostly the memory that the partition's replicas need for the group.
 	sharePartitionBytes = 1024
 )
@@ -126,6 +131,9 @@ func (l *Leader) countMembers(add func(user string, n int64)) {
 	}
 	for id, g := range l.consumers {
 		add(l.userOf(id), recordsSize(g.records(id), len(g.members)))
+		if len(g.members) > 0 {
+			add(l.userOf(id), g.targetBytes)
+		}
 	}
 	for id, g := range l.shares {
 		n := recordsSize(g.records(id), len(g.members))
@@ -138,7 +146,35 @@ func (l *Leader) countMembers(add func(user string, n int64)) {
 	}
 	for id, g := range l.streams {
 		add(l.userOf(id), recordsSize(g.records(id), len(g.members)))
+		if len(g.members) > 0 {
+			add(l.userOf(id), g.targetBytes)
+		}
 	}
+}
+
+// sizeOfTargets estimates the memory of a group's assignments. It depends on the assigned partitions
+// only, so a rebalance adds nothing.
+func sizeOfTargets[K comparable](targets iter.Seq[partitionSet[K]]) int64 {
+	topics, partitions := map[K]bool{}, 0
+	for target := range targets {
+		for topic := range target {
+			topics[topic] = true
+			partitions += len(target[topic])
+		}
+	}
+	return int64(len(topics)*topicBytes + partitions*targetPartitionBytes)
+}
+
+// admitTargets accepts a new size of a group's assignments, and stores it in *size. They can grow
+// without a larger request, because topics and partitions are added.
+func (l *Leader) admitTargets(now time.Time, group string, size *int64, next int64) *refusal {
+	written, err := l.tallies.members.Take(now, l.userOf(group), next-*size)
+	if err != nil {
+		return refuse(kerr.GroupMaxSizeReached, "%v", err)
+	}
+	written()
+	*size = next
+	return nil
 }
 
 // recordsSize estimates the memory of a group from the records that store it.
@@ -214,7 +250,7 @@ func (l *Leader) memberGrowth(client Client, request kmsg.Request) (group string
 		size := namesSize(req.SubscribedTopicNames)
 		group, growth = of(req.GroupID, req.MemberID, req.MemberEpoch, size, length(req.RackID))
 		if req.MemberEpoch >= 0 {
-			growth = max(growth, 0) + l.shareGrowth(group, req.SubscribedTopicNames...)
+			growth = max(growth, 0) + l.shareGrowth(group, l.uncheckedShareTopics(req)...)
 		}
 		return group, growth
 	case *kmsg.StreamsGroupHeartbeatRequest:
@@ -234,12 +270,35 @@ func (l *Leader) memberGrowth(client Client, request kmsg.Request) (group string
 	return "", 0
 }
 
-// shareGrowth returns the size of the partitions of those topics that are new to a share group.
+// uncheckedShareTopics returns the topics in which a heartbeat can find new partitions: those that
+// it names, and those of all other members if the metadata has changed.
+func (l *Leader) uncheckedShareTopics(req *kmsg.ShareGroupHeartbeatRequest) []string {
+	g := l.shares[req.GroupID]
+	if g == nil || g.version == l.env.Topics().Version() {
+		return req.SubscribedTopicNames
+	}
+	names := map[string]bool{}
+	for id, m := range g.members {
+		if id != req.MemberID || req.SubscribedTopicNames == nil {
+			for _, name := range m.topics {
+				names[name] = true
+			}
+		}
+	}
+	for _, name := range req.SubscribedTopicNames {
+		names[name] = true
+	}
+	return slices.Collect(maps.Keys(names))
+}
+
+// shareGrowth returns the size of those partitions of the topics that are new to a share group.
 func (l *Leader) shareGrowth(group string, names ...string) (n int) {
 	g := l.shares[group]
 	for _, name := range names {
 		id, partitions, ok := l.env.Topics().ByName(name)
-		if ok && (g == nil || !slices.ContainsFunc(g.partitions[:], func(a assignment) bool { return len(a[id]) > 0 })) {
+		if ok && g != nil {
+			n += len(g.unknownPartitions(id, partitions)) * sharePartitionBytes
+		} else if ok {
 			n += int(partitions) * sharePartitionBytes
 		}
 	}

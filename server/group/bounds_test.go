@@ -3,6 +3,7 @@ package group
 import (
 	"fmt"
 	"log/slog"
+	"runtime"
 	"strings"
 	"testing"
 	"time"
@@ -97,4 +98,118 @@ func TestOffsetsBeyondTheLimit(t *testing.T) {
 	}
 	h.advance(time.Second)
 	h.expect("after deletions", errorName(h.commitWithMetadata("a-new", 0)), ok)
+}
+
+// Members join while their topic is small. Then it grows, and no request says so.
+func TestAssignmentsThatGrowHaveALimit(t *testing.T) {
+	for name, member := range map[string]func(h *harness, group string) (beat func() string){
+		"consumer": func(h *harness, group string) func() string {
+			c := h.consumer("m")
+			c.group, c.regex = group, text("t")
+			return c.beat
+		},
+		"share": func(h *harness, group string) func() string {
+			c := h.sharer("m", "t")
+			c.group = group
+			return c.beat
+		},
+		"streams": func(h *harness, group string) func() string {
+			c := h.streams("m", "p")
+			c.topology.Subtopologies = []kmsg.StreamsGroupHeartbeatRequestTopologySubtopology{
+				{SubtopologyID: "0", SourceTopics: []string{"t"}},
+			}
+			return func() string {
+				req := c.request()
+				req.Group = group
+				return c.take(req, (*h.send("m", req)).(*kmsg.StreamsGroupHeartbeatResponse))
+			}
+		},
+	} {
+		t.Run(name, func(t *testing.T) {
+			h := newHarness(t)
+			h.limit()
+			var beats []func() string
+			for i := range 60 {
+				beats = append(beats, member(h, fmt.Sprint("a-", i)))
+				h.expect("a join", beats[i](), "ok")
+			}
+			other := member(h, "b-0")
+			h.expect("a join", other(), "ok")
+			h.advance(10 * time.Second) // the initial rebalance delay of streams groups
+			resize := func(partitions int32) {
+				h.topics.partitions["t"] = partitions
+				h.topics.version++
+			}
+			resize(80)
+			answers := map[string]int{}
+			for _, beat := range beats {
+				answers[beat()]++
+			}
+			if answers["ok"] == 0 || answers["GROUP_MAX_SIZE_REACHED"] == 0 || len(answers) != 2 {
+				t.Errorf("after the topic has grown: %v", answers)
+			}
+			h.expect("a group that has its partitions", beats[0](), "ok")
+			h.topics.remove("t")
+			h.expect("after the topic was deleted", beats[len(beats)-1](), "ok")
+			h.topics.create("t", 20)
+			h.expect("another user", other(), "ok")
+		})
+	}
+}
+
+func TestRefusedSubscriptionDoesNotStopTheGroup(t *testing.T) {
+	h := newHarness(t)
+	h.topics.create("wide", 10_000)
+	h.limit()
+	running, leaving, greedy := h.consumer("running", "t"), h.consumer("leaving", "t"), h.consumer("greedy", "wide")
+	converge(running, leaving)
+	h.expect("the new member", greedy.beat(), "GROUP_MAX_SIZE_REACHED")
+	leaving.leave(leftEpoch)
+	converge(running)
+	h.expect("the running member", running.beat()+" "+running.has(), "ok t0 t1 t2")
+}
+
+func TestDifferentPatternsHaveALimit(t *testing.T) {
+	h := newHarness(t)
+	h.limit() // two
+	member := func(name, pattern string, topics ...string) *consumer {
+		c := h.consumer(name, topics...)
+		c.regex = &pattern
+		return c
+	}
+	first, second := member("1", "t"), member("2", "u")
+	converge(first, second)
+	h.expect("a third pattern", member("3", "t|u").beat(), "GROUP_MAX_SIZE_REACHED")
+	h.expect("a known pattern with other names", member("4", "t", "u").beat(), "GROUP_MAX_SIZE_REACHED")
+	h.expect("a known pattern", member("5", "t").beat(), "ok")
+	h.expect("no pattern", h.consumer("6", "u").beat(), "ok")
+	second.regex, second.full = text("u.*"), true
+	h.expect("a pattern in place of another", second.beat(), "ok")
+}
+
+// An assignment must not take memory for each pair of a member and a topic.
+func TestManyMembersWithOnePattern(t *testing.T) {
+	const members, topics = 2000, 2000
+	h := newHarness(t)
+	g := h.leader.newConsumerGroup("g", newConsumerState())
+	for i := range members {
+		id := fmt.Sprint(i)
+		g.members[id] = &consumerMember{memberSubscription: memberSubscription{id: id, regex: "x.*"}}
+	}
+	for i := range topics {
+		h.topics.create(fmt.Sprint("x", i), 1)
+	}
+	for _, name := range []string{assignorUniform, assignorRange} {
+		var before, after runtime.MemStats
+		runtime.ReadMemStats(&before)
+		in, _ := g.assignorInput(h.topics, h.now)
+		assigned := 0
+		for _, target := range assignorNamed(name)(in) {
+			assigned += target.count()
+		}
+		runtime.ReadMemStats(&after)
+		if used := after.TotalAlloc - before.TotalAlloc; assigned != topics || used > 4*members*topics {
+			t.Errorf("%s: %d partitions assigned with %d bytes", name, assigned, used)
+		}
+	}
 }

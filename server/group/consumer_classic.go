@@ -43,10 +43,13 @@ func (l *Leader) classicJoin(g *consumerGroup, j joinCall) {
 		j.refuse(req.MemberID, refused)
 		return
 	}
-	c := l.consumerChange(g)
+	c, joined := l.consumerChange(g), g.members[id] == nil
 	changed := c.subscribeClassic(j, id, replaced, said)
 	c.refreshTopics(j.now, changed)
-	c.retarget(j.now)
+	if r := c.retarget(j.now); r != nil {
+		c.abandon(j.now, id, joined, whenDurable(req, joinError(req.MemberID, r.err), j.reply))
+		return
+	}
 	m := c.reconcile(id, ownedNames(said.owned, l.env.Topics()), j.now)
 
 	resp := kmsg.NewPtrJoinGroupResponse()

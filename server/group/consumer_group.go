@@ -1,6 +1,7 @@
 package group
 
 import (
+	"maps"
 	"time"
 
 	"github.com/twmb/franz-go/pkg/kerr"
@@ -17,6 +18,8 @@ type consumerGroup struct {
 	static map[string]string            // group.instance.id to member id
 	live   map[string]*memberTimers     // by member id
 	topics subscribedTopics
+	// targetBytes is the size of the latest target assignment, also after members have left.
+	targetBytes int64
 	emptiness
 }
 
@@ -30,6 +33,7 @@ func (l *Leader) newConsumerGroup(id string, state *consumerState) *consumerGrou
 		static:        map[string]string{},
 		live:          map[string]*memberTimers{},
 		topics:        subscribedTopics{regexes: l.regexes()},
+		targetBytes:   sizeOfTargets(maps.Values(state.target)),
 	}
 	for _, m := range state.members {
 		g.index(m)

@@ -1,6 +1,7 @@
 package group
 
 import (
+	"cmp"
 	"slices"
 	"strings"
 	"time"
@@ -99,12 +100,21 @@ func (l *Leader) updateConsumerMember(b consumerCall) *refusal {
 	if r != nil {
 		return r
 	}
+	if req.SubscribedTopicRegex != nil || req.SubscribedTopicNames != nil {
+		next := b.subscription(cmp.Or(replaced, before, &consumerMember{}), id)
+		if r := l.admitRegex(g, &next); r != nil {
+			return r
+		}
+	}
 	l.consumers[g.id] = g
 	g.emptySince = 0
 	g.topics.allow(l.rights)
 	changed := c.subscribe(b, id, before, replaced)
 	c.refreshTopics(b.now, changed)
-	c.retarget(b.now)
+	if r := c.retarget(b.now); r != nil {
+		c.abandon(b.now, id, before == nil, whenDurable(req, r.response(), b.reply))
+		return nil
+	}
 	m := c.reconcile(id, owned(req.Topics), b.now)
 	l.restartConsumerSession(g, m, b.now)
 
@@ -119,6 +129,15 @@ func (l *Leader) updateConsumerMember(b consumerCall) *refusal {
 	}
 	c.commit(whenDurable(req, resp, b.reply))
 	return nil
+}
+
+// abandon commits a change whose assignment was refused. A member that has just joined is removed,
+// so that its subscription does not stop the others.
+func (c *consumerChange) abandon(now time.Time, member string, joined bool, done func(*kerr.Error)) {
+	if joined {
+		c.leader.removeConsumers(c, now, []string{member})
+	}
+	c.commit(done)
 }
 
 // consumerGroupFor returns the group of a heartbeat, as a change to which the heartbeat's records

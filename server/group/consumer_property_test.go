@@ -384,7 +384,7 @@ func checkAssigned(t *testing.T, what string, in assignorInput, targets []assign
 			}
 		}
 	}
-	for topic, readers := range in.readers() {
+	for topic, readers := range (&simpleInput{members: in.members}).readers() {
 		if len(given[topic]) != int(in.partitions[topic]) {
 			t.Fatalf("%s: %d of %d partitions of %x are given to its %d readers", what, len(given[topic]), in.partitions[topic],
 				topic[:1], len(readers))

@@ -8,6 +8,7 @@ import (
 
 	"github.com/twmb/franz-go/pkg/kerr"
 
+	"balsa/internal/bounds"
 	"balsa/internal/pattern"
 )
 
@@ -75,6 +76,7 @@ func (g *consumerGroup) matching(expression string, topics Topics, now time.Time
 	tooMany := len(t.matches) > 2*len(g.members)+1 // also has expressions that no member uses any more
 	if t.matches == nil || tooMany || t.matchedIn != topics.Version() && now.Sub(t.matchedAt) >= regexRefreshInterval {
 		t.matches, t.matchedAt, t.matchedIn = map[string][]string{}, now, topics.Version()
+		t.cached = 0
 	}
 	if names, done = t.matches[expression]; done {
 		return names, true
@@ -86,8 +88,38 @@ func (g *consumerGroup) matching(expression string, topics Topics, now time.Time
 		_, _, exists := topics.ByName(name)
 		return !exists || !t.mayDescribe(name)
 	})
-	t.matches[expression] = names
+	// The cache stays in proportion to the assignment, which counts against the user's limit.
+	if int64(t.cached+len(names)) <= freeMatches+g.targetBytes/targetPartitionBytes {
+		t.matches[expression] = names
+		t.cached += len(names)
+	}
 	return names, true
+}
+
+// freeMatches is how many matching names a group without an assignment may cache.
+const freeMatches = 64
+
+// admitRegex refuses a further kind of subscription with a regular expression at its limit. Each
+// kind can make an assignment look at all topics once more.
+func (l *Leader) admitRegex(g *consumerGroup, next *memberSubscription) *refusal {
+	if next.regex == "" {
+		return nil
+	}
+	key, others := next.key(), map[subscriptionKey]bool{}
+	for _, m := range g.members {
+		if m.regex == "" {
+			continue
+		}
+		if other := m.key(); other == key {
+			return nil
+		} else if m.id != next.id {
+			others[other] = true
+		}
+	}
+	if err := l.env.Bounds.Ledger(bounds.Patterns).Check("", int64(len(others)+1)); err != nil {
+		return refuse(kerr.GroupMaxSizeReached, "%v", err)
+	}
+	return nil
 }
 
 // checkRegex refuses an invalid regular expression. A client tries again if the expression is not

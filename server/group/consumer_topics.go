@@ -15,6 +15,7 @@ type subscribedTopics struct {
 	// matches holds the topics that each regular expression matches. They are matched again after
 	// the metadata has changed, but not more often than regexRefreshInterval.
 	matches   map[string][]string
+	cached    int // the number of names in matches
 	matchedAt time.Time
 	matchedIn uint64 // version of the metadata
 	// rights are those of the member that sent the latest heartbeat. As in Kafka, a regular
@@ -127,11 +128,12 @@ func (c *consumerChange) refreshTopics(now time.Time, bump bool) {
 	}
 }
 
-// retarget computes the target assignments if they are older than the group epoch.
-func (c *consumerChange) retarget(now time.Time) {
+// retarget computes the target assignments if they are older than the group epoch. If they are
+// refused, the earlier ones stay.
+func (c *consumerChange) retarget(now time.Time) *refusal {
 	g := c.group
 	if g.epoch <= g.targetEpoch {
-		return
+		return nil
 	}
 	in, done := g.assignorInput(c.leader.env.Topics(), now)
 	hash := g.topicsHash
@@ -140,6 +142,9 @@ func (c *consumerChange) retarget(now time.Time) {
 	}
 	name := g.preferredAssignor(c.leader.env.Config.ConsumerAssignors)
 	targets := assignorNamed(name)(in)
+	if r := c.leader.admitTargets(now, g.id, &g.targetBytes, sizeOfTargets(slices.Values(targets))); r != nil {
+		return r
+	}
 	moved := 0
 	for i := range in.members {
 		m := &in.members[i]
@@ -151,26 +156,50 @@ func (c *consumerChange) retarget(now time.Time) {
 	c.set(g.epoch, g.epoch, hash)
 	c.leader.env.Logger.Info("group assignment computed", "group", g.id, "epoch", g.epoch, "members", len(in.members),
 		"assignor", name, "changed", moved)
+	return nil
 }
 
 // assignorInput returns the members with their topics. done is as for reads.
 func (g *consumerGroup) assignorInput(topics Topics, now time.Time) (in assignorInput, done bool) {
 	in, done = assignorInput{partitions: map[topicID]int32{}}, true
+	resolved := map[subscriptionKey][]topicID{}
 	for id, m := range sorted(g.members) {
-		member := assignorMember{id: id, instanceID: m.instanceID, previous: g.target[id]}
-		names, known := g.reads(m, topics, now)
-		done = done && known
-		for _, name := range names {
-			if topic, partitions, ok := topics.ByName(name); ok && partitions > 0 {
-				in.partitions[topic] = partitions
-				member.topics = append(member.topics, topic)
+		key := m.key()
+		ids, ok := resolved[key]
+		if !ok {
+			names, known := g.reads(m, topics, now)
+			ids = in.addTopics(names, topics)
+			if done = done && known; known {
+				resolved[key] = ids
 			}
 		}
-		slices.SortFunc(member.topics, func(a, b topicID) int { return slices.Compare(a[:], b[:]) })
-		member.topics = slices.Compact(member.topics)
+		member := assignorMember{id: id, instanceID: m.instanceID, previous: g.target[id], topics: ids}
 		in.members = append(in.members, member)
 	}
 	return in, done
+}
+
+// addTopics adds the existing topics among the names to the input, and returns their ids in order.
+func (in *assignorInput) addTopics(names []string, topics Topics) (ids []topicID) {
+	for _, name := range names {
+		if id, partitions, ok := topics.ByName(name); ok && partitions > 0 {
+			in.partitions[id] = partitions
+			ids = append(ids, id)
+		}
+	}
+	slices.SortFunc(ids, compareTopics)
+	return slices.Compact(ids)
+}
+
+// subscriptionKey is equal for members that subscribe to the same names and the same expression.
+type subscriptionKey struct{ regex, names string }
+
+func (s *memberSubscription) key() subscriptionKey {
+	var names []byte
+	for _, name := range s.topics {
+		names = append(binary.AppendUvarint(names, uint64(len(name))), name...)
+	}
+	return subscriptionKey{s.regex, string(names)}
 }
 
 // preferredAssignor returns the assignor with the most votes of members. Without votes it is the

@@ -1,6 +1,7 @@
 package group
 
 import (
+	"maps"
 	"math"
 	"time"
 
@@ -19,6 +20,8 @@ type streamsGroup struct {
 	live    map[string]*memberTimers             // by member id
 	readBy  map[string]string                    // see readers
 	layout  streamsLayout
+	// targetBytes is the size of the latest target assignment, also after members have left.
+	targetBytes int64
 	// gathering is armed during the initial rebalance delay (streams.initial.rebalance.delay.ms).
 	// All members that join until it fires get one common assignment.
 	gathering     timers.Timer
@@ -45,14 +48,15 @@ type streamsLayout struct {
 // group to l.streams.
 func (l *Leader) newStreamsGroup(id string, state *streamsState) *streamsGroup {
 	g := &streamsGroup{id: id, streamsState: state, holders: map[streams.Task]map[string]taskRole{}, live: map[string]*memberTimers{}}
-	g.gathering.Fire = func(time.Time) {
+	g.targetBytes = sizeOfTargets(maps.Values(state.target))
+	g.gathering.Fire = func(now time.Time) {
 		layout, r := g.layOut(g.topology, l.env.Topics())
 		if len(g.members) == 0 || r != nil {
 			return // the next heartbeat gets the error
 		}
 		c := l.streamsChange(g)
 		c.advance(layout, false)
-		c.retarget()
+		c.retarget(now) // the next heartbeat gets a refusal
 		c.commit(func(*kerr.Error) {})
 	}
 	for _, m := range state.members {

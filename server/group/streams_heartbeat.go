@@ -76,7 +76,13 @@ func (l *Leader) updateStreamsMember(b streamsCall) *refusal {
 		c.do(streamsMemberStored{g.id, subscription})
 	}
 	c.advance(layout, changed)
-	c.retarget()
+	if r := c.retarget(b.now); r != nil {
+		if before == nil {
+			c.remove(req.MemberID)
+		}
+		c.commit(whenDurable(req, r.streamsResponse(), b.reply))
+		return nil
+	}
 	m := c.reconcile(req.MemberID, ownedTasks(req), b.now)
 	l.restartStreamsSession(g, m.id, b.now)
 	if req.ShutdownApplication {

@@ -52,11 +52,11 @@ func (l *Leader) standbys(group string) int32 {
 }
 
 // retarget computes the target assignments if they are older than the group epoch. While topics are
-// missing, members have no tasks.
-func (c *streamsChange) retarget() {
+// missing, members have no tasks. If the assignments are refused, the earlier ones stay.
+func (c *streamsChange) retarget(now time.Time) *refusal {
 	g := c.group
 	if g.epoch <= g.targetEpoch || g.gathering.Armed() {
-		return
+		return nil
 	}
 	work := streams.Workload{Standbys: int(g.standbys), Stateful: map[string]bool{}}
 	if g.layout.plan.Ready() {
@@ -72,12 +72,18 @@ func (c *streamsChange) retarget() {
 			ID: id, Process: m.process, Active: tasksOf(g.target[id], activeTask), Standby: tasksOf(g.target[id], standbyTask),
 		})
 	}
-	changed := 0
+	targets := make([]taskSet, len(members))
 	for i, a := range streams.Assign(work, members) {
-		id, target := members[i].ID, taskSet{}
-		addTasks(target, activeTask, a.Active)
-		addTasks(target, standbyTask, a.Standby)
-		if !target.equal(g.target[id]) {
+		targets[i] = taskSet{}
+		addTasks(targets[i], activeTask, a.Active)
+		addTasks(targets[i], standbyTask, a.Standby)
+	}
+	if r := c.leader.admitTargets(now, g.id, &g.targetBytes, sizeOfTargets(slices.Values(targets))); r != nil {
+		return r
+	}
+	changed := 0
+	for i, target := range targets {
+		if id := members[i].ID; !target.equal(g.target[id]) {
 			changed++
 			c.do(streamsTargetStored{g.id, id, target})
 		}
@@ -87,6 +93,7 @@ func (c *streamsChange) retarget() {
 	c.do(streamsGroupStored{g.id, next})
 	c.leader.env.Logger.Info("group assignment computed", "group", g.id, "epoch", g.epoch, "members", len(members),
 		"assignor", "sticky", "changed", changed)
+	return nil
 }
 
 func tasksOf(set taskSet, role taskRole) (tasks []streams.Task) {

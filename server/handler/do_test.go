@@ -171,7 +171,7 @@ func TestAbandonedShareSessions(t *testing.T) {
 	w := newWorld(t)
 	w.broker.ShareSessions = 1 // only for connections
 	w.dispatcher = NewDispatcher(w.broker)
-	w.broker.shareSessionCache.limits.direct = 2
+	w.broker.shareSessionCache.partitions.SetLimit(30) // two sessions for one user
 	now := time.Now()
 	w.broker.shareSessionCache.limits.now = func() time.Time { return now }
 	open := func(member string) int16 {
@@ -187,6 +187,13 @@ func TestAbandonedShareSessions(t *testing.T) {
 	}
 	if code := open("c"); code != kerr.ShareSessionLimitReached.Code {
 		t.Errorf("error %d at the limit", code)
+	}
+	bob := alice
+	bob.Principal = acl.User("bob")
+	w.broker.shareSessionCache.partitions.SetLimit(37) // room for a third session, but not for alice
+	resp, err := w.dispatcher.Do(t.Context(), bob, sharesFrom("d", 0, t0))
+	if err != nil || resp.(*kmsg.ShareFetchResponse).ErrorCode != 0 || open("c") == 0 {
+		t.Errorf("the last session is not for another user: %+v, %v", resp, err)
 	}
 	now = now.Add(abandonedAfter)
 	if code := open("c"); code != 0 {

@@ -9,6 +9,7 @@ import (
 	"github.com/twmb/franz-go/pkg/kerr"
 	"github.com/twmb/franz-go/pkg/kmsg"
 
+	"balsa/internal/bounds"
 	"balsa/log"
 	"balsa/protocol"
 	"balsa/server/access"
@@ -57,7 +58,7 @@ func (b *Broker) fetch(_ context.Context, r *Request) Reply {
 		// (CVE-2018-1288).
 		return fetchError(r, kerr.InvalidRequest)
 	}
-	session, err := b.fetchSessionCache.open(req)
+	session, err := b.fetchSessionCache.open(bounds.Caller(r.Caller.Principal), req)
 	if err != nil {
 		return fetchError(r, err)
 	}

@@ -12,6 +12,7 @@ import (
 	"github.com/twmb/franz-go/pkg/kerr"
 	"github.com/twmb/franz-go/pkg/kmsg"
 
+	"balsa/internal/bounds"
 	"balsa/protocol"
 	"balsa/server/access"
 	"balsa/server/cluster"
@@ -29,13 +30,12 @@ const (
 // fetchSessionLimits bounds the memory for sessions.
 type fetchSessionLimits struct {
 	sessions   int           // max.incremental.fetch.session.cache.slots
-	partitions int           // in all sessions together
 	evictAfter time.Duration // min.incremental.fetch.session.eviction.ms
 	now        func() time.Time
 }
 
 func defaultFetchSessionLimits(sessions int) fetchSessionLimits {
-	return fetchSessionLimits{sessions: sessions, partitions: 1_000_000, evictAfter: 2 * time.Minute, now: time.Now}
+	return fetchSessionLimits{sessions: sessions, evictAfter: 2 * time.Minute, now: time.Now}
 }
 
 // fetchPartition is one partition that a fetch reads.
@@ -69,6 +69,9 @@ type fetchKey struct {
 }
 
 func (p *fetchPartition) key() fetchKey { return fetchKey{p.name, p.id, p.partition} }
+
+// weight is 1, unless the name is longer than any topic's. A session keeps such names, too.
+func (p *fetchPartition) weight() int64 { return int64(1 + len(p.name)/256) }
 
 // sessionPartition is a partition of a session, with the offsets in the last answer.
 type sessionPartition struct {
@@ -124,9 +127,10 @@ type fetchSession struct {
 	epoch    int32 // of the next request
 	created  time.Time
 	lastUsed time.Time
-	size     int  // number of partitions
-	used     bool // by a fetch, which owns the fields below
-	dropped  bool // the fetch must close the session when it ends
+	user     string // see bounds.Caller
+	size     int64  // the sum of its partitions' weights
+	used     bool   // by a fetch, which owns the fields below
+	dropped  bool   // the fetch must close the session when it ends
 
 	full   bool                // the answer names every partition
 	order  []*sessionPartition // in which the next fetch reads them
@@ -142,38 +146,54 @@ type fetchSessionCache struct {
 
 	mu         sync.Mutex
 	sessions   map[int32]*fetchSession
-	partitions int // in all sessions
+	count      *bounds.Ledger // of the sessions
+	partitions *bounds.Ledger // of their sizes
 }
 
-func newFetchSessionCache(limits fetchSessionLimits, replicas Partitions) *fetchSessionCache {
-	return &fetchSessionCache{limits: limits, replicas: replicas, sessions: make(map[int32]*fetchSession)}
+func newFetchSessionCache(limits fetchSessionLimits, replicas Partitions, guard *bounds.Guard) *fetchSessionCache {
+	s := &fetchSessionCache{
+		limits: limits, replicas: replicas, sessions: make(map[int32]*fetchSession),
+		count: guard.Ledger(bounds.FetchSessions), partitions: guard.Ledger(bounds.FetchPartitions),
+	}
+	s.count.SetLimit(int64(limits.sessions))
+	return s
 }
 
 // open applies a request to its session and returns the session for the use of one fetch, which must
 // call done. Errors: FetchSessionIDNotFound, InvalidFetchSessionEpoch, FetchSessionTopicIDError.
-func (s *fetchSessionCache) open(req *kmsg.FetchRequest) (*fetchSession, error) {
+func (s *fetchSessionCache) open(user string, req *kmsg.FetchRequest) (*fetchSession, error) {
 	if req.Version >= 7 && req.SessionEpoch != initialEpoch && req.SessionEpoch != finalEpoch {
-		return s.resume(req)
+		return s.resume(user, req)
 	}
-	session := &fetchSession{byID: req.Version >= 13, full: true, used: true, byKey: make(map[fetchKey]*sessionPartition)}
+	session := &fetchSession{
+		user: user, byID: req.Version >= 13, full: true, used: true, byKey: make(map[fetchKey]*sessionPartition),
+	}
 	session.update(req)
 	if req.Version < 7 {
 		return session, nil
 	}
 	s.mu.Lock()
 	defer s.mu.Unlock()
-	s.drop(s.sessions[req.SessionID])
+	s.drop(s.of(user, req.SessionID))
 	if req.SessionEpoch == initialEpoch {
 		s.add(session)
 	}
 	return session, nil
 }
 
+// of returns a session, or nil if the user has none with this id. The caller holds s.mu.
+func (s *fetchSessionCache) of(user string, id int32) *fetchSession {
+	if session := s.sessions[id]; session != nil && session.user == user {
+		return session
+	}
+	return nil
+}
+
 // resume applies an incremental fetch to its session.
-func (s *fetchSessionCache) resume(req *kmsg.FetchRequest) (*fetchSession, error) {
+func (s *fetchSessionCache) resume(user string, req *kmsg.FetchRequest) (*fetchSession, error) {
 	s.mu.Lock()
 	defer s.mu.Unlock()
-	session := s.sessions[req.SessionID]
+	session := s.of(user, req.SessionID)
 	switch {
 	case session == nil:
 		return nil, kerr.FetchSessionIDNotFound
@@ -185,15 +205,16 @@ func (s *fetchSessionCache) resume(req *kmsg.FetchRequest) (*fetchSession, error
 		s.drop(session)
 		return nil, kerr.FetchSessionIDNotFound
 	}
-	s.partitions -= session.size
+	before := session.size
 	s.forget(session, req)
 	session.update(req)
-	s.partitions += session.size
+	refused := s.partitions.Check(user, session.size-before)
+	s.partitions.Add(user, session.size-before)
 	switch {
 	case session.size == 0:
 		s.drop(session)
 		return &fetchSession{full: true}, nil // the client continues without a session
-	case s.partitions > s.limits.partitions:
+	case refused != nil:
 		s.drop(session)
 		return nil, kerr.FetchSessionIDNotFound // the client opens a new session
 	}
@@ -232,6 +253,7 @@ func (s *fetchSessionCache) forget(session *fetchSession, req *kmsg.FetchRequest
 			if known := session.byKey[key]; known != nil {
 				s.unwatch([]*sessionPartition{known}, session.waiter)
 				delete(session.byKey, key)
+				session.size -= known.weight()
 			}
 		}
 	}
@@ -264,7 +286,6 @@ func (s *fetchSession) update(req *kmsg.FetchRequest) {
 			})
 		}
 	}
-	s.size = len(s.order)
 }
 
 // set adds a partition to the session, or updates it.
@@ -276,17 +297,19 @@ func (s *fetchSession) set(p fetchPartition) {
 	sp := &sessionPartition{fetchPartition: p, highWatermark: -1, logStart: -1, lastStable: -1}
 	s.byKey[p.key()] = sp
 	s.order = append(s.order, sp)
+	s.size += p.weight()
 }
 
 // add gives a session an id, unless the cache is full. The client then keeps sending full fetches.
 func (s *fetchSessionCache) add(session *fetchSession) {
-	if session.size == 0 || !s.makeRoom(session.size) {
+	if session.size == 0 || s.limits.sessions == 0 || !s.makeRoom(session) {
 		return
 	}
 	now := s.limits.now()
 	session.id, session.epoch, session.created, session.lastUsed = s.newID(), nextSessionEpoch(initialEpoch), now, now
 	s.sessions[session.id] = session
-	s.partitions += session.size
+	s.count.Add(session.user, 1)
+	s.partitions.Add(session.user, session.size)
 }
 
 func (s *fetchSessionCache) newID() int32 {
@@ -298,25 +321,23 @@ func (s *fetchSessionCache) newID() int32 {
 	}
 }
 
-// makeRoom evicts sessions until one with size partitions fits, and returns false if that is not
-// possible. A session may be evicted if it was unused for limits.evictAfter, or if it is older than
-// that and has fewer partitions than the new one.
-func (s *fetchSessionCache) makeRoom(size int) bool {
-	if size > s.limits.partitions {
-		return false
-	}
-	for len(s.sessions) >= s.limits.sessions || s.partitions+size > s.limits.partitions {
+// makeRoom evicts sessions until a new one fits, and returns false if that is not possible. A
+// session may be evicted if it was unused for limits.evictAfter. One of the same user may also be
+// evicted if it is older than that and smaller than the new one.
+func (s *fetchSessionCache) makeRoom(session *fetchSession) bool {
+	user, size := session.user, session.size
+	for !s.count.Fits(user, 1) || !s.partitions.Fits(user, size) {
 		var victim *fetchSession
 		now := s.limits.now()
 		for _, c := range s.sessions {
 			stale := now.Sub(c.lastUsed) > s.limits.evictAfter
-			smaller := now.Sub(c.created) > s.limits.evictAfter && c.size < size
+			smaller := c.user == user && now.Sub(c.created) > s.limits.evictAfter && c.size < size
 			if (stale || smaller) && (victim == nil || c.lastUsed.Before(victim.lastUsed)) {
 				victim = c
 			}
 		}
-		if victim == nil {
-			return false
+		if victim == nil || size > s.partitions.Limit() {
+			return s.count.Check(user, 1) == nil && s.partitions.Check(user, size) == nil // reports the limit
 		}
 		s.drop(victim)
 	}
@@ -329,7 +350,8 @@ func (s *fetchSessionCache) drop(session *fetchSession) {
 		return
 	}
 	delete(s.sessions, session.id)
-	s.partitions -= session.size
+	s.count.Add(session.user, -1)
+	s.partitions.Add(session.user, -session.size)
 	if session.dropped = true; !session.used {
 		s.unwatch(session.order, session.waiter)
 	}

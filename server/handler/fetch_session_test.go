@@ -5,6 +5,7 @@ import (
 	"fmt"
 	"math"
 	"slices"
+	"strings"
 	"testing"
 	"testing/synctest"
 	"time"
@@ -181,8 +182,8 @@ func TestSessionPartitionsChange(t *testing.T) {
 	if r := ask[*kmsg.FetchResponse](w, req); r.SessionID != noSession || r.ErrorCode != 0 {
 		t.Errorf("emptied: %+v", r)
 	}
-	if n := len(w.broker.fetchSessionCache.sessions); n != 0 || w.broker.fetchSessionCache.partitions != 0 {
-		t.Errorf("%d sessions with %d partitions left", n, w.broker.fetchSessionCache.partitions)
+	if s := w.broker.fetchSessionCache; len(s.sessions) != 0 || s.partitions.Held("") != 0 {
+		t.Errorf("%d sessions with %d partitions left", len(s.sessions), s.partitions.Held(""))
 	}
 }
 
@@ -272,24 +273,66 @@ func TestSessionEpochWraps(t *testing.T) {
 	}
 }
 
+// smallCache returns a cache whose sessions may be evicted after a minute of *now.
+func smallCache(sessions int, partitions int64, now *time.Time) *fetchSessionCache {
+	limits := fetchSessionLimits{sessions: sessions, evictAfter: time.Minute, now: func() time.Time { return *now }}
+	s := newFetchSessionCache(limits, nil, nil)
+	s.partitions.SetLimit(partitions)
+	return s
+}
+
+// openSession returns the id of a new session, or noSession.
+func openSession(t *testing.T, s *fetchSessionCache, user, topic string, partitions ...int32) int32 {
+	t.Helper()
+	req := fetchFrom(12)
+	req.SessionEpoch = initialEpoch
+	for _, p := range partitions {
+		req.Topics = append(req.Topics, fetchFrom(12, from{topic: topic, partition: p}).Topics...)
+	}
+	session, err := s.open(user, req)
+	if err != nil {
+		t.Fatal(err)
+	}
+	s.done(session)
+	return session.id
+}
+
+func TestOneUserLeavesRoomForFetchSessions(t *testing.T) {
+	now := time.Unix(1000, 0)
+	s := smallCache(6, 60, &now)
+	for i := range 6 {
+		if got := openSession(t, s, "a", "t", 0) != noSession; got != (i < 5) {
+			t.Errorf("session %d of one user: opened is %v", i+1, got)
+		}
+	}
+	other := openSession(t, s, "b", "t", 0)
+	if other == noSession {
+		t.Fatal("the other user gets no session")
+	}
+
+	now = now.Add(2 * time.Minute)
+	s.sessions[other].lastUsed = now
+	for range 10 {
+		openSession(t, s, "a", "t", 0, 1)
+		now = now.Add(time.Second)
+	}
+	req := fetchFrom(12)
+	req.SessionID, req.SessionEpoch = other, finalEpoch
+	if _, err := s.open("a", req); err != nil || s.sessions[other] == nil {
+		t.Errorf("one user has evicted or closed the session of another (%v)", err)
+	}
+
+	if openSession(t, smallCache(6, 60, &now), "a", strings.Repeat("x", 30_000), 0) != noSession {
+		t.Error("a long name counts as one partition")
+	}
+}
+
 func TestSessionEviction(t *testing.T) {
 	now := time.Unix(1000, 0)
 	open := func(s *fetchSessionCache, partitions ...int32) int32 {
-		req := fetchFrom(12)
-		req.SessionEpoch = initialEpoch
-		for _, p := range partitions {
-			req.Topics = append(req.Topics, fetchFrom(12, from{topic: "t", partition: p}).Topics...)
-		}
-		fc, err := s.open(req)
-		if err != nil {
-			t.Fatal(err)
-		}
-		s.done(fc)
-		return fc.id
+		return openSession(t, s, "", "t", partitions...)
 	}
-	cache := func() *fetchSessionCache {
-		return newFetchSessionCache(fetchSessionLimits{sessions: 2, partitions: 5, evictAfter: time.Minute, now: func() time.Time { return now }}, nil)
-	}
+	cache := func() *fetchSessionCache { return smallCache(2, 5, &now) }
 
 	s := cache()
 	a, b := open(s, 0), open(s, 0, 1)
@@ -323,27 +366,27 @@ func TestSessionEviction(t *testing.T) {
 	if c := open(s); c != noSession {
 		t.Error("a session of nothing")
 	}
-	if s.partitions != 5 {
-		t.Errorf("%d partitions counted", s.partitions)
+	if n := s.partitions.Held(""); n != 5 {
+		t.Errorf("%d partitions counted", n)
 	}
 }
 
 // A session that exceeds the limit of partitions is closed, and the client opens another.
 func TestSessionGrowsTooLarge(t *testing.T) {
-	s := newFetchSessionCache(fetchSessionLimits{sessions: 2, partitions: 2, evictAfter: time.Minute, now: time.Now}, nil)
+	s := smallCache(2, 2, new(time.Now()))
 	req := fetchFrom(12, t0, t1)
 	req.SessionEpoch = initialEpoch
-	fc, err := s.open(req)
+	fc, err := s.open("", req)
 	if err != nil || fc.id == noSession {
 		t.Fatal(fc, err)
 	}
 	s.done(fc)
 	req = fetchFrom(12, from{topic: "u"})
 	req.SessionID, req.SessionEpoch = fc.id, 1
-	if _, err := s.open(req); !errors.Is(err, kerr.FetchSessionIDNotFound) {
+	if _, err := s.open("", req); !errors.Is(err, kerr.FetchSessionIDNotFound) {
 		t.Errorf("got %v", err)
 	}
-	if len(s.sessions) != 0 || s.partitions != 0 {
-		t.Errorf("%d sessions, %d partitions left", len(s.sessions), s.partitions)
+	if len(s.sessions) != 0 || s.partitions.Held("") != 0 {
+		t.Errorf("%d sessions, %d partitions left", len(s.sessions), s.partitions.Held(""))
 	}
 }

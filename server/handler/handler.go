@@ -159,7 +159,7 @@ type Broker struct {
 	ShareSessions int // group.share.max.share.sessions
 	// MaxConnections returns max.connections, of which one user may not have all. May be nil.
 	MaxConnections func() int
-	// Bounds learns of refusals at the limits on connections and share sessions. It may be nil.
+	// Bounds learns of refusals at the limits on connections and sessions. It may be nil.
 	Bounds *bounds.Guard
 	// ShareMemory bounds the memory for records of share fetches; nil: no bound.
 	ShareMemory *delivery.Memory

@@ -15,8 +15,7 @@ import (
 
 // shareSessionLimits bounds the memory for share sessions.
 type shareSessionLimits struct {
-	sessions int // group.share.max.share.sessions
-	direct   int // sessions of front ends in a broker's process, which do not count in sessions
+	sessions int // group.share.max.share.sessions; only for sessions of connections
 	now      func() time.Time
 }
 
@@ -24,8 +23,12 @@ type shareSessionLimits struct {
 // session takes its place. Sessions of connections end with them.
 const abandonedAfter = 10 * time.Minute
 
+// directWeight is how many partitions a session without a connection counts besides its own. Front
+// ends in the broker's process have such sessions.
+const directWeight = 10
+
 func defaultShareSessionLimits(sessions int) shareSessionLimits {
-	return shareSessionLimits{sessions: sessions, direct: 100_000, now: time.Now}
+	return shareSessionLimits{sessions: sessions, now: time.Now}
 }
 
 // shareSessionCache is the cache of share sessions. Safe for concurrent use.
@@ -35,8 +38,7 @@ type shareSessionCache struct {
 
 	mu         sync.Mutex
 	sessions   map[shareKey][]*shareSession // of each member, at most one for each connection
-	direct     int                          // counts the sessions that belong to no connection
-	connected  *bounds.Ledger               // counts the others
+	connected  *bounds.Ledger               // counts the sessions of connections
 	partitions *bounds.Ledger               // of all sessions
 }
 
@@ -53,6 +55,14 @@ func newShareSessionCache(limits shareSessionLimits, guard *bounds.Guard) *share
 type shareOpener struct {
 	owner *Session
 	user  string
+}
+
+// weight returns how much a new session counts against the limit on partitions.
+func (by shareOpener) weight(partitions []cluster.TopicPartition) int {
+	if by.owner.direct {
+		return len(partitions) + directWeight
+	}
+	return len(partitions)
 }
 
 // endedShareSession names the partitions of which the member's records have to be released, because
@@ -151,7 +161,7 @@ func (s *shareSessionCache) of(owner *Session, key shareKey) *shareSession {
 func (s *shareSessionCache) openNew(
 	by shareOpener, key shareKey, partitions []cluster.TopicPartition,
 ) (session *shareSession, ended []*endedShareSession, err error) {
-	if by.owner.direct && s.direct >= s.limits.direct || !s.partitions.Fits(by.user, int64(len(partitions))) {
+	if !s.partitions.Fits(by.user, int64(by.weight(partitions))) {
 		ended = s.endAbandoned()
 	}
 	previous := s.of(by.owner, key)
@@ -199,13 +209,9 @@ func (s *shareSessionCache) endAbandoned() (ended []*endedShareSession) {
 func (s *shareSessionCache) create(
 	by shareOpener, key shareKey, partitions []cluster.TopicPartition,
 ) (*shareSession, error) {
-	owner, err := by.owner, checkShareLimit(s.partitions, by.user, len(partitions))
-	switch {
-	case err != nil:
-	case !owner.direct:
+	owner, err := by.owner, checkShareLimit(s.partitions, by.user, by.weight(partitions))
+	if err == nil && !owner.direct {
 		err = checkShareLimit(s.connected, by.user, 1)
-	case s.direct >= s.limits.direct:
-		err = kerr.ShareSessionLimitReached
 	}
 	if err != nil {
 		return nil, err
@@ -227,7 +233,7 @@ func (s *shareSessionCache) create(
 // count adds n for a session to the number of sessions. The caller holds s.mu.
 func (s *shareSessionCache) count(session *shareSession, n int) {
 	if session.owner.direct {
-		s.direct += n
+		s.partitions.Add(session.user, int64(n*directWeight))
 	} else {
 		s.connected.Add(session.user, int64(n))
 	}

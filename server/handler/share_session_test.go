@@ -370,7 +370,7 @@ func TestShareSessionKeepsFinishedOnes(t *testing.T) {
 
 // counted returns the sessions and the partitions that count for clients without a login.
 func (s *shareSessionCache) counted() int {
-	return s.direct + int(s.connected.Held("")+s.partitions.Held(""))
+	return int(s.connected.Held("") + s.partitions.Held(""))
 }
 
 func TestOneUserCannotTakeAllShareSessions(t *testing.T) {

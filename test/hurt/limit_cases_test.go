@@ -90,6 +90,14 @@ var limitCases = map[bounds.Kind]limitCase{
 		r := u.ask(req).(*kmsg.ConsumerGroupHeartbeatResponse)
 		return explained.Code(r.ErrorCode, r.ErrorMessage)
 	})},
+	bounds.Patterns: {adder: each(func(u *user, n int) error {
+		req := kmsg.NewPtrConsumerGroupHeartbeatRequest()
+		req.Version, req.Group, req.MemberID = 1, u.own("patterns"), fmt.Sprint(n)
+		req.SubscribedTopicRegex, req.RebalanceTimeoutMillis = new(u.own("pattern", n)), 10_000
+		req.Topics = []kmsg.ConsumerGroupHeartbeatRequestTopic{}
+		r := u.ask(req).(*kmsg.ConsumerGroupHeartbeatResponse)
+		return explained.Code(r.ErrorCode, r.ErrorMessage)
+	})},
 	bounds.TransactionalIDs: {refusal: kerr.PolicyViolation.Message, adder: each(func(u *user, n int) error {
 		req := kmsg.NewPtrInitProducerIDRequest()
 		req.Version, req.TransactionTimeoutMillis, req.TransactionalID = 4, 60_000, new(u.inFirstShard(long, n))
@@ -109,6 +117,8 @@ var limitCases = map[bounds.Kind]limitCase{
 		_, err := u.login(u.t, u.name).try(&kmsg.MetadataRequest{Version: 1, Topics: []kmsg.MetadataRequestTopic{}})
 		return err
 	})},
+	bounds.FetchSessions:     {refusal: noSession, adder: openFetchSessions(1)},
+	bounds.FetchPartitions:   {refusal: noSession, adder: openFetchSessions(1000)},
 	bounds.ShareSessions:     {adder: each(func(u *user, n int) error { return u.openSession(n, 1) })},
 	bounds.SessionPartitions: {adder: each(func(u *user, n int) error { return u.openSession(n, 1000) })},
 	bounds.WaitingCalls:      {adder: addWaitingCalls},
@@ -250,4 +260,29 @@ func (u *user) openSession(n int, partitions int32) error {
 	req.Topics = append(req.Topics, t)
 	r := u.ask(req).(*kmsg.ShareFetchResponse)
 	return explained.Code(r.ErrorCode, r.ErrorMessage)
+}
+
+const noSession = "the fetch got no session"
+
+// openFetchSessions opens sessions with so many partitions. The end of the test closes them, because
+// they outlive their connection.
+func openFetchSessions(partitions int32) func(*user) adder {
+	return each(func(u *user, _ int) error {
+		req := kmsg.NewPtrFetchRequest()
+		req.Version, req.SessionEpoch = 12, 0
+		t := kmsg.FetchRequestTopic{Topic: u.own("fetched")}
+		for i := range partitions {
+			t.Partitions = append(t.Partitions, kmsg.FetchRequestTopicPartition{Partition: i})
+		}
+		req.Topics = append(req.Topics, t)
+		id := u.ask(req).(*kmsg.FetchResponse).SessionID
+		if id == 0 {
+			return errors.New(noSession)
+		}
+		u.t.Cleanup(func() {
+			req.SessionID, req.SessionEpoch, req.Topics = id, -1, nil
+			u.ask(req)
+		})
+		return nil
+	})
 }

@@ -24,7 +24,7 @@ import (
 // hundredth of the usual limits, to be quick.
 func TestHurtLimits(t *testing.T) {
 	s := newTeams(t, "--limits-percent", "1", "--max-replicas", "316",
-		"--max-connections", "660", "--max-share-sessions", "60")
+		"--max-connections", "660", "--max-share-sessions", "60", "--fetch-session-cache-size", "60")
 	kinds := slices.Collect(bounds.Kinds())
 	slices.Reverse(kinds) // the others need topics, owners and tokens
 	for _, kind := range kinds {
