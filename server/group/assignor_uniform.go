@@ -122,11 +122,13 @@ func (u *uniform) distribute() {
 	order := slices.Clone(u.topics)
 	slices.SortStableFunc(order, func(a, b topicID) int { return subscribers[a] - subscribers[b] })
 	for _, topic := range order {
-		owners, cohorts := u.owner[topic], u.readers[topic]
+		owners, readers := u.owner[topic], &cohortHeap{u: u, cohorts: u.readers[topic]}
+		heap.Init(readers)
 		for partition, owner := range owners {
 			if owner == nobody {
-				owners[partition] = u.leastLoaded(cohorts)
+				owners[partition] = readers.cohorts[0].members[0]
 				u.addLoad(owners[partition], 1)
+				heap.Fix(readers, 0)
 			}
 		}
 	}
@@ -161,7 +163,7 @@ func (u *uniform) balance() {
 	}
 }
 
-// leastLoaded returns the first member of the cohorts in the order of less.
+// leastLoaded returns the member of the cohorts that has the fewest partitions.
 func (u *uniform) leastLoaded(cohorts []*cohort) int {
 	least := cohorts[0].members[0]
 	for _, c := range cohorts[1:] {
@@ -180,21 +182,42 @@ func (u *uniform) less(a, b int) bool {
 // addLoad changes a member's number of partitions, and moves it to its place in its cohort's heap.
 func (u *uniform) addLoad(member, n int) {
 	u.load[member] += n
-	heap.Fix(loadHeap{u, u.cohort[member].members}, u.place[member])
+	heap.Fix(loadHeap{u: u, members: u.cohort[member].members}, u.place[member])
 }
 
-// loadHeap implements heap.Interface for the members of a cohort. Its size does not change.
+// fixedSize completes heap.Interface for a heap that neither grows nor shrinks.
+type fixedSize struct{}
+
+func (fixedSize) Push(any) {}
+func (fixedSize) Pop() any { return nil }
+
+// loadHeap orders the members of a cohort by their loads.
 type loadHeap struct {
+	fixedSize
+
 	u       *uniform
 	members []int
 }
 
 func (h loadHeap) Len() int           { return len(h.members) }
 func (h loadHeap) Less(i, j int) bool { return h.u.less(h.members[i], h.members[j]) }
-func (loadHeap) Push(any)             {}
-func (loadHeap) Pop() any             { return nil }
 
 func (h loadHeap) Swap(i, j int) {
 	h.members[i], h.members[j] = h.members[j], h.members[i]
 	h.u.place[h.members[i]], h.u.place[h.members[j]] = i, j
+}
+
+// cohortHeap orders cohorts by their least loaded members.
+type cohortHeap struct {
+	fixedSize
+
+	u       *uniform
+	cohorts []*cohort
+}
+
+func (h *cohortHeap) Len() int      { return len(h.cohorts) }
+func (h *cohortHeap) Swap(i, j int) { h.cohorts[i], h.cohorts[j] = h.cohorts[j], h.cohorts[i] }
+
+func (h *cohortHeap) Less(i, j int) bool {
+	return h.u.less(h.cohorts[i].members[0], h.cohorts[j].members[0])
 }

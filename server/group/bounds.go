@@ -130,10 +130,7 @@ func (l *Leader) countMembers(add func(user string, n int64)) {
 		add(l.userOf(id), int64(n))
 	}
 	for id, g := range l.consumers {
-		add(l.userOf(id), recordsSize(g.records(id), len(g.members)))
-		if len(g.members) > 0 {
-			add(l.userOf(id), g.targetBytes)
-		}
+		add(l.userOf(id), recordsSize(g.records(id), len(g.members))+g.targetBytes)
 	}
 	for id, g := range l.shares {
 		n := recordsSize(g.records(id), len(g.members))
@@ -145,10 +142,7 @@ func (l *Leader) countMembers(add func(user string, n int64)) {
 		add(l.userOf(id), n)
 	}
 	for id, g := range l.streams {
-		add(l.userOf(id), recordsSize(g.records(id), len(g.members)))
-		if len(g.members) > 0 {
-			add(l.userOf(id), g.targetBytes)
-		}
+		add(l.userOf(id), recordsSize(g.records(id), len(g.members))+g.targetBytes)
 	}
 }
 
@@ -165,8 +159,8 @@ func sizeOfTargets[K comparable](targets iter.Seq[partitionSet[K]]) int64 {
 	return int64(len(topics)*topicBytes + partitions*targetPartitionBytes)
 }
 
-// admitTargets accepts a new size of a group's assignments, and stores it in *size. They can grow
-// without a larger request, because topics and partitions are added.
+// admitTargets accepts a new size of a group's assignments, and stores it in *size. An assignment
+// grows with its topics, so the size of a request says nothing about it.
 func (l *Leader) admitTargets(now time.Time, group string, size *int64, next int64) *refusal {
 	written, err := l.tallies.members.Take(now, l.userOf(group), next-*size)
 	if err != nil {
@@ -294,13 +288,17 @@ func (l *Leader) uncheckedShareTopics(req *kmsg.ShareGroupHeartbeatRequest) []st
 // shareGrowth returns the size of those partitions of the topics that are new to a share group.
 func (l *Leader) shareGrowth(group string, names ...string) (n int) {
 	g := l.shares[group]
+	counted := map[topicID]bool{}
 	for _, name := range names {
 		id, partitions, ok := l.env.Topics().ByName(name)
-		if ok && g != nil {
-			n += len(g.unknownPartitions(id, partitions)) * sharePartitionBytes
-		} else if ok {
-			n += int(partitions) * sharePartitionBytes
+		if !ok || counted[id] {
+			continue
 		}
+		counted[id] = true
+		if g != nil {
+			partitions -= int32(g.knownPartitions(id))
+		}
+		n += int(max(partitions, 0)) * sharePartitionBytes
 	}
 	return n
 }

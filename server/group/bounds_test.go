@@ -158,15 +158,55 @@ func TestAssignmentsThatGrowHaveALimit(t *testing.T) {
 }
 
 func TestRefusedSubscriptionDoesNotStopTheGroup(t *testing.T) {
+	for name, before := range map[string]func(greedy, other *consumer){
+		"a new member":     func(_, _ *consumer) {},
+		"a running member": func(greedy, other *consumer) { converge(greedy, other) },
+		"a static member that returns": func(greedy, other *consumer) {
+			greedy.instance = text("static")
+			converge(greedy, other)
+			greedy.leave(staticLeftEpoch)
+		},
+	} {
+		h := newHarness(t)
+		h.topics.create("wide", 10_000)
+		h.limit()
+		other, greedy := h.consumer("other", "t"), h.consumer("greedy", "t")
+		converge(other)
+		before(greedy, other)
+		greedy.topics, greedy.full = []string{"wide"}, true
+		h.expect(name, greedy.beat(), "GROUP_MAX_SIZE_REACHED")
+		for range 3 { // until its session has ended
+			h.expect("beside "+name, other.beat(), "ok")
+			h.advance(30 * time.Second)
+		}
+		converge(other)
+		h.expect("after "+name, other.has(), "t0 t1 t2")
+	}
+}
+
+// Earlier releases made assignments of any size.
+func TestAssignmentBeyondTheLimit(t *testing.T) {
 	h := newHarness(t)
-	h.topics.create("wide", 10_000)
+	h.topics.create("wide", 14_000)
+	staying, leaving := h.consumer("staying", "wide"), h.consumer("leaving", "wide")
+	converge(staying, leaving)
 	h.limit()
-	running, leaving, greedy := h.consumer("running", "t"), h.consumer("leaving", "t"), h.consumer("greedy", "wide")
-	converge(running, leaving)
-	h.expect("the new member", greedy.beat(), "GROUP_MAX_SIZE_REACHED")
 	leaving.leave(leftEpoch)
-	converge(running)
-	h.expect("the running member", running.beat()+" "+running.has(), "ok t0 t1 t2")
+	h.expect("after a member has left", staying.beat(), "ok")
+	staying.leave(leftEpoch)
+	h.advance(time.Minute)
+	h.expect("after the group was empty", staying.beat(), "GROUP_MAX_SIZE_REACHED")
+}
+
+func TestEmptyGroupKeepsNoMatches(t *testing.T) {
+	h := newHarness(t)
+	c := h.consumer("c")
+	c.regex = text("t|u")
+	converge(c)
+	c.leave(leftEpoch)
+	if matches := h.leader.consumers["g"].topics.matches; len(matches) > 0 {
+		t.Errorf("the group keeps %v", matches)
+	}
 }
 
 func TestDifferentPatternsHaveALimit(t *testing.T) {

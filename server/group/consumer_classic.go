@@ -43,11 +43,12 @@ func (l *Leader) classicJoin(g *consumerGroup, j joinCall) {
 		j.refuse(req.MemberID, refused)
 		return
 	}
-	c, joined := l.consumerChange(g), g.members[id] == nil
+	c, before := l.consumerChange(g), g.members[id]
 	changed := c.subscribeClassic(j, id, replaced, said)
 	c.refreshTopics(j.now, changed)
 	if r := c.retarget(j.now); r != nil {
-		c.abandon(j.now, id, joined, whenDurable(req, joinError(req.MemberID, r.err), j.reply))
+		c.revert(j.now, id, before, replaced != nil)
+		c.commit(whenDurable(req, joinError(req.MemberID, r.err), j.reply))
 		return
 	}
 	m := c.reconcile(id, ownedNames(said.owned, l.env.Topics()), j.now)

@@ -18,7 +18,8 @@ type consumerGroup struct {
 	static map[string]string            // group.instance.id to member id
 	live   map[string]*memberTimers     // by member id
 	topics subscribedTopics
-	// targetBytes is the size of the latest target assignment, also after members have left.
+	// targetBytes is the size of the latest target assignment. It stays when a member leaves, so
+	// that the others can take over at the user's limit.
 	targetBytes int64
 	emptiness
 }

@@ -112,7 +112,8 @@ func (l *Leader) updateConsumerMember(b consumerCall) *refusal {
 	changed := c.subscribe(b, id, before, replaced)
 	c.refreshTopics(b.now, changed)
 	if r := c.retarget(b.now); r != nil {
-		c.abandon(b.now, id, before == nil, whenDurable(req, r.response(), b.reply))
+		c.revert(b.now, id, before, replaced != nil)
+		c.commit(whenDurable(req, r.response(), b.reply))
 		return nil
 	}
 	m := c.reconcile(id, owned(req.Topics), b.now)
@@ -131,13 +132,17 @@ func (l *Leader) updateConsumerMember(b consumerCall) *refusal {
 	return nil
 }
 
-// abandon commits a change whose assignment was refused. A member that has just joined is removed,
-// so that its subscription does not stop the others.
-func (c *consumerChange) abandon(now time.Time, member string, joined bool, done func(*kerr.Error)) {
-	if joined {
-		c.leader.removeConsumers(c, now, []string{member})
+// revert takes back a subscription whose assignment was refused, so that it does not stop the other
+// members. A member that has just joined is removed. before is the member before its request.
+func (c *consumerChange) revert(now time.Time, id string, before *consumerMember, replaces bool) {
+	g := c.group
+	switch {
+	case before == nil || replaces:
+		c.leader.removeConsumers(c, now, []string{id})
+	case !before.memberSubscription.equal(&g.members[id].memberSubscription):
+		c.do(consumerMemberStored{g.id, before.memberSubscription})
+		c.refreshTopics(now, true)
 	}
-	c.commit(done)
 }
 
 // consumerGroupFor returns the group of a heartbeat, as a change to which the heartbeat's records

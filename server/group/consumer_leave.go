@@ -55,6 +55,9 @@ func (l *Leader) removeConsumers(c *consumerChange, now time.Time, ids []string)
 	for _, id := range ids {
 		c.do(consumerMemberRemoved{g.id, id})
 	}
+	if len(g.members) == 0 {
+		g.targetBytes, g.topics.matches = 0, nil
+	}
 	if hadConsumers && g.consumers() == 0 && len(g.members) > 0 {
 		if classic := l.downgrade(c, now); classic != nil {
 			l.prepareRebalance(classic, now, "the group changed to the classic protocol")

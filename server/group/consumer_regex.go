@@ -88,19 +88,22 @@ func (g *consumerGroup) matching(expression string, topics Topics, now time.Time
 		_, _, exists := topics.ByName(name)
 		return !exists || !t.mayDescribe(name)
 	})
-	// The cache stays in proportion to the assignment, which counts against the user's limit.
-	if int64(t.cached+len(names)) <= freeMatches+g.targetBytes/targetPartitionBytes {
-		t.matches[expression] = names
+	if t.cached+len(names) <= g.maxCached() {
+		t.matches[expression] = append([]string(nil), names...) // without the capacity of the others
 		t.cached += len(names)
 	}
 	return names, true
 }
 
+// maxCached returns how many matching names a group may cache. So the cache stays in proportion to
+// the assignment, which counts against the user's limit.
+func (g *consumerGroup) maxCached() int { return freeMatches + int(g.targetBytes/targetPartitionBytes) }
+
 // freeMatches is how many matching names a group without an assignment may cache.
 const freeMatches = 64
 
-// admitRegex refuses a further kind of subscription with a regular expression at its limit. Each
-// kind can make an assignment look at all topics once more.
+// admitRegex refuses a subscription with a regular expression if the group has too many different
+// ones. Each of them can make an assignment look at all topics once more.
 func (l *Leader) admitRegex(g *consumerGroup, next *memberSubscription) *refusal {
 	if next.regex == "" {
 		return nil

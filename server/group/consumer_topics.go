@@ -145,6 +145,9 @@ func (c *consumerChange) retarget(now time.Time) *refusal {
 	if r := c.leader.admitTargets(now, g.id, &g.targetBytes, sizeOfTargets(slices.Values(targets))); r != nil {
 		return r
 	}
+	if g.topics.cached > g.maxCached() {
+		g.topics.matches, g.topics.cached, g.topics.version = nil, 0, 0 // the next heartbeat matches again
+	}
 	moved := 0
 	for i := range in.members {
 		m := &in.members[i]

@@ -1,6 +1,7 @@
 package group
 
 import (
+	"maps"
 	"time"
 
 	"github.com/twmb/franz-go/pkg/kerr"
@@ -54,6 +55,7 @@ func (l *Leader) upgrade(g *classicGroup, now time.Time) (*consumerChange, *refu
 		c.do(consumerAssignmentStored{g.id, s.id, a})
 		l.restartConsumerSession(c.group, c.group.members[s.id], now)
 	}
+	c.group.targetBytes = sizeOfTargets(maps.Values(c.group.target))
 	return c, nil
 }
 

@@ -48,11 +48,7 @@ func (c *shareChange) addPartitions(topics map[topicID]int32) bool {
 
 // unknownPartitions returns the partitions of a topic that are in state shareAbsent.
 func (g *shareGroup) unknownPartitions(topic topicID, partitions int32) (absent []int32) {
-	known := 0
-	for _, a := range g.partitions {
-		known += len(a[topic])
-	}
-	if known >= int(partitions) {
+	if g.knownPartitions(topic) >= int(partitions) {
 		return nil
 	}
 	for partition := range partitions {
@@ -61,6 +57,14 @@ func (g *shareGroup) unknownPartitions(topic topicID, partitions int32) (absent 
 		}
 	}
 	return absent
+}
+
+// knownPartitions counts the partitions of a topic that are in any other state.
+func (g *shareGroup) knownPartitions(topic topicID) (n int) {
+	for _, a := range g.partitions {
+		n += len(a[topic])
+	}
+	return n
 }
 
 // isGrowth reports whether unknown partitions are new ones of a topic that the group knows. Then

@@ -20,7 +20,8 @@ type streamsGroup struct {
 	live    map[string]*memberTimers             // by member id
 	readBy  map[string]string                    // see readers
 	layout  streamsLayout
-	// targetBytes is the size of the latest target assignment, also after members have left.
+	// targetBytes is the size of the latest target assignment. It stays when a member leaves, so
+	// that the others can take over at the user's limit.
 	targetBytes int64
 	// gathering is armed during the initial rebalance delay (streams.initial.rebalance.delay.ms).
 	// All members that join until it fires get one common assignment.
@@ -245,7 +246,7 @@ func (c *streamsChange) remove(id string) {
 	}
 	c.do(streamsMemberRemoved{g.id, id})
 	if len(g.members) == 0 {
-		g.shutdown = ""
+		g.shutdown, g.targetBytes = "", 0
 	}
 	next := g.streamsEpochs
 	next.epoch++

@@ -23,8 +23,8 @@ type shareSessionLimits struct {
 // session takes its place. Sessions of connections end with them.
 const abandonedAfter = 10 * time.Minute
 
-// directWeight is how many partitions a session without a connection counts besides its own. Front
-// ends in the broker's process have such sessions.
+// directWeight is the extra cost of a front end's session, in partitions. It has no connection, so
+// the limit on sessions does not count it.
 const directWeight = 10
 
 func defaultShareSessionLimits(sessions int) shareSessionLimits {
