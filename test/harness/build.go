@@ -6,6 +6,7 @@ import (
 	"os/exec"
 	"path/filepath"
 	"strings"
+	"sync"
 )
 
 // Root returns the directory of balsa's module, also when the project's other modules call it. It
@@ -27,15 +28,22 @@ func Build(dir string) (string, error) {
 	return BuildPackage(dir, "balsa", "./cmd/balsa")
 }
 
-// BuildPackage compiles one of the module's programs into dir under name.
+// building lets one build run at a time. Builds that run together each compile every package,
+// while a later one finds the packages in Go's cache.
+var building sync.Mutex
+
+// BuildPackage compiles one of the module's programs into dir under name. It uses the flags of
+// `make build`, also in a test under the race detector, so that Go's cache has the packages.
 func BuildPackage(dir, name, pkg string) (string, error) {
 	root, err := Root()
 	if err != nil {
 		return "", err
 	}
 	path := filepath.Join(dir, name)
-	cmd := exec.Command("go", "build", "-o", path, pkg)
-	cmd.Dir = root
+	cmd := exec.Command("go", "build", "-trimpath", "-o", path, pkg)
+	cmd.Dir, cmd.Env = root, append(os.Environ(), "CGO_ENABLED=0")
+	building.Lock()
+	defer building.Unlock()
 	if out, err := cmd.CombinedOutput(); err != nil {
 		return "", fmt.Errorf("build %s: %w\n%s", pkg, err, out)
 	}
