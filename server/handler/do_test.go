@@ -4,7 +4,6 @@ import (
 	"bytes"
 	"context"
 	"errors"
-	"fmt"
 	"reflect"
 	"strings"
 	"testing"
@@ -24,53 +23,49 @@ var alice = access.Caller{Principal: acl.User("alice"), Host: "/10.0.0.1", Liste
 
 // A request gets the same answer from Do as on a connection, in every version.
 func TestDoAnswersLikeAConnection(t *testing.T) {
-	for _, a := range apis() {
-		for version := a.min; version <= a.max; version++ {
-			t.Run(fmt.Sprintf("%s/v%d", a.key.Name(), version), func(t *testing.T) {
-				answers := make([]kmsg.Response, 0, 3)
-				for way := range 3 {
-					w := newWorld(t)
-					w.control = func(req kmsg.Request) (kmsg.Response, error) { return req.ResponseKind(), nil }
-					w.session = w.dispatcher.Open(Connection{Host: alice.Host, Principal: alice.Principal})
-					req := a.key.Request()
-					req.SetVersion(version)
-					fillSmall(req)
-					switch req := req.(type) {
-					case *kmsg.FetchRequest:
-						req.SessionEpoch = finalEpoch // a session has a random id
-						w.replica(idT, 0).add(records(2))
-						req.MaxBytes, req.Topics[0].Partitions[0].PartitionMaxBytes = 1<<20, 1<<20
-					case *kmsg.GetTelemetrySubscriptionsRequest:
-						req.ClientInstanceID = [16]byte{1} // without one the client gets a random one
-					}
-					var resp kmsg.Response
-					var err error
-					switch way {
-					case 0:
-						resp = w.answer(w.start(context.Background(), req), req)
-					case 1:
-						resp, err = w.dispatcher.Do(t.Context(), alice, req)
-						raw := protocol.AppendResponse(nil, 1, resp)
-						resp = decodeAnswer(t, req, raw) // empty lists may have been nil
-					case 2:
-						var body []byte
-						body, err = w.dispatcher.DoEncoded(t.Context(), alice, req.Key(), version, req.AppendTo(nil))
-						resp = req.ResponseKind()
-						err = errors.Join(err, resp.ReadFrom(body))
-					}
-					if err != nil {
-						t.Fatal(err)
-					}
-					answers = append(answers, resp)
-				}
-				for _, other := range answers[1:] {
-					if !reflect.DeepEqual(answers[0], other) {
-						t.Errorf("on a connection:\n%+v\notherwise:\n%+v", answers[0], other)
-					}
-				}
-			})
+	inEveryVersion(t, func(t *testing.T, key kmsg.Key, version int16) {
+		answers := make([]kmsg.Response, 0, 3)
+		for way := range 3 {
+			w := newWorld(t)
+			w.control = func(req kmsg.Request) (kmsg.Response, error) { return req.ResponseKind(), nil }
+			w.session = w.dispatcher.Open(Connection{Host: alice.Host, Principal: alice.Principal})
+			req := key.Request()
+			req.SetVersion(version)
+			fillSmall(req)
+			switch req := req.(type) {
+			case *kmsg.FetchRequest:
+				req.SessionEpoch = finalEpoch // a session has a random id
+				w.replica(idT, 0).add(records(2))
+				req.MaxBytes, req.Topics[0].Partitions[0].PartitionMaxBytes = 1<<20, 1<<20
+			case *kmsg.GetTelemetrySubscriptionsRequest:
+				req.ClientInstanceID = [16]byte{1} // without one the client gets a random one
+			}
+			var resp kmsg.Response
+			var err error
+			switch way {
+			case 0:
+				resp = w.answer(w.start(context.Background(), req), req)
+			case 1:
+				resp, err = w.dispatcher.Do(t.Context(), alice, req)
+				raw := protocol.AppendResponse(nil, 1, resp)
+				resp = decodeAnswer(t, req, raw) // empty lists may have been nil
+			case 2:
+				var body []byte
+				body, err = w.dispatcher.DoEncoded(t.Context(), alice, req.Key(), version, req.AppendTo(nil))
+				resp = req.ResponseKind()
+				err = errors.Join(err, resp.ReadFrom(body))
+			}
+			if err != nil {
+				t.Fatal(err)
+			}
+			answers = append(answers, resp)
 		}
-	}
+		for _, other := range answers[1:] {
+			if !reflect.DeepEqual(answers[0], other) {
+				t.Errorf("on a connection:\n%+v\notherwise:\n%+v", answers[0], other)
+			}
+		}
+	})
 }
 
 func decodeAnswer(t *testing.T, req kmsg.Request, raw []byte) kmsg.Response {

@@ -69,21 +69,17 @@ func TestRefusedProduceWithoutAnswer(t *testing.T) {
 
 // The answers of the guards can be encoded and decoded in every version.
 func TestEveryVersionIsRefused(t *testing.T) {
-	for _, a := range apis() {
-		for version := a.min; version <= a.max; version++ {
-			t.Run(fmt.Sprintf("%s/v%d", a.key.Name(), version), func(t *testing.T) {
-				w := newWorld(t)
-				w.control = func(req kmsg.Request) (kmsg.Response, error) { return req.ResponseKind(), nil }
-				w.allow()
-				req := a.key.Request()
-				req.SetVersion(version)
-				fillSmall(req)
-				if resp := w.answer(w.start(context.Background(), req), req); resp.GetVersion() != version {
-					t.Errorf("answered in version %d", resp.GetVersion())
-				}
-			})
+	inEveryVersion(t, func(t *testing.T, key kmsg.Key, version int16) {
+		w := newWorld(t)
+		w.control = func(req kmsg.Request) (kmsg.Response, error) { return req.ResponseKind(), nil }
+		w.allow()
+		req := key.Request()
+		req.SetVersion(version)
+		fillSmall(req)
+		if resp := w.answer(w.start(context.Background(), req), req); resp.GetVersion() != version {
+			t.Errorf("answered in version %d", resp.GetVersion())
 		}
-	}
+	})
 }
 
 // BenchmarkAuthorisation measures requests of a thousand topics, with and without ACLs.

@@ -7,6 +7,7 @@ import (
 	"fmt"
 	"math/rand/v2"
 	"testing"
+	"testing/synctest"
 
 	"github.com/twmb/franz-go/pkg/kerr"
 	"github.com/twmb/franz-go/pkg/kmsg"
@@ -89,17 +90,26 @@ func TestApiVersionsSoftwareName(t *testing.T) {
 // A request of every announced version is decoded and answered, and the answer can be decoded to
 // its last byte.
 func TestEveryAnnouncedVersionAnswers(t *testing.T) {
+	inEveryVersion(t, func(t *testing.T, key kmsg.Key, version int16) {
+		w := newWorld(t)
+		w.control = func(req kmsg.Request) (kmsg.Response, error) { return req.ResponseKind(), nil }
+		req := key.Request()
+		req.SetVersion(version)
+		fillSmall(req)
+		if resp := w.answer(w.start(context.Background(), req), req); resp.GetVersion() != version {
+			t.Errorf("answered in version %d", resp.GetVersion())
+		}
+	})
+}
+
+// inEveryVersion runs test for each version of each API. Its clock is a fake one, because some
+// requests wait for a change that never comes.
+func inEveryVersion(t *testing.T, test func(t *testing.T, key kmsg.Key, version int16)) {
+	t.Helper()
 	for _, a := range apis() {
 		for version := a.min; version <= a.max; version++ {
 			t.Run(fmt.Sprintf("%s/v%d", a.key.Name(), version), func(t *testing.T) {
-				w := newWorld(t)
-				w.control = func(req kmsg.Request) (kmsg.Response, error) { return req.ResponseKind(), nil }
-				req := a.key.Request()
-				req.SetVersion(version)
-				fillSmall(req)
-				if resp := w.answer(w.start(context.Background(), req), req); resp.GetVersion() != version {
-					t.Errorf("answered in version %d", resp.GetVersion())
-				}
+				synctest.Test(t, func(t *testing.T) { test(t, a.key, version) })
 			})
 		}
 	}
