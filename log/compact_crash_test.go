@@ -27,7 +27,7 @@ type compactCrash struct {
 // offset. The next compaction completes the work.
 func TestCompactCrash(t *testing.T) {
 	points := 0
-	for seed := range uint64(*crashTraces) {
+	for seed := range uint64(crashTraces()) {
 		t.Run(fmt.Sprint(seed), func(t *testing.T) {
 			mem := newMem(t)
 			armed := false
@@ -51,7 +51,7 @@ func TestCompactCrash(t *testing.T) {
 			points += c.points
 		})
 	}
-	if points < 100**crashTraces {
+	if points < 100*crashTraces() {
 		t.Errorf("only %d crashes: the test proves nothing", points)
 	}
 	t.Logf("%d crashes", points)

@@ -13,14 +13,21 @@ import (
 	"balsa/log/vfs"
 )
 
-var crashTraces = flag.Int("crash.traces", 4, "how many random traces the crash test runs")
+var crashTracesFlag = flag.Int("crash.traces", 4, "how many random traces the crash tests run, without -short")
+
+func crashTraces() int {
+	if testing.Short() {
+		return 1
+	}
+	return *crashTracesFlag
+}
 
 // TestCrash runs random operations, cuts the power before each change of the disk, and opens the
 // log as the crash left it. All durable entries must be there, byte for byte, and no others than
 // were written, and the log must work. Every other time the power is cut again during the recovery.
 func TestCrash(t *testing.T) {
 	points := 0
-	for seed := range uint64(*crashTraces) {
+	for seed := range uint64(crashTraces()) {
 		for _, journaled := range []bool{false, true} {
 			t.Run(fmt.Sprintf("%d,journal=%v", seed, journaled), func(t *testing.T) {
 				r := newCrashRun(t, seed, journaled)
@@ -32,7 +39,7 @@ func TestCrash(t *testing.T) {
 			})
 		}
 	}
-	if points < 200**crashTraces {
+	if points < 200*crashTraces() {
 		t.Errorf("only %d crashes: the test proves nothing", points)
 	}
 	t.Logf("%d crashes", points)

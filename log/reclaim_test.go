@@ -66,7 +66,7 @@ func (r *reclaimedLog) liveRecords() []keyed {
 
 // After a power cut at any moment, the log has every live record, and no aborted one becomes visible.
 func TestReclaimCrash(t *testing.T) {
-	for seed := range uint64(*crashTraces) {
+	for seed := range uint64(crashTraces()) {
 		t.Run(fmt.Sprint(seed), func(t *testing.T) {
 			var r *reclaimedLog
 			mem, armed, crashes := newMem(t), false, uint64(0)
