@@ -78,9 +78,10 @@ test: ## run every Go test
 	go test -count 1 -vet=off $(AT_ONCE) $(SLOW) $(PACKAGES)
 	cd test/embedding && go test -vet=off ./...
 
-# Not test/e2e and test/teams, whose processes are built without the detector. Not test/arch, which only reads the source.
+# Not test/arch, which only reads the source, nor the tests of the binary, which is built without the detector.
+NO_RACE := /test/(acl|arch|conversation|e2e|teams)$$
 race: ## run the Go tests under the race detector, the long random ones with fewer seeds
-	CGO_ENABLED=1 go test -race -short -timeout 18m -vet=off $(AT_ONCE) $$(go list $(SLOW) $(PACKAGES) | grep -vE '/test/(e2e|teams|arch)$$')
+	CGO_ENABLED=1 go test -race -short -timeout 18m -vet=off $(AT_ONCE) $$(go list $(SLOW) $(PACKAGES) | grep -vE '$(NO_RACE)')
 
 lint: ## check format, vet, staticcheck, the shell scripts and the Python examples; Go's tools are pinned in scripts/tools/go.mod
 	@unformatted=$$($(TOOL) gofumpt -l $$(git ls-files -co --exclude-standard '*.go')); \

@@ -15,7 +15,7 @@ while read -r package directory; do
 	mapfile -t names < <(cat "$directory"/*_test.go 2>/dev/null | sed -nE 's/^func (Fuzz[A-Za-z0-9_]+)\(.*/\1/p')
 	[ ${#names[@]} -gt 0 ] || continue
 	# `go test -fuzz` would link the package again for each target.
-	go test -c -vet=off -fuzz . -o "$work/test" "$package"
+	go test -c -vet=off -ldflags=-w -fuzz . -o "$work/test" "$package"
 	for target in "${names[@]}"; do
 		targets=$((targets + 1))
 		echo "== $target in ${directory#"$PWD"/}"

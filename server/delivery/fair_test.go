@@ -42,7 +42,11 @@ func (l *countingLog) Read(from, to log.Offset, maxBytes int, committed bool) (l
 
 func TestFairTurnsDecompressABatchOnce(t *testing.T) {
 	const keys, perKey = 40, 1000 // more than maxSpareOpenBytes
-	for codec := range batch.Codec(5) {
+	codecs := batch.Codec(5)
+	if testing.Short() {
+		codecs = 2 // none and gzip
+	}
+	for codec := range codecs {
 		f := newFixture(t)
 		counted := &countingLog{Log: f.log}
 		f.config.Fair, f.engine.Log = true, counted

@@ -94,6 +94,10 @@ func answersOf(t *testing.T, plain, sasl string, pause time.Duration, generous b
 	return answers
 }
 
+var balsa string // built by TestMain
+
+func TestMain(m *testing.M) { fixture.Main(m, &balsa) }
+
 // start starts a node with authorisation. It returns two addresses: plain for the administrator,
 // without a password, and sasl for users.
 func start(t *testing.T, flags ...string) (plain, sasl string) {
@@ -103,15 +107,10 @@ func start(t *testing.T, flags ...string) (plain, sasl string) {
 		t.Fatal(err)
 	}
 	sasl = fmt.Sprintf("127.0.0.1:%d", ports[0])
-	dir := t.TempDir()
-	binary, err := harness.Build(dir)
-	if err != nil {
-		t.Fatal(err)
-	}
-	c := fixture.Start(t, harness.Options{Dir: dir, Nodes: 1, Command: func(n *harness.Node) []string {
+	c := fixture.Start(t, harness.Options{Dir: t.TempDir(), Nodes: 1, Command: func(n *harness.Node) []string {
 		listeners := "PLAINTEXT://" + n.Address + ",SASL://" + sasl + ",protocol=SASL_PLAINTEXT"
 		return append([]string{
-			binary, "server", "--data-dir", n.DataDir, "--listeners", listeners,
+			balsa, "server", "--data-dir", n.DataDir, "--listeners", listeners,
 			"--authorize", "--super-users", "User:ANONYMOUS", "--log-level", "warn",
 		}, flags...)
 	}})

@@ -213,6 +213,10 @@ func (c conversation) mask(text string) string {
 	return text
 }
 
+var balsa string // built by TestMain
+
+func TestMain(m *testing.M) { fixture.Main(m, &balsa) }
+
 func startNode(t *testing.T) string { return startWith(t) }
 
 // startAuthorizing starts a node with an authorizer that allows everything.
@@ -223,5 +227,5 @@ func startAuthorizing(t *testing.T) string {
 func startWith(t *testing.T, flags ...string) string {
 	t.Helper()
 	flags = append([]string{"--log-level", "warn", "--auto-create-topics=false"}, flags...)
-	return fixture.Start(t, harness.Options{Dir: t.TempDir(), Nodes: 1, Flags: flags}).Nodes[0].Address
+	return fixture.Start(t, harness.Options{Binary: balsa, Dir: t.TempDir(), Nodes: 1, Flags: flags}).Nodes[0].Address
 }

@@ -2,8 +2,6 @@ package e2e
 
 import (
 	"context"
-	"fmt"
-	"os"
 	"testing"
 	"time"
 
@@ -19,19 +17,7 @@ const patience = 40 * time.Second
 
 var balsa string // built by TestMain
 
-func TestMain(m *testing.M) {
-	dir, err := os.MkdirTemp("", "balsa-e2e-")
-	if err == nil {
-		balsa, err = harness.Build(dir)
-	}
-	if err != nil {
-		fmt.Fprintln(os.Stderr, err)
-		os.Exit(1)
-	}
-	code := m.Run()
-	os.RemoveAll(dir)
-	os.Exit(code)
-}
+func TestMain(m *testing.M) { fixture.Main(m, &balsa) }
 
 // start runs a cluster for one test.
 func start(t *testing.T, nodes int, flags ...string) *harness.Cluster {
