@@ -5,6 +5,8 @@ import (
 	"errors"
 	"fmt"
 	"time"
+
+	"balsa/log/batch"
 )
 
 // ErrNotSaved means that the saved checkpoint does not cover the entries to be compacted. They
@@ -43,6 +45,22 @@ type ActiveProducer struct {
 	// kept.
 	LastBatch Offset
 	Epoch     int16
+	// Window is the number of offsets before LastBatch in which the producer's batches are kept in
+	// the same way, unless they belong to a transaction. It sends them again if it has missed their
+	// answers, and a replica that copies the log must recognise them.
+	Window int64
+}
+
+// restoresProducer says whether a replica learns the state of an active producer from a batch.
+func restoresProducer(active map[int64]ActiveProducer, h *batch.Header) bool {
+	p, ok := active[h.ProducerID]
+	if !ok || h.ProducerID < 0 {
+		return false
+	}
+	if h.IsTransactional() { // its transaction has ended, so it is not sent again
+		return h.BaseOffset == p.LastBatch
+	}
+	return p.LastBatch-Offset(p.Window) <= h.BaseOffset && h.BaseOffset <= p.LastBatch
 }
 
 // ShareEntry is the part of an entry about a share group that compaction needs.

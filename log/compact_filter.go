@@ -196,11 +196,7 @@ func (r *recordFilter) keepRecord(rec *batch.Record) bool {
 
 // keepEmpty returns whether a batch stays that has no records left.
 func (r *recordFilter) keepEmpty(h *batch.Header) bool {
-	if h.BaseOffset == r.end {
-		return true
-	}
-	p, ok := r.active[h.ProducerID]
-	return ok && h.ProducerID >= 0 && p.LastBatch == h.BaseOffset
+	return h.BaseOffset == r.end || restoresProducer(r.active, h)
 }
 
 // abortedRuns are the aborted transactions of each producer, in order.

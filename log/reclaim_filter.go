@@ -92,7 +92,7 @@ func (f *reclaimFilter) keepMarker(b batch.Batch, h *batch.Header) bool {
 func (f *reclaimFilter) filterRecords(b batch.Batch, h *batch.Header) (batch.Batch, error) {
 	f.done.RecordsRead += int64(h.Count)
 	live := liveOffsets(&f.finished, h)
-	ofProducer := isLastOfProducer(f.active, h)
+	ofProducer := restoresProducer(f.active, h)
 	if live == 0 && !ofProducer && h.BaseOffset != f.lastBatch {
 		return nil, nil
 	}
@@ -110,10 +110,4 @@ func (f *reclaimFilter) filterRecords(b batch.Batch, h *batch.Header) (batch.Bat
 	}
 	f.done.RecordsKept += int64(b.Header().Count)
 	return b, nil
-}
-
-// isLastOfProducer says whether a replica learns the state of an active producer from this batch.
-func isLastOfProducer(active map[int64]ActiveProducer, h *batch.Header) bool {
-	p, ok := active[h.ProducerID]
-	return ok && p.LastBatch == h.BaseOffset
 }

@@ -40,7 +40,7 @@ func (r *reclaiming) survey(s *segment, size int64, finished []OffsetRange) (sur
 			if garbage = int64(h.Length) * (count - live) / count; live < count {
 				found.unsure += int64(h.Length) - garbage
 			}
-		case isLastOfProducer(r.producers(), h):
+		case restoresProducer(r.producers(), h):
 			found.headers = true
 		case liveOffsets(&finished, h) == 0:
 			garbage = int64(h.Length)

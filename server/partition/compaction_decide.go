@@ -111,6 +111,7 @@ func (m *machine) activeProducers() map[int64]log.ActiveProducer {
 		a := log.ActiveProducer{LastBatch: noOffset, Epoch: p.epoch}
 		if n := len(p.batches); n > 0 {
 			a.LastBatch = p.batches[n-1].base
+			a.Window = int64(a.LastBatch - p.batches[0].base)
 		}
 		active[id] = a
 	}
