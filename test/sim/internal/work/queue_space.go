@@ -149,7 +149,15 @@ func (q *queueWork) sendTransaction(c *Client, kafka *kgo.Client) error {
 		e.Partition = q.partitionOf(e.Key)
 		records, calls = append(records, q.recordOfMessage(c, e)), append(calls, c.begin(e))
 	}
-	err := kafka.ProduceSync(c.Ctx, records...).FirstErr()
+	// If the client is killed, ProduceSync goes on waiting for a record in flight until kafka is closed.
+	produced := make(chan error, 1)
+	go func() { produced <- kafka.ProduceSync(c.Ctx, records...).FirstErr() }()
+	var err error
+	select {
+	case err = <-produced:
+	case <-c.Ctx.Done():
+		return c.Ctx.Err()
+	}
 	commits := err == nil && rand.IntN(4) > 0
 	err = errors.Join(err, kafka.EndTransaction(c.Ctx, kgo.TransactionEndTry(commits)))
 	for i, call := range calls {
