@@ -36,6 +36,9 @@ const (
 	// acknowledging records that the member holds. Each partition names one offset. It has no value,
 	// and needs level 3 of queue.version.
 	TagCancel = 10003
+	// TagWorkerError, in a ShareAcknowledge request, says why records are released or rejected, as
+	// text. Their dead letters get its first 1,000 bytes.
+	TagWorkerError = 10004
 	// TagDelivery, in a batch of acknowledgements, is the delivery count with which the member received
 	// the records: int16. The broker refuses the batch if one of them was delivered again since. Brokers
 	// with a queue.version below 2 may ignore it.
@@ -79,6 +82,17 @@ const (
 	// TagDeadLetterTopic, in a group of the same response, is the name of the group's dead-letter
 	// topic. The response has it if the client may describe that topic.
 	TagDeadLetterTopic = 10004
+
+	// TagStates, in the partition of a ListOffsets response, has the states of records for a share
+	// group, as JSON. The response has it if the request names one partition and has TagWantStates,
+	// whose value names the group and the first offset, as JSON. The client must be allowed to read
+	// the topic and to describe the group.
+	TagStates     = 10000
+	TagWantStates = 10000
+	// TagLastTick, in the same place, is the last tick of a schedule in ms since 1970, or 0: int64.
+	// TagWantLastTick asks for it with the producer id of the schedule: int64.
+	TagLastTick     = 10001
+	TagWantLastTick = 10001
 
 	// TagIsQueue, in a topic of a Metadata response, is 1 for a queue and 0 for another topic: int64.
 	// So a client needs no right to see configs to find a queue. The response has it if the request

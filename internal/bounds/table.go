@@ -39,6 +39,7 @@ const (
 	DeduplicationIDs
 	ShareGroups
 	Indexes
+	WorkerErrors
 	Connections
 	FetchSessions
 	FetchPartitions
@@ -164,6 +165,10 @@ var table = [end]Bound{
 	Indexes: {
 		Name: "indexes of waiting messages", Scope: atNode, All: 1200 * mib, Bytes: true,
 		Remedy: "Let workers catch up, or use fewer keys and delays",
+	},
+	WorkerErrors: {
+		Name: "errors reported by workers", Scope: atNode, All: 60 * mib, Bytes: true,
+		Remedy: "Further dead letters lack their error. See why earlier ones are not written",
 	},
 	Connections: {
 		Name: "connections", Scope: atNode, Setting: "max-connections",

@@ -21,6 +21,9 @@ const (
 	GroupHeader      = HeaderPrefix + "group"
 	DeliveriesHeader = HeaderPrefix + "delivery.count"
 	ReasonHeader     = HeaderPrefix + "message"
+	// WorkerErrorHeader has the last error that a worker has reported for the message, if there
+	// is one. It is not in KIP-1191.
+	WorkerErrorHeader = HeaderPrefix + "cause"
 	// QueueHeader names the queue that a redrive sends the message to, in place of the topic. An
 	// empty value means none. Most dead letters lack it. It is not in KIP-1191.
 	QueueHeader = HeaderPrefix + "queue"

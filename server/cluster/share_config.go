@@ -9,6 +9,7 @@ import (
 
 	"github.com/twmb/franz-go/pkg/kmsg"
 
+	"balsa/internal/backlog"
 	"balsa/internal/keylimit"
 )
 
@@ -22,10 +23,6 @@ const (
 	shareAutoOffsetReset = "share.auto.offset.reset"
 	shareMaxLocks        = "share.partition.max.record.locks"
 )
-
-// queueMaxLocks is the default of shareMaxLocks in a queue, as in SQS. With Kafka's 2,000, a few slow
-// workers would hold up all later messages.
-const queueMaxLocks = 120_000
 
 // ShareFilterPrefix begins the names of the group configs that hold a filter policy for one topic,
 // whose name follows.
@@ -88,7 +85,7 @@ func (r *Resolver) ShareConfig(img *Image, group string, queue bool) ShareConfig
 		c.Start = ShareStart{Earliest: true}
 	}
 	if queue && r.groupLevels(img, group, groupConfigs.byName[shareMaxLocks])[0].source == kmsg.ConfigSourceDefaultConfig {
-		c.MaxLocks = queueMaxLocks
+		c.MaxLocks = backlog.QueueMaxInFlight
 	}
 	return c
 }

@@ -22,6 +22,8 @@ type AcknowledgeArgs struct {
 	Keep bool
 	// Cancel makes this a call of Engine.Cancel for the first offset in Acks.
 	Cancel bool
+	// Error says why the member releases or rejects the records; empty: it does not say.
+	Error string
 }
 
 // Acknowledge applies a member's acknowledgements of records that it acquired: all of them, or none
@@ -56,6 +58,9 @@ func (e *Engine) Acknowledge(a AcknowledgeArgs) (*Decision, error) {
 	if change.Empty() {
 		// The member repeats its acknowledgements. The first ones may still be in flight, and fail.
 		return s.decisionsInFlight(), nil
+	}
+	if a.Error != "" {
+		e.keepError(s, change.Runs, a.Error)
 	}
 	d := &Decision{}
 	if a.Keep {

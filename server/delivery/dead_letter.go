@@ -24,6 +24,10 @@ func (w *letterCollector) letter(rec *batch.Record, run *share.Run) batch.Record
 		header(deadletter.DeliveriesHeader, strconv.Itoa(int(run.DeliveryCount))),
 		header(deadletter.ReasonHeader, run.Reason.String()),
 	}}
+	if failed, ok := w.errors.first(rec.Offset, rec.Offset); ok {
+		text := failed.describe(run.DeliveryCount)
+		letter.Headers = append(letter.Headers, header(deadletter.WorkerErrorHeader, text))
+	}
 	if v := &w.config.Verdict; v.Redirected {
 		letter.Headers = append(letter.Headers, header(deadletter.QueueHeader, v.Queue))
 	}

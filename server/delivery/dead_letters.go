@@ -59,6 +59,7 @@ func (e *Engine) startDeadLetters(s *sharePartition) {
 type deadRecords struct {
 	runs    []share.Run
 	config  GroupConfig
+	errors  workerErrors
 	givenUp *Decision // the decisions in flight, one of which may be to give up the records
 }
 
@@ -79,7 +80,7 @@ func (e *Engine) nextDeadLetters(s *sharePartition) (due deadRecords, ok bool) {
 		return deadRecords{}, false
 	}
 	e.proposeDeferred(s)
-	return deadRecords{runs: runs, config: s.config, givenUp: s.decisionsInFlight()}, true
+	return deadRecords{runs: runs, config: s.config, errors: s.errors.snapshot(), givenUp: s.decisionsInFlight()}, true
 }
 
 // writeDeadLetters copies the first due records to the dead-letter topic, and then archives them.
@@ -90,7 +91,7 @@ func (e *Engine) writeDeadLetters(s *sharePartition, due deadRecords) bool {
 	if due.givenUp.Wait(e.life) != nil {
 		return false
 	}
-	w := letterCollector{engine: e, group: s.group, config: due.config}
+	w := letterCollector{engine: e, group: s.group, config: due.config, errors: due.errors}
 	topic := due.config.DeadLetterTopic
 	runs, err := w.addRuns(due.runs)
 	if err == nil && len(w.letters) > 0 && topic != "" {
@@ -143,6 +144,7 @@ type letterCollector struct {
 	engine  *Engine
 	group   string
 	config  GroupConfig
+	errors  workerErrors
 	letters []batch.Record
 	offsets []log.Offset // of the dead record, for each letter
 	bytes   int          // size of letters

@@ -54,8 +54,11 @@ func (e *Engine) propose(s *sharePartition, c share.Change) Proposal {
 	return p
 }
 
-// follow tells the index of a change. The caller holds e.mu.
-func (e *Engine) follow(s *sharePartition, c share.Change) { s.index.Follow(c, e.Now().UnixMilli()) }
+// follow applies a change to the index and to the workers' errors. The caller holds e.mu.
+func (e *Engine) follow(s *sharePartition, c share.Change) {
+	s.index.Follow(c, e.Now().UnixMilli())
+	s.errors.follow(c, s.leader.Start())
+}
 
 // followUp sets the timer and starts to write dead letters, after a change of s.leader. The caller
 // holds e.mu.

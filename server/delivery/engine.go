@@ -56,6 +56,8 @@ type Config struct {
 	Bounds *bounds.Guard
 	// Indexes counts the memory of the indexes of all Engines of a node. nil: it has no limit.
 	Indexes *bounds.Ledger
+	// WorkerErrors does the same for the errors of workers. If it is nil, the Engine has its own.
+	WorkerErrors *bounds.Ledger
 }
 
 // GroupConfig has the settings of a share group for one topic.
@@ -104,6 +106,9 @@ type Engine struct {
 func New(life context.Context, c Config) *Engine {
 	if c.Turns == nil {
 		c.Turns = &Turns{}
+	}
+	if c.WorkerErrors == nil {
+		c.WorkerErrors = c.Bounds.Ledger(bounds.WorkerErrors)
 	}
 	e := &Engine{
 		Config: c, life: life, bounds: indexBounds, maxStateRuns: maxStateRuns,

@@ -42,6 +42,7 @@ type sharePartition struct {
 	deferred *deferredDecisions // decided, but not proposed yet; nil: none
 	inFlight []Proposal         // in order; the first ones may have settled
 	snapshot Proposal           // the last opSnapshot; nil: none
+	errors   workerErrors
 
 	memory  *bounds.Account // of index; nil before the first countIndex
 	counted int             // the amount of memory
@@ -125,6 +126,7 @@ func (s *sharePartition) refused() bool {
 // stop drops s.leader and stops the timer.
 func (s *sharePartition) stop() {
 	s.leader, s.index, s.timerAt = nil, nil, 0
+	s.errors.clear()
 	s.memory.Close()
 	s.counted = 0
 	if s.timer != nil {

@@ -16,7 +16,7 @@ import (
 
 // listOffsets answers ListOffsets: the first offset at or after a timestamp, or a special offset
 // such as the latest.
-func (b *Broker) listOffsets(ctx context.Context, _ *Request, req *kmsg.ListOffsetsRequest) kmsg.Response {
+func (b *Broker) listOffsets(ctx context.Context, r *Request, req *kmsg.ListOffsetsRequest) kmsg.Response {
 	resp := newResponse[*kmsg.ListOffsetsResponse](req)
 	// As in Kafka, a topic without partitions is not answered.
 	req.Topics = slices.DeleteFunc(req.Topics, func(t kmsg.ListOffsetsRequestTopic) bool { return len(t.Partitions) == 0 })
@@ -73,6 +73,7 @@ func (b *Broker) listOffsets(ctx context.Context, _ *Request, req *kmsg.ListOffs
 		}
 	}
 	_ = lookups.Wait() // their errors are in the response
+	b.answerQueueTags(r, req, resp)
 	return resp
 }
 

@@ -10,6 +10,7 @@ import (
 	"github.com/twmb/franz-go/pkg/kerr"
 	"github.com/twmb/franz-go/pkg/kmsg"
 
+	"balsa/internal/deadletter"
 	"balsa/internal/invariant"
 	"balsa/protocol"
 	"balsa/server/access"
@@ -89,6 +90,7 @@ type acknowledging struct {
 	unseen        bool           // released records do not count as delivered
 	cancel        bool           // the records wait, and are not to be delivered; see protocol.TagCancel
 	keep          bool           // nobody waits for the outcome soon; see delivery.AcknowledgeArgs
+	workerError   string         // why the records are released or rejected
 	election      *electionWait
 	partitions    []acknowledged
 	at            map[cluster.TopicPartition]int
@@ -185,6 +187,7 @@ func (a *acknowledging) change(waiting context.Context, t *cluster.Topic, p *ack
 	}
 	return r.ShareAcknowledge(delivery.AcknowledgeArgs{
 		Group: a.group, Member: a.member, Acks: p.acks, Lock: a.lock, Delay: a.delay, Keep: a.keep, Cancel: a.cancel,
+		Error: a.workerError,
 	})
 }
 
@@ -246,6 +249,7 @@ func (b *Broker) beginAcknowledge(r *Request, req *kmsg.ShareAcknowledgeRequest)
 	if a.delay, err = shareTime(&req.UnknownTags, protocol.TagReleaseDelay); err != nil {
 		return nil, nil, err
 	}
+	a.workerError = deadletter.WorkerError(string(protocol.BytesTag(&req.UnknownTags, protocol.TagWorkerError)))
 	a.unseen = protocol.HasTag(&req.UnknownTags, protocol.TagReturn)
 	if a.cancel = protocol.HasTag(&req.UnknownTags, protocol.TagCancel); a.cancel && b.Metadata.Image().Feature(cluster.FeatureQueue) < cluster.JobsLevel {
 		return nil, nil, fmt.Errorf("%w: cancelling needs level %d of %s", kerr.UnsupportedVersion, cluster.JobsLevel, cluster.FeatureQueue)

@@ -8,10 +8,13 @@ import (
 )
 
 // ledgers count the memory of all partitions of a node.
-type ledgers struct{ ids, producers, indexes *bounds.Ledger }
+type ledgers struct{ ids, producers, indexes, workerErrors *bounds.Ledger }
 
 func newLedgers(g *bounds.Guard) ledgers {
-	return ledgers{g.Ledger(bounds.DeduplicationIDs), g.Ledger(bounds.ProducerIDs), g.Ledger(bounds.Indexes)}
+	return ledgers{
+		ids: g.Ledger(bounds.DeduplicationIDs), producers: g.Ledger(bounds.ProducerIDs),
+		indexes: g.Ledger(bounds.Indexes), workerErrors: g.Ledger(bounds.WorkerErrors),
+	}
 }
 
 // accounts are a partition's part of the ledgers. They belong to the user of its topic.

@@ -43,6 +43,8 @@ func (m *Manager) newDelivery(p *Partition) *delivery.Engine {
 		CaughtUp:   m.caughtUp.Load,
 		Bounds:     m.Bounds,
 		Indexes:    m.ledgers.indexes,
+
+		WorkerErrors: m.ledgers.workerErrors,
 	})
 }
 

@@ -1,0 +1,64 @@
+package handler
+
+import (
+	"encoding/json"
+
+	"github.com/twmb/franz-go/pkg/kerr"
+	"github.com/twmb/franz-go/pkg/kmsg"
+
+	"balsa/internal/backlog"
+	"balsa/internal/schedule"
+	"balsa/protocol"
+	"balsa/server/access"
+	"balsa/server/delivery"
+)
+
+// maxStatesQuery bounds the value of protocol.TagWantStates. JSON writes a byte of the group's id
+// in up to six.
+const maxStatesQuery = 6*protocol.MaxString + 100
+
+// answerQueueTags answers the tagged fields by which clients of queues ask the leader of one
+// partition.
+func (b *Broker) answerQueueTags(r *Request, req *kmsg.ListOffsetsRequest, resp *kmsg.ListOffsetsResponse) {
+	if req.UnknownTags.Len() == 0 || len(resp.Topics) != 1 || len(resp.Topics[0].Partitions) != 1 {
+		return
+	}
+	topic, p := resp.Topics[0].Topic, &resp.Topics[0].Partitions[0]
+	if p.ErrorCode != 0 {
+		return
+	}
+	replica, err := b.namedReplica(b.Metadata.Image(), topic, p.Partition)
+	local, ok := replica.(localReplica) // the view of a coordinator shard is no queue
+	if p.ErrorCode = errorCode(err); !ok {
+		return
+	}
+	if producer, ok := protocol.CountTag(&req.UnknownTags, protocol.TagWantLastTick); ok && schedule.IsProducer(producer) {
+		last, _ := local.LastTick(producer)
+		protocol.SetCountTag(&p.UnknownTags, protocol.TagLastTick, max(last.UnixMilli(), 0))
+	}
+	if query := protocol.BytesTag(&req.UnknownTags, protocol.TagWantStates); query != nil {
+		states, err := b.messageStates(r.Rights, local.Delivery(), query)
+		if p.ErrorCode = errorCode(err); err == nil {
+			p.UnknownTags.Set(protocol.TagStates, states)
+		}
+	}
+}
+
+// messageStates returns the value of protocol.TagStates. It needs the right to read the topic,
+// because the errors of workers may quote the records.
+func (b *Broker) messageStates(rights *access.Rights, engine *delivery.Engine, query []byte) ([]byte, error) {
+	var q backlog.Query
+	switch {
+	case len(query) > maxStatesQuery || json.Unmarshal(query, &q) != nil:
+		return nil, kerr.InvalidRequest
+	case !rights.Need(kmsg.ACLOperationRead, kmsg.ACLResourceTypeTopic, engine.Topic):
+		return nil, kerr.TopicAuthorizationFailed
+	case !rights.Need(kmsg.ACLOperationDescribe, kmsg.ACLResourceTypeGroup, q.Group):
+		return nil, kerr.GroupAuthorizationFailed
+	}
+	states, err := engine.States(q)
+	if err != nil {
+		return nil, err
+	}
+	return json.Marshal(states)
+}
