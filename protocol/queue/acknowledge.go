@@ -67,8 +67,24 @@ func (m *Member) Acknowledge(ctx context.Context, kind Kind, span time.Duration,
 // Settle is Acknowledge with the receipts of this member. A receipt is no longer valid when its
 // message was delivered again.
 func (m *Member) Settle(ctx context.Context, kind Kind, span time.Duration, receipts ...Receipt) map[Receipt]error {
+	return m.settleAll(ctx, settlement{kind: kind, span: span}, receipts)
+}
+
+// Fail is Queues.Fail with the receipts of this member.
+func (m *Member) Fail(ctx context.Context, f Failure, receipts ...Receipt) map[Receipt]error {
+	return m.settleAll(ctx, f.settlement(), receipts)
+}
+
+// settlement is the operation of one ShareAcknowledge request.
+type settlement struct {
+	kind   Kind
+	span   time.Duration
+	reason string // see Failure
+}
+
+func (m *Member) settleAll(ctx context.Context, how settlement, receipts []Receipt) map[Receipt]error {
 	failed := map[Receipt]error{}
-	m.settleEach(ctx, kind, span, receipts, func(receipt Receipt, err error) {
+	m.settleEach(ctx, how, receipts, func(receipt Receipt, err error) {
 		if err != nil {
 			failed[receipt] = err
 		}
@@ -78,8 +94,8 @@ func (m *Member) Settle(ctx context.Context, kind Kind, span time.Duration, rece
 
 // settleEach is Settle, but calls settled with the result of each receipt as soon as the result is
 // known. It makes one call at a time.
-func (m *Member) settleEach(ctx context.Context, kind Kind, span time.Duration, receipts []Receipt, settled func(Receipt, error)) {
-	d := acknowledgement{member: m, kind: kind, span: span, work: chunked(receipts), settled: settled}
+func (m *Member) settleEach(ctx context.Context, how settlement, receipts []Receipt, settled func(Receipt, error)) {
+	d := acknowledgement{member: m, how: how, work: chunked(receipts), settled: settled}
 	began := time.Now()
 	if m.unanswered.Swap(false) {
 		_ = m.refresh(ctx) // after an error the known leaders are tried
@@ -143,8 +159,7 @@ func countRanges(chunk []Receipt) (n int) {
 // acknowledgement is one call of Acknowledge.
 type acknowledgement struct {
 	member  *Member
-	kind    Kind
-	span    time.Duration
+	how     settlement
 	work    map[source][][]Receipt // messages that are not acknowledged yet: chunks by partition
 	settled func(Receipt, error)
 }
@@ -155,7 +170,7 @@ type acknowledgement struct {
 // from the worker that has it by then. A closed member receives nothing more.
 func (d *acknowledgement) repeatable(err error) bool {
 	refused := errors.Is(err, kerr.ShareSessionNotFound) || errors.Is(err, kerr.InvalidShareSessionEpoch)
-	return d.kind != Return || refused || d.member.ctx.Err() != nil
+	return d.how.kind != Return || refused || d.member.ctx.Err() != nil
 }
 
 // round sends the last chunk of each partition to its leader. It asks all leaders at once, so that
@@ -189,7 +204,7 @@ func (d *acknowledgement) round(ctx context.Context) (failed error) {
 			var errs map[source]error
 			err := l.lock(ctx)
 			if err == nil {
-				errs, err = d.member.acknowledgeAt(ctx, l, d.kind, d.span, receipts)
+				errs, err = d.member.acknowledgeAt(ctx, l, d.how, receipts)
 				l.unlock()
 			}
 			mu.Lock()
@@ -252,8 +267,10 @@ func (d *acknowledgement) fail(from source, err error) {
 
 // acknowledgeAt sends one request to a leader. The caller holds the link's lock. The map has an
 // error or nil for each partition.
-func (m *Member) acknowledgeAt(ctx context.Context, l *link, kind Kind, span time.Duration, receipts map[source][]Receipt) (map[source]error, error) {
-	topics := m.topicIDs()
+func (m *Member) acknowledgeAt(
+	ctx context.Context, l *link, how settlement, receipts map[source][]Receipt,
+) (map[source]error, error) {
+	topics, kind, span := m.topicIDs(), how.kind, how.span
 	req := kmsg.NewPtrShareAcknowledgeRequest()
 	req.GroupID, req.MemberID = &m.config.Group, &m.id
 	req.IsRenewAck = kind == Renew
@@ -265,6 +282,9 @@ func (m *Member) acknowledgeAt(ctx context.Context, l *link, kind Kind, span tim
 	case kind == Return:
 		req.UnknownTags.Set(protocol.TagReturn, nil)
 		kind = Release
+	}
+	if how.reason != "" {
+		req.UnknownTags.Set(protocol.TagWorkerError, []byte(how.reason))
 	}
 	for _, from := range slices.SortedFunc(maps.Keys(receipts), source.compare) {
 		p := kmsg.NewShareAcknowledgeRequestTopicPartition()

@@ -77,8 +77,8 @@ type Created struct {
 	DeadLetters string   `json:"dead_letters,omitempty"`
 }
 
-// PartialError means that Create or Delete failed half-way, and that parts of the queue may be
-// left. With Spec.IfNotExists, Create goes on where it stopped.
+// PartialError means that Create, Change or Delete failed half-way, and may have done a part of its
+// work. With Spec.IfNotExists, Create goes on where it stopped.
 type PartialError struct{ Err error }
 
 func (e *PartialError) Error() string { return e.Err.Error() }
@@ -303,7 +303,7 @@ func (c *creation) createTopic(ctx context.Context, name, policy string, mayExis
 		t.ReplicationFactor = c.spec.Replicas
 	}
 	configs := map[string]string{ConfigCleanupPolicy: policy}
-	if strings.Contains(policy, "delete") {
+	if expires(policy) {
 		configs[ConfigRetention] = strconv.FormatInt(c.spec.TTL.Milliseconds(), 10)
 	}
 	if name == c.spec.Name {

@@ -1,19 +1,13 @@
 package queue
 
 import (
-	"cmp"
 	"context"
-	"encoding/json"
 	"fmt"
 	"maps"
 	"slices"
 	"strconv"
-	"strings"
 
 	"github.com/twmb/franz-go/pkg/kmsg"
-
-	"balsa/internal/human"
-	"balsa/internal/keylimit"
 )
 
 // Difference is a setting in which an existing queue differs from a Spec.
@@ -88,8 +82,8 @@ func (c *creation) topicDifferences(ctx context.Context, t topic) (found []Diffe
 		return nil, err
 	}
 	have, visible := all[t.name]
-	expires := strings.Contains(have[ConfigCleanupPolicy], "delete")
-	if visible && !expires {
+	expiring := expires(have[ConfigCleanupPolicy])
+	if visible && !expiring {
 		have[ConfigRetention] = "-1"
 	}
 	if c.spec.Unique && c.spec.Deduplicate == "" && have[ConfigDeduplication] == DeduplicateContent {
@@ -98,7 +92,7 @@ func (c *creation) topicDifferences(ctx context.Context, t topic) (found []Diffe
 	for _, config := range slices.Sorted(maps.Keys(want)) {
 		d := compare(config, have[config], want[config])
 		d.Configs = []string{config + "=" + want[config]}
-		if config == ConfigRetention && !expires && c.spec.TTL > 0 {
+		if config == ConfigRetention && !expiring && c.spec.TTL > 0 {
 			d.Configs = append(d.Configs, ConfigCleanupPolicy+"="+c.policy())
 		}
 		if !visible {
@@ -137,72 +131,9 @@ func (c *creation) groupDifferences(ctx context.Context) (found []Difference, er
 	return found, nil
 }
 
-// Values of ConfigUntil.
-const (
-	untilDone   = "done"
-	untilWindow = "window"
-)
-
 // compare names a config, and writes two of its values in one spelling.
 func compare(config, have, want string) Difference {
 	setting, have := spell(config, have)
 	_, want = spell(config, want)
 	return Difference{Setting: setting, Have: have, Want: want}
-}
-
-// spell returns the setting behind a config, and a value in the usual spelling. An empty value is the
-// default.
-func spell(config, value string) (setting, text string) {
-	switch config {
-	case ConfigVisibility:
-		return "visibility", spellMillis(value)
-	case ConfigRetention:
-		return "ttl", spellMillis(value)
-	case ConfigWindow:
-		return "window", spellMillis(cmp.Or(value, "300000"))
-	case ConfigMaxDeliveries:
-		return "max-deliveries", value
-	case ConfigMaxInFlight:
-		return "max-in-flight", value
-	case ConfigDeadLetters:
-		return "dead-letters", cmp.Or(value, "none")
-	case ConfigDeduplication:
-		return "deduplicate", cmp.Or(value, "none")
-	case ConfigUntil:
-		return "unique", strconv.FormatBool(value == untilDone)
-	case ConfigOrdering:
-		return "ordered", strconv.FormatBool(value == "key")
-	case keylimit.ConfigFair:
-		return "fair", strconv.FormatBool(strings.EqualFold(value, "true"))
-	case keylimit.ConfigInFlight:
-		return "per-key", strings.ToLower(cmp.Or(strings.TrimSpace(value), keylimit.None))
-	case keylimit.ConfigRate:
-		if rate, err := keylimit.ParseRate(cmp.Or(value, keylimit.None)); err == nil {
-			value = rate.String()
-		}
-		return "rate", value
-	}
-	if !strings.HasPrefix(config, ConfigFilter) {
-		return config, value
-	}
-	var policy any
-	decoder := json.NewDecoder(strings.NewReader(cmp.Or(value, everything)))
-	if decoder.UseNumber(); decoder.Decode(&policy) != nil {
-		return "filter", value
-	}
-	var sorted strings.Builder
-	encoder := json.NewEncoder(&sorted)
-	encoder.SetEscapeHTML(false)
-	_ = encoder.Encode(policy) // it was JSON
-	return "filter", strings.TrimSpace(sorted.String())
-}
-
-func spellMillis(value string) string {
-	if strings.HasPrefix(value, "-") {
-		return "unlimited"
-	}
-	if d, err := human.Duration(value + "ms"); err == nil {
-		return human.Words(d)
-	}
-	return value
 }

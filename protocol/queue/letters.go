@@ -31,6 +31,7 @@ type DeadLetter struct {
 	Group      string
 	Deliveries int64
 	Reason     string    // such as: rejected, delivery count limit reached, expired
+	LastError  string    // the last one that a worker has reported; see Failure
 	At         time.Time // when it was given up
 	Truncated  bool      // key and value were too large for the dead-letter topic, so they are gone
 
@@ -54,6 +55,7 @@ func ParseDeadLetter(record *kgo.Record) DeadLetter {
 		Record: record, Topic: headers[deadletter.TopicHeader], Group: headers[deadletter.GroupHeader],
 		Partition: letterNumber(headers[deadletter.PartitionHeader]), Offset: letterNumber(headers[deadletter.OffsetHeader]),
 		Deliveries: letterNumber(headers[deadletter.DeliveriesHeader]), Reason: headers[deadletter.ReasonHeader], At: record.Timestamp,
+		LastError: headers[deadletter.WorkerErrorHeader],
 	}
 	if l.Queue, l.redirected = headers[deadletter.QueueHeader]; !l.redirected {
 		l.Queue = l.Topic
@@ -94,10 +96,11 @@ func (l *DeadLetter) Message() *kgo.Record {
 
 // LetterFilter chooses among dead letters. The zero value chooses all.
 type LetterFilter struct {
-	Reason string         // is part of the reason
-	Key    *regexp.Regexp // matches the key; nil: any
-	Group  string         // gave the message up; empty: any
-	At     *Place         // of the dead letter in its topic; nil: any
+	Reason    string         // is part of the reason
+	Key       *regexp.Regexp // matches the key; nil: any
+	Group     string         // gave the message up; empty: any
+	LastError string         // is part of the worker's last error
+	At        *Place         // of the dead letter in its topic; nil: any
 }
 
 // matches says whether the filter accepts a dead letter of a queue. Several queues can share a
@@ -105,7 +108,7 @@ type LetterFilter struct {
 func (f *LetterFilter) matches(queue string, l *DeadLetter) bool {
 	return (cmp.Or(l.Queue, l.Topic) == queue || l.Record.Topic == queue) && strings.Contains(l.Reason, f.Reason) &&
 		(f.Group == "" || l.Group == f.Group) && (f.Key == nil || f.Key.Match(l.Record.Key)) &&
-		(f.At == nil || *f.At == l.place())
+		(f.At == nil || *f.At == l.place()) && strings.Contains(l.LastError, f.LastError)
 }
 
 // MaxLetters is how many dead letters of a topic DeadLetters looks at.

@@ -4,103 +4,52 @@ import (
 	"cmp"
 	"context"
 	"errors"
-	"fmt"
 	"slices"
 	"time"
 
 	"github.com/twmb/franz-go/pkg/kerr"
 	"github.com/twmb/franz-go/pkg/kgo"
 
-	"balsa/internal/denial"
 	"balsa/protocol"
 )
 
-// Peek returns up to limit messages that are not done for a group, from the oldest on, whatever
-// their state: they may be in flight, or delayed. It locks nothing. An empty group is the one with
-// the queue's name, which also has messages of the queue's subscriptions.
-//
-// Peek stops at State.KnownEnd, so it may return no more than 10,000 messages of a partition.
-// Kafka's brokers tell only the start offset of a group; with them the result may have messages
-// behind it that are done.
-func (q *Queues) Peek(ctx context.Context, queue, group string, limit int) ([]*kgo.Record, error) {
-	group = cmp.Or(group, queue)
-	records, err := q.peekTopic(ctx, queue, group, limit)
-	if err != nil {
-		return nil, err
+// Peek is Find without a search, and without the status of the messages. With brokers that tell no
+// states, such as Kafka's, the result may have messages that are done.
+func (q *Queues) Peek(ctx context.Context, queue, group string, limit int) (records []*kgo.Record, _ error) {
+	found, err := q.Find(ctx, queue, Search{Group: group}, limit)
+	for i := range found {
+		records = append(records, found[i].Record)
 	}
-	if group == queue {
-		subscriptions, err := q.Subscriptions(ctx, queue)
-		if err != nil {
-			return nil, err
-		}
-		for _, s := range subscriptions {
-			more, err := q.peekTopic(ctx, s.Topic, group, limit)
-			if _, missing := errors.AsType[*NotFoundError](err); err != nil && !missing && !denial.Is(err) {
-				return nil, err
-			}
-			records = append(records, more...)
-		}
-	}
-	sortByAge(records)
-	return records[:min(limit, len(records))], nil
-}
-
-// peekTopic is Peek for one topic. The records of different partitions are in no order.
-func (q *Queues) peekTopic(ctx context.Context, topic, group string, limit int) ([]*kgo.Record, error) {
-	t, err := q.topic(ctx, topic)
-	if err != nil {
-		return nil, err
-	}
-	partitions, err := q.undecided(ctx, t, group)
-	if err != nil {
-		return nil, err
-	}
-	var records []*kgo.Record
-	for partition, p := range partitions {
-		p.end = min(p.end, p.known)
-		found, err := q.read(ctx, t, partition, p, limit)
-		if err != nil {
-			return nil, fmt.Errorf("read %s/%d: %w", topic, partition, err)
-		}
-		records = append(records, found...)
-	}
-	return records, nil
+	return records, err
 }
 
 // peekBytes limits the records of one fetch.
 const peekBytes = 1 << 20
 
-// read returns the first limit messages of a partition that are not done.
-func (q *Queues) read(ctx context.Context, t topic, partition int32, p *undecided, limit int) ([]*kgo.Record, error) {
-	var records []*kgo.Record
-	keep := func(r *kgo.Record) error {
-		records = append(records, r)
-		return nil
+// readFrom returns the records of one fetch, and the offset for the next one.
+func (q *Queues) readFrom(ctx context.Context, t topic, partition int32, at int64) ([]*kgo.Record, int64, error) {
+	fetched, err := q.fetch(ctx, t, partition, at, peekBytes)
+	if errors.Is(err, kerr.OffsetOutOfRange) && fetched.LogStartOffset > at {
+		return nil, fetched.LogStartOffset, nil // the messages before it were deleted meanwhile
 	}
-	if err := q.readEach(ctx, t, partition, p, limit, keep); err != nil {
-		return nil, err
+	if err != nil {
+		return nil, at, err
 	}
-	return records[:min(limit, len(records))], nil
+	decoded, next := kgo.ProcessFetchPartition(kgo.ProcessFetchPartitionOpts{
+		Topic: t.name, Partition: partition, Offset: at,
+	}, fetched, kgo.DefaultDecompressor(), nil)
+	return decoded.Records, next, decoded.Err
 }
 
-// readEach is read, but calls f with each message instead of keeping it. An error of f ends it.
+// readEach calls f with the first limit messages of a partition that are not done. An error of f
+// ends it.
 func (q *Queues) readEach(ctx context.Context, t topic, partition int32, p *undecided, limit int, f func(*kgo.Record) error) error {
 	for at, end := p.next(p.from), p.after(limit); at < end; {
-		fetched, err := q.fetch(ctx, t, partition, at, peekBytes)
-		if errors.Is(err, kerr.OffsetOutOfRange) && fetched.LogStartOffset > at {
-			at = fetched.LogStartOffset // the messages before it were deleted meanwhile
-			continue
-		}
+		records, next, err := q.readFrom(ctx, t, partition, at)
 		if err != nil {
 			return err
 		}
-		decoded, next := kgo.ProcessFetchPartition(kgo.ProcessFetchPartitionOpts{
-			Topic: t.name, Partition: partition, Offset: at,
-		}, fetched, kgo.DefaultDecompressor(), nil)
-		if decoded.Err != nil {
-			return decoded.Err
-		}
-		for _, record := range decoded.Records {
+		for _, record := range records {
 			if record.Offset >= end || p.isDecided(record.Offset) {
 				continue
 			}
@@ -136,7 +85,6 @@ func sortByAge(records []*kgo.Record) {
 // undecided is the range of a partition that has the messages that are not done for a group.
 type undecided struct {
 	from, end int64
-	known     int64                  // see State.KnownEnd
 	decided   []protocol.OffsetRange // messages in the range that are done; ascending
 }
 
@@ -202,7 +150,7 @@ func (q *Queues) undecided(ctx context.Context, t topic, group string) (map[int3
 	all := map[int32]*undecided{}
 	for _, p := range stored {
 		state := states[t.name][p.Partition] // zero if the group does not read the partition yet
-		all[p.Partition] = &undecided{from: max(p.Start, state.Start), end: p.End, known: state.KnownEnd(), decided: state.Decided}
+		all[p.Partition] = &undecided{from: max(p.Start, state.Start), end: p.End, decided: state.Decided}
 	}
 	return all, nil
 }

@@ -8,6 +8,8 @@ import (
 	"time"
 
 	"github.com/twmb/franz-go/pkg/kerr"
+
+	"balsa/internal/deadletter"
 )
 
 // ReceiveOptions are those of Receive. All fields may be zero.
@@ -74,10 +76,36 @@ func (q *Queues) Reject(ctx context.Context, receipts ...Receipt) map[Receipt]er
 // Settle is the operation behind the functions above. For span see Member.Acknowledge. Concurrent
 // calls share requests, if they do the same with messages of one member.
 func (q *Queues) Settle(ctx context.Context, kind Kind, span time.Duration, receipts ...Receipt) map[Receipt]error {
+	return q.settleAll(ctx, settlement{kind: kind, span: span}, receipts)
+}
+
+// Failure says why the work on messages has failed, and what becomes of them.
+type Failure struct {
+	// Reason is the worker's error. Status.LastError and DeadLetter.LastError have its first 1,000
+	// bytes. Brokers that do not know protocol.TagWorkerError ignore it.
+	Reason string
+	Reject bool          // give the messages up; otherwise they are released
+	Delay  time.Duration // of released messages
+}
+
+func (f Failure) settlement() settlement {
+	how := settlement{Release, f.Delay, deadletter.WorkerError(f.Reason)}
+	if f.Reject {
+		how.kind, how.span = Reject, 0
+	}
+	return how
+}
+
+// Fail is Release or Reject with the worker's error.
+func (q *Queues) Fail(ctx context.Context, f Failure, receipts ...Receipt) map[Receipt]error {
+	return q.settleAll(ctx, f.settlement(), receipts)
+}
+
+func (q *Queues) settleAll(ctx context.Context, how settlement, receipts []Receipt) map[Receipt]error {
 	failed := map[Receipt]error{}
 	for _, held := range byMember(receipts) {
 		first, c := held[0], newSettleCall(held)
-		err := q.settles.do(ctx, settleKey{first.Topic, first.Group, first.Member, kind, span}, c, q.settleTogether)
+		err := q.settles.do(ctx, settleKey{first.Topic, first.Group, first.Member, how}, c, q.settleTogether)
 		for i, receipt := range held {
 			if err != nil {
 				failed[receipt] = err
@@ -92,8 +120,7 @@ func (q *Queues) Settle(ctx context.Context, kind Kind, span time.Duration, rece
 // settleKey is what calls of Settle must have in common to share a request.
 type settleKey struct {
 	topic, group, member string
-	kind                 Kind
-	span                 time.Duration
+	how                  settlement
 }
 
 // settleCall is the part of a call of Settle that concerns one member.
@@ -149,7 +176,7 @@ func (q *Queues) settleTogether(ctx context.Context, key settleKey, calls []*set
 		}
 		valid = append(valid, receipt)
 	}
-	member.settleEach(ctx, key.kind, key.span, valid, settled)
+	member.settleEach(ctx, key.how, valid, settled)
 }
 
 // notHeldError replaces the broker's INVALID_RECORD_STATE by an error that speaks of the visibility

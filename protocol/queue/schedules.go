@@ -16,6 +16,7 @@ import (
 
 	"balsa/internal/explained"
 	"balsa/internal/schedule"
+	"balsa/protocol"
 )
 
 var (
@@ -195,16 +196,50 @@ func (q *Queues) RunSchedule(ctx context.Context, queue, name string) (*kgo.Reco
 		r.Headers = append(r.Headers, kgo.RecordHeader{Key: h.Name, Value: append([]byte{}, h.Value...)})
 	}
 	// Order and limits hold within a partition, so the message goes where the ticks go.
-	config := schedule.ConfigPrefix + name
-	configs, err := q.configs(ctx, kmsg.ConfigResourceTypeGroupConfig, []string{queue}, config)
+	stored, err := q.storedSchedule(ctx, queue, name)
 	if err != nil {
 		return nil, err
 	}
+	return q.sendTo(ctx, queue, &stored.Partition, []*kgo.Record{r}).First()
+}
+
+// storedSchedule returns a schedule that Schedule has found, as the metadata stores it.
+func (q *Queues) storedSchedule(ctx context.Context, queue, name string) (schedule.Stored, error) {
+	config := schedule.ConfigPrefix + name
+	configs, err := q.configs(ctx, kmsg.ConfigResourceTypeGroupConfig, []string{queue}, config)
+	if err != nil {
+		return schedule.Stored{}, err
+	}
 	stored, err := schedule.Read(configs[queue][config])
 	if err != nil { // it was deleted meanwhile
-		return nil, fmt.Errorf("schedule %s of queue %s %w", name, queue, ErrNoSchedule)
+		return stored, fmt.Errorf("schedule %s of queue %s %w", name, queue, ErrNoSchedule)
 	}
-	return q.sendTo(ctx, queue, &stored.Partition, []*kgo.Record{r}).First()
+	return stored, nil
+}
+
+// LastTick returns the last tick that a schedule has sent, or skipped because of SkipOverlap. It is
+// the zero time before the first one. Errors: ErrNoSchedule, *LeaderError, and
+// errors.ErrUnsupported if the leader does not tell it.
+func (q *Queues) LastTick(ctx context.Context, queue, name string) (time.Time, error) {
+	stored, err := q.storedSchedule(ctx, queue, name)
+	if err != nil {
+		return time.Time{}, err
+	}
+	t, err := q.topic(ctx, queue)
+	if err != nil {
+		return time.Time{}, err
+	}
+	var asked kmsg.Tags
+	protocol.SetCountTag(&asked, protocol.TagWantLastTick, schedule.Producer(name, stored.Created))
+	told, err := q.askLeader(ctx, t, stored.Partition, asked)
+	switch ms, ok := protocol.CountTag(&told, protocol.TagLastTick); {
+	case err != nil || !ok:
+		return time.Time{}, fmt.Errorf("read the last tick of %s: %w", name, cmp.Or(err, errors.ErrUnsupported))
+	case ms == 0:
+		return time.Time{}, nil
+	default:
+		return time.UnixMilli(ms), nil
+	}
 }
 
 // Schedule returns one schedule. Errors: ErrNoSchedule, and those of Schedules.

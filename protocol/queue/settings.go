@@ -39,22 +39,8 @@ func (q *Queues) Settings(ctx context.Context, queue string) (Settings, error) {
 
 // settings returns all configs of a topic or group.
 func (q *Queues) settings(ctx context.Context, kind kmsg.ConfigResourceType, name string) (map[string]string, error) {
-	resources, err := q.describeConfigs(ctx, kind, []string{name}, nil)
-	if err != nil {
-		return nil, err
-	}
-	values := map[string]string{}
-	for _, resource := range resources {
-		if err := explained.Code(resource.ErrorCode, resource.ErrorMessage); err != nil {
-			return nil, fmt.Errorf("read the configs of %s: %w", name, err)
-		}
-		for _, config := range resource.Configs {
-			if config.Value != nil {
-				values[config.Name] = *config.Value
-			}
-		}
-	}
-	return values, nil
+	v, err := q.configValues(ctx, kind, name)
+	return v.all, err
 }
 
 // Configure sets configs of a queue. Configs that s does not name keep their values. An empty value

@@ -111,8 +111,9 @@ var limitCases = map[bounds.Kind]limitCase{
 			return u.produce(u.own("once"), u.batch(nil, numbered(5000, strconv.Itoa(n)+"-%d")...))
 		}
 	}},
-	bounds.ShareGroups: {refusal: kerr.PolicyViolation.Message, adder: addShareGroups},
-	bounds.Indexes:     {adder: addKeys},
+	bounds.ShareGroups:  {refusal: kerr.PolicyViolation.Message, adder: addShareGroups},
+	bounds.Indexes:      {adder: addKeys},
+	bounds.WorkerErrors: {adder: addWorkerErrors},
 	bounds.Connections: {refusal: "receive", adder: each(func(u *user, _ int) error {
 		_, err := u.login(u.t, u.name).try(&kmsg.MetadataRequest{Version: 1, Topics: []kmsg.MetadataRequestTopic{}})
 		return err
@@ -245,6 +246,30 @@ func addKeys(u *user) adder {
 			u.t.Fatalf("no message: %v", err)
 		case u.name == "a" && u.reached(bounds.Indexes.String()):
 			return errors.New(bounds.Indexes.String())
+		}
+		return nil
+	}
+}
+
+// addWorkerErrors rejects more and more messages at once. No request is refused here either.
+func addWorkerErrors(u *user) adder {
+	name, queues := u.own("errors"), u.queues()
+	_, err := queues.Create(u.t.Context(), queue.Spec{Name: name, Partitions: 1})
+	u.must(err)
+	return func(n int) error {
+		count := min(10<<n, 5000)
+		u.must(u.produce(name, u.batch(nil, numbered(count, "%d")...)))
+		got, err := queues.Receive(u.t.Context(), name, queue.ReceiveOptions{Max: count, Wait: patience / 2})
+		u.must(err)
+		var receipts []queue.Receipt
+		for _, m := range got {
+			receipts = append(receipts, m.Receipt)
+		}
+		for _, err := range queues.Fail(u.t.Context(), queue.Failure{Reason: long, Reject: true}, receipts...) {
+			u.must(err)
+		}
+		if u.name == "a" && u.reached(bounds.WorkerErrors.String()) {
+			return errors.New(bounds.WorkerErrors.String())
 		}
 		return nil
 	}

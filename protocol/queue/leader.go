@@ -1,0 +1,50 @@
+package queue
+
+import (
+	"context"
+	"time"
+
+	"github.com/twmb/franz-go/pkg/kmsg"
+
+	"balsa/internal/explained"
+	"balsa/internal/timers"
+)
+
+// askLeader sends tagged fields to the leader of a partition, and returns those of its answer. They
+// travel in ListOffsets, so a broker that does not know them answers without any.
+func (q *Queues) askLeader(ctx context.Context, t topic, partition int32, tags kmsg.Tags) (kmsg.Tags, error) {
+	leader := t.leader(partition)
+	if leader < 0 {
+		return kmsg.Tags{}, &LeaderError{t.name, partition}
+	}
+	p := kmsg.NewListOffsetsRequestTopicPartition()
+	p.Partition, p.Timestamp = partition, latest
+	req := kmsg.NewPtrListOffsetsRequest()
+	req.Topics = []kmsg.ListOffsetsRequestTopic{{Topic: t.name, Partitions: []kmsg.ListOffsetsRequestTopicPartition{p}}}
+	req.ReplicaID, req.UnknownTags = -1, tags
+	resp, err := request[*kmsg.ListOffsetsResponse](ctx, q.broker(leader), req)
+	if err != nil {
+		return kmsg.Tags{}, err
+	}
+	if len(resp.Topics) != 1 || len(resp.Topics[0].Partitions) != 1 {
+		return kmsg.Tags{}, &LeaderError{t.name, partition}
+	}
+	answer := &resp.Topics[0].Partitions[0]
+	return answer.UnknownTags, explained.Code(answer.ErrorCode, nil)
+}
+
+// followLeader repeats a read of t after temporary errors, for up to leaderPatience. In between it
+// renews the leaders in t. Patience limits all attempts together.
+func (q *Queues) followLeader(ctx context.Context, t *topic, read func(context.Context) error) error {
+	ctx, cancel := context.WithTimeout(ctx, q.patience())
+	defer cancel()
+	for until := time.Now().Add(leaderPatience); ; {
+		err := read(ctx)
+		if err == nil || !Temporary(err) || time.Now().After(until) || !timers.Sleep(ctx, retryPause) {
+			return err
+		}
+		if now, err := q.topic(ctx, t.name); err == nil && now.id == t.id {
+			*t = now
+		}
+	}
+}
