@@ -22,13 +22,14 @@ import (
 type queueCmd struct {
 	Create      queueCreateCmd      `cmd:"" help:"Create a queue, with its groups and dead letters."`
 	List        queueListCmd        `cmd:"" help:"List queues."`
+	Describe    queueDescribeCmd    `cmd:"" help:"Show the settings, workers and rates of a queue."`
 	Send        queueSendCmd        `cmd:"" help:"Send messages, now or to be delivered later."`
 	Receive     queueReceiveCmd     `cmd:"" help:"Receive messages with their receipts, or run a command for each."`
 	Ack         queueAckCmd         `cmd:"" help:"Acknowledge messages: they are done."`
 	Nack        queueNackCmd        `cmd:"" help:"Release messages to be delivered again, or reject them."`
 	Extend      queueExtendCmd      `cmd:"" help:"Keep messages hidden from others for longer."`
 	Cancel      queueCancelCmd      `cmd:"" help:"Take back messages that nobody has received yet."`
-	Peek        queuePeekCmd        `cmd:"" help:"Show messages without receiving them."`
+	Peek        queuePeekCmd        `cmd:"" help:"Show and find messages, without receiving them."`
 	Purge       queuePurgeCmd       `cmd:"" help:"Delete all messages; shows how many unless --execute."`
 	Stats       queueStatsCmd       `cmd:"" help:"Show how many messages wait, are in flight, delayed or dead."`
 	Limit       queueLimitCmd       `cmd:"" help:"Show or change how many messages of one key are delivered."`

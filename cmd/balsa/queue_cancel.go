@@ -19,8 +19,10 @@ import (
 type queueCancelCmd struct {
 	connect.Connection
 	show.Format
-	IDs   []string `arg:"" name:"id" help:"Ids of messages, or - to read them from standard input: the first word of each line."`
-	Queue string   `placeholder:"NAME" help:"Queue of the ids that are MessageIds of SQS."`
+	IDs   []string `arg:"" optional:"" name:"id" help:"Ids of messages, or - for the first word of each line of input."`
+	Queue string   `placeholder:"NAME" help:"Queue of --key, --deduplication-id, or MessageIds of SQS."`
+	Key   string   `xor:"by" placeholder:"KEY" unbounded:"" help:"Cancel all messages with this key."`
+	Dedup string   `xor:"by" name:"deduplication-id" placeholder:"ID" unbounded:"" help:"Cancel those with this id."`
 	Quiet bool     `short:"q" help:"No summary."`
 }
 
@@ -31,6 +33,7 @@ become a dead letter. ` + "`balsa queue send --ids` and `balsa queue peek --ids`
 
 Examples:
   balsa queue cancel mail/0@17
+  balsa queue cancel --queue mail --key user-17
   balsa queue cancel --queue mail 5f0c1b1e-7a43-8c11-9d27-0b6f3c1e2a90`
 }
 
@@ -45,6 +48,12 @@ type cancelledMessage struct {
 
 // Run cancels every message, also if that fails for some.
 func (c *queueCancelCmd) Run(ctx context.Context, std *stdio.Streams) error {
+	switch searches := c.Key != "" || c.Dedup != ""; {
+	case searches == (len(c.IDs) > 0):
+		return exit.Usagef("", "name the messages by their ids, by --key, or by --deduplication-id")
+	case searches && c.Queue == "":
+		return exit.Usagef("", "--key and --deduplication-id need --queue")
+	}
 	words, err := stdio.Interruptible(ctx, func() ([]string, error) { return withInput(c.IDs, std.In) })
 	if err != nil {
 		return err
@@ -58,6 +67,14 @@ func (c *queueCancelCmd) Run(ctx context.Context, std *stdio.Streams) error {
 		return err
 	}
 	defer q.close()
+	if len(c.IDs) == 0 {
+		if ids, err = q.FindIDs(ctx, c.Queue, queue.Search{Key: c.Key, ID: c.Dedup}); err != nil {
+			return q.explain(ctx, err)
+		}
+		if len(ids) == 0 {
+			return fmt.Errorf("queue %s has no message with %q; it may be done", c.Queue, c.Key+c.Dedup)
+		}
+	}
 	results := []cancelledMessage{}
 	if len(messageIDs) > 0 {
 		found, err := q.FindMessageIDs(ctx, c.Queue, messageIDs...)

@@ -5,12 +5,12 @@ import (
 	"errors"
 	"fmt"
 	"slices"
-	"strconv"
 
 	"github.com/alecthomas/kong"
 
 	"balsa/cmd/balsa/internal/stdio"
 	"balsa/internal/keylimit"
+	"balsa/internal/operator"
 	"balsa/internal/remedy"
 	"balsa/internal/safetext"
 	"balsa/protocol/queue"
@@ -86,7 +86,7 @@ func (c *queueCreateCmd) tell(std *stdio.Streams, found comparison) {
 		default:
 			fmt.Fprintf(std.Out, "changed %s of group %s from %s to %s\n", d.Setting, d.Group, d.Have, d.Want)
 		}
-		if note := effectOnStored(d); note != "" && !noted[note] {
+		if note, _ := operator.EffectOnStored(d); note != "" && !noted[note] {
 			noted[note] = true
 			fmt.Fprintln(std.Err, note)
 		}
@@ -106,22 +106,6 @@ func (c *queueCreateCmd) warnOfUnpaused(ctx context.Context, std *stdio.Streams,
 				d.Group, safetext.Flag("--group", d.Group), safetext.Arguments(c.Name))
 		}
 	}
-}
-
-// effectOnStored says what a changed setting does to the messages that exist, if that is not obvious.
-func effectOnStored(d queue.Difference) string {
-	have, _ := strconv.Atoi(d.Have)
-	want, _ := strconv.Atoi(d.Want)
-	switch {
-	case !d.Applied:
-	case d.Setting == "max-deliveries" && want < have:
-		return "waiting messages that have had " + d.Want + " or more deliveries are given up now"
-	case d.Setting == "visibility":
-		return "messages in flight keep their visibility timeout"
-	case d.Setting == "dead-letters" && d.Have != "none":
-		return "earlier dead letters stay in " + d.Have
-	}
-	return ""
 }
 
 // warnUnchanged warns of a flag that --if-not-exists does not apply to a topic or a queue.

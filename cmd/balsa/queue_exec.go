@@ -1,26 +1,18 @@
 package main
 
 import (
-	"bytes"
 	"context"
 	"errors"
 	"fmt"
-	"math"
-	"os"
-	"os/exec"
 	"os/signal"
-	"regexp"
-	"strconv"
 	"strings"
 	"sync"
 	"sync/atomic"
-	"syscall"
 	"time"
 
 	"github.com/twmb/franz-go/pkg/kerr"
 
 	"balsa/cmd/balsa/internal/exit"
-	"balsa/cmd/balsa/internal/recordtext"
 	"balsa/cmd/balsa/internal/stdio"
 	"balsa/internal/human"
 	"balsa/protocol/queue"
@@ -229,65 +221,27 @@ func (w *worker) say(format string, args ...any) {
 
 // handle runs the command for a message, and acknowledges or releases the message.
 func (w *worker) handle(ctx context.Context, message queue.Message) outcome {
-	o := outcome{message: message}
-	command := exec.CommandContext(w.commands, "sh", "-c", w.Exec)
-	// A process group of its own keeps Ctrl-C at a terminal from ending the command.
-	command.SysProcAttr = &syscall.SysProcAttr{Setpgid: true}
-	command.Cancel = func() error {
-		_ = syscall.Kill(-command.Process.Pid, syscall.SIGTERM)
-		return os.ErrProcessDone // then Run returns the exit status, not the context's error
-	}
-	command.Env = append(os.Environ(), environment(message)...)
-	command.Stdin, command.Stdout, command.Stderr = bytes.NewReader(message.Value), stdio.Unwrapped(w.std.Out), stdio.Verbatim(w.std.Err)
-	// Limits the wait for background processes of the command, which may keep its pipes open, and
-	// the time between SIGTERM and SIGKILL.
-	command.WaitDelay = time.Second
 	working, stop := context.WithCancel(ctx)
 	extended := make(chan error, 1)
 	go func() { extended <- w.extend(working, message) }()
-	w.running.Add(1)
-	o.command = w.guards.run(command)
-	w.running.Add(-1)
+	lastLine, err := w.runCommand(message)
 	stop()
 	lost := <-extended
-	kind, delay := queue.Accept, time.Duration(0)
+	o, a := outcome{message: message, command: err}, acknowledgement{kind: queue.Accept}
 	switch o.unrunnable = cannotRun(ctx, w.Exec, o.command); {
 	case o.unrunnable:
-		kind = queue.Return
+		a.kind = queue.Return
 	case o.command != nil:
-		kind, delay = queue.Release, w.retryDelay(message.Deliveries)
+		reason := strings.TrimSuffix(o.command.Error()+": "+lastLine, ": ")
+		a.failure = &queue.Failure{Reason: reason, Delay: w.retryDelay(message.Deliveries)}
 	}
-	if o.ack = w.acknowledgeOne(ctx, message, kind, delay); o.ack == nil {
+	if o.ack = w.acknowledgeOne(ctx, message, a); o.ack == nil {
 		return o
 	}
 	if lost != nil {
 		o.ack = lost
 	}
 	return o
-}
-
-// simpleCommand matches a command whose exit status is 126 or 127 if its first word is no program.
-var simpleCommand = regexp.MustCompile(`^[ \t]*([\w./+-]+)(?:[ \t][^|;\n]*)?$`)
-
-// cannotRun says whether a command ended with err because its program is missing (127) or cannot be
-// run (126). Such a command would fail for every message. The status alone proves nothing: a job
-// that runs another program for one message may end with it, too.
-func cannotRun(ctx context.Context, command string, err error) bool {
-	words := simpleCommand.FindStringSubmatch(command)
-	if !endedNotRun(err) || words == nil {
-		return errors.Is(err, exec.ErrNotFound) // no shell
-	}
-	if program := words[1]; strings.Contains(program, "/") {
-		_, err := exec.LookPath(program)
-		return err != nil
-	}
-	return exec.CommandContext(ctx, "sh", "-c", `command -v -- "$0"`, words[1]).Run() != nil // it may be built into the shell
-}
-
-// endedNotRun says whether a command ended with 126 or 127.
-func endedNotRun(err error) bool {
-	exit, ok := errors.AsType[*exec.ExitError](err)
-	return ok && (exit.ExitCode() == 126 || exit.ExitCode() == 127)
 }
 
 // retryDelay returns the delay of a message whose command failed at this delivery.
@@ -321,7 +275,7 @@ func (w *worker) extend(ctx context.Context, message queue.Message) (lost error)
 		// succeed.
 		// The time limit leaves room to ask the successor of a leader that hangs.
 		attempt, cancel := context.WithTimeout(context.WithoutCancel(ctx), max(lock/6, leastRenewalTime))
-		err := w.acknowledgeOne(attempt, message, queue.Renew, w.Visibility.Duration())
+		err := w.acknowledgeOne(attempt, message, acknowledgement{kind: queue.Renew, span: w.Visibility.Duration()})
 		cancel()
 		if errors.Is(err, context.DeadlineExceeded) {
 			ticker.Reset(workingWait)
@@ -334,45 +288,13 @@ func (w *worker) extend(ctx context.Context, message queue.Message) (lost error)
 	}
 }
 
-func (w *worker) acknowledgeOne(ctx context.Context, message queue.Message, kind queue.Kind, span time.Duration) error {
+func (w *worker) acknowledgeOne(ctx context.Context, message queue.Message, a acknowledgement) error {
 	if latest, _ := w.latest.Load(message.Receipt); latest != message.Record {
 		return queue.ErrNotHeld
 	}
-	err := w.member.Settle(ctx, kind, span, message.Receipt)[message.Receipt]
+	err := a.send(ctx, w.member, message.Receipt)[message.Receipt]
 	if errors.Is(err, kerr.InvalidRecordState) {
 		return queue.ErrNotHeld
 	}
 	return err
-}
-
-// environment describes the message to the command. The names do not begin with BALSA_, which is
-// for settings.
-func environment(message queue.Message) []string {
-	var tick string
-	scheduleName, at, scheduled := queue.TickOf(message.Record)
-	if scheduled {
-		tick = at.UTC().Format(time.RFC3339Nano)
-	}
-	return []string{
-		"MESSAGE_RECEIPT=" + message.Receipt.String(),
-		"MESSAGE_DELIVERIES=" + strconv.Itoa(message.Deliveries),
-		"MESSAGE_KEY=" + variable(message.Key),
-		"MESSAGE_HEADERS=" + variable([]byte(recordtext.HeaderList(message.Headers))),
-		"MESSAGE_TIME=" + strconv.FormatInt(message.Timestamp.UnixMilli(), 10),
-		"MESSAGE_TOPIC=" + message.Receipt.Topic,
-		"MESSAGE_PARTITION=" + strconv.Itoa(int(message.Partition)),
-		"MESSAGE_OFFSET=" + strconv.FormatInt(message.Offset, 10),
-		"MESSAGE_GROUP=" + message.Receipt.Group,
-		"MESSAGE_SCHEDULE=" + scheduleName,
-		"MESSAGE_TICK=" + tick,
-	}
-}
-
-// variable returns text as the value of an environment variable. It ends before the first zero
-// byte, which cannot be in one.
-func variable(text []byte) string {
-	if i := bytes.IndexByte(text, 0); i >= 0 {
-		text = text[:i]
-	}
-	return string(text[:min(len(text), math.MaxInt16)])
 }

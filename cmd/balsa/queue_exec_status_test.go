@@ -38,7 +38,7 @@ func TestWorkerSettlesOnlyItsLatestDelivery(t *testing.T) {
 	var w worker
 	earlier := queue.Message{Record: &kgo.Record{}, Receipt: queue.Receipt{Topic: "jobs", Delivery: 1}}
 	w.latest.Store(earlier.Receipt, &kgo.Record{})
-	if err := w.acknowledgeOne(t.Context(), earlier, queue.Accept, 0); !errors.Is(err, queue.ErrNotHeld) {
+	if err := w.acknowledgeOne(t.Context(), earlier, acknowledgement{kind: queue.Accept}); !errors.Is(err, queue.ErrNotHeld) {
 		t.Error(err)
 	}
 }

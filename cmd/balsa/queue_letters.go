@@ -1,6 +1,7 @@
 package main
 
 import (
+	"cmp"
 	"context"
 	"fmt"
 	"io"
@@ -30,14 +31,15 @@ same commands: to delete some of them, receive and acknowledge them. ` + "`balsa
 
 // letterFilter is embedded by the commands that choose among dead letters.
 type letterFilter struct {
-	Reason   string `placeholder:"TEXT" unbounded:"" help:"Only dead letters whose reason contains this text."`
-	MatchKey string `placeholder:"REGEXP" unbounded:"" help:"Only dead letters whose key matches."`
-	Group    string `short:"g" placeholder:"NAME" help:"Only dead letters that this group gave up."`
+	Reason    string `placeholder:"TEXT" unbounded:"" help:"Only dead letters whose reason contains this text."`
+	LastError string `placeholder:"TEXT" unbounded:"" help:"Only dead letters whose last error contains this text."`
+	MatchKey  string `placeholder:"REGEXP" unbounded:"" help:"Only dead letters whose key matches."`
+	Group     string `short:"g" placeholder:"NAME" help:"Only dead letters that this group gave up."`
 }
 
 // filter returns the filter that the flags ask for.
 func (f *letterFilter) filter() (queue.LetterFilter, error) {
-	filter := queue.LetterFilter{Reason: f.Reason, Group: f.Group}
+	filter := queue.LetterFilter{Reason: f.Reason, LastError: f.LastError, Group: f.Group}
 	if f.MatchKey == "" {
 		return filter, nil
 	}
@@ -96,10 +98,11 @@ func (q *queueClient) letters(ctx context.Context, std *stdio.Streams, name stri
 }
 
 func printLetters(w io.Writer, letters []queue.DeadLetter) error {
-	g := show.NewGrid("died", "from", "group", "deliveries", "reason", "key", "value")
+	g := show.NewGrid("died", "from", "group", "deliveries", "reason", "key", "value", "last error")
 	for _, l := range letters {
 		from := fmt.Sprintf("%s/%s@%s", l.Topic, show.Count(l.Partition), show.Count(l.Offset))
-		g.Add(clock(l.At), from, l.Group, show.Count(l.Deliveries), l.Reason, short(l.Record.Key), short(l.Record.Value))
+		g.Add(clock(l.At), from, l.Group, show.Count(l.Deliveries), l.Reason,
+			short(l.Record.Key), short(l.Record.Value), cmp.Or(l.LastError, "-"))
 	}
 	return g.Write(w)
 }
@@ -110,6 +113,7 @@ type jsonLetter struct {
 	Group      string    `json:"group"`
 	Deliveries int64     `json:"deliveries"`
 	Reason     string    `json:"reason"`
+	LastError  string    `json:"last_error,omitempty"`
 	Died       int64     `json:"died"` // milliseconds since the epoch
 	recordtext.JSON
 }
@@ -123,6 +127,6 @@ type jsonPlace struct {
 func newJSONLetter(l queue.DeadLetter) jsonLetter {
 	return jsonLetter{
 		From: jsonPlace{l.Topic, l.Partition, l.Offset}, Group: l.Group, Deliveries: l.Deliveries, Reason: l.Reason,
-		Died: l.At.UnixMilli(), JSON: recordtext.NewJSON(l.Record),
+		LastError: l.LastError, Died: l.At.UnixMilli(), JSON: recordtext.NewJSON(l.Record),
 	}
 }

@@ -13,6 +13,7 @@ type queueNackCmd struct {
 	receiptsCmd
 	Delay  flagvalue.Period `xor:"how" placeholder:"DURATION" help:"Deliver the messages again after this time, up to 12h."`
 	Reject bool             `xor:"how" help:"Never deliver them again: they become dead letters, if the queue keeps those."`
+	Reason string           `placeholder:"TEXT" unbounded:"" help:"The worker's error, for peek and the dead letter."`
 }
 
 // Help is shown below the flags.
@@ -25,8 +26,9 @@ func (c *queueNackCmd) Run(ctx context.Context, std *stdio.Streams) error {
 	if c.Delay.Duration() > queue.MaxDelay {
 		return exit.Usagef("a message can be held back for 12h at most", "--delay is too long")
 	}
+	past, failure := "given back", queue.Failure{Reason: c.Reason, Reject: c.Reject, Delay: c.Delay.Duration()}
 	if c.Reject {
-		return c.acknowledge(ctx, std, acknowledgement{kind: queue.Reject, past: "rejected"})
+		past = "rejected"
 	}
-	return c.acknowledge(ctx, std, acknowledgement{kind: queue.Release, span: c.Delay.Duration(), past: "given back"})
+	return c.acknowledge(ctx, std, acknowledgement{failure: &failure, past: past})
 }

@@ -1,12 +1,11 @@
 package main
 
 import (
+	"cmp"
 	"context"
 	"fmt"
 	"slices"
 	"time"
-
-	"github.com/twmb/franz-go/pkg/kgo"
 
 	"balsa/cmd/balsa/internal/connect"
 	"balsa/cmd/balsa/internal/exit"
@@ -18,73 +17,123 @@ import (
 
 type queuePeekCmd struct {
 	connect.Connection
-	Name   string `arg:"" help:"Queue to look into."`
-	Group  string `short:"g" placeholder:"NAME" help:"Group whose messages to show (default: the one with the queue's name)."`
-	Max    int    `short:"n" default:"10" placeholder:"N" help:"Show the oldest N messages (default ${default})."`
-	IDs    bool   `name:"ids" help:"Begin each line with the id of its message, for queue cancel."`
-	Output string `short:"o" enum:"table,json" default:"table" help:"table, or json: one object per line."`
+	Name   string  `arg:"" help:"Queue to look into."`
+	Group  string  `short:"g" placeholder:"NAME" help:"Group whose messages to show (default: the one with the queue's name)."`
+	Max    int     `short:"n" default:"10" placeholder:"N" help:"Show the oldest N messages (default ${default})."`
+	State  string  `placeholder:"STATE" help:"Only messages that are waiting, in-flight or delayed."`
+	Key    *string `xor:"by" placeholder:"KEY" unbounded:"" help:"Only messages with this key."`
+	ID     *string `xor:"by" placeholder:"ID" unbounded:"" help:"Only those with this id, deduplication id or MessageId."`
+	IDs    bool    `name:"ids" help:"Begin each line with the id of its message, for queue cancel."`
+	Output string  `short:"o" enum:"table,json" default:"table" help:"table, or json: one object per line."`
 }
 
 // Help is shown below the flags.
 func (c *queuePeekCmd) Help() string {
-	return `Shows messages that are not done, from the oldest on, whatever their state: they may be in flight, or delayed.`
+	return `Shows messages that are not done, from the oldest on. DUE is the end of a delay or of a
+visibility timeout, and HOLDER the worker that has the message. A search by key or id may read the whole queue.
+
+Examples:
+  balsa queue peek mail --state in-flight
+  balsa queue peek mail --key user-17 --ids`
+}
+
+// search checks the flags. An empty key is refused: it would choose all messages for a cancel.
+func (c *queuePeekCmd) search() (s queue.Search, err error) {
+	s = queue.Search{Group: c.Group, Key: *cmp.Or(c.Key, new("")), ID: *cmp.Or(c.ID, new(""))}
+	switch {
+	case c.Max < 1 || c.Max > maxReceive:
+		return s, exit.Usagef("", "--max must be 1 to %d", maxReceive)
+	case c.IDs && c.Output == "json":
+		return s, exit.Usagef("", "--ids and --output json exclude each other")
+	case (c.Key != nil || c.ID != nil) && s.Key+s.ID == "":
+		return s, exit.Usagef("", "--key and --id cannot be empty")
+	case c.State != "":
+		if s.State, err = queue.ParseMessageState(c.State); err != nil {
+			return s, exit.Usagef("`balsa queue dead-letters` shows the dead ones", "--state: %w", err)
+		}
+	}
+	return s, nil
 }
 
 // Run prints the messages.
 func (c *queuePeekCmd) Run(ctx context.Context, std *stdio.Streams) error {
-	if c.Max < 1 || c.Max > maxReceive {
-		return exit.Usagef("", "--max must be 1 to %d", maxReceive)
-	}
-	if c.IDs && c.Output == "json" {
-		return exit.Usagef("", "--ids and --output json exclude each other")
-	}
-	q, ctx, done, err := limitedQueues(ctx, &c.Connection)
+	search, err := c.search()
 	if err != nil {
 		return err
 	}
-	defer done()
-	records, err := q.Peek(ctx, c.Name, c.Group, c.Max)
+	q, err := dialQueues(ctx, &c.Connection)
+	if err != nil {
+		return err
+	}
+	defer q.close()
+	found, err := q.Find(ctx, c.Name, search, c.Max+1)
 	if err != nil {
 		return q.explain(ctx, err)
 	}
-	if c.Output == "json" {
-		for _, record := range records {
-			if err := recordtext.PrintLine(std.Out, recordtext.NewJSON(record)); err != nil {
-				return fmt.Errorf("write output: %w", err)
-			}
-		}
-		return nil
-	}
-	if len(records) == 0 {
-		fmt.Fprintln(std.Err, "no messages")
-		return nil
-	}
-	if err := c.table(records).Write(std.Out); err != nil {
+	if err := c.print(std, found[:min(len(found), c.Max)]); err != nil {
 		return fmt.Errorf("write output: %w", err)
+	}
+	if len(found) > c.Max && search != (queue.Search{Group: c.Group}) {
+		fmt.Fprintln(std.Err, "more messages match; --max shows them")
 	}
 	return nil
 }
 
-func (c *queuePeekCmd) table(records []*kgo.Record) *show.Grid {
+// jsonPeeked is one line of --output json.
+type jsonPeeked struct {
+	recordtext.JSON
+
+	Status jsonStatus `json:"status"`
+}
+
+type jsonStatus struct {
+	ID         string             `json:"id"`
+	State      queue.MessageState `json:"state"`
+	Due        int64              `json:"due,omitempty"` // milliseconds since the epoch
+	Deliveries int                `json:"deliveries"`
+	Priority   string             `json:"priority"`
+	Holder     string             `json:"holder,omitempty"`
+	LastError  string             `json:"last_error,omitempty"`
+}
+
+func (c *queuePeekCmd) print(std *stdio.Streams, found []queue.Found) error {
+	switch {
+	case c.Output == "json":
+	case len(found) == 0:
+		fmt.Fprintln(std.Err, "no messages")
+	default:
+		return c.table(found).Write(std.Out)
+	}
+	for _, m := range found {
+		status := jsonStatus{
+			ID: queue.IDOf(m.Record).String(), State: m.State, Due: max(m.Due.UnixMilli(), 0),
+			Deliveries: m.Deliveries, Priority: m.Priority.String(), Holder: m.Holder, LastError: m.LastError,
+		}
+		if err := recordtext.PrintLine(std.Out, jsonPeeked{recordtext.NewJSON(m.Record), status}); err != nil {
+			return err
+		}
+	}
+	return nil
+}
+
+func (c *queuePeekCmd) table(found []queue.Found) *show.Grid {
+	header := []any{"partition", "offset"}
+	place := func(m queue.Found) []any { return []any{m.Partition, m.Offset} }
 	if c.IDs {
-		g := show.NewGrid("id", "sent", "key", "value")
-		for _, record := range records {
-			g.Add(queue.IDOf(record).String(), clock(record.Timestamp), short(record.Key), short(record.Value))
-		}
-		return g
+		header, place = []any{"id"}, func(m queue.Found) []any { return []any{queue.IDOf(m.Record).String()} }
+	} else if slices.ContainsFunc(found, func(m queue.Found) bool { return m.Topic != c.Name }) {
+		header[0] = "topic/partition"
+		place = func(m queue.Found) []any { return []any{fmt.Sprintf("%s/%d", m.Topic, m.Partition), m.Offset} }
 	}
-	partition := "partition"
-	subscribes := slices.ContainsFunc(records, func(r *kgo.Record) bool { return r.Topic != c.Name })
-	if subscribes {
-		partition = "topic/partition"
-	}
-	g := show.NewGrid(partition, "offset", "sent", "key", "value")
-	for _, record := range records {
-		var from any = int64(record.Partition)
-		if subscribes {
-			from = fmt.Sprintf("%s/%d", record.Topic, record.Partition)
+	header = append(header, "sent", "key", "value", "state", "due", "deliveries", "priority", "holder", "last error")
+	g := show.NewGrid(header...)
+	for _, m := range found {
+		due := "-"
+		if !m.Due.IsZero() {
+			due = clock(m.Due)
 		}
-		g.Add(from, record.Offset, clock(record.Timestamp), short(record.Key), short(record.Value))
+		g.Add(append(place(m), clock(m.Timestamp), short(m.Key), short(m.Value), m.State, due,
+			show.Count(int64(m.Deliveries)), m.Priority.String(), cmp.Or(m.Holder, "-"), cmp.Or(m.LastError, "-"))...)
 	}
 	return g
 }

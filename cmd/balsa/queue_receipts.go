@@ -31,9 +31,23 @@ type receiptsCmd struct {
 
 // acknowledgement is the operation of such a command.
 type acknowledgement struct {
-	kind queue.Kind
-	span time.Duration // of a renewed lock or a delay; 0: none
-	past string        // for the summary, such as "acknowledged"
+	kind    queue.Kind
+	span    time.Duration  // of a renewed lock; 0: that of the queue
+	failure *queue.Failure // takes the place of kind and span; nil: none
+	past    string         // for the summary, such as "acknowledged"
+}
+
+// settler is a queue.Queues or a queue.Member.
+type settler interface {
+	Settle(ctx context.Context, kind queue.Kind, span time.Duration, receipts ...queue.Receipt) map[queue.Receipt]error
+	Fail(ctx context.Context, f queue.Failure, receipts ...queue.Receipt) map[queue.Receipt]error
+}
+
+func (a acknowledgement) send(ctx context.Context, by settler, receipts ...queue.Receipt) map[queue.Receipt]error {
+	if a.failure != nil {
+		return by.Fail(ctx, *a.failure, receipts...)
+	}
+	return by.Settle(ctx, a.kind, a.span, receipts...)
 }
 
 // acknowledgedMessages is the summary of such a command.
@@ -63,7 +77,7 @@ func (c *receiptsCmd) acknowledge(ctx context.Context, std *stdio.Streams, a ack
 	}
 	defer q.close()
 	summary := acknowledgedMessages{Failed: []failedReceipt{}}
-	failed := q.Settle(ctx, a.kind, a.span, receipts...)
+	failed := a.send(ctx, q, receipts...)
 	for _, receipt := range receipts {
 		if err, ok := failed[receipt]; ok {
 			summary.Failed = append(summary.Failed, failedReceipt{receipt.String(), receipt.Topic, receipt.Partition, receipt.Offset, exit.OneLine(err), err})

@@ -19,13 +19,14 @@ import (
 )
 
 type scheduleCmd struct {
-	Create scheduleCreateCmd `cmd:"" help:"Send a message to a queue at the times of a cron line."`
-	List   scheduleListCmd   `cmd:"" help:"List schedules with their next ticks."`
-	Pause  schedulePauseCmd  `cmd:"" help:"Skip the ticks of a schedule until it is resumed."`
-	Resume scheduleResumeCmd `cmd:"" help:"End a pause; its ticks are not sent."`
-	Now    scheduleRunCmd    `cmd:"" name:"run" help:"Send the message of a schedule now, besides its ticks."`
-	Adopt  scheduleAdoptCmd  `cmd:"" help:"Become the user with whose rights a schedule sends."`
-	Delete scheduleDeleteCmd `cmd:"" help:"Delete a schedule; the messages that it has sent stay."`
+	Create   scheduleCreateCmd   `cmd:"" help:"Send a message to a queue at the times of a cron line."`
+	List     scheduleListCmd     `cmd:"" help:"List schedules with their next ticks."`
+	Describe scheduleDescribeCmd `cmd:"" help:"Show a schedule with its message and its ticks."`
+	Pause    schedulePauseCmd    `cmd:"" help:"Skip the ticks of a schedule until it is resumed."`
+	Resume   scheduleResumeCmd   `cmd:"" help:"End a pause; its ticks are not sent."`
+	Now      scheduleRunCmd      `cmd:"" name:"run" help:"Send the message of a schedule now, besides its ticks."`
+	Adopt    scheduleAdoptCmd    `cmd:"" help:"Become the user with whose rights a schedule sends."`
+	Delete   scheduleDeleteCmd   `cmd:"" help:"Delete a schedule; the messages that it has sent stay."`
 }
 
 // scheduleView is a schedule in JSON output.
@@ -37,15 +38,18 @@ type scheduleView struct {
 
 // nextTick writes the next tick of a schedule in the schedule's zone, with its weekday.
 func nextTick(s *queue.Schedule) string {
-	now := time.Now()
-	switch next := s.Next(now); {
+	switch next := s.Next(time.Now()); {
 	case s.Paused:
 		return "paused"
 	case next.IsZero(): // this program does not know the zone
 		return "unknown"
 	default:
-		return strings.Replace(human.Describe(next, now.In(next.Location())), "(", "("+next.Weekday().String()+", ", 1)
+		return describeTick(next)
 	}
+}
+
+func describeTick(at time.Time) string {
+	return strings.Replace(human.Describe(at, time.Now().In(at.Location())), "(", "("+at.Weekday().String()+", ", 1)
 }
 
 type scheduleListCmd struct {

@@ -84,6 +84,7 @@ func TestHelp(t *testing.T) {
 		"profile", "profile save", "profile list", "profile remove",
 		"queue create", "queue list", "queue send", "queue receive", "queue ack", "queue nack", "queue extend", "queue peek",
 		"queue purge", "queue stats", "queue dead-letters", "queue redrive", "queue adopt", "queue delete",
+		"queue describe", "schedule describe",
 	} {
 		stdout, stderr, code := balsa(t, "", append(strings.Fields(command), "--help")...)
 		if code != exit.OK || stderr != "" || !strings.HasPrefix(stdout, "Usage: balsa") {

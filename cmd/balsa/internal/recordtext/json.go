@@ -27,6 +27,8 @@ type givenRecord struct {
 	// Fields that the queue commands print besides the record. They are ignored.
 	Receipt, Deliveries, From, Group, Reason, Died any
 	LockedUntil                                    any `json:"locked_until"`
+	LastError                                      any `json:"last_error"`
+	Status                                         any
 }
 
 // givenTime is a number of milliseconds since 1970, or a time in a string.
