@@ -127,6 +127,11 @@ const (
 	// JSON. The response has it if the request has TagWantHealth, which has no value.
 	TagHealth     = 10000
 	TagWantHealth = 10000
+
+	// TagTotalSize, in a partition of a DescribeLogDirs response, is the size of the replica
+	// with the records that only the archive has: int64. The response has it if the request has this
+	// tag, without a value.
+	TagTotalSize = 10030
 )
 
 // SetMillisTag adds a tagged field with a duration of at most 24 days, in milliseconds.

@@ -56,6 +56,7 @@ func (s *Server) openKafka() error {
 		LogLevel:      s.logLevel(),
 		LogDir:        s.config.DataDir,
 		DiskUsage:     s.storage.disk.ForClients,
+		ArchiveOnly:   s.manager.ArchiveOnly,
 		Health:        s.health,
 		SQSPort:       s.sqsPort,
 		FetchMaxBytes: int(s.config.FetchMaxBytes),

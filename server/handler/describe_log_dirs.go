@@ -36,6 +36,9 @@ func (b *Broker) describeLogDirs(_ context.Context, _ *Request, req *kmsg.Descri
 			dir.Topics = b.appendSizes(dir.Topics, t, rt.Partitions)
 		}
 	}
+	if b.ArchiveOnly != nil && protocol.HasTag(&req.UnknownTags, protocol.TagTotalSize) {
+		b.addTotalSizes(img, dir.Topics)
+	}
 	resp.Dirs = []kmsg.DescribeLogDirsResponseDir{dir}
 	if b.Health != nil && protocol.HasTag(&req.UnknownTags, protocol.TagWantHealth) {
 		if err := protocol.SetHealthTag(&resp.UnknownTags, b.Health()); err != nil {
@@ -49,6 +52,18 @@ func (b *Broker) describeLogDirs(_ context.Context, _ *Request, req *kmsg.Descri
 		}
 	}
 	return resp
+}
+
+// addTotalSizes adds TagTotalSize to the partitions of topics, which are in img.
+func (b *Broker) addTotalSizes(img *cluster.Image, topics []kmsg.DescribeLogDirsResponseDirTopic) {
+	for _, t := range topics {
+		for i := range t.Partitions {
+			p := &t.Partitions[i]
+			if bytes, ok := b.ArchiveOnly(img.TopicsByName[t.Topic].ID, p.Partition); ok {
+				protocol.SetCountTag(&p.UnknownTags, protocol.TagTotalSize, p.Size+bytes)
+			}
+		}
+	}
 }
 
 // appendSizes adds the partitions of t that have a replica on this broker.

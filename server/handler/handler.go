@@ -171,6 +171,8 @@ type Broker struct {
 	Owners *ownership.Registry
 	// DiskUsage returns the size of LogDir's file system and its free bytes. May be nil.
 	DiskUsage func() (total, usable int64, err error)
+	// ArchiveOnly returns the bytes of a local replica that only the archive has. May be nil.
+	ArchiveOnly func(topic cluster.TopicID, partition int32) (bytes int64, ok bool)
 	// Health returns the state of this broker, for TagWantHealth. Nil: the broker does not tell.
 	Health func() protocol.Health
 	// Hurry is called for a partition without a leader whose topic a client has asked for by name.

@@ -8,6 +8,7 @@ import (
 	"github.com/twmb/franz-go/pkg/kerr"
 	"github.com/twmb/franz-go/pkg/kmsg"
 
+	"balsa/internal/deadletter"
 	"balsa/internal/distinct"
 	"balsa/protocol"
 	"balsa/raft"
@@ -26,6 +27,9 @@ func (b *Broker) metadata(ctx context.Context, r *Request, req *kmsg.MetadataReq
 		failed = b.createMissing(ctx, r, req.Topics)
 	}
 	resp := b.describeTopics(b.imageFor(r), req, failed)
+	if protocol.HasTag(&req.UnknownTags, deadletter.SourcesTag) {
+		b.markDeadLetters(r.Rights, resp.Topics)
+	}
 	if unconfirmed || b.isolated() { // the list of brokers may have shrunk meanwhile
 		b.redirect(r, req, resp)
 	}

@@ -104,6 +104,21 @@ func (p *Partition) retentionPoint(age time.Duration, bytes int64, now time.Time
 	return point
 }
 
+// ArchiveOnly returns the bytes of a partition that the archive has and the local replica lacks. ok
+// is false if there is no such replica, or its log cannot be read.
+func (m *Manager) ArchiveOnly(topic cluster.TopicID, partition int32) (bytes int64, ok bool) {
+	r := m.lookup(raft.GroupID{Topic: topic, Partition: partition})
+	if r == nil || r.partition == nil {
+		return 0, r != nil
+	}
+	c := r.partition.archived()
+	if c.LocalStart <= r.partition.logStartOffset() {
+		return 0, true // the archive has only copies, such as those for the backup
+	}
+	diskOnly, err := r.plog.SizeFrom(c.End())
+	return max(c.Bytes+diskOnly-r.plog.Size(), 0), err == nil
+}
+
 // Leaders returns the partitions and coordinator shards that this node leads, for the archive.
 func (m *Manager) Leaders() []archive.Leader {
 	m.mu.RLock()

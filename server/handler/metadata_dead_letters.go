@@ -1,0 +1,50 @@
+package handler
+
+import (
+	"encoding/json"
+	"slices"
+
+	"github.com/twmb/franz-go/pkg/kmsg"
+
+	"balsa/internal/deadletter"
+	"balsa/server/access"
+	"balsa/server/cluster"
+)
+
+// markDeadLetters adds deadletter.SourcesTag to topics. Without it a client would have to list the
+// groups of all brokers to learn about one topic. The rights are those of TagDeadLetterTopic.
+func (b *Broker) markDeadLetters(rights *access.Rights, topics []kmsg.MetadataResponseTopic) {
+	img := b.Metadata.Image()
+	groups := map[string][]string{} // by dead-letter topic
+	for group, configs := range img.GroupConfigs {
+		if topic := configs[cluster.ConfigDeadLetterTopic]; topic != "" {
+			groups[topic] = append(groups[topic], group)
+		}
+	}
+	for i := range topics {
+		if t := &topics[i]; t.ErrorCode == 0 {
+			t.UnknownTags.Set(deadletter.SourcesTag, b.deadLetterSources(img, rights, groups[*t.Topic]))
+		}
+	}
+}
+
+// deadLetterSources returns the value of the tag for the dead-letter topic of these groups.
+func (b *Broker) deadLetterSources(img *cluster.Image, rights *access.Rights, groups []string) []byte {
+	groups = slices.DeleteFunc(slices.Clone(groups), func(group string) bool {
+		return !rights.May(kmsg.ACLOperationDescribe, kmsg.ACLResourceTypeGroup, group)
+	})
+	if len(groups) == 0 {
+		return nil
+	}
+	slices.Sort(groups)
+	sources := deadletter.Sources{More: len(groups) > deadletter.MaxSources}
+	for _, group := range groups[:min(len(groups), deadletter.MaxSources)] {
+		if b.Configs.IsQueue(img, group) && rights.May(kmsg.ACLOperationDescribe, kmsg.ACLResourceTypeTopic, group) {
+			sources.Queues = append(sources.Queues, group)
+		} else {
+			sources.Groups = append(sources.Groups, group)
+		}
+	}
+	value, _ := json.Marshal(sources) // strings and a bool
+	return value
+}
