@@ -107,6 +107,8 @@ func printHealth(w io.Writer, s *operator.Health) {
 	}
 	if s.Archive != nil {
 		fmt.Fprintln(w, "archive "+s.Archive.Summary())
+	} else if s.Refused {
+		fmt.Fprintln(w, "archive and backup unknown: you may not describe the cluster")
 	}
 	g := show.NewGrid("node", "address", "rack", "state", "leaders", "replicas", "in sync")
 	for _, node := range s.Nodes {
@@ -137,7 +139,7 @@ func printTroubled(w io.Writer, troubled []operator.Troubled) {
 	listed, more := 0, 0
 	for _, p := range troubled {
 		switch {
-		case slices.Contains(operator.InternalTopics(), p.Topic):
+		case p.Internal():
 			internal[p.Topic]++
 		case listed == maxTroubled:
 			more++

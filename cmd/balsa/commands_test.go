@@ -227,6 +227,7 @@ func TestClusterStatus(t *testing.T) {
 func TestClusterStatusJudges(t *testing.T) {
 	status := operator.Health{
 		Controller: -1, Leaderless: 1, UnderReplicated: 2, Unwritable: 1,
+		Topics: 1, Partitions: 2, Internal: operator.Tally{Partitions: 16, UnderReplicated: 2},
 		Nodes: []operator.Node{{ID: 1, State: "up", Disk: operator.Disk{Dir: "/data", Total: 1000}}, {ID: 2, State: "down: connection refused"}},
 		Troubled: []operator.Troubled{
 			{Topic: "log", Partition: 0, Problem: "leaderless", Leader: -1, Replicas: []int32{1, 2}},

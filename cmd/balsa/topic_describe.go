@@ -7,16 +7,15 @@ import (
 	"slices"
 	"strings"
 
-	"github.com/twmb/franz-go/pkg/kadm"
 	"github.com/twmb/franz-go/pkg/kgo"
-	"github.com/twmb/franz-go/pkg/kmsg"
 
 	"balsa/cmd/balsa/internal/connect"
 	"balsa/cmd/balsa/internal/inspect"
 	"balsa/cmd/balsa/internal/show"
 	"balsa/cmd/balsa/internal/stdio"
 	"balsa/internal/backlog"
-	"balsa/internal/explained"
+	"balsa/internal/denial"
+	"balsa/internal/human"
 	"balsa/internal/operator"
 )
 
@@ -32,6 +31,10 @@ type describedTopic struct {
 	ID         string               `json:"id"`
 	Partitions []describedPartition `json:"partitions"`
 	Configs    []describedConfig    `json:"configs"`
+	// ConfigsHidden says that the client may not describe the configs.
+	ConfigsHidden bool `json:"configs_hidden,omitempty"`
+
+	operator.Summary
 }
 
 type describedPartition struct {
@@ -50,6 +53,9 @@ type describedConfig struct {
 	Name   string  `json:"name"`
 	Value  *string `json:"value"`
 	Source string  `json:"source"`
+
+	Meaning  string `json:"meaning,omitempty"`   // the value in words
+	NoEffect string `json:"no_effect,omitempty"` // the reason
 }
 
 // Run shows topics in the order they were named.
@@ -82,14 +88,13 @@ func (c *topicDescribeCmd) describe(ctx context.Context, client *kgo.Client) ([]
 		return nil, err
 	}
 	extents, _ := cluster.Extents(ctx, operator.Uncommitted, found...) // the table has a dash for an unknown offset
-	configs, err := kadm.NewClient(client).DescribeTopicConfigs(ctx, c.Names...)
-	if err != nil {
-		return nil, fmt.Errorf("describe configs: %w", err)
-	}
+	committed, _ := cluster.Extents(ctx, operator.Committed, found...)
+	summaries := cluster.Summaries(ctx, committed, found...)
 	var topics []describedTopic
 	for _, name := range c.Names {
-		detail := found[slices.IndexFunc(found, func(t operator.Topic) bool { return t.Name == name })]
-		topic := describedTopic{Name: name, ID: inspect.TopicID(detail.ID), Configs: []describedConfig{}}
+		i := slices.IndexFunc(found, func(t operator.Topic) bool { return t.Name == name })
+		detail := found[i]
+		topic := describedTopic{Name: name, ID: inspect.TopicID(detail.ID), Summary: summaries[i]}
 		for _, p := range detail.Partitions {
 			extent, known := extents[operator.Partition{Topic: name, Number: p.Partition}]
 			if !known {
@@ -100,21 +105,51 @@ func (c *topicDescribeCmd) describe(ctx context.Context, client *kgo.Client) ([]
 				StartOffset: extent.Start, EndOffset: extent.End,
 			})
 		}
-		config, err := configs.On(name, nil)
-		if err != nil {
-			return nil, fmt.Errorf("describe configs of %s: %w", name, explained.By(err, config.ErrMessage))
+		configs, err := cluster.Configs(ctx, name)
+		if topic.ConfigsHidden = denial.Is(err); err != nil && !topic.ConfigsHidden {
+			return nil, err
 		}
-		for _, entry := range config.Configs {
-			if entry.Key == "remote.storage.enable" && strings.EqualFold(entry.MaybeValue(), "true") {
-				topic.addLocalStarts(cluster.LocalStarts(ctx, detail))
-			}
-			if c.Configs || entry.Source == kmsg.ConfigSourceDynamicTopicConfig {
-				topic.Configs = append(topic.Configs, describedConfig{entry.Key, entry.Value, entry.Source.String()})
-			}
+		if topic.Configs = c.shown(configs); topic.Marks.Tiered {
+			topic.addLocalStarts(cluster.LocalStarts(ctx, detail))
 		}
 		topics = append(topics, topic)
 	}
 	return topics, nil
+}
+
+// shown returns the configs that the flags ask for.
+func (c *topicDescribeCmd) shown(configs []operator.Config) []describedConfig {
+	shown := []describedConfig{}
+	for _, config := range configs {
+		entry := describedConfig{
+			Name: config.Name, Source: config.Source.String(),
+			Meaning: operator.ConfigWords(config.Name, config.Value), NoEffect: config.NoEffect,
+		}
+		if !config.Null {
+			entry.Value = &config.Value
+		}
+		if c.Configs || config.Own {
+			shown = append(shown, entry)
+		}
+	}
+	return shown
+}
+
+// summary returns the marks and the size, for the first line.
+func (t *describedTopic) summary() string {
+	messages := human.Plural(t.Messages, "message")
+	if t.Messages < 0 {
+		messages = "messages unknown"
+	} else if t.UpperBound {
+		messages = "up to " + messages
+	}
+	parts := append(t.Marks.Words(), messages+", "+t.Storage())
+	if t.ConfigsHidden {
+		parts = append(parts, "(you may not describe its configs)")
+	} else if !t.Marks.Complete {
+		parts = append(parts, "(marks may be missing)")
+	}
+	return strings.Join(parts, "  ")
 }
 
 func (t *describedTopic) addLocalStarts(starts map[operator.Partition]int64) {
@@ -128,7 +163,7 @@ func (t *describedTopic) addLocalStarts(starts map[operator.Partition]int64) {
 }
 
 func (t *describedTopic) print(w io.Writer) {
-	fmt.Fprintf(w, "topic %s  id %s\n", t.Name, t.ID)
+	fmt.Fprintf(w, "topic %s  id %s  %s\n", t.Name, t.ID, t.summary())
 	columns := []any{"partition", "leader", "epoch", "replicas", "isr", "start", "end"}
 	if len(t.Partitions) > 0 && t.Partitions[0].LocalStartOffset != nil {
 		columns = append(columns, "local from")
@@ -153,13 +188,17 @@ func (t *describedTopic) print(w io.Writer) {
 		return
 	}
 	fmt.Fprintln(w)
-	configs := show.NewGrid("config", "value", "source")
+	configs := show.NewGrid("config", "value", "source", "meaning")
 	for _, entry := range t.Configs {
 		value := "(hidden)"
 		if entry.Value != nil {
 			value = *entry.Value
 		}
-		configs.Add(entry.Name, value, entry.Source)
+		meaning := entry.Meaning
+		if entry.NoEffect != "" {
+			meaning = strings.TrimSpace(meaning + " (no effect: " + entry.NoEffect + ")")
+		}
+		configs.Add(entry.Name, value, entry.Source, meaning)
 	}
 	configs.Print(w)
 }

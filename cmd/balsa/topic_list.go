@@ -1,19 +1,26 @@
 package main
 
 import (
+	"cmp"
 	"context"
 	"fmt"
+	"io"
+	"slices"
+	"strings"
 
 	"balsa/cmd/balsa/internal/connect"
 	"balsa/cmd/balsa/internal/inspect"
 	"balsa/cmd/balsa/internal/show"
 	"balsa/cmd/balsa/internal/stdio"
+	"balsa/internal/human"
+	"balsa/internal/operator"
 )
 
 type topicListCmd struct {
 	connect.Connection
 	show.Format
 	Internal bool `help:"Also list internal topics."`
+	Sizes    bool `help:"Also count messages and bytes, including those in the archive."`
 }
 
 type listedTopic struct {
@@ -24,6 +31,9 @@ type listedTopic struct {
 	UnderReplicated int    `json:"under_replicated"`
 	Leaderless      int    `json:"leaderless"`
 	Internal        bool   `json:"internal,omitempty"`
+
+	Marks          operator.Marks `json:"marks"`
+	*operator.Size                // with --sizes
 }
 
 // Run lists the topics, sorted by name.
@@ -37,12 +47,9 @@ func (c *topicListCmd) Run(ctx context.Context, std *stdio.Streams) error {
 	if err != nil {
 		return err
 	}
-	topics := []listedTopic{}
-	for _, t := range all {
-		if r := t.Replication(); c.Internal || !t.Internal {
-			topics = append(topics, listedTopic{t.Name, inspect.TopicID(t.ID), len(t.Partitions), r.Replicas, r.UnderReplicated, r.Leaderless, t.Internal})
-		}
-	}
+	topics := c.list(ctx, cluster, slices.DeleteFunc(all, func(t operator.Topic) bool {
+		return t.Internal && !c.Internal
+	}))
 	if c.JSON() {
 		return show.JSON(std.Out, topics)
 	}
@@ -50,10 +57,74 @@ func (c *topicListCmd) Run(ctx context.Context, std *stdio.Streams) error {
 		fmt.Fprintln(std.Err, "no topics; create one with `balsa topic create NAME`")
 		return nil
 	}
-	g := show.NewGrid("name", "partitions", "replicas", "under-replicated", "leaderless")
-	for _, topic := range topics {
-		g.Add(topic.Name, topic.Partitions, topic.Replicas, topic.UnderReplicated, topic.Leaderless)
-	}
-	g.Print(std.Out)
+	c.print(std.Out, topics)
 	return nil
+}
+
+// Help is shown below the flags.
+func (c *topicListCmd) Help() string {
+	return `MARKS names queues, dead-letter topics, and tiered and compacted topics. With "?" further marks may apply,
+for example because you may not describe the configs. "<=" is an upper bound, and ">=" a lower one.`
+}
+
+func (c *topicListCmd) list(ctx context.Context, cluster *operator.Cluster, all []operator.Topic) []listedTopic {
+	topics := make([]listedTopic, len(all))
+	for i, t := range all {
+		r := t.Replication()
+		topics[i] = listedTopic{
+			Name: t.Name, ID: inspect.TopicID(t.ID), Partitions: len(t.Partitions), Replicas: r.Replicas,
+			UnderReplicated: r.UnderReplicated, Leaderless: r.Leaderless, Internal: t.Internal,
+		}
+	}
+	if c.Sizes {
+		extents, _ := cluster.Extents(ctx, operator.Committed, all...) // after an error the counts are unknown
+		for i, summary := range cluster.Summaries(ctx, extents, all...) {
+			topics[i].Marks, topics[i].Size = summary.Marks, &summary.Size
+		}
+		return topics
+	}
+	marks := cluster.Marks(ctx, all...)
+	for i := range topics {
+		topics[i].Marks = marks[topics[i].Name]
+	}
+	return topics
+}
+
+// print writes the marks last, because they have spaces.
+func (c *topicListCmd) print(w io.Writer, topics []listedTopic) {
+	columns := []any{"name", "partitions", "replicas", "under-replicated", "leaderless"}
+	if c.Sizes {
+		columns = append(columns, "messages", "size", "on-disk")
+	}
+	g := show.NewGrid(append(columns, "marks")...)
+	for _, t := range topics {
+		row := []any{t.Name, t.Partitions, t.Replicas, t.UnderReplicated, t.Leaderless}
+		if c.Sizes {
+			row = append(row, sizeCells(t.Size)...)
+		}
+		marks := t.Marks.Words()
+		if !t.Marks.Complete {
+			marks = append(marks, "?")
+		}
+		g.Add(append(row, cmp.Or(strings.Join(marks, ", "), "-"))...)
+	}
+	g.Print(w)
+}
+
+// sizeCells returns the cells of --sizes. Each is one word, for awk.
+func sizeCells(s *operator.Size) []any {
+	bytes := func(n int64) show.Number {
+		if n < 0 {
+			return show.Count(n)
+		}
+		return show.Number(strings.ReplaceAll(human.Bytes(n), " ", ""))
+	}
+	messages, size := show.Count(s.Messages), bytes(s.Bytes)
+	if s.UpperBound {
+		messages = "<=" + messages
+	}
+	if s.Bytes < 0 && s.LocalBytes >= 0 {
+		size = ">=" + bytes(s.LocalBytes)
+	}
+	return []any{messages, size, bytes(s.LocalBytes)}
 }

@@ -30,8 +30,45 @@ type Archive struct {
 	Fenced   bool             `json:"fenced"`
 	Problems []ArchiveProblem `json:"problems"`
 
+	// Partial says that the segments and bytes lack partitions whose leader has not reported.
+	Partial bool `json:"partial,omitempty"`
+
 	// Reports are those of the nodes that have the setting archive, by id.
 	Reports []*protocol.Health `json:"-"`
+}
+
+// ArchiveState says whether a cluster has an archive.
+type ArchiveState string
+
+// The values of ArchiveState.
+const (
+	ArchiveConfigured ArchiveState = "configured"
+	ArchiveNone       ArchiveState = "none"
+	ArchiveUnknown    ArchiveState = "unknown"
+)
+
+// setArchive judges the archive by the reports of h.Nodes, which may be nil. One report proves that
+// there is none, because the metadata tells every node of an archive.
+func (h *Health) setArchive(reports []*protocol.Health) {
+	told := 0
+	for _, r := range reports {
+		if r != nil {
+			told++
+		}
+	}
+	switch h.Archive = JudgeArchive(reports); {
+	case h.Archive != nil:
+		h.ArchiveState, h.Archive.Partial = ArchiveConfigured, h.Leaderless > 0 || h.Isolated
+		for i, r := range reports {
+			if h.Nodes[i].Leaders > 0 && (r == nil || r.Archive == nil || r.Archive.Location == "") {
+				h.Archive.Partial = true
+			}
+		}
+	case told > 0:
+		h.ArchiveState = ArchiveNone
+	default:
+		h.ArchiveState = ArchiveUnknown
+	}
 }
 
 // ArchiveProblem is one thing that is wrong with the archive or the backup.
@@ -87,20 +124,44 @@ func (a *Archive) Summary() string {
 		text += fmt.Sprintf(" (timeline %d)", a.Timeline)
 	}
 	if a.Segments > 0 {
-		text += fmt.Sprintf(" has %s in %s", human.Bytes(a.Bytes), human.Plural(a.Segments, "segment"))
-	} else if !a.Backup {
+		text += " has " + a.Contents()
+	} else if !a.Backup && !a.Partial {
 		text += " has no segments yet"
 	}
 	if a.PendingBytes > 0 {
 		text += ", and " + human.Bytes(a.PendingBytes) + " are due"
 	}
-	switch {
-	case !a.Backup:
+	if !a.Backup {
 		return text + "; no backup"
-	case !a.BackupConfirmed:
-		return text + "; the backup is not confirmed"
 	}
-	return text + "; the backup is " + a.backupLag() + " behind"
+	return text + "; the backup is " + a.BackupState()
+}
+
+// Contents says how much the archive holds.
+func (a *Archive) Contents() string {
+	text := human.Bytes(a.Bytes) + " in " + human.Plural(a.Segments, "segment")
+	switch {
+	case a.Segments > 0 && a.Partial:
+		return "at least " + text
+	case a.Segments > 0:
+		return text
+	case a.Partial || a.Location == "":
+		return "unknown"
+	}
+	return "no segments yet"
+}
+
+// BackupState describes the backup in a few words, such as "3s behind".
+func (a *Archive) BackupState() string {
+	switch {
+	case a.Location == "":
+		return "unknown"
+	case !a.Backup:
+		return "none configured"
+	case !a.BackupConfirmed:
+		return "not confirmed"
+	}
+	return a.backupLag() + " behind"
 }
 
 func (a *Archive) add(fault bool, remedy, format string, args ...any) {

@@ -4,9 +4,12 @@
 //	groups.go, members.go, lag.go   list and describe groups, and measure their lag
 //	reset.go                        move a group to other offsets
 //	health.go, probe.go             judge the health of the cluster
+//	tally.go, outage.go             count the partitions in trouble, and describe an outage
 //	archive.go, archived.go         judge the archive, and find the offsets that only it has
 //	layout.go, moves.go             plan and begin moves of replicas, such as a drain
 //	topics.go, configs.go           create, change and delete topics
+//	marks.go, summary.go            tell the kind and the size of topics
+//	config_words.go                 order configs, and write their values for people
 //	offsets.go, loss.go             read offsets, and count the records that a deletion loses
 //	users.go, acls.go, grant.go     manage users and their rights
 //

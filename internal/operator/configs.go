@@ -22,9 +22,14 @@ type Config struct {
 	Default string // the value if the topic had none of its own
 	Own     bool   // the topic has a value of its own
 	Help    string
+	Source  kmsg.ConfigSource
+	Null    bool // the broker tells no value
+
+	Relevance Relevance
+	NoEffect  string // the reason why the config has no effect on this topic; empty: it may have one
 }
 
-// Configs returns all configs of a topic, sorted by name.
+// Configs returns all configs of a topic, the most relevant first.
 func (c *Cluster) Configs(ctx context.Context, topic string) ([]Config, error) {
 	req := describeConfigs([]string{topic})
 	req.IncludeSynonyms, req.IncludeDocumentation = true, true
@@ -41,7 +46,7 @@ func (c *Cluster) Configs(ctx context.Context, topic string) ([]Config, error) {
 			configs = append(configs, configOf(&r.Configs[i]))
 		}
 	}
-	slices.SortFunc(configs, func(a, b Config) int { return strings.Compare(a.Name, b.Name) })
+	rankConfigs(configs)
 	return configs, nil
 }
 
@@ -59,6 +64,7 @@ func describeConfigs(topics []string, names ...string) *kmsg.DescribeConfigsRequ
 func configOf(c *kmsg.DescribeConfigsResponseResourceConfig) Config {
 	found := Config{
 		Name: c.Name, Value: text(c.Value), Own: c.Source == kmsg.ConfigSourceDynamicTopicConfig, Help: strings.TrimSpace(text(c.Documentation)),
+		Source: c.Source, Null: c.Value == nil,
 	}
 	if !found.Own {
 		found.Default = found.Value
@@ -134,8 +140,14 @@ func CutPair(pair string) (name, value string, ok bool) {
 }
 
 // ConfigValue writes 7d for a config in milliseconds, and 1GiB for one in bytes, as the number that
-// brokers take. It leaves other configs to the broker, whose error names the valid values.
+// brokers take. It also reads the words of ConfigWords, such as "no limit". It leaves other configs
+// to the broker, whose error names the valid values.
 func ConfigValue(config, typed string) (string, error) {
+	for n, words := range specialValues(config) {
+		if strings.EqualFold(typed, words) {
+			return strconv.FormatInt(n, 10), nil
+		}
+	}
 	read := human.Size
 	switch {
 	case typed == "":

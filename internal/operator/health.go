@@ -13,7 +13,6 @@ import (
 	"github.com/twmb/franz-go/pkg/kerr"
 	"github.com/twmb/franz-go/pkg/kmsg"
 
-	"balsa/internal/human"
 	"balsa/internal/isolation"
 	"balsa/protocol"
 )
@@ -35,6 +34,12 @@ type Health struct {
 	// Archive is nil without an archive. Its problems leave the cluster healthy: the records on the
 	// disks are served, and a rolling restart that waits for health may be their remedy.
 	Archive *Archive `json:"archive,omitempty"`
+	// ArchiveState tells a cluster without an archive from one whose nodes do not report.
+	ArchiveState ArchiveState `json:"archive_state"`
+
+	// Internal counts the internal partitions. UnderReplicated and Leaderless include them,
+	// but Partitions does not. People get UserTally and OtherTally, whose numbers fit together.
+	Internal Tally `json:"internal,omitzero"`
 
 	// Isolated says that the node that answered has no contact with a majority. All other fields are
 	// its view then: nodes that it does not hear may serve.
@@ -55,6 +60,7 @@ type Health struct {
 	// unknown then.
 	Refused bool `json:"-"`
 
+	hidden       Tally
 	seesInternal bool           // the client may describe the internal topics, so probably all
 	led          []ledPartition // the partitions that have a leader, by the metadata
 }
@@ -138,7 +144,7 @@ func (c *Cluster) Survey(ctx context.Context, broker kmsg.Requestor) (*Health, e
 		}
 		for i := range t.Partitions {
 			h.count(&t.Partitions[i], t.Internal)
-			h.check(t.Name, &t.Partitions[i])
+			h.check(t.Name, &t.Partitions[i], t.Internal)
 		}
 	}
 	slices.SortFunc(h.Nodes, func(a, b Node) int { return cmp.Compare(a.ID, b.ID) })
@@ -175,6 +181,7 @@ func (h *Health) count(p *kmsg.MetadataResponseTopicPartition, internal bool) {
 		}
 	}
 	if internal {
+		h.Internal.Partitions++
 		if len(p.Replicas) < internalReplicas {
 			h.ThinInternal++
 		}
@@ -210,16 +217,20 @@ func (h *Health) node(id int32) *Node {
 
 // check adds a partition to Troubled if it has no leader or too few replicas in sync. The replicas
 // that a reassignment adds need not be in sync before it ends.
-func (h *Health) check(topic string, p *kmsg.MetadataResponseTopicPartition) {
+func (h *Health) check(topic string, p *kmsg.MetadataResponseTopicPartition, internal bool) {
 	problem := ""
 	copying := without(h.Moves[Partition{topic, p.Partition}].Adding, p.ISR)
 	if len(p.ISR) < len(without(p.Replicas, copying)) {
 		problem = "under-replicated"
-		h.UnderReplicated++
+		if h.UnderReplicated++; internal {
+			h.Internal.UnderReplicated++
+		}
 	}
 	if p.Leader < 0 {
 		problem = "leaderless"
-		h.Leaderless++
+		if h.Leaderless++; internal {
+			h.Internal.Leaderless++
+		}
 	} else {
 		h.led = append(h.led, ledPartition{topic, p})
 	}
@@ -234,15 +245,19 @@ func (h *Health) CountHidden(reports []*protocol.Health) {
 	if h.seesInternal {
 		return
 	}
-	underReplicated := 0
+	underReplicated, leaderless := 0, 0
 	for _, r := range reports {
 		if r != nil {
 			h.Hidden = max(h.Hidden, r.Partitions.All-h.Partitions)
-			h.Leaderless = max(h.Leaderless, r.Partitions.Leaderless)
+			leaderless = max(leaderless, r.Partitions.Leaderless)
 			underReplicated += r.Partitions.UnderReplicated
 		}
 	}
-	h.UnderReplicated = max(h.UnderReplicated, underReplicated)
+	// The nodes have counted at different moments, so their sum can exceed the partitions.
+	beyond := func(all, seen int) int { return min(max(all-seen, 0), h.Hidden) }
+	h.hidden = Tally{h.Hidden, beyond(underReplicated, h.UnderReplicated), beyond(leaderless, h.Leaderless)}
+	h.UnderReplicated += h.hidden.UnderReplicated
+	h.Leaderless += h.hidden.Leaderless
 }
 
 // Up returns how many nodes serve.
@@ -274,18 +289,6 @@ func (h *Health) Judge(wantNodes int) {
 		h.Problems = append(h.Problems, isolatedView)
 	}
 	h.Problems = append(h.Problems, h.PartitionProblems()...)
+	sortTroubled(h.Troubled)
 	h.Healthy = len(h.Problems) == 0
-}
-
-// PartitionProblems returns a sentence for each kind of trouble with partitions, the worst first.
-func (h *Health) PartitionProblems() (problems []string) {
-	add := func(partitions int, problem string) {
-		if partitions > 0 {
-			problems = append(problems, human.Plural(int64(partitions), "partition")+" "+problem)
-		}
-	}
-	add(h.Leaderless, "without a leader: they accept and serve nothing")
-	add(h.Unwritable, "with fewer replicas in sync than min.insync.replicas: producing with acks=all is refused or waits")
-	add(h.UnderReplicated, "under-replicated: another failure may stop them")
-	return problems
 }

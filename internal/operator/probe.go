@@ -67,7 +67,7 @@ func (c *Cluster) probe(ctx context.Context, h *Health) {
 	wait.Wait()
 	h.checkLeaders(views)
 	h.CountHidden(reports)
-	h.Archive = JudgeArchive(reports)
+	h.setArchive(reports)
 }
 
 // ledPartition is a partition for which the metadata names a leader.
@@ -102,8 +102,10 @@ func (h *Health) checkLeaders(views []*kmsg.MetadataResponse) {
 		if !disowned[claim{p.Leader, name}] {
 			continue
 		}
-		h.Leaderless++
 		found := Troubled{p.topic, p.Partition, "leaderless", -1, p.Replicas, p.ISR}
+		if h.Leaderless++; found.Internal() {
+			h.Internal.Leaderless++
+		}
 		if i, ok := troubled[name]; ok {
 			h.Troubled[i] = found
 		} else {
@@ -167,7 +169,7 @@ func (c *Cluster) countUnwritable(ctx context.Context, h *Health) {
 	const config = "min.insync.replicas"
 	var topics []string
 	for _, p := range h.Troubled {
-		if p.Leader >= 0 && !slices.Contains(InternalTopics(), p.Topic) {
+		if p.Leader >= 0 && !p.Internal() {
 			topics = append(topics, p.Topic)
 		}
 	}

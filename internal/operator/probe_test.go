@@ -24,7 +24,7 @@ func TestLeaderMustConfirmItsPartition(t *testing.T) {
 		"it has stepped down":    {[]*kmsg.MetadataResponse{view(2), view(-1)}, false},
 	} {
 		h := Health{Nodes: []Node{{ID: 1}, {ID: 2}}}
-		h.check("t", &view(2).Topics[0].Partitions[0])
+		h.check("t", &view(2).Topics[0].Partitions[0], false)
 		h.checkLeaders(c.views)
 		if h.Judge(2); h.Healthy != c.healthy || h.Healthy != (len(h.Troubled) == 0) {
 			t.Errorf("%s: %v, %+v", name, h.Problems, h.Troubled)

@@ -75,8 +75,11 @@ var only = []struct {
 // or replaced without the rest.
 var narrow = map[string][]string{
 	// It must work with a cluster that it knows only by Kafka's requests.
-	"internal/operator": {"internal/backlog", "internal/balance", "internal/explained", "internal/isolation", "internal/human", "internal/keylimit", "internal/timers", "protocol", "protocol/queue", "server/acl"},
-	"protocol/queue":    {"protocol", "log/batch", "internal/backlog", "internal/explained", "internal/isolation", "internal/deadletter", "internal/denial", "internal/schedule", "internal/timers", "internal/keylimit", "internal/jobheader", "internal/priority", "internal/messageid", "internal/human", "server/share"},
+	"internal/operator": {
+		"internal/backlog", "internal/balance", "internal/deadletter", "internal/explained", "internal/isolation",
+		"internal/human", "internal/keylimit", "internal/timers", "protocol", "protocol/queue", "server/acl",
+	},
+	"protocol/queue": {"protocol", "log/batch", "internal/backlog", "internal/explained", "internal/isolation", "internal/deadletter", "internal/denial", "internal/schedule", "internal/timers", "internal/keylimit", "internal/jobheader", "internal/priority", "internal/messageid", "internal/human", "server/share"},
 	// It reads the table of the handlers, but calls them only through an interface.
 	"server/gateway": {"internal/follow", "internal/timers", "raft", "server/access", "server/cluster", "server/handler", "server/internal/facts", "server/internal/parts", "server/peer"},
 }

@@ -40,7 +40,8 @@ func TestDoctorElsewhere(t *testing.T) {
 		nodes: []examinedNode{{id: 1, address: "localhost:9092", visit: silent("localhost:9092", syscall.ECONNREFUSED)}},
 	})
 	judge("Apache Kafka with a name that does not resolve", examination{
-		user: "shop", tls: true, doors: []*visit{served("10.0.0.1:9092", nil), silent("db-2:9092", unknown)}, cluster: operator.Health{Controller: -1, Leaderless: 1},
+		user: "shop", tls: true, doors: []*visit{served("10.0.0.1:9092", nil), silent("db-2:9092", unknown)},
+		cluster: operator.Health{Controller: -1, Partitions: 3, Leaderless: 1},
 		nodes: []examinedNode{
 			{id: 1, address: "10.0.0.1:9092", visit: served("10.0.0.1:9092", nil)},
 			{id: 2, address: "db-2:9092", visit: silent("db-2:9092", unknown)},
@@ -69,7 +70,7 @@ func TestDoctorElsewhere(t *testing.T) {
 	narrow.forbidden = true
 	judge("a user with few rights", examination{
 		user: "shop", doors: []*visit{narrow}, nodes: []examinedNode{{id: 1, address: "10.0.0.1:9092", visit: narrow}},
-		cluster: operator.Health{Unwritable: 1, UnderReplicated: 2},
+		cluster: operator.Health{Partitions: 3, Unwritable: 1, UnderReplicated: 2},
 	})
 	const golden = "testdata/elsewhere.golden"
 	if *rewrite {

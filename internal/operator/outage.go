@@ -1,0 +1,43 @@
+package operator
+
+import (
+	"fmt"
+	"strings"
+
+	"balsa/internal/human"
+)
+
+// Outage is the part of a cluster's health that one node knows without asking another. The zero
+// value is no proof of health: Health also examines the replicas, the other disks and the archive.
+type Outage struct {
+	Node         int32 // the node whose view this is
+	Isolated     bool
+	NoController bool
+	DiskFull     bool    // of Node
+	Down         []int32 // sorted
+	// Leaderless counts partitions of users' topics, and InternalLeaderless those of internal ones.
+	Leaderless, InternalLeaderless int
+}
+
+// Problems returns a sentence for each problem, the causes first.
+func (o Outage) Problems() (problems []string) {
+	add := func(applies bool, format string, args ...any) {
+		if applies {
+			problems = append(problems, fmt.Sprintf(format, args...))
+		}
+	}
+	down := strings.ReplaceAll(strings.Trim(fmt.Sprint(o.Down), "[]"), " ", ", ")
+	if o.Isolated { // the other nodes may serve, so nothing else is sure
+		add(true, "Node %d has no contact with a majority of its cluster, or with the controller.", o.Node)
+		add(len(o.Down) == 1, "It does not hear node %s.", down)
+		add(len(o.Down) > 1, "It does not hear nodes %s.", down)
+		return problems
+	}
+	add(len(o.Down) == 1, "Node %s is down.", down)
+	add(len(o.Down) > 1, "Nodes %s are down.", down)
+	add(o.DiskFull, "The disk of node %d is full: producing there is refused.", o.Node)
+	add(o.NoController, "There is no controller.")
+	add(o.Leaderless > 0, "There is no leader for %s.", human.Plural(int64(o.Leaderless), "partition"))
+	add(o.InternalLeaderless > 0, "Some groups and transactions have no coordinator.")
+	return problems
+}
