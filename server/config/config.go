@@ -22,6 +22,8 @@ type Config struct {
 	Advertise        string `yaml:"advertise" koanf:"advertise" kafka:"advertised.listeners"` // empty: Listen
 	SQSListen        string `yaml:"sqs-listen" koanf:"sqs-listen"`                            // host:port for clients of Amazon SQS; empty: they are not served
 	SQSDiskEncrypted bool   `yaml:"sqs-disk-encrypted" koanf:"sqs-disk-encrypted" help:"Says that you have encrypted the disk, so that SQS queues may have SqsManagedSseEnabled. balsa itself encrypts nothing on disk."`
+	// ConsoleReadOnly makes this node's web console refuse every change. Clients are not affected.
+	ConsoleReadOnly bool `yaml:"console-read-only" koanf:"console-read-only" help:"The console refuses all changes."`
 	// AdminListen is the host:port of the HTTP port for administrators, probes and Prometheus. Empty
 	// or NoAddress: there is none. If DefaultAdminListen is in use, the broker starts without it.
 	AdminListen string `yaml:"admin-listen" koanf:"admin-listen"`

@@ -3,7 +3,9 @@ package console
 import (
 	"fmt"
 	"net/http"
+	"slices"
 	"strconv"
+	"time"
 
 	"balsa/internal/balance"
 	"balsa/internal/operator"
@@ -15,6 +17,7 @@ type clusterPage struct {
 
 	Sizes   map[operator.Partition]int64 // of the partitions that move
 	Refresh string                       // URL
+	Now     time.Time
 }
 
 // Used returns the share of a disk that is in use, in percent; negative: unknown.
@@ -25,13 +28,20 @@ func (*clusterPage) Used(d operator.Disk) int64 {
 	return 100 * (d.Total - d.Free) / d.Total
 }
 
+// TroubledOf returns the troubled partitions of internal topics, or those of users' topics.
+func (p *clusterPage) TroubledOf(internal bool) []operator.Troubled {
+	return slices.DeleteFunc(slices.Clone(p.Troubled), func(t operator.Troubled) bool {
+		return t.Internal() != internal
+	})
+}
+
 // health shows the nodes, and the partitions that need a look.
 func (v *visit) health() error {
 	health, err := v.ops.Health(v.r.Context(), 0)
 	if err != nil {
 		return err
 	}
-	page := &clusterPage{Health: health, Refresh: v.r.URL.RequestURI()}
+	page := &clusterPage{Health: health, Refresh: v.r.URL.RequestURI(), Now: v.now()}
 	if health.Moving > 0 {
 		page.Sizes = v.ops.Sizes(v.r.Context(), health.Moves.Partitions())
 	}

@@ -1,28 +1,28 @@
 package console
 
 import (
-	"math"
+	"cmp"
 	"net/http"
-	"strconv"
-	"strings"
-	"time"
+	"net/url"
 
 	"balsa/internal/operator"
 )
 
 // config is a config of a topic.
-type config operator.Config
+type config struct {
+	operator.Config
 
-// Words writes a number of milliseconds or bytes in larger units. It is empty for other configs.
-func (c config) Words() string {
-	n, err := strconv.ParseInt(c.Value, 10, 64)
-	switch {
-	case err != nil || n == math.MaxInt64 || n < 1000:
-		return ""
-	case strings.HasSuffix(c.Name, ".ms"):
-		return span(time.Duration(n) * time.Millisecond)
-	case strings.HasSuffix(c.Name, ".bytes"):
-		return size(n)
+	URL string // of its dialog
+}
+
+// Words writes a value of the config for people.
+func (c config) Words(value string) string { return cmp.Or(operator.ConfigWords(c.Name, value), value) }
+
+// Number returns the exact value that stands beside a duration or a size. Words such as "no limit"
+// need none.
+func (c config) Number() string {
+	if words := operator.ConfigWords(c.Name, c.Value); words != "" && '0' <= words[0] && words[0] <= '9' {
+		return c.Value
 	}
 	return ""
 }
@@ -31,7 +31,7 @@ func (c config) Words() string {
 type configsPage struct {
 	topicHead
 
-	Configs []config
+	Set, Main, Other, Ineffective []config
 }
 
 // configs shows how a topic is set up.
@@ -44,14 +44,14 @@ func (v *visit) configs() error {
 	if err != nil {
 		return err
 	}
-	page := &configsPage{topicHead: head}
-	for _, own := range []bool{true, false} { // the topic's own values come first
-		for _, c := range all {
-			if c.Own == own {
-				page.Configs = append(page.Configs, config(c))
-			}
-		}
+	by := map[operator.Relevance][]config{}
+	for _, c := range all {
+		change := topicURL(head.Topic, "/config?name="+url.QueryEscape(c.Name))
+		by[c.Relevance] = append(by[c.Relevance], config{c, change})
 	}
-	v.show(http.StatusOK, "configs", "topics", page.Topic, page)
+	v.show(http.StatusOK, "configs", "topics", head.Topic, &configsPage{
+		topicHead: head, Set: by[operator.SetConfig], Main: by[operator.MainConfig],
+		Other: by[operator.OtherConfig], Ineffective: by[operator.IneffectiveConfig],
+	})
 	return nil
 }

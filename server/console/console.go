@@ -63,8 +63,13 @@ type Config struct {
 	OtherConnections func(context.Context) (byNode map[int32][]Connection, silent []int32)
 	// Isolation knows whether this node is in contact with its cluster. Nil: it always is.
 	Isolation isolation.Node
-	Logger    *slog.Logger
-	Now       func() time.Time
+	// Outage returns the problems that this node knows of and the caller may see. It is called for
+	// each page, and must not wait. Nil: pages have no banner.
+	Outage func(access.Caller) operator.Outage
+	// ReadOnly makes the console refuse every change, whatever the rights of the user are.
+	ReadOnly bool
+	Logger   *slog.Logger
+	Now      func() time.Time
 }
 
 // Console answers browsers. Safe for concurrent use.
@@ -88,7 +93,7 @@ const (
 
 // New returns a Console.
 func New(c Config) (*Console, error) {
-	templates, err := parseTemplates()
+	templates, err := parseTemplates(c.ReadOnly)
 	if err != nil {
 		return nil, err
 	}
@@ -114,6 +119,7 @@ func (c *Console) routes() http.Handler {
 	mux.HandleFunc("GET /favicon.ico", func(w http.ResponseWriter, r *http.Request) { // pages without markup cannot name the icon
 		http.ServeFileFS(w, r, assetFiles, "assets/icon.svg")
 	})
+	mux.HandleFunc("GET /outage", c.pollOutage)
 	mux.HandleFunc("GET /login", c.showLogin)
 	mux.HandleFunc("POST /login", c.login)
 	mux.HandleFunc("POST /logout", c.logout)
@@ -159,7 +165,7 @@ func (c *Console) routes() http.Handler {
 		mux.Handle(pattern, c.page(page))
 	}
 	c.routeDialogs(mux)
-	return mux
+	return c.refuseChanges(mux)
 }
 
 // routeDialogs maps paths to pages that ask with GET and act with POST. See dialog.
@@ -179,6 +185,7 @@ func (c *Console) routeDialogs(mux *http.ServeMux) {
 		"/schedules/resume":      (*visit).resumeSchedule,
 		"/schedules/run":         (*visit).runSchedule,
 		"/schedules/delete":      (*visit).deleteSchedule,
+		"/groups/delete":         (*visit).deleteGroup,
 		"/new/user":              (*visit).createUser,
 		"/users/password":        (*visit).changePassword,
 		"/users/delete":          (*visit).deleteUser,

@@ -5,9 +5,11 @@ import (
 	"net/http"
 	"slices"
 	"strconv"
+
+	"balsa/internal/operator"
 )
 
-// nodePage shows the partitions of a node, first those that it leads.
+// nodePage shows the partitions of a node, first those that it leads. Internal topics come last.
 type nodePage struct {
 	Node  int32
 	Find  string
@@ -48,9 +50,12 @@ func (v *visit) nodePage() error {
 	return nil
 }
 
-func (n *nodePage) rank(p placed) int {
-	if p.Leader == n.Node {
-		return 0
+func (n *nodePage) rank(p placed) (rank int) {
+	if slices.Contains(operator.InternalTopics(), p.Topic) {
+		rank += 2
 	}
-	return 1
+	if p.Leader != n.Node {
+		rank++
+	}
+	return rank
 }

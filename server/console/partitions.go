@@ -13,7 +13,7 @@ import (
 type topicHead struct {
 	Topic      string
 	Tab        string
-	Stored     int64 // offsets in use, which may be more than messages
+	About      topicSummary
 	Partitions int
 }
 
@@ -29,8 +29,19 @@ func (v *visit) topicHead(tab string) (topicHead, operator.Topic, operator.Exten
 	if err != nil {
 		return topicHead{}, t, nil, err
 	}
-	head := topicHead{Topic: t.Name, Tab: tab, Partitions: len(t.Partitions), Stored: extents.Records(&t)}
-	return head, t, extents, nil
+	about := topicSummary{t.Name, v.ops.Summaries(ctx, extents, t)[0]}
+	return topicHead{Topic: t.Name, Tab: tab, About: about, Partitions: len(t.Partitions)}, t, extents, nil
+}
+
+// messagesHead returns the head for a page that has read and counted messages. They are worth
+// showing even if the rest of the head is unknown.
+func (v *visit) messagesHead(page *messagesPage) *topicHead {
+	about := operator.Summary{Size: operator.Size{Bytes: backlog.Unknown, LocalBytes: backlog.Unknown}}
+	if t, err := v.ops.Topic(v.r.Context(), page.Topic); err == nil {
+		about = v.ops.Summaries(v.r.Context(), nil, t)[0]
+	}
+	about.SetMessages(page.Stored)
+	return &topicHead{page.Topic, page.Tab(), topicSummary{page.Topic, about}, page.Partitions}
 }
 
 // partitionsPage shows the partitions of a topic.

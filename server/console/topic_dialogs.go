@@ -91,11 +91,7 @@ func (v *visit) changeConfig() error {
 		return &plainError{http.StatusNotFound, "Topics have no config " + name, "Choose one in the list of configs."}
 	}
 	old := configs[i]
-	d.Text, d.Button = old.Help, "Save"
-	d.Fields = []field{{Name: "value", Label: "Value, or nothing for the default", Example: old.Default}}
-	if old.Own {
-		d.Fields[0].Value = old.Value
-	}
+	describeConfig(d, &old)
 	return v.ask(d, func(form url.Values) (string, error) {
 		own, err := readConfig(name, typed(form, "value"))
 		if err != nil {
@@ -114,6 +110,22 @@ func (v *visit) changeConfig() error {
 		}
 		return d.Back, v.ops.AlterConfigs(v.r.Context(), t.Name, change)
 	})
+}
+
+// describeConfig fills the dialog that changes a config.
+func describeConfig(d *dialog, c *operator.Config) {
+	d.Text, d.Button = c.Help, "Save"
+	if c.NoEffect != "" {
+		d.Text += " It has no effect here: " + c.NoEffect + "."
+	}
+	if examples := operator.ConfigExamples(c.Name); len(examples) > 0 {
+		d.Text += " Write a number, or for example “" + strings.Join(examples, "”, “") + "”."
+	}
+	value := field{Name: "value", Label: "Value, or nothing for the default"}
+	if value.Example = operator.EditableValue(c.Name, c.Default); c.Own {
+		value.Value = operator.EditableValue(c.Name, c.Value)
+	}
+	d.Fields = []field{value}
 }
 
 // configLoss says which records a config deletes. It is empty for a config that deletes none. An

@@ -4,7 +4,7 @@ import (
 	"net/http"
 	"slices"
 
-	"balsa/internal/backlog"
+	"balsa/internal/human"
 	"balsa/internal/operator"
 )
 
@@ -13,15 +13,45 @@ type topicsPage struct {
 	Find   string
 	Topics []topicRow
 	Pages  *pages
+	// Unmarked counts the rows whose marks may be incomplete.
+	Unmarked int
 }
 
 type topicRow struct {
 	operator.Replication
+	topicSummary
 
-	Name       string
 	Partitions int
-	Stored     int64 // -1: unknown
-	Size       int64 // bytes of one replica of each partition; -1: unknown
+}
+
+// topicSummary has the marks and the size of a topic.
+type topicSummary struct {
+	Name string
+	operator.Summary
+}
+
+// MarkLinks returns the marks. That of a queue or of its dead letters leads to the queue.
+func (s topicSummary) MarkLinks() (links []link) {
+	for _, word := range s.Marks.Words() {
+		links = append(links, link{Text: word})
+	}
+	if d := s.Marks.DeadLetters; d != nil && len(d.Queues) == 1 && len(d.Groups) == 0 {
+		links[0].URL = queueURL(d.Queues[0], "/dead", "", nil)
+	} else if s.Marks.Queue {
+		links[0].URL = queueURL(s.Name, "", "", nil)
+	}
+	return links
+}
+
+// ShortSize writes the size for a column, rounded as in Storage.
+func (s topicSummary) ShortSize() string {
+	switch {
+	case s.LocalBytes < 0:
+		return size(s.LocalBytes)
+	case s.Bytes < 0:
+		return "at least " + human.Bytes(s.LocalBytes)
+	}
+	return human.Bytes(s.Bytes)
 }
 
 // topics lists the topics.
@@ -38,22 +68,12 @@ func (v *visit) topics() error {
 	if err != nil {
 		return err
 	}
-	var partitions []operator.Partition
-	for i := range all {
-		partitions = append(partitions, all[i].All()...)
-	}
-	sizes := v.ops.Sizes(ctx, partitions)
-	for _, t := range all {
-		row := topicRow{Replication: t.Replication(), Name: t.Name, Partitions: len(t.Partitions), Stored: extents.Records(&t)}
-		for _, p := range t.All() {
-			size, known := sizes[p]
-			if !known {
-				row.Size = backlog.Unknown
-				break
-			}
-			row.Size += size
+	for i, summary := range v.ops.Summaries(ctx, extents, all...) {
+		t := &all[i]
+		page.Topics = append(page.Topics, topicRow{t.Replication(), topicSummary{t.Name, summary}, len(t.Partitions)})
+		if !summary.Marks.Complete {
+			page.Unmarked++
 		}
-		page.Topics = append(page.Topics, row)
 	}
 	v.show(http.StatusOK, "topics", "topics", "Topics", page)
 	return nil

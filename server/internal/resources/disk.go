@@ -137,6 +137,9 @@ func (d *Disk) Space() raft.Space {
 	return s
 }
 
+// WasFull says whether the last check found no space for producers. It does not touch the disk.
+func (d *Disk) WasFull() bool { return raft.Space(d.last.Load()) != raft.SpaceAmple }
+
 // usageAfterFit is usage after the cache has given way. Between the regular checks the cache is
 // asked only if clients would be refused.
 func (d *Disk) usageAfterFit(regular bool) (total, usable int64, err error) {

@@ -156,12 +156,22 @@ func expired(begun int64, now time.Time) bool { return now.Sub(time.Unix(0, begu
 
 // Find returns the session of a token; ok is false if the token is forged or its session has ended.
 func (s *Store) Find(ctx context.Context, token string) (session Session, ok bool) {
+	return s.find(ctx, token, true)
+}
+
+// Peek is Find for a request that a page makes by itself. The session stays as idle as it was.
+func (s *Store) Peek(ctx context.Context, token string) (user acl.Principal, ok bool) {
+	session, ok := s.find(ctx, token, false)
+	return session.Principal, ok
+}
+
+func (s *Store) find(ctx context.Context, token string, active bool) (session Session, ok bool) {
 	c, key, ok := s.verify(token)
 	now := s.config.Now()
 	if !ok || expired(c.Begun, now) {
 		return Session{}, false
 	}
-	found, ask := s.use(token, c, now)
+	found, ask := s.use(token, c, now, active)
 	if found == nil {
 		return Session{}, false
 	}
@@ -187,8 +197,9 @@ func (s *Store) Find(ctx context.Context, token string) (session Session, ok boo
 }
 
 // use notes a request of a session. It returns nil if the session was idle for too long, or cannot be
-// taken over. ask says that the other nodes are due to be asked.
-func (s *Store) use(token string, c claims, now time.Time) (found *seen, ask bool) {
+// taken over. ask says that the other nodes are due to be asked. Only an active request ends
+// the idle time.
+func (s *Store) use(token string, c claims, now time.Time, active bool) (found *seen, ask bool) {
 	s.mu.Lock()
 	defer s.mu.Unlock()
 	found = s.seen[c.Name]
@@ -202,8 +213,11 @@ func (s *Store) use(token string, c claims, now time.Time) (found *seen, ask boo
 			return nil, false
 		}
 		found = s.add(password, c.Name, now)
+		found.used = time.Unix(0, c.Used)
 	}
-	found.used = now
+	if active {
+		found.used = now
+	}
 	return found, now.Sub(found.asked) >= refreshTime
 }
 
