@@ -13,6 +13,10 @@ type Depth struct {
 	InFlight      int64      // received by a member and not acknowledged
 	Delayed       int64
 	DeadLettering int64 // given up; the dead letter is not written yet
+	// Finished grows with each record that workers acknowledge or give up. Each replica counts for
+	// itself, so only differences within one leader epoch have a meaning.
+	Finished int64
+	Epoch    share.Epoch // changes when the group is reset
 }
 
 // Depths returns the depth of each share group. It reads no records, so it costs little. It returns
@@ -27,7 +31,9 @@ func (e *Engine) Depths() []Depth {
 	defer r.mu.Unlock()
 	depths := make([]Depth, 0, len(r.groups))
 	for group, s := range r.groups {
-		depths = append(depths, depthOf(group, s, end))
+		d := depthOf(group, s, end)
+		d.Finished, d.Epoch = r.finished[group], s.Epoch()
+		depths = append(depths, d)
 	}
 	return depths
 }

@@ -24,6 +24,8 @@ type replicatedState struct {
 	// updates counts, for each group, the bytes of applied entries since one of them last replaced
 	// the whole state. It begins anew with each start of the process.
 	updates map[string]int64
+	// finished has Depth.Finished of each group.
+	finished map[string]int64
 }
 
 // Apply applies a committed entry of batch.KindShare. index is its Raft index.
@@ -33,6 +35,7 @@ func (e *Engine) Apply(index log.Index, payload []byte) {
 	r := &e.replicated
 	r.mu.Lock()
 	defer r.mu.Unlock()
+	r.countFinished(&decided)
 	r.apply(&decided, e.Log.LogStart())
 	r.countUpdate(&decided, len(payload))
 }
