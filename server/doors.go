@@ -58,6 +58,7 @@ func (s *Server) openKafka() error {
 		DiskUsage:     s.storage.disk.ForClients,
 		ArchiveOnly:   s.manager.ArchiveOnly,
 		Health:        s.health,
+		History:       s.lastHour,
 		SQSPort:       s.sqsPort,
 		FetchMaxBytes: int(s.config.FetchMaxBytes),
 		FetchSessions: s.config.FetchSessionCacheSize,

@@ -82,8 +82,8 @@ type startup struct {
 	*Server
 
 	initial *Initial
-	names   []configured // of initial
-	history history      // nil if the configuration has never named anything
+	names   []configured   // of initial
+	history initialHistory // nil if the configuration has never named anything
 	queues  *queue.Queues
 }
 

@@ -41,10 +41,10 @@ type historyEntry struct {
 	Created uint64 `json:"created,omitempty"` // of a schedule: see schedule.Stored
 }
 
-// history is the content of historyFile.
-type history []historyEntry
+// initialHistory is the content of historyFile.
+type initialHistory []historyEntry
 
-func (h history) has(c configured) bool {
+func (h initialHistory) has(c configured) bool {
 	return slices.ContainsFunc(h, func(e historyEntry) bool { return e.configured == c })
 }
 
@@ -78,7 +78,7 @@ func lookUp(image *cluster.Image, c configured) (historyEntry, bool) {
 	return historyEntry{configured: c}, image.TopicsByName[c.Name] != nil
 }
 
-func (s *Server) readHistory() (h history) {
+func (s *Server) readHistory() (h initialHistory) {
 	content, err := s.platform.FS.ReadFile(filepath.Join(s.config.DataDir, historyFile))
 	if err == nil {
 		err = json.Unmarshal(content, &h)
@@ -91,7 +91,7 @@ func (s *Server) readHistory() (h history) {
 
 // writeHistory notes the things of the configuration, and the dropped schedules that still run.
 func (s *startup) writeHistory() {
-	image, next := s.Image(), history{}
+	image, next := s.Image(), initialHistory{}
 	for _, c := range s.names {
 		if e, exists := lookUp(image, c); exists || s.history.has(c) {
 			next = append(next, e)
@@ -108,7 +108,7 @@ func (s *startup) writeHistory() {
 }
 
 // dropped returns the things that have left the configuration, and still exist.
-func (s *startup) dropped() history {
+func (s *startup) dropped() initialHistory {
 	image := s.Image()
 	return slices.DeleteFunc(slices.Clone(s.history), func(e historyEntry) bool {
 		now, exists := lookUp(image, e.configured)

@@ -53,6 +53,7 @@ func (s *Server) open() error {
 		return err
 	}
 	s.watchBrokers(leaders)
+	s.lastHour = s.newHistory()
 	if err := s.openKafka(); err != nil {
 		return err
 	}

@@ -54,6 +54,7 @@ func (s *Server) Run(ctx context.Context) error {
 	wg.Go(func() { s.createAdmin(background) })
 	wg.Go(func() { s.createInitial(background) })
 	wg.Go(func() { s.runSchedules(background) })
+	wg.Go(func() { s.runHistory(background) })
 	// The admin port opens before the clients' ports, so that probes see the start.
 	s.doors.admin.Serve(func(err error) { s.logger.Error("the admin port takes no more connections", "err", err) })
 	s.metadata.CampaignIfLeaderless()

@@ -19,6 +19,7 @@ import (
 	"balsa/server/coordinator"
 	"balsa/server/gateway"
 	"balsa/server/internal/archiver"
+	"balsa/server/internal/history"
 	"balsa/server/internal/leadership"
 	"balsa/server/internal/logins"
 	"balsa/server/internal/membership"
@@ -66,6 +67,7 @@ type Server struct {
 	markers     *remote.Markers
 	remote      remote.Services
 	scheduler   *scheduler.Scheduler
+	lastHour    *history.Node
 
 	archive *archiver.Archiver // nil without config.Archive
 

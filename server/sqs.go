@@ -45,6 +45,7 @@ func (s *Server) openSQS() error {
 	c := sqs.Config{
 		Queues:        queues,
 		Topic:         topics.find,
+		Receiving:     s.sqsWorker(new(access.Cache)),
 		Isolation:     s.leaders.Contact,
 		Strangers:     s.newAudit(),
 		DiskEncrypted: s.config.SQSDiskEncrypted,

@@ -86,3 +86,17 @@ func appendLags(lags []Lag, l *group.Leader, unread map[cluster.TopicID]Lag, ext
 	})
 	return lags
 }
+
+// EachCommit visits the committed offsets in the shards that this node leads, as
+// group.Leader.EachCommit does, and returns the numbers of these shards.
+func (h *Host) EachCommit(visit func(group.Commit)) (shards []int32) {
+	for _, s := range h.allShards() {
+		s.mu.Lock()
+		if s.leader != nil {
+			shards = append(shards, s.id)
+			s.leader.EachCommit(visit)
+		}
+		s.mu.Unlock()
+	}
+	return shards
+}

@@ -17,7 +17,7 @@ const (
 )
 
 // describeCluster answers DescribeCluster. A registered broker that is down counts as fenced.
-func (b *Broker) describeCluster(_ context.Context, r *Request, req *kmsg.DescribeClusterRequest) kmsg.Response {
+func (b *Broker) describeCluster(ctx context.Context, r *Request, req *kmsg.DescribeClusterRequest) kmsg.Response {
 	resp := newResponse[*kmsg.DescribeClusterResponse](req)
 	resp.ClusterAuthorizedOperations = operationsOmitted
 	resp.Brokers = []kmsg.DescribeClusterResponseBroker{}
@@ -42,6 +42,7 @@ func (b *Broker) describeCluster(_ context.Context, r *Request, req *kmsg.Descri
 	if b.SQSPort != nil && b.SQSPort() != 0 && protocol.HasTag(&req.UnknownTags, protocol.TagWantSQSPort) {
 		protocol.SetCountTag(&resp.UnknownTags, protocol.TagSQSPort, int64(b.SQSPort()))
 	}
+	b.addActivity(ctx, r, &req.UnknownTags, resp)
 	for _, broker := range img.SortedBrokers() {
 		alive := b.Metadata.Alive(broker.ID)
 		if !alive && !req.IncludeFencedBrokers {

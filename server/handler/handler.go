@@ -20,6 +20,7 @@ import (
 	"balsa/server/cluster"
 	"balsa/server/delivery"
 	"balsa/server/group"
+	"balsa/server/internal/history"
 	"balsa/server/internal/ownership"
 	"balsa/server/offsets"
 	"balsa/server/quota"
@@ -175,6 +176,8 @@ type Broker struct {
 	ArchiveOnly func(topic cluster.TopicID, partition int32) (bytes int64, ok bool)
 	// Health returns the state of this broker, for TagWantHealth. Nil: the broker does not tell.
 	Health func() protocol.Health
+	// History has the last hour of topics and groups, and learns of workers. May be nil.
+	History *history.Node
 	// Hurry is called for a partition without a leader whose topic a client has asked for by name.
 	// Its election then comes before others. May be nil.
 	Hurry func(topic cluster.TopicID, partition int32)

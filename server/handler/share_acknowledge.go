@@ -225,6 +225,7 @@ func (b *Broker) shareAcknowledge(ctx context.Context, r *Request) Reply {
 	defer cancel()
 	a.wait(ctx)
 	r.work.resume()
+	a.noteWorker(r)
 	if req.ShareSessionEpoch == finalEpoch {
 		b.releaseShares(session.end())
 	}

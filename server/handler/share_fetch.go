@@ -85,6 +85,7 @@ func (b *Broker) shareFetch(ctx context.Context, r *Request) Reply {
 	}
 	f.wait(ctx)
 	f.trace(r)
+	f.noteWorker()
 	if f.req.ShareSessionEpoch == finalEpoch {
 		b.releaseShares(f.context.end())
 	}
@@ -114,7 +115,7 @@ func (b *Broker) beginShareFetch(r *Request) (*shareFetching, error) {
 		return nil, err
 	}
 	var ended []*endedShareSession
-	by := shareOpener{r.session, bounds.Caller(r.Caller.Principal)}
+	by := shareOpener{r.session, bounds.Caller(r.Caller.Principal), r.Client}
 	f.context, ended, err = b.shareSessionCache.open(by, shareKey{f.group, f.member}, req, len(f.acks.partitions) > 0)
 	b.releaseShares(ended...)
 	return f, err

@@ -29,6 +29,7 @@ type shareSession struct {
 	user  string        // for whom it counts in the limits
 	ended chan struct{} // closed at its end
 
+	client   Client
 	lastUsed time.Time
 
 	backlogVersion int64     // see shareContext.backlogMoves

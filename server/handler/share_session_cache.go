@@ -53,8 +53,9 @@ func newShareSessionCache(limits shareSessionLimits, guard *bounds.Guard) *share
 
 // shareOpener is the connection and the user of a request that may open a session.
 type shareOpener struct {
-	owner *Session
-	user  string
+	owner  *Session
+	user   string
+	client Client
 }
 
 // weight returns how much a new session counts against the limit on partitions.
@@ -217,7 +218,7 @@ func (s *shareSessionCache) create(
 		return nil, err
 	}
 	session := &shareSession{
-		shareKey: key, owner: owner, user: by.user, ended: make(chan struct{}),
+		shareKey: key, owner: owner, user: by.user, client: by.client, ended: make(chan struct{}),
 		byKey: make(map[cluster.TopicPartition]*sharePartition, len(partitions)),
 	}
 	s.resize(session, func() { session.add(partitions) })

@@ -379,7 +379,7 @@ func TestOneUserCannotTakeAllShareSessions(t *testing.T) {
 		_, _, err := s.open(by, shareKey{"g", member}, sharesFrom(member, 0, t0), false)
 		return err
 	}
-	a, b := shareOpener{&Session{}, "User:a"}, shareOpener{&Session{}, "User:b"}
+	a, b := shareOpener{owner: &Session{}, user: "User:a"}, shareOpener{owner: &Session{}, user: "User:b"}
 	for _, member := range []string{"1", "2", "3", "4", "5"} {
 		if err := open(a, member); err != nil {
 			t.Fatal(err)

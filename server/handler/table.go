@@ -62,7 +62,7 @@ func apis() []api { //nolint:funlen // a table: a row for each API
 		{kmsg.Fetch, 4, 18, leaders, repeatable, access.ByHandler, (*Broker).fetch},
 		{kmsg.ListOffsets, 1, 11, leaders, repeatable, access.ListOffsets, message((*Broker).listOffsets)},
 		{kmsg.Metadata, 0, 13, anywhere, 0, access.Metadata, message((*Broker).metadata)},
-		{kmsg.OffsetCommit, 2, 10, ofGroup, repeatable, access.OffsetCommit, holding((*Broker).coordinate)},
+		{kmsg.OffsetCommit, 2, 10, ofGroup, repeatable, access.OffsetCommit, holding((*Broker).offsetCommit)},
 		{kmsg.OffsetFetch, 1, 10, coordinators, repeatable, access.OffsetFetch, (*Broker).coordinate},
 		{kmsg.FindCoordinator, 0, 6, anywhere, heavy, access.FindCoordinator, message((*Broker).findCoordinator)},
 		{kmsg.JoinGroup, 0, 9, ofGroup, 0, access.JoinGroup, (*Broker).coordinateWaiting},

@@ -38,6 +38,11 @@ const (
 	Relayed      = 29 // answers a call that was passed on
 	Logouts      = 30 // reports the logout of a session of the console, or asks for one
 	Connections  = 31 // lists the Kafka clients of a broker for the console
+
+	HistoryReport = 32 // tells the offsets and lags of the partitions and groups that a broker leads
+	HistoryRound  = 33 // adds a sample of the whole cluster to a broker's history
+	HistoryCopy   = 34 // returns a broker's history
+	Workers       = 35 // lists the clients of a broker that work for some share groups
 )
 
 // rules are the limits and the requirements of a service's calls. Both sides apply them.
@@ -80,13 +85,19 @@ var services = [...]rules{
 	Relayed:      {"Relayed", 5 * time.Minute, whole, fenced},
 	Logouts:      {"Logouts", time.Second, small, fenced},
 	Connections:  {"Connections", 2 * time.Second, small, liveProcess},
+
+	HistoryReport: {"HistoryReport", 2 * time.Second, small, liveProcess},
+	HistoryRound:  {"HistoryRound", 2 * time.Second, lists, liveProcess},
+	HistoryCopy:   {"HistoryCopy", 5 * time.Second, small, liveProcess},
+	Workers:       {"Workers", time.Second, lists, liveProcess},
 }
 
 // MayRelay says whether a third broker may pass on the calls with this number. That holds for the
 // work of clients. The other services judge brokers, for which a broken link must show.
 func MayRelay(number uint8) bool {
 	switch number % enveloped {
-	case Markers, Transactions, ShareStates, DeadLetters, Floors, Requests, Extents:
+	case Markers, Transactions, ShareStates, DeadLetters, Floors, Requests, Extents,
+		HistoryReport, HistoryRound, HistoryCopy, Workers:
 		return true
 	}
 	return false

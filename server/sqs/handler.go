@@ -62,6 +62,8 @@ type Config struct {
 	Lasts func(id string) context.Context
 	// MayDescribe says whether a caller may know that a queue exists. Nil: every caller may.
 	MayDescribe func(caller access.Caller, action, queue string) bool
+	// Receiving learns that a caller asks for messages, and for how long it may wait. May be nil.
+	Receiving func(caller access.Caller, queue string, wait time.Duration)
 	// Strangers gets a line for each request without a valid signature. May be nil.
 	Strangers *access.Audit
 	// DiskEncrypted says that the operator has encrypted the disks. Only then queues can have

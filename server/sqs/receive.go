@@ -96,6 +96,9 @@ func (c *call) receive(ctx context.Context, name string, o queue.ReceiveOptions)
 		}
 		defer c.waiting.Add(user, -1)
 	}
+	if c.config.Receiving != nil {
+		c.config.Receiving(c.caller, name, o.Wait)
+	}
 	waiting, cancel := context.WithCancel(ctx)
 	defer cancel()
 	defer context.AfterFunc(c.stopping, cancel)()

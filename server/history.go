@@ -1,0 +1,68 @@
+package server
+
+import (
+	"context"
+	"time"
+
+	"github.com/twmb/franz-go/pkg/kmsg"
+
+	"balsa/internal/bounds"
+	"balsa/server/access"
+	"balsa/server/internal/history"
+)
+
+func (s *Server) newHistory() *history.Node {
+	return history.New(history.Config{
+		Peers: s.peers, Image: s.machine.Image, Controller: s.leaders.Controller, Alive: s.relay.Reaches,
+		Bounds: s.bounds, Trusted: s.trustsPeers(), Partitions: s.ledPartitions, Commits: s.coordinator.EachCommit,
+		Sessions: func(groups map[string]bool) []history.Visit { return s.doors.requests.Workers(groups) },
+	})
+}
+
+// runHistory keeps the history from when the broker serves clients until ctx ends.
+func (s *Server) runHistory(ctx context.Context) {
+	select {
+	case <-s.stage.ready:
+		s.lastHour.Run(ctx)
+	case <-ctx.Done():
+	}
+}
+
+func (s *Server) ledPartitions() []history.Partition {
+	all := s.manager.Partitions()
+	led := make([]history.Partition, 0, len(all))
+	for _, p := range all {
+		l := p.Leadership() // Leads would hurry the election of a partition that no client waits for
+		if l.Leader != s.node || !l.Ready {
+			continue
+		}
+		start, end, _ := p.Offsets()
+		one := history.Partition{
+			TopicPartition: p.TopicPartition(), Name: p.Topic, Epoch: int32(l.Epoch),
+			Start: int64(start), End: int64(end), Depths: p.Delivery().Depths(), Progress: p.ShareState,
+		}
+		if p.Leadership() == l { // otherwise Depths may be empty although there are groups
+			led = append(led, one)
+		}
+	}
+	return led
+}
+
+// sqsWorker returns sqs.Config.Receiving. Only a caller who may receive counts as a worker.
+func (s *Server) sqsWorker(cache *access.Cache) func(caller access.Caller, queue string, wait time.Duration) {
+	return func(caller access.Caller, queue string, wait time.Duration) {
+		image := s.Image()
+		var rights *access.Rights
+		if s.guard.authorizer != nil {
+			rights = cache.Rights(caller, s.guard.authorizer(), image)
+		}
+		t := image.TopicsByName[queue]
+		if t == nil || !rights.May(kmsg.ACLOperationRead, kmsg.ACLResourceTypeTopic, queue) ||
+			!rights.May(kmsg.ACLOperationRead, kmsg.ACLResourceTypeGroup, queue) {
+			return
+		}
+		s.lastHour.Asked(history.Visit{
+			Group: queue, Topic: t.ID, Client: caller.ClientID, Host: caller.Host, User: bounds.Caller(caller.Principal),
+		}, wait)
+	}
+}
