@@ -2,6 +2,7 @@
 // their input, call this package, and show the result. So they cannot disagree.
 //
 //	groups.go, members.go, lag.go   list and describe groups, and measure their lag
+//	history.go, trend.go            the last hour of topics and groups, and the workers of queues
 //	reset.go                        move a group to other offsets
 //	health.go, probe.go             judge the health of the cluster
 //	tally.go, outage.go             count the partitions in trouble, and describe an outage

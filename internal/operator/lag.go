@@ -11,6 +11,7 @@ import (
 	"github.com/twmb/franz-go/pkg/kmsg"
 
 	"balsa/internal/backlog"
+	"balsa/protocol"
 )
 
 // Progress is how far a group is in a partition.
@@ -23,6 +24,8 @@ type Progress struct {
 	Start, End int64   // of the partition; negative: unknown
 	Lag        int64   // negative: unknown
 	Member     *Member // nil: nobody reads the partition, or all members share it
+
+	delayed int64 // records of Lag that are not due yet
 }
 
 // Lag adds up the lags that are known.
@@ -51,9 +54,10 @@ func (c *Cluster) Measure(ctx context.Context, groups []Group, topics []Topic) e
 
 // commit is the position of a group in a partition, as its coordinator tells it.
 type commit struct {
-	offset int64 // negative: none
-	lag    int64 // negative: the broker does not tell it
-	failed bool
+	offset  int64 // negative: none
+	lag     int64 // negative: the broker does not tell it
+	failed  bool
+	delayed int64
 }
 
 // commits has the commits of one group.
@@ -139,6 +143,7 @@ func (p *Progress) measure(committed commits, extents Extents) {
 		at = commit{offset: -1, lag: backlog.Unknown}
 	}
 	p.Committed, p.Start, p.End, p.Lag = at.offset, backlog.Unknown, backlog.Unknown, at.lag
+	p.delayed = at.delayed
 	extent, known := extents[p.Partition]
 	if known {
 		p.Start, p.End = extent.Start, extent.End
@@ -176,7 +181,7 @@ func (c *Cluster) fetchCommits(ctx context.Context, groups []*Group, topics []To
 		for _, t := range g.Topics {
 			for _, p := range t.Partitions {
 				if name := cmp.Or(t.Topic, names[t.TopicID]); name != "" {
-					found[g.Group][Partition{name, p.Partition}] = commit{p.Offset, backlog.Unknown, p.ErrorCode != 0}
+					found[g.Group][Partition{name, p.Partition}] = commit{p.Offset, backlog.Unknown, p.ErrorCode != 0, 0}
 				}
 			}
 		}
@@ -200,7 +205,9 @@ func (c *Cluster) fetchShareStarts(ctx context.Context, groups []*Group) map[str
 		found[g.GroupID], codes[g.GroupID] = commits{}, g.ErrorCode
 		for _, t := range g.Topics {
 			for _, p := range t.Partitions {
-				found[g.GroupID][Partition{t.Topic, p.Partition}] = commit{p.StartOffset, p.Lag, p.ErrorCode != 0}
+				delayed, _ := protocol.CountTag(&p.UnknownTags, protocol.TagDelayed)
+				at := commit{p.StartOffset, p.Lag, p.ErrorCode != 0, max(0, delayed)}
+				found[g.GroupID][Partition{t.Topic, p.Partition}] = at
 			}
 		}
 	}

@@ -1,0 +1,162 @@
+package operator
+
+import (
+	"context"
+	"slices"
+	"time"
+
+	"github.com/twmb/franz-go/pkg/kmsg"
+
+	"balsa/internal/activity"
+	"balsa/internal/backlog"
+	"balsa/internal/wire"
+	"balsa/protocol"
+	"balsa/protocol/queue"
+)
+
+// History is the last hour of a topic or a group. An unknown number is -1. Apache Kafka and earlier
+// releases keep no history, and a request for it may fail: then all numbers are unknown.
+type History struct {
+	// In and Out are the mean rates of the last minute. Out counts the messages that consumers have
+	// committed, or that workers have acknowledged or given up.
+	In  float64 `json:"in_per_second"`
+	Out float64 `json:"out_per_second"`
+
+	Trend        Trend             `json:"trend,omitempty"`
+	EmptySeconds float64           `json:"empty_in_seconds"` // until the backlog is gone
+	Since        time.Time         `json:"since,omitzero"`   // when Growing or Stalled began, at the latest
+	Samples      []activity.Sample `json:"samples,omitempty"`
+
+	Now     time.Time `json:"-"` // by the broker's clock
+	Backlog int64     `json:"-"` // at present
+}
+
+// Activity says who works for a group of a queue, and how fast.
+type Activity struct {
+	History
+
+	Workers int64             `json:"workers"`
+	List    []activity.Worker `json:"worker_list,omitempty"` // up to activity.MaxWorkers
+}
+
+// QueueActivity returns the activity for each element of stats. The backlog of a queue is its
+// messages that wait or are in flight.
+func (c *Cluster) QueueActivity(ctx context.Context, stats []queue.Stats) []Activity {
+	subjects := make([]activity.Subject, len(stats))
+	for i, s := range stats {
+		topics := []string{s.Queue}
+		for _, p := range s.Partitions {
+			if p.Topic != "" {
+				topics = append(topics, p.Topic)
+			}
+		}
+		subjects[i] = activity.Subject{Group: s.Group, Topics: slices.Compact(topics)}
+	}
+	answer := c.askActivity(ctx, subjects, true)
+	all := make([]Activity, len(stats))
+	for i, r := range answer.Results {
+		h := newHistory(r.Samples, backlog.Add(stats[i].Waiting, stats[i].InFlight), answer.Now)
+		all[i] = Activity{History: h, Workers: r.Workers, List: r.List}
+		if r.Workers == 0 && stats[i].InFlight != 0 { // a client of SQS is silent while it works
+			all[i].Workers = activity.Unknown
+		}
+	}
+	return all
+}
+
+// GroupHistory returns the history of each measured group, in the topics of its Progress.
+func (c *Cluster) GroupHistory(ctx context.Context, groups ...Group) []History {
+	subjects := make([]activity.Subject, len(groups))
+	for i := range groups {
+		subjects[i] = groups[i].subject()
+	}
+	answer := c.askActivity(ctx, subjects, false)
+	all := make([]History, len(groups))
+	for i, r := range answer.Results {
+		all[i] = newHistory(r.Samples, groups[i].backlog(), answer.Now)
+	}
+	return all
+}
+
+// subject has no topics if the group has a lag in a topic without a commit. Brokers do not sample
+// such a topic, so their sum would be too low.
+func (g *Group) subject() activity.Subject {
+	s, committed := activity.Subject{Group: g.Name}, map[string]bool{}
+	for _, p := range g.Progress {
+		if !committed[p.Topic] && (p.Committed >= 0 || p.Lag < 0) {
+			committed[p.Topic], s.Topics = true, append(s.Topics, p.Topic)
+		}
+	}
+	if g.Name == "" || slices.ContainsFunc(g.Progress, func(p Progress) bool { return p.Lag > 0 && !committed[p.Topic] }) {
+		return activity.Subject{}
+	}
+	return s
+}
+
+// backlog returns the lag without delayed messages.
+func (g *Group) backlog() (sum int64) {
+	if len(g.Progress) == 0 {
+		return backlog.Unknown
+	}
+	for _, p := range g.Progress {
+		sum = backlog.Add(sum, p.Lag-min(p.delayed, max(0, p.Lag)))
+	}
+	return sum
+}
+
+// TopicHistory returns the traffic of each topic: only In is known.
+func (c *Cluster) TopicHistory(ctx context.Context, topics ...string) []History {
+	subjects := make([]activity.Subject, len(topics))
+	for i := range topics {
+		subjects[i].Topics = topics[i : i+1]
+	}
+	answer := c.askActivity(ctx, subjects, false)
+	all := make([]History, len(topics))
+	for i, r := range answer.Results {
+		all[i] = newHistory(r.Samples, backlog.Unknown, answer.Now)
+	}
+	return all
+}
+
+// activityTimeout limits one request, because the other numbers of a command or page wait for it.
+const activityTimeout = 3 * time.Second
+
+// askActivity returns a result for each subject. After a failure the rest stays unknown.
+func (c *Cluster) askActivity(ctx context.Context, subjects []activity.Subject, workers bool) activity.Answer {
+	all := activity.Answer{Results: slices.Repeat([]activity.Result{{Workers: activity.Unknown}}, len(subjects))}
+	for done := 0; done < len(subjects); {
+		q := activity.Question{Subjects: firstBatch(subjects[done:]), Workers: workers}
+		req := kmsg.NewPtrDescribeClusterRequest()
+		req.UnknownTags.Set(activity.Tag, wire.Append(nil, &q))
+		limited, cancel := context.WithTimeout(ctx, activityTimeout)
+		resp, err := req.RequestWith(limited, c.Client)
+		cancel()
+		var a activity.Answer
+		if err != nil || wire.Decode(protocol.BytesTag(&resp.UnknownTags, activity.Tag), &a) != nil ||
+			len(a.Results) != len(q.Subjects) {
+			break
+		}
+		all.Now = a.Now
+		done += copy(all.Results[done:], a.Results)
+	}
+	return all
+}
+
+// firstBatch returns the subjects that fit into one question and do not overlap, but at least one.
+func firstBatch(subjects []activity.Subject) []activity.Subject {
+	const overhead = 8 // of a name
+	size, seen := overhead, map[[2]string]bool{}
+	for i, s := range subjects {
+		size += len(s.Group) + overhead
+		overlaps := false
+		for _, topic := range s.Topics {
+			size += len(topic) + overhead
+			overlaps = overlaps || seen[[2]string{s.Group, topic}]
+			seen[[2]string{s.Group, topic}] = true
+		}
+		if i == activity.MaxSubjects || size > activity.MaxBytes || len(seen) > activity.MaxTopics || overlaps {
+			return subjects[:max(i, 1)]
+		}
+	}
+	return subjects
+}
