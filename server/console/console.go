@@ -77,7 +77,6 @@ type Console struct {
 	config    Config
 	templates map[string]*template.Template // by the name of the page
 	handler   http.Handler
-	trends    *trends
 	reading   *slots // for the requests that read messages
 	waiting   *slots // for those that wait for new messages
 }
@@ -101,7 +100,7 @@ func New(c Config) (*Console, error) {
 		c.Sessions = sessions.New(sessions.Config{Lasts: c.Lasts, Now: c.Now})
 	}
 	console := &Console{
-		config: c, templates: templates, trends: &trends{groups: map[string][]sample{}},
+		config: c, templates: templates,
 		reading: newSlots(maxReading), waiting: newSlots(maxWaiting),
 	}
 	console.handler = console.guard(console.routes())
@@ -133,6 +132,7 @@ func (c *Console) routes() http.Handler {
 		"GET /":                          (*visit).unknownPage,
 		"GET /topics/{topic}/partitions": (*visit).partitions,
 		"GET /topics/{topic}/groups":     (*visit).readers,
+		"GET /topics/{topic}/traffic":    (*visit).traffic,
 		"GET /topics/{topic}/configs":    (*visit).configs,
 		"GET /users":                     (*visit).users,
 		"GET /acls":                      (*visit).acls,
@@ -149,6 +149,7 @@ func (c *Console) routes() http.Handler {
 		"GET /schedules":                 (*visit).schedules,
 		"GET /queues/{queue}":            (*visit).waitingMessages,
 		"GET /queues/{queue}/dead":       (*visit).deadLetters,
+		"GET /queues/{queue}/activity":   (*visit).refreshActivity,
 		"GET /queues/{queue}/send":       (*visit).composeForQueue,
 		"POST /queues/{queue}/send":      (*visit).sendToQueue,
 		"GET /queues/{queue}/purge":      (*visit).askPurge,

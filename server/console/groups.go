@@ -15,8 +15,8 @@ import (
 type group struct {
 	*operator.Group
 
-	Lag   int64 // -1: it reads no partition, or the lag in one is unknown
-	Trend trend
+	Lag     int64 // -1: it reads no partition, or the lag in one is unknown
+	History history
 }
 
 func groupOf(g *operator.Group) group {
@@ -34,17 +34,23 @@ func (g group) Kind() string {
 	return map[operator.GroupType]string{operator.ShareGroup: "queue", operator.StreamsGroup: "streams"}[g.Type]
 }
 
-// withTrend remembers the present lag of a group, and returns the group with its trend.
-func (v *visit) withTrend(measured *operator.Group) group {
-	g := groupOf(measured)
-	if g.Lag >= 0 {
-		now := sample{at: v.config.Now(), lag: g.Lag}
-		for _, p := range g.Progress {
-			now.done += max(0, p.End-p.Lag)
-		}
-		g.Trend = v.trends.add(g.Name, now)
+// Stopped reports whether the group has a lag and nobody reads. Workers of queues, and consumers
+// that assign their partitions themselves, read without being members.
+func (g group) Stopped() bool {
+	if g.History.Backlog <= 0 || g.State != operator.EmptyGroup {
+		return false
 	}
-	return g
+	return g.History.Out == 0 || g.History.Out < 0 && g.Type != operator.ShareGroup
+}
+
+// withHistory returns measured groups with their last hour.
+func (v *visit) withHistory(measured ...operator.Group) []group {
+	all, zone := make([]group, len(measured)), v.now().Location()
+	for i, h := range v.ops.GroupHistory(v.r.Context(), measured...) {
+		all[i] = groupOf(&measured[i])
+		all[i].History = history{h, zone}
+	}
+	return all
 }
 
 // groupsPage is the list of groups.
@@ -53,11 +59,6 @@ type groupsPage struct {
 	Groups  []group
 	Pages   *pages
 	Refresh string // URL
-}
-
-// Measured says whether the page knows the trend of some group.
-func (p *groupsPage) Measured() bool {
-	return slices.ContainsFunc(p.Groups, func(g group) bool { return g.Trend.Known })
 }
 
 // groups lists the groups with their lag, or shows one.
@@ -83,9 +84,7 @@ func (v *visit) groups() error {
 	if err := v.ops.Measure(ctx, all, topics); err != nil {
 		return err
 	}
-	for i := range all {
-		page.Groups = append(page.Groups, v.withTrend(&all[i]))
-	}
+	page.Groups = v.withHistory(all...)
 	v.answer(v.wanted("groups"), "groups", "groups", "Groups", page)
 	return nil
 }
@@ -107,7 +106,7 @@ func (v *visit) group(name string) error {
 	if err != nil {
 		return err
 	}
-	page := &groupPage{group: v.withTrend(g), Refresh: v.r.URL.RequestURI()}
+	page := &groupPage{group: v.withHistory(*g)[0], Refresh: v.r.URL.RequestURI()}
 	rows := slices.SortedStableFunc(slices.Values(g.Progress), func(a, b operator.Progress) int { return cmp.Compare(b.Lag, a.Lag) })
 	page.Rows, page.Pages = pageOf(rows, v.r.URL)
 	v.answer(v.wanted("progress"), "group", "groups", name, page)

@@ -35,8 +35,8 @@ type frame struct {
 // parseTemplates returns the templates of each page. All have the frame and the shared parts.
 func parseTemplates(readOnly bool) (map[string]*template.Template, error) {
 	mode := template.FuncMap{"writable": func() bool { return !readOnly }}
-	shared, err := template.New("").Funcs(functions()).Funcs(mode).
-		ParseFS(templateFiles, "templates/frame.html", "templates/parts.html", "templates/topic.html")
+	shared, err := template.New("").Funcs(functions()).Funcs(mode).ParseFS(templateFiles,
+		"templates/frame.html", "templates/parts.html", "templates/topic.html", "templates/activity.html")
 	if err != nil {
 		return nil, err
 	}
