@@ -31,6 +31,7 @@ type describedGroup struct {
 	TotalLag    int64             `json:"total_lag"` // of the partitions whose lag is known
 	Members     []describedMember `json:"members"`
 	Offsets     []describedOffset `json:"offsets"`
+	History     operator.History  `json:"history"`
 }
 
 type describedMember struct {
@@ -71,7 +72,9 @@ func (c *groupDescribeCmd) Run(ctx context.Context, std *stdio.Streams) error {
 		if err != nil {
 			return err
 		}
-		groups = append(groups, describeGroup(group, coordinator))
+		described := describeGroup(group, coordinator)
+		described.History = cluster.GroupHistory(ctx, *group)[0]
+		groups = append(groups, described)
 	}
 	if c.JSON() {
 		return show.JSON(std.Out, groups)
@@ -115,6 +118,7 @@ func (d *describedGroup) print(w io.Writer) {
 		lag = "unknown: no offsets in topics that you may describe"
 	}
 	fmt.Fprintf(w, "group %s  state %s  coordinator %d  members %d  lag %s\n", d.Group, d.State, d.Coordinator, len(d.Members), lag)
+	fmt.Fprintln(w, d.History.BacklogLine("lag", time.Local))
 	if len(d.Members) > 0 {
 		members := show.NewGrid("member", "client", "host", "assigned")
 		for _, member := range d.Members {

@@ -4,6 +4,7 @@ import (
 	"cmp"
 	"context"
 	"fmt"
+	"io"
 	"maps"
 	"slices"
 	"time"
@@ -27,7 +28,10 @@ func (c *queueStatsCmd) Help() string {
 	return `Prints a line for each group of a queue: how many messages wait, are in flight (received and not yet acknowledged), or are
 delayed; how many dead letters the queue has, of all its groups; and how long the oldest message that is not done has
 been due. Unknown numbers are dashes, in JSON -1. The group with the queue's name also gets the messages of the
-queue's subscriptions, so they count there. Notes below the table say why messages wait although they are due.`
+queue's subscriptions, so they count there. Notes below the table say why messages wait although they are due.
+
+The last columns are the workers, the messages a second that came in and were finished in the last minute, and when
+the waiting messages will be gone. All clients of SQS on one host count as one worker.`
 }
 
 // Run shows one queue or all, in the order of their names and those of their groups.
@@ -45,22 +49,19 @@ func (c *queueStatsCmd) Run(ctx context.Context, std *stdio.Streams) error {
 	if err != nil {
 		return q.explain(ctx, err)
 	}
+	rows := make([]queueStatsRow, len(stats))
+	for i, a := range c.Operator(q.kafka).QueueActivity(ctx, stats) {
+		a.Samples = nil // a list of all queues would be huge
+		rows[i] = queueStatsRow{stats[i], a}
+	}
 	if c.JSON() {
-		return show.JSON(std.Out, stats)
+		return show.JSON(std.Out, rows)
 	}
 	if len(stats) == 0 {
 		fmt.Fprintln(std.Err, "no groups; `balsa queue create NAME` makes a queue with one")
 		return nil
 	}
-	g := show.NewGrid("queue", "group", "waiting", "in flight", "delayed", "dead letters", "oldest")
-	for _, s := range stats {
-		oldest := "-"
-		if s.OldestSeconds >= 0 {
-			oldest = human.Roughly(time.Duration(s.OldestSeconds * float64(time.Second)))
-		}
-		g.Add(s.Queue, s.Group, show.Count(s.Waiting), show.Count(s.InFlight), show.Count(s.Delayed), show.Count(s.DeadLetters), oldest)
-	}
-	g.Print(std.Out)
+	printQueueStats(std.Out, rows)
 	for _, s := range stats {
 		if i := slices.IndexFunc(s.Partitions, func(p queue.PartitionStats) bool { return p.Lag < 0 }); i >= 0 {
 			p := s.Partitions[i]
@@ -92,6 +93,30 @@ func (c *queueStatsCmd) Run(ctx context.Context, std *stdio.Streams) error {
 		}
 	}
 	return nil
+}
+
+// queueStatsRow is a group of a queue.
+type queueStatsRow struct {
+	queue.Stats
+	operator.Activity
+}
+
+func printQueueStats(w io.Writer, rows []queueStatsRow) {
+	g := show.NewGrid("queue", "group", "waiting", "in flight", "delayed", "dead letters", "oldest",
+		"workers", "in", "out", "empty in")
+	for _, s := range rows {
+		oldest, empty := "-", cmp.Or(string(s.Trend), "-")
+		if s.OldestSeconds >= 0 {
+			oldest = human.Roughly(time.Duration(s.OldestSeconds * float64(time.Second)))
+		}
+		if s.EmptySeconds >= 0 {
+			empty = human.Roughly(s.EmptyIn())
+		}
+		g.Add(s.Queue, s.Group, show.Count(s.Waiting), show.Count(s.InFlight), show.Count(s.Delayed),
+			show.Count(s.DeadLetters), oldest, show.Count(s.Workers),
+			show.Number(operator.Rate(s.In)), show.Number(operator.Rate(s.Out)), empty)
+	}
+	g.Print(w)
 }
 
 // inFlightNote explains why a group at its InFlightLimit gets no messages.

@@ -78,6 +78,9 @@ var changing = []mask{
 	{regexp.MustCompile(`(?m)^A[\w-]{28,} +`), "RECEIPT "},
 	{regexp.MustCompile(`\d{4}-\d\d-\d\dT[\d:]{8}\S+ +`), "TIME "},
 	{regexp.MustCompile(`DIED +`), "DIED "},
+	{regexp.MustCompile(`(?m)^history .*`), "history"},
+	{regexp.MustCompile(`WORKERS +IN +OUT`), "WORKERS IN OUT"},
+	{regexp.MustCompile(`(?m)(\ds) +\d+( +(-|[\d.]+/s)){2}  \S+$`), "$1"}, // the activity of a queue
 	{regexp.MustCompile(`(?m)  (\d+m)?\d+s$`), "  AGE"},
 }
 
