@@ -39,7 +39,17 @@ func (s *Server) ledPartitions() []history.Partition {
 		start, end, _ := p.Offsets()
 		one := history.Partition{
 			TopicPartition: p.TopicPartition(), Name: p.Topic, Epoch: int32(l.Epoch),
-			Start: int64(start), End: int64(end), Depths: p.Delivery().Depths(), Progress: p.ShareState,
+			Start: int64(start), End: int64(end),
+			Progress: func(group string) (lag, delayed int64, err error) {
+				state, err := p.ShareState(group, 0)
+				return state.Lag, state.Delayed, err
+			},
+		}
+		for _, d := range p.Delivery().Depths() {
+			one.Depths = append(one.Depths, history.Depth{
+				Group: d.Group, Waiting: d.Waiting, InFlight: d.InFlight, Delayed: d.Delayed, Finished: d.Finished,
+				Epoch: uint32(d.Epoch.Term<<20 + d.Epoch.Number),
+			})
 		}
 		if p.Leadership() == l { // otherwise Depths may be empty although there are groups
 			led = append(led, one)
@@ -62,7 +72,8 @@ func (s *Server) sqsWorker(cache *access.Cache) func(caller access.Caller, queue
 			return
 		}
 		s.lastHour.Asked(history.Visit{
-			Group: queue, Topic: t.ID, Client: caller.ClientID, Host: caller.Host, User: bounds.Caller(caller.Principal),
+			Group: queue, Topic: t.ID, Client: caller.ClientID, Host: caller.Host,
+			User: bounds.Caller(caller.Principal),
 		}, wait)
 	}
 }

@@ -55,7 +55,11 @@ func (c *Cluster) QueueActivity(ctx context.Context, stats []queue.Stats) []Acti
 	answer := c.askActivity(ctx, subjects, true)
 	all := make([]Activity, len(stats))
 	for i, r := range answer.Results {
-		h := newHistory(r.Samples, backlog.Add(stats[i].Waiting, stats[i].InFlight), answer.Now)
+		judge := newHistory
+		if stats[i].InFlight > 0 {
+			judge = newBusyHistory
+		}
+		h := judge(r.Samples, backlog.Add(stats[i].Waiting, stats[i].InFlight), answer.Now)
 		all[i] = Activity{History: h, Workers: r.Workers, List: r.List}
 		if r.Workers == 0 && stats[i].InFlight != 0 { // a client of SQS is silent while it works
 			all[i].Workers = activity.Unknown
@@ -73,7 +77,11 @@ func (c *Cluster) GroupHistory(ctx context.Context, groups ...Group) []History {
 	answer := c.askActivity(ctx, subjects, false)
 	all := make([]History, len(groups))
 	for i, r := range answer.Results {
-		all[i] = newHistory(r.Samples, groups[i].backlog(), answer.Now)
+		judge := newHistory
+		if slices.ContainsFunc(groups[i].Progress, func(p Progress) bool { return p.inFlight > 0 }) {
+			judge = newBusyHistory
+		}
+		all[i] = judge(r.Samples, groups[i].backlog(), answer.Now)
 	}
 	return all
 }
@@ -87,7 +95,8 @@ func (g *Group) subject() activity.Subject {
 			committed[p.Topic], s.Topics = true, append(s.Topics, p.Topic)
 		}
 	}
-	if g.Name == "" || slices.ContainsFunc(g.Progress, func(p Progress) bool { return p.Lag > 0 && !committed[p.Topic] }) {
+	unsampled := func(p Progress) bool { return p.Lag > 0 && !committed[p.Topic] }
+	if g.Name == "" || slices.ContainsFunc(g.Progress, unsampled) {
 		return activity.Subject{}
 	}
 	return s

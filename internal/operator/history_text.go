@@ -112,7 +112,7 @@ func (h History) BacklogLine(name string, zone *time.Location) string {
 		return "history unknown"
 	}
 	return fmt.Sprintf("history of %s  %s  peak %.0f  in %s  out %s  %s",
-		name, chart, peak, Rate(h.In), Rate(h.Out), h.Outlook(zone))
+		name, chart, max(peak, float64(h.Backlog)), Rate(h.In), Rate(h.Out), h.Outlook(zone))
 }
 
 // TrafficLine describes the history of a topic for a terminal.

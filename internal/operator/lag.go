@@ -25,7 +25,7 @@ type Progress struct {
 	Lag        int64   // negative: unknown
 	Member     *Member // nil: nobody reads the partition, or all members share it
 
-	delayed int64 // records of Lag that are not due yet
+	delayed, inFlight int64 // parts of a share group's Lag
 }
 
 // Lag adds up the lags that are known.
@@ -54,10 +54,11 @@ func (c *Cluster) Measure(ctx context.Context, groups []Group, topics []Topic) e
 
 // commit is the position of a group in a partition, as its coordinator tells it.
 type commit struct {
-	offset  int64 // negative: none
-	lag     int64 // negative: the broker does not tell it
-	failed  bool
-	delayed int64
+	offset int64 // negative: none
+	lag    int64 // negative: the broker does not tell it
+	failed bool
+
+	delayed, inFlight int64
 }
 
 // commits has the commits of one group.
@@ -143,7 +144,7 @@ func (p *Progress) measure(committed commits, extents Extents) {
 		at = commit{offset: -1, lag: backlog.Unknown}
 	}
 	p.Committed, p.Start, p.End, p.Lag = at.offset, backlog.Unknown, backlog.Unknown, at.lag
-	p.delayed = at.delayed
+	p.delayed, p.inFlight = at.delayed, at.inFlight
 	extent, known := extents[p.Partition]
 	if known {
 		p.Start, p.End = extent.Start, extent.End
@@ -181,7 +182,8 @@ func (c *Cluster) fetchCommits(ctx context.Context, groups []*Group, topics []To
 		for _, t := range g.Topics {
 			for _, p := range t.Partitions {
 				if name := cmp.Or(t.Topic, names[t.TopicID]); name != "" {
-					found[g.Group][Partition{name, p.Partition}] = commit{p.Offset, backlog.Unknown, p.ErrorCode != 0, 0}
+					at := commit{offset: p.Offset, lag: backlog.Unknown, failed: p.ErrorCode != 0}
+					found[g.Group][Partition{name, p.Partition}] = at
 				}
 			}
 		}
@@ -206,7 +208,8 @@ func (c *Cluster) fetchShareStarts(ctx context.Context, groups []*Group) map[str
 		for _, t := range g.Topics {
 			for _, p := range t.Partitions {
 				delayed, _ := protocol.CountTag(&p.UnknownTags, protocol.TagDelayed)
-				at := commit{p.StartOffset, p.Lag, p.ErrorCode != 0, max(0, delayed)}
+				inFlight, _ := protocol.CountTag(&p.UnknownTags, protocol.TagInFlight)
+				at := commit{p.StartOffset, p.Lag, p.ErrorCode != 0, max(0, delayed), inFlight}
 				found[g.GroupID][Partition{t.Topic, p.Partition}] = at
 			}
 		}

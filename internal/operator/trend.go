@@ -27,8 +27,23 @@ const (
 
 // newHistory judges samples. backlog is the present one.
 func newHistory(samples []activity.Sample, backlog int64, now time.Time) History {
+	return judgePeriod(samples, backlog, now, rateSeconds)
+}
+
+// newBusyHistory is newHistory for workers that hold messages. If their jobs take long, the last
+// minute says too little, so it judges a quarter of an hour.
+func newBusyHistory(samples []activity.Sample, backlog int64, now time.Time) History {
+	const slow = 2.0 / rateSeconds
+	h := newHistory(samples, backlog, now)
+	if long := judgePeriod(samples, backlog, now, 15*rateSeconds); h.Out < slow && long.Out > 0 && long.Out < slow {
+		return long
+	}
+	return h
+}
+
+func judgePeriod(samples []activity.Sample, backlog int64, now time.Time, seconds int64) History {
 	h := History{Samples: samples, Now: now, Backlog: backlog, EmptySeconds: activity.Unknown}
-	recent := lastMinute(samples, now)
+	recent := latestSamples(samples, now, seconds)
 	h.In = meanRate(recent, func(s activity.Sample) float64 { return s.In })
 	h.Out = meanRate(recent, func(s activity.Sample) float64 { return s.Out })
 	switch {
@@ -40,13 +55,13 @@ func newHistory(samples []activity.Sample, backlog int64, now time.Time) History
 	return h
 }
 
-func lastMinute(samples []activity.Sample, now time.Time) []activity.Sample {
+func latestSamples(samples []activity.Sample, now time.Time, seconds int64) []activity.Sample {
 	i := len(samples)
 	if i == 0 || now.Sub(samples[i-1].Time) > staleAfter {
 		return nil
 	}
-	for seconds := int64(0); i > 0 && seconds < rateSeconds; i-- {
-		seconds += samples[i-1].Seconds
+	for ; i > 0 && seconds > 0; i-- {
+		seconds -= samples[i-1].Seconds
 	}
 	return samples[i:]
 }

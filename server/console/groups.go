@@ -37,10 +37,7 @@ func (g group) Kind() string {
 // Stopped reports whether the group has a lag and nobody reads. Workers of queues, and consumers
 // that assign their partitions themselves, read without being members.
 func (g group) Stopped() bool {
-	if g.History.Backlog <= 0 || g.State != operator.EmptyGroup {
-		return false
-	}
-	return g.History.Out == 0 || g.History.Out < 0 && g.Type != operator.ShareGroup
+	return g.Lag > 0 && g.State == operator.EmptyGroup && g.Type != operator.ShareGroup && g.History.Out <= 0
 }
 
 // withHistory returns measured groups with their last hour.

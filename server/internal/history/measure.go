@@ -7,7 +7,6 @@ import (
 
 	"balsa/internal/bounds"
 	"balsa/server/cluster"
-	"balsa/server/delivery"
 	"balsa/server/group"
 )
 
@@ -18,9 +17,16 @@ type Partition struct {
 	Name       string // of the topic
 	Epoch      int32
 	Start, End int64
-	Depths     []delivery.Depth
-	// Progress is delivery.Engine.Progress. It may read records.
-	Progress func(group string, maxRanges int) (delivery.Progress, error)
+	Depths     []Depth
+	// Progress counts the lag of a share group, and its delayed part. It may read records.
+	Progress func(group string) (lag, delayed int64, err error)
+}
+
+// Depth has the numbers of a delivery.Depth.
+type Depth struct {
+	Group                                string
+	Waiting, InFlight, Delayed, Finished int64
+	Epoch                                uint32
 }
 
 const (
@@ -122,11 +128,12 @@ func (n *Node) measurePartitions(now int64) []partitionReport {
 			s, filter := &shares[j], image.ShareFilter(d.Group, p.Name)
 			s.group, s.user = groups(d.Group)
 			s.lag, s.delayed, s.done = d.Waiting+d.InFlight+d.Delayed, d.Delayed, d.Finished
-			s.filtered, s.epoch = filter != "", uint32(d.Epoch.Term<<20+d.Epoch.Number)+hash(filter)
+			s.filtered, s.epoch = filter != "", d.Epoch+hash(filter)
 			if d.Waiting > 0 {
 				needed = append(needed, counting{
 					count: count{of: countBasis{p.End, d.Waiting, d.InFlight, d.Delayed, s.epoch}},
-					key:   countKey{key{p.Topic, s.group}, p.Partition}, group: d.Group, partition: &led[i], result: s,
+					key:   countKey{key{p.Topic, s.group}, p.Partition},
+					group: d.Group, partition: &led[i], result: s,
 				})
 			}
 		}
@@ -163,12 +170,12 @@ func (n *Node) countAll(needed []counting, now int64) {
 
 func (c *counting) read(now int64) {
 	began := time.Now()
-	p, err := c.partition.Progress(c.group, 0)
+	lag, delayed, err := c.partition.Progress(c.group)
 	if c.took = time.Since(began); err != nil {
 		return
 	}
-	c.lag, c.delayed = p.Lag, p.Delayed
-	if p.Delayed > c.of.delayed {
+	c.lag, c.delayed = lag, delayed
+	if delayed > c.of.delayed {
 		c.expires = now + recountAfter.Milliseconds()
 	}
 }

@@ -2,6 +2,7 @@ package history
 
 import (
 	"crypto/sha256"
+	"maps"
 	"math"
 	"slices"
 	"time"
@@ -164,21 +165,24 @@ func (s *store) add(r *round) {
 		period = math.MaxInt64
 	}
 	s.makeRoom(r.at)
-	next := make(map[key]*series, len(r.readings))
+	if s.series == nil {
+		s.series = map[key]*series{}
+	}
+	maps.DeleteFunc(s.series, func(k key, _ *series) bool { _, kept := r.readings[k]; return !kept })
 	for k, now := range r.readings {
 		one := s.series[k]
 		if one == nil {
 			one = s.newSeries(k)
+			s.series[k] = one
 		}
 		v := now.values(one.last, period)
 		one.last, one.values = now, append(one.values, v[:k.width()]...)
-		next[k] = one
 	}
 	c := column{at: r.at, period: r.at - s.last(), complete: r.complete}
 	if len(s.columns) == 0 {
 		c.period = interval
 	}
-	s.columns, s.series = append(s.columns, c), next
+	s.columns = append(s.columns, c)
 }
 
 func (s *store) newSeries(k key) *series {
