@@ -41,7 +41,7 @@ var only = []struct {
 	},
 	{
 		"github.com/twmb/franz-go/pkg/kgo",
-		[]string{"cmd/balsa", "cmd/balsa/sharegroup", "internal/loadgen", "protocol/queue", "server/sqs", "server/console"},
+		[]string{"cmd/balsa", "cmd/balsa/sharegroup", "internal/loadgen", "internal/schemas", "protocol/queue", "server/sqs", "server/console"},
 		"the broker is no client of itself; front ends share only the type of records with package queue",
 	},
 	{

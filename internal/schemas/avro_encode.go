@@ -1,0 +1,209 @@
+package schemas
+
+import (
+	"cmp"
+	"encoding/base64"
+	"encoding/json"
+	"errors"
+	"fmt"
+	"maps"
+	"math/big"
+	"slices"
+	"strconv"
+	"strings"
+
+	"github.com/google/uuid"
+	"github.com/twmb/avro/atype"
+)
+
+func (c *avroCodec) encode(text []byte, _ string) ([]byte, error) {
+	value, err := parseJSON(text)
+	if err != nil {
+		return nil, err
+	}
+	converter := avroConverter{budgetFor(text)}
+	if value, err = converter.value(c.root, value, 0); err != nil {
+		return nil, err
+	}
+	if data, ok := value.([]byte); ok && c.root.isPlainBytes() {
+		return data, nil
+	}
+	return c.schema.Encode(value)
+}
+
+// avroConverter turns the JSON that avroReader writes into the values that the library encodes.
+// Unlike the library, it refuses an unknown field, which is usually a misspelt one.
+type avroConverter struct{ left budget }
+
+func (c *avroConverter) value(t *avroType, value any, depth int) (any, error) {
+	text, _ := value.(string)
+	if err := c.left.spend(elementCost+len(text), depth); err != nil {
+		return nil, err
+	}
+	object, isObject := value.(map[string]any)
+	list, isList := value.([]any)
+	switch {
+	case t.Type == avroUnion:
+		return c.union(t, value, depth)
+	case t.Type == atype.Record && isObject:
+		return c.record(t, object, depth)
+	case t.Type == atype.Map && isObject:
+		result := map[string]any{}
+		for name, member := range object {
+			converted, err := c.value(t.children[0], member, depth+1)
+			if result[name] = converted; err != nil {
+				return nil, fmt.Errorf("%.100q: %w", name, err)
+			}
+		}
+		return result, nil
+	case t.Type == atype.Array && isList:
+		result := []any{}
+		for i, element := range list {
+			converted, err := c.value(t.children[0], element, depth+1)
+			if result = append(result, converted); err != nil {
+				return nil, fmt.Errorf("element %d: %w", i, err)
+			}
+		}
+		return result, nil
+	}
+	if result, ok := avroScalar(t, value); ok {
+		return result, nil
+	}
+	return nil, wrongType{t}
+}
+
+func (c *avroConverter) record(t *avroType, object map[string]any, depth int) (any, error) {
+	c.left -= budget(len(object))
+	result, unknown := map[string]any{}, maps.Clone(object)
+	var missing error
+	for i := range t.Fields {
+		field := &t.Fields[i]
+		member, given := object[field.Name]
+		delete(unknown, field.Name)
+		var err error
+		if !given && field.HasDefault {
+			err = c.left.spend(len(fmt.Sprint(field.Default))+1, depth)
+		} else if result[field.Name], err = c.value(t.children[i], member, depth+1); !given && err != nil && c.left >= 0 {
+			missing, err = cmp.Or(missing, fmt.Errorf("field %s is missing", field.Name)), nil
+		}
+		if err != nil {
+			return nil, fmt.Errorf("%s: %w", field.Name, err)
+		}
+	}
+	if len(unknown) > 0 {
+		return nil, fmt.Errorf("%s has no field %.100q", t.tag, slices.Min(slices.Collect(maps.Keys(unknown))))
+	}
+	return result, missing
+}
+
+// union takes a bare value for the first branch that fits, or {"BRANCH": value}. If both fit, the
+// form that avroReader writes wins.
+func (c *avroConverter) union(t *avroType, value any, depth int) (any, error) {
+	type attempt struct {
+		branch *avroType
+		value  any
+	}
+	var bare, tagged []attempt
+	object, _ := value.(map[string]any)
+	c.left -= budget(len(t.children))
+	for _, branch := range t.children {
+		if branch.Type != atype.Null {
+			bare = append(bare, attempt{branch, value})
+		} else if value == nil {
+			return nil, nil
+		}
+		if inner, ok := object[branch.tag]; ok && len(object) == 1 && inner != nil {
+			tagged = []attempt{{branch, inner}}
+		}
+	}
+	attempts := slices.Concat(bare, tagged)
+	if t.ambiguous() && tagged != nil {
+		attempts = tagged
+	}
+	var failed error
+	for _, a := range attempts {
+		converted, err := c.value(a.branch, a.value, depth)
+		if err == nil || errors.Is(err, errTooLarge) {
+			return map[string]any{a.branch.tag: converted}, err
+		}
+		failed = err
+	}
+	if failed == nil || t.ambiguous() && tagged == nil {
+		return nil, wrongType{t}
+	}
+	return nil, failed
+}
+
+func avroScalar(t *avroType, value any) (any, bool) {
+	text, isText := value.(string)
+	number, _ := value.(json.Number)
+	switch t.Type {
+	case atype.Null:
+		return nil, value == nil
+	case atype.Boolean:
+		_, ok := value.(bool)
+		return value, ok
+	case atype.String:
+		return text, isText
+	case atype.Enum:
+		return text, isText && slices.Contains(t.Symbols, text)
+	case atype.Int, atype.Long:
+		if isText {
+			return t.time().parse(text)
+		}
+		n, err := number.Int64()
+		return n, err == nil && (t.Type == atype.Long || n == int64(int32(n)))
+	case atype.Float, atype.Double:
+		if text == "NaN" || text == "Infinity" || text == "-Infinity" {
+			number = json.Number(text)
+		}
+		bits := 64
+		if t.Type == atype.Float {
+			bits = 32
+		}
+		f, err := strconv.ParseFloat(string(number), bits)
+		return f, err == nil
+	case atype.Bytes, atype.Fixed:
+		if t.isDecimal() {
+			if text += string(number); checkNumber(text) != nil || t.Scale > maxDigits || t.Size > maxDigits {
+				return nil, false
+			}
+			return new(big.Rat).SetString(text)
+		}
+		if t.isUUID() {
+			id, err := uuid.Parse(text)
+			return id[:], err == nil
+		}
+		data, err := base64.StdEncoding.DecodeString(text)
+		return data, isText && err == nil && (t.Type == atype.Bytes || len(data) == t.Size)
+	}
+	return nil, false
+}
+
+// wrongType is the error for a value that is not of this type.
+type wrongType struct{ t *avroType }
+
+func (w wrongType) Error() string {
+	const shown = 20
+	switch t := w.t; {
+	case t.Type == avroUnion:
+		var tags []string
+		for _, branch := range t.children[:min(shown, len(t.children))] {
+			tags = append(tags, branch.tag)
+		}
+		return "want " + strings.Join(tags, " or ")
+	case t.Type == atype.Enum:
+		return "want a symbol of " + t.tag + ", such as " + strings.Join(t.Symbols[:min(shown, len(t.Symbols))], ", ")
+	case t.Type == atype.Record || t.Type == atype.Map:
+		return "want an object"
+	case t.time().layout != "":
+		return fmt.Sprintf("want a %s such as %q", t.LogicalType, t.time().at(0).Format(t.time().layout))
+	case t.isDecimal() || t.isUUID():
+		return "want a " + t.LogicalType
+	case t.Type == atype.Fixed:
+		return fmt.Sprintf("want %d bytes in base64", t.Size)
+	case t.Type == atype.Bytes:
+		return "want bytes in base64"
+	}
+	return "want " + w.t.Type
+}

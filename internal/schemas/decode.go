@@ -1,0 +1,96 @@
+package schemas
+
+import (
+	"context"
+	"encoding/binary"
+	"fmt"
+	"slices"
+
+	"github.com/google/uuid"
+	"github.com/twmb/franz-go/pkg/kgo"
+)
+
+// The first byte of a prefix or a header, and its length with the id that follows.
+const (
+	magicID, idBytes     = 0, 5
+	magicGUID, guidBytes = 1, 17
+)
+
+// Decoded is a record whose key and value are JSON, if they have a schema and could be decoded.
+type Decoded struct {
+	*kgo.Record
+
+	KeySchema, ValueSchema *Schema // nil: the bytes are as stored
+	KeyErr, ValueErr       error   // why bytes that name a schema were not decoded
+}
+
+// Decode decodes a record that the user may read. It does not change its argument.
+func (s *Session) Decode(ctx context.Context, record *kgo.Record) Decoded {
+	d := Decoded{Record: record}
+	if s == nil {
+		return d
+	}
+	var key, value []byte
+	key, d.KeySchema, d.KeyErr = s.decode(ctx, record, Key, record.Key)
+	value, d.ValueSchema, d.ValueErr = s.decode(ctx, record, Value, record.Value)
+	if d.KeySchema != nil || d.ValueSchema != nil {
+		d.Record = new(*record)
+		d.Key, d.Value = key, value
+	}
+	return d
+}
+
+func (s *Session) decode(ctx context.Context, record *kgo.Record, part Part, data []byte) ([]byte, *Schema, error) {
+	if data == nil {
+		return nil, nil, nil
+	}
+	frame, inHeader := data, false
+	for _, h := range slices.Backward(record.Headers) {
+		if h.Key == part.Header() && h.Value != nil {
+			frame, inHeader = h.Value, true
+			break
+		}
+	}
+	schema := Schema{InHeader: inHeader}
+	switch {
+	// Ids begin at 1. A small number in eight bytes, which is a common key, would name schema 0.
+	case len(frame) >= idBytes && frame[0] == magicID && int32(binary.BigEndian.Uint32(frame[1:])) > 0:
+		schema.ID, frame = int(binary.BigEndian.Uint32(frame[1:])), frame[idBytes:]
+	case !inHeader:
+		return data, nil, nil
+	case len(frame) >= guidBytes && frame[0] == magicGUID:
+		schema.GUID, frame = uuid.UUID(frame[1:guidBytes]).String(), frame[guidBytes:]
+	default:
+		return data, nil, fmt.Errorf("header %s holds no schema id", part.Header())
+	}
+	if err := ctx.Err(); err != nil {
+		return data, nil, err
+	}
+	found := s.find(ctx, record.Topic, part, schema)
+	if found.err != nil {
+		return data, nil, fmt.Errorf("%s: %w", schema, found.err)
+	}
+	schema.Type = found.format
+	text, err := decodePayload(found.codec, &schema, frame, data)
+	if err != nil {
+		return data, nil, fmt.Errorf("%s: %w", schema, brief(err))
+	}
+	return text, new(schema), nil
+}
+
+// decodePayload decodes a key or a value, and sets the schema's Message. rest follows the id.
+func decodePayload(c codec, schema *Schema, rest, data []byte) (text []byte, err error) {
+	defer contain(&err)
+	if file, ok := c.(*protobufCodec); ok {
+		if schema.Message, rest, err = file.cutPath(rest); err != nil {
+			return nil, err
+		}
+	}
+	if schema.InHeader {
+		rest = data
+	}
+	if len(rest) > maxValueBytes {
+		return nil, errTooLarge
+	}
+	return c.decode(rest, schema.Message)
+}

@@ -1,0 +1,222 @@
+package schemas
+
+import (
+	"bytes"
+	"encoding/binary"
+	"encoding/json"
+	"errors"
+	"fmt"
+	"slices"
+	"strings"
+
+	"google.golang.org/protobuf/encoding/protojson"
+	"google.golang.org/protobuf/encoding/protowire"
+	"google.golang.org/protobuf/proto"
+	"google.golang.org/protobuf/reflect/protoreflect"
+	"google.golang.org/protobuf/types/dynamicpb"
+	"google.golang.org/protobuf/types/known/anypb"
+)
+
+// protobufCodec is the codec of a Protobuf file.
+type protobufCodec struct {
+	file  protoreflect.FileDescriptor
+	types *dynamicpb.Types // of the file and its imports
+	names []string         // of the file's messages
+}
+
+var errPath = errors.New("the message indexes name no message of the schema")
+
+// cutPath reads the indexes that lead to a message of the file.
+func (c *protobufCodec) cutPath(data []byte) (message string, rest []byte, err error) {
+	count, n := binary.Varint(data)
+	if n <= 0 || count < 0 {
+		return "", nil, errPath
+	}
+	message, rest = c.names[0], data[n:]
+	for messages := c.file.Messages(); count > 0; count-- {
+		index, n := binary.Varint(rest)
+		if n <= 0 || index < 0 || index >= int64(messages.Len()) {
+			return "", nil, errPath
+		}
+		m := messages.Get(int(index))
+		message, messages, rest = string(m.FullName()), m.Messages(), rest[n:]
+	}
+	return message, rest, nil
+}
+
+// appendPath appends the indexes of a message. Its name may lack the package.
+func (c *protobufCodec) appendPath(frame []byte, name string) (fullName string, _ []byte, _ error) {
+	at := slices.Index(c.names, name)
+	if at < 0 {
+		at = slices.Index(c.names, string(c.file.Package())+"."+name)
+	}
+	if name == "" || at == 0 {
+		return c.names[0], append(frame, 0), nil
+	}
+	if at < 0 {
+		return "", nil, fmt.Errorf("no message %s; it has %s", name, strings.Join(c.names, ", "))
+	}
+	m, err := c.types.FindMessageByName(protoreflect.FullName(c.names[at]))
+	if err != nil {
+		return "", nil, err
+	}
+	var path []int
+	for d := protoreflect.Descriptor(m.Descriptor()); d.Parent() != nil; d = d.Parent() {
+		path = append(path, d.Index())
+	}
+	for _, n := range slices.Backward(append(path, len(path))) {
+		frame = binary.AppendVarint(frame, int64(n))
+	}
+	return c.names[at], frame, nil
+}
+
+func (c *protobufCodec) encode(text []byte, message string) ([]byte, error) {
+	if _, err := compactJSON(text); err != nil {
+		return nil, err
+	}
+	kind, err := c.types.FindMessageByName(protoreflect.FullName(message))
+	if err != nil {
+		return nil, err
+	}
+	m := kind.New().Interface()
+	if err := (protojson.UnmarshalOptions{Resolver: c.types}).Unmarshal(text, m); err != nil {
+		return nil, errors.New(strings.TrimPrefix(err.Error(), "proto:"))
+	}
+	return proto.MarshalOptions{Deterministic: true}.Marshal(m) // equal keys need equal bytes
+}
+
+func (c *protobufCodec) decode(payload []byte, message string) ([]byte, error) {
+	kind, err := c.types.FindMessageByName(protoreflect.FullName(message))
+	if err != nil {
+		return nil, err
+	}
+	meter := protobufMeter{c.types, budgetFor(payload)}
+	if err := meter.message(kind.Descriptor(), payload, 1); err != nil {
+		return nil, err
+	}
+	m := kind.New().Interface()
+	if err := (proto.UnmarshalOptions{Resolver: c.types}).Unmarshal(payload, m); err != nil {
+		return nil, err
+	}
+	// With the default values, a search finds `paid = false`.
+	text, err := protojson.MarshalOptions{Resolver: c.types, UseProtoNames: true, EmitDefaultValues: true}.Marshal(m)
+	if err != nil {
+		return nil, err
+	}
+	if len(text) > int(budgetFor(payload)) {
+		return nil, errTooLarge
+	}
+	var compact bytes.Buffer // protojson varies its white space on purpose
+	err = json.Compact(&compact, text)
+	return compact.Bytes(), err
+}
+
+// protobufMeter estimates the size of a message before it is built: two bytes on the wire can be a
+// message with a thousand default values. It also refuses the fields that JSON would silently omit.
+type protobufMeter struct {
+	types *dynamicpb.Types
+	left  budget
+}
+
+func (m *protobufMeter) message(d protoreflect.MessageDescriptor, data []byte, depth int) error {
+	cost, fields := 2*elementCost, d.Fields()
+	for i := range fields.Len() {
+		if cost++; !fields.Get(i).HasPresence() {
+			cost += len(fields.Get(i).Name()) + len(`"":""`) + enumLength(fields.Get(i), 0)
+		}
+	}
+	if err := m.left.spend(cost, depth); err != nil {
+		return err
+	}
+	if d.FullName() == "google.protobuf.Any" && len(data) > 0 {
+		return m.packedAny(data, depth)
+	}
+	for len(data) > 0 {
+		number, wireType, length := protowire.ConsumeField(data)
+		if length < 0 {
+			return protowire.ParseError(length)
+		}
+		field := fields.ByNumber(number)
+		if field == nil {
+			extension, err := m.types.FindExtensionByNumber(d.FullName(), number)
+			if err != nil {
+				return fmt.Errorf("%s has no field %d", d.FullName(), number)
+			}
+			field = extension.TypeDescriptor()
+		}
+		_, _, tag := protowire.ConsumeTag(data)
+		if err := m.field(field, wireType, data[tag:length], depth); err != nil {
+			return err
+		}
+		data = data[length:]
+	}
+	return nil
+}
+
+func (m *protobufMeter) packedAny(data []byte, depth int) error {
+	var packed anypb.Any
+	if err := proto.Unmarshal(data, &packed); err != nil {
+		return err
+	}
+	kind, err := m.types.FindMessageByURL(packed.GetTypeUrl())
+	if err != nil {
+		return fmt.Errorf("an Any holds %q, which the schema does not import", packed.GetTypeUrl())
+	}
+	m.left -= budget(len(data)) // each level copies its bytes
+	return m.message(kind.Descriptor(), packed.GetValue(), depth+1)
+}
+
+func (m *protobufMeter) field(f protoreflect.FieldDescriptor, got protowire.Type, data []byte, depth int) error {
+	want := wireTypeOf(f.Kind())
+	if packed := f.IsList() && got == protowire.BytesType && f.Message() == nil; got != want && !packed {
+		return fmt.Errorf("field %s has the wrong wire type", f.FullName())
+	}
+	switch got {
+	case protowire.BytesType:
+		data, _ = protowire.ConsumeBytes(data)
+	case protowire.StartGroupType:
+		data, _ = protowire.ConsumeGroup(f.Number(), data)
+	}
+	if m.left -= budget(len(f.TextName())); f.Message() != nil {
+		return m.message(f.Message(), data, depth+1)
+	}
+	if want == protowire.BytesType {
+		return m.left.spend(elementCost+len(data), depth)
+	}
+	for len(data) > 0 {
+		length := protowire.ConsumeFieldValue(f.Number(), want, data)
+		if length < 0 {
+			return protowire.ParseError(length)
+		}
+		number, _ := protowire.ConsumeVarint(data)
+		if err := m.left.spend(elementCost+enumLength(f, number), depth); err != nil {
+			return err
+		}
+		data = data[length:]
+	}
+	return nil
+}
+
+// enumLength returns the length of the name of an enum's value, or 0.
+func enumLength(f protoreflect.FieldDescriptor, number uint64) int {
+	if enum := f.Enum(); enum != nil {
+		if value := enum.Values().ByNumber(protoreflect.EnumNumber(number)); value != nil {
+			return len(value.Name())
+		}
+	}
+	return 0
+}
+
+func wireTypeOf(kind protoreflect.Kind) protowire.Type {
+	switch kind {
+	case protoreflect.StringKind, protoreflect.BytesKind, protoreflect.MessageKind:
+		return protowire.BytesType
+	case protoreflect.GroupKind:
+		return protowire.StartGroupType
+	case protoreflect.Fixed32Kind, protoreflect.Sfixed32Kind, protoreflect.FloatKind:
+		return protowire.Fixed32Type
+	case protoreflect.Fixed64Kind, protoreflect.Sfixed64Kind, protoreflect.DoubleKind:
+		return protowire.Fixed64Type
+	}
+	return protowire.VarintType
+}
