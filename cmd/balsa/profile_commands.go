@@ -39,6 +39,7 @@ no flag for the password itself, because others on the machine can read the flag
 
 type profileSaveCmd struct {
 	connect.Connection
+	connect.Registry
 	Name string `arg:"" optional:"" default:"default" help:"Name of the profile (default: default)."`
 }
 
@@ -75,6 +76,9 @@ func (c *profileSaveCmd) Run(ctx context.Context, std *stdio.Streams) error {
 	}
 	client.Close()
 	if err := c.update(p, id); err != nil {
+		return err
+	}
+	if err := c.updateRegistry(ctx, p); err != nil {
 		return err
 	}
 	if err := p.Write(); err != nil {
@@ -115,6 +119,23 @@ func (c *profileSaveCmd) update(p *profiles.Profile, id *connect.Identity) error
 	return nil
 }
 
+// updateRegistry tries a new schema registry before it takes it over.
+func (c *profileSaveCmd) updateRegistry(ctx context.Context, p *profiles.Profile) error {
+	use, err := c.RegistryInUse(&c.Connection)
+	if err != nil || use == p.Registry || use.URL == "" && c.SchemaRegistry != connect.NoRegistry {
+		return err
+	}
+	p.Registry = use
+	registry, err := connect.OpenRegistry(use)
+	if registry == nil {
+		return err
+	}
+	if err := registry.Check(ctx); err != nil {
+		return exit.Failf("", "profile %s is not saved: %w", c.Name, err)
+	}
+	return nil
+}
+
 // profileSummary describes the profile in one line, without its secrets.
 func profileSummary(p *profiles.Profile) string {
 	text := strings.Join(p.Brokers, ",")
@@ -123,6 +144,9 @@ func profileSummary(p *profiles.Profile) string {
 	}
 	if users := p.Users(); len(users) > 0 {
 		text += " as " + strings.Join(users, ", ")
+	}
+	if p.Registry.URL != "" {
+		text += ", with a schema registry"
 	}
 	return text
 }

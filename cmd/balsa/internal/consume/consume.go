@@ -26,6 +26,7 @@ import (
 // Cmd prints the records of topics.
 type Cmd struct {
 	connect.Connection
+	connect.Registry
 	Topics         []string `arg:"" name:"topic" help:"Topics to read."`
 	FromBeginning  bool     `hidden:"" xor:"from"` // Kafka's --from start
 	From           string   `xor:"from" placeholder:"POSITION" help:"start, end, offset:N, end-N (the last N of each partition), or a time such as 08:30, 2026-01-31 or 1h (default start; a group continues where it committed)."`
@@ -55,6 +56,8 @@ func (c *Cmd) Help() string {
 	return `Formats are those of kcat: %v or %s value, %k key, %h headers, %t topic, %p partition, %o offset, %T time in
 milliseconds, %V or %S and %K the length of value and key, %% a percent sign, and \n \t \0 \xNN.
 
+With a schema registry, keys and values that have a schema are printed as JSON.
+
 A group commits a record after it is written to the output. If the reader of a pipe dies, the records in the pipe are lost.
 
 Examples:
@@ -66,7 +69,13 @@ Examples:
 // Run prints records until --exit or --max ends it. Without these flags an interrupt is the usual
 // end, and no failure.
 func (c *Cmd) Run(ctx context.Context, std *stdio.Streams) error {
-	print, err := c.printer()
+	session, err := c.Schemas(&c.Connection)
+	if err != nil {
+		return err
+	}
+	decoder := recordtext.NewDecoder(session, std)
+	defer decoder.Finish()
+	print, err := c.printer(ctx, decoder)
 	if err != nil {
 		return err
 	}
@@ -280,12 +289,14 @@ func kgoOffsets(offsets map[string]map[int32]int64) map[string]map[int32]kgo.Off
 	return result
 }
 
-func (c *Cmd) printer() (recordtext.Printer, error) {
+func (c *Cmd) printer(ctx context.Context, decoder *recordtext.Decoder) (recordtext.Printer, error) {
 	if c.Output == "json" {
 		if c.Format != "" {
 			return nil, exit.Usagef("", "--format and --output json exclude each other")
 		}
-		return recordtext.PrintJSON, nil
+		return func(w io.Writer, record *kgo.Record) error {
+			return recordtext.PrintLine(w, recordtext.DecodedJSON(decoder.Decode(ctx, record)))
+		}, nil
 	}
 	layout := c.Format
 	if layout == "" {
@@ -295,5 +306,7 @@ func (c *Cmd) printer() (recordtext.Printer, error) {
 	if err != nil {
 		return nil, err
 	}
-	return func(w io.Writer, record *kgo.Record) error { return recordtext.PrintParts(w, parts, record) }, nil
+	return func(w io.Writer, record *kgo.Record) error {
+		return recordtext.PrintParts(w, parts, decoder.Decode(ctx, record).Record)
+	}, nil
 }

@@ -132,6 +132,7 @@ func (c *Cmd) skips(text []byte) bool {
 // Record makes a record of a piece of the input. number is its line, for errors.
 func (c *Cmd) Record(number int, text []byte) (*kgo.Record, error) {
 	record := &kgo.Record{Value: text, Partition: -1}
+	var from recordtext.Origin
 	switch {
 	case c.Input == inputJSON:
 		if bytes.HasPrefix(bytes.TrimSpace(text), []byte("[")) {
@@ -142,16 +143,12 @@ func (c *Cmd) Record(number int, text []byte) (*kgo.Record, error) {
 			return nil, exit.Failf("convert it with `jq -c .`",
 				"line %d begins an object of several lines, but --input json reads one object on each line", number)
 		}
-		var from recordtext.Origin
 		var err error
 		if record, from, err = recordtext.ParseJSON(text); err != nil {
 			return nil, exit.Failf("--input json reads what `balsa consume -o json` prints; without it each line is sent as it is", "line %d: %w", number, err)
 		}
 		if len(record.Key)+len(record.Value) > int(c.MaxRecord) {
 			return nil, c.tooLong(number)
-		}
-		if c.copy != nil {
-			c.copy.place(record, from)
 		}
 	case c.KeySeparator != "":
 		separator := recordtext.Unescape(c.KeySeparator)
@@ -162,6 +159,12 @@ func (c *Cmd) Record(number int, text []byte) (*kgo.Record, error) {
 		record.Key, record.Value = key, value
 	case c.Key != "":
 		record.Key = []byte(c.Key)
+	}
+	if err := c.encode(number, record, from); err != nil {
+		return nil, err
+	}
+	if c.copy != nil {
+		c.copy.place(record, from)
 	}
 	if c.Partition >= 0 {
 		record.Partition = c.Partition

@@ -25,6 +25,7 @@ import (
 type Cmd struct {
 	connect.Connection
 	show.Format
+	SchemaFlags
 	Topic string   `arg:"" help:"Topic to write to."`
 	Files []string `arg:"" optional:"" name:"file" help:"Files to send, one record per line (default: standard input)."`
 
@@ -47,7 +48,8 @@ type Cmd struct {
 	// TellsDuplicates says that the caller reports duplicates, and Finish does not.
 	TellsDuplicates bool `kong:"-"`
 
-	copy *copyTarget // with --input json
+	copy         *copyTarget // with --input json
+	keys, values partEncoder // see LoadSchemas
 }
 
 // Help is shown below the flags.
@@ -60,6 +62,8 @@ func (c *Cmd) Help() string {
 
 With --input json a record keeps its time and its partition. The key chooses the partition if the record's old topic has
 another number of partitions. After a change of the keys, use --by-key. For a backup use ` + "`balsa topic export`" + `.
+
+With a schema registry, values are JSON and are written with the latest schema of TOPIC-value, keys with TOPIC-key.
 
 The exit code is 0 only if every record was acknowledged.`
 }
@@ -88,6 +92,9 @@ func (c *Cmd) Run(ctx context.Context, std *stdio.Streams) error {
 	}
 	options, err := c.Options()
 	if err != nil {
+		return err
+	}
+	if err := c.LoadSchemas(ctx, std, &c.Connection, c.SchemaFlags); err != nil {
 		return err
 	}
 	c.OnlyRecords = true

@@ -35,10 +35,19 @@ type Profile struct {
 	CA         string            `yaml:"ca,omitempty"`        // certificates in PEM format
 	CertFile   string            `yaml:"cert-file,omitempty"` // relative to the profile
 	KeyFile    string            `yaml:"key-file,omitempty"`
+	Registry   Registry          `yaml:"schema-registry,omitempty"`
 
 	Name    string `yaml:"-"`
 	Path    string `yaml:"-"`
 	Foreign bool   `yaml:"-"` // read from a file of Kafka's clients, which is never written
+}
+
+// Registry says how to reach the cluster's schema registry.
+type Registry struct {
+	URL      string `yaml:"url,omitempty"`
+	User     string `yaml:"user,omitempty"`
+	Password string `yaml:"password,omitempty"`
+	CA       string `yaml:"ca,omitempty"` // certificates in PEM format
 }
 
 // Default is the profile of a command without --profile and --brokers.
@@ -207,7 +216,7 @@ func Read(path string) (*Profile, error) {
 		return nil, exit.Usagef("`balsa profile save` writes one", "profile %s, %w", path, textfile.YAMLProblem(err))
 	}
 	p.Path, p.Name = path, strings.TrimSuffix(filepath.Base(path), suffix)
-	if secret := p.Password != "" || len(p.OtherUsers) > 0; secret && readableByOthers(info) {
+	if secret := p.Password+p.Registry.Password != "" || len(p.OtherUsers) > 0; secret && readableByOthers(info) {
 		return nil, exit.Usagef("chmod 600 "+safetext.Word(path), "others can read the passwords in profile %s", path)
 	}
 	return p, nil
@@ -227,7 +236,8 @@ func (p *Profile) Write() error {
 	}
 	// A file that cannot be read would stop every command, and lose the other passwords.
 	var read Profile
-	if yaml.Unmarshal(text, &read) != nil || read.User != p.User || read.Password != p.Password || !maps.Equal(read.OtherUsers, p.OtherUsers) {
+	if yaml.Unmarshal(text, &read) != nil || read.User != p.User || read.Password != p.Password ||
+		!maps.Equal(read.OtherUsers, p.OtherUsers) || read.Registry.Password != p.Registry.Password {
 		return fmt.Errorf("profile %s cannot keep this user and password: use UTF-8 without control characters", p.Path)
 	}
 	return writePrivate(p.Path, text)

@@ -11,6 +11,7 @@ import (
 
 	"balsa/cmd/balsa/internal/exit"
 	"balsa/cmd/balsa/internal/show"
+	"balsa/internal/schemas"
 )
 
 // Printer prints one record.
@@ -168,6 +169,12 @@ type JSON struct {
 	Value       *string      `json:"value"`
 	ValueBase64 []byte       `json:"value_base64,omitempty"`
 	Headers     []jsonHeader `json:"headers,omitempty"`
+
+	// With a registry: the schema that turned the bytes into JSON, or the reason why it did not.
+	KeySchema   *schemas.Schema `json:"key_schema,omitempty"`
+	KeyError    string          `json:"key_error,omitempty"`
+	ValueSchema *schemas.Schema `json:"value_schema,omitempty"`
+	ValueError  string          `json:"value_error,omitempty"`
 }
 
 type jsonHeader struct {

@@ -98,10 +98,12 @@ func (h *givenHeaders) fromObject(decoder *json.Decoder) error {
 	return nil
 }
 
-// Origin is the place from which a record was read.
+// Origin is the place from which a record was read, and how it was decoded.
 type Origin struct {
 	Topic     string
 	Partition int32 // -1: the line names none, or it is a message of a queue
+
+	Key, Value Encoding
 }
 
 // ParseJSON reads a line of `balsa consume -o json`. The record has no topic and no partition.
@@ -125,7 +127,11 @@ func ParseJSON(line []byte) (*kgo.Record, Origin, error) {
 	if record.Value == nil {
 		record.Value = textOfJSON(given.Value)
 	}
-	from := Origin{given.Topic, -1}
+	from := Origin{
+		Topic: given.Topic, Partition: -1,
+		Key:   Encoding{given.KeySchema, given.KeyBase64 != nil || given.KeyError != ""},
+		Value: Encoding{given.ValueSchema, given.ValueBase64 != nil || given.ValueError != ""},
+	}
 	if given.Partition != nil && given.Receipt == nil && given.Reason == nil {
 		from.Partition = *given.Partition
 	}

@@ -21,6 +21,7 @@ func otherVariables() []string {
 	return []string{
 		"BROKERS", "CONFIG", "BINARY",
 		"PROFILE", "USER", "PASSWORD", "PASSWORD_FILE", "MECHANISM", "TLS", "CA_FILE", "CERT_FILE", "KEY_FILE", "JOIN_TOKEN", "JOIN_TOKEN_FILE",
+		"SCHEMA_REGISTRY_PASSWORD",
 	}
 }
 
