@@ -34,6 +34,11 @@ func (s *Server) console() (*console.Console, error) {
 		}
 		c.Login, c.Sessions = people.check, s.openSessions()
 	}
+	registry, err := openRegistry(s.config.Schemas)
+	if err != nil {
+		return nil, err
+	}
+	c.Schemas, c.ACLs = registry, s.config.Authorize
 	return console.New(c)
 }
 

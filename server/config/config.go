@@ -52,6 +52,8 @@ type Config struct {
 	LogFormat     string        `yaml:"log-format" koanf:"log-format"` // text, json
 	ShutdownGrace time.Duration `yaml:"shutdown-grace" koanf:"shutdown-grace" help:"The time that a stopping node has for handing its partitions over."`
 
+	Schemas `yaml:",inline" koanf:",squash"`
+
 	Limits `yaml:",inline" koanf:",squash"`
 	Log    `yaml:",inline" koanf:",squash"`
 	Groups `yaml:",inline" koanf:",squash"`

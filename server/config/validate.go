@@ -18,6 +18,7 @@ func (c *Config) Validate() error {
 	v.check(strings.TrimSpace(c.DataDir) != "", "data-dir: must not be empty")
 	c.validateListeners(&v)
 	c.validatePeers(&v)
+	c.validateRegistry(&v)
 	if c.SQSListen != "" {
 		v.address("sqs-listen", c.SQSListen, 0)
 	}

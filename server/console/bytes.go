@@ -9,6 +9,8 @@ import (
 	"strings"
 	"unicode"
 	"unicode/utf8"
+
+	"balsa/internal/schemas"
 )
 
 // Ways to show bytes.
@@ -49,6 +51,25 @@ func show(data []byte, as string) shown {
 	}
 	text, cut := head(data, maxShown)
 	return shown{text, asText, cut}
+}
+
+// shownPart is the key or the value of an open message.
+type shownPart struct {
+	shown
+
+	Schema    *schemas.Schema // nil: it was not decoded
+	Undecoded error           // the reason, if it names a schema
+}
+
+// showPart shows decoded bytes as JSON. As text and as hex they are those that are stored.
+func showPart(stored, decoded []byte, schema *schemas.Schema, err error, as string) *shownPart {
+	if stored == nil {
+		return nil
+	}
+	if schema != nil && (as == asAuto || as == asJSON) {
+		stored, as = decoded, asJSON
+	}
+	return &shownPart{show(stored, as), schema, err}
 }
 
 // dump writes bytes as hex, with the text beside it. Its lines are shorter than those of hex.Dump,

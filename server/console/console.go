@@ -22,6 +22,7 @@ import (
 	"balsa/internal/httpserver"
 	"balsa/internal/isolation"
 	"balsa/internal/operator"
+	"balsa/internal/schemas"
 	"balsa/protocol/queue"
 	"balsa/server/access"
 	"balsa/server/acl"
@@ -52,6 +53,10 @@ type Config struct {
 	// Strangers gets a line for each request that the console refuses by itself. The brokers note
 	// the refusals by ACLs. May be nil.
 	Strangers *access.Audit
+	// Schemas decodes and encodes the messages that have a schema. May be nil.
+	Schemas *schemas.Registry
+	// ACLs says that the cluster enforces ACLs. People then get only the schemas of their topics.
+	ACLs bool
 	// OwnHost says whether a name is one of this broker's. It matters only without Login, see
 	// guard.
 	OwnHost func(name string) bool
@@ -208,6 +213,7 @@ type visit struct {
 	lasts   context.Context // ends with the session
 	cluster Cluster
 	ops     *operator.Cluster // the same cluster
+	schemas *schemas.Session  // see registry
 }
 
 // page returns the handler of a page. It sends people who have to log in to the login first.

@@ -17,9 +17,9 @@ type detail struct {
 	Partition   int32
 	Offset      int64
 	Time        time.Time
-	Key         *shown // nil: none
+	Key         *shownPart // nil: none
 	KeySize     int
-	Value       *shown // nil: none, which deletes the key in a compacted topic
+	Value       *shownPart // nil: none, which deletes the key in a compacted topic
 	ValueSize   int
 	Headers     []header
 	Died        *queue.DeadLetter // why the message is a dead letter; nil: it is none
@@ -45,14 +45,9 @@ func (v *visit) detail(l *look) (*detail, error) {
 		return &detail{Partition: partition, Offset: offset, Missing: true}, nil
 	}
 	d := &detail{Partition: partition, Offset: offset, Time: record.Timestamp.In(v.now().Location()), KeySize: len(record.Key), ValueSize: len(record.Value)}
-	if record.Key != nil {
-		key := show(record.Key, asAuto)
-		d.Key = &key
-	}
-	if record.Value != nil {
-		value := show(record.Value, l.As)
-		d.Value = &value
-	}
+	decoded := v.decode(record)
+	d.Key = showPart(record.Key, decoded.Key, decoded.KeySchema, decoded.KeyErr, asAuto)
+	d.Value = showPart(record.Value, decoded.Value, decoded.ValueSchema, decoded.ValueErr, l.As)
 	headers := record.Headers
 	if letter := queue.ParseDeadLetter(record); letter.Topic != "" {
 		headers = letter.Message().Headers

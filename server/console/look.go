@@ -28,6 +28,8 @@ type look struct {
 	at     places // where an earlier page ended; nil: as From says
 	seen   int64  // offsets that a search has read before
 	hits   int    // messages that it has found before
+
+	Unsearched string // PARTITION-OFFSET of a message that the search could not decode
 }
 
 const (
@@ -97,6 +99,9 @@ func parseLook(base, topic string, queue bool, query url.Values) (look, error) {
 		}
 	}
 	l.seen, _ = strconv.ParseInt(query.Get("seen"), 10, 64)
+	if _, _, ok := parsePlace(query.Get("unsearched")); ok {
+		l.Unsearched = query.Get("unsearched")
+	}
 	l.hits, _ = strconv.Atoi(query.Get("hits"))
 	l.seen, l.hits = max(0, l.seen), max(0, min(l.hits, pageMessages-1))
 	return l, nil
@@ -126,6 +131,7 @@ func (l look) with(change func(*look)) string {
 	if l.hits > 0 {
 		set("hits", strconv.Itoa(l.hits))
 	}
+	set("unsearched", l.Unsearched)
 	set("group", l.group)
 	set("source", l.source)
 	if l.Live {
@@ -145,7 +151,7 @@ func (l look) Tail() string   { return l.from(fromNewest, true) }
 
 func (l look) from(place string, live bool) string {
 	return l.with(func(l *look) {
-		l.at, l.seen, l.hits, l.Open, l.As = nil, 0, 0, "", ""
+		l.at, l.seen, l.hits, l.Unsearched, l.Open, l.As = nil, 0, 0, "", "", ""
 		if l.From, l.Live = place, live; place == l.usual() {
 			l.From = ""
 		}

@@ -4,6 +4,7 @@ import (
 	"bytes"
 	"cmp"
 	"context"
+	"errors"
 	"fmt"
 	"net/http"
 	"slices"
@@ -43,6 +44,8 @@ type messagesPage struct {
 	Detail     *detail
 	Since      string      // how the time in From was read
 	Problem    *plainError // a mistake in the form; the page then has no messages
+
+	Undecoded error // why this step of a search could not look into the message Unsearched
 }
 
 // search is the progress of a search.
@@ -125,9 +128,12 @@ func (v *visit) list(page *messagesPage, from source) error {
 		return err
 	}
 	r := &reading{cluster: v.cluster, ops: v.ops, topic: page.Topic, newestFirst: page.Backwards(), limit: pageMessages, matches: from.has, note: from.note}
+	if v.registry() != nil {
+		r.decode = v.decode
+	}
 	var mistake *plainError
 	if page.searches() {
-		r.matches, mistake = page.matcher(from)
+		r.matches, mistake = page.matcher(from, v.decode)
 		r.until, r.limit = time.Now().Add(searchStep), pageMessages-page.hits
 	}
 	err = v.lanes(ctx, r, &t, page, from.starts) // also counts the messages for the head of the page
@@ -168,18 +174,40 @@ func (v *visit) list(page *messagesPage, from source) error {
 }
 
 // matcher returns the test of a search, or the mistake in its form.
-func (l *look) matcher(from source) (func(*kgo.Record) bool, *plainError) {
+func (p *messagesPage) matcher(from source, decode decoder) (func(*kgo.Record) bool, *plainError) {
 	var condition *where
-	if l.Where != "" {
+	if p.Where != "" {
 		var problem *plainError
-		if condition, problem = parseWhere(l.Where); problem != nil {
+		if condition, problem = parseWhere(p.Where); problem != nil {
 			return nil, problem
 		}
 	}
-	find := []byte(l.Find)
+	find := []byte(p.Find)
 	return func(record *kgo.Record) bool {
-		return contains(record, find) && (condition == nil || condition.matches(record.Value)) && (from.has == nil || from.has(record))
+		d := decode(record)
+		hasText := contains(d.Record, find)
+		found := hasText && (condition == nil || condition.matchesDecoded(d))
+		hidden := d.ValueErr // why the record may match although it does not seem to
+		if !hasText {
+			hidden = cmp.Or(hidden, d.KeyErr)
+		} else if d.ValueSchema != nil && len(d.Value) > maxJSON {
+			hidden = errLongJSON
+		}
+		if !found && hidden == nil || from.has != nil && !from.has(record) {
+			return false
+		}
+		if !found && p.Undecoded == nil {
+			p.Undecoded, p.Unsearched = hidden, fmt.Sprintf("%d-%d", record.Partition, record.Offset)
+		}
+		return found
 	}, nil
+}
+
+var errLongJSON = errors.New("its JSON is too large for a search by field")
+
+// OpenUnsearched returns the URL that shows a message that the search could not decode.
+func (p *messagesPage) OpenUnsearched() string {
+	return p.with(func(l *look) { l.Open = l.Unsearched })
 }
 
 // places returns the offset at which each lane continues. It leaves out lanes that were read to the

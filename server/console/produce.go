@@ -35,6 +35,7 @@ type draft struct {
 	Sent                       bool     // the message before was sent, and the user may not read it
 	Notes                      []string // about the message before: which of its headers have no effect
 	Action, Back               string   // URLs
+	KeyAs, ValueAs             encoding
 	Problem                    *plainError
 
 	ahead time.Duration // until the message is due
@@ -181,10 +182,12 @@ func (v *visit) composer() error {
 		if record == nil {
 			return &plainError{http.StatusNotFound, "This message is not there any more", ""}
 		}
-		if d, err = draftOf(name, record); err != nil {
+		if d, err = v.draftOf(name, name, record); err != nil {
 			return err
 		}
 		d.Copied = copied
+	} else {
+		v.offerSchemas(d)
 	}
 	d.Sent = v.r.URL.Query().Has("sent")
 	v.show(http.StatusOK, "produce", "topics", "Send to "+name, d)
@@ -211,7 +214,7 @@ func (v *visit) composeForQueue() error {
 	if err := v.cluster.Queues.Exists(v.r.Context(), name); err != nil {
 		return err
 	}
-	d := newDraft(name).forQueue()
+	d := v.offerSchemas(newDraft(name).forQueue())
 	d.Sent = v.r.URL.Query().Has("sent")
 	v.show(http.StatusOK, "produce", "queues", "Send to "+name, d)
 	return nil
@@ -248,11 +251,11 @@ func (v *visit) send(d *draft, record *kgo.Record) error {
 		}
 	}
 	if d.Problem != nil { // show the form again, so that the text in it is not lost
-		v.show(d.Problem.Status, "produce", d.section(), "Send to "+d.Topic, d)
+		v.show(d.Problem.Status, "produce", d.section(), "Send to "+d.Topic, v.offerSchemas(d))
 		return nil
 	}
 	if notes := v.cluster.Queues.Ineffective(v.r.Context(), d.Topic, record.Headers); len(notes) > 0 {
-		next := newDraft(d.Topic)
+		next := v.offerSchemas(newDraft(d.Topic))
 		if d.Queue {
 			next.forQueue()
 		}
@@ -288,9 +291,12 @@ func (v *visit) readDraft(topic string) (*draft, *kgo.Record, error) {
 	d.Key, d.Value, d.Headers = form.Get("key"), form.Get("value"), form.Get("headers")
 	d.Delay, d.Priority = strings.TrimSpace(form.Get("delay")), form.Get("priority")
 	d.Tombstone, d.Copied = form.Has("tombstone"), form.Get("copied")
+	d.KeyAs.Chosen, d.ValueAs.Chosen = form.Get("key-schema"), form.Get("value-schema")
 	record, err := d.record(v.now())
 	if err != nil {
 		d.Problem = &plainError{http.StatusBadRequest, "This is no message yet", err.Error()}
+	} else {
+		d.Problem = v.encodeDraft(d, record)
 	}
 	return d, record, nil
 }

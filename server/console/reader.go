@@ -11,6 +11,7 @@ import (
 	"github.com/twmb/franz-go/pkg/kmsg"
 
 	"balsa/internal/operator"
+	"balsa/internal/schemas"
 )
 
 const (
@@ -37,6 +38,9 @@ type message struct {
 	Size      int // bytes of key, value and headers
 	Headers   int
 	Note      string // see source.note
+
+	Undecoded error       // why a value that names a schema is shown as bytes
+	record    *kgo.Record // until window.decodeFound
 }
 
 func messageOf(r *kgo.Record) message {
@@ -48,6 +52,14 @@ func messageOf(r *kgo.Record) message {
 		m.Size += len(h.Key) + len(h.Value)
 	}
 	return m
+}
+
+// decoder turns the keys and values that have a schema into JSON.
+type decoder func(*kgo.Record) schemas.Decoded
+
+// showDecoded replaces the key and the value by their JSON.
+func (m *message) showDecoded(d schemas.Decoded) {
+	m.Key, m.Value, m.Undecoded = line(d.Key), line(d.Value), d.ValueErr
 }
 
 // lane is a partition in a reading.
@@ -72,6 +84,8 @@ type reading struct {
 	matches     func(*kgo.Record) bool // nil: all
 	note        func(*kgo.Record) string
 	until       time.Time // time limit of a search; zero: the reading ends after pageBytes
+
+	decode decoder // nil: messages are shown as stored
 
 	bytes   int64                  // that were read
 	failed  []int32                // partitions that could not be read

@@ -11,6 +11,8 @@ import (
 	"slices"
 	"strconv"
 	"strings"
+
+	"balsa/internal/schemas"
 )
 
 const (
@@ -32,10 +34,14 @@ type where struct {
 	// These forms of the value are computed once, because a list can have very many elements.
 	lower  string
 	number number
+
+	quotedIntegers bool // the JSON has integers in quotes, as Protobuf writes those of 64 bits
 }
 
 // whereSyntax splits a condition into its path, its operator and its value.
 var whereSyntax = regexp.MustCompile(`^([^=!<>~]+)(?:(==?|!=|<=?|>=?|~)\s*([^=<>~\s].*))?$`)
+
+var integerSyntax = regexp.MustCompile(`^(0|-?[1-9]\d*)$`)
 
 func parseWhere(text string) (*where, *plainError) {
 	parts := whereSyntax.FindStringSubmatch(text)
@@ -49,6 +55,13 @@ func parseWhere(text string) (*where, *plainError) {
 	w.quoted = strings.HasPrefix(w.value, `"`) && json.Unmarshal([]byte(parts[3]), &w.value) == nil
 	w.lower, w.number = strings.ToLower(w.value), parseNumber(w.value)
 	return w, nil
+}
+
+// matchesDecoded says whether the value of a record meets the condition.
+func (w *where) matchesDecoded(d schemas.Decoded) bool {
+	forRecord := *w
+	forRecord.quotedIntegers = d.ValueSchema != nil && d.ValueSchema.IsProtobuf()
+	return forRecord.matches(d.Value)
 }
 
 // matches says whether a value is JSON and meets the condition.
@@ -90,7 +103,11 @@ func (w *where) compare(value any) bool {
 		text = fmt.Sprint(value)
 	}
 	order, ordered := strings.Compare(text, w.value), isText
-	if _, isNumber := value.(json.Number); isNumber && !w.quoted {
+	_, isNumber := value.(json.Number)
+	if w.quotedIntegers && isText && w.number.valid {
+		isNumber = integerSyntax.MatchString(text)
+	}
+	if isNumber && !w.quoted {
 		order, ordered = parseNumber(text).compare(w.number)
 	}
 	equal := order == 0 && (isText || !w.quoted)

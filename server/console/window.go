@@ -60,6 +60,7 @@ func (w *window) take(got map[int32]*kmsg.FetchResponseTopicPartition) bool {
 // read reads the batches of an answer one by one, because a few compressed bytes can be a large
 // message. It returns false if they are damaged.
 func (w *window) read(p *kmsg.FetchResponseTopicPartition) bool {
+	defer w.decodeFound()
 	for raw := p.RecordBatches; len(raw) > 0 && w.next < w.to && w.bytes <= maxWindowBytes && (w.newestFirst || !w.dropped); {
 		if len(raw) < batch.HeaderLen {
 			break // the last batch of an answer can be a part
@@ -155,7 +156,20 @@ func (w *window) keep(record *kgo.Record) {
 	if w.note != nil {
 		m.Note = w.note(record)
 	}
+	if w.decode != nil {
+		m.record = record
+	}
 	w.found = append(w.found, m)
+}
+
+// decodeFound decodes the messages that an answer has added. keep would decode many in vain.
+func (w *window) decodeFound() {
+	for i := range w.found {
+		if m := &w.found[i]; m.record != nil {
+			m.showDecoded(w.decode(m.record))
+			m.record = nil
+		}
+	}
 }
 
 // finish gives the messages to the lane, which continues after them.
