@@ -1,6 +1,7 @@
 package schemas
 
 import (
+	"encoding/json"
 	"fmt"
 	"strings"
 
@@ -9,8 +10,9 @@ import (
 )
 
 const (
-	avroUnion = "union"
-	avroError = "error" // a record by another name
+	avroUnion     = "union"
+	avroError     = "error"         // a record by another name
+	hiddenDefault = "balsa.default" // see prepareAvro
 )
 
 // avroCodec is the codec of an Avro schema.
@@ -33,10 +35,11 @@ func compileAvro(files []source) (codec, error) {
 	for _, file := range files {
 		document, err := parseJSON([]byte(file.text))
 		if err == nil {
-			err = eachObject(document, 0, checkAvroNames)
+			err = eachObject(document, 0, prepareAvro)
 		}
 		if err == nil {
-			c.schema, err = cache.Parse(file.text)
+			text, _ := json.Marshal(document) // it was JSON before
+			c.schema, err = cache.Parse(string(text))
 		}
 		if err != nil {
 			return nil, err
@@ -47,10 +50,22 @@ func compileAvro(files []source) (codec, error) {
 	return c, names.resolve(c.root, "")
 }
 
-func checkAvroNames(object map[string]any, _ int) error {
+// prepareAvro checks an object of a schema, and hides the defaults of its fields from the library.
+// That would expand nested defaults without a limit, and refuse a schema for a wrong default, which
+// a reader does not need.
+func prepareAvro(object map[string]any, _ int) error {
 	name, _ := object["name"].(string)
 	if namespace, _ := object["namespace"].(string); len(name)+len(namespace) > maxName {
 		return errLongName
+	}
+	fields, _ := object["fields"].([]any)
+	for _, field := range fields {
+		field, _ := field.(map[string]any)
+		if value, ok := field["default"]; ok {
+			text, _ := json.Marshal(value) // it was JSON before
+			field[hiddenDefault] = string(text)
+			delete(field, "default")
+		}
 	}
 	return nil
 }

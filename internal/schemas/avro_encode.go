@@ -14,6 +14,7 @@ import (
 
 	"github.com/google/uuid"
 	"github.com/twmb/avro/atype"
+	"golang.org/x/text/encoding/charmap"
 )
 
 func (c *avroCodec) encode(text []byte, _ string) ([]byte, error) {
@@ -21,7 +22,7 @@ func (c *avroCodec) encode(text []byte, _ string) ([]byte, error) {
 	if err != nil {
 		return nil, err
 	}
-	converter := avroConverter{budgetFor(text)}
+	converter := avroConverter{left: budgetFor(text)}
 	if value, err = converter.value(c.root, value, 0); err != nil {
 		return nil, err
 	}
@@ -33,10 +34,13 @@ func (c *avroCodec) encode(text []byte, _ string) ([]byte, error) {
 
 // avroConverter turns the JSON that avroReader writes into the values that the library encodes.
 // Unlike the library, it refuses an unknown field, which is usually a misspelt one.
-type avroConverter struct{ left budget }
+type avroConverter struct {
+	left      budget
+	inDefault bool // the JSON is a default of the schema
+}
 
 func (c *avroConverter) value(t *avroType, value any, depth int) (any, error) {
-	text, _ := value.(string)
+	text, isText := value.(string)
 	if err := c.left.spend(elementCost+len(text), depth); err != nil {
 		return nil, err
 	}
@@ -45,6 +49,8 @@ func (c *avroConverter) value(t *avroType, value any, depth int) (any, error) {
 	switch {
 	case t.Type == avroUnion:
 		return c.union(t, value, depth)
+	case c.inDefault && isText && (t.Type == atype.Bytes || t.Type == atype.Fixed):
+		return charmap.ISO8859_1.NewEncoder().Bytes([]byte(text))
 	case t.Type == atype.Record && isObject:
 		return c.record(t, object, depth)
 	case t.Type == atype.Map && isObject:
@@ -81,9 +87,13 @@ func (c *avroConverter) record(t *avroType, object map[string]any, depth int) (a
 		member, given := object[field.Name]
 		delete(unknown, field.Name)
 		var err error
-		if !given && field.HasDefault {
-			err = c.left.spend(len(fmt.Sprint(field.Default))+1, depth)
-		} else if result[field.Name], err = c.value(t.children[i], member, depth+1); !given && err != nil && c.left >= 0 {
+		text, hasDefault := field.Props[hiddenDefault].(string)
+		if !given && hasDefault {
+			result[field.Name], err = c.fromDefault(t.children[i], text, depth+1)
+		} else {
+			result[field.Name], err = c.value(t.children[i], member, depth+1)
+		}
+		if !given && err != nil && c.left >= 0 {
 			missing, err = cmp.Or(missing, fmt.Errorf("field %s is missing", field.Name)), nil
 		}
 		if err != nil {
@@ -94,6 +104,16 @@ func (c *avroConverter) record(t *avroType, object map[string]any, depth int) (a
 		return nil, fmt.Errorf("%s has no field %.100q", t.tag, slices.Min(slices.Collect(maps.Keys(unknown))))
 	}
 	return result, missing
+}
+
+func (c *avroConverter) fromDefault(t *avroType, text string, depth int) (any, error) {
+	value, err := parseJSON([]byte(text))
+	if err != nil {
+		return nil, err
+	}
+	defer func(was bool) { c.inDefault = was }(c.inDefault)
+	c.inDefault, c.left = true, c.left-budget(len(text))
+	return c.value(t, value, depth)
 }
 
 // union takes a bare value for the first branch that fits, or {"BRANCH": value}. If both fit, the
@@ -112,7 +132,7 @@ func (c *avroConverter) union(t *avroType, value any, depth int) (any, error) {
 		} else if value == nil {
 			return nil, nil
 		}
-		if inner, ok := object[branch.tag]; ok && len(object) == 1 && inner != nil {
+		if inner, ok := object[branch.tag]; ok && len(object) == 1 && inner != nil && !c.inDefault {
 			tagged = []attempt{{branch, inner}}
 		}
 	}

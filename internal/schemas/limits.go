@@ -127,12 +127,14 @@ func eachObject(value any, path int, visit func(object map[string]any, path int)
 			}
 		}
 	case map[string]any:
+		if err := visit(value, path); err != nil {
+			return err
+		}
 		for name, member := range value {
 			if err := eachObject(member, path+len(name)+1, visit); err != nil {
 				return err
 			}
 		}
-		return visit(value, path)
 	}
 	return nil
 }
