@@ -152,6 +152,9 @@ func (c *cache) finish(q question, scope string, a answer) {
 		c.allMisses = now.Add(max(0, c.allMisses.Sub(now)) + missInterval/missShares)
 		if errors.Is(a.err, errUnusable) {
 			a.expires = now.Add(unusableLifetime)
+		} else if old, ok := c.answers.Peek(q); ok && old.err == nil && !errors.Is(a.err, errNotFound) {
+			old.expires = a.expires
+			a = old
 		}
 	case !q.usage:
 		a.expires = now.Add(schemaLifetime)

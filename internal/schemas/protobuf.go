@@ -8,6 +8,7 @@ import (
 	"fmt"
 	"slices"
 	"strings"
+	"sync"
 
 	"google.golang.org/protobuf/encoding/protojson"
 	"google.golang.org/protobuf/encoding/protowire"
@@ -22,6 +23,7 @@ type protobufCodec struct {
 	file  protoreflect.FileDescriptor
 	types *dynamicpb.Types // of the file and its imports
 	names []string         // of the file's messages
+	costs sync.Map         // results of emptyCost
 }
 
 var errPath = errors.New("the message indexes name no message of the schema")
@@ -90,7 +92,7 @@ func (c *protobufCodec) decode(payload []byte, message string) ([]byte, error) {
 	if err != nil {
 		return nil, err
 	}
-	meter := protobufMeter{c.types, budgetFor(payload)}
+	meter := protobufMeter{c, budgetFor(payload)}
 	if err := meter.message(kind.Descriptor(), payload, 1); err != nil {
 		return nil, err
 	}
@@ -114,18 +116,28 @@ func (c *protobufCodec) decode(payload []byte, message string) ([]byte, error) {
 // protobufMeter estimates the size of a message before it is built: two bytes on the wire can be a
 // message with a thousand default values. It also refuses the fields that JSON would silently omit.
 type protobufMeter struct {
-	types *dynamicpb.Types
-	left  budget
+	*protobufCodec
+
+	left budget
 }
 
-func (m *protobufMeter) message(d protoreflect.MessageDescriptor, data []byte, depth int) error {
+// emptyCost estimates the size of a message with only default values.
+func (c *protobufCodec) emptyCost(d protoreflect.MessageDescriptor) int {
+	if cost, ok := c.costs.Load(d); ok {
+		return cost.(int)
+	}
 	cost, fields := 2*elementCost, d.Fields()
 	for i := range fields.Len() {
 		if cost++; !fields.Get(i).HasPresence() {
 			cost += len(fields.Get(i).Name()) + len(`"":""`) + enumLength(fields.Get(i), 0)
 		}
 	}
-	if err := m.left.spend(cost, depth); err != nil {
+	c.costs.Store(d, cost)
+	return cost
+}
+
+func (m *protobufMeter) message(d protoreflect.MessageDescriptor, data []byte, depth int) error {
+	if err := m.left.spend(m.emptyCost(d), depth); err != nil {
 		return err
 	}
 	if d.FullName() == "google.protobuf.Any" && len(data) > 0 {
@@ -136,7 +148,7 @@ func (m *protobufMeter) message(d protoreflect.MessageDescriptor, data []byte, d
 		if length < 0 {
 			return protowire.ParseError(length)
 		}
-		field := fields.ByNumber(number)
+		field := d.Fields().ByNumber(number)
 		if field == nil {
 			extension, err := m.types.FindExtensionByNumber(d.FullName(), number)
 			if err != nil {

@@ -12,6 +12,7 @@ import (
 	"github.com/bufbuild/protocompile/reporter"
 	"github.com/bufbuild/protocompile/walk"
 	"google.golang.org/protobuf/proto"
+	"google.golang.org/protobuf/reflect/protodesc"
 	"google.golang.org/protobuf/reflect/protoreflect"
 	"google.golang.org/protobuf/reflect/protoregistry"
 	"google.golang.org/protobuf/types/descriptorpb"
@@ -44,14 +45,18 @@ func compileProtobuf(ctx context.Context, files []source) (codec, error) {
 	if err := register(all, compiled[0]); err != nil {
 		return nil, err
 	}
-	c := &protobufCodec{file: compiled[0], types: dynamicpb.NewTypes(all)}
+	root, err := all.FindFileByPath(rootFile)
+	if err != nil {
+		return nil, err
+	}
+	c := &protobufCodec{file: root, types: dynamicpb.NewTypes(all)}
 	if c.addNames(c.file.Messages()); len(c.names) == 0 {
 		return nil, errors.New("it has no message")
 	}
 	return c, nil
 }
 
-// register adds a file and its imports.
+// register adds a file and its imports. It copies the compiler's descriptors, which are slow to use.
 func register(all *protoregistry.Files, file protoreflect.FileDescriptor) error {
 	if _, err := all.FindFileByPath(file.Path()); err == nil {
 		return nil
@@ -61,7 +66,11 @@ func register(all *protoregistry.Files, file protoreflect.FileDescriptor) error 
 			return err
 		}
 	}
-	return all.RegisterFile(file)
+	copied, err := protodesc.NewFile(protodesc.ToFileDescriptorProto(file), all)
+	if err != nil {
+		return err
+	}
+	return all.RegisterFile(copied)
 }
 
 func (c *protobufCodec) addNames(messages protoreflect.MessageDescriptors) {

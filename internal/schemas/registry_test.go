@@ -67,6 +67,18 @@ func TestHangingRegistry(t *testing.T) {
 	})
 }
 
+func TestKnownSchemaOutlivesErrors(t *testing.T) {
+	withClock(t, func(t *testing.T, fake *schemastest.Registry, s *Session) {
+		for range 3 {
+			if err := read(t, s, 1); err != nil {
+				t.Fatal(err)
+			}
+			fake.Fail(func(w http.ResponseWriter, _ *http.Request) { w.WriteHeader(http.StatusInternalServerError) })
+			time.Sleep(schemaLifetime)
+		}
+	})
+}
+
 func TestMaxWait(t *testing.T) {
 	withClock(t, func(t *testing.T, fake *schemastest.Registry, s *Session) {
 		fake.Fail(hang)

@@ -93,7 +93,7 @@ func (s *Session) await(ctx context.Context, q question, l *load) answer {
 	defer func() { s.waited += time.Since(began) }()
 	age := began.Sub(l.began)
 	wait := 2*loadTimeout - age
-	if l.probe && q.subject == "" {
+	if l.probe && (q.subject == "" || s.MaxWait > 0) { // only a writer waits for it
 		wait = moment - age
 	}
 	if s.MaxWait > 0 {

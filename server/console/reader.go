@@ -21,6 +21,7 @@ const (
 	windowBytes    = 4 << 20   // of a window, estimated from the size of the records before it
 	maxWindowBytes = 16 << 20  // limit of a window: with larger records, it gets fewer of them
 	maxWindow      = 50_000    // records of a window
+	maxDecoded     = 10_000    // likewise, if they may have to be decoded
 	pageBytes      = 64 << 20  // after which a page shows the messages found so far
 
 	readCommitted = 1 // the isolation level
@@ -150,6 +151,9 @@ func (r *reading) round(ctx context.Context) error {
 // windowSize returns how many records of a lane to read at once.
 func (r *reading) windowSize(l *lane) int64 {
 	n := int64(maxWindow)
+	if r.decode != nil {
+		n = maxDecoded
+	}
 	if r.matches == nil || l.size == 0 {
 		n = int64(r.limit)
 	}
