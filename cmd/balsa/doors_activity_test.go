@@ -1,8 +1,6 @@
 package main
 
 import (
-	"testing"
-
 	"github.com/twmb/franz-go/pkg/kgo"
 )
 
@@ -32,5 +30,3 @@ func (d *doors) agreeOnWorkers() {
 	}
 	want("2")
 }
-
-func TestDoorsAgreeOnWorkers(t *testing.T) { openDoors(t).agreeOnWorkers() }

@@ -136,4 +136,8 @@ func TestDoorsAgree(t *testing.T) {
 		"the command": {strings.Replace(drain, "add", "Add", 1), `(Add a node first)`},
 		"the console": {d.page("/cluster/drain?node=1", nil), `(Add a node first)`},
 	})
+	d.agreeOnSettings()
+	d.agreeOnMessages()
+	d.agreeOnWorkers()
+	d.agreeOnTopics()
 }

@@ -41,8 +41,6 @@ func (d *doors) agreeOnTopics() {
 	})
 }
 
-func TestDoorsAgreeOnTopics(t *testing.T) { openDoors(t).agreeOnTopics() }
-
 // The size comes from the partition's catalog, so it needs no store.
 func TestSizeOfTieredTopic(t *testing.T) {
 	var topics []operator.Summary

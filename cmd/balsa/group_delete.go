@@ -4,15 +4,13 @@ import (
 	"context"
 	"errors"
 	"fmt"
+	"slices"
 	"strings"
-
-	"github.com/twmb/franz-go/pkg/kadm"
 
 	"balsa/cmd/balsa/internal/ask"
 	"balsa/cmd/balsa/internal/connect"
 	"balsa/cmd/balsa/internal/inspect"
 	"balsa/cmd/balsa/internal/stdio"
-	"balsa/internal/explained"
 )
 
 type groupDeleteCmd struct {
@@ -44,17 +42,13 @@ func (c *groupDeleteCmd) Run(ctx context.Context, std *stdio.Streams) error {
 	}
 	ctx, cancel := context.WithTimeout(ctx, c.Timeout) // the answer may have taken long
 	defer cancel()
-	responses, err := kadm.NewClient(client).DeleteGroups(ctx, c.Groups...)
-	if err != nil {
-		return err
-	}
 	var failed error
-	for _, response := range responses.Sorted() {
-		if err := explained.By(response.Err, response.ErrMessage); err != nil {
-			failed = errors.Join(failed, fmt.Errorf("delete group %s: %w", response.Group, err))
+	for _, group := range slices.Compact(slices.Sorted(slices.Values(c.Groups))) {
+		if err := cluster.DeleteGroup(ctx, group); err != nil {
+			failed = errors.Join(failed, err)
 			continue
 		}
-		fmt.Fprintf(std.Out, "deleted group %s\n", response.Group)
+		fmt.Fprintf(std.Out, "deleted group %s\n", group)
 	}
 	return failed
 }

@@ -5,6 +5,7 @@ import (
 	"fmt"
 	"io"
 	"slices"
+	"time"
 
 	"balsa/cmd/balsa/internal/connect"
 	"balsa/cmd/balsa/internal/show"
@@ -31,7 +32,7 @@ type queueDescription struct {
 	queue.Setup
 
 	Schedules []queue.Schedule `json:"schedules"` // nil: the user may not see them
-	Stats     []queue.Stats    `json:"stats"`
+	Stats     []queueStatsRow  `json:"stats"`
 }
 
 // Run shows the queue, and then each of its groups.
@@ -48,8 +49,13 @@ func (c *queueDescribeCmd) Run(ctx context.Context, std *stdio.Streams) error {
 	if d.Schedules, err = q.Schedules(ctx, c.Name); err != nil && !denial.Is(err) {
 		return q.explain(ctx, err)
 	}
-	if d.Stats, err = q.Stats(ctx, c.Name); err != nil {
+	stats, err := q.Stats(ctx, c.Name)
+	if err != nil {
 		return q.explain(ctx, err)
+	}
+	d.Stats = make([]queueStatsRow, len(stats))
+	for i, a := range c.Operator(q.kafka).QueueActivity(ctx, stats) {
+		d.Stats[i] = queueStatsRow{stats[i], a}
 	}
 	if c.JSON() {
 		return show.JSON(std.Out, d)
@@ -75,13 +81,16 @@ func (d *queueDescription) print(w io.Writer) {
 }
 
 func (d *queueDescription) printGroup(w io.Writer, g *queue.GroupSetup) {
-	i := slices.IndexFunc(d.Stats, func(s queue.Stats) bool { return s.Group == g.Name })
+	i := slices.IndexFunc(d.Stats, func(s queueStatsRow) bool { return s.Group == g.Name })
 	if i < 0 { // it was deleted meanwhile
 		return
 	}
 	s := &d.Stats[i]
 	fmt.Fprintf(w, "group %s: waiting %s  in flight %s  delayed %s  dead letters %s\n", g.Name,
 		show.Count(s.Waiting), show.Count(s.InFlight), show.Count(s.Delayed), show.Count(s.DeadLetters))
+	for _, line := range s.Lines(time.Local) {
+		fmt.Fprintln(w, line)
+	}
 	if g.Paused {
 		fmt.Fprintln(w, pausedNote(d.Name, g.Name))
 	}

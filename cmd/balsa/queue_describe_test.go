@@ -11,7 +11,7 @@ import (
 )
 
 // varying matches the times and member ids in a transcript, and the lines about the last hour.
-var varying = regexp.MustCompile(`\d{4}-\d\d-\d\d(T[\d:]+Z| .*\))|\d{13}|\([\w-]{8}\)|(?m)^(workers|backlog|rates).*`)
+var varying = regexp.MustCompile(`\d{4}-\d\d-\d\d(T[\d:]+Z| .*\))|\d{13}|\([\w-]{8}\)|(?m)^history.*`)
 
 func (s *transcript) commands(lines ...string) {
 	s.Helper()

@@ -17,6 +17,7 @@ import (
 
 type queueDeadLettersCmd struct {
 	connect.Connection
+	connect.Registry
 	letterFilter
 	Name   string `arg:"" help:"Queue whose dead letters to list."`
 	Max    int    `short:"n" default:"100" placeholder:"N" help:"Show the oldest N (default ${default})."`
@@ -60,6 +61,12 @@ func (c *queueDeadLettersCmd) Run(ctx context.Context, std *stdio.Streams) error
 	if err != nil {
 		return err
 	}
+	session, err := c.Schemas(&c.Connection)
+	if err != nil {
+		return err
+	}
+	decoder := recordtext.NewDecoder(session, std)
+	defer decoder.Finish()
 	q, ctx, done, err := limitedQueues(ctx, &c.Connection)
 	if err != nil {
 		return err
@@ -72,7 +79,8 @@ func (c *queueDeadLettersCmd) Run(ctx context.Context, std *stdio.Streams) error
 	letters = letters[:min(len(letters), c.Max)]
 	if c.Output == "json" {
 		for _, letter := range letters {
-			if err := recordtext.PrintLine(std.Out, newJSONLetter(letter)); err != nil {
+			line := newJSONLetter(letter, recordtext.DecodedJSON(decoder.Decode(ctx, letter.Record)))
+			if err := recordtext.PrintLine(std.Out, line); err != nil {
 				return fmt.Errorf("write output: %w", err)
 			}
 		}
@@ -81,6 +89,9 @@ func (c *queueDeadLettersCmd) Run(ctx context.Context, std *stdio.Streams) error
 	if len(letters) == 0 {
 		fmt.Fprintln(std.Err, "no dead letters")
 		return nil
+	}
+	for i := range letters {
+		letters[i].Record = decoder.Decode(ctx, letters[i].Record).Record
 	}
 	if err := printLetters(std.Out, letters); err != nil {
 		return fmt.Errorf("write output: %w", err)
@@ -124,9 +135,9 @@ type jsonPlace struct {
 	Offset    int64  `json:"offset"`
 }
 
-func newJSONLetter(l queue.DeadLetter) jsonLetter {
+func newJSONLetter(l queue.DeadLetter, record recordtext.JSON) jsonLetter {
 	return jsonLetter{
 		From: jsonPlace{l.Topic, l.Partition, l.Offset}, Group: l.Group, Deliveries: l.Deliveries, Reason: l.Reason,
-		LastError: l.LastError, Died: l.At.UnixMilli(), JSON: recordtext.NewJSON(l.Record),
+		LastError: l.LastError, Died: l.At.UnixMilli(), JSON: record,
 	}
 }

@@ -17,6 +17,7 @@ import (
 
 type queuePeekCmd struct {
 	connect.Connection
+	connect.Registry
 	Name   string  `arg:"" help:"Queue to look into."`
 	Group  string  `short:"g" placeholder:"NAME" help:"Group whose messages to show (default: the one with the queue's name)."`
 	Max    int     `short:"n" default:"10" placeholder:"N" help:"Show the oldest N messages (default ${default})."`
@@ -61,6 +62,12 @@ func (c *queuePeekCmd) Run(ctx context.Context, std *stdio.Streams) error {
 	if err != nil {
 		return err
 	}
+	session, err := c.Schemas(&c.Connection)
+	if err != nil {
+		return err
+	}
+	decoder := recordtext.NewDecoder(session, std)
+	defer decoder.Finish()
 	q, err := dialQueues(ctx, &c.Connection)
 	if err != nil {
 		return err
@@ -70,7 +77,7 @@ func (c *queuePeekCmd) Run(ctx context.Context, std *stdio.Streams) error {
 	if err != nil {
 		return q.explain(ctx, err)
 	}
-	if err := c.print(std, found[:min(len(found), c.Max)]); err != nil {
+	if err := c.print(ctx, std, decoder, found[:min(len(found), c.Max)]); err != nil {
 		return fmt.Errorf("write output: %w", err)
 	}
 	if len(found) > c.Max && search != (queue.Search{Group: c.Group}) {
@@ -96,12 +103,15 @@ type jsonStatus struct {
 	LastError  string             `json:"last_error,omitempty"`
 }
 
-func (c *queuePeekCmd) print(std *stdio.Streams, found []queue.Found) error {
+func (c *queuePeekCmd) print(ctx context.Context, std *stdio.Streams, d *recordtext.Decoder, found []queue.Found) error {
 	switch {
 	case c.Output == "json":
 	case len(found) == 0:
 		fmt.Fprintln(std.Err, "no messages")
 	default:
+		for i := range found {
+			found[i].Record = d.Decode(ctx, found[i].Record).Record
+		}
 		return c.table(found).Write(std.Out)
 	}
 	for _, m := range found {
@@ -109,7 +119,8 @@ func (c *queuePeekCmd) print(std *stdio.Streams, found []queue.Found) error {
 			ID: queue.IDOf(m.Record).String(), State: m.State, Due: max(m.Due.UnixMilli(), 0),
 			Deliveries: m.Deliveries, Priority: m.Priority.String(), Holder: m.Holder, LastError: m.LastError,
 		}
-		if err := recordtext.PrintLine(std.Out, jsonPeeked{recordtext.NewJSON(m.Record), status}); err != nil {
+		line := jsonPeeked{recordtext.DecodedJSON(d.Decode(ctx, m.Record)), status}
+		if err := recordtext.PrintLine(std.Out, line); err != nil {
 			return err
 		}
 	}

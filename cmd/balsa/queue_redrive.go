@@ -11,6 +11,7 @@ import (
 	"balsa/cmd/balsa/internal/connect"
 	"balsa/cmd/balsa/internal/exit"
 	"balsa/cmd/balsa/internal/inspect"
+	"balsa/cmd/balsa/internal/recordtext"
 	"balsa/cmd/balsa/internal/show"
 	"balsa/cmd/balsa/internal/stdio"
 	"balsa/internal/human"
@@ -132,7 +133,7 @@ func (c *queueRedriveCmd) plan(ctx context.Context, std *stdio.Streams, q *queue
 	if c.JSON() {
 		lines := []jsonLetter{}
 		for _, letter := range letters {
-			lines = append(lines, newJSONLetter(letter))
+			lines = append(lines, newJSONLetter(letter, recordtext.NewJSON(letter.Record)))
 		}
 		return show.JSON(std.Out, map[string]any{"queue": c.Name, "letters": lines})
 	}

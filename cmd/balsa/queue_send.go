@@ -22,6 +22,7 @@ import (
 type queueSendCmd struct {
 	connect.Connection
 	show.Format
+	produce.SchemaFlags
 	Name         string            `arg:"" help:"Queue to send to."`
 	Messages     []string          `arg:"" optional:"" name:"message" unbounded:"" help:"Messages (default, and for -: one for each line of standard input)."`
 	Key          string            `short:"k" unbounded:"" help:"Key for all messages; an ordered queue delivers those with the same key in order."`
@@ -93,6 +94,9 @@ func (c *queueSendCmd) Run(ctx context.Context, std *stdio.Streams) error {
 	}
 	options, err := producer.Options()
 	if err != nil {
+		return err
+	}
+	if err := producer.LoadSchemas(ctx, std, &c.Connection, c.SchemaFlags); err != nil {
 		return err
 	}
 	q, err := dialQueues(ctx, &c.Connection, append(options, kgo.RecordPartitioner(queue.Partitioner()))...)

@@ -6,6 +6,7 @@ import (
 	"io"
 	"slices"
 	"strings"
+	"time"
 
 	"github.com/twmb/franz-go/pkg/kgo"
 
@@ -24,6 +25,7 @@ type topicDescribeCmd struct {
 	show.Format
 	Names   []string `arg:"" name:"name" help:"Topics to describe."`
 	Configs bool     `help:"Show all configs, also those that have their default."`
+	Traffic bool     `help:"Show how many messages a second came in the last hour."`
 }
 
 type describedTopic struct {
@@ -33,6 +35,8 @@ type describedTopic struct {
 	Configs    []describedConfig    `json:"configs"`
 	// ConfigsHidden says that the client may not describe the configs.
 	ConfigsHidden bool `json:"configs_hidden,omitempty"`
+
+	Traffic *operator.History `json:"traffic,omitempty"`
 
 	operator.Summary
 }
@@ -95,6 +99,9 @@ func (c *topicDescribeCmd) describe(ctx context.Context, client *kgo.Client) ([]
 		i := slices.IndexFunc(found, func(t operator.Topic) bool { return t.Name == name })
 		detail := found[i]
 		topic := describedTopic{Name: name, ID: inspect.TopicID(detail.ID), Summary: summaries[i]}
+		if c.Traffic {
+			topic.Traffic = &cluster.TopicHistory(ctx, name)[0]
+		}
 		for _, p := range detail.Partitions {
 			extent, known := extents[operator.Partition{Topic: name, Number: p.Partition}]
 			if !known {
@@ -164,6 +171,9 @@ func (t *describedTopic) addLocalStarts(starts map[operator.Partition]int64) {
 
 func (t *describedTopic) print(w io.Writer) {
 	fmt.Fprintf(w, "topic %s  id %s  %s\n", t.Name, t.ID, t.summary())
+	if t.Traffic != nil {
+		fmt.Fprintln(w, t.Traffic.TrafficLine(time.Local))
+	}
 	columns := []any{"partition", "leader", "epoch", "replicas", "isr", "start", "end"}
 	if len(t.Partitions) > 0 && t.Partitions[0].LocalStartOffset != nil {
 		columns = append(columns, "local from")

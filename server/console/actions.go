@@ -62,7 +62,7 @@ func (v *visit) form() (*action, error) {
 	if err := v.r.ParseForm(); err != nil {
 		return nil, badInput("This form is damaged", "Open the page again.")
 	}
-	stats, _, err := v.queueStats()
+	stats, err := v.queueStats()
 	if err != nil {
 		return nil, err
 	}

@@ -96,7 +96,7 @@ func (v *visit) activities(stats ...queue.Stats) []queueActivity {
 
 // refreshActivity answers the template "activity", which loads itself again.
 func (v *visit) refreshActivity() error {
-	stats, _, err := v.queueStats()
+	stats, err := v.queueStats()
 	if err != nil {
 		return err
 	}

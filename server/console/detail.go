@@ -25,6 +25,9 @@ type detail struct {
 	Died        *queue.DeadLetter // why the message is a dead letter; nil: it is none
 	MoreHeaders int
 	Missing     bool // there is no such message any more
+
+	Status queue.Status // in a queue; zero: it is done
+	record *kgo.Record
 }
 
 type header struct{ Name, Value string }
@@ -45,6 +48,7 @@ func (v *visit) detail(l *look) (*detail, error) {
 		return &detail{Partition: partition, Offset: offset, Missing: true}, nil
 	}
 	d := &detail{Partition: partition, Offset: offset, Time: record.Timestamp.In(v.now().Location()), KeySize: len(record.Key), ValueSize: len(record.Value)}
+	d.record = record
 	decoded := v.decode(record)
 	d.Key = showPart(record.Key, decoded.Key, decoded.KeySchema, decoded.KeyErr, asAuto)
 	d.Value = showPart(record.Value, decoded.Value, decoded.ValueSchema, decoded.ValueErr, l.As)

@@ -1,15 +1,17 @@
 package console
 
 import (
+	"crypto/sha256"
 	"errors"
+	"fmt"
 	"net/http"
 	"net/url"
 	"strconv"
 	"strings"
 )
 
-// maxDialogBytes limits the form of a dialog.
-const maxDialogBytes = 16 << 10
+// maxDialogBytes limits the form of a dialog. A filter or a message triples in its encoding.
+const maxDialogBytes = 128 << 10
 
 // dialog is a page with one form, which makes one change. One function builds the dialog for both
 // GET and POST, and passes it to visit.ask.
@@ -30,6 +32,11 @@ type dialog struct {
 	State string
 }
 
+// fingerprint returns a short State for any texts.
+func fingerprint(texts ...string) string {
+	return fmt.Sprintf("%x", sha256.Sum256(fmt.Appendf(nil, "%q", texts)))
+}
+
 type link struct{ Text, URL string }
 
 // field is an input of a dialog.
@@ -38,6 +45,7 @@ type field struct {
 	Kind        string // text if empty; number, password, checkbox, textarea, select, hidden or username
 	Value       string // a checkbox with any value is checked
 	Example     string
+	Help        string   // below the label
 	Options     []string // of a select
 	Required    bool
 	Half        bool // it shares its row with the next field

@@ -100,7 +100,7 @@ func TestDialogsAreGuarded(t *testing.T) {
 			"nobody":       {stranger.send(request(http.MethodPost, step.path, form)), http.StatusSeeOther},
 			"a guest":      {guest.send(request(http.MethodPost, step.path, form)), http.StatusForbidden},
 			"another site": {root.send(foreign), http.StatusForbidden},
-			"a large form": {root.send(request(http.MethodPost, step.path, formOf(t, step.form+"&x="+strings.Repeat("x", 16<<10)))), http.StatusBadRequest},
+			"a large form": {root.send(request(http.MethodPost, step.path, formOf(t, step.form+"&x="+strings.Repeat("x", 128<<10)))), http.StatusBadRequest},
 		} {
 			to := test.answer.Header().Get("Location")
 			if test.answer.Code != test.want || to != "" && to != "/login" || strings.Contains(test.answer.Body.String(), secret) {

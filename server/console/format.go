@@ -11,6 +11,8 @@ import (
 	"time"
 
 	"github.com/dustin/go-humanize"
+
+	"balsa/protocol/queue"
 )
 
 // functions are those of the templates.
@@ -26,6 +28,7 @@ func functions() template.FuncMap {
 		"clock":   clock,
 		"isToday": isToday,
 		"span":    span,
+		"words":   func(s queue.MessageState) string { return strings.ReplaceAll(string(s), "-", " ") },
 		"rate": func(perSecond float64) string {
 			return humanize.Commaf(math.Round(perSecond*10)/10) + "/s"
 		},

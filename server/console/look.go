@@ -8,6 +8,8 @@ import (
 	"strconv"
 	"strings"
 	"time"
+
+	"balsa/protocol/queue"
 )
 
 // look is what a page of messages shows. It is the query of the page's URL.
@@ -22,12 +24,15 @@ type look struct {
 	Open      string // the message that is shown whole, as PARTITION-OFFSET
 	Live      bool   // new messages appear by themselves
 
-	queue  bool
-	group  string // of a queue; empty: the one with its name
-	source string // a topic that the queue subscribes to; empty: the messages are the queue's own
-	at     places // where an earlier page ended; nil: as From says
-	seen   int64  // offsets that a search has read before
-	hits   int    // messages that it has found before
+	State queue.MessageState // only messages of a queue in this state
+	Named string             // only messages of a queue with this key or id
+
+	OfQueue bool
+	group   string // of a queue; empty: the one with its name
+	source  string // a topic that the queue subscribes to; empty: the messages are the queue's own
+	at      places // where an earlier page ended; nil: as From says
+	seen    int64  // offsets that a search has read before
+	hits    int    // messages that it has found before
 
 	Unsearched string // PARTITION-OFFSET of a message that the search could not decode
 }
@@ -39,7 +44,7 @@ const (
 
 // usual returns the place where a page begins that does not say it.
 func (l *look) usual() string {
-	if l.queue {
+	if l.OfQueue {
 		return fromOldest
 	}
 	return fromNewest
@@ -49,7 +54,9 @@ func (l *look) usual() string {
 func (l *look) Backwards() bool { return cmp.Or(l.From, l.usual()) == fromNewest }
 
 // searches says whether the page shows only messages that match.
-func (l *look) searches() bool { return l.Find != "" || l.Where != "" }
+func (l *look) searches() bool {
+	return l.Find != "" || l.Where != "" || l.State != "" || l.Named != ""
+}
 
 // places are offsets by partition. In a URL they are written as 0-120.3-44.
 type places map[int32]int64
@@ -73,13 +80,21 @@ func parsePlace(text string) (partition int32, offset int64, ok bool) {
 }
 
 // parseLook reads the query of a page of messages.
-func parseLook(base, topic string, queue bool, query url.Values) (look, error) {
+func parseLook(base, topic string, ofQueue bool, query url.Values) (look, error) {
 	l := look{
-		Base: base, Topic: topic, queue: queue, Partition: -1, From: strings.TrimSpace(query.Get("from")), Find: query.Get("find"), As: query.Get("as"),
+		Base: base, Topic: topic, OfQueue: ofQueue, Partition: -1, From: typed(query, "from"),
+		Find: query.Get("find"), As: query.Get("as"),
 		Where: typed(query, "where"), Open: query.Get("open"), Live: query.Has("live"),
 	}
 	if l.From == l.usual() {
 		l.From = ""
+	}
+	if ofQueue {
+		state, err := queue.ParseMessageState(query.Get("state"))
+		if err != nil && query.Get("state") != "" {
+			return l, badInput("There is no such state", err.Error())
+		}
+		l.State, l.Named = state, typed(query, "id")
 	}
 	if text := query.Get("partition"); text != "" && text != "all" {
 		p, err := strconv.ParseInt(text, 10, 32)
@@ -122,6 +137,8 @@ func (l look) with(change func(*look)) string {
 	set("from", l.From)
 	set("find", l.Find)
 	set("where", l.Where)
+	set("state", string(l.State))
+	set("id", l.Named)
 	set("as", l.As)
 	set("open", l.Open)
 	set("at", l.at.String())

@@ -30,6 +30,7 @@ const (
 type messagesPage struct {
 	look
 
+	Head       *topicHead // nil on the page of a queue
 	Partitions int
 	Stored     int64 // offsets in use, which may be more than messages
 	Lanes      int   // partitions that the page reads
@@ -70,9 +71,10 @@ func (p *messagesPage) IsOpen(m message) bool {
 
 // source says which messages of a topic a page has.
 type source struct {
-	starts map[int32]int64            // of partitions; nil: all that are stored
-	has    func(*kgo.Record) bool     // nil: all
-	note   func(r *kgo.Record) string // a word about each; may be nil
+	has func(*kgo.Record) bool // nil: all
+	// skip returns an offset before which has accepts no record, from this one on. May be nil.
+	skip     func(partition int32, from int64) int64
+	annotate func(*message, *kgo.Record) // may be nil
 }
 
 // messages shows messages of a topic.
@@ -86,6 +88,9 @@ func (v *visit) messages() error {
 	part, err := v.fill(page, source{})
 	if err != nil {
 		return err
+	}
+	if part == "" || page.Problem != nil {
+		page.Head = v.messagesHead(page)
 	}
 	if page.Problem != nil {
 		v.show(page.Problem.Status, "messages", "topics", name, page)
@@ -127,16 +132,21 @@ func (v *visit) list(page *messagesPage, from source) error {
 	if err != nil {
 		return err
 	}
-	r := &reading{cluster: v.cluster, ops: v.ops, topic: page.Topic, newestFirst: page.Backwards(), limit: pageMessages, matches: from.has, note: from.note}
+	r := &reading{
+		cluster: v.cluster, ops: v.ops, topic: page.Topic, newestFirst: page.Backwards(), limit: pageMessages,
+		matches: from.has, skip: from.skip, annotate: from.annotate,
+	}
 	if v.registry() != nil {
 		r.decode = v.decode
 	}
 	var mistake *plainError
 	if page.searches() {
-		r.matches, mistake = page.matcher(from, v.decode)
 		r.until, r.limit = time.Now().Add(searchStep), pageMessages-page.hits
 	}
-	err = v.lanes(ctx, r, &t, page, from.starts) // also counts the messages for the head of the page
+	if page.Find != "" || page.Where != "" {
+		r.matches, mistake = page.matcher(from, v.decode)
+	}
+	err = v.lanes(ctx, r, &t, page) // also counts the messages for the head of the page
 	if page.Problem = cmp.Or(page.Problem, mistake); err != nil || page.Problem != nil {
 		return err
 	}
@@ -246,7 +256,7 @@ func (p *messagesPage) begin(t *operator.Topic, extents operator.Extents) (begin
 }
 
 // lanes chooses the partitions and the offsets of a reading.
-func (v *visit) lanes(ctx context.Context, r *reading, t *operator.Topic, page *messagesPage, starts map[int32]int64) error {
+func (v *visit) lanes(ctx context.Context, r *reading, t *operator.Topic, page *messagesPage) error {
 	page.Partitions = len(t.Partitions)
 	chosen := *t
 	chosen.Partitions = slices.DeleteFunc(slices.Clone(t.Partitions), func(p kmsg.MetadataResponseTopicPartition) bool {
@@ -271,7 +281,9 @@ func (v *visit) lanes(ctx context.Context, r *reading, t *operator.Topic, page *
 			r.failed = append(r.failed, number)
 			continue
 		}
-		e.Start = min(max(e.Start, starts[number]), e.End)
+		if r.skip != nil && e.Start < e.End && !page.TooMany {
+			e.Start = min(r.skip(number, e.Start), e.End)
+		}
 		page.Stored += e.End - e.Start
 		at, continues := page.at[number]
 		if page.at != nil && !continues || e.Start == e.End && !page.Live {

@@ -22,12 +22,10 @@ func (s queueStats) Reasons() []string {
 	return operator.WhyHeld(s.Held)
 }
 
-// LimitsURL returns the page with the limits of this group.
-func (s queueStats) LimitsURL() string { return queueURL(s.Queue, "/limits", s.Group, nil) }
-
 // limitsPage lists the limit of a group, and its exceptions.
 type limitsPage struct {
-	Queue  queueStats
+	queueHead
+
 	Limits []limitRow
 	Pages  *pages
 	New    string // URL
@@ -39,15 +37,16 @@ type limitRow struct {
 }
 
 func (v *visit) queueLimits() error {
-	stats, _, err := v.queueStats()
+	head, err := v.queueHead(v.r.PathValue("queue"), "limits")
 	if err != nil {
 		return err
 	}
+	stats := head.Queue
 	limits, err := v.cluster.Queues.Limits(v.r.Context(), stats.Queue, stats.Group)
 	if err != nil {
 		return err
 	}
-	page := &limitsPage{Queue: stats, New: queueURL(stats.Queue, "/limit", stats.Group, url.Values{"new": {"1"}})}
+	page := &limitsPage{queueHead: head, New: queueURL(stats.Queue, "/limit", stats.Group, url.Values{"new": {"1"}})}
 	limits, page.Pages = pageOf(limits, v.r.URL)
 	for _, l := range limits {
 		page.Limits = append(page.Limits, limitRow{l, safetext.Line(l.Key), queueURL(stats.Queue, "/limit", stats.Group, url.Values{"key": {l.Key}})})

@@ -3,8 +3,6 @@ package console
 import (
 	"cmp"
 	"context"
-	"errors"
-	"fmt"
 	"maps"
 	"net/http"
 	"net/url"
@@ -12,10 +10,6 @@ import (
 	"strings"
 	"time"
 
-	"github.com/twmb/franz-go/pkg/kerr"
-	"github.com/twmb/franz-go/pkg/kgo"
-
-	"balsa/internal/denial"
 	"balsa/internal/safetext"
 	"balsa/protocol/queue"
 )
@@ -29,7 +23,11 @@ type queuesPage struct {
 }
 
 // queueStats are the numbers of a queue for one of its groups.
-type queueStats struct{ queue.Stats }
+type queueStats struct {
+	queue.Stats
+
+	Activity queueActivity // only on the pages that show it
+}
 
 // Oldest returns the age of the oldest message; negative: there is none.
 func (s queueStats) Oldest() time.Duration {
@@ -45,8 +43,21 @@ func (s queueStats) URL() string { return queueURL(s.Queue, "", s.Group, nil) }
 
 func (s queueStats) LettersURL() string { return queueURL(s.Queue, "/dead", s.Group, nil) }
 
-// sources returns the topics that the queue subscribes to.
-func (s queueStats) sources() (topics []string) {
+// Page returns the URL of another page for this group. path begins with a slash.
+func (s queueStats) Page(path string) string { return queueURL(s.Queue, path, s.Group, nil) }
+
+// StateURL returns the URL of the messages in a state.
+func (s queueStats) StateURL(state string) string {
+	return queueURL(s.Queue, "", s.Group, url.Values{"state": {state}})
+}
+
+// SourceURL returns the URL of the messages that a subscription brings.
+func (s queueStats) SourceURL(topic string) string {
+	return queueURL(s.Queue, "", s.Group, url.Values{"source": {topic}})
+}
+
+// Sources returns the topics that the queue subscribes to.
+func (s queueStats) Sources() (topics []string) {
 	for _, p := range s.Partitions {
 		if p.Topic != "" && !slices.Contains(topics, p.Topic) {
 			topics = append(topics, p.Topic)
@@ -83,8 +94,8 @@ func (v *visit) queues() error {
 		if err != nil {
 			return err
 		}
-		for _, s := range stats {
-			page.Queues = append(page.Queues, queueStats{s})
+		for i, a := range v.activities(stats...) {
+			page.Queues = append(page.Queues, queueStats{stats[i], a})
 		}
 	}
 	v.answer(v.wanted("queues"), "queues", "queues", "Queues", page)
@@ -103,115 +114,28 @@ func withoutLetters(queues []string) []string {
 	})
 }
 
-// queuePage is the page of a queue: the messages that wait there, or its dead letters.
-type queuePage struct {
-	messagesPage
-
+// queueHead is the head of the pages of a queue.
+type queueHead struct {
 	Queue   queueStats
 	Groups  []string
-	Dead    bool     // the messages are dead letters
-	Sources []string // topics that the queue subscribes to
-	Source  string   // the one of them whose messages are shown; empty: they are the queue's own
-	Hidden  bool     // the user may not read the messages, and sees only the numbers
+	Current string // the tab
 }
 
-// Owns says whether the page can move and delete single messages: those that no other group needs.
-func (p *queuePage) Owns() bool { return p.Dead || p.Source == "" && !p.Queue.Fans() }
-
-// SourceURL returns the URL of the messages that a subscription brings.
-func (p *queuePage) SourceURL(topic string) string {
-	return queueURL(p.Queue.Queue, "", p.Queue.Group, url.Values{"source": {topic}})
+// queueStats returns the numbers of the queue in the path.
+func (v *visit) queueStats() (queueStats, error) {
+	head, err := v.queueHead(v.r.PathValue("queue"), "")
+	return head.Queue, err
 }
 
-// Act returns the URL of an action on all messages of the list, and ActOn that of one on the open
-// message.
-func (p *queuePage) Act(action string) string { return p.act(action, url.Values{}) }
-
-func (p *queuePage) ActOn(action string) string { return p.act(action, url.Values{"open": {p.Open}}) }
-
-func (p *queuePage) act(action string, query url.Values) string {
-	if p.Dead {
-		query.Set("dead", "1")
-	}
-	return queueURL(p.Queue.Queue, action, p.Queue.Group, query)
-}
-
-// waiting shows the messages of a queue that are not done, the oldest first.
-func (v *visit) waitingMessages() error { return v.queue(false) }
-
-// deadLetters shows the messages that were given up.
-func (v *visit) deadLetters() error { return v.queue(true) }
-
-func (v *visit) queue(dead bool) error {
-	stats, groups, err := v.queueStats()
-	if err != nil {
-		return err
-	}
-	page := &queuePage{Queue: stats, Groups: groups, Dead: dead, Sources: stats.sources()}
-	base, topic, group := "/queues/"+url.PathEscape(stats.Queue), stats.Queue, stats.Group
-	if dead {
-		base, topic, group = base+"/dead", cmp.Or(stats.DeadLetterTopic, stats.Queue), stats.DeadLetterTopic
-	}
-	query := v.r.URL.Query()
-	if source := query.Get("source"); !dead && slices.Contains(page.Sources, source) {
-		page.Source, topic = source, source
-	}
-	if part := v.wanted("figures"); part != "" {
-		page.Base = v.r.URL.RequestURI()
-		v.answer(part, "queue", "", "", page)
-		return nil
-	}
-	if page.look, err = parseLook(base, topic, true, query); err != nil {
-		return err
-	}
-	page.group, page.source = query.Get("group"), page.Source
-	part, err := v.fillQueue(page, topic, group)
-	if denial.Is(err) && part == "" {
-		page.Hidden, err = true, nil
-	}
-	if err != nil {
-		return err
-	}
-	if page.Problem != nil {
-		v.show(page.Problem.Status, "queue", "queues", stats.Queue, page)
-		return nil
-	}
-	v.answer(part, "queue", "queues", stats.Queue, page)
-	return nil
-}
-
-// fillQueue reads the messages of a queue's page, as fill does.
-func (v *visit) fillQueue(page *queuePage, topic, group string) (part string, err error) {
-	if page.Dead && page.Queue.DeadLetterTopic == "" {
-		// The queue keeps no dead letters, or the user may not know where.
-		_, err := v.cluster.Queues.Settings(v.r.Context(), page.Queue.Queue)
-		return "", err
-	}
-	from, err := v.undone(topic, group)
-	if err != nil {
-		return "", err
-	}
-	if page.Dead {
-		from.restrict(page.Queue.Queue)
-	}
-	part, err = v.fill(&page.messagesPage, from)
-	if missing, ok := errors.AsType[*plainError](err); ok && page.Dead && missing.Status == http.StatusNotFound {
-		err = nil // the first dead letter creates its topic
-	}
-	return part, err
-}
-
-// queueStats returns the numbers of the queue in the path, for the group in the query or its first
-// one, and the names of its groups.
-func (v *visit) queueStats() (queueStats, []string, error) {
-	name, group := v.r.PathValue("queue"), v.r.FormValue("group")
-	ctx := v.r.Context()
+// queueHead reads the numbers of a queue, for the group in the query or its first one.
+func (v *visit) queueHead(name, tab string) (queueHead, error) {
+	ctx, group := v.r.Context(), v.r.FormValue("group")
 	if err := v.cluster.Queues.Exists(ctx, name); err != nil {
-		return queueStats{}, nil, err
+		return queueHead{}, err
 	}
 	all, err := v.cluster.Queues.Stats(ctx, name)
 	if err != nil {
-		return queueStats{}, nil, err
+		return queueHead{}, err
 	}
 	var groups []string
 	for _, s := range all {
@@ -219,52 +143,12 @@ func (v *visit) queueStats() (queueStats, []string, error) {
 	}
 	i := max(0, slices.Index(groups, cmp.Or(group, name)))
 	if len(all) == 0 || group != "" && groups[i] != group {
-		return queueStats{}, nil, &plainError{
+		return queueHead{}, &plainError{
 			http.StatusNotFound, "Queue " + name + " keeps no messages for this group",
 			"Add one with: balsa queue create " + name + " --if-not-exists " + safetext.Flag("--group", cmp.Or(group, name)),
 		}
 	}
-	return queueStats{all[i]}, groups, nil
-}
-
-// undone returns the messages of a topic that are not done for a group.
-func (v *visit) undone(topic, group string) (source, error) {
-	states, err := v.cluster.Queues.DescribeDecided(v.r.Context(), group)
-	if err != nil && !errors.Is(err, kerr.GroupIDNotFound) {
-		return source{}, fmt.Errorf("read what group %s has done: %w", group, err)
-	}
-	from := source{starts: map[int32]int64{}}
-	for partition, state := range states[topic] {
-		from.starts[partition] = state.Start
-	}
-	from.has = func(record *kgo.Record) bool {
-		state := states[topic][record.Partition]
-		return !state.Done(record.Offset)
-	}
-	from.note = func(record *kgo.Record) string {
-		if state := states[topic][record.Partition]; record.Offset >= state.KnownEnd() {
-			return "may be done"
-		}
-		return ""
-	}
-	return from, nil
-}
-
-// restrict leaves only the dead letters of a queue, because several can share a topic. Each has the
-// reason with it.
-func (s *source) restrict(name string) {
-	undone := s.has
-	s.has = func(record *kgo.Record) bool {
-		letter := queue.ParseDeadLetter(record) // a message of a subscription has another topic
-		return (letter.Topic == name || letter.Group == name) && undone(record)
-	}
-	s.note = func(record *kgo.Record) string {
-		letter := queue.ParseDeadLetter(record)
-		if letter.Deliveries > 0 {
-			return letter.Reason + ", " + plural(letter.Deliveries, "delivery")
-		}
-		return letter.Reason
-	}
+	return queueHead{queueStats{Stats: all[i]}, groups, tab}, nil
 }
 
 // purgeable returns how many messages a purge deletes; negative: unknown.

@@ -12,6 +12,7 @@ import (
 
 	"balsa/internal/operator"
 	"balsa/internal/schemas"
+	"balsa/protocol/queue"
 )
 
 const (
@@ -38,7 +39,10 @@ type message struct {
 	HasValue  bool
 	Size      int // bytes of key, value and headers
 	Headers   int
-	Note      string // see source.note
+
+	Status queue.Status // in a queue
+	DueIn  time.Duration
+	Reason string // of a dead letter
 
 	Undecoded error       // why a value that names a schema is shown as bytes
 	record    *kgo.Record // until window.decodeFound
@@ -81,9 +85,10 @@ type reading struct {
 	topic       string
 	lanes       []*lane
 	newestFirst bool
-	limit       int                    // messages of the result
-	matches     func(*kgo.Record) bool // nil: all
-	note        func(*kgo.Record) string
+	limit       int                                     // messages of the result
+	matches     func(*kgo.Record) bool                  // nil: all
+	skip        func(partition int32, from int64) int64 // see source
+	annotate    func(*message, *kgo.Record)
 	until       time.Time // time limit of a search; zero: the reading ends after pageBytes
 
 	decode decoder // nil: messages are shown as stored
@@ -124,7 +129,7 @@ func (r *reading) satisfied(l *lane) bool { return l.done() || len(l.found) >= r
 func (r *reading) round(ctx context.Context) error {
 	var windows []*window
 	for _, l := range r.lanes {
-		if r.satisfied(l) {
+		if r.skipAhead(l); r.satisfied(l) {
 			continue
 		}
 		w := &window{reading: r, lane: l, next: l.from}
@@ -146,6 +151,14 @@ func (r *reading) round(ctx context.Context) error {
 		}
 	}
 	return nil
+}
+
+// skipAhead moves a lane past the offsets that need no reading.
+func (r *reading) skipAhead(l *lane) {
+	const mostSteps = 16 // each may be a request
+	for step, from := 0, int64(-1); r.skip != nil && !r.satisfied(l) && l.from > from && step < mostSteps; step++ {
+		from, l.from = l.from, min(r.skip(l.partition, l.from), l.to)
+	}
 }
 
 // windowSize returns how many records of a lane to read at once.

@@ -28,15 +28,15 @@ type frame struct {
 	Offset  string // of that zone in minutes; empty: the browser must not load the page again
 	Data    any    // of the page itself
 
-	Banner *banner    // nil on the login page
-	Topic  *topicHead // only above the messages of a topic
+	Banner *banner // nil on the login page
 }
 
 // parseTemplates returns the templates of each page. All have the frame and the shared parts.
 func parseTemplates(readOnly bool) (map[string]*template.Template, error) {
 	mode := template.FuncMap{"writable": func() bool { return !readOnly }}
 	shared, err := template.New("").Funcs(functions()).Funcs(mode).ParseFS(templateFiles,
-		"templates/frame.html", "templates/parts.html", "templates/topic.html", "templates/activity.html")
+		"templates/frame.html", "templates/parts.html", "templates/topic.html", "templates/activity.html",
+		"templates/queue_parts.html")
 	if err != nil {
 		return nil, err
 	}
@@ -64,9 +64,6 @@ func (v *visit) show(status int, page, section, title string, data any) {
 	}
 	now := v.now()
 	f := &frame{Title: title, Section: section, Zone: now.Format("MST"), Data: data, Banner: v.bannerFor(v.caller)}
-	if messages, ok := data.(*messagesPage); ok {
-		f.Topic = v.messagesHead(messages)
-	}
 	if _, seconds := now.Zone(); v.r.Method == http.MethodGet {
 		f.Offset = strconv.Itoa(seconds / 60)
 	}

@@ -153,8 +153,8 @@ func (w *window) keep(record *kgo.Record) {
 		w.found = slices.Delete(w.found, 0, 1)
 	}
 	m := messageOf(record)
-	if w.note != nil {
-		m.Note = w.note(record)
+	if w.annotate != nil {
+		w.annotate(&m, record)
 	}
 	if w.decode != nil {
 		m.record = record

@@ -2,6 +2,9 @@ package handler
 
 import (
 	"encoding/json"
+	"fmt"
+	"strings"
+	"sync"
 
 	"github.com/twmb/franz-go/pkg/kerr"
 	"github.com/twmb/franz-go/pkg/kmsg"
@@ -11,6 +14,8 @@ import (
 	"balsa/protocol"
 	"balsa/server/access"
 	"balsa/server/delivery"
+	"balsa/server/internal/history"
+	"balsa/server/share"
 )
 
 // maxStatesQuery bounds the value of protocol.TagWantStates. JSON writes a byte of the group's id
@@ -60,5 +65,28 @@ func (b *Broker) messageStates(rights *access.Rights, engine *delivery.Engine, q
 	if err != nil {
 		return nil, err
 	}
+	b.nameHolders(q.Group, states.Runs)
 	return json.Marshal(states)
+}
+
+// nameHolders replaces member ids by names for people. A few characters of the id tell the workers
+// of one host apart. A new leader knows only those, until the worker's next request.
+func (b *Broker) nameHolders(group string, runs []backlog.Run) {
+	detached := sync.OnceValue(func() map[string]history.Visit { return b.History.Holders(group) })
+	for i := range runs {
+		member := runs[i].Holder
+		if member == "" {
+			continue
+		}
+		client, known := b.shareSessionCache.clientOf(shareKey{group, member})
+		if !known {
+			visit, holds := detached()[member]
+			client, known = Client{ID: visit.Client, Host: visit.Host}, holds
+		}
+		name := "a worker"
+		if known {
+			name = fmt.Sprintf("%.64s at %s", client.ID, strings.TrimPrefix(client.Host, "/"))
+		}
+		runs[i].Holder = fmt.Sprintf("%s (%.8s)", name, strings.TrimPrefix(member, share.DetachedPrefix))
+	}
 }

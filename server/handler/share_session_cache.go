@@ -151,6 +151,16 @@ func (s *shareSessionCache) of(owner *Session, key shareKey) *shareSession {
 	return nil
 }
 
+// clientOf returns the client of a member. ok is false if the member has no session.
+func (s *shareSessionCache) clientOf(key shareKey) (_ Client, ok bool) {
+	s.mu.Lock()
+	defer s.mu.Unlock()
+	if sessions := s.sessions[key]; len(sessions) > 0 {
+		return sessions[0].client, true
+	}
+	return Client{}, false
+}
+
 // openNew opens a session in place of earlier ones of the member:
 //
 //   - Sessions on other connections that know one of the partitions end, and their records are to

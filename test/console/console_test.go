@@ -12,7 +12,7 @@ import (
 )
 
 var (
-	images = flag.String("images", "", "directory for a screenshot of every screen, such as docs/images")
+	images = flag.String("images", "", "directory for a screenshot of every screen")
 	dark   = flag.Bool("dark", false, "ask for dark pages")
 )
 
@@ -33,6 +33,7 @@ func TestConsole(t *testing.T) {
 			t.Run("groups", w.with(groups))
 			t.Run("queues", w.with(queues))
 			t.Run("dead letters", w.with(deadLetters))
+			t.Run("jobs", w.with(jobs))
 			t.Run("manage topics", w.with(manageTopics))
 			t.Run("manage queues", w.with(manageQueues))
 			t.Run("where", w.with(where))

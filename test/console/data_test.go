@@ -57,6 +57,6 @@ func (c *cluster) letters(t *testing.T) {
 		if err := json.Unmarshal([]byte(c.run("", "queue", "receive", "emails", "-o", "json")), &received); err != nil {
 			t.Fatal(err)
 		}
-		c.run("", "queue", "nack", "--reject", received.Receipt)
+		c.run("", "queue", "nack", "--reject", "--reason", "smtp: 550 no such mailbox", received.Receipt)
 	}
 }

@@ -38,7 +38,7 @@ func queues(w *browser) {
 }
 
 func deadLetters(w *browser) {
-	w.visit("/queues/emails/dead", "rejected")
+	w.visit("/queues/emails/dead", "rejected", "550 no such mailbox")
 	w.do(chromedp.Click(".messages .value a"), chromedp.WaitVisible("#detail.open"))
 	w.picture("dead-letters")
 	w.press("Edit and send again")

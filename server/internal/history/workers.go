@@ -75,6 +75,21 @@ func (n *Node) Settled(v Visit) {
 	}
 }
 
+// Holders returns the client id and host of the detached members of a group that hold messages, by
+// member id. n may be nil.
+func (n *Node) Holders(group string) map[string]Visit {
+	if n == nil {
+		return nil
+	}
+	holders, id := map[string]Visit{}, digestOf(group)
+	n.recent.each(func(k workerKey, _ time.Time) {
+		if k.group == id && k.member != "" {
+			holders[k.member] = Visit{Client: k.client, Host: k.host}
+		}
+	})
+	return holders
+}
+
 // sighting is a worker of a subject on one node.
 type sighting struct {
 	identity
