@@ -10,8 +10,8 @@ import (
 // maxRecent limits the entries of an expiring.
 const maxRecent = 10_000
 
-// expiring is a map whose entries end by themselves. One user gets only a part of its room. The zero
-// value is empty. Safe for concurrent use.
+// expiring is a map whose entries end by themselves. One user gets only a part of its room. The
+// zero value is empty. Safe for concurrent use.
 type expiring[K comparable, V any] struct {
 	mu      sync.Mutex // guards the fields below
 	entries map[K]entry[V]

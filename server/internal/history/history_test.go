@@ -21,14 +21,17 @@ func TestEventsMakeNoSpikes(t *testing.T) {
 			"s", before + "200/20/? 300/20/10",
 		},
 		"no leader": {func(w *world, _ *fakePartition) { w.kill(1) }, "c", before + "?/?/? ?/?/?"},
-		"purge":     {func(_ *world, p *fakePartition) { p.start, p.waiting = 100, 0 }, "s", before + "150/20/10 250/20/10"},
+		"purge": {
+			func(_ *world, p *fakePartition) { p.start, p.waiting = 100, 0 },
+			"s", before + "150/20/10 250/20/10",
+		},
 		"delays":    {func(_ *world, p *fakePartition) { p.delayed = 70 }, "s", before + "130/20/10 230/20/10"},
 		"retention": {func(_ *world, p *fakePartition) { p.start = 120 }, "c", before + "180/20/? 300/20/?"},
 		"reset": {
 			func(w *world, p *fakePartition) { p.committed = 100; w.nodes[3].CommittedWithoutMember("c", "") },
 			"c", before + "150/20/? 250/20/10",
 		},
-		"re-created topic": {func(w *world, _ *fakePartition) { addTopic(w.image, "t", 1, 2) }, "c", "200/?/? 300/20/10"},
+		"re-created": {func(w *world, _ *fakePartition) { addTopic(w.image, "t", 1, 2) }, "c", "200/?/? 300/20/10"},
 	} {
 		t.Run(name, func(t *testing.T) {
 			inWorld(t, func(w *world) {

@@ -21,7 +21,7 @@ func heap() int64 {
 	return int64(m.HeapAlloc)
 }
 
-// Each of 10,000 busy topics has a share group with a backlog, and a consumer group with a long name.
+// Each of 10,000 topics has a share group with a backlog, and a consumer group with a long name.
 func TestMemory(t *testing.T) {
 	image, long := newImage(), strings.Repeat("g", 1000)
 	var led []Partition

@@ -30,7 +30,9 @@ func messages() []messagetest.Example {
 		},
 		{
 			Name: "workers", Hex: "0100010167010174",
-			Message: &workersQuestion{activity.Question{Subjects: []activity.Subject{{Group: "g", Topics: []string{"t"}}}}},
+			Message: &workersQuestion{activity.Question{
+				Subjects: []activity.Subject{{Group: "g", Topics: []string{"t"}}},
+			}},
 		},
 		{Name: "sightings", Hex: "010102016d0163016804", Message: &sightings{{identity{"m", "c", "h"}, 1, 2}}},
 	}
