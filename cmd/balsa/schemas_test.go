@@ -58,7 +58,8 @@ func TestSchemaRegistry(t *testing.T) {
 	check := func(input, command string, succeeds bool, want string) string {
 		t.Helper()
 		stdout, stderr, code := k.balsa(input, strings.Fields(command)...)
-		if all := stdout + stderr; (code == 0) != succeeds || !strings.Contains(all, want) || strings.Contains(all, "s3cret") {
+		all := stdout + stderr
+		if (code == 0) != succeeds || !strings.Contains(all, want) || strings.Contains(all, "s3cret") {
 			t.Errorf("%s: code %d, %q; want %q", command, code, all, want)
 		}
 		return stdout

@@ -80,13 +80,15 @@ type example struct{ schema, message, in, payload, out string }
 func examples() map[sr.SchemaType][]example {
 	logical := func(base, name string) string { return fmt.Sprintf(`{"type":%q,"logicalType":%q}`, base, name) }
 	descriptor, _ := proto.Marshal(protodesc.ToFileDescriptorProto(interval.File_google_type_interval_proto))
+	encoded := base64.StdEncoding.EncodeToString(descriptor)
 	return map[sr.SchemaType][]example{
 		sr.TypeAvro: {
 			{avroOrder, "", `{"id":1,"to":{"city":"<"},"n":0}`, "0202023c00", ""},
 			{avroOrder, "", `{"id":1}`, "020006", `{"id":1,"to":null,"n":3}`},
 			{
 				`{"type":"record","name":"R","fields":[{"name":"a","type":"int","default":null},
-				{"name":"b","default":"\u00ff","type":` + avroMoney + `}]}`, "", `{"a":1}`, "0202ff", `{"a":1,"b":-0.01}`,
+				{"name":"b","default":"\u00ff","type":` + avroMoney + `}]}`,
+				"", `{"a":1}`, "0202ff", `{"a":1,"b":-0.01}`,
 			},
 			{avroList, "", `{"next":{"next":null}}`, "0200", ""},
 			{`"shop.Address"`, "", `{"city":""}`, "00", ""},
@@ -121,7 +123,7 @@ func examples() map[sr.SchemaType][]example {
 				protoOrder, "shop.Order", `{"order_id":"0","any":{"@type":"/shop.Cart"}}`,
 				"001a0c0a0a2f73686f702e43617274", "",
 			},
-			{base64.StdEncoding.EncodeToString(descriptor), "", `{"end_time":"1970-01-01T00:00:01Z"}`, "0012020801", ""},
+			{encoded, "", `{"end_time":"1970-01-01T00:00:01Z"}`, "0012020801", ""},
 			{
 				proto3 + `import "confluent/meta.proto"; import "confluent/types/decimal.proto";
 				import "google/type/interval.proto"; import "google/protobuf/timestamp.proto";
@@ -158,7 +160,8 @@ func TestIDInHeader(t *testing.T) {
 		}
 		encoder, err := s.Exact(t.Context(), "t", Key, *d.KeySchema)
 		err = cmp.Or(err, encoder.Encode(d.Record))
-		if err != nil || d.Key == nil || len(d.Key) > 0 || len(d.Headers) != 1 || !bytes.Equal(d.Headers[0].Value, header) {
+		if err != nil || d.Key == nil || len(d.Key) > 0 ||
+			len(d.Headers) != 1 || !bytes.Equal(d.Headers[0].Value, header) {
 			t.Errorf("written again: %+v, %v", d.Record, err)
 		}
 	}

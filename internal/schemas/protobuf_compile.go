@@ -56,7 +56,7 @@ func compileProtobuf(ctx context.Context, files []source) (codec, error) {
 	return c, nil
 }
 
-// register adds a file and its imports. It copies the compiler's descriptors, which are slow to use.
+// register adds a file and its imports. It copies the compiler's descriptors, which are slow.
 func register(all *protoregistry.Files, file protoreflect.FileDescriptor) error {
 	if _, err := all.FindFileByPath(file.Path()); err == nil {
 		return nil

@@ -110,7 +110,8 @@ func TestUnknownIDs(t *testing.T) {
 func TestCacheIsBounded(t *testing.T) {
 	withClock(t, func(t *testing.T, fake *schemastest.Registry, s *Session) {
 		for range 6 {
-			if err := read(t, s, fake.Add("s", sr.TypeAvro, `"int"`+strings.Repeat(" ", maxSchemaBytes-5))); err != nil {
+			id := fake.Add("s", sr.TypeAvro, `"int"`+strings.Repeat(" ", maxSchemaBytes-5))
+			if err := read(t, s, id); err != nil {
 				t.Fatal(err)
 			}
 		}
@@ -146,7 +147,8 @@ func TestWriterNeedsProofOfNoSubject(t *testing.T) {
 			fake.Fail(func(w http.ResponseWriter, _ *http.Request) {
 				http.Error(w, fmt.Sprintf(`{"error_code":%d,"message":"ada:s3cret"}`, status), status)
 			})
-			if _, err := s.Latest(t.Context(), "plain", Value, ""); err == nil || strings.Contains(err.Error(), "s3cret") {
+			_, err := s.Latest(t.Context(), "plain", Value, "")
+			if err == nil || strings.Contains(err.Error(), "s3cret") {
 				t.Errorf("status %d: %v", status, err)
 			}
 		}
@@ -155,7 +157,9 @@ func TestWriterNeedsProofOfNoSubject(t *testing.T) {
 
 func TestMayUse(t *testing.T) {
 	withClock(t, func(t *testing.T, fake *schemastest.Registry, s *Session) {
-		s.MayUse = func(_ context.Context, topics []string) (bool, error) { return slices.Contains(topics, "my-q"), nil }
+		s.MayUse = func(_ context.Context, topics []string) (bool, error) {
+			return slices.Contains(topics, "my-q"), nil
+		}
 		for subject, want := range map[string]error{
 			"t-key": nil, "my-q-value": nil, "my-q-shop.Order": nil, "shop.Order": nil,
 			"pay-value": ErrDenied, "t-pay-value": ErrDenied, "pay-shop.Order": ErrDenied,
