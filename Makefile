@@ -40,7 +40,7 @@ ARCHIVEFLAGS ?=
 BENCH    ?= --records 1000000 --size 1024 --partitions 12
 
 .DEFAULT_GOAL := build
-.PHONY: build install uninstall packages packages-test chart compat run test race lint modules golangci vuln fmt bench cluster demo fuzz clients sqs console kgo suites eos queue hurt archive archive-speed programs examples crash sim ci clean help
+.PHONY: build install uninstall packages packages-test chart compat run test race lint modules golangci vuln fmt bench cluster demo fuzz clients sqs console kgo suites eos queue hurt archive archive-speed programs schemas examples crash sim ci clean help
 
 build: ## build bin/balsa, one static binary
 	$(GOBUILD) -o $(BINARY) ./cmd/balsa
@@ -86,7 +86,7 @@ race: ## run the Go tests under the race detector, the long random ones with few
 lint: ## check format, vet, staticcheck, the shell scripts and the Python examples; Go's tools are pinned in scripts/tools/go.mod
 	@unformatted=$$($(TOOL) gofumpt -l $$(git ls-files -co --exclude-standard '*.go')); \
 		if [ -n "$$unformatted" ]; then echo "not formatted, run 'make fmt':"; echo "$$unformatted"; exit 1; fi
-	go vet -tags archive,chart,compat,crash,suites,eos,queue,programs,hurt,sim $(PACKAGES)
+	go vet -tags archive,chart,compat,crash,suites,eos,queue,programs,schemas,hurt,sim $(PACKAGES)
 	go mod tidy -diff
 	$(TOOL) staticcheck -checks inherit,-ST1005 $(PACKAGES) # ST1005: errors that Kafka clients show are sentences
 	go test ./test/arch
@@ -166,6 +166,10 @@ $(CURDIR)/.bin/versitygw-$(VERSITYGW_VERSION)/versitygw:
 
 programs: build ## run Kafka Streams, Connect, MirrorMaker 2 and console tools on three nodes (PROGRAMFLAGS="flags of test/programs")
 	BALSA_BINARY=$(CURDIR)/bin/balsa go test -tags programs -timeout 0 -v ./test/programs $(PROGRAMFLAGS)
+
+schemas: build ## exchange Avro, Protobuf and JSON Schema with Confluent's serializers, through Apicurio on three nodes
+	test/schemas/install.sh
+	BALSA_BINARY=$(CURDIR)/bin/balsa go test -tags schemas -count 1 -vet=off -v ./test/schemas
 
 examples: build ## run the shop of examples/, kill each program in the middle, and check the results
 	BALSA_BINARY=$(CURDIR)/bin/balsa examples/check.sh
