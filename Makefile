@@ -8,7 +8,12 @@ BINARY  ?= bin/balsa
 # The binary, the tests and the linters have the same flags, so each package is compiled once.
 export CGO_ENABLED := 0
 export GOFLAGS += -trimpath
-GOBUILD := go build -ldflags "-s -w -X main.version=$(VERSION) -X main.commit=$(COMMIT)"
+# The binary must stay below 45 MB. So it has no inlining in these packages, which do little for Produce and Fetch.
+COLD    := $(addprefix github.com/,alecthomas bufbuild go-jose goccy jedib0t minio/minio-go prometheus santhosh-tekuri twmb/avro) \
+	$(addprefix github.com/twmb/franz-go/pkg/,kadm kmsg sr) go.etcd.io go.yaml.in google.golang.org gopkg.in \
+	$(addprefix balsa/,cmd internal/operator internal/archive/backup internal/archive/store) \
+	$(addprefix balsa/server/,console controller group streams internal/membership internal/restore)
+GOBUILD := go build $(COLD:%=-gcflags=%/...=-l) -ldflags "-s -w -funcalign=16 -X main.version=$(VERSION) -X main.commit=$(COMMIT)"
 TOOL    := go tool -modfile=scripts/tools/go.mod
 # Packages of our module with Go files in them; test/clients, test/bench and test/embedding have modules of their own.
 PACKAGES := ./...
