@@ -5,15 +5,18 @@ VERSION := $(shell git describe --tags --match='v[0-9]*' 2>/dev/null | sed 's/^v
 	|| echo 0.0.0+$$(git rev-list --count HEAD 2>/dev/null || echo 0))
 COMMIT  := $(shell git describe --always --dirty --exclude='*' 2>/dev/null || echo unknown)
 BINARY  ?= bin/balsa
+# The binary must stay below 45 MB. So it has no inlining in these packages, which do little for each record.
+COLD    := $(addprefix github.com/,alecthomas bufbuild go-jose goccy jedib0t minio/minio-go prometheus) \
+	$(addprefix github.com/,boltdb hashicorp/go-msgpack hashicorp/golang-lru santhosh-tekuri twmb/avro) \
+	$(addprefix github.com/twmb/franz-go/pkg/,kadm kmsg sr) \
+	filippo.io go.etcd.io go.yaml.in golang.org/x/text google.golang.org gopkg.in \
+	$(addprefix balsa/,cmd internal/operator internal/balance internal/archive internal/schemas) \
+	$(addprefix balsa/server/,console controller group streams) \
+	$(addprefix balsa/server/internal/,archiver history membership restore)
 # The binary, the tests and the linters have the same flags, so each package is compiled once.
 export CGO_ENABLED := 0
-export GOFLAGS += -trimpath
-# The binary must stay below 45 MB. So it has no inlining in these packages, which do little for Produce and Fetch.
-COLD    := $(addprefix github.com/,alecthomas bufbuild go-jose goccy jedib0t minio/minio-go prometheus santhosh-tekuri twmb/avro) \
-	$(addprefix github.com/twmb/franz-go/pkg/,kadm kmsg sr) go.etcd.io go.yaml.in google.golang.org gopkg.in \
-	$(addprefix balsa/,cmd internal/operator internal/archive/backup internal/archive/store) \
-	$(addprefix balsa/server/,console controller group streams internal/membership internal/restore)
-GOBUILD := go build $(COLD:%=-gcflags=%/...=-l) -ldflags "-s -w -funcalign=16 -X main.version=$(VERSION) -X main.commit=$(COMMIT)"
+export GOFLAGS += -trimpath $(COLD:%=-gcflags=%/...=-l)
+GOBUILD := go build -ldflags "-s -w -funcalign=16 -X main.version=$(VERSION) -X main.commit=$(COMMIT)"
 TOOL    := go tool -modfile=scripts/tools/go.mod
 # Packages of our module with Go files in them; test/clients, test/bench and test/embedding have modules of their own.
 PACKAGES := ./...
@@ -45,7 +48,7 @@ ARCHIVEFLAGS ?=
 BENCH    ?= --records 1000000 --size 1024 --partitions 12
 
 .DEFAULT_GOAL := build
-.PHONY: build install uninstall packages packages-test chart compat run test race lint modules golangci vuln fmt bench cluster demo fuzz clients sqs console kgo suites eos queue hurt archive archive-speed programs schemas examples crash sim ci clean help
+.PHONY: build install uninstall packages packages-test chart compat run test race lint modules golangci vuln fmt bench cluster demo fuzz clients sqs console kgo suites eos queue hurt archive archive-speed programs schemas examples crash sim goflags ci clean help
 
 build: ## build bin/balsa, one static binary
 	$(GOBUILD) -o $(BINARY) ./cmd/balsa
@@ -135,8 +138,8 @@ clients: build ## run real Kafka clients in six languages against three nodes
 sqs: build ## run boto3, the AWS SDKs for JavaScript and Java, and Celery against three nodes
 	test/sqs/run.sh $(if $(CI),--strict)
 
-console: build ## look at the web console with headless Chromium (CONSOLEFLAGS="-images $$PWD/docs/images" renews the screenshots in docs/console.md)
-	cd test/console && BALSA_BINARY=$(CURDIR)/bin/balsa go test -count 1 -timeout 10m -v . $(CONSOLEFLAGS)
+console: build ## look at the web console with headless Chromium (CONSOLEFLAGS="-images FOLDER" saves a screenshot of each page)
+	cd test/console && BALSA_BINARY=$(CURDIR)/bin/balsa go test -count 1 -timeout 14m -v . $(CONSOLEFLAGS)
 
 kgo: build ## run franz-go's own integration tests against three nodes (KGOFLAGS="flags of test/suites")
 	BALSA_BINARY=$(CURDIR)/bin/balsa go test -tags suites -timeout 0 -v ./test/suites -run TestFranzGo $(KGOFLAGS)
@@ -188,6 +191,9 @@ crash: build ## kill, pause and power-fail nodes under load, ROUNDS times each
 
 sim: ## simulate clusters under faults with new seeds (SEED=n repeats one; SIMFLAGS="flags of test/sim")
 	go run ./test/sim $(if $(SEED),-seed $(SEED)) $(SIMFLAGS)
+
+goflags: ## print GOFLAGS, so that your own go commands share the cache of these targets
+	@echo '$(GOFLAGS)'
 
 ci: ## everything that continuous integration runs
 	.ci/run

@@ -75,6 +75,12 @@ func TestSchemaRegistry(t *testing.T) {
 		check(line, "produce -i json "+topic, true, "1 record")
 		check("", "consume -e --from end-1 --schema-registry none "+topic, true, stored)
 	}
+	fake.Add("q-value", sr.TypeAvro, `{"type": "record", "name": "J", "fields": [{"name": "n", "type": "int"}]}`)
+	check("", "queue create q -p 1", true, "created")
+	check(`{"n":1}`, "queue send q", true, "1 message")
+	check("", "queue peek q", true, `{"n":1}`)
+	check("", "queue peek q -o json", true, `"type":"AVRO"`)
+	check("", "queue peek q --schema-registry none", true, `\x03\x02`)
 	check("text", "produce copy", true, "no subject copy-value")
 	check("", "consume t -e --schema-registry https://ada:s3cret@localhost", false, "must have no user")
 	another := " --schema-registry " + settings.SchemaRegistry + "/other --schema-registry-ca-file "

@@ -164,6 +164,6 @@ func (v configValues) settings(options []option) (list []Setting) {
 func shownElsewhere(config string) bool {
 	return slices.ContainsFunc([]string{
 		ConfigCleanupPolicy, ConfigOffsetReset, ConfigFilter, schedule.ConfigPrefix, deadletter.ExtrasConfig,
-		keylimit.PausedPrefix, keylimit.ConfigInFlight, keylimit.ConfigRate,
+		keylimit.ConfigPaused, keylimit.ConfigInFlight, keylimit.ConfigRate,
 	}, func(prefix string) bool { return strings.HasPrefix(config, prefix) })
 }

@@ -267,7 +267,7 @@ func (v *visit) editLetter() error {
 		return &plainError{http.StatusNotFound, "This dead letter is not there any more", "Look at the list again."}
 	}
 	letter := queue.ParseDeadLetter(record)
-	d, err := draftOf(a.Queue.Queue, letter.Message())
+	d, err := v.draftOf(a.Queue.Queue, a.Queue.DeadLetterTopic, letter.Message())
 	if err != nil {
 		return err
 	}
@@ -293,7 +293,7 @@ func (v *visit) sendEdited() error {
 		d.Problem = explain(err)
 	}
 	if d.Problem != nil { // show the form again, so that the text in it is not lost
-		v.show(d.Problem.Status, "produce", "queues", "Edit a dead letter", d)
+		v.show(d.Problem.Status, "produce", "queues", "Edit a dead letter", v.offerSchemas(d))
 	}
 	return nil
 }

@@ -163,7 +163,7 @@ func (s *selection) source(ctx context.Context) source {
 		has: func(r *kgo.Record) bool { return s.status(ctx, r).State != "" },
 		annotate: func(m *message, r *kgo.Record) {
 			m.Status = s.status(ctx, r)
-			if m.DueIn = max(0, m.Status.Due.Sub(s.now)); s.lettersOf != "" {
+			if m.DueIn = human.Roughly(max(0, m.Status.Due.Sub(s.now))); s.lettersOf != "" {
 				letter := queue.ParseDeadLetter(r)
 				m.Reason, m.Status.LastError = line([]byte(letter.Reason)), line([]byte(letter.LastError))
 			}

@@ -41,7 +41,7 @@ type message struct {
 	Headers   int
 
 	Status queue.Status // in a queue
-	DueIn  time.Duration
+	DueIn  string
 	Reason string // of a dead letter
 
 	Undecoded error       // why a value that names a schema is shown as bytes

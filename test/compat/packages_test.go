@@ -67,7 +67,8 @@ func TestPackages(t *testing.T) {
 	tool := strings.TrimSpace(run(t, root, "go", "tool", "-modfile=scripts/tools/go.mod", "-n", "apidiff"))
 	apidiff := func(t *testing.T, dir string, args ...string) string {
 		// With the flags of `make build`, the compiler finds the packages in its cache.
-		return run(t, dir, "env", append([]string{"CGO_ENABLED=0", "GOFLAGS=-trimpath -buildvcs=false", tool, "-m"}, args...)...)
+		flags := "GOFLAGS=" + os.Getenv("GOFLAGS") + " -trimpath -buildvcs=false"
+		return run(t, dir, "env", append([]string{"CGO_ENABLED=0", flags, tool, "-m"}, args...)...)
 	}
 	export := func(t *testing.T, source string) string {
 		file := filepath.Join(t.TempDir(), "api")

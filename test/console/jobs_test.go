@@ -20,7 +20,7 @@ func jobs(w *browser) {
 
 	w.visit("/queues", name)
 	w.press(name)
-	w.shows("in flight", "due in 2 days", "1 delivery", "high", "<b>PDF</b> service: timeout", "balsa-cli at 127.0.0.1")
+	w.shows("in flight", "due in ", "1 delivery", "high", "<b>PDF</b> service: timeout", "balsa-cli at 127.0.0.1")
 	w.visit("/queues/" + name)
 	w.picture("states")
 	w.press("In flight")

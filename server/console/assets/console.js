@@ -75,7 +75,7 @@ const maxRows = 1000; // of a live page
 
 document.addEventListener('htmx:afterSwap', (event) => {
   const detail = document.querySelector('#detail.open');
-  if (detail && event.detail.target.id === 'detail' && innerWidth <= 700) detail.scrollIntoView(); // it is above the list
+  if (event.target === detail) detail.scrollIntoView({ block: innerWidth <= 700 ? 'start' : 'nearest' });
   document.body.classList.remove('offline');
   const parts = document.querySelectorAll('#live ~ tbody');
   let rows = 0;
