@@ -103,6 +103,9 @@ func TestSchedulesOfABroker(t *testing.T) {
 		time.Sleep(90 * time.Second)
 		r, _ = startInBubble(t, dir)
 		want(4, "ann@03 ann@04")
+		if last, err := r.queues("root").LastTick(ctx, "jobs", "file"); err != nil || last.Sub(begin) != 2*time.Minute {
+			t.Errorf("the last tick before the pause and the restart: %v, %v", last, err)
+		}
 
 		must(r.queues("root").ResumeSchedule(ctx, "jobs", "file"))
 		_, err = (&kmsg.DeleteACLsRequest{Filters: []kmsg.DeleteACLsRequestFilter{{

@@ -11,9 +11,10 @@ func (d *doors) agreeOnSettings() {
 	d.must("", "queue", "create", "tuned", "-p", "1", "--visibility", "90s", "--rate", "100/m")
 	has := func(setting, want string) {
 		d.Helper()
+		asJSON := d.must("", "queue", "describe", "tuned", "-o", "json")
 		d.agree(setting, want, map[string][2]string{
 			"queue describe": {d.must("", "queue", "describe", "tuned"), `(?m)^` + setting + ` +(.+?)  `},
-			"its JSON":       {d.must("", "queue", "describe", "tuned", "-o", "json"), `"` + setting + `",\s+"value": "(.+)"`},
+			"its JSON":       {asJSON, `"` + setting + `",\s+"value": "(.+)"`},
 			"the console":    {d.page("/queues/tuned/settings", nil), `>` + setting + `</th><td>(.+?) ?<`},
 		})
 	}
@@ -45,7 +46,8 @@ func (d *doors) agreeOnMessages() {
 	d.balsa("", "queue", "receive", "mixed", "--max", "1", "--exec", "echo no disk >&2; exit 3")
 	d.must("", "queue", "receive", "mixed")
 	for flag, want := range map[string]string{
-		"state=in-flight": "held", "state=waiting": "due", "state=delayed": "later", "key=ada": "later", "id=mixed/0@2": "due",
+		"state=in-flight": "held", "state=waiting": "due", "state=delayed": "later",
+		"key=ada": "later", "id=mixed/0@2": "due",
 	} {
 		d.agree(flag, want, map[string][2]string{
 			"queue peek":  {d.must("", "queue", "peek", "mixed", "--"+flag), `job-(\w+)`},

@@ -23,8 +23,8 @@ type queueDescribeCmd struct {
 
 // Help is shown below the flags.
 func (c *queueDescribeCmd) Help() string {
-	return `Settings have the names of the flags of ` + "`balsa queue create`" + `. With --if-not-exists that command changes
-the settings of groups, and names the command for the others.`
+	return `Settings have the names of the flags of ` + "`balsa queue create`" + `. With --if-not-exists that
+command changes the settings of groups, and names the command for the others.`
 }
 
 // queueDescription is the output of the command.
@@ -98,7 +98,8 @@ func (d *queueDescription) printGroup(w io.Writer, g *queue.GroupSetup) {
 		fmt.Fprintf(w, "subscribes to %s with the filter %s\n", s.Topic, s.Filter)
 	}
 	if g.Exceptions > 0 {
-		fmt.Fprintf(w, "other limits for %s; see `balsa queue limit %s`\n", human.Plural(int64(g.Exceptions), "key"), d.Name)
+		keys := human.Plural(int64(g.Exceptions), "key")
+		fmt.Fprintf(w, "other limits for %s; see `balsa queue limit %s`\n", keys, d.Name)
 	}
 	printSettings(w, g.Settings)
 }

@@ -26,7 +26,8 @@ func TestDescribeQueueAndSchedule(t *testing.T) {
 		"queue create jobs -p 2 --visibility 90s --fair --rate 100/m --ttl 7d --unique",
 		`queue create jobs --if-not-exists -g audit --ordered --no-dead-letters --filter {"kind":["a"]}`,
 		"queue pause jobs -g audit", "queue limit jobs -g jobs --key acme --per-key 1",
-		"topic alter jobs --config max.message.bytes=2000000", "topic create events", "queue subscribe jobs --to events",
+		"topic alter jobs --config max.message.bytes=2000000",
+		"topic create events", "queue subscribe jobs --to events",
 		"schedule create yearly --cron @yearly --timezone Asia/Tokyo --queue jobs --key k --priority high build",
 	} {
 		s.must("", strings.Fields(command)...)

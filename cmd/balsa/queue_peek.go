@@ -23,7 +23,7 @@ type queuePeekCmd struct {
 	Max    int     `short:"n" default:"10" placeholder:"N" help:"Show the oldest N messages (default ${default})."`
 	State  string  `placeholder:"STATE" help:"Only messages that are waiting, in-flight or delayed."`
 	Key    *string `xor:"by" placeholder:"KEY" unbounded:"" help:"Only messages with this key."`
-	ID     *string `xor:"by" placeholder:"ID" unbounded:"" help:"Only those with this id, deduplication id or MessageId."`
+	ID     *string `xor:"by" placeholder:"ID" unbounded:"" help:"Only this id, deduplication id or MessageId."`
 	IDs    bool    `name:"ids" help:"Begin each line with the id of its message, for queue cancel."`
 	Output string  `short:"o" enum:"table,json" default:"table" help:"table, or json: one object per line."`
 }
@@ -103,7 +103,9 @@ type jsonStatus struct {
 	LastError  string             `json:"last_error,omitempty"`
 }
 
-func (c *queuePeekCmd) print(ctx context.Context, std *stdio.Streams, d *recordtext.Decoder, found []queue.Found) error {
+func (c *queuePeekCmd) print(
+	ctx context.Context, std *stdio.Streams, d *recordtext.Decoder, found []queue.Found,
+) error {
 	switch {
 	case c.Output == "json":
 	case len(found) == 0:

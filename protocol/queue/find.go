@@ -36,7 +36,8 @@ func (q *Queues) Find(ctx context.Context, queue string, s Search, limit int) ([
 	statuses := map[*kgo.Record]Status{}
 	for _, topic := range topics {
 		err := q.findIn(ctx, topic, s, limit, func(r *kgo.Record, status Status) { statuses[detach(r)] = status })
-		if _, missing := errors.AsType[*NotFoundError](err); err != nil && (topic == queue || !missing && !denial.Is(err)) {
+		_, missing := errors.AsType[*NotFoundError](err)
+		if err != nil && (topic == queue || !missing && !denial.Is(err)) {
 			return nil, err
 		}
 	}

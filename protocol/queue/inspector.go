@@ -113,7 +113,8 @@ func (in *Inspector) hasID(r *kgo.Record) bool {
 		}
 	}
 	if in.messageID != nil {
-		o, isLetter := deadletter.OriginIn(r.Headers, func(h kgo.RecordHeader) (string, []byte) { return h.Key, h.Value })
+		split := func(h kgo.RecordHeader) (string, []byte) { return h.Key, h.Value }
+		o, isLetter := deadletter.OriginIn(r.Headers, split)
 		if !isLetter {
 			o = deadletter.Origin{Topic: in.topic.id, Partition: r.Partition, Offset: r.Offset}
 		}

@@ -43,7 +43,7 @@ func topicOptions() []option {
 	return []option{
 		{"ttl", ConfigRetention, spelling{showMillis, parseTTL}, "How long a message waits at most"},
 		{"delay", ConfigDelay, duration("0"), "Delay of messages that ask for none"},
-		{"deduplicate", ConfigDeduplication, optional(), "Store a repeated id or content only once"},
+		{"deduplicate", ConfigDeduplication, optional(showName), "Store a repeated id or content only once"},
 		{"window", ConfigWindow, duration("300000"), "How long deduplicate recognises repetitions"},
 		{"unique", ConfigUntil, toggle(untilDone), "An id is taken until its message is done"},
 	}
@@ -53,13 +53,13 @@ func groupOptions(queue string) []option {
 	return []option{
 		{"visibility", ConfigVisibility, duration(""), "How long a received message is hidden"},
 		{"max-deliveries", ConfigMaxDeliveries, number(), "Deliveries before a message is given up"},
-		{"dead-letters", ConfigDeadLetters, optional(), "Topic for messages that are given up"},
+		{"dead-letters", ConfigDeadLetters, optional(showName), "Topic for messages that are given up"},
 		{"max-in-flight", ConfigMaxInFlight, number(), "Messages of a partition in flight at most"},
-		{"per-key", keylimit.ConfigInFlight, spelling{showPerKey, parseOptional}, "Messages of a key in flight at most"},
-		{"rate", keylimit.ConfigRate, spelling{showRate, parseOptional}, "Rate limit of each key, such as 100/1m"},
+		{"per-key", keylimit.ConfigInFlight, optional(showPerKey), "Messages of a key in flight at most"},
+		{"rate", keylimit.ConfigRate, optional(showRate), "Rate limit of each key, such as 100/1m"},
 		{"ordered", ConfigOrdering, toggle("key"), "Messages of a key go in order, one at a time"},
 		{"fair", keylimit.ConfigFair, toggle("true"), "Keys take turns"},
-		{"filter", ConfigFilter + queue, spelling{showFilter, parseOptional}, "The messages that the group gets; {} is all"},
+		{"filter", ConfigFilter + queue, optional(showFilter), "The messages that the group gets; {} is all"},
 	}
 }
 
@@ -135,16 +135,17 @@ func toggle(on string) spelling {
 	}}
 }
 
-func optional() spelling {
-	return spelling{func(value string) string { return cmp.Or(value, none) }, parseOptional}
+// optional is the spelling of a config that "none" returns to its default.
+func optional(show func(string) string) spelling {
+	return spelling{show, func(text string) (string, error) {
+		if strings.EqualFold(text, none) {
+			return "", nil
+		}
+		return text, nil
+	}}
 }
 
-func parseOptional(text string) (string, error) {
-	if strings.EqualFold(text, none) {
-		return "", nil
-	}
-	return text, nil
-}
+func showName(value string) string { return cmp.Or(value, none) }
 
 func showPerKey(value string) string {
 	return strings.ToLower(cmp.Or(strings.TrimSpace(value), keylimit.None))

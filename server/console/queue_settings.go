@@ -106,7 +106,8 @@ func (v *visit) saveSettings(d *dialog, change queue.Change, confirmed string) e
 		}
 	}
 	if len(losses) > 0 && confirmed != fingerprint(values...) {
-		d.Problem = &plainError{Title: "This can cost messages", Help: "If you save, " + strings.Join(losses, ", and ") + "."}
+		effects := "If you save, " + strings.Join(losses, ", and ") + "."
+		d.Problem = &plainError{Title: "This can cost messages", Help: effects}
 		d.Fields = append(d.Fields, field{Name: "confirmed", Kind: "hidden", Value: fingerprint(values...)})
 		d.Button, d.Danger = "Save anyway", true
 		return errConfirm

@@ -100,7 +100,8 @@ func TestEditKeepsRestOfSchedule(t *testing.T) {
 	}
 	b.post("/schedules/edit?queue=q&name=s",
 		url.Values{"cron": {"@hourly"}, "value": {"a\r\nb"}, "headers": {"h:  two\r\nlines"}})
-	if now, err := queues.Schedule(ctx, "q", "s"); err != nil || !slices.Equal(now.Differences(&old), []string{"cron"}) {
+	now, err := queues.Schedule(ctx, "q", "s")
+	if err != nil || !slices.Equal(now.Differences(&old), []string{"cron"}) {
 		t.Errorf("%+v, %v", now, err)
 	}
 }

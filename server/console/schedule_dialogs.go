@@ -44,7 +44,7 @@ func scheduleFields(s *queue.Schedule) []field {
 		{Name: "cron", Label: cron, Value: s.Cron, Example: "0 3 * * *", Required: true, Half: true},
 		{Name: "timezone", Label: "Time zone", Value: s.Timezone, Example: "UTC, or Europe/Berlin", Half: true},
 		{Name: "value", Label: "Message", Kind: "textarea", Value: s.Value},
-		{Name: "headers", Label: "Headers", Kind: "textarea", Value: headerLines(s), Example: "NAME: VALUE in each line"},
+		{Name: "headers", Label: "Headers", Kind: "textarea", Value: headerLines(s), Example: "NAME: VALUE"},
 		skip,
 	}
 }

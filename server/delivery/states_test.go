@@ -64,7 +64,8 @@ func (f *fixture) lastErrors() (all []string) {
 
 func TestStates(t *testing.T) {
 	f := newFixture(t)
-	f.write(nil, message("", "a"), withHeader(message("", "b"), DelayHeader, "60000"), message("", "c"), message("", "d"))
+	later := withHeader(message("", "b"), DelayHeader, "60000")
+	f.write(nil, message("", "a"), later, message("", "c"), message("", "d"))
 	f.want("unread", f.states(""), "0/0 waiting", "1/0 delayed 1m0s", "2/0 waiting", "3/0 waiting")
 	f.want("received", f.acquire("m", 9), "0/1", "2/1", "3/1")
 	f.fail(share.Accept, 2, 2, "")
@@ -90,11 +91,12 @@ func TestStatesLeaveOutUnwantedRecords(t *testing.T) {
 // Answers join without a gap, whether the log or the window has the delays.
 func TestStatesOfManyRuns(t *testing.T) {
 	f := newFixture(t)
+	large := message("", strings.Repeat("x", 4000))
 	var want []string
 	for first := 0; first < 3*maxListedRuns; first += 100 {
 		var records []batch.Record
 		for i := first; i < first+100; i++ {
-			records = append(records, withHeader(message("", strings.Repeat("x", 4000)), DelayHeader, strconv.Itoa(i+1)))
+			records = append(records, withHeader(large, DelayHeader, strconv.Itoa(i+1)))
 			want = append(want, fmt.Sprintf("%d/0 delayed %v", i, time.Duration(i+1)*time.Millisecond))
 		}
 		f.write(nil, records...)

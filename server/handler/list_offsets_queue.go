@@ -37,7 +37,7 @@ func (b *Broker) answerQueueTags(r *Request, req *kmsg.ListOffsetsRequest, resp 
 	if p.ErrorCode = errorCode(err); !ok {
 		return
 	}
-	if producer, ok := protocol.CountTag(&req.UnknownTags, protocol.TagWantLastTick); ok && schedule.IsProducer(producer) {
+	if producer, _ := protocol.CountTag(&req.UnknownTags, protocol.TagWantLastTick); schedule.IsProducer(producer) {
 		last, _ := local.LastTick(producer)
 		protocol.SetCountTag(&p.UnknownTags, protocol.TagLastTick, max(last.UnixMilli(), 0))
 	}
