@@ -18,6 +18,7 @@ import (
 
 type queueCancelCmd struct {
 	connect.Connection
+	connect.Registry
 	show.Format
 	IDs   []string `arg:"" optional:"" name:"id" help:"Ids of messages, or - for the first word of each line of input."`
 	Queue string   `placeholder:"NAME" help:"Queue of --key, --deduplication-id, or MessageIds of SQS."`
@@ -68,11 +69,8 @@ func (c *queueCancelCmd) Run(ctx context.Context, std *stdio.Streams) error {
 	}
 	defer q.close()
 	if len(c.IDs) == 0 {
-		if ids, err = q.FindIDs(ctx, c.Queue, queue.Search{Key: c.Key, ID: c.Dedup}); err != nil {
-			return q.explain(ctx, err)
-		}
-		if len(ids) == 0 {
-			return fmt.Errorf("queue %s has no message with %q; it may be done", c.Queue, c.Key+c.Dedup)
+		if ids, err = c.find(ctx, q); err != nil {
+			return err
 		}
 	}
 	results := []cancelledMessage{}
@@ -106,6 +104,19 @@ func (c *queueCancelCmd) Run(ctx context.Context, std *stdio.Streams) error {
 		results = append(results, m)
 	}
 	return c.report(std, results)
+}
+
+// find returns the ids of the messages with --key or --deduplication-id.
+func (c *queueCancelCmd) find(ctx context.Context, q *queueClient) ([]queue.ID, error) {
+	session, err := c.Schemas(&c.Connection)
+	if err != nil {
+		return nil, err
+	}
+	ids, err := q.FindIDs(ctx, c.Queue, queue.Search{Key: c.Key, ID: c.Dedup, HasKey: session.KeyMatcher(ctx, c.Key)})
+	if err == nil && len(ids) == 0 {
+		return nil, fmt.Errorf("queue %s has no message with %q; it may be done", c.Queue, c.Key+c.Dedup)
+	}
+	return ids, q.explain(ctx, err)
 }
 
 // parse reads all ids, so that a mistake in one of them is found before anything is done.

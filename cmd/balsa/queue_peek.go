@@ -73,6 +73,7 @@ func (c *queuePeekCmd) Run(ctx context.Context, std *stdio.Streams) error {
 		return err
 	}
 	defer q.close()
+	search.HasKey = session.KeyMatcher(ctx, search.Key)
 	found, err := q.Find(ctx, c.Name, search, c.Max+1)
 	if err != nil {
 		return q.explain(ctx, err)
@@ -80,7 +81,7 @@ func (c *queuePeekCmd) Run(ctx context.Context, std *stdio.Streams) error {
 	if err := c.print(ctx, std, decoder, found[:min(len(found), c.Max)]); err != nil {
 		return fmt.Errorf("write output: %w", err)
 	}
-	if len(found) > c.Max && search != (queue.Search{Group: c.Group}) {
+	if len(found) > c.Max && c.State+search.Key+search.ID != "" {
 		fmt.Fprintln(std.Err, "more messages match; --max shows them")
 	}
 	return nil

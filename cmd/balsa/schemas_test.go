@@ -81,6 +81,13 @@ func TestSchemaRegistry(t *testing.T) {
 	check("", "queue peek q", true, `{"n":1}`)
 	check("", "queue peek q -o json", true, `"type":"AVRO"`)
 	check("", "queue peek q --schema-registry none", true, `\x03\x02`)
+	fake.Add("q-key", sr.TypeAvro, `"string"`)
+	check(`{"n":2}`, `queue send q --key "ada"`, true, "1 message")
+	keyed := check("", `queue peek q --key "ada" -o json`, true, `"key_schema":{"id":4`)
+	fake.Add("q-key", sr.TypeAvro, `["null", "string"]`)
+	check(keyed, "produce q -i json", true, "1 record")
+	check("", "queue peek q --id q/0@2 -o json", true, `"key_schema":{"id":4`)
+	check("", "queue cancel --queue q --key ada", true, "cancelled 2 messages")
 	check("text", "produce copy", true, "no subject copy-value")
 	check("", "consume t -e --schema-registry https://ada:s3cret@localhost", false, "must have no user")
 	another := " --schema-registry " + settings.SchemaRegistry + "/other --schema-registry-ca-file "

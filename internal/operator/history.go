@@ -60,6 +60,9 @@ func (c *Cluster) QueueActivity(ctx context.Context, stats []queue.Stats) []Acti
 			judge = newBusyHistory
 		}
 		h := judge(r.Samples, backlog.Add(stats[i].Waiting, stats[i].InFlight), answer.Now)
+		if stats[i].Waiting == 0 { // a job may take long
+			h = h.withoutStall()
+		}
 		all[i] = Activity{History: h, Workers: r.Workers, List: r.List}
 		if r.Workers == 0 && stats[i].InFlight != 0 { // a client of SQS is silent while it works
 			all[i].Workers = activity.Unknown
@@ -82,6 +85,9 @@ func (c *Cluster) GroupHistory(ctx context.Context, groups ...Group) []History {
 			judge = newBusyHistory
 		}
 		all[i] = judge(r.Samples, groups[i].backlog(), answer.Now)
+		if !groups[i].hasWaiting() {
+			all[i] = all[i].withoutStall()
+		}
 	}
 	return all
 }
@@ -100,6 +106,17 @@ func (g *Group) subject() activity.Subject {
 		return activity.Subject{}
 	}
 	return s
+}
+
+// hasWaiting says whether a message surely waits. A consumer's lag of 1 may be the marker of a
+// transaction.
+func (g *Group) hasWaiting() bool {
+	return slices.ContainsFunc(g.Progress, func(p Progress) bool {
+		if g.Type == ShareGroup {
+			return p.Lag > p.inFlight+p.delayed
+		}
+		return p.Lag > 1
+	})
 }
 
 // backlog returns the lag without delayed messages.

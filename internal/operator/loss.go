@@ -54,11 +54,16 @@ func (g *Group) Loss() string {
 	if g.Type != ShareGroup || len(g.Members) > 0 {
 		return ""
 	}
-	var messages int64
+	var messages, inFlight int64
 	for i := range g.Progress {
+		inFlight += max(0, g.Progress[i].inFlight)
 		messages = backlog.Add(messages, g.Progress[i].Lag)
 	}
-	return lossOf("group "+g.Name, messages, "message")
+	loss := lossOf("group "+g.Name, messages, "message")
+	if inFlight > 0 { // most workers of queues are no members
+		loss += " (workers hold " + human.Plural(inFlight, "message") + " now)"
+	}
+	return loss
 }
 
 // QueueLoss names the messages and the schedules of a queue and, if they are deleted too, its dead

@@ -41,6 +41,14 @@ func newBusyHistory(samples []activity.Sample, backlog int64, now time.Time) His
 	return h
 }
 
+// withoutStall takes back the verdict Stalled, for a backlog in which no message may be waiting.
+func (h History) withoutStall() History {
+	if h.Trend == Stalled {
+		h.Trend, h.Since = Steady, time.Time{}
+	}
+	return h
+}
+
 func judgePeriod(samples []activity.Sample, backlog int64, now time.Time, seconds int64) History {
 	h := History{Samples: samples, Now: now, Backlog: backlog, EmptySeconds: activity.Unknown}
 	recent := latestSamples(samples, now, seconds)

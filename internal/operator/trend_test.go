@@ -77,3 +77,17 @@ func TestBatchesOfSubjects(t *testing.T) {
 		t.Error("subjects overlap")
 	}
 }
+
+// Neither a long job nor the marker of a transaction makes a group stalled.
+func TestHasWaiting(t *testing.T) {
+	for g, want := range map[*Group]bool{
+		{Progress: []Progress{{Lag: 1}, {Lag: 1}}}:                                  false,
+		{Progress: []Progress{{Lag: 2}}}:                                            true,
+		{Type: ShareGroup, Progress: []Progress{{Lag: 3, inFlight: 2, delayed: 1}}}: false,
+		{Type: ShareGroup, Progress: []Progress{{Lag: 1}}}:                          true,
+	} {
+		if g.hasWaiting() != want {
+			t.Errorf("%+v: want %v", g, want)
+		}
+	}
+}

@@ -29,7 +29,11 @@ func (c *avroCodec) encode(text []byte, _ string) ([]byte, error) {
 	if data, ok := value.([]byte); ok && c.root.isPlainBytes() {
 		return data, nil
 	}
-	return c.schema.Encode(value)
+	data, err := c.schema.Encode(value)
+	if err == nil && len(sortMaps(c.root, data)) > 0 {
+		return nil, errors.New("the encoded value has an unknown layout")
+	}
+	return data, err
 }
 
 // avroConverter turns the JSON that avroReader writes into the values that the library encodes.
@@ -123,20 +127,23 @@ func (c *avroConverter) union(t *avroType, value any, depth int) (any, error) {
 		branch *avroType
 		value  any
 	}
-	var bare, tagged []attempt
+	var bare, rounded, tagged []attempt
 	object, _ := value.(map[string]any)
 	c.left -= budget(len(t.children))
 	for _, branch := range t.children {
-		if branch.Type != atype.Null {
+		switch {
+		case branch.rounds(value) && !c.inDefault:
+			rounded = append(rounded, attempt{branch, value})
+		case branch.Type != atype.Null:
 			bare = append(bare, attempt{branch, value})
-		} else if value == nil {
+		case value == nil:
 			return nil, nil
 		}
 		if inner, ok := object[branch.tag]; ok && len(object) == 1 && inner != nil && !c.inDefault {
 			tagged = []attempt{{branch, inner}}
 		}
 	}
-	attempts := slices.Concat(bare, tagged)
+	attempts := slices.Concat(bare, rounded, tagged)
 	if t.ambiguous() && tagged != nil {
 		attempts = tagged
 	}
@@ -152,6 +159,20 @@ func (c *avroConverter) union(t *avroType, value any, depth int) (any, error) {
 		return nil, wrongType{t}
 	}
 	return nil, failed
+}
+
+// rounds says whether t is a float or a double that would change the digits of a number.
+func (t *avroType) rounds(value any) bool {
+	number, ok := value.(json.Number)
+	if !ok || t.Type != atype.Float && t.Type != atype.Double {
+		return false
+	}
+	f, _ := number.Float64()
+	if n, err := number.Int64(); err == nil && int64(f) != n {
+		return true
+	}
+	short, _ := strconv.ParseFloat(strconv.FormatFloat(f, 'g', -1, 32), 64)
+	return t.Type == atype.Float && short != f
 }
 
 func avroScalar(t *avroType, value any) (any, bool) {
@@ -185,7 +206,9 @@ func avroScalar(t *avroType, value any) (any, bool) {
 		return f, err == nil
 	case atype.Bytes, atype.Fixed:
 		if t.isDecimal() {
-			if text += string(number); checkNumber(text) != nil || t.Scale > maxDigits || t.Size > maxDigits {
+			text += string(number)
+			isDecimal := strings.Trim(text, "0123456789+-.eE") == "" // big.Rat also reads 0x10 and 1/3
+			if !isDecimal || checkNumber(text) != nil || max(t.Scale, t.Size) > maxDigits {
 				return nil, false
 			}
 			return new(big.Rat).SetString(text)

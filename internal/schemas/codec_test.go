@@ -93,6 +93,11 @@ func examples() map[sr.SchemaType][]example {
 			{avroList, "", `{"next":{"next":null}}`, "0200", ""},
 			{`"shop.Address"`, "", `{"city":""}`, "00", ""},
 			{`["int","shop.Address"]`, "", `{"city":""}`, "0200", `{"shop.Address":{"city":""}}`},
+			{`["float","long"]`, "", `16777217`, "0282808010", `{"long":16777217}`},
+			{
+				`{"type":"map","values":{"type":"map","values":"int"}}`, "", `{"a":{"x":1,"y":2,"z":3},"b":{},"c":{}}`,
+				"06026106027802027904027a060002620002630000", "",
+			},
 			{`["int","long"]`, "", `{"long":1}`, "0202", ""},
 			{`["null","string"]`, "", `{"string":"a"}`, "020261", `"a"`},
 			{`["null",{"type":"map","values":"int"}]`, "", `{"map":1}`, "0202066d61700200", ""},

@@ -3,7 +3,9 @@ package schemas
 import (
 	"context"
 	"encoding/binary"
+	"errors"
 	"fmt"
+	"reflect"
 	"slices"
 
 	"github.com/google/uuid"
@@ -38,6 +40,26 @@ func (s *Session) Decode(ctx context.Context, record *kgo.Record) Decoded {
 		d.Key, d.Value = key, value
 	}
 	return d
+}
+
+// KeyMatcher returns a test of whether a record's decoded key is this JSON, or this string. The test
+// fails while the registry is unavailable. It is nil without a registry.
+func (s *Session) KeyMatcher(ctx context.Context, text string) func(*kgo.Record) (bool, error) {
+	if s == nil {
+		return nil
+	}
+	want, noJSON := parseJSON([]byte(text))
+	return func(record *kgo.Record) (bool, error) {
+		decoded, schema, err := s.decode(ctx, record, Key, record.Key)
+		if errors.Is(err, ErrUnavailable) {
+			return false, fmt.Errorf("cannot compare keys: %w", err)
+		}
+		if schema == nil {
+			return false, nil
+		}
+		key, _ := parseJSON(decoded) // decode has written it
+		return key == text || noJSON == nil && reflect.DeepEqual(key, want), nil
+	}
 }
 
 func (s *Session) decode(ctx context.Context, record *kgo.Record, part Part, data []byte) ([]byte, *Schema, error) {

@@ -128,6 +128,16 @@ func (s *Session) find(ctx context.Context, topic string, part Part, schema Sche
 	return s.ask(ctx, q, part.Subject(topic))
 }
 
+// InSubject says whether a schema is a version of the subject of a topic's keys or values.
+func (s *Session) InSubject(ctx context.Context, topic string, part Part, schema Schema) (bool, error) {
+	subject := part.Subject(topic)
+	found := s.ask(ctx, question{id: schema.ID, guid: schema.GUID, usage: true}, subject)
+	if errors.Is(found.err, errNotFound) {
+		return false, nil
+	}
+	return slices.Contains(found.subjects, subject), found.err
+}
+
 func (s *Session) authorize(ctx context.Context, q question, topic string, part Part) error {
 	q.usage = true
 	known, l := s.registry.cache.get(q, part.Subject(topic), s.registry.load)

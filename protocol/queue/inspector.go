@@ -26,6 +26,8 @@ type Search struct {
 	// DeduplicationID. A dead letter also has the ids of its message. If both fields are set, a
 	// message needs one of them.
 	Key, ID string
+	// HasKey says whether a record has Key in another encoding, such as Avro. It may be nil.
+	HasKey func(*kgo.Record) (bool, error)
 }
 
 // ErrNoStates means that a Search has a State, and that a broker does not tell states.
@@ -92,15 +94,25 @@ func (in *Inspector) Skip(ctx context.Context, partition int32, from int64) (int
 
 // Match returns the status of a record. ok is false if the search does not choose the record.
 func (in *Inspector) Match(ctx context.Context, r *kgo.Record) (s Status, ok bool, err error) {
-	key, id := in.search.Key, in.search.ID
-	if named := key != "" && string(r.Key) == key || id != "" && in.hasID(r); !named && key+id != "" {
-		return Status{}, false, nil
+	if named, err := in.isNamed(r); !named {
+		return Status{}, false, err
 	}
 	run, _, err := in.runFrom(ctx, r.Partition, r.Offset)
 	if run == nil || run.First > r.Offset {
 		return Status{}, false, err
 	}
 	return statusOf(r, run), true, nil
+}
+
+// isNamed says whether a record has the key or the id of the search, or the search has neither.
+func (in *Inspector) isNamed(r *kgo.Record) (bool, error) {
+	switch s := &in.search; {
+	case s.Key == "" && s.ID == "", s.Key != "" && string(r.Key) == s.Key, s.ID != "" && in.hasID(r):
+		return true, nil
+	case s.Key != "" && s.HasKey != nil:
+		return s.HasKey(r)
+	}
+	return false, nil
 }
 
 func (in *Inspector) hasID(r *kgo.Record) bool {

@@ -36,7 +36,8 @@ func (v *visit) deleteGroup() error {
 	d.Text = "Its committed offsets are deleted, and cannot be brought back. " +
 		"A consumer that uses this name again starts where its auto.offset.reset says."
 	if g.Type == operator.ShareGroup {
-		d.Text = "Its acknowledgements and delivery counts are deleted, and cannot be brought back."
+		d.Text = "Its acknowledgements and delivery counts are deleted, and cannot be brought back. " +
+			"Stop its workers first: they cannot acknowledge their messages, and may create the group again."
 	}
 	if queues := v.ops.QueuesOf(ctx, g); len(queues) > 0 {
 		d.Warning = "This is a group of queue " + strings.Join(queues, " and ") + ". The queue stays, but keeps no " +

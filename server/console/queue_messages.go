@@ -119,6 +119,7 @@ func (v *visit) fillQueue(page *queuePage, group string) (part string, err error
 		return "", err
 	}
 	search := queue.Search{Group: group, State: page.State, Key: page.Named, ID: page.Named}
+	search.HasKey = v.registry().KeyMatcher(ctx, page.Named)
 	inspector, err := v.cluster.Queues.Inspect(ctx, page.Topic, search)
 	if _, missing := errors.AsType[*queue.NotFoundError](err); missing && page.Dead {
 		return "", nil // the first dead letter creates its topic

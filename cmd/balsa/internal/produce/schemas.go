@@ -27,6 +27,9 @@ type partEncoder struct {
 	latest *schemas.Encoder // nil: the topic has no such subject
 	chosen bool             // a flag names the Protobuf message
 	exact  func(schemas.Schema) (*schemas.Encoder, error)
+	// keeps says whether a copy keeps a schema that is not the latest. A key does if it can, because
+	// with other bytes it would be another key.
+	keeps func(schemas.Schema) (bool, error)
 }
 
 // LoadSchemas asks the registry, if there is one, for the latest schemas of the topic. From then
@@ -45,6 +48,12 @@ func (c *Cmd) LoadSchemas(ctx context.Context, std *stdio.Streams, conn *connect
 		e.chosen = message != ""
 		e.exact = func(schema schemas.Schema) (*schemas.Encoder, error) {
 			return session.Exact(context.WithoutCancel(ctx), c.Topic, part, schema)
+		}
+		e.keeps = func(schema schemas.Schema) (bool, error) {
+			if part != schemas.Key || e.chosen || schema == e.latest.Schema {
+				return false, nil
+			}
+			return session.InSubject(context.WithoutCancel(ctx), c.Topic, part, schema)
 		}
 		e.latest, err = session.Latest(ctx, c.Topic, part, message)
 		return e, err
@@ -77,12 +86,16 @@ func (c *Cmd) encode(number int, record *kgo.Record, from recordtext.Origin) err
 // encode prefers the topic's own subject to the schema that a copied record had, because the
 // record may come from another registry.
 func (e partEncoder) encode(record *kgo.Record, was recordtext.Encoding) (err error) {
-	encoder := e.latest
-	switch {
-	case was.Raw || e.exact == nil:
+	if was.Raw || e.exact == nil {
 		return nil
-	case was.Schema == nil:
-	case encoder == nil:
+	}
+	encoder, keeps := e.latest, e.latest == nil
+	if !keeps && was.Schema != nil {
+		keeps, err = e.keeps(*was.Schema)
+	}
+	switch {
+	case was.Schema == nil || err != nil:
+	case keeps:
 		encoder, err = e.exact(*was.Schema)
 	case !e.chosen && slices.Contains(encoder.Messages(), was.Schema.Message):
 		encoder, err = encoder.WithMessage(was.Schema.Message)
