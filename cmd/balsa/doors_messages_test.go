@@ -3,6 +3,11 @@ package main
 import (
 	"net/url"
 	"strings"
+	"testing"
+
+	"github.com/twmb/franz-go/pkg/kgo"
+
+	"balsa/protocol/queue"
 )
 
 // agreeOnSettings reads the settings of a queue and a schedule, before and after the console changes
@@ -68,4 +73,36 @@ func (d *doors) agreeOnMessages() {
 		"the list":           {d.page("/queues/mixed/dead?id=mixed/0@0", nil), `<em>(.+?)<`},
 		"the open letter":    {d.page("/queues/mixed/dead?open=0-0", nil), `Last error</dt><dd class="bad">(.+?)<`},
 	})
+}
+
+// Both doors list the records of transactions that the workers of a group would get.
+func TestDoorsAgreeOnTransactions(t *testing.T) {
+	d := openDoors(t)
+	d.must("", "queue", "create", "q", "-p", "1")
+	client, err := kgo.NewClient(kgo.SeedBrokers(strings.Split(d.brokers, ",")...), kgo.TransactionalID("t"))
+	must := func(err error) {
+		t.Helper()
+		if err != nil {
+			t.Fatal(err)
+		}
+	}
+	must(err)
+	defer client.Close()
+	lists := func(when, want string) {
+		t.Helper()
+		d.agree(when, want, map[string][2]string{
+			"queue peek":  {d.must("", "queue", "peek", "q"), `job-(\w+)`},
+			"the console": {d.page("/queues/q", nil), `job-(\w+)`},
+		})
+	}
+	must(client.BeginTransaction())
+	must(client.ProduceSync(t.Context(), &kgo.Record{Topic: "q", Value: []byte("job-open")}).FirstErr())
+	d.must("", "queue", "send", "q", "job-plain")
+	lists("in a transaction", "open plain")
+	must(client.EndTransaction(t.Context(), kgo.TryAbort))
+	d.must("", "consume", "q", "--committed", "--max", "1") // waits for the marker
+	lists("after its abort", "open plain")
+	committed := queue.Settings{Group: map[string]string{"share.isolation.level": "read_committed"}}
+	must(queue.New(client).Configure(t.Context(), "q", committed))
+	lists("with read_committed", "plain")
 }

@@ -68,12 +68,12 @@ func (c *queueCancelCmd) Run(ctx context.Context, std *stdio.Streams) error {
 		return err
 	}
 	defer q.close()
+	results := []cancelledMessage{}
 	if len(c.IDs) == 0 {
-		if ids, err = c.find(ctx, q); err != nil {
+		if ids, results, err = c.find(ctx, q); err != nil {
 			return err
 		}
 	}
-	results := []cancelledMessage{}
 	if len(messageIDs) > 0 {
 		found, err := q.FindMessageIDs(ctx, c.Queue, messageIDs...)
 		if err != nil {
@@ -106,17 +106,22 @@ func (c *queueCancelCmd) Run(ctx context.Context, std *stdio.Streams) error {
 	return c.report(std, results)
 }
 
-// find returns the ids of the messages with --key or --deduplication-id.
-func (c *queueCancelCmd) find(ctx context.Context, q *queueClient) ([]queue.ID, error) {
+// find returns the ids of the messages with --key or --deduplication-id, and the results for those
+// that cannot be cancelled.
+func (c *queueCancelCmd) find(ctx context.Context, q *queueClient) (_ []queue.ID, failed []cancelledMessage, _ error) {
 	session, err := c.Schemas(&c.Connection)
 	if err != nil {
-		return nil, err
+		return nil, nil, err
 	}
-	ids, err := q.FindIDs(ctx, c.Queue, queue.Search{Key: c.Key, ID: c.Dedup, HasKey: session.KeyMatcher(ctx, c.Key)})
-	if err == nil && len(ids) == 0 {
-		return nil, fmt.Errorf("queue %s has no message with %q; it may be done", c.Queue, c.Key+c.Dedup)
+	search := queue.Search{Key: c.Key, ID: c.Dedup, OnlyDeduplicationID: true, HasKey: session.KeyMatcher(ctx, c.Key)}
+	ids, subscribed, err := q.FindIDs(ctx, c.Queue, search)
+	if err == nil && len(ids)+len(subscribed) == 0 {
+		return nil, nil, fmt.Errorf("queue %s has no message with %q; it may be done", c.Queue, c.Key+c.Dedup)
 	}
-	return ids, q.explain(ctx, err)
+	for _, id := range subscribed {
+		failed = append(failed, cancelledMessage{ID: id.String(), Error: "it comes from a subscription"})
+	}
+	return ids, failed, q.explain(ctx, err)
 }
 
 // parse reads all ids, so that a mistake in one of them is found before anything is done.

@@ -55,6 +55,11 @@ func TestFindAndCancel(t *testing.T) {
 		"queue cancel --queue mail --deduplication-id plan", "queue cancel --queue mail --deduplication-id plan",
 		"queue cancel --queue mail --key user-1", "queue peek mail -g audit",
 	)
+	s.commands(
+		"queue create fan -p 1 -g a -g b", "queue subscribe mail --to fan", "queue send fan --key k one",
+		"queue peek fan", "queue peek fan --state waiting", "queue cancel --queue mail --key k",
+		"queue cancel --queue fan --deduplication-id fan/0@0",
+	)
 	golden(t, "queue-find", varying.ReplaceAllString(s.text.String(), "…"))
 }
 

@@ -4,6 +4,7 @@ import (
 	"bytes"
 	"context"
 	"errors"
+	"io"
 	"math"
 	"os"
 	"os/exec"
@@ -32,15 +33,32 @@ func (w *worker) runCommand(message queue.Message) (lastLine string, _ error) {
 	// Limits the wait for background processes of the command, which may keep its pipes open, and
 	// the time between SIGTERM and SIGKILL.
 	command.WaitDelay = time.Second
-	stderr, err := stdio.NewTail(stdio.Verbatim(w.std.Err))
+	w.running.Add(1)
+	defer w.running.Add(-1)
+	if command.Stderr = stdio.Verbatim(w.std.Err); stdio.IsTerminal(command.Stderr) {
+		return "", w.guards.run(command) // programs behave differently without their terminal
+	}
+	stderr, err := stdio.NewTail(command.Stderr)
 	if err != nil {
 		return "", err
 	}
+	if isOneLog(command.Stdout, command.Stderr) {
+		command.Stdout = stderr.Pipe // two ways to it would change the order of the lines
+	}
 	command.Stderr = stderr.Pipe
-	w.running.Add(1)
-	defer w.running.Add(-1)
 	err = w.guards.run(command)
 	return stderr.LastLine(), err
+}
+
+// isOneLog says whether two streams are the same file, pipe or socket. /dev/null is none of these.
+func isOneLog(a, b io.Writer) bool {
+	stat := func(w io.Writer) os.FileInfo {
+		file, _ := w.(*os.File)
+		info, _ := file.Stat() // nil after an error
+		return info
+	}
+	first := stat(a)
+	return first != nil && first.Mode()&os.ModeDevice == 0 && os.SameFile(first, stat(b))
 }
 
 // simpleCommand matches a command whose exit status is 126 or 127 if its first word is no program.

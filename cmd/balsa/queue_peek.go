@@ -3,8 +3,10 @@ package main
 import (
 	"cmp"
 	"context"
+	"errors"
 	"fmt"
 	"slices"
+	"strings"
 	"time"
 
 	"balsa/cmd/balsa/internal/connect"
@@ -80,6 +82,11 @@ func (c *queuePeekCmd) Run(ctx context.Context, std *stdio.Streams) error {
 	}
 	if err := c.print(ctx, std, decoder, found[:min(len(found), c.Max)]); err != nil {
 		return fmt.Errorf("write output: %w", err)
+	}
+	if len(found) > 0 && found[0].State == queue.UnknownState {
+		if missing, ok := errors.AsType[*queue.GroupError](q.Reads(ctx, cmp.Or(c.Group, c.Name), c.Name)); ok {
+			fmt.Fprintf(std.Err, "states differ by group; choose --group %s\n", strings.Join(missing.Groups, " or "))
+		}
 	}
 	if len(found) > c.Max && c.State+search.Key+search.ID != "" {
 		fmt.Fprintln(std.Err, "more messages match; --max shows them")

@@ -57,7 +57,8 @@ The message stays hidden from others for as long as the command runs. When that 
 acknowledged, else it is delivered again, later each time, and the exit code is 1 at the end. If the command's own program is
 missing, the receiving ends, and its message keeps its deliveries. It also ends after status 126 or 127 for ten new messages
 in a row. Ctrl-C or SIGTERM waits for commands that run; another one ends them. If this process is killed, they are too.
-A dead letter gets the exit status of its command, and the last line of its standard error.
+A dead letter gets the exit status of its command, and the last line of its standard error
+unless that is a terminal.
 
 Examples:
   receipt=$(balsa queue receive jobs --format %r) && do-it && balsa queue ack $receipt

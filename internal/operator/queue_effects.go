@@ -8,13 +8,17 @@ import (
 )
 
 // EffectOnStored says what a changed setting of a queue does to the messages that exist, if that is
-// not obvious. loses means that some of them may never be delivered.
-func EffectOnStored(d queue.Difference) (effect string, loses bool) {
+// not obvious. harms means that some may never be delivered, or out of order.
+func EffectOnStored(d queue.Difference) (effect string, harms bool) {
 	switch {
 	case !d.Applied:
 	case d.Setting == "max-deliveries":
 		have, _ := strconv.Atoi(d.Have)
-		if want, _ := strconv.Atoi(d.Want); want < have { // the default may be lower, too
+		want, toDefault := strconv.Atoi(d.Want)
+		if toDefault != nil {
+			return "waiting messages that have reached the default limit are given up now", true
+		}
+		if want < have {
 			return "waiting messages that have had " + d.Want + " or more deliveries are given up now", true
 		}
 	case d.Setting == "ttl":
@@ -24,6 +28,8 @@ func EffectOnStored(d queue.Difference) (effect string, loses bool) {
 		}
 	case d.Setting == "filter" && d.Want != "{}":
 		return "the group skips waiting messages that do not match the filter", true
+	case d.Setting == "ordered" && d.Want == "false":
+		return "messages of a key can overtake each other, also in a FIFO queue of SQS", true
 	case d.Setting == "visibility":
 		return "messages in flight keep their visibility timeout", false
 	case d.Setting == "dead-letters" && d.Want == "none":

@@ -29,45 +29,82 @@ type Found struct {
 // and only ctx the whole search. Errors: *NotFoundError, *GroupError, *LeaderError, ErrNoStates.
 func (q *Queues) Find(ctx context.Context, queue string, s Search, limit int) ([]Found, error) {
 	s.Group = cmp.Or(s.Group, queue)
-	topics, err := q.topicsFor(ctx, queue, s.Group)
+	noGroup, err := q.lacksOwnGroup(ctx, queue, s)
 	if err != nil {
 		return nil, err
 	}
 	statuses := map[*kgo.Record]Status{}
-	for _, topic := range topics {
-		err := q.findIn(ctx, topic, s, limit, func(r *kgo.Record, status Status) { statuses[detach(r)] = status })
-		_, missing := errors.AsType[*NotFoundError](err)
-		if err != nil && (topic == queue || !missing && !denial.Is(err)) {
-			return nil, err
-		}
+	err = q.findEach(ctx, queue, s, limit, func(r *kgo.Record, status Status) { statuses[detach(r)] = status })
+	if err != nil {
+		return nil, err
 	}
 	records := slices.Collect(maps.Keys(statuses))
 	sortByAge(records)
 	found := make([]Found, min(limit, len(records)))
 	for i := range found {
 		found[i] = Found{records[i], statuses[records[i]]}
+		if noGroup {
+			found[i].State, found[i].Deliveries = UnknownState, -1
+		}
 	}
 	return found, nil
 }
 
-// FindIDs returns the ids of all messages in a queue's own topic that a search chooses, for Cancel.
-// Without a Group it searches for each group that the client may describe. Errors are those of Find.
-func (q *Queues) FindIDs(ctx context.Context, queue string, s Search) (ids []ID, _ error) {
-	groups, err := q.groupsOf(ctx, queue, s.Group)
-	if err != nil {
-		return nil, err
+// lacksOwnGroup says whether a search is for the group with the queue's name, while the queue has
+// only other groups. The stored messages then have no one state, so a search by state fails.
+func (q *Queues) lacksOwnGroup(ctx context.Context, queue string, s Search) (bool, error) {
+	if s.Group != queue {
+		return false, nil
 	}
-	for _, s.Group = range groups {
-		err := q.findIn(ctx, queue, s, math.MaxInt, func(r *kgo.Record, _ Status) { ids = append(ids, IDOf(r)) })
-		if err != nil {
-			return nil, err
+	ctx, cancel := context.WithTimeout(ctx, q.patience())
+	defer cancel()
+	err := q.Reads(ctx, queue, queue)
+	if missing, ok := errors.AsType[*GroupError](err); ok && (s.State == "" || len(missing.Groups) == 0) {
+		return len(missing.Groups) > 0, nil
+	}
+	return false, err
+}
+
+// FindIDs returns the ids of all messages in a queue that a search chooses, for Cancel. subscribed
+// are the matches in topics that the queue subscribes to, which cannot be cancelled for it alone.
+// Without a Group it searches for each group that the client may describe. Errors are those of Find.
+func (q *Queues) FindIDs(ctx context.Context, queue string, s Search) (ids, subscribed []ID, _ error) {
+	groups, err := q.groupsOf(ctx, queue, s.Group)
+	keep := func(r *kgo.Record, _ Status) {
+		if r.Topic == queue {
+			ids = append(ids, IDOf(r))
+		} else {
+			subscribed = append(subscribed, IDOf(r))
 		}
+	}
+	for i := 0; err == nil && i < len(groups); i++ {
+		s.Group = groups[i]
+		err = q.findEach(ctx, queue, s, math.MaxInt, keep)
+	}
+	if err != nil {
+		return nil, nil, err
 	}
 	slices.SortFunc(ids, func(a, b ID) int {
 		return cmp.Or(cmp.Compare(a.Partition, b.Partition), cmp.Compare(a.Offset, b.Offset))
 	})
-	return slices.Compact(ids), nil
+	return slices.Compact(ids), subscribed, nil
 }
+
+// findEach is findIn for all topics of a queue. It passes over subscribed topics that are deleted,
+// or that the client may not read.
+func (q *Queues) findEach(ctx context.Context, queue string, s Search, limit int, keep keeper) error {
+	topics, err := q.topicsFor(ctx, queue, s.Group)
+	for i := 0; err == nil && i < len(topics); i++ {
+		err = q.findIn(ctx, topics[i], s, limit, keep)
+		if _, missing := errors.AsType[*NotFoundError](err); i > 0 && (missing || denial.Is(err)) {
+			err = nil
+		}
+	}
+	return err
+}
+
+// keeper takes a match of a search.
+type keeper func(*kgo.Record, Status)
 
 // topicsFor returns the topics in which a group has messages of a queue, the queue's own first.
 func (q *Queues) topicsFor(ctx context.Context, queue, group string) ([]string, error) {
@@ -85,7 +122,7 @@ func (q *Queues) topicsFor(ctx context.Context, queue, group string) ([]string, 
 }
 
 // findIn calls keep for the first limit matches in each partition of a topic.
-func (q *Queues) findIn(ctx context.Context, topic string, s Search, limit int, keep func(*kgo.Record, Status)) error {
+func (q *Queues) findIn(ctx context.Context, topic string, s Search, limit int, keep keeper) error {
 	step, cancel := context.WithTimeout(ctx, q.patience())
 	defer cancel()
 	in, err := q.Inspect(step, topic, s)
@@ -100,7 +137,7 @@ func (q *Queues) findIn(ctx context.Context, topic string, s Search, limit int, 
 }
 
 // scan calls keep for the first limit matches in a partition.
-func (in *Inspector) scan(ctx context.Context, p Stored, limit int, keep func(*kgo.Record, Status)) error {
+func (in *Inspector) scan(ctx context.Context, p Stored, limit int, keep keeper) error {
 	for at := p.Start; limit > 0; {
 		next, err := in.Skip(ctx, p.Partition, at)
 		if err != nil || next >= p.End {

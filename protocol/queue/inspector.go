@@ -26,6 +26,8 @@ type Search struct {
 	// DeduplicationID. A dead letter also has the ids of its message. If both fields are set, a
 	// message needs one of them.
 	Key, ID string
+	// OnlyDeduplicationID says that ID is one, also if it looks like another kind of id.
+	OnlyDeduplicationID bool
 	// HasKey says whether a record has Key in another encoding, such as Avro. It may be nil.
 	HasKey func(*kgo.Record) (bool, error)
 }
@@ -65,6 +67,9 @@ func (q *Queues) Inspect(ctx context.Context, topic string, s Search) (*Inspecto
 	}
 	s.Group = cmp.Or(s.Group, topic)
 	in := &Inspector{queues: q, topic: t, search: s, answers: map[int32]statesFrom{}}
+	if s.OnlyDeduplicationID {
+		return in, nil
+	}
 	if id, err := ParseID(s.ID); err == nil && id.Queue == topic {
 		in.place = &id
 	} else if err == nil {

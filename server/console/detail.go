@@ -40,7 +40,7 @@ func (v *visit) detail(l *look) (*detail, error) {
 	if !ok {
 		return nil, badInput("This link is damaged", "Choose the message in its list.")
 	}
-	record, err := v.cluster.record(v.r.Context(), l.Topic, partition, offset)
+	record, err := v.cluster.readOne(v.r.Context(), &reading{topic: l.Topic, uncommitted: l.OfQueue}, partition, offset)
 	if err != nil {
 		return nil, err
 	}
@@ -79,9 +79,14 @@ func headerText(value []byte) string {
 
 // record returns one record of a topic, or nil if it is not there, or not committed.
 func (c *Cluster) record(ctx context.Context, topic string, partition int32, offset int64) (*kgo.Record, error) {
+	return c.readOne(ctx, &reading{topic: topic}, partition, offset)
+}
+
+// readOne is record with the topic and the isolation level of r.
+func (c *Cluster) readOne(ctx context.Context, r *reading, partition int32, offset int64) (*kgo.Record, error) {
 	var found *kgo.Record
-	ops := &operator.Cluster{Client: c.Requestor, Broker: c.Broker, Timeout: pageTime}
-	r := &reading{cluster: c, ops: ops, topic: topic, limit: 1, lanes: []*lane{{partition: partition, from: offset, to: offset + 1}}}
+	r.cluster, r.ops = c, &operator.Cluster{Client: c.Requestor, Broker: c.Broker, Timeout: pageTime}
+	r.limit, r.lanes = 1, []*lane{{partition: partition, from: offset, to: offset + 1}}
 	r.matches = func(record *kgo.Record) bool {
 		found = record
 		return true
@@ -94,7 +99,7 @@ func (c *Cluster) record(ctx context.Context, topic string, partition int32, off
 	}
 	if len(r.failed) > 0 {
 		return nil, &plainError{
-			http.StatusServiceUnavailable, fmt.Sprintf("Partition %d of %s cannot be read now", partition, topic),
+			http.StatusServiceUnavailable, fmt.Sprintf("Partition %d of %s cannot be read now", partition, r.topic),
 			"Try again in a few seconds. If it stays so, look at: balsa cluster status",
 		}
 	}

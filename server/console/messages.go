@@ -135,6 +135,7 @@ func (v *visit) list(page *messagesPage, from source) error {
 	r := &reading{
 		cluster: v.cluster, ops: v.ops, topic: page.Topic, newestFirst: page.Backwards(), limit: pageMessages,
 		matches: from.has, skip: from.skip, annotate: from.annotate,
+		uncommitted: page.OfQueue, // as its workers read; otherwise from.has leaves out aborted records
 	}
 	if v.registry() != nil {
 		r.decode = v.decode
@@ -262,14 +263,18 @@ func (v *visit) lanes(ctx context.Context, r *reading, t *operator.Topic, page *
 	chosen.Partitions = slices.DeleteFunc(slices.Clone(t.Partitions), func(p kmsg.MetadataResponseTopicPartition) bool {
 		return page.Partition >= 0 && p.Partition != page.Partition
 	})
-	extents, err := v.ops.Extents(ctx, operator.Committed, chosen)
+	isolation := operator.Committed
+	if r.uncommitted {
+		isolation = operator.Uncommitted
+	}
+	extents, err := v.ops.Extents(ctx, isolation, chosen)
 	if err != nil {
 		return err
 	}
 	begin := page.begin(t, extents)
 	var times map[operator.Partition]int64
 	if !begin.at.IsZero() && page.at == nil {
-		if times, err = v.ops.OffsetsAt(ctx, operator.Committed, begin.at, chosen); err != nil {
+		if times, err = v.ops.OffsetsAt(ctx, isolation, begin.at, chosen); err != nil {
 			return err
 		}
 	}

@@ -11,6 +11,7 @@ import (
 
 	"github.com/twmb/franz-go/pkg/kgo"
 
+	"balsa/internal/deadletter"
 	"balsa/internal/denial"
 	"balsa/internal/human"
 	"balsa/protocol/queue"
@@ -166,7 +167,7 @@ func (s *selection) source(ctx context.Context) source {
 			m.Status = s.status(ctx, r)
 			if m.DueIn = human.Roughly(max(0, m.Status.Due.Sub(s.now))); s.lettersOf != "" {
 				letter := queue.ParseDeadLetter(r)
-				m.Reason, m.Status.LastError = line([]byte(letter.Reason)), line([]byte(letter.LastError))
+				m.Reason, m.Status.LastError = line([]byte(letter.Reason)), deadletter.WorkerError(letter.LastError)
 			}
 		},
 	}

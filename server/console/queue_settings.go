@@ -89,7 +89,7 @@ func settingField(s queue.Setting) field {
 	return f
 }
 
-// saveSettings makes a change. One that can cost messages needs a second click, with the same values.
+// saveSettings makes a change. One that can harm messages needs a second click, with the same values.
 func (v *visit) saveSettings(d *dialog, change queue.Change, confirmed string) error {
 	change.ValidateOnly = true
 	differences, err := v.cluster.Queues.Change(v.r.Context(), change)
@@ -101,13 +101,13 @@ func (v *visit) saveSettings(d *dialog, change queue.Change, confirmed string) e
 	}
 	var losses, values []string
 	for _, difference := range differences {
-		if effect, loses := operator.EffectOnStored(difference); loses {
+		if effect, harms := operator.EffectOnStored(difference); harms {
 			losses, values = append(losses, effect), append(values, difference.String())
 		}
 	}
 	if len(losses) > 0 && confirmed != fingerprint(values...) {
 		effects := "If you save, " + strings.Join(losses, ", and ") + "."
-		d.Problem = &plainError{Title: "This can cost messages", Help: effects}
+		d.Problem = &plainError{Title: "This affects waiting messages", Help: effects}
 		d.Fields = append(d.Fields, field{Name: "confirmed", Kind: "hidden", Value: fingerprint(values...)})
 		d.Button, d.Danger = "Save anyway", true
 		return errConfirm

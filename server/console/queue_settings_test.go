@@ -48,7 +48,7 @@ func TestChangeEachSetting(t *testing.T) {
 		{"rate", "10/s", "10/1s", false},
 		{"rate", "None", "none", false},
 		{"ordered", "true", "true", false},
-		{"ordered", "false", "false", false},
+		{"ordered", "false", "false", true},
 		{"filter", `{"a": ["b"]}`, `{"a":["b"]}`, true},
 		{"filter", "", "{}", false},
 		{"ttl", "7d", "7 days", true},

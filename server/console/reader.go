@@ -85,6 +85,7 @@ type reading struct {
 	topic       string
 	lanes       []*lane
 	newestFirst bool
+	uncommitted bool                                    // also records of open and aborted transactions
 	limit       int                                     // messages of the result
 	matches     func(*kgo.Record) bool                  // nil: all
 	skip        func(partition int32, from int64) int64 // see source
@@ -229,6 +230,9 @@ type answers = map[int32]*kmsg.FetchResponseTopicPartition
 func (r *reading) fetch(ctx context.Context, windows []*window, wait time.Duration) (answers, error) {
 	req := kmsg.NewPtrFetchRequest()
 	req.ReplicaID, req.MaxBytes, req.SessionEpoch, req.IsolationLevel = -1, fetchAllBytes, -1, readCommitted
+	if r.uncommitted {
+		req.IsolationLevel = 0
+	}
 	if wait > 0 {
 		req.MinBytes, req.MaxWaitMillis = 1, int32(wait.Milliseconds())
 	}

@@ -276,12 +276,12 @@ type piece struct {
 // readPiece reads the first piece of a span, of at least one batch and about maxReadBytes. The
 // piece ends at offset to at the latest. to may lie within a batch; span.to is then larger.
 func (e *Engine) readPiece(span readSpan, to log.Offset) (piece, error) {
-	slice, _, err := e.Log.Read(span.from, span.to, maxReadBytes, false)
+	slice, aborted, err := e.Log.Read(span.from, span.to, maxReadBytes, span.committed)
 	if err != nil {
 		return piece{}, err
 	}
 	defer slice.Release()
-	found, err := e.scan(slice, nil, span)
+	found, err := e.scan(slice, aborted, span)
 	if err != nil {
 		return piece{}, err
 	}

@@ -38,7 +38,7 @@ type listing struct {
 	window *share.Partition
 	errors workerErrors
 	// unread is the offset from which on the window may lack the delays of records, and may have
-	// records that the filter does not want. The log tells these.
+	// records that are aborted, or that the filter does not want. The log tells these.
 	unread log.Offset
 	span   readSpan
 	piece  *piece // nil until it is needed
@@ -60,11 +60,11 @@ func (e *Engine) newListing(q backlog.Query) (*listing, error) {
 		return nil, err
 	default:
 		l.window, l.errors, l.unread = s.leader.Partition(), s.errors.snapshot(), s.index.Fed()
-		if l.span.filter = s.filter; s.filter != nil {
+		if l.span.filter, l.span.committed = s.filter, s.config.ReadCommitted; s.filter != nil || l.span.committed {
 			l.unread = min(l.unread, l.window.End())
 		}
 	}
-	if q.Only == backlog.InFlight || !l.span.delays && l.span.filter == nil {
+	if q.Only == backlog.InFlight || !l.span.delays && l.span.filter == nil && !l.span.committed {
 		l.unread = l.span.to // the log would change nothing
 	}
 	l.next = max(log.Offset(q.From), l.window.Start())

@@ -46,7 +46,7 @@ func jobs(w *browser) {
 	w.press("Change settings…")
 	w.do(chromedp.WaitVisible("[name=ttl]"), chromedp.SetValue("[name=ttl]", "7d"))
 	w.press("Save")
-	w.shows("This can cost messages")
+	w.shows("This affects waiting messages")
 	w.picture("change-settings")
 	w.press("Save anyway")
 	w.shows("Storage", "7 days")

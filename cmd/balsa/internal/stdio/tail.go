@@ -6,6 +6,7 @@ import (
 	"io"
 	"os"
 	"os/exec"
+	"regexp"
 	"syscall"
 	"time"
 )
@@ -73,7 +74,9 @@ func (t *Tail) drain() (ended bool) {
 	return ended
 }
 
-// LastLine returns the last line with text, after the child has ended.
+var colours = regexp.MustCompile(`\x1b\[[0-9;]*m`)
+
+// LastLine returns the last line with text, without its colours, after the child has ended.
 func (t *Tail) LastLine() string {
 	_ = t.Pipe.Close()
 	defer t.from.Close()
@@ -86,6 +89,6 @@ func (t *Tail) LastLine() string {
 			go func() { _ = cat.Wait() }()
 		}
 	}
-	end := bytes.TrimSpace(t.end)
+	end := bytes.TrimSpace(colours.ReplaceAll(t.end, nil))
 	return string(bytes.TrimSpace(end[bytes.LastIndexAny(end, "\r\n")+1:]))
 }

@@ -10,6 +10,7 @@ import (
 func TestTailKeepsLastLine(t *testing.T) {
 	for output, want := range map[string]string{
 		"": "", "one\r\n  two \n\n": "two", "10 %\r99 %\rfailed": "failed", strings.Repeat("x\n", 1<<17) + "end": "end",
+		"\x1b[1;31mred\n\x1b[0m": "red",
 	} {
 		var passed strings.Builder
 		tail, err := NewTail(&passed)
