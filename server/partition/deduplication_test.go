@@ -286,7 +286,7 @@ func TestDeduplicationModel(t *testing.T) {
 		case 0:
 			f.restart()
 		case 1, 2, 3:
-			f.advance(time.Duration(r.Int64N(int64(window / 2))))
+			f.advance(time.Duration(r.Int64N(int64(window / 2))).Truncate(time.Millisecond)) // as in records
 		case 4:
 			_, hw, _ := f.partition().Offsets()
 			f.reclaim(hw)
