@@ -8,11 +8,13 @@ BINARY  ?= bin/balsa
 # The binary must stay below 45 MB. So it has no inlining in these packages, which do little for each record.
 COLD    := $(addprefix github.com/,alecthomas bufbuild go-jose goccy jedib0t minio/minio-go prometheus) \
 	$(addprefix github.com/,boltdb hashicorp/go-msgpack hashicorp/golang-lru santhosh-tekuri twmb/avro) \
+	$(addprefix github.com/,HdrHistogram magiconair netresearch tinylib) \
 	$(addprefix github.com/twmb/franz-go/pkg/,kadm kmsg sr) \
 	filippo.io go.etcd.io go.yaml.in golang.org/x/text google.golang.org gopkg.in \
 	$(addprefix balsa/,cmd internal/operator internal/balance internal/archive internal/schemas) \
-	$(addprefix balsa/server/,console controller group streams) \
-	$(addprefix balsa/server/internal/,archiver history membership restore)
+	$(addprefix balsa/server/,config console controller metrics streams) \
+	$(addprefix balsa/server/internal/,archiver history membership restore scheduler secure) \
+	archive database encoding/gob encoding/xml go html net/rpc text
 # The binary, the tests and the linters have the same flags, so each package is compiled once.
 export CGO_ENABLED := 0
 export GOFLAGS += -trimpath $(COLD:%=-gcflags=%/...=-l)
