@@ -146,7 +146,7 @@ func (r roles) observerSeesNumbers() {
 		for _, page := range []string{"/queues/pay", "/queues/pay?open=0-0"} {
 			r.want(user+" opens "+page, r.console(user, page, nil), 200, "You may not read these messages", "4711")
 		}
-		r.want(user+" opens dead letters", r.console(user, "/queues/pay/dead", nil), 200, "<dt>Waiting", "keeps none")
+		r.want(user+" opens dead letters", r.console(user, "/queues/pay/dead", nil), 200, ">Waiting<", "keeps none")
 		r.want(user+" downloads", r.console(user, "/topics/pay/raw?open=0-0", nil), 403, "", "4711")
 		r.want(user+" purges", r.sqs(user, "PurgeQueue", `{"QueueUrl":"pay"}`), 403, "")
 	}

@@ -73,7 +73,7 @@ func TestUniqueWithAFilter(t *testing.T) {
 	}
 }
 
-// Brokers tell only the first 10,000 ranges of messages that are done.
+// Lists are exact also beyond the 10,000 ranges of State.Decided.
 func TestManyMessagesAreDoneOutOfOrder(t *testing.T) {
 	const pairs = 10_005
 	d := openDoors(t)
@@ -89,10 +89,10 @@ func TestManyMessagesAreDoneOutOfOrder(t *testing.T) {
 	}
 	defer client.Close()
 	records, err := queue.New(client).Peek(t.Context(), "jobs", "", pairs)
-	if err != nil || len(records) < 10_000 || slices.ContainsFunc(records, func(r *kgo.Record) bool { return string(r.Value) != "waits" }) {
-		t.Errorf("Peek returned %d messages and %v, want 10,000 or more, and none that is done", len(records), err)
+	if err != nil || len(records) != pairs || slices.ContainsFunc(records, func(r *kgo.Record) bool { return string(r.Value) != "waits" }) {
+		t.Errorf("Peek returned %d messages and %v, want all that wait, and none that is done", len(records), err)
 	}
-	if page := d.page("/queues/jobs?find=finished", nil); strings.Count(page, "may be done") != pairs-10_000 {
+	if page := d.page("/queues/jobs?find=finished", nil); strings.Contains(page, ">finished<") {
 		t.Errorf("the console shows messages that are done as waiting:\n%s", page)
 	}
 }
@@ -111,7 +111,9 @@ func TestConsoleSetsLimitsAndCancels(t *testing.T) {
 	d.page("/queues/jobs/send", url.Values{"value": {"far"}, "delay": {"365d"}})
 	d.page("/queues/jobs/send", url.Values{"value": {"urgent"}, "priority": {"high"}})
 	d.page("/queues/jobs/cancel?open=0-0", url.Values{})
-	d.agree("the rest", "high", map[string][2]string{"peek": {d.must("", "queue", "peek", "jobs", "-o", "json"), `(far|high)`}})
+	d.agree("the rest", "high", map[string][2]string{
+		"peek": {d.must("", "queue", "peek", "jobs", "-o", "json"), `"value":"(far|high)`},
+	})
 	d.agree("the exceptions", "", map[string][2]string{"the command": {d.must("", "queue", "limit", "jobs"), `(acme)`}})
 }
 
