@@ -77,7 +77,7 @@ func (n *Node) Run(ctx context.Context) {
 			n.copyFrom(ctx, controller, 0)
 		case <-ticker.C:
 			n.recent.expire()
-			n.resets.expire()
+			n.resets.streaks.expire()
 			n.sample(ctx)
 		}
 	}

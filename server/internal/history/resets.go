@@ -8,7 +8,7 @@ import (
 
 // resets tells a reset of a consumer group's offsets from its work. A reset is a commit without a
 // member. Consumers that assign their partitions themselves send those too, but they keep doing so.
-type resets struct{ expiring[digest, streak] }
+type resets struct{ streaks expiring[digest, streak] }
 
 // streak is a row of commits without a member.
 type streak struct {
@@ -27,14 +27,14 @@ func (n *Node) CommittedWithoutMember(group, user string) {
 		return
 	}
 	id := digestOf(group)
-	s := n.resets.get(id)
+	s := n.resets.streaks.get(id)
 	if s.commits++; s.commits <= streakResets {
 		s.reset = time.Now()
 	}
-	n.resets.set(id, user, s, streakPause)
+	n.resets.streaks.set(id, user, s, streakPause)
 }
 
 // recent reports whether a reset may have taken effect since the last round.
 func (r *resets) recent(group digest) bool {
-	return time.Since(r.get(group).reset) < 2*activity.Interval
+	return time.Since(r.streaks.get(group).reset) < 2*activity.Interval
 }

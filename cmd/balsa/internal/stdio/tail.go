@@ -79,7 +79,7 @@ var colours = regexp.MustCompile(`\x1b\[[0-9;]*m`)
 // LastLine returns the last line with text, without its colours, after the child has ended.
 func (t *Tail) LastLine() string {
 	_ = t.Pipe.Close()
-	defer t.from.Close()
+	defer func() { _ = t.from.Close() }()
 	_ = t.from.SetReadDeadline(time.Now())
 	if err := <-t.copied; !errors.Is(err, io.EOF) && !t.drain() {
 		// A background process still has the pipe. It would die of SIGPIPE when this process ends.
