@@ -68,8 +68,9 @@ func (d *doors) agreeOnMessages() {
 		"the console": {page, `(?:Deliveries|Priority)</dt><dd>(\w+)`},
 	})
 	d.must("", "queue", "receive", "mixed.dead", "--wait", "1m") // waits for the dead letter
+	letters := d.must("", "queue", "dead-letters", "mixed", "--errors", "--last-error", "disk")
 	d.agree("the last error", "exit status 3: no disk", map[string][2]string{
-		"queue dead-letters": {d.must("", "queue", "dead-letters", "mixed", "--last-error", "disk"), `job-dead +(.+)`},
+		"queue dead-letters": {letters, `job-dead +(.+)`},
 		"the list":           {d.page("/queues/mixed/dead?id=mixed/0@0", nil), `<em>(.+?)<`},
 		"the open letter":    {d.page("/queues/mixed/dead?open=0-0", nil), `Last error</dt><dd class="bad">(.+?)<`},
 	})

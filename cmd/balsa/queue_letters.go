@@ -4,8 +4,8 @@ import (
 	"cmp"
 	"context"
 	"fmt"
-	"io"
 	"regexp"
+	"slices"
 
 	"balsa/cmd/balsa/internal/connect"
 	"balsa/cmd/balsa/internal/exit"
@@ -21,6 +21,7 @@ type queueDeadLettersCmd struct {
 	letterFilter
 	Name   string `arg:"" help:"Queue whose dead letters to list."`
 	Max    int    `short:"n" default:"100" placeholder:"N" help:"Show the oldest N (default ${default})."`
+	Errors bool   `help:"Add a column with the worker's last error (default at a terminal)."`
 	Output string `short:"o" enum:"table,json" default:"table" help:"table, or json: one object per line."`
 }
 
@@ -93,7 +94,7 @@ func (c *queueDeadLettersCmd) Run(ctx context.Context, std *stdio.Streams) error
 	for i := range letters {
 		letters[i].Record = decoder.Decode(ctx, letters[i].Record).Record
 	}
-	if err := printLetters(std.Out, letters); err != nil {
+	if err := printLetters(std, letters, c.Errors); err != nil {
 		return fmt.Errorf("write output: %w", err)
 	}
 	return nil
@@ -108,14 +109,25 @@ func (q *queueClient) letters(ctx context.Context, std *stdio.Streams, name stri
 	return found.Letters, q.explain(ctx, err)
 }
 
-func printLetters(w io.Writer, letters []queue.DeadLetter) error {
-	g := show.NewGrid("died", "from", "group", "deliveries", "reason", "key", "value", "last error")
+// printLetters prints the table. Scripts take the rest of a line for the value, so they get the
+// column of errors only if they ask for it.
+func printLetters(std *stdio.Streams, letters []queue.DeadLetter, withErrors bool) error {
+	header := []any{"died", "from", "group", "deliveries", "reason", "key", "value"}
+	if withErrors || stdio.IsTerminal(std.Out) {
+		header = append(header, "last error")
+	} else if slices.ContainsFunc(letters, func(l queue.DeadLetter) bool { return l.LastError != "" }) {
+		defer fmt.Fprintln(std.Err, "`balsa queue dead-letters --errors` shows the last errors of the workers")
+	}
+	g := show.NewGrid(header...)
 	for _, l := range letters {
 		from := fmt.Sprintf("%s/%s@%s", l.Topic, show.Count(l.Partition), show.Count(l.Offset))
-		g.Add(clock(l.At), from, l.Group, show.Count(l.Deliveries), l.Reason,
-			short(l.Record.Key), short(l.Record.Value), cmp.Or(l.LastError, "-"))
+		row := []any{
+			clock(l.At), from, l.Group, show.Count(l.Deliveries), l.Reason,
+			short(l.Record.Key), short(l.Record.Value), cmp.Or(l.LastError, "-"),
+		}
+		g.Add(row[:len(header)]...)
 	}
-	return g.Write(w)
+	return g.Write(std.Out)
 }
 
 // jsonLetter is one line of --output json: the record, and where it came from.

@@ -138,7 +138,7 @@ func (c *queueRedriveCmd) plan(ctx context.Context, std *stdio.Streams, q *queue
 		return show.JSON(std.Out, map[string]any{"queue": c.Name, "letters": lines})
 	}
 	if len(letters) > 0 {
-		if err := printLetters(std.Out, letters); err != nil {
+		if err := printLetters(std, letters, false); err != nil {
 			return fmt.Errorf("write output: %w", err)
 		}
 	}
