@@ -23,8 +23,9 @@ TOOL    := go tool -modfile=scripts/tools/go.mod
 # Packages of our module with Go files in them; test/clients, test/bench and test/embedding have modules of their own.
 PACKAGES := ./...
 PREFIX   ?= /usr/local
-# Not in scripts/tools/go.mod, because it brings hundreds of modules along.
-GOLANGCI := v2.15.0
+# From conda-forge, because it has hundreds of modules to compile. GOLANGCI=path uses another one.
+GOLANGCI_VERSION := 2.12.2
+GOLANGCI ?= $(CURDIR)/.bin/golangci-lint-$(GOLANGCI_VERSION)/bin/golangci-lint
 # From conda-forge, because helm takes minutes to compile. HELM=helm uses the one on the PATH.
 HELM_VERSION := 4.2.0
 HELM     ?= $(CURDIR)/.bin/helm-$(HELM_VERSION)/bin/helm
@@ -107,13 +108,12 @@ modules: ## check the modules with dependencies of their own: drivers for Chromi
 	for module in test/clients/sarama test/bench/queue test/console test/embedding examples; do (cd $$module && go vet ./...) || exit 1; done
 	cd test/bench/queue && go test ./...
 
-golangci: .bin/golangci-lint-$(GOLANGCI) ## run the second, stricter linter, see .golangci.yml
-	$< run $(PACKAGES)
-	cd examples && ../$< run ./...
+golangci: $(filter $(CURDIR)/.bin/%,$(GOLANGCI)) ## run the second, stricter linter, see .golangci.yml (needs micromamba)
+	$(GOLANGCI) run $(PACKAGES)
+	cd examples && $(GOLANGCI) run ./...
 
-.bin/golangci-lint-$(GOLANGCI):
-	GOBIN=$(CURDIR)/.bin go install github.com/golangci/golangci-lint/v2/cmd/golangci-lint@$(GOLANGCI)
-	mv .bin/golangci-lint $@
+$(CURDIR)/.bin/golangci-lint-$(GOLANGCI_VERSION)/bin/golangci-lint:
+	micromamba create -qy -p $(CURDIR)/.bin/golangci-lint-$(GOLANGCI_VERSION) -c conda-forge golangci-lint=$(GOLANGCI_VERSION)
 
 vuln: ## look for known vulnerabilities in what the binary calls (needs the network)
 	$(TOOL) govulncheck ./cmd/balsa

@@ -206,8 +206,7 @@ func (m *consumerModel) check() {
 				holders[k] = c.id
 				if g == nil {
 					m.t.Fatalf("%s works for a group that is not there", c.id)
-				}
-				if known := g.owners[topic][p]; known != c.id && (m.patient || m.memberKnows(c)) {
+				} else if known := g.owners[topic][p]; known != c.id && (m.patient || m.memberKnows(c)) {
 					m.t.Fatalf("%s works on %x/%d, which belongs to %q", c.id, topic[8:], p, known)
 				}
 			}

@@ -299,7 +299,7 @@ func TestShareReleaseOfDecided(t *testing.T) {
 func TestShareLongestDelay(t *testing.T) {
 	f := newQueue(t, nil, nil)
 	never := value("never")
-	never.Headers = []batch.RecordHeader{{Key: []byte(delivery.DeliverAtHeader), Value: []byte(fmt.Sprint(f.clock().UnixMicro()))}}
+	never.Headers = []batch.RecordHeader{{Key: []byte(delivery.DeliverAtHeader), Value: fmt.Append(nil, f.clock().UnixMicro())}}
 	f.enqueue(never)
 	f.want("not now", f.receive("m", 9))
 	f.advance(12 * time.Hour)
