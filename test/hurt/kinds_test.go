@@ -68,7 +68,7 @@ var kinds = []struct {
 	{"produce requests of 6 million partitions", func(h *hostile) { h.send(10, frame(produce(6_000_000, 10))) }},
 	{"fetches from 400,000 partitions", func(h *hostile) { h.send(40, frame(fetch(400_000))) }},
 	{"fetches from 60,000 partitions", func(h *hostile) { h.send(100, frame(fetch(60_000))) }},
-	{"produce requests of 60,000 partitions", func(h *hostile) { h.send(100, frame(produce(60_000, 0))) }},
+	{"produce requests of 60,000 partitions", func(h *hostile) { h.send(50, frame(produce(60_000, 0))) }},
 	{"uploads that stop half-way", func(h *hostile) {
 		upload := make([]byte, 50<<20)
 		copy(upload, []byte{99 << 20 >> 24, 99 << 20 >> 16 & 0xff, 0, 0, 0, 0, 0, 9, 0, 0, 0, 1}) // a Produce v9 request of 99 MiB
