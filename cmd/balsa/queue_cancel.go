@@ -106,8 +106,8 @@ func (c *queueCancelCmd) Run(ctx context.Context, std *stdio.Streams) error {
 	return c.report(std, results)
 }
 
-// find returns the ids of the messages with --key or --deduplication-id, and the results for those
-// that cannot be cancelled.
+// find returns the ids of the messages with --key or --deduplication-id. failed has a result for
+// each match in a subscribed topic.
 func (c *queueCancelCmd) find(ctx context.Context, q *queueClient) (_ []queue.ID, failed []cancelledMessage, _ error) {
 	session, err := c.Schemas(&c.Connection)
 	if err != nil {
