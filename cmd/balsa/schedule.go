@@ -104,8 +104,8 @@ type namedSchedule struct {
 	missingQueueOK bool // a missing queue counts as one without schedules
 }
 
-// act finds the schedule, calls do, and prints the line that it returns.
-func (c *namedSchedule) act(ctx context.Context, std *stdio.Streams, do func(context.Context, *queueClient, queue.Schedule) (string, error)) error {
+// with connects, finds the schedule, and calls do.
+func (c *namedSchedule) with(ctx context.Context, do func(context.Context, *queueClient, queue.Schedule) error) error {
 	q, ctx, done, err := limitedQueues(ctx, &c.Connection)
 	if err != nil {
 		return err
@@ -115,12 +115,22 @@ func (c *namedSchedule) act(ctx context.Context, std *stdio.Streams, do func(con
 	if err != nil {
 		return q.explain(ctx, err)
 	}
-	line, err := do(ctx, q, s)
-	if err != nil {
-		return q.explain(ctx, err)
-	}
-	fmt.Fprintln(std.Out, line)
-	return nil
+	return do(ctx, q, s)
+}
+
+// scheduleAction changes a schedule, and returns a line that reports the change.
+type scheduleAction func(context.Context, *queueClient, queue.Schedule) (string, error)
+
+// act applies an action to the schedule, and prints its line.
+func (c *namedSchedule) act(ctx context.Context, std *stdio.Streams, action scheduleAction) error {
+	return c.with(ctx, func(ctx context.Context, q *queueClient, s queue.Schedule) error {
+		line, err := action(ctx, q, s)
+		if err != nil {
+			return q.explain(ctx, err)
+		}
+		fmt.Fprintln(std.Out, line)
+		return nil
+	})
 }
 
 func (c *namedSchedule) find(ctx context.Context, q *queueClient) (found queue.Schedule, err error) {

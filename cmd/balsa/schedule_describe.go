@@ -8,6 +8,7 @@ import (
 	"balsa/cmd/balsa/internal/show"
 	"balsa/cmd/balsa/internal/stdio"
 	"balsa/internal/operator"
+	"balsa/protocol/queue"
 )
 
 type scheduleDescribeCmd struct {
@@ -17,28 +18,21 @@ type scheduleDescribeCmd struct {
 
 // Run shows the ticks of the schedule, and then its settings.
 func (c *scheduleDescribeCmd) Run(ctx context.Context, std *stdio.Streams) error {
-	q, ctx, done, err := limitedQueues(ctx, &c.Connection)
-	if err != nil {
-		return err
-	}
-	defer done()
-	s, err := c.find(ctx, q)
-	if err != nil {
-		return q.explain(ctx, err)
-	}
-	d := operator.DescribeSchedule(ctx, q.Queues, s, time.Now())
-	if c.JSON() {
-		return show.JSON(std.Out, d)
-	}
-	fmt.Fprintf(std.Out, "schedule %s of queue %s\n", s.Name, s.Queue)
-	fmt.Fprintf(std.Out, "last tick: %s\n", d.Last(describeTick))
-	fmt.Fprintf(std.Out, "next tick: %s\n", nextTick(&s))
-	for _, tick := range d.Upcoming[min(1, len(d.Upcoming)):] {
-		fmt.Fprintf(std.Out, "then:      %s\n", describeTick(tick))
-	}
-	g := show.NewGrid("setting", "value")
-	for _, setting := range d.Settings() {
-		g.Add(setting.Name, setting.Value)
-	}
-	return g.Write(std.Out)
+	return c.with(ctx, func(ctx context.Context, q *queueClient, s queue.Schedule) error {
+		d := operator.DescribeSchedule(ctx, q.Queues, s, time.Now())
+		if c.JSON() {
+			return show.JSON(std.Out, d)
+		}
+		fmt.Fprintf(std.Out, "schedule %s of queue %s\n", s.Name, s.Queue)
+		fmt.Fprintf(std.Out, "last tick: %s\n", d.Last(describeTick))
+		fmt.Fprintf(std.Out, "next tick: %s\n", nextTick(&s))
+		for _, tick := range d.Upcoming[min(1, len(d.Upcoming)):] {
+			fmt.Fprintf(std.Out, "then:      %s\n", describeTick(tick))
+		}
+		g := show.NewGrid("setting", "value")
+		for _, setting := range d.Settings() {
+			g.Add(setting.Name, setting.Value)
+		}
+		return g.Write(std.Out)
+	})
 }
