@@ -70,7 +70,7 @@ func (c *queueCancelCmd) Run(ctx context.Context, std *stdio.Streams) error {
 	defer q.close()
 	results := []cancelledMessage{}
 	if len(c.IDs) == 0 {
-		if ids, results, err = c.find(ctx, q); err != nil {
+		if ids, results, err = c.find(ctx, std, q); err != nil {
 			return err
 		}
 	}
@@ -108,12 +108,17 @@ func (c *queueCancelCmd) Run(ctx context.Context, std *stdio.Streams) error {
 
 // find returns the ids of the messages with --key or --deduplication-id. failed has a result for
 // each match in a subscribed topic.
-func (c *queueCancelCmd) find(ctx context.Context, q *queueClient) (_ []queue.ID, failed []cancelledMessage, _ error) {
+func (c *queueCancelCmd) find(
+	ctx context.Context, std *stdio.Streams, q *queueClient,
+) (_ []queue.ID, failed []cancelledMessage, _ error) {
 	session, err := c.Schemas(&c.Connection)
 	if err != nil {
 		return nil, nil, err
 	}
-	search := queue.Search{Key: c.Key, ID: c.Dedup, OnlyDeduplicationID: true, HasKey: session.KeyMatcher(ctx, c.Key)}
+	search := queue.Search{
+		Key: c.Key, ID: c.Dedup, OnlyDeduplicationID: true,
+		HasKey: session.KeyMatcher(ctx, c.Key), OnDenied: warnDenied(std),
+	}
 	ids, subscribed, err := q.FindIDs(ctx, c.Queue, search)
 	if err == nil && len(ids)+len(subscribed) == 0 {
 		return nil, nil, fmt.Errorf("queue %s has no message with %q; it may be done", c.Queue, c.Key+c.Dedup)

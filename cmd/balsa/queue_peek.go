@@ -40,7 +40,8 @@ Examples:
   balsa queue peek mail --key user-17 --ids`
 }
 
-// search checks the flags. An empty key is refused: it would choose all messages for a cancel.
+// search checks the flags. An empty key is refused: it would match all messages, and the output
+// may be piped to `queue cancel`.
 func (c *queuePeekCmd) search() (s queue.Search, err error) {
 	s = queue.Search{Group: c.Group, Key: *cmp.Or(c.Key, new("")), ID: *cmp.Or(c.ID, new(""))}
 	switch {
@@ -75,7 +76,7 @@ func (c *queuePeekCmd) Run(ctx context.Context, std *stdio.Streams) error {
 		return err
 	}
 	defer q.close()
-	search.HasKey = session.KeyMatcher(ctx, search.Key)
+	search.HasKey, search.OnDenied = session.KeyMatcher(ctx, search.Key), warnDenied(std)
 	found, err := q.Find(ctx, c.Name, search, c.Max+1)
 	if err != nil {
 		return q.explain(ctx, err)
@@ -92,6 +93,13 @@ func (c *queuePeekCmd) Run(ctx context.Context, std *stdio.Streams) error {
 		fmt.Fprintln(std.Err, "more messages match; --max shows them")
 	}
 	return nil
+}
+
+// warnDenied returns a queue.Search.OnDenied that warns of an incomplete search.
+func warnDenied(std *stdio.Streams) func(topic string) {
+	return func(topic string) {
+		stdio.Warnf(std, "the subscribed topic %s was not searched, because you may not read it", topic)
+	}
 }
 
 // jsonPeeked is one line of --output json.

@@ -90,17 +90,27 @@ func (q *Queues) FindIDs(ctx context.Context, queue string, s Search) (ids, subs
 	return slices.Compact(ids), subscribed, nil
 }
 
-// findEach is findIn for all topics of a queue. It passes over subscribed topics that are deleted,
-// or that the client may not read.
+// findEach calls findIn for all topics of a queue. It skips subscribed topics that are deleted, or
+// that the client may not read.
 func (q *Queues) findEach(ctx context.Context, queue string, s Search, limit int, keep keeper) error {
 	topics, err := q.topicsFor(ctx, queue, s.Group)
-	for i := 0; err == nil && i < len(topics); i++ {
-		err = q.findIn(ctx, topics[i], s, limit, keep)
-		if _, missing := errors.AsType[*NotFoundError](err); i > 0 && (missing || denial.Is(err)) {
-			err = nil
+	if err != nil {
+		return err
+	}
+	for _, topic := range topics {
+		err := q.findIn(ctx, topic, s, limit, keep)
+		_, deleted := errors.AsType[*NotFoundError](err)
+		switch subscribed := topic != queue; {
+		case subscribed && deleted:
+		case subscribed && denial.Is(err):
+			if s.OnDenied != nil {
+				s.OnDenied(topic)
+			}
+		case err != nil:
+			return err
 		}
 	}
-	return err
+	return nil
 }
 
 // keeper takes a match of a search.

@@ -30,6 +30,9 @@ type Search struct {
 	OnlyDeduplicationID bool
 	// HasKey says whether a record has Key in another encoding, such as Avro. It may be nil.
 	HasKey func(*kgo.Record) (bool, error)
+	// OnDenied is called for each subscribed topic that Find or FindIDs skips because the client may
+	// not read it. It may be nil.
+	OnDenied func(topic string)
 }
 
 // ErrNoStates means that a Search has a State, and that a broker does not tell states.

@@ -114,6 +114,28 @@ func TestDeadLettersWaitForTheirOwner(t *testing.T) {
 	}
 }
 
+// A search names the subscribed topics that it skips for lack of rights.
+func TestSearchNamesDeniedTopics(t *testing.T) {
+	t.Parallel()
+	g := startGuarded(t)
+	g.admin("topic create orders")
+	g.admin("queue create a-jobs")
+	g.admin("queue subscribe a-jobs --to orders")
+	g.team("queue send a-jobs own")
+	const warning = "the subscribed topic orders was not searched"
+	for _, words := range []string{"queue peek a-jobs", "queue cancel --queue a-jobs --key k"} {
+		if out, _ := g.try(true, words); strings.Count(out, warning) != 1 {
+			t.Errorf("%s tells the team\n%s", words, out)
+		}
+		if out, _ := g.try(false, words); strings.Contains(out, warning) {
+			t.Errorf("%s tells the administrator\n%s", words, out)
+		}
+	}
+	if out := g.team("queue peek a-jobs"); !strings.Contains(out, " own ") {
+		t.Errorf("the queue's own message is missing in\n%s", out)
+	}
+}
+
 // A team that may only read a queue cannot have an administrator write to it.
 func TestRedriveOfAReader(t *testing.T) {
 	t.Parallel()
