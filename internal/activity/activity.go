@@ -34,7 +34,8 @@ type Subject struct {
 	Topics []string
 }
 
-// Question asks about subjects. Those that the client may not describe get an empty Result.
+// Question asks for the history of subjects. A subject gets an empty Result if the client may not
+// describe it.
 type Question struct {
 	Subjects []Subject
 	Workers  bool // the broker also asks all nodes for the workers

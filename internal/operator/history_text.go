@@ -32,7 +32,7 @@ func (h History) EmptyIn() time.Duration {
 	return time.Duration(min(h.EmptySeconds, (3650*human.Day).Seconds())) * time.Second
 }
 
-// Outlook says in a few words what becomes of the backlog, such as "growing since 10:42".
+// Outlook describes the trend of the backlog in a few words, such as "growing since 10:42".
 func (h History) Outlook(zone *time.Location) string {
 	switch h.Trend {
 	case CaughtUp:

@@ -9,8 +9,8 @@ import (
 	"balsa/internal/human"
 )
 
-// Tally counts some partitions, and those of them that are in trouble. Its JSON repeats no name of
-// Health, because scripts also search the output as text.
+// Tally counts partitions by their health. Its JSON fields are named differently from Health's,
+// because scripts also search the output as text.
 type Tally struct {
 	Partitions      int `json:"total"`
 	UnderReplicated int `json:"lacking_replicas"`

@@ -190,7 +190,7 @@ func (r *Registry) loadUsage(ctx context.Context, q question) (a answer) {
 // source is the text of a schema, and the name by which other schemas refer to it.
 type source struct{ name, text string }
 
-// sources collects a schema and its references. Each comes after those that it needs.
+// sources collects a schema and its references. A schema comes after the schemas that it uses.
 type sources struct {
 	client *sr.Client
 	seen   map[sr.SchemaReference]bool

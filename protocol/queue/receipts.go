@@ -79,7 +79,7 @@ func (q *Queues) Settle(ctx context.Context, kind Kind, span time.Duration, rece
 	return q.settleAll(ctx, settlement{kind: kind, span: span}, receipts)
 }
 
-// Failure says why the work on messages has failed, and what becomes of them.
+// Failure says why a worker has failed on messages, and whether they are released or rejected.
 type Failure struct {
 	// Reason is the worker's error. Status.LastError and DeadLetter.LastError have its first 1,000
 	// bytes. Brokers that do not know protocol.TagWorkerError ignore it.
