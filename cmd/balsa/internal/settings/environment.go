@@ -91,8 +91,10 @@ func WarnOfMisspeltVariables(std *stdio.Streams, environ []string) {
 	for _, entry := range environ {
 		name, _, _ := strings.Cut(entry, "=")
 		variable, ours := strings.CutPrefix(name, envPrefix)
-		_, isSetting := settingField(strings.ToLower(strings.ReplaceAll(variable, "_", "-")))
-		if !ours || isSetting || serviceVariable.MatchString(variable) || slices.Contains(otherVariables(), variable) {
+		if !ours || serviceVariable.MatchString(variable) || slices.Contains(otherVariables(), variable) {
+			continue
+		}
+		if _, isSetting := settingField(strings.ToLower(strings.ReplaceAll(variable, "_", "-"))); isSetting {
 			continue
 		}
 		meant := map[string]string{"BOOTSTRAP_SERVER": "BROKERS", "BOOTSTRAP_SERVERS": "BROKERS", "USERNAME": "USER"}[variable]
