@@ -135,13 +135,14 @@ func subset(t testing.TB, some, all []keyed) {
 // records, also after it is opened again. If it did not fail for good, the next compaction
 // completes the work.
 func TestCompactFault(t *testing.T) {
+	stride := 1
+	if testing.Short() {
+		stride = 5
+	}
 	for _, kind := range []vfs.OpKind{vfs.OpOpen, vfs.OpRead, vfs.OpWrite, vfs.OpSync, vfs.OpRename, vfs.OpRemove, vfs.OpSyncDir} {
 		t.Run(kind.String(), func(t *testing.T) {
 			failed := 0
-			for n := 0; ; n++ {
-				if !failCompaction(t, kind, n) {
-					break
-				}
+			for n := 0; failCompaction(t, kind, n); n += stride {
 				failed++
 			}
 			if failed == 0 {

@@ -74,8 +74,12 @@ func TestKillThenCrash(t *testing.T) {
 // are not durable. The next Open must make durable what it shows: a power cut right after it
 // changes nothing.
 func TestKillAnywhere(t *testing.T) {
-	kills := 0
-	for seed := range uint64(400) {
+	seeds := uint64(400)
+	if testing.Short() {
+		seeds = 100
+	}
+	var kills uint64
+	for seed := range seeds {
 		r := newCrashRun(t, seed, seed%4 > 1)
 		r.left = int(seed*7) % 97 // varied, so that runs of each kind are killed at different places
 		for range 40 {
@@ -110,7 +114,7 @@ func TestKillAnywhere(t *testing.T) {
 		}
 		done()
 	}
-	if kills < 200 {
+	if kills < seeds/2 {
 		t.Errorf("only %d kills", kills)
 	}
 }

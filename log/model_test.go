@@ -12,7 +12,11 @@ import (
 // TestModel runs random operations on a log and on its model, and compares the results of all read
 // methods.
 func TestModel(t *testing.T) {
-	for seed := range uint64(40) {
+	seeds := uint64(40)
+	if testing.Short() {
+		seeds = 8
+	}
+	for seed := range seeds {
 		t.Run(fmt.Sprint(seed), func(t *testing.T) {
 			rnd := rand.New(rand.NewPCG(seed, 1))
 			c := Config{

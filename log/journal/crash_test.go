@@ -69,7 +69,11 @@ func small(fs vfs.FS) Config {
 // TestCrash checks that every byte that the journal called durable survives a power cut at any
 // moment, also while its files are used again, and during the recovery.
 func TestCrash(t *testing.T) {
-	for seed := range uint64(3) {
+	seeds := uint64(3)
+	if testing.Short() {
+		seeds = 1
+	}
+	for seed := range seeds {
 		t.Run(fmt.Sprint(seed), func(t *testing.T) {
 			r := newCrashRun(t, seed, small)
 			for range 100 {

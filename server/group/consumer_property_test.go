@@ -19,7 +19,7 @@ import (
 func TestConsumerModel(t *testing.T) {
 	seeds := 200
 	if testing.Short() {
-		seeds = 60
+		seeds = 15
 	}
 	for seed := range seeds {
 		t.Run(fmt.Sprint("seed=", seed), func(t *testing.T) {

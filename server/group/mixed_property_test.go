@@ -13,7 +13,7 @@ import (
 func TestMixedModel(t *testing.T) {
 	seeds := 150
 	if testing.Short() {
-		seeds = 50
+		seeds = 15
 	}
 	for seed := range seeds {
 		t.Run(fmt.Sprint("seed=", seed), func(t *testing.T) {

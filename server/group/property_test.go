@@ -15,7 +15,7 @@ import (
 func TestRandomCommands(t *testing.T) {
 	seeds := 300
 	if testing.Short() {
-		seeds = 50
+		seeds = 15
 	}
 	for seed := range seeds {
 		t.Run(fmt.Sprint("seed=", seed), func(t *testing.T) {

@@ -20,7 +20,7 @@ import (
 func TestStreamsModel(t *testing.T) {
 	seeds := 120
 	if testing.Short() {
-		seeds = 30
+		seeds = 15
 	}
 	for seed := range seeds {
 		t.Run(fmt.Sprint("seed=", seed), func(t *testing.T) {

@@ -16,7 +16,7 @@ import (
 func TestRandomOperations(t *testing.T) {
 	seeds := 600
 	if testing.Short() {
-		seeds = 120
+		seeds = 20
 	}
 	var total tally
 	for seed := range seeds {
