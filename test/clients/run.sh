@@ -13,6 +13,8 @@ readonly all=(kcat franz-go sarama kafka-python confluent-kafka confluent-share 
 readonly client_timeout=300
 readonly base_port=${BALSA_CLIENTS_PORT:-31490}
 unset BALSA_CLIENTS_PORT # the server takes every BALSA_ variable for a setting of its own
+# The Java programs end too soon to gain from the optimising compiler.
+export JDK_JAVA_OPTIONS='-XX:+UseSerialGC -XX:TieredStopAtLevel=1'
 
 bootstrap='' replication=3 strict=0 calm=0 clients=()
 while (($#)); do
@@ -95,7 +97,9 @@ node_modules() {
 }
 
 java_classes() {
-  (cd "$here/java" && rm -rf target/libs && mvn -q -B compile dependency:copy-dependencies -DoutputDirectory=target/libs)
+  [[ ! -e $tmp/java-built ]] || return 0
+  (cd "$here/java" && rm -rf target/libs &&
+    mvn -q -B compile dependency:copy-dependencies -DoutputDirectory=target/libs) && touch "$tmp/java-built"
 }
 
 go_build() { (cd "$1" && go build -o "$2" .); }
