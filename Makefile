@@ -16,8 +16,9 @@ COLD    := $(addprefix github.com/,alecthomas bufbuild go-jose goccy jedib0t min
 	$(addprefix balsa/server/internal/,archiver history membership restore scheduler secure) \
 	archive database encoding/gob encoding/xml go html net/rpc text
 # The binary, the tests and the linters have the same flags, so each package is compiled once.
+# The linker drops debug information, so the compiler need not spend time on it.
 export CGO_ENABLED := 0
-export GOFLAGS += -trimpath $(COLD:%=-gcflags=%/...=-l)
+export GOFLAGS += -trimpath -gcflags=all=-dwarf=false $(foreach p,$(COLD),'-gcflags=$(p)/...=-dwarf=false -l')
 GOBUILD := go build -ldflags "-s -w -funcalign=16 -X main.version=$(VERSION) -X main.commit=$(COMMIT)"
 TOOL    := go tool -modfile=scripts/tools/go.mod
 # Packages of our module with Go files in them; test/clients, test/bench and test/embedding have modules of their own.
@@ -26,6 +27,8 @@ PREFIX   ?= /usr/local
 # From conda-forge, because it has hundreds of modules to compile. GOLANGCI=path uses another one.
 GOLANGCI_VERSION := 2.12.2
 GOLANGCI ?= $(CURDIR)/.bin/golangci-lint-$(GOLANGCI_VERSION)/bin/golangci-lint
+# Cached findings have absolute paths. In another checkout they would match no exclusion of .golangci.yml.
+export GOLANGCI_LINT_CACHE := $(CURDIR)/.bin/golangci-cache
 # From conda-forge, because helm takes minutes to compile. HELM=helm uses the one on the PATH.
 HELM_VERSION := 4.2.0
 HELM     ?= $(CURDIR)/.bin/helm-$(HELM_VERSION)/bin/helm
@@ -94,12 +97,10 @@ NO_RACE := /test/(acl|arch|conversation|e2e|teams)$$
 race: ## run the Go tests under the race detector, the long random ones with fewer seeds
 	CGO_ENABLED=1 go test -race -short -timeout 18m -vet=off $(AT_ONCE) $$(go list $(SLOW) $(PACKAGES) | grep -vE '$(NO_RACE)')
 
-lint: ## check format, vet, staticcheck, the shell scripts and the Python examples; Go's tools are pinned in scripts/tools/go.mod
+lint: golangci ## check the Go code, the shell scripts and the Python examples (needs micromamba)
 	@unformatted=$$($(TOOL) gofumpt -l $$(git ls-files -co --exclude-standard '*.go')); \
 		if [ -n "$$unformatted" ]; then echo "not formatted, run 'make fmt':"; echo "$$unformatted"; exit 1; fi
-	go vet -tags archive,chart,compat,crash,suites,eos,queue,programs,schemas,hurt,sim $(PACKAGES)
 	go mod tidy -diff
-	$(TOOL) staticcheck -checks inherit,-ST1005 $(PACKAGES) # ST1005: errors that Kafka clients show are sentences
 	go test ./test/arch
 	scripts/shellcheck.sh
 	examples/check.sh lint
@@ -108,7 +109,7 @@ modules: ## check the modules with dependencies of their own: drivers for Chromi
 	for module in test/clients/sarama test/bench/queue test/console test/embedding examples; do (cd $$module && go vet ./...) || exit 1; done
 	cd test/bench/queue && go test ./...
 
-golangci: $(filter $(CURDIR)/.bin/%,$(GOLANGCI)) ## run the second, stricter linter, see .golangci.yml (needs micromamba)
+golangci: $(filter $(CURDIR)/.bin/%,$(GOLANGCI)) ## run vet, staticcheck and the other linters of .golangci.yml
 	$(GOLANGCI) run $(PACKAGES)
 	cd examples && $(GOLANGCI) run ./...
 
@@ -131,7 +132,7 @@ demo: build ## tell the stories of the README, of a log and of queues, and check
 	scripts/demo.sh
 	scripts/queue-demo.sh
 
-fuzz: ## run each fuzz target for FUZZTIME
+fuzz: ## run each fuzz target for FUZZTIME (quick: as CI does)
 	scripts/fuzz.sh $(FUZZTIME)
 
 clients: build ## run real Kafka clients in six languages against three nodes
@@ -195,7 +196,7 @@ sim: ## simulate clusters under faults with new seeds (SEED=n repeats one; SIMFL
 	go run ./test/sim $(if $(SEED),-seed $(SEED)) $(SIMFLAGS)
 
 goflags: ## print GOFLAGS, so that your own go commands share the cache of these targets
-	@echo '$(GOFLAGS)'
+	@echo "$$GOFLAGS"
 
 ci: ## everything that continuous integration runs
 	.ci/run
