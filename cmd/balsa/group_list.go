@@ -2,6 +2,7 @@ package main
 
 import (
 	"context"
+	"errors"
 	"fmt"
 
 	"github.com/twmb/franz-go/pkg/kadm"
@@ -9,6 +10,7 @@ import (
 	"balsa/cmd/balsa/internal/connect"
 	"balsa/cmd/balsa/internal/show"
 	"balsa/cmd/balsa/internal/stdio"
+	"balsa/internal/coordinators"
 )
 
 type groupListCmd struct {
@@ -30,9 +32,16 @@ func (c *groupListCmd) Run(ctx context.Context, std *stdio.Streams) error {
 		return err
 	}
 	defer done()
-	listed, err := kadm.NewClient(client).ListGroups(ctx)
-	if err != nil {
+	var listed kadm.ListedGroups
+	err = coordinators.Retry(ctx, client, c.Timeout, nil, func() error {
+		listed, err = kadm.NewClient(client).ListGroups(ctx)
+		if shards, ok := errors.AsType[*kadm.ShardErrors](err); ok {
+			return shards.Errs[0].Err // ShardErrors does not unwrap
+		}
 		return err
+	})
+	if err != nil {
+		return fmt.Errorf("list the groups: %w", err)
 	}
 	groups := []listedGroup{}
 	for _, group := range listed.Sorted() {

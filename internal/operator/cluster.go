@@ -20,12 +20,15 @@ package operator
 
 import (
 	"cmp"
+	"context"
 	"errors"
 	"fmt"
 	"strings"
 	"time"
 
 	"github.com/twmb/franz-go/pkg/kmsg"
+
+	"balsa/internal/coordinators"
 )
 
 // Cluster is a cluster as one client may use it. Its methods are safe for concurrent use.
@@ -40,11 +43,19 @@ type Cluster struct {
 	// Patience is how long a call waits for the offsets of a partition without a leader. 0: the
 	// offsets are unknown at once.
 	Patience time.Duration
+	// Failover is how long a call about one group waits for the group's next coordinator. Leave it 0
+	// if Client waits itself.
+	Failover time.Duration
 	// Reason says in a few words why a node does not answer. Nil: the text of the error.
 	Reason func(error) string
 }
 
 func (c *Cluster) timeoutMillis() int32 { return int32(min(c.Timeout, 24*time.Hour).Milliseconds()) }
+
+// retry repeats requests about a group while its coordinator fails over.
+func (c *Cluster) retry(ctx context.Context, group string, ask func() error) error {
+	return coordinators.Retry(ctx, c.Client, c.Failover, []string{group}, ask)
+}
 
 var errMismatch = errors.New("the cluster's answer does not match the request")
 

@@ -12,14 +12,16 @@ import (
 // DeleteGroup deletes a group with its offsets. The brokers refuse a group with members, with
 // NON_EMPTY_GROUP. Group.Loss names the messages that go with it.
 func (c *Cluster) DeleteGroup(ctx context.Context, name string) error {
-	resp, err := (&kmsg.DeleteGroupsRequest{Groups: []string{name}}).RequestWith(ctx, c.Client)
-	switch {
-	case err != nil:
-	case len(resp.Groups) != 1:
-		err = errMismatch
-	default:
-		err = explained.Code(resp.Groups[0].ErrorCode, resp.Groups[0].ErrorMessage)
-	}
+	err := c.retry(ctx, name, func() error {
+		resp, err := (&kmsg.DeleteGroupsRequest{Groups: []string{name}}).RequestWith(ctx, c.Client)
+		if err != nil {
+			return err
+		}
+		if len(resp.Groups) != 1 {
+			return errMismatch
+		}
+		return explained.Code(resp.Groups[0].ErrorCode, resp.Groups[0].ErrorMessage)
+	})
 	if err != nil {
 		return fmt.Errorf("delete group %s: %w", name, err)
 	}

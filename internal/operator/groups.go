@@ -11,6 +11,7 @@ import (
 	"github.com/twmb/franz-go/pkg/kerr"
 	"github.com/twmb/franz-go/pkg/kmsg"
 
+	"balsa/internal/coordinators"
 	"balsa/internal/isolation"
 )
 
@@ -84,7 +85,15 @@ func (c *Cluster) Groups(ctx context.Context) ([]Group, error) {
 
 // Group returns a group with its members and its progress. Errors: *NoGroupError,
 // *ForeignGroupError.
-func (c *Cluster) Group(ctx context.Context, name string) (*Group, error) {
+func (c *Cluster) Group(ctx context.Context, name string) (g *Group, err error) {
+	err = c.retry(ctx, name, func() error {
+		g, err = c.readGroup(ctx, name)
+		return err
+	})
+	return g, err
+}
+
+func (c *Cluster) readGroup(ctx context.Context, name string) (*Group, error) {
 	g, err := c.findGroup(ctx, name)
 	if err != nil {
 		return nil, err
@@ -109,9 +118,9 @@ func (c *Cluster) findGroup(ctx context.Context, name string) (*Group, error) {
 		case g.State == deadGroup || errors.Is(g.Err, kerr.GroupIDNotFound):
 		case g.Err == nil:
 			return g, nil
-		case kind != ClassicGroup: // the brokers may not know this type
-		default:
+		case kind == ClassicGroup || coordinators.Unavailable(g.Err) || ctx.Err() != nil:
 			return nil, fmt.Errorf("describe group %s: %w", name, g.Err)
+		default: // the brokers may not know this type
 		}
 	}
 	missing := &NoGroupError{Group: name}
@@ -133,7 +142,15 @@ func (c *Cluster) findGroup(ctx context.Context, name string) (*Group, error) {
 }
 
 // Coordinator returns the node that coordinates a group.
-func (c *Cluster) Coordinator(ctx context.Context, group string) (int32, error) {
+func (c *Cluster) Coordinator(ctx context.Context, group string) (node int32, err error) {
+	err = c.retry(ctx, group, func() error {
+		node, err = c.findCoordinator(ctx, group)
+		return err
+	})
+	return node, err
+}
+
+func (c *Cluster) findCoordinator(ctx context.Context, group string) (int32, error) {
 	req := kmsg.NewPtrFindCoordinatorRequest()
 	req.CoordinatorKeys = []string{group}
 	resp, err := req.RequestWith(ctx, c.Client)

@@ -139,7 +139,7 @@ func (c *Cluster) describeStreams(ctx context.Context, names []string, found des
 	}
 	for _, name := range names {
 		var resp *kmsg.StreamsGroupDescribeResponse
-		coordinator, err := c.Coordinator(ctx, name)
+		coordinator, err := c.findCoordinator(ctx, name)
 		if err == nil {
 			resp, err = (&kmsg.StreamsGroupDescribeRequest{Groups: []string{name}}).RequestWith(ctx, c.Broker(coordinator))
 		}

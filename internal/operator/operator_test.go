@@ -2,11 +2,13 @@ package operator
 
 import (
 	"context"
+	"errors"
 	"math"
 	"slices"
 	"testing"
 	"time"
 
+	"github.com/twmb/franz-go/pkg/kerr"
 	"github.com/twmb/franz-go/pkg/kfake"
 	"github.com/twmb/franz-go/pkg/kgo"
 	"github.com/twmb/franz-go/pkg/kmsg"
@@ -130,4 +132,21 @@ type requestorFunc func(kmsg.Request) kmsg.Response
 
 func (f requestorFunc) Request(_ context.Context, req kmsg.Request) (kmsg.Response, error) {
 	return f(req), nil
+}
+
+// The coordinator answers that it has no classic group of this name, and then fails over.
+func TestGroupWithoutCoordinatorIsNotMissing(t *testing.T) {
+	c := Cluster{Client: requestorFunc(func(req kmsg.Request) kmsg.Response {
+		resp := req.ResponseKind()
+		switch resp := resp.(type) {
+		case *kmsg.DescribeGroupsResponse:
+			resp.Groups = []kmsg.DescribeGroupsResponseGroup{{Group: "g", ErrorCode: kerr.GroupIDNotFound.Code}}
+		case *kmsg.ConsumerGroupDescribeResponse:
+			resp.Groups = []kmsg.ConsumerGroupDescribeResponseGroup{{Group: "g", ErrorCode: kerr.NotCoordinator.Code}}
+		}
+		return resp
+	})}
+	if _, err := c.Group(t.Context(), "g"); !errors.Is(err, kerr.NotCoordinator) {
+		t.Errorf("%v, want NOT_COORDINATOR", err)
+	}
 }

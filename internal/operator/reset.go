@@ -164,7 +164,7 @@ func (c *Cluster) Reset(ctx context.Context, g *Group, plan []Reset) error {
 	if g.Type == ShareGroup {
 		store = c.alterShareStarts
 	}
-	if err := store(ctx, g.Name, byTopic); err != nil {
+	if err := c.retry(ctx, g.Name, func() error { return store(ctx, g.Name, byTopic) }); err != nil {
 		return fmt.Errorf("commit offsets of group %s: %w", g.Name, err)
 	}
 	return nil

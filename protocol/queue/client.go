@@ -8,6 +8,8 @@ import (
 	"time"
 
 	"github.com/twmb/franz-go/pkg/kmsg"
+
+	"balsa/internal/coordinators"
 )
 
 // Client sends requests to a cluster. *kgo.Client implements it. So does *gateway.Client, which
@@ -65,6 +67,11 @@ func (q *Queues) patience() time.Duration {
 		return q.Patience
 	}
 	return DefaultPatience
+}
+
+// askCoordinators repeats requests about groups while their coordinators fail over.
+func (q *Queues) askCoordinators(ctx context.Context, groups []string, ask func() error) error {
+	return coordinators.Retry(ctx, q.client, q.patience(), groups, ask)
 }
 
 // request sends a request whose response has the type R. If only some brokers answer, there is a

@@ -126,7 +126,11 @@ func (q *Queues) idle(ctx context.Context, queues []string, groups shareGroups) 
 	if len(req.GroupIDs) == 0 { // an empty list would ask for all groups
 		return nil
 	}
-	resp, err := request[*kmsg.ShareGroupDescribeResponse](ctx, q.client, req)
+	var resp *kmsg.ShareGroupDescribeResponse
+	err := q.askCoordinators(ctx, req.GroupIDs, func() (err error) {
+		resp, err = request[*kmsg.ShareGroupDescribeResponse](ctx, q.client, req)
+		return err
+	})
 	if err != nil {
 		return fmt.Errorf("describe the groups: %w", err)
 	}
@@ -207,22 +211,23 @@ func (q *Queues) deleteQueue(ctx context.Context, queue string, groups shareGrou
 	return q.forgetConfigs(ctx, own)
 }
 
-func (q *Queues) deleteGroups(ctx context.Context, queue string, groups []string) error {
-	if len(groups) == 0 {
-		return nil
-	}
-	req := kmsg.NewPtrDeleteGroupsRequest()
-	req.Groups = groups
-	resp, err := request[*kmsg.DeleteGroupsResponse](ctx, q.client, req)
-	if err != nil {
-		return fmt.Errorf("delete the groups of queue %s: %w", queue, err)
-	}
-	for _, answer := range resp.Groups {
-		if err := explained.Code(answer.ErrorCode, nil); err != nil {
-			return fmt.Errorf("delete group %s of queue %s: %w", answer.Group, queue, err)
+// deleteGroups tries to delete each group, and returns the first error. Each has its own request, so
+// that a retry names no group that is gone.
+func (q *Queues) deleteGroups(ctx context.Context, queue string, groups []string) (failed error) {
+	for _, group := range groups {
+		req := &kmsg.DeleteGroupsRequest{Groups: []string{group}}
+		err := q.askCoordinators(ctx, req.Groups, func() error {
+			resp, err := request[*kmsg.DeleteGroupsResponse](ctx, q.client, req)
+			if err == nil && len(resp.Groups) == 1 {
+				err = explained.Code(resp.Groups[0].ErrorCode, nil)
+			}
+			return err
+		})
+		if err != nil && failed == nil {
+			failed = fmt.Errorf("delete group %s of queue %s: %w", group, queue, err)
 		}
 	}
-	return nil
+	return failed
 }
 
 func (q *Queues) deleteTopic(ctx context.Context, queue string) error {

@@ -10,6 +10,7 @@ import (
 	"github.com/twmb/franz-go/pkg/kerr"
 	"github.com/twmb/franz-go/pkg/kmsg"
 
+	"balsa/internal/coordinators"
 	"balsa/internal/explained"
 	"balsa/internal/timers"
 	"balsa/protocol"
@@ -77,17 +78,9 @@ func (q *Queues) describeAll(ctx context.Context, decided bool, groups []string)
 			return described, err
 		}
 		if err != nil {
-			q.forgetDeadBrokers(ctx)
+			coordinators.ForgetDead(ctx, q.client)
 		}
 	}
-}
-
-// forgetDeadBrokers makes the client read the list of brokers again. franz-go sends requests about
-// several groups to the coordinators that it remembers, even to a dead one, until that list changes.
-func (q *Queues) forgetDeadBrokers(ctx context.Context) {
-	req := kmsg.NewPtrMetadataRequest()
-	req.Topics = []kmsg.MetadataRequestTopic{} // nil would ask for all
-	_, _ = q.client.Request(ctx, req)          // if it fails, the next attempt does too
 }
 
 // leaderless says whether some partition's leader did not answer, but may do so soon.

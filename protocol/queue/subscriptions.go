@@ -77,10 +77,13 @@ func (q *Queues) startAt(ctx context.Context, group, topic string, starts map[in
 		asked.Partitions = append(asked.Partitions, p)
 	}
 	req.Topics = append(req.Topics, asked)
-	resp, err := request[*kmsg.AlterShareGroupOffsetsResponse](ctx, q.client, req)
-	if err == nil {
-		err = explained.Code(resp.ErrorCode, resp.ErrorMessage)
-	}
+	var resp *kmsg.AlterShareGroupOffsetsResponse
+	err := q.askCoordinators(ctx, []string{group}, func() (err error) {
+		if resp, err = request[*kmsg.AlterShareGroupOffsetsResponse](ctx, q.client, req); err != nil {
+			return err
+		}
+		return explained.Code(resp.ErrorCode, resp.ErrorMessage)
+	})
 	if err != nil {
 		return fmt.Errorf("set the offsets of group %s in %s: %w", group, topic, err)
 	}
@@ -111,23 +114,22 @@ func (q *Queues) RemoveSubscription(ctx context.Context, queue, topic string) er
 	if !slices.ContainsFunc(subscriptions, func(s Subscription) bool { return s.Topic == topic }) {
 		return &NoSubscriptionError{queue, topic}
 	}
-	// franz-go notices a new coordinator in Describe, but not in the answer to the request below.
-	if _, err := q.Describe(ctx, queue); err != nil {
-		return err
-	}
 	req := kmsg.NewPtrDeleteShareGroupOffsetsRequest()
 	req.GroupID = queue
 	asked := kmsg.NewDeleteShareGroupOffsetsRequestTopic()
 	asked.Topic = topic
 	req.Topics = append(req.Topics, asked)
 	// The filter goes last: without it members would get messages that the queue does not want.
-	resp, err := request[*kmsg.DeleteShareGroupOffsetsResponse](ctx, q.client, req)
-	if err == nil {
-		err = explained.Code(resp.ErrorCode, resp.ErrorMessage)
-	}
-	if err == nil && len(resp.Topics) == 1 {
-		err = explained.Code(resp.Topics[0].ErrorCode, resp.Topics[0].ErrorMessage)
-	}
+	err = q.askCoordinators(ctx, []string{queue}, func() error {
+		resp, err := request[*kmsg.DeleteShareGroupOffsetsResponse](ctx, q.client, req)
+		if err == nil {
+			err = explained.Code(resp.ErrorCode, resp.ErrorMessage)
+		}
+		if err == nil && len(resp.Topics) == 1 {
+			err = explained.Code(resp.Topics[0].ErrorCode, resp.Topics[0].ErrorMessage)
+		}
+		return err
+	})
 	if err != nil && !errors.Is(err, kerr.UnknownTopicOrPartition) { // the topic may be deleted
 		return fmt.Errorf("end the subscription of %s to %s: %w", queue, topic, err)
 	}

@@ -78,9 +78,14 @@ var narrow = map[string][]string{
 	"internal/operator": {
 		"internal/backlog", "internal/balance", "internal/deadletter", "internal/explained", "internal/isolation",
 		"internal/human", "internal/keylimit", "internal/timers", "protocol", "protocol/queue", "server/acl",
-		"internal/activity", "internal/safetext", "internal/wire",
+		"internal/activity", "internal/coordinators", "internal/safetext", "internal/wire",
 	},
-	"protocol/queue": {"protocol", "log/batch", "internal/backlog", "internal/explained", "internal/isolation", "internal/deadletter", "internal/denial", "internal/schedule", "internal/timers", "internal/keylimit", "internal/jobheader", "internal/priority", "internal/messageid", "internal/human", "server/share"},
+	"protocol/queue": {
+		"protocol", "log/batch", "internal/backlog", "internal/coordinators", "internal/explained",
+		"internal/isolation", "internal/deadletter", "internal/denial", "internal/schedule", "internal/timers",
+		"internal/keylimit", "internal/jobheader", "internal/priority", "internal/messageid", "internal/human",
+		"server/share",
+	},
 	// It reads the table of the handlers, but calls them only through an interface.
 	"server/gateway": {"internal/follow", "internal/timers", "raft", "server/access", "server/cluster", "server/handler", "server/internal/facts", "server/internal/parts", "server/peer"},
 }

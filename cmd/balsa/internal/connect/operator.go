@@ -13,7 +13,8 @@ import (
 // Operator returns the cluster behind a client of this connection.
 func (c *Connection) Operator(client *kgo.Client) *operator.Cluster {
 	return &operator.Cluster{
-		Client: client, Broker: func(id int32) kmsg.Requestor { return client.Broker(int(id)) }, Timeout: c.Timeout, Reason: dial.Reason,
+		Client: client, Broker: func(id int32) kmsg.Requestor { return client.Broker(int(id)) },
+		Timeout: c.Timeout, Failover: c.Timeout, Reason: dial.Reason,
 	}
 }
 

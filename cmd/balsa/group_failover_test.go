@@ -1,0 +1,85 @@
+package main
+
+import (
+	"net"
+	"net/netip"
+	"strings"
+	"sync/atomic"
+	"testing"
+
+	"github.com/twmb/franz-go/pkg/kerr"
+	"github.com/twmb/franz-go/pkg/kfake"
+	"github.com/twmb/franz-go/pkg/kmsg"
+
+	"balsa/cmd/balsa/internal/exit"
+)
+
+// loseCoordinators makes the brokers know no coordinator for as many lookups as the result counts.
+func (k *kafka) loseCoordinators() (lookups *atomic.Int32) {
+	lookups = new(atomic.Int32)
+	k.cluster.ControlKey(int16(kmsg.FindCoordinator), func(req kmsg.Request) (kmsg.Response, error, bool) {
+		k.cluster.KeepControl()
+		if lookups.Load() == 0 {
+			return nil, nil, false
+		}
+		lookups.Add(-1)
+		resp := req.ResponseKind().(*kmsg.FindCoordinatorResponse)
+		for _, key := range req.(*kmsg.FindCoordinatorRequest).CoordinatorKeys {
+			none := kmsg.FindCoordinatorResponseCoordinator{Key: key, ErrorCode: kerr.CoordinatorNotAvailable.Code}
+			resp.Coordinators = append(resp.Coordinators, none)
+		}
+		return resp, nil, true
+	})
+	return lookups
+}
+
+func TestGroupCommandsWaitForACoordinator(t *testing.T) {
+	t.Parallel()
+	k := newKafka(t, kfake.SeedTopics(1, "orders"))
+	lookups := k.loseCoordinators()
+	for _, command := range []string{
+		"group reset-offsets billing --topic orders --to-earliest --execute",
+		"group describe billing",
+		"group delete billing --yes",
+	} {
+		lookups.Store(2)
+		if k.must("", strings.Fields(command)...); lookups.Load() > 0 {
+			t.Errorf("%s has met no election", command)
+		}
+	}
+	lookups.Store(1000)
+	_, stderr, code := k.balsa("", "group", "describe", "billing", "--timeout", "2s")
+	if code == exit.OK || !strings.Contains(stderr, "COORDINATOR_NOT_AVAILABLE") {
+		t.Errorf("without a coordinator: exit code %d\n%s", code, stderr)
+	}
+}
+
+func TestGroupListOutlivesABroker(t *testing.T) {
+	t.Parallel()
+	k := newKafka(t, kfake.NumBrokers(1), kfake.SeedTopics(1, "orders"))
+	k.must("", "group", "reset-offsets", "billing", "--topic", "orders", "--to-earliest", "--execute")
+	closed, err := net.Listen("tcp", "127.0.0.1:0")
+	if err != nil {
+		t.Fatal(err)
+	}
+	closed.Close()
+	var asked atomic.Bool
+	k.cluster.ControlKey(int16(kmsg.ListGroups), func(kmsg.Request) (kmsg.Response, error, bool) {
+		asked.Store(true)
+		return nil, nil, false
+	})
+	// The metadata has a dead broker until the first attempt.
+	k.cluster.ControlKey(int16(kmsg.Metadata), func(req kmsg.Request) (kmsg.Response, error, bool) {
+		k.cluster.KeepControl()
+		resp := req.ResponseKind().(*kmsg.MetadataResponse)
+		for id, address := range []string{k.brokers, closed.Addr().String()} {
+			at := netip.MustParseAddrPort(address)
+			b := kmsg.MetadataResponseBroker{NodeID: int32(id), Host: at.Addr().String(), Port: int32(at.Port())}
+			resp.Brokers = append(resp.Brokers, b)
+		}
+		return resp, nil, !asked.Load()
+	})
+	if out := k.must("", "group", "list"); !strings.Contains(out, "billing") {
+		t.Errorf("the list lacks the group:\n%s", out)
+	}
+}
