@@ -4,6 +4,7 @@ import (
 	"context"
 	"fmt"
 
+	"github.com/twmb/franz-go/pkg/kerr"
 	"github.com/twmb/franz-go/pkg/kmsg"
 
 	"balsa/internal/explained"
@@ -12,13 +13,18 @@ import (
 // DeleteGroup deletes a group with its offsets. The brokers refuse a group with members, with
 // NON_EMPTY_GROUP. Group.Loss names the messages that go with it.
 func (c *Cluster) DeleteGroup(ctx context.Context, name string) error {
+	attempts := 0
 	err := c.retry(ctx, name, func() error {
+		attempts++
 		resp, err := (&kmsg.DeleteGroupsRequest{Groups: []string{name}}).RequestWith(ctx, c.Client)
 		if err != nil {
 			return err
 		}
 		if len(resp.Groups) != 1 {
 			return errMismatch
+		}
+		if resp.Groups[0].ErrorCode == kerr.GroupIDNotFound.Code && attempts > 1 {
+			return nil // the answer to an earlier attempt was lost
 		}
 		return explained.Code(resp.Groups[0].ErrorCode, resp.Groups[0].ErrorMessage)
 	})

@@ -111,7 +111,8 @@ func (c *Cluster) readGroup(ctx context.Context, name string) (*Group, error) {
 // findGroup tries one type after the other, because that needs only the group's coordinator. The
 // list of groups needs all brokers, so it comes last.
 func (c *Cluster) findGroup(ctx context.Context, name string) (*Group, error) {
-	for _, kind := range []GroupType{ClassicGroup, ConsumerGroup, ShareGroup} {
+	refused := map[GroupType]error{}
+	for _, kind := range []GroupType{ClassicGroup, ConsumerGroup, ShareGroup, StreamsGroup} {
 		g := &Group{Name: name, Type: kind}
 		c.describe(ctx, kind, []*Group{g})
 		switch {
@@ -121,22 +122,16 @@ func (c *Cluster) findGroup(ctx context.Context, name string) (*Group, error) {
 		case kind == ClassicGroup || coordinators.Unavailable(g.Err) || ctx.Err() != nil:
 			return nil, fmt.Errorf("describe group %s: %w", name, g.Err)
 		default: // the brokers may not know this type
+			refused[kind] = fmt.Errorf("describe %s group %s: %w", kind, name, g.Err)
 		}
 	}
 	missing := &NoGroupError{Group: name}
-	listed, _ := c.Groups(ctx) // the coordinator has answered, so its groups are in the list
-	for i := range listed {
-		switch g := &listed[i]; {
-		case g.Name != name:
-			missing.Existing = append(missing.Existing, g.Name)
-		case g.Type != StreamsGroup:
-			return nil, &ForeignGroupError{name, g.Type}
-		default:
-			if c.describe(ctx, g.Type, []*Group{g}); g.Err != nil {
-				return nil, fmt.Errorf("describe streams group %s: %w", name, g.Err)
-			}
-			return g, nil
+	listed, _ := c.Groups(ctx) // it may be incomplete, but the coordinator has denied each known type
+	for _, g := range listed {
+		if g.Name == name {
+			return nil, cmp.Or[error](refused[g.Type], &ForeignGroupError{name, g.Type})
 		}
+		missing.Existing = append(missing.Existing, g.Name)
 	}
 	return nil, missing
 }

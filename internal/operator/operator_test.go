@@ -150,3 +150,21 @@ func TestGroupWithoutCoordinatorIsNotMissing(t *testing.T) {
 		t.Errorf("%v, want NOT_COORDINATOR", err)
 	}
 }
+
+// The coordinator deletes the group, but fails over before it answers.
+func TestRepeatedDeletionOfAGroupSucceeds(t *testing.T) {
+	codes := []int16{kerr.CoordinatorNotAvailable.Code, kerr.GroupIDNotFound.Code, kerr.GroupIDNotFound.Code}
+	c := Cluster{Failover: time.Minute, Client: requestorFunc(func(req kmsg.Request) kmsg.Response {
+		resp := req.ResponseKind()
+		if resp, ok := resp.(*kmsg.DeleteGroupsResponse); ok {
+			resp.Groups, codes = []kmsg.DeleteGroupsResponseGroup{{Group: "g", ErrorCode: codes[0]}}, codes[1:]
+		}
+		return resp
+	})}
+	if err := c.DeleteGroup(t.Context(), "g"); err != nil {
+		t.Error(err)
+	}
+	if err := c.DeleteGroup(t.Context(), "g"); !errors.Is(err, kerr.GroupIDNotFound) {
+		t.Errorf("a group that is missing at the first attempt: %v", err)
+	}
+}

@@ -56,3 +56,24 @@ func TestRemoveSubscriptionFindsTheNextCoordinator(t *testing.T) {
 		t.Errorf("after the coordinator has moved: %v", err)
 	}
 }
+
+// The coordinator deletes the group, but fails over before it answers.
+func TestRepeatedDeletionOfGroupsSucceeds(t *testing.T) {
+	codes := []int16{kerr.CoordinatorNotAvailable.Code, kerr.GroupIDNotFound.Code}
+	queues := &Queues{client: deletingCoordinator{&codes}}
+	if err := queues.deleteGroups(t.Context(), "q", []string{"g"}); err != nil || len(codes) > 0 {
+		t.Errorf("%v, with the answers %v left", err, codes)
+	}
+}
+
+// deletingCoordinator answers each DeleteGroups with the next of its codes.
+type deletingCoordinator struct{ codes *[]int16 }
+
+func (c deletingCoordinator) Request(_ context.Context, req kmsg.Request) (kmsg.Response, error) {
+	resp := req.ResponseKind()
+	if resp, ok := resp.(*kmsg.DeleteGroupsResponse); ok {
+		resp.Groups = []kmsg.DeleteGroupsResponseGroup{{Group: "g", ErrorCode: (*c.codes)[0]}}
+		*c.codes = (*c.codes)[1:]
+	}
+	return resp, nil
+}

@@ -211,23 +211,23 @@ func (q *Queues) deleteQueue(ctx context.Context, queue string, groups shareGrou
 	return q.forgetConfigs(ctx, own)
 }
 
-// deleteGroups tries to delete each group, and returns the first error. Each has its own request, so
-// that a retry names no group that is gone.
-func (q *Queues) deleteGroups(ctx context.Context, queue string, groups []string) (failed error) {
-	for _, group := range groups {
-		req := &kmsg.DeleteGroupsRequest{Groups: []string{group}}
-		err := q.askCoordinators(ctx, req.Groups, func() error {
-			resp, err := request[*kmsg.DeleteGroupsResponse](ctx, q.client, req)
-			if err == nil && len(resp.Groups) == 1 {
-				err = explained.Code(resp.Groups[0].ErrorCode, nil)
-			}
-			return err
-		})
-		if err != nil && failed == nil {
-			failed = fmt.Errorf("delete group %s of queue %s: %w", group, queue, err)
-		}
+// deleteGroups deletes the groups that exist. A retry finds some of them gone.
+func (q *Queues) deleteGroups(ctx context.Context, queue string, groups []string) error {
+	if len(groups) == 0 {
+		return nil
 	}
-	return failed
+	return q.askCoordinators(ctx, groups, func() error {
+		resp, err := request[*kmsg.DeleteGroupsResponse](ctx, q.client, &kmsg.DeleteGroupsRequest{Groups: groups})
+		if err != nil {
+			return fmt.Errorf("delete the groups of queue %s: %w", queue, err)
+		}
+		for _, answer := range resp.Groups {
+			if err := explained.Code(answer.ErrorCode, nil); err != nil && !errors.Is(err, kerr.GroupIDNotFound) {
+				return fmt.Errorf("delete group %s of queue %s: %w", answer.Group, queue, err)
+			}
+		}
+		return nil
+	})
 }
 
 func (q *Queues) deleteTopic(ctx context.Context, queue string) error {

@@ -36,12 +36,22 @@ var only = []struct {
 	},
 	{
 		"github.com/twmb/franz-go/pkg/kmsg",
-		[]string{"protocol", "server", "server/handler", "server/gateway", "server/group", "server/offsets", "server/txn", "server/cluster", "server/coordinator", "server/controller", "server/access", "server/acl", "server/admin", "cmd/balsa", "internal/isolation", "internal/operator", "protocol/queue", "server/console", "server/internal/owner", "server/internal/parts", "server/internal/ownership", "server/internal/leadership", "server/internal/membership", "server/internal/remote", "server/internal/secure"},
+		[]string{
+			"protocol", "server", "server/handler", "server/gateway", "server/group", "server/offsets",
+			"server/txn", "server/cluster", "server/coordinator", "server/controller", "server/access",
+			"server/acl", "server/admin", "cmd/balsa", "internal/isolation", "internal/operator",
+			"protocol/queue", "server/console", "server/internal/owner", "server/internal/parts",
+			"server/internal/ownership", "server/internal/leadership", "server/internal/membership",
+			"server/internal/remote", "server/internal/secure", "internal/coordinators",
+		},
 		"the log, replication and partitions know no protocol messages",
 	},
 	{
 		"github.com/twmb/franz-go/pkg/kgo",
-		[]string{"cmd/balsa", "cmd/balsa/sharegroup", "internal/loadgen", "internal/schemas", "protocol/queue", "server/sqs", "server/console"},
+		[]string{
+			"cmd/balsa", "cmd/balsa/sharegroup", "internal/loadgen", "internal/schemas", "protocol/queue",
+			"server/sqs", "server/console", "internal/coordinators",
+		},
 		"the broker is no client of itself; front ends share only the type of records with package queue",
 	},
 	{
