@@ -4,7 +4,6 @@ import (
 	"fmt"
 	"html"
 	"io"
-	"net"
 	"net/http"
 	"net/url"
 	"regexp"
@@ -26,12 +25,7 @@ type doors struct {
 
 func openDoors(t *testing.T) *doors {
 	t.Helper()
-	free, err := new(net.ListenConfig).Listen(t.Context(), "tcp", "127.0.0.1:0")
-	if err != nil {
-		t.Fatal(err)
-	}
-	address := free.Addr().String()
-	_ = free.Close()
+	address := freeAddress(t)
 	return &doors{newBalsa(t, broker.Settings(func(c *config.Config) { c.AdminListen = address })), "http://" + address}
 }
 

@@ -1,7 +1,6 @@
 package main
 
 import (
-	"net"
 	"net/netip"
 	"strings"
 	"sync/atomic"
@@ -58,11 +57,6 @@ func TestGroupListOutlivesABroker(t *testing.T) {
 	t.Parallel()
 	k := newKafka(t, kfake.NumBrokers(1), kfake.SeedTopics(1, "orders"))
 	k.must("", "group", "reset-offsets", "billing", "--topic", "orders", "--to-earliest", "--execute")
-	closed, err := net.Listen("tcp", "127.0.0.1:0")
-	if err != nil {
-		t.Fatal(err)
-	}
-	closed.Close()
 	var asked atomic.Bool
 	k.cluster.ControlKey(int16(kmsg.ListGroups), func(kmsg.Request) (kmsg.Response, error, bool) {
 		asked.Store(true)
@@ -72,7 +66,7 @@ func TestGroupListOutlivesABroker(t *testing.T) {
 	k.cluster.ControlKey(int16(kmsg.Metadata), func(req kmsg.Request) (kmsg.Response, error, bool) {
 		k.cluster.KeepControl()
 		resp := req.ResponseKind().(*kmsg.MetadataResponse)
-		for id, address := range []string{k.brokers, closed.Addr().String()} {
+		for id, address := range []string{k.brokers, freeAddress(t)} {
 			at := netip.MustParseAddrPort(address)
 			b := kmsg.MetadataResponseBroker{NodeID: int32(id), Host: at.Addr().String(), Port: int32(at.Port())}
 			resp.Brokers = append(resp.Brokers, b)

@@ -23,6 +23,7 @@ import (
 	"balsa/cmd/balsa/internal/textfile"
 	"balsa/log/vfs"
 	"balsa/server/config"
+	"balsa/test/harness"
 )
 
 // write writes a configuration file.
@@ -209,15 +210,14 @@ func TestServerServes(t *testing.T) {
 	}
 }
 
-// freeAddress is a loopback address that was free a moment ago.
+// freeAddress returns an address on loopback that no other test gets.
 func freeAddress(t *testing.T) string {
 	t.Helper()
-	listener, err := net.Listen("tcp", "127.0.0.1:0")
+	ports, err := harness.FreePorts(1)
 	if err != nil {
 		t.Fatal(err)
 	}
-	defer listener.Close()
-	return listener.Addr().String()
+	return fmt.Sprint("127.0.0.1:", ports[0])
 }
 
 // lockedBuffer is written by the server's goroutines and read by the test.

@@ -2,6 +2,8 @@ package console
 
 import (
 	"context"
+	"fmt"
+	"slices"
 	"strings"
 	"sync/atomic"
 	"testing"
@@ -70,9 +72,13 @@ func (w *browser) with(test func(*browser)) func(*testing.T) {
 	}
 }
 
+// timeout ends a wait for the page. A chart needs two samples, which are ten seconds apart, and an
+// election can cost one.
+const timeout = 90 * time.Second
+
 func (w *browser) do(actions ...chromedp.Action) {
 	w.Helper()
-	ctx, cancel := context.WithTimeout(w.ctx, 30*time.Second)
+	ctx, cancel := context.WithTimeout(w.ctx, timeout)
 	defer cancel()
 	if err := chromedp.Run(ctx, actions...); err != nil {
 		var at, text string
@@ -84,7 +90,13 @@ func (w *browser) do(actions ...chromedp.Action) {
 // press clicks on a button or link with this text.
 func (w *browser) press(text string) {
 	w.Helper()
-	w.do(chromedp.Click(`//main//*[self::a or self::button][normalize-space()="` + text + `"]`))
+	click := chromedp.Click(`//main//*[self::a or self::button][normalize-space()="` + text + `"]`)
+	w.do(chromedp.ActionFunc(func(ctx context.Context) error {
+		if click.Do(ctx) == nil {
+			return nil
+		}
+		return click.Do(ctx) // a refresh of the page may have replaced the element before the click
+	}))
 }
 
 // visit opens a page, which must have these texts, and fit the window.
@@ -97,6 +109,17 @@ func (w *browser) visit(path string, texts ...string) {
 	if wide > w.width {
 		w.Errorf("%s is %d px wide in a window of %d px", path, wide, w.width)
 	}
+}
+
+// reloadUntil opens a page again and again until it has these texts. A page leaves out a detail that
+// takes too long, as on a busy machine.
+func (w *browser) reloadUntil(path string, texts ...string) {
+	w.Helper()
+	w.await(fmt.Sprintf("%s does not show %q", path, texts), func() bool {
+		w.visit(path)
+		page := w.text()
+		return !slices.ContainsFunc(texts, func(text string) bool { return !strings.Contains(page, text) })
+	})
 }
 
 // text returns the text of the page. While a page loads there is none.
@@ -121,7 +144,7 @@ func (w *browser) hides(text string) {
 
 func (w *browser) await(problem string, done func() bool) {
 	w.Helper()
-	for end := time.Now().Add(30 * time.Second); !done(); time.Sleep(50 * time.Millisecond) {
+	for end := time.Now().Add(timeout); !done(); time.Sleep(50 * time.Millisecond) {
 		if time.Now().After(end) {
 			w.Fatalf("%s:\n%.2000s", problem, w.text())
 		}

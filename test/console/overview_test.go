@@ -84,15 +84,12 @@ func TestOverview(t *testing.T) {
 }
 
 func kindsOfTopics(w *browser) {
-	w.await("no segment leaves the disks", func() bool {
-		w.visit("/topics/clicks/configs", "tiered", "no limit")
-		return strings.Contains(w.text(), "MiB with the archive")
-	})
+	w.reloadUntil("/topics/clicks/configs", "tiered", "no limit", "MiB with the archive")
 	w.picture("tiered")
 	w.hides("preallocate")
 	w.do(chromedp.Click("summary"))
 	w.shows("preallocate")
-	w.visit("/topics", "50,000", "tiered", "compacted", "up to 1")
+	w.reloadUntil("/topics", "50,000", "tiered", "compacted", "up to 1")
 	w.picture("marks")
 	w.press("dead letters of mails")
 	w.shows("Queues / mails")

@@ -35,7 +35,7 @@ func TestSchemas(t *testing.T) {
 	c.run("\x00\x00\x00\x00\x09lost", "produce", "orders")
 	for _, width := range []int64{1280, 390} {
 		w := open(t, c, width)
-		w.visit("/topics/orders?open=0-0", `"city": "Lyon"`, "Protobuf schema 7")
+		w.reloadUntil("/topics/orders?open=0-0", `"city": "Lyon"`, "Protobuf schema 7")
 		w.picture("schema-message")
 		w.visit("/topics/orders?where=total>50", "Lyon", "could not decode")
 		w.picture("schema-search")

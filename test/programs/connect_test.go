@@ -8,7 +8,6 @@ import (
 	"encoding/json"
 	"fmt"
 	"io"
-	"net"
 	"net/http"
 	"os"
 	"path/filepath"
@@ -96,10 +95,9 @@ func exit143(err error) error {
 // connectWorker starts a worker of the Connect cluster.
 func (s *suite) connectWorker(i int) worker {
 	s.Helper()
-	listener, err := net.Listen("tcp", "127.0.0.1:0")
+	ports, err := harness.FreePorts(1)
 	s.Must(err)
-	address := listener.Addr().String()
-	s.Must(listener.Close())
+	address := fmt.Sprint("127.0.0.1:", ports[0])
 	rf := fmt.Sprint(s.replication)
 	config := s.write(fmt.Sprintf("connect-%d.properties", i), properties(
 		"bootstrap.servers="+s.bootstrap,

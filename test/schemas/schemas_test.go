@@ -184,14 +184,20 @@ func (s *suite) exchange(client, program, script string) {
 
 func (s *suite) editCopy(topic, value string) {
 	address := s.console + "/topics/" + topic + "/produce"
-	page, err := fetch(s.Context(), address+"?copy=0-0", nil)
-	s.Must(err)
 	form := url.Values{"key": {`"ada"`}, "value": {value}}
 	selected := regexp.MustCompile(`name="(\w+-schema)".*value="(.*)" selected`)
-	for _, chosen := range selected.FindAllStringSubmatch(page, -1) {
-		form.Set(chosen[1], chosen[2])
-	}
-	_, err = fetch(s.Context(), address, form)
+	// The console does not wait long for a registry that is slow to answer.
+	s.Eventually("the form has the schemas of the copy", time.Minute, func(ctx context.Context) error {
+		page, err := fetch(ctx, address+"?copy=0-0", nil)
+		for _, chosen := range selected.FindAllStringSubmatch(page, -1) {
+			form.Set(chosen[1], chosen[2])
+		}
+		if err == nil && (form.Get("key-schema") == "" || form.Get("value-schema") == "") {
+			err = fmt.Errorf("it has only %v", form)
+		}
+		return err
+	})
+	_, err := fetch(s.Context(), address, form)
 	s.Must(err)
 }
 
