@@ -11,9 +11,9 @@ COLD    := $(addprefix github.com/,alecthomas bufbuild go-jose goccy jedib0t min
 	$(addprefix github.com/,HdrHistogram magiconair netresearch tinylib) \
 	$(addprefix github.com/twmb/franz-go/pkg/,kadm kmsg sr) \
 	filippo.io go.etcd.io go.yaml.in golang.org/x/text google.golang.org gopkg.in \
-	$(addprefix balsa/,cmd internal/operator internal/balance internal/archive internal/schemas) \
+	$(addprefix balsa/,cmd internal/archive internal/client/operator internal/client/schemas) \
 	$(addprefix balsa/server/,config console controller metrics streams) \
-	$(addprefix balsa/server/internal/,archiver history membership restore scheduler secure) \
+	$(addprefix balsa/server/internal/,archiver history membership scheduler) \
 	archive database encoding/gob encoding/xml go html net/rpc text
 # The binary, the tests and the linters have the same flags, so each package is compiled once.
 # The linker drops debug information, so the compiler need not spend time on it.

@@ -5,7 +5,7 @@ import (
 	"io"
 	"slices"
 
-	"balsa/internal/sendfile"
+	"balsa/internal/netio"
 	"balsa/log/vfs"
 )
 
@@ -26,7 +26,7 @@ type Slice struct {
 // InMemory returns a slice of b. b must not change until released is called, which may be nil.
 func InMemory(b []byte, released func()) Slice {
 	n := int64(len(b))
-	return Slice{Bytes: n, Ranges: []Range{{File: sendfile.Bytes(b), Len: n}}, released: released}
+	return Slice{Bytes: n, Ranges: []Range{{File: netio.SendFileBytes(b), Len: n}}, released: released}
 }
 
 // SliceOf returns a slice of ranges outside a log. next is the offset after their last batch. The
@@ -55,7 +55,7 @@ func (r Range) Send(w io.Writer, at, n int64) error {
 	if f := vfs.OSFile(src); f != nil {
 		src = f
 	}
-	if _, err := sendfile.Copy(w, src, r.Pos+at, n); err != nil {
+	if _, err := netio.SendFile(w, src, r.Pos+at, n); err != nil {
 		return fmt.Errorf("send segment from byte %d: %w", r.Pos+at, err)
 	}
 	return nil
@@ -139,7 +139,7 @@ func (s *spans) open() (Slice, error) {
 	out := Slice{Bytes: s.bytes, NextOffset: s.next, Ranges: make([]Range, 0, len(s.list)), memory: s.memory, taken: s.taken}
 	for _, sp := range s.list {
 		if sp.segment == nil {
-			out.Ranges = append(out.Ranges, Range{File: sendfile.Bytes(sp.data), Len: sp.len})
+			out.Ranges = append(out.Ranges, Range{File: netio.SendFileBytes(sp.data), Len: sp.len})
 			continue
 		}
 		h, err := sp.segment.data.acquire()

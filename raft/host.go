@@ -18,7 +18,7 @@ import (
 
 	"balsa/internal/histogram"
 	"balsa/internal/invariant"
-	"balsa/internal/seldom"
+	"balsa/internal/throttle"
 	"balsa/internal/timers"
 )
 
@@ -63,7 +63,7 @@ type Host struct {
 	newcomers   newcomers
 	frames      frameBudgets
 	large       *largePositions
-	complaints  seldom.Lines[string]
+	complaints  throttle.LogLines[string]
 	cluster     func() string
 	space       func() Space
 	lowPeers    atomic.Int32 // number of peers that reported less than SpaceAmple
@@ -74,7 +74,7 @@ type Host struct {
 	pool        buffers
 	answers     sync.Pool // empty channels for answers of the library
 	events      leadershipEvents
-	throttle    throttle
+	throttle    rateLimiter
 	commits     histogram.Histogram
 	elections   elections
 

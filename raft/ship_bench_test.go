@@ -15,7 +15,7 @@ import (
 	"testing"
 	"time"
 
-	"balsa/internal/tlsconn"
+	"balsa/internal/netio"
 	"balsa/log"
 )
 
@@ -47,7 +47,7 @@ func BenchmarkShip(b *testing.B) {
 			b.Run(fmt.Sprintf("tls=%t/%dKiB", secure, size>>10), func(b *testing.B) {
 				near, far := loopback(b)
 				if secure {
-					near, far = tlsconn.Client(near, config), tlsconn.Server(far, config)
+					near, far = netio.TLSClient(near, config), netio.TLSServer(far, config)
 				}
 				done := make(chan struct{})
 				go func() {

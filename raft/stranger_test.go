@@ -13,7 +13,7 @@ import (
 	"testing/synctest"
 	"time"
 
-	"balsa/internal/seldom"
+	"balsa/internal/throttle"
 	"balsa/internal/wire"
 )
 
@@ -177,10 +177,10 @@ func TestComplaintsAreLimited(t *testing.T) {
 	if lines := strings.Count(logged.String(), "\n"); lines != 3 || !strings.Contains(logged.String(), "times=180") {
 		t.Errorf("%d lines:\n%s", lines, logged.String())
 	}
-	for i := range 10 * seldom.MaxProblems {
+	for i := range 10 * throttle.MaxProblems {
 		c.complain(now, "ended", "host", errors.New(strings.Repeat("x", i)))
 	}
-	if lines := strings.Count(logged.String(), "\n"); lines > 3+seldom.MaxProblems {
+	if lines := strings.Count(logged.String(), "\n"); lines > 3+throttle.MaxProblems {
 		t.Errorf("%d problems were logged", lines)
 	}
 }

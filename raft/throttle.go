@@ -10,10 +10,10 @@ import (
 	"balsa/internal/timers"
 )
 
-// throttle limits the bytes per second that a node sends to learners, for all groups together.
+// rateLimiter limits the bytes per second that a node sends to learners, for all groups together.
 // Moving replicas then leaves disk and network to clients. Voters are never throttled, because
 // commits wait for them.
-type throttle struct {
+type rateLimiter struct {
 	rate atomic.Int64 // bytes per second; 0 means no limit
 
 	mu   sync.Mutex
@@ -31,7 +31,7 @@ func (h *Host) ThrottleLearners(bytesPerSecond int64) {
 }
 
 // reserve accounts for n bytes and returns how long to wait before sending them.
-func (t *throttle) reserve(now time.Time, n int64) time.Duration {
+func (t *rateLimiter) reserve(now time.Time, n int64) time.Duration {
 	rate := t.rate.Load()
 	if rate == 0 || n == 0 {
 		return 0

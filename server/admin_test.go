@@ -10,7 +10,7 @@ import (
 	"time"
 
 	"balsa/server/config"
-	"balsa/server/internal/secure"
+	"balsa/server/internal/membership"
 	"balsa/test/harness"
 )
 
@@ -39,7 +39,7 @@ func runPair(t *testing.T) (nodes [2]*Server) {
 	}
 	<-nodes[0].Ready()
 	<-nodes[1].Ready()
-	if err := secure.SetPassword(t.Context(), nodes[0].Client(nodes[0].self()), "eve", "secret"); err != nil {
+	if err := membership.SetPassword(t.Context(), nodes[0].Client(nodes[0].self()), "eve", "secret"); err != nil {
 		t.Fatal(err)
 	}
 	return nodes
@@ -108,7 +108,7 @@ func sessionAtAllNodes(t *testing.T, nodes [2]*Server) {
 	if send(nodes[1], http.MethodPost, "/logout", first); admits(nodes[0], first) || !admits(nodes[0], second) {
 		t.Error("the logout at one node does not end just that session at the other")
 	}
-	if err := secure.SetPassword(t.Context(), nodes[1].Client(nodes[1].self()), "eve", "another"); err != nil {
+	if err := membership.SetPassword(t.Context(), nodes[1].Client(nodes[1].self()), "eve", "another"); err != nil {
 		t.Fatal(err)
 	}
 	until(t, "a new password ends the session", func() bool { return !admits(nodes[0], second) && !admits(nodes[1], second) })

@@ -5,7 +5,7 @@ import (
 	"path/filepath"
 	"strings"
 
-	"balsa/internal/archive/claim"
+	"balsa/internal/archive/lease"
 	"balsa/internal/archive/store"
 	"balsa/internal/platform"
 	"balsa/log/vfs"
@@ -24,7 +24,7 @@ func checkArchivePlace(p platform.Platform, c *config.Config) (notice string, er
 		return "", nil //nolint:nilerr // without a relative path it is not inside
 	}
 	below := func(dir string) bool { return strings.HasPrefix(filepath.ToSlash(inside)+"/", dir+"/") }
-	inUse, err := p.FS.Exists(filepath.Join(folder, claim.Name))
+	inUse, err := p.FS.Exists(filepath.Join(folder, lease.ClaimName))
 	emptiedAtStart := below("archive/cache") || below("archive/restore")
 	if emptiedAtStart || below("archive") && !inUse && err == nil {
 		return "", fmt.Errorf("archive: %w: %s is in the folder of the node's cache, which may be deleted: "+

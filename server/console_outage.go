@@ -7,7 +7,7 @@ import (
 
 	"github.com/twmb/franz-go/pkg/kmsg"
 
-	"balsa/internal/operator"
+	"balsa/internal/client/operator"
 	"balsa/raft"
 	"balsa/server/access"
 	"balsa/server/acl"

@@ -5,7 +5,7 @@ import (
 	"testing"
 	"time"
 
-	"balsa/internal/operator"
+	"balsa/internal/client/operator"
 	"balsa/server/access"
 	"balsa/server/acl"
 )

@@ -6,7 +6,7 @@ import (
 	"os"
 	"strings"
 
-	"balsa/internal/schemas"
+	"balsa/internal/client/schemas"
 	"balsa/server/config"
 )
 

@@ -22,7 +22,7 @@ import (
 	"balsa/server/access"
 	"balsa/server/acl"
 	"balsa/server/config"
-	"balsa/server/internal/secure"
+	"balsa/server/internal/membership"
 )
 
 // testDoors is a node with users and ACLs, and all its ports.
@@ -56,7 +56,7 @@ func (d *testDoors) request(user string, req kmsg.Request) kmsg.Response {
 
 func (d *testDoors) setPassword(user, password string) {
 	d.Helper()
-	d.check(secure.SetPassword(d.Context(), d.server.Client(d.server.self()), user, password))
+	d.check(membership.SetPassword(d.Context(), d.server.Client(d.server.self()), user, password))
 }
 
 func (d *testDoors) deleteUser(user string) {

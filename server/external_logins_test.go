@@ -24,12 +24,12 @@ import (
 	"github.com/twmb/franz-go/pkg/sasl/oauth"
 	"github.com/twmb/franz-go/pkg/sasl/scram"
 
-	"balsa/internal/testcert"
+	"balsa/internal/testenv"
 	"balsa/protocol"
 	"balsa/server/cluster"
 	"balsa/server/clusterca"
 	"balsa/server/config"
-	"balsa/server/internal/secure"
+	"balsa/server/internal/membership"
 	"balsa/server/tlsfiles"
 )
 
@@ -38,12 +38,12 @@ import (
 type outsiders struct {
 	*testDoors
 	signer jose.Signer
-	ca     *testcert.Authority
+	ca     *testenv.CA
 	end    time.Time
 }
 
 func newOutsiders(t *testing.T, superUsers ...string) *outsiders {
-	o := &outsiders{testDoors: &testDoors{T: t}, ca: testcert.NewAuthority(t, "company")}
+	o := &outsiders{testDoors: &testDoors{T: t}, ca: testenv.NewCA(t, "company")}
 	o.end = time.Now().Add(time.Hour).Truncate(time.Second)
 	key, err := ecdsa.GenerateKey(elliptic.P256(), rand.Reader)
 	o.check(err)
@@ -52,12 +52,12 @@ func newOutsiders(t *testing.T, superUsers ...string) *outsiders {
 	keys, err := json.Marshal(jose.JSONWebKeySet{Keys: []jose.JSONWebKey{{Key: &key.PublicKey, KeyID: "k"}}})
 	o.check(err)
 	dir := t.TempDir()
-	cert, certKey := o.ca.Issue(t, testcert.Options{})
+	cert, certKey := o.ca.Issue(t, testenv.CertOptions{})
 	o.server, o.logged = runServer(t, "SASL_PLAINTEXT://127.0.0.1:0 SSL://127.0.0.1:0", func(c *config.Config) {
 		c.Secure, c.SuperUsers = true, superUsers
-		c.OAuthJWKS, c.OAuthClockSkew = testcert.Write(t, dir, "jwks", keys), 0
-		c.TLSCert, c.TLSKey = testcert.Write(t, dir, "cert", cert), testcert.Write(t, dir, "key", certKey)
-		c.TLSClientCA, c.TLSClientAuth = testcert.Write(t, dir, "ca", o.ca.PEM), config.ClientAuthRequired
+		c.OAuthJWKS, c.OAuthClockSkew = testenv.WritePrivateFile(t, dir, "jwks", keys), 0
+		c.TLSCert, c.TLSKey = testenv.WritePrivateFile(t, dir, "cert", cert), testenv.WritePrivateFile(t, dir, "key", certKey)
+		c.TLSClientCA, c.TLSClientAuth = testenv.WritePrivateFile(t, dir, "ca", o.ca.PEM), config.ClientAuthRequired
 		c.TLSPrincipalMapping = "RULE:^CN=chief$/admin/,RULE:^CN=guest$/ANONYMOUS/,RULE:^CN=(.*)$/$1/"
 	})
 	return o
@@ -83,7 +83,7 @@ func (o *outsiders) withToken(name string) *kgo.Broker {
 }
 
 func (o *outsiders) withCertificate(name string) *kgo.Broker {
-	pair, err := tls.X509KeyPair(o.ca.Issue(o, testcert.Options{Subject: pkix.Name{CommonName: name}, NotAfter: o.end}))
+	pair, err := tls.X509KeyPair(o.ca.Issue(o, testenv.CertOptions{Subject: pkix.Name{CommonName: name}, NotAfter: o.end}))
 	o.check(err)
 	return o.client(1, kgo.DialTLSConfig(&tls.Config{RootCAs: o.ca.Pool(), Certificates: []tls.Certificate{pair}}))
 }
@@ -185,13 +185,13 @@ func TestSecretsEndWithTheLogin(t *testing.T) {
 	}.AsSha256Mechanism())
 	for kind, client := range clients {
 		before := string(o.server.Image().SCRAM["ops"][cluster.SCRAMSHA256].StoredKey)
-		err := secure.SetPassword(t.Context(), client, "ops", "mine")
+		err := membership.SetPassword(t.Context(), client, "ops", "mine")
 		if err == nil || string(o.server.Image().SCRAM["ops"][cluster.SCRAMSHA256].StoredKey) != before {
 			t.Errorf("%s: sets its own password: %v", kind, err)
 		}
-		o.check(secure.SetPassword(t.Context(), client, "mailer", "other"))
+		o.check(membership.SetPassword(t.Context(), client, "mailer", "other"))
 	}
-	o.check(secure.SetPassword(t.Context(), withPassword, "ops", "mine"))
+	o.check(membership.SetPassword(t.Context(), withPassword, "ops", "mine"))
 }
 
 // wantEnd checks that a token or a key ends with the login, however its owner tries to prolong it.

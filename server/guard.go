@@ -9,14 +9,14 @@ import (
 	"balsa/server/acl"
 	"balsa/server/cluster"
 	"balsa/server/config"
-	"balsa/server/internal/logins"
 	"balsa/server/internal/owner"
 	"balsa/server/internal/ownership"
+	"balsa/server/internal/sessions"
 )
 
 // guard has the parts that decide about the rights of clients.
 type guard struct {
-	logins     *logins.Ledger
+	logins     *sessions.Logins
 	authorizer func() *acl.Authorizer // nil: ACLs are not enforced
 	audit      *access.Audit          // of users; nil without authorizer
 	owners     *ownership.Registry    // likewise

@@ -3,7 +3,7 @@ package server
 import (
 	"testing"
 
-	"balsa/internal/operator"
+	"balsa/internal/client/operator"
 	"balsa/protocol/queue"
 	"balsa/server/access"
 	"balsa/server/acl"

@@ -10,7 +10,7 @@ import (
 	"github.com/twmb/franz-go/pkg/kerr"
 	"github.com/twmb/franz-go/pkg/kmsg"
 
-	"balsa/internal/explained"
+	"balsa/internal/rules/kafkaerr"
 	"balsa/internal/timers"
 	"balsa/protocol/queue"
 	"balsa/server/access"
@@ -63,7 +63,7 @@ func (t *Topic) create(ctx context.Context, client kmsg.Requestor, validateOnly 
 	case errors.Is(err, kerr.TopicAlreadyExists):
 		return nil
 	case err != nil && answer.ErrorMessage != nil:
-		return &explained.Error{Err: err, Text: *answer.ErrorMessage}
+		return &kafkaerr.Error{Err: err, Text: *answer.ErrorMessage}
 	}
 	return err
 }

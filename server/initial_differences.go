@@ -9,8 +9,8 @@ import (
 
 	"github.com/twmb/franz-go/pkg/kmsg"
 
+	"balsa/internal/client/operator"
 	"balsa/internal/keylimit"
-	"balsa/internal/remedy"
 	"balsa/internal/safetext"
 	"balsa/protocol/queue"
 	"balsa/server/cluster"
@@ -151,7 +151,7 @@ func groupRemedy(spec *queue.Spec, d queue.Difference) string {
 
 // topicRemedy returns the command that gives a topic the wanted value.
 func topicRemedy(topic string, d queue.Difference) string {
-	if command, ok := remedy.Topic(topic, d); ok {
+	if command, ok := operator.TopicRemedy(topic, d); ok {
 		return command
 	}
 	return "partitions cannot be removed: put " + d.Have + " into the configuration"

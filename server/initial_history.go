@@ -8,8 +8,8 @@ import (
 	"slices"
 
 	"balsa/internal/platform"
+	"balsa/internal/rules/schedule"
 	"balsa/internal/safetext"
-	"balsa/internal/schedule"
 	"balsa/server/cluster"
 )
 

@@ -11,8 +11,8 @@ import (
 
 	"github.com/twmb/franz-go/pkg/kerr"
 
+	"balsa/internal/rules/schedule"
 	"balsa/internal/safetext"
-	"balsa/internal/schedule"
 	"balsa/protocol/queue"
 	"balsa/server/cluster"
 )

@@ -17,7 +17,7 @@ import (
 
 	"github.com/twmb/franz-go/pkg/kmsg"
 
-	"balsa/internal/testcert"
+	"balsa/internal/testenv"
 	"balsa/server/config"
 )
 
@@ -97,14 +97,14 @@ func brokersSeenBy(t *testing.T, c io.ReadWriter) string {
 // TestListeners: a client is told the address of the listener by which it came, over plaintext and
 // TLS.
 func TestListeners(t *testing.T) {
-	ca, dir := testcert.NewAuthority(t, "authority"), t.TempDir()
-	cert, key := ca.Issue(t, testcert.Options{Hosts: []string{"inside", "localhost"}})
+	ca, dir := testenv.NewCA(t, "authority"), t.TempDir()
+	cert, key := ca.Issue(t, testenv.CertOptions{Hosts: []string{"inside", "localhost"}})
 	s, logged := runServer(t, "PLAINTEXT://127.0.0.1:0 IN://127.0.0.1:0,protocol=SSL,advertise=inside:1 OUT://127.0.0.1:0,protocol=SSL,advertise=outside:2,tls-client-auth=required",
 		func(c *config.Config) {
-			c.TLSCert, c.TLSKey = testcert.Write(t, dir, "cert", cert), testcert.Write(t, dir, "key", key)
-			c.TLSClientCA = testcert.Write(t, dir, "ca", ca.PEM)
+			c.TLSCert, c.TLSKey = testenv.WritePrivateFile(t, dir, "cert", cert), testenv.WritePrivateFile(t, dir, "key", key)
+			c.TLSClientCA = testenv.WritePrivateFile(t, dir, "ca", ca.PEM)
 		})
-	cert, key = ca.Issue(t, testcert.Options{Subject: pkix.Name{CommonName: "client"}})
+	cert, key = ca.Issue(t, testenv.CertOptions{Subject: pkix.Name{CommonName: "client"}})
 	pair, err := tls.X509KeyPair(cert, key)
 	if err != nil {
 		t.Fatal(err)
@@ -154,10 +154,10 @@ func TestCertificateMistakesAreFoundAtStart(t *testing.T) {
 // TestCertificateIsReplacedUnderLoad: clients connect and ask all the time, while first the
 // certificate and then its key is replaced. None fails, and soon all see the new one.
 func TestCertificateIsReplacedUnderLoad(t *testing.T) {
-	ca, dir := testcert.NewAuthority(t, "authority"), t.TempDir()
-	cert, key := ca.Issue(t, testcert.Options{Subject: pkix.Name{CommonName: "old"}})
+	ca, dir := testenv.NewCA(t, "authority"), t.TempDir()
+	cert, key := ca.Issue(t, testenv.CertOptions{Subject: pkix.Name{CommonName: "old"}})
 	s, _ := runServer(t, "SSL://127.0.0.1:0", func(c *config.Config) {
-		c.TLSCert, c.TLSKey = testcert.Write(t, dir, "cert", cert), testcert.Write(t, dir, "key", key)
+		c.TLSCert, c.TLSKey = testenv.WritePrivateFile(t, dir, "cert", cert), testenv.WritePrivateFile(t, dir, "key", key)
 	})
 	client := &tls.Config{RootCAs: ca.Pool(), ServerName: "localhost"}
 	connect := func() *tls.Conn {
@@ -182,7 +182,7 @@ func TestCertificateIsReplacedUnderLoad(t *testing.T) {
 			}
 		})
 	}
-	cert, key = ca.Issue(t, testcert.Options{Subject: pkix.Name{CommonName: "new"}})
+	cert, key = ca.Issue(t, testenv.CertOptions{Subject: pkix.Name{CommonName: "new"}})
 	for _, replaced := range []struct {
 		name string
 		text []byte
@@ -190,7 +190,7 @@ func TestCertificateIsReplacedUnderLoad(t *testing.T) {
 		for before := seen.Load(); seen.Load() < before+20 && !t.Failed(); {
 			runtime.Gosched()
 		}
-		testcert.Write(t, dir, replaced.name, replaced.text)
+		testenv.WritePrivateFile(t, dir, replaced.name, replaced.text)
 	}
 	clients.Wait()
 	brokersSeenBy(t, open)

@@ -22,7 +22,6 @@ import (
 	"balsa/server/internal/membership"
 	"balsa/server/internal/remote"
 	"balsa/server/internal/resources"
-	"balsa/server/internal/secure"
 	"balsa/server/partition"
 	"balsa/server/peer"
 )
@@ -75,7 +74,7 @@ func (s *Server) openDataDir(fs vfs.FS) error {
 	}
 	s.storage.lock = lock
 	s.storage.disk = resources.NewDisk(dir, s.platform.DiskUsage, s.logger.With("node", s.config.NodeID))
-	peerTLS, err := secure.PeerTLS(&s.config, s.logger)
+	peerTLS, err := membership.PeerTLS(&s.config, s.logger)
 	if err != nil {
 		return err
 	}

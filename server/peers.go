@@ -9,7 +9,7 @@ import (
 
 	"balsa/raft"
 	"balsa/server/config"
-	"balsa/server/internal/relay"
+	"balsa/server/internal/leadership"
 	"balsa/server/peer"
 )
 
@@ -41,7 +41,7 @@ func (s *Server) openHost() error {
 		}
 		return err
 	}
-	s.host, s.relay = host, relay.New(host, host.Alive)
+	s.host, s.relay = host, leadership.NewRelay(host, host.Alive)
 	s.peers = peer.NewWithState(s.relay, peer.State{
 		Process: host.Incarnation,
 		Leadership: func() raft.Leadership {

@@ -18,7 +18,7 @@ import (
 	"github.com/twmb/franz-go/pkg/kgo"
 	"github.com/twmb/franz-go/pkg/kmsg"
 
-	"balsa/internal/deadletter"
+	"balsa/internal/rules/queueing"
 	"balsa/protocol"
 	"balsa/protocol/queue"
 	"balsa/server/access"
@@ -239,7 +239,7 @@ func (n queueNode) visibilityOfZero() {
 
 func (n queueNode) forgedOrigin() {
 	n.create(queue.Spec{Name: "forged"})
-	n.fill("forged", 1, kgo.RecordHeader{Key: deadletter.OriginHeader, Value: []byte(deadletter.Origin{Offset: 7}.String())})
+	n.fill("forged", 1, kgo.RecordHeader{Key: queueing.OriginHeader, Value: []byte(queueing.Origin{Offset: 7}.String())})
 	first := n.reject("forged")
 	if dead, _ := n.receive("forged.dead"); dead.MessageId != first.MessageId {
 		n.Errorf("the dead letter of %s has the id %s", first.MessageId, dead.MessageId)
@@ -270,7 +270,7 @@ func (n queueNode) tooManyToCount() {
 	n.create(queue.Spec{Name: "early", DeadLetters: "heap"})
 	n.create(queue.Spec{Name: "late", DeadLetters: "heap"})
 	n.fill("heap", queue.MaxLetters)
-	n.fill("heap", 1, kgo.RecordHeader{Key: deadletter.TopicHeader, Value: []byte("late")})
+	n.fill("heap", 1, kgo.RecordHeader{Key: queueing.TopicHeader, Value: []byte("late")})
 	if got := n.stats("late").DeadLetters; got != -1 {
 		n.Errorf("%d dead letters", got)
 	}

@@ -15,7 +15,6 @@ import (
 	"balsa/server/config"
 	"balsa/server/internal/archiver"
 	"balsa/server/internal/membership"
-	"balsa/server/internal/restore"
 )
 
 // Errors of RestoreOn.
@@ -37,7 +36,7 @@ func RestoreOn(ctx context.Context, p platform.Platform, c config.Config, q *bac
 	if c.Join != "" && len(c.Peers) == 0 {
 		return nil, "", errors.New("a node that joins a cluster gets its data from that cluster: restore the nodes in peers, and start this one empty")
 	}
-	at := restore.Place{FS: p.FS, Source: q.Source, Partial: q.Partial, Progress: cmp.Or(q.Progress, new(atomic.Int64))}
+	at := archiver.RestoreSite{FS: p.FS, Source: q.Source, Partial: q.Partial, Progress: cmp.Or(q.Progress, new(atomic.Int64))}
 	if _, err := checkArchivePlace(p, &c); err != nil {
 		return nil, "", err
 	}
@@ -52,7 +51,7 @@ func RestoreOn(ctx context.Context, p platform.Platform, c config.Config, q *bac
 	if plan, err = q.Plan(ctx); err != nil {
 		return nil, "", err
 	}
-	node, err := restore.NewNode(ctx, at, plan, &c)
+	node, err := archiver.PlanNodeRestore(ctx, at, plan, &c)
 	if err != nil {
 		return plan, "", err
 	}
@@ -64,7 +63,7 @@ func RestoreOn(ctx context.Context, p platform.Platform, c config.Config, q *bac
 	return plan, node.Image.ClusterID, err
 }
 
-func writeRestored(ctx context.Context, p platform.Platform, c *config.Config, node *restore.Node) (err error) {
+func writeRestored(ctx context.Context, p platform.Platform, c *config.Config, node *archiver.NodeRestore) (err error) {
 	if err := p.FS.MkdirAll(c.DataDir); err != nil {
 		return fmt.Errorf("create data directory: %w", err)
 	}

@@ -7,7 +7,7 @@ import (
 	"path/filepath"
 
 	"balsa/internal/archive/backup"
-	"balsa/internal/archive/claim"
+	"balsa/internal/archive/lease"
 	"balsa/internal/platform"
 	"balsa/raft"
 	"balsa/server/config"
@@ -42,7 +42,7 @@ func RestoreNeededOn(ctx context.Context, p platform.Platform, c config.Config, 
 	}
 	var started bool
 	err = backup.Retry(ctx, func() (err error) {
-		started, err = claim.HasStarted(ctx, archive)
+		started, err = lease.HasStarted(ctx, archive)
 		return err
 	})
 	if err != nil || !started {

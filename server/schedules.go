@@ -4,7 +4,7 @@ import (
 	"context"
 	"time"
 
-	"balsa/internal/schedule"
+	"balsa/internal/rules/schedule"
 	"balsa/server/cluster"
 	"balsa/server/internal/scheduler"
 	"balsa/server/metrics"

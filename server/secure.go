@@ -6,28 +6,28 @@ import (
 
 	"balsa/server/clusterca"
 	"balsa/server/config"
-	"balsa/server/internal/secure"
+	"balsa/server/internal/membership"
 )
 
 // Admin is the user that a cluster with config.Security.Secure begins with.
-const Admin = secure.Admin
+const Admin = membership.Admin
 
 // AdminPasswordFile returns the file with the password that the server gave Admin. The file may be
 // deleted once the password is kept elsewhere.
-func AdminPasswordFile(dataDir string) string { return secure.AdminPasswordFile(dataDir) }
+func AdminPasswordFile(dataDir string) string { return membership.AdminPasswordFile(dataDir) }
 
 // NewAdminPasswordFile returns the file whose content becomes the password of Admin when a node
 // starts. The node that begins a cluster writes it. After a password was lost, a person can.
-func NewAdminPasswordFile(dataDir string) string { return secure.NewAdminPasswordFile(dataDir) }
+func NewAdminPasswordFile(dataDir string) string { return membership.NewAdminPasswordFile(dataDir) }
 
 // ErrNoAuthority means that a node needs a token to become part of a secure cluster, see Enroll.
-var ErrNoAuthority = secure.ErrNoAuthority
+var ErrNoAuthority = membership.ErrNoAuthority
 
 // Enroll gets the cluster's authority for a node that has none yet, from one of the nodes in Peers
 // or Join. While none of them can be reached, it waits until ctx ends. A node that has the
 // authority needs no token any more.
 func Enroll(ctx context.Context, c *config.Config, token clusterca.Token, logger *slog.Logger) error {
-	return secure.Enroll(ctx, c, token, logger)
+	return membership.Enroll(ctx, c, token, logger)
 }
 
 // createAdmin gives Admin the password in NewAdminPasswordFile, if there is one.

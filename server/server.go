@@ -7,9 +7,9 @@ import (
 	"net"
 	"strconv"
 
-	"balsa/internal/bounds"
 	"balsa/internal/histogram"
 	"balsa/internal/platform"
+	"balsa/internal/rules/bounds"
 	"balsa/log/journal"
 	"balsa/raft"
 	"balsa/server/access"
@@ -21,13 +21,11 @@ import (
 	"balsa/server/internal/archiver"
 	"balsa/server/internal/history"
 	"balsa/server/internal/leadership"
-	"balsa/server/internal/logins"
 	"balsa/server/internal/membership"
-	"balsa/server/internal/relay"
 	"balsa/server/internal/remote"
 	"balsa/server/internal/resources"
 	"balsa/server/internal/scheduler"
-	"balsa/server/internal/secure"
+	"balsa/server/internal/sessions"
 	"balsa/server/partition"
 	"balsa/server/peer"
 	"balsa/server/trace"
@@ -46,12 +44,12 @@ type Server struct {
 	node     raft.NodeID
 	platform platform.Platform
 	identity *membership.Node
-	security *secure.Node // nil without config.Secure
+	security *membership.SecureNode // nil without config.Secure
 	storage  storage
 
 	// The cluster.
 	host       *raft.Host
-	relay      *relay.Transport
+	relay      *leadership.RelayTransport
 	peers      *peer.Peers // typed calls to the other brokers, over relay and host
 	machine    *cluster.Machine
 	resolver   *cluster.Resolver
@@ -102,7 +100,7 @@ func NewOn(p platform.Platform, c config.Config, logger *slog.Logger) (*Server, 
 	if err != nil {
 		return nil, err
 	}
-	security, err := secure.Open(&c, logger)
+	security, err := membership.OpenSecure(&c, logger)
 	if err != nil {
 		return nil, err
 	}
@@ -115,7 +113,7 @@ func NewOn(p platform.Platform, c config.Config, logger *slog.Logger) (*Server, 
 		security: security,
 		machine:  cluster.NewMachine(),
 		resolver: cluster.NewResolver(&c),
-		guard:    guard{logins: logins.New()},
+		guard:    guard{logins: sessions.NewLogins()},
 		stage:    stages{hasAdmin: make(chan struct{}), hasInitial: make(chan struct{}), ready: make(chan struct{})},
 	}
 	s.doors.descriptors = resources.DivideDescriptors(resources.DescriptorLimit())

@@ -7,11 +7,9 @@ import (
 	"github.com/twmb/franz-go/pkg/kerr"
 	"github.com/twmb/franz-go/pkg/kmsg"
 
+	"balsa/cmd/balsa/internal/cli"
 	"balsa/cmd/balsa/internal/connect"
-	"balsa/cmd/balsa/internal/exit"
-	"balsa/cmd/balsa/internal/show"
-	"balsa/cmd/balsa/internal/stdio"
-	"balsa/internal/operator"
+	"balsa/internal/client/operator"
 	"balsa/server/acl"
 )
 
@@ -74,7 +72,7 @@ func (t *aclTargets) principals() []string {
 func (t *aclTargets) hosts() ([]string, error) {
 	for _, host := range t.Host {
 		if err := operator.CheckHost(host); err != nil {
-			return nil, exit.Usagef("", "--host %w", err)
+			return nil, cli.Usagef("", "--host %w", err)
 		}
 	}
 	if len(t.Host) == 0 {
@@ -89,11 +87,11 @@ func parseOperations(flag string, values []string, resources []operator.Resource
 	for _, value := range values {
 		operation, err := operator.ParseOperation(value)
 		if err != nil {
-			return nil, exit.Usagef("", "%s %w", flag, err)
+			return nil, cli.Usagef("", "%s %w", flag, err)
 		}
 		for _, resource := range resources {
 			if err := resource.Check(operation); err != nil {
-				return nil, exit.Usagef("use a command for each type of resource, or --producer and --consumer", "%s %w", flag, err)
+				return nil, cli.Usagef("use a command for each type of resource, or --producer and --consumer", "%s %w", flag, err)
 			}
 		}
 		operations = append(operations, operation)
@@ -103,7 +101,7 @@ func parseOperations(flag string, values []string, resources []operator.Resource
 
 type aclAddCmd struct {
 	connect.Connection
-	show.Format
+	cli.Format
 	aclTargets
 	Allow    []string `placeholder:"OPERATION,..." help:"Operations to allow: read, write, create, delete, alter, describe, alter-configs, describe-configs or all."`
 	Deny     []string `placeholder:"OPERATION,..." help:"Operations to deny, even if another ACL allows them."`
@@ -125,17 +123,17 @@ func (c *aclAddCmd) Help() string {
 // bindings returns the ACLs that the flags ask for.
 func (c *aclAddCmd) bindings() ([]acl.Binding, error) {
 	if len(c.User) == 0 {
-		return nil, exit.Usagef("write --user NAME, or --user '*' for everybody", "whom is it for?")
+		return nil, cli.Usagef("write --user NAME, or --user '*' for everybody", "whom is it for?")
 	}
 	hosts, err := c.hosts()
 	if err != nil {
 		return nil, err
 	}
 	if (c.Producer || c.Consumer || c.Worker) && len(c.Topic) == 0 {
-		return nil, exit.Usagef("", "--producer, --consumer and --worker need a --topic")
+		return nil, cli.Usagef("", "--producer, --consumer and --worker need a --topic")
 	}
 	if c.Consumer != (len(c.Group) > 0) && len(c.Allow)+len(c.Deny) == 0 {
-		return nil, exit.Usagef("", "--consumer needs the --group by which it reads, --producer and --worker need none")
+		return nil, cli.Usagef("", "--consumer needs the --group by which it reads, --producer and --worker need none")
 	}
 	grant := operator.Grant{
 		Principals: c.principals(), Hosts: hosts, Resources: c.resources(), Producer: c.Producer, Consumer: c.Consumer, Worker: c.Worker,
@@ -148,13 +146,13 @@ func (c *aclAddCmd) bindings() ([]acl.Binding, error) {
 	}
 	wanted := grant.ACLs()
 	if len(wanted) == 0 {
-		return nil, exit.Usagef("see `balsa acl add --help`", "nothing to add: name operations with --allow or --deny, or a role such as --producer, and resources such as --topic")
+		return nil, cli.Usagef("see `balsa acl add --help`", "nothing to add: name operations with --allow or --deny, or a role such as --producer, and resources such as --topic")
 	}
 	return wanted, nil
 }
 
 // Run adds the ACLs and prints them all, even if they existed before.
-func (c *aclAddCmd) Run(ctx context.Context, std *stdio.Streams) error {
+func (c *aclAddCmd) Run(ctx context.Context, std *cli.Streams) error {
 	wanted, err := c.bindings()
 	if err != nil {
 		return err

@@ -11,17 +11,15 @@ import (
 	"github.com/twmb/franz-go/pkg/kgo"
 	"github.com/twmb/franz-go/pkg/kmsg"
 
+	"balsa/cmd/balsa/internal/cli"
 	"balsa/cmd/balsa/internal/connect"
-	"balsa/cmd/balsa/internal/exit"
-	"balsa/cmd/balsa/internal/show"
-	"balsa/cmd/balsa/internal/stdio"
-	"balsa/internal/operator"
+	"balsa/internal/client/operator"
 	"balsa/server/acl"
 )
 
 type aclExplainCmd struct {
 	connect.Connection
-	show.Format
+	cli.Format
 	aclTargets
 	Operation []string `placeholder:"OPERATION,..." help:"Operations to explain (default: all that the resource has)."`
 }
@@ -44,18 +42,18 @@ type explainedOperation struct {
 }
 
 // Run decides with the cluster's ACLs and settings, as a broker does.
-func (c *aclExplainCmd) Run(ctx context.Context, std *stdio.Streams) error {
+func (c *aclExplainCmd) Run(ctx context.Context, std *cli.Streams) error {
 	resources := c.resources()
 	if len(c.User) == 0 || len(resources) == 0 {
-		return exit.Usagef("for example `balsa acl explain --user alice --topic orders`", "name a --user and a resource")
+		return cli.Usagef("for example `balsa acl explain --user alice --topic orders`", "name a --user and a resource")
 	}
 	for _, resource := range resources {
 		if resource.Pattern == kmsg.ACLResourcePatternTypePrefixed || resource.Name == acl.Wildcard {
-			return exit.Usagef("", "%s %s: explain one name, not a pattern", operator.Word(resource.Type), resource)
+			return cli.Usagef("", "%s %s: explain one name, not a pattern", operator.Word(resource.Type), resource)
 		}
 	}
 	if len(c.Host) > 1 {
-		return exit.Usagef("use a command for each address", "explain one --host, not several")
+		return cli.Usagef("use a command for each address", "explain one --host, not several")
 	}
 	operations, err := parseOperations("--operation", c.Operation, resources)
 	if err != nil {
@@ -81,7 +79,7 @@ func (c *aclExplainCmd) Run(ctx context.Context, std *stdio.Streams) error {
 	for _, name := range c.principals() {
 		who, err := acl.ParsePrincipal(name)
 		if err != nil {
-			return exit.Usagef("", "%w", err)
+			return cli.Usagef("", "%w", err)
 		}
 		for _, resource := range resources {
 			asked := operations
@@ -97,9 +95,9 @@ func (c *aclExplainCmd) Run(ctx context.Context, std *stdio.Streams) error {
 		}
 	}
 	if c.JSON() {
-		return show.JSON(std.Out, answers)
+		return cli.PrintJSON(std.Out, answers)
 	}
-	g := show.NewGrid("user", "operation", "on", "answer", "because")
+	g := cli.NewGrid("user", "operation", "on", "answer", "because")
 	for _, a := range answers {
 		g.Add(a.User, a.Operation, a.Resource, map[bool]string{true: "allowed", false: "refused"}[a.Allowed], a.Why)
 	}

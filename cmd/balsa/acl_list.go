@@ -9,20 +9,18 @@ import (
 
 	"github.com/twmb/franz-go/pkg/kmsg"
 
+	"balsa/cmd/balsa/internal/cli"
 	"balsa/cmd/balsa/internal/connect"
-	"balsa/cmd/balsa/internal/exit"
-	"balsa/cmd/balsa/internal/show"
-	"balsa/cmd/balsa/internal/stdio"
+	"balsa/internal/client/operator"
 	"balsa/internal/human"
-	"balsa/internal/operator"
 	"balsa/server/acl"
 )
 
 // printBindings prints ACLs. ACLs that differ only in their operation share a row.
-func printBindings(std *stdio.Streams, out *show.Format, bindings []acl.Binding, title string) error {
+func printBindings(std *cli.Streams, out *cli.Format, bindings []acl.Binding, title string) error {
 	rows := operator.Rules(bindings)
 	if out.JSON() {
-		return show.JSON(std.Out, rows)
+		return cli.PrintJSON(std.Out, rows)
 	}
 	if len(rows) == 0 {
 		return nil
@@ -30,7 +28,7 @@ func printBindings(std *stdio.Streams, out *show.Format, bindings []acl.Binding,
 	if title != "" {
 		fmt.Fprintf(std.Out, "%s %s:\n", title, human.Plural(int64(len(bindings)), "ACL"))
 	}
-	g := show.NewGrid("user", "rule", "operations", "on", "name", "from")
+	g := cli.NewGrid("user", "rule", "operations", "on", "name", "from")
 	for _, row := range rows {
 		g.Add(row.User(), row.Permission, strings.Join(row.Operations, ", "), row.Type, row.Resource(), row.Host)
 	}
@@ -40,7 +38,7 @@ func printBindings(std *stdio.Streams, out *show.Format, bindings []acl.Binding,
 
 type aclListCmd struct {
 	connect.Connection
-	show.Format
+	cli.Format
 	aclTargets
 }
 
@@ -52,7 +50,7 @@ func (c *aclListCmd) Help() string {
 }
 
 // Run lists the ACLs.
-func (c *aclListCmd) Run(ctx context.Context, std *stdio.Streams) error {
+func (c *aclListCmd) Run(ctx context.Context, std *cli.Streams) error {
 	cluster, ctx, done, err := c.Operate(ctx)
 	if err != nil {
 		return err
@@ -90,7 +88,7 @@ func (t *aclTargets) concerns(b acl.Binding) bool {
 
 type aclRemoveCmd struct {
 	connect.Connection
-	show.Format
+	cli.Format
 	aclTargets
 	Allow []string `placeholder:"OPERATION,..." help:"Only ACLs that allow these operations."`
 	Deny  []string `placeholder:"OPERATION,..." help:"Only ACLs that deny these operations."`
@@ -105,10 +103,10 @@ func (c *aclRemoveCmd) Help() string {
 }
 
 // Run removes the ACLs and prints them.
-func (c *aclRemoveCmd) Run(ctx context.Context, std *stdio.Streams) error {
+func (c *aclRemoveCmd) Run(ctx context.Context, std *cli.Streams) error {
 	resources := c.resources()
 	if len(resources)+len(c.User)+len(c.Host)+len(c.Allow)+len(c.Deny) == 0 && !c.All {
-		return exit.Usagef("name a --user or a resource such as --topic; --all removes all ACLs", "which ACLs?")
+		return cli.Usagef("name a --user or a resource such as --topic; --all removes all ACLs", "which ACLs?")
 	}
 	allow, err := parseOperations("--allow", c.Allow, nil)
 	if err != nil {
@@ -136,7 +134,7 @@ func (c *aclRemoveCmd) Run(ctx context.Context, std *stdio.Streams) error {
 		return !fits
 	})
 	if len(bindings) == 0 {
-		return exit.Failf("`balsa acl list` shows what there is", "no ACL fits")
+		return cli.Failf("`balsa acl list` shows what there is", "no ACL fits")
 	}
 	removed, err := cluster.RemoveACLs(ctx, bindings)
 	return errors.Join(printBindings(std, &c.Format, removed, "removed"), err)

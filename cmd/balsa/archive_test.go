@@ -15,14 +15,12 @@ import (
 	"github.com/twmb/franz-go/pkg/kmsg"
 
 	"balsa/broker"
+	"balsa/cmd/balsa/internal/cli"
 	"balsa/cmd/balsa/internal/connect"
-	"balsa/cmd/balsa/internal/consume"
-	"balsa/cmd/balsa/internal/exit"
-	"balsa/cmd/balsa/internal/recordtext"
-	"balsa/cmd/balsa/internal/stdio"
+	"balsa/cmd/balsa/internal/recordcmd"
 	"balsa/internal/archive/health"
+	"balsa/internal/client/operator"
 	"balsa/internal/human"
-	"balsa/internal/operator"
 	"balsa/protocol"
 	"balsa/server/config"
 )
@@ -62,7 +60,7 @@ func TestArchiveAfterMistakes(t *testing.T) {
 		"create t --archive-after 1M":                         "minutes or months",
 		"create t --archive-after 1h -c local.retention.ms=5": "both set local.retention.ms",
 	} {
-		if _, stderr, code := k.balsa("", strings.Fields("topic "+args)...); code == exit.OK || !strings.Contains(stderr, want) {
+		if _, stderr, code := k.balsa("", strings.Fields("topic "+args)...); code == cli.ExitOK || !strings.Contains(stderr, want) {
 			t.Errorf("%s: exit code %d, %s", args, code, stderr)
 		}
 	}
@@ -149,7 +147,7 @@ func testWaitingReaders(t *testing.T, k *kafka) {
 			ctx, cancel := context.WithTimeout(t.Context(), time.Minute)
 			defer cancel()
 			errs := &endOn{end: cancel}
-			run(ctx, strings.Fields(args+" --brokers "+k.brokers), &stdio.Streams{In: strings.NewReader(""), Out: io.Discard, Err: errs})
+			run(ctx, strings.Fields(args+" --brokers "+k.brokers), &cli.Streams{In: strings.NewReader(""), Out: io.Discard, Err: errs})
 			if !strings.Contains(errs.String(), stalled) {
 				t.Error(errs.String())
 			}
@@ -157,11 +155,11 @@ func testWaitingReaders(t *testing.T, k *kafka) {
 	}
 	t.Run("with patience", func(t *testing.T) {
 		t.Parallel()
-		c := consume.Cmd{
+		c := recordcmd.ConsumeCmd{
 			Connection: connect.Connection{Brokers: []string{k.brokers}, Timeout: time.Minute}, Topics: []string{"t"},
 			Patience: time.Millisecond, Stalled: func(error) {},
 		}
-		if err := c.Read(t.Context(), io.Discard, recordtext.PrintJSON, consume.Position{}, false); err == nil || !strings.Contains(err.Error(), stalled) {
+		if err := c.Read(t.Context(), io.Discard, recordcmd.PrintJSON, recordcmd.Position{}, false); err == nil || !strings.Contains(err.Error(), stalled) {
 			t.Error(err)
 		}
 	})

@@ -8,18 +8,18 @@ import (
 
 	"github.com/twmb/franz-go/pkg/kfake"
 
-	"balsa/cmd/balsa/internal/bench"
-	"balsa/cmd/balsa/internal/exit"
+	"balsa/cmd/balsa/internal/cli"
+	"balsa/cmd/balsa/internal/recordcmd"
 )
 
 func TestBench(t *testing.T) {
 	k := newKafka(t)
 	pid := strconv.Itoa(os.Getpid())
-	var produced, consumed, exchanged bench.Result
+	var produced, consumed, exchanged recordcmd.BenchResult
 	decode(t, k.must("", "bench", "produce", "--topic", "b", "--records", "5000", "--size", "100", "--partitions", "3", "--producers", "2", "--json", "--server-pids", pid), &produced)
 	decode(t, k.must("", "bench", "consume", "--topic", "b", "--json"), &consumed)
 	decode(t, k.must("", "bench", "end-to-end", "--records", "500", "--rate", "5000", "--size", "64", "--json"), &exchanged)
-	for _, r := range []bench.Result{produced, consumed, exchanged} {
+	for _, r := range []recordcmd.BenchResult{produced, consumed, exchanged} {
 		if r.Failed != 0 || r.Seconds <= 0 || r.RecordsPerS <= 0 || r.MBPerS <= 0 {
 			t.Errorf("result %+v", r)
 		}
@@ -62,7 +62,7 @@ func TestBenchMistakes(t *testing.T) {
 		"process 999999999":       {"produce", "--topic", "t", "--server-pids", "999999999"},
 	} {
 		_, stderr, code := k.balsa("", append([]string{"bench"}, args...)...)
-		if code == exit.OK || !strings.Contains(stderr, want) {
+		if code == cli.ExitOK || !strings.Contains(stderr, want) {
 			t.Errorf("bench %v: exit code %d, %s", args, code, stderr)
 		}
 	}

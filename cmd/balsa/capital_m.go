@@ -9,8 +9,7 @@ import (
 
 	"github.com/alecthomas/kong"
 
-	"balsa/cmd/balsa/internal/flagvalue"
-	"balsa/cmd/balsa/internal/stdio"
+	"balsa/cmd/balsa/internal/cli"
 )
 
 // capitalM matches a duration or a rate with the unit M. In ISO 8601 (PT5M) that is not ambiguous.
@@ -18,9 +17,9 @@ var capitalM = regexp.MustCompile(`^[^Pp]*[\d./ ]M($|[^A-Za-z])`)
 
 // warnOfCapitalM warns of each duration or rate whose M might be meant as months. Released scripts may
 // mean minutes, so it is no error.
-func warnOfCapitalM(std *stdio.Streams, command *kong.Context, args []string) {
+func warnOfCapitalM(std *cli.Streams, command *kong.Context, args []string) {
 	durations := []reflect.Type{
-		reflect.TypeFor[time.Duration](), reflect.TypeFor[flagvalue.Period](), reflect.TypeFor[*flagvalue.Period](),
+		reflect.TypeFor[time.Duration](), reflect.TypeFor[cli.Period](), reflect.TypeFor[*cli.Period](),
 	}
 	for _, element := range command.Path {
 		flag := element.Flag
@@ -37,7 +36,7 @@ func warnOfCapitalM(std *stdio.Streams, command *kong.Context, args []string) {
 				value = args[i+1]
 			}
 			if (name == "--"+flag.Name || name == "-"+string(flag.Short)) && capitalM.MatchString(value) {
-				stdio.Warnf(std, "%s %s: M means minutes here; write m for minutes, or 30d for a month", name, value)
+				cli.Warnf(std, "%s %s: M means minutes here; write m for minutes, or 30d for a month", name, value)
 			}
 		}
 	}

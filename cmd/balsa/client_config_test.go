@@ -6,8 +6,8 @@ import (
 
 	"github.com/twmb/franz-go/pkg/kfake"
 
+	"balsa/cmd/balsa/internal/cli"
 	"balsa/cmd/balsa/internal/connect"
-	"balsa/cmd/balsa/internal/exit"
 )
 
 func TestClientConfig(t *testing.T) {
@@ -37,7 +37,7 @@ func TestClientConfig(t *testing.T) {
 		t.Errorf("a user with only the older mechanism gets\n%s", out)
 	}
 	t.Setenv("BALSA_PASSWORD", "wrong")
-	if out, stderr, code := k.balsa("", "client-config", "java", "--as", "bob"); code != exit.Failed || out != "" {
+	if out, stderr, code := k.balsa("", "client-config", "java", "--as", "bob"); code != cli.ExitFailed || out != "" {
 		t.Errorf("settings that do not work: exit code %d, %s%s", code, out, stderr)
 	}
 }

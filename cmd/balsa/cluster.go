@@ -8,12 +8,10 @@ import (
 	"slices"
 	"time"
 
+	"balsa/cmd/balsa/internal/cli"
 	"balsa/cmd/balsa/internal/connect"
-	"balsa/cmd/balsa/internal/exit"
-	"balsa/cmd/balsa/internal/show"
-	"balsa/cmd/balsa/internal/stdio"
+	"balsa/internal/client/operator"
 	"balsa/internal/human"
-	"balsa/internal/operator"
 	"balsa/internal/timers"
 )
 
@@ -28,7 +26,7 @@ type clusterCmd struct {
 
 type clusterStatusCmd struct {
 	connect.Connection
-	show.Format
+	cli.Format
 	Wait  time.Duration `placeholder:"DURATION" help:"Wait up to this long until the cluster is healthy."`
 	Nodes int           `placeholder:"N" help:"Unhealthy with fewer nodes than this."`
 }
@@ -46,7 +44,7 @@ Problems with the archive or the backup are warnings, and do not change the exit
 const pollInterval = 100 * time.Millisecond
 
 // Run prints the status, and fails if the cluster is unhealthy.
-func (c *clusterStatusCmd) Run(ctx context.Context, std *stdio.Streams) error {
+func (c *clusterStatusCmd) Run(ctx context.Context, std *cli.Streams) error {
 	c.Observer = true
 	deadline := time.Now().Add(c.Wait)
 	for {
@@ -76,16 +74,16 @@ func (c *clusterStatusCmd) look(ctx context.Context) (*operator.Health, error) {
 	return c.Operator(client).Health(ctx, c.Nodes)
 }
 
-func (c *clusterStatusCmd) finish(std *stdio.Streams, status *operator.Health) error {
+func (c *clusterStatusCmd) finish(std *cli.Streams, status *operator.Health) error {
 	if c.JSON() {
-		if err := show.JSON(std.Out, status); err != nil {
+		if err := cli.PrintJSON(std.Out, status); err != nil {
 			return err
 		}
 	} else {
 		printHealth(std.Out, status)
 	}
 	if !status.Healthy {
-		return exit.ErrPrinted
+		return cli.ErrPrinted
 	}
 	return nil
 }
@@ -97,7 +95,7 @@ func printHealth(w io.Writer, s *operator.Health) {
 	} else if s.Archive.HasFault() {
 		verdict = "serving, but its ARCHIVE FAILS"
 	}
-	fmt.Fprintf(w, "cluster %s  %s  controller %s  %s, %s\n", s.Cluster, verdict, show.Count(int64(s.Controller)),
+	fmt.Fprintf(w, "cluster %s  %s  controller %s  %s, %s\n", s.Cluster, verdict, cli.Count(int64(s.Controller)),
 		human.Plural(int64(s.Topics), "topic"), human.Plural(int64(s.Partitions), "partition"))
 	if s.Hidden > 0 {
 		fmt.Fprintf(w, "and %s of topics that you may not describe\n", human.Plural(int64(s.Hidden), "partition"))
@@ -110,7 +108,7 @@ func printHealth(w io.Writer, s *operator.Health) {
 	} else if s.Refused {
 		fmt.Fprintln(w, "archive and backup unknown: you may not describe the cluster")
 	}
-	g := show.NewGrid("node", "address", "rack", "state", "leaders", "replicas", "in sync")
+	g := cli.NewGrid("node", "address", "rack", "state", "leaders", "replicas", "in sync")
 	for _, node := range s.Nodes {
 		rack := node.Rack
 		if rack == "" {
@@ -134,7 +132,7 @@ func printHealth(w io.Writer, s *operator.Health) {
 // printTroubled lists the partitions of users one by one. Partitions of internal topics are only
 // counted: one node that is down affects all of them, and they would fill the screen.
 func printTroubled(w io.Writer, troubled []operator.Troubled) {
-	g := show.NewGrid("topic", "partition", "problem", "leader", "replicas", "isr")
+	g := cli.NewGrid("topic", "partition", "problem", "leader", "replicas", "isr")
 	internal := map[string]int{}
 	listed, more := 0, 0
 	for _, p := range troubled {
@@ -145,7 +143,7 @@ func printTroubled(w io.Writer, troubled []operator.Troubled) {
 			more++
 		default:
 			listed++
-			g.Add(p.Topic, int64(p.Partition), p.Problem, show.Count(int64(p.Leader)), show.NodeList(p.Replicas), show.NodeList(p.ISR))
+			g.Add(p.Topic, int64(p.Partition), p.Problem, cli.Count(int64(p.Leader)), cli.NodeList(p.Replicas), cli.NodeList(p.ISR))
 		}
 	}
 	if len(troubled) > 0 {

@@ -7,10 +7,9 @@ import (
 	"slices"
 	"time"
 
-	"balsa/cmd/balsa/internal/exit"
-	"balsa/cmd/balsa/internal/show"
+	"balsa/cmd/balsa/internal/cli"
+	"balsa/internal/client/operator"
 	"balsa/internal/human"
-	"balsa/internal/operator"
 	"balsa/internal/timers"
 )
 
@@ -42,7 +41,7 @@ func (m *mover) follow(ctx context.Context, started time.Time) error {
 			m.say("%s", movesGoOn)
 			return ctx.Err()
 		case err != nil && time.Since(answered) > followPatience:
-			return exit.Failf(movesGoOn, "cannot follow the moves any more: %w", err)
+			return cli.Failf(movesGoOn, "cannot follow the moves any more: %w", err)
 		case err == nil:
 			answered = time.Now()
 			for key := range left {
@@ -125,7 +124,7 @@ func (m *mover) compare(ctx context.Context) (inSync bool, differences error) {
 		inSync = inSync && (!ok || layout.InSync[key] >= len(to))
 		if ok && !sameNodes(to, p.Replicas) {
 			differences = errors.Join(differences, fmt.Errorf("%s is on %s, not on %s: its move was canceled or changed",
-				key, show.NodeList(p.Replicas), show.NodeList(to)))
+				key, cli.NodeList(p.Replicas), cli.NodeList(to)))
 		}
 	}
 	return inSync, differences

@@ -9,18 +9,16 @@ import (
 	"github.com/twmb/franz-go/pkg/kadm"
 	"github.com/twmb/franz-go/pkg/kgo"
 
+	"balsa/cmd/balsa/internal/cli"
 	"balsa/cmd/balsa/internal/connect"
-	"balsa/cmd/balsa/internal/show"
-	"balsa/cmd/balsa/internal/stdio"
-	"balsa/internal/balance"
+	"balsa/internal/client/operator"
 	"balsa/internal/human"
-	"balsa/internal/operator"
 )
 
 // planning is embedded by every command that adds, removes or moves nodes or replicas.
 type planning struct {
 	connect.Connection
-	show.Format
+	cli.Format
 	Plan bool `help:"Only show what would be done."`
 }
 
@@ -58,12 +56,12 @@ type mover struct {
 	*moving
 	client  *kgo.Client
 	cluster *operator.Cluster
-	std     *stdio.Streams
+	std     *cli.Streams
 	report  moveReport
 }
 
 // withMover connects to the cluster and calls run.
-func (m *moving) withMover(ctx context.Context, std *stdio.Streams, run func(*mover) error) error {
+func (m *moving) withMover(ctx context.Context, std *cli.Streams, run func(*mover) error) error {
 	client, err := m.Dial(ctx)
 	if err != nil {
 		return err
@@ -84,7 +82,7 @@ func (m *mover) layout(ctx context.Context) (*operator.Layout, error) {
 }
 
 // move carries out a plan and prints the report. With --plan it only prints.
-func (m *mover) move(ctx context.Context, layout *operator.Layout, moves []balance.Move) error {
+func (m *mover) move(ctx context.Context, layout *operator.Layout, moves []operator.Move) error {
 	m.report = planReport(layout, moves)
 	if m.Plan {
 		return m.print()
@@ -111,7 +109,7 @@ func (m *mover) finish(ctx context.Context) error {
 	return m.print()
 }
 
-func planReport(layout *operator.Layout, moves []balance.Move) moveReport {
+func planReport(layout *operator.Layout, moves []operator.Move) moveReport {
 	r := moveReport{State: "planned", Partitions: len(moves), Moves: []plannedMove{}}
 	for _, move := range moves {
 		bytes := layout.BytesToCopy(&move)
@@ -145,7 +143,7 @@ func (m *mover) say(format string, args ...any) {
 
 func (m *mover) print() error {
 	if m.JSON() {
-		return show.JSON(m.std.Out, m.report)
+		return cli.PrintJSON(m.std.Out, m.report)
 	}
 	switch m.report.State {
 	case "planned":
@@ -162,9 +160,9 @@ func (m *mover) print() error {
 
 func (r *moveReport) printPlan(w io.Writer) {
 	if len(r.Moves) > 0 {
-		g := show.NewGrid("topic", "partition", "replicas", "becomes", "to copy")
+		g := cli.NewGrid("topic", "partition", "replicas", "becomes", "to copy")
 		for _, move := range r.Moves {
-			g.Add(move.Topic, int64(move.Partition), show.NodeList(move.From), show.NodeList(move.To), human.Bytes(move.Bytes))
+			g.Add(move.Topic, int64(move.Partition), cli.NodeList(move.From), cli.NodeList(move.To), human.Bytes(move.Bytes))
 		}
 		g.Print(w)
 	}

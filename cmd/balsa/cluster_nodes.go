@@ -9,13 +9,10 @@ import (
 
 	"github.com/twmb/franz-go/pkg/kerr"
 
-	"balsa/cmd/balsa/internal/exit"
-	"balsa/cmd/balsa/internal/show"
-	"balsa/cmd/balsa/internal/stdio"
-	"balsa/internal/balance"
-	"balsa/internal/explained"
+	"balsa/cmd/balsa/internal/cli"
+	"balsa/internal/client/operator"
 	"balsa/internal/human"
-	"balsa/internal/operator"
+	"balsa/internal/rules/kafkaerr"
 	"balsa/internal/timers"
 )
 
@@ -33,7 +30,7 @@ drained gets its share again.`
 }
 
 // Run waits for the nodes, ends their cordon and spreads the replicas evenly.
-func (c *clusterAddCmd) Run(ctx context.Context, std *stdio.Streams) error {
+func (c *clusterAddCmd) Run(ctx context.Context, std *cli.Streams) error {
 	return c.withMover(ctx, std, func(m *mover) error {
 		layout, err := m.awaitNodes(ctx, c.Nodes, c.Wait)
 		if err != nil {
@@ -55,7 +52,7 @@ func (c *clusterAddCmd) Run(ctx context.Context, std *stdio.Streams) error {
 		}
 		moves, err := layout.PlanGrowth()
 		if err != nil {
-			return exit.Failf("", "%w", err)
+			return cli.Failf("", "%w", err)
 		}
 		return m.move(ctx, layout, moves)
 	})
@@ -74,10 +71,10 @@ func (m *mover) awaitNodes(ctx context.Context, ids []int32, patience time.Durat
 			return layout, nil
 		}
 		if time.Now().After(deadline) {
-			return nil, exit.Failf("start it with `balsa server --join`, see `balsa cluster status`", "node %s has not joined", show.NodeList(missing))
+			return nil, cli.Failf("start it with `balsa server --join`, see `balsa cluster status`", "node %s has not joined", cli.NodeList(missing))
 		}
 		if !said {
-			m.say("waiting for node %s", show.NodeList(missing))
+			m.say("waiting for node %s", cli.NodeList(missing))
 		}
 		if !timers.Sleep(ctx, followInterval) {
 			return nil, ctx.Err()
@@ -93,7 +90,7 @@ func (m *mover) awaitVotes(ctx context.Context, layout *operator.Layout, patienc
 		awaited, err := m.cluster.AwaitedVoters(within, layout)
 		cancel()
 		if len(awaited) > 0 {
-			err = exit.Failf("see `balsa cluster status`", "node %s has no vote on the metadata yet", show.NodeList(awaited))
+			err = cli.Failf("see `balsa cluster status`", "node %s has no vote on the metadata yet", cli.NodeList(awaited))
 		}
 		if err == nil || time.Now().After(deadline) {
 			return err
@@ -106,9 +103,9 @@ func (m *mover) awaitVotes(ctx context.Context, layout *operator.Layout, patienc
 
 // even spreads all replicas evenly over the nodes.
 func (m *mover) even(ctx context.Context, layout *operator.Layout) error {
-	moves, err := balance.Even(layout.Brokers, layout.Partitions)
+	moves, err := operator.PlanBalance(layout.Brokers, layout.Partitions)
 	if err != nil {
-		return exit.Failf("", "%w", err)
+		return cli.Failf("", "%w", err)
 	}
 	return m.move(ctx, layout, moves)
 }
@@ -125,7 +122,7 @@ within each, where racks allow it. Nodes that are cordoned (drained) or down get
 }
 
 // Run spreads the replicas, or only the leaders, evenly.
-func (c *clusterRebalanceCmd) Run(ctx context.Context, std *stdio.Streams) error {
+func (c *clusterRebalanceCmd) Run(ctx context.Context, std *cli.Streams) error {
 	return c.withMover(ctx, std, func(m *mover) error {
 		if c.LeadersOnly {
 			return m.electAll(ctx)
@@ -141,7 +138,7 @@ func (c *clusterRebalanceCmd) Run(ctx context.Context, std *stdio.Streams) error
 // electAll elects the preferred leaders of all partitions.
 func (m *mover) electAll(ctx context.Context) error {
 	if m.Plan {
-		return exit.Usagef("leave one of them out", "--plan and --leaders-only do not go together")
+		return cli.Usagef("leave one of them out", "--plan and --leaders-only do not go together")
 	}
 	results, err := m.elect(ctx, nil)
 	if err != nil {
@@ -155,7 +152,7 @@ func (m *mover) electAll(ctx context.Context) error {
 			case r.Err == nil:
 				m.report.Leaders++
 			case !errors.Is(r.Err, kerr.ElectionNotNeeded):
-				failed = errors.Join(failed, fmt.Errorf("%s-%d: %w", topic, number, explained.By(r.Err, r.ErrMessage)))
+				failed = errors.Join(failed, fmt.Errorf("%s-%d: %w", topic, number, kafkaerr.Explained(r.Err, r.ErrMessage)))
 			}
 		}
 	}
@@ -178,18 +175,18 @@ works for nodes that are down, as long as their partitions have a majority witho
 }
 
 // Run plans first: a drain that cannot be finished does not begin.
-func (c *clusterDrainCmd) Run(ctx context.Context, std *stdio.Streams) error {
+func (c *clusterDrainCmd) Run(ctx context.Context, std *cli.Streams) error {
 	return c.withMover(ctx, std, func(m *mover) error {
 		layout, err := m.layout(ctx)
 		if err != nil {
 			return err
 		}
 		if err := layout.Known(c.Nodes...); err != nil {
-			return exit.Failf("see `balsa cluster status`", "%w", err)
+			return cli.Failf("see `balsa cluster status`", "%w", err)
 		}
 		moves, err := layout.PlanDrain(c.Nodes...)
 		if err != nil {
-			return exit.Failf("add a node first, or lower the topic's replication factor with `balsa topic reassign`", "%w", err)
+			return cli.Failf("add a node first, or lower the topic's replication factor with `balsa topic reassign`", "%w", err)
 		}
 		if !c.Plan {
 			for _, id := range c.Nodes {

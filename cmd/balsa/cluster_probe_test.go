@@ -7,7 +7,7 @@ import (
 	"github.com/twmb/franz-go/pkg/kfake"
 	"github.com/twmb/franz-go/pkg/kmsg"
 
-	"balsa/cmd/balsa/internal/exit"
+	"balsa/cmd/balsa/internal/cli"
 )
 
 // A full disk makes producers fail, so the status names it, and the exit code says so.
@@ -25,7 +25,7 @@ func TestClusterStatusNamesFullDisks(t *testing.T) {
 	k.must("", "cluster", "status")
 	usable = 0
 	stdout, _, code := k.balsa("", "cluster", "status")
-	if code != exit.Failed || !strings.Contains(stdout, "problem: the disk of node 0 is full (/data)") {
+	if code != cli.ExitFailed || !strings.Contains(stdout, "problem: the disk of node 0 is full (/data)") {
 		t.Errorf("exit code %d, %s", code, stdout)
 	}
 }

@@ -9,11 +9,9 @@ import (
 
 	"github.com/twmb/franz-go/pkg/kerr"
 
-	"balsa/cmd/balsa/internal/exit"
-	"balsa/cmd/balsa/internal/show"
-	"balsa/cmd/balsa/internal/stdio"
+	"balsa/cmd/balsa/internal/cli"
+	"balsa/internal/client/operator"
 	"balsa/internal/human"
-	"balsa/internal/operator"
 	"balsa/internal/timers"
 )
 
@@ -37,7 +35,7 @@ type removed struct {
 }
 
 // Run unregisters the node.
-func (c *clusterRemoveCmd) Run(ctx context.Context, std *stdio.Streams) error {
+func (c *clusterRemoveCmd) Run(ctx context.Context, std *cli.Streams) error {
 	moves := moving{planning: c.planning}
 	return moves.withMover(ctx, std, func(m *mover) error {
 		layout, err := m.layout(ctx)
@@ -45,10 +43,10 @@ func (c *clusterRemoveCmd) Run(ctx context.Context, std *stdio.Streams) error {
 			return err
 		}
 		if err := layout.Known(c.Node); err != nil && !m.votes(ctx, c.Node) {
-			return exit.Failf("see `balsa cluster status`", "%w", err)
+			return cli.Failf("see `balsa cluster status`", "%w", err)
 		}
 		if n := layout.Held(c.Node); n > 0 {
-			return exit.Failf(fmt.Sprintf("run `balsa cluster drain %d` first", c.Node), "node %d still has %s", c.Node, human.Plural(int64(n), "replica"))
+			return cli.Failf(fmt.Sprintf("run `balsa cluster drain %d` first", c.Node), "node %d still has %s", c.Node, human.Plural(int64(n), "replica"))
 		}
 		result := removed{Node: c.Node, State: "planned", Alive: layout.Alive[c.Node]}
 		if !c.Plan {
@@ -58,7 +56,7 @@ func (c *clusterRemoveCmd) Run(ctx context.Context, std *stdio.Streams) error {
 			result.State = "removed"
 		}
 		if c.JSON() {
-			return show.JSON(std.Out, result)
+			return cli.PrintJSON(std.Out, result)
 		}
 		switch {
 		case c.Plan:
@@ -92,7 +90,7 @@ func (m *mover) unregister(ctx context.Context, id int32) error {
 		case !kerr.IsRetriable(err) && !errors.Is(err, operator.ErrStillVotes) && !errors.Is(err, context.DeadlineExceeded):
 			return fmt.Errorf("remove node %d: %w", id, err)
 		case time.Now().After(deadline):
-			return exit.Failf("see `balsa cluster status`, and run this command again", "remove node %d: %w", id, err)
+			return cli.Failf("see `balsa cluster status`, and run this command again", "remove node %d: %w", id, err)
 		}
 		if !timers.Sleep(ctx, followInterval) {
 			return ctx.Err()

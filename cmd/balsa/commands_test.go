@@ -13,9 +13,9 @@ import (
 	"github.com/twmb/franz-go/pkg/kfake"
 	"github.com/twmb/franz-go/pkg/kgo"
 
-	"balsa/cmd/balsa/internal/exit"
-	"balsa/cmd/balsa/internal/produce"
-	"balsa/internal/operator"
+	"balsa/cmd/balsa/internal/cli"
+	"balsa/cmd/balsa/internal/recordcmd"
+	"balsa/internal/client/operator"
 )
 
 func TestTopicCommands(t *testing.T) {
@@ -70,7 +70,7 @@ func TestTopicDescribe(t *testing.T) {
 func TestProduceAndConsume(t *testing.T) {
 	k := newKafka(t, kfake.SeedTopics(3, "lines"))
 	input := "a:1\nb:2\na:3\n:4\nc:\nlast:without newline"
-	var summary produce.Summary
+	var summary recordcmd.Summary
 	decode(t, k.must(input, "produce", "lines", "--key-separator", ":", "--header", "from=test", "--output", "json"), &summary)
 	if summary.Records != 6 || summary.Failed != 0 {
 		t.Fatalf("summary %+v", summary)
@@ -219,7 +219,7 @@ func TestClusterStatus(t *testing.T) {
 		t.Errorf("status %+v", status)
 	}
 	stdout, _, code := k.balsa("", "cluster", "status", "--nodes", "4")
-	if code != exit.Failed || !strings.Contains(stdout, "UNHEALTHY") || !strings.Contains(stdout, "problem: 3 of 4 nodes are up") {
+	if code != cli.ExitFailed || !strings.Contains(stdout, "UNHEALTHY") || !strings.Contains(stdout, "problem: 3 of 4 nodes are up") {
 		t.Errorf("exit code %d, %s", code, stdout)
 	}
 }

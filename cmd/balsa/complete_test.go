@@ -9,7 +9,7 @@ import (
 
 	"github.com/twmb/franz-go/pkg/kfake"
 
-	"balsa/cmd/balsa/internal/exit"
+	"balsa/cmd/balsa/internal/cli"
 	"balsa/internal/testenv"
 )
 
@@ -45,7 +45,7 @@ func TestComplete(t *testing.T) {
 			word, _, _ := strings.Cut(strings.TrimSpace(line), "\t")
 			got = append(got, word)
 		}
-		if strings.Join(got, " ") != test.want || code != exit.OK {
+		if strings.Join(got, " ") != test.want || code != cli.ExitOK {
 			t.Errorf("%q: got %q, want %q (exit code %d, %s)", test.typed, got, test.want, code, stderr)
 		}
 	}

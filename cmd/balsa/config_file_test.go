@@ -6,7 +6,7 @@ import (
 	"time"
 	"unicode/utf16"
 
-	"balsa/cmd/balsa/internal/settings"
+	"balsa/cmd/balsa/internal/daemon"
 	"balsa/server/config"
 )
 
@@ -42,7 +42,7 @@ func TestConfigFilesAsPeopleHaveThem(t *testing.T) {
 		"other numbers":                   {"log-segment-bytes: 1e9\nnode-id: 0x10", func(c *config.Config) { c.SegmentBytes, c.NodeID = 1e9, 16 }},
 		"two documents":                   {"---\nrack: a\n---\nnode-id: 7\n", func(c *config.Config) { c.Rack, c.NodeID = "a", 7 }},
 	} {
-		want := settings.Default()
+		want := daemon.DefaultConfig()
 		test.want(&want)
 		got, err := loadConfig(write(t, test.file), nil, nil)
 		if err != nil {
@@ -63,7 +63,7 @@ func TestForeignVariables(t *testing.T) {
 	if err != nil || got.Rack != "a" || got.NodeID != 1 {
 		t.Errorf("rack %q, node id %d, %v", got.Rack, got.NodeID, err)
 	}
-	_, foreign, _ := settings.EnvironmentValues(environ)
+	_, foreign, _ := daemon.EnvironmentValues(environ)
 	if want := []string{"BALSA_PORT", "BALSA_SERVICE_HOST", "BALSA_PORT_9092_TCP_PROTO", "BALSA_DATA_PORT", "BALSA_XYZZY"}; !reflect.DeepEqual(foreign, want) {
 		t.Errorf("foreign variables %v, want %v", foreign, want)
 	}

@@ -11,13 +11,9 @@ import (
 
 	"github.com/alecthomas/kong"
 
+	"balsa/cmd/balsa/internal/cli"
 	"balsa/cmd/balsa/internal/connect"
-	"balsa/cmd/balsa/internal/exit"
-	"balsa/cmd/balsa/internal/flagvalue"
-	"balsa/cmd/balsa/internal/settings"
-	"balsa/cmd/balsa/internal/show"
-	"balsa/cmd/balsa/internal/suggest"
-	"balsa/cmd/balsa/internal/textfile"
+	"balsa/cmd/balsa/internal/daemon"
 	"balsa/protocol/queue"
 	"balsa/server"
 	"balsa/server/config"
@@ -28,37 +24,37 @@ type initialConfig struct {
 	server.Initial
 	lines map[string][]string // the entries of each section, as on the command line
 	// scheduleEntries has the entry of each of Schedules.
-	scheduleEntries []settings.Entry
+	scheduleEntries []daemon.Entry
 	notes           []string // about options without an effect
 }
 
 // mergeInitial returns the topics and queues of the configuration. The error names the place of the
 // first mistake and its remedy. Nothing is created yet.
-func mergeInitial(fromFile map[string]settings.Given, environ []string, cfg config.Config) (*initialConfig, error) {
-	fromEnvironment, _, err := settings.EnvironmentValues(environ)
+func mergeInitial(fromFile map[string]daemon.GivenValue, environ []string, cfg config.Config) (*initialConfig, error) {
+	fromEnvironment, _, err := daemon.EnvironmentValues(environ)
 	if err != nil {
 		return nil, err
 	}
 	initial := &initialConfig{lines: map[string][]string{}}
 	checks := initialChecks{server.NewRehearsal(cfg), initial, map[string]string{}}
-	for _, section := range settings.Sections() {
+	for _, section := range daemon.Sections() {
 		source, ok := fromEnvironment[section]
 		if !ok {
 			source = fromFile[section]
 		}
-		entries, _ := source.Value.([]settings.Entry)
+		entries, _ := source.Value.([]daemon.Entry)
 		for _, entry := range entries {
 			add := checks.addQueue
 			switch section {
-			case settings.TopicsSection:
+			case daemon.TopicsSection:
 				add = checks.addTopics
-			case settings.SchedulesSection:
+			case daemon.SchedulesSection:
 				add = checks.addSchedule
 			}
 			if err := add(entry); err != nil {
 				return nil, entryMistake(entry, section, err)
 			}
-			if section == settings.SchedulesSection {
+			if section == daemon.SchedulesSection {
 				initial.scheduleEntries = append(initial.scheduleEntries, entry)
 			}
 			initial.lines[section] = append(initial.lines[section], entry.Line())
@@ -73,9 +69,9 @@ func checkInitialRights(cfg config.Config, initial *initialConfig) error {
 	switch {
 	case len(initial.lines) == 0 || !cfg.Authorize || cfg.Secure:
 	case len(cfg.SuperUsers) == 0:
-		return exit.Usagef("set super-users, such as User:admin", "configuration: topics and queues are created by the first super user, and there is none")
+		return cli.Usagef("set super-users, such as User:admin", "configuration: topics and queues are created by the first super user, and there is none")
 	case several && len(initial.Queues) > 0 && cfg.PeerTLSMode() != config.PeerTLSRequired:
-		return exit.Usagef("set peer-tls: required, or create the queues with `balsa queue create`",
+		return cli.Usagef("set peer-tls: required, or create the queues with `balsa queue create`",
 			"configuration: queues: with authorize, nodes create queues together only if they prove who they are")
 	}
 	return nil
@@ -99,10 +95,10 @@ func (c *initialConfig) mistake(err error) error {
 	for _, spec := range c.Queues {
 		known = append(known, spec.Name)
 	}
-	if near := suggest.Nearest(name, known); near != "" {
+	if near := cli.Suggest(name, known); near != "" {
 		hint = "did you mean " + near + "? " + hint
 	}
-	return exit.Usagef(hint, "configuration: schedules: %s: %s (%s)", c.Schedules[at].Name, problem,
+	return cli.Usagef(hint, "configuration: schedules: %s: %s (%s)", c.Schedules[at].Name, problem,
 		cmp.Or(entry.Places["queue"], entry.Place))
 }
 
@@ -111,7 +107,7 @@ func (c *initialConfig) print(w io.Writer) error {
 	if len(c.lines) == 0 {
 		return nil
 	}
-	text, err := textfile.MarshalYAML(c.lines)
+	text, err := cli.MarshalYAML(c.lines)
 	if err == nil {
 		_, err = w.Write(text)
 	}
@@ -125,7 +121,7 @@ type initialChecks struct {
 	places    map[string]string // of each topic, queue and schedule, by name
 }
 
-func (c *initialChecks) addTopics(entry settings.Entry) error {
+func (c *initialChecks) addTopics(entry daemon.Entry) error {
 	var command topicCreateCmd
 	if _, err := parseEntry(&command, entry.Words); err != nil {
 		return err
@@ -147,7 +143,7 @@ func (c *initialChecks) addTopics(entry settings.Entry) error {
 	return nil
 }
 
-func (c *initialChecks) addQueue(entry settings.Entry) error {
+func (c *initialChecks) addQueue(entry daemon.Entry) error {
 	var command queueCreateCmd
 	parsed, err := parseEntry(&command, entry.Words)
 	if err != nil {
@@ -162,13 +158,13 @@ func (c *initialChecks) addQueue(entry settings.Entry) error {
 	spec := command.spec()
 	err = c.rehearsal.Queue(spec)
 	if refused, ok := errors.AsType[*queue.ConfigError](err); ok && command.flagOf(refused.Config) != "" {
-		return exit.Usagef("choose another value for "+command.flagOf(refused.Config), "%w", refused.Err)
+		return cli.Usagef("choose another value for "+command.flagOf(refused.Config), "%w", refused.Err)
 	}
 	c.initial.Queues = append(c.initial.Queues, spec)
 	return err
 }
 
-func (c *initialChecks) addSchedule(entry settings.Entry) error {
+func (c *initialChecks) addSchedule(entry daemon.Entry) error {
 	var command scheduleCreateCmd
 	if _, err := parseEntry(&command, entry.Words); err != nil {
 		return err
@@ -182,18 +178,18 @@ func (c *initialChecks) addSchedule(entry settings.Entry) error {
 }
 
 // once refuses a name that another entry has.
-func (c *initialChecks) once(name string, entry settings.Entry) error {
+func (c *initialChecks) once(name string, entry daemon.Entry) error {
 	if before, twice := c.places[name]; twice {
-		return exit.Usagef("leave out one of them", "%s is named twice, first in %s", name, before)
+		return cli.Usagef("leave out one of them", "%s is named twice, first in %s", name, before)
 	}
 	c.places[name] = entry.Place
 	return nil
 }
 
 // entryMistake adds the place to an error: the line of its option, or else of the entry.
-func entryMistake(e settings.Entry, section string, err error) error {
+func entryMistake(e daemon.Entry, section string, err error) error {
 	command := strings.TrimSuffix(section, "s")
-	hint, _ := exit.Explain(err)
+	hint, _ := cli.Explain(err)
 	if hint == "" {
 		hint = "see `balsa " + command + " create --help`"
 	}
@@ -203,13 +199,13 @@ func entryMistake(e settings.Entry, section string, err error) error {
 			place, about = line, option
 		}
 	}
-	return exit.Usagef(hint, "configuration: %s: %s (%s)", section, exit.OneLine(err), place)
+	return cli.Usagef(hint, "configuration: %s: %s (%s)", section, cli.OneLine(err), place)
 }
 
 // parseEntry reads the words of an entry into a command. It refuses the flags that say how a
 // command runs, such as --output.
 func parseEntry(command any, words []string) (*kong.Context, error) {
-	parser, err := kong.New(command, flagvalue.Durations(), kong.Writers(io.Discard, io.Discard), kong.Exit(func(int) {}))
+	parser, err := kong.New(command, cli.Durations(), kong.Writers(io.Discard, io.Discard), kong.Exit(func(int) {}))
 	if err != nil {
 		return nil, fmt.Errorf("build command line: %w", err)
 	}
@@ -228,7 +224,7 @@ func parseEntry(command any, words []string) (*kong.Context, error) {
 // shared has the flags that an entry cannot have: they say how a command runs.
 type shared struct {
 	connect.Connection
-	show.Format
+	cli.Format
 	IfNotExists, Replace, Help bool
 }
 
@@ -236,7 +232,7 @@ type shared struct {
 func sharedFlags() []string {
 	var names []string
 	for _, field := range reflect.VisibleFields(reflect.TypeFor[shared]()) {
-		names = append(names, settings.FlagName(field))
+		names = append(names, daemon.FlagName(field))
 	}
 	return names
 }

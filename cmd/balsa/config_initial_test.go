@@ -6,8 +6,8 @@ import (
 	"testing"
 	"time"
 
-	"balsa/cmd/balsa/internal/exit"
-	"balsa/cmd/balsa/internal/settings"
+	"balsa/cmd/balsa/internal/cli"
+	"balsa/cmd/balsa/internal/daemon"
 	"balsa/protocol/queue"
 	"balsa/server"
 	"balsa/server/config"
@@ -94,7 +94,7 @@ func TestInitialMistakes(t *testing.T) {
 		t.Run(test.name, func(t *testing.T) {
 			_, err := load(t, test.file, test.environ...)
 			var text strings.Builder
-			if code := exit.Report(&text, err); code != exit.Usage {
+			if code := cli.Report(&text, err); code != cli.ExitUsage {
 				t.Errorf("exit code %d", code)
 			}
 			for _, want := range append(test.want, "hint: ") {
@@ -125,7 +125,7 @@ func TestInitialRights(t *testing.T) {
 }
 
 func loadInitial(path string, environ []string, cfg config.Config) (*initialConfig, error) {
-	fromFile, err := settings.ReadFile(path)
+	fromFile, err := daemon.ReadSettingsFile(path)
 	if err != nil {
 		return nil, err
 	}

@@ -17,7 +17,7 @@ import (
 	"github.com/twmb/franz-go/pkg/kmsg"
 
 	"balsa/broker"
-	"balsa/cmd/balsa/internal/settings"
+	"balsa/cmd/balsa/internal/daemon"
 	"balsa/internal/human"
 	"balsa/server/config"
 )
@@ -132,10 +132,10 @@ func settingTables(t *testing.T, configs configList) map[string]string {
 	}
 	helps := map[string]string{}
 	for field := range reflect.TypeFor[serverCmd]().Fields() {
-		helps[settings.FlagName(field)] = field.Tag.Get("help")
+		helps[daemon.FlagName(field)] = field.Tag.Get("help")
 	}
 	tables := map[string]*strings.Builder{}
-	defaults := reflect.ValueOf(settings.Default())
+	defaults := reflect.ValueOf(daemon.DefaultConfig())
 	for _, field := range reflect.VisibleFields(defaults.Type()) {
 		if field.Anonymous {
 			continue
@@ -150,7 +150,7 @@ func settingTables(t *testing.T, configs configList) map[string]string {
 			table.WriteString("| setting | default | in Kafka |  |\n| -- | -- | -- | -- |\n")
 			tables[group] = table
 		}
-		name, kafka := settings.Name(field), field.Tag.Get("kafka")
+		name, kafka := daemon.SettingName(field), field.Tag.Get("kafka")
 		if _, known := texts[kafka]; kafka != "" && !known {
 			t.Errorf("setting %s: the broker has no config %s", name, kafka)
 		}

@@ -7,8 +7,7 @@ import (
 	"github.com/twmb/franz-go/pkg/kerr"
 	"github.com/twmb/franz-go/pkg/kmsg"
 
-	"balsa/cmd/balsa/internal/exit"
-	"balsa/cmd/balsa/internal/stdio"
+	"balsa/cmd/balsa/internal/cli"
 )
 
 func TestDeletionsAskAPersonAndWarnAScript(t *testing.T) {
@@ -27,10 +26,10 @@ func TestDeletionsAskAPersonAndWarnAScript(t *testing.T) {
 		} {
 			k.must("", kind, "create", "x", "--if-not-exists")
 			k.must(test.lines, append(fill, "x")...)
-			std := stdio.Streams{In: strings.NewReader(test.answer), Typed: test.answer != ""}
+			std := cli.Streams{In: strings.NewReader(test.answer), Typed: test.answer != ""}
 			stderr, code := k.with(t.Context(), std, strings.Fields(kind+" delete x "+test.flag)...)
 			deleted := !strings.Contains(k.must("", "topic", "list"), "\nx ")
-			if deleted != test.deleted || (code == exit.OK) != deleted || !strings.Contains(stderr, test.said) || test.said == "" && stderr != "" {
+			if deleted != test.deleted || (code == cli.ExitOK) != deleted || !strings.Contains(stderr, test.said) || test.said == "" && stderr != "" {
 				t.Errorf("%s, %+v: deleted %v, exit code %d: %s", kind, test, deleted, code, stderr)
 			}
 		}
@@ -42,7 +41,7 @@ func TestPurgedQueueIsDeletedWithoutAQuestion(t *testing.T) {
 	k.must("", "queue", "create", "jobs")
 	k.must("", "queue", "send", "jobs", "a", "b")
 	k.must("", "queue", "purge", "jobs", "--execute")
-	if stderr, code := k.with(t.Context(), stdio.Streams{Typed: true}, "queue", "delete", "jobs"); code != exit.OK || stderr != "" {
+	if stderr, code := k.with(t.Context(), cli.Streams{Typed: true}, "queue", "delete", "jobs"); code != cli.ExitOK || stderr != "" {
 		t.Errorf("exit code %d: %s", code, stderr)
 	}
 }
@@ -55,7 +54,7 @@ func TestProduceTellsOfANewTopic(t *testing.T) {
 		{"ordres", "n\n", "there is no topic ordres, but there is orders; create ordres? [y/N] balsa: error: not confirmed, nothing was changed\n"},
 		{"ordres", "", "balsa: warning: created the new topic ordres; did you mean orders?\n"},
 	} {
-		std := stdio.Streams{In: strings.NewReader(test.answer + "x\n"), Typed: test.answer != ""}
+		std := cli.Streams{In: strings.NewReader(test.answer + "x\n"), Typed: test.answer != ""}
 		if stderr, _ := k.with(t.Context(), std, "produce", test.topic, "-q"); stderr != test.said {
 			t.Errorf("%+v: %q", test, stderr)
 		}
@@ -74,10 +73,10 @@ func TestEndOfAGroupOrSubscriptionNamesItsMessages(t *testing.T) {
 		{"group delete jobs", "group jobs with 1 message"},
 	} {
 		args := strings.Fields(step[0])
-		if stderr, code := k.with(t.Context(), stdio.Streams{In: strings.NewReader("n\n"), Typed: true}, args...); code != exit.Failed {
+		if stderr, code := k.with(t.Context(), cli.Streams{In: strings.NewReader("n\n"), Typed: true}, args...); code != cli.ExitFailed {
 			t.Errorf("%s at a terminal: exit code %d: %s", step[0], code, stderr)
 		}
-		if stderr, code := k.with(t.Context(), stdio.Streams{}, args...); code != exit.OK || !strings.Contains(stderr, "warning: deleting "+step[1]) {
+		if stderr, code := k.with(t.Context(), cli.Streams{}, args...); code != cli.ExitOK || !strings.Contains(stderr, "warning: deleting "+step[1]) {
 			t.Errorf("%s: exit code %d: %s", step[0], code, stderr)
 		}
 	}
@@ -93,7 +92,7 @@ func TestMessagesThatCannotBeCountedAreALoss(t *testing.T) {
 		return resp, nil, true
 	})
 	for _, command := range []string{"queue unsubscribe jobs --from events", "queue delete jobs"} {
-		stderr, _ := k.with(t.Context(), stdio.Streams{In: strings.NewReader("n\n"), Typed: true}, strings.Fields(command)...)
+		stderr, _ := k.with(t.Context(), cli.Streams{In: strings.NewReader("n\n"), Typed: true}, strings.Fields(command)...)
 		if !strings.Contains(stderr, "queue jobs with all its messages? [y/N]") {
 			t.Errorf("%s: %s", command, stderr)
 		}

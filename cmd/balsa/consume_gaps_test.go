@@ -12,8 +12,7 @@ import (
 	"github.com/twmb/franz-go/pkg/kmsg"
 
 	"balsa/cmd/balsa/internal/connect"
-	"balsa/cmd/balsa/internal/consume"
-	"balsa/cmd/balsa/internal/recordtext"
+	"balsa/cmd/balsa/internal/recordcmd"
 )
 
 // The last stable record is aborted, and its marker lies behind an open transaction.
@@ -50,8 +49,8 @@ func TestExportGivesUpOnASilentCluster(t *testing.T) {
 	})
 	ctx, cancel := context.WithTimeout(t.Context(), 10*time.Second)
 	defer cancel()
-	c := consume.Cmd{Connection: connect.Connection{Brokers: strings.Split(k.brokers, ","), Timeout: 5 * time.Second}, Topics: []string{"t"}, Patience: time.Millisecond}
-	if err := c.Read(ctx, io.Discard, recordtext.PrintJSON, consume.Position{}, false); err == nil || !strings.Contains(err.Error(), "no record came") {
+	c := recordcmd.ConsumeCmd{Connection: connect.Connection{Brokers: strings.Split(k.brokers, ","), Timeout: 5 * time.Second}, Topics: []string{"t"}, Patience: time.Millisecond}
+	if err := c.Read(ctx, io.Discard, recordcmd.PrintJSON, recordcmd.Position{}, false); err == nil || !strings.Contains(err.Error(), "no record came") {
 		t.Errorf("got %v", err)
 	}
 }

@@ -20,7 +20,7 @@ import (
 	"github.com/twmb/franz-go/pkg/kfake"
 	"github.com/twmb/franz-go/pkg/kmsg"
 
-	"balsa/cmd/balsa/internal/exit"
+	"balsa/cmd/balsa/internal/cli"
 )
 
 // signedBy makes a certificate for names and addresses, and returns the file with its issuer.
@@ -103,28 +103,28 @@ func TestErrorsOfConnectionsNameCauseAndRemedy(t *testing.T) {
 		name    string
 		cluster *kafka
 		flags   string
-		code    exit.Code
+		code    cli.ExitCode
 		want    string
 	}{
-		{"no TLS, but the port has", encrypted, "", exit.Unreachable, "speaks TLS there\nhint: add --tls"},
-		{"TLS, but the port has none", plain, "--tls --timeout 500ms", exit.Unreachable, "speaks no TLS there\nhint: use the port"},
-		{"unknown authority", encrypted, "--ca-file " + otherCA, exit.Unreachable, "signed by \"test authority\", which is unknown here\nhint: name the cluster's authority with --ca-file"},
-		{"system's authorities", encrypted, "--tls", exit.Unreachable, "which is unknown here"},
-		{"another name", misnamed, "--ca-file " + elsewhereCA, exit.Unreachable, "not for 127.0.0.1, only for kafka.example\nhint: use one of these names"},
-		{"expired", expired, "--ca-file " + oldCA, exit.Unreachable, "and the clock here says"},
-		{"no client certificate", mutual, "--ca-file " + ca, exit.Unreachable, "wants a client certificate that it trusts (certificate required)\nhint: name one with --cert-file"},
-		{"no such CA file", encrypted, "--ca-file " + ca + "x", exit.Usage, "no such file"},
-		{"CA file without certificate", encrypted, "--ca-file " + password, exit.Usage, "there is no certificate in it"},
-		{"no user", users, "", exit.Failed, "wants a user (PLAIN, SCRAM-SHA-256, SCRAM-SHA-512)\nhint: name one with --as"},
-		{"no password", users, "--as admin", exit.Usage, "there is no terminal to ask at\nhint: set BALSA_PASSWORD"},
-		{"wrong password", users, "--as admin --password-file " + wrong, exit.Failed, "refuses user admin: the name or the password is wrong"},
-		{"wrong mechanism", users, "--as admin --mechanism oauthbearer --password-file " + password, exit.Failed, "does not take a login by OAUTHBEARER, only by PLAIN, SCRAM-SHA-256, SCRAM-SHA-512"},
-		{"unknown mechanism", users, "--as admin --mechanism GSSAPI --password-file " + password, exit.Usage, "want SCRAM-SHA-512"},
-		{"user, but the port takes none", plain, "--as admin --password-file " + password, exit.Failed, "takes no users, and you connect as admin"},
-		{"password as a flag", users, "--as admin --password secret", exit.Usage, "others can read the flags of a process"},
+		{"no TLS, but the port has", encrypted, "", cli.ExitUnreachable, "speaks TLS there\nhint: add --tls"},
+		{"TLS, but the port has none", plain, "--tls --timeout 500ms", cli.ExitUnreachable, "speaks no TLS there\nhint: use the port"},
+		{"unknown authority", encrypted, "--ca-file " + otherCA, cli.ExitUnreachable, "signed by \"test authority\", which is unknown here\nhint: name the cluster's authority with --ca-file"},
+		{"system's authorities", encrypted, "--tls", cli.ExitUnreachable, "which is unknown here"},
+		{"another name", misnamed, "--ca-file " + elsewhereCA, cli.ExitUnreachable, "not for 127.0.0.1, only for kafka.example\nhint: use one of these names"},
+		{"expired", expired, "--ca-file " + oldCA, cli.ExitUnreachable, "and the clock here says"},
+		{"no client certificate", mutual, "--ca-file " + ca, cli.ExitUnreachable, "wants a client certificate that it trusts (certificate required)\nhint: name one with --cert-file"},
+		{"no such CA file", encrypted, "--ca-file " + ca + "x", cli.ExitUsage, "no such file"},
+		{"CA file without certificate", encrypted, "--ca-file " + password, cli.ExitUsage, "there is no certificate in it"},
+		{"no user", users, "", cli.ExitFailed, "wants a user (PLAIN, SCRAM-SHA-256, SCRAM-SHA-512)\nhint: name one with --as"},
+		{"no password", users, "--as admin", cli.ExitUsage, "there is no terminal to ask at\nhint: set BALSA_PASSWORD"},
+		{"wrong password", users, "--as admin --password-file " + wrong, cli.ExitFailed, "refuses user admin: the name or the password is wrong"},
+		{"wrong mechanism", users, "--as admin --mechanism oauthbearer --password-file " + password, cli.ExitFailed, "does not take a login by OAUTHBEARER, only by PLAIN, SCRAM-SHA-256, SCRAM-SHA-512"},
+		{"unknown mechanism", users, "--as admin --mechanism GSSAPI --password-file " + password, cli.ExitUsage, "want SCRAM-SHA-512"},
+		{"user, but the port takes none", plain, "--as admin --password-file " + password, cli.ExitFailed, "takes no users, and you connect as admin"},
+		{"password as a flag", users, "--as admin --password secret", cli.ExitUsage, "others can read the flags of a process"},
 
-		{"TLS", encrypted, "--ca-file " + ca, exit.OK, ""},
-		{"user", users, "--as admin --password-file " + password, exit.OK, ""},
+		{"TLS", encrypted, "--ca-file " + ca, cli.ExitOK, ""},
+		{"user", users, "--as admin --password-file " + password, cli.ExitOK, ""},
 	} {
 		if hasTerminal() && test.name == "no password" {
 			continue // it would be asked for

@@ -11,8 +11,8 @@ import (
 	"github.com/twmb/franz-go/pkg/kfake"
 	"github.com/twmb/franz-go/pkg/kmsg"
 
+	"balsa/cmd/balsa/internal/cli"
 	"balsa/cmd/balsa/internal/connect"
-	"balsa/cmd/balsa/internal/exit"
 )
 
 // hungBroker accepts connections and answers nothing until the test calls resume, as a stopped
@@ -59,7 +59,7 @@ func TestHungBrokerDelaysNoCommand(t *testing.T) {
 	hung := newHungBroker(t, k)
 	brokers := strings.Join(append([]string{hung.address}, k.cluster.ListenAddrs()...), ",")
 	stdout, stderr, code := balsa(t, "", "topic", "list", "--brokers", brokers, "--timeout", "1h")
-	if code != exit.OK || !strings.Contains(stdout, "log") {
+	if code != cli.ExitOK || !strings.Contains(stdout, "log") {
 		t.Errorf("exit code %d: %s%s", code, stdout, stderr)
 	}
 }
@@ -69,7 +69,7 @@ func TestLoginThatEndsWithAReset(t *testing.T) {
 	front := newHungBroker(t, newKafka(t, kfake.EnableSASL(), kfake.Superuser(connect.SCRAM256, "older", "s3cret")))
 	front.resume()
 	t.Setenv("BALSA_PASSWORD", "s3cret")
-	if _, stderr, code := balsa(t, "", "topic", "list", "--brokers", front.address, "--as", "older"); code != exit.OK {
+	if _, stderr, code := balsa(t, "", "topic", "list", "--brokers", front.address, "--as", "older"); code != cli.ExitOK {
 		t.Errorf("exit code %d: %s", code, stderr)
 	}
 }
@@ -124,7 +124,7 @@ func TestUnreachableBrokers(t *testing.T) {
 		"127.0.0.1:kafka":                      "the port must be a number from 1 to 65535",
 	} {
 		_, stderr, code := balsa(t, "", "topic", "list", "--brokers", brokers)
-		if code != exit.Unreachable && code != exit.Usage || !strings.Contains(stderr, want) {
+		if code != cli.ExitUnreachable && code != cli.ExitUsage || !strings.Contains(stderr, want) {
 			t.Errorf("--brokers %s: exit code %d, %swant %q", brokers, code, stderr, want)
 		}
 	}
@@ -143,7 +143,7 @@ func TestUnreachableAdvertisedAddress(t *testing.T) {
 		return resp, nil, true
 	})
 	_, stderr, code := k.balsa("", "topic", "create", "log", "--timeout", "1s")
-	if code != exit.Unreachable || !strings.Contains(stderr, "broker at 127.0.0.1:1, which cannot be reached") || !strings.Contains(stderr, "--advertise") {
+	if code != cli.ExitUnreachable || !strings.Contains(stderr, "broker at 127.0.0.1:1, which cannot be reached") || !strings.Contains(stderr, "--advertise") {
 		t.Errorf("exit code %d, %s", code, stderr)
 	}
 }

@@ -9,7 +9,7 @@ import (
 	"github.com/twmb/franz-go/pkg/kfake"
 	"github.com/twmb/franz-go/pkg/kmsg"
 
-	"balsa/cmd/balsa/internal/exit"
+	"balsa/cmd/balsa/internal/cli"
 	"balsa/internal/human"
 	"balsa/protocol"
 )
@@ -137,7 +137,7 @@ func TestDoctor(t *testing.T) {
 
 func TestDoctorWithoutBroker(t *testing.T) {
 	stdout, _, code := balsa(t, "", "doctor", "--brokers", closedAddress(t))
-	if code != exit.Failed || !strings.Contains(stdout, "✗ address") || !strings.Contains(stdout, "connection refused") || strings.Count(stdout, "\n") != 2 {
+	if code != cli.ExitFailed || !strings.Contains(stdout, "✗ address") || !strings.Contains(stdout, "connection refused") || strings.Count(stdout, "\n") != 2 {
 		t.Errorf("exit code %d, %s", code, stdout)
 	}
 }

@@ -4,8 +4,8 @@ import (
 	"fmt"
 	"testing"
 
-	"balsa/internal/deadletter"
-	"balsa/internal/operator"
+	"balsa/internal/client/operator"
+	"balsa/internal/rules/queueing"
 )
 
 // agreeOnTopics asks for the marks, sizes and configs of topics. It adds partitions and groups.
@@ -54,7 +54,7 @@ func TestSizeOfTieredTopic(t *testing.T) {
 func TestManySourcesOfDeadLetters(t *testing.T) {
 	k := newBalsa(t)
 	create := []string{"queue", "create", "q", "-p", "1", "--dead-letters=letters"}
-	for i := range deadletter.MaxSources {
+	for i := range queueing.MaxSources {
 		create = append(create, "--group", fmt.Sprint("g", i))
 	}
 	for _, want := range []string{"dead letters of q", "dead letters of q and others"} {

@@ -7,20 +7,18 @@ import (
 	"slices"
 	"strings"
 
-	"balsa/cmd/balsa/internal/ask"
+	"balsa/cmd/balsa/internal/cli"
 	"balsa/cmd/balsa/internal/connect"
-	"balsa/cmd/balsa/internal/inspect"
-	"balsa/cmd/balsa/internal/stdio"
 )
 
 type groupDeleteCmd struct {
 	connect.Connection
-	ask.Confirmation
+	cli.Confirmation
 	Groups []string `arg:"" name:"group" help:"Groups to delete. They must have no members."`
 }
 
 // Run deletes each group and reports each.
-func (c *groupDeleteCmd) Run(ctx context.Context, std *stdio.Streams) error {
+func (c *groupDeleteCmd) Run(ctx context.Context, std *cli.Streams) error {
 	client, limited, done, err := c.Kafka(ctx)
 	if err != nil {
 		return err
@@ -31,7 +29,7 @@ func (c *groupDeleteCmd) Run(ctx context.Context, std *stdio.Streams) error {
 	for _, name := range c.Groups {
 		group, err := cluster.Group(limited, name)
 		if err != nil {
-			return inspect.Explain(limited, cluster, err)
+			return cli.ExplainTopicError(limited, cluster, err)
 		}
 		if loss := group.Loss(); loss != "" {
 			losses = append(losses, loss)

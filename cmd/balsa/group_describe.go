@@ -9,17 +9,15 @@ import (
 	"strings"
 	"time"
 
+	"balsa/cmd/balsa/internal/cli"
 	"balsa/cmd/balsa/internal/connect"
-	"balsa/cmd/balsa/internal/inspect"
-	"balsa/cmd/balsa/internal/show"
-	"balsa/cmd/balsa/internal/stdio"
+	"balsa/internal/client/operator"
 	"balsa/internal/human"
-	"balsa/internal/operator"
 )
 
 type groupDescribeCmd struct {
 	connect.Connection
-	show.Format
+	cli.Format
 	Groups []string `arg:"" name:"group" help:"Groups to describe."`
 }
 
@@ -54,19 +52,19 @@ type describedOffset struct {
 }
 
 // Run shows groups in the order they were named.
-func (c *groupDescribeCmd) Run(ctx context.Context, std *stdio.Streams) error {
+func (c *groupDescribeCmd) Run(ctx context.Context, std *cli.Streams) error {
 	cluster, ctx, done, err := c.Operate(ctx)
 	if err != nil {
 		return err
 	}
 	defer done()
-	deadline := time.Now().Add(inspect.LeaderPatience) // all groups share one wait
+	deadline := time.Now().Add(cli.LeaderTimeout) // all groups share one wait
 	var groups []describedGroup
 	for _, name := range c.Groups {
 		cluster.Patience = time.Until(deadline)
 		group, err := cluster.Group(ctx, name)
 		if err != nil {
-			return inspect.Explain(ctx, cluster, err)
+			return cli.ExplainTopicError(ctx, cluster, err)
 		}
 		coordinator, err := cluster.Coordinator(ctx, name)
 		if err != nil {
@@ -77,7 +75,7 @@ func (c *groupDescribeCmd) Run(ctx context.Context, std *stdio.Streams) error {
 		groups = append(groups, described)
 	}
 	if c.JSON() {
-		return show.JSON(std.Out, groups)
+		return cli.PrintJSON(std.Out, groups)
 	}
 	for i, group := range groups {
 		if i > 0 {
@@ -120,14 +118,14 @@ func (d *describedGroup) print(w io.Writer) {
 	fmt.Fprintf(w, "group %s  state %s  coordinator %d  members %d  lag %s\n", d.Group, d.State, d.Coordinator, len(d.Members), lag)
 	fmt.Fprintln(w, d.History.BacklogLine("lag", time.Local))
 	if len(d.Members) > 0 {
-		members := show.NewGrid("member", "client", "host", "assigned")
+		members := cli.NewGrid("member", "client", "host", "assigned")
 		for _, member := range d.Members {
 			members.Add(member.MemberID, member.ClientID, member.Host, assignment(member.Assigned))
 		}
 		members.Print(w)
 		fmt.Fprintln(w)
 	}
-	offsets := show.NewGrid("topic", "partition", "committed", "end", "lag", "member")
+	offsets := cli.NewGrid("topic", "partition", "committed", "end", "lag", "member")
 	missed := int64(0)
 	for _, offset := range d.Offsets {
 		if offset.Committed >= 0 {
@@ -137,7 +135,7 @@ func (d *describedGroup) print(w io.Writer) {
 		if member == "" {
 			member = "-"
 		}
-		offsets.Add(offset.Topic, int64(offset.Partition), show.Count(offset.Committed), show.Count(offset.End), show.Count(offset.Lag), member)
+		offsets.Add(offset.Topic, int64(offset.Partition), cli.Count(offset.Committed), cli.Count(offset.End), cli.Count(offset.Lag), member)
 	}
 	if len(d.Offsets) > 0 {
 		offsets.Print(w)

@@ -10,7 +10,7 @@ import (
 	"github.com/twmb/franz-go/pkg/kfake"
 	"github.com/twmb/franz-go/pkg/kmsg"
 
-	"balsa/cmd/balsa/internal/exit"
+	"balsa/cmd/balsa/internal/cli"
 )
 
 // loseCoordinators makes the brokers know no coordinator for as many lookups as the result counts.
@@ -48,7 +48,7 @@ func TestGroupCommandsWaitForACoordinator(t *testing.T) {
 	}
 	lookups.Store(1000)
 	_, stderr, code := k.balsa("", "group", "describe", "billing", "--timeout", "2s")
-	if code == exit.OK || !strings.Contains(stderr, "COORDINATOR_NOT_AVAILABLE") {
+	if code == cli.ExitOK || !strings.Contains(stderr, "COORDINATOR_NOT_AVAILABLE") {
 		t.Errorf("without a coordinator: exit code %d\n%s", code, stderr)
 	}
 }

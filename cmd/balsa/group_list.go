@@ -7,15 +7,14 @@ import (
 
 	"github.com/twmb/franz-go/pkg/kadm"
 
+	"balsa/cmd/balsa/internal/cli"
 	"balsa/cmd/balsa/internal/connect"
-	"balsa/cmd/balsa/internal/show"
-	"balsa/cmd/balsa/internal/stdio"
-	"balsa/internal/coordinators"
+	"balsa/internal/rules/kafkaerr"
 )
 
 type groupListCmd struct {
 	connect.Connection
-	show.Format
+	cli.Format
 }
 
 type listedGroup struct {
@@ -26,14 +25,14 @@ type listedGroup struct {
 }
 
 // Run lists the groups, sorted by name.
-func (c *groupListCmd) Run(ctx context.Context, std *stdio.Streams) error {
+func (c *groupListCmd) Run(ctx context.Context, std *cli.Streams) error {
 	client, ctx, done, err := c.Kafka(ctx)
 	if err != nil {
 		return err
 	}
 	defer done()
 	var listed kadm.ListedGroups
-	err = coordinators.Retry(ctx, client, c.Timeout, nil, func() error {
+	err = kafkaerr.RetryCoordinator(ctx, client, c.Timeout, nil, func() error {
 		listed, err = kadm.NewClient(client).ListGroups(ctx)
 		if shards, ok := errors.AsType[*kadm.ShardErrors](err); ok {
 			return shards.Errs[0].Err // ShardErrors does not unwrap
@@ -48,13 +47,13 @@ func (c *groupListCmd) Run(ctx context.Context, std *stdio.Streams) error {
 		groups = append(groups, listedGroup{group.Group, group.State, group.ProtocolType, group.Coordinator})
 	}
 	if c.JSON() {
-		return show.JSON(std.Out, groups)
+		return cli.PrintJSON(std.Out, groups)
 	}
 	if len(groups) == 0 {
 		fmt.Fprintln(std.Err, "no groups; `balsa consume TOPIC --group NAME` makes one")
 		return nil
 	}
-	g := show.NewGrid("group", "state", "protocol type", "coordinator")
+	g := cli.NewGrid("group", "state", "protocol type", "coordinator")
 	for _, group := range groups {
 		g.Add(group.Group, group.State, group.Protocol, int64(group.Coordinator))
 	}

@@ -9,19 +9,16 @@ import (
 	"strings"
 	"time"
 
+	"balsa/cmd/balsa/internal/cli"
 	"balsa/cmd/balsa/internal/connect"
-	"balsa/cmd/balsa/internal/exit"
-	"balsa/cmd/balsa/internal/inspect"
-	"balsa/cmd/balsa/internal/show"
-	"balsa/cmd/balsa/internal/stdio"
+	"balsa/internal/client/operator"
 	"balsa/internal/human"
-	"balsa/internal/operator"
 	"balsa/internal/safetext"
 )
 
 type groupResetCmd struct {
 	connect.Connection
-	show.Format
+	cli.Format
 	Group string   `arg:"" help:"Group to move. It must have no members."`
 	Topic []string `short:"t" xor:"topics" sep:"none" placeholder:"TOPIC[:P,P]" help:"Topic, or some of its partitions, may be repeated (default: all topics with a commit)."`
 
@@ -52,12 +49,12 @@ Examples:
 }
 
 // Run prints the plan. With --execute it commits the new offsets.
-func (c *groupResetCmd) Run(ctx context.Context, std *stdio.Streams) error {
+func (c *groupResetCmd) Run(ctx context.Context, std *cli.Streams) error {
 	if err := c.readTime(std, time.Now()); err != nil {
 		return err
 	}
 	if !c.ToEarliest && !c.ToLatest && c.ToOffset == nil && c.ToTime == "" && c.ShiftBy == nil {
-		return exit.Usagef("", "give one of --to-earliest, --to-latest, --to-offset, --to-time and --shift-by")
+		return cli.Usagef("", "give one of --to-earliest, --to-latest, --to-offset, --to-time and --shift-by")
 	}
 	cluster, ctx, done, err := c.Operate(ctx)
 	if err != nil {
@@ -66,10 +63,10 @@ func (c *groupResetCmd) Run(ctx context.Context, std *stdio.Streams) error {
 	defer done()
 	group, plan, err := c.plan(ctx, cluster)
 	if err != nil {
-		return inspect.Explain(ctx, cluster, err)
+		return cli.ExplainTopicError(ctx, cluster, err)
 	}
 	if err := group.CanReset(); err != nil {
-		return exit.Failf("stop its consumers first; `balsa group describe "+safetext.Arguments(c.Group)+"` shows them", "%w", err)
+		return cli.Failf("stop its consumers first; `balsa group describe "+safetext.Arguments(c.Group)+"` shows them", "%w", err)
 	}
 	if c.Execute {
 		if err := cluster.Reset(ctx, group, plan); err != nil {
@@ -77,14 +74,14 @@ func (c *groupResetCmd) Run(ctx context.Context, std *stdio.Streams) error {
 		}
 	}
 	if c.JSON() {
-		return show.JSON(std.Out, map[string]any{"group": c.Group, "executed": c.Execute, "offsets": plan})
+		return cli.PrintJSON(std.Out, map[string]any{"group": c.Group, "executed": c.Execute, "offsets": plan})
 	}
 	c.print(std, plan)
 	return nil
 }
 
 // readTime reads --to-time, and tells the user how it was understood.
-func (c *groupResetCmd) readTime(std *stdio.Streams, now time.Time) (err error) {
+func (c *groupResetCmd) readTime(std *cli.Streams, now time.Time) (err error) {
 	zone := now.Location()
 	if c.ToDatetime != "" {
 		zone = time.UTC
@@ -93,7 +90,7 @@ func (c *groupResetCmd) readTime(std *stdio.Streams, now time.Time) (err error) 
 		return nil
 	}
 	if c.at, err = human.Time(strings.TrimPrefix(c.ToTime, "time:"), now.In(zone), human.Past); err != nil {
-		return exit.Usagef("", "%w", err)
+		return cli.Usagef("", "%w", err)
 	}
 	fmt.Fprintf(std.Err, "to the first record at or after %s\n", human.Describe(c.at, now))
 	return nil
@@ -113,7 +110,7 @@ func (c *groupResetCmd) plan(ctx context.Context, cluster *operator.Cluster) (*o
 	if err != nil {
 		return nil, nil, err
 	}
-	cluster.Patience = inspect.LeaderPatience // only for the partitions that move
+	cluster.Patience = cli.LeaderTimeout // only for the partitions that move
 	plan, err := cluster.PlanReset(ctx, group, partitions, c.target())
 	return group, plan, err
 }
@@ -136,7 +133,7 @@ func (c *groupResetCmd) target() operator.Target {
 func (c *groupResetCmd) partitions(ctx context.Context, cluster *operator.Cluster, group *operator.Group) (wanted []operator.Partition, err error) {
 	if len(c.Topic) == 0 {
 		if len(group.Progress) == 0 {
-			return nil, exit.Usagef("name topics with --topic", "group %s has no commits", c.Group)
+			return nil, cli.Usagef("name topics with --topic", "group %s has no commits", c.Group)
 		}
 		return group.Partitions(), nil
 	}
@@ -153,7 +150,7 @@ func (c *groupResetCmd) partitions(ctx context.Context, cluster *operator.Cluste
 		for text := range strings.SplitSeq(list, ",") {
 			number, err := strconv.ParseInt(text, 10, 32)
 			if err != nil || !topic.Has(int32(number)) {
-				return nil, exit.Usagef("see `balsa topic describe "+name+"`", "topic %s has no partition %q", name, text)
+				return nil, cli.Usagef("see `balsa topic describe "+name+"`", "topic %s has no partition %q", name, text)
 			}
 			wanted = append(wanted, operator.Partition{Topic: name, Number: int32(number)})
 		}
@@ -161,10 +158,10 @@ func (c *groupResetCmd) partitions(ctx context.Context, cluster *operator.Cluste
 	return wanted, nil
 }
 
-func (c *groupResetCmd) print(std *stdio.Streams, plan []operator.Reset) {
-	g := show.NewGrid("topic", "partition", "committed", "new", "end", "lag")
+func (c *groupResetCmd) print(std *cli.Streams, plan []operator.Reset) {
+	g := cli.NewGrid("topic", "partition", "committed", "new", "end", "lag")
 	for _, planned := range plan {
-		g.Add(planned.Topic, int64(planned.Partition), show.Count(planned.Committed), show.Count(planned.New), show.Count(planned.End), show.Count(planned.Lag))
+		g.Add(planned.Topic, int64(planned.Partition), cli.Count(planned.Committed), cli.Count(planned.New), cli.Count(planned.End), cli.Count(planned.Lag))
 	}
 	g.Print(std.Out)
 	if c.Execute {

@@ -3,8 +3,7 @@ package main
 import (
 	"github.com/alecthomas/kong"
 
-	"balsa/cmd/balsa/internal/manual"
-	"balsa/cmd/balsa/internal/stdio"
+	"balsa/cmd/balsa/internal/cli"
 )
 
 // helpCmd shows what `balsa COMMAND --help` does.
@@ -14,10 +13,10 @@ type helpCmd struct {
 }
 
 // Run prints the help of the command.
-func (c *helpCmd) Run(running *kong.Context, std *stdio.Streams) error {
+func (c *helpCmd) Run(running *kong.Context, std *cli.Streams) error {
 	if c.Man {
 		v, _ := builtFrom()
-		return manual.Print(stdio.Verbatim(std.Out), running.Model, v)
+		return printManPage(cli.Verbatim(std.Out), running.Model, v)
 	}
 	command, err := kong.Trace(running.Kong, c.Command)
 	if err != nil {

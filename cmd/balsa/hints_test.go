@@ -13,11 +13,10 @@ import (
 
 	"github.com/twmb/franz-go/pkg/kerr"
 
+	"balsa/cmd/balsa/internal/cli"
 	"balsa/cmd/balsa/internal/connect"
 	"balsa/cmd/balsa/internal/daemon"
-	"balsa/cmd/balsa/internal/exit"
-	"balsa/cmd/balsa/internal/profiles"
-	"balsa/internal/explained"
+	"balsa/internal/rules/kafkaerr"
 	"balsa/server"
 	"balsa/server/config"
 )
@@ -28,23 +27,23 @@ func TestMessagesOfAnOrdinaryDay(t *testing.T) {
 	k.must("", "queue", "create", "jobs")
 	for _, test := range []struct {
 		command string // with _ for a space
-		code    exit.Code
+		code    cli.ExitCode
 		want    string
 	}{
-		{"topic delete nosuch", exit.Failed, "hint: `balsa topic list` shows all topics; --if-exists"},
-		{"queue delete nosuch", exit.Failed, "hint: `balsa queue list` shows all queues; --if-exists"},
-		{"queue send q x", exit.Failed, "hint: list the queues"},
-		{"queue send job x", exit.Failed, "did you mean jobs?"},
-		{"topic alter kt -c retention.bytes=1,5GB", exit.Failed, "has a comma where a size has a point"},
-		{"topic alter kt -c retention.ms=forever", exit.Failed, "retention.ms=-1 means no limit"},
-		{"topic alter kt -c retention.ms=1M", exit.Failed, "write 1m or 30d"},
-		{"queue create q --ttl 1M", exit.Usage, "write 1m or 30d"},
-		{"topic alter kt -c retention.ms=3600", exit.OK, "records are deleted after 3 seconds 600 milliseconds"},
-		{"topic create t -c retention.ms_=_7d", exit.OK, "records are deleted after 7 days"},
-		{"queue create q --ttl 36h", exit.OK, "waits for 1 day 12 hours at most"},
-		{"queue send q x --at 1h", exit.OK, "(in 1h0m)"},
-		{"topic alter kt --partitions 0", exit.Usage, "must be more than that"},
-		{"user create bob", exit.OK, "this listener asks for no password"},
+		{"topic delete nosuch", cli.ExitFailed, "hint: `balsa topic list` shows all topics; --if-exists"},
+		{"queue delete nosuch", cli.ExitFailed, "hint: `balsa queue list` shows all queues; --if-exists"},
+		{"queue send q x", cli.ExitFailed, "hint: list the queues"},
+		{"queue send job x", cli.ExitFailed, "did you mean jobs?"},
+		{"topic alter kt -c retention.bytes=1,5GB", cli.ExitFailed, "has a comma where a size has a point"},
+		{"topic alter kt -c retention.ms=forever", cli.ExitFailed, "retention.ms=-1 means no limit"},
+		{"topic alter kt -c retention.ms=1M", cli.ExitFailed, "write 1m or 30d"},
+		{"queue create q --ttl 1M", cli.ExitUsage, "write 1m or 30d"},
+		{"topic alter kt -c retention.ms=3600", cli.ExitOK, "records are deleted after 3 seconds 600 milliseconds"},
+		{"topic create t -c retention.ms_=_7d", cli.ExitOK, "records are deleted after 7 days"},
+		{"queue create q --ttl 36h", cli.ExitOK, "waits for 1 day 12 hours at most"},
+		{"queue send q x --at 1h", cli.ExitOK, "(in 1h0m)"},
+		{"topic alter kt --partitions 0", cli.ExitUsage, "must be more than that"},
+		{"user create bob", cli.ExitOK, "this listener asks for no password"},
 	} {
 		args := strings.Fields(test.command)
 		for i := range args {
@@ -58,11 +57,11 @@ func TestMessagesOfAnOrdinaryDay(t *testing.T) {
 
 func TestHintsForOtherServers(t *testing.T) {
 	denied := &net.OpError{Op: "listen", Net: "tcp", Err: os.NewSyscallError("bind", syscall.EACCES)}
-	if hint, _ := exit.Explain(startError(config.Default(), denied)); !strings.Contains(hint, "below 1024") {
+	if hint, _ := cli.Explain(startError(config.Default(), denied)); !strings.Contains(hint, "below 1024") {
 		t.Errorf("a port that needs a right: %s", hint)
 	}
-	refused := explained.By(kerr.InvalidConfig, "Invalid value ack for configuration cleanup.policy: String must be one of: compact, delete")
-	if hint, _ := exit.Explain((&queueCreateCmd{}).explain(t.Context(), nil, refused)); !strings.Contains(hint, "Apache Kafka has no queues") {
+	refused := kafkaerr.Explained(kerr.InvalidConfig, "Invalid value ack for configuration cleanup.policy: String must be one of: compact, delete")
+	if hint, _ := cli.Explain((&queueCreateCmd{}).explain(t.Context(), nil, refused)); !strings.Contains(hint, "Apache Kafka has no queues") {
 		t.Errorf("a queue at Kafka: %s", hint)
 	}
 }
@@ -78,7 +77,7 @@ func TestDoctorSendsTheOwnerOfAQueueToItsStats(t *testing.T) {
 
 func TestProfileIsNamedIfItsServerIsGone(t *testing.T) {
 	t.Setenv("BALSA_BROKERS", "")
-	gone := &profiles.Profile{Brokers: []string{"127.0.0.1:1"}, Path: filepath.Join(withProfiles(t), "default.yaml")}
+	gone := &connect.Profile{Brokers: []string{"127.0.0.1:1"}, Path: filepath.Join(withProfiles(t), "default.yaml")}
 	if err := gone.Write(); err != nil {
 		t.Fatal(err)
 	}

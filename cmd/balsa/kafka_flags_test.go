@@ -6,9 +6,8 @@ import (
 
 	"github.com/twmb/franz-go/pkg/kfake"
 
+	"balsa/cmd/balsa/internal/cli"
 	"balsa/cmd/balsa/internal/connect"
-	"balsa/cmd/balsa/internal/exit"
-	"balsa/cmd/balsa/internal/profiles"
 )
 
 func TestFirstWordsOfAKafkaUser(t *testing.T) {
@@ -26,7 +25,7 @@ func TestFirstWordsOfAKafkaUser(t *testing.T) {
 		{"topic --delete --topic orders", "deleted topic orders"},
 	} {
 		stdout, stderr, code := balsa(t, "a\nb\n", append(strings.Fields(step[0]), "--bootstrap-server", k.brokers)...)
-		if code != exit.OK || !strings.Contains(stdout+stderr, step[1]) {
+		if code != cli.ExitOK || !strings.Contains(stdout+stderr, step[1]) {
 			t.Errorf("%s: exit code %d\n%s%s", step[0], code, stdout, stderr)
 		}
 	}
@@ -51,18 +50,18 @@ func TestCommandConfig(t *testing.T) {
 		{java + "ssl.keystore.location=client.jks\n", "keytool"},
 	} {
 		_, stderr, code := balsa(t, "", "topic", "list", "--command-config", writeFile(t, "client.properties", test.file))
-		if (code == exit.OK) != (test.want == "") || !strings.Contains(stderr, test.want) {
+		if (code == cli.ExitOK) != (test.want == "") || !strings.Contains(stderr, test.want) {
 			t.Errorf("want %q, got exit code %d: %s", test.want, code, stderr)
 		}
 	}
-	p, err := profiles.ReadProperties(writeFile(t, "kcat.conf", "security.protocol=sasl_ssl\nsasl.mechanisms=PLAIN\nsasl.username=ada\nsasl.password=x\nssl.ca.location="+ca))
+	p, err := connect.ReadProperties(writeFile(t, "kcat.conf", "security.protocol=sasl_ssl\nsasl.mechanisms=PLAIN\nsasl.username=ada\nsasl.password=x\nssl.ca.location="+ca))
 	if err != nil || p.User != "ada" || p.Password != "x" || p.Mechanism != connect.Plain || p.CA == "" {
 		t.Errorf("the file of librdkafka is %+v, %v", p, err)
 	}
 }
 
 func TestPropertiesInJavasOwnEncoding(t *testing.T) {
-	p, err := profiles.ReadProperties(writeFile(t, "client.properties", "security.protocol=SASL_PLAINTEXT\nsasl.password=gr\xfc\xdfe\n"))
+	p, err := connect.ReadProperties(writeFile(t, "client.properties", "security.protocol=SASL_PLAINTEXT\nsasl.password=gr\xfc\xdfe\n"))
 	if err != nil || p.Password != "grüße" {
 		t.Errorf("got %+v, %v", p, err)
 	}
@@ -84,7 +83,7 @@ func TestKafkasFlagsAtOtherCommands(t *testing.T) {
 		"consume --topic t --offset 5":                "--from offset:N",
 		"acl --add --allow-principal User:a":          "--user alice",
 	} {
-		if _, stderr, code := balsa(t, "", strings.Fields(line)...); code != exit.Usage || !strings.Contains(stderr, want) {
+		if _, stderr, code := balsa(t, "", strings.Fields(line)...); code != cli.ExitUsage || !strings.Contains(stderr, want) {
 			t.Errorf("%s: exit code %d: %s", line, code, stderr)
 		}
 	}

@@ -5,7 +5,7 @@ import (
 
 	"github.com/alecthomas/kong"
 
-	"balsa/cmd/balsa/internal/exit"
+	"balsa/cmd/balsa/internal/cli"
 	"balsa/protocol"
 )
 
@@ -26,7 +26,7 @@ func refuseLongValues(command *kong.Context) error {
 			name = "--" + value.Name
 		}
 		if n := longestString(value.Target); n > protocol.MaxString {
-			return exit.Usagef("", "%s has %d bytes, and Kafka's protocol takes names and configs of at most %d", name, n, protocol.MaxString)
+			return cli.Usagef("", "%s has %d bytes, and Kafka's protocol takes names and configs of at most %d", name, n, protocol.MaxString)
 		}
 	}
 	return nil

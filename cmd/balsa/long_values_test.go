@@ -4,7 +4,7 @@ import (
 	"strings"
 	"testing"
 
-	"balsa/cmd/balsa/internal/exit"
+	"balsa/cmd/balsa/internal/cli"
 	"balsa/protocol"
 )
 
@@ -21,7 +21,7 @@ func TestLongValues(t *testing.T) {
 		"topic alter jobs --config LONG=1":        "--config has 327",
 	} {
 		_, stderr, code := k.balsa("", strings.Fields(strings.ReplaceAll(line, "LONG", long))...)
-		if code != exit.Usage || !strings.Contains(stderr, want) {
+		if code != cli.ExitUsage || !strings.Contains(stderr, want) {
 			t.Errorf("%s: exit code %d, %.300q, want %q", line, code, stderr, want)
 		}
 	}

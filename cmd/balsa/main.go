@@ -2,7 +2,7 @@
 // protocol, and the other subcommands are clients that speak that protocol to any Kafka-compatible
 // cluster.
 //
-// Exit codes are part of the interface, see [exit.Code].
+// Exit codes are part of the interface, see [cli.ExitCode].
 package main
 
 import (
@@ -15,54 +15,48 @@ import (
 
 	"github.com/alecthomas/kong"
 
-	"balsa/cmd/balsa/internal/backups"
-	"balsa/cmd/balsa/internal/bench"
-	"balsa/cmd/balsa/internal/clientconfig"
-	"balsa/cmd/balsa/internal/completion"
-	"balsa/cmd/balsa/internal/consume"
+	"balsa/cmd/balsa/internal/backupcmd"
+	"balsa/cmd/balsa/internal/cli"
+	"balsa/cmd/balsa/internal/daemon"
 	"balsa/cmd/balsa/internal/doctor"
-	"balsa/cmd/balsa/internal/exit"
-	"balsa/cmd/balsa/internal/flagvalue"
-	"balsa/cmd/balsa/internal/produce"
-	"balsa/cmd/balsa/internal/settings"
-	"balsa/cmd/balsa/internal/stdio"
+	"balsa/cmd/balsa/internal/recordcmd"
 )
 
-// cli is the whole command line. Each command lives in the file or the package that bears its name.
-type cli struct {
-	Server       serverCmd          `cmd:"" help:"Run a broker."`
-	Topic        topicCmd           `cmd:"" help:"Create, list, describe, alter and delete topics."`
-	Produce      produce.Cmd        `cmd:"" help:"Send lines of standard input or of a file as records."`
-	Consume      consume.Cmd        `cmd:"" help:"Print the records of topics."`
-	Queue        queueCmd           `cmd:"" help:"Send, receive and acknowledge messages; create and watch queues, redrive their dead letters."`
-	Schedule     scheduleCmd        `cmd:"" help:"Send messages to queues at the times of cron lines."`
-	Group        groupCmd           `cmd:"" help:"List, describe, reset and delete consumer groups."`
-	Cluster      clusterCmd         `cmd:"" help:"Show the health of a cluster; add, drain and remove nodes."`
-	Backup       backups.Cmd        `cmd:"" help:"List and verify the backup in an archive, or ask for new snapshots."`
-	Archive      backups.ArchiveCmd `cmd:"" help:"Copy an archive to another place or key."`
-	Restore      backups.RestoreCmd `cmd:"" help:"Make a new cluster from a backup, or bring a deleted topic back."`
-	Doctor       doctor.Cmd         `cmd:"" help:"Find out what is wrong between this machine and a cluster, and how to mend it."`
-	Top          topCmd             `cmd:"" help:"Watch the traffic of topics, and how far groups are behind."`
-	User         userCmd            `cmd:"" help:"Create, list and delete users and their access keys, and change passwords."`
-	ACL          aclCmd             `cmd:"" name:"acl" help:"Say who may do what, and find out why something is allowed or refused."`
-	Profile      profileCmd         `cmd:"" help:"Keep addresses and credentials of clusters, so that commands find them."`
-	ClientConfig clientconfig.Cmd   `cmd:"" name:"client-config" help:"Print settings with which other clients connect."`
-	Bench        bench.Cmd          `cmd:"" help:"Measure throughput and latency."`
-	Ready        readyCmd           `cmd:"" help:"Say whether the server on this machine serves clients."`
-	Version      versionCmd         `cmd:"" help:"Print the version."`
+// rootCmd is the whole command line. Each command lives in the file or the package that bears its name.
+type rootCmd struct {
+	Server       serverCmd            `cmd:"" help:"Run a broker."`
+	Topic        topicCmd             `cmd:"" help:"Create, list, describe, alter and delete topics."`
+	Produce      recordcmd.ProduceCmd `cmd:"" help:"Send lines of standard input or of a file as records."`
+	Consume      recordcmd.ConsumeCmd `cmd:"" help:"Print the records of topics."`
+	Queue        queueCmd             `cmd:"" help:"Send, receive and acknowledge messages; create and watch queues, redrive their dead letters."`
+	Schedule     scheduleCmd          `cmd:"" help:"Send messages to queues at the times of cron lines."`
+	Group        groupCmd             `cmd:"" help:"List, describe, reset and delete consumer groups."`
+	Cluster      clusterCmd           `cmd:"" help:"Show the health of a cluster; add, drain and remove nodes."`
+	Backup       backupcmd.Cmd        `cmd:"" help:"List and verify the backup in an archive, or ask for new snapshots."`
+	Archive      backupcmd.ArchiveCmd `cmd:"" help:"Copy an archive to another place or key."`
+	Restore      backupcmd.RestoreCmd `cmd:"" help:"Make a new cluster from a backup, or bring a deleted topic back."`
+	Doctor       doctor.Cmd           `cmd:"" help:"Find out what is wrong between this machine and a cluster, and how to mend it."`
+	Top          topCmd               `cmd:"" help:"Watch the traffic of topics, and how far groups are behind."`
+	User         userCmd              `cmd:"" help:"Create, list and delete users and their access keys, and change passwords."`
+	ACL          aclCmd               `cmd:"" name:"acl" help:"Say who may do what, and find out why something is allowed or refused."`
+	Profile      profileCmd           `cmd:"" help:"Keep addresses and credentials of clusters, so that commands find them."`
+	ClientConfig clientConfigCmd      `cmd:"" name:"client-config" help:"Print settings with which other clients connect."`
+	Bench        recordcmd.BenchCmd   `cmd:"" help:"Measure throughput and latency."`
+	Ready        readyCmd             `cmd:"" help:"Say whether the server on this machine serves clients."`
+	Version      versionCmd           `cmd:"" help:"Print the version."`
 
-	Help        helpCmd              `cmd:"" help:"Show the help of a command."`
-	Completion  completion.ScriptCmd `cmd:"" help:"Print a script that completes command lines in a shell."`
-	Complete    completion.WordsCmd  `cmd:"" hidden:"" help:"Print the words that can come next."`
-	ShowVersion versionFlag          `name:"version" help:"Print the version."`
+	Help        helpCmd       `cmd:"" help:"Show the help of a command."`
+	Completion  completionCmd `cmd:"" help:"Print a script that completes command lines in a shell."`
+	Complete    completeCmd   `cmd:"" hidden:"" help:"Print the words that can come next."`
+	ShowVersion versionFlag   `name:"version" help:"Print the version."`
 }
 
 func main() {
 	// The first signal asks for a graceful end through the context. A second one gets the default
 	// action, because someone who presses Ctrl-C twice wants the process gone.
-	ctx, stop := signal.NotifyContext(context.Background(), stdio.Interrupts()...)
+	ctx, stop := signal.NotifyContext(context.Background(), cli.Interrupts()...)
 	context.AfterFunc(ctx, stop)
-	os.Exit(int(run(ctx, os.Args[1:], stdio.OfProcess())))
+	os.Exit(int(run(ctx, os.Args[1:], cli.ProcessStreams())))
 }
 
 // parsed is the panic with which --help and --version end the parsing. kong would call os.Exit,
@@ -70,7 +64,7 @@ func main() {
 type parsed struct{ code int }
 
 // run executes one command line and returns the exit code of the process.
-func run(ctx context.Context, args []string, std *stdio.Streams) (code exit.Code) {
+func run(ctx context.Context, args []string, std *cli.Streams) (code cli.ExitCode) {
 	guarded, outputError := std.Guarded(ctx)
 	defer func() {
 		if r := recover(); r != nil {
@@ -78,44 +72,44 @@ func run(ctx context.Context, args []string, std *stdio.Streams) (code exit.Code
 			if !ok {
 				panic(r)
 			}
-			code = exit.Code(p.code)
+			code = cli.ExitCode(p.code)
 		}
-		if err := outputError(); err != nil && code == exit.OK && !errors.Is(err, context.Canceled) {
-			code = exit.Report(std.Err, exit.Failf("the command did its work, but its output is lost", "write output: %w", err))
+		if err := outputError(); err != nil && code == cli.ExitOK && !errors.Is(err, context.Canceled) {
+			code = cli.Report(std.Err, cli.Failf("the command did its work, but its output is lost", "write output: %w", err))
 		}
 	}()
 	if len(args) == 0 {
 		args = []string{"--help"}
 	}
 	args = joinNegative(fromKafka(args))
-	parser, err := kong.New(&cli{Server: serverCmd{Other: otherSettings()}},
+	parser, err := kong.New(&rootCmd{Server: serverCmd{Other: otherSettings()}},
 		kong.Name("balsa"),
 		kong.Description("A Kafka-compatible distributed log with Raft replication.\n\n"+
 			"Run a broker with `balsa server`; every other command is a client of --brokers."),
-		kong.Writers(stdio.Verbatim(guarded.Out), std.Err),
+		kong.Writers(cli.Verbatim(guarded.Out), std.Err),
 		kong.Exit(func(code int) { panic(parsed{code}) }),
 		kong.ConfigureHelp(kong.HelpOptions{Compact: true, FlagsLast: true, WrapUpperBound: 110}),
 		kong.BindTo(ctx, (*context.Context)(nil)),
 		kong.Bind(guarded),
-		flagvalue.Durations(),
+		cli.Durations(),
 		onlyNamedCommand(args),
 	)
 	if err != nil {
-		return exit.Report(std.Err, fmt.Errorf("build command line: %w", err))
+		return cli.Report(std.Err, fmt.Errorf("build command line: %w", err))
 	}
 	command, err := parser.Parse(args)
 	if err != nil && outputError() != nil { // of --help
-		return exit.Report(std.Err, err)
+		return cli.Report(std.Err, err)
 	}
 	if err != nil {
-		return exit.Report(std.Err, usageError(err))
+		return cli.Report(std.Err, usageError(err))
 	}
 	if err := refuseLongValues(command); err != nil {
-		return exit.Report(std.Err, err)
+		return cli.Report(std.Err, err)
 	}
 	if !slices.Contains([]string{"server", "complete"}, args[0]) { // the server checks all variables itself
-		settings.WarnOfMisspeltVariables(guarded, os.Environ())
+		daemon.WarnOfMisspeltVariables(guarded, os.Environ())
 		warnOfCapitalM(guarded, command, args)
 	}
-	return exit.Report(std.Err, command.Run())
+	return cli.Report(std.Err, command.Run())
 }

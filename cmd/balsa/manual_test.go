@@ -4,13 +4,13 @@ import (
 	"strings"
 	"testing"
 
-	"balsa/cmd/balsa/internal/exit"
+	"balsa/cmd/balsa/internal/cli"
 )
 
 // The manual has every command, and each flag that most commands share only once.
 func TestManual(t *testing.T) {
 	page, stderr, code := balsa(t, "", "help", "--man")
-	if code != exit.OK || stderr != "" || !strings.HasPrefix(page, ".TH BALSA 1 ") {
+	if code != cli.ExitOK || stderr != "" || !strings.HasPrefix(page, ".TH BALSA 1 ") {
 		t.Fatalf("exit code %d, %s%s", code, stderr, page)
 	}
 	for text, want := range map[string]int{

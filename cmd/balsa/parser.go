@@ -8,8 +8,8 @@ import (
 
 	"github.com/alecthomas/kong"
 
-	"balsa/cmd/balsa/internal/exit"
-	"balsa/cmd/balsa/internal/settings"
+	"balsa/cmd/balsa/internal/cli"
+	"balsa/cmd/balsa/internal/daemon"
 )
 
 // onlyNamedCommand leaves the commands that a line does not name out of the parser. To build them all
@@ -19,7 +19,7 @@ func onlyNamedCommand(args []string) kong.Option {
 		return kong.IgnoreFields()
 	}
 	var ignored []string
-	parent := reflect.TypeFor[cli]()
+	parent := reflect.TypeFor[rootCmd]()
 	for _, word := range args {
 		var named reflect.Type
 		var others []string
@@ -27,7 +27,7 @@ func onlyNamedCommand(args []string) kong.Option {
 			if _, isCommand := field.Tag.Lookup("cmd"); !isCommand {
 				continue
 			}
-			if settings.FlagName(field) == word {
+			if daemon.FlagName(field) == word {
 				named = field.Type
 			} else {
 				others = append(others, field.Name)
@@ -61,7 +61,7 @@ func usageError(err error) error {
 	}
 	text := err.Error()
 	if word, ok := strings.CutPrefix(text, "unexpected argument "); ok && optional != "" {
-		return &exit.Error{Err: err, Code: exit.Usage, Hint: "did you mean --" + optional + "=" + word + "?"}
+		return &cli.Error{Err: err, Code: cli.ExitUsage, Hint: "did you mean --" + optional + "=" + word + "?"}
 	}
 	if argument, ok := strings.CutPrefix(text, `expected "<`); ok {
 		err = errors.New("missing argument <" + strings.TrimSuffix(argument, `"`))
@@ -83,7 +83,7 @@ func usageError(err error) error {
 	if strings.HasPrefix(text, "unknown flag") && hint == "see `balsa --help`" {
 		hint = "flags follow the command, as in `balsa topic list --brokers localhost:9092`; " + hint
 	}
-	return &exit.Error{Err: err, Code: exit.Usage, Hint: hint}
+	return &cli.Error{Err: err, Code: cli.ExitUsage, Hint: hint}
 }
 
 // negative matches a number or duration below zero, such as -1 or -1h.

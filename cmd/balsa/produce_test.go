@@ -10,7 +10,7 @@ import (
 	"github.com/twmb/franz-go/pkg/kfake"
 	"github.com/twmb/franz-go/pkg/kgo"
 
-	"balsa/cmd/balsa/internal/exit"
+	"balsa/cmd/balsa/internal/cli"
 )
 
 // produce --input json sends the same records that consume -o json has printed, except for their
@@ -63,10 +63,10 @@ func TestWholeFiles(t *testing.T) {
 	if got := k.must("", "consume", "t", "-e", "--from", "end-3", "-f", `%S;`); got != "14;3;0;" && got != "0;3;14;" {
 		t.Errorf("sizes %s", got)
 	}
-	if _, stderr, code := k.balsa("", "produce", "t", files[0], folder); code != exit.Usage || !strings.Contains(stderr, "directory") {
+	if _, stderr, code := k.balsa("", "produce", "t", files[0], folder); code != cli.ExitUsage || !strings.Contains(stderr, "directory") {
 		t.Errorf("exit code %d: %s", code, stderr)
 	}
-	if _, stderr, code := k.balsa("12345", "produce", "t", "-i", "file", "--max-record", "4"); code != exit.Failed || !strings.Contains(stderr, "the file is longer than 4 bytes") {
+	if _, stderr, code := k.balsa("12345", "produce", "t", "-i", "file", "--max-record", "4"); code != cli.ExitFailed || !strings.Contains(stderr, "the file is longer than 4 bytes") {
 		t.Errorf("exit code %d: %s", code, stderr)
 	}
 }
@@ -107,7 +107,7 @@ func TestProduceWarnsOfRecordsThatRetentionDeletes(t *testing.T) {
 	k.must("", "topic", "create", "table", "-c", "cleanup.policy=compact")
 	old := strings.Repeat(`{"key":"k","value":"x","timestamp":"8d ago"}`+"\n", 2)
 	for topic, want := range map[string]int{"week": 1, "new": 1, "ever": 0, "table": 0} {
-		if _, stderr, code := k.balsa(old, "produce", topic, "-i", "json"); code != exit.OK || strings.Count(stderr, "deletes records after 7 days") != want {
+		if _, stderr, code := k.balsa(old, "produce", topic, "-i", "json"); code != cli.ExitOK || strings.Count(stderr, "deletes records after 7 days") != want {
 			t.Errorf("%s: exit code %d: %s", topic, code, stderr)
 		}
 	}

@@ -10,12 +10,8 @@ import (
 	"path/filepath"
 	"strings"
 
+	"balsa/cmd/balsa/internal/cli"
 	"balsa/cmd/balsa/internal/connect"
-	"balsa/cmd/balsa/internal/exit"
-	"balsa/cmd/balsa/internal/profiles"
-	"balsa/cmd/balsa/internal/show"
-	"balsa/cmd/balsa/internal/stdio"
-	"balsa/cmd/balsa/internal/textfile"
 )
 
 type profileCmd struct {
@@ -51,14 +47,14 @@ A user who is new to the profile is added to it. Commands take that user with --
 }
 
 // Run tries the connection before it saves the profile.
-func (c *profileSaveCmd) Run(ctx context.Context, std *stdio.Streams) error {
-	path, err := profiles.Path(c.Name)
+func (c *profileSaveCmd) Run(ctx context.Context, std *cli.Streams) error {
+	path, err := connect.ProfilePath(c.Name)
 	if err != nil {
 		return err
 	}
-	p, err := profiles.Read(path)
+	p, err := connect.ReadProfile(path)
 	if errors.Is(err, fs.ErrNotExist) {
-		p, err = &profiles.Profile{Path: path, Name: c.Name}, nil
+		p, err = &connect.Profile{Path: path, Name: c.Name}, nil
 	}
 	if err != nil {
 		return err
@@ -82,14 +78,14 @@ func (c *profileSaveCmd) Run(ctx context.Context, std *stdio.Streams) error {
 		return err
 	}
 	if err := p.Write(); err != nil {
-		return exit.Failf("", "save profile %s: %w", c.Name, err)
+		return cli.Failf("", "save profile %s: %w", c.Name, err)
 	}
 	fmt.Fprintf(std.Out, "saved profile %s: %s\n", p.Name, profileSummary(p))
 	return nil
 }
 
 // update takes over what the flags, the environment and the profile in use say.
-func (c *profileSaveCmd) update(p *profiles.Profile, id *connect.Identity) error {
+func (c *profileSaveCmd) update(p *connect.Profile, id *connect.Identity) error {
 	from, err := c.ProfileInUse()
 	if err != nil {
 		return err
@@ -99,7 +95,7 @@ func (c *profileSaveCmd) update(p *profiles.Profile, id *connect.Identity) error
 	}
 	p.Brokers, p.Mechanism, p.TLS = id.Brokers, id.Mechanism, p.TLS || c.TLS
 	if c.CAFile != "" {
-		text, err := textfile.Read(c.CAFile)
+		text, err := cli.ReadTextFile(c.CAFile)
 		if err != nil {
 			return err
 		}
@@ -120,7 +116,7 @@ func (c *profileSaveCmd) update(p *profiles.Profile, id *connect.Identity) error
 }
 
 // updateRegistry tries a new schema registry before it takes it over.
-func (c *profileSaveCmd) updateRegistry(ctx context.Context, p *profiles.Profile) error {
+func (c *profileSaveCmd) updateRegistry(ctx context.Context, p *connect.Profile) error {
 	use, err := c.RegistryInUse(&c.Connection)
 	if err != nil || use == p.Registry || use.URL == "" && c.SchemaRegistry != connect.NoRegistry {
 		return err
@@ -131,13 +127,13 @@ func (c *profileSaveCmd) updateRegistry(ctx context.Context, p *profiles.Profile
 		return err
 	}
 	if err := registry.Check(ctx); err != nil {
-		return exit.Failf("", "profile %s is not saved: %w", c.Name, err)
+		return cli.Failf("", "profile %s is not saved: %w", c.Name, err)
 	}
 	return nil
 }
 
 // profileSummary describes the profile in one line, without its secrets.
-func profileSummary(p *profiles.Profile) string {
+func profileSummary(p *connect.Profile) string {
 	text := strings.Join(p.Brokers, ",")
 	if p.TLS || p.CA != "" || p.CertFile != "" {
 		text += " with TLS"
@@ -151,7 +147,7 @@ func profileSummary(p *profiles.Profile) string {
 	return text
 }
 
-type profileListCmd struct{ show.Format }
+type profileListCmd struct{ cli.Format }
 
 type listedProfile struct {
 	Name    string   `json:"name"`
@@ -162,8 +158,8 @@ type listedProfile struct {
 }
 
 // Run lists the profiles, without their passwords.
-func (c *profileListCmd) Run(std *stdio.Streams) error {
-	profiles, err := profiles.List()
+func (c *profileListCmd) Run(std *cli.Streams) error {
+	profiles, err := connect.ListProfiles()
 	if err != nil {
 		return err
 	}
@@ -172,13 +168,13 @@ func (c *profileListCmd) Run(std *stdio.Streams) error {
 		listed = append(listed, listedProfile{p.Name, p.Brokers, p.TLS || p.CA != "" || p.CertFile != "", p.Users(), p.Path})
 	}
 	if c.JSON() {
-		return show.JSON(std.Out, listed)
+		return cli.PrintJSON(std.Out, listed)
 	}
 	if len(listed) == 0 {
 		fmt.Fprintln(std.Err, "no profiles; `balsa profile save` makes one")
 		return nil
 	}
-	g := show.NewGrid("name", "brokers", "tls", "users")
+	g := cli.NewGrid("name", "brokers", "tls", "users")
 	for _, p := range listed {
 		encrypted := "no"
 		if p.TLS {
@@ -195,16 +191,16 @@ type profileRemoveCmd struct {
 }
 
 // Run deletes the files.
-func (c *profileRemoveCmd) Run(std *stdio.Streams) error {
+func (c *profileRemoveCmd) Run(std *cli.Streams) error {
 	for _, name := range c.Names {
-		path, err := profiles.Path(name)
+		path, err := connect.ProfilePath(name)
 		if err != nil {
 			return err
 		}
 		if err := os.Remove(path); err != nil {
-			return exit.Failf("`balsa profile list` shows the profiles", "remove profile %s: %w", name, err)
+			return cli.Failf("`balsa profile list` shows the profiles", "remove profile %s: %w", name, err)
 		}
-		_ = os.Remove(profiles.CAFile(path)) // written only for some clients
+		_ = os.Remove(connect.CAFile(path)) // written only for some clients
 		fmt.Fprintf(std.Out, "removed profile %s\n", name)
 	}
 	return nil

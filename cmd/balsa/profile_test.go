@@ -8,9 +8,8 @@ import (
 
 	"github.com/twmb/franz-go/pkg/kfake"
 
+	"balsa/cmd/balsa/internal/cli"
 	"balsa/cmd/balsa/internal/connect"
-	"balsa/cmd/balsa/internal/exit"
-	"balsa/cmd/balsa/internal/profiles"
 )
 
 func TestProfileHoldsWhatCommandsNeed(t *testing.T) {
@@ -31,18 +30,18 @@ func TestProfileHoldsWhatCommandsNeed(t *testing.T) {
 	k.must("", "topic", "list")
 	k.must("", "topic", "list", "--as", "alice")
 	k.must("", "topic", "list", "--profile", filepath.Join(dir, "default.yaml"))
-	if _, stderr, code := balsa(t, "", "topic", "list"); code != exit.OK {
+	if _, stderr, code := balsa(t, "", "topic", "list"); code != cli.ExitOK {
 		t.Errorf("without --brokers: exit code %d, %s", code, stderr)
 	}
-	if _, stderr, code := k.balsa("", "topic", "list", "--profile", "none"); code != exit.Unreachable || !strings.Contains(stderr, "speaks TLS") {
+	if _, stderr, code := k.balsa("", "topic", "list", "--profile", "none"); code != cli.ExitUnreachable || !strings.Contains(stderr, "speaks TLS") {
 		t.Errorf("--profile none: exit code %d, %s", code, stderr)
 	}
 	if !hasTerminal() {
-		if _, stderr, code := k.balsa("", "topic", "list", "--as", "bob"); code != exit.Usage || !strings.Contains(stderr, "there is no password for user bob") {
+		if _, stderr, code := k.balsa("", "topic", "list", "--as", "bob"); code != cli.ExitUsage || !strings.Contains(stderr, "there is no password for user bob") {
 			t.Errorf("--as bob: exit code %d, %s", code, stderr)
 		}
 	}
-	if _, stderr, code := k.balsa("", "topic", "list", "--profile", "wrk"); code != exit.Usage || !strings.Contains(stderr, "there is no profile wrk") {
+	if _, stderr, code := k.balsa("", "topic", "list", "--profile", "wrk"); code != cli.ExitUsage || !strings.Contains(stderr, "there is no profile wrk") {
 		t.Errorf("--profile wrk: exit code %d, %s", code, stderr)
 	}
 
@@ -59,7 +58,7 @@ func TestProfileHoldsWhatCommandsNeed(t *testing.T) {
 // A profile is used for its own cluster only, so plaintext clusters need no flag beside it.
 func TestProfileIsForItsClusterOnly(t *testing.T) {
 	dir := withProfiles(t)
-	p := &profiles.Profile{Path: filepath.Join(dir, "default.yaml"), Brokers: []string{"kafka.example:9092"}, TLS: true, User: "admin", Password: "x"}
+	p := &connect.Profile{Path: filepath.Join(dir, "default.yaml"), Brokers: []string{"kafka.example:9092"}, TLS: true, User: "admin", Password: "x"}
 	if err := p.Write(); err != nil {
 		t.Fatal(err)
 	}
@@ -73,7 +72,7 @@ func TestProfileIsForItsClusterOnly(t *testing.T) {
 		if test.brokers != "" {
 			brokers = strings.Split(test.brokers, ",")
 		}
-		if found, err := profiles.Find("", brokers); err != nil || (found != nil) != test.want {
+		if found, err := connect.FindProfile("", brokers); err != nil || (found != nil) != test.want {
 			t.Errorf("%q: %v, %v", test.brokers, found, err)
 		}
 	}
@@ -100,7 +99,7 @@ func TestProfileThatCannotBeUsed(t *testing.T) {
 			t.Fatal(err)
 		}
 		_, stderr, code := balsa(t, "", "topic", "list")
-		if code != exit.Usage || !strings.Contains(stderr, test.want) || strings.Contains(stderr, "s3cret") {
+		if code != cli.ExitUsage || !strings.Contains(stderr, test.want) || strings.Contains(stderr, "s3cret") {
 			t.Errorf("%q: exit code %d, %s", test.text, code, stderr)
 		}
 	}

@@ -11,9 +11,8 @@ import (
 	"github.com/twmb/franz-go/pkg/kerr"
 	"github.com/twmb/franz-go/pkg/kgo"
 
+	"balsa/cmd/balsa/internal/cli"
 	"balsa/cmd/balsa/internal/connect"
-	"balsa/cmd/balsa/internal/exit"
-	"balsa/cmd/balsa/internal/inspect"
 	"balsa/internal/human"
 	"balsa/internal/safetext"
 	"balsa/protocol/queue"
@@ -86,10 +85,10 @@ func (q *queueClient) limited(ctx context.Context) (context.Context, context.Can
 func (q *queueClient) explain(ctx context.Context, err error) error {
 	if missing, ok := errors.AsType[*queue.NotFoundError](err); ok {
 		names, _ := q.Names(ctx)
-		return inspect.NotFound("queue", missing.Queue, names)
+		return cli.NotFound("queue", missing.Queue, names)
 	}
 	if hint := queueHint(err); hint != "" {
-		return exit.Failf(hint, "%w", err)
+		return cli.Failf(hint, "%w", err)
 	}
 	return err
 }

@@ -3,7 +3,7 @@ package main
 import (
 	"context"
 
-	"balsa/cmd/balsa/internal/stdio"
+	"balsa/cmd/balsa/internal/cli"
 	"balsa/protocol/queue"
 )
 
@@ -18,6 +18,6 @@ Example:
 }
 
 // Run acknowledges the messages.
-func (c *queueAckCmd) Run(ctx context.Context, std *stdio.Streams) error {
+func (c *queueAckCmd) Run(ctx context.Context, std *cli.Streams) error {
 	return c.acknowledge(ctx, std, acknowledgement{kind: queue.Accept, past: "acknowledged"})
 }

@@ -6,9 +6,8 @@ import (
 	"errors"
 	"fmt"
 
+	"balsa/cmd/balsa/internal/cli"
 	"balsa/cmd/balsa/internal/connect"
-	"balsa/cmd/balsa/internal/exit"
-	"balsa/cmd/balsa/internal/stdio"
 	"balsa/protocol/queue"
 )
 
@@ -30,7 +29,7 @@ Examples:
 }
 
 // Run adopts one group after another, and stops at the first error.
-func (c *queueAdoptCmd) Run(ctx context.Context, std *stdio.Streams) error {
+func (c *queueAdoptCmd) Run(ctx context.Context, std *cli.Streams) error {
 	q, err := dialQueues(ctx, &c.Connection)
 	if err != nil {
 		return err
@@ -44,13 +43,13 @@ func (c *queueAdoptCmd) Run(ctx context.Context, std *stdio.Streams) error {
 	return nil
 }
 
-func (c *queueAdoptCmd) adopt(ctx context.Context, std *stdio.Streams, q *queueClient, topic string) error {
+func (c *queueAdoptCmd) adopt(ctx context.Context, std *cli.Streams, q *queueClient, topic string) error {
 	ctx, cancel := q.limited(ctx)
 	defer cancel()
 	group := cmp.Or(c.Group, topic)
 	deadLetters, err := q.Adopt(ctx, group, topic)
 	if errors.Is(err, queue.ErrNoOwners) {
-		return exit.Failf("only brokers with --secure or --authorize need owners; `balsa doctor` shows their releases", "%w", err)
+		return cli.Failf("only brokers with --secure or --authorize need owners; `balsa doctor` shows their releases", "%w", err)
 	}
 	if err != nil {
 		return q.explain(ctx, err)

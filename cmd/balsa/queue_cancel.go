@@ -7,19 +7,17 @@ import (
 	"slices"
 	"strings"
 
+	"balsa/cmd/balsa/internal/cli"
 	"balsa/cmd/balsa/internal/connect"
-	"balsa/cmd/balsa/internal/exit"
-	"balsa/cmd/balsa/internal/show"
-	"balsa/cmd/balsa/internal/stdio"
 	"balsa/internal/human"
-	"balsa/internal/messageid"
+	"balsa/internal/rules/queueing"
 	"balsa/protocol/queue"
 )
 
 type queueCancelCmd struct {
 	connect.Connection
 	connect.Registry
-	show.Format
+	cli.Format
 	IDs   []string `arg:"" optional:"" name:"id" help:"Ids of messages, or - for the first word of each line of input."`
 	Queue string   `placeholder:"NAME" help:"Queue of --key, --deduplication-id, or MessageIds of SQS."`
 	Key   string   `xor:"by" placeholder:"KEY" unbounded:"" help:"Cancel all messages with this key."`
@@ -48,14 +46,14 @@ type cancelledMessage struct {
 }
 
 // Run cancels every message, also if that fails for some.
-func (c *queueCancelCmd) Run(ctx context.Context, std *stdio.Streams) error {
+func (c *queueCancelCmd) Run(ctx context.Context, std *cli.Streams) error {
 	switch searches := c.Key != "" || c.Dedup != ""; {
 	case searches == (len(c.IDs) > 0):
-		return exit.Usagef("", "name the messages by their ids, by --key, or by --deduplication-id")
+		return cli.Usagef("", "name the messages by their ids, by --key, or by --deduplication-id")
 	case searches && c.Queue == "":
-		return exit.Usagef("", "--key and --deduplication-id need --queue")
+		return cli.Usagef("", "--key and --deduplication-id need --queue")
 	}
-	words, err := stdio.Interruptible(ctx, func() ([]string, error) { return withInput(c.IDs, std.In) })
+	words, err := cli.Interruptible(ctx, func() ([]string, error) { return withInput(c.IDs, std.In) })
 	if err != nil {
 		return err
 	}
@@ -99,7 +97,7 @@ func (c *queueCancelCmd) Run(ctx context.Context, std *stdio.Streams) error {
 	for _, r := range cancelled {
 		m := cancelledMessage{ID: r.ID.String(), Groups: r.Groups, Done: r.Done, Unsure: r.Unsure}
 		if r.Err != nil {
-			m.Error = exit.OneLine(r.Err)
+			m.Error = cli.OneLine(r.Err)
 		}
 		results = append(results, m)
 	}
@@ -109,7 +107,7 @@ func (c *queueCancelCmd) Run(ctx context.Context, std *stdio.Streams) error {
 // find returns the ids of the messages with --key or --deduplication-id. failed has a result for
 // each match in a subscribed topic.
 func (c *queueCancelCmd) find(
-	ctx context.Context, std *stdio.Streams, q *queueClient,
+	ctx context.Context, std *cli.Streams, q *queueClient,
 ) (_ []queue.ID, failed []cancelledMessage, _ error) {
 	session, err := c.Schemas(&c.Connection)
 	if err != nil {
@@ -133,16 +131,16 @@ func (c *queueCancelCmd) find(
 func (c *queueCancelCmd) parse(words []string) (ids []queue.ID, messageIDs []string, err error) {
 	for _, word := range words {
 		id, err := queue.ParseID(word)
-		switch _, isUUID := messageid.Parse(word); {
+		switch _, isUUID := queueing.ParseMessageID(word); {
 		case word == "ID" && slices.Contains(c.IDs, "-"): // the header of `balsa queue peek --ids`
 		case isUUID && c.Queue == "":
-			return nil, nil, exit.Usagef("name its queue with --queue", "%s is a MessageId of SQS", word)
+			return nil, nil, cli.Usagef("name its queue with --queue", "%s is a MessageId of SQS", word)
 		case isUUID:
 			messageIDs = append(messageIDs, word)
 		case err != nil:
-			return nil, nil, exit.Usagef("`balsa queue peek --ids` shows the ids of waiting messages", "%w", err)
+			return nil, nil, cli.Usagef("`balsa queue peek --ids` shows the ids of waiting messages", "%w", err)
 		case c.Queue != "" && id.Queue != c.Queue:
-			return nil, nil, exit.Usagef("", "%s is no message of queue %s", id, c.Queue)
+			return nil, nil, cli.Usagef("", "%s is no message of queue %s", id, c.Queue)
 		default:
 			ids = append(ids, id)
 		}
@@ -151,7 +149,7 @@ func (c *queueCancelCmd) parse(words []string) (ids []queue.ID, messageIDs []str
 }
 
 // report prints the results. It returns an error unless all messages were cancelled.
-func (c *queueCancelCmd) report(std *stdio.Streams, results []cancelledMessage) error {
+func (c *queueCancelCmd) report(std *cli.Streams, results []cancelledMessage) error {
 	var failed []string
 	for _, m := range results {
 		switch {
@@ -167,7 +165,7 @@ func (c *queueCancelCmd) report(std *stdio.Streams, results []cancelledMessage) 
 		}
 	}
 	if c.JSON() {
-		if err := show.JSON(std.Out, results); err != nil {
+		if err := cli.PrintJSON(std.Out, results); err != nil {
 			return err
 		}
 	} else if n := len(results) - len(failed); !c.Quiet && (n > 0 || len(failed) == 0) {

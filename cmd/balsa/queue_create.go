@@ -12,34 +12,31 @@ import (
 	"github.com/alecthomas/kong"
 	"github.com/twmb/franz-go/pkg/kerr"
 
+	"balsa/cmd/balsa/internal/cli"
 	"balsa/cmd/balsa/internal/connect"
-	"balsa/cmd/balsa/internal/exit"
-	"balsa/cmd/balsa/internal/flagvalue"
-	"balsa/cmd/balsa/internal/show"
-	"balsa/cmd/balsa/internal/stdio"
-	"balsa/internal/denial"
 	"balsa/internal/human"
+	"balsa/internal/rules/kafkaerr"
 	"balsa/protocol/queue"
 )
 
 type queueCreateCmd struct {
 	connect.Connection
-	show.Format
-	Name          string             `arg:"" help:"Name of the queue, which is that of its topic and its first group."`
-	Partitions    int32              `short:"p" default:"-1" help:"Number of partitions (default: the broker's num.partitions)."`
-	Replicas      int16              `short:"r" default:"-1" help:"Replicas of each partition (default: the broker's choice)."`
-	Group         []string           `short:"g" placeholder:"NAME" help:"Group that gets every message; several make a fan-out queue (default: one with the queue's name)."`
-	Visibility    flagvalue.Period   `placeholder:"DURATION" help:"How long a received message is hidden from others (default: the broker's, 30s)."`
-	MaxDeliveries int                `placeholder:"N" help:"How often a message is delivered before it is given up (default: the broker's, 5)."`
-	DeadLetters   optionalName       `xor:"dead" help:"Keep messages that are given up in NAME.dead (the default) or, with --dead-letters=TOPIC, in another topic."`
-	NoDeadLetters bool               `xor:"dead" help:"Delete messages that are given up."`
-	Ordered       bool               `help:"Deliver messages with the same key in order, one at a time."`
-	MaxInFlight   int                `placeholder:"N" help:"How many messages of a partition can be in flight (default: the broker's)."`
-	TTL           flagvalue.Lifetime `name:"ttl" placeholder:"DURATION" help:"How long a message waits at most, such as 12h or 7d (default: without limit)."`
-	Deduplicate   string             `placeholder:"id|content" help:"Store a message only once if its id (see queue send --deduplication-id), or also its content, is repeated within the window."`
-	Window        flagvalue.Period   `placeholder:"DURATION" help:"How long repeated messages are recognised (default: the broker's, 5m)."`
-	Unique        bool               `help:"Store no message while one with the same id is not done, however long that takes."`
-	Fair          bool               `help:"Let the keys of waiting messages take turns, so that a busy key does not hold up the others."`
+	cli.Format
+	Name          string       `arg:"" help:"Name of the queue, which is that of its topic and its first group."`
+	Partitions    int32        `short:"p" default:"-1" help:"Number of partitions (default: the broker's num.partitions)."`
+	Replicas      int16        `short:"r" default:"-1" help:"Replicas of each partition (default: the broker's choice)."`
+	Group         []string     `short:"g" placeholder:"NAME" help:"Group that gets every message; several make a fan-out queue (default: one with the queue's name)."`
+	Visibility    cli.Period   `placeholder:"DURATION" help:"How long a received message is hidden from others (default: the broker's, 30s)."`
+	MaxDeliveries int          `placeholder:"N" help:"How often a message is delivered before it is given up (default: the broker's, 5)."`
+	DeadLetters   optionalName `xor:"dead" help:"Keep messages that are given up in NAME.dead (the default) or, with --dead-letters=TOPIC, in another topic."`
+	NoDeadLetters bool         `xor:"dead" help:"Delete messages that are given up."`
+	Ordered       bool         `help:"Deliver messages with the same key in order, one at a time."`
+	MaxInFlight   int          `placeholder:"N" help:"How many messages of a partition can be in flight (default: the broker's)."`
+	TTL           cli.Lifetime `name:"ttl" placeholder:"DURATION" help:"How long a message waits at most, such as 12h or 7d (default: without limit)."`
+	Deduplicate   string       `placeholder:"id|content" help:"Store a message only once if its id (see queue send --deduplication-id), or also its content, is repeated within the window."`
+	Window        cli.Period   `placeholder:"DURATION" help:"How long repeated messages are recognised (default: the broker's, 5m)."`
+	Unique        bool         `help:"Store no message while one with the same id is not done, however long that takes."`
+	Fair          bool         `help:"Let the keys of waiting messages take turns, so that a busy key does not hold up the others."`
 	keyLimits
 	messageFilter
 	IfNotExists bool `help:"Succeed if the queue exists already. Missing groups are created, and the groups' configs are set. Other flags that differ from the queue get a warning."`
@@ -73,12 +70,12 @@ func (o *optionalName) Decode(ctx *kong.DecodeContext) error {
 func (o *optionalName) IsBool() bool { return true }
 
 // Run creates all of the queue, or nothing.
-func (c *queueCreateCmd) Run(ctx context.Context, std *stdio.Streams, command *kong.Context) error {
+func (c *queueCreateCmd) Run(ctx context.Context, std *cli.Streams, command *kong.Context) error {
 	if err := c.check(); err != nil {
 		return err
 	}
 	for _, note := range c.zeroNotes(command) {
-		stdio.Warnf(std, "%s", note)
+		cli.Warnf(std, "%s", note)
 	}
 	q, ctx, done, err := limitedQueues(ctx, &c.Connection)
 	if err != nil {
@@ -90,7 +87,7 @@ func (c *queueCreateCmd) Run(ctx context.Context, std *stdio.Streams, command *k
 	}
 	spec, compared := c.compare(ctx, q, command)
 	created, err := q.Create(ctx, spec)
-	if denial.Is(err) && len(spec.GroupConfigs) == 0 {
+	if kafkaerr.IsDenied(err) && len(spec.GroupConfigs) == 0 {
 		if found, ok := c.existing(ctx, q); ok {
 			unapplied := slices.DeleteFunc(compared.differences, func(d queue.Difference) bool { return d.Applied })
 			defer c.tell(std, comparison{differences: unapplied})
@@ -106,7 +103,7 @@ func (c *queueCreateCmd) Run(ctx context.Context, std *stdio.Streams, command *k
 	}
 	defer warnOfFifo(std, c.Name, int(created.Partitions))
 	if c.JSON() {
-		return show.JSON(std.Out, struct {
+		return cli.PrintJSON(std.Out, struct {
 			queue.Created
 			Differences []queue.Difference `json:"differences,omitempty"`
 		}{created, compared.differences})
@@ -134,9 +131,9 @@ func (c *queueCreateCmd) existing(ctx context.Context, q *queueClient) (found qu
 }
 
 // printExisting says nothing about dead letters, because the user may not be able to see them.
-func (c *queueCreateCmd) printExisting(std *stdio.Streams, found queue.Created) error {
+func (c *queueCreateCmd) printExisting(std *cli.Streams, found queue.Created) error {
 	if c.JSON() {
-		return show.JSON(std.Out, found)
+		return cli.PrintJSON(std.Out, found)
 	}
 	fmt.Fprintf(std.Out, "queue %s already exists: %s, %s each\n", found.Name,
 		human.Plural(int64(found.Partitions), "partition"), human.Plural(int64(found.Replicas), "replica"))
@@ -153,17 +150,17 @@ func (c *queueCreateCmd) check() error {
 	}
 	switch {
 	case c.Partitions == 0 || c.Partitions < -1 || c.Replicas == 0 || c.Replicas < -1:
-		return exit.Usagef("", "--partitions and --replicas must be at least 1")
+		return cli.Usagef("", "--partitions and --replicas must be at least 1")
 	case c.MaxDeliveries < 0 || c.MaxInFlight < 0:
-		return exit.Usagef("", "--max-deliveries and --max-in-flight must be at least 1")
+		return cli.Usagef("", "--max-deliveries and --max-in-flight must be at least 1")
 	case c.Deduplicate != "" && c.Deduplicate != queue.DeduplicateID && c.Deduplicate != queue.DeduplicateContent:
-		return exit.Usagef("", "--deduplicate %s: want id or content", c.Deduplicate)
+		return cli.Usagef("", "--deduplicate %s: want id or content", c.Deduplicate)
 	case c.Window > 0 && c.Unique:
-		return exit.Usagef("", "--window and --unique exclude each other")
+		return cli.Usagef("", "--window and --unique exclude each other")
 	case c.Window > 0 && c.Deduplicate == "":
-		return exit.Usagef("", "--window is for --deduplicate")
+		return cli.Usagef("", "--window is for --deduplicate")
 	case c.DeadLetters.name == c.Name:
-		return exit.Usagef("", "a queue cannot hold its own dead letters")
+		return cli.Usagef("", "a queue cannot hold its own dead letters")
 	}
 	return nil
 }
@@ -185,19 +182,19 @@ func (c *queueCreateCmd) spec() queue.Spec {
 // explain names the flag that an error is about.
 func (c *queueCreateCmd) explain(ctx context.Context, q *queueClient, err error) error {
 	if ambiguous, ok := errors.AsType[*queue.AmbiguousError](err); ok {
-		return exit.Usagef("choose with --dead-letters=TOPIC", "%w", ambiguous)
+		return cli.Usagef("choose with --dead-letters=TOPIC", "%w", ambiguous)
 	}
 	if errors.Is(err, kerr.InvalidConfig) && strings.Contains(err.Error(), "cleanup.policy") {
-		return exit.Failf("Apache Kafka has no queues that delete acknowledged messages; create a topic there, and read it with `balsa queue receive`", "%w", err)
+		return cli.Failf("Apache Kafka has no queues that delete acknowledged messages; create a topic there, and read it with `balsa queue receive`", "%w", err)
 	}
 	if refused, ok := errors.AsType[*queue.ConfigError](err); ok && c.flagOf(refused.Config) != "" {
-		return exit.Usagef("choose another value for "+c.flagOf(refused.Config), "%w", err)
+		return cli.Usagef("choose another value for "+c.flagOf(refused.Config), "%w", err)
 	}
 	if partial, ok := errors.AsType[*queue.PartialError](err); ok {
-		return exit.Failf("run this again with --if-not-exists, which goes on where it stopped", "%w", partial.Err)
+		return cli.Failf("run this again with --if-not-exists, which goes on where it stopped", "%w", partial.Err)
 	}
 	if errors.Is(err, kerr.TopicAlreadyExists) {
-		return exit.Failf("`--if-not-exists` makes this a success, and sets up its groups", "%w", err)
+		return cli.Failf("`--if-not-exists` makes this a success, and sets up its groups", "%w", err)
 	}
 	return q.explain(ctx, err)
 }
@@ -210,7 +207,7 @@ func (c *queueCreateCmd) flagOf(config string) string {
 	}[config]
 }
 
-func (c *queueCreateCmd) print(std *stdio.Streams, created queue.Created) {
+func (c *queueCreateCmd) print(std *cli.Streams, created queue.Created) {
 	what := "created queue " + created.Name
 	if created.Existed {
 		what = "queue " + created.Name + " already exists"

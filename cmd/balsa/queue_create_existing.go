@@ -8,10 +8,9 @@ import (
 
 	"github.com/alecthomas/kong"
 
-	"balsa/cmd/balsa/internal/stdio"
+	"balsa/cmd/balsa/internal/cli"
+	"balsa/internal/client/operator"
 	"balsa/internal/keylimit"
-	"balsa/internal/operator"
-	"balsa/internal/remedy"
 	"balsa/internal/safetext"
 	"balsa/protocol/queue"
 )
@@ -62,9 +61,9 @@ func (c *queueCreateCmd) compare(ctx context.Context, q *queueClient, command *k
 }
 
 // tell prints the changes, unless the output is JSON, and warns of each flag that had no effect.
-func (c *queueCreateCmd) tell(std *stdio.Streams, found comparison) {
+func (c *queueCreateCmd) tell(std *cli.Streams, found comparison) {
 	if found.err != nil {
-		stdio.Warnf(std, "cannot compare queue %s with the flags; its topic stays as it is: %v", c.Name, found.err)
+		cli.Warnf(std, "cannot compare queue %s with the flags; its topic stays as it is: %v", c.Name, found.err)
 	}
 	noted := map[string]bool{} // several groups get a note once
 	for _, d := range found.differences {
@@ -94,7 +93,7 @@ func (c *queueCreateCmd) tell(std *stdio.Streams, found comparison) {
 }
 
 // warnOfUnpaused warns of each group that was added while other groups of the queue are paused.
-func (c *queueCreateCmd) warnOfUnpaused(ctx context.Context, std *stdio.Streams, q *queueClient, found comparison) {
+func (c *queueCreateCmd) warnOfUnpaused(ctx context.Context, std *cli.Streams, q *queueClient, found comparison) {
 	for _, d := range found.differences {
 		if d.Setting != "group" {
 			continue
@@ -102,17 +101,17 @@ func (c *queueCreateCmd) warnOfUnpaused(ctx context.Context, std *stdio.Streams,
 		queues, _ := q.List(ctx) // only for a warning
 		i := slices.IndexFunc(queues, func(info queue.Info) bool { return info.Name == c.Name })
 		if i >= 0 && len(queues[i].Paused) > 0 && !slices.Contains(queues[i].Paused, d.Group) {
-			stdio.Warnf(std, "the new group %s is not paused, and gets messages; `balsa queue pause %s %s` pauses it",
+			cli.Warnf(std, "the new group %s is not paused, and gets messages; `balsa queue pause %s %s` pauses it",
 				d.Group, safetext.Flag("--group", d.Group), safetext.Arguments(c.Name))
 		}
 	}
 }
 
 // warnUnchanged warns of a flag that --if-not-exists does not apply to a topic or a queue.
-func warnUnchanged(std *stdio.Streams, flag, kind, name string, d queue.Difference) {
+func warnUnchanged(std *cli.Streams, flag, kind, name string, d queue.Difference) {
 	advice := "partitions cannot be removed, so only a new " + kind + " can have fewer"
-	if command, ok := remedy.Topic(name, d); ok {
+	if command, ok := operator.TopicRemedy(name, d); ok {
 		advice = "`" + command + "` changes it"
 	}
-	stdio.Warnf(std, "%s does not change %s %s, which exists: %s; %s", flag, kind, name, d, advice)
+	cli.Warnf(std, "%s does not change %s %s, which exists: %s; %s", flag, kind, name, d, advice)
 }

@@ -7,7 +7,7 @@ import (
 	"github.com/twmb/franz-go/pkg/kerr"
 	"github.com/twmb/franz-go/pkg/kmsg"
 
-	"balsa/cmd/balsa/internal/exit"
+	"balsa/cmd/balsa/internal/cli"
 	"balsa/protocol/queue"
 )
 
@@ -37,12 +37,12 @@ func TestQueueCreateIsWholeOrNothing(t *testing.T) {
 		return resp, nil, len(resp.Resources) > 0
 	})
 	_, stderr, code := k.balsa("", "queue", "create", "jobs", "--dead-letters", "--visibility", "1ms")
-	if code != exit.Usage || !strings.Contains(stderr, "--visibility") {
+	if code != cli.ExitUsage || !strings.Contains(stderr, "--visibility") {
 		t.Errorf("exit code %d, %s", code, stderr)
 	}
 	nothing("a visibility that is too short")
 	k.must("", "topic", "create", "log")
-	if _, stderr, code = k.balsa("", "queue", "create", "log", "--dead-letters"); code != exit.Failed {
+	if _, stderr, code = k.balsa("", "queue", "create", "log", "--dead-letters"); code != cli.ExitFailed {
 		t.Errorf("exit code %d, %s", code, stderr)
 	}
 	k.must("", "topic", "delete", "log")
@@ -57,13 +57,13 @@ func TestQueueCreateIsWholeOrNothing(t *testing.T) {
 		}
 		return nil, nil, false
 	})
-	if _, stderr, code = k.balsa("", "queue", "create", "jobs", "-g", "mail", "-g", "push", "--dead-letters"); code != exit.Failed || !strings.Contains(stderr, "nothing is created") {
+	if _, stderr, code = k.balsa("", "queue", "create", "jobs", "-g", "mail", "-g", "push", "--dead-letters"); code != cli.ExitFailed || !strings.Contains(stderr, "nothing is created") {
 		t.Errorf("exit code %d, %s", code, stderr)
 	}
 	nothing("a group that cannot be made")
 
 	// With --if-not-exists others may use the queue already.
-	if _, stderr, code = k.balsa("", "queue", "create", "jobs", "-g", "mail", "-g", "push", "--if-not-exists"); code != exit.Failed || !strings.Contains(stderr, "goes on where it stopped") {
+	if _, stderr, code = k.balsa("", "queue", "create", "jobs", "-g", "mail", "-g", "push", "--if-not-exists"); code != cli.ExitFailed || !strings.Contains(stderr, "goes on where it stopped") {
 		t.Errorf("exit code %d, %s", code, stderr)
 	}
 	if left := k.must("", "topic", "list"); !strings.Contains(left, "jobs") {

@@ -5,18 +5,16 @@ import (
 	"errors"
 	"fmt"
 
-	"balsa/cmd/balsa/internal/ask"
+	"balsa/cmd/balsa/internal/cli"
 	"balsa/cmd/balsa/internal/connect"
-	"balsa/cmd/balsa/internal/inspect"
-	"balsa/cmd/balsa/internal/stdio"
+	"balsa/internal/client/operator"
 	"balsa/internal/human"
-	"balsa/internal/operator"
 	"balsa/protocol/queue"
 )
 
 type queueDeleteCmd struct {
 	connect.Connection
-	ask.Confirmation
+	cli.Confirmation
 	Name        string `arg:"" help:"Queue to delete, with its messages and schedules."`
 	DeadLetters bool   `help:"Also delete its dead letters. Without this flag their topic is deleted only if it is empty."`
 	IfExists    bool   `help:"Succeed if the queue is not there."`
@@ -33,7 +31,7 @@ With ACLs, the dead-letter topic stays if the user who named it may not both rea
 }
 
 // Run prints the deleted queues, also if the command fails half-way.
-func (c *queueDeleteCmd) Run(ctx context.Context, std *stdio.Streams) error {
+func (c *queueDeleteCmd) Run(ctx context.Context, std *cli.Streams) error {
 	q, err := dialQueues(ctx, &c.Connection)
 	if err != nil {
 		return err
@@ -59,5 +57,5 @@ func (c *queueDeleteCmd) Run(ctx context.Context, std *stdio.Streams) error {
 		fmt.Fprintf(std.Out, "queue %s does not exist\n", c.Name)
 		return nil
 	}
-	return inspect.ForDeletion(q.explain(ctx, err))
+	return cli.WithDeletionHint(q.explain(ctx, err))
 }

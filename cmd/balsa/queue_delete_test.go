@@ -7,7 +7,7 @@ import (
 	"github.com/twmb/franz-go/pkg/kgo"
 	"github.com/twmb/franz-go/pkg/kmsg"
 
-	"balsa/cmd/balsa/internal/exit"
+	"balsa/cmd/balsa/internal/cli"
 	"balsa/protocol/queue"
 )
 
@@ -18,7 +18,7 @@ func TestQueueDeleteSharedDeadLetters(t *testing.T) {
 	k.must("", "queue", "create", "mails", "-p", "1", "-r", "1", "--dead-letters=jobs.dead")
 	k.produce(letter(3, "jobs", "rejected", "", "precious"))
 	_, stderr, code := k.balsa("", "queue", "delete", "mails", "--dead-letters")
-	if code != exit.Failed || !strings.Contains(stderr, "nothing deleted: the dead letters of group jobs are in jobs.dead too") {
+	if code != cli.ExitFailed || !strings.Contains(stderr, "nothing deleted: the dead letters of group jobs are in jobs.dead too") {
 		t.Errorf("exit code %d: %s", code, stderr)
 	}
 	if letters := k.must("", "queue", "dead-letters", "jobs"); !strings.Contains(letters, "precious") {
@@ -40,7 +40,7 @@ func TestQueueDeleteKeepsDeadLetters(t *testing.T) {
 	k.must("", "queue", "create", "jobs", "-p", "1", "-r", "1")
 	k.produce(letter(3, "jobs", "rejected", "", "precious"))
 	out, stderr, code := k.balsa("", "queue", "delete", "jobs")
-	if out != "deleted queue jobs\n" || code != exit.OK || stderr != "its dead letters stay in jobs.dead\n" {
+	if out != "deleted queue jobs\n" || code != cli.ExitOK || stderr != "its dead letters stay in jobs.dead\n" {
 		t.Errorf("exit code %d: %s%s", code, out, stderr)
 	}
 	if letters := k.must("", "queue", "peek", "jobs.dead"); !strings.Contains(letters, "precious") {
@@ -65,7 +65,7 @@ func TestQueueDeleteWithMembers(t *testing.T) {
 			t.Fatal(resp, err)
 		}
 		_, stderr, code := k.balsa("", "queue", "delete", "news", "--dead-letters")
-		if code != exit.Failed || !strings.Contains(stderr, "nothing deleted: group "+group+": NON_EMPTY_GROUP") {
+		if code != cli.ExitFailed || !strings.Contains(stderr, "nothing deleted: group "+group+": NON_EMPTY_GROUP") {
 			t.Errorf("exit code %d: %s", code, stderr)
 		}
 		var queues []queue.Info

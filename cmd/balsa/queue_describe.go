@@ -7,17 +7,16 @@ import (
 	"slices"
 	"time"
 
+	"balsa/cmd/balsa/internal/cli"
 	"balsa/cmd/balsa/internal/connect"
-	"balsa/cmd/balsa/internal/show"
-	"balsa/cmd/balsa/internal/stdio"
-	"balsa/internal/denial"
 	"balsa/internal/human"
+	"balsa/internal/rules/kafkaerr"
 	"balsa/protocol/queue"
 )
 
 type queueDescribeCmd struct {
 	connect.Connection
-	show.Format
+	cli.Format
 	Name string `arg:"" help:"Queue to describe."`
 }
 
@@ -36,7 +35,7 @@ type queueDescription struct {
 }
 
 // Run shows the queue, and then each of its groups.
-func (c *queueDescribeCmd) Run(ctx context.Context, std *stdio.Streams) error {
+func (c *queueDescribeCmd) Run(ctx context.Context, std *cli.Streams) error {
 	q, ctx, done, err := limitedQueues(ctx, &c.Connection)
 	if err != nil {
 		return err
@@ -46,7 +45,7 @@ func (c *queueDescribeCmd) Run(ctx context.Context, std *stdio.Streams) error {
 	if d.Setup, err = q.Setup(ctx, c.Name); err != nil {
 		return q.explain(ctx, err)
 	}
-	if d.Schedules, err = q.Schedules(ctx, c.Name); err != nil && !denial.Is(err) {
+	if d.Schedules, err = q.Schedules(ctx, c.Name); err != nil && !kafkaerr.IsDenied(err) {
 		return q.explain(ctx, err)
 	}
 	stats, err := q.Stats(ctx, c.Name)
@@ -58,7 +57,7 @@ func (c *queueDescribeCmd) Run(ctx context.Context, std *stdio.Streams) error {
 		d.Stats[i] = queueStatsRow{stats[i], a}
 	}
 	if c.JSON() {
-		return show.JSON(std.Out, d)
+		return cli.PrintJSON(std.Out, d)
 	}
 	d.print(std.Out)
 	return nil
@@ -87,7 +86,7 @@ func (d *queueDescription) printGroup(w io.Writer, g *queue.GroupSetup) {
 	}
 	s := &d.Stats[i]
 	fmt.Fprintf(w, "group %s: waiting %s  in flight %s  delayed %s  dead letters %s\n", g.Name,
-		show.Count(s.Waiting), show.Count(s.InFlight), show.Count(s.Delayed), show.Count(s.DeadLetters))
+		cli.Count(s.Waiting), cli.Count(s.InFlight), cli.Count(s.Delayed), cli.Count(s.DeadLetters))
 	for _, line := range s.Lines(time.Local) {
 		fmt.Fprintln(w, line)
 	}
@@ -109,7 +108,7 @@ func printSettings(w io.Writer, settings []queue.Setting) {
 		fmt.Fprintln(w, "settings unknown: this user lacks the right describe-configs")
 		return
 	}
-	g := show.NewGrid("setting", "value", "source", "meaning")
+	g := cli.NewGrid("setting", "value", "source", "meaning")
 	for _, s := range settings {
 		source := "set"
 		if s.Default {

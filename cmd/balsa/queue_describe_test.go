@@ -7,7 +7,7 @@ import (
 
 	"github.com/twmb/franz-go/pkg/kgo"
 
-	"balsa/cmd/balsa/internal/exit"
+	"balsa/cmd/balsa/internal/cli"
 )
 
 // varying matches the times and member ids in a transcript, and the lines about the last hour.
@@ -72,7 +72,7 @@ func TestPeekWithoutStates(t *testing.T) {
 		t.Errorf("by key: %s", got)
 	}
 	_, stderr, code := k.balsa("", "queue", "peek", "jobs", "--state", "waiting")
-	if code == exit.OK || !strings.Contains(stderr, "does not tell the states") {
+	if code == cli.ExitOK || !strings.Contains(stderr, "does not tell the states") {
 		t.Errorf("by state: exit code %d, %s", code, stderr)
 	}
 }

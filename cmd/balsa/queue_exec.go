@@ -12,8 +12,7 @@ import (
 
 	"github.com/twmb/franz-go/pkg/kerr"
 
-	"balsa/cmd/balsa/internal/exit"
-	"balsa/cmd/balsa/internal/stdio"
+	"balsa/cmd/balsa/internal/cli"
 	"balsa/internal/human"
 	"balsa/protocol/queue"
 )
@@ -42,7 +41,7 @@ const (
 // worker runs a command for each message.
 type worker struct {
 	*queueReceiveCmd
-	std    *stdio.Streams
+	std    *cli.Streams
 	member *queue.Member
 	ended  chan outcome
 	guards guards
@@ -70,7 +69,7 @@ type outcome struct {
 
 // work runs the command for each message. It ends when it is interrupted, after --max messages, or
 // when no message has come for --wait. After the first interrupt it waits for running commands.
-func (c *queueReceiveCmd) work(ctx context.Context, std *stdio.Streams, member *queue.Member) error {
+func (c *queueReceiveCmd) work(ctx context.Context, std *cli.Streams, member *queue.Member) error {
 	w := &worker{queueReceiveCmd: c, std: std, member: member, ended: make(chan outcome, c.Parallel), free: c.Parallel, left: -1}
 	if c.Max != nil {
 		w.left = *c.Max
@@ -89,15 +88,15 @@ func (c *queueReceiveCmd) work(ctx context.Context, std *stdio.Streams, member *
 	}
 	switch {
 	case w.unrunnable != nil:
-		return exit.Failf("see the message of the shell above", "the command cannot be found or run (%w), so its messages were given back", w.unrunnable)
+		return cli.Failf("see the message of the shell above", "the command cannot be found or run (%w), so its messages were given back", w.unrunnable)
 	case w.notRun >= maxNotRun:
-		return exit.Failf("see the messages of the shell above", "the command ended with 126 or 127 for %d messages in a row, so it probably cannot be found or run", w.notRun)
+		return cli.Failf("see the messages of the shell above", "the command ended with 126 or 127 for %d messages in a row, so it probably cannot be found or run", w.notRun)
 	case err != nil && !errors.Is(err, context.Canceled):
 		return err
 	case w.failed > 0:
-		return exit.ErrPrinted
+		return cli.ErrPrinted
 	case w.done+w.failed == 0 && err == nil:
-		return &exit.Error{Err: fmt.Errorf("no message came within %s", human.Roughly(c.Wait.Duration())), Code: exit.Nothing}
+		return &cli.Error{Err: fmt.Errorf("no message came within %s", human.Roughly(c.Wait.Duration())), Code: cli.ExitNothing}
 	}
 	return nil
 }
@@ -107,7 +106,7 @@ func (c *queueReceiveCmd) work(ctx context.Context, std *stdio.Streams, member *
 // process at once. Then the messages would stay hidden until their visibility timeout ends, and the
 // commands would be killed without a chance to clean up.
 func (w *worker) interrupted(end context.CancelFunc) {
-	again, stop := signal.NotifyContext(w.commands, stdio.Interrupts()...)
+	again, stop := signal.NotifyContext(w.commands, cli.Interrupts()...)
 	defer stop()
 	if n := w.running.Load(); n > 0 {
 		w.say("waiting for %s; another interrupt ends what runs", human.Plural(int64(n), "command"))
@@ -160,7 +159,7 @@ func (w *worker) next(ctx context.Context, idleSince time.Time) ([]queue.Message
 		if err == nil || ctx.Err() != nil || !queue.Temporary(err) {
 			return messages, err
 		}
-		w.say("%s; trying again", exit.OneLine(err)) // a worker outlives an outage of its brokers
+		w.say("%s; trying again", cli.OneLine(err)) // a worker outlives an outage of its brokers
 	}
 }
 

@@ -14,8 +14,8 @@ import (
 	"syscall"
 	"time"
 
-	"balsa/cmd/balsa/internal/recordtext"
-	"balsa/cmd/balsa/internal/stdio"
+	"balsa/cmd/balsa/internal/cli"
+	"balsa/cmd/balsa/internal/recordcmd"
 	"balsa/protocol/queue"
 )
 
@@ -29,16 +29,16 @@ func (w *worker) runCommand(message queue.Message) (lastLine string, _ error) {
 		return os.ErrProcessDone // then Run returns the exit status, not the context's error
 	}
 	command.Env = append(os.Environ(), environment(message)...)
-	command.Stdin, command.Stdout = bytes.NewReader(message.Value), stdio.Unwrapped(w.std.Out)
+	command.Stdin, command.Stdout = bytes.NewReader(message.Value), cli.Unwrapped(w.std.Out)
 	// Limits the wait for background processes of the command, which may keep its pipes open, and
 	// the time between SIGTERM and SIGKILL.
 	command.WaitDelay = time.Second
 	w.running.Add(1)
 	defer w.running.Add(-1)
-	if command.Stderr = stdio.Verbatim(w.std.Err); stdio.IsTerminal(command.Stderr) {
+	if command.Stderr = cli.Verbatim(w.std.Err); cli.IsTerminal(command.Stderr) {
 		return "", w.guards.run(command) // programs behave differently without their terminal
 	}
-	stderr, err := stdio.NewTail(command.Stderr)
+	stderr, err := cli.NewTail(command.Stderr)
 	if err != nil {
 		return "", err
 	}
@@ -97,7 +97,7 @@ func environment(message queue.Message) []string {
 		"MESSAGE_RECEIPT=" + message.Receipt.String(),
 		"MESSAGE_DELIVERIES=" + strconv.Itoa(message.Deliveries),
 		"MESSAGE_KEY=" + variable(message.Key),
-		"MESSAGE_HEADERS=" + variable([]byte(recordtext.HeaderList(message.Headers))),
+		"MESSAGE_HEADERS=" + variable([]byte(recordcmd.HeaderList(message.Headers))),
 		"MESSAGE_TIME=" + strconv.FormatInt(message.Timestamp.UnixMilli(), 10),
 		"MESSAGE_TOPIC=" + message.Receipt.Topic,
 		"MESSAGE_PARTITION=" + strconv.Itoa(int(message.Partition)),

@@ -8,7 +8,7 @@ import (
 
 	"github.com/twmb/franz-go/pkg/kgo"
 
-	"balsa/cmd/balsa/internal/stdio"
+	"balsa/cmd/balsa/internal/cli"
 	"balsa/protocol/queue"
 )
 
@@ -20,7 +20,7 @@ func TestExecKeepsOrderInOneLog(t *testing.T) {
 	defer file.Close()
 	w := &worker{
 		queueReceiveCmd: &queueReceiveCmd{Exec: strings.Repeat("echo out; echo err >&2;", 200)},
-		std:             &stdio.Streams{Out: file, Err: file}, commands: t.Context(), guards: make(guards, 1),
+		std:             &cli.Streams{Out: file, Err: file}, commands: t.Context(), guards: make(guards, 1),
 	}
 	defer w.guards.stop()
 	last, err := w.runCommand(queue.Message{Record: &kgo.Record{}})

@@ -5,14 +5,13 @@ import (
 
 	"github.com/alecthomas/kong"
 
-	"balsa/cmd/balsa/internal/flagvalue"
-	"balsa/cmd/balsa/internal/stdio"
+	"balsa/cmd/balsa/internal/cli"
 	"balsa/protocol/queue"
 )
 
 type queueExtendCmd struct {
 	receiptsCmd
-	Visibility flagvalue.Period `placeholder:"DURATION" help:"How long from now on (default: as the queue was created)."`
+	Visibility cli.Period `placeholder:"DURATION" help:"How long from now on (default: as the queue was created)."`
 }
 
 // Help is shown below the flags.
@@ -24,7 +23,7 @@ Example:
 }
 
 // Run extends the visibility timeout of the messages.
-func (c *queueExtendCmd) Run(ctx context.Context, std *stdio.Streams, command *kong.Context) error {
+func (c *queueExtendCmd) Run(ctx context.Context, std *cli.Streams, command *kong.Context) error {
 	warnOfZeroVisibility(std, command)
 	return c.acknowledge(ctx, std, acknowledgement{kind: queue.Renew, span: c.Visibility.Duration(), past: "extended"})
 }

@@ -3,7 +3,7 @@ package main
 import (
 	"encoding/json"
 
-	"balsa/cmd/balsa/internal/exit"
+	"balsa/cmd/balsa/internal/cli"
 	"balsa/server/filter"
 )
 
@@ -16,11 +16,11 @@ type messageFilter struct {
 
 func (f *messageFilter) check() error {
 	if f.On != "" && f.Pattern == "" {
-		return exit.Usagef("", "--on is for --pattern")
+		return cli.Usagef("", "--on is for --pattern")
 	}
 	if policy := f.policy(); policy != "" {
 		if _, err := filter.Parse(policy); err != nil {
-			return exit.Usagef("`balsa queue create --help` has an example", "--filter: %w", err)
+			return cli.Usagef("`balsa queue create --help` has an example", "--filter: %w", err)
 		}
 	}
 	return nil

@@ -7,11 +7,9 @@ import (
 	"regexp"
 	"slices"
 
+	"balsa/cmd/balsa/internal/cli"
 	"balsa/cmd/balsa/internal/connect"
-	"balsa/cmd/balsa/internal/exit"
-	"balsa/cmd/balsa/internal/recordtext"
-	"balsa/cmd/balsa/internal/show"
-	"balsa/cmd/balsa/internal/stdio"
+	"balsa/cmd/balsa/internal/recordcmd"
 	"balsa/protocol/queue"
 )
 
@@ -47,16 +45,16 @@ func (f *letterFilter) filter() (queue.LetterFilter, error) {
 	}
 	key, err := regexp.Compile(f.MatchKey)
 	if err != nil {
-		return filter, exit.Usagef("write a regular expression, such as ^user-", "--match-key: %w", err)
+		return filter, cli.Usagef("write a regular expression, such as ^user-", "--match-key: %w", err)
 	}
 	filter.Key = key
 	return filter, nil
 }
 
 // Run prints the dead letters, the oldest first.
-func (c *queueDeadLettersCmd) Run(ctx context.Context, std *stdio.Streams) error {
+func (c *queueDeadLettersCmd) Run(ctx context.Context, std *cli.Streams) error {
 	if c.Max < 1 || c.Max > maxReceive {
-		return exit.Usagef("", "--max must be 1 to %d", maxReceive)
+		return cli.Usagef("", "--max must be 1 to %d", maxReceive)
 	}
 	filter, err := c.filter()
 	if err != nil {
@@ -66,7 +64,7 @@ func (c *queueDeadLettersCmd) Run(ctx context.Context, std *stdio.Streams) error
 	if err != nil {
 		return err
 	}
-	decoder := recordtext.NewDecoder(session, std)
+	decoder := recordcmd.NewDecoder(session, std)
 	defer decoder.Finish()
 	q, ctx, done, err := limitedQueues(ctx, &c.Connection)
 	if err != nil {
@@ -80,8 +78,8 @@ func (c *queueDeadLettersCmd) Run(ctx context.Context, std *stdio.Streams) error
 	letters = letters[:min(len(letters), c.Max)]
 	if c.Output == "json" {
 		for _, letter := range letters {
-			line := newJSONLetter(letter, recordtext.DecodedJSON(decoder.Decode(ctx, letter.Record)))
-			if err := recordtext.PrintLine(std.Out, line); err != nil {
+			line := newJSONLetter(letter, recordcmd.DecodedJSON(decoder.Decode(ctx, letter.Record)))
+			if err := recordcmd.PrintLine(std.Out, line); err != nil {
 				return fmt.Errorf("write output: %w", err)
 			}
 		}
@@ -101,7 +99,7 @@ func (c *queueDeadLettersCmd) Run(ctx context.Context, std *stdio.Streams) error
 }
 
 // letters returns the dead letters of a queue that match, and tells if there may be more.
-func (q *queueClient) letters(ctx context.Context, std *stdio.Streams, name string, filter queue.LetterFilter) ([]queue.DeadLetter, error) {
+func (q *queueClient) letters(ctx context.Context, std *cli.Streams, name string, filter queue.LetterFilter) ([]queue.DeadLetter, error) {
 	found, err := q.DeadLetters(ctx, name, filter)
 	for _, topic := range found.Partial {
 		fmt.Fprintf(std.Err, "looked at the oldest %d of %s\n", queue.MaxLetters, topic)
@@ -111,18 +109,18 @@ func (q *queueClient) letters(ctx context.Context, std *stdio.Streams, name stri
 
 // printLetters prints the table. Scripts take the rest of a line for the value, so they get the
 // column of errors only if they ask for it.
-func printLetters(std *stdio.Streams, letters []queue.DeadLetter, withErrors bool) error {
+func printLetters(std *cli.Streams, letters []queue.DeadLetter, withErrors bool) error {
 	header := []any{"died", "from", "group", "deliveries", "reason", "key", "value"}
-	if withErrors || stdio.IsTerminal(std.Out) {
+	if withErrors || cli.IsTerminal(std.Out) {
 		header = append(header, "last error")
 	} else if slices.ContainsFunc(letters, func(l queue.DeadLetter) bool { return l.LastError != "" }) {
 		defer fmt.Fprintln(std.Err, "`balsa queue dead-letters --errors` shows the last errors of the workers")
 	}
-	g := show.NewGrid(header...)
+	g := cli.NewGrid(header...)
 	for _, l := range letters {
-		from := fmt.Sprintf("%s/%s@%s", l.Topic, show.Count(l.Partition), show.Count(l.Offset))
+		from := fmt.Sprintf("%s/%s@%s", l.Topic, cli.Count(l.Partition), cli.Count(l.Offset))
 		row := []any{
-			clock(l.At), from, l.Group, show.Count(l.Deliveries), l.Reason,
+			clock(l.At), from, l.Group, cli.Count(l.Deliveries), l.Reason,
 			short(l.Record.Key), short(l.Record.Value), cmp.Or(l.LastError, "-"),
 		}
 		g.Add(row[:len(header)]...)
@@ -138,7 +136,7 @@ type jsonLetter struct {
 	Reason     string    `json:"reason"`
 	LastError  string    `json:"last_error,omitempty"`
 	Died       int64     `json:"died"` // milliseconds since the epoch
-	recordtext.JSON
+	recordcmd.JSON
 }
 
 type jsonPlace struct {
@@ -147,7 +145,7 @@ type jsonPlace struct {
 	Offset    int64  `json:"offset"`
 }
 
-func newJSONLetter(l queue.DeadLetter, record recordtext.JSON) jsonLetter {
+func newJSONLetter(l queue.DeadLetter, record recordcmd.JSON) jsonLetter {
 	return jsonLetter{
 		From: jsonPlace{l.Topic, l.Partition, l.Offset}, Group: l.Group, Deliveries: l.Deliveries, Reason: l.Reason,
 		LastError: l.LastError, Died: l.At.UnixMilli(), JSON: record,

@@ -8,17 +8,15 @@ import (
 	"strings"
 	"unicode/utf8"
 
+	"balsa/cmd/balsa/internal/cli"
 	"balsa/cmd/balsa/internal/connect"
-	"balsa/cmd/balsa/internal/exit"
-	"balsa/cmd/balsa/internal/show"
-	"balsa/cmd/balsa/internal/stdio"
 	"balsa/internal/keylimit"
 	"balsa/protocol/queue"
 )
 
 type queueLimitCmd struct {
 	connect.Connection
-	show.Format
+	cli.Format
 	Name  string  `arg:"" help:"Queue whose limits to show or change."`
 	Group string  `short:"g" placeholder:"NAME" help:"Only this group (default: all groups of the queue)."`
 	Key   *string `short:"k" placeholder:"KEY" unbounded:"" help:"Make an exception for this key (default: the limit of all other keys)."`
@@ -34,10 +32,10 @@ type keyLimits struct {
 
 func (l *keyLimits) check() error {
 	if _, err := keylimit.ParseInFlight(l.PerKey); err != nil && l.PerKey != "" {
-		return exit.Usagef("", "--per-key: %w", err)
+		return cli.Usagef("", "--per-key: %w", err)
 	}
 	if _, err := keylimit.ParseRate(l.Rate); err != nil && l.Rate != "" {
-		return exit.Usagef("", "--rate: %w", err)
+		return cli.Usagef("", "--rate: %w", err)
 	}
 	return nil
 }
@@ -54,7 +52,7 @@ Examples:
 }
 
 // Run changes a limit if a flag asks for it, and shows the limits.
-func (c *queueLimitCmd) Run(ctx context.Context, std *stdio.Streams) error {
+func (c *queueLimitCmd) Run(ctx context.Context, std *cli.Streams) error {
 	key, sets := "", c.keyLimits != keyLimits{}
 	if c.Key != nil {
 		key = *c.Key
@@ -63,13 +61,13 @@ func (c *queueLimitCmd) Run(ctx context.Context, std *stdio.Streams) error {
 	case err != nil:
 		return err
 	case c.Key != nil && key == "": // a script's empty variable must not change the limit of all keys
-		return exit.Usagef("leave it out for the limit of all keys", "--key is empty")
+		return cli.Usagef("leave it out for the limit of all keys", "--key is empty")
 	case strings.ContainsRune(key, utf8.RuneError): // the parser of flags puts it in place of invalid bytes
-		return exit.Usagef("a flag takes only text; SetLimit of package protocol/queue takes any key", "--key %.60q is not UTF-8", key)
+		return cli.Usagef("a flag takes only text; SetLimit of package protocol/queue takes any key", "--key %.60q is not UTF-8", key)
 	case len(key) > keylimit.MaxExceptionKey:
-		return exit.Usagef("", "--key has %d bytes, and the key of an exception can have at most %d", len(key), keylimit.MaxExceptionKey)
+		return cli.Usagef("", "--key has %d bytes, and the key of an exception can have at most %d", len(key), keylimit.MaxExceptionKey)
 	case c.Reset && sets:
-		return exit.Usagef("", "--reset excludes --per-key and --rate")
+		return cli.Usagef("", "--reset excludes --per-key and --rate")
 	}
 	q, ctx, done, err := limitedQueues(ctx, &c.Connection)
 	if err != nil {
@@ -97,11 +95,11 @@ func (c *queueLimitCmd) Run(ctx context.Context, std *stdio.Streams) error {
 	return c.print(std, slices.DeleteFunc(slices.Clone(limits), other))
 }
 
-func (c *queueLimitCmd) print(std *stdio.Streams, limits []queue.Limit) error {
+func (c *queueLimitCmd) print(std *cli.Streams, limits []queue.Limit) error {
 	if c.JSON() {
-		return show.JSON(std.Out, limits)
+		return cli.PrintJSON(std.Out, limits)
 	}
-	g := show.NewGrid("group", "key", "in flight", "rate")
+	g := cli.NewGrid("group", "key", "in flight", "rate")
 	for _, l := range limits {
 		g.Add(l.Group, keyCell(l.Key), l.PerKey, l.Rate)
 	}

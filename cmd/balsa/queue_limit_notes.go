@@ -5,15 +5,15 @@ import (
 	"fmt"
 	"slices"
 
-	"balsa/cmd/balsa/internal/stdio"
+	"balsa/cmd/balsa/internal/cli"
+	"balsa/internal/client/operator"
 	"balsa/internal/human"
 	"balsa/internal/keylimit"
-	"balsa/internal/operator"
 	"balsa/protocol/queue"
 )
 
 // noteLimits prints what a table of limits does not show. before has the limits before the command.
-func (q *queueClient) noteLimits(ctx context.Context, std *stdio.Streams, name string, before, after []queue.Limit) {
+func (q *queueClient) noteLimits(ctx context.Context, std *cli.Streams, name string, before, after []queue.Limit) {
 	for _, old := range before {
 		if old.PerKey != "0" || limitOf(after, old.Group, old.Key).PerKey == "0" {
 			continue
@@ -38,7 +38,7 @@ func (q *queueClient) noteLimits(ctx context.Context, std *stdio.Streams, name s
 
 // noteLongerPeriods names the groups in which a rate has got a longer period. Brokers remember a
 // delivery only for the period that held then.
-func noteLongerPeriods(std *stdio.Streams, name string, before, after []queue.Limit) {
+func noteLongerPeriods(std *cli.Streams, name string, before, after []queue.Limit) {
 	var groups []string
 	for _, l := range slices.Concat(before, after) {
 		old, _ := keylimit.ParseRate(limitOf(before, l.Group, l.Key).Rate) // brokers store only valid rates
@@ -66,7 +66,7 @@ func (q *queueClient) pausedGroups(ctx context.Context, name string, limits []qu
 }
 
 // noteZeroLimits names the groups whose limit in flight is 0, and counts the keys that pass it.
-func noteZeroLimits(std *stdio.Streams, name string, limits []queue.Limit) {
+func noteZeroLimits(std *cli.Streams, name string, limits []queue.Limit) {
 	for _, l := range limits {
 		if l.Key != "" || l.PerKey != "0" {
 			continue
@@ -99,7 +99,7 @@ func limitOf(limits []queue.Limit, group, key string) queue.Limit {
 
 // watchLimits reads the limits of a queue that may exist. The function that it returns reads them again,
 // and prints noteLimits. Both are silent after an error, because the user may not see the configs.
-func (q *queueClient) watchLimits(ctx context.Context, std *stdio.Streams, name string) (note func()) {
+func (q *queueClient) watchLimits(ctx context.Context, std *cli.Streams, name string) (note func()) {
 	before, err := q.Limits(ctx, name, "")
 	return func() {
 		if err != nil {

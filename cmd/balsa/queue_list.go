@@ -6,18 +6,17 @@ import (
 	"fmt"
 	"strings"
 
+	"balsa/cmd/balsa/internal/cli"
 	"balsa/cmd/balsa/internal/connect"
-	"balsa/cmd/balsa/internal/show"
-	"balsa/cmd/balsa/internal/stdio"
 )
 
 type queueListCmd struct {
 	connect.Connection
-	show.Format
+	cli.Format
 }
 
 // Run lists the topics that are queues, sorted by name.
-func (c *queueListCmd) Run(ctx context.Context, std *stdio.Streams) error {
+func (c *queueListCmd) Run(ctx context.Context, std *cli.Streams) error {
 	q, ctx, done, err := limitedQueues(ctx, &c.Connection)
 	if err != nil {
 		return err
@@ -28,13 +27,13 @@ func (c *queueListCmd) Run(ctx context.Context, std *stdio.Streams) error {
 		return err
 	}
 	if c.JSON() {
-		return show.JSON(std.Out, queues)
+		return cli.PrintJSON(std.Out, queues)
 	}
 	if len(queues) == 0 {
 		fmt.Fprintln(std.Err, "no queues; create one with `balsa queue create NAME`")
 		return nil
 	}
-	g := show.NewGrid("name", "partitions", "replicas", "groups", "dead letters", "subscribes to")
+	g := cli.NewGrid("name", "partitions", "replicas", "groups", "dead letters", "subscribes to")
 	for _, queue := range queues {
 		g.Add(queue.Name, queue.Partitions, queue.Replicas, names(queue.Groups), names(queue.DeadLetters), names(queue.Subscriptions))
 	}

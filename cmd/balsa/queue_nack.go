@@ -3,17 +3,15 @@ package main
 import (
 	"context"
 
-	"balsa/cmd/balsa/internal/exit"
-	"balsa/cmd/balsa/internal/flagvalue"
-	"balsa/cmd/balsa/internal/stdio"
+	"balsa/cmd/balsa/internal/cli"
 	"balsa/protocol/queue"
 )
 
 type queueNackCmd struct {
 	receiptsCmd
-	Delay  flagvalue.Period `xor:"how" placeholder:"DURATION" help:"Deliver the messages again after this time, up to 12h."`
-	Reject bool             `xor:"how" help:"Never deliver them again: they become dead letters, if the queue keeps those."`
-	Reason string           `placeholder:"TEXT" unbounded:"" help:"The worker's error, for peek and the dead letter."`
+	Delay  cli.Period `xor:"how" placeholder:"DURATION" help:"Deliver the messages again after this time, up to 12h."`
+	Reject bool       `xor:"how" help:"Never deliver them again: they become dead letters, if the queue keeps those."`
+	Reason string     `placeholder:"TEXT" unbounded:"" help:"The worker's error, for peek and the dead letter."`
 }
 
 // Help is shown below the flags.
@@ -22,9 +20,9 @@ func (c *queueNackCmd) Help() string {
 }
 
 // Run releases or rejects the messages.
-func (c *queueNackCmd) Run(ctx context.Context, std *stdio.Streams) error {
+func (c *queueNackCmd) Run(ctx context.Context, std *cli.Streams) error {
 	if c.Delay.Duration() > queue.MaxDelay {
-		return exit.Usagef("a message can be held back for 12h at most", "--delay is too long")
+		return cli.Usagef("a message can be held back for 12h at most", "--delay is too long")
 	}
 	past, failure := "given back", queue.Failure{Reason: c.Reason, Reject: c.Reject, Delay: c.Delay.Duration()}
 	if c.Reject {

@@ -6,7 +6,7 @@ import (
 
 	"github.com/twmb/franz-go/pkg/kmsg"
 
-	"balsa/cmd/balsa/internal/stdio"
+	"balsa/cmd/balsa/internal/cli"
 	"balsa/internal/keylimit"
 	"balsa/protocol"
 	"balsa/server/sqs"
@@ -39,7 +39,7 @@ func (l *keyLimits) limiting() bool {
 }
 
 // notePartitions prints the rules for senders that limits or deduplication need.
-func notePartitions(std *stdio.Streams, partitions int, limits, ids bool) {
+func notePartitions(std *cli.Streams, partitions int, limits, ids bool) {
 	if partitions <= 1 {
 		return
 	}
@@ -58,9 +58,9 @@ func notePartitions(std *stdio.Streams, partitions int, limits, ids bool) {
 }
 
 // warnOfFifo warns of a FIFO queue with several partitions, whose attributes promise too much.
-func warnOfFifo(std *stdio.Streams, name string, partitions int) {
+func warnOfFifo(std *cli.Streams, name string, partitions int) {
 	if partitions > 1 && sqs.IsFifo(name) {
-		stdio.Warnf(std, "%s has %d partitions, but a FIFO queue of SQS needs one (--partitions 1 for a new queue): "+
+		cli.Warnf(std, "%s has %d partitions, but a FIFO queue of SQS needs one (--partitions 1 for a new queue): "+
 			"one deduplication id in two message groups may be stored twice, although DeduplicationScope is queue",
 			name, partitions)
 	}

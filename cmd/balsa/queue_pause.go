@@ -8,12 +8,10 @@ import (
 	"strings"
 	"time"
 
+	"balsa/cmd/balsa/internal/cli"
 	"balsa/cmd/balsa/internal/connect"
-	"balsa/cmd/balsa/internal/exit"
-	"balsa/cmd/balsa/internal/show"
-	"balsa/cmd/balsa/internal/stdio"
+	"balsa/internal/client/operator"
 	"balsa/internal/human"
-	"balsa/internal/operator"
 	"balsa/internal/safetext"
 	"balsa/protocol/queue"
 )
@@ -21,7 +19,7 @@ import (
 // pauseFlags are the arguments of `queue pause` and `queue resume`.
 type pauseFlags struct {
 	connect.Connection
-	show.Format
+	cli.Format
 	Name  string  `arg:"" help:"Name of the queue."`
 	Group *string `short:"g" placeholder:"NAME" help:"Only this group (default: all groups of the queue)."`
 }
@@ -40,22 +38,22 @@ Examples:
 }
 
 // Run pauses the groups, and waits until all leaders have stopped.
-func (c *queuePauseCmd) Run(ctx context.Context, std *stdio.Streams) error {
+func (c *queuePauseCmd) Run(ctx context.Context, std *cli.Streams) error {
 	return c.run(ctx, std, true)
 }
 
 type queueResumeCmd struct{ pauseFlags }
 
 // Run resumes the groups.
-func (c *queueResumeCmd) Run(ctx context.Context, std *stdio.Streams) error {
+func (c *queueResumeCmd) Run(ctx context.Context, std *cli.Streams) error {
 	return c.run(ctx, std, false)
 }
 
-func (c *pauseFlags) run(ctx context.Context, std *stdio.Streams, pause bool) error {
+func (c *pauseFlags) run(ctx context.Context, std *cli.Streams, pause bool) error {
 	group := ""
 	if c.Group != nil {
 		if group = *c.Group; group == "" { // a script's empty variable must not reach all groups
-			return exit.Usagef("leave it out for all groups", "--group is empty")
+			return cli.Usagef("leave it out for all groups", "--group is empty")
 		}
 	}
 	q, ctx, done, err := limitedQueues(ctx, &c.Connection)
@@ -72,7 +70,7 @@ func (c *pauseFlags) run(ctx context.Context, std *stdio.Streams, pause bool) er
 		return q.explain(ctx, err)
 	}
 	if c.JSON() {
-		if err := show.JSON(std.Out, result); err != nil {
+		if err := cli.PrintJSON(std.Out, result); err != nil {
 			return err
 		}
 	} else {
@@ -90,12 +88,12 @@ func (c *pauseFlags) run(ctx context.Context, std *stdio.Streams, pause bool) er
 	}
 	if err == nil && len(result.Kept) > 0 {
 		hint := "`balsa queue resume " + safetext.Flag("--group", result.Kept[0]) + " " + c.Name + "` resumes it in all"
-		return exit.Failf(hint, "still paused, in other topics too: group %s", strings.Join(result.Kept, ", "))
+		return cli.Failf(hint, "still paused, in other topics too: group %s", strings.Join(result.Kept, ", "))
 	}
 	return q.explain(ctx, err)
 }
 
-func printPause(std *stdio.Streams, r queue.PauseResult, pause bool) {
+func printPause(std *cli.Streams, r queue.PauseResult, pause bool) {
 	done, already := "resumed %s\n", "%s was not paused\n"
 	if pause {
 		done, already = "paused %s\n", "%s was paused already\n"
@@ -110,7 +108,7 @@ func printPause(std *stdio.Streams, r queue.PauseResult, pause bool) {
 }
 
 // warnOfExpiry says that a pause does not stop the time to live of a queue.
-func (q *queueClient) warnOfExpiry(ctx context.Context, std *stdio.Streams, name string) {
+func (q *queueClient) warnOfExpiry(ctx context.Context, std *cli.Streams, name string) {
 	s, _ := q.Settings(ctx, name) // the user may not see the configs
 	ms, _ := strconv.ParseInt(s.Topic[queue.ConfigRetention], 10, 64)
 	expires := strings.Contains(s.Topic[queue.ConfigCleanupPolicy], "delete")

@@ -9,11 +9,9 @@ import (
 	"strings"
 	"time"
 
+	"balsa/cmd/balsa/internal/cli"
 	"balsa/cmd/balsa/internal/connect"
-	"balsa/cmd/balsa/internal/exit"
-	"balsa/cmd/balsa/internal/recordtext"
-	"balsa/cmd/balsa/internal/show"
-	"balsa/cmd/balsa/internal/stdio"
+	"balsa/cmd/balsa/internal/recordcmd"
 	"balsa/protocol/queue"
 )
 
@@ -46,21 +44,21 @@ func (c *queuePeekCmd) search() (s queue.Search, err error) {
 	s = queue.Search{Group: c.Group, Key: *cmp.Or(c.Key, new("")), ID: *cmp.Or(c.ID, new(""))}
 	switch {
 	case c.Max < 1 || c.Max > maxReceive:
-		return s, exit.Usagef("", "--max must be 1 to %d", maxReceive)
+		return s, cli.Usagef("", "--max must be 1 to %d", maxReceive)
 	case c.IDs && c.Output == "json":
-		return s, exit.Usagef("", "--ids and --output json exclude each other")
+		return s, cli.Usagef("", "--ids and --output json exclude each other")
 	case (c.Key != nil || c.ID != nil) && s.Key+s.ID == "":
-		return s, exit.Usagef("", "--key and --id cannot be empty")
+		return s, cli.Usagef("", "--key and --id cannot be empty")
 	case c.State != "":
 		if s.State, err = queue.ParseMessageState(c.State); err != nil {
-			return s, exit.Usagef("`balsa queue dead-letters` shows the dead ones", "--state: %w", err)
+			return s, cli.Usagef("`balsa queue dead-letters` shows the dead ones", "--state: %w", err)
 		}
 	}
 	return s, nil
 }
 
 // Run prints the messages.
-func (c *queuePeekCmd) Run(ctx context.Context, std *stdio.Streams) error {
+func (c *queuePeekCmd) Run(ctx context.Context, std *cli.Streams) error {
 	search, err := c.search()
 	if err != nil {
 		return err
@@ -69,7 +67,7 @@ func (c *queuePeekCmd) Run(ctx context.Context, std *stdio.Streams) error {
 	if err != nil {
 		return err
 	}
-	decoder := recordtext.NewDecoder(session, std)
+	decoder := recordcmd.NewDecoder(session, std)
 	defer decoder.Finish()
 	q, err := dialQueues(ctx, &c.Connection)
 	if err != nil {
@@ -96,15 +94,15 @@ func (c *queuePeekCmd) Run(ctx context.Context, std *stdio.Streams) error {
 }
 
 // warnDenied returns a queue.Search.OnDenied that warns of an incomplete search.
-func warnDenied(std *stdio.Streams) func(topic string) {
+func warnDenied(std *cli.Streams) func(topic string) {
 	return func(topic string) {
-		stdio.Warnf(std, "the subscribed topic %s was not searched, because you may not read it", topic)
+		cli.Warnf(std, "the subscribed topic %s was not searched, because you may not read it", topic)
 	}
 }
 
 // jsonPeeked is one line of --output json.
 type jsonPeeked struct {
-	recordtext.JSON
+	recordcmd.JSON
 
 	Status jsonStatus `json:"status"`
 }
@@ -120,7 +118,7 @@ type jsonStatus struct {
 }
 
 func (c *queuePeekCmd) print(
-	ctx context.Context, std *stdio.Streams, d *recordtext.Decoder, found []queue.Found,
+	ctx context.Context, std *cli.Streams, d *recordcmd.Decoder, found []queue.Found,
 ) error {
 	switch {
 	case c.Output == "json":
@@ -137,15 +135,15 @@ func (c *queuePeekCmd) print(
 			ID: queue.IDOf(m.Record).String(), State: m.State, Due: max(m.Due.UnixMilli(), 0),
 			Deliveries: m.Deliveries, Priority: m.Priority.String(), Holder: m.Holder, LastError: m.LastError,
 		}
-		line := jsonPeeked{recordtext.DecodedJSON(d.Decode(ctx, m.Record)), status}
-		if err := recordtext.PrintLine(std.Out, line); err != nil {
+		line := jsonPeeked{recordcmd.DecodedJSON(d.Decode(ctx, m.Record)), status}
+		if err := recordcmd.PrintLine(std.Out, line); err != nil {
 			return err
 		}
 	}
 	return nil
 }
 
-func (c *queuePeekCmd) table(found []queue.Found) *show.Grid {
+func (c *queuePeekCmd) table(found []queue.Found) *cli.Grid {
 	header := []any{"partition", "offset"}
 	place := func(m queue.Found) []any { return []any{m.Partition, m.Offset} }
 	if c.IDs {
@@ -155,14 +153,14 @@ func (c *queuePeekCmd) table(found []queue.Found) *show.Grid {
 		place = func(m queue.Found) []any { return []any{fmt.Sprintf("%s/%d", m.Topic, m.Partition), m.Offset} }
 	}
 	header = append(header, "sent", "key", "value", "state", "due", "deliveries", "priority", "holder", "last error")
-	g := show.NewGrid(header...)
+	g := cli.NewGrid(header...)
 	for _, m := range found {
 		due := "-"
 		if !m.Due.IsZero() {
 			due = clock(m.Due)
 		}
 		g.Add(append(place(m), clock(m.Timestamp), short(m.Key), short(m.Value), m.State, due,
-			show.Count(int64(m.Deliveries)), m.Priority.String(), cmp.Or(m.Holder, "-"), cmp.Or(m.LastError, "-"))...)
+			cli.Count(int64(m.Deliveries)), m.Priority.String(), cmp.Or(m.Holder, "-"), cmp.Or(m.LastError, "-"))...)
 	}
 	return g
 }

@@ -8,7 +8,7 @@ import (
 	"github.com/twmb/franz-go/pkg/kgo"
 	"github.com/twmb/franz-go/pkg/kmsg"
 
-	"balsa/cmd/balsa/internal/exit"
+	"balsa/cmd/balsa/internal/cli"
 )
 
 // peek must not wait for messages that were deleted after it has read the end offsets.
@@ -36,7 +36,7 @@ func TestQueuePeekDeleted(t *testing.T) {
 		}
 		return nil, nil, false
 	})
-	if _, stderr, code := k.balsa("", "queue", "peek", "jobs"); code != exit.OK || stderr != "no messages\n" || !done {
+	if _, stderr, code := k.balsa("", "queue", "peek", "jobs"); code != cli.ExitOK || stderr != "no messages\n" || !done {
 		t.Errorf("exit code %d: %s", code, stderr)
 	}
 }

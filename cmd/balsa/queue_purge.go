@@ -5,15 +5,14 @@ import (
 	"fmt"
 	"time"
 
+	"balsa/cmd/balsa/internal/cli"
 	"balsa/cmd/balsa/internal/connect"
-	"balsa/cmd/balsa/internal/show"
-	"balsa/cmd/balsa/internal/stdio"
 	"balsa/internal/human"
 )
 
 type queuePurgeCmd struct {
 	connect.Connection
-	show.Format
+	cli.Format
 	Name    string `arg:"" help:"Queue to empty."`
 	Execute bool   `short:"y" aliases:"yes" help:"Delete them. Without this flag the command only shows how many there are."`
 }
@@ -28,7 +27,7 @@ Jobs that are running go on, but no longer count for --per-key or --ordered: the
 }
 
 // Run prints the number of messages. With --execute it deletes them.
-func (c *queuePurgeCmd) Run(ctx context.Context, std *stdio.Streams) error {
+func (c *queuePurgeCmd) Run(ctx context.Context, std *cli.Streams) error {
 	q, ctx, done, err := limitedQueues(ctx, &c.Connection)
 	if err != nil {
 		return err
@@ -44,12 +43,12 @@ func (c *queuePurgeCmd) Run(ctx context.Context, std *stdio.Streams) error {
 		return q.explainSubscription(ctx, err)
 	}
 	if running != "" {
-		stdio.Warnf(std, "%s: such jobs go on after a purge, and the next message of their key can run beside them", running)
+		cli.Warnf(std, "%s: such jobs go on after a purge, and the next message of their key can run beside them", running)
 	}
 	if c.JSON() {
-		return show.JSON(std.Out, map[string]any{"queue": c.Name, "executed": c.Execute, "partitions": partitions})
+		return cli.PrintJSON(std.Out, map[string]any{"queue": c.Name, "executed": c.Execute, "partitions": partitions})
 	}
-	g := show.NewGrid("partition", "start", "end", "messages")
+	g := cli.NewGrid("partition", "start", "end", "messages")
 	total := int64(0)
 	for _, p := range partitions {
 		var partition any = int64(p.Partition)

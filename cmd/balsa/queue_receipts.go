@@ -11,11 +11,8 @@ import (
 	"strings"
 	"time"
 
+	"balsa/cmd/balsa/internal/cli"
 	"balsa/cmd/balsa/internal/connect"
-	"balsa/cmd/balsa/internal/exit"
-	"balsa/cmd/balsa/internal/show"
-	"balsa/cmd/balsa/internal/stdio"
-	"balsa/cmd/balsa/internal/textfile"
 	"balsa/internal/human"
 	"balsa/protocol/queue"
 )
@@ -24,7 +21,7 @@ import (
 // messages.
 type receiptsCmd struct {
 	connect.Connection
-	show.Format
+	cli.Format
 	Receipts []string `arg:"" name:"receipt" help:"Receipts of messages, or - to read them from standard input: the first word of each line."`
 	Quiet    bool     `short:"q" help:"No summary."`
 }
@@ -66,8 +63,8 @@ type failedReceipt struct {
 }
 
 // acknowledge carries out the operation for every receipt, also if it fails for some.
-func (c *receiptsCmd) acknowledge(ctx context.Context, std *stdio.Streams, a acknowledgement) error {
-	receipts, err := stdio.Interruptible(ctx, func() ([]queue.Receipt, error) { return c.parse(std.In) })
+func (c *receiptsCmd) acknowledge(ctx context.Context, std *cli.Streams, a acknowledgement) error {
+	receipts, err := cli.Interruptible(ctx, func() ([]queue.Receipt, error) { return c.parse(std.In) })
 	if err != nil {
 		return err
 	}
@@ -80,12 +77,12 @@ func (c *receiptsCmd) acknowledge(ctx context.Context, std *stdio.Streams, a ack
 	failed := a.send(ctx, q, receipts...)
 	for _, receipt := range receipts {
 		if err, ok := failed[receipt]; ok {
-			summary.Failed = append(summary.Failed, failedReceipt{receipt.String(), receipt.Topic, receipt.Partition, receipt.Offset, exit.OneLine(err), err})
+			summary.Failed = append(summary.Failed, failedReceipt{receipt.String(), receipt.Topic, receipt.Partition, receipt.Offset, cli.OneLine(err), err})
 		}
 	}
 	summary.Done = len(receipts) - len(failed)
 	if c.JSON() {
-		if err := show.JSON(std.Out, summary); err != nil {
+		if err := cli.PrintJSON(std.Out, summary); err != nil {
 			return err
 		}
 	} else if !c.Quiet && summary.Done > 0 {
@@ -102,7 +99,7 @@ func withInput(arguments []string, in io.Reader) ([]string, error) {
 	words := slices.Clone(arguments)
 	if i := slices.Index(words, "-"); i >= 0 {
 		words = slices.Delete(words, i, i+1)
-		scanner := bufio.NewScanner(textfile.NewReader(in))
+		scanner := bufio.NewScanner(cli.NewTextReader(in))
 		scanner.Buffer(nil, math.MaxInt) // a table's line has the whole value
 		for scanner.Scan() {
 			if fields := strings.Fields(scanner.Text()); len(fields) > 0 && fields[0] != tableHeader {
@@ -127,8 +124,8 @@ func (c *receiptsCmd) parse(in io.Reader) ([]queue.Receipt, error) {
 	for _, word := range words {
 		receipt, err := queue.ParseReceipt(word)
 		if err != nil {
-			hint, _ := exit.Explain(err)
-			return nil, exit.Usagef(hint, "%q is %w", word, err)
+			hint, _ := cli.Explain(err)
+			return nil, cli.Usagef(hint, "%q is %w", word, err)
 		}
 		if !seen[receipt] {
 			receipts, seen[receipt] = append(receipts, receipt), true
@@ -138,18 +135,18 @@ func (c *receiptsCmd) parse(in io.Reader) ([]queue.Receipt, error) {
 }
 
 // err prints the failures if there are several. It returns nil if there are none.
-func (d *acknowledgedMessages) err(std *stdio.Streams, past string) error {
+func (d *acknowledgedMessages) err(std *cli.Streams, past string) error {
 	if len(d.Failed) == 0 {
 		return nil
 	}
 	first := d.Failed[0]
-	hint, _ := exit.Explain(first.err)
+	hint, _ := cli.Explain(first.err)
 	hint = cmp.Or(queueHint(first.err), hint)
 	if len(d.Failed) == 1 {
-		return exit.Failf(hint, "message %s/%d@%d not %s: %w", first.Topic, first.Partition, first.Offset, past, first.err)
+		return cli.Failf(hint, "message %s/%d@%d not %s: %w", first.Topic, first.Partition, first.Offset, past, first.err)
 	}
 	for _, failed := range d.Failed {
 		fmt.Fprintf(std.Err, "message %s/%d@%d: %s\n", failed.Topic, failed.Partition, failed.Offset, failed.Error)
 	}
-	return exit.Failf(hint, "%d messages not %s", len(d.Failed), past)
+	return cli.Failf(hint, "%d messages not %s", len(d.Failed), past)
 }

@@ -15,30 +15,27 @@ import (
 	"github.com/alecthomas/kong"
 	"github.com/twmb/franz-go/pkg/kgo"
 
+	"balsa/cmd/balsa/internal/cli"
 	"balsa/cmd/balsa/internal/connect"
-	"balsa/cmd/balsa/internal/exit"
-	"balsa/cmd/balsa/internal/flagvalue"
-	"balsa/cmd/balsa/internal/recordtext"
-	"balsa/cmd/balsa/internal/show"
-	"balsa/cmd/balsa/internal/stdio"
+	"balsa/cmd/balsa/internal/recordcmd"
 	"balsa/internal/human"
 	"balsa/protocol/queue"
 )
 
 type queueReceiveCmd struct {
 	connect.Connection
-	Name       string            `arg:"" help:"Queue to receive from."`
-	Group      string            `short:"g" placeholder:"NAME" help:"Group to receive for (default: the one with the queue's name)."`
-	Max        *int              `short:"n" placeholder:"N" help:"Receive up to N messages (default 1; with --exec without limit)."`
-	Wait       *flagvalue.Period `short:"w" placeholder:"DURATION" help:"Wait that long for the first message (default 20s; with --exec, end when none comes for that long)."`
-	Visibility flagvalue.Period  `placeholder:"DURATION" help:"Hide the messages from others for that long (default: as the queue was created)."`
-	Ack        bool              `help:"Acknowledge the messages once they are printed."`
-	Format     string            `short:"f" placeholder:"FORMAT" unbounded:"" help:"How to print a message, see above (default: a table)."`
-	Output     string            `short:"o" enum:"table,json" default:"table" help:"table, or json: one object per line."`
-	Exec       string            `short:"x" placeholder:"COMMAND" unbounded:"" help:"Run a shell command for each message, see above."`
-	Parallel   int               `default:"1" placeholder:"N" help:"With --exec: run up to N commands at once."`
-	NackDelay  *flagvalue.Period `placeholder:"DURATION" help:"With --exec: deliver a message again after this time if its command failed (default: 1s, then four times longer each time, up to 15m)."`
-	Quiet      bool              `short:"q" help:"With --exec: do not tell which commands failed, and no summary."`
+	Name       string      `arg:"" help:"Queue to receive from."`
+	Group      string      `short:"g" placeholder:"NAME" help:"Group to receive for (default: the one with the queue's name)."`
+	Max        *int        `short:"n" placeholder:"N" help:"Receive up to N messages (default 1; with --exec without limit)."`
+	Wait       *cli.Period `short:"w" placeholder:"DURATION" help:"Wait that long for the first message (default 20s; with --exec, end when none comes for that long)."`
+	Visibility cli.Period  `placeholder:"DURATION" help:"Hide the messages from others for that long (default: as the queue was created)."`
+	Ack        bool        `help:"Acknowledge the messages once they are printed."`
+	Format     string      `short:"f" placeholder:"FORMAT" unbounded:"" help:"How to print a message, see above (default: a table)."`
+	Output     string      `short:"o" enum:"table,json" default:"table" help:"table, or json: one object per line."`
+	Exec       string      `short:"x" placeholder:"COMMAND" unbounded:"" help:"Run a shell command for each message, see above."`
+	Parallel   int         `default:"1" placeholder:"N" help:"With --exec: run up to N commands at once."`
+	NackDelay  *cli.Period `placeholder:"DURATION" help:"With --exec: deliver a message again after this time if its command failed (default: 1s, then four times longer each time, up to 15m)."`
+	Quiet      bool        `short:"q" help:"With --exec: do not tell which commands failed, and no summary."`
 }
 
 // Help is shown below the flags.
@@ -72,7 +69,7 @@ const (
 )
 
 // Run receives once, or works until it is interrupted.
-func (c *queueReceiveCmd) Run(ctx context.Context, std *stdio.Streams, command *kong.Context) error {
+func (c *queueReceiveCmd) Run(ctx context.Context, std *cli.Streams, command *kong.Context) error {
 	if err := c.check(); err != nil {
 		return err
 	}
@@ -112,17 +109,17 @@ func (c *queueReceiveCmd) check() error {
 	}
 	switch {
 	case c.Max != nil && (*c.Max < 1 || *c.Max > maxReceive && c.Exec == ""):
-		return exit.Usagef("", "--max must be 1 to %d", maxReceive)
+		return cli.Usagef("", "--max must be 1 to %d", maxReceive)
 	case c.Exec == "" && (c.Parallel != 1 || c.NackDelay != nil || c.Quiet):
-		return exit.Usagef("", "--parallel, --nack-delay and --quiet need --exec")
+		return cli.Usagef("", "--parallel, --nack-delay and --quiet need --exec")
 	case c.Exec != "" && (c.Ack || c.Format != "" || c.Output == "json"):
-		return exit.Usagef("the command gets the messages", "--exec excludes --ack, --format and --output")
+		return cli.Usagef("the command gets the messages", "--exec excludes --ack, --format and --output")
 	case c.NackDelay != nil && c.NackDelay.Duration() > queue.MaxDelay:
-		return exit.Usagef("a message can be held back for 12h at most", "--nack-delay is too long")
+		return cli.Usagef("a message can be held back for 12h at most", "--nack-delay is too long")
 	case c.Parallel < 1 || c.Parallel > maxParallel:
-		return exit.Usagef("", "--parallel must be 1 to %d", maxParallel)
+		return cli.Usagef("", "--parallel must be 1 to %d", maxParallel)
 	case c.Format != "" && c.Output == "json":
-		return exit.Usagef("", "--format and --output json exclude each other")
+		return cli.Usagef("", "--format and --output json exclude each other")
 	}
 	return nil
 }
@@ -137,7 +134,7 @@ func (c *queueReceiveCmd) join(ctx context.Context, q *queueClient) (*queue.Memb
 	return member, q.explain(ctx, err)
 }
 
-// receive waits for messages. If none comes, the error has the code exit.Nothing.
+// receive waits for messages. If none comes, the error has the code cli.ExitNothing.
 func (c *queueReceiveCmd) receive(ctx context.Context, member *queue.Member) ([]queue.Message, error) {
 	limit, wait := 1, defaultWait
 	if c.Max != nil {
@@ -151,20 +148,20 @@ func (c *queueReceiveCmd) receive(ctx context.Context, member *queue.Member) ([]
 		return nil, err
 	}
 	if messages = append(messages, member.Close(limit-len(messages))...); len(messages) == 0 {
-		return nil, &exit.Error{Err: fmt.Errorf("no message came within %s", human.Roughly(wait)), Code: exit.Nothing}
+		return nil, &cli.Error{Err: fmt.Errorf("no message came within %s", human.Roughly(wait)), Code: cli.ExitNothing}
 	}
 	return messages, nil
 }
 
-// explainNothing adds a reason to an error with exit.Nothing. A topic that has records may deliver
+// explainNothing adds a reason to an error with cli.ExitNothing. A topic that has records may deliver
 // none: if it is no queue, a new group starts at its end.
 func (c *queueReceiveCmd) explainNothing(ctx context.Context, q *queueClient, member *queue.Member, err error) error {
-	nothing, ok := errors.AsType[*exit.Error](err)
-	if !ok || nothing.Code != exit.Nothing {
+	nothing, ok := errors.AsType[*cli.Error](err)
+	if !ok || nothing.Code != cli.ExitNothing {
 		return err
 	}
-	if leaderless := member.CheckLeaders(ctx); leaderless != nil { // scripts take exit.Nothing for an empty queue
-		return exit.Failf("see `balsa cluster status`", "%w, but %w", nothing.Err, leaderless)
+	if leaderless := member.CheckLeaders(ctx); leaderless != nil { // scripts take cli.ExitNothing for an empty queue
+		return cli.Failf("see `balsa cluster status`", "%w, but %w", nothing.Err, leaderless)
 	}
 	if _, other := errors.AsType[*queue.NotQueueError](q.Exists(ctx, c.Name)); other {
 		nothing.Err = fmt.Errorf("%w; topic %s is not a queue, so a new group gets only later messages", nothing.Err, c.Name)
@@ -181,7 +178,7 @@ func (c *queueReceiveCmd) acknowledge(ctx context.Context, member *queue.Member,
 	// An interrupt must not prevent this, because the messages are printed already.
 	failed := member.Settle(context.WithoutCancel(ctx), queue.Accept, 0, receipts...)
 	for _, err := range failed {
-		return exit.Failf("they are delivered again", "%s not acknowledged: %w", human.Plural(int64(len(failed)), "message"), err)
+		return cli.Failf("they are delivered again", "%s not acknowledged: %w", human.Plural(int64(len(failed)), "message"), err)
 	}
 	return nil
 }
@@ -197,22 +194,22 @@ func (c *queueReceiveCmd) printer() (messagePrinter, error) {
 		return printMessages, nil
 	}
 	var current queue.Message
-	parts, err := recordtext.ParseFormat(c.Format, "balsa queue receive", func(letter byte) recordtext.FormatPart {
+	parts, err := recordcmd.ParseFormat(c.Format, "balsa queue receive", func(letter byte) recordcmd.FormatPart {
 		switch letter {
 		case 'r':
 			return func(*kgo.Record) []byte { return []byte(current.Receipt.String()) }
 		case 'd':
 			return func(*kgo.Record) []byte { return strconv.AppendInt(nil, int64(current.Deliveries), 10) }
 		}
-		return recordtext.Verb(letter)
+		return recordcmd.Verb(letter)
 	})
 	if err != nil {
 		return nil, err
 	}
 	return func(w io.Writer, messages []queue.Message) error {
-		out := bufio.NewWriter(stdio.Verbatim(w))
+		out := bufio.NewWriter(cli.Verbatim(w))
 		for _, current = range messages {
-			if err := recordtext.PrintParts(out, parts, current.Record); err != nil {
+			if err := recordcmd.PrintParts(out, parts, current.Record); err != nil {
 				return err
 			}
 		}
@@ -221,7 +218,7 @@ func (c *queueReceiveCmd) printer() (messagePrinter, error) {
 }
 
 func printMessages(w io.Writer, messages []queue.Message) error {
-	g := show.NewGrid("receipt", "deliveries", "key", "value")
+	g := cli.NewGrid("receipt", "deliveries", "key", "value")
 	for _, message := range messages {
 		g.Add(message.Receipt.String(), message.Deliveries, cell(message.Key), cell(message.Value))
 	}
@@ -233,13 +230,13 @@ type jsonMessage struct {
 	Receipt     string `json:"receipt"`
 	Deliveries  int    `json:"deliveries"`
 	LockedUntil int64  `json:"locked_until"` // milliseconds since the epoch
-	recordtext.JSON
+	recordcmd.JSON
 }
 
 func printMessagesJSON(w io.Writer, messages []queue.Message) error {
 	for _, message := range messages {
-		line := jsonMessage{message.Receipt.String(), message.Deliveries, message.LockedUntil.UnixMilli(), recordtext.NewJSON(message.Record)}
-		if err := recordtext.PrintLine(w, line); err != nil {
+		line := jsonMessage{message.Receipt.String(), message.Deliveries, message.LockedUntil.UnixMilli(), recordcmd.NewJSON(message.Record)}
+		if err := recordcmd.PrintLine(w, line); err != nil {
 			return err
 		}
 	}

@@ -8,19 +8,16 @@ import (
 	"slices"
 	"time"
 
+	"balsa/cmd/balsa/internal/cli"
 	"balsa/cmd/balsa/internal/connect"
-	"balsa/cmd/balsa/internal/exit"
-	"balsa/cmd/balsa/internal/inspect"
-	"balsa/cmd/balsa/internal/recordtext"
-	"balsa/cmd/balsa/internal/show"
-	"balsa/cmd/balsa/internal/stdio"
+	"balsa/cmd/balsa/internal/recordcmd"
 	"balsa/internal/human"
 	"balsa/protocol/queue"
 )
 
 type queueRedriveCmd struct {
 	connect.Connection
-	show.Format
+	cli.Format
 	letterFilter
 	Name  string  `arg:"" help:"Queue whose dead letters to move back."`
 	To    string  `placeholder:"QUEUE" help:"Move them to this queue instead."`
@@ -44,9 +41,9 @@ Examples:
 }
 
 // Run moves the dead letters.
-func (c *queueRedriveCmd) Run(ctx context.Context, std *stdio.Streams) error {
+func (c *queueRedriveCmd) Run(ctx context.Context, std *cli.Streams) error {
 	if c.Limit < 0 || c.Rate < 0 {
-		return exit.Usagef("", "--limit and --rate must be positive")
+		return cli.Usagef("", "--limit and --rate must be positive")
 	}
 	filter, err := c.filter()
 	if err != nil {
@@ -67,7 +64,7 @@ func (c *queueRedriveCmd) Run(ctx context.Context, std *stdio.Streams) error {
 		return q.explain(ctx, err)
 	}
 	if c.JSON() {
-		if printErr := show.JSON(std.Out, report); printErr != nil {
+		if printErr := cli.PrintJSON(std.Out, report); printErr != nil {
 			return printErr
 		}
 	} else {
@@ -77,7 +74,7 @@ func (c *queueRedriveCmd) Run(ctx context.Context, std *stdio.Streams) error {
 }
 
 // progress returns a function that prints the progress, at most once a second.
-func (c *queueRedriveCmd) progress(std *stdio.Streams) func(moved int, total int64) {
+func (c *queueRedriveCmd) progress(std *cli.Streams) func(moved int, total int64) {
 	started := time.Now()
 	told := started
 	return func(moved int, total int64) {
@@ -89,7 +86,7 @@ func (c *queueRedriveCmd) progress(std *stdio.Streams) func(moved int, total int
 	}
 }
 
-func (c *queueRedriveCmd) print(std *stdio.Streams, report queue.Redriven) {
+func (c *queueRedriveCmd) print(std *cli.Streams, report queue.Redriven) {
 	way := "to " + cmp.Or(c.To, c.Name)
 	if c.To == "" && slices.Contains(report.From, c.Name) { // a dead-letter topic: each goes to its own queue
 		way = "from " + c.Name
@@ -115,7 +112,7 @@ func (c *queueRedriveCmd) print(std *stdio.Streams, report queue.Redriven) {
 }
 
 // plan prints the dead letters that would be moved.
-func (c *queueRedriveCmd) plan(ctx context.Context, std *stdio.Streams, q *queueClient, filter queue.LetterFilter) error {
+func (c *queueRedriveCmd) plan(ctx context.Context, std *cli.Streams, q *queueClient, filter queue.LetterFilter) error {
 	ctx, cancel := q.limited(ctx)
 	defer cancel()
 	letters, err := q.letters(ctx, std, c.Name, filter)
@@ -133,9 +130,9 @@ func (c *queueRedriveCmd) plan(ctx context.Context, std *stdio.Streams, q *queue
 	if c.JSON() {
 		lines := []jsonLetter{}
 		for _, letter := range letters {
-			lines = append(lines, newJSONLetter(letter, recordtext.NewJSON(letter.Record)))
+			lines = append(lines, newJSONLetter(letter, recordcmd.NewJSON(letter.Record)))
 		}
-		return show.JSON(std.Out, map[string]any{"queue": c.Name, "letters": lines})
+		return cli.PrintJSON(std.Out, map[string]any{"queue": c.Name, "letters": lines})
 	}
 	if len(letters) > 0 {
 		if err := printLetters(std, letters, false); err != nil {
@@ -150,13 +147,13 @@ func (c *queueRedriveCmd) plan(ctx context.Context, std *stdio.Streams, q *queue
 }
 
 // tellUnique says that a plan may count too many. Only a queue's leaders know which ids are taken.
-func (c *queueRedriveCmd) tellUnique(ctx context.Context, std *stdio.Streams, q *queueClient, planned []queue.DeadLetter) {
+func (c *queueRedriveCmd) tellUnique(ctx context.Context, std *cli.Streams, q *queueClient, planned []queue.DeadLetter) {
 	targets := map[string]bool{}
 	for i := range planned {
 		targets[cmp.Or(c.To, planned[i].Queue)] = true
 	}
 	for _, name := range slices.Sorted(maps.Keys(targets)) {
-		configs, err := inspect.TopicConfigs(ctx, c.Operator(q.kafka), name)
+		configs, err := cli.TopicConfigs(ctx, c.Operator(q.kafka), name)
 		const effect = "a dead letter is not moved while a message with its id is not done"
 		if err != nil {
 			fmt.Fprintf(std.Err, "if queue %s is unique, %s\n", name, effect)
@@ -166,13 +163,13 @@ func (c *queueRedriveCmd) tellUnique(ctx context.Context, std *stdio.Streams, q 
 	}
 }
 
-func tellTruncated(std *stdio.Streams, n int) {
+func tellTruncated(std *cli.Streams, n int) {
 	if n > 0 {
 		fmt.Fprintf(std.Err, "%s cannot be moved: too large for the dead-letter topic, so without key and value there\n", human.Plural(int64(n), "dead letter"))
 	}
 }
 
-func tellHomeless(std *stdio.Streams, n int) {
+func tellHomeless(std *cli.Streams, n int) {
 	if n > 0 {
 		fmt.Fprintf(std.Err, "%s cannot be moved without --to: the broker names no queue that they may go back to\n", human.Plural(int64(n), "dead letter"))
 	}

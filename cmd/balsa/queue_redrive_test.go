@@ -7,7 +7,7 @@ import (
 	"github.com/twmb/franz-go/pkg/kfake"
 	"github.com/twmb/franz-go/pkg/kgo"
 
-	"balsa/cmd/balsa/internal/exit"
+	"balsa/cmd/balsa/internal/cli"
 )
 
 // A redrive finds a dead letter behind more others than a group can lock by default.
@@ -20,7 +20,7 @@ func TestQueueRedriveFindsTheLast(t *testing.T) {
 	}
 	k.produce(append(letters, letter(210, "jobs", "rejected", "yes", "wanted"))...)
 	_, stderr, code := k.balsa("", "queue", "redrive", "jobs", "--match-key", "yes")
-	if code != exit.OK || !strings.HasPrefix(stderr, "moved 1 dead letter to jobs") || !strings.HasSuffix(stderr, "left 210\n") {
+	if code != cli.ExitOK || !strings.HasPrefix(stderr, "moved 1 dead letter to jobs") || !strings.HasSuffix(stderr, "left 210\n") {
 		t.Errorf("exit code %d: %s", code, stderr)
 	}
 }
@@ -35,7 +35,7 @@ func TestQueueRedriveTruncated(t *testing.T) {
 	k.produce(truncated, letter(4, "jobs", "rejected", "", "whole"))
 	for _, test := range []struct{ plan, want string }{{"--plan", "1 dead letter would be moved to jobs\n"}, {"--plan=false", ", left 1\n"}} {
 		_, stderr, code := k.balsa("", "queue", "redrive", "jobs", test.plan)
-		if code != exit.OK || !strings.Contains(stderr, test.want+"1 dead letter cannot be moved: ") {
+		if code != cli.ExitOK || !strings.Contains(stderr, test.want+"1 dead letter cannot be moved: ") {
 			t.Errorf("%s: exit code %d: %s", test.plan, code, stderr)
 		}
 	}

@@ -8,32 +8,29 @@ import (
 
 	"github.com/twmb/franz-go/pkg/kgo"
 
+	"balsa/cmd/balsa/internal/cli"
 	"balsa/cmd/balsa/internal/connect"
-	"balsa/cmd/balsa/internal/exit"
-	"balsa/cmd/balsa/internal/flagvalue"
-	"balsa/cmd/balsa/internal/produce"
-	"balsa/cmd/balsa/internal/show"
-	"balsa/cmd/balsa/internal/stdio"
+	"balsa/cmd/balsa/internal/recordcmd"
 	"balsa/internal/human"
-	"balsa/internal/jobheader"
+	"balsa/internal/rules/queueing"
 	"balsa/protocol/queue"
 )
 
 type queueSendCmd struct {
 	connect.Connection
-	show.Format
-	produce.SchemaFlags
-	Name         string            `arg:"" help:"Queue to send to."`
-	Messages     []string          `arg:"" optional:"" name:"message" unbounded:"" help:"Messages (default, and for -: one for each line of standard input)."`
-	Key          string            `short:"k" unbounded:"" help:"Key for all messages; an ordered queue delivers those with the same key in order."`
-	KeySeparator string            `short:"K" placeholder:"SEP" help:"Split each message at the first SEP into key and value."`
-	Header       []string          `short:"H" sep:"none" placeholder:"NAME=VALUE" unbounded:"" help:"Header for all messages, may be repeated."`
-	Delay        *flagvalue.Period `xor:"when" placeholder:"DURATION" help:"Deliver the messages after this time, such as 15m or 365d; up to 10 years."`
-	At           string            `xor:"when" placeholder:"TIME" help:"Deliver the messages at a time, such as 18:30, 2026-01-31 08:00 or the output of date +%s."`
-	Priority     string            `placeholder:"high|normal|low" help:"How urgent the messages are; more urgent ones are delivered first."`
-	ID           string            `name:"deduplication-id" placeholder:"ID" unbounded:"" help:"Id of the message; a queue with --deduplicate or --unique stores it only once."`
-	IDs          bool              `name:"ids" help:"Print the id of each message, for queue cancel, and the beginning of its value."`
-	Quiet        bool              `short:"q" help:"No summary. Duplicates are still reported."`
+	cli.Format
+	recordcmd.SchemaFlags
+	Name         string      `arg:"" help:"Queue to send to."`
+	Messages     []string    `arg:"" optional:"" name:"message" unbounded:"" help:"Messages (default, and for -: one for each line of standard input)."`
+	Key          string      `short:"k" unbounded:"" help:"Key for all messages; an ordered queue delivers those with the same key in order."`
+	KeySeparator string      `short:"K" placeholder:"SEP" help:"Split each message at the first SEP into key and value."`
+	Header       []string    `short:"H" sep:"none" placeholder:"NAME=VALUE" unbounded:"" help:"Header for all messages, may be repeated."`
+	Delay        *cli.Period `xor:"when" placeholder:"DURATION" help:"Deliver the messages after this time, such as 15m or 365d; up to 10 years."`
+	At           string      `xor:"when" placeholder:"TIME" help:"Deliver the messages at a time, such as 18:30, 2026-01-31 08:00 or the output of date +%s."`
+	Priority     string      `placeholder:"high|normal|low" help:"How urgent the messages are; more urgent ones are delivered first."`
+	ID           string      `name:"deduplication-id" placeholder:"ID" unbounded:"" help:"Id of the message; a queue with --deduplicate or --unique stores it only once."`
+	IDs          bool        `name:"ids" help:"Print the id of each message, for queue cancel, and the beginning of its value."`
+	Quiet        bool        `short:"q" help:"No summary. Duplicates are still reported."`
 
 	due   string        // for the summary: how --delay or --at was understood
 	last  queue.ID      // for the summary: the message that was stored last
@@ -55,27 +52,27 @@ A duplicate that the queue does not store is reported, and is no error.`
 }
 
 // Run sends the messages and waits for the acknowledgements.
-func (c *queueSendCmd) Run(ctx context.Context, std *stdio.Streams) error {
-	headers, err := produce.ParseHeaders(c.Header)
+func (c *queueSendCmd) Run(ctx context.Context, std *cli.Streams) error {
+	headers, err := recordcmd.ParseHeaders(c.Header)
 	if err != nil {
 		return err
 	}
 	if c.Key != "" && c.KeySeparator != "" {
-		return exit.Usagef("", "--key and --key-separator exclude each other")
+		return cli.Usagef("", "--key and --key-separator exclude each other")
 	}
 	if c.IDs && c.JSON() {
-		return exit.Usagef("", "--ids and --output json exclude each other")
+		return cli.Usagef("", "--ids and --output json exclude each other")
 	}
 	if c.ID != "" {
 		if len(c.Messages) != 1 || c.Messages[0] == "-" {
-			return exit.Usagef("", "--deduplication-id is for one message")
+			return cli.Usagef("", "--deduplication-id is for one message")
 		}
 		headers = append(headers, queue.DeduplicationID(c.ID))
 	}
 	if c.Priority != "" {
 		priority, err := queue.ParsePriority(c.Priority)
 		if err != nil {
-			return exit.Usagef("", "--priority: %w", err)
+			return cli.Usagef("", "--priority: %w", err)
 		}
 		headers = append(headers, priority.Header())
 	}
@@ -87,7 +84,7 @@ func (c *queueSendCmd) Run(ctx context.Context, std *stdio.Streams) error {
 		return err
 	}
 	// A queue is a topic, so `balsa produce` does the work: it sends standard input in large batches.
-	producer := &produce.Cmd{
+	producer := &recordcmd.ProduceCmd{
 		Connection: c.Connection, Format: c.Format, Topic: c.Name, Key: c.Key, KeySeparator: c.KeySeparator, Partition: -1, Compression: "none", Acks: "all",
 		Idempotent: true, Linger: time.Millisecond, MaxRecord: 1 << 20, DeliveryLimit: 30 * time.Second, Quiet: c.Quiet,
 		TellsDuplicates: true,
@@ -108,9 +105,9 @@ func (c *queueSendCmd) Run(ctx context.Context, std *stdio.Streams) error {
 		return err
 	}
 	for _, note := range q.Ineffective(ctx, c.Name, headers) {
-		stdio.Warnf(std, "%s", note)
+		cli.Warnf(std, "%s", note)
 	}
-	tally := produce.NewTally()
+	tally := recordcmd.NewTally()
 	tally.Stored = func(record *kgo.Record) { c.acknowledged(std, record) }
 	flush := c.chooseDelivery(ctx, q, producer, tally)
 	sendErr := c.send(ctx, q.kafka, std, producer, append(headers, later...), tally)
@@ -121,7 +118,7 @@ func (c *queueSendCmd) Run(ctx context.Context, std *stdio.Streams) error {
 
 // chooseDelivery sets producer.Deliver. Call flush after the last message. Kafka's client is faster,
 // but cannot tell duplicates, so it sends only where there are none.
-func (c *queueSendCmd) chooseDelivery(ctx context.Context, q *queueClient, producer *produce.Cmd, tally *produce.Tally) (flush func()) {
+func (c *queueSendCmd) chooseDelivery(ctx context.Context, q *queueClient, producer *recordcmd.ProduceCmd, tally *recordcmd.Tally) (flush func()) {
 	whole := context.WithoutCancel(ctx)
 	gathers := c.Key == "" && q.spreadOf(ctx, c.Name).gathers // Kafka's client would spread the messages
 	if deduplicates, known := producer.Deduplicates(ctx, q.kafka); deduplicates || !known || c.IDs || gathers {
@@ -132,7 +129,7 @@ func (c *queueSendCmd) chooseDelivery(ctx context.Context, q *queueClient, produ
 }
 
 // acknowledged notes the id of a message. With --ids it prints it.
-func (c *queueSendCmd) acknowledged(std *stdio.Streams, record *kgo.Record) {
+func (c *queueSendCmd) acknowledged(std *cli.Streams, record *kgo.Record) {
 	id := queue.IDOf(record)
 	if c.IDs {
 		fmt.Fprintf(std.Out, "%s  %s\n", id, short(record.Value))
@@ -144,7 +141,7 @@ func (c *queueSendCmd) acknowledged(std *stdio.Streams, record *kgo.Record) {
 	}
 }
 
-func (c *queueSendCmd) tellTwin(std *stdio.Streams) {
+func (c *queueSendCmd) tellTwin(std *cli.Streams) {
 	same := "id or content"
 	if c.ID != "" {
 		same = "id"
@@ -158,7 +155,7 @@ func (c *queueSendCmd) when(now time.Time) ([]kgo.RecordHeader, error) {
 	tooFar := queue.ErrTooFar.Error()
 	if c.Delay != nil {
 		if c.ahead = c.Delay.Duration(); c.ahead > queue.MaxFarDelay {
-			return nil, exit.Usagef(tooFar, "--delay is too long")
+			return nil, cli.Usagef(tooFar, "--delay is too long")
 		}
 		if c.ahead > 0 {
 			c.due = ", due after " + human.Words(c.ahead)
@@ -170,10 +167,10 @@ func (c *queueSendCmd) when(now time.Time) ([]kgo.RecordHeader, error) {
 	}
 	at, err := human.Time(c.At, now, human.Future)
 	if err != nil {
-		return nil, exit.Usagef("", "--at %w", err)
+		return nil, cli.Usagef("", "--at %w", err)
 	}
 	if c.ahead = at.Sub(now); c.ahead > queue.MaxFarDelay {
-		return nil, exit.Usagef(tooFar, "--at is too far ahead: %s", human.Describe(at, now))
+		return nil, cli.Usagef(tooFar, "--at is too far ahead: %s", human.Describe(at, now))
 	}
 	c.due = ", due at " + human.Describe(at, now)
 	return []kgo.RecordHeader{queue.DeliverAt(at)}, nil
@@ -181,10 +178,10 @@ func (c *queueSendCmd) when(now time.Time) ([]kgo.RecordHeader, error) {
 
 // checkHeaders refuses a --header that contradicts another flag. It sets c.ahead for a delay in a header.
 func (c *queueSendCmd) checkHeaders(headers []kgo.RecordHeader) error {
-	checker := jobheader.Checker{Now: time.Now().UnixMilli()}
+	checker := queueing.HeaderChecker{Now: time.Now().UnixMilli()}
 	for _, h := range headers {
 		if err := checker.Add([]byte(h.Key), h.Value); err != nil {
-			return exit.Usagef("give it only once, as a flag or as a header", "%w", err)
+			return cli.Usagef("give it only once, as a flag or as a header", "%w", err)
 		}
 	}
 	c.ahead = max(c.ahead, time.Duration(checker.Ahead())*time.Millisecond)
@@ -208,7 +205,7 @@ func (c *queueSendCmd) check(ctx context.Context, q *queueClient, needsQueue boo
 
 // send sends the messages in their order. For a dash, and if there are no messages, it sends the
 // lines of standard input.
-func (c *queueSendCmd) send(ctx context.Context, client *kgo.Client, std *stdio.Streams, producer *produce.Cmd, headers []kgo.RecordHeader, tally *produce.Tally) error {
+func (c *queueSendCmd) send(ctx context.Context, client *kgo.Client, std *cli.Streams, producer *recordcmd.ProduceCmd, headers []kgo.RecordHeader, tally *recordcmd.Tally) error {
 	if len(c.Messages) == 0 {
 		return c.sendInput(ctx, client, std, producer, headers, tally)
 	}
@@ -229,8 +226,8 @@ func (c *queueSendCmd) send(ctx context.Context, client *kgo.Client, std *stdio.
 	return nil
 }
 
-func (c *queueSendCmd) sendInput(ctx context.Context, client *kgo.Client, std *stdio.Streams, producer *produce.Cmd, headers []kgo.RecordHeader, tally *produce.Tally) error {
-	if stdio.IsTerminal(std.In) && !c.Quiet {
+func (c *queueSendCmd) sendInput(ctx context.Context, client *kgo.Client, std *cli.Streams, producer *recordcmd.ProduceCmd, headers []kgo.RecordHeader, tally *recordcmd.Tally) error {
+	if cli.IsTerminal(std.In) && !c.Quiet {
 		fmt.Fprintln(std.Err, "type one message per line; Ctrl-D ends")
 	}
 	if err := producer.Send(ctx, client, std.In, headers, tally); err != nil {
@@ -240,7 +237,7 @@ func (c *queueSendCmd) sendInput(ctx context.Context, client *kgo.Client, std *s
 }
 
 // finish prints the summary in the words of queues.
-func (c *queueSendCmd) finish(std *stdio.Streams, producer *produce.Cmd, tally *produce.Tally, sendErr error) error {
+func (c *queueSendCmd) finish(std *cli.Streams, producer *recordcmd.ProduceCmd, tally *recordcmd.Tally, sendErr error) error {
 	summary := tally.Summary(c.Name)
 	if !c.JSON() && !c.Quiet && (summary.Records > 0 || summary.Duplicates == 0) {
 		id := ""

@@ -6,14 +6,14 @@ import (
 
 	"github.com/twmb/franz-go/pkg/kfake"
 
-	"balsa/cmd/balsa/internal/exit"
+	"balsa/cmd/balsa/internal/cli"
 )
 
 // Sending to a mistyped name must not create a topic, because nobody would receive its messages.
 func TestQueueSendMakesNoTopic(t *testing.T) {
 	k := newQueues(t, kfake.AllowAutoTopicCreation())
 	_, stderr, code := k.balsa("", "queue", "send", "jbos", "x")
-	if code != exit.Failed || !strings.Contains(stderr, "queue jbos does not exist") {
+	if code != cli.ExitFailed || !strings.Contains(stderr, "queue jbos does not exist") {
 		t.Errorf("exit code %d: %s", code, stderr)
 	}
 	if topics := k.must("", "topic", "list"); strings.Contains(topics, "jbos") {

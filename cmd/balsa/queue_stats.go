@@ -9,17 +9,16 @@ import (
 	"slices"
 	"time"
 
+	"balsa/cmd/balsa/internal/cli"
 	"balsa/cmd/balsa/internal/connect"
-	"balsa/cmd/balsa/internal/show"
-	"balsa/cmd/balsa/internal/stdio"
+	"balsa/internal/client/operator"
 	"balsa/internal/human"
-	"balsa/internal/operator"
 	"balsa/protocol/queue"
 )
 
 type queueStatsCmd struct {
 	connect.Connection
-	show.Format
+	cli.Format
 	Name string `arg:"" optional:"" help:"Queue to show (default: all)."`
 }
 
@@ -35,7 +34,7 @@ the waiting messages will be gone. All clients of SQS on one host count as one w
 }
 
 // Run shows one queue or all, in the order of their names and those of their groups.
-func (c *queueStatsCmd) Run(ctx context.Context, std *stdio.Streams) error {
+func (c *queueStatsCmd) Run(ctx context.Context, std *cli.Streams) error {
 	q, ctx, done, err := limitedQueues(ctx, &c.Connection)
 	if err != nil {
 		return err
@@ -55,7 +54,7 @@ func (c *queueStatsCmd) Run(ctx context.Context, std *stdio.Streams) error {
 		rows[i] = queueStatsRow{stats[i], a}
 	}
 	if c.JSON() {
-		return show.JSON(std.Out, rows)
+		return cli.PrintJSON(std.Out, rows)
 	}
 	if len(stats) == 0 {
 		fmt.Fprintln(std.Err, "no groups; `balsa queue create NAME` makes a queue with one")
@@ -102,7 +101,7 @@ type queueStatsRow struct {
 }
 
 func printQueueStats(w io.Writer, rows []queueStatsRow) {
-	g := show.NewGrid("queue", "group", "waiting", "in flight", "delayed", "dead letters", "oldest",
+	g := cli.NewGrid("queue", "group", "waiting", "in flight", "delayed", "dead letters", "oldest",
 		"workers", "in", "out", "empty in")
 	for _, s := range rows {
 		oldest, empty := "-", cmp.Or(string(s.Trend), "-")
@@ -112,9 +111,9 @@ func printQueueStats(w io.Writer, rows []queueStatsRow) {
 		if s.EmptySeconds >= 0 {
 			empty = human.Roughly(s.EmptyIn())
 		}
-		g.Add(s.Queue, s.Group, show.Count(s.Waiting), show.Count(s.InFlight), show.Count(s.Delayed),
-			show.Count(s.DeadLetters), oldest, show.Count(s.Workers),
-			show.Number(operator.Rate(s.In)), show.Number(operator.Rate(s.Out)), empty)
+		g.Add(s.Queue, s.Group, cli.Count(s.Waiting), cli.Count(s.InFlight), cli.Count(s.Delayed),
+			cli.Count(s.DeadLetters), oldest, cli.Count(s.Workers),
+			cli.Number(operator.Rate(s.In)), cli.Number(operator.Rate(s.Out)), empty)
 	}
 	g.Print(w)
 }

@@ -9,12 +9,9 @@ import (
 
 	"github.com/twmb/franz-go/pkg/kerr"
 
-	"balsa/cmd/balsa/internal/ask"
+	"balsa/cmd/balsa/internal/cli"
 	"balsa/cmd/balsa/internal/connect"
-	"balsa/cmd/balsa/internal/exit"
-	"balsa/cmd/balsa/internal/inspect"
-	"balsa/cmd/balsa/internal/stdio"
-	"balsa/internal/operator"
+	"balsa/internal/client/operator"
 	"balsa/internal/safetext"
 	"balsa/protocol/queue"
 )
@@ -38,12 +35,12 @@ Examples:
 }
 
 // Run adds the subscription.
-func (c *queueSubscribeCmd) Run(ctx context.Context, std *stdio.Streams) error {
+func (c *queueSubscribeCmd) Run(ctx context.Context, std *cli.Streams) error {
 	if err := c.check(); err != nil {
 		return err
 	}
 	if c.Name == c.To {
-		return exit.Usagef("", "a queue has its own messages anyway")
+		return cli.Usagef("", "a queue has its own messages anyway")
 	}
 	q, ctx, done, err := limitedQueues(ctx, &c.Connection)
 	if err != nil {
@@ -54,7 +51,7 @@ func (c *queueSubscribeCmd) Run(ctx context.Context, std *stdio.Streams) error {
 	before, _ := q.Subscriptions(ctx, c.Name) // AddSubscription reports any error
 	if err := q.AddSubscription(ctx, s); err != nil {
 		if missing, ok := errors.AsType[*queue.NotFoundError](err); ok && missing.Queue == c.To {
-			return inspect.UnknownTopic(ctx, c.Operator(q.kafka), c.To)
+			return cli.UnknownTopic(ctx, c.Operator(q.kafka), c.To)
 		}
 		return q.explainSubscription(ctx, err)
 	}
@@ -66,12 +63,12 @@ func (c *queueSubscribeCmd) Run(ctx context.Context, std *stdio.Streams) error {
 }
 
 // tellChanges prints the effect of the flags on an existing subscription.
-func (c *queueSubscribeCmd) tellChanges(std *stdio.Streams, old queue.Subscription) {
+func (c *queueSubscribeCmd) tellChanges(std *cli.Streams, old queue.Subscription) {
 	if from, to := cmp.Or(old.Filter, "{}"), cmp.Or(c.policy(), "{}"); from != to {
 		fmt.Fprintf(std.Out, "changed filter from %s to %s\n", from, to)
 	}
 	if c.FromStart {
-		stdio.Warnf(std, "--from-start does not change a subscription that exists, which goes on where it is; "+
+		cli.Warnf(std, "--from-start does not change a subscription that exists, which goes on where it is; "+
 			"to get the topic's messages again, first run `balsa queue unsubscribe %s %s`",
 			safetext.Arguments(c.Name), safetext.Flag("--from", c.To))
 	}
@@ -79,7 +76,7 @@ func (c *queueSubscribeCmd) tellChanges(std *stdio.Streams, old queue.Subscripti
 
 type queueUnsubscribeCmd struct {
 	connect.Connection
-	ask.Confirmation
+	cli.Confirmation
 	Name string `arg:"" help:"Queue that gets the messages."`
 	From string `required:"" placeholder:"TOPIC" help:"Topic whose messages it shall get no more."`
 }
@@ -90,7 +87,7 @@ func (c *queueUnsubscribeCmd) Help() string {
 }
 
 // Run ends the subscription.
-func (c *queueUnsubscribeCmd) Run(ctx context.Context, std *stdio.Streams) error {
+func (c *queueUnsubscribeCmd) Run(ctx context.Context, std *cli.Streams) error {
 	q, err := dialQueues(ctx, &c.Connection)
 	if err != nil {
 		return err
@@ -110,10 +107,10 @@ func (c *queueUnsubscribeCmd) Run(ctx context.Context, std *stdio.Streams) error
 
 func (q *queueClient) explainSubscription(ctx context.Context, err error) error {
 	if _, ok := errors.AsType[*queue.NoSubscriptionError](err); ok {
-		return exit.Failf("`balsa queue list` shows the subscriptions", "%w", err)
+		return cli.Failf("`balsa queue list` shows the subscriptions", "%w", err)
 	}
 	if errors.Is(err, kerr.NonEmptyGroup) {
-		return exit.Failf("stop the share consumers of the group meanwhile; workers of balsa and SQS may go on", "%w", err)
+		return cli.Failf("stop the share consumers of the group meanwhile; workers of balsa and SQS may go on", "%w", err)
 	}
 	return q.explain(ctx, err)
 }

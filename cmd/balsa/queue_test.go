@@ -15,9 +15,7 @@ import (
 	"github.com/twmb/franz-go/pkg/kgo"
 	"github.com/twmb/franz-go/pkg/kmsg"
 
-	"balsa/cmd/balsa/internal/exit"
-	"balsa/cmd/balsa/internal/flagvalue"
-	"balsa/cmd/balsa/internal/stdio"
+	"balsa/cmd/balsa/internal/cli"
 	"balsa/protocol"
 	"balsa/protocol/queue"
 )
@@ -144,7 +142,7 @@ func TestQueueVisibilityEnds(t *testing.T) {
 		t.Errorf("received %q", second)
 	}
 	_, stderr, code := k.balsa("", "queue", "ack", first[0])
-	if code != exit.Failed || !strings.Contains(stderr, "visibility timeout has ended") || !strings.Contains(stderr, "hint: ") {
+	if code != cli.ExitFailed || !strings.Contains(stderr, "visibility timeout has ended") || !strings.Contains(stderr, "hint: ") {
 		t.Errorf("exit code %d, %s", code, stderr)
 	}
 }
@@ -178,12 +176,12 @@ func TestQueueExec(t *testing.T) {
 	code := run(t.Context(), []string{
 		"queue", "receive", "jobs", "--brokers", strings.Join(k.cluster.ListenAddrs(), ","), "--max", "11", "--parallel", "3",
 		"--exec", `read n; [ $((n % 3)) -ne 0 ] || [ "$MESSAGE_DELIVERIES" -ge $((n / 3 + 1)) ]`,
-	}, &stdio.Streams{In: strings.NewReader(""), Out: &out, Err: &out})
-	if code != exit.Failed || !strings.HasSuffix(out.String(), "handled 11 messages, 3 failed\n") || !strings.Contains(out.String(), "delivery 2: exit status 1\n") {
+	}, &cli.Streams{In: strings.NewReader(""), Out: &out, Err: &out})
+	if code != cli.ExitFailed || !strings.HasSuffix(out.String(), "handled 11 messages, 3 failed\n") || !strings.Contains(out.String(), "delivery 2: exit status 1\n") {
 		t.Errorf("exit code %d:\n%s", code, out.String())
 	}
 	_, stderr, code := k.balsa("", "queue", "receive", "jobs", "--exec", "true", "--wait", "0s")
-	if code != exit.Nothing || !strings.Contains(stderr, "no message came") {
+	if code != cli.ExitNothing || !strings.Contains(stderr, "no message came") {
 		t.Errorf("exit code %d: %s", code, stderr)
 	}
 }
@@ -205,7 +203,7 @@ func TestQueueExecOfNoCommand(t *testing.T) {
 	k.must("1\n2\n3\n", "queue", "send", "jobs")
 	for _, command := range []string{"rezise", "/dev/null"} {
 		_, stderr, code := k.balsa("", "queue", "receive", "jobs", "--exec", command)
-		if code != exit.Failed || !strings.Contains(stderr, "cannot be found or run") || !strings.Contains(stderr, "handled 1 message, 1 failed") {
+		if code != cli.ExitFailed || !strings.Contains(stderr, "cannot be found or run") || !strings.Contains(stderr, "handled 1 message, 1 failed") {
 			t.Errorf("%s: exit code %d: %s", command, code, stderr)
 		}
 	}
@@ -221,7 +219,7 @@ func TestRetryDelay(t *testing.T) {
 			t.Errorf("after %d deliveries: %v, want %v", deliveries, got, want)
 		}
 	}
-	constant := flagvalue.Period(0)
+	constant := cli.Period(0)
 	w.NackDelay = &constant
 	if got := w.retryDelay(3); got != 0 {
 		t.Errorf("--nack-delay 0 waits %v", got)
@@ -243,8 +241,8 @@ func TestQueueExecIsInterrupted(t *testing.T) {
 	var said lockedBuffer
 	code := run(ctx, []string{
 		"queue", "receive", "jobs", "--brokers", strings.Join(k.cluster.ListenAddrs(), ","), "--exec", "echo started; sleep 0.3",
-	}, &stdio.Streams{In: strings.NewReader(""), Out: started, Err: &said})
-	if code != exit.OK || !strings.HasSuffix(said.String(), "\nhandled 1 message, 0 failed\n") {
+	}, &cli.Streams{In: strings.NewReader(""), Out: started, Err: &said})
+	if code != cli.ExitOK || !strings.HasSuffix(said.String(), "\nhandled 1 message, 0 failed\n") {
 		t.Errorf("exit code %d: %s", code, said.String())
 	}
 	if left := k.must("", "queue", "receive", "jobs", "--format", "%d %v"); left != "1 two" {
@@ -260,7 +258,7 @@ func TestQueueExecExtends(t *testing.T) {
 	k.must("", "queue", "create", "jobs", "-p", "1", "-r", "1")
 	k.must("", "queue", "send", "jobs", "one")
 	_, stderr, code := k.balsa("", "queue", "receive", "jobs", "--max", "1", "--exec", "sleep 2.5")
-	if code != exit.OK || !strings.Contains(stderr, "handled 1 message, 0 failed") {
+	if code != cli.ExitOK || !strings.Contains(stderr, "handled 1 message, 0 failed") {
 		t.Errorf("exit code %d: %s", code, stderr)
 	}
 }

@@ -5,7 +5,7 @@ import (
 
 	"github.com/alecthomas/kong"
 
-	"balsa/cmd/balsa/internal/stdio"
+	"balsa/cmd/balsa/internal/cli"
 )
 
 // zeroNotes returns a note for each of the named flags that was given as 0. Package queue reads 0 as
@@ -20,8 +20,8 @@ func zeroNotes(command *kong.Context, names ...string) (notes []string) {
 }
 
 // warnOfZeroVisibility warns of --visibility 0 for received messages, which means "at once" in SQS.
-func warnOfZeroVisibility(std *stdio.Streams, command *kong.Context) {
+func warnOfZeroVisibility(std *cli.Streams, command *kong.Context) {
 	for _, note := range zeroNotes(command, "visibility") {
-		stdio.Warnf(std, "%s; `balsa queue nack` makes a message visible at once", note)
+		cli.Warnf(std, "%s; `balsa queue nack` makes a message visible at once", note)
 	}
 }

@@ -11,8 +11,7 @@ import (
 	"strings"
 	"time"
 
-	"balsa/cmd/balsa/internal/exit"
-	"balsa/cmd/balsa/internal/stdio"
+	"balsa/cmd/balsa/internal/cli"
 )
 
 // readyCmd is the health check of containers, whose image has nothing but balsa in it.
@@ -28,10 +27,10 @@ func (c *readyCmd) Help() string {
 }
 
 // Run asks the server at /readyz.
-func (c *readyCmd) Run(ctx context.Context, std *stdio.Streams) error {
+func (c *readyCmd) Run(ctx context.Context, std *cli.Streams) error {
 	host, port, err := net.SplitHostPort(c.AdminListen)
 	if err != nil {
-		return exit.Usagef("for example --admin-listen localhost:9292", "--admin-listen %q is not host:port", c.AdminListen)
+		return cli.Usagef("for example --admin-listen localhost:9292", "--admin-listen %q is not host:port", c.AdminListen)
 	}
 	if ip := net.ParseIP(host); ip != nil && ip.IsUnspecified() {
 		host = ""
@@ -51,7 +50,7 @@ func (c *readyCmd) Run(ctx context.Context, std *stdio.Streams) error {
 		return err
 	}
 	if status != http.StatusOK {
-		return exit.Failf("", "not ready: %s", reasons)
+		return cli.Failf("", "not ready: %s", reasons)
 	}
 	_, err = fmt.Fprintln(std.Out, "ready")
 	return err

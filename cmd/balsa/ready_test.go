@@ -6,7 +6,7 @@ import (
 	"strings"
 	"testing"
 
-	"balsa/cmd/balsa/internal/exit"
+	"balsa/cmd/balsa/internal/cli"
 )
 
 func TestReady(t *testing.T) {
@@ -22,16 +22,16 @@ func TestReady(t *testing.T) {
 			}))
 			defer admin.Close()
 			t.Setenv("BALSA_ADMIN_LISTEN", admin.Listener.Addr().String())
-			if out, errs, code := balsa(t, "", "ready"); code != exit.OK || out != "ready\n" {
+			if out, errs, code := balsa(t, "", "ready"); code != cli.ExitOK || out != "ready\n" {
 				t.Errorf("exit code %d, %s%s", code, out, errs)
 			}
 			status = http.StatusServiceUnavailable
-			if _, errs, code := balsa(t, "", "ready"); code != exit.Failed || !strings.Contains(errs, "the node is starting") {
+			if _, errs, code := balsa(t, "", "ready"); code != cli.ExitFailed || !strings.Contains(errs, "the node is starting") {
 				t.Errorf("exit code %d, %s", code, errs)
 			}
 		})
 	}
-	if _, errs, code := balsa(t, "", "ready", "--admin-listen", "127.0.0.1:1"); code != exit.Unreachable {
+	if _, errs, code := balsa(t, "", "ready", "--admin-listen", "127.0.0.1:1"); code != cli.ExitUnreachable {
 		t.Errorf("without a server: exit code %d, %s", code, errs)
 	}
 }
@@ -43,7 +43,7 @@ func TestReadyCaughtUp(t *testing.T) {
 		}
 	}))
 	defer admin.Close()
-	if _, errs, code := balsa(t, "", "ready", "--caught-up", "--admin-listen", admin.Listener.Addr().String()); code != exit.Failed {
+	if _, errs, code := balsa(t, "", "ready", "--caught-up", "--admin-listen", admin.Listener.Addr().String()); code != cli.ExitFailed {
 		t.Errorf("exit code %d, %s", code, errs)
 	}
 }

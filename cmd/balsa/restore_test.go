@@ -15,7 +15,7 @@ import (
 	"github.com/twmb/franz-go/pkg/kgo"
 
 	"balsa/broker"
-	"balsa/cmd/balsa/internal/exit"
+	"balsa/cmd/balsa/internal/cli"
 	"balsa/server/config"
 )
 
@@ -55,7 +55,7 @@ func (b *backedUp) awaitBackup() (l backupListing) {
 	from := time.Now().Add(time.Second)
 	for poll := time.Tick(500 * time.Millisecond); !l.To.After(from); <-poll {
 		b.must("tick\n", "produce", "ticks")
-		if stdout, _, code := balsa(b.T, "", "backup", "list", "--from", b.archive, "-o", "json"); code == exit.OK {
+		if stdout, _, code := balsa(b.T, "", "backup", "list", "--from", b.archive, "-o", "json"); code == cli.ExitOK {
 			decode(b.T, stdout, &l)
 		}
 	}
@@ -63,7 +63,7 @@ func (b *backedUp) awaitBackup() (l backupListing) {
 }
 
 // expect checks the result of a command, and returns all its output.
-func expect(t *testing.T, stdout, stderr string, code, wantCode exit.Code, want ...string) string {
+func expect(t *testing.T, stdout, stderr string, code, wantCode cli.ExitCode, want ...string) string {
 	t.Helper()
 	for _, text := range want {
 		if !strings.Contains(stdout+stderr, text) {
@@ -77,7 +77,7 @@ func expect(t *testing.T, stdout, stderr string, code, wantCode exit.Code, want 
 }
 
 // restore runs `balsa restore --running`.
-func (b *backedUp) restore(flags string, wantCode exit.Code, want ...string) string {
+func (b *backedUp) restore(flags string, wantCode cli.ExitCode, want ...string) string {
 	b.Helper()
 	stdout, stderr, code := b.balsa("", append([]string{"restore", "--running", "--from", b.archive},
 		strings.Fields(flags)...)...)
@@ -85,7 +85,7 @@ func (b *backedUp) restore(flags string, wantCode exit.Code, want ...string) str
 }
 
 // offline runs a command that needs only the archive.
-func (b *backedUp) offline(args string, wantCode exit.Code, want ...string) string {
+func (b *backedUp) offline(args string, wantCode cli.ExitCode, want ...string) string {
 	b.Helper()
 	stdout, stderr, code := balsa(b.T, "", append(strings.Fields(args), "--from", b.archive)...)
 	return expect(b.T, stdout, stderr, code, wantCode, want...)
@@ -130,19 +130,19 @@ func TestRestoreChoosesAmongNamesakes(t *testing.T) {
 	b.do("topic delete orders --yes")
 	b.must("late\n", "produce", "orders")
 	listed := b.awaitBackup().Topics
-	b.restore("--topics orders --rename one", exit.OK, "taking the one deleted",
+	b.restore("--topics orders --rename one", cli.ExitOK, "taking the one deleted",
 		"takes the one that exists now, with 1 record")
 	b.checkRecords("one", "a b")
 	deleted := listed[slices.IndexFunc(listed,
 		func(t struct{ Name, Deleted string }) bool { return t.Deleted != "" })].Deleted
-	b.restore("--topics orders --rename two --at "+deleted, exit.OK)
+	b.restore("--topics orders --rename two --at "+deleted, cli.ExitOK)
 	b.checkRecords("two", "a b")
-	b.offline("restore --topics orders --data-dir "+t.TempDir(), exit.OK, "Another one of that name was deleted")
+	b.offline("restore --topics orders --data-dir "+t.TempDir(), cli.ExitOK, "Another one of that name was deleted")
 
 	b.do("topic delete orders --yes")
 	b.awaitBackup()
-	said := b.restore("--topics orders", exit.Failed, "with 2 records", "with 1 record", "nothing was restored")
-	b.restore("--topics orders --at "+regexp.MustCompile(`--at (\S+) .* 1 record`).FindStringSubmatch(said)[1], exit.OK)
+	said := b.restore("--topics orders", cli.ExitFailed, "with 2 records", "with 1 record", "nothing was restored")
+	b.restore("--topics orders --at "+regexp.MustCompile(`--at (\S+) .* 1 record`).FindStringSubmatch(said)[1], cli.ExitOK)
 	b.checkRecords("orders", "late")
 }
 
@@ -162,15 +162,15 @@ func TestRestoreNamesLosses(t *testing.T) {
 			t.Fatal(err)
 		}
 	}
-	b.restore("--topics orders", exit.Failed, "lost: ", "nothing was restored")
+	b.restore("--topics orders", cli.ExitFailed, "lost: ", "nothing was restored")
 	if list := b.do("topic list"); strings.Contains(list, "orders") {
 		t.Errorf("the topic was created:\n%s", list)
 	}
 	// Only the node sees the loss. The topic of this attempt gets into the backup.
-	whole.restore("--topics orders", exit.Failed, "node 1 has failed to restore topic orders", "has given up")
+	whole.restore("--topics orders", cli.ExitFailed, "node 1 has failed to restore topic orders", "has given up")
 	b.awaitBackup()
 	b.do("topic delete orders --yes")
-	b.restore("--topics orders --partial", exit.OK, "lost: ", "from a restore that did not finish")
+	b.restore("--topics orders --partial", cli.ExitOK, "lost: ", "from a restore that did not finish")
 	b.checkRecords("orders", "early")
 }
 
@@ -179,7 +179,7 @@ func TestRestoreQueue(t *testing.T) {
 	receive := func(queue, group string) string {
 		stdout, stderr, code := b.balsa("", "queue", "receive", queue, "--group", group, "--max", "9", "--wait", "1s",
 			"--format", "%v ")
-		if code != exit.OK && code != exit.Nothing {
+		if code != cli.ExitOK && code != cli.ExitNothing {
 			t.Fatal(stderr)
 		}
 		return strings.TrimSpace(stdout)
@@ -193,7 +193,7 @@ func TestRestoreQueue(t *testing.T) {
 	b.must("", "schedule", "create", "nightly", "--queue", "pay", "--cron", "0 0 29 2 *", "report")
 	b.awaitBackup()
 
-	b.restore("--topics pay --rename copy", exit.OK, "groups of copy with their rules: copy, europe, paused",
+	b.restore("--topics pay --rename copy", cli.ExitOK, "groups of copy with their rules: copy, europe, paused",
 		"schedule nightly of copy is paused", "`balsa queue subscribe --to events")
 	check := func(queue string) {
 		t.Helper()
@@ -209,7 +209,7 @@ func TestRestoreQueue(t *testing.T) {
 	check("copy")
 	b.do("queue delete copy --yes", "queue unsubscribe pay --from events", "queue delete pay --yes")
 	b.awaitBackup()
-	said := b.restore("--topics pay", exit.OK, "restored topic pay.dead", "restored the schedules of pay")
+	said := b.restore("--topics pay", cli.ExitOK, "restored topic pay.dead", "restored the schedules of pay")
 	if strings.Contains(said, "is paused") {
 		t.Error(said)
 	}
@@ -226,7 +226,7 @@ func TestRestoreQueueWhoseGroupWentFirst(t *testing.T) {
 	<-time.After(time.Until(time.Now().Truncate(period).Add(period + period/3)))
 	b.do("topic delete jobs --yes")
 	b.awaitBackup()
-	b.restore("--topics jobs", exit.OK, "groups of jobs with their rules: jobs")
+	b.restore("--topics jobs", cli.ExitOK, "groups of jobs with their rules: jobs")
 }
 
 func TestRestoreWarnsOfRetention(t *testing.T) {
@@ -234,12 +234,12 @@ func TestRestoreWarnsOfRetention(t *testing.T) {
 	b.do("topic create old -c retention.ms=1d", "queue create jobs")
 	b.produce(&kgo.Record{Topic: "old"}, &kgo.Record{Topic: "old"}, &kgo.Record{Topic: "old", Timestamp: time.Now()})
 	b.awaitBackup()
-	b.restore("--topics old --rename one", exit.OK, "2 records of one will not stay", "offsets of consumer groups")
-	said := b.restore("--topics old --rename two --topic-config retention.ms=-1", exit.OK)
+	b.restore("--topics old --rename one", cli.ExitOK, "2 records of one will not stay", "offsets of consumer groups")
+	said := b.restore("--topics old --rename two --topic-config retention.ms=-1", cli.ExitOK)
 	if strings.Contains(said, "not stay") {
 		t.Error(said)
 	}
-	b.offline("restore --topics old,jobs --peers 1@a:1,2@b:1,3@c:1 --data-dir "+t.TempDir(), exit.OK,
+	b.offline("restore --topics old,jobs --peers 1@a:1,2@b:1,3@c:1 --data-dir "+t.TempDir(), cli.ExitOK,
 		"2 records of topic old on this node will not stay", "leaves out the dead-letter queue jobs.dead",
 		"topic reassign NAME --replicas 3")
 }
@@ -252,27 +252,27 @@ func TestRestoreKeepsTieredRecordsInTheArchive(t *testing.T) {
 	for range 4 {
 		b.produce(&kgo.Record{Topic: "t", Value: noise(600 << 10), Timestamp: time.Now()})
 	}
-	restore := func(archive string, flags string, code exit.Code, want ...string) string {
+	restore := func(archive string, flags string, code cli.ExitCode, want ...string) string {
 		t.Helper()
 		return b.offline(fmt.Sprintf("restore --topics t --data-dir %s --archive %s %s", t.TempDir(), archive, flags),
 			code, want...)
 	}
-	for b.awaitBackup(); !strings.Contains(b.offline("restore --topics t --data-dir "+t.TempDir(), exit.OK),
+	for b.awaitBackup(); !strings.Contains(b.offline("restore --topics t --data-dir "+t.TempDir(), cli.ExitOK),
 		"went to the disk"); {
 		b.awaitBackup() // until a snapshot refers to the segments
 	}
 	b = b.copyArchive()
 	second, id := t.TempDir(), regexp.MustCompile(`of cluster \S+`)
-	said := restore(second, "", exit.OK, "the old cluster tiered topic t by its setting")
+	said := restore(second, "", cli.ExitOK, "the old cluster tiered topic t by its setting")
 	if len(objects(t, second, ".segment", "")) == 0 {
 		t.Error("the new archive has no segments")
 	}
-	restore(second, "--archive-after 1d", exit.OK, id.FindString(said))
+	restore(second, "--archive-after 1d", cli.ExitOK, id.FindString(said))
 
 	first := slices.MaxFunc(objects(t, second, ".segment", ""), func(a, b string) int { return strings.Compare(b, a) })
 	flipByte(t, filepath.Join(b.archive, strings.TrimPrefix(first, second)))
-	restore(t.TempDir(), "", exit.Failed, "t-0 cannot be restored before offset")
-	restore(t.TempDir(), "--partial", exit.OK, "lost: t-0 cannot be restored before offset")
+	restore(t.TempDir(), "", cli.ExitFailed, "t-0 cannot be restored before offset")
+	restore(t.TempDir(), "--partial", cli.ExitOK, "lost: t-0 cannot be restored before offset")
 }
 
 func TestRestoreNamesTieredRecordsThatNoSnapshotHas(t *testing.T) {
@@ -282,8 +282,8 @@ func TestRestoreNamesTieredRecordsThatNoSnapshotHas(t *testing.T) {
 		b.produce(&kgo.Record{Topic: "t", Value: noise(600 << 10), Timestamp: time.Now()})
 	}
 	b.awaitBackup()
-	b.offline("restore --data-dir "+t.TempDir(), exit.OK, "has no archive", "tiered records of topic t went to the disk")
-	b.offline("restore --archive "+t.TempDir()+" --data-dir "+t.TempDir(), exit.OK, "The servers archive them again")
+	b.offline("restore --data-dir "+t.TempDir(), cli.ExitOK, "has no archive", "tiered records of topic t went to the disk")
+	b.offline("restore --archive "+t.TempDir()+" --data-dir "+t.TempDir(), cli.ExitOK, "The servers archive them again")
 }
 
 // flipByte damages the first chunk of a segment.

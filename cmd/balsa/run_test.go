@@ -15,8 +15,7 @@ import (
 	"github.com/twmb/franz-go/pkg/kgo"
 
 	"balsa/broker"
-	"balsa/cmd/balsa/internal/exit"
-	"balsa/cmd/balsa/internal/stdio"
+	"balsa/cmd/balsa/internal/cli"
 )
 
 var update = flag.Bool("update", false, "rewrite the golden files with what the commands print now")
@@ -45,7 +44,7 @@ func newBalsa(t *testing.T, opts ...broker.Option) *kafka {
 }
 
 // balsa runs a command with the cluster's address.
-func (k *kafka) balsa(input string, args ...string) (stdout, stderr string, code exit.Code) {
+func (k *kafka) balsa(input string, args ...string) (stdout, stderr string, code cli.ExitCode) {
 	k.Helper()
 	return balsa(k.T, input, append(args, "--brokers", k.brokers)...)
 }
@@ -54,7 +53,7 @@ func (k *kafka) balsa(input string, args ...string) (stdout, stderr string, code
 func (k *kafka) must(input string, args ...string) string {
 	k.Helper()
 	stdout, stderr, code := k.balsa(input, args...)
-	if code != exit.OK {
+	if code != cli.ExitOK {
 		k.Fatalf("balsa %s: exit code %d\n%s%s", strings.Join(args, " "), code, stdout, stderr)
 	}
 	return stdout
@@ -79,12 +78,12 @@ func (k *kafka) produce(records ...*kgo.Record) {
 	}
 }
 
-func balsa(t *testing.T, input string, args ...string) (stdout, stderr string, code exit.Code) {
+func balsa(t *testing.T, input string, args ...string) (stdout, stderr string, code cli.ExitCode) {
 	t.Helper()
 	ctx, cancel := context.WithTimeout(t.Context(), time.Minute)
 	defer cancel()
 	var out, errs lockedBuffer // the commands of --exec write side by side
-	code = run(ctx, args, &stdio.Streams{In: strings.NewReader(input), Out: &out, Err: &errs})
+	code = run(ctx, args, &cli.Streams{In: strings.NewReader(input), Out: &out, Err: &errs})
 	if errors.Is(ctx.Err(), context.DeadlineExceeded) {
 		t.Fatalf("balsa %s did not end", strings.Join(args, " "))
 	}
@@ -104,7 +103,7 @@ func (s *transcript) run(input string, args ...string) {
 	for line := range strings.Lines(stderr) {
 		s.text.WriteString("! " + line)
 	}
-	if code != exit.OK {
+	if code != cli.ExitOK {
 		s.text.WriteString("exit code " + string('0'+rune(code)) + "\n")
 	}
 	s.text.WriteString("\n")

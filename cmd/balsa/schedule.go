@@ -9,11 +9,8 @@ import (
 	"strings"
 	"time"
 
+	"balsa/cmd/balsa/internal/cli"
 	"balsa/cmd/balsa/internal/connect"
-	"balsa/cmd/balsa/internal/exit"
-	"balsa/cmd/balsa/internal/show"
-	"balsa/cmd/balsa/internal/stdio"
-	"balsa/cmd/balsa/internal/suggest"
 	"balsa/internal/human"
 	"balsa/protocol/queue"
 )
@@ -54,12 +51,12 @@ func describeTick(at time.Time) string {
 
 type scheduleListCmd struct {
 	connect.Connection
-	show.Format
+	cli.Format
 	Queue string `placeholder:"NAME" help:"List only the schedules of this queue."`
 }
 
 // Run lists the schedules, sorted by queue and name.
-func (c *scheduleListCmd) Run(ctx context.Context, std *stdio.Streams) error {
+func (c *scheduleListCmd) Run(ctx context.Context, std *cli.Streams) error {
 	q, ctx, done, err := limitedQueues(ctx, &c.Connection)
 	if err != nil {
 		return err
@@ -74,13 +71,13 @@ func (c *scheduleListCmd) Run(ctx context.Context, std *stdio.Streams) error {
 		for i, s := range schedules {
 			views[i] = scheduleView{s, s.Next(time.Now())}
 		}
-		return show.JSON(std.Out, views)
+		return cli.PrintJSON(std.Out, views)
 	}
 	if len(schedules) == 0 {
 		fmt.Fprintln(std.Err, "no schedules; create one with `balsa schedule create NAME --cron '0 3 * * *' --queue QUEUE MESSAGE`")
 		return nil
 	}
-	g := show.NewGrid("name", "queue", "cron", "time zone", "next tick", "message")
+	g := cli.NewGrid("name", "queue", "cron", "time zone", "next tick", "message")
 	for _, s := range schedules {
 		const shown = 40 // characters
 		if runes := []rune(s.Value); len(runes) > shown {
@@ -122,7 +119,7 @@ func (c *namedSchedule) with(ctx context.Context, do func(context.Context, *queu
 type scheduleAction func(context.Context, *queueClient, queue.Schedule) (string, error)
 
 // act applies an action to the schedule, and prints its line.
-func (c *namedSchedule) act(ctx context.Context, std *stdio.Streams, action scheduleAction) error {
+func (c *namedSchedule) act(ctx context.Context, std *cli.Streams, action scheduleAction) error {
 	return c.with(ctx, func(ctx context.Context, q *queueClient, s queue.Schedule) error {
 		line, err := action(ctx, q, s)
 		if err != nil {
@@ -147,20 +144,20 @@ func (c *namedSchedule) find(ctx context.Context, q *queueClient) (found queue.S
 	switch len(queues) {
 	case 0:
 		hint := "`balsa schedule list` shows all schedules"
-		if near := suggest.Nearest(c.Name, slices.Compact(names)); near != "" {
+		if near := cli.Suggest(c.Name, slices.Compact(names)); near != "" {
 			hint = "did you mean " + near + "? " + hint
 		}
-		return found, exit.Failf(hint, "schedule %s %w", c.Name, queue.ErrNoSchedule)
+		return found, cli.Failf(hint, "schedule %s %w", c.Name, queue.ErrNoSchedule)
 	case 1:
 		return found, nil
 	}
-	return found, exit.Usagef("choose one with --queue", "several queues have a schedule %s: %s", c.Name, strings.Join(queues, ", "))
+	return found, cli.Usagef("choose one with --queue", "several queues have a schedule %s: %s", c.Name, strings.Join(queues, ", "))
 }
 
 type schedulePauseCmd struct{ namedSchedule }
 
 // Run pauses the schedule.
-func (c *schedulePauseCmd) Run(ctx context.Context, std *stdio.Streams) error {
+func (c *schedulePauseCmd) Run(ctx context.Context, std *cli.Streams) error {
 	return c.act(ctx, std, func(ctx context.Context, q *queueClient, s queue.Schedule) (string, error) {
 		return fmt.Sprintf("paused schedule %s of queue %s", s.Name, s.Queue), q.PauseSchedule(ctx, s.Queue, s.Name)
 	})
@@ -169,7 +166,7 @@ func (c *schedulePauseCmd) Run(ctx context.Context, std *stdio.Streams) error {
 type scheduleResumeCmd struct{ namedSchedule }
 
 // Run resumes the schedule.
-func (c *scheduleResumeCmd) Run(ctx context.Context, std *stdio.Streams) error {
+func (c *scheduleResumeCmd) Run(ctx context.Context, std *cli.Streams) error {
 	return c.act(ctx, std, func(ctx context.Context, q *queueClient, s queue.Schedule) (string, error) {
 		s.Paused = false
 		err := q.ResumeSchedule(ctx, s.Queue, s.Name)
@@ -180,11 +177,11 @@ func (c *scheduleResumeCmd) Run(ctx context.Context, std *stdio.Streams) error {
 type scheduleRunCmd struct{ namedSchedule }
 
 // Run sends the schedule's message.
-func (c *scheduleRunCmd) Run(ctx context.Context, std *stdio.Streams) error {
+func (c *scheduleRunCmd) Run(ctx context.Context, std *cli.Streams) error {
 	return c.act(ctx, std, func(ctx context.Context, q *queueClient, s queue.Schedule) (string, error) {
 		_, err := q.RunSchedule(ctx, s.Queue, s.Name)
 		if err == nil && s.SkipOverlap {
-			stdio.Warnf(std, "--skip-overlap holds only among ticks, so this message may overlap with one")
+			cli.Warnf(std, "--skip-overlap holds only among ticks, so this message may overlap with one")
 		}
 		return fmt.Sprintf("sent the message of schedule %s to queue %s", s.Name, s.Queue), err
 	})
@@ -199,7 +196,7 @@ the owner. Look at the schedule first: the broker then sends its message with yo
 }
 
 // Run sets the schedule as it is, which makes the user its owner.
-func (c *scheduleAdoptCmd) Run(ctx context.Context, std *stdio.Streams) error {
+func (c *scheduleAdoptCmd) Run(ctx context.Context, std *cli.Streams) error {
 	return c.act(ctx, std, func(ctx context.Context, q *queueClient, s queue.Schedule) (string, error) {
 		return fmt.Sprintf("adopted schedule %s of queue %s", s.Name, s.Queue), q.SetSchedule(ctx, s)
 	})
@@ -211,7 +208,7 @@ type scheduleDeleteCmd struct {
 }
 
 // Run deletes the schedule.
-func (c *scheduleDeleteCmd) Run(ctx context.Context, std *stdio.Streams) error {
+func (c *scheduleDeleteCmd) Run(ctx context.Context, std *cli.Streams) error {
 	c.missingQueueOK = c.IfExists
 	err := c.act(ctx, std, func(ctx context.Context, q *queueClient, s queue.Schedule) (string, error) {
 		return fmt.Sprintf("deleted schedule %s of queue %s", s.Name, s.Queue), q.DeleteSchedule(ctx, s.Queue, s.Name)

@@ -13,21 +13,18 @@ import (
 
 	"github.com/twmb/franz-go/pkg/kerr"
 
+	"balsa/cmd/balsa/internal/cli"
 	"balsa/cmd/balsa/internal/connect"
-	"balsa/cmd/balsa/internal/exit"
-	"balsa/cmd/balsa/internal/produce"
-	"balsa/cmd/balsa/internal/show"
-	"balsa/cmd/balsa/internal/stdio"
-	"balsa/cmd/balsa/internal/textfile"
+	"balsa/cmd/balsa/internal/recordcmd"
 	"balsa/internal/priority"
+	"balsa/internal/rules/schedule"
 	"balsa/internal/safetext"
-	"balsa/internal/schedule"
 	"balsa/protocol/queue"
 )
 
 type scheduleCreateCmd struct {
 	connect.Connection
-	show.Format
+	cli.Format
 	Name        string   `arg:"" help:"Name of the schedule."`
 	Message     string   `arg:"" optional:"" help:"Message to send at each tick; - reads it from standard input."`
 	Queue       string   `required:"" placeholder:"NAME" help:"Queue to send to."`
@@ -63,7 +60,7 @@ func (c *scheduleCreateCmd) schedule() (queue.Schedule, error) {
 		Headers: map[string]string{}, Paused: c.Paused, SkipOverlap: c.SkipOverlap,
 	}
 	if c.Message != "" && c.MessageOption != "" {
-		return s, exit.Usagef("leave out --message", "the message is given twice")
+		return s, cli.Usagef("leave out --message", "the message is given twice")
 	}
 	pairs := c.Header
 	if c.Priority != "" {
@@ -72,13 +69,13 @@ func (c *scheduleCreateCmd) schedule() (queue.Schedule, error) {
 		}
 		pairs = append(pairs, priority.Header+"="+c.Priority)
 	}
-	headers, err := produce.ParseHeaders(pairs)
+	headers, err := recordcmd.ParseHeaders(pairs)
 	if err != nil {
 		return s, err
 	}
 	for _, h := range headers {
 		if _, twice := s.Headers[h.Key]; twice {
-			return s, exit.Usagef("leave out one of them", "header %s is given twice", h.Key)
+			return s, cli.Usagef("leave out one of them", "header %s is given twice", h.Key)
 		}
 		s.Headers[h.Key] = string(h.Value)
 	}
@@ -94,11 +91,11 @@ func usageWithRemedy(err error) error {
 	if remedy != "" {
 		remedy = "want " + remedy
 	}
-	return exit.Usagef(remedy, "%s", problem)
+	return cli.Usagef(remedy, "%s", problem)
 }
 
 // Run creates the schedule, and prints its next tick.
-func (c *scheduleCreateCmd) Run(ctx context.Context, std *stdio.Streams) error {
+func (c *scheduleCreateCmd) Run(ctx context.Context, std *cli.Streams) error {
 	if err := c.readMessage(ctx, std); err != nil {
 		return err
 	}
@@ -126,10 +123,10 @@ func (c *scheduleCreateCmd) Run(ctx context.Context, std *stdio.Streams) error {
 			warnKept(std, &s, &asked)
 		}
 	default:
-		return exit.Failf("--replace changes it, and --if-not-exists keeps it", "%w", err)
+		return cli.Failf("--replace changes it, and --if-not-exists keeps it", "%w", err)
 	}
 	if errors.Is(err, kerr.InvalidConfig) { // the general hint is about topics
-		return exit.Failf("`balsa schedule list -o json` shows the schedules as they are", "%w", err)
+		return cli.Failf("`balsa schedule list -o json` shows the schedules as they are", "%w", err)
 	}
 	if err != nil {
 		return q.explain(ctx, err)
@@ -137,47 +134,47 @@ func (c *scheduleCreateCmd) Run(ctx context.Context, std *stdio.Streams) error {
 	c.warnDropped(std, &replaced, &s)
 	warnSurprises(ctx, std, q, &s)
 	if c.JSON() {
-		return show.JSON(std.Out, scheduleView{s, s.Next(time.Now())})
+		return cli.PrintJSON(std.Out, scheduleView{s, s.Next(time.Now())})
 	}
 	fmt.Fprintf(std.Out, "%s schedule %s of queue %s, next tick: %s\n", did, s.Name, s.Queue, nextTick(&s))
 	return nil
 }
 
 // readMessage replaces a dash by all of standard input, without its last line end.
-func (c *scheduleCreateCmd) readMessage(ctx context.Context, std *stdio.Streams) error {
+func (c *scheduleCreateCmd) readMessage(ctx context.Context, std *cli.Streams) error {
 	if c.Message != "-" {
 		return nil
 	}
-	if stdio.IsTerminal(std.In) {
+	if cli.IsTerminal(std.In) {
 		fmt.Fprintln(std.Err, "type the message; Ctrl-D ends")
 	}
-	text, err := stdio.Interruptible(ctx, func() ([]byte, error) {
-		return io.ReadAll(io.LimitReader(textfile.NewReader(std.In), schedule.MaxBytes+1))
+	text, err := cli.Interruptible(ctx, func() ([]byte, error) {
+		return io.ReadAll(io.LimitReader(cli.NewTextReader(std.In), schedule.MaxBytes+1))
 	})
 	if err != nil {
 		return fmt.Errorf("read standard input: %w", err)
 	}
 	if len(text) > schedule.MaxBytes {
-		return exit.Usagef("let the message point to the data", "the message has more than %d bytes", schedule.MaxBytes)
+		return cli.Usagef("let the message point to the data", "the message has more than %d bytes", schedule.MaxBytes)
 	}
 	if c.Message = strings.TrimSuffix(strings.TrimSuffix(string(text), "\n"), "\r"); c.Message == "" {
 		c.Message = "-"
-		stdio.Warnf(std, "standard input is empty, so the message is a dash")
+		cli.Warnf(std, "standard input is empty, so the message is a dash")
 	}
 	return nil
 }
 
 // warnKept names the options that --if-not-exists has passed over. A pause is none of them, because
 // somebody may have paused or resumed the schedule since.
-func warnKept(std *stdio.Streams, found, asked *queue.Schedule) {
+func warnKept(std *cli.Streams, found, asked *queue.Schedule) {
 	differences := slices.DeleteFunc(found.Differences(asked), func(name string) bool { return name == "paused" && !asked.Paused })
 	if len(differences) > 0 {
-		stdio.Warnf(std, "schedule %s exists, and differs in: %s; --replace changes it", found.Name, strings.Join(differences, ", "))
+		cli.Warnf(std, "schedule %s exists, and differs in: %s; --replace changes it", found.Name, strings.Join(differences, ", "))
 	}
 }
 
 // warnDropped names the options of a replaced schedule that the command has left out.
-func (c *scheduleCreateCmd) warnDropped(std *stdio.Streams, before, after *queue.Schedule) {
+func (c *scheduleCreateCmd) warnDropped(std *cli.Streams, before, after *queue.Schedule) {
 	var dropped []string
 	if c.Timezone == "" && before.Timezone != "" && !strings.EqualFold(before.Timezone, "UTC") {
 		dropped = append(dropped, safetext.Flag("--timezone", before.Timezone)+" (it is in UTC now)")
@@ -197,18 +194,18 @@ func (c *scheduleCreateCmd) warnDropped(std *stdio.Streams, before, after *queue
 		dropped = append(dropped, "--paused")
 	}
 	if len(dropped) > 0 {
-		stdio.Warnf(std, "--replace sets the whole schedule, so it no longer has %s", strings.Join(dropped, ", "))
+		cli.Warnf(std, "--replace sets the whole schedule, so it no longer has %s", strings.Join(dropped, ", "))
 	}
 }
 
 // warnSurprises says where a schedule may not do what its owner expects.
-func warnSurprises(ctx context.Context, std *stdio.Streams, q *queueClient, s *queue.Schedule) {
+func warnSurprises(ctx context.Context, std *cli.Streams, q *queueClient, s *queue.Schedule) {
 	if warning := schedule.Ambiguity(s.Cron); warning != "" {
-		stdio.Warnf(std, "%s", warning)
+		cli.Warnf(std, "%s", warning)
 	}
 	settings, _ := q.Settings(ctx, s.Queue) // the user may lack the right
 	if settings.Topic[queue.ConfigUntil] == "done" && !s.SkipOverlap {
-		stdio.Warnf(std, "queue %s has --unique, but each tick has an id of its own and is stored: "+
+		cli.Warnf(std, "queue %s has --unique, but each tick has an id of its own and is stored: "+
 			"--skip-overlap skips a tick while the last one is not done", s.Queue)
 	}
 }

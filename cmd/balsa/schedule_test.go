@@ -6,7 +6,7 @@ import (
 	"strings"
 	"testing"
 
-	"balsa/cmd/balsa/internal/exit"
+	"balsa/cmd/balsa/internal/cli"
 	"balsa/protocol/queue"
 )
 
@@ -102,7 +102,7 @@ schedules:
 	} {
 		var text strings.Builder
 		_, err := load(t, file)
-		if code := exit.Report(&text, err); code != exit.Usage || !regexp.MustCompile(want).MatchString(text.String()) {
+		if code := cli.Report(&text, err); code != cli.ExitUsage || !regexp.MustCompile(want).MatchString(text.String()) {
 			t.Errorf("%s\ngives %s, want %s", file, text.String(), want)
 		}
 	}

@@ -19,11 +19,8 @@ import (
 
 	"github.com/alecthomas/kong"
 
+	"balsa/cmd/balsa/internal/cli"
 	"balsa/cmd/balsa/internal/daemon"
-	"balsa/cmd/balsa/internal/exit"
-	"balsa/cmd/balsa/internal/settings"
-	"balsa/cmd/balsa/internal/stdio"
-	"balsa/cmd/balsa/internal/textfile"
 	"balsa/internal/archive/store"
 	"balsa/log/vfs"
 	"balsa/server"
@@ -69,11 +66,11 @@ type serverCmd struct {
 func otherSettings() kong.Plugins {
 	declared := map[string]bool{}
 	for field := range reflect.TypeFor[serverCmd]().Fields() {
-		declared[settings.FlagName(field)] = true
+		declared[daemon.FlagName(field)] = true
 	}
 	var fields []reflect.StructField
 	for _, field := range reflect.VisibleFields(reflect.TypeFor[config.Config]()) {
-		name := settings.Name(field)
+		name := daemon.SettingName(field)
 		if field.Anonymous || declared[name] {
 			continue
 		}
@@ -103,8 +100,8 @@ One node of three:
 }
 
 // Run serves until the context ends.
-func (c *serverCmd) Run(ctx context.Context, std *stdio.Streams, parsed *kong.Context) error {
-	std = &stdio.Streams{In: std.In, Out: stdio.Verbatim(std.Out), Err: stdio.Verbatim(std.Err)} // the logger has its own guard
+func (c *serverCmd) Run(ctx context.Context, std *cli.Streams, parsed *kong.Context) error {
+	std = &cli.Streams{In: std.In, Out: cli.Verbatim(std.Out), Err: cli.Verbatim(std.Err)} // the logger has its own guard
 	cfg, initial, err := c.load(settingFlags(parsed))
 	if err != nil {
 		return err
@@ -113,7 +110,7 @@ func (c *serverCmd) Run(ctx context.Context, std *stdio.Streams, parsed *kong.Co
 		return errors.Join(printConfig(std.Out, cfg), initial.print(std.Out))
 	}
 	logger := daemon.NewLogger(std.Err, cfg.LogLevel, cfg.LogFormat)
-	if _, foreign, _ := settings.EnvironmentValues(os.Environ()); len(foreign) > 0 {
+	if _, foreign, _ := daemon.EnvironmentValues(os.Environ()); len(foreign) > 0 {
 		logger.Warn("ignored environment variables that are no settings", "names", strings.Join(foreign, " "))
 	}
 	for _, note := range initial.notes {
@@ -154,11 +151,11 @@ func (c *serverCmd) Run(ctx context.Context, std *stdio.Streams, parsed *kong.Co
 
 // load reads the configuration. It reads the file only once, because the file may be a pipe.
 func (c *serverCmd) load(flags map[string]any) (config.Config, *initialConfig, error) {
-	fromFile, err := settings.ReadFile(c.Config)
+	fromFile, err := daemon.ReadSettingsFile(c.Config)
 	if err != nil {
 		return config.Config{}, nil, err
 	}
-	cfg, err := settings.Merge(fromFile, os.Environ(), flags)
+	cfg, err := daemon.MergeSettings(fromFile, os.Environ(), flags)
 	if err != nil {
 		return cfg, nil, err
 	}
@@ -209,7 +206,7 @@ func settingFlags(parsed *kong.Context) map[string]any {
 
 // printConfig writes the configuration in the format of the file.
 func printConfig(w io.Writer, cfg config.Config) error {
-	text, err := textfile.MarshalYAML(cfg)
+	text, err := cli.MarshalYAML(cfg)
 	if err != nil {
 		return fmt.Errorf("write configuration: %w", err)
 	}
@@ -258,7 +255,7 @@ func logPlaces(logger *slog.Logger, cfg config.Config, console string) {
 
 // greets reports whether a person reads the server's output.
 func greets(w io.Writer, cfg config.Config) bool {
-	return cfg.LogFormat == "text" && stdio.IsTerminal(w)
+	return cfg.LogFormat == "text" && cli.IsTerminal(w)
 }
 
 // startError adds hints to common errors of a start.
@@ -292,5 +289,5 @@ func startError(cfg config.Config, err error) error {
 	case pathError != nil:
 		hint = "choose another directory with --data-dir"
 	}
-	return exit.Failf(hint, "%w", err)
+	return cli.Failf(hint, "%w", err)
 }

@@ -14,11 +14,8 @@ import (
 	"strings"
 	"time"
 
+	"balsa/cmd/balsa/internal/cli"
 	"balsa/cmd/balsa/internal/connect"
-	"balsa/cmd/balsa/internal/exit"
-	"balsa/cmd/balsa/internal/profiles"
-	"balsa/cmd/balsa/internal/stdio"
-	"balsa/cmd/balsa/internal/textfile"
 	"balsa/internal/safetext"
 	"balsa/server"
 	"balsa/server/cluster"
@@ -47,10 +44,10 @@ func enroll(ctx context.Context, cfg *config.Config, logger *slog.Logger) error 
 	}
 	token, err := clusterca.ParseToken(text)
 	if err != nil {
-		return exit.Usagef(joinHint, "%s: %w", joinVariable, err)
+		return cli.Usagef(joinHint, "%s: %w", joinVariable, err)
 	}
 	if err := server.Enroll(ctx, cfg, token, logger); err != nil {
-		return exit.Failf(joinHint, "%w", err)
+		return cli.Failf(joinHint, "%w", err)
 	}
 	return nil
 }
@@ -64,7 +61,7 @@ type newCluster struct {
 
 // begun returns nil unless the first user has a new password that nobody knows.
 func begun(cfg config.Config, out io.Writer, logger *slog.Logger) *newCluster {
-	if !cfg.Secure || !textfile.Exists(server.AdminPasswordFile(cfg.DataDir)) && !textfile.Exists(server.NewAdminPasswordFile(cfg.DataDir)) {
+	if !cfg.Secure || !cli.FileExists(server.AdminPasswordFile(cfg.DataDir)) && !cli.FileExists(server.NewAdminPasswordFile(cfg.DataDir)) {
 		return nil
 	}
 	return &newCluster{cfg, out, logger}
@@ -97,7 +94,7 @@ func (n *newCluster) invite() {
 func (n *newCluster) awaitAdmin(ctx context.Context) bool {
 	ticker := time.NewTicker(10 * time.Millisecond)
 	defer ticker.Stop()
-	for textfile.Exists(server.NewAdminPasswordFile(n.cfg.DataDir)) {
+	for cli.FileExists(server.NewAdminPasswordFile(n.cfg.DataDir)) {
 		select {
 		case <-ctx.Done():
 			return false
@@ -119,7 +116,7 @@ func (n *newCluster) introduce(brokers []string) {
 		return
 	}
 	flag := ""
-	if name != profiles.Default {
+	if name != connect.DefaultProfile {
 		flag = " -b " + brokers[0]
 	}
 	fmt.Fprintf(n.out, "\nCommands on this machine connect as the first user of this cluster, %s (profile %s;\n"+
@@ -136,7 +133,7 @@ func (n *newCluster) saveProfile(brokers []string) (name string, err error) {
 	if err != nil {
 		return "", err
 	}
-	p := &profiles.Profile{Brokers: brokers, User: server.Admin, Password: password}
+	p := &connect.Profile{Brokers: brokers, User: server.Admin, Password: password}
 	if l := loginListener(&n.cfg); l.TLS() {
 		ca, err := os.ReadFile(clusterca.In(n.cfg.DataDir).CAFile())
 		if err != nil {
@@ -156,19 +153,19 @@ func (n *newCluster) saveProfile(brokers []string) (name string, err error) {
 // placeOfProfile returns the file and the name of the profile for a new cluster.
 func placeOfProfile(brokers []string) (path, name string, err error) {
 	if name = os.Getenv("BALSA_PROFILE"); name == "" {
-		saved, err := profiles.List()
+		saved, err := connect.ListProfiles()
 		if err != nil {
 			return "", "", err
 		}
-		if i := slices.IndexFunc(saved, func(p *profiles.Profile) bool { return p.Has(brokers) }); i >= 0 {
+		if i := slices.IndexFunc(saved, func(p *connect.Profile) bool { return p.Has(brokers) }); i >= 0 {
 			return saved[i].Path, saved[i].Name, nil
 		}
-		name = profiles.Default
-		if slices.ContainsFunc(saved, func(p *profiles.Profile) bool { return p.Name == profiles.Default }) {
+		name = connect.DefaultProfile
+		if slices.ContainsFunc(saved, func(p *connect.Profile) bool { return p.Name == connect.DefaultProfile }) {
 			name = strings.NewReplacer(":", "-", "[", "", "]", "").Replace(brokers[0])
 		}
 	}
-	path, err = profiles.Path(name)
+	path, err = connect.ProfilePath(name)
 	return path, name, err
 }
 
@@ -226,13 +223,13 @@ const inviteTime = time.Hour
 func newToken(dataDir string, valid time.Duration) (clusterca.Token, error) {
 	authority, err := clusterca.In(dataDir).Load()
 	if errors.Is(err, fs.ErrPermission) {
-		return clusterca.Token{}, exit.Failf("run the command as the user that the server runs as", "%w", err)
+		return clusterca.Token{}, cli.Failf("run the command as the user that the server runs as", "%w", err)
 	}
 	if err != nil {
 		return clusterca.Token{}, err
 	}
 	if authority == nil {
-		return clusterca.Token{}, exit.Failf("name the data directory of a node that was started with --secure, on this machine, with --data-dir",
+		return clusterca.Token{}, cli.Failf("name the data directory of a node that was started with --secure, on this machine, with --data-dir",
 			"%s is not the data directory of a secure cluster", dataDir)
 	}
 	return authority.Token(time.Now(), valid)
@@ -253,12 +250,12 @@ Whoever has the token can join until it ends, so treat it like a password. A nod
 }
 
 // Run prints the token alone on standard output, for scripts.
-func (c *clusterInviteCmd) Run(std *stdio.Streams) error {
+func (c *clusterInviteCmd) Run(std *cli.Streams) error {
 	const longest = 365 * 24 * time.Hour
 	if c.Valid <= 0 || c.Valid > longest {
-		return exit.Usagef("for example --valid 24h", "--valid %v: want a time of up to a year", c.Valid)
+		return cli.Usagef("for example --valid 24h", "--valid %v: want a time of up to a year", c.Valid)
 	}
-	token, err := newToken(textfile.WithHome(c.DataDir), c.Valid)
+	token, err := newToken(cli.WithHome(c.DataDir), c.Valid)
 	if err != nil {
 		return err
 	}

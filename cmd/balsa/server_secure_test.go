@@ -11,8 +11,8 @@ import (
 	"testing"
 	"time"
 
-	"balsa/cmd/balsa/internal/exit"
-	"balsa/cmd/balsa/internal/profiles"
+	"balsa/cmd/balsa/internal/cli"
+	"balsa/cmd/balsa/internal/connect"
 	"balsa/raft"
 	"balsa/server"
 	"balsa/server/cluster"
@@ -54,11 +54,11 @@ func TestFirstUserGetsAProfile(t *testing.T) {
 			t.Fatal("the cluster is not new")
 		}
 		fresh.introduce([]string{test.brokers})
-		p, err := profiles.Read(filepath.Join(dir, test.profile+".yaml"))
+		p, err := connect.ReadProfile(filepath.Join(dir, test.profile+".yaml"))
 		if err != nil || p.User != "admin" || p.Password != "s3cret" || !strings.Contains(p.CA, "BEGIN CERTIFICATE") || p.Brokers[0] != test.brokers {
 			t.Errorf("%s: %+v, %v", test.name, p, err)
 		}
-		if found, err := profiles.Find("", []string{test.brokers}); err != nil || found.Password != "s3cret" {
+		if found, err := connect.FindProfile("", []string{test.brokers}); err != nil || found.Password != "s3cret" {
 			t.Errorf("%s: commands find %+v, %v", test.name, found, err)
 		}
 		if begun(cfg, io.Discard, logger) != nil {
@@ -88,14 +88,14 @@ func TestInvite(t *testing.T) {
 	cfg := beginCluster(t)
 	stdout, stderr, code := balsa(t, "", "cluster", "invite", "--data-dir", cfg.DataDir, "--valid", "2h")
 	token, err := clusterca.ParseToken(stdout)
-	if code != exit.OK || err != nil || time.Until(token.Ends()) > 2*time.Hour || time.Until(token.Ends()) < time.Hour {
+	if code != cli.ExitOK || err != nil || time.Until(token.Ends()) > 2*time.Hour || time.Until(token.Ends()) < time.Hour {
 		t.Errorf("exit code %d, %v: %s%s", code, err, stdout, stderr)
 	}
 	for _, test := range []struct{ flags, want string }{
 		{"--data-dir " + t.TempDir(), "is not the data directory of a secure cluster"},
 		{"--data-dir " + cfg.DataDir + " --valid 0s", "want a time"},
 	} {
-		if _, stderr, code := balsa(t, "", strings.Fields("cluster invite "+test.flags)...); code == exit.OK || !strings.Contains(stderr, test.want) {
+		if _, stderr, code := balsa(t, "", strings.Fields("cluster invite "+test.flags)...); code == cli.ExitOK || !strings.Contains(stderr, test.want) {
 			t.Errorf("%s: exit code %d, %s", test.flags, code, stderr)
 		}
 	}
@@ -115,7 +115,7 @@ func TestServerWithoutToken(t *testing.T) {
 	} {
 		t.Setenv(joinVariable, test.token)
 		_, stderr, code := balsa(t, "", "server", "--secure", "--node-id", "2", "--data-dir", t.TempDir(), "--join", "127.0.0.1:1", "--listen", "127.0.0.1:0")
-		if code == exit.OK || !strings.Contains(stderr, test.want) || !strings.Contains(stderr, "balsa cluster invite") {
+		if code == cli.ExitOK || !strings.Contains(stderr, test.want) || !strings.Contains(stderr, "balsa cluster invite") {
 			t.Errorf("exit code %d, %s", code, stderr)
 		}
 	}

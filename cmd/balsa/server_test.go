@@ -16,11 +16,8 @@ import (
 	"testing/synctest"
 	"time"
 
+	"balsa/cmd/balsa/internal/cli"
 	"balsa/cmd/balsa/internal/daemon"
-	"balsa/cmd/balsa/internal/exit"
-	"balsa/cmd/balsa/internal/settings"
-	"balsa/cmd/balsa/internal/stdio"
-	"balsa/cmd/balsa/internal/textfile"
 	"balsa/log/vfs"
 	"balsa/server/config"
 	"balsa/test/harness"
@@ -41,7 +38,7 @@ func TestConfigDefaults(t *testing.T) {
 	if err != nil {
 		t.Fatal(err)
 	}
-	if want := settings.Default(); !reflect.DeepEqual(got, want) {
+	if want := daemon.DefaultConfig(); !reflect.DeepEqual(got, want) {
 		t.Errorf("got %+v, want %+v", got, want)
 	}
 }
@@ -53,7 +50,7 @@ func TestConfigPrecedence(t *testing.T) {
 	if err != nil {
 		t.Fatal(err)
 	}
-	want := settings.Default()
+	want := daemon.DefaultConfig()
 	want.DataDir, want.NumPartitions, want.ShutdownGrace = "from-file", 7, 3*time.Second
 	want.Rack, want.AutoCreate, want.MaxRequestBytes = "from-env", false, 2_000_000
 	want.LogLevel = "error"
@@ -99,7 +96,7 @@ func TestConfigMistakes(t *testing.T) {
 		{name: "set twice", file: "rack: a\nRack: b", want: []string{"line 1", "line 2", "rack"}},
 		{name: "no text", file: "# \xe4 comment\nrack: \xe4", want: []string{"balsa.yaml, line 2", "UTF-8"}},
 		{name: "UTF-16 without its mark", file: "r\x00a\x00c\x00k\x00", want: []string{"UTF-16", "UTF-8"}},
-		{name: "too large", file: "# " + strings.Repeat("x", textfile.MaxSize), want: []string{"larger than 1.0 MiB"}},
+		{name: "too large", file: "# " + strings.Repeat("x", cli.MaxTextFile), want: []string{"larger than 1.0 MiB"}},
 		{name: "no mapping", file: "- 1", want: []string{"line 1", "name: value"}},
 		{name: "nothing in its place", file: "rack: {a: b}", want: []string{"rack", "line 1"}},
 		{name: "typographic quotes", file: "num-partitions: “3”", want: []string{"num-partitions", "quotes", "line 1"}},
@@ -117,7 +114,7 @@ func TestConfigMistakes(t *testing.T) {
 			}
 			_, err := loadConfig(file, test.environ, test.flags)
 			var text strings.Builder
-			if code := exit.Report(&text, err); code != exit.Usage {
+			if code := cli.Report(&text, err); code != cli.ExitUsage {
 				t.Errorf("exit code %d", code)
 			}
 			for _, want := range test.want {
@@ -133,7 +130,7 @@ func TestConfigMistakes(t *testing.T) {
 // prints a file that loads to the same.
 func TestEverySettingIsEverywhere(t *testing.T) {
 	stdout, stderr, code := balsa(t, "", "server", "--print-config", "--peers", "1@a:1,2@b:2", "--log-retention-ms", "5", "--no-delete-topics")
-	if code != exit.OK {
+	if code != cli.ExitOK {
 		t.Fatalf("exit code %d: %s", code, stderr)
 	}
 	printed, err := loadConfig(write(t, stdout), nil, nil)
@@ -147,7 +144,7 @@ func TestEverySettingIsEverywhere(t *testing.T) {
 	if !reflect.DeepEqual(printed, want) {
 		t.Errorf("printed %+v\nwant %+v", printed, want)
 	}
-	for _, name := range settings.Names() {
+	for _, name := range daemon.SettingNames() {
 		if name == "" || !strings.Contains(stdout, name+":") {
 			t.Errorf("setting %q is not printed", name)
 		}
@@ -168,7 +165,7 @@ func TestServerRefusesBadSettings(t *testing.T) {
 		{"--config", "/does/not/exist.yaml"},
 	} {
 		_, stderr, code := balsa(t, "", append([]string{"server"}, args...)...)
-		if code != exit.Usage || !strings.Contains(stderr, "hint: ") {
+		if code != cli.ExitUsage || !strings.Contains(stderr, "hint: ") {
 			t.Errorf("balsa server %s: exit code %d, %s", strings.Join(args, " "), code, stderr)
 		}
 	}
@@ -181,14 +178,14 @@ func TestServerServes(t *testing.T) {
 	ctx, stop := context.WithCancel(t.Context())
 	defer stop()
 	var output lockedBuffer
-	ended := make(chan exit.Code, 1)
+	ended := make(chan cli.ExitCode, 1)
 	go func() {
-		ended <- run(ctx, []string{"server", "--listen", address, "--data-dir", dir}, &stdio.Streams{In: strings.NewReader(""), Out: &output, Err: &output})
+		ended <- run(ctx, []string{"server", "--listen", address, "--data-dir", dir}, &cli.Streams{In: strings.NewReader(""), Out: &output, Err: &output})
 	}()
 	client := func(input string, args ...string) string {
 		t.Helper()
 		stdout, stderr, code := balsa(t, input, append(args, "--brokers", address)...)
-		if code != exit.OK {
+		if code != cli.ExitOK {
 			t.Fatalf("balsa %s: exit code %d\n%s\nserver:\n%s", strings.Join(args, " "), code, stderr, output.String())
 		}
 		return stdout
@@ -198,14 +195,14 @@ func TestServerServes(t *testing.T) {
 	if got := client("", "consume", "t", "--exit", "--format", `%k=%v\n`); got != "a=1\nb=2\n" {
 		t.Errorf("consumed %q", got)
 	}
-	if _, stderr, code := balsa(t, "", "server", "--listen", address, "--data-dir", t.TempDir()); code != exit.Failed || !strings.Contains(stderr, "hint: another process listens there") {
+	if _, stderr, code := balsa(t, "", "server", "--listen", address, "--data-dir", t.TempDir()); code != cli.ExitFailed || !strings.Contains(stderr, "hint: another process listens there") {
 		t.Errorf("a second server on the port: exit code %d, %s", code, stderr)
 	}
-	if _, stderr, code := balsa(t, "", "server", "--listen", "localhost:0", "--data-dir", dir); code != exit.Failed || !strings.Contains(stderr, "hint: another balsa uses that data directory") {
+	if _, stderr, code := balsa(t, "", "server", "--listen", "localhost:0", "--data-dir", dir); code != cli.ExitFailed || !strings.Contains(stderr, "hint: another balsa uses that data directory") {
 		t.Errorf("a second server on the data: exit code %d, %s", code, stderr)
 	}
 	stop()
-	if code := <-ended; code != exit.OK {
+	if code := <-ended; code != cli.ExitOK {
 		t.Errorf("the server ended with exit code %d:\n%s", code, output.String())
 	}
 }
@@ -305,13 +302,13 @@ func TestStartErrorsHaveHints(t *testing.T) {
 		syscall.EADDRINUSE, syscall.EADDRNOTAVAIL, syscall.ENOSPC, vfs.ErrLocked,
 		&fs.PathError{Op: "mkdir", Path: "x", Err: syscall.ENOTDIR}, &fs.PathError{Op: "mkdir", Path: "x", Err: syscall.EACCES},
 	} {
-		hint, code := exit.Explain(startError(config.Default(), fmt.Errorf("start: %w", cause)))
-		if hint == "" || code != exit.Failed {
+		hint, code := cli.Explain(startError(config.Default(), fmt.Errorf("start: %w", cause)))
+		if hint == "" || code != cli.ExitFailed {
 			t.Errorf("%v: hint %q, exit code %d", cause, hint, code)
 		}
 	}
 	missing := &fs.PathError{Op: "open", Path: "kafka1.pem", Err: syscall.ENOENT}
-	if hint, _ := exit.Explain(startError(config.Default(), missing)); !strings.Contains(hint, "kafka1.pem") {
+	if hint, _ := cli.Explain(startError(config.Default(), missing)); !strings.Contains(hint, "kafka1.pem") {
 		t.Errorf("hint for a missing certificate: %q", hint)
 	}
 	if err := startError(config.Default(), nil); err != nil {
@@ -320,9 +317,9 @@ func TestStartErrorsHaveHints(t *testing.T) {
 }
 
 func loadConfig(path string, environ []string, flags map[string]any) (config.Config, error) {
-	fromFile, err := settings.ReadFile(path)
+	fromFile, err := daemon.ReadSettingsFile(path)
 	if err != nil {
 		return config.Config{}, err
 	}
-	return settings.Merge(fromFile, environ, flags)
+	return daemon.MergeSettings(fromFile, environ, flags)
 }

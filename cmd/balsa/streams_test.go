@@ -13,13 +13,12 @@ import (
 
 	"github.com/twmb/franz-go/pkg/kfake"
 
+	"balsa/cmd/balsa/internal/cli"
 	"balsa/cmd/balsa/internal/connect"
-	"balsa/cmd/balsa/internal/exit"
-	"balsa/cmd/balsa/internal/stdio"
 )
 
 // with runs a command with streams of the test, and returns its standard error.
-func (k *kafka) with(ctx context.Context, std stdio.Streams, args ...string) (stderr string, code exit.Code) {
+func (k *kafka) with(ctx context.Context, std cli.Streams, args ...string) (stderr string, code cli.ExitCode) {
 	var errs bytes.Buffer
 	std.Err = &errs
 	if std.In == nil {
@@ -63,14 +62,14 @@ func TestGroupCommitsOnlyWrittenRecords(t *testing.T) {
 	k := withLines(t)
 	for group, test := range map[string]struct {
 		out  io.Writer
-		code exit.Code
+		code cli.ExitCode
 		next string
 	}{
-		"full":       {fullAfter(0, syscall.ENOSPC), exit.Failed, "0"},
-		"fills":      {fullAfter(50_000, syscall.ENOSPC), exit.Failed, "328"},
-		"readerDies": {fullAfter(50_000, syscall.EPIPE), exit.ReaderGone, "328"},
+		"full":       {fullAfter(0, syscall.ENOSPC), cli.ExitFailed, "0"},
+		"fills":      {fullAfter(50_000, syscall.ENOSPC), cli.ExitFailed, "328"},
+		"readerDies": {fullAfter(50_000, syscall.EPIPE), cli.ExitReaderGone, "328"},
 	} {
-		if stderr, code := k.with(t.Context(), stdio.Streams{Out: test.out}, "consume", "t", "-e", "-g", group); code != test.code {
+		if stderr, code := k.with(t.Context(), cli.Streams{Out: test.out}, "consume", "t", "-e", "-g", group); code != test.code {
 			t.Errorf("%s: exit code %d: %s", group, code, stderr)
 		}
 		if next := k.must("", "consume", "t", "-g", group, "-n", "1", "-f", "%o"); next != test.next {
@@ -81,7 +80,7 @@ func TestGroupCommitsOnlyWrittenRecords(t *testing.T) {
 
 func TestInterruptEndsAConsumerWhoseReaderIsStuck(t *testing.T) {
 	k := withLines(t)
-	for flag, want := range map[string]exit.Code{"--follow": exit.OK, "--exit": exit.Interrupted, "--max=1999": exit.Interrupted} {
+	for flag, want := range map[string]cli.ExitCode{"--follow": cli.ExitOK, "--exit": cli.ExitInterrupted, "--max=1999": cli.ExitInterrupted} {
 		t.Run(flag, func(t *testing.T) {
 			t.Parallel()
 			ctx, interrupt := context.WithCancel(t.Context())
@@ -91,7 +90,7 @@ func TestInterruptEndsAConsumerWhoseReaderIsStuck(t *testing.T) {
 				<-t.Context().Done()
 				return 0, io.ErrClosedPipe
 			})
-			if stderr, code := k.with(ctx, stdio.Streams{Out: stuck}, "consume", "t", flag); code != want {
+			if stderr, code := k.with(ctx, cli.Streams{Out: stuck}, "consume", "t", flag); code != want {
 				t.Errorf("exit code %d, want %d: %s", code, want, stderr)
 			}
 		})
@@ -110,7 +109,7 @@ func TestIdleConsumerEndsWithItsReader(t *testing.T) {
 		_, _ = reader.Read(make([]byte, 10))
 		_ = reader.Close()
 	}()
-	if stderr, code := k.with(t.Context(), stdio.Streams{Out: writer}, "consume", "t"); code != exit.ReaderGone || stderr != "" {
+	if stderr, code := k.with(t.Context(), cli.Streams{Out: writer}, "consume", "t"); code != cli.ExitReaderGone || stderr != "" {
 		t.Errorf("exit code %d: %s", code, stderr)
 	}
 }
@@ -122,8 +121,8 @@ func TestOutputThatIsLostIsAFailure(t *testing.T) {
 		"topic list --help": "no space", "topic list --version": "no space", "topic export t": "no space",
 		"user create ada": "`balsa user password NAME` makes another",
 	} {
-		stderr, code := k.with(t.Context(), stdio.Streams{Out: fullAfter(0, syscall.ENOSPC)}, strings.Fields(command)...)
-		if code != exit.Failed || !strings.Contains(stderr, want) {
+		stderr, code := k.with(t.Context(), cli.Streams{Out: fullAfter(0, syscall.ENOSPC)}, strings.Fields(command)...)
+		if code != cli.ExitFailed || !strings.Contains(stderr, want) {
 			t.Errorf("%s: exit code %d: %s", command, code, stderr)
 		}
 	}
@@ -165,7 +164,7 @@ func TestInterruptEndsTheWaitForInput(t *testing.T) {
 			<-t.Context().Done()
 			return 0, io.EOF
 		})
-		if stderr, code := k.with(ctx, stdio.Streams{In: silent}, strings.Fields(command)...); code != exit.Interrupted {
+		if stderr, code := k.with(ctx, cli.Streams{In: silent}, strings.Fields(command)...); code != cli.ExitInterrupted {
 			t.Errorf("%s: exit code %d: %s", command, code, stderr)
 		}
 	}
@@ -181,8 +180,8 @@ func TestInterruptedProducerSendsEveryLineThatItTook(t *testing.T) {
 			interrupt()
 			return pipe.Read(p[:min(len(p), 8)])
 		})
-		stderr, code := k.with(ctx, stdio.Streams{In: in}, "produce", "t")
-		if left, _ := io.ReadAll(pipe); code != exit.Interrupted || string(left) != test.left {
+		stderr, code := k.with(ctx, cli.Streams{In: in}, "produce", "t")
+		if left, _ := io.ReadAll(pipe); code != cli.ExitInterrupted || string(left) != test.left {
 			t.Errorf("exit code %d, %q is left: %s", code, left, stderr)
 		}
 	}

@@ -13,10 +13,9 @@ import (
 	"github.com/twmb/franz-go/pkg/kgo"
 
 	"balsa/broker"
+	"balsa/cmd/balsa/internal/cli"
+	"balsa/cmd/balsa/internal/connect"
 	"balsa/cmd/balsa/internal/daemon"
-	"balsa/cmd/balsa/internal/exit"
-	"balsa/cmd/balsa/internal/profiles"
-	"balsa/cmd/balsa/internal/settings"
 	"balsa/internal/safetext"
 )
 
@@ -108,7 +107,7 @@ func TestErrorsRepeatNoSecret(t *testing.T) {
 	dir := withProfiles(t)
 	check := func(want string, args ...string) {
 		t.Helper()
-		if _, stderr, code := balsa(t, "", args...); code == exit.OK || strings.Contains(stderr, "s3cret") || !strings.Contains(stderr, want) {
+		if _, stderr, code := balsa(t, "", args...); code == cli.ExitOK || strings.Contains(stderr, "s3cret") || !strings.Contains(stderr, want) {
 			t.Errorf("%v: exit code %d, want %q without the secret in %s", args, code, want, stderr)
 		}
 	}
@@ -145,10 +144,10 @@ func oddTexts() []string {
 
 func TestProfilesKeepAnyText(t *testing.T) {
 	for _, text := range oddTexts() {
-		p := &profiles.Profile{Path: filepath.Join(t.TempDir(), "p.yaml"), Name: "p", User: text, Password: text, OtherUsers: map[string]string{text: text, "b": "c"}}
+		p := &connect.Profile{Path: filepath.Join(t.TempDir(), "p.yaml"), Name: "p", User: text, Password: text, OtherUsers: map[string]string{text: text, "b": "c"}}
 		if err := p.Write(); err != nil {
 			t.Errorf("%q: %v", text, err)
-		} else if read, err := profiles.Read(p.Path); err != nil || !reflect.DeepEqual(read, p) {
+		} else if read, err := connect.ReadProfile(p.Path); err != nil || !reflect.DeepEqual(read, p) {
 			t.Errorf("%q is read as %+v: %v", text, read, err)
 		}
 	}
@@ -157,7 +156,7 @@ func TestProfilesKeepAnyText(t *testing.T) {
 func TestPrintedConfigKeepsAnyText(t *testing.T) {
 	for _, text := range oddTexts() {
 		text = strings.TrimSpace(text) // as every setting is
-		cfg := settings.Default()
+		cfg := daemon.DefaultConfig()
 		cfg.Rack, cfg.SuperUsers = text, []string{"User:" + text}
 		var file strings.Builder
 		if err := printConfig(&file, cfg); err != nil {

@@ -11,10 +11,8 @@ import (
 
 	"golang.org/x/term"
 
+	"balsa/cmd/balsa/internal/cli"
 	"balsa/cmd/balsa/internal/connect"
-	"balsa/cmd/balsa/internal/exit"
-	"balsa/cmd/balsa/internal/show"
-	"balsa/cmd/balsa/internal/stdio"
 	"balsa/internal/human"
 	"balsa/internal/safetext"
 	"balsa/internal/timers"
@@ -22,7 +20,7 @@ import (
 
 type topCmd struct {
 	connect.Connection
-	show.Format
+	cli.Format
 	Interval time.Duration `short:"i" default:"2s" help:"Time between two measurements."`
 	Count    int           `short:"n" placeholder:"N" help:"Stop after this many (default: go on until interrupted)."`
 }
@@ -34,20 +32,20 @@ In a terminal it refreshes the screen; otherwise, and with --output json, each m
 }
 
 // Run shows measurements until it is interrupted, or has shown --count of them.
-func (c *topCmd) Run(ctx context.Context, std *stdio.Streams) error {
+func (c *topCmd) Run(ctx context.Context, std *cli.Streams) error {
 	const shortest = 100 * time.Millisecond
 	if c.Interval < shortest {
-		return exit.Usagef("for example --interval 2s", "--interval must be at least %s", shortest)
+		return cli.Usagef("for example --interval 2s", "--interval must be at least %s", shortest)
 	}
 	if c.Count < 0 {
-		return exit.Usagef("for example --count 1", "--count must not be negative")
+		return cli.Usagef("for example --count 1", "--count must not be negative")
 	}
 	cluster, _, done, err := c.Operate(ctx)
 	if err != nil {
 		return err
 	}
 	defer done()
-	rows, onScreen := screenRows(stdio.Unwrapped(std.Out))
+	rows, onScreen := screenRows(cli.Unwrapped(std.Out))
 	var last *positions
 	for shown := 0; c.Count == 0 || shown < c.Count; {
 		limited, cancel := context.WithTimeout(ctx, c.Timeout)
@@ -96,7 +94,7 @@ func (p *positions) measure(earlier *positions) *measurement {
 
 func (c *topCmd) show(w io.Writer, m *measurement, rows int, isTerminal bool) error {
 	if c.JSON() {
-		return show.JSON(w, m)
+		return cli.PrintJSON(w, m)
 	}
 	var page bytes.Buffer
 	if isTerminal {
@@ -106,7 +104,7 @@ func (c *topCmd) show(w io.Writer, m *measurement, rows int, isTerminal bool) er
 	if !isTerminal {
 		page.WriteString("\n")
 	}
-	if _, err := stdio.Verbatim(w).Write(page.Bytes()); err != nil {
+	if _, err := cli.Verbatim(w).Write(page.Bytes()); err != nil {
 		return fmt.Errorf("write the measurement: %w", err)
 	}
 	return nil
@@ -139,9 +137,9 @@ func (m *measurement) print(w io.Writer, rows int) {
 	if len(m.Missing) > 0 {
 		fmt.Fprintf(w, "incomplete, not counted: %s\n", strings.Join(m.Missing, "; "))
 	}
-	g := show.NewGrid("topic", "written/s")
+	g := cli.NewGrid("topic", "written/s")
 	for _, t := range m.Topics[:min(rows, len(m.Topics))] {
-		g.Add(t.Topic, show.Number(fmt.Sprintf("%.0f", t.Written)))
+		g.Add(t.Topic, cli.Number(fmt.Sprintf("%.0f", t.Written)))
 	}
 	g.Print(w)
 	printMore(w, len(m.Topics)-rows)
@@ -149,13 +147,13 @@ func (m *measurement) print(w io.Writer, rows int) {
 		return
 	}
 	fmt.Fprintln(w)
-	g = show.NewGrid("group", "topic", "done/s", "lag", "empty in", "slowest partition", "its lag")
+	g = cli.NewGrid("group", "topic", "done/s", "lag", "empty in", "slowest partition", "its lag")
 	for _, r := range m.Groups[:min(rows, len(m.Groups))] {
-		emptyIn := show.Number("-")
+		emptyIn := cli.Number("-")
 		if r.EmptyIn >= 0 && r.Lag > 0 {
-			emptyIn = show.Number(human.Roughly(time.Duration(min(r.EmptyIn, longestDrain.Seconds()) * float64(time.Second))))
+			emptyIn = cli.Number(human.Roughly(time.Duration(min(r.EmptyIn, longestDrain.Seconds()) * float64(time.Second))))
 		}
-		g.Add(r.Group, r.Topic, show.Number(fmt.Sprintf("%.0f", r.Done)), r.Lag, emptyIn, show.Count(int64(r.Slowest)), r.SlowestLag)
+		g.Add(r.Group, r.Topic, cli.Number(fmt.Sprintf("%.0f", r.Done)), r.Lag, emptyIn, cli.Count(int64(r.Slowest)), r.SlowestLag)
 	}
 	g.Print(w)
 	printMore(w, len(m.Groups)-rows)

@@ -8,8 +8,8 @@ import (
 	"github.com/twmb/franz-go/pkg/kfake"
 	"github.com/twmb/franz-go/pkg/kgo"
 
-	"balsa/cmd/balsa/internal/exit"
-	"balsa/internal/operator"
+	"balsa/cmd/balsa/internal/cli"
+	"balsa/internal/client/operator"
 )
 
 func TestTopMeasures(t *testing.T) {
@@ -55,7 +55,7 @@ func TestTop(t *testing.T) {
 	if text := k.must("", "top", "-i", "100ms", "-n", "2"); strings.Count(text, "WRITTEN/S") != 2 || strings.Contains(text, "\x1b") {
 		t.Errorf("not a terminal: %q", text)
 	}
-	if _, stderr, code := k.balsa("", "top", "--interval", "0s"); code != exit.Usage {
+	if _, stderr, code := k.balsa("", "top", "--interval", "0s"); code != cli.ExitUsage {
 		t.Errorf("exit code %d, %s", code, stderr)
 	}
 }

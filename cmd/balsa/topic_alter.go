@@ -7,13 +7,10 @@ import (
 	"slices"
 	"strings"
 
+	"balsa/cmd/balsa/internal/cli"
 	"balsa/cmd/balsa/internal/connect"
-	"balsa/cmd/balsa/internal/exit"
-	"balsa/cmd/balsa/internal/inspect"
-	"balsa/cmd/balsa/internal/stdio"
-	"balsa/cmd/balsa/internal/suggest"
+	"balsa/internal/client/operator"
 	"balsa/internal/keylimit"
-	"balsa/internal/operator"
 	"balsa/protocol/queue"
 )
 
@@ -27,7 +24,7 @@ type topicAlterCmd struct {
 }
 
 // Run applies configs first: they can be undone, partitions cannot.
-func (c *topicAlterCmd) Run(ctx context.Context, std *stdio.Streams) error {
+func (c *topicAlterCmd) Run(ctx context.Context, std *cli.Streams) error {
 	set, err := c.configs(c.Config)
 	if err != nil {
 		return err
@@ -37,20 +34,20 @@ func (c *topicAlterCmd) Run(ctx context.Context, std *stdio.Streams) error {
 		c.Partitions = nil
 	}
 	if !changesConfigs && c.Partitions == nil {
-		return exit.Usagef("see `balsa topic alter --help`", "nothing to change: give --partitions, --config or --delete-config")
+		return cli.Usagef("see `balsa topic alter --help`", "nothing to change: give --partitions, --config or --delete-config")
 	}
 	cluster, ctx, done, err := c.Operate(ctx)
 	if err != nil {
 		return err
 	}
 	defer done()
-	topic, err := inspect.Topic(ctx, cluster, c.Name)
+	topic, err := cli.Topic(ctx, cluster, c.Name)
 	if err != nil {
 		return err
 	}
 	if c.Partitions != nil {
 		if err := topic.CanGrow(*c.Partitions); err != nil {
-			return exit.Usagef("partitions can be added, not removed: --partitions is the new total, and must be more than that", "%w", err)
+			return cli.Usagef("partitions can be added, not removed: --partitions is the new total, and must be more than that", "%w", err)
 		}
 	}
 	if err := c.checkDeleted(ctx, cluster); err != nil {
@@ -66,7 +63,7 @@ func (c *topicAlterCmd) Run(ctx context.Context, std *stdio.Streams) error {
 		return err
 	}
 	fmt.Fprintf(std.Out, "topic %s: %d partitions\n", c.Name, *c.Partitions)
-	if configs, err := inspect.TopicConfigs(ctx, cluster, c.Name); err == nil &&
+	if configs, err := cli.TopicConfigs(ctx, cluster, c.Name); err == nil &&
 		queue.IsQueue(configs.All[queue.ConfigCleanupPolicy]) {
 		fmt.Fprintf(std.Err, "if this queue has limits, order or deduplication: %s\n", keylimit.GrowthRisk)
 	}
@@ -79,7 +76,7 @@ func (c *topicAlterCmd) checkDeleted(ctx context.Context, cluster *operator.Clus
 	if len(c.DeleteConfig) == 0 {
 		return nil
 	}
-	configs, err := inspect.TopicConfigs(ctx, cluster, c.Name)
+	configs, err := cli.TopicConfigs(ctx, cluster, c.Name)
 	if err != nil {
 		return err
 	}
@@ -89,15 +86,15 @@ func (c *topicAlterCmd) checkDeleted(ctx context.Context, cluster *operator.Clus
 			continue
 		}
 		hint := "see `balsa topic describe " + c.Name + " --configs`"
-		if near := suggest.Nearest(name, known); near != "" {
+		if near := cli.Suggest(name, known); near != "" {
 			hint = "did you mean " + near + "?"
 		}
-		return exit.Usagef(hint, "topics have no config %s", name)
+		return cli.Usagef(hint, "topics have no config %s", name)
 	}
 	return nil
 }
 
-func (c *topicAlterCmd) alterConfigs(ctx context.Context, cluster *operator.Cluster, set map[string]*string, std *stdio.Streams) error {
+func (c *topicAlterCmd) alterConfigs(ctx context.Context, cluster *operator.Cluster, set map[string]*string, std *cli.Streams) error {
 	changes := maps.Clone(set)
 	var said []string
 	for name, value := range set {
@@ -105,7 +102,7 @@ func (c *topicAlterCmd) alterConfigs(ctx context.Context, cluster *operator.Clus
 	}
 	for _, name := range c.DeleteConfig {
 		if changes[name] != nil {
-			return exit.Failf("", "config %s is both set and deleted", name)
+			return cli.Failf("", "config %s is both set and deleted", name)
 		}
 		changes[name] = nil
 		said = append(said, name+" back to default")
@@ -118,7 +115,7 @@ func (c *topicAlterCmd) alterConfigs(ctx context.Context, cluster *operator.Clus
 	}
 	slices.Sort(said)
 	fmt.Fprintf(std.Out, "topic %s: %s\n", c.Name, strings.Join(said, ", "))
-	inspect.TellRetention(std, set)
+	cli.TellRetention(std, set)
 	c.tell(std)
 	return nil
 }

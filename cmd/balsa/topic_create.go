@@ -12,19 +12,16 @@ import (
 
 	"github.com/twmb/franz-go/pkg/kerr"
 
+	"balsa/cmd/balsa/internal/cli"
 	"balsa/cmd/balsa/internal/connect"
-	"balsa/cmd/balsa/internal/exit"
-	"balsa/cmd/balsa/internal/inspect"
-	"balsa/cmd/balsa/internal/show"
-	"balsa/cmd/balsa/internal/stdio"
+	"balsa/internal/client/operator"
 	"balsa/internal/human"
-	"balsa/internal/operator"
 	"balsa/protocol/queue"
 )
 
 type topicCreateCmd struct {
 	connect.Connection
-	show.Format
+	cli.Format
 	Names       []string `arg:"" name:"name" help:"Topics to create."`
 	Partitions  int32    `short:"p" default:"-1" help:"Number of partitions (default: the broker's num.partitions)."`
 	Replicas    int16    `short:"r" aliases:"replication-factor" default:"-1" help:"Replicas of each partition (default: the broker's choice)."`
@@ -50,13 +47,13 @@ type createdTopic struct {
 // check returns the configs of the topics.
 func (c *topicCreateCmd) check() (map[string]*string, error) {
 	if c.Partitions == 0 || c.Partitions < -1 || c.Replicas == 0 || c.Replicas < -1 {
-		return nil, exit.Usagef("", "--partitions and --replicas must be at least 1")
+		return nil, cli.Usagef("", "--partitions and --replicas must be at least 1")
 	}
 	return c.configs(c.Config)
 }
 
 // Run creates the topics and reports each; it fails if one failed.
-func (c *topicCreateCmd) Run(ctx context.Context, std *stdio.Streams) error {
+func (c *topicCreateCmd) Run(ctx context.Context, std *cli.Streams) error {
 	configs, err := c.check()
 	if err != nil {
 		return err
@@ -79,7 +76,7 @@ func (c *topicCreateCmd) Run(ctx context.Context, std *stdio.Streams) error {
 			result.Existed = true
 			c.warnOfDifferences(ctx, std, cluster, topic.Name, configs)
 		case err != nil:
-			result.Error = exit.OneLine(err)
+			result.Error = cli.OneLine(err)
 			failed = errors.Join(failed, c.explain(fmt.Errorf("create topic %s: %w", topic.Name, err)))
 		}
 		results = append(results, result)
@@ -87,10 +84,10 @@ func (c *topicCreateCmd) Run(ctx context.Context, std *stdio.Streams) error {
 	if slices.ContainsFunc(results, func(t createdTopic) bool { return !t.Existed && t.Error == "" }) {
 		defer c.tell(std)
 		defer warnOfTwoReplicas(std, int(slices.MaxFunc(results, byReplicas).Replicas))
-		defer inspect.TellRetention(std, configs)
+		defer cli.TellRetention(std, configs)
 	}
 	if c.JSON() {
-		return errors.Join(show.JSON(std.Out, results), failed)
+		return errors.Join(cli.PrintJSON(std.Out, results), failed)
 	}
 	for _, result := range results {
 		switch {
@@ -109,15 +106,15 @@ func (c *topicCreateCmd) Run(ctx context.Context, std *stdio.Streams) error {
 func byReplicas(a, b createdTopic) int { return int(a.Replicas - b.Replicas) }
 
 // warnOfTwoReplicas warns if partitions get two replicas.
-func warnOfTwoReplicas(std *stdio.Streams, replicas int) {
+func warnOfTwoReplicas(std *cli.Streams, replicas int) {
 	if replicas == 2 {
-		stdio.Warnf(std, "%s; three replicas on three nodes survive the loss of one", operator.TwoReplicas)
+		cli.Warnf(std, "%s; three replicas on three nodes survive the loss of one", operator.TwoReplicas)
 	}
 }
 
 // warnOfDifferences warns of each flag whose value an existing topic does not have.
 func (c *topicCreateCmd) warnOfDifferences(
-	ctx context.Context, std *stdio.Streams, cluster *operator.Cluster, name string, configs map[string]*string,
+	ctx context.Context, std *cli.Streams, cluster *operator.Cluster, name string, configs map[string]*string,
 ) {
 	warn := func(flag string, d queue.Difference) {
 		if d.Have = cmp.Or(d.Have, "unknown"); !strings.EqualFold(d.Have, d.Want) {
@@ -125,7 +122,7 @@ func (c *topicCreateCmd) warnOfDifferences(
 		}
 	}
 	var partitions, replicas string
-	if topic, err := inspect.Topic(ctx, cluster, name); err == nil {
+	if topic, err := cli.Topic(ctx, cluster, name); err == nil {
 		partitions, replicas = strconv.Itoa(len(topic.Partitions)), strconv.Itoa(topic.Replication().Replicas)
 	}
 	if c.Partitions > 0 {
@@ -137,7 +134,7 @@ func (c *topicCreateCmd) warnOfDifferences(
 	if len(configs) == 0 {
 		return
 	}
-	have, _ := inspect.TopicConfigs(ctx, cluster, name) // after an error the values are unknown
+	have, _ := cli.TopicConfigs(ctx, cluster, name) // after an error the values are unknown
 	for _, config := range slices.Sorted(maps.Keys(configs)) {
 		flag, want := "--config", *configs[config]
 		if c.ArchiveAfter != nil && (config == "remote.storage.enable" || config == "local.retention.ms") {

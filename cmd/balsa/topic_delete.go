@@ -7,23 +7,21 @@ import (
 	"slices"
 	"time"
 
-	"balsa/cmd/balsa/internal/ask"
+	"balsa/cmd/balsa/internal/cli"
 	"balsa/cmd/balsa/internal/connect"
-	"balsa/cmd/balsa/internal/inspect"
-	"balsa/cmd/balsa/internal/stdio"
-	"balsa/internal/operator"
+	"balsa/internal/client/operator"
 )
 
 type topicDeleteCmd struct {
 	connect.Connection
-	ask.Confirmation
+	cli.Confirmation
 	Names    []string `arg:"" name:"name" help:"Topics to delete."`
 	IfExists bool     `help:"Succeed if the topic is not there."`
 }
 
 // Run deletes all topics or none: every name is checked before the first is deleted, so that a typo
 // in the last name does not leave half of the work done.
-func (c *topicDeleteCmd) Run(ctx context.Context, std *stdio.Streams) error {
+func (c *topicDeleteCmd) Run(ctx context.Context, std *cli.Streams) error {
 	cluster, limited, done, err := c.Operate(ctx)
 	if err != nil {
 		return err
@@ -58,7 +56,7 @@ func (c *topicDeleteCmd) Run(ctx context.Context, std *stdio.Streams) error {
 }
 
 // existing returns the topics to delete. With --if-exists it leaves out the missing ones.
-func (c *topicDeleteCmd) existing(ctx context.Context, std *stdio.Streams, cluster *operator.Cluster) (topics []operator.Topic, err error) {
+func (c *topicDeleteCmd) existing(ctx context.Context, std *cli.Streams, cluster *operator.Cluster) (topics []operator.Topic, err error) {
 	var visible []operator.Topic
 	if c.IfExists {
 		if visible, err = cluster.Topics(ctx); err != nil {
@@ -70,9 +68,9 @@ func (c *topicDeleteCmd) existing(ctx context.Context, std *stdio.Streams, clust
 			fmt.Fprintf(std.Out, "topic %s does not exist\n", name)
 			continue
 		}
-		topic, err := inspect.Topic(ctx, cluster, name)
+		topic, err := cli.Topic(ctx, cluster, name)
 		if err != nil {
-			return nil, inspect.ForDeletion(err)
+			return nil, cli.WithDeletionHint(err)
 		}
 		topics = append(topics, topic)
 	}

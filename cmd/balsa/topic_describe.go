@@ -10,19 +10,17 @@ import (
 
 	"github.com/twmb/franz-go/pkg/kgo"
 
+	"balsa/cmd/balsa/internal/cli"
 	"balsa/cmd/balsa/internal/connect"
-	"balsa/cmd/balsa/internal/inspect"
-	"balsa/cmd/balsa/internal/show"
-	"balsa/cmd/balsa/internal/stdio"
-	"balsa/internal/backlog"
-	"balsa/internal/denial"
+	"balsa/internal/client/operator"
 	"balsa/internal/human"
-	"balsa/internal/operator"
+	"balsa/internal/rules/kafkaerr"
+	"balsa/internal/rules/queueing"
 )
 
 type topicDescribeCmd struct {
 	connect.Connection
-	show.Format
+	cli.Format
 	Names   []string `arg:"" name:"name" help:"Topics to describe."`
 	Configs bool     `help:"Show all configs, also those that have their default."`
 	Traffic bool     `help:"Show how many messages a second came in the last hour."`
@@ -63,7 +61,7 @@ type describedConfig struct {
 }
 
 // Run shows topics in the order they were named.
-func (c *topicDescribeCmd) Run(ctx context.Context, std *stdio.Streams) error {
+func (c *topicDescribeCmd) Run(ctx context.Context, std *cli.Streams) error {
 	client, ctx, done, err := c.Kafka(ctx)
 	if err != nil {
 		return err
@@ -74,7 +72,7 @@ func (c *topicDescribeCmd) Run(ctx context.Context, std *stdio.Streams) error {
 		return err
 	}
 	if c.JSON() {
-		return show.JSON(std.Out, topics)
+		return cli.PrintJSON(std.Out, topics)
 	}
 	for i, topic := range topics {
 		if i > 0 {
@@ -87,7 +85,7 @@ func (c *topicDescribeCmd) Run(ctx context.Context, std *stdio.Streams) error {
 
 func (c *topicDescribeCmd) describe(ctx context.Context, client *kgo.Client) ([]describedTopic, error) {
 	cluster := c.Operator(client)
-	found, err := inspect.Topics(ctx, cluster, c.Names...)
+	found, err := cli.Topics(ctx, cluster, c.Names...)
 	if err != nil {
 		return nil, err
 	}
@@ -98,14 +96,14 @@ func (c *topicDescribeCmd) describe(ctx context.Context, client *kgo.Client) ([]
 	for _, name := range c.Names {
 		i := slices.IndexFunc(found, func(t operator.Topic) bool { return t.Name == name })
 		detail := found[i]
-		topic := describedTopic{Name: name, ID: inspect.TopicID(detail.ID), Summary: summaries[i]}
+		topic := describedTopic{Name: name, ID: cli.TopicID(detail.ID), Summary: summaries[i]}
 		if c.Traffic {
 			topic.Traffic = &cluster.TopicHistory(ctx, name)[0]
 		}
 		for _, p := range detail.Partitions {
 			extent, known := extents[operator.Partition{Topic: name, Number: p.Partition}]
 			if !known {
-				extent = operator.Extent{Start: backlog.Unknown, End: backlog.Unknown}
+				extent = operator.Extent{Start: queueing.UnknownLag, End: queueing.UnknownLag}
 			}
 			topic.Partitions = append(topic.Partitions, describedPartition{
 				Partition: p.Partition, Leader: p.Leader, LeaderEpoch: p.LeaderEpoch, Replicas: p.Replicas, ISR: p.ISR,
@@ -113,7 +111,7 @@ func (c *topicDescribeCmd) describe(ctx context.Context, client *kgo.Client) ([]
 			})
 		}
 		configs, err := cluster.Configs(ctx, name)
-		if topic.ConfigsHidden = denial.Is(err); err != nil && !topic.ConfigsHidden {
+		if topic.ConfigsHidden = kafkaerr.IsDenied(err); err != nil && !topic.ConfigsHidden {
 			return nil, err
 		}
 		if topic.Configs = c.shown(configs); topic.Marks.Tiered {
@@ -163,7 +161,7 @@ func (t *describedTopic) addLocalStarts(starts map[operator.Partition]int64) {
 	for i := range t.Partitions {
 		start, known := starts[operator.Partition{Topic: t.Name, Number: t.Partitions[i].Partition}]
 		if !known {
-			start = backlog.Unknown
+			start = queueing.UnknownLag
 		}
 		t.Partitions[i].LocalStartOffset = &start
 	}
@@ -178,18 +176,18 @@ func (t *describedTopic) print(w io.Writer) {
 	if len(t.Partitions) > 0 && t.Partitions[0].LocalStartOffset != nil {
 		columns = append(columns, "local from")
 	}
-	g := show.NewGrid(columns...)
+	g := cli.NewGrid(columns...)
 	for _, p := range t.Partitions {
-		leader := show.Count(int64(p.Leader))
+		leader := cli.Count(int64(p.Leader))
 		if p.Leader < 0 {
 			leader = "none"
 		}
 		row := []any{
-			int64(p.Partition), leader, show.Count(int64(p.LeaderEpoch)), show.NodeList(p.Replicas), show.NodeList(p.ISR),
-			show.Count(p.StartOffset), show.Count(p.EndOffset),
+			int64(p.Partition), leader, cli.Count(int64(p.LeaderEpoch)), cli.NodeList(p.Replicas), cli.NodeList(p.ISR),
+			cli.Count(p.StartOffset), cli.Count(p.EndOffset),
 		}
 		if p.LocalStartOffset != nil {
-			row = append(row, show.Count(*p.LocalStartOffset))
+			row = append(row, cli.Count(*p.LocalStartOffset))
 		}
 		g.Add(row...)
 	}
@@ -198,7 +196,7 @@ func (t *describedTopic) print(w io.Writer) {
 		return
 	}
 	fmt.Fprintln(w)
-	configs := show.NewGrid("config", "value", "source", "meaning")
+	configs := cli.NewGrid("config", "value", "source", "meaning")
 	for _, entry := range t.Configs {
 		value := "(hidden)"
 		if entry.Value != nil {

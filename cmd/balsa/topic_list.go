@@ -8,17 +8,15 @@ import (
 	"slices"
 	"strings"
 
+	"balsa/cmd/balsa/internal/cli"
 	"balsa/cmd/balsa/internal/connect"
-	"balsa/cmd/balsa/internal/inspect"
-	"balsa/cmd/balsa/internal/show"
-	"balsa/cmd/balsa/internal/stdio"
+	"balsa/internal/client/operator"
 	"balsa/internal/human"
-	"balsa/internal/operator"
 )
 
 type topicListCmd struct {
 	connect.Connection
-	show.Format
+	cli.Format
 	Internal bool `help:"Also list internal topics."`
 	Sizes    bool `help:"Also count messages and bytes, including those in the archive."`
 }
@@ -37,7 +35,7 @@ type listedTopic struct {
 }
 
 // Run lists the topics, sorted by name.
-func (c *topicListCmd) Run(ctx context.Context, std *stdio.Streams) error {
+func (c *topicListCmd) Run(ctx context.Context, std *cli.Streams) error {
 	cluster, ctx, done, err := c.Operate(ctx)
 	if err != nil {
 		return err
@@ -51,7 +49,7 @@ func (c *topicListCmd) Run(ctx context.Context, std *stdio.Streams) error {
 		return t.Internal && !c.Internal
 	}))
 	if c.JSON() {
-		return show.JSON(std.Out, topics)
+		return cli.PrintJSON(std.Out, topics)
 	}
 	if len(topics) == 0 {
 		fmt.Fprintln(std.Err, "no topics; create one with `balsa topic create NAME`")
@@ -72,7 +70,7 @@ func (c *topicListCmd) list(ctx context.Context, cluster *operator.Cluster, all 
 	for i, t := range all {
 		r := t.Replication()
 		topics[i] = listedTopic{
-			Name: t.Name, ID: inspect.TopicID(t.ID), Partitions: len(t.Partitions), Replicas: r.Replicas,
+			Name: t.Name, ID: cli.TopicID(t.ID), Partitions: len(t.Partitions), Replicas: r.Replicas,
 			UnderReplicated: r.UnderReplicated, Leaderless: r.Leaderless, Internal: t.Internal,
 		}
 	}
@@ -96,7 +94,7 @@ func (c *topicListCmd) print(w io.Writer, topics []listedTopic) {
 	if c.Sizes {
 		columns = append(columns, "messages", "size", "on-disk")
 	}
-	g := show.NewGrid(append(columns, "marks")...)
+	g := cli.NewGrid(append(columns, "marks")...)
 	for _, t := range topics {
 		row := []any{t.Name, t.Partitions, t.Replicas, t.UnderReplicated, t.Leaderless}
 		if c.Sizes {
@@ -113,13 +111,13 @@ func (c *topicListCmd) print(w io.Writer, topics []listedTopic) {
 
 // sizeCells returns the cells of --sizes. Each is one word, for awk.
 func sizeCells(s *operator.Size) []any {
-	bytes := func(n int64) show.Number {
+	bytes := func(n int64) cli.Number {
 		if n < 0 {
-			return show.Count(n)
+			return cli.Count(n)
 		}
-		return show.Number(strings.ReplaceAll(human.Bytes(n), " ", ""))
+		return cli.Number(strings.ReplaceAll(human.Bytes(n), " ", ""))
 	}
-	messages, size := show.Count(s.Messages), bytes(s.Bytes)
+	messages, size := cli.Count(s.Messages), bytes(s.Bytes)
 	if s.UpperBound {
 		messages = "<=" + messages
 	}

@@ -8,11 +8,8 @@ import (
 	"strconv"
 	"strings"
 
-	"balsa/cmd/balsa/internal/exit"
-	"balsa/cmd/balsa/internal/show"
-	"balsa/cmd/balsa/internal/stdio"
-	"balsa/internal/balance"
-	"balsa/internal/operator"
+	"balsa/cmd/balsa/internal/cli"
+	"balsa/internal/client/operator"
 )
 
 type topicReassignCmd struct {
@@ -35,7 +32,7 @@ func (c *topicReassignCmd) Help() string {
 }
 
 // Run does one of the things that the flags ask for.
-func (c *topicReassignCmd) Run(ctx context.Context, std *stdio.Streams) error {
+func (c *topicReassignCmd) Run(ctx context.Context, std *cli.Streams) error {
 	if err := c.check(); err != nil {
 		return err
 	}
@@ -54,7 +51,7 @@ func (c *topicReassignCmd) Run(ctx context.Context, std *stdio.Streams) error {
 		if err != nil {
 			return err
 		}
-		if slices.ContainsFunc(moves, func(m balance.Move) bool { return len(m.To) == 2 && len(m.From) != 2 }) {
+		if slices.ContainsFunc(moves, func(m operator.Move) bool { return len(m.To) == 2 && len(m.From) != 2 }) {
 			warnOfTwoReplicas(std, 2)
 		}
 		return m.move(ctx, layout, moves)
@@ -71,19 +68,19 @@ func (c *topicReassignCmd) check() error {
 	}
 	switch {
 	case ways != 1:
-		return exit.Usagef(hint, "give one of --nodes, --replicas, --file, --cancel and --list")
+		return cli.Usagef(hint, "give one of --nodes, --replicas, --file, --cancel and --list")
 	case c.Replicas < 0:
-		return exit.Usagef(hint, "--replicas must be 1 or more")
+		return cli.Usagef(hint, "--replicas must be 1 or more")
 	case c.File != "" && len(c.Names) > 0:
-		return exit.Usagef(hint, "--file and topic names exclude each other")
+		return cli.Usagef(hint, "--file and topic names exclude each other")
 	case (len(c.Nodes) > 0 || c.Replicas > 0) && len(c.Names) == 0:
-		return exit.Usagef(hint, "name a topic")
+		return cli.Usagef(hint, "name a topic")
 	}
 	return nil
 }
 
 // plan returns the moves that the flags ask for.
-func (c *topicReassignCmd) plan(layout *operator.Layout) ([]balance.Move, error) {
+func (c *topicReassignCmd) plan(layout *operator.Layout) ([]operator.Move, error) {
 	wanted := map[operator.Partition][]int32{}
 	switch {
 	case c.File != "":
@@ -99,16 +96,16 @@ func (c *topicReassignCmd) plan(layout *operator.Layout) ([]balance.Move, error)
 			}
 		}
 	}
-	var moves []balance.Move
+	var moves []operator.Move
 	for _, p := range layout.Partitions {
 		key := operator.Partition{Topic: p.Topic, Number: p.Number}
 		if to, ok := wanted[key]; ok && !slices.Equal(to, p.Replicas) {
-			moves = append(moves, balance.Move{Topic: p.Topic, Number: p.Number, From: p.Replicas, To: to})
+			moves = append(moves, operator.Move{Topic: p.Topic, Number: p.Number, From: p.Replicas, To: to})
 		}
 		delete(wanted, key)
 	}
 	for key := range wanted {
-		return nil, exit.Failf("list the topics with `balsa topic list`", "there is no partition %d of topic %s", key.Number, key.Topic)
+		return nil, cli.Failf("list the topics with `balsa topic list`", "there is no partition %d of topic %s", key.Number, key.Topic)
 	}
 	return moves, nil
 }
@@ -119,7 +116,7 @@ func (c *topicReassignCmd) assigned(layout *operator.Layout, assignment string, 
 	if partition, nodes, ok := strings.Cut(assignment, "="); ok {
 		n, err := strconv.Atoi(partition)
 		if err != nil || n < 0 {
-			return exit.Usagef("for example --nodes 0=1,2,3", "%q is not the number of a partition", partition)
+			return cli.Usagef("for example --nodes 0=1,2,3", "%q is not the number of a partition", partition)
 		}
 		list, number = nodes, n
 	}
@@ -127,7 +124,7 @@ func (c *topicReassignCmd) assigned(layout *operator.Layout, assignment string, 
 	for item := range strings.SplitSeq(list, ",") {
 		id, err := strconv.ParseInt(strings.TrimSpace(item), 10, 32)
 		if err != nil {
-			return exit.Usagef("for example --nodes 1,2,3", "%q is not the id of a node", item)
+			return cli.Usagef("for example --nodes 1,2,3", "%q is not the id of a node", item)
 		}
 		nodes = append(nodes, int32(id))
 	}
@@ -143,22 +140,22 @@ func (c *topicReassignCmd) assigned(layout *operator.Layout, assignment string, 
 			}
 		}
 		if !found {
-			return exit.Failf("list the topics with `balsa topic list`", "topic %s does not exist", name)
+			return cli.Failf("list the topics with `balsa topic list`", "topic %s does not exist", name)
 		}
 	}
 	return nil
 }
 
 // resized plans the moves for --replicas.
-func (c *topicReassignCmd) resized(layout *operator.Layout) ([]balance.Move, error) {
+func (c *topicReassignCmd) resized(layout *operator.Layout) ([]operator.Move, error) {
 	for _, name := range c.Names {
-		if !slices.ContainsFunc(layout.Partitions, func(p balance.Partition) bool { return p.Topic == name }) {
-			return nil, exit.Failf("list the topics with `balsa topic list`", "topic %s does not exist", name)
+		if !slices.ContainsFunc(layout.Partitions, func(p operator.Assignment) bool { return p.Topic == name }) {
+			return nil, cli.Failf("list the topics with `balsa topic list`", "topic %s does not exist", name)
 		}
 	}
-	moves, err := balance.Resize(layout.Brokers, layout.Partitions, c.Names, c.Replicas)
+	moves, err := operator.PlanResize(layout.Brokers, layout.Partitions, c.Names, c.Replicas)
 	if err != nil {
-		return nil, exit.Failf("see `balsa cluster status`", "%w", err)
+		return nil, cli.Failf("see `balsa cluster status`", "%w", err)
 	}
 	return moves, nil
 }
@@ -177,19 +174,19 @@ type reassignmentFile struct {
 func readReassignment(path string, wanted map[operator.Partition][]int32) error {
 	text, err := os.ReadFile(path)
 	if err != nil {
-		return exit.Usagef("", "read reassignment: %w", err)
+		return cli.Usagef("", "read reassignment: %w", err)
 	}
 	var file reassignmentFile
 	if err := json.Unmarshal(text, &file); err != nil {
-		return exit.Usagef("it is the format of kafka-reassign-partitions", "read reassignment %s: %w", path, err)
+		return cli.Usagef("it is the format of kafka-reassign-partitions", "read reassignment %s: %w", path, err)
 	}
 	if file.Version != 1 {
-		return exit.Usagef(`the file begins with {"version": 1, "partitions": [...]}`, "%s has version %d, not 1", path, file.Version)
+		return cli.Usagef(`the file begins with {"version": 1, "partitions": [...]}`, "%s has version %d, not 1", path, file.Version)
 	}
 	for _, p := range file.Partitions {
 		key := operator.Partition{Topic: p.Topic, Number: p.Partition}
 		if _, twice := wanted[key]; twice || len(p.Replicas) == 0 {
-			return exit.Usagef("", "%s: partition %s is listed twice or has no replicas", path, key)
+			return cli.Usagef("", "%s: partition %s is listed twice or has no replicas", path, key)
 		}
 		wanted[key] = p.Replicas
 	}
@@ -217,15 +214,15 @@ func (c *topicReassignCmd) list(ctx context.Context, m *mover) error {
 		return err
 	}
 	if c.JSON() {
-		return show.JSON(m.std.Out, moves)
+		return cli.PrintJSON(m.std.Out, moves)
 	}
 	if len(moves) == 0 {
 		m.say("nothing is moving")
 		return nil
 	}
-	g := show.NewGrid("topic", "partition", "replicas", "adding", "removing")
+	g := cli.NewGrid("topic", "partition", "replicas", "adding", "removing")
 	for _, p := range moves {
-		g.Add(p.Topic, int64(p.Partition), show.NodeList(p.Replicas), show.NodeList(p.Adding), show.NodeList(p.Removing))
+		g.Add(p.Topic, int64(p.Partition), cli.NodeList(p.Replicas), cli.NodeList(p.Adding), cli.NodeList(p.Removing))
 	}
 	g.Print(m.std.Out)
 	return nil
@@ -237,10 +234,10 @@ func (c *topicReassignCmd) cancel(ctx context.Context, m *mover) error {
 	if err != nil {
 		return err
 	}
-	var cancels []balance.Move
+	var cancels []operator.Move
 	m.report = moveReport{State: "planned", Moves: []plannedMove{}}
 	for _, p := range moves {
-		cancels = append(cancels, balance.Move{Topic: p.Topic, Number: p.Partition})
+		cancels = append(cancels, operator.Move{Topic: p.Topic, Number: p.Partition})
 		m.report.Moves = append(m.report.Moves, plannedMove{Topic: p.Topic, Partition: p.Partition, From: p.Replicas, To: p.Former()})
 	}
 	m.report.Partitions = len(moves)

@@ -7,7 +7,7 @@ import (
 
 	"github.com/alecthomas/kong"
 
-	"balsa/cmd/balsa/internal/exit"
+	"balsa/cmd/balsa/internal/cli"
 )
 
 func TestMistakesNameWhatWasMeant(t *testing.T) {
@@ -45,7 +45,7 @@ func TestMistakesNameWhatWasMeant(t *testing.T) {
 		{[]string{"-b", "localhost:1", "topic", "list"}, "unknown flag -b\nhint: flags follow the command"},
 	} {
 		stdout, stderr, code := balsa(t, "", test.args...)
-		if code != exit.Usage || stdout != "" || !strings.Contains(stderr, test.want) {
+		if code != cli.ExitUsage || stdout != "" || !strings.Contains(stderr, test.want) {
 			t.Errorf("balsa %s: exit code %d, stdout %q, stderr %q, want %q", strings.Join(test.args, " "), code, stdout, stderr, test.want)
 		}
 	}
@@ -64,7 +64,7 @@ func TestUnreachableBroker(t *testing.T) {
 		{"queue", "receive", "x"},
 	} {
 		_, stderr, code := balsa(t, "line\n", append(args, "--brokers", "127.0.0.1:1", "--timeout", "2s")...)
-		if code != exit.Unreachable || !strings.Contains(stderr, "127.0.0.1:1") || !strings.Contains(stderr, "hint: is a broker running there?") {
+		if code != cli.ExitUnreachable || !strings.Contains(stderr, "127.0.0.1:1") || !strings.Contains(stderr, "hint: is a broker running there?") {
 			t.Errorf("balsa %s: exit code %d, %s", strings.Join(args, " "), code, stderr)
 		}
 	}
@@ -87,7 +87,7 @@ func TestHelp(t *testing.T) {
 		"queue describe", "schedule describe",
 	} {
 		stdout, stderr, code := balsa(t, "", append(strings.Fields(command), "--help")...)
-		if code != exit.OK || stderr != "" || !strings.HasPrefix(stdout, "Usage: balsa") {
+		if code != cli.ExitOK || stderr != "" || !strings.HasPrefix(stdout, "Usage: balsa") {
 			t.Errorf("%s --help: exit code %d\n%s%s", command, code, stdout, stderr)
 		}
 		lines := strings.Split(stdout, "\n")
@@ -113,25 +113,25 @@ func TestHelpAndVersionAsPeopleAskForThem(t *testing.T) {
 		{"version", "topic list --version"},
 	} {
 		asked, stderr, code := balsa(t, "", strings.Fields(pair[0])...)
-		if want, _, _ := balsa(t, "", strings.Fields(pair[1])...); asked != want || want == "" || code != exit.OK || stderr != "" {
+		if want, _, _ := balsa(t, "", strings.Fields(pair[1])...); asked != want || want == "" || code != cli.ExitOK || stderr != "" {
 			t.Errorf("balsa %s: exit code %d\n%s%s\nwant what %s prints:\n%s", pair[0], code, asked, stderr, pair[1], want)
 		}
 	}
-	if _, stderr, code := balsa(t, "", "help", "topci"); code != exit.Usage || !strings.Contains(stderr, "topci") {
+	if _, stderr, code := balsa(t, "", "help", "topci"); code != cli.ExitUsage || !strings.Contains(stderr, "topci") {
 		t.Errorf("exit code %d: %s", code, stderr)
 	}
 }
 
 func TestNoArgumentsShowsHelp(t *testing.T) {
 	stdout, _, code := balsa(t, "")
-	if code != exit.OK || !strings.Contains(stdout, "topic create") {
+	if code != cli.ExitOK || !strings.Contains(stdout, "topic create") {
 		t.Errorf("exit code %d, %s", code, stdout)
 	}
 }
 
 func TestVersion(t *testing.T) {
 	stdout, _, code := balsa(t, "", "version")
-	if code != exit.OK || !strings.HasPrefix(stdout, "balsa ") {
+	if code != cli.ExitOK || !strings.HasPrefix(stdout, "balsa ") {
 		t.Errorf("exit code %d, %q", code, stdout)
 	}
 	var version map[string]string
@@ -158,7 +158,7 @@ func TestJoinNegative(t *testing.T) {
 // The parser has only the command that a line names. That changes no page of the help.
 func TestParserHasOnlyTheNamedCommand(t *testing.T) {
 	for line, want := range map[string]int{"topic list -b x": 1, "topic": 8, "topic lst": 8, "version": 1} {
-		parser, err := kong.New(&cli{}, onlyNamedCommand(strings.Fields(line)))
+		parser, err := kong.New(&rootCmd{}, onlyNamedCommand(strings.Fields(line)))
 		if err != nil {
 			t.Fatal(err)
 		}

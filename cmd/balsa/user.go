@@ -9,13 +9,9 @@ import (
 	"slices"
 	"strings"
 
-	"balsa/cmd/balsa/internal/ask"
+	"balsa/cmd/balsa/internal/cli"
 	"balsa/cmd/balsa/internal/connect"
-	"balsa/cmd/balsa/internal/exit"
-	"balsa/cmd/balsa/internal/show"
-	"balsa/cmd/balsa/internal/stdio"
-	"balsa/cmd/balsa/internal/textfile"
-	"balsa/internal/operator"
+	"balsa/internal/client/operator"
 	"balsa/internal/safetext"
 )
 
@@ -38,20 +34,20 @@ type newPassword struct {
 }
 
 // get returns the new password, and whether the user has yet to see it.
-func (p *newPassword) get(ctx context.Context, user string, std *stdio.Streams) (password string, unseen bool, err error) {
+func (p *newPassword) get(ctx context.Context, user string, std *cli.Streams) (password string, unseen bool, err error) {
 	switch {
 	case p.Ask && p.NewPasswordFile != "":
-		return "", false, exit.Usagef("", "--ask and --new-password-file exclude each other")
+		return "", false, cli.Usagef("", "--ask and --new-password-file exclude each other")
 	case p.Ask:
 		password, err = askNewPassword(user)
 		return password, false, err
 	case p.NewPasswordFile == "-":
-		text, err := stdio.Interruptible(ctx, func() ([]byte, error) {
-			return io.ReadAll(io.LimitReader(textfile.NewReader(std.In), textfile.MaxSize))
+		text, err := cli.Interruptible(ctx, func() ([]byte, error) {
+			return io.ReadAll(io.LimitReader(cli.NewTextReader(std.In), cli.MaxTextFile))
 		})
 		password = strings.TrimRight(string(text), "\r\n")
 		if err == nil && password == "" {
-			err = exit.Usagef("", "standard input has no password")
+			err = cli.Usagef("", "standard input has no password")
 		}
 		return password, false, err
 	case p.NewPasswordFile != "":
@@ -62,13 +58,13 @@ func (p *newPassword) get(ctx context.Context, user string, std *stdio.Streams) 
 }
 
 func askNewPassword(user string) (string, error) {
-	password, err := ask.Secret("New password of " + user)
+	password, err := cli.AskSecret("New password of " + user)
 	if err != nil {
-		return "", exit.Usagef("use --new-password-file FILE", "%w", err)
+		return "", cli.Usagef("use --new-password-file FILE", "%w", err)
 	}
-	again, err := ask.Secret("Once more")
+	again, err := cli.AskSecret("Once more")
 	if err == nil && again != password {
-		err = exit.Usagef("", "the two passwords differ; nothing was changed")
+		err = cli.Usagef("", "the two passwords differ; nothing was changed")
 	}
 	return password, err
 }
@@ -81,7 +77,7 @@ type changedUser struct {
 
 type userCreateCmd struct {
 	connect.Connection
-	show.Format
+	cli.Format
 	newPassword
 	Names []string `arg:"" name:"user" help:"Users to create."`
 }
@@ -95,27 +91,27 @@ A new user may do nothing until an ACL allows it.`
 }
 
 // Run creates the users and reports each; it fails if one failed.
-func (c *userCreateCmd) Run(ctx context.Context, std *stdio.Streams) error {
+func (c *userCreateCmd) Run(ctx context.Context, std *cli.Streams) error {
 	if len(c.Names) > 1 && (c.Ask || c.NewPasswordFile != "") {
-		return exit.Usagef("", "create the users one by one, or they all get the same password")
+		return cli.Usagef("", "create the users one by one, or they all get the same password")
 	}
 	return changeUsers(ctx, &c.Connection, std, &c.Format, &c.newPassword, c.Names, false)
 }
 
 type userPasswordCmd struct {
 	connect.Connection
-	show.Format
+	cli.Format
 	newPassword
 	Name string `arg:"" name:"user" help:"The user."`
 }
 
 // Run sets the password. Connections that the user has stay open.
-func (c *userPasswordCmd) Run(ctx context.Context, std *stdio.Streams) error {
+func (c *userPasswordCmd) Run(ctx context.Context, std *cli.Streams) error {
 	return changeUsers(ctx, &c.Connection, std, &c.Format, &c.newPassword, []string{c.Name}, true)
 }
 
 // changeUsers sets the passwords of users that exist, or of new ones.
-func changeUsers(ctx context.Context, c *connect.Connection, std *stdio.Streams, out *show.Format, p *newPassword, users []string, exist bool) error {
+func changeUsers(ctx context.Context, c *connect.Connection, std *cli.Streams, out *cli.Format, p *newPassword, users []string, exist bool) error {
 	cluster, ctx, done, err := c.Operate(ctx)
 	if err != nil {
 		return err
@@ -126,7 +122,7 @@ func changeUsers(ctx context.Context, c *connect.Connection, std *stdio.Streams,
 	for _, user := range users {
 		result := changedUser{User: user}
 		if result.Password, err = changeUser(ctx, c, cluster, std, p, user, exist); err != nil {
-			result.Error = exit.OneLine(err)
+			result.Error = cli.OneLine(err)
 			failed = errors.Join(failed, err)
 		}
 		results = append(results, result)
@@ -135,14 +131,14 @@ func changeUsers(ctx context.Context, c *connect.Connection, std *stdio.Streams,
 		defer fmt.Fprintln(std.Err, "this listener asks for no password; users log in only where SASL is on, as with `balsa server --secure`")
 	}
 	if err := printChanged(std, out, results, exist); err != nil {
-		return exit.Failf("`balsa user password NAME` makes another password", "the users were changed, but their passwords cannot be shown: %w", err)
+		return cli.Failf("`balsa user password NAME` makes another password", "the users were changed, but their passwords cannot be shown: %w", err)
 	}
 	return failed
 }
 
-func printChanged(std *stdio.Streams, out *show.Format, results []changedUser, exist bool) (err error) {
+func printChanged(std *cli.Streams, out *cli.Format, results []changedUser, exist bool) (err error) {
 	if out.JSON() {
-		return show.JSON(std.Out, results)
+		return cli.PrintJSON(std.Out, results)
 	}
 	verb := map[bool]string{false: "created user %s", true: "gave %s a new password"}[exist]
 	for _, result := range results {
@@ -158,9 +154,9 @@ func printChanged(std *stdio.Streams, out *show.Format, results []changedUser, e
 }
 
 // changeUser returns the password if it is random.
-func changeUser(ctx context.Context, c *connect.Connection, cluster *operator.Cluster, std *stdio.Streams, p *newPassword, user string, exist bool) (string, error) {
+func changeUser(ctx context.Context, c *connect.Connection, cluster *operator.Cluster, std *cli.Streams, p *newPassword, user string, exist bool) (string, error) {
 	if err := operator.CheckUserName(user); err != nil {
-		return "", exit.Usagef("", "%w", err)
+		return "", cli.Usagef("", "%w", err)
 	}
 	if err := expectUser(ctx, cluster, user, exist); err != nil {
 		return "", err
@@ -173,7 +169,7 @@ func changeUser(ctx context.Context, c *connect.Connection, cluster *operator.Cl
 		return "", err
 	}
 	if err := remember(c, user, password, p.Save); err != nil {
-		stdio.Warnf(std, "the password was not saved in the profile: %v", err)
+		cli.Warnf(std, "the password was not saved in the profile: %v", err)
 	}
 	if unseen {
 		return password, nil
@@ -188,9 +184,9 @@ func expectUser(ctx context.Context, cluster *operator.Cluster, user string, exi
 	case !unexpected:
 		return err
 	case exists:
-		return exit.Failf("`balsa user create "+safetext.Arguments(user)+"` makes one", "%w", err)
+		return cli.Failf("`balsa user create "+safetext.Arguments(user)+"` makes one", "%w", err)
 	}
-	return exit.Failf("`balsa user password "+safetext.Arguments(user)+"` gives the user a new password", "%w", err)
+	return cli.Failf("`balsa user password "+safetext.Arguments(user)+"` gives the user a new password", "%w", err)
 }
 
 // remember updates the profile in use if it has the user already, or if add is true. Otherwise
@@ -215,11 +211,11 @@ func remember(c *connect.Connection, user, password string, add bool) error {
 
 type userListCmd struct {
 	connect.Connection
-	show.Format
+	cli.Format
 }
 
 // Run lists the users with a password, sorted by name.
-func (c *userListCmd) Run(ctx context.Context, std *stdio.Streams) error {
+func (c *userListCmd) Run(ctx context.Context, std *cli.Streams) error {
 	cluster, ctx, done, err := c.Operate(ctx)
 	if err != nil {
 		return err
@@ -230,13 +226,13 @@ func (c *userListCmd) Run(ctx context.Context, std *stdio.Streams) error {
 		return err
 	}
 	if c.JSON() {
-		return show.JSON(std.Out, users)
+		return cli.PrintJSON(std.Out, users)
 	}
 	if len(users) == 0 {
 		fmt.Fprintln(std.Err, "no users; `balsa user create NAME` makes one")
 		return nil
 	}
-	g := show.NewGrid("user", "mechanisms", "acls")
+	g := cli.NewGrid("user", "mechanisms", "acls")
 	for _, user := range users {
 		g.Add(user.Name, strings.Join(user.Mechanisms, ", "), user.ACLs)
 	}
@@ -250,7 +246,7 @@ type userDeleteCmd struct {
 }
 
 // Run deletes the users and reports each. The brokers close their connections.
-func (c *userDeleteCmd) Run(ctx context.Context, std *stdio.Streams) error {
+func (c *userDeleteCmd) Run(ctx context.Context, std *cli.Streams) error {
 	cluster, ctx, done, err := c.Operate(ctx)
 	if err != nil {
 		return err
@@ -258,12 +254,12 @@ func (c *userDeleteCmd) Run(ctx context.Context, std *stdio.Streams) error {
 	defer done()
 	var failed error
 	if slices.Contains(c.Names, c.ConnectedUser()) {
-		return exit.Usagef("connect as another administrator with --as", "%s is the user as whom you are connected", c.ConnectedUser())
+		return cli.Usagef("connect as another administrator with --as", "%s is the user as whom you are connected", c.ConnectedUser())
 	}
 	for _, user := range c.Names {
 		err := cluster.DeleteUser(ctx, user)
 		if _, missing := errors.AsType[*operator.UserError](err); missing {
-			err = exit.Failf("`balsa user list` shows the users; of a login with a token or a certificate, "+
+			err = cli.Failf("`balsa user list` shows the users; of a login with a token or a certificate, "+
 				"remove the ACLs and the keys that `balsa user list-keys` shows", "%w", err)
 		}
 		if err != nil {

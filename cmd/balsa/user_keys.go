@@ -18,12 +18,9 @@ import (
 	"github.com/twmb/franz-go/pkg/kgo"
 	"github.com/twmb/franz-go/pkg/kmsg"
 
+	"balsa/cmd/balsa/internal/cli"
 	"balsa/cmd/balsa/internal/connect"
-	"balsa/cmd/balsa/internal/exit"
-	"balsa/cmd/balsa/internal/profiles"
-	"balsa/cmd/balsa/internal/show"
-	"balsa/cmd/balsa/internal/stdio"
-	"balsa/internal/explained"
+	"balsa/internal/rules/kafkaerr"
 	"balsa/internal/safetext"
 	"balsa/protocol"
 	"balsa/server/acl"
@@ -32,7 +29,7 @@ import (
 
 type userCreateKeyCmd struct {
 	connect.Connection
-	show.Format
+	cli.Format
 	Name string `arg:"" optional:"" name:"user" help:"Owner of the key (default: the user as whom you connect)."`
 }
 
@@ -63,7 +60,7 @@ func keyEnd(millis int64) time.Time {
 }
 
 // Run creates the key, and prints it as settings for a shell.
-func (c *userCreateKeyCmd) Run(ctx context.Context, std *stdio.Streams) error {
+func (c *userCreateKeyCmd) Run(ctx context.Context, std *cli.Streams) error {
 	client, ctx, done, err := c.Kafka(ctx)
 	if err != nil {
 		return err
@@ -79,7 +76,7 @@ func (c *userCreateKeyCmd) Run(ctx context.Context, std *stdio.Streams) error {
 		if expireToken(ctx, client, []byte(key.ID)) != nil {
 			hint = "`balsa user delete-key " + safetext.Arguments(key.ID) + "` deletes the key"
 		}
-		return exit.Failf(hint, "the secret cannot be shown: %w", err)
+		return cli.Failf(hint, "the secret cannot be shown: %w", err)
 	}
 	if c.JSON() {
 		return nil
@@ -89,7 +86,7 @@ func (c *userCreateKeyCmd) Run(ctx context.Context, std *stdio.Streams) error {
 
 func (c *userCreateKeyCmd) printKey(w io.Writer, key accessKey) error {
 	if c.JSON() {
-		return show.JSON(w, key)
+		return cli.PrintJSON(w, key)
 	}
 	fmt.Fprintf(w, "# Access key of %s. The secret is shown only now.\n", safetext.Word(key.User))
 	if !key.Expires.IsZero() {
@@ -125,17 +122,17 @@ func (c *userCreateKeyCmd) create(ctx context.Context, client *kgo.Client) (acce
 	case errors.Is(err, kerr.PolicyViolation) && protocol.HasTag(&resp.UnknownTags, protocol.TagReason):
 		resp.UnknownTags.Each(func(tag uint32, reason []byte) {
 			if tag == protocol.TagReason {
-				err = explained.By(err, string(reason))
+				err = kafkaerr.Explained(err, string(reason))
 			}
 		})
 		return accessKey{}, fmt.Errorf("create an access key: %w", err)
 	case errors.Is(err, kerr.PolicyViolation):
-		return accessKey{}, exit.Failf("`balsa user delete-key` deletes those that nobody uses", "user %s has %d access keys, and may have no more", owner, cluster.MaxAccessKeys)
+		return accessKey{}, cli.Failf("`balsa user delete-key` deletes those that nobody uses", "user %s has %d access keys, and may have no more", owner, cluster.MaxAccessKeys)
 	case err != nil:
 		return accessKey{}, fmt.Errorf("create an access key: %w", err)
 	case resp.MaxTimestamp != cluster.Never: // an ordinary delegation token, which ends
 		_ = expireToken(ctx, client, resp.HMAC)
-		return accessKey{}, exit.Failf("upgrade all nodes to this release of balsa", "these brokers give out no access keys")
+		return accessKey{}, cli.Failf("upgrade all nodes to this release of balsa", "these brokers give out no access keys")
 	}
 	return accessKey{
 		ID: resp.TokenID, Secret: base64.StdEncoding.EncodeToString(resp.HMAC), User: resp.PrincipalName,
@@ -157,12 +154,12 @@ func sqsPort(ctx context.Context, client *kgo.Client) string {
 }
 
 // printEndpoint prints the other settings that a client of SQS needs.
-func (c *userCreateKeyCmd) printEndpoint(ctx context.Context, std *stdio.Streams, client *kgo.Client) error {
+func (c *userCreateKeyCmd) printEndpoint(ctx context.Context, std *cli.Streams, client *kgo.Client) error {
 	p, err := c.ProfileInUse()
 	if err != nil {
 		return err
 	}
-	p = cmp.Or(p, &profiles.Profile{})
+	p = cmp.Or(p, &connect.Profile{})
 	encrypted, err := c.TLSConfig(p)
 	if err != nil {
 		return err
@@ -176,7 +173,7 @@ func (c *userCreateKeyCmd) printEndpoint(ctx context.Context, std *stdio.Streams
 	if encrypted != nil {
 		scheme = "https"
 		if authority == "" && p.CA != "" {
-			authority = profiles.CAFile(p.Path)
+			authority = connect.CAFile(p.Path)
 			if err := os.WriteFile(authority, []byte(p.CA), 0o644); err != nil { //nolint:gosec // a certificate is no secret
 				return err
 			}
@@ -193,12 +190,12 @@ func (c *userCreateKeyCmd) printEndpoint(ctx context.Context, std *stdio.Streams
 
 type userListKeysCmd struct {
 	connect.Connection
-	show.Format
+	cli.Format
 	Names []string `arg:"" optional:"" name:"user" help:"Owners of the keys (default: all that you may see)."`
 }
 
 // Run lists access keys without their secrets, sorted by owner and age.
-func (c *userListKeysCmd) Run(ctx context.Context, std *stdio.Streams) error {
+func (c *userListKeysCmd) Run(ctx context.Context, std *cli.Streams) error {
 	client, ctx, done, err := c.Kafka(ctx)
 	if err != nil {
 		return err
@@ -224,13 +221,13 @@ func (c *userListKeysCmd) Run(ctx context.Context, std *stdio.Streams) error {
 		return cmp.Or(strings.Compare(a.User, b.User), a.Created.Compare(b.Created), strings.Compare(a.ID, b.ID))
 	})
 	if c.JSON() {
-		return show.JSON(std.Out, keys)
+		return cli.PrintJSON(std.Out, keys)
 	}
 	if len(keys) == 0 {
 		fmt.Fprintln(std.Err, "no access keys; `balsa user create-key` makes one")
 		return nil
 	}
-	g := show.NewGrid("user", "access key id", "created")
+	g := cli.NewGrid("user", "access key id", "created")
 	for _, key := range keys {
 		g.Add(key.User, key.ID, key.Created.Format(time.RFC3339))
 	}
@@ -249,7 +246,7 @@ type userDeleteKeyCmd struct {
 }
 
 // Run deletes the keys and reports each. Requests that are signed with one fail from then on.
-func (c *userDeleteKeyCmd) Run(ctx context.Context, std *stdio.Streams) error {
+func (c *userDeleteKeyCmd) Run(ctx context.Context, std *cli.Streams) error {
 	client, ctx, done, err := c.Kafka(ctx)
 	if err != nil {
 		return err

@@ -8,8 +8,7 @@ import (
 	"syscall"
 	"testing"
 
-	"balsa/cmd/balsa/internal/exit"
-	"balsa/cmd/balsa/internal/stdio"
+	"balsa/cmd/balsa/internal/cli"
 )
 
 // Users make access keys for themselves, and an administrator for others. Only the first output has
@@ -19,16 +18,16 @@ func TestAccessKeys(t *testing.T) {
 	ctx, stop := context.WithCancel(t.Context())
 	defer stop()
 	var output lockedBuffer
-	ended := make(chan exit.Code, 1)
+	ended := make(chan cli.ExitCode, 1)
 	go func() {
-		ended <- run(ctx, []string{"server", "--secure", "--listen", address, "--data-dir", t.TempDir()}, &stdio.Streams{In: strings.NewReader(""), Out: &output, Err: &output})
+		ended <- run(ctx, []string{"server", "--secure", "--listen", address, "--data-dir", t.TempDir()}, &cli.Streams{In: strings.NewReader(""), Out: &output, Err: &output})
 	}()
 	defer func() { stop(); <-ended }()
 	t.Setenv("BALSA_BROKERS", address)
 	must := func(args ...string) string {
 		t.Helper()
 		stdout, stderr, code := balsa(t, "", args...)
-		if code != exit.OK {
+		if code != cli.ExitOK {
 			t.Fatalf("balsa %v: exit code %d, %s\nserver:\n%s", args, code, stderr, output.String())
 		}
 		return stdout
@@ -37,8 +36,8 @@ func TestAccessKeys(t *testing.T) {
 	must("user", "create", "ada", "bob", "--save")
 
 	k := &kafka{T: t, brokers: address}
-	stderr, code := k.with(ctx, stdio.Streams{Out: fullAfter(0, syscall.ENOSPC)}, "user", "create-key", "ada")
-	if keys := must("user", "list-keys"); code != exit.Failed || keys != "" {
+	stderr, code := k.with(ctx, cli.Streams{Out: fullAfter(0, syscall.ENOSPC)}, "user", "create-key", "ada")
+	if keys := must("user", "list-keys"); code != cli.ExitFailed || keys != "" {
 		t.Errorf("a key whose secret is lost: exit code %d: %s%s", code, stderr, keys)
 	}
 	checkFewRights(k, &output)
@@ -72,7 +71,7 @@ func TestAccessKeys(t *testing.T) {
 		{"user delete-key --as bob " + own.ID, "only its owner or an administrator"},
 		{"user delete-key nobody", "`balsa user list-keys`"},
 	} {
-		if _, stderr, code := balsa(t, "", strings.Fields(refused.args)...); code != exit.Failed || !strings.Contains(stderr, refused.want) {
+		if _, stderr, code := balsa(t, "", strings.Fields(refused.args)...); code != cli.ExitFailed || !strings.Contains(stderr, refused.want) {
 			t.Errorf("%s: exit code %d, %s", refused.args, code, stderr)
 		}
 	}
@@ -93,7 +92,7 @@ func checkSender(t *testing.T, must func(...string) string) {
 	if out := must("queue", "create", "pay", "--if-not-exists", "--as", "bob") + must("queue", "list", "--as", "bob"); strings.Count(out, "pay") != 2 {
 		t.Errorf("a sender sees\n%s", out)
 	}
-	if _, stderr, code := balsa(t, "", "queue", "create", "pay", "--if-not-exists", "--visibility", "1h", "--as", "bob"); code == exit.OK {
+	if _, stderr, code := balsa(t, "", "queue", "create", "pay", "--if-not-exists", "--visibility", "1h", "--as", "bob"); code == cli.ExitOK {
 		t.Errorf("a sender changes the queue: %s", stderr)
 	}
 }
@@ -106,7 +105,7 @@ func checkFewRights(k *kafka, output *lockedBuffer) {
 	k.must("", "topic", "create", "copy", "-p", "2")
 	for _, topic := range []string{"copy", "copy-new"} {
 		_, stderr, code := k.balsa(`{"topic":"secret","partition":1,"timestamp":"8d ago","value":"x"}`, "produce", topic, "-i", "json", "--as", "bob")
-		if code != exit.OK || !strings.Contains(stderr, "may delete records after 7 days") {
+		if code != cli.ExitOK || !strings.Contains(stderr, "may delete records after 7 days") {
 			k.Errorf("produce %s: exit code %d: %s", topic, code, stderr)
 		}
 	}

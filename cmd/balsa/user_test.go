@@ -7,7 +7,6 @@ import (
 	"github.com/twmb/franz-go/pkg/kfake"
 
 	"balsa/cmd/balsa/internal/connect"
-	"balsa/cmd/balsa/internal/profiles"
 )
 
 // newSecureKafka returns a cluster with users and ACLs, and a profile of its admin.
@@ -45,7 +44,7 @@ func TestOwnPasswordStaysInProfile(t *testing.T) {
 	k := newSecureKafka(t)
 	out := k.must("", "user", "password", "admin")
 	_, password, _ := strings.Cut(strings.TrimSpace(out), "only now): ")
-	p, err := profiles.Find("", k.cluster.ListenAddrs())
+	p, err := connect.FindProfile("", k.cluster.ListenAddrs())
 	if err != nil || len(password) < 20 || p.Password != password {
 		t.Errorf("profile has %q, %v, after %q", p.Password, err, out)
 	}

@@ -12,7 +12,7 @@ import (
 	"github.com/twmb/franz-go/pkg/kgo"
 
 	"balsa/broker"
-	"balsa/cmd/balsa/internal/exit"
+	"balsa/cmd/balsa/internal/cli"
 	"balsa/server/config"
 )
 
@@ -24,12 +24,12 @@ type verified struct {
 	Losses               []string
 }
 
-func (b *backedUp) verify(flags string, wantCode exit.Code) (v verified) {
+func (b *backedUp) verify(flags string, wantCode cli.ExitCode) (v verified) {
 	b.Helper()
 	stdout, stderr, code := balsa(b.T, "",
 		append(strings.Fields("backup verify -o json "+flags), "--from", b.archive)...)
 	expect(b.T, stdout, stderr, code, wantCode)
-	if decode(b.T, stdout, &v); v.OK != (code == exit.OK) || v.OK != (v.Error == "") {
+	if decode(b.T, stdout, &v); v.OK != (code == cli.ExitOK) || v.OK != (v.Error == "") {
 		b.Errorf("exit code %d with %s", code, stdout)
 	}
 	return v
@@ -79,13 +79,13 @@ func TestVerifyForCron(t *testing.T) {
 		b.must("needle\n", "produce", "ticks", "-z", "none")
 		b.awaitBackup()
 	})
-	if v := b.verify("--max-age 1h", exit.OK); !v.Complete || !v.Backup || v.Age == nil || v.Segments == 0 {
+	if v := b.verify("--max-age 1h", cli.ExitOK); !v.Complete || !v.Backup || v.Age == nil || v.Segments == 0 {
 		t.Errorf("%+v", v)
 	}
-	if v := b.verify("--max-age 1ms", exit.Failed); !v.Complete || !strings.Contains(v.Error, "--max-age") {
+	if v := b.verify("--max-age 1ms", cli.ExitFailed); !v.Complete || !strings.Contains(v.Error, "--max-age") {
 		t.Errorf("%+v", v)
 	}
-	b.verify("--max-age 1h --at 1m", exit.Usage)
+	b.verify("--max-age 1h --at 1m", cli.ExitUsage)
 	for path, hint := range map[string]string{
 		objects(t, b.archive, ".entries", "needle")[0]: "balsa backup snapshot",
 		"backup":                                 "balsa backup snapshot",
@@ -93,31 +93,31 @@ func TestVerifyForCron(t *testing.T) {
 		"cluster.json":                           "no restore needs",
 		"segments/inventory-1":                   "no restore needs",
 	} {
-		if v := b.without(path).verify("", exit.Failed); v.Complete || len(v.Losses) == 0 ||
+		if v := b.without(path).verify("", cli.ExitFailed); v.Complete || len(v.Losses) == 0 ||
 			!strings.Contains(v.Hint, hint) || strings.Contains(v.Hint, "first snapshots") {
 			t.Errorf("without %s: %+v", path, v)
 		}
 	}
 	flipByte(t, objects(t, b.archive, ".segment", "")[0]) // no snapshot names it, and the rounds have its records
-	b.offline("backup verify", exit.Failed, "lost: the archive lacks the offsets 0 to")
-	(&backedUp{b.kafka, t.TempDir()}).offline("backup verify -o json", exit.Failed, `"ok": false`, "is no archive")
+	b.offline("backup verify", cli.ExitFailed, "lost: the archive lacks the offsets 0 to")
+	(&backedUp{b.kafka, t.TempDir()}).offline("backup verify -o json", cli.ExitFailed, `"ok": false`, "is no archive")
 }
 
 func TestVerifyWithoutABackup(t *testing.T) {
 	b := stopped(t, func(*config.Config) {}, (*backedUp).fillTiered)
-	b.offline("backup verify", exit.OK, "the archive has no backup; its tiered topics are complete: 1 topic, "+
+	b.offline("backup verify", cli.ExitOK, "the archive has no backup; its tiered topics are complete: 1 topic, "+
 		"1 partition")
-	b.offline("backup verify --max-age 1h", exit.Failed, "has no backup")
-	b.offline("backup verify --topics other", exit.Failed, "no topic")
+	b.offline("backup verify --max-age 1h", cli.ExitFailed, "has no backup")
+	b.offline("backup verify --topics other", cli.ExitFailed, "no topic")
 	for _, path := range append(objects(t, b.archive, ".segment", ""), "segments", "cluster.json",
 		"leases/node-1.json") {
-		b.without(path).offline("backup verify --quick", exit.Failed, "lost: ")
+		b.without(path).offline("backup verify --quick", cli.ExitFailed, "lost: ")
 	}
 	released := b.without("leases").without("segments/inventory-1")
-	if v := released.verify("", exit.OK); v.Complete || v.Segments == 0 {
+	if v := released.verify("", cli.ExitOK); v.Complete || v.Segments == 0 {
 		t.Errorf("without an inventory: %+v", v)
 	}
-	released.without("started").offline("backup verify", exit.Failed, "no cluster has run")
+	released.without("started").offline("backup verify", cli.ExitFailed, "no cluster has run")
 }
 
 func TestAStopWithoutTheStoreSaysThatTheBackupLacksRecords(t *testing.T) {

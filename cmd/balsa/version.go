@@ -8,9 +8,7 @@ import (
 
 	"github.com/alecthomas/kong"
 
-	"balsa/cmd/balsa/internal/exit"
-	"balsa/cmd/balsa/internal/show"
-	"balsa/cmd/balsa/internal/stdio"
+	"balsa/cmd/balsa/internal/cli"
 )
 
 // version and commit are set by the linker (see the Makefile). A plain `go build` falls back to what
@@ -18,14 +16,14 @@ import (
 var version, commit string
 
 type versionCmd struct {
-	show.Format
+	cli.Format
 }
 
 // Run prints the version of the binary.
-func (c *versionCmd) Run(std *stdio.Streams) error {
+func (c *versionCmd) Run(std *cli.Streams) error {
 	v, from := builtFrom()
 	if c.JSON() {
-		return show.JSON(std.Out, map[string]string{
+		return cli.PrintJSON(std.Out, map[string]string{
 			"version": v, "commit": from, "go": runtime.Version(), "os": runtime.GOOS, "arch": runtime.GOARCH,
 		})
 	}
@@ -53,8 +51,8 @@ func builtFrom() (v, from string) {
 type versionFlag bool
 
 // BeforeReset runs before the rest of the command line is checked.
-func (versionFlag) BeforeReset(app *kong.Kong, std *stdio.Streams) error {
+func (versionFlag) BeforeReset(app *kong.Kong, std *cli.Streams) error {
 	err := (&versionCmd{}).Run(std)
-	app.Exit(int(exit.Report(std.Err, err)))
+	app.Exit(int(cli.Report(std.Err, err)))
 	return nil
 }

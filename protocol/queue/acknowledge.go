@@ -13,7 +13,7 @@ import (
 	"github.com/twmb/franz-go/pkg/kerr"
 	"github.com/twmb/franz-go/pkg/kmsg"
 
-	"balsa/internal/explained"
+	"balsa/internal/rules/kafkaerr"
 	"balsa/protocol"
 )
 
@@ -305,7 +305,7 @@ func (m *Member) acknowledgeAt(
 	for _, topic := range resp.(*kmsg.ShareAcknowledgeResponse).Topics {
 		for _, p := range topic.Partitions {
 			if name, ok := nameOf(topics, topic.TopicID); ok {
-				errs[source{name, p.Partition}] = explained.Code(p.ErrorCode, p.ErrorMessage)
+				errs[source{name, p.Partition}] = kafkaerr.FromCode(p.ErrorCode, p.ErrorMessage)
 			}
 		}
 	}

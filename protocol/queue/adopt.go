@@ -7,7 +7,7 @@ import (
 
 	"github.com/twmb/franz-go/pkg/kmsg"
 
-	"balsa/internal/explained"
+	"balsa/internal/rules/kafkaerr"
 	"balsa/protocol"
 )
 
@@ -45,7 +45,7 @@ func (q *Queues) Adopt(ctx context.Context, group, topic string) (deadLetters st
 	adopted := false
 	if err == nil && len(resp.Resources) == 1 {
 		answer := &resp.Resources[0]
-		err, adopted = explained.Code(answer.ErrorCode, answer.ErrorMessage), protocol.HasTag(&answer.UnknownTags, protocol.TagAdopted)
+		err, adopted = kafkaerr.FromCode(answer.ErrorCode, answer.ErrorMessage), protocol.HasTag(&answer.UnknownTags, protocol.TagAdopted)
 	}
 	if err != nil {
 		return "", fmt.Errorf("adopt group %s: %w", group, err)

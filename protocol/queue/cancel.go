@@ -12,7 +12,7 @@ import (
 	"github.com/twmb/franz-go/pkg/kerr"
 	"github.com/twmb/franz-go/pkg/kmsg"
 
-	"balsa/internal/explained"
+	"balsa/internal/rules/kafkaerr"
 	"balsa/internal/timers"
 	"balsa/protocol"
 )
@@ -158,10 +158,10 @@ func (q *Queues) cancelAt(ctx context.Context, leader int32, topicID [16]byte, g
 	case err != nil:
 		return fmt.Errorf("ask node %d: %w", leader, err)
 	case resp.ErrorCode != 0:
-		return explained.Code(resp.ErrorCode, resp.ErrorMessage)
+		return kafkaerr.FromCode(resp.ErrorCode, resp.ErrorMessage)
 	case len(resp.Topics) != 1 || len(resp.Topics[0].Partitions) != 1:
 		return fmt.Errorf("the answer of node %d names no partition", leader)
 	}
 	answer := &resp.Topics[0].Partitions[0]
-	return explained.Code(answer.ErrorCode, answer.ErrorMessage)
+	return kafkaerr.FromCode(answer.ErrorCode, answer.ErrorMessage)
 }

@@ -9,7 +9,7 @@ import (
 
 	"github.com/twmb/franz-go/pkg/kmsg"
 
-	"balsa/internal/coordinators"
+	"balsa/internal/rules/kafkaerr"
 )
 
 // Client sends requests to a cluster. *kgo.Client implements it. So does *gateway.Client, which
@@ -71,7 +71,7 @@ func (q *Queues) patience() time.Duration {
 
 // askCoordinators repeats requests about groups while their coordinators fail over.
 func (q *Queues) askCoordinators(ctx context.Context, groups []string, ask func() error) error {
-	return coordinators.Retry(ctx, q.client, q.patience(), groups, ask)
+	return kafkaerr.RetryCoordinator(ctx, q.client, q.patience(), groups, ask)
 }
 
 // request sends a request whose response has the type R. If only some brokers answer, there is a

@@ -13,9 +13,9 @@ import (
 	"github.com/twmb/franz-go/pkg/kerr"
 	"github.com/twmb/franz-go/pkg/kmsg"
 
-	"balsa/internal/deadletter"
-	"balsa/internal/explained"
 	"balsa/internal/keylimit"
+	"balsa/internal/rules/kafkaerr"
+	"balsa/internal/rules/queueing"
 )
 
 // Spec describes a queue to create. The brokers' defaults apply to fields that are zero.
@@ -65,7 +65,7 @@ const (
 )
 
 // DeadLetterSuffix is appended to the name of a queue for its dead-letter topic.
-const DeadLetterSuffix = deadletter.TopicSuffix
+const DeadLetterSuffix = queueing.DeadLetterSuffix
 
 // Created is a queue that Create made, or found.
 type Created struct {
@@ -321,7 +321,7 @@ func (c *creation) createTopic(ctx context.Context, name, policy string, mayExis
 	}
 	for _, answer := range resp.Topics {
 		created.Partitions, created.Replicas = answer.NumPartitions, answer.ReplicationFactor
-		err = explained.Code(answer.ErrorCode, answer.ErrorMessage)
+		err = kafkaerr.FromCode(answer.ErrorCode, answer.ErrorMessage)
 	}
 	switch {
 	case mayExist && errors.Is(err, kerr.TopicAlreadyExists):

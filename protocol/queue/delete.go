@@ -11,8 +11,8 @@ import (
 	"github.com/twmb/franz-go/pkg/kerr"
 	"github.com/twmb/franz-go/pkg/kmsg"
 
-	"balsa/internal/explained"
 	"balsa/internal/keylimit"
+	"balsa/internal/rules/kafkaerr"
 )
 
 // Deleted is the result of Delete.
@@ -138,7 +138,7 @@ func (q *Queues) idle(ctx context.Context, queues []string, groups shareGroups) 
 		return slices.Index(req.GroupIDs, a.GroupID) - slices.Index(req.GroupIDs, b.GroupID)
 	})
 	for _, group := range resp.Groups {
-		err := explained.Code(group.ErrorCode, group.ErrorMessage)
+		err := kafkaerr.FromCode(group.ErrorCode, group.ErrorMessage)
 		if len(group.Members) > 0 {
 			err = kerr.NonEmptyGroup
 		}
@@ -222,7 +222,7 @@ func (q *Queues) deleteGroups(ctx context.Context, queue string, groups []string
 			return fmt.Errorf("delete the groups of queue %s: %w", queue, err)
 		}
 		for _, answer := range resp.Groups {
-			if err := explained.Code(answer.ErrorCode, nil); err != nil && !errors.Is(err, kerr.GroupIDNotFound) {
+			if err := kafkaerr.FromCode(answer.ErrorCode, nil); err != nil && !errors.Is(err, kerr.GroupIDNotFound) {
 				return fmt.Errorf("delete group %s of queue %s: %w", answer.Group, queue, err)
 			}
 		}
@@ -239,7 +239,7 @@ func (q *Queues) deleteTopic(ctx context.Context, queue string) error {
 	req.Topics = append(req.Topics, t)
 	resp, err := request[*kmsg.DeleteTopicsResponse](ctx, q.client, req)
 	if err == nil && len(resp.Topics) == 1 {
-		err = explained.Code(resp.Topics[0].ErrorCode, resp.Topics[0].ErrorMessage)
+		err = kafkaerr.FromCode(resp.Topics[0].ErrorCode, resp.Topics[0].ErrorMessage)
 	}
 	if err != nil {
 		return fmt.Errorf("delete queue %s: %w", queue, err)

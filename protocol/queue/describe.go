@@ -10,8 +10,7 @@ import (
 	"github.com/twmb/franz-go/pkg/kerr"
 	"github.com/twmb/franz-go/pkg/kmsg"
 
-	"balsa/internal/coordinators"
-	"balsa/internal/explained"
+	"balsa/internal/rules/kafkaerr"
 	"balsa/internal/timers"
 	"balsa/protocol"
 )
@@ -78,7 +77,7 @@ func (q *Queues) describeAll(ctx context.Context, decided bool, groups []string)
 			return described, err
 		}
 		if err != nil {
-			coordinators.ForgetDead(ctx, q.client)
+			kafkaerr.ForgetDeadCoordinator(ctx, q.client)
 		}
 	}
 }
@@ -116,7 +115,7 @@ func (q *Queues) describe(ctx context.Context, decided bool, groups []string) (m
 		return nil, fmt.Errorf("describe share groups: %w", err)
 	}
 	for _, group := range resp.Groups {
-		err := explained.Code(group.ErrorCode, group.ErrorMessage)
+		err := kafkaerr.FromCode(group.ErrorCode, group.ErrorMessage)
 		if err != nil && !errors.Is(err, kerr.GroupIDNotFound) {
 			return nil, fmt.Errorf("describe share group %s: %w", group.GroupID, err)
 		}
@@ -138,7 +137,7 @@ func states(topics []kmsg.DescribeShareGroupOffsetsResponseGroupTopic) States {
 			state := State{Start: p.StartOffset, Lag: p.Lag, InFlight: -1, Delayed: -1, DeadLettering: -1}
 			state.Filtered = protocol.HasTag(&topic.UnknownTags, protocol.TagFiltered)
 			state.Paused = protocol.HasTag(&topic.UnknownTags, protocol.TagPaused)
-			if state.Err = explained.Code(p.ErrorCode, p.ErrorMessage); state.Err != nil {
+			if state.Err = kafkaerr.FromCode(p.ErrorCode, p.ErrorMessage); state.Err != nil {
 				state.Start, state.Lag = -1, -1
 			}
 			state.counts(&p.UnknownTags)

@@ -13,7 +13,7 @@ import (
 
 	"github.com/twmb/franz-go/pkg/kgo"
 
-	"balsa/internal/denial"
+	"balsa/internal/rules/kafkaerr"
 )
 
 // Found is a message that Find returns.
@@ -102,7 +102,7 @@ func (q *Queues) findEach(ctx context.Context, queue string, s Search, limit int
 		_, deleted := errors.AsType[*NotFoundError](err)
 		switch subscribed := topic != queue; {
 		case subscribed && deleted:
-		case subscribed && denial.Is(err):
+		case subscribed && kafkaerr.IsDenied(err):
 			if s.OnDenied != nil {
 				s.OnDenied(topic)
 			}

@@ -12,8 +12,7 @@ import (
 	"github.com/twmb/franz-go/pkg/kerr"
 	"github.com/twmb/franz-go/pkg/kmsg"
 
-	"balsa/internal/denial"
-	"balsa/internal/isolation"
+	"balsa/internal/rules/kafkaerr"
 	"balsa/internal/timers"
 )
 
@@ -26,7 +25,7 @@ func (q *Queues) shareGroups(ctx context.Context) (shareGroups, error) {
 	for begun := time.Now(); ; {
 		req := kmsg.NewPtrListGroupsRequest()
 		req.TypesFilter = []string{"share"}
-		resp, err := isolation.Groups(ctx, q.client, req)
+		resp, err := kafkaerr.ListGroups(ctx, q.client, req)
 		if err == nil {
 			names := make([]string, len(resp.Groups))
 			for i := range resp.Groups {
@@ -34,7 +33,7 @@ func (q *Queues) shareGroups(ctx context.Context) (shareGroups, error) {
 			}
 			return q.describeListed(ctx, names)
 		}
-		final := !Temporary(err) || errors.Is(err, isolation.ErrIncomplete)
+		final := !Temporary(err) || errors.Is(err, kafkaerr.ErrIncomplete)
 		if final || time.Since(begun) >= q.patience() || !timers.Sleep(ctx, retryPause) {
 			return nil, fmt.Errorf("list share groups: %w", err)
 		}
@@ -103,7 +102,7 @@ func (q *Queues) Reads(ctx context.Context, group, topic string) error {
 	}
 	if _, err := q.queue(ctx, topic); err != nil {
 		_, missing := errors.AsType[*NotFoundError](err)
-		if _, other := errors.AsType[*NotQueueError](err); missing || other || denial.Is(err) {
+		if _, other := errors.AsType[*NotQueueError](err); missing || other || kafkaerr.IsDenied(err) {
 			return nil // receiving reports a topic that is missing or forbidden
 		}
 		return err

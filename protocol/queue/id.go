@@ -8,7 +8,7 @@ import (
 
 	"github.com/twmb/franz-go/pkg/kgo"
 
-	"balsa/internal/messageid"
+	"balsa/internal/rules/queueing"
 )
 
 // ID names a message. Unlike a Receipt it exists as soon as the message is sent.
@@ -42,7 +42,7 @@ func ParseID(text string) (ID, error) {
 func (q *Queues) FindMessageIDs(ctx context.Context, queue string, messageIDs ...string) (map[string]ID, error) {
 	wanted := map[[16]byte][]string{} // the spellings of each
 	for _, text := range messageIDs {
-		id, ok := messageid.Parse(text)
+		id, ok := queueing.ParseMessageID(text)
 		if !ok {
 			return nil, fmt.Errorf("%.80q is no MessageId: want a UUID", text)
 		}
@@ -59,7 +59,7 @@ func (q *Queues) FindMessageIDs(ctx context.Context, queue string, messageIDs ..
 	found := map[string]ID{}
 	for _, p := range partitions {
 		for offset := p.End - 1; offset >= p.Start && len(wanted) > 0; offset-- {
-			id := messageid.Of(t.id, p.Partition, offset)
+			id := queueing.MessageID(t.id, p.Partition, offset)
 			for _, text := range wanted[id] {
 				found[text] = ID{queue, Place{p.Partition, offset}}
 			}

@@ -12,9 +12,7 @@ import (
 	"github.com/twmb/franz-go/pkg/kgo"
 	"github.com/twmb/franz-go/pkg/kmsg"
 
-	"balsa/internal/backlog"
-	"balsa/internal/deadletter"
-	"balsa/internal/messageid"
+	"balsa/internal/rules/queueing"
 	"balsa/protocol"
 )
 
@@ -56,7 +54,7 @@ type Inspector struct {
 
 // statesFrom is the answer to a query for the offsets from one on.
 type statesFrom struct {
-	backlog.States
+	queueing.States
 
 	from int64
 }
@@ -78,7 +76,7 @@ func (q *Queues) Inspect(ctx context.Context, topic string, s Search) (*Inspecto
 	} else if err == nil {
 		in.origin = &id
 	}
-	if id, ok := messageid.Parse(s.ID); ok {
+	if id, ok := queueing.ParseMessageID(s.ID); ok {
 		in.messageID = &id
 	}
 	return in, nil
@@ -134,13 +132,13 @@ func (in *Inspector) hasID(r *kgo.Record) bool {
 	}
 	if in.messageID != nil {
 		split := func(h kgo.RecordHeader) (string, []byte) { return h.Key, h.Value }
-		o, isLetter := deadletter.OriginIn(r.Headers, split)
+		o, isLetter := queueing.OriginIn(r.Headers, split)
 		if !isLetter {
-			o = deadletter.Origin{Topic: in.topic.id, Partition: r.Partition, Offset: r.Offset}
+			o = queueing.Origin{Topic: in.topic.id, Partition: r.Partition, Offset: r.Offset}
 		}
 		// SQS names the topic of a subscription by NameID.
-		if messageid.Of(o.Topic, o.Partition, o.Offset) == *in.messageID || r.Topic != in.search.Group &&
-			messageid.Of(deadletter.NameID(r.Topic), r.Partition, r.Offset) == *in.messageID {
+		if queueing.MessageID(o.Topic, o.Partition, o.Offset) == *in.messageID || r.Topic != in.search.Group &&
+			queueing.MessageID(queueing.NameID(r.Topic), r.Partition, r.Offset) == *in.messageID {
 			return true
 		}
 	}
@@ -151,7 +149,7 @@ func (in *Inspector) hasID(r *kgo.Record) bool {
 
 // runFrom returns the first wanted run that ends at an offset or later. It is nil if there is none
 // before next.
-func (in *Inspector) runFrom(ctx context.Context, partition int32, from int64) (_ *backlog.Run, next int64, _ error) {
+func (in *Inspector) runFrom(ctx context.Context, partition int32, from int64) (_ *queueing.StateRun, next int64, _ error) {
 	a := in.answers[partition]
 	if from < a.from || from >= a.Next {
 		states, err := in.ask(ctx, partition, from)
@@ -161,15 +159,15 @@ func (in *Inspector) runFrom(ctx context.Context, partition int32, from int64) (
 		a = statesFrom{states, from}
 		in.answers[partition] = a
 	}
-	i, _ := slices.BinarySearchFunc(a.Runs, from, func(r backlog.Run, at int64) int { return cmp.Compare(r.Last, at) })
+	i, _ := slices.BinarySearchFunc(a.Runs, from, func(r queueing.StateRun, at int64) int { return cmp.Compare(r.Last, at) })
 	if i == len(a.Runs) {
 		return nil, a.Next, nil
 	}
 	return &a.Runs[i], a.Next, nil
 }
 
-func (in *Inspector) ask(ctx context.Context, partition int32, from int64) (states backlog.States, _ error) {
-	query, err := json.Marshal(backlog.Query{Group: in.search.Group, From: from, Only: backlog.State(in.search.State)})
+func (in *Inspector) ask(ctx context.Context, partition int32, from int64) (states queueing.States, _ error) {
+	query, err := json.Marshal(queueing.StateQuery{Group: in.search.Group, From: from, Only: queueing.State(in.search.State)})
 	if err != nil {
 		return states, err
 	}
@@ -189,7 +187,7 @@ func (in *Inspector) ask(ctx context.Context, partition int32, from int64) (stat
 }
 
 // withoutStates is ask for a leader that tells only which records are done.
-func (in *Inspector) withoutStates(ctx context.Context, partition int32, from int64) (s backlog.States, err error) {
+func (in *Inspector) withoutStates(ctx context.Context, partition int32, from int64) (s queueing.States, err error) {
 	if in.search.State != "" {
 		return s, ErrNoStates
 	}
@@ -202,10 +200,10 @@ func (in *Inspector) withoutStates(ctx context.Context, partition int32, from in
 	from, s.Next = max(from, state.Start), math.MaxInt64
 	for _, done := range state.Decided {
 		if from < done.First {
-			s.Runs = append(s.Runs, backlog.Run{First: from, Last: done.First - 1, State: backlog.UnknownState})
+			s.Runs = append(s.Runs, queueing.StateRun{First: from, Last: done.First - 1, State: queueing.UnknownState})
 		}
 		from = max(from, done.Last+1)
 	}
-	s.Runs = append(s.Runs, backlog.Run{First: from, Last: s.Next - 1, State: backlog.UnknownState})
+	s.Runs = append(s.Runs, queueing.StateRun{First: from, Last: s.Next - 1, State: queueing.UnknownState})
 	return s, nil
 }

@@ -6,7 +6,7 @@ import (
 
 	"github.com/twmb/franz-go/pkg/kmsg"
 
-	"balsa/internal/explained"
+	"balsa/internal/rules/kafkaerr"
 	"balsa/internal/timers"
 )
 
@@ -30,7 +30,7 @@ func (q *Queues) askLeader(ctx context.Context, t topic, partition int32, tags k
 		return kmsg.Tags{}, &LeaderError{t.name, partition}
 	}
 	answer := &resp.Topics[0].Partitions[0]
-	return answer.UnknownTags, explained.Code(answer.ErrorCode, nil)
+	return answer.UnknownTags, kafkaerr.FromCode(answer.ErrorCode, nil)
 }
 
 // followLeader repeats a read of t after temporary errors, for up to leaderPatience. In between it

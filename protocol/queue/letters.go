@@ -14,8 +14,7 @@ import (
 	"github.com/twmb/franz-go/pkg/kgo"
 	"github.com/twmb/franz-go/pkg/kmsg"
 
-	"balsa/internal/deadletter"
-	"balsa/internal/jobheader"
+	"balsa/internal/rules/queueing"
 )
 
 // letterHeaders begins the names of the headers of a dead letter.
@@ -47,23 +46,23 @@ func ParseDeadLetter(record *kgo.Record) DeadLetter {
 		if _, again := headers[header.Key]; !again && strings.HasPrefix(header.Key, letterHeaders) {
 			headers[header.Key] = string(header.Value)
 		}
-		if header.Key == deadletter.TimeHeader || header.Key == deadletter.UnverifiedHeader {
+		if header.Key == queueing.TimeHeader || header.Key == queueing.UnverifiedHeader {
 			break
 		}
 	}
 	l := DeadLetter{
-		Record: record, Topic: headers[deadletter.TopicHeader], Group: headers[deadletter.GroupHeader],
-		Partition: letterNumber(headers[deadletter.PartitionHeader]), Offset: letterNumber(headers[deadletter.OffsetHeader]),
-		Deliveries: letterNumber(headers[deadletter.DeliveriesHeader]), Reason: headers[deadletter.ReasonHeader], At: record.Timestamp,
-		LastError: headers[deadletter.WorkerErrorHeader],
+		Record: record, Topic: headers[queueing.TopicHeader], Group: headers[queueing.GroupHeader],
+		Partition: letterNumber(headers[queueing.PartitionHeader]), Offset: letterNumber(headers[queueing.OffsetHeader]),
+		Deliveries: letterNumber(headers[queueing.DeliveriesHeader]), Reason: headers[queueing.ReasonHeader], At: record.Timestamp,
+		LastError: headers[queueing.WorkerErrorHeader],
 	}
-	if l.Queue, l.redirected = headers[deadletter.QueueHeader]; !l.redirected {
+	if l.Queue, l.redirected = headers[queueing.QueueHeader]; !l.redirected {
 		l.Queue = l.Topic
 	}
-	if ms := letterNumber(headers[deadletter.TimeHeader]); ms >= 0 {
+	if ms := letterNumber(headers[queueing.TimeHeader]); ms >= 0 {
 		l.At = time.UnixMilli(ms)
 	}
-	l.Truncated = slices.ContainsFunc(record.Headers, func(h kgo.RecordHeader) bool { return h.Key == deadletter.TruncatedHeader })
+	l.Truncated = slices.ContainsFunc(record.Headers, func(h kgo.RecordHeader) bool { return h.Key == queueing.TruncatedHeader })
 	return l
 }
 
@@ -79,12 +78,12 @@ func letterNumber(text string) int64 {
 // letter, and without the delay, which has passed. A priority that a queue would refuse is left out too.
 func (l *DeadLetter) Message() *kgo.Record {
 	record := &kgo.Record{Topic: l.Queue, Key: l.Record.Key, Value: l.Record.Value}
-	var checker jobheader.Checker
+	var checker queueing.HeaderChecker
 	for _, header := range l.Record.Headers {
 		if checker.Add([]byte(header.Key), header.Value) != nil {
 			continue
 		}
-		if header.Key == deadletter.KeylessHeader {
+		if header.Key == queueing.KeylessHeader {
 			record.Key = nil
 		}
 		if !strings.HasPrefix(header.Key, letterHeaders) && header.Key != deliverAtHeader && header.Key != delayHeader {

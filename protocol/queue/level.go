@@ -8,7 +8,7 @@ import (
 
 	"github.com/twmb/franz-go/pkg/kmsg"
 
-	"balsa/internal/explained"
+	"balsa/internal/rules/kafkaerr"
 	"balsa/internal/timers"
 )
 
@@ -81,10 +81,10 @@ func (q *Queues) raiseLevel(ctx context.Context, what string) error {
 	req.TimeoutMillis, req.FeatureUpdates = int32(q.patience().Milliseconds()), append(req.FeatureUpdates, update)
 	resp, err := request[*kmsg.UpdateFeaturesResponse](ctx, q.client, req)
 	if err == nil {
-		err = explained.Code(resp.ErrorCode, resp.ErrorMessage)
+		err = kafkaerr.FromCode(resp.ErrorCode, resp.ErrorMessage)
 	}
 	if err == nil && len(resp.Results) > 0 {
-		err = explained.Code(resp.Results[0].ErrorCode, resp.Results[0].ErrorMessage)
+		err = kafkaerr.FromCode(resp.Results[0].ErrorCode, resp.Results[0].ErrorMessage)
 	}
 	if raised, _ := hasJobsLevel(ctx, q.client); raised || err == nil { // another client may have gone higher
 		err = q.awaitLevel(ctx)

@@ -12,7 +12,7 @@ import (
 	"github.com/twmb/franz-go/pkg/kgo"
 	"github.com/twmb/franz-go/pkg/kmsg"
 
-	"balsa/internal/explained"
+	"balsa/internal/rules/kafkaerr"
 	"balsa/internal/timers"
 	"balsa/protocol"
 )
@@ -155,9 +155,9 @@ func (m *Member) ask(ctx context.Context, l *link, req kmsg.Request) (resp kmsg.
 	}
 	switch r := resp.(type) {
 	case *kmsg.ShareFetchResponse:
-		err = explained.Code(r.ErrorCode, r.ErrorMessage)
+		err = kafkaerr.FromCode(r.ErrorCode, r.ErrorMessage)
 	case *kmsg.ShareAcknowledgeResponse:
-		err = explained.Code(r.ErrorCode, r.ErrorMessage)
+		err = kafkaerr.FromCode(r.ErrorCode, r.ErrorMessage)
 	}
 	return resp, err
 }
@@ -182,7 +182,7 @@ func (m *Member) acquired(
 				m.stranded.reset.Store(true)
 				continue
 			}
-			if failed := explained.Code(p.ErrorCode, p.ErrorMessage); failed != nil {
+			if failed := kafkaerr.FromCode(p.ErrorCode, p.ErrorMessage); failed != nil {
 				if !m.unsubscribed(from, failed) {
 					err = fmt.Errorf("receive from %v: %w", from, failed)
 				}

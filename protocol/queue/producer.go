@@ -7,7 +7,7 @@ import (
 
 	"github.com/twmb/franz-go/pkg/kmsg"
 
-	"balsa/internal/explained"
+	"balsa/internal/rules/kafkaerr"
 	"balsa/log/batch"
 )
 
@@ -49,7 +49,7 @@ func (q *Queues) producer(ctx context.Context) (*producer, error) {
 	req.ProducerID, req.ProducerEpoch = -1, -1
 	resp, err := request[*kmsg.InitProducerIDResponse](ctx, q.client, req)
 	if err == nil {
-		err = explained.Code(resp.ErrorCode, nil)
+		err = kafkaerr.FromCode(resp.ErrorCode, nil)
 	}
 	switch {
 	case err == nil:

@@ -7,7 +7,7 @@ import (
 
 	"github.com/twmb/franz-go/pkg/kmsg"
 
-	"balsa/internal/explained"
+	"balsa/internal/rules/kafkaerr"
 )
 
 // messages returns the number of messages in partitions.
@@ -99,7 +99,7 @@ func (q *Queues) deleteRecords(ctx context.Context, topic string, ends map[int32
 	}
 	for i := range resp.Topics {
 		for _, p := range resp.Topics[i].Partitions {
-			if err := explained.Code(p.ErrorCode, nil); err != nil {
+			if err := kafkaerr.FromCode(p.ErrorCode, nil); err != nil {
 				return fmt.Errorf("delete the messages of %s/%d: %w", topic, p.Partition, err)
 			}
 		}

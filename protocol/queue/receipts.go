@@ -9,7 +9,7 @@ import (
 
 	"github.com/twmb/franz-go/pkg/kerr"
 
-	"balsa/internal/deadletter"
+	"balsa/internal/rules/queueing"
 )
 
 // ReceiveOptions are those of Receive. All fields may be zero.
@@ -89,7 +89,7 @@ type Failure struct {
 }
 
 func (f Failure) settlement() settlement {
-	how := settlement{Release, f.Delay, deadletter.WorkerError(f.Reason)}
+	how := settlement{Release, f.Delay, queueing.WorkerError(f.Reason)}
 	if f.Reject {
 		how.kind, how.span = Reject, 0
 	}

@@ -6,17 +6,17 @@ import (
 
 	"github.com/twmb/franz-go/pkg/kgo"
 
-	"balsa/internal/jobheader"
+	"balsa/internal/rules/queueing"
 )
 
 // Headers of a message that is to be delivered later.
 const (
-	deliverAtHeader = jobheader.DeliverAt // milliseconds since 1970, in decimal digits
-	delayHeader     = jobheader.Delay     // counted from when the broker stores the message
+	deliverAtHeader = queueing.DeliverAtHeader // milliseconds since 1970, in decimal digits
+	delayHeader     = queueing.DelayHeader     // counted from when the broker stores the message
 )
 
 // deduplicationHeader says which messages are the same.
-const deduplicationHeader = jobheader.ID
+const deduplicationHeader = queueing.IDHeader
 
 // DeduplicationID returns the header of a message that a queue with Spec.Deduplicate stores only
 // once, however often a message with this id is sent within the window. An empty id means that the

@@ -14,8 +14,8 @@ import (
 	"github.com/twmb/franz-go/pkg/kgo"
 	"github.com/twmb/franz-go/pkg/kmsg"
 
-	"balsa/internal/explained"
-	"balsa/internal/schedule"
+	"balsa/internal/rules/kafkaerr"
+	"balsa/internal/rules/schedule"
 	"balsa/protocol"
 )
 
@@ -166,11 +166,11 @@ func (q *Queues) alterSchedule(ctx context.Context, queue, name, value string) e
 	err := q.alterConfigs(ctx, kmsg.ConfigResourceTypeGroupConfig, queue, map[string]string{schedule.ConfigPrefix + name: value}, false)
 	switch {
 	case errors.Is(err, kerr.InvalidConfig) && strings.Contains(err.Error(), "Unknown group config name"):
-		err = &explained.Error{Err: kerr.UnsupportedVersion, Text: "a broker does not know schedules: they need a release with schedules on all brokers"}
+		err = &kafkaerr.Error{Err: kerr.UnsupportedVersion, Text: "a broker does not know schedules: they need a release with schedules on all brokers"}
 	case errors.Is(err, kerr.InvalidConfig) && strings.Contains(err.Error(), `unknown field "skip_overlap"`):
-		err = &explained.Error{Err: kerr.UnsupportedVersion, Text: "a broker cannot skip overlapping ticks: upgrade all brokers"}
+		err = &kafkaerr.Error{Err: kerr.UnsupportedVersion, Text: "a broker cannot skip overlapping ticks: upgrade all brokers"}
 	case errors.Is(err, kerr.UnsupportedVersion): // the controller's reason is lost if a broker forwards the request
-		err = &explained.Error{Err: err, Text: "a broker is too old for this schedule, or is down and cannot say so: the controller's log names it"}
+		err = &kafkaerr.Error{Err: err, Text: "a broker is too old for this schedule, or is down and cannot say so: the controller's log names it"}
 	}
 	if err != nil {
 		return fmt.Errorf("schedule %s of queue %s: %w", name, queue, err)
@@ -308,5 +308,5 @@ func schedulesOf(group *kmsg.DescribeConfigsResponseResource) (all []Schedule, e
 			Headers: s.Headers, Paused: s.Paused, SkipOverlap: s.SkipOverlap,
 		})
 	}
-	return all, explained.Code(group.ErrorCode, group.ErrorMessage)
+	return all, kafkaerr.FromCode(group.ErrorCode, group.ErrorMessage)
 }

@@ -12,7 +12,7 @@ import (
 	"github.com/twmb/franz-go/pkg/kgo"
 	"github.com/twmb/franz-go/pkg/kmsg"
 
-	"balsa/internal/explained"
+	"balsa/internal/rules/kafkaerr"
 	"balsa/internal/timers"
 	"balsa/log/batch"
 	"balsa/protocol"
@@ -245,5 +245,5 @@ func (r *sendRound) produce(ctx context.Context, t topic, partition int32, b bat
 	if answer.ErrorCode == kerr.DuplicateSequenceNumber.Code { // it was stored so long ago that its offset is forgotten
 		return unknown, nil
 	}
-	return stored{answer.BaseOffset, protocol.RepeatedTag(&answer.UnknownTags, protocol.TagRepeated)}, explained.Code(answer.ErrorCode, answer.ErrorMessage)
+	return stored{answer.BaseOffset, protocol.RepeatedTag(&answer.UnknownTags, protocol.TagRepeated)}, kafkaerr.FromCode(answer.ErrorCode, answer.ErrorMessage)
 }

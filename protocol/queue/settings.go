@@ -11,8 +11,8 @@ import (
 	"github.com/twmb/franz-go/pkg/kerr"
 	"github.com/twmb/franz-go/pkg/kmsg"
 
-	"balsa/internal/explained"
-	"balsa/internal/schedule"
+	"balsa/internal/rules/kafkaerr"
+	"balsa/internal/rules/schedule"
 )
 
 // Settings are the configs of a queue's topic, and the configs of the group with the queue's name.
@@ -81,7 +81,7 @@ func (q *Queues) alterConfigs(ctx context.Context, kind kmsg.ConfigResourceType,
 		return err
 	}
 	for _, answer := range resp.Resources {
-		if err := explained.Code(answer.ErrorCode, answer.ErrorMessage); err != nil {
+		if err := kafkaerr.FromCode(answer.ErrorCode, answer.ErrorMessage); err != nil {
 			return &refusedConfig{err}
 		}
 	}

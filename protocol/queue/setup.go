@@ -10,12 +10,10 @@ import (
 
 	"github.com/twmb/franz-go/pkg/kmsg"
 
-	"balsa/internal/backlog"
-	"balsa/internal/deadletter"
-	"balsa/internal/denial"
-	"balsa/internal/explained"
 	"balsa/internal/keylimit"
-	"balsa/internal/schedule"
+	"balsa/internal/rules/kafkaerr"
+	"balsa/internal/rules/queueing"
+	"balsa/internal/rules/schedule"
 )
 
 // Setup describes a queue in the words of `balsa queue create`.
@@ -85,7 +83,7 @@ func (q *Queues) Setup(ctx context.Context, queue string) (Setup, error) {
 }
 
 func unlessDenied(err error) error {
-	if denial.Is(err) {
+	if kafkaerr.IsDenied(err) {
 		return nil
 	}
 	return err
@@ -105,7 +103,7 @@ func (q *Queues) configValues(ctx context.Context, kind kmsg.ConfigResourceType,
 	}
 	v := configValues{map[string]string{}, map[string]kmsg.ConfigSource{}}
 	for _, resource := range resources {
-		if err := explained.Code(resource.ErrorCode, resource.ErrorMessage); err != nil {
+		if err := kafkaerr.FromCode(resource.ErrorCode, resource.ErrorMessage); err != nil {
 			return configValues{}, fmt.Errorf("read the configs of %s: %w", name, err)
 		}
 		for _, c := range resource.Configs {
@@ -132,7 +130,7 @@ func (q *Queues) groupValues(ctx context.Context, group string) (configValues, e
 	v, err := q.configValues(ctx, kmsg.ConfigResourceTypeGroupConfig, group)
 	// Brokers show the default of queues only for a group with the name of one.
 	if v.sources[ConfigMaxInFlight] == kmsg.ConfigSourceDefaultConfig {
-		v.all[ConfigMaxInFlight] = strconv.Itoa(backlog.QueueMaxInFlight)
+		v.all[ConfigMaxInFlight] = strconv.Itoa(queueing.QueueMaxInFlight)
 	}
 	return v, err
 }
@@ -163,7 +161,7 @@ func (v configValues) settings(options []option) (list []Setting) {
 // shownElsewhere says whether a config is one that each queue has, or that has commands of its own.
 func shownElsewhere(config string) bool {
 	return slices.ContainsFunc([]string{
-		ConfigCleanupPolicy, ConfigOffsetReset, ConfigFilter, schedule.ConfigPrefix, deadletter.ExtrasConfig,
+		ConfigCleanupPolicy, ConfigOffsetReset, ConfigFilter, schedule.ConfigPrefix, queueing.ExtrasConfig,
 		keylimit.ConfigPaused, keylimit.ConfigInFlight, keylimit.ConfigRate,
 	}, func(prefix string) bool { return strings.HasPrefix(config, prefix) })
 }

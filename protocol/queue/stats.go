@@ -10,9 +10,8 @@ import (
 
 	"github.com/twmb/franz-go/pkg/kmsg"
 
-	"balsa/internal/backlog"
-	"balsa/internal/denial"
-	"balsa/internal/explained"
+	"balsa/internal/rules/kafkaerr"
+	"balsa/internal/rules/queueing"
 	"balsa/log/batch"
 	"balsa/protocol"
 )
@@ -93,7 +92,7 @@ func (q *Queues) Stats(ctx context.Context, queues ...string) ([]Stats, error) {
 		}
 		readers := groups.of(queue)
 		if len(readers) == 0 {
-			if _, err := q.describe(ctx, false, []string{queue}); denial.Is(err) {
+			if _, err := q.describe(ctx, false, []string{queue}); kafkaerr.IsDenied(err) {
 				stats = append(stats, unknownStats(queue))
 			}
 		}
@@ -164,9 +163,9 @@ func (q *Queues) addSubscriptions(ctx context.Context, s *Stats, topics []string
 		if oldest, ok := q.oldest(ctx, t, more.Partitions); ok {
 			s.OldestSeconds = max(s.OldestSeconds, time.Since(oldest).Seconds())
 		}
-		s.Waiting = backlog.Add(s.Waiting, more.Waiting)
-		s.InFlight = backlog.Add(s.InFlight, more.InFlight)
-		s.Delayed = backlog.Add(s.Delayed, more.Delayed)
+		s.Waiting = queueing.AddLag(s.Waiting, more.Waiting)
+		s.InFlight = queueing.AddLag(s.InFlight, more.InFlight)
+		s.Delayed = queueing.AddLag(s.Delayed, more.Delayed)
 		for _, p := range more.Partitions {
 			p.Topic = name
 			s.Partitions = append(s.Partitions, p)
@@ -205,9 +204,9 @@ func countStates(states map[int32]State) Stats {
 		s.Partitions = append(s.Partitions, PartitionStats{
 			Partition: partition, Start: state.Start, Lag: state.Lag, InFlight: state.InFlight, Delayed: state.Delayed, DeadLettering: state.DeadLettering,
 		})
-		lag = backlog.Add(lag, state.Lag)
-		s.InFlight = backlog.Add(s.InFlight, state.InFlight)
-		s.Delayed = backlog.Add(s.Delayed, state.Delayed)
+		lag = queueing.AddLag(lag, state.Lag)
+		s.InFlight = queueing.AddLag(s.InFlight, state.InFlight)
+		s.Delayed = queueing.AddLag(s.Delayed, state.Delayed)
 	}
 	if s.Waiting = lag; lag >= 0 {
 		s.Waiting = max(0, lag-max(0, s.InFlight)-max(0, s.Delayed))
@@ -263,10 +262,10 @@ func (q *Queues) fetch(ctx context.Context, t topic, partition int32, offset int
 	case err != nil:
 		return nil, err
 	case resp.ErrorCode != 0:
-		return nil, explained.Code(resp.ErrorCode, nil)
+		return nil, kafkaerr.FromCode(resp.ErrorCode, nil)
 	case len(resp.Topics) != 1 || len(resp.Topics[0].Partitions) != 1:
 		return nil, &LeaderError{t.name, partition}
 	}
 	answer := &resp.Topics[0].Partitions[0]
-	return answer, explained.Code(answer.ErrorCode, nil)
+	return answer, kafkaerr.FromCode(answer.ErrorCode, nil)
 }

@@ -7,7 +7,7 @@ import (
 
 	"github.com/twmb/franz-go/pkg/kgo"
 
-	"balsa/internal/backlog"
+	"balsa/internal/rules/queueing"
 )
 
 // MessageState is the state of a message that is not done for a group.
@@ -15,11 +15,11 @@ type MessageState string
 
 // The states of messages.
 const (
-	Waiting  = MessageState(backlog.Waiting)  // it is due
-	InFlight = MessageState(backlog.InFlight) // a worker has received it
-	Delayed  = MessageState(backlog.Delayed)  // it was sent or released with a delay
+	Waiting  = MessageState(queueing.Waiting)  // it is due
+	InFlight = MessageState(queueing.InFlight) // a worker has received it
+	Delayed  = MessageState(queueing.Delayed)  // it was sent or released with a delay
 	// UnknownState means that the broker does not tell the state. The message may also be done.
-	UnknownState = MessageState(backlog.UnknownState)
+	UnknownState = MessageState(queueing.UnknownState)
 )
 
 // ParseMessageState reads "waiting", "in-flight" or "delayed".
@@ -45,7 +45,7 @@ type Status struct {
 	LastError string
 }
 
-func statusOf(r *kgo.Record, run *backlog.Run) Status {
+func statusOf(r *kgo.Record, run *queueing.StateRun) Status {
 	s := Status{
 		State: MessageState(run.State), Deliveries: run.Deliveries, Priority: PriorityOf(r),
 		Holder: run.Holder, LastError: run.Error,

@@ -11,7 +11,7 @@ import (
 	"github.com/twmb/franz-go/pkg/kerr"
 	"github.com/twmb/franz-go/pkg/kmsg"
 
-	"balsa/internal/explained"
+	"balsa/internal/rules/kafkaerr"
 	"balsa/internal/timers"
 )
 
@@ -103,7 +103,7 @@ func (s *subscription) heartbeat(ctx context.Context, epoch int32) (map[[16]byte
 	if err != nil {
 		return nil, err
 	}
-	if err := explained.Code(resp.ErrorCode, resp.ErrorMessage); err != nil {
+	if err := kafkaerr.FromCode(resp.ErrorCode, resp.ErrorMessage); err != nil {
 		return nil, err
 	}
 	s.epoch = resp.MemberEpoch

@@ -11,7 +11,7 @@ import (
 	"github.com/twmb/franz-go/pkg/kerr"
 	"github.com/twmb/franz-go/pkg/kmsg"
 
-	"balsa/internal/explained"
+	"balsa/internal/rules/kafkaerr"
 )
 
 // Subscription gives a queue messages of another topic. Nothing is copied: the group of the queue also
@@ -82,14 +82,14 @@ func (q *Queues) startAt(ctx context.Context, group, topic string, starts map[in
 		if resp, err = request[*kmsg.AlterShareGroupOffsetsResponse](ctx, q.client, req); err != nil {
 			return err
 		}
-		return explained.Code(resp.ErrorCode, resp.ErrorMessage)
+		return kafkaerr.FromCode(resp.ErrorCode, resp.ErrorMessage)
 	})
 	if err != nil {
 		return fmt.Errorf("set the offsets of group %s in %s: %w", group, topic, err)
 	}
 	for _, answer := range resp.Topics {
 		for _, p := range answer.Partitions {
-			if err := explained.Code(p.ErrorCode, p.ErrorMessage); err != nil {
+			if err := kafkaerr.FromCode(p.ErrorCode, p.ErrorMessage); err != nil {
 				return fmt.Errorf("set the offset of group %s in %s/%d: %w", group, topic, p.Partition, err)
 			}
 		}
@@ -123,10 +123,10 @@ func (q *Queues) RemoveSubscription(ctx context.Context, queue, topic string) er
 	err = q.askCoordinators(ctx, []string{queue}, func() error {
 		resp, err := request[*kmsg.DeleteShareGroupOffsetsResponse](ctx, q.client, req)
 		if err == nil {
-			err = explained.Code(resp.ErrorCode, resp.ErrorMessage)
+			err = kafkaerr.FromCode(resp.ErrorCode, resp.ErrorMessage)
 		}
 		if err == nil && len(resp.Topics) == 1 {
-			err = explained.Code(resp.Topics[0].ErrorCode, resp.Topics[0].ErrorMessage)
+			err = kafkaerr.FromCode(resp.Topics[0].ErrorCode, resp.Topics[0].ErrorMessage)
 		}
 		return err
 	})

@@ -12,8 +12,7 @@ import (
 	"github.com/twmb/franz-go/pkg/kerr"
 	"github.com/twmb/franz-go/pkg/kmsg"
 
-	"balsa/internal/denial"
-	"balsa/internal/isolation"
+	"balsa/internal/rules/kafkaerr"
 	"balsa/internal/timers"
 	"balsa/protocol"
 )
@@ -119,7 +118,7 @@ func (q *Queues) lookUp(ctx context.Context, names []string, rights bool) (found
 		t := &resp.Topics[i]
 		switch err := kerr.ErrorForCode(t.ErrorCode); {
 		case t.Topic == nil, errors.Is(err, kerr.UnknownTopicOrPartition):
-		case denial.Is(err):
+		case kafkaerr.IsDenied(err):
 			refused = cmp.Or(refused, fmt.Errorf("queue %s: %w", *t.Topic, err))
 		case err != nil && len(t.Partitions) == 0:
 			return nil, nil, fmt.Errorf("queue %s: %w", *t.Topic, err)
@@ -135,7 +134,7 @@ func (q *Queues) metadata(ctx context.Context, req *kmsg.MetadataRequest) (*kmsg
 	if err := checkStrings(req); err != nil {
 		return nil, err
 	}
-	return isolation.Metadata(ctx, q.client, req)
+	return kafkaerr.ConfirmedMetadata(ctx, q.client, req)
 }
 
 // newMetadataRequest returns a request that also asks which topics are queues.

@@ -7,7 +7,7 @@ import (
 
 	"github.com/twmb/franz-go/pkg/kmsg"
 
-	"balsa/internal/explained"
+	"balsa/internal/rules/kafkaerr"
 	"balsa/protocol"
 )
 
@@ -109,7 +109,7 @@ func (q *Queues) lowestCommits(ctx context.Context, topic string) (lowest map[in
 	}
 	lowest = map[int32]int64{}
 	for _, g := range resp.Groups {
-		if g.ErrorCode != 0 && Temporary(explained.Code(g.ErrorCode, nil)) {
+		if g.ErrorCode != 0 && Temporary(kafkaerr.FromCode(g.ErrorCode, nil)) {
 			return nil, false
 		}
 		i := slices.IndexFunc(g.Topics, func(t kmsg.OffsetFetchResponseGroupTopic) bool { return t.Topic == topic })

@@ -7,7 +7,7 @@ import (
 	"github.com/twmb/franz-go/pkg/kerr"
 	"github.com/twmb/franz-go/pkg/kmsg"
 
-	"balsa/internal/bounds"
+	"balsa/internal/rules/bounds"
 )
 
 // alterClientQuotas answers AlterClientQuotas. Each entity succeeds or fails by itself; an entity

@@ -6,7 +6,7 @@ import (
 
 	"github.com/twmb/franz-go/pkg/kerr"
 
-	"balsa/internal/pattern"
+	"balsa/internal/rules/bounds"
 )
 
 // clientMetricsConfigs are the configs of a subscription to client metrics (KIP-714; resource type
@@ -68,7 +68,7 @@ func checkMetricsMatch(value string) *failure {
 		default:
 			ok = false
 		}
-		if !ok || pattern.CheckSyntax(strings.TrimSpace(expression)) != nil {
+		if !ok || bounds.CheckPattern(strings.TrimSpace(expression)) != nil {
 			return failf(kerr.InvalidConfig, "Illegal client matching pattern: %s", item)
 		}
 	}

@@ -12,8 +12,8 @@ import (
 
 	"github.com/twmb/franz-go/pkg/kmsg"
 
-	"balsa/internal/bounds"
-	"balsa/internal/levenshtein"
+	"balsa/internal/human"
+	"balsa/internal/rules/bounds"
 	"balsa/server/filter"
 )
 
@@ -309,5 +309,5 @@ func editDistance(a, b string) int {
 	if len(a) > maxSuggestLen || len(b) > maxSuggestLen {
 		return max(len(a), len(b))
 	}
-	return levenshtein.Distance(a, b)
+	return human.EditDistance(a, b)
 }

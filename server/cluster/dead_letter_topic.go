@@ -3,7 +3,7 @@ package cluster
 import (
 	"github.com/twmb/franz-go/pkg/kerr"
 
-	"balsa/internal/deadletter"
+	"balsa/internal/rules/queueing"
 )
 
 // checkDeadLetterTopic refuses a new dead-letter topic of a group if its name is reserved, or if
@@ -20,10 +20,10 @@ func (img *Image) checkDeadLetterTopic(group, topic string) *failure {
 	if t == nil {
 		return nil
 	}
-	policy := deadletter.AllowPolicyOf(t.Configs)
+	policy := queueing.AllowPolicyOf(t.Configs)
 	if !policy.AllowsAny() || img.TopicsByName[group] != nil && !policy.Allows(group) {
 		return failf(kerr.InvalidConfig, "%s cannot be %s: its %s does not allow %s",
-			ConfigDeadLetterTopic, topic, deadletter.AllowAttribute, group)
+			ConfigDeadLetterTopic, topic, queueing.AllowAttribute, group)
 	}
 	return nil
 }

@@ -1,9 +1,9 @@
 package cluster
 
 import (
-	"balsa/internal/bounds"
 	"balsa/internal/keylimit"
-	"balsa/internal/schedule"
+	"balsa/internal/rules/bounds"
+	"balsa/internal/rules/schedule"
 )
 
 // groupConfigs are the group configs of Kafka 4 (resource type GROUP, 32), those of dead letters

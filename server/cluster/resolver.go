@@ -5,8 +5,8 @@ import (
 
 	"github.com/twmb/franz-go/pkg/kmsg"
 
-	"balsa/internal/backlog"
 	"balsa/internal/invariant"
+	"balsa/internal/rules/queueing"
 	"balsa/raft"
 	"balsa/server/config"
 )
@@ -133,7 +133,7 @@ func (r *Resolver) groupLevels(img *Image, group string, d *ConfigDef) []level {
 	if d.Broker != "" {
 		levels = append(levels, r.brokerLevels(img, brokerConfigs.byName[d.Broker])...)
 		if t := img.TopicsByName[group]; d.Name == shareMaxLocks && t != nil && r.TopicConfig(img, t).CleanupAck {
-			levels[len(levels)-1].value = strconv.Itoa(backlog.QueueMaxInFlight)
+			levels[len(levels)-1].value = strconv.Itoa(queueing.QueueMaxInFlight)
 		}
 		return levels
 	}

@@ -11,7 +11,7 @@ import (
 
 	"github.com/twmb/franz-go/pkg/kerr"
 
-	"balsa/internal/schedule"
+	"balsa/internal/rules/schedule"
 	"balsa/server/internal/owner"
 )
 

@@ -9,8 +9,8 @@ import (
 	"github.com/twmb/franz-go/pkg/kerr"
 	"github.com/twmb/franz-go/pkg/kmsg"
 
-	"balsa/internal/bounds"
-	"balsa/internal/schedule"
+	"balsa/internal/rules/bounds"
+	"balsa/internal/rules/schedule"
 )
 
 func TestScheduleMistakes(t *testing.T) {

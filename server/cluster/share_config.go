@@ -9,8 +9,8 @@ import (
 
 	"github.com/twmb/franz-go/pkg/kmsg"
 
-	"balsa/internal/backlog"
 	"balsa/internal/keylimit"
+	"balsa/internal/rules/queueing"
 )
 
 // The values of share.ordering.
@@ -85,7 +85,7 @@ func (r *Resolver) ShareConfig(img *Image, group string, queue bool) ShareConfig
 		c.Start = ShareStart{Earliest: true}
 	}
 	if queue && r.groupLevels(img, group, groupConfigs.byName[shareMaxLocks])[0].source == kmsg.ConfigSourceDefaultConfig {
-		c.MaxLocks = backlog.QueueMaxInFlight
+		c.MaxLocks = queueing.QueueMaxInFlight
 	}
 	return c
 }

@@ -5,7 +5,7 @@ import (
 
 	"github.com/twmb/franz-go/pkg/kmsg"
 
-	"balsa/internal/deadletter"
+	"balsa/internal/rules/queueing"
 )
 
 // DefaultFlushMessages is the default of flush.messages: a majority fsyncs every record before it
@@ -195,7 +195,7 @@ var topicConfigs = newConfigTable([]ConfigDef{
 		Doc: "The age, in ms, at which a segment file is closed even if it is not full.",
 	},
 	{
-		Name: deadletter.ExtrasConfig, Type: typeString, Default: "", Hidden: true, Feature: FeatureQueue, Level: 2, check: jsonObject,
+		Name: queueing.ExtrasConfig, Type: typeString, Default: "", Hidden: true, Feature: FeatureQueue, Level: 2, check: jsonObject,
 		Doc: "The tags of a queue, and those of its SQS attributes that have no config of their own, as a JSON object. Set by the SQS protocol.",
 	},
 	{

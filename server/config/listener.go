@@ -5,7 +5,7 @@ import (
 	"slices"
 	"strings"
 
-	"balsa/internal/levenshtein"
+	"balsa/internal/human"
 )
 
 // The protocols of a listener, under Kafka's names.
@@ -200,7 +200,7 @@ func suggest(word string, known []string) string {
 	if len(word) < 100 { // the distance takes time
 		best, least := "", max(2, len(word)/3)+1
 		for _, k := range known {
-			if d := levenshtein.Distance(strings.ToLower(word), strings.ToLower(k)); d < least {
+			if d := human.EditDistance(strings.ToLower(word), strings.ToLower(k)); d < least {
 				best, least = k, d
 			}
 		}

@@ -11,7 +11,7 @@ import (
 	"github.com/twmb/franz-go/pkg/kerr"
 	"github.com/twmb/franz-go/pkg/kmsg"
 
-	"balsa/internal/operator"
+	"balsa/internal/client/operator"
 	"balsa/server/acl"
 )
 

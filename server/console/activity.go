@@ -5,8 +5,8 @@ import (
 	"slices"
 	"time"
 
-	"balsa/internal/activity"
-	"balsa/internal/operator"
+	"balsa/internal/client/operator"
+	"balsa/internal/rules/queueing"
 	"balsa/protocol/queue"
 )
 
@@ -51,12 +51,12 @@ func (h history) BacklogChart(label string) *chart {
 	samples := h.Samples
 	if n := len(samples); n > 0 && h.Now.After(samples[n-1].Time) {
 		seconds := int64(h.Now.Sub(samples[n-1].Time).Seconds())
-		now := activity.Sample{Time: h.Now, Seconds: seconds, Backlog: h.Backlog, In: activity.Unknown}
+		now := queueing.Sample{Time: h.Now, Seconds: seconds, Backlog: h.Backlog, In: queueing.UnknownCount}
 		samples = append(samples[:n:n], now)
 	}
 	for i, s := range samples {
 		if i > 0 && s.FollowsOutage() {
-			c.add(s.Time.Add(-time.Second), activity.Unknown)
+			c.add(s.Time.Add(-time.Second), queueing.UnknownCount)
 		}
 		c.add(s.Time, float64(s.Backlog))
 	}
@@ -70,7 +70,7 @@ func (h history) RateChart(labels ...string) *chart {
 		c.add(s.Time, s.In, s.Out)
 	}
 	if n := len(h.Samples); n > 0 && h.Now.After(h.Samples[n-1].Time) {
-		c.add(h.Now, activity.Unknown, activity.Unknown)
+		c.add(h.Now, queueing.UnknownCount, queueing.UnknownCount)
 	}
 	return c
 }

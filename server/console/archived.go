@@ -7,7 +7,7 @@ import (
 
 	"github.com/twmb/franz-go/pkg/kerr"
 
-	"balsa/internal/operator"
+	"balsa/internal/client/operator"
 )
 
 // archivePatience is how long one fetch of a page waits for the archive.

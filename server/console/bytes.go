@@ -10,7 +10,7 @@ import (
 	"unicode"
 	"unicode/utf8"
 
-	"balsa/internal/schemas"
+	"balsa/internal/client/schemas"
 )
 
 // Ways to show bytes.

@@ -7,8 +7,7 @@ import (
 	"strconv"
 	"time"
 
-	"balsa/internal/balance"
-	"balsa/internal/operator"
+	"balsa/internal/client/operator"
 )
 
 // clusterPage is the page of the cluster.
@@ -52,8 +51,8 @@ func (v *visit) health() error {
 // drainPage is the plan to move everything away from a node.
 type drainPage struct {
 	Node    int32
-	Moves   []balance.Move
-	Rows    []balance.Move // of this page
+	Moves   []operator.Move
+	Rows    []operator.Move // of this page
 	Pages   *pages
 	Bytes   int64 // to copy
 	Problem *plainError

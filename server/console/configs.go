@@ -5,7 +5,7 @@ import (
 	"net/http"
 	"net/url"
 
-	"balsa/internal/operator"
+	"balsa/internal/client/operator"
 )
 
 // config is a config of a topic.

@@ -1,6 +1,6 @@
 // Package console is the web console of a cluster: an http.Handler with pages about topics, groups,
 // queues, messages and users. Everything that it needs is in the binary. The pages parse forms and
-// show results; the packages internal/operator and protocol/queue do the work.
+// show results; the packages internal/client/operator and protocol/queue do the work.
 //
 // The console has no rights of its own. It sends Kafka requests on behalf of the person who looks,
 // so the cluster's ACLs and quotas hold. Pages are complete without JavaScript; with it, searches
@@ -19,10 +19,10 @@ import (
 
 	"github.com/twmb/franz-go/pkg/kmsg"
 
+	"balsa/internal/client/operator"
+	"balsa/internal/client/schemas"
 	"balsa/internal/httpserver"
-	"balsa/internal/isolation"
-	"balsa/internal/operator"
-	"balsa/internal/schemas"
+	"balsa/internal/rules/kafkaerr"
 	"balsa/protocol/queue"
 	"balsa/server/access"
 	"balsa/server/acl"
@@ -67,7 +67,7 @@ type Config struct {
 	// them. Nil: the console shows only those of this node.
 	OtherConnections func(context.Context) (byNode map[int32][]Connection, silent []int32)
 	// Isolation knows whether this node is in contact with its cluster. Nil: it always is.
-	Isolation isolation.Node
+	Isolation kafkaerr.Isolation
 	// Outage returns the problems that this node knows of and the caller may see. It is called for
 	// each page, and must not wait. Nil: pages have no banner.
 	Outage func(access.Caller) operator.Outage
@@ -238,7 +238,7 @@ func (c *Console) page(answer func(*visit) error) http.Handler {
 		v := &visit{Console: c, w: w, r: r.WithContext(ctx), caller: caller, lasts: lasts, cluster: c.config.Cluster(caller)}
 		v.ops = &operator.Cluster{Client: v.cluster.Requestor, Broker: v.cluster.Broker, Timeout: pageTime}
 		if v.mustNotAnswer() {
-			v.fail(isolation.Err)
+			v.fail(kafkaerr.ErrIsolated)
 		} else if err := answer(v); err != nil {
 			v.fail(err)
 		}
@@ -252,7 +252,7 @@ func (v *visit) mustNotAnswer() bool {
 	case "GET /cluster", "GET /connections", "GET /{$}":
 		return false
 	}
-	return isolation.Persists(v.r.Context(), v.config.Isolation)
+	return kafkaerr.StaysIsolated(v.r.Context(), v.config.Isolation)
 }
 
 // callerOf returns the caller of a request that nobody has logged in for.

@@ -8,8 +8,8 @@ import (
 
 	"github.com/twmb/franz-go/pkg/kerr"
 
-	"balsa/internal/isolation"
-	"balsa/internal/operator"
+	"balsa/internal/client/operator"
+	"balsa/internal/rules/kafkaerr"
 	"balsa/internal/safetext"
 	"balsa/protocol/queue"
 )
@@ -69,7 +69,7 @@ func explain(err error) *plainError {
 			archiveHelp,
 		}
 	}
-	if errors.Is(err, isolation.Err) {
+	if errors.Is(err, kafkaerr.ErrIsolated) {
 		return &plainError{
 			http.StatusServiceUnavailable, "This node has no contact with a majority of its cluster, or with the controller",
 			"So it does not know what this page would show. Open the console of another node. The page Cluster names the nodes that are down.",

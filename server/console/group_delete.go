@@ -10,7 +10,7 @@ import (
 
 	"github.com/twmb/franz-go/pkg/kerr"
 
-	"balsa/internal/operator"
+	"balsa/internal/client/operator"
 )
 
 // deleteGroup deletes the group in the query.

@@ -6,8 +6,8 @@ import (
 	"slices"
 	"strings"
 
-	"balsa/internal/backlog"
-	"balsa/internal/operator"
+	"balsa/internal/client/operator"
+	"balsa/internal/rules/queueing"
 	"balsa/protocol/queue"
 )
 
@@ -21,7 +21,7 @@ type group struct {
 
 func groupOf(g *operator.Group) group {
 	if len(g.Progress) == 0 || slices.ContainsFunc(g.Progress, func(p operator.Progress) bool { return p.Lag < 0 }) {
-		return group{Group: g, Lag: backlog.Unknown}
+		return group{Group: g, Lag: queueing.UnknownLag}
 	}
 	return group{Group: g, Lag: g.Lag()}
 }

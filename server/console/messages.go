@@ -13,9 +13,9 @@ import (
 	"github.com/twmb/franz-go/pkg/kgo"
 	"github.com/twmb/franz-go/pkg/kmsg"
 
-	"balsa/internal/backlog"
+	"balsa/internal/client/operator"
 	"balsa/internal/human"
-	"balsa/internal/operator"
+	"balsa/internal/rules/queueing"
 )
 
 const (
@@ -160,7 +160,7 @@ func (v *visit) list(page *messagesPage, from source) error {
 		page.Stalled = explain(r.stalled)
 	}
 	if len(page.Failed) > 0 {
-		page.Stored = backlog.Unknown
+		page.Stored = queueing.UnknownLag
 	}
 	slices.Sort(page.Failed)
 	page.Failed = slices.Compact(page.Failed)

@@ -6,7 +6,7 @@ import (
 	"slices"
 	"strconv"
 
-	"balsa/internal/operator"
+	"balsa/internal/client/operator"
 )
 
 // nodePage shows the partitions of a node, first those that it leads. Internal topics come last.

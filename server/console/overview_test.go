@@ -8,7 +8,7 @@ import (
 
 	"github.com/twmb/franz-go/pkg/kmsg"
 
-	"balsa/internal/operator"
+	"balsa/internal/client/operator"
 	"balsa/protocol/queue"
 	"balsa/server/access"
 	"balsa/server/console"

@@ -5,8 +5,8 @@ import (
 
 	"github.com/twmb/franz-go/pkg/kmsg"
 
-	"balsa/internal/backlog"
-	"balsa/internal/operator"
+	"balsa/internal/client/operator"
+	"balsa/internal/rules/queueing"
 )
 
 // topicHead is the head of the pages of a topic.
@@ -36,7 +36,7 @@ func (v *visit) topicHead(tab string) (topicHead, operator.Topic, operator.Exten
 // messagesHead returns the head for a page that has read and counted messages. They are worth
 // showing even if the rest of the head is unknown.
 func (v *visit) messagesHead(page *messagesPage) *topicHead {
-	about := operator.Summary{Size: operator.Size{Bytes: backlog.Unknown, LocalBytes: backlog.Unknown}}
+	about := operator.Summary{Size: operator.Size{Bytes: queueing.UnknownLag, LocalBytes: queueing.UnknownLag}}
 	if t, err := v.ops.Topic(v.r.Context(), page.Topic); err == nil {
 		about = v.ops.Summaries(v.r.Context(), nil, t)[0]
 	}
@@ -74,7 +74,7 @@ func (p partition) Messages() int64 {
 func partitionOf(topic string, p *kmsg.MetadataResponseTopicPartition, extents operator.Extents) partition {
 	e, known := extents[operator.Partition{Topic: topic, Number: p.Partition}]
 	if !known {
-		e = operator.Extent{Start: backlog.Unknown, End: backlog.Unknown}
+		e = operator.Extent{Start: queueing.UnknownLag, End: queueing.UnknownLag}
 	}
 	return partition{p.Partition, p.Leader, p.Replicas, p.ISR, e.Start, e.End}
 }

@@ -11,8 +11,8 @@ import (
 
 	"github.com/twmb/franz-go/pkg/kgo"
 
-	"balsa/internal/denial"
 	"balsa/internal/human"
+	"balsa/internal/rules/kafkaerr"
 	"balsa/internal/safetext"
 	"balsa/protocol/queue"
 )
@@ -264,7 +264,7 @@ func (v *visit) send(d *draft, record *kgo.Record) error {
 		return nil
 	}
 	// A refusal on the next page would look as if the message was not sent.
-	if _, err := v.cluster.record(v.r.Context(), d.Topic, record.Partition, record.Offset); denial.Is(err) {
+	if _, err := v.cluster.record(v.r.Context(), d.Topic, record.Partition, record.Offset); kafkaerr.IsDenied(err) {
 		redirect(v.w, v.r, d.Action+"?sent=1")
 		return nil
 	}

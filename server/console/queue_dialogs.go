@@ -6,8 +6,8 @@ import (
 	"slices"
 	"time"
 
+	"balsa/internal/client/operator"
 	"balsa/internal/human"
-	"balsa/internal/operator"
 	"balsa/protocol/queue"
 )
 

@@ -11,9 +11,9 @@ import (
 
 	"github.com/twmb/franz-go/pkg/kgo"
 
-	"balsa/internal/deadletter"
-	"balsa/internal/denial"
 	"balsa/internal/human"
+	"balsa/internal/rules/kafkaerr"
+	"balsa/internal/rules/queueing"
 	"balsa/protocol/queue"
 )
 
@@ -90,7 +90,7 @@ func (v *visit) queue(tab string) error {
 	if part == "" {
 		part, err = v.fillQueue(page, group)
 	}
-	if denial.Is(err) && part == "" {
+	if kafkaerr.IsDenied(err) && part == "" {
 		page.Hidden, page.Messages, page.Detail, err = true, nil, nil, nil
 	}
 	if err != nil {
@@ -167,7 +167,7 @@ func (s *selection) source(ctx context.Context) source {
 			m.Status = s.status(ctx, r)
 			if m.DueIn = human.Roughly(max(0, m.Status.Due.Sub(s.now))); s.lettersOf != "" {
 				letter := queue.ParseDeadLetter(r)
-				m.Reason, m.Status.LastError = line([]byte(letter.Reason)), deadletter.WorkerError(letter.LastError)
+				m.Reason, m.Status.LastError = line([]byte(letter.Reason)), queueing.WorkerError(letter.LastError)
 			}
 		},
 	}

@@ -10,8 +10,8 @@ import (
 	"github.com/twmb/franz-go/pkg/kgo"
 	"github.com/twmb/franz-go/pkg/kmsg"
 
-	"balsa/internal/operator"
-	"balsa/internal/schemas"
+	"balsa/internal/client/operator"
+	"balsa/internal/client/schemas"
 	"balsa/protocol/queue"
 )
 

@@ -6,7 +6,7 @@ import (
 	"slices"
 	"strings"
 
-	"balsa/internal/operator"
+	"balsa/internal/client/operator"
 )
 
 // readersPage shows the groups that read a topic, those with the largest lag first.

@@ -9,8 +9,8 @@ import (
 
 	"golang.org/x/sync/errgroup"
 
-	"balsa/internal/operator"
-	"balsa/internal/schedule"
+	"balsa/internal/client/operator"
+	"balsa/internal/rules/schedule"
 	"balsa/protocol/queue"
 )
 

@@ -15,7 +15,7 @@ import (
 	"github.com/twmb/franz-go/pkg/kgo"
 	"github.com/twmb/franz-go/pkg/kmsg"
 
-	"balsa/internal/schemas"
+	"balsa/internal/client/schemas"
 )
 
 // registryWait is how long a page waits for the schema registry. A form that was sent waits longer.

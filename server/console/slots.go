@@ -4,14 +4,14 @@ import (
 	"context"
 	"errors"
 
-	"balsa/internal/bounds"
-	"balsa/internal/turns"
+	"balsa/internal/rules/bounds"
+	"balsa/internal/throttle"
 )
 
 // slots limits some requests that run at once. One user cannot take all slots.
 type slots struct {
 	taken chan struct{} // holds a token for each request
-	users turns.Gates[string]
+	users throttle.Gates[string]
 }
 
 func newSlots(n int) *slots { return &slots{taken: make(chan struct{}, n)} }

@@ -8,8 +8,8 @@ import (
 	"slices"
 	"strings"
 
+	"balsa/internal/client/operator"
 	"balsa/internal/keylimit"
-	"balsa/internal/operator"
 	"balsa/protocol/queue"
 )
 

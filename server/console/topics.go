@@ -4,8 +4,8 @@ import (
 	"net/http"
 	"slices"
 
+	"balsa/internal/client/operator"
 	"balsa/internal/human"
-	"balsa/internal/operator"
 )
 
 // topicsPage is the list of topics.

@@ -9,8 +9,8 @@ import (
 
 	"github.com/twmb/franz-go/pkg/kerr"
 
+	"balsa/internal/client/operator"
 	"balsa/internal/httpserver"
-	"balsa/internal/operator"
 	"balsa/server/acl"
 )
 

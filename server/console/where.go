@@ -12,7 +12,7 @@ import (
 	"strconv"
 	"strings"
 
-	"balsa/internal/schemas"
+	"balsa/internal/client/schemas"
 )
 
 const (

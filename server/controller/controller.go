@@ -19,7 +19,7 @@ import (
 	"github.com/twmb/franz-go/pkg/kerr"
 	"github.com/twmb/franz-go/pkg/kmsg"
 
-	"balsa/internal/turns"
+	"balsa/internal/throttle"
 	"balsa/log"
 	"balsa/log/batch"
 	"balsa/raft"
@@ -70,7 +70,7 @@ type Controller struct {
 	peers *peer.Peers   // over Options.Call
 	turn  chan struct{} // a semaphore: one decision at a time is made and replicated
 
-	users turns.Gates[acl.Principal] // see awaitOwn
+	users throttle.Gates[acl.Principal] // see awaitOwn
 }
 
 // New returns a Controller. Run must be started, too: it registers this node and sets up a new

@@ -10,7 +10,7 @@ import (
 	"github.com/twmb/franz-go/pkg/kerr"
 	"github.com/twmb/franz-go/pkg/kmsg"
 
-	"balsa/internal/pattern"
+	"balsa/internal/rules/bounds"
 	"balsa/raft"
 	"balsa/server/cluster"
 	"balsa/server/group"
@@ -23,8 +23,8 @@ type Host struct {
 	env    environments
 	// regexes has the topics of members' regular expressions, and transactionIDs matches the patterns
 	// of ListTransactions. They take their turns apart, because an id can be much longer than a name.
-	regexes        *pattern.Index
-	transactionIDs pattern.Matcher
+	regexes        *bounds.PatternIndex
+	transactionIDs bounds.Matcher
 
 	mu     sync.Mutex
 	shards map[int32]*shard
@@ -37,7 +37,7 @@ func New(c Config) (*Host, error) {
 	if err := c.validate(); err != nil {
 		return nil, err
 	}
-	h := &Host{config: c, env: c.environments(), regexes: pattern.NewIndex(), shards: map[int32]*shard{}}
+	h := &Host{config: c, env: c.environments(), regexes: bounds.NewPatternIndex(), shards: map[int32]*shard{}}
 	h.env.group.Regexes = regexes{h.regexes}
 	return h, nil
 }

@@ -4,7 +4,7 @@ import (
 	"cmp"
 	"slices"
 
-	"balsa/internal/backlog"
+	"balsa/internal/rules/queueing"
 	"balsa/log"
 	"balsa/server/cluster"
 	"balsa/server/group"
@@ -31,11 +31,11 @@ type PartitionLag struct {
 type Extent struct{ Start, End log.Offset }
 
 func (e Extent) lag(committed int64) int64 {
-	return backlog.Lag(committed, int64(e.Start), int64(e.End))
+	return queueing.Lag(committed, int64(e.Start), int64(e.End))
 }
 
 // Lags returns the lags of the groups that this node coordinates. extents has the partitions whose
-// records are known; others do not count. The rule is that of backlog.Lag, so a group with a commit
+// records are known; others do not count. The rule is that of queueing.Lag, so a group with a commit
 // in a topic also has a lag in the partitions without one. Time and memory grow with the commits,
 // not with the product of groups and partitions.
 func (h *Host) Lags(extents map[cluster.TopicPartition]Extent) []Lag {
@@ -55,7 +55,7 @@ func (h *Host) Lags(extents map[cluster.TopicPartition]Extent) []Lag {
 func unreadLags(extents map[cluster.TopicPartition]Extent) map[cluster.TopicID]Lag {
 	unread := map[cluster.TopicID]Lag{}
 	for p, e := range extents {
-		lag, behind := unread[p.Topic], e.lag(backlog.Unknown)
+		lag, behind := unread[p.Topic], e.lag(queueing.UnknownLag)
 		lag.Records += behind
 		lag.Unread = append(lag.Unread, PartitionLag{p.Partition, behind})
 		unread[p.Topic] = lag
@@ -80,7 +80,7 @@ func appendLags(lags []Lag, l *group.Leader, unread map[cluster.TopicID]Lag, ext
 		}
 		if e, known := extents[cluster.TopicPartition{Topic: c.TopicID, Partition: c.Partition}]; known {
 			lag, behind := &lags[len(lags)-1], e.lag(c.Offset)
-			lag.Records += behind - e.lag(backlog.Unknown)
+			lag.Records += behind - e.lag(queueing.UnknownLag)
 			lag.Partitions = append(lag.Partitions, PartitionLag{c.Partition, behind})
 		}
 	})

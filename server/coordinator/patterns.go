@@ -7,7 +7,7 @@ import (
 	"github.com/twmb/franz-go/pkg/kerr"
 	"github.com/twmb/franz-go/pkg/kmsg"
 
-	"balsa/internal/pattern"
+	"balsa/internal/rules/bounds"
 	"balsa/server/group"
 )
 
@@ -19,10 +19,10 @@ import (
 const matchPatience = 250 * time.Millisecond
 
 // regexes implements group.Regexes for all shards of a node.
-type regexes struct{ *pattern.Index }
+type regexes struct{ *bounds.PatternIndex }
 
 func (r regexes) Matches(expression string, topics group.Topics) (names []string, done bool) {
-	return r.Index.Matches(expression, topics)
+	return r.PatternIndex.Matches(expression, topics)
 }
 
 // consumerHeartbeat answers ConsumerGroupHeartbeat.

@@ -9,9 +9,9 @@ import (
 	"github.com/twmb/franz-go/pkg/kerr"
 	"github.com/twmb/franz-go/pkg/kmsg"
 
-	"balsa/internal/bounds"
 	"balsa/internal/invariant"
-	"balsa/internal/turns"
+	"balsa/internal/rules/bounds"
+	"balsa/internal/throttle"
 	"balsa/log/batch"
 	"balsa/protocol"
 	"balsa/raft"
@@ -32,7 +32,7 @@ type shard struct {
 	stop chan struct{} // closed by close
 	done chan struct{} // closed when the run loop has ended
 
-	users turns.Gates[string] // see handleFor
+	users throttle.Gates[string] // see handleFor
 
 	mu         sync.Mutex // guards the fields below; never held during I/O
 	group      Group      // nil before start

@@ -4,7 +4,7 @@ import (
 	"bytes"
 	"strconv"
 
-	"balsa/internal/deadletter"
+	"balsa/internal/rules/queueing"
 	"balsa/log/batch"
 	"balsa/server/share"
 )
@@ -17,21 +17,21 @@ func (w *letterCollector) letter(rec *batch.Record, run *share.Run) batch.Record
 		return batch.RecordHeader{Key: []byte(key), Value: []byte(value)}
 	}
 	letter := batch.Record{Timestamp: now, Headers: []batch.RecordHeader{
-		header(deadletter.TopicHeader, e.Topic),
-		header(deadletter.PartitionHeader, strconv.Itoa(int(e.Partition))),
-		header(deadletter.OffsetHeader, strconv.FormatInt(int64(rec.Offset), 10)),
-		header(deadletter.GroupHeader, w.group),
-		header(deadletter.DeliveriesHeader, strconv.Itoa(int(run.DeliveryCount))),
-		header(deadletter.ReasonHeader, run.Reason.String()),
+		header(queueing.TopicHeader, e.Topic),
+		header(queueing.PartitionHeader, strconv.Itoa(int(e.Partition))),
+		header(queueing.OffsetHeader, strconv.FormatInt(int64(rec.Offset), 10)),
+		header(queueing.GroupHeader, w.group),
+		header(queueing.DeliveriesHeader, strconv.Itoa(int(run.DeliveryCount))),
+		header(queueing.ReasonHeader, run.Reason.String()),
 	}}
 	if failed, ok := w.errors.first(rec.Offset, rec.Offset); ok {
 		text := failed.describe(run.DeliveryCount)
-		letter.Headers = append(letter.Headers, header(deadletter.WorkerErrorHeader, text))
+		letter.Headers = append(letter.Headers, header(queueing.WorkerErrorHeader, text))
 	}
 	if v := &w.config.Verdict; v.Redirected {
-		letter.Headers = append(letter.Headers, header(deadletter.QueueHeader, v.Queue))
+		letter.Headers = append(letter.Headers, header(queueing.QueueHeader, v.Queue))
 	}
-	letter.Headers = append(letter.Headers, header(deadletter.OriginHeader, e.originOf(rec).String()), header(deadletter.TimeHeader, strconv.FormatInt(now, 10)))
+	letter.Headers = append(letter.Headers, header(queueing.OriginHeader, e.originOf(rec).String()), header(queueing.TimeHeader, strconv.FormatInt(now, 10)))
 	if !w.config.DeadLetterCopies {
 		return letter
 	}
@@ -41,8 +41,8 @@ func (w *letterCollector) letter(rec *batch.Record, run *share.Run) batch.Record
 			continue // a delay must not apply to the dead letter, nor to the record if it is sent back
 		}
 		key := clone(h.Key)
-		if name, ok := bytes.CutPrefix(key, []byte(deadletter.HeaderPrefix)); ok { // only the broker says where a dead letter comes from
-			key = append([]byte(deadletter.EarlierPrefix), name...)
+		if name, ok := bytes.CutPrefix(key, []byte(queueing.DeadLetterHeaderPrefix)); ok { // only the broker says where a dead letter comes from
+			key = append([]byte(queueing.EarlierPrefix), name...)
 		}
 		letter.Headers = append(letter.Headers, batch.RecordHeader{Key: key, Value: clone(h.Value)})
 	}
@@ -50,13 +50,13 @@ func (w *letterCollector) letter(rec *batch.Record, run *share.Run) batch.Record
 }
 
 // originOf returns the origin of a record. A dead letter keeps that of its message.
-func (e *Engine) originOf(rec *batch.Record) deadletter.Origin {
-	if first, ok := deadletter.OriginIn(rec.Headers, func(h batch.RecordHeader) (string, []byte) { return string(h.Key), h.Value }); ok {
+func (e *Engine) originOf(rec *batch.Record) queueing.Origin {
+	if first, ok := queueing.OriginIn(rec.Headers, func(h batch.RecordHeader) (string, []byte) { return string(h.Key), h.Value }); ok {
 		return first
 	}
-	origin := deadletter.Origin{Topic: e.TopicID, Partition: e.Partition, Offset: int64(rec.Offset), Sent: rec.Timestamp}
+	origin := queueing.Origin{Topic: e.TopicID, Partition: e.Partition, Offset: int64(rec.Offset), Sent: rec.Timestamp}
 	if !e.IsQueue() {
-		origin.Topic = deadletter.NameID(e.Topic)
+		origin.Topic = queueing.NameID(e.Topic)
 	}
 	return origin
 }

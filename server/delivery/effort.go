@@ -5,7 +5,7 @@ import (
 	"time"
 
 	"balsa/internal/bytepool"
-	"balsa/internal/turns"
+	"balsa/internal/throttle"
 	"balsa/log"
 	"balsa/log/batch"
 	"balsa/server/filter"
@@ -49,9 +49,9 @@ const recordBytes = 8
 type Turns struct {
 	buffers    bytepool.Pool // for these reads
 	openBytes  atomic.Int64  // see openBatches
-	unfiltered turns.Lane
-	usual      turns.Lane
-	long       turns.Lane // for single records that cost more than turnEffort
+	unfiltered throttle.CPU
+	usual      throttle.CPU
+	long       throttle.CPU // for single records that cost more than turnEffort
 }
 
 // effort limits the time that a caller spends with filters.

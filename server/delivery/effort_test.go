@@ -8,7 +8,7 @@ import (
 	"testing"
 	"testing/synctest"
 
-	"balsa/internal/turns"
+	"balsa/internal/throttle"
 )
 
 // costlyFilter wants values with the word b. Its cost for a long value is more than any effort.
@@ -22,7 +22,7 @@ var (
 // holdTurns keeps the background from comparing records until resume is called.
 func (f *fixture) holdTurns() (resume func()) { return f.hold(&f.engine.Turns.usual) }
 
-func (f *fixture) hold(lane *turns.Lane) (resume func()) {
+func (f *fixture) hold(lane *throttle.CPU) (resume func()) {
 	held := make(chan struct{})
 	go func() { _ = lane.Run(f.t.Context(), 0, func() bool { <-held; return false }) }()
 	synctest.Wait()

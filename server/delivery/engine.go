@@ -9,9 +9,9 @@ import (
 	"sync/atomic"
 	"time"
 
-	"balsa/internal/bounds"
 	"balsa/internal/keylimit"
-	"balsa/internal/seldom"
+	"balsa/internal/rules/bounds"
+	"balsa/internal/throttle"
 	"balsa/log"
 	"balsa/log/batch"
 	"balsa/raft"
@@ -86,8 +86,8 @@ type Engine struct {
 	verdicts     verdicts
 	leaps        leaps
 	open         openBatches
-	urgentSeen   atomic.Int64           // when a record with high priority last waited, in ms since 1970
-	warnings     seldom.Lines[struct{}] // see checkHeaders
+	urgentSeen   atomic.Int64                // when a record with high priority last waited, in ms since 1970
+	warnings     throttle.LogLines[struct{}] // see checkHeaders
 	bounds       func(lanes.Rules) lanes.Bounds
 	maxStateRuns int
 

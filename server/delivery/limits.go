@@ -6,7 +6,7 @@ import (
 
 	"github.com/twmb/franz-go/pkg/kerr"
 
-	"balsa/internal/bounds"
+	"balsa/internal/rules/bounds"
 )
 
 // limitWarningPause is the shortest time between two warnings about the limit of one group.

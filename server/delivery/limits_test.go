@@ -4,8 +4,8 @@ import (
 	"strconv"
 	"testing"
 
-	"balsa/internal/bounds"
 	"balsa/internal/keylimit"
+	"balsa/internal/rules/bounds"
 	"balsa/log/batch"
 )
 

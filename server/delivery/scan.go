@@ -8,8 +8,8 @@ import (
 
 	"github.com/twmb/franz-go/pkg/kerr"
 
-	"balsa/internal/jobheader"
 	"balsa/internal/priority"
+	"balsa/internal/rules/queueing"
 	"balsa/log"
 	"balsa/log/batch"
 	"balsa/server/filter"
@@ -21,10 +21,10 @@ import (
 // invalid values. In a stored record they mean no delay.
 const (
 	// DeliverAtHeader is the time at which the record becomes available, in ms since 1970.
-	DeliverAtHeader = jobheader.DeliverAt
+	DeliverAtHeader = queueing.DeliverAtHeader
 	// DelayHeader is the time between the broker's receipt of the record and its availability, in
 	// ms.
-	DelayHeader = jobheader.Delay
+	DelayHeader = queueing.DelayHeader
 )
 
 // delayPrefix is the common prefix of both headers.
@@ -32,7 +32,7 @@ const delayPrefix = "balsa.del"
 
 // maxDelay is the longest delay that a header can ask for. It is maxLock until all brokers have
 // Config.JobsLevel, because an older leader would shorten it to that.
-const maxDelay = jobheader.MaxDelay
+const maxDelay = queueing.MaxDelay
 
 // longestDelay returns the longest delay of a record that was never delivered.
 func (e *Engine) longestDelay() time.Duration {
@@ -255,7 +255,7 @@ func deliverAt(rec *batch.Record, received, delay int64) int64 {
 			continue
 		}
 		delay = 0
-		if ms, ok := jobheader.Millis(name, h.Value); ok && ms > 0 && base+ms > 0 {
+		if ms, ok := queueing.HeaderMillis(name, h.Value); ok && ms > 0 && base+ms > 0 {
 			return base + ms
 		}
 	}

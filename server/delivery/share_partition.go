@@ -7,8 +7,8 @@ import (
 
 	"github.com/twmb/franz-go/pkg/kerr"
 
-	"balsa/internal/bounds"
-	"balsa/internal/seldom"
+	"balsa/internal/rules/bounds"
+	"balsa/internal/throttle"
 	"balsa/internal/timers"
 	"balsa/server/filter"
 	"balsa/server/internal/lanes"
@@ -60,7 +60,7 @@ type sharePartition struct {
 	writingDeadLetters bool         // a goroutine writes them
 	blocked            string       // the last logged reason why they may not be written
 	lastEnd            share.Offset // of the window, at the last call of PassStalled
-	limitWarning       seldom.Line
+	limitWarning       throttle.LogLine
 	indexing           bool // a goroutine of indexLater runs
 	behind             bool // it has more than maxUrgentBytes to read
 

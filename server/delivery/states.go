@@ -5,7 +5,7 @@ import (
 
 	"github.com/twmb/franz-go/pkg/kerr"
 
-	"balsa/internal/backlog"
+	"balsa/internal/rules/queueing"
 	"balsa/log"
 	"balsa/server/share"
 )
@@ -22,19 +22,19 @@ const (
 // state on this partition no record is done.
 //
 // Errors: NOT_LEADER_OR_FOLLOWER, KAFKA_STORAGE_ERROR.
-func (e *Engine) States(q backlog.Query) (backlog.States, error) {
+func (e *Engine) States(q queueing.StateQuery) (queueing.States, error) {
 	l, err := e.newListing(q)
 	if err != nil {
-		return backlog.States{}, err
+		return queueing.States{}, err
 	}
 	l.list()
-	return backlog.States{Runs: l.runs, Next: int64(l.next)}, l.err
+	return queueing.States{Runs: l.runs, Next: int64(l.next)}, l.err
 }
 
 // listing is one call of States. It works on copies, without Engine.mu.
 type listing struct {
 	engine *Engine
-	only   backlog.State
+	only   queueing.State
 	window *share.Partition
 	errors workerErrors
 	// unread is the offset from which on the window may lack the delays of records, and may have
@@ -44,11 +44,11 @@ type listing struct {
 	piece  *piece // nil until it is needed
 
 	next log.Offset // the first offset that is not listed
-	runs []backlog.Run
+	runs []queueing.StateRun
 	err  error
 }
 
-func (e *Engine) newListing(q backlog.Query) (*listing, error) {
+func (e *Engine) newListing(q queueing.StateQuery) (*listing, error) {
 	l := &listing{engine: e, only: q.Only}
 	l.span = e.findDelays(readSpan{to: e.Log.HighWatermark(), effort: newRequestEffort()})
 	e.mu.Lock()
@@ -64,7 +64,7 @@ func (e *Engine) newListing(q backlog.Query) (*listing, error) {
 			l.unread = min(l.unread, l.window.End())
 		}
 	}
-	if q.Only == backlog.InFlight || !l.span.delays && l.span.filter == nil && !l.span.committed {
+	if q.Only == queueing.InFlight || !l.span.delays && l.span.filter == nil && !l.span.committed {
 		l.unread = l.span.to // the log would change nothing
 	}
 	l.next = max(log.Offset(q.From), l.window.Start())
@@ -113,7 +113,7 @@ func (l *listing) read() bool {
 		if errors.Is(l.err, kerr.OffsetOutOfRange) { // the records were deleted just now
 			l.next, l.err = max(l.next, l.engine.Log.LogStart()), nil
 		} else if l.err == nil && l.piece.next <= l.next { // the filter is too costly for this record
-			l.runs = append(l.runs, backlog.Run{First: int64(l.next), Last: int64(l.next), State: backlog.UnknownState})
+			l.runs = append(l.runs, queueing.StateRun{First: int64(l.next), Last: int64(l.next), State: queueing.UnknownState})
 			l.next++
 		}
 	}
@@ -148,14 +148,14 @@ func (p *piece) firstRun(r share.Run, now int64) share.Run {
 // add adds a run to the answer if it is wanted, and moves l.next. A record with an error is a run
 // by itself, so add may take only the beginning of r.
 func (l *listing) add(r share.Run) {
-	run := backlog.Run{First: int64(r.First), Deliveries: int(r.DeliveryCount)}
+	run := queueing.StateRun{First: int64(r.First), Deliveries: int(r.DeliveryCount)}
 	switch {
 	case r.State == share.Acquired:
-		run.State, run.Until, run.Holder = backlog.InFlight, r.Until, r.Member
+		run.State, run.Until, run.Holder = queueing.InFlight, r.Until, r.Member
 	case r.State == share.Available && r.Until > l.span.now:
-		run.State, run.Until = backlog.Delayed, r.Until
+		run.State, run.Until = queueing.Delayed, r.Until
 	case r.State == share.Available:
-		run.State = backlog.Waiting
+		run.State = queueing.Waiting
 	}
 	if run.State != "" && (l.only == "" || l.only == run.State) {
 		if failed, ok := l.errors.first(r.First, r.Last); ok && failed.offset == r.First {

@@ -8,17 +8,16 @@ import (
 	"testing/synctest"
 	"time"
 
-	"balsa/internal/backlog"
-	"balsa/internal/deadletter"
+	"balsa/internal/rules/queueing"
 	"balsa/log"
 	"balsa/log/batch"
 	"balsa/server/share"
 )
 
 // states returns a line for each record that States lists, from all of its answers.
-func (f *fixture) states(only backlog.State) (lines []string) {
+func (f *fixture) states(only queueing.State) (lines []string) {
 	f.t.Helper()
-	for q := (backlog.Query{Group: group, Only: only}); q.From < int64(f.log.HighWatermark()); {
+	for q := (queueing.StateQuery{Group: group, Only: only}); q.From < int64(f.log.HighWatermark()); {
 		got, err := f.engine.States(q)
 		if err != nil || got.Next <= q.From || len(got.Runs) > maxListedRuns {
 			f.t.Fatalf("from %d: next %d, %d runs, %v", q.From, got.Next, len(got.Runs), err)
@@ -54,7 +53,7 @@ func (f *fixture) lastErrors() (all []string) {
 	for _, letter := range f.letters {
 		all = append(all, "none")
 		for _, h := range letter.Headers {
-			if string(h.Key) == deadletter.WorkerErrorHeader {
+			if string(h.Key) == queueing.WorkerErrorHeader {
 				all[len(all)-1] = string(h.Value)
 			}
 		}
@@ -71,11 +70,11 @@ func TestStates(t *testing.T) {
 	f.fail(share.Accept, 2, 2, "")
 	f.fail(share.Release, 3, 3, "no disk")
 	f.want("in work", f.states(""), "0/1 in-flight 30s m", "1/0 delayed 1m0s", "3/1 waiting no disk")
-	f.want("only in flight", f.states(backlog.InFlight), "0/1 in-flight 30s m")
+	f.want("only in flight", f.states(queueing.InFlight), "0/1 in-flight 30s m")
 	f.log.elect()
 	f.want("a new leader", f.states(""), "0/1 in-flight 30s m", "1/0 delayed 1m0s", "3/1 waiting")
 	f.advance(time.Minute)
-	f.want("later", f.states(backlog.Waiting), "0/1 waiting", "1/0 waiting", "3/1 waiting")
+	f.want("later", f.states(queueing.Waiting), "0/1 waiting", "1/0 waiting", "3/1 waiting")
 }
 
 func TestStatesLeaveOutUnwantedRecords(t *testing.T) {
@@ -103,8 +102,8 @@ func TestStatesOfManyRuns(t *testing.T) {
 	}
 	f.want("unread", f.states(""), want...)
 	f.want("none is due", f.acquire("m", 1))
-	f.want("indexed", f.states(backlog.Delayed), want...)
-	f.want("waiting", f.states(backlog.Waiting))
+	f.want("indexed", f.states(queueing.Delayed), want...)
+	f.want("waiting", f.states(queueing.Waiting))
 }
 
 func TestDeadLetterHasLastError(t *testing.T) {

@@ -3,7 +3,7 @@ package delivery
 import (
 	"sync"
 
-	"balsa/internal/bounds"
+	"balsa/internal/rules/bounds"
 	"balsa/log"
 	"balsa/server/internal/owner"
 )

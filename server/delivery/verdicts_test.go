@@ -4,7 +4,7 @@ import (
 	"strings"
 	"testing"
 
-	"balsa/internal/deadletter"
+	"balsa/internal/rules/queueing"
 	"balsa/log/batch"
 	"balsa/server/internal/owner"
 	"balsa/server/share"
@@ -68,11 +68,11 @@ func TestOnlyTheBrokerWritesHeadersOfADeadLetter(t *testing.T) {
 		DeadLetterCopies: true, Verdict: owner.Verdict{Redirected: true, Queue: "home"},
 	}}
 	letter := w.letter(&batch.Record{Headers: []batch.RecordHeader{
-		{Key: []byte(deadletter.TopicHeader), Value: []byte("forged")}, {Key: []byte("own"), Value: []byte("kept")},
+		{Key: []byte(queueing.TopicHeader), Value: []byte("forged")}, {Key: []byte("own"), Value: []byte("kept")},
 	}}, &share.Run{})
 	var got []string
 	for _, h := range letter.Headers {
-		got = append(got, strings.TrimPrefix(string(h.Key), deadletter.HeaderPrefix)+"="+string(h.Value))
+		got = append(got, strings.TrimPrefix(string(h.Key), queueing.DeadLetterHeaderPrefix)+"="+string(h.Value))
 	}
 	const want = "topic=t partition=0 offset=0 group=g delivery.count=0 message=%s queue=home origin=00000000000000000000000000000000/0@0:0 timestamp=1700000000000 __dlq.earlier.topic=forged own=kept"
 	if all := strings.Join(got, " "); all != strings.Replace(want, "%s", new(share.Run).Reason.String(), 1) {

@@ -5,7 +5,7 @@ import (
 
 	"github.com/google/btree"
 
-	"balsa/internal/bounds"
+	"balsa/internal/rules/bounds"
 	"balsa/log"
 	"balsa/server/share"
 )

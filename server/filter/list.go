@@ -6,8 +6,8 @@ import (
 	"slices"
 	"time"
 
+	"balsa/internal/rules/queueing"
 	"balsa/log/batch"
-	"balsa/server/internal/sqsheader"
 )
 
 // listCost is the time to decode one byte of a list.
@@ -40,12 +40,12 @@ func (f *field) wantsHeader(done <-chan struct{}, r *batch.Record, value []byte)
 	})
 }
 
-// isTyped looks only at the last headers, where the broker puts sqsheader.Types. So its time does
+// isTyped looks only at the last headers, where the broker puts queueing.SQSTypesHeader. So its time does
 // not grow with the number of headers.
 func (f *field) isTyped(r *batch.Record) bool {
 	const lastHeaders, longest = 4, 32 << 10
 	return slices.ContainsFunc(r.Headers[max(len(r.Headers)-lastHeaders, 0):], func(h batch.RecordHeader) bool {
-		return string(h.Key) == sqsheader.Types && len(h.Value) <= longest && bytes.Contains(h.Value, f.typed)
+		return string(h.Key) == queueing.SQSTypesHeader && len(h.Value) <= longest && bytes.Contains(h.Value, f.typed)
 	})
 }
 

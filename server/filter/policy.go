@@ -34,7 +34,7 @@ type field struct {
 	name   string
 	absent bool   // it also matches if there is no such header
 	null   bool   // it also matches a header without a value, and null in a list
-	typed  []byte // the entry of sqsheader.Types that makes this header a list
+	typed  []byte // the entry of queueing.SQSTypesHeader that makes this header a list
 	exact  map[string]struct{}
 	others []condition
 	cost   cost // of others

@@ -6,7 +6,6 @@ import (
 
 	"github.com/twmb/franz-go/pkg/kmsg"
 
-	"balsa/internal/follow"
 	"balsa/internal/timers"
 	"balsa/raft"
 	"balsa/server/internal/parts"
@@ -50,7 +49,7 @@ func (c *Client) fetch(ctx context.Context, req *kmsg.FetchRequest) (kmsg.Respon
 			return response, nil
 		}
 		if leaderless {
-			timers.Sleep(ctx, follow.Pause)
+			timers.Sleep(ctx, timers.RetryPause)
 		}
 	}
 }

@@ -11,7 +11,7 @@ import (
 	"github.com/twmb/franz-go/pkg/kerr"
 	"github.com/twmb/franz-go/pkg/kmsg"
 
-	"balsa/internal/follow"
+	"balsa/internal/timers"
 	"balsa/raft"
 	"balsa/server/cluster"
 	"balsa/server/internal/facts"
@@ -30,7 +30,7 @@ type place func(parts.Part) raft.NodeID
 // that have moved to another broker are asked for again until patience ends.
 func (c *Client) split(ctx context.Context, req kmsg.Request, at place, patience time.Duration) (last kmsg.Response, err error) {
 	var joined, final kmsg.Response // the final parts of the attempts before the last, and of the last
-	follow.Leader(ctx, patience, func() bool {
+	timers.FollowLeader(ctx, patience, func() bool {
 		if final != nil {
 			joined = parts.Join(joined, final)
 		}
@@ -123,7 +123,7 @@ func (g *Gateway) unavailable(req kmsg.Request, sent bool) kmsg.Response {
 // askCoordinator has the coordinator of a group or transactional id answer.
 func (c *Client) askCoordinator(ctx context.Context, req kmsg.Request, key string) (resp kmsg.Response, err error) {
 	at := func(parts.Part) raft.NodeID { return c.gateway.coordinator(key) }
-	follow.Leader(ctx, patience, func() bool {
+	timers.FollowLeader(ctx, patience, func() bool {
 		resp, err = c.askOne(ctx, c.place(at, parts.Part{}), req)
 		return err == nil && moved(parts.FirstCode(resp))
 	})
@@ -133,7 +133,7 @@ func (c *Client) askCoordinator(ctx context.Context, req kmsg.Request, key strin
 // askEverybody joins the lists of all brokers. A shard that moves meanwhile is asked for again. If
 // one stays out of reach, the list is incomplete, and comes with an error.
 func (c *Client) askEverybody(ctx context.Context, req kmsg.Request) (joined kmsg.Response, err error) {
-	follow.Leader(ctx, patience, func() bool {
+	timers.FollowLeader(ctx, patience, func() bool {
 		var nodes []raft.NodeID
 		for _, b := range c.gateway.config.Image().SortedBrokers() {
 			if c.gateway.config.Alive(b.ID) {

@@ -11,7 +11,7 @@ import (
 	"github.com/twmb/franz-go/pkg/kerr"
 	"github.com/twmb/franz-go/pkg/kmsg"
 
-	"balsa/internal/bounds"
+	"balsa/internal/rules/bounds"
 )
 
 // limit gives the shard a hundredth of its limits. The users a and b have their own prefixes.

@@ -8,8 +8,7 @@ import (
 
 	"github.com/twmb/franz-go/pkg/kerr"
 
-	"balsa/internal/bounds"
-	"balsa/internal/pattern"
+	"balsa/internal/rules/bounds"
 )
 
 // Regexes matches the regular expressions of members with the names of topics. One expression can
@@ -27,12 +26,12 @@ type Regexes interface {
 type directRegexes struct{}
 
 func (directRegexes) Check(expression string) error {
-	_, err := pattern.Compile(expression)
+	_, err := bounds.CompilePattern(expression)
 	return err
 }
 
 func (directRegexes) Matches(expression string, topics Topics) (names []string, done bool) {
-	re, err := pattern.Compile(expression)
+	re, err := bounds.CompilePattern(expression)
 	if err != nil {
 		return nil, true // cannot happen: it was checked before it was stored
 	}
@@ -132,7 +131,7 @@ func (l *Leader) checkRegex(expression string) *refusal {
 	switch {
 	case err == nil:
 		return nil
-	case errors.Is(err, pattern.ErrPending):
+	case errors.Is(err, bounds.ErrPatternPending):
 		return refuse(kerr.CoordinatorLoadInProgress, "SubscribedTopicRegex is not compiled yet.")
 	}
 	why := err.Error()

@@ -14,7 +14,7 @@ import (
 	"github.com/twmb/franz-go/pkg/kerr"
 	"github.com/twmb/franz-go/pkg/kmsg"
 
-	"balsa/internal/bounds"
+	"balsa/internal/rules/bounds"
 )
 
 // start is the time at which every test begins.

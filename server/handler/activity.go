@@ -8,8 +8,8 @@ import (
 	"github.com/twmb/franz-go/pkg/kerr"
 	"github.com/twmb/franz-go/pkg/kmsg"
 
-	"balsa/internal/activity"
-	"balsa/internal/bounds"
+	"balsa/internal/rules/bounds"
+	"balsa/internal/rules/queueing"
 	"balsa/internal/wire"
 	"balsa/protocol"
 	"balsa/server/cluster"
@@ -17,12 +17,12 @@ import (
 	"balsa/server/share"
 )
 
-// addActivity answers the activity.Question of a request, if it has one.
+// addActivity answers the queueing.ActivityRequest of a request, if it has one.
 func (b *Broker) addActivity(ctx context.Context, r *Request, tags *kmsg.Tags, resp *kmsg.DescribeClusterResponse) {
-	if b.History == nil || !protocol.HasTag(tags, activity.Tag) {
+	if b.History == nil || !protocol.HasTag(tags, queueing.ActivityTag) {
 		return
 	}
-	q, err := activity.ParseQuestion(protocol.BytesTag(tags, activity.Tag))
+	q, err := queueing.ParseActivityRequest(protocol.BytesTag(tags, queueing.ActivityTag))
 	if err != nil {
 		resp.ErrorCode, resp.ErrorMessage = kerr.InvalidRequest.Code, kmsg.StringPtr(err.Error())
 		return
@@ -33,10 +33,10 @@ func (b *Broker) addActivity(ctx context.Context, r *Request, tags *kmsg.Tags, r
 	for i, s := range q.Subjects {
 		if slices.ContainsFunc(s.Topics, hidden) ||
 			s.Group != "" && !r.Rights.May(kmsg.ACLOperationDescribe, kmsg.ACLResourceTypeGroup, s.Group) {
-			q.Subjects[i] = activity.Subject{} // it looks like a topic that does not exist
+			q.Subjects[i] = queueing.Subject{} // it looks like a topic that does not exist
 		}
 	}
-	resp.UnknownTags.Set(activity.Tag, wire.Append(nil, b.History.Answer(ctx, q)))
+	resp.UnknownTags.Set(queueing.ActivityTag, wire.Append(nil, b.History.Answer(ctx, q)))
 }
 
 // offsetCommit answers OffsetCommit.

@@ -8,7 +8,7 @@ import (
 	"github.com/twmb/franz-go/pkg/kmsg"
 
 	"balsa/internal/invariant"
-	"balsa/internal/isolation"
+	"balsa/internal/rules/kafkaerr"
 	"balsa/server/cluster"
 )
 
@@ -34,8 +34,8 @@ func (b *Broker) apiVersions(_ context.Context, r *Request, req *kmsg.ApiVersion
 	if req.Version >= 3 {
 		addFeatures(resp, b.Metadata.Image())
 	}
-	if r.Header.ClientID == isolation.ObserverID && b.isolated() {
-		isolation.Mark(&resp.UnknownTags)
+	if r.Header.ClientID == kafkaerr.ObserverID && b.isolated() {
+		kafkaerr.MarkUnconfirmed(&resp.UnknownTags)
 	}
 	return resp
 }

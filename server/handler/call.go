@@ -8,7 +8,7 @@ import (
 
 	"github.com/twmb/franz-go/pkg/kmsg"
 
-	"balsa/internal/isolation"
+	"balsa/internal/rules/kafkaerr"
 	"balsa/log"
 	"balsa/protocol"
 	"balsa/server/access"
@@ -128,7 +128,7 @@ func (c *call) finish(ctx context.Context) Reply {
 		c.complete(&reply)
 	}
 	if reply.Close == nil && c.doubtsRefusal(ctx, b) {
-		reply.Close = isolation.Err
+		reply.Close = kafkaerr.ErrIsolated
 	}
 	b.Audit.Answered(c.Caller, c.Rights, c.Body, reply.Message)
 	b.charge(&c.Request, &reply)

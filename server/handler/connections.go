@@ -1,6 +1,6 @@
 package handler
 
-import "balsa/internal/bounds"
+import "balsa/internal/rules/bounds"
 
 // countConnection counts a connection for its user, as soon as that is known. At the limit it
 // fails, and the connection is closed as at max.connections. An error of SASL could name

@@ -10,8 +10,8 @@ import (
 
 	"github.com/twmb/franz-go/pkg/kmsg"
 
-	"balsa/internal/bounds"
-	"balsa/internal/isolation"
+	"balsa/internal/rules/bounds"
+	"balsa/internal/rules/kafkaerr"
 	"balsa/log"
 	"balsa/protocol"
 	"balsa/raft"
@@ -185,7 +185,7 @@ type Broker struct {
 	SQSPort func() uint16
 
 	// Isolation knows whether this broker is in contact with its cluster. Nil: it always is.
-	Isolation isolation.Node
+	Isolation kafkaerr.Isolation
 
 	Tracer *trace.Tracer // nil: there are no traces
 

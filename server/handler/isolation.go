@@ -7,8 +7,8 @@ import (
 	"github.com/twmb/franz-go/pkg/kerr"
 	"github.com/twmb/franz-go/pkg/kmsg"
 
-	"balsa/internal/follow"
-	"balsa/internal/isolation"
+	"balsa/internal/rules/kafkaerr"
+	"balsa/internal/timers"
 	"balsa/raft"
 	"balsa/server/cluster"
 	"balsa/server/internal/facts"
@@ -16,7 +16,7 @@ import (
 
 // This file has the rules for a broker that cannot confirm its metadata. A client takes most errors
 // for the cluster's answer, but every client tries another broker when its connection breaks. So a
-// request that this broker cannot answer ends the connection, with isolation.Err.
+// request that this broker cannot answer ends the connection, with kafkaerr.ErrIsolated.
 
 func (b *Broker) isolated() bool { return b.Isolation != nil && b.Isolation.Isolated() }
 
@@ -32,16 +32,16 @@ func (b *Broker) confirm(ctx context.Context) error {
 // observes says whether the client wants this broker's own view, even if the broker is isolated.
 // Front ends in the process have no other broker to go to.
 func (r *Request) observes() bool {
-	return r.session.direct || r.Header.ClientID == isolation.ObserverID
+	return r.session.direct || r.Header.ClientID == kafkaerr.ObserverID
 }
 
-// checkContact returns isolation.Err if another broker must answer the request.
+// checkContact returns kafkaerr.ErrIsolated if another broker must answer the request.
 func (c *call) checkContact(ctx context.Context, b *Broker) error {
 	switch {
 	case b.Isolation == nil, c.api.key == kmsg.DescribeCluster && c.observes():
 		return nil
 	case !c.observes() && b.Isolation.Useless():
-		return isolation.Err
+		return kafkaerr.ErrIsolated
 	case c.api.is.Has(facts.Confirmed), c.api.is.Has(facts.Awaited) && b.isolated(): // it would wait in vain
 		return b.Isolation.Confirm(ctx)
 	}
@@ -82,7 +82,7 @@ func (b *Broker) redirect(r *Request, req *kmsg.MetadataRequest, resp *kmsg.Meta
 	}
 	resp.ControllerID = int32(raft.NoNode)
 	if !leadsAll {
-		isolation.Mark(&resp.UnknownTags)
+		kafkaerr.MarkUnconfirmed(&resp.UnknownTags)
 	}
 	if r.observes() {
 		return
@@ -125,7 +125,7 @@ func whole(answer answerer) answerer {
 	return func(b *Broker, ctx context.Context, r *Request) Reply {
 		r.work.pause()
 		led := false
-		follow.Leader(r.Waiting, shardPatience, func() bool {
+		timers.FollowLeader(r.Waiting, shardPatience, func() bool {
 			led = b.shardsLed()
 			return !led && !b.isolated()
 		})

@@ -10,7 +10,7 @@ import (
 	"github.com/twmb/franz-go/pkg/kerr"
 	"github.com/twmb/franz-go/pkg/kmsg"
 
-	"balsa/internal/isolation"
+	"balsa/internal/rules/kafkaerr"
 	"balsa/raft"
 	"balsa/server/access"
 	"balsa/server/cluster"
@@ -28,7 +28,7 @@ func (f *fakeContact) Useless() bool  { return f.useless }
 
 func (f *fakeContact) Confirm(context.Context) error {
 	if f.catchUp == nil {
-		return isolation.Err
+		return kafkaerr.ErrIsolated
 	}
 	f.catchUp()
 	return nil
@@ -86,7 +86,7 @@ func TestIsolatedBrokerRedirects(t *testing.T) {
 		if got := sketch(resp); got != test.want || resp.ControllerID != -1 || contact.hangUps > 0 != test.hangsUp {
 			t.Errorf("%s: %q, controller %d, %d hang-ups; want %q", test.name, got, resp.ControllerID, contact.hangUps, test.want)
 		}
-		if marked := isolation.Marked(&resp.UnknownTags); resp.IsFlexible() && marked != test.hangsUp {
+		if marked := kafkaerr.IsUnconfirmed(&resp.UnknownTags); resp.IsFlexible() && marked != test.hangsUp {
 			t.Errorf("%s: marked is %t", test.name, marked)
 		}
 	}
@@ -99,10 +99,10 @@ func TestObserverGetsTheViewOfAnIsolatedBroker(t *testing.T) {
 	if err != nil {
 		t.Fatal(err)
 	}
-	if resp := answer.(*kmsg.MetadataResponse); sketch(resp) != "1 far:0 -1/5" || !isolation.Marked(&resp.UnknownTags) {
+	if resp := answer.(*kmsg.MetadataResponse); sketch(resp) != "1 far:0 -1/5" || !kafkaerr.IsUnconfirmed(&resp.UnknownTags) {
 		t.Errorf("%q, not marked or not its own view", sketch(resp))
 	}
-	if err := w.closes(kmsg.NewPtrApiVersionsRequest()); !errors.Is(err, isolation.Err) {
+	if err := w.closes(kmsg.NewPtrApiVersionsRequest()); !errors.Is(err, kafkaerr.ErrIsolated) {
 		t.Errorf("another client is not sent away: %v", err)
 	}
 }
@@ -129,7 +129,7 @@ func TestUnconfirmedMetadataIsNotDescribed(t *testing.T) {
 		kmsg.DescribeClientQuotas, kmsg.DescribeUserSCRAMCredentials, kmsg.ListConfigResources,
 		kmsg.DescribeTopicPartitions, kmsg.DescribeCluster, kmsg.IncrementalAlterConfigs,
 	} {
-		if err := w.closes(key.Request()); !errors.Is(err, isolation.Err) {
+		if err := w.closes(key.Request()); !errors.Is(err, kafkaerr.ErrIsolated) {
 			t.Errorf("%s: %v", key.Name(), err)
 		}
 	}
@@ -142,7 +142,7 @@ func TestIsolatedBrokerRefusesNobody(t *testing.T) {
 		w.isolate()
 		w.handshake(1, sasl.Plain)
 		login := &kmsg.SASLAuthenticateRequest{Version: 2, SASLAuthBytes: []byte("\x00newcomer\x00secret")}
-		if err := w.refused(login); !errors.Is(err, isolation.Err) {
+		if err := w.refused(login); !errors.Is(err, kafkaerr.ErrIsolated) {
 			t.Errorf("login of an unknown user: %v", err)
 		}
 		w.connect()
@@ -150,7 +150,7 @@ func TestIsolatedBrokerRefusesNobody(t *testing.T) {
 			t.Fatalf("login of a known user: %d", resp.ErrorCode)
 		}
 		w.allow("t")
-		if err := w.closes(metadataOf(12, "far")); !errors.Is(err, isolation.Err) {
+		if err := w.closes(metadataOf(12, "far")); !errors.Is(err, kafkaerr.ErrIsolated) {
 			t.Errorf("a topic without a right: %v", err)
 		}
 	})
@@ -168,7 +168,7 @@ func TestRefusalWaitsForTheLatestRules(t *testing.T) {
 		w.handshake(1, sasl.Plain)
 		contact.catchUp = func() { w.image.Version++ }
 		login := &kmsg.SASLAuthenticateRequest{Version: 2, SASLAuthBytes: []byte("\x00newcomer\x00secret")}
-		if err := w.refused(login); !errors.Is(err, isolation.Err) {
+		if err := w.refused(login); !errors.Is(err, kafkaerr.ErrIsolated) {
 			t.Errorf("login by old metadata: %v", err)
 		}
 		w.connect()
@@ -178,7 +178,7 @@ func TestRefusalWaitsForTheLatestRules(t *testing.T) {
 			t.Errorf("a topic without a right: %s", sketch(resp))
 		}
 		contact.catchUp = func() { w.allow("t", "far") }
-		if err := w.closes(metadataOf(12, "far")); !errors.Is(err, isolation.Err) {
+		if err := w.closes(metadataOf(12, "far")); !errors.Is(err, kafkaerr.ErrIsolated) {
 			t.Errorf("a refusal by old ACLs: %v", err)
 		}
 	})
@@ -189,7 +189,7 @@ func TestIsolatedBrokerDoubtsTheLeadersOnItsSide(t *testing.T) {
 	w := newWorld(t)
 	contact := w.isolate()
 	w.dead[2] = false
-	if resp := ask[*kmsg.MetadataResponse](w, metadataOf(12, "far")); !isolation.Marked(&resp.UnknownTags) || contact.hangUps == 0 {
+	if resp := ask[*kmsg.MetadataResponse](w, metadataOf(12, "far")); !kafkaerr.IsUnconfirmed(&resp.UnknownTags) || contact.hangUps == 0 {
 		t.Errorf("%s is not marked, or keeps its client", sketch(resp))
 	}
 }

@@ -9,8 +9,8 @@ import (
 	"github.com/twmb/franz-go/pkg/kerr"
 	"github.com/twmb/franz-go/pkg/kmsg"
 
-	"balsa/internal/backlog"
-	"balsa/internal/schedule"
+	"balsa/internal/rules/queueing"
+	"balsa/internal/rules/schedule"
 	"balsa/protocol"
 	"balsa/server/access"
 	"balsa/server/delivery"
@@ -52,7 +52,7 @@ func (b *Broker) answerQueueTags(r *Request, req *kmsg.ListOffsetsRequest, resp 
 // messageStates returns the value of protocol.TagStates. It needs the right to read the topic,
 // because the errors of workers may quote the records.
 func (b *Broker) messageStates(rights *access.Rights, engine *delivery.Engine, query []byte) ([]byte, error) {
-	var q backlog.Query
+	var q queueing.StateQuery
 	switch {
 	case len(query) > maxStatesQuery || json.Unmarshal(query, &q) != nil:
 		return nil, kerr.InvalidRequest
@@ -71,7 +71,7 @@ func (b *Broker) messageStates(rights *access.Rights, engine *delivery.Engine, q
 
 // nameHolders replaces member ids by names for people. A few characters of the id tell the workers
 // of one host apart. A new leader knows only those, until the worker's next request.
-func (b *Broker) nameHolders(group string, runs []backlog.Run) {
+func (b *Broker) nameHolders(group string, runs []queueing.StateRun) {
 	detached := sync.OnceValue(func() map[string]history.Visit { return b.History.Holders(group) })
 	for i := range runs {
 		member := runs[i].Holder

@@ -6,12 +6,12 @@ import (
 
 	"github.com/twmb/franz-go/pkg/kmsg"
 
-	"balsa/internal/deadletter"
+	"balsa/internal/rules/queueing"
 	"balsa/server/access"
 	"balsa/server/cluster"
 )
 
-// markDeadLetters adds deadletter.SourcesTag to topics. Without it a client would have to list the
+// markDeadLetters adds queueing.SourcesTag to topics. Without it a client would have to list the
 // groups of all brokers to learn about one topic. The rights are those of TagDeadLetterTopic.
 func (b *Broker) markDeadLetters(rights *access.Rights, topics []kmsg.MetadataResponseTopic) {
 	img := b.Metadata.Image()
@@ -23,7 +23,7 @@ func (b *Broker) markDeadLetters(rights *access.Rights, topics []kmsg.MetadataRe
 	}
 	for i := range topics {
 		if t := &topics[i]; t.ErrorCode == 0 {
-			t.UnknownTags.Set(deadletter.SourcesTag, b.deadLetterSources(img, rights, groups[*t.Topic]))
+			t.UnknownTags.Set(queueing.SourcesTag, b.deadLetterSources(img, rights, groups[*t.Topic]))
 		}
 	}
 }
@@ -37,8 +37,8 @@ func (b *Broker) deadLetterSources(img *cluster.Image, rights *access.Rights, gr
 		return nil
 	}
 	slices.Sort(groups)
-	sources := deadletter.Sources{More: len(groups) > deadletter.MaxSources}
-	for _, group := range groups[:min(len(groups), deadletter.MaxSources)] {
+	sources := queueing.Sources{More: len(groups) > queueing.MaxSources}
+	for _, group := range groups[:min(len(groups), queueing.MaxSources)] {
 		if b.Configs.IsQueue(img, group) && rights.May(kmsg.ACLOperationDescribe, kmsg.ACLResourceTypeTopic, group) {
 			sources.Queues = append(sources.Queues, group)
 		} else {

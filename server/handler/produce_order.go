@@ -7,7 +7,7 @@ import (
 
 	"github.com/twmb/franz-go/pkg/kerr"
 
-	"balsa/internal/follow"
+	"balsa/internal/timers"
 	"balsa/log/batch"
 	"balsa/server/cluster"
 )
@@ -73,7 +73,7 @@ func (o *produceOrder) check(b sentBatch, knows func(producer int64) bool) error
 	first, ok := o.refused[key]
 	switch {
 	case !ok:
-	case time.Since(first.at) >= follow.ClientRetry:
+	case time.Since(first.at) >= timers.ClientRetry:
 		delete(o.refused, key)
 	case !first.before(b):
 		first.resent = true
@@ -103,7 +103,7 @@ func (o *produceOrder) cause(b sentBatch) error {
 
 // before says whether the client must send the refused batch again before it may send this one.
 func (r *refusal) before(b sentBatch) bool {
-	return r.epoch == b.epoch && r.sequence < b.sequence && time.Since(r.at) < follow.ClientRetry
+	return r.epoch == b.epoch && r.sequence < b.sequence && time.Since(r.at) < timers.ClientRetry
 }
 
 // remember stores a batch that was refused. Only errors after which the client retries matter.

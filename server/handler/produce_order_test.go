@@ -9,7 +9,7 @@ import (
 	"github.com/twmb/franz-go/pkg/kerr"
 	"github.com/twmb/franz-go/pkg/kmsg"
 
-	"balsa/internal/follow"
+	"balsa/internal/timers"
 	"balsa/log/batch"
 	"balsa/server/partition"
 )
@@ -75,7 +75,7 @@ func TestProduceKeepsTheOrderOfRefusedBatches(t *testing.T) {
 		send(1, 1, kerr.KafkaStorageError)
 		r.produceErr = nil
 		send(1, 2, kerr.KafkaStorageError)
-		time.Sleep(follow.ClientRetry)
+		time.Sleep(timers.ClientRetry)
 		send(1, 2, nil) // the client has given up the batch before it
 
 		// During a hand-over, a partition that knows the producer misses the refused batch.
@@ -87,7 +87,7 @@ func TestProduceKeepsTheOrderOfRefusedBatches(t *testing.T) {
 			send(1, 4, kerr.NotLeaderForPartition)
 			send(1, 5, kerr.NotLeaderForPartition)
 			send(1, 3, gap) // no refusal explains this one
-			time.Sleep(follow.ClientRetry)
+			time.Sleep(timers.ClientRetry)
 			send(1, 4, gap)
 		}
 	})

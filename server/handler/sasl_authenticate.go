@@ -10,7 +10,7 @@ import (
 	"github.com/twmb/franz-go/pkg/kerr"
 	"github.com/twmb/franz-go/pkg/kmsg"
 
-	"balsa/internal/isolation"
+	"balsa/internal/rules/kafkaerr"
 	"balsa/internal/timers"
 	"balsa/protocol"
 	"balsa/server/sasl"
@@ -96,7 +96,7 @@ func (a *authentication) step(waiting context.Context, message []byte) (answer [
 			a.fail(a.running.mechanism, err)
 			if a.doubts(waiting, a.running.seen) {
 				timers.Sleep(waiting, a.config.FailureDelay)
-				return nil, 0, isolation.Err
+				return nil, 0, kafkaerr.ErrIsolated
 			}
 		}
 		return nil, 0, err

@@ -10,8 +10,8 @@ import (
 	"github.com/twmb/franz-go/pkg/kerr"
 	"github.com/twmb/franz-go/pkg/kmsg"
 
-	"balsa/internal/deadletter"
 	"balsa/internal/invariant"
+	"balsa/internal/rules/queueing"
 	"balsa/protocol"
 	"balsa/server/access"
 	"balsa/server/cluster"
@@ -250,7 +250,7 @@ func (b *Broker) beginAcknowledge(r *Request, req *kmsg.ShareAcknowledgeRequest)
 	if a.delay, err = shareTime(&req.UnknownTags, protocol.TagReleaseDelay); err != nil {
 		return nil, nil, err
 	}
-	a.workerError = deadletter.WorkerError(string(protocol.BytesTag(&req.UnknownTags, protocol.TagWorkerError)))
+	a.workerError = queueing.WorkerError(string(protocol.BytesTag(&req.UnknownTags, protocol.TagWorkerError)))
 	a.unseen = protocol.HasTag(&req.UnknownTags, protocol.TagReturn)
 	if a.cancel = protocol.HasTag(&req.UnknownTags, protocol.TagCancel); a.cancel && b.Metadata.Image().Feature(cluster.FeatureQueue) < cluster.JobsLevel {
 		return nil, nil, fmt.Errorf("%w: cancelling needs level %d of %s", kerr.UnsupportedVersion, cluster.JobsLevel, cluster.FeatureQueue)

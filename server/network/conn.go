@@ -11,7 +11,7 @@ import (
 	"sync/atomic"
 	"time"
 
-	"balsa/internal/isolation"
+	"balsa/internal/rules/kafkaerr"
 	"balsa/protocol"
 	"balsa/server/handler"
 )
@@ -136,7 +136,7 @@ func (c *conn) serve() {
 // resetIfIsolated ends the connection with a TCP reset if the client must go to another broker.
 // After an orderly close kafkajs connects to the same address again, and franz-go suspects TLS.
 func (c *conn) resetIfIsolated(reason error) {
-	if tcp, ok := c.socket.(*net.TCPConn); ok && errors.Is(reason, isolation.Err) && tcp.SetLinger(0) == nil {
+	if tcp, ok := c.socket.(*net.TCPConn); ok && errors.Is(reason, kafkaerr.ErrIsolated) && tcp.SetLinger(0) == nil {
 		c.cut()
 	}
 }

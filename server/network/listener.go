@@ -16,8 +16,7 @@ import (
 	"time"
 
 	"balsa/internal/bytepool"
-	"balsa/internal/seldom"
-	"balsa/internal/turns"
+	"balsa/internal/throttle"
 	"balsa/server/acl"
 	"balsa/server/handler"
 	"balsa/server/quota"
@@ -126,12 +125,12 @@ type Listener struct {
 	budget     *byteBudget   // memory of all connections' requests
 	decoded    *byteBudget   // memory of decoded requests with many array elements; see conn_elements.go
 	accepted   *quota.Limiter
-	decoding   sync.Mutex           // held while a large request is decoded; see largeDecode
-	notices    seldom.Lines[string] // by message
+	decoding   sync.Mutex                // held while a large request is decoded; see largeDecode
+	notices    throttle.LogLines[string] // by message
 	// copying counts the answers whose records are being copied to their connections.
 	copying    atomic.Int64
 	heavy      chan struct{} // holds a token while a heavy request is answered; see handler.Pending.Heavy
-	heavyUsers turns.Gates[acl.Principal]
+	heavyUsers throttle.Gates[acl.Principal]
 	turns      backlogTurns
 
 	ctx    context.Context // ends all work of all connections

@@ -12,15 +12,15 @@ import (
 	"testing/synctest"
 	"time"
 
-	"balsa/internal/testcert"
+	"balsa/internal/testenv"
 	"balsa/server/acl"
 )
 
 // tlsConfigs returns the configurations of a server and of a client that trusts it.
 func tlsConfigs(t testing.TB) (server, client *tls.Config) {
 	t.Helper()
-	ca := testcert.NewAuthority(t, "authority")
-	pair, err := tls.X509KeyPair(ca.Issue(t, testcert.Options{}))
+	ca := testenv.NewCA(t, "authority")
+	pair, err := tls.X509KeyPair(ca.Issue(t, testenv.CertOptions{}))
 	if err != nil {
 		t.Fatal(err)
 	}

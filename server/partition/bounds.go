@@ -3,8 +3,8 @@ package partition
 import (
 	"cmp"
 
-	"balsa/internal/bounds"
-	"balsa/internal/schedule"
+	"balsa/internal/rules/bounds"
+	"balsa/internal/rules/schedule"
 )
 
 // ledgers count the memory of all partitions of a node.

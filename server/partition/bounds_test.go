@@ -7,7 +7,7 @@ import (
 
 	"github.com/twmb/franz-go/pkg/kerr"
 
-	"balsa/internal/bounds"
+	"balsa/internal/rules/bounds"
 	"balsa/log/batch"
 )
 

@@ -9,7 +9,7 @@ import (
 
 	"github.com/twmb/franz-go/pkg/kerr"
 
-	"balsa/internal/bounds"
+	"balsa/internal/rules/bounds"
 	"balsa/internal/timers"
 	"balsa/log"
 	"balsa/log/batch"

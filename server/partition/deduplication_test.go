@@ -11,7 +11,7 @@ import (
 
 	"github.com/twmb/franz-go/pkg/kerr"
 
-	"balsa/internal/bounds"
+	"balsa/internal/rules/bounds"
 	"balsa/log"
 	"balsa/log/batch"
 	"balsa/server/share"

@@ -9,7 +9,7 @@ import (
 
 	"github.com/twmb/franz-go/pkg/kerr"
 
-	"balsa/internal/follow"
+	"balsa/internal/timers"
 	"balsa/log/batch"
 	"balsa/raft"
 )
@@ -102,7 +102,7 @@ type lostBatch struct {
 
 func (m *machine) noteLost(a *Append) {
 	if h := &a.header; a.marker == nil && m.producers.producers[h.ProducerID] == nil {
-		m.lost[h.ProducerID] = lostBatch{h.ProducerEpoch, h.BaseSequence, time.Now().Add(follow.ClientRetry)}
+		m.lost[h.ProducerID] = lostBatch{h.ProducerEpoch, h.BaseSequence, time.Now().Add(timers.ClientRetry)}
 	}
 }
 

@@ -5,9 +5,9 @@ import (
 
 	"github.com/twmb/franz-go/pkg/kerr"
 
-	"balsa/internal/jobheader"
 	"balsa/internal/keylimit"
-	"balsa/internal/schedule"
+	"balsa/internal/rules/queueing"
+	"balsa/internal/rules/schedule"
 	"balsa/log/batch"
 	"balsa/server/cluster"
 )
@@ -20,7 +20,7 @@ type inspector struct {
 	now int64 // in ms since 1970
 
 	// These are about the present record.
-	headers jobheader.Checker
+	headers queueing.HeaderChecker
 	wrong   error
 	hasID   bool // it has a DeduplicationHeader; only the first counts
 	idHome  int32
@@ -39,7 +39,7 @@ func (p *Partition) newInspector() *inspector {
 	if !rules.shared && !p.IsQueue() {
 		return nil
 	}
-	return &inspector{placement: rules, now: now.UnixMilli(), headers: jobheader.Checker{Now: now.UnixMilli()}}
+	return &inspector{placement: rules, now: now.UnixMilli(), headers: queueing.HeaderChecker{Now: now.UnixMilli()}}
 }
 
 // inspection returns the parts of the records that in needs. in may be nil.
@@ -47,13 +47,13 @@ func (in *inspector) inspection() batch.Inspection {
 	if in == nil {
 		return batch.Inspection{}
 	}
-	return batch.Inspection{Prefix: jobheader.Prefix, AllKeys: in.matters(), Inspector: in}
+	return batch.Inspection{Prefix: queueing.HeaderPrefix, AllKeys: in.matters(), Inspector: in}
 }
 
 // Header implements batch.Inspector.
 func (in *inspector) Header(key, value []byte) {
 	switch {
-	case jobheader.Asks(key):
+	case queueing.IsJobHeader(key):
 		if in.asks = true; in.wrong == nil {
 			in.wrong = in.headers.Add(key, value)
 		}
@@ -64,7 +64,7 @@ func (in *inspector) Header(key, value []byte) {
 	case string(key) == schedule.NameHeader:
 		in.isRun = true
 	case in.misspelt == nil:
-		in.misspelt = jobheader.Misspelt(key)
+		in.misspelt = queueing.MisspeltHeader(key)
 	}
 }
 
@@ -86,7 +86,7 @@ func (in *inspector) Record(index int32, key []byte) {
 	case in.keyless && in.partition != 0:
 		in.misplaced.Keyless++
 	}
-	in.headers, in.wrong, in.hasID, in.isRun = jobheader.Checker{Now: in.now}, nil, false, false
+	in.headers, in.wrong, in.hasID, in.isRun = queueing.HeaderChecker{Now: in.now}, nil, false, false
 }
 
 // warningInterval is the least time between two lines about one problem of a topic.

@@ -18,8 +18,8 @@ import (
 	"github.com/twmb/franz-go/pkg/kerr"
 
 	"balsa/internal/archive/cache"
-	"balsa/internal/bounds"
-	"balsa/internal/seldom"
+	"balsa/internal/rules/bounds"
+	"balsa/internal/throttle"
 	"balsa/internal/timers"
 	"balsa/log"
 	"balsa/log/journal"
@@ -103,7 +103,7 @@ type Manager struct {
 	aside    map[raft.GroupID]setAside // replicas that are not open because of an error
 	asides   uint64                    // the occurrence of the last setAside: see there
 
-	warnings      seldom.Lines[warning] // about producers
+	warnings      throttle.LogLines[warning] // about producers
 	suspects      suspects
 	removalFailed atomic.Bool // data of a replica that is not assigned may be left: see retryRemovals
 

@@ -3,7 +3,7 @@ package partition
 import (
 	"slices"
 
-	"balsa/internal/bounds"
+	"balsa/internal/rules/bounds"
 	"balsa/log"
 )
 

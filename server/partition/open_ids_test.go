@@ -5,7 +5,7 @@ import (
 	"testing"
 	"time"
 
-	"balsa/internal/bounds"
+	"balsa/internal/rules/bounds"
 	"balsa/log/batch"
 	"balsa/server/share"
 )

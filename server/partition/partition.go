@@ -11,7 +11,7 @@ import (
 
 	"balsa/internal/archive/cache"
 	"balsa/internal/archive/catalog"
-	"balsa/internal/seldom"
+	"balsa/internal/throttle"
 	"balsa/log"
 	"balsa/log/batch"
 	"balsa/raft"
@@ -71,7 +71,7 @@ type Partition struct {
 	ids       *deduplication          // of queue.deduplication; nil until it is needed
 
 	placements placements
-	warnings   *seldom.Lines[warning] // of the node
+	warnings   *throttle.LogLines[warning] // of the node
 
 	accounts   accounts
 	readingIDs sync.WaitGroup // see beginReading

@@ -6,7 +6,7 @@ import (
 	"time"
 
 	"balsa/internal/keylimit"
-	"balsa/internal/schedule"
+	"balsa/internal/rules/schedule"
 	"balsa/log/batch"
 	"balsa/server/cluster"
 )

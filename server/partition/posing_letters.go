@@ -4,26 +4,26 @@ import (
 	"fmt"
 	"slices"
 
-	"balsa/internal/deadletter"
+	"balsa/internal/rules/queueing"
 	"balsa/log/batch"
 )
 
 // A redrive sends a dead letter to the topic that its headers name, with the rights of whoever runs
 // the redrive. So a client must not be able to name a topic there to which it may not write itself.
-// Such a record gets deadletter.UnverifiedHeader. It is not refused, because programs that copy
+// Such a record gets queueing.UnverifiedHeader. It is not refused, because programs that copy
 // dead letters keep their headers.
 
 // posesAsLetter says whether a record names an origin to which its sender may not write. A group
 // counts as one if a queue has its name: dead letters of that queue's subscriptions go back there.
 func (p *Partition) posesAsLetter(rec *batch.Record, mayWrite func(topic string) bool) bool {
-	if len(rec.Headers) > 0 && string(rec.Headers[0].Key) == deadletter.UnverifiedHeader {
+	if len(rec.Headers) > 0 && string(rec.Headers[0].Key) == queueing.UnverifiedHeader {
 		return false // it has the mark already
 	}
 	return slices.ContainsFunc(rec.Headers, func(h batch.RecordHeader) bool {
 		switch string(h.Key) {
-		case deadletter.TopicHeader, deadletter.QueueHeader:
+		case queueing.TopicHeader, queueing.QueueHeader:
 			return len(h.Value) > 0 && !mayWrite(string(h.Value))
-		case deadletter.GroupHeader:
+		case queueing.GroupHeader:
 			return p.resolver.IsQueue(p.image(), string(h.Value)) && !mayWrite(string(h.Value))
 		}
 		return false
@@ -35,7 +35,7 @@ func (p *Partition) posesAsLetter(rec *batch.Record, mayWrite func(topic string)
 func (p *Partition) markPosing(b batch.Batch, h *batch.Header, mayWrite func(topic string) bool) (batch.Batch, error) {
 	p.slots <- struct{}{}
 	defer func() { <-p.slots }()
-	mark := batch.RecordHeader{Key: []byte(deadletter.UnverifiedHeader), Value: []byte("true")}
+	mark := batch.RecordHeader{Key: []byte(queueing.UnverifiedHeader), Value: []byte("true")}
 	var records []batch.Record
 	marked, size := false, 0
 	all := b.Records(maxMarkedBytes)
@@ -44,7 +44,7 @@ func (p *Partition) markPosing(b batch.Batch, h *batch.Header, mayWrite func(top
 		rec := all.Record()
 		if size += rec.Size() + recordOverhead*(1+len(rec.Headers)); size > maxMarkedBytes {
 			return nil, fmt.Errorf("%w: a batch with %s* headers may take %d bytes when it is decoded",
-				batch.ErrTooLarge, deadletter.HeaderPrefix, maxMarkedBytes)
+				batch.ErrTooLarge, queueing.DeadLetterHeaderPrefix, maxMarkedBytes)
 		}
 		if rec = cloneRecord(&rec); p.posesAsLetter(&rec, mayWrite) {
 			rec.Headers, marked = slices.Insert(rec.Headers, 0, mark), true

@@ -9,7 +9,7 @@ import (
 	"testing"
 	"time"
 
-	"balsa/internal/deadletter"
+	"balsa/internal/rules/queueing"
 	"balsa/log/batch"
 	"balsa/server/cluster"
 	"balsa/server/config"
@@ -36,10 +36,10 @@ func posing(value []byte, name, topic string) batch.Record {
 
 func TestPosingLettersAreMarked(t *testing.T) {
 	large := bytes.Repeat([]byte("x"), 1<<20) // is validated piece by piece if it is compressed
-	mark := batch.RecordHeader{Key: []byte(deadletter.UnverifiedHeader), Value: []byte("true")}
+	mark := batch.RecordHeader{Key: []byte(queueing.UnverifiedHeader), Value: []byte("true")}
 	for _, codec := range []batch.Codec{batch.CodecNone, batch.CodecGzip, batch.CodecSnappy, batch.CodecLZ4, batch.CodecZstd} {
 		for i, poser := range []batch.Record{
-			posing(nil, deadletter.TopicHeader, "pay"), posing(large, deadletter.QueueHeader, "pay"), posing(nil, deadletter.GroupHeader, "pay"),
+			posing(nil, queueing.TopicHeader, "pay"), posing(large, queueing.QueueHeader, "pay"), posing(nil, queueing.GroupHeader, "pay"),
 		} {
 			t.Run(fmt.Sprint(codec, i), func(t *testing.T) {
 				want := []batch.Record{{Key: []byte{}, Value: []byte("plain"), Timestamp: 7}, poser}
@@ -67,9 +67,9 @@ func TestPosingLettersAreMarked(t *testing.T) {
 }
 
 func TestHonestLettersAreStoredAsSent(t *testing.T) {
-	marked := posing(nil, deadletter.TopicHeader, "pay")
-	marked.Headers[0].Key = []byte(deadletter.UnverifiedHeader)
-	sent, stored, err := validateAs(t, []batch.Record{posing(nil, deadletter.TopicHeader, "own"), posing(nil, deadletter.GroupHeader, "billing"), marked}, batch.BuildOptions{})
+	marked := posing(nil, queueing.TopicHeader, "pay")
+	marked.Headers[0].Key = []byte(queueing.UnverifiedHeader)
+	sent, stored, err := validateAs(t, []batch.Record{posing(nil, queueing.TopicHeader, "own"), posing(nil, queueing.GroupHeader, "billing"), marked}, batch.BuildOptions{})
 	if err != nil || &stored[0] != &sent[0] {
 		t.Errorf("the batch is copied or refused: %v", err)
 	}
@@ -77,7 +77,7 @@ func TestHonestLettersAreStoredAsSent(t *testing.T) {
 
 func TestPosingLettersAreLimited(t *testing.T) {
 	records := slices.Repeat([]batch.Record{{Headers: make([]batch.RecordHeader, 100_000)}}, 7)
-	records = append(records, posing(nil, deadletter.TopicHeader, "pay"))
+	records = append(records, posing(nil, queueing.TopicHeader, "pay"))
 	if _, _, err := validateAs(t, records, batch.BuildOptions{Codec: batch.CodecLZ4}); !errors.Is(err, batch.ErrTooLarge) {
 		t.Errorf("got %v", err)
 	}

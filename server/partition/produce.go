@@ -9,7 +9,7 @@ import (
 
 	"github.com/twmb/franz-go/pkg/kerr"
 
-	"balsa/internal/schedule"
+	"balsa/internal/rules/schedule"
 	"balsa/log"
 	"balsa/log/batch"
 	"balsa/raft"

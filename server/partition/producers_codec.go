@@ -6,7 +6,7 @@ import (
 	"maps"
 	"slices"
 
-	"balsa/internal/schedule"
+	"balsa/internal/rules/schedule"
 	"balsa/internal/wire"
 	"balsa/log"
 )

@@ -10,7 +10,7 @@ import (
 
 	"balsa/internal/archive/catalog"
 	"balsa/internal/archive/verdict"
-	"balsa/internal/schedule"
+	"balsa/internal/rules/schedule"
 	"balsa/log"
 	"balsa/log/batch"
 	"balsa/raft"

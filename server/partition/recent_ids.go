@@ -5,7 +5,7 @@ import (
 	"encoding/hex"
 	"slices"
 
-	"balsa/internal/bounds"
+	"balsa/internal/rules/bounds"
 	"balsa/log"
 	"balsa/log/batch"
 )

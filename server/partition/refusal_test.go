@@ -9,7 +9,7 @@ import (
 
 	"github.com/twmb/franz-go/pkg/kerr"
 
-	"balsa/internal/follow"
+	"balsa/internal/timers"
 	"balsa/log/batch"
 	"balsa/log/vfs"
 	"balsa/raft"
@@ -59,7 +59,7 @@ func TestBatchBehindALostOneIsRefused(t *testing.T) {
 			t.Fatal("a full disk has taken the batch")
 		}
 		fault.SetRule(nil)
-		time.Sleep(follow.ClientRetry / 2)
+		time.Sleep(timers.ClientRetry / 2)
 		if _, err := f.produce(records(t, 8, 0, 1, "other")); err != nil {
 			t.Fatalf("another producer: %v", err)
 		}
@@ -96,7 +96,7 @@ func TestProducerWaitsForTheBatchesBehindAFailedOne(t *testing.T) {
 			t.Fatal("a full disk has taken the batch")
 		}
 		fault.SetRule(nil)
-		time.Sleep(follow.ClientRetry / 2)
+		time.Sleep(timers.ClientRetry / 2)
 		p.KnowsProducer(9) // begins the next term
 		p.machine.mu.Lock()
 		p.machine.inFlight[9] = []*Append{first, second}

@@ -8,7 +8,7 @@ import (
 	"github.com/twmb/franz-go/pkg/kerr"
 
 	"balsa/internal/invariant"
-	"balsa/internal/schedule"
+	"balsa/internal/rules/schedule"
 	"balsa/internal/wire"
 	"balsa/log"
 	"balsa/log/batch"

@@ -10,7 +10,7 @@ import (
 	"github.com/twmb/franz-go/pkg/kerr"
 
 	"balsa/internal/archive/catalog"
-	"balsa/internal/schedule"
+	"balsa/internal/rules/schedule"
 	"balsa/log"
 	"balsa/log/batch"
 	"balsa/log/vfs"

@@ -1,8 +1,8 @@
 package partition
 
 import (
-	"balsa/internal/deadletter"
 	"balsa/internal/invariant"
+	"balsa/internal/rules/queueing"
 	"balsa/log/batch"
 	"balsa/server/cluster"
 )
@@ -15,7 +15,7 @@ func (p *Partition) validate(b batch.Batch, rules produceLimits) (batch.Batch, b
 	c := p.config.Load()
 	limits := batch.Limits{MaxBytes: rules.bytes}
 	if rules.mayWrite != nil {
-		limits.HeaderPrefix = deadletter.HeaderPrefix
+		limits.HeaderPrefix = queueing.DeadLetterHeaderPrefix
 	}
 	s, err := batch.Inspect(b, limits, rules.inspector.inspection())
 	if err != nil {

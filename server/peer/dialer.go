@@ -9,8 +9,8 @@ import (
 	"net"
 	"syscall"
 
+	"balsa/internal/netio"
 	"balsa/internal/platform"
-	"balsa/internal/tlsconn"
 	"balsa/raft"
 )
 
@@ -32,7 +32,7 @@ func (d Dialer) Dial(ctx context.Context, address string, node raft.NodeID) (net
 	if err != nil || t == nil {
 		return nc, err
 	}
-	conn := tlsconn.Client(nc, t.config(&tls.Config{
+	conn := netio.TLSClient(nc, t.config(&tls.Config{
 		InsecureSkipVerify: true, //nolint:gosec // VerifyConnection checks more than the default does
 		VerifyConnection: func(state tls.ConnectionState) error {
 			return t.judge(address, t.check(state.PeerCertificates, node))

@@ -4,7 +4,7 @@ import (
 	"context"
 	"fmt"
 
-	"balsa/internal/tlsconn"
+	"balsa/internal/netio"
 	"balsa/raft"
 )
 
@@ -27,7 +27,7 @@ func CallAddress[Q, A any, PQ message[Q], PA message[A]](
 	}
 	defer func() { _ = nc.Close() }() // one request and one answer per connection
 	who, b, err := raft.Introduce(ctx, nc, from, uint8(s), Encode(PQ(&request)))
-	if conn, ok := nc.(*tlsconn.Conn); ok && err == nil {
+	if conn, ok := nc.(*netio.TLSConn); ok && err == nil {
 		err = d.TLS.judge(address, d.TLS.check(conn.ConnectionState().PeerCertificates, who))
 	}
 	if err != nil {

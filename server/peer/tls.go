@@ -11,8 +11,8 @@ import (
 	"net"
 	"time"
 
-	"balsa/internal/seldom"
-	"balsa/internal/tlsconn"
+	"balsa/internal/netio"
+	"balsa/internal/throttle"
 	"balsa/raft"
 	"balsa/server/tlsfiles"
 )
@@ -33,7 +33,7 @@ type TLS struct {
 	// function may use the connection until it returns.
 	Protocols map[string]func(ctx context.Context, conn *tls.Conn)
 
-	told seldom.Lines[string]
+	told throttle.LogLines[string]
 }
 
 // protocol is the ALPN name of the connections between brokers.
@@ -58,7 +58,7 @@ func (t *TLS) Accept(ctx context.Context, nc net.Conn) (net.Conn, error) {
 	for name := range t.Protocols {
 		config.NextProtos = append(config.NextProtos, name)
 	}
-	conn := tlsconn.Server(begun, config)
+	conn := netio.TLSServer(begun, config)
 	if err := conn.HandshakeContext(ctx); err != nil {
 		if op := (*net.OpError)(nil); errors.As(err, &op) && op.Op == "remote error" {
 			return nil, fmt.Errorf("the caller ended the TLS handshake (%w): it may refuse this node's certificate, then its log says why", op.Err)
@@ -78,7 +78,7 @@ func (t *TLS) Identify(nc net.Conn, node raft.NodeID) error {
 		return nil
 	}
 	err := errors.New("the connection is not encrypted: set peer-tls on every node")
-	if conn, ok := nc.(*tlsconn.Conn); ok {
+	if conn, ok := nc.(*netio.TLSConn); ok {
 		err = t.check(conn.ConnectionState().PeerCertificates, node)
 	}
 	if err != nil {

@@ -8,7 +8,7 @@ import (
 	"strconv"
 	"strings"
 
-	"balsa/internal/deadletter"
+	"balsa/internal/rules/queueing"
 	"balsa/protocol/queue"
 	"balsa/server/sqs/wire"
 )
@@ -21,7 +21,7 @@ const (
 	attrMaxSize       = "MaximumMessageSize"
 	attrWait          = "ReceiveMessageWaitTimeSeconds"
 	attrRedrive       = "RedrivePolicy"
-	attrRedriveAllow  = deadletter.AllowAttribute
+	attrRedriveAllow  = queueing.AllowAttribute
 	attrSSE           = "SqsManagedSseEnabled"
 	attrKeyReuse      = "KmsDataKeyReusePeriodSeconds"
 	attrVisible       = "ApproximateNumberOfMessages"
@@ -91,7 +91,7 @@ func (c *change) set(name, value string) *wire.Error {
 	case attrRedrive:
 		return c.setRedrive(value)
 	case attrRedriveAllow:
-		if _, err := deadletter.ParseAllowPolicy(value); err != nil {
+		if _, err := queueing.ParseAllowPolicy(value); err != nil {
 			return wire.InvalidParameterValue.With("Value %s for parameter RedriveAllowPolicy is invalid. Reason: %v.", value, err)
 		}
 		c.attributes[name] = value
@@ -153,7 +153,7 @@ func (c *change) setRedrive(value string) *wire.Error {
 	if err := json.Unmarshal([]byte(value), &policy); err != nil {
 		return wire.InvalidParameterValue.With("Value %s for parameter RedrivePolicy is invalid. Reason: Redrive policy is not a valid JSON map.", value)
 	}
-	target, ok := deadletter.QueueInARN(policy.Target)
+	target, ok := queueing.QueueInARN(policy.Target)
 	if !ok {
 		return wire.InvalidParameterValue.With("Value %s for parameter RedrivePolicy is invalid. Reason: deadLetterTargetArn must be the ARN of a queue, such as %sNAME.", value, arnPrefix)
 	}

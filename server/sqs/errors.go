@@ -8,7 +8,7 @@ import (
 
 	"github.com/twmb/franz-go/pkg/kerr"
 
-	"balsa/internal/bounds"
+	"balsa/internal/rules/bounds"
 	"balsa/protocol/queue"
 	"balsa/server/sigv4"
 	"balsa/server/sqs/wire"

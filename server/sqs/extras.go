@@ -8,13 +8,13 @@ import (
 	"strconv"
 	"time"
 
-	"balsa/internal/deadletter"
+	"balsa/internal/rules/queueing"
 	"balsa/protocol/queue"
 	"balsa/server/sqs/wire"
 )
 
 // ConfigExtras is the topic config with the extras of a queue.
-const ConfigExtras = deadletter.ExtrasConfig
+const ConfigExtras = queueing.ExtrasConfig
 
 // extras are the properties of an SQS queue for which balsa has no config. They are stored as JSON
 // in one topic config, so they are replicated, and deleted with the queue.

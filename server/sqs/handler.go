@@ -14,9 +14,9 @@ import (
 
 	"github.com/twmb/franz-go/pkg/kgo"
 
-	"balsa/internal/bounds"
-	"balsa/internal/isolation"
-	"balsa/internal/turns"
+	"balsa/internal/rules/bounds"
+	"balsa/internal/rules/kafkaerr"
+	"balsa/internal/throttle"
 	"balsa/protocol/queue"
 	"balsa/server/access"
 	"balsa/server/acl"
@@ -51,7 +51,7 @@ type Config struct {
 	// Topic finds the topic of a queue in this node's metadata; ok is false if there is none.
 	Topic func(ctx context.Context, name string) (t Topic, ok bool)
 	// Isolation knows whether this node is in contact with its cluster. Nil: it always is.
-	Isolation isolation.Node
+	Isolation kafkaerr.Isolation
 	// MaxConnections returns the limit of the port. Each waiting call has a connection, so a user's
 	// share of the calls is its share of the port. May be nil.
 	MaxConnections func() int
@@ -119,7 +119,7 @@ type Handler struct {
 	bytes   atomic.Int64   // of request bodies in memory
 	waiting *bounds.Ledger // calls that wait for messages
 	meters  sync.Map       // *meter by the name of the action
-	lists   turns.Lane     // see respond
+	lists   throttle.CPU   // see respond
 
 	stopping context.Context // ends when the node stops
 	stop     context.CancelFunc
@@ -194,7 +194,7 @@ func (h *Handler) ServeHTTP(w http.ResponseWriter, r *http.Request) {
 	h.meter(decoded.Action).answered(began, err)
 	if err != nil {
 		refused := refusal(err)
-		if errors.Is(err, isolation.Err) || refused.Type == wire.RequestThrottled.Type {
+		if errors.Is(err, kafkaerr.ErrIsolated) || refused.Type == wire.RequestThrottled.Type {
 			w.Header().Set("Connection", "close") // for other users; and the next try may reach another node
 		}
 		decoded.Refuse(w, refused)
@@ -205,8 +205,8 @@ func (h *Handler) ServeHTTP(w http.ResponseWriter, r *http.Request) {
 
 // serve carries out a request for the caller who signed it.
 func (h *Handler) serve(r *http.Request, body []byte, action string, request any) (response any, err error) {
-	if isolation.Persists(r.Context(), h.config.Isolation) { // its queues, keys and ACLs may be old
-		return nil, isolation.Err
+	if kafkaerr.StaysIsolated(r.Context(), h.config.Isolation) { // its queues, keys and ACLs may be old
+		return nil, kafkaerr.ErrIsolated
 	}
 	c, err := h.authenticate(r, body)
 	if err == nil {
@@ -223,7 +223,7 @@ func (h *Handler) serve(r *http.Request, body []byte, action string, request any
 	case err != nil && c.hidden.Load():
 		return nil, errHidden
 	case err != nil && c.unknown.Load():
-		return nil, isolation.Err
+		return nil, kafkaerr.ErrIsolated
 	}
 	return response, err
 }

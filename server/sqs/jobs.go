@@ -12,9 +12,9 @@ import (
 
 	"github.com/twmb/franz-go/pkg/kerr"
 
-	"balsa/internal/jobheader"
 	"balsa/internal/keylimit"
 	"balsa/internal/priority"
+	"balsa/internal/rules/queueing"
 	"balsa/protocol/queue"
 	"balsa/server/sqs/wire"
 )
@@ -131,8 +131,8 @@ func (c *call) configureNewGroup(ctx context.Context, name string, all change) e
 
 // Message attributes that hold a message back. ReceiveMessage does not return them.
 const (
-	delayAttribute     = jobheader.Delay
-	deliverAtAttribute = jobheader.DeliverAt // ms since 1970
+	delayAttribute     = queueing.DelayHeader
+	deliverAtAttribute = queueing.DeliverAtHeader // ms since 1970
 )
 
 func isDelay(attribute string) bool {
@@ -148,7 +148,7 @@ func (t *topic) checkPriority(m *outgoing) *wire.Error {
 	if t.fifo {
 		return wire.InvalidParameterValue.With("Message attribute %s is not for FIFO queues: they keep the order of a group.", priority.Header)
 	}
-	if new(jobheader.Checker).AddTyped(priority.Header, a.StringValue) != nil || a.IsBinary() {
+	if new(queueing.HeaderChecker).AddTyped(priority.Header, a.StringValue) != nil || a.IsBinary() {
 		return wire.InvalidParameterValue.With("Message attribute %s must be the String high, normal or low, not %.40q.", priority.Header, a.StringValue)
 	}
 	return nil
@@ -162,7 +162,7 @@ func (t *topic) ownDelay(m *outgoing, now time.Time) (delay time.Duration, ok bo
 	if absolute {
 		name = deliverAtAttribute
 	}
-	text, checker := m.MessageAttributes[name].StringValue, jobheader.Checker{Now: now.UnixMilli()}
+	text, checker := m.MessageAttributes[name].StringValue, queueing.HeaderChecker{Now: now.UnixMilli()}
 	err := checker.AddTyped(name, text)
 	switch {
 	case !relative && !absolute:

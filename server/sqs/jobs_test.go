@@ -12,7 +12,7 @@ import (
 	"github.com/twmb/franz-go/pkg/kgo"
 
 	"balsa/internal/keylimit"
-	"balsa/internal/schedule"
+	"balsa/internal/rules/schedule"
 	"balsa/protocol/queue"
 	"balsa/server/access"
 )

@@ -9,7 +9,7 @@ import (
 	"strings"
 	"time"
 
-	"balsa/internal/deadletter"
+	"balsa/internal/rules/queueing"
 	"balsa/protocol/queue"
 	"balsa/server/sqs/wire"
 )
@@ -61,7 +61,7 @@ func (m *move) handle(queue string) string {
 
 // sourceOf returns the queue that an ARN names.
 func (c *call) sourceOf(ctx context.Context, arn string) (string, topic, *wire.Error) {
-	name, ok := deadletter.QueueInARN(arn)
+	name, ok := queueing.QueueInARN(arn)
 	if !ok {
 		return "", topic{}, wire.InvalidParameterValue.With("%.200q is not the ARN of a queue, such as %sNAME.", arn, arnPrefix)
 	}

@@ -5,7 +5,7 @@ import (
 	"regexp"
 	"strings"
 
-	"balsa/internal/messageid"
+	"balsa/internal/rules/queueing"
 	"balsa/server/sqs/wire"
 )
 
@@ -57,5 +57,5 @@ func queueURL(r *http.Request, queue string) string {
 
 // messageID returns the id of a message: a UUID that is the same at each delivery, on every node.
 func messageID(topic [16]byte, partition int32, offset int64) string {
-	return wire.FormatUUID(messageid.Of(topic, partition, offset))
+	return wire.FormatUUID(queueing.MessageID(topic, partition, offset))
 }

@@ -4,7 +4,7 @@ import (
 	"context"
 	"strconv"
 
-	"balsa/internal/denial"
+	"balsa/internal/rules/kafkaerr"
 	"balsa/protocol/queue"
 )
 
@@ -17,7 +17,7 @@ type describer interface {
 
 // settingsOrOutline returns the configs of a queue, or its outline if the caller may not see them.
 func (c *call) settingsOrOutline(ctx context.Context, name string) (s queue.Settings, outline map[string]string, err error) {
-	if s, err = c.queues.Settings(ctx, name); denial.Is(err) {
+	if s, err = c.queues.Settings(ctx, name); kafkaerr.IsDenied(err) {
 		outline, err = c.outline(ctx, name, err)
 	}
 	return s, outline, err

@@ -10,8 +10,8 @@ import (
 
 	"github.com/twmb/franz-go/pkg/kerr"
 
-	"balsa/internal/deadletter"
-	"balsa/internal/denial"
+	"balsa/internal/rules/kafkaerr"
+	"balsa/internal/rules/queueing"
 	"balsa/protocol/queue"
 	"balsa/server/sqs/wire"
 )
@@ -120,7 +120,7 @@ func (c *call) checkRedrive(ctx context.Context, name string, wanted change) err
 	if !ok {
 		return wire.InvalidParameterValue.With("Value for parameter RedrivePolicy is invalid. Reason: Dead letter target does not exist: %s.", target)
 	}
-	if policy, _ := deadletter.ParseAllowPolicy(found.extras.Attributes[attrRedriveAllow]); !policy.Allows(name) {
+	if policy, _ := queueing.ParseAllowPolicy(found.extras.Attributes[attrRedriveAllow]); !policy.Allows(name) {
 		return wire.InvalidParameterValue.With("Value for parameter RedrivePolicy is invalid. Reason: the RedriveAllowPolicy of %s does not allow it.", target)
 	}
 	return nil
@@ -217,7 +217,7 @@ func (c *call) getQueueAttributes(ctx context.Context, r *wire.GetQueueAttribute
 // count adds the numbers of messages to the attributes, with those of subscriptions.
 func (c *call) count(ctx context.Context, name string, settings queue.Settings, attributes map[string]string) error {
 	groups, err := c.queues.Describe(ctx, name)
-	if denial.Is(err) {
+	if kafkaerr.IsDenied(err) {
 		return c.countStored(ctx, name, attributes, err)
 	}
 	if err != nil {

@@ -11,10 +11,9 @@ import (
 	"github.com/twmb/franz-go/pkg/kerr"
 	"github.com/twmb/franz-go/pkg/kgo"
 
-	"balsa/internal/bounds"
-	"balsa/internal/deadletter"
+	"balsa/internal/rules/bounds"
+	"balsa/internal/rules/queueing"
 	"balsa/protocol/queue"
-	"balsa/server/internal/sqsheader"
 	"balsa/server/sqs/wire"
 )
 
@@ -141,12 +140,12 @@ func (c *call) messageOf(ctx context.Context, m *queue.Message, r *wire.ReceiveM
 
 // originOf returns where and when a message was first stored. As in SQS, a dead letter keeps the id
 // of its message, and outside FIFO queues also its time.
-func (c *call) originOf(ctx context.Context, m *queue.Message) deadletter.Origin {
-	own := deadletter.Origin{Topic: deadletter.NameID(m.Topic), Partition: m.Partition, Offset: m.Offset, Sent: m.Timestamp.UnixMilli()}
+func (c *call) originOf(ctx context.Context, m *queue.Message) queueing.Origin {
+	own := queueing.Origin{Topic: queueing.NameID(m.Topic), Partition: m.Partition, Offset: m.Offset, Sent: m.Timestamp.UnixMilli()}
 	if from, ok := c.anyTopic(ctx, m.Topic); ok {
 		own.Topic = from.id
 	}
-	first, ok := deadletter.OriginIn(m.Headers, func(h kgo.RecordHeader) (string, []byte) { return h.Key, h.Value })
+	first, ok := queueing.OriginIn(m.Headers, func(h kgo.RecordHeader) (string, []byte) { return h.Key, h.Value })
 	if !ok {
 		return own
 	}
@@ -180,7 +179,7 @@ func (c *call) systemAttributes(m *queue.Message, sent int64) map[string]string 
 		fifoAttributes(attributes, m)
 	}
 	for _, h := range m.Headers {
-		if h.Key == sqsheader.Trace && wire.IsText(string(h.Value)) {
+		if h.Key == queueing.SQSTraceHeader && wire.IsText(string(h.Value)) {
 			attributes[traceAttribute] = string(h.Value)
 		}
 	}

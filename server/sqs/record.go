@@ -12,9 +12,9 @@ import (
 	"github.com/twmb/franz-go/pkg/kgo"
 
 	"balsa/internal/priority"
-	"balsa/internal/schedule"
+	"balsa/internal/rules/queueing"
+	"balsa/internal/rules/schedule"
 	"balsa/protocol/queue"
-	"balsa/server/internal/sqsheader"
 	"balsa/server/sqs/wire"
 )
 
@@ -67,10 +67,10 @@ func recordOf(m *outgoing, t topic, now time.Time) (*kgo.Record, *wire.Error) {
 	}
 	if len(types) > 0 {
 		text, _ := json.Marshal(types) // strings cannot fail
-		record.Headers = append(record.Headers, kgo.RecordHeader{Key: sqsheader.Types, Value: text})
+		record.Headers = append(record.Headers, kgo.RecordHeader{Key: queueing.SQSTypesHeader, Value: text})
 	}
 	if trace, ok := m.MessageSystemAttributes[traceAttribute]; ok {
-		record.Headers = append(record.Headers, kgo.RecordHeader{Key: sqsheader.Trace, Value: []byte(trace.StringValue)})
+		record.Headers = append(record.Headers, kgo.RecordHeader{Key: queueing.SQSTraceHeader, Value: []byte(trace.StringValue)})
 	}
 	if t.fifo || t.content || m.MessageDeduplicationId != "" {
 		record.Headers = append(record.Headers, t.deduplicationID(m))
@@ -157,7 +157,7 @@ func bodyOf(record *kgo.Record) (body string, encoded bool) {
 func attributesOf(record *kgo.Record, wanted []string) map[string]wire.MessageAttributeValue {
 	types := map[string]string{}
 	for _, h := range record.Headers {
-		if h.Key == sqsheader.Types {
+		if h.Key == queueing.SQSTypesHeader {
 			_ = json.Unmarshal(h.Value, &types) // a header of others may have any value
 		}
 	}

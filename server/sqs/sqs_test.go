@@ -12,8 +12,8 @@ import (
 
 	"github.com/twmb/franz-go/pkg/kgo"
 
+	"balsa/internal/rules/queueing"
 	"balsa/protocol/queue"
-	"balsa/server/internal/sqsheader"
 )
 
 func TestWorkersDay(t *testing.T) {
@@ -29,7 +29,7 @@ func TestWorkersDay(t *testing.T) {
 		{Key: "b", Value: []byte{0, 1}},
 		{Key: "n", Value: []byte("1")},
 		{Key: "s", Value: []byte("x")},
-		{Key: sqsheader.Types, Value: []byte(`{"b":"Binary.x","n":"Number"}`)},
+		{Key: queueing.SQSTypesHeader, Value: []byte(`{"b":"Binary.x","n":"Number"}`)},
 		{Key: "balsa.delay.ms", Value: []byte("5000")},
 	}) {
 		t.Errorf("record %v", record)

@@ -13,13 +13,13 @@ import (
 	"strings"
 	"testing"
 
-	"balsa/internal/testcert"
+	"balsa/internal/testenv"
 )
 
 // TestForms: every usual form of the files works.
 func TestForms(t *testing.T) {
 	w := newWorld(t)
-	cert, key := w.issue("x", testcert.Options{})
+	cert, key := w.issue("x", testenv.CertOptions{})
 	block, _ := pem.Decode(key)
 	parsed, err := x509.ParsePKCS8PrivateKey(block.Bytes)
 	if err != nil {
@@ -61,8 +61,8 @@ func TestForms(t *testing.T) {
 
 func TestMistakes(t *testing.T) {
 	w := newWorld(t)
-	cert, key := w.issue("x", testcert.Options{})
-	_, foreign := w.issue("y", testcert.Options{})
+	cert, key := w.issue("x", testenv.CertOptions{})
+	_, foreign := w.issue("y", testenv.CertOptions{})
 	encrypted := pem.EncodeToMemory(&pem.Block{Type: "RSA PRIVATE KEY", Headers: map[string]string{"Proc-Type": "4,ENCRYPTED", "DEK-Info": "AES"}, Bytes: []byte("x")})
 	for name, c := range map[string]struct {
 		cert, key []byte
@@ -109,7 +109,7 @@ func TestReadableKeyIsReported(t *testing.T) {
 func FuzzReadKey(f *testing.F) {
 	f.Add([]byte("-----BEGIN PRIVATE KEY-----\nAA==\n-----END PRIVATE KEY-----\n"))
 	f.Fuzz(func(t *testing.T, text []byte) {
-		file := testcert.Write(t, t.TempDir(), "f", text)
+		file := testenv.WritePrivateFile(t, t.TempDir(), "f", text)
 		if _, err := readKey(file); err != nil {
 			_, _ = readCertificates(file)
 		}

@@ -12,7 +12,7 @@ import (
 	"testing"
 	"time"
 
-	"balsa/internal/testcert"
+	"balsa/internal/testenv"
 )
 
 // world is a store with its files and a clock that the test moves.
@@ -21,20 +21,20 @@ type world struct {
 	dir   string
 	now   time.Time
 	log   bytes.Buffer
-	ca    *testcert.Authority
+	ca    *testenv.CA
 	store *Store
 }
 
 func newWorld(t *testing.T) *world {
-	w := &world{T: t, dir: t.TempDir(), now: time.Now(), ca: testcert.NewAuthority(t, "authority")}
-	cert, key := w.issue("first", testcert.Options{})
+	w := &world{T: t, dir: t.TempDir(), now: time.Now(), ca: testenv.NewCA(t, "authority")}
+	cert, key := w.issue("first", testenv.CertOptions{})
 	w.write("cert", cert)
 	w.write("key", key)
 	w.write("ca", w.ca.PEM)
 	return w
 }
 
-func (w *world) issue(name string, o testcert.Options) (cert, key []byte) {
+func (w *world) issue(name string, o testenv.CertOptions) (cert, key []byte) {
 	w.Helper()
 	o.Subject = pkix.Name{CommonName: name}
 	return w.ca.Issue(w, o)
@@ -43,7 +43,7 @@ func (w *world) issue(name string, o testcert.Options) (cert, key []byte) {
 // write writes a file that changed at the test's time.
 func (w *world) write(name string, content []byte) {
 	w.Helper()
-	file := testcert.Write(w, w.dir, name, content)
+	file := testenv.WritePrivateFile(w, w.dir, name, content)
 	if err := os.Chtimes(file, w.now, w.now); err != nil {
 		w.Fatal(err)
 	}
@@ -74,7 +74,7 @@ func TestCertificateThenKey(t *testing.T) {
 	if err := w.open(); err != nil {
 		t.Fatal(err)
 	}
-	cert, key := w.issue("second", testcert.Options{})
+	cert, key := w.issue("second", testenv.CertOptions{})
 	w.pass(time.Minute)
 	w.write("cert", cert)
 	w.want("first")
@@ -105,7 +105,7 @@ func TestSymbolicLinks(t *testing.T) {
 		if err := os.Mkdir(filepath.Join(w.dir, version), 0o700); err != nil {
 			t.Fatal(err)
 		}
-		cert, key := w.issue("version "+version, testcert.Options{})
+		cert, key := w.issue("version "+version, testenv.CertOptions{})
 		w.write(version+"/cert", cert)
 		w.write(version+"/key", key)
 	}
@@ -138,7 +138,7 @@ func TestSameTimeOfModification(t *testing.T) {
 	if err := w.open(); err != nil {
 		t.Fatal(err)
 	}
-	cert, key := w.issue("again", testcert.Options{})
+	cert, key := w.issue("again", testenv.CertOptions{})
 	w.write("cert", cert)
 	w.write("key", key)
 	w.pass(lookEvery)
@@ -172,17 +172,17 @@ func TestMissingFileKeepsTheCertificate(t *testing.T) {
 
 func TestEndOfCertificates(t *testing.T) {
 	w := newWorld(t)
-	replace := func(name string, o testcert.Options) {
+	replace := func(name string, o testenv.CertOptions) {
 		cert, key := w.issue(name, o)
 		w.write("cert", cert)
 		w.write("key", key)
 	}
-	replace("long", testcert.Options{Valid: 1000 * time.Hour})
+	replace("long", testenv.CertOptions{Valid: 1000 * time.Hour})
 	if err := w.open(); err != nil {
 		t.Fatal(err)
 	}
 	w.pass(time.Hour)
-	replace("ended", testcert.Options{Valid: -time.Hour})
+	replace("ended", testenv.CertOptions{Valid: -time.Hour})
 	w.pass(lookEvery)
 	w.want("long")
 	w.pass(patience)
@@ -216,7 +216,7 @@ func TestHandshakes(t *testing.T) {
 	if err != nil {
 		t.Fatal(err)
 	}
-	cert, key := w.issue("client", testcert.Options{})
+	cert, key := w.issue("client", testenv.CertOptions{})
 	pair, err := tls.X509KeyPair(cert, key)
 	if err != nil {
 		t.Fatal(err)
@@ -230,7 +230,7 @@ func TestHandshakes(t *testing.T) {
 	if state, err := shake(t, server, client); err != nil || !state.DidResume {
 		t.Errorf("resumed %v, %v", state.DidResume, err)
 	}
-	w.write("ca", testcert.NewAuthority(t, "other").PEM)
+	w.write("ca", testenv.NewCA(t, "other").PEM)
 	w.pass(lookEvery)
 	if _, err := shake(t, server, client); err == nil {
 		t.Error("a client of an authority that is gone was accepted")
@@ -283,7 +283,7 @@ func TestFilesAreReadAfterTheClockWasSetBack(t *testing.T) {
 	if err := w.open(); err != nil {
 		t.Fatal(err)
 	}
-	cert, key := w.issue("second", testcert.Options{})
+	cert, key := w.issue("second", testenv.CertOptions{})
 	w.pass(-time.Minute)
 	w.write("cert", cert)
 	w.write("key", key)

@@ -14,7 +14,7 @@ import (
 	"testing/synctest"
 	"time"
 
-	"balsa/internal/testcert"
+	"balsa/internal/testenv"
 	"balsa/server/config"
 )
 
@@ -80,13 +80,13 @@ func TestVariablesForTracesComeFirst(t *testing.T) {
 	server.TLS = &tls.Config{ClientAuth: tls.RequireAnyClientCert}
 	server.StartTLS()
 	defer server.Close()
-	cert, key := testcert.NewAuthority(t, "authority").Issue(t, testcert.Options{Subject: pkix.Name{CommonName: "broker"}})
+	cert, key := testenv.NewCA(t, "authority").Issue(t, testenv.CertOptions{Subject: pkix.Name{CommonName: "broker"}})
 	dir := t.TempDir()
 	variables := map[string]string{
 		forAll + "ENDPOINT": "http://collector.invalid", forTraces + "ENDPOINT": server.URL + "/spans",
 		forAll + "HEADERS": "team=all", forTraces + "HEADERS": "team=traces", forTraces + "TIMEOUT": "60000", forAll + "COMPRESSION": "gzip",
-		forTraces + "CERTIFICATE":     testcert.Write(t, dir, "ca", pem.EncodeToMemory(&pem.Block{Type: "CERTIFICATE", Bytes: server.Certificate().Raw})),
-		forAll + "CLIENT_CERTIFICATE": testcert.Write(t, dir, "cert", cert), forTraces + "CLIENT_KEY": testcert.Write(t, dir, "key", key),
+		forTraces + "CERTIFICATE":     testenv.WritePrivateFile(t, dir, "ca", pem.EncodeToMemory(&pem.Block{Type: "CERTIFICATE", Bytes: server.Certificate().Raw})),
+		forAll + "CLIENT_CERTIFICATE": testenv.WritePrivateFile(t, dir, "cert", cert), forTraces + "CLIENT_KEY": testenv.WritePrivateFile(t, dir, "key", key),
 		"OTEL_RESOURCE_ATTRIBUTES": "service.version=1,service.instance.id=pod",
 	}
 	e, err := newExporter(Config{

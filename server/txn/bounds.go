@@ -5,7 +5,7 @@ import (
 
 	"github.com/twmb/franz-go/pkg/kerr"
 
-	"balsa/internal/bounds"
+	"balsa/internal/rules/bounds"
 )
 
 const (

@@ -9,7 +9,7 @@ import (
 
 	"github.com/twmb/franz-go/pkg/kerr"
 
-	"balsa/internal/bounds"
+	"balsa/internal/rules/bounds"
 )
 
 func TestOneUserLeavesRoomForIDs(t *testing.T) {

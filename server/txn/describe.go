@@ -7,7 +7,7 @@ import (
 	"github.com/twmb/franz-go/pkg/kerr"
 	"github.com/twmb/franz-go/pkg/kmsg"
 
-	"balsa/internal/pattern"
+	"balsa/internal/rules/bounds"
 )
 
 // list answers ListTransactions for this shard. A pattern can take long, so a host with other
@@ -30,7 +30,7 @@ func (l *Leader) list(now time.Time, req *kmsg.ListTransactionsRequest) kmsg.Res
 	var ids *regexp.Regexp
 	if req.TransactionalIDPattern != nil && *req.TransactionalIDPattern != "" {
 		var err error
-		if ids, err = pattern.Compile(*req.TransactionalIDPattern); err != nil {
+		if ids, err = bounds.CompilePattern(*req.TransactionalIDPattern); err != nil {
 			resp.ErrorCode = kerr.InvalidRegularExpression.Code
 			return resp
 		}

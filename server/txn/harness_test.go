@@ -10,7 +10,7 @@ import (
 	"github.com/twmb/franz-go/pkg/kerr"
 	"github.com/twmb/franz-go/pkg/kmsg"
 
-	"balsa/internal/bounds"
+	"balsa/internal/rules/bounds"
 )
 
 // harness is a coordinator shard without Raft. Writes are committed at once, or while hold is set

@@ -7,7 +7,7 @@ import (
 	"github.com/twmb/franz-go/pkg/kerr"
 	"github.com/twmb/franz-go/pkg/kmsg"
 
-	"balsa/internal/bounds"
+	"balsa/internal/rules/bounds"
 	"balsa/internal/timers"
 )
 

@@ -39,18 +39,18 @@ var only = []struct {
 		[]string{
 			"protocol", "server", "server/handler", "server/gateway", "server/group", "server/offsets",
 			"server/txn", "server/cluster", "server/coordinator", "server/controller", "server/access",
-			"server/acl", "server/admin", "cmd/balsa", "internal/isolation", "internal/operator",
+			"server/acl", "server/admin", "cmd/balsa", "internal/rules/kafkaerr", "internal/client/operator",
 			"protocol/queue", "server/console", "server/internal/owner", "server/internal/parts",
 			"server/internal/ownership", "server/internal/leadership", "server/internal/membership",
-			"server/internal/remote", "server/internal/secure", "internal/coordinators",
+			"server/internal/remote", "server/internal/membership", "internal/rules/kafkaerr",
 		},
 		"the log, replication and partitions know no protocol messages",
 	},
 	{
 		"github.com/twmb/franz-go/pkg/kgo",
 		[]string{
-			"cmd/balsa", "cmd/balsa/sharegroup", "internal/loadgen", "internal/schemas", "protocol/queue",
-			"server/sqs", "server/console", "internal/coordinators",
+			"cmd/balsa", "cmd/balsa/sharegroup", "internal/client/loadgen", "internal/client/schemas", "protocol/queue",
+			"server/sqs", "server/console", "internal/rules/kafkaerr",
 		},
 		"the broker is no client of itself; front ends share only the type of records with package queue",
 	},
@@ -85,19 +85,19 @@ var only = []struct {
 // or replaced without the rest.
 var narrow = map[string][]string{
 	// It must work with a cluster that it knows only by Kafka's requests.
-	"internal/operator": {
-		"internal/backlog", "internal/balance", "internal/deadletter", "internal/explained", "internal/isolation",
+	"internal/client/operator": {
+		"internal/rules/queueing", "internal/client/operator", "internal/rules/queueing", "internal/rules/kafkaerr", "internal/rules/kafkaerr",
 		"internal/human", "internal/keylimit", "internal/timers", "protocol", "protocol/queue", "server/acl",
-		"internal/activity", "internal/coordinators", "internal/safetext", "internal/wire",
+		"internal/rules/queueing", "internal/rules/kafkaerr", "internal/safetext", "internal/wire",
 	},
 	"protocol/queue": {
-		"protocol", "log/batch", "internal/backlog", "internal/coordinators", "internal/explained",
-		"internal/isolation", "internal/deadletter", "internal/denial", "internal/schedule", "internal/timers",
-		"internal/keylimit", "internal/jobheader", "internal/priority", "internal/messageid", "internal/human",
+		"protocol", "log/batch", "internal/rules/queueing", "internal/rules/kafkaerr", "internal/rules/kafkaerr",
+		"internal/rules/kafkaerr", "internal/rules/queueing", "internal/rules/kafkaerr", "internal/rules/schedule", "internal/timers",
+		"internal/keylimit", "internal/rules/queueing", "internal/priority", "internal/rules/queueing", "internal/human",
 		"server/share",
 	},
 	// It reads the table of the handlers, but calls them only through an interface.
-	"server/gateway": {"internal/follow", "internal/timers", "raft", "server/access", "server/cluster", "server/handler", "server/internal/facts", "server/internal/parts", "server/peer"},
+	"server/gateway": {"internal/timers", "internal/timers", "raft", "server/access", "server/cluster", "server/handler", "server/internal/facts", "server/internal/parts", "server/peer"},
 }
 
 const (

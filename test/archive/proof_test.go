@@ -15,7 +15,7 @@ import (
 	"time"
 
 	"balsa/internal/archive/backup"
-	"balsa/internal/archive/claim"
+	"balsa/internal/archive/lease"
 	"balsa/protocol"
 )
 
@@ -41,9 +41,9 @@ func TestBackupMends(t *testing.T) {
 		writeMore("without the backup")
 		s.balsa(s.from("backup", "verify")...)
 
-		for _, lost := range []string{claim.Name, claim.LeasesFolder + "/"} {
+		for _, lost := range []string{lease.ClaimName, lease.LeasesFolder + "/"} {
 			s.removeAll(lost)
-			s.awaitObjects(claim.Name, "leases/node-1.json", "leases/node-2.json", "leases/node-3.json")
+			s.awaitObjects(lease.ClaimName, "leases/node-1.json", "leases/node-2.json", "leases/node-3.json")
 			writeMore("without " + lost)
 			if out := s.balsa(s.from("backup", "verify")...); strings.Contains(out, "warning") {
 				s.Errorf("verify prints %s", out)
@@ -77,12 +77,12 @@ func (s *suite) loseClaimAndLeases() {
 	for _, n := range s.Cluster.Nodes {
 		s.Must(n.Pause()) // or a node mends the one from the other
 	}
-	s.removeAll(claim.Name, claim.LeasesFolder+"/")
+	s.removeAll(lease.ClaimName, lease.LeasesFolder+"/")
 	for _, n := range s.Cluster.Nodes {
 		s.Must(n.Signal(syscall.SIGCONT))
 	}
 	remedy := s.awaitStatus(`is it mounted\?.* a file cluster.json there that contains (\{.*\})`)
-	s.Must(s.store.Put(s.Within(patience), claim.Name, []byte(remedy[1])))
+	s.Must(s.store.Put(s.Within(patience), lease.ClaimName, []byte(remedy[1])))
 }
 
 // TestPointStandsStill stops the only replica of a partition. No other node may vouch for a later

@@ -7,7 +7,7 @@ import (
 
 	"github.com/twmb/franz-go/pkg/kgo"
 
-	"balsa/internal/loadgen"
+	"balsa/internal/client/loadgen"
 	"balsa/test/bench/measure"
 )
 

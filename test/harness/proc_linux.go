@@ -10,14 +10,14 @@ import (
 	"syscall"
 	"time"
 
-	"balsa/internal/proc"
+	"balsa/internal/client/loadgen"
 )
 
 // CPUTime returns the user and system time that the processes have used.
 func CPUTime(pids ...int) (time.Duration, error) {
 	var total time.Duration
 	for _, pid := range pids {
-		used, err := proc.CPUTime(pid)
+		used, err := loadgen.ProcessCPUTime(pid)
 		if err != nil {
 			return 0, fmt.Errorf("CPU time of process %d: %w", pid, err)
 		}
@@ -36,7 +36,7 @@ func Switches(pids ...int) (int64, error) {
 		}
 		for _, t := range threads {
 			for _, name := range []string{"voluntary_ctxt_switches", "nonvoluntary_ctxt_switches"} {
-				n, err := proc.Field(pid, "task/"+t.Name()+"/status", name)
+				n, err := loadgen.ProcessField(pid, "task/"+t.Name()+"/status", name)
 				if errors.Is(err, fs.ErrNotExist) || errors.Is(err, syscall.ESRCH) {
 					break // the thread has ended
 				}
@@ -54,7 +54,7 @@ func Switches(pids ...int) (int64, error) {
 func Memory(pids ...int) (int64, error) {
 	var total int64
 	for _, pid := range pids {
-		kib, err := proc.Field(pid, "status", "VmRSS")
+		kib, err := loadgen.ProcessField(pid, "status", "VmRSS")
 		if err != nil {
 			return 0, err
 		}
@@ -65,7 +65,7 @@ func Memory(pids ...int) (int64, error) {
 
 // PeakMemory returns the most resident memory that a process has had, in bytes.
 func PeakMemory(pid int) (int64, error) {
-	kib, err := proc.Field(pid, "status", "VmHWM")
+	kib, err := loadgen.ProcessField(pid, "status", "VmHWM")
 	return kib << 10, err
 }
 
@@ -82,7 +82,7 @@ func ReadIO(pid int) (IO, error) {
 	for name, field := range map[string]*int64{
 		"rchar": &io.ReadCalls, "wchar": &io.WriteCalls, "read_bytes": &io.DiskRead,
 	} {
-		v, err := proc.Field(pid, "io", name)
+		v, err := loadgen.ProcessField(pid, "io", name)
 		if err != nil {
 			return IO{}, err
 		}
@@ -116,7 +116,7 @@ func DiskWritten() (int64, error) {
 }
 
 // Stopped says whether a process is stopped by SIGSTOP.
-func Stopped(pid int) (bool, error) { return proc.Stopped(pid) }
+func Stopped(pid int) (bool, error) { return loadgen.ProcessStopped(pid) }
 
 // Pause stops the process with SIGSTOP, and waits until it stands still.
 func (p *Process) Pause() error {

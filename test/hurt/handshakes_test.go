@@ -23,7 +23,7 @@ import (
 	"github.com/twmb/franz-go/pkg/kmsg"
 	"github.com/twmb/franz-go/pkg/sasl/scram"
 
-	"balsa/internal/testcert"
+	"balsa/internal/testenv"
 	"balsa/test/fixture"
 	"balsa/test/harness"
 )
@@ -60,8 +60,8 @@ func saslBegun() []byte {
 // and without these connections.
 func TestHurtHandshakes(t *testing.T) {
 	f := fixture.New(t, fixture.Options{Name: "hurt"})
-	ca := testcert.NewAuthority(t, "hurt")
-	cert, key := ca.Issue(t, testcert.Options{})
+	ca := testenv.NewCA(t, "hurt")
+	cert, key := ca.Issue(t, testenv.CertOptions{})
 	certFile, keyFile := filepath.Join(f.Dir, "cert.pem"), filepath.Join(f.Dir, "key.pem")
 	f.Must(os.WriteFile(certFile, cert, 0o600))
 	f.Must(os.WriteFile(keyFile, key, 0o600))

@@ -13,8 +13,8 @@ import (
 	"github.com/twmb/franz-go/pkg/kerr"
 	"github.com/twmb/franz-go/pkg/kmsg"
 
-	"balsa/internal/bounds"
-	"balsa/internal/explained"
+	"balsa/internal/rules/bounds"
+	"balsa/internal/rules/kafkaerr"
 	"balsa/log/batch"
 	"balsa/protocol/queue"
 )
@@ -88,7 +88,7 @@ var limitCases = map[bounds.Kind]limitCase{
 		req.SubscribedTopicNames, req.RebalanceTimeoutMillis = numbered(100, u.own()+"%0200d"), 10_000
 		req.Topics = []kmsg.ConsumerGroupHeartbeatRequestTopic{}
 		r := u.ask(req).(*kmsg.ConsumerGroupHeartbeatResponse)
-		return explained.Code(r.ErrorCode, r.ErrorMessage)
+		return kafkaerr.FromCode(r.ErrorCode, r.ErrorMessage)
 	})},
 	bounds.Patterns: {adder: each(func(u *user, n int) error {
 		req := kmsg.NewPtrConsumerGroupHeartbeatRequest()
@@ -96,7 +96,7 @@ var limitCases = map[bounds.Kind]limitCase{
 		req.SubscribedTopicRegex, req.RebalanceTimeoutMillis = new(u.own("pattern", n)), 10_000
 		req.Topics = []kmsg.ConsumerGroupHeartbeatRequestTopic{}
 		r := u.ask(req).(*kmsg.ConsumerGroupHeartbeatResponse)
-		return explained.Code(r.ErrorCode, r.ErrorMessage)
+		return kafkaerr.FromCode(r.ErrorCode, r.ErrorMessage)
 	})},
 	bounds.TransactionalIDs: {refusal: kerr.PolicyViolation.Message, adder: each(func(u *user, n int) error {
 		req := kmsg.NewPtrInitProducerIDRequest()
@@ -136,7 +136,7 @@ func addACLs(u *user, n int) error {
 		})
 	}
 	r := u.ask(req).(*kmsg.CreateACLsResponse).Results[len(req.Creations)-1]
-	return explained.Code(r.ErrorCode, r.ErrorMessage)
+	return kafkaerr.FromCode(r.ErrorCode, r.ErrorMessage)
 }
 
 func addUsers(u *user, n int) error {
@@ -147,7 +147,7 @@ func addUsers(u *user, n int) error {
 		})
 	}
 	r := u.ask(req).(*kmsg.AlterUserSCRAMCredentialsResponse).Results[len(req.Upsertions)-1]
-	return explained.Code(r.ErrorCode, r.ErrorMessage)
+	return kafkaerr.FromCode(r.ErrorCode, r.ErrorMessage)
 }
 
 func addQuota(u *user, n int) error {
@@ -156,7 +156,7 @@ func addQuota(u *user, n int) error {
 		Ops:    []kmsg.AlterClientQuotasRequestEntryOp{{Key: "producer_byte_rate", Value: 1000}},
 	}}}
 	r := u.ask(req).(*kmsg.AlterClientQuotasResponse).Entries[0]
-	return explained.Code(r.ErrorCode, r.ErrorMessage)
+	return kafkaerr.FromCode(r.ErrorCode, r.ErrorMessage)
 }
 
 func addOffsets(u *user) adder {
@@ -174,7 +174,7 @@ func addOffsets(u *user) adder {
 func (u *user) subscribe(group string, topics ...string) error {
 	req := &kmsg.ShareGroupHeartbeatRequest{Version: 1, GroupID: group, MemberID: "m", SubscribedTopicNames: topics}
 	r := u.ask(req).(*kmsg.ShareGroupHeartbeatResponse)
-	return explained.Code(r.ErrorCode, r.ErrorMessage)
+	return kafkaerr.FromCode(r.ErrorCode, r.ErrorMessage)
 }
 
 // batch returns a batch whose records have the texts as keys and values. by may be nil.
@@ -196,7 +196,7 @@ func (u *user) produce(topic string, batches ...[]byte) (err error) {
 	}
 	req := &kmsg.ProduceRequest{Version: 9, Acks: -1, TimeoutMillis: 20_000, Topics: []kmsg.ProduceRequestTopic{t}}
 	for _, p := range u.ask(req).(*kmsg.ProduceResponse).Topics[0].Partitions {
-		err = errors.Join(err, explained.Code(p.ErrorCode, p.ErrorMessage))
+		err = errors.Join(err, kafkaerr.FromCode(p.ErrorCode, p.ErrorMessage))
 	}
 	return err
 }
@@ -222,9 +222,9 @@ func addShareGroups(u *user) adder {
 		}
 		r := u.ask(req).(*kmsg.AlterShareGroupOffsetsResponse)
 		if r.ErrorCode != 0 {
-			return explained.Code(r.ErrorCode, r.ErrorMessage)
+			return kafkaerr.FromCode(r.ErrorCode, r.ErrorMessage)
 		}
-		return explained.Code(r.Topics[0].Partitions[0].ErrorCode, r.Topics[0].Partitions[0].ErrorMessage)
+		return kafkaerr.FromCode(r.Topics[0].Partitions[0].ErrorCode, r.Topics[0].Partitions[0].ErrorMessage)
 	}
 }
 
@@ -284,7 +284,7 @@ func (u *user) openSession(n int, partitions int32) error {
 	}
 	req.Topics = append(req.Topics, t)
 	r := u.ask(req).(*kmsg.ShareFetchResponse)
-	return explained.Code(r.ErrorCode, r.ErrorMessage)
+	return kafkaerr.FromCode(r.ErrorCode, r.ErrorMessage)
 }
 
 const noSession = "the fetch got no session"

@@ -17,7 +17,7 @@ import (
 	"github.com/twmb/franz-go/pkg/kmsg"
 	"github.com/twmb/franz-go/pkg/sasl/plain"
 
-	"balsa/internal/explained"
+	"balsa/internal/rules/kafkaerr"
 	"balsa/protocol"
 	"balsa/protocol/queue"
 	"balsa/server/cluster"
@@ -150,7 +150,7 @@ func (u *user) create(name string, partitions int32, configs ...string) (id [16]
 	}
 	req := &kmsg.CreateTopicsRequest{Version: 7, TimeoutMillis: 20_000, Topics: []kmsg.CreateTopicsRequestTopic{t}}
 	r := u.ask(req).(*kmsg.CreateTopicsResponse).Topics[0]
-	return r.TopicID, explained.Code(r.ErrorCode, r.ErrorMessage)
+	return r.TopicID, kafkaerr.FromCode(r.ErrorCode, r.ErrorMessage)
 }
 
 // alteration returns a request that sets the configs NAME=VALUE, and removes those without a value.
@@ -168,7 +168,7 @@ func alteration(kind kmsg.ConfigResourceType, name string, configs ...string) *k
 
 func (u *user) alter(req *kmsg.IncrementalAlterConfigsRequest) error {
 	r := u.ask(req).(*kmsg.IncrementalAlterConfigsResponse).Resources[0]
-	return explained.Code(r.ErrorCode, r.ErrorMessage)
+	return kafkaerr.FromCode(r.ErrorCode, r.ErrorMessage)
 }
 
 func (u *user) configure(group string, configs ...string) error {

@@ -16,7 +16,7 @@ import (
 
 	"balsa/internal/keylimit"
 	"balsa/internal/priority"
-	"balsa/internal/schedule"
+	"balsa/internal/rules/schedule"
 	queues "balsa/protocol/queue"
 )
 

@@ -12,7 +12,6 @@ import (
 	"time"
 
 	"balsa/internal/archive/archivetest"
-	"balsa/internal/archive/claim"
 	"balsa/internal/archive/health"
 	"balsa/internal/archive/lease"
 	"balsa/internal/archive/store"
@@ -27,7 +26,7 @@ import (
 type fixture struct {
 	*archivetest.Node
 	opened  *store.Opened
-	claim   claim.Claim
+	claim   lease.Claim
 	lease   *testLease
 	writer  *Writer
 	auditor *auditor
@@ -57,7 +56,7 @@ func newFixture(t *testing.T, configs ...string) *fixture {
 	var err error
 	f.opened, err = store.Wrap(f.Store, "")
 	f.Must(err)
-	f.claim, f.lease = claim.New(f.opened, "test", 1), &testLease{f: f}
+	f.claim, f.lease = lease.NewClaim(f.opened, "test", 1), &testLease{f: f}
 	f.Must(f.claim.Write(t.Context(), f.opened))
 	f.newWriter()
 	return f

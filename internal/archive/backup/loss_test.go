@@ -10,7 +10,6 @@ import (
 	"time"
 
 	"balsa/internal/archive/archivetest"
-	"balsa/internal/archive/claim"
 	"balsa/internal/archive/lease"
 	"balsa/internal/archive/store"
 	"balsa/internal/archive/store/storetest"
@@ -55,8 +54,8 @@ func (f *fixture) backupObjects() []string {
 func TestEveryLostObjectIsNamed(t *testing.T) {
 	f := newFixture(t)
 	f.history(20, rand.New(rand.NewPCG(1, 1)))
-	f.Store.Set(claim.LeasesFolder+"/node-1.after-x", nil)
-	for _, name := range append(f.backupObjects(), claim.Name, lease.Name(1)) {
+	f.Store.Set(lease.LeasesFolder+"/node-1.after-x", nil)
+	for _, name := range append(f.backupObjects(), lease.ClaimName, lease.Name(1)) {
 		if strings.HasSuffix(name, string(kindMetadata)) {
 			continue // TestTheLossOfAllMetadataIsNoYoungBackup
 		}
@@ -230,7 +229,7 @@ func TestAPromotionNeverMixesHistories(t *testing.T) {
 	other := newFixture(t) // the copy, with other records at the same indexes
 	other.Store, other.opened, other.now = f.Store, f.opened, f.now
 	var err error
-	other.claim, err = f.claim.Promote(t.Context(), f.opened, claim.Promotion{Timeline: 2, ID: "x", Began: f.now.UnixMilli() + 1})
+	other.claim, err = f.claim.Promote(t.Context(), f.opened, lease.Promotion{Timeline: 2, ID: "x", Began: f.now.UnixMilli() + 1})
 	f.Must(err)
 	if _, err := Open(t.Context(), f.opened, Latest); !errors.Is(err, ErrNoBackup) || !strings.Contains(err.Error(), "--at") {
 		t.Errorf("before the first round of the new timeline: %v", err)

@@ -4,7 +4,7 @@ import (
 	"testing"
 	"testing/synctest"
 
-	"balsa/internal/archive/claim"
+	"balsa/internal/archive/lease"
 	"balsa/internal/archive/store"
 	"balsa/internal/archive/store/storetest"
 )
@@ -16,7 +16,7 @@ func TestAReaderOpensAlthoughEverySecondRequestFails(t *testing.T) {
 		if err != nil {
 			t.Fatal(err)
 		}
-		memory.Set(claim.Name, []byte(claim.New(opened, "test", 1).String()))
+		memory.Set(lease.ClaimName, []byte(lease.NewClaim(opened, "test", 1).String()))
 		memory.Intercept(func(storetest.Op, string) (fault storetest.Fault) {
 			if requests++; requests%2 == 0 {
 				fault.Before = errStore

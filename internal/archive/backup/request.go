@@ -9,7 +9,6 @@ import (
 	"sync/atomic"
 	"time"
 
-	"balsa/internal/archive/claim"
 	"balsa/internal/archive/lease"
 	"balsa/internal/archive/store"
 	"balsa/server/cluster"
@@ -27,7 +26,7 @@ func Open(ctx context.Context, s *store.Opened, at int64) (*Reader, error) {
 		return nil, r.explainNoPoint(ctx, at)
 	case slices.Contains(r.missing, errNoClaim):
 		return nil, fmt.Errorf("%w in %s: it has neither a folder %s nor a %s",
-			ErrNoBackup, s.Location, Root, claim.Name)
+			ErrNoBackup, s.Location, Root, lease.ClaimName)
 	}
 	return nil, fmt.Errorf("%w in %s: its cluster does not have the setting backup", ErrNoBackup, s.Location)
 }

@@ -8,7 +8,6 @@ import (
 	"slices"
 	"strings"
 
-	"balsa/internal/archive/claim"
 	"balsa/internal/archive/lease"
 	"balsa/internal/archive/store"
 	"balsa/raft"
@@ -22,7 +21,7 @@ type Timeline struct {
 }
 
 // TimelineOf returns the present timeline of an archive.
-func TimelineOf(c claim.Claim) Timeline { return Timeline{c.Timeline(), c.Promotion.Began} }
+func TimelineOf(c lease.Claim) Timeline { return Timeline{c.Timeline(), c.Promotion.Began} }
 
 const timelineFormat = "timeline-%d-%d"
 
@@ -89,16 +88,16 @@ func (r *Reader) EarlierHint() string {
 
 // archive is the part of an archive that is not encrypted.
 type archive struct {
-	claim   claim.Claim // zero if neither its object nor a lease is left
+	claim   lease.Claim // zero if neither its object nor a lease is left
 	leases  []*lease.Lease
 	missing []error
 }
 
-var errNoClaim = errors.New("the store has lost " + claim.Name)
+var errNoClaim = errors.New("the store has lost " + lease.ClaimName)
 
 func readArchive(ctx context.Context, s *store.Opened) (a archive, err error) {
 	var lost bool
-	if a.claim, lost, err = lease.ReadClaim(ctx, s); errors.Is(err, store.ErrNotFound) {
+	if a.claim, lost, err = lease.ReadOrRecoverClaim(ctx, s); errors.Is(err, store.ErrNotFound) {
 		s.Anchor("") // the objects of the backup are all that a reader needs
 		lost, err = true, nil
 	}

@@ -13,7 +13,7 @@ import (
 	"balsa/internal/archive/health"
 	"balsa/internal/archive/object"
 	"balsa/internal/bytepool"
-	"balsa/internal/sendfile"
+	"balsa/internal/netio"
 	"balsa/log"
 	"balsa/log/batch"
 	"balsa/log/vfs"
@@ -93,7 +93,7 @@ func (f *chunkFile) size() int64 { return f.marks[len(f.marks)-1].pos }
 // reader returns the batches. The file must be acquired.
 func (f *chunkFile) reader() io.ReaderAt {
 	if f.path == "" {
-		return sendfile.Bytes(f.data)
+		return netio.SendFileBytes(f.data)
 	}
 	return f.file
 }

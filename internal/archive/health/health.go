@@ -12,7 +12,7 @@ import (
 	"sync"
 	"time"
 
-	"balsa/internal/seldom"
+	"balsa/internal/throttle"
 )
 
 // Activity is a kind of work with the archive.
@@ -58,7 +58,7 @@ const (
 // Board holds the present problems. It is safe for concurrent use.
 type Board struct {
 	logger *slog.Logger
-	lines  seldom.Lines[Activity]
+	lines  throttle.LogLines[Activity]
 
 	mu       sync.Mutex // guards problems
 	problems map[Activity]map[string]Problem

@@ -8,7 +8,6 @@ import (
 	"strings"
 	"time"
 
-	"balsa/internal/archive/claim"
 	"balsa/internal/timers"
 )
 
@@ -26,7 +25,7 @@ type Cluster struct {
 
 // Acquire takes the lease in the timeline of a claim. It may wait for WatchTime. The error is
 // ErrFenced if the node is a copy; it has then changed nothing in the store.
-func (h *Holder) Acquire(ctx context.Context, c claim.Claim, cluster Cluster) error {
+func (h *Holder) Acquire(ctx context.Context, c Claim, cluster Cluster) error {
 	h.renewing.Lock()
 	defer h.renewing.Unlock()
 	h.claim = c
@@ -57,7 +56,7 @@ func (h *Holder) Acquire(ctx context.Context, c claim.Claim, cluster Cluster) er
 
 // Inspect returns ErrFenced if the lease shows at first sight that the node is a copy. It is for a
 // node that has not found its cluster, and it changes nothing but the State.
-func (h *Holder) Inspect(ctx context.Context, c claim.Claim) error {
+func (h *Holder) Inspect(ctx context.Context, c Claim) error {
 	h.renewing.Lock()
 	defer h.renewing.Unlock()
 	h.claim = c
@@ -87,7 +86,7 @@ func (e suspicion) Error() string { return string(e) }
 
 // follow moves the disk record to the timeline of a claim. It fails if that timeline is another
 // cluster's, or if the node is known to be a copy.
-func (h *Holder) follow(c claim.Claim, promotion string) error {
+func (h *Holder) follow(c Claim, promotion string) error {
 	switch disk, p := &h.disk, c.Promotion; {
 	case disk.isIn(c):
 	case disk.Archive == c.Archive && disk.Timeline > c.Timeline():
@@ -280,11 +279,11 @@ func (h *Holder) race(ctx context.Context, l *Lease) (string, error) {
 	if _, err := h.advance(); err != nil {
 		return "", err
 	}
-	won, err := claim.Create(ctx, h.Store, claim.LeasesFolder+"/"+token, []byte(h.process))
+	won, err := CreateClaim(ctx, h.Store, LeasesFolder+"/"+token, []byte(h.process))
 	if err != nil || h.disk.knows(Version{Process: string(won)}) { // an earlier process may have crashed here
 		return token, err
 	}
-	return "", h.awaitWinner(ctx, claim.LeasesFolder+"/"+token)
+	return "", h.awaitWinner(ctx, LeasesFolder+"/"+token)
 }
 
 var errStaleToken = errors.New("deleted the token of a process that never took the lease")
@@ -308,10 +307,10 @@ func (h *Holder) awaitWinner(ctx context.Context, token string) error {
 
 // deleteTokens deletes the node's tokens but one. That one tells readers that there is a lease.
 func (h *Holder) deleteTokens(ctx context.Context, kept string) {
-	names, _ := h.Store.Plain.List(ctx, claim.LeasesFolder) // the next start tries again
+	names, _ := h.Store.Plain.List(ctx, LeasesFolder) // the next start tries again
 	for _, name := range names {
 		if name != kept && strings.HasPrefix(name, tokenPrefix(h.Node)) {
-			_ = h.Store.Plain.Delete(ctx, claim.LeasesFolder+"/"+name)
+			_ = h.Store.Plain.Delete(ctx, LeasesFolder+"/"+name)
 		}
 	}
 }

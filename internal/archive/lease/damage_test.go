@@ -7,7 +7,6 @@ import (
 	"testing"
 	"time"
 
-	"balsa/internal/archive/claim"
 	"balsa/internal/archive/store"
 	"balsa/internal/archive/store/storetest"
 )
@@ -39,7 +38,7 @@ func (w *world) changePuts(prefix string) {
 func TestAChangedTokenIsNoRival(t *testing.T) {
 	inBothStores(t, func(w *world) {
 		n := w.newNode("original")
-		w.changePuts(claim.LeasesFolder + "/" + tokenPrefix(1))
+		w.changePuts(LeasesFolder + "/" + tokenPrefix(1))
 		err := n.start()
 		if w.memory.Intercept(nil); errors.Is(err, errStaleToken) {
 			err = n.acquire()
@@ -107,11 +106,11 @@ func TestANewDiskInACopyIsFenced(t *testing.T) {
 func TestAChangedClaimDoesNotStay(t *testing.T) {
 	inBothStores(t, func(w *world) {
 		n := w.running()
-		w.changePuts(claim.Name)
+		w.changePuts(ClaimName)
 		if err := w.claim.Write(w.Context(), n.opened); !errors.Is(err, store.ErrDamaged) {
 			w.Errorf("write: %v", err)
 		}
-		if c, lost, err := ReadClaim(w.Context(), n.opened); c != w.claim || !lost || err != nil {
+		if c, lost, err := ReadOrRecoverClaim(w.Context(), n.opened); c != w.claim || !lost || err != nil {
 			w.Errorf("the claim is %v, lost %t: %v", c, lost, err)
 		}
 	})

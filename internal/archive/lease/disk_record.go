@@ -8,7 +8,6 @@ import (
 	"slices"
 	"time"
 
-	"balsa/internal/archive/claim"
 	"balsa/internal/platform"
 	"balsa/log/vfs"
 )
@@ -63,13 +62,13 @@ func (r *diskRecord) write(fsys vfs.FS, path string) error {
 }
 
 // isIn reports whether the disk record belongs to the timeline of a claim.
-func (r *diskRecord) isIn(c claim.Claim) bool {
+func (r *diskRecord) isIn(c Claim) bool {
 	return r.Archive == c.Archive && r.Promotion == c.Promotion.ID
 }
 
 // enter begins a timeline, in which the disk knows no lease yet. Only a promotion makes a copy an
 // original: an archive that is begun anew after a loss is the original's too.
-func (r *diskRecord) enter(c claim.Claim) {
+func (r *diskRecord) enter(c Claim) {
 	r.Archive, r.Promotion, r.Timeline = c.Archive, c.Promotion.ID, c.Timeline()
 	r.Versions, r.Renewed, r.Progress = nil, time.Time{}, Progress{}
 	if c.Promotion.ID != "" {

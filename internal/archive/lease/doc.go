@@ -10,4 +10,6 @@
 //
 // A node writes only while its last renewal is recent, and reads the lease before each renewal. So
 // it stops before the watch of a successor ends.
+//
+// The claim keeps other clusters out of an archive (claim.go).
 package lease

@@ -9,7 +9,6 @@ import (
 	"sync"
 	"time"
 
-	"balsa/internal/archive/claim"
 	"balsa/internal/archive/store"
 	"balsa/log/vfs"
 )
@@ -48,7 +47,7 @@ type State struct {
 	Version Version `json:"version,omitzero"` // of the last renewal that the store has confirmed
 	// Copy is the reason why the node is fenced; empty if it is not.
 	Copy string `json:"copy,omitempty"`
-	// CopyIn is the claim.Claim.ID of the timeline for which the node's own disk is too old. It is 0
+	// CopyIn is the lease.Claim.ID of the timeline for which the node's own disk is too old. It is 0
 	// if the node is fenced for another reason.
 	CopyIn uint64 `json:"copy_in,omitempty"`
 	// Rival is the holder of the lease of a fenced node, as long as that may still be running.
@@ -75,7 +74,7 @@ type Holder struct {
 	// renewing serialises the I/O of renewals, and guards the fields up to mu.
 	renewing   sync.Mutex
 	disk       diskRecord
-	claim      claim.Claim
+	claim      Claim
 	seen       Version   // the lease of another process at the last look
 	seenAt     time.Time // when it first had that version
 	copiedPeer *int32    // a node of the cluster that was a copy when it last answered

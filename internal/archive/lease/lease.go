@@ -12,15 +12,14 @@ import (
 	"strings"
 	"time"
 
-	"balsa/internal/archive/claim"
 	"balsa/internal/archive/store"
 )
 
 // Lease is the content of a node's object. It is not encrypted, like the claim.
 type Lease struct {
 	// Claim repeats the archive's claim, so that its loss can be mended.
-	Claim claim.Claim `json:"claim"`
-	Node  int32       `json:"node"`
+	Claim Claim `json:"claim"`
+	Node  int32 `json:"node"`
 	Version
 	Renewed  time.Time `json:"renewed"`
 	Holder   string    `json:"holder"`             // the host and the data directory
@@ -41,7 +40,7 @@ const maxBytes = 4 << 20
 func baseName(node int32) string { return fmt.Sprintf("node-%d.json", node) }
 
 // Name returns the name of a node's lease in the store.
-func Name(node int32) string { return claim.LeasesFolder + "/" + baseName(node) }
+func Name(node int32) string { return LeasesFolder + "/" + baseName(node) }
 
 // tokenPrefix begins the base names of a node's tokens. A process creates one when it takes the
 // lease over.
@@ -102,7 +101,7 @@ func Edit(object []byte, change func([]byte) []byte) []byte {
 
 // ReadAll returns the leases of all nodes. lost are the nodes whose lease is missing or damaged.
 func ReadAll(ctx context.Context, s *store.Opened) (leases []*Lease, lost []int32, err error) {
-	names, err := s.Plain.List(ctx, claim.LeasesFolder)
+	names, err := s.Plain.List(ctx, LeasesFolder)
 	if err != nil {
 		return nil, nil, err
 	}
@@ -127,10 +126,10 @@ func ReadAll(ctx context.Context, s *store.Opened) (leases []*Lease, lost []int3
 	return leases, lost, nil
 }
 
-// ReadClaim is claim.Read, but takes the claim from the leases if the store has lost its object. It
+// ReadOrRecoverClaim is lease.ReadClaim, but takes the claim from the leases if the store has lost its object. It
 // then returns lost. The archive must have had a claim before.
-func ReadClaim(ctx context.Context, s *store.Opened) (c claim.Claim, lost bool, err error) {
-	c, missing := claim.Read(ctx, s)
+func ReadOrRecoverClaim(ctx context.Context, s *store.Opened) (c Claim, lost bool, err error) {
+	c, missing := ReadClaim(ctx, s)
 	if !errors.Is(missing, store.ErrNotFound) {
 		return c, false, missing
 	}
@@ -138,7 +137,7 @@ func ReadClaim(ctx context.Context, s *store.Opened) (c claim.Claim, lost bool, 
 	s.Anchor("")
 	leases, _, err := ReadAll(ctx, s)
 	if err != nil || len(leases) == 0 {
-		s.Anchor(claim.Name)
+		s.Anchor(ClaimName)
 		return c, false, cmp.Or(err, missing)
 	}
 	c = latest(leases).Claim

@@ -11,7 +11,6 @@ import (
 	"testing/synctest"
 	"time"
 
-	"balsa/internal/archive/claim"
 	"balsa/internal/archive/store"
 	"balsa/internal/archive/store/storetest"
 	"balsa/internal/platform"
@@ -22,7 +21,7 @@ import (
 type world struct {
 	*testing.T
 	memory *storetest.Memory
-	claim  claim.Claim
+	claim  Claim
 }
 
 // node is a data directory of node 1, and the process that runs in it.
@@ -46,7 +45,7 @@ func inBothStores(t *testing.T, test func(*world)) {
 				w := &world{T: t, memory: storetest.New()}
 				w.memory.SetConditional(conditional)
 				opened := w.newNode("").opened
-				w.claim = claim.New(opened, "c", 1)
+				w.claim = NewClaim(opened, "c", 1)
 				w.must(w.claim.Write(t.Context(), opened))
 				test(w)
 			})
@@ -162,7 +161,7 @@ func TestAnImageIsFencedInPlaceOfAnOriginalThatHasWrittenSince(t *testing.T) {
 		}
 		w.memory.Lose(Name(1))
 		image.checkFenced("copy of the past")
-		w.claim = claim.New(image.opened, "c", 7) // the archive is lost, and is begun anew
+		w.claim = NewClaim(image.opened, "c", 7) // the archive is lost, and is begun anew
 		w.must(w.claim.Write(w.Context(), image.opened))
 		image.checkFenced("copy of the past")
 		w.must(original.start())
@@ -193,7 +192,7 @@ func TestARestartWaitsOnlyIfAnotherProcessMayLive(t *testing.T) {
 				w.Errorf("restart %d took %v, and has the progress %+v", want, took, n.Progress())
 			}
 		}
-		if names, _ := w.memory.List(w.Context(), claim.LeasesFolder); len(names) != 2 {
+		if names, _ := w.memory.List(w.Context(), LeasesFolder); len(names) != 2 {
 			w.Errorf("%q, want a lease and a token", names)
 		}
 	})
@@ -299,9 +298,9 @@ func TestManyFailedStartsFenceNobody(t *testing.T) {
 func TestALostClaimIsInTheLeases(t *testing.T) {
 	inBothStores(t, func(w *world) {
 		n := w.running()
-		w.memory.Lose(claim.Name)
+		w.memory.Lose(ClaimName)
 		time.Sleep(renewInterval)
-		if c, lost, err := ReadClaim(w.Context(), n.opened); c != w.claim || !lost || err != nil || n.State().Held {
+		if c, lost, err := ReadOrRecoverClaim(w.Context(), n.opened); c != w.claim || !lost || err != nil || n.State().Held {
 			w.Errorf("%+v, %v, %v; state %+v", c, lost, err, n.State())
 		}
 	})
@@ -356,7 +355,7 @@ func TestAPromotionChangesSides(t *testing.T) {
 		first := w.claim
 		for _, id := range []string{"x", "too late"} {
 			var err error
-			if w.claim, err = first.Promote(w.Context(), image.opened, claim.Promotion{Timeline: 2, ID: id}); w.claim.Promotion.ID != "x" {
+			if w.claim, err = first.Promote(w.Context(), image.opened, Promotion{Timeline: 2, ID: id}); w.claim.Promotion.ID != "x" {
 				w.Errorf("%+v, %v", w.claim, err)
 			}
 		}

@@ -8,7 +8,6 @@ import (
 	"sync"
 	"time"
 
-	"balsa/internal/archive/claim"
 	"balsa/internal/archive/store"
 )
 
@@ -43,10 +42,10 @@ func (h *Holder) renewIf(ctx context.Context, needed func() bool, release bool) 
 // checkStillHeld gives the lease up if the store has another claim, or another holder. Acquire then
 // finds out why. A lease that is missing or older is written again: the store has lost a write.
 func (h *Holder) checkStillHeld(ctx context.Context) error {
-	var c claim.Claim
+	var c Claim
 	var claimErr error
 	var reading sync.WaitGroup
-	reading.Go(func() { c, claimErr = claim.Read(ctx, h.Store) })
+	reading.Go(func() { c, claimErr = ReadClaim(ctx, h.Store) })
 	l, err := h.read(ctx)
 	reading.Wait()
 	lost := claimErr == nil && c != h.claim || errors.Is(claimErr, store.ErrNotFound) ||

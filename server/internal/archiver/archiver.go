@@ -1,6 +1,10 @@
 // Package archiver runs the archive of one node: it makes sure that the store is this cluster's,
 // takes the node's lease, and then runs the tier, the backup and the restores of topics. All methods
 // of a nil Archiver do nothing, so a node without an archive has none of this.
+//
+// The files restore_*.go make logs from a backup: all logs of a node of a new cluster, or those of
+// one topic for a running cluster. They only read the backup. The segments of tiered topics are
+// copied to the archive of the cluster that gets them, so no object has two owners.
 package archiver
 
 import (
@@ -23,7 +27,6 @@ import (
 	"balsa/raft"
 	"balsa/server/cluster"
 	"balsa/server/config"
-	"balsa/server/internal/restore"
 	"balsa/server/peer"
 )
 
@@ -63,7 +66,7 @@ type Archiver struct {
 	lease     *lease.Holder
 	health    *health.Board
 	cache     *cache.Cache
-	topics    *restore.Topics
+	topics    *TopicRestorer
 	deleted   *deletions
 	pace      *timers.Pacer
 	started   chan error    // gets the verdict on the settings, once
@@ -109,7 +112,7 @@ func Open(c Config) (*Archiver, error) {
 	if err := a.openLease(); err != nil {
 		return nil, err
 	}
-	a.topics, err = restore.NewTopics(restore.TopicsConfig{
+	a.topics, err = NewTopicRestorer(TopicRestorerConfig{
 		Node: raft.NodeID(s.NodeID), FS: c.Platform.FS, Dir: filepath.Join(dir, "restore"), Archive: a.leased,
 		Resolver: c.Resolver, Image: c.Machine.Image, Health: a.health, Logger: c.Logger,
 	})

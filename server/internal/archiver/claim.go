@@ -11,7 +11,6 @@ import (
 
 	"balsa/internal/archive/backup"
 	"balsa/internal/archive/catalog"
-	"balsa/internal/archive/claim"
 	"balsa/internal/archive/lease"
 	"balsa/internal/archive/store"
 	"balsa/internal/platform"
@@ -50,20 +49,20 @@ func (a *Archiver) tellStart(verdict error) {
 // claim returns the claim of this cluster, and whether the store has lost its object. Only the
 // controller writes the first one, and then raises cluster.FeatureArchive. So a node that looks at
 // another place, such as a folder on its own disk, finds no claim and is refused.
-func (a *Archiver) claim(ctx context.Context, c Cluster) (claimed claim.Claim, lost bool, err error) {
+func (a *Archiver) claim(ctx context.Context, c Cluster) (claimed lease.Claim, lost bool, err error) {
 	image := a.Machine.Image()
-	fresh := claim.New(a.store, image.ClusterID, uint32(time.Now().UnixNano()))
+	fresh := lease.NewClaim(a.store, image.ClusterID, uint32(time.Now().UnixNano()))
 	if image.Feature(cluster.FeatureArchive) == 0 {
 		claimed, err = a.firstClaim(ctx, c, fresh)
 		return claimed, false, err
 	}
-	claimed, lost, err = lease.ReadClaim(ctx, a.store)
+	claimed, lost, err = lease.ReadOrRecoverClaim(ctx, a.store)
 	if errors.Is(err, store.ErrNotFound) {
 		err = fmt.Errorf("%w: the cluster has an archive, but %s is not it. "+
 			"All nodes need the same bucket, or a folder that they share: "+
 			"is it mounted? To move the archive, use `balsa archive copy`. "+
 			"If it is lost for good, begin a new one with a file %s there that contains %s",
-			store.ErrSettings, a.store.Location, claim.Name, fresh)
+			store.ErrSettings, a.store.Location, lease.ClaimName, fresh)
 	}
 	if err != nil {
 		return claimed, false, err
@@ -73,9 +72,9 @@ func (a *Archiver) claim(ctx context.Context, c Cluster) (claimed claim.Claim, l
 
 // firstClaim begins the archive if this node is the controller. Other nodes only check that the
 // place is not another cluster's.
-func (a *Archiver) firstClaim(ctx context.Context, c Cluster, fresh claim.Claim) (claimed claim.Claim, err error) {
+func (a *Archiver) firstClaim(ctx context.Context, c Cluster, fresh lease.Claim) (claimed lease.Claim, err error) {
 	if a.ledMetadata(ctx, c, false) != nil {
-		if claimed, err = claim.Take(ctx, a.store, fresh, catalog.Root, backup.Root); err != nil {
+		if claimed, err = lease.TakeClaim(ctx, a.store, fresh, catalog.Root, backup.Root); err != nil {
 			return claimed, err
 		}
 		if err := c.RaiseFeature(ctx); err != nil {
@@ -86,8 +85,8 @@ func (a *Archiver) firstClaim(ctx context.Context, c Cluster, fresh claim.Claim)
 	}
 	// It lists first, because a client of NFS remembers for a minute that a name was missing.
 	names, err := a.store.List(ctx, "")
-	if err == nil && slices.Contains(names, claim.Name) {
-		if claimed, err = claim.Read(ctx, a.store); err == nil {
+	if err == nil && slices.Contains(names, lease.ClaimName) {
+		if claimed, err = lease.ReadClaim(ctx, a.store); err == nil {
 			err = claimed.Check(a.store, fresh.Cluster)
 		}
 	}

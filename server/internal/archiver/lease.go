@@ -11,7 +11,6 @@ import (
 
 	"balsa/internal/archive/backup"
 	"balsa/internal/archive/catalog"
-	"balsa/internal/archive/claim"
 	"balsa/internal/archive/health"
 	"balsa/internal/archive/lease"
 	"balsa/internal/archive/store"
@@ -48,7 +47,7 @@ func (a *Archiver) awaitCluster(ctx context.Context, c Cluster) error {
 	var looking sync.WaitGroup
 	looking.Go(func() {
 		timers.Every(waiting, longestPause, func() {
-			if claimed, err := claim.Read(waiting, a.store); err == nil {
+			if claimed, err := lease.ReadClaim(waiting, a.store); err == nil {
 				if err := a.lease.Inspect(waiting, claimed); errors.Is(err, lease.ErrFenced) {
 					a.health.Report(health.Lease, "", err)
 				}
@@ -61,7 +60,7 @@ func (a *Archiver) awaitCluster(ctx context.Context, c Cluster) error {
 }
 
 // awaitLease returns the archive's claim when this node has its lease. ok is false if ctx has ended.
-func (a *Archiver) awaitLease(ctx context.Context, c Cluster) (claimed claim.Claim, ok bool) {
+func (a *Archiver) awaitLease(ctx context.Context, c Cluster) (claimed lease.Claim, ok bool) {
 	if a.isProven() {
 		a.tellStart(nil)
 	}
@@ -113,7 +112,7 @@ func (a *Archiver) awaitChange(ctx context.Context, wait time.Duration, changed 
 
 // acquire takes the lease, after a promotion if one is ordered. lost says that the store has lost
 // the claim's object.
-func (a *Archiver) acquire(ctx context.Context, c Cluster, claimed claim.Claim, lost bool) (_ claim.Claim, err error) {
+func (a *Archiver) acquire(ctx context.Context, c Cluster, claimed lease.Claim, lost bool) (_ lease.Claim, err error) {
 	ordered := a.promotion()
 	if ordered.Timeline > claimed.Timeline() && a.lease.MayPromote(ordered.ID) {
 		if claimed, err = a.promote(ctx, claimed, ordered); err != nil {
@@ -130,17 +129,17 @@ func (a *Archiver) acquire(ctx context.Context, c Cluster, claimed claim.Claim, 
 		},
 	})
 	if err == nil && lost {
-		a.Logger.Warn("the store has lost the archive's claim, which is written again", "object", claim.Name)
+		a.Logger.Warn("the store has lost the archive's claim, which is written again", "object", lease.ClaimName)
 		err = claimed.Write(ctx, a.store)
 	}
 	if err == nil {
-		err = claim.Start(ctx, a.store)
+		err = lease.MarkStarted(ctx, a.store)
 	}
 	return claimed, err
 }
 
 // ahead implements lease.Cluster.Ahead.
-func (a *Archiver) ahead(ctx context.Context, c Cluster, claimed claim.Claim, renewed time.Time) (string, error) {
+func (a *Archiver) ahead(ctx context.Context, c Cluster, claimed lease.Claim, renewed time.Time) (string, error) {
 	timeline := backup.TimelineOf(claimed)
 	if !renewed.IsZero() {
 		last := max(renewed.UnixMilli(), a.lease.Progress().Last)

@@ -6,21 +6,19 @@ import (
 	"time"
 
 	"balsa/internal/archive/backup"
-	"balsa/internal/archive/claim"
 	"balsa/internal/archive/lease"
-	"balsa/internal/archive/order"
 	"balsa/internal/archive/tier"
 	"balsa/server/cluster"
 )
 
 // promotion returns the last promotion that an operator has ordered; zero if there is none.
-func (a *Archiver) promotion() order.Promote {
-	p, _ := order.ParsePromote(a.Resolver.BrokerValue(a.Machine.Image(), order.PromoteConfig))
+func (a *Archiver) promotion() lease.Promote {
+	p, _ := lease.ParsePromote(a.Resolver.BrokerValue(a.Machine.Image(), lease.PromoteConfig))
 	return p
 }
 
 // promote begins a timeline, and returns the claim after that.
-func (a *Archiver) promote(ctx context.Context, claimed claim.Claim, ordered order.Promote) (claim.Claim, error) {
+func (a *Archiver) promote(ctx context.Context, claimed lease.Claim, ordered lease.Promote) (lease.Claim, error) {
 	leases, _, err := lease.ReadAll(ctx, a.store)
 	if err != nil {
 		return claimed, err
@@ -43,7 +41,7 @@ func (a *Archiver) promote(ctx context.Context, claimed claim.Claim, ordered ord
 	if _, err := tier.MarkTopics(ctx, a.store, ordered.Timeline, unknown); err != nil {
 		return claimed, err
 	}
-	claimed, err = claimed.Promote(ctx, a.store, claim.Promotion{
+	claimed, err = claimed.Promote(ctx, a.store, lease.Promotion{
 		Timeline: ordered.Timeline, ID: ordered.ID, Began: began,
 		KeepUntil: max(began+keep.Milliseconds(), claimed.Promotion.KeepUntil),
 	})
@@ -57,7 +55,7 @@ func (a *Archiver) promote(ctx context.Context, claimed claim.Claim, ordered ord
 // orderedSnapshots returns the time up to which an operator has asked for new snapshots. An order
 // from a clock that is ahead waits for its time.
 func (a *Archiver) orderedSnapshots() int64 {
-	upTo, err := strconv.ParseInt(a.Resolver.BrokerValue(a.Machine.Image(), order.SnapshotConfig), 10, 64)
+	upTo, err := strconv.ParseInt(a.Resolver.BrokerValue(a.Machine.Image(), lease.SnapshotConfig), 10, 64)
 	if err != nil || upTo > time.Now().UnixMilli() {
 		return 0
 	}

@@ -7,9 +7,7 @@ import (
 	"time"
 
 	"balsa/internal/archive/backup"
-	"balsa/internal/archive/claim"
 	"balsa/internal/archive/health"
-	"balsa/internal/archive/inventory"
 	"balsa/internal/archive/lease"
 	"balsa/internal/archive/tier"
 	"balsa/raft"
@@ -19,13 +17,13 @@ import (
 // workers are the parts that write to the store. They live as long as the node has its lease.
 type workers struct {
 	Cluster
-	claim     claim.Claim
+	claim     lease.Claim
 	tier      *tier.Tier
-	inventory *inventory.Writer
+	inventory *tier.InventoryWriter
 	backup    *backup.Writer // nil without the setting backup
 }
 
-func (a *Archiver) newWorkers(c Cluster, claimed claim.Claim) *workers {
+func (a *Archiver) newWorkers(c Cluster, claimed lease.Claim) *workers {
 	w, s := &workers{Cluster: c, claim: claimed}, a.Settings
 	w.tier = tier.New(tier.Config{
 		Store: a.leased, Leaders: a.Leaders, Pace: a.pace, Health: a.health, Logger: a.Logger,
@@ -33,7 +31,7 @@ func (a *Archiver) newWorkers(c Cluster, claimed claim.Claim) *workers {
 		Suspect:  func(upTo int64) { w.backup.Suspect(upTo) },
 		Timeline: claimed.Timeline(), KeepUntil: time.UnixMilli(claimed.Promotion.KeepUntil),
 	})
-	w.inventory = inventory.NewWriter(inventory.Config{
+	w.inventory = tier.NewInventoryWriter(tier.InventoryConfig{
 		Store: a.leased, Node: raft.NodeID(s.NodeID), Timeline: claimed.Timeline(),
 		Leaders: a.Leaders, Image: a.Machine.Image, Health: a.health,
 	})

@@ -4,7 +4,7 @@ import (
 	"sync"
 	"time"
 
-	"balsa/internal/bounds"
+	"balsa/internal/rules/bounds"
 )
 
 // maxRecent limits the entries of an expiring.

@@ -13,9 +13,9 @@ import (
 	"sync"
 	"time"
 
-	"balsa/internal/activity"
-	"balsa/internal/bounds"
 	"balsa/internal/distinct"
+	"balsa/internal/rules/bounds"
+	"balsa/internal/rules/queueing"
 	"balsa/raft"
 	"balsa/server/cluster"
 	"balsa/server/group"
@@ -66,7 +66,7 @@ func (n *Node) Run(ctx context.Context) {
 	for _, other := range n.others() {
 		n.copyFrom(ctx, other, interval/2)
 	}
-	ticker := time.NewTicker(activity.Interval)
+	ticker := time.NewTicker(queueing.SampleInterval)
 	defer ticker.Stop()
 	n.sample(ctx)
 	for {
@@ -179,13 +179,13 @@ func (n *Node) serveCopy(_ context.Context, _ raft.NodeID, q copyQuestion) (enco
 }
 
 // Answer answers a client. A subject without topics, or with one that does not exist, is unknown.
-func (n *Node) Answer(ctx context.Context, q activity.Question) *activity.Answer {
-	a := &activity.Answer{Now: time.Now(), Results: make([]activity.Result, len(q.Subjects))}
+func (n *Node) Answer(ctx context.Context, q queueing.ActivityRequest) *queueing.ActivityResponse {
+	a := &queueing.ActivityResponse{Now: time.Now(), Results: make([]queueing.Activity, len(q.Subjects))}
 	image := n.config.Image()
 	for i, s := range q.Subjects {
 		keys := keysOf(image, s)
 		n.mu.Lock()
-		a.Results[i] = activity.Result{Samples: n.store.samples(keys), Workers: unknown}
+		a.Results[i] = queueing.Activity{Samples: n.store.samples(keys), Workers: unknown}
 		n.mu.Unlock()
 	}
 	if q.Workers {
@@ -194,7 +194,7 @@ func (n *Node) Answer(ctx context.Context, q activity.Question) *activity.Answer
 	return a
 }
 
-func keysOf(image *cluster.Image, s activity.Subject) (keys []key) {
+func keysOf(image *cluster.Image, s queueing.Subject) (keys []key) {
 	id := digestOf(s.Group)
 	for _, name := range distinct.Of(s.Topics) {
 		t := image.TopicsByName[name]

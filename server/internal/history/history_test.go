@@ -5,7 +5,7 @@ import (
 	"testing"
 	"time"
 
-	"balsa/internal/activity"
+	"balsa/internal/rules/queueing"
 	"balsa/raft"
 )
 
@@ -112,7 +112,7 @@ func TestTimeWithoutControllerIsAGap(t *testing.T) {
 	inWorld(t, func(w *world) {
 		w.controller = raft.NoNode
 		w.work(9)
-		if n := w.ask("s").Workers; n != activity.Unknown {
+		if n := w.ask("s").Workers; n != queueing.UnknownCount {
 			t.Errorf("%d workers", n)
 		}
 		w.controller = 1

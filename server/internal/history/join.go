@@ -6,8 +6,8 @@ import (
 	"maps"
 	"slices"
 
-	"balsa/internal/backlog"
-	"balsa/internal/bounds"
+	"balsa/internal/rules/bounds"
+	"balsa/internal/rules/queueing"
 	"balsa/server/cluster"
 )
 
@@ -146,7 +146,7 @@ func (t topicReport) addShares(readings map[key]reading) {
 	}
 }
 
-// consumed returns the reading of a consumer group, by the rule of backlog.Lag.
+// consumed returns the reading of a consumer group, by the rule of queueing.Lag.
 func (t topicReport) consumed(c *commitsReport) reading {
 	r := reading{end: t.end, lag: t.stored, user: c.user, epoch: c.epoch, reset: c.reset}
 	for _, at := range c.offsets {
@@ -154,7 +154,7 @@ func (t topicReport) consumed(c *commitsReport) reading {
 			continue
 		}
 		p := t.partitions[at.partition]
-		r.lag += backlog.Lag(at.offset, p.start, p.end) - (p.end - p.start)
+		r.lag += queueing.Lag(at.offset, p.start, p.end) - (p.end - p.start)
 		// A first commit, or one after deleted records, passes records that the group has not read.
 		if at.offset >= p.start {
 			r.done += at.offset

@@ -7,7 +7,7 @@ import (
 	"testing"
 	"time"
 
-	"balsa/internal/bounds"
+	"balsa/internal/rules/bounds"
 	"balsa/raft"
 	"balsa/server/cluster"
 	"balsa/server/group"

@@ -5,7 +5,7 @@ import (
 	"slices"
 	"time"
 
-	"balsa/internal/bounds"
+	"balsa/internal/rules/bounds"
 	"balsa/server/cluster"
 	"balsa/server/group"
 )

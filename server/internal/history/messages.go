@@ -4,7 +4,7 @@ import (
 	"math"
 	"slices"
 
-	"balsa/internal/activity"
+	"balsa/internal/rules/queueing"
 	"balsa/internal/wire"
 	"balsa/server/peer"
 )
@@ -140,10 +140,10 @@ func (s *series) fields(f *peer.Fields) {
 	}
 }
 
-type workersQuestion struct{ activity.Question }
+type workersQuestion struct{ queueing.ActivityRequest }
 
 // Fields implements peer.Message.
-func (q *workersQuestion) Fields(f *peer.Fields) { q.Question.Fields((*wire.Fields)(f)) }
+func (q *workersQuestion) Fields(f *peer.Fields) { q.ActivityRequest.Fields((*wire.Fields)(f)) }
 
 type sightings []sighting
 

@@ -4,7 +4,7 @@ import (
 	"strings"
 	"testing"
 
-	"balsa/internal/activity"
+	"balsa/internal/rules/queueing"
 	"balsa/server/internal/messagetest"
 )
 
@@ -30,8 +30,8 @@ func messages() []messagetest.Example {
 		},
 		{
 			Name: "workers", Hex: "0100010167010174",
-			Message: &workersQuestion{activity.Question{
-				Subjects: []activity.Subject{{Group: "g", Topics: []string{"t"}}},
+			Message: &workersQuestion{queueing.ActivityRequest{
+				Subjects: []queueing.Subject{{Group: "g", Topics: []string{"t"}}},
 			}},
 		},
 		{Name: "sightings", Hex: "010102016d0163016804", Message: &sightings{{identity{"m", "c", "h"}, 1, 2}}},

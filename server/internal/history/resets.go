@@ -3,7 +3,7 @@ package history
 import (
 	"time"
 
-	"balsa/internal/activity"
+	"balsa/internal/rules/queueing"
 )
 
 // resets tells a reset of a consumer group's offsets from its work. A reset is a commit without a
@@ -36,5 +36,5 @@ func (n *Node) CommittedWithoutMember(group, user string) {
 
 // recent reports whether a reset may have taken effect since the last round.
 func (r *resets) recent(group digest) bool {
-	return time.Since(r.streaks.get(group).reset) < 2*activity.Interval
+	return time.Since(r.streaks.get(group).reset) < 2*queueing.SampleInterval
 }

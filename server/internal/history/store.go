@@ -7,13 +7,13 @@ import (
 	"slices"
 	"time"
 
-	"balsa/internal/activity"
+	"balsa/internal/rules/queueing"
 	"balsa/server/cluster"
 )
 
 // Times and periods are in ms.
 const (
-	interval = int64(activity.Interval / time.Millisecond)
+	interval = int64(queueing.SampleInterval / time.Millisecond)
 	minute   = 60_000
 	hour     = 60 * minute
 	// maxPeriod is the longest time between two rounds for which rates are computed.
@@ -26,7 +26,7 @@ const (
 
 // Values that are not measurements.
 const (
-	unknown = activity.Unknown
+	unknown = queueing.UnknownCount
 	absent  = -2 // the group did not read the topic
 )
 
@@ -232,7 +232,7 @@ func (s *store) remove(i int) {
 }
 
 // samples adds up series. It begins with the first column that has a number.
-func (s *store) samples(keys []key) (all []activity.Sample) {
+func (s *store) samples(keys []key) (all []queueing.Sample) {
 	sums := slices.Repeat([][3]float64{{absent, absent, absent}}, len(s.columns))
 	for _, k := range keys {
 		one := s.series[k]
@@ -249,7 +249,7 @@ func (s *store) samples(keys []key) (all []activity.Sample) {
 	rate := func(v float64) float64 { return max(unknown, math.Round(v*1000)/1000) }
 	for i, c := range s.columns {
 		if v := sums[i]; len(all) > 0 || slices.Max(v[:]) >= 0 {
-			all = append(all, activity.Sample{
+			all = append(all, queueing.Sample{
 				Time: time.Unix(c.at/1000, 0).UTC(), Seconds: (c.period + 500) / 1000,
 				Backlog: max(unknown, int64(v[backlogSize])), In: rate(v[inRate]), Out: rate(v[outRate]),
 			})

@@ -8,7 +8,7 @@ import (
 	"strings"
 	"time"
 
-	"balsa/internal/activity"
+	"balsa/internal/rules/queueing"
 	"balsa/raft"
 	"balsa/server/cluster"
 	"balsa/server/peer"
@@ -109,7 +109,7 @@ func (n *Node) serveWorkers(_ context.Context, _ raft.NodeID, q workersQuestion)
 
 // localWorkers returns the workers that this node knows. If subjects overlap, a worker counts for
 // the last of them, so that a question cannot multiply the size of the answer.
-func (n *Node) localWorkers(subjects []activity.Subject) (found sightings) {
+func (n *Node) localWorkers(subjects []queueing.Subject) (found sightings) {
 	image, groups, ids, wanted := n.config.Image(), map[string]bool{}, map[string]digest{}, map[key]int32{}
 	for i, s := range subjects {
 		for _, k := range keysOf(image, s) {
@@ -131,7 +131,7 @@ func (n *Node) localWorkers(subjects []activity.Subject) (found sightings) {
 
 // addWorkers asks all nodes for the workers. If a living node does not tell, or if the cluster has
 // no controller, their number is unknown.
-func (n *Node) addWorkers(ctx context.Context, q activity.Question, results []activity.Result) {
+func (n *Node) addWorkers(ctx context.Context, q queueing.ActivityRequest, results []queueing.Activity) {
 	found, complete := n.localWorkers(q.Subjects), n.config.Controller() != raft.NoNode
 	add := func(_ raft.NodeID, theirs sightings, err error) {
 		found, complete = append(found, theirs...), complete && err == nil
@@ -143,7 +143,7 @@ func (n *Node) addWorkers(ctx context.Context, q activity.Question, results []ac
 	}
 	for i, s := range q.Subjects {
 		workers := distinctWorkers(bySubject[int32(i)])
-		results[i].List = workers[:min(len(workers), activity.MaxWorkers)]
+		results[i].List = workers[:min(len(workers), queueing.MaxWorkers)]
 		if complete && len(keysOf(n.config.Image(), s)) > 0 {
 			results[i].Workers = int64(len(workers))
 		}
@@ -151,7 +151,7 @@ func (n *Node) addWorkers(ctx context.Context, q activity.Question, results []ac
 }
 
 // distinctWorkers returns each worker once, ordered by client id and host.
-func distinctWorkers(all []sighting) (workers []activity.Worker) {
+func distinctWorkers(all []sighting) (workers []queueing.Worker) {
 	slices.SortFunc(all, func(a, b sighting) int {
 		return cmp.Or(cmp.Compare(a.client, b.client), cmp.Compare(a.host, b.host),
 			cmp.Compare(b.member, a.member), cmp.Compare(a.idle, b.idle)) // those without a member come last
@@ -159,7 +159,7 @@ func distinctWorkers(all []sighting) (workers []activity.Worker) {
 	for i, s := range all {
 		sameClient := i > 0 && all[i-1].client == s.client && all[i-1].host == s.host
 		if !sameClient || s.member != "" && s.member != all[i-1].member {
-			workers = append(workers, activity.Worker{Client: s.client, Host: s.host, IdleSeconds: s.idle})
+			workers = append(workers, queueing.Worker{Client: s.client, Host: s.host, IdleSeconds: s.idle})
 		}
 	}
 	return workers

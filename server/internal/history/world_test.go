@@ -10,7 +10,7 @@ import (
 	"testing/synctest"
 	"time"
 
-	"balsa/internal/activity"
+	"balsa/internal/rules/queueing"
 	"balsa/raft"
 	"balsa/server/cluster"
 	"balsa/server/group"
@@ -147,16 +147,16 @@ func (w *world) work(rounds int) {
 			p := &w.partitions[i]
 			p.end, p.committed, p.waiting, p.finished = p.end+100, p.committed+50, p.waiting+50, p.finished+50
 		}
-		w.pass(activity.Interval)
+		w.pass(queueing.SampleInterval)
 	}
 }
 
 // ask returns the result that every living node has for a group in t.
-func (w *world) ask(group string, more ...string) (result activity.Result) {
+func (w *world) ask(group string, more ...string) (result queueing.Activity) {
 	w.Helper()
 	w.mu.Unlock()
 	defer w.mu.Lock()
-	q := activity.Question{Subjects: []activity.Subject{{Group: group, Topics: append(more, "t")}}, Workers: true}
+	q := queueing.ActivityRequest{Subjects: []queueing.Subject{{Group: group, Topics: append(more, "t")}}, Workers: true}
 	answers := map[string]bool{}
 	for _, n := range w.nodes {
 		result = n.Answer(w.Context(), q).Results[0]

@@ -7,8 +7,7 @@ import (
 	"sync/atomic"
 	"time"
 
-	"balsa/internal/follow"
-	"balsa/internal/isolation"
+	"balsa/internal/rules/kafkaerr"
 	"balsa/internal/timers"
 	"balsa/log"
 	"balsa/raft"
@@ -36,7 +35,7 @@ type metadataGroup interface {
 	ConfirmLeadership(ctx context.Context, epoch log.Epoch) error
 }
 
-// Contact knows whether this node is in contact with its cluster. It implements isolation.Node.
+// Contact knows whether this node is in contact with its cluster. It implements kafkaerr.Isolation.
 type Contact struct {
 	peers    *peer.Peers
 	group    metadataGroup
@@ -54,14 +53,14 @@ type Contact struct {
 	confirmed uint64        // the last round that succeeded
 }
 
-var _ isolation.Node = (*Contact)(nil)
+var _ kafkaerr.Isolation = (*Contact)(nil)
 
-// Isolated implements isolation.Node.
+// Isolated implements kafkaerr.Isolation.
 func (c *Contact) Isolated() bool {
 	return !c.hearsMajority() || c.abandoned.Load() && !c.hearsController()
 }
 
-// Useless implements isolation.Node. It costs one read from memory while the node is well.
+// Useless implements kafkaerr.Isolation. It costs one read from memory while the node is well.
 func (c *Contact) Useless() bool { return c.useless.Load() && !c.hearsMajority() }
 
 func (c *Contact) hearsMajority() bool {
@@ -106,7 +105,7 @@ func (c *Contact) run(ctx context.Context, ready <-chan struct{}) {
 	})
 }
 
-// Confirm implements isolation.Node, as Raft's ReadIndex does. Concurrent calls share a round.
+// Confirm implements kafkaerr.Isolation, as Raft's ReadIndex does. Concurrent calls share a round.
 func (c *Contact) Confirm(ctx context.Context) error {
 	before := c.rounds.Load()
 	ctx, cancel := context.WithTimeout(ctx, controllerPatience)
@@ -115,10 +114,10 @@ func (c *Contact) Confirm(ctx context.Context) error {
 	case c.turn <- struct{}{}:
 		defer func() { <-c.turn }()
 	case <-ctx.Done():
-		return isolation.Err
+		return kafkaerr.ErrIsolated
 	}
 	ok := c.confirmed > before // a round that began after this call
-	follow.Leader(ctx, controllerPatience, func() bool {
+	timers.FollowLeader(ctx, controllerPatience, func() bool {
 		if ok || c.lasting.Load() && c.Isolated() {
 			return false
 		}
@@ -129,7 +128,7 @@ func (c *Contact) Confirm(ctx context.Context) error {
 		return !ok
 	})
 	if !ok {
-		return isolation.Err
+		return kafkaerr.ErrIsolated
 	}
 	return nil
 }

@@ -11,11 +11,10 @@ import (
 	"testing/synctest"
 	"time"
 
-	"balsa/internal/isolation"
+	"balsa/internal/rules/kafkaerr"
 	"balsa/log"
 	"balsa/raft"
 	"balsa/server/cluster"
-	"balsa/server/internal/relay"
 	"balsa/server/peer"
 	"balsa/server/peer/peertest"
 )
@@ -119,7 +118,7 @@ func TestConfirmWaitsForTheVersionOfTheController(t *testing.T) {
 			t.Errorf("50 callers took %d rounds", rounds)
 		}
 		controller.set(func() { controller.deposed = true })
-		if err := n.Confirm(t.Context()); !errors.Is(err, isolation.Err) {
+		if err := n.Confirm(t.Context()); !errors.Is(err, kafkaerr.ErrIsolated) {
 			t.Errorf("by a deposed controller: %v", err)
 		}
 	})
@@ -136,12 +135,12 @@ func TestConfirmOutlastsAShortIsolation(t *testing.T) {
 		hear := func(silent ...raft.NodeID) { n.set(func() { n.silent = silent }); cut.Store(silent != nil) }
 		hear(1, 2)
 		time.AfterFunc(time.Second, func() { hear() })
-		if isolation.Persists(t.Context(), n) {
+		if kafkaerr.StaysIsolated(t.Context(), n) {
 			t.Error("a second without links fails a call")
 		}
 		hear(1, 2)
 		time.Sleep(controllerPatience)
-		if began := time.Now(); !isolation.Persists(t.Context(), n) || time.Since(began) > 0 {
+		if began := time.Now(); !kafkaerr.StaysIsolated(t.Context(), n) || time.Since(began) > 0 {
 			t.Errorf("a call at a node that stays isolated takes %v, or succeeds", time.Since(began))
 		}
 	})
@@ -172,7 +171,7 @@ func TestHearsay(t *testing.T) {
 		second := node(2, func(n raft.NodeID) bool { return n != 3 || time.Now().Before(death) })
 		second.table.record(3, leaderships{group: 4})
 		var routed atomic.Bool
-		first.found = func(r relay.Routes) { routed.Store(r[3] == 2) }
+		first.found = func(r Routes) { routed.Store(r[3] == 2) }
 		go first.run(t.Context())
 		time.Sleep(3*hearsayInterval + time.Millisecond)
 		if l := first.table.get(group); !routed.Load() || l.Leader != 3 || l.Epoch != 4 {

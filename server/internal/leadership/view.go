@@ -13,7 +13,6 @@ import (
 	"balsa/server/cluster"
 	"balsa/server/controller"
 	"balsa/server/handler"
-	"balsa/server/internal/relay"
 	"balsa/server/partition"
 	"balsa/server/peer"
 )
@@ -23,7 +22,7 @@ type Config struct {
 	Table      *Table
 	Host       *raft.Host
 	Peers      *peer.Peers
-	Relay      *relay.Transport
+	Relay      *RelayTransport
 	Machine    *cluster.Machine
 	Metadata   *raft.Metadata
 	Controller *controller.Controller
@@ -42,7 +41,7 @@ type View struct {
 
 	host     *raft.Host
 	peers    *peer.Peers
-	relay    *relay.Transport
+	relay    *RelayTransport
 	machine  *cluster.Machine
 	metadata *raft.Metadata
 	replicas *partition.Manager

@@ -10,4 +10,12 @@
 //   - Members.WatchCluster and Members.AwaitOwnCluster, which keep a node with the data of another
 //     cluster away from clients (foreign_data.go).
 //   - Members.FinishJoining, when the starting broker has opened its replicas.
+//
+// A cluster that makes its own certificates (--secure) also uses these (secure*.go):
+//   - Enroll gets the cluster's CA for a join token. SecureNode.ServeJoin answers it.
+//   - OpenSecure loads or makes the CA, and completes the settings. SecureNode.Run renews the
+//     certificate.
+//   - PeerTLS reads the certificates for the connections between brokers.
+//   - SecureNode.CreateAdmin gives the first user a password. SecureNode.CheckExternal keeps tokens
+//     and certificates from taking that user's name.
 package membership

@@ -9,7 +9,6 @@ import (
 
 	"balsa/raft"
 	"balsa/server/config"
-	"balsa/server/internal/secure"
 	"balsa/server/peer"
 )
 
@@ -47,10 +46,10 @@ func TestNodeOfAnotherSecureClusterIsAStranger(t *testing.T) {
 	open := func() *peer.TLS {
 		c, logger := config.Default(), slog.New(slog.DiscardHandler)
 		c.Secure, c.DataDir, c.PeerListen = true, t.TempDir(), "127.0.0.1:0"
-		if _, err := secure.Open(&c, logger); err != nil {
+		if _, err := OpenSecure(&c, logger); err != nil {
 			t.Fatal(err)
 		}
-		peerTLS, err := secure.PeerTLS(&c, logger)
+		peerTLS, err := PeerTLS(&c, logger)
 		if err != nil {
 			t.Fatal(err)
 		}

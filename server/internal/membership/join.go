@@ -9,7 +9,7 @@ import (
 	"sync"
 	"time"
 
-	"balsa/internal/seldom"
+	"balsa/internal/throttle"
 	"balsa/internal/timers"
 	"balsa/raft"
 	"balsa/server/cluster"
@@ -92,7 +92,7 @@ type joins struct {
 	cluster  func() string      // id of this broker's cluster; empty if unknown
 	leader   func() raft.NodeID // of the metadata group
 	logger   *slog.Logger
-	problems seldom.Lines[string]
+	problems throttle.LogLines[string]
 }
 
 // serve answers a broker that asks to join.

@@ -13,7 +13,7 @@ import (
 	"github.com/twmb/franz-go/pkg/kerr"
 	"github.com/twmb/franz-go/pkg/kmsg"
 
-	"balsa/internal/seldom"
+	"balsa/internal/throttle"
 	"balsa/internal/timers"
 	"balsa/log"
 	"balsa/raft"
@@ -61,7 +61,7 @@ type reassigner struct {
 	// tell sends a request to the controller; it is Controller.Do.
 	tell     func(context.Context, kmsg.Request) (kmsg.Response, error)
 	logger   *slog.Logger
-	reported seldom.Lines[raft.GroupID] // the groups that wait
+	reported throttle.LogLines[raft.GroupID] // the groups that wait
 
 	// The image and the version of outages when run last looked for changes. Only run uses them.
 	seenImage   *cluster.Image

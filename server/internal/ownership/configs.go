@@ -7,7 +7,7 @@ import (
 
 	"github.com/twmb/franz-go/pkg/kmsg"
 
-	"balsa/internal/deadletter"
+	"balsa/internal/rules/queueing"
 	"balsa/server/cluster"
 	"balsa/server/internal/owner"
 )
@@ -133,7 +133,7 @@ func (r *Rule) heldTopics(group string) (topics []string) {
 // mayManage it. An administrator who only adopts a route does not vouch for that.
 func (r *Rule) ForeignTarget(group string) bool {
 	target := r.route(group)
-	source, usual := strings.CutSuffix(target, deadletter.TopicSuffix)
+	source, usual := strings.CutSuffix(target, queueing.DeadLetterSuffix)
 	if target == "" || usual && source == group {
 		return false
 	}

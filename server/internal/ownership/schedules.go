@@ -5,7 +5,7 @@ import (
 	"slices"
 	"strings"
 
-	"balsa/internal/schedule"
+	"balsa/internal/rules/schedule"
 	"balsa/protocol"
 	"balsa/server/internal/owner"
 )

@@ -5,7 +5,7 @@ import (
 
 	"github.com/twmb/franz-go/pkg/kmsg"
 
-	"balsa/internal/schedule"
+	"balsa/internal/rules/schedule"
 	"balsa/server/acl"
 	"balsa/server/internal/owner"
 )

@@ -5,7 +5,7 @@ import (
 
 	"github.com/twmb/franz-go/pkg/kmsg"
 
-	"balsa/internal/deadletter"
+	"balsa/internal/rules/queueing"
 	"balsa/server/cluster"
 	"balsa/server/internal/owner"
 )
@@ -84,9 +84,9 @@ func (r *Rule) unwritable(group, topic, target string) string {
 		}
 	}
 	if t := r.image.TopicsByName[target]; t != nil && len(writers) > 0 {
-		policy := deadletter.AllowPolicyOf(t.Configs)
+		policy := queueing.AllowPolicyOf(t.Configs)
 		if !policy.Allows(topic) && !(r.isQueue(group) && policy.Allows(group)) {
-			return fmt.Sprintf("the %s of %s does not allow %s", deadletter.AllowAttribute, target, topic)
+			return fmt.Sprintf("the %s of %s does not allow %s", queueing.AllowAttribute, target, topic)
 		}
 	}
 	return ""

@@ -11,8 +11,8 @@ import (
 	"github.com/twmb/franz-go/pkg/kerr"
 	"github.com/twmb/franz-go/pkg/kmsg"
 
-	"balsa/internal/deadletter"
-	"balsa/internal/follow"
+	"balsa/internal/rules/queueing"
+	"balsa/internal/timers"
 	"balsa/log/batch"
 	"balsa/raft"
 	"balsa/server/cluster"
@@ -109,7 +109,7 @@ func (l *DeadLetters) send(ctx context.Context, to cluster.TopicPartition, recor
 	if err != nil {
 		return err
 	}
-	follow.Leader(ctx, deadLetterTimeout, func() bool {
+	timers.FollowLeader(ctx, deadLetterTimeout, func() bool {
 		leader := l.Leader(to.Topic, to.Partition).Leader
 		if leader == raft.NoNode {
 			err = kerr.NotLeaderForPartition
@@ -177,9 +177,9 @@ func codecFor(records []batch.Record) batch.Codec {
 
 // truncated returns a dead letter without its key, its value and its large headers.
 func truncated(r batch.Record) batch.Record {
-	headers := []batch.RecordHeader{{Key: []byte(deadletter.TruncatedHeader), Value: []byte("true")}}
+	headers := []batch.RecordHeader{{Key: []byte(queueing.TruncatedHeader), Value: []byte("true")}}
 	for _, h := range r.Headers {
-		if len(h.Key) > len(deadletter.TruncatedHeader) || len(h.Value) > maxKeptHeader {
+		if len(h.Key) > len(queueing.TruncatedHeader) || len(h.Value) > maxKeptHeader {
 			continue
 		}
 		headers = append(headers, h)
@@ -194,7 +194,7 @@ func withKeys(records []batch.Record) []batch.Record {
 	for i := range keyed {
 		if r := &keyed[i]; r.Key == nil {
 			r.Key = []byte(rand.Text())
-			r.Headers = slices.Concat([]batch.RecordHeader{{Key: []byte(deadletter.KeylessHeader), Value: []byte("true")}}, r.Headers)
+			r.Headers = slices.Concat([]batch.RecordHeader{{Key: []byte(queueing.KeylessHeader), Value: []byte("true")}}, r.Headers)
 		}
 	}
 	return keyed

@@ -9,7 +9,7 @@ import (
 
 	"github.com/twmb/franz-go/pkg/kerr"
 
-	"balsa/internal/deadletter"
+	"balsa/internal/rules/queueing"
 	"balsa/log/batch"
 	"balsa/raft"
 	"balsa/server/cluster"
@@ -109,7 +109,7 @@ func TestDeadLettersOfACompactedTopic(t *testing.T) {
 		return nil
 	})
 	n, err := l.WriteDeadLetters(t.Context(), "dead", cluster.TopicPartition{}, []batch.Record{{Value: make([]byte, 2000)}, {Key: []byte("k")}})
-	if want := []string{deadletter.KeylessHeader, deadletter.TruncatedHeader}; n != 2 || err != nil || !slices.Equal(marks, want) {
+	if want := []string{queueing.KeylessHeader, queueing.TruncatedHeader}; n != 2 || err != nil || !slices.Equal(marks, want) {
 		t.Errorf("%d written, %v; headers %q, want %q", n, err, marks, want)
 	}
 	l = lettersTo(func(batch.Batch) error { return kerr.MessageTooLarge })

@@ -9,7 +9,7 @@ import (
 
 	"github.com/twmb/franz-go/pkg/kerr"
 
-	"balsa/internal/seldom"
+	"balsa/internal/throttle"
 	"balsa/internal/timers"
 	"balsa/raft"
 	"balsa/server/cluster"
@@ -67,7 +67,7 @@ type pendingMarker struct {
 	ending  *ending
 	pause   time.Duration
 	since   time.Time
-	warning seldom.Line
+	warning throttle.LogLine
 }
 
 // NewMarkers returns a sender of markers. Call Close when it is no longer needed.

@@ -8,7 +8,7 @@ import (
 	"slices"
 	"time"
 
-	"balsa/internal/seldom"
+	"balsa/internal/throttle"
 	"balsa/internal/timers"
 	"balsa/log"
 	"balsa/raft"
@@ -31,7 +31,7 @@ type Queues struct {
 	Config
 	partitions *partition.Manager
 	committed  func([]cluster.TopicID) ([]int32, []coordinator.CommittedFloor) // coordinator.Host.Committed
-	warning    seldom.Line                                                     // only Run uses it
+	warning    throttle.LogLine                                                // only Run uses it
 }
 
 // Run deletes records until ctx ends. It sends requests only if this node leads queues with records
@@ -58,7 +58,7 @@ func (q *Queues) look(ctx context.Context) {
 	if err != nil {
 		q.complain(time.Now(), err)
 	} else {
-		q.warning = seldom.Line{}
+		q.warning = throttle.LogLine{}
 	}
 	for p, r := range due {
 		p.ReclaimQueue(r, floors.of(p.TopicPartition()))

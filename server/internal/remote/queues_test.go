@@ -7,7 +7,7 @@ import (
 	"testing"
 	"time"
 
-	"balsa/internal/seldom"
+	"balsa/internal/throttle"
 	"balsa/server/cluster"
 	"balsa/server/coordinator"
 	"balsa/server/partition"
@@ -21,7 +21,7 @@ func TestQueuesComplain(t *testing.T) {
 	q := &Queues{Config: Config{Logger: slog.New(slog.NewTextHandler(&said, nil))}}
 	start := time.Now()
 	for seconds, want := range map[int]int{1: 0, 59: 0, 61: 1, 119: 1, 122: 2} {
-		q.warning = seldom.Line{}
+		q.warning = throttle.LogLine{}
 		said.Reset()
 		for s := range seconds + 1 {
 			q.complain(start.Add(time.Duration(s)*time.Second), errShards)

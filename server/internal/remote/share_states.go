@@ -9,7 +9,7 @@ import (
 
 	"github.com/twmb/franz-go/pkg/kerr"
 
-	"balsa/internal/follow"
+	"balsa/internal/timers"
 	"balsa/log"
 	"balsa/raft"
 	"balsa/server/cluster"
@@ -111,7 +111,7 @@ func (s *ShareStates) send(ctx context.Context, req shareRequest) []coordinator.
 	for i := range left {
 		left[i] = i
 	}
-	follow.Leader(ctx, patience, func() bool {
+	timers.FollowLeader(ctx, patience, func() bool {
 		s.ask(ctx, req, left, states)
 		left = slices.DeleteFunc(left, func(i int) bool { return !errors.Is(states[i].Err, kerr.NotLeaderForPartition) })
 		return len(left) > 0

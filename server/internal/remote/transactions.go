@@ -8,7 +8,7 @@ import (
 
 	"github.com/twmb/franz-go/pkg/kerr"
 
-	"balsa/internal/follow"
+	"balsa/internal/timers"
 	"balsa/raft"
 	"balsa/server/cluster"
 	"balsa/server/coordinator"
@@ -41,7 +41,7 @@ func (t *Transactions) AddPartitions(
 	defer cancel()
 	var errs []error
 	answered := false
-	follow.Leader(ctx, patience, func() bool {
+	timers.FollowLeader(ctx, patience, func() bool {
 		errs = t.ask(ctx, req)
 		answered = len(errs) == len(partitions) && !moved(errs)
 		return !answered

@@ -11,7 +11,7 @@ import (
 	"testing/synctest"
 	"time"
 
-	"balsa/internal/schedule"
+	"balsa/internal/rules/schedule"
 	"balsa/log/batch"
 	"balsa/log/vfs"
 	"balsa/raft"

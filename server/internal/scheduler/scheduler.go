@@ -16,7 +16,7 @@ import (
 	"sync/atomic"
 	"time"
 
-	"balsa/internal/schedule"
+	"balsa/internal/rules/schedule"
 	"balsa/raft"
 	"balsa/server/cluster"
 )

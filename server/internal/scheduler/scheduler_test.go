@@ -8,7 +8,7 @@ import (
 	"testing/synctest"
 	"time"
 
-	"balsa/internal/schedule"
+	"balsa/internal/rules/schedule"
 )
 
 // ticksOf2027 returns the ids of the messages of TestEachTickOnceInAYear, by their second. It does not

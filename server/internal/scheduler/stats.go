@@ -4,7 +4,7 @@ import (
 	"sync/atomic"
 	"time"
 
-	"balsa/internal/schedule"
+	"balsa/internal/rules/schedule"
 	"balsa/server/cluster"
 )
 

@@ -9,7 +9,7 @@ import (
 	"testing/synctest"
 	"time"
 
-	"balsa/internal/schedule"
+	"balsa/internal/rules/schedule"
 )
 
 func TestStats(t *testing.T) {

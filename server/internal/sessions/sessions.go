@@ -5,6 +5,8 @@
 // metadata, so a new password or the deletion of the user ends all its sessions. Only logouts are
 // stored (logouts.go). A node tells the others of each one, and asks them about each session once in
 // refreshTime, because it may have been down at the logout.
+//
+// Logins ends the sessions of all front ends when their user, password or token ends.
 package sessions
 
 import (

@@ -16,8 +16,8 @@ import (
 	"balsa/server/clusterca"
 )
 
-// cluster has three nodes with the user eve. A node that is down is nil.
-type cluster struct {
+// testCluster has three nodes with the user eve. A node that is down is nil.
+type testCluster struct {
 	*testing.T
 	dir   string
 	now   time.Time
@@ -25,15 +25,15 @@ type cluster struct {
 	nodes [3]*Store
 }
 
-func newCluster(t *testing.T) *cluster {
-	c := &cluster{T: t, dir: t.TempDir(), now: time.Unix(1_800_000_000, 0), key: []byte("first")}
+func newCluster(t *testing.T) *testCluster {
+	c := &testCluster{T: t, dir: t.TempDir(), now: time.Unix(1_800_000_000, 0), key: []byte("first")}
 	for n := range c.nodes {
 		c.start(n)
 	}
 	return c
 }
 
-func (c *cluster) start(n int) {
+func (c *testCluster) start(n int) {
 	dir := clusterca.Dir{FS: vfs.OS{}, Path: filepath.Join(c.dir, strconv.Itoa(n))}
 	c.nodes[n] = New(Config{
 		Key: func(string) []byte { return c.key }, Now: func() time.Time { return c.now },
@@ -49,7 +49,7 @@ func (c *cluster) start(n int) {
 	})
 }
 
-func (c *cluster) login() string {
+func (c *testCluster) login() string {
 	token, err := c.nodes[0].Begin("eve", func() (acl.Principal, error) { return acl.User("eve"), nil })
 	if err != nil {
 		c.Fatal(err)
@@ -58,7 +58,7 @@ func (c *cluster) login() string {
 }
 
 // expect checks a token at all nodes that run.
-func (c *cluster) expect(when, token string, valid bool) {
+func (c *testCluster) expect(when, token string, valid bool) {
 	c.Helper()
 	for n, node := range c.nodes {
 		if node == nil {

@@ -13,7 +13,7 @@ import (
 
 	"github.com/twmb/franz-go/pkg/kmsg"
 
-	"balsa/internal/operator"
+	"balsa/internal/client/operator"
 	"balsa/internal/timers"
 	"balsa/server/partition"
 	"balsa/test/archive/stores"

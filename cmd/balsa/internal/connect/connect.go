@@ -1,5 +1,7 @@
 // Package connect turns the flags, the environment and the profile of a command into a Kafka
 // client that has logged in.
+//
+// A profile stores the addresses and credentials of a cluster in the user's configuration folder.
 package connect
 
 import (
@@ -13,10 +15,9 @@ import (
 	"github.com/twmb/franz-go/pkg/kgo"
 	"github.com/twmb/franz-go/pkg/kmsg"
 
-	"balsa/cmd/balsa/internal/dial"
-	"balsa/cmd/balsa/internal/exit"
-	"balsa/internal/isolation"
+	"balsa/cmd/balsa/internal/cli"
 	"balsa/internal/platform"
+	"balsa/internal/rules/kafkaerr"
 	"balsa/internal/safetext"
 )
 
@@ -38,7 +39,7 @@ type Connection struct {
 // to know now. All addresses are asked at once, so that a hung node delays no command.
 func (c *Connection) Dial(ctx context.Context, opts ...kgo.Opt) (*kgo.Client, error) {
 	if c.Timeout <= 0 {
-		return nil, exit.Usagef("for example --timeout 10s", "--timeout must be positive")
+		return nil, cli.Usagef("for example --timeout 10s", "--timeout must be positive")
 	}
 	id, err := c.Identity()
 	if err != nil {
@@ -79,11 +80,11 @@ func (c *Connection) DialUser(ctx context.Context, id *Identity, opts ...kgo.Opt
 // blameProfile adds the profile to the error of a connection. A secure server writes a profile by
 // itself, so the user may not know that it chose the address and the way to connect.
 func (id *Identity) blameProfile(err error) error {
-	failure, ok := errors.AsType[*exit.Error](err)
-	if !ok || id.Profile == "" || failure.Code != exit.Unreachable || failure.Hint == exit.IsolatedHint {
+	failure, ok := errors.AsType[*cli.Error](err)
+	if !ok || id.Profile == "" || failure.Code != cli.ExitUnreachable || failure.Hint == cli.IsolatedHint {
 		return err
 	}
-	return &exit.Error{Err: fmt.Errorf("%w (profile %s)", failure.Err, id.Profile), Hint: failure.Hint + LeaveProfile(id.Profile), Code: failure.Code}
+	return &cli.Error{Err: fmt.Errorf("%w (profile %s)", failure.Err, id.Profile), Hint: failure.Hint + LeaveProfile(id.Profile), Code: failure.Code}
 }
 
 // LeaveProfile returns the end of a hint, which says how to connect without a profile.
@@ -92,7 +93,7 @@ func LeaveProfile(name string) string {
 }
 
 func (c *Connection) dialAs(ctx context.Context, id *Identity, opts []kgo.Opt) (*kgo.Client, error) {
-	seeds, err := dial.Addresses(id.Brokers)
+	seeds, err := Addresses(id.Brokers)
 	if err != nil {
 		return nil, err
 	}
@@ -100,15 +101,15 @@ func (c *Connection) dialAs(ctx context.Context, id *Identity, opts []kgo.Opt) (
 	if err != nil {
 		return nil, err
 	}
-	how := dial.Connector{TLS: id.TLS, Login: id.LogsIn(), Network: c.Network, Observer: c.Observer}
-	dialer := dial.New(how, c.Timeout, seeds...)
+	how := Connector{TLS: id.TLS, Login: id.LogsIn(), Network: c.Network, Observer: c.Observer}
+	dialer := NewDialer(how, c.Timeout, seeds...)
 	answering, errs := dialer.First(ctx, seeds)
 	if len(answering) == 0 {
 		dialer.Close()
 		if ctx.Err() != nil {
 			return nil, ctx.Err()
 		}
-		return nil, dial.Unreachable(seeds, errs)
+		return nil, Unreachable(seeds, errs)
 	}
 	if c.Observer { // one seed only: the client would mix the views of all
 		answering = []string{how.Vantage(ctx, answering)}
@@ -141,7 +142,7 @@ func (c *Connection) dialAs(ctx context.Context, id *Identity, opts []kgo.Opt) (
 	client, err := kgo.NewClient(append(base, opts...)...)
 	if err != nil {
 		dialer.Close()
-		return nil, exit.Usagef("", "client options: %w", err)
+		return nil, cli.Usagef("", "client options: %w", err)
 	}
 	context.AfterFunc(client.Context(), dialer.Close)
 	if err = client.Ping(pingCtx); err == nil && !c.Observer && !c.OnlyRecords {
@@ -154,36 +155,36 @@ func (c *Connection) dialAs(ctx context.Context, id *Identity, opts []kgo.Opt) (
 	if ctx.Err() != nil {
 		return nil, ctx.Err()
 	}
-	if refused, ok := errors.AsType[*exit.Error](context.Cause(pingCtx)); ok {
+	if refused, ok := errors.AsType[*cli.Error](context.Cause(pingCtx)); ok {
 		return nil, refused
 	}
 	return nil, id.pingError(ctx, how, answering[0], err)
 }
 
-// reachesMajority returns dial.ErrIsolated if only isolated nodes answer. Each request would otherwise
+// reachesMajority returns connect.ErrIsolated if only isolated nodes answer. Each request would otherwise
 // fail in a way of its own, and none would name the cause.
 func reachesMajority(ctx context.Context, client *kgo.Client) error {
 	onlyBrokers := &kmsg.MetadataRequest{Topics: []kmsg.MetadataRequestTopic{}}
 	resp, err := onlyBrokers.RequestWith(ctx, client.SeedBrokers()[0])
-	if err == nil && !isolation.Marked(&resp.UnknownTags) {
+	if err == nil && !kafkaerr.IsUnconfirmed(&resp.UnknownTags) {
 		return nil
 	}
-	_, failed := isolation.Metadata(ctx, client, onlyBrokers)
-	if errors.Is(failed, isolation.Err) || failed != nil && err == nil {
-		return dial.ErrIsolated
+	_, failed := kafkaerr.ConfirmedMetadata(ctx, client, onlyBrokers)
+	if errors.Is(failed, kafkaerr.ErrIsolated) || failed != nil && err == nil {
+		return ErrIsolated
 	}
 	return nil // the command's own requests report other errors
 }
 
 // pingError explains why the broker at an address, which has answered before, does not serve.
-func (id *Identity) pingError(ctx context.Context, how dial.Connector, address string, err error) error {
+func (id *Identity) pingError(ctx context.Context, how Connector, address string, err error) error {
 	if refused := id.loginError(ctx, how, address, err); refused != nil {
 		return refused
 	}
-	if dial.IsHangUp(err) && how.Isolated(ctx, address) {
-		err = dial.ErrIsolated
+	if IsHangUp(err) && how.Isolated(ctx, address) {
+		err = ErrIsolated
 	}
-	return dial.Unreachable([]string{address}, map[string]error{address: err})
+	return Unreachable([]string{address}, map[string]error{address: err})
 }
 
 // Kafka returns a client, and a context that ends with the timeout. The caller calls done when

@@ -13,12 +13,7 @@ import (
 	"github.com/twmb/franz-go/pkg/sasl/plain"
 	"github.com/twmb/franz-go/pkg/sasl/scram"
 
-	"balsa/cmd/balsa/internal/ask"
-	"balsa/cmd/balsa/internal/dial"
-	"balsa/cmd/balsa/internal/exit"
-	"balsa/cmd/balsa/internal/flagvalue"
-	"balsa/cmd/balsa/internal/profiles"
-	"balsa/cmd/balsa/internal/textfile"
+	"balsa/cmd/balsa/internal/cli"
 )
 
 // Credentials are the flags for the user's login and for TLS. Without a flag, a value comes from the
@@ -39,8 +34,8 @@ type Credentials struct {
 	AskPassword func(user string) (string, error) `kong:"-"`
 	// known and inUse keep the results of identity and profile. A password may come from a prompt or a
 	// pipe, which answer only once.
-	known *Identity         `kong:"-"`
-	inUse *profiles.Profile `kong:"-"`
+	known *Identity `kong:"-"`
+	inUse *Profile  `kong:"-"`
 }
 
 // Identity is how a command connects: addresses, TLS and user.
@@ -54,13 +49,13 @@ type Identity struct {
 }
 
 // ProfileInUse returns the profile that the command uses, or nil.
-func (c *Connection) ProfileInUse() (p *profiles.Profile, err error) {
+func (c *Connection) ProfileInUse() (p *Profile, err error) {
 	switch {
 	case c.inUse != nil:
 	case c.CommandConfig != "":
-		c.inUse, err = profiles.ReadProperties(textfile.WithHome(c.CommandConfig))
+		c.inUse, err = ReadProperties(cli.WithHome(c.CommandConfig))
 	default:
-		c.inUse, err = profiles.Find(textfile.WithHome(c.Profile), c.Brokers)
+		c.inUse, err = FindProfile(cli.WithHome(c.Profile), c.Brokers)
 	}
 	return c.inUse, err
 }
@@ -94,19 +89,19 @@ func (c *Connection) ForgetAnonymous() {
 // findIdentity merges flags, environment and profile.
 func (c *Connection) findIdentity() (*Identity, error) {
 	for _, path := range []*string{&c.PasswordFile, &c.CAFile, &c.CertFile, &c.KeyFile} {
-		*path = textfile.WithHome(*path)
+		*path = cli.WithHome(*path)
 	}
 	found, err := c.ProfileInUse()
 	if err != nil {
 		return nil, err
 	}
-	p := cmp.Or(found, &profiles.Profile{})
+	p := cmp.Or(found, &Profile{})
 	id := &Identity{Brokers: c.Brokers, Profile: p.Name, User: cmp.Or(c.As, p.User), Mechanism: cmp.Or(c.Mechanism, p.Mechanism)}
 	if len(id.Brokers) == 0 {
 		id.Brokers = p.Brokers
 	}
 	if len(id.Brokers) == 0 {
-		id.Brokers = []string{dial.DefaultBroker}
+		id.Brokers = []string{DefaultBroker}
 	}
 	if id.TLS, err = c.TLSConfig(p); err != nil {
 		return nil, err
@@ -123,7 +118,7 @@ func (c *Connection) findIdentity() (*Identity, error) {
 }
 
 // password returns the password of a user. BALSA_PASSWORD belongs to BALSA_USER, if that is set.
-func (c *Credentials) password(user string, p *profiles.Profile) (string, error) {
+func (c *Credentials) password(user string, p *Profile) (string, error) {
 	if c.PasswordFile != "" {
 		return ReadPassword(c.PasswordFile)
 	}
@@ -142,13 +137,13 @@ func (c *Credentials) password(user string, p *profiles.Profile) (string, error)
 
 // ReadPassword reads a file with a password. The line end after it is not part of it.
 func ReadPassword(name string) (string, error) {
-	text, err := textfile.Read(name)
+	text, err := cli.ReadTextFile(name)
 	if err != nil {
-		return "", exit.Usagef("", "password file: %w", err)
+		return "", cli.Usagef("", "password file: %w", err)
 	}
 	password := strings.TrimRight(string(text), "\r\n")
 	if password == "" {
-		return "", exit.Usagef("", "password file %s is empty", name)
+		return "", cli.Usagef("", "password file %s is empty", name)
 	}
 	return password, nil
 }
@@ -156,15 +151,15 @@ func ReadPassword(name string) (string, error) {
 const passwordHint = "set BALSA_PASSWORD, or name a file with --password-file; `balsa profile save` keeps it for later"
 
 func askPassword(user string) (string, error) {
-	password, err := ask.Secret("Password of " + user)
+	password, err := cli.AskSecret("Password of " + user)
 	if err != nil {
-		return "", exit.Usagef(passwordHint, "there is no password for user %s: %w", user, err)
+		return "", cli.Usagef(passwordHint, "there is no password for user %s: %w", user, err)
 	}
 	return password, nil
 }
 
 // TLSConfig returns nil if the connection is to be plaintext.
-func (c *Credentials) TLSConfig(p *profiles.Profile) (*tls.Config, error) {
+func (c *Credentials) TLSConfig(p *Profile) (*tls.Config, error) {
 	certFile, keyFile := cmp.Or(c.CertFile, p.File(p.CertFile)), cmp.Or(c.KeyFile, p.File(p.KeyFile))
 	if c.CertFile != "" { // with the key of the same source
 		keyFile = cmp.Or(c.KeyFile, c.CertFile)
@@ -172,8 +167,8 @@ func (c *Credentials) TLSConfig(p *profiles.Profile) (*tls.Config, error) {
 	on := c.TLS || p.TLS || c.CAFile != "" || p.CA != "" || certFile != ""
 	if text := os.Getenv("BALSA_TLS"); text != "" && !on { // may be set, but empty
 		var err error
-		if on, err = flagvalue.ParseBool(text); err != nil {
-			return nil, exit.Usagef("", "BALSA_TLS: %w", err)
+		if on, err = cli.ParseBool(text); err != nil {
+			return nil, cli.Usagef("", "BALSA_TLS: %w", err)
 		}
 	}
 	if !on {
@@ -182,23 +177,23 @@ func (c *Credentials) TLSConfig(p *profiles.Profile) (*tls.Config, error) {
 	config := &tls.Config{MinVersion: tls.VersionTLS12, ClientSessionCache: tls.NewLRUClientSessionCache(0)}
 	switch {
 	case c.CAFile != "":
-		text, err := textfile.Read(c.CAFile)
+		text, err := cli.ReadTextFile(c.CAFile)
 		if err != nil {
-			return nil, exit.Usagef("", "--ca-file: %w", err)
+			return nil, cli.Usagef("", "--ca-file: %w", err)
 		}
 		if config.RootCAs, err = certificates(text); err != nil {
-			return nil, exit.Usagef("name a file with the certificate of the authority, in PEM format", "--ca-file %s: %w", c.CAFile, err)
+			return nil, cli.Usagef("name a file with the certificate of the authority, in PEM format", "--ca-file %s: %w", c.CAFile, err)
 		}
 	case p.CA != "":
 		var err error
 		if config.RootCAs, err = certificates([]byte(p.CA)); err != nil {
-			return nil, exit.Usagef("", "profile %s: ca: %w", p.Path, err)
+			return nil, cli.Usagef("", "profile %s: ca: %w", p.Path, err)
 		}
 	}
 	if certFile != "" {
 		pair, err := tls.LoadX509KeyPair(certFile, cmp.Or(keyFile, certFile))
 		if err != nil {
-			return nil, exit.Usagef("--cert-file and --key-file name the two parts of a client certificate, in PEM format", "client certificate: %w", err)
+			return nil, cli.Usagef("--cert-file and --key-file name the two parts of a client certificate, in PEM format", "client certificate: %w", err)
 		}
 		config.Certificates = []tls.Certificate{pair}
 	}
@@ -236,7 +231,7 @@ func (id *Identity) login() (sasl.Mechanism, error) {
 	case OAuthBearer:
 		return oauth.Auth{Token: id.Password}.AsMechanism(), nil
 	}
-	return nil, exit.Usagef("", "mechanism %q: want SCRAM-SHA-512, SCRAM-SHA-256, PLAIN or OAUTHBEARER", id.Mechanism)
+	return nil, cli.Usagef("", "mechanism %q: want SCRAM-SHA-512, SCRAM-SHA-256, PLAIN or OAUTHBEARER", id.Mechanism)
 }
 
 // LogsIn reports whether the identity has a user or a token.

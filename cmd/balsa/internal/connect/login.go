@@ -12,9 +12,8 @@ import (
 	"github.com/twmb/franz-go/pkg/kerr"
 	"github.com/twmb/franz-go/pkg/kgo"
 
-	"balsa/cmd/balsa/internal/dial"
-	"balsa/cmd/balsa/internal/exit"
-	"balsa/internal/explained"
+	"balsa/cmd/balsa/internal/cli"
+	"balsa/internal/rules/kafkaerr"
 	"balsa/internal/safetext"
 )
 
@@ -27,29 +26,29 @@ type loginHook struct {
 
 // OnBrokerRead implements kgo.HookBrokerRead.
 func (h *loginHook) OnBrokerRead(_ kgo.BrokerMetadata, _ int16, _ int, _, _ time.Duration, err error) {
-	if dial.IsHangUp(err) && h.hangUps.Add(1) == 2 {
+	if IsHangUp(err) && h.hangUps.Add(1) == 2 {
 		go h.closed()
 	}
 }
 
 // loginError explains why a broker that answers does not serve this user. It returns nil if the
 // login is not known to be the cause. Old brokers close the connection where others send an error.
-func (id *Identity) loginError(ctx context.Context, c dial.Connector, address string, err error) error {
+func (id *Identity) loginError(ctx context.Context, c Connector, address string, err error) error {
 	from := ""
 	if id.Profile != "" {
 		from = " (profile " + id.Profile + ")"
 	}
 	if errors.Is(err, kerr.SaslAuthenticationFailed) {
 		if id.Mechanism == OAuthBearer {
-			return exit.Failf("get another token, or log in with a password", "%s refuses the token%s: %w", address, from, err)
+			return cli.Failf("get another token, or log in with a password", "%s refuses the token%s: %w", address, from, err)
 		}
 		return id.refused(address, from)
 	}
 	noUsers := errors.Is(err, kerr.IllegalSaslState)
-	if !noUsers && !dial.IsHangUp(err) && !errors.Is(err, kerr.UnsupportedSaslMechanism) {
+	if !noUsers && !IsHangUp(err) && !errors.Is(err, kerr.UnsupportedSaslMechanism) {
 		return nil
 	}
-	if dial.IsHangUp(err) && c.Isolated(ctx, address) { // it refuses no login: it may have old passwords
+	if IsHangUp(err) && c.Isolated(ctx, address) { // it refuses no login: it may have old passwords
 		return nil
 	}
 	wanted, unknown := c.WantedLogin(ctx, address)
@@ -57,22 +56,22 @@ func (id *Identity) loginError(ctx context.Context, c dial.Connector, address st
 	case unknown != nil && !noUsers, !c.Login && wanted == nil:
 		return nil
 	case !c.Login:
-		return exit.Failf("name one with --as USER, or a profile with --profile NAME", "%s wants a user (%s)", address, strings.Join(wanted, ", "))
+		return cli.Failf("name one with --as USER, or a profile with --profile NAME", "%s wants a user (%s)", address, strings.Join(wanted, ", "))
 	case noUsers || wanted == nil:
-		return exit.Failf("leave out --as or add `--profile none`, or use the port of a listener with SASL", "%s takes no users, and you connect as %s%s", address, id.User, from)
+		return cli.Failf("leave out --as or add `--profile none`, or use the port of a listener with SASL", "%s takes no users, and you connect as %s%s", address, id.User, from)
 	case !slices.Contains(wanted, id.Mechanism):
-		return exit.Failf("choose one of them with --mechanism", "%w", &mechanismError{address, id.Mechanism, wanted})
+		return cli.Failf("choose one of them with --mechanism", "%w", &mechanismError{address, id.Mechanism, wanted})
 	}
-	closes := &explained.Error{Err: kerr.SaslAuthenticationFailed, Text: fmt.Sprintf(
+	closes := &kafkaerr.Error{Err: kerr.SaslAuthenticationFailed, Text: fmt.Sprintf(
 		"%s refuses user %s%s: the name or the password is wrong, or the user is at its limit on connections",
 		address, id.User, from)}
-	return exit.Failf("the node's log has the reason, and an administrator's `balsa doctor` names a limit", "%w", closes)
+	return cli.Failf("the node's log has the reason, and an administrator's `balsa doctor` names a limit", "%w", closes)
 }
 
 func (id *Identity) refused(address, from string) error {
-	return &exit.Error{
+	return &cli.Error{
 		Err:  fmt.Errorf("%s refuses user %s%s: the name or the password is wrong: %w", address, id.User, from, kerr.SaslAuthenticationFailed),
-		Hint: "an administrator sets a new password with `balsa user password " + safetext.Arguments(id.User) + "`", Code: exit.Failed,
+		Hint: "an administrator sets a new password with `balsa user password " + safetext.Arguments(id.User) + "`", Code: cli.ExitFailed,
 	}
 }
 

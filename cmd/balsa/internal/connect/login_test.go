@@ -4,15 +4,13 @@ import (
 	"context"
 	"io"
 	"testing"
-
-	"balsa/cmd/balsa/internal/dial"
 )
 
 func TestAFailedProbeSaysNothingAboutUsers(t *testing.T) {
 	ctx, cancel := context.WithCancel(t.Context())
 	cancel()
 	id := &Identity{User: "ada"}
-	if err := id.loginError(ctx, dial.Connector{Login: true}, "127.0.0.1:0", io.EOF); err != nil {
+	if err := id.loginError(ctx, Connector{Login: true}, "127.0.0.1:0", io.EOF); err != nil {
 		t.Error(err)
 	}
 }

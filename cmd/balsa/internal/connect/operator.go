@@ -6,15 +6,14 @@ import (
 	"github.com/twmb/franz-go/pkg/kgo"
 	"github.com/twmb/franz-go/pkg/kmsg"
 
-	"balsa/cmd/balsa/internal/dial"
-	"balsa/internal/operator"
+	"balsa/internal/client/operator"
 )
 
 // Operator returns the cluster behind a client of this connection.
 func (c *Connection) Operator(client *kgo.Client) *operator.Cluster {
 	return &operator.Cluster{
 		Client: client, Broker: func(id int32) kmsg.Requestor { return client.Broker(int(id)) },
-		Timeout: c.Timeout, Failover: c.Timeout, Reason: dial.Reason,
+		Timeout: c.Timeout, Failover: c.Timeout, Reason: DialReason,
 	}
 }
 

@@ -5,10 +5,8 @@ import (
 	"os"
 	"strings"
 
-	"balsa/cmd/balsa/internal/exit"
-	"balsa/cmd/balsa/internal/profiles"
-	"balsa/cmd/balsa/internal/textfile"
-	"balsa/internal/schemas"
+	"balsa/cmd/balsa/internal/cli"
+	"balsa/internal/client/schemas"
 )
 
 // Registry is embedded by the commands that use a schema registry.
@@ -24,7 +22,7 @@ const NoRegistry = "none"
 
 // RegistryInUse merges flags, environment and profile. Without a registry the result is empty.
 // The credentials of a profile go only to the registry of that profile.
-func (r *Registry) RegistryInUse(c *Connection) (use profiles.Registry, err error) {
+func (r *Registry) RegistryInUse(c *Connection) (use ProfileRegistry, err error) {
 	p, err := c.ProfileInUse()
 	if err != nil || r.SchemaRegistry == NoRegistry {
 		return use, err
@@ -34,24 +32,24 @@ func (r *Registry) RegistryInUse(c *Connection) (use profiles.Registry, err erro
 		use = p.Registry
 	}
 	if use.URL == "" {
-		return profiles.Registry{}, nil
+		return ProfileRegistry{}, nil
 	}
 	if user := r.SchemaRegistryUser; user != "" && user != use.User {
 		use.User, use.Password = user, ""
 	}
 	use.Password = cmp.Or(os.Getenv(schemas.PasswordVariable), use.Password)
 	if r.SchemaRegistryPasswordFile != "" {
-		if use.Password, err = ReadPassword(textfile.WithHome(r.SchemaRegistryPasswordFile)); err != nil {
+		if use.Password, err = ReadPassword(cli.WithHome(r.SchemaRegistryPasswordFile)); err != nil {
 			return use, err
 		}
 	}
 	if (use.User == "") != (use.Password == "") {
-		return use, exit.Usagef(registryLoginHint, "the schema registry needs both a user and a password, or neither")
+		return use, cli.Usagef(registryLoginHint, "the schema registry needs both a user and a password, or neither")
 	}
 	if r.SchemaRegistryCAFile != "" {
-		text, err := textfile.Read(textfile.WithHome(r.SchemaRegistryCAFile))
+		text, err := cli.ReadTextFile(cli.WithHome(r.SchemaRegistryCAFile))
 		if err != nil {
-			return use, exit.Usagef("", "--schema-registry-ca-file: %w", err)
+			return use, cli.Usagef("", "--schema-registry-ca-file: %w", err)
 		}
 		use.CA = string(text)
 	}
@@ -62,7 +60,7 @@ const registryLoginHint = "log in with --schema-registry-user, and --schema-regi
 	schemas.PasswordVariable
 
 // OpenRegistry returns the client of a registry, or nil if use is empty. It sends no request.
-func OpenRegistry(use profiles.Registry) (*schemas.Registry, error) {
+func OpenRegistry(use ProfileRegistry) (*schemas.Registry, error) {
 	if use.URL == "" {
 		return nil, nil
 	}
@@ -74,7 +72,7 @@ func OpenRegistry(use profiles.Registry) (*schemas.Registry, error) {
 	if strings.Contains(use.URL, "@") {
 		hint = registryLoginHint
 	}
-	return nil, exit.Usagef(hint, "--schema-registry: %w", err)
+	return nil, cli.Usagef(hint, "--schema-registry: %w", err)
 }
 
 // Schemas returns the command's session with its registry, or nil if it has none.

@@ -1,4 +1,7 @@
-// Package daemon fits the process of a server to its machine: limits, the log and systemd.
+// Package daemon prepares the process of a server: its settings, resource limits, log and systemd.
+//
+// Settings come from flags, environment and configuration file. Each error names the place of the
+// mistake.
 package daemon
 
 import (

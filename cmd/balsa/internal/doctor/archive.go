@@ -1,7 +1,7 @@
 package doctor
 
 import (
-	"balsa/internal/operator"
+	"balsa/internal/client/operator"
 	"balsa/protocol"
 )
 

@@ -6,8 +6,8 @@ import (
 	"slices"
 	"strings"
 
+	"balsa/internal/client/operator"
 	"balsa/internal/human"
-	"balsa/internal/operator"
 )
 
 // judgeDisks looks at the disks that hold the records.

@@ -7,16 +7,14 @@ import (
 	"fmt"
 	"io"
 
+	"balsa/cmd/balsa/internal/cli"
 	"balsa/cmd/balsa/internal/connect"
-	"balsa/cmd/balsa/internal/exit"
-	"balsa/cmd/balsa/internal/show"
-	"balsa/cmd/balsa/internal/stdio"
 )
 
 // Cmd looks for faults between this machine and a cluster.
 type Cmd struct {
 	connect.Connection
-	show.Format
+	cli.Format
 }
 
 // Help is shown below the flags.
@@ -28,7 +26,7 @@ The exit code is 1 if there is a fault, and 0 otherwise.`
 }
 
 // Run examines the cluster, and fails if it has a fault.
-func (c *Cmd) Run(ctx context.Context, std *stdio.Streams) error {
+func (c *Cmd) Run(ctx context.Context, std *cli.Streams) error {
 	seen, err := c.examine(ctx)
 	if err != nil {
 		return err
@@ -38,12 +36,12 @@ func (c *Cmd) Run(ctx context.Context, std *stdio.Streams) error {
 		d.Healthy = d.Healthy && f.Status != isFault
 	}
 	if c.JSON() {
-		err = show.JSON(std.Out, d)
+		err = cli.PrintJSON(std.Out, d)
 	} else {
 		err = d.print(std.Out)
 	}
 	if err == nil && !d.Healthy {
-		return exit.ErrPrinted
+		return cli.ErrPrinted
 	}
 	return err
 }

@@ -13,9 +13,9 @@ import (
 	"github.com/twmb/franz-go/pkg/kerr"
 	"github.com/twmb/franz-go/pkg/kgo"
 
-	"balsa/cmd/balsa/internal/dial"
-	"balsa/cmd/balsa/internal/exit"
-	"balsa/internal/operator"
+	"balsa/cmd/balsa/internal/cli"
+	"balsa/cmd/balsa/internal/connect"
+	"balsa/internal/client/operator"
 	"balsa/protocol"
 )
 
@@ -45,7 +45,7 @@ func TestDoctorElsewhere(t *testing.T) {
 		nodes: []examinedNode{
 			{id: 1, address: "10.0.0.1:9092", visit: served("10.0.0.1:9092", nil)},
 			{id: 2, address: "db-2:9092", visit: silent("db-2:9092", unknown)},
-			{id: 3, address: "10.0.0.3:9092", visit: silent("10.0.0.3:9092", dial.ErrSilent)},
+			{id: 3, address: "10.0.0.3:9092", visit: silent("10.0.0.3:9092", connect.ErrSilent)},
 		},
 		idle: []idleGroup{{name: "a", lag: -1}, {name: "b", lag: 2}, {name: "it's", lag: 9}, {name: "c", lag: 1}, {name: "d", lag: 1}},
 	})
@@ -63,7 +63,7 @@ func TestDoctorElsewhere(t *testing.T) {
 		})}},
 	})
 	judge("a user who is refused", examination{
-		user: "shop", doors: []*visit{{address: "10.0.0.1:9092", refused: exit.Failf("an administrator sets a new password with `balsa user password shop`",
+		user: "shop", doors: []*visit{{address: "10.0.0.1:9092", refused: cli.Failf("an administrator sets a new password with `balsa user password shop`",
 			"10.0.0.1:9092 refuses user shop: the name or the password is wrong: %w", kerr.SaslAuthenticationFailed)}},
 	})
 	narrow := served("10.0.0.1:9092", nil)

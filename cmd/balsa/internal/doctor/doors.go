@@ -8,9 +8,8 @@ import (
 	"strings"
 	"syscall"
 
+	"balsa/cmd/balsa/internal/cli"
 	"balsa/cmd/balsa/internal/connect"
-	"balsa/cmd/balsa/internal/dial"
-	"balsa/cmd/balsa/internal/exit"
 	"balsa/internal/human"
 	"balsa/internal/safetext"
 )
@@ -33,15 +32,15 @@ func (e *examination) judgeDoors() []finding {
 	for _, v := range e.doors {
 		switch {
 		case v.silent != nil:
-			remedy, why := connectRemedy(v.address, v.silent), dial.Reason(v.silent)
+			remedy, why := connectRemedy(v.address, v.silent), connect.DialReason(v.silent)
 			if e.profile != "" {
 				remedy, why = remedy+connect.LeaveProfile(e.profile), why+" (profile "+e.profile+")"
 			}
 			silent = append(silent, faultf(remedy, "no client can connect to %s: %s", v.address, why))
 		case v.refused != nil:
 			answering = append(answering, v.address)
-			hint, _ := exit.Explain(v.refused)
-			refused = append(refused, faultf(hint, "%s", exit.OneLine(v.refused)))
+			hint, _ := cli.Explain(v.refused)
+			refused = append(refused, faultf(hint, "%s", cli.OneLine(v.refused)))
 		default:
 			answering = append(answering, v.address)
 		}
@@ -70,7 +69,7 @@ func (e *examination) judgeDoors() []finding {
 func connectRemedy(address string, err error) string {
 	host, port, _ := net.SplitHostPort(address)
 	if unusable, ok := tlsRefusal(err); ok {
-		if unusable == dial.ErrNoTLS {
+		if unusable == connect.ErrNoTLS {
 			return "if the node ran with --secure before, it is open to everybody now: start it with that flag; else " + unusable.Hint
 		}
 		return unusable.Hint
@@ -80,24 +79,24 @@ func connectRemedy(address string, err error) string {
 	}
 	timeout, ok := errors.AsType[net.Error](err)
 	switch {
-	case errors.Is(err, dial.ErrSilent):
+	case errors.Is(err, connect.ErrSilent):
 		return "restart the process there: it hangs, or it is no broker"
-	case errors.Is(err, dial.ErrHungUp), errors.Is(err, dial.ErrNotKafka):
+	case errors.Is(err, connect.ErrHungUp), errors.Is(err, connect.ErrNotKafka):
 		return "use the port of `balsa server --listen`, usually 9092"
 	case errors.Is(err, syscall.ECONNREFUSED):
-		return exit.UnreachableHint
+		return cli.UnreachableHint
 	case ok && timeout.Timeout():
 		return fmt.Sprintf("start the machine, or open port %s for this one in the firewalls between them", port)
 	}
-	return exit.UnreachableHint
+	return cli.UnreachableHint
 }
 
 // tlsRefusal returns the reason if a broker answers, but not with the TLS that the client wants.
-func tlsRefusal(err error) (*dial.Refusal, bool) {
+func tlsRefusal(err error) (*connect.Refusal, bool) {
 	if err == nil {
 		return nil, false
 	}
-	return errors.AsType[*dial.Refusal](dial.TLSReason(err))
+	return errors.AsType[*connect.Refusal](connect.TLSReason(err))
 }
 
 // judgeAdvertised looks at the addresses that the nodes give to clients.
@@ -109,7 +108,7 @@ func (e *examination) judgeAdvertised() []finding {
 			continue // judgeNodes reports it
 		}
 		alive++
-		closes := dial.IsHangUp(n.visit.silent) || errors.Is(n.visit.silent, dial.ErrHungUp)
+		closes := connect.IsHangUp(n.visit.silent) || errors.Is(n.visit.silent, connect.ErrHungUp)
 		if closes && e.isDoor(n.address) {
 			found = append(found, faultf("close connections of clients, or raise max-connections and max-connections-per-ip",
 				"node %d has served one connection from here, but closes further ones", n.id))
@@ -119,8 +118,8 @@ func (e *examination) judgeAdvertised() []finding {
 		} else if wrong := e.wrongAddress(n); wrong != "" {
 			found = append(found, faultf(e.advertiseRemedy(n), "node %d tells clients to connect to %s, %s", n.id, n.address, wrong))
 		} else if n.visit.refused != nil {
-			hint, _ := exit.Explain(n.visit.refused)
-			found = append(found, faultf(hint, "node %d does not serve you: %s", n.id, exit.OneLine(n.visit.refused)))
+			hint, _ := cli.Explain(n.visit.refused)
+			found = append(found, faultf(hint, "node %d does not serve you: %s", n.id, cli.OneLine(n.visit.refused)))
 		}
 	}
 	return conclude("advertised", "clients here reach "+human.Plural(alive, "node"), found)
@@ -147,7 +146,7 @@ func (e *examination) wrongAddress(n examinedNode) string {
 	case isUnusable:
 		return "which fails: " + unusable.Text
 	case n.visit.silent != nil:
-		return "where no broker answers: " + dial.Reason(n.visit.silent)
+		return "where no broker answers: " + connect.DialReason(n.visit.silent)
 	case n.visit.health != nil && n.visit.health.Node != n.id:
 		return fmt.Sprintf("where node %d answers", n.visit.health.Node)
 	case n.visit.health == nil: // then only the metadata shows it
@@ -170,7 +169,7 @@ func (e *examination) advertiseRemedy(n examinedNode) string {
 	if unusable, ok := tlsRefusal(n.visit.silent); ok {
 		return unusable.Hint
 	}
-	if errors.Is(n.visit.silent, dial.ErrSilent) {
+	if errors.Is(n.visit.silent, connect.ErrSilent) {
 		return "restart the node: it hangs"
 	}
 	address, balsa := "HOST:PORT", false

@@ -7,8 +7,8 @@ import (
 	"slices"
 	"strings"
 
-	"balsa/internal/backlog"
-	"balsa/internal/operator"
+	"balsa/internal/client/operator"
+	"balsa/internal/rules/queueing"
 	"balsa/internal/safetext"
 	"balsa/protocol/queue"
 )
@@ -35,7 +35,7 @@ func findIdleGroups(ctx context.Context, cluster *operator.Cluster, queues *queu
 			lag = waiting
 		}
 		if err != nil || g.Err != nil {
-			lag = backlog.Unknown
+			lag = queueing.UnknownLag
 		}
 		if lag != 0 {
 			idle = append(idle, idleGroup{g.Name, lag, g.Type == operator.ShareGroup})

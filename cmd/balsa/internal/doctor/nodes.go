@@ -7,7 +7,7 @@ import (
 	"strings"
 	"time"
 
-	"balsa/cmd/balsa/internal/show"
+	"balsa/cmd/balsa/internal/cli"
 	"balsa/internal/human"
 	"balsa/internal/safetext"
 	"balsa/protocol"
@@ -100,7 +100,7 @@ func (e *examination) judgeReleases() []finding {
 	var runs []string
 	for _, release := range releases {
 		slices.Sort(nodes[release])
-		runs = append(runs, fmt.Sprintf("%s on node %s", release, show.NodeList(nodes[release])))
+		runs = append(runs, fmt.Sprintf("%s on node %s", release, cli.NodeList(nodes[release])))
 	}
 	return conclude("versions", "", []finding{warningf("finish the upgrade: install the latest of them on all nodes", "%s", strings.Join(runs, ", "))})
 }

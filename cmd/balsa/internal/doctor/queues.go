@@ -5,8 +5,8 @@ import (
 	"slices"
 	"time"
 
+	"balsa/internal/client/operator"
 	"balsa/internal/keylimit"
-	"balsa/internal/operator"
 	"balsa/protocol"
 )
 

@@ -6,7 +6,7 @@ import (
 
 	"github.com/twmb/franz-go/pkg/kgo"
 
-	"balsa/cmd/balsa/internal/dial"
+	"balsa/cmd/balsa/internal/connect"
 	"balsa/protocol"
 )
 
@@ -31,7 +31,7 @@ func TestDoctorNamesAnOpenNode(t *testing.T) {
 		t.Errorf("%q, want %q", got, want)
 	}
 	// A client with the profile of the secure cluster does not get that far.
-	if remedy := connectRemedy(door.address, dial.ErrNoTLS); !strings.Contains(remedy, "--secure") {
+	if remedy := connectRemedy(door.address, connect.ErrNoTLS); !strings.Contains(remedy, "--secure") {
 		t.Errorf("the remedy is %q", remedy)
 	}
 }

@@ -13,11 +13,10 @@ import (
 	"github.com/twmb/franz-go/pkg/kmsg"
 	"github.com/twmb/franz-go/pkg/kversion"
 
+	"balsa/cmd/balsa/internal/cli"
 	"balsa/cmd/balsa/internal/connect"
-	"balsa/cmd/balsa/internal/dial"
-	"balsa/cmd/balsa/internal/exit"
-	"balsa/internal/isolation"
-	"balsa/internal/operator"
+	"balsa/internal/client/operator"
+	"balsa/internal/rules/kafkaerr"
 	"balsa/protocol"
 	"balsa/protocol/queue"
 )
@@ -89,13 +88,13 @@ const (
 // examine visits the addresses that the user has given, and then all nodes of the cluster.
 func (c *Cmd) examine(ctx context.Context) (*examination, error) {
 	if c.Timeout <= 0 {
-		return nil, exit.Usagef("for example --timeout 10s", "--timeout must be positive")
+		return nil, cli.Usagef("for example --timeout 10s", "--timeout must be positive")
 	}
 	id, err := c.Identity()
 	if err != nil {
 		return nil, err
 	}
-	seeds, err := dial.Addresses(id.Brokers)
+	seeds, err := connect.Addresses(id.Brokers)
 	if err != nil {
 		return nil, err
 	}
@@ -104,7 +103,7 @@ func (c *Cmd) examine(ctx context.Context) (*examination, error) {
 	hurried := c.Connection
 	hurried.Timeout /= doctorHurry
 	hurried.Observer = true
-	v := visitor{&hurried, id, dial.Connector{TLS: id.TLS, Login: id.LogsIn(), Observer: true}}
+	v := visitor{&hurried, id, connect.Connector{TLS: id.TLS, Login: id.LogsIn(), Observer: true}}
 	e := &examination{user: id.User, profile: id.Profile, tls: id.TLS != nil, doors: v.all(limited, seeds)}
 	defer e.close()
 	i := slices.IndexFunc(e.doors, func(v *visit) bool { return v.served() && !v.isolated })
@@ -183,7 +182,7 @@ func (v *visit) close() {
 type visitor struct {
 	*connect.Connection
 	id  *connect.Identity
-	how dial.Connector
+	how connect.Connector
 }
 
 // all visits all addresses at once, and returns the visits in their order.
@@ -233,7 +232,7 @@ func (c *checkup) ask(ctx context.Context, broker *kgo.Broker) {
 	versions.ClientSoftwareName, versions.ClientSoftwareVersion = "balsa-cli", "1" // Kafka refuses empty ones
 	if answer, err := versions.RequestWith(ctx, broker); err == nil && answer.ErrorCode == 0 {
 		c.learnRelease(answer)
-		c.isolated = isolation.Marked(&answer.UnknownTags)
+		c.isolated = kafkaerr.IsUnconfirmed(&answer.UnknownTags)
 	}
 	request := kmsg.NewPtrDescribeLogDirsRequest()
 	request.Topics = []kmsg.DescribeLogDirsRequestTopic{}

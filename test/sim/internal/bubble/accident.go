@@ -12,7 +12,7 @@ import (
 	"time"
 
 	"balsa/internal/archive/backup"
-	"balsa/internal/archive/claim"
+	"balsa/internal/archive/lease"
 	"balsa/test/sim/internal/check"
 	"balsa/test/sim/internal/plan"
 	"balsa/test/sim/internal/work"
@@ -129,7 +129,7 @@ func (a *archive) choose(what plan.Objects, random *rand.Rand) []string {
 	case plan.Lease:
 		return oneOf(under("leases/node-"))
 	case plan.Claim:
-		return []string{claim.Name}
+		return []string{lease.ClaimName}
 	}
 	return oneOf(a.evicted(plan.WitnessTopic))
 }

@@ -8,7 +8,7 @@ import (
 	"slices"
 	"time"
 
-	"balsa/internal/balance"
+	"balsa/internal/client/operator"
 	"balsa/test/sim/internal/plan"
 	"balsa/test/sim/internal/work"
 )
@@ -77,15 +77,15 @@ func (d *Director) drain(ctx context.Context, c *work.Client, node int32) error 
 	if err != nil {
 		return err
 	}
-	var moves []balance.Move
+	var moves []operator.Move
 	others := slices.DeleteFunc(d.nodeIDs(), func(id int32) bool { return id == node })
 	for _, p := range layout.Partitions {
 		if len(p.Replicas) > len(others) && slices.Contains(p.Replicas, node) {
 			to := slices.DeleteFunc(slices.Clone(p.Replicas), func(id int32) bool { return id == node })
-			moves = append(moves, balance.Move{Topic: p.Topic, Number: p.Number, To: to})
+			moves = append(moves, operator.Move{Topic: p.Topic, Number: p.Number, To: to})
 		}
 	}
-	balance.Apply(layout.Partitions, moves)
+	operator.ApplyMoves(layout.Partitions, moves)
 	more, err := layout.PlanDrain(node)
 	if err != nil {
 		return err

@@ -8,8 +8,7 @@ import (
 
 	"github.com/twmb/franz-go/pkg/kadm"
 
-	"balsa/internal/balance"
-	"balsa/internal/operator"
+	"balsa/internal/client/operator"
 	"balsa/test/sim/internal/check"
 	"balsa/test/sim/internal/plan"
 	"balsa/test/sim/internal/work"
@@ -60,7 +59,7 @@ func (d *Director) move(c *work.Client, s plan.Step, random *rand.Rand) error {
 	if random.IntN(4) == 0 {
 		topic, partitions = "__consumer_offsets", []int32{0, 1, 2, 3, 4, 5, 6, 7, 8, 9, 10, 11, 12, 13, 14, 15}
 	}
-	var moves []balance.Move
+	var moves []operator.Move
 	for _, partition := range partitions {
 		to := d.Cluster.Replicas(topic, partition)
 		if len(to) == 0 {
@@ -72,7 +71,7 @@ func (d *Director) move(c *work.Client, s plan.Step, random *rand.Rand) error {
 			random.Shuffle(len(to), func(i, j int) { to[i], to[j] = to[j], to[i] })
 			to = to[:min(len(to), 3+random.IntN(2))]
 		}
-		moves = append(moves, balance.Move{Topic: topic, Number: partition, To: to})
+		moves = append(moves, operator.Move{Topic: topic, Number: partition, To: to})
 	}
 	if err := work.OperatorOf(c.Kafka()).Move(c.Ctx, moves); err != nil {
 		return err
@@ -92,7 +91,7 @@ func (d *Director) flap(c *work.Client, s plan.Step, random *rand.Rand) (err err
 	set.Add(s.Topic, partition)
 	for end := time.Now().Add(s.For); len(to) > 1 && err == nil && time.Until(end) > 0; time.Sleep(time.Duration(random.Int64N(s.Value))) {
 		to[0], to[1] = to[1], to[0]
-		if err = work.OperatorOf(c.Kafka()).Move(c.Ctx, []balance.Move{{Topic: s.Topic, Number: partition, To: to}}); err == nil {
+		if err = work.OperatorOf(c.Kafka()).Move(c.Ctx, []operator.Move{{Topic: s.Topic, Number: partition, To: to}}); err == nil {
 			_, err = c.Admin().ElectLeaders(c.Ctx, kadm.ElectPreferredReplica, set)
 		}
 	}
@@ -106,7 +105,7 @@ func (d *Director) spreadShards(c *work.Client) error {
 	if err != nil {
 		return err
 	}
-	moves, err := balance.Resize(layout.Brokers, layout.Partitions, operator.InternalTopics(), d.Env.Plan.Replicas)
+	moves, err := operator.PlanResize(layout.Brokers, layout.Partitions, operator.InternalTopics(), d.Env.Plan.Replicas)
 	if err != nil || len(moves) == 0 {
 		return err
 	}

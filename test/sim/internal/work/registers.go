@@ -14,7 +14,7 @@ import (
 	"github.com/twmb/franz-go/pkg/kgo"
 	"github.com/twmb/franz-go/pkg/kmsg"
 
-	"balsa/internal/operator"
+	"balsa/internal/client/operator"
 	"balsa/test/sim/internal/check"
 	"balsa/test/sim/internal/history"
 	"balsa/test/sim/internal/plan"

@@ -11,7 +11,7 @@ import (
 	"sync/atomic"
 	"time"
 
-	"balsa/internal/operator"
+	"balsa/internal/client/operator"
 	"balsa/protocol/queue"
 	"balsa/test/sim/internal/check"
 	"balsa/test/sim/internal/history"

@@ -1,0 +1,110 @@
+package backupcmd
+
+import (
+	"context"
+	"crypto/rand"
+	"fmt"
+	"slices"
+
+	"balsa/cmd/balsa/internal/cli"
+	"balsa/cmd/balsa/internal/connect"
+	"balsa/internal/archive/lease"
+	"balsa/internal/client/operator"
+	"balsa/protocol"
+)
+
+type promoteCmd struct {
+	connect.Connection
+	cli.Confirmation
+	Force bool `help:"Promote although the original still runs. It then stops writing to the archive."`
+}
+
+// Help is shown below the flags.
+func (c *promoteCmd) Help() string {
+	return `A cluster that was started from old disk images only reads its archive. After this command it writes again,
+in a new timeline. The abandoned history stays for backup-retention:
+` + "`balsa backup list`" + ` shows its times, and --at restores them. See docs/archive.md#copies-of-a-node.`
+}
+
+// promoteWait bounds each wait for the nodes. They need lease.WatchTime to see that nobody renews
+// a lease.
+const promoteWait = 2 * lease.WatchTime
+
+// Run orders the promotion, and waits until all nodes write.
+func (c *promoteCmd) Run(ctx context.Context, std *cli.Streams) error {
+	r, err := dialRunning(ctx, &c.Connection)
+	if err != nil {
+		return err
+	}
+	defer r.done()
+	a, err := c.awaitVerdicts(ctx, std, r)
+	if err != nil {
+		return err
+	}
+	if !a.Fenced {
+		fmt.Fprintf(std.Out, "nothing to promote: this cluster writes to %s, in timeline %d\n", a.Location, a.Timeline)
+		return nil
+	}
+	if std.Typed && !c.Yes {
+		question := fmt.Sprintf("abandon everything in %s that this cluster does not have?", a.Location)
+		if err := cli.Confirm(ctx, std, question); err != nil {
+			return err
+		}
+	}
+	promotion := lease.Promote{Timeline: a.Timeline + 1, ID: rand.Text()}
+	if err := r.order(ctx, lease.PromoteConfig, promotion.String()); err != nil {
+		return err
+	}
+	a, ok, err := r.await(ctx, promoteWait, func(a *operator.Archive) bool {
+		return find(a, func(n *protocol.ArchiveHealth) bool {
+			return !n.Leased || n.Timeline != promotion.Timeline
+		}) == nil
+	})
+	if err != nil {
+		return err
+	}
+	if !ok {
+		return cli.Failf("the nodes keep trying: see `balsa cluster status`",
+			"not all nodes write yet%s", firstProblem(a))
+	}
+	fmt.Fprintf(std.Out, "promoted: this cluster writes to %s, in timeline %d\n", a.Location, promotion.Timeline)
+	if a.Backup {
+		fmt.Fprintln(std.Out, "the abandoned history stays for backup-retention; `balsa backup list` shows its times")
+	}
+	return nil
+}
+
+// awaitVerdicts waits until each node has its lease or is fenced, and no original uses the archive.
+func (c *promoteCmd) awaitVerdicts(ctx context.Context, std *cli.Streams, r *running) (*operator.Archive, error) {
+	undecided := func(n *protocol.ArchiveHealth) bool { return !n.Leased && n.Copy == "" }
+	contested := func(n *protocol.ArchiveHealth) bool { return n.Rival != "" && !c.Force }
+	told := false
+	a, _, err := r.await(ctx, promoteWait, func(a *operator.Archive) bool {
+		ready := find(a, undecided) == nil && find(a, contested) == nil
+		if !ready && !told {
+			told = true
+			fmt.Fprintln(std.Err, "waiting to see whether another cluster writes to the archive")
+		}
+		return ready
+	})
+	if err != nil {
+		return nil, err
+	}
+	if h := find(a, contested); h != nil {
+		return nil, cli.Failf("stop the original first. --force takes the archive from it, and ends its backup",
+			"the original still runs: %s renews the lease of node %d", h.Archive.Rival, h.Node)
+	}
+	if h := find(a, undecided); h != nil {
+		return nil, cli.Failf("all nodes must reach the store, and run a release that has timelines",
+			"node %d has not compared its data with the archive%s", h.Node, firstProblem(a))
+	}
+	return a, nil
+}
+
+// find returns the first report that matches, or nil.
+func find(a *operator.Archive, matches func(*protocol.ArchiveHealth) bool) *protocol.Health {
+	if i := slices.IndexFunc(a.Reports, func(h *protocol.Health) bool { return matches(h.Archive) }); i >= 0 {
+		return a.Reports[i]
+	}
+	return nil
+}

@@ -1,0 +1,132 @@
+package backupcmd
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"strings"
+	"sync/atomic"
+
+	"balsa/cmd/balsa/internal/cli"
+	"balsa/cmd/balsa/internal/connect"
+	"balsa/internal/archive/backup"
+	"balsa/internal/human"
+	"balsa/internal/platform"
+	"balsa/log/vfs"
+	"balsa/server"
+)
+
+// RestoreCmd is `balsa restore`.
+type RestoreCmd struct {
+	Source
+	Moment
+	Topics  []string `placeholder:"NAME" help:"Only these topics, comma separated."`
+	Partial bool     `help:"Restore what is left if the backup has lost something."`
+
+	IfNeeded bool `group:"A node of a new cluster" help:"For a script that runs before each start: a node with data stays as it is, and an empty one joins if the new cluster has already run."`
+
+	DataDir string `group:"A node of a new cluster" placeholder:"DIR" help:"The node's empty data directory (default data)."`
+	NodeID  string `group:"A node of a new cluster" name:"node-id" placeholder:"N" help:"Id of the node (default 1)."`
+	Peers   string `group:"A node of a new cluster" placeholder:"ID@HOST:PORT,..." help:"All nodes of the new cluster; none: a single node."`
+	Archive string `group:"A node of a new cluster" placeholder:"PLACE" help:"The new cluster's own archive; none: all records go to the disk."`
+
+	ArchiveAfter string `group:"A node of a new cluster" placeholder:"DURATION" help:"The server's setting of that name. Topics that were tiered stay so without it."`
+
+	Running            bool     `group:"A running cluster" help:"Bring --topics back into the running cluster whose backup this is."`
+	Rename             string   `group:"A running cluster" placeholder:"NAME" help:"Give the restored topic another name."`
+	TopicConfig        []string `group:"A running cluster" sep:"none" placeholder:"NAME=VALUE" help:"Give the restored topics another config, such as retention.ms=30d; may be repeated."`
+	connect.Connection `group:"A running cluster"`
+}
+
+// Help is shown below the flags.
+func (c *RestoreCmd) Help() string {
+	return `A restore only reads the backup. See docs/archive.md.
+
+A lost cluster: run this on each node with the settings of its server, then start the servers.
+  balsa restore --from s3://bucket/old --archive s3://bucket/new --data-dir data
+
+A deleted topic or queue: the nodes read their own archive. This command checks the backup first, so it
+needs the store's credentials and the key too.
+  balsa restore --from s3://bucket/prefix --topics orders --running`
+}
+
+// Run restores a node, or topics.
+func (c *RestoreCmd) Run(ctx context.Context, std *cli.Streams) error {
+	if skip, err := c.isNeedless(ctx, std); skip || err != nil {
+		return err
+	}
+	if err := c.checkFlags(); err != nil {
+		return err
+	}
+	source, settings, err := c.open(map[string]string{
+		"data-dir": c.DataDir, "node-id": c.NodeID, "peers": c.Peers, "archive": c.Archive,
+		"archive-after": c.ArchiveAfter,
+	})
+	if err != nil {
+		return err
+	}
+	request := &backup.Request{Source: source, Topics: c.Topics, Partial: c.Partial, Progress: new(atomic.Int64)}
+	if request.At, err = c.millis(); err != nil {
+		return err
+	}
+	if c.Running {
+		return explain(c.restoreTopics(ctx, std, request))
+	}
+	var warnings []string
+	request.Warn = func(warning string) { warnings = append(warnings, warning) }
+	stop := cli.ShowProgress(ctx, std.Err, func() string { return "read " + human.Bytes(request.Progress.Load()) })
+	plan, id, err := server.RestoreOn(ctx, platform.OS(), settings, request)
+	if stop(); plan != nil {
+		printLosses(std.Err, plan.Losses)
+	}
+	if err != nil {
+		return explainNode(err, source.Location)
+	}
+	short, _ := timeWarnings(ctx, plan, request.At)
+	warnings = append(warnings, short...)
+	for _, missing := range plan.Missing {
+		warnings = append(warnings, missing.Error())
+	}
+	for _, warning := range warnings {
+		cli.Warnf(std, "%s", warning)
+	}
+	if err := warnOfNamesakes(ctx, std, request, plan); err != nil {
+		cli.Warnf(std, "cannot tell whether other topics had these names: %v", err)
+	}
+	point := backup.FormatTime(plan.Point)
+	fmt.Fprintf(std.Out, "restored node %d of cluster %s into %s: %s, as of %s\n", settings.NodeID, id, settings.DataDir, contents(plan), point)
+	if len(settings.Peers) > 1 {
+		fmt.Fprintf(std.Out, "restore the other nodes with --at %s: each must show the same cluster. Then start the servers\n", point)
+	}
+	return nil
+}
+
+func (c *RestoreCmd) checkFlags() error {
+	switch {
+	case c.Running && len(c.Topics) == 0:
+		return cli.Usagef("`balsa backup list` shows the topics", "--running needs --topics")
+	case c.Running && c.DataDir+c.NodeID+c.Peers+c.Archive+c.ArchiveAfter != "":
+		return cli.Usagef("leave them out, or leave --running out",
+			"--data-dir, --node-id, --peers, --archive and --archive-after describe a new cluster")
+	case len(c.TopicConfig) > 0 && !c.Running:
+		return cli.Usagef("", "--topic-config needs --running")
+	case c.Rename != "" && (!c.Running || len(c.Topics) != 1):
+		return cli.Usagef("", "--rename needs --running and one topic")
+	}
+	return nil
+}
+
+const partialHint = "--at takes an earlier time, --topics leaves topics out, and --partial restores what is left"
+
+func explainNode(err error, from string) error {
+	place, _, _ := strings.Cut(from, " at ")
+	switch {
+	case errors.Is(err, server.ErrSameArchive):
+		return cli.Usagef(fmt.Sprintf("set archive to an empty place such as %s-2, here and for the servers, and name the backup with --from %s", place, place), "%w", err)
+	case errors.Is(err, server.ErrHasData), errors.Is(err, vfs.ErrLocked):
+		return cli.Usagef("a restore overwrites nothing: name an empty --data-dir. To bring topics back into a running cluster, add --running", "%w", err)
+	case errors.Is(err, backup.ErrIncomplete):
+		return cli.Failf(partialHint, "%w", err)
+	}
+	return explain(err)
+}

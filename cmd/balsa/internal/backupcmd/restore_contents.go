@@ -1,0 +1,79 @@
+package backupcmd
+
+import (
+	"context"
+	"maps"
+	"slices"
+	"sync/atomic"
+
+	"balsa/internal/archive/backup"
+	"balsa/server/cluster"
+	"balsa/server/partition"
+)
+
+// topicContents is a topic in the backup at one point.
+type topicContents struct {
+	plan *backup.Plan // replayed, with its losses
+	// records counts the offsets in the logs. expired counts only offsets beyond the retention.
+	// written also counts deleted offsets.
+	records, expired, written int64
+	groups                    []string // the share groups that have a state, sorted
+	states                    int      // of all groups in all partitions
+	groupDeleted              bool     // since the snapshots
+}
+
+// reading says how much of a topic readTopic reads.
+type reading struct {
+	everything bool          // false: only the rounds, which suffices to count the records
+	expiry     int64         // records before this time have expired, in ms since 1970
+	progress   *atomic.Int64 // counts the bytes
+}
+
+// readTopic replays a topic as the nodes would, and keeps no records.
+func readTopic(
+	ctx context.Context, reader *backup.Reader, id cluster.TopicID, point int64, how reading,
+) (*topicContents, error) {
+	plan, err := reader.Plan(ctx, point, func(t *cluster.Topic) bool { return t.ID == id })
+	if err == nil && how.everything {
+		err = plan.CheckSegments(ctx, plan.Groups)
+	}
+	if err != nil {
+		return nil, err
+	}
+	outlines := map[*backup.Group]*partition.Outline{}
+	for _, g := range plan.Groups {
+		if g.Snapshot == nil {
+			continue
+		}
+		if outlines[g], err = partition.NewOutline(g.State, g.Snapshot.Index, how.expiry); err != nil {
+			return nil, err
+		}
+	}
+	err = plan.Replay(ctx, func(g *backup.Group) backup.Target {
+		return backup.Target{Sink: outlines[g], Snapshot: how.everything, Segments: how.everything}
+	}, how.progress)
+	if err != nil {
+		return nil, err
+	}
+	c, groups := &topicContents{plan: plan}, map[string]bool{}
+	for g, o := range outlines {
+		start, end := o.Start(), g.End().Next
+		if how.everything {
+			start = max(start, o.First()) // the log begins behind a loss
+		}
+		c.records, c.written = c.records+int64(max(end-start, 0)), c.written+int64(end)
+		c.expired += int64(max(o.Expired()-start, 0))
+		names, deleted := o.Groups()
+		c.states, c.groupDeleted = c.states+len(names), c.groupDeleted || deleted
+		for _, name := range names {
+			groups[name] = true
+		}
+	}
+	c.groups = slices.Sorted(maps.Keys(groups))
+	return c, nil
+}
+
+// without returns the partitions of which the backup has nothing.
+func (c *topicContents) without() []*backup.Group {
+	return slices.DeleteFunc(slices.Clone(c.plan.Groups), func(g *backup.Group) bool { return g.Snapshot != nil })
+}

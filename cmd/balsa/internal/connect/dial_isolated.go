@@ -1,0 +1,61 @@
+package connect
+
+import (
+	"context"
+
+	"github.com/twmb/franz-go/pkg/kmsg"
+
+	"balsa/internal/rules/kafkaerr"
+)
+
+// ErrIsolated is the reason why a node that has lost its cluster closes connections.
+var ErrIsolated error = isolatedError{}
+
+// isolatedError is a timeout, so that the client tries again: the outage may end.
+type isolatedError struct{ silentError }
+
+func (isolatedError) Error() string {
+	return "the node has no contact with a majority of its cluster, or with the controller"
+}
+
+func (isolatedError) Unwrap() error { return kafkaerr.ErrIsolated }
+
+// Isolated asks a node whether it is isolated from its cluster. That needs no login.
+func (c Connector) Isolated(ctx context.Context, address string) bool {
+	isolated, _ := c.askIsolated(ctx, address)
+	return isolated
+}
+
+func (c Connector) askIsolated(ctx context.Context, address string) (bool, error) {
+	ctx, cancel := context.WithTimeout(ctx, probePatience)
+	defer cancel()
+	conn, err := c.open(ctx, address)
+	if err != nil {
+		return false, err
+	}
+	defer func() { _ = conn.Close() }()
+	const withTags = 3
+	request := &kmsg.ApiVersionsRequest{Version: withTags, ClientSoftwareName: "balsa-cli", ClientSoftwareVersion: "1"}
+	response := &kmsg.ApiVersionsResponse{Version: withTags}
+	err = within(ctx, conn, func() error {
+		body, err := exchange(conn, kafkaerr.ObserverID, request)
+		if err != nil {
+			return err
+		}
+		return response.ReadFrom(body)
+	})
+	return err == nil && kafkaerr.IsUnconfirmed(&response.UnknownTags), err
+}
+
+// Vantage returns the address from which an observer sees most of the cluster: that of a node that
+// is not isolated, or else the first. The node at the first address must have answered.
+func (c Connector) Vantage(ctx context.Context, addresses []string) string {
+	if len(addresses) > 1 && c.Isolated(ctx, addresses[0]) {
+		for _, address := range addresses[1:] {
+			if isolated, err := c.askIsolated(ctx, address); err == nil && !isolated {
+				return address
+			}
+		}
+	}
+	return addresses[0]
+}

@@ -1,0 +1,249 @@
+package recordcmd
+
+import (
+	"bytes"
+	"cmp"
+	"context"
+	"errors"
+	"fmt"
+	"io"
+	"sync"
+	"time"
+
+	"github.com/twmb/franz-go/pkg/kadm"
+	"github.com/twmb/franz-go/pkg/kerr"
+	"github.com/twmb/franz-go/pkg/kgo"
+
+	"balsa/cmd/balsa/internal/cli"
+	"balsa/internal/human"
+)
+
+// consumeLoop polls and prints.
+type consumeLoop struct {
+	client   *kgo.Client
+	out      io.Writer
+	print    Printer
+	progress *Progress
+	stalls   stalls
+	group    bool
+	follow   bool
+	left     int64         // records still to print; negative: no limit
+	patience time.Duration // the longest wait for a record before the end; 0: no limit
+
+	chunk     bytes.Buffer  // printed, and not written yet
+	unwritten []*kgo.Record // of a group: the records of chunk
+}
+
+// chunkSize is the number of bytes that are written at once. If a write fails, the next member of the
+// group gets all records of that chunk again.
+const chunkSize = 32 << 10
+
+// errOutput marks an error of the output, as opposed to one of a connection.
+var errOutput = errors.New("write output")
+
+// PollPause limits the wait for records when reading to the end. After a rebalance this member may
+// have no partition left to read, and no new record would end the wait.
+const PollPause = 200 * time.Millisecond
+
+func (l *consumeLoop) run(ctx context.Context) error {
+	active := time.Now()
+	for {
+		if !l.follow && l.progress.Done() {
+			return nil
+		}
+		if l.left == 0 {
+			return nil
+		}
+		batch := 10_000
+		if l.left > 0 {
+			batch = int(min(l.left, int64(batch)))
+		}
+		began := time.Now()
+		fetches := l.poll(ctx, batch)
+		took := time.Since(began)
+		err := l.handle(ctx, fetches)
+		if l.group {
+			l.client.AllowRebalance()
+		}
+		if err != nil {
+			return err
+		}
+		if l.follow {
+			l.progress.follow(fetches)
+		}
+		l.stalls.polled(ctx, took)
+		if l.follow || !fetches.Empty() || l.progress.SkipGaps(ctx, l.client) {
+			active = time.Now()
+		} else if l.patience > 0 && time.Since(active) > l.patience {
+			if l.stalls.look(ctx); l.stalls.stalled != nil {
+				return fmt.Errorf("no record came for %s: %w", human.Roughly(l.patience), l.stalls.stalled)
+			}
+			return cli.Failf("see `balsa cluster status`", "no record came for %s", human.Roughly(l.patience))
+		}
+	}
+}
+
+func (l *consumeLoop) poll(ctx context.Context, batch int) kgo.Fetches {
+	pause := PollPause
+	if l.follow {
+		if pause = stallTime; l.stalls.warn == nil {
+			return l.client.PollRecords(ctx, batch)
+		}
+	}
+	ctx, cancel := context.WithTimeout(ctx, pause)
+	defer cancel()
+	return l.client.PollRecords(ctx, batch)
+}
+
+// rejoins says whether an error only means that the member has lost contact with its group. The client
+// joins again by itself.
+func rejoins(err error) bool {
+	if _, ok := errors.AsType[*kgo.ErrGroupSession](err); !ok {
+		return false
+	}
+	code, answered := errors.AsType[*kerr.Error](err)
+	return !answered || code.Retriable || code == kerr.UnknownMemberID || code == kerr.IllegalGeneration
+}
+
+func (l *consumeLoop) handle(ctx context.Context, fetches kgo.Fetches) error {
+	if ctx.Err() != nil {
+		return ctx.Err()
+	}
+	var failed error
+	fetches.EachError(func(topic string, partition int32, err error) {
+		switch {
+		case failed != nil, errors.Is(err, context.DeadlineExceeded), errors.Is(err, context.Canceled):
+		case l.follow && rejoins(err):
+		default:
+			failed = fmt.Errorf("read %s/%d: %w", topic, partition, err)
+		}
+	})
+	if failed != nil {
+		return failed
+	}
+	for records := fetches.RecordIter(); !records.Done(); {
+		record := records.Next()
+		// When reading to the end, records that were produced after the start are not printed. So
+		// the command ends even if a producer is faster than it.
+		if !l.progress.Advance(record) {
+			continue
+		}
+		if err := l.add(record); err != nil {
+			return err
+		}
+		if l.chunk.Len() >= chunkSize {
+			if err := cmp.Or(l.write(), ctx.Err()); err != nil {
+				return err
+			}
+		}
+	}
+	return l.write()
+}
+
+// add prints a record into the chunk. A transaction marker is not printed, but committed.
+func (l *consumeLoop) add(record *kgo.Record) error {
+	if l.group {
+		l.unwritten = append(l.unwritten, record)
+	}
+	if record.Attrs.IsControl() {
+		return nil
+	}
+	if l.left > 0 {
+		l.left--
+	}
+	return l.print(&l.chunk, record)
+}
+
+// write writes the chunk. Only then may the group commit its records.
+func (l *consumeLoop) write() error {
+	if _, err := l.chunk.WriteTo(l.out); err != nil {
+		return fmt.Errorf("%w: %w", errOutput, err)
+	}
+	if l.group {
+		l.client.MarkCommitRecords(l.unwritten...)
+		l.unwritten = l.unwritten[:0]
+	}
+	return nil
+}
+
+// Progress has the next offset and the end of each partition that this process reads. In a group
+// these partitions change.
+type Progress struct {
+	mu     sync.Mutex // guards all below; callbacks of the group run in their own goroutine
+	ends   map[string]map[int32]int64
+	starts map[string]map[int32]int64 // by --from; a commit of the group overrides them
+	next   map[string]map[int32]int64 // of the partitions that this process reads; -1 until known
+	joined bool
+}
+
+// NewProgress returns a progress without partitions.
+func NewProgress() *Progress { return &Progress{next: map[string]map[int32]int64{}} }
+
+func (p *Progress) assign(topic string, partition int32, at int64) {
+	p.mu.Lock()
+	defer p.mu.Unlock()
+	if p.next[topic] == nil {
+		p.next[topic] = map[int32]int64{}
+	}
+	p.next[topic][partition] = at
+}
+
+// join ends the first assignment. Before that, a reader cannot be done.
+func (p *Progress) join() {
+	p.mu.Lock()
+	defer p.mu.Unlock()
+	p.joined = true
+}
+
+// assigned is the group's callback for new partitions. It reads the committed offsets, because a
+// partition that the group has already read to its end delivers no record that would show it.
+func (p *Progress) assigned(ctx context.Context, client *kgo.Client, partitions map[string][]int32) {
+	if p.ends == nil {
+		return
+	}
+	group, _ := client.OptValue(kgo.ConsumerGroup).(string)
+	committed, err := kadm.NewClient(client).FetchOffsets(ctx, group)
+	for topic, list := range partitions {
+		for _, partition := range list {
+			at := p.starts[topic][partition]
+			if commit, ok := committed.Lookup(topic, partition); err != nil || commit.Err != nil {
+				at = -1
+			} else if ok && commit.At >= 0 {
+				at = commit.At
+			}
+			p.assign(topic, partition, at)
+		}
+	}
+	p.join()
+}
+
+func (p *Progress) lost(_ context.Context, _ *kgo.Client, partitions map[string][]int32) {
+	p.mu.Lock()
+	defer p.mu.Unlock()
+	for topic, list := range partitions {
+		for _, partition := range list {
+			delete(p.next[topic], partition)
+		}
+	}
+}
+
+// Advance moves the next offset behind the record, and says whether the record lies before the end.
+func (p *Progress) Advance(record *kgo.Record) bool {
+	if p.ends == nil {
+		return true
+	}
+	p.mu.Lock()
+	defer p.mu.Unlock()
+	if partitions, ok := p.next[record.Topic]; ok {
+		partitions[record.Partition] = record.Offset + 1
+	}
+	return record.Offset < p.ends[record.Topic][record.Partition]
+}
+
+// Done says whether every partition of this process is read to its end.
+func (p *Progress) Done() bool {
+	p.mu.Lock()
+	joined := p.joined
+	p.mu.Unlock()
+	return joined && len(p.unread()) == 0
+}

@@ -1,0 +1,207 @@
+package recordcmd
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"time"
+
+	"github.com/twmb/franz-go/pkg/kerr"
+	"github.com/twmb/franz-go/pkg/kgo"
+
+	"balsa/cmd/balsa/internal/cli"
+	"balsa/cmd/balsa/internal/connect"
+	"balsa/internal/client/operator"
+	"balsa/internal/human"
+	"balsa/internal/rules/kafkaerr"
+	"balsa/internal/rules/queueing"
+)
+
+// ProduceCmd sends lines as records.
+type ProduceCmd struct {
+	connect.Connection
+	cli.Format
+	SchemaFlags
+	Topic string   `arg:"" help:"Topic to write to."`
+	Files []string `arg:"" optional:"" name:"file" help:"Files to send, one record per line (default: standard input)."`
+
+	Input         string        `short:"i" enum:"lines,json,file" default:"lines" help:"lines: each line is a record; json: each line is a record as 'balsa consume -o json' prints it; file: each file is a record."`
+	KeySeparator  string        `short:"K" placeholder:"SEP" help:"Split each line at the first SEP into key and value."`
+	Key           string        `short:"k" unbounded:"" help:"Key for all records."`
+	Header        []string      `short:"H" sep:"none" placeholder:"NAME=VALUE" unbounded:"" help:"Header for all records, may be repeated."`
+	Partition     int32         `short:"p" default:"-1" help:"Partition to write to (default: by hash of the key, or spread)."`
+	ByKey         bool          `help:"With --input json: let the key choose the partition, and not the line."`
+	Compression   string        `short:"z" enum:"none,gzip,snappy,lz4,zstd" default:"none" help:"none, gzip, snappy, lz4 or zstd."`
+	Acks          string        `enum:"all,1,0" default:"all" help:"all, 1 or 0. A balsa broker answers 1 like all."`
+	Idempotent    bool          `default:"true" negatable:"" help:"Let the broker drop what a retry would duplicate (needs --acks all)."`
+	Linger        time.Duration `default:"5ms" help:"How long a batch waits to fill."`
+	MaxRecord     cli.Size      `default:"1MiB" placeholder:"SIZE" help:"Largest record to send (default ${default})."`
+	DeliveryLimit time.Duration `name:"delivery-timeout" default:"30s" help:"How long a record may be retried."`
+	Quiet         bool          `short:"q" help:"No summary and no progress."`
+
+	// Deliver takes the records of Send in place of the client, unless it is nil. It tells the tally.
+	Deliver func(*kgo.Record) `kong:"-"`
+	// TellsDuplicates says that the caller reports duplicates, and Finish does not.
+	TellsDuplicates bool `kong:"-"`
+
+	copy         *copyTarget // with --input json
+	keys, values partEncoder // see LoadSchemas
+}
+
+// Help is shown below the flags.
+func (c *ProduceCmd) Help() string {
+	return `Examples:
+  echo "hello" | balsa produce greetings
+  balsa produce users users.txt --key-separator '\t' --compression zstd
+  balsa produce pictures *.jpg --input file --max-record 10MiB
+  balsa consume orders -o json | balsa produce copy --input json
+
+With --input json a record keeps its time and its partition. The key chooses the partition if the record's old topic has
+another number of partitions. After a change of the keys, use --by-key. For a backup use ` + "`balsa topic export`" + `.
+
+With a schema registry, values are JSON and are written with the latest schema of TOPIC-value, keys with TOPIC-key.
+
+The exit code is 0 only if every record was acknowledged.`
+}
+
+// Run sends every line and waits for the acknowledgements.
+func (c *ProduceCmd) Run(ctx context.Context, std *cli.Streams) error {
+	headers, err := ParseHeaders(c.Header)
+	if err != nil {
+		return err
+	}
+	if c.Key != "" && c.KeySeparator != "" {
+		return cli.Usagef("", "--key and --key-separator exclude each other")
+	}
+	if c.Input != inputLines && c.KeySeparator != "" {
+		return cli.Usagef("", "--input %s and --key-separator exclude each other", c.Input)
+	}
+	if c.Input == inputJSON && c.Key != "" {
+		return cli.Usagef("", "--input json and --key exclude each other")
+	}
+	if len(c.Files) == 0 {
+		c.Files = []string{"-"}
+	}
+	total, err := inputSize(c.Files, std.In)
+	if err != nil {
+		return err
+	}
+	options, err := c.Options()
+	if err != nil {
+		return err
+	}
+	if err := c.LoadSchemas(ctx, std, &c.Connection, c.SchemaFlags); err != nil {
+		return err
+	}
+	c.OnlyRecords = true
+	client, err := c.Dial(ctx, append(options, kgo.AllowAutoTopicCreation(), kgo.RecordPartitioner(newPartitioner()))...)
+	if err != nil {
+		return err
+	}
+	defer client.Close()
+	tally := NewTally()
+	partitions, err := c.checkTopic(ctx, std, client, tally)
+	if err != nil {
+		return err
+	}
+	if c.Input == inputJSON {
+		c.copy = c.newCopyTarget(ctx, std, client, partitions)
+		defer c.copy.finish()
+	}
+	if cli.IsTerminal(std.In) && c.Files[0] == "-" && !c.Quiet {
+		fmt.Fprintln(std.Err, "type one record per line; Ctrl-D ends")
+	}
+	flush := c.countDuplicates(ctx, std, client, headers, tally)
+	readErr := c.sendFiles(ctx, client, std, total, headers, tally)
+	flush()
+	// An interrupt ends the reading. Records that were read are still delivered.
+	readErr = errors.Join(readErr, c.AwaitAcknowledgements(ctx, client, std.Err))
+	return c.Finish(std, tally, readErr)
+}
+
+// batchLimit returns the maximum size of a batch. It exceeds max.message.bytes' default only if the
+// user wants longer records.
+func batchLimit(maxRecord cli.Size) int32 {
+	const defaultMaxMessage, overhead = 1<<20 + 12, 4096
+	if maxRecord <= 1<<20 {
+		return defaultMaxMessage
+	}
+	return int32(min(maxRecord, 1<<30) + overhead)
+}
+
+// Options returns the options of a client that writes as the flags say.
+func (c *ProduceCmd) Options() ([]kgo.Opt, error) {
+	codecs := map[string]kgo.CompressionCodec{
+		"none": kgo.NoCompression(), "gzip": kgo.GzipCompression(), "snappy": kgo.SnappyCompression(),
+		"lz4": kgo.Lz4Compression(), "zstd": kgo.ZstdCompression(),
+	}
+	acks := map[string]kgo.Acks{"all": kgo.AllISRAcks(), "1": kgo.LeaderAck(), "0": kgo.NoAck()}
+	if c.MaxRecord < 1 {
+		return nil, cli.Usagef("", "--max-record must be positive")
+	}
+	options := []kgo.Opt{
+		kgo.DefaultProduceTopic(c.Topic),
+		kgo.ProducerBatchCompression(codecs[c.Compression]),
+		kgo.ProducerBatchMaxBytes(batchLimit(c.MaxRecord)),
+		kgo.ProducerLinger(c.Linger),
+		kgo.RequiredAcks(acks[c.Acks]),
+		kgo.UnknownTopicRetries(10),
+	}
+	if c.Input != inputJSON {
+		options = append(options, kgo.RecordDeliveryTimeout(c.DeliveryLimit))
+	}
+	if !c.Idempotent || c.Acks != "all" {
+		options = append(options, kgo.DisableIdempotentWrite())
+	}
+	return options, nil
+}
+
+// Finish prints the summary and turns lost records into a failure.
+func (c *ProduceCmd) Finish(std *cli.Streams, tally *Tally, readErr error) error {
+	summary := tally.Summary(c.Topic)
+	if c.JSON() {
+		if err := cli.PrintJSON(std.Out, summary); err != nil {
+			return err
+		}
+	} else if !c.Quiet {
+		fmt.Fprintf(std.Err, "produced %s (%s) to %s in %.2f s\n",
+			human.Plural(summary.Records, "record"), human.Bytes(summary.Bytes), c.Topic, summary.Seconds)
+	}
+	if summary.Duplicates > 0 && !c.JSON() && !c.TellsDuplicates {
+		fmt.Fprintf(std.Err, "not stored: %s of records in %s\n", human.Plural(summary.Duplicates, "duplicate"), c.Topic)
+	}
+	if summary.loneCR {
+		cli.Warnf(std, "the whole input was one record: %s", loneCRHint)
+	}
+	if summary.Failed > 0 {
+		err := tally.firstError()
+		hint, _ := cli.Explain(err)
+		if errors.Is(err, kerr.ClusterAuthorizationFailed) { // as in Kafka, a producer id needs `write` on some topic
+			err = &kafkaerr.Error{Err: err, Text: "this user may not write to " + c.Topic + ", nor to any other topic"}
+		}
+		if errors.Is(err, kerr.PolicyViolation) { // the client drops the broker's message
+			err = kafkaerr.Explained(err, "a limit is reached: on replicas for a new topic, on deduplication ids, or on producer ids")
+			hint = "`balsa doctor` and the node's log name the limit and its remedy"
+		}
+		return cli.Failf(hint, "%s not acknowledged, the first because: %w", human.Plural(summary.Failed, "record"), err)
+	}
+	return readErr
+}
+
+// ParseHeaders reads headers that are written as NAME=VALUE. It refuses a delay or a priority that a
+// queue would refuse or overlook.
+func ParseHeaders(pairs []string) ([]kgo.RecordHeader, error) {
+	checker := queueing.HeaderChecker{Now: time.Now().UnixMilli()}
+	var headers []kgo.RecordHeader
+	for _, pair := range pairs {
+		name, value, ok := operator.CutPair(pair)
+		if !ok {
+			return nil, cli.Usagef("for example --header source=sensor-7", "header %q is not name=value", pair)
+		}
+		if err := checker.AddTyped(name, value); err != nil {
+			return nil, cli.Usagef("`balsa queue send` has --delay, --at and --priority", "%w", err)
+		}
+		headers = append(headers, kgo.RecordHeader{Key: name, Value: []byte(value)})
+	}
+	return headers, nil
+}

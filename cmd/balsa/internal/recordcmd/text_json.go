@@ -1,0 +1,168 @@
+package recordcmd
+
+import (
+	"bytes"
+	"encoding/json"
+	"errors"
+	"fmt"
+	"io"
+	"strings"
+	"time"
+
+	"github.com/twmb/franz-go/pkg/kgo"
+
+	"balsa/internal/human"
+)
+
+// givenRecord is a [JSON] record of the input. Its key and value may be any JSON. A string is sent
+// without its quotes, everything else as it is written.
+type givenRecord struct {
+	JSON
+	Key       json.RawMessage `json:"key"`
+	Value     json.RawMessage `json:"value"`
+	Timestamp givenTime       `json:"timestamp"` // zero: now
+	Partition *int32          `json:"partition"`
+	Headers   givenHeaders    `json:"headers"`
+
+	// Fields that the queue commands print besides the record. They are ignored.
+	Receipt, Deliveries, From, Group, Reason, Died any
+	LockedUntil                                    any `json:"locked_until"`
+	LastError                                      any `json:"last_error"`
+	Status                                         any
+}
+
+// givenTime is a number of milliseconds since 1970, or a time in a string.
+type givenTime struct{ at time.Time }
+
+// UnmarshalJSON implements [json.Unmarshaler].
+func (t *givenTime) UnmarshalJSON(raw []byte) error {
+	if raw[0] != '"' {
+		var millis *int64
+		if err := json.Unmarshal(raw, &millis); err != nil {
+			return fmt.Errorf("timestamp %s is neither milliseconds since 1970 nor a time in quotes", raw)
+		}
+		if millis != nil {
+			t.at = time.UnixMilli(*millis)
+		}
+		return nil
+	}
+	var err error
+	if t.at, err = human.Time(string(textOfJSON(raw)), time.Now(), human.Past); err != nil {
+		return fmt.Errorf("timestamp %w", err)
+	}
+	return nil
+}
+
+// givenHeaders is a list of [jsonHeader], or an object of names and values.
+type givenHeaders []kgo.RecordHeader
+
+// UnmarshalJSON implements [json.Unmarshaler].
+func (h *givenHeaders) UnmarshalJSON(raw []byte) error {
+	decoder := json.NewDecoder(bytes.NewReader(raw))
+	decoder.DisallowUnknownFields()
+	switch raw[0] {
+	case '{':
+		return h.fromObject(decoder)
+	case '[', 'n':
+	default:
+		return errors.New(`headers must be an object, or a list of {"key": ..., "value": ...}`)
+	}
+	var list []jsonHeader
+	err := decoder.Decode(&list)
+	for _, given := range list {
+		header := kgo.RecordHeader{Key: given.Key + string(given.KeyBase64), Value: given.ValueBase64}
+		if given.Value != nil {
+			header.Value = []byte(*given.Value)
+		}
+		*h = append(*h, header)
+	}
+	return err
+}
+
+// fromObject reads the members one by one, because a map would lose their order.
+func (h *givenHeaders) fromObject(decoder *json.Decoder) error {
+	if _, err := decoder.Token(); err != nil {
+		return err
+	}
+	for decoder.More() {
+		name, err := decoder.Token()
+		var value json.RawMessage
+		if err == nil {
+			err = decoder.Decode(&value)
+		}
+		if err != nil {
+			return err
+		}
+		*h = append(*h, kgo.RecordHeader{Key: fmt.Sprint(name), Value: textOfJSON(value)})
+	}
+	return nil
+}
+
+// Origin is the place from which a record was read, and how it was decoded.
+type Origin struct {
+	Topic     string
+	Partition int32 // -1: the line names none, or it is a message of a queue
+
+	Key, Value Encoding
+}
+
+// ParseJSON reads a line of `balsa consume -o json`. The record has no topic and no partition.
+func ParseJSON(line []byte) (*kgo.Record, Origin, error) {
+	var given givenRecord
+	decoder := json.NewDecoder(bytes.NewReader(line))
+	decoder.DisallowUnknownFields()
+	if err := decoder.Decode(&given); err != nil {
+		return nil, Origin{}, JSONMistake(err)
+	}
+	if _, err := decoder.Token(); !errors.Is(err, io.EOF) {
+		return nil, Origin{}, errors.New("more follows the record")
+	}
+	if given.Value == nil && given.ValueBase64 == nil {
+		return nil, Origin{}, errors.New(`no value; a record that deletes its key has "value": null`)
+	}
+	record := &kgo.Record{Key: given.KeyBase64, Value: given.ValueBase64, Headers: given.Headers, Timestamp: given.Timestamp.at, Partition: -1}
+	if record.Key == nil {
+		record.Key = textOfJSON(given.Key)
+	}
+	if record.Value == nil {
+		record.Value = textOfJSON(given.Value)
+	}
+	from := Origin{
+		Topic: given.Topic, Partition: -1,
+		Key:   Encoding{given.KeySchema, given.KeyBase64 != nil || given.KeyError != ""},
+		Value: Encoding{given.ValueSchema, given.ValueBase64 != nil || given.ValueError != ""},
+	}
+	if given.Partition != nil && given.Receipt == nil && given.Reason == nil {
+		from.Partition = *given.Partition
+	}
+	return record, from, nil
+}
+
+// JSONMistake names the field that is wrong, without the names of Go's types.
+func JSONMistake(err error) error {
+	if wrong, ok := errors.AsType[*json.UnmarshalTypeError](err); ok {
+		if wrong.Field == "" {
+			return fmt.Errorf("want a JSON object, not JSON of type %s", wrong.Value)
+		}
+		return fmt.Errorf("%s cannot be JSON of type %s", wrong.Field[strings.LastIndexByte(wrong.Field, '.')+1:], wrong.Value)
+	}
+	if wrong, ok := errors.AsType[*json.SyntaxError](err); ok {
+		return fmt.Errorf("not JSON: %w", wrong)
+	}
+	if errors.Is(err, io.ErrUnexpectedEOF) {
+		return errors.New("the JSON ends too early")
+	}
+	return errors.New(strings.TrimPrefix(err.Error(), "json: "))
+}
+
+// textOfJSON returns the content of a JSON string, nil for null, and other JSON as it is written.
+func textOfJSON(raw json.RawMessage) []byte {
+	var text *string
+	if err := json.Unmarshal(raw, &text); err != nil {
+		return raw
+	}
+	if text == nil {
+		return nil
+	}
+	return []byte(*text)
+}

@@ -1,0 +1,208 @@
+package backup
+
+import (
+	"bytes"
+	"cmp"
+	"context"
+	"encoding/json"
+	"errors"
+	"fmt"
+	"maps"
+	"slices"
+	"strings"
+
+	"balsa/internal/archive/catalog"
+	"balsa/internal/archive/lease"
+	"balsa/internal/archive/store"
+)
+
+const (
+	startedName  = "started"
+	leasesFolder = lease.LeasesFolder
+	// maxHeadBytes bounds an object that is not encrypted.
+	maxHeadBytes = 4 << 20
+)
+
+// heads are the objects of an archive that are never encrypted, by their names. They say whose
+// archive it is, and how far its nodes have written.
+type heads map[string][]byte
+
+func readHeads(ctx context.Context, s *store.Opened) (heads, error) {
+	leases, err := list(ctx, s, leasesFolder)
+	if err != nil {
+		return nil, err
+	}
+	names := []string{lease.ClaimName, startedName}
+	for _, name := range leases {
+		// Other programs leave copies of a lease, such as node-1.json.bak.
+		if !strings.HasSuffix(name, "/") && !strings.Contains(name, ".json.") {
+			names = append(names, leasesFolder+"/"+name)
+		}
+	}
+	h := heads{}
+	for _, name := range names {
+		if content, err := store.ReadAll(ctx, s.Plain, name, maxHeadBytes); err == nil {
+			h[name] = content
+		} else if !errors.Is(err, store.ErrNotFound) {
+			return nil, err
+		}
+	}
+	return h, nil
+}
+
+// position has the fields of a claim or a lease that grow when a cluster goes on.
+type position struct {
+	Promotion struct {
+		Timeline int `json:"timeline"`
+	} `json:"promotion"`
+	Claim    *position `json:"claim"`
+	Sequence uint64    `json:"sequence"`
+	Released bool      `json:"released"`
+}
+
+// parsePosition returns the zero position for a missing or damaged object, and for a token.
+func parsePosition(content []byte) (p position) {
+	if json.Unmarshal(content, &p) != nil {
+		return position{}
+	}
+	if p.Claim != nil {
+		p.Promotion = p.Claim.Promotion
+	}
+	return p
+}
+
+// after compares the timelines first, because the sequence begins anew in each.
+func (p position) after(q position) bool {
+	return cmp.Or(cmp.Compare(p.Promotion.Timeline, q.Promotion.Timeline), cmp.Compare(p.Sequence, q.Sequence)) > 0
+}
+
+// begin checks both places, and makes the target an archive of the source's cluster. It returns the
+// heads of the source.
+func (j *Mirror) begin(ctx context.Context) (heads, error) {
+	own, err := lease.ReadClaim(ctx, j.From)
+	if errors.Is(err, store.ErrNotFound) {
+		return nil, fmt.Errorf("%w: %s has no %s, so it is no archive", store.ErrSettings, j.From.Location, lease.ClaimName)
+	}
+	if err != nil {
+		return nil, err
+	}
+	// The target is read first, so that another copy meanwhile cannot put it ahead.
+	target, err := readHeads(ctx, j.To)
+	if err != nil {
+		return nil, fmt.Errorf("the target: %w", err)
+	}
+	source, err := readHeads(ctx, j.From)
+	if err != nil {
+		return nil, err
+	}
+	if err := j.checkTarget(ctx, own, source, target); err != nil {
+		return nil, err
+	}
+	if target[lease.ClaimName] == nil {
+		if _, err := j.To.Create(ctx, lease.ClaimName, withKey(source[lease.ClaimName], j.To.Key)); err != nil {
+			return nil, err
+		}
+		j.To.Anchor(lease.ClaimName)
+	}
+	return source, j.writeHeads(ctx, source, []string{startedName}) // it keeps a restore from writing here
+}
+
+func (j *Mirror) checkTarget(ctx context.Context, own lease.Claim, source, target heads) error {
+	to := j.To.Location
+	if from := j.From.Location; from != "" && (to == from || isIn(to, from)) {
+		return refuse("%s is the archive itself, or a part of it: choose an empty place", to)
+	}
+	if target[lease.ClaimName] == nil {
+		names, err := list(ctx, j.To, "")
+		for _, folder := range []string{Root, catalog.Root, leasesFolder} {
+			if slices.Contains(names, folder+"/") {
+				return refuse("%s has a folder %s but no %s: choose an empty place", to, folder, lease.ClaimName)
+			}
+		}
+		return err
+	}
+	// Read returns the claim also if the key is another.
+	switch found, err := lease.ReadClaim(ctx, j.To); {
+	case found.Cluster != "" && (found.Cluster != own.Cluster || found.Archive != own.Archive):
+		return refuse("%s is another archive, of cluster %s: choose an empty place", to, found.Cluster)
+	case found.Cluster != "" && found.Key != j.To.Key:
+		return refuse("%s has a copy with another key (%s, not %s): name that key, or choose an empty place",
+			to, cmp.Or(found.Key, "none"), cmp.Or(j.To.Key, "none"))
+	case err != nil:
+		return err
+	}
+	for _, name := range slices.Sorted(maps.Keys(target)) {
+		if parsePosition(target[name]).after(parsePosition(source[name])) {
+			return refuse("the cluster has gone on writing to %s: its %s is ahead of the source's. "+
+				"The source is the older one, and must not overwrite it", to, name)
+		}
+	}
+	return nil
+}
+
+// isIn reports whether a place lies in one of an archive's folders.
+func isIn(place, archive string) bool {
+	archive, archiveHost, _ := strings.Cut(archive, " at ")
+	place, host, _ := strings.Cut(place, " at ")
+	return host == archiveHost && slices.ContainsFunc([]string{Root, catalog.Root, leasesFolder},
+		func(folder string) bool { return strings.HasPrefix(place+"/", archive+"/"+folder+"/") })
+}
+
+// finish writes the heads that the source had at the beginning.
+func (j *Mirror) finish(ctx context.Context, source heads) error {
+	target, err := readHeads(ctx, j.To)
+	if err != nil {
+		return err
+	}
+	now, err := readHeads(ctx, j.From)
+	if err != nil {
+		return err
+	}
+	own, err := lease.ReadClaim(ctx, j.From)
+	if err != nil {
+		return err
+	}
+	if err := j.checkTarget(ctx, own, now, target); err != nil { // a node may have started there meanwhile
+		return err
+	}
+	j.result.InUse = !maps.EqualFunc(source, now, bytes.Equal)
+	for _, content := range now {
+		p := parsePosition(content)
+		j.result.InUse = j.result.InUse || p.Sequence > 0 && !p.Released
+	}
+	return j.writeHeads(ctx, source, slices.Sorted(maps.Keys(source)))
+}
+
+func (j *Mirror) writeHeads(ctx context.Context, source heads, names []string) error {
+	for _, name := range names {
+		content, found := source[name]
+		if !found {
+			continue
+		}
+		if j.From.Key != j.To.Key {
+			content = lease.Edit(content, func(b []byte) []byte { return withKey(b, j.To.Key) })
+		}
+		if err := store.PutChecked(ctx, j.To.Plain, name, bytes.NewReader(content), int64(len(content))); err != nil {
+			return fmt.Errorf("copy %s: %w", name, err)
+		}
+	}
+	return nil
+}
+
+// withKey sets the fingerprint in a claim, or in the claim that a lease repeats. It keeps all other
+// fields, also those of later releases, and returns other objects as they are.
+func withKey(content []byte, key string) []byte {
+	var fields map[string]json.RawMessage
+	switch err := json.Unmarshal(bytes.TrimPrefix(content, []byte("\ufeff")), &fields); {
+	case err != nil, fields["claim"] == nil && fields["cluster"] == nil:
+		return content
+	case fields["claim"] != nil:
+		fields["claim"] = withKey(fields["claim"], key)
+	case key == "":
+		delete(fields, "key")
+	default:
+		fields["key"] = json.RawMessage(`"` + key + `"`) // it is hexadecimal
+	}
+	changed, _ := json.Marshal(fields) //nolint:errchkjson // the fields were parsed from JSON
+	return append(changed, '\n')
+}

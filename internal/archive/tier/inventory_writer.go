@@ -1,0 +1,159 @@
+package tier
+
+import (
+	"bytes"
+	"cmp"
+	"context"
+	"maps"
+	"slices"
+	"time"
+
+	"balsa/internal/archive/catalog"
+	"balsa/internal/archive/health"
+	"balsa/internal/archive/object"
+	"balsa/internal/archive/replica"
+	"balsa/internal/archive/store"
+	"balsa/internal/timers"
+	"balsa/log"
+	"balsa/raft"
+	"balsa/server/cluster"
+)
+
+// InventoryConfig configures an InventoryWriter. All fields are required.
+type InventoryConfig struct {
+	Store    store.Store
+	Node     raft.NodeID
+	Timeline int
+	// Leaders returns the replicas that this node leads, and Image the metadata that it has.
+	Leaders func() []replica.Leader
+	Image   func() *cluster.Image
+	Health  *health.Board
+}
+
+const (
+	// lookInterval is how often the catalogs are looked at.
+	lookInterval = time.Second
+	// writeInterval is the least time between two writes.
+	writeInterval = 5 * time.Second
+	// checkInterval is how often an inventory that has not changed is compared with the store's.
+	checkInterval = time.Minute
+	// subject names the inventory on the health board.
+	subject = "inventory"
+)
+
+// InventoryWriter keeps the inventory of one node. One goroutine calls Run, and then Finish.
+type InventoryWriter struct {
+	InventoryConfig
+	// known includes the partitions that the node no longer leads, because their next leader may
+	// die before it writes.
+	known   map[raft.GroupID]known
+	image   *cluster.Image
+	loaded  bool      // known includes the inventory of the node's last run
+	changed bool      // since the last write
+	written []byte    // the object
+	lastAt  time.Time // of the last attempt to write or compare
+}
+
+// known is the range of a partition, and the state from which it was computed.
+type known struct {
+	archived
+	catalog  *catalog.Catalog
+	logStart log.Offset
+}
+
+// NewInventoryWriter returns an InventoryWriter. It makes no request.
+func NewInventoryWriter(c InventoryConfig) *InventoryWriter {
+	return &InventoryWriter{InventoryConfig: c, known: map[raft.GroupID]known{}}
+}
+
+// Run works until ctx ends.
+func (w *InventoryWriter) Run(ctx context.Context) {
+	step := func() {
+		w.look()
+		if since := time.Since(w.lastAt); w.changed && since >= writeInterval || since >= checkInterval {
+			w.lastAt = time.Now()
+			w.Health.Report(health.Upload, subject, w.write(ctx))
+		}
+	}
+	step()
+	timers.Every(ctx, lookInterval, step)
+}
+
+// Finish writes the changes that Run has left.
+func (w *InventoryWriter) Finish(ctx context.Context) {
+	if w.look(); w.changed {
+		w.Health.Report(health.Upload, subject, w.write(ctx))
+	}
+}
+
+// look notes the present metadata and catalogs.
+func (w *InventoryWriter) look() {
+	for _, l := range w.Leaders() {
+		if l.View == nil {
+			continue
+		}
+		v, old := l.View(), w.known[l.ID]
+		if v.Catalog == old.catalog && v.LogStart == old.logStart && l.Epoch == old.epoch {
+			continue
+		}
+		now := known{archivedOf(&l, &v), v.Catalog, v.LogStart}
+		// The log start offset of a partition without segments moves often, as in a queue.
+		stillEmpty := old.catalog != nil && old.from == old.to && now.from == now.to
+		w.known[l.ID], w.changed = now, w.changed || now.epoch != old.epoch ||
+			!stillEmpty && now.archived != old.archived
+	}
+	if image := w.Image(); w.image == nil || image.Version != w.image.Version {
+		w.image, w.changed = image, true
+	}
+}
+
+// write stores the inventory if it has changed, or if the store has another one.
+func (w *InventoryWriter) write(ctx context.Context) error {
+	if !w.loaded || !w.changed {
+		stored, err := read(ctx, w.Store, w.Node)
+		switch {
+		case err != nil && !store.IsLoss(err):
+			return err
+		case err == nil && !w.loaded:
+			w.adopt(stored)
+		case err == nil && bytes.Equal(object.AppendTable(nil, stored), w.written):
+			return nil
+		}
+		w.loaded, w.changed = true, true
+	}
+	content := object.AppendTable(nil, w.content())
+	if err := w.Store.Put(ctx, InventoryName(w.Node), bytes.NewReader(content), int64(len(content))); err != nil {
+		return err
+	}
+	w.written, w.changed = content, false
+	return nil
+}
+
+// adopt keeps the ranges of the node's last run until the partitions have leaders again.
+func (w *InventoryWriter) adopt(stored *inventory) {
+	for _, a := range stored.ranges {
+		if _, led := w.known[a.id]; !led && int(stored.timeline) == w.Timeline {
+			w.known[a.id] = known{archived: a}
+		}
+	}
+}
+
+func (w *InventoryWriter) content() *inventory {
+	v := &inventory{
+		timeline: int32(w.Timeline), version: w.image.Version,
+		nodes: slices.Sorted(maps.Keys(w.image.Brokers)),
+	}
+	for _, t := range w.image.SortedTopics() {
+		if !t.Internal() {
+			v.topics = append(v.topics, InventoryTopic{t.ID, t.Name, int32(len(t.Partitions))})
+		}
+	}
+	maps.DeleteFunc(w.known, func(id raft.GroupID, _ known) bool { return w.image.Topics[id.Topic] == nil })
+	for _, k := range w.known {
+		v.ranges = append(v.ranges, k.archived)
+	}
+	slices.SortFunc(v.ranges, func(a, b archived) int {
+		return cmp.Or(slices.Compare(a.id.Topic[:], b.id.Topic[:]), cmp.Compare(a.id.Partition, b.id.Partition))
+	})
+	return v
+}

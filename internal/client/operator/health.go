@@ -1,0 +1,294 @@
+package operator
+
+import (
+	"cmp"
+	"context"
+	"errors"
+	"fmt"
+	"net"
+	"slices"
+	"strconv"
+	"strings"
+
+	"github.com/twmb/franz-go/pkg/kerr"
+	"github.com/twmb/franz-go/pkg/kmsg"
+
+	"balsa/internal/rules/kafkaerr"
+	"balsa/protocol"
+)
+
+// Health is the state of a cluster. Its JSON is the output of `balsa cluster status`.
+type Health struct {
+	Cluster         string     `json:"cluster"`
+	Healthy         bool       `json:"healthy"`
+	Controller      int32      `json:"controller"` // -1: none
+	Nodes           []Node     `json:"nodes"`      // by id
+	Topics          int        `json:"topics"`     // without the internal ones
+	Partitions      int        `json:"partitions"` // of these topics
+	UnderReplicated int        `json:"under_replicated"`
+	Leaderless      int        `json:"leaderless"`
+	Unwritable      int        `json:"below_min_insync_replicas"`
+	Moving          int        `json:"moving"` // partitions that are being reassigned
+	Troubled        []Troubled `json:"troubled"`
+	Problems        []string   `json:"problems"`
+	// Archive is nil without an archive. Its problems leave the cluster healthy: the records on the
+	// disks are served, and a rolling restart that waits for health may be their remedy.
+	Archive *Archive `json:"archive,omitempty"`
+	// ArchiveState tells a cluster without an archive from one whose nodes do not report.
+	ArchiveState ArchiveState `json:"archive_state"`
+
+	// Internal counts the internal partitions. UnderReplicated and Leaderless include them,
+	// but Partitions does not. People get UserTally and OtherTally, whose numbers fit together.
+	Internal Tally `json:"internal,omitzero"`
+
+	// Isolated says that the node that answered has no contact with a majority. All other fields are
+	// its view then: nodes that it does not hear may serve.
+	Isolated bool `json:"isolated,omitempty"`
+
+	// Hidden counts the partitions of topics that the client may not describe, if the nodes tell that.
+	// They count as Leaderless and UnderReplicated, but are not in Troubled.
+	Hidden int `json:"hidden_partitions,omitempty"`
+
+	Moves Moves `json:"-"`
+	// Unreplicated counts the partitions of users that have only one replica.
+	Unreplicated int `json:"-"`
+	// Paired counts those with two replicas, see TwoReplicas.
+	Paired int `json:"-"`
+	// ThinInternal counts the partitions of internal topics with fewer than three replicas.
+	ThinInternal int `json:"-"`
+	// Refused says that the client may not describe the cluster. Moves, disks and the archive are
+	// unknown then.
+	Refused bool `json:"-"`
+
+	hidden       Tally
+	seesInternal bool           // the client may describe the internal topics, so probably all
+	led          []ledPartition // the partitions that have a leader, by the metadata
+}
+
+// States of a node. A node that does not serve has stateDown, with the reason behind it.
+const (
+	stateUp       = "up"
+	stateCordoned = "up, cordoned"
+	stateDown     = "down: "
+)
+
+// TwoReplicas is the warning for partitions with two replicas. Users of Kafka expect one to be enough.
+const TwoReplicas = "a partition with two replicas needs both, so it stops when either node does"
+
+// isolatedView explains a Health that is Isolated.
+const isolatedView = "the node that answered is isolated, without a majority or without a controller: " +
+	"this is its view, and nodes that it does not hear may serve"
+
+// noHeartbeats is the reason of a node that the cluster has given up.
+const noHeartbeats = "no heartbeats"
+
+// Node is a broker of the cluster. Leaders, Replicas and InSync leave out the internal topics.
+type Node struct {
+	ID       int32  `json:"id"`
+	Address  string `json:"address"`
+	Rack     string `json:"rack,omitempty"`
+	State    string `json:"state"`
+	Leaders  int    `json:"leaders"`
+	Replicas int    `json:"replicas"`
+	InSync   int    `json:"in_sync"`
+
+	Held int  `json:"-"` // replicas of all topics
+	Disk Disk `json:"-"`
+}
+
+// Down says whether the node does not serve.
+func (n *Node) Down() bool { return strings.HasPrefix(n.State, stateDown) }
+
+// Cordoned says whether the node serves, but gets no new replicas.
+func (n *Node) Cordoned() bool { return n.State == stateCordoned }
+
+// Troubled is a partition without a leader, or with too few replicas in sync.
+type Troubled struct {
+	Topic     string  `json:"topic"`
+	Partition int32   `json:"partition"`
+	Problem   string  `json:"problem"` // leaderless or under-replicated
+	Leader    int32   `json:"leader"`
+	Replicas  []int32 `json:"replicas"`
+	ISR       []int32 `json:"isr"`
+}
+
+// Health judges the cluster, which is unhealthy with fewer nodes than wantNodes. It asks every
+// broker whether it serves, because the metadata has a dead broker until the others notice.
+func (c *Cluster) Health(ctx context.Context, wantNodes int) (*Health, error) {
+	h, err := c.Survey(ctx, c.Client)
+	if err != nil {
+		return nil, err
+	}
+	c.probe(ctx, h)
+	c.CheckVoters(ctx, h)
+	h.Judge(wantNodes)
+	return h, nil
+}
+
+// Survey reads the nodes and partitions as one broker sees them, and judges nothing. The State of a
+// node is empty if the cluster takes it for alive.
+func (c *Cluster) Survey(ctx context.Context, broker kmsg.Requestor) (*Health, error) {
+	metadata, err := kmsg.NewPtrMetadataRequest().RequestWith(ctx, broker)
+	if err != nil {
+		return nil, err
+	}
+	h := &Health{Cluster: text(metadata.ClusterID), Controller: metadata.ControllerID, Troubled: []Troubled{}, Problems: []string{}}
+	if h.Isolated = kafkaerr.IsUnconfirmed(&metadata.UnknownTags); !h.Isolated {
+		h.Moves, err = listMoves(ctx, broker) // a broker that cannot list reassignments has none
+		h.Moving, h.Refused = len(h.Moves), errors.Is(err, kerr.ClusterAuthorizationFailed)
+	}
+	h.Nodes, _ = listNodes(ctx, broker, metadata) // an older broker cannot list the fenced nodes
+	for _, t := range topicsOf(metadata) {
+		if h.seesInternal = h.seesInternal || t.Internal; !t.Internal {
+			h.Topics++
+		}
+		for i := range t.Partitions {
+			h.count(&t.Partitions[i], t.Internal)
+			h.check(t.Name, &t.Partitions[i], t.Internal)
+		}
+	}
+	slices.SortFunc(h.Nodes, func(a, b Node) int { return cmp.Compare(a.ID, b.ID) })
+	c.countUnwritable(ctx, h)
+	return h, nil
+}
+
+// listNodes returns the registered nodes. The metadata lacks the nodes that are down, and after an
+// error so does the result.
+func listNodes(ctx context.Context, broker kmsg.Requestor, metadata *kmsg.MetadataResponse) (nodes []Node, err error) {
+	address := func(host string, port int32) string { return net.JoinHostPort(host, strconv.Itoa(int(port))) }
+	for _, b := range metadata.Brokers {
+		nodes = append(nodes, Node{ID: b.NodeID, Address: address(b.Host, b.Port), Rack: text(b.Rack)})
+	}
+	req := kmsg.NewPtrDescribeClusterRequest()
+	req.IncludeFencedBrokers = true
+	resp, err := req.RequestWith(ctx, broker)
+	if err = cmp.Or(err, kerr.ErrorForCode(orEmpty(resp).ErrorCode)); err != nil {
+		return nodes, fmt.Errorf("describe cluster: %w", err)
+	}
+	for _, b := range resp.Brokers {
+		if !slices.ContainsFunc(nodes, func(n Node) bool { return n.ID == b.NodeID }) {
+			nodes = append(nodes, Node{ID: b.NodeID, Address: address(b.Host, b.Port), State: stateDown + noHeartbeats})
+		}
+	}
+	return nodes, nil
+}
+
+// count adds one partition to the totals and to the counts of its nodes.
+func (h *Health) count(p *kmsg.MetadataResponseTopicPartition, internal bool) {
+	for i := range h.Nodes {
+		if slices.Contains(p.Replicas, h.Nodes[i].ID) {
+			h.Nodes[i].Held++
+		}
+	}
+	if internal {
+		h.Internal.Partitions++
+		if len(p.Replicas) < internalReplicas {
+			h.ThinInternal++
+		}
+		return
+	}
+	switch h.Partitions++; len(p.Replicas) {
+	case 1:
+		h.Unreplicated++
+	case 2:
+		h.Paired++
+	}
+	for _, id := range p.Replicas {
+		h.node(id).Replicas++
+	}
+	for _, id := range p.ISR {
+		h.node(id).InSync++
+	}
+	if p.Leader >= 0 {
+		h.node(p.Leader).Leaders++
+	}
+}
+
+// node returns a node that has replicas, and adds it if it is not registered.
+func (h *Health) node(id int32) *Node {
+	for i := range h.Nodes {
+		if h.Nodes[i].ID == id {
+			return &h.Nodes[i]
+		}
+	}
+	h.Nodes = append(h.Nodes, Node{ID: id, Address: "-", State: stateDown + "not registered"})
+	return &h.Nodes[len(h.Nodes)-1]
+}
+
+// check adds a partition to Troubled if it has no leader or too few replicas in sync. The replicas
+// that a reassignment adds need not be in sync before it ends.
+func (h *Health) check(topic string, p *kmsg.MetadataResponseTopicPartition, internal bool) {
+	problem := ""
+	copying := without(h.Moves[Partition{topic, p.Partition}].Adding, p.ISR)
+	if len(p.ISR) < len(without(p.Replicas, copying)) {
+		problem = "under-replicated"
+		if h.UnderReplicated++; internal {
+			h.Internal.UnderReplicated++
+		}
+	}
+	if p.Leader < 0 {
+		problem = "leaderless"
+		if h.Leaderless++; internal {
+			h.Internal.Leaderless++
+		}
+	} else {
+		h.led = append(h.led, ledPartition{topic, p})
+	}
+	if problem != "" {
+		h.Troubled = append(h.Troubled, Troubled{topic, p.Partition, problem, p.Leader, p.Replicas, p.ISR})
+	}
+}
+
+// CountHidden adds what the nodes report about partitions that the client may not describe. Reports
+// may be nil.
+func (h *Health) CountHidden(reports []*protocol.Health) {
+	if h.seesInternal {
+		return
+	}
+	underReplicated, leaderless := 0, 0
+	for _, r := range reports {
+		if r != nil {
+			h.Hidden = max(h.Hidden, r.Partitions.All-h.Partitions)
+			leaderless = max(leaderless, r.Partitions.Leaderless)
+			underReplicated += r.Partitions.UnderReplicated
+		}
+	}
+	// The nodes have counted at different moments, so their sum can exceed the partitions.
+	beyond := func(all, seen int) int { return min(max(all-seen, 0), h.Hidden) }
+	h.hidden = Tally{h.Hidden, beyond(underReplicated, h.UnderReplicated), beyond(leaderless, h.Leaderless)}
+	h.UnderReplicated += h.hidden.UnderReplicated
+	h.Leaderless += h.hidden.Leaderless
+}
+
+// Up returns how many nodes serve.
+func (h *Health) Up() (n int) {
+	for i := range h.Nodes {
+		if !h.Nodes[i].Down() {
+			n++
+		}
+	}
+	return n
+}
+
+// Judge lists the problems of the cluster. It is healthy if there are none.
+func (h *Health) Judge(wantNodes int) {
+	for i := range h.Nodes {
+		if n := &h.Nodes[i]; n.Down() {
+			h.Problems = append(h.Problems, fmt.Sprintf("node %d is %s", n.ID, n.State))
+		} else if problem := n.Disk.problem(); problem != "" {
+			h.Problems = append(h.Problems, fmt.Sprintf("the disk of node %d %s", n.ID, problem))
+		}
+	}
+	if h.Up() < wantNodes {
+		h.Problems = append(h.Problems, fmt.Sprintf("%d of %d nodes are up", h.Up(), wantNodes))
+	}
+	if h.Controller < 0 && !(h.Isolated && 2*h.Up() > len(h.Nodes)) { // else the others have one
+		h.Problems = append(h.Problems, "there is no controller")
+	}
+	if h.Isolated {
+		h.Problems = append(h.Problems, isolatedView)
+	}
+	h.Problems = append(h.Problems, h.PartitionProblems()...)
+	sortTroubled(h.Troubled)
+	h.Healthy = len(h.Problems) == 0
+}

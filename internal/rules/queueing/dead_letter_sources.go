@@ -1,0 +1,16 @@
+package queueing
+
+// SourcesTag is a tagged field of Metadata. In a request it has no value, and asks for the Sources
+// of the topics. Each topic of the response then has it: as JSON, or empty if there are none.
+const SourcesTag = 10030
+
+// MaxSources limits the names in one Sources. Any number of groups can share a dead-letter topic.
+const MaxSources = 20
+
+// Sources names the share groups whose dead letters go to a topic, as far as the client may
+// describe them.
+type Sources struct {
+	Queues []string `json:"queues,omitempty"` // groups that have the name of their queue
+	Groups []string `json:"groups,omitempty"` // other groups
+	More   bool     `json:"more,omitempty"`   // there are more than MaxSources
+}

@@ -1,0 +1,133 @@
+package queueing
+
+import (
+	"bytes"
+	"fmt"
+
+	"balsa/internal/priority"
+)
+
+// leastTime is March 1973 in ms since 1970. A smaller time was meant as seconds, or as a delay.
+const leastTime = 100_000_000_000
+
+// HeaderChecker checks the headers of one message. Make a new one for each message.
+type HeaderChecker struct {
+	Now int64 // in ms since 1970
+
+	delay, at, priority asked
+}
+
+// asked is the value of an earlier header.
+type asked struct {
+	set   bool
+	value int64
+}
+
+// conflicts notes the first value, and says whether a later one differs from it.
+func (a *asked) conflicts(value int64) bool {
+	if !a.set {
+		*a = asked{true, value}
+	}
+	return a.value != value
+}
+
+// Add returns an error if a header asks for a delay or a priority in a form that a queue cannot
+// follow, or contradicts an earlier header. The error names the header, the value and the right form.
+// A null value asks for nothing. A delay or a time in the past means "now".
+func (c *HeaderChecker) Add(name, value []byte) error {
+	if value == nil {
+		return nil
+	}
+	switch string(name) {
+	case DelayHeader:
+		return c.addTime(DelayHeader, value, &c.delay)
+	case DeliverAtHeader:
+		return c.addTime(DeliverAtHeader, value, &c.at)
+	case priority.Header:
+		level, err := priority.Parse(string(value))
+		if err != nil || len(value) > maxValue {
+			return wrong(priority.Header, value, "want high, normal or low")
+		}
+		if c.priority.conflicts(int64(level)) {
+			return wrong(priority.Header, value, repeated)
+		}
+	}
+	return nil
+}
+
+const repeated = "the message has this header twice, with different values"
+
+func (c *HeaderChecker) addTime(name string, value []byte, earlier *asked) error {
+	const want = "want milliseconds since 1970, or a time with a zone such as 2030-01-31T08:00:00Z"
+	ms, ok := HeaderMillis(name, value)
+	switch {
+	case !ok && name == DelayHeader:
+		return wrong(name, value, "want milliseconds in decimal digits and without a unit, such as 60000")
+	case !ok:
+		return wrong(name, value, want)
+	case name == DelayHeader && ms > MaxDelay.Milliseconds():
+		return wrong(name, value, "want milliseconds, for 10 years at most; a time belongs in "+DeliverAtHeader)
+	case name == DeliverAtHeader && 0 < ms && ms < leastTime:
+		return wrong(name, value, "this looks like seconds; "+want)
+	case name == DeliverAtHeader && ms > c.Now+MaxDelay.Milliseconds():
+		return wrong(name, value, "this is more than 10 years ahead, or in micro- or nanoseconds; "+want)
+	case earlier.conflicts(ms):
+		return wrong(name, value, repeated)
+	case c.delay.value > 0 && c.at.value > 0:
+		return wrong(name, value, "a message can have only one of "+DelayHeader+" and "+DeliverAtHeader)
+	}
+	return nil
+}
+
+func wrong(name string, value []byte, remedy string) error {
+	return fmt.Errorf("header %s has the value %.40q: %s", name, string(value), remedy)
+}
+
+// IsJobHeader says whether a header asks for a delay or a priority.
+func IsJobHeader(name []byte) bool {
+	return string(name) == DelayHeader || string(name) == DeliverAtHeader || string(name) == priority.Header
+}
+
+// MisspeltHeader returns an error if a name is probably meant as one of the headers that a queue follows:
+// it differs in letter case, in punctuation or in its end.
+func MisspeltHeader(name []byte) error {
+	if IsJobHeader(name) || string(name) == IDHeader {
+		return nil
+	}
+	var buffer [32]byte
+	letters := buffer[:0]
+	for _, c := range name[:min(len(name), len(buffer))] {
+		if c |= 0x20; 'a' <= c && c <= 'z' {
+			letters = append(letters, c)
+		}
+	}
+	rest, ok := bytes.CutPrefix(letters, []byte(HeaderPrefix))
+	begins := func(s string) bool { return bytes.HasPrefix(rest, []byte(s)) }
+	var meant string
+	switch {
+	case !ok:
+		return nil
+	case begins("delay"):
+		meant = DelayHeader
+	case begins("deliverat"), begins("deliveryat"), begins("deliverafter"), begins("deliverytime"):
+		meant = DeliverAtHeader
+	case begins("prio"):
+		meant = priority.Header
+	case begins("dedup"):
+		meant = IDHeader
+	default:
+		return nil
+	}
+	return fmt.Errorf("header %.60q means nothing to a queue: want %s", string(name), meant)
+}
+
+// AddTyped is Add for a header that a person has typed. It also refuses a misspelt name.
+func (c *HeaderChecker) AddTyped(name, value string) error {
+	if err := MisspeltHeader([]byte(name)); err != nil {
+		return err
+	}
+	return c.Add([]byte(name), append([]byte{}, value...))
+}
+
+// Ahead returns the delay that the headers so far ask for, in ms. It is 0 if they ask for none.
+func (c *HeaderChecker) Ahead() int64 { return max(0, c.delay.value, max(c.at.value, 0)-c.Now) }

@@ -1,0 +1,205 @@
+package archiver
+
+import (
+	"context"
+	"crypto/sha256"
+	"encoding/binary"
+	"errors"
+	"fmt"
+	"path"
+	"slices"
+
+	"balsa/internal/archive/backup"
+	"balsa/internal/archive/catalog"
+	"balsa/internal/archive/lease"
+	"balsa/internal/archive/store"
+	"balsa/internal/archive/verdict"
+	"balsa/log"
+	"balsa/raft"
+	"balsa/server/cluster"
+	"balsa/server/config"
+	"balsa/server/coordinator"
+	"balsa/server/partition"
+)
+
+// NodeRestore is the restore of one node of a new cluster. All nodes compute the same metadata and the
+// same logs from the backup, without talking to each other.
+type NodeRestore struct {
+	// Image is the metadata of the new cluster.
+	Image *cluster.Image
+	Nodes []raft.NodeID
+
+	place    RestoreSite
+	plan     *backup.Plan
+	settings *config.Config
+	resolver *cluster.Resolver
+	archive  uint32      // identifies the new cluster's archive
+	logs     *partitions // set by WriteLogs
+}
+
+// PlanNodeRestore plans the restore of the node with these settings. It writes nothing.
+func PlanNodeRestore(ctx context.Context, at RestoreSite, plan *backup.Plan, settings *config.Config) (*NodeRestore, error) {
+	n := &NodeRestore{place: at, plan: plan, settings: settings, resolver: cluster.NewResolver(settings)}
+	if err := plan.Incomplete(); err != nil && !at.Partial {
+		return nil, err
+	}
+	for _, id := range settings.Brokers() {
+		n.Nodes = append(n.Nodes, raft.NodeID(id))
+	}
+	wanted := map[cluster.TopicID]bool{}
+	for _, g := range plan.Groups {
+		wanted[g.Topic.ID] = true
+	}
+	n.Image = newImage(plan.Image, func(t *cluster.Topic) bool { return wanted[t.ID] }, n.Nodes, at.Archive != nil)
+	if err := n.identify(ctx); err != nil {
+		return nil, err
+	}
+	return n, n.checkArchive(ctx)
+}
+
+// identify derives the cluster's id from everything that its logs depend on. Nodes that were
+// restored differently then refuse each other, instead of taking their logs for equal.
+func (n *NodeRestore) identify(ctx context.Context) error {
+	digest, err := n.plan.Digest(ctx)
+	sum := sha256.New()
+	fmt.Fprintln(sum, digest, n.plan.Point, n.Nodes, n.place.Archive != nil)
+	tiered := wereTiered(n.plan)
+	for _, g := range n.plan.Groups { // the settings count only where they decide about a segment
+		config := n.resolver.TopicConfig(n.Image, n.Image.Topics[g.ID.Topic])
+		fmt.Fprintln(sum, g.ID, n.place.Archive != nil && len(g.Catalog.Segments) > 0 &&
+			isTiered(&config, tiered[g.ID.Topic]))
+	}
+	id := sum.Sum(nil)
+	id[0] &= 0x7f // the id's text must not begin with a dash
+	n.Image.ClusterID, n.archive = cluster.TopicID(id).String(), binary.BigEndian.Uint32(id[len(cluster.TopicID{}):])
+	return err
+}
+
+// checkArchive returns an error if the new cluster's archive is out of reach, or another cluster's.
+func (n *NodeRestore) checkArchive(ctx context.Context) error {
+	if n.place.Archive == nil {
+		return nil
+	}
+	return backup.Retry(ctx, func() error {
+		c, err := lease.ReadClaim(ctx, n.place.Archive)
+		switch {
+		case errors.Is(err, store.ErrNotFound):
+			return nil
+		case err == nil && c.Cluster != n.Image.ClusterID:
+			return fmt.Errorf("%w: %s is the archive of cluster %s, and this restore makes cluster %s. If that is another node's restore, "+
+				"use its --at, --topics and settings. Otherwise choose an empty place", store.ErrSettings, n.place.Archive.Location, c.Cluster, n.Image.ClusterID)
+		case err != nil:
+			return err
+		}
+		started, err := lease.HasStarted(ctx, n.place.Archive)
+		if started {
+			return fmt.Errorf("%w: a restored cluster has already run with %s. If it still runs, start this node empty, with --join. If it is lost, "+
+				"restore from that archive. For another restore of this backup, choose an empty place", store.ErrSettings, n.place.Archive.Location)
+		}
+		return err
+	})
+}
+
+// claimArchive makes the archive that of the new cluster. It comes late, so that a restore that
+// fails can be repeated with other flags.
+func (n *NodeRestore) claimArchive(ctx context.Context) error {
+	if n.place.Archive == nil {
+		return nil
+	}
+	archive := backup.PatientOpened(n.place.Archive)
+	return backup.Retry(ctx, func() error { // for the write
+		_, err := lease.TakeClaim(ctx, archive, lease.NewClaim(archive, n.Image.ClusterID, n.archive), catalog.Root, backup.Root)
+		return err
+	})
+}
+
+// WriteLogs writes the node's replicas and its term store to its data directory.
+func (n *NodeRestore) WriteLogs(ctx context.Context) error {
+	logs := newPartitions(n.place, n.plan, path.Join(n.settings.DataDir, partition.LogsDir))
+	defer logs.close()
+	n.logs = logs
+	shards, err := n.begin(logs)
+	if err != nil {
+		return err
+	}
+	// Each node replays all shards and counts the entries of all partitions, so that all come to
+	// the same verdicts.
+	err = logs.replay(ctx, func(g *backup.Group) backup.Target {
+		if g.Topic.Internal() {
+			return backup.Target{Sink: shards[g.ID.Partition]}
+		}
+		return backup.Target{}
+	})
+	if err != nil {
+		return err
+	}
+	if err := n.claimArchive(ctx); err != nil {
+		return err
+	}
+	judges := coordinator.Judges(shards)
+	if err := logs.finish(ctx, judges); err != nil {
+		return err
+	}
+	epochs, end := map[raft.GroupID]log.Epoch{}, n.ends()
+	for _, g := range n.plan.Groups {
+		voters, held := n.voters(g.ID)
+		switch last := g.End(); {
+		case held && g.Topic.Internal():
+			epochs[g.ID] = last.Epoch + epochMargin
+			last.Epoch = epochs[g.ID]
+			if err := writeShard(logs, g.ID, last, voters, shards[g.ID.Partition].Finish(judges(g.ID), end)); err != nil {
+				return err
+			}
+		case held && g.Snapshot != nil:
+			epochs[g.ID] = last.Epoch
+		}
+	}
+	return errors.Join(n.place.FS.SyncDir(logs.dir), raft.SeedTerms(n.settings.DataDir, epochs))
+}
+
+// begin creates the logs of this node's partitions, and returns the states of all shards.
+func (n *NodeRestore) begin(logs *partitions) (shards []*coordinator.Rebuild, err error) {
+	for _, g := range n.plan.Groups {
+		if g.Topic.Internal() {
+			var shard *coordinator.Rebuild
+			shard, err = coordinator.NewRebuild(g.State)
+			shards = append(shards, shard)
+		} else if voters, held := n.voters(g.ID); held {
+			err = logs.add(g, g.ID, voters, n.resolver.TopicConfig(n.Image, n.Image.Topics[g.ID.Topic]))
+		}
+		if err != nil {
+			return nil, fmt.Errorf("restore %s: %w", g.Name(), err)
+		}
+	}
+	return shards, nil
+}
+
+func (n *NodeRestore) voters(id raft.GroupID) (voters []raft.NodeID, held bool) {
+	p, _ := n.Image.Partition(id.Topic, id.Partition)
+	return p.Replicas, slices.Contains(p.Replicas, raft.NodeID(n.settings.NodeID))
+}
+
+// ends returns the ends of the restored partitions. Other topics end at 0, and their offsets are
+// deleted when the cluster runs.
+func (n *NodeRestore) ends() verdict.End {
+	ends := make(map[raft.GroupID]backup.End, len(n.plan.Groups))
+	for _, g := range n.plan.Groups {
+		ends[g.ID] = g.End()
+	}
+	return func(topic [16]byte, partition int32) (log.Offset, log.Epoch) {
+		end := ends[raft.GroupID{Topic: topic, Partition: partition}]
+		return end.Next, end.Epoch
+	}
+}
+
+// writeShard writes a log that has a state and no entries.
+func writeShard(logs *partitions, id raft.GroupID, last backup.End, voters []raft.NodeID, state []byte) error {
+	plog, _, err := log.Open(path.Join(logs.dir, id.String()), logs.options)
+	if err != nil {
+		return err
+	}
+	if err = plog.Reset(max(last.Index, 1)+1, last.Next, last.Epoch, nil); err == nil {
+		err = raft.Seed(plog, voters, state)
+	}
+	return errors.Join(err, plog.Close())
+}

@@ -1,0 +1,217 @@
+package sessions
+
+import (
+	"context"
+	"errors"
+	"maps"
+	"sync"
+	"time"
+
+	"balsa/internal/timers"
+	"balsa/server/cluster"
+)
+
+// Logins tells the doors of a node when a login ends. A door checks a password, a token or a key
+// once, and then keeps a connection, a session or a waiting call. Logins gives it a context that
+// ends with the user, the password or the token.
+//
+// Logins sees every change of the metadata before any request does. So a login has ended before a
+// later user of the same name has a right. It holds one entry for each user, and one for each token
+// in use.
+
+// The causes with which the contexts of a Logins end; see context.Cause.
+var (
+	ErrUserDeleted = errors.New("the user was deleted")
+	ErrNewPassword = errors.New("the user has another password")
+	ErrTokenEnded  = errors.New("the token or access key was deleted, or has expired")
+)
+
+// Logins follows the users and tokens in the metadata. Safe for concurrent use.
+type Logins struct {
+	mu     sync.Mutex
+	image  *cluster.Image    // the latest one, which requests may not see yet; guarded by mu
+	users  map[string]*user  // all of image; guarded by mu
+	tokens map[string]*token // those that a door has asked for; guarded by mu
+}
+
+type user struct{ account, password life }
+
+type token struct {
+	life
+	expiry *time.Timer // nil: the token does not expire
+}
+
+// life is the time in which a credential is valid. Its context is made on demand, because most
+// users never log in at this node.
+type life struct {
+	began  uint64 // version of the metadata
+	ctx    context.Context
+	cancel context.CancelCauseFunc
+}
+
+func (l *life) context() context.Context {
+	if l.ctx == nil {
+		l.ctx, l.cancel = context.WithCancelCause(context.Background())
+	}
+	return l.ctx
+}
+
+func (l *life) end(cause error) {
+	if l.ctx != nil {
+		l.cancel(cause)
+	}
+}
+
+func ended(cause error) context.Context {
+	ctx, cancel := context.WithCancelCause(context.Background())
+	cancel(cause)
+	return ctx
+}
+
+// NewLogins returns the Logins of an empty cluster. Pass it to cluster.Machine.Observe.
+func NewLogins() *Logins {
+	return &Logins{image: cluster.NewImage(), users: map[string]*user{}, tokens: map[string]*token{}}
+}
+
+// User returns a context that ends when a user is deleted. seen is the version of the metadata from
+// before the check of the password. If the user was created after it, the context has ended: the
+// password may be that of an earlier user.
+func (l *Logins) User(name string, seen uint64) context.Context {
+	l.mu.Lock()
+	defer l.mu.Unlock()
+	u := l.users[name]
+	if u == nil || u.account.began > seen {
+		return ended(ErrUserDeleted)
+	}
+	return u.account.context()
+}
+
+// Password is User, but the context also ends when the user gets another password.
+func (l *Logins) Password(name string, seen uint64) context.Context {
+	l.mu.Lock()
+	defer l.mu.Unlock()
+	switch u := l.users[name]; {
+	case u == nil:
+		return ended(ErrUserDeleted)
+	case u.password.began > seen:
+		return ended(ErrNewPassword)
+	default:
+		return u.password.context()
+	}
+}
+
+// Token returns a context that ends when a delegation token or an access key is deleted or expires.
+// The ids of tokens are random, so no later token has the same one.
+func (l *Logins) Token(id string) context.Context {
+	l.mu.Lock()
+	defer l.mu.Unlock()
+	if l.tokens[id] == nil {
+		l.tokens[id] = &token{}
+		l.checkToken(id)
+	}
+	if t := l.tokens[id]; t != nil {
+		return t.context()
+	}
+	return ended(ErrTokenEnded)
+}
+
+// Close ends the logins with tokens, and stops their timers. Call it when all doors are closed.
+func (l *Logins) Close() {
+	l.mu.Lock()
+	defer l.mu.Unlock()
+	l.image = cluster.NewImage()
+	for id := range l.tokens {
+		l.checkToken(id)
+	}
+}
+
+// Applied implements cluster.Observer.
+func (l *Logins) Applied(img *cluster.Image, records []cluster.Record) {
+	l.mu.Lock()
+	defer l.mu.Unlock()
+	l.image = img
+	for _, r := range records {
+		switch r := r.(type) {
+		case cluster.SCRAMChanged:
+			l.changeUser(r.User)
+		case cluster.TokenSet:
+			l.checkToken(r.Token.ID)
+		case cluster.TokenDeleted:
+			l.checkToken(r.ID)
+		}
+	}
+}
+
+// Restored implements cluster.Observer. A snapshot does not tell a new password from a new user of
+// the same name, so a user with other credentials counts as deleted.
+func (l *Logins) Restored(img *cluster.Image) {
+	l.mu.Lock()
+	defer l.mu.Unlock()
+	before := l.image
+	l.image = img
+	for name := range l.users {
+		if !maps.EqualFunc(before.SCRAM[name], img.SCRAM[name], sameCredential) {
+			l.deleteUser(name)
+		}
+	}
+	for name := range img.SCRAM {
+		if l.users[name] == nil {
+			l.changeUser(name)
+		}
+	}
+	for id := range l.tokens {
+		l.checkToken(id)
+	}
+}
+
+func sameCredential(a, b cluster.SCRAMCredential) bool {
+	return string(a.StoredKey) == string(b.StoredKey)
+}
+
+// changeUser notes that a user's credentials have changed in l.image. The caller holds l.mu.
+func (l *Logins) changeUser(name string) {
+	fresh := life{began: l.image.Version}
+	switch u := l.users[name]; {
+	case len(l.image.SCRAM[name]) == 0:
+		l.deleteUser(name)
+	case u == nil:
+		l.users[name] = &user{account: fresh, password: fresh}
+	default:
+		u.password.end(ErrNewPassword)
+		u.password = fresh
+	}
+}
+
+// deleteUser ends the logins of a user, if there is one. The caller holds l.mu.
+func (l *Logins) deleteUser(name string) {
+	if u := l.users[name]; u != nil {
+		u.account.end(ErrUserDeleted)
+		u.password.end(ErrUserDeleted)
+		delete(l.users, name)
+	}
+}
+
+// checkToken ends the logins with a token that is no longer valid. For a valid one it sets a timer,
+// because a token expires without a change of the metadata. The caller holds l.mu.
+func (l *Logins) checkToken(id string) {
+	t := l.tokens[id]
+	if t == nil {
+		return
+	}
+	if t.expiry != nil {
+		t.expiry.Stop()
+	}
+	stored, exists := l.image.Tokens[id]
+	if !exists || stored.Expired(time.Now()) {
+		t.end(ErrTokenEnded)
+		delete(l.tokens, id)
+		return
+	}
+	if last := min(stored.ExpiryTime, stored.MaxTime); last != cluster.Never {
+		t.expiry = time.AfterFunc(timers.Toward(time.Now(), time.UnixMilli(last+1)), func() {
+			l.mu.Lock()
+			defer l.mu.Unlock()
+			l.checkToken(id)
+		})
+	}
+}
