@@ -14,6 +14,7 @@ import (
 	"balsa/cmd/balsa/internal/cli"
 	"balsa/cmd/balsa/internal/connect"
 	"balsa/cmd/balsa/internal/daemon"
+	"balsa/cmd/balsa/internal/queuecmd"
 	"balsa/protocol/queue"
 	"balsa/server"
 	"balsa/server/config"
@@ -144,32 +145,32 @@ func (c *initialChecks) addTopics(entry daemon.Entry) error {
 }
 
 func (c *initialChecks) addQueue(entry daemon.Entry) error {
-	var command queueCreateCmd
+	var command queuecmd.CreateCmd
 	parsed, err := parseEntry(&command, entry.Words)
 	if err != nil {
 		return err
 	}
-	for _, note := range command.zeroNotes(parsed) {
+	for _, note := range command.ZeroNotes(parsed) {
 		c.initial.notes = append(c.initial.notes, "queue "+command.Name+": "+note)
 	}
-	if err := errors.Join(command.check(), c.once(command.Name, entry)); err != nil {
+	if err := errors.Join(command.Check(), c.once(command.Name, entry)); err != nil {
 		return err
 	}
-	spec := command.spec()
+	spec := command.Spec()
 	err = c.rehearsal.Queue(spec)
-	if refused, ok := errors.AsType[*queue.ConfigError](err); ok && command.flagOf(refused.Config) != "" {
-		return cli.Usagef("choose another value for "+command.flagOf(refused.Config), "%w", refused.Err)
+	if refused, ok := errors.AsType[*queue.ConfigError](err); ok && command.FlagOf(refused.Config) != "" {
+		return cli.Usagef("choose another value for "+command.FlagOf(refused.Config), "%w", refused.Err)
 	}
 	c.initial.Queues = append(c.initial.Queues, spec)
 	return err
 }
 
 func (c *initialChecks) addSchedule(entry daemon.Entry) error {
-	var command scheduleCreateCmd
+	var command queuecmd.ScheduleCreateCmd
 	if _, err := parseEntry(&command, entry.Words); err != nil {
 		return err
 	}
-	s, err := command.schedule()
+	s, err := command.Schedule()
 	if err != nil {
 		return err
 	}

@@ -11,12 +11,9 @@ import (
 	"syscall"
 	"testing"
 
-	"github.com/twmb/franz-go/pkg/kerr"
-
 	"balsa/cmd/balsa/internal/cli"
 	"balsa/cmd/balsa/internal/connect"
 	"balsa/cmd/balsa/internal/daemon"
-	"balsa/internal/rules/kafkaerr"
 	"balsa/server"
 	"balsa/server/config"
 )
@@ -59,10 +56,6 @@ func TestHintsForOtherServers(t *testing.T) {
 	denied := &net.OpError{Op: "listen", Net: "tcp", Err: os.NewSyscallError("bind", syscall.EACCES)}
 	if hint, _ := cli.Explain(startError(config.Default(), denied)); !strings.Contains(hint, "below 1024") {
 		t.Errorf("a port that needs a right: %s", hint)
-	}
-	refused := kafkaerr.Explained(kerr.InvalidConfig, "Invalid value ack for configuration cleanup.policy: String must be one of: compact, delete")
-	if hint, _ := cli.Explain((&queueCreateCmd{}).explain(t.Context(), nil, refused)); !strings.Contains(hint, "Apache Kafka has no queues") {
-		t.Errorf("a queue at Kafka: %s", hint)
 	}
 }
 

@@ -19,6 +19,7 @@ import (
 	"balsa/cmd/balsa/internal/cli"
 	"balsa/cmd/balsa/internal/daemon"
 	"balsa/cmd/balsa/internal/doctor"
+	"balsa/cmd/balsa/internal/queuecmd"
 	"balsa/cmd/balsa/internal/recordcmd"
 )
 
@@ -28,8 +29,8 @@ type rootCmd struct {
 	Topic        topicCmd             `cmd:"" help:"Create, list, describe, alter and delete topics."`
 	Produce      recordcmd.ProduceCmd `cmd:"" help:"Send lines of standard input or of a file as records."`
 	Consume      recordcmd.ConsumeCmd `cmd:"" help:"Print the records of topics."`
-	Queue        queueCmd             `cmd:"" help:"Send, receive and acknowledge messages; create and watch queues, redrive their dead letters."`
-	Schedule     scheduleCmd          `cmd:"" help:"Send messages to queues at the times of cron lines."`
+	Queue        queuecmd.Cmd         `cmd:"" help:"Send, receive and acknowledge messages; create and watch queues, redrive their dead letters."`
+	Schedule     queuecmd.ScheduleCmd `cmd:"" help:"Send messages to queues at the times of cron lines."`
 	Group        groupCmd             `cmd:"" help:"List, describe, reset and delete consumer groups."`
 	Cluster      clusterCmd           `cmd:"" help:"Show the health of a cluster; add, drain and remove nodes."`
 	Backup       backupcmd.Cmd        `cmd:"" help:"List and verify the backup in an archive, or ask for new snapshots."`

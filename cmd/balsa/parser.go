@@ -10,6 +10,7 @@ import (
 
 	"balsa/cmd/balsa/internal/cli"
 	"balsa/cmd/balsa/internal/daemon"
+	"balsa/cmd/balsa/internal/queuecmd"
 )
 
 // onlyNamedCommand leaves the commands that a line does not name out of the parser. To build them all
@@ -53,7 +54,7 @@ func usageError(err error) error {
 			if element.Command != nil {
 				words = append(words, element.Command.Name)
 			}
-			if element.Flag != nil && element.Flag.Target.Type() == reflect.TypeFor[optionalName]() {
+			if element.Flag != nil && element.Flag.Target.Type() == reflect.TypeFor[queuecmd.OptionalName]() {
 				optional = element.Flag.Name
 			}
 		}

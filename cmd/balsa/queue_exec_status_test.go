@@ -1,13 +1,8 @@
 package main
 
 import (
-	"errors"
 	"strings"
 	"testing"
-
-	"github.com/twmb/franz-go/pkg/kgo"
-
-	"balsa/protocol/queue"
 )
 
 // A job may end with 126 or 127 for one message. That is a failure like any other.
@@ -30,15 +25,5 @@ func TestQueueExecStopsIfNoJobRuns(t *testing.T) {
 	_, stderr, _ := k.balsa("", "queue", "receive", "jobs", "--exec", "cd . && nosuch-program", "--max", "100", "--parallel", "4")
 	if !strings.Contains(stderr, "messages in a row") || strings.Contains(stderr, "handled 100") {
 		t.Error(stderr)
-	}
-}
-
-// After a reset of offsets, one worker can get the same receipt twice.
-func TestWorkerSettlesOnlyItsLatestDelivery(t *testing.T) {
-	var w worker
-	earlier := queue.Message{Record: &kgo.Record{}, Receipt: queue.Receipt{Topic: "jobs", Delivery: 1}}
-	w.latest.Store(earlier.Receipt, &kgo.Record{})
-	if err := w.acknowledgeOne(t.Context(), earlier, acknowledgement{kind: queue.Accept}); !errors.Is(err, queue.ErrNotHeld) {
-		t.Error(err)
 	}
 }

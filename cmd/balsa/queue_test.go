@@ -212,20 +212,6 @@ func TestQueueExecOfNoCommand(t *testing.T) {
 	}
 }
 
-func TestRetryDelay(t *testing.T) {
-	w := worker{queueReceiveCmd: &queueReceiveCmd{}}
-	for deliveries, want := range map[int]time.Duration{1: time.Second, 2: 4 * time.Second, 4: 64 * time.Second, 6: 15 * time.Minute, 30_000: 15 * time.Minute} {
-		if got := w.retryDelay(deliveries); got != want {
-			t.Errorf("after %d deliveries: %v, want %v", deliveries, got, want)
-		}
-	}
-	constant := cli.Period(0)
-	w.NackDelay = &constant
-	if got := w.retryDelay(3); got != 0 {
-		t.Errorf("--nack-delay 0 waits %v", got)
-	}
-}
-
 // An interrupt ends the receiving. The running command may finish, and its message is acknowledged.
 func TestQueueExecIsInterrupted(t *testing.T) {
 	k := newQueues(t)

@@ -83,7 +83,7 @@ func (c *topicCreateCmd) Run(ctx context.Context, std *cli.Streams) error {
 	}
 	if slices.ContainsFunc(results, func(t createdTopic) bool { return !t.Existed && t.Error == "" }) {
 		defer c.tell(std)
-		defer warnOfTwoReplicas(std, int(slices.MaxFunc(results, byReplicas).Replicas))
+		defer cli.WarnOfTwoReplicas(std, int(slices.MaxFunc(results, byReplicas).Replicas))
 		defer cli.TellRetention(std, configs)
 	}
 	if c.JSON() {
@@ -105,20 +105,13 @@ func (c *topicCreateCmd) Run(ctx context.Context, std *cli.Streams) error {
 
 func byReplicas(a, b createdTopic) int { return int(a.Replicas - b.Replicas) }
 
-// warnOfTwoReplicas warns if partitions get two replicas.
-func warnOfTwoReplicas(std *cli.Streams, replicas int) {
-	if replicas == 2 {
-		cli.Warnf(std, "%s; three replicas on three nodes survive the loss of one", operator.TwoReplicas)
-	}
-}
-
 // warnOfDifferences warns of each flag whose value an existing topic does not have.
 func (c *topicCreateCmd) warnOfDifferences(
 	ctx context.Context, std *cli.Streams, cluster *operator.Cluster, name string, configs map[string]*string,
 ) {
 	warn := func(flag string, d queue.Difference) {
 		if d.Have = cmp.Or(d.Have, "unknown"); !strings.EqualFold(d.Have, d.Want) {
-			warnUnchanged(std, flag, "topic", name, d)
+			cli.WarnUnchanged(std, flag, "topic", name, d)
 		}
 	}
 	var partitions, replicas string

@@ -52,7 +52,7 @@ func (c *topicReassignCmd) Run(ctx context.Context, std *cli.Streams) error {
 			return err
 		}
 		if slices.ContainsFunc(moves, func(m operator.Move) bool { return len(m.To) == 2 && len(m.From) != 2 }) {
-			warnOfTwoReplicas(std, 2)
+			cli.WarnOfTwoReplicas(std, 2)
 		}
 		return m.move(ctx, layout, moves)
 	})

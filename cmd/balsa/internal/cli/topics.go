@@ -104,3 +104,19 @@ func WithDeletionHint(err error) error {
 
 // TopicID writes a topic's UUID as Kafka's own tools do: URL-safe base64 without padding.
 func TopicID(id [16]byte) string { return base64.RawURLEncoding.EncodeToString(id[:]) }
+
+// WarnUnchanged warns of a flag that --if-not-exists does not apply to a topic or a queue.
+func WarnUnchanged(std *Streams, flag, kind, name string, d queue.Difference) {
+	advice := "partitions cannot be removed, so only a new " + kind + " can have fewer"
+	if command, ok := operator.TopicRemedy(name, d); ok {
+		advice = "`" + command + "` changes it"
+	}
+	Warnf(std, "%s does not change %s %s, which exists: %s; %s", flag, kind, name, d, advice)
+}
+
+// WarnOfTwoReplicas warns if partitions get two replicas.
+func WarnOfTwoReplicas(std *Streams, replicas int) {
+	if replicas == 2 {
+		Warnf(std, "%s; three replicas on three nodes survive the loss of one", operator.TwoReplicas)
+	}
+}

@@ -1,0 +1,120 @@
+package queuecmd
+
+import (
+	"context"
+	"fmt"
+	"io"
+	"slices"
+	"time"
+
+	"balsa/cmd/balsa/internal/cli"
+	"balsa/cmd/balsa/internal/connect"
+	"balsa/internal/human"
+	"balsa/internal/rules/kafkaerr"
+	"balsa/protocol/queue"
+)
+
+type describeCmd struct {
+	connect.Connection
+	cli.Format
+	Name string `arg:"" help:"Queue to describe."`
+}
+
+// Help is shown below the flags.
+func (c *describeCmd) Help() string {
+	return `Settings have the names of the flags of ` + "`balsa queue create`" + `. With --if-not-exists that
+command changes the settings of groups, and names the command for the others.`
+}
+
+// queueDescription is the output of the command.
+type queueDescription struct {
+	queue.Setup
+
+	Schedules []queue.Schedule `json:"schedules"` // nil: the user may not see them
+	Stats     []queueStatsRow  `json:"stats"`
+}
+
+// Run shows the queue, and then each of its groups.
+func (c *describeCmd) Run(ctx context.Context, std *cli.Streams) error {
+	q, ctx, done, err := limitedQueues(ctx, &c.Connection)
+	if err != nil {
+		return err
+	}
+	defer done()
+	var d queueDescription
+	if d.Setup, err = q.Setup(ctx, c.Name); err != nil {
+		return q.explain(ctx, err)
+	}
+	if d.Schedules, err = q.Schedules(ctx, c.Name); err != nil && !kafkaerr.IsDenied(err) {
+		return q.explain(ctx, err)
+	}
+	stats, err := q.Stats(ctx, c.Name)
+	if err != nil {
+		return q.explain(ctx, err)
+	}
+	d.Stats = make([]queueStatsRow, len(stats))
+	for i, a := range c.Operator(q.kafka).QueueActivity(ctx, stats) {
+		d.Stats[i] = queueStatsRow{stats[i], a}
+	}
+	if c.JSON() {
+		return cli.PrintJSON(std.Out, d)
+	}
+	d.print(std.Out)
+	return nil
+}
+
+func (d *queueDescription) print(w io.Writer) {
+	fmt.Fprintf(w, "queue %s: %s, %s each\n", d.Name,
+		human.Plural(int64(d.Partitions), "partition"), human.Plural(int64(d.Replicas), "replica"))
+	for _, s := range d.Schedules {
+		fmt.Fprintf(w, "schedule %s: %s, next tick: %s\n", s.Name, s.Cron, nextTick(&s))
+	}
+	printSettings(w, d.Settings)
+	if len(d.Groups) == 0 {
+		fmt.Fprintln(w, "no group that this user may describe")
+	}
+	for i := range d.Groups {
+		fmt.Fprintln(w)
+		d.printGroup(w, &d.Groups[i])
+	}
+}
+
+func (d *queueDescription) printGroup(w io.Writer, g *queue.GroupSetup) {
+	i := slices.IndexFunc(d.Stats, func(s queueStatsRow) bool { return s.Group == g.Name })
+	if i < 0 { // it was deleted meanwhile
+		return
+	}
+	s := &d.Stats[i]
+	fmt.Fprintf(w, "group %s: waiting %s  in flight %s  delayed %s  dead letters %s\n", g.Name,
+		cli.Count(s.Waiting), cli.Count(s.InFlight), cli.Count(s.Delayed), cli.Count(s.DeadLetters))
+	for _, line := range s.Lines(time.Local) {
+		fmt.Fprintln(w, line)
+	}
+	if g.Paused {
+		fmt.Fprintln(w, pausedNote(d.Name, g.Name))
+	}
+	for _, s := range g.Subscriptions {
+		fmt.Fprintf(w, "subscribes to %s with the filter %s\n", s.Topic, s.Filter)
+	}
+	if g.Exceptions > 0 {
+		keys := human.Plural(int64(g.Exceptions), "key")
+		fmt.Fprintf(w, "other limits for %s; see `balsa queue limit %s`\n", keys, d.Name)
+	}
+	printSettings(w, g.Settings)
+}
+
+func printSettings(w io.Writer, settings []queue.Setting) {
+	if settings == nil {
+		fmt.Fprintln(w, "settings unknown: this user lacks the right describe-configs")
+		return
+	}
+	g := cli.NewGrid("setting", "value", "source", "meaning")
+	for _, s := range settings {
+		source := "set"
+		if s.Default {
+			source = "default"
+		}
+		g.Add(s.Name, s.Value, source, s.Help)
+	}
+	g.Print(w)
+}

@@ -1,0 +1,258 @@
+package queuecmd
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"time"
+
+	"github.com/twmb/franz-go/pkg/kgo"
+
+	"balsa/cmd/balsa/internal/cli"
+	"balsa/cmd/balsa/internal/connect"
+	"balsa/cmd/balsa/internal/recordcmd"
+	"balsa/internal/human"
+	"balsa/internal/rules/queueing"
+	"balsa/protocol/queue"
+)
+
+type sendCmd struct {
+	connect.Connection
+	cli.Format
+	recordcmd.SchemaFlags
+	Name         string      `arg:"" help:"Queue to send to."`
+	Messages     []string    `arg:"" optional:"" name:"message" unbounded:"" help:"Messages (default, and for -: one for each line of standard input)."`
+	Key          string      `short:"k" unbounded:"" help:"Key for all messages; an ordered queue delivers those with the same key in order."`
+	KeySeparator string      `short:"K" placeholder:"SEP" help:"Split each message at the first SEP into key and value."`
+	Header       []string    `short:"H" sep:"none" placeholder:"NAME=VALUE" unbounded:"" help:"Header for all messages, may be repeated."`
+	Delay        *cli.Period `xor:"when" placeholder:"DURATION" help:"Deliver the messages after this time, such as 15m or 365d; up to 10 years."`
+	At           string      `xor:"when" placeholder:"TIME" help:"Deliver the messages at a time, such as 18:30, 2026-01-31 08:00 or the output of date +%s."`
+	Priority     string      `placeholder:"high|normal|low" help:"How urgent the messages are; more urgent ones are delivered first."`
+	ID           string      `name:"deduplication-id" placeholder:"ID" unbounded:"" help:"Id of the message; a queue with --deduplicate or --unique stores it only once."`
+	IDs          bool        `name:"ids" help:"Print the id of each message, for queue cancel, and the beginning of its value."`
+	Quiet        bool        `short:"q" help:"No summary. Duplicates are still reported."`
+
+	due   string        // for the summary: how --delay or --at was understood
+	last  queue.ID      // for the summary: the message that was stored last
+	twin  queue.ID      // for the summary: the earlier message of the last duplicate
+	ahead time.Duration // until the messages are due
+}
+
+// Help is shown below the flags.
+func (c *sendCmd) Help() string {
+	return `Examples:
+  balsa queue send jobs "resize cat.png" "resize dog.png"
+  balsa queue send mails --delay 15m <reminders.txt
+  balsa queue send mails --priority high "reset the password of ada"
+  balsa queue send payments --key-separator : alice:10 bob:7
+  balsa queue send orders --deduplication-id order-17 "17: two apples"
+
+The exit code is 0 only if every message was acknowledged: then it is on the disks of a majority of its replicas.
+A duplicate that the queue does not store is reported, and is no error.`
+}
+
+// Run sends the messages and waits for the acknowledgements.
+func (c *sendCmd) Run(ctx context.Context, std *cli.Streams) error {
+	headers, err := recordcmd.ParseHeaders(c.Header)
+	if err != nil {
+		return err
+	}
+	if c.Key != "" && c.KeySeparator != "" {
+		return cli.Usagef("", "--key and --key-separator exclude each other")
+	}
+	if c.IDs && c.JSON() {
+		return cli.Usagef("", "--ids and --output json exclude each other")
+	}
+	if c.ID != "" {
+		if len(c.Messages) != 1 || c.Messages[0] == "-" {
+			return cli.Usagef("", "--deduplication-id is for one message")
+		}
+		headers = append(headers, queue.DeduplicationID(c.ID))
+	}
+	if c.Priority != "" {
+		priority, err := queue.ParsePriority(c.Priority)
+		if err != nil {
+			return cli.Usagef("", "--priority: %w", err)
+		}
+		headers = append(headers, priority.Header())
+	}
+	later, err := c.when(time.Now())
+	if err != nil {
+		return err
+	}
+	if err := c.checkHeaders(append(headers, later...)); err != nil {
+		return err
+	}
+	// A queue is a topic, so `balsa produce` does the work: it sends standard input in large batches.
+	producer := &recordcmd.ProduceCmd{
+		Connection: c.Connection, Format: c.Format, Topic: c.Name, Key: c.Key, KeySeparator: c.KeySeparator, Partition: -1, Compression: "none", Acks: "all",
+		Idempotent: true, Linger: time.Millisecond, MaxRecord: 1 << 20, DeliveryLimit: 30 * time.Second, Quiet: c.Quiet,
+		TellsDuplicates: true,
+	}
+	options, err := producer.Options()
+	if err != nil {
+		return err
+	}
+	if err := producer.LoadSchemas(ctx, std, &c.Connection, c.SchemaFlags); err != nil {
+		return err
+	}
+	q, err := dialQueues(ctx, &c.Connection, append(options, kgo.RecordPartitioner(queue.Partitioner()))...)
+	if err != nil {
+		return err
+	}
+	defer q.close()
+	if err := c.check(ctx, q, c.due != "" || c.Priority != ""); err != nil {
+		return err
+	}
+	for _, note := range q.Ineffective(ctx, c.Name, headers) {
+		cli.Warnf(std, "%s", note)
+	}
+	tally := recordcmd.NewTally()
+	tally.Stored = func(record *kgo.Record) { c.acknowledged(std, record) }
+	flush := c.chooseDelivery(ctx, q, producer, tally)
+	sendErr := c.send(ctx, q.kafka, std, producer, append(headers, later...), tally)
+	flush()
+	sendErr = errors.Join(sendErr, producer.AwaitAcknowledgements(ctx, q.kafka, std.Err))
+	return c.finish(std, producer, tally, sendErr)
+}
+
+// chooseDelivery sets producer.Deliver. Call flush after the last message. Kafka's client is faster,
+// but cannot tell duplicates, so it sends only where there are none.
+func (c *sendCmd) chooseDelivery(ctx context.Context, q *queueClient, producer *recordcmd.ProduceCmd, tally *recordcmd.Tally) (flush func()) {
+	whole := context.WithoutCancel(ctx)
+	gathers := c.Key == "" && q.spreadOf(ctx, c.Name).gathers // Kafka's client would spread the messages
+	if deduplicates, known := producer.Deduplicates(ctx, q.kafka); deduplicates || !known || c.IDs || gathers {
+		return producer.DeliverTo(whole, q.Queues, tally)
+	}
+	producer.Deliver = func(record *kgo.Record) { q.kafka.Produce(whole, record, tally.Done) }
+	return func() {}
+}
+
+// acknowledged notes the id of a message. With --ids it prints it.
+func (c *sendCmd) acknowledged(std *cli.Streams, record *kgo.Record) {
+	id := queue.IDOf(record)
+	if c.IDs {
+		fmt.Fprintf(std.Out, "%s  %s\n", id, short(record.Value))
+	}
+	if !queue.IsDuplicate(record) {
+		c.last = id
+	} else if c.twin = id; c.IDs {
+		c.tellTwin(std)
+	}
+}
+
+func (c *sendCmd) tellTwin(std *cli.Streams) {
+	same := "id or content"
+	if c.ID != "" {
+		same = "id"
+	}
+	fmt.Fprintf(std.Err, "not stored: %s has this %s\n", c.twin, same)
+}
+
+// when returns the header with the delay or the delivery time, or nothing. It also sets c.due and
+// c.ahead.
+func (c *sendCmd) when(now time.Time) ([]kgo.RecordHeader, error) {
+	tooFar := queue.ErrTooFar.Error()
+	if c.Delay != nil {
+		if c.ahead = c.Delay.Duration(); c.ahead > queue.MaxFarDelay {
+			return nil, cli.Usagef(tooFar, "--delay is too long")
+		}
+		if c.ahead > 0 {
+			c.due = ", due after " + human.Words(c.ahead)
+		}
+		return []kgo.RecordHeader{queue.Delay(c.ahead)}, nil // 0 overrides the delay of the queue
+	}
+	if c.At == "" {
+		return nil, nil
+	}
+	at, err := human.Time(c.At, now, human.Future)
+	if err != nil {
+		return nil, cli.Usagef("", "--at %w", err)
+	}
+	if c.ahead = at.Sub(now); c.ahead > queue.MaxFarDelay {
+		return nil, cli.Usagef(tooFar, "--at is too far ahead: %s", human.Describe(at, now))
+	}
+	c.due = ", due at " + human.Describe(at, now)
+	return []kgo.RecordHeader{queue.DeliverAt(at)}, nil
+}
+
+// checkHeaders refuses a --header that contradicts another flag. It sets c.ahead for a delay in a header.
+func (c *sendCmd) checkHeaders(headers []kgo.RecordHeader) error {
+	checker := queueing.HeaderChecker{Now: time.Now().UnixMilli()}
+	for _, h := range headers {
+		if err := checker.Add([]byte(h.Key), h.Value); err != nil {
+			return cli.Usagef("give it only once, as a flag or as a header", "%w", err)
+		}
+	}
+	c.ahead = max(c.ahead, time.Duration(checker.Ahead())*time.Millisecond)
+	return nil
+}
+
+// check fails if the topic does not exist, because sending would create it. A delay or a priority
+// needs a queue: other topics ignore it.
+func (c *sendCmd) check(ctx context.Context, q *queueClient, needsQueue bool) error {
+	ctx, cancel := q.limited(ctx)
+	defer cancel()
+	err := q.Exists(ctx, c.Name)
+	if _, other := errors.AsType[*queue.NotQueueError](err); other && !needsQueue {
+		return nil
+	}
+	if err == nil {
+		err = q.CheckDelay(ctx, c.ahead)
+	}
+	return q.explain(ctx, err)
+}
+
+// send sends the messages in their order. For a dash, and if there are no messages, it sends the
+// lines of standard input.
+func (c *sendCmd) send(ctx context.Context, client *kgo.Client, std *cli.Streams, producer *recordcmd.ProduceCmd, headers []kgo.RecordHeader, tally *recordcmd.Tally) error {
+	if len(c.Messages) == 0 {
+		return c.sendInput(ctx, client, std, producer, headers, tally)
+	}
+	for i, message := range c.Messages {
+		if message == "-" {
+			if err := c.sendInput(ctx, client, std, producer, headers, tally); err != nil {
+				return err
+			}
+			continue
+		}
+		record, err := producer.Record(i+1, []byte(message))
+		if err != nil {
+			return err
+		}
+		record.Headers = headers
+		producer.Deliver(record)
+	}
+	return nil
+}
+
+func (c *sendCmd) sendInput(ctx context.Context, client *kgo.Client, std *cli.Streams, producer *recordcmd.ProduceCmd, headers []kgo.RecordHeader, tally *recordcmd.Tally) error {
+	if cli.IsTerminal(std.In) && !c.Quiet {
+		fmt.Fprintln(std.Err, "type one message per line; Ctrl-D ends")
+	}
+	if err := producer.Send(ctx, client, std.In, headers, tally); err != nil {
+		return fmt.Errorf("read standard input: %w", err)
+	}
+	return nil
+}
+
+// finish prints the summary in the words of queues.
+func (c *sendCmd) finish(std *cli.Streams, producer *recordcmd.ProduceCmd, tally *recordcmd.Tally, sendErr error) error {
+	summary := tally.Summary(c.Name)
+	if !c.JSON() && !c.Quiet && (summary.Records > 0 || summary.Duplicates == 0) {
+		id := ""
+		if summary.Records == 1 && c.ahead > 0 && !c.IDs { // there is time to cancel it
+			id = ", id " + c.last.String()
+		}
+		fmt.Fprintf(std.Err, "sent %s to %s%s%s\n", human.Plural(summary.Records, "message"), c.Name, c.due, id)
+	}
+	switch {
+	case c.JSON() || c.IDs || summary.Duplicates == 0:
+	case summary.Duplicates == 1 && summary.Records == 0:
+		c.tellTwin(std)
+	default:
+		fmt.Fprintf(std.Err, "not stored: %s of messages in %s\n", human.Plural(summary.Duplicates, "duplicate"), c.Name)
+	}
+	producer.Quiet = true
+	return producer.Finish(std, tally, sendErr)
+}
