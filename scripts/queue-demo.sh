@@ -1,6 +1,6 @@
 #!/usr/bin/env bash
 # Shows queues on a cluster of three nodes. Each story ends with a check, and fails if that fails.
-#   scripts/queue-demo.sh [STORY...]    doors, work, fan-out, poison, delayed, ordered; all by default
+#   scripts/queue-demo.sh [STORY...]    protocols, work, fan-out, poison, delayed, ordered; all by default
 # Without kcat or Python, the first is left out.
 # shellcheck source=scripts/story.sh
 . "$(dirname "${BASH_SOURCE[0]}")/story.sh"
@@ -44,8 +44,8 @@ python_with_boto3() {
 	echo "$python"
 }
 
-doors() {
-	step "One queue, three doors: Kafka's protocol, that of Amazon SQS, and balsa's own commands"
+protocols() {
+	step "One queue, three front ends: Kafka's protocol, that of Amazon SQS, and balsa's own commands"
 	local tool python
 	for tool in kcat python3; do
 		command -v $tool >/dev/null && continue
@@ -221,22 +221,22 @@ ordered() {
 		$1 == "fail" { failed++ }
 		function wrong(what) { print what; bad = 1; exit 1 }
 		END { if (!bad) printf "%d messages done, %d failed and delivered again, up to %d keys at once\n", ended, failed, most
-			exit bad || ended != 100 || failed != 10 || most < 2 }' "$dir/log" >"$dir/verdict" || fail "the order is not kept: $(cat "$dir/verdict")"
-	tell "$(cat "$dir/verdict"); in order within every key"
+			exit bad || ended != 100 || failed != 10 || most < 2 }' "$dir/log" >"$dir/result" || fail "the order is not kept: $(cat "$dir/result")"
+	tell "$(cat "$dir/result"); in order within every key"
 	stats accounts
 }
 
 stories=("$@")
-[ ${#stories[@]} -gt 0 ] || stories=(doors work fan-out poison delayed ordered)
+[ ${#stories[@]} -gt 0 ] || stories=(protocols work fan-out poison delayed ordered)
 step "A cluster of three nodes"
 port=${PORT:-29390}
 begin "$port" --sqs
 sqs=http://127.0.0.1:$((port + 201)) # of the first node; any other will do
 for story in "${stories[@]}"; do
 	case $story in
-	doors | work | poison | delayed | ordered) "$story" ;;
+	protocols | work | poison | delayed | ordered) "$story" ;;
 	fan-out) fan_out ;;
-	*) fail "there is no story $story: doors, work, fan-out, poison, delayed, ordered" ;;
+	*) fail "there is no story $story: protocols, work, fan-out, poison, delayed, ordered" ;;
 	esac
 done
 step "All as it should be: ${stories[*]}."

@@ -153,11 +153,11 @@ func testWaitingReaders(t *testing.T, k *kafka) {
 			}
 		})
 	}
-	t.Run("with patience", func(t *testing.T) {
+	t.Run("with a timeout", func(t *testing.T) {
 		t.Parallel()
 		c := recordcmd.ConsumeCmd{
 			Connection: connect.Connection{Brokers: []string{k.brokers}, Timeout: time.Minute}, Topics: []string{"t"},
-			Patience: time.Millisecond, Stalled: func(error) {},
+			IdleTimeout: time.Millisecond, Stalled: func(error) {},
 		}
 		if err := c.Read(t.Context(), io.Discard, recordcmd.PrintJSON, recordcmd.Position{}, false); err == nil || !strings.Contains(err.Error(), stalled) {
 			t.Error(err)

@@ -89,13 +89,13 @@ func (c *clusterStatusCmd) finish(std *cli.Streams, status *operator.Health) err
 }
 
 func printHealth(w io.Writer, s *operator.Health) {
-	verdict := "healthy"
+	state := "healthy"
 	if !s.Healthy {
-		verdict = "UNHEALTHY"
+		state = "UNHEALTHY"
 	} else if s.Archive.HasFault() {
-		verdict = "serving, but its ARCHIVE FAILS"
+		state = "serving, but its ARCHIVE FAILS"
 	}
-	fmt.Fprintf(w, "cluster %s  %s  controller %s  %s, %s\n", s.Cluster, verdict, cli.Count(int64(s.Controller)),
+	fmt.Fprintf(w, "cluster %s  %s  controller %s  %s, %s\n", s.Cluster, state, cli.Count(int64(s.Controller)),
 		human.Plural(int64(s.Topics), "topic"), human.Plural(int64(s.Partitions), "partition"))
 	if s.Hidden > 0 {
 		fmt.Fprintf(w, "and %s of topics that you may not describe\n", human.Plural(int64(s.Hidden), "partition"))

@@ -18,9 +18,9 @@ const (
 	followInterval = 250 * time.Millisecond
 	// followSilence is the longest time without a line of progress, even if nothing changed.
 	followSilence = 10 * time.Second
-	// followPatience is how long the command retries while no broker answers. It is longer than the
+	// followTimeout is how long the command retries while no broker answers. It is longer than the
 	// election of a leader.
-	followPatience = time.Minute
+	followTimeout = time.Minute
 )
 
 // movesGoOn is printed when the command ends before the moves do.
@@ -40,7 +40,7 @@ func (m *mover) follow(ctx context.Context, started time.Time) error {
 		case ctx.Err() != nil:
 			m.say("%s", movesGoOn)
 			return ctx.Err()
-		case err != nil && time.Since(answered) > followPatience:
+		case err != nil && time.Since(answered) > followTimeout:
 			return cli.Failf(movesGoOn, "cannot follow the moves any more: %w", err)
 		case err == nil:
 			answered = time.Now()
@@ -89,17 +89,17 @@ func (m *mover) tell(said *moveProgress, left map[operator.Partition]int64, star
 		human.Plural(int64(m.report.Partitions), "partition"), human.Bytes(m.report.Bytes-missing), human.Bytes(m.report.Bytes))
 }
 
-// verifyPatience is how long the metadata of a broker may be out of date after the moves have
+// verifyTimeout is how long the metadata of a broker may be out of date after the moves have
 // ended.
-const verifyPatience = 5 * time.Second
+const verifyTimeout = 5 * time.Second
 
 // verify fails if some partition does not have the planned replicas: then somebody canceled or
-// changed its move. It waits up to verifyPatience until all new replicas are in the ISR. Otherwise
+// changed its move. It waits up to verifyTimeout until all new replicas are in the ISR. Otherwise
 // `balsa cluster status` right after this command would report them as under-replicated.
 func (m *mover) verify(ctx context.Context) error {
 	for started := time.Now(); ; {
 		inSync, err := m.compare(ctx)
-		if err == nil && inSync || ctx.Err() != nil || time.Since(started) > verifyPatience {
+		if err == nil && inSync || ctx.Err() != nil || time.Since(started) > verifyTimeout {
 			return err
 		}
 		timers.Sleep(ctx, followInterval)

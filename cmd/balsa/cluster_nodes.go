@@ -59,8 +59,8 @@ func (c *clusterAddCmd) Run(ctx context.Context, std *cli.Streams) error {
 }
 
 // awaitNodes waits until all nodes have joined and serve.
-func (m *mover) awaitNodes(ctx context.Context, ids []int32, patience time.Duration) (*operator.Layout, error) {
-	deadline := time.Now().Add(patience)
+func (m *mover) awaitNodes(ctx context.Context, ids []int32, timeout time.Duration) (*operator.Layout, error) {
+	deadline := time.Now().Add(timeout)
 	for said := false; ; said = true {
 		layout, err := m.layout(ctx)
 		if err != nil {
@@ -84,8 +84,8 @@ func (m *mover) awaitNodes(ctx context.Context, ids []int32, patience time.Durat
 
 // awaitVotes waits until the nodes have the votes on the metadata that are due to them. Before that
 // the cluster survives no more failures than without these nodes.
-func (m *mover) awaitVotes(ctx context.Context, layout *operator.Layout, patience time.Duration) error {
-	for deadline := time.Now().Add(patience); ; {
+func (m *mover) awaitVotes(ctx context.Context, layout *operator.Layout, timeout time.Duration) error {
+	for deadline := time.Now().Add(timeout); ; {
 		within, cancel := m.limited(ctx)
 		awaited, err := m.cluster.AwaitedVoters(within, layout)
 		cancel()

@@ -78,9 +78,9 @@ func (m *mover) votes(ctx context.Context, id int32) bool {
 	return slices.Contains(voters, id)
 }
 
-// unregister removes a node, and waits up to followPatience until its vote is gone.
+// unregister removes a node, and waits up to followTimeout until its vote is gone.
 func (m *mover) unregister(ctx context.Context, id int32) error {
-	for deadline := time.Now().Add(followPatience); ; {
+	for deadline := time.Now().Add(followTimeout); ; {
 		within, cancel := m.limited(ctx)
 		err := m.cluster.Unregister(within, id)
 		cancel()

@@ -26,8 +26,8 @@ type completeCmd struct {
 	Words []string `arg:"" optional:"" unbounded:"" help:"The words after balsa, up to the cursor; the last may be empty or incomplete."`
 }
 
-// completionPatience limits the time for reading names from a broker after the tab key.
-const completionPatience = time.Second
+// completionTimeout limits the time for reading names from a broker after the tab key.
+const completionTimeout = time.Second
 
 // Run prints the words. It ignores errors, because a message would end up in the middle of the
 // command line.
@@ -195,7 +195,7 @@ func (l *commandLine) names(ctx context.Context) []candidate {
 // connection returns the connection that the command would make.
 func (l *commandLine) connection() connect.Connection {
 	value := func(flag, variable string) string { return cmp.Or(l.given[flag], os.Getenv(variable)) }
-	c := connect.Connection{Timeout: completionPatience, Credentials: connect.Credentials{
+	c := connect.Connection{Timeout: completionTimeout, Credentials: connect.Credentials{
 		Profile: value("profile", "BALSA_PROFILE"), As: value("as", "BALSA_USER"), PasswordFile: value("password-file", "BALSA_PASSWORD_FILE"),
 		Mechanism: value("mechanism", "BALSA_MECHANISM"), TLS: l.given["tls"] != "", CAFile: value("ca-file", "BALSA_CA_FILE"),
 		CertFile: value("cert-file", "BALSA_CERT_FILE"), KeyFile: value("key-file", "BALSA_KEY_FILE"),

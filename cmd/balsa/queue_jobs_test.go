@@ -76,7 +76,7 @@ func TestUniqueWithAFilter(t *testing.T) {
 // Lists are exact also beyond the 10,000 ranges of State.Decided.
 func TestManyMessagesAreDoneOutOfOrder(t *testing.T) {
 	const pairs = 10_005
-	d := openDoors(t)
+	d := openFrontEnds(t)
 	d.must("", "queue", "create", "jobs", "-p", "1", "--max-in-flight", "20000")
 	d.must("", "queue", "limit", "jobs", "--key", "paused", "--per-key", "0")
 	d.must(strings.Repeat("paused:waits\nfree:finished\n", pairs), "queue", "send", "jobs", "--key-separator", ":")
@@ -98,7 +98,7 @@ func TestManyMessagesAreDoneOutOfOrder(t *testing.T) {
 }
 
 func TestConsoleSetsLimitsAndCancels(t *testing.T) {
-	d := openDoors(t)
+	d := openFrontEnds(t)
 	d.page("/new/queue", url.Values{"name": {"jobs"}, "partitions": {"1"}, "fair": {"on"}, "unique": {"on"}, "per-key": {"5"}})
 	d.page("/queues/jobs/limit?new=1", url.Values{"for": {"acme"}, "per-key": {"2"}})
 	d.page("/queues/jobs/limit?key=acme", url.Values{"per-key": {"3"}, "rate": {"none"}})
@@ -117,8 +117,8 @@ func TestConsoleSetsLimitsAndCancels(t *testing.T) {
 	d.agree("the exceptions", "", map[string][2]string{"the command": {d.must("", "queue", "limit", "jobs"), `(acme)`}})
 }
 
-func TestDoorsSayWhyMessagesWait(t *testing.T) {
-	d := openDoors(t)
+func TestFrontEndsSayWhyMessagesWait(t *testing.T) {
+	d := openFrontEnds(t)
 	d.must("", "queue", "create", "jobs", "-p", "1", "--per-key", "2")
 	d.must("", "queue", "limit", "jobs", "--key", "slow", "--rate", "1/1h")
 	d.must(strings.Repeat("x\n", 1202), "queue", "send", "jobs", "--key", "<b>\x1b")

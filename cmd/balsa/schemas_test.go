@@ -110,12 +110,12 @@ func TestSchemaRegistry(t *testing.T) {
 	check("text", "produce t", true, "1 record")
 }
 
-// This needs a node with a registry, so it is not a part of TestDoorsAgree.
-func TestDoorsAgreeOnSchemas(t *testing.T) {
+// This needs a node with a registry, so it is not a part of TestFrontEndsAgree.
+func TestFrontEndsAgreeOnSchemas(t *testing.T) {
 	_, settings := securedRegistry(t)
 	free := httptest.NewServer(nil)
 	free.Close()
-	d := &doors{admin: free.URL, kafka: newBalsa(t, broker.Topic("t", 1), broker.Settings(func(c *config.Config) {
+	d := &frontEnds{admin: free.URL, kafka: newBalsa(t, broker.Topic("t", 1), broker.Settings(func(c *config.Config) {
 		c.AdminListen, c.Schemas = free.Listener.Addr().String(), settings
 	}))}
 	d.saveRegistry(settings)

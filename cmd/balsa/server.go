@@ -163,14 +163,14 @@ func (c *serverCmd) load(flags map[string]any) (config.Config, *initialConfig, e
 	return cfg, initial, err
 }
 
-// patience is the time after which a server that does not serve yet logs the reason.
-const patience = 3 * time.Second
+// slowStart is the time after which a server that does not serve yet logs the reason.
+const slowStart = 3 * time.Second
 
 // awaitReady returns true when the broker serves. A node of a cluster serves only when a majority
 // of the nodes runs. So it logs the reason for the wait: otherwise the user who starts the first
 // node would see nothing. A node that has the metadata has found a majority, and opens its replicas.
 func awaitReady(ctx context.Context, ready <-chan struct{}, hasMetadata func() bool, cfg config.Config, logger *slog.Logger) bool {
-	timer := time.NewTimer(patience)
+	timer := time.NewTimer(slowStart)
 	defer timer.Stop()
 	for {
 		select {

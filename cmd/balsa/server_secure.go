@@ -221,18 +221,18 @@ func otherAddresses(image *cluster.Image, listener string, first bool, own strin
 const inviteTime = time.Hour
 
 func newToken(dataDir string, valid time.Duration) (clusterca.Token, error) {
-	authority, err := clusterca.In(dataDir).Load()
+	ca, err := clusterca.In(dataDir).Load()
 	if errors.Is(err, fs.ErrPermission) {
 		return clusterca.Token{}, cli.Failf("run the command as the user that the server runs as", "%w", err)
 	}
 	if err != nil {
 		return clusterca.Token{}, err
 	}
-	if authority == nil {
+	if ca == nil {
 		return clusterca.Token{}, cli.Failf("name the data directory of a node that was started with --secure, on this machine, with --data-dir",
 			"%s is not the data directory of a secure cluster", dataDir)
 	}
-	return authority.Token(time.Now(), valid)
+	return ca.Token(time.Now(), valid)
 }
 
 type clusterInviteCmd struct {

@@ -280,7 +280,7 @@ func TestAwaitReadySaysWhatItWaitsFor(t *testing.T) {
 			synctest.Test(t, func(t *testing.T) {
 				var said bytes.Buffer
 				ready := make(chan struct{})
-				time.AfterFunc(2*patience, func() { close(ready) })
+				time.AfterFunc(2*slowStart, func() { close(ready) })
 				if !awaitReady(t.Context(), ready, func() bool { return test.hasMetadata }, test.cfg, daemon.NewLogger(&said, "info", "text")) {
 					t.Error("did not see that the server is ready")
 				}

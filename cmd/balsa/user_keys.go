@@ -169,12 +169,12 @@ func (c *userCreateKeyCmd) printEndpoint(ctx context.Context, std *cli.Streams, 
 	if err != nil {
 		return err
 	}
-	scheme, authority := "http", c.CAFile
+	scheme, caFile := "http", c.CAFile
 	if encrypted != nil {
 		scheme = "https"
-		if authority == "" && p.CA != "" {
-			authority = connect.CAFile(p.Path)
-			if err := os.WriteFile(authority, []byte(p.CA), 0o644); err != nil { //nolint:gosec // a certificate is no secret
+		if caFile == "" && p.CA != "" {
+			caFile = connect.CAFile(p.Path)
+			if err := os.WriteFile(caFile, []byte(p.CA), 0o644); err != nil { //nolint:gosec // a certificate is no secret
 				return err
 			}
 		}
@@ -182,8 +182,8 @@ func (c *userCreateKeyCmd) printEndpoint(ctx context.Context, std *cli.Streams, 
 	fmt.Fprintln(std.Out, "# The address is that of --sqs-listen.")
 	fmt.Fprintf(std.Out, "export AWS_ENDPOINT_URL_SQS=%s://%s\n", scheme, net.JoinHostPort(safetext.Word(host), sqsPort(ctx, client)))
 	export(std.Out, "AWS_DEFAULT_REGION", "us-east-1")
-	if authority != "" {
-		export(std.Out, "AWS_CA_BUNDLE", authority)
+	if caFile != "" {
+		export(std.Out, "AWS_CA_BUNDLE", caFile)
 	}
 	return nil
 }

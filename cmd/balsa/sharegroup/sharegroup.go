@@ -91,9 +91,9 @@ func New(ctx context.Context, c Config) (*Member, error) {
 	return queues(c.Client, c.Patience).Join(ctx, queue.MemberConfig{Queue: c.Topic, Group: c.Group, ID: c.ID, Lock: c.Lock})
 }
 
-func queues(client *kgo.Client, patience time.Duration) *queue.Queues {
+func queues(client *kgo.Client, timeout time.Duration) *queue.Queues {
 	q := queue.New(client)
-	q.Patience = patience
+	q.Patience = timeout
 	return q
 }
 
@@ -117,8 +117,8 @@ func Supported(ctx context.Context, client *kgo.Client) error {
 // Subscribe makes a group read a topic.
 //
 // Deprecated: use queue.Queues.Subscribe.
-func Subscribe(ctx context.Context, client *kgo.Client, group, topic string, patience time.Duration) error {
-	return queues(client, patience).Subscribe(ctx, group, topic)
+func Subscribe(ctx context.Context, client *kgo.Client, group, topic string, timeout time.Duration) error {
+	return queues(client, timeout).Subscribe(ctx, group, topic)
 }
 
 // Describe returns the states of groups. A group that does not exist has none.

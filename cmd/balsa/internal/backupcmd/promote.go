@@ -37,7 +37,7 @@ func (c *promoteCmd) Run(ctx context.Context, std *cli.Streams) error {
 		return err
 	}
 	defer r.done()
-	a, err := c.awaitVerdicts(ctx, std, r)
+	a, err := c.awaitLeases(ctx, std, r)
 	if err != nil {
 		return err
 	}
@@ -74,8 +74,8 @@ func (c *promoteCmd) Run(ctx context.Context, std *cli.Streams) error {
 	return nil
 }
 
-// awaitVerdicts waits until each node has its lease or is fenced, and no original uses the archive.
-func (c *promoteCmd) awaitVerdicts(ctx context.Context, std *cli.Streams, r *running) (*operator.Archive, error) {
+// awaitLeases waits until each node has its lease or is fenced, and no original uses the archive.
+func (c *promoteCmd) awaitLeases(ctx context.Context, std *cli.Streams, r *running) (*operator.Archive, error) {
 	undecided := func(n *protocol.ArchiveHealth) bool { return !n.Leased && n.Copy == "" }
 	contested := func(n *protocol.ArchiveHealth) bool { return n.Rival != "" && !c.Force }
 	told := false

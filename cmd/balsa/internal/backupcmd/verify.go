@@ -32,8 +32,8 @@ For a cron job:
   balsa backup verify --from s3://bucket/prefix --max-age 10m -o json`
 }
 
-// verdict is the result of `balsa backup verify`, and its JSON.
-type verdict struct {
+// verifyResult is the result of `balsa backup verify`, and its JSON.
+type verifyResult struct {
 	OK       bool   `json:"ok"`       // the exit code is 0
 	Complete bool   `json:"complete"` // it is proven that nothing is lost
 	Error    string `json:"error,omitempty"`
@@ -58,7 +58,7 @@ type verdict struct {
 // verification is one call of `balsa backup verify`.
 type verification struct {
 	*verifyCmd
-	verdict
+	verifyResult
 	request backup.Request
 	plan    *backup.Plan // nil without a backup
 	age     time.Duration
@@ -75,7 +75,7 @@ const quietAge = 10 * time.Minute
 
 // Run fails if the archive has lost anything.
 func (c *verifyCmd) Run(ctx context.Context, std *cli.Streams) error {
-	v := &verification{verifyCmd: c, verdict: verdict{Losses: []string{}, Warnings: []string{}}}
+	v := &verification{verifyCmd: c, verifyResult: verifyResult{Losses: []string{}, Warnings: []string{}}}
 	v.request = backup.Request{Topics: c.Topics, Progress: new(atomic.Int64)}
 	stop := cli.ShowProgress(ctx, std.Err,
 		func() string { return "checked " + human.Bytes(v.request.Progress.Load()) })
@@ -96,7 +96,7 @@ func (c *verifyCmd) Run(ctx context.Context, std *cli.Streams) error {
 			v.Error = safetext.Error(err)
 			v.Hint, _ = cli.Explain(err)
 		}
-		return errors.Join(cli.PrintJSON(std.Out, v.verdict), err)
+		return errors.Join(cli.PrintJSON(std.Out, v.verifyResult), err)
 	}
 	printLosses(std.Out, losses)
 	for _, warning := range v.Warnings {
@@ -152,7 +152,7 @@ func (v *verification) checkBackup(ctx context.Context) (err error) {
 		return explain(err)
 	}
 	v.plan, v.Point = plan, backup.FormatTime(plan.Point)
-	v.verdict.Topics, v.Partitions = count(plan)
+	v.verifyResult.Topics, v.Partitions = count(plan)
 	if err := plan.CheckSegments(ctx, plan.Groups); err != nil {
 		return err
 	}
@@ -245,7 +245,7 @@ func (v *verification) summary() string {
 		finding = "the segments that it has are whole"
 	}
 	return fmt.Sprintf("the archive has no backup; %s: %s, %s, %s", finding,
-		human.Plural(v.verdict.Topics, "topic"), human.Plural(v.Partitions, "partition"), human.Plural(v.Segments,
+		human.Plural(v.verifyResult.Topics, "topic"), human.Plural(v.Partitions, "partition"), human.Plural(v.Segments,
 			"segment"))
 }
 

@@ -90,7 +90,7 @@ func (v *verification) checkSegments(ctx context.Context, nodes []raft.NodeID) e
 	if v.plan != nil { // the backup has the records of the segments that no snapshot names
 		return nil
 	}
-	v.verdict.Topics, v.Partitions, v.unproven = result.Topics, result.Partitions, len(result.Unproven) > 0
+	v.verifyResult.Topics, v.Partitions, v.unproven = result.Topics, result.Partitions, len(result.Unproven) > 0
 	for _, name := range v.request.Topics {
 		if result.Inventory && !slices.Contains(result.Known, name) {
 			return cli.Failf("`balsa topic list` shows the topics", "the archive knows no topic %q", name)

@@ -15,7 +15,7 @@ import (
 // kernel accepts connections for a process that hangs. So the dialer sends a request of its own on
 // each new connection, see [Connector.Connect].
 //
-// A hung broker delays a command by the patience at most. Then DialContext returns a timeout, and
+// A hung broker delays a command by the timeout at most. Then DialContext returns a timeout, and
 // the client tries again, with another broker if any will do. The attempt continues in the
 // background; the next call for this address takes it over.
 type Dialer struct {
@@ -24,7 +24,7 @@ type Dialer struct {
 	given []string      // addresses that the user wrote; all others come from the cluster
 
 	mu       sync.Mutex                // guards all below
-	patience time.Duration             // how long DialContext waits
+	timeout  time.Duration             // how long DialContext waits
 	attempts map[string][]*dialAttempt // attempts without a caller, by address
 	closed   bool
 }
@@ -38,13 +38,13 @@ type dialAttempt struct {
 	err    error
 }
 
-// dialPatience is how long a command waits for one broker before it tries another.
-const dialPatience = 500 * time.Millisecond
+// dialTimeout is how long a command waits for one broker before it tries another.
+const dialTimeout = 500 * time.Millisecond
 
 // NewDialer returns a dialer whose attempts end after limit. given are the addresses that the user wrote.
 // The error for any other address says that a broker advertises it.
 func NewDialer(how Connector, limit time.Duration, given ...string) *Dialer {
-	return &Dialer{Connector: how, limit: limit, given: given, patience: dialPatience, attempts: map[string][]*dialAttempt{}}
+	return &Dialer{Connector: how, limit: limit, given: given, timeout: dialTimeout, attempts: map[string][]*dialAttempt{}}
 }
 
 // DialContext has the signature of [net.Dialer.DialContext].
@@ -78,9 +78,9 @@ func (d *Dialer) take(address string) (attempt *dialAttempt, wait time.Duration)
 	defer d.mu.Unlock()
 	if left := d.attempts[address]; len(left) > 0 {
 		d.attempts[address] = left[1:]
-		return left[0], d.patience - time.Since(left[0].began)
+		return left[0], d.timeout - time.Since(left[0].began)
 	}
-	return d.begin(address), d.patience
+	return d.begin(address), d.timeout
 }
 
 // leave keeps an attempt for the next call.
@@ -163,10 +163,10 @@ func (d *Dialer) First(ctx context.Context, addresses []string) (ordered []strin
 	return nil, errs
 }
 
-// measured raises the patience for brokers that are far away.
+// measured raises the timeout for brokers that are far away.
 func (d *Dialer) measured(answer time.Duration) {
 	const times = 4
 	d.mu.Lock()
 	defer d.mu.Unlock()
-	d.patience = max(d.patience, times*answer)
+	d.timeout = max(d.timeout, times*answer)
 }

@@ -27,7 +27,7 @@ func (c Connector) Isolated(ctx context.Context, address string) bool {
 }
 
 func (c Connector) askIsolated(ctx context.Context, address string) (bool, error) {
-	ctx, cancel := context.WithTimeout(ctx, probePatience)
+	ctx, cancel := context.WithTimeout(ctx, probeTimeout)
 	defer cancel()
 	conn, err := c.open(ctx, address)
 	if err != nil {

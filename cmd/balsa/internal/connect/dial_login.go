@@ -21,7 +21,7 @@ func IsHangUp(err error) bool {
 // WantedLogin returns the SASL mechanisms of the listener at an address, or nil if it takes no
 // users. After an error that is not known.
 func (c Connector) WantedLogin(ctx context.Context, address string) ([]string, error) {
-	ctx, cancel := context.WithTimeout(ctx, probePatience)
+	ctx, cancel := context.WithTimeout(ctx, probeTimeout)
 	defer cancel()
 	conn, err := c.open(ctx, address)
 	if err != nil {

@@ -19,7 +19,7 @@ func TestDialerContinuesAttempts(t *testing.T) {
 	address := listener.Addr().String()
 	d := NewDialer(Connector{}, time.Minute)
 	defer d.Close()
-	d.patience = 0
+	d.timeout = 0
 	_, err = d.DialContext(t.Context(), "tcp", address)
 	if network, ok := errors.AsType[net.Error](err); !ok || !network.Timeout() {
 		t.Fatalf("connecting to a hung broker: %v, want a timeout", err)

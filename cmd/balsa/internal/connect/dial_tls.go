@@ -34,7 +34,7 @@ var (
 func (c Connector) speaksTLS(ctx context.Context, address string) bool {
 	host, _, _ := net.SplitHostPort(address)
 	config := &tls.Config{ServerName: host, InsecureSkipVerify: true} //nolint:gosec // see above
-	ctx, cancel := context.WithTimeout(ctx, probePatience)
+	ctx, cancel := context.WithTimeout(ctx, probeTimeout)
 	defer cancel()
 	conn, err := c.Network.TCP(ctx, address)
 	if err != nil {
@@ -47,8 +47,8 @@ func (c Connector) speaksTLS(ctx context.Context, address string) bool {
 	return err == nil || alerted || strings.Contains(err.Error(), "remote error: tls:")
 }
 
-// probePatience limits a question that only improves an error message.
-const probePatience = 2 * time.Second
+// probeTimeout limits a question that only improves an error message.
+const probeTimeout = 2 * time.Second
 
 // isPlaintext reports whether a handshake may have failed because the other side speaks no TLS.
 func isPlaintext(err error) bool {
@@ -58,7 +58,7 @@ func isPlaintext(err error) bool {
 
 // speaksPlaintext asks an address that does not understand TLS whether it understands plaintext.
 func (c Connector) speaksPlaintext(ctx context.Context, address string) bool {
-	ctx, cancel := context.WithTimeout(ctx, probePatience)
+	ctx, cancel := context.WithTimeout(ctx, probeTimeout)
 	defer cancel()
 	conn, err := c.Network.TCP(ctx, address)
 	if err != nil {

@@ -36,11 +36,11 @@ func TestDoctorElsewhere(t *testing.T) {
 		}
 	}
 	judge("one node that advertises localhost", examination{
-		doors: []*visit{served("10.0.0.1:9092", &protocol.Health{Node: 1, Now: time.Now()})},
+		seeds: []*visit{served("10.0.0.1:9092", &protocol.Health{Node: 1, Now: time.Now()})},
 		nodes: []examinedNode{{id: 1, address: "localhost:9092", visit: silent("localhost:9092", syscall.ECONNREFUSED)}},
 	})
 	judge("Apache Kafka with a name that does not resolve", examination{
-		user: "shop", tls: true, doors: []*visit{served("10.0.0.1:9092", nil), silent("db-2:9092", unknown)},
+		user: "shop", tls: true, seeds: []*visit{served("10.0.0.1:9092", nil), silent("db-2:9092", unknown)},
 		cluster: operator.Health{Controller: -1, Partitions: 3, Leaderless: 1},
 		nodes: []examinedNode{
 			{id: 1, address: "10.0.0.1:9092", visit: served("10.0.0.1:9092", nil)},
@@ -50,26 +50,26 @@ func TestDoctorElsewhere(t *testing.T) {
 		idle: []idleGroup{{name: "a", lag: -1}, {name: "b", lag: 2}, {name: "it's", lag: 9}, {name: "c", lag: 1}, {name: "d", lag: 1}},
 	})
 	judge("two nodes of Apache Kafka that advertise the same address", examination{
-		doors: []*visit{served("10.0.0.1:9092", nil)},
+		seeds: []*visit{served("10.0.0.1:9092", nil)},
 		nodes: []examinedNode{
 			{id: 1, address: "10.0.0.1:9092", visit: served("10.0.0.1:9092", nil)},
 			{id: 2, address: "10.0.0.1:9092", visit: served("10.0.0.1:9092", nil)},
 		},
 	})
 	judge("a certificate without the name that the node advertises", examination{
-		tls: true, doors: []*visit{served("10.0.0.1:9092", nil)},
+		tls: true, seeds: []*visit{served("10.0.0.1:9092", nil)},
 		nodes: []examinedNode{{id: 1, address: "db-1:9092", visit: silent("db-1:9092", &net.OpError{
 			Op: "dial", Err: x509.HostnameError{Host: "db-1", Certificate: &x509.Certificate{DNSNames: []string{"kafka.example"}}},
 		})}},
 	})
 	judge("a user who is refused", examination{
-		user: "shop", doors: []*visit{{address: "10.0.0.1:9092", refused: cli.Failf("an administrator sets a new password with `balsa user password shop`",
+		user: "shop", seeds: []*visit{{address: "10.0.0.1:9092", refused: cli.Failf("an administrator sets a new password with `balsa user password shop`",
 			"10.0.0.1:9092 refuses user shop: the name or the password is wrong: %w", kerr.SaslAuthenticationFailed)}},
 	})
 	narrow := served("10.0.0.1:9092", nil)
 	narrow.forbidden = true
 	judge("a user with few rights", examination{
-		user: "shop", doors: []*visit{narrow}, nodes: []examinedNode{{id: 1, address: "10.0.0.1:9092", visit: narrow}},
+		user: "shop", seeds: []*visit{narrow}, nodes: []examinedNode{{id: 1, address: "10.0.0.1:9092", visit: narrow}},
 		cluster: operator.Health{Partitions: 3, Unwritable: 1, UnderReplicated: 2},
 	})
 	const golden = "testdata/elsewhere.golden"

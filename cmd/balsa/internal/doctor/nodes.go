@@ -22,12 +22,12 @@ const (
 )
 
 // checkupOf returns what a node tells about itself, or nil. A node that cannot be reached at the
-// address that it advertises may be behind a door.
+// address that it advertises may be behind a seed address.
 func (e *examination) checkupOf(n *examinedNode) *checkup {
 	if n.visit.served() && (n.visit.health == nil || n.visit.health.Node == n.id) {
 		return &n.visit.checkup
 	}
-	for _, v := range e.doors {
+	for _, v := range e.seeds {
 		if e.leadsTo(v, n.id) {
 			return &v.checkup
 		}
@@ -35,7 +35,7 @@ func (e *examination) checkupOf(n *examinedNode) *checkup {
 	return nil
 }
 
-// leadsTo says whether a node serves the client at a door.
+// leadsTo says whether a node serves the client at a seed address.
 func (e *examination) leadsTo(v *visit, id int32) bool {
 	return v.served() && (len(e.nodes) == 1 || v.health != nil && v.health.Node == id)
 }

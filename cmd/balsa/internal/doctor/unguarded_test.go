@@ -12,8 +12,8 @@ import (
 
 func TestDoctorNamesAnOpenNode(t *testing.T) {
 	health := &protocol.Health{Node: 1}
-	door := &visit{address: "10.0.0.1:9092", client: &kgo.Client{}, checkup: checkup{health: health, balsa: true}}
-	e := examination{doors: []*visit{door}, nodes: []examinedNode{{id: 1, address: door.address, visit: door}}}
+	seed := &visit{address: "10.0.0.1:9092", client: &kgo.Client{}, checkup: checkup{health: health, balsa: true}}
+	e := examination{seeds: []*visit{seed}, nodes: []examinedNode{{id: 1, address: seed.address, visit: seed}}}
 	warning := func() string {
 		for _, f := range e.judge() {
 			if f.Check == "security" && f.Status == isWarning {
@@ -31,7 +31,7 @@ func TestDoctorNamesAnOpenNode(t *testing.T) {
 		t.Errorf("%q, want %q", got, want)
 	}
 	// A client with the profile of the secure cluster does not get that far.
-	if remedy := connectRemedy(door.address, connect.ErrNoTLS); !strings.Contains(remedy, "--secure") {
+	if remedy := connectRemedy(seed.address, connect.ErrNoTLS); !strings.Contains(remedy, "--secure") {
 		t.Errorf("the remedy is %q", remedy)
 	}
 }

@@ -26,9 +26,9 @@ type examination struct {
 	user    string   // as whom the client connects; empty: without a user
 	profile string   // the one in use; may be empty
 	tls     bool     // the client uses TLS
-	doors   []*visit // at the addresses that the user has given
+	seeds   []*visit // at the addresses that the user has given
 
-	// All below is empty if no door has a broker that serves the user.
+	// All below is empty if no seed address has a broker that serves the user.
 	cluster  operator.Health
 	nodes    []examinedNode // by id
 	former   []examinedNode // as an isolated node had named them; kept only to be closed
@@ -104,14 +104,14 @@ func (c *Cmd) examine(ctx context.Context) (*examination, error) {
 	hurried.Timeout /= doctorHurry
 	hurried.Observer = true
 	v := visitor{&hurried, id, connect.Connector{TLS: id.TLS, Login: id.LogsIn(), Observer: true}}
-	e := &examination{user: id.User, profile: id.Profile, tls: id.TLS != nil, doors: v.all(limited, seeds)}
+	e := &examination{user: id.User, profile: id.Profile, tls: id.TLS != nil, seeds: v.all(limited, seeds)}
 	defer e.close()
-	i := slices.IndexFunc(e.doors, func(v *visit) bool { return v.served() && !v.isolated })
+	i := slices.IndexFunc(e.seeds, func(v *visit) bool { return v.served() && !v.isolated })
 	if i < 0 {
-		i = slices.IndexFunc(e.doors, (*visit).served)
+		i = slices.IndexFunc(e.seeds, (*visit).served)
 	}
 	if i >= 0 {
-		err = e.enter(limited, &v, e.doors[i].client)
+		err = e.enter(limited, &v, e.seeds[i].client)
 	}
 	if ctx.Err() != nil {
 		return nil, ctx.Err()
@@ -164,7 +164,7 @@ func (e *examination) enterElsewhere(ctx context.Context, v *visitor) error {
 }
 
 func (e *examination) close() {
-	for _, v := range e.doors {
+	for _, v := range e.seeds {
 		v.close()
 	}
 	for _, n := range slices.Concat(e.nodes, e.former) {

@@ -36,8 +36,8 @@ type ConsumeCmd struct {
 	Committed      bool     `help:"Only records of committed transactions (isolation level read_committed)."`
 	IsolationLevel string   `hidden:"" enum:"read_committed,read_uncommitted" default:"read_uncommitted"` // Kafka's --committed
 
-	interval time.Duration // for tests; 0: connect.PartitionsInterval
-	Patience time.Duration `kong:"-"` // see consumeLoop
+	interval    time.Duration // for tests; 0: connect.PartitionsInterval
+	IdleTimeout time.Duration `kong:"-"` // see consumeLoop
 	// Stalled is called when records do not come from the archive. The reader goes on waiting. May be nil.
 	Stalled func(error) `kong:"-"`
 }
@@ -115,7 +115,7 @@ func (c *ConsumeCmd) Read(ctx context.Context, out io.Writer, print Printer, fro
 		return err
 	}
 	defer client.Close()
-	loop := consumeLoop{client: client, out: out, print: print, progress: progress, group: c.Group != "", left: cmp.Or(c.Max, -1), follow: follow, patience: c.Patience}
+	loop := consumeLoop{client: client, out: out, print: print, progress: progress, group: c.Group != "", left: cmp.Or(c.Max, -1), follow: follow, idleTimeout: c.IdleTimeout}
 	loop.stalls = stalls{client: client, cluster: c.Operator(client), progress: progress, from: from, warn: c.Stalled, before: progress.positions()}
 	err = loop.run(ctx)
 	if c.Group == "" {

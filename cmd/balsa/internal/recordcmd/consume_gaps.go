@@ -11,8 +11,8 @@ import (
 	"github.com/twmb/franz-go/pkg/kmsg"
 )
 
-// gapPatience limits one search for gaps. The next idle poll searches again.
-const gapPatience = 2 * time.Second
+// gapTimeout limits one search for gaps. The next idle poll searches again.
+const gapTimeout = 2 * time.Second
 
 // SkipGaps moves past offsets that will deliver no record: deleted, compacted and aborted ones.
 // Otherwise a reader would wait for them, because the client reports only records.
@@ -21,7 +21,7 @@ func (p *Progress) SkipGaps(ctx context.Context, client *kgo.Client) (moved bool
 	if len(unread) == 0 { // an empty list would ask for all topics
 		return false
 	}
-	ctx, cancel := context.WithTimeout(ctx, gapPatience)
+	ctx, cancel := context.WithTimeout(ctx, gapTimeout)
 	defer cancel()
 	admin, names := kadm.NewClient(client), slices.Collect(maps.Keys(unread))
 	starts, _ := admin.ListStartOffsets(ctx, names...) // leaders that do not answer are left out

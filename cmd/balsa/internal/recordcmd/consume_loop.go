@@ -20,15 +20,15 @@ import (
 
 // consumeLoop polls and prints.
 type consumeLoop struct {
-	client   *kgo.Client
-	out      io.Writer
-	print    Printer
-	progress *Progress
-	stalls   stalls
-	group    bool
-	follow   bool
-	left     int64         // records still to print; negative: no limit
-	patience time.Duration // the longest wait for a record before the end; 0: no limit
+	client      *kgo.Client
+	out         io.Writer
+	print       Printer
+	progress    *Progress
+	stalls      stalls
+	group       bool
+	follow      bool
+	left        int64         // records still to print; negative: no limit
+	idleTimeout time.Duration // the longest wait for a record before the end; 0: no limit
 
 	chunk     bytes.Buffer  // printed, and not written yet
 	unwritten []*kgo.Record // of a group: the records of chunk
@@ -74,11 +74,11 @@ func (l *consumeLoop) run(ctx context.Context) error {
 		l.stalls.polled(ctx, took)
 		if l.follow || !fetches.Empty() || l.progress.SkipGaps(ctx, l.client) {
 			active = time.Now()
-		} else if l.patience > 0 && time.Since(active) > l.patience {
+		} else if l.idleTimeout > 0 && time.Since(active) > l.idleTimeout {
 			if l.stalls.look(ctx); l.stalls.stalled != nil {
-				return fmt.Errorf("no record came for %s: %w", human.Roughly(l.patience), l.stalls.stalled)
+				return fmt.Errorf("no record came for %s: %w", human.Roughly(l.idleTimeout), l.stalls.stalled)
 			}
-			return cli.Failf("see `balsa cluster status`", "no record came for %s", human.Roughly(l.patience))
+			return cli.Failf("see `balsa cluster status`", "no record came for %s", human.Roughly(l.idleTimeout))
 		}
 	}
 }

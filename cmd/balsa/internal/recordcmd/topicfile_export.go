@@ -120,7 +120,7 @@ func readTopic(ctx context.Context, c *connect.Connection, std *cli.Streams, top
 	if !quiet {
 		defer cli.ShowProgress(ctx, std.Err, func() string { return human.Plural(read.Load(), "record") + " read" })()
 	}
-	reader := ConsumeCmd{Connection: *c, Topics: []string{topic}, Committed: true, Patience: c.Timeout + copyPatience, Stalled: WarnOfStall(std)}
+	reader := ConsumeCmd{Connection: *c, Topics: []string{topic}, Committed: true, IdleTimeout: c.Timeout + copyTimeout, Stalled: WarnOfStall(std)}
 	return reader.Read(ctx, out, func(w io.Writer, record *kgo.Record) error {
 		if int(record.Partition) >= len(digest.partitions) {
 			return cli.Failf("run the command again", "topic %s got more partitions meanwhile", topic)

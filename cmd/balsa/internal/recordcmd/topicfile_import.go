@@ -44,8 +44,8 @@ const (
 	importChunk = 900 << 10
 	// maxFilePartitions limits the memory that a wrong first line can take.
 	maxFilePartitions = 1 << 20
-	// copyPatience is how long an export or import waits for the cluster, besides --timeout.
-	copyPatience = 30 * time.Second
+	// copyTimeout is how long an export or import waits for the cluster, besides --timeout.
+	copyTimeout = 30 * time.Second
 )
 
 // Run creates the topic, fills it, checks it, and gives it its configs.
@@ -142,7 +142,7 @@ func (c *ImportCmd) send(ctx context.Context, std *cli.Streams, client *kgo.Clie
 // produce waits for the acknowledgements of records. The client alone would wait for ever for a batch
 // that a broker may have stored.
 func (c *ImportCmd) produce(ctx context.Context, client *kgo.Client, records []*kgo.Record) error {
-	ctx, cancel := context.WithTimeout(ctx, c.Timeout+copyPatience)
+	ctx, cancel := context.WithTimeout(ctx, c.Timeout+copyTimeout)
 	defer cancel()
 	results, err := cli.Interruptible(ctx, func() (kgo.ProduceResults, error) { return client.ProduceSync(ctx, records...), nil })
 	return cmp.Or(err, results.FirstErr())

@@ -9,7 +9,7 @@ import (
 )
 
 // agreeOnTopics asks for the marks, sizes and configs of topics. It adds partitions and groups.
-func (d *doors) agreeOnTopics() {
+func (d *frontEnds) agreeOnTopics() {
 	d.must("", "topic", "create", "rates", "-c", "cleanup.policy=compact", "-c", "segment.ms=36h")
 	d.must("", "topic", "create", "mails.dead") // only its name suggests dead letters
 	d.must("", "queue", "create", "mails", "-p", "1", "--group", "smtp", "--dead-letters=bounces")

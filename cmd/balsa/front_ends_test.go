@@ -17,20 +17,20 @@ import (
 	"balsa/server/config"
 )
 
-// doors asks one node the same questions by the commands, the console and the metrics.
-type doors struct {
+// frontEnds asks one node the same questions by the commands, the console and the metrics.
+type frontEnds struct {
 	*kafka
 	admin string // URL
 }
 
-func openDoors(t *testing.T) *doors {
+func openFrontEnds(t *testing.T) *frontEnds {
 	t.Helper()
 	address := freeAddress(t)
-	return &doors{newBalsa(t, broker.Settings(func(c *config.Config) { c.AdminListen = address })), "http://" + address}
+	return &frontEnds{newBalsa(t, broker.Settings(func(c *config.Config) { c.AdminListen = address })), "http://" + address}
 }
 
 // page returns a page of the admin port. With a form it posts that first.
-func (d *doors) page(path string, form url.Values) string {
+func (d *frontEnds) page(path string, form url.Values) string {
 	d.Helper()
 	method := http.MethodGet
 	if form != nil {
@@ -53,22 +53,22 @@ func (d *doors) page(path string, form url.Values) string {
 	return html.UnescapeString(string(body))
 }
 
-// agree checks that every door gives the same answer. Each answer is a text, and a pattern whose
+// agree checks that every front end gives the same answer. Each answer is a text, and a pattern whose
 // groups find the answer in it. Several matches are joined with spaces.
-func (d *doors) agree(question, want string, answers map[string][2]string) {
+func (d *frontEnds) agree(question, want string, answers map[string][2]string) {
 	d.Helper()
-	for door, answer := range answers {
+	for frontEnd, answer := range answers {
 		var found []string
 		for _, match := range regexp.MustCompile(answer[1]).FindAllStringSubmatch(answer[0], -1) {
 			found = append(found, match[1:]...)
 		}
 		if got := strings.Join(found, " "); got != want {
-			d.Errorf("%s: %s says %q, want %q", question, door, got, want)
+			d.Errorf("%s: %s says %q, want %q", question, frontEnd, got, want)
 		}
 	}
 }
 
-func (d *doors) agreeOnLag(group, topic string, want int) {
+func (d *frontEnds) agreeOnLag(group, topic string, want int) {
 	d.Helper()
 	doctor, _, _ := d.balsa("", "doctor")
 	inList := `name=` + group + `">.*?</td>\s*<td class="n">(\d+)`
@@ -87,9 +87,9 @@ func (d *doors) agreeOnLag(group, topic string, want int) {
 	})
 }
 
-// Every door gives the same answers, also about a group that has committed only some partitions.
-func TestDoorsAgree(t *testing.T) {
-	d := openDoors(t)
+// Every front end gives the same answers, also about a group that has committed only some partitions.
+func TestFrontEndsAgree(t *testing.T) {
+	d := openFrontEnds(t)
 	d.must("", "topic", "create", "orders", "-p", "3")
 	for partition := range 3 {
 		d.must(strings.Repeat("x\n", 100), "produce", "orders", "--partition", fmt.Sprint(partition))

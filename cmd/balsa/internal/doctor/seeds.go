@@ -16,20 +16,20 @@ import (
 
 // judge returns the findings in the order in which a client would meet the faults.
 func (e *examination) judge() []finding {
-	all := e.judgeDoors()
-	if !slices.ContainsFunc(e.doors, (*visit).served) {
+	all := e.judgeSeeds()
+	if !slices.ContainsFunc(e.seeds, (*visit).served) {
 		return all
 	}
 	return slices.Concat(all, e.judgeUnguarded(), e.judgeAdvertised(), e.judgeNodes(), e.judgeReleases(), e.judgeHealth(),
 		e.judgeDisks(), e.judgeArchive(), e.judgePartitions(), e.judgeGroups(), e.judgeQueues(), e.judgeOwners())
 }
 
-// judgeDoors looks at the addresses that the user has given. An address that fails is no more than a
+// judgeSeeds looks at the addresses that the user has given. An address that fails is no more than a
 // warning if another one serves the user.
-func (e *examination) judgeDoors() []finding {
+func (e *examination) judgeSeeds() []finding {
 	var silent, refused []finding
 	var answering []string
-	for _, v := range e.doors {
+	for _, v := range e.seeds {
 		switch {
 		case v.silent != nil:
 			remedy, why := connectRemedy(v.address, v.silent), connect.DialReason(v.silent)
@@ -45,7 +45,7 @@ func (e *examination) judgeDoors() []finding {
 			answering = append(answering, v.address)
 		}
 	}
-	if slices.ContainsFunc(e.doors, (*visit).served) {
+	if slices.ContainsFunc(e.seeds, (*visit).served) {
 		for i := range silent {
 			silent[i].Status = isWarning
 		}
@@ -109,7 +109,7 @@ func (e *examination) judgeAdvertised() []finding {
 		}
 		alive++
 		closes := connect.IsHangUp(n.visit.silent) || errors.Is(n.visit.silent, connect.ErrHungUp)
-		if closes && e.isDoor(n.address) {
+		if closes && e.isSeed(n.address) {
 			found = append(found, faultf("close connections of clients, or raise max-connections and max-connections-per-ip",
 				"node %d has served one connection from here, but closes further ones", n.id))
 		} else if closes {
@@ -125,9 +125,9 @@ func (e *examination) judgeAdvertised() []finding {
 	return conclude("advertised", "clients here reach "+human.Plural(alive, "node"), found)
 }
 
-// isDoor says whether the user has given an address, and was served there.
-func (e *examination) isDoor(address string) bool {
-	return slices.ContainsFunc(e.doors, func(v *visit) bool { return v.address == address && v.served() })
+// isSeed says whether the user has given an address, and was served there.
+func (e *examination) isSeed(address string) bool {
+	return slices.ContainsFunc(e.seeds, func(v *visit) bool { return v.address == address && v.served() })
 }
 
 // wrongAddress returns the fault of the address that a node advertises, or an empty string.
@@ -161,10 +161,10 @@ func (e *examination) wrongAddress(n examinedNode) string {
 
 // isElsewhere says whether the cluster runs on other machines.
 func (e *examination) isElsewhere() bool {
-	return !slices.ContainsFunc(e.doors, func(v *visit) bool { return v.served() && v.here })
+	return !slices.ContainsFunc(e.seeds, func(v *visit) bool { return v.served() && v.here })
 }
 
-// advertiseRemedy names an address that works, if a door leads to the node.
+// advertiseRemedy names an address that works, if a seed address leads to the node.
 func (e *examination) advertiseRemedy(n examinedNode) string {
 	if unusable, ok := tlsRefusal(n.visit.silent); ok {
 		return unusable.Hint
@@ -173,7 +173,7 @@ func (e *examination) advertiseRemedy(n examinedNode) string {
 		return "restart the node: it hangs"
 	}
 	address, balsa := "HOST:PORT", false
-	for _, v := range e.doors {
+	for _, v := range e.seeds {
 		if e.leadsTo(v, n.id) {
 			address = v.address
 		}

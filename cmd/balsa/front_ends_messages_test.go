@@ -12,7 +12,7 @@ import (
 
 // agreeOnSettings reads the settings of a queue and a schedule, before and after the console changes
 // them.
-func (d *doors) agreeOnSettings() {
+func (d *frontEnds) agreeOnSettings() {
 	d.must("", "queue", "create", "tuned", "-p", "1", "--visibility", "90s", "--rate", "100/m")
 	has := func(setting, want string) {
 		d.Helper()
@@ -44,7 +44,7 @@ func (d *doors) agreeOnSettings() {
 }
 
 // agreeOnMessages asks about a message in each state, and about a dead letter.
-func (d *doors) agreeOnMessages() {
+func (d *frontEnds) agreeOnMessages() {
 	d.must("", "queue", "create", "mixed", "-p", "1", "--visibility", "1h", "--max-deliveries", "1")
 	d.must("", "queue", "send", "mixed", "job-dead", "job-held", "job-due")
 	d.must("", "queue", "send", "mixed", "--delay", "30d", "--key", "ada", "--priority", "low", "job-later")
@@ -76,9 +76,9 @@ func (d *doors) agreeOnMessages() {
 	})
 }
 
-// Both doors list the records of transactions that the workers of a group would get.
-func TestDoorsAgreeOnTransactions(t *testing.T) {
-	d := openDoors(t)
+// Both front ends list the records of transactions that the workers of a group would get.
+func TestFrontEndsAgreeOnTransactions(t *testing.T) {
+	d := openFrontEnds(t)
 	d.must("", "queue", "create", "q", "-p", "1")
 	client, err := kgo.NewClient(kgo.SeedBrokers(strings.Split(d.brokers, ",")...), kgo.TransactionalID("t"))
 	must := func(err error) {

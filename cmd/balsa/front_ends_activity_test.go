@@ -5,7 +5,7 @@ import (
 )
 
 // agreeOnWorkers counts a loop of commands and a share consumer of Kafka.
-func (d *doors) agreeOnWorkers() {
+func (d *frontEnds) agreeOnWorkers() {
 	want := func(workers string) {
 		d.Helper()
 		d.agree("the workers", workers, map[string][2]string{
