@@ -20,7 +20,8 @@ type clientConfigCmd struct {
 
 // Help is shown below the flags.
 func (c *clientConfigCmd) Help() string {
-	return `The settings contain the password, and the certificate of the cluster's authority. They are tried before they are printed.
+	return `The settings contain the password, and the cluster's CA certificate.
+They are tried before they are printed.
   balsa client-config java --as alice > client.properties
   kafka-topics.sh --bootstrap-server localhost:9092 --command-config client.properties --list
   balsa client-config librdkafka --as alice > kcat.conf && kcat -F kcat.conf -L`

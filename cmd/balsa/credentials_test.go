@@ -108,7 +108,7 @@ func TestErrorsOfConnectionsNameCauseAndRemedy(t *testing.T) {
 	}{
 		{"no TLS, but the port has", encrypted, "", cli.ExitUnreachable, "speaks TLS there\nhint: add --tls"},
 		{"TLS, but the port has none", plain, "--tls --timeout 500ms", cli.ExitUnreachable, "speaks no TLS there\nhint: use the port"},
-		{"unknown authority", encrypted, "--ca-file " + otherCA, cli.ExitUnreachable, "signed by \"test authority\", which is unknown here\nhint: name the cluster's authority with --ca-file"},
+		{"unknown authority", encrypted, "--ca-file " + otherCA, cli.ExitUnreachable, "signed by \"test authority\", which is unknown here\nhint: name the cluster's CA with --ca-file"},
 		{"system's authorities", encrypted, "--tls", cli.ExitUnreachable, "which is unknown here"},
 		{"another name", misnamed, "--ca-file " + elsewhereCA, cli.ExitUnreachable, "not for 127.0.0.1, only for kafka.example\nhint: use one of these names"},
 		{"expired", expired, "--ca-file " + oldCA, cli.ExitUnreachable, "and the clock here says"},

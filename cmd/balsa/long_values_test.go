@@ -16,7 +16,7 @@ func TestLongValues(t *testing.T) {
 		"queue receive jobs --group LONG":         "--group has 32768 bytes",
 		"queue create a --group b --group LONG":   "--group has 32768 bytes",
 		"queue create a --dead-letters=LONG":      "--dead-letters has 32768 bytes",
-		"queue limit jobs --key LONG --per-key 1": "--key has 32768 bytes, and the key of an exception can have at most 1024",
+		"queue limit jobs --key LONG --per-key 1": "--key has 32768 bytes, and the key of an override can have at most 1024",
 		"group describe LONG":                     "has 32768 bytes",
 		"topic alter jobs --config LONG=1":        "--config has 327",
 	} {

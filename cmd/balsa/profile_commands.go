@@ -22,7 +22,7 @@ type profileCmd struct {
 
 // Help is shown below the commands.
 func (c *profileCmd) Help() string {
-	return `A profile is a file with the addresses, the authority and the users of one cluster: ~/.config/balsa/NAME.yaml.
+	return `A profile is a file with the addresses, the CA and the users of one cluster: ~/.config/balsa/NAME.yaml.
 Every command that is a client uses one of them:
   1. the one that --profile or BALSA_PROFILE names, which may also be the path of a file;
   2. otherwise the one that has an address of --brokers or BALSA_BROKERS;

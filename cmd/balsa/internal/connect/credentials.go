@@ -26,7 +26,7 @@ type Credentials struct {
 	PasswordFile  string `group:"Connection" env:"BALSA_PASSWORD_FILE" placeholder:"FILE" help:"File with the user's password."`
 	Mechanism     string `group:"Connection" env:"BALSA_MECHANISM" placeholder:"NAME" help:"SCRAM-SHA-512, SCRAM-SHA-256, PLAIN or OAUTHBEARER (default: SCRAM)."`
 	TLS           bool   `group:"Connection" name:"tls" help:"Connect with TLS ($$BALSA_TLS)."`
-	CAFile        string `group:"Connection" name:"ca-file" env:"BALSA_CA_FILE" placeholder:"FILE" help:"Certificate of the authority that signs those of the brokers (default: the system's)."`
+	CAFile        string `group:"Connection" name:"ca-file" env:"BALSA_CA_FILE" placeholder:"FILE" help:"CA certificate that verifies the brokers (default: the system's)."`
 	CertFile      string `group:"Connection" name:"cert-file" env:"BALSA_CERT_FILE" placeholder:"FILE" help:"Client certificate."`
 	KeyFile       string `group:"Connection" name:"key-file" env:"BALSA_KEY_FILE" placeholder:"FILE" help:"Key of the client certificate (default: in --cert-file)."`
 
@@ -182,7 +182,7 @@ func (c *Credentials) TLSConfig(p *Profile) (*tls.Config, error) {
 			return nil, cli.Usagef("", "--ca-file: %w", err)
 		}
 		if config.RootCAs, err = certificates(text); err != nil {
-			return nil, cli.Usagef("name a file with the certificate of the authority, in PEM format", "--ca-file %s: %w", c.CAFile, err)
+			return nil, cli.Usagef("name a file with the CA certificate, in PEM format", "--ca-file %s: %w", c.CAFile, err)
 		}
 	case p.CA != "":
 		var err error

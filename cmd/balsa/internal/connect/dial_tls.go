@@ -21,7 +21,7 @@ func (r *Refusal) Error() string { return r.Text }
 var (
 	ErrWantsTLS = &Refusal{
 		"the broker speaks TLS there",
-		"add --tls, and --ca-file FILE if the cluster has an authority of its own; a profile keeps both, see `balsa profile --help`",
+		"add --tls, and --ca-file FILE if the cluster has its own CA; a profile keeps both, see `balsa profile --help`",
 	}
 	ErrNoTLS = &Refusal{
 		"the broker speaks no TLS there",
@@ -47,7 +47,7 @@ func (c Connector) speaksTLS(ctx context.Context, address string) bool {
 	return err == nil || alerted || strings.Contains(err.Error(), "remote error: tls:")
 }
 
-// probeTimeout limits a question that only improves an error message.
+// probeTimeout limits a request that only improves an error message.
 const probeTimeout = 2 * time.Second
 
 // isPlaintext reports whether a handshake may have failed because the other side speaks no TLS.
@@ -77,7 +77,7 @@ func TLSReason(err error) error {
 		}
 		return &Refusal{
 			"its certificate is signed by " + issuer,
-			"name the cluster's authority with --ca-file FILE; if the cluster was made anew, its profile is too old",
+			"name the cluster's CA with --ca-file FILE; if the cluster was made anew, its profile is too old",
 		}
 	}
 	if name, ok := errors.AsType[x509.HostnameError](err); ok {

@@ -250,5 +250,5 @@ func writePrivate(path string, text []byte) error {
 	})
 }
 
-// CAFile returns the file beside a profile for clients that want the authority in a file.
+// CAFile returns the file beside a profile for clients that want the CA in a file.
 func CAFile(profile string) string { return strings.TrimSuffix(profile, suffix) + "-ca.pem" }

@@ -28,16 +28,16 @@ type CreateCmd struct {
 	Replicas      int16        `short:"r" default:"-1" help:"Replicas of each partition (default: the broker's choice)."`
 	Group         []string     `short:"g" placeholder:"NAME" help:"Group that gets every message; several make a fan-out queue (default: one with the queue's name)."`
 	Visibility    cli.Period   `placeholder:"DURATION" help:"How long a received message is hidden from others (default: the broker's, 30s)."`
-	MaxDeliveries int          `placeholder:"N" help:"How often a message is delivered before it is given up (default: the broker's, 5)."`
-	DeadLetters   OptionalName `xor:"dead" help:"Keep messages that are given up in NAME.dead (the default) or, with --dead-letters=TOPIC, in another topic."`
-	NoDeadLetters bool         `xor:"dead" help:"Delete messages that are given up."`
+	MaxDeliveries int          `placeholder:"N" help:"How often a message is delivered before it is dead-lettered (default: the broker's, 5)."`
+	DeadLetters   OptionalName `xor:"dead" help:"Use the dead-letter queue NAME.dead (the default) or, with --dead-letters=TOPIC, another topic."`
+	NoDeadLetters bool         `xor:"dead" help:"Delete failed messages instead of dead-lettering them."`
 	Ordered       bool         `help:"Deliver messages with the same key in order, one at a time."`
 	MaxInFlight   int          `placeholder:"N" help:"How many messages of a partition can be in flight (default: the broker's)."`
 	TTL           cli.Lifetime `name:"ttl" placeholder:"DURATION" help:"How long a message waits at most, such as 12h or 7d (default: without limit)."`
 	Deduplicate   string       `placeholder:"id|content" help:"Store a message only once if its id (see queue send --deduplication-id), or also its content, is repeated within the window."`
 	Window        cli.Period   `placeholder:"DURATION" help:"How long repeated messages are recognised (default: the broker's, 5m)."`
 	Unique        bool         `help:"Store no message while one with the same id is not done, however long that takes."`
-	Fair          bool         `help:"Let the keys of waiting messages take turns, so that a busy key does not hold up the others."`
+	Fair          bool         `help:"Serve keys round-robin, so that a busy key does not hold up the others."`
 	keyLimits
 	messageFilter
 	IfNotExists bool `help:"Succeed if the queue exists already. Missing groups are created, and the groups' configs are set. Other flags that differ from the queue get a warning."`

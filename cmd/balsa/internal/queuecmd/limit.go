@@ -19,9 +19,9 @@ type limitCmd struct {
 	cli.Format
 	Name  string  `arg:"" help:"Queue whose limits to show or change."`
 	Group string  `short:"g" placeholder:"NAME" help:"Only this group (default: all groups of the queue)."`
-	Key   *string `short:"k" placeholder:"KEY" unbounded:"" help:"Make an exception for this key (default: the limit of all other keys)."`
+	Key   *string `short:"k" placeholder:"KEY" unbounded:"" help:"Override the limit for this key (default: the limit of all other keys)."`
 	keyLimits
-	Reset bool `help:"Remove the exception for --key, or else the limit of all other keys."`
+	Reset bool `help:"Remove the override for --key, or else the limit of all other keys."`
 }
 
 // keyLimits are the flags for the limits of a key.
@@ -65,7 +65,7 @@ func (c *limitCmd) Run(ctx context.Context, std *cli.Streams) error {
 	case strings.ContainsRune(key, utf8.RuneError): // the parser of flags puts it in place of invalid bytes
 		return cli.Usagef("a flag takes only text; SetLimit of package protocol/queue takes any key", "--key %.60q is not UTF-8", key)
 	case len(key) > keylimit.MaxExceptionKey:
-		return cli.Usagef("", "--key has %d bytes, and the key of an exception can have at most %d", len(key), keylimit.MaxExceptionKey)
+		return cli.Usagef("", "--key has %d bytes, and the key of an override can have at most %d", len(key), keylimit.MaxExceptionKey)
 	case c.Reset && sets:
 		return cli.Usagef("", "--reset excludes --per-key and --rate")
 	}

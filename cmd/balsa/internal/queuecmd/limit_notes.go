@@ -79,7 +79,7 @@ func noteZeroLimits(std *cli.Streams, name string, limits []queue.Limit) {
 		}
 		what := "its limit of 0 holds messages back until any command sets another"
 		if passing > 0 {
-			what = "messages are still delivered for " + human.Plural(passing, "key") + " with an exception"
+			what = "messages are still delivered for " + human.Plural(passing, "key") + " with an override"
 		}
 		fmt.Fprintf(std.Err, "%s: %s; `balsa queue pause %s` stops all keys, and keeps the limits\n",
 			operator.QueueFor(name, l.Group), what, name)

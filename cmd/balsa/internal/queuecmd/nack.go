@@ -16,7 +16,7 @@ type nackCmd struct {
 
 // Help is shown below the flags.
 func (c *nackCmd) Help() string {
-	return `A message that was given back is delivered again, unless this was the last delivery that the queue allows.`
+	return `A released message is delivered again, unless this was the last delivery that the queue allows.`
 }
 
 // Run releases or rejects the messages.

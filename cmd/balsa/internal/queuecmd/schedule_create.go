@@ -45,7 +45,8 @@ type ScheduleCreateCmd struct {
 // Help is shown below the flags.
 func (c *ScheduleCreateCmd) Help() string {
 	return `Each tick is exactly one message, also if nodes fail. A tick that is up to 10 minutes late is still sent; of those that were
-missed for longer, only the latest. A time that summer time skips is sent right after the gap, and a repeated one once.
+missed for longer, only the latest. A time that daylight saving time skips is sent right after the gap,
+and a repeated one once.
 
 Weekdays are SUN to SAT, or 0 to 7 with 1 for Monday. Quartz and AWS count Sunday as 1.
 
