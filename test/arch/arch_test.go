@@ -1,5 +1,5 @@
-// Package arch checks the structure of the code: which package may import which, that every package
-// has a doc comment, and that files stay short.
+// Package arch checks the structure of the code: which package may import which, the exported
+// names, and the size of files and lines. It also checks the manual's links, names and length.
 package arch
 
 import (
@@ -42,7 +42,7 @@ var only = []struct {
 			"server/acl", "server/admin", "cmd/balsa", "internal/rules/kafkaerr", "internal/client/operator",
 			"protocol/queue", "server/console", "server/internal/owner", "server/internal/parts",
 			"server/internal/ownership", "server/internal/leadership", "server/internal/membership",
-			"server/internal/remote", "server/internal/membership", "internal/rules/kafkaerr",
+			"server/internal/remote",
 		},
 		"the log, replication and partitions know no protocol messages",
 	},
@@ -77,27 +77,21 @@ var only = []struct {
 	{
 		"balsa/server/access",
 		[]string{"server", "server/admin", "server/gateway", "server/handler", "server/sqs", "server/console"},
-		"requests are allowed or refused at the front door, not behind it",
+		"requests are allowed or refused in the front ends, not behind them",
 	},
 }
 
-// narrow lists packages that know only these others of the module, so that they can be used, tested
-// or replaced without the rest.
+// narrow lists packages that know only these others, besides the small parts and the shared rules.
+// So they can be used, tested or replaced without the rest.
 var narrow = map[string][]string{
 	// It must work with a cluster that it knows only by Kafka's requests.
-	"internal/client/operator": {
-		"internal/rules/queueing", "internal/client/operator", "internal/rules/queueing", "internal/rules/kafkaerr", "internal/rules/kafkaerr",
-		"internal/human", "internal/keylimit", "internal/timers", "protocol", "protocol/queue", "server/acl",
-		"internal/rules/queueing", "internal/rules/kafkaerr", "internal/safetext", "internal/wire",
-	},
-	"protocol/queue": {
-		"protocol", "log/batch", "internal/rules/queueing", "internal/rules/kafkaerr", "internal/rules/kafkaerr",
-		"internal/rules/kafkaerr", "internal/rules/queueing", "internal/rules/kafkaerr", "internal/rules/schedule", "internal/timers",
-		"internal/keylimit", "internal/rules/queueing", "internal/priority", "internal/rules/queueing", "internal/human",
-		"server/share",
-	},
+	"internal/client/operator": {"protocol", "protocol/queue", "server/acl"},
+	"protocol/queue":           {"protocol", "log/batch", "server/share"},
 	// It reads the table of the handlers, but calls them only through an interface.
-	"server/gateway": {"internal/timers", "internal/timers", "raft", "server/access", "server/cluster", "server/handler", "server/internal/facts", "server/internal/parts", "server/peer"},
+	"server/gateway": {
+		"raft", "server/access", "server/cluster", "server/handler", "server/internal/facts", "server/internal/parts",
+		"server/peer",
+	},
 }
 
 const (
@@ -113,6 +107,7 @@ type source struct {
 	test    bool
 	file    *ast.File
 	fileSet *token.FileSet
+	text    string
 	lines   int
 }
 
@@ -127,6 +122,14 @@ func load(t *testing.T) []source {
 		t.Fatalf("found only %d Go files: the test looks in the wrong place", len(sources))
 	}
 	return sources
+}
+
+// product returns the Go files that are no tests, and not below test/.
+func product(t *testing.T) []source {
+	t.Helper()
+	return slices.DeleteFunc(slices.Clone(load(t)), func(s source) bool {
+		return s.test || strings.HasPrefix(s.pkg, "test/")
+	})
 }
 
 // parsed reads the files once. Directories with a go.mod of their own are other modules.
@@ -162,7 +165,7 @@ var parsed = sync.OnceValues(func() ([]source, error) {
 		}
 		sources = append(sources, source{
 			path: relative, pkg: path.Dir(relative), test: strings.HasSuffix(name, "_test.go"), file: file,
-			fileSet: fileSet, lines: strings.Count(string(text), "\n"),
+			fileSet: fileSet, text: string(text), lines: strings.Count(string(text), "\n"),
 		})
 		return nil
 	})
@@ -181,13 +184,16 @@ func (s *source) imports() []string {
 }
 
 func TestNarrowPackages(t *testing.T) {
+	l := readLayers(t)
 	for _, s := range load(t) {
 		allowed, isNarrow := narrow[s.pkg]
 		if !isNarrow || s.test {
 			continue
 		}
 		for _, imported := range s.imports() {
-			if local, ours := strings.CutPrefix(imported, module+"/"); ours && !slices.Contains(allowed, local) {
+			local, ours := strings.CutPrefix(imported, module+"/")
+			entry := l.entryOf(local)
+			if ours && entry != "internal/..." && entry != "internal/rules/..." && !slices.Contains(allowed, local) {
 				t.Errorf("%s imports %s: package %s may know only %v", s.path, local, s.pkg, allowed)
 			}
 		}
@@ -225,10 +231,7 @@ func TestHandlersAreCalledInOnePlace(t *testing.T) {
 }
 
 func TestDependenciesStayInTheirPackages(t *testing.T) {
-	for _, s := range load(t) {
-		if s.test || strings.HasPrefix(s.pkg, "test/") {
-			continue
-		}
+	for _, s := range product(t) {
 		for _, imported := range s.imports() {
 			for _, rule := range only {
 				if strings.HasPrefix(imported, rule.prefix) && !slices.Contains(rule.allowed, withoutParts(s.pkg)) {

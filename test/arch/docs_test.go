@@ -37,11 +37,8 @@ func TestDocsNameWhatExists(t *testing.T) {
 	}
 	checked := 0
 	for _, page := range append(pages, filepath.Join(docs, "architecture.md")) {
-		text, err := os.ReadFile(page)
-		if err != nil {
-			t.Fatal(err)
-		}
-		for _, match := range quoted.FindAllStringSubmatch(string(text), -1) {
+		text := readFile(t, page)
+		for _, match := range quoted.FindAllStringSubmatch(text, -1) {
 			name := match[1]
 			if !goName.MatchString(name) || !camel.MatchString(name) {
 				continue
@@ -70,6 +67,10 @@ var (
 	noAnchor = regexp.MustCompile(`[^\p{L}\p{N}_\- ]`)
 )
 
+func anchorOf(title string) string {
+	return strings.ReplaceAll(noAnchor.ReplaceAllString(strings.ToLower(title), ""), " ", "-")
+}
+
 // TestDocsLinkToWhatExists finds links between the pages that lead to no file or no heading.
 func TestDocsLinkToWhatExists(t *testing.T) {
 	root := filepath.Join("..", "..")
@@ -81,15 +82,11 @@ func TestDocsLinkToWhatExists(t *testing.T) {
 			t.Fatal(err)
 		}
 		for _, page := range pages {
-			text, err := os.ReadFile(page)
-			if err != nil {
-				t.Fatal(err)
-			}
-			prose := codeBlock.ReplaceAllString(string(text), "")
+			text := readFile(t, page)
+			prose := codeBlock.ReplaceAllString(text, "")
 			anchors[page] = map[string]bool{"": true}
 			for _, match := range heading.FindAllStringSubmatch(prose, -1) {
-				anchor := noAnchor.ReplaceAllString(strings.ToLower(match[1]), "")
-				anchors[page][strings.ReplaceAll(anchor, " ", "-")] = true
+				anchors[page][anchorOf(match[1])] = true
 			}
 			for _, match := range link.FindAllStringSubmatch(prose, -1) {
 				links[page] = append(links[page], match[1])
@@ -117,15 +114,11 @@ func TestDocsLinkToWhatExists(t *testing.T) {
 
 // The index at the top of docs/architecture.md leads to every section.
 func TestArchitectureHasAnIndex(t *testing.T) {
-	page, err := os.ReadFile(filepath.Join("..", "..", "docs", "architecture.md"))
-	if err != nil {
-		t.Fatal(err)
-	}
-	sections := strings.Split(string(page), "\n## ")
+	page := readFile(t, filepath.Join("..", "..", "docs", "architecture.md"))
+	sections := strings.Split(page, "\n## ")
 	for _, section := range sections[1:] {
 		title, _, _ := strings.Cut(section, "\n")
-		anchor := strings.ReplaceAll(noAnchor.ReplaceAllString(strings.ToLower(title), ""), " ", "-")
-		if !strings.Contains(sections[0], "(#"+anchor+")") {
+		if !strings.Contains(sections[0], "(#"+anchorOf(title)+")") {
 			t.Errorf("the index lacks %q", title)
 		}
 	}

@@ -1,10 +1,9 @@
 package arch
 
 import (
-	"os"
+	"path"
 	"path/filepath"
 	"regexp"
-	"slices"
 	"strconv"
 	"strings"
 	"testing"
@@ -13,54 +12,78 @@ import (
 // layerRow matches the layer and the packages in a row of docs/architecture.md.
 var layerRow = regexp.MustCompile(`(?m)^\| (\d+) \|([^|]+)\|`)
 
-// readLayers returns the layer of each package, from the only list of packages that there is.
-func readLayers(t *testing.T) map[string]int {
+// layers maps each entry of that table to its layer. An entry is a package, or a folder that ends
+// in "/...".
+type layers map[string]int
+
+func readLayers(t *testing.T) layers {
 	t.Helper()
-	page, err := os.ReadFile(filepath.Join("..", "..", "docs", "architecture.md"))
-	if err != nil {
-		t.Fatal(err)
-	}
-	layers := map[string]int{}
-	for _, row := range layerRow.FindAllStringSubmatch(string(page), -1) {
+	page := readFile(t, filepath.Join("..", "..", "docs", "architecture.md"))
+	l := layers{}
+	for _, row := range layerRow.FindAllStringSubmatch(page, -1) {
 		layer, _ := strconv.Atoi(row[1]) // the expression has matched digits
 		for _, name := range quoted.FindAllStringSubmatch(row[2], -1) {
-			if _, twice := layers[name[1]]; twice {
+			if _, twice := l[name[1]]; twice {
 				t.Errorf("docs/architecture.md lists %s twice", name[1])
 			}
-			layers[name[1]] = layer
+			l[name[1]] = layer
 		}
 	}
-	return layers
+	return l
+}
+
+// entryOf returns the most specific entry that covers a package, or "".
+func (l layers) entryOf(pkg string) string {
+	if _, listed := l[pkg]; listed {
+		return pkg
+	}
+	for folder := pkg; folder != "."; folder = path.Dir(folder) {
+		if _, listed := l[folder+"/..."]; listed {
+			return folder + "/..."
+		}
+	}
+	return ""
 }
 
 func TestListedPackagesExist(t *testing.T) {
-	sources := load(t)
-	for pkg := range readLayers(t) {
-		if !slices.ContainsFunc(sources, func(s source) bool { return s.pkg == pkg }) {
-			t.Errorf("docs/architecture.md lists %s, which has no Go file", pkg)
+	l, used := readLayers(t), map[string]bool{}
+	for _, s := range load(t) {
+		used[l.entryOf(s.pkg)] = true
+	}
+	for entry := range l {
+		if !used[entry] {
+			t.Errorf("docs/architecture.md lists %s, which has no Go file", entry)
 		}
 	}
 }
 
+// Tests may import any package.
 func TestImportsPointDown(t *testing.T) {
-	layers := readLayers(t)
-	for _, s := range load(t) {
-		layer, placed := layers[s.pkg]
-		if !placed {
-			if !strings.HasPrefix(s.pkg, "test/") && !strings.HasPrefix(s.pkg, "docs/") {
-				t.Errorf("%s: package %s has no row in docs/architecture.md", s.path, s.pkg)
-			}
+	l := readLayers(t)
+	for _, s := range product(t) {
+		own := l.entryOf(s.pkg)
+		if own == "" {
+			t.Errorf("%s: package %s has no layer in docs/architecture.md", s.path, s.pkg)
 			continue
 		}
 		for _, imported := range s.imports() {
 			local, ours := strings.CutPrefix(imported, module+"/")
-			// An external test may use any package, and its own.
-			if !ours || s.test {
-				continue
-			}
-			if below, known := layers[local]; !known || below >= layer {
-				t.Errorf("%s: package %s (layer %d) imports %s (layer %d): imports point down", s.path, s.pkg, layer, local, below)
+			if other := l.entryOf(local); ours && other != own && (other == "" || l[other] >= l[own]) {
+				t.Errorf("%s (layer %d) imports %s (layer %d): imports point down", s.path, l[own], local, l[other])
 			}
 		}
+	}
+}
+
+func TestMainStaysSmall(t *testing.T) {
+	const limit = 7000
+	lines := 0
+	for _, s := range product(t) {
+		if s.pkg == "cmd/balsa" {
+			lines += s.lines
+		}
+	}
+	if lines >= limit {
+		t.Errorf("package main has %d lines, want fewer than %d: move commands to cmd/balsa/internal", lines, limit)
 	}
 }
