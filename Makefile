@@ -1,8 +1,9 @@
 # balsa. `make help` lists the targets.
 
-# 1.2.0 at the tag v1.2.0, and 1.2.0+5 five commits later: packages of later commits count as newer.
-VERSION := $(shell git describe --tags --match='v[0-9]*' 2>/dev/null | sed 's/^v//; s/-\([0-9]*\)-g.*/+\1/' | grep . \
-	|| echo 0.0.0+$$(git rev-list --count HEAD 2>/dev/null || echo 0))
+# 0.3.0+5 is five commits after release 0.3, so packages of later commits count as newer.
+# Without the history, as in a shallow clone, the count is 0.
+RELEASE := $(shell grep '^[0-9a-f]' test/compat/releases | tail -n 1)
+VERSION := $(word 2,$(RELEASE)).0+$(shell git rev-list --count $(word 1,$(RELEASE))..HEAD 2>/dev/null || echo 0)
 COMMIT  := $(shell git describe --always --dirty --exclude='*' 2>/dev/null || echo unknown)
 BINARY  ?= bin/balsa
 # The binary must stay below 45 MB. So it has no inlining in these packages, which do little for each record.

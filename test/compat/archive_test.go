@@ -22,7 +22,7 @@ import (
 )
 
 // beforeLeases is the release that has an archive, but neither leases nor timelines.
-const beforeLeases = "b9896ac"
+const beforeLeases = "0.3"
 
 // archived is a cluster with a folder as its archive.
 type archived struct {

@@ -16,7 +16,7 @@ import (
 // the upgrade and after it. `balsa doctor` names them until somebody adopts them.
 func TestQueuesWithoutOwners(t *testing.T) {
 	t.Parallel()
-	u := &upgrade{fixture.New(t, fixture.Options{Name: "owners"}), build(t, "3542b3b"), current(t)}
+	u := &upgrade{fixture.New(t, fixture.Options{Name: "owners"}), build(t, "0.2"), current(t)}
 	u.Use("", harness.Options{
 		Nodes: 3, Binary: u.release.binary, Flags: []string{"--log-level", "warn", "--authorize", "--super-users", "User:ANONYMOUS"},
 	})

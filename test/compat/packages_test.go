@@ -13,8 +13,8 @@ import (
 	"balsa/test/harness"
 )
 
-// lost are the names of the first release that 3542b3b changed. To undo that would break the
-// programs of 3542b3b. The list is closed, and docs/operations.md has it too.
+// lost are the names of the first release that 0.2 changed. To undo that would break the
+// programs of 0.2. The list is closed, and docs/operations.md has it too.
 func lost() []string {
 	return []string{
 		// Methods that interfaces got.

@@ -6,6 +6,7 @@ import (
 	"os"
 	"os/exec"
 	"path/filepath"
+	"slices"
 	"strings"
 	"sync"
 	"testing"
@@ -16,31 +17,31 @@ import (
 
 // release is a version that people use.
 type release struct {
-	commit string
-	source string // its files
-	binary string
+	version string
+	source  string // its files
+	binary  string
 }
 
-// released returns the commits in the file releases, the oldest first.
-func released(t *testing.T) []string {
+// released returns the lines of the file releases, the oldest first.
+func released(t *testing.T) []releases.Release {
 	t.Helper()
-	commits, err := releases.Commits()
+	all, err := releases.List()
 	if err != nil {
 		t.Fatal(err)
 	}
-	return commits
+	return all
 }
 
 // forEachRelease runs a test for every line of the file releases, beside the other tests.
 func forEachRelease(t *testing.T, test func(t *testing.T, r release)) {
 	t.Helper()
 	t.Parallel()
-	for _, commit := range released(t) {
-		t.Run(commit, func(t *testing.T) { test(t, build(t, commit)) })
+	for _, r := range released(t) {
+		t.Run(r.Version, func(t *testing.T) { test(t, build(t, r.Version)) })
 	}
 }
 
-// built has the releases that were compiled, by commit. building guards it.
+// built has the releases that were compiled, by version. building guards it.
 var (
 	building sync.Mutex
 	built    = map[string]release{}
@@ -58,27 +59,32 @@ func TestMain(m *testing.M) {
 	m.Run()
 }
 
-// build takes a commit's files out of the repository and compiles them, once.
-func build(t *testing.T, commit string) release {
+// build takes a release's files out of the repository and compiles them, once.
+func build(t *testing.T, version string) release {
 	t.Helper()
 	building.Lock()
 	defer building.Unlock()
-	if r, ok := built[commit]; ok {
+	if r, ok := built[version]; ok {
 		return r
 	}
-	source, binary, err := releases.Build(commit, builds)
+	all := released(t)
+	i := slices.IndexFunc(all, func(r releases.Release) bool { return r.Version == version })
+	if i < 0 {
+		t.Fatalf("the file releases lacks version %s", version)
+	}
+	source, binary, err := releases.Build(all[i].Commit, builds)
 	if err != nil {
 		t.Fatal(err)
 	}
-	r := release{commit: commit, source: source, binary: binary}
-	built[commit] = r
+	r := release{version: version, source: source, binary: binary}
+	built[version] = r
 	return r
 }
 
 // first says whether this is the first release, which has neither users nor TLS.
 func (r release) first(t *testing.T) bool {
 	t.Helper()
-	return r.commit == released(t)[0]
+	return r.version == released(t)[0].Version
 }
 
 // current builds the version under test.

@@ -20,8 +20,8 @@ import (
 // transactions, a consumer group reads, and workers empty a queue. No acknowledged record is lost.
 func TestRollingUpgrade(t *testing.T) {
 	t.Parallel()
-	for _, commit := range released(t)[1:] {
-		t.Run(commit, func(t *testing.T) { upgradeUnderLoad(t, build(t, commit), current(t)) })
+	for _, r := range released(t)[1:] {
+		t.Run(r.Version, func(t *testing.T) { upgradeUnderLoad(t, build(t, r.Version), current(t)) })
 	}
 }
 

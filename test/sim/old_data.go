@@ -24,12 +24,12 @@ func withRelease(p *plan.Plan) (*plan.Plan, error) {
 	if !p.Inherits() || p.Release != "" {
 		return p, nil
 	}
-	commits, err := releases.Commits()
+	all, err := releases.List()
 	if err != nil {
 		return p, err
 	}
 	named := *p
-	named.Release = commits[p.Seed%uint64(len(commits))]
+	named.Release = all[p.Seed%uint64(len(all))].Commit
 	return &named, nil
 }
 

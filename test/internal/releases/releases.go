@@ -11,20 +11,23 @@ import (
 	"balsa/test/harness"
 )
 
-// Commits returns the commits in test/compat/releases, the oldest first.
-func Commits() (commits []string, err error) {
+// Release is a line of test/compat/releases.
+type Release struct{ Commit, Version string }
+
+// List returns the releases, the oldest first.
+func List() (all []Release, err error) {
 	root, err := harness.Root()
 	if err != nil {
 		return nil, err
 	}
 	list, err := os.ReadFile(filepath.Join(root, "test/compat/releases"))
 	for line := range strings.Lines(string(list)) {
-		commit, _, _ := strings.Cut(strings.TrimSpace(line), " ")
+		commit, version, _ := strings.Cut(strings.TrimSpace(line), " ")
 		if commit != "" && !strings.HasPrefix(commit, "#") {
-			commits = append(commits, commit)
+			all = append(all, Release{commit, version})
 		}
 	}
-	return commits, err
+	return all, err
 }
 
 // Build takes a commit's files out of the repository, and compiles them. Both results are in dir.
