@@ -93,10 +93,10 @@ func configTable(configs configList) string {
 			idle = append(idle, "`"+c.Name+"`")
 			continue
 		}
-		row(&table, c.Name, configDefault(c), quoted(*c.Documentation))
+		row(&table, "`"+c.Name+"`", configDefault(c), quoted(withoutUnit.ReplaceAllString(*c.Documentation, "")))
 	}
 	if len(idle) > 0 {
-		fmt.Fprintf(&table, "\nFor Kafka's tools there are also these, which have no effect:\n%s.\n", strings.Join(idle, ",\n"))
+		fmt.Fprintf(&table, "\nThese have no effect:\n%s.\n", strings.Join(idle, ",\n"))
 	}
 	return table.String()
 }
@@ -147,7 +147,7 @@ func settingTables(t *testing.T, configs configList) map[string]string {
 		table := tables[group]
 		if table == nil {
 			table = &strings.Builder{}
-			table.WriteString("| setting | default | in Kafka |  |\n| -- | -- | -- | -- |\n")
+			table.WriteString("| setting | default |  |\n| -- | -- | -- |\n")
 			tables[group] = table
 		}
 		name, kafka := daemon.SettingName(field), field.Tag.Get("kafka")
@@ -159,7 +159,8 @@ func settingTables(t *testing.T, configs configList) map[string]string {
 			t.Errorf("setting %s has neither a help tag nor a kafka tag", name)
 		}
 		if first, _, _ := strings.Cut(text, ". "); strings.HasPrefix(first, "The default of the ") {
-			text = strings.TrimSuffix(first, ".") + "."
+			_, target, _ := strings.Cut(first, " config ")
+			text = "Default of " + strings.TrimSuffix(target, ".") + "."
 		}
 		value := settingDefault(field, defaults.FieldByIndex(field.Index))
 		if m := defaultInHelp.FindStringSubmatch(text); m != nil {
@@ -169,10 +170,11 @@ func settingTables(t *testing.T, configs configList) map[string]string {
 			}
 			value, text = m[1], strings.Replace(text, m[0], "", 1)
 		}
+		label := "`" + name + "`"
 		if kafka != "" {
-			kafka = "`" + kafka + "`"
+			label += " (`" + kafka + "`)"
 		}
-		row(table, name, value, kafka, quoted(text))
+		row(table, label, value, quoted(text))
 	}
 	result := map[string]string{}
 	for group, table := range tables {
@@ -186,7 +188,7 @@ var (
 	defaultInHelp = regexp.MustCompile(` \(default:? ([^)]+)\)`)
 	// withoutUnit matches the units of Kafka's configs. Settings take values with their units.
 	withoutUnit = regexp.MustCompile(`,? in (ms|bytes|seconds|minutes)\b,?`)
-	configName  = regexp.MustCompile(`https://[a-z.]+:\d+|\b[a-z]+(\.[a-zA-Z]+)+(=[a-z]+)?\b`)
+	configName  = regexp.MustCompile(`https://[a-z.]+:\d+|\b[a-z]+(\.[a-zA-Z]+)+(=[a-z0-9]+)?\b`)
 	pageName    = regexp.MustCompile(`docs/([a-z]+\.md)`)
 )
 
@@ -240,9 +242,9 @@ func shortSize(n int64) string {
 
 // row writes a row of a Markdown table. The first two cells are a name and its default, which is a value
 // or a few words.
-func row(table *strings.Builder, name, value string, cells ...string) {
+func row(table *strings.Builder, name, value, text string) {
 	if value != "" && !strings.Contains(value, " ") {
 		value = "`" + value + "`"
 	}
-	fmt.Fprintf(table, "| `%s` | %s | %s |\n", name, value, strings.ReplaceAll(strings.Join(cells, " | "), "\n", " "))
+	fmt.Fprintf(table, "| %s | %s | %s |\n", name, value, strings.ReplaceAll(text, "\n", " "))
 }

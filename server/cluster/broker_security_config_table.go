@@ -44,7 +44,10 @@ func securityConfigs() []staticConfig {
 		{"ssl.keystore.location", typeString, func(c *config.Config) string { return c.TLSCert }, "The file with the broker's certificate. It is read again when it changes."},
 		{"ssl.keystore.type", typeString, func(*config.Config) string { return "PEM" }, "The format of the files."},
 		{"ssl.principal.mapping.rules", typeString, func(c *config.Config) string { return c.TLSPrincipalMapping }, "How a user's name is made of the subject of a certificate."},
-		{"ssl.truststore.location", typeString, func(c *config.Config) string { return c.TLSClientCA }, "The file with the authorities that sign clients' certificates. It is read again when it changes."},
+		{
+			"ssl.truststore.location", typeString, func(c *config.Config) string { return c.TLSClientCA },
+			"File with the CAs of client certificates. It is reloaded when it changes.",
+		},
 		{"ssl.truststore.type", typeString, func(*config.Config) string { return "PEM" }, "The format of the files."},
 		{"super.users", typeString, func(c *config.Config) string { return strings.Join(c.SuperUsers, ";") }, "The users who may do everything."},
 	}

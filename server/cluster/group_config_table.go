@@ -17,19 +17,19 @@ var groupConfigs = newConfigTable([]ConfigDef{
 	},
 	{
 		Name: "consumer.heartbeat.interval.ms", Type: typeInt, Default: "5000", Broker: "group.consumer.heartbeat.interval.ms", check: between(1000, 300_000),
-		Doc: "How often, in ms, a member of a group with the consumer protocol sends a heartbeat.",
+		Doc: "The consumer protocol's heartbeat interval, in ms.",
 	},
 	{
 		Name: "consumer.session.timeout.ms", Type: typeInt, Default: "45000", Broker: "group.consumer.session.timeout.ms", check: between(1000, 1_800_000),
-		Doc: "The time in ms without a heartbeat after which a member of a group with the consumer protocol is removed.",
+		Doc: "The consumer protocol's session timeout, in ms.",
 	},
 	{
 		Name: "errors.deadletterqueue.copy.record.enable", Type: typeBool, Default: "true",
-		Doc: "Whether a dead letter has the key, value and headers of its record. It always says where the record was and why it failed.",
+		Doc: "Whether dead letters have key, value and headers, besides origin and reason.",
 	},
 	{
 		Name: ConfigDeadLetterTopic, Type: typeString, Default: "", check: deadLetterTopic,
-		Doc: "The topic for records that a share group rejected, could not process in share.delivery.count.limit deliveries, or let expire. If it is empty, they are dropped.",
+		Doc: "The dead-letter queue for rejected, exhausted and expired records. Empty: they are dropped.",
 	},
 	{
 		Name: "share.assignment.interval.ms", Type: typeInt, Default: "1000", Broker: "group.share.assignment.interval.ms", check: atLeast(0),
@@ -37,11 +37,12 @@ var groupConfigs = newConfigTable([]ConfigDef{
 	},
 	{
 		Name: shareAutoOffsetReset, Type: typeString, Default: "latest", check: shareOffsetReset,
-		Doc: "Where a share group starts in a partition that it reads for the first time: latest, earliest, or by_duration: followed by an ISO 8601 duration. In a queue (cleanup.policy=ack) a group that does not set it starts at the earliest record.",
+		Doc: "Where a share group starts: latest, earliest (the default in queues), or by_duration: with an ISO " +
+			"8601 duration.",
 	},
 	{
 		Name: "share.delivery.count.limit", Type: typeInt, Default: "5", Broker: "group.share.delivery.count.limit", check: between(1, 1_000_000),
-		Doc: "How many times a record is delivered to a share group before it is given up.",
+		Doc: "Maximum deliveries of a record.",
 	},
 	{
 		Name: keylimit.ConfigFair, Type: typeBool, Default: "false", Hidden: true, Feature: FeatureQueue, Level: JobsLevel,
@@ -54,11 +55,11 @@ var groupConfigs = newConfigTable([]ConfigDef{
 	},
 	{
 		Name: "share.heartbeat.interval.ms", Type: typeInt, Default: "5000", Broker: "group.share.heartbeat.interval.ms", check: between(1000, 300_000),
-		Doc: "How often, in ms, a member of a share group sends a heartbeat.",
+		Doc: "A share group's heartbeat interval, in ms.",
 	},
 	{
 		Name: "share.isolation.level", Type: typeString, Default: "read_uncommitted", check: oneOf("read_committed", "read_uncommitted"),
-		Doc: "Whether a share group gets only records of committed transactions (read_committed) or also those of open and aborted ones (read_uncommitted).",
+		Doc: "With read_committed, records of open and aborted transactions are withheld.",
 	},
 	{
 		Name: keylimit.ConfigInFlight, Type: typeString, Default: keylimit.None, Hidden: true, Feature: FeatureQueue, Level: JobsLevel, check: keyInFlight,
@@ -80,11 +81,11 @@ var groupConfigs = newConfigTable([]ConfigDef{
 	},
 	{
 		Name: "share.ordering", Type: typeString, Default: OrderingNone, check: oneOf(OrderingNone, OrderingKey),
-		Doc: "With key, records with the same key are delivered one after the other, in the order of their offsets: each when the one before is acknowledged.",
+		Doc: "With key, each key's records are delivered in order, one at a time.",
 	},
 	{
 		Name: "share.partition.max.record.locks", Type: typeInt, Default: "2000", Broker: "group.share.partition.max.record.locks", check: between(1, 1_000_000),
-		Doc: "The largest number of records of one partition that are delivered and not yet acknowledged. In a queue the default is 120000.",
+		Doc: "Maximum records in flight per partition. Queues default to 120000.",
 	},
 	{
 		Name: keylimit.ConfigPaused, Type: typeBool, Default: "false", Hidden: true,
@@ -98,11 +99,11 @@ var groupConfigs = newConfigTable([]ConfigDef{
 	},
 	{
 		Name: "share.record.lock.duration.ms", Type: typeInt, Default: "30000", Broker: "group.share.record.lock.duration.ms", check: between(1000, 12*3600*1000),
-		Doc: "The time in ms for acknowledging a record, after which it is delivered again (the visibility timeout).",
+		Doc: "The visibility timeout, in ms.",
 	},
 	{
 		Name: "share.renew.acknowledge.enable", Type: typeBool, Default: "true",
-		Doc: "Whether a consumer may extend the time for acknowledging a record.",
+		Doc: "Whether consumers may extend the visibility timeout.",
 	},
 	{
 		// Decider.settleSchedules checks the value.
@@ -112,7 +113,7 @@ var groupConfigs = newConfigTable([]ConfigDef{
 	},
 	{
 		Name: "share.session.timeout.ms", Type: typeInt, Default: "45000", Broker: "group.share.session.timeout.ms", check: between(1000, 1_800_000),
-		Doc: "The time in ms without a heartbeat after which a member of a share group is removed.",
+		Doc: "A share group's session timeout, in ms.",
 	},
 	{
 		Name: "streams.assignment.interval.ms", Type: typeInt, Default: "1000", Broker: "group.streams.assignment.interval.ms", check: atLeast(0),
@@ -120,18 +121,18 @@ var groupConfigs = newConfigTable([]ConfigDef{
 	},
 	{
 		Name: "streams.heartbeat.interval.ms", Type: typeInt, Default: "5000", Broker: "group.streams.heartbeat.interval.ms", check: between(1000, 300_000),
-		Doc: "How often, in ms, a member of a streams group sends a heartbeat.",
+		Doc: "A streams group's heartbeat interval, in ms.",
 	},
 	{
 		Name: "streams.initial.rebalance.delay.ms", Type: typeInt, Default: "3000", Broker: "group.streams.initial.rebalance.delay.ms", check: atLeast(0),
-		Doc: "How long, in ms, a new streams group waits for more members before its first assignment.",
+		Doc: "Delay of a new group's first assignment, in ms.",
 	},
 	{
 		Name: "streams.num.standby.replicas", Type: typeInt, Default: "0", Broker: "group.streams.num.standby.replicas", check: between(0, 2),
-		Doc: "The number of standby copies of each task.",
+		Doc: "Standby replicas per task.",
 	},
 	{
 		Name: "streams.session.timeout.ms", Type: typeInt, Default: "45000", Broker: "group.streams.session.timeout.ms", check: between(1000, 1_800_000),
-		Doc: "The time in ms without a heartbeat after which a member of a streams group is removed.",
+		Doc: "A streams group's session timeout, in ms.",
 	},
 })

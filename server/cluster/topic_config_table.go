@@ -35,24 +35,26 @@ const maxLong = "9223372036854775807"
 var topicConfigs = newConfigTable([]ConfigDef{
 	{
 		Name: "cleanup.policy", Type: typeList, Default: "delete", Broker: "log.cleanup.policy", check: listOf("ack", "compact", "delete"),
-		Doc: "How records are removed. With delete: by retention.ms and retention.bytes. With compact: at least the last value of each key stays, and each record needs a key. With ack: the topic is a queue, and a record is removed when every group of the queue has acknowledged it. Empty: never.",
+		Doc: "With delete, retention removes records. With compact, records need keys, and each key's last value " +
+			"stays. With ack, the topic is a queue: records go when every group has acknowledged them. Empty: all " +
+			"stay.",
 	},
 	{
 		Name: "compression.type", Type: typeString, Default: "producer", Broker: "compression.type",
 		check: oneOf("uncompressed", "zstd", "lz4", "snappy", "gzip", "producer"),
-		Doc:   "The compression of record batches on disk and for consumers. With producer, batches keep the compression of their producer, which costs nothing.",
+		Doc:   "Compression on disk and for consumers; producer keeps batches as sent.",
 	},
 	{
 		Name: "compression.gzip.level", Type: typeInt, Default: "-1", Broker: "compression.gzip.level", check: betweenOr(1, 9, -1),
-		Doc: "The compression level when compression.type is gzip.",
+		Doc: "The level for compression.type=gzip.",
 	},
 	{
 		Name: "compression.lz4.level", Type: typeInt, Default: "9", Broker: "compression.lz4.level", check: between(1, 17),
-		Doc: "The compression level when compression.type is lz4.",
+		Doc: "The level for compression.type=lz4.",
 	},
 	{
 		Name: "compression.zstd.level", Type: typeInt, Default: "3", Broker: "compression.zstd.level", check: between(-131072, 22),
-		Doc: "The compression level when compression.type is zstd.",
+		Doc: "The level for compression.type=zstd.",
 	},
 	{
 		Name: "delete.retention.ms", Type: typeLong, Default: "86400000", Broker: "log.cleaner.delete.retention.ms", check: atLeast(0),
@@ -60,15 +62,17 @@ var topicConfigs = newConfigTable([]ConfigDef{
 	},
 	{
 		Name: "file.delete.delay.ms", Type: typeLong, Default: "60000", Broker: "log.segment.delete.delay.ms", check: atLeast(0),
-		Doc: "How long, in ms, a deleted segment stays in the archive for readers that have begun with it. The space of a local file is free as soon as no reader uses it.",
+		Doc: "How long, in ms, a deleted segment stays in the archive for its current readers. " +
+			"A local file is freed as soon as no reader uses it.",
 	},
 	{
 		Name: "flush.messages", Type: typeLong, Default: "1", Broker: "log.flush.interval.messages", check: atLeast(1),
-		Doc: "1, the default here, acknowledges a record only after a majority of its replicas have fsynced it. Any larger value, such as Kafka's default of 9223372036854775807, acknowledges it when a majority have it in memory, and leaves writing it to disk to flush.ms and the operating system.",
+		Doc: "With 1, a record is acknowledged once a majority has fsynced it. With more, as in Kafka, once a " +
+			"majority has it in memory.",
 	},
 	{
 		Name: "flush.ms", Type: typeLong, Default: "1000", Broker: "log.flush.interval.ms", check: atLeast(0),
-		Doc: "With flush.messages above 1: the time, in ms, after which a record is fsynced in the background. A node checks this every 5 s, so the fsync can come that much later.",
+		Doc: "With flush.messages above 1: the delay, in ms, of the background fsync, plus up to 5 s.",
 	},
 	{
 		Name: "follower.replication.throttled.replicas", Type: typeList, Default: "", check: throttledReplicas("follower.replication.throttled.replicas"),
@@ -76,7 +80,7 @@ var topicConfigs = newConfigTable([]ConfigDef{
 	},
 	{
 		Name: "index.interval.bytes", Type: typeInt, Default: "4096", Broker: "log.index.interval.bytes", check: atLeast(0),
-		Doc: "The number of bytes of records between two entries of a segment's index.",
+		Doc: "Bytes between two index entries.",
 	},
 	{
 		Name: "leader.replication.throttled.replicas", Type: typeList, Default: "", check: throttledReplicas("leader.replication.throttled.replicas"),
@@ -84,43 +88,44 @@ var topicConfigs = newConfigTable([]ConfigDef{
 	},
 	{
 		Name: "local.retention.bytes", Type: typeLong, Default: "-2", Broker: "log.local.retention.bytes", check: atLeast(-2),
-		Doc: "In a tiered topic: how many bytes of a partition stay on the disks once the archive has them, in whole segments; -2 is retention.bytes.",
+		Doc: "Bytes that a tiered partition keeps on disk; -2 is retention.bytes.",
 	},
 	{
 		Name: "local.retention.ms", Type: typeLong, Default: "-2", Broker: "log.local.retention.ms", check: atLeast(-2),
-		Doc: "In a tiered topic: how long, in ms, records stay on the disks once the archive has them, in whole segments; -2 is retention.ms.",
+		Doc: "How long, in ms, archived records stay on disk; -2 is retention.ms.",
 	},
 	{
 		Name: "max.compaction.lag.ms", Type: typeLong, Default: maxLong, Broker: "log.cleaner.max.compaction.lag.ms", check: atLeast(1),
-		Doc: "The longest time, in ms, that a record stays out of compaction.",
+		Doc: "Maximum time, in ms, before a record is compacted.",
 	},
 	{
 		Name: "max.message.bytes", Type: typeInt, Default: "1048588", Broker: "message.max.bytes", check: atLeast(0),
-		Doc: "The largest record batch that is accepted, in bytes, after compression.",
+		Doc: "The largest record batch, in bytes, after compression.",
 	},
 	{
 		Name: "message.timestamp.after.max.ms", Type: typeLong, Default: "3600000", Broker: "log.message.timestamp.after.max.ms", check: atLeast(0),
-		Doc: "How far, in ms, a record's timestamp may be ahead of the broker's clock. Not checked with LogAppendTime, nor in a queue (cleanup.policy=ack).",
+		Doc: "How far, in ms, a CreateTime may be in the future, except in queues.",
 	},
 	{
 		Name: "message.timestamp.before.max.ms", Type: typeLong, Default: maxLong, Broker: "log.message.timestamp.before.max.ms", check: atLeast(0),
-		Doc: "How far, in ms, a record's timestamp may be behind the broker's clock. Not checked with LogAppendTime, nor in a queue (cleanup.policy=ack).",
+		Doc: "How far, in ms, a CreateTime may be in the past, except in queues.",
 	},
 	{
 		Name: "message.timestamp.type", Type: typeString, Default: "CreateTime", Broker: "log.message.timestamp.type", check: oneOf("CreateTime", "LogAppendTime"),
-		Doc: "Whether records keep the producer's timestamp (CreateTime) or get the broker's (LogAppendTime).",
+		Doc: "The producer's timestamp (CreateTime) or the broker's (LogAppendTime).",
 	},
 	{
 		Name: "min.cleanable.dirty.ratio", Type: typeDouble, Default: "0.5", Broker: "log.cleaner.min.cleanable.ratio", check: betweenFloats(0, 1),
-		Doc: "The uncompacted part of a log at which compaction runs, from 0 to 1.",
+		Doc: "The uncompacted fraction that triggers compaction.",
 	},
 	{
 		Name: "min.compaction.lag.ms", Type: typeLong, Default: "0", Broker: "log.cleaner.min.compaction.lag.ms", check: atLeast(0),
-		Doc: "The shortest time, in ms, that a record stays out of compaction.",
+		Doc: "Minimum time, in ms, before a record is compacted.",
 	},
 	{
 		Name: "min.insync.replicas", Type: typeInt, Default: "1", Broker: "min.insync.replicas", check: atLeast(1),
-		Doc: "With acks=all, a write needs this many replicas in service. With fewer it fails with NOT_ENOUGH_REPLICAS. A topic with fewer replicas needs all of them. Once accepted, a record is acknowledged when a majority of the replicas has it.",
+		Doc: "With acks=all, writes fail with NOT_ENOUGH_REPLICAS unless this many replicas are in " +
+			"service. A majority still suffices to acknowledge. A topic with fewer replicas needs all in service.",
 	},
 	{
 		Name: "preallocate", Type: typeBool, Default: "false", Broker: "log.preallocate",
@@ -128,7 +133,8 @@ var topicConfigs = newConfigTable([]ConfigDef{
 	},
 	{
 		Name: "queue.deduplication", Type: typeString, Default: "none", Feature: FeatureQueue, check: oneOf("none", "id", "content"),
-		Doc: "In a queue: which records repeat an earlier one and are not stored again. id: those with the same header balsa.deduplication.id. content: also those with the same value, if they have no such header. The queue takes no transactions then.",
+		Doc: "With id, a queue drops duplicates by the header balsa.deduplication.id. With content, by value if " +
+			"that is missing. Both exclude transactions.",
 	},
 	{
 		Name: "queue.deduplication.until", Type: typeString, Default: "window", Hidden: true, Feature: FeatureQueue, Level: JobsLevel, check: oneOf("window", "done"),
@@ -136,11 +142,12 @@ var topicConfigs = newConfigTable([]ConfigDef{
 	},
 	{
 		Name: "queue.deduplication.window.ms", Type: typeLong, Default: "300000", Feature: FeatureQueue, check: between(1, maxWindowMs),
-		Doc: "How long after a record, in ms, queue.deduplication recognises its repetitions, up to one day. Acknowledged records stay on disk, and their ids in memory, for that long.",
+		Doc: "The deduplication window, in ms; at most one day. Acknowledged records and their ids stay that long.",
 	},
 	{
 		Name: "queue.delay.ms", Type: typeLong, Default: "0", Feature: FeatureQueue, check: between(0, maxDelayMs),
-		Doc: "In a queue: how long, in ms, a record is held back after the broker received it, up to 12 hours. Records with a header balsa.delay.ms or balsa.deliver.at have their own delay.",
+		Doc: "A queue's default delivery delay, in ms; at most 12 hours. " +
+			"The headers balsa.delay.ms and balsa.deliver.at override it.",
 	},
 	{
 		Name: "queue.invalid.headers", Type: typeString, Default: "refuse", Hidden: true,
@@ -149,15 +156,16 @@ var topicConfigs = newConfigTable([]ConfigDef{
 	},
 	{
 		Name: configCopyDisable, Type: typeBool, Default: "false",
-		Doc: "In a tiered topic: no further records move to the archive. Those that are there can be read until retention deletes them.",
+		Doc: "Stops tiering. Archived records stay readable.",
 	},
 	{
 		Name: configDeleteOnDisable, Type: typeBool, Default: "false",
-		Doc: "Allows to set remote.storage.enable to false again, which deletes the records that only the archive has.",
+		Doc: "Allows remote.storage.enable=false again, which deletes the records that only the archive has.",
 	},
 	{
 		Name: configTiered, Type: typeBool, Default: "false",
-		Doc: "Makes the topic tiered: its sealed segments are copied to the archive, and leave the disks by local.retention.ms and local.retention.bytes. Not for compacted topics and queues. With the setting archive-after, the default is true.",
+		Doc: "Enables tiered storage, except for compacted topics and queues. " +
+			"The setting archive-after makes true the default.",
 	},
 	{
 		Name: ConfigRestore, Type: typeString, Default: "", Hidden: true, check: func(value string) error {
@@ -168,15 +176,16 @@ var topicConfigs = newConfigTable([]ConfigDef{
 	},
 	{
 		Name: "retention.bytes", Type: typeLong, Default: "-1", Broker: "log.retention.bytes",
-		Doc: "With the cleanup policy delete: how many bytes a partition keeps, in whole segments; a negative number is no bound.",
+		Doc: "With cleanup.policy=delete: bytes kept per partition, in whole segments; negative: no limit.",
 	},
 	{
 		Name: "retention.ms", Type: typeLong, Default: "604800000", Broker: "log.retention.ms", check: atLeast(-1),
-		Doc: "With the cleanup policy delete: how long records are kept, in ms, in whole segments; -1 is no bound. In a queue, with ack,delete: how long a record may wait after it became available.",
+		Doc: "With cleanup.policy=delete: how long, in ms, records stay, in whole segments; -1: no limit. With " +
+			"ack,delete: their time to live once available.",
 	},
 	{
 		Name: "segment.bytes", Type: typeInt, Default: "1073741824", Broker: "log.segment.bytes", check: atLeast(1 << 20),
-		Doc: "The size at which a segment file is closed and the next one begun.",
+		Doc: "The size at which a segment rolls.",
 	},
 	{
 		Name: "internal.segment.bytes", Type: typeInt, Default: "", Hidden: true, check: atLeast(1),
@@ -192,7 +201,7 @@ var topicConfigs = newConfigTable([]ConfigDef{
 	},
 	{
 		Name: "segment.ms", Type: typeLong, Default: "604800000", Broker: "log.roll.ms", check: atLeast(1),
-		Doc: "The age, in ms, at which a segment file is closed even if it is not full.",
+		Doc: "The age, in ms, at which a segment rolls.",
 	},
 	{
 		Name: queueing.ExtrasConfig, Type: typeString, Default: "", Hidden: true, Feature: FeatureQueue, Level: 2, check: jsonObject,

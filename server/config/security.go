@@ -54,7 +54,7 @@ type Security struct {
 	PeerTLS     string `yaml:"peer-tls" koanf:"peer-tls" help:"TLS between nodes: off, optional (while a cluster changes) or required. Empty: required with secure, otherwise off."`
 	PeerTLSCert string `yaml:"peer-tls-cert" koanf:"peer-tls-cert" help:"The file with the certificate that this node shows to the others, in PEM."`
 	PeerTLSKey  string `yaml:"peer-tls-key" koanf:"peer-tls-key" help:"The file with its private key."`
-	PeerTLSCA   string `yaml:"peer-tls-ca" koanf:"peer-tls-ca" help:"The file with the authorities that sign the certificates of all nodes."`
+	PeerTLSCA   string `yaml:"peer-tls-ca" koanf:"peer-tls-ca" help:"File with the CAs of peer certificates."`
 	// PeerTLSNames recognises the certificates of brokers by their DNS names and URIs, because the
 	// authority may also sign those of clients: {id} stands for the node id, * for any one part. By
 	// default it is balsa://broker/{id}.
