@@ -16,7 +16,7 @@ import (
 )
 
 // TestRollingUpgrade upgrades a cluster of each release but the first node by node, as
-// docs/operations.md describes it, except that one node is killed. Meanwhile clients write, also in
+// docs/upgrade.md describes it, except that one node is killed. Meanwhile clients write, also in
 // transactions, a consumer group reads, and workers empty a queue. No acknowledged record is lost.
 func TestRollingUpgrade(t *testing.T) {
 	t.Parallel()
