@@ -37,7 +37,7 @@ func (e *Engine) Acknowledge(a AcknowledgeArgs) (*Decision, error) {
 		return e.Cancel(a.Group, a.Acks[0].First)
 	}
 	if slices.ContainsFunc(a.Acks, returns) {
-		e.indexNow(a.Group, goal{inFlight: true}, newRequestEffort()) // a refund needs their keys
+		e.indexNow(a.Group, indexScope{inFlight: true}, newRequestBudget()) // a refund needs their keys
 	}
 	e.mu.Lock()
 	defer e.mu.Unlock()
@@ -75,8 +75,8 @@ func (e *Engine) Acknowledge(a AcknowledgeArgs) (*Decision, error) {
 
 func returns(ack share.Ack) bool { return slices.Contains(ack.Types, share.Return) }
 
-// acknowledge is share.Leader.Acknowledge. A delivery that is returned costs its key neither rate nor
-// turn. The caller holds Engine.mu.
+// acknowledge is share.Leader.Acknowledge. A delivery that is returned costs its key neither rate
+// nor turn. The caller holds Engine.mu.
 func (s *sharePartition) acknowledge(args share.AcknowledgeArgs) (share.Change, error) {
 	unseen := s.leader.Returned(args.Acks)
 	change, err := s.leader.Acknowledge(args)

@@ -80,11 +80,11 @@ func (d *Delivery) Wait(ctx context.Context) (Records, error) {
 	return d.records, nil
 }
 
-// Acquire locks available records for a member. They stay locked until the member acknowledges them
-// or the lock ends. Acquire returns nil if no records are available, if there is no memory for
+// Acquire acquires available records for a member. They stay locked until the member acknowledges
+// them or the lock ends. Acquire returns nil if no records are available, if there is no memory for
 // them, or if the disk is too full to write down deliveries. It reads the log, but does not wait
-// for fsyncs or other nodes. It leaves records that are costly to filter, or too many to index, to the
-// background, which wakes a fetch later.
+// for fsyncs or other nodes. It leaves records that are costly to filter, or too many to index, to
+// the background, which wakes a fetch later.
 //
 // Errors: NOT_LEADER_OR_FOLLOWER, GROUP_ID_NOT_FOUND if the group has no state on this partition,
 // KAFKA_STORAGE_ERROR, FENCED_STATE_EPOCH for args.StateEpoch, POLICY_VIOLATION for args.OverLimit.
@@ -116,9 +116,9 @@ func (e *Engine) Acquire(args AcquireArgs) (*Delivery, error) {
 	return nil, err
 }
 
-// fairLimit returns how many of the available records one fetch may acquire; 0 means all. While
+// fetchLimit returns how many of the available records one fetch may acquire; 0 means all. While
 // several fetches of the group wait, the records are divided among them. The caller holds e.mu.
-func (e *Engine) fairLimit(s *sharePartition, available int) int {
+func (e *Engine) fetchLimit(s *sharePartition, available int) int {
 	n := e.waiting.count(s.group)
 	if n <= 1 {
 		return 0
@@ -126,7 +126,7 @@ func (e *Engine) fairLimit(s *sharePartition, available int) int {
 	return max(1, available/n)
 }
 
-// limitRecords applies a fairLimit.
+// limitRecords applies a fetchLimit.
 func limitRecords(args *share.AcquireArgs, limit int) {
 	if limit > 0 && limit < args.MaxRecords {
 		args.MaxRecords, args.RecordLimit = limit, true

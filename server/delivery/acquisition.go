@@ -19,8 +19,8 @@ const (
 	turnReadBytes  = 4 << 10 // for one turn of a fair group, whose next record is probably elsewhere
 	firstReadBytes = 32 << 10
 	maxReadBytes   = 1 << 20
-	// maxSpareBytes is how much more than its response has room for an acquisition may read.
-	maxSpareBytes = 4 << 20
+	// maxExcessBytes is how much more than its response has room for an acquisition may read.
+	maxExcessBytes = 4 << 20
 )
 
 // maxRestarts is how often an acquisition begins anew because the group has another index. That happens
@@ -40,11 +40,11 @@ type acquisition struct {
 	pieces    pieces
 	readBytes int // size of the last read for the response
 
-	lesson      lesson // the last read for the index, until it is taught
+	lesson      indexRead // the last read for the index, until it is taught
 	learnt      scanned
-	lessonBytes int     // size of the next read for the index
-	indexed     int     // bytes that were read for the index
-	effort      *effort // for the filter
+	lessonBytes int        // size of the next read for the index
+	indexed     int        // bytes that were read for the index
+	effort      *cpuBudget // for the filter
 	restarts    int
 	unreadable  error // of a read for the index
 
@@ -110,7 +110,7 @@ func (a *acquisition) decide() (request, error) {
 			return request{}, nil
 		}
 	}
-	if a.lesson.index != nil && e.teach(s, &a.lesson, &a.learnt) {
+	if a.lesson.index != nil && e.feed(s, &a.lesson, &a.learnt) {
 		a.reuseLesson()
 	}
 	if s.config.Paused {
@@ -129,8 +129,8 @@ func (a *acquisition) decide() (request, error) {
 // fetch, the background reads the rest. The caller holds Engine.mu.
 func (a *acquisition) wantsLesson(s *sharePartition) bool {
 	e := a.engine
-	if a.lesson = e.nextLesson(s, goal{}, a.end); a.lesson.index == nil || a.unreadable != nil || s.refused() {
-		a.lesson = lesson{}
+	if a.lesson = e.nextIndexRead(s, indexScope{}, a.end); a.lesson.index == nil || a.unreadable != nil || s.refused() {
+		a.lesson = indexRead{}
 		return false
 	}
 	// While the background reads, a fetch that has something to deliver only looks for high priority,
@@ -143,8 +143,8 @@ func (a *acquisition) wantsLesson(s *sharePartition) bool {
 	if a.indexed < limit && !a.effort.isSpent() && (urgent || !s.indexing || s.index.Open(e.Now().UnixMilli()) == 0) {
 		return true
 	}
-	a.lesson = lesson{}
-	e.indexLater(s, goal{})
+	a.lesson = indexRead{}
+	e.indexLater(s, indexScope{})
 	s.behind = s.indexing && (s.behind || urgent)
 	return false
 }
@@ -155,9 +155,9 @@ func (a *acquisition) learn() (err error) {
 		a.lessonBytes = maxReadBytes
 	}
 	if a.effort == nil && a.lesson.span.filter != nil {
-		a.effort = newRequestEffort()
+		a.effort = newRequestBudget()
 	}
-	a.learnt, err = a.engine.readLesson(&a.lesson, a.lessonBytes, a.effort)
+	a.learnt, err = a.engine.readForIndex(&a.lesson, a.lessonBytes, a.effort)
 	a.indexed += max(len(a.learnt.data), batchReadCost)
 	a.lessonBytes = min(2*a.lessonBytes, maxReadBytes)
 	return err
@@ -174,7 +174,7 @@ func (a *acquisition) reuseLesson() {
 	} else {
 		a.engine.recycle(&a.learnt)
 	}
-	a.lesson, a.learnt = lesson{}, scanned{}
+	a.lesson, a.learnt = indexRead{}, scanned{}
 }
 
 // readsAhead says whether an index needs all records before it can choose.
@@ -200,13 +200,13 @@ func (a *acquisition) serve(s *sharePartition) request {
 	e := a.engine
 	args := e.acquireArgs(s, &a.args)
 	if a.index != s.index {
-		limitRecords(&args, e.fairLimit(s, int(s.index.Open(args.Now))+int(max(a.end-s.index.Fed(), 0))))
+		limitRecords(&args, e.fetchLimit(s, int(s.index.Open(args.Now))+int(max(a.end-s.index.Fed(), 0))))
 		a.index, a.fetch = s.index, lanes.Fetch{
 			Max: args.MaxRecords, Whole: !args.RecordLimit, KeyRecords: args.KeyRecords,
 			Sorts: share.Detached(args.Member), // package queue does
 		}
 	}
-	served := s.index.Serve(&a.fetch, args, &a.pieces)
+	served := s.index.Select(&a.fetch, args, &a.pieces)
 	a.out.count += countRecords(served.Acquired)
 	a.out.records.StateEpoch, a.out.alone = s.epoch, served.Outcome == lanes.Isolated
 	var next request
@@ -226,7 +226,7 @@ func (a *acquisition) serve(s *sharePartition) request {
 
 // propose proposes the decision of a step. If more steps follow, they share an entry. The caller
 // holds Engine.mu.
-func (a *acquisition) propose(s *sharePartition, served lanes.Served, more bool) {
+func (a *acquisition) propose(s *sharePartition, served lanes.Selection, more bool) {
 	e := a.engine
 	switch {
 	case len(served.Acquired) == 0:
@@ -243,13 +243,13 @@ func (a *acquisition) propose(s *sharePartition, served lanes.Served, more bool)
 
 // nextRead returns the read for the records whose turn it is. The caller holds Engine.mu.
 func (a *acquisition) nextRead(s *sharePartition, wanted share.Range) request {
-	if a.pieces.bytesLeft <= 0 && !a.pieces.anySize || a.pieces.bytes >= a.args.MaxBytes+maxSpareBytes {
+	if a.pieces.bytesLeft <= 0 && !a.pieces.anySize || a.pieces.bytes >= a.args.MaxBytes+maxExcessBytes {
 		return request{}
 	}
 	// With read_uncommitted, the span may reach beyond the high watermark. The delivery of a record is
 	// committed only after the record, because its entry follows the record in the log.
 	to, continues := a.pieces.gap(wanted.First, a.engine.Log.ReadableEnd(false))
-	rules, keys := s.index.Rules(), s.index.TakesNeighbours(&a.fetch)
+	rules, keys := s.index.Rules(), s.index.SelectsNeighbours(&a.fetch)
 	if rules.Fair {
 		to = a.engine.open.next(a.term, wanted.First, to) // open batches need no read
 	}

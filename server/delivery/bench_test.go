@@ -34,7 +34,7 @@ func BenchmarkBacklog(b *testing.B) {
 						f.write(nil, records...)
 					}
 					b.StartTimer()
-					f.workOff(batches*perBatch, most)
+					f.drain(batches*perBatch, most)
 				}
 				b.ReportMetric(float64(b.Elapsed().Nanoseconds())/float64(b.N)/batches/perBatch, "ns/record")
 			})
@@ -42,8 +42,8 @@ func BenchmarkBacklog(b *testing.B) {
 	}
 }
 
-// workOff fetches and accepts n records.
-func (f *fixture) workOff(n, most int) {
+// drain fetches and accepts n records.
+func (f *fixture) drain(n, most int) {
 	for n > 0 {
 		d, err := f.engine.Acquire(args("m", most))
 		f.must(err)

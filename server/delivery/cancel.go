@@ -17,7 +17,7 @@ func (e *Engine) Cancel(group string, offset log.Offset) (*Decision, error) {
 	freed := e.FreedBelow != nil && offset < e.FreedBelow() && e.Done(offset)
 	// The window will grow over the earlier offsets. Only the index knows which of them are delayed,
 	// unwanted or without a record.
-	e.indexNow(group, goal{below: offset + 1}, newRequestEffort())
+	e.indexNow(group, indexScope{below: offset + 1}, newRequestBudget())
 	_, found, unreadable := e.keyAt(offset)
 	e.mu.Lock()
 	defer e.mu.Unlock()
@@ -62,7 +62,7 @@ func (e *Engine) Done(offset log.Offset) bool {
 // groups. Both leave out dormant groups.
 func (e *Engine) undecidedGroups(offset log.Offset) (open []string, all int) {
 	for group, undecided := range e.replicated.undecided(offset) {
-		if e.verdict(group).Dormant {
+		if e.rightsOf(group).Dormant {
 			continue
 		}
 		if all++; undecided {

@@ -14,31 +14,32 @@ import (
 // Locks, delays and the times of records are wall times, because they outlive their leader. If the
 // system clock is set, the leader corrects them. Only a date (DeliverAtHeader) follows the clock.
 
-// leap is a moment at which the clock was set forwards. Both fields are in ms.
-type leap struct {
+// clockJump is a moment at which the clock was set forwards. Both fields are in ms.
+type clockJump struct {
 	at int64 // when it was noticed, by the new clock
 	by int64
 }
 
-// maxLeaps bounds the leaps that a replica remembers.
-const maxLeaps = 16
+// maxClockJumps bounds the jumps that a replica remembers.
+const maxClockJumps = 16
 
-// leaps remembers when the clock was set forwards, because earlier records then seem older than
-// they are. A clock that is set back makes them seem younger, which loses nothing.
-type leaps struct {
+// clockJumps remembers when the clock was set forwards, because earlier records then seem older
+// than they are. A clock that is set back makes them seem younger, which loses nothing.
+type clockJumps struct {
 	mu    sync.Mutex // guards the fields below
 	steps timers.Steps
-	known []leap // the oldest first; elements never change
+	known []clockJump // the oldest first; elements never change
 }
 
-// until returns the leaps up to now.
-func (l *leaps) until(now time.Time) []leap {
-	l.mu.Lock()
-	defer l.mu.Unlock()
-	if step := l.steps.Next(now); step > 0 {
-		l.known = append(l.known[max(len(l.known)+1-maxLeaps, 0):], leap{now.UnixMilli(), step.Milliseconds()})
+// until returns the jumps up to now.
+func (j *clockJumps) until(now time.Time) []clockJump {
+	j.mu.Lock()
+	defer j.mu.Unlock()
+	if step := j.steps.Next(now); step > 0 {
+		recent := j.known[max(len(j.known)+1-maxClockJumps, 0):]
+		j.known = append(recent, clockJump{now.UnixMilli(), step.Milliseconds()})
 	}
-	return l.known
+	return j.known
 }
 
 // Ago returns a time in ms since 1970. Records that the broker has stamped with an earlier time are
@@ -46,9 +47,9 @@ func (l *leaps) until(now time.Time) []leap {
 func (e *Engine) Ago(d time.Duration) int64 {
 	now := e.Now()
 	ms := now.Add(-d).UnixMilli()
-	for _, l := range slices.Backward(e.leaps.until(now)) {
-		if ms < l.at {
-			ms -= l.by
+	for _, j := range slices.Backward(e.jumps.until(now)) {
+		if ms < j.at {
+			ms -= j.by
 		}
 	}
 	return ms
@@ -56,9 +57,9 @@ func (e *Engine) Ago(d time.Duration) int64 {
 
 // receivedAt converts the time of a batch to the present clock.
 func (s *readSpan) receivedAt(ms int64) int64 {
-	for _, l := range s.leaps {
-		if ms <= l.at-l.by {
-			ms += l.by
+	for _, j := range s.jumps {
+		if ms <= j.at-j.by {
+			ms += j.by
 		}
 	}
 	return min(ms, s.now)
@@ -89,8 +90,8 @@ func (e *Engine) followClock(s *sharePartition, now time.Time) {
 // clock was far ahead. The caller holds e.mu.
 func (e *Engine) boundDeadlines(s *sharePartition, now time.Time) {
 	ms, latestLock, latestDelay := now.UnixMilli(), now.Add(maxLock).UnixMilli(), now.Add(e.longestDelay()).UnixMilli()
-	// A far delay may be right. It can be wrong only if its record seems to come from the future.
-	farDelays := sync.OnceValue(func() map[log.Offset]int64 {
+	// A long delay may be right. It can be wrong only if its record seems to come from the future.
+	longDelays := sync.OnceValue(func() map[log.Offset]int64 {
 		var suspects readSpan
 		if e.ReceivedBefore != nil {
 			suspects.from = e.ReceivedBefore(now.Add(time.Minute).UnixMilli())
@@ -101,7 +102,7 @@ func (e *Engine) boundDeadlines(s *sharePartition, now time.Time) {
 		if r.Until <= latestLock || r.DeliveryCount > 0 {
 			return min(r.Until, latestLock)
 		}
-		return min(r.Until, latestDelay, cmp.Or(farDelays()[r.First], r.Until))
+		return min(r.Until, latestDelay, cmp.Or(longDelays()[r.First], r.Until))
 	})
 	e.moveCharges(s, func(c share.Charge) int64 {
 		if c.At-ms > c.Until-c.At { // more than its rounding explains
@@ -123,7 +124,7 @@ func (e *Engine) moveCharges(s *sharePartition, by func(share.Charge) int64) {
 		e.propose(s, c)
 	}
 	if len(changes) > 0 {
-		s.index.Sweep(e.Now().UnixMilli())
+		s.index.RefreshAll(e.Now().UnixMilli())
 		e.setTimer(s)
 	}
 }

@@ -31,7 +31,9 @@ func (w *letterCollector) letter(rec *batch.Record, run *share.Run) batch.Record
 	if v := &w.config.Verdict; v.Redirected {
 		letter.Headers = append(letter.Headers, header(queueing.QueueHeader, v.Queue))
 	}
-	letter.Headers = append(letter.Headers, header(queueing.OriginHeader, e.originOf(rec).String()), header(queueing.TimeHeader, strconv.FormatInt(now, 10)))
+	letter.Headers = append(letter.Headers,
+		header(queueing.OriginHeader, e.originOf(rec).String()),
+		header(queueing.TimeHeader, strconv.FormatInt(now, 10)))
 	if !w.config.DeadLetterCopies {
 		return letter
 	}
@@ -41,7 +43,8 @@ func (w *letterCollector) letter(rec *batch.Record, run *share.Run) batch.Record
 			continue // a delay must not apply to the dead letter, nor to the record if it is sent back
 		}
 		key := clone(h.Key)
-		if name, ok := bytes.CutPrefix(key, []byte(queueing.DeadLetterHeaderPrefix)); ok { // only the broker says where a dead letter comes from
+		if name, ok := bytes.CutPrefix(key, []byte(queueing.DeadLetterHeaderPrefix)); ok {
+			// Only the broker says where a dead letter comes from.
 			key = append([]byte(queueing.EarlierPrefix), name...)
 		}
 		letter.Headers = append(letter.Headers, batch.RecordHeader{Key: key, Value: clone(h.Value)})
@@ -51,7 +54,8 @@ func (w *letterCollector) letter(rec *batch.Record, run *share.Run) batch.Record
 
 // originOf returns the origin of a record. A dead letter keeps that of its message.
 func (e *Engine) originOf(rec *batch.Record) queueing.Origin {
-	if first, ok := queueing.OriginIn(rec.Headers, func(h batch.RecordHeader) (string, []byte) { return string(h.Key), h.Value }); ok {
+	split := func(h batch.RecordHeader) (string, []byte) { return string(h.Key), h.Value }
+	if first, ok := queueing.OriginIn(rec.Headers, split); ok {
 		return first
 	}
 	origin := queueing.Origin{Topic: e.TopicID, Partition: e.Partition, Offset: int64(rec.Offset), Sent: rec.Timestamp}

@@ -19,7 +19,7 @@ import (
 //  2. Engine.propose replicates that decision, and followUp calls startDeadLetters.
 //  3. writeDeadLetters reads the record, and makes its letter (letterCollector).
 //  4. remote.DeadLetters appends the letter on the leader of the dead-letter partition.
-//  5. archive tells share.Leader that the record is done.
+//  5. discard tells share.Leader that the record is done.
 
 const (
 	// maxDeadLetters is the largest number of dead letters that are written together.
@@ -83,7 +83,7 @@ func (e *Engine) nextDeadLetters(s *sharePartition) (due deadRecords, ok bool) {
 	return deadRecords{runs: runs, config: s.config, errors: s.errors.snapshot(), givenUp: s.decisionsInFlight()}, true
 }
 
-// writeDeadLetters copies the first due records to the dead-letter topic, and then archives them.
+// writeDeadLetters copies the first due records to the dead-letter topic, and then discards them.
 // If the leader dies in between, the next one writes the letters again. It returns false if it
 // failed.
 func (e *Engine) writeDeadLetters(s *sharePartition, due deadRecords) bool {
@@ -97,7 +97,7 @@ func (e *Engine) writeDeadLetters(s *sharePartition, due deadRecords) bool {
 	if err == nil && len(w.letters) > 0 && topic != "" {
 		var written int
 		if written, err = e.WriteDeadLetters(e.life, topic, w.letters); err != nil {
-			e.archive(s, w.coveredBy(written, runs)) // so that these are not written again
+			e.discard(s, w.coveredBy(written, runs)) // so that these are not written again
 		}
 	}
 	if errors.Is(err, ErrLoading) {
@@ -108,7 +108,7 @@ func (e *Engine) writeDeadLetters(s *sharePartition, due deadRecords) bool {
 			"dead-letter topic", topic, "err", err)
 		return false
 	}
-	e.archive(s, runs)
+	e.discard(s, runs)
 	return true
 }
 
@@ -123,8 +123,8 @@ func runsBelow(runs []share.Run, end log.Offset) []share.Run {
 	return runs
 }
 
-// archive archives records after their dead letters were written.
-func (e *Engine) archive(s *sharePartition, runs []share.Run) {
+// discard marks records as done after their dead letters were written.
+func (e *Engine) discard(s *sharePartition, runs []share.Run) {
 	if len(runs) == 0 {
 		return
 	}

@@ -1,8 +1,8 @@
 // Package delivery delivers the records of a partition to share groups (KIP-932).
 //
-// An Engine belongs to one replica of a partition. Package lanes chooses the next record, and package
-// share decides what happens to it then. The Engine reads the records for them, replicates their
-// decisions in the partition's log, and wakes the fetches that wait for records.
+// An Engine belongs to one replica of a partition. Package lanes selects the next record, and
+// package share decides what happens to it then. The Engine reads the records for them, replicates
+// their decisions in the partition's log, and wakes the fetches that wait for records.
 //
 // # Words
 //
@@ -13,9 +13,9 @@
 //
 // # The life of a record
 //
-//   - The group's index learns of the record (index.go), when a fetch or the background reads it.
-//   - Acquire locks the record for a member. If a fetch waits while the record is produced, HandOff
-//     locks it at once.
+//   - The group's index is fed the record (index.go), when a fetch or the background reads it.
+//   - Acquire gives the record to a member. If a fetch waits while the record is produced, HandOff
+//     acquires it at once.
 //   - Acknowledge accepts, releases or rejects the record, or renews its lock.
 //   - If the lock ends first, a timer makes the record available again (timerFired).
 //   - If the record is given up, writeDeadLetters copies it to the dead-letter topic.
@@ -30,7 +30,7 @@
 //	sharePartition.acquiring  held while records of a group are read, for a fetch or for its index
 //	Engine.mu                 from a decision to its proposal, so that entries have the order of decisions
 //	offer.mu                  the offer of a waiting fetch
-//	replicatedState.mu, waitingFetches.mu, verdicts.mu, openBatches.mu, Memory.mu
+//	replicatedState.mu, waitingFetches.mu, rightsCache.mu, openBatches.mu, Memory.mu
 //
 // HandOff is the exception: it takes Engine.mu before sharePartition.acquiring. It only tries to
 // take the first three locks, and gives up if one of them is taken. So it cannot cause a deadlock,

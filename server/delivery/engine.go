@@ -45,7 +45,7 @@ type Config struct {
 	// JobsLevel says whether all brokers have level 3 of queue.version. nil: they have not.
 	JobsLevel func() bool
 	// ReceivedBefore returns the offset of the first record that was received at a time in ms since
-	// 1970, or later. If it is nil, a new leader reads all records with far delays.
+	// 1970, or later. If it is nil, a new leader reads all records with long delays.
 	ReceivedBefore func(ms int64) log.Offset
 	// FreedBelow returns the offset below which the log may lack finished records. nil: it has all.
 	FreedBelow func() log.Offset
@@ -83,8 +83,8 @@ type Engine struct {
 	replicated   replicatedState
 	waiting      waitingFetches
 	expiry       expiry // used by Expire only
-	verdicts     verdicts
-	leaps        leaps
+	rights       rightsCache
+	jumps        clockJumps
 	open         openBatches
 	urgentSeen   atomic.Int64                // when a record with high priority last waited, in ms since 1970
 	warnings     throttle.LogLines[struct{}] // see checkHeaders
@@ -136,7 +136,7 @@ func (e *Engine) Close() {
 // request after a change of leadership or a failed proposal: the ends of locks, dead letters, and
 // fetches that missed their records. Call Tick every few seconds, on followers too.
 func (e *Engine) Tick() {
-	e.leaps.until(e.Now())
+	e.jumps.until(e.Now())
 	e.open.closeIdle(e.Now(), openIdle)
 	groups, runs := e.replicated.ids(), e.replicated.runsForEach(e.maxStateRuns)
 	e.mu.Lock()
@@ -151,7 +151,7 @@ func (e *Engine) Tick() {
 		if s, err := e.update(group); err == nil {
 			s.index.SetMaxRuns(min(runs, e.bounds(s.index.Rules()).Runs))
 			e.countIndex(s, 0)
-			e.tendIndex(s)
+			e.tidyIndex(s)
 			e.wakeNextFetch(s)
 		}
 	}

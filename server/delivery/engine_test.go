@@ -35,7 +35,7 @@ func TestWorkOfAnEarlierTerm(t *testing.T) {
 	for name, late := range map[string]func(*Engine, *sharePartition){
 		"timer":        func(e *Engine, s *sharePartition) { e.timerFired(s) },
 		"dead letters": func(e *Engine, s *sharePartition) { e.nextDeadLetters(s) },
-		"archive":      func(e *Engine, s *sharePartition) { e.archive(s, []share.Run{{First: 0, Last: 0}}) },
+		"archive":      func(e *Engine, s *sharePartition) { e.discard(s, []share.Run{{First: 0, Last: 0}}) },
 	} {
 		t.Run(name, func(t *testing.T) {
 			f := newFixture(t)

@@ -41,7 +41,7 @@ func (l *countingLog) Read(from, to log.Offset, maxBytes int, committed bool) (l
 }
 
 func TestFairTurnsDecompressABatchOnce(t *testing.T) {
-	const keys, perKey = 40, 1000 // more than maxSpareOpenBytes
+	const keys, perKey = 40, 1000 // more than maxColdBytes
 	codecs := batch.Codec(5)
 	if testing.Short() {
 		codecs = 2 // none and gzip
@@ -88,10 +88,10 @@ func TestMixedKeysReadABatchOnlyAFewTimes(t *testing.T) {
 		}
 		f.write(nil, records...)
 	}
-	f.workOff(1, 1)
+	f.drain(1, 1)
 	f.engine.background.Wait()
 	counted.bytes = 0 // the reads for the index do not count
-	f.workOff(batches*perBatch-1, 50)
+	f.drain(batches*perBatch-1, 50)
 	if times := float64(counted.bytes) / float64(f.log.plog.Size()); times > 1.5 {
 		t.Errorf("the log was read %.1f times", times)
 	}
@@ -134,7 +134,7 @@ func TestScatteredRecordsKeepFewBatchesOpen(t *testing.T) {
 			t.Fatalf("got %v", got)
 		}
 	}
-	if open := f.engine.Turns.openBytes.Load(); open == 0 || open > maxSpareOpenBytes {
+	if open := f.engine.Turns.openBytes.Load(); open == 0 || open > maxColdBytes {
 		t.Errorf("%d bytes are open", open)
 	}
 }
@@ -213,7 +213,7 @@ func BenchmarkBatchesByKey(b *testing.B) {
 					f.config.Fair = fair
 					f.writeByKey(40, 500, codec)
 					b.StartTimer()
-					f.workOff(5000, 50)
+					f.drain(5000, 50)
 				}
 			})
 		}

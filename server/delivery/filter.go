@@ -14,7 +14,7 @@ import (
 )
 
 // A share group with a filter (GroupConfig.Filter) passes the records that it does not want: they
-// are archived when the group's window reaches them. A changed filter applies to the records that
+// are discarded when the group's window reaches them. A changed filter applies to the records that
 // were never delivered, because the group's index is made anew.
 //
 // The group's next decision also replicates which records it has passed. If the leader changes
@@ -57,14 +57,14 @@ func (e *Engine) proposePassed(s *sharePartition, c share.Change) {
 }
 
 // wantedOf returns the records of a produced batch that a group with a filter wants. ok is false if
-// b is damaged, or if the comparison would take too long because b is compressed or large, or x is
-// spent. The log may write the header of b at the same time, so only h tells the offsets.
-func (s *sharePartition) wantedOf(b batch.Batch, h *batch.Header, x *effort) (wanted []share.Record, ok bool) {
-	if h.Codec() != batch.CodecNone || len(b) > maxFilteredHandOff || !x.renew() {
+// b is damaged, or if the comparison would take too long because b is compressed or large, or the
+// budget is spent. The log may write the header of b at the same time, so only h tells the offsets.
+func (s *sharePartition) wantedOf(b batch.Batch, h *batch.Header, budget *cpuBudget) (wanted []share.Record, ok bool) {
+	if h.Codec() != batch.CodecNone || len(b) > maxFilteredHandOff || !budget.renew() {
 		return nil, false
 	}
-	wanted, err := parseRecords(b, h, readSpan{filter: s.filter, effort: x})
-	return wanted, err == nil && !x.spent
+	wanted, err := parseRecords(b, h, readSpan{filter: s.filter, budget: budget})
+	return wanted, err == nil && !budget.spent
 }
 
 // unread counts the records that a group has not read yet.
@@ -83,7 +83,7 @@ const maxCountBytes = 4 << 20
 // ones.
 func (e *Engine) countUnread(group string, from, to log.Offset) (n unread) {
 	first, config := from, e.GroupConfig(group)
-	span := e.findDelays(readSpan{from: from, to: to, unread: from, effort: newRequestEffort()})
+	span := e.findDelays(readSpan{from: from, to: to, unread: from, budget: newRequestBudget()})
 	if config.Filter != "" && !config.Verdict.Dormant { // the count would tell what the records contain
 		span.filter, _ = filter.Parse(config.Filter) // see setFilter
 	}
@@ -92,7 +92,7 @@ func (e *Engine) countUnread(group string, from, to log.Offset) (n unread) {
 		return n
 	}
 	now := e.Now().UnixMilli()
-	for left := int64(maxCountBytes); span.from < to && left > 0 && !span.effort.spent; {
+	for left := int64(maxCountBytes); span.from < to && left > 0 && !span.budget.spent; {
 		p, err := e.readPiece(span, to)
 		if err != nil {
 			break
@@ -101,7 +101,7 @@ func (e *Engine) countUnread(group string, from, to log.Offset) (n unread) {
 		span.from, left = p.next, left-p.bytes
 	}
 	n.estimate(first, span.from, to)
-	if span.effort.spent {
+	if span.budget.spent {
 		n.records = max(n.records, 1) // with 0, an autoscaler would start no worker
 	}
 	return n

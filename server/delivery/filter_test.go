@@ -116,7 +116,8 @@ func TestHandOffWhileTheLogStamps(t *testing.T) {
 	h := b.Header()
 	h.BaseOffset = 7
 	clear(b[:batch.HeaderLen])
-	if wanted, ok := f.partition().wantedOf(b, &h, &effort{left: handOffEffort}); !ok || len(wanted) != 1 || wanted[0].Offset != 8 {
+	wanted, ok := f.partition().wantedOf(b, &h, &cpuBudget{left: handOffBudget})
+	if !ok || len(wanted) != 1 || wanted[0].Offset != 8 {
 		t.Errorf("wanted: %v, %v", wanted, ok)
 	}
 }

@@ -16,7 +16,7 @@ func (f *fixture) aroundGap(offsets int64) {
 	f.keyed("a")
 	f.must(f.log.plog.Append([]batch.Batch{batch.Gap(1, offsets)}, []log.Epoch{1}, log.FlushNow))
 	f.keyed("b")
-	f.chores()
+	f.indexAll()
 }
 
 func TestAGapDoesNotCountAsWaiting(t *testing.T) {

@@ -7,7 +7,7 @@ import (
 	"balsa/server/share"
 )
 
-// Hand-off gives a new batch to a waiting fetch at once. The entry that locks the records is
+// Hand-off gives a new batch to a waiting fetch at once. The entry that acquires the records is
 // proposed right behind the batch, so one round of replication commits both, and the worker gets
 // its records as soon as a plain consumer would.
 //
@@ -41,9 +41,9 @@ func (e *Engine) HandOff(term raft.Leadership, b batch.Batch, h *batch.Header) {
 	}
 	defer e.mu.Unlock()
 	var took []string
-	x := effort{left: handOffEffort}
+	budget := cpuBudget{left: handOffBudget}
 	for group, f := range e.waiting.candidates() {
-		if s, err := e.update(group); err == nil && e.term == term && e.handTo(s, f, b, h, &x) {
+		if s, err := e.update(group); err == nil && e.term == term && e.handTo(s, f, b, h, &budget) {
 			took = append(took, group)
 		}
 	}
@@ -61,12 +61,14 @@ func isSimple(b batch.Batch, h *batch.Header) bool {
 
 // handTo hands a batch to a fetch, if it is the next one for the group and the fetch can take it.
 // It returns true if the fetch acquired all records. The caller holds e.mu.
-func (e *Engine) handTo(s *sharePartition, f *WaitingFetch, b batch.Batch, h *batch.Header, x *effort) (all bool) {
+func (e *Engine) handTo(
+	s *sharePartition, f *WaitingFetch, b batch.Batch, h *batch.Header, budget *cpuBudget,
+) (all bool) {
 	next := share.Batch{First: h.BaseOffset, Last: h.LastOffset()}
 	count := int(h.Count)
 	if s.filter != nil {
 		var ok bool
-		if next.Records, ok = s.wantedOf(b, h, x); !ok {
+		if next.Records, ok = s.wantedOf(b, h, budget); !ok {
 			return false
 		}
 		if count = len(next.Records); count == 0 {
@@ -113,7 +115,7 @@ func (e *Engine) isNext(s *sharePartition, h *batch.Header) bool {
 // proposal fails at once. The caller holds e.mu.
 func (e *Engine) acquireProposed(s *sharePartition, a *AcquireArgs, b share.Batch, size int) *Delivery {
 	args := e.acquireArgs(s, a)
-	limitRecords(&args, e.fairLimit(s, int(b.Last-b.First)+1))
+	limitRecords(&args, e.fetchLimit(s, int(b.Last-b.First)+1))
 	t := s.leader.Take(args)
 	for from := b.First; from <= b.Last; {
 		next := t.Lock(b, from, b.Last) // one stretch of wanted or unwanted records

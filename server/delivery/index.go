@@ -10,7 +10,7 @@ import (
 )
 
 // Each share partition has an index of the records that wait (package lanes). This file reads the
-// records that the index needs. A fetch does that before it is served, up to a limit. The background
+// records that the index needs. A fetch does that before it acquires, up to a limit. The background
 // reads the rest, and the records that arrive while nobody fetches.
 
 const (
@@ -48,8 +48,8 @@ func (e *Engine) updateIndex(s *sharePartition, changed bool, now time.Time) (li
 	return c.Limits != nil && s.index.SetLimits(c.Limits, now.UnixMilli())
 }
 
-// goal says how far to index. The zero value means as far as the index needs.
-type goal struct {
+// indexScope says how far to index. The zero value means as far as the index needs.
+type indexScope struct {
 	below       log.Offset // all records below this offset
 	firstWanted bool       // up to the first record that the group's filter wants
 	inFlight    bool       // only the keys of the records in flight, if keys have limits
@@ -58,33 +58,33 @@ type goal struct {
 	index *lanes.Index
 }
 
-// lesson is a read for an index.
-type lesson struct {
+// indexRead is a read for an index.
+type indexRead struct {
 	index *lanes.Index // nil: there is nothing to read
 	term  raft.Leadership
 	need  lanes.Need
 	span  readSpan
 }
 
-// nextLesson returns what the index of s has to learn of the records below end. The caller holds
+// nextIndexRead returns the next read that the index of s needs below end. The caller holds
 // e.mu.
-func (e *Engine) nextLesson(s *sharePartition, g goal, end log.Offset) lesson {
+func (e *Engine) nextIndexRead(s *sharePartition, scope indexScope, end log.Offset) indexRead {
 	e.countIndex(s, countStep)
 	now := e.Now().UnixMilli()
 	var need lanes.Need
 	switch {
-	case g.index != nil && g.index != s.index:
-	case g.inFlight:
+	case scope.index != nil && scope.index != s.index:
+	case scope.inFlight:
 		if s.config.Limits != nil {
 			need = s.index.NeedInFlight()
 		}
-	case g.below > 0:
-		need = s.index.NeedBelow(g.below, end, now)
-	case !g.firstWanted || s.leader.Counts().Acquired == 0 && s.index.Empty(now):
+	case scope.below > 0:
+		need = s.index.NeedBelow(scope.below, end, now)
+	case !scope.firstWanted || s.leader.Counts().Acquired == 0 && s.index.Empty(now):
 		need = s.index.Need(end, now)
 	}
 	if need.Kind == lanes.Nothing {
-		return lesson{}
+		return indexRead{}
 	}
 	rules := s.index.Rules()
 	span := readSpan{from: need.From, to: need.To, committed: s.config.ReadCommitted, keys: rules.Keyed(), priorities: rules.Priorities}
@@ -93,17 +93,17 @@ func (e *Engine) nextLesson(s *sharePartition, g goal, end log.Offset) lesson {
 	} else {
 		span.filter, span.unread, span.marks = s.filter, s.leader.End(), true
 	}
-	if need.Kind == lanes.Unread || need.Kind == lanes.Scouted {
+	if need.Kind == lanes.Unread || need.Kind == lanes.Prescanned {
 		span = e.findDelays(span)
 	}
-	return lesson{s.index, e.term, need, span}
+	return indexRead{s.index, e.term, need, span}
 }
 
-// readLesson reads the first piece of a lesson.
-func (e *Engine) readLesson(l *lesson, maxBytes int, x *effort) (scanned, error) {
-	span := l.span
+// readForIndex reads the first piece of an indexRead.
+func (e *Engine) readForIndex(read *indexRead, maxBytes int, budget *cpuBudget) (scanned, error) {
+	span := read.span
 	if span.filter != nil {
-		span.effort = x
+		span.budget = budget
 	}
 	slice, aborted, err := e.Log.Read(span.from, span.to, maxBytes, span.committed)
 	if err != nil {
@@ -116,24 +116,24 @@ func (e *Engine) readLesson(l *lesson, maxBytes int, x *effort) (scanned, error)
 	return e.scan(slice, aborted, span)
 }
 
-// pooledFrom is the size above which the memory of a lesson is reused. Otherwise the heap would grow
-// while a backlog is indexed.
+// pooledFrom is the size above which the memory of an indexRead is reused. Otherwise the heap would
+// grow while a backlog is indexed.
 const pooledFrom = 2 * firstReadBytes
 
-// recycle returns the memory of a lesson to the pool. The caller must not use it afterwards.
+// recycle returns the memory of an indexRead to the pool. The caller must not use it afterwards.
 func (e *Engine) recycle(found *scanned) {
 	if len(found.data) > pooledFrom {
 		e.Turns.buffers.Put(found.data)
 	}
 }
 
-// teach gives the index the records of a lesson. It returns false if it has learnt nothing. The caller
+// feed gives the index the records of an indexRead. It returns false if it has fed none. The caller
 // holds e.mu, and s is up to date.
-func (e *Engine) teach(s *sharePartition, l *lesson, found *scanned) bool {
-	if s.index != l.index || e.term != l.term || len(found.batches) == 0 {
+func (e *Engine) feed(s *sharePartition, read *indexRead, found *scanned) bool {
+	if s.index != read.index || e.term != read.term || len(found.batches) == 0 {
 		return false
 	}
-	e.proposePassed(s, s.index.Feed(l.need, found.batches, e.Now().UnixMilli()))
+	e.proposePassed(s, s.index.Feed(read.need, found.batches, e.Now().UnixMilli()))
 	e.noteUrgent(s)
 	return true
 }
@@ -143,7 +143,7 @@ func (e *Engine) teach(s *sharePartition, l *lesson, found *scanned) bool {
 // Otherwise a queue would keep them until a member fetches. The other groups index them in the
 // background, so that a fetch need not. Call it now and then on the leader of a queue.
 func (e *Engine) PassUnwanted() {
-	x := &effort{left: choreEffort}
+	budget := &cpuBudget{left: housekeepingBudget}
 	for _, group := range e.replicated.ids() {
 		e.mu.Lock()
 		s, err := e.update(group)
@@ -151,11 +151,11 @@ func (e *Engine) PassUnwanted() {
 		if err == nil && !filtered {
 			e.noteUrgent(s)
 			e.proposeHighFrom(s)
-			e.indexLater(s, goal{})
+			e.indexLater(s, indexScope{})
 		}
 		e.mu.Unlock()
 		if filtered {
-			e.indexNow(group, goal{firstWanted: true}, x)
+			e.indexNow(group, indexScope{firstWanted: true}, budget)
 		}
 	}
 }
@@ -173,45 +173,45 @@ func (e *Engine) proposeHighFrom(s *sharePartition) {
 	}
 }
 
-// tendIndex frees the memory of s that no decision frees. The caller holds e.mu.
-func (e *Engine) tendIndex(s *sharePartition) {
+// tidyIndex frees the memory of s that no decision frees. The caller holds e.mu.
+func (e *Engine) tidyIndex(s *sharePartition) {
 	now := e.Now().UnixMilli()
 	e.proposeAll(s, func() share.Change { return s.leader.ForgetCharges(now) })
 	s.index.Tidy(now)
 }
 
-// indexNow indexes records of a group up to a goal. It does nothing while a fetch of the group or the
-// background reads. When x is spent, the work continues in the background.
-func (e *Engine) indexNow(group string, g goal, x *effort) {
-	s, l := e.choreLesson(group, g)
-	if l.index == nil || e.isIndexing(s) {
+// indexNow indexes records of a group within a scope. It does nothing while a fetch of the group or
+// the background reads. When the budget is spent, the work continues in the background.
+func (e *Engine) indexNow(group string, scope indexScope, budget *cpuBudget) {
+	s, read := e.indexReadOf(group, scope)
+	if read.index == nil || e.isIndexing(s) {
 		return
 	}
-	g.index = l.index
-	for bytes, more := 0, x.renew(); more && !x.spent && bytes < maxIndexBytes; {
+	scope.index = read.index
+	for bytes, more := 0, budget.renew(); more && !budget.spent && bytes < maxIndexBytes; {
 		var n int
-		n, more = e.indexPiece(group, g, x)
+		n, more = e.indexPiece(group, scope, budget)
 		bytes += n
 	}
-	if !x.spent && x.left > 0 {
+	if !budget.spent && budget.left > 0 {
 		return
 	}
 	e.mu.Lock()
 	defer e.mu.Unlock()
 	if s, err := e.update(group); err == nil {
-		e.indexLater(s, g)
+		e.indexLater(s, scope)
 	}
 }
 
 // indexBelow is indexNow for the records below an offset. Unless always is set, it reads only for a
 // group with a filter, which has to tell them from unwanted ones.
-func (e *Engine) indexBelow(group string, below log.Offset, always bool, x *effort) {
+func (e *Engine) indexBelow(group string, below log.Offset, always bool, budget *cpuBudget) {
 	e.mu.Lock()
 	s, err := e.update(group)
 	filtered := err == nil && s.filter != nil
 	e.mu.Unlock()
 	if filtered || always {
-		e.indexNow(group, goal{below: below}, x)
+		e.indexNow(group, indexScope{below: below}, budget)
 	}
 }
 
@@ -221,42 +221,42 @@ func (e *Engine) isIndexing(s *sharePartition) bool {
 	return s.indexing
 }
 
-// choreLesson is nextLesson for work that no fetch waits for.
-func (e *Engine) choreLesson(group string, g goal) (*sharePartition, lesson) {
+// indexReadOf locks e.mu and calls nextIndexRead, for work that no fetch waits for.
+func (e *Engine) indexReadOf(group string, scope indexScope) (*sharePartition, indexRead) {
 	e.mu.Lock()
 	defer e.mu.Unlock()
 	s, err := e.update(group)
 	if err != nil || s.config.Verdict.Dormant {
-		return nil, lesson{}
+		return nil, indexRead{}
 	}
-	return s, e.nextLesson(s, g, e.Log.ReadableEnd(s.config.ReadCommitted))
+	return s, e.nextIndexRead(s, scope, e.Log.ReadableEnd(s.config.ReadCommitted))
 }
 
 // indexPiece reads one piece for the index of a group. It returns its size, and false if there is
 // nothing more to do.
-func (e *Engine) indexPiece(group string, g goal, x *effort) (bytes int, more bool) {
-	s, l := e.choreLesson(group, g)
-	if l.index == nil {
+func (e *Engine) indexPiece(group string, scope indexScope, budget *cpuBudget) (bytes int, more bool) {
+	s, read := e.indexReadOf(group, scope)
+	if read.index == nil {
 		return 0, false
 	}
-	if x.done != nil {
+	if budget.done != nil {
 		s.acquiring.Lock() // the fetch that reads may rely on this work in the background
 	} else if !s.acquiring.TryLock() {
 		return 0, false
 	}
 	defer s.acquiring.Unlock()
-	again, l := e.choreLesson(group, g) // a fetch may have read these records meanwhile
-	if again != s || l.index == nil {
+	again, read := e.indexReadOf(group, scope) // a fetch may have read these records meanwhile
+	if again != s || read.index == nil {
 		return 0, false
 	}
-	found, err := e.readLesson(&l, maxReadBytes, x)
+	found, err := e.readForIndex(&read, maxReadBytes, budget)
 	defer e.recycle(&found)
 	if err != nil || e.life.Err() != nil {
 		return 0, false
 	}
 	e.mu.Lock()
 	defer e.mu.Unlock()
-	if again, err := e.update(group); err != nil || again != s || !e.teach(s, &l, &found) {
+	if again, err := e.update(group); err != nil || again != s || !e.feed(s, &read, &found) {
 		return 0, false
 	}
 	if !s.refused() && s.index.Open(e.Now().UnixMilli()) > 0 {
@@ -266,48 +266,51 @@ func (e *Engine) indexPiece(group string, g goal, x *effort) (bytes int, more bo
 }
 
 // indexLater is indexNow in the background, unless that runs for the group already or there is nothing
-// to read. The goroutine ends at the goal, or with the replica. The caller holds e.mu.
-func (e *Engine) indexLater(s *sharePartition, g goal) {
-	if s.indexing || e.life.Err() != nil || e.nextLesson(s, g, e.Log.ReadableEnd(s.config.ReadCommitted)).index == nil {
+// to read. The goroutine ends when the scope is indexed, or with the replica. The caller holds
+// e.mu.
+func (e *Engine) indexLater(s *sharePartition, scope indexScope) {
+	if s.indexing || e.life.Err() != nil ||
+		e.nextIndexRead(s, scope, e.Log.ReadableEnd(s.config.ReadCommitted)).index == nil {
 		return
 	}
-	s.indexing, g.index = true, s.index
+	s.indexing, scope.index = true, s.index
 	filtered := s.filter != nil
 	e.background.Go(func() {
-		learnt := e.indexInTurns(s.group, g, filtered)
+		fed := e.indexThrottled(s.group, scope, filtered)
 		e.mu.Lock()
 		defer e.mu.Unlock()
-		if s.indexing, s.behind = false, false; !learnt {
+		if s.indexing, s.behind = false, false; !fed {
 			return
 		}
-		if now, err := e.update(s.group); err == nil && now == s && s.index == g.index {
+		if now, err := e.update(s.group); err == nil && now == s && s.index == scope.index {
 			e.proposeHighFrom(s)
 			e.wakeNextFetch(s)
 		}
 	})
 }
 
-// indexInTurns calls indexPiece once in each turn, until nothing is left or the replica closes. It
-// returns false if the index has learnt nothing.
-func (e *Engine) indexInTurns(group string, g goal, filtered bool) (learnt bool) {
-	var x effort
+// indexThrottled calls indexPiece once in each time slice, until nothing is left or the replica
+// closes. It returns false if it has fed no records.
+func (e *Engine) indexThrottled(group string, scope indexScope, filtered bool) (fed bool) {
+	var budget cpuBudget
 	step := func(long bool) (more bool) {
-		x = effort{left: turnEffort, done: e.life.Done(), long: long}
-		_, more = e.indexPiece(group, g, &x)
-		learnt = learnt || more
+		budget = cpuBudget{left: timeSlice, done: e.life.Done(), long: long}
+		_, more = e.indexPiece(group, scope, &budget)
+		fed = fed || more
 		return more
 	}
-	lane := &e.Turns.unfiltered
+	cpu := &e.Turns.unfiltered
 	if filtered {
-		lane = &e.Turns.usual
+		cpu = &e.Turns.usual
 	}
 	for more := true; more; {
-		if err := lane.Run(e.life, 0, func() bool { return step(false) }); err != nil || !x.spent || x.compared {
+		err := cpu.Run(e.life, 0, func() bool { return step(false) })
+		if err != nil || !budget.spent || budget.compared {
 			break
 		}
 		if err := e.Turns.long.Run(e.life, 0, func() bool { more = step(true); return false }); err != nil {
 			break
 		}
 	}
-	return learnt
+	return fed
 }

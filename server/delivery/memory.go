@@ -34,8 +34,8 @@ func (m *Memory) Most(asked int) int {
 	return int(min(int64(asked), max(m.limit/memoryParts, 1)))
 }
 
-// Claim is the memory of one share fetch. Only one goroutine may use it at a time. A nil *Claim has
-// no limit.
+// Claim is the memory reservation of one share fetch. Only one goroutine may use it at a time. A
+// nil *Claim has no limit.
 type Claim struct {
 	memory *Memory
 	kept   int64 // bytes of acquired records
@@ -43,7 +43,7 @@ type Claim struct {
 	// The following fields are guarded by memory.mu.
 	held    int64         // kept, and bytes reserved for more
 	wants   int64         // the bytes that Grow refused last; 0: none
-	granted chan struct{} // non-nil while the claim is in the queue
+	granted chan struct{} // non-nil while the reservation is in the queue
 }
 
 // Claim returns a Claim without memory.
@@ -103,8 +103,8 @@ func (c *Claim) ReleaseUnused() {
 	m.grant()
 }
 
-// Queue puts the claim into the queue and returns a channel that is closed when the bytes that Grow
-// refused are reserved. It returns nil if Grow refused none.
+// Queue puts the reservation into the queue and returns a channel that is closed when the bytes
+// that Grow refused are reserved. It returns nil if Grow refused none.
 func (c *Claim) Queue() <-chan struct{} {
 	if c == nil {
 		return nil
@@ -124,7 +124,7 @@ func (c *Claim) Queue() <-chan struct{} {
 	return granted
 }
 
-// Leave removes the claim from the queue. Bytes that were reserved meanwhile stay until
+// Leave removes the reservation from the queue. Bytes that were reserved meanwhile stay until
 // ReleaseUnused.
 func (c *Claim) Leave() {
 	if c == nil {
@@ -148,8 +148,8 @@ func (c *Claim) Release() {
 	c.ReleaseUnused()
 }
 
-// grant reserves memory for the claims in the queue, in order, as long as there is room. The caller
-// holds m.mu.
+// grant reserves memory for the reservations in the queue, in order, as long as there is room. The
+// caller holds m.mu.
 func (m *Memory) grant() {
 	for len(m.queue) > 0 {
 		c := m.queue[0]

@@ -7,7 +7,7 @@ import (
 	"time"
 )
 
-// closed says whether the memory that a claim waits for was granted.
+// closed says whether the memory that a reservation waits for was granted.
 func closed(c <-chan struct{}) bool {
 	select {
 	case <-c:
@@ -21,7 +21,7 @@ func TestMemory(t *testing.T) {
 	m := NewMemory(100)
 	a, b, c, d := m.Claim(), m.Claim(), m.Claim(), m.Claim()
 	if !a.Grow(60) || !a.Grow(1000) {
-		t.Error("a claim that is alone may exceed the limit")
+		t.Error("a reservation that is alone may exceed the limit")
 	}
 	a.Keep(60)
 	a.ReleaseUnused()
@@ -35,7 +35,7 @@ func TestMemory(t *testing.T) {
 	first, second := b.Queue(), c.Queue()
 	third := d.Queue()
 	if third != nil || d.Grow(10) {
-		t.Error("a claim passed those in the queue")
+		t.Error("a reservation passed those in the queue")
 	}
 	third = d.Queue()
 	if closed(first) || closed(second) || closed(third) {
@@ -58,11 +58,11 @@ func TestMemory(t *testing.T) {
 	}
 	var none *Claim
 	if !none.Grow(1<<40) || none.Queue() != nil {
-		t.Error("no claim is no bound")
+		t.Error("no reservation is no bound")
 	}
 }
 
-// Every claim in the queue gets memory in the end, and all memory is released.
+// Every reservation in the queue gets memory in the end, and all memory is released.
 func TestMemoryIsShared(t *testing.T) {
 	const limit = 1000
 	m := NewMemory(limit)
@@ -77,7 +77,7 @@ func TestMemoryIsShared(t *testing.T) {
 					select {
 					case <-c.Queue():
 					case <-time.After(20 * time.Second):
-						t.Error("its turn does not come")
+						t.Error("it gets no memory")
 						return
 					}
 					if rng.IntN(4) == 0 {

@@ -22,9 +22,10 @@ const (
 	// maxOpenBytes bounds the open batches of a node. A partition may take as much as it leaves
 	// free, so there is always room for another.
 	maxOpenBytes = 128 << 20
-	// maxSpareOpenBytes bounds the spare batches of a partition. A batch is spare if it was used only once,
-	// and no key is known to need it again. Without the bound, scattered records would fill the memory.
-	maxSpareOpenBytes = 4 << 20
+	// maxColdBytes bounds the cold batches of a partition. A batch is cold if it was used only
+	// once, and no key is known to need it again. Without the bound, scattered records would fill
+	// the memory.
+	maxColdBytes = 4 << 20
 	// A batch is closed when all its records were sent, or when it was not used for openIdle. If room
 	// is short, it is closed after openCrowded. To close the oldest would not do: turns go round.
 	openIdle    = 5 * time.Second
@@ -39,7 +40,7 @@ type openBatch struct {
 	stored      batch.Batch
 	inflated    *batch.Inflated
 	sent        atomic.Int64 // records in responses
-	spare       bool         // see maxSpareOpenBytes; guarded by openBatches.mu
+	cold        bool         // see maxColdBytes; guarded by openBatches.mu
 	used        time.Time    // guarded by openBatches.mu
 }
 
@@ -82,7 +83,7 @@ func (o *openBatches) find(term raft.Leadership, offset log.Offset, now time.Tim
 	if !found || term != o.term {
 		return nil
 	}
-	o.all[i].used, o.all[i].spare = now, false
+	o.all[i].used, o.all[i].cold = now, false
 	return o.all[i]
 }
 
@@ -105,8 +106,8 @@ func (o *openBatches) add(term raft.Leadership, b *openBatch, now time.Time) {
 		o.term = term
 	}
 	size := b.size()
-	if b.spare {
-		o.closeSpares(maxSpareOpenBytes - size)
+	if b.cold {
+		o.closeCold(maxColdBytes - size)
 	}
 	fits := func() bool { return o.bytes+size <= maxOpenBytes-(o.node.Load()+size) }
 	if !fits() {
@@ -118,14 +119,14 @@ func (o *openBatches) add(term raft.Leadership, b *openBatch, now time.Time) {
 	}
 }
 
-// closeSpares closes spare batches, the least recently used first, until the others have at most so many
-// bytes. The caller holds o.mu.
-func (o *openBatches) closeSpares(most int64) {
+// closeCold closes cold batches, the least recently used first, until the others have at most so
+// many bytes. The caller holds o.mu.
+func (o *openBatches) closeCold(most int64) {
 	for {
 		var oldest *openBatch
 		var bytes int64
 		for _, b := range o.all {
-			if !b.spare {
+			if !b.cold {
 				continue
 			}
 			if bytes += b.size(); oldest == nil || b.used.Before(oldest.used) {
@@ -168,7 +169,7 @@ func (o *openBatches) closeIf(closes func(*openBatch) bool) {
 // reopen adds the open batch with an offset to the pieces of an acquisition. It returns false if there
 // is none, or no memory for it. The caller holds Engine.mu.
 func (a *acquisition) reopen(offset log.Offset) bool {
-	if !a.index.Rules().Fair || a.args.MinBytes > 1 || a.pieces.bytes >= a.args.MaxBytes+maxSpareBytes {
+	if !a.index.Rules().Fair || a.args.MinBytes > 1 || a.pieces.bytes >= a.args.MaxBytes+maxExcessBytes {
 		return false
 	}
 	b := a.engine.open.find(a.term, offset, a.engine.Now())
@@ -216,15 +217,15 @@ func (a *acquisition) inflate(piece *scanned, i int, n int64) (*batch.Inflated, 
 	e, open := a.engine, piece.open
 	if open == nil {
 		stored, b := batch.Batch(piece.batch(i)), piece.batches[i]
-		spare := !a.fetch.Revisits(b)
-		if spare && a.pieces.bytes > maxSpareOpenBytes { // its other batches would take this one's place
+		cold := !a.fetch.Revisits(b)
+		if cold && a.pieces.bytes > maxColdBytes { // its other batches would take this one's place
 			return stored.Inflate(batch.DefaultMaxInflate, func(*batch.Record) {})
 		}
 		var err error
 		if open, err = openStored(stored, b); err != nil {
 			return nil, err
 		}
-		open.spare = spare
+		open.cold = cold
 		e.open.add(a.term, open, e.Now())
 	}
 	if open.sent.Add(n) >= int64(len(open.Records)) {

@@ -67,7 +67,7 @@ type Windows struct {
 func (e *Engine) Windows() Windows {
 	w := Windows{Start: math.MaxInt64}
 	for _, group := range e.replicated.ids() {
-		if e.verdict(group).Dormant {
+		if e.rightsOf(group).Dormant {
 			w.Dormant = append(w.Dormant, group)
 		}
 	}
@@ -150,10 +150,10 @@ func IsChange(payload []byte) bool {
 // gets no second chance when the filter changes. Groups without a filter pass the gaps that their index
 // knows, which Depths would count as waiting.
 func (e *Engine) PassStalled() {
-	x := &effort{left: choreEffort}
+	budget := &cpuBudget{left: housekeepingBudget}
 	for _, group := range e.replicated.ids() {
 		if e.passStalled(group) {
-			e.indexNow(group, goal{below: e.Log.HighWatermark()}, x)
+			e.indexNow(group, indexScope{below: e.Log.HighWatermark()}, budget)
 		}
 	}
 }

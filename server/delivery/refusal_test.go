@@ -66,9 +66,9 @@ func TestRefusedDelayEndsTheBackground(t *testing.T) {
 		f.engine.Delay = func() time.Duration { return time.Hour }
 		f.produce("a")
 		f.engine.Log = &refusingLog{fakeLog: f.log}
-		f.chores()
+		f.indexAll()
 		f.engine.Log = f.log
-		if f.chores(); f.engine.Depths()[0].Delayed != 1 {
+		if f.indexAll(); f.engine.Depths()[0].Delayed != 1 {
 			t.Errorf("when the log takes proposals again: %+v", f.engine.Depths())
 		}
 	})

@@ -8,7 +8,8 @@ import (
 	"balsa/server/share"
 )
 
-// A leader needs less than 10 bytes for a record with a far delay of its own, for both its windows.
+// A leader needs less than 10 bytes for a record with a long delay of its own, for both its
+// windows.
 func TestMemoryOfDelays(t *testing.T) {
 	const parts, perPart, year = 1000, 1000, 365 * 24 * 3600_000
 	liveHeap := func() int64 {

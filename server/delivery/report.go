@@ -16,7 +16,7 @@ const maxReportedKey = 256
 // Report says why messages of a group wait. It names up to maxKeys keys, and reads one record for
 // each. Errors are those of Progress.
 func (e *Engine) Report(group string, maxKeys int) (keylimit.Report, error) {
-	e.indexPiece(group, goal{}, &effort{left: requestEffort}) // the records that have just arrived
+	e.indexPiece(group, indexScope{}, &cpuBudget{left: requestBudget}) // the records that have just arrived
 	e.mu.Lock()
 	s, err := e.update(group)
 	if err != nil || s.config.Verdict.Dormant { // a report would tell what the records contain

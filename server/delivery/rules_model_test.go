@@ -86,7 +86,7 @@ func (m *rulesModel) run() {
 		case n < 55:
 			m.fetch([]int{1, 2, 3, 10, 120}[m.IntN(5)])
 		case n < 82:
-			m.settle()
+			m.acknowledgeSome()
 		case n < 92:
 			m.pass(m.Int64N(1500))
 		case n < 95:
@@ -259,7 +259,7 @@ func (m *rulesModel) checkLeft(got []int, most int, early bool) {
 	}
 }
 
-func (m *rulesModel) settle() {
+func (m *rulesModel) acknowledgeSome() {
 	from := m.IntN(len(m.messages) + 1)
 	for o, left := from/2, 1+m.IntN(30); o < len(m.messages) && left > 0; o++ {
 		msg := &m.messages[o]

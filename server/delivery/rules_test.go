@@ -231,9 +231,9 @@ func TestLimitInFlight(t *testing.T) {
 	w := f.wait("m")
 	f.limit(keylimit.ConfigInFlight+"=2", keylimit.ConfigInFlight+keylimit.For+"b=none")
 	if f.engine.PassUnwanted(); woken(w) != 1 {
-		t.Error("the exception wakes no fetch")
+		t.Error("the override wakes no fetch")
 	}
-	f.want("with an exception", f.acquire("m", 9), "6/1")
+	f.want("with an override", f.acquire("m", 9), "6/1")
 }
 
 func TestRate(t *testing.T) {
@@ -284,7 +284,7 @@ func TestNewLeaderCorrectsAWrongClock(t *testing.T) {
 	f.want("a minute later", f.acquire("m", 9), "1/1", "2/1")
 }
 
-func TestFarDelay(t *testing.T) {
+func TestLongDelay(t *testing.T) {
 	const year = 365 * 24 * time.Hour
 	f := newFixture(t)
 	f.write(nil, withHeader(message("", ""), DelayHeader, strconv.FormatInt(year.Milliseconds(), 10)))
@@ -297,8 +297,8 @@ func TestFarDelay(t *testing.T) {
 	f.want("a year later", f.acquire("m", 1), "0/1")
 }
 
-// writeRepetition writes an offset without a record, as a repeated message leaves it.
-func (f *fixture) writeRepetition() {
+// writeDuplicate writes an offset without a record, as a repeated message leaves it.
+func (f *fixture) writeDuplicate() {
 	f.t.Helper()
 	b, err := batch.BuildRecords([]batch.Record{message("", "repeated")}, batch.BuildOptions{})
 	f.must(err)
@@ -311,7 +311,7 @@ func TestCancel(t *testing.T) {
 	f := newFixture(t)
 	f.config.Policy.Ordered = true
 	f.write(nil, withHeader(message("k", ""), DelayHeader, "60000"), message("k", ""))
-	f.writeRepetition()
+	f.writeDuplicate()
 	f.want("behind a delayed record", f.acquire("m", 9))
 	for _, c := range []struct {
 		offset log.Offset
@@ -333,7 +333,7 @@ func TestCancelKeepsTheCountsOfEarlierOffsets(t *testing.T) {
 	} {
 		f := newFixture(t)
 		f.write(nil, first)
-		f.writeRepetition()
+		f.writeDuplicate()
 		f.produce("cancelled")
 		d, err := f.engine.Cancel(group, 2)
 		f.must(err)

@@ -17,8 +17,8 @@ import (
 	"balsa/server/share"
 )
 
-// chores lets the background index all records. It needs a bubble of synctest.
-func (f *fixture) chores() {
+// indexAll lets the background index all records. It needs a bubble of synctest.
+func (f *fixture) indexAll() {
 	f.engine.PassUnwanted()
 	time.Sleep(time.Second)
 	synctest.Wait()
@@ -41,7 +41,7 @@ func TestNewLeaderReachesItsBacklog(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		f := newFixture(t)
 		f.many(20_000, message("", strings.Repeat("x", 500)))
-		f.chores()
+		f.indexAll()
 		f.failover()
 		old := 0
 		for range 300 {
@@ -84,17 +84,17 @@ func TestHighPriorityThatCameBackOutlastsAFailover(t *testing.T) {
 			if how == "released" {
 				f.write(nil, at(priority.High))
 				f.want("first", f.acquire("m", 1), "50000/1")
-				f.chores()
+				f.indexAll()
 				f.acknowledge("m", share.Release, 50000, 50000, false)
 			} else {
 				f.write(nil, withHeader(at(priority.High), DelayHeader, "1000"))
-				f.chores()
+				f.indexAll()
 				f.advance(time.Second)
 			}
-			f.chores()
-			f.chores()
+			f.indexAll()
+			f.indexAll()
 			f.failover()
-			f.chores()
+			f.indexAll()
 			if got := f.acquire("m", 1); !strings.HasPrefix(got[0], "50000/") {
 				t.Errorf("%s: got %v", how, got)
 			}
@@ -115,7 +115,7 @@ func TestLevelEarnsNoTurnsWhileItIsEmpty(t *testing.T) {
 	}
 }
 
-func TestScoutedRecordsAreIndexedOnce(t *testing.T) {
+func TestPrescannedRecordsAreIndexedOnce(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		f := newFixture(t)
 		f.config.Fair = true
@@ -129,9 +129,9 @@ func TestScoutedRecordsAreIndexedOnce(t *testing.T) {
 		}
 		f.many(5000, message("a", ""))
 		f.many(3000, withHeader(message("b", ""), priority.Header, "high"))
-		f.chores()
+		f.indexAll()
 		f.failover()
-		f.chores()
+		f.indexAll()
 		time.Sleep(time.Minute)
 		r, _ := f.engine.Report(group, 0)
 		if made.Load() > 3 || r.High != 3000 {
@@ -205,7 +205,7 @@ func TestNewFilterAppliesBeforeADelayedRecord(t *testing.T) {
 		f := newFixture(t)
 		f.many(3, withHeader(message("", ""), "v", "no"))
 		f.write(nil, withHeader(withHeader(message("", ""), "v", "no"), DelayHeader, "60000"))
-		f.chores()
+		f.indexAll()
 		f.reconfigure(func(c *GroupConfig) { c.Filter = `{"v": ["yes"]}` })
 		f.want("nobody has fetched before the filter", f.acquire("m", 9))
 	})
@@ -262,7 +262,7 @@ func TestReportLeavesOutCancelledRecords(t *testing.T) {
 	}
 }
 
-func TestRecordsBehindManyFarDelaysExpire(t *testing.T) {
+func TestRecordsBehindManyLongDelaysExpire(t *testing.T) {
 	f := newFixture(t)
 	f.many(130_000, withHeader(message("", ""), DelayHeader, fmt.Sprint((365*24*time.Hour).Milliseconds())))
 	f.many(1, message("", ""))
@@ -282,8 +282,8 @@ func TestNewFilterAppliesBeforeAnUrgentRecord(t *testing.T) {
 	f.want("no worker has received them", f.acquire("m", 9))
 }
 
-// The time to live of a far record begins when it is due, whoever leads then.
-func TestFarDelayExpiresAfterItIsDue(t *testing.T) {
+// The time to live of a long-delayed record begins when it is due, whoever leads then.
+func TestLongDelayExpiresAfterItIsDue(t *testing.T) {
 	const day = 24 * time.Hour
 	f := newFixture(t)
 	f.write(nil, withHeader(message("", ""), DelayHeader, fmt.Sprint((30*day).Milliseconds())), message("", ""))

@@ -53,9 +53,9 @@ type readSpan struct {
 	onlyDates  bool           // ignore delays that count from the receipt of a record
 	now        int64          // in ms since 1970
 	longest    int64          // delay, in ms
-	leaps      []leap         // of the clock, until now
+	jumps      []clockJump    // of the clock, until now
 	filter     *filter.Policy // leave out records that it does not match; nil: none
-	effort     *effort        // limits the comparisons with filter
+	budget     *cpuBudget     // limits the comparisons with filter
 	unread     log.Offset     // filter leaves out records from here on
 	buffer     []byte         // empty, with room for the batches; nil: scan makes one
 	checker    *Engine        // logs invalid delays and priorities; set with delays
@@ -68,7 +68,7 @@ func (s *readSpan) empty() bool { return s.from >= s.to }
 func (e *Engine) findDelays(s readSpan) readSpan {
 	now := e.Now()
 	if s.delays, s.now = e.IsQueue(), now.UnixMilli(); s.delays {
-		s.delay, s.leaps = e.Delay().Milliseconds(), e.leaps.until(now)
+		s.delay, s.jumps = e.Delay().Milliseconds(), e.jumps.until(now)
 		s.longest, s.checker = e.longestDelay().Milliseconds(), e
 	}
 	return s
@@ -84,7 +84,8 @@ type scanned struct {
 
 // scan splits a slice that was read for span into batches. It marks the offsets to skip:
 // transaction markers, aborted transactions, and holes that compaction has left. An empty slice
-// means that all of span is a hole. The result ends before a record that span.effort does not allow.
+// means that all of span is a hole. The result ends before a record that span.budget does not
+// allow.
 func (e *Engine) scan(s log.Slice, aborted []log.AbortedTxn, span readSpan) (scanned, error) {
 	data, err := s.AppendTo(span.buffer)
 	if err != nil {
@@ -123,8 +124,8 @@ func (e *Engine) scan(s log.Slice, aborted []log.AbortedTxn, span readSpan) (sca
 				return scanned{}, err
 			}
 		}
-		if span.effort.isSpent() {
-			if parsed.Last = span.effort.stop - 1; parsed.Last >= max(parsed.First, span.from) {
+		if span.budget.isSpent() {
+			if parsed.Last = span.budget.stop - 1; parsed.Last >= max(parsed.First, span.from) {
 				found.add(parsed, at)
 			}
 			break
@@ -192,17 +193,18 @@ func roomForRecords(h *batch.Header) []share.Record {
 }
 
 // parseRecords returns the offset of each record in a batch that span wants, with the properties
-// that span asks for. h is the header of b. It stops when span.effort is spent.
+// that span asks for. h is the header of b. It stops when span.budget is spent.
 func parseRecords(b batch.Batch, h *batch.Header, span readSpan) ([]share.Record, error) {
 	received := span.receivedAt(h.MaxTimestamp) // in a queue, the broker writes the time of receipt there
 	out := roomForRecords(h)                    // not nil, which would mean that every offset has a record
 	r := b.RecordsBehind(h, batch.DefaultMaxInflate)
 	defer r.Close()
-	for !span.effort.isSpent() && r.Next() {
+	for !span.budget.isSpent() && r.Next() {
 		rec := r.Record()
 		found := share.Record{Offset: rec.Offset}
-		found.Unwanted = span.filter != nil && (span.marks || rec.Offset >= span.unread) && rec.Offset >= span.from && !span.effort.wants(span.filter, &rec)
-		if found.Unwanted && rec.Offset >= span.unread || span.effort.isSpent() {
+		found.Unwanted = span.filter != nil && (span.marks || rec.Offset >= span.unread) && rec.Offset >= span.from &&
+			!span.budget.wants(span.filter, &rec)
+		if found.Unwanted && rec.Offset >= span.unread || span.budget.isSpent() {
 			continue
 		}
 		if span.keys {
@@ -289,8 +291,8 @@ func (e *Engine) readPiece(span readSpan, to log.Offset) (piece, error) {
 	if p.next <= span.from || p.next > to {
 		p.next = to // the log has nothing more before to, or the last batch ends after it
 	}
-	if span.effort.isSpent() {
-		p.next = min(p.next, span.effort.stop)
+	if span.budget.isSpent() {
+		p.next = min(p.next, span.budget.stop)
 	}
 	next := span.from
 	for _, b := range found.batches {

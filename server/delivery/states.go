@@ -11,13 +11,13 @@ import (
 )
 
 const (
-	// maxListedRuns bounds the runs in an answer of States.
+	// maxListedRuns bounds the runs in a response of States.
 	maxListedRuns = 500
 	// maxVisitedRuns bounds the runs that States looks at. They take a few milliseconds.
 	maxVisitedRuns = 200_000
 )
 
-// States returns the states of a group's records from an offset on, and locks none of them. It
+// States returns the states of a group's records from an offset on, and acquires none of them. It
 // reads at most one piece of the log. The Holder of a run is a member id. For a group without a
 // state on this partition no record is done.
 //
@@ -50,7 +50,7 @@ type listing struct {
 
 func (e *Engine) newListing(q queueing.StateQuery) (*listing, error) {
 	l := &listing{engine: e, only: q.Only}
-	l.span = e.findDelays(readSpan{to: e.Log.HighWatermark(), effort: newRequestEffort()})
+	l.span = e.findDelays(readSpan{to: e.Log.HighWatermark(), budget: newRequestBudget()})
 	e.mu.Lock()
 	defer e.mu.Unlock()
 	switch s, err := e.update(q.Group); {
@@ -82,7 +82,7 @@ func (l *listing) list() {
 	l.listRun(share.Run{Last: l.span.to - 1, State: share.Available})
 }
 
-// listRun lists a run from l.next on. It returns false if the answer ends within the run.
+// listRun lists a run from l.next on. It returns false if the response ends within the run.
 func (l *listing) listRun(r share.Run) bool {
 	untouched := r.State == share.Available && r.Until == 0 && r.DeliveryCount == 0
 	for last := min(r.Last, l.span.to-1); l.next <= last; {
@@ -113,7 +113,9 @@ func (l *listing) read() bool {
 		if errors.Is(l.err, kerr.OffsetOutOfRange) { // the records were deleted just now
 			l.next, l.err = max(l.next, l.engine.Log.LogStart()), nil
 		} else if l.err == nil && l.piece.next <= l.next { // the filter is too costly for this record
-			l.runs = append(l.runs, queueing.StateRun{First: int64(l.next), Last: int64(l.next), State: queueing.UnknownState})
+			l.runs = append(l.runs, queueing.StateRun{
+				First: int64(l.next), Last: int64(l.next), State: queueing.UnknownState,
+			})
 			l.next++
 		}
 	}
@@ -145,7 +147,7 @@ func (p *piece) firstRun(r share.Run, now int64) share.Run {
 	return r
 }
 
-// add adds a run to the answer if it is wanted, and moves l.next. A record with an error is a run
+// add adds a run to the response if it is wanted, and moves l.next. A record with an error is a run
 // by itself, so add may take only the beginning of r.
 func (l *listing) add(r share.Run) {
 	run := queueing.StateRun{First: int64(r.First), Deliveries: int(r.DeliveryCount)}

@@ -14,7 +14,7 @@ import (
 	"balsa/server/share"
 )
 
-// states returns a line for each record that States lists, from all of its answers.
+// states returns a line for each record that States lists, from all of its responses.
 func (f *fixture) states(only queueing.State) (lines []string) {
 	f.t.Helper()
 	for q := (queueing.StateQuery{Group: group, Only: only}); q.From < int64(f.log.HighWatermark()); {

@@ -11,7 +11,7 @@ func (e *Engine) Urgent(group string) bool {
 	if seen := e.urgentSeen.Load(); seen == 0 || e.Now().Sub(time.UnixMilli(seen)) > urgentMemory {
 		return false
 	}
-	e.indexPiece(group, goal{}, &effort{left: requestEffort}) // the records that have just arrived
+	e.indexPiece(group, indexScope{}, &cpuBudget{left: requestBudget}) // the records that have just arrived
 	e.mu.Lock()
 	defer e.mu.Unlock()
 	s, err := e.update(group)

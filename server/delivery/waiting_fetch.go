@@ -160,7 +160,7 @@ const UnknownBytes = math.MaxInt64
 // become readable.
 func (e *Engine) Committed(bytes int64) { e.waiting.onCommit(bytes) }
 
-// WakeAll wakes all waiting fetches, because their answers may have changed: after a change of
+// WakeAll wakes all waiting fetches, because their responses may have changed: after a change of
 // leadership or of the log start offset.
 func (e *Engine) WakeAll() { e.waiting.wakeAll("") }
 

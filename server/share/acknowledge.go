@@ -15,12 +15,13 @@ var (
 	ErrInvalidRequest = errors.New("invalid acknowledgement")
 )
 
-// AckType is a member's verdict on a record. The values up to Renew are those of Kafka's protocol.
+// AckType is a member's decision about a record. The values up to Renew are those of Kafka's
+// protocol.
 type AckType uint8
 
 // The types of acknowledgement.
 const (
-	Gap     AckType = iota // the offset has no record: archived without a dead letter
+	Gap     AckType = iota // the offset has no record: discarded without a dead letter
 	Accept                 // processed
 	Release                // deliver it again, unless the delivery limit is reached
 	Reject                 // never deliver it again

@@ -19,7 +19,7 @@ type Record struct {
 type Batch struct {
 	First, Last Offset // inclusive
 	// Skip marks offsets without records for consumers: control markers, aborted transactions,
-	// gaps. They are archived.
+	// gaps. They are discarded.
 	Skip bool
 	// Records lists the batch's records in ascending order. Offsets that it leaves out are gaps. If
 	// it is nil, every offset has a record without a key or delay.
@@ -46,7 +46,7 @@ type AcquireArgs struct {
 	Others bool
 	// Batches are only for the deprecated Acquire.
 	// They were read from the log starting at the offset that NextFetch returned, in ascending
-	// order. Offsets between two batches do not exist and are archived. A gap before the first
+	// order. Offsets between two batches do not exist and are discarded. A gap before the first
 	// batch or after the last one must be passed as a Batch with Skip. If the first batch begins
 	// above End, it was read for an earlier Leader, and nothing is acquired.
 	Batches []Batch
@@ -59,7 +59,7 @@ type Acquisition struct {
 	FirstSecond   uint32 // see Run
 }
 
-// Acquire locks records for a member: those of args.Batches that are Available, and those beyond
+// Acquire acquires records for a member: those of args.Batches that are Available, and those beyond
 // End. A new record that is delayed, or that waits for an earlier record of its key, enters the
 // window as Available. Decided records and records of other members are skipped.
 //
@@ -72,7 +72,7 @@ type Acquisition struct {
 // fill its request, and leaves the others to other members.
 // Records that failed often are isolated as in Take.
 //
-// Deprecated: The broker chooses records itself, and locks them with Take.
+// Deprecated: The broker selects records itself, and acquires them with Take.
 func (l *Leader) Acquire(args AcquireArgs) ([]Acquisition, Change) {
 	a := l.beginAcquiring(args)
 	if _, _, needed := l.NeedsKeys(args.Policy); needed {
@@ -83,7 +83,7 @@ func (l *Leader) Acquire(args AcquireArgs) ([]Acquisition, Change) {
 	}
 	a.chooseKeys()
 	for i, b := range args.Batches {
-		if a.taken >= int64(args.MaxRecords) || a.stopped {
+		if a.count >= int64(args.MaxRecords) || a.stopped {
 			break
 		}
 		if i > 0 {
@@ -120,8 +120,8 @@ type acquiring struct {
 	decision
 	args      AcquireArgs
 	until     int64 // end of the new locks
-	taken     int64
-	limit     int64 // of taken
+	count     int64
+	limit     int64 // of count
 	isolating bool  // the result has isolated records, and limit is set for them
 	stopped   bool
 	acquired  []Acquisition
@@ -163,12 +163,12 @@ func (a *acquiring) acquireWhole(b Batch) {
 			return
 		}
 		if r.ready() {
-			a.take(b, r)
+			a.acquireRun(b, r)
 		}
 	}
 	if first := max(b.First, a.p.end); first <= b.Last && !a.stopped {
 		if a.stopped = a.full(a.args.Policy); !a.stopped {
-			a.take(b, Run{First: first, Last: b.Last})
+			a.acquireRun(b, Run{First: first, Last: b.Last})
 		}
 	}
 }
@@ -202,7 +202,7 @@ func (a *acquiring) acquireOne(b Batch, r Record) {
 			deliverable = keys.free.Has(r.Offset) && a.isChosen(r.Key) || deliverable && a.continues(r)
 		}
 		if deliverable {
-			a.takeOne(b, r, at.withRange(r.Offset, r.Offset))
+			a.acquireRecord(b, r, at.withRange(r.Offset, r.Offset))
 		}
 		return
 	}
@@ -223,12 +223,12 @@ func (a *acquiring) acquireOne(b Batch, r Record) {
 	if waits {
 		a.set(waiting)
 	} else {
-		a.takeOne(b, r, waiting)
+		a.acquireRecord(b, r, waiting)
 	}
 }
 
-// take acquires a run, or the part of it that fits the limits.
-func (a *acquiring) take(b Batch, r Run) {
+// acquireRun acquires a run, or the part of it that fits the limits.
+func (a *acquiring) acquireRun(b Batch, r Run) {
 	if !a.isolate(b, r.DeliveryCount) {
 		a.stopped = true
 		return
@@ -247,7 +247,7 @@ func (a *acquiring) take(b Batch, r Run) {
 	}
 	r.DeliveryCount = min(r.DeliveryCount, math.MaxInt16-1) + 1
 	a.set(r)
-	a.taken += n
+	a.count += n
 	a.add(b, Acquisition{r.First, r.Last, r.DeliveryCount, r.FirstSecond})
 	if a.room() == 0 {
 		a.stopped = true
@@ -256,7 +256,7 @@ func (a *acquiring) take(b Batch, r Run) {
 
 // room returns how many more records can be acquired.
 func (a *acquiring) room() int64 {
-	return max(min(a.limit-a.taken, int64(a.args.Policy.MaxLocks)-a.p.counts.Acquired), 0)
+	return max(min(a.limit-a.count, int64(a.args.Policy.MaxLocks)-a.p.counts.Acquired), 0)
 }
 
 // isolate lowers the limit if a record is to be isolated. It returns false if the record must wait
@@ -267,7 +267,7 @@ func (a *acquiring) isolate(b Batch, delivered int16) bool {
 		return true
 	}
 	alone := delivered >= a.args.Policy.DeliveryLimit-1
-	if (a.taken > 0 || a.args.Others) && (alone || !a.isolating) {
+	if (a.count > 0 || a.args.Others) && (alone || !a.isolating) {
 		return false
 	}
 	if !a.isolating {

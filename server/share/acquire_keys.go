@@ -55,11 +55,11 @@ func (a *acquiring) continues(r Record) bool {
 	return ok && before == taken.last
 }
 
-// takeOne acquires a record if it fits the limits.
-func (a *acquiring) takeOne(b Batch, r Record, at Run) {
-	before := a.taken
-	a.take(b, at)
-	if a.taken > before && r.Key != 0 && a.sequences != nil {
+// acquireRecord acquires a record if it fits the limits.
+func (a *acquiring) acquireRecord(b Batch, r Record, at Run) {
+	before := a.count
+	a.acquireRun(b, at)
+	if a.count > before && r.Key != 0 && a.sequences != nil {
 		a.sequences[r.Key] = sequence{last: r.Offset, n: a.sequences[r.Key].n + 1}
 	}
 }

@@ -7,7 +7,7 @@ import "encoding/binary"
 const maxChunkRuns = 32
 
 // A window with manyDelays delayed records has chunks of up to largeChunkRuns. Most of its runs do
-// not change for long, and a chunk with its places in the trees costs a leader some 200 bytes.
+// not change for long, and a chunk with its entries in the trees costs a leader some 200 bytes.
 const (
 	manyDelays     = 1 << 18
 	largeChunkRuns = 150
@@ -30,7 +30,7 @@ func (p *Partition) chunkRuns() int {
 	return maxChunkRuns
 }
 
-// chunk packs neighbouring runs into a few bytes each. Fair turns and delays can give every record
+// chunk packs neighbouring runs into a few bytes each. Fair queues and delays can give every record
 // a run of its own, and a Run has 56 bytes. A chunk never changes, so clones share it. Its bytes are
 // never stored.
 type chunk struct {
@@ -77,17 +77,18 @@ const (
 )
 
 // A single record that waits for its first delivery is packed into five bytes if its time is far
-// from the one before. They have packedFar in place of a State, and the distance above it.
+// from the one before. They have packedWide in place of a State, and the distance above it.
 const (
-	packedFar = 0x07
-	leastFar  = 1 << 27 // ms; a smaller distance has a varint of up to four bytes
-	mostFar   = 1 << 36 // ms, two years
+	packedWide = 0x07
+	minWide    = 1 << 27 // ms; a smaller distance has a varint of up to four bytes
+	maxWide    = 1 << 36 // ms, two years
 )
 
-// isFar reports whether a run whose time has a distance from the one before is packed as packedFar.
-func isFar(r *Run, distance int64) bool {
+// isWide reports whether a run whose time has a distance from the one before is packed as
+// packedWide.
+func isWide(r *Run, distance int64) bool {
 	distance = max(distance, -distance)
-	return leastFar <= distance && distance < mostFar && *r == Run{First: r.First, Last: r.First, Until: r.Until}
+	return minWide <= distance && distance < maxWide && *r == Run{First: r.First, Last: r.First, Until: r.Until}
 }
 
 // pack returns the chunk of runs that follow each other.
@@ -106,8 +107,8 @@ func pack(runs []Run) chunkAt {
 			b, flags = binary.AppendUvarint(b, uint64(uint16(r.DeliveryCount))|uint64(r.Reason)<<16), flags|packedCount
 		}
 		if r.Until != 0 {
-			if distance := r.Until - before.Until; isFar(r, distance) {
-				b, flags = binary.LittleEndian.AppendUint32(b, uint32(distance>>5)), byte(distance<<3)|packedFar
+			if distance := r.Until - before.Until; isWide(r, distance) {
+				b, flags = binary.LittleEndian.AppendUint32(b, uint32(distance>>5)), byte(distance<<3)|packedWide
 			} else {
 				b, flags = binary.AppendVarint(b, distance), flags|packedUntil
 			}
@@ -167,7 +168,7 @@ func (u *unpacker) read(r *Run) bool {
 	}
 	flags := u.packed[u.at]
 	u.at++
-	if flags&packedState == packedFar {
+	if flags&packedState == packedWide {
 		high := int32(binary.LittleEndian.Uint32([]byte(u.packed[u.at : u.at+4])))
 		u.until += int64(high)<<5 | int64(flags>>3)
 		*r = Run{First: u.next, Last: u.next, Until: u.until}

@@ -5,11 +5,11 @@ import (
 	"testing"
 )
 
-// Times come back exactly, at both limits of packedFar and in both directions.
-func TestPackFarTimes(t *testing.T) {
+// Times come back exactly, at both limits of packedWide and in both directions.
+func TestPackDistantTimes(t *testing.T) {
 	const base = 1 << 41
 	for distance, size := range map[int64]int{
-		leastFar - 1: 5, leastFar: 5, leastFar + 31: 5, mostFar - 1: 5, mostFar: 7,
+		minWide - 1: 5, minWide: 5, minWide + 31: 5, maxWide - 1: 5, maxWide: 7,
 	} {
 		for _, until := range []int64{base + distance, base - distance} {
 			runs := []Run{{Until: base}, {First: 1, Last: 1, Until: until}}
@@ -24,9 +24,9 @@ func TestPackFarTimes(t *testing.T) {
 	}
 	others := []Run{
 		{Until: base},
-		{First: 1, Last: 2, Until: base + leastFar},
+		{First: 1, Last: 2, Until: base + minWide},
 		{First: 3, Last: 3, Until: base, DeliveryCount: 1},
-		{First: 4, Last: 4, Until: base + leastFar, State: Acquired, Member: "m"},
+		{First: 4, Last: 4, Until: base + minWide, State: Acquired, Member: "m"},
 	}
 	if got := pack(others).appendRuns(nil); !slices.Equal(got, others) {
 		t.Errorf("%+v is unpacked as %+v", others, got)

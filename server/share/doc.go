@@ -44,9 +44,10 @@
 //     There are two exceptions: a reset of the window starts the delivery counts anew, and the
 //     counts stop at 32,767.
 //
-// The host chooses the records that Take locks. So order by key, fair queues, limits by key and
+// The host selects the records that Take acquires. So order by key, fair queues, per-key limits and
 // priorities are the promises of the broker's index, server/internal/lanes. The tests of this
-// package acquire through that index. Acquire, which chooses in the order of the log, is deprecated.
+// package acquire through that index. Acquire, which selects in the order of the log, is
+// deprecated.
 //
 // Times are in milliseconds since 1970. Locks and delays end in Tick only. After the end of its
 // lock, a record can at most be accepted (Leader.Acknowledge). Other members get it only after the

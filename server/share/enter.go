@@ -13,7 +13,7 @@ type EnterArgs struct {
 }
 
 // Enter takes new records into the window without delivering them. They become Available, and
-// offsets without a record are archived. So the group passes records that the host has left out of
+// offsets without a record are discarded. So the group passes records that the host has left out of
 // Batches, although nobody fetches. Enter also stops where Policy limits the window.
 //
 // Deprecated: Use Leader.Skip and Leader.Delay.
@@ -47,7 +47,7 @@ func (e *entering) enter(b Batch) (more bool) {
 		if r.Offset < e.p.end {
 			continue
 		}
-		e.archiveUpTo(r.Offset - 1)
+		e.discardUpTo(r.Offset - 1)
 		if e.entered >= e.args.Limit || e.full(e.args.Policy) || e.p.counts.waiting() >= int64(e.args.Policy.MaxWindow) {
 			return false
 		}
@@ -58,12 +58,12 @@ func (e *entering) enter(b Batch) (more bool) {
 		e.set(run)
 		e.entered++
 	}
-	e.archiveUpTo(b.Last)
+	e.discardUpTo(b.Last)
 	return true
 }
 
-// archiveUpTo archives the offsets from End on.
-func (e *entering) archiveUpTo(last Offset) {
+// discardUpTo discards the offsets from End on.
+func (e *entering) discardUpTo(last Offset) {
 	if first := e.p.end; first <= last {
 		e.set(Run{First: first, Last: last, State: Archived})
 	}

@@ -51,7 +51,7 @@ func (l *Leader) Archiving(limit int) []Run {
 	return runs
 }
 
-// DeadLettersWritten archives records after their dead letters were written. Records that are no
+// DeadLettersWritten discards records after their dead letters were written. Records that are no
 // longer Archiving are skipped.
 func (l *Leader) DeadLettersWritten(runs []Run) Change {
 	d := decision{Leader: l}
@@ -67,23 +67,23 @@ func (l *Leader) DeadLettersWritten(runs []Run) Change {
 }
 
 // ExpireBelow gives up the Available records below an offset because their retention is over. That
-// includes records beyond the window. Records in spared, which is in ascending order, are kept.
+// includes records beyond the window. Records in exempt, which is in ascending order, are kept.
 // One call handles up to MaxChangeRuns runs: the host calls until the Change is Empty.
 //
 // Acquired records stay with their members, but are overdue until the next call: this Leader gives
 // them up if they are released.
-func (l *Leader) ExpireBelow(to Offset, policy Policy, spared ...Record) Change {
-	return l.expireBelow(to, policy, spared, hasReady|hasDelayed)
+func (l *Leader) ExpireBelow(to Offset, policy Policy, exempt ...Record) Change {
+	return l.expireBelow(to, policy, exempt, hasReady|hasDelayed)
 }
 
 // ExpireDueBelow is ExpireBelow, and also keeps the records that wait in the window for the end of their
 // first delay.
-func (l *Leader) ExpireDueBelow(to Offset, policy Policy, spared []Record) Change {
-	return l.expireBelow(to, policy, spared, hasReady|1<<Available)
+func (l *Leader) ExpireDueBelow(to Offset, policy Policy, exempt []Record) Change {
+	return l.expireBelow(to, policy, exempt, hasReady|1<<Available)
 }
 
 // expireBelow gives up the Available records in some states, given as in chunk.states.
-func (l *Leader) expireBelow(to Offset, policy Policy, spared []Record, states uint8) Change {
+func (l *Leader) expireBelow(to Offset, policy Policy, exempt []Record, states uint8) Change {
 	d := decision{Leader: l}
 	var expired []Run
 	l.overdue.ranges = nil
@@ -93,22 +93,22 @@ func (l *Leader) expireBelow(to Offset, policy Policy, spared []Record, states u
 		}
 		switch r = r.withRange(r.First, min(r.Last, to-1)); r.State {
 		case Available:
-			expired = appendWithout(expired, r, spared)
+			expired = appendWithout(expired, r, exempt)
 		case Acquired:
-			l.addOverdue(r, spared)
+			l.addOverdue(r, exempt)
 		default:
 		}
 	}
 	for _, r := range expired {
 		d.set(r.givenUp(policy, Expired))
 	}
-	d.expireUnseen(to, policy, spared, MaxChangeRuns-len(expired))
+	d.expireUnseen(to, policy, exempt, MaxChangeRuns-len(expired))
 	return d.done()
 }
 
-// addOverdue notes the records of an acquired run as overdue, except spared ones.
-func (l *Leader) addOverdue(r Run, spared []Record) {
-	for _, part := range appendWithout(nil, r, spared) {
+// addOverdue notes the records of an acquired run as overdue, except exempt ones.
+func (l *Leader) addOverdue(r Run, exempt []Record) {
+	for _, part := range appendWithout(nil, r, exempt) {
 		if n := len(l.overdue.ranges); n > 0 && l.overdue.ranges[n-1].Last+1 == part.First {
 			l.overdue.ranges[n-1].Last = part.Last
 		} else {
@@ -136,30 +136,30 @@ func (d *decision) setReleased(r Run, policy Policy) {
 	}
 }
 
-// expireUnseen does the work of ExpireBelow for records beyond the window, up to limit runs. Spared
+// expireUnseen does the work of ExpireBelow for records beyond the window, up to limit runs. Exempt
 // records enter the window and become available at the end of their delay.
-func (d *decision) expireUnseen(to Offset, policy Policy, spared []Record, limit int) {
-	spared = spared[sparedFrom(spared, d.p.end):]
+func (d *decision) expireUnseen(to Offset, policy Policy, exempt []Record, limit int) {
+	exempt = exempt[searchRecords(exempt, d.p.end):]
 	for next := d.p.end; next < to && limit > 0; limit-- {
-		if len(spared) > 0 && spared[0].Offset == next {
-			d.set(Run{First: next, Last: next, Until: spared[0].DeliverAt})
-			spared = spared[1:]
+		if len(exempt) > 0 && exempt[0].Offset == next {
+			d.set(Run{First: next, Last: next, Until: exempt[0].DeliverAt})
+			exempt = exempt[1:]
 			next++
 			continue
 		}
 		last := to - 1
-		if len(spared) > 0 {
-			last = min(last, spared[0].Offset-1)
+		if len(exempt) > 0 {
+			last = min(last, exempt[0].Offset-1)
 		}
 		d.set(Run{First: next, Last: last}.givenUp(policy, Expired))
 		next = last + 1
 	}
 }
 
-// appendWithout appends the parts of r between spared records. It stops when runs has MaxChangeRuns
+// appendWithout appends the parts of r between exempt records. It stops when runs has MaxChangeRuns
 // elements.
-func appendWithout(runs []Run, r Run, spared []Record) []Run {
-	for _, s := range spared[sparedFrom(spared, r.First):] {
+func appendWithout(runs []Run, r Run, exempt []Record) []Run {
+	for _, s := range exempt[searchRecords(exempt, r.First):] {
 		if s.Offset > r.Last {
 			break
 		}
@@ -177,8 +177,8 @@ func appendWithout(runs []Run, r Run, spared []Record) []Run {
 	return runs
 }
 
-// sparedFrom returns the index of the first record at or after an offset.
-func sparedFrom(spared []Record, from Offset) int {
-	i, _ := slices.BinarySearchFunc(spared, from, func(r Record, o Offset) int { return cmp.Compare(r.Offset, o) })
+// searchRecords returns the index of the first record at or after an offset.
+func searchRecords(exempt []Record, from Offset) int {
+	i, _ := slices.BinarySearchFunc(exempt, from, func(r Record, o Offset) int { return cmp.Compare(r.Offset, o) })
 	return i
 }

@@ -5,7 +5,7 @@ package share
 type Chooser interface {
 	// Follow tells the index of a decision that was made without it.
 	Follow(c Change, now int64)
-	// Fetch reads a log that has no gaps, and locks records. It returns them and its decisions.
+	// Fetch reads a log that has no gaps, and acquires records. It returns them and its decisions.
 	Fetch(args AcquireArgs, plog []Batch) ([]Acquisition, []Change)
 	// Fed returns the offset below which the index knows all records.
 	Fed() Offset

@@ -18,7 +18,7 @@ func TestMain(m *testing.M) {
 	m.Run()
 }
 
-// chooser drives an index as package delivery does: it feeds and serves in turn.
+// chooser drives an index as package delivery does: it alternates between Feed and Select.
 type chooser struct{ *lanes.Index }
 
 func (x chooser) Fetch(args share.AcquireArgs, plog []share.Batch) (_ []share.Acquisition, changes []share.Change) {
@@ -42,8 +42,8 @@ func (x chooser) Fetch(args share.AcquireArgs, plog []share.Batch) (_ []share.Ac
 	}
 	f := lanes.Fetch{Max: args.MaxRecords, Whole: !args.RecordLimit, KeyRecords: args.KeyRecords}
 	for {
-		served := x.Serve(&f, args, source(plog))
-		if decided(served.Change); served.Outcome != lanes.Drained || !feed() {
+		selected := x.Select(&f, args, source(plog))
+		if decided(selected.Change); selected.Outcome != lanes.Drained || !feed() {
 			return f.Acquired(), changes
 		}
 	}

@@ -104,8 +104,8 @@ func (d *decision) pieces(first, last Offset) []Run {
 	return d.found
 }
 
-// archiveAvailable archives the Available offsets in a range.
-func (d *decision) archiveAvailable(first, last Offset) {
+// discardAvailable discards the Available offsets in a range.
+func (d *decision) discardAvailable(first, last Offset) {
 	for _, r := range d.pieces(first, last) {
 		if r.State == Available {
 			d.set(Run{First: r.First, Last: r.Last, State: Archived})

@@ -2,7 +2,7 @@ package share
 
 // A host without an index of its own lets the Leader choose records, in the order of the log: it
 // calls NextFetch, reads there, and calls Acquire. Policy.MaxWindow limits how many records can wait
-// that way. The broker has an index (package lanes), and chooses records itself with Take. This
+// that way. The broker has an index (package lanes), and selects records itself with Take. This
 // file, keys.go, acquire_keys.go and enter.go stay for the programs that use them.
 
 // NextFetch returns the offset from which the host should read records for Acquire. It is the first
@@ -57,7 +57,7 @@ func (l *Leader) NeedsKeys(policy Policy) (from, to Offset, ok bool) {
 
 // LearnKeys takes the records from offset from up to to, exclusive, in ascending order. from must
 // not be above the start of the range that NeedsKeys returned; to may be below its end. Missing
-// records were compacted away and are archived.
+// records were compacted away and are discarded.
 //
 // Deprecated: It serves Acquire. With Take, the host keeps the order of keys.
 func (l *Leader) LearnKeys(from, to Offset, records []Record) Change {
@@ -91,11 +91,11 @@ func (d *decision) learn(at Run, r Record) {
 	d.index.keys.placed(d.p, at.withRange(r.Offset, r.Offset))
 }
 
-// learnHole archives offsets whose records are gone from the log. A missing record that a member
+// learnHole discards offsets whose records are gone from the log. A missing record that a member
 // has acquired stays tracked, without a key, until it is decided, or becomes available and is found
 // missing again.
 func (d *decision) learnHole(first, last Offset) {
-	d.archiveAvailable(first, last)
+	d.discardAvailable(first, last)
 	for _, r := range d.pieces(first, last) {
 		for o := r.First; o <= r.Last && r.State == Acquired; o++ {
 			d.learn(r, Record{Offset: o})

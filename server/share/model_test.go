@@ -341,10 +341,10 @@ func (m *model) releaseMember(member string, p Policy) {
 	m.pass()
 }
 
-func (m *model) expireBelow(to Offset, p Policy, spared ...Record) {
+func (m *model) expireBelow(to Offset, p Policy, exempt ...Record) {
 	m.forgetOverdue()
 	lives := map[Offset]Record{}
-	for _, r := range spared {
+	for _, r := range exempt {
 		lives[r.Offset] = r
 	}
 	for m.end() < to {
@@ -352,7 +352,7 @@ func (m *model) expireBelow(to Offset, p Policy, spared ...Record) {
 		m.extend(o).until = lives[o].DeliverAt
 	}
 	for o := m.start; o < to; o++ {
-		if _, spared := lives[o]; spared {
+		if _, exempt := lives[o]; exempt {
 			continue
 		}
 		if r := m.at(o); r.state == Available {

@@ -52,7 +52,7 @@ func (p *Partition) SetEpoch(e Epoch) { p.epoch = e }
 // Start returns the share-partition start offset (SPSO): all records below it are decided.
 func (p *Partition) Start() Offset { return p.start }
 
-// End returns the end of the window. No record at or above it has been delivered or archived.
+// End returns the end of the window. No record at or above it has been delivered or discarded.
 func (p *Partition) End() Offset { return p.end }
 
 // Counts returns the number of offsets of the window in each state.

@@ -280,16 +280,16 @@ func (w *world) deadLetters() {
 
 func (w *world) expire() {
 	to := w.model.start + Offset(w.IntN(int(w.logEnd-w.model.start)+1))
-	var spared []Record
+	var exempt []Record
 	for _, b := range w.batches {
 		for _, r := range b.Records {
 			if r.DeliverAt > 0 && r.Offset >= w.model.start && w.one(2) {
-				spared = append(spared, r)
+				exempt = append(exempt, r)
 			}
 		}
 	}
-	w.model.expireBelow(to, w.policy, spared...)
-	w.propose(w.leader.ExpireBelow(to, w.policy, spared...))
+	w.model.expireBelow(to, w.policy, exempt...)
+	w.propose(w.leader.ExpireBelow(to, w.policy, exempt...))
 }
 
 // moveLogStart moves the log start offset. Replicas learn it from a separate entry or from the

@@ -160,7 +160,7 @@ func (s *script) command(name string, words []string) Change {
 		s.printf("deadline %d", s.leader.NextDeadline())
 	case "release": // MEMBER
 		return s.leader.ReleaseMember(rest[0], s.policy)
-	case "expire": // OFFSET RECORD...; the records are spared
+	case "expire": // OFFSET RECORD...; the records are exempt
 		return s.leader.ExpireBelow(Offset(s.number(rest[0])), s.policy, s.records(rest[1:])...)
 	case "log-start": // OFFSET
 		return s.leader.AdvanceStart(Offset(s.number(rest[0])))

@@ -39,8 +39,8 @@ func (l *Leader) InFlight() iter.Seq[Run] { return l.p.runsIn(l.p.start, 1<<Acqu
 // Runs returns the number of runs in the window.
 func (l *Leader) Runs() int { return l.p.runs }
 
-// Skip archives the Available offsets in ranges: they have no record, or one that the group does not
-// want. Offsets between End and a range enter the window as Available.
+// Skip discards the Available offsets in ranges: they have no record, or one that the group does
+// not want. Offsets between End and a range enter the window as Available.
 func (l *Leader) Skip(ranges []Range) Change {
 	d := decision{Leader: l}
 	for _, r := range ranges {
@@ -49,9 +49,9 @@ func (l *Leader) Skip(ranges []Range) Change {
 	return d.done()
 }
 
-// skip archives the Available offsets in a range.
+// skip discards the Available offsets in a range.
 func (d *decision) skip(first, last Offset) {
-	d.archiveAvailable(first, last)
+	d.discardAvailable(first, last)
 	if first = max(first, d.p.end); first <= last {
 		d.set(Run{First: first, Last: last, State: Archived})
 	}
@@ -85,8 +85,8 @@ func (l *Leader) SetHighFrom(o Offset) Change {
 	return c
 }
 
-// Taking locks records that the host chooses, in any order, for one member. The Leader must make no
-// other decision until Done.
+// Taking acquires records that the host selects, in any order, for one member. The Leader must make
+// no other decision until Done.
 type Taking struct{ acquiring }
 
 // Take begins a Taking. It ignores these fields of args: KeyRecords, Batches, and Policy.Ordered.
@@ -97,9 +97,9 @@ type Taking struct{ acquiring }
 // takes the record alone.
 func (l *Leader) Take(args AcquireArgs) *Taking { return &Taking{l.beginAcquiring(args)} }
 
-// Lock locks records of a batch that can be delivered now, from first on and at most up to last, and
-// returns the offset after them. It archives offsets that have no record. Offsets between End and
-// first enter the window as Available.
+// Lock acquires records of a batch that can be delivered now, from first on and at most up to last,
+// and returns the offset after them. It discards offsets that have no record. Offsets between End
+// and first enter the window as Available.
 func (t *Taking) Lock(b Batch, first, last Offset) (next Offset) {
 	at := t.At(first)
 	if !at.ready() || t.stopped {
@@ -110,9 +110,9 @@ func (t *Taking) Lock(b Batch, first, last Offset) (next Offset) {
 		t.skip(first, last)
 		return last + 1
 	}
-	before := t.taken
-	t.take(b, at.withRange(first, last))
-	return first + Offset(t.taken-before)
+	before := t.count
+	t.acquireRun(b, at.withRange(first, last))
+	return first + Offset(t.count-before)
 }
 
 // stretch returns how far the offsets from first on all have a record, or all have none.
@@ -121,7 +121,7 @@ func (b *Batch) stretch(first, most Offset) (last Offset, found bool) {
 	if b.Skip || b.Records == nil {
 		return most, !b.Skip
 	}
-	rest := b.Records[sparedFrom(b.Records, first):]
+	rest := b.Records[searchRecords(b.Records, first):]
 	if len(rest) == 0 {
 		return most, false
 	}
@@ -141,17 +141,17 @@ func (t *Taking) Skip(r Range) { t.skip(r.First, r.Last) }
 // Charge counts n deliveries of a key against a rate with a period.
 func (t *Taking) Charge(key uint64, n int, periodMs int64) { t.charge(key, n, periodMs, t.args.Now) }
 
-// Taken returns the number of locked records.
-func (t *Taking) Taken() int { return int(t.taken) }
+// Taken returns the number of acquired records.
+func (t *Taking) Taken() int { return int(t.count) }
 
 // Stopped reports whether a limit is reached, or the next record must be delivered without others.
 func (t *Taking) Stopped() bool { return t.stopped }
 
-// Isolating reports whether the locked records failed often. Then only records of the same batch may
-// join them.
+// Isolating reports whether the acquired records failed often. Then only records of the same batch
+// may join them.
 func (t *Taking) Isolating() bool { return t.isolating }
 
-// Done returns the locked records in ascending order, and the decision.
+// Done returns the acquired records in ascending order, and the decision.
 func (t *Taking) Done() ([]Acquisition, Change) {
 	slices.SortFunc(t.acquired, func(a, b Acquisition) int { return int(a.First - b.First) })
 	return t.acquired, t.done()

@@ -24,7 +24,7 @@ const (
 )
 
 // noteAhead updates Fetch.ahead after a turn. first says that the fetch had no records before.
-func (s *serving) noteAhead(t turn, first bool) {
+func (s *selector) noteAhead(t turn, first bool) {
 	switch f := s.fetch; {
 	case f.Sorts || s.short >= maxShortResponses || f.ahead == aheadHigh:
 	case s.rules.Priorities && t.level == &s.levels[0] && (first || f.ahead == aheadQuiet):
@@ -37,7 +37,7 @@ func (s *serving) noteAhead(t turn, first bool) {
 }
 
 // endsAhead says whether the response ends here, because the backlog comes next.
-func (s *serving) endsAhead() bool {
+func (s *selector) endsAhead() bool {
 	if s.fetch.ahead == notAhead {
 		return false
 	}
@@ -45,23 +45,23 @@ func (s *serving) endsAhead() bool {
 	if s.fetch.ahead == aheadHigh {
 		return v != &s.levels[0]
 	}
-	return v != nil && v != &s.levels[0] && v.line.items[0].isBacklog() && s.quietLane(v) == nil
+	return v != nil && v != &s.levels[0] && v.heap.items[0].isBacklog() && s.quietLane(v) == nil
 }
 
 func (l *lane) isBacklog() bool { return l.n >= bulkFrom }
 
 // quietLane returns a lane that goes before the backlog whose turn it is, or nil. One turn empties it,
 // and its key has no more records in flight. Without this, both would share a response.
-func (s *serving) quietLane(v *level) *lane {
+func (s *selector) quietLane(v *level) *lane {
 	f := s.fetch
 	if !s.rules.Fair || f.Sorts || f.Max < bulkFrom || s.short >= maxShortResponses ||
-		f.taken > 0 && f.ahead != aheadQuiet || len(v.line.items) > maxQuietSearch || v != s.mostUrgent() {
+		f.count > 0 && f.ahead != aheadQuiet || len(v.heap.items) > maxQuietSearch || v != s.mostUrgent() {
 		return nil
 	}
 	for front := s.front(v, s.now); front != nil && front.isBacklog(); front = s.front(v, s.now) {
 		var quiet *lane
-		most := int64(s.share(len(v.line.items)))
-		for _, l := range v.line.items {
+		most := int64(s.quantum(len(v.heap.items)))
+		for _, l := range v.heap.items {
 			if !l.isBacklog() && l.n <= most && l.load <= front.load && (quiet == nil || l.rank < quiet.rank) {
 				quiet = l
 			}
@@ -69,7 +69,7 @@ func (s *serving) quietLane(v *level) *lane {
 		if quiet == nil {
 			break
 		}
-		if s.settle(v, quiet, s.now); quiet.place >= 0 && quiet.load <= front.load {
+		if s.refresh(v, quiet, s.now); quiet.position >= 0 && quiet.load <= front.load {
 			return quiet
 		}
 	}
@@ -77,10 +77,10 @@ func (s *serving) quietLane(v *level) *lane {
 }
 
 // beforeBacklog says whether the response has only records of quiet keys, while a backlog waits in a
-// level. It then takes no neighbours, which could be records of the backlog.
-func (s *serving) beforeBacklog(v *level) bool {
-	return s.fetch.ahead == aheadQuiet && len(v.line.items) <= maxQuietSearch &&
-		slices.ContainsFunc(v.line.items, (*lane).isBacklog)
+// level. It then acquires no neighbours, which could be records of the backlog.
+func (s *selector) beforeBacklog(v *level) bool {
+	return s.fetch.ahead == aheadQuiet && len(v.heap.items) <= maxQuietSearch &&
+		slices.ContainsFunc(v.heap.items, (*lane).isBacklog)
 }
 
 // Urgent says whether the next record has high priority.

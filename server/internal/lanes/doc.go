@@ -1,5 +1,5 @@
 // Package lanes is the index of the records that wait for one share group in one partition. The
-// partition's leader asks it which record to deliver next. Order by key, fair turns, limits by key
+// partition's leader asks it which record to deliver next. Order by key, fairness, per-key limits
 // and priorities are rules over this one index. docs/adr/0024-index.md has the reasons.
 //
 // # Words
@@ -7,7 +7,7 @@
 // A lane has the offsets of the waiting records with one priority and one key, a few bytes for each.
 // If no rule looks at keys, there is one lane for each priority. A lane is open if its first record
 // may be delivered, and held if a limit or the order of its key forbids that. A level has the lanes
-// of one priority. Its open lanes are in line. In a fair group the key with the fewest records in
+// of one priority. Its open lanes are in a heap. In a fair group the key with the fewest records in
 // flight is first, and of equal ones that whose last turn is oldest. Otherwise the first offset decides.
 //
 // # Use
@@ -17,8 +17,8 @@
 // drops it when it comes first. A delayed record waits in the window, and is read again when it is due.
 // So is a released record. Only the lane of an ordered key has them meanwhile.
 //
-//   - Need says which records the index has to learn, and Feed gives them to it.
-//   - Serve locks records for a fetch.
+//   - Need says which records the index needs, and Feed gives them to it.
+//   - Select selects the records of a fetch, which the Leader acquires.
 //   - Follow tells the index of each decision that was made without it.
 //   - Refund takes back a delivery that no worker has seen.
 //

@@ -7,9 +7,9 @@ import (
 	"balsa/server/share"
 )
 
-// Need names records that the index has to learn.
+// Need names records that the index needs.
 type Need struct {
-	From, To share.Offset // To is exclusive; the host may feed fewer records, or more
+	From, To share.Offset // To is exclusive; the caller may feed fewer records, or more
 	Kind     NeedKind
 	Urgent   bool // records with high priority may be among them
 }
@@ -20,20 +20,20 @@ type NeedKind uint8
 // The kinds of needs.
 const (
 	Nothing NeedKind = iota
-	// InFlight records were locked without the index. With limits or an order, nothing is delivered
-	// until their keys are known. A fair group needs the keys only when it has a choice.
+	// InFlight records were acquired without the index. With limits or an order, nothing is
+	// delivered until their keys are known. A fair group needs the keys only when it has a choice.
 	InFlight
 	// Returned records were released, or their delay has ended.
 	Returned
 	// Unread records are new to the index. Feed needs their delays.
 	Unread
-	// Scouted records are Unread ones further ahead, of which the index keeps those with high priority.
-	// It scouts while it is full, and after a failover.
-	Scouted
+	// Prescanned records are Unread ones further ahead, of which the index keeps those with high
+	// priority. It prescans while it is full, and after a failover.
+	Prescanned
 )
 
-// Need returns the records below end that the index has to learn before it can choose the right one.
-// An index whose rules let the oldest record go first learns no more than it needs for that, so a
+// Need returns the records below end that the index needs before it can select the right one.
+// An index whose rules let the oldest record go first asks only for the next records, so a
 // new leader does not read a whole backlog.
 func (x *Index) Need(end share.Offset, now int64) Need {
 	x.advance()
@@ -45,12 +45,12 @@ func (x *Index) Need(end share.Offset, now int64) Need {
 		return Need{From: r.First, To: min(r.Last+1, end), Kind: Returned, Urgent: x.rules.Priorities}
 	}
 	full := x.Full()
-	if x.rules.Priorities && x.scouted < end {
-		if x.scouted == x.next && !full {
+	if x.rules.Priorities && x.prescanned < end {
+		if x.prescanned == x.next && !full {
 			return Need{From: x.next, To: end, Kind: Unread, Urgent: true}
 		}
-		if !x.rules.Filtered && x.mayScout() {
-			return Need{From: x.scouted, To: end, Kind: Scouted, Urgent: true}
+		if !x.rules.Filtered && x.mayPrescan() {
+			return Need{From: x.prescanned, To: end, Kind: Prescanned, Urgent: true}
 		}
 	}
 	if x.next < end && !full && (x.rules.Fair || x.front(x.levelOf(priority.Normal), now) == nil) {
@@ -74,7 +74,7 @@ func (x *Index) NeedInFlight() Need {
 // lacksKeys says whether nothing can be delivered until the keys of the records in flight are known.
 func (x *Index) lacksKeys() bool { return x.rules.holdsKeys() && !x.unknown.empty() }
 
-// NeedBelow is Need for a host that wants Fed to reach an offset.
+// NeedBelow is Need for a caller that wants Fed to reach an offset.
 func (x *Index) NeedBelow(to, end share.Offset, now int64) Need {
 	switch next := x.Fed(); {
 	case next >= min(to, end) || x.Full():
@@ -86,11 +86,12 @@ func (x *Index) NeedBelow(to, end share.Offset, now int64) Need {
 	}
 }
 
-// mayScout says whether there is room for more records with high priority. They may exceed the
+// mayPrescan says whether there is room for more records with high priority. They may exceed the
 // Bounds by a quarter.
-func (x *Index) mayScout() bool {
+func (x *Index) mayPrescan() bool {
 	b := x.bounds
-	return !x.exceeds(Bounds{Lanes: b.Lanes + b.Lanes/4, Bytes: b.Bytes + b.Bytes/4, Runs: b.Runs + b.Runs/4}, x.scouted)
+	wider := Bounds{Lanes: b.Lanes + b.Lanes/4, Bytes: b.Bytes + b.Bytes/4, Runs: b.Runs + b.Runs/4}
+	return !x.exceeds(wider, x.prescanned)
 }
 
 // advance moves the index past the records that need not be read, because they do not wait.
@@ -101,14 +102,14 @@ func (x *Index) advance() {
 	if !x.rules.Ordered || x.unknown.empty() {
 		x.next = x.leader.NextAvailable(x.next, x.rules.Ordered)
 	}
-	if x.scouted > x.next {
-		x.scouted = x.leader.NextAvailable(x.scouted, false)
+	if x.prescanned > x.next {
+		x.prescanned = x.leader.NextAvailable(x.prescanned, false)
 	} else {
-		x.scoutedFrom, x.scouted = x.next, x.next
+		x.prescannedFrom, x.prescanned = x.next, x.next
 	}
 	x.keepOnly(&x.returned, func(r share.Run) bool { return r.State == share.Available && r.Until == 0 })
-	if !x.returned.empty() && x.returned.first().First >= x.scouted {
-		x.returned = offsets{} // they are read in their turn
+	if !x.returned.empty() && x.returned.first().First >= x.prescanned {
+		x.returned = offsets{} // they are read when the index reaches them
 	}
 }
 
@@ -123,14 +124,14 @@ func (x *Index) keepOnly(s *offsets, wanted func(share.Run) bool) {
 	}
 }
 
-// Fed returns the offset below which the index has learnt all records.
+// Fed returns the offset below which all records were fed.
 func (x *Index) Fed() share.Offset {
 	x.advance()
 	return x.next
 }
 
-// Idle says whether no record below an offset can be delivered, and the index has learnt them all.
-// The host may then hand over the records from there on without it, unless keys have limits or an
+// Idle says whether no record below an offset can be delivered, and all of them were fed.
+// The caller may then hand over the records from there on without it, unless keys have limits or an
 // order.
 func (x *Index) Idle(below share.Offset, now int64) bool {
 	return x.Fed() == below && x.returned.empty() && x.Open(now) == 0
@@ -138,8 +139,8 @@ func (x *Index) Idle(below share.Offset, now int64) bool {
 
 // Feed gives the index the batches that were read for a Need. The first batch has need.From,
 // and there are no gaps between them. Records that the group's filter does not want are
-// marked, or left out if they lie beyond the window. The result has the delays of new records, and archives
-// offsets without a wanted record. Feed does nothing if the need has changed meanwhile.
+// marked, or left out if they lie beyond the window. The result has the delays of new records, and
+// discards offsets without a wanted record. Feed does nothing if the need has changed meanwhile.
 func (x *Index) Feed(need Need, batches []share.Batch, now int64) share.Change {
 	if len(batches) == 0 {
 		return share.Change{}
@@ -154,12 +155,12 @@ func (x *Index) Feed(need Need, batches []share.Batch, now int64) share.Change {
 	case Unread:
 		if batches[0].First <= x.next {
 			f.feed(batches, x.next, end)
-			x.next, x.scouted = max(x.next, end), max(x.scouted, end)
+			x.next, x.prescanned = max(x.next, end), max(x.prescanned, end)
 		}
-	case Scouted:
-		if batches[0].First <= x.scouted {
-			f.feed(batches, x.scouted, end)
-			x.scouted = max(x.scouted, end)
+	case Prescanned:
+		if batches[0].First <= x.prescanned {
+			f.feed(batches, x.prescanned, end)
+			x.prescanned = max(x.prescanned, end)
 		}
 	case Nothing:
 	}
@@ -246,7 +247,7 @@ func (f *feeding) alike(r share.Record, offsets share.Range) {
 				f.addInFlight(watched{offset: o, key: r.Key, charged: f.inherited})
 			}
 		}
-		f.settleKey(r.Key, f.now)
+		f.refreshKey(r.Key, f.now)
 		return
 	}
 	if f.run.State != share.Available {
@@ -270,15 +271,15 @@ func (f *feeding) alike(r share.Record, offsets share.Range) {
 func (f *feeding) unlisted(r share.Record, offsets share.Range) share.Range {
 	high, none := r.Priority == priority.High && f.rules.Priorities, share.Range{Last: -1}
 	switch {
-	case f.kind == Scouted && !high:
+	case f.kind == Prescanned && !high:
 		return none
-	case f.kind == Unread && high && f.scoutedFrom <= r.Offset && r.Offset < f.scouted:
+	case f.kind == Unread && high && f.prescannedFrom <= r.Offset && r.Offset < f.prescanned:
 		return none
 	case f.kind != Returned:
 	case f.keepsOrder(r.Key): // unwatch has put it back, or it never left
 		return none
 	case high:
-		offsets.Last = min(offsets.Last, f.scouted-1)
+		offsets.Last = min(offsets.Last, f.prescanned-1)
 		f.lowestHigh = min(f.lowestHigh, r.Offset)
 	default:
 		offsets.Last = min(offsets.Last, f.next-1)
@@ -307,7 +308,7 @@ func (x *Index) reachedUnwanted() bool {
 	return !x.unwanted.empty() && x.unwanted.first().First <= x.leader.End()
 }
 
-// pass takes the unwanted offsets below one out of the index. The caller archives them before the
+// pass takes the unwanted offsets below one out of the index. The caller discards them before the
 // window grows beyond them, where they would count as waiting. Later ones stay, so that they get
 // another chance if the group's filter changes.
 func (x *Index) pass(below share.Offset) (passed []share.Range) {
@@ -320,10 +321,11 @@ func (x *Index) pass(below share.Offset) (passed []share.Range) {
 	return passed
 }
 
-// Pass archives the unwanted offsets below one, which is at most Fed.
+// Pass discards the unwanted offsets below one, which is at most Fed.
 func (x *Index) Pass(below share.Offset) share.Change { return x.leader.Skip(x.pass(below)) }
 
-// PassFirst archives the first n ranges of unwanted offsets, as far as the window has room for them.
+// PassFirst discards the first n ranges of unwanted offsets, as far as the window has room for
+// them.
 func (x *Index) PassFirst(n int) share.Change {
 	var passed []share.Range
 	for n = min(n, (x.bounds.Runs-x.leader.Runs())/2); len(passed) < n && !x.unwanted.empty(); {
@@ -335,7 +337,7 @@ func (x *Index) PassFirst(n int) share.Change {
 // HighFrom returns an offset below which no record with high priority waits.
 func (x *Index) HighFrom() share.Offset {
 	x.advance()
-	from := x.scouted
+	from := x.prescanned
 	high := x.levelOf(priority.High)
 	for _, l := range high.lanes {
 		from = min(from, l.first().First)

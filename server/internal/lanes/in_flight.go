@@ -18,8 +18,8 @@ type watched struct {
 // unknownCharge stands for the charge of a delivery that was made before the index.
 const unknownCharge = -1
 
-// Handed tells the index of records that the host has locked without it. That is allowed only while it
-// is Idle, and not with limits or an order.
+// Handed tells the index of records that the caller has acquired without it. That is allowed only
+// while it is Idle, and not with limits or an order.
 func (x *Index) Handed(acquired []share.Acquisition) {
 	if !x.rules.Fair {
 		return
@@ -30,14 +30,15 @@ func (x *Index) Handed(acquired []share.Acquisition) {
 	}
 }
 
-// delivered counts records of a lane that were just locked, and charges them to the rate of its key.
-func (s *serving) delivered(l *lane, r share.Range) {
+// delivered counts records of a lane that were just acquired, and charges them to the rate of its
+// key.
+func (s *selector) delivered(l *lane, r share.Range) {
 	if !s.rules.Keyed() {
 		return
 	}
 	w := watched{key: l.key, turn: l.turn}
 	if rate := s.limits.of(l.key).Rate; rate.Count > 0 {
-		s.taking.Charge(l.key, int(length(r)), rate.Per.Milliseconds())
+		s.decision.Charge(l.key, int(length(r)), rate.Per.Milliseconds())
 		w.charged = share.ChargeTime(rate.Per.Milliseconds(), s.now)
 	}
 	for w.offset = r.First; w.offset <= r.Last; w.offset++ {
@@ -74,7 +75,7 @@ func (x *Index) Refund(runs []share.Run, now int64) share.Change {
 	return x.leader.Refund(refunds, now)
 }
 
-// refundTurn puts a key back to the place in the line that it had before a delivery.
+// refundTurn puts a key back to the position in the heap that it had before a delivery.
 func (x *Index) refundTurn(w watched) {
 	x.turns.forget(w.key)
 	for i := range x.levels {
@@ -112,7 +113,7 @@ func (x *Index) watchedIn(r share.Run) []watched {
 	return x.found
 }
 
-// unwatch settles the lanes that wait for the records of a run, which is not Acquired.
+// unwatch refreshes the lanes that wait for the records of a run, which is not Acquired.
 func (x *Index) unwatch(r share.Run, now int64) {
 	if x.watched == nil {
 		return
@@ -139,7 +140,7 @@ func (x *Index) unwatch(r share.Run, now int64) {
 	}
 	for i, w := range found {
 		if i == 0 || w.key != found[i-1].key {
-			x.settleKey(w.key, now)
+			x.refreshKey(w.key, now)
 		}
 	}
 }

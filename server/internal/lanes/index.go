@@ -9,14 +9,14 @@ import (
 	"balsa/server/share"
 )
 
-// Rules say how a group's records are chosen. If they change, the host makes a new Index.
+// Rules say how a group's records are selected. If they change, the caller makes a new Index.
 type Rules struct {
 	Fair       bool // the key with the fewest records in flight goes first; equal ones take turns
 	Ordered    bool // the records of a key go out in order, to one member at a time
 	Limited    bool // keys have limits: see SetLimits
 	Priorities bool // records have priorities; not with Ordered
-	// Filtered says that the group does not want all records. The index then never scouts, because the
-	// window would count the unwanted records before the scouted ones as waiting.
+	// Filtered says that the group does not want all records. The index then never prescans,
+	// because the window would count the unwanted records before the prescanned ones as waiting.
 	Filtered bool
 }
 
@@ -26,8 +26,8 @@ func (r Rules) Keyed() bool { return r.Fair || r.holdsKeys() }
 // holdsKeys says whether a key may have to wait although workers are free.
 func (r Rules) holdsKeys() bool { return r.Ordered || r.Limited }
 
-// Bounds limit the memory of an Index. At a bound it learns no more records until earlier ones are
-// delivered.
+// Bounds limit the memory of an Index. At a bound it asks for no more records until earlier ones
+// are delivered.
 type Bounds struct {
 	Lanes   int // so about as many keys
 	Bytes   int // of the offsets in all lanes
@@ -65,11 +65,12 @@ type Index struct {
 	late    int // ranges in lanes that came out of order
 
 	next share.Offset // the records below it were fed
-	// Those with high priority were also fed from scoutedFrom up to scouted, which is at least next.
-	scoutedFrom, scouted share.Offset
+	// Those with high priority were also fed from prescannedFrom up to prescanned, which is at
+	// least next.
+	prescannedFrom, prescanned share.Offset
 
 	returned offsets // records that are available again, and in no lane yet
-	unwanted offsets // fed, and to be archived when the window passes them
+	unwanted offsets // fed, and to be discarded when the window passes them
 	unknown  offsets // records in flight whose keys were not fed yet
 
 	limits   limits
@@ -84,43 +85,43 @@ type Index struct {
 
 // level has the lanes of one priority.
 type level struct {
-	lanes   map[uint64]*lane // by key
-	most    int              // lanes that the map has had
-	line    heap[*lane]      // the open ones
-	waiting int64            // records in all lanes
-	open    int64            // records in open lanes
-	passed  int              // more urgent records that were delivered since its last turn, while it waited
+	lanes     map[uint64]*lane // by key
+	most      int              // lanes that the map has had
+	heap      heap[*lane]      // the open ones
+	waiting   int64            // records in all lanes
+	open      int64            // records in open lanes
+	overtaken int              // more urgent records that were delivered since its last turn, while it waited
 }
 
 // lane has the waiting records of one key in one level.
 type lane struct {
 	offsets
-	key   uint64
-	load  int32 // see Index.load; the line is sorted by it, and then by rank
-	rank  int64
-	turn  int64 // of a fair group: the rank that it has after its last turn
-	alarm int64 // the time of its alarm; 0: none
-	place int32 // in the line; -1: it is not open
-	held  hold
-	fetch uint32 // the number of the last Fetch that took records of it
-	taken int32  // by that fetch
+	key      uint64
+	load     int32 // see Index.load; the heap is sorted by it, and then by rank
+	rank     int64
+	turn     int64 // of a fair group: the rank that it has after its last turn
+	alarm    int64 // the time of its alarm; 0: none
+	position int32 // in the heap; -1: it is not open
+	held     hold
+	fetch    uint32 // the number of the last Fetch that acquired records of it
+	count    int32  // by that fetch
 }
 
 // New returns the index of a window. It has no records yet.
 func New(leader *share.Leader, rules Rules, bounds Bounds) *Index {
 	x := &Index{
-		leader: leader, rules: rules, bounds: bounds, next: leader.Start(), scouted: leader.Start(),
+		leader: leader, rules: rules, bounds: bounds, next: leader.Start(), prescanned: leader.Start(),
 		limits: limits{usual: keylimit.Limit{InFlight: keylimit.Unlimited}},
 		alarms: heap[alarm]{less: func(a, b alarm) bool { return a.at < b.at }},
 	}
 	for i := range x.levels {
-		x.levels[i].line = heap[*lane]{
+		x.levels[i].heap = heap[*lane]{
 			less:  func(a, b *lane) bool { return a.load < b.load || a.load == b.load && a.rank < b.rank },
-			moved: func(l *lane, to int) { l.place = int32(to) },
+			moved: func(l *lane, to int) { l.position = int32(to) },
 		}
 	}
 	if rules.Priorities && !rules.Filtered {
-		x.scoutedFrom, x.scouted = leader.HighFrom(), leader.HighFrom()
+		x.prescannedFrom, x.prescanned = leader.HighFrom(), leader.HighFrom()
 	}
 	if n, _ := leader.Charges(); n > 0 {
 		x.inherited = unknownCharge
@@ -154,7 +155,7 @@ func (x *Index) add(v *level, key uint64, r share.Range, now int64) {
 		if v.lanes == nil {
 			v.lanes = map[uint64]*lane{}
 		}
-		l = &lane{key: key, place: -1}
+		l = &lane{key: key, position: -1}
 		if x.rules.Fair {
 			l.turn = x.turns.join(key)
 		}
@@ -164,7 +165,7 @@ func (x *Index) add(v *level, key uint64, r share.Range, now int64) {
 	leads := l.empty() || r.First < l.first().First
 	x.change(v, l, func() { l.add(r) })
 	if leads {
-		x.settle(v, l, now)
+		x.refresh(v, l, now)
 	}
 }
 
@@ -173,7 +174,7 @@ func (x *Index) change(v *level, l *lane, f func()) {
 	n, size, late := l.n, l.size(), l.lateRanges()
 	f()
 	x.bytes, x.late = x.bytes+l.size()-size, x.late+l.lateRanges()-late
-	if v.waiting += l.n - n; l.place >= 0 {
+	if v.waiting += l.n - n; l.position >= 0 {
 		v.open += l.n - n
 	}
 }
@@ -195,8 +196,8 @@ func (x *Index) trim(v *level, l *lane) (first share.Run) {
 // ones, too.
 func (x *Index) keepsOrder(key uint64) bool { return x.rules.Ordered && key != 0 }
 
-// settle opens, holds or removes a lane, as its first record and its key demand.
-func (x *Index) settle(v *level, l *lane, now int64) {
+// refresh opens, holds or removes a lane, as its first record and its key demand.
+func (x *Index) refresh(v *level, l *lane, now int64) {
 	first := x.trim(v, l)
 	if l.empty() {
 		x.close(v, l)
@@ -213,31 +214,31 @@ func (x *Index) settle(v *level, l *lane, now int64) {
 	if l.load, l.rank = x.load(l.key), l.turn; !x.rules.Fair {
 		l.rank = int64(l.first().First)
 	}
-	if l.place >= 0 {
-		v.line.fix(int(l.place))
+	if l.position >= 0 {
+		v.heap.fix(int(l.position))
 		return
 	}
-	v.line.push(l)
+	v.heap.push(l)
 	v.open += l.n
 }
 
 // smallMap is a number of keys whose map is not worth freeing.
 const smallMap = 1024
 
-// close takes a lane out of the line.
+// close takes a lane out of the heap.
 func (x *Index) close(v *level, l *lane) {
-	if l.place >= 0 {
-		v.line.remove(int(l.place))
-		l.place, v.open = -1, v.open-l.n
+	if l.position >= 0 {
+		v.heap.remove(int(l.position))
+		l.position, v.open = -1, v.open-l.n
 	}
 }
 
-// front returns the first open lane of a level, or nil. Lanes in the line are checked only here,
+// front returns the first open lane of a level, or nil. Lanes in the heap are checked only here,
 // when they come first.
 func (x *Index) front(v *level, now int64) *lane {
-	for len(v.line.items) > 0 {
-		l := v.line.items[0]
-		if x.settle(v, l, now); l.place == 0 {
+	for len(v.heap.items) > 0 {
+		l := v.heap.items[0]
+		if x.refresh(v, l, now); l.position == 0 {
 			return l
 		}
 	}
@@ -279,7 +280,7 @@ func (x *Index) exceeds(b Bounds, from share.Offset) bool {
 	return x.lanes >= b.Lanes || x.bytes+x.unwanted.size() >= b.Bytes || from >= x.leader.End() && x.leader.Runs() >= b.Runs
 }
 
-// Scattered says whether the host should make a new Index, which needs less memory.
+// Scattered says whether the caller should make a new Index, which needs less memory.
 func (x *Index) Scattered() bool { return x.late+x.returned.lateRanges() > x.bounds.Late }
 
 // Tidy drops the first records of held lanes if they have expired or were cancelled. Nothing else would
@@ -292,17 +293,17 @@ func (x *Index) Tidy(now int64) {
 	for i := range x.levels {
 		for _, l := range x.levels[i].lanes {
 			if first := l.first().First; l.held != notHeld && gone.First <= first && first <= gone.Last {
-				x.settle(&x.levels[i], l, now)
+				x.refresh(&x.levels[i], l, now)
 			}
 		}
 	}
 }
 
-// Sweep settles all lanes, after their limits or charges have changed.
-func (x *Index) Sweep(now int64) {
+// RefreshAll refreshes all lanes, after their limits or charges have changed.
+func (x *Index) RefreshAll(now int64) {
 	for i := range x.levels {
 		for _, l := range x.levels[i].lanes {
-			x.settle(&x.levels[i], l, now)
+			x.refresh(&x.levels[i], l, now)
 		}
 	}
 }

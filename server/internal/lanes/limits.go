@@ -10,12 +10,12 @@ import (
 
 // limits are keylimit.Limits by the hashes of keys.
 type limits struct {
-	usual      keylimit.Limit
-	exceptions map[uint64]keylimit.Limit
+	usual     keylimit.Limit
+	overrides map[uint64]keylimit.Limit
 }
 
 func (l *limits) of(key uint64) keylimit.Limit {
-	if limit, ok := l.exceptions[key]; ok {
+	if limit, ok := l.overrides[key]; ok {
 		return limit
 	}
 	return l.usual
@@ -24,13 +24,13 @@ func (l *limits) of(key uint64) keylimit.Limit {
 // SetLimits sets the limits of an index with Rules.Limited. They apply at once. Records that are in
 // flight stay so, even if they exceed the new limits. It returns false if the index has these already.
 func (x *Index) SetLimits(all *keylimit.Limits, now int64) (changed bool) {
-	next := limits{usual: all.Default, exceptions: make(map[uint64]keylimit.Limit, len(all.Exceptions))}
+	next := limits{usual: all.Default, overrides: make(map[uint64]keylimit.Limit, len(all.Exceptions))}
 	for key, limit := range all.Exceptions {
-		next.exceptions[KeyHash([]byte(key))] = limit
+		next.overrides[KeyHash([]byte(key))] = limit
 	}
-	if changed = next.usual != x.limits.usual || !maps.Equal(next.exceptions, x.limits.exceptions); changed {
+	if changed = next.usual != x.limits.usual || !maps.Equal(next.overrides, x.limits.overrides); changed {
 		x.limits = next
-		x.Sweep(now)
+		x.RefreshAll(now)
 	}
 	return changed
 }
@@ -55,8 +55,8 @@ const (
 	byRate
 )
 
-// holdOf says why a lane cannot be open, and arranges that it is settled when that may have changed.
-// first is the state of its first record.
+// holdOf says why a lane cannot be open, and arranges that it is refreshed when that may have
+// changed. first is the state of its first record.
 func (x *Index) holdOf(l *lane, first share.Run, now int64) hold {
 	if !x.rules.holdsKeys() {
 		return notHeld
@@ -102,10 +102,10 @@ func (x *Index) room(key uint64, now int64) (n int, held hold, until int64) {
 	return min(n, left), notHeld, 0
 }
 
-func (x *Index) settleKey(key uint64, now int64) {
+func (x *Index) refreshKey(key uint64, now int64) {
 	for i := range x.levels {
 		if l := x.levels[i].lanes[key]; l != nil {
-			x.settle(&x.levels[i], l, now)
+			x.refresh(&x.levels[i], l, now)
 		}
 	}
 }
@@ -116,7 +116,7 @@ type alarm struct {
 	key uint64
 }
 
-// NextAlarm returns when the host should call Wake; 0: never.
+// NextAlarm returns when the caller should call Wake; 0: never.
 func (x *Index) NextAlarm() int64 {
 	if len(x.alarms.items) == 0 {
 		return 0
@@ -133,6 +133,6 @@ func (x *Index) Wake(now int64) {
 				l.alarm = 0
 			}
 		}
-		x.settleKey(key, now)
+		x.refreshKey(key, now)
 	}
 }

@@ -7,15 +7,15 @@ import (
 	"balsa/server/share"
 )
 
-// Strict turns among many keys would read a batch for each record. So a fetch of a fair group also takes
-// other records of the batches that were read for a turn: their neighbours.
+// Strict turns among many keys would read a batch for each record. So a fetch of a fair group also
+// acquires other records of the batches that were read for a turn: their neighbours.
 
 const (
-	// bulkFrom is the size from which a fetch may take any neighbour, also one that is not the oldest
-	// record of its key. Keys with similar backlogs are then delivered in whole batches.
+	// bulkFrom is the size from which a fetch may acquire any neighbour, also one that is not the
+	// oldest record of its key. Keys with similar backlogs are then delivered in whole batches.
 	bulkFrom = 100
 	// bulkTurns is how many turns fill such a fetch at most, if keys have enough records. A smaller
-	// share for each key would leave holes in batches that have to be read again.
+	// quantum for each key would leave holes in batches that have to be read again.
 	bulkTurns = 8
 )
 
@@ -23,59 +23,59 @@ func (x *Index) bulk(f *Fetch) bool {
 	return x.rules.Fair && !x.rules.holdsKeys() && f.Max >= bulkFrom
 }
 
-// TakesNeighbours says whether Serve needs the keys and priorities of the records that the host reads
-// for a fetch.
-func (x *Index) TakesNeighbours(f *Fetch) bool {
+// SelectsNeighbours says whether Select needs the keys and priorities of the records that the
+// caller reads for a fetch.
+func (x *Index) SelectsNeighbours(f *Fetch) bool {
 	return x.bulk(f) || x.rules.Fair && 1 < f.Max && f.Max < x.lanes && (f.KeyRecords <= 1 || !x.rules.Ordered)
 }
 
-// takeNeighbours locks other records of a level in the batches that were read for a turn.
-func (s *serving) takeNeighbours(v *level, batches []share.Batch, from Source) {
-	keys := len(v.line.items)
-	if keys <= 1 || !s.TakesNeighbours(s.fetch) || s.taking.Isolating() || v != s.mostUrgent() {
+// selectNeighbours acquires other records of a level in the batches that were read for a turn.
+func (s *selector) selectNeighbours(v *level, batches []share.Batch, from Source) {
+	keys := len(v.heap.items)
+	if keys <= 1 || !s.SelectsNeighbours(s.fetch) || s.decision.Isolating() || v != s.mostUrgent() {
 		return
 	}
-	for i := 0; i < len(batches) && !s.taking.Stopped(); i++ {
-		if s.fetch.taken >= s.fetch.Max && batches[i].Last != s.fetch.lastBatch {
+	for i := 0; i < len(batches) && !s.decision.Stopped(); i++ {
+		if s.fetch.count >= s.fetch.Max && batches[i].Last != s.fetch.lastBatch {
 			continue
 		}
 		if s.bulk(s.fetch) {
-			s.takeShares(v, &batches[i], int32(s.share(keys)), func() bool { return from.Admit(i) })
+			s.selectBulk(v, &batches[i], int32(s.quantum(keys)), func() bool { return from.Admit(i) })
 		} else if keys > s.fetch.Max {
-			s.takeFirsts(v, &batches[i], s.turns.last-int64(keys/2), func() bool { return from.Admit(i) })
+			s.selectFirsts(v, &batches[i], s.turns.last-int64(keys/2), func() bool { return from.Admit(i) })
 		}
 	}
 }
 
-// takeFirsts gives a turn to the open lanes whose first record is in a batch, if their last turn is old.
-// So a key waits at most twice as long as with strict turns.
-func (s *serving) takeFirsts(v *level, b *share.Batch, old int64, admit func() bool) {
+// selectFirsts gives a turn to the open lanes whose first record is in a batch, if their last turn
+// is old. So a key waits at most twice as long as with strict turns.
+func (s *selector) selectFirsts(v *level, b *share.Batch, old int64, admit func() bool) {
 	for _, r := range b.Records {
 		l := v.lanes[r.Key]
-		isNext := func() bool { return l.place >= 0 && l.first().First == r.Offset }
+		isNext := func() bool { return l.position >= 0 && l.first().First == r.Offset }
 		if l == nil || l.turn > old || !isNext() || s.load(l.key) > s.leastLoad(v) {
 			continue
 		}
-		if s.settle(v, l, s.now); !isNext() {
+		if s.refresh(v, l, s.now); !isNext() {
 			continue
 		}
 		next, ok := s.fetch.lacks(l.first())
-		if !ok || s.taking.Stopped() || !admit() {
+		if !ok || s.decision.Stopped() || !admit() {
 			return
 		}
-		s.take(turn{v, l, 1}, b, next)
+		s.acquireTurn(turn{v, l, 1}, b, next)
 	}
 }
 
-// takeShares locks the waiting records of a batch, up to a share for each key.
-func (s *serving) takeShares(v *level, b *share.Batch, most int32, admit func() bool) {
+// selectBulk acquires the waiting records of a batch, up to a quantum for each key.
+func (s *selector) selectBulk(v *level, b *share.Batch, most int32, admit func() bool) {
 	s.pass(b.Last + 1)
 	for _, r := range s.neighbours(v, b, most) {
 		if !admit() {
 			return
 		}
-		next, _ := s.lock(v, b, r)
-		// A lane takes its new place in the line when it comes first.
+		next, _ := s.acquire(v, b, r)
+		// A lane takes its new position in the heap when it comes first.
 		for _, record := range recordsFrom(b.Records, r.First) {
 			if record.Offset >= next {
 				break
@@ -86,7 +86,7 @@ func (s *serving) takeShares(v *level, b *share.Batch, most int32, admit func() 
 }
 
 // leastLoad returns the load of the key that is next in a level.
-func (s *serving) leastLoad(v *level) int32 {
+func (s *selector) leastLoad(v *level) int32 {
 	if l := s.front(v, s.now); l != nil {
 		return l.load
 	}
@@ -94,7 +94,7 @@ func (s *serving) leastLoad(v *level) int32 {
 }
 
 // mostUrgent returns the first level with an open lane, or nil.
-func (s *serving) mostUrgent() *level {
+func (s *selector) mostUrgent() *level {
 	for i := range s.levels {
 		if s.front(&s.levels[i], s.now) != nil {
 			return &s.levels[i]
@@ -103,12 +103,12 @@ func (s *serving) mostUrgent() *level {
 	return nil
 }
 
-// neighbours chooses records of a batch that were never delivered, until the fetch is filled. Their
+// neighbours selects records of a batch that were never delivered, until the fetch is filled. Their
 // lanes drop them when they come first.
-func (s *serving) neighbours(v *level, b *share.Batch, most int32) (chosen []share.Range) {
+func (s *selector) neighbours(v *level, b *share.Batch, most int32) (chosen []share.Range) {
 	var at share.Run
 	heavy := s.leastLoad(v) + most // a key with more records in flight gets none
-	room := s.fetch.Max - s.fetch.taken
+	room := s.fetch.Max - s.fetch.count
 	if s.fetch.Whole {
 		room = len(b.Records)
 	}
@@ -121,7 +121,8 @@ func (s *serving) neighbours(v *level, b *share.Batch, most int32) (chosen []sha
 			at = s.leader.At(r.Offset)
 		}
 		waits := at.State == share.Available && at.Until == 0 && at.DeliveryCount == 0
-		if !waits || s.levelOf(r.Priority) != v || s.load(r.Key) > heavy || !s.count(v.lanes[r.Key], r.Offset, most) {
+		if !waits || s.levelOf(r.Priority) != v || s.load(r.Key) > heavy ||
+			!s.countNeighbour(v.lanes[r.Key], r.Offset, most) {
 			continue
 		}
 		if n := len(chosen); n > 0 && chosen[n-1].Last+1 == r.Offset && !entered {
@@ -134,19 +135,20 @@ func (s *serving) neighbours(v *level, b *share.Batch, most int32) (chosen []sha
 	return chosen
 }
 
-// count counts a neighbour for its lane, which may be nil. It returns false if the lane has had its
-// share of the fetch. Only a lane's first record counts as its turn, or older ones could starve.
-func (s *serving) count(l *lane, o share.Offset, most int32) bool {
+// countNeighbour counts a neighbour for its lane, which may be nil. It returns false if the lane
+// has had its quantum in this fetch. Only a lane's first record counts as its turn, or older ones
+// could starve.
+func (s *selector) countNeighbour(l *lane, o share.Offset, most int32) bool {
 	if l == nil {
 		return false
 	}
 	if l.fetch != s.fetch.number {
-		l.fetch, l.taken = s.fetch.number, 0
+		l.fetch, l.count = s.fetch.number, 0
 	}
-	if l.taken >= most {
+	if l.count >= most {
 		return false
 	}
-	if l.taken++; l.first().First == o {
+	if l.count++; l.first().First == o {
 		l.turn = s.turns.give(l.key)
 	}
 	return true

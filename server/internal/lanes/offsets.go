@@ -10,7 +10,7 @@ import (
 // offsets is a set of offsets that are taken out in ascending order. It is made for ranges that also
 // come in that order: each then takes two or three bytes. It may have an offset twice.
 type offsets struct {
-	n          int64              // offsets, with repetitions
+	n          int64              // offsets, with duplicates
 	head, tail share.Range        // the first and the last ascending range; tail is unset while ranges < 2
 	ranges     int32              // ascending ones, with head and tail
 	read       int32              // of packed

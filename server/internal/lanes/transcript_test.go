@@ -197,9 +197,10 @@ func (h *host) feed() {
 
 func (h *host) fetch(most int, sorts bool) (got []share.Offset) {
 	h.feed()
-	served := h.index.Serve(&Fetch{Max: most, Sorts: sorts}, share.AcquireArgs{Member: "m", Now: h.now, Policy: h.policy()}, h)
-	h.decided(served.Change)
-	for _, a := range served.Acquired {
+	args := share.AcquireArgs{Member: "m", Now: h.now, Policy: h.policy()}
+	selected := h.index.Select(&Fetch{Max: most, Sorts: sorts}, args, h)
+	h.decided(selected.Change)
+	for _, a := range selected.Acquired {
 		for o := a.First; o <= a.Last; o++ {
 			got = append(got, o)
 		}

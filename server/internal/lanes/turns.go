@@ -1,6 +1,7 @@
 package lanes
 
-// recentTurns is how many turns are remembered. So many new keys can pass a waiting one at most.
+// recentTurns is how many turns are remembered. So many new keys can overtake a waiting one at
+// most.
 const recentTurns = 32
 
 // turns numbers the turns of a fair group. The lane with the lowest number goes next.

@@ -9,15 +9,16 @@ import (
 )
 
 const (
-	// urgentPerTurn is how many more urgent records pass a waiting level before it gets one.
+	// urgentPerTurn is how many more urgent records overtake a waiting level before it gets one.
 	urgentPerTurn = 20
 )
 
-// Fetch is one request for records. Serve may be called for it several times, with other decisions in
-// between.
+// Fetch is one request for records. Select may be called for it several times, with other decisions
+// in between.
 type Fetch struct {
 	Max int // records
-	// Whole lets the fetch exceed Max to take the rest of a batch. A fair group allows that from bulkFrom on.
+	// Whole lets the fetch exceed Max to acquire the rest of a batch. A fair group allows that from
+	// bulkFrom on.
 	Whole bool
 	// KeyRecords is how many records of one key an ordered group may give it; 0: one.
 	KeyRecords int
@@ -26,8 +27,8 @@ type Fetch struct {
 
 	ahead     ahead
 	number    uint32 // tells it from other fetches; 0: not given yet
-	taken     int
-	lastBatch share.Offset // the last offset of the batch that it has taken records from last
+	count     int
+	lastBatch share.Offset // the last offset of the batch that it has acquired records from last
 	key       sequence
 	acquired  []share.Acquisition // ascending
 	revisited []share.Offset      // the last offsets of the batches for which Revisits is true
@@ -39,8 +40,9 @@ func (f *Fetch) Revisits(b share.Batch) bool { return slices.Contains(f.revisite
 // Acquired returns the records that the fetch has got, in ascending order.
 func (f *Fetch) Acquired() []share.Acquisition { return f.acquired }
 
-// lacks returns the first part of a range that no earlier Serve has given the fetch. ok is false if it
-// has the first record. That one was released since, but a response can have a record only once.
+// lacks returns the first part of a range that no earlier Select has given the fetch. ok is false
+// if it has the first record. That one was released since, but a response can have a record only
+// once.
 func (f *Fetch) lacks(r share.Range) (part share.Range, ok bool) {
 	i, _ := slices.BinarySearchFunc(f.acquired, r.First, func(a share.Acquisition, o share.Offset) int { return cmp.Compare(a.Last, o) })
 	if i < len(f.acquired) {
@@ -49,14 +51,14 @@ func (f *Fetch) lacks(r share.Range) (part share.Range, ok bool) {
 	return r, r.First <= r.Last
 }
 
-// sequence has the records of an ordered key that a fetch has taken in a row.
+// sequence has the records of an ordered key that a fetch has acquired in a row.
 type sequence struct {
 	key  uint64
 	last share.Offset
 	n    int
 }
 
-// Source has the records that the host has read for a fetch.
+// Source has the records that the caller has read for a fetch.
 type Source interface {
 	// Batches returns neighbouring batches, one of which has an offset. It returns nil if that one was
 	// not read.
@@ -65,8 +67,8 @@ type Source interface {
 	Admit(i int) bool
 }
 
-// Served is the result of Serve.
-type Served struct {
+// Selection is the result of Select.
+type Selection struct {
 	Acquired []share.Acquisition // ascending
 	Change   share.Change
 	// Read has the records that the fetch would get next, if Outcome is MustRead.
@@ -74,56 +76,57 @@ type Served struct {
 	Outcome Outcome
 }
 
-// Outcome says why Serve has ended.
+// Outcome says why Select has ended.
 type Outcome uint8
 
 // The outcomes.
 const (
-	Filled   Outcome = iota // the fetch can take no more
+	Filled   Outcome = iota // the fetch can acquire no more
 	Drained                 // no more of the records that were fed may be delivered now
 	Isolated                // the response must have no other records: these failed often, or are urgent
 	MustRead                // the source lacks the next record
 )
 
-// Serve locks records for a fetch, turn by turn. It sets the limits of args itself.
-func (x *Index) Serve(f *Fetch, args share.AcquireArgs, from Source) Served {
+// Select selects records for a fetch, turn by turn, and acquires them in the Leader. It sets the
+// limits of args itself.
+func (x *Index) Select(f *Fetch, args share.AcquireArgs, from Source) Selection {
 	if x.advance(); x.lacksKeys() {
-		return Served{Outcome: Drained}
+		return Selection{Outcome: Drained}
 	}
 	if f.number == 0 {
 		x.fetches = max(x.fetches+1, 1)
 		f.number = x.fetches
 	}
-	args.MaxRecords, args.RecordLimit = f.Max-f.taken, !f.Whole || x.rules.Fair && !x.bulk(f)
+	args.MaxRecords, args.RecordLimit = f.Max-f.count, !f.Whole || x.rules.Fair && !x.bulk(f)
 	f.Sorts = f.Sorts || args.Others // the response has a backlog already
-	args.Others = args.Others || f.taken > 0
-	s := serving{Index: x, fetch: f, now: args.Now, taking: x.leader.Take(args)}
-	var out Served
-	out.Outcome, out.Read = s.serve(from)
-	for s.taking.Taken() > 0 && x.reachedUnwanted() {
+	args.Others = args.Others || f.count > 0
+	s := selector{Index: x, fetch: f, now: args.Now, decision: x.leader.Take(args)}
+	var out Selection
+	out.Outcome, out.Read = s.run(from)
+	for s.decision.Taken() > 0 && x.reachedUnwanted() {
 		s.pass(x.unwanted.first().Last + 1)
 	}
-	out.Acquired, out.Change = s.taking.Done()
+	out.Acquired, out.Change = s.decision.Done()
 	if f.acquired = append(f.acquired, out.Acquired...); len(f.acquired) > len(out.Acquired) {
 		slices.SortFunc(f.acquired, func(a, b share.Acquisition) int { return cmp.Compare(a.First, b.First) })
 	}
 	if out.Outcome == Isolated {
 		x.short++
-	} else if out.Outcome != MustRead && f.taken > 0 && !f.Sorts {
+	} else if out.Outcome != MustRead && f.count > 0 && !f.Sorts {
 		x.short = 0
 	}
-	if s.taking.Isolating() {
+	if s.decision.Isolating() {
 		out.Outcome = Isolated
 	}
 	return out
 }
 
-// serving is the state of one Serve.
-type serving struct {
+// selector is the state of one Select.
+type selector struct {
 	*Index
-	fetch  *Fetch
-	now    int64
-	taking *share.Taking
+	fetch    *Fetch
+	now      int64
+	decision *share.Taking
 }
 
 // turn is the right of a lane to deliver up to n records.
@@ -133,11 +136,12 @@ type turn struct {
 	n     int
 }
 
-func (s *serving) serve(from Source) (Outcome, share.Range) {
+func (s *selector) run(from Source) (Outcome, share.Range) {
 	f := s.fetch
-	for !s.taking.Stopped() {
-		// A fetch that is filled, or has isolated records, takes only more records of the same batch.
-		closing := f.taken >= f.Max || s.taking.Isolating()
+	for !s.decision.Stopped() {
+		// A fetch that is filled, or has isolated records, acquires only more records of the same
+		// batch.
+		closing := f.count >= f.Max || s.decision.Isolating()
 		t, ok := s.nextTurn()
 		if closing && (!ok || s.rules.Fair) {
 			break
@@ -158,12 +162,12 @@ func (s *serving) serve(from Source) (Outcome, share.Range) {
 			break
 		}
 		f.lastBatch = batches[i].Last
-		first := f.taken == 0
-		if s.take(t, &batches[i], next); f.taken > 0 {
+		first := f.count == 0
+		if s.acquireTurn(t, &batches[i], next); f.count > 0 {
 			s.noteAhead(t, first)
 		}
 		if !s.endsAhead() && !s.beforeBacklog(t.level) {
-			s.takeNeighbours(t.level, batches, from)
+			s.selectNeighbours(t.level, batches, from)
 		}
 		if s.endsAhead() {
 			return Isolated, share.Range{}
@@ -172,8 +176,8 @@ func (s *serving) serve(from Source) (Outcome, share.Range) {
 	return Filled, share.Range{}
 }
 
-// nextTurn chooses the lane whose records go next.
-func (s *serving) nextTurn() (t turn, ok bool) {
+// nextTurn selects the lane whose records go next.
+func (s *selector) nextTurn() (t turn, ok bool) {
 	if next, ok := s.continued(); ok {
 		return next, true
 	}
@@ -186,8 +190,8 @@ func (s *serving) nextTurn() (t turn, ok bool) {
 	}
 	if s.keepsOrder(t.lane.key) {
 		s.fetch.key, t.n = sequence{key: t.lane.key}, max(s.fetch.KeyRecords, 1)
-	} else if keys := len(t.level.line.items); s.rules.Fair && keys > 1 {
-		t.n = min(t.n, s.share(keys))
+	} else if keys := len(t.level.heap.items); s.rules.Fair && keys > 1 {
+		t.n = min(t.n, s.quantum(keys))
 	}
 	if s.rules.Limited {
 		room, _, _ := s.room(t.lane.key, s.now)
@@ -197,27 +201,27 @@ func (s *serving) nextTurn() (t turn, ok bool) {
 }
 
 // levelTurn returns the turn of the most urgent level with an open lane, unless a less urgent one has
-// been passed too often. That never delays the first of some records with high priority.
-func (s *serving) levelTurn() (t turn) {
+// been overtaken too often. That never delays the first of some records with high priority.
+func (s *selector) levelTurn() (t turn) {
 	for i := range s.levels {
 		v := &s.levels[i]
 		switch l := s.front(v, s.now); {
 		case len(v.lanes) == 0:
-			v.passed = 0
+			v.overtaken = 0
 		case l == nil:
 		case t.lane == nil && i == 0 && !s.inHighs:
 			return turn{v, l, math.MaxInt32}
 		case t.lane == nil:
 			t = turn{v, l, math.MaxInt32}
-		case v.passed >= urgentPerTurn:
-			return turn{v, l, min(v.passed, max(s.fetch.Max, urgentPerTurn)) / urgentPerTurn}
+		case v.overtaken >= urgentPerTurn:
+			return turn{v, l, min(v.overtaken, max(s.fetch.Max, urgentPerTurn)) / urgentPerTurn}
 		}
 	}
 	return t
 }
 
-// share returns how many records one of so many keys gets in a turn.
-func (s *serving) share(keys int) int {
+// quantum returns how many records one of so many keys gets in a turn.
+func (s *selector) quantum(keys int) int {
 	if !s.bulk(s.fetch) {
 		return 1
 	}
@@ -226,27 +230,27 @@ func (s *serving) share(keys int) int {
 
 // continued returns the turn of the ordered key that the fetch has just got records of, if it may get
 // more: it still has them all, and the next one is due.
-func (s *serving) continued() (t turn, ok bool) {
+func (s *selector) continued() (t turn, ok bool) {
 	k, v := s.fetch.key, s.levelOf(0)
 	l := v.lanes[k.key]
 	if k.n == 0 || k.n >= s.fetch.KeyRecords || l == nil || int(s.inFlight[k.key]) != k.n {
 		return t, false
 	}
 	if first := s.trim(v, l); l.empty() || first.Until != 0 || l.first().First < k.last {
-		s.settle(v, l, s.now)
+		s.refresh(v, l, s.now)
 		return t, false
 	}
 	room, _, _ := s.room(k.key, s.now)
 	return turn{v, l, min(room, s.fetch.KeyRecords-k.n)}, room > 0
 }
 
-// take locks the first records of a turn's lane. They begin in b.
-func (s *serving) take(t turn, b *share.Batch, r share.Range) {
+// acquireTurn acquires the first records of a turn's lane. They begin in b.
+func (s *selector) acquireTurn(t turn, b *share.Batch, r share.Range) {
 	r.Last = min(r.Last, r.First+share.Offset(t.n)-1)
-	next, n := s.lock(t.level, b, r)
+	next, n := s.acquire(t.level, b, r)
 	if n > 0 {
 		s.delivered(t.lane, share.Range{First: r.First, Last: next - 1})
-		t.lane.turn, t.lane.fetch, t.lane.taken = s.turns.give(t.lane.key), s.fetch.number, int32(n)
+		t.lane.turn, t.lane.fetch, t.lane.count = s.turns.give(t.lane.key), s.fetch.number, int32(n)
 		if k := &s.fetch.key; s.keepsOrder(t.lane.key) {
 			k.last, k.n = next-1, k.n+n
 		}
@@ -256,35 +260,36 @@ func (s *serving) take(t turn, b *share.Batch, r share.Range) {
 		f.revisited = append(f.revisited, b.Last)
 	}
 	if s.rules.Limited {
-		s.settleKey(t.lane.key, s.now)
+		s.refreshKey(t.lane.key, s.now)
 	} else {
-		s.settle(t.level, t.lane, s.now)
+		s.refresh(t.level, t.lane, s.now)
 	}
 }
 
-// lock locks records of a level, from r.First on. It returns the offset after them, and their number.
-func (s *serving) lock(v *level, b *share.Batch, r share.Range) (next share.Offset, n int) {
+// acquire acquires records of a level, from r.First on. It returns the offset after them, and their
+// number.
+func (s *selector) acquire(v *level, b *share.Batch, r share.Range) (next share.Offset, n int) {
 	s.pass(r.First)
-	before := s.taking.Taken()
-	next = s.taking.Lock(*b, r.First, r.Last)
-	if n = s.taking.Taken() - before; n == 0 {
+	before := s.decision.Taken()
+	next = s.decision.Lock(*b, r.First, r.Last)
+	if n = s.decision.Taken() - before; n == 0 {
 		return next, 0
 	}
-	s.fetch.taken += n
+	s.fetch.count += n
 	s.inHighs = v == &s.levels[0]
 	// A level is owed no more than its part of one fetch.
-	v.passed = max(min(v.passed, max(s.fetch.Max, urgentPerTurn))-n*urgentPerTurn, 0)
+	v.overtaken = max(min(v.overtaken, max(s.fetch.Max, urgentPerTurn))-n*urgentPerTurn, 0)
 	for i := len(s.levels) - 1; &s.levels[i] != v; i-- {
 		if lower := &s.levels[i]; len(lower.lanes) > 0 {
-			lower.passed += n
+			lower.overtaken += n
 		}
 	}
 	return next, n
 }
 
-// pass archives the unwanted offsets below one.
-func (s *serving) pass(below share.Offset) {
+// pass discards the unwanted offsets below one.
+func (s *selector) pass(below share.Offset) {
 	for _, r := range s.Index.pass(below) {
-		s.taking.Skip(r)
+		s.decision.Skip(r)
 	}
 }

@@ -11,7 +11,7 @@ import (
 	"balsa/internal/throttle"
 )
 
-// costlyFilter wants values with the word b. Its cost for a long value is more than any effort.
+// costlyFilter wants values with the word b. Its cost for a long value is more than any budget.
 var costlyFilter = `{"v": [` + strings.Join(slices.Repeat([]string{`{"pattern": "#.b.#"}`}, 120), ",") + `]}`
 
 var (
@@ -19,8 +19,8 @@ var (
 	longWanted   = longUnwanted + "b"
 )
 
-// holdTurns keeps the background from comparing records until resume is called.
-func (f *fixture) holdTurns() (resume func()) { return f.hold(&f.engine.Turns.usual) }
+// holdCPU keeps the background from comparing records until resume is called.
+func (f *fixture) holdCPU() (resume func()) { return f.hold(&f.engine.Turns.usual) }
 
 func (f *fixture) hold(lane *throttle.CPU) (resume func()) {
 	held := make(chan struct{})
@@ -38,7 +38,7 @@ func TestCostlyFilterRunsInTheBackground(t *testing.T) {
 		f := newFixture(t)
 		f.config.Filter = costlyFilter
 		f.acquire("m", 1)
-		resume := f.holdTurns()
+		resume := f.holdCPU()
 		w := f.wait("m")
 		f.produce(longWanted)
 		f.want("handed over", f.handed(w))
@@ -48,14 +48,14 @@ func TestCostlyFilterRunsInTheBackground(t *testing.T) {
 		f.engine.PassUnwanted()
 		f.engine.Expire(ExpireArgs{Excess: 2})
 		if end := f.partition().leader.End(); end != 0 {
-			t.Errorf("without a turn the group has read up to %d", end)
+			t.Errorf("without a time slice the group has read up to %d", end)
 		}
 		w = f.wait("m")
 		resume()
 		if woken(w) != 1 {
 			t.Error("the background has woken no fetch")
 		}
-		f.want("after the turns", f.acquire("m", 9), "0/1", "2/1")
+		f.want("after the time slices", f.acquire("m", 9), "0/1", "2/1")
 	})
 }
 
@@ -101,13 +101,13 @@ func TestCostlyFilterLosesNothing(t *testing.T) {
 }
 
 // A long list of prefixes is an ordinary filter, although it costs more than small records add to
-// the effort.
-func TestListOfPrefixesNeedsNoTurn(t *testing.T) {
+// the budget.
+func TestListOfPrefixesNeedsNoTimeSlice(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		f := newFixture(t)
 		f.config.Filter = `{"v": [` + strings.Join(slices.Repeat([]string{`{"prefix": "90001"}`}, 100), ",") + `]}`
 		f.acquire("m", 1)
-		defer f.holdTurns()()
+		defer f.holdCPU()()
 		f.produce(append(slices.Repeat([]string{"10115"}, 3000), "90001", "90001")...)
 		f.wantProgress("counted", 2, "0-2999")
 		f.want("fetched", f.acquire("m", 9), "3000/1", "3001/1")
@@ -119,7 +119,7 @@ func TestEstimateIsNeverZero(t *testing.T) {
 		f := newFixture(t)
 		f.config.Filter = costlyFilter
 		f.acquire("m", 1)
-		defer f.holdTurns()()
+		defer f.holdCPU()()
 		f.produce("a", longWanted)
 		f.wantProgress("estimated", 1, "0-0")
 	})
@@ -136,7 +136,7 @@ func TestOnlyVeryCostlyRecordsWaitForEachOther(t *testing.T) {
 		before := f.partition().leader.Start()
 		resume()
 		if after := f.partition().leader.Start(); before != 20 || after != 21 {
-			t.Errorf("the group starts at %d before the long turn, and at %d after it", before, after)
+			t.Errorf("the group starts at %d before the long time slice, and at %d after it", before, after)
 		}
 	})
 }

@@ -10,8 +10,8 @@ import (
 	"balsa/server/share"
 )
 
-// judge changes the verdict about the fixture's group, as a change of the ACLs does.
-func (f *fixture) judge(v owner.Verdict) {
+// setRights changes the rights of the fixture's group, as a change of the ACLs does.
+func (f *fixture) setRights(v owner.Verdict) {
 	f.reconfigure(func(c *GroupConfig) { c.DeadLetterTopic, c.DeadLetterCopies, c.Verdict = "dead", true, v })
 	f.engine.Tick()
 	f.engine.background.Wait()
@@ -28,7 +28,7 @@ func (f *fixture) written() (values []string) {
 
 func TestBlockedDeadLettersWait(t *testing.T) {
 	f := newFixture(t)
-	f.judge(owner.Verdict{Blocked: "no right to write"})
+	f.setRights(owner.Verdict{Blocked: "no right to write"})
 	f.produce("rejected", "expired")
 	f.acquire("m", 1)
 	f.acknowledge("m", share.Reject, 0, 0, false)
@@ -36,14 +36,14 @@ func TestBlockedDeadLettersWait(t *testing.T) {
 		t.Errorf("the records below %d may be deleted", to)
 	}
 	f.want("while they are blocked", f.written())
-	f.judge(owner.Verdict{})
+	f.setRights(owner.Verdict{})
 	f.want("afterwards", f.written(), "rejected", "expired")
 }
 
 func TestExpiryDoesNotWaitForStrangers(t *testing.T) {
 	for _, v := range []owner.Verdict{{Dormant: true, Expires: true}, {Blocked: "no right to read", Expires: true}} {
 		f := newFixture(t)
-		f.judge(v)
+		f.setRights(v)
 		f.produce("a", "b")
 		if to := f.engine.Expire(ExpireArgs{Excess: 2}); to != 2 {
 			t.Errorf("%+v: the records below %d may be deleted", v, to)
@@ -55,7 +55,7 @@ func TestExpiryDoesNotWaitForStrangers(t *testing.T) {
 func TestDormantGroup(t *testing.T) {
 	f := newFilterFixture(t)
 	f.produce("b", "b", "a")
-	f.judge(owner.Verdict{Dormant: true})
+	f.setRights(owner.Verdict{Dormant: true})
 	f.engine.PassUnwanted()
 	if starts := f.engine.Starts(); len(starts) > 0 {
 		t.Errorf("the queue keeps records from %v on", starts)
