@@ -11,7 +11,7 @@ import (
 
 	"balsa/internal/archive/cache"
 	"balsa/internal/archive/catalog"
-	archive "balsa/internal/archive/replica"
+	"balsa/internal/archive/replica"
 	"balsa/internal/invariant"
 	"balsa/internal/wire"
 	"balsa/log"
@@ -120,16 +120,16 @@ func (m *Manager) ArchiveOnly(topic cluster.TopicID, partition int32) (bytes int
 }
 
 // Leaders returns the partitions and coordinator shards that this node leads, for the archive.
-func (m *Manager) Leaders() []archive.Leader {
+func (m *Manager) Leaders() []replica.Leader {
 	m.mu.RLock()
 	defer m.mu.RUnlock()
-	var led []archive.Leader
+	var led []replica.Leader
 	for _, r := range m.replicas {
 		l := r.group.Leadership()
 		if l.Leader != m.Node || !l.Ready {
 			continue
 		}
-		leader := archive.Leader{ID: r.id, Epoch: l.Epoch, Group: r.group, Log: r.plog}
+		leader := replica.Leader{ID: r.id, Epoch: l.Epoch, Group: r.group, Log: r.plog}
 		if r.partition != nil {
 			leader.Name, leader.View = r.partition.name(), r.partition.archiveView
 		} else {
@@ -147,12 +147,12 @@ func (p *Partition) outgrownByArchive() bool {
 	return c.LocalStart <= start && p.reclaimState().reached > start && c.Bytes > 2*p.plog.Size()+p.queueSegment
 }
 
-func (p *Partition) archiveView() archive.View {
+func (p *Partition) archiveView() replica.View {
 	c := p.config.Load()
-	return archive.View{
+	return replica.View{
 		Catalog: p.archived(), LogStart: p.logStartOffset(), Stable: p.lastStableOffset(),
 		Dropped: p.compactionState().ripe, // no decision drops more
-		Policy: archive.Policy{
+		Policy: replica.Policy{
 			Tiered: c.Tiered, CopyDisabled: c.CopyDisabled, DeleteArchived: c.DeleteArchived,
 			Compacted: c.CleanupCompact || p.outgrownByArchive(),
 			LocalAge:  milliseconds(c.LocalRetentionMs), LocalBytes: c.LocalRetentionBytes, DeleteDelay: milliseconds(c.FileDeleteDelayMs),

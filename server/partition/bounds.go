@@ -21,7 +21,7 @@ func newLedgers(g *bounds.Guard) ledgers {
 type accounts struct {
 	guard     *bounds.Guard
 	ids       *bounds.Account // the deduplication ids of a leader
-	producers *bounds.Account // the producers that a replica knows; exact after each tick
+	producers *bounds.Account // the producers that a replica knows; exact after each sweep
 }
 
 func (m *Manager) openAccounts(topic string) accounts {
@@ -50,8 +50,8 @@ func (p *Partition) countProducers() {
 
 // admitProducer refuses a client's producer that the partition does not know, if the node remembers
 // too many. The caller holds p.mu.
-func (p *Partition) admitProducer(id int64, rules produceLimits) error {
-	if rules.repeat || schedule.IsProducer(id) { // the broker's own
+func (p *Partition) admitProducer(id int64, opts produceOptions) error {
+	if opts.fromBroker || schedule.IsProducer(id) { // the broker's own
 		return nil
 	}
 	p.machine.mu.Lock()

@@ -43,7 +43,7 @@ func TestLimitOnProducers(t *testing.T) {
 	if err := send(3, 0); !errors.Is(err, kerr.PolicyViolation) {
 		t.Errorf("one producer too many: %v", err)
 	}
-	f.must(f.partition().tick(f.manager.Now(), 0)) // it forgets them
+	f.must(f.partition().sweep(f.manager.Now(), 0)) // it forgets them
 	f.must(send(3, 0))
 	if f.stop(); producers.Held("") != 0 {
 		t.Errorf("%d producers are counted after the end", producers.Held(""))

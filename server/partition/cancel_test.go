@@ -12,7 +12,7 @@ import (
 
 func TestCancelSaysThatAFreedMessageIsDone(t *testing.T) {
 	testHeldQueue(t, nil, func(f *heldQueue) {
-		f.farJob()
+		f.delayedJob()
 		f.pass(100, group)
 		f.tend()
 		f.wantFreed(true)

@@ -156,9 +156,9 @@ func (c *cleaner) buffer() int64 {
 
 // due returns the replicas whose log is not yet compacted as far as decided. The one with the most
 // bytes to compact comes first.
-func (c *cleaner) due() []*replica {
+func (c *cleaner) due() []*localReplica {
 	type job struct {
-		r     *replica
+		r     *localReplica
 		bytes int64
 	}
 	var jobs []job
@@ -174,7 +174,7 @@ func (c *cleaner) due() []*replica {
 		jobs = append(jobs, job{r, d.Bytes})
 	}
 	slices.SortStableFunc(jobs, func(a, b job) int { return cmp.Compare(b.bytes, a.bytes) })
-	var due []*replica
+	var due []*localReplica
 	for _, j := range jobs {
 		due = append(due, j.r)
 	}
@@ -182,7 +182,7 @@ func (c *cleaner) due() []*replica {
 }
 
 // compact compacts one log. It returns false if it could not.
-func (c *cleaner) compact(ctx context.Context, r *replica) bool {
+func (c *cleaner) compact(ctx context.Context, r *localReplica) bool {
 	if ctx.Err() != nil {
 		return false
 	}
@@ -223,7 +223,7 @@ func (c *cleaner) count(d *log.Compacted) {
 	c.recordsRemoved.Add(d.RecordsRead - d.RecordsKept)
 }
 
-func (c *cleaner) logCompaction(r *replica, d *log.Compacted, took time.Duration) {
+func (c *cleaner) logCompaction(r *localReplica, d *log.Compacted, took time.Duration) {
 	c.m.Logger.Info("log compacted", "topic", r.partition.Topic, "partition", r.id.Partition, "from", d.From, "to", d.To,
 		"bytes before", d.BytesBefore, "bytes after", d.BytesAfter, "records", d.RecordsRead, "kept", d.RecordsKept,
 		"tombstones removed", d.Tombstones, "aborted", d.Aborted, "markers removed", d.Markers,
@@ -233,7 +233,7 @@ func (c *cleaner) logCompaction(r *replica, d *log.Compacted, took time.Duration
 }
 
 // logFailure logs why a compaction failed, unless the replica or the node is closing.
-func (c *cleaner) logFailure(r *replica, err error) {
+func (c *cleaner) logFailure(r *localReplica, err error) {
 	if errors.Is(err, log.ErrClosed) || errors.Is(err, context.Canceled) {
 		return
 	}
@@ -246,10 +246,10 @@ func (c *cleaner) logFailure(r *replica, err error) {
 }
 
 // partitions returns the local replicas without coordinator shards.
-func (m *Manager) partitions() []*replica {
+func (m *Manager) partitions() []*localReplica {
 	m.mu.RLock()
 	defer m.mu.RUnlock()
-	var list []*replica
+	var list []*localReplica
 	for _, r := range m.replicas {
 		if r.partition != nil {
 			list = append(list, r)

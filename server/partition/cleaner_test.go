@@ -57,7 +57,7 @@ func TestCleanerConfigsTakeEffect(t *testing.T) {
 	}
 }
 
-// producer.id.expiration.ms takes effect at the next tick.
+// producer.id.expiration.ms takes effect at the next sweep.
 func TestProducersExpireByDynamicConfig(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		f := newFixture(t, nil)

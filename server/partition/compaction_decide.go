@@ -56,7 +56,7 @@ func (p *Partition) decideCompaction(ctx context.Context, now time.Time, ask cle
 	return nil
 }
 
-// compactionLimit returns the offset up to which the log may be compacted. It spares the entries
+// compactionLimit returns the offset up to which the log may be compacted. It excludes the entries
 // that the backup keeps for its next round. That round would lack the values that were overwritten
 // after its cut. And the backup would need a new snapshot, because a tombstone may have gone.
 func (p *Partition) compactionLimit(g *raft.Group) log.Offset {

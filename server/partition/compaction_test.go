@@ -307,7 +307,7 @@ func TestCompactionKeepsTheEnd(t *testing.T) {
 	f.advance(2 * time.Second)
 	p := f.partition()
 	for range 3 {
-		if err := p.tick(f.clock(), 1000); err != nil { // rolls the log, so that all records are in sealed segments
+		if err := p.sweep(f.clock(), 1000); err != nil { // rolls the log, so that all records are in sealed segments
 			t.Fatal(err)
 		}
 		f.compact()

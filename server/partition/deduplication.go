@@ -28,10 +28,10 @@ type deduplication struct {
 	memory    *bounds.Account // counts the ids in recent, open and proposed
 
 	// read is closed when the ids were read, or when that failed with err. Producers wait for it
-	// until patience ends.
+	// until the deadline.
 	read     chan struct{}
 	err      error
-	patience context.Context //nolint:containedctx // one limit for all producers that wait
+	deadline context.Context //nolint:containedctx // one limit for all producers that wait
 	cancel   context.CancelFunc
 
 	// The fields below belong to readIDs until read is closed. Then Partition.mu guards them.
@@ -77,7 +77,7 @@ func (p *Partition) deduplicated() (*deduplication, error) {
 	select {
 	case <-d.read:
 		return d, d.err
-	case <-d.patience.Done():
+	case <-d.deadline.Done():
 	}
 	select {
 	case <-d.read:
@@ -101,7 +101,7 @@ func (p *Partition) beginReading(l raft.Leadership, c *cluster.TopicConfig) *ded
 		memory:    p.accounts.ids,
 		untilDone: c.DeduplicateUntilDone, open: openIDs{done: p.isDone, memory: p.accounts.ids},
 	}
-	d.patience, d.cancel = context.WithTimeout(p.life, readyPatience)
+	d.deadline, d.cancel = context.WithTimeout(p.life, readyTimeout)
 	// If the configuration has changed within a term, records may be in flight.
 	settled := p.next <= p.highWatermark()
 	p.readingIDs.Go(func() {
@@ -176,9 +176,9 @@ func (p *Partition) expireIDs() {
 	}
 	select {
 	case <-p.ids.read:
-		p.ids.settle()
+		p.ids.applySettled()
 		p.ids.expire(p.now())
-		p.ids.open.tick()
+		p.ids.open.sweep()
 	default:
 	}
 }

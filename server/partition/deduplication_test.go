@@ -59,7 +59,7 @@ func TestRepeatedMessageIsStoredOnce(t *testing.T) {
 	f.wantOffset("empty id", f.sendOnce(nil, message("", "c")), 4)
 	f.wantOffset("empty id again", f.sendOnce(nil, message("", "c")), 5)
 	f.advance(time.Millisecond)
-	f.wantOffset("a repetition does not extend the window", f.sendOnce(nil, message("1", "d")), 6)
+	f.wantOffset("a duplicate does not extend the window", f.sendOnce(nil, message("1", "d")), 6)
 	f.want("stored", f.values(0), "a", "a", "b", "b", "c", "c", "d")
 }
 
@@ -89,7 +89,7 @@ func TestRepeatedRecordsInABatch(t *testing.T) {
 	f.wantStart(7)
 }
 
-// The answer to a batch names the records that were not stored, and where their originals are.
+// The response to a batch names the records that were not stored, and where their originals are.
 func TestRepeatedRecordsAreNamed(t *testing.T) {
 	f := newDeduplicated(t, "id")
 	f.sendOnce(nil, value("first"), message("1", "a"))
@@ -124,7 +124,7 @@ func TestRetryNamesOnlyRealDuplicates(t *testing.T) {
 }
 
 // An idempotent producer's sequence numbers go on, whether or not its records are stored. If it
-// sends a batch again, it gets the same answer.
+// sends a batch again, it gets the same response.
 func TestRepeatedRecordsOfIdempotentProducers(t *testing.T) {
 	f := newDeduplicated(t, "id")
 	f.wantOffset("another producer", f.sendOnce(nil, message("1", "a")), 0)
@@ -149,7 +149,7 @@ func TestRepeatedRecordsOfIdempotentProducers(t *testing.T) {
 	f.want("stored", f.values(0), "a", "c", "e", "f")
 }
 
-// The empty places of repeated records do not count as waiting, although no worker has passed them.
+// The empty offsets of duplicates do not count as waiting, although no worker has passed them.
 func TestRepeatedRecordsDoNotWait(t *testing.T) {
 	f := newDeduplicated(t, "id")
 	f.sendOnce(&batch.Producer{ID: 9}, message("1", "a"), value("b"))

@@ -33,7 +33,7 @@ func TestReplicaWhoseLogFailedComesBack(t *testing.T) {
 			t.Error("the replica is in service while its disk fails")
 		}
 		fault.SetRule(nil)
-		time.Sleep(2 * tickInterval)
+		time.Sleep(2 * sweepInterval)
 		if _, err := f.produce(records(t, -1, -1, -1, "after")); err != nil {
 			t.Errorf("when the disk is well again: %v", err)
 		}

@@ -105,9 +105,10 @@ func (p *Partition) warn(message string, args ...any) {
 	}
 }
 
-// judge reports the findings of an inspector about a valid batch. It returns a *RecordErrors if the
-// batch is refused. It logs that too, because many clients hide the broker's message.
-func (p *Partition) judge(in *inspector, h *batch.Header, client string) error {
+// reportFindings logs the problems that an inspector has found in a valid batch. It returns a
+// *RecordErrors if the batch is refused. It logs that too, because many clients hide the broker's
+// message.
+func (p *Partition) reportFindings(in *inspector, h *batch.Header, client string) error {
 	client = client[:min(len(client), maxClientID)]
 	if in.misspelt != nil {
 		p.warn("a producer has misspelt a header", "client", client, "problem", in.misspelt)

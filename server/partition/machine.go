@@ -263,6 +263,6 @@ func (m *machine) Restore(snapshot []byte) error {
 	return nil
 }
 
-// LeadershipChanged wakes parked fetches, because their answers may have changed, and the callers
+// LeadershipChanged wakes parked fetches, because their responses may have changed, and the callers
 // of AwaitReady.
 func (m *machine) LeadershipChanged(raft.Leadership) { m.p.wakeAll() }

@@ -99,7 +99,7 @@ type Manager struct {
 	rejoining bool
 
 	mu       sync.RWMutex // guards replicas and aside
-	replicas map[raft.GroupID]*replica
+	replicas map[raft.GroupID]*localReplica
 	aside    map[raft.GroupID]setAside // replicas that are not open because of an error
 	asides   uint64                    // the occurrence of the last setAside: see there
 
@@ -114,8 +114,8 @@ const (
 	// readMemory bounds the memory for reads of compacted logs on this node. Larger reads are sent
 	// in pieces.
 	readMemory = 64 << 20
-	// tickInterval is how often Run does the periodic work of the replicas, except retention.
-	tickInterval = 5 * time.Second
+	// sweepInterval is how often Run does the periodic work of the replicas, except retention.
+	sweepInterval = 5 * time.Second
 )
 
 // NewManager returns a Manager without replicas.
@@ -125,7 +125,7 @@ func NewManager(c ManagerConfig) (*Manager, error) {
 	}
 	m := &Manager{
 		ManagerConfig: c, peers: peer.New(c.Call, c.Logger), logsDir: path.Join(c.Dir, LogsDir),
-		replicas: map[raft.GroupID]*replica{},
+		replicas: map[raft.GroupID]*localReplica{},
 		slots:    make(chan struct{}, runtime.GOMAXPROCS(0)), reads: log.NewMemory(readMemory),
 		ledgers: newLedgers(c.Bounds),
 		aside:   map[raft.GroupID]setAside{}, asides: rand.Uint64() | 1, rejoining: c.Rejoining,
@@ -173,7 +173,7 @@ func (m *Manager) Size(topic cluster.TopicID, partition int32) (bytes int64, ok 
 	return r.plog.Size(), true
 }
 
-func (m *Manager) lookup(id raft.GroupID) *replica {
+func (m *Manager) lookup(id raft.GroupID) *localReplica {
 	m.mu.RLock()
 	defer m.mu.RUnlock()
 	return m.replicas[id]
@@ -235,7 +235,7 @@ func (m *Manager) Partitions() []*Partition {
 
 // Run does the periodic work of the replicas until ctx ends.
 func (m *Manager) Run(ctx context.Context) {
-	interval := min(tickInterval, m.RetentionCheck)
+	interval := min(sweepInterval, m.RetentionCheck)
 	retained := m.Now()
 	timers.Every(ctx, interval, func() {
 		m.setFailedAside()
@@ -253,22 +253,22 @@ func (m *Manager) Run(ctx context.Context) {
 			if retention {
 				m.suspects.add(r.id)
 			}
-			if err := m.tick(r, expiry, retention); err != nil && ctx.Err() == nil && !errors.Is(err, log.ErrClosed) {
+			if err := m.sweep(r, expiry, retention); err != nil && ctx.Err() == nil && !errors.Is(err, log.ErrClosed) {
 				m.Logger.Error("periodic work on a replica failed", "group", r.id, "err", err)
 			}
 		}
 	})
 }
 
-// tick does the periodic work of one replica. Producers are forgotten after expiry idle ticks.
-func (m *Manager) tick(r *replica, expiry int64, retention bool) error {
+// sweep does the periodic work of one replica. Producers are forgotten after expiry idle sweeps.
+func (m *Manager) sweep(r *localReplica, expiry int64, retention bool) error {
 	if r.plog.Failed() != nil {
 		return nil // logged when it failed
 	}
 	if r.partition == nil {
 		return r.plog.Tick(m.Now())
 	}
-	if err := r.partition.tick(m.Now(), expiry); err != nil || !retention {
+	if err := r.partition.sweep(m.Now(), expiry); err != nil || !retention {
 		return err
 	}
 	return r.partition.retain(m.Now())
@@ -280,9 +280,9 @@ func (m *Manager) Close() error {
 	defer m.syncing.Unlock()
 	m.mu.Lock()
 	replicas := m.replicas
-	m.replicas = map[raft.GroupID]*replica{}
+	m.replicas = map[raft.GroupID]*localReplica{}
 	m.mu.Unlock()
-	return inParallel(len(replicas), slices.Collect(maps.Values(replicas)), func(r *replica) error {
+	return inParallel(len(replicas), slices.Collect(maps.Values(replicas)), func(r *localReplica) error {
 		return r.close(m.Shards)
 	})
 }

@@ -11,12 +11,12 @@ import (
 // provides the locking.
 //
 // Nobody tells it when a record is done. A lookup asks, so an id is free at once. The memory is freed
-// later, by sweep.
+// later, by prune.
 type openIDs struct {
 	done   func(log.Offset) bool
 	memory *bounds.Account
 	ids    map[recordID]storedRecord
-	turns  []recordID // the keys of ids, in the order in which sweep looks at them
+	order  []recordID // the keys of ids, in the order in which prune looks at them
 	peak   int        // the most entries that this map has had
 }
 
@@ -32,7 +32,7 @@ func (o *openIDs) add(id recordID, s storedRecord) {
 		o.ids = map[recordID]storedRecord{}
 	}
 	if _, known := o.ids[id]; !known {
-		o.turns = append(o.turns, id)
+		o.order = append(o.order, id)
 		o.memory.Add(1)
 	}
 	o.ids[id] = s
@@ -46,32 +46,32 @@ func (o *openIDs) free(id recordID, offset log.Offset) {
 	}
 }
 
-// sweep looks at the next n ids, and forgets those whose records are done. It returns their number.
-func (o *openIDs) sweep(n int) (freed int) {
-	for range min(n, len(o.turns)) {
-		id := o.turns[0]
-		if o.turns = o.turns[1:]; o.done(o.ids[id].offset) {
+// prune looks at the next n ids, and forgets those whose records are done. It returns their number.
+func (o *openIDs) prune(n int) (freed int) {
+	for range min(n, len(o.order)) {
+		id := o.order[0]
+		if o.order = o.order[1:]; o.done(o.ids[id].offset) {
 			delete(o.ids, id)
 			freed++
 		} else {
-			o.turns = append(o.turns, id)
+			o.order = append(o.order, id)
 		}
 	}
 	o.memory.Add(-int64(freed))
 	return freed
 }
 
-// A tick looks at sweepStep ids, and at up to sweepSteps times as many while it finds done ones.
+// A sweep looks at sweepStep ids, and at up to sweepSteps times as many while it finds done ones.
 // Producers wait meanwhile.
 const (
 	sweepStep  = 4096
 	sweepSteps = 32
 )
 
-// tick frees memory without producers.
-func (o *openIDs) tick() {
+// sweep frees memory without producers.
+func (o *openIDs) sweep() {
 	for range sweepSteps {
-		if o.sweep(sweepStep) == 0 {
+		if o.prune(sweepStep) == 0 {
 			break
 		}
 	}
@@ -79,14 +79,14 @@ func (o *openIDs) tick() {
 		return
 	}
 	smaller := make(map[recordID]storedRecord, len(o.ids)) // a map keeps the memory of deleted entries
-	for _, id := range o.turns {
+	for _, id := range o.order {
 		smaller[id] = o.ids[id]
 	}
-	o.ids, o.turns, o.peak = smaller, slices.Clone(o.turns), len(smaller)
+	o.ids, o.order, o.peak = smaller, slices.Clone(o.order), len(smaller)
 }
 
 // clear forgets all ids.
 func (o *openIDs) clear() {
 	o.memory.Add(-int64(len(o.ids)))
-	o.ids, o.turns, o.peak = nil, nil, 0
+	o.ids, o.order, o.peak = nil, nil, 0
 }

@@ -28,7 +28,7 @@ func TestIDIsTakenUntilItsMessageIsDone(t *testing.T) {
 	f.must(f.acknowledge("m", share.Reject, 2, 2))
 	f.must(f.acknowledge("m", share.Release, 0, 0))
 	f.restart()
-	f.wantOffset("it was given back", f.sendOnce(nil, message("1", "x")), 0)
+	f.wantOffset("it was released", f.sendOnce(nil, message("1", "x")), 0)
 	f.wantOffset("its successor waits", f.sendOnce(nil, message("2", "x")), 3)
 	f.wantOffset("it was given up", f.sendOnce(nil, message("3", "e")), 4)
 }

@@ -60,7 +60,7 @@ type Partition struct {
 	reclaimWanted atomic.Bool     // see wakeReclaim
 	reclaimer     reclaimDecider
 
-	seen log.Index // the end of the log at the last tick; used by the Manager's goroutine only
+	seen log.Index // the end of the log at the last sweep; used by the Manager's goroutine only
 
 	// mu is held from the check of a batch or marker to its proposal, so that they are proposed in
 	// the order in which they were checked. It guards the fields below.
@@ -148,13 +148,13 @@ func (p *Partition) leader(currentEpoch log.Epoch) (*raft.Group, raft.Leadership
 	return g, l, nil
 }
 
-// readyPatience bounds the wait for a leader that was just elected. Becoming ready takes one round
+// readyTimeout bounds the wait for a leader that was just elected. Becoming ready takes one round
 // of replication, unless the leader's disk hangs.
-const readyPatience = time.Second
+const readyTimeout = time.Second
 
 // AwaitReady waits while this replica is an elected leader that has not yet applied all entries of
 // earlier terms. Clients learn early who was elected; if they were refused here, they would have to
-// ask again. It gives up after readyPatience, when ctx ends, and when the partition closes.
+// ask again. It gives up after readyTimeout, when ctx ends, and when the partition closes.
 func (p *Partition) AwaitReady(ctx context.Context) {
 	if !p.Elected() {
 		return
@@ -162,7 +162,7 @@ func (p *Partition) AwaitReady(ctx context.Context) {
 	w := NewWaiter(1, false)
 	p.waiters.add(w)
 	defer p.waiters.remove(w)
-	ctx, cancel := context.WithTimeout(ctx, readyPatience)
+	ctx, cancel := context.WithTimeout(ctx, readyTimeout)
 	defer cancel()
 	for p.Elected() {
 		select {

@@ -374,7 +374,7 @@ func TestRetentionFreesSegments(t *testing.T) {
 		t.Fatalf("log start is %d before anything is old", start)
 	}
 	f.advance(time.Hour)
-	if err := p.tick(f.clock(), 1000); err != nil {
+	if err := p.sweep(f.clock(), 1000); err != nil {
 		t.Fatal(err)
 	}
 	f.retain()

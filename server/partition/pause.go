@@ -8,7 +8,7 @@ import (
 )
 
 // wakeResumed wakes the waiting fetches of the groups whose pause may have ended between two images.
-// They would otherwise wait for the next record or the next tick.
+// They would otherwise wait for the next record or the next sweep.
 func (m *Manager) wakeResumed(before, after *cluster.Image) {
 	if sameMap(before.GroupConfigs, after.GroupConfigs) {
 		return

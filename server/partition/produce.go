@@ -23,7 +23,7 @@ type Append struct {
 	header    batch.Header   // of the batch as proposed, before the log numbered it
 	duplicate sequenced      // the committed batch that this one repeats; set if proposal is nil
 	original  *log.Offset    // the offset to answer if all records repeat earlier ones: see produceOnce
-	repeated  *repetitions   // nil if all records are new
+	dropped   *duplicates    // nil if all records are new
 	marker    *Marker        // nil for a batch of records
 
 	once sync.Once
@@ -64,7 +64,9 @@ func (p *Partition) ProduceFrom(
 	client string, b batch.Batch, v *Verification, mayWrite func(topic string) bool,
 ) (*Append, error) {
 	bytes := largestBatch(p.config.Load())
-	return p.produce(b, v, produceLimits{space: raft.SpaceAmple, bytes: bytes, mayWrite: mayWrite, client: client})
+	return p.produce(b, v, produceOptions{
+		minSpace: raft.SpaceAmple, maxBytes: bytes, mayWrite: mayWrite, client: client,
+	})
 }
 
 // largestDeadLetter bounds a batch of dead letters, in bytes. Clients must be able to fetch it.
@@ -73,41 +75,41 @@ const largestDeadLetter = 32 << 20
 // ProduceDeadLetters is Produce for dead letters, with three exceptions. They may be written while
 // disk space is low, because the dead records are only deleted after that. They may exceed
 // max.message.bytes, because the headers of a dead letter make the record larger: above
-// largestDeadLetter the error is MESSAGE_TOO_LARGE. And they are never taken for repeated records,
+// largestDeadLetter the error is MESSAGE_TOO_LARGE. And they are never taken for duplicates,
 // because two different messages with the same value may die.
 func (p *Partition) ProduceDeadLetters(b batch.Batch) (*Append, error) {
-	a, err := p.produce(b, nil, produceLimits{space: raft.SpaceLow, bytes: largestDeadLetter, repeat: true})
+	a, err := p.produce(b, nil, produceOptions{minSpace: raft.SpaceLow, maxBytes: largestDeadLetter, fromBroker: true})
 	if errors.Is(err, batch.ErrTooLarge) {
 		return nil, fmt.Errorf("%w: %w", kerr.MessageTooLarge, err)
 	}
 	return a, err
 }
 
-// produceLimits are the limits that depend on who writes a batch.
-type produceLimits struct {
-	space  raft.Space // refuse the batch when less space than this is left
-	bytes  int        // the largest batch
-	repeat bool       // store records even if they repeat earlier ones (queue.deduplication)
-	tick   bool       // the batch is that of a schedule: see ProduceTick
+// produceOptions depend on who writes a batch.
+type produceOptions struct {
+	minSpace   raft.Space // refuse the batch when less space than this is left
+	maxBytes   int        // the largest batch
+	fromBroker bool       // a tick or dead letters: neither deduplicated nor counted as a new producer
+	tick       bool       // the batch is that of a schedule: see ProduceTick
 	// mayWrite says to which topics the client may write; nil: to all.
 	mayWrite func(topic string) bool
 	client   string // its id
-	// inspector is nil for dead letters and ticks: nobody could mend their headers.
+	// inspector is nil for dead letters and ticks: nobody could correct their headers.
 	inspector *inspector
 }
 
-func (p *Partition) produce(b batch.Batch, v *Verification, rules produceLimits) (*Append, error) {
+func (p *Partition) produce(b batch.Batch, v *Verification, opts produceOptions) (*Append, error) {
 	g, l, err := p.leader(-1)
 	if err != nil {
 		return nil, err // check this first: validating the records takes time
 	}
-	if g.Space() > rules.space {
+	if g.Space() > opts.minSpace {
 		return nil, &FullDiskError{Nodes: g.FullDisks()}
 	}
-	if !rules.repeat {
-		rules.inspector = p.newInspector()
+	if !opts.fromBroker {
+		opts.inspector = p.newInspector()
 	}
-	a, err := p.checkAndPropose(b, v, rules)
+	a, err := p.checkAndPropose(b, v, opts)
 	if errors.Is(err, kerr.OutOfOrderSequenceNumber) {
 		return nil, p.confirmRefusal(g, l, err)
 	}
@@ -118,7 +120,7 @@ func (p *Partition) produce(b batch.Batch, v *Verification, rules produceLimits)
 // deposed leader lacks the batches that its successor has stored, so it sees a gap in the sequence
 // numbers where there is none. A producer would take that for a loss of acknowledged records.
 func (p *Partition) confirmRefusal(g *raft.Group, l raft.Leadership, refusal error) error {
-	ctx, cancel := context.WithTimeout(p.life, readyPatience)
+	ctx, cancel := context.WithTimeout(p.life, readyTimeout)
 	defer cancel()
 	if g.ConfirmLeadership(ctx, l.Epoch) != nil {
 		return fmt.Errorf("%w: this replica cannot confirm that it still leads", kerr.NotLeaderForPartition)
@@ -127,16 +129,16 @@ func (p *Partition) confirmRefusal(g *raft.Group, l raft.Leadership, refusal err
 }
 
 // checkAndPropose validates a batch, checks its sequence numbers and its transaction, and proposes it.
-func (p *Partition) checkAndPropose(b batch.Batch, v *Verification, rules produceLimits) (*Append, error) {
-	b, h, err := p.validate(b, rules)
-	if err == nil && !rules.tick {
+func (p *Partition) checkAndPropose(b batch.Batch, v *Verification, opts produceOptions) (*Append, error) {
+	b, h, err := p.validate(b, opts)
+	if err == nil && !opts.tick {
 		err = refuseReserved(h.ProducerID)
 	}
 	if err != nil {
 		return nil, err
 	}
 	if p.config.Load().DeduplicateIDs {
-		return p.produceOnce(b, h, rules)
+		return p.produceOnce(b, h, opts)
 	}
 	p.mu.Lock()
 	defer p.mu.Unlock()
@@ -150,7 +152,7 @@ func (p *Partition) checkAndPropose(b batch.Batch, v *Verification, rules produc
 	h.BaseOffset = 0 // the log assigns offsets, not the client
 	a := &Append{partition: p, batch: b, header: h}
 	if h.ProducerID >= 0 {
-		if err := p.admitProducer(h.ProducerID, rules); err != nil {
+		if err := p.admitProducer(h.ProducerID, opts); err != nil {
 			return nil, err
 		}
 		if earlier, err := p.machine.admitBatch(a, v); err != nil || earlier != nil {
@@ -208,7 +210,7 @@ func (p *Partition) assignOffsets(h *batch.Header) log.Offset {
 }
 
 // admitBatch checks the sequence numbers and the transaction of a batch against committed batches
-// and those in flight. It adds a new batch to those in flight. For a repeated batch it returns the
+// and those in flight. It adds a new batch to those in flight. For a duplicate batch it returns the
 // Append to wait for. The caller holds p.mu.
 func (m *machine) admitBatch(a *Append, v *Verification) (*Append, error) {
 	m.mu.Lock()
@@ -264,7 +266,7 @@ func (a *Append) Wait(ctx context.Context) (Produced, error) {
 		if a.partition.config.Load().LogAppendTime {
 			r.LogAppendTime = a.duplicate.timestamp
 		}
-		return a.answer(r), nil
+		return a.withOriginals(r), nil
 	}
 	if err := a.proposal.Wait(ctx); err != nil {
 		return Produced{}, produceError(err)
@@ -274,12 +276,12 @@ func (a *Append) Wait(ctx context.Context) (Produced, error) {
 	if a.header.IsLogAppendTime() {
 		r.LogAppendTime = a.header.MaxTimestamp
 	}
-	return a.answer(r), nil
+	return a.withOriginals(r), nil
 }
 
-// answer completes r with the offsets of the originals, if the batch has repeated records.
-func (a *Append) answer(r Produced) Produced {
-	r.Repeated = a.repeated.list(r.BaseOffset)
+// withOriginals completes r with the offsets of the originals, if the batch has duplicates.
+func (a *Append) withOriginals(r Produced) Produced {
+	r.Repeated = a.dropped.list(r.BaseOffset)
 	if a.header.ProducerID >= 0 { // the retry of a stored batch finds its own records, which are no duplicates
 		own := func(d Repeated) bool { return d.Original == r.BaseOffset+log.Offset(d.Index) }
 		r.Repeated = slices.DeleteFunc(r.Repeated, own)

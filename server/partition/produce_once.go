@@ -13,17 +13,17 @@ import (
 // produceOnce is produce for a queue that takes no message twice. b was validated and h is its
 // header.
 //
-// A batch that has only repeated records is answered with the offset of the first original, and is
-// not stored. Otherwise the repeated records are taken out, and their offsets stay empty, as after a
+// A batch that has only duplicates is answered with the offset of the first original, and is
+// not stored. Otherwise the duplicates are taken out, and their offsets stay empty, as after a
 // compaction. An idempotent producer's batch is stored even if it is empty then, because its
 // sequence numbers must go on.
 //
 // A record may repeat one that is in flight. Its producer waits here until the original is committed,
 // so that it is never told of a record that gets lost.
-func (p *Partition) produceOnce(b batch.Batch, h batch.Header, rules produceLimits) (*Append, error) {
+func (p *Partition) produceOnce(b batch.Batch, h batch.Header, opts produceOptions) (*Append, error) {
 	if h.IsTransactional() {
-		return nil, fmt.Errorf("%w: topic %s has queue.deduplication, and takes no transactions: an original could be aborted after its repetition was refused",
-			kerr.PolicyViolation, p.Topic)
+		return nil, fmt.Errorf("%w: topic %s has queue.deduplication, and takes no transactions: "+
+			"an original could be aborted after its duplicate was refused", kerr.PolicyViolation, p.Topic)
 	}
 	d, err := p.deduplicated()
 	if err != nil {
@@ -36,10 +36,10 @@ func (p *Partition) produceOnce(b batch.Batch, h batch.Header, rules produceLimi
 	if d.untilDone {
 		p.freeRefusedIDs(d, ids)
 	}
-	ctx, cancel := context.WithTimeout(p.life, readyPatience)
+	ctx, cancel := context.WithTimeout(p.life, readyTimeout)
 	defer cancel()
 	for {
-		a, original, err := p.produceNew(d, b, h, ids, rules)
+		a, original, err := p.produceNew(d, b, h, ids, opts)
 		if original == nil {
 			return a, err
 		}
@@ -50,12 +50,12 @@ func (p *Partition) produceOnce(b batch.Batch, h batch.Header, rules produceLimi
 }
 
 // freeRefusedIDs frees those of the ids whose records wait only for groups that do not want them.
-// Otherwise a repetition would be dropped although no worker will get its original.
+// Otherwise a duplicate would be dropped although no worker will get its original.
 func (p *Partition) freeRefusedIDs(d *deduplication, ids []recordID) {
 	taken := map[recordID]log.Offset{}
 	p.mu.Lock()
 	if p.ids == d {
-		d.settle()
+		d.applySettled()
 		for _, id := range ids {
 			if s, ok := d.open.find(id); ok {
 				taken[id] = s.offset
@@ -86,7 +86,9 @@ func (d *deduplication) identify(b batch.Batch, h *batch.Header) ([]recordID, er
 
 // produceNew proposes the records of a batch that are new. If one repeats a record in flight, it
 // returns the batch of that one, and must be called again when its outcome is known.
-func (p *Partition) produceNew(d *deduplication, b batch.Batch, h batch.Header, ids []recordID, rules produceLimits) (a, original *Append, err error) {
+func (p *Partition) produceNew(
+	d *deduplication, b batch.Batch, h batch.Header, ids []recordID, opts produceOptions,
+) (a, original *Append, err error) {
 	p.mu.Lock()
 	defer p.mu.Unlock()
 	g, l, err := p.leaderForProposal()
@@ -96,11 +98,11 @@ func (p *Partition) produceNew(d *deduplication, b batch.Batch, h batch.Header, 
 	if p.ids != d || d.term != l {
 		return nil, nil, fmt.Errorf("%w: the leadership or the topic's configuration has changed meanwhile", kerr.NotLeaderForPartition)
 	}
-	d.settle()
+	d.applySettled()
 	d.expire(p.now())
-	d.open.sweep(2 * len(ids)) // faster than ids are added
-	var found repetitions
-	if !rules.repeat {
+	d.open.prune(2 * len(ids)) // faster than ids are added
+	var found duplicates
+	if !opts.fromBroker {
 		if found, original = d.find(ids, p.logStartOffset(), h.MaxTimestamp); original != nil {
 			return nil, original, nil
 		}
@@ -119,7 +121,7 @@ func (p *Partition) produceNew(d *deduplication, b batch.Batch, h batch.Header, 
 		return nil, nil, err
 	}
 	if h.ProducerID >= 0 {
-		if err := p.admitProducer(h.ProducerID, rules); err != nil {
+		if err := p.admitProducer(h.ProducerID, opts); err != nil {
 			return nil, nil, err
 		}
 		if earlier, err := p.machine.admitBatch(a, nil); err != nil || earlier != nil {
@@ -132,8 +134,8 @@ func (p *Partition) produceNew(d *deduplication, b batch.Batch, h batch.Header, 
 	return a, nil, nil
 }
 
-// repetitions tells which records of a batch repeat earlier ones.
-type repetitions struct {
+// duplicates tells which records of a batch repeat earlier ones.
+type duplicates struct {
 	originals []originalRecord // for each record; new ones have the offset noOffset
 	count     int              // of records that are not new
 	newIDs    int              // of records that are new and have an id
@@ -149,10 +151,10 @@ type originalRecord struct {
 // inSameBatch is the offset of an original that is in the same batch.
 const inSameBatch log.Offset = -2
 
-func (r *repetitions) all() bool { return r.count > 0 && r.count == len(r.originals) }
+func (r *duplicates) all() bool { return r.count > 0 && r.count == len(r.originals) }
 
 // consecutive says whether the originals have consecutive offsets, as in a batch that was sent again.
-func (r *repetitions) consecutive() bool {
+func (r *duplicates) consecutive() bool {
 	for i := range r.originals {
 		if r.originals[i].offset != r.originals[0].offset+log.Offset(i) {
 			return false
@@ -167,8 +169,8 @@ type Repeated struct {
 	Original log.Offset
 }
 
-// list returns the repeated records of a batch that got the offset base.
-func (r *repetitions) list(base log.Offset) []Repeated {
+// list returns the duplicates of a batch that got the offset base.
+func (r *duplicates) list(base log.Offset) []Repeated {
 	if r == nil {
 		return nil
 	}
@@ -192,7 +194,7 @@ func (r *repetitions) list(base log.Offset) []Repeated {
 // find looks for the originals of records. Those before the log start do not count: somebody has
 // deleted them, because a queue deletes nothing within the window by itself. If an original is in
 // flight, find returns its batch.
-func (d *deduplication) find(ids []recordID, start log.Offset, now int64) (found repetitions, inFlight *Append) {
+func (d *deduplication) find(ids []recordID, start log.Offset, now int64) (found duplicates, inFlight *Append) {
 	found.originals = make([]originalRecord, len(ids))
 	seen := make(map[recordID]int, len(ids)) // the first record of this batch with an id
 	for i, id := range ids {
@@ -226,12 +228,12 @@ func (d *deduplication) find(ids []recordID, start log.Offset, now int64) (found
 	return found, nil
 }
 
-// remove takes the repeated records out of a batch that was not proposed yet. If none is left, a
+// remove takes the duplicates out of a batch that was not proposed yet. If none is left, a
 // answers with the offset of the first original. But an idempotent producer may send a batch again
-// of which only some records were repeated. It gets the same answer as before, so the originals
+// of which only some records were repeated. It gets the same response as before, so the originals
 // must have consecutive offsets.
-func (a *Append) remove(found *repetitions) error {
-	a.repeated = found
+func (a *Append) remove(found *duplicates) error {
+	a.dropped = found
 	if found.all() {
 		first := found.originals[0]
 		a.duplicate = sequenced{base: first.offset, timestamp: first.time}
@@ -259,7 +261,7 @@ func (a *Append) remove(found *repetitions) error {
 }
 
 // propose remembers the new records of a batch that was just proposed.
-func (d *deduplication) propose(a *Append, ids []recordID, found *repetitions) {
+func (d *deduplication) propose(a *Append, ids []recordID, found *duplicates) {
 	before := len(d.proposed)
 	for i, id := range ids {
 		if id != (recordID{}) && (found.count == 0 || found.originals[i].offset == noOffset) {
@@ -270,9 +272,9 @@ func (d *deduplication) propose(a *Append, ids []recordID, found *repetitions) {
 	d.inFlight = append(d.inFlight, proposedIDs{a, ids})
 }
 
-// settle moves the records whose batches were committed from proposed to the others, and forgets those
-// whose batches have failed.
-func (d *deduplication) settle() {
+// applySettled moves the records whose batches were committed from proposed to the others, and
+// forgets those whose batches have failed.
+func (d *deduplication) applySettled() {
 	before := len(d.proposed)
 	for len(d.inFlight) > 0 && d.inFlight[0].in.Settled() {
 		a, ids := d.inFlight[0].in, d.inFlight[0].ids

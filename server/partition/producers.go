@@ -39,7 +39,7 @@ type producer struct {
 	// batches are the last ones of the current epoch, oldest first. There are none after a marker
 	// that raised the epoch.
 	batches []sequenced
-	// seen is the tick of the last append. It is local to the replica and not part of the
+	// seen is the sweep of the last append. It is local to the replica and not part of the
 	// replicated state. Replicas may forget a producer at different times: that only changes which
 	// retries they recognise.
 	seen int64
@@ -117,7 +117,7 @@ func sequencedBatch(h batch.Header) sequenced {
 type producerTable struct {
 	producers map[int64]*producer
 	open      []openTransaction // ordered by first offset
-	tick      int64
+	sweeps    int64
 }
 
 // openTransaction is a transaction whose marker has not been applied.
@@ -160,7 +160,7 @@ func (t *producerTable) producer(id int64, epoch int16) *producer {
 		p = newProducer(epoch)
 		t.producers[id] = p
 	}
-	p.seen = t.tick
+	p.seen = t.sweeps
 	return p
 }
 
@@ -173,13 +173,13 @@ func (t *producerTable) firstUnstable() log.Offset {
 	return t.open[0].first
 }
 
-// expire forgets producers that appended nothing for the given number of ticks
+// expire forgets producers that appended nothing for the given number of sweeps
 // (producer.id.expiration.ms). A producer with an open transaction is kept, because its marker is
 // still to come. For schedules see expireSchedules.
-func (t *producerTable) expire(ticks int64) {
-	t.tick++
+func (t *producerTable) expire(idleSweeps int64) {
+	t.sweeps++
 	for id, p := range t.producers {
-		if t.tick-p.seen > ticks && !p.open() && !schedule.IsProducer(id) {
+		if t.sweeps-p.seen > idleSweeps && !p.open() && !schedule.IsProducer(id) {
 			delete(t.producers, id)
 		}
 	}
@@ -215,7 +215,7 @@ func (p *producer) checkSequence(h batch.Header, v *Verification) error {
 		return fmt.Errorf("%w: epoch %d is older than the producer's latest epoch %d", kerr.InvalidProducerEpoch, h.ProducerEpoch, p.epoch)
 	}
 	if v != nil && v.lowest >= 0 && h.BaseSequence > v.lowest {
-		// An earlier batch still waits for the coordinator's answer, and must be appended first.
+		// An earlier batch still waits for the coordinator's response, and must be appended first.
 		return fmt.Errorf("%w: got sequence %d while %d is still being verified", kerr.OutOfOrderSequenceNumber, h.BaseSequence, v.lowest)
 	}
 	switch {

@@ -25,7 +25,7 @@ func (f *fixture) sendInFlight() (sent []batch.Header) {
 func (f *compactedQueue) wantCopyToRecognise(sent []batch.Header) {
 	f.t.Helper()
 	p := f.settled()
-	other := f.manager.newPartition(&replica{id: p.ID, plog: p.plog}, f.image.Topics[topicID], *p.config.Load())
+	other := f.manager.newPartition(&localReplica{id: p.ID, plog: p.plog}, f.image.Topics[topicID], *p.config.Load())
 	other.machine.Apply(f.entries(0))
 	for _, h := range sent[1:] {
 		duplicate, err := other.machine.producers.producers[h.ProducerID].check(h, nil)
@@ -50,7 +50,7 @@ func TestACopyOfACompactedLogRecognisesEveryRetry(t *testing.T) {
 
 func TestACopyOfAReclaimedLogRecognisesEveryRetry(t *testing.T) {
 	testHeldQueue(t, nil, func(f *heldQueue) {
-		f.farJob()
+		f.delayedJob()
 		sent := f.sendInFlight()
 		f.pass(60, group)
 		f.tend()

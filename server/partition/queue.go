@@ -143,7 +143,7 @@ func (p *Partition) receivedBefore(ms int64) log.Offset {
 }
 
 // The smallest active segment, in bytes, that deleteDrained replaces: drainedBytes if entries were
-// appended since the last tick, restingBytes if not.
+// appended since the last sweep, restingBytes if not.
 const (
 	drainedBytes = 256 << 10
 	restingBytes = 4 << 10

@@ -23,7 +23,7 @@ var ErrRestoring = errors.New("the replica is being restored from the backup")
 
 // awaitRestore returns nil unless the replica has to begin with records from the backup. A replica
 // that has ever been open never does: it would forget the entries that it has acknowledged since.
-func (m *Manager) awaitRestore(r *replica, t *cluster.Topic) error {
+func (m *Manager) awaitRestore(r *localReplica, t *cluster.Topic) error {
 	order, ok := t.RestoreOrder()
 	if !ok || r.id.Partition >= order.Partitions || m.joins(t.Partitions[r.id.Partition]) {
 		return nil

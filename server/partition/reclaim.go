@@ -126,7 +126,7 @@ func (c *cleaner) reclaimAll(ctx context.Context) {
 }
 
 // reclaim frees the finished records of one replica.
-func (c *cleaner) reclaim(ctx context.Context, r *replica) {
+func (c *cleaner) reclaim(ctx context.Context, r *localReplica) {
 	attempt := func() error {
 		args, began := r.partition.reclaimArgs(), c.m.Now()
 		args.Throttle = c.pace.Wait
@@ -145,7 +145,7 @@ func (c *cleaner) reclaim(ctx context.Context, r *replica) {
 			err = attempt()
 		}
 	}
-	if err != nil && !errors.Is(err, log.ErrNotSaved) { // the next tick tries again
+	if err != nil && !errors.Is(err, log.ErrNotSaved) { // the next sweep tries again
 		c.logFailure(r, err)
 	}
 }

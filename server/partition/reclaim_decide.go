@@ -56,7 +56,7 @@ func (p *Partition) leastReclaim() int64 {
 }
 
 // isHeld says whether unfinished records have held back the log start for reclaimPause. That never
-// happens in a queue that is worked off in order, so such a queue rewrites nothing.
+// happens in a queue that is drained in order, so such a queue rewrites nothing.
 func (p *Partition) isHeld() bool {
 	d, now := &p.reclaimer, p.now()
 	d.mu.Lock()

@@ -21,11 +21,11 @@ import (
 
 const reclaimSegment = 32 << 10
 
-// heldQueue is a queue with small segments, in which far jobs hold back the log start.
+// heldQueue is a queue with small segments, in which long-delayed jobs hold back the log start.
 type heldQueue struct {
 	*compactedQueue
 	committed log.Offset // of a consumer group
-	far       []string   // the far jobs, as receive returns them
+	delayed   []string   // the long-delayed jobs, as receive returns them
 }
 
 func testHeldQueue(t *testing.T, topic map[string]string, test func(*heldQueue)) {
@@ -38,10 +38,10 @@ func testHeldQueue(t *testing.T, topic map[string]string, test func(*heldQueue))
 	})
 }
 
-func (f *heldQueue) farJob() {
-	r := value(fmt.Sprint("far", len(f.far)))
+func (f *heldQueue) delayedJob() {
+	r := value(fmt.Sprint("far", len(f.delayed)))
 	r.Headers = []batch.RecordHeader{{Key: []byte(delivery.DelayHeader), Value: []byte("31536000000")}}
-	f.far = append(f.far, string(r.Value)+"/1")
+	f.delayed = append(f.delayed, string(r.Value)+"/1")
 	f.enqueue(r)
 }
 
@@ -74,7 +74,7 @@ func (f *heldQueue) finish(g string) (n int) {
 	}
 }
 
-// tend does the chores of the leader and of the cleaner for half a minute.
+// tend does the housekeeping of the leader and of the cleaner for half a minute.
 func (f *heldQueue) tend() {
 	f.t.Helper()
 	for range 6 {
@@ -98,18 +98,18 @@ func (f *heldQueue) wantFreed(freed bool) {
 	}
 }
 
-func (f *heldQueue) wantFarJobs() {
+func (f *heldQueue) wantDelayedJobs() {
 	f.t.Helper()
 	f.want("before their time", f.receive("m", 100))
 	f.advance(366 * 24 * time.Hour)
-	f.want("a year later", f.receive("m", 100), f.far...)
+	f.want("a year later", f.receive("m", 100), f.delayed...)
 }
 
 // Replicas that replay the log with its gaps, from any earlier state, get the leader's state.
-func TestFinishedJobsLeaveTheDiskBehindFarOnes(t *testing.T) {
+func TestFinishedJobsLeaveTheDiskBehindDelayedOnes(t *testing.T) {
 	testHeldQueue(t, nil, func(f *heldQueue) {
 		for range 12 {
-			f.farJob()
+			f.delayedJob()
 			f.pass(60, group)
 			f.save()
 			f.tend()
@@ -122,7 +122,7 @@ func TestFinishedJobsLeaveTheDiskBehindFarOnes(t *testing.T) {
 			}
 		}
 		f.restart()
-		f.wantFarJobs()
+		f.wantDelayedJobs()
 	})
 }
 
@@ -144,7 +144,7 @@ func TestAQueueInOrderRewritesNothing(t *testing.T) {
 func TestReclaimWaitsForEveryShareGroup(t *testing.T) {
 	testHeldQueue(t, nil, func(f *heldQueue) {
 		f.must(f.partition().ShareInitialize(f.t.Context(), "slow", f.asked()))
-		f.farJob()
+		f.delayedJob()
 		f.pass(100, group)
 		f.tend()
 		if n := f.finish("slow"); n != 400 {
@@ -154,13 +154,13 @@ func TestReclaimWaitsForEveryShareGroup(t *testing.T) {
 		f.wantFreed(true)
 		f.must(f.partition().ShareReset(f.t.Context(), group, f.asked(), EarliestTimestamp))
 		f.finish(group) // it passes the gaps
-		f.wantFarJobs()
+		f.wantDelayedJobs()
 	})
 }
 
 func TestReclaimWaitsForAConsumerGroupThatComesLater(t *testing.T) {
 	testHeldQueue(t, nil, func(f *heldQueue) {
-		f.farJob()
+		f.delayedJob()
 		f.pass(10, group)
 		f.pass(100)
 		f.tend()
@@ -179,7 +179,7 @@ func TestReclaimWaitsForAConsumerGroupThatComesLater(t *testing.T) {
 
 func TestReclaimWaitsForTheDeduplicationWindow(t *testing.T) {
 	testHeldQueue(t, map[string]string{"queue.deduplication": "id"}, func(f *heldQueue) {
-		f.farJob()
+		f.delayedJob()
 		f.pass(100, group)
 		f.tend()
 		f.wantFreed(false)
@@ -191,7 +191,7 @@ func TestReclaimWaitsForTheDeduplicationWindow(t *testing.T) {
 
 func TestReclaimWaitsForTheBackup(t *testing.T) {
 	testHeldQueue(t, nil, func(f *heldQueue) {
-		f.farJob()
+		f.delayedJob()
 		p := f.partition()
 		next := p.plog.LastIndex() + 1
 		p.group.Load().KeepFrom(next, time.Hour)
@@ -209,7 +209,7 @@ func TestReclaimWaitsForTheBackup(t *testing.T) {
 func TestReclaimNeedsItsFeatureLevel(t *testing.T) {
 	testHeldQueue(t, nil, func(f *heldQueue) {
 		f.image.Features[cluster.FeatureQueue] = cluster.JobsLevel
-		f.farJob()
+		f.delayedJob()
 		f.pass(100, group)
 		f.tend()
 		f.wantFreed(false)

@@ -101,7 +101,7 @@ func TestTimestampsBefore1970(t *testing.T) {
 }
 
 // Whether records have the broker's time depends on the topic's configuration only.
-func TestClaimOfLogAppendTime(t *testing.T) {
+func TestClientSetsLogAppendTime(t *testing.T) {
 	f := newFixture(t, nil)
 	produced, err := f.produce(batchAt(t, batch.BuildOptions{LogAppendTime: true}, "ab", 2000, 1000))
 	if err != nil || produced.LogAppendTime != -1 {

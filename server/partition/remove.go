@@ -24,7 +24,7 @@ const (
 // removeUnassigned removes the replicas that image no longer assigns to this node. That includes
 // replicas that were set aside: the disk may be full because of them.
 func (m *Manager) removeUnassigned(image *cluster.Image, changes []cluster.TopicChange) {
-	removed := map[raft.GroupID]*replica{} // nil for a replica that was set aside
+	removed := map[raft.GroupID]*localReplica{} // nil for a replica that was set aside
 	m.mu.Lock()
 	for _, c := range changes {
 		if c.Before == nil {
@@ -65,7 +65,7 @@ func (m *Manager) retryRemovals() {
 
 // remove closes a replica, unless it is nil, and deletes its data. While m.mayDelete is false it
 // leaves the data to RemoveOrphans.
-func (m *Manager) remove(image *cluster.Image, id raft.GroupID, r *replica) error {
+func (m *Manager) remove(image *cluster.Image, id raft.GroupID, r *localReplica) error {
 	var err error
 	if r != nil {
 		if m.mayDelete {

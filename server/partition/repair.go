@@ -56,14 +56,14 @@ func (m *Manager) Damaged(id raft.GroupID) (occurrence uint64, aside bool) {
 // full member.
 func (m *Manager) setFailedAside() {
 	m.mu.RLock()
-	none := !slices.ContainsFunc(slices.Collect(maps.Values(m.replicas)), (*replica).takenOut)
+	none := !slices.ContainsFunc(slices.Collect(maps.Values(m.replicas)), (*localReplica).takenOut)
 	m.mu.RUnlock()
 	if none {
 		return // without waiting for a Sync
 	}
 	m.syncing.Lock()
 	defer m.syncing.Unlock()
-	var failed []*replica
+	var failed []*localReplica
 	m.mu.Lock()
 	for id, r := range m.replicas {
 		if r.takenOut() {
@@ -80,7 +80,7 @@ func (m *Manager) setFailedAside() {
 	}
 }
 
-func (r *replica) takenOut() bool { return r.group.TakenOut() != nil }
+func (r *localReplica) takenOut() bool { return r.group.TakenOut() != nil }
 
 // retryAside tries again to open the replicas that were set aside, except damaged ones: their data
 // has to be rebuilt.
@@ -139,7 +139,7 @@ var errRebuilding = errors.New("the replica is being rebuilt from the other repl
 
 // reopen deletes the data of an open replica and opens it empty. If the data cannot be deleted, the
 // replica is set aside. The caller holds syncing.
-func (m *Manager) reopen(r *replica, image *cluster.Image) error {
+func (m *Manager) reopen(r *localReplica, image *cluster.Image) error {
 	m.mu.Lock()
 	delete(m.replicas, r.id)
 	m.putAside(r.id, errRebuilding)

@@ -276,7 +276,7 @@ func TestSetAsideIsTriedAgain(t *testing.T) {
 					t.Errorf("while it lasts: %v", err)
 				}
 				fault.SetRule(nil)
-				time.Sleep(2 * tickInterval)
+				time.Sleep(2 * sweepInterval)
 				if _, err := f.manager.Get(c.topic, 0); err != nil {
 					t.Errorf("afterwards: %v", err)
 				}

@@ -16,8 +16,8 @@ import (
 	"balsa/server/cluster"
 )
 
-// replica is a local replica of a partition or of a coordinator shard.
-type replica struct {
+// localReplica is a local replica of a partition or of a coordinator shard.
+type localReplica struct {
 	id        raft.GroupID
 	dir       string
 	plog      *log.Log
@@ -42,8 +42,8 @@ const largeCheckpoint = 32 << 20
 const LogsDir = "logs"
 
 // open opens the log and starts the Raft group of one replica.
-func (m *Manager) open(id raft.GroupID, t *cluster.Topic) (*replica, error) {
-	r := &replica{id: id, dir: path.Join(m.logsDir, id.String()), shard: id.Partition}
+func (m *Manager) open(id raft.GroupID, t *cluster.Topic) (*localReplica, error) {
+	r := &localReplica{id: id, dir: path.Join(m.logsDir, id.String()), shard: id.Partition}
 	config := shardConfig
 	var topic cluster.TopicConfig
 	if t.ID != cluster.CoordinatorTopic {
@@ -74,7 +74,9 @@ func (m *Manager) open(id raft.GroupID, t *cluster.Topic) (*replica, error) {
 	return r, nil
 }
 
-func (m *Manager) start(r *replica, t *cluster.Topic, config cluster.TopicConfig, checkpoint log.Checkpoint) error {
+func (m *Manager) start(
+	r *localReplica, t *cluster.Topic, config cluster.TopicConfig, checkpoint log.Checkpoint,
+) error {
 	placed := t.Partitions[r.id.Partition]
 	c := raft.GroupConfig{
 		ID: r.id, Log: r.plog, Checkpoint: checkpoint, Voters: placed.Original(),
@@ -106,7 +108,7 @@ func (m *Manager) joins(placed cluster.Partition) bool {
 	return m.rejoining || slices.Contains(placed.Adding, m.Node)
 }
 
-func (m *Manager) newPartition(r *replica, t *cluster.Topic, config cluster.TopicConfig) *Partition {
+func (m *Manager) newPartition(r *localReplica, t *cluster.Topic, config cluster.TopicConfig) *Partition {
 	p := &Partition{
 		Topic: t.Name, ID: r.id, now: m.Now, queueSegment: m.queueSegment(),
 		plog: r.plog, verifying: map[int64]*Verification{}, slots: m.slots, accounts: m.openAccounts(t.Name),
@@ -157,7 +159,7 @@ func (m *Manager) leadershipChanged(id raft.GroupID, l raft.Leadership) {
 }
 
 // close stops the replica and closes its log.
-func (r *replica) close(shards Shards) error {
+func (r *localReplica) close(shards Shards) error {
 	if r.partition == nil {
 		shards.Detach(r.shard)
 	} else {

@@ -58,9 +58,9 @@ func milliseconds(ms int64) time.Duration {
 	return time.Duration(min(max(ms, -1), most)) * time.Millisecond
 }
 
-// tick does the periodic work of a replica: it rolls and flushes the log, and forgets producers
-// that were idle for expiryTicks.
-func (p *Partition) tick(now time.Time, expiryTicks int64) error {
+// sweep does the periodic work of a replica: it rolls and flushes the log, and forgets producers
+// that were idle for idleSweeps.
+func (p *Partition) sweep(now time.Time, idleSweeps int64) error {
 	p.forgetFailed()
 	p.accounts.followACLs(p.Topic)
 	p.expireIDs()
@@ -73,7 +73,7 @@ func (p *Partition) tick(now time.Time, expiryTicks int64) error {
 		return err
 	}
 	p.machine.mu.Lock()
-	p.machine.producers.expire(expiryTicks)
+	p.machine.producers.expire(idleSweeps)
 	p.expireSchedules()
 	p.machine.mu.Unlock()
 	p.countProducers()

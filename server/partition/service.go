@@ -25,7 +25,7 @@ func (m *Manager) OutOfService() []raft.GroupID {
 	return out
 }
 
-func (r *replica) inService() bool {
+func (r *localReplica) inService() bool {
 	return r.plog.Failed() == nil && !r.takenOut() && !r.group.Joining() && r.group.Votes()
 }
 

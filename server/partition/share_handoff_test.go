@@ -189,7 +189,7 @@ func TestAssignOffsets(t *testing.T) {
 		check("two records")
 		for range 2 { // the second time the batch is already committed
 			produce(records(t, 7+term, 0, 0, "c", "d", "e"))
-			check("a repetition")
+			check("a duplicate")
 		}
 		m := Marker{ProducerID: 7 + term, ProducerEpoch: 1}
 		a, err := f.partition().WriteMarker(m)

@@ -39,11 +39,11 @@ func TestShareAcquireInBoundedMemory(t *testing.T) {
 	if n := acquire("m2", two); n != 0 {
 		t.Fatalf("%d records in memory for none", n)
 	}
-	turn := two.Queue()
+	granted := two.Queue()
 	f.must(f.acknowledge("m1", share.Accept, 0, 1)) // needs no memory
 	one.Release()
 	select {
-	case <-turn:
+	case <-granted:
 	default:
 		t.Fatal("there is memory again")
 	}

@@ -49,7 +49,8 @@ func (f *fixture) setClock(by time.Duration) {
 	(*[2]int64)(unsafe.Pointer(&f.now))[1] -= int64(by)
 }
 
-// firstState does the chores of a queue, and returns the replicated state of its first message.
+// firstState does the housekeeping of a queue, and returns the replicated state of its first
+// message.
 func (f *fixture) firstState() string {
 	f.t.Helper()
 	for range 2 {
@@ -97,7 +98,7 @@ func TestRulesOfTime(t *testing.T) {
 		{"delayed", func(f *fixture) { send(f, delivery.DelayHeader, 600_000); f.receive("m", 1) }},
 		{"dated", func(f *fixture) { send(f, delivery.DeliverAtHeader, f.clock().UnixMilli()+600_000); f.receive("m", 1) }},
 		{"in flight", hold},
-		{"given back", func(f *fixture) {
+		{"released", func(f *fixture) {
 			hold(f)
 			d, err := f.partition().Delivery().Acknowledge(delivery.AcknowledgeArgs{
 				Group: group, Member: "m", Delay: 10 * time.Minute, Acks: []share.Ack{{Types: []share.AckType{share.Release}}},
@@ -140,7 +141,7 @@ func TestRulesOfTime(t *testing.T) {
 					t.Errorf("the message is %s, want %s", got, want)
 				}
 				if repeated := f.sendOnce(nil, message("id", "job")) == 0; repeated != rule.repeated {
-					t.Errorf("its repetition is recognised: %v", repeated)
+					t.Errorf("its duplicate is recognised: %v", repeated)
 				}
 				if err := f.acknowledge("m", share.Accept, 0, 0); (err == nil) != (want == "held") {
 					t.Errorf("acknowledgement of a message that is %s: %v", want, err)
@@ -150,7 +151,7 @@ func TestRulesOfTime(t *testing.T) {
 	}
 }
 
-// acquireNone makes the group read its first batch. It gives back the records that it acquires.
+// acquireNone makes the group read its first batch. It releases the records that it acquires.
 func (f *fixture) acquireNone() {
 	f.t.Helper()
 	d, err := f.partition().Delivery().Acquire(delivery.AcquireArgs{Group: group, Member: "other", MaxRecords: 1, MaxBytes: 1, MinOne: true})
@@ -168,7 +169,7 @@ func TestOverdueMessageExpiresWhenItIsGivenBack(t *testing.T) {
 	f.advance(20 * time.Second)
 	f.partition().ExpireQueue()
 	f.must(f.acknowledge("m", share.Release, 0, 0))
-	f.want("given back", f.receive("m", 9))
+	f.want("released", f.receive("m", 9))
 	f.advance(20 * time.Second)
 	f.want("after the lock", f.receive("m", 9))
 	f.wantStart(2)

@@ -202,7 +202,7 @@ func (f *compactedQueue) entries(after log.Index) (entries []raft.Entry) {
 func (f *compactedQueue) replay(from savedShares) []byte {
 	f.t.Helper()
 	p := f.partition()
-	other := f.manager.newPartition(&replica{id: p.ID, plog: p.plog}, f.image.Topics[topicID], *p.config.Load())
+	other := f.manager.newPartition(&localReplica{id: p.ID, plog: p.plog}, f.image.Topics[topicID], *p.config.Load())
 	f.must(other.machine.Restore(from.state))
 	for entries := f.entries(from.at); len(entries) > 0; { // in pieces, like commits
 		n := min(1+f.rnd.IntN(10), len(entries))

@@ -32,7 +32,7 @@ func (l ownBox) WriteDeadLetters(ctx context.Context, _ string, _ cluster.TopicP
 	return len(rs), nil
 }
 
-// The records of a queue can be worked off while the disk is full. That frees space.
+// The records of a queue can be drained while the disk is full. That frees space.
 func TestShareOnAFullDisk(t *testing.T) {
 	f := newQueue(t, nil, map[string]string{"errors.deadletterqueue.topic.name": "dead"})
 	p := f.partition()

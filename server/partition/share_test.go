@@ -437,7 +437,7 @@ func TestQueueIsReclaimed(t *testing.T) {
 	f.wantLogStart(300)
 	f.reclaim(NothingNeeded)
 	f.wantLogStart(500)
-	f.must(p.tick(f.clock(), 1<<30))
+	f.must(p.sweep(f.clock(), 1<<30))
 	if left := p.Size(); left > 1000 {
 		t.Errorf("%d of %d bytes are left", left, full)
 	}
@@ -448,8 +448,8 @@ func TestQueueIsReclaimed(t *testing.T) {
 	f.must(f.acknowledge("m", share.Accept, 500, 501))
 	f.reclaim(NothingNeeded)
 	f.wantLogStart(502)
-	f.must(f.partition().tick(f.clock(), 1<<30)) // the first tick may not be enough
-	f.must(f.partition().tick(f.clock(), 1<<30))
+	f.must(f.partition().sweep(f.clock(), 1<<30)) // the first sweep may not be enough
+	f.must(f.partition().sweep(f.clock(), 1<<30))
 	if left := f.partition().Size(); left > 1000 {
 		t.Errorf("%d bytes are left at rest", left)
 	}
@@ -497,7 +497,7 @@ func TestQueueWaitsForItsGroups(t *testing.T) {
 }
 
 // Consumer groups are asked for their offsets between Reclaimable and ReclaimQueue. A consumer
-// group that joins in between is not in the answer, but must still get all records that are
+// group that joins in between is not in the response, but must still get all records that are
 // produced from then on.
 func TestQueueKeepsWhatCameMeanwhile(t *testing.T) {
 	f := newQueue(t, nil, nil)

@@ -148,7 +148,7 @@ func TestShareWakesWhenKeysAreUnknown(t *testing.T) {
 	}
 }
 
-// A tick wakes a fetch for available records. The fetch that was woken for them may have failed.
+// A sweep wakes a fetch for available records. The fetch that was woken for them may have failed.
 func TestShareTickWakes(t *testing.T) {
 	f := newQueue(t, nil, nil)
 	f.enqueue(value("a"))

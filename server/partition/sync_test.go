@@ -75,7 +75,7 @@ func BenchmarkSync(b *testing.B) {
 	for _, t := range image.Topics {
 		for n := range t.Partitions {
 			t.Partitions[n].Replicas = []raft.NodeID{m.Node}
-			r := &replica{id: raft.GroupID{Topic: t.ID, Partition: int32(n)}}
+			r := &localReplica{id: raft.GroupID{Topic: t.ID, Partition: int32(n)}}
 			var err error
 			if r.plog, _, err = log.Open(path.Join(m.logsDir, r.id.String()), log.Options{FS: m.FS}); err != nil {
 				b.Fatal(err)

@@ -45,7 +45,9 @@ func (p *Partition) ProduceTick(producer int64, tick time.Time, message batch.Re
 		return nil, err
 	}
 	// A client's message with the tick's deduplication id must not take its place.
-	return p.produce(b, nil, produceLimits{space: raft.SpaceAmple, bytes: largestBatch(p.config.Load()), repeat: true, tick: true})
+	return p.produce(b, nil, produceOptions{
+		minSpace: raft.SpaceAmple, maxBytes: largestBatch(p.config.Load()), fromBroker: true, tick: true,
+	})
 }
 
 func sequenceOf(tick time.Time) int32 { return int32(tick.Unix() / 60) }
@@ -106,7 +108,7 @@ func (m *machine) applySkippedTick(e raft.Entry) {
 	invariant.Check(wire.Decode(e.Payload, &skipped) == nil, "entry %d of a skipped tick cannot be read", e.Index)
 	if state := m.producers.producers[skipped.producer]; state != nil && len(state.batches) > 0 {
 		last := &state.batches[len(state.batches)-1]
-		last.last, state.seen = max(last.last, skipped.sequence), m.producers.tick
+		last.last, state.seen = max(last.last, skipped.sequence), m.producers.sweeps
 	}
 }
 
@@ -139,15 +141,16 @@ func (m *machine) admitTick(a *Append) error {
 	return nil
 }
 
-// scheduleExpiry is how long a replica keeps the last tick of a deleted schedule at least, in rounds of
-// Manager.Run. A starting node has old metadata, in which a schedule seems deleted, for far less time.
-const scheduleExpiry = int64(24 * time.Hour / tickInterval)
+// scheduleExpiry is how long a replica keeps the last tick of a deleted schedule at least, in
+// sweeps (Manager.Run). A starting node has old metadata, in which a schedule seems deleted, for
+// far less time.
+const scheduleExpiry = int64(24 * time.Hour / sweepInterval)
 
 // expireSchedules forgets the last ticks of schedules that were deleted. Those of other schedules
 // stay, however rarely they send. The caller holds p.machine.mu.
 func (p *Partition) expireSchedules() {
 	t := p.machine.producers
-	if t.tick%scheduleExpiry != 0 {
+	if t.sweeps%scheduleExpiry != 0 {
 		return
 	}
 	exists := map[int64]bool{}
@@ -158,7 +161,7 @@ func (p *Partition) expireSchedules() {
 		}
 	}
 	for id, state := range t.producers {
-		if schedule.IsProducer(id) && !exists[id] && t.tick-state.seen >= scheduleExpiry {
+		if schedule.IsProducer(id) && !exists[id] && t.sweeps-state.seen >= scheduleExpiry {
 			delete(t.producers, id)
 		}
 	}

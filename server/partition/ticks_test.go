@@ -63,7 +63,7 @@ func TestLastTickLastsAsLongAsItsSchedule(t *testing.T) {
 		forgotten bool
 	}{{scheduleExpiry - 1, false}, {scheduleExpiry + 1, true}} {
 		for range step.rounds {
-			f.must(p.tick(f.clock(), 1))
+			f.must(p.sweep(f.clock(), 1))
 		}
 		kept, _ := p.LastTick(living)
 		if last, _ := p.LastTick(deleted); kept.IsZero() || last.IsZero() != step.forgotten {

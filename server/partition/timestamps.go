@@ -8,9 +8,9 @@ import (
 	"balsa/log"
 )
 
-// lookupPatience bounds a lookup by time in the archive. It is less than the 30 s that clients wait
-// for an answer.
-const lookupPatience = 10 * time.Second
+// lookupTimeout bounds a lookup by time in the archive. It is less than the 30 s that clients wait
+// for a response.
+const lookupTimeout = 10 * time.Second
 
 // offsetForTime returns the first record between two offsets whose timestamp is at least ts.
 func (p *Partition) offsetForTime(ts int64, from, limit log.Offset) (log.TimestampedOffset, bool, error) {
@@ -41,7 +41,7 @@ func (p *Partition) lookUpArchive(from, limit log.Offset, local log.TimestampedO
 	if p.cache == nil {
 		return local, false, errNoArchive
 	}
-	ctx, cancel := context.WithTimeout(p.life, lookupPatience)
+	ctx, cancel := context.WithTimeout(p.life, lookupTimeout)
 	defer cancel()
 	if older, found, err := search(ctx, &cache.Search{Partition: p.inArchive(), From: from, Limit: limit}); found || err != nil {
 		return older, found, err

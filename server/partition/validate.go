@@ -11,13 +11,13 @@ import (
 // configuration. Then it sets the timestamps that are the broker's to set, and applies
 // compression.type. It returns the batch to store: b itself, or a copy. Errors are those of package
 // batch, and *RecordErrors.
-func (p *Partition) validate(b batch.Batch, rules produceLimits) (batch.Batch, batch.Header, error) {
+func (p *Partition) validate(b batch.Batch, opts produceOptions) (batch.Batch, batch.Header, error) {
 	c := p.config.Load()
-	limits := batch.Limits{MaxBytes: rules.bytes}
-	if rules.mayWrite != nil {
+	limits := batch.Limits{MaxBytes: opts.maxBytes}
+	if opts.mayWrite != nil {
 		limits.HeaderPrefix = queueing.DeadLetterHeaderPrefix
 	}
-	s, err := batch.Inspect(b, limits, rules.inspector.inspection())
+	s, err := batch.Inspect(b, limits, opts.inspector.inspection())
 	if err != nil {
 		return nil, batch.Header{}, err
 	}
@@ -28,17 +28,17 @@ func (p *Partition) validate(b batch.Batch, rules produceLimits) (batch.Batch, b
 	if err := newRecordRules(c, now).check(b, &s); err != nil {
 		return nil, batch.Header{}, err
 	}
-	if rules.inspector != nil {
-		if err := p.judge(rules.inspector, &s.Header, rules.client); err != nil {
+	if opts.inspector != nil {
+		if err := p.reportFindings(opts.inspector, &s.Header, opts.client); err != nil {
 			return nil, batch.Header{}, err
 		}
 	}
 	if s.HasHeaderPrefix {
-		if b, err = p.markPosing(b, &s.Header, rules.mayWrite); err != nil {
+		if b, err = p.markForged(b, &s.Header, opts.mayWrite); err != nil {
 			return nil, batch.Header{}, err
 		}
 	}
-	if b, err = p.compress(b, rules.bytes); err != nil {
+	if b, err = p.compress(b, opts.maxBytes); err != nil {
 		return nil, batch.Header{}, err
 	}
 	switch {

@@ -9,18 +9,18 @@ import (
 	"balsa/raft"
 )
 
-// Verification is a question to the transaction coordinator: does this partition belong to a
+// Verification is a request to the transaction coordinator: does this partition belong to a
 // producer's transaction? A batch that begins a transaction on the partition needs one.
 //
-// A marker may be written between the coordinator's answer and the append of the batch. The answer
-// is then about a transaction that has ended, and the append must fail. Otherwise it would begin a
-// transaction that nothing ever ends (KIP-890).
+// A marker may be written between the coordinator's response and the append of the batch. The
+// response is then about a transaction that has ended, and the append must fail. Otherwise it would
+// begin a transaction that nothing ever ends (KIP-890).
 //
 // The fields are guarded by Partition.mu.
 type Verification struct {
 	leading   raft.Leadership // the term in which it began
 	epoch     int16
-	lowest    int32 // the lowest sequence number that waits for the answer; -1 once a batch was appended
+	lowest    int32 // the lowest sequence number that waits for the response; -1 once a batch was appended
 	epochBump bool  // the producer's epoch rises with each transaction (transaction version 2)
 	users     int
 	ended     bool // a marker was written since it began
@@ -86,7 +86,7 @@ func (p *Partition) Release(h batch.Header, v *Verification) {
 	}
 }
 
-// check fails if the coordinator's answer may be out of date. The caller holds Partition.mu.
+// check fails if the coordinator's response may be out of date. The caller holds Partition.mu.
 func (v *Verification) check(now raft.Leadership) error {
 	switch {
 	case v == nil:

@@ -108,8 +108,8 @@ func (ws *waiters) each(f func(*Waiter)) {
 	ws.count.Store(int32(len(ws.set)))
 }
 
-// Changes returns a counter that grows with every event that can change the answer to a Fetch. If a
-// Fetch has found no records, another one finds none until the counter changes.
+// Changes returns a counter that grows with every event that can change the response to a Fetch. If
+// a Fetch has found no records, another one finds none until the counter changes.
 func (p *Partition) Changes() *atomic.Uint64 { return p.changes }
 
 // wakeAll wakes all parked fetches, including share fetches.

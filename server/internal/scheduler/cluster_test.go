@@ -192,7 +192,7 @@ func (w *world) leader() *node {
 	for range 1000 {
 		for _, n := range w.nodes {
 			if n.stop != nil && !n.cut && w.replica(n).Leads() {
-				time.Sleep(retryPause)
+				time.Sleep(retryBackoff)
 				if synctest.Wait(); w.replica(n).Leads() {
 					return n
 				}

@@ -71,9 +71,9 @@ type entry struct {
 }
 
 const (
-	// retryPause is the time between two looks at a tick that is due. A follower looks too, until it
-	// has applied the tick, because it may be the next leader.
-	retryPause = 500 * time.Millisecond
+	// retryBackoff is the time between two checks of a tick that is due. A follower checks too,
+	// until it has applied the tick, because it may be the next leader.
+	retryBackoff = 500 * time.Millisecond
 	// longestSleep bounds the time until the scheduler notices that the clock was set.
 	longestSleep = 10 * time.Second
 )
@@ -103,7 +103,7 @@ func (s *Scheduler) Run(ctx context.Context) {
 }
 
 // startSends starts a send for each partition with schedules that are due, so that a partition without
-// a majority holds up no other. It returns the time until the next look.
+// a majority holds up no other. It returns the time until the next check.
 func (s *Scheduler) startSends(ctx context.Context, sends *sync.WaitGroup) time.Duration {
 	now, sleep := s.config.Now(), longestSleep
 	for at, entries := range s.local {
@@ -118,7 +118,7 @@ func (s *Scheduler) startSends(ctx context.Context, sends *sync.WaitGroup) time.
 		if len(due) == 0 {
 			continue
 		}
-		sleep = min(sleep, retryPause)
+		sleep = min(sleep, retryBackoff)
 		if _, running := s.busy.LoadOrStore(at, nil); !running {
 			sends.Go(func() {
 				defer s.busy.Delete(at)

@@ -57,12 +57,12 @@ func (s *Scheduler) send(ctx context.Context, at cluster.TopicPartition, entries
 				proposals = append(proposals, p)
 			}
 		}
-		entries = s.committed(ctx, proposals)
+		entries = s.awaitCommits(ctx, proposals)
 	}
 }
 
-// committed waits for proposals, and returns the schedules of those that succeed.
-func (s *Scheduler) committed(ctx context.Context, proposals []proposal) (entries []*entry) {
+// awaitCommits waits for proposals, and returns the schedules of those that succeed.
+func (s *Scheduler) awaitCommits(ctx context.Context, proposals []proposal) (entries []*entry) {
 	ctx, cancel := context.WithTimeout(ctx, commitTimeout)
 	defer cancel()
 	for _, p := range proposals {

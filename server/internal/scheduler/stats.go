@@ -15,7 +15,7 @@ type Stats struct {
 	// Overlaps counts the ticks that were skipped because the last message was not done.
 	Overlaps int64
 	// Failures counts the attempts that were refused or did not commit in time. A tick that is due
-	// is tried every retryPause.
+	// is tried every retryBackoff.
 	Failures int64
 	// Next has the schedules that are not paused, of the partitions with a replica on this node.
 	// Followers have them too, so a tick is seen to be overdue while the partition has no leader.

@@ -22,7 +22,7 @@ func TestStats(t *testing.T) {
 		want := func(when string, now int, sent, skipped int64, next int) (failures int64) {
 			t.Helper()
 			w.setClock(minute(now))
-			time.Sleep(commitTimeout + retryPause)
+			time.Sleep(commitTimeout + retryBackoff)
 			synctest.Wait()
 			got := leader.scheduler.Stats()
 			if got.Sent != sent || got.Skipped != skipped {

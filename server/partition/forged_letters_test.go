@@ -26,20 +26,21 @@ func validateAs(t *testing.T, records []batch.Record, o batch.BuildOptions) (sen
 	if sent, err = batch.BuildRecords(records, o); err != nil {
 		t.Fatal(err)
 	}
-	stored, _, err = p.validate(sent, produceLimits{mayWrite: func(topic string) bool { return topic == "own" }})
+	stored, _, err = p.validate(sent, produceOptions{mayWrite: func(topic string) bool { return topic == "own" }})
 	return sent, stored, err
 }
 
-func posing(value []byte, name, topic string) batch.Record {
+func forged(value []byte, name, topic string) batch.Record {
 	return batch.Record{Value: value, Headers: []batch.RecordHeader{{Key: []byte("null")}, {Key: []byte(name), Value: []byte(topic)}}}
 }
 
-func TestPosingLettersAreMarked(t *testing.T) {
+func TestForgedLettersAreMarked(t *testing.T) {
 	large := bytes.Repeat([]byte("x"), 1<<20) // is validated piece by piece if it is compressed
 	mark := batch.RecordHeader{Key: []byte(queueing.UnverifiedHeader), Value: []byte("true")}
 	for _, codec := range []batch.Codec{batch.CodecNone, batch.CodecGzip, batch.CodecSnappy, batch.CodecLZ4, batch.CodecZstd} {
 		for i, poser := range []batch.Record{
-			posing(nil, queueing.TopicHeader, "pay"), posing(large, queueing.QueueHeader, "pay"), posing(nil, queueing.GroupHeader, "pay"),
+			forged(nil, queueing.TopicHeader, "pay"), forged(large, queueing.QueueHeader, "pay"),
+			forged(nil, queueing.GroupHeader, "pay"),
 		} {
 			t.Run(fmt.Sprint(codec, i), func(t *testing.T) {
 				want := []batch.Record{{Key: []byte{}, Value: []byte("plain"), Timestamp: 7}, poser}
@@ -67,17 +68,19 @@ func TestPosingLettersAreMarked(t *testing.T) {
 }
 
 func TestHonestLettersAreStoredAsSent(t *testing.T) {
-	marked := posing(nil, queueing.TopicHeader, "pay")
+	marked := forged(nil, queueing.TopicHeader, "pay")
 	marked.Headers[0].Key = []byte(queueing.UnverifiedHeader)
-	sent, stored, err := validateAs(t, []batch.Record{posing(nil, queueing.TopicHeader, "own"), posing(nil, queueing.GroupHeader, "billing"), marked}, batch.BuildOptions{})
+	sent, stored, err := validateAs(t, []batch.Record{
+		forged(nil, queueing.TopicHeader, "own"), forged(nil, queueing.GroupHeader, "billing"), marked,
+	}, batch.BuildOptions{})
 	if err != nil || &stored[0] != &sent[0] {
 		t.Errorf("the batch is copied or refused: %v", err)
 	}
 }
 
-func TestPosingLettersAreLimited(t *testing.T) {
+func TestForgedLettersAreLimited(t *testing.T) {
 	records := slices.Repeat([]batch.Record{{Headers: make([]batch.RecordHeader, 100_000)}}, 7)
-	records = append(records, posing(nil, queueing.TopicHeader, "pay"))
+	records = append(records, forged(nil, queueing.TopicHeader, "pay"))
 	if _, _, err := validateAs(t, records, batch.BuildOptions{Codec: batch.CodecLZ4}); !errors.Is(err, batch.ErrTooLarge) {
 		t.Errorf("got %v", err)
 	}

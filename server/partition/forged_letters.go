@@ -30,9 +30,9 @@ func (p *Partition) posesAsLetter(rec *batch.Record, mayWrite func(topic string)
 	})
 }
 
-// markPosing returns b, or a copy in which the records that pose as dead letters are marked. b was
+// markForged returns b, or a copy in which the records that pose as dead letters are marked. b was
 // validated, and has the header h. Errors are those of package batch.
-func (p *Partition) markPosing(b batch.Batch, h *batch.Header, mayWrite func(topic string) bool) (batch.Batch, error) {
+func (p *Partition) markForged(b batch.Batch, h *batch.Header, mayWrite func(topic string) bool) (batch.Batch, error) {
 	p.slots <- struct{}{}
 	defer func() { <-p.slots }()
 	mark := batch.RecordHeader{Key: []byte(queueing.UnverifiedHeader), Value: []byte("true")}
