@@ -67,24 +67,24 @@ func (m *Member) Acknowledge(ctx context.Context, kind Kind, span time.Duration,
 // Settle is Acknowledge with the receipts of this member. A receipt is no longer valid when its
 // message was delivered again.
 func (m *Member) Settle(ctx context.Context, kind Kind, span time.Duration, receipts ...Receipt) map[Receipt]error {
-	return m.settleAll(ctx, settlement{kind: kind, span: span}, receipts)
+	return m.ackAll(ctx, ackOp{kind: kind, span: span}, receipts)
 }
 
 // Fail is Queues.Fail with the receipts of this member.
 func (m *Member) Fail(ctx context.Context, f Failure, receipts ...Receipt) map[Receipt]error {
-	return m.settleAll(ctx, f.settlement(), receipts)
+	return m.ackAll(ctx, f.ackOp(), receipts)
 }
 
-// settlement is the operation of one ShareAcknowledge request.
-type settlement struct {
+// ackOp is the operation of one ShareAcknowledge request.
+type ackOp struct {
 	kind   Kind
 	span   time.Duration
 	reason string // see Failure
 }
 
-func (m *Member) settleAll(ctx context.Context, how settlement, receipts []Receipt) map[Receipt]error {
+func (m *Member) ackAll(ctx context.Context, how ackOp, receipts []Receipt) map[Receipt]error {
 	failed := map[Receipt]error{}
-	m.settleEach(ctx, how, receipts, func(receipt Receipt, err error) {
+	m.ackEach(ctx, how, receipts, func(receipt Receipt, err error) {
 		if err != nil {
 			failed[receipt] = err
 		}
@@ -92,10 +92,10 @@ func (m *Member) settleAll(ctx context.Context, how settlement, receipts []Recei
 	return failed
 }
 
-// settleEach is Settle, but calls settled with the result of each receipt as soon as the result is
+// ackEach is Settle, but calls onResult with the result of each receipt as soon as the result is
 // known. It makes one call at a time.
-func (m *Member) settleEach(ctx context.Context, how settlement, receipts []Receipt, settled func(Receipt, error)) {
-	d := acknowledgement{member: m, how: how, work: chunked(receipts), settled: settled}
+func (m *Member) ackEach(ctx context.Context, how ackOp, receipts []Receipt, onResult func(Receipt, error)) {
+	d := acknowledgement{member: m, how: how, work: chunked(receipts), onResult: onResult}
 	began := time.Now()
 	if m.unanswered.Swap(false) {
 		_ = m.refresh(ctx) // after an error the known leaders are tried
@@ -158,10 +158,10 @@ func countRanges(chunk []Receipt) (n int) {
 
 // acknowledgement is one call of Acknowledge.
 type acknowledgement struct {
-	member  *Member
-	how     settlement
-	work    map[source][][]Receipt // messages that are not acknowledged yet: chunks by partition
-	settled func(Receipt, error)
+	member   *Member
+	how      ackOp
+	work     map[source][][]Receipt // messages that are not acknowledged yet: chunks by partition
+	onResult func(Receipt, error)
 }
 
 // repeatable says whether the remaining requests can be sent again after an error. A Return takes
@@ -240,7 +240,7 @@ func (d *acknowledgement) finishChunk(from source, err error) error {
 		return nil
 	}
 	for _, receipt := range chunk {
-		d.settled(receipt, err)
+		d.onResult(receipt, err)
 	}
 	if d.work[from] = chunks[:len(chunks)-1]; len(d.work[from]) == 0 {
 		delete(d.work, from)
@@ -248,18 +248,18 @@ func (d *acknowledgement) finishChunk(from source, err error) error {
 	return nil
 }
 
-// failAll settles all remaining receipts with an error.
+// failAll ends all remaining receipts with an error.
 func (d *acknowledgement) failAll(err error) {
 	for from := range d.work {
 		d.fail(from, err)
 	}
 }
 
-// fail settles the remaining receipts of a partition with an error.
+// fail ends the remaining receipts of a partition with an error.
 func (d *acknowledgement) fail(from source, err error) {
 	for _, chunk := range d.work[from] {
 		for _, receipt := range chunk {
-			d.settled(receipt, err)
+			d.onResult(receipt, err)
 		}
 	}
 	delete(d.work, from)
@@ -268,7 +268,7 @@ func (d *acknowledgement) fail(from source, err error) {
 // acknowledgeAt sends one request to a leader. The caller holds the link's lock. The map has an
 // error or nil for each partition.
 func (m *Member) acknowledgeAt(
-	ctx context.Context, l *link, how settlement, receipts map[source][]Receipt,
+	ctx context.Context, l *link, how ackOp, receipts map[source][]Receipt,
 ) (map[source]error, error) {
 	topics, kind, span := m.topicIDs(), how.kind, how.span
 	req := kmsg.NewPtrShareAcknowledgeRequest()
@@ -297,7 +297,7 @@ func (m *Member) acknowledgeAt(
 		topic := &req.Topics[len(req.Topics)-1]
 		topic.Partitions = append(topic.Partitions, p)
 	}
-	resp, err := m.settle(ctx, l, req)
+	resp, err := m.sendAcks(ctx, l, req)
 	if err != nil {
 		return nil, err
 	}
@@ -312,9 +312,9 @@ func (m *Member) acknowledgeAt(
 	return errs, nil
 }
 
-// settle sends acknowledgements. balsa's brokers take them without a session, because a member's
+// sendAcks sends acknowledgements. balsa's brokers take them without a session, because a member's
 // locks last longer than its session.
-func (m *Member) settle(ctx context.Context, l *link, req *kmsg.ShareAcknowledgeRequest) (kmsg.Response, error) {
+func (m *Member) sendAcks(ctx context.Context, l *link, req *kmsg.ShareAcknowledgeRequest) (kmsg.Response, error) {
 	if l.epoch == 0 && !m.needsSession.Load() {
 		resp, err := m.ask(ctx, l, req)
 		if !errors.Is(err, kerr.InvalidShareSessionEpoch) {

@@ -45,7 +45,8 @@ func (q *Queues) Adopt(ctx context.Context, group, topic string) (deadLetters st
 	adopted := false
 	if err == nil && len(resp.Resources) == 1 {
 		answer := &resp.Resources[0]
-		err, adopted = kafkaerr.FromCode(answer.ErrorCode, answer.ErrorMessage), protocol.HasTag(&answer.UnknownTags, protocol.TagAdopted)
+		err = kafkaerr.FromCode(answer.ErrorCode, answer.ErrorMessage)
+		adopted = protocol.HasTag(&answer.UnknownTags, protocol.TagAdopted)
 	}
 	if err != nil {
 		return "", fmt.Errorf("adopt group %s: %w", group, err)

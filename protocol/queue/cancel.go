@@ -109,7 +109,7 @@ func (q *Queues) cancel(ctx context.Context, t topic, groups []string, id ID) Ca
 // cancelFor cancels a message for one group, and retries until Patience ends. lost means that an
 // attempt may have succeeded although it has failed.
 func (q *Queues) cancelFor(ctx context.Context, t topic, group string, at Place) (lost bool, err error) {
-	for until := time.Now().Add(q.patience()); ; {
+	for until := time.Now().Add(q.timeout()); ; {
 		err = &LeaderError{t.name, at.Partition}
 		if leader := t.leader(at.Partition); leader >= 0 {
 			err = q.cancelAt(ctx, leader, t.id, group, at)

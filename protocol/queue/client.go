@@ -38,13 +38,13 @@ type Queues struct {
 	client kmsg.Requestor
 	broker func(id int32) kmsg.Requestor // Client.Broker
 	near   int32                         // the broker in this process, or -1
-	turn   atomic.Uint32                 // chooses the partition of the next messages without a key
+	cursor atomic.Uint32                 // chooses the partition of the next messages without a key
 
 	atJobsLevel atomic.Bool // see needJobsLevel
 
 	rotations rotations
 	sends     rounds[string, *sendCall] // by queue
-	settles   rounds[settleKey, *settleCall]
+	acks      rounds[ackKey, *ackCall]
 
 	mu        sync.Mutex
 	producers []*producer // those that no round uses; guarded by mu
@@ -62,7 +62,7 @@ func New[B kmsg.Requestor](client Client[B]) *Queues {
 	return q
 }
 
-func (q *Queues) patience() time.Duration {
+func (q *Queues) timeout() time.Duration {
 	if q.Patience > 0 {
 		return q.Patience
 	}
@@ -71,7 +71,7 @@ func (q *Queues) patience() time.Duration {
 
 // askCoordinators repeats requests about groups while their coordinators fail over.
 func (q *Queues) askCoordinators(ctx context.Context, groups []string, ask func() error) error {
-	return kafkaerr.RetryCoordinator(ctx, q.client, q.patience(), groups, ask)
+	return kafkaerr.RetryCoordinator(ctx, q.client, q.timeout(), groups, ask)
 }
 
 // request sends a request whose response has the type R. If only some brokers answer, there is a

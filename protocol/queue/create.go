@@ -293,7 +293,7 @@ func (s *Spec) deduplication() map[string]string {
 // nothing.
 func (c *creation) createTopic(ctx context.Context, name, policy string, mayExist, validateOnly bool) (created Created, err error) {
 	req := kmsg.NewPtrCreateTopicsRequest()
-	req.ValidateOnly, req.TimeoutMillis = validateOnly, int32(c.patience().Milliseconds())
+	req.ValidateOnly, req.TimeoutMillis = validateOnly, int32(c.timeout().Milliseconds())
 	t := kmsg.NewCreateTopicsRequestTopic()
 	t.Topic, t.NumPartitions, t.ReplicationFactor = name, -1, -1
 	if c.spec.Partitions > 0 {
@@ -339,7 +339,7 @@ func (c *creation) createTopic(ctx context.Context, name, policy string, mayExis
 // queue meanwhile, and there may be messages in it.
 func (c *creation) undo(ctx context.Context, err error) error {
 	// The end of the caller's context ends create, not this.
-	ctx, cancel := context.WithTimeout(context.WithoutCancel(ctx), c.patience())
+	ctx, cancel := context.WithTimeout(context.WithoutCancel(ctx), c.timeout())
 	defer cancel()
 	if len(c.made) == 0 || c.spec.IfNotExists {
 		return &PartialError{err}

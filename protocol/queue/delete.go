@@ -232,7 +232,7 @@ func (q *Queues) deleteGroups(ctx context.Context, queue string, groups []string
 
 func (q *Queues) deleteTopic(ctx context.Context, queue string) error {
 	req := kmsg.NewPtrDeleteTopicsRequest()
-	req.TimeoutMillis = int32(q.patience().Milliseconds())
+	req.TimeoutMillis = int32(q.timeout().Milliseconds())
 	req.TopicNames = []string{queue}
 	t := kmsg.NewDeleteTopicsRequestTopic()
 	t.Topic = &queue

@@ -69,11 +69,11 @@ func (q *Queues) DescribeDecided(ctx context.Context, group string) (States, err
 func (q *Queues) describeAll(ctx context.Context, decided bool, groups []string) (map[string]States, error) {
 	for begun := time.Now(); ; {
 		described, err := q.describe(ctx, decided, groups)
-		again, patience := err != nil && Temporary(err), q.patience()
+		again, timeout := err != nil && Temporary(err), q.timeout()
 		if err == nil {
-			again, patience = leaderless(described), describeTime
+			again, timeout = leaderless(described), describeTime
 		}
-		if !again || time.Since(begun) >= patience || !timers.Sleep(ctx, retryPause) {
+		if !again || time.Since(begun) >= timeout || !timers.Sleep(ctx, retryPause) {
 			return described, err
 		}
 		if err != nil {

@@ -19,7 +19,7 @@ func (unreachable) Request(context.Context, kmsg.Request) (kmsg.Response, error)
 	return nil, errors.New("connection refused")
 }
 
-// Calls give up when their patience ends, also if their context has no end.
+// Calls give up when their timeout ends, also if their context has no end.
 func TestPatienceEnds(t *testing.T) {
 	q := New(unreachable{})
 	q.Patience = time.Minute

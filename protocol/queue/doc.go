@@ -12,8 +12,8 @@
 // process can acknowledge the message with. A [Member] keeps receiving and acknowledges with fewer
 // requests, for workers. A [Pool] is for servers that receive on behalf of many clients.
 //
-// For jobs there are fair turns ([Spec].Fair), limits by key ([Limit]), priorities ([Priority]), delays
-// of years ([Queues.CheckDelay]) and [Queues.Cancel].
+// For jobs there are fair queues ([Spec].Fair), per-key limits ([Limit]), priorities ([Priority]),
+// delays of years ([Queues.CheckDelay]) and [Queues.Cancel].
 //
 // For Kafka's share consumers a broker releases the received messages when the connection ends. For
 // this package balsa's brokers keep them locked until the lock expires; they recognize its members

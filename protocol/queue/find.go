@@ -56,7 +56,7 @@ func (q *Queues) lacksOwnGroup(ctx context.Context, queue string, s Search) (boo
 	if s.Group != queue {
 		return false, nil
 	}
-	ctx, cancel := context.WithTimeout(ctx, q.patience())
+	ctx, cancel := context.WithTimeout(ctx, q.timeout())
 	defer cancel()
 	err := q.Reads(ctx, queue, queue)
 	if missing, ok := errors.AsType[*GroupError](err); ok && (s.State == "" || len(missing.Groups) == 0) {
@@ -118,7 +118,7 @@ type keeper func(*kgo.Record, Status)
 
 // topicsFor returns the topics in which a group has messages of a queue, the queue's own first.
 func (q *Queues) topicsFor(ctx context.Context, queue, group string) ([]string, error) {
-	ctx, cancel := context.WithTimeout(ctx, q.patience())
+	ctx, cancel := context.WithTimeout(ctx, q.timeout())
 	defer cancel()
 	topics := []string{queue}
 	if group != queue { // the group with the queue's name need not exist: then no message is done
@@ -133,7 +133,7 @@ func (q *Queues) topicsFor(ctx context.Context, queue, group string) ([]string, 
 
 // findIn calls keep for the first limit matches in each partition of a topic.
 func (q *Queues) findIn(ctx context.Context, topic string, s Search, limit int, keep keeper) error {
-	step, cancel := context.WithTimeout(ctx, q.patience())
+	step, cancel := context.WithTimeout(ctx, q.timeout())
 	defer cancel()
 	in, err := q.Inspect(step, topic, s)
 	if err != nil {

@@ -34,7 +34,7 @@ func (q *Queues) shareGroups(ctx context.Context) (shareGroups, error) {
 			return q.describeListed(ctx, names)
 		}
 		final := !Temporary(err) || errors.Is(err, kafkaerr.ErrIncomplete)
-		if final || time.Since(begun) >= q.patience() || !timers.Sleep(ctx, retryPause) {
+		if final || time.Since(begun) >= q.timeout() || !timers.Sleep(ctx, retryPause) {
 			return nil, fmt.Errorf("list share groups: %w", err)
 		}
 	}

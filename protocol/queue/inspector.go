@@ -149,7 +149,9 @@ func (in *Inspector) hasID(r *kgo.Record) bool {
 
 // runFrom returns the first wanted run that ends at an offset or later. It is nil if there is none
 // before next.
-func (in *Inspector) runFrom(ctx context.Context, partition int32, from int64) (_ *queueing.StateRun, next int64, _ error) {
+func (in *Inspector) runFrom(
+	ctx context.Context, partition int32, from int64,
+) (_ *queueing.StateRun, next int64, _ error) {
 	a := in.answers[partition]
 	if from < a.from || from >= a.Next {
 		states, err := in.ask(ctx, partition, from)
@@ -159,7 +161,9 @@ func (in *Inspector) runFrom(ctx context.Context, partition int32, from int64) (
 		a = statesFrom{states, from}
 		in.answers[partition] = a
 	}
-	i, _ := slices.BinarySearchFunc(a.Runs, from, func(r queueing.StateRun, at int64) int { return cmp.Compare(r.Last, at) })
+	i, _ := slices.BinarySearchFunc(a.Runs, from, func(r queueing.StateRun, at int64) int {
+		return cmp.Compare(r.Last, at)
+	})
 	if i == len(a.Runs) {
 		return nil, a.Next, nil
 	}
@@ -167,7 +171,9 @@ func (in *Inspector) runFrom(ctx context.Context, partition int32, from int64) (
 }
 
 func (in *Inspector) ask(ctx context.Context, partition int32, from int64) (states queueing.States, _ error) {
-	query, err := json.Marshal(queueing.StateQuery{Group: in.search.Group, From: from, Only: queueing.State(in.search.State)})
+	query, err := json.Marshal(queueing.StateQuery{
+		Group: in.search.Group, From: from, Only: queueing.State(in.search.State),
+	})
 	if err != nil {
 		return states, err
 	}

@@ -33,12 +33,12 @@ func (q *Queues) askLeader(ctx context.Context, t topic, partition int32, tags k
 	return answer.UnknownTags, kafkaerr.FromCode(answer.ErrorCode, nil)
 }
 
-// followLeader repeats a read of t after temporary errors, for up to leaderPatience. In between it
+// followLeader repeats a read of t after temporary errors, for up to leaderTimeout. In between it
 // renews the leaders in t. Patience limits all attempts together.
 func (q *Queues) followLeader(ctx context.Context, t *topic, read func(context.Context) error) error {
-	ctx, cancel := context.WithTimeout(ctx, q.patience())
+	ctx, cancel := context.WithTimeout(ctx, q.timeout())
 	defer cancel()
-	for until := time.Now().Add(leaderPatience); ; {
+	for until := time.Now().Add(leaderTimeout); ; {
 		err := read(ctx)
 		if err == nil || !Temporary(err) || time.Now().After(until) || !timers.Sleep(ctx, retryPause) {
 			return err

@@ -52,8 +52,10 @@ func ParseDeadLetter(record *kgo.Record) DeadLetter {
 	}
 	l := DeadLetter{
 		Record: record, Topic: headers[queueing.TopicHeader], Group: headers[queueing.GroupHeader],
-		Partition: letterNumber(headers[queueing.PartitionHeader]), Offset: letterNumber(headers[queueing.OffsetHeader]),
-		Deliveries: letterNumber(headers[queueing.DeliveriesHeader]), Reason: headers[queueing.ReasonHeader], At: record.Timestamp,
+		Partition:  letterNumber(headers[queueing.PartitionHeader]),
+		Offset:     letterNumber(headers[queueing.OffsetHeader]),
+		Deliveries: letterNumber(headers[queueing.DeliveriesHeader]), Reason: headers[queueing.ReasonHeader],
+		At:        record.Timestamp,
 		LastError: headers[queueing.WorkerErrorHeader],
 	}
 	if l.Queue, l.redirected = headers[queueing.QueueHeader]; !l.redirected {
@@ -62,7 +64,9 @@ func ParseDeadLetter(record *kgo.Record) DeadLetter {
 	if ms := letterNumber(headers[queueing.TimeHeader]); ms >= 0 {
 		l.At = time.UnixMilli(ms)
 	}
-	l.Truncated = slices.ContainsFunc(record.Headers, func(h kgo.RecordHeader) bool { return h.Key == queueing.TruncatedHeader })
+	l.Truncated = slices.ContainsFunc(record.Headers, func(h kgo.RecordHeader) bool {
+		return h.Key == queueing.TruncatedHeader
+	})
 	return l
 }
 

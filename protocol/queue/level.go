@@ -12,7 +12,7 @@ import (
 	"balsa/internal/timers"
 )
 
-// The feature of a cluster whose brokers know far delays and Cancel: cluster.JobsLevel.
+// The feature of a cluster whose brokers know long delays and Cancel: cluster.JobsLevel.
 const (
 	queueFeature = "queue.version"
 	jobsLevel    = 3
@@ -78,7 +78,7 @@ func (q *Queues) raiseLevel(ctx context.Context, what string) error {
 	update := kmsg.NewUpdateFeaturesRequestFeatureUpdate()
 	update.Feature, update.MaxVersionLevel, update.UpgradeType = queueFeature, jobsLevel, 1 // an upgrade
 	req := kmsg.NewPtrUpdateFeaturesRequest()
-	req.TimeoutMillis, req.FeatureUpdates = int32(q.patience().Milliseconds()), append(req.FeatureUpdates, update)
+	req.TimeoutMillis, req.FeatureUpdates = int32(q.timeout().Milliseconds()), append(req.FeatureUpdates, update)
 	resp, err := request[*kmsg.UpdateFeaturesResponse](ctx, q.client, req)
 	if err == nil {
 		err = kafkaerr.FromCode(resp.ErrorCode, resp.ErrorMessage)
@@ -98,7 +98,7 @@ func (q *Queues) raiseLevel(ctx context.Context, what string) error {
 // awaitLevel waits until all brokers know of the raised level, because each goes by its own metadata.
 // It does not wait for a broker that fails: that one reads the metadata before it serves again.
 func (q *Queues) awaitLevel(ctx context.Context) error {
-	ctx, cancel := context.WithTimeout(ctx, q.patience())
+	ctx, cancel := context.WithTimeout(ctx, q.timeout())
 	defer cancel()
 	req := kmsg.NewPtrMetadataRequest()
 	req.Topics = []kmsg.MetadataRequestTopic{} // nil would ask for all

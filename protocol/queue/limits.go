@@ -19,7 +19,7 @@ const NoLimit = keylimit.None
 // no key count as one key.
 type Limit struct {
 	Group string `json:"group"`
-	// Key makes this an exception for one key. Empty: the limit of all other keys.
+	// Key makes this an override for one key. Empty: the limit of all other keys.
 	Key string `json:"key,omitempty"`
 	// PerKey is how many messages of a key can be in flight, such as "5", or NoLimit. With "0" they wait.
 	PerKey string `json:"per_key"`
@@ -28,7 +28,7 @@ type Limit struct {
 }
 
 // Limits returns the limits of a group, or of all groups of a queue if group is empty. The limit of
-// each group comes before its exceptions, which are sorted by key. An exception has the group's
+// each group comes before its overrides, which are sorted by key. An override has the group's
 // value for a limit that it does not set. Errors: *NotFoundError, *NotQueueError, *GroupError.
 func (q *Queues) Limits(ctx context.Context, queue, group string) ([]Limit, error) {
 	groups, err := q.groupsOf(ctx, queue, group)
@@ -64,8 +64,8 @@ func (q *Queues) SetLimit(ctx context.Context, queue string, l Limit) error {
 	return q.configureGroups(ctx, queue, l.Group, configs)
 }
 
-// ResetLimit removes the exception for a key. With an empty key it removes the limit of the group,
-// and leaves its exceptions. For group and the errors see SetLimit.
+// ResetLimit removes the override for a key. With an empty key it removes the limit of the group,
+// and leaves its overrides. For group and the errors see SetLimit.
 func (q *Queues) ResetLimit(ctx context.Context, queue, group, key string) error {
 	return q.configureGroups(ctx, queue, group, limitConfigs(Limit{Key: key}))
 }

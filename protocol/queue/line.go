@@ -54,8 +54,8 @@ type received struct {
 	err      error
 }
 
-// giveBack releases the messages of an answer that its call cannot take any more.
-func (r received) giveBack() {
+// release releases the messages of an answer that its call cannot take any more.
+func (r received) release() {
 	if len(r.messages) > 0 {
 		r.from.releaseUnseen(r.messages)
 	}
@@ -88,7 +88,7 @@ func (l *line) round() {
 	if ctx.Err() != nil {
 		err = nil // all calls have left; later calls are in the next round
 	}
-	l.answer(messages, err).giveBack()
+	l.answer(messages, err).release()
 	if l.member != nil && l.member.retired() {
 		l.dropMember()
 	}

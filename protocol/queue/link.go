@@ -105,7 +105,7 @@ func (m *Member) fetch(ctx context.Context, l *link, limit int, wait time.Durati
 	messages, gaps, err := m.acquired(response, topics, time.Now().Add(lock), since)
 	if len(gaps) > 0 {
 		// If this fails, the offsets are acquired again later, and recognized as gaps again.
-		_, _ = m.acknowledgeAt(ctx, l, settlement{kind: Gap}, gaps)
+		_, _ = m.acknowledgeAt(ctx, l, ackOp{kind: Gap}, gaps)
 	}
 	return messages, err
 }

@@ -216,13 +216,13 @@ func (m *Member) leaders() []*link {
 const retryPause = 100 * time.Millisecond
 
 // recover waits and reads the leaders anew, so that the caller can try again after err. It returns
-// an error if another attempt is useless, or if the attempts have failed for the member's patience.
+// an error if another attempt is useless, or if the attempts have failed for the member's timeout.
 // since is when they began to fail.
 func (m *Member) recover(ctx context.Context, err error, since time.Time) error {
 	switch {
 	case ctx.Err() != nil:
 		return ctx.Err()
-	case !Temporary(err) || time.Since(since) > m.queues.patience():
+	case !Temporary(err) || time.Since(since) > m.queues.timeout():
 		return err
 	}
 	if !timers.Sleep(ctx, retryPause) {

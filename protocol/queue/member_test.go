@@ -426,7 +426,7 @@ func TestTagsOfOurOwn(t *testing.T) {
 		t.Error(failed)
 	}
 	if tags := <-seen; len(tags) != 1 || tags[protocol.TagReturn] != 0 {
-		t.Errorf("what nobody has seen is given back with tags %v", tags)
+		t.Errorf("what nobody has seen is released with tags %v", tags)
 	}
 	got = q.receive(m, 1, time.Minute)
 	for len(seen) > 0 {

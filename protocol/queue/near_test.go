@@ -9,7 +9,7 @@ import (
 )
 
 // A busy member asks the broker of this process first most times. The calls of a slow worker go round.
-func TestLeadersTakeTurns(t *testing.T) {
+func TestLeadersAreAskedRoundRobin(t *testing.T) {
 	for _, c := range []struct {
 		near  int
 		pause time.Duration

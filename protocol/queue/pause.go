@@ -99,7 +99,7 @@ const pauseWait = 5 * time.Second
 // awaitPause waits until the leaders of a queue have paused or resumed groups, because each leader goes
 // by its own metadata.
 func (q *Queues) awaitPause(ctx context.Context, queue string, groups []string, paused bool) bool {
-	ctx, cancel := context.WithTimeout(ctx, min(pauseWait, q.patience()))
+	ctx, cancel := context.WithTimeout(ctx, min(pauseWait, q.timeout()))
 	defer cancel()
 	for _, group := range groups {
 		for !q.leadersAgree(ctx, queue, group, paused) {

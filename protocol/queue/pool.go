@@ -92,7 +92,7 @@ func (p *Pool) Receive(ctx context.Context, queue string, o ReceiveOptions) ([]M
 		case <-ctx.Done():
 			if !p.leave(c) {
 				r := <-c.answer // it came at the same moment
-				r.giveBack()
+				r.release()
 			}
 			return nil, ctx.Err()
 		}

@@ -86,7 +86,7 @@ func (q *Queues) Purge(ctx context.Context, queue string) ([]Stored, error) {
 // deleteRecords deletes the records of a topic below an offset in each partition.
 func (q *Queues) deleteRecords(ctx context.Context, topic string, ends map[int32]int64) error {
 	req := kmsg.NewPtrDeleteRecordsRequest()
-	req.TimeoutMillis = int32(q.patience().Milliseconds())
+	req.TimeoutMillis = int32(q.timeout().Milliseconds())
 	from := kmsg.NewDeleteRecordsRequestTopic()
 	from.Topic = topic
 	for partition, end := range ends {

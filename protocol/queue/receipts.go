@@ -62,7 +62,7 @@ func (q *Queues) Extend(ctx context.Context, visibility time.Duration, receipts 
 	return q.Settle(ctx, Renew, visibility, receipts...)
 }
 
-// Release gives messages back, to be delivered again after a delay. If this was the last delivery
+// Release makes messages available again after a delay. If this was the last delivery
 // that the queue allows, they become dead letters.
 func (q *Queues) Release(ctx context.Context, delay time.Duration, receipts ...Receipt) map[Receipt]error {
 	return q.Settle(ctx, Release, delay, receipts...)
@@ -76,7 +76,7 @@ func (q *Queues) Reject(ctx context.Context, receipts ...Receipt) map[Receipt]er
 // Settle is the operation behind the functions above. For span see Member.Acknowledge. Concurrent
 // calls share requests, if they do the same with messages of one member.
 func (q *Queues) Settle(ctx context.Context, kind Kind, span time.Duration, receipts ...Receipt) map[Receipt]error {
-	return q.settleAll(ctx, settlement{kind: kind, span: span}, receipts)
+	return q.ackAll(ctx, ackOp{kind: kind, span: span}, receipts)
 }
 
 // Failure says why a worker has failed on messages, and whether they are released or rejected.
@@ -88,8 +88,8 @@ type Failure struct {
 	Delay  time.Duration // of released messages
 }
 
-func (f Failure) settlement() settlement {
-	how := settlement{Release, f.Delay, queueing.WorkerError(f.Reason)}
+func (f Failure) ackOp() ackOp {
+	how := ackOp{Release, f.Delay, queueing.WorkerError(f.Reason)}
 	if f.Reject {
 		how.kind, how.span = Reject, 0
 	}
@@ -98,14 +98,14 @@ func (f Failure) settlement() settlement {
 
 // Fail is Release or Reject with the worker's error.
 func (q *Queues) Fail(ctx context.Context, f Failure, receipts ...Receipt) map[Receipt]error {
-	return q.settleAll(ctx, f.settlement(), receipts)
+	return q.ackAll(ctx, f.ackOp(), receipts)
 }
 
-func (q *Queues) settleAll(ctx context.Context, how settlement, receipts []Receipt) map[Receipt]error {
+func (q *Queues) ackAll(ctx context.Context, how ackOp, receipts []Receipt) map[Receipt]error {
 	failed := map[Receipt]error{}
 	for _, held := range byMember(receipts) {
-		first, c := held[0], newSettleCall(held)
-		err := q.settles.do(ctx, settleKey{first.Topic, first.Group, first.Member, how}, c, q.settleTogether)
+		first, c := held[0], newAckCall(held)
+		err := q.acks.do(ctx, ackKey{first.Topic, first.Group, first.Member, how}, c, q.ackTogether)
 		for i, receipt := range held {
 			if err != nil {
 				failed[receipt] = err
@@ -117,31 +117,33 @@ func (q *Queues) settleAll(ctx context.Context, how settlement, receipts []Recei
 	return failed
 }
 
-// settleKey is what calls of Settle must have in common to share a request.
-type settleKey struct {
+// ackKey is what calls of Settle must have in common to share a request.
+type ackKey struct {
 	topic, group, member string
-	how                  settlement
+	how                  ackOp
 }
 
-// settleCall is the part of a call of Settle that concerns one member.
-type settleCall struct {
+// ackCall is the part of a call of Settle that concerns one member.
+type ackCall struct {
 	receipts []Receipt
 	errs     []error       // of each receipt, when the call has ended
 	open     int           // receipts without a result
 	done     chan struct{} // closed when all receipts have a result
 }
 
-func newSettleCall(receipts []Receipt) *settleCall {
-	return &settleCall{receipts: receipts, errs: make([]error, len(receipts)), open: len(receipts), done: make(chan struct{})}
+func newAckCall(receipts []Receipt) *ackCall {
+	return &ackCall{
+		receipts: receipts, errs: make([]error, len(receipts)), open: len(receipts), done: make(chan struct{}),
+	}
 }
 
-func (c *settleCall) ended() <-chan struct{} { return c.done }
+func (c *ackCall) ended() <-chan struct{} { return c.done }
 
-// settleTogether carries out the calls of a round. Each ends with its own receipts: it does not wait for
-// a leader that others need.
-func (q *Queues) settleTogether(ctx context.Context, key settleKey, calls []*settleCall) {
+// ackTogether carries out the calls of a round. Each ends with its own receipts: it does not wait
+// for a leader that others need.
+func (q *Queues) ackTogether(ctx context.Context, key ackKey, calls []*ackCall) {
 	type place struct {
-		call  *settleCall
+		call  *ackCall
 		index int
 	}
 	waiting := map[Receipt][]place{} // several calls may have the same receipt
@@ -150,7 +152,7 @@ func (q *Queues) settleTogether(ctx context.Context, key settleKey, calls []*set
 			waiting[receipt] = append(waiting[receipt], place{c, i})
 		}
 	}
-	settled := func(receipt Receipt, err error) {
+	onResult := func(receipt Receipt, err error) {
 		for _, at := range waiting[receipt] {
 			at.call.errs[at.index] = err
 			if at.call.open--; at.call.open == 0 {
@@ -161,7 +163,7 @@ func (q *Queues) settleTogether(ctx context.Context, key settleKey, calls []*set
 	member, err := q.Join(ctx, MemberConfig{Queue: key.topic, Group: key.group, ID: key.member})
 	if err != nil {
 		for receipt := range waiting {
-			settled(receipt, err)
+			onResult(receipt, err)
 		}
 		return
 	}
@@ -171,12 +173,12 @@ func (q *Queues) settleTogether(ctx context.Context, key settleKey, calls []*set
 	var valid []Receipt
 	for receipt := range waiting {
 		if receipt.TopicID != 0 && receipt.TopicID != id {
-			settled(receipt, ErrNotHeld) // the queue was deleted, and there is a new one with its name
+			onResult(receipt, ErrNotHeld) // the queue was deleted, and there is a new one with its name
 			continue
 		}
 		valid = append(valid, receipt)
 	}
-	member.settleEach(ctx, key.how, valid, settled)
+	member.ackEach(ctx, key.how, valid, onResult)
 }
 
 // notHeldError replaces the broker's INVALID_RECORD_STATE by an error that speaks of the visibility

@@ -26,7 +26,7 @@ func DeduplicationID(id string) kgo.RecordHeader {
 }
 
 // MaxDelay is how far ahead all brokers honour a delivery time. It also bounds visibility timeouts,
-// and the delay of a message that is given back.
+// and the delay of a released message.
 const MaxDelay = 12 * time.Hour
 
 // MaxFarDelay is how far ahead brokers honour a delivery time if Queues.CheckDelay succeeds: ten years.
@@ -43,10 +43,10 @@ func DeliverAt(t time.Time) kgo.RecordHeader {
 	return kgo.RecordHeader{Key: deliverAtHeader, Value: strconv.AppendInt(nil, t.UnixMilli(), 10)}
 }
 
-// Partitioner distributes messages without a key over all partitions in turn, so that workers get
-// them from several leaders. Those with the same key go to the same partition, and without a key
-// those with the same DeduplicationID. It is for programs that send with a *kgo.Client of their own,
-// which makes larger batches than Send.
+// Partitioner distributes messages without a key over all partitions round-robin, so that workers
+// get them from several leaders. Those with the same key go to the same partition, and without a
+// key those with the same DeduplicationID. It is for programs that send with a *kgo.Client of their
+// own, which makes larger batches than Send.
 func Partitioner() kgo.Partitioner {
 	return partitioner{kgo.UniformBytesPartitioner(1, false, true, nil)}
 }
@@ -59,15 +59,15 @@ func (p partitioner) ForTopic(topic string) kgo.TopicPartitioner {
 
 type topicPartitioner struct{ kgo.TopicBackupPartitioner }
 
-func (p topicPartitioner) RequiresConsistency(r *kgo.Record) bool { return placeKey(r) != nil }
+func (p topicPartitioner) RequiresConsistency(r *kgo.Record) bool { return partitionKey(r) != nil }
 
 func (p topicPartitioner) PartitionByBackup(r *kgo.Record, n int, backup kgo.TopicBackupIter) int {
-	return p.TopicBackupPartitioner.PartitionByBackup(&kgo.Record{Key: placeKey(r)}, n, backup)
+	return p.TopicBackupPartitioner.PartitionByBackup(&kgo.Record{Key: partitionKey(r)}, n, backup)
 }
 
-// placeKey returns the bytes that decide about the partition of a message, or nil if it can go to
-// any.
-func placeKey(r *kgo.Record) []byte {
+// partitionKey returns the bytes that decide about the partition of a message, or nil if it can go
+// to any.
+func partitionKey(r *kgo.Record) []byte {
 	if r.Key != nil {
 		return r.Key
 	}

@@ -330,7 +330,7 @@ func (r *redrive) releaseLeft(ctx context.Context, topic string, l *letters) err
 	l.member.Close(0)
 	err := beyond(topic, l.left, r.most)
 	if errs := l.member.Acknowledge(whole, Return, 0, l.left); len(errs) > 0 && err == nil {
-		err = fmt.Errorf("give back %d dead letters: %w", len(errs), notHeldError(anyOf(errs)))
+		err = fmt.Errorf("release %d dead letters: %w", len(errs), notHeldError(anyOf(errs)))
 	}
 	l.member.endSessions()
 	if groups, describeErr := r.Describe(whole, topic); describeErr == nil {

@@ -8,9 +8,9 @@ import (
 
 const (
 	// The broker of this process is asked without the network, so a busy member asks it first. But
-	// another leader is first in one of farEvery calls, and whenever farAfter has passed.
-	farEvery = 4
-	farAfter = 5 * time.Millisecond
+	// another leader is first in one of remoteEvery calls, and whenever remoteAfter has passed.
+	remoteEvery = 4
+	remoteAfter = 5 * time.Millisecond
 	// maxRotations bounds rotations. Beyond it they begin anew.
 	maxRotations = 20_000
 )
@@ -25,8 +25,8 @@ type rotations struct {
 type rotationKey struct{ queue, group string }
 
 type rotation struct {
-	turn    int
-	turned  time.Time
+	cursor  int
+	rotated time.Time
 	skipped int // calls since then
 }
 
@@ -39,12 +39,12 @@ func (r *rotations) first(key rotationKey, n, near int, now time.Time) int {
 		if r.all == nil || len(r.all) >= maxRotations {
 			r.all = map[rotationKey]*rotation{}
 		}
-		at = &rotation{turn: rand.IntN(1 << 20)} // many processes receive only once
+		at = &rotation{cursor: rand.IntN(1 << 20)} // many processes receive only once
 		r.all[key] = at
 	}
-	if at.skipped++; near >= 0 && at.skipped < farEvery && now.Sub(at.turned) < farAfter {
+	if at.skipped++; near >= 0 && at.skipped < remoteEvery && now.Sub(at.rotated) < remoteAfter {
 		return near
 	}
-	at.turn, at.turned, at.skipped = at.turn+1, now, 0
-	return at.turn % n
+	at.cursor, at.rotated, at.skipped = at.cursor+1, now, 0
+	return at.cursor % n
 }

@@ -26,7 +26,7 @@ type fakeCluster struct {
 	partition []int32         // of each batch
 	numbers   map[string]bool // of the stored batches
 	refuse    func(values []string) *kerr.Error
-	settled   []string // the offsets of each ShareAcknowledge
+	acked     []string // the offsets of each ShareAcknowledge
 	// hold, if set, is called before a batch is answered, with its place in batches.
 	hold func(ctx context.Context, i int) error
 }
@@ -112,8 +112,8 @@ func (c *fakeCluster) acknowledge(ctx context.Context, req *kmsg.ShareAcknowledg
 		}
 	}
 	c.mu.Lock()
-	i := len(c.settled)
-	c.settled = append(c.settled, strings.Join(offsets, " "))
+	i := len(c.acked)
+	c.acked = append(c.acked, strings.Join(offsets, " "))
 	c.mu.Unlock()
 	if err := c.hold(ctx, i); err != nil {
 		return nil, err
@@ -315,23 +315,23 @@ func TestSendToAFullDisk(t *testing.T) {
 func TestSettleSharesRequests(t *testing.T) {
 	testRounds(t, func(t *testing.T, c *fakeCluster, q *Queues, release func()) {
 		errs := make([]error, 20)
-		var settling sync.WaitGroup
+		var acking sync.WaitGroup
 		for i := 10; i < len(errs); i++ {
-			settling.Go(func() {
+			acking.Go(func() {
 				receipt := Receipt{Topic: "q", Group: "q", Member: DetachedPrefix + "m", Offset: int64(i)}
 				errs[i] = q.Acknowledge(t.Context(), receipt)[receipt]
 			})
 			synctest.Wait()
 		}
 		release()
-		settling.Wait()
+		acking.Wait()
 		for i, err := range errs {
 			if (err != nil) != (i == 13) || i == 13 && !errors.Is(err, ErrNotHeld) {
 				t.Errorf("message %d: %v", i, err)
 			}
 		}
-		if len(c.settled) > 8 || c.settled[0] != "10" || c.settled[1] != "11 12 13 14 15 16 17 18 19" {
-			t.Errorf("requests: %q", c.settled)
+		if len(c.acked) > 8 || c.acked[0] != "10" || c.acked[1] != "11 12 13 14 15 16 17 18 19" {
+			t.Errorf("requests: %q", c.acked)
 		}
 	})
 }
@@ -341,8 +341,8 @@ func TestReceiptOfDeletedQueue(t *testing.T) {
 	testRounds(t, func(t *testing.T, c *fakeCluster, q *Queues, release func()) {
 		release()
 		receipt := Receipt{Topic: "q", Group: "q", Member: DetachedPrefix + "m", Offset: 1, Delivery: 1, TopicID: 7}
-		if err := q.Acknowledge(t.Context(), receipt)[receipt]; !errors.Is(err, ErrNotHeld) || len(c.settled) > 0 {
-			t.Errorf("%v after requests for %q", err, c.settled)
+		if err := q.Acknowledge(t.Context(), receipt)[receipt]; !errors.Is(err, ErrNotHeld) || len(c.acked) > 0 {
+			t.Errorf("%v after requests for %q", err, c.acked)
 		}
 	})
 }
@@ -353,25 +353,25 @@ func TestSettlePassesAStuckLeader(t *testing.T) {
 		held := make(chan struct{})
 		c.hold = func(_ context.Context, i int) error {
 			c.mu.Lock()
-			offsets := c.settled[i]
+			offsets := c.acked[i]
 			c.mu.Unlock()
 			if offsets != "2" {
 				<-held
 			}
 			return nil
 		}
-		settle := func(ctx context.Context, n int) error {
+		ack := func(ctx context.Context, n int) error {
 			receipt := Receipt{Topic: "q", Group: "q", Member: DetachedPrefix + "m", Partition: int32(n), Offset: int64(n)}
 			return q.Acknowledge(ctx, receipt)[receipt]
 		}
 		var stuck sync.WaitGroup
 		for n := range 2 { // the first is alone, and the second shares its request with the one below
-			stuck.Go(func() { _ = settle(t.Context(), n) })
+			stuck.Go(func() { _ = ack(t.Context(), n) })
 			synctest.Wait()
 		}
 		ctx, cancel := context.WithTimeout(t.Context(), time.Second)
 		defer cancel()
-		if err := settle(ctx, 2); err != nil {
+		if err := ack(ctx, 2); err != nil {
 			t.Error(err)
 		}
 		close(held)
@@ -379,8 +379,8 @@ func TestSettlePassesAStuckLeader(t *testing.T) {
 	})
 }
 
-// The first answer is lost, and the repetition is refused, because the queue's configuration has changed
-// meanwhile. The message may be stored, so the next one must not look like its repetition.
+// The first answer is lost, and the retry is refused, because the queue's configuration has changed
+// meanwhile. The message may be stored, so the next one must not look like its duplicate.
 func TestSendAfterALateRefusal(t *testing.T) {
 	testRounds(t, func(t *testing.T, c *fakeCluster, q *Queues, _ func()) {
 		c.hold = func(_ context.Context, i int) error {

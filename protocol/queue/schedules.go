@@ -28,7 +28,7 @@ var (
 
 // Schedule sends a message to a queue at each tick: each time that its cron line names. A tick is
 // exactly one message, whichever broker leads. TickOf returns its schedule and its tick.
-// docs/schedules.md has the rules for summer time and for missed ticks.
+// docs/schedules.md has the rules for daylight saving time and for missed ticks.
 type Schedule struct {
 	Name  string `json:"name"` // unique within the queue
 	Queue string `json:"queue"`
@@ -166,11 +166,20 @@ func (q *Queues) alterSchedule(ctx context.Context, queue, name, value string) e
 	err := q.alterConfigs(ctx, kmsg.ConfigResourceTypeGroupConfig, queue, map[string]string{schedule.ConfigPrefix + name: value}, false)
 	switch {
 	case errors.Is(err, kerr.InvalidConfig) && strings.Contains(err.Error(), "Unknown group config name"):
-		err = &kafkaerr.Error{Err: kerr.UnsupportedVersion, Text: "a broker does not know schedules: they need a release with schedules on all brokers"}
+		err = &kafkaerr.Error{
+			Err:  kerr.UnsupportedVersion,
+			Text: "a broker does not know schedules: they need a release with schedules on all brokers",
+		}
 	case errors.Is(err, kerr.InvalidConfig) && strings.Contains(err.Error(), `unknown field "skip_overlap"`):
-		err = &kafkaerr.Error{Err: kerr.UnsupportedVersion, Text: "a broker cannot skip overlapping ticks: upgrade all brokers"}
+		err = &kafkaerr.Error{
+			Err:  kerr.UnsupportedVersion,
+			Text: "a broker cannot skip overlapping ticks: upgrade all brokers",
+		}
 	case errors.Is(err, kerr.UnsupportedVersion): // the controller's reason is lost if a broker forwards the request
-		err = &kafkaerr.Error{Err: err, Text: "a broker is too old for this schedule, or is down and cannot say so: the controller's log names it"}
+		err = &kafkaerr.Error{
+			Err:  err,
+			Text: "a broker is too old for this schedule, or is down and cannot say so: the controller's log names it",
+		}
 	}
 	if err != nil {
 		return fmt.Errorf("schedule %s of queue %s: %w", name, queue, err)

@@ -63,10 +63,10 @@ func (c *sendCall) ended() <-chan struct{} { return c.done }
 // belongs to the caller. If the caller's ctx ends, Send returns while the message may still be on
 // its way.
 type outgoing struct {
-	call     *sendCall
-	record   batch.Record
-	placeKey []byte // see placeKey
-	size     int    // see sizeOf
+	call         *sendCall
+	record       batch.Record
+	partitionKey []byte // see partitionKey
+	size         int    // see sizeOf
 
 	// The result.
 	partition int32
@@ -82,7 +82,7 @@ func newSendCall(queue string, records []*kgo.Record) *sendCall {
 		if r.Topic = queue; r.Timestamp.IsZero() {
 			r.Timestamp = time.Now()
 		}
-		m := outgoing{call: c, placeKey: placeKey(r), size: sizeOf(r)}
+		m := outgoing{call: c, partitionKey: partitionKey(r), size: sizeOf(r)}
 		m.record = batch.Record{Timestamp: r.Timestamp.UnixMilli(), Key: r.Key, Value: r.Value}
 		for _, h := range r.Headers {
 			m.record.Headers = append(m.record.Headers, batch.RecordHeader{Key: []byte(h.Key), Value: h.Value})
@@ -92,8 +92,8 @@ func newSendCall(queue string, records []*kgo.Record) *sendCall {
 	return c
 }
 
-// settled tells that one more message has its result.
-func (c *sendCall) settled() {
+// countResult tells that one more message has its result.
+func (c *sendCall) countResult() {
 	if c.open.Add(-1) == 0 {
 		close(c.done)
 	}

@@ -30,7 +30,7 @@ type sendRound struct {
 
 // sendTogether sends the messages of a round to all their partitions at once.
 func (q *Queues) sendTogether(ctx context.Context, queue string, calls []*sendCall) {
-	r := &sendRound{Queues: q, queue: queue, until: time.Now().Add(q.patience())}
+	r := &sendRound{Queues: q, queue: queue, until: time.Now().Add(q.timeout())}
 	for _, c := range calls {
 		for i := range c.messages {
 			r.messages = append(r.messages, &c.messages[i])
@@ -44,7 +44,7 @@ func (q *Queues) sendTogether(ctx context.Context, queue string, calls []*sendCa
 		return err
 	})
 	if err != nil {
-		settle(r.messages, stored{first: -1}, err)
+		setResults(r.messages, stored{first: -1}, err)
 		return
 	}
 	var sending sync.WaitGroup
@@ -61,9 +61,9 @@ type stored struct {
 	repeated []protocol.Repeated
 }
 
-// settle sets the results of messages that were sent in one batch. A message that was not stored
-// because it repeats an earlier one gets the offset of that.
-func settle(messages []*outgoing, s stored, err error) {
+// setResults sets the results of messages that were sent in one batch. A message that was not
+// stored because it repeats an earlier one gets the offset of that.
+func setResults(messages []*outgoing, s stored, err error) {
 	for i, m := range messages {
 		if m.offset, m.err = -1, err; s.first >= 0 {
 			m.offset = s.first + int64(i)
@@ -75,13 +75,13 @@ func settle(messages []*outgoing, s stored, err error) {
 		}
 	}
 	for _, m := range messages {
-		m.call.settled()
+		m.call.countResult()
 	}
 }
 
 // retry calls f until it succeeds, fails for good, or the time for retries is over.
 func (r *sendRound) retry(ctx context.Context, f func() error) error {
-	fullDisk := time.Now().Add(diskPatience)
+	fullDisk := time.Now().Add(diskTimeout)
 	for {
 		err := f()
 		if errors.Is(err, kerr.KafkaStorageError) && time.Now().After(fullDisk) {
@@ -93,10 +93,10 @@ func (r *sendRound) retry(ctx context.Context, f func() error) error {
 	}
 }
 
-// diskPatience is how long a batch is sent again after KAFKA_STORAGE_ERROR. Another leader takes over
-// from a failed disk within that time. A full disk stays full until somebody makes space, so the caller
-// had better know.
-const diskPatience = 3 * time.Second
+// diskTimeout is how long a batch is sent again after KAFKA_STORAGE_ERROR. Another leader takes
+// over from a failed disk within that time. A full disk stays full until somebody makes space, so
+// the caller had better know.
+const diskTimeout = 3 * time.Second
 
 // place chooses the partitions of the messages. Those with a key go where Kafka's clients send them.
 // The others of a round go to one partition, as long as they fit into a batch, because a batch costs
@@ -110,11 +110,11 @@ func (r *sendRound) place(t topic) map[int32][]*outgoing {
 	for _, m := range r.messages {
 		if p := m.call.partition; p != nil && int(*p) < len(t.partitions) {
 			m.partition = *p
-		} else if m.placeKey != nil {
-			m.partition = t.partitions[byKey.Partition(&kgo.Record{Key: m.placeKey}, len(t.partitions))].Partition
+		} else if m.partitionKey != nil {
+			m.partition = t.partitions[byKey.Partition(&kgo.Record{Key: m.partitionKey}, len(t.partitions))].Partition
 		} else {
 			if room < m.size && len(led) > 0 && !t.gathers {
-				next, room = led[int(r.turn.Add(1)%uint32(len(led)))], batchBytes
+				next, room = led[int(r.cursor.Add(1)%uint32(len(led)))], batchBytes
 			}
 			m.partition = next
 			room -= m.size
@@ -164,7 +164,7 @@ func (r *sendRound) sendTo(ctx context.Context, t topic, partition int32, messag
 		case err != nil && !isForMessage(err):
 			n = len(messages)
 		}
-		settle(messages[:n], answer, err)
+		setResults(messages[:n], answer, err)
 		messages = messages[n:]
 		most = min(2*most, len(messages))
 	}
@@ -226,7 +226,7 @@ func (r *sendRound) produce(ctx context.Context, t topic, partition int32, b bat
 		return unknown, &LeaderError{t.name, partition}
 	}
 	req := kmsg.NewPtrProduceRequest()
-	req.Acks, req.TimeoutMillis = -1, int32(r.patience().Milliseconds())
+	req.Acks, req.TimeoutMillis = -1, int32(r.timeout().Milliseconds())
 	to := kmsg.NewProduceRequestTopic()
 	to.Topic, to.TopicID = t.name, t.id
 	p := kmsg.NewProduceRequestTopicPartition()
@@ -245,5 +245,6 @@ func (r *sendRound) produce(ctx context.Context, t topic, partition int32, b bat
 	if answer.ErrorCode == kerr.DuplicateSequenceNumber.Code { // it was stored so long ago that its offset is forgotten
 		return unknown, nil
 	}
-	return stored{answer.BaseOffset, protocol.RepeatedTag(&answer.UnknownTags, protocol.TagRepeated)}, kafkaerr.FromCode(answer.ErrorCode, answer.ErrorMessage)
+	result := stored{answer.BaseOffset, protocol.RepeatedTag(&answer.UnknownTags, protocol.TagRepeated)}
+	return result, kafkaerr.FromCode(answer.ErrorCode, answer.ErrorMessage)
 }

@@ -122,12 +122,12 @@ func (m *Member) retired() bool {
 }
 
 // returnStranded returns messages of a closed member, and waits for that for releaseTime at most. Its
-// goroutine goes on until the next leader answers, or the member's patience ends.
+// goroutine goes on until the next leader answers, or the member's timeout ends.
 func (m *Member) returnStranded(receipts []Receipt) {
 	if len(receipts) == 0 {
 		return
 	}
-	ctx, done := context.WithTimeout(context.WithoutCancel(m.ctx), m.queues.patience())
+	ctx, done := context.WithTimeout(context.WithoutCancel(m.ctx), m.queues.timeout())
 	go func() {
 		defer done()
 		m.Settle(ctx, Return, 0, receipts...)

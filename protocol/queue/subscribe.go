@@ -39,7 +39,7 @@ func (q *Queues) subscribeFromStart(ctx context.Context, topic, group string, co
 // partition, so it gets all messages that are sent from then on. For that Subscribe joins the group
 // as a member, because the coordinator sets the start offsets before it assigns partitions.
 func (q *Queues) Subscribe(ctx context.Context, group, topic string) error {
-	ctx, cancel := context.WithTimeout(ctx, q.patience())
+	ctx, cancel := context.WithTimeout(ctx, q.timeout())
 	defer cancel()
 	t, err := q.topic(ctx, topic)
 	if err != nil {

@@ -295,13 +295,13 @@ func (q *Queues) stored(ctx context.Context, t topic) ([]Stored, error) {
 	return stored, nil
 }
 
-// leaderPatience is how long a listing waits for partitions without a leader. After a node has died,
+// leaderTimeout is how long a listing waits for partitions without a leader. After a node has died,
 // the others elect new leaders within that time.
-const leaderPatience = 5 * time.Second
+const leaderTimeout = 5 * time.Second
 
 // offsets returns the first or the last offset of every partition.
 func (q *Queues) offsets(ctx context.Context, t topic, timestamp int64) (map[int32]int64, error) {
-	last := time.Now().Add(min(q.patience(), leaderPatience)) // no attempt starts later
+	last := time.Now().Add(min(q.timeout(), leaderTimeout)) // no attempt starts later
 	if end, ok := ctx.Deadline(); ok && end.Add(-time.Second).Before(last) {
 		last = end.Add(-time.Second)
 	}

@@ -74,7 +74,7 @@ func (f *shareFetching) noteWorker() {
 			last = r.topicID
 			f.broker.History.Asked(f.request.visit(f.group, f.member, r.topicID), 0)
 		}
-		if len(r.answer.Acquired) > 0 {
+		if len(r.response.Acquired) > 0 {
 			lock := time.Duration(f.broker.shareLockMillis(f.group, f.lock)) * time.Millisecond
 			f.broker.History.Holds(f.request.visit(f.group, f.member, r.topicID), lock)
 		}

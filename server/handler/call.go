@@ -92,20 +92,20 @@ func (d *Dispatcher) Answered() map[string]int64 {
 type call struct {
 	Request
 
-	api     *servedAPI // nil: the request is part of an authentication, and outcome answers it
-	verdict access.Verdict
-	outcome outcome // nil: finish does all the work
+	api      *servedAPI // nil: the request is part of an authentication, and outcome answers it
+	decision access.Verdict
+	outcome  outcome // nil: finish does all the work
 }
 
 // outcome is the future answer to a request that began on the connection's reading goroutine. It is
-// a *producing or a saslAnswer.
+// a *producing or a saslOutcome.
 type outcome interface {
 	// finish returns the answer. It is called on the answering goroutine of the connection, in the
 	// order of arrival, and may block. When ctx ends it gives up.
 	finish(ctx context.Context) Reply
-	// settled says whether the outcome is known, so that finish does not block. Before that, the
+	// ready says whether the outcome is known, so that finish does not block. Before that, the
 	// request's buffer must not be reused.
-	settled() bool
+	ready() bool
 }
 
 // begin starts a Produce request on the calling goroutine, so the produces of a connection keep
@@ -124,7 +124,7 @@ func (c *call) finish(ctx context.Context) Reply {
 	}
 	b := c.session.dispatcher.broker
 	reply := c.handle(ctx, b)
-	if c.verdict.Complete != nil {
+	if c.decision.Complete != nil {
 		c.complete(&reply)
 	}
 	if reply.Close == nil && c.doubtsRefusal(ctx, b) {
@@ -144,7 +144,7 @@ func (c *call) handle(ctx context.Context, b *Broker) Reply {
 	if err := c.login.ended(); err != nil { // while the request waited behind others
 		return Reply{Close: err}
 	}
-	if c.verdict.Refused == nil && c.api.answer != nil {
+	if c.decision.Refused == nil && c.api.answer != nil {
 		if err := c.checkContact(ctx, b); err != nil {
 			return Reply{Close: err}
 		}
@@ -156,7 +156,7 @@ func (c *call) handle(ctx context.Context, b *Broker) Reply {
 	if c.answerless() {
 		return Reply{Close: errRefused}
 	}
-	return Reply{Message: c.verdict.Refused}
+	return Reply{Message: c.decision.Refused}
 }
 
 // admit lets the API's guard check the caller's rights. It returns false if the whole request is
@@ -166,8 +166,8 @@ func (c *call) admit(b *Broker) bool {
 	if !c.renewRights(b) {
 		return true // authorisation is off
 	}
-	c.verdict = c.api.needs(c.Rights, c.Body)
-	return c.verdict.Refused == nil
+	c.decision = c.api.needs(c.Rights, c.Body)
+	return c.decision.Refused == nil
 }
 
 // complete adds the answers for the elements that the guard removed from the request. If the client
@@ -175,7 +175,7 @@ func (c *call) admit(b *Broker) bool {
 func (c *call) complete(reply *Reply) {
 	switch {
 	case reply.Message != nil:
-		c.verdict.Complete(reply.Message)
+		c.decision.Complete(reply.Message)
 	case c.answerless() && reply.Close == nil:
 		reply.Close = errRefused
 	}

@@ -60,7 +60,7 @@ func (b *Broker) describeTopicPartitions(_ context.Context, r *Request, req *kms
 	return resp
 }
 
-// describedNames returns the requested topic names, sorted and without repetitions. A request
+// describedNames returns the requested topic names, sorted and without duplicates. A request
 // without names is for all topics that the caller may describe.
 func describedNames(img *cluster.Image, req *kmsg.DescribeTopicPartitionsRequest, rights *access.Rights) []string {
 	var names []string

@@ -102,7 +102,7 @@ type Pending struct {
 }
 
 // answered returns a Pending whose answer is known.
-func answered(h protocol.RequestHeader, frame *protocol.Frame, answer saslAnswer) *Pending {
+func answered(h protocol.RequestHeader, frame *protocol.Frame, answer saslOutcome) *Pending {
 	return &Pending{Header: h, frame: frame, call: call{Request: Request{Size: len(frame.Bytes())}, outcome: answer}}
 }
 
@@ -139,7 +139,7 @@ func (s *Session) Start(waiting context.Context, frame *protocol.Frame) (*Pendin
 		if h.Key != int16(kmsg.ApiVersions) {
 			return nil, unsupportedVersion(&h, api.min, api.max)
 		}
-		p.call.verdict.Refused = unsupportedApiVersions(api.api)
+		p.call.decision.Refused = unsupportedApiVersions(api.api)
 		return p, nil
 	}
 	if p.call.Body, err = protocol.DecodeRequest(h, body); err != nil {
@@ -186,7 +186,7 @@ func (p *Pending) Principal() acl.Principal { return p.call.Caller.Principal }
 
 // Ready says whether the outcome of a Produce request is known, so that Finish returns at once. For
 // requests whose work is done by Finish it is false.
-func (p *Pending) Ready() bool { return p.call.outcome != nil && p.call.outcome.settled() }
+func (p *Pending) Ready() bool { return p.call.outcome != nil && p.call.outcome.ready() }
 
 // Finish waits for the outcome and returns the answer. The caller must release it. Finish must be
 // called once.
@@ -195,7 +195,7 @@ func (p *Pending) Finish(ctx context.Context) Reply { return p.call.finish(ctx) 
 // Release returns the request's buffer to its pool, unless a pending write still uses it. It must
 // be called once, after Finish and after the release of the reply.
 func (p *Pending) Release() {
-	if p.call.outcome == nil || p.call.outcome.settled() {
+	if p.call.outcome == nil || p.call.outcome.ready() {
 		p.frame.Release()
 	}
 }

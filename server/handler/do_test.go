@@ -48,7 +48,7 @@ func TestDoAnswersLikeAConnection(t *testing.T) {
 			case 1:
 				resp, err = w.dispatcher.Do(t.Context(), alice, req)
 				raw := protocol.AppendResponse(nil, 1, resp)
-				resp = decodeAnswer(t, req, raw) // empty lists may have been nil
+				resp = decodeResponse(t, req, raw) // empty lists may have been nil
 			case 2:
 				var body []byte
 				body, err = w.dispatcher.DoEncoded(t.Context(), alice, req.Key(), version, req.AppendTo(nil))
@@ -68,7 +68,7 @@ func TestDoAnswersLikeAConnection(t *testing.T) {
 	})
 }
 
-func decodeAnswer(t *testing.T, req kmsg.Request, raw []byte) kmsg.Response {
+func decodeResponse(t *testing.T, req kmsg.Request, raw []byte) kmsg.Response {
 	t.Helper()
 	resp, body := req.ResponseKind(), raw[8:]
 	if resp.IsFlexible() && resp.Key() != int16(kmsg.ApiVersions) {

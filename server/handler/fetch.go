@@ -35,7 +35,7 @@ type fetching struct {
 	exists  bool // at least one of the partitions exists
 	ready   bool // there is an error, a diverging epoch or a preferred replica, which the client needs now
 	starved bool // a partition has records for which there was no room
-	full    bool // the answer has records, and a limit has kept others out: waiting would not add them
+	full    bool // the response has records, and a limit has kept others out: waiting would not add them
 	loading bool // a partition's records are on their way from the archive
 }
 
@@ -45,7 +45,7 @@ type fetched struct {
 	topicID   cluster.TopicID
 	exists    bool    // the partition exists, here or on another broker
 	replica   Replica // nil: not on this broker
-	answer    protocol.FetchPartition
+	response  protocol.FetchPartition
 	slice     log.Slice
 }
 
@@ -193,32 +193,32 @@ func (f *fetching) evaluate() {
 		// A partition that does not exist must not end the wait: otherwise a consumer of several
 		// topics, one of them deleted, would fetch in a busy loop.
 		f.exists = f.exists || last.exists
-		f.ready = f.ready || last.exists && last.answer.ErrorCode != 0 || last.answer.DivergingEpoch >= 0 ||
-			last.answer.PreferredReadReplica >= 0
+		f.ready = f.ready || last.exists && last.response.ErrorCode != 0 || last.response.DivergingEpoch >= 0 ||
+			last.response.PreferredReadReplica >= 0
 	}
 }
 
-// read reads one partition, within the rest of the request's limit. The first batch of an answer
+// read reads one partition, within the rest of the request's limit. The first batch of a response
 // may exceed the limit, so that the consumer always makes progress (KIP-74).
 func (f *fetching) read(img *cluster.Image, p *sessionPartition) fetched {
-	r := fetched{partition: p, answer: protocol.NewFetchPartition(p.partition)}
+	r := fetched{partition: p, response: protocol.NewFetchPartition(p.partition)}
 	p.changes, p.moved = nil, false
 	got, err := f.fetchFrom(img, p, &r)
 	if err != nil {
-		p.changes, r.answer.ErrorCode = nil, errorCode(err)
+		p.changes, r.response.ErrorCode = nil, errorCode(err)
 		f.guideToLeader(img, &r, got)
 		return r
 	}
 	r.slice, f.loading = got.Slice, f.loading || got.Loading
-	r.answer.RecordBytes = int32(got.Slice.Bytes)
-	r.answer.HighWatermark = int64(got.HighWatermark)
-	r.answer.LastStableOffset = int64(got.LastStableOffset)
-	r.answer.LogStartOffset = int64(got.LogStartOffset)
+	r.response.RecordBytes = int32(got.Slice.Bytes)
+	r.response.HighWatermark = int64(got.HighWatermark)
+	r.response.LastStableOffset = int64(got.LastStableOffset)
+	r.response.LogStartOffset = int64(got.LogStartOffset)
 	if f.committed() {
-		r.answer.Aborted = aborted(got.Aborted)
+		r.response.Aborted = aborted(got.Aborted)
 	}
 	if got.DivergingEpoch >= 0 {
-		r.answer.DivergingEpoch, r.answer.DivergingEnd = int32(got.DivergingEpoch), int64(got.DivergingEnd)
+		r.response.DivergingEpoch, r.response.DivergingEnd = int32(got.DivergingEpoch), int64(got.DivergingEnd)
 		p.changes = nil
 	}
 	if log.Offset(p.offset) < f.readable(&r) && !got.Loading {
@@ -234,9 +234,9 @@ func (f *fetching) read(img *cluster.Image, p *sessionPartition) fetched {
 // readable returns the end of the records that the client may read.
 func (f *fetching) readable(r *fetched) log.Offset {
 	if f.committed() {
-		return log.Offset(r.answer.LastStableOffset)
+		return log.Offset(r.response.LastStableOffset)
 	}
-	return log.Offset(r.answer.HighWatermark)
+	return log.Offset(r.response.HighWatermark)
 }
 
 // aborted never returns nil: null is for read_uncommitted.
@@ -285,12 +285,12 @@ func (f *fetching) fetchFrom(img *cluster.Image, p *sessionPartition, r *fetched
 	}
 	got, err := r.replica.Fetch(args)
 	if err == nil && got.DivergingEpoch < 0 {
-		r.answer.PreferredReadReplica = preferred
+		r.response.PreferredReadReplica = preferred
 	}
 	return got, err
 }
 
-// reply encodes the answer and hands over the record slices.
+// reply encodes the response and hands over the record slices.
 func (f *fetching) reply(r *Request) Reply {
 	resp := protocol.FetchResponse{Version: f.req.Version, SessionID: f.session.id}
 	who := leaders{broker: f.broker, listener: r.Caller.Listener}
@@ -298,20 +298,20 @@ func (f *fetching) reply(r *Request) Reply {
 	var failed []int16
 	for i := range f.results {
 		res := &f.results[i]
-		if news := res.partition.note(&res.answer); !news && !f.session.full {
+		if news := res.partition.note(&res.response); !news && !f.session.full {
 			res.slice.Release()
 			res.slice = log.Slice{}
 			continue
 		}
-		if isNotLeader(res.answer.ErrorCode) && f.req.Version >= 12 {
-			if id, epoch, ok := who.find(res.topicID, res.answer.Partition); ok {
-				res.answer.CurrentLeader, res.answer.CurrentLeaderEpoch = int32(id), epoch
+		if isNotLeader(res.response.ErrorCode) && f.req.Version >= 12 {
+			if id, epoch, ok := who.find(res.topicID, res.response.Partition); ok {
+				res.response.CurrentLeader, res.response.CurrentLeaderEpoch = int32(id), epoch
 			}
 		}
-		if res.answer.ErrorCode != 0 {
-			failed = append(failed, res.answer.ErrorCode)
+		if res.response.ErrorCode != 0 {
+			failed = append(failed, res.response.ErrorCode)
 		}
-		resp.Topics = appendFetched(resp.Topics, &res.partition.fetchPartition, res.answer)
+		resp.Topics = appendFetched(resp.Topics, &res.partition.fetchPartition, res.response)
 		if res.slice.Bytes > 0 {
 			records = append(records, res.slice)
 		} else {
@@ -319,7 +319,7 @@ func (f *fetching) reply(r *Request) Reply {
 		}
 		res.slice = log.Slice{}
 	}
-	f.takeTurns()
+	f.rotate()
 	resp.NodeEndpoints = who.seen
 	throttle := f.broker.chargeFetch(r, f.bytes)
 	resp.ThrottleMillis = millis(throttle)
@@ -333,22 +333,22 @@ func (f *fetching) reply(r *Request) Reply {
 	return reply
 }
 
-// takeTurns moves the partitions with records to the end of the session's order if there was no
-// room for others. So each gets its turn when answers are limited in size.
-func (f *fetching) takeTurns() {
+// rotate moves the partitions with records to the end of the session's order if there was no
+// room for others. So none starves when responses are limited in size.
+func (f *fetching) rotate() {
 	if !f.starved {
 		return
 	}
 	served := make(map[*sessionPartition]bool)
 	for i := range f.results {
-		if r := &f.results[i]; r.answer.RecordBytes > 0 {
+		if r := &f.results[i]; r.response.RecordBytes > 0 {
 			served[r.partition] = true
 		}
 	}
 	f.session.order = rotated(f.session.order, served)
 }
 
-// appendFetched adds a partition to the answer. Partitions stay in the order in which they were
+// appendFetched adds a partition to the response. Partitions stay in the order in which they were
 // read, so a topic appears several times if others were read in between.
 func appendFetched(topics []protocol.FetchTopic, p *fetchPartition, a protocol.FetchPartition) []protocol.FetchTopic {
 	if n := len(topics); n == 0 || topics[n-1].Topic != p.name || topics[n-1].TopicID != p.id {

@@ -73,7 +73,7 @@ func (p *fetchPartition) key() fetchKey { return fetchKey{p.name, p.id, p.partit
 // weight is 1, unless the name is longer than any topic's. A session keeps such names, too.
 func (p *fetchPartition) weight() int64 { return int64(1 + len(p.name)/256) }
 
-// sessionPartition is a partition of a session, with the offsets in the last answer.
+// sessionPartition is a partition of a session, with the offsets in the last response.
 type sessionPartition struct {
 	fetchPartition
 	highWatermark int64
@@ -109,8 +109,8 @@ func (p *sessionPartition) quiet() bool {
 	return p.changes != nil && p.changes.Load() == p.seen && !p.moved
 }
 
-// fetchView has everything that the answers to a fetch depend on, except the partitions themselves.
-// When it changes, the next fetch reads all partitions.
+// fetchView has everything that the responses to a fetch depend on, except the partitions
+// themselves. When it changes, the next fetch reads all partitions.
 type fetchView struct {
 	image     uint64 // the version of the metadata
 	rights    any    // see access.Rights.Key
@@ -132,7 +132,7 @@ type fetchSession struct {
 	used     bool   // by a fetch, which owns the fields below
 	dropped  bool   // the fetch must close the session when it ends
 
-	full   bool                // the answer names every partition
+	full   bool                // the response names every partition
 	order  []*sessionPartition // in which the next fetch reads them
 	byKey  map[fetchKey]*sessionPartition
 	view   fetchView // at the last fetch
@@ -357,12 +357,12 @@ func (s *fetchSessionCache) drop(session *fetchSession) {
 	}
 }
 
-// note remembers the offsets of an answer. It returns true if the answer has anything new for the
-// client.
+// note remembers the offsets of a response. It returns true if the response has anything new for
+// the client.
 func (p *sessionPartition) note(a *protocol.FetchPartition) bool {
 	news := a.RecordBytes > 0 || a.ErrorCode != 0 || a.DivergingEpoch >= 0 || a.PreferredReadReplica >= 0 ||
 		p.highWatermark != a.HighWatermark || p.logStart != a.LogStartOffset || p.lastStable != a.LastStableOffset
-	// An answer with an error has no last stable offset, so the next answer without an error is
+	// A response with an error has no last stable offset, so the next response without an error is
 	// new.
 	p.highWatermark, p.logStart, p.lastStable = a.HighWatermark, a.LogStartOffset, a.LastStableOffset
 	return news
@@ -373,16 +373,16 @@ func rotated[P comparable](order []P, served map[P]bool) []P {
 	if len(served) == 0 || len(served) == len(order) {
 		return order
 	}
-	turned := make([]P, 0, len(order))
+	rotated := make([]P, 0, len(order))
 	for _, p := range order {
 		if !served[p] {
-			turned = append(turned, p)
+			rotated = append(rotated, p)
 		}
 	}
 	for _, p := range order {
 		if served[p] {
-			turned = append(turned, p)
+			rotated = append(rotated, p)
 		}
 	}
-	return turned
+	return rotated
 }

@@ -24,7 +24,7 @@ func sessionFetch(w *world, version int16, id, epoch int32, froms ...from) *kmsg
 	return ask[*kmsg.FetchResponse](w, req)
 }
 
-// named returns the partitions in an answer as text.
+// named returns the partitions in a response as text.
 func named(resp *kmsg.FetchResponse) string {
 	var out []string
 	for _, t := range resp.Topics {
@@ -43,7 +43,7 @@ func TestSessionIncremental(t *testing.T) {
 		if id == noSession || len(partitionsOf(first)) != 2 {
 			t.Fatalf("v%d: no session, or not everything named: %+v", version, first)
 		}
-		// Without news the answer names no partition.
+		// Without news the response names no partition.
 		if r := sessionFetch(w, version, id, 1); len(r.Topics) != 0 || r.ErrorCode != 0 || r.SessionID != id {
 			t.Errorf("v%d: %+v", version, r)
 		}
@@ -202,7 +202,7 @@ func TestSessionClosedAndReplaced(t *testing.T) {
 	}
 }
 
-// An error is in every answer until it is gone, and the next answer shows that it is gone.
+// An error is in every response until it is gone, and the next response shows that it is gone.
 func TestSessionErrorThenRecovery(t *testing.T) {
 	w := newWorld(t)
 	r := w.replica(idT, 0)
@@ -222,7 +222,7 @@ func TestSessionErrorThenRecovery(t *testing.T) {
 	}
 }
 
-// If an answer has room for the records of one partition only, the partitions take turns.
+// If a response has room for the records of one partition only, the partitions go round-robin.
 func TestSessionRotates(t *testing.T) {
 	w := newWorld(t)
 	w.replica(idT, 0).commit(records(1))

@@ -42,7 +42,7 @@ var (
 	t1 = from{topic: "t", id: idT, partition: 1}
 )
 
-// partitionsOf returns the partitions of an answer in their order.
+// partitionsOf returns the partitions of a response in their order.
 func partitionsOf(resp *kmsg.FetchResponse) []kmsg.FetchResponseTopicPartition {
 	var out []kmsg.FetchResponseTopicPartition
 	for _, t := range resp.Topics {
@@ -184,7 +184,7 @@ func TestFetchDiverging(t *testing.T) {
 	}
 }
 
-// KIP-74: an answer exceeds its limits only for the first batch of its first partition with
+// KIP-74: a response exceeds its limits only for the first batch of its first partition with
 // records.
 func TestFetchLimits(t *testing.T) {
 	size := int32(len(records(2)))

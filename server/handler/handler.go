@@ -49,7 +49,7 @@ type Controller interface {
 	// Do takes a request of an API that the controller serves, and returns its response.
 	Do(ctx context.Context, req kmsg.Request) (kmsg.Response, error)
 	// DoFor is Do for a client that has authenticated. That matters for delegation tokens, and
-	// users take turns.
+	// users are served round-robin.
 	DoFor(ctx context.Context, by acl.Principal, req kmsg.Request) (kmsg.Response, error)
 }
 

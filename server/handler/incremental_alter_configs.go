@@ -27,7 +27,7 @@ func (b *Broker) incrementalAlterConfigs(ctx context.Context, r *Request, req *k
 			err = b.admitGroupChange(ctx, r, change, &tags)
 		}
 		if logger || err != nil {
-			local = append(local, incrementalAnswer(&asked, errorCode(err), errorMessage(err)))
+			local = append(local, incrementalResponse(&asked, errorCode(err), errorMessage(err)))
 			continue
 		}
 		asked.UnknownTags = tags
@@ -57,12 +57,14 @@ func (b *Broker) alterReplicated(
 	code, message := controlError(err)
 	answers := make([]kmsg.IncrementalAlterConfigsResponseResource, len(req.Resources))
 	for i := range req.Resources {
-		answers[i] = incrementalAnswer(&req.Resources[i], code, message)
+		answers[i] = incrementalResponse(&req.Resources[i], code, message)
 	}
 	return answers
 }
 
-func incrementalAnswer(asked *kmsg.IncrementalAlterConfigsRequestResource, code int16, message *string) kmsg.IncrementalAlterConfigsResponseResource {
+func incrementalResponse(
+	asked *kmsg.IncrementalAlterConfigsRequestResource, code int16, message *string,
+) kmsg.IncrementalAlterConfigsResponseResource {
 	return kmsg.IncrementalAlterConfigsResponseResource{
 		ResourceType: asked.ResourceType, ResourceName: asked.ResourceName, ErrorCode: code, ErrorMessage: message,
 	}

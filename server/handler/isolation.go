@@ -125,7 +125,7 @@ func whole(answer answerer) answerer {
 	return func(b *Broker, ctx context.Context, r *Request) Reply {
 		r.work.pause()
 		led := false
-		timers.FollowLeader(r.Waiting, shardPatience, func() bool {
+		timers.FollowLeader(r.Waiting, shardTimeout, func() bool {
 			led = b.shardsLed()
 			return !led && !b.isolated()
 		})
@@ -142,8 +142,8 @@ func whole(answer answerer) answerer {
 	}
 }
 
-// shardPatience is how long a list waits for the election of a coordinator.
-const shardPatience = 2 * time.Second
+// shardTimeout is how long a list waits for the election of a coordinator.
+const shardTimeout = 2 * time.Second
 
 // shardsLed says whether every coordinator shard has a leader.
 func (b *Broker) shardsLed() bool {

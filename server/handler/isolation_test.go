@@ -99,7 +99,8 @@ func TestObserverGetsTheViewOfAnIsolatedBroker(t *testing.T) {
 	if err != nil {
 		t.Fatal(err)
 	}
-	if resp := answer.(*kmsg.MetadataResponse); sketch(resp) != "1 far:0 -1/5" || !kafkaerr.IsUnconfirmed(&resp.UnknownTags) {
+	if resp := answer.(*kmsg.MetadataResponse); sketch(resp) != "1 far:0 -1/5" ||
+		!kafkaerr.IsUnconfirmed(&resp.UnknownTags) {
 		t.Errorf("%q, not marked or not its own view", sketch(resp))
 	}
 	if err := w.closes(kmsg.NewPtrApiVersionsRequest()); !errors.Is(err, kafkaerr.ErrIsolated) {
@@ -189,7 +190,8 @@ func TestIsolatedBrokerDoubtsTheLeadersOnItsSide(t *testing.T) {
 	w := newWorld(t)
 	contact := w.isolate()
 	w.dead[2] = false
-	if resp := ask[*kmsg.MetadataResponse](w, metadataOf(12, "far")); !kafkaerr.IsUnconfirmed(&resp.UnknownTags) || contact.hangUps == 0 {
+	if resp := ask[*kmsg.MetadataResponse](w, metadataOf(12, "far")); !kafkaerr.IsUnconfirmed(&resp.UnknownTags) ||
+		contact.hangUps == 0 {
 		t.Errorf("%s is not marked, or keeps its client", sketch(resp))
 	}
 }

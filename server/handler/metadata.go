@@ -111,7 +111,7 @@ func (b *Broker) markQueues(img *cluster.Image, req *kmsg.MetadataRequest, topic
 	}
 }
 
-// distinctTopics removes repetitions. A topic's name takes a few bytes, but the answer has all of
+// distinctTopics removes duplicates. A topic's name takes a few bytes, but the answer has all of
 // its partitions.
 func distinctTopics(topics []kmsg.MetadataRequestTopic) []kmsg.MetadataRequestTopic {
 	type key struct {

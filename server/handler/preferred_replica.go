@@ -47,16 +47,16 @@ func (f *fetching) guideToLeader(img *cluster.Image, r *fetched, got partition.F
 	if !f.rackAware() || f.req.Rack == "" || !r.exists {
 		return
 	}
-	node, number := f.broker.Node, r.answer.Partition
-	switch code := r.answer.ErrorCode; {
+	node, number := f.broker.Node, r.response.Partition
+	switch code := r.response.ErrorCode; {
 	case code == kerr.OffsetOutOfRange.Code:
 		// The offsets tell a consumer whose records are deleted from one that is ahead (KIP-392).
-		r.answer.LogStartOffset, r.answer.HighWatermark = int64(got.LogStartOffset), int64(got.HighWatermark)
+		r.response.LogStartOffset, r.response.HighWatermark = int64(got.LogStartOffset), int64(got.HighWatermark)
 	case code == kerr.NotLeaderForPartition.Code && !slices.Contains(img.Topics[r.topicID].Partitions[number].Replicas, node):
 		// In Kafka the removal of a replica begins a leader epoch, which takes consumers back to
 		// the leader. Here the epoch stays.
 		if leader := f.broker.Metadata.Leader(r.topicID, number).Leader; leader != node {
-			r.answer.PreferredReadReplica = int32(leader)
+			r.response.PreferredReadReplica = int32(leader)
 		}
 	}
 }

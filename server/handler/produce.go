@@ -26,7 +26,7 @@ const (
 	// would send the same records again.
 	minCommitWait = time.Second
 	// minLocalWait is the shortest such time for acks=1. Its client sets a timeout for a local
-	// write, but the answer waits for the commit, as with acks=all.
+	// write, but the response waits for the commit, as with acks=all.
 	minLocalWait = 30 * time.Second
 )
 
@@ -60,7 +60,7 @@ type produceWait struct {
 
 // produceGap is a batch that may have been refused only because an earlier one was.
 type produceGap struct {
-	batchPlace
+	batchPosition
 
 	sent sentBatch
 }
@@ -89,7 +89,7 @@ func (b *Broker) startProduce(r *Request) *producing {
 	return p
 }
 
-// produceWaitTime returns how long the answer may wait for the commit.
+// produceWaitTime returns how long the response may wait for the commit.
 func produceWaitTime(req *kmsg.ProduceRequest) time.Duration {
 	if req.Acks != -1 {
 		return max(commitWait(req.TimeoutMillis), minLocalWait)
@@ -153,13 +153,13 @@ func (p *producing) startTopic(i int, refused error) {
 		}
 		traced := p.trace(t, rp)
 		sent := readSentBatch(cluster.TopicPartition{Topic: t.ID, Partition: rp.Partition}, rp.Records)
-		a, err := p.propose(t, rp, batchPlace{i, j}, sent)
+		a, err := p.propose(t, rp, batchPosition{i, j}, sent)
 		if err != nil {
 			p.order.remember(sent, err)
 			p.fail(sp, t.ID, err)
 			sp.LogStartOffset = p.logStartAfter(err, t, rp)
 			if mayFollowRefusal(err) {
-				p.gaps = append(p.gaps, produceGap{batchPlace{i, j}, sent})
+				p.gaps = append(p.gaps, produceGap{batchPosition{i, j}, sent})
 			}
 			continue
 		}
@@ -169,7 +169,9 @@ func (p *producing) startTopic(i int, refused error) {
 }
 
 // propose checks one batch and proposes it, without waiting for the outcome.
-func (p *producing) propose(t *cluster.Topic, rp *kmsg.ProduceRequestTopicPartition, at batchPlace, sent sentBatch) (Append, error) {
+func (p *producing) propose(
+	t *cluster.Topic, rp *kmsg.ProduceRequestTopicPartition, at batchPosition, sent sentBatch,
+) (Append, error) {
 	replica, err := p.awaitReplica(t, rp.Partition)
 	if err != nil {
 		return nil, err
@@ -257,11 +259,11 @@ func checkBatch(b []byte, version int16) error {
 	return nil
 }
 
-// finish waits for the commits and answers. With acks=0 there is no answer, but the wait bounds the
-// batches that such a client has in flight. After a failure the connection is closed, because that
-// is the only way to tell the client.
+// finish waits for the commits and answers. With acks=0 there is no response, but the wait bounds
+// the batches that such a client has in flight. After a failure the connection is closed, because
+// that is the only way to tell the client.
 func (p *producing) finish(ctx context.Context) Reply {
-	if !p.settled() { // a deadline is expensive
+	if !p.ready() { // a deadline is expensive
 		var cancel context.CancelFunc
 		ctx, cancel = context.WithDeadline(ctx, p.deadline)
 		defer cancel()
@@ -351,9 +353,9 @@ func errorRecords(err error) []kmsg.ProduceResponseTopicPartitionErrorRecord {
 	return named
 }
 
-// settled says whether the outcome of every batch is known, so that the request's buffer can be
+// ready says whether the outcome of every batch is known, so that the request's buffer can be
 // reused.
-func (p *producing) settled() bool {
+func (p *producing) ready() bool {
 	for i := range p.waits {
 		if !p.waits[i].append.Settled() {
 			return false

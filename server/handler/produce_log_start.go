@@ -8,7 +8,7 @@ import (
 	"balsa/server/cluster"
 )
 
-// logStartAfter returns the log start offset for the answer to a refused batch. A producer learns
+// logStartAfter returns the log start offset for the response to a refused batch. A producer learns
 // from it whether retention has deleted its earlier batches. As in Kafka, only a leader that has
 // looked at the batch's content tells it, and other errors come with -1.
 //

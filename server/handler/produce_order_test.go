@@ -94,7 +94,7 @@ func TestProduceKeepsTheOrderOfRefusedBatches(t *testing.T) {
 }
 
 // The log may number a batch while its request times out. The race detector fails this test if the
-// answer reads the batch's header.
+// response reads the batch's header.
 func TestProduceLeavesAnUnsettledBatchToTheLog(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		w := newWorld(t)

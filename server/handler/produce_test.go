@@ -199,7 +199,7 @@ func TestProduceTimeout(t *testing.T) {
 	}
 }
 
-// KIP-467: the answer names the invalid records, so that the producer can resend the others.
+// KIP-467: the response names the invalid records, so that the producer can resend the others.
 func TestProduceNamesBadRecords(t *testing.T) {
 	w := newWorld(t)
 	w.replica(idT, 0).produceErr = fmt.Errorf("refused: %w", &partition.RecordErrors{Cause: kerr.InvalidRecord, Records: []partition.RecordError{{Index: 1, Message: "no key"}}})

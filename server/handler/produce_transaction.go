@@ -39,9 +39,9 @@ type verifying struct {
 
 // transactionChecks holds the batches of one Produce request that begin a transaction on their
 // partition.
-type transactionChecks map[batchPlace]*verifying
+type transactionChecks map[batchPosition]*verifying
 
-type batchPlace struct{ topic, partition int }
+type batchPosition struct{ topic, partition int }
 
 // release ends the verifications.
 func (c transactionChecks) release() {
@@ -69,7 +69,7 @@ func (p *producing) verify() (transactionChecks, error) {
 		if check == nil {
 			continue
 		}
-		checks[b.place] = check
+		checks[b.position] = check
 		if check.err == nil {
 			asked = append(asked, check)
 			partitions = append(partitions, cluster.TopicPartition{Topic: b.topic.ID, Partition: b.partition})
@@ -88,7 +88,7 @@ func (p *producing) verify() (transactionChecks, error) {
 
 // transactionalBatch is a batch of a Produce request that belongs to a transaction.
 type transactionalBatch struct {
-	place     batchPlace
+	position  batchPosition
 	topic     *cluster.Topic
 	partition int32
 	header    batch.Header
@@ -109,7 +109,7 @@ func (p *producing) transactionalBatches() ([]transactionalBatch, error) {
 			if !transactional {
 				continue
 			}
-			batches = append(batches, transactionalBatch{batchPlace{i, j}, t, rp.Partition, h})
+			batches = append(batches, transactionalBatch{batchPosition{i, j}, t, rp.Partition, h})
 			if first := &batches[0].header; first.ProducerID != h.ProducerID || first.ProducerEpoch != h.ProducerEpoch {
 				return nil, fmt.Errorf("%w: batches of more than one producer", kerr.InvalidProducerIDMapping)
 			}
@@ -154,7 +154,7 @@ func (p *producing) addPartitions(ctx context.Context, h batch.Header, partition
 		}
 		return errs
 	}
-	left := make([]int, len(partitions)) // indexes of the partitions without an answer yet
+	left := make([]int, len(partitions)) // indexes of the partitions without a response yet
 	for i := range left {
 		left[i] = i
 	}

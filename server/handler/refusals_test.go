@@ -87,12 +87,12 @@ func refusals(t *testing.T, a api, version int16) []kmsg.Response {
 	all := []kmsg.Response{group.ErrorResponse(req, kerr.NotCoordinator), txn.ErrorResponse(req, kerr.NotCoordinator)}
 	for _, rights := range []*access.Rights{rightsToA(), rightsToA(groups, ids), rightsToA(groups, ids, topics)} {
 		req := filledRequest(t, a.key, version)
-		verdict := a.needs(rights, req)
-		all = append(all, verdict.Refused)
-		if verdict.Complete != nil {
+		decision := a.needs(rights, req)
+		all = append(all, decision.Refused)
+		if decision.Complete != nil {
 			resp := req.ResponseKind()
 			fillAll(reflect.ValueOf(resp).Elem(), 0)
-			verdict.Complete(resp)
+			decision.Complete(resp)
 			all = append(all, resp)
 		}
 	}

@@ -239,27 +239,27 @@ func (a *authentication) request(waiting context.Context, frame *protocol.Frame)
 
 // answer returns a reply in the form in which connections take it. After a failure the client waits
 // for it.
-func (a *authentication) answer(reply Reply) saslAnswer {
+func (a *authentication) answer(reply Reply) saslOutcome {
 	if a.ended == nil {
-		return saslAnswer{reply: reply}
+		return saslOutcome{reply: reply}
 	}
-	return saslAnswer{reply: reply, delay: a.config.FailureDelay}
+	return saslOutcome{reply: reply, delay: a.config.FailureDelay}
 }
 
-// saslAnswer is the answer to a request that is part of an authentication.
-type saslAnswer struct {
+// saslOutcome is the answer to a request that is part of an authentication.
+type saslOutcome struct {
 	reply Reply
 	delay time.Duration
 }
 
-func (a saslAnswer) finish(ctx context.Context) Reply {
+func (a saslOutcome) finish(ctx context.Context) Reply {
 	if a.delay > 0 {
 		timers.Sleep(ctx, a.delay)
 	}
 	return a.reply
 }
 
-func (a saslAnswer) settled() bool { return a.delay == 0 }
+func (a saslOutcome) ready() bool { return a.delay == 0 }
 
 // fail ends the connection and logs why.
 func (a *authentication) fail(mechanism string, err error) {

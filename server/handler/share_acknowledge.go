@@ -20,7 +20,7 @@ import (
 )
 
 const (
-	// shareCommitWait is how long an answer waits for acquisitions and acknowledgements to be
+	// shareCommitWait is how long a response waits for acquisitions and acknowledgements to be
 	// durable. Clients time out after 30 s (request.timeout.ms).
 	shareCommitWait = 20 * time.Second
 	// longestShareLock bounds the locks and delays that a request may ask for. It is Amazon SQS's

@@ -33,7 +33,7 @@ func acknowledges(member string, epoch int32, acks ...kmsg.ShareAcknowledgeReque
 	return req
 }
 
-// acksText returns an answer as text, in the format of sharesText.
+// acksText returns a response as text, in the format of sharesText.
 func acksText(resp *kmsg.ShareAcknowledgeResponse) string {
 	if resp.ErrorCode != 0 {
 		return codeName(resp.ErrorCode)
@@ -220,7 +220,7 @@ func TestShareAcknowledgeTimes(t *testing.T) {
 	req.UnknownTags.Set(protocol.TagReturn, nil)
 	ask[*kmsg.ShareAcknowledgeResponse](w, req)
 	if calls := r.shareCalls(); len(calls) != 1 || !strings.Contains(calls[0], fmt.Sprint([]share.AckType{share.Return})) {
-		t.Errorf("what nobody has seen is given back by %q", calls)
+		t.Errorf("what nobody has seen is released by %q", calls)
 	}
 }
 
@@ -248,7 +248,7 @@ func TestShareAcknowledgeDelivery(t *testing.T) {
 	}
 }
 
-// TestShareAcknowledgeIsDurableFirst: the answer waits until the acknowledgements for all
+// TestShareAcknowledgeIsDurableFirst: the response waits until the acknowledgements for all
 // partitions are durable.
 func TestShareAcknowledgeIsDurableFirst(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {

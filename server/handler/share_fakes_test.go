@@ -28,7 +28,7 @@ type fakeShares struct {
 	hold     chan struct{}          // if set, changes are durable only after it is closed
 	waiters  map[*fakeWaiter]bool
 	missed   func() // called when a member finds no records
-	alone    bool   // acquired records must be alone in the answer
+	alone    bool   // acquired records must be alone in the response
 }
 
 // call records a call.

@@ -44,7 +44,7 @@ type shareFetching struct {
 	results  []shareFetched
 	records  int  // number of acquired records
 	bytes    int  // in their batches
-	alone    bool // no other records may be in the answer
+	alone    bool // no other records may be in the response
 	newError bool // there is an error that the client does not know yet
 }
 
@@ -56,7 +56,7 @@ type shareFetched struct {
 	topicID   cluster.TopicID // the topic's id in the cluster
 	replica   Replica         // nil: not on this broker
 	acquiring ShareAcquiring  // nil: no records were acquired
-	answer    protocol.ShareFetchPartition
+	response  protocol.ShareFetchPartition
 	records   []byte
 }
 
@@ -194,7 +194,7 @@ func (f *shareFetching) acquireOrWait(waiting context.Context, timeout <-chan ti
 		return true
 	}
 	reason := f.park(waiting, timeout, w)
-	handed := f.takeHanded(w)
+	handed := f.collectHandOff(w)
 	if f.lostRights() {
 		f.returnAcquired()
 		return true
@@ -218,7 +218,7 @@ const (
 )
 
 // park waits until it is worth trying again. Meanwhile a partition may hand records directly to the
-// request; takeHanded returns them.
+// request; collectHandOff returns them.
 func (f *shareFetching) park(waiting context.Context, timeout <-chan time.Time, w Waiter) parked {
 	f.work.pause()
 	defer f.work.resume()
@@ -253,7 +253,7 @@ func (f *shareFetching) findReplicas(waiting context.Context) {
 	f.results = f.results[:0]
 	for i := range f.context.partitions {
 		p := f.context.partitions[i].TopicPartition
-		r := shareFetched{TopicPartition: p, answer: protocol.NewShareFetchPartition(p.Partition)}
+		r := shareFetched{TopicPartition: p, response: protocol.NewShareFetchPartition(p.Partition)}
 		t, err := readableTopic(img, p.Topic, f.acks.rights)
 		if err == nil {
 			r.topicID = t.ID
@@ -273,20 +273,20 @@ func (f *shareFetching) findReplicas(waiting context.Context) {
 func (f *shareFetching) acquire(least int) {
 	f.records, f.bytes, f.alone, f.newError = 0, 0, false, false
 	defer f.memory.ReleaseUnused()
-	for _, i := range f.broker.shareSessionCache.turns.order(f.group, f.results) {
+	for _, i := range f.broker.shareSessionCache.roundRobin.order(f.group, f.results) {
 		r := &f.results[i]
 		if r.replica != nil {
 			r.fail(nil)
 			f.acquireFrom(r, least)
 		}
-		code := r.answer.ErrorCode
+		code := r.response.ErrorCode
 		f.newError = f.newError || code != 0 && code != f.context.partitions[i].lastError
 	}
 }
 
-// takeHanded takes the records that a partition handed over while the request was parked. It
+// collectHandOff collects the records that a partition handed over while the request was parked. It
 // returns false if there are none.
-func (f *shareFetching) takeHanded(w Waiter) bool {
+func (f *shareFetching) collectHandOff(w Waiter) bool {
 	for i := range f.results {
 		r := &f.results[i]
 		if r.replica == nil {
@@ -313,7 +313,7 @@ func (f *shareFetching) returnAcquired() {
 }
 
 // wanted returns the arguments to acquire records of the next partition, within the rest of the
-// request's limits. Nothing is acquired unless the answer then has at least `least` bytes.
+// request's limits. Nothing is acquired unless the response then has at least `least` bytes.
 func (f *shareFetching) wanted(least int) delivery.AcquireArgs {
 	return delivery.AcquireArgs{
 		Group: f.group, Member: f.member, MaxRecords: int(f.req.MaxRecords) - f.records, BatchSize: max(int(f.req.BatchSize), 0),
@@ -323,26 +323,26 @@ func (f *shareFetching) wanted(least int) delivery.AcquireArgs {
 }
 
 // acquireFrom acquires records of one partition, within the rest of the request's limits. The first
-// batch of an answer may exceed them, so that the consumer always makes progress (KIP-74).
+// batch of a response may exceed them, so that the consumer always makes progress (KIP-74).
 func (f *shareFetching) acquireFrom(r *shareFetched, least int) {
 	if f.records >= int(f.req.MaxRecords) || f.bytes >= f.maxBytes || f.alone {
 		return
 	}
 	args := f.wanted(least)
 	args.StateEpoch, args.OverLimit = f.epochs[r.TopicPartition], f.overLimit
-	taking, err := r.replica.ShareAcquire(args)
+	acquiring, err := r.replica.ShareAcquire(args)
 	if err != nil {
 		r.fail(err)
 		if args.StateEpoch != 0 && errors.Is(err, kerr.FencedStateEpoch) || args.OverLimit && errors.Is(err, kerr.PolicyViolation) {
-			r.answer.ErrorCode = errorCode(err) // the client has asked for this error
+			r.response.ErrorCode = errorCode(err) // the client has asked for this error
 		}
 		return
 	}
-	if r.acquiring = taking; taking != nil {
-		n, size := taking.Taken()
-		f.records, f.bytes, f.alone = f.records+n, f.bytes+size, taking.Alone()
+	if r.acquiring = acquiring; acquiring != nil {
+		n, size := acquiring.Taken()
+		f.records, f.bytes, f.alone = f.records+n, f.bytes+size, acquiring.Alone()
 		if len(f.results) > 1 {
-			f.broker.shareSessionCache.turns.give(f.group, r.TopicPartition)
+			f.broker.shareSessionCache.roundRobin.noteServed(f.group, r.TopicPartition)
 		}
 	}
 }
@@ -370,13 +370,13 @@ func (f *shareFetching) wait(ctx context.Context) {
 			continue
 		}
 		if share.Detached(f.member) {
-			r.answer.StateEpoch = got.StateEpoch
+			r.response.StateEpoch = got.StateEpoch
 		}
 		r.records = got.Records
-		r.answer.RecordBytes = int32(len(got.Records))
-		r.answer.Acquired = make([]protocol.AcquiredRecords, len(got.Acquired))
+		r.response.RecordBytes = int32(len(got.Records))
+		r.response.Acquired = make([]protocol.AcquiredRecords, len(got.Acquired))
 		for j, a := range got.Acquired {
-			to := &r.answer.Acquired[j]
+			to := &r.response.Acquired[j]
 			to.FirstOffset, to.LastOffset, to.DeliveryCount = int64(a.First), int64(a.Last), a.DeliveryCount
 			if a.DeliveryCount > 1 {
 				to.FirstDelivery = int64(a.FirstSecond) * 1000
@@ -388,7 +388,7 @@ func (f *shareFetching) wait(ctx context.Context) {
 // fail sets a partition's error; nil clears it. Errors that share consumers do not know are
 // replaced, because the Java client ends its application after them.
 func (r *shareFetched) fail(err error) {
-	a := &r.answer
+	a := &r.response
 	a.ErrorCode, a.ErrorMessage = errorCode(err), errorMessage(err)
 	instead := kerr.UnknownServerError
 	switch a.ErrorCode {

@@ -7,9 +7,9 @@ import (
 )
 
 // lostRights says whether the caller has lost its login, or its right to the group or to one of the
-// topics, while the request waited. The answer then has no records. It names the refused topics, but
-// not a refused group: an error of the whole answer would hide the outcome of the acknowledgements.
-// The client's next request gets that error.
+// topics, while the request waited. The response then has no records. It names the refused topics,
+// but not a refused group: an error of the whole response would hide the outcome of the
+// acknowledgements. The client's next request gets that error.
 func (f *shareFetching) lostRights() (lost bool) {
 	r := f.request
 	if r.login.ended() != nil {

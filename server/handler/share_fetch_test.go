@@ -54,7 +54,7 @@ func codeName(code int16) string {
 	return kerr.TypedErrorForCode(code).Message
 }
 
-// sharesText returns an answer as text: for each partition its error, the outcome of its
+// sharesText returns a response as text: for each partition its error, the outcome of its
 // acknowledgements, the named leader and the acquired offsets.
 func sharesText(resp *kmsg.ShareFetchResponse) string {
 	if resp.ErrorCode != 0 {
@@ -83,7 +83,7 @@ func sharesText(resp *kmsg.ShareFetchResponse) string {
 	return strings.Join(parts, ", ")
 }
 
-// shares sends a request and compares the answer with want.
+// shares sends a request and compares the response with want.
 func (w *world) shares(req *kmsg.ShareFetchRequest, want string) *kmsg.ShareFetchResponse {
 	w.t.Helper()
 	resp := ask[*kmsg.ShareFetchResponse](w, req)
@@ -307,7 +307,7 @@ func TestShareFetchErrors(t *testing.T) {
 	}
 }
 
-// KIP-951: the answer names the new leader and its address.
+// KIP-951: the response names the new leader and its address.
 func TestShareFetchTellsTheLeader(t *testing.T) {
 	w := newWorld(t)
 	resp := w.shares(sharesFrom("m", 0, far0, t0), "far0 NOT_LEADER_FOR_PARTITION leader 2/5, t0")
@@ -448,7 +448,7 @@ func TestShareFetchInternalTopic(t *testing.T) {
 }
 
 // Records that have failed often are sent alone, even if another partition has records. They may
-// crash their consumer, and each record in the same answer would count as a failed delivery.
+// crash their consumer, and each record in the same response would count as a failed delivery.
 func TestShareFetchIsolates(t *testing.T) {
 	w := newWorld(t)
 	w.replica(idT, 0).commit(records(2))

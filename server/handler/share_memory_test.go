@@ -31,7 +31,7 @@ func TestShareFetchWaitsForMemory(t *testing.T) {
 		if len(sent.Records) != 1 {
 			t.Fatalf("%d pieces of records", len(sent.Records))
 		}
-		r.commit(records(2)) // no memory for them while the first answer is being sent
+		r.commit(records(2)) // no memory for them while the first response is being sent
 		began := time.Now()
 		if got := ask(piggyback(sharesFrom("m", 1), t0, 0, 0, int8(share.Accept)), time.Second); got != "t0" || time.Since(began) != time.Second {
 			t.Errorf("%q after %v", got, time.Since(began))
@@ -42,7 +42,7 @@ func TestShareFetchWaitsForMemory(t *testing.T) {
 			t.Errorf("%q after %v", got, time.Since(began))
 		}
 		if !w.broker.ShareMemory.Claim().Grow(int64(2 * size)) {
-			t.Error("memory is not given back")
+			t.Error("memory is not released")
 		}
 	})
 }

@@ -47,8 +47,8 @@ type shareSession struct {
 type sharePartition struct {
 	cluster.TopicPartition // with the topic id that clients use
 
-	unnamed   bool  // no answer has named it yet, so the next one must
-	lastError int16 // in the last answer that named it
+	unnamed   bool  // no response has named it yet, so the next one must
+	lastError int16 // in the last response that named it
 	acquired  bool  // the member may have acquired records of it
 }
 
@@ -140,21 +140,21 @@ type shareContext struct {
 	partitions []shareTarget // to acquire records from
 }
 
-// shareTarget is a partition of a session, with the error in the last answer that named it.
+// shareTarget is a partition of a session, with the error in the last response that named it.
 type shareTarget struct {
 	cluster.TopicPartition
 
 	lastError int16
 }
 
-// noteAnswer updates the session for an answer with these results, which are those of c.partitions
-// in their order. It returns which of them the answer must name.
-func (c *shareContext) noteAnswer(results []shareFetched) (include []bool) {
+// noteResponse updates the session for a response with these results, which are those of
+// c.partitions in their order. It returns which of them the response must name.
+func (c *shareContext) noteResponse(results []shareFetched) (include []bool) {
 	include = make([]bool, len(results))
 	c.cache.mu.Lock()
 	defer c.cache.mu.Unlock()
 	for i := range results {
-		a := &results[i].answer
+		a := &results[i].response
 		include[i] = a.ErrorCode != 0 || len(a.Acquired) > 0
 		p := c.session.byKey[c.partitions[i].TopicPartition]
 		if p == nil {

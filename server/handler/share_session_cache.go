@@ -33,8 +33,8 @@ func defaultShareSessionLimits(sessions int) shareSessionLimits {
 
 // shareSessionCache is the cache of share sessions. Safe for concurrent use.
 type shareSessionCache struct {
-	limits shareSessionLimits
-	turns  shareTurns
+	limits     shareSessionLimits
+	roundRobin shareRoundRobin
 
 	mu         sync.Mutex
 	sessions   map[shareKey][]*shareSession // of each member, at most one for each connection

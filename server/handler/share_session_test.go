@@ -69,8 +69,8 @@ func TestShareSessionEpochs(t *testing.T) {
 // TestShareSessionPartitions: requests add and remove partitions.
 func TestShareSessionPartitions(t *testing.T) {
 	w := newWorld(t)
-	w.shares(sharesFrom("m", 0, t0, t0, t0), "t0") // repetitions do not count
-	w.shares(sharesFrom("m", 1, t0, t1), "t1")     // a new partition is named in the answer
+	w.shares(sharesFrom("m", 0, t0, t0, t0), "t0") // duplicates do not count
+	w.shares(sharesFrom("m", 1, t0, t1), "t1")     // a new partition is named in the response
 	w.shares(forget(sharesFrom("m", 2), 0, 0, 9), "")
 	w.replica(idT, 0).commit(records(1))
 	w.replica(idT, 1).commit(records(1))
@@ -265,7 +265,7 @@ func TestShareSessionsSideBySide(t *testing.T) {
 	second.Close()
 	for p := range int32(2) {
 		if !w.replica(idT, p).shares.free(1) {
-			t.Errorf("the record in partition %d is not given back", p)
+			t.Errorf("the record in partition %d is not released", p)
 		}
 	}
 	if n := len(w.broker.shareSessionCache.sessions) + w.broker.shareSessionCache.counted(); n != 0 {
@@ -331,7 +331,7 @@ func TestShareSessionsOfManyConnections(t *testing.T) {
 					f := &shareFetching{broker: w.broker, req: req, work: new(stopwatch), group: "g", member: key.member, context: c, maxBytes: 1 << 20}
 					f.findReplicas(t.Context())
 					f.acquire(0)
-					c.noteAnswer(f.results)
+					c.noteResponse(f.results)
 					if epoch == 2 && i%2 == 0 {
 						w.broker.releaseShares(c.end())
 					}
@@ -346,7 +346,7 @@ func TestShareSessionsOfManyConnections(t *testing.T) {
 	}
 }
 
-// TestShareSessionKeepsFinishedOnes: a request still gets its answer after its session was
+// TestShareSessionKeepsFinishedOnes: a request still gets its response after its session was
 // replaced.
 func TestShareSessionKeepsFinishedOnes(t *testing.T) {
 	s := newShareSessionCache(defaultShareSessionLimits(10), nil)
@@ -359,8 +359,8 @@ func TestShareSessionKeepsFinishedOnes(t *testing.T) {
 		t.Fatalf("%v, over %v", err, c.over())
 	}
 	results := make([]shareFetched, 2)
-	results[0].answer.ErrorCode = kerr.NotLeaderForPartition.Code
-	if include := c.noteAnswer(results); !include[0] || !include[1] {
+	results[0].response.ErrorCode = kerr.NotLeaderForPartition.Code
+	if include := c.noteResponse(results); !include[0] || !include[1] {
 		t.Errorf("%v", include)
 	}
 	if c.end() != nil || len(s.sessions) != 1 {

@@ -9,7 +9,7 @@ import (
 
 // librdkafka's share consumer fetches from one leader at a time. If each leader without records held the
 // fetch for fetch.wait.max.ms, a backlog on one of three nodes would get one fetch a second. So a node
-// answers such a client early while it follows a partition whose backlog is being worked off.
+// answers such a client early while it follows a partition whose backlog is being drained.
 
 const (
 	// briefShareWait is long enough that idle workers of a busy queue cost little.

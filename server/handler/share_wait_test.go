@@ -98,7 +98,7 @@ func TestShareFetchWaits(t *testing.T) {
 					t.Errorf("asked %d times, want at most %d: is it polling?", got, test.asked)
 				}
 				if given := w.replica(idT, 1).shares.given; test.want == "t0, t1" && len(given) > 0 {
-					t.Errorf("nobody took %v, and nobody gave it back", given)
+					t.Errorf("nobody took %v, and nobody released it", given)
 				}
 				if n := w.replica(idT, 0).shareWatching() + w.replica(idT, 1).shareWatching(); n != 0 {
 					t.Errorf("%d waiters left behind", n)
@@ -211,7 +211,7 @@ func TestShareFetchAcknowledgesFirst(t *testing.T) {
 	if want := acknowledgeCall("m", share.Ack{Types: []share.AckType{share.Release}}) + " kept"; len(calls) != 2 || calls[0] != want || calls[1] != "acquire" {
 		t.Errorf("%q", calls)
 	}
-	// The answer comes at once, even without records, because the client waits for the outcome.
+	// The response comes at once, even without records, because the client waits for the outcome.
 	w.shares(piggyback(sharesFrom("m", 2), t0, 0, 0, 1), "t0")
 	w.shares(piggyback(sharesFrom("m", 3), t0, 0, 0, 1), "t0 ack INVALID_RECORD_STATE")
 	w.shares(piggyback(sharesFrom("m", 4), far0, 0, 0, 1), "far0 NOT_LEADER_FOR_PARTITION ack NOT_LEADER_FOR_PARTITION leader 2/5")
@@ -254,7 +254,7 @@ func TestShareFetchRenews(t *testing.T) {
 	w.shares(old, "t0 ack INVALID_REQUEST")
 }
 
-// TestShareFetchWaitsForOutcomes: the answer waits until acknowledgements are durable, and has
+// TestShareFetchWaitsForOutcomes: the response waits until acknowledgements are durable, and has
 // their outcomes.
 func TestShareFetchWaitsForOutcomes(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {

@@ -42,7 +42,7 @@ func (f *fetching) trace(r *Request) {
 	for i := range f.results {
 		if got := &f.results[i]; got.slice.Bytes > 0 {
 			f.broker.Tracer.Delivered(trace.Delivery{
-				Partition: trace.Partition{ID: got.topicID, Partition: got.answer.Partition},
+				Partition: trace.Partition{ID: got.topicID, Partition: got.response.Partition},
 				First:     got.partition.offset, Last: int64(got.slice.NextOffset) - 1,
 				ClientID: r.Caller.ClientID, Began: r.began, Ended: time.Now(),
 			})
@@ -57,9 +57,9 @@ func (f *shareFetching) trace(r *Request) {
 	}
 	for i := range f.results {
 		got := &f.results[i]
-		for _, a := range got.answer.Acquired {
+		for _, a := range got.response.Acquired {
 			f.broker.Tracer.Delivered(trace.Delivery{
-				Partition: trace.Partition{ID: got.topicID, Partition: got.answer.Partition},
+				Partition: trace.Partition{ID: got.topicID, Partition: got.response.Partition},
 				First:     a.FirstOffset, Last: a.LastOffset, Count: int32(a.DeliveryCount),
 				ClientID: r.Caller.ClientID, Group: f.group, Began: r.began, Ended: time.Now(),
 			})

@@ -14,9 +14,9 @@ import (
 )
 
 const (
-	// leavePatience bounds the wait until a broker has left the metadata group. The request has no
+	// leaveTimeout bounds the wait until a broker has left the metadata group. The request has no
 	// timeout of its own, and clients commonly give up after 10 s.
-	leavePatience = 7 * time.Second
+	leaveTimeout = 7 * time.Second
 	// leaveInterval is how often the leader of the group is asked meanwhile.
 	leaveInterval = 50 * time.Millisecond
 )
@@ -45,7 +45,7 @@ func (b *Broker) unregisterBroker(ctx context.Context, r *Request, req *kmsg.Unr
 func (b *Broker) awaitLeave(ctx context.Context, id raft.NodeID) (waited bool, err error) {
 	busy := workOf(ctx).idle()
 	defer busy()
-	ctx, cancel := context.WithTimeout(ctx, leavePatience)
+	ctx, cancel := context.WithTimeout(ctx, leaveTimeout)
 	defer cancel()
 	// A leader tells its latest membership, which the next leader may lack. That membership is
 	// committed when the log that the leader had at the time is committed.

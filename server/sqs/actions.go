@@ -19,11 +19,11 @@ func (c *call) answer(ctx context.Context, request any) (any, error) {
 	case *wire.ReceiveMessageRequest:
 		return c.receiveMessage(ctx, r)
 	case *wire.DeleteMessageRequest:
-		return c.settleOne(ctx, r.QueueUrl, decision{handle: r.ReceiptHandle})
+		return c.acknowledgeOne(ctx, r.QueueUrl, decision{handle: r.ReceiptHandle})
 	case *wire.DeleteMessageBatchRequest:
 		return c.deleteMessageBatch(ctx, r)
 	case *wire.ChangeMessageVisibilityRequest:
-		return c.settleOne(ctx, r.QueueUrl, decision{handle: r.ReceiptHandle, seconds: r.VisibilityTimeout})
+		return c.acknowledgeOne(ctx, r.QueueUrl, decision{handle: r.ReceiptHandle, seconds: r.VisibilityTimeout})
 	case *wire.ChangeMessageVisibilityBatchRequest:
 		return c.changeVisibilityBatch(ctx, r)
 	}

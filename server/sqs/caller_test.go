@@ -33,8 +33,9 @@ func TestWaitingCallEndsWithItsKey(t *testing.T) {
 		}
 		c.cluster.Send(t.Context(), "jobs", &kgo.Record{Value: []byte("at the same moment")})
 		messages, err := signed.receive(t.Context(), "jobs", options)
-		if want := []string{fmt.Sprintf("%d jobs/0", queue.Return)}; len(messages) > 0 || err == nil || !slices.Equal(c.cluster.settled, want) {
-			t.Errorf("%d messages, %v; settled %v, want %v", len(messages), err, c.cluster.settled, want)
+		want := []string{fmt.Sprintf("%d jobs/0", queue.Return)}
+		if len(messages) > 0 || err == nil || !slices.Equal(c.cluster.acked, want) {
+			t.Errorf("%d messages, %v; acknowledged %v, want %v", len(messages), err, c.cluster.acked, want)
 		}
 	})
 }

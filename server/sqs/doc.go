@@ -15,8 +15,8 @@
 //     offset.
 //   - A FIFO queue is a queue with a name that ends with .fifo, one partition, share.ordering=key
 //     and queue.deduplication. A message's group is its key, its sequence number is its offset.
-//   - A standard queue is fair (share.fair). Limits by key, priorities and far delays are attributes
-//     with the names of balsa's configs and headers.
+//   - A standard queue is fair (share.fair). Per-key limits, priorities and long delays are
+//     attributes with the names of balsa's configs and headers.
 //   - A receipt handle is a queue.Receipt.
 //   - A move task is a redrive. Its state is in sqs.attributes, so every node can show and cancel
 //     it.
@@ -28,7 +28,7 @@
 //
 //	SendMessage     call.send            queue.Queues.Send    Produce
 //	ReceiveMessage  call.receiveMessage  queue.Pool.Receive   ShareFetch
-//	DeleteMessage   call.settle          queue.Queues.Settle  ShareAcknowledge
+//	DeleteMessage   call.acknowledge     queue.Queues.Settle  ShareAcknowledge
 //
 // Package queue gives the Kafka request to gateway.Broker.Request. That passes it to
 // handler.Dispatcher.Do on the partition's leader. server/sqs.go fills in the functions of Config.

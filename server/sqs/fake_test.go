@@ -27,7 +27,7 @@ type cluster struct {
 	mu       sync.Mutex
 	queues   map[string]*fakeQueue
 	groups   map[string]map[string]string // configs
-	settled  []string                     // decisions about messages, such as "1 jobs/0"
+	acked    []string                     // decisions about messages, such as "1 jobs/0"
 	redrive  func(ctx context.Context, name string, o queue.RedriveOptions) error
 	redriven queue.Redriven // the result of redrive
 	arrived  chan struct{}  // gets a value when a Receive begins to wait
@@ -201,11 +201,13 @@ func (c *cluster) Settle(_ context.Context, kind queue.Kind, span time.Duration,
 		if span > 0 {
 			what += " " + span.String()
 		}
-		deleted := slices.ContainsFunc(c.settled, func(s string) bool { return strings.HasPrefix(s, fmt.Sprintf("1 %s/%d", r.Topic, r.Offset)) })
+		deleted := slices.ContainsFunc(c.acked, func(s string) bool {
+			return strings.HasPrefix(s, fmt.Sprintf("1 %s/%d", r.Topic, r.Offset))
+		})
 		if c.expired || deleted && kind != queue.Accept {
 			errs[r] = queue.ErrNotHeld
 		}
-		c.settled = append(c.settled, what)
+		c.acked = append(c.acked, what)
 	}
 	return errs
 }

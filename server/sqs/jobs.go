@@ -19,8 +19,8 @@ import (
 	"balsa/server/sqs/wire"
 )
 
-// SQS has no fields for limits by key, priorities and far delays. Clients reach them by attributes
-// that have the names of balsa's configs and headers.
+// SQS has no fields for per-key limits, priorities and long delays. Clients reach them by
+// attributes that have the names of balsa's configs and headers.
 
 // ownConfig is a config that is a queue attribute, too.
 type ownConfig struct {
@@ -32,9 +32,9 @@ type ownConfig struct {
 
 // ownConfigOf returns the config for the name of a queue attribute.
 func ownConfigOf(name string) (config ownConfig, ok bool) {
-	if key, isException := keylimit.KeyOf(name); isException && key != "" {
+	if key, isOverride := keylimit.KeyOf(name); isOverride && key != "" {
 		config, ok = ownConfigOf(strings.TrimSuffix(name, keylimit.For+key))
-		config.initial = "" // an exception that is not set has no value
+		config.initial = "" // an override that is not set has no value
 		return config, ok
 	}
 	switch name {

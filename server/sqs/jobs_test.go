@@ -17,7 +17,7 @@ import (
 	"balsa/server/access"
 )
 
-// olderCluster has a broker that does not know fair turns.
+// olderCluster has a broker that does not know fair queues.
 type olderCluster struct{ *cluster }
 
 func (c olderCluster) Configure(ctx context.Context, name string, s queue.Settings) error {
@@ -27,7 +27,7 @@ func (c olderCluster) Configure(ctx context.Context, name string, s queue.Settin
 	return c.cluster.Configure(ctx, name, s)
 }
 
-func TestOlderBrokersMakeQueuesWithoutFairTurns(t *testing.T) {
+func TestOlderBrokersMakeNoFairQueues(t *testing.T) {
 	c := newClient(t, newCluster())
 	c.handler.config.Queues = func(access.Caller) Queues { return olderCluster{c.cluster} }
 	c.do("CreateQueue", `{"QueueName":"q"}`)

@@ -61,11 +61,11 @@ func (c *call) page(names []string, token string, limit *int) (urls []string, ne
 	return urls, next, nil
 }
 
-// longList is the number of queues from which on a list takes a turn.
+// longList is the number of queues from which on a list is throttled.
 const longList = 100
 
 // respond writes the result of a call. A long list takes about a millisecond to encode, so callers
-// that ask again and again could use all processors. Such lists are encoded in turns.
+// that ask again and again could use all processors. Such lists are encoded in time slices.
 func (h *Handler) respond(ctx context.Context, w http.ResponseWriter, call *wire.Call, result any) {
 	if list, ok := result.(*wire.ListQueuesResult); !ok || len(list.QueueUrls) < longList {
 		call.Respond(w, result)
@@ -77,7 +77,7 @@ func (h *Handler) respond(ctx context.Context, w http.ResponseWriter, call *wire
 	}
 }
 
-// heldBody keeps the body of an answer, so that a turn does not wait for the client.
+// heldBody keeps the body of an answer, so that a time slice does not wait for the client.
 type heldBody struct {
 	http.ResponseWriter
 

@@ -6,7 +6,7 @@ import (
 	"testing/synctest"
 )
 
-func TestLongListsTakeTurns(t *testing.T) {
+func TestLongListsAreThrottled(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		c := newClient(t, newCluster())
 		for i := range longList {
@@ -20,7 +20,7 @@ func TestLongListsTakeTurns(t *testing.T) {
 		go func() { listed <- c.do("ListQueues", `{}`) }()
 		synctest.Wait()
 		if len(listed) != 0 {
-			t.Error("a long list is answered without a turn")
+			t.Error("a long list is answered without a time slice")
 		}
 		close(held)
 		if urls, _ := (<-listed)["QueueUrls"].([]any); len(urls) != longList {

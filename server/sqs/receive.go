@@ -141,7 +141,9 @@ func (c *call) messageOf(ctx context.Context, m *queue.Message, r *wire.ReceiveM
 // originOf returns where and when a message was first stored. As in SQS, a dead letter keeps the id
 // of its message, and outside FIFO queues also its time.
 func (c *call) originOf(ctx context.Context, m *queue.Message) queueing.Origin {
-	own := queueing.Origin{Topic: queueing.NameID(m.Topic), Partition: m.Partition, Offset: m.Offset, Sent: m.Timestamp.UnixMilli()}
+	own := queueing.Origin{
+		Topic: queueing.NameID(m.Topic), Partition: m.Partition, Offset: m.Offset, Sent: m.Timestamp.UnixMilli(),
+	}
 	if from, ok := c.anyTopic(ctx, m.Topic); ok {
 		own.Topic = from.id
 	}

@@ -70,7 +70,9 @@ func recordOf(m *outgoing, t topic, now time.Time) (*kgo.Record, *wire.Error) {
 		record.Headers = append(record.Headers, kgo.RecordHeader{Key: queueing.SQSTypesHeader, Value: text})
 	}
 	if trace, ok := m.MessageSystemAttributes[traceAttribute]; ok {
-		record.Headers = append(record.Headers, kgo.RecordHeader{Key: queueing.SQSTraceHeader, Value: []byte(trace.StringValue)})
+		record.Headers = append(record.Headers, kgo.RecordHeader{
+			Key: queueing.SQSTraceHeader, Value: []byte(trace.StringValue),
+		})
 	}
 	if t.fifo || t.content || m.MessageDeduplicationId != "" {
 		record.Headers = append(record.Headers, t.deduplicationID(m))

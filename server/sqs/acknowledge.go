@@ -20,8 +20,8 @@ type decision struct {
 	seconds *int // the new visibility timeout; nil: delete the message
 }
 
-// settle carries decisions out, and returns an error or nil for each.
-func (c *call) settle(ctx context.Context, url string, decisions []decision) ([]*wire.Error, error) {
+// acknowledge carries decisions out, and returns an error or nil for each.
+func (c *call) acknowledge(ctx context.Context, url string, decisions []decision) ([]*wire.Error, error) {
 	name := queueName(url)
 	if _, ok := c.topic(ctx, name); !ok {
 		return nil, noQueue(name)
@@ -72,17 +72,19 @@ func (c *call) settle(ctx context.Context, url string, decisions []decision) ([]
 	return refused, nil
 }
 
-// settleOne answers DeleteMessage and ChangeMessageVisibility.
-func (c *call) settleOne(ctx context.Context, url string, d decision) (any, error) {
-	refused, err := c.settle(ctx, url, []decision{d})
+// acknowledgeOne answers DeleteMessage and ChangeMessageVisibility.
+func (c *call) acknowledgeOne(ctx context.Context, url string, d decision) (any, error) {
+	refused, err := c.acknowledge(ctx, url, []decision{d})
 	if err == nil && refused[0] != nil {
 		err = refused[0]
 	}
 	return nil, err
 }
 
-// settleBatch returns the ids of the entries that succeeded, and the errors of the others.
-func (c *call) settleBatch(ctx context.Context, url string, decisions []decision) (succeeded []string, failed []wire.BatchResultErrorEntry, err error) {
+// acknowledgeBatch returns the ids of the entries that succeeded, and the errors of the others.
+func (c *call) acknowledgeBatch(
+	ctx context.Context, url string, decisions []decision,
+) (succeeded []string, failed []wire.BatchResultErrorEntry, err error) {
 	ids := make([]string, len(decisions))
 	for i := range decisions {
 		ids[i] = decisions[i].id
@@ -90,7 +92,7 @@ func (c *call) settleBatch(ctx context.Context, url string, decisions []decision
 	if refused := checkBatch(ids); refused != nil {
 		return nil, nil, refused
 	}
-	results, err := c.settle(ctx, url, decisions)
+	results, err := c.acknowledge(ctx, url, decisions)
 	for i, refused := range results {
 		if refused != nil && refused.Is(wire.MessageNotInflight) {
 			// Libraries pass over this code. After any other, gocloud.dev ends its subscription.
@@ -110,7 +112,7 @@ func (c *call) deleteMessageBatch(ctx context.Context, r *wire.DeleteMessageBatc
 	for i, e := range r.Entries {
 		decisions[i] = decision{id: e.Id, handle: e.ReceiptHandle}
 	}
-	succeeded, failed, err := c.settleBatch(ctx, r.QueueUrl, decisions)
+	succeeded, failed, err := c.acknowledgeBatch(ctx, r.QueueUrl, decisions)
 	result := &wire.DeleteMessageBatchResult{Failed: failed}
 	for _, id := range succeeded {
 		result.Successful = append(result.Successful, wire.DeleteMessageBatchResultEntry{Id: id})
@@ -126,7 +128,7 @@ func (c *call) changeVisibilityBatch(ctx context.Context, r *wire.ChangeMessageV
 			decisions[i].seconds = new(int) // as in SQS
 		}
 	}
-	succeeded, failed, err := c.settleBatch(ctx, r.QueueUrl, decisions)
+	succeeded, failed, err := c.acknowledgeBatch(ctx, r.QueueUrl, decisions)
 	result := &wire.ChangeMessageVisibilityBatchResult{Failed: failed}
 	for _, id := range succeeded {
 		result.Successful = append(result.Successful, wire.ChangeMessageVisibilityBatchResultEntry{Id: id})

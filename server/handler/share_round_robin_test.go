@@ -7,7 +7,7 @@ import (
 	"balsa/server/cluster"
 )
 
-// A worker that fetches once and leaves gets the partition whose turn it is, not always the first.
+// A worker that fetches once and leaves gets the next partition, not always the first.
 func TestNewShareSessionsGoRoundThePartitions(t *testing.T) {
 	w := newWorld(t)
 	for range 3 {
@@ -26,18 +26,18 @@ type urgentReplica struct{ Replica }
 func (urgentReplica) shareUrgent(string) bool { return true }
 
 func TestUrgentPartitionsComeFirstButNotAlways(t *testing.T) {
-	var turns shareTurns
+	var turns shareRoundRobin
 	results := []shareFetched{{}, {replica: urgentReplica{}}, {}}
 	for i := range results {
 		results[i].TopicPartition = cluster.TopicPartition{Partition: int32(i)}
 	}
 	var served [3]int
-	for range 2 * (urgentAnswers + 1) {
+	for range 2 * (maxUrgentResponses + 1) {
 		first := turns.order("g", results)[0]
-		turns.give("g", results[first].TopicPartition)
+		turns.noteServed("g", results[first].TopicPartition)
 		served[first]++
 	}
-	if served != [3]int{1, 2 * urgentAnswers, 1} {
+	if served != [3]int{1, 2 * maxUrgentResponses, 1} {
 		t.Errorf("the partitions were served %v times", served)
 	}
 }

@@ -14,8 +14,8 @@ import (
 	"balsa/server/share"
 )
 
-// reply encodes the answer and hands over the records. Acquired records are sent even if the client
-// exceeds its quota with them. It must pause afterwards.
+// reply encodes the response and hands over the records. Acquired records are sent even if the
+// client exceeds its quota with them. It must pause afterwards.
 func (f *shareFetching) reply(r *Request, throttle time.Duration) Reply {
 	resp := protocol.ShareFetchResponse{LockMillis: f.broker.shareLockMillis(f.group, f.lock)}
 	who := leaders{broker: f.broker, listener: r.Caller.Listener}
@@ -26,12 +26,12 @@ func (f *shareFetching) reply(r *Request, throttle time.Duration) Reply {
 		t := protocol.ShareFetchTopic{TopicID: topic[0].Topic}
 		for _, p := range topic {
 			f.addOutcomes(p, &who)
-			for _, code := range []int16{p.answer.ErrorCode, p.answer.AcknowledgeErrorCode} {
+			for _, code := range []int16{p.response.ErrorCode, p.response.AcknowledgeErrorCode} {
 				if code != 0 {
 					failed = append(failed, code)
 				}
 			}
-			t.Partitions = append(t.Partitions, p.answer)
+			t.Partitions = append(t.Partitions, p.response)
 			if n := int64(len(p.records)); n > 0 {
 				size += n
 				records = append(records, log.InMemory(p.records, f.memory.Release))
@@ -54,8 +54,8 @@ func (f *shareFetching) reply(r *Request, throttle time.Duration) Reply {
 	return Reply{Frame: frame, Cuts: cuts, Records: records, Throttle: throttle, errors: failed}
 }
 
-// named returns the partitions that the answer names, by topic: those with anything new, and those
-// with acknowledgements in the request, even if they are not in the session.
+// named returns the partitions that the response names, by topic: those with anything new, and
+// those with acknowledgements in the request, even if they are not in the session.
 func (f *shareFetching) named() [][]*shareFetched {
 	var topics [][]*shareFetched
 	at := make(map[cluster.TopicID]int)
@@ -68,25 +68,28 @@ func (f *shareFetching) named() [][]*shareFetched {
 		}
 		topics[i] = append(topics[i], p)
 	}
-	include := f.context.noteAnswer(f.results)
+	include := f.context.noteResponse(f.results)
 	answered := make(map[cluster.TopicPartition]bool, len(f.acks.partitions))
 	for i := range f.results {
 		p := &f.results[i]
 		_, acknowledged := f.acks.at[p.TopicPartition]
-		if include[i] || acknowledged || len(p.answer.Unsent) > 0 {
+		if include[i] || acknowledged || len(p.response.Unsent) > 0 {
 			add(p)
 			answered[p.TopicPartition] = acknowledged
 		}
 	}
 	for i := range f.acks.partitions {
 		if p := &f.acks.partitions[i]; !answered[p.TopicPartition] {
-			add(&shareFetched{TopicPartition: p.TopicPartition, topicID: p.topicID, answer: protocol.NewShareFetchPartition(p.Partition)})
+			add(&shareFetched{
+				TopicPartition: p.TopicPartition, topicID: p.topicID,
+				response: protocol.NewShareFetchPartition(p.Partition),
+			})
 		}
 	}
 	return topics
 }
 
-// noteUnsent names acquired records that the answer will lack. If the leader has just moved, this
+// noteUnsent names acquired records that the response will lack. If the leader has just moved, this
 // broker cannot return them. No session releases the records of a detached member, so the member
 // returns them at the next leader.
 func (f *shareFetching) noteUnsent(p *shareFetched) {
@@ -95,14 +98,16 @@ func (f *shareFetching) noteUnsent(p *shareFetched) {
 		return
 	}
 	for _, a := range d.Acquired() {
-		p.answer.Unsent = append(p.answer.Unsent, protocol.AcquiredRecords{FirstOffset: int64(a.First), LastOffset: int64(a.Last), DeliveryCount: a.DeliveryCount})
+		p.response.Unsent = append(p.response.Unsent, protocol.AcquiredRecords{
+			FirstOffset: int64(a.First), LastOffset: int64(a.Last), DeliveryCount: a.DeliveryCount,
+		})
 	}
 }
 
 // addOutcomes adds the outcome of the acknowledgements, and the current leader if it is another
 // broker.
 func (f *shareFetching) addOutcomes(p *shareFetched, who *leaders) {
-	a := &p.answer
+	a := &p.response
 	if i, acknowledged := f.acks.at[p.TopicPartition]; acknowledged {
 		ack := &f.acks.partitions[i]
 		a.AcknowledgeErrorCode, a.AcknowledgeErrorMessage = ack.code(), errorMessage(ack.err)
@@ -113,7 +118,7 @@ func (f *shareFetching) addOutcomes(p *shareFetched, who *leaders) {
 }
 
 // shareFetchError answers a ShareFetch that failed as a whole. If the limit of sessions is reached,
-// the answer is delayed by max.wait, as in Kafka, because the client retries at once.
+// the response is delayed by max.wait, as in Kafka, because the client retries at once.
 func (b *Broker) shareFetchError(r *Request, err error) Reply {
 	req, _ := r.Body.(*kmsg.ShareFetchRequest)
 	resp := newResponse[*kmsg.ShareFetchResponse](req)
