@@ -96,7 +96,8 @@ func (e *Engine) Acquire(args AcquireArgs) (*Delivery, error) {
 		return nil, err
 	}
 	a := acquisition{
-		engine: e, args: args, term: e.term, end: e.Log.ReadableEnd(s.config.ReadCommitted), lessonBytes: firstReadBytes,
+		engine: e, args: args, term: e.term, end: e.Log.ReadableEnd(s.config.ReadCommitted),
+		feeder: indexFeeder{nextBytes: firstReadBytes},
 		pieces: pieces{bytesLeft: args.MaxBytes, anySize: args.MinOne},
 	}
 	e.mu.Unlock()

@@ -7,27 +7,28 @@ import (
 	"balsa/server/share"
 )
 
-// begin returns an acquisition that has indexed and read all records, and has locked none.
+// begin returns an acquisition that has indexed and read all records, and has acquired none.
 func (f *fixture) begin(member string, limit int) *acquisition {
 	f.t.Helper()
 	f.engine.Tick()
 	a := &acquisition{engine: f.engine, args: args(member, limit), term: f.engine.term, end: f.log.ReadableEnd(false)}
 	a.args.MinBytes, a.pieces.bytesLeft = 2, 1<<20 // with MinBytes it reads for the response, not only for the index
 	a.pieces.reopen = a.reopen
-	f.step(a, true)
-	f.step(a, false)
+	f.step(a, indexing)
+	f.step(a, reading)
 	return a
 }
 
 // step makes the next decision of an acquisition, and the read that it asks for.
-func (f *fixture) step(a *acquisition, lesson bool) {
+func (f *fixture) step(a *acquisition, want acquisitionState) {
 	f.t.Helper()
 	next, err := a.decide()
-	if f.must(err); next.lesson != lesson {
+	if f.must(err); next.state != want {
 		f.t.Fatalf("the acquisition asks for %+v", next)
 	}
-	if lesson {
-		f.must(a.learn())
+	if want == indexing {
+		a.feeder.read(f.engine)
+		f.must(a.feeder.err)
 		return
 	}
 	_, err = a.read(&next)

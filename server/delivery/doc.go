@@ -10,12 +10,14 @@
 // replicated state (replicatedState). The leader also has a copy that is ahead of it
 // (sharePartition), and decides in that copy. A waiting fetch is a ShareFetch that found no records
 // (WaitingFetch). A lock keeps a record for the member that acquired it (Kafka's acquisition lock).
+// A piece is the batches of one read of the log. A group passes a record that its filter does not
+// want: the record is discarded without a delivery.
 //
 // # The life of a record
 //
 //   - The group's index is fed the record (index.go), when a fetch or the background reads it.
-//   - Acquire gives the record to a member. If a fetch waits while the record is produced, HandOff
-//     acquires it at once.
+//   - The index selects the record, and a fetch acquires it (acquisition.go). If a fetch waits
+//     while the record is produced, HandOff acquires it at once.
 //   - Acknowledge accepts, releases or rejects the record, or renews its lock.
 //   - If the lock ends first, a timer makes the record available again (timerFired).
 //   - If the record is given up, writeDeadLetters copies it to the dead-letter topic.
