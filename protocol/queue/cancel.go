@@ -13,7 +13,6 @@ import (
 	"github.com/twmb/franz-go/pkg/kmsg"
 
 	"balsa/internal/rules/kafkaerr"
-	"balsa/internal/timers"
 	"balsa/protocol"
 )
 
@@ -117,7 +116,7 @@ func (q *Queues) cancelFor(ctx context.Context, t topic, group string, at Place)
 		if errors.Is(err, kerr.InvalidRecordState) {
 			return lost, refusedCancel(err)
 		}
-		if err == nil || !Temporary(err) || time.Now().After(until) || !timers.Sleep(ctx, retryPause) {
+		if !awaitRetry(ctx, err, until) {
 			return lost, err
 		}
 		if errors.Is(err, kerr.UnknownTopicOrPartition) { // the partition was added, and no worker has come since

@@ -40,11 +40,17 @@ func (q *Queues) followLeader(ctx context.Context, t *topic, read func(context.C
 	defer cancel()
 	for until := time.Now().Add(leaderTimeout); ; {
 		err := read(ctx)
-		if err == nil || !Temporary(err) || time.Now().After(until) || !timers.Sleep(ctx, retryPause) {
+		if !awaitRetry(ctx, err, until) {
 			return err
 		}
 		if now, err := q.topic(ctx, t.name); err == nil && now.id == t.id {
 			*t = now
 		}
 	}
+}
+
+// awaitRetry waits for retryPause, and returns true if the caller should try again. It returns
+// false at once unless err is temporary and the deadline has not passed.
+func awaitRetry(ctx context.Context, err error, deadline time.Time) bool {
+	return err != nil && Temporary(err) && !time.Now().After(deadline) && timers.Sleep(ctx, retryPause)
 }

@@ -53,27 +53,37 @@ func (q *Queues) List(ctx context.Context) ([]Info, error) {
 	if err != nil {
 		return nil, err
 	}
-	groups, err := q.shareGroups(ctx)
-	if err != nil {
-		return nil, err
-	}
-	deadLetters, err := q.allDeadLetterTopics(ctx, groups)
-	if err != nil {
-		return nil, err
-	}
-	subscribed, err := q.subscribed(ctx, groups)
+	topo, err := q.topology(ctx)
 	if err != nil {
 		return nil, err
 	}
 	queues := []Info{}
 	for i := range topics {
 		t := &topics[i]
-		readers := groups.of(t.name)
+		readers := topo.groups.of(t.name)
 		queues = append(queues, Info{
 			Name: t.name, Partitions: len(t.partitions), Replicas: t.replicas(), Groups: readers,
-			DeadLetters: distinct(deadLetters, readers), Subscriptions: subscribed[t.name],
-			Paused: groups.pausedIn(t.name),
+			DeadLetters: distinct(topo.deadLetters, readers), Subscriptions: topo.subscribed[t.name],
+			Paused: topo.groups.pausedIn(t.name),
 		})
 	}
 	return queues, nil
+}
+
+// topology says how share groups connect the topics.
+type topology struct {
+	groups      shareGroups
+	deadLetters map[string]string   // topics, by group
+	subscribed  map[string][]string // topics, by queue
+}
+
+func (q *Queues) topology(ctx context.Context) (t topology, err error) {
+	if t.groups, err = q.shareGroups(ctx); err != nil {
+		return t, err
+	}
+	if t.deadLetters, err = q.allDeadLetterTopics(ctx, t.groups); err != nil {
+		return t, err
+	}
+	t.subscribed, err = q.subscribed(ctx, t.groups)
+	return t, err
 }

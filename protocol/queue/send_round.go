@@ -13,7 +13,6 @@ import (
 	"github.com/twmb/franz-go/pkg/kmsg"
 
 	"balsa/internal/rules/kafkaerr"
-	"balsa/internal/timers"
 	"balsa/log/batch"
 	"balsa/protocol"
 )
@@ -87,7 +86,7 @@ func (r *sendRound) retry(ctx context.Context, f func() error) error {
 		if errors.Is(err, kerr.KafkaStorageError) && time.Now().After(fullDisk) {
 			return err
 		}
-		if err == nil || !Temporary(err) || time.Now().After(r.until) || !timers.Sleep(ctx, retryPause) {
+		if !awaitRetry(ctx, err, r.until) {
 			return err
 		}
 	}

@@ -59,23 +59,12 @@ type PartitionStats struct {
 func (q *Queues) Stats(ctx context.Context, queues ...string) ([]Stats, error) {
 	everything := len(queues) == 0
 	if everything {
-		all, err := q.List(ctx)
-		if err != nil {
+		var err error
+		if queues, err = q.Names(ctx); err != nil {
 			return nil, err
 		}
-		for _, queue := range all {
-			queues = append(queues, queue.Name)
-		}
 	}
-	groups, err := q.shareGroups(ctx)
-	if err != nil {
-		return nil, err
-	}
-	deadLetters, err := q.allDeadLetterTopics(ctx, groups)
-	if err != nil {
-		return nil, err
-	}
-	subscribed, err := q.subscribed(ctx, groups)
+	topo, err := q.topology(ctx)
 	if err != nil {
 		return nil, err
 	}
@@ -84,30 +73,30 @@ func (q *Queues) Stats(ctx context.Context, queues ...string) ([]Stats, error) {
 		return nil, err
 	}
 	stats := []Stats{}
-	letters := newLetterCounts(q, groups, deadLetters)
+	letters := newLetterCounts(q, topo.groups, topo.deadLetters)
 	for _, queue := range queues {
 		t, ok := topics[queue]
 		if !ok { // deleted meanwhile
 			continue
 		}
-		readers := groups.of(queue)
+		readers := topo.groups.of(queue)
 		if len(readers) == 0 {
 			if _, err := q.describe(ctx, false, []string{queue}); kafkaerr.IsDenied(err) {
 				stats = append(stats, unknownStats(queue))
 			}
 		}
 		for _, group := range readers {
-			s := countStates(q.withNew(ctx, t, groups[group][queue]))
+			s := countStates(q.withNew(ctx, t, topo.groups[group][queue]))
 			s.Queue, s.Group, s.DeadLetters, s.OldestSeconds = queue, group, -1, -1
-			s.Paused = groups[group].paused(queue)
-			if topic, ok := deadLetters[group]; ok {
+			s.Paused = topo.groups[group].paused(queue)
+			if topic, ok := topo.deadLetters[group]; ok {
 				s.DeadLetterTopic, s.DeadLetters = topic, letters.of(ctx, queue, topic)
 			}
 			if oldest, ok := q.oldest(ctx, t, s.Partitions); ok {
 				s.OldestSeconds = time.Since(oldest).Seconds()
 			}
 			if group == queue {
-				q.addSubscriptions(ctx, &s, subscribed[queue], groups[group])
+				q.addSubscriptions(ctx, &s, topo.subscribed[queue], topo.groups[group])
 			}
 			q.addHoldUps(ctx, &s)
 			q.addReports(ctx, &s)

@@ -13,7 +13,6 @@ import (
 	"github.com/twmb/franz-go/pkg/kmsg"
 
 	"balsa/internal/rules/kafkaerr"
-	"balsa/internal/timers"
 	"balsa/protocol"
 )
 
@@ -307,7 +306,7 @@ func (q *Queues) offsets(ctx context.Context, t topic, timestamp int64) (map[int
 	}
 	for {
 		offsets, err := q.listOffsets(ctx, t, timestamp)
-		if err == nil || !Temporary(err) || time.Now().After(last) || !timers.Sleep(ctx, retryPause) {
+		if !awaitRetry(ctx, err, last) {
 			return offsets, err
 		}
 	}
