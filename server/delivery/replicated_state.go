@@ -176,6 +176,8 @@ func (r *replicatedState) latestEpoch(group string, shard int32) (latest share.E
 }
 
 // AppendTo appends the replicated state to b.
+//
+// Deprecated: use Stream.
 func (e *Engine) AppendTo(b []byte) []byte {
 	for piece := range e.Stream() {
 		b = append(b, piece...)
@@ -183,8 +185,9 @@ func (e *Engine) AppendTo(b []byte) []byte {
 	return b
 }
 
-// Stream returns the bytes of AppendTo in pieces, for the partition's snapshots. Each iteration
-// yields the state at the time of the call, and holds no lock. A piece is valid until the next.
+// Stream returns the encoded replicated state in pieces, for the partition's snapshots. Each
+// iteration yields the state at the time of the call, and holds no lock. A piece is valid until the
+// next.
 func (e *Engine) Stream() iter.Seq[[]byte] {
 	r := &e.replicated
 	r.mu.Lock()
@@ -206,7 +209,7 @@ type Snapshot struct {
 	deletions deletions
 }
 
-// DecodeSnapshot decodes what Engine.AppendTo has written. hasDeletions is false for a snapshot of
+// DecodeSnapshot decodes the bytes of Engine.Stream. hasDeletions is false for a snapshot of
 // an early version, which ends after the groups.
 func DecodeSnapshot(d *wire.Decoder, hasDeletions bool) (Snapshot, error) {
 	groups, err := decodeGroupStates(d)

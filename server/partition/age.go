@@ -9,6 +9,8 @@ import (
 
 // StoredAt returns the time of the first batch at or after an offset. In a queue that is when the
 // broker received it. ok is false if there is no such batch, or if it cannot be read at once.
+//
+// Deprecated: use delivery.Engine.DueSince for the age of a group's backlog.
 func (p *Partition) StoredAt(o log.Offset) (t time.Time, ok bool) {
 	s, _, err := p.read(max(o, p.logStartOffset()), p.highWatermark(), 1, true, false)
 	if err != nil {

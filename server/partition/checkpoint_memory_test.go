@@ -46,7 +46,7 @@ func TestCheckpointOfALargeWindow(t *testing.T) {
 		t.Errorf("%d of %d bytes are missing, and %d were allocated", len(rest), len(want), used)
 	}
 	f.must(m.Restore(want))
-	if !bytes.Equal(m.p.delivery.AppendTo(nil), state) {
+	if !bytes.Equal(deliveryState(m.p), state) {
 		t.Error("the restored window differs")
 	}
 }

@@ -348,7 +348,7 @@ func TestMachineRestoresVersion2(t *testing.T) {
 		t.Fatalf("%+v, %v", m.compaction, err)
 	}
 	end := len(state) - len(m.producers.appendTo(nil))
-	at := end - len(m.p.delivery.AppendTo(nil)) - len(wire.Append(nil, &m.compaction))
+	at := end - len(deliveryState(m.p)) - len(wire.Append(nil, &m.compaction))
 	old := append([]byte{2}, state[1:at]...)
 	old = append(old, state[end:]...)
 	if err := m.Restore(old); err != nil || m.compaction != (compaction{}) || m.p.highWatermark() != 2 {

@@ -3,11 +3,12 @@ package partition
 import (
 	"context"
 
+	"balsa/log/batch"
 	"balsa/server/delivery"
 	"balsa/server/share"
 )
 
-// The share groups of a partition are in package delivery. These are their former names.
+// These names stay for released programs. Package delivery replaces most of them.
 
 // ShareAcquire is delivery.AcquireArgs.
 //
@@ -144,4 +145,11 @@ func (w *Waiter) Withdraw() { w.shareFetch().Withdraw() }
 func (w *Waiter) shareFetch() *delivery.WaitingFetch {
 	w.shareOnce.Do(func() { w.share = delivery.NewWaitingFetch(w.c, w.minBytes) })
 	return w.share
+}
+
+// ProduceAs is ProduceFrom without the id of the client.
+//
+// Deprecated: use ProduceFrom.
+func (p *Partition) ProduceAs(b batch.Batch, v *Verification, mayWrite func(topic string) bool) (*Append, error) {
+	return p.ProduceFrom("", b, v, mayWrite)
 }

@@ -26,7 +26,7 @@ func TestMachineRestoresOldVersions(t *testing.T) {
 	f.want("acquired", f.receive("m", 2), "a/1", "b/1")
 	p := f.partition()
 	m := p.machine
-	state, all, groups := m.Snapshot(), p.Delivery().AppendTo(nil), groupStates(t, p)
+	state, all, groups := m.Snapshot(), deliveryState(p), groupStates(t, p)
 	end := len(state) - len(m.producers.appendTo(nil))
 	begin := end - len(all)
 	if !bytes.Equal(state[begin:end], all) || len(all) <= len(groups)+1 {
@@ -45,7 +45,7 @@ func TestMachineRestoresOldVersions(t *testing.T) {
 		if err := m.Restore(stored); err != nil || p.highWatermark() != 3 {
 			t.Fatalf("version %d: %v, high watermark %d", old.version, err, p.highWatermark())
 		}
-		if got := p.Delivery().AppendTo(nil); !bytes.Equal(got, old.want) {
+		if got := deliveryState(p); !bytes.Equal(got, old.want) {
 			t.Errorf("version %d: the share groups are %x, want %x", old.version, got, old.want)
 		}
 	}

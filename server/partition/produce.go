@@ -50,16 +50,12 @@ type Produced struct {
 // INVALID_TIMESTAMP, OUT_OF_ORDER_SEQUENCE_NUMBER, INVALID_PRODUCER_EPOCH, INVALID_TXN_STATE,
 // KAFKA_STORAGE_ERROR, and POLICY_VIOLATION at a limit of package bounds.
 func (p *Partition) Produce(b batch.Batch, v *Verification) (*Append, error) {
-	return p.ProduceAs(b, v, nil)
+	return p.ProduceFrom("", b, v, nil)
 }
 
-// ProduceAs is Produce for a client that may write only to some topics. It marks the records that
-// pose as dead letters of other topics. If mayWrite is nil, the client may write to all.
-func (p *Partition) ProduceAs(b batch.Batch, v *Verification, mayWrite func(topic string) bool) (*Append, error) {
-	return p.ProduceFrom("", b, v, mayWrite)
-}
-
-// ProduceFrom is ProduceAs with the id of the client, for warnings about its records.
+// ProduceFrom is Produce for a client that may write only to some topics. It marks the records that
+// pose as dead letters of other topics. If mayWrite is nil, the client may write to all. client is
+// its id, for warnings about its records.
 func (p *Partition) ProduceFrom(
 	client string, b batch.Batch, v *Verification, mayWrite func(topic string) bool,
 ) (*Append, error) {

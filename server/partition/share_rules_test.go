@@ -61,7 +61,7 @@ func (f *fixture) firstState() string {
 	if start, _, _ := f.partition().Offsets(); start > 0 {
 		return "deleted"
 	}
-	d := wire.Decoder{B: f.partition().Delivery().AppendTo(nil)}
+	d := wire.Decoder{B: deliveryState(f.partition())}
 	d.Uvarint()
 	d.Str()
 	window, _, err := share.Decode(d.B)

@@ -112,11 +112,19 @@ func (f *compactedQueue) exists(group string) bool {
 	return err == nil
 }
 
+// deliveryState returns the encoded replicated state of the share groups.
+func deliveryState(p *Partition) (b []byte) {
+	for piece := range p.delivery.Stream() {
+		b = append(b, piece...)
+	}
+	return b
+}
+
 // groupStates returns the replicated states of all groups. It leaves out the deletions of groups,
 // which follow the states, because replicas may differ there.
 func groupStates(t testing.TB, p *Partition) []byte {
 	t.Helper()
-	all := p.Delivery().AppendTo(nil)
+	all := deliveryState(p)
 	d := wire.Decoder{B: all}
 	for range d.Count(2) {
 		_ = d.Str()

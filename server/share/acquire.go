@@ -49,6 +49,8 @@ type AcquireArgs struct {
 	// order. Offsets between two batches do not exist and are discarded. A gap before the first
 	// batch or after the last one must be passed as a Batch with Skip. If the first batch begins
 	// above End, it was read for an earlier Leader, and nothing is acquired.
+	//
+	// Deprecated: pass each batch to Taking.Lock.
 	Batches []Batch
 }
 
@@ -282,6 +284,8 @@ func (a *acquiring) isolate(b Batch, delivered int16) bool {
 }
 
 // Isolates reports whether an acquisition must be the only one in its response.
+//
+// Deprecated: use Taking.Isolating.
 func (p Policy) Isolates(a Acquisition) bool { return p.isolation(a.DeliveryCount-1) > 0 }
 
 // isolation returns how often the batch size is halved for records with so many deliveries; 0: they

@@ -49,6 +49,8 @@ func (l *Leader) Delivered(a Acquisition) bool {
 func (l *Leader) Counts() Counts { return l.p.Counts() }
 
 // SetStart resets the window for an administrator (AlterShareGroupOffsets).
+//
+// Deprecated: use Partition.SetStart, and then NewLeader.
 func (l *Leader) SetStart(to Offset) Change {
 	c := Change{Reset: true, Start: to}
 	l.overdue.ranges = nil

@@ -139,6 +139,8 @@ type Counts struct {
 }
 
 // Undecided returns the number of records that are neither acknowledged nor given up.
+//
+// Deprecated: add up Available, Delayed and Acquired.
 func (c Counts) Undecided() int64 { return c.Available + c.Delayed + c.Acquired }
 
 // waiting returns the number of Available records, delayed ones included.
