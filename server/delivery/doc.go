@@ -36,5 +36,5 @@
 //
 // HandOff is the exception: it takes Engine.mu before sharePartition.acquiring. It only tries to
 // take the first three locks, and gives up if one of them is taken. So it cannot cause a deadlock,
-// and producers do not wait for fetches.
+// and producers do not wait for fetches. It also tries offer.mu while it holds waitingFetches.mu.
 package delivery
