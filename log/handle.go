@@ -151,17 +151,17 @@ func (f *lazyFile) closeIdle() {
 	f.used = false
 }
 
-// verdict is the result of detachIdle for a file.
-type verdict int
+// detachResult is the result of detachIdle for a file.
+type detachResult int
 
 const (
-	inUse    verdict = iota // it is in use, or was used since the last call
-	detached                // the caller releases it
-	setAside                // it stays open until an fsync, which calls closable
+	inUse    detachResult = iota // it is in use, or was used since the last call
+	detached                     // the caller releases it
+	setAside                     // it stays open until an fsync, which calls closable
 )
 
 // detachIdle takes the open file away unless it is needed. It never waits.
-func (f *lazyFile) detachIdle() (*handle, verdict) {
+func (f *lazyFile) detachIdle() (*handle, detachResult) {
 	if !f.mu.TryLock() {
 		return nil, inUse
 	}

@@ -128,13 +128,13 @@ func (o *OpenFiles) detachOne() *handle {
 		if front == nil {
 			return nil
 		}
-		h, verdict := front.Value.(*lazyFile).detachIdle()
-		if verdict == inUse {
+		h, result := front.Value.(*lazyFile).detachIdle()
+		if result == inUse {
 			o.idle.MoveToBack(front)
 			continue
 		}
 		o.idle.Remove(front)
-		if verdict == detached {
+		if result == detached {
 			return h
 		}
 	}
@@ -148,11 +148,11 @@ type disk struct {
 	files *OpenFiles
 }
 
-// descriptorPatience limits the wait for a descriptor. When a node starts or stops, thousands of
+// descriptorTimeout limits the wait for a descriptor. When a node starts or stops, thousands of
 // logs may need one at once, each for the time of a write or an fsync.
-const descriptorPatience = 10 * time.Second
+const descriptorTimeout = 10 * time.Second
 
-// retry calls open again while it fails for lack of descriptors, for at most descriptorPatience.
+// retry calls open again while it fails for lack of descriptors, for at most descriptorTimeout.
 func (d disk) retry(open func() error) error {
 	err := open()
 	if !noDescriptors(err) || d.files == nil {
@@ -161,8 +161,8 @@ func (d disk) retry(open func() error) error {
 	d.files.waiting.Add(1)
 	defer d.files.released() // wakes the next that waits
 	defer d.files.waiting.Add(-1)
-	patience := time.NewTimer(descriptorPatience)
-	defer patience.Stop()
+	timeout := time.NewTimer(descriptorTimeout)
+	defer timeout.Stop()
 	for {
 		closed := d.files.closeOne()
 		if err = open(); !noDescriptors(err) {
@@ -173,7 +173,7 @@ func (d disk) retry(open func() error) error {
 		}
 		select {
 		case <-d.files.freed:
-		case <-patience.C:
+		case <-timeout.C:
 			return err
 		}
 	}

@@ -53,7 +53,7 @@ func (l *Log) Tick(now time.Time) error {
 			return l.fail(err)
 		}
 	}
-	return l.rest(now)
+	return l.releaseIdle(now)
 }
 
 // rollByAge rolls the active segment when its first record is older than segment.ms.
@@ -73,9 +73,9 @@ func (l *Log) rollByAge() error {
 	return l.roll()
 }
 
-// rest frees what an idle log does not need: recent headers, preallocated space and files that were
+// releaseIdle frees what an idle log does not need: recent headers, preallocated space and files that were
 // not used lately. It also deletes the files of removed segments.
-func (l *Log) rest(now time.Time) error {
+func (l *Log) releaseIdle(now time.Time) error {
 	l.adminMu.Lock()
 	defer l.adminMu.Unlock()
 	err := errors.Join(l.deleteSegments(), l.cutWhenIdle(now))

@@ -209,7 +209,7 @@ func (f *FrameReader) body(size int, produce bool) (*Frame, error) {
 		frame.pool = f.pool
 	}
 	first := min(size, max(f.trusted, firstBuffer))
-	if err := f.claim(first); err != nil {
+	if err := f.reserve(first); err != nil {
 		return nil, err
 	}
 	frame.buf = frame.alloc(first)
@@ -228,7 +228,7 @@ func (f *FrameReader) body(size int, produce bool) (*Frame, error) {
 			return frame, nil
 		}
 		next := min(size, growthFactor*have)
-		if err := f.claim(next - have); err != nil {
+		if err := f.reserve(next - have); err != nil {
 			frame.Release()
 			return nil, err
 		}
@@ -241,7 +241,7 @@ func (f *FrameReader) body(size int, produce bool) (*Frame, error) {
 	}
 }
 
-func (f *FrameReader) claim(n int) error {
+func (f *FrameReader) reserve(n int) error {
 	if f.Claim == nil {
 		return nil
 	}

@@ -174,15 +174,15 @@ func FuzzFrames(f *testing.F) {
 	})
 }
 
-// A frame's memory is claimed before it is allocated, in steps that follow the bytes that have
+// A frame's memory is reserved before it is allocated, in steps that follow the bytes that have
 // arrived.
-func TestFrameClaims(t *testing.T) {
+func TestFrameReservations(t *testing.T) {
 	const size = 100_000
 	in := frameOf(kmsg.Produce, size)
 	f := NewFrameReader(bytes.NewReader(append(in, in...)), new(bytepool.Pool), 1<<20)
-	var claims []int
+	var reservations []int
 	f.Claim = func(n int) error {
-		claims = append(claims, n)
+		reservations = append(reservations, n)
 		return nil
 	}
 	frame, err := f.Next()
@@ -190,11 +190,11 @@ func TestFrameClaims(t *testing.T) {
 		t.Fatal(err)
 	}
 	sum := 0
-	for _, n := range claims {
+	for _, n := range reservations {
 		sum += n
 	}
-	if sum != len(frame.Bytes()) || len(claims) < 3 || claims[0] != firstBuffer {
-		t.Errorf("claims %v for %d bytes", claims, len(frame.Bytes()))
+	if sum != len(frame.Bytes()) || len(reservations) < 3 || reservations[0] != firstBuffer {
+		t.Errorf("claims %v for %d bytes", reservations, len(frame.Bytes()))
 	}
 	refused := errors.New("refused")
 	f.Claim = func(int) error { return refused }

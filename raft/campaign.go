@@ -9,35 +9,34 @@ import (
 )
 
 const (
-	// campaignStep is the time between two candidates for a group: each stands only if those before
+	// campaignStep is the time between two candidates for a group: each starts an election only if those before
 	// it did not win. A candidate that did not win waits for a round. The step doubles with
 	// each round, up to campaignStepMax, because on a slow disk an election takes seconds.
 	campaignStep    = 300 * time.Millisecond
 	campaignStepMax = 8 * campaignStep
 	// aliveCheck is how often a candidate checks for a living majority if no link comes up.
 	aliveCheck = time.Second
-	// yieldPatience bounds the time for which a campaign waits for other voters that make progress.
-	yieldPatience = time.Minute
-	// claimPatience bounds the wait for a voter that claims the election, if no client waits for
+	// yieldTimeout bounds the time for which a campaign waits for other voters that make progress.
+	yieldTimeout = time.Minute
+	// candidacyTimeout bounds the wait for a voter that has announced its candidacy, if no client waits for
 	// the group. That voter may have thousands of elections before it.
-	claimPatience = 10 * time.Minute
-	// wantedPatience bounds the time for which clients wait only because a voter's node has not
+	candidacyTimeout = 10 * time.Minute
+	// wantedTimeout bounds the time for which clients wait only because a voter's node has not
 	// opened its replica yet.
-	wantedPatience = 3 * time.Second
+	wantedTimeout = 3 * time.Second
 )
 
-// campaign is the attempts of a replica to be elected. It stands in its turn until the group has a
-// leader, or giveUp is over. All voters get a turn in each round, because a candidate that lacks
+// campaign is the attempts of a replica to be elected. They go on until the group has a leader, or timeout is over. The voters try one after another, by their electionRank. All try in each round, because a candidate that lacks
 // entries cannot win.
 //
 // A candidate ends the election before it and deposes a leader, even if it cannot win. Therefore
-// the other voters are asked first, see canvass.
+// the other voters are asked first, see preVote.
 type campaign struct {
-	group  *Group
-	voters []NodeID
-	turn   int
-	giveUp time.Duration
-	began  time.Time
+	group        *Group
+	voters       []NodeID
+	electionRank int
+	timeout      time.Duration
+	began        time.Time
 	// awaitsOpening makes the campaign wait for voters whose nodes are opening their replicas. It
 	// is not set after a leader's death: a majority can serve long before that node is back.
 	awaitsOpening bool
@@ -45,18 +44,17 @@ type campaign struct {
 	ctx    context.Context // ends with the campaign
 	cancel context.CancelFunc
 	wanted moment // since when clients wait for the group
-	// claim is set while the replica has the first turn and has not used it, or is about to stand,
-	// or stands. Other voters leave the election to it meanwhile, see Group.claims.
-	claim moment
-	// news ends a wait: the replica leads, or another voter has handed it the first turn.
+	// candidacy is set while the replica ranks first and has not tried yet, and just before and during its election. Pre-vote responses announce it. Other voters leave the election to it meanwhile, see Group.hasCandidacy.
+	candidacy moment
+	// news ends a wait: the replica leads, or another voter has handed it the first rank.
 	news chan struct{}
 }
 
-func (g *Group) newCampaign(voters []NodeID, turn int, giveUp time.Duration) *campaign {
-	c := &campaign{group: g, voters: voters, turn: turn, giveUp: giveUp, began: time.Now(), news: make(chan struct{}, 1)}
+func (g *Group) newCampaign(voters []NodeID, rank int, timeout time.Duration) *campaign {
+	c := &campaign{group: g, voters: voters, electionRank: rank, timeout: timeout, began: time.Now(), news: make(chan struct{}, 1)}
 	c.ctx, c.cancel = context.WithCancel(g.trans.ctx)
-	if turn == 0 {
-		c.claim.set()
+	if rank == 0 {
+		c.candidacy.set()
 	}
 	if g.plog == nil || g.disposable { // the cluster itself waits for the metadata and the coordinators
 		c.wanted.set()
@@ -80,8 +78,7 @@ func (c *campaign) end() {
 }
 
 // leaderKnown tells the replica's campaign, if it has one, that the group has a leader. If that is
-// another voter, the campaign ends now. Otherwise it might still wait when that leader dies, with a
-// turn that no longer fits those of the other survivors.
+// another voter, the campaign ends now. Otherwise it might still wait when that leader dies, with a rank that no longer fits those of the other survivors.
 func (g *Group) leaderKnown(leader NodeID) {
 	switch c := g.campaign.Load(); {
 	case c == nil:
@@ -94,9 +91,9 @@ func (g *Group) leaderKnown(leader NodeID) {
 
 func (c *campaign) run() {
 	defer c.end()
-	ctx, cancel := context.WithTimeout(c.ctx, c.giveUp)
+	ctx, cancel := context.WithTimeout(c.ctx, c.timeout)
 	defer cancel()
-	if !c.awaitMajority(ctx) || c.turn > 0 && !c.wait(ctx, time.Duration(c.turn)*campaignStep) {
+	if !c.awaitMajority(ctx) || c.electionRank > 0 && !c.wait(ctx, time.Duration(c.electionRank)*campaignStep) {
 		return
 	}
 	backoff := campaignStep
@@ -105,9 +102,9 @@ func (c *campaign) run() {
 		if outcome == yielded {
 			continue
 		}
-		c.claim.clear()
+		c.candidacy.clear()
 		step := campaignStep
-		if outcome == stood {
+		if outcome == contested {
 			step, backoff = backoff, min(2*backoff, campaignStepMax)
 		}
 		if c.over() || !c.wait(ctx, time.Duration(len(c.voters)-1)*campaignStep+step+c.tieBreak(step)) {
@@ -124,41 +121,41 @@ type outcome int
 
 const (
 	refrained outcome = iota // the replica could not win
-	yielded                  // it has given way to another voter or group, and keeps its turn
-	stood
+	yielded                  // it has given way to another voter or group, and keeps its rank
+	contested
 )
 
-// attempt waits until the node admits another election, and stands if the other voters agree. It
+// attempt waits until the node admits another election, and starts it if the pre-vote succeeds. It
 // returns when that election is decided.
 func (c *campaign) attempt() outcome {
 	elections := &c.group.host.elections
 	queue := elections.queueOf(c)
-	if !queue.enter(c.ctx, c) {
+	if !queue.acquire(c.ctx, c) {
 		return refrained
 	}
-	defer queue.leave()
+	defer queue.release()
 	for !c.over() {
-		if c.expectsClaim() {
+		if c.expectsCandidacy() {
 			return c.yield()
 		}
-		switch v := c.canvass(); {
-		case v.claimed, v.unopened && !c.claim.isSet():
-			elections.claimed.set()
+		switch v := c.preVote(); {
+		case v.defers, v.unopened && !c.candidacy.isSet():
+			elections.deferred.set()
 			return c.yield()
 		case v.unopened:
 			// The answer has waited for that replica, so ask again at once. The other node makes
-			// progress, so the campaigns that wait for this place keep their claims.
-			c.claim.set()
+			// progress, so the campaigns that wait for this slot keep their candidacies.
+			c.candidacy.set()
 			elections.awaited.set()
 			if queue.hasMoreUrgent(c) {
 				return yielded
 			}
-		case v.wins && !c.claim.isSet():
-			c.claim.set() // and ask again: another voter may have found the same at this moment
-		case v.wins && c.stand(v.term):
-			return stood
+		case v.wins && !c.candidacy.isSet():
+			c.candidacy.set() // and ask again: another voter may have found the same at this moment
+		case v.wins && c.runElection(v.term):
+			return contested
 		default:
-			if v.successor != NoNode && c.claim.isSet() {
+			if v.successor != NoNode && c.candidacy.isSet() {
 				c.handOver(v.successor)
 			}
 			return refrained
@@ -167,38 +164,37 @@ func (c *campaign) attempt() outcome {
 	return refrained
 }
 
-// expectsClaim reports whether another voter would probably claim this election, because one has
-// just claimed another. A busy node must not get a question about each of its groups.
-func (c *campaign) expectsClaim() bool {
-	claimed := &c.group.host.elections.claimed
-	return claimed.isSet() && !claimed.longAgo(campaignStep) && !c.claim.isSet() && !c.wanted.isSet() && c.honoursClaims()
+// expectsCandidacy reports whether another voter is probably a candidate in this group, because one has just been in another. A busy node must not get a pre-vote for each of its groups.
+func (c *campaign) expectsCandidacy() bool {
+	deferred := &c.group.host.elections.deferred
+	return deferred.isSet() && !deferred.longAgo(campaignStep) && !c.candidacy.isSet() && !c.wanted.isSet() && c.honoursCandidacies()
 }
 
-// patient reports whether the campaign still waits for other voters.
-func (c *campaign) patient() bool { return time.Since(c.began) < yieldPatience }
+// stillYields reports whether the campaign still waits for other voters.
+func (c *campaign) stillYields() bool { return time.Since(c.began) < yieldTimeout }
 
-// honoursClaims reports whether the campaign still leaves the election to a voter that claims it.
-func (c *campaign) honoursClaims() bool {
-	return c.patient() || !c.wanted.isSet() && time.Since(c.began) < claimPatience
+// honoursCandidacies reports whether the campaign still leaves the election to another candidate.
+func (c *campaign) honoursCandidacies() bool {
+	return c.stillYields() || !c.wanted.isSet() && time.Since(c.began) < candidacyTimeout
 }
 
-// yield gives another voter time for its election. The campaign keeps its place meanwhile, so that
+// yield gives another voter time for its election. The campaign keeps its slot meanwhile, so that
 // those behind it need not wake up.
 func (c *campaign) yield() outcome {
-	c.claim.clear()
+	c.candidacy.clear()
 	c.wait(c.ctx, campaignStep+c.tieBreak(campaignStep))
 	return yielded
 }
 
-// stand makes the replica stand in a term after the given one, and waits until the election is
-// decided. It returns false if the replica may not stand.
-func (c *campaign) stand(after uint64) bool {
+// runElection starts an election in a term after the given one, and waits until the election is
+// decided. It returns false if the replica may not be a candidate.
+func (c *campaign) runElection(after uint64) bool {
 	g := c.group
 	before, began := g.raft.CurrentTerm(), time.Now()
 	if !g.campaignAfter(after) {
 		return false
 	}
-	for c.wait(c.ctx, campaignStep) && time.Since(began) < electionPatience {
+	for c.wait(c.ctx, campaignStep) && time.Since(began) < voteTimeout {
 		if g.Leadership().Ready {
 			g.host.elections.progress.set()
 			break
@@ -210,7 +206,7 @@ func (c *campaign) stand(after uint64) bool {
 	return true
 }
 
-// lostElectionAfter reports whether the replica has stood in a later term than the given one, has
+// lostElectionAfter reports whether the replica has been a candidate in a later term than the given one, has
 // all answers, and does not lead.
 func (g *Group) lostElectionAfter(term uint64) bool {
 	begun := g.raft.CurrentTerm() > term && len(g.trans.requests) == 0
@@ -239,25 +235,25 @@ func (c *campaign) wake() {
 }
 
 // tieBreak returns less than half a step, and a different time on each voter. Two voters can have
-// the same turn if different events began their campaigns. With equal pauses they would yield to
+// the same rank if different events began their campaigns. With equal pauses they would yield to
 // each other, or end each other's elections, in every round.
 func (c *campaign) tieBreak(step time.Duration) time.Duration {
 	return step * time.Duration(slices.Index(c.voters, c.group.host.node)) / time.Duration(2*len(c.voters))
 }
 
 // awaitMajority waits until a majority of the voters is alive. It returns false if ctx ended first.
-// A long wait suspends the claim, because the other voters may have a majority without this one.
+// A long wait suspends the candidacy, because the other voters may have a majority without this one.
 func (c *campaign) awaitMajority(ctx context.Context) bool {
 	for {
 		linked := c.group.host.nextLink()
 		if c.group.majorityAlive(c.voters) {
-			if c.turn == 0 {
-				c.claim.set()
+			if c.electionRank == 0 {
+				c.candidacy.set()
 			}
 			return true
 		}
 		if time.Since(c.began) >= aliveCheck {
-			c.claim.clear()
+			c.candidacy.clear()
 		}
 		select {
 		case <-linked:

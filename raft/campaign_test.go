@@ -43,7 +43,7 @@ func TestCandidatesThatRefuseOneAnother(t *testing.T) {
 		stalled.clear()
 		behind.space.Store(uint32(SpaceAmple))
 
-		time.Sleep(2*quick.Heartbeat + seekInterval + seekGiveUp)
+		time.Sleep(2*quick.Heartbeat + seekInterval + seekTimeout)
 		synctest.Wait()
 		for _, n := range c.nodes {
 			if n != gone && n != behind && !n.group.Leadership().Ready {
@@ -66,30 +66,30 @@ func TestElectionsOnSlowDisks(t *testing.T) {
 			}
 			defer c.stop()
 			c.write("a", 3)
-			time.Sleep(campaignGiveUp) // the elections of the start are over
+			time.Sleep(campaignTimeout) // the elections of the start are over
 			c.leader().stop()
 			since := time.Now()
 			c.leader()
-			if took := time.Since(since); took > campaignGiveUp/2 {
+			if took := time.Since(since); took > campaignTimeout/2 {
 				t.Errorf("with %v for each term or vote, the next election took %v", delay, took)
 			}
 		})
 	}
 }
 
-// A restarted node and a node that sees a peer die count their turns differently. So both can have
-// the same turn at the same moment. They must not split the vote in every round.
-func TestCandidatesWithTheSameTurn(t *testing.T) {
+// A restarted node and a node that sees a peer die count their ranks differently. So both can have
+// the same rank at the same moment. They must not split the vote in every round.
+func TestCandidatesWithTheSameRank(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
-		c, _ := newBubbleCluster(t, 3, everyAppend, patient)
+		c, _ := newBubbleCluster(t, 3, everyAppend, noElections)
 		c.stop()
-		c.termDelay = votesTake // both stand before either asks for votes
+		c.termDelay = votesTake // both are candidates before either asks for votes
 		for _, n := range c.nodes {
 			n.start()
 		}
 		defer c.stop()
 		c.same(c.write("a", 3))
-		time.Sleep(campaignGiveUp) // the elections of the start are over
+		time.Sleep(campaignTimeout) // the elections of the start are over
 		dies := c.leader()
 		var survivors []*Group
 		for _, n := range c.nodes {
@@ -101,7 +101,7 @@ func TestCandidatesWithTheSameTurn(t *testing.T) {
 		dies.stop()
 		time.Sleep(aliveCheck)
 		for _, g := range survivors {
-			g.host.running.Go(func() { takeTurns(c, g, campaignGiveUp) })
+			g.host.running.Go(func() { campaignFirst(c, g, campaignTimeout) })
 		}
 		time.Sleep(15 * campaignStep) // three rounds
 		synctest.Wait()
@@ -127,7 +127,7 @@ func TestLeaderThatCannotAppendGivesWay(t *testing.T) {
 				c, faults := newBubbleCluster(t, 3, everyAppend, Timing{})
 				defer c.stop()
 				c.same(c.write("a", 3))
-				time.Sleep(campaignGiveUp) // the elections of the start are over
+				time.Sleep(campaignTimeout) // the elections of the start are over
 				former := c.leader()
 				faults[former.id-1].Inject(vfs.Fail(broken.op).On("*.log").With(broken.err))
 				proposeValue(former, "x")
@@ -148,7 +148,7 @@ func TestOnlyUpToDateReplicaLeadsAgain(t *testing.T) {
 		c, faults := newBubbleCluster(t, 3, everyAppend, Timing{})
 		defer c.stop()
 		c.same(c.write("a", 3))
-		time.Sleep(campaignGiveUp) // the elections of the start are over
+		time.Sleep(campaignTimeout) // the elections of the start are over
 		former := c.leader()
 		c.follower().stop()
 		behind := c.follower()
@@ -167,13 +167,13 @@ func TestOnlyUpToDateReplicaLeadsAgain(t *testing.T) {
 	})
 }
 
-// patient is a Timing with which no replica stands for election by itself during a test.
-var patient = Timing{Heartbeat: time.Hour, Election: time.Hour, Lease: time.Minute, Commit: 20 * time.Millisecond}
+// noElections is a Timing with which no replica starts an election by itself during a test.
+var noElections = Timing{Heartbeat: time.Hour, Election: time.Hour, Lease: time.Minute, Commit: 20 * time.Millisecond}
 
 // When a node dies, groups without a leader need an election, too, not only the groups that it led.
 func TestGroupsWithoutALeaderStandWhenANodeDies(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
-		c, _ := newBubbleCluster(t, 3, everyAppend, patient)
+		c, _ := newBubbleCluster(t, 3, everyAppend, noElections)
 		defer c.stop()
 		c.same(c.write("a", 3))
 		time.Sleep(10 * time.Second) // the elections of the start are over
@@ -197,7 +197,7 @@ func TestGroupsWithoutALeaderStandWhenANodeDies(t *testing.T) {
 // A candidate waits up to an election timeout for votes. Campaign must not wait for that.
 func TestCandidateStandsAgainAtOnce(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
-		c, _ := newBubbleCluster(t, 3, everyAppend, patient)
+		c, _ := newBubbleCluster(t, 3, everyAppend, noElections)
 		defer c.stop()
 		c.same(c.write("a", 3))
 		alone := c.follower()

@@ -30,7 +30,7 @@ func restartWithLaggards(t *testing.T, size int, laggards ...NodeID) *fleet {
 	return f
 }
 
-func TestVoterThatLacksEntriesHandsItsTurnOn(t *testing.T) {
+func TestVoterThatLacksEntriesHandsItsRankOn(t *testing.T) {
 	for _, size := range []int{3, 5} {
 		synctest.Test(t, func(t *testing.T) {
 			f := restartWithLaggards(t, size, 1)
@@ -43,7 +43,7 @@ func TestVoterThatLacksEntriesHandsItsTurnOn(t *testing.T) {
 	}
 }
 
-func TestVoterThatCanWinKeepsItsTurn(t *testing.T) {
+func TestVoterThatCanWinKeepsItsRank(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		f := restartWithLaggards(t, 3, 1, 3)
 		f.awaitLeaders(0, 1)
@@ -51,7 +51,7 @@ func TestVoterThatCanWinKeepsItsTurn(t *testing.T) {
 	})
 }
 
-func TestVotersWithTheSameLaterTurnDoNotSplitTheVote(t *testing.T) {
+func TestVotersWithTheSameLaterRankDoNotSplitTheVote(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		f := newFleet(t, 3, votesTake)
 		f.loseRequests(func(r lostRequest) bool {
@@ -63,7 +63,7 @@ func TestVotersWithTheSameLaterTurnDoNotSplitTheVote(t *testing.T) {
 		f.start()
 		f.openQuietly(1)
 		for _, id := range []NodeID{2, 3} {
-			f.nodes[id].group(0).newCampaign(f.ids(), 1, campaignGiveUp).start()
+			f.nodes[id].group(0).newCampaign(f.ids(), 1, campaignTimeout).start()
 		}
 		f.awaitLeaders(0, 1)
 		f.checkOnlyCandidate(f.leader(0).Leader)
@@ -83,7 +83,7 @@ func (f *fleet) checkOnlyCandidate(want NodeID) {
 }
 
 // The others reach the preferred leader, but it does not reach them.
-func TestVoterWithoutAMajorityGivesUpItsClaim(t *testing.T) {
+func TestVoterWithoutAMajorityGivesUpItsCandidacy(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		f := newFleet(t, 3, time.Millisecond)
 		f.loseRequests(func(r lostRequest) bool { return r.from == 1 })
@@ -100,11 +100,11 @@ func TestVoterWithoutAMajorityGivesUpItsClaim(t *testing.T) {
 func TestCampaignEndsWhenAnotherVoterLeads(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		f := newFleet(t, 3, time.Millisecond)
-		f.places = 1
+		f.slots = 1
 		f.start()
 		f.openQuietly(1)
 		waits := f.nodes[2].group(0)
-		waits.host.elections.later.enter(t.Context(), &campaign{})
+		waits.host.elections.later.acquire(t.Context(), &campaign{})
 		waits.CampaignIfLeaderless()
 		time.Sleep(2 * campaignStep)
 		f.nodes[1].group(0).Campaign()
@@ -135,7 +135,7 @@ func TestFailoverDoesNotWaitForAnOpeningNode(t *testing.T) {
 }
 
 // The voter that does not answer may be the leader.
-func TestVoterWaitsForALateStance(t *testing.T) {
+func TestVoterWaitsForALatePreVoteResponse(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		f := newFleet(t, 3, time.Millisecond)
 		f.loseRequests(func(r lostRequest) bool { return r.typ == frameCall && r.to == 3 })
@@ -144,8 +144,8 @@ func TestVoterWaitsForALateStance(t *testing.T) {
 		blockCampaigns(f.nodes[3].group(0))
 		blockCampaigns(f.nodes[2].group(0))
 		f.nodes[1].group(0).CampaignIfLeaderless()
-		if took := f.awaitLeaders(0, 1); took < yieldPatience-canvassPatience || took > yieldPatience+4*canvassPatience {
-			t.Errorf("the election took %v, want about %v", took, yieldPatience)
+		if took := f.awaitLeaders(0, 1); took < yieldTimeout-preVoteTimeout || took > yieldTimeout+4*preVoteTimeout {
+			t.Errorf("the election took %v, want about %v", took, yieldTimeout)
 		}
 	})
 }

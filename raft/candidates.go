@@ -6,7 +6,7 @@ import (
 	hraft "github.com/hashicorp/raft"
 )
 
-// errNoVoter refuses to stand for election. The library would stand, and could then lead a group in
+// errNoVoter refuses to start an election. The library would start it, and could then lead a group in
 // which it has no vote.
 var errNoVoter = errors.New("this replica is not a voter, as far as it knows")
 

@@ -6,16 +6,16 @@ import (
 	"time"
 )
 
-// complainEvery is how often the same problem with a connection is logged.
-const complainEvery = time.Minute
+// connWarningInterval is how often the same problem with a connection is logged.
+const connWarningInterval = time.Minute
 
-// complain logs a problem with the connection to an address. Nodes dial again several times a
+// warnConn logs a problem with the connection to an address. Nodes dial again several times a
 // second, so a line for each attempt would fill the log.
-func (h *Host) complain(now time.Time, message, address string, err error, attrs ...any) {
+func (h *Host) warnConn(now time.Time, message, address string, err error, attrs ...any) {
 	if op := (*net.OpError)(nil); errors.As(err, &op) && op.Err != nil {
 		err = op.Err // without the ports, which differ each time
 	}
-	skipped, due := h.complaints.Due(address+" "+err.Error(), now, complainEvery)
+	skipped, due := h.connWarnings.Due(address+" "+err.Error(), now, connWarningInterval)
 	if !due {
 		return
 	}

@@ -8,7 +8,7 @@ import (
 
 func TestConfirmLeadership(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
-		c, _ := newBubbleCluster(t, 3, everyAppend, patient)
+		c, _ := newBubbleCluster(t, 3, everyAppend, noElections)
 		defer c.stop()
 		c.same(c.write("a", 1))
 		leader, follower := c.leader(), c.follower()
@@ -31,7 +31,7 @@ func TestConfirmLeadership(t *testing.T) {
 
 func TestConfirmLeadershipAlone(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
-		c, _ := newBubbleCluster(t, 1, everyAppend, patient)
+		c, _ := newBubbleCluster(t, 1, everyAppend, noElections)
 		defer c.stop()
 		g := c.leader().group
 		if err := g.ConfirmLeadership(t.Context(), g.Leadership().Epoch); err != nil {
@@ -43,7 +43,7 @@ func TestConfirmLeadershipAlone(t *testing.T) {
 // A voter accepts a heartbeat of its own term, but not of an earlier one.
 func TestLaterTermConfirmsNothing(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
-		c, _ := newBubbleCluster(t, 3, everyAppend, patient)
+		c, _ := newBubbleCluster(t, 3, everyAppend, noElections)
 		defer c.stop()
 		c.same(c.write("a", 1))
 		g, voter := c.leader().group, c.follower().id

@@ -5,39 +5,38 @@ import (
 	"sync/atomic"
 )
 
-// elections admits the elections of a node at the pace at which they finish. If all groups stood at
-// once, each election would take longer than the others wait for it, and they would begin new ones.
+// elections admits the elections of a node at the pace at which they finish. If all groups started elections at once, each election would take longer than the others wait for it, and they would begin new ones.
 type elections struct {
-	// first is for replicas that claim their election, later for all others. A replica that waits
-	// for another voter keeps its place. So it must not take one from a candidate.
-	first, later places
-	metadata     places       // the metadata group never waits for partitions
-	opening      atomic.Int32 // calls of Host.Opening that have not ended
+	// first is for replicas with a candidacy, later for all others. A replica that waits
+	// for another voter keeps its slot. So it must not take one from a candidate.
+	first, later electionSemaphore
+	metadata     electionSemaphore // the metadata group never waits for partitions
+	opening      atomic.Int32      // calls of Host.Opening that have not ended
 	// progress is when this node last opened a replica, won an election, or began to open replicas.
 	progress moment
 	awaited  moment // when a campaign last waited for another node that makes progress
-	claimed  moment // when a campaign last had to leave its election to another voter
+	deferred moment // when a campaign last had to leave its election to another voter
 }
 
 // queueOf returns the queue in which a campaign waits for its next attempt.
-func (e *elections) queueOf(c *campaign) *places {
+func (e *elections) queueOf(c *campaign) *electionSemaphore {
 	switch {
 	case c.group.plog == nil:
 		return &e.metadata
-	case c.claim.isSet():
+	case c.candidacy.isSet():
 		return &e.first
 	}
 	return &e.later
 }
 
-// progressing reports whether the node gets on with its replicas and elections. Other voters wait
+// progressing reports whether the node makes progress with its replicas and elections. Other voters wait
 // only for such a node.
 func (e *elections) progressing() bool {
 	return e.progress.isSet() && !e.progress.longAgo(stallLimit)
 }
 
-// getsOn reports whether the queues of elections move, or wait for another node that is progressing.
-func (e *elections) getsOn() bool {
+// advancing reports whether the queues of elections move, or wait for another node that is progressing.
+func (e *elections) advancing() bool {
 	return e.progressing() || e.awaited.isSet() && !e.awaited.longAgo(stallLimit)
 }
 

@@ -19,7 +19,7 @@ const slowTerms = 100 * time.Millisecond
 func (f *fleet) checkElections(when string, groups int, want func(group int) (NodeID, log.Epoch)) {
 	f.t.Helper()
 	f.awaitLeaders(0, groups)
-	time.Sleep(seekGiveUp) // nobody deposes them
+	time.Sleep(seekTimeout) // nobody deposes them
 	var wrong []string
 	for group := range groups {
 		leader, epoch := want(group)
@@ -41,7 +41,7 @@ func TestManyGroupsNeedOneElectionEach(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		const groups = 300
 		f := newFleet(t, 3, slowTerms)
-		f.places = 32
+		f.slots = 32
 		f.start()
 		f.open(0, groups)
 		f.checkElections("after the creation", groups, f.preferred(1))
@@ -71,7 +71,7 @@ func TestElectionsWaitForANodeThatOpensLate(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		const groups = 64
 		f := newFleet(t, 3, slowTerms)
-		f.places = 8
+		f.slots = 8
 		f.start()
 		var wg sync.WaitGroup
 		wg.Go(func() { f.nodes[1].open(0, groups, 2*time.Second, (*Group).CampaignIfLeaderless) })
@@ -90,7 +90,7 @@ func TestWantedGroupComesFirst(t *testing.T) {
 			synctest.Test(t, func(t *testing.T) {
 				const groups, last = 30, 29
 				f := newFleet(t, 3, slowTerms)
-				f.places, f.voters = 2, func(int) []NodeID { return f.ids() }
+				f.slots, f.voters = 2, func(int) []NodeID { return f.ids() }
 				f.start()
 				f.openQuietly(groups)()
 				f.nodes[told].group(last).Hurry()
@@ -103,16 +103,16 @@ func TestWantedGroupComesFirst(t *testing.T) {
 	}
 }
 
-// Voters with later turns must not add to the load of the node that has the first.
-func TestBusyVoterGetsFewQuestions(t *testing.T) {
+// Voters with later ranks must not add to the load of the node that has the first.
+func TestBusyVoterGetsFewPreVotes(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		const groups = 10
 		f := newFleet(t, 2, time.Millisecond)
 		f.voters = func(int) []NodeID { return f.ids() }
-		var questions atomic.Int32
+		var preVotes atomic.Int32
 		f.loseRequests(func(r lostRequest) bool {
 			if r.typ == frameCall {
-				questions.Add(1)
+				preVotes.Add(1)
 			}
 			return false
 		})
@@ -120,12 +120,12 @@ func TestBusyVoterGetsFewQuestions(t *testing.T) {
 		f.openQuietly(groups)
 		for group := range groups {
 			busy := f.nodes[1].group(group)
-			busy.campaign.Store(busy.newCampaign(f.ids(), 0, 0)) // it claims, and never stands
+			busy.campaign.Store(busy.newCampaign(f.ids(), 0, 0)) // a candidacy without an election
 			f.nodes[2].group(group).CampaignIfLeaderless()
 			time.Sleep(time.Millisecond)
 		}
 		time.Sleep(campaignStep)
-		if got := questions.Load(); got != 1 {
+		if got := preVotes.Load(); got != 1 {
 			t.Errorf("it got %d questions about %d groups", got, groups)
 		}
 	})
@@ -142,8 +142,8 @@ func TestStuckNodeHoldsNobodyUpForLong(t *testing.T) {
 			f.nodes[1].hangs.Store(true)
 			campaign()
 		}},
-		// The wait ends within 0.5 s. Then the two others may claim an election at the same moment:
-		// both yield, and keep their places for a step.
+		// The wait ends within 0.5 s. Then the two others may announce a candidacy at the same moment:
+		// both yield, and keep their slots for a step.
 		"it opens no replica": {limit: stallLimit + 3*time.Second, begin: func(f *fleet) {
 			f.nodes[1].Opening()
 			f.nodes[2].open(0, groups, 0, (*Group).CampaignIfLeaderless)
@@ -153,7 +153,7 @@ func TestStuckNodeHoldsNobodyUpForLong(t *testing.T) {
 		t.Run(name, func(t *testing.T) {
 			synctest.Test(t, func(t *testing.T) {
 				f := newFleet(t, 3, time.Millisecond)
-				f.places, f.voters = 2, func(int) []NodeID { return f.ids() }
+				f.slots, f.voters = 2, func(int) []NodeID { return f.ids() }
 				f.start()
 				c.begin(f)
 				if took := f.awaitLeaders(0, groups); took > c.limit {
@@ -176,7 +176,7 @@ func (n *fleetNode) keepOpening() {
 }
 
 func TestWaitForAnOpeningNodeEnds(t *testing.T) {
-	for name, patience := range map[string]time.Duration{"unwanted": yieldPatience, "wanted": wantedPatience} {
+	for name, timeout := range map[string]time.Duration{"unwanted": yieldTimeout, "wanted": wantedTimeout} {
 		t.Run(name, func(t *testing.T) {
 			synctest.Test(t, func(t *testing.T) {
 				f := newFleet(t, 3, time.Millisecond)
@@ -187,8 +187,8 @@ func TestWaitForAnOpeningNodeEnds(t *testing.T) {
 				if name == "wanted" {
 					f.nodes[1].group(0).Hurry()
 				}
-				if took := f.awaitLeaders(0, 1); took < patience || took > patience+time.Second {
-					t.Errorf("the election took %v, want about %v", took, patience)
+				if took := f.awaitLeaders(0, 1); took < timeout || took > timeout+time.Second {
+					t.Errorf("the election took %v, want about %v", took, timeout)
 				}
 			})
 		})
@@ -197,11 +197,11 @@ func TestWaitForAnOpeningNodeEnds(t *testing.T) {
 
 // Node 3 opens the groups in another order. The open groups wait behind the others,
 // but stay with their preferred leader.
-func TestClaimsLastWhileTheQueueWaitsForAnOpeningNode(t *testing.T) {
+func TestCandidaciesLastWhileTheQueueWaitsForAnOpeningNode(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		const late, groups = 2, 6
 		f := newFleet(t, 3, time.Millisecond)
-		f.places, f.voters = late, func(int) []NodeID { return []NodeID{1, 2, 3} }
+		f.slots, f.voters = late, func(int) []NodeID { return []NodeID{1, 2, 3} }
 		f.start()
 		f.nodes[3].keepOpening()
 		f.nodes[1].open(0, late, 0, (*Group).CampaignIfLeaderless)
@@ -214,12 +214,12 @@ func TestClaimsLastWhileTheQueueWaitsForAnOpeningNode(t *testing.T) {
 	})
 }
 
-// All places are taken by groups that wait for node 4. Other groups do not need that node.
+// All slots are taken by groups that wait for node 4. Other groups do not need that node.
 func TestWaitForAnOpeningNodeHoldsUpNoOtherGroup(t *testing.T) {
 	const waiting, groups = 4, 12
 	start := func(t *testing.T) *fleet {
 		f := newFleet(t, 4, time.Millisecond)
-		f.places, f.voters = 2, func(group int) []NodeID {
+		f.slots, f.voters = 2, func(group int) []NodeID {
 			return [][]NodeID{{3, 1, 2}, {1, 2, 4}, {2, 1, 4}, {1, 2, 3}}[group/waiting]
 		}
 		f.start()
@@ -252,15 +252,15 @@ func TestWaitForAnOpeningNodeHoldsUpNoOtherGroup(t *testing.T) {
 	})
 }
 
-// The elections take longer than yieldPatience together, although all nodes get on with them.
+// The elections take longer than yieldTimeout together, although all nodes get on with them.
 func TestLongQueueOfElectionsKeepsItsOrder(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		const groups = 270
 		f := newFleet(t, 3, 250*time.Millisecond)
-		f.places = 1
+		f.slots = 1
 		f.start()
 		f.openQuietly(groups)()
-		time.Sleep(3 * yieldPatience)
+		time.Sleep(3 * yieldTimeout)
 		elsewhere := 0
 		for i := range groups {
 			if f.leader(i).Leader != f.voters(i)[0] {

@@ -26,7 +26,7 @@ func (g *Group) appendRefused() {
 	}
 }
 
-// callSuccessor asks an up-to-date voter to stand for election at once, because this replica has
+// callSuccessor asks an up-to-date voter to start an election at once, because this replica has
 // just lost its leadership to its disk. Without it the others would wait for a heartbeat timeout.
 func (g *Group) callSuccessor() {
 	for _, n := range g.Voters() {

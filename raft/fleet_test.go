@@ -26,7 +26,7 @@ type fleet struct {
 	// voters returns the voters of a group, the preferred leader first.
 	voters    func(group int) []NodeID
 	termDelay time.Duration // of each transaction of the term stores
-	places    int           // 0: electionPlaces
+	slots     int           // 0: electionSlots
 
 	lose atomic.Pointer[func(lostRequest) bool] // selects requests that never arrive
 }
@@ -106,7 +106,7 @@ func (n *fleetNode) start(id NodeID, l net.Listener) {
 	}
 	n.Host = h
 	n.transactions.Store(0)
-	h.elections.first.limit, h.elections.later.limit = f.places, f.places
+	h.elections.first.limit, h.elections.later.limit = f.slots, f.slots
 	h.stable.db.NoSync = true
 	h.stable.update = func(change func(*bbolt.Tx) error) error {
 		n.transactions.Add(1)
@@ -236,7 +236,7 @@ func (f *fleet) openQuietly(groups int) (campaign func()) {
 	f.openWith(0, groups, func(*Group) {})
 	return func() {
 		for group := range groups {
-			// The first voter begins last, or it might hand its turn to one that has no campaign yet.
+			// The first voter begins last, or it might hand its rank to one that has no campaign yet.
 			for _, id := range slices.Backward(f.voters(group)) {
 				f.nodes[id].group(group).CampaignIfLeaderless()
 			}
@@ -272,7 +272,7 @@ func (f *fleet) awaitLeaders(first, end int) time.Duration {
 	began := time.Now()
 	for group := first; group < end; group++ {
 		for !f.leader(group).Ready {
-			if time.Since(began) > 2*yieldPatience {
+			if time.Since(began) > 2*yieldTimeout {
 				f.t.Fatalf("group %d has no leader", group)
 			}
 			time.Sleep(10 * time.Millisecond)

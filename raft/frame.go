@@ -47,11 +47,11 @@ var errFrame = errors.New("malformed frame")
 type buffers = bytepool.Pool
 
 type frame struct {
-	typ   frameType
-	id    uint64
-	body  []byte      // from the pool
-	cost  int64       // taken from inbound.memory
-	claim *frameClaim // in the memory of all connections; nil: cost counts in inbound.own
+	typ         frameType
+	id          uint64
+	body        []byte            // from the pool
+	cost        int64             // taken from inbound.memory
+	reservation *frameReservation // in the memory of all connections; nil: cost counts in inbound.own
 }
 
 func putFrameHeader(b []byte, typ frameType, id uint64, bodyLen int) {

@@ -35,33 +35,33 @@ func (b frameBudgets) of(bytes int64) *frameBudget {
 	return b.large
 }
 
-// frameBudget bounds the memory of requests. A request claims all its bytes before they are read,
+// frameBudget bounds the memory of requests. A request reserves all its bytes before they are read,
 // so requests that wait hold nothing and cannot block each other. Safe for concurrent use.
 type frameBudget struct {
 	mu      sync.Mutex // guards the fields below
 	free    int64
-	held    map[*frameClaim]struct{}
-	waiting []*frameClaim // smallest first
-	looked  time.Time     // when dropLate last ran
+	held    map[*frameReservation]struct{}
+	waiting []*frameReservation // smallest first
+	looked  time.Time           // when dropLate last ran
 }
 
-// frameClaim is the memory of one request.
-type frameClaim struct {
+// frameReservation is the memory of one request.
+type frameReservation struct {
 	budget  *frameBudget
 	bytes   int64
 	nc      net.Conn
-	granted chan struct{} // closed when the claim is held; nil if it did not have to wait
+	granted chan struct{} // closed when the reservation is held; nil if it did not have to wait
 	due     time.Time     // see pressedGrace
 	arrived atomic.Bool   // the frame is complete
 }
 
 func newFrameBudget(bytes int64) *frameBudget {
-	return &frameBudget{free: bytes, held: map[*frameClaim]struct{}{}}
+	return &frameBudget{free: bytes, held: map[*frameReservation]struct{}{}}
 }
 
 // acquire waits for the memory of a frame that arrives on nc, or until ctx ends.
-func (b *frameBudget) acquire(ctx context.Context, bytes int64, nc net.Conn) (*frameClaim, error) {
-	c := &frameClaim{budget: b, bytes: bytes, nc: nc}
+func (b *frameBudget) acquire(ctx context.Context, bytes int64, nc net.Conn) (*frameReservation, error) {
+	c := &frameReservation{budget: b, bytes: bytes, nc: nc}
 	b.mu.Lock()
 	if bytes <= b.free {
 		b.hold(c)
@@ -69,7 +69,7 @@ func (b *frameBudget) acquire(ctx context.Context, bytes int64, nc net.Conn) (*f
 		return c, nil
 	}
 	c.granted = make(chan struct{})
-	at, _ := slices.BinarySearchFunc(b.waiting, bytes+1, func(w *frameClaim, n int64) int { return cmp.Compare(w.bytes, n) })
+	at, _ := slices.BinarySearchFunc(b.waiting, bytes+1, func(w *frameReservation, n int64) int { return cmp.Compare(w.bytes, n) })
 	b.waiting = slices.Insert(b.waiting, at, c)
 	b.mu.Unlock()
 	look := time.NewTicker(pressedGrace / 2)
@@ -87,20 +87,20 @@ func (b *frameBudget) acquire(ctx context.Context, bytes int64, nc net.Conn) (*f
 	}
 }
 
-// hold gives a claim its bytes. The caller holds b.mu.
-func (b *frameBudget) hold(c *frameClaim) {
+// hold gives a reservation its bytes. The caller holds b.mu.
+func (b *frameBudget) hold(c *frameReservation) {
 	b.free -= c.bytes
 	b.held[c] = struct{}{}
 	c.due = time.Now().Add(pressedGrace + time.Duration(c.bytes)*time.Second/pressedRate)
 }
 
 // release gives the memory back, or ends the wait for it.
-func (c *frameClaim) release() {
+func (c *frameReservation) release() {
 	b := c.budget
 	b.mu.Lock()
 	defer b.mu.Unlock()
 	if _, held := b.held[c]; !held {
-		b.waiting = slices.DeleteFunc(b.waiting, func(w *frameClaim) bool { return w == c })
+		b.waiting = slices.DeleteFunc(b.waiting, func(w *frameReservation) bool { return w == c })
 		return
 	}
 	delete(b.held, c)

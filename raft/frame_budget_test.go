@@ -19,7 +19,7 @@ func (c *testCluster) beginFrame(t *testing.T, size int) *conn {
 	return stranger
 }
 
-func (b *frameBudget) claims() (held, waiting int) {
+func (b *frameBudget) reservations() (held, waiting int) {
 	b.mu.Lock()
 	defer b.mu.Unlock()
 	return len(b.held), len(b.waiting)
@@ -32,7 +32,7 @@ func TestUnfinishedFramesShareALimit(t *testing.T) {
 		large := c.nodes[0].host.frames.large
 		for i, wantWaiting := range []int{0, 0, 1, 2} {
 			c.beginFrame(t, largeMemory/2)
-			if held, waiting := large.claims(); held != min(i+1, 2) || waiting != wantWaiting {
+			if held, waiting := large.reservations(); held != min(i+1, 2) || waiting != wantWaiting {
 				t.Errorf("of %d frames %d are read and %d wait", i+1, held, waiting)
 			}
 		}
@@ -54,7 +54,7 @@ func TestLateFramesMakeRoom(t *testing.T) {
 		complete.arrived.Store(true)
 		late := c.beginFrame(t, size)
 		time.Sleep(frameTimeout / 2)
-		if held, _ := common.claims(); held != 2 {
+		if held, _ := common.reservations(); held != 2 {
 			t.Errorf("%d frames hold memory while nobody waits", held)
 		}
 		began, node := time.Now(), c.connect(t)
@@ -67,7 +67,7 @@ func TestLateFramesMakeRoom(t *testing.T) {
 		}
 		complete.release()
 		synctest.Wait()
-		if held, waiting := common.claims(); held+waiting != 0 || common.free != commonMemory {
+		if held, waiting := common.reservations(); held+waiting != 0 || common.free != commonMemory {
 			t.Errorf("%d claims and %d free bytes at the end", held+waiting, common.free)
 		}
 	})

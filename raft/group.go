@@ -168,20 +168,20 @@ func (g *Group) TransferLeadership(ctx context.Context, to NodeID) error {
 	}
 	g.inflight.Release(inflightBytes)
 	// This wait ignores ctx: no proposal may be accepted here while the library refuses them.
-	within, cancel := context.WithTimeout(g.trans.ctx, transferPatience)
+	within, cancel := context.WithTimeout(g.trans.ctx, transferTimeout)
 	defer cancel()
 	err := g.await(within, g.raft.LeadershipTransferToServer(hraft.ServerID(to.server()), hraft.ServerAddress(to.server())))
 	if errors.Is(err, context.DeadlineExceeded) {
 		// The library would wait for the target forever. So this replica ends its leadership and
-		// stands for it again.
+		// campaigns for it again.
 		epoch := g.Leadership().Epoch
 		g.followNobody()
 		g.trans.campaign(g.raft, 0)
-		g.awaitLeaderAfter(epoch, transferPatience)
+		g.awaitLeaderAfter(epoch, transferTimeout)
 		return fmt.Errorf("hand group %s to node %d: %w", g.id, to, err)
 	}
 	// After a failed transfer the library refuses proposals until the target has answered, or
-	// electionPatience is over.
+	// voteTimeout is over.
 	for err != nil && g.raft.State() == hraft.Leader && errors.Is(g.await(g.trans.ctx, g.raft.Barrier(0)), ErrNotLeader) {
 		time.Sleep(transferPoll)
 	}
@@ -190,8 +190,8 @@ func (g *Group) TransferLeadership(ctx context.Context, to NodeID) error {
 
 // awaitLeaderAfter waits until this replica knows the leader of a later epoch. If that is itself, it
 // waits until it is ready.
-func (g *Group) awaitLeaderAfter(epoch log.Epoch, patience time.Duration) {
-	ctx, cancel := context.WithTimeout(g.trans.ctx, patience)
+func (g *Group) awaitLeaderAfter(epoch log.Epoch, timeout time.Duration) {
+	ctx, cancel := context.WithTimeout(g.trans.ctx, timeout)
 	defer cancel()
 	for l := g.Leadership(); l.Epoch <= epoch || l.Leader == NoNode || l.Leader == g.host.node && !l.Ready; l = g.Leadership() {
 		if !timers.Sleep(ctx, transferPoll) {
@@ -200,8 +200,8 @@ func (g *Group) awaitLeaderAfter(epoch log.Epoch, patience time.Duration) {
 	}
 }
 
-// transferPatience is how long the target of a transfer may take to win its election.
-const transferPatience = 3 * time.Second
+// transferTimeout is how long the target of a transfer may take to win its election.
+const transferTimeout = 3 * time.Second
 
 // transferPoll is the time between two checks whether the library accepts proposals again after a
 // failed transfer.

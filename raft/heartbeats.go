@@ -109,7 +109,7 @@ func (h *heartbeats) run(s *session, stop <-chan struct{}) {
 	var wg sync.WaitGroup
 	defer wg.Wait()
 	silent := false
-	var watch heldUp
+	var watch pauseDetector
 	var responses responseWatch
 	timing := h.peer.host.timing
 	for pause := time.Duration(0); ; pause -= interval {
@@ -119,10 +119,10 @@ func (h *heartbeats) run(s *session, stop <-chan struct{}) {
 			return
 		case <-ticker.C:
 		}
-		if responses.arrived(s, timing) && !silent && !h.lastAnswer.longAgo(probePatience) {
+		if responses.arrived(s, timing) && !silent && !h.lastAnswer.longAgo(probeTimeout) {
 			h.lastSign.set()
 		}
-		if watch.tick(interval, timing) && !silent && h.lastSign.longAgo(timing.silence()) {
+		if watch.observe(interval, timing) && !silent && h.lastSign.longAgo(timing.silence()) {
 			silent = true
 			s.conns[classControl].close()
 			h.lastSign.clear()

@@ -26,7 +26,7 @@ func TestPeerIsDeadOnlyIfItIsSilent(t *testing.T) {
 	}{
 		"it is silent": {func(lostRequest) bool { return true }, silence},
 		"it is late with heartbeats": {
-			func(r lostRequest) bool { return r.typ == frameHeartbeats && len(r.body) > 0 }, probePatience + silence,
+			func(r lostRequest) bool { return r.typ == frameHeartbeats && len(r.body) > 0 }, probeTimeout + silence,
 		},
 		"the connection for heartbeats is silent": {
 			func(r lostRequest) bool { return r.class == classControl }, 2 * silence,

@@ -19,11 +19,11 @@ func TestHeldUp(t *testing.T) {
 		"always very late": {[]int{3000, 3000, 3000, 3000, 3000}, "+-+-+"},
 	} {
 		synctest.Test(t, func(t *testing.T) {
-			var h heldUp
+			var h pauseDetector
 			judged := ""
 			for _, pause := range c.pauses {
 				time.Sleep(time.Duration(pause) * time.Millisecond)
-				judged += map[bool]string{true: "+", false: "-"}[h.tick(beatInterval, Timing{}.withDefaults())]
+				judged += map[bool]string{true: "+", false: "-"}[h.observe(beatInterval, Timing{}.withDefaults())]
 			}
 			if judged != c.judged {
 				t.Errorf("%s: %s, want %s", name, judged, c.judged)

@@ -54,29 +54,29 @@ type Service func(ctx context.Context, from NodeID, payload []byte) ([]byte, err
 
 // Host runs the Raft groups of one node. All methods are safe for concurrent use.
 type Host struct {
-	node        NodeID
-	logger      *slog.Logger
-	timing      Timing
-	dial        func(ctx context.Context, node NodeID, failed int) (net.Conn, error)
-	secure      func(ctx context.Context, nc net.Conn) (net.Conn, error) // may be nil
-	identify    func(nc net.Conn, node NodeID) error                     // may be nil
-	newcomers   newcomers
-	frames      frameBudgets
-	large       *largePositions
-	complaints  throttle.LogLines[string]
-	cluster     func() string
-	space       func() Space
-	lowPeers    atomic.Int32 // number of peers that reported less than SpaceAmple
-	incarnation uint64
-	draining    atomic.Bool
-	cutTime     atomic.Int64 // see PlanCut, in ns since 1970; 0: none
-	stable      *stableDB
-	pool        buffers
-	answers     sync.Pool // empty channels for answers of the library
-	events      leadershipEvents
-	throttle    rateLimiter
-	commits     histogram.Histogram
-	elections   elections
+	node         NodeID
+	logger       *slog.Logger
+	timing       Timing
+	dial         func(ctx context.Context, node NodeID, failed int) (net.Conn, error)
+	secure       func(ctx context.Context, nc net.Conn) (net.Conn, error) // may be nil
+	identify     func(nc net.Conn, node NodeID) error                     // may be nil
+	newcomers    newcomers
+	frames       frameBudgets
+	large        *largePositions
+	connWarnings throttle.LogLines[string]
+	cluster      func() string
+	space        func() Space
+	lowPeers     atomic.Int32 // number of peers that reported less than SpaceAmple
+	incarnation  uint64
+	draining     atomic.Bool
+	cutTime      atomic.Int64 // see PlanCut, in ns since 1970; 0: none
+	stable       *stableDB
+	pool         buffers
+	answers      sync.Pool // empty channels for answers of the library
+	events       leadershipEvents
+	throttle     rateLimiter
+	commits      histogram.Histogram
+	elections    elections
 
 	ctx      context.Context
 	cancel   context.CancelFunc
@@ -123,10 +123,10 @@ func NewHost(c HostConfig) (*Host, error) {
 	h.incarnation = binary.BigEndian.Uint64(nonce[:]) | 1
 	h.ctx, h.cancel = context.WithCancel(context.Background())
 	h.events.init(h)
-	h.services[leaderService] = h.serveLeader
+	h.services[preVoteService] = h.servePreVote
 	h.services[memberService] = h.serveMember
 	h.running.Go(func() { h.events.run(h.ctx) })
-	h.running.Go(func() { h.tick(h.ctx) })
+	h.running.Go(func() { h.maintain(h.ctx) })
 	h.running.Go(func() { h.seekLeaders(h.ctx) })
 	if h.listener != nil {
 		h.running.Go(h.accept)
@@ -256,7 +256,7 @@ func (h *Host) accept() {
 			continue
 		}
 		if !h.newcomers.add(nc) {
-			h.complain(time.Now(), "refused a connection to the peer port", hostOf(nc), errTooMany)
+			h.warnConn(time.Now(), "refused a connection to the peer port", hostOf(nc), errTooMany)
 			_ = nc.Close()
 			continue
 		}
@@ -267,7 +267,7 @@ func (h *Host) accept() {
 				if in.caller.from != NoNode {
 					peer = []any{"peer", in.caller.from}
 				}
-				h.complain(time.Now(), "peer connection ended", hostOf(nc), err, peer...)
+				h.warnConn(time.Now(), "peer connection ended", hostOf(nc), err, peer...)
 			}
 			_ = nc.Close()
 			h.newcomers.remove(nc)
@@ -292,8 +292,8 @@ func (h *Host) Accepts(node NodeID) bool {
 	return h.Alive(node) && !p.beats.draining.Load()
 }
 
-// tick saves the positions of groups that made progress, and takes out replicas whose log failed.
-func (h *Host) tick(ctx context.Context) {
+// maintain saves the positions of groups that made progress, and takes out replicas whose log failed.
+func (h *Host) maintain(ctx context.Context) {
 	timers.Every(ctx, time.Second, func() {
 		now := time.Now()
 		for _, g := range h.openGroups() {

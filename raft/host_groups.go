@@ -28,7 +28,7 @@ func (h *Host) openGroups() []*Group {
 }
 
 // awaitGroup returns a group, and waits up to patience for it to open.
-func (h *Host) awaitGroup(ctx context.Context, id GroupID, patience time.Duration) (*Group, error) {
+func (h *Host) awaitGroup(ctx context.Context, id GroupID, timeout time.Duration) (*Group, error) {
 	h.mu.Lock()
 	if g := h.groups[id]; g != nil {
 		h.mu.Unlock()
@@ -42,7 +42,7 @@ func (h *Host) awaitGroup(ctx context.Context, id GroupID, patience time.Duratio
 	a.waiters++
 	h.mu.Unlock()
 
-	timer := time.NewTimer(patience)
+	timer := time.NewTimer(timeout)
 	defer timer.Stop()
 	select {
 	case <-a.opened:

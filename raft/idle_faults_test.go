@@ -19,7 +19,7 @@ func idleGroup(t *testing.T) *fleet {
 	return f
 }
 
-// A follower stands, but nobody gets its requests for votes. Its term is later than the leader's, so
+// A follower starts an election, but nobody gets its requests for votes. Its term is later than the leader's, so
 // it refuses all heartbeats.
 func TestIdleLeaderLearnsOfALaterTerm(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {

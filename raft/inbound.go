@@ -265,7 +265,7 @@ func (g *Group) deliver(rpc hraft.RPC) (any, error) {
 	return nil, ErrClosed // a group that is closing may have a term that is not stored, see termKeeper
 }
 
-// isElection reports whether a request asks a replica to vote, or to stand for election.
+// isElection reports whether a request asks a replica to vote, or to start an election.
 func isElection(request any) bool {
 	switch request.(type) {
 	case *hraft.RequestVoteRequest, *hraft.RequestPreVoteRequest, *hraft.TimeoutNowRequest:

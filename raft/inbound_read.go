@@ -33,9 +33,9 @@ func (in *inbound) read(ctx context.Context, r *bufio.Reader) (frame, error) {
 		in.release(held)
 		return frame{}, err
 	}
-	f.cost, f.claim = held.cost, held.claim
-	if f.claim != nil {
-		f.claim.arrived.Store(true)
+	f.cost, f.reservation = held.cost, held.reservation
+	if f.reservation != nil {
+		f.reservation.arrived.Store(true)
 	}
 	return f, nil
 }
@@ -55,7 +55,7 @@ func (in *inbound) readWhole(r *bufio.Reader, size int64, late bool) (frame, err
 }
 
 // reserve waits until the connection and the node have memory for a request. The result has only a
-// cost and a claim.
+// cost and a reservation.
 func (in *inbound) reserve(ctx context.Context, cost int64) (held frame, err error) {
 	if err := in.memory.Acquire(ctx, cost); err != nil {
 		return frame{}, err
@@ -64,15 +64,15 @@ func (in *inbound) reserve(ctx context.Context, cost int64) (held frame, err err
 		in.own.Add(cost)
 		return frame{cost: cost}, nil
 	}
-	claim, err := in.host.frames.of(cost).acquire(ctx, cost, in.nc)
-	return frame{cost: cost, claim: claim}, err
+	reservation, err := in.host.frames.of(cost).acquire(ctx, cost, in.nc)
+	return frame{cost: cost, reservation: reservation}, err
 }
 
 // release undoes reserve.
 func (in *inbound) release(f frame) {
 	in.memory.Release(f.cost)
-	if f.claim != nil {
-		f.claim.release()
+	if f.reservation != nil {
+		f.reservation.release()
 	} else {
 		in.own.Add(-f.cost)
 	}

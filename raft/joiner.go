@@ -27,7 +27,7 @@ var errJoining = errors.New("this replica is joining the group and has no vote y
 // A vote is safe only if the replica remembers two things: which entries it acknowledged, and for
 // whom it voted. A replica that starts with nothing has forgotten both. Its node may be new, may
 // have lost its disk, or may have held the group before and been removed from it. So the replica
-// joins: it neither votes nor stands for election until a leader has admitted it, and it has stored
+// joins: it neither votes nor starts an election until a leader has admitted it, and it has stored
 // everything that was committed before. This holds whatever membership the entries say that it
 // receives. docs/adr/0006-membership.md has the proof.
 //
@@ -113,7 +113,7 @@ func (j *joiner) admit(incarnation uint64, a admission) error {
 }
 
 // votingGuard is a group's hraft.StableStore. While the replica joins, it refuses to store a vote.
-// The library then neither grants a vote nor stands for election.
+// The library then neither grants a vote nor starts an election.
 type votingGuard struct {
 	hraft.StableStore
 	joiner *joiner

@@ -67,7 +67,7 @@ func TestLaggardElectsNewVoter(t *testing.T) {
 	}
 }
 
-// A replica that does not know of its own promotion votes, but does not stand.
+// A replica that does not know of its own promotion votes, but starts no election.
 func TestLaggardDoesNotKnowItsPromotion(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		c := bubbleWithJoiner(t)
@@ -104,7 +104,7 @@ func TestVoteForUnknownCandidate(t *testing.T) {
 						c.nodes[0].stop()
 						c.nodes[2].stop()
 					}
-					time.Sleep(campaignGiveUp)
+					time.Sleep(campaignTimeout)
 					voter := c.nodes[1].group
 					term, end := voter.raft.CurrentTerm(), voter.logEnd()
 					v := vote{term: term + 1, lastTerm: end.term, lastIndex: end.index, transfer: true}

@@ -20,8 +20,8 @@ import (
 const (
 	// maxPosition is the largest state that a checkpoint can hold.
 	maxPosition = math.MaxUint32
-	// partPatience is how long collected parts are kept without a further one.
-	partPatience = time.Minute
+	// partTimeout is how long collected parts are kept without a further one.
+	partTimeout = time.Minute
 )
 
 // largePositions has a node's limits for large positions.
@@ -121,9 +121,9 @@ func (c *partCollector) add(p *positionPart) error {
 	}
 	c.group, c.parts, c.bytes = p.group, append(c.parts, slices.Clone(p.bytes)), c.bytes+int64(len(p.bytes))
 	if c.timer == nil {
-		c.timer = time.AfterFunc(partPatience, func() { c.drop() })
+		c.timer = time.AfterFunc(partTimeout, func() { c.drop() })
 	}
-	c.timer.Reset(partPatience)
+	c.timer.Reset(partTimeout)
 	return nil
 }
 

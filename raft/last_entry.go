@@ -15,7 +15,7 @@ import (
 // The library caches the index and term of the last entry, and updates them only after a successful
 // append. It forgets that when a snapshot resets the log (raft.go, installSnapshot), and when the
 // replacements of removed entries cannot be stored (appendEntries). It would then refuse the
-// leader's entries or confirm entries that are gone. It would also vote, stand for election and
+// leader's entries or confirm entries that are gone. It would also vote, start an election and
 // number its own entries by a log that no longer exists.
 //
 // No method sets the cache, and the library does not ask the log store for its last entry. So the

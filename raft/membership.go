@@ -128,9 +128,9 @@ func (g *Group) Progress() []Progress {
 // CommitIndex returns the last entry that this replica knows to be committed.
 func (g *Group) CommitIndex() log.Index { return log.Index(g.raft.CommitIndex()) }
 
-// changePatience bounds the wait for the library to accept a change of membership. It accepts one
+// changeTimeout bounds the wait for the library to accept a change of membership. It accepts one
 // at a time, and none before the leader has committed an entry of its own term.
-const changePatience = 5 * time.Second
+const changeTimeout = 5 * time.Second
 
 // change asks the library for a change of members, and waits until it is committed.
 func (g *Group) change(ctx context.Context, ask func() hraft.IndexFuture) error {
@@ -149,7 +149,7 @@ func (g *Group) addLearner(ctx context.Context, node NodeID) error {
 	}
 	g.trans.forget(node)
 	id, address := hraft.ServerID(node.server()), hraft.ServerAddress(node.server())
-	add := func() hraft.IndexFuture { return g.raft.AddNonvoter(id, address, 0, changePatience) }
+	add := func() hraft.IndexFuture { return g.raft.AddNonvoter(id, address, 0, changeTimeout) }
 	if err := g.change(ctx, add); err != nil {
 		return fmt.Errorf("add learner %d to group %s: %w", node, g.id, err)
 	}
@@ -167,11 +167,11 @@ func (g *Group) promote(ctx context.Context, node NodeID) error {
 	}
 	id, address := hraft.ServerID(node.server()), hraft.ServerAddress(node.server())
 	add := func() hraft.IndexFuture {
-		promotion := g.raft.AddVoter(id, address, 0, changePatience)
+		promotion := g.raft.AddVoter(id, address, 0, changeTimeout)
 		// The library sends the promotion before it counts node as a voter, so it may miss node's
 		// acknowledgement. If another voter is down, only a later entry can then commit the
 		// promotion, and an idle group has none.
-		g.raft.Barrier(changePatience)
+		g.raft.Barrier(changeTimeout)
 		return promotion
 	}
 	if err := g.change(ctx, add); err != nil {
@@ -191,7 +191,7 @@ func (g *Group) remove(ctx context.Context, node NodeID) error {
 	if member, _ := g.isMember(node); !member {
 		return nil
 	}
-	remove := func() hraft.IndexFuture { return g.raft.RemoveServer(hraft.ServerID(node.server()), 0, changePatience) }
+	remove := func() hraft.IndexFuture { return g.raft.RemoveServer(hraft.ServerID(node.server()), 0, changeTimeout) }
 	if err := g.change(ctx, remove); err != nil {
 		return fmt.Errorf("remove node %d from group %s: %w", node, g.id, err)
 	}
@@ -206,7 +206,7 @@ func (g *Group) proven(ctx context.Context) (log.Index, uint64, error) {
 	if l.Leader != g.host.node || !l.Ready {
 		return 0, 0, ErrNotLeader
 	}
-	if err := g.await(ctx, g.raft.Barrier(changePatience)); err != nil {
+	if err := g.await(ctx, g.raft.Barrier(changeTimeout)); err != nil {
 		return 0, 0, fmt.Errorf("prove leadership of group %s: %w", g.id, err)
 	}
 	// The epoch was read first. If this node has been elected again since, the epoch is too low,

@@ -186,7 +186,7 @@ func TestLeaderIsNotRemoved(t *testing.T) {
 	}
 }
 
-// A removed replica that does not know of its removal may stand for election. The group must keep
+// A removed replica that does not know of its removal may start an election. The group must keep
 // its leader and term.
 func TestRemovedReplicaDoesNotDisturb(t *testing.T) {
 	c := newGrowingCluster(t, 4, 4, everyAppend)

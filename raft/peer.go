@@ -187,7 +187,7 @@ func (p *peer) dial(ctx context.Context, class uint8, failed int) (*conn, uint64
 	}
 	c, incarnation, err := p.greet(nc, class)
 	if err != nil {
-		p.host.complain(time.Now(), "could not greet a peer", nc.RemoteAddr().String(), err, "peer", p.node)
+		p.host.warnConn(time.Now(), "could not greet a peer", nc.RemoteAddr().String(), err, "peer", p.node)
 		return nil, 0, errors.Join(err, nc.Close())
 	}
 	return c, incarnation, nil

@@ -7,11 +7,11 @@ import (
 	"sync"
 )
 
-// electionPlaces is how many elections a node runs at once in each queue. They share fsyncs and
+// electionSlots is how many elections a node runs at once in each queue. They share fsyncs and
 // frames, so more would not finish sooner.
-const electionPlaces = 128
+const electionSlots = 128
 
-// urgency orders the campaigns that wait for a place. The lowest comes first.
+// urgency orders the campaigns that wait for a slot. The lowest comes first.
 type urgency int
 
 const (
@@ -31,10 +31,10 @@ func (c *campaign) urgency() urgency {
 	return leaderMissing
 }
 
-// places lets a limited number of campaigns go on at once. The others wait in the order of their
+// electionSemaphore lets a limited number of campaigns go on at once. The others wait in the order of their
 // urgency, and then of their arrival. The zero value is ready.
-type places struct {
-	limit int // 0: electionPlaces
+type electionSemaphore struct {
+	limit int // 0: electionSlots
 
 	mu      sync.Mutex // guards the fields below
 	taken   int
@@ -42,60 +42,60 @@ type places struct {
 	waiting map[*campaign]waiter
 }
 
-// waiter is a campaign that waits for a place.
+// waiter is a campaign that waits for a slot.
 type waiter struct {
 	queue    *list.List
 	element  *list.Element
 	admitted chan struct{}
 }
 
-// enter waits for a place. If it returns true, the caller must call leave. It returns false if ctx
+// acquire waits for a slot. If it returns true, the caller must call release. It returns false if ctx
 // has ended.
-func (p *places) enter(ctx context.Context, c *campaign) bool {
-	p.mu.Lock()
-	if p.taken < cmp.Or(p.limit, electionPlaces) {
-		p.taken++
-		p.mu.Unlock()
+func (s *electionSemaphore) acquire(ctx context.Context, c *campaign) bool {
+	s.mu.Lock()
+	if s.taken < cmp.Or(s.limit, electionSlots) {
+		s.taken++
+		s.mu.Unlock()
 		return true
 	}
 	admitted := make(chan struct{})
-	p.enqueue(c, admitted)
-	p.mu.Unlock()
+	s.enqueue(c, admitted)
+	s.mu.Unlock()
 	select {
 	case <-admitted:
 		return true
 	case <-ctx.Done():
 	}
-	p.mu.Lock()
-	waits := p.dequeue(c) != nil
-	p.mu.Unlock()
+	s.mu.Lock()
+	waits := s.dequeue(c) != nil
+	s.mu.Unlock()
 	if !waits {
-		p.leave()
+		s.release()
 	}
 	return false
 }
 
-// leave gives a place to the next campaign.
-func (p *places) leave() {
-	p.mu.Lock()
-	defer p.mu.Unlock()
+// release gives a slot to the next campaign.
+func (s *electionSemaphore) release() {
+	s.mu.Lock()
+	defer s.mu.Unlock()
 	for u := range urgencies {
-		if front := p.queues[u].Front(); front != nil {
+		if front := s.queues[u].Front(); front != nil {
 			next, _ := front.Value.(*campaign)
-			close(p.dequeue(next))
+			close(s.dequeue(next))
 			return
 		}
 	}
-	p.taken--
-	p.waiting = nil // a map does not shrink
+	s.taken--
+	s.waiting = nil // a map does not shrink
 }
 
-// hasMoreUrgent reports whether a more urgent campaign than c waits for a place.
-func (p *places) hasMoreUrgent(c *campaign) bool {
-	p.mu.Lock()
-	defer p.mu.Unlock()
+// hasMoreUrgent reports whether a more urgent campaign than c waits for a slot.
+func (s *electionSemaphore) hasMoreUrgent(c *campaign) bool {
+	s.mu.Lock()
+	defer s.mu.Unlock()
 	for u := range c.urgency() {
-		if p.queues[u].Len() > 0 {
+		if s.queues[u].Len() > 0 {
 			return true
 		}
 	}
@@ -103,31 +103,31 @@ func (p *places) hasMoreUrgent(c *campaign) bool {
 }
 
 // hurry moves a campaign that is wanted now ahead of all unwanted campaigns.
-func (p *places) hurry(c *campaign) {
-	p.mu.Lock()
-	defer p.mu.Unlock()
-	if admitted := p.dequeue(c); admitted != nil {
-		p.enqueue(c, admitted)
+func (s *electionSemaphore) hurry(c *campaign) {
+	s.mu.Lock()
+	defer s.mu.Unlock()
+	if admitted := s.dequeue(c); admitted != nil {
+		s.enqueue(c, admitted)
 	}
 }
 
 // enqueue makes c wait. The caller holds mu.
-func (p *places) enqueue(c *campaign, admitted chan struct{}) {
-	queue := &p.queues[c.urgency()]
-	if p.waiting == nil {
-		p.waiting = map[*campaign]waiter{}
+func (s *electionSemaphore) enqueue(c *campaign, admitted chan struct{}) {
+	queue := &s.queues[c.urgency()]
+	if s.waiting == nil {
+		s.waiting = map[*campaign]waiter{}
 	}
-	p.waiting[c] = waiter{queue, queue.PushBack(c), admitted}
+	s.waiting[c] = waiter{queue, queue.PushBack(c), admitted}
 }
 
 // dequeue removes c, and returns the channel that admits it; nil if c does not wait. The caller
 // holds mu.
-func (p *places) dequeue(c *campaign) chan struct{} {
-	w, waits := p.waiting[c]
+func (s *electionSemaphore) dequeue(c *campaign) chan struct{} {
+	w, waits := s.waiting[c]
 	if !waits {
 		return nil
 	}
 	w.queue.Remove(w.element)
-	delete(p.waiting, c)
+	delete(s.waiting, c)
 	return w.admitted
 }

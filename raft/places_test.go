@@ -6,42 +6,42 @@ import (
 	"testing/synctest"
 )
 
-// fullPlaces returns places that are all taken.
-func fullPlaces(t *testing.T) *places {
+// fullSemaphore returns places that are all taken.
+func fullSemaphore(t *testing.T) *electionSemaphore {
 	t.Helper()
-	p := &places{}
-	for range electionPlaces {
-		if !p.enter(t.Context(), &campaign{}) {
+	s := &electionSemaphore{}
+	for range electionSlots {
+		if !s.acquire(t.Context(), &campaign{}) {
 			t.Fatal("a free place was refused")
 		}
 	}
-	return p
+	return s
 }
 
-func TestPlacesAdmitByUrgencyAndArrival(t *testing.T) {
+func TestSemaphoreAdmitsByUrgencyAndArrival(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
-		p := fullPlaces(t)
+		s := fullSemaphore(t)
 		campaigns := map[rune]*campaign{'a': {awaitsOpening: true}, 'b': {}, 'c': {}, 'd': {}, 'e': {awaitsOpening: true}}
 		campaigns['d'].wanted.set()
 		admitted := make(chan rune, len(campaigns))
 		for _, name := range "abcde" {
 			go func() {
-				if p.enter(t.Context(), campaigns[name]) {
+				if s.acquire(t.Context(), campaigns[name]) {
 					admitted <- name
 				}
 			}()
 			synctest.Wait()
 		}
 		campaigns['e'].wanted.set()
-		p.hurry(campaigns['e'])
-		if !p.hasMoreUrgent(&campaign{}) || p.hasMoreUrgent(campaigns['d']) {
+		s.hurry(campaigns['e'])
+		if !s.hasMoreUrgent(&campaign{}) || s.hasMoreUrgent(campaigns['d']) {
 			t.Error("only wanted campaigns are more urgent than a failover")
 		}
 		for _, want := range "debca" {
 			if synctest.Wait(); len(admitted) > 0 {
 				t.Fatalf("%c was admitted beyond the limit", <-admitted)
 			}
-			p.leave()
+			s.release()
 			if got := <-admitted; got != want {
 				t.Errorf("admitted %c, want %c", got, want)
 			}
@@ -50,26 +50,26 @@ func TestPlacesAdmitByUrgencyAndArrival(t *testing.T) {
 }
 
 // A campaign may end while it waits, or at the moment of its admission.
-func TestPlacesOfEndedCampaignsAreFree(t *testing.T) {
+func TestSlotsOfEndedCampaignsAreFree(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
-		p := fullPlaces(t)
-		for i := range electionPlaces {
+		s := fullSemaphore(t)
+		for i := range electionSlots {
 			ctx, cancel := context.WithCancel(t.Context())
 			go func() {
-				if p.enter(ctx, &campaign{}) {
-					p.leave()
+				if s.acquire(ctx, &campaign{}) {
+					s.release()
 				}
 			}()
 			synctest.Wait()
 			if cancel(); i%2 == 0 {
 				synctest.Wait()
 			}
-			p.leave()
+			s.release()
 			synctest.Wait()
-			if p.taken != electionPlaces-1 || len(p.waiting) != 0 {
-				t.Fatalf("%d places are taken, and %d campaigns wait", p.taken, len(p.waiting))
+			if s.taken != electionSlots-1 || len(s.waiting) != 0 {
+				t.Fatalf("%d places are taken, and %d campaigns wait", s.taken, len(s.waiting))
 			}
-			p.enter(t.Context(), &campaign{})
+			s.acquire(t.Context(), &campaign{})
 		}
 	})
 }

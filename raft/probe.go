@@ -9,9 +9,9 @@ import (
 const (
 	// probeEvery is the pause between two probes of a connection for appends and calls.
 	probeEvery = 2 * time.Second
-	// probePatience is how long such a connection may be without any response after a probe. The
+	// probeTimeout is how long such a connection may be without any response after a probe. The
 	// requests before the probe get the time that they need at frameRate in addition.
-	probePatience = writeTimeout
+	probeTimeout = writeTimeout
 )
 
 // probe closes the connection if it falls silent, and returns when it is closed. A firewall may drop
@@ -30,7 +30,7 @@ func (c *conn) probe() {
 		case <-pause.C:
 		}
 		before := c.responses.Load()
-		ctx, cancel := context.WithTimeout(context.Background(), probePatience+time.Duration(c.unanswered.Load()/frameRate)*time.Second)
+		ctx, cancel := context.WithTimeout(context.Background(), probeTimeout+time.Duration(c.unanswered.Load()/frameRate)*time.Second)
 		answer, err := c.request(ctx, frameHeartbeats, nil, nil)
 		cancel()
 		if err == nil {

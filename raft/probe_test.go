@@ -54,7 +54,7 @@ func TestBusyConnectionOutlastsItsProbe(t *testing.T) {
 		other := make([]byte, frameHeaderLen)
 		putFrameHeader(other, frameAppend|frameResponse, 1<<40, 0)
 		for range 10 {
-			time.Sleep(probePatience / 2)
+			time.Sleep(probeTimeout / 2)
 			if _, err := far.Write(other); err != nil {
 				t.Fatalf("the connection has ended although it has responses: %v", err)
 			}

@@ -51,7 +51,7 @@ func (g *Group) Reconcile(ctx context.Context, target Target) (Reconciled, error
 	if len(target.Voters) == 0 {
 		return Reconciled{}, errors.New("a group needs a voter")
 	}
-	s := nextStep(g.outlook(ctx, target))
+	s := nextStep(g.groupView(ctx, target))
 	if s.kind != stepWait && s.kind != stepDone {
 		g.logger.Info("membership changes", "step", s.kind.String(), "node", s.node, "epoch", l.Epoch)
 	}
@@ -112,14 +112,14 @@ func (g *Group) rebuild(ctx context.Context, s step) error {
 	return nil
 }
 
-// askPatience bounds the wait for the reports of other nodes.
-const askPatience = 2 * time.Second
+// reportTimeout bounds the wait for the reports of other nodes.
+const reportTimeout = 2 * time.Second
 
-// outlook gathers the input of nextStep.
-func (g *Group) outlook(ctx context.Context, target Target) outlook {
-	ctx, cancel := context.WithTimeout(ctx, askPatience)
+// groupView gathers the input of nextStep.
+func (g *Group) groupView(ctx context.Context, target Target) groupView {
+	ctx, cancel := context.WithTimeout(ctx, reportTimeout)
 	defer cancel()
-	o := outlook{self: g.host.node, target: target, members: g.Members(), replicas: map[NodeID]replicaView{}, short: map[NodeID]bool{}}
+	o := groupView{self: g.host.node, target: target, members: g.Members(), replicas: map[NodeID]replicaView{}, short: map[NodeID]bool{}}
 	if c, ok := g.machine.(Compacted); ok {
 		o.compacted = c.Compacted()
 	}

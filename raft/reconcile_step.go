@@ -5,8 +5,8 @@ import (
 	"slices"
 )
 
-// outlook is the input of nextStep: the group as its leader sees it.
-type outlook struct {
+// groupView is the input of nextStep: the group as its leader sees it.
+type groupView struct {
 	self     NodeID
 	target   Target
 	members  []Member
@@ -57,7 +57,7 @@ type step struct {
 //  2. All nodes of target are added, and catch up at the same time.
 //  3. Learners that are not in target are removed, for example those of a canceled reassignment.
 //  4. Only when all nodes of target are in service are other voters removed.
-func nextStep(o outlook) step {
+func nextStep(o groupView) step {
 	if s, ok := o.removeForgetful(); ok {
 		return s
 	}
@@ -86,7 +86,7 @@ func nextStep(o outlook) step {
 }
 
 // majorityServes reports whether a majority of target's voters have a vote and are in service.
-func (o outlook) majorityServes() bool {
+func (o groupView) majorityServes() bool {
 	serving := 0
 	for _, m := range o.members {
 		if m.Voter && slices.Contains(o.target.Voters, m.Node) && o.replicas[m.Node].serves() {
@@ -102,7 +102,7 @@ func (o outlook) majorityServes() bool {
 //
 // The removal makes its acknowledgements void. So a majority of the other voters must be in
 // service: they have every acknowledged entry, and the removal cannot be committed without them.
-func (o outlook) removeForgetful() (step, bool) {
+func (o groupView) removeForgetful() (step, bool) {
 	for _, m := range o.members {
 		v := o.replicas[m.Node]
 		if !m.Voter || m.Node == o.self || v.condition != damaged && v.condition != joining && v.condition != admitted {
@@ -131,7 +131,7 @@ func (o outlook) removeForgetful() (step, bool) {
 
 // bringIn returns the step that makes n the member that target asks for. It returns stepDone if n
 // is that member already.
-func (o outlook) bringIn(n NodeID) step {
+func (o groupView) bringIn(n NodeID) step {
 	v := o.replicas[n]
 	i := slices.IndexFunc(o.members, func(m Member) bool { return m.Node == n })
 	waiting := step{kind: stepWait, why: fmt.Sprintf("the replica on node %d is %s", n, v.condition)}
@@ -162,7 +162,7 @@ func (o outlook) bringIn(n NodeID) step {
 
 // removeOthers returns the step that removes a voter that is not in target. All of target's voters
 // have a vote and are in service.
-func (o outlook) removeOthers() step {
+func (o groupView) removeOthers() step {
 	leaves := false
 	for _, m := range o.members {
 		switch {

@@ -25,7 +25,7 @@ func TestNextStepToCompactedLog(t *testing.T) {
 		"a learner is admitted, not rebuilt":            {append(voters, Member{3, false}), half, true, step{kind: stepAdmit, node: 3, incarnation: 8}},
 	} {
 		well := replicaView{report{condition: full, entries: true}, true}
-		o := outlook{
+		o := groupView{
 			self: 1, target: Target{Voters: []NodeID{1, 2, 3}}, members: c.members, compacted: c.compacted,
 			replicas: map[NodeID]replicaView{1: well, 2: well, 3: c.third},
 		}
@@ -83,7 +83,7 @@ func TestNextStep(t *testing.T) {
 		"a replica that a rebuild would not help is waited for": {to(1, 2, 3), voters(1, 2, 3), map[NodeID]replicaView{3: in(broken)}, step{kind: stepWait}},
 		"the damaged one of two voters is removed":              {to(1, 2), voters(1, 2), map[NodeID]replicaView{2: in(damaged)}, step{kind: stepRemove, node: 2}},
 	} {
-		o := outlook{self: 1, target: c.target, members: c.members, replicas: map[NodeID]replicaView{}}
+		o := groupView{self: 1, target: c.target, members: c.members, replicas: map[NodeID]replicaView{}}
 		for id := NodeID(1); id < 7; id++ {
 			o.replicas[id] = well
 		}

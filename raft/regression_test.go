@@ -95,7 +95,7 @@ func TestTermNeverFalls(t *testing.T) {
 	n := c.nodes[0]
 	n.stop()
 	slow := quick
-	slow.Heartbeat, slow.Election = 30*time.Second, 30*time.Second // so that no replica stands for election by itself
+	slow.Heartbeat, slow.Election = 30*time.Second, 30*time.Second // so that no replica starts an election by itself
 	host, err := NewHost(HostConfig{
 		Node: 1, Dir: n.dir, Logger: slog.New(slog.DiscardHandler), Timing: slow,
 		Dial: func(context.Context, NodeID, int) (net.Conn, error) { return nil, errors.New("no network here") },
@@ -323,7 +323,7 @@ func TestReturningPreferredLeaderDoesNotDepose(t *testing.T) {
 	leader := c.leader()
 	epoch := leader.group.Leadership().Epoch
 	preferred := c.nodes[0].group
-	if preferred.newCampaign(c.voters(), 0, campaignGiveUp).canvass().wins {
+	if preferred.newCampaign(c.voters(), 0, campaignTimeout).preVote().wins {
 		t.Error("the other voters do not tell that somebody leads")
 	}
 	eventually(t, "no campaign is under way", func() bool { return preferred.campaign.Load() == nil })
@@ -331,9 +331,9 @@ func TestReturningPreferredLeaderDoesNotDepose(t *testing.T) {
 	done := make(chan struct{})
 	go func() {
 		defer close(done)
-		takeTurns(c, preferred, campaignGiveUp)
+		campaignFirst(c, preferred, campaignTimeout)
 	}()
-	time.Sleep(100 * time.Millisecond) // by now it would have stood for election
+	time.Sleep(100 * time.Millisecond) // by now it would have started an election
 	preferred.leadership.Store(&Leadership{Leader: leader.id, Epoch: epoch})
 	<-done
 	c.write("b", 3)
@@ -349,7 +349,7 @@ func TestFailedTransferIsOver(t *testing.T) {
 	c.write("a", 3)
 	leader, target := c.leader(), c.follower()
 	eventually(t, "the target has everything", func() bool { return leader.group.CaughtUp(target.id) })
-	hang := make(chan hraft.Observation) // blocks the target's main loop when it should stand for election
+	hang := make(chan hraft.Observation) // blocks the target's main loop when it should start an election
 	observer := hraft.NewObserver(hang, true, nil)
 	target.group.raft.RegisterObserver(observer)
 	defer func() {

@@ -16,7 +16,7 @@ const removalPoll = 10 * time.Millisecond
 // It returns ErrNotLeader if the leadership ends first.
 //
 // If the leader died, the removed replica could otherwise be the only one with that entry. It would
-// not stand for election, and would refuse the others, whose logs are shorter. They still count it
+// not start an election, and would refuse the others, whose logs are shorter. They still count it
 // as a voter, and may need its vote.
 func (t *groupTransport) holdBackRemoval(node NodeID, req *hraft.AppendEntriesRequest) error {
 	isNode := func(s hraft.Server) bool { return parseNode(string(s.ID)) == node }

@@ -34,8 +34,8 @@ func (c *testCluster) spaces(leader *testNode, own Space, want Space, others ...
 }
 
 // try proposes an entry and returns its error, or one if it takes longer than patience.
-func (n *testNode) try(kind batch.Kind, payload []byte, patience time.Duration) error {
-	ctx, cancel := context.WithTimeout(context.Background(), patience)
+func (n *testNode) try(kind batch.Kind, payload []byte, timeout time.Duration) error {
+	ctx, cancel := context.WithTimeout(context.Background(), timeout)
 	defer cancel()
 	return n.group.Propose(kind, payload).Wait(ctx)
 }

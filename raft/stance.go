@@ -9,46 +9,45 @@ import (
 	"balsa/internal/wire"
 )
 
-// leaderService tells a voter that wants to stand for election about another replica. The request
-// is a question, and the answer a stance.
-const leaderService uint8 = 0
+// preVoteService answers a preVoteRequest with a preVoteResponse.
+const preVoteService uint8 = 0
 
-// question asks for the stance of a replica. Earlier releases send only its first field or two, and
+// preVoteRequest asks how a replica would vote. Earlier releases send only its first field or two, and
 // ignore the others. They refuse an answer with more fields than they have asked for.
-type question struct {
-	group       GroupID
-	wantsStance bool // if not set, the answer ends after the leader
-	wantsClaims bool // if not set, the answer ends before stance.claims
+type preVoteRequest struct {
+	group          GroupID
+	wantsVote      bool // if not set, the answer ends after the leader
+	wantsCandidacy bool // if not set, the answer ends before preVoteResponse.candidacy
 
 	wanted        bool // clients wait for the group
 	awaitsOpening bool // see campaign
-	handsOver     bool // the caller cannot win, and gives its first turn to the replica
+	handsOver     bool // the caller cannot win, and gives its first rank to the replica
 }
 
 // Fields implements wire.Message.
-func (q *question) Fields(f *wire.Fields) {
+func (q *preVoteRequest) Fields(f *wire.Fields) {
 	groupFields(f, &q.group)
 	if f.Reading() && !f.More() {
 		return
 	}
-	f.Bool(&q.wantsStance)
+	f.Bool(&q.wantsVote)
 	if f.Reading() && !f.More() {
 		return
 	}
-	f.Bits(&q.wantsClaims, &q.wanted, &q.awaitsOpening, &q.handsOver)
+	f.Bits(&q.wantsCandidacy, &q.wanted, &q.awaitsOpening, &q.handsOver)
 }
 
-// stance says how a replica would answer a request for its vote. If it hears a leader, the other
+// preVoteResponse says how a replica would answer a request for its vote. If it hears a leader, the other
 // fields are zero. So are the fields that an earlier release does not send. An answer with only the
 // leader therefore counts as a vote for any candidate.
-type stance struct {
+type preVoteResponse struct {
 	leader NodeID // the leader that it hears, or NoNode
 	// abstains is set if the replica has no vote yet, or is busy with another election.
 	abstains bool
 	term     uint64
 	end      logEnd
-	// claims is set if other voters should leave the election to the replica, see campaign.claim.
-	claims bool
+	// candidacy is set if other voters should leave the election to the replica, see campaign.candidacy.
+	candidacy bool
 	// unopened is set if the node has no replica yet, but is opening replicas.
 	unopened bool
 }
@@ -60,7 +59,7 @@ const (
 )
 
 // Fields implements wire.Message.
-func (s *stance) Fields(f *wire.Fields) {
+func (s *preVoteResponse) Fields(f *wire.Fields) {
 	wire.Fixed32(f, &s.leader)
 	if f.Reading() && !f.More() {
 		return
@@ -72,7 +71,7 @@ func (s *stance) Fields(f *wire.Fields) {
 	if f.Reading() && !f.More() {
 		return
 	}
-	f.Bits(&s.claims, &s.unopened)
+	f.Bits(&s.candidacy, &s.unopened)
 }
 
 // logEnd is the last entry of a log.
@@ -102,53 +101,52 @@ func (g *Group) logEnd() logEnd {
 	return entry
 }
 
-func (g *Group) stance() stance {
+func (g *Group) preVoteResponse() preVoteResponse {
 	if leader := g.heardLeader(); leader != NoNode {
-		return stance{leader: leader}
+		return preVoteResponse{leader: leader}
 	}
-	return stance{
-		leader: NoNode, abstains: g.Joining() || g.ballot.busy(), term: g.raft.CurrentTerm(), end: g.logEnd(), claims: g.claims(),
+	return preVoteResponse{
+		leader: NoNode, abstains: g.Joining() || g.ballot.busy(), term: g.raft.CurrentTerm(), end: g.logEnd(), candidacy: g.hasCandidacy(),
 	}
 }
 
-// claims reports whether other voters should leave the next election to this replica. The claim of
-// a node that is stuck lapses.
-func (g *Group) claims() bool {
+// hasCandidacy reports whether other voters should leave the next election to this replica. The candidacy of a node that is stuck lapses.
+func (g *Group) hasCandidacy() bool {
 	c := g.campaign.Load()
 	if c == nil { // a replica that has just opened begins its campaign next
 		voters := g.Voters()
 		return time.Since(g.opened) < campaignStep && len(voters) > 0 && voters[0] == g.host.node
 	}
-	return c.claim.isSet() && (!c.claim.longAgo(stallLimit) || g.host.elections.getsOn())
+	return c.candidacy.isSet() && (!c.candidacy.longAgo(stallLimit) || g.host.elections.advancing())
 }
 
-// serveLeader implements leaderService. A node without a replica of the group promises its vote:
+// servePreVote implements preVoteService. A node without a replica of the group promises its vote:
 // the replica may be about to open, and a request for its vote waits for that.
-func (h *Host) serveLeader(ctx context.Context, _ NodeID, payload []byte) ([]byte, error) {
-	var q question
+func (h *Host) servePreVote(ctx context.Context, _ NodeID, payload []byte) ([]byte, error) {
+	var q preVoteRequest
 	if err := decodeBody(payload, &q); err != nil {
 		return nil, err
 	}
-	s, g := stance{leader: NoNode}, h.lookup(q.group)
+	s, g := preVoteResponse{leader: NoNode}, h.lookup(q.group)
 	if g == nil && q.awaitsOpening && h.elections.opening.Load() > 0 && h.elections.progressing() {
 		g, _ = h.awaitGroup(ctx, q.group, campaignStep)
 		s.unopened = true
 	}
 	if g != nil {
-		s = g.stance()
+		s = g.preVoteResponse()
 		if q.wanted {
 			g.Hurry()
 		}
 		if c := g.campaign.Load(); c != nil && q.handsOver {
-			c.claim.set()
+			c.candidacy.set()
 			c.wake()
 		}
 	}
 	answer := wire.Append(nil, &s)
 	switch {
-	case !q.wantsStance:
+	case !q.wantsVote:
 		return answer[:leaderLen], nil
-	case !q.wantsClaims:
+	case !q.wantsCandidacy:
 		return answer[:ballotLen], nil
 	}
 	return answer, nil

@@ -2,13 +2,13 @@ package raft
 
 import hraft "github.com/hashicorp/raft"
 
-// Campaign makes this replica stand for election at once. It does nothing if the replica leads
+// Campaign makes this replica start an election at once. It does nothing if the replica leads
 // already, has no vote yet, or could not append entries as the leader. There is no pre-vote, so a
 // healthy leader would be deposed: call it only if the group has none.
 func (g *Group) Campaign() { g.campaignAfter(0) }
 
 // campaignAfter is Campaign for an election in a later term than the given one. It reports whether
-// the replica stands.
+// the election starts.
 func (g *Group) campaignAfter(term uint64) bool {
 	if g.raft.State() == hraft.Leader || g.Joining() || !g.Votes() || g.disk.stalled() {
 		return false
@@ -20,7 +20,7 @@ func (g *Group) campaignAfter(term uint64) bool {
 	return true
 }
 
-// campaign makes the library stand for election at once, as a leadership transfer does. The
+// campaign makes the library start an election at once, as a leadership transfer does. The
 // election has a later term than after. A candidate would ignore the request and go on waiting for
 // votes, so it is made a follower first.
 func (t *groupTransport) campaign(r *hraft.Raft, after uint64) {

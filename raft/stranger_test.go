@@ -170,15 +170,15 @@ func TestComplaintsAreLimited(t *testing.T) {
 	for i := range 100 {
 		for port := range 3 {
 			err := &net.OpError{Op: "read", Net: "tcp", Addr: &net.TCPAddr{Port: port}, Err: errors.New("reset")}
-			c.complain(now.Add(time.Duration(i)*time.Second), "ended", "host", err)
+			c.warnConn(now.Add(time.Duration(i)*time.Second), "ended", "host", err)
 		}
-		c.complain(now, "ended", "other", errors.New("reset"))
+		c.warnConn(now, "ended", "other", errors.New("reset"))
 	}
 	if lines := strings.Count(logged.String(), "\n"); lines != 3 || !strings.Contains(logged.String(), "times=180") {
 		t.Errorf("%d lines:\n%s", lines, logged.String())
 	}
 	for i := range 10 * throttle.MaxProblems {
-		c.complain(now, "ended", "host", errors.New(strings.Repeat("x", i)))
+		c.warnConn(now, "ended", "host", errors.New(strings.Repeat("x", i)))
 	}
 	if lines := strings.Count(logged.String(), "\n"); lines > 3+throttle.MaxProblems {
 		t.Errorf("%d problems were logged", lines)

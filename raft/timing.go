@@ -12,7 +12,7 @@ type Timing struct {
 	// silent for two thirds of Heartbeat counts as dead. The default is 3 s. It matters only for
 	// hung machines and broken cables: the death of a process is noticed at once, see peerDied.
 	Heartbeat time.Duration
-	// Election has no effect: candidates take turns, see campaign.
+	// Election has no effect: candidates try by rank, see campaign.
 	//
 	// Deprecated: leave it 0.
 	Election time.Duration

@@ -19,12 +19,12 @@ const (
 	// requestBytes bounds the record bytes of one append request. A longer run of entries is sent
 	// in several.
 	requestBytes = 1 << 20
-	// linkPatience is how long an append waits for a broken link before it fails. After a failure
+	// linkTimeout is how long an append waits for a broken link before it fails. After a failure
 	// the library pauses for up to 10 s. Because the append waits instead, replication resumes as
 	// soon as the peer is back.
-	linkPatience = 30 * time.Second
-	// electionPatience bounds the wait for a vote, and for the answer to TimeoutNow.
-	electionPatience = 5 * time.Second
+	linkTimeout = 30 * time.Second
+	// voteTimeout bounds the wait for a vote, and for the answer to TimeoutNow.
+	voteTimeout = 5 * time.Second
 	// positionPause is the least time between two requests with the same position to one follower.
 	positionPause = time.Second
 )
@@ -40,7 +40,7 @@ type groupTransport struct {
 	started  atomic.Pointer[hraft.Raft] // nil until the library has started
 	ctx      context.Context            // ends with the group
 	cancel   context.CancelFunc
-	idle     restingPlace
+	idle     quiescence
 	brake    brake
 	// askedVotes counts the requests for votes that wait for their answers.
 	askedVotes atomic.Int32
@@ -125,7 +125,7 @@ func (t *groupTransport) appendTo(node NodeID, req *hraft.AppendEntriesRequest, 
 	t.beginHeartbeats(p, req.Term)
 	s := p.current()
 	if s == nil {
-		ctx, cancel := context.WithTimeout(t.ctx, linkPatience)
+		ctx, cancel := context.WithTimeout(t.ctx, linkTimeout)
 		var err error
 		s, err = p.await(ctx)
 		cancel()
@@ -136,7 +136,7 @@ func (t *groupTransport) appendTo(node NodeID, req *hraft.AppendEntriesRequest, 
 	if len(req.Entries) == 0 {
 		if news := t.idle.news(); t.alreadyAcked(node, s, req, resp) {
 			if req.LeaderCommitIndex >= req.PrevLogEntry {
-				t.idle.rest(news, req.PrevLogEntry, s, t.ctx.Done())
+				t.idle.wait(news, req.PrevLogEntry, s, t.ctx.Done())
 			}
 			return nil
 		}
@@ -197,7 +197,7 @@ func (t *groupTransport) correctAnswer(req *hraft.AppendEntriesRequest, resp *hr
 var errRemoved = errors.New("the node was removed from the group")
 
 // ignoreRemoved withholds a later term that a removed node answers with. Such a node may not know
-// that it was removed, and raise its term by standing for election. The library's last requests to
+// that it was removed, and raise its term by starting an election. The library's last requests to
 // it would then depose the leader.
 func (t *groupTransport) ignoreRemoved(node NodeID, req *hraft.AppendEntriesRequest, resp *hraft.AppendEntriesResponse) error {
 	if resp.Term <= req.Term {

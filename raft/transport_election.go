@@ -33,7 +33,7 @@ func (t *groupTransport) RequestPreVote(id hraft.ServerID, _ hraft.ServerAddress
 	return err
 }
 
-// TimeoutNow makes a node stand for election at once. It is the last step of a leadership transfer.
+// TimeoutNow makes a node start an election at once. It is the last step of a leadership transfer.
 func (t *groupTransport) TimeoutNow(id hraft.ServerID, _ hraft.ServerAddress, _ *hraft.TimeoutNowRequest,
 	resp *hraft.TimeoutNowResponse,
 ) error {
@@ -52,7 +52,7 @@ func (t *groupTransport) elect(node NodeID, typ frameType, v vote) (vote, error)
 	if p == nil {
 		return vote{}, fmt.Errorf("%w: node %d", ErrUnreachable, node)
 	}
-	ctx, cancel := context.WithTimeout(t.ctx, electionPatience)
+	ctx, cancel := context.WithTimeout(t.ctx, voteTimeout)
 	defer cancel()
 	if typ == frameVote && p.current() == nil {
 		// A leader can hand over as soon as its own link is back. The link in this direction

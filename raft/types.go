@@ -79,7 +79,7 @@ func ParseGroupID(s string) (g GroupID, ok bool) {
 	return g, true
 }
 
-// hash spreads groups over connections and over the turns of candidates. It is FNV-1a, except that
+// hash spreads groups over connections and over the ranks of candidates. It is FNV-1a, except that
 // the partition number is mixed in as one value.
 func (g GroupID) hash() uint32 {
 	const offsetBasis, prime = 2166136261, 16777619

@@ -39,7 +39,7 @@ func (s *Server) openAdmin() error {
 	if err != nil {
 		return fmt.Errorf("admin-listen: %w", err)
 	}
-	s.doors.admin = admin.New(admin.Config{
+	s.frontEnds.admin = admin.New(admin.Config{
 		Sockets: sockets,
 		TLS:     encryption,
 		Checks:  s.checks,
@@ -72,7 +72,7 @@ func (s *Server) gate() (admin.Gate, error) {
 }
 
 // AdminAddr returns the address of the admin port; empty if there is none.
-func (s *Server) AdminAddr() string { return s.doors.admin.Addr() }
+func (s *Server) AdminAddr() string { return s.frontEnds.admin.Addr() }
 
 // checks returns the state of this node for probes.
 func (s *Server) checks() []admin.Check {

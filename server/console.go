@@ -47,7 +47,7 @@ func (s *Server) isOwnHost(name string) bool {
 	if own, err := os.Hostname(); err == nil && strings.EqualFold(own, name) {
 		return true
 	}
-	for _, l := range s.doors.listeners {
+	for _, l := range s.frontEnds.listeners {
 		if advertised, _, err := net.SplitHostPort(l.Advertise); err == nil && strings.EqualFold(advertised, name) {
 			return true
 		}

@@ -19,7 +19,7 @@ const maxClientText = 256
 func (s *Server) kafkaClients() []console.Connection {
 	cut := func(text string) string { return text[:min(len(text), maxClientText)] }
 	var all []console.Connection
-	for _, c := range s.doors.kafka.Clients() {
+	for _, c := range s.frontEnds.kafka.Clients() {
 		all = append(all, console.Connection{
 			ClientID: cut(c.ClientID), User: cut(c.User), Address: c.Address, Listener: c.Listener,
 			Software: cut(strings.TrimSpace(c.Name + " " + c.Version)), Received: c.Received,

@@ -11,8 +11,8 @@ import (
 	"balsa/server/sqs"
 )
 
-// doors are the ways into the broker.
-type doors struct {
+// frontEnds are the ways into the broker.
+type frontEnds struct {
 	descriptors resources.Descriptors
 	listeners   []*clientListener // at least one once open
 	kafka       *network.Listener
@@ -35,7 +35,7 @@ func (s *Server) openKafka() error {
 	if err := s.openGuard(); err != nil {
 		return err
 	}
-	s.doors.requests = handler.NewDispatcher(&handler.Broker{
+	s.frontEnds.requests = handler.NewDispatcher(&handler.Broker{
 		Node:          s.node,
 		SASL:          authentication,
 		Authorizer:    s.guard.authorizer,
@@ -71,9 +71,9 @@ func (s *Server) openKafka() error {
 
 		MaxConnections: func() int { return s.connectionLimits().All },
 	})
-	s.doors.gateway = gateway.New(gateway.Config{
+	s.frontEnds.gateway = gateway.New(gateway.Config{
 		Node:    s.node,
-		Local:   s.doors.requests,
+		Local:   s.frontEnds.requests,
 		Peers:   s.peers,
 		Trusted: s.trustsPeers(),
 		Image:   s.machine.Image,
@@ -81,7 +81,7 @@ func (s *Server) openKafka() error {
 		Alive:   s.relay.Reaches,
 		Shard:   s.coordinator.Shard,
 	})
-	s.doors.kafka, err = network.NewListener(s.listenerConfig(), s.doors.requests, s.logger)
+	s.frontEnds.kafka, err = network.NewListener(s.listenerConfig(), s.frontEnds.requests, s.logger)
 	return err
 }
 

@@ -25,48 +25,48 @@ import (
 	"balsa/server/internal/membership"
 )
 
-// testDoors is a node with users and ACLs, and all its ports.
-type testDoors struct {
+// testFrontEnds is a node with users and ACLs, and all its ports.
+type testFrontEnds struct {
 	*testing.T
 	server *Server
 	logged *lockedBuffer
 }
 
-func newDoors(t *testing.T) *testDoors {
+func newFrontEnds(t *testing.T) *testFrontEnds {
 	s, logged := runServer(t, "SASL_PLAINTEXT://127.0.0.1:0", func(c *config.Config) {
 		c.Authorize, c.SuperUsers = true, []string{"User:root"}
 		c.AdminListen, c.SQSListen = "127.0.0.1:0", "127.0.0.1:0"
 	})
-	return &testDoors{t, s, logged}
+	return &testFrontEnds{t, s, logged}
 }
 
-func (d *testDoors) check(err error) {
+func (d *testFrontEnds) check(err error) {
 	d.Helper()
 	if err != nil {
 		d.Fatal(err)
 	}
 }
 
-func (d *testDoors) request(user string, req kmsg.Request) kmsg.Response {
+func (d *testFrontEnds) request(user string, req kmsg.Request) kmsg.Response {
 	d.Helper()
 	resp, err := d.server.Client(access.Caller{Principal: acl.User(user), Host: "/127.0.0.1"}).Request(d.Context(), req)
 	d.check(err)
 	return resp
 }
 
-func (d *testDoors) setPassword(user, password string) {
+func (d *testFrontEnds) setPassword(user, password string) {
 	d.Helper()
 	d.check(membership.SetPassword(d.Context(), d.server.Client(d.server.self()), user, password))
 }
 
-func (d *testDoors) deleteUser(user string) {
+func (d *testFrontEnds) deleteUser(user string) {
 	req := kmsg.NewPtrAlterUserSCRAMCredentialsRequest()
 	req.Deletions = []kmsg.AlterUserSCRAMCredentialsRequestDeletion{{Name: user, Mechanism: 1}, {Name: user, Mechanism: 2}}
 	d.request("root", req)
 }
 
 // allowPrefix allows a user everything on the topics and groups whose names begin with prefix.
-func (d *testDoors) allowPrefix(user, prefix string) {
+func (d *testFrontEnds) allowPrefix(user, prefix string) {
 	req := kmsg.NewPtrCreateACLsRequest()
 	for _, kind := range []kmsg.ACLResourceType{kmsg.ACLResourceTypeTopic, kmsg.ACLResourceTypeGroup} {
 		req.Creations = append(req.Creations, kmsg.CreateACLsRequestCreation{
@@ -83,7 +83,7 @@ type credential struct {
 	handle     []byte
 }
 
-func (d *testDoors) createToken(user string, accessKey bool) credential {
+func (d *testFrontEnds) createToken(user string, accessKey bool) credential {
 	req := kmsg.NewPtrCreateDelegationTokenRequest()
 	if accessKey {
 		req.UnknownTags.Set(protocol.TagAccessKey, nil)
@@ -111,7 +111,7 @@ func exchange(conn net.Conn, req kmsg.Request) (kmsg.Response, error) {
 }
 
 // connect returns a Kafka connection that has logged in.
-func (d *testDoors) connect(mechanism sasl.Mechanism) net.Conn {
+func (d *testFrontEnds) connect(mechanism sasl.Mechanism) net.Conn {
 	d.Helper()
 	conn, err := net.Dial("tcp", d.server.Addr())
 	d.check(err)
@@ -130,7 +130,7 @@ func (d *testDoors) connect(mechanism sasl.Mechanism) net.Conn {
 }
 
 // web sends a request to the admin port, and follows no redirect.
-func (d *testDoors) web(method, path string, form url.Values, change func(*http.Request)) (status int, cookies []*http.Cookie) {
+func (d *testFrontEnds) web(method, path string, form url.Values, change func(*http.Request)) (status int, cookies []*http.Cookie) {
 	d.Helper()
 	r, err := http.NewRequestWithContext(d.Context(), method, "http://"+d.server.AdminAddr()+path, strings.NewReader(form.Encode()))
 	d.check(err)
@@ -145,7 +145,7 @@ func (d *testDoors) web(method, path string, form url.Values, change func(*http.
 }
 
 // sqs returns the status and the body of the answer to an action.
-func (d *testDoors) sqs(key credential, action, body string) string {
+func (d *testFrontEnds) sqs(key credential, action, body string) string {
 	r := httptest.NewRequest(http.MethodPost, "http://balsa/", strings.NewReader(body))
 	now := time.Now().UTC().Format("20060102T150405Z")
 	scope, target := now[:8]+"/here/sqs/aws4_request", "AmazonSQS."+action
@@ -162,6 +162,6 @@ func (d *testDoors) sqs(key credential, action, body string) string {
 	r.Header.Set("X-Amz-Date", now)
 	r.Header.Set("Authorization", "AWS4-HMAC-SHA256 Credential="+key.id+"/"+scope+", SignedHeaders=host;x-amz-target, Signature="+hex.EncodeToString(signature))
 	w := httptest.NewRecorder()
-	d.server.doors.sqsHandler.ServeHTTP(w, r)
+	d.server.frontEnds.sqsHandler.ServeHTTP(w, r)
 	return fmt.Sprint(w.Code, " ", w.Body)
 }

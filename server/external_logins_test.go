@@ -36,14 +36,14 @@ import (
 // outsiders is a secure node that also takes the tokens of an identity provider and the
 // certificates of another CA. Both end at end.
 type outsiders struct {
-	*testDoors
+	*testFrontEnds
 	signer jose.Signer
 	ca     *testenv.CA
 	end    time.Time
 }
 
 func newOutsiders(t *testing.T, superUsers ...string) *outsiders {
-	o := &outsiders{testDoors: &testDoors{T: t}, ca: testenv.NewCA(t, "company")}
+	o := &outsiders{testFrontEnds: &testFrontEnds{T: t}, ca: testenv.NewCA(t, "company")}
 	o.end = time.Now().Add(time.Hour).Truncate(time.Second)
 	key, err := ecdsa.GenerateKey(elliptic.P256(), rand.Reader)
 	o.check(err)
@@ -65,7 +65,7 @@ func newOutsiders(t *testing.T, superUsers ...string) *outsiders {
 
 // client returns a client of a listener.
 func (o *outsiders) client(listener int, option kgo.Opt) *kgo.Broker {
-	address := o.server.doors.listeners[listener].sockets[0].Addr().(*net.TCPAddr)
+	address := o.server.frontEnds.listeners[listener].sockets[0].Addr().(*net.TCPAddr)
 	client, err := kgo.NewClient(kgo.SeedBrokers(address.String()), kgo.RequestRetries(0), option)
 	o.check(err)
 	o.Cleanup(client.Close)
@@ -133,9 +133,9 @@ func TestReservedNamesOfTokensAndCertificates(t *testing.T) {
 
 func TestCertificateOfTheClustersCAMayBeAdmin(t *testing.T) {
 	o := newOutsiders(t)
-	authority, err := clusterca.In(o.server.config.DataDir).Load()
+	clusterCA, err := clusterca.In(o.server.config.DataDir).Load()
 	o.check(err)
-	text, err := authority.Marshal()
+	text, err := clusterCA.Marshal()
 	o.check(err)
 	ca, err := tls.X509KeyPair(text, text)
 	o.check(err)

@@ -25,7 +25,7 @@ func (s *Server) health() protocol.Health {
 		DiskFullIn:     left,
 		OpenFiles:      resources.OpenDescriptors(),
 		MaxOpenFiles:   int(min(resources.DescriptorLimit(), math.MaxInt32)),
-		Connections:    s.doors.kafka.Connections(),
+		Connections:    s.frontEnds.kafka.Connections(),
 		MaxConnections: s.connectionLimits().All,
 		Unguarded:      s.unguarded(),
 		Archive:        s.archiveHealth(),

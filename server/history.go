@@ -15,7 +15,7 @@ func (s *Server) newHistory() *history.Node {
 	return history.New(history.Config{
 		Peers: s.peers, Image: s.machine.Image, Controller: s.leaders.Controller, Alive: s.relay.Reaches,
 		Bounds: s.bounds, Trusted: s.trustsPeers(), Partitions: s.ledPartitions, Commits: s.coordinator.EachCommit,
-		Sessions: func(groups map[string]bool) []history.Visit { return s.doors.requests.Workers(groups) },
+		Sessions: func(groups map[string]bool) []history.Visit { return s.frontEnds.requests.Workers(groups) },
 	})
 }
 

@@ -10,7 +10,7 @@ import (
 )
 
 func TestActivityNeedsTheRightToDescribeEverythingInIt(t *testing.T) {
-	d := newDoors(t)
+	d := newFrontEnds(t)
 	d.allowPrefix("ada", "a-")
 	root := d.createToken("root", true)
 	for _, name := range []string{"a-own", "b-other"} {

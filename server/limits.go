@@ -50,8 +50,8 @@ func (s *Server) connectionLimits() network.ConnectionLimits {
 		}
 		return otherwise
 	}
-	descriptors := s.doors.descriptors.Clients
-	if s.doors.sqs != nil {
+	descriptors := s.frontEnds.descriptors.Clients
+	if s.frontEnds.sqs != nil {
 		descriptors /= 2
 	}
 	limits := network.ConnectionLimits{

@@ -47,7 +47,7 @@ func (s *Server) openListeners() error {
 		if opened.sockets, err = listen(s.platform, l.Address, s.logger); err != nil {
 			return fmt.Errorf("listen for Kafka clients: %w", err)
 		}
-		s.doors.listeners = append(s.doors.listeners, opened)
+		s.frontEnds.listeners = append(s.frontEnds.listeners, opened)
 	}
 	s.warnOfStrangers()
 	return nil
@@ -93,7 +93,7 @@ func (s *Server) principalOf(c *x509.Certificate, mapping *tlsfiles.Mapping, sas
 // warnOfStrangers logs a line if clients from other machines need no authentication.
 func (s *Server) warnOfStrangers() {
 	var open []string
-	for _, l := range s.doors.listeners {
+	for _, l := range s.frontEnds.listeners {
 		if l.Authenticates() {
 			continue
 		}
@@ -112,7 +112,7 @@ func (s *Server) warnOfStrangers() {
 // closeListeners closes the sockets, unless the network listener did so.
 func (s *Server) closeListeners() error {
 	var errs error
-	for _, l := range s.doors.listeners {
+	for _, l := range s.frontEnds.listeners {
 		for _, socket := range l.sockets {
 			if err := socket.Close(); !errors.Is(err, net.ErrClosed) {
 				errs = errors.Join(errs, err)
@@ -126,20 +126,20 @@ func (s *Server) closeListeners() error {
 // accept no more.
 func (s *Server) serveClients() <-chan error {
 	sockets := 0
-	for _, l := range s.doors.listeners {
+	for _, l := range s.frontEnds.listeners {
 		sockets += len(l.sockets)
 	}
 	failed := make(chan error, sockets+2) // at most two for clients of SQS, see listen
-	for _, l := range s.doors.listeners {
+	for _, l := range s.frontEnds.listeners {
 		for _, socket := range l.sockets {
 			go func() {
-				if err := s.doors.kafka.ServeSecure(socket, l.security); err != nil {
+				if err := s.frontEnds.kafka.ServeSecure(socket, l.security); err != nil {
 					failed <- fmt.Errorf("serve Kafka clients: %w", err)
 				}
 			}()
 		}
 	}
-	s.doors.sqs.Serve(func(err error) { failed <- fmt.Errorf("serve SQS clients: %w", err) })
+	s.frontEnds.sqs.Serve(func(err error) { failed <- fmt.Errorf("serve SQS clients: %w", err) })
 	return failed
 }
 
@@ -169,8 +169,8 @@ func (l *clientListener) endpoint() (cluster.Endpoint, error) {
 
 // endpoints returns the addresses of all listeners, in their order.
 func (s *Server) endpoints() ([]cluster.Endpoint, error) {
-	endpoints := make([]cluster.Endpoint, 0, len(s.doors.listeners))
-	for _, l := range s.doors.listeners {
+	endpoints := make([]cluster.Endpoint, 0, len(s.frontEnds.listeners))
+	for _, l := range s.frontEnds.listeners {
 		e, err := l.endpoint()
 		if err != nil {
 			return nil, err

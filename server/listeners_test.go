@@ -111,7 +111,7 @@ func TestListeners(t *testing.T) {
 	}
 	client := &tls.Config{RootCAs: ca.Pool(), ServerName: "localhost", Certificates: []tls.Certificate{pair}}
 	for i, want := range []string{"127.0.0.1", "inside", "outside"} {
-		c, err := net.Dial("tcp", s.doors.listeners[i].sockets[0].Addr().String())
+		c, err := net.Dial("tcp", s.frontEnds.listeners[i].sockets[0].Addr().String())
 		if err != nil {
 			t.Fatal(err)
 		}
@@ -119,7 +119,7 @@ func TestListeners(t *testing.T) {
 			c = tls.Client(c, client)
 		}
 		if got := brokersSeenBy(t, c); got != want {
-			t.Errorf("listener %s: told %s, want %s", s.doors.listeners[i].Name, got, want)
+			t.Errorf("listener %s: told %s, want %s", s.frontEnds.listeners[i].Name, got, want)
 		}
 		_ = c.Close()
 	}
@@ -161,7 +161,7 @@ func TestCertificateIsReplacedUnderLoad(t *testing.T) {
 	})
 	client := &tls.Config{RootCAs: ca.Pool(), ServerName: "localhost"}
 	connect := func() *tls.Conn {
-		c, err := tls.Dial("tcp", s.doors.listeners[0].sockets[0].Addr().String(), client)
+		c, err := tls.Dial("tcp", s.frontEnds.listeners[0].sockets[0].Addr().String(), client)
 		if err != nil {
 			t.Error(err)
 			runtime.Goexit()

@@ -14,7 +14,7 @@ import (
 )
 
 // wantClosed waits until the broker closes an idle connection.
-func (d *testDoors) wantClosed(what string, conn net.Conn) {
+func (d *testFrontEnds) wantClosed(what string, conn net.Conn) {
 	d.Helper()
 	d.check(conn.SetReadDeadline(time.Now().Add(time.Minute)))
 	if _, err := io.ReadAll(conn); err != nil {
@@ -23,7 +23,7 @@ func (d *testDoors) wantClosed(what string, conn net.Conn) {
 }
 
 func TestLoginsEnd(t *testing.T) {
-	d := newDoors(t)
+	d := newFrontEnds(t)
 	session := func(password string) func() bool {
 		_, cookies := d.web(http.MethodPost, "/login", url.Values{"user": {"ada"}, "password": {password}}, nil)
 		return func() bool {
@@ -67,7 +67,7 @@ func TestLoginsEnd(t *testing.T) {
 }
 
 func TestRefusalsLeaveALine(t *testing.T) {
-	d := newDoors(t)
+	d := newFrontEnds(t)
 	d.setPassword("ada", "secret")
 	key := d.createToken("ada", true)
 	asAda := func(r *http.Request) { r.SetBasicAuth("ada", "secret") }

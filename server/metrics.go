@@ -20,7 +20,7 @@ func (s *Server) metrics() http.Handler {
 		Version:      func() string { return s.Version },
 		Ready:        func() bool { return s.checkServing().Status == admin.OK && s.checkMetadata().Status == admin.OK },
 		Connections:  s.connections,
-		Kafka:        s.doors.requests.Traffic,
+		Kafka:        s.frontEnds.requests.Traffic,
 		SQS:          s.sqsTraffic,
 		SegmentSyncs: s.storage.syncer.Times(),
 		JournalSyncs: s.storage.journal.SyncTimes(),
@@ -51,19 +51,19 @@ func (s *Server) archiveCounts() metrics.Archive {
 }
 
 func (s *Server) connections() map[string]int {
-	open := map[string]int{"kafka": s.doors.kafka.Connections()}
-	if s.doors.sqs != nil {
-		open["sqs"] = s.doors.sqs.Connections()
+	open := map[string]int{"kafka": s.frontEnds.kafka.Connections()}
+	if s.frontEnds.sqs != nil {
+		open["sqs"] = s.frontEnds.sqs.Connections()
 	}
 	return open
 }
 
 func (s *Server) sqsTraffic() []metrics.Action {
-	if s.doors.sqs == nil {
+	if s.frontEnds.sqs == nil {
 		return nil
 	}
 	var all []metrics.Action
-	for _, t := range s.doors.sqsHandler.Traffic() {
+	for _, t := range s.frontEnds.sqsHandler.Traffic() {
 		all = append(all, metrics.Action{Name: t.Action, Times: t.Times, Failed: t.Failed})
 	}
 	return all
@@ -75,12 +75,12 @@ func (s *Server) diskState() (metrics.Disk, error) {
 	return metrics.Disk{Size: size, Free: free, Left: left}, err
 }
 
-// scrapePatience is how long a scrape waits for other nodes.
-const scrapePatience = time.Second
+// scrapeTimeout is how long a scrape waits for other nodes.
+const scrapeTimeout = time.Second
 
 // lags returns the lags of the groups that this node coordinates.
 func (s *Server) lags() []coordinator.Lag {
-	ctx, cancel := context.WithTimeout(context.Background(), scrapePatience)
+	ctx, cancel := context.WithTimeout(context.Background(), scrapeTimeout)
 	defer cancel()
 	return s.coordinator.Lags(s.remote.Extents.All(ctx))
 }

@@ -114,7 +114,7 @@ func (s *Server) openReplicas(fs vfs.FS, leaders *leadership.Table) error {
 		FS:        fs,
 		Root:      s.config.DataDir,
 		FileBytes: s.storage.disk.JournalFile(),
-		Growth:    &journal.Growth{MostFiles: func() int { return s.storage.disk.JournalFiles(memory, s.doors.descriptors.Journal) }},
+		Growth:    &journal.Growth{MostFiles: func() int { return s.storage.disk.JournalFiles(memory, s.frontEnds.descriptors.Journal) }},
 		Logger:    s.logger,
 	})
 	if err != nil {
@@ -126,7 +126,7 @@ func (s *Server) openReplicas(fs vfs.FS, leaders *leadership.Table) error {
 		Node:              s.node,
 		Dir:               s.config.DataDir,
 		FS:                fs,
-		OpenFiles:         log.NewOpenFiles(s.doors.descriptors.Segments),
+		OpenFiles:         log.NewOpenFiles(s.frontEnds.descriptors.Segments),
 		Syncer:            s.storage.syncer,
 		Journal:           s.storage.journal,
 		Host:              s.host,

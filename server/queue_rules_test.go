@@ -79,7 +79,7 @@ func (n queueNode) call(action, body string) *httptest.ResponseRecorder {
 	req.Header.Set("Content-Type", "application/x-amz-json-1.0")
 	req.Header.Set("X-Amz-Target", "AmazonSQS."+action)
 	w := httptest.NewRecorder()
-	n.server.doors.sqsHandler.ServeHTTP(w, req)
+	n.server.frontEnds.sqsHandler.ServeHTTP(w, req)
 	return w
 }
 

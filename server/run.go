@@ -56,7 +56,7 @@ func (s *Server) Run(ctx context.Context) error {
 	wg.Go(func() { s.runSchedules(background) })
 	wg.Go(func() { s.runHistory(background) })
 	// The admin port opens before the clients' ports, so that probes see the start.
-	s.doors.admin.Serve(func(err error) { s.logger.Error("the admin port takes no more connections", "err", err) })
+	s.frontEnds.admin.Serve(func(err error) { s.logger.Error("the admin port takes no more connections", "err", err) })
 	s.metadata.CampaignIfLeaderless()
 
 	serving, refuse := context.WithCancel(ctx)
@@ -76,7 +76,7 @@ func (s *Server) Run(ctx context.Context) error {
 	defer cancel()
 	var answering sync.WaitGroup
 	answering.Go(func() {
-		if err := s.doors.sqs.Shutdown(grace); err != nil {
+		if err := s.frontEnds.sqs.Shutdown(grace); err != nil {
 			s.logger.Warn("closed connections of SQS clients without an answer", "err", err)
 		}
 	})
@@ -85,11 +85,11 @@ func (s *Server) Run(ctx context.Context) error {
 	if !errors.Is(context.Cause(ctx), ErrClusterStops) {
 		s.leaders.HandOver(grace)
 	}
-	if drainErr := s.doors.kafka.Shutdown(grace); drainErr != nil {
+	if drainErr := s.frontEnds.kafka.Shutdown(grace); drainErr != nil {
 		s.logger.Warn("closed connections of clients without an answer", "err", drainErr)
 	}
 	answering.Wait()
-	if err := s.doors.admin.Shutdown(grace); err != nil {
+	if err := s.frontEnds.admin.Shutdown(grace); err != nil {
 		s.logger.Warn("closed connections of the admin port without an answer", "err", err)
 	}
 	stop()

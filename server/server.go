@@ -70,10 +70,10 @@ type Server struct {
 	archive *archiver.Archiver // nil without config.Archive
 
 	// Clients.
-	guard  guard
-	bounds *bounds.Guard
-	doors  doors
-	stage  stages
+	guard     guard
+	bounds    *bounds.Guard
+	frontEnds frontEnds
+	stage     stages
 }
 
 // storage is the data directory, with the parts that all its logs share.
@@ -116,8 +116,8 @@ func NewOn(p platform.Platform, c config.Config, logger *slog.Logger) (*Server, 
 		guard:    guard{logins: sessions.NewLogins()},
 		stage:    stages{hasAdmin: make(chan struct{}), hasInitial: make(chan struct{}), ready: make(chan struct{})},
 	}
-	s.doors.descriptors = resources.DivideDescriptors(resources.DescriptorLimit())
-	s.doors.descriptors.Warn(resources.DescriptorLimit(), c.MaxConnections, logger)
+	s.frontEnds.descriptors = resources.DivideDescriptors(resources.DescriptorLimit())
+	s.frontEnds.descriptors.Warn(resources.DescriptorLimit(), c.MaxConnections, logger)
 	s.machine.Observe(s.guard.logins)
 	s.scheduler = s.newScheduler()
 	if err := s.open(); err != nil {
@@ -128,7 +128,7 @@ func NewOn(p platform.Platform, c config.Config, logger *slog.Logger) (*Server, 
 
 // Addr returns the address at which Kafka clients reach this broker, as host:port.
 func (s *Server) Addr() string {
-	first := s.doors.listeners[0]
+	first := s.frontEnds.listeners[0]
 	e, err := first.endpoint()
 	if err != nil {
 		return first.sockets[0].Addr().String()
@@ -141,7 +141,9 @@ func (s *Server) Ready() <-chan struct{} { return s.stage.ready }
 
 // Client returns a client in this process, for the requests of a caller that the program itself has
 // authenticated. The whole cluster serves it, and it needs no connection.
-func (s *Server) Client(caller access.Caller) *gateway.Client { return s.doors.gateway.Client(caller) }
+func (s *Server) Client(caller access.Caller) *gateway.Client {
+	return s.frontEnds.gateway.Client(caller)
+}
 
 // Image returns the cluster's metadata.
 func (s *Server) Image() *cluster.Image { return s.machine.Image() }
@@ -192,7 +194,7 @@ func (s *Server) Close() error {
 	if s.host != nil {
 		errs = errors.Join(errs, s.host.Close())
 	}
-	errs = errors.Join(errs, s.closeListeners(), s.doors.sqs.Close(), s.doors.admin.Close())
+	errs = errors.Join(errs, s.closeListeners(), s.frontEnds.sqs.Close(), s.frontEnds.admin.Close())
 	s.guard.logins.Close()
 	if s.storage.lock != nil {
 		errs = errors.Join(errs, s.storage.lock.Close())

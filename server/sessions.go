@@ -26,7 +26,7 @@ func (s *Server) openSessions() *sessions.Store {
 		Logouts: sessions.OpenLogouts(dir, time.Now(), s.logger),
 		Now:     time.Now,
 	})
-	peer.Handle(s.peers, logoutsService, func(_ context.Context, _ raft.NodeID, q logoutQuestion) (loggedOut, error) {
+	peer.Handle(s.peers, logoutsService, func(_ context.Context, _ raft.NodeID, q logoutRequest) (loggedOut, error) {
 		return loggedOut(store.Answer(sessions.Question(q))), nil
 	})
 	return store
@@ -51,21 +51,21 @@ func (s *Server) sessionKey(user string) []byte {
 // askForLogout implements sessions.Config.Others. A node that does not answer asks by itself later.
 func (s *Server) askForLogout(ctx context.Context, q sessions.Question) (ended, sure bool) {
 	sure = s.isReady()
-	peer.CallEach(ctx, s.peers, s.leaders.Brokers(), logoutsService, logoutQuestion(q), func(_ raft.NodeID, answer loggedOut, err error) {
+	peer.CallEach(ctx, s.peers, s.leaders.Brokers(), logoutsService, logoutRequest(q), func(_ raft.NodeID, answer loggedOut, err error) {
 		ended = ended || err == nil && bool(answer)
 	})
 	return ended, sure
 }
 
-const logoutsService peer.Service[logoutQuestion, loggedOut] = peer.Logouts
+const logoutsService peer.Service[logoutRequest, loggedOut] = peer.Logouts
 
 type (
-	logoutQuestion sessions.Question
-	loggedOut      bool
+	logoutRequest sessions.Question
+	loggedOut     bool
 )
 
 // Fields implements peer.Message.
-func (q *logoutQuestion) Fields(f *peer.Fields) {
+func (q *logoutRequest) Fields(f *peer.Fields) {
 	f.Version(1)
 	f.Str(&q.User)
 	f.Str(&q.ID)

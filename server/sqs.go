@@ -62,9 +62,9 @@ func (s *Server) openSQS() error {
 	if s.guard.authorizer != nil {
 		c.MayDescribe = s.mayDescribe(new(access.Cache))
 	}
-	s.doors.sqsHandler = sqs.New(c)
-	s.doors.sqs = sqs.NewServer(sqs.ServerConfig{
-		Handler: s.doors.sqsHandler,
+	s.frontEnds.sqsHandler = sqs.New(c)
+	s.frontEnds.sqs = sqs.NewServer(sqs.ServerConfig{
+		Handler: s.frontEnds.sqsHandler,
 		Sockets: sockets,
 		TLS:     encryption,
 		Idle:    s.config.ConnectionsMaxIdle,
@@ -80,7 +80,7 @@ func (s *Server) openSQS() error {
 
 // SQSAddr returns the address at which clients of SQS reach this broker; empty without
 // config.SQSListen.
-func (s *Server) SQSAddr() string { return s.doors.sqs.Addr() }
+func (s *Server) SQSAddr() string { return s.frontEnds.sqs.Addr() }
 
 // sqsPort returns the port of SQSAddr, or 0 if there is none.
 func (s *Server) sqsPort() uint16 {

@@ -11,7 +11,7 @@ import (
 
 // No action tells a user without rights on a queue whether it exists.
 func TestSQSHidesQueuesOfOthers(t *testing.T) {
-	d := newDoors(t)
+	d := newFrontEnds(t)
 	d.allowPrefix("ada", "a-")
 	root, ada := d.createToken("root", true), d.createToken("ada", true)
 	for _, name := range []string{"a-own", "b-here"} {

@@ -13,8 +13,8 @@ import (
 func TestSecureDirectoryWithoutTheFlag(t *testing.T) {
 	c := config.Default()
 	c.Secure, c.DataDir, c.Listen = true, t.TempDir(), "127.0.0.1:0"
-	run := func(with func(*testDoors)) {
-		d := &testDoors{T: t, logged: &lockedBuffer{}}
+	run := func(with func(*testFrontEnds)) {
+		d := &testFrontEnds{T: t, logged: &lockedBuffer{}}
 		var err error
 		d.server, err = New(c, slog.New(slog.NewTextHandler(d.logged, nil)))
 		d.check(err)
@@ -29,7 +29,7 @@ func TestSecureDirectoryWithoutTheFlag(t *testing.T) {
 		<-d.server.stage.hasAdmin
 		with(d)
 	}
-	expect := func(d *testDoors, want protocol.Unguarded, warnings int) {
+	expect := func(d *testFrontEnds, want protocol.Unguarded, warnings int) {
 		if got := d.server.health().Unguarded; got != want {
 			t.Errorf("%+v, want %+v", got, want)
 		}
@@ -38,10 +38,10 @@ func TestSecureDirectoryWithoutTheFlag(t *testing.T) {
 		}
 	}
 	c.SuperUsers = []string{"User:root"}
-	run(func(d *testDoors) {
+	run(func(d *testFrontEnds) {
 		d.allowPrefix("ada", "a-")
 		expect(d, protocol.Unguarded{}, 0)
 	})
 	c.Security = config.Default().Security
-	run(func(d *testDoors) { expect(d, protocol.Unguarded{WasSecure: true, ACLs: 2, Users: 1}, 3) })
+	run(func(d *testFrontEnds) { expect(d, protocol.Unguarded{WasSecure: true, ACLs: 2, Users: 1}, 3) })
 }

@@ -1,4 +1,4 @@
-// Package distinct finds repetitions in lists that clients send. A name takes a few bytes, but its
+// Package distinct finds duplicates in lists that clients send. A name takes a few bytes, but its
 // description may take many thousand. So a request that repeats a name gets one description.
 package distinct
 
@@ -12,7 +12,7 @@ func (s Set[K]) Add(k K) bool {
 	return len(s) > before
 }
 
-// Of returns the elements of list without repetitions, in their order.
+// Of returns the elements of list without duplicates, in their order.
 func Of[K comparable](list []K) []K {
 	seen := make(Set[K], len(list))
 	once := make([]K, 0, len(list))

@@ -127,7 +127,7 @@ type conn struct {
 
 	server *Server
 	host   string
-	head   claim // the headers that are arriving, in Server.requests
+	head   reservation // the headers that are arriving, in Server.requests
 
 	mu        sync.Mutex // guards the fields below
 	handled   int        // requests whose headers have arrived; HTTP/2 can have several

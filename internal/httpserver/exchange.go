@@ -67,7 +67,7 @@ func headerLines(h http.Header) (n int) {
 type exchange struct {
 	io.ReadCloser
 
-	body     claim // in Server.requests, until the body is complete
+	body     reservation // in Server.requests, until the body is complete
 	complete bool
 }
 
@@ -77,7 +77,7 @@ func (c *conn) begin(body io.ReadCloser) *exchange {
 	c.handled++
 	c.headBytes = 0
 	c.mu.Unlock()
-	x := &exchange{ReadCloser: body, body: claim{of: c}}
+	x := &exchange{ReadCloser: body, body: reservation{of: c}}
 	c.server.requests.move(&c.head, &x.body) // the headers keep their memory while the body arrives
 	return x
 }
@@ -125,7 +125,7 @@ type answerWriter struct {
 // Write writes a part of the answer.
 func (w answerWriter) Write(p []byte) (int, error) {
 	if len(p) > freeAnswerBytes {
-		held := &claim{of: w.to}
+		held := &reservation{of: w.to}
 		w.to.server.answers.add(held, int64(len(p)))
 		defer w.to.server.answers.release(held)
 	}

@@ -50,7 +50,7 @@ type Server struct {
 func New(c Config) *Server {
 	s := &Server{
 		config: c, open: map[string]map[*conn]struct{}{},
-		requests: ledger{limit: c.UnfinishedBytes}, answers: ledger{limit: c.UnfinishedBytes, patient: true},
+		requests: ledger{limit: c.UnfinishedBytes}, answers: ledger{limit: c.UnfinishedBytes, sparesYoung: true},
 	}
 	c.HTTP.Handler, c.HTTP.ConnContext = s.limited(c.HTTP.Handler), withConn
 	return s

@@ -6,49 +6,49 @@ import (
 )
 
 // ledger bounds the memory that waits for clients. Beyond the limit it closes the connections with
-// the oldest claims. Refusing new claims instead would let a slow client keep the memory. Addresses
+// the oldest reservations. Refusing new reservations instead would let a slow client keep the memory. Addresses
 // that hold little are spared, or a flood from one address would end the slow requests of all
 // others. Safe for concurrent use.
 type ledger struct {
-	limit   int64 // in bytes; 0: none
-	patient bool  // claims that are younger than unhurried stay, even beyond the limit
+	limit       int64 // in bytes; 0: none
+	sparesYoung bool  // reservations that are younger than unhurried stay, even beyond the limit
 
-	mu     sync.Mutex // guards the fields below, and bytes and since of the claims
-	bytes  int64
-	byHost map[string]int64 // bytes, by the address of the client
-	claims map[*claim]struct{}
+	mu           sync.Mutex // guards the fields below, and bytes and since of the reservations
+	bytes        int64
+	byHost       map[string]int64 // bytes, by the address of the client
+	reservations map[*reservation]struct{}
 }
 
-// claim is the memory of one request or answer.
-type claim struct {
+// reservation is the memory of one request or answer.
+type reservation struct {
 	of    *conn
 	bytes int64
 	since time.Time
 }
 
-// add adds n bytes to a claim. It may close connections, also that of the claim.
-func (l *ledger) add(c *claim, n int64) {
+// add adds n bytes to a reservation. It may close connections, also that of the reservation.
+func (l *ledger) add(c *reservation, n int64) {
 	if l.limit == 0 {
 		return
 	}
 	var closing []*conn
 	now := time.Now()
 	l.mu.Lock()
-	if l.claims == nil {
-		l.claims, l.byHost = map[*claim]struct{}{}, map[string]int64{}
+	if l.reservations == nil {
+		l.reservations, l.byHost = map[*reservation]struct{}{}, map[string]int64{}
 	}
 	if c.bytes == 0 {
-		l.claims[c], c.since = struct{}{}, now
+		l.reservations[c], c.since = struct{}{}, now
 	}
 	c.bytes, l.bytes = c.bytes+n, l.bytes+n
 	l.byHost[c.of.host] += n
 	for l.bytes > l.limit {
-		loser := l.loser(now)
-		if loser == nil {
+		victim := l.victim(now)
+		if victim == nil {
 			break
 		}
-		l.remove(loser)
-		closing = append(closing, loser.of)
+		l.remove(victim)
+		closing = append(closing, victim.of)
 	}
 	l.mu.Unlock()
 	for _, conn := range closing {
@@ -56,11 +56,11 @@ func (l *ledger) add(c *claim, n int64) {
 	}
 }
 
-// loser returns the claim that has to end; nil if all may stay. The caller holds l.mu.
-func (l *ledger) loser(now time.Time) *claim {
+// victim returns the reservation that has to end; nil if all may stay. The caller holds l.mu.
+func (l *ledger) victim(now time.Time) *reservation {
 	spared := l.spared()
-	var oldest *claim
-	for c := range l.claims {
+	var oldest *reservation
+	for c := range l.reservations {
 		if l.byHost[c.of.host] <= spared {
 			continue
 		}
@@ -68,13 +68,13 @@ func (l *ledger) loser(now time.Time) *claim {
 			oldest = c
 		}
 	}
-	if l.patient && now.Sub(oldest.since) < unhurried {
+	if l.sparesYoung && now.Sub(oldest.since) < unhurried {
 		return nil
 	}
 	return oldest
 }
 
-// spared returns how many bytes an address may hold without losing a claim. That is its reserve,
+// spared returns how many bytes an address may hold without losing a reservation. That is its reserve,
 // unless the addresses within their reserves exceed the limit together. The caller holds l.mu.
 func (l *ledger) spared() int64 {
 	reserve, reserved := l.limit/reserveRatio, int64(0)
@@ -89,27 +89,27 @@ func (l *ledger) spared() int64 {
 	return reserve
 }
 
-// release ends a claim. It can be used again.
-func (l *ledger) release(c *claim) {
+// release ends a reservation. It can be used again.
+func (l *ledger) release(c *reservation) {
 	l.mu.Lock()
 	defer l.mu.Unlock()
 	l.remove(c)
 }
 
-// move ends a claim, and gives its bytes and its age to an empty one of the same connection.
-func (l *ledger) move(from, to *claim) {
+// move ends a reservation, and gives its bytes and its age to an empty one of the same connection.
+func (l *ledger) move(from, to *reservation) {
 	l.mu.Lock()
 	defer l.mu.Unlock()
 	if from.bytes == 0 {
 		return
 	}
 	to.bytes, to.since, from.bytes = from.bytes, from.since, 0
-	delete(l.claims, from)
-	l.claims[to] = struct{}{}
+	delete(l.reservations, from)
+	l.reservations[to] = struct{}{}
 }
 
-// remove counts a claim no more. The caller holds l.mu.
-func (l *ledger) remove(c *claim) {
+// remove counts a reservation no more. The caller holds l.mu.
+func (l *ledger) remove(c *reservation) {
 	if c.bytes == 0 {
 		return
 	}
@@ -118,5 +118,5 @@ func (l *ledger) remove(c *claim) {
 		delete(l.byHost, c.of.host)
 	}
 	c.bytes = 0
-	delete(l.claims, c)
+	delete(l.reservations, c)
 }

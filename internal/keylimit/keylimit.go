@@ -16,7 +16,7 @@ const (
 	ConfigFair     = "share.fair"
 	ConfigInFlight = "share.key.max.in.flight"
 	ConfigRate     = "share.key.rate"
-	// For follows ConfigInFlight or ConfigRate in the name of an exception. The key comes last.
+	// For follows ConfigInFlight or ConfigRate in the name of an override. The key comes last.
 	For = ".for."
 )
 
@@ -27,9 +27,9 @@ const None = "none"
 const (
 	MaxCount  = 1_000_000
 	MaxPeriod = 31 * human.Day
-	// MaxExceptions bounds the exceptions of one group.
+	// MaxExceptions bounds the overrides of one group.
 	MaxExceptions = 10_000
-	// MaxExceptionKey is the length of the longest key in an exception, in bytes.
+	// MaxExceptionKey is the length of the longest key in an override, in bytes.
 	MaxExceptionKey = 1024
 )
 
@@ -115,7 +115,7 @@ func (r Rate) String() string {
 	return fmt.Sprintf("%d/%dms", r.Count, r.Per.Milliseconds())
 }
 
-// Read returns the limits in the configs of a group, or nil if they set none. An exception for one
+// Read returns the limits in the configs of a group, or nil if they set none. An override for one
 // of the two limits leaves the key the group's other one. Invalid values count as not set: brokers
 // refuse to store them.
 func Read(configs map[string]string) *Limits {
@@ -145,7 +145,7 @@ func with(limit Limit, configs map[string]string, suffix string) Limit {
 	return limit
 }
 
-// KeyOf returns the key that a config is an exception for.
+// KeyOf returns the key that a config is an override for.
 func KeyOf(config string) (key string, ok bool) {
 	if key, ok = strings.CutPrefix(config, ConfigInFlight+For); ok {
 		return key, true

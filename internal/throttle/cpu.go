@@ -11,114 +11,114 @@ import (
 // CPU runs work whose cost a client chooses, so that it cannot take the processors from other
 // clients.
 //
-// It runs one step of one job at a time and rests after it, so all its jobs together use about half
+// It runs one step of one job at a time and pauses after it, so all its jobs together use about half
 // of one processor. The job that has used the least time goes next: a cheap job waits for one or
 // two steps of costly jobs, not for all of them. Now and then the job that has waited longest goes
 // next, so that a stream of new jobs keeps nobody waiting for ever.
 
-// minRest is the shortest rest. Shorter steps add up until they reach it, because timers are not
-// more exact. maxRest keeps the lane from standing still after a very long step.
+// minPause is the shortest pause. Shorter steps add up until they reach it, because timers are not
+// more exact. maxPause keeps the jobs from standing still after a very long step.
 const (
-	minRest = time.Millisecond
-	maxRest = 100 * time.Millisecond
+	minPause = time.Millisecond
+	maxPause = 100 * time.Millisecond
 )
 
-// oldestEvery is how often the job that has waited longest gets a turn.
+// oldestEvery is how often the job that has waited longest gets a time slice.
 const oldestEvery = 4
 
-// CPU lets jobs take turns. The zero value is ready. Safe for concurrent use.
+// CPU shares processor time among jobs. The zero value is ready. Safe for concurrent use.
 type CPU struct {
 	mu      sync.Mutex    // guards the fields below
-	busy    bool          // a step runs, or the lane rests
-	worked  time.Duration // since the last rest
-	waiting []*waiter     // in the order of arrival
-	given   int           // turns that went to waiting jobs
+	busy    bool          // a step runs, or the pause after it lasts
+	worked  time.Duration // since the last pause
+	waiting []*cpuWaiter  // in the order of arrival
+	granted int           // time slices that went to waiting jobs
 }
 
-// waiter is a job that waits for its turn.
-type waiter struct {
-	used time.Duration
-	turn chan struct{} // closed when the turn has come
+// cpuWaiter is a job that waits for its time slice.
+type cpuWaiter struct {
+	used  time.Duration
+	ready chan struct{} // closed when the time slice begins
 }
 
-// Run calls step on the calling goroutine, once in each turn, until it returns false. A step should
+// Run calls step on the calling goroutine, once in each time slice, until it returns false. A step should
 // take about ten milliseconds at most. The job ranks as if it had used the time of handicap
 // already. If ctx ends first, Run returns its error.
-func (l *CPU) Run(ctx context.Context, handicap time.Duration, step func() (more bool)) error {
+func (c *CPU) Run(ctx context.Context, handicap time.Duration, step func() (more bool)) error {
 	for used, more := handicap, true; more; {
-		if err := l.await(ctx, used); err != nil {
+		if err := c.await(ctx, used); err != nil {
 			return err
 		}
 		began := time.Now()
 		more = step()
 		took := time.Since(began)
 		used += took
-		l.rest(took)
+		c.pause(took)
 	}
 	return nil
 }
 
-// await returns nil when it is the caller's turn.
-func (l *CPU) await(ctx context.Context, used time.Duration) error {
+// await returns nil when the caller's time slice begins.
+func (c *CPU) await(ctx context.Context, used time.Duration) error {
 	if err := ctx.Err(); err != nil {
 		return err
 	}
-	l.mu.Lock()
-	if !l.busy {
-		l.busy = true
-		l.mu.Unlock()
+	c.mu.Lock()
+	if !c.busy {
+		c.busy = true
+		c.mu.Unlock()
 		return nil
 	}
-	w := &waiter{used: used, turn: make(chan struct{})}
-	l.waiting = append(l.waiting, w)
-	l.mu.Unlock()
+	w := &cpuWaiter{used: used, ready: make(chan struct{})}
+	c.waiting = append(c.waiting, w)
+	c.mu.Unlock()
 	select {
-	case <-w.turn:
+	case <-w.ready:
 		return nil
 	case <-ctx.Done():
 	}
-	l.mu.Lock()
-	defer l.mu.Unlock()
-	if !l.remove(w) {
-		l.next() // the turn came at the same moment
+	c.mu.Lock()
+	defer c.mu.Unlock()
+	if !c.remove(w) {
+		c.next() // the time slice came at the same moment
 	}
 	return ctx.Err()
 }
 
-// rest ends a turn. The next one begins after as much time as the steps took.
-func (l *CPU) rest(took time.Duration) {
-	l.mu.Lock()
-	defer l.mu.Unlock()
-	if l.worked += took; l.worked < minRest {
-		l.next()
+// pause ends a time slice. The next one begins after as much time as the steps took.
+func (c *CPU) pause(took time.Duration) {
+	c.mu.Lock()
+	defer c.mu.Unlock()
+	if c.worked += took; c.worked < minPause {
+		c.next()
 		return
 	}
-	time.AfterFunc(min(l.worked, maxRest), func() {
-		l.mu.Lock()
-		defer l.mu.Unlock()
-		l.next()
+	time.AfterFunc(min(c.worked, maxPause), func() {
+		c.mu.Lock()
+		defer c.mu.Unlock()
+		c.next()
 	})
-	l.worked = 0
+	c.worked = 0
 }
 
-// next gives the turn to a waiting job. The caller holds l.mu.
-func (l *CPU) next() {
-	if l.busy = len(l.waiting) > 0; !l.busy {
+// next gives a time slice to a waiting job. The caller holds c.mu.
+func (c *CPU) next() {
+	if c.busy = len(c.waiting) > 0; !c.busy {
 		return
 	}
-	w := l.waiting[0]
-	if l.given++; l.given%oldestEvery != 0 {
-		w = slices.MinFunc(l.waiting, func(a, b *waiter) int { return cmp.Compare(a.used, b.used) })
+	w := c.waiting[0]
+	if c.granted++; c.granted%oldestEvery != 0 {
+		w = slices.MinFunc(c.waiting, func(a, b *cpuWaiter) int { return cmp.Compare(a.used, b.used) })
 	}
-	l.remove(w)
-	close(w.turn)
+	c.remove(w)
+	close(w.ready)
 }
 
-// remove returns false if w does not wait any more. The caller holds l.mu.
-func (l *CPU) remove(w *waiter) bool {
-	i := slices.Index(l.waiting, w)
+// remove returns false if w does not wait any more. The caller holds c.mu.
+func (c *CPU) remove(w *cpuWaiter) bool {
+	i := slices.Index(c.waiting, w)
 	if i >= 0 {
-		l.waiting = slices.Delete(l.waiting, i, i+1)
+		c.waiting = slices.Delete(c.waiting, i, i+1)
 	}
 	return i >= 0
 }

@@ -22,15 +22,15 @@ func job(n int) func() bool {
 
 func TestJobsUseHalfAProcessorAndCheapOnesGoFirst(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
-		var l CPU
+		var c CPU
 		var costly sync.WaitGroup
 		began := time.Now()
 		for range 10 {
-			costly.Go(func() { _ = l.Run(t.Context(), 0, job(10)) })
+			costly.Go(func() { _ = c.Run(t.Context(), 0, job(10)) })
 		}
 		time.Sleep(time.Second + stepTime/2)
 		asked := time.Now()
-		if err := l.Run(t.Context(), 0, func() bool { return false }); err != nil || time.Since(asked) > 4*stepTime {
+		if err := c.Run(t.Context(), 0, func() bool { return false }); err != nil || time.Since(asked) > 4*stepTime {
 			t.Errorf("a cheap job waited %v, for more than two steps and their rests: %v", time.Since(asked), err)
 		}
 		costly.Wait()
@@ -42,15 +42,15 @@ func TestJobsUseHalfAProcessorAndCheapOnesGoFirst(t *testing.T) {
 
 func TestWaitingJobEndsWithItsContext(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
-		var l CPU
-		go func() { _ = l.Run(t.Context(), 0, job(1)) }()
+		var c CPU
+		go func() { _ = c.Run(t.Context(), 0, job(1)) }()
 		synctest.Wait()
 		ctx, cancel := context.WithTimeout(t.Context(), stepTime/2)
 		defer cancel()
-		if err := l.Run(ctx, 0, func() bool { panic("it has no turn") }); !errors.Is(err, context.DeadlineExceeded) {
+		if err := c.Run(ctx, 0, func() bool { panic("it has no turn") }); !errors.Is(err, context.DeadlineExceeded) {
 			t.Errorf("got %v", err)
 		}
-		if err := l.Run(t.Context(), 0, job(1)); err != nil {
+		if err := c.Run(t.Context(), 0, job(1)); err != nil {
 			t.Errorf("the next job: %v", err)
 		}
 	})
@@ -58,7 +58,7 @@ func TestWaitingJobEndsWithItsContext(t *testing.T) {
 
 func TestNewJobsKeepNoJobWaitingForEver(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
-		var l CPU
+		var c CPU
 		var clients sync.WaitGroup
 		defer clients.Wait()
 		ctx, cancel := context.WithTimeout(t.Context(), time.Minute)
@@ -66,12 +66,12 @@ func TestNewJobsKeepNoJobWaitingForEver(t *testing.T) {
 		for range 4 {
 			clients.Go(func() {
 				for ctx.Err() == nil {
-					_ = l.Run(ctx, 0, job(1))
+					_ = c.Run(ctx, 0, job(1))
 				}
 			})
 		}
 		synctest.Wait()
-		if err := l.Run(ctx, time.Second, job(3)); err != nil {
+		if err := c.Run(ctx, time.Second, job(3)); err != nil {
 			t.Errorf("a job with a handicap: %v", err)
 		}
 	})

@@ -18,9 +18,9 @@ const ClientRetry = 10 * time.Second
 // the outcome of the last call stands.
 //
 // ask is called at least once. patience does not interrupt a call: only a deadline of ctx can.
-func FollowLeader(ctx context.Context, patience time.Duration, ask func() (moved bool)) {
+func FollowLeader(ctx context.Context, timeout time.Duration, ask func() (moved bool)) {
 	for begun := time.Now(); ask(); {
-		if time.Since(begun) >= patience || !Sleep(ctx, RetryPause) {
+		if time.Since(begun) >= timeout || !Sleep(ctx, RetryPause) {
 			return
 		}
 	}

@@ -9,8 +9,8 @@ import (
 
 func TestLeader(t *testing.T) {
 	for name, c := range map[string]struct {
-		patience, deadline time.Duration
-		moves, want        int // calls
+		timeout, deadline time.Duration
+		moves, want       int // calls
 	}{
 		"found at once":    {time.Second, time.Hour, 0, 1},
 		"found later":      {time.Second, time.Hour, 3, 4},
@@ -22,7 +22,7 @@ func TestLeader(t *testing.T) {
 			ctx, cancel := context.WithTimeout(t.Context(), c.deadline)
 			defer cancel()
 			calls := 0
-			FollowLeader(ctx, c.patience, func() bool { calls++; return calls <= c.moves })
+			FollowLeader(ctx, c.timeout, func() bool { calls++; return calls <= c.moves })
 			if calls != c.want {
 				t.Errorf("%s: %d calls, want %d", name, calls, c.want)
 			}

@@ -44,10 +44,10 @@ func (j *Journal) commit() {
 		}
 		b, waiting := j.queue, j.waiting
 		j.queue, j.waiting = j.otherQueue[:headerSize], j.otherWait[:0]
-		settled, err := j.settled, j.failure
+		flushed, err := j.flushed, j.failure
 		j.mu.Unlock()
 		if err == nil {
-			err = j.write(b, settled)
+			err = j.write(b, flushed)
 		}
 		j.io.Unlock()
 		if err != nil {
@@ -63,7 +63,7 @@ func (j *Journal) commit() {
 	}
 }
 
-// fail makes the journal refuse bytes, and returns who waits for the next block. That must not be
+// fail makes the journal refuse bytes, and returns the callbacks of the next block. That block must not be
 // written: bytes before those in it are missing. The caller does not hold mu.
 func (j *Journal) fail(err error) []func(error) {
 	j.config.Logger.Warn("the journal cannot be written to; until it can, each partition fsyncs its own file", "err", err)
@@ -72,13 +72,13 @@ func (j *Journal) fail(err error) []func(error) {
 	j.failure = err
 	waiting := j.waiting
 	j.queue, j.waiting = j.queue[:headerSize], nil
-	j.wakeKeeper()
+	j.wakeFlusher()
 	return waiting
 }
 
-// write writes and fsyncs the block in b. Files up to the number settled are not needed any more.
+// write writes and fsyncs the block in b. Files up to the number flushed are not needed any more.
 // The caller holds io.
-func (j *Journal) write(b []byte, settled uint64) error {
+func (j *Journal) write(b []byte, flushed uint64) error {
 	length := (int64(len(b)) + sectorSize - 1) / sectorSize * sectorSize
 	if err := j.makeRoom(length); err != nil {
 		return err
@@ -89,7 +89,7 @@ func (j *Journal) write(b []byte, settled uint64) error {
 		f.first = j.block
 	}
 	free := 0
-	for free < len(j.used)-1 && j.used[free].number <= settled {
+	for free < len(j.used)-1 && j.used[free].number <= flushed {
 		free++
 	}
 	k := block{number: j.block, needed: j.used[free].first}
@@ -147,7 +147,7 @@ func (j *Journal) makeRoom(length int64) error {
 	j.current++
 	f.number = j.current
 	if len(j.used) > j.window {
-		j.wakeKeeper()
+		j.wakeFlusher()
 	}
 	return nil
 }

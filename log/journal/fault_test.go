@@ -21,7 +21,7 @@ func TestFailedDeletion(t *testing.T) {
 		n := newNode(t)
 		n.mustWrite("one")
 		n.fs.Inject(vfs.Fail(vfs.OpSyncDir).On("data").With(errDisk)) // such as EMFILE
-		time.Sleep(3 * restAfter)
+		time.Sleep(3 * idleInterval)
 		synctest.Wait()
 		n.fs.Inject()
 		if taken, err := n.write("two"); taken && err == nil { // otherwise the log fsyncs its file
@@ -62,15 +62,15 @@ func TestOneBrokenFile(t *testing.T) {
 		for range 200 {
 			if taken, err := n.write(long); !taken || err != nil {
 				refused++
-				must(t, n.settle())
-				time.Sleep(restAfter)
+				must(t, n.flush())
+				time.Sleep(idleInterval)
 				synctest.Wait()
 			}
 		}
 		if refused > 20 {
 			t.Errorf("%d of 200 writes of another log were refused", refused)
 		}
-		must(t, n.settle())
+		must(t, n.flush())
 		if err := n.w.Forget(); err != nil {
 			t.Errorf("another log cannot be truncated: %v", err)
 		}
@@ -93,8 +93,8 @@ func TestStartWithOneBrokenFile(t *testing.T) {
 
 // A log is only asked to fsync its files if it has handed over bytes. Before that it is still being
 // opened.
-func TestSettleWhileALogIsOpened(t *testing.T) {
-	for range 30 { // settle takes the logs in any order
+func TestFlushWhileALogIsOpened(t *testing.T) {
+	for range 30 { // flush takes the logs in any order
 		n := newNode(t)
 		n.mustWrite("one")
 		must(t, n.mem.MkdirAll("data/b"))
@@ -102,10 +102,10 @@ func TestSettleWhileALogIsOpened(t *testing.T) {
 		must(t, err)
 		_, err = f.WriteAt([]byte("b"), 0)
 		must(t, err)
-		settling, release := make(chan bool), make(chan bool)
+		flushing, release := make(chan bool), make(chan bool)
 		var w *Writer
 		w, err = n.j.Writer("data/b", func() error {
-			settling <- true
+			flushing <- true
 			<-release
 			w.Begin()
 			w.Settled()
@@ -117,10 +117,10 @@ func TestSettleWhileALogIsOpened(t *testing.T) {
 		must(t, <-done)
 		n.w.Close(false) // the first log failed
 		go func() {
-			n.j.settle(true)
-			close(settling)
+			n.j.flush(true)
+			close(flushing)
 		}()
-		<-settling
+		<-flushing
 		opening := true
 		_, err = n.j.Writer("data/a", func() error { // it is opened again
 			if opening {
@@ -130,7 +130,7 @@ func TestSettleWhileALogIsOpened(t *testing.T) {
 		})
 		must(t, err)
 		close(release)
-		<-settling
+		<-flushing
 		must(t, n.j.Close())
 		if t.Failed() {
 			return
@@ -145,7 +145,7 @@ func TestOpenLogIsNotRestored(t *testing.T) {
 	n.mustWrite("one")
 	n.w.Close(false)
 	var err error
-	n.w, err = n.j.Writer("data/a", n.settle)
+	n.w, err = n.j.Writer("data/a", n.flush)
 	must(t, err)
 	n.mustWrite("two")
 	must(t, n.j.restore())
@@ -199,7 +199,7 @@ func TestWriteDuringFailedDeletion(t *testing.T) {
 			taken = n.w.Write("1.log", 3, []byte("two"), func(err error) { done <- err })
 			return vfs.Verdict{Err: errDisk}
 		})
-		time.Sleep(2*restAfter + time.Second)
+		time.Sleep(2*idleInterval + time.Second)
 		synctest.Wait()
 		if !taken {
 			t.Fatal("the test proves nothing")
@@ -288,7 +288,7 @@ func TestWriterIsKnown(t *testing.T) {
 	for range 4 {
 		ended.Go(func() {
 			for !stop.Load() {
-				n.j.settle(false)
+				n.j.flush(false)
 			}
 		})
 	}
@@ -317,16 +317,16 @@ func TestOpenedAtTheSecondAttempt(t *testing.T) {
 	n.mustWrite("one")
 	n.w.Close(false)
 	n.fs.Inject(vfs.Fail().Under("data/a").With(errDisk))
-	n.j.settle(true)
+	n.j.flush(true)
 	if !n.j.writers["a"].aside {
 		t.Fatal("nothing was set aside")
 	}
 	n.fs.Inject(vfs.Fail(vfs.OpSync).Under("data/journal").With(errDisk)) // its files work again, the journal does not
-	if _, err := n.j.Writer("data/a", n.settle); !errors.Is(err, errDisk) {
+	if _, err := n.j.Writer("data/a", n.flush); !errors.Is(err, errDisk) {
 		t.Fatalf("the first attempt: %v", err)
 	}
 	n.fs.SetRule(nil)
-	if _, err := n.j.Writer("data/a", n.settle); err != nil {
+	if _, err := n.j.Writer("data/a", n.flush); err != nil {
 		t.Errorf("the second attempt: %v", err)
 	}
 	must(t, n.j.Close())

@@ -49,9 +49,9 @@ const (
 	// recently is the time in which logs count as active together.
 	recently = 100 * time.Millisecond
 
-	// restAfter is how often the journal looks whether it is idle, and how long it rests at least
+	// idleInterval is how often the journal looks whether it is idle, and how long it pauses at least
 	// after a failed write.
-	restAfter = 15 * time.Second
+	idleInterval = 15 * time.Second
 )
 
 // ErrCorrupt means that the journal lacks data in a way that no crash explains.
@@ -90,7 +90,7 @@ type Journal struct {
 	dir    string
 	id     uint64 // random, so that no producer can write bytes that look like a block
 	stop   chan struct{}
-	wake   chan struct{} // asks keep to settle writers
+	wake   chan struct{} // asks flushLoop to flush writers
 	syncs  histogram.Histogram
 	done   sync.WaitGroup
 
@@ -111,7 +111,7 @@ type Journal struct {
 	committing bool               // commit runs
 	oldest     uint64             // number of the oldest file that a recovery reads
 	current    uint64             // number of the file that is written to; the first is 1
-	settled    uint64             // files up to this number hold only bytes that their own files have
+	flushed    uint64             // files up to this number hold only bytes that their own files have
 	writers    map[string]*Writer // by directory
 	activity   activity
 	most       int           // the number of files that it may use now
@@ -160,7 +160,7 @@ func Open(c Config) (*Journal, error) {
 	if err := j.recover(); err != nil {
 		return nil, fmt.Errorf("open journal: %w", err)
 	}
-	j.done.Go(j.keep)
+	j.done.Go(j.flushLoop)
 	return j, nil
 }
 
@@ -176,7 +176,7 @@ func (j *Journal) Close() error {
 	j.mu.Unlock()
 	close(j.stop)
 	j.done.Wait()
-	j.settle(true)
+	j.flush(true)
 	empty, err := j.clear()
 	if err != nil {
 		return fmt.Errorf("close journal: %w", err)
@@ -195,9 +195,9 @@ func (j *Journal) SyncTimes() *histogram.Histogram { return &j.syncs }
 
 // Writer returns the writer for the files in dir, which lies in the data directory. If the journal
 // still covers files there, because their log failed, it first makes them durable as Open does.
-// settle must fsync the files; it is called in the background. Only one writer of a directory may
+// flush must fsync the files; it is called in the background. Only one writer of a directory may
 // be open at a time. A nil Journal returns a nil Writer.
-func (j *Journal) Writer(dir string, settle func() error) (*Writer, error) {
+func (j *Journal) Writer(dir string, flush func() error) (*Writer, error) {
 	if j == nil {
 		return nil, nil
 	}
@@ -220,8 +220,8 @@ func (j *Journal) Writer(dir string, settle func() error) (*Writer, error) {
 	}
 	j.mu.Lock()
 	defer j.mu.Unlock()
-	j.writers[name] = w // settle drops writers that are not open
-	w.settle, w.aside = settle, false
+	j.writers[name] = w // flush drops writers that are not open
+	w.flush, w.aside = flush, false
 	return w, nil
 }
 

@@ -45,11 +45,11 @@ func (n *node) open(fs vfs.FS) {
 	var err error
 	n.j, err = Open(small(fs))
 	must(n.t, err)
-	n.w, err = n.j.Writer("data/a", n.settle)
+	n.w, err = n.j.Writer("data/a", n.flush)
 	must(n.t, err)
 }
 
-func (n *node) settle() error {
+func (n *node) flush() error {
 	if n.broken.Load() {
 		return errDisk
 	}
@@ -116,7 +116,7 @@ func TestNothingIsLeftAfterACleanStop(t *testing.T) {
 	if len(n.journalFiles()) != 1 {
 		t.Errorf("files %v", n.journalFiles())
 	}
-	must(t, n.settle())
+	must(t, n.flush())
 	n.w.Close(false)
 	must(t, n.j.Close())
 	if names, _ := n.mem.ReadDir("data"); strings.Join(names, " ") != "a" {
@@ -141,7 +141,7 @@ func TestFailedLogIsRestored(t *testing.T) {
 			n.open(n.fs)
 		} else {
 			var err error
-			n.w, err = n.j.Writer("data/a", n.settle)
+			n.w, err = n.j.Writer("data/a", n.flush)
 			must(t, err)
 		}
 		n.sameAs(n.mem)
@@ -163,13 +163,13 @@ func TestFailedFsync(t *testing.T) {
 			t.Fatalf("taken %v, %v", taken, err)
 		}
 		n.fs.Inject()
-		time.Sleep(3 * restAfter)
+		time.Sleep(3 * idleInterval)
 		synctest.Wait()
 		if taken, _ := n.write("three"); taken {
 			t.Error("the journal takes bytes although earlier ones are not durable")
 		}
 		n.broken.Store(false)
-		time.Sleep(3 * restAfter)
+		time.Sleep(3 * idleInterval)
 		synctest.Wait()
 		n.mustWrite("four")
 		n.sameAs(n.mem)
@@ -199,7 +199,7 @@ func TestFull(t *testing.T) {
 			t.Errorf("full %v, files %v", full, n.journalFiles())
 		}
 		n.broken.Store(false)
-		time.Sleep(3 * restAfter)
+		time.Sleep(3 * idleInterval)
 		synctest.Wait()
 		n.mustWrite("again")
 		must(t, n.j.Close())
@@ -210,7 +210,7 @@ func TestIdleJournalIsDeleted(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		n := newNode(t)
 		n.mustWrite("one")
-		time.Sleep(3 * restAfter)
+		time.Sleep(3 * idleInterval)
 		synctest.Wait()
 		if names := n.journalFiles(); len(names) != 0 {
 			t.Errorf("files %v", names)
@@ -263,7 +263,7 @@ func TestForgetOnlyIfNeeded(t *testing.T) {
 		t.Errorf("%d fsyncs", c.Ops)
 	}
 	n.mustWrite("one")
-	must(t, n.settle())
+	must(t, n.flush())
 	must(t, n.w.Forget())
 	if c := n.fs.Count(vfs.OpSync); c.Ops != 2 {
 		t.Errorf("%d fsyncs", c.Ops)

@@ -21,7 +21,7 @@ func TestLogOpensIfTheJournalWasNeverCreated(t *testing.T) {
 	n.fs.Inject(vfs.Fail(vfs.OpMkdir))
 	n.failLog()
 	n.fs.SetRule(nil)
-	_, err := n.j.Writer("data/a", n.settle)
+	_, err := n.j.Writer("data/a", n.flush)
 	must(t, err)
 }
 
@@ -32,7 +32,7 @@ func TestLogStaysClosedIfTheJournalWasLost(t *testing.T) {
 	n.mustWrite("acknowledged")
 	n.w.Close(false)
 	must(t, n.mem.RemoveAll(n.j.dir))
-	if _, err := n.j.Writer("data/a", n.settle); err == nil {
+	if _, err := n.j.Writer("data/a", n.flush); err == nil {
 		t.Error("the log opens")
 	}
 }

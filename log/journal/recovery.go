@@ -72,7 +72,7 @@ func (j *Journal) restore() error {
 	closed := map[string]*Writer{}
 	j.mu.Lock()
 	for dir, w := range j.writers {
-		if w.settle == nil && w.oldest != 0 {
+		if w.flush == nil && w.oldest != 0 {
 			closed[dir] = w
 		}
 	}

@@ -8,30 +8,30 @@ import (
 	"time"
 )
 
-// urgentSettles is how many logs fsync their files at once when the journal runs out of room.
-const urgentSettles = 16
+// urgentFlushes is how many logs fsync their files at once when the journal runs out of room.
+const urgentFlushes = 16
 
-// keep settles writers in time, so that the journal's files can be used again. It deletes them when
+// flushLoop flushes writers in time, so that the journal's files can be used again. It deletes them when
 // the node is idle, and after a failure.
-func (j *Journal) keep() {
-	ticker := time.NewTicker(restAfter)
+func (j *Journal) flushLoop() {
+	ticker := time.NewTicker(idleInterval)
 	defer ticker.Stop()
-	var before uint64 // the last block at the last tick
+	var before uint64 // the last block one idleInterval ago
 	for {
-		tick := false
+		periodic := false
 		select {
 		case <-j.stop:
 			return
 		case <-j.wake:
 		case <-ticker.C:
-			tick = true
+			periodic = true
 		}
 		j.io.Lock()
-		idle := tick && j.block == before
-		if tick {
+		idle := periodic && j.block == before
+		if periodic {
 			before = j.block
 		}
-		if tick && len(j.used)+len(j.spare) > j.config.Files {
+		if periodic && len(j.used)+len(j.spare) > j.config.Files {
 			j.resize() // the disk may fill up while the journal begins no new file
 		}
 		j.io.Unlock()
@@ -40,15 +40,15 @@ func (j *Journal) keep() {
 		j.mu.Unlock()
 		switch {
 		case failure == nil && !idle:
-			j.settle(false)
-		case j.restart() == nil && (tick || errors.Is(failure, errFull)):
+			j.flush(false)
+		case j.restart() == nil && (periodic || errors.Is(failure, errFull)):
 			j.resume()
 		}
 	}
 }
 
-// wakeKeeper makes keep check for work at once.
-func (j *Journal) wakeKeeper() {
+// wakeFlusher makes flushLoop check for work at once.
+func (j *Journal) wakeFlusher() {
 	select {
 	case j.wake <- struct{}{}:
 	default:
@@ -65,8 +65,8 @@ func (j *Journal) resume() {
 	}
 }
 
-// settle makes logs fsync their own files: all logs, or those with bytes before the window.
-func (j *Journal) settle(all bool) {
+// flush makes logs fsync their own files: all logs, or those with bytes before the window.
+func (j *Journal) flush(all bool) {
 	j.mu.Lock()
 	upto := j.current + 1
 	if !all {
@@ -79,58 +79,58 @@ func (j *Journal) settle(all bool) {
 		}
 	}
 	j.mu.Unlock()
-	j.settleEach(due)
+	j.flushEach(due)
 	j.mu.Lock()
 	defer j.mu.Unlock()
-	j.settled = max(j.current, 1) - 1 // the next block may go into the last file
+	j.flushed = max(j.current, 1) - 1 // the next block may go into the last file
 	for dir, w := range j.writers {
 		switch {
 		case w.oldest != 0:
-			j.settled = min(j.settled, w.oldest-1)
-		case w.settle == nil && !w.aside && w.latest < j.oldest:
+			j.flushed = min(j.flushed, w.oldest-1)
+		case w.flush == nil && !w.aside && w.latest < j.oldest:
 			delete(j.writers, dir)
 		}
 	}
 	j.endWait(upto)
 }
 
-// settleEach makes logs fsync their files. While the journal has time it takes one after another,
+// flushEach makes logs fsync their files. While the journal has time it takes one after another,
 // because each delays the fsyncs for which producers wait.
-func (j *Journal) settleEach(due []*Writer) {
+func (j *Journal) flushEach(due []*Writer) {
 	var running sync.WaitGroup
 	defer running.Wait()
-	slots := make(chan struct{}, urgentSettles)
+	slots := make(chan struct{}, urgentFlushes)
 	for _, w := range due {
 		j.mu.Lock()
-		settle, needed := w.settle, w.oldest != 0 // not if the log is being opened again
+		flush, needed := w.flush, w.oldest != 0 // not if the log is being opened again
 		urgent := j.urgent()
 		j.mu.Unlock()
 		switch {
 		case !needed:
-		case settle == nil:
+		case flush == nil:
 			if err := j.restore(); err != nil {
 				j.config.Logger.Warn("could not make the data of failed partitions durable", "err", err)
 			}
 		case urgent:
 			slots <- struct{}{}
 			running.Go(func() {
-				_ = settle()
+				_ = flush()
 				<-slots
 			})
 		default:
-			_ = settle() // the log reports its errors; it stays unsettled then
+			_ = flush() // the log reports its errors; it stays unflushed then
 		}
 	}
 }
 
-var errUnsettled = errors.New("the journal holds data that is not durable elsewhere")
+var errUnflushed = errors.New("the journal holds data that is not durable elsewhere")
 
-// restart deletes the journal after it has settled all writers. It begins anew with the next block.
+// restart deletes the journal after it has flushed all writers. It begins anew with the next block.
 func (j *Journal) restart() error {
-	j.settle(true)
+	j.flush(true)
 	empty, err := j.clear()
 	if err == nil && !empty {
-		err = errUnsettled
+		err = errUnflushed
 	}
 	return err
 }

@@ -5,9 +5,9 @@ import (
 	"time"
 )
 
-// fullPatience is how long a journal that is nearly full waits for the logs to fsync their files.
+// fullTimeout is how long a journal that is nearly full waits for the logs to fsync their files.
 // It is well below the time after which Raft takes a disk for stalled.
-const fullPatience = 2 * time.Second
+const fullTimeout = 2 * time.Second
 
 // resize fits the journal to its limit and to the number of logs that it covers. It returns how
 // many files the journal may use. The caller holds io.
@@ -55,7 +55,7 @@ func (j *Journal) urgent() bool {
 // nearlyFull reports whether the journal writes to its last file, and needs all others. The caller
 // holds mu.
 func (j *Journal) nearlyFull() bool {
-	return j.settled < j.oldest && j.current+1-j.oldest >= uint64(j.most)
+	return j.flushed < j.oldest && j.current+1-j.oldest >= uint64(j.most)
 }
 
 // awaitRoom waits while the journal is nearly full, until the logs have fsynced the bytes in its
@@ -74,12 +74,12 @@ func (j *Journal) awaitRoom() {
 	}
 	freed := j.freed
 	j.mu.Unlock()
-	j.wakeKeeper()
-	patience := time.NewTimer(fullPatience)
-	defer patience.Stop()
+	j.wakeFlusher()
+	timeout := time.NewTimer(fullTimeout)
+	defer timeout.Stop()
 	select {
 	case <-freed:
-	case <-patience.C:
+	case <-timeout.C:
 	case <-j.stop:
 	}
 }

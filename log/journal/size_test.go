@@ -155,7 +155,7 @@ func TestJournalShrinks(t *testing.T) {
 				done := make(chan error, 1)
 				f.writers[0].Write("1.log", 0, []byte("x"), func(err error) { done <- err })
 				must(f.t, <-done)
-				time.Sleep(restAfter - time.Second)
+				time.Sleep(idleInterval - time.Second)
 			}
 		},
 	} {
@@ -179,11 +179,11 @@ func TestJournalShrinks(t *testing.T) {
 
 func TestWritesWaitWhileNearlyFull(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
-		const fsync = fullPatience / 4
+		const fsync = fullTimeout / 4
 		f := newFleet(t, 4, 0, takes(fsync))
 		f.write(3 * defaultFiles)
 		f.wantNoneRefused()
-		if f.longest < fsync/2 || f.longest >= fullPatience {
+		if f.longest < fsync/2 || f.longest >= fullTimeout {
 			t.Errorf("the longest wait was %v, with fsyncs of %v", f.longest, fsync)
 		}
 	})
@@ -202,7 +202,7 @@ func TestHungSegmentDelaysOthersOnce(t *testing.T) {
 		})
 		began := time.Now()
 		f.write(2 * defaultFiles)
-		if took := time.Since(began); f.refused == 0 || f.longest != fullPatience || took >= 2*fullPatience {
+		if took := time.Since(began); f.refused == 0 || f.longest != fullTimeout || took >= 2*fullTimeout {
 			t.Errorf("%d writes refused, the longest wait was %v, all took %v", f.refused, f.longest, took)
 		}
 		close(hangs)

@@ -9,7 +9,7 @@ type Writer struct {
 	dir     string // in the data directory
 
 	// Guarded by Journal.mu. The journal's files are given by their numbers; 0 means none.
-	settle func() error // nil when the writer is closed
+	flush  func() error // nil when the writer is closed
 	oldest uint64       // the file with the oldest bytes that may not be durable in their own file
 	since  uint64       // the file with the oldest bytes since Begin
 	latest uint64       // no later file has bytes of this log
@@ -124,7 +124,7 @@ func (w *Writer) Close(discarded bool) {
 	}
 	w.journal.mu.Lock()
 	defer w.journal.mu.Unlock()
-	w.settle = nil
+	w.flush = nil
 	if discarded {
 		w.oldest = 0
 	}

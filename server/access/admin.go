@@ -66,7 +66,7 @@ func CreatePartitions(r *Rights, request kmsg.Request) Verdict {
 				continue // answered already
 			case 1:
 			default:
-				err = kerr.InvalidRequest // Kafka checks for repetitions before the rights
+				err = kerr.InvalidRequest // Kafka checks for duplicates before the rights
 			}
 			times[t.Topic] = 0
 			parts.AddRefused(resp, []string{t.Topic}, err)

@@ -184,7 +184,7 @@ func (d *Decider) alter(
 	var before, owners map[owner.Key]owner.Owner
 	if res.scope == ScopeGroup {
 		before = img.Owners[res.group]
-		if owners, f = d.settleGroup(img, res.group, configs, tags); f != nil {
+		if owners, f = d.normalizeGroup(img, res.group, configs, tags); f != nil {
 			return nil, f
 		}
 	}
@@ -194,16 +194,16 @@ func (d *Decider) alter(
 	return append(res.changes(configs), ownerRecords(res.group, before, owners)...), nil
 }
 
-// settleGroup gives the new configs of a group the form in which they are stored, and returns the
+// normalizeGroup gives the new configs of a group the form in which they are stored, and returns the
 // owners that the group has with them.
-func (d *Decider) settleGroup(
+func (d *Decider) normalizeGroup(
 	img *Image, group string, configs map[string]string, tags *kmsg.Tags,
 ) (map[owner.Key]owner.Owner, *failure) {
 	d.resolver.dropEchoedDefaults(img, group, configs)
 	if f := img.checkDeadLetterTopic(group, configs[ConfigDeadLetterTopic]); f != nil {
 		return nil, f
 	}
-	if f := d.settleSchedules(img, group, configs); f != nil {
+	if f := d.stampSchedules(img, group, configs); f != nil {
 		return nil, f
 	}
 	return img.nextOwners(group, configs, tags)

@@ -86,7 +86,7 @@ func checkGroupConfigs(before, configs map[string]string) *failure {
 			}
 		}
 	}
-	if f := checkExceptions(configs); f != nil {
+	if f := checkOverrides(configs); f != nil {
 		return f
 	}
 	unchecked := maps.Clone(configs) // to compile all filters again would make each request costly

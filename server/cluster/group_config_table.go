@@ -106,7 +106,7 @@ var groupConfigs = newConfigTable([]ConfigDef{
 		Doc: "Whether consumers may extend the visibility timeout.",
 	},
 	{
-		// Decider.settleSchedules checks the value.
+		// Decider.stampSchedules checks the value.
 		Name: schedule.ConfigPrefix + "NAME", Prefix: schedule.ConfigPrefix, Type: typeString, Default: "{}", Feature: FeatureQueue, Level: JobsLevel,
 		bound: bounds.Schedules,
 		Doc:   "A schedule that sends a message to the queue with the group's name: a JSON object with cron and value, and optionally timezone, key, headers, skip_overlap and paused.",

@@ -16,9 +16,9 @@ func keyRate(value string) error {
 	return err
 }
 
-// checkExceptions bounds the exceptions from the limits by key, because all brokers keep them in
+// checkOverrides bounds the overrides of the per-key limits, because all brokers keep them in
 // memory.
-func checkExceptions(configs map[string]string) *failure {
+func checkOverrides(configs map[string]string) *failure {
 	n := 0
 	for _, name := range sortedKeys(configs) {
 		key, ok := keylimit.KeyOf(name)

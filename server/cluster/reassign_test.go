@@ -215,28 +215,28 @@ func TestTopicOperationsDuringReassignment(t *testing.T) {
 func TestTowardsAndBack(t *testing.T) {
 	random := rand.New(rand.NewPCG(1, 2))
 	for range 2000 {
-		settled := randomIDs(random)
-		p := Partition{Replicas: settled}
+		stable := randomIDs(random)
+		p := Partition{Replicas: stable}
 		joined := map[raft.NodeID]bool{}
 		for range random.IntN(5) {
 			p = p.towards(randomIDs(random))
 			for _, id := range p.Replicas {
-				joined[id] = !slices.Contains(settled, id)
+				joined[id] = !slices.Contains(stable, id)
 			}
 			if !p.Reassigning() {
-				settled, joined = p.Replicas, map[raft.NodeID]bool{}
+				stable, joined = p.Replicas, map[raft.NodeID]bool{}
 			}
 			if err := p.check(); err != nil {
 				t.Fatalf("%+v: %v", p, err)
 			}
 			for _, id := range p.Replicas {
 				if joined[id] != slices.Contains(p.Adding, id) {
-					t.Fatalf("%+v: %d joined: %v, settled were %v", p, id, joined[id], settled)
+					t.Fatalf("%+v: %d joined: %v, settled were %v", p, id, joined[id], stable)
 				}
 			}
 		}
-		if back := p.towards(p.Original()); !sameSet(back.Target(), settled) {
-			t.Fatalf("%+v leads back to %v, want %v", p, back.Target(), settled)
+		if back := p.towards(p.Original()); !sameSet(back.Target(), stable) {
+			t.Fatalf("%+v leads back to %v, want %v", p, back.Target(), stable)
 		}
 	}
 }

@@ -35,9 +35,9 @@ func countSchedules(configs map[string]string) (n int) {
 	return n
 }
 
-// settleSchedules takes the configs of a group after a request. It checks the schedules that the
+// stampSchedules takes the configs of a group after a request. It checks the schedules that the
 // request changes, and gives them the form in which they are stored.
-func (d *Decider) settleSchedules(img *Image, group string, configs map[string]string) *failure {
+func (d *Decider) stampSchedules(img *Image, group string, configs map[string]string) *failure {
 	before := img.GroupConfigs[group]
 	if countSchedules(configs) > max(countSchedules(before), schedule.MaxPerQueue) {
 		return failf(kerr.PolicyViolation, "A queue can have %d schedules. Delete some of %s, or use another queue.",
@@ -51,7 +51,7 @@ func (d *Decider) settleSchedules(img *Image, group string, configs map[string]s
 		if !d.resolver.IsQueue(img, group) {
 			return failf(kerr.InvalidConfig, "A schedule sends to the queue that has its group's name, and there is no queue %s.", group)
 		}
-		stored, err := d.settleSchedule(img, group, name, configs[config])
+		stored, err := d.stampSchedule(img, group, name, configs[config])
 		if err != nil {
 			return failf(kerr.InvalidConfig, "Invalid value for configuration %.140s: %v", config, err)
 		}
@@ -60,8 +60,8 @@ func (d *Decider) settleSchedules(img *Image, group string, configs map[string]s
 	return nil
 }
 
-// settleSchedule returns a schedule after a client has given a value to its config.
-func (d *Decider) settleSchedule(img *Image, queue, name, value string) (schedule.Stored, error) {
+// stampSchedule returns a schedule after a client has given a value to its config.
+func (d *Decider) stampSchedule(img *Image, queue, name, value string) (schedule.Stored, error) {
 	asked, err := schedule.ParseRequest(value)
 	if err = cmp.Or(schedule.CheckName(name), err); err != nil {
 		return schedule.Stored{}, err

@@ -32,7 +32,7 @@ func configsBytes(resource string, configs map[string]string) (n int64) {
 }
 
 // groupAmounts returns the sizes of a group's configs. Each family counts for its own limit, so a
-// user with too many exceptions can still create a queue.
+// user with too many overrides can still create a queue.
 func groupAmounts(group string, configs map[string]string) amounts {
 	a := amounts{}
 	for name, value := range configs {

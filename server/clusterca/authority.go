@@ -20,7 +20,7 @@ import (
 
 const (
 	// Clients keep the authority's certificate, so it should last longer than the cluster.
-	authorityLifetime = 20 * 365 * 24 * time.Hour
+	caLifetime = 20 * 365 * 24 * time.Hour
 	// NodeLifetime is how long the certificate of a node is valid. See Due.
 	NodeLifetime = 90 * 24 * time.Hour
 	// Certificates are valid from before the time at which they are made, for clocks that are behind.
@@ -54,7 +54,7 @@ func New(now time.Time) (*Authority, error) {
 		SerialNumber: serial,
 		// The number tells clusters apart in error messages.
 		Subject:   pkix.Name{CommonName: "balsa cluster " + serial.Text(36)[:6]},
-		NotBefore: now.Add(-2 * clockSkew), NotAfter: now.Add(authorityLifetime),
+		NotBefore: now.Add(-2 * clockSkew), NotAfter: now.Add(caLifetime),
 		IsCA: true, BasicConstraintsValid: true, MaxPathLenZero: true,
 		KeyUsage: x509.KeyUsageCertSign | x509.KeyUsageDigitalSignature,
 	}

@@ -17,7 +17,7 @@ import (
 
 var start = time.Date(2026, 12, 1, 0, 0, 0, 0, time.UTC)
 
-func newAuthority(t *testing.T) *Authority {
+func newCA(t *testing.T) *Authority {
 	t.Helper()
 	a, err := New(start)
 	if err != nil {
@@ -36,7 +36,7 @@ func issue(t *testing.T, a *Authority, n Node) []byte {
 }
 
 func TestCertificateOfNode(t *testing.T) {
-	a := newAuthority(t)
+	a := newCA(t)
 	text := issue(t, a, Node{3, []string{"broker3", "10.0.0.3", "::1"}})
 	pair, err := tls.X509KeyPair(text, text)
 	if err != nil {
@@ -59,7 +59,7 @@ func TestCertificateOfNode(t *testing.T) {
 }
 
 func TestDue(t *testing.T) {
-	a := newAuthority(t)
+	a := newCA(t)
 	node := Node{1, []string{"localhost", "127.0.0.1"}}
 	text := issue(t, a, node)
 	for _, c := range []struct {
@@ -77,7 +77,7 @@ func TestDue(t *testing.T) {
 		{"a host less", a, text, Node{1, node.Hosts[:1]}, 0, false},
 		{"a new host", a, text, Node{1, []string{"10.0.0.1"}}, 0, true},
 		{"a copied directory", a, text, Node{2, node.Hosts}, 0, true},
-		{"another authority", newAuthority(t), text, node, 0, true},
+		{"another authority", newCA(t), text, node, 0, true},
 		{"no certificate", a, nil, node, 0, true},
 		{"damaged", a, text[:50], node, 0, true},
 	} {
@@ -88,7 +88,7 @@ func TestDue(t *testing.T) {
 }
 
 func TestToken(t *testing.T) {
-	a := newAuthority(t)
+	a := newCA(t)
 	token, err := a.Token(start, time.Hour)
 	if err != nil {
 		t.Fatal(err)
@@ -103,7 +103,7 @@ func TestToken(t *testing.T) {
 	if err := a.check(token, start.Add(time.Hour+time.Second)); err == nil || !strings.Contains(err.Error(), "ended at 2026-12-01T01:00:00Z") {
 		t.Error(err)
 	}
-	if err := newAuthority(t).check(token, start); err == nil {
+	if err := newCA(t).check(token, start); err == nil {
 		t.Error("another cluster accepts the token")
 	}
 	later := token
@@ -146,7 +146,7 @@ func join(t *testing.T, a *Authority, token Token, joiner, cluster time.Time) (*
 }
 
 func TestJoin(t *testing.T) {
-	a := newAuthority(t)
+	a := newCA(t)
 	token, err := a.Token(start, time.Hour)
 	if err != nil {
 		t.Fatal(err)
@@ -158,7 +158,7 @@ func TestJoin(t *testing.T) {
 	if got.fingerprint() != a.fingerprint() || !got.key.Equal(a.key) {
 		t.Error("the new node has another authority")
 	}
-	if _, err := join(t, newAuthority(t), token, start, start); !errors.Is(err, ErrOtherCluster) {
+	if _, err := join(t, newCA(t), token, start, start); !errors.Is(err, ErrOtherCluster) {
 		t.Errorf("%v, want ErrOtherCluster", err)
 	}
 	var refused *Refusal
@@ -175,7 +175,7 @@ func TestDir(t *testing.T) {
 	if a, err := d.Load(); a != nil || err != nil {
 		t.Fatalf("%v, %v from an empty directory", a, err)
 	}
-	a := newAuthority(t)
+	a := newCA(t)
 	if err := d.Save(a); err != nil {
 		t.Fatal(err)
 	}
@@ -192,7 +192,7 @@ func TestDir(t *testing.T) {
 	if _, err := tls.LoadX509KeyPair(d.NodeFile(), d.NodeFile()); err != nil {
 		t.Error(err)
 	}
-	for file, mode := range map[string]os.FileMode{d.Path: 0o700, d.authorityFile(): 0o600, d.NodeFile(): 0o600} {
+	for file, mode := range map[string]os.FileMode{d.Path: 0o700, d.caKeyFile(): 0o600, d.NodeFile(): 0o600} {
 		info, err := os.Stat(file)
 		if err != nil || info.Mode().Perm() != mode {
 			t.Errorf("%s: %v, %v", file, info.Mode(), err)
@@ -202,7 +202,7 @@ func TestDir(t *testing.T) {
 	if err != nil || strings.Contains(string(public), "PRIVATE") {
 		t.Error("the file for clients has the key")
 	}
-	if err := os.WriteFile(d.authorityFile(), []byte("x"), 0o600); err != nil {
+	if err := os.WriteFile(d.caKeyFile(), []byte("x"), 0o600); err != nil {
 		t.Fatal(err)
 	}
 	if _, err := d.Load(); err == nil || !strings.Contains(err.Error(), "authority.pem") {
@@ -233,7 +233,7 @@ func FuzzAnswer(f *testing.F) {
 
 // Whichever step of a renewal the disk refuses, the node keeps a certificate that works.
 func TestRenewalSurvivesDiskErrors(t *testing.T) {
-	a, node := newAuthority(t), Node{1, []string{"a"}}
+	a, node := newCA(t), Node{1, []string{"a"}}
 	disk := vfs.NewFault(vfs.NewMem(), nil)
 	d := Dir{disk, "/security"}
 	if err := d.Save(a); err != nil {

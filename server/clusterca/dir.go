@@ -25,11 +25,11 @@ func (d Dir) CAFile() string { return filepath.Join(d.Path, "ca.pem") }
 // NodeFile has the certificate of the node and its key. One file for both is replaced at once.
 func (d Dir) NodeFile() string { return filepath.Join(d.Path, "node.pem") }
 
-func (d Dir) authorityFile() string { return filepath.Join(d.Path, "authority.pem") }
+func (d Dir) caKeyFile() string { return filepath.Join(d.Path, "authority.pem") }
 
 // Load returns the authority, or nil if there is none yet.
 func (d Dir) Load() (*Authority, error) {
-	text, err := d.FS.ReadFile(d.authorityFile())
+	text, err := d.FS.ReadFile(d.caKeyFile())
 	if errors.Is(err, fs.ErrNotExist) {
 		return nil, nil
 	}
@@ -38,7 +38,7 @@ func (d Dir) Load() (*Authority, error) {
 	}
 	a, err := Parse(text)
 	if err != nil {
-		return nil, fmt.Errorf("%s: %w", d.authorityFile(), err)
+		return nil, fmt.Errorf("%s: %w", d.caKeyFile(), err)
 	}
 	return a, nil
 }
@@ -53,7 +53,7 @@ func (d Dir) Save(a *Authority) error {
 	if err := d.Write(d.CAFile(), a.Certificate()); err != nil {
 		return err
 	}
-	return d.Write(d.authorityFile(), text)
+	return d.Write(d.caKeyFile(), text)
 }
 
 // Renew gives the node a certificate if it has none or needs a new one, see Authority.Due.

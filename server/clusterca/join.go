@@ -23,8 +23,8 @@ const (
 
 // The first byte of an answer is the type of the rest.
 const (
-	answerAuthority = 1 // Authority.Marshal
-	answerRefused   = 2 // the reason
+	answerCA      = 1 // Authority.Marshal
+	answerRefused = 2 // the reason
 )
 
 // ErrOtherCluster means that a node has a certificate of another authority than the token.
@@ -79,7 +79,7 @@ func (t Token) Ask(conn io.ReadWriter) (*Authority, error) {
 		return nil, fmt.Errorf("read the answer to the join token: %w", err)
 	}
 	switch {
-	case len(answer) > 0 && answer[0] == answerAuthority:
+	case len(answer) > 0 && answer[0] == answerCA:
 		a, err := Parse(answer[1:])
 		if err != nil {
 			return nil, err
@@ -112,7 +112,7 @@ func (a *Authority) Answer(conn io.ReadWriter, now time.Time) error {
 	if err != nil {
 		return err
 	}
-	if err := write(conn, append([]byte{answerAuthority}, text...)); err != nil {
+	if err := write(conn, append([]byte{answerCA}, text...)); err != nil {
 		return fmt.Errorf("send the authority: %w", err)
 	}
 	return nil

@@ -159,7 +159,7 @@ func (v *visit) moveTo(a *action) error {
 	if err != nil {
 		return err
 	}
-	return v.settle(a, at, o)
+	return v.redriveOne(a, at, o)
 }
 
 var errShared = badInput("Several groups need the messages of this queue", "Its messages can be deleted for all of them, but not moved.")
@@ -202,8 +202,8 @@ func (v *visit) chosen() (*action, queue.Place, error) {
 	return a, queue.Place{Partition: partition, Offset: offset}, nil
 }
 
-// settle moves one message, changed or not, or deletes it.
-func (v *visit) settle(a *action, at queue.Place, o queue.RedriveOptions) error {
+// redriveOne moves one message, changed or not, or deletes it.
+func (v *visit) redriveOne(a *action, at queue.Place, o queue.RedriveOptions) error {
 	o.Own, o.Limit, o.Filter.At = true, 1, &at
 	topic := a.Queue.Queue
 	if a.Dead {
@@ -241,7 +241,7 @@ func (v *visit) sendAgain() error {
 	if err != nil {
 		return err
 	}
-	return v.settle(a, at, queue.RedriveOptions{})
+	return v.redriveOne(a, at, queue.RedriveOptions{})
 }
 
 func (v *visit) discard() error {
@@ -249,7 +249,7 @@ func (v *visit) discard() error {
 	if err != nil {
 		return err
 	}
-	return v.settle(a, at, queue.RedriveOptions{Discard: true})
+	return v.redriveOne(a, at, queue.RedriveOptions{Discard: true})
 }
 
 // editLetter shows the message of a dead letter in a form, without the headers that say why it
@@ -285,7 +285,7 @@ func (v *visit) sendEdited() error {
 	d.Queue, d.Letter, d.Action, d.Back = true, true, v.r.URL.RequestURI(), queueURL(d.Topic, "/dead", v.r.FormValue("group"), nil)
 	a, at, err := v.chosen()
 	if err == nil && d.Problem == nil {
-		err = v.settle(a, at, queue.RedriveOptions{Edit: func(r *kgo.Record) {
+		err = v.redriveOne(a, at, queue.RedriveOptions{Edit: func(r *kgo.Record) {
 			r.Key, r.Value, r.Headers = record.Key, record.Value, record.Headers
 		}})
 	}

@@ -10,8 +10,8 @@ import (
 	"balsa/internal/client/operator"
 )
 
-// archivePatience is how long one fetch of a page waits for the archive.
-const archivePatience = 5 * time.Second
+// archiveTimeout is how long one fetch of a page waits for the archive.
+const archiveTimeout = 5 * time.Second
 
 // awaitArchive looks at the answer of a fetch for windows whose records are in the archive. A
 // broker answers without records while it loads them, which a window would take for the end of its
@@ -43,7 +43,7 @@ func (r *reading) awaitArchive(ctx context.Context, windows []*window, got answe
 		if slices.ContainsFunc(windows, func(w *window) bool { return codeOf(got, w) != 0 }) {
 			return r.takeErrors(windows, got), nil, nil // an error would end the wait at once
 		}
-		if got, err = r.fetch(ctx, windows, archivePatience); err != nil {
+		if got, err = r.fetch(ctx, windows, archiveTimeout); err != nil {
 			return nil, nil, err
 		}
 		if !slices.ContainsFunc(windows, func(w *window) bool { return codeOf(got, w) != 0 }) {

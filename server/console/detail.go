@@ -86,7 +86,7 @@ func (c *Cluster) record(ctx context.Context, topic string, partition int32, off
 func (c *Cluster) readOne(ctx context.Context, r *reading, partition int32, offset int64) (*kgo.Record, error) {
 	var found *kgo.Record
 	r.cluster, r.ops = c, &operator.Cluster{Client: c.Requestor, Broker: c.Broker, Timeout: pageTime}
-	r.limit, r.lanes = 1, []*lane{{partition: partition, from: offset, to: offset + 1}}
+	r.limit, r.cursors = 1, []*cursor{{partition: partition, from: offset, to: offset + 1}}
 	r.matches = func(record *kgo.Record) bool {
 		found = record
 		return true
@@ -134,7 +134,7 @@ func (v *visit) raw() error {
 // awaitTime is how long a live page waits for new messages before it asks again.
 const awaitTime = 20 * time.Second
 
-// awaitNew waits until there are messages behind the places of a live page.
+// awaitNew waits until there are messages behind the positions of a live page.
 func (v *visit) awaitNew(l *look) error {
 	done, err := v.begin(v.waiting)
 	if err != nil {
@@ -144,7 +144,7 @@ func (v *visit) awaitNew(l *look) error {
 	r := &reading{cluster: v.cluster, topic: l.Topic}
 	var windows []*window
 	for partition, offset := range l.at {
-		windows = append(windows, &window{reading: r, lane: &lane{partition: partition}, next: offset})
+		windows = append(windows, &window{reading: r, cursor: &cursor{partition: partition}, next: offset})
 	}
 	if len(windows) == 0 {
 		return nil

@@ -28,11 +28,11 @@ type look struct {
 	Named string             // only messages of a queue with this key or id
 
 	OfQueue bool
-	group   string // of a queue; empty: the one with its name
-	source  string // a topic that the queue subscribes to; empty: the messages are the queue's own
-	at      places // where an earlier page ended; nil: as From says
-	seen    int64  // offsets that a search has read before
-	hits    int    // messages that it has found before
+	group   string    // of a queue; empty: the one with its name
+	source  string    // a topic that the queue subscribes to; empty: the messages are the queue's own
+	at      positions // where an earlier page ended; nil: as From says
+	seen    int64     // offsets that a search has read before
+	hits    int       // messages that it has found before
 
 	Unsearched string // PARTITION-OFFSET of a message that the search could not decode
 }
@@ -58,10 +58,10 @@ func (l *look) searches() bool {
 	return l.Find != "" || l.Where != "" || l.State != "" || l.Named != ""
 }
 
-// places are offsets by partition. In a URL they are written as 0-120.3-44.
-type places map[int32]int64
+// positions are offsets by partition. In a URL they are written as 0-120.3-44.
+type positions map[int32]int64
 
-func (p places) String() string {
+func (p positions) String() string {
 	var text strings.Builder
 	for partition, offset := range p {
 		if text.Len() > 0 {
@@ -104,10 +104,10 @@ func parseLook(base, topic string, ofQueue bool, query url.Values) (look, error)
 		l.Partition = int32(p)
 	}
 	if text := query.Get("at"); text != "" {
-		l.at = places{}
+		l.at = positions{}
 		for part := range strings.SplitSeq(text, ".") {
 			partition, offset, ok := parsePlace(part)
-			if !ok || len(l.at) > maxLanes {
+			if !ok || len(l.at) > maxCursors {
 				return l, badInput("This link is damaged", "Begin again with the newest messages.")
 			}
 			l.at[partition] = offset

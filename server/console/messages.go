@@ -20,9 +20,9 @@ import (
 
 const (
 	pageMessages = 50
-	// maxLanes is the largest number of partitions that a page reads. If more have messages, it
+	// maxCursors is the largest number of partitions that a page reads. If more have messages, it
 	// reads the first ones; people can choose one of the others.
-	maxLanes   = 100
+	maxCursors = 100
 	searchStep = 700 * time.Millisecond
 )
 
@@ -33,7 +33,7 @@ type messagesPage struct {
 	Head       *topicHead // nil on the page of a queue
 	Partitions int
 	Stored     int64 // offsets in use, which may be more than messages
-	Lanes      int   // partitions that the page reads
+	Cursors    int   // partitions that the page reads
 	TooMany    bool  // more partitions have messages
 	Failed     []int32
 	Stalled    *plainError // messages are missing because of the archive
@@ -147,7 +147,7 @@ func (v *visit) list(page *messagesPage, from source) error {
 	if page.Find != "" || page.Where != "" {
 		r.matches, mistake = page.matcher(from, v.decode)
 	}
-	err = v.lanes(ctx, r, &t, page) // also counts the messages for the head of the page
+	err = v.openCursors(ctx, r, &t, page) // also counts the messages for the head of the page
 	if page.Problem = cmp.Or(page.Problem, mistake); err != nil || page.Problem != nil {
 		return err
 	}
@@ -164,7 +164,7 @@ func (v *visit) list(page *messagesPage, from source) error {
 	}
 	slices.Sort(page.Failed)
 	page.Failed = slices.Compact(page.Failed)
-	if page.Live { // lanes has set the link
+	if page.Live { // openCursors has set the link
 		if page.at != nil {
 			page.Skipped = r.left()
 		}
@@ -176,7 +176,7 @@ func (v *visit) list(page *messagesPage, from source) error {
 	}
 	if left > 0 {
 		page.Next = page.with(func(l *look) {
-			if l.at, l.Open, l.As = r.places(), "", ""; page.Searching != nil {
+			if l.at, l.Open, l.As = r.positions(), "", ""; page.Searching != nil {
 				l.seen, l.hits = page.Searching.Seen, page.Searching.Hits%pageMessages
 			}
 		})
@@ -221,11 +221,11 @@ func (p *messagesPage) OpenUnsearched() string {
 	return p.with(func(l *look) { l.Open = l.Unsearched })
 }
 
-// places returns the offset at which each lane continues. It leaves out lanes that were read to the
+// positions returns the offset at which each cursor continues. It leaves out cursors that were read to the
 // end.
-func (r *reading) places() places {
-	at := places{}
-	for _, l := range r.lanes {
+func (r *reading) positions() positions {
+	at := positions{}
+	for _, l := range r.cursors {
 		switch {
 		case l.done():
 		case r.newestFirst:
@@ -256,8 +256,8 @@ func (p *messagesPage) begin(t *operator.Topic, extents operator.Extents) (begin
 	return begin
 }
 
-// lanes chooses the partitions and the offsets of a reading.
-func (v *visit) lanes(ctx context.Context, r *reading, t *operator.Topic, page *messagesPage) error {
+// openCursors chooses the partitions and the offsets of a reading.
+func (v *visit) openCursors(ctx context.Context, r *reading, t *operator.Topic, page *messagesPage) error {
 	page.Partitions = len(t.Partitions)
 	chosen := *t
 	chosen.Partitions = slices.DeleteFunc(slices.Clone(t.Partitions), func(p kmsg.MetadataResponseTopicPartition) bool {
@@ -278,7 +278,7 @@ func (v *visit) lanes(ctx context.Context, r *reading, t *operator.Topic, page *
 			return err
 		}
 	}
-	ends := places{}
+	ends := positions{}
 	for _, name := range chosen.All() {
 		number := name.Number
 		e, ok := extents[name]
@@ -294,11 +294,11 @@ func (v *visit) lanes(ctx context.Context, r *reading, t *operator.Topic, page *
 		if page.at != nil && !continues || e.Start == e.End && !page.Live {
 			continue
 		}
-		if len(r.lanes) >= maxLanes {
+		if len(r.cursors) >= maxCursors {
 			page.TooMany = true
 			continue
 		}
-		l := &lane{partition: number, from: e.Start, to: e.End}
+		l := &cursor{partition: number, from: e.Start, to: e.End}
 		switch {
 		case continues && (page.Live || !r.newestFirst):
 			l.from = max(e.Start, min(at, e.End))
@@ -312,9 +312,9 @@ func (v *visit) lanes(ctx context.Context, r *reading, t *operator.Topic, page *
 			l.from = max(e.Start, begin.offset)
 		}
 		ends[number] = e.End
-		r.lanes = append(r.lanes, l)
+		r.cursors = append(r.cursors, l)
 	}
-	if page.Lanes = len(r.lanes); page.Live {
+	if page.Cursors = len(r.cursors); page.Live {
 		page.Next = page.with(func(l *look) { l.at, l.Open, l.As = ends, "", "" })
 	}
 	return nil

@@ -22,7 +22,7 @@ func (s queueStats) Reasons() []string {
 	return operator.WhyHeld(s.Held)
 }
 
-// limitsPage lists the limit of a group, and its exceptions.
+// limitsPage lists the limit of a group, and its overrides.
 type limitsPage struct {
 	queueHead
 
@@ -74,7 +74,7 @@ func readLimits(form url.Values) (perKey, rate string, err error) {
 	return perKey, rate, nil
 }
 
-// changeLimit changes the limit of a group, or changes, adds or removes an exception.
+// changeLimit changes the limit of a group, or changes, adds or removes an override.
 func (v *visit) changeLimit() error {
 	ctx, query := v.r.Context(), v.r.URL.Query()
 	name := v.r.PathValue("queue")
@@ -110,7 +110,7 @@ func (v *visit) changeLimit() error {
 	})
 }
 
-// saveLimit stores the values of a form that differ from those shown. So an exception for one of the
+// saveLimit stores the values of a form that differ from those shown. So an override for one of the
 // two limits goes on following the group's other one.
 func (v *visit) saveLimit(name string, shown queue.Limit, form url.Values) error {
 	perKey, rate, err := readLimits(form)

@@ -67,15 +67,15 @@ func (m *message) showDecoded(d schemas.Decoded) {
 	m.Key, m.Value, m.Undecoded = line(d.Key), line(d.Value), d.ValueErr
 }
 
-// lane is a partition in a reading.
-type lane struct {
+// cursor is the position of a reading in one partition.
+type cursor struct {
 	partition int32
 	from, to  int64     // the offsets left to read: [from, to)
 	found     []message // messages for first, in reading order; at most reading.limit
 	size      int64     // bytes of a record; 0: unknown
 }
 
-func (l *lane) done() bool { return l.from >= l.to }
+func (l *cursor) done() bool { return l.from >= l.to }
 
 // reading reads messages of several partitions, either backwards from their ends or forwards from
 // their beginnings. It holds no more than a few megabytes, unless a batch is larger.
@@ -83,7 +83,7 @@ type reading struct {
 	cluster     kmsg.Requestor
 	ops         *operator.Cluster
 	topic       string
-	lanes       []*lane
+	cursors     []*cursor
 	newestFirst bool
 	uncommitted bool                                    // also records of open and aborted transactions
 	limit       int                                     // messages of the result
@@ -117,23 +117,23 @@ func (r *reading) run(ctx context.Context) error {
 // takes any matches.
 func (r *reading) enough() bool {
 	found, done := 0, true
-	for _, l := range r.lanes {
+	for _, l := range r.cursors {
 		found += len(l.found)
 		done = done && r.satisfied(l)
 	}
 	return done || !r.until.IsZero() && found >= r.limit
 }
 
-func (r *reading) satisfied(l *lane) bool { return l.done() || len(l.found) >= r.limit }
+func (r *reading) satisfied(l *cursor) bool { return l.done() || len(l.found) >= r.limit }
 
-// round reads the next records of each lane.
+// round reads the next records of each cursor.
 func (r *reading) round(ctx context.Context) error {
 	var windows []*window
-	for _, l := range r.lanes {
+	for _, l := range r.cursors {
 		if r.skipAhead(l); r.satisfied(l) {
 			continue
 		}
-		w := &window{reading: r, lane: l, next: l.from}
+		w := &window{reading: r, cursor: l, next: l.from}
 		if r.newestFirst {
 			w.beginBack(r.windowSize(l))
 		}
@@ -154,16 +154,16 @@ func (r *reading) round(ctx context.Context) error {
 	return nil
 }
 
-// skipAhead moves a lane past the offsets that need no reading.
-func (r *reading) skipAhead(l *lane) {
+// skipAhead moves a cursor past the offsets that need no reading.
+func (r *reading) skipAhead(l *cursor) {
 	const mostSteps = 16 // each may be a request
 	for step, from := 0, int64(-1); r.skip != nil && !r.satisfied(l) && l.from > from && step < mostSteps; step++ {
 		from, l.from = l.from, min(r.skip(l.partition, l.from), l.to)
 	}
 }
 
-// windowSize returns how many records of a lane to read at once.
-func (r *reading) windowSize(l *lane) int64 {
+// windowSize returns how many records of a cursor's range to read at once.
+func (r *reading) windowSize(l *cursor) int64 {
 	n := int64(maxWindow)
 	if r.decode != nil {
 		n = maxDecoded
@@ -177,13 +177,13 @@ func (r *reading) windowSize(l *lane) int64 {
 	return max(1, n)
 }
 
-// first removes the first messages from the lanes, in the order of their times. The lanes continue
+// first removes the first messages from the cursors, in the order of their times. The cursors continue
 // after them.
 func (r *reading) first() []message {
 	var page []message
 	for len(page) < r.limit {
-		var next *lane
-		for _, l := range r.lanes {
+		var next *cursor
+		for _, l := range r.cursors {
 			if len(l.found) > 0 && (next == nil || r.before(&l.found[0], &next.found[0])) {
 				next = l
 			}
@@ -193,7 +193,7 @@ func (r *reading) first() []message {
 		}
 		page, next.found = append(page, next.found[0]), next.found[1:]
 	}
-	for _, l := range r.lanes {
+	for _, l := range r.cursors {
 		switch {
 		case len(l.found) == 0:
 		case r.newestFirst:
@@ -215,7 +215,7 @@ func (r *reading) before(a, b *message) bool {
 
 // left returns how many offsets were not read yet.
 func (r *reading) left() (n int64) {
-	for _, l := range r.lanes {
+	for _, l := range r.cursors {
 		n += max(0, l.to-l.from)
 	}
 	return n

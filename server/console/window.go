@@ -10,22 +10,22 @@ import (
 	"balsa/log/batch"
 )
 
-// window is the part of a lane that one round reads. Kafka returns records only in ascending order.
-// So a reading that begins with the newest message reads the last records of the lane, and then
+// window is the part of a cursor's range that one round reads. Kafka returns records only in ascending order.
+// So a reading that begins with the newest message reads the last records of the cursor's range, and then
 // reverses them.
 type window struct {
 	*reading
-	*lane
+	*cursor
 
 	begin   int64 // the first offset of the window, if newestFirst
 	next    int64 // the first offset that was not read
 	found   []message
-	dropped bool // there were more messages than the lane can take
+	dropped bool // there were more messages than the cursor can take
 	bytes   int64
 	records int64
 }
 
-// beginBack lets the window begin n records before the end of the lane.
+// beginBack lets the window begin n records before the end of the cursor's range.
 func (w *window) beginBack(n int64) {
 	w.begin = max(w.from, w.to-n)
 	w.next, w.found, w.dropped, w.bytes, w.records = w.begin, nil, false, 0, 0
@@ -139,10 +139,10 @@ func (w *window) fail() bool {
 	return true
 }
 
-// keep adds a message. If the lane cannot take all messages, the window keeps the last ones if
+// keep adds a message. If the cursor cannot take all messages, the window keeps the last ones if
 // newestFirst is set, and else the first ones.
 func (w *window) keep(record *kgo.Record) {
-	room := w.limit - len(w.lane.found)
+	room := w.limit - len(w.cursor.found)
 	switch {
 	case len(w.found) < room:
 	case !w.newestFirst:
@@ -172,7 +172,7 @@ func (w *window) decodeFound() {
 	}
 }
 
-// finish gives the messages to the lane, which continues after them.
+// finish gives the messages to the cursor, which continues after them.
 func (w *window) finish() {
 	last := w.next
 	if w.newestFirst {
@@ -185,7 +185,7 @@ func (w *window) finish() {
 			last++
 		}
 	}
-	w.lane.found = append(w.lane.found, w.found...)
+	w.cursor.found = append(w.cursor.found, w.found...)
 	if w.newestFirst {
 		w.to = last
 	} else {

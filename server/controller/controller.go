@@ -67,8 +67,8 @@ type Options struct {
 // Controller is this node's part of the controller. All methods are safe for concurrent use.
 type Controller struct {
 	Options
-	peers *peer.Peers   // over Options.Call
-	turn  chan struct{} // a semaphore: one decision at a time is made and replicated
+	peers    *peer.Peers   // over Options.Call
+	deciding chan struct{} // a semaphore: one decision at a time is made and replicated
 
 	users throttle.Gates[acl.Principal] // see awaitOwn
 }
@@ -79,7 +79,7 @@ func New(o Options) *Controller {
 	if o.Timeout == 0 {
 		o.Timeout = defaultTimeout
 	}
-	return &Controller{Options: o, peers: peer.New(peer.CallFunc(o.Call), o.Logger), turn: make(chan struct{}, 1)}
+	return &Controller{Options: o, peers: peer.New(peer.CallFunc(o.Call), o.Logger), deciding: make(chan struct{}, 1)}
 }
 
 // FromGroup returns Options.Propose for a Raft group.

@@ -318,9 +318,9 @@ func TestProducerIDsAreUnique(t *testing.T) {
 		f.onPropose = func(from raft.NodeID) (error, bool) {
 			f.mu.Lock()
 			n++
-			turn := n
+			attempt := n
 			f.mu.Unlock()
-			switch turn % 5 {
+			switch attempt % 5 {
 			case 0:
 				f.elect(from%3 + 1)
 				return raft.ErrLeadershipLost, true

@@ -28,11 +28,11 @@ func (c *Controller) awaitOwn(ctx context.Context, req inquiry) (leave func(), e
 // applied here. Decisions are made one at a time, so each sees the changes of the previous one.
 func (c *Controller) decide(ctx context.Context, request identity, decide func(*cluster.Image) (cluster.Decision, error)) (answer, error) {
 	select {
-	case c.turn <- struct{}{}:
+	case c.deciding <- struct{}{}:
 	case <-ctx.Done():
 		return answer{}, ctx.Err()
 	}
-	defer func() { <-c.turn }()
+	defer func() { <-c.deciding }()
 	for {
 		img := c.Machine.Image()
 		d, err := decide(img)

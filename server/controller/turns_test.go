@@ -11,7 +11,7 @@ import (
 	"balsa/server/acl"
 )
 
-func TestUsersTakeTurns(t *testing.T) {
+func TestUsersAreServedRoundRobin(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		var c Controller
 		ctx, cancel := context.WithCancel(t.Context())

@@ -276,7 +276,7 @@ func TestShardsArePartOfTheFormat(t *testing.T) {
 	}
 }
 
-func TestUsersTakeTurnsAtAShard(t *testing.T) {
+func TestShardServesUsersRoundRobin(t *testing.T) {
 	in(t, 1, 1, func(t *testing.T, c *testCluster) {
 		s := c.hosts[1].shard(0)
 		s.config.Bounds = bounds.New(bounds.Config{UserOf: func(_ bounds.Resource, name string) string { return name[:1] }})

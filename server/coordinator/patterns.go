@@ -14,9 +14,9 @@ import (
 // A client chooses how long its regular expression takes to compile and match. So none is compiled
 // or matched under the lock of a shard.
 
-// matchPatience is how long a heartbeat waits for the topics of regular expressions. Usual
+// matchTimeout is how long a heartbeat waits for the topics of regular expressions. Usual
 // expressions need a few milliseconds. A later heartbeat gets the topics of slower ones.
-const matchPatience = 250 * time.Millisecond
+const matchTimeout = 250 * time.Millisecond
 
 // regexes implements group.Regexes for all shards of a node.
 type regexes struct{ *bounds.PatternIndex }
@@ -60,13 +60,13 @@ func (h *Host) awaitRegexes(ctx context.Context, sent *string, others []string) 
 		jobs = append(jobs, idle)
 	}
 	if len(jobs) > 0 {
-		awaitAll(ctx, matchPatience, jobs...)
+		awaitAll(ctx, matchTimeout, jobs...)
 	}
 }
 
 // awaitAll returns when all channels are closed, the time is over, or ctx ends.
-func awaitAll(ctx context.Context, patience time.Duration, channels ...<-chan struct{}) {
-	ctx, cancel := context.WithTimeout(ctx, patience)
+func awaitAll(ctx context.Context, timeout time.Duration, channels ...<-chan struct{}) {
+	ctx, cancel := context.WithTimeout(ctx, timeout)
 	defer cancel()
 	for _, c := range channels {
 		select {
@@ -77,13 +77,13 @@ func awaitAll(ctx context.Context, patience time.Duration, channels ...<-chan st
 	}
 }
 
-// listPatience bounds the time for the pattern of ListTransactions. Clients give up by then
+// listTimeout bounds the time for the pattern of ListTransactions. Clients give up by then
 // (request.timeout.ms).
-const listPatience = 30 * time.Second
+const listTimeout = 30 * time.Second
 
 // keepMatching removes the transactions whose ids the pattern of ListTransactions does not match.
 func (h *Host) keepMatching(ctx context.Context, expression string, resp *kmsg.ListTransactionsResponse) {
-	ctx, cancel := context.WithTimeout(ctx, listPatience)
+	ctx, cancel := context.WithTimeout(ctx, listTimeout)
 	defer cancel()
 	all := resp.TransactionStates
 	ids := make([]string, len(all))

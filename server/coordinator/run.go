@@ -57,7 +57,7 @@ func (s *shard) run() {
 			s.abandon(pending)
 			return
 		}
-		s.tick()
+		s.fireTimers()
 	}
 }
 
@@ -156,8 +156,8 @@ func (e *proposedEntry) outcome() error {
 	return nil
 }
 
-// tick fires the leaders' timers, or begins the term that had to wait.
-func (s *shard) tick() {
+// fireTimers fires the leaders' timers, or begins the term that had to wait.
+func (s *shard) fireTimers() {
 	s.mu.Lock()
 	defer s.mu.Unlock()
 	if s.leader == nil {

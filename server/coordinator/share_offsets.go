@@ -23,7 +23,7 @@ const maxDescribedGroups = 16
 // partitions the group has, and the leaders of those partitions know the offsets.
 func (h *Host) describeShareOffsets(ctx context.Context, client group.Client, req *kmsg.DescribeShareGroupOffsetsRequest) kmsg.Response {
 	resp := req.ResponseKind().(*kmsg.DescribeShareGroupOffsetsResponse)
-	groups := dropRepetitions(req.Groups)
+	groups := dropDuplicates(req.Groups)
 	resp.Groups = make([]kmsg.DescribeShareGroupOffsetsResponseGroup, len(groups))
 	slots := make(chan struct{}, maxDescribedGroups)
 	var wg sync.WaitGroup
@@ -42,9 +42,9 @@ func (h *Host) describeShareOffsets(ctx context.Context, client group.Client, re
 	return resp
 }
 
-// dropRepetitions removes repeated partitions from a request, and repeated groups without a list of
+// dropDuplicates removes repeated partitions from a request, and repeated groups without a list of
 // topics.
-func dropRepetitions(groups []kmsg.DescribeShareGroupOffsetsRequestGroup) []kmsg.DescribeShareGroupOffsetsRequestGroup {
+func dropDuplicates(groups []kmsg.DescribeShareGroupOffsetsRequestGroup) []kmsg.DescribeShareGroupOffsetsRequestGroup {
 	type named struct {
 		group     string
 		decided   bool
@@ -73,7 +73,7 @@ func dropRepetitions(groups []kmsg.DescribeShareGroupOffsetsRequestGroup) []kmsg
 // group in the request.
 func (h *Host) fillShareOffsets(ctx context.Context, g *kmsg.DescribeShareGroupOffsetsResponseGroup, asked *kmsg.Tags) {
 	var partitions []cluster.TopicPartition
-	var places []*kmsg.DescribeShareGroupOffsetsResponseGroupTopicPartition
+	var results []*kmsg.DescribeShareGroupOffsetsResponseGroupTopicPartition
 	configs := h.config.Image().GroupConfigs[g.GroupID]
 	for i := range g.Topics {
 		t := &g.Topics[i]
@@ -88,7 +88,7 @@ func (h *Host) fillShareOffsets(ctx context.Context, g *kmsg.DescribeShareGroupO
 		}
 		for j := range t.Partitions {
 			partitions = append(partitions, cluster.TopicPartition{Topic: t.TopicID, Partition: t.Partitions[j].Partition})
-			places = append(places, &t.Partitions[j])
+			results = append(results, &t.Partitions[j])
 		}
 	}
 	if len(partitions) == 0 {
@@ -99,7 +99,7 @@ func (h *Host) fillShareOffsets(ctx context.Context, g *kmsg.DescribeShareGroupO
 	states := h.shareStates(ctx, g.GroupID, asked, partitions)
 	invariant.Check(len(states) == len(partitions), "%d answers for %d share partitions", len(states), len(partitions))
 	for i, state := range states {
-		describeSharePartition(places[i], state)
+		describeSharePartition(results[i], state)
 	}
 }
 

@@ -145,7 +145,7 @@ func (h *Host) listGroups(ctx context.Context, client group.Client, req *kmsg.Li
 }
 
 // groupAsker returns askGroup for one request that describes groups. A deposed leader would deny the
-// groups that began since. So the first question to each shard confirms its leadership.
+// groups that began since. So the first request to each shard confirms its leadership.
 func (h *Host) groupAsker(ctx context.Context, client group.Client) func(id string, req kmsg.Request) kmsg.Response {
 	confirmed := map[int32]*atomic.Bool{}
 	return func(id string, req kmsg.Request) kmsg.Response {

@@ -69,15 +69,15 @@ func fits(want string, word []byte) bool { return want == "*" || want == string(
 // phrase is a run of words without #, prepared for the search of Baeza-Yates and Gonnet (shift-and).
 type phrase struct {
 	length int
-	any    places             // where it has a *
-	at     map[string]*places // where a word fits
+	any    positions             // where it has a *
+	at     map[string]*positions // where a word fits
 }
 
-// places has one bit for each word of a phrase.
-type places [(MaxPattern + 64) / 64]uint64
+// positions has one bit for each word of a phrase.
+type positions [(MaxPattern + 64) / 64]uint64
 
 func newPhrase(words []string) phrase {
-	p := phrase{length: len(words), at: map[string]*places{}}
+	p := phrase{length: len(words), at: map[string]*positions{}}
 	for i, word := range words {
 		if word == "*" {
 			p.any[i/64] |= 1 << (i % 64)
@@ -95,7 +95,7 @@ func newPhrase(words []string) phrase {
 // skip removes words up to the end of the phrase's first occurrence. It returns false if there is
 // none.
 func (p *phrase) skip(rest *words) bool {
-	var begun places // bit i: the last i+1 words fit the start of the phrase
+	var begun positions // bit i: the last i+1 words fit the start of the phrase
 	end := p.length - 1
 	for rest.more {
 		fitting := p.at[string(rest.first())]

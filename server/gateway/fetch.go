@@ -16,7 +16,7 @@ func (c *Client) askLeaders(ctx context.Context, request kmsg.Request) (kmsg.Res
 	if fetch, ok := request.(*kmsg.FetchRequest); ok {
 		return c.fetch(ctx, fetch)
 	}
-	return c.split(ctx, request, c.gateway.leader, patience)
+	return c.split(ctx, request, c.gateway.leader, followTimeout)
 }
 
 // pollTime is how long one leader of several waits for records. A leader cannot be told that
@@ -43,7 +43,7 @@ func (c *Client) fetch(ctx context.Context, req *kmsg.FetchRequest) (kmsg.Respon
 			return nil, err
 		}
 		bytes, complete, leaderless := fetched(response)
-		over := !time.Now().Before(end) && (!leaderless || bytes > 0 || time.Since(begun) >= patience)
+		over := !time.Now().Before(end) && (!leaderless || bytes > 0 || time.Since(begun) >= followTimeout)
 		enough := bytes >= int(req.MinBytes) && (bytes > 0 || !leaderless)
 		if complete || enough || over || ctx.Err() != nil {
 			return response, nil

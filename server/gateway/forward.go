@@ -88,7 +88,7 @@ func (g *Gateway) ask(ctx context.Context, caller access.Caller, node raft.NodeI
 	var err error
 	// A starting broker has no service yet. It has not carried out the request, so any request may
 	// be repeated.
-	timers.FollowLeader(ctx, patience, func() bool {
+	timers.FollowLeader(ctx, followTimeout, func() bool {
 		if limited {
 			r.timeout = max(time.Until(end).Milliseconds(), 1)
 		}

@@ -253,10 +253,10 @@ func TestFollowLeaders(t *testing.T) {
 // Each partition is asked for once, also if leaders move while the request is divided.
 func TestLeadersMoveDuringTheSplit(t *testing.T) {
 	b := newBrokers(t)
-	turn := 0
+	calls := 0
 	moving := func(parts.Part) raft.NodeID {
-		turn++
-		return raft.NodeID(1 + turn%3)
+		calls++
+		return raft.NodeID(1 + calls%3)
 	}
 	if _, err := b.client.askParts(t.Context(), produceTo(0, 1), moving); err != nil {
 		t.Fatal(err)
@@ -279,7 +279,7 @@ func TestLeadersThatStayAway(t *testing.T) {
 		if got := codes(t, resp); got[0] != 0 || got[1] != kerr.LeaderNotAvailable.Code {
 			t.Errorf("errors %v", got)
 		}
-		if took := time.Since(begun); took < patience || took > patience+time.Second {
+		if took := time.Since(begun); took < followTimeout || took > followTimeout+time.Second {
 			t.Errorf("followed the leader for %v", took)
 		}
 	})

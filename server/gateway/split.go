@@ -19,18 +19,18 @@ import (
 	"balsa/server/peer"
 )
 
-// patience is how long a request follows leaders and coordinators that move. An election takes
+// followTimeout is how long a request follows leaders and coordinators that move. An election takes
 // about a second.
-const patience = 10 * time.Second
+const followTimeout = 10 * time.Second
 
 // place says which broker answers for a part; NoNode if none does now.
 type place func(parts.Part) raft.NodeID
 
 // split has the right brokers answer the parts of a request, and joins their responses. Parts
 // that have moved to another broker are asked for again until patience ends.
-func (c *Client) split(ctx context.Context, req kmsg.Request, at place, patience time.Duration) (last kmsg.Response, err error) {
+func (c *Client) split(ctx context.Context, req kmsg.Request, at place, timeout time.Duration) (last kmsg.Response, err error) {
 	var joined, final kmsg.Response // the final parts of the attempts before the last, and of the last
-	timers.FollowLeader(ctx, patience, func() bool {
+	timers.FollowLeader(ctx, timeout, func() bool {
 		if final != nil {
 			joined = parts.Join(joined, final)
 		}
@@ -68,9 +68,9 @@ func (c *Client) identity(of parts.Part) parts.Part {
 
 // askParts asks each broker for its parts once, all at the same time.
 func (c *Client) askParts(ctx context.Context, req kmsg.Request, at place) (joined kmsg.Response, err error) {
-	var places []raft.NodeID // of the parts in their order; leaders may move meanwhile
-	parts.Each(req, func(of parts.Part) { places = append(places, c.place(at, of)) })
-	nodes := slices.Compact(slices.Sorted(slices.Values(places)))
+	var targets []raft.NodeID // of the parts in their order; leaders may move meanwhile
+	parts.Each(req, func(of parts.Part) { targets = append(targets, c.place(at, of)) })
+	nodes := slices.Compact(slices.Sorted(slices.Values(targets)))
 	if len(nodes) == 0 {
 		return c.gateway.ask(ctx, c.caller, c.gateway.config.Node, req)
 	}
@@ -79,7 +79,7 @@ func (c *Client) askParts(ctx context.Context, req kmsg.Request, at place) (join
 			return req
 		}
 		next := 0
-		return parts.Select(req, func(parts.Part) bool { next++; return places[next-1] == node })
+		return parts.Select(req, func(parts.Part) bool { next++; return targets[next-1] == node })
 	})
 }
 
@@ -123,7 +123,7 @@ func (g *Gateway) unavailable(req kmsg.Request, sent bool) kmsg.Response {
 // askCoordinator has the coordinator of a group or transactional id answer.
 func (c *Client) askCoordinator(ctx context.Context, req kmsg.Request, key string) (resp kmsg.Response, err error) {
 	at := func(parts.Part) raft.NodeID { return c.gateway.coordinator(key) }
-	timers.FollowLeader(ctx, patience, func() bool {
+	timers.FollowLeader(ctx, followTimeout, func() bool {
 		resp, err = c.askOne(ctx, c.place(at, parts.Part{}), req)
 		return err == nil && moved(parts.FirstCode(resp))
 	})
@@ -133,7 +133,7 @@ func (c *Client) askCoordinator(ctx context.Context, req kmsg.Request, key strin
 // askEverybody joins the lists of all brokers. A shard that moves meanwhile is asked for again. If
 // one stays out of reach, the list is incomplete, and comes with an error.
 func (c *Client) askEverybody(ctx context.Context, req kmsg.Request) (joined kmsg.Response, err error) {
-	timers.FollowLeader(ctx, patience, func() bool {
+	timers.FollowLeader(ctx, followTimeout, func() bool {
 		var nodes []raft.NodeID
 		for _, b := range c.gateway.config.Image().SortedBrokers() {
 			if c.gateway.config.Alive(b.ID) {

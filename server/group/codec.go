@@ -136,7 +136,7 @@ func (setKey[K]) fields(f *wire.Fields, key *K) {
 	}
 }
 
-// set is the layout of a set of partitions. Reading sorts them and drops repetitions.
+// set is the layout of a set of partitions. Reading sorts them and drops duplicates.
 func (k setKey[K]) set(f *wire.Fields, set *partitionSet[K]) {
 	wire.Map(f, set, k.least, k.compare, func(key *K, partitions *[]int32) {
 		k.fields(f, key)

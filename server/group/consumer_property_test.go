@@ -38,9 +38,9 @@ type consumerModel struct {
 	rng     *rand.Rand
 	members []*modelConsumer
 	names   int
-	// patient groups never fence a member for being slow. Then no member works on a partition of
+	// neverFences groups never fence a member for being slow. Then no member works on a partition of
 	// another while it has reason to believe that it is in the group.
-	patient bool
+	neverFences bool
 }
 
 // modelConsumer is a consumer that may have a heartbeat in progress.
@@ -52,8 +52,8 @@ type modelConsumer struct {
 	heard   time.Time // time of the last heartbeat that was answered
 }
 
-func newConsumerModel(t *testing.T, rng *rand.Rand, patient bool) *consumerModel {
-	m := &consumerModel{harness: newHarness(t), rng: rng, patient: patient}
+func newConsumerModel(t *testing.T, rng *rand.Rand, neverFences bool) *consumerModel {
+	m := &consumerModel{harness: newHarness(t), rng: rng, neverFences: neverFences}
 	for range 5 {
 		m.members = append(m.members, m.newMember())
 	}
@@ -63,7 +63,7 @@ func newConsumerModel(t *testing.T, rng *rand.Rand, patient bool) *consumerModel
 func (m *consumerModel) newMember() *modelConsumer {
 	m.names++
 	c := m.consumer(fmt.Sprint("m", m.names))
-	if c.rebalance = 20_000; m.patient {
+	if c.rebalance = 20_000; m.neverFences {
 		c.rebalance = 3_600_000
 	}
 	m.choose(c)
@@ -194,7 +194,7 @@ func (m *consumerModel) check() {
 	g := m.leader.consumers["g"]
 	holders := map[key]string{}
 	for _, c := range m.members {
-		if known := g != nil && g.members[c.id] != nil; !known && !m.patient {
+		if known := g != nil && g.members[c.id] != nil; !known && !m.neverFences {
 			continue
 		}
 		for topic, partitions := range c.owned {
@@ -206,7 +206,7 @@ func (m *consumerModel) check() {
 				holders[k] = c.id
 				if g == nil {
 					m.t.Fatalf("%s works for a group that is not there", c.id)
-				} else if known := g.owners[topic][p]; known != c.id && (m.patient || m.memberKnows(c)) {
+				} else if known := g.owners[topic][p]; known != c.id && (m.neverFences || m.memberKnows(c)) {
 					m.t.Fatalf("%s works on %x/%d, which belongs to %q", c.id, topic[8:], p, known)
 				}
 			}

@@ -51,10 +51,10 @@ func (l *Leader) describeShareOffsets(req *kmsg.DescribeShareGroupOffsetsRequest
 
 // altering is an AlterShareGroupOffsets request in progress.
 type altering struct {
-	resp   *kmsg.AlterShareGroupOffsetsResponse
-	reply  Reply
-	task   ShareTask
-	places []*kmsg.AlterShareGroupOffsetsResponseTopicPartition // elements of resp for the partitions of task
+	resp    *kmsg.AlterShareGroupOffsetsResponse
+	reply   Reply
+	task    ShareTask
+	results []*kmsg.AlterShareGroupOffsetsResponseTopicPartition // elements of resp for the partitions of task
 }
 
 func (a *altering) refuse(r *refusal) {
@@ -147,10 +147,10 @@ func (a *altering) resolve(req *kmsg.AlterShareGroupOffsetsRequest, topics Topic
 			case again:
 				a.task.Starts[n] = rp.StartOffset
 			default:
-				known[p] = len(a.places)
+				known[p] = len(a.results)
 				a.task.Partitions = append(a.task.Partitions, p)
 				a.task.Starts = append(a.task.Starts, rp.StartOffset)
-				a.places = append(a.places, place)
+				a.results = append(a.results, place)
 			}
 		}
 	}
@@ -170,7 +170,7 @@ func (l *Leader) startAlter(g *shareGroup, a *altering) {
 		}
 		for i, err := range errs {
 			if err != nil {
-				setAlterError(a.places[i], err)
+				setAlterError(a.results[i], err)
 			}
 		}
 		l.partitionsInitialized(g, now, &a.task, errs).commit(func(err *kerr.Error) {

@@ -36,7 +36,7 @@ type conn struct {
 	session  *handler.Session
 	opened   atomic.Pointer[handler.Session] // session, for other goroutines
 	frames   *protocol.FrameReader
-	reading  *claim // memory of the frame that is being read, whose length is size
+	reading  *reservation // memory of the frame that is being read, whose length is size
 	size     int
 	pending  chan inFlight  // nil while there is no writing goroutine
 	writing  sync.WaitGroup // for the writing goroutine
@@ -55,9 +55,9 @@ type conn struct {
 
 	inFlightRequests atomic.Int64
 	inFlightBytes    atomic.Int64
-	freed            chan struct{} // capacity 1: signals that inFlightBytes went down, or that a turn is over
+	freed            chan struct{} // capacity 1: signals that inFlightBytes went down, or that a time slice is over
 	bytesIn          atomic.Int64
-	slow             atomic.Bool // see giveUp
+	slow             atomic.Bool // see closeSlow
 
 	// Used by the writing goroutine only:
 	out     []byte    // encoded responses that were not written yet
@@ -66,9 +66,9 @@ type conn struct {
 
 // inFlight is a request on its way from the reading to the writing goroutine.
 type inFlight struct {
-	request *handler.Pending
-	bytes   int64
-	claim   *claim // in Listener.budget
+	request     *handler.Pending
+	bytes       int64
+	reservation *reservation // in Listener.budget
 }
 
 func newConn(l *Listener, nc net.Conn, security *Security) *conn {
@@ -92,7 +92,7 @@ func (c *conn) begin(client handler.Connection) {
 	c.session = c.listener.dispatcher.Open(client)
 	c.opened.Store(c.session)
 	c.frames = protocol.NewFrameReader(c, &c.listener.buffers, c.listener.config.MaxRequestBytes)
-	c.frames.Claim = c.claim
+	c.frames.Claim = c.reserve
 }
 
 // clientHost returns an address as Kafka shows it: a slash and the IP.
@@ -121,7 +121,7 @@ func (c *conn) serve() {
 		return
 	}
 	err := c.readLoop()
-	c.endTurn()
+	c.endSlice()
 	if c.slow.Load() {
 		err = errSlow
 	}
@@ -175,7 +175,7 @@ func (c *conn) readLoop() error {
 		if err := c.unmuted(); err != nil {
 			return err
 		}
-		c.takeTurn(size)
+		c.takeSlice(size)
 		if err := c.admit(int64(size)); err != nil {
 			return err
 		}
@@ -196,7 +196,7 @@ func (c *conn) next(size int) error {
 			return err
 		}
 	}
-	held := &claim{watch: watch{holder: c}}
+	held := &reservation{watch: watch{holder: c}}
 	c.reading, c.size = held, size
 	p, err := c.start()
 	if err == nil {
@@ -204,9 +204,9 @@ func (c *conn) next(size int) error {
 			c.listener.budget.arrivedWhole(held, p.Produces())
 		}
 		c.startWriting()
-		c.countInTurn(p.Produces())
+		c.countInSlice(p.Produces())
 		select {
-		case c.pending <- inFlight{request: p, bytes: int64(size), claim: held}:
+		case c.pending <- inFlight{request: p, bytes: int64(size), reservation: held}:
 			return nil
 		case <-c.ctx.Done():
 			err = c.ctx.Err()
@@ -221,7 +221,7 @@ func (c *conn) start() (*handler.Pending, error) {
 	if err != nil {
 		return nil, err
 	}
-	if err := c.awaitTurn(frame); err != nil {
+	if err := c.reserveDecoded(frame); err != nil {
 		return nil, err
 	}
 	if !frame.HasRecords() && len(frame.Bytes()) > largeDecode {
@@ -235,9 +235,9 @@ func (c *conn) start() (*handler.Pending, error) {
 	return p, err
 }
 
-// claim reserves n more bytes of the node's budget for the request that is being read. It may
+// reserve reserves n more bytes of the node's budget for the request that is being read. It may
 // block.
-func (c *conn) claim(n int) error {
+func (c *conn) reserve(n int) error {
 	if c.inFlightRequests.Load() == 1 && c.reading.bytes+int64(n) <= freeRequest {
 		c.listener.budget.take(c.reading, int64(n))
 		return nil
@@ -249,28 +249,28 @@ func (c *conn) claim(n int) error {
 	return c.readWithin(frameTime(c.size)) // the wait does not count against the client
 }
 
-// restAfter is the time of silence after which a connection gives back its buffers and its writing
+// releaseAfter is the time of silence after which a connection gives back its buffers and its writing
 // goroutine. Many clients hold connections that they rarely use.
-const restAfter = 10 * time.Second
+const releaseAfter = 10 * time.Second
 
 // await waits for the next request. The peer may be silent for IdleTimeout, or for as long as
 // requests of its own are unanswered.
 func (c *conn) await() (size int, err error) {
 	c.frames.Expect(c.session.Expects(c.listener.config.MaxRequestBytes))
 	idle := c.listener.config.IdleTimeout
-	patience, rested := min(idle, restAfter), false
+	timeout, released := min(idle, releaseAfter), false
 	for {
-		if err := c.readWithin(patience); err != nil {
+		if err := c.readWithin(timeout); err != nil {
 			return 0, err
 		}
 		size, err = c.frames.Await()
 		switch {
-		case !errors.Is(err, os.ErrDeadlineExceeded) || rested:
+		case !errors.Is(err, os.ErrDeadlineExceeded) || released:
 			return size, err
 		case c.inFlightRequests.Load() == 0:
 			c.stopWriting()
 			c.frames.Rest()
-			patience, rested = idle-patience, true
+			timeout, released = idle-timeout, true
 		}
 	}
 }

@@ -22,8 +22,8 @@ const reserveRatio = 4
 // byteBudget bounds the memory of requests over all connections (queued.max.request.bytes). It is
 // safe for concurrent use.
 //
-// A request claims bytes when its buffer grows, that is, as its frame arrives, and releases them
-// when it has been answered. The length field of a frame claims nothing: otherwise a few peers
+// A request reserves bytes when its buffer grows, that is, as its frame arrives, and releases them
+// when it has been answered. The length field of a frame reserves nothing: otherwise a few peers
 // could announce large requests, send nothing, and hold up all others.
 //
 // So a request may have to wait with a part of its frame in memory. Requests like that could all
@@ -39,37 +39,37 @@ type byteBudget struct {
 	reserve int64 // beyond limit, for requests up to commonRequest
 
 	mu      sync.Mutex
-	held    int64               // of limit
-	lent    int64               // of reserve
-	over    *claim              // the one request that may exceed the limit
-	begun   []*budgetWaiter     // requests with a part of their frame in memory, oldest first
-	waiting []*budgetWaiter     // requests that hold nothing yet, oldest first
-	large   map[*claim]struct{} // claims above freeRequest whose clients must make progress
-	looked  time.Time           // when dropSlow last checked them
+	held    int64                     // of limit
+	lent    int64                     // of reserve
+	over    *reservation              // the one request that may exceed the limit
+	begun   []*budgetWaiter           // requests with a part of their frame in memory, oldest first
+	waiting []*budgetWaiter           // requests that hold nothing yet, oldest first
+	large   map[*reservation]struct{} // reservations above freeRequest whose clients must make progress
+	looked  time.Time                 // when dropSlow last checked them
 }
 
-// claim is the part of a budget that one request holds. The connection's reading goroutine owns it
+// reservation is the part of a budget that one request holds. The connection's reading goroutine owns it
 // until the request is complete, then the writing goroutine.
-type claim struct {
+type reservation struct {
 	bytes int64
 	lent  int64 // the part of bytes that is from the reserve
 	watch watch
-	// decoded is the request's claim in Listener.decoded, or nil if it has few array elements.
-	decoded *claim
+	// decoded is the request's reservation in Listener.decoded, or nil if it has few array elements.
+	decoded *reservation
 }
 
 type budgetWaiter struct {
-	claim *claim
-	bytes int64
-	ready chan struct{} // closed when the bytes have been granted
+	reservation *reservation
+	bytes       int64
+	ready       chan struct{} // closed when the bytes have been granted
 }
 
 func newByteBudget(limit, reserve int64) *byteBudget {
-	return &byteBudget{limit: limit, reserve: reserve, large: make(map[*claim]struct{})}
+	return &byteBudget{limit: limit, reserve: reserve, large: make(map[*reservation]struct{})}
 }
 
 // take adds n bytes to c without waiting, even beyond the limit.
-func (b *byteBudget) take(c *claim, n int64) {
+func (b *byteBudget) take(c *reservation, n int64) {
 	b.mu.Lock()
 	defer b.mu.Unlock()
 	b.add(c, n)
@@ -77,9 +77,9 @@ func (b *byteBudget) take(c *claim, n int64) {
 
 // acquire adds n bytes to c and reports whether it had to wait for them. If ctx ends first, it
 // returns the context's error.
-func (b *byteBudget) acquire(ctx context.Context, c *claim, n int64) (waited bool, err error) {
+func (b *byteBudget) acquire(ctx context.Context, c *reservation, n int64) (waited bool, err error) {
 	b.mu.Lock()
-	w := &budgetWaiter{claim: c, bytes: n}
+	w := &budgetWaiter{reservation: c, bytes: n}
 	common := c.bytes+n <= commonRequest && b.lent+n <= b.reserve
 	switch {
 	case (!common || b.fits(w)) && b.admits(w):
@@ -121,7 +121,7 @@ func (b *byteBudget) acquire(ctx context.Context, c *claim, n int64) (waited boo
 }
 
 // release returns all bytes that c holds.
-func (b *byteBudget) release(c *claim) {
+func (b *byteBudget) release(c *reservation) {
 	b.mu.Lock()
 	defer b.mu.Unlock()
 	b.held -= c.bytes - c.lent
@@ -136,10 +136,10 @@ func (b *byteBudget) release(c *claim) {
 
 // admits reports whether a new waiter gets its bytes at once. The caller holds b.mu.
 func (b *byteBudget) admits(w *budgetWaiter) bool {
-	if w.claim.bytes == 0 {
+	if w.reservation.bytes == 0 {
 		return len(b.begun) == 0 && len(b.waiting) == 0 && b.fits(w)
 	}
-	return b.over == w.claim || len(b.begun) == 0 && b.fitsOver(w)
+	return b.over == w.reservation || len(b.begun) == 0 && b.fitsOver(w)
 }
 
 func (b *byteBudget) fits(w *budgetWaiter) bool { return b.held+w.bytes <= b.limit }
@@ -153,7 +153,7 @@ func (b *byteBudget) fitsOver(w *budgetWaiter) bool {
 	if b.over != nil {
 		return false
 	}
-	b.over = w.claim
+	b.over = w.reservation
 	return true
 }
 
@@ -171,18 +171,18 @@ func (b *byteBudget) grant() {
 func (b *byteBudget) admit(queue []*budgetWaiter) []*budgetWaiter {
 	w := queue[0]
 	queue[0] = nil
-	b.add(w.claim, w.bytes)
+	b.add(w.reservation, w.bytes)
 	close(w.ready)
 	return queue[1:]
 }
 
-func (b *byteBudget) add(c *claim, n int64) {
+func (b *byteBudget) add(c *reservation, n int64) {
 	b.held += n
 	b.grow(c, n)
 }
 
 // grow notes that c has n more bytes. From freeRequest on, its client must make progress.
-func (b *byteBudget) grow(c *claim, n int64) {
+func (b *byteBudget) grow(c *reservation, n int64) {
 	c.bytes += n
 	if c.bytes <= freeRequest || c.watch.holder == nil {
 		return

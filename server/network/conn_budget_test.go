@@ -9,7 +9,7 @@ import (
 
 // asking calls acquire on a goroutine of its own. The channel gets a value when the bytes are
 // granted.
-func asking(ctx context.Context, b *byteBudget, c *claim, n int64) <-chan error {
+func asking(ctx context.Context, b *byteBudget, c *reservation, n int64) <-chan error {
 	done := make(chan error, 1)
 	go func() {
 		_, err := b.acquire(ctx, c, n)
@@ -37,7 +37,7 @@ func granted(t *testing.T, what string, done <-chan error, want bool) {
 func TestBudgetIsFirstComeFirstServed(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		b := newByteBudget(100, 0)
-		var first, large, small claim
+		var first, large, small reservation
 		granted(t, "first", asking(t.Context(), b, &first, 60), true)
 		largeDone := asking(t.Context(), b, &large, 50)
 		smallDone := asking(t.Context(), b, &small, 10)
@@ -56,11 +56,11 @@ func TestBudgetIsFirstComeFirstServed(t *testing.T) {
 func TestBudgetDoesNotDeadlock(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		b := newByteBudget(100, 0)
-		var parts [3]claim
+		var parts [3]reservation
 		for i := range parts {
 			granted(t, "part", asking(t.Context(), b, &parts[i], 30), true)
 		}
-		var fresh claim
+		var fresh reservation
 		freshDone := asking(t.Context(), b, &fresh, 20)
 		over := asking(t.Context(), b, &parts[0], 50)
 		granted(t, "the one beyond", over, true)
@@ -88,7 +88,7 @@ func TestBudgetDoesNotDeadlock(t *testing.T) {
 func TestBudgetWaitingEndsWithContext(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		b := newByteBudget(100, 0)
-		var first, gone, next claim
+		var first, gone, next reservation
 		b.take(&first, 150) // take ignores the limit
 		ctx, cancel := context.WithCancel(t.Context())
 		goneDone := asking(ctx, b, &gone, 90)
@@ -111,7 +111,7 @@ func TestBudgetWaitingEndsWithContext(t *testing.T) {
 func TestCommonRequestsGoOn(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		b := newByteBudget(8<<20, 3<<20)
-		var stalled, queued, first, second, third claim
+		var stalled, queued, first, second, third reservation
 		granted(t, "an upload", asking(t.Context(), b, &stalled, 8<<20), true)
 		waits := asking(t.Context(), b, &queued, 4<<20)
 		granted(t, "another upload", waits, false)
@@ -124,7 +124,7 @@ func TestCommonRequestsGoOn(t *testing.T) {
 		b.release(&stalled)
 		granted(t, "the other upload, when the first is gone", waits, true)
 		granted(t, "the third common request", last, true)
-		for _, c := range []*claim{&queued, &first, &second, &third} {
+		for _, c := range []*reservation{&queued, &first, &second, &third} {
 			b.release(c)
 		}
 		if held := heldBytes(b); held != 0 {

@@ -13,10 +13,10 @@ const (
 	decodedRatio = 8
 )
 
-// awaitTurn waits until there is memory to decode a request with many array elements. As with
+// reserveDecoded waits until there is memory to decode a request with many array elements. As with
 // byteBudget, a client loses its connection if it does not read its answer while others wait. It
 // also loses it if it waits here for long while other clients wait for the memory of its frame.
-func (c *conn) awaitTurn(frame *protocol.Frame) error {
+func (c *conn) reserveDecoded(frame *protocol.Frame) error {
 	if len(frame.Bytes()) < manyElements { // an element takes at least a byte
 		return nil
 	}
@@ -25,14 +25,14 @@ func (c *conn) awaitTurn(frame *protocol.Frame) error {
 		return nil
 	}
 	budget := c.listener.decoded
-	c.reading.decoded = &claim{watch: watch{holder: c, whole: true}}
+	c.reading.decoded = &reservation{watch: watch{holder: c, whole: true}}
 	// Alone, a request may be larger than the budget.
 	_, err := budget.acquire(c.waiting, c.reading.decoded, min(int64(n)*elementMemory, budget.limit))
 	return err
 }
 
 // release gives back all memory of a request.
-func (l *Listener) release(c *claim) {
+func (l *Listener) release(c *reservation) {
 	l.budget.release(c)
 	if c.decoded != nil {
 		l.decoded.release(c.decoded)

@@ -15,7 +15,7 @@ import (
 	"balsa/server/handler"
 )
 
-func TestHeavyRequestsOfOneUserLeaveTurnsToOthers(t *testing.T) {
+func TestHeavyRequestsOfOneUserDoNotStarveOthers(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		l := &Listener{dispatcher: handler.NewDispatcher(&handler.Broker{}), heavy: make(chan struct{}, 1)}
 		answered := make(chan string, 4)

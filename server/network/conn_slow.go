@@ -10,7 +10,7 @@ import (
 // request waits for other clients, and one that does not read its answers. Otherwise eight uploads
 // of 99 MiB that stop half-way would block every producer.
 const (
-	// slowAfter is how long a claim is observed before it is judged. Requests have waited at least
+	// slowAfter is how long a reservation is observed before it is judged. Requests have waited at least
 	// that long by then.
 	slowAfter = 5 * time.Second
 	// slowRate is the least rate at which an unfinished request must arrive, in bytes per second.
@@ -19,15 +19,15 @@ const (
 
 var errSlow = errors.New("the client was too slow to send or receive while others waited for memory")
 
-// holder is the connection behind a claim. Its methods do not block.
+// holder is the connection behind a reservation. Its methods do not block.
 type holder interface {
 	received() int64 // bytes since the connection began
-	giveUp()         // drains the connection; a second call cuts it
+	closeSlow()      // drains the connection; a second call cuts it
 }
 
-// watch observes whether the client behind a claim makes progress. byteBudget.mu guards it.
+// watch observes whether the client behind a reservation makes progress. byteBudget.mu guards it.
 type watch struct {
-	holder  holder // nil: the claim is never judged
+	holder  holder // nil: the reservation is never judged
 	queued  bool   // the request itself waits for memory
 	whole   bool   // the request has arrived completely
 	since   time.Time
@@ -50,7 +50,7 @@ func (w *watch) slow(now time.Time) bool {
 
 // arrivedWhole notes that c's request has arrived. A Produce request is not judged from then on: it
 // takes as long as the disk needs, which is not the client's fault.
-func (b *byteBudget) arrivedWhole(c *claim, produced bool) {
+func (b *byteBudget) arrivedWhole(c *reservation, produced bool) {
 	b.mu.Lock()
 	defer b.mu.Unlock()
 	if produced {
@@ -75,15 +75,15 @@ func (b *byteBudget) dropSlow(now time.Time) {
 	}
 	b.mu.Unlock()
 	for _, h := range slow {
-		h.giveUp()
+		h.closeSlow()
 	}
 }
 
 // received implements holder.
 func (c *conn) received() int64 { return c.bytesIn.Load() }
 
-// giveUp implements holder.
-func (c *conn) giveUp() {
+// closeSlow implements holder.
+func (c *conn) closeSlow() {
 	if c.slow.Swap(true) {
 		c.cut()
 		return

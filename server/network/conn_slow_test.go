@@ -17,34 +17,34 @@ type fakeHolder struct {
 
 func (h *fakeHolder) received() int64 { return h.bytes.Load() }
 
-func (h *fakeHolder) giveUp() {
+func (h *fakeHolder) closeSlow() {
 	h.gaveUp.Add(1)
 	h.release()
 }
 
 // While others wait for memory, a client that holds some without progress loses its connection.
-func TestSlowClaimsAreDropped(t *testing.T) {
+func TestSlowReservationsAreDropped(t *testing.T) {
 	for _, test := range []struct {
 		name    string
-		prepare func(b *byteBudget, c *claim)
+		prepare func(b *byteBudget, c *reservation)
 		rate    int64 // bytes per second
 		dropped bool
 	}{
-		{"a stalled upload", func(*byteBudget, *claim) {}, 0, true},
-		{"a trickle", func(*byteBudget, *claim) {}, slowRate / 2, true},
-		{"a slow link", func(*byteBudget, *claim) {}, 2 * slowRate, false},
-		{"records that are being written", func(b *byteBudget, c *claim) { b.arrivedWhole(c, true) }, 0, false},
-		{"a request that waits for others", func(b *byteBudget, c *claim) { b.arrivedWhole(c, false) }, slowRate, true},
+		{"a stalled upload", func(*byteBudget, *reservation) {}, 0, true},
+		{"a trickle", func(*byteBudget, *reservation) {}, slowRate / 2, true},
+		{"a slow link", func(*byteBudget, *reservation) {}, 2 * slowRate, false},
+		{"records that are being written", func(b *byteBudget, c *reservation) { b.arrivedWhole(c, true) }, 0, false},
+		{"a request that waits for others", func(b *byteBudget, c *reservation) { b.arrivedWhole(c, false) }, slowRate, true},
 	} {
 		t.Run(test.name, func(t *testing.T) {
 			synctest.Test(t, func(t *testing.T) {
 				b := newByteBudget(100_000, 0)
 				h := &fakeHolder{}
-				held := &claim{watch: watch{holder: h}}
+				held := &reservation{watch: watch{holder: h}}
 				h.release = func() { b.release(held) }
 				b.take(held, 90_000)
 				test.prepare(b, held)
-				done := asking(t.Context(), b, &claim{}, 50_000)
+				done := asking(t.Context(), b, &reservation{}, 50_000)
 				for range 12 {
 					time.Sleep(time.Second)
 					h.bytes.Add(test.rate)

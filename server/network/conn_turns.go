@@ -8,29 +8,29 @@ import (
 
 // A connection with a backlog of small requests never waits for its socket. A hundred of them keep
 // all processors busy, and Go then looks for the bytes of other connections only every 10 ms. So
-// such connections take turns, one for each two processors of the node. Other connections need no
-// turn.
+// such connections run in time slices, one at a time for each two processors of the node. Other connections need no
+// time slice.
 const (
-	// backlogAfter is how many small requests in a row make a backlog. A row ends when the socket has
+	// backlogAfter is how many small requests in a row make a backlog. A streak ends when the socket has
 	// no more bytes.
 	backlogAfter = 64
-	// turnRequests is how many requests a connection starts in one turn.
-	turnRequests = 16
-	// turnTime ends a turn, so that a request that waits holds up no other connection.
-	turnTime = time.Millisecond
-	// crowd is the number of waiting connections from which on turns are followed by as much rest.
-	crowd = 8
+	// sliceRequests is how many requests a connection starts in one time slice.
+	sliceRequests = 16
+	// sliceDuration ends a time slice, so that a request that waits holds up no other connection.
+	sliceDuration = time.Millisecond
+	// contendedFrom is the number of waiting connections from which on time slices are followed by an equal pause.
+	contendedFrom = 8
 )
 
-// backlogTurns are the turns of all connections of a Listener. Safe for concurrent use.
-type backlogTurns struct {
-	taken   chan struct{} // holds a token for each turn that runs or rests
+// timeSlices are the time slices of all connections of a Listener. Safe for concurrent use.
+type timeSlices struct {
+	taken   chan struct{} // holds a token for each time slice that runs or pauses
 	waiting atomic.Int64  // connections
-	worked  atomic.Int64  // time of the turns since the last rest, in ns
+	worked  atomic.Int64  // time of the time slices since the last pause, in ns
 }
 
-// take waits for a turn. It returns false if ctx ends first.
-func (b *backlogTurns) take(ctx context.Context) bool {
+// acquire waits for a time slice. It returns false if ctx ends first.
+func (b *timeSlices) acquire(ctx context.Context) bool {
 	b.waiting.Add(1)
 	defer b.waiting.Add(-1)
 	select {
@@ -41,26 +41,26 @@ func (b *backlogTurns) take(ctx context.Context) bool {
 	}
 }
 
-// giveBack ends a turn that took some time. Short turns add up to one rest, because timers are not
+// release ends a time slice that took some time. Short time slices add up to one pause, because timers are not
 // exact.
-func (b *backlogTurns) giveBack(took time.Duration) {
-	if b.waiting.Load() < crowd || b.worked.Add(int64(took)) < int64(turnTime) {
+func (b *timeSlices) release(took time.Duration) {
+	if b.waiting.Load() < contendedFrom || b.worked.Add(int64(took)) < int64(sliceDuration) {
 		<-b.taken
 		return
 	}
 	time.AfterFunc(time.Duration(b.worked.Swap(0)), func() { <-b.taken })
 }
 
-// backlog is the state of a connection's turns. The reading goroutine owns it.
+// backlog is the state of a connection's time slices. The reading goroutine owns it.
 type backlog struct {
-	row  int   // small requests since the socket was empty
-	turn *turn // nil: it is not the connection's turn
+	streak int        // small requests since the socket was empty
+	slice  *timeSlice // nil: the connection has none
 }
 
-// turn is the turn of one connection.
-type turn struct {
+// timeSlice is the time slice of one connection.
+type timeSlice struct {
 	began    time.Time
-	timer    *time.Timer // gives the token back after turnTime
+	timer    *time.Timer // gives the token back after sliceDuration
 	over     atomic.Bool // the timer has fired
 	requests int
 	// handedOn is set if the writing goroutine has the work of a request, as for all but Produce.
@@ -70,60 +70,60 @@ type turn struct {
 // read notes that a read of the socket returned n bytes, with room for more or not.
 func (b *backlog) read(n, room int) {
 	if n < room {
-		b.row = 0
+		b.streak = 0
 	}
 }
 
-// takeTurn waits for a turn before a request of size bytes, if the connection has a backlog. It does
+// takeSlice waits for a time slice before a request of size bytes, if the connection has a backlog. It does
 // not wait while the connection drains.
-func (c *conn) takeTurn(size int) {
+func (c *conn) takeSlice(size int) {
 	b := &c.backlog
-	if b.row++; size > freeRequest {
-		b.row = 0
+	if b.streak++; size > freeRequest {
+		b.streak = 0
 	}
-	if b.turn != nil && (b.turn.requests >= turnRequests || b.turn.over.Load()) {
-		c.endTurn()
+	if b.slice != nil && (b.slice.requests >= sliceRequests || b.slice.over.Load()) {
+		c.endSlice()
 	}
-	if b.row <= backlogAfter || b.turn != nil {
+	if b.streak <= backlogAfter || b.slice != nil {
 		return
 	}
-	if !c.listener.turns.take(c.waiting) {
+	if !c.listener.timeSlices.acquire(c.waiting) {
 		return
 	}
-	t := &turn{began: time.Now()}
-	t.timer = time.AfterFunc(turnTime, func() {
-		c.listener.turns.giveBack(turnTime)
+	t := &timeSlice{began: time.Now()}
+	t.timer = time.AfterFunc(sliceDuration, func() {
+		c.listener.timeSlices.release(sliceDuration)
 		t.over.Store(true)
 		c.signalFreed()
 	})
-	b.turn = t
+	b.slice = t
 }
 
-// countInTurn counts a request that goes to the writing goroutine next. If it has to wait for room
-// there, the turn ends.
-func (c *conn) countInTurn(produces bool) {
-	t := c.backlog.turn
+// countInSlice counts a request that goes to the writing goroutine next. If it has to wait for room
+// there, the time slice ends.
+func (c *conn) countInSlice(produces bool) {
+	t := c.backlog.slice
 	if t == nil {
 		return
 	}
 	t.requests++
 	t.handedOn = t.handedOn || !produces
 	if len(c.pending) == cap(c.pending) {
-		c.endTurn()
+		c.endSlice()
 	}
 }
 
-// endTurn ends the connection's turn, if it has one, when the work of its requests is done.
-func (c *conn) endTurn() {
-	t := c.backlog.turn
+// endSlice ends the connection's time slice, if it has one, when the work of its requests is done.
+func (c *conn) endSlice() {
+	t := c.backlog.slice
 	if t == nil {
 		return
 	}
-	c.backlog.turn = nil
+	c.backlog.slice = nil
 	for t.handedOn && len(c.pending) > 0 && !t.over.Load() {
 		<-c.freed
 	}
 	if t.timer.Stop() {
-		c.listener.turns.giveBack(time.Since(t.began))
+		c.listener.timeSlices.release(time.Since(t.began))
 	}
 }

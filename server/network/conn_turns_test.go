@@ -26,12 +26,12 @@ func pipeTo(t *testing.T, l *Listener) (net.Conn, *atomic.Int64) {
 	return near, answers
 }
 
-func TestOnlyBacklogsTakeTurns(t *testing.T) {
+func TestOnlyBacklogsTakeTimeSlices(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		l, _ := newListener(t, newFakeBroker(), nil)
 		defer func() { _ = l.Shutdown(t.Context()) }()
-		for range cap(l.turns.taken) {
-			l.turns.taken <- struct{}{}
+		for range cap(l.timeSlices.taken) {
+			l.timeSlices.taken <- struct{}{}
 		}
 		const n = 1000
 		request := encode(versionsRequest(), 1)
@@ -45,23 +45,23 @@ func TestOnlyBacklogsTakeTurns(t *testing.T) {
 		if flooded.Load() != backlogAfter || answered.Load() != n {
 			t.Errorf("without a turn: %d answers for a backlog, %d for five requests at a time", flooded.Load(), answered.Load())
 		}
-		<-l.turns.taken
+		<-l.timeSlices.taken
 		synctest.Wait()
-		if flooded.Load() != n || len(l.turns.taken) != cap(l.turns.taken)-1 {
-			t.Errorf("with turns: %d answers, and %d turns are taken", flooded.Load(), len(l.turns.taken))
+		if flooded.Load() != n || len(l.timeSlices.taken) != cap(l.timeSlices.taken)-1 {
+			t.Errorf("with turns: %d answers, and %d turns are taken", flooded.Load(), len(l.timeSlices.taken))
 		}
 	})
 }
 
-// A client that reads no answers does not keep its turn.
-func TestTurnsEnd(t *testing.T) {
+// A client that reads no answers does not keep its time slice.
+func TestTimeSlicesEnd(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		l, _ := newListener(t, newFakeBroker(), nil)
 		near, far := net.Pipe()
 		l.add(far, l.config.limits(), &Security{})
 		go func() { _, _ = near.Write(bytes.Repeat(encode(versionsRequest(), 1), 10_000)) }()
 		time.Sleep(time.Second)
-		if len(l.turns.taken) != 0 {
+		if len(l.timeSlices.taken) != 0 {
 			t.Error("the connection still has its turn")
 		}
 		_ = near.Close()
@@ -71,14 +71,14 @@ func TestTurnsEnd(t *testing.T) {
 
 func TestCrowdsRest(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
-		for waiting, want := range map[int64]time.Duration{crowd - 1: 0, crowd: turnTime} {
-			b := backlogTurns{taken: make(chan struct{}, 1)}
+		for waiting, want := range map[int64]time.Duration{contendedFrom - 1: 0, contendedFrom: sliceDuration} {
+			b := timeSlices{taken: make(chan struct{}, 1)}
 			b.waiting.Store(waiting)
 			began := time.Now()
-			b.take(t.Context())
+			b.acquire(t.Context())
 			for range 2 {
-				b.giveBack(turnTime / 2)
-				b.take(t.Context())
+				b.release(sliceDuration / 2)
+				b.acquire(t.Context())
 			}
 			if rested := time.Since(began); rested != want {
 				t.Errorf("with %d waiting connections the rest is %v, want %v", waiting, rested, want)

@@ -36,7 +36,7 @@ func (c *conn) writeLoop() {
 			}
 		}
 		c.done(s.bytes)
-		c.listener.release(s.claim)
+		c.listener.release(s.reservation)
 	}
 }
 

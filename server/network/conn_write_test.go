@@ -65,7 +65,7 @@ func TestSilentConnectionsRest(t *testing.T) {
 		l.mu.Unlock()
 		var asked time.Time
 		for id := range int32(3) {
-			time.Sleep(restAfter + time.Second)
+			time.Sleep(releaseAfter + time.Second)
 			synctest.Wait()
 			if c.pending != nil || c.out != nil {
 				t.Errorf("before request %d the connection does not rest", id)

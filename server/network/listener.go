@@ -131,7 +131,7 @@ type Listener struct {
 	copying    atomic.Int64
 	heavy      chan struct{} // holds a token while a heavy request is answered; see handler.Pending.Heavy
 	heavyUsers throttle.Gates[acl.Principal]
-	turns      backlogTurns
+	timeSlices timeSlices
 
 	ctx    context.Context // ends all work of all connections
 	cancel context.CancelFunc
@@ -161,8 +161,8 @@ func NewListener(c ListenerConfig, dispatcher *handler.Dispatcher, logger *slog.
 		budget:   newByteBudget(c.QueuedMaxBytes-c.QueuedMaxBytes/reserveRatio, c.QueuedMaxBytes/reserveRatio),
 		decoded:  newByteBudget(c.QueuedMaxBytes/decodedRatio, 0),
 		accepted: quota.NewLimiter(time.Now), heavy: make(chan struct{}, 1),
-		turns:   backlogTurns{taken: make(chan struct{}, max(1, runtime.GOMAXPROCS(0)/2))},
-		sockets: make(map[net.Listener]struct{}), conns: make(map[*conn]struct{}), perIP: make(map[string]int),
+		timeSlices: timeSlices{taken: make(chan struct{}, max(1, runtime.GOMAXPROCS(0)/2))},
+		sockets:    make(map[net.Listener]struct{}), conns: make(map[*conn]struct{}), perIP: make(map[string]int),
 		newcomers: make(map[*conn]struct{}), newcomersPerIP: make(map[string]int),
 	}
 	l.ctx, l.cancel = context.WithCancel(context.Background())

@@ -32,7 +32,7 @@ func (n *newcomer) waiting(now time.Time) time.Duration {
 
 // readSocket reads from the socket, and notes how long that takes for a newcomer.
 func (c *conn) readSocket(p []byte) (n int, err error) {
-	c.endTurn() // the read may wait
+	c.endSlice() // the read may wait
 	defer func() { c.backlog.read(n, len(p)) }()
 	if !c.newcomer.is {
 		return c.socket.Read(p) //nolint:wrapcheck // the callers do

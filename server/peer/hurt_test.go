@@ -77,7 +77,7 @@ func (l *hurtLink) copy(to, from net.Conn) {
 // Over a network that damages bytes and cuts connections, a call with TLS gets the right answer or
 // an error. When the network is mended, calls succeed again.
 func TestCallsOverAHurtNetwork(t *testing.T) {
-	ca := newAuthority(t, "ours")
+	ca := newCA(t, "ours")
 	var logged logText
 	server := newTLS(t, true, ca.issue(t, -day, day, "balsa://broker/1"), ca.file(t), &logged)
 	caller := newTLS(t, true, ca.issue(t, -day, day, "balsa://broker/2"), ca.file(t), &logged)

@@ -27,13 +27,13 @@ import (
 	"balsa/server/tlsfiles"
 )
 
-// authority signs certificates for tests.
-type authority struct {
+// testCA signs certificates for tests.
+type testCA struct {
 	cert *x509.Certificate
 	key  *ecdsa.PrivateKey
 }
 
-func newAuthority(t *testing.T, name string) *authority {
+func newCA(t *testing.T, name string) *testCA {
 	t.Helper()
 	key, err := ecdsa.GenerateKey(elliptic.P256(), rand.Reader)
 	if err != nil {
@@ -51,11 +51,11 @@ func newAuthority(t *testing.T, name string) *authority {
 	if err != nil {
 		t.Fatal(err)
 	}
-	return &authority{cert, key}
+	return &testCA{cert, key}
 }
 
 // issue writes a certificate with names, which are URIs if they have a colon, and its key to a file.
-func (a *authority) issue(t *testing.T, from, until time.Duration, names ...string) string {
+func (a *testCA) issue(t *testing.T, from, until time.Duration, names ...string) string {
 	t.Helper()
 	key, err := ecdsa.GenerateKey(elliptic.P256(), rand.Reader)
 	if err != nil {
@@ -87,7 +87,7 @@ func (a *authority) issue(t *testing.T, from, until time.Duration, names ...stri
 	return write(t, pem.EncodeToMemory(&pem.Block{Type: "CERTIFICATE", Bytes: der}), pem.EncodeToMemory(&pem.Block{Type: "PRIVATE KEY", Bytes: private}))
 }
 
-func (a *authority) file(t *testing.T) string {
+func (a *testCA) file(t *testing.T) string {
 	t.Helper()
 	return write(t, pem.EncodeToMemory(&pem.Block{Type: "CERTIFICATE", Bytes: a.cert.Raw}))
 }
@@ -122,7 +122,7 @@ func (l *logText) Write(p []byte) (int, error) {
 func (l *logText) await(t *testing.T, text string) {
 	t.Helper()
 	text = strings.ReplaceAll(text, `"`, `\"`)
-	for patience := time.After(10 * time.Second); ; {
+	for timeout := time.After(10 * time.Second); ; {
 		l.mu.Lock()
 		all := l.b.String()
 		if l.written == nil {
@@ -135,7 +135,7 @@ func (l *logText) await(t *testing.T, text string) {
 		}
 		select {
 		case <-written:
-		case <-patience:
+		case <-timeout:
 			t.Fatalf("the log does not say %q:\n%s", text, all)
 		}
 	}
@@ -182,7 +182,7 @@ const day = 24 * time.Hour
 // Only a valid certificate of the caller's own node id opens the peer port. A refused caller gets
 // an error with the reason and the remedy.
 func TestCallersProveWhoTheyAre(t *testing.T) {
-	ca, other := newAuthority(t, "ours"), newAuthority(t, "theirs")
+	ca, other := newCA(t, "ours"), newCA(t, "theirs")
 	serverCert := ca.issue(t, -day, day, "balsa://broker/1")
 	plain := (*TLS)(nil)
 	for _, required := range []bool{true, false} {
@@ -216,7 +216,7 @@ func TestCallersProveWhoTheyAre(t *testing.T) {
 
 // A broker does not talk to a server that cannot prove that it belongs to the cluster.
 func TestServersProveWhoTheyAre(t *testing.T) {
-	ca, other := newAuthority(t, "ours"), newAuthority(t, "theirs")
+	ca, other := newCA(t, "ours"), newCA(t, "theirs")
 	var logged logText
 	caller := newTLS(t, true, ca.issue(t, -day, day, "balsa://broker/2"), ca.file(t), &logged)
 	lenient := newTLS(t, false, ca.issue(t, -day, day, "balsa://broker/2"), ca.file(t), &logged)
@@ -249,7 +249,7 @@ func TestServersProveWhoTheyAre(t *testing.T) {
 
 // A caller that needs no certificate, because it asks for one, gets its own protocol and nothing else.
 func TestOtherProtocols(t *testing.T) {
-	ca := newAuthority(t, "ours")
+	ca := newCA(t, "ours")
 	var logged logText
 	server := newTLS(t, true, ca.issue(t, -day, day, "balsa://broker/1"), ca.file(t), &logged)
 	server.Protocols = map[string]func(context.Context, *tls.Conn){
@@ -277,7 +277,7 @@ func TestOtherProtocols(t *testing.T) {
 }
 
 func TestNames(t *testing.T) {
-	ca := newAuthority(t, "ours")
+	ca := newCA(t, "ours")
 	for _, c := range []struct {
 		patterns, names string
 		ok              bool

@@ -33,11 +33,11 @@ type Loaded struct {
 const (
 	// lookEvery is how often handshakes look whether the files changed.
 	lookEvery = time.Second
-	// settling is the time after a change in which a file may change again without a new time of
+	// mtimeGranularity is the time after a change in which a file may change again without a new time of
 	// modification. So a file that has changed so recently is read again.
-	settling = 2 * time.Second
-	// patience is how long changed files may be unusable before an error is logged.
-	patience = 10 * time.Second
+	mtimeGranularity = 2 * time.Second
+	// unusableTimeout is how long changed files may be unusable before an error is logged.
+	unusableTimeout = 10 * time.Second
 	// soon is how long before a certificate's end the warnings begin. remindEvery is the time
 	// between two warnings.
 	soon        = 14 * 24 * time.Hour
@@ -118,7 +118,7 @@ func (s *Store) look(now time.Time) {
 	if s.broken.IsZero() {
 		s.broken = now
 	}
-	if !s.reported && now.Sub(s.broken) >= patience {
+	if !s.reported && now.Sub(s.broken) >= unusableTimeout {
 		s.reported = true
 		s.logger.Error("cannot use the changed certificates, the old ones stay in use", "err", err)
 	}
@@ -129,7 +129,7 @@ func (s *Store) accept(loaded *Loaded, seen []os.FileInfo) {
 	s.current.Store(loaded)
 	s.seen = seen
 	for i, info := range seen {
-		if info != nil && s.now().Sub(info.ModTime()).Abs() < settling {
+		if info != nil && s.now().Sub(info.ModTime()).Abs() < mtimeGranularity {
 			s.seen[i] = nil
 		}
 	}
@@ -188,12 +188,12 @@ func (s *Store) load() (*Loaded, error) {
 	if s.files.CA == "" {
 		return loaded, nil
 	}
-	authorities, err := readCertificates(s.files.CA)
+	cas, err := readCertificates(s.files.CA)
 	if err != nil {
 		return nil, err
 	}
 	loaded.Authorities = x509.NewCertPool()
-	for _, c := range authorities {
+	for _, c := range cas {
 		loaded.Authorities.AddCert(c)
 	}
 	return loaded, nil

@@ -83,7 +83,7 @@ func TestCertificateThenKey(t *testing.T) {
 	if w.log.Len() > 0 {
 		t.Errorf("logged too early: %s", &w.log)
 	}
-	w.pass(patience)
+	w.pass(unusableTimeout)
 	w.want("first")
 	w.pass(time.Minute)
 	w.want("first")
@@ -185,7 +185,7 @@ func TestEndOfCertificates(t *testing.T) {
 	replace("ended", testenv.CertOptions{Valid: -time.Hour})
 	w.pass(lookEvery)
 	w.want("long")
-	w.pass(patience)
+	w.pass(unusableTimeout)
 	w.want("long")
 	if !strings.Contains(w.log.String(), "ended on") {
 		t.Errorf("not logged: %s", &w.log)

@@ -21,8 +21,8 @@ import (
 const (
 	// perRequest is the most spans in one request to the collector, as in OpenTelemetry's SDKs.
 	perRequest = 512
-	// patience is how long the collector may take to answer, likewise.
-	patience = 10 * time.Second
+	// exportTimeout is how long the collector may take to answer, likewise.
+	exportTimeout = 10 * time.Second
 )
 
 // exporter sends spans to a collector with OTLP over HTTP.

@@ -93,12 +93,12 @@ func variable(c Config, option string) string {
 func timeout(c Config) time.Duration {
 	name := variable(c, "TIMEOUT")
 	if c.Getenv(name) == "" {
-		return patience
+		return exportTimeout
 	}
 	ms, err := strconv.ParseUint(c.Getenv(name), 10, 31)
 	if err != nil {
 		c.Logger.Warn("a variable is ignored: it must be a number of milliseconds", "name", name, "value", c.Getenv(name))
-		return patience
+		return exportTimeout
 	}
 	return time.Duration(ms) * time.Millisecond
 }

@@ -162,12 +162,12 @@ func TestEnvironment(t *testing.T) {
 func TestTLS(t *testing.T) {
 	server := httptest.NewTLSServer(http.HandlerFunc(func(http.ResponseWriter, *http.Request) {}))
 	defer server.Close()
-	authority := filepath.Join(t.TempDir(), "ca.pem")
-	if err := os.WriteFile(authority, pem.EncodeToMemory(&pem.Block{Type: "CERTIFICATE", Bytes: server.Certificate().Raw}), 0o600); err != nil {
+	caFile := filepath.Join(t.TempDir(), "ca.pem")
+	if err := os.WriteFile(caFile, pem.EncodeToMemory(&pem.Block{Type: "CERTIFICATE", Bytes: server.Certificate().Raw}), 0o600); err != nil {
 		t.Fatal(err)
 	}
 	for variable, trusted := range map[string]bool{"OTEL_EXPORTER_OTLP_CERTIFICATE": true, "OTHER": false} {
-		e, err := newExporter(Config{Endpoint: server.URL, Getenv: func(name string) string { return map[string]string{variable: authority}[name] }})
+		e, err := newExporter(Config{Endpoint: server.URL, Getenv: func(name string) string { return map[string]string{variable: caFile}[name] }})
 		if err != nil {
 			t.Fatal(err)
 		}

@@ -251,7 +251,7 @@ func TestZombieInitLeavesSuccessorAlone(t *testing.T) {
 
 // EndTxn of an older version bumps no epoch. A producer with the epoch before was therefore fenced:
 // its EndTxn repeats nothing, and must not return the successor's epoch.
-func TestZombieEndIsNoRepetition(t *testing.T) {
+func TestZombieEndIsNoDuplicate(t *testing.T) {
 	for _, commit := range []bool{true, false} {
 		h := newHarness(t)
 		zombie, _ := h.initProducer("tx", noProducer)

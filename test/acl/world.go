@@ -120,7 +120,7 @@ func (w *world) must(req kmsg.Request) error {
 
 // result is must, and returns the answer.
 func (w *world) result(req kmsg.Request) (kmsg.Response, error) {
-	resp, summary, err := w.settled(w.admin, req)
+	resp, summary, err := w.untilFinal(w.admin, req)
 	if err != nil {
 		return nil, fmt.Errorf("%T: %w", req, err)
 	}
@@ -130,9 +130,9 @@ func (w *world) result(req kmsg.Request) (kmsg.Response, error) {
 	return resp, nil
 }
 
-// settled sends a request until the coordinators are ready for it, and returns the answer with its
+// untilFinal sends a request until the coordinators are ready for it, and returns the answer with its
 // summary.
-func (w *world) settled(c *connection, req kmsg.Request) (kmsg.Response, string, error) {
+func (w *world) untilFinal(c *connection, req kmsg.Request) (kmsg.Response, string, error) {
 	for deadline := time.Now().Add(answerTime); ; time.Sleep(100 * time.Millisecond) {
 		resp, err := c.ask(req)
 		if err != nil {
@@ -167,7 +167,7 @@ func (w *world) ask(set string, req kmsg.Request) (string, error) {
 		}
 		w.open[user] = c
 	}
-	_, summary, err := w.settled(c, req)
+	_, summary, err := w.untilFinal(c, req)
 	if err != nil {
 		_ = c.Close()
 		delete(w.open, user)

@@ -43,16 +43,16 @@ func TestClone(t *testing.T) {
 			c.refused("cannot write snapshots", "backup", "snapshot")
 
 			// Without the original, each change of an object is the clone's.
-			c.Must(original.Stop(patience))
+			c.Must(original.Stop(waitTimeout))
 			before := c.objects()
 			c.createTiered("own", 1)
 			c.write("own", "clone")
 			c.balsa("topic", "delete", "events", "--yes")
 			time.Sleep(2 * backup.Period) // a node with a lease would write rounds, a segment and a marker
-			c.Must(c.Cluster.Nodes[0].Stop(patience))
-			c.Must(c.Cluster.Start(c.Within(patience)))
+			c.Must(c.Cluster.Nodes[0].Stop(waitTimeout))
+			c.Must(c.Cluster.Start(c.Within(waitTimeout)))
 			c.AwaitLease(c.Cluster.Nodes[0], true)
-			c.Must(c.Cluster.Nodes[0].Stop(patience))
+			c.Must(c.Cluster.Nodes[0].Stop(waitTimeout))
 			if !maps.Equal(before, c.objects()) {
 				c.Error("the clone has changed the archive")
 			}
@@ -60,7 +60,7 @@ func TestClone(t *testing.T) {
 		if s.Failed() {
 			return
 		}
-		s.Must(s.Cluster.Start(s.Within(patience)))
+		s.Must(s.Cluster.Start(s.Within(waitTimeout)))
 		s.AwaitLease(original, false)
 		s.reads("events", events)
 		s.reads("later", later)
@@ -96,7 +96,7 @@ func (s *suite) saysFenced(admin string) {
 	if logged := s.Cluster.Nodes[0].LastLines(1000); !strings.Contains(logged, "this node is fenced") {
 		s.Errorf("the log has no word of the fence:\n%s", logged)
 	}
-	req, err := http.NewRequestWithContext(s.Within(patience), http.MethodGet, "http://"+admin+"/metrics", nil)
+	req, err := http.NewRequestWithContext(s.Within(waitTimeout), http.MethodGet, "http://"+admin+"/metrics", nil)
 	s.Must(err)
 	resp, err := http.DefaultClient.Do(req)
 	s.Must(err)
@@ -168,11 +168,11 @@ func (s *suite) writeTimeline(name string, events []string) map[string][]string 
 func (s *suite) rollBack(images []string) {
 	s.Helper()
 	for i, n := range s.Cluster.Nodes {
-		s.Must(n.Stop(patience))
+		s.Must(n.Stop(waitTimeout))
 		s.Must(os.RemoveAll(n.DataDir))
 		s.Must(os.Rename(images[i], n.DataDir))
 	}
-	s.Must(s.Cluster.Start(s.Within(patience)))
+	s.Must(s.Cluster.Start(s.Within(waitTimeout)))
 	s.Use(strings.Join(s.Brokers, ","), harness.Options{}) // the old client knows later leader epochs
 	for _, n := range s.Cluster.Nodes {
 		s.AwaitLease(n, true)
@@ -205,7 +205,7 @@ func (s *suite) write(topic, label string) (values []string) {
 		values = append(values, fmt.Sprint(label, "-", i))
 		records = append(records, &kgo.Record{Topic: topic, Value: []byte(values[i])})
 	}
-	s.Must(s.Client.ProduceSync(s.Within(patience), records...).FirstErr())
+	s.Must(s.Client.ProduceSync(s.Within(waitTimeout), records...).FirstErr())
 	return values
 }
 
@@ -213,7 +213,7 @@ func (s *suite) write(topic, label string) (values []string) {
 func (s *suite) reads(topic string, want []string) {
 	s.Helper()
 	var got []string
-	s.Must(s.Read(s.Within(patience), topic, func(r *kgo.Record) { got = append(got, string(r.Value)) }))
+	s.Must(s.Read(s.Within(waitTimeout), topic, func(r *kgo.Record) { got = append(got, string(r.Value)) }))
 	if !slices.Equal(got, want) {
 		s.Errorf("%s has %d records that end with %q, want %d that end with %q",
 			topic, len(got), got[max(len(got)-1, 0):], len(want), want[len(want)-1:])
@@ -223,7 +223,7 @@ func (s *suite) reads(topic string, want []string) {
 // hasOnly expects exactly these topics, with these values.
 func (s *suite) hasOnly(want map[string][]string) {
 	s.Helper()
-	topics, err := s.Admin.ListTopics(s.Within(patience))
+	topics, err := s.Admin.ListTopics(s.Within(waitTimeout))
 	s.Must(err)
 	if names := slices.Sorted(maps.Keys(want)); !slices.Equal(topics.Names(), names) {
 		s.Fatalf("the cluster has the topics %v, want %v", topics.Names(), names)

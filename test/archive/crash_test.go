@@ -84,7 +84,7 @@ func TestCrash(t *testing.T) {
 				s.AwaitArchived(topic)
 			}
 		}
-		s.Must(load.Stop(s.Within(patience)))
+		s.Must(load.Stop(s.Within(waitTimeout)))
 		s.AwaitArchived(topic)
 		replays := endReplays()
 		report := s.check(topic, load.Checker())
@@ -118,7 +118,7 @@ func (c *crashes) round(round int, load *crash.Load) {
 			c.Must(n.Start())
 		}
 	}
-	c.Must(c.Cluster.WaitServing(c.Within(patience)))
+	c.Must(c.Cluster.WaitServing(c.Within(waitTimeout)))
 	c.flowing(load)
 	heal()
 	time.Sleep(c.Random(2 * time.Second))

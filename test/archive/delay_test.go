@@ -28,7 +28,7 @@ func TestDeleteDelay(t *testing.T) {
 			s.createTiered(topic, 1)
 			values[topic] = s.write(topic, topic)
 		}
-		topics, err := s.Admin.ListTopics(s.Within(patience))
+		topics, err := s.Admin.ListTopics(s.Within(waitTimeout))
 		s.Must(err)
 		for name, topic := range topics {
 			s.AwaitArchived(name)
@@ -44,9 +44,9 @@ func TestDeleteDelay(t *testing.T) {
 		deleted = time.Now()
 		s.balsa("topic", "delete", "second", "--yes")
 		for _, n := range s.Cluster.Nodes {
-			s.Must(n.Stop(patience))
+			s.Must(n.Stop(waitTimeout))
 		}
-		s.Must(s.Cluster.Start(s.Within(patience)))
+		s.Must(s.Cluster.Start(s.Within(waitTimeout)))
 		setAway(false)
 		s.awaitDeletion(folders["second"], segments, deleted)
 		s.reads("kept", values["kept"])
@@ -77,7 +77,7 @@ func (s *suite) awaitDeletion(folder string, segments []string, deleted time.Tim
 	if len(segments) == 0 {
 		s.Fatalf("%s has no segments: the test proves nothing", folder)
 	}
-	s.Eventually("the segments go", patience, func(context.Context) error {
+	s.Eventually("the segments go", waitTimeout, func(context.Context) error {
 		time.Sleep(400 * time.Millisecond) // each attempt lists the store
 		left := s.names(folder)
 		gone := slices.ContainsFunc(segments, func(name string) bool { return !slices.Contains(left, name) })

@@ -16,7 +16,7 @@ import (
 func TestDeleted(t *testing.T) {
 	eachStore(t, kinds("folder"), func(s *suite) {
 		s.prepare(s.options(3, "--backup"))
-		s.Must(s.Cluster.Start(s.Within(patience)))
+		s.Must(s.Cluster.Start(s.Within(waitTimeout)))
 		s.createUsers("alice", "bob", "keeper")
 		s.balsa("acl", "add", "--user", "alice", "--user", "keeper", "--allow", "all", "--topic", "*")
 		s.balsa("acl", "add", "--user", "bob", "--allow", "describe", "--topic", "*")
@@ -67,7 +67,7 @@ func TestDeleted(t *testing.T) {
 func TestRenamedQueue(t *testing.T) {
 	eachStore(t, kinds("folder"), func(s *suite) {
 		s.prepare(s.options(3, "--backup"))
-		s.Must(s.Cluster.Start(s.Within(patience)))
+		s.Must(s.Cluster.Start(s.Within(waitTimeout)))
 		s.createUsers("alice")
 		rights := []string{"--user", "alice", "--allow", "all", "--topic", "*", "--group", "*"}
 		s.balsa(append([]string{"acl", "add"}, rights...)...)
@@ -95,7 +95,7 @@ func TestRenamedQueue(t *testing.T) {
 		restore("copy", "User:alice gets the group back")
 		for _, order := range []string{"1,2", "2", "3"} {
 			s.balsa("topic", "reassign", "copy", "--nodes", order)
-			s.Eventually("the group has only its open messages", patience, func(context.Context) error {
+			s.Eventually("the group has only its open messages", waitTimeout, func(context.Context) error {
 				if out, err := s.try("queue", "peek", "copy", "--brokers", s.Brokers[0]); err != nil ||
 					strings.Contains(out, "done") || !strings.Contains(out, "open") {
 					return fmt.Errorf("%v: %s", err, out)
@@ -119,7 +119,7 @@ func (s *suite) halfDoneQueue(name string) (open map[place]bool) {
 	send := func() map[place]bool {
 		sent := map[place]bool{}
 		for i := range half {
-			r, err := cl.ProduceSync(s.Within(patience), &kgo.Record{Topic: name, Value: fmt.Append(nil, i)}).First()
+			r, err := cl.ProduceSync(s.Within(waitTimeout), &kgo.Record{Topic: name, Value: fmt.Append(nil, i)}).First()
 			s.Must(err)
 			sent[place{r.Partition, r.Offset}] = true
 		}

@@ -44,12 +44,12 @@ func TestNewNodes(t *testing.T) {
 		s.Must(lost.Kill())
 		s.Must(os.RemoveAll(lost.DataDir))
 		lost.Argv = append(lost.Argv, "--join", strings.Join(strings.Split(s.Cluster.Seeds(), ",")[:2], ","))
-		s.Must(s.Cluster.Restore(s.Within(patience), lost))
+		s.Must(s.Cluster.Restore(s.Within(waitTimeout), lost))
 		serves(lost)
 
 		joined, err := s.Cluster.Join()
 		s.Must(err)
-		s.Must(s.Cluster.Restore(s.Within(patience), joined))
+		s.Must(s.Cluster.Restore(s.Within(waitTimeout), joined))
 		serves(joined)
 	})
 }
@@ -57,7 +57,7 @@ func TestNewNodes(t *testing.T) {
 // lead gives partition 0 of a topic these replicas, and makes the first its leader.
 func (s *suite) lead(topic string, replicas ...int32) {
 	s.Helper()
-	s.Eventually(fmt.Sprintf("node %d leads", replicas[0]), patience, func(ctx context.Context) error {
+	s.Eventually(fmt.Sprintf("node %d leads", replicas[0]), waitTimeout, func(ctx context.Context) error {
 		topics, err := s.Admin.ListTopics(ctx, topic)
 		if err != nil {
 			return err

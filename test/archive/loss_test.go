@@ -33,27 +33,27 @@ func TestLostObject(t *testing.T) {
 		s.Use("", s.options(1, "--backup", "--backup-retention", "1m"))
 		s.CreateTopic(topic, 1, 1, "remote.storage.enable=true", "segment.ms=300")
 		load := s.startLoad(topic, 1, 1000)
-		s.Eventually("the archive has three segments", patience, func(context.Context) error {
+		s.Eventually("the archive has three segments", waitTimeout, func(context.Context) error {
 			if names := s.segments(); len(names) < 3 {
 				return fmt.Errorf("it has %v", names)
 			}
 			return nil
 		})
-		s.Must(s.store.Remove(s.Within(patience), s.segments()[0]))
-		_, err := s.Admin.AlterTopicConfigs(s.Within(patience), []kadm.AlterConfig{{Name: "local.retention.ms", Value: new("1")}}, topic)
+		s.Must(s.store.Remove(s.Within(waitTimeout), s.segments()[0]))
+		_, err := s.Admin.AlterTopicConfigs(s.Within(waitTimeout), []kadm.AlterConfig{{Name: "local.retention.ms", Value: new("1")}}, topic)
 		s.Must(err)
 		s.AwaitArchived(topic)
 		s.flowing(load)
-		s.Must(load.Stop(s.Within(patience)))
+		s.Must(load.Stop(s.Within(waitTimeout)))
 		s.AwaitArchived(topic)
 		s.awaitBackup()
 		s.awaitComplete()
 
 		// Nobody has read the topic, so the cache has nothing.
 		name := s.segments()[0] // the new upload of the one that was lost
-		content, err := s.store.Get(s.Within(patience), name)
-		s.Must(errors.Join(err, s.store.Remove(s.Within(patience), name)))
-		s.Eventually("a fetch reports the loss", patience, func(ctx context.Context) error {
+		content, err := s.store.Get(s.Within(waitTimeout), name)
+		s.Must(errors.Join(err, s.store.Remove(s.Within(waitTimeout), name)))
+		s.Eventually("a fetch reports the loss", waitTimeout, func(ctx context.Context) error {
 			got := s.fetch(ctx, topic, 0)
 			if len(got.RecordBatches) > 0 {
 				s.Fatal("a fetch of the lost offset 0 gets records")
@@ -63,13 +63,13 @@ func TestLostObject(t *testing.T) {
 			}
 			return nil
 		})
-		s.Eventually("a later segment can be read", patience, func(ctx context.Context) error {
+		s.Eventually("a later segment can be read", waitTimeout, func(ctx context.Context) error {
 			if got := s.fetch(ctx, topic, load.Acknowledged()-1); len(got.RecordBatches) == 0 {
 				return fmt.Errorf("no records, and the error code %d", got.ErrorCode)
 			}
 			return nil
 		})
-		s.Eventually("verify reports the loss", patience, func(context.Context) error {
+		s.Eventually("verify reports the loss", waitTimeout, func(context.Context) error {
 			s.awaitBackup()
 			if out, err := s.try(s.from("backup", "verify")...); err == nil || !strings.Contains(out, path.Base(name)) {
 				return errors.New(out)
@@ -78,7 +78,7 @@ func TestLostObject(t *testing.T) {
 		})
 		s.refused("--partial", s.from("restore", "--data-dir", filepath.Join(s.Dir, "refused"))...)
 
-		s.Must(s.store.Put(s.Within(patience), name, content))
+		s.Must(s.store.Put(s.Within(waitTimeout), name, content))
 		s.check(topic, load.Checker())
 		s.awaitComplete()
 	})
@@ -87,7 +87,7 @@ func TestLostObject(t *testing.T) {
 // segments returns the names of the archive's segments, in order.
 func (s *suite) segments() []string {
 	s.Helper()
-	names, err := s.store.Names(s.Within(patience))
+	names, err := s.store.Names(s.Within(waitTimeout))
 	s.Must(err)
 	slices.Sort(names)
 	return slices.DeleteFunc(names, func(name string) bool {
@@ -126,17 +126,17 @@ func TestHangingStore(t *testing.T) {
 		both := s.NewClient(s.Brokers, kgo.ConsumeTopics("old", "new"))
 		load, read := s.startLoad("new", 1, 1000), map[string]int64{}
 		readUntil := func(topic string, records int64) {
-			for ctx := s.Within(patience); read[topic] < records; {
+			for ctx := s.Within(waitTimeout); read[topic] < records; {
 				fetches := both.PollFetches(ctx)
 				s.Must(fetches.Err())
 				fetches.EachRecord(func(r *kgo.Record) { read[r.Topic]++ })
 			}
 		}
 		readUntil("new", 3000)
-		s.Must(s.Cluster.Nodes[0].Stop(patience))
-		s.Must(s.Cluster.Start(s.Within(patience)))
+		s.Must(s.Cluster.Nodes[0].Stop(waitTimeout))
+		s.Must(s.Cluster.Start(s.Within(waitTimeout)))
 		s.flowing(load)
-		s.Must(load.Stop(s.Within(patience)))
+		s.Must(load.Stop(s.Within(waitTimeout)))
 		readUntil("new", load.Acknowledged())
 		if local := s.Offsets(s.Admin.ListLocalLogStartOffsets, "new")[0]; local > 0 || read["old"] > 0 {
 			s.Errorf("without the store, %d records have left the disk and %d were read from the archive", local, read["old"])
@@ -158,7 +158,7 @@ func TestWrongSettings(t *testing.T) {
 		s.createTiered("events", 1)
 		s.fill("events", 1, 100)
 		s.AwaitArchived("events")
-		s.Must(s.Cluster.Nodes[0].Stop(patience))
+		s.Must(s.Cluster.Nodes[0].Stop(waitTimeout))
 		before, otherKey, owner := s.objects(), s.newKey("other-key"), s.Cluster.Nodes[0].DataDir
 		type wrong struct {
 			name, want string
@@ -201,7 +201,7 @@ func (s *suite) refusedStart(dataDir, want string) {
 		n.Argv[slices.Index(n.Argv, "--data-dir")+1] = dataDir
 	}
 	s.Must(n.Start())
-	s.Eventually("the node ends", patience, func(context.Context) error {
+	s.Eventually("the node ends", waitTimeout, func(context.Context) error {
 		if n.Running() {
 			return errors.New("it runs")
 		}

@@ -40,7 +40,7 @@ func TestKeyRecipe(t *testing.T) {
 // them with the copy. The old archive and its key are gone by then.
 func (s *suite) followCopyRecipe(target stores.Store, keyFile string) {
 	s.prepare(s.options(3, "--backup"))
-	s.Must(s.Cluster.Start(s.Within(patience)))
+	s.Must(s.Cluster.Start(s.Within(waitTimeout)))
 	loads := map[string]*crash.Load{}
 	fill := func(topic string) {
 		s.createTiered(topic, 2)
@@ -70,7 +70,7 @@ func (s *suite) followCopyRecipe(target stores.Store, keyFile string) {
 		at := slices.Index(n.Argv, "--archive") + 1
 		n.Argv = slices.Concat(n.Argv[:at], []string{target.Location}, s.storeFlags(), n.Argv[at+1+oldFlags:])
 	}
-	s.Must(s.Cluster.Start(s.Within(patience)))
+	s.Must(s.Cluster.Start(s.Within(waitTimeout)))
 	s.balsa(s.from("backup", "verify")...)
 	fill("after")
 	for topic, load := range loads {
@@ -82,10 +82,10 @@ func (s *suite) followCopyRecipe(target stores.Store, keyFile string) {
 
 // retire deletes the objects of the archive, its key, and the nodes' caches.
 func (s *suite) retire() {
-	names, err := s.store.Names(s.Within(patience))
+	names, err := s.store.Names(s.Within(waitTimeout))
 	s.Must(err)
 	for _, name := range names {
-		s.Must(s.store.Remove(s.Within(patience), name))
+		s.Must(s.store.Remove(s.Within(waitTimeout), name))
 	}
 	if s.keyFile != "" {
 		s.Must(os.Remove(s.keyFile))

@@ -82,7 +82,7 @@ func (s *suite) loseClaimAndLeases() {
 		s.Must(n.Signal(syscall.SIGCONT))
 	}
 	remedy := s.awaitStatus(`is it mounted\?.* a file cluster.json there that contains (\{.*\})`)
-	s.Must(s.store.Put(s.Within(patience), lease.ClaimName, []byte(remedy[1])))
+	s.Must(s.store.Put(s.Within(waitTimeout), lease.ClaimName, []byte(remedy[1])))
 }
 
 // TestPointStandsStill stops the only replica of a partition. No other node may vouch for a later
@@ -95,7 +95,7 @@ func TestPointStandsStill(t *testing.T) {
 		s.write("lonely", "before")
 		load := s.startLoad("events", 3, 20)
 		s.AwaitConfirmed()
-		listed, err := s.Admin.ListTopics(s.Within(patience), "lonely")
+		listed, err := s.Admin.ListTopics(s.Within(waitTimeout), "lonely")
 		s.Must(err)
 		victim := s.Cluster.Node(listed["lonely"].Partitions[0].Leader)
 		s.Must(victim.Kill())
@@ -113,7 +113,7 @@ func TestPointStandsStill(t *testing.T) {
 			}
 		}
 		s.refused("more than --max-age", s.from("backup", "verify", "--max-age", "20s")...)
-		s.Must(s.Cluster.Restore(s.Within(patience), victim))
+		s.Must(s.Cluster.Restore(s.Within(waitTimeout), victim))
 		s.AwaitConfirmed()
 		s.balsa(s.from("backup", "verify")...)
 	})
@@ -123,7 +123,7 @@ func TestPointStandsStill(t *testing.T) {
 // the submatches.
 func (s *suite) awaitStatus(want string) (match []string) {
 	s.Helper()
-	s.Eventually("the status has "+want, patience, func(context.Context) error {
+	s.Eventually("the status has "+want, waitTimeout, func(context.Context) error {
 		time.Sleep(400 * time.Millisecond) // each attempt starts a process
 		out, _ := s.try("cluster", "status")
 		if match = regexp.MustCompile(want).FindStringSubmatch(out); match == nil {
@@ -137,7 +137,7 @@ func (s *suite) awaitStatus(want string) (match []string) {
 // names returns the names of the objects that begin with one of the prefixes.
 func (s *suite) names(prefixes ...string) (names []string) {
 	s.Helper()
-	s.Eventually("list the store", patience, func(ctx context.Context) (err error) {
+	s.Eventually("list the store", waitTimeout, func(ctx context.Context) (err error) {
 		names, err = s.store.Names(ctx) // fails if a folder goes meanwhile
 		return err
 	})
@@ -150,7 +150,7 @@ func (s *suite) names(prefixes ...string) (names []string) {
 func (s *suite) removeAll(prefixes ...string) {
 	s.Helper()
 	for _, name := range s.names(prefixes...) {
-		if err := s.store.Remove(s.Within(patience), name); !errors.Is(err, fs.ErrNotExist) {
+		if err := s.store.Remove(s.Within(waitTimeout), name); !errors.Is(err, fs.ErrNotExist) {
 			s.Must(err)
 		}
 	}
@@ -158,7 +158,7 @@ func (s *suite) removeAll(prefixes ...string) {
 
 func (s *suite) awaitObjects(want ...string) {
 	s.Helper()
-	s.Eventually(fmt.Sprint("the store has ", want), patience, func(context.Context) error {
+	s.Eventually(fmt.Sprint("the store has ", want), waitTimeout, func(context.Context) error {
 		if names := s.names(want...); len(names) < len(want) {
 			return fmt.Errorf("it has %v", names)
 		}
@@ -173,10 +173,10 @@ func (s *suite) damageRounds(names []string) {
 		if !strings.HasSuffix(name, ".entries") {
 			continue
 		}
-		content, err := s.store.Get(s.Within(patience), name)
+		content, err := s.store.Get(s.Within(waitTimeout), name)
 		if s.Must(err); len(content) > 1000 { // smaller ones have no records of write
 			content[500] ^= 1
-			s.Must(s.store.Put(s.Within(patience), name, content))
+			s.Must(s.store.Put(s.Within(waitTimeout), name, content))
 		}
 	}
 }

@@ -38,14 +38,14 @@ func TestRestore(t *testing.T) {
 			s.keyFile = s.newKey("key")
 		}
 		s.prepare(s.options(3, "--backup"))
-		s.Must(s.Cluster.Start(s.Within(patience)))
+		s.Must(s.Cluster.Start(s.Within(waitTimeout)))
 		h := s.openShop()
 		s.abandonTransaction()
 		s.awaitBusy(h)
 		s.AwaitArchived("events")
 		earlier := s.awaitCommonRound()
 		if !testing.Short() {
-			s.Must(s.Cluster.Restart(s.Within(patience), s.Cluster.Nodes[s.Rand.IntN(3)], 3*time.Second))
+			s.Must(s.Cluster.Restart(s.Within(waitTimeout), s.Cluster.Nodes[s.Rand.IntN(3)], 3*time.Second))
 			s.awaitBusy(h)
 			time.Sleep(20 * time.Second)
 		}
@@ -82,20 +82,20 @@ func (s *suite) abandonTransaction() {
 	s.Helper()
 	cl := s.NewClient(s.Brokers, kgo.TransactionalID("abandoned"), kgo.TransactionTimeout(15*time.Minute))
 	s.Must(cl.BeginTransaction())
-	s.Must(cl.ProduceSync(s.Within(patience), &kgo.Record{Topic: "right", Value: []byte("never committed")}).FirstErr())
+	s.Must(cl.ProduceSync(s.Within(waitTimeout), &kgo.Record{Topic: "right", Value: []byte("never committed")}).FirstErr())
 }
 
 func (s *suite) awaitBusy(h *shop) {
 	s.Helper()
 	since := time.Now()
-	s.Eventually("all clients work", patience, func(context.Context) error { return h.busy(since) })
+	s.Eventually("all clients work", waitTimeout, func(context.Context) error { return h.busy(since) })
 }
 
 // rounds returns the time of the round that a restore takes by default, and of the last one up to it
 // that all three nodes have written. Under load each node has entries for each round.
 func (s *suite) rounds() (latest, common time.Time) {
 	s.Helper()
-	names, err := s.store.Names(s.Within(patience))
+	names, err := s.store.Names(s.Within(waitTimeout))
 	s.Must(err)
 	writers := map[int64]map[int]bool{}
 	for _, name := range names {
@@ -121,7 +121,7 @@ func (s *suite) rounds() (latest, common time.Time) {
 func (s *suite) awaitCommonRound() (common time.Time) {
 	s.Helper()
 	now := time.Now()
-	s.Eventually("all nodes write a round", patience, func(context.Context) error {
+	s.Eventually("all nodes write a round", waitTimeout, func(context.Context) error {
 		time.Sleep(400 * time.Millisecond) // each attempt lists the store
 		if _, common = s.rounds(); !common.After(now) {
 			return fmt.Errorf("the last one is of %v", common)
@@ -185,7 +185,7 @@ func (s *suite) restoreSome(h *shop, at time.Time) {
 	if !point.Equal(at) {
 		s.Errorf("the point is %v, want %v", point, at)
 	}
-	topics, err := s.Admin.ListTopics(s.Within(patience))
+	topics, err := s.Admin.ListTopics(s.Within(waitTimeout))
 	s.Must(err)
 	if names := topics.Names(); !slices.Equal(names, []string{"events", "prices"}) {
 		s.Errorf("the cluster has the topics %v", names)
@@ -193,7 +193,7 @@ func (s *suite) restoreSome(h *shop, at time.Time) {
 	s.check("events", h.loads["events"].CheckerAsOf(point))
 	s.checkPrices(h, point)
 	var last time.Time
-	s.Must(s.Read(s.Within(patience), "events", func(r *kgo.Record) {
+	s.Must(s.Read(s.Within(waitTimeout), "events", func(r *kgo.Record) {
 		if r.Timestamp.After(last) {
 			last = r.Timestamp
 		}
@@ -229,7 +229,7 @@ func (s *suite) checkPrices(h *shop, point time.Time) {
 	for offset := range end {
 		want[priceKey(offset)] = strconv.FormatInt(offset, 10)
 	}
-	s.Must(s.Read(s.Within(patience), "prices", func(r *kgo.Record) { got[string(r.Key)], records = string(r.Value), records+1 }))
+	s.Must(s.Read(s.Within(waitTimeout), "prices", func(r *kgo.Record) { got[string(r.Key)], records = string(r.Value), records+1 }))
 	if !maps.Equal(got, want) || end == 0 {
 		s.Errorf("prices has %v, want %v", got, want)
 	}
@@ -240,7 +240,7 @@ func (s *suite) checkPrices(h *shop, point time.Time) {
 func (s *suite) checkRights(topic, allowed, refused string) {
 	s.Helper()
 	for user, want := range map[string]error{allowed: nil, refused: kerr.TopicAuthorizationFailed} {
-		if err := s.Read(s.Within(patience), topic, func(*kgo.Record) {}, s.as(user)...); !errors.Is(err, want) {
+		if err := s.Read(s.Within(waitTimeout), topic, func(*kgo.Record) {}, s.as(user)...); !errors.Is(err, want) {
 			s.Errorf("%s reads %s: %v, want %v", user, topic, err, want)
 		}
 	}
@@ -262,7 +262,7 @@ func (s *suite) checkCommitted(h *shop, group, topic string, point time.Time) ma
 func (s *suite) committed(group string) map[int32]int64 {
 	s.Helper()
 	offsets := map[int32]int64{}
-	s.Eventually("fetch the offsets of "+group, patience, func(ctx context.Context) error {
+	s.Eventually("fetch the offsets of "+group, waitTimeout, func(ctx context.Context) error {
 		fetched, err := s.Admin.FetchOffsets(kadm.RequireStable(ctx), group)
 		fetched.Each(func(o kadm.OffsetResponse) { offsets[o.Partition] = o.At })
 		return errors.Join(err, fetched.Error())
@@ -275,7 +275,7 @@ func (s *suite) committed(group string) map[int32]int64 {
 func (s *suite) checkCopies(copied map[int32]int64) {
 	s.Helper()
 	for _, topic := range []string{"left", "right"} {
-		s.Eventually("the transactions of "+topic+" end", patience, func(context.Context) error {
+		s.Eventually("the transactions of "+topic+" end", waitTimeout, func(context.Context) error {
 			stable, ends := s.Offsets(s.Admin.ListCommittedOffsets, topic), s.Offsets(s.Admin.ListEndOffsets, topic)
 			if !maps.Equal(stable, ends) {
 				return fmt.Errorf("the last stable offsets are %v, the ends %v", stable, ends)
@@ -298,7 +298,7 @@ func (s *suite) checkCopies(copied map[int32]int64) {
 func (s *suite) ids(topic string) map[int32][]crash.ID {
 	s.Helper()
 	ids := map[int32][]crash.ID{}
-	s.Must(s.Read(s.Within(patience), topic, func(r *kgo.Record) {
+	s.Must(s.Read(s.Within(waitTimeout), topic, func(r *kgo.Record) {
 		id, err := crash.DecodeValue(r.Value)
 		s.Must(err)
 		ids[r.Partition] = append(ids[r.Partition], id)
@@ -314,7 +314,7 @@ func (s *suite) finishCopies() {
 	defer h.clients.Wait()
 	defer cancel()
 	h.clients.Go(func() { h.copy(ctx, s) })
-	s.Eventually("the copier catches up", patience, func(context.Context) error {
+	s.Eventually("the copier catches up", waitTimeout, func(context.Context) error {
 		if offsets := s.committed("copiers"); !maps.Equal(offsets, ends) {
 			return fmt.Errorf("it is at %v of %v", offsets, ends)
 		}
@@ -327,7 +327,7 @@ func (s *suite) finishCopies() {
 func (s *suite) checkReaders(offsets map[int32]int64) {
 	s.Helper()
 	s.appendToEach("events")
-	ctx := s.Within(patience)
+	ctx := s.Within(waitTimeout)
 	cl := s.NewClient(s.Brokers, s.member(ctx, "events", kgo.ConsumerGroup("readers"), kgo.DisableAutoCommit())...)
 	for first := map[int32]int64{}; len(first) < shopPartitions; {
 		fetches := cl.PollFetches(ctx)
@@ -345,7 +345,7 @@ func (s *suite) appendToEach(topic string) {
 	s.Helper()
 	cl := s.NewClient(s.Brokers, kgo.RecordPartitioner(kgo.ManualPartitioner()))
 	for p := range int32(shopPartitions) {
-		s.Must(cl.ProduceSync(s.Within(patience), &kgo.Record{Topic: topic, Partition: p, Value: []byte("new")}).FirstErr())
+		s.Must(cl.ProduceSync(s.Within(waitTimeout), &kgo.Record{Topic: topic, Partition: p, Value: []byte("new")}).FirstErr())
 	}
 }
 
@@ -378,7 +378,7 @@ func (s *suite) checkJobs(h *shop, point time.Time) {
 // workOff accepts the messages of a queue until all due messages have come.
 func (s *suite) workOff(queue string, due map[place]bool, each func(place)) {
 	s.Helper()
-	ctx := s.Within(patience)
+	ctx := s.Within(waitTimeout)
 	cl, err := kgo.NewClient(s.member(ctx, queue, kgo.ShareGroup(queue))...)
 	s.Must(err)
 	defer cl.Close()

@@ -32,8 +32,8 @@ var (
 	keepDir = flag.String("dir", "", "directory for data and logs, kept; default a temporary one, kept on failure")
 )
 
-// patience limits every wait. No test measures time with it.
-const patience = 2 * time.Minute
+// waitTimeout limits every wait. No test measures time with it.
+const waitTimeout = 2 * time.Minute
 
 // tiered has the configs of a topic whose records leave the disks at once.
 var tiered = []string{"remote.storage.enable=true", "local.retention.ms=1", "segment.ms=1000"}
@@ -132,7 +132,7 @@ func (s *suite) createUsers(names ...string) {
 
 // try runs a command of balsa against the cluster, and returns its output.
 func (s *suite) try(args ...string) (string, error) {
-	cmd := exec.CommandContext(s.Within(2*patience), s.binary, args...)
+	cmd := exec.CommandContext(s.Within(2*waitTimeout), s.binary, args...)
 	cmd.Env = slices.Concat(os.Environ(), s.store.Env, []string{
 		"BALSA_PROFILE=none", "BALSA_BROKERS=" + cmp.Or(strings.Join(s.Brokers, ","), "127.0.0.1:1"),
 	})
@@ -168,7 +168,7 @@ func (s *suite) from(args ...string) []string {
 func (s *suite) awaitBackup() (point time.Time) {
 	s.Helper()
 	now := time.Now()
-	s.Eventually("the backup reaches the present", patience, func(ctx context.Context) error {
+	s.Eventually("the backup reaches the present", waitTimeout, func(ctx context.Context) error {
 		// An idle cluster writes no rounds, so this makes a harmless change.
 		forever := fmt.Sprint(time.Now().UnixMilli())
 		_, _ = s.Admin.AlterBrokerConfigs(ctx, []kadm.AlterConfig{{Name: "log.retention.ms", Value: &forever}})
@@ -189,7 +189,7 @@ func (s *suite) awaitBackup() (point time.Time) {
 // awaitComplete waits until `balsa backup verify` finds no fault.
 func (s *suite) awaitComplete() {
 	s.Helper()
-	s.Eventually("the backup is complete", patience, func(context.Context) error {
+	s.Eventually("the backup is complete", waitTimeout, func(context.Context) error {
 		_, err := s.try(s.from("backup", "verify")...)
 		return err
 	})
@@ -210,7 +210,7 @@ func (s *suite) startLoad(topic string, partitions, rate int) *crash.Load {
 // flowing waits until every partition has acknowledged a new record.
 func (s *suite) flowing(load *crash.Load) {
 	s.Helper()
-	_, err := load.Wait(s.Within(patience), load.Fault())
+	_, err := load.Wait(s.Within(waitTimeout), load.Fault())
 	s.Must(err)
 }
 
@@ -218,20 +218,20 @@ func (s *suite) flowing(load *crash.Load) {
 func (s *suite) fill(topic string, partitions int, records int64) *crash.Load {
 	s.Helper()
 	load := s.startLoad(topic, partitions, int(records/2))
-	s.Eventually("fill "+topic, patience, func(context.Context) error {
+	s.Eventually("fill "+topic, waitTimeout, func(context.Context) error {
 		if n := load.Acknowledged(); n < records {
 			return fmt.Errorf("%d of %d records", n, records)
 		}
 		return nil
 	})
-	s.Must(load.Stop(s.Within(patience)))
+	s.Must(load.Stop(s.Within(waitTimeout)))
 	return load
 }
 
 // check reads a topic from offset 0, and fails on any broken promise.
 func (s *suite) check(topic string, c *crash.Checker, opts ...kgo.Opt) *crash.Report {
 	s.Helper()
-	s.Must(s.Read(s.Within(2*patience), topic, func(r *kgo.Record) { c.Add(r.Partition, crash.Stored{Offset: r.Offset, Value: r.Value}) }, opts...))
+	s.Must(s.Read(s.Within(2*waitTimeout), topic, func(r *kgo.Record) { c.Add(r.Partition, crash.Stored{Offset: r.Offset, Value: r.Value}) }, opts...))
 	report := c.Finish()
 	if report.Acknowledged == 0 {
 		s.Errorf("nothing of %s was acknowledged: the test proves nothing", topic)
@@ -243,11 +243,11 @@ func (s *suite) check(topic string, c *crash.Checker, opts ...kgo.Opt) *crash.Re
 // objects returns the contents of all objects of the archive.
 func (s *suite) objects() map[string]string {
 	s.Helper()
-	names, err := s.store.Names(s.Within(patience))
+	names, err := s.store.Names(s.Within(waitTimeout))
 	s.Must(err)
 	all := map[string]string{}
 	for _, name := range names {
-		content, err := s.store.Get(s.Within(patience), name)
+		content, err := s.store.Get(s.Within(waitTimeout), name)
 		s.Must(err)
 		all[name] = string(content)
 	}
@@ -280,6 +280,6 @@ func (s *suite) restore(o harness.Options, flags ...string) (point time.Time) {
 			s.Fatalf("the restore names no point: %s", out)
 		}
 	}
-	s.Must(s.Cluster.Start(s.Within(patience)))
+	s.Must(s.Cluster.Start(s.Within(waitTimeout)))
 	return point
 }

@@ -73,7 +73,7 @@ func (c *comparison) stopClusters(match func(cluster string) bool) {
 	}
 }
 
-// removeIfLarge deletes the data of a stopped cluster that still has the records of a failed turn.
+// removeIfLarge deletes the data of a stopped cluster that still has the records of a failed trial.
 // Other data stays until the run ends: for minutes after many files were deleted, ext4 without a
 // journal creates new ones at half its speed, and the next peer would pay for that.
 func removeIfLarge(p *peer) error {

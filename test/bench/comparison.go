@@ -11,7 +11,7 @@ import (
 	"balsa/test/bench/measure"
 )
 
-// comparison is a run in which the peers take turns at each row. The speed of a machine drifts, so
+// comparison is a run in which the peers alternate at each row. The speed of a machine drifts, so
 // the two sides of a ratio must be close in time. All clusters therefore run at once, and only one
 // has load.
 type comparison struct {
@@ -19,13 +19,13 @@ type comparison struct {
 
 	programs *programs
 	running  map[string]*peer // by the name of the cluster
-	turns    int              // begun so far
+	trials   int              // begun so far
 	results  *results
 	failures []error
 }
 
-// measureInTurns prints its results also if it is interrupted, or if a peer fails.
-func measureInTurns(ctx context.Context, s *settings, programs *programs) error {
+// measureInterleaved prints its results also if it is interrupted, or if a peer fails.
+func measureInterleaved(ctx context.Context, s *settings, programs *programs) error {
 	r := &results{warmUps: map[string][]warmth{}}
 	c := &comparison{settings: s, programs: programs, running: map[string]*peer{}, results: r}
 	defer c.stopAll()
@@ -86,8 +86,8 @@ func (c *comparison) measureRow(ctx context.Context, pass int, row row) error {
 			where := fmt.Sprintf("pass %d of %d, %s, %s", pass+1, row.passes, row.name, name)
 			fmt.Fprintln(os.Stderr, where)
 			before := measure.ReadTicks()
-			if err := c.takeTurn(ctx, name, attempt, row.run); err != nil {
-				// A failed turn may have no sample. Its attempt must not seem quiet for that.
+			if err := c.runTrial(ctx, name, attempt, row.run); err != nil {
+				// A failed trial may have no sample. Its attempt must not seem quiet for that.
 				steal = max(steal, measure.ReadTicks().StealSince(before))
 				c.fail(where, err)
 				c.cleanUp(ctx, name)
@@ -99,7 +99,7 @@ func (c *comparison) measureRow(ctx context.Context, pass int, row row) error {
 	return err
 }
 
-// cleanUp deletes the topics of a failed turn. If that fails too, it stops the cluster.
+// cleanUp deletes the topics of a failed trial. If that fails too, it stops the cluster.
 func (c *comparison) cleanUp(ctx context.Context, peer string) {
 	if c.stopBroken(); ctx.Err() != nil || !c.serves(peer) {
 		return
@@ -136,7 +136,7 @@ func (c *comparison) measureAlone(ctx context.Context) {
 			}
 			if c.serves(name) {
 				one := &results{pass: pass}
-				c.fail(where, c.takeTurn(ctx, name, one, (*turn).measurePartitions))
+				c.fail(where, c.runTrial(ctx, name, one, (*trial).measurePartitions))
 				c.results.merge(one)
 			}
 			c.stopAll()

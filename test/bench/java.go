@@ -60,14 +60,14 @@ func (s *settings) javaLoads() []javaLoad {
 }
 
 // shortened returns a load at full speed with no more records than the disk has room for.
-func (t *turn) shortened(l javaLoad) javaLoad {
+func (t *trial) shortened(l javaLoad) javaLoad {
 	if l.rate < 0 {
 		l.records = max(2, min(l.records, t.mostRecords(l.size)*2/3))
 	}
 	return l
 }
 
-func (t *turn) measureJava(ctx context.Context, l javaLoad) error {
+func (t *trial) measureJava(ctx context.Context, l javaLoad) error {
 	l = t.shortened(l)
 	if err := t.fits(l.allRecords(), l.size); err != nil {
 		return err
@@ -107,7 +107,7 @@ func (t *turn) measureJava(ctx context.Context, l javaLoad) error {
 }
 
 // runJava runs ProducerPerformance to its end, and returns its output.
-func (t *turn) runJava(ctx context.Context, topic string, l javaLoad) (string, error) {
+func (t *trial) runJava(ctx context.Context, topic string, l javaLoad) (string, error) {
 	client := &harness.Process{Name: "ProducerPerformance", Log: filepath.Join(t.dir, topic+".out"), Argv: slices.Concat(
 		// The heap of kafka-producer-perf-test.sh, and numbers with a decimal point.
 		[]string{"java", "-Xmx512M", "-Duser.language=en", "-Duser.country=US"}, kafkaJavaOptions,

@@ -44,7 +44,7 @@ func FuzzParseJava(f *testing.F) {
 func TestLoadsFitOnTheDisk(t *testing.T) {
 	const room = 1000 * (1024 + recordOverhead)
 	s := &settings{workloads: []workload{{12, 1024}}, produce: time.Hour, latency: time.Minute, mostBytes: 4 << 30}
-	one := &turn{settings: s, room: room}
+	one := &trial{settings: s, room: room}
 	if got := one.fullSpeed("", s.workloads[0], time.Hour).Records; got != 1000 {
 		t.Errorf("%d records at full speed, want 1000", got)
 	}

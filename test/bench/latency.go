@@ -12,7 +12,7 @@ import (
 )
 
 // measureLatency sends at a fixed low rate to one partition while a consumer waits for the records.
-func (t *turn) measureLatency(ctx context.Context) error {
+func (t *trial) measureLatency(ctx context.Context) error {
 	l := t.paced(t.topic("latency"), 1, t.rate, []int{pacedSize}, t.latency)
 	return t.onTopic(ctx, l, func(cl *kgo.Client) error {
 		consumer, err := t.client(kgo.ConsumePartitions(map[string]map[int32]kgo.Offset{
@@ -30,7 +30,7 @@ func (t *turn) measureLatency(ctx context.Context) error {
 		if err != nil {
 			return err
 		}
-		e := loadgen.Exchange{Producers: []*kgo.Client{cl}, Consumer: consumer, Load: l.Load, Wait: t.patience, Sent: loadgen.NewMeter(), Received: loadgen.NewMeter()}
+		e := loadgen.Exchange{Producers: []*kgo.Client{cl}, Consumer: consumer, Load: l.Load, Wait: t.drainTimeout, Sent: loadgen.NewMeter(), Received: loadgen.NewMeter()}
 		if err := e.Run(ctx); err != nil {
 			return err
 		}

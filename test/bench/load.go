@@ -11,7 +11,7 @@ import (
 	"balsa/test/bench/measure"
 )
 
-// load describes the records that a producer sends to the partitions of a topic in turn.
+// load describes the records that a producer sends to the partitions of a topic round-robin.
 type load struct {
 	loadgen.Load
 	topic    string
@@ -21,7 +21,7 @@ type load struct {
 // paced returns a load at a fixed rate, whose client never waits for room.
 func (s *settings) paced(topic string, partitions int32, rate int, sizes []int, duration time.Duration) load {
 	return load{
-		Load:  loadgen.Load{Partitions: partitions, Rate: float64(rate), Sizes: sizes, Duration: duration, Patience: s.patience},
+		Load:  loadgen.Load{Partitions: partitions, Rate: float64(rate), Sizes: sizes, Duration: duration, Patience: s.drainTimeout},
 		topic: topic, inFlight: 1 << 20,
 	}
 }
@@ -29,16 +29,16 @@ func (s *settings) paced(topic string, partitions int32, rate int, sizes []int, 
 // sample is one measurement of a peer.
 type sample struct {
 	pass     int
-	elapsed  time.Duration // from the first to the last acknowledgement, or until patience ended
+	elapsed  time.Duration // from the first to the last acknowledgement, or until the timeout ended
 	wanted   int           // records per second; 0: at full speed
 	records  int           // served
-	open     int           // not served when patience ended
+	open     int           // not served when the timeout ended
 	p50, p99 float64       // ms since a record was due; open records count with their age
 	bytes    int64         // of the served records' values
 	cost     measure.Cost
 }
 
-// produce sends a load with a client of peer.onTopic. Records that are still open when patience
+// produce sends a load with a client of peer.onTopic. Records that are still open when the timeout
 // ends are counted and given up.
 func produce(ctx context.Context, p *peer, cl *kgo.Client, l load) (sample, error) {
 	m, err := measure.Start(p.pids)

@@ -1,5 +1,5 @@
 // Command bench measures balsa beside Apache Kafka, and beside franz-go's kfake as the control: an
-// in-memory Kafka server in one process. All are measured on one machine with one client, in turns.
+// in-memory Kafka server in one process. All are measured on one machine with one client, alternately.
 // It prints Markdown tables.
 //
 //	go run ./test/bench                         # throughput, spread and partitions
@@ -19,7 +19,7 @@
 //	go run ./test/bench -peers balsa-3,balsa-3@/path/to/older/balsa -costs
 //
 // The kinds from throughput to latency can be combined. All clusters are started and warmed up
-// once, and keep running. In each pass the peers take turns at each row. A row with too much steal
+// once, and keep running. In each pass the peers alternate at each row. A row with too much steal
 // time is measured again. The kind partitions comes last, with one cluster at a time. A failed
 // measurement leaves a gap in the tables, and the exit status is 1.
 //
@@ -76,5 +76,5 @@ func bench(ctx context.Context, s *settings) (err error) {
 	case "polls":
 		return measurePolls(ctx, s, programs)
 	}
-	return measureInTurns(ctx, s, programs)
+	return measureInterleaved(ctx, s, programs)
 }

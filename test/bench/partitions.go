@@ -15,7 +15,7 @@ const lateElections = 5 * time.Second
 
 // measurePartitions creates many partitions, then kills all nodes and starts them again. The topics
 // stay, so no other measurement may follow.
-func (t *turn) measurePartitions(ctx context.Context) error {
+func (t *trial) measurePartitions(ctx context.Context) error {
 	var topics []string
 	for i := range t.topics {
 		topics = append(topics, fmt.Sprintf("bench-many-%d", i+1))
@@ -46,7 +46,7 @@ func (t *turn) measurePartitions(ctx context.Context) error {
 
 // untilHealthy records the time from the start of a change until the cluster is healthy, and its
 // memory. It returns the mean leader epoch.
-func (t *turn) untilHealthy(ctx context.Context, h *health, name string, change func(context.Context) error) (figure, error) {
+func (t *trial) untilHealthy(ctx context.Context, h *health, name string, change func(context.Context) error) (figure, error) {
 	bounded, cancel := context.WithTimeout(ctx, t.recovery)
 	defer cancel()
 	begun, before := time.Now(), measure.ReadTicks()
@@ -76,7 +76,7 @@ func (t *turn) untilHealthy(ctx context.Context, h *health, name string, change 
 }
 
 // createEach creates one topic after the other, because Kafka limits the partitions of a request.
-func (t *turn) createEach(ctx context.Context, topics []string) error {
+func (t *trial) createEach(ctx context.Context, topics []string) error {
 	for _, topic := range topics {
 		if err := t.createTopic(ctx, topic, int32(t.topicParts)); err != nil {
 			return err

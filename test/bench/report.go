@@ -17,7 +17,7 @@ type results struct {
 	workloads []string // in the order in which they were first measured
 	samples   map[string]map[string][]sample
 	warmUps   map[string][]warmth // by cluster
-	restless  int                 // turns that began before all clusters were at rest
+	restless  int                 // trials that began before all clusters were at rest
 
 	fullSpeed, java, partitions table
 }

@@ -12,7 +12,7 @@ import (
 	"balsa/test/bench/measure"
 )
 
-// spread is a load of records that are sent one by one to many partitions in turn, as by services
+// spread is a load of records that are sent one by one to many partitions round-robin, as by services
 // with many topics.
 type spread struct {
 	rate       int // records per second
@@ -46,7 +46,7 @@ func (s *settings) fixedRates() []spread {
 	return slices.Compact(all)
 }
 
-func (t *turn) measureSpread(ctx context.Context, w spread) error {
+func (t *trial) measureSpread(ctx context.Context, w spread) error {
 	l := t.paced(t.topic("spread"), w.partitions, w.rate, []int{pacedSize}, t.latency)
 	records := int64(l.Rate * l.Duration.Seconds())
 	if err := t.fits(records, pacedSize); err != nil {
@@ -72,7 +72,7 @@ func (t *turn) measureSpread(ctx context.Context, w spread) error {
 }
 
 // fits refuses a load at a fixed rate that could fill the disk.
-func (t *turn) fits(records int64, size int) error {
+func (t *trial) fits(records int64, size int) error {
 	if need := records * int64(size+recordOverhead); need > t.room {
 		return fmt.Errorf("a replica needs %d MiB, and the disk has room for %d: shorten -latency, or name another -dir", need>>20, t.room>>20)
 	}

@@ -33,7 +33,7 @@ func (s sqsSample) rate() float64 {
 }
 
 // measureSQS prints how quickly peers serve clients of Amazon SQS. All peers run the whole time and
-// are loaded in turns, so other load on the machine affects them alike.
+// are loaded alternately, so other load on the machine affects them alike.
 func measureSQS(ctx context.Context, s *settings, programs *programs) (err error) {
 	peers, queues := map[string]*peer{}, map[string]string{}
 	warmUps := map[string][]warmth{}
@@ -51,7 +51,7 @@ func measureSQS(ctx context.Context, s *settings, programs *programs) (err error
 		if queues[name], err = createQueue(ctx, peers[name], "bench"); err != nil {
 			return fmt.Errorf("%s: %w", name, err)
 		}
-		w, err := s.settle(name, func(length time.Duration) ([]float64, float64, error) {
+		w, err := s.stabilize(name, func(length time.Duration) ([]float64, float64, error) {
 			one, err := loadSQS(ctx, peers[name], queues[name], slices.Max(s.clients), length)
 			if err != nil {
 				return nil, 0, err
@@ -91,7 +91,7 @@ func measureSQS(ctx context.Context, s *settings, programs *programs) (err error
 	return nil
 }
 
-// sqsRow lets the peers take turns at a load, and returns the attempt with the least steal.
+// sqsRow lets the peers alternate at a load, and returns the attempt with the least steal.
 func (s *settings) sqsRow(pass int, load func(peer string) (sqsSample, error)) (map[string]sqsSample, error) {
 	return leastStolen(s.mostSteal, func() (map[string]sqsSample, float64, error) {
 		attempt, steal := map[string]sqsSample{}, 0.0

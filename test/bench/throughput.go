@@ -27,16 +27,16 @@ func (w workload) String() string {
 const recordOverhead = 12
 
 // mostRecords returns how many records a load at full speed may write.
-func (t *turn) mostRecords(size int) int64 {
+func (t *trial) mostRecords(size int) int64 {
 	return max(1, min(t.mostBytes, t.room)/int64(size+recordOverhead))
 }
 
 // fullSpeed returns a load with a bounded number of records in flight. It ends after d, or before
 // it takes too much of the disk.
-func (t *turn) fullSpeed(topic string, w workload, d time.Duration) load {
+func (t *trial) fullSpeed(topic string, w workload, d time.Duration) load {
 	return load{
 		Load: loadgen.Load{
-			Partitions: w.partitions, Sizes: []int{w.size}, Duration: d, Records: t.mostRecords(w.size), Untimed: 63, Patience: t.patience,
+			Partitions: w.partitions, Sizes: []int{w.size}, Duration: d, Records: t.mostRecords(w.size), Untimed: 63, Patience: t.drainTimeout,
 		},
 		topic: topic, inFlight: t.inFlight,
 	}
@@ -44,7 +44,7 @@ func (t *turn) fullSpeed(topic string, w workload, d time.Duration) load {
 
 // measureThroughput writes at full speed, then reads everything back. For balsa it measures the
 // disk's limit right before and after the writing.
-func (t *turn) measureThroughput(ctx context.Context, w workload) error {
+func (t *trial) measureThroughput(ctx context.Context, w workload) error {
 	l := t.fullSpeed(t.topic("throughput"), w, t.produce)
 	note := func(unit string, f figure) { t.note(&t.results.fullSpeed, w.String()+", "+unit, f) }
 	return t.onTopic(ctx, l, func(cl *kgo.Client) error {
@@ -84,7 +84,7 @@ func (t *turn) measureThroughput(ctx context.Context, w workload) error {
 
 // diskLimit returns the disk's limit with a writer for each replica, or 0 if it is not measured. It
 // first writes the dirty pages of any peer, so that all are read back beside an idle disk.
-func (t *turn) diskLimit(ctx context.Context) (figure, error) {
+func (t *trial) diskLimit(ctx context.Context) (figure, error) {
 	if err := syncDisk(t.dir); err != nil || !isBalsa(t.name) || t.disk <= 0 {
 		return figure{}, err
 	}

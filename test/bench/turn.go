@@ -7,8 +7,8 @@ import (
 	"slices"
 )
 
-// turn is one measurement of one peer, while all other clusters are at rest.
-type turn struct {
+// trial is one measurement of one peer, while all other clusters are at rest.
+type trial struct {
 	*settings
 	*peer
 
@@ -19,11 +19,11 @@ type turn struct {
 	results *results
 }
 
-// row is a measurement that all peers take in turns.
+// row is a measurement that all peers take alternately.
 type row struct {
 	name   string
 	passes int
-	run    func(*turn, context.Context) error
+	run    func(*trial, context.Context) error
 }
 
 // rows returns the measurements of a pass in their order. Those that can overload a peer come late.
@@ -32,29 +32,29 @@ func (s *settings) rows(pass int) []row {
 	var all []row
 	if s.runs("throughput") {
 		for _, w := range s.workloads {
-			all = append(all, row{w.String(), s.passes, func(t *turn, ctx context.Context) error { return t.measureThroughput(ctx, w) }})
+			all = append(all, row{w.String(), s.passes, func(t *trial, ctx context.Context) error { return t.measureThroughput(ctx, w) }})
 		}
 	}
 	if s.runs("java") {
 		for _, l := range s.javaLoads() {
-			all = append(all, row{"ProducerPerformance, " + l.name, s.extraPasses, func(t *turn, ctx context.Context) error { return t.measureJava(ctx, l) }})
+			all = append(all, row{"ProducerPerformance, " + l.name, s.extraPasses, func(t *trial, ctx context.Context) error { return t.measureJava(ctx, l) }})
 		}
 	}
 	if s.runs("latency") {
-		all = append(all, row{"latency", s.passes, (*turn).measureLatency})
+		all = append(all, row{"latency", s.passes, (*trial).measureLatency})
 	}
 	for _, w := range s.fixedRates() {
 		passes := s.extraPasses
 		if s.runs("spread") && slices.Contains(s.spreads, w) {
 			passes = s.passes
 		}
-		all = append(all, row{w.String(), passes, func(t *turn, ctx context.Context) error { return t.measureSpread(ctx, w) }})
+		all = append(all, row{w.String(), passes, func(t *trial, ctx context.Context) error { return t.measureSpread(ctx, w) }})
 	}
 	return slices.DeleteFunc(all, func(r row) bool { return pass >= r.passes })
 }
 
-// takeTurn waits until all clusters are at rest, and then runs a measurement of a peer.
-func (c *comparison) takeTurn(ctx context.Context, name string, into *results, run func(*turn, context.Context) error) error {
+// runTrial waits until all clusters are at rest, and then runs a measurement of a peer.
+func (c *comparison) runTrial(ctx context.Context, name string, into *results, run func(*trial, context.Context) error) error {
 	if err := c.rest(ctx); err != nil {
 		return err
 	}
@@ -67,24 +67,24 @@ func (c *comparison) takeTurn(ctx context.Context, name string, into *results, r
 	if err != nil {
 		return err
 	}
-	c.turns++
-	return run(&turn{
-		settings: c.settings, peer: p, name: name, number: c.turns, jars: c.programs.kafka, room: free / 2 / int64(p.replicas), results: into,
+	c.trials++
+	return run(&trial{
+		settings: c.settings, peer: p, name: name, number: c.trials, jars: c.programs.kafka, room: free / 2 / int64(p.replicas), results: into,
 	}, ctx)
 }
 
 // topic returns a name that the cluster has not seen. Brokers and clients can confuse a new topic
 // with a deleted one of the same name.
-func (t *turn) topic(purpose string) string { return fmt.Sprintf("bench-%d-%s", t.number, purpose) }
+func (t *trial) topic(purpose string) string { return fmt.Sprintf("bench-%d-%s", t.number, purpose) }
 
 // add records the sample of a workload.
-func (t *turn) add(workload string, one sample) {
+func (t *trial) add(workload string, one sample) {
 	fmt.Fprintf(os.Stderr, "  %s: %s; %s; steal %s\n", workload, cell([]sample{one}), costs([]sample{one}), percent(one.stolen()))
 	t.results.add(workload, t.name, one)
 }
 
 // note records a figure in a row of a table.
-func (t *turn) note(in *table, row string, f figure) {
+func (t *trial) note(in *table, row string, f figure) {
 	fmt.Fprintf(os.Stderr, "  %s: %s; steal %s\n", row, figureCell([]figure{f}), percent(f.steal))
 	f.pass = t.results.pass
 	in.add(row, t.name, f)

@@ -29,7 +29,7 @@ type warmth struct {
 	took   time.Duration
 	rounds [][]float64 // the figures of each round that counts
 	stolen int         // rounds that do not count, because they had too much steal
-	once   bool        // the peer is no JVM, and need not settle
+	once   bool        // the peer is no JVM, and need not stabilize
 }
 
 // difference returns by which fraction the largest value of a figure exceeds its smallest in the
@@ -50,7 +50,7 @@ func (w warmth) difference() float64 {
 	return most
 }
 
-func (w warmth) settled() bool { return w.difference() <= tolerance }
+func (w warmth) stable() bool { return w.difference() <= tolerance }
 
 func (w warmth) String() string {
 	all := len(w.rounds) + w.stolen
@@ -63,7 +63,7 @@ func (w warmth) String() string {
 		return "none"
 	case w.once:
 		return text + "no JVM"
-	case w.settled():
+	case w.stable():
 		return text + "settled"
 	case math.IsInf(w.difference(), 0):
 		return text + "**not settled**"
@@ -75,13 +75,13 @@ func (w warmth) String() string {
 // round loads a peer for the given time, and returns its figures and their highest steal.
 type round func(length time.Duration) (figures []float64, steal float64, err error)
 
-// settle warms a peer up. A JVM gets rounds until they agree, or until one more would end after
+// stabilize warms a peer up. A JVM gets rounds until they agree, or until one more would end after
 // the limit of -warm-up. A round with too much steal takes its time, but the comparison skips it.
 // Other peers get one round. A short limit has short rounds, and 0 has none.
-func (s *settings) settle(peer string, run round) (warmth, error) {
+func (s *settings) stabilize(peer string, run round) (warmth, error) {
 	w := warmth{once: !isJVM(peer)}
 	begun, length := time.Now(), min(longestRound, s.warmUp/(agreeingRounds+1))
-	for last := time.Duration(0); length > 0 && !w.settled() && w.took+last <= s.warmUp; {
+	for last := time.Duration(0); length > 0 && !w.stable() && w.took+last <= s.warmUp; {
 		figures, steal, err := run(length)
 		if err != nil {
 			return w, fmt.Errorf("warm up: %w", err)
@@ -104,8 +104,8 @@ func (s *settings) settle(peer string, run round) (warmth, error) {
 func (c *comparison) warm(ctx context.Context, peer string) {
 	cluster, _ := clusterOf(peer)
 	fmt.Fprintf(os.Stderr, "warm up %s\n", cluster)
-	w, err := c.settle(peer, func(length time.Duration) (figures []float64, steal float64, err error) {
-		err = c.takeTurn(ctx, peer, nil, func(t *turn, ctx context.Context) (err error) {
+	w, err := c.stabilize(peer, func(length time.Duration) (figures []float64, steal float64, err error) {
+		err = c.runTrial(ctx, peer, nil, func(t *trial, ctx context.Context) (err error) {
 			figures, steal, err = t.warmUpRound(ctx, length)
 			return err
 		})
@@ -124,7 +124,7 @@ func (c *comparison) warm(ctx context.Context, peer string) {
 // large and of small records that are read back. The other peers of the cluster get a short load,
 // because their topic config takes other paths. The figures are the median latency at the fixed
 // rate and the throughput of the large records.
-func (t *turn) warmUpRound(ctx context.Context, length time.Duration) (figures []float64, steal float64, err error) {
+func (t *trial) warmUpRound(ctx context.Context, length time.Duration) (figures []float64, steal float64, err error) {
 	const partitions, rate = 12, 5000
 	type step struct {
 		on *peer
@@ -159,7 +159,7 @@ func (t *turn) warmUpRound(ctx context.Context, length time.Duration) (figures [
 	return []float64{paced.p50, large.rate()}, steal, nil
 }
 
-// printWarmUps writes how long each start of a cluster was warmed up, and whether it settled.
+// printWarmUps writes how long each start of a cluster was warmed up, and whether it became stable.
 func printWarmUps(out io.Writer, all map[string][]warmth, mostSteal float64, figures string) {
 	if len(all) == 0 {
 		return

@@ -24,13 +24,13 @@ func TestRoundsAgree(t *testing.T) {
 		"nothing is served":    {[][]float64{{0}, {0}, {0}}, false},
 		"not a number":         {[][]float64{{1}, {math.NaN()}, {1}}, false},
 	} {
-		if got := (warmth{rounds: c.rounds}).settled(); got != c.want {
+		if got := (warmth{rounds: c.rounds}).stable(); got != c.want {
 			t.Errorf("%s: settled is %v", name, got)
 		}
 	}
 }
 
-func TestSettle(t *testing.T) {
+func TestStabilize(t *testing.T) {
 	const noisy = -1 // a round with too much steal
 	for _, c := range []struct {
 		peer    string
@@ -50,7 +50,7 @@ func TestSettle(t *testing.T) {
 	} {
 		synctest.Test(t, func(t *testing.T) {
 			s, left := &settings{warmUp: c.limit, mostSteal: 0.05}, c.figures
-			w, err := s.settle(c.peer, func(length time.Duration) ([]float64, float64, error) {
+			w, err := s.stabilize(c.peer, func(length time.Duration) ([]float64, float64, error) {
 				if len(left) == 0 {
 					return nil, 0, errors.New("one round too many")
 				}

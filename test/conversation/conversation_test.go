@@ -24,28 +24,28 @@ const recordPause = 150 * time.Millisecond
 // conversation runs against a node of its own. testdata has Apache Kafka's answers in a file with
 // its name.
 type conversation struct {
-	name  string
-	turns []Turn
-	known knownDifferences
-	start func(*testing.T) string // starts the node and returns its address; nil: startNode
+	name      string
+	exchanges []Exchange
+	known     knownDifferences
+	start     func(*testing.T) string // starts the node and returns its address; nil: startNode
 }
 
 func conversations() []conversation {
 	return []conversation{
-		{name: "administration", turns: Turns(), known: knownDifferences{turns: differences()}},
-		{name: "produce", turns: produceTurns(), known: produceDifferences()},
-		{name: "fetch", turns: fetchTurns(), known: fetchDifferences()},
-		{name: "positions", turns: positionTurns(), known: positionDifferences()},
-		{name: "offsets", turns: offsetTurns(), known: offsetDifferences()},
-		{name: "transactions", turns: transactionTurns(), known: transactionDifferences()},
-		{name: "groups", turns: groupTurns(), known: groupDifferences()},
-		{name: "consumer-groups", turns: consumerGroupTurns(), known: knownDifferences{turns: map[string]difference{
+		{name: "administration", exchanges: Exchanges(), known: knownDifferences{exchanges: differences()}},
+		{name: "produce", exchanges: produceExchanges(), known: produceDifferences()},
+		{name: "fetch", exchanges: fetchExchanges(), known: fetchDifferences()},
+		{name: "positions", exchanges: positionExchanges(), known: positionDifferences()},
+		{name: "offsets", exchanges: offsetExchanges(), known: offsetDifferences()},
+		{name: "transactions", exchanges: transactionExchanges(), known: transactionDifferences()},
+		{name: "groups", exchanges: groupExchanges(), known: groupDifferences()},
+		{name: "consumer-groups", exchanges: consumerGroupExchanges(), known: knownDifferences{exchanges: map[string]difference{
 			"ConsumerGroupDescribe v1: two: empty": {emptyWhy, `"AssignmentEpoch"`},
 		}}},
-		{name: "records", turns: recordTurns(), known: recordDifferences()},
-		{name: "streams-groups", turns: streamsGroupTurns(), known: streamsGroupDifferences()},
-		{name: "authentication", turns: authenticationTurns(), known: authenticationDifferences(), start: startAuthenticating},
-		{name: "security", turns: securityTurns(), known: knownDifferences{turns: securityDifferences()}, start: startAuthorizing},
+		{name: "records", exchanges: recordExchanges(), known: recordDifferences()},
+		{name: "streams-groups", exchanges: streamsGroupExchanges(), known: streamsGroupDifferences()},
+		{name: "authentication", exchanges: authenticationExchanges(), known: authenticationDifferences(), start: startAuthenticating},
+		{name: "security", exchanges: securityExchanges(), known: knownDifferences{exchanges: securityDifferences()}, start: startAuthorizing},
 	}
 }
 
@@ -68,7 +68,7 @@ func (c conversation) record(t *testing.T, file string) {
 	if c.start == nil {
 		prepareCoordinators(t)
 	}
-	answers, err := Play(*record, c.turns, recordPause)
+	answers, err := Play(*record, c.exchanges, recordPause)
 	if err != nil {
 		t.Fatal(err)
 	}
@@ -81,15 +81,15 @@ func (c conversation) record(t *testing.T, file string) {
 // producer ids. That takes some seconds.
 func prepareCoordinators(t *testing.T) {
 	var missing bool
-	var turns []Turn
+	var exchanges []Exchange
 	for kind := range int8(2) {
-		find := turn("find a coordinator", 3, kmsg.NewPtrFindCoordinatorRequest(), func(r *kmsg.FindCoordinatorRequest) {
+		find := exchange("find a coordinator", 3, kmsg.NewPtrFindCoordinatorRequest(), func(r *kmsg.FindCoordinatorRequest) {
 			r.CoordinatorKey, r.CoordinatorType = "x", kind
 		})
-		turns = append(turns, keep(find, func(r *kmsg.FindCoordinatorResponse) { missing = missing || r.ErrorCode != 0 }))
+		exchanges = append(exchanges, keep(find, func(r *kmsg.FindCoordinatorResponse) { missing = missing || r.ErrorCode != 0 }))
 	}
-	turns = append(turns, initProducer("have ids of producers", 4, nil, nil))
-	if _, err := Play(*record, turns, 0); err != nil {
+	exchanges = append(exchanges, initProducer("have ids of producers", 4, nil, nil))
+	if _, err := Play(*record, exchanges, 0); err != nil {
 		t.Fatal(err)
 	}
 	if missing {
@@ -107,19 +107,19 @@ func (c conversation) compare(t *testing.T, file string) {
 	if c.start != nil {
 		start = c.start
 	}
-	answers, err := Play(start(t), c.turns, 0)
+	answers, err := Play(start(t), c.exchanges, 0)
 	if err != nil {
 		t.Fatal(err)
 	}
-	turns := c.compared()
-	got := split(transcript(turns, answers))
-	if len(got) != len(want) || len(got) != len(turns) {
-		t.Fatalf("%d answers to %d turns, %d recorded", len(got), len(turns), len(want))
+	exchanges := c.compared()
+	got := split(transcript(exchanges, answers))
+	if len(got) != len(want) || len(got) != len(exchanges) {
+		t.Fatalf("%d answers to %d turns, %d recorded", len(got), len(exchanges), len(want))
 	}
-	for i, turn := range turns {
-		name := title(turn)
+	for i, exchange := range exchanges {
+		name := title(exchange)
 		kafka, balsa := c.mask(want[i]), c.mask(got[i])
-		d, differs := c.known.turns[name]
+		d, differs := c.known.exchanges[name]
 		if differs && kafka == balsa {
 			t.Errorf("%s is the same as Kafka's; it should not be because: %s", name, d.why)
 		}
@@ -135,18 +135,18 @@ func (c conversation) compare(t *testing.T, file string) {
 	}
 }
 
-func (c conversation) compared() []Turn {
-	return slices.DeleteFunc(slices.Clone(c.turns), func(t Turn) bool { return t.Setup })
+func (c conversation) compared() []Exchange {
+	return slices.DeleteFunc(slices.Clone(c.exchanges), func(t Exchange) bool { return t.Setup })
 }
 
-// TestDifferencesAreTurns checks that every explained difference belongs to an existing turn.
-func TestDifferencesAreTurns(t *testing.T) {
+// TestDifferencesAreExchanges checks that every explained difference belongs to an existing exchange.
+func TestDifferencesAreExchanges(t *testing.T) {
 	for _, c := range conversations() {
 		names := map[string]bool{}
-		for _, turn := range c.turns {
-			names[title(turn)] = true
+		for _, exchange := range c.exchanges {
+			names[title(exchange)] = true
 		}
-		for name := range c.known.turns {
+		for name := range c.known.exchanges {
 			if !names[name] {
 				t.Errorf("%s: no turn is called %q", c.name, name)
 			}
@@ -154,17 +154,17 @@ func TestDifferencesAreTurns(t *testing.T) {
 	}
 }
 
-func title(t Turn) string {
+func title(t Exchange) string {
 	return fmt.Sprintf("%s v%d: %s", strings.TrimSuffix(strings.TrimPrefix(fmt.Sprintf("%T", t.Request), "*kmsg."), "Request"), t.Version, t.Name)
 }
 
 const separator = "\n=== "
 
-func transcript(turns []Turn, answers []string) string {
+func transcript(exchanges []Exchange, answers []string) string {
 	var b strings.Builder
 	b.WriteString("The answers of Apache Kafka 4.4.0 to the conversation; see play.go.\n")
 	for i, a := range answers {
-		fmt.Fprintf(&b, "%s%s\n%s", separator, title(turns[i]), a)
+		fmt.Fprintf(&b, "%s%s\n%s", separator, title(exchanges[i]), a)
 	}
 	return b.String()
 }

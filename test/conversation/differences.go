@@ -1,6 +1,6 @@
 package conversation
 
-// difference explains why balsa's answer to a turn differs from Kafka's. Only the lines that match
+// difference explains why balsa's answer to an exchange differs from Kafka's. Only the lines that match
 // the pattern may differ; without a pattern, all.
 type difference struct{ why, lines string }
 
@@ -20,7 +20,7 @@ const (
 	topicWhy = "records are fsynced before they are acknowledged by default; Kafka counts some values in hours, too, and has no queues; it was recorded with static configs"
 )
 
-// differences are the turns to which balsa's answer differs from Kafka's.
+// differences are the exchanges to which balsa's answer differs from Kafka's.
 func differences() map[string]difference {
 	const featureLines = `"(archive|eligible\.leader\.replicas|kraft|metadata|queue|security|share)\.version"`
 	d := map[string]difference{

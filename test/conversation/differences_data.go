@@ -2,7 +2,7 @@ package conversation
 
 // knownDifferences has the intended differences of a conversation, with their reasons.
 type knownDifferences struct {
-	turns map[string]difference // by title
+	exchanges map[string]difference // by title
 	// everywhere has patterns of lines that are left out of every answer, with the reasons.
 	everywhere map[string]string
 }
@@ -15,7 +15,7 @@ const (
 func produceDifferences() knownDifferences {
 	repeated := difference{"Kafka gives a timestamp of the stored batch as the time of appending, also where records have their producer's", ""}
 	return knownDifferences{
-		turns: map[string]difference{
+		exchanges: map[string]difference{
 			"Produce v11: first batch again":       repeated,
 			"Produce v11: first batch again, late": repeated,
 			"Produce v11: third batch again":       repeated,
@@ -33,7 +33,7 @@ func refusedBatches() map[string]string {
 func fetchDifferences() knownDifferences {
 	strict := difference{strictWhy, ""}
 	return knownDifferences{
-		turns: map[string]difference{
+		exchanges: map[string]difference{
 			"Fetch v11: -1 bytes of a partition": strict,
 			"Fetch v11: -1 bytes in all":         strict,
 			"Fetch v12: isolation level 2":       strict,
@@ -45,11 +45,11 @@ func fetchDifferences() knownDifferences {
 }
 
 func positionDifferences() knownDifferences {
-	return knownDifferences{turns: map[string]difference{"ListOffsets v6: isolation level 2": {strictWhy, ""}}}
+	return knownDifferences{exchanges: map[string]difference{"ListOffsets v6: isolation level 2": {strictWhy, ""}}}
 }
 
 func offsetDifferences() knownDifferences {
-	return knownDifferences{turns: map[string]difference{
+	return knownDifferences{exchanges: map[string]difference{
 		"OffsetFetch v7: the same partition twice":  {onceWhy, ""},
 		"OffsetFetch v9: the same partition twice":  {onceWhy, ""},
 		"OffsetFetch v10: the same partition twice": {onceWhy, ""},
@@ -58,8 +58,8 @@ func offsetDifferences() knownDifferences {
 
 func transactionDifferences() knownDifferences {
 	return knownDifferences{
-		turns: map[string]difference{
-			"Produce v12: new: write again":                 produceDifferences().turns["Produce v11: first batch again"],
+		exchanges: map[string]difference{
+			"Produce v12: new: write again":                 produceDifferences().exchanges["Produce v11: first batch again"],
 			"DescribeTransactions v0: open: the same twice": {onceWhy, ""},
 		},
 		everywhere: refusedBatches(),

@@ -4,7 +4,7 @@ func recordDifferences() knownDifferences {
 	damaged := difference{"Kafka fails on it with UNKNOWN_SERVER_ERROR", ""}
 	done := difference{"Kafka answers REQUEST_TIMED_OUT, and does it all the same", ""}
 	return knownDifferences{
-		turns: map[string]difference{
+		exchanges: map[string]difference{
 			"Produce v9: codec 5":           damaged,
 			"Produce v9: gzip that is none": damaged,
 			"Produce v9: magic 3":           {"Kafka takes it for damaged", ""},

@@ -2,20 +2,20 @@ package conversation
 
 import "github.com/twmb/franz-go/pkg/kmsg"
 
-// later is a turn whose request contains a part of an earlier answer, such as a member id. fill
+// later is an exchange whose request contains a part of an earlier answer, such as a member id. fill
 // adds it right before the request is sent.
-func later[R kmsg.Request](name string, version int16, req R, fill func(R)) Turn {
-	return Turn{Name: name, Request: req, Version: version, Fill: func() { fill(req) }}
+func later[R kmsg.Request](name string, version int16, req R, fill func(R)) Exchange {
+	return Exchange{Name: name, Request: req, Version: version, Fill: func() { fill(req) }}
 }
 
-// keep passes the turn's answer to take, which stores values for later turns.
-func keep[R kmsg.Response](t Turn, take func(R)) Turn {
+// keep passes the exchange's answer to take, which stores values for later exchanges.
+func keep[R kmsg.Response](t Exchange, take func(R)) Exchange {
 	t.Keep = func(resp kmsg.Response) { take(resp.(R)) }
 	return t
 }
 
-// finally repeats a turn until its answer is final.
-func finally[R kmsg.Response](t Turn, again func(R) bool) Turn {
+// finally repeats an exchange until its answer is final.
+func finally[R kmsg.Response](t Exchange, again func(R) bool) Exchange {
 	t.Again = func(resp kmsg.Response) bool { return again(resp.(R)) }
 	return t
 }
@@ -27,8 +27,8 @@ type place struct {
 }
 
 // newTopic creates a topic and stores its place.
-func newTopic(name string, partitions int32, at *place) []Turn {
-	create := turn("new topic "+name, 7, kmsg.NewPtrCreateTopicsRequest(), func(r *kmsg.CreateTopicsRequest) {
+func newTopic(name string, partitions int32, at *place) []Exchange {
+	create := exchange("new topic "+name, 7, kmsg.NewPtrCreateTopicsRequest(), func(r *kmsg.CreateTopicsRequest) {
 		t := kmsg.NewCreateTopicsRequestTopic()
 		t.Topic, t.NumPartitions, t.ReplicationFactor = name, partitions, 1
 		// The timestamps of records and of transaction markers are years apart. With the default
@@ -37,13 +37,13 @@ func newTopic(name string, partitions int32, at *place) []Turn {
 		r.TimeoutMillis, r.Topics = 10_000, append(r.Topics, t)
 	})
 	create.Setup = true
-	ask := turn("where is "+name, 12, kmsg.NewPtrMetadataRequest(), func(r *kmsg.MetadataRequest) {
+	ask := exchange("where is "+name, 12, kmsg.NewPtrMetadataRequest(), func(r *kmsg.MetadataRequest) {
 		t := kmsg.NewMetadataRequestTopic()
 		t.Topic = &name
 		r.Topics = append(r.Topics, t)
 	})
 	ask.Setup = true
-	return []Turn{create, keep(ask, func(r *kmsg.MetadataResponse) {
+	return []Exchange{create, keep(ask, func(r *kmsg.MetadataResponse) {
 		at.id = r.Topics[0].TopicID
 		if len(r.Topics[0].Partitions) > 0 {
 			at.epoch = r.Topics[0].Partitions[0].LeaderEpoch

@@ -33,16 +33,16 @@ import (
 // answerTime is how long a broker may take for one answer.
 const answerTime = 20 * time.Second
 
-// Turn is one request of the conversation.
-type Turn struct {
+// Exchange is one request of the conversation, with its response.
+type Exchange struct {
 	Name      string
 	Request   kmsg.Request
 	Version   int16
 	Reconnect bool                // use a new connection
 	Fill      func()              // completes the request right before it is sent; may be nil
 	Keep      func(kmsg.Response) // receives the answer; may be nil
-	Setup     bool                // prepares later turns; its answer is not compared
-	// Again returns true if the answer is not final yet and the turn has to be repeated. Brokers
+	Setup     bool                // prepares later exchanges; its answer is not compared
+	// Again returns true if the answer is not final yet and the exchange has to be repeated. Brokers
 	// finish some operations only after their answer. May be nil.
 	Again func(kmsg.Response) bool
 }
@@ -50,14 +50,14 @@ type Turn struct {
 // closed stands for the answer of a broker that closed the connection instead.
 const closed = "connection closed\n"
 
-// Play sends the turns to the broker at address, with a pause after each answer. It returns the
-// answers as text, in order, without those of setup turns. Kafka needs the pause, because it
+// Play sends the exchanges to the broker at address, with a pause after each answer. It returns the
+// answers as text, in order, without those of setup exchanges. Kafka needs the pause, because it
 // answers before a change is visible everywhere.
-func Play(address string, turns []Turn, pause time.Duration) ([]string, error) {
+func Play(address string, exchanges []Exchange, pause time.Duration) ([]string, error) {
 	var c *connection
 	defer func() { c.close() }()
-	answers := make([]string, 0, len(turns))
-	for _, t := range turns {
+	answers := make([]string, 0, len(exchanges))
+	for _, t := range exchanges {
 		if c == nil || t.Reconnect {
 			c.close()
 			var err error
@@ -102,7 +102,7 @@ func (c *connection) close() {
 }
 
 // ask sends one request and renders the answer.
-func (c *connection) ask(t Turn) (string, error) {
+func (c *connection) ask(t Exchange) (string, error) {
 	if t.Fill != nil {
 		t.Fill()
 	}
@@ -127,7 +127,7 @@ var errClosed = errors.New("connection closed")
 
 // response sends one request and returns the answer. The answer has to be canonical: it must encode
 // to the same bytes again. So a comparison of the fields is a comparison of the bytes.
-func (c *connection) response(t Turn) (kmsg.Response, error) {
+func (c *connection) response(t Exchange) (kmsg.Response, error) {
 	c.correlation++
 	t.Request.SetVersion(t.Version)
 	if err := c.SetDeadline(time.Now().Add(answerTime)); err != nil {

@@ -2,39 +2,39 @@ package conversation
 
 import "github.com/twmb/franz-go/pkg/kmsg"
 
-// Turns returns the conversation. The answers depend on earlier turns, so add new turns at the end
+// Exchanges returns the conversation. The answers depend on earlier exchanges, so add new exchanges at the end
 // of their part.
-func Turns() []Turn {
-	var all []Turn
-	for _, part := range [][]Turn{
-		versionTurns(), saslTurns(), aclTurns(), tokenTurns(), scramTurns(), telemetryTurns(), topicConfigTurns(), brokerConfigTurns(),
-		otherConfigTurns(), quotaTurns(), featureTurns(), replicaTurns(), streamsTurns(),
+func Exchanges() []Exchange {
+	var all []Exchange
+	for _, part := range [][]Exchange{
+		versionExchanges(), saslExchanges(), aclExchanges(), tokenExchanges(), scramExchanges(), telemetryExchanges(), topicConfigExchanges(), brokerConfigExchanges(),
+		otherConfigExchanges(), quotaExchanges(), featureExchanges(), replicaExchanges(), streamsExchanges(),
 	} {
 		all = append(all, part...)
 	}
 	return all
 }
 
-func turn[R kmsg.Request](name string, version int16, req R, fill func(R)) Turn {
+func exchange[R kmsg.Request](name string, version int16, req R, fill func(R)) Exchange {
 	if fill != nil {
 		fill(req)
 	}
-	return Turn{Name: name, Request: req, Version: version}
+	return Exchange{Name: name, Request: req, Version: version}
 }
 
-func reconnect(t Turn) Turn {
+func reconnect(t Exchange) Exchange {
 	t.Reconnect = true
 	return t
 }
 
 func ptr[T any](v T) *T { return &v }
 
-func versionTurns() []Turn {
+func versionExchanges() []Exchange {
 	named := func(r *kmsg.ApiVersionsRequest) {
 		r.ClientSoftwareName, r.ClientSoftwareVersion = "conversation", "1.0"
 	}
 	var ours *string
-	target := func(name string, cluster func() *string, node int32) Turn {
+	target := func(name string, cluster func() *string, node int32) Exchange {
 		return later("ApiVersions for "+name, 5, kmsg.NewPtrApiVersionsRequest(), func(r *kmsg.ApiVersionsRequest) {
 			named(r)
 			r.ClusterID, r.NodeID = cluster(), node
@@ -42,54 +42,54 @@ func versionTurns() []Turn {
 	}
 	this, none := func() *string { return ours }, func() *string { return nil }
 	other := func() *string { return ptr("other") }
-	learn := keep(turn("the id of the cluster", 0, kmsg.NewPtrDescribeClusterRequest(), nil),
+	learn := keep(exchange("the id of the cluster", 0, kmsg.NewPtrDescribeClusterRequest(), nil),
 		func(r *kmsg.DescribeClusterResponse) { ours = &r.ClusterID })
 	learn.Setup = true
-	turns := []Turn{
+	exchanges := []Exchange{
 		learn, target("this node", this, 1), target("another node", this, 2), target("another cluster", other, 1),
 		target("no node", this, -1), target("no cluster", none, 1),
 	}
 	for v := int16(0); v <= 5; v++ {
-		turns = append(turns, turn("ApiVersions", v, kmsg.NewPtrApiVersionsRequest(), named))
+		exchanges = append(exchanges, exchange("ApiVersions", v, kmsg.NewPtrApiVersionsRequest(), named))
 	}
-	return append(turns,
-		turn("ApiVersions, bad software name", 3, kmsg.NewPtrApiVersionsRequest(), func(r *kmsg.ApiVersionsRequest) {
+	return append(exchanges,
+		exchange("ApiVersions, bad software name", 3, kmsg.NewPtrApiVersionsRequest(), func(r *kmsg.ApiVersionsRequest) {
 			r.ClientSoftwareName, r.ClientSoftwareVersion = "not a name!", "1.0"
 		}),
-		turn("ApiVersions of the future", 6, kmsg.NewPtrApiVersionsRequest(), named),
+		exchange("ApiVersions of the future", 6, kmsg.NewPtrApiVersionsRequest(), named),
 	)
 }
 
 // A broker without SASL refuses the handshake, but keeps the connection.
-func saslTurns() []Turn {
+func saslExchanges() []Exchange {
 	plain := func(r *kmsg.SASLHandshakeRequest) { r.Mechanism = "PLAIN" }
-	var turns []Turn
+	var exchanges []Exchange
 	for v := int16(0); v <= 1; v++ {
-		turns = append(turns, reconnect(turn("SaslHandshake", v, kmsg.NewPtrSASLHandshakeRequest(), plain)))
+		exchanges = append(exchanges, reconnect(exchange("SaslHandshake", v, kmsg.NewPtrSASLHandshakeRequest(), plain)))
 	}
 	for v := int16(0); v <= 2; v++ {
-		turns = append(turns, reconnect(turn("SaslAuthenticate", v, kmsg.NewPtrSASLAuthenticateRequest(), func(r *kmsg.SASLAuthenticateRequest) {
+		exchanges = append(exchanges, reconnect(exchange("SaslAuthenticate", v, kmsg.NewPtrSASLAuthenticateRequest(), func(r *kmsg.SASLAuthenticateRequest) {
 			r.SASLAuthBytes = []byte("\x00user\x00password")
 		})))
 	}
-	return turns
+	return exchanges
 }
 
-func aclTurns() []Turn {
-	var turns []Turn
+func aclExchanges() []Exchange {
+	var exchanges []Exchange
 	for v := int16(1); v <= 3; v++ {
-		turns = append(turns,
-			turn("DescribeAcls", v, kmsg.NewPtrDescribeACLsRequest(), func(r *kmsg.DescribeACLsRequest) {
+		exchanges = append(exchanges,
+			exchange("DescribeAcls", v, kmsg.NewPtrDescribeACLsRequest(), func(r *kmsg.DescribeACLsRequest) {
 				r.ResourceType, r.ResourcePatternType = kmsg.ACLResourceTypeAny, kmsg.ACLResourcePatternTypeAny
 				r.Operation, r.PermissionType = kmsg.ACLOperationAny, kmsg.ACLPermissionTypeAny
 			}),
-			turn("CreateAcls", v, kmsg.NewPtrCreateACLsRequest(), func(r *kmsg.CreateACLsRequest) {
+			exchange("CreateAcls", v, kmsg.NewPtrCreateACLsRequest(), func(r *kmsg.CreateACLsRequest) {
 				c := kmsg.NewCreateACLsRequestCreation()
 				c.ResourceType, c.ResourceName, c.ResourcePatternType = kmsg.ACLResourceTypeTopic, "t", kmsg.ACLResourcePatternTypeLiteral
 				c.Principal, c.Host, c.Operation, c.PermissionType = "User:u", "*", kmsg.ACLOperationRead, kmsg.ACLPermissionTypeAllow
 				r.Creations = append(r.Creations, c, c)
 			}),
-			turn("DeleteAcls", v, kmsg.NewPtrDeleteACLsRequest(), func(r *kmsg.DeleteACLsRequest) {
+			exchange("DeleteAcls", v, kmsg.NewPtrDeleteACLsRequest(), func(r *kmsg.DeleteACLsRequest) {
 				f := kmsg.NewDeleteACLsRequestFilter()
 				f.ResourceType, f.ResourcePatternType = kmsg.ACLResourceTypeAny, kmsg.ACLResourcePatternTypeAny
 				f.Operation, f.PermissionType = kmsg.ACLOperationAny, kmsg.ACLPermissionTypeAny
@@ -97,37 +97,37 @@ func aclTurns() []Turn {
 			}),
 		)
 	}
-	return turns
+	return exchanges
 }
 
-func tokenTurns() []Turn {
-	var turns []Turn
+func tokenExchanges() []Exchange {
+	var exchanges []Exchange
 	for v := int16(1); v <= 3; v++ {
-		turns = append(turns,
-			turn("CreateDelegationToken", v, kmsg.NewPtrCreateDelegationTokenRequest(), func(r *kmsg.CreateDelegationTokenRequest) {
+		exchanges = append(exchanges,
+			exchange("CreateDelegationToken", v, kmsg.NewPtrCreateDelegationTokenRequest(), func(r *kmsg.CreateDelegationTokenRequest) {
 				r.MaxLifetimeMillis = -1
 			}),
-			turn("DescribeDelegationToken", v, kmsg.NewPtrDescribeDelegationTokenRequest(), nil),
+			exchange("DescribeDelegationToken", v, kmsg.NewPtrDescribeDelegationTokenRequest(), nil),
 		)
 		if v <= 2 {
-			turns = append(turns,
-				turn("RenewDelegationToken", v, kmsg.NewPtrRenewDelegationTokenRequest(), func(r *kmsg.RenewDelegationTokenRequest) {
+			exchanges = append(exchanges,
+				exchange("RenewDelegationToken", v, kmsg.NewPtrRenewDelegationTokenRequest(), func(r *kmsg.RenewDelegationTokenRequest) {
 					r.HMAC = []byte("none")
 				}),
-				turn("ExpireDelegationToken", v, kmsg.NewPtrExpireDelegationTokenRequest(), func(r *kmsg.ExpireDelegationTokenRequest) {
+				exchange("ExpireDelegationToken", v, kmsg.NewPtrExpireDelegationTokenRequest(), func(r *kmsg.ExpireDelegationTokenRequest) {
 					r.HMAC = []byte("none")
 				}),
 			)
 		}
 	}
-	return append(turns, turn("CreateDelegationToken for somebody else", 3, kmsg.NewPtrCreateDelegationTokenRequest(), func(r *kmsg.CreateDelegationTokenRequest) {
+	return append(exchanges, exchange("CreateDelegationToken for somebody else", 3, kmsg.NewPtrCreateDelegationTokenRequest(), func(r *kmsg.CreateDelegationTokenRequest) {
 		r.OwnerPrincipalType, r.OwnerPrincipalName, r.MaxLifetimeMillis = ptr("User"), ptr("alice"), -1
 	}))
 }
 
-func scramTurns() []Turn {
-	describe := func(name string, users ...string) Turn {
-		return turn(name, 0, kmsg.NewPtrDescribeUserSCRAMCredentialsRequest(), func(r *kmsg.DescribeUserSCRAMCredentialsRequest) {
+func scramExchanges() []Exchange {
+	describe := func(name string, users ...string) Exchange {
+		return exchange(name, 0, kmsg.NewPtrDescribeUserSCRAMCredentialsRequest(), func(r *kmsg.DescribeUserSCRAMCredentialsRequest) {
 			for _, u := range users {
 				r.Users = append(r.Users, kmsg.DescribeUserSCRAMCredentialsRequestUser{Name: u})
 			}
@@ -138,43 +138,43 @@ func scramTurns() []Turn {
 		u.Name, u.Mechanism, u.Iterations, u.Salt, u.SaltedPassword = user, mechanism, iterations, []byte("salt"), make([]byte, 32)
 		return u
 	}
-	return []Turn{
+	return []Exchange{
 		describe("DescribeUserScramCredentials of all"),
 		describe("DescribeUserScramCredentials of some", "alice", "bob", "alice"),
 		describe("DescribeUserScramCredentials of nobody", ""),
-		turn("AlterUserScramCredentials, refused", 0, kmsg.NewPtrAlterUserSCRAMCredentialsRequest(), func(r *kmsg.AlterUserSCRAMCredentialsRequest) {
+		exchange("AlterUserScramCredentials, refused", 0, kmsg.NewPtrAlterUserSCRAMCredentialsRequest(), func(r *kmsg.AlterUserSCRAMCredentialsRequest) {
 			r.Upsertions = append(r.Upsertions, upsert("weak", 1, 100), upsert("strange", 9, 8192), upsert("", 1, 8192), upsert("strong", 1, 1<<20))
 			r.Deletions = append(r.Deletions,
 				kmsg.AlterUserSCRAMCredentialsRequestDeletion{Name: "nobody", Mechanism: 1},
 				kmsg.AlterUserSCRAMCredentialsRequestDeletion{Name: "somebody", Mechanism: 0})
 		}),
-		turn("AlterUserScramCredentials, twice the same", 0, kmsg.NewPtrAlterUserSCRAMCredentialsRequest(), func(r *kmsg.AlterUserSCRAMCredentialsRequest) {
+		exchange("AlterUserScramCredentials, twice the same", 0, kmsg.NewPtrAlterUserSCRAMCredentialsRequest(), func(r *kmsg.AlterUserSCRAMCredentialsRequest) {
 			r.Upsertions = append(r.Upsertions, upsert("alice", 1, 8192), upsert("alice", 1, 8192))
 		}),
 	}
 }
 
-func telemetryTurns() []Turn {
-	return []Turn{
-		turn("GetTelemetrySubscriptions", 0, kmsg.NewPtrGetTelemetrySubscriptionsRequest(), func(r *kmsg.GetTelemetrySubscriptionsRequest) {
+func telemetryExchanges() []Exchange {
+	return []Exchange{
+		exchange("GetTelemetrySubscriptions", 0, kmsg.NewPtrGetTelemetrySubscriptionsRequest(), func(r *kmsg.GetTelemetrySubscriptionsRequest) {
 			r.ClientInstanceID = [16]byte{1, 2, 3}
 		}),
-		turn("PushTelemetry with another subscription", 0, kmsg.NewPtrPushTelemetryRequest(), func(r *kmsg.PushTelemetryRequest) {
+		exchange("PushTelemetry with another subscription", 0, kmsg.NewPtrPushTelemetryRequest(), func(r *kmsg.PushTelemetryRequest) {
 			r.ClientInstanceID, r.SubscriptionID = [16]byte{1, 2, 3}, 12345
 		}),
-		turn("PushTelemetry without an instance", 0, kmsg.NewPtrPushTelemetryRequest(), nil),
-		turn("PushTelemetry of an unknown instance", 0, kmsg.NewPtrPushTelemetryRequest(), func(r *kmsg.PushTelemetryRequest) {
+		exchange("PushTelemetry without an instance", 0, kmsg.NewPtrPushTelemetryRequest(), nil),
+		exchange("PushTelemetry of an unknown instance", 0, kmsg.NewPtrPushTelemetryRequest(), func(r *kmsg.PushTelemetryRequest) {
 			r.ClientInstanceID = [16]byte{9, 9}
 		}),
-		turn("GetTelemetrySubscriptions too early", 0, kmsg.NewPtrGetTelemetrySubscriptionsRequest(), func(r *kmsg.GetTelemetrySubscriptionsRequest) {
+		exchange("GetTelemetrySubscriptions too early", 0, kmsg.NewPtrGetTelemetrySubscriptionsRequest(), func(r *kmsg.GetTelemetrySubscriptionsRequest) {
 			r.ClientInstanceID = [16]byte{1, 2, 3}
 		}),
 	}
 }
 
-func replicaTurns() []Turn {
-	move := func(v int16) Turn {
-		return turn("AlterReplicaLogDirs", v, kmsg.NewPtrAlterReplicaLogDirsRequest(), func(r *kmsg.AlterReplicaLogDirsRequest) {
+func replicaExchanges() []Exchange {
+	move := func(v int16) Exchange {
+		return exchange("AlterReplicaLogDirs", v, kmsg.NewPtrAlterReplicaLogDirsRequest(), func(r *kmsg.AlterReplicaLogDirsRequest) {
 			d := kmsg.NewAlterReplicaLogDirsRequestDir()
 			d.Dir = "/elsewhere"
 			for _, topic := range []string{"configured", "missing"} {
@@ -185,21 +185,21 @@ func replicaTurns() []Turn {
 			r.Dirs = append(r.Dirs, d)
 		})
 	}
-	return []Turn{move(1), move(2)}
+	return []Exchange{move(1), move(2)}
 }
 
 // Streams groups with the feature off.
-func streamsTurns() []Turn {
+func streamsExchanges() []Exchange {
 	off := kmsg.NewUpdateFeaturesRequestFeatureUpdate()
 	off.Feature, off.MaxVersionLevel, off.UpgradeType = "streams.version", 0, 2
-	return []Turn{
-		turn("streams groups off", 1, kmsg.NewPtrUpdateFeaturesRequest(), func(r *kmsg.UpdateFeaturesRequest) {
+	return []Exchange{
+		exchange("streams groups off", 1, kmsg.NewPtrUpdateFeaturesRequest(), func(r *kmsg.UpdateFeaturesRequest) {
 			r.FeatureUpdates, r.TimeoutMillis = append(r.FeatureUpdates, off), 10_000
 		}),
-		turn("StreamsGroupDescribe", 0, kmsg.NewPtrStreamsGroupDescribeRequest(), func(r *kmsg.StreamsGroupDescribeRequest) {
+		exchange("StreamsGroupDescribe", 0, kmsg.NewPtrStreamsGroupDescribeRequest(), func(r *kmsg.StreamsGroupDescribeRequest) {
 			r.Groups = []string{"g", ""}
 		}),
-		turn("StreamsGroupHeartbeat", 0, kmsg.NewPtrStreamsGroupHeartbeatRequest(), func(r *kmsg.StreamsGroupHeartbeatRequest) {
+		exchange("StreamsGroupHeartbeat", 0, kmsg.NewPtrStreamsGroupHeartbeatRequest(), func(r *kmsg.StreamsGroupHeartbeatRequest) {
 			r.Group, r.MemberID, r.MemberEpoch = "g", "m", 3
 		}),
 	}

@@ -14,37 +14,37 @@ const (
 	password = "lovelace"
 )
 
-func handshake(name string, version int16, mechanism string) Turn {
-	return turn(name, version, kmsg.NewPtrSASLHandshakeRequest(), func(r *kmsg.SASLHandshakeRequest) { r.Mechanism = mechanism })
+func handshake(name string, version int16, mechanism string) Exchange {
+	return exchange(name, version, kmsg.NewPtrSASLHandshakeRequest(), func(r *kmsg.SASLHandshakeRequest) { r.Mechanism = mechanism })
 }
 
-func authenticate(name string, version int16, message string) Turn {
-	return turn(name, version, kmsg.NewPtrSASLAuthenticateRequest(), func(r *kmsg.SASLAuthenticateRequest) { r.SASLAuthBytes = []byte(message) })
+func authenticate(name string, version int16, message string) Exchange {
+	return exchange(name, version, kmsg.NewPtrSASLAuthenticateRequest(), func(r *kmsg.SASLAuthenticateRequest) { r.SASLAuthBytes = []byte(message) })
 }
 
 // attempt is a new connection that sends SaslHandshake and messages for the mechanism.
-func attempt(name, mechanism string, messages ...string) []Turn {
+func attempt(name, mechanism string, messages ...string) []Exchange {
 	begin := reconnect(handshake("begin "+name, 1, mechanism))
 	begin.Setup = true
-	turns := []Turn{begin}
+	exchanges := []Exchange{begin}
 	for i, m := range messages {
 		if i > 0 {
 			name += ", last"
 		}
-		turns = append(turns, authenticate(name, 2, m))
+		exchanges = append(exchanges, authenticate(name, 2, m))
 	}
-	return turns
+	return exchanges
 }
 
-func authenticationTurns() []Turn {
-	versions := func(name string) Turn { return turn(name, 0, kmsg.NewPtrApiVersionsRequest(), nil) }
-	metadata := func(name string) Turn {
-		return turn(name, 9, kmsg.NewPtrMetadataRequest(), func(r *kmsg.MetadataRequest) { r.Topics = []kmsg.MetadataRequestTopic{} })
+func authenticationExchanges() []Exchange {
+	versions := func(name string) Exchange { return exchange(name, 0, kmsg.NewPtrApiVersionsRequest(), nil) }
+	metadata := func(name string) Exchange {
+		return exchange(name, 9, kmsg.NewPtrMetadataRequest(), func(r *kmsg.MetadataRequest) { r.Topics = []kmsg.MetadataRequestTopic{} })
 	}
-	groups := func(name string) Turn { return turn(name, 4, kmsg.NewPtrListGroupsRequest(), nil) }
+	groups := func(name string) Exchange { return exchange(name, 4, kmsg.NewPtrListGroupsRequest(), nil) }
 	first := versions("two ApiVersions: first")
 	first.Setup = true
-	turns := []Turn{
+	exchanges := []Exchange{
 		reconnect(metadata("before authentication")),
 		reconnect(authenticate("before SaslHandshake", 2, "\x00ada\x00lovelace")),
 		reconnect(first),
@@ -56,12 +56,12 @@ func authenticationTurns() []Turn {
 		reconnect(handshake("twice", 1, "PLAIN")),
 		handshake("twice, again", 1, "PLAIN"),
 	}
-	plain := func(name, message string) { turns = append(turns, attempt(name, "PLAIN", message)...) }
+	plain := func(name, message string) { exchanges = append(exchanges, attempt(name, "PLAIN", message)...) }
 	plain("password", "\x00"+user+"\x00"+password)
-	turns = append(turns, groups("after authentication"), authenticate("after authentication", 2, "x"))
+	exchanges = append(exchanges, groups("after authentication"), authenticate("after authentication", 2, "x"))
 	plain("password with the authorization id of the user", user+"\x00"+user+"\x00"+password)
 	plain("wrong password", "\x00"+user+"\x00x")
-	turns = append(turns, groups("after a wrong password"))
+	exchanges = append(exchanges, groups("after a wrong password"))
 	plain("unknown user", "\x00nobody\x00x")
 	plain("another authorization id", "grace\x00"+user+"\x00"+password)
 	plain("no user", "\x00\x00x")
@@ -69,20 +69,20 @@ func authenticationTurns() []Turn {
 	plain("two fields", user+"\x00"+password)
 	plain("four fields", "\x00"+user+"\x00x\x00x")
 	for _, version := range []int16{0, 1} {
-		turns = append(turns, attempt("old SaslAuthenticate", "PLAIN")...)
-		turns = append(turns, authenticate("old SaslAuthenticate", version, "\x00"+user+"\x00"+password))
+		exchanges = append(exchanges, attempt("old SaslAuthenticate", "PLAIN")...)
+		exchanges = append(exchanges, authenticate("old SaslAuthenticate", version, "\x00"+user+"\x00"+password))
 	}
 
 	plain("first of two authentications", "\x00"+user+"\x00"+password)
-	turns = append(turns, handshake("authenticate again", 1, "PLAIN"), authenticate("authenticate again", 2, "\x00"+user+"\x00"+password),
+	exchanges = append(exchanges, handshake("authenticate again", 1, "PLAIN"), authenticate("authenticate again", 2, "\x00"+user+"\x00"+password),
 		groups("after two authentications"), handshake("third authentication within a second", 1, "PLAIN"))
 	plain("before a change of the user", "\x00"+user+"\x00"+password)
-	turns = append(turns, handshake("change of the user", 1, "PLAIN"), authenticate("change of the user", 2, "\x00grace\x00hopper"))
+	exchanges = append(exchanges, handshake("change of the user", 1, "PLAIN"), authenticate("change of the user", 2, "\x00grace\x00hopper"))
 	plain("before a change of the mechanism", "\x00"+user+"\x00"+password)
-	turns = append(turns, handshake("change of the mechanism", 1, "SCRAM-SHA-256"), authenticate("change of the mechanism", 2, "n,,n=ada,r=abc"))
+	exchanges = append(exchanges, handshake("change of the mechanism", 1, "SCRAM-SHA-256"), authenticate("change of the mechanism", 2, "n,,n=ada,r=abc"))
 
 	scram := func(name string, messages ...string) {
-		turns = append(turns, attempt("SCRAM: "+name, "SCRAM-SHA-256", messages...)...)
+		exchanges = append(exchanges, attempt("SCRAM: "+name, "SCRAM-SHA-256", messages...)...)
 	}
 	proof := base64.StdEncoding.EncodeToString(make([]byte, 32))
 	scram("no message", "x")
@@ -90,7 +90,7 @@ func authenticationTurns() []Turn {
 	scram("wrong nonce", "n,,n=ada,r=abc", "c=biws,r=abc,p="+proof)
 	scram("unknown user", "n,,n=nobody,r=abc", "c=biws,r=abc,p="+proof)
 	scram("unknown token", "n,,n=nobody,r=abc,tokenauth=true", "c=biws,r=abc,p="+proof)
-	return turns
+	return exchanges
 }
 
 func authenticationDifferences() knownDifferences {
@@ -98,7 +98,7 @@ func authenticationDifferences() knownDifferences {
 		closes = "a client that does not authenticate gets no answers"
 		hidden = "no answer tells whether the user or the token exists"
 	)
-	return knownDifferences{turns: map[string]difference{
+	return knownDifferences{exchanges: map[string]difference{
 		"Metadata v9: after SaslHandshake":                {closes, ""},
 		"SASLHandshake v1: twice, again":                  {closes, ""},
 		"SASLAuthenticate v2: change of the mechanism":    {"Kafka does not tell why it closes the connection", ""},

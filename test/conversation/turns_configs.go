@@ -17,8 +17,8 @@ const (
 	opSubtract = kmsg.IncrementalAlterConfigOpSubtract
 )
 
-func describeConfigs(name string, version int16, kind kmsg.ConfigResourceType, resource string, keys ...string) Turn {
-	return turn(name, version, kmsg.NewPtrDescribeConfigsRequest(), func(r *kmsg.DescribeConfigsRequest) {
+func describeConfigs(name string, version int16, kind kmsg.ConfigResourceType, resource string, keys ...string) Exchange {
+	return exchange(name, version, kmsg.NewPtrDescribeConfigsRequest(), func(r *kmsg.DescribeConfigsRequest) {
 		c := kmsg.NewDescribeConfigsRequestResource()
 		c.ResourceType, c.ResourceName, c.ConfigNames = kind, resource, keys
 		r.Resources, r.IncludeSynonyms = append(r.Resources, c), version > 1
@@ -31,8 +31,8 @@ type op struct {
 	value *string
 }
 
-func incremental(name string, kind kmsg.ConfigResourceType, resource string, ops ...op) Turn {
-	return turn(name, 1, kmsg.NewPtrIncrementalAlterConfigsRequest(), func(r *kmsg.IncrementalAlterConfigsRequest) {
+func incremental(name string, kind kmsg.ConfigResourceType, resource string, ops ...op) Exchange {
+	return exchange(name, 1, kmsg.NewPtrIncrementalAlterConfigsRequest(), func(r *kmsg.IncrementalAlterConfigsRequest) {
 		c := kmsg.NewIncrementalAlterConfigsRequestResource()
 		c.ResourceType, c.ResourceName = kind, resource
 		for _, o := range ops {
@@ -44,8 +44,8 @@ func incremental(name string, kind kmsg.ConfigResourceType, resource string, ops
 	})
 }
 
-func replaceConfigs(name string, kind kmsg.ConfigResourceType, resource string, pairs ...string) Turn {
-	return turn(name, 2, kmsg.NewPtrAlterConfigsRequest(), func(r *kmsg.AlterConfigsRequest) {
+func replaceConfigs(name string, kind kmsg.ConfigResourceType, resource string, pairs ...string) Exchange {
+	return exchange(name, 2, kmsg.NewPtrAlterConfigsRequest(), func(r *kmsg.AlterConfigsRequest) {
 		c := kmsg.NewAlterConfigsRequestResource()
 		c.ResourceType, c.ResourceName = kind, resource
 		for i := 0; i < len(pairs); i += 2 {
@@ -57,8 +57,8 @@ func replaceConfigs(name string, kind kmsg.ConfigResourceType, resource string, 
 	})
 }
 
-func createTopic(name, topic string, pairs ...string) Turn {
-	return turn(name, 7, kmsg.NewPtrCreateTopicsRequest(), func(r *kmsg.CreateTopicsRequest) {
+func createTopic(name, topic string, pairs ...string) Exchange {
+	return exchange(name, 7, kmsg.NewPtrCreateTopicsRequest(), func(r *kmsg.CreateTopicsRequest) {
 		t := kmsg.NewCreateTopicsRequestTopic()
 		t.Topic, t.NumPartitions, t.ReplicationFactor = topic, 1, 1
 		for i := 0; i < len(pairs); i += 2 {
@@ -113,8 +113,8 @@ var topicKeys = [][2]string{
 	{"message.downconversion.enable", "true"},
 }
 
-func topicConfigTurns() []Turn {
-	turns := []Turn{
+func topicConfigExchanges() []Exchange {
+	exchanges := []Exchange{
 		createTopic("with configs", "configured", "retention.ms", "1000", "cleanup.policy", "compact"),
 		createTopic("with a bad value", "refused", "retention.ms", "soon"),
 		createTopic("with an unknown config", "refused", "no.such.config", "1"),
@@ -126,9 +126,9 @@ func topicConfigTurns() []Turn {
 		describeConfigs("DescribeConfigs without a name", 4, onTopic, ""),
 	}
 	for _, c := range topicKeys {
-		turns = append(turns, incremental("set "+c[0]+"="+c[1], onTopic, "configured", op{opSet, c[0], ptr(c[1])}))
+		exchanges = append(exchanges, incremental("set "+c[0]+"="+c[1], onTopic, "configured", op{opSet, c[0], ptr(c[1])}))
 	}
-	return append(turns,
+	return append(exchanges,
 		incremental("set null", onTopic, "configured", op{opSet, "retention.ms", nil}),
 		incremental("set twice", onTopic, "configured", op{opSet, "retention.ms", ptr("1")}, op{opSet, "retention.ms", ptr("2")}),
 		incremental("append", onTopic, "configured", op{opAppend, "cleanup.policy", ptr("delete")}),
@@ -154,8 +154,8 @@ func topicConfigTurns() []Turn {
 	)
 }
 
-func brokerConfigTurns() []Turn {
-	return []Turn{
+func brokerConfigExchanges() []Exchange {
+	return []Exchange{
 		describeConfigs("DescribeConfigs of a broker", 4, onBroker, "1"),
 		describeConfigs("DescribeConfigs of all brokers", 4, onBroker, ""),
 		describeConfigs("DescribeConfigs of another broker", 4, onBroker, "7"),
@@ -182,11 +182,11 @@ func brokerConfigTurns() []Turn {
 	}
 }
 
-func otherConfigTurns() []Turn {
-	list := func(name string, version int16, kinds ...int8) Turn {
-		return turn(name, version, kmsg.NewPtrListConfigResourcesRequest(), func(r *kmsg.ListConfigResourcesRequest) { r.ResourceTypes = kinds })
+func otherConfigExchanges() []Exchange {
+	list := func(name string, version int16, kinds ...int8) Exchange {
+		return exchange(name, version, kmsg.NewPtrListConfigResourcesRequest(), func(r *kmsg.ListConfigResourcesRequest) { r.ResourceTypes = kinds })
 	}
-	return []Turn{
+	return []Exchange{
 		describeConfigs("DescribeConfigs of a group", 4, onGroup, "g"),
 		describeConfigs("DescribeConfigs of a group without a name", 4, onGroup, ""),
 		incremental("group config", onGroup, "g", op{opSet, "consumer.session.timeout.ms", ptr("50000")}),

@@ -2,13 +2,13 @@ package conversation
 
 import "github.com/twmb/franz-go/pkg/kmsg"
 
-// consumerGroupTurns are about groups of the consumer protocol (KIP-848).
-func consumerGroupTurns() []Turn {
+// consumerGroupExchanges are about groups of the consumer protocol (KIP-848).
+func consumerGroupExchanges() []Exchange {
 	var at place
-	turns := newTopic("n", 2, &at)
-	turns = append(turns, oddHeartbeatTurns()...)
-	turns = append(turns, twoConsumerTurns(&at)...)
-	return append(turns, staticConsumerTurns(&at)...)
+	exchanges := newTopic("n", 2, &at)
+	exchanges = append(exchanges, oddHeartbeatExchanges()...)
+	exchanges = append(exchanges, twoConsumerExchanges(&at)...)
+	return append(exchanges, staticConsumerExchanges(&at)...)
 }
 
 type heartbeatCase struct {
@@ -16,14 +16,14 @@ type heartbeatCase struct {
 	change func(*kmsg.ConsumerGroupHeartbeatRequest)
 }
 
-// consumer makes the turns of one member of a group.
+// consumer makes the exchanges of one member of a group.
 type consumer struct {
 	group, id string
 	epoch     int32
 }
 
 // join is the heartbeat with which a member joins. It has every field.
-func (c *consumer) join(name string, change func(*kmsg.ConsumerGroupHeartbeatRequest)) Turn {
+func (c *consumer) join(name string, change func(*kmsg.ConsumerGroupHeartbeatRequest)) Exchange {
 	return c.heartbeat(name, func(r *kmsg.ConsumerGroupHeartbeatRequest) {
 		r.MemberEpoch, r.RebalanceTimeoutMillis = 0, 30_000
 		r.SubscribedTopicNames, r.Topics = []string{"n"}, []kmsg.ConsumerGroupHeartbeatRequestTopic{}
@@ -33,7 +33,7 @@ func (c *consumer) join(name string, change func(*kmsg.ConsumerGroupHeartbeatReq
 	})
 }
 
-func (c *consumer) heartbeat(name string, change func(*kmsg.ConsumerGroupHeartbeatRequest)) Turn {
+func (c *consumer) heartbeat(name string, change func(*kmsg.ConsumerGroupHeartbeatRequest)) Exchange {
 	return keep(later(name, 1, kmsg.NewPtrConsumerGroupHeartbeatRequest(), func(r *kmsg.ConsumerGroupHeartbeatRequest) {
 		r.Group, r.MemberID, r.MemberEpoch, r.RebalanceTimeoutMillis = c.group, c.id, c.epoch, -1
 		if change != nil {
@@ -47,7 +47,7 @@ func (c *consumer) heartbeat(name string, change func(*kmsg.ConsumerGroupHeartbe
 }
 
 // owns is a heartbeat that says which partitions the member has.
-func (c *consumer) owns(name string, at *place, partitions ...int32) Turn {
+func (c *consumer) owns(name string, at *place, partitions ...int32) Exchange {
 	return c.heartbeat(name, func(r *kmsg.ConsumerGroupHeartbeatRequest) {
 		r.Topics = []kmsg.ConsumerGroupHeartbeatRequestTopic{}
 		if len(partitions) > 0 {
@@ -56,9 +56,9 @@ func (c *consumer) owns(name string, at *place, partitions ...int32) Turn {
 	})
 }
 
-func oddHeartbeatTurns() []Turn {
+func oddHeartbeatExchanges() []Exchange {
 	type request = kmsg.ConsumerGroupHeartbeatRequest
-	var turns []Turn
+	var exchanges []Exchange
 	for _, c := range []heartbeatCase{
 		{"no group", func(r *request) { r.Group = "" }},
 		{"a blank group", func(r *request) { r.Group = " " }},
@@ -84,22 +84,22 @@ func oddHeartbeatTurns() []Turn {
 		{"the same topic twice", func(r *request) { r.SubscribedTopicNames = []string{"n", "n"} }},
 		{"an empty pattern", func(r *request) { r.SubscribedTopicNames, r.SubscribedTopicRegex = nil, ptr("") }},
 	} {
-		turns = append(turns, (&consumer{group: "odd " + c.name, id: "m"}).join(c.name, c.change))
+		exchanges = append(exchanges, (&consumer{group: "odd " + c.name, id: "m"}).join(c.name, c.change))
 	}
-	return turns
+	return exchanges
 }
 
-func twoConsumerTurns(at *place) []Turn {
+func twoConsumerExchanges(at *place) []Exchange {
 	a, b := &consumer{group: "two", id: "a"}, &consumer{group: "two", id: "b"}
-	describe := func(name string, version int16, groups ...string) Turn {
-		return turn(name, version, kmsg.NewPtrConsumerGroupDescribeRequest(), func(r *kmsg.ConsumerGroupDescribeRequest) { r.Groups = groups })
+	describe := func(name string, version int16, groups ...string) Exchange {
+		return exchange(name, version, kmsg.NewPtrConsumerGroupDescribeRequest(), func(r *kmsg.ConsumerGroupDescribeRequest) { r.Groups = groups })
 	}
-	commit := func(name string, epoch int32) Turn {
+	commit := func(name string, epoch int32) Exchange {
 		return commitOffset(name, 9, "two", at, func(r *kmsg.OffsetCommitRequest, _ *kmsg.OffsetCommitRequestTopicPartition) {
 			r.MemberID, r.Generation, r.Topics[0].Topic = "a", a.epoch+epoch, "n"
 		})
 	}
-	offsets := func(name, id string, epoch int32) Turn {
+	offsets := func(name, id string, epoch int32) Exchange {
 		return later(name, 9, kmsg.NewPtrOffsetFetchRequest(), func(r *kmsg.OffsetFetchRequest) {
 			g := kmsg.NewOffsetFetchRequestGroup()
 			g.Group, g.MemberID, g.MemberEpoch = "two", &id, a.epoch+epoch
@@ -107,7 +107,7 @@ func twoConsumerTurns(at *place) []Turn {
 			r.Groups = append(r.Groups, g)
 		})
 	}
-	return []Turn{
+	return []Exchange{
 		a.join("two: a joins", nil),
 		a.heartbeat("two: a heartbeat", nil),
 		a.owns("two: a has both", at, 0, 1),
@@ -133,14 +133,14 @@ func twoConsumerTurns(at *place) []Turn {
 		(&member{group: "two"}).join("two: a classic member", 9, func(r *kmsg.JoinGroupRequest) { r.Protocols[0].Name, r.Protocols[1].Name = "x", "y" }),
 		(&member{group: "two", id: "a", generation: 2}).heartbeat("two: a classic heartbeat", 4, nil),
 		(&member{group: "two", id: "a", generation: 2}).sync("two: a classic sync", 5, nil),
-		turn("two: described as a classic group", 6, kmsg.NewPtrDescribeGroupsRequest(), func(r *kmsg.DescribeGroupsRequest) { r.Groups = []string{"two"} }),
+		exchange("two: described as a classic group", 6, kmsg.NewPtrDescribeGroupsRequest(), func(r *kmsg.DescribeGroupsRequest) { r.Groups = []string{"two"} }),
 		a.heartbeat("two: other topics", func(r *kmsg.ConsumerGroupHeartbeatRequest) { r.SubscribedTopicNames = []string{"missing"} }),
 		a.heartbeat("two: a pattern as well", func(r *kmsg.ConsumerGroupHeartbeatRequest) { r.SubscribedTopicRegex = ptr("n.*") }),
 		a.heartbeat("two: a leaves", func(r *kmsg.ConsumerGroupHeartbeatRequest) { r.MemberEpoch = -1 }),
 		a.heartbeat("two: a leaves again", func(r *kmsg.ConsumerGroupHeartbeatRequest) { r.MemberEpoch = -1 }),
 		b.heartbeat("two: b is alone", nil),
-		turn("two: delete the group", 2, kmsg.NewPtrDeleteGroupsRequest(), func(r *kmsg.DeleteGroupsRequest) { r.Groups = []string{"two"} }),
-		turn("two: delete an offset in use", 0, kmsg.NewPtrOffsetDeleteRequest(), func(r *kmsg.OffsetDeleteRequest) {
+		exchange("two: delete the group", 2, kmsg.NewPtrDeleteGroupsRequest(), func(r *kmsg.DeleteGroupsRequest) { r.Groups = []string{"two"} }),
+		exchange("two: delete an offset in use", 0, kmsg.NewPtrOffsetDeleteRequest(), func(r *kmsg.OffsetDeleteRequest) {
 			r.Group = "two"
 			r.Topics = append(r.Topics, kmsg.OffsetDeleteRequestTopic{Topic: "n", Partitions: []kmsg.OffsetDeleteRequestTopicPartition{{Partition: 0}}})
 		}),
@@ -149,11 +149,11 @@ func twoConsumerTurns(at *place) []Turn {
 	}
 }
 
-func staticConsumerTurns(at *place) []Turn {
+func staticConsumerExchanges(at *place) []Exchange {
 	i := ptr("i")
 	instance := func(r *kmsg.ConsumerGroupHeartbeatRequest) { r.InstanceID = i }
 	first, second := &consumer{group: "still", id: "first"}, &consumer{group: "still", id: "second"}
-	return []Turn{
+	return []Exchange{
 		first.join("static: join", instance),
 		second.join("static: the instance is taken", instance),
 		first.heartbeat("static: without the instance", nil),

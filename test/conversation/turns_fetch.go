@@ -9,7 +9,7 @@ import (
 )
 
 // readFrom is a request to read a partition. Later versions name the topic by its id.
-func readFrom(name string, version int16, topic string, at *place, change func(*kmsg.FetchRequest, *kmsg.FetchRequestTopicPartition)) Turn {
+func readFrom(name string, version int16, topic string, at *place, change func(*kmsg.FetchRequest, *kmsg.FetchRequestTopicPartition)) Exchange {
 	return later(name, version, kmsg.NewPtrFetchRequest(), func(r *kmsg.FetchRequest) {
 		p := kmsg.NewFetchRequestTopicPartition()
 		p.PartitionMaxBytes, p.CurrentLeaderEpoch, p.LastFetchedEpoch = 1<<20, -1, -1
@@ -27,38 +27,38 @@ type fetchCase struct {
 	change func(*kmsg.FetchRequest, *kmsg.FetchRequestTopicPartition)
 }
 
-// fetchTurns read a partition with six batches of three records each.
-func fetchTurns() []Turn {
+// fetchExchanges read a partition with six batches of three records each.
+func fetchExchanges() []Exchange {
 	var at place
-	turns := newTopic("f", 2, &at)
+	exchanges := newTopic("f", 2, &at)
 	for range 6 {
 		fill := writeTo("fill", 9, "f", &at, 0, values(3, batch.BuildOptions{}), nil)
-		turns = append(turns, fill)
+		exchanges = append(exchanges, fill)
 	}
 	for version := int16(4); version <= 18; version++ {
-		turns = append(turns, readFrom("from 0", version, "f", &at, nil))
+		exchanges = append(exchanges, readFrom("from 0", version, "f", &at, nil))
 	}
 	for _, offset := range []int64{1, 3, 17, 18, 19, 1 << 40, -1, -2} {
-		turns = append(turns, readFrom(fmt.Sprintf("from offset %d", offset), 11, "f", &at, func(_ *kmsg.FetchRequest, p *kmsg.FetchRequestTopicPartition) {
+		exchanges = append(exchanges, readFrom(fmt.Sprintf("from offset %d", offset), 11, "f", &at, func(_ *kmsg.FetchRequest, p *kmsg.FetchRequestTopicPartition) {
 			p.FetchOffset = offset
 		}))
 	}
-	turns = append(turns, fetchSizeTurns(&at)...)
+	exchanges = append(exchanges, fetchSizeExchanges(&at)...)
 	for _, c := range oddFetches(&at) {
 		for _, version := range []int16{12, 17} {
-			turns = append(turns, readFrom(c.name, version, "f", &at, c.change))
+			exchanges = append(exchanges, readFrom(c.name, version, "f", &at, c.change))
 		}
 	}
-	return append(turns, fetchSessionTurns(&at)...)
+	return append(exchanges, fetchSessionExchanges(&at)...)
 }
 
-// fetchSizeTurns test limits around the size of a batch. The broker sends the first batch whole,
+// fetchSizeExchanges test limits around the size of a batch. The broker sends the first batch whole,
 // even if it exceeds them.
-func fetchSizeTurns(at *place) []Turn {
-	var turns []Turn
+func fetchSizeExchanges(at *place) []Exchange {
+	var exchanges []Exchange
 	size := int32(len(values(3, batch.BuildOptions{})))
 	for _, bytes := range []int32{-1, 0, 1, size - 1, size, size + 1, 2 * size, 3*size + 20} {
-		turns = append(turns,
+		exchanges = append(exchanges,
 			readFrom(fmt.Sprintf("%d bytes of a partition", bytes), 11, "f", at, func(_ *kmsg.FetchRequest, p *kmsg.FetchRequestTopicPartition) {
 				p.PartitionMaxBytes = bytes
 			}),
@@ -66,7 +66,7 @@ func fetchSizeTurns(at *place) []Turn {
 				r.MaxBytes = bytes
 			}))
 	}
-	return turns
+	return exchanges
 }
 
 func oddFetches(at *place) []fetchCase {
@@ -112,10 +112,10 @@ func oddFetches(at *place) []fetchCase {
 	}
 }
 
-// fetchSessionTurns are about incremental fetches (KIP-227).
-func fetchSessionTurns(at *place) []Turn {
+// fetchSessionExchanges are about incremental fetches (KIP-227).
+func fetchSessionExchanges(at *place) []Exchange {
 	var session int32
-	next := func(name string, epoch int32, topics bool, change func(*kmsg.FetchRequest, *kmsg.FetchRequestTopicPartition)) Turn {
+	next := func(name string, epoch int32, topics bool, change func(*kmsg.FetchRequest, *kmsg.FetchRequestTopicPartition)) Exchange {
 		return keep(readFrom(name, 13, "f", at, func(r *kmsg.FetchRequest, p *kmsg.FetchRequestTopicPartition) {
 			r.SessionID, r.SessionEpoch = session, epoch
 			if change != nil {
@@ -140,7 +140,7 @@ func fetchSessionTurns(at *place) []Turn {
 			p.Partition, p.FetchOffset = partition, offset
 		}
 	}
-	return []Turn{
+	return []Exchange{
 		next("session: begin", 0, true, partition(0, 0)),
 		next("session: nothing new", 1, false, nil),
 		next("session: move on", 2, true, partition(0, 18)),

@@ -6,20 +6,20 @@ import (
 	"github.com/twmb/franz-go/pkg/kmsg"
 )
 
-// groupTurns test groups of the classic protocol with one member. With a second member, one would
+// groupExchanges test groups of the classic protocol with one member. With a second member, one would
 // have to wait for the other.
-func groupTurns() []Turn {
+func groupExchanges() []Exchange {
 	var at place
-	turns := newTopic("c", 2, &at)
+	exchanges := newTopic("c", 2, &at)
 	for version := int16(0); version <= 9; version++ {
-		turns = append(turns, lifeOfMember(version, &at)...)
+		exchanges = append(exchanges, lifeOfMember(version, &at)...)
 	}
-	turns = append(turns, oddJoinTurns()...)
-	turns = append(turns, staticMemberTurns()...)
-	return append(turns, describeGroupTurns()...)
+	exchanges = append(exchanges, oddJoinExchanges()...)
+	exchanges = append(exchanges, staticMemberExchanges()...)
+	return append(exchanges, describeGroupExchanges()...)
 }
 
-// member makes the turns of one member of a group.
+// member makes the exchanges of one member of a group.
 type member struct {
 	group      string
 	id         string
@@ -27,7 +27,7 @@ type member struct {
 	instance   *string
 }
 
-func (m *member) join(name string, version int16, change func(*kmsg.JoinGroupRequest)) Turn {
+func (m *member) join(name string, version int16, change func(*kmsg.JoinGroupRequest)) Exchange {
 	return keep(later(name, version, kmsg.NewPtrJoinGroupRequest(), func(r *kmsg.JoinGroupRequest) {
 		r.Group, r.MemberID, r.InstanceID, r.ProtocolType = m.group, m.id, m.instance, "consumer"
 		r.SessionTimeoutMillis, r.RebalanceTimeoutMillis = 30_000, 30_000
@@ -45,7 +45,7 @@ func (m *member) join(name string, version int16, change func(*kmsg.JoinGroupReq
 	})
 }
 
-func (m *member) sync(name string, version int16, change func(*kmsg.SyncGroupRequest)) Turn {
+func (m *member) sync(name string, version int16, change func(*kmsg.SyncGroupRequest)) Exchange {
 	return later(name, version, kmsg.NewPtrSyncGroupRequest(), func(r *kmsg.SyncGroupRequest) {
 		r.Group, r.MemberID, r.Generation, r.InstanceID = m.group, m.id, m.generation, m.instance
 		r.ProtocolType, r.Protocol = ptr("consumer"), ptr("range")
@@ -56,7 +56,7 @@ func (m *member) sync(name string, version int16, change func(*kmsg.SyncGroupReq
 	})
 }
 
-func (m *member) heartbeat(name string, version int16, change func(*kmsg.HeartbeatRequest)) Turn {
+func (m *member) heartbeat(name string, version int16, change func(*kmsg.HeartbeatRequest)) Exchange {
 	return later(name, version, kmsg.NewPtrHeartbeatRequest(), func(r *kmsg.HeartbeatRequest) {
 		r.Group, r.MemberID, r.Generation, r.InstanceID = m.group, m.id, m.generation, m.instance
 		if change != nil {
@@ -65,7 +65,7 @@ func (m *member) heartbeat(name string, version int16, change func(*kmsg.Heartbe
 	})
 }
 
-func (m *member) leave(name string, version int16, change func(*kmsg.LeaveGroupRequest)) Turn {
+func (m *member) leave(name string, version int16, change func(*kmsg.LeaveGroupRequest)) Exchange {
 	return later(name, version, kmsg.NewPtrLeaveGroupRequest(), func(r *kmsg.LeaveGroupRequest) {
 		r.Group, r.MemberID = m.group, m.id
 		r.Members = []kmsg.LeaveGroupRequestMember{{MemberID: m.id, InstanceID: m.instance}}
@@ -75,17 +75,17 @@ func (m *member) leave(name string, version int16, change func(*kmsg.LeaveGroupR
 	})
 }
 
-// lifeOfMember runs the same turns in every version of the requests.
-func lifeOfMember(version int16, at *place) []Turn {
+// lifeOfMember runs the same exchanges in every version of the requests.
+func lifeOfMember(version int16, at *place) []Exchange {
 	m := &member{group: fmt.Sprintf("life%d", version)}
-	turns := []Turn{m.join("join", version, nil)}
+	exchanges := []Exchange{m.join("join", version, nil)}
 	if version >= 4 {
-		turns = append(turns, m.join("join with the id that was given", version, nil))
+		exchanges = append(exchanges, m.join("join with the id that was given", version, nil))
 	}
 	commit := func(r *kmsg.OffsetCommitRequest, _ *kmsg.OffsetCommitRequestTopicPartition) {
 		r.MemberID, r.Generation, r.Topics[0].Topic = m.id, m.generation, "c"
 	}
-	return append(turns,
+	return append(exchanges,
 		m.heartbeat("heartbeat before the assignment", min(version, 4), nil),
 		m.sync("sync", min(version, 5), nil),
 		m.sync("sync again", min(version, 5), nil),
@@ -98,8 +98,8 @@ func lifeOfMember(version int16, at *place) []Turn {
 	)
 }
 
-func oddJoinTurns() []Turn {
-	var turns []Turn
+func oddJoinExchanges() []Exchange {
+	var exchanges []Exchange
 	for _, c := range []struct {
 		name   string
 		change func(*kmsg.JoinGroupRequest)
@@ -112,11 +112,11 @@ func oddJoinTurns() []Turn {
 		{"a member that is not there", func(r *kmsg.JoinGroupRequest) { r.MemberID = "nobody" }},
 	} {
 		for _, version := range []int16{3, 5, 9} {
-			turns = append(turns, (&member{group: "odd"}).join(c.name, version, c.change))
+			exchanges = append(exchanges, (&member{group: "odd"}).join(c.name, version, c.change))
 		}
 	}
 	m := &member{group: "strict"}
-	return append(turns,
+	return append(exchanges,
 		m.join("strict: join", 3, nil),
 		m.sync("strict: a wrong generation", 5, func(r *kmsg.SyncGroupRequest) { r.Generation++ }),
 		m.sync("strict: a wrong member", 5, func(r *kmsg.SyncGroupRequest) { r.MemberID = "nobody" }),
@@ -142,11 +142,11 @@ func oddJoinTurns() []Turn {
 	)
 }
 
-// staticMemberTurns are about members that come back under their instance id (KIP-345).
-func staticMemberTurns() []Turn {
+// staticMemberExchanges are about members that come back under their instance id (KIP-345).
+func staticMemberExchanges() []Exchange {
 	first := &member{group: "static", instance: ptr("i")}
 	second := &member{group: "static", instance: ptr("i")}
-	return []Turn{
+	return []Exchange{
 		first.join("static: join", 5, nil),
 		first.sync("static: sync", 5, nil),
 		first.join("static: join again", 5, nil),
@@ -164,27 +164,27 @@ func staticMemberTurns() []Turn {
 	}
 }
 
-func describeGroupTurns() []Turn {
+func describeGroupExchanges() []Exchange {
 	m := &member{group: "seen"}
-	describe := func(name string, version int16, groups ...string) Turn {
-		return turn(name, version, kmsg.NewPtrDescribeGroupsRequest(), func(r *kmsg.DescribeGroupsRequest) { r.Groups = groups })
+	describe := func(name string, version int16, groups ...string) Exchange {
+		return exchange(name, version, kmsg.NewPtrDescribeGroupsRequest(), func(r *kmsg.DescribeGroupsRequest) { r.Groups = groups })
 	}
-	list := func(name string, version int16, states, types []string) Turn {
-		return turn(name, version, kmsg.NewPtrListGroupsRequest(), func(r *kmsg.ListGroupsRequest) { r.StatesFilter, r.TypesFilter = states, types })
+	list := func(name string, version int16, states, types []string) Exchange {
+		return exchange(name, version, kmsg.NewPtrListGroupsRequest(), func(r *kmsg.ListGroupsRequest) { r.StatesFilter, r.TypesFilter = states, types })
 	}
-	del := turn("seen: delete a group with members", 2, kmsg.NewPtrDeleteGroupsRequest(), func(r *kmsg.DeleteGroupsRequest) { r.Groups = []string{"seen"} })
-	turns := []Turn{m.join("seen: join", 3, nil), describe("seen: before the assignment", 5, "seen"), m.sync("seen: sync", 3, nil), del}
+	del := exchange("seen: delete a group with members", 2, kmsg.NewPtrDeleteGroupsRequest(), func(r *kmsg.DeleteGroupsRequest) { r.Groups = []string{"seen"} })
+	exchanges := []Exchange{m.join("seen: join", 3, nil), describe("seen: before the assignment", 5, "seen"), m.sync("seen: sync", 3, nil), del}
 	for version := int16(0); version <= 6; version++ {
-		turns = append(turns, describe("seen: stable", version, "seen"), describe("seen: unknown and none", version, "unknown", ""))
+		exchanges = append(exchanges, describe("seen: stable", version, "seen"), describe("seen: unknown and none", version, "unknown", ""))
 	}
 	for version := int16(0); version <= 5; version++ {
-		turns = append(turns, list("seen: list", version, nil, nil))
+		exchanges = append(exchanges, list("seen: list", version, nil, nil))
 	}
 	for _, filter := range []string{"Stable", "stable", "Empty", "Dead", "Nonsense", ""} {
-		turns = append(turns, list(fmt.Sprintf("seen: list state %q", filter), 5, []string{filter}, nil))
+		exchanges = append(exchanges, list(fmt.Sprintf("seen: list state %q", filter), 5, []string{filter}, nil))
 	}
 	for _, filter := range []string{"Classic", "classic", "consumer", "nonsense", ""} {
-		turns = append(turns, list(fmt.Sprintf("seen: list type %q", filter), 5, nil, []string{filter}))
+		exchanges = append(exchanges, list(fmt.Sprintf("seen: list type %q", filter), 5, nil, []string{filter}))
 	}
-	return turns
+	return exchanges
 }

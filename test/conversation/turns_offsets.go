@@ -7,23 +7,23 @@ import (
 	"github.com/twmb/franz-go/pkg/kmsg"
 )
 
-// offsetTurns test the offsets of groups without members.
-func offsetTurns() []Turn {
+// offsetExchanges test the offsets of groups without members.
+func offsetExchanges() []Exchange {
 	var at place
-	turns := newTopic("o", 2, &at)
+	exchanges := newTopic("o", 2, &at)
 	for version := int16(2); version <= 10; version++ {
-		turns = append(turns, commitOffset("a commit", version, fmt.Sprintf("g%d", version), &at, nil))
+		exchanges = append(exchanges, commitOffset("a commit", version, fmt.Sprintf("g%d", version), &at, nil))
 	}
 	for _, c := range oddCommits() {
 		for _, version := range []int16{7, 10} {
-			turns = append(turns, commitOffset(c.name, version, "some", &at, c.change))
+			exchanges = append(exchanges, commitOffset(c.name, version, "some", &at, c.change))
 		}
 	}
-	turns = append(turns, fetchOffsetTurns(&at)...)
-	return append(turns, deleteOffsetTurns()...)
+	exchanges = append(exchanges, fetchOffsetExchanges(&at)...)
+	return append(exchanges, deleteOffsetExchanges()...)
 }
 
-func commitOffset(name string, version int16, group string, at *place, change func(*kmsg.OffsetCommitRequest, *kmsg.OffsetCommitRequestTopicPartition)) Turn {
+func commitOffset(name string, version int16, group string, at *place, change func(*kmsg.OffsetCommitRequest, *kmsg.OffsetCommitRequestTopicPartition)) Exchange {
 	return later(name, version, kmsg.NewPtrOffsetCommitRequest(), func(r *kmsg.OffsetCommitRequest) {
 		p := kmsg.NewOffsetCommitRequestTopicPartition()
 		p.Offset, p.LeaderEpoch, p.Metadata = 5, 0, ptr("m")
@@ -81,13 +81,13 @@ func oddCommits() []commitCase {
 	}
 }
 
-func fetchOffsetTurns(at *place) []Turn {
+func fetchOffsetExchanges(at *place) []Exchange {
 	type groupTopic = kmsg.OffsetFetchRequestGroupTopic
 	type group struct {
 		name   string
 		topics []groupTopic
 	}
-	fetch := func(name string, version int16, stable bool, groups ...group) Turn {
+	fetch := func(name string, version int16, stable bool, groups ...group) Exchange {
 		return later(name, version, kmsg.NewPtrOffsetFetchRequest(), func(r *kmsg.OffsetFetchRequest) {
 			r.RequireStable = stable
 			for _, asked := range groups {
@@ -111,17 +111,17 @@ func fetchOffsetTurns(at *place) []Turn {
 	o := func(partitions ...int32) groupTopic { return groupTopic{Topic: "o", Partitions: partitions} }
 	// Answers are sorted as text, and this id has its place behind the ids that brokers choose.
 	missing := groupTopic{Topic: "missing", TopicID: [16]byte{99, 99}, Partitions: []int32{0}}
-	var turns []Turn
+	var exchanges []Exchange
 	for version := int16(1); version <= 10; version++ {
-		turns = append(turns,
+		exchanges = append(exchanges,
 			fetch("an offset", version, false, group{"some", []groupTopic{o(0, 1, 2)}}),
 			fetch("an unknown group", version, false, group{"unknown", []groupTopic{o(0)}}))
 		if version >= 2 {
-			turns = append(turns, fetch("everything", version, false, group{"some", nil}))
+			exchanges = append(exchanges, fetch("everything", version, false, group{"some", nil}))
 		}
 	}
 	for _, version := range []int16{7, 9, 10} {
-		turns = append(turns,
+		exchanges = append(exchanges,
 			fetch("stable offsets", version, true, group{"some", []groupTopic{o(0)}}),
 			fetch("a missing topic", version, false, group{"some", []groupTopic{o(0), missing}}),
 			fetch("no topics", version, false, group{"some", []groupTopic{}}),
@@ -129,14 +129,14 @@ func fetchOffsetTurns(at *place) []Turn {
 			fetch("the same partition twice", version, false, group{"some", []groupTopic{o(0, 0)}}),
 			fetch("no group", version, false, group{"", []groupTopic{o(0)}}))
 	}
-	return append(turns,
+	return append(exchanges,
 		fetch("three groups", 8, false, group{"some", nil}, group{"g2", []groupTopic{o(0)}}, group{"unknown", []groupTopic{o(1)}}),
 		fetch("none", 8, false))
 }
 
-func deleteOffsetTurns() []Turn {
-	del := func(name, group, topic string, partitions ...int32) Turn {
-		return turn(name, 0, kmsg.NewPtrOffsetDeleteRequest(), func(r *kmsg.OffsetDeleteRequest) {
+func deleteOffsetExchanges() []Exchange {
+	del := func(name, group, topic string, partitions ...int32) Exchange {
+		return exchange(name, 0, kmsg.NewPtrOffsetDeleteRequest(), func(r *kmsg.OffsetDeleteRequest) {
 			r.Group = group
 			t := kmsg.OffsetDeleteRequestTopic{Topic: topic}
 			for _, p := range partitions {
@@ -147,10 +147,10 @@ func deleteOffsetTurns() []Turn {
 			}
 		})
 	}
-	groups := func(name string, version int16, groups ...string) Turn {
-		return turn(name, version, kmsg.NewPtrDeleteGroupsRequest(), func(r *kmsg.DeleteGroupsRequest) { r.Groups = groups })
+	groups := func(name string, version int16, groups ...string) Exchange {
+		return exchange(name, version, kmsg.NewPtrDeleteGroupsRequest(), func(r *kmsg.DeleteGroupsRequest) { r.Groups = groups })
 	}
-	return []Turn{
+	return []Exchange{
 		del("an offset that is not there", "g2", "o", 1),
 		del("a missing partition", "g2", "o", 9),
 		del("a missing topic", "g2", "missing", 0),

@@ -8,19 +8,19 @@ import (
 	"balsa/log/batch"
 )
 
-// positionTurns ask for offsets by time and by epoch.
-func positionTurns() []Turn {
+// positionExchanges ask for offsets by time and by epoch.
+func positionExchanges() []Exchange {
 	var at place
-	turns := newTopic("l", 2, &at)
+	exchanges := newTopic("l", 2, &at)
 	for range 3 {
-		turns = append(turns, writeTo("fill", 9, "l", &at, 0, values(3, batch.BuildOptions{}), nil))
+		exchanges = append(exchanges, writeTo("fill", 9, "l", &at, 0, values(3, batch.BuildOptions{}), nil))
 	}
 	for version := int16(1); version <= 11; version++ {
-		turns = append(turns, listOffsets("the end", version, -1, nil), listOffsets("a time", version, recordTime+1000, nil))
+		exchanges = append(exchanges, listOffsets("the end", version, -1, nil), listOffsets("a time", version, recordTime+1000, nil))
 	}
 	for _, time := range []int64{-2, -3, recordTime - 1, recordTime, recordTime + 1, recordTime + 2000, recordTime + 2001} {
 		for _, isolation := range []int8{0, 1} {
-			turns = append(turns, listOffsets(fmt.Sprintf("at %d, isolation level %d", time, isolation), 7, time,
+			exchanges = append(exchanges, listOffsets(fmt.Sprintf("at %d, isolation level %d", time, isolation), 7, time,
 				func(r *kmsg.ListOffsetsRequest, _ *kmsg.ListOffsetsRequestTopicPartition) {
 					r.IsolationLevel = isolation
 				}))
@@ -49,12 +49,12 @@ func positionTurns() []Turn {
 		}},
 		{"a debugging consumer", func(r *kmsg.ListOffsetsRequest, _ *kmsg.ListOffsetsRequestTopicPartition) { r.ReplicaID = -2 }},
 	} {
-		turns = append(turns, listOffsets(c.name, 6, -1, c.change))
+		exchanges = append(exchanges, listOffsets(c.name, 6, -1, c.change))
 	}
-	return append(turns, epochTurns(&at)...)
+	return append(exchanges, epochExchanges(&at)...)
 }
 
-func listOffsets(name string, version int16, time int64, change func(*kmsg.ListOffsetsRequest, *kmsg.ListOffsetsRequestTopicPartition)) Turn {
+func listOffsets(name string, version int16, time int64, change func(*kmsg.ListOffsetsRequest, *kmsg.ListOffsetsRequestTopicPartition)) Exchange {
 	return later(name, version, kmsg.NewPtrListOffsetsRequest(), func(r *kmsg.ListOffsetsRequest) {
 		p := kmsg.NewListOffsetsRequestTopicPartition()
 		p.Timestamp, p.CurrentLeaderEpoch = time, -1
@@ -66,8 +66,8 @@ func listOffsets(name string, version int16, time int64, change func(*kmsg.ListO
 	})
 }
 
-func epochTurns(at *place) []Turn {
-	var turns []Turn
+func epochExchanges(at *place) []Exchange {
+	var exchanges []Exchange
 	for _, c := range []struct {
 		name              string
 		topic             string
@@ -88,7 +88,7 @@ func epochTurns(at *place) []Turn {
 			if version != 4 && !c.differentVersions {
 				continue
 			}
-			turns = append(turns, later(c.name, version, kmsg.NewPtrOffsetForLeaderEpochRequest(), func(r *kmsg.OffsetForLeaderEpochRequest) {
+			exchanges = append(exchanges, later(c.name, version, kmsg.NewPtrOffsetForLeaderEpochRequest(), func(r *kmsg.OffsetForLeaderEpochRequest) {
 				p := kmsg.NewOffsetForLeaderEpochRequestTopicPartition()
 				p.Partition, p.CurrentLeaderEpoch, p.LeaderEpoch = c.partition, at.epoch+c.current, at.epoch+c.asked
 				if c.withoutCurrent {
@@ -101,5 +101,5 @@ func epochTurns(at *place) []Turn {
 			}))
 		}
 	}
-	return turns
+	return exchanges
 }

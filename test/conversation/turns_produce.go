@@ -25,7 +25,7 @@ func values(n int, opts batch.BuildOptions) []byte {
 }
 
 // writeTo is a request to write records to a partition. Later versions name the topic by its id.
-func writeTo(name string, version int16, topic string, at *place, partition int32, records []byte, change func(*kmsg.ProduceRequest)) Turn {
+func writeTo(name string, version int16, topic string, at *place, partition int32, records []byte, change func(*kmsg.ProduceRequest)) Exchange {
 	return later(name, version, kmsg.NewPtrProduceRequest(), func(r *kmsg.ProduceRequest) {
 		p := kmsg.NewProduceRequestTopicPartition()
 		p.Partition, p.Records = partition, records
@@ -38,21 +38,21 @@ func writeTo(name string, version int16, topic string, at *place, partition int3
 	})
 }
 
-func produceTurns() []Turn {
+func produceExchanges() []Exchange {
 	var at place
-	turns := newTopic("p", 2, &at)
+	exchanges := newTopic("p", 2, &at)
 	for version := int16(3); version <= 13; version++ {
-		turns = append(turns, writeTo("two records", version, "p", &at, 0, values(2, batch.BuildOptions{}), nil))
+		exchanges = append(exchanges, writeTo("two records", version, "p", &at, 0, values(2, batch.BuildOptions{}), nil))
 	}
-	turns = append(turns, oddProduceTurns(&at)...)
-	turns = append(turns, codecTurns(&at)...)
-	return append(turns, sequenceTurns(&at)...)
+	exchanges = append(exchanges, oddProduceExchanges(&at)...)
+	exchanges = append(exchanges, codecExchanges(&at)...)
+	return append(exchanges, sequenceExchanges(&at)...)
 }
 
-// oddProduceTurns are about the request around the records.
-func oddProduceTurns(at *place) []Turn {
+// oddProduceExchanges are about the request around the records.
+func oddProduceExchanges(at *place) []Exchange {
 	one := values(1, batch.BuildOptions{})
-	var turns []Turn
+	var exchanges []Exchange
 	for _, c := range []struct {
 		name   string
 		change func(*kmsg.ProduceRequest)
@@ -79,26 +79,26 @@ func oddProduceTurns(at *place) []Turn {
 		}},
 	} {
 		for _, version := range []int16{7, 12, 13} {
-			turns = append(turns, writeTo(c.name, version, "p", at, 0, one, c.change))
+			exchanges = append(exchanges, writeTo(c.name, version, "p", at, 0, one, c.change))
 		}
 	}
-	return turns
+	return exchanges
 }
 
-func codecTurns(at *place) []Turn {
-	var turns []Turn
+func codecExchanges(at *place) []Exchange {
+	var exchanges []Exchange
 	for codec := batch.CodecNone; codec <= batch.CodecZstd; codec++ {
 		records := values(3, batch.BuildOptions{Codec: codec})
 		for _, version := range []int16{6, 7} { // zstd came with version 7
-			turns = append(turns, writeTo("codec "+strconv.Itoa(int(codec)), version, "p", at, 0, records, nil))
+			exchanges = append(exchanges, writeTo("codec "+strconv.Itoa(int(codec)), version, "p", at, 0, records, nil))
 		}
 	}
-	return turns
+	return exchanges
 }
 
-// sequenceTurns are about idempotent producers, whose batches have to come in order.
-func sequenceTurns(at *place) []Turn {
-	var turns []Turn
+// sequenceExchanges are about idempotent producers, whose batches have to come in order.
+func sequenceExchanges(at *place) []Exchange {
+	var exchanges []Exchange
 	for _, b := range []struct {
 		name     string
 		id       int64
@@ -132,9 +132,9 @@ func sequenceTurns(at *place) []Turn {
 		{"after the last sequence there is", 5003, 0, 2, 1},
 	} {
 		records := values(b.records, batch.BuildOptions{Producer: &batch.Producer{ID: b.id, Epoch: b.epoch, Sequence: b.sequence}})
-		turns = append(turns, writeTo(b.name, 11, "p", at, 1, records, nil))
+		exchanges = append(exchanges, writeTo(b.name, 11, "p", at, 1, records, nil))
 	}
-	return append(turns, turn("producers of both partitions and a missing one", 0, kmsg.NewPtrDescribeProducersRequest(), func(r *kmsg.DescribeProducersRequest) {
+	return append(exchanges, exchange("producers of both partitions and a missing one", 0, kmsg.NewPtrDescribeProducersRequest(), func(r *kmsg.DescribeProducersRequest) {
 		r.Topics = append(r.Topics, kmsg.DescribeProducersRequestTopic{Topic: "p", Partitions: []int32{0, 1, 2}})
 	}))
 }

@@ -24,8 +24,8 @@ type quotaOp struct {
 	remove bool
 }
 
-func alterQuotas(name string, version int16, of entity, ops ...quotaOp) Turn {
-	return turn(name, version, kmsg.NewPtrAlterClientQuotasRequest(), func(r *kmsg.AlterClientQuotasRequest) {
+func alterQuotas(name string, version int16, of entity, ops ...quotaOp) Exchange {
+	return exchange(name, version, kmsg.NewPtrAlterClientQuotasRequest(), func(r *kmsg.AlterClientQuotasRequest) {
 		e := kmsg.NewAlterClientQuotasRequestEntry()
 		for i := 0; i < len(of); i += 2 {
 			e.Entity = append(e.Entity, kmsg.AlterClientQuotasRequestEntryEntity{Type: of[i], Name: nameOf(of[i+1])})
@@ -45,8 +45,8 @@ type filter struct {
 	name *string
 }
 
-func describeQuotas(name string, version int16, strict bool, filters ...filter) Turn {
-	return turn(name, version, kmsg.NewPtrDescribeClientQuotasRequest(), func(r *kmsg.DescribeClientQuotasRequest) {
+func describeQuotas(name string, version int16, strict bool, filters ...filter) Exchange {
+	return exchange(name, version, kmsg.NewPtrDescribeClientQuotasRequest(), func(r *kmsg.DescribeClientQuotasRequest) {
 		for _, f := range filters {
 			r.Components = append(r.Components, kmsg.DescribeClientQuotasRequestComponent{EntityType: f.kind, MatchType: f.how, Match: f.name})
 		}
@@ -54,12 +54,12 @@ func describeQuotas(name string, version int16, strict bool, filters ...filter) 
 	})
 }
 
-func quotaTurns() []Turn {
+func quotaExchanges() []Exchange {
 	const produce, consume = "producer_byte_rate", "consumer_byte_rate"
 	rate := quotaOp{key: produce, value: 1e9}
-	// One turn for each kind of entity, because the order of several entities in Kafka's answer is
+	// One exchange for each kind of entity, because the order of several entities in Kafka's answer is
 	// the order of a hash map.
-	return []Turn{
+	return []Exchange{
 		describeQuotas("no quotas yet", 0, false),
 		describeQuotas("no quotas yet", 1, false),
 		alterQuotas("quota of a client", 0, entity{"client-id", "c"}, rate, quotaOp{key: consume, value: 2e9}),
@@ -93,7 +93,7 @@ func quotaTurns() []Turn {
 		alterQuotas("no entity", 1, entity{}, rate),
 		alterQuotas("empty name", 1, entity{"user", ""}, rate),
 		alterQuotas("the same quota twice", 1, entity{"client-id", "x"}, rate, quotaOp{key: produce, value: 5}),
-		turn("the same entity twice", 1, kmsg.NewPtrAlterClientQuotasRequest(), func(r *kmsg.AlterClientQuotasRequest) {
+		exchange("the same entity twice", 1, kmsg.NewPtrAlterClientQuotasRequest(), func(r *kmsg.AlterClientQuotasRequest) {
 			for range 2 {
 				e := kmsg.NewAlterClientQuotasRequestEntry()
 				e.Entity = append(e.Entity, kmsg.AlterClientQuotasRequestEntryEntity{Type: "user", Name: ptr("v")})
@@ -114,9 +114,9 @@ func quotaTurns() []Turn {
 	}
 }
 
-func featureTurns() []Turn {
-	update := func(name string, version int16, check bool, updates ...kmsg.UpdateFeaturesRequestFeatureUpdate) Turn {
-		return turn(name, version, kmsg.NewPtrUpdateFeaturesRequest(), func(r *kmsg.UpdateFeaturesRequest) {
+func featureExchanges() []Exchange {
+	update := func(name string, version int16, check bool, updates ...kmsg.UpdateFeaturesRequestFeatureUpdate) Exchange {
+		return exchange(name, version, kmsg.NewPtrUpdateFeaturesRequest(), func(r *kmsg.UpdateFeaturesRequest) {
 			r.FeatureUpdates, r.ValidateOnly, r.TimeoutMillis = updates, check, 10_000
 		})
 	}
@@ -126,9 +126,9 @@ func featureTurns() []Turn {
 		return u
 	}
 	const upgrade, safe, unsafe = 1, 2, 3
-	var turns []Turn
+	var exchanges []Exchange
 	for v := int16(0); v <= 2; v++ {
-		turns = append(turns,
+		exchanges = append(exchanges,
 			update("nothing", v, false),
 			update("the same level", v, true, to("group.version", 1, upgrade)),
 			update("unknown feature", v, true, to("no.such.version", 1, upgrade)),
@@ -136,7 +136,7 @@ func featureTurns() []Turn {
 			update("one good, one bad", v, true, to("group.version", 1, upgrade), to("transaction.version", 9, upgrade)),
 		)
 	}
-	return append(turns,
+	return append(exchanges,
 		update("downgrade as upgrade", 2, true, to("transaction.version", 1, upgrade)),
 		update("safe downgrade", 2, true, to("transaction.version", 1, safe)),
 		update("unsafe downgrade", 2, true, to("transaction.version", 1, unsafe)),
@@ -157,7 +157,7 @@ func featureTurns() []Turn {
 		update("kraft.version", 2, true, to("kraft.version", 1, upgrade)),
 		update("streams.version off", 2, true, to("streams.version", 0, safe)),
 		update("transaction.version down", 2, false, to("transaction.version", 1, safe)),
-		turn("features after a change", 4, kmsg.NewPtrApiVersionsRequest(), func(r *kmsg.ApiVersionsRequest) {
+		exchange("features after a change", 4, kmsg.NewPtrApiVersionsRequest(), func(r *kmsg.ApiVersionsRequest) {
 			r.ClientSoftwareName, r.ClientSoftwareVersion = "conversation", "1.0"
 		}),
 		update("transaction.version up", 2, false, to("transaction.version", 2, upgrade)),

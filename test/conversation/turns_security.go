@@ -10,8 +10,8 @@ type binding struct {
 	name, principal, host                string
 }
 
-func createACLs(name string, bindings ...binding) Turn {
-	return turn(name, 3, kmsg.NewPtrCreateACLsRequest(), func(r *kmsg.CreateACLsRequest) {
+func createACLs(name string, bindings ...binding) Exchange {
+	return exchange(name, 3, kmsg.NewPtrCreateACLsRequest(), func(r *kmsg.CreateACLsRequest) {
 		for _, b := range bindings {
 			c := kmsg.NewCreateACLsRequestCreation()
 			c.ResourceType, c.ResourcePatternType = kmsg.ACLResourceType(b.kind), kmsg.ACLResourcePatternType(b.pattern)
@@ -29,8 +29,8 @@ func orAll(s string) *string {
 	return &s
 }
 
-func deleteACLs(name string, filters ...binding) Turn {
-	return turn(name, 3, kmsg.NewPtrDeleteACLsRequest(), func(r *kmsg.DeleteACLsRequest) {
+func deleteACLs(name string, filters ...binding) Exchange {
+	return exchange(name, 3, kmsg.NewPtrDeleteACLsRequest(), func(r *kmsg.DeleteACLsRequest) {
 		for _, b := range filters {
 			f := kmsg.NewDeleteACLsRequestFilter()
 			f.ResourceType, f.ResourcePatternType = kmsg.ACLResourceType(b.kind), kmsg.ACLResourcePatternType(b.pattern)
@@ -41,20 +41,20 @@ func deleteACLs(name string, filters ...binding) Turn {
 	})
 }
 
-func describeACLs(name string, b binding) Turn {
-	return turn(name, 3, kmsg.NewPtrDescribeACLsRequest(), func(r *kmsg.DescribeACLsRequest) {
+func describeACLs(name string, b binding) Exchange {
+	return exchange(name, 3, kmsg.NewPtrDescribeACLsRequest(), func(r *kmsg.DescribeACLsRequest) {
 		r.ResourceType, r.ResourcePatternType = kmsg.ACLResourceType(b.kind), kmsg.ACLResourcePatternType(b.pattern)
 		r.Operation, r.PermissionType = kmsg.ACLOperation(b.operation), kmsg.ACLPermissionType(b.permission)
 		r.ResourceName, r.Principal, r.Host = orAll(b.name), orAll(b.principal), orAll(b.host)
 	})
 }
 
-// securityTurns are about ACLs and SCRAM credentials, with an authorizer.
-func securityTurns() []Turn {
-	return append(authorizerTurns(), credentialTurns()...)
+// securityExchanges are about ACLs and SCRAM credentials, with an authorizer.
+func securityExchanges() []Exchange {
+	return append(authorizerExchanges(), credentialExchanges()...)
 }
 
-func authorizerTurns() []Turn {
+func authorizerExchanges() []Exchange {
 	read := binding{kind: 2, pattern: 3, operation: 3, permission: 3, name: "t", principal: "User:a", host: "*"}
 	with := func(change func(*binding)) binding {
 		b := read
@@ -67,7 +67,7 @@ func authorizerTurns() []Turn {
 		change(&b)
 		return b
 	}
-	return []Turn{
+	return []Exchange{
 		describeACLs("no ACLs", all),
 		deleteACLs("delete what does not exist", all),
 		createACLs("an ACL", read),
@@ -113,7 +113,7 @@ func authorizerTurns() []Turn {
 	}
 }
 
-func credentialTurns() []Turn {
+func credentialExchanges() []Exchange {
 	type deletion = kmsg.AlterUserSCRAMCredentialsRequestDeletion
 	type upsertion = kmsg.AlterUserSCRAMCredentialsRequestUpsertion
 	set := func(user string, mechanism int8, iterations int32) upsertion {
@@ -121,19 +121,19 @@ func credentialTurns() []Turn {
 		u.Name, u.Mechanism, u.Iterations, u.Salt, u.SaltedPassword = user, mechanism, iterations, []byte("salt"), make([]byte, 32)
 		return u
 	}
-	alter := func(name string, deletions []deletion, upsertions ...upsertion) Turn {
-		return turn(name, 0, kmsg.NewPtrAlterUserSCRAMCredentialsRequest(), func(r *kmsg.AlterUserSCRAMCredentialsRequest) {
+	alter := func(name string, deletions []deletion, upsertions ...upsertion) Exchange {
+		return exchange(name, 0, kmsg.NewPtrAlterUserSCRAMCredentialsRequest(), func(r *kmsg.AlterUserSCRAMCredentialsRequest) {
 			r.Deletions, r.Upsertions = deletions, upsertions
 		})
 	}
-	describe := func(name string, users ...string) Turn {
-		return turn(name, 0, kmsg.NewPtrDescribeUserSCRAMCredentialsRequest(), func(r *kmsg.DescribeUserSCRAMCredentialsRequest) {
+	describe := func(name string, users ...string) Exchange {
+		return exchange(name, 0, kmsg.NewPtrDescribeUserSCRAMCredentialsRequest(), func(r *kmsg.DescribeUserSCRAMCredentialsRequest) {
 			for _, u := range users {
 				r.Users = append(r.Users, kmsg.DescribeUserSCRAMCredentialsRequestUser{Name: u})
 			}
 		})
 	}
-	return []Turn{
+	return []Exchange{
 		alter("a user", nil, set("a", 1, 4096)),
 		alter("the other mechanism", nil, set("a", 2, 16384)),
 		alter("both mechanisms at once", nil, set("both", 1, 4096), set("both", 2, 4096)),

@@ -2,22 +2,22 @@ package conversation
 
 import "github.com/twmb/franz-go/pkg/kmsg"
 
-// streamsGroupTurns are about groups of the streams protocol (KIP-1071). The application reads the
+// streamsGroupExchanges are about groups of the streams protocol (KIP-1071). The application reads the
 // topic "lines" and has a store.
-func streamsGroupTurns() []Turn {
+func streamsGroupExchanges() []Exchange {
 	lines := &place{}
-	turns := append(newTopic("lines", 2, lines), streamsConfigs())
-	turns = append(turns, oddStreamsTurns()...)
-	turns = append(turns, runningStreamsTurns()...)
-	turns = append(turns, streamsOffsetTurns()...)
-	turns = append(turns, streamsTransactionTurns(lines)...)
-	return append(turns, endingStreamsTurns()...)
+	exchanges := append(newTopic("lines", 2, lines), streamsConfigs())
+	exchanges = append(exchanges, oddStreamsExchanges()...)
+	exchanges = append(exchanges, runningStreamsExchanges()...)
+	exchanges = append(exchanges, streamsOffsetExchanges()...)
+	exchanges = append(exchanges, streamsTransactionExchanges(lines)...)
+	return append(exchanges, endingStreamsExchanges()...)
 }
 
 // streamsConfigs makes the group assign tasks at once, so that the answers do not depend on the
 // clock.
-func streamsConfigs() Turn {
-	return turn("assignments at once", 1, kmsg.NewPtrIncrementalAlterConfigsRequest(), func(r *kmsg.IncrementalAlterConfigsRequest) {
+func streamsConfigs() Exchange {
+	return exchange("assignments at once", 1, kmsg.NewPtrIncrementalAlterConfigsRequest(), func(r *kmsg.IncrementalAlterConfigsRequest) {
 		for _, group := range []string{"app", "odd"} {
 			g := kmsg.NewIncrementalAlterConfigsRequestResource()
 			g.ResourceType, g.ResourceName = kmsg.ConfigResourceTypeGroupConfig, group
@@ -34,8 +34,8 @@ func streamsConfigs() Turn {
 type streamsRequest = kmsg.StreamsGroupHeartbeatRequest
 
 // beat is a heartbeat of a member of the group app.
-func beat(name, member string, epoch int32, change func(*streamsRequest)) Turn {
-	return turn(name, 0, kmsg.NewPtrStreamsGroupHeartbeatRequest(), func(r *streamsRequest) {
+func beat(name, member string, epoch int32, change func(*streamsRequest)) Exchange {
+	return exchange(name, 0, kmsg.NewPtrStreamsGroupHeartbeatRequest(), func(r *streamsRequest) {
 		r.Group, r.MemberID, r.MemberEpoch, r.EndpointInformationEpoch = "app", member, epoch, 0
 		if epoch == 0 {
 			r.RebalanceTimeoutMillis, r.ProcessID, r.Topology = 30_000, ptr("process-"+member), countTopology()
@@ -64,12 +64,12 @@ func countTopology() *kmsg.StreamsGroupHeartbeatRequestTopology {
 	return &kmsg.StreamsGroupHeartbeatRequestTopology{Subtopologies: []kmsg.StreamsGroupHeartbeatRequestTopologySubtopology{s}}
 }
 
-func oddStreamsTurns() []Turn {
+func oddStreamsExchanges() []Exchange {
 	first := func(change func(s *kmsg.StreamsGroupHeartbeatRequestTopologySubtopology)) func(*streamsRequest) {
 		return func(r *streamsRequest) { change(&r.Topology.Subtopologies[0]) }
 	}
 	type subtopology = kmsg.StreamsGroupHeartbeatRequestTopologySubtopology
-	var turns []Turn
+	var exchanges []Exchange
 	for _, c := range []struct {
 		name   string
 		epoch  int32
@@ -106,26 +106,26 @@ func oddStreamsTurns() []Turn {
 		{"leave an unknown group", -1, nil},
 		{"go on in an unknown group", 3, nil},
 	} {
-		turns = append(turns, beat(c.name, "x", c.epoch, c.change))
+		exchanges = append(exchanges, beat(c.name, "x", c.epoch, c.change))
 	}
-	return append(turns, beat("a missing topic", "x", 0, func(r *streamsRequest) {
+	return append(exchanges, beat("a missing topic", "x", 0, func(r *streamsRequest) {
 		r.Group, r.Topology.Subtopologies[0].SourceTopics = "odd", []string{"nowhere"}
 	}), describeStreams("describe a group without topics", "odd"))
 }
 
-func describeStreams(name string, groups ...string) Turn {
-	return turn(name, 0, kmsg.NewPtrStreamsGroupDescribeRequest(), func(r *kmsg.StreamsGroupDescribeRequest) {
+func describeStreams(name string, groups ...string) Exchange {
+	return exchange(name, 0, kmsg.NewPtrStreamsGroupDescribeRequest(), func(r *kmsg.StreamsGroupDescribeRequest) {
 		r.Groups, r.IncludeAuthorizedOperations = groups, true
 	})
 }
 
-// runningStreamsTurns assign all tasks to one member, and then some of them to a second one.
-func runningStreamsTurns() []Turn {
-	turns := []Turn{beat("the first member", "a", 0, nil)}
+// runningStreamsExchanges assign all tasks to one member, and then some of them to a second one.
+func runningStreamsExchanges() []Exchange {
+	exchanges := []Exchange{beat("the first member", "a", 0, nil)}
 	// The coordinator is creating the internal topic. Creating it here too makes sure that it
 	// exists before the next heartbeat.
-	turns = append(turns, newTopic("app-counts-changelog", 2, &place{})...)
-	return append(turns,
+	exchanges = append(exchanges, newTopic("app-counts-changelog", 2, &place{})...)
+	return append(exchanges,
 		beat("its tasks", "a", 2, owns()),
 		beat("it has them", "a", 3, owns(0, 1)),
 		beat("nothing new", "a", 3, nil),
@@ -147,50 +147,50 @@ func runningStreamsTurns() []Turn {
 		beat("the second one's task", "b", 4, nil),
 		beat("the second one has it", "b", 4, owns(1)),
 		describeStreams("describe a group of two", "app", "nobody"),
-		turn("describe it with its topology", 1, kmsg.NewPtrStreamsGroupDescribeRequest(), func(r *kmsg.StreamsGroupDescribeRequest) {
+		exchange("describe it with its topology", 1, kmsg.NewPtrStreamsGroupDescribeRequest(), func(r *kmsg.StreamsGroupDescribeRequest) {
 			r.Groups, r.IncludeTopologyDescription = []string{"app", "nobody"}, true
 		}),
-		turn("nothing new", 1, kmsg.NewPtrStreamsGroupHeartbeatRequest(), func(r *streamsRequest) {
+		exchange("nothing new", 1, kmsg.NewPtrStreamsGroupHeartbeatRequest(), func(r *streamsRequest) {
 			r.Group, r.MemberID, r.MemberEpoch, r.EndpointInformationEpoch = "app", "b", 4, 0
 		}),
-		turn("list streams groups", 5, kmsg.NewPtrListGroupsRequest(), func(r *kmsg.ListGroupsRequest) {
+		exchange("list streams groups", 5, kmsg.NewPtrListGroupsRequest(), func(r *kmsg.ListGroupsRequest) {
 			r.TypesFilter, r.StatesFilter = []string{"Streams"}, []string{"Stable"}
 		}),
-		turn("describe it as a consumer group", 0, kmsg.NewPtrConsumerGroupDescribeRequest(), func(r *kmsg.ConsumerGroupDescribeRequest) {
+		exchange("describe it as a consumer group", 0, kmsg.NewPtrConsumerGroupDescribeRequest(), func(r *kmsg.ConsumerGroupDescribeRequest) {
 			r.Groups = []string{"app"}
 		}),
-		turn("describe it as a classic group", 6, kmsg.NewPtrDescribeGroupsRequest(), func(r *kmsg.DescribeGroupsRequest) {
+		exchange("describe it as a classic group", 6, kmsg.NewPtrDescribeGroupsRequest(), func(r *kmsg.DescribeGroupsRequest) {
 			r.Groups = []string{"app"}
 		}),
-		turn("join it as a classic member", 9, kmsg.NewPtrJoinGroupRequest(), func(r *kmsg.JoinGroupRequest) {
+		exchange("join it as a classic member", 9, kmsg.NewPtrJoinGroupRequest(), func(r *kmsg.JoinGroupRequest) {
 			r.Group, r.SessionTimeoutMillis, r.RebalanceTimeoutMillis, r.ProtocolType = "app", 10_000, 10_000, "consumer"
 			r.Protocols = []kmsg.JoinGroupRequestProtocol{{Name: "range", Metadata: []byte{}}}
 		}),
-		turn("join it as a consumer", 1, kmsg.NewPtrConsumerGroupHeartbeatRequest(), func(r *kmsg.ConsumerGroupHeartbeatRequest) {
+		exchange("join it as a consumer", 1, kmsg.NewPtrConsumerGroupHeartbeatRequest(), func(r *kmsg.ConsumerGroupHeartbeatRequest) {
 			r.Group, r.MemberID, r.RebalanceTimeoutMillis = "app", "c", 10_000
 			r.SubscribedTopicNames, r.Topics = []string{"lines"}, []kmsg.ConsumerGroupHeartbeatRequestTopic{}
 		}),
 	)
 }
 
-func streamsOffsetTurns() []Turn {
-	commit := func(name string, version int16, member string, epoch, partition int32) Turn {
-		return turn(name, version, kmsg.NewPtrOffsetCommitRequest(), func(r *kmsg.OffsetCommitRequest) {
+func streamsOffsetExchanges() []Exchange {
+	commit := func(name string, version int16, member string, epoch, partition int32) Exchange {
+		return exchange(name, version, kmsg.NewPtrOffsetCommitRequest(), func(r *kmsg.OffsetCommitRequest) {
 			r.Group, r.MemberID, r.Generation = "app", member, epoch
 			p := kmsg.NewOffsetCommitRequestTopicPartition()
 			p.Partition, p.Offset = partition, 5
 			r.Topics = []kmsg.OffsetCommitRequestTopic{{Topic: "lines", Partitions: []kmsg.OffsetCommitRequestTopicPartition{p}}}
 		})
 	}
-	fetch := func(name string, member *string, epoch int32) Turn {
-		return turn(name, 9, kmsg.NewPtrOffsetFetchRequest(), func(r *kmsg.OffsetFetchRequest) {
+	fetch := func(name string, member *string, epoch int32) Exchange {
+		return exchange(name, 9, kmsg.NewPtrOffsetFetchRequest(), func(r *kmsg.OffsetFetchRequest) {
 			g := kmsg.NewOffsetFetchRequestGroup()
 			g.Group, g.MemberID, g.MemberEpoch = "app", member, epoch
 			g.Topics = []kmsg.OffsetFetchRequestGroupTopic{{Topic: "lines", Partitions: []int32{0, 1}}}
 			r.Groups = append(r.Groups, g)
 		})
 	}
-	return []Turn{
+	return []Exchange{
 		commit("commit", 9, "a", 4, 0),
 		commit("commit in the epoch in which the task came", 9, "a", 3, 0),
 		commit("commit in an earlier epoch", 9, "a", 2, 0),
@@ -206,10 +206,10 @@ func streamsOffsetTurns() []Turn {
 	}
 }
 
-// streamsTransactionTurns commit in a transaction with an epoch that the member does not have.
-func streamsTransactionTurns(lines *place) []Turn {
+// streamsTransactionExchanges commit in a transaction with an epoch that the member does not have.
+func streamsTransactionExchanges(lines *place) []Exchange {
 	p := &transactor{name: "app-a"}
-	commit := func(version int16) Turn {
+	commit := func(version int16) Exchange {
 		return later("a stale epoch", version, kmsg.NewPtrTxnOffsetCommitRequest(), func(r *kmsg.TxnOffsetCommitRequest) {
 			r.TransactionalID, r.ProducerID, r.ProducerEpoch = p.name, p.id, p.epoch
 			r.Group, r.MemberID, r.Generation = "app", "a", 2
@@ -218,20 +218,20 @@ func streamsTransactionTurns(lines *place) []Turn {
 			}}
 		})
 	}
-	return []Turn{p.begin("a producer"), commit(5), commit(6), p.end("abort", 5, false, nil)}
+	return []Exchange{p.begin("a producer"), commit(5), commit(6), p.end("abort", 5, false, nil)}
 }
 
-func endingStreamsTurns() []Turn {
-	remove := func(name string) Turn {
-		return turn(name, 2, kmsg.NewPtrDeleteGroupsRequest(), func(r *kmsg.DeleteGroupsRequest) { r.Groups = []string{"app"} })
+func endingStreamsExchanges() []Exchange {
+	remove := func(name string) Exchange {
+		return exchange(name, 2, kmsg.NewPtrDeleteGroupsRequest(), func(r *kmsg.DeleteGroupsRequest) { r.Groups = []string{"app"} })
 	}
-	forget := func(name string) Turn {
-		return turn(name, 0, kmsg.NewPtrOffsetDeleteRequest(), func(r *kmsg.OffsetDeleteRequest) {
+	forget := func(name string) Exchange {
+		return exchange(name, 0, kmsg.NewPtrOffsetDeleteRequest(), func(r *kmsg.OffsetDeleteRequest) {
 			r.Group = "app"
 			r.Topics = []kmsg.OffsetDeleteRequestTopic{{Topic: "lines", Partitions: []kmsg.OffsetDeleteRequestTopicPartition{{Partition: 0}}}}
 		})
 	}
-	return []Turn{
+	return []Exchange{
 		remove("delete a group with members"),
 		forget("delete offsets that are needed"),
 		beat("stop the application", "a", 4, func(r *streamsRequest) { r.ShutdownApplication = true }),
@@ -248,7 +248,7 @@ func endingStreamsTurns() []Turn {
 
 func streamsGroupDifferences() knownDifferences {
 	return knownDifferences{
-		turns: map[string]difference{
+		exchanges: map[string]difference{
 			"StreamsGroupHeartbeat v0: the epoch before":       {"a member that missed its last assignment gets it again", ""},
 			"StreamsGroupDescribe v0: describe an empty group": {emptyWhy, `"AssignmentEpoch"`},
 			"StreamsGroupHeartbeat v0: a static member":        {"streams groups have no static members here", ""},

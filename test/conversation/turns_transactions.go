@@ -15,18 +15,18 @@ type producer struct {
 	epoch int16
 }
 
-func transactionTurns() []Turn {
+func transactionExchanges() []Exchange {
 	var at place
-	turns := newTopic("t", 2, &at)
-	turns = append(turns, initProducerTurns()...)
+	exchanges := newTopic("t", 2, &at)
+	exchanges = append(exchanges, initProducerExchanges()...)
 	// Before version 5 of EndTxn, a producer keeps its epoch and names the partitions itself.
-	turns = append(turns, oldTransactionTurns(&at)...)
-	turns = append(turns, newTransactionTurns(&at)...)
-	turns = append(turns, transactionalOffsetTurns(&at)...)
-	return append(turns, describeTransactionTurns(&at)...)
+	exchanges = append(exchanges, oldTransactionExchanges(&at)...)
+	exchanges = append(exchanges, newTransactionExchanges(&at)...)
+	exchanges = append(exchanges, transactionalOffsetExchanges(&at)...)
+	return append(exchanges, describeTransactionExchanges(&at)...)
 }
 
-func initProducer(name string, version int16, transactionalID *string, change func(*kmsg.InitProducerIDRequest)) Turn {
+func initProducer(name string, version int16, transactionalID *string, change func(*kmsg.InitProducerIDRequest)) Exchange {
 	return later(name, version, kmsg.NewPtrInitProducerIDRequest(), func(r *kmsg.InitProducerIDRequest) {
 		r.TransactionalID, r.TransactionTimeoutMillis, r.ProducerID, r.ProducerEpoch = transactionalID, 60_000, -1, -1
 		if change != nil {
@@ -35,19 +35,19 @@ func initProducer(name string, version int16, transactionalID *string, change fu
 	})
 }
 
-func (p *producer) from(t Turn) Turn {
+func (p *producer) from(t Exchange) Exchange {
 	return keep(t, func(r *kmsg.InitProducerIDResponse) { p.id, p.epoch = r.ProducerID, r.ProducerEpoch })
 }
 
-func initProducerTurns() []Turn {
-	var turns []Turn
+func initProducerExchanges() []Exchange {
+	var exchanges []Exchange
 	for version := int16(0); version <= 5; version++ {
-		turns = append(turns,
+		exchanges = append(exchanges,
 			initProducer("no transactions", version, nil, nil),
 			initProducer("a transactional id", version, ptr("init"), nil))
 	}
 	var first producer
-	return append(turns,
+	return append(exchanges,
 		initProducer("an empty id", 4, ptr(""), nil),
 		initProducer("no time", 4, ptr("x"), func(r *kmsg.InitProducerIDRequest) { r.TransactionTimeoutMillis = 0 }),
 		initProducer("negative time", 4, ptr("x"), func(r *kmsg.InitProducerIDRequest) { r.TransactionTimeoutMillis = -1 }),
@@ -68,18 +68,18 @@ func initProducerTurns() []Turn {
 	)
 }
 
-// transactor makes the turns of one transactional id.
+// transactor makes the exchanges of one transactional id.
 type transactor struct {
 	producer
 	name string
 	at   *place
 }
 
-func (p *transactor) begin(name string) Turn {
+func (p *transactor) begin(name string) Exchange {
 	return p.from(initProducer(name, 4, &p.name, nil))
 }
 
-func (p *transactor) add(name string, version int16, topic string, partitions ...int32) Turn {
+func (p *transactor) add(name string, version int16, topic string, partitions ...int32) Exchange {
 	add := later(name, version, kmsg.NewPtrAddPartitionsToTxnRequest(), func(r *kmsg.AddPartitionsToTxnRequest) {
 		r.TransactionalID, r.ProducerID, r.ProducerEpoch = p.name, p.id, p.epoch
 		if topic != "" {
@@ -91,7 +91,7 @@ func (p *transactor) add(name string, version int16, topic string, partitions ..
 	})
 }
 
-func (p *transactor) write(name string, version int16, partition, sequence int32) Turn {
+func (p *transactor) write(name string, version int16, partition, sequence int32) Exchange {
 	return writeTo(name, version, "t", p.at, partition, nil, func(r *kmsg.ProduceRequest) {
 		r.TransactionID = &p.name
 		r.Topics[0].Partitions[0].Records = values(1, batch.BuildOptions{
@@ -100,7 +100,7 @@ func (p *transactor) write(name string, version int16, partition, sequence int32
 	})
 }
 
-func (p *transactor) end(name string, version int16, commit bool, change func(*kmsg.EndTxnRequest)) Turn {
+func (p *transactor) end(name string, version int16, commit bool, change func(*kmsg.EndTxnRequest)) Exchange {
 	end := later(name, version, kmsg.NewPtrEndTxnRequest(), func(r *kmsg.EndTxnRequest) {
 		r.TransactionalID, r.ProducerID, r.ProducerEpoch, r.Commit = p.name, p.id, p.epoch, commit
 		if change != nil {
@@ -115,21 +115,21 @@ func (p *transactor) end(name string, version int16, commit bool, change func(*k
 	})
 }
 
-func (p *transactor) read(name string, isolation int8) Turn {
+func (p *transactor) read(name string, isolation int8) Exchange {
 	return readFrom(name, 11, "t", p.at, func(r *kmsg.FetchRequest, _ *kmsg.FetchRequestTopicPartition) { r.IsolationLevel = isolation })
 }
 
-// settled repeats a read until no transaction is open.
-func settled(t Turn) Turn {
+// untilStable repeats a read until no transaction is open.
+func untilStable(t Exchange) Exchange {
 	return finally(t, func(r *kmsg.FetchResponse) bool {
 		p := r.Topics[0].Partitions[0]
 		return p.LastStableOffset < p.HighWatermark
 	})
 }
 
-func oldTransactionTurns(at *place) []Turn {
+func oldTransactionExchanges(at *place) []Exchange {
 	p := &transactor{name: "old", at: at}
-	turns := []Turn{
+	exchanges := []Exchange{
 		p.begin("old: begin"),
 		p.end("old: commit nothing", 3, true, nil),
 		p.end("old: abort nothing", 3, false, nil),
@@ -139,9 +139,9 @@ func oldTransactionTurns(at *place) []Turn {
 		p.add("old: a missing topic", 3, "missing", 0),
 	}
 	for version := int16(0); version <= 3; version++ {
-		turns = append(turns, p.add("old: add a partition", version, "t", 0))
+		exchanges = append(exchanges, p.add("old: add a partition", version, "t", 0))
 	}
-	turns = append(turns,
+	exchanges = append(exchanges,
 		p.write("old: write", 9, 0, 0),
 		p.read("old: open, read_committed", 1),
 		p.read("old: open, read_uncommitted", 0),
@@ -154,18 +154,18 @@ func oldTransactionTurns(at *place) []Turn {
 		p.end("old: abort after the commit", 3, false, nil),
 	)
 	for version := int16(0); version <= 4; version++ {
-		turns = append(turns,
+		exchanges = append(exchanges,
 			p.add("old: add, to abort", 3, "t", 0),
 			p.write("old: write, to abort", 9, 0, int32(version)+1),
 			p.end("old: abort", version, false, nil),
 		)
 	}
-	return append(turns, settled(p.read("old: ended, read_committed", 1)), p.read("old: ended, read_uncommitted", 0))
+	return append(exchanges, untilStable(p.read("old: ended, read_committed", 1)), p.read("old: ended, read_uncommitted", 0))
 }
 
-// newTransactionTurns are about the second version of the protocol (KIP-890): each transaction has
+// newTransactionExchanges are about the second version of the protocol (KIP-890): each transaction has
 // an epoch of its own.
-func newTransactionTurns(at *place) []Turn {
+func newTransactionExchanges(at *place) []Exchange {
 	p := &transactor{name: "new", at: at}
 	var first, before int16 // epochs
 	old := func(r *kmsg.EndTxnRequest) { r.ProducerEpoch = before }
@@ -178,7 +178,7 @@ func newTransactionTurns(at *place) []Turn {
 		fill()
 		p.epoch = current
 	}
-	return []Turn{
+	return []Exchange{
 		p.begin("new: begin"),
 		p.end("new: commit nothing", 5, true, func(r *kmsg.EndTxnRequest) { first = r.ProducerEpoch }),
 		p.end("new: abort nothing", 5, false, nil),
@@ -198,9 +198,9 @@ func newTransactionTurns(at *place) []Turn {
 	}
 }
 
-func transactionalOffsetTurns(at *place) []Turn {
+func transactionalOffsetExchanges(at *place) []Exchange {
 	p := &transactor{name: "offsets", at: at}
-	commit := func(name string, version int16, change func(*kmsg.TxnOffsetCommitRequest)) Turn {
+	commit := func(name string, version int16, change func(*kmsg.TxnOffsetCommitRequest)) Exchange {
 		return later(name, version, kmsg.NewPtrTxnOffsetCommitRequest(), func(r *kmsg.TxnOffsetCommitRequest) {
 			part := kmsg.NewTxnOffsetCommitRequestTopicPartition()
 			part.Offset = 3
@@ -213,30 +213,30 @@ func transactionalOffsetTurns(at *place) []Turn {
 			}
 		})
 	}
-	addGroup := func(name string, version int16, group string) Turn {
+	addGroup := func(name string, version int16, group string) Exchange {
 		return later(name, version, kmsg.NewPtrAddOffsetsToTxnRequest(), func(r *kmsg.AddOffsetsToTxnRequest) {
 			r.TransactionalID, r.ProducerID, r.ProducerEpoch, r.Group = p.name, p.id, p.epoch, group
 		})
 	}
-	fetch := func(name string, stable bool) Turn {
-		return turn(name, 7, kmsg.NewPtrOffsetFetchRequest(), func(r *kmsg.OffsetFetchRequest) {
+	fetch := func(name string, stable bool) Exchange {
+		return exchange(name, 7, kmsg.NewPtrOffsetFetchRequest(), func(r *kmsg.OffsetFetchRequest) {
 			r.Group, r.RequireStable = "tg", stable
 			r.Topics = append(r.Topics, kmsg.OffsetFetchRequestTopic{Topic: "t", Partitions: []int32{0}})
 		})
 	}
-	ended := func(t Turn) Turn {
+	ended := func(t Exchange) Exchange {
 		return finally(t, func(r *kmsg.OffsetFetchResponse) bool {
 			return r.Topics[0].Partitions[0].ErrorCode == kerr.UnstableOffsetCommit.Code
 		})
 	}
 	stranger := func(r *kmsg.TxnOffsetCommitRequest) { r.Group, r.MemberID, r.Generation = "none", "nobody", 4 }
-	turns := []Turn{p.begin("offsets: begin"), commit("offsets: before the group is added", 3, nil), addGroup("offsets: no group", 3, "")}
+	exchanges := []Exchange{p.begin("offsets: begin"), commit("offsets: before the group is added", 3, nil), addGroup("offsets: no group", 3, "")}
 	for version := int16(0); version <= 4; version++ {
-		turns = append(turns,
+		exchanges = append(exchanges,
 			addGroup("offsets: add the group", version, "tg"),
 			commit("offsets: commit", version, nil))
 	}
-	return append(turns,
+	return append(exchanges,
 		fetch("offsets: open", false),
 		fetch("offsets: open, stable", true),
 		commit("offsets: a missing topic", 3, func(r *kmsg.TxnOffsetCommitRequest) { r.Topics[0].Topic = "missing" }),
@@ -261,18 +261,18 @@ func transactionalOffsetTurns(at *place) []Turn {
 	)
 }
 
-func describeTransactionTurns(at *place) []Turn {
+func describeTransactionExchanges(at *place) []Exchange {
 	p := &transactor{name: "open", at: at}
-	describe := func(name string, ids ...string) Turn {
-		return turn(name, 0, kmsg.NewPtrDescribeTransactionsRequest(), func(r *kmsg.DescribeTransactionsRequest) { r.TransactionalIDs = ids })
+	describe := func(name string, ids ...string) Exchange {
+		return exchange(name, 0, kmsg.NewPtrDescribeTransactionsRequest(), func(r *kmsg.DescribeTransactionsRequest) { r.TransactionalIDs = ids })
 	}
-	list := func(name string, version int16, change func(*kmsg.ListTransactionsRequest)) Turn {
+	list := func(name string, version int16, change func(*kmsg.ListTransactionsRequest)) Exchange {
 		return later(name, version, kmsg.NewPtrListTransactionsRequest(), func(r *kmsg.ListTransactionsRequest) {
 			r.DurationFilterMillis = -1
 			change(r)
 		})
 	}
-	turns := []Turn{
+	exchanges := []Exchange{
 		p.begin("open: begin"),
 		describe("open: nothing written", "open"),
 		p.add("open: add", 3, "t", 0),
@@ -281,12 +281,12 @@ func describeTransactionTurns(at *place) []Turn {
 		describe("open: of none"),
 	}
 	for version := int16(0); version <= 2; version++ {
-		turns = append(turns, list("open: list all", version, func(*kmsg.ListTransactionsRequest) {}))
+		exchanges = append(exchanges, list("open: list all", version, func(*kmsg.ListTransactionsRequest) {}))
 	}
 	for _, state := range []string{"Ongoing", "ongoing", "CompleteCommit", "Nonsense", ""} {
-		turns = append(turns, list(fmt.Sprintf("open: list state %q", state), 1, func(r *kmsg.ListTransactionsRequest) { r.StateFilters = []string{state} }))
+		exchanges = append(exchanges, list(fmt.Sprintf("open: list state %q", state), 1, func(r *kmsg.ListTransactionsRequest) { r.StateFilters = []string{state} }))
 	}
-	return append(turns,
+	return append(exchanges,
 		list("open: list of a producer", 1, func(r *kmsg.ListTransactionsRequest) { r.ProducerIDFilters = []int64{p.id} }),
 		list("open: list of an unknown producer", 1, func(r *kmsg.ListTransactionsRequest) { r.ProducerIDFilters = []int64{987_654} }),
 		list("open: list the long ones", 1, func(r *kmsg.ListTransactionsRequest) { r.DurationFilterMillis = 3_600_000 }),

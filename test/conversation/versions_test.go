@@ -16,7 +16,7 @@ func TestEveryVersion(t *testing.T) {
 	address := startNode(t)
 	ask := func(t *testing.T, c *connection, req kmsg.Request, version int16) string {
 		t.Helper()
-		text, err := c.ask(Turn{Request: req, Version: version})
+		text, err := c.ask(Exchange{Request: req, Version: version})
 		if err != nil {
 			t.Fatal(err)
 		}
@@ -85,7 +85,7 @@ func announced(t *testing.T, address string) []kmsg.ApiVersionsResponseApiKey {
 	defer c.close()
 	req := kmsg.NewPtrApiVersionsRequest()
 	req.ClientSoftwareName, req.ClientSoftwareVersion = "conversation", "1"
-	resp, err := c.response(Turn{Request: req, Version: 4})
+	resp, err := c.response(Exchange{Request: req, Version: 4})
 	if err != nil {
 		t.Fatal(err)
 	}

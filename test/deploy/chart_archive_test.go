@@ -67,7 +67,7 @@ func TestChartRestoreNeedsANewArchive(t *testing.T) {
 	}
 }
 
-const patience = 2 * time.Minute
+const waitTimeout = 2 * time.Minute
 
 // pods runs the chart's containers as processes, with local addresses and paths.
 type pods struct {
@@ -107,7 +107,7 @@ func (p *pods) install(name, values string) {
 // start starts a pod, whose restore must print want.
 func (p *pods) start(n *harness.Node, want string) {
 	p.Helper()
-	restore := exec.CommandContext(p.Within(patience), p.binary, p.init...)
+	restore := exec.CommandContext(p.Within(waitTimeout), p.binary, p.init...)
 	restore.Env = append(os.Environ(), n.Env...)
 	if out, err := restore.CombinedOutput(); err != nil || !strings.Contains(string(out), want) {
 		p.Fatalf("the restore of %s: got %v and %s, want %q", n.Name, err, out, want)
@@ -130,13 +130,13 @@ func TestChartRestores(t *testing.T) {
 	p.Must(err)
 	from, to := filepath.Join(p.Dir, "archive"), filepath.Join(p.Dir, "archive-2")
 	p.install("old", fmt.Sprintf("{settings: {archive: %s, backup: true}}", from))
-	p.Must(p.Cluster.Start(p.Within(patience)))
+	p.Must(p.Cluster.Start(p.Within(waitTimeout)))
 	p.balsa("a\nb\n", "produce", "orders")
-	p.Eventually("the backup has the records", patience, func(ctx context.Context) error {
+	p.Eventually("the backup has the records", waitTimeout, func(ctx context.Context) error {
 		return exec.CommandContext(ctx, p.binary, "backup", "verify", "--from", from, "--topics", "orders").Run()
 	})
 	p.balsa("", "topic", "create", "later")
-	p.Eventually("the backup has gone on", patience, func(ctx context.Context) error {
+	p.Eventually("the backup has gone on", waitTimeout, func(ctx context.Context) error {
 		return exec.CommandContext(ctx, p.binary, "backup", "verify", "--from", from, "--topics", "later").Run()
 	})
 	p.Must(p.Cluster.Close())
@@ -145,22 +145,22 @@ func TestChartRestores(t *testing.T) {
 	nodes := p.Cluster.Nodes
 	p.start(nodes[0], "restored node 0")
 	p.start(nodes[1], "restored node 1")
-	p.Eventually("two nodes use the new archive", patience, func(context.Context) error {
+	p.Eventually("two nodes use the new archive", waitTimeout, func(context.Context) error {
 		_, err := os.Stat(filepath.Join(to, "started"))
 		return err
 	})
 	p.Must(errors.Join(os.RemoveAll(from), os.MkdirAll(nodes[2].DataDir, 0o700),
 		os.WriteFile(filepath.Join(nodes[2].DataDir, "restore-unfinished"), nil, 0o600)))
 	p.start(nodes[2], "will join")
-	p.balsa("", "cluster", "status", "--wait", patience.String())
+	p.balsa("", "cluster", "status", "--wait", waitTimeout.String())
 	p.balsa("c\n", "produce", "orders")
-	p.Must(nodes[1].Stop(patience))
+	p.Must(nodes[1].Stop(waitTimeout))
 	p.start(nodes[1], "has the data of a node")
-	p.balsa("", "cluster", "status", "--wait", patience.String())
+	p.balsa("", "cluster", "status", "--wait", waitTimeout.String())
 	p.Must(errors.Join(nodes[0].Kill(), os.RemoveAll(nodes[0].DataDir)))
 	p.start(nodes[0], "will join")
-	p.Must(p.Cluster.WaitServing(p.Within(patience)))
-	p.balsa("", "cluster", "status", "--wait", patience.String())
+	p.Must(p.Cluster.WaitServing(p.Within(waitTimeout)))
+	p.balsa("", "cluster", "status", "--wait", waitTimeout.String())
 	if got := slices.Sorted(slices.Values(strings.Fields(p.balsa("", "consume", "orders", "--exit")))); fmt.Sprint(got) != "[a b c]" {
 		t.Errorf("got the records %q", got)
 	}

@@ -218,7 +218,7 @@ func TestClusterCommands(t *testing.T) {
 	if _, all, code := command(t, c, "cluster", "remove", "3"); code != 0 {
 		t.Fatalf("remove: exit code %d, %s", code, all)
 	}
-	must(t, c.Nodes[2].Stop(patience))
+	must(t, c.Nodes[2].Stop(waitTimeout))
 	run(t, c, &s, "cluster", "status", "--wait", "30s")
 	if len(s.Nodes) != 3 {
 		t.Errorf("after removing: %+v", s.Nodes)
@@ -234,7 +234,7 @@ func TestElectLeaders(t *testing.T) {
 	t.Parallel()
 	c := start(t, 3)
 	createTopic(t, c, "led", 3)
-	must(t, c.Nodes[0].Stop(patience))
+	must(t, c.Nodes[0].Stop(waitTimeout))
 	must(t, c.Restore(within(t), c.Nodes[0]))
 	// A broker refuses to elect a replica that does not catch up in time.
 	// PREFERRED_LEADER_NOT_AVAILABLE means: try again.

@@ -130,7 +130,7 @@ func dialogueFence(d *dialogue) {
 	p := d.init(5, "a", none)
 	d.produce(12, "a", p, 0, 0)
 	d.init(5, "a", none)
-	d.settled("a")
+	d.awaitCompleted("a")
 	d.sayState("a")
 	d.ends(0)
 	d.end(5, "a", p, true)

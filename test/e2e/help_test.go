@@ -12,8 +12,8 @@ import (
 	"balsa/test/harness"
 )
 
-// patience limits the wait for another process. No test measures time with it.
-const patience = 40 * time.Second
+// waitTimeout limits the wait for another process. No test measures time with it.
+const waitTimeout = 40 * time.Second
 
 var balsa string // built by TestMain
 
@@ -35,7 +35,7 @@ func must(t *testing.T, err error) {
 
 func within(t *testing.T) context.Context {
 	t.Helper()
-	ctx, cancel := context.WithTimeout(t.Context(), patience)
+	ctx, cancel := context.WithTimeout(t.Context(), waitTimeout)
 	t.Cleanup(cancel)
 	return ctx
 }
@@ -114,7 +114,7 @@ func eventually(t *testing.T, what string, cond func() bool) {
 	for ctx := within(t); !cond(); {
 		select {
 		case <-ctx.Done():
-			t.Fatalf("%s: not within %v", what, patience)
+			t.Fatalf("%s: not within %v", what, waitTimeout)
 		case <-time.After(20 * time.Millisecond):
 		}
 	}

@@ -58,8 +58,8 @@ func (p *rawProducer) send(sequence int32) (int64, error) {
 	return sp.BaseOffset, kerr.ErrorForCode(sp.ErrorCode)
 }
 
-// settled repeats send until the answer is final: leaders change, and connections break.
-func (p *rawProducer) settled(sequence int32) (offset int64, err error) {
+// untilFinal repeats send until the answer is final: leaders change, and connections break.
+func (p *rawProducer) untilFinal(sequence int32) (offset int64, err error) {
 	p.t.Helper()
 	eventually(p.t, "an answer that is final", func() bool {
 		offset, err = p.send(sequence)
@@ -107,7 +107,7 @@ func TestIdempotenceSurvivesFailoverAndRestart(t *testing.T) {
 	fill := func() {
 		t.Helper()
 		for range 6 {
-			if o, err := p.settled(next); err != nil || o != int64(next) {
+			if o, err := p.untilFinal(next); err != nil || o != int64(next) {
 				t.Fatalf("sequence %d went to offset %d, %v", next, o, err)
 			}
 			next++
@@ -116,12 +116,12 @@ func TestIdempotenceSurvivesFailoverAndRestart(t *testing.T) {
 	verify := func(when string) {
 		t.Helper()
 		for s := next - 5; s < next; s++ {
-			if o, err := p.settled(s); err != nil || o != int64(s) {
+			if o, err := p.untilFinal(s); err != nil || o != int64(s) {
 				t.Errorf("%s: sequence %d again: offset %d, %v", when, s, o, err)
 			}
 		}
 		for _, s := range []int32{next - 6, next + 1} { // older than the remembered batches; behind a gap
-			if o, err := p.settled(s); !errors.Is(err, kerr.OutOfOrderSequenceNumber) {
+			if o, err := p.untilFinal(s); !errors.Is(err, kerr.OutOfOrderSequenceNumber) {
 				t.Errorf("%s: sequence %d: offset %d, %v", when, s, o, err)
 			}
 		}
@@ -196,7 +196,7 @@ func TestTransactionSurvivesFailover(t *testing.T) {
 			got = append(got, string(r.Value))
 		}
 	}
-	more, cancel := context.WithTimeout(t.Context(), patience/80)
+	more, cancel := context.WithTimeout(t.Context(), waitTimeout/80)
 	defer cancel()
 	for _, r := range reader.PollFetches(more).Records() {
 		got = append(got, string(r.Value))

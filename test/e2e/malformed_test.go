@@ -77,7 +77,7 @@ func send(t *testing.T, addr string, input []byte) {
 	if err := conn.(*net.TCPConn).CloseWrite(); err != nil {
 		return
 	}
-	must(t, conn.SetReadDeadline(time.Now().Add(patience)))
+	must(t, conn.SetReadDeadline(time.Now().Add(waitTimeout)))
 	_, err = io.Copy(io.Discard, conn)
 	var timeout net.Error
 	if errors.As(err, &timeout) && timeout.Timeout() {
@@ -152,7 +152,7 @@ func TestUnsupportedApiVersions(t *testing.T) {
 	defer conn.Close()
 	_, err = conn.Write(frame(append(header(18, 99, 7), 0))) // 0: no tagged fields
 	must(t, err)
-	must(t, conn.SetReadDeadline(time.Now().Add(patience)))
+	must(t, conn.SetReadDeadline(time.Now().Add(waitTimeout)))
 	var length [4]byte
 	_, err = io.ReadFull(conn, length[:])
 	must(t, err)

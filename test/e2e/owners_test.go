@@ -44,7 +44,7 @@ func (g *guarded) try(team bool, words string) (string, error) {
 	if team {
 		brokers, env = g.logins, append(env, "BALSA_USER=team", "BALSA_PASSWORD=secret")
 	}
-	cmd := exec.CommandContext(g.Within(patience), balsa, append(strings.Fields(words), "--brokers", strings.Join(brokers, ","))...)
+	cmd := exec.CommandContext(g.Within(waitTimeout), balsa, append(strings.Fields(words), "--brokers", strings.Join(brokers, ","))...)
 	cmd.Env = env
 	out, err := cmd.CombinedOutput()
 	return string(out), err
@@ -65,7 +65,7 @@ func (g *guarded) team(words string) string  { g.Helper(); return g.run(true, wo
 // shows waits until an administrator's command prints a text.
 func (g *guarded) shows(words, text string) {
 	g.Helper()
-	g.Eventually(words, patience, func(context.Context) error {
+	g.Eventually(words, waitTimeout, func(context.Context) error {
 		if out, _ := g.try(false, words); !strings.Contains(out, text) {
 			return fmt.Errorf("%q is not in\n%s", text, out)
 		}
@@ -97,7 +97,7 @@ func TestDeadLettersWaitForTheirOwner(t *testing.T) {
 
 	g.admin("acl remove --user team --topic shared")
 	for _, node := range g.Cluster.Nodes {
-		must(t, g.Cluster.Restart(g.Within(patience), node, 0))
+		must(t, g.Cluster.Restart(g.Within(waitTimeout), node, 0))
 	}
 	g.team("queue send a-jobs second")
 	g.reject("a-jobs", "a-jobs")

@@ -63,7 +63,7 @@ func leaderFrom(t *testing.T, nc net.Conn, topic string) int32 {
 	rt := kmsg.NewMetadataRequestTopic()
 	rt.Topic = &topic
 	req.Topics = append(req.Topics, rt)
-	for deadline := time.Now().Add(patience); time.Now().Before(deadline); {
+	for deadline := time.Now().Add(waitTimeout); time.Now().Before(deadline); {
 		_, err := nc.Write(kmsg.NewRequestFormatter().AppendRequest(nil, req, 1))
 		must(t, err)
 		resp := kmsg.NewPtrMetadataResponse()
@@ -97,7 +97,7 @@ func produceFrame(t *testing.T, topic string, producer int64, sequence int32) []
 // readAnswer reads a response of a version without tagged fields.
 func readAnswer(t *testing.T, nc net.Conn, resp kmsg.Response) {
 	t.Helper()
-	must(t, nc.SetReadDeadline(time.Now().Add(patience)))
+	must(t, nc.SetReadDeadline(time.Now().Add(waitTimeout)))
 	head := make([]byte, 8) // length, correlation id
 	_, err := io.ReadFull(nc, head)
 	must(t, err)

@@ -11,7 +11,7 @@ import (
 func TestRestartKeepsData(t *testing.T) {
 	t.Parallel()
 	for name, end := range map[string]func(*harness.Node) error{
-		"SIGTERM": func(n *harness.Node) error { return n.Stop(patience) },
+		"SIGTERM": func(n *harness.Node) error { return n.Stop(waitTimeout) },
 		"SIGKILL": func(n *harness.Node) error { return n.Kill() },
 	} {
 		t.Run(name, func(t *testing.T) {

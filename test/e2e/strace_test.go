@@ -143,7 +143,7 @@ func (tr *tracer) end() error {
 	select {
 	case <-tr.done: // strace repeats the signal as its status
 		return nil
-	case <-time.After(patience):
+	case <-time.After(waitTimeout):
 		return errors.Join(fmt.Errorf("strace of %s does not detach", tr.node.Name), tr.cmd.Process.Kill())
 	}
 }

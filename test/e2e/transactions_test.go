@@ -296,12 +296,12 @@ func (d *dialogue) end(version int16, id string, p pid, commit bool) pid {
 	resp := askIdle(d, id, req, func(r *kmsg.EndTxnResponse) int16 { return r.ErrorCode })
 	got := pid{resp.ProducerID, resp.ProducerEpoch}
 	d.say(resp.ErrorCode, "end v%d %s %s commit %v: %s", version, id, d.show(p), commit, d.show(got))
-	d.settled(id)
+	d.awaitCompleted(id)
 	return got
 }
 
-// settled waits until no transaction is being completed.
-func (d *dialogue) settled(id string) {
+// awaitCompleted waits until no transaction is being completed.
+func (d *dialogue) awaitCompleted(id string) {
 	d.t.Helper()
 	for ctx := within(d.t); ; time.Sleep(5 * time.Millisecond) {
 		if s := d.describe(id); !strings.HasPrefix(s.State, "Prepare") {
@@ -321,7 +321,7 @@ func (d *dialogue) ended(id string) {
 			d.t.Fatalf("transaction %s is not aborted", id)
 		}
 	}
-	d.settled(id)
+	d.awaitCompleted(id)
 }
 
 func (d *dialogue) describe(id string) kmsg.DescribeTransactionsResponseTransactionState {

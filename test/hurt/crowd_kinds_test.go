@@ -31,26 +31,26 @@ const (
 var crowds = []crowd{
 	{"small requests whose answers nobody reads", 100, flood(kmsg.NewPtrApiVersionsRequest()), produceTo(topic, 100)},
 	{"small requests without answers", 100, flood(unanswered()), produceTo(topic, 100)},
-	{"unfinished frames at the peer port", 20, func(ctx context.Context, h *hostile, d *doors, _ int) {
+	{"unfinished frames at the peer port", 20, func(ctx context.Context, h *hostile, d *frontEnds, _ int) {
 		h.hold(ctx, d.peer, peerFrame(200_000_000), 199_000_000)
 	}, produceTo(topic, 100)},
-	{"kept connections at the SQS port", connections + 100, func(ctx context.Context, h *hostile, d *doors, _ int) {
+	{"kept connections at the SQS port", connections + 100, func(ctx context.Context, h *hostile, d *frontEnds, _ int) {
 		h.hold(ctx, d.sqs, []byte("GET / HTTP/1.1\r\nHost: x\r\n\r\n"), 0)
 	}, sendBySQS},
-	{"unfinished bodies at the SQS port", 900, func(ctx context.Context, h *hostile, d *doors, _ int) {
+	{"unfinished bodies at the SQS port", 900, func(ctx context.Context, h *hostile, d *frontEnds, _ int) {
 		h.hold(ctx, d.sqs, []byte(largePost), 400_000)
 	}, sendBySQS},
 	{"unfinished bodies that keep coming", 60, uploadAgain, sendSlowlyBySQS},
-	{"unfinished bodies at the admin port", 300, func(ctx context.Context, h *hostile, d *doors, member int) {
+	{"unfinished bodies at the admin port", 300, func(ctx context.Context, h *hostile, d *frontEnds, member int) {
 		h = &hostile{T: h.T, host: byte(member % 3)}
 		h.hold(ctx, d.admin, []byte("POST /livez HTTP/1.1\r\nHost: x\r\nContent-Length: 100\r\n\r\n"), 1)
-	}, func(ctx context.Context, d *doors) error {
+	}, func(ctx context.Context, d *frontEnds) error {
 		return post(ctx, newConnections, "http://"+d.admin+"/livez", "")
 	}},
 	{"lists of a thousand queues", 50, listQueues, produceTo(topic, 100)},
 	{"costly patterns of transactions", 10, listTransactions, commit},
 	{"a costly filter", 1, fetchFiltered, produceTo(filtered, 16_000)},
-	{"costly expressions of consumers", 10, func(ctx context.Context, h *hostile, d *doors, member int) {
+	{"costly expressions of consumers", 10, func(ctx context.Context, h *hostile, d *frontEnds, member int) {
 		req := kmsg.NewPtrConsumerGroupHeartbeatRequest()
 		req.Version, req.Group, req.MemberID, req.RebalanceTimeoutMillis = 1, hostileID, fmt.Sprint(member), 1000
 		req.SubscribedTopicRegex, req.Topics = new(fmt.Sprint(costlyPattern, member)), []kmsg.ConsumerGroupHeartbeatRequestTopic{}
@@ -91,7 +91,7 @@ func sendZeros(c net.Conn, beginning []byte, zeros int) {
 
 // uploadAgain sends most of a large request to the SQS port. When the node closes the connection, it
 // begins again.
-func uploadAgain(ctx context.Context, h *hostile, d *doors, _ int) {
+func uploadAgain(ctx context.Context, h *hostile, d *frontEnds, _ int) {
 	for ctx.Err() == nil {
 		c := h.connect(ctx, d.sqs)
 		if c == nil {
@@ -104,9 +104,9 @@ func uploadAgain(ctx context.Context, h *hostile, d *doors, _ int) {
 }
 
 // flood sends a request again and again, and reads nothing.
-func flood(req kmsg.Request) func(context.Context, *hostile, *doors, int) {
+func flood(req kmsg.Request) func(context.Context, *hostile, *frontEnds, int) {
 	many := bytes.Repeat(frame(req), 1000)
-	return func(ctx context.Context, h *hostile, d *doors, _ int) {
+	return func(ctx context.Context, h *hostile, d *frontEnds, _ int) {
 		c, ok := h.connect(ctx, d.kafka).(*net.TCPConn)
 		if !ok {
 			return
@@ -136,7 +136,7 @@ func peerFrame(size uint32) []byte {
 	return header(append(header(nil, hello, uint32(len(body))), body...), call, size)
 }
 
-func listQueues(ctx context.Context, h *hostile, d *doors, _ int) {
+func listQueues(ctx context.Context, h *hostile, d *frontEnds, _ int) {
 	client := &http.Client{Transport: &http.Transport{}}
 	defer client.CloseIdleConnections()
 	for ctx.Err() == nil {
@@ -148,7 +148,7 @@ func listQueues(ctx context.Context, h *hostile, d *doors, _ int) {
 }
 
 // listTransactions adds a long transactional id, and lists the transactions by a costly pattern.
-func listTransactions(ctx context.Context, h *hostile, d *doors, member int) {
+func listTransactions(ctx context.Context, h *hostile, d *frontEnds, member int) {
 	add := kmsg.NewPtrInitProducerIDRequest()
 	add.Version, add.TransactionTimeoutMillis = 4, 60_000
 	add.TransactionalID = new(fmt.Sprint(strings.Repeat("t", 200), member))
@@ -158,7 +158,7 @@ func listTransactions(ctx context.Context, h *hostile, d *doors, member int) {
 }
 
 // fetchFiltered is a worker of a group with 120 patterns. It is ready when it has received a record.
-func fetchFiltered(ctx context.Context, h *hostile, d *doors, _ int) {
+func fetchFiltered(ctx context.Context, h *hostile, d *frontEnds, _ int) {
 	h.arriving.Add(1)
 	var patterns []string
 	for _, end := range []string{"b", "b.#"} {
@@ -196,14 +196,14 @@ func fetchFiltered(ctx context.Context, h *hostile, d *doors, _ int) {
 }
 
 // produceTo returns a probe that produces a record with a header of size bytes.
-func produceTo(name string, size int) func(context.Context, *doors) error {
+func produceTo(name string, size int) func(context.Context, *frontEnds) error {
 	header := []kgo.RecordHeader{{Key: "h", Value: bytes.Repeat([]byte("a."), size/2)}}
-	return func(ctx context.Context, d *doors) error {
+	return func(ctx context.Context, d *frontEnds) error {
 		return d.client.ProduceSync(ctx, &kgo.Record{Topic: name, Headers: header}).FirstErr()
 	}
 }
 
-func commit(ctx context.Context, d *doors) error {
+func commit(ctx context.Context, d *frontEnds) error {
 	req := kmsg.NewPtrOffsetCommitRequest()
 	req.Group, req.Generation = otherID, -1
 	req.Topics = []kmsg.OffsetCommitRequestTopic{
@@ -219,12 +219,12 @@ func commit(ctx context.Context, d *doors) error {
 // newConnections opens a connection for each request.
 var newConnections = &http.Client{Transport: &http.Transport{DisableKeepAlives: true}, Timeout: 10 * time.Second}
 
-func sendBySQS(ctx context.Context, d *doors) error {
+func sendBySQS(ctx context.Context, d *frontEnds) error {
 	return post(ctx, newConnections, "http://"+d.sqs+"/"+topic, "Action=SendMessage&MessageBody="+strings.Repeat("x", 500_000))
 }
 
 // sendSlowlyBySQS pauses in the middle of a message, as a client on a slow line does.
-func sendSlowlyBySQS(ctx context.Context, d *doors) error {
+func sendSlowlyBySQS(ctx context.Context, d *frontEnds) error {
 	form := io.MultiReader(strings.NewReader("Action=SendMessage&MessageBody="+strings.Repeat("x", 100_000)),
 		pause(300*time.Millisecond), strings.NewReader("x"))
 	return postFrom(ctx, newConnections, "http://"+d.sqs+"/"+topic, form)

@@ -33,8 +33,8 @@ const (
 	noticeable = 20 * time.Millisecond
 )
 
-// doors are the ports of a node, and a client that behaves.
-type doors struct {
+// frontEnds are the ports of a node, and a client that behaves.
+type frontEnds struct {
 	kafka, peer, sqs, admin string
 	client                  *kgo.Client
 	topicID                 [16]byte
@@ -48,7 +48,7 @@ func TestHurtCrowds(t *testing.T) {
 	ports, err := harness.FreePorts(3)
 	f.Must(err)
 	address := func(i int) string { return fmt.Sprintf("127.0.0.1:%d", ports[i]) }
-	d := &doors{peer: address(0), sqs: address(1), admin: address(2)}
+	d := &frontEnds{peer: address(0), sqs: address(1), admin: address(2)}
 	f.Use("", harness.Options{Nodes: 1, Command: func(n *harness.Node) []string {
 		return []string{
 			"prlimit", "--as=" + addressSpace, binary, "server", "--data-dir", n.DataDir, "--listen", n.Address, "--peer-listen", d.peer,
@@ -91,12 +91,12 @@ func TestHurtCrowds(t *testing.T) {
 type crowd struct {
 	name    string
 	members int
-	press   func(ctx context.Context, h *hostile, d *doors, member int) // returns when ctx ends
-	probe   func(ctx context.Context, d *doors) error
+	press   func(ctx context.Context, h *hostile, d *frontEnds, member int) // returns when ctx ends
+	probe   func(ctx context.Context, d *frontEnds) error
 }
 
 // measure returns the median latency of the probe without the crowd, and with it.
-func (c *crowd) measure(t *testing.T, d *doors) (quiet, pressed time.Duration, err error) {
+func (c *crowd) measure(t *testing.T, d *frontEnds) (quiet, pressed time.Duration, err error) {
 	t.Helper()
 	if quiet, err = c.median(t, d, rampTime); err != nil {
 		return 0, 0, err
@@ -117,9 +117,9 @@ func (c *crowd) measure(t *testing.T, d *doors) (quiet, pressed time.Duration, e
 	return quiet, pressed, err
 }
 
-func (c *crowd) median(t *testing.T, d *doors, span time.Duration) (time.Duration, error) {
+func (c *crowd) median(t *testing.T, d *frontEnds, span time.Duration) (time.Duration, error) {
 	t.Helper()
-	ctx, cancel := context.WithTimeout(t.Context(), patience)
+	ctx, cancel := context.WithTimeout(t.Context(), waitTimeout)
 	defer cancel()
 	var all []time.Duration
 	for end := time.Now().Add(span); time.Now().Before(end) || len(all) < leastProbes; time.Sleep(5 * time.Millisecond) {

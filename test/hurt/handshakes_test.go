@@ -77,7 +77,7 @@ func TestHurtHandshakes(t *testing.T) {
 		}
 	}})
 	user := scram.Auth{User: "worker", Pass: "a password"}
-	_, err = f.Admin.AlterUserSCRAMs(f.Within(patience), nil, []kadm.UpsertSCRAM{
+	_, err = f.Admin.AlterUserSCRAMs(f.Within(waitTimeout), nil, []kadm.UpsertSCRAM{
 		{User: user.User, Mechanism: kadm.ScramSha256, Iterations: 4096, Password: user.Pass},
 	})
 	f.Must(err)
@@ -122,7 +122,7 @@ func (l *latencies) measure(f *fixture.Fixture, b *bystander, address string, op
 			begin := time.Now()
 			client, err := kgo.NewClient(append(options, kgo.SeedBrokers(address))...)
 			f.Must(err)
-			err = client.Ping(f.Within(patience))
+			err = client.Ping(f.Within(waitTimeout))
 			client.Close()
 			if err != nil {
 				f.Fatalf("a new client: %v", err)
@@ -169,7 +169,7 @@ func newSilent(t *testing.T, address string, config *tls.Config) *silent {
 			}
 		})
 	}
-	for deadline := time.Now().Add(patience); s.open.Load() < unfinished*9/10; time.Sleep(10 * time.Millisecond) {
+	for deadline := time.Now().Add(waitTimeout); s.open.Load() < unfinished*9/10; time.Sleep(10 * time.Millisecond) {
 		if time.Now().After(deadline) {
 			cancel()
 			t.Fatalf("only %d of %d connections are open", s.open.Load(), unfinished)
@@ -182,7 +182,7 @@ func newSilent(t *testing.T, address string, config *tls.Config) *silent {
 func (s *silent) connect(ctx context.Context, i int, address string, config *tls.Config) {
 	stage := stages[i%len(stages)]
 	from := &net.TCPAddr{IP: net.IPv4(127, 0, 0, byte(2+i%3))} // one address may have half of all
-	d := net.Dialer{Timeout: patience, LocalAddr: from}
+	d := net.Dialer{Timeout: waitTimeout, LocalAddr: from}
 	c, err := d.DialContext(ctx, "tcp", address)
 	if err != nil {
 		return

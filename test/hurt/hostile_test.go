@@ -17,8 +17,8 @@ import (
 	"github.com/twmb/franz-go/pkg/kmsg"
 )
 
-// patience is how long the node may take to answer or refuse a request.
-const patience = 30 * time.Second
+// waitTimeout is how long the node may take to answer or refuse a request.
+const waitTimeout = 30 * time.Second
 
 // hostile sends the harmful requests, from an IP address of its own.
 type hostile struct {
@@ -40,12 +40,12 @@ func (h *hostile) outcomes() string {
 }
 
 func (h *hostile) dial() (net.Conn, error) {
-	d := net.Dialer{Timeout: patience, LocalAddr: &net.TCPAddr{IP: net.IPv4(127, 0, 0, 2+h.host)}}
+	d := net.Dialer{Timeout: waitTimeout, LocalAddr: &net.TCPAddr{IP: net.IPv4(127, 0, 0, 2+h.host)}}
 	c, err := d.Dial("tcp", h.address)
 	if err != nil {
 		return nil, fmt.Errorf("connect: %w", err)
 	}
-	return c, c.SetDeadline(time.Now().Add(patience))
+	return c, c.SetDeadline(time.Now().Add(waitTimeout))
 }
 
 func frame(req kmsg.Request) []byte {
@@ -62,7 +62,7 @@ func (h *hostile) send(n int, frame []byte) {
 			defer h.mu.Unlock()
 			switch {
 			case errors.Is(err, os.ErrDeadlineExceeded):
-				h.Errorf("neither answered nor refused in %v", patience)
+				h.Errorf("neither answered nor refused in %v", waitTimeout)
 			case err != nil:
 				h.refused++
 			default:

@@ -238,9 +238,9 @@ func addKeys(u *user) adder {
 	}})
 	return func(n int) error {
 		u.must(u.produce(name, u.batch(nil, numbered(5000, strconv.Itoa(n)+"-%d")...)))
-		ctx, cancel := context.WithTimeout(u.t.Context(), patience)
+		ctx, cancel := context.WithTimeout(u.t.Context(), waitTimeout)
 		defer cancel()
-		got, err := queues.Receive(ctx, name, queue.ReceiveOptions{Max: 1, Wait: patience / 2})
+		got, err := queues.Receive(ctx, name, queue.ReceiveOptions{Max: 1, Wait: waitTimeout / 2})
 		switch {
 		case err != nil || len(got) == 0:
 			u.t.Fatalf("no message: %v", err)
@@ -259,7 +259,7 @@ func addWorkerErrors(u *user) adder {
 	return func(n int) error {
 		count := min(10<<n, 5000)
 		u.must(u.produce(name, u.batch(nil, numbered(count, "%d")...)))
-		got, err := queues.Receive(u.t.Context(), name, queue.ReceiveOptions{Max: count, Wait: patience / 2})
+		got, err := queues.Receive(u.t.Context(), name, queue.ReceiveOptions{Max: count, Wait: waitTimeout / 2})
 		u.must(err)
 		var receipts []queue.Receipt
 		for _, m := range got {

@@ -69,13 +69,13 @@ func TestHurtController(t *testing.T) {
 	s := newTeams(t)
 	a, b := s.login(t, "a"), s.login(t, "b")
 	keys := numbered(7000, "share.key.rate.for.%01024d")
-	exceptions := numbered(len(keys), "share.key.rate.for.%01024d=5/1s")
+	overrides := numbered(len(keys), "share.key.rate.for.%01024d=5/1s")
 	const rounds = 5 // 75 MB of entries
 	for range rounds {
-		a.must(a.configure("a-0", exceptions...))
+		a.must(a.configure("a-0", overrides...))
 		a.must(a.configure("a-0", keys...))
 	}
-	s.Eventually("a snapshot replaces the log of the metadata", patience, func(context.Context) error {
+	s.Eventually("a snapshot replaces the log of the metadata", waitTimeout, func(context.Context) error {
 		if found, _ := filepath.Glob(filepath.Join(s.node.DataDir, "*", "snapshots", "*")); len(found) == 0 {
 			return os.ErrNotExist
 		}
@@ -83,12 +83,12 @@ func TestHurtController(t *testing.T) {
 	})
 	var refusal error
 	for i := 0; refusal == nil && i < 10; i++ {
-		refusal = a.configure(a.own(i), exceptions...)
+		refusal = a.configure(a.own(i), overrides...)
 	}
 	if !strings.Contains(fmt.Sprint(refusal), bounds.Exceptions.String()) {
 		t.Errorf("exceptions for ten groups: %v", refusal)
 	}
-	b.must(b.configure("b-0", exceptions[:100]...))
+	b.must(b.configure("b-0", overrides[:100]...))
 
 	_, err := a.create("a-jobs", 1, "cleanup.policy=ack")
 	a.must(err)

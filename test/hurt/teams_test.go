@@ -51,11 +51,11 @@ func newTeams(t *testing.T, flags ...string) *teams {
 	}})
 	s.node = f.Cluster.Nodes[0]
 	for _, name := range []string{"a", "b"} {
-		_, err = f.Admin.AlterUserSCRAMs(f.Within(patience), nil, []kadm.UpsertSCRAM{
+		_, err = f.Admin.AlterUserSCRAMs(f.Within(waitTimeout), nil, []kadm.UpsertSCRAM{
 			{User: name, Mechanism: kadm.ScramSha256, Iterations: 4096, Password: password},
 		})
 		f.Must(err)
-		_, err = f.Admin.CreateACLs(f.Within(patience), kadm.NewACLs().Allow("User:"+name).AllowHosts("*").
+		_, err = f.Admin.CreateACLs(f.Within(waitTimeout), kadm.NewACLs().Allow("User:"+name).AllowHosts("*").
 			Topics(name+"-", "common").Groups(name+"-").TransactionalIDs(name+"-").
 			ResourcePatternType(kadm.ACLPatternPrefixed).Operations(kadm.OpAll))
 		f.Must(err)
@@ -77,7 +77,7 @@ func (s *teams) login(t *testing.T, name string) *user {
 	if name == "" {
 		address = s.node.Address
 	}
-	conn, err := net.DialTimeout("tcp", address, patience)
+	conn, err := net.DialTimeout("tcp", address, waitTimeout)
 	if err != nil {
 		t.Fatal(err)
 	}
@@ -105,7 +105,7 @@ func (u *user) ask(req kmsg.Request) kmsg.Response {
 }
 
 func (u *user) try(req kmsg.Request) (kmsg.Response, error) {
-	_ = u.conn.SetDeadline(time.Now().Add(patience))
+	_ = u.conn.SetDeadline(time.Now().Add(waitTimeout))
 	if _, err := u.conn.Write(frame(req)); err != nil {
 		return nil, fmt.Errorf("send: %w", err)
 	}

@@ -41,8 +41,8 @@ type Producer struct {
 }
 
 const (
-	tick    = 5 * time.Millisecond // how often each producer writes
-	maxErrs = 5
+	interval = 5 * time.Millisecond // how often each producer writes
+	maxErrs  = 5
 )
 
 // Start starts the producers. They retry without limit and with short pauses, so that the measured
@@ -79,7 +79,7 @@ func Start(ctx context.Context, config Config) (*Load, error) {
 
 // AtRate calls write at this rate per second until ctx ends.
 func AtRate(ctx context.Context, rate float64, write func()) {
-	ticker := time.NewTicker(tick)
+	ticker := time.NewTicker(interval)
 	defer ticker.Stop()
 	for start, sent := time.Now(), 0; ; {
 		select {

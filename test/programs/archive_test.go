@@ -61,7 +61,7 @@ func TestArchive(t *testing.T) {
 	}
 	app := s.wordCount(0, "classic")
 	s.awaitCounts(h.words)
-	s.Must(exit143(app.Stop(patience)))
+	s.Must(exit143(app.Stop(waitTimeout)))
 	s.Logf("Kafka Streams has counted %d words exactly", s.checkCounts(h.words))
 	s.shareFromStart(h)
 
@@ -99,9 +99,9 @@ func (s *suite) writeHistory() *history {
 	s.Must(long.BeginTransaction())
 	for leader := range historyLeaders {
 		if leader > 0 {
-			topics, err := s.Admin.ListTopics(s.Within(patience), wordsInput)
+			topics, err := s.Admin.ListTopics(s.Within(waitTimeout), wordsInput)
 			s.Must(err)
-			s.Must(s.Cluster.Restart(s.Within(patience), s.Cluster.Node(topics[wordsInput].Partitions[0].Leader), time.Second))
+			s.Must(s.Cluster.Restart(s.Within(waitTimeout), s.Cluster.Node(topics[wordsInput].Partitions[0].Leader), time.Second))
 		}
 		s.writeRun(h, long, false)
 		for _, codec := range codecs {
@@ -110,11 +110,11 @@ func (s *suite) writeHistory() *history {
 			for _, commit := range []bool{false, true} {
 				s.Must(cl.BeginTransaction())
 				s.writeRun(h, cl, commit)
-				s.Must(cl.EndTransaction(s.Within(patience), kgo.TransactionEndTry(commit)))
+				s.Must(cl.EndTransaction(s.Within(waitTimeout), kgo.TransactionEndTry(commit)))
 			}
 		}
 	}
-	s.Must(long.EndTransaction(s.Within(patience), kgo.TryAbort))
+	s.Must(long.EndTransaction(s.Within(waitTimeout), kgo.TryAbort))
 	s.writeRun(h, s.Client, true)
 	epochs := map[int32]bool{}
 	s.readCommitted(wordsInput, func(r *kgo.Record) { epochs[r.LeaderEpoch] = true })
@@ -141,7 +141,7 @@ func (s *suite) writeRun(h *history, cl *kgo.Client, committed bool) {
 			h.words[words[1]]++
 		}
 	}
-	s.Must(cl.ProduceSync(s.Within(patience), records...).FirstErr())
+	s.Must(cl.ProduceSync(s.Within(waitTimeout), records...).FirstErr())
 	h.runs = append(h.runs, records[0])
 }
 
@@ -173,7 +173,7 @@ func (s *suite) checksums(h *history) map[string]string {
 		"kcat, committed":   {kcat("read_committed", "0"), h.committed},
 		"kcat, by time":     {kcat("read_uncommitted", fmt.Sprint("s@", h.runs[middle].Timestamp.UnixMilli())), h.records - middle*runRecords},
 	} {
-		cmd := exec.CommandContext(s.Within(patience), reader.argv[0], reader.argv[1:]...)
+		cmd := exec.CommandContext(s.Within(waitTimeout), reader.argv[0], reader.argv[1:]...)
 		var stderr bytes.Buffer
 		cmd.Stderr = &stderr
 		out, err := cmd.Output()
@@ -195,7 +195,7 @@ func (s *suite) shareFromStart(h *history) {
 	s.readCommitted(wordsInput, func(r *kgo.Record) { want = append(want, fmt.Sprintf("Offset:%d\t%s", r.Offset, r.Value)) })
 	argv := s.java("256m", consoleTools["kafka-console-share-consumer"], strings.Fields(s.expand(
 		"B --topic lines --group crew --timeout-ms 60000 --formatter-property print.offset=true --max-messages "+fmt.Sprint(h.committed)))...)
-	out, err := exec.CommandContext(s.Within(patience), argv[0], argv[1:]...).Output()
+	out, err := exec.CommandContext(s.Within(waitTimeout), argv[0], argv[1:]...).Output()
 	got := strings.Split(strings.TrimSpace(string(out)), "\n")
 	slices.Sort(got)
 	if slices.Sort(want); err != nil || !slices.Equal(got, want) {

@@ -33,7 +33,7 @@ func TestConnect(t *testing.T) {
 	s.useConnect()
 	workers := []worker{s.connectWorker(0), s.connectWorker(1)}
 	for _, w := range workers {
-		s.Eventually("Connect's REST interface", patience, func(ctx context.Context) error {
+		s.Eventually("Connect's REST interface", waitTimeout, func(ctx context.Context) error {
 			return w.call(ctx, http.MethodGet, "/connectors", nil, nil)
 		})
 	}
@@ -51,7 +51,7 @@ func TestConnect(t *testing.T) {
 		}
 	}
 	more(1000)
-	s.Eventually("create the connectors", patience, func(ctx context.Context) error {
+	s.Eventually("create the connectors", waitTimeout, func(ctx context.Context) error {
 		for name, config := range map[string]map[string]string{
 			"source": {"connector.class": "FileStreamSource", "tasks.max": "1", "file": from, "topic": "lines", "exactly.once.support": "required"},
 			"sink":   {"connector.class": "FileStreamSink", "tasks.max": "1", "file": to, "topics": "lines"},
@@ -69,7 +69,7 @@ func TestConnect(t *testing.T) {
 			WorkerID string `json:"worker_id"`
 		}
 	}
-	s.Must(workers[0].call(s.Within(patience), http.MethodGet, "/connectors/sink/status", nil, &status))
+	s.Must(workers[0].call(s.Within(waitTimeout), http.MethodGet, "/connectors/sink/status", nil, &status))
 	if len(status.Tasks) != 1 || status.Tasks[0].State != "RUNNING" {
 		t.Fatalf("the sink's status: %+v", status)
 	}
@@ -77,10 +77,10 @@ func TestConnect(t *testing.T) {
 	if strings.Contains(workers[1].url, status.Tasks[0].WorkerID) {
 		busy = 1
 	}
-	s.Must(exit143(workers[busy].Stop(patience)))
+	s.Must(exit143(workers[busy].Stop(waitTimeout)))
 	more(1000)
 	s.awaitFile(to, want)
-	s.Must(workers[1-busy].call(s.Within(patience), http.MethodDelete, "/connectors/source", nil, nil))
+	s.Must(workers[1-busy].call(s.Within(waitTimeout), http.MethodDelete, "/connectors/source", nil, nil))
 	t.Logf("%d lines copied, through a rebalance, each once and in order", len(want))
 }
 

@@ -83,7 +83,7 @@ func (s *suite) archiveClasses() {
 	argv := s.java("256m", consoleTools["kafka-topics"], "--bootstrap-server", s.bootstrap, "--list")
 	argv[slices.Index(argv, s.classpath)] = s.jars() // an archive has only jars
 	argv = slices.Insert(argv, 1, "-XX:ArchiveClassesAtExit="+archive)
-	if out, err := exec.CommandContext(s.Within(patience), argv[0], argv[1:]...).CombinedOutput(); err != nil {
+	if out, err := exec.CommandContext(s.Within(waitTimeout), argv[0], argv[1:]...).CombinedOutput(); err != nil {
 		s.Fatalf("archive the classes: %v\n%s", err, out)
 	}
 	s.archive = archive

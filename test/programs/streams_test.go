@@ -80,7 +80,7 @@ func (s *suite) countWords(protocol string) {
 		case <-time.After(*killEvery):
 		}
 		if len(s.Cluster.Nodes) > 1 {
-			s.Must(s.Cluster.Restart(s.Within(patience), s.Cluster.Nodes[kills%len(s.Cluster.Nodes)], time.Second))
+			s.Must(s.Cluster.Restart(s.Within(waitTimeout), s.Cluster.Nodes[kills%len(s.Cluster.Nodes)], time.Second))
 		}
 		if kills++; kills == 2 {
 			s.Must(apps[0].Kill())
@@ -89,7 +89,7 @@ func (s *suite) countWords(protocol string) {
 	}
 	s.awaitCounts(words)
 	for _, app := range apps {
-		if err := exit143(app.Stop(patience)); err != nil {
+		if err := exit143(app.Stop(waitTimeout)); err != nil {
 			s.Errorf("stop the application: %v", err)
 		}
 	}
@@ -175,5 +175,5 @@ func (s *suite) checkCounts(words map[string]int) (outputs int) {
 // readCommitted passes each committed record of a topic to take.
 func (s *suite) readCommitted(topic string, take func(*kgo.Record)) {
 	s.Helper()
-	s.Must(s.Read(s.Within(patience), topic, take, kgo.FetchIsolationLevel(kgo.ReadCommitted())))
+	s.Must(s.Read(s.Within(waitTimeout), topic, take, kgo.FetchIsolationLevel(kgo.ReadCommitted())))
 }

@@ -23,8 +23,8 @@ var (
 	keep    = flag.Bool("keep", false, "keep data and logs also on success")
 )
 
-// patience limits every wait. No test measures time with it.
-const patience = 2 * time.Minute
+// waitTimeout limits every wait. No test measures time with it.
+const waitTimeout = 2 * time.Minute
 
 // suite is a cluster, and a place for the files of a test.
 type suite struct {

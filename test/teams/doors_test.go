@@ -69,8 +69,8 @@ type tapped struct {
 
 func (c tapped) Read(b []byte) (int, error) { return io.TeeReader(c.Conn, c.to).Read(b) }
 
-// doors are team A's ways to the node. They ignore refusals, which most actions get.
-type doors struct {
+// frontEnds are team A's ways to the node. They ignore refusals, which most actions get.
+type frontEnds struct {
 	pair      *pair
 	seen      transcript
 	kafka     *kgo.Client
@@ -80,8 +80,8 @@ type doors struct {
 	configDir string      // of the commands
 }
 
-func newDoors(p *pair) *doors {
-	d := &doors{pair: p, configDir: p.t.TempDir()}
+func newFrontEnds(p *pair) *frontEnds {
+	d := &frontEnds{pair: p, configDir: p.t.TempDir()}
 	d.kafka = dial(p.t, p.node.kafka, login(p.a), kgo.Dialer(func(ctx context.Context, network, address string) (net.Conn, error) {
 		conn, err := new(net.Dialer).DialContext(ctx, network, address)
 		return tapped{conn, &d.seen}, err
@@ -110,10 +110,12 @@ func newDoors(p *pair) *doors {
 }
 
 // request sends a Kafka request.
-func (d *doors) request(req kmsg.Request) { _, _ = d.kafka.SeedBrokers()[0].Request(d.pair.ctx, req) }
+func (d *frontEnds) request(req kmsg.Request) {
+	_, _ = d.kafka.SeedBrokers()[0].Request(d.pair.ctx, req)
+}
 
 // command runs a command of balsa.
-func (d *doors) command(args ...string) {
+func (d *frontEnds) command(args ...string) {
 	cmd := exec.CommandContext(d.pair.ctx, d.pair.node.binary, append(args, "--brokers", d.pair.node.kafka)...)
 	cmd.Env = []string{"BALSA_USER=" + d.pair.a, "BALSA_PASSWORD=" + password, "XDG_CONFIG_HOME=" + d.configDir}
 	out, _ := cmd.CombinedOutput()
@@ -124,7 +126,7 @@ func (d *doors) command(args ...string) {
 }
 
 // console gets a page of the admin port, or posts a form to it.
-func (d *doors) console(path string, form url.Values) string {
+func (d *frontEnds) console(path string, form url.Values) string {
 	method := http.MethodGet
 	if form != nil {
 		method = http.MethodPost
@@ -141,7 +143,7 @@ func (d *doors) console(path string, form url.Values) string {
 type fields = map[string]any
 
 // sqs sends a request of SQS, signed with Signature Version 4.
-func (d *doors) sqs(action string, request fields) string {
+func (d *frontEnds) sqs(action string, request fields) string {
 	body := []byte("{}")
 	if request != nil {
 		var err error
@@ -167,7 +169,7 @@ func (d *doors) sqs(action string, request fields) string {
 	return d.do(r)
 }
 
-func (d *doors) do(r *http.Request) string {
+func (d *frontEnds) do(r *http.Request) string {
 	resp, err := d.http.Do(r)
 	must(d.pair.t, err)
 	defer resp.Body.Close()

@@ -43,7 +43,7 @@ type pair struct {
 	admin  *kadm.Client
 	queues *queue.Queues
 	teamB  *queue.Queues
-	teamA  *doors
+	teamA  *frontEnds
 	before map[string]string // what describeB returned at the start
 	sent   int               // secrets in each of B's topics
 	worked int               // secrets that B has received from its queue pay
@@ -62,7 +62,7 @@ const (
 
 func newPair(t *testing.T, n *node, number int, r rights, random *rand.Rand) *pair {
 	t.Helper()
-	ctx, cancel := context.WithTimeout(t.Context(), 3*patience)
+	ctx, cancel := context.WithTimeout(t.Context(), 3*waitTimeout)
 	t.Cleanup(cancel)
 	p := &pair{
 		t: t, ctx: ctx, node: n, random: random, a: fmt.Sprintf("a%d-", number), b: fmt.Sprintf("b%d-", number),
@@ -82,7 +82,7 @@ func newPair(t *testing.T, n *node, number int, r rights, random *rand.Rand) *pa
 	if p.allGroups {
 		p.allow(kadm.NewACLs().Groups(p.b).Allow("User:" + p.a).Operations(kmsg.ACLOperationAll))
 	}
-	p.teamB, p.teamA = queue.New(dial(t, n.kafka, login(p.b))), newDoors(p)
+	p.teamB, p.teamA = queue.New(dial(t, n.kafka, login(p.b))), newFrontEnds(p)
 	p.createTopics()
 	p.before = p.describeB()
 	return p
@@ -154,7 +154,7 @@ func (p *pair) administer() {
 // eventually repeats an attempt until it succeeds.
 func (p *pair) eventually(attempt func() error) {
 	p.t.Helper()
-	for deadline := time.Now().Add(patience); ; time.Sleep(100 * time.Millisecond) {
+	for deadline := time.Now().Add(waitTimeout); ; time.Sleep(100 * time.Millisecond) {
 		err := attempt()
 		if err == nil {
 			return

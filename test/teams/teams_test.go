@@ -18,8 +18,8 @@ import (
 
 var seed = flag.Uint64("seed", 1, "of the order and the targets of team A's actions")
 
-// patience limits every wait. No test measures time with it.
-const patience = 2 * time.Minute
+// waitTimeout limits every wait. No test measures time with it.
+const waitTimeout = 2 * time.Minute
 
 // The operations that an ACL can allow on a topic.
 const (

@@ -55,9 +55,9 @@ func (w *Writer) auditFrom(now time.Time) int64 {
 // store: the present hour, all unchecked hours, and one older hour in turn.
 type auditor struct {
 	*Writer
-	hours map[string]*auditedHour
-	from  int64  // older objects are left out
-	turn  string // the hour that had the last turn
+	hours  map[string]*auditedHour
+	from   int64  // older objects are left out
+	cursor string // the hour that had the last turn
 }
 
 // auditedHour is the auditor's knowledge of one hour.
@@ -162,12 +162,12 @@ func (a *auditor) dueHours(now time.Time) []string {
 		}
 	}
 	if slices.Sort(older); len(older) > 0 {
-		next, found := slices.BinarySearch(older, a.turn)
+		next, found := slices.BinarySearch(older, a.cursor)
 		if found {
 			next++
 		}
-		a.turn = older[next%len(older)]
-		due = append(due, a.turn)
+		a.cursor = older[next%len(older)]
+		due = append(due, a.cursor)
 	}
 	slices.Sort(due)
 	return slices.Compact(due)

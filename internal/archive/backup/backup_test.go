@@ -285,7 +285,7 @@ func TestABrokenReadGoesOn(t *testing.T) {
 		next, faults = faults[0], faults[1:]
 		return next
 	})
-	body, _, err := patient{s}.Get(t.Context(), "a", 100, 9000)
+	body, _, err := retrying{s}.Get(t.Context(), "a", 100, 9000)
 	if err != nil {
 		t.Fatal(err)
 	}

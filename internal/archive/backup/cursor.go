@@ -11,7 +11,7 @@ import (
 	"balsa/log/batch"
 )
 
-// Sink takes the entries of one group, without holes and repetitions. The methods of a Sink are
+// Sink takes the entries of one group, without holes and duplicates. The methods of a Sink are
 // never called concurrently.
 type Sink interface {
 	// Begin empties the log. It is called first, with the index and the offset of the first entry,
@@ -158,7 +158,7 @@ func (c *cursor) epochAt(i log.Index) log.Epoch {
 }
 
 // truncate removes the entries from an index on. All entries of the present chunk before it were
-// repetitions, so none waits in c.out.
+// duplicates, so none waits in c.out.
 func (c *cursor) truncate(from log.Index, base log.Offset) error {
 	c.epochs = c.epochs[:sort.Search(len(c.epochs), func(k int) bool { return c.epochs[k].Index >= from })]
 	c.end, c.beyond = End{Index: from - 1, Epoch: c.epochAt(from - 1), Next: base}, 0

@@ -10,18 +10,18 @@ import (
 	"balsa/internal/timers"
 )
 
-// patient is a store that repeats failed reads, and continues broken ones. A restore makes many
+// retrying is a store that repeats failed reads, and continues broken ones. A restore makes many
 // thousands of requests, and must not end because one of them fails.
-type patient struct{ store.Store }
+type retrying struct{ store.Store }
 
 // Patient returns a store that repeats failed reads as a Reader does.
-func Patient(s store.Store) store.Store { return patient{s} }
+func Patient(s store.Store) store.Store { return retrying{s} }
 
 // PatientOpened is Patient for both views of a store. Work of many reads needs it: under Retry all
 // of them would have to succeed in a row.
 func PatientOpened(s *store.Opened) *store.Opened {
 	repeating := *s
-	repeating.Store, repeating.Plain = patient{s.Store}, patient{s.Plain}
+	repeating.Store, repeating.Plain = retrying{s.Store}, retrying{s.Plain}
 	return &repeating
 }
 
@@ -56,7 +56,7 @@ func isFinal(err error) bool {
 	return exhausted || store.IsLoss(err) || errors.Is(err, store.ErrSettings)
 }
 
-func (p patient) List(ctx context.Context, folder string) (names []string, err error) {
+func (p retrying) List(ctx context.Context, folder string) (names []string, err error) {
 	err = Retry(ctx, func() error {
 		names, err = p.Store.List(ctx, folder)
 		return err
@@ -64,7 +64,7 @@ func (p patient) List(ctx context.Context, folder string) (names []string, err e
 	return names, err
 }
 
-func (p patient) Get(ctx context.Context, name string, from, length int64) (io.ReadCloser, int64, error) {
+func (p retrying) Get(ctx context.Context, name string, from, length int64) (io.ReadCloser, int64, error) {
 	var size int64
 	b := &resumingBody{pos: from}
 	b.open = func() error {

@@ -50,11 +50,11 @@ func NewReader(ctx context.Context, s *store.Opened, at int64) (*Reader, error) 
 	if err != nil {
 		return nil, err
 	}
-	timelines, err := listTimelines(ctx, patient{s}, TimelineOf(found.claim))
+	timelines, err := listTimelines(ctx, retrying{s}, TimelineOf(found.claim))
 	if err != nil {
 		return nil, err
 	}
-	r, err := newReader(ctx, patient{s}, timelineAt(timelines, at))
+	r, err := newReader(ctx, retrying{s}, timelineAt(timelines, at))
 	r.timelines, r.heads, r.missing = timelines, headsIn(found.leases, r.timeline), found.missing
 	r.isOn = lease.BackupIsOn(found.leases)
 	return r, err

@@ -60,7 +60,7 @@ func (r Retention) ExpiryInterval() time.Duration { return r.snapshotAge() }
 // round and not from the clock, and keeps the snapshots of that time however old they are. So the
 // last backup of a partition is never deleted, even if it got no newer one for long.
 func (r Retention) Expire(ctx context.Context, s store.Store, present Timeline) error {
-	reader, err := newReader(ctx, patient{s}, present)
+	reader, err := newReader(ctx, retrying{s}, present)
 	if err != nil {
 		return err
 	}

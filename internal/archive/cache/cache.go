@@ -38,8 +38,8 @@ const (
 	tableMemory = 16 << 20
 	// failurePause is how long readers get the error of a load, before it is tried again.
 	failurePause = time.Second
-	// unreadPatience is how long a loaded item is kept for the reader that has asked for it.
-	unreadPatience = 5 * time.Second
+	// unreadTimeout is how long a loaded item is kept for the reader that has asked for it.
+	unreadTimeout = 5 * time.Second
 	// busyPause is when a reader tries again that found no room.
 	busyPause = 50 * time.Millisecond
 )
@@ -57,13 +57,13 @@ type Cache struct {
 	fitting sync.Mutex    // serialises Fit, so that no call returns while another still removes files
 
 	mu     sync.Mutex // guards the fields below and all items; never held during I/O
-	tables shelf
-	chunks shelf
+	tables lru
+	chunks lru
 	// inMemory is set while the disk has no room for chunks.
 	inMemory bool
 	refused  time.Time // when the disk last had no space for a file
-	// turnedAway has the partitions whose readers found no room; nil while no timer runs for them.
-	turnedAway map[catalog.Folder]func()
+	// waitingForRoom has the partitions whose readers found no room; nil while no timer runs for them.
+	waitingForRoom map[catalog.Folder]func()
 }
 
 // New returns an empty cache. Its files need not survive a restart, so none of them is fsynced.
@@ -73,7 +73,7 @@ func New(c Config) (*Cache, error) {
 	}
 	cache := &Cache{
 		config: c, slots: make(chan struct{}, loadConcurrency),
-		tables: shelf{limit: tableMemory, items: map[key]*item{}}, chunks: shelf{limit: c.Bytes, items: map[key]*item{}},
+		tables: lru{limit: tableMemory, items: map[key]*item{}}, chunks: lru{limit: c.Bytes, items: map[key]*item{}},
 	}
 	cache.life, cache.end = context.WithCancel(context.Background())
 	return cache, nil

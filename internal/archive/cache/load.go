@@ -12,7 +12,7 @@ import (
 
 // want describes an item, and how to load it if it is missing.
 type want struct {
-	shelf   *shelf
+	lru     *lru
 	subject string // for health.Board
 	// items has the wanted item, and then those that the same request can load.
 	items []item
@@ -24,9 +24,9 @@ type want struct {
 // ErrLoading and those of the last load. The caller holds c.mu.
 func (c *Cache) get(w *want, notify func()) (*item, error) {
 	now := time.Now()
-	it := w.shelf.items[w.items[0].key]
+	it := w.lru.items[w.items[0].key]
 	if it != nil && it.err != nil && now.Sub(it.loaded) >= failurePause {
-		w.shelf.drop(it)
+		w.lru.drop(it)
 		it = nil
 	}
 	if it == nil {
@@ -50,22 +50,22 @@ func (c *Cache) tellLater(partition catalog.Folder, notify func()) {
 	if notify == nil {
 		return
 	}
-	if c.turnedAway == nil {
-		c.turnedAway = map[catalog.Folder]func(){}
+	if c.waitingForRoom == nil {
+		c.waitingForRoom = map[catalog.Folder]func(){}
 		time.AfterFunc(busyPause, func() {
 			c.mu.Lock()
-			all := c.turnedAway
-			c.turnedAway = nil
+			all := c.waitingForRoom
+			c.waitingForRoom = nil
 			c.mu.Unlock()
 			for _, notify := range all {
 				notify()
 			}
 		})
 	}
-	c.turnedAway[partition] = notify
+	c.waitingForRoom[partition] = notify
 }
 
-// start adds the items up to the first that the shelf has already or has no room for, and loads
+// start adds the items up to the first that the lru has already or has no room for, and loads
 // them. It returns the wanted item, or nil if there is no room for it. The caller holds c.mu.
 func (c *Cache) start(w *want, now time.Time) *item {
 	if c.life.Err() != nil {
@@ -73,8 +73,8 @@ func (c *Cache) start(w *want, now time.Time) *item {
 	}
 	var dropped []*chunkFile
 	n := 0
-	for n < len(w.items) && w.shelf.items[w.items[n].key] == nil {
-		files, ok := w.shelf.add(&w.items[n], now)
+	for n < len(w.items) && w.lru.items[w.items[n].key] == nil {
+		files, ok := w.lru.add(&w.items[n], now)
 		if dropped = append(dropped, files...); !ok {
 			break
 		}

@@ -134,7 +134,7 @@ func (c *Cache) wantTable(p *Partition, s *catalog.Segment, ahead int) *want {
 	const overhead, growth = 512, 8 // a table takes more bytes in memory than in the store
 	stored := c.stored(p, s)
 	return &want{
-		shelf: &c.tables, subject: p.Name,
+		lru: &c.tables, subject: p.Name,
 		items: []item{{key: key{folder: p.Folder, object: s.Object}, bytes: overhead + growth*int64(s.TableBytes), ahead: ahead}},
 		load: func(ctx context.Context, _ int, loaded func(content)) error {
 			table, err := stored.Table(ctx)
@@ -156,9 +156,9 @@ func (c *Cache) wantChunks(r *Request, at place, count, ahead int) *want {
 		items[i] = item{key: at.key(r.Folder), bytes: max(chunks[i].Size(), leastFile), ahead: ahead}
 		at.chunk++
 	}
-	inMemory := c.inMemory // decided now, because the shelf's present limit admits the chunks
+	inMemory := c.inMemory // decided now, because the lru's present limit admits the chunks
 	return &want{
-		shelf: &c.chunks, subject: r.Name, items: items,
+		lru: &c.chunks, subject: r.Name, items: items,
 		load: func(ctx context.Context, n int, loaded func(content)) error {
 			return c.download(ctx, stored, chunks[:n], inMemory, loaded)
 		},

@@ -36,9 +36,9 @@ type content struct {
 	file  *chunkFile
 }
 
-// shelf holds items up to a limit. To make room it drops used items, the least recently used
+// lru holds items up to a limit. To make room it drops used items, the least recently used
 // first. It drops unused items only if that is not enough.
-type shelf struct {
+type lru struct {
 	limit, bytes int64
 	unread       int64 // the bytes of items that no reader has got yet
 	items        map[key]*item
@@ -46,7 +46,7 @@ type shelf struct {
 	used, unused list.List
 }
 
-func (s *shelf) use(it *item) {
+func (s *lru) use(it *item) {
 	if it.read {
 		s.used.MoveToBack(it.place)
 		return
@@ -55,7 +55,7 @@ func (s *shelf) use(it *item) {
 	it.read, it.place, s.unread = true, s.used.PushBack(it), s.unread-it.bytes
 }
 
-func (s *shelf) drop(it *item) {
+func (s *lru) drop(it *item) {
 	s.use(it)
 	s.used.Remove(it.place)
 	delete(s.items, it.key)
@@ -67,7 +67,7 @@ const abandonedAfter = 30 * time.Second
 
 // abandon counts the items as read whose readers have not come. They would otherwise keep the room
 // that other readers need for loading ahead.
-func (s *shelf) abandon(now time.Time) {
+func (s *lru) abandon(now time.Time) {
 	for e := s.unused.Front(); e != nil; e = s.unused.Front() {
 		it, _ := e.Value.(*item)
 		if it.loaded.IsZero() || now.Sub(it.loaded) < abandonedAfter {
@@ -78,7 +78,7 @@ func (s *shelf) abandon(now time.Time) {
 }
 
 // add adds an item if it can make room. It also returns the files of the items that it has dropped.
-func (s *shelf) add(it *item, now time.Time) (dropped []*chunkFile, ok bool) {
+func (s *lru) add(it *item, now time.Time) (dropped []*chunkFile, ok bool) {
 	s.abandon(now)
 	dropped = s.shrink(s.limit-it.bytes, func(old *item) bool { return old.needed(now) })
 	if s.bytes > 0 && s.bytes+it.bytes > s.limit {
@@ -91,7 +91,7 @@ func (s *shelf) add(it *item, now time.Time) (dropped []*chunkFile, ok bool) {
 
 // shrink drops items until the rest has at most the given bytes, or must stay. It returns the files
 // of the dropped items.
-func (s *shelf) shrink(bytes int64, stays func(*item) bool) (dropped []*chunkFile) {
+func (s *lru) shrink(bytes int64, stays func(*item) bool) (dropped []*chunkFile) {
 	for _, order := range [...]*list.List{&s.used, &s.unused} {
 		for e := order.Front(); e != nil && s.bytes > bytes; {
 			old, _ := e.Value.(*item)
@@ -109,5 +109,5 @@ func (s *shelf) shrink(bytes int64, stays func(*item) bool) (dropped []*chunkFil
 // needed reports whether the item must stay. Many readers could otherwise drop each other's chunks
 // before any of them is read.
 func (it *item) needed(now time.Time) bool {
-	return it.loaded.IsZero() || it.readers > 0 || it.notify != nil && !it.read && it.err == nil && now.Sub(it.loaded) < unreadPatience
+	return it.loaded.IsZero() || it.readers > 0 || it.notify != nil && !it.read && it.err == nil && now.Sub(it.loaded) < unreadTimeout
 }

@@ -206,7 +206,7 @@ func (h *Holder) isVacant(l *Lease) bool {
 // askPeers reports whether the cluster is the archive's. A node with a lease proves that. Otherwise
 // the whole cluster has been down, and one copy among the nodes shows that all are: the images of
 // the others may be too young to tell. A node that inherits a lease needs the proof.
-func (h *Holder) askPeers(ctx context.Context, cluster Cluster, inherits, patient bool) (bool, error) {
+func (h *Holder) askPeers(ctx context.Context, cluster Cluster, inherits, waits bool) (bool, error) {
 	unchecked := false
 	for node, peer := range cluster.Peers(ctx) {
 		switch {
@@ -227,7 +227,7 @@ func (h *Holder) askPeers(ctx context.Context, cluster Cluster, inherits, patien
 	case inherits:
 		return false, errors.New("this node has a new disk, and waits until another node has its lease")
 	}
-	return !unchecked || !patient, nil
+	return !unchecked || !waits, nil
 }
 
 // take makes this process the holder. Of several that try it from the same lease, a token lets one

@@ -103,8 +103,8 @@ func (c Claim) Write(ctx context.Context, s *store.Opened) error {
 
 func (c Claim) content() []byte { return []byte(c.String() + "\n") }
 
-// settleTime is how long a rival's write may take to land in a store without conditional writes.
-const settleTime = 2 * time.Second
+// landingTime is how long a rival's write may take to land in a store without conditional writes.
+const landingTime = 2 * time.Second
 
 // CreateClaim writes a small object unless its name is taken, and returns the content that has won.
 func CreateClaim(ctx context.Context, s *store.Opened, name string, content []byte) ([]byte, error) {
@@ -114,7 +114,7 @@ func CreateClaim(ctx context.Context, s *store.Opened, name string, content []by
 		return content, nil
 	case err != nil && !errors.Is(err, store.ErrExists):
 		return nil, err
-	case err == nil && !timers.Sleep(ctx, settleTime):
+	case err == nil && !timers.Sleep(ctx, landingTime):
 		return nil, ctx.Err()
 	}
 	return store.ReadAll(ctx, s.Plain, name, maxClaimBytes)

@@ -75,7 +75,7 @@ func TestConsumersNoticeNothing(t *testing.T) {
 		f.Must(err)
 		f.Restart()
 		before := f.answers(uint64(seed))
-		f.settle()
+		f.runSteps()
 		if first := f.Leader().Log.FirstOffset(); first < 100 {
 			t.Fatalf("seed %d: the disk has the records from %d on", seed, first)
 		}
@@ -95,7 +95,7 @@ func TestTheLastEpochEndsAtTheLogEndAlthoughTheDiskHasNoEntry(t *testing.T) {
 	f := newFixture(t)
 	f.grow(1)
 	f.Must(f.Leader().Log.RollAged(0))
-	f.settle()
+	f.runSteps()
 	last := f.Leader().Epoch
 	f.Restart()
 	plog := f.Leader().Log

@@ -17,7 +17,7 @@ const maxChecked = 64
 
 // evict applies local.retention.ms and local.retention.bytes to the records that the archive has.
 // If the store is away, the files stay beyond these limits.
-func (t *Tier) evict(p *tenure, v *replica.View) *step {
+func (t *Tier) evict(p *term, v *replica.View) *step {
 	if !v.Tiered || v.CopyDisabled || v.LocalAge < 0 && v.LocalBytes < 0 || v.Catalog.End() <= v.Catalog.LocalStart {
 		return nil
 	}
@@ -63,7 +63,7 @@ const excessParts = 4
 // keeping that segment would exceed local.retention.bytes by much. After a burst one segment holds
 // many local files, and no further record may come to push the point past it. A point that
 // local.retention.ms sets passes the segment with time.
-func roundUp(p *tenure, v *replica.View, point log.Offset) log.Offset {
+func roundUp(p *term, v *replica.View, point log.Offset) log.Offset {
 	rest := v.Catalog.From(point)
 	if v.LocalBytes < 0 || len(rest) == 0 {
 		return point
@@ -81,7 +81,7 @@ func roundUp(p *tenure, v *replica.View, point log.Offset) log.Offset {
 
 // retract has a segment that the store has lost uploaded again from the local files, and all
 // segments behind it.
-func (t *Tier) retract(ctx context.Context, p *tenure, lost *catalog.Segment, cause error) error {
+func (t *Tier) retract(ctx context.Context, p *term, lost *catalog.Segment, cause error) error {
 	t.Logger.Warn("the archive has lost a segment: it is uploaded again", "partition", p.Name, "offset", lost.Base, "err", cause)
 	return p.Change(ctx, catalog.Retract(lost.Base, time.Now().UnixMilli()))
 }

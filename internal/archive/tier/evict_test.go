@@ -20,9 +20,9 @@ func TestABurstLeavesTheDisk(t *testing.T) {
 		t.Run(name, func(t *testing.T) {
 			f := newFixture(t, before)
 			f.Fill(300)
-			f.settle()
+			f.runSteps()
 			f.Configure(bytes)
-			f.settle()
+			f.runSteps()
 			if size := f.Leader().Log.Size(); len(f.catalog().Segments) != 1 || size > 2*limit {
 				t.Errorf("%d bytes are on the disk, and %d segments in the archive", size, len(f.catalog().Segments))
 			}
@@ -34,15 +34,15 @@ func TestABurstLeavesTheDisk(t *testing.T) {
 func TestASegmentStaysIfItExceedsTheLimitByLittle(t *testing.T) {
 	f := newFixture(t, "local.retention.bytes=1000000")
 	f.Fill(300)
-	f.settle()
+	f.runSteps()
 	size := f.Leader().Log.Size()
 	limit := (size*excessParts + excessParts) / (excessParts + 1)
 	f.Configure("local.retention.bytes=" + strconv.FormatInt(limit+1, 10))
-	if f.settle(); f.catalog().LocalStart != 0 {
+	if f.runSteps(); f.catalog().LocalStart != 0 {
 		t.Errorf("evicted %d bytes with a limit of %d", size, limit+1)
 	}
 	f.Configure("local.retention.bytes=" + strconv.FormatInt(limit-2, 10))
-	if f.settle(); f.catalog().LocalStart == 0 {
+	if f.runSteps(); f.catalog().LocalStart == 0 {
 		t.Errorf("kept %d bytes with a limit of %d", size, limit-2)
 	}
 }
@@ -55,7 +55,7 @@ func TestARecordFromTheFutureLeavesTheDisk(t *testing.T) {
 			t.Error("evicted at once")
 		}
 		time.Sleep(61 * time.Second)
-		if f.settle(); f.catalog().LocalStart != f.catalog().End() {
+		if f.runSteps(); f.catalog().LocalStart != f.catalog().End() {
 			t.Errorf("local from %d, archived up to %d", f.catalog().LocalStart, f.catalog().End())
 		}
 	})

@@ -19,7 +19,7 @@ import (
 type fixture struct {
 	*archivetest.Node
 	tier    *Tier
-	tenure  *tenure
+	term    *term
 	keep    time.Duration
 	suspect int64 // the last argument of Suspect
 	later   int64 // a timestamp behind those of all transaction markers
@@ -39,11 +39,11 @@ func newFixture(t *testing.T, configs ...string) *fixture {
 	return f
 }
 
-func (f *fixture) current() *tenure {
-	if l := f.Leader(); f.tenure == nil || f.tenure.Epoch != l.Epoch {
-		f.tenure = &tenure{Leader: l, unswept: true, sweepAt: time.Now().Add(time.Hour)}
+func (f *fixture) current() *term {
+	if l := f.Leader(); f.term == nil || f.term.Epoch != l.Epoch {
+		f.term = &term{Leader: l, unswept: true, sweepAt: time.Now().Add(time.Hour)}
 	}
-	return f.tenure
+	return f.term
 }
 
 // try takes the steps that are due, up to the first that fails, and trims the log.
@@ -63,7 +63,7 @@ func (f *fixture) try() error {
 	return nil
 }
 
-func (f *fixture) settle() {
+func (f *fixture) runSteps() {
 	f.T.Helper()
 	f.Must(f.try())
 }
@@ -78,7 +78,7 @@ func (f *fixture) grow(segments int) {
 	f.T.Helper()
 	for range segments {
 		f.Fill(12)
-		f.settle()
+		f.runSteps()
 	}
 }
 

@@ -69,7 +69,7 @@ func NewInventoryWriter(c InventoryConfig) *InventoryWriter {
 // Run works until ctx ends.
 func (w *InventoryWriter) Run(ctx context.Context) {
 	step := func() {
-		w.look()
+		w.poll()
 		if since := time.Since(w.lastAt); w.changed && since >= writeInterval || since >= checkInterval {
 			w.lastAt = time.Now()
 			w.Health.Report(health.Upload, subject, w.write(ctx))
@@ -81,13 +81,13 @@ func (w *InventoryWriter) Run(ctx context.Context) {
 
 // Finish writes the changes that Run has left.
 func (w *InventoryWriter) Finish(ctx context.Context) {
-	if w.look(); w.changed {
+	if w.poll(); w.changed {
 		w.Health.Report(health.Upload, subject, w.write(ctx))
 	}
 }
 
-// look notes the present metadata and catalogs.
-func (w *InventoryWriter) look() {
+// poll notes the present metadata and catalogs.
+func (w *InventoryWriter) poll() {
 	for _, l := range w.Leaders() {
 		if l.View == nil {
 			continue

@@ -28,7 +28,7 @@ func isOrphan(name string, v *replica.View, l replica.Leader) bool {
 
 // sweepOrphans marks the orphans among the names that the catalog lacks, and deletes those whose
 // grace time has passed.
-func (t *Tier) sweepOrphans(ctx context.Context, p *tenure, v *replica.View, unknown []string) error {
+func (t *Tier) sweepOrphans(ctx context.Context, p *term, v *replica.View, unknown []string) error {
 	orphans, markers := map[string]int64{}, map[string]string{} // the times of markers; their objects
 	for _, name := range unknown {                              // a marker sorts behind its object
 		object, text, _ := strings.Cut(name, orphanInfix)

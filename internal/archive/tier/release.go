@@ -13,7 +13,7 @@ import (
 
 // release takes the segments out of the catalog that the partition no longer needs: those below the
 // log start offset, or all if it does not use the archive any more.
-func (t *Tier) release(p *tenure, v *replica.View) *step {
+func (t *Tier) release(p *term, v *replica.View) *step {
 	c := v.Catalog
 	below := v.LogStart
 	switch allLocal := c.LocalStart <= v.LogStart; {
@@ -35,7 +35,7 @@ func (t *Tier) release(p *tenure, v *replica.View) *step {
 
 // unmark makes a partition forget a backup that was switched off. Its objects may be deleted by
 // hand, so a later backup must begin anew.
-func (t *Tier) unmark(p *tenure, v *replica.View) *step {
+func (t *Tier) unmark(p *term, v *replica.View) *step {
 	if t.Backup || v.Catalog.Backup == (catalog.Mark{}) {
 		return nil
 	}
@@ -47,7 +47,7 @@ const maxDeleted = 256
 
 // deleteReleased deletes the objects of released segments, when neither a reader nor a backup needs
 // them any more.
-func (t *Tier) deleteReleased(p *tenure, v *replica.View) *step {
+func (t *Tier) deleteReleased(p *term, v *replica.View) *step {
 	released := v.Catalog.Released
 	if len(released) == 0 || time.Since(time.UnixMilli(released[0].Time)) < v.DeleteDelay || time.Now().Before(p.deleteAt) {
 		return nil

@@ -37,7 +37,7 @@ func (t *Tier) sweepInterval() time.Duration {
 
 // sweep compares the partition's folder with its catalog. It finds orphans, and segments that the
 // store has lost.
-func (t *Tier) sweep(p *tenure, v *replica.View) *step {
+func (t *Tier) sweep(p *term, v *replica.View) *step {
 	if p.inDoubt || time.Now().Before(p.sweepAt) || !p.unswept && listingPages(*v) == 0 {
 		return nil
 	}
@@ -76,13 +76,13 @@ func compare(c *catalog.Catalog, names []string) (unknown []string, absent map[s
 }
 
 // probe asks for a segment that a listing lacks, because listings may lag.
-func (t *Tier) probe(ctx context.Context, p *tenure, o catalog.Object) error {
+func (t *Tier) probe(ctx context.Context, p *term, o catalog.Object) error {
 	return store.ReadAt(ctx, t.Store, p.Folder().Path(o), 0, make([]byte, 1))
 }
 
 // checkReleased tells the backup of a lost segment that has left the log. The snapshots from before
 // still refer to it.
-func (t *Tier) checkReleased(ctx context.Context, p *tenure, v *replica.View, absent map[string]bool) error {
+func (t *Tier) checkReleased(ctx context.Context, p *term, v *replica.View, absent map[string]bool) error {
 	for _, r := range slices.Backward(v.Catalog.Released) {
 		if !t.Backup || !absent[r.Name()] || r.Time <= p.suspected {
 			continue
@@ -98,7 +98,7 @@ func (t *Tier) checkReleased(ctx context.Context, p *tenure, v *replica.View, ab
 }
 
 // checkLost has a lost segment uploaded again if the local files have it. Otherwise it is an error.
-func (t *Tier) checkLost(ctx context.Context, p *tenure, v *replica.View, absent map[string]bool) (gone error) {
+func (t *Tier) checkLost(ctx context.Context, p *term, v *replica.View, absent map[string]bool) (gone error) {
 	for i := range v.Catalog.Segments {
 		s := &v.Catalog.Segments[i]
 		if !absent[s.Name()] || s.Next <= v.LogStart || gone != nil && s.Next <= v.Catalog.LocalStart {

@@ -54,8 +54,8 @@ type Config struct {
 const (
 	// interval is how often the partitions are looked at.
 	interval = time.Second
-	// longestRest is how long one that does not change is left alone.
-	longestRest = 5 * time.Minute
+	// longestIdle is how long one that does not change is left alone.
+	longestIdle = 5 * time.Minute
 	// concurrency bounds the partitions of a node that work with the store at once. So a new
 	// archive gets the old data little by little.
 	concurrency = 4
@@ -87,13 +87,13 @@ func (t *Tier) LacksSegments(id raft.GroupID) bool {
 	return lacks
 }
 
-// tenure is one epoch in which this node leads a partition.
-type tenure struct {
+// term is one epoch in which this node leads a partition.
+type term struct {
 	replica.Leader
 	// The fields up to busy belong to the goroutine of Run.
 	seen      replica.View // at the last look that found nothing to do
 	sealed    log.Offset   // likewise
-	restUntil time.Time
+	idleUntil time.Time
 	pending   int64 // bytes
 	// busy is set while a goroutine works for the partition. The fields below are its own
 	// meanwhile.
@@ -113,7 +113,7 @@ func (t *Tier) Run(ctx context.Context) {
 	var running sync.WaitGroup
 	defer running.Wait()
 	slots := make(chan struct{}, concurrency)
-	tenures := map[raft.GroupID]*tenure{}
+	terms := map[raft.GroupID]*term{}
 	timers.Every(ctx, interval, func() {
 		led := map[raft.GroupID]bool{}
 		var pending, pages int64
@@ -122,19 +122,19 @@ func (t *Tier) Run(ctx context.Context) {
 				continue
 			}
 			led[l.ID] = true
-			p := tenures[l.ID]
+			p := terms[l.ID]
 			if p == nil || p.Epoch != l.Epoch && !p.busy.Load() {
-				p = &tenure{Leader: l, unswept: l.View().Tiered} // it sweeps at once
-				tenures[l.ID] = p
+				p = &term{Leader: l, unswept: l.View().Tiered} // it sweeps at once
+				terms[l.ID] = p
 			}
-			due := t.look(p)
+			due := t.poll(p)
 			pages += listingPages(p.View())
 			if pending += p.pending; due {
 				p.busy.Store(true)
 				running.Go(func() { t.work(ctx, p, slots) })
 			}
 		}
-		maps.DeleteFunc(tenures, func(id raft.GroupID, p *tenure) bool { return !led[id] && !p.busy.Load() })
+		maps.DeleteFunc(terms, func(id raft.GroupID, p *term) bool { return !led[id] && !p.busy.Load() })
 		t.pending.Store(pending)
 		t.pages.Store(pages)
 		for id := range t.lacking.Range {
@@ -145,29 +145,29 @@ func (t *Tier) Run(ctx context.Context) {
 	})
 }
 
-// look reports whether a step is due. A partition that has not changed rests until one can be due,
+// poll reports whether a step is due. A partition that has not changed rests until one can be due,
 // because a log that is read keeps its files open.
-func (t *Tier) look(p *tenure) (due bool) {
+func (t *Tier) poll(p *term) (due bool) {
 	now, v, sealed := time.Now(), p.View(), p.Log.SealedOffset()
-	if v == p.seen && sealed == p.sealed && now.Before(p.restUntil) {
+	if v == p.seen && sealed == p.sealed && now.Before(p.idleUntil) {
 		return false
 	}
-	p.pending, p.restUntil = t.pendingBytes(p), time.Time{}
+	p.pending, p.idleUntil = t.pendingBytes(p), time.Time{}
 	if p.busy.Load() || now.Before(p.retryAt) {
 		return false
 	}
 	if t.next(p) != nil {
 		return true
 	}
-	p.seen, p.sealed, p.restUntil = v, sealed, now.Add(longestRest)
+	p.seen, p.sealed, p.idleUntil = v, sealed, now.Add(longestIdle)
 	if v.Tiered && v.LocalAge >= 0 {
-		p.restUntil = earlier(p.restUntil, now.Add(v.LocalAge/4))
+		p.idleUntil = earlier(p.idleUntil, now.Add(v.LocalAge/4))
 	}
 	if p.sweepAt.After(now) {
-		p.restUntil = earlier(p.restUntil, p.sweepAt)
+		p.idleUntil = earlier(p.idleUntil, p.sweepAt)
 	}
 	if len(v.Catalog.Released) > 0 {
-		p.restUntil = earlier(p.restUntil, now.Add(v.DeleteDelay/4))
+		p.idleUntil = earlier(p.idleUntil, now.Add(v.DeleteDelay/4))
 	}
 	return false
 }
@@ -179,9 +179,9 @@ type step struct {
 }
 
 // next returns the step that is due, or nil. Steps that free space come first.
-func (t *Tier) next(p *tenure) *step {
+func (t *Tier) next(p *term) *step {
 	v := p.View()
-	for _, due := range [...]func(*tenure, *replica.View) *step{t.release, t.unmark, t.evict, t.deleteReleased, t.sweep, t.upload} {
+	for _, due := range [...]func(*term, *replica.View) *step{t.release, t.unmark, t.evict, t.deleteReleased, t.sweep, t.upload} {
 		if s := due(p, &v); s != nil {
 			return s
 		}
@@ -191,7 +191,7 @@ func (t *Tier) next(p *tenure) *step {
 
 // work takes the steps of a partition until none is due. It takes a slot for each, so that the
 // partitions take turns.
-func (t *Tier) work(ctx context.Context, p *tenure, slots chan struct{}) {
+func (t *Tier) work(ctx context.Context, p *term, slots chan struct{}) {
 	defer p.busy.Store(false)
 	for {
 		select {

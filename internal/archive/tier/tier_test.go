@@ -43,7 +43,7 @@ func TestNothingLeavesTheDiskWithoutACopy(t *testing.T) {
 				t.Error("no bytes are pending")
 			}
 			f.Store.Intercept(nil)
-			f.settle()
+			f.runSteps()
 			f.Must(errors.Join(f.sweep(), f.sweep())) // the first marks orphans
 			if f.checkStore(); f.Leader().Log.FirstOffset() == 0 {
 				t.Error("the files stay although the store works again")
@@ -56,14 +56,14 @@ func TestNothingLeavesTheDiskWithoutACopy(t *testing.T) {
 func TestOnlySealedAndStableRecordsGoUp(t *testing.T) {
 	f := newFixture(t)
 	f.Fill(5)
-	f.settle()
+	f.runSteps()
 	f.Produce(1, 1, "open")
 	f.Fill(30)
-	if f.settle(); len(f.Store.Names()) > 0 {
+	if f.runSteps(); len(f.Store.Names()) > 0 {
 		t.Fatalf("uploaded %q", f.Store.Names())
 	}
 	f.End(1, false)
-	f.settle()
+	f.runSteps()
 	if end := f.catalog().End(); end == 0 || end != f.Leader().Log.SealedOffset() {
 		t.Errorf("the archive ends at %d, the sealed files at %d", end, f.Leader().Log.SealedOffset())
 	}
@@ -83,7 +83,7 @@ func TestADeposedLeaderChangesNothing(t *testing.T) {
 	if err := f.tier.next(old).run(t.Context()); !errors.Is(err, raft.ErrNotLeader) || f.catalog() != before {
 		t.Fatalf("its upload: %v", err)
 	}
-	f.settle()
+	f.runSteps()
 	old.sweepAt = time.Time{}
 	v := old.View()
 	old.View = func() replica.View { v.Catalog = before; return v }
@@ -104,7 +104,7 @@ func TestALostObjectIsUploadedAgain(t *testing.T) {
 			f.Store.Lose(f.path(1))
 			notice(f)
 			f.Configure("local.retention.bytes=0")
-			f.settle()
+			f.runSteps()
 			if f.checkStore(); f.catalog().Retractions != 1 || f.Leader().Log.FirstOffset() < 36 {
 				t.Errorf("catalog %+v, local from %d", f.catalog(), f.Leader().Log.FirstOffset())
 			}
@@ -154,7 +154,7 @@ func TestDeletedRecordsLeaveTheStateFirst(t *testing.T) {
 	f.Must(f.sweep())
 	f.checkStore(first)
 	f.keep, f.current().deleteAt = 0, time.Time{}
-	f.settle()
+	f.runSteps()
 	f.checkStore()
 	f.checkAll()
 }
@@ -192,7 +192,7 @@ func TestRetentionCountsArchivedRecords(t *testing.T) {
 		f := newFixture(t)
 		for _, age := range []time.Duration{3 * time.Hour, 3 * time.Hour, 0, 3 * time.Hour, 3 * time.Hour, 3 * time.Hour} {
 			f.Produce(archivetest.NoProducer, time.Now().Add(-age).UnixMilli(), strings.Repeat("x", 1500))
-			f.settle()
+			f.runSteps()
 		}
 		f.Configure("retention.ms=7200000")
 		f.retain(2)
@@ -212,7 +212,7 @@ func TestSwitchingTieringOff(t *testing.T) {
 	}
 	local := f.catalog().LocalStart
 	f.Configure("remote.log.delete.on.disable=true")
-	f.settle()
+	f.runSteps()
 	if start, _, _ := f.Partition().Offsets(); start != local || len(f.Store.Names()) > 0 {
 		t.Errorf("the log starts at %d, want %d; the store has %q", start, local, f.Store.Names())
 	}
@@ -226,10 +226,10 @@ func TestAnIdlePartitionRests(t *testing.T) {
 	f := newFixture(t)
 	f.grow(2)
 	p := f.current()
-	if f.tier.look(p) || time.Until(p.restUntil) < time.Minute {
-		t.Errorf("rests until %v", p.restUntil)
+	if f.tier.poll(p) || time.Until(p.idleUntil) < time.Minute {
+		t.Errorf("rests until %v", p.idleUntil)
 	}
-	if f.Fill(12); !f.tier.look(p) || p.pending == 0 {
+	if f.Fill(12); !f.tier.poll(p) || p.pending == 0 {
 		t.Errorf("a sealed segment does not end the rest; %d bytes are pending", p.pending)
 	}
 }

@@ -24,7 +24,7 @@ func (t *Tier) uploads(v *replica.View) bool {
 // due returns the offsets of the records that are to go up now. They are stable, because a segment
 // must list all its aborted transactions. And they are in sealed files, except that a backup also
 // takes a full object from the active one: otherwise each snapshot would copy that file again.
-func (t *Tier) due(p *tenure, v *replica.View) (from, to log.Offset) {
+func (t *Tier) due(p *term, v *replica.View) (from, to log.Offset) {
 	from = max(v.Catalog.End(), v.LogStart)
 	if !t.uploads(v) {
 		return from, from
@@ -62,7 +62,7 @@ func bytesBetween(l *log.Log, from, to log.Offset) (int64, error) {
 	return max(all-behind, 0), nil
 }
 
-func (t *Tier) pendingBytes(p *tenure) int64 {
+func (t *Tier) pendingBytes(p *term) int64 {
 	v := p.View()
 	from, to := t.due(p, &v)
 	bytes, _ := bytesBetween(p.Log, from, to) // the upload reports the error
@@ -73,7 +73,7 @@ func (t *Tier) pendingBytes(p *tenure) int64 {
 // uploads are gentle, and become faster when they fall behind.
 const backlogTime = 10 * time.Second
 
-func (t *Tier) upload(p *tenure, v *replica.View) *step {
+func (t *Tier) upload(p *term, v *replica.View) *step {
 	from, to := t.due(p, v)
 	if from >= to {
 		return nil
@@ -104,7 +104,7 @@ func (t *Tier) upload(p *tenure, v *replica.View) *step {
 }
 
 // collect returns the first segment between two offsets.
-func (p *tenure) collect(from, to log.Offset) (*object.Upload, error) {
+func (p *term) collect(from, to log.Offset) (*object.Upload, error) {
 	first, base, err := p.Log.IndexOf(from)
 	if err != nil {
 		return nil, err

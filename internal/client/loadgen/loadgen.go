@@ -30,8 +30,8 @@ type Load struct {
 	Patience time.Duration
 }
 
-// interruptPatience is like Load.Patience, but it begins when the context ends.
-const interruptPatience = 5 * time.Second
+// interruptTimeout is like Load.Patience, but it begins when the context ends.
+const interruptTimeout = 5 * time.Second
 
 // Produce spreads a load over clients, and returns when m has the outcome of every record. When ctx
 // ends, it stops writing and waits a moment for the records on their way.
@@ -52,7 +52,7 @@ func generate(ctx context.Context, clients []*kgo.Client, load Load, m *Meter, p
 	running, finish := context.WithCancel(context.WithoutCancel(ctx))
 	defer finish()
 	defer context.AfterFunc(ctx, func() {
-		if timers.Sleep(running, interruptPatience) {
+		if timers.Sleep(running, interruptTimeout) {
 			giveUp()
 		}
 	})()

@@ -39,7 +39,7 @@ func (c *Cluster) QueuesOf(ctx context.Context, g *Group) []string {
 	if g.Type != ShareGroup {
 		return nil
 	}
-	ctx, cancel := context.WithTimeout(ctx, countPatience)
+	ctx, cancel := context.WithTimeout(ctx, countTimeout)
 	defer cancel()
 	queues, _ := c.queuesOf(ctx, []string{g.Name})
 	return queues[g.Name]

@@ -167,7 +167,7 @@ func (c *Cluster) askActivity(ctx context.Context, subjects []queueing.Subject, 
 	return all
 }
 
-// firstBatch returns the subjects that fit into one question and do not overlap, but at least one.
+// firstBatch returns the subjects that fit into one request and do not overlap, but at least one.
 func firstBatch(subjects []queueing.Subject) []queueing.Subject {
 	const overhead = 8 // of a name
 	size, seen := overhead, map[[2]string]bool{}

@@ -16,8 +16,8 @@ import (
 // The functions of this file name the data that a deletion loses, such as "queue jobs with 3
 // messages". The name is empty if nothing is lost. Data that cannot be counted is a loss, too.
 
-// countPatience limits the time for counting. Data without a leader can still be deleted.
-const countPatience = 2 * time.Second
+// countTimeout limits the time for counting. Data without a leader can still be deleted.
+const countTimeout = 2 * time.Second
 
 // lossOf names something with the number of messages or records in it.
 func lossOf(what string, n int64, unit string) string {
@@ -32,7 +32,7 @@ func lossOf(what string, n int64, unit string) string {
 
 // TopicLoss names the records of topics, with those in the archive.
 func (c *Cluster) TopicLoss(ctx context.Context, topics ...Topic) string {
-	ctx, cancel := context.WithTimeout(ctx, countPatience)
+	ctx, cancel := context.WithTimeout(ctx, countTimeout)
 	defer cancel()
 	extents, _ := c.Extents(ctx, Uncommitted, topics...) // after an error all counts are unknown
 	archived := c.Archived(ctx, topics...)
@@ -69,7 +69,7 @@ func (g *Group) Loss() string {
 // QueueLoss names the messages and the schedules of a queue and, if they are deleted too, its dead
 // letters.
 func QueueLoss(ctx context.Context, q *queue.Queues, name string, withLetters bool) string {
-	ctx, cancel := context.WithTimeout(ctx, countPatience)
+	ctx, cancel := context.WithTimeout(ctx, countTimeout)
 	defer cancel()
 	schedules := CountSchedules(ctx, q, name) // first, because counting messages may use up the time
 	groups := countQueue(ctx, q, name)
@@ -98,7 +98,7 @@ func CountSchedules(ctx context.Context, q *queue.Queues, name string) int64 {
 	if name == "" { // Schedules would list those of all queues
 		return 0
 	}
-	ctx, cancel := context.WithTimeout(ctx, countPatience)
+	ctx, cancel := context.WithTimeout(ctx, countTimeout)
 	defer cancel()
 	schedules, _ := q.Schedules(ctx, name)
 	return int64(len(schedules))
@@ -118,7 +118,7 @@ func storedMessages(ctx context.Context, q *queue.Queues, name string) (n int64)
 
 // SubscriptionLoss names the messages of a topic that a queue subscribes to and has not finished.
 func SubscriptionLoss(ctx context.Context, q *queue.Queues, name, topic string) string {
-	ctx, cancel := context.WithTimeout(ctx, countPatience)
+	ctx, cancel := context.WithTimeout(ctx, countTimeout)
 	defer cancel()
 	var messages int64
 	for _, group := range countQueue(ctx, q, name) {

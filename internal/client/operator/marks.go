@@ -67,15 +67,15 @@ func (m Marks) Words() (words []string) {
 	return words
 }
 
-// detailPatience limits the wait for details about some topics. A list is useful without them.
-func detailPatience(topics int) time.Duration {
+// detailTimeout limits the wait for details about some topics. A list is useful without them.
+func detailTimeout(topics int) time.Duration {
 	return 2*time.Second + time.Duration(topics)*time.Millisecond
 }
 
 // Marks returns the marks of topics, by name. It sends up to four requests, however many topics
 // there are. After an error the marks are not Complete.
 func (c *Cluster) Marks(ctx context.Context, topics ...Topic) map[string]Marks {
-	ctx, cancel := context.WithTimeout(ctx, detailPatience(len(topics)))
+	ctx, cancel := context.WithTimeout(ctx, detailTimeout(len(topics)))
 	defer cancel()
 	names := make([]string, len(topics))
 	for i := range topics {

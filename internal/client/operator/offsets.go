@@ -31,7 +31,7 @@ const (
 	atLocalStart = -4
 )
 
-// leaderPause is the time between two questions while a partition has no leader.
+// leaderPause is the time between two requests while a partition has no leader.
 const leaderPause = 250 * time.Millisecond
 
 // Extent is the range of offsets in a partition: [Start, End).

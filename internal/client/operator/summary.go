@@ -82,7 +82,7 @@ func summarize(t *Topic, m Marks, extents Extents, sizes map[Partition]replicaSi
 // leaderSizes asks all leaders at once for the sizes of their partitions. A partition is missing if
 // its leader does not answer, and all are if the client may not describe the cluster.
 func (c *Cluster) leaderSizes(ctx context.Context, topics []Topic) map[Partition]replicaSize {
-	ctx, cancel := context.WithTimeout(ctx, detailPatience(len(topics)))
+	ctx, cancel := context.WithTimeout(ctx, detailTimeout(len(topics)))
 	defer cancel()
 	var wait sync.WaitGroup
 	var mu sync.Mutex // guards sizes

@@ -36,8 +36,8 @@ var (
 	errManyMisses  = errors.New("not looked up, because many records here name unknown schemas")
 )
 
-// question is a key of the cache: a schema by its id or GUID, or the latest one of a subject.
-type question struct {
+// query is a key of the cache: a schema by its id or GUID, or the latest one of a subject.
+type query struct {
 	id      int
 	guid    string
 	subject string
@@ -47,14 +47,14 @@ type question struct {
 type answer struct {
 	codec    codec
 	format   string
-	id       int      // for a question with a subject
-	subjects []string // for a question about usage
+	id       int      // for a query with a subject
+	subjects []string // for a query about usage
 	size     int
 	err      error
 	expires  time.Time
 }
 
-// load is a question on its way. Its goroutine outlives a caller that stops waiting, so that the
+// load is a query on its way. Its goroutine outlives a caller that stops waiting, so that the
 // next caller finds the answer. Its requests end after loadTimeout.
 type load struct {
 	began  time.Time
@@ -63,14 +63,14 @@ type load struct {
 	answer answer
 }
 
-type loader func(context.Context, question) answer
+type loader func(context.Context, query) answer
 
 // cache keeps the registry's answers, and decides when the registry is asked.
 type cache struct {
 	mu      sync.Mutex // guards all below
-	answers *simplelru.LRU[question, answer]
+	answers *simplelru.LRU[query, answer]
 	size    int
-	loads   map[question]*load
+	loads   map[query]*load
 	outage  answer // the last answer, if that was ErrUnavailable
 	// Token buckets for failed loads, each as the time at which it is full again.
 	misses    *simplelru.LRU[string, time.Time]
@@ -78,16 +78,16 @@ type cache struct {
 }
 
 func newCache() *cache {
-	c := &cache{loads: map[question]*load{}}
+	c := &cache{loads: map[query]*load{}}
 	// NewLRU fails only for a size below 1.
-	c.answers, _ = simplelru.NewLRU(maxCached, func(_ question, a answer) { c.size -= a.size })
+	c.answers, _ = simplelru.NewLRU(maxCached, func(_ query, a answer) { c.size -= a.size })
 	c.misses, _ = simplelru.NewLRU[string, time.Time](maxCached, nil)
 	return c
 }
 
 // get returns an answer, or a load to wait for. A failed load counts against the scope. An expired
 // schema is still used while it is loaded again, so known schemas keep working in an outage.
-func (c *cache) get(q question, scope string, ask loader) (answer, *load) {
+func (c *cache) get(q query, scope string, ask loader) (answer, *load) {
 	c.mu.Lock()
 	defer c.mu.Unlock()
 	now := time.Now()
@@ -105,7 +105,7 @@ func (c *cache) get(q question, scope string, ask loader) (answer, *load) {
 	return answer{err: err}, l
 }
 
-func (c *cache) start(q question, scope string, now time.Time, ask loader) (*load, error) {
+func (c *cache) start(q query, scope string, now time.Time, ask loader) (*load, error) {
 	if l := c.loads[q]; l != nil {
 		return l, nil
 	}
@@ -135,7 +135,7 @@ func (c *cache) start(q question, scope string, now time.Time, ask loader) (*loa
 	return l, nil
 }
 
-func (c *cache) finish(q question, scope string, a answer) {
+func (c *cache) finish(q query, scope string, a answer) {
 	c.mu.Lock()
 	defer c.mu.Unlock()
 	delete(c.loads, q)

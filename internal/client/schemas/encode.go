@@ -29,7 +29,7 @@ func (s *Session) Latest(ctx context.Context, topic string, part Part, message s
 		return nil, nil
 	}
 	subject := part.Subject(topic)
-	found := s.ask(ctx, question{subject: subject}, subject)
+	found := s.ask(ctx, query{subject: subject}, subject)
 	if errors.Is(found.err, errNotFound) && message == "" {
 		return nil, nil
 	}

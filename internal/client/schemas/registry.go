@@ -91,7 +91,7 @@ func (t limitedBodies) RoundTrip(req *http.Request) (*http.Response, error) {
 	return resp, err
 }
 
-// Check asks the registry one question, to try its address and the credentials.
+// Check sends the registry one request, to try its address and the credentials.
 func (r *Registry) Check(ctx context.Context) error {
 	ctx, cancel := context.WithTimeout(ctx, loadTimeout)
 	defer cancel()
@@ -138,7 +138,7 @@ func explainResponse(resp *sr.ResponseError) error {
 }
 
 // load asks the registry for one entry of the cache.
-func (r *Registry) load(ctx context.Context, q question) (a answer) {
+func (r *Registry) load(ctx context.Context, q query) (a answer) {
 	var found sr.SubjectSchema
 	var err error
 	switch {
@@ -166,7 +166,7 @@ func (r *Registry) load(ctx context.Context, q question) (a answer) {
 }
 
 // loadUsage asks for the subjects that have a schema.
-func (r *Registry) loadUsage(ctx context.Context, q question) (a answer) {
+func (r *Registry) loadUsage(ctx context.Context, q query) (a answer) {
 	if q.guid != "" {
 		ids, err := r.client.SchemaIDsByGUID(ctx, q.guid)
 		if err != nil {

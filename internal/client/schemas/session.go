@@ -20,7 +20,7 @@ type Session struct {
 
 	registry *Registry
 	waited   time.Duration
-	checked  map[question]error // results of authorize
+	checked  map[query]error // results of authorize
 }
 
 // NewSession returns a Session, or nil if r is nil.
@@ -28,7 +28,7 @@ func (r *Registry) NewSession() *Session {
 	if r == nil {
 		return nil
 	}
-	return &Session{registry: r, checked: map[question]error{}}
+	return &Session{registry: r, checked: map[query]error{}}
 }
 
 // ErrDenied means that Session.MayUse has refused a schema.
@@ -78,7 +78,7 @@ func (s Schema) String() string {
 	return text
 }
 
-func (s *Session) ask(ctx context.Context, q question, scope string) answer {
+func (s *Session) ask(ctx context.Context, q query, scope string) answer {
 	known, l := s.registry.cache.get(q, scope, s.registry.load)
 	if l == nil {
 		return known
@@ -88,7 +88,7 @@ func (s *Session) ask(ctx context.Context, q question, scope string) answer {
 
 // await waits for a load. The limits count from the load's beginning, so that a registry that
 // hangs delays only the first of the records and pages that need it.
-func (s *Session) await(ctx context.Context, q question, l *load) answer {
+func (s *Session) await(ctx context.Context, q query, l *load) answer {
 	began := time.Now()
 	defer func() { s.waited += time.Since(began) }()
 	age := began.Sub(l.began)
@@ -113,7 +113,7 @@ func (s *Session) await(ctx context.Context, q question, l *load) answer {
 
 // find returns a schema that a record of a topic names.
 func (s *Session) find(ctx context.Context, topic string, part Part, schema Schema) answer {
-	q := question{id: schema.ID, guid: schema.GUID}
+	q := query{id: schema.ID, guid: schema.GUID}
 	if s.MayUse != nil {
 		err, known := s.checked[q]
 		if !known {
@@ -131,14 +131,14 @@ func (s *Session) find(ctx context.Context, topic string, part Part, schema Sche
 // InSubject says whether a schema is a version of the subject of a topic's keys or values.
 func (s *Session) InSubject(ctx context.Context, topic string, part Part, schema Schema) (bool, error) {
 	subject := part.Subject(topic)
-	found := s.ask(ctx, question{id: schema.ID, guid: schema.GUID, usage: true}, subject)
+	found := s.ask(ctx, query{id: schema.ID, guid: schema.GUID, usage: true}, subject)
 	if errors.Is(found.err, errNotFound) {
 		return false, nil
 	}
 	return slices.Contains(found.subjects, subject), found.err
 }
 
-func (s *Session) authorize(ctx context.Context, q question, topic string, part Part) error {
+func (s *Session) authorize(ctx context.Context, q query, topic string, part Part) error {
 	q.usage = true
 	known, l := s.registry.cache.get(q, part.Subject(topic), s.registry.load)
 	if l != nil {

@@ -10,7 +10,7 @@ import (
 // This file compiles and matches regular expressions that clients send. They are RE2, so matching
 // takes time in proportion to the size of the expression times the length of the text. Compile
 // limits the size. The largest expressions still take milliseconds for one name, so Matcher and
-// PatternIndex match in turns, and PatternIndex does so in the background.
+// PatternIndex match in time slices, and PatternIndex does so in the background.
 
 const (
 	// maxLength bounds an expression, in bytes.

@@ -15,7 +15,7 @@ const (
 	// Beyond the limit, the PatternIndex forgets the expression that was not asked for longest.
 	maxIndexBytes = 32 << 20
 	entryBytes    = 2 << 10
-	// abandonAfter is how long an expression is matched after the last question about it.
+	// abandonAfter is how long an expression is matched after the last request about it.
 	abandonAfter = time.Minute
 	// spareNames is how many deleted names a PatternIndex keeps, besides one for each existing name.
 	spareNames = 1000

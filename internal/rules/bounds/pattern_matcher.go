@@ -9,11 +9,11 @@ import (
 )
 
 const (
-	// stepTime is how long an expression is matched in one turn.
+	// stepTime is how long an expression is matched in one time slice.
 	stepTime = 5 * time.Millisecond
 	// shortLength is the length of the longest expression that compilesQuickly.
 	shortLength = 256
-	// byteHandicap gives shorter expressions their first turn earlier.
+	// byteHandicap gives shorter expressions their first time slice earlier.
 	byteHandicap = 10 * time.Microsecond
 )
 
@@ -38,13 +38,13 @@ func (m *Matcher) Match(ctx context.Context, expression string, texts []string) 
 	return all, invalid
 }
 
-// run calls step in the turns of an expression.
+// run calls step in the time slices of an expression.
 func (m *Matcher) run(ctx context.Context, expression string, step func() (more bool)) error {
-	lane := &m.short
+	cpu := &m.short
 	if !compilesQuickly(expression) {
-		lane = &m.long
+		cpu = &m.long
 	}
-	return lane.Run(ctx, time.Duration(len(expression))*byteHandicap, step)
+	return cpu.Run(ctx, time.Duration(len(expression))*byteHandicap, step)
 }
 
 // compilesQuickly is false for expressions that may take long to compile, which cannot be
@@ -56,8 +56,8 @@ func compilesQuickly(expression string) bool {
 
 var namesUnicode = regexp.MustCompile(`[^[:ascii:]]|\\[pPx]`)
 
-// matchSome matches the first texts, as many as fit into a turn, and at least one. It compiles the
-// expression each time, because a compiled one can take megabytes and thousands may wait for a turn.
+// matchSome matches the first texts, as many as fit into a time slice, and at least one. It compiles the
+// expression each time, because a compiled one can take megabytes and thousands may wait for a time slice.
 func matchSome(expression string, texts []string) (matches []bool, err error) {
 	began := time.Now()
 	re, err := CompilePattern(expression)

@@ -7,7 +7,7 @@ import (
 	"balsa/internal/wire"
 )
 
-func TestLimitsOfAQuestion(t *testing.T) {
+func TestLimitsOfARequest(t *testing.T) {
 	for beyond := range 2 {
 		for name, subjects := range map[string][]Subject{
 			"subjects": make([]Subject, MaxSubjects+beyond),

@@ -22,7 +22,7 @@ var errUnclaimed = errors.New("the cluster has not begun to use the archive: its
 // AwaitStart returns an error if the settings of the archive are new and wrong. A node whose
 // settings have worked before always starts, and so does one whose store does not answer in time.
 // The records on its disk do not depend on the archive.
-func (a *Archiver) AwaitStart(ctx context.Context, patience time.Duration) error {
+func (a *Archiver) AwaitStart(ctx context.Context, timeout time.Duration) error {
 	if a == nil {
 		return nil
 	}
@@ -33,15 +33,15 @@ func (a *Archiver) AwaitStart(ctx context.Context, patience time.Duration) error
 		if err != nil && !proven {
 			return fmt.Errorf("archive: %w", err)
 		}
-	case <-time.After(patience):
+	case <-time.After(timeout):
 	case <-ctx.Done():
 	}
 	return nil
 }
 
-func (a *Archiver) tellStart(verdict error) {
+func (a *Archiver) tellStart(result error) {
 	select {
-	case a.started <- verdict:
+	case a.started <- result:
 	default:
 	}
 }

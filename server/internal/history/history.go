@@ -139,9 +139,9 @@ func (n *Node) gather(ctx context.Context, others []raft.NodeID, now int64) []re
 func (n *Node) copyFrom(ctx context.Context, other raft.NodeID, margin int64) {
 	now := time.Now().UnixMilli()
 	n.mu.Lock()
-	question := copyQuestion{now: now, coverage: n.store.coverage(now) + margin}
+	request := copyRequest{now: now, coverage: n.store.coverage(now) + margin}
 	n.mu.Unlock()
-	theirs, err := peer.Call(ctx, n.config.Peers, other, copyService, question)
+	theirs, err := peer.Call(ctx, n.config.Peers, other, copyService, request)
 	var copied store
 	if err != nil || len(theirs) == 0 || peer.Decode(theirs, &copied) != nil {
 		return
@@ -169,7 +169,7 @@ func (n *Node) serveRound(_ context.Context, from raft.NodeID, r round) (peer.Em
 	return peer.Empty{}, nil
 }
 
-func (n *Node) serveCopy(_ context.Context, _ raft.NodeID, q copyQuestion) (encodedStore, error) {
+func (n *Node) serveCopy(_ context.Context, _ raft.NodeID, q copyRequest) (encodedStore, error) {
 	n.mu.Lock()
 	defer n.mu.Unlock()
 	if n.store.coverage(q.now) < q.coverage {

@@ -209,12 +209,12 @@ type candidate struct {
 
 // rank orders series so that the users take turns.
 func rank(keys []key, s *store, user func(key) uint32) []candidate {
-	all, places := make([]candidate, 0, len(keys)), map[uint32]int{}
+	all, ranks := make([]candidate, 0, len(keys)), map[uint32]int{}
 	for _, kept := range []bool{true, false} {
 		for _, k := range keys {
 			if (s.series[k] != nil) == kept {
-				places[user(k)]++
-				all = append(all, candidate{k, places[user(k)]})
+				ranks[user(k)]++
+				all = append(all, candidate{k, ranks[user(k)]})
 			}
 		}
 	}

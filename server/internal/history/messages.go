@@ -10,10 +10,10 @@ import (
 )
 
 const (
-	reportService  peer.Service[moment, report]             = peer.HistoryReport
-	roundService   peer.Service[round, peer.Empty]          = peer.HistoryRound
-	copyService    peer.Service[copyQuestion, encodedStore] = peer.HistoryCopy
-	workersService peer.Service[workersQuestion, sightings] = peer.Workers
+	reportService  peer.Service[moment, report]            = peer.HistoryReport
+	roundService   peer.Service[round, peer.Empty]         = peer.HistoryRound
+	copyService    peer.Service[copyRequest, encodedStore] = peer.HistoryCopy
+	workersService peer.Service[workersRequest, sightings] = peer.Workers
 )
 
 // moment is the time of a round, by the controller's clock.
@@ -91,11 +91,11 @@ func (r *round) Fields(f *peer.Fields) {
 	})
 }
 
-// copyQuestion asks for a node's store, if it has at least this coverage.
-type copyQuestion struct{ now, coverage int64 }
+// copyRequest asks for a node's store, if it has at least this coverage.
+type copyRequest struct{ now, coverage int64 }
 
 // Fields implements peer.Message.
-func (q *copyQuestion) Fields(f *peer.Fields) {
+func (q *copyRequest) Fields(f *peer.Fields) {
 	f.Version(1)
 	peer.Int(f, &q.now)
 	peer.Int(f, &q.coverage)
@@ -140,10 +140,10 @@ func (s *series) fields(f *peer.Fields) {
 	}
 }
 
-type workersQuestion struct{ queueing.ActivityRequest }
+type workersRequest struct{ queueing.ActivityRequest }
 
 // Fields implements peer.Message.
-func (q *workersQuestion) Fields(f *peer.Fields) { q.ActivityRequest.Fields((*wire.Fields)(f)) }
+func (q *workersRequest) Fields(f *peer.Fields) { q.ActivityRequest.Fields((*wire.Fields)(f)) }
 
 type sightings []sighting
 

@@ -14,7 +14,7 @@ func messages() []messagetest.Example {
 	r, readingHex := reading{1, 2, 3, 4, 5, 6, true, false}, "0204060805060100"
 	return []messagetest.Example{
 		{Name: "moment", Hex: "0102", Message: &moment{1}},
-		{Name: "copy", Hex: "010204", Message: &copyQuestion{1, 2}},
+		{Name: "copy", Hex: "010204", Message: &copyRequest{1, 2}},
 		{Name: "round", Hex: "01020401" + keyHex + readingHex, Message: &round{1, 2, true, map[key]reading{k: r}}},
 		{
 			Name: "report", Hex: "010200010401" + zero + "0002040601" + one + readingHex + keyHex + "010201010608",
@@ -30,7 +30,7 @@ func messages() []messagetest.Example {
 		},
 		{
 			Name: "workers", Hex: "0100010167010174",
-			Message: &workersQuestion{queueing.ActivityRequest{
+			Message: &workersRequest{queueing.ActivityRequest{
 				Subjects: []queueing.Subject{{Group: "g", Topics: []string{"t"}}},
 			}},
 		},

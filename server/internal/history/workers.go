@@ -100,7 +100,7 @@ type sighting struct {
 
 var errUntrusted = errors.New("with ACLs, a node tells its clients only to peers that use TLS")
 
-func (n *Node) serveWorkers(_ context.Context, _ raft.NodeID, q workersQuestion) (sightings, error) {
+func (n *Node) serveWorkers(_ context.Context, _ raft.NodeID, q workersRequest) (sightings, error) {
 	if !n.config.Trusted {
 		return nil, errUntrusted
 	}
@@ -108,7 +108,7 @@ func (n *Node) serveWorkers(_ context.Context, _ raft.NodeID, q workersQuestion)
 }
 
 // localWorkers returns the workers that this node knows. If subjects overlap, a worker counts for
-// the last of them, so that a question cannot multiply the size of the answer.
+// the last of them, so that a request cannot multiply the size of the answer.
 func (n *Node) localWorkers(subjects []queueing.Subject) (found sightings) {
 	image, groups, ids, wanted := n.config.Image(), map[string]bool{}, map[string]digest{}, map[key]int32{}
 	for i, s := range subjects {
@@ -136,7 +136,7 @@ func (n *Node) addWorkers(ctx context.Context, q queueing.ActivityRequest, resul
 	add := func(_ raft.NodeID, theirs sightings, err error) {
 		found, complete = append(found, theirs...), complete && err == nil
 	}
-	peer.CallEach(ctx, n.config.Peers, n.others(), workersService, workersQuestion{q}, add)
+	peer.CallEach(ctx, n.config.Peers, n.others(), workersService, workersRequest{q}, add)
 	bySubject := map[int32][]sighting{}
 	for _, s := range found {
 		bySubject[s.subject] = append(bySubject[s.subject], s)

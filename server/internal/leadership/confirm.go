@@ -10,23 +10,23 @@ import (
 	"balsa/server/peer"
 )
 
-const inSyncService peer.Service[doubts, verdict] = peer.InSync
+const inSyncService peer.Service[isrRequest, isrReport] = peer.InSync
 
-// doubts asks the leaders whether replicas have caught up. It is empty while all are in sync, so
-// idle partitions add nothing to a question or an answer.
-type doubts map[replica]doubt
+// isrRequest asks the leaders whether replicas have caught up. It is empty while all are in sync, so
+// idle partitions add nothing to a request or an answer.
+type isrRequest map[replica]isrQuery
 
-// doubt names the process and the assignment that a broker asks about. The leader may not know yet
+// isrQuery names the process and the assignment that a broker asks about. The leader may not know yet
 // that the node has restarted, or that the partition was reassigned.
-type doubt struct {
+type isrQuery struct {
 	incarnation    uint64
 	partitionEpoch int32
 }
 
 // Fields implements peer.Message.
-func (d *doubts) Fields(f *peer.Fields) {
+func (d *isrRequest) Fields(f *peer.Fields) {
 	f.Version(1)
-	peer.Entries(f, (*map[replica]doubt)(d), func(r *replica, one *doubt) {
+	peer.Entries(f, (*map[replica]isrQuery)(d), func(r *replica, one *isrQuery) {
 		r.fields(f)
 		peer.Fixed64(f, &one.incarnation)
 		peer.Int(f, &one.partitionEpoch)
@@ -36,15 +36,15 @@ func (d *doubts) Fields(f *peer.Fields) {
 // confirmations are replicas that have caught up, each with the epoch of the leader that says so.
 type confirmations map[replica]log.Epoch
 
-// verdict is a broker's answer about the partitions that it leads. A replica that it does not name
+// isrReport is a broker's answer about the partitions that it leads. A replica that it does not name
 // keeps its state: the broker may have lost the leadership, or know nothing yet.
-type verdict struct {
+type isrReport struct {
 	behind    []replica
 	confirmed confirmations
 }
 
 // Fields implements peer.Message.
-func (v *verdict) Fields(f *peer.Fields) {
+func (v *isrReport) Fields(f *peer.Fields) {
 	f.Version(1)
 	peer.List(f, &v.behind, 18, func(r *replica) { r.fields(f) })
 	peer.Entries(f, (*map[replica]log.Epoch)(&v.confirmed), func(r *replica, epoch *log.Epoch) {
@@ -53,20 +53,20 @@ func (v *verdict) Fields(f *peer.Fields) {
 	})
 }
 
-// verdict returns this broker's answer to a question.
-func (l *laggards) verdict(asked doubts) verdict {
-	return verdict{slices.Collect(maps.Keys(l.own())), l.confirm(asked)}
+// isrReport returns this broker's answer to a request.
+func (l *laggards) isrReport(asked isrRequest) isrReport {
+	return isrReport{slices.Collect(maps.Keys(l.own())), l.confirm(asked)}
 }
 
-// serveDoubts answers the question of another broker.
-func (l *laggards) serveDoubts(_ context.Context, _ raft.NodeID, asked doubts) (verdict, error) {
-	return l.verdict(asked), nil
+// serveISR answers the request of another broker.
+func (l *laggards) serveISR(_ context.Context, _ raft.NodeID, asked isrRequest) (isrReport, error) {
+	return l.isrReport(asked), nil
 }
 
 // confirm returns the replicas in question that have caught up with this node as their leader. It
 // leaves out those that a reassignment is still adding: the acknowledgements may be those of a
 // canceled reassignment, whose log is deleted.
-func (v *View) confirm(asked doubts) confirmations {
+func (v *View) confirm(asked isrRequest) confirmations {
 	image, confirmed := v.Image(), confirmations{}
 	for r, d := range asked {
 		g := v.replicas.Group(r.group)

@@ -16,8 +16,8 @@ import (
 )
 
 const (
-	// controllerPatience is how long Confirm waits. An election after a silent death takes up to 3 s.
-	controllerPatience = 5 * time.Second
+	// controllerTimeout is how long Confirm waits. An election after a silent death takes up to 3 s.
+	controllerTimeout = 5 * time.Second
 	// missedChecks is the number of checks without a controller after which a node is isolated. They
 	// begin when it has noticed the loss, and then an election takes under a second.
 	missedChecks = 3
@@ -49,7 +49,7 @@ type Contact struct {
 	useless   atomic.Bool // at the last check
 
 	rounds    atomic.Uint64 // of Confirm that have begun
-	turn      chan struct{} // holds a token during a round; guards confirmed
+	inRound   chan struct{} // holds a token during a round; guards confirmed
 	confirmed uint64        // the last round that succeeded
 }
 
@@ -108,16 +108,16 @@ func (c *Contact) run(ctx context.Context, ready <-chan struct{}) {
 // Confirm implements kafkaerr.Isolation, as Raft's ReadIndex does. Concurrent calls share a round.
 func (c *Contact) Confirm(ctx context.Context) error {
 	before := c.rounds.Load()
-	ctx, cancel := context.WithTimeout(ctx, controllerPatience)
+	ctx, cancel := context.WithTimeout(ctx, controllerTimeout)
 	defer cancel()
 	select {
-	case c.turn <- struct{}{}:
-		defer func() { <-c.turn }()
+	case c.inRound <- struct{}{}:
+		defer func() { <-c.inRound }()
 	case <-ctx.Done():
 		return kafkaerr.ErrIsolated
 	}
 	ok := c.confirmed > before // a round that began after this call
-	timers.FollowLeader(ctx, controllerPatience, func() bool {
+	timers.FollowLeader(ctx, controllerTimeout, func() bool {
 		if ok || c.lasting.Load() && c.Isolated() {
 			return false
 		}

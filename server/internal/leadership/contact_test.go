@@ -35,7 +35,7 @@ func newContactNode(t *testing.T, network *peertest.Network, id raft.NodeID) *co
 	n := &contactNode{leader: 1}
 	n.Contact = &Contact{
 		peers: network.Node(id), group: n, machine: cluster.NewMachine(), logger: slog.New(slog.DiscardHandler),
-		turn:     make(chan struct{}, 1),
+		inRound:  make(chan struct{}, 1),
 		alive:    func(node raft.NodeID) (is bool) { n.set(func() { is = !slices.Contains(n.silent, node) }); return is },
 		leadsAny: func() (leads bool) { n.set(func() { leads = n.leads }); return leads },
 	}
@@ -139,7 +139,7 @@ func TestConfirmOutlastsAShortIsolation(t *testing.T) {
 			t.Error("a second without links fails a call")
 		}
 		hear(1, 2)
-		time.Sleep(controllerPatience)
+		time.Sleep(controllerTimeout)
 		if began := time.Now(); !kafkaerr.StaysIsolated(t.Context(), n) || time.Since(began) > 0 {
 			t.Errorf("a call at a node that stays isolated takes %v, or succeeds", time.Since(began))
 		}

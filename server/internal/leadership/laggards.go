@@ -36,8 +36,8 @@ type laggards struct {
 	image       func() *cluster.Image
 	leader      func(raft.GroupID) raft.Leadership
 	alive       func(raft.NodeID) bool
-	own         func() replicas            // those behind in the partitions that this broker leads
-	confirm     func(doubts) confirmations // the word of this broker as a leader
+	own         func() replicas                // those behind in the partitions that this broker leads
+	confirm     func(isrRequest) confirmations // the word of this broker as a leader
 
 	mu        sync.RWMutex            // guards the fields below
 	seen      map[raft.NodeID]process // the process of each node for which behind holds
@@ -104,9 +104,9 @@ func (l *laggards) run(ctx context.Context, ready <-chan struct{}, brokers func(
 // update asks the brokers once. Rounds must not overlap: an answer is about the processes and
 // assignments that were seen when its round began.
 func (l *laggards) update(ctx context.Context, q round, brokers []raft.NodeID, peers *peer.Peers) {
-	l.learn(q, peers.Node(), l.verdict(q.open))
+	l.learn(q, peers.Node(), l.isrReport(q.open))
 	var earlier []raft.NodeID
-	peer.CallEach(ctx, peers, brokers, inSyncService, q.open, func(node raft.NodeID, v verdict, err error) {
+	peer.CallEach(ctx, peers, brokers, inSyncService, q.open, func(node raft.NodeID, v isrReport, err error) {
 		if err == nil {
 			l.learn(q, node, v)
 		} else if errors.Is(err, peer.ErrNoService) {
@@ -130,7 +130,7 @@ func (l *laggards) askEarlier(ctx context.Context, q round, brokers []raft.NodeI
 		if err != nil && !errors.Is(err, peer.ErrNoService) {
 			return
 		}
-		v := verdict{slices.Collect(maps.Keys(behind)), confirmations{}}
+		v := isrReport{slices.Collect(maps.Keys(behind)), confirmations{}}
 		for r := range q.open {
 			if epoch, leads := led[node][r.group]; leads {
 				v.confirmed[r] = epoch
@@ -165,9 +165,9 @@ func (l *laggards) suspect() {
 	l.seenImage = image
 }
 
-// round is one question to all brokers, with their answers so far.
+// round is one request to all brokers, with their answers so far.
 type round struct {
-	open      doubts // the replicas in question that no broker has reported as behind
+	open      isrRequest // the replicas in question that no broker has reported as behind
 	confirmed confirmations
 	answered  map[raft.NodeID]bool
 }
@@ -178,12 +178,12 @@ func (l *laggards) newRound() round {
 	l.mu.Lock()
 	defer l.mu.Unlock()
 	l.suspect()
-	q := round{doubts{}, confirmations{}, map[raft.NodeID]bool{}}
+	q := round{isrRequest{}, confirmations{}, map[raft.NodeID]bool{}}
 	for r := range l.behind {
 		if p, _ := l.seenImage.Partition(r.group.Topic, r.group.Partition); !slices.Contains(p.Replicas, r.node) {
 			delete(l.behind, r)
 		} else if l.alive(r.node) {
-			q.open[r] = doubt{l.seen[r.node].incarnation, p.Epoch}
+			q.open[r] = isrQuery{l.seen[r.node].incarnation, p.Epoch}
 		}
 	}
 	return q
@@ -212,9 +212,9 @@ func (l *laggards) addAll(node raft.NodeID, image *cluster.Image) {
 // known, or if another broker has just said the opposite.
 //
 // It also counts only once the replica's own node has answered in the same round. A link outlives
-// its process for a while, so the question and the confirmation may both be about a process that
+// its process for a while, so the request and the confirmation may both be about a process that
 // has ended. If the node's next process answers, the link shows the restart.
-func (l *laggards) learn(q round, from raft.NodeID, v verdict) {
+func (l *laggards) learn(q round, from raft.NodeID, v isrReport) {
 	l.mu.Lock()
 	defer l.mu.Unlock()
 	q.answered[from] = true

@@ -43,13 +43,13 @@ func newLagWorld(t *testing.T, network *peertest.Network) *lagWorld {
 		leader:  func(raft.GroupID) raft.Leadership { return raft.Leadership{Leader: w.leads, Epoch: 5} },
 		alive:   func(raft.NodeID) bool { return true },
 		own:     func() replicas { return w.answers[1] },
-		confirm: func(doubts) confirmations { return nil },
+		confirm: func(isrRequest) confirmations { return nil },
 		seen:    map[raft.NodeID]process{}, seenImage: cluster.NewImage(), behind: replicas{},
 	}
 	w.peers = network.Node(1)
 	for _, n := range []raft.NodeID{2, 3} {
-		peer.Handle(network.Node(n), inSyncService, func(_ context.Context, _ raft.NodeID, asked doubts) (verdict, error) {
-			v := verdict{slices.Collect(maps.Keys(w.answers[n])), confirmations{}}
+		peer.Handle(network.Node(n), inSyncService, func(_ context.Context, _ raft.NodeID, asked isrRequest) (isrReport, error) {
+			v := isrReport{slices.Collect(maps.Keys(w.answers[n])), confirmations{}}
 			for r, d := range asked {
 				if n == w.leads && (w.caughtUp == nil || w.caughtUp[r.node] == d.incarnation) {
 					v.confirmed[r] = w.epoch
@@ -116,7 +116,7 @@ func TestEndedProcessIsNotConfirmed(t *testing.T) {
 		network := &peertest.Network{}
 		w := newLagWorld(t, network)
 		if w.leads = leader; leader == 1 {
-			w.confirm = func(doubts) confirmations { return confirmations{{laggingGroup, 3}: w.epoch} }
+			w.confirm = func(isrRequest) confirmations { return confirmations{{laggingGroup, 3}: w.epoch} }
 		}
 		w.metadata.Brokers[3] = cluster.Broker{ID: 3, Incarnation: [16]byte{1}}
 		for _, c := range []struct {
@@ -181,17 +181,17 @@ func TestRestartBeforeThePartitionIsKnown(t *testing.T) {
 func TestLeadersAreLeftInPeace(t *testing.T) {
 	for _, c := range []struct {
 		behind replicas
-		want   time.Duration // between two questions
+		want   time.Duration // between two requests
 	}{{nil, laggardsRest}, {replicas{{laggingGroup, 3}: {}}, laggardsInterval}} {
 		synctest.Test(t, func(t *testing.T) {
 			network := &peertest.Network{}
 			w := newLagWorld(t, network)
 			w.answers[2] = c.behind
 			w.ask(t)
-			questions := 0
+			requests := 0
 			network.Fault = func(_ context.Context, _, to raft.NodeID, _ uint8) error {
 				if to == 2 {
-					questions++
+					requests++
 				}
 				return nil
 			}
@@ -200,8 +200,8 @@ func TestLeadersAreLeftInPeace(t *testing.T) {
 			ctx, stop := context.WithTimeout(t.Context(), 10*laggardsRest+laggardsInterval/2)
 			defer stop()
 			w.run(ctx, ready, func() []raft.NodeID { return []raft.NodeID{2} }, w.peers)
-			if want := int(10 * laggardsRest / c.want); questions != want {
-				t.Errorf("behind %v: %d questions, want %d", c.behind, questions, want)
+			if want := int(10 * laggardsRest / c.want); requests != want {
+				t.Errorf("behind %v: %d questions, want %d", c.behind, requests, want)
 			}
 		})
 	}

@@ -187,7 +187,7 @@ func (t *Table) ask(ctx context.Context, brokers []raft.NodeID, peers *peer.Peer
 	})
 }
 
-// serve records an announcement. An empty one is a question, and the answer has the groups that
+// serve records an announcement. An empty one is a request, and the answer has the groups that
 // this node leads.
 func (t *Table) serve(_ context.Context, from raft.NodeID, led leaderships) (leaderships, error) {
 	if len(led) == 0 {

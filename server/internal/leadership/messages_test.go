@@ -29,11 +29,11 @@ func messages() []messagetest.Example {
 		{Name: "followers that are behind", Hex: "01010203000000000000000000000000ff0e06", Message: &replicas{{raft.GroupID{Topic: topic, Partition: 7}, 3}: {}}},
 		{
 			Name: "doubts", Hex: "01010203000000000000000000000000ff0e06100000000000000004",
-			Message: &doubts{follower: {incarnation: 1 << 60, partitionEpoch: 2}},
+			Message: &isrRequest{follower: {incarnation: 1 << 60, partitionEpoch: 2}},
 		},
 		{
 			Name: "verdict", Hex: "0101010203000000000000000000000000ff0e06010203000000000000000000000000ff0e0612",
-			Message: &verdict{[]replica{follower}, confirmations{follower: 9}},
+			Message: &isrReport{[]replica{follower}, confirmations{follower: 9}},
 		},
 		{Name: "elections", Hex: "0000ea6001010203000000000000000000000000ff0000000700000009", Message: &election{left: 60000, groups: led}},
 		{
@@ -53,8 +53,8 @@ func TestMessagesRefuseGarbage(t *testing.T) {
 	messagetest.Garbage(t, map[peer.Message][]string{
 		new(election):        {"", "000000", "00000001", "0000000109", "000000010107"},
 		new(replicas):        {"", "0101", "02"},
-		new(doubts):          {"", "0101", "02"},
-		new(verdict):         {"", "01", "0101", "0200"},
+		new(isrRequest):      {"", "0101", "02"},
+		new(isrReport):       {"", "01", "0101", "0200"},
 		new(outageReport):    {"", "1000000000000000", "10000000000000000000000000000003"},
 		new(quorumState):     {"", "01", "0106128080808080400206", "02061200"},
 		new(metadataVersion): {"", "00", "000000000000000000"},

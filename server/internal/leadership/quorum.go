@@ -13,8 +13,8 @@ import (
 	"balsa/server/peer"
 )
 
-// searchPatience is how long a node that hears no leader waits for the answers of the voters.
-const searchPatience = time.Second
+// searchTimeout is how long a node that hears no leader waits for the answers of the voters.
+const searchTimeout = time.Second
 
 // metadataReplica is this node's replica of the metadata group, a *raft.Metadata.
 type metadataReplica interface {
@@ -47,7 +47,7 @@ func (q *Quorum) DescribeQuorum(ctx context.Context) (handler.QuorumState, error
 // leader, but may have to confirm its own removal. It may still take itself for a voter, because
 // the leader does not always tell it.
 func (q *Quorum) askVoters(ctx context.Context) (handler.QuorumState, error) {
-	ctx, cancel := context.WithTimeout(ctx, searchPatience)
+	ctx, cancel := context.WithTimeout(ctx, searchTimeout)
 	defer cancel()
 	var found *quorumState
 	peer.CallEach(ctx, q.peers, q.group.Voters(), quorumService, peer.Empty{}, func(_ raft.NodeID, state quorumState, err error) {

@@ -92,7 +92,7 @@ func New(c Config) *View {
 	v.Elections = &Elections{peers: c.Peers, image: c.Machine.Image, leader: c.Table.get, balancer: v.balancer}
 	v.Contact = &Contact{
 		peers: c.Peers, group: c.Metadata, machine: c.Machine, alive: c.Host.Alive, leadsAny: v.leadsAny,
-		logger: c.Logger, turn: make(chan struct{}, 1),
+		logger: c.Logger, inRound: make(chan struct{}, 1),
 	}
 	v.hearsay = &hearsay{peers: c.Peers, table: c.Table, brokers: v.Brokers, alive: c.Host.Alive, found: c.Relay.SetRoutes}
 	peer.Handle(c.Peers, readIndexService, v.Contact.serve)
@@ -100,7 +100,7 @@ func New(c Config) *View {
 	peer.Handle(c.Peers, leadersService, c.Table.serve)
 	peer.Handle(c.Peers, outagesService, v.Outages.serve)
 	peer.Handle(c.Peers, laggardsService, v.laggards.serve)
-	peer.Handle(c.Peers, inSyncService, v.laggards.serveDoubts)
+	peer.Handle(c.Peers, inSyncService, v.laggards.serveISR)
 	peer.Handle(c.Peers, electionsService, v.Elections.serve)
 	peer.Handle(c.Peers, quorumService, v.Quorum.serve)
 	peer.Handle(c.Peers, metadataService, serveMetadata)
@@ -122,16 +122,16 @@ func (v *View) Run(ctx context.Context, ready <-chan struct{}) {
 
 // Learn gets the news that a starting broker has missed. It waits up to patience for the leaders of
 // the broker's own partitions.
-func (v *View) Learn(ctx context.Context, patience time.Duration) {
+func (v *View) Learn(ctx context.Context, timeout time.Duration) {
 	v.Outages.update(ctx, v.Brokers, v.peers) // or replicas that have to join would count as in sync
 	v.ask(ctx, v.Brokers(), v.peers)
-	poll(ctx, patience, v.allLed)
+	poll(ctx, timeout, v.allLed)
 	v.laggards.update(ctx, v.laggards.newRound(), v.Brokers(), v.peers)
 }
 
 // poll waits until done returns true, patience has passed, or ctx ends.
-func poll(ctx context.Context, patience time.Duration, done func() bool) {
-	ctx, cancel := context.WithTimeout(ctx, patience)
+func poll(ctx context.Context, timeout time.Duration, done func() bool) {
+	ctx, cancel := context.WithTimeout(ctx, timeout)
 	defer cancel()
 	for !done() {
 		if !timers.Sleep(ctx, 5*time.Millisecond) {

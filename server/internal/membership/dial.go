@@ -29,10 +29,10 @@ func (n *Node) Dial(ctx context.Context, node raft.NodeID, failed int) (net.Conn
 	if len(addresses) == 0 {
 		return nil, fmt.Errorf("%w: the address of node %d is not known", raft.ErrUnreachable, node)
 	}
-	turn := failed % len(addresses)
-	nc, err := n.Dialer.Dial(ctx, addresses[turn], node)
-	n.names.dialed(addresses[turn], err)
-	if err != nil && turn > 0 {
+	index := failed % len(addresses)
+	nc, err := n.Dialer.Dial(ctx, addresses[index], node)
+	n.names.dialed(addresses[index], err)
+	if err != nil && index > 0 {
 		// The error is not wrapped: "connection refused" proves that a node is dead, but not at an
 		// address where the node may have been long ago.
 		return nil, fmt.Errorf("%w: %s", raft.ErrUnreachable, err.Error())

@@ -34,10 +34,10 @@ type identity struct {
 
 const identityVersion = 1
 
-// claimDataDir assigns a new data directory to this node. It returns an error if the directory
+// assignDataDir assigns a new data directory to this node. It returns an error if the directory
 // belongs to another node or is incomplete. joins says whether this node joins an existing cluster.
 // If it does not, checkUnknown must allow it to start with an empty directory.
-func claimDataDir(fs vfs.FS, dir string, node raft.NodeID, joins bool, checkUnknown func() error) (identity, error) {
+func assignDataDir(fs vfs.FS, dir string, node raft.NodeID, joins bool, checkUnknown func() error) (identity, error) {
 	var id identity
 	if err := checkRestored(fs, dir); err != nil {
 		return id, err

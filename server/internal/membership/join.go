@@ -22,10 +22,10 @@ const (
 	// joinInterval is how often a joining broker repeats its request until it is registered,
 	// because the leader may change.
 	joinInterval = time.Second
-	// joinPatience is how long a starting broker waits for a leader of the metadata before it asks
+	// joinTimeout is how long a starting broker waits for a leader of the metadata before it asks
 	// to join, although it was not started with --join. It may have been removed from the cluster
 	// while it was down, and nothing else would tell it. Elections take less time.
-	joinPatience = 5 * time.Second
+	joinTimeout = 5 * time.Second
 	// joinFresh is how long a request to join stays valid.
 	joinFresh = 10 * joinInterval
 	// askFirst bounds the question whether the cluster knows a broker that has no data.
@@ -83,8 +83,8 @@ type joins struct {
 	node    raft.NodeID
 	address string   // of this broker's peer listener
 	seeds   []string // brokers to ask
-	// patience is how long there must be no leader before run asks. 0: it asks at once.
-	patience time.Duration
+	// timeout is how long there must be no leader before run asks. 0: it asks at once.
+	timeout  time.Duration
 	host     *raft.Host
 	peers    *peer.Peers
 	dialer   peer.Dialer
@@ -152,12 +152,12 @@ func (j *joins) addresses(image *cluster.Image) map[raft.NodeID]string {
 // run asks to join after it has seen no leader for j.patience. It repeats that until done reports
 // that this broker is registered, or ctx ends.
 func (j *joins) run(ctx context.Context, done func() bool) {
-	heard, asking := time.Now(), j.patience == 0
+	heard, asking := time.Now(), j.timeout == 0
 	for len(j.seeds) > 0 && !done() {
 		if j.leader() != raft.NoNode {
 			heard = time.Now()
 		}
-		if asking = asking || time.Since(heard) >= j.patience; asking {
+		if asking = asking || time.Since(heard) >= j.timeout; asking {
 			j.askSeeds(ctx)
 		}
 		if !timers.Sleep(ctx, joinInterval) {

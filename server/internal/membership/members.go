@@ -67,7 +67,7 @@ func New(c Config) *Members {
 	if n.settings.Join == "" {
 		m.joins.seeds = n.otherPeers()
 		if !n.Joining() { // otherwise it was restarted while it joined
-			m.joins.patience = joinPatience
+			m.joins.timeout = joinTimeout
 		}
 	}
 	m.voters = &metadataMembers{

@@ -49,7 +49,7 @@ func Claim(c NodeConfig) (*Node, error) {
 		names:    newNames(c.Logger),
 	}
 	var err error
-	n.identity, err = claimDataDir(c.FS, c.Settings.DataDir, n.id, c.Settings.Join != "", func() error {
+	n.identity, err = assignDataDir(c.FS, c.Settings.DataDir, n.id, c.Settings.Join != "", func() error {
 		return checkUnknown(c.Dialer, n.id, n.otherPeers())
 	})
 	if other, ok := errors.AsType[*otherNodeError](err); ok {

@@ -91,7 +91,7 @@ func (r *reassigner) run(ctx context.Context) {
 	defer wg.Wait()
 	timers.Every(ctx, reassignInterval, func() {
 		for _, g := range r.withWork() {
-			if !r.claim(g.ID()) {
+			if !r.tryStart(g.ID()) {
 				continue
 			}
 			select {
@@ -163,7 +163,7 @@ func (r *reassigner) withWork() []*raft.Group {
 	return work
 }
 
-func (r *reassigner) claim(id raft.GroupID) bool {
+func (r *reassigner) tryStart(id raft.GroupID) bool {
 	r.mu.Lock()
 	defer r.mu.Unlock()
 	if r.moving[id] || time.Now().Before(r.resume[id]) {
@@ -204,12 +204,12 @@ func (r *reassigner) hasWork(image *cluster.Image, g *raft.Group) bool {
 }
 
 const (
-	// movePatience is how many checks a move waits for a node to open its new replica.
-	movePatience = 5
-	// catchUpPatience is how long a move keeps its slot while its new replicas make no progress,
+	// openChecks is how many checks a move waits for a node to open its new replica.
+	openChecks = 5
+	// catchUpTimeout is how long a move keeps its slot while its new replicas make no progress,
 	// for example because a disk is full. Progress shows only after a whole request, which may take
 	// long: it has up to 256 MiB, and the link may be throttled.
-	catchUpPatience = 2 * time.Minute
+	catchUpTimeout = 2 * time.Minute
 )
 
 // movingGroup is the part of raft.Group that a move uses.
@@ -220,8 +220,8 @@ type movingGroup interface {
 	Reconcile(context.Context, raft.Target) (raft.Reconciled, error)
 }
 
-// patience decides how long a move waits for its new replicas.
-type patience struct {
+// moveDeadline decides how long a move waits for its new replicas.
+type moveDeadline struct {
 	checks  int       // that may still find a replica neither in service nor catching up
 	reached log.Index // sum of the learners' positions, at their best
 	since   time.Time // when that last grew
@@ -229,7 +229,7 @@ type patience struct {
 
 // exhausted takes the result of another check, and reports whether the move should give up its
 // slot.
-func (p *patience) exhausted(seen raft.Reconciled, members []raft.Progress, now time.Time) bool {
+func (p *moveDeadline) exhausted(seen raft.Reconciled, members []raft.Progress, now time.Time) bool {
 	switch {
 	case seen.Waiting == "": // the membership changed
 		p.reached, p.since = 0, now
@@ -247,13 +247,13 @@ func (p *patience) exhausted(seen raft.Reconciled, members []raft.Progress, now 
 	if reached > p.reached || p.since.IsZero() {
 		p.reached, p.since = reached, now
 	}
-	return now.Sub(p.since) > catchUpPatience
+	return now.Sub(p.since) > catchUpTimeout
 }
 
 // move changes the members step by step, until they are right or it has to wait for long. It looks
 // up the replicas before each step, because the reassignment may be changed or canceled meanwhile.
 func (r *reassigner) move(ctx context.Context, g movingGroup) {
-	waits := patience{checks: movePatience}
+	waits := moveDeadline{checks: openChecks}
 	for ctx.Err() == nil {
 		p, ok := r.image().Partition(g.ID().Topic, g.ID().Partition)
 		if !ok {

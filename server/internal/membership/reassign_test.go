@@ -50,17 +50,17 @@ func TestMoveWithoutProgressGivesUpItsSlot(t *testing.T) {
 		ctx, cancel := context.WithTimeout(t.Context(), time.Hour)
 		defer cancel()
 		r.move(ctx, g)
-		if took := time.Since(g.began); took < time.Minute || took > time.Minute+2*catchUpPatience {
+		if took := time.Since(g.began); took < time.Minute || took > time.Minute+2*catchUpTimeout {
 			t.Errorf("gave up after %v", took)
 		}
 		if !strings.Contains(said.String(), "the disk is full") {
 			t.Errorf("said %q", &said)
 		}
-		if r.claim(g.ID()) {
+		if r.tryStart(g.ID()) {
 			t.Error("it is tried again before others had their turn")
 		}
 		time.Sleep(reassignPause)
-		if !r.claim(g.ID()) {
+		if !r.tryStart(g.ID()) {
 			t.Error("it is not tried again")
 		}
 	})

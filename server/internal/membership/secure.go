@@ -30,10 +30,10 @@ var ErrNoAuthority = errors.New("this node has no join token")
 // SecureNode is a node's part of a cluster that makes its own certificates. It is nil without
 // config.Security.Secure.
 type SecureNode struct {
-	dir       clusterca.Dir
-	authority *clusterca.Authority
-	describe  func() clusterca.Node
-	logger    *slog.Logger
+	dir      clusterca.Dir
+	ca       *clusterca.Authority
+	describe func() clusterca.Node
+	logger   *slog.Logger
 	// choseAdmin says that Admin is a super user although the configuration does not name it.
 	choseAdmin bool
 }
@@ -54,19 +54,19 @@ func OpenSecure(c *config.Config, logger *slog.Logger) (*SecureNode, error) {
 		return clusterca.Node{ID: known.NodeID, Hosts: hostsOf(&known, sync.OnceValue(own))}
 	}
 	var err error
-	if n.authority, err = n.dir.Load(); err != nil {
+	if n.ca, err = n.dir.Load(); err != nil {
 		return nil, fmt.Errorf("load the cluster's authority: %w", err)
 	}
-	if n.authority == nil {
+	if n.ca == nil {
 		if err := beginsCluster(c); err != nil {
 			return nil, err
 		}
-		if n.authority, err = n.begin(c.DataDir); err != nil {
+		if n.ca, err = n.begin(c.DataDir); err != nil {
 			return nil, fmt.Errorf("make the cluster's authority: %w", err)
 		}
-		logger.Info("made an authority and a first user for this cluster", "authority", n.authority.Name(), "user", Admin)
+		logger.Info("made an authority and a first user for this cluster", "authority", n.ca.Name(), "user", Admin)
 	}
-	if _, err := n.dir.Renew(n.authority, n.describe(), time.Now()); err != nil {
+	if _, err := n.dir.Renew(n.ca, n.describe(), time.Now()); err != nil {
 		return nil, fmt.Errorf("make the certificate of this node: %w", err)
 	}
 	n.configure(c)
@@ -76,14 +76,14 @@ func OpenSecure(c *config.Config, logger *slog.Logger) (*SecureNode, error) {
 // begin stores the first password before the authority, because the authority says that the cluster
 // has begun.
 func (n *SecureNode) begin(dataDir string) (*clusterca.Authority, error) {
-	authority, err := clusterca.New(time.Now())
+	ca, err := clusterca.New(time.Now())
 	if err != nil {
 		return nil, err
 	}
 	if err := n.dir.Write(NewAdminPasswordFile(dataDir), []byte(rand.Text()+"\n")); err != nil {
 		return nil, err
 	}
-	return authority, n.dir.Save(authority)
+	return ca, n.dir.Save(ca)
 }
 
 // beginsCluster returns an error unless this node may begin a secure cluster. If several did, each
@@ -175,7 +175,7 @@ func (n *SecureNode) Run(ctx context.Context) {
 		return
 	}
 	timers.Every(ctx, renewInterval, func() {
-		switch renewed, err := n.dir.Renew(n.authority, n.describe(), time.Now()); {
+		switch renewed, err := n.dir.Renew(n.ca, n.describe(), time.Now()); {
 		case err != nil:
 			n.logger.Error("cannot renew the certificate of this node", "err", err)
 		case renewed:
@@ -190,7 +190,7 @@ func (n *SecureNode) ServeJoin(ctx context.Context, conn *tls.Conn) {
 	if err := conn.SetDeadline(time.Now().Add(joinTimeLimit)); err != nil {
 		return
 	}
-	if err := n.authority.Answer(conn, time.Now()); err != nil {
+	if err := n.ca.Answer(conn, time.Now()); err != nil {
 		n.logger.Warn("refused a node that wants to join the cluster", "remote", conn.RemoteAddr().String(), "err", err)
 		return
 	}

@@ -24,13 +24,13 @@ import (
 // authority needs no token any more.
 func Enroll(ctx context.Context, c *config.Config, token clusterca.Token, logger *slog.Logger) error {
 	dir := clusterca.In(c.DataDir)
-	authority, err := dir.Load()
+	ca, err := dir.Load()
 	if err != nil {
 		return fmt.Errorf("load the cluster's authority: %w", err)
 	}
-	if authority != nil {
-		if !token.Of(authority) {
-			return fmt.Errorf("the data directory %s belongs to another cluster (%s) than the join token", c.DataDir, authority.Name())
+	if ca != nil {
+		if !token.Of(ca) {
+			return fmt.Errorf("the data directory %s belongs to another cluster (%s) than the join token", c.DataDir, ca.Name())
 		}
 		return nil
 	}
@@ -45,10 +45,10 @@ func Enroll(ctx context.Context, c *config.Config, token clusterca.Token, logger
 	}
 	var warning throttle.LogLine
 	for ctx.Err() == nil {
-		authority, refused, unreachable := enroll(ctx, addresses, token)
+		ca, refused, unreachable := enroll(ctx, addresses, token)
 		switch {
-		case authority != nil:
-			return dir.Save(authority)
+		case ca != nil:
+			return dir.Save(ca)
 		case refused != nil:
 			return refused
 		}
@@ -62,11 +62,11 @@ func Enroll(ctx context.Context, c *config.Config, token clusterca.Token, logger
 }
 
 // enroll asks one node after another.
-func enroll(ctx context.Context, addresses []string, token clusterca.Token) (authority *clusterca.Authority, refused, unreachable error) {
+func enroll(ctx context.Context, addresses []string, token clusterca.Token) (ca *clusterca.Authority, refused, unreachable error) {
 	for _, address := range addresses {
-		authority, err := enrollAt(ctx, address, token)
+		ca, err := enrollAt(ctx, address, token)
 		if err == nil {
-			return authority, nil, nil
+			return ca, nil, nil
 		}
 		if refusal, ok := errors.AsType[*clusterca.Refusal](err); ok { // all nodes would say the same
 			return nil, fmt.Errorf("the cluster at %s refuses this node: %w", address, refusal), nil

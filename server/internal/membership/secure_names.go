@@ -33,7 +33,7 @@ func (n *SecureNode) Signed(c *x509.Certificate) bool {
 		return false
 	}
 	roots := x509.NewCertPool()
-	roots.AppendCertsFromPEM(n.authority.Certificate())
+	roots.AppendCertsFromPEM(n.ca.Certificate())
 	_, err := c.Verify(x509.VerifyOptions{Roots: roots, KeyUsages: []x509.ExtKeyUsage{x509.ExtKeyUsageClientAuth}})
 	return err == nil
 }

@@ -23,7 +23,7 @@ func secureConfig(t *testing.T, id int32, peers ...config.Peer) config.Config {
 	return c
 }
 
-func TestFirstNodeMakesTheAuthority(t *testing.T) {
+func TestFirstNodeMakesTheCA(t *testing.T) {
 	c := secureConfig(t, 1)
 	first, err := OpenSecure(&c, slog.New(slog.DiscardHandler))
 	if err != nil {
@@ -42,7 +42,7 @@ func TestFirstNodeMakesTheAuthority(t *testing.T) {
 	again := config.Default()
 	again.Secure, again.DataDir = true, c.DataDir
 	second, err := OpenSecure(&again, slog.New(slog.DiscardHandler))
-	if err != nil || second.authority.Name() != first.authority.Name() {
+	if err != nil || second.ca.Name() != first.ca.Name() {
 		t.Errorf("after a restart: %v", err)
 	}
 }
@@ -115,7 +115,7 @@ func TestOtherNodesNeedAToken(t *testing.T) {
 		t.Errorf("%v, want ErrNoAuthority", err)
 	}
 
-	token, err := cluster.authority.Token(time.Now(), time.Hour)
+	token, err := cluster.ca.Token(time.Now(), time.Hour)
 	if err != nil {
 		t.Fatal(err)
 	}
@@ -126,14 +126,14 @@ func TestOtherNodesNeedAToken(t *testing.T) {
 		}
 	}
 	member, err := OpenSecure(&second, logger)
-	if err != nil || member.authority.Name() != cluster.authority.Name() {
+	if err != nil || member.ca.Name() != cluster.ca.Name() {
 		t.Errorf("%v, authority of node 2 differs", err)
 	}
 	if _, err := os.Stat(NewAdminPasswordFile(second.DataDir)); err == nil {
 		t.Error("node 2 has a password for the first user")
 	}
 
-	old, err := cluster.authority.Token(time.Now(), -time.Hour)
+	old, err := cluster.ca.Token(time.Now(), -time.Hour)
 	if err != nil {
 		t.Fatal(err)
 	}

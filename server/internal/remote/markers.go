@@ -28,9 +28,9 @@ const (
 	// each attempt, up to maxMarkerPause.
 	markerPause    = 10 * time.Millisecond
 	maxMarkerPause = 500 * time.Millisecond
-	// markerPatience is how long a marker may take before a warning is logged, and the time between
+	// markerTimeout is how long a marker may take before a warning is logged, and the time between
 	// warnings.
-	markerPatience = 10 * time.Second
+	markerTimeout = 10 * time.Second
 )
 
 // Markers sends the markers of decided transactions to the leaders of their partitions. It never
@@ -42,12 +42,12 @@ type Markers struct {
 	cancel context.CancelFunc
 	wg     sync.WaitGroup
 
-	mu    sync.Mutex
-	lanes map[raft.NodeID]*lane
+	mu     sync.Mutex
+	queues map[raft.NodeID]*markerQueue
 }
 
-// lane is the queue of markers for one node.
-type lane struct {
+// markerQueue is the queue of markers for one node.
+type markerQueue struct {
 	queue    []*pendingMarker
 	inFlight int
 }
@@ -72,7 +72,7 @@ type pendingMarker struct {
 
 // NewMarkers returns a sender of markers. Call Close when it is no longer needed.
 func NewMarkers(c Config) *Markers {
-	m := &Markers{Config: c, lanes: map[raft.NodeID]*lane{}}
+	m := &Markers{Config: c, queues: map[raft.NodeID]*markerQueue{}}
 	m.ctx, m.cancel = context.WithCancel(context.Background())
 	return m
 }
@@ -156,7 +156,7 @@ func (m *Markers) later(pending []*pendingMarker) {
 	for _, p := range pending {
 		p.pause = min(max(2*p.pause, markerPause), maxMarkerPause)
 		pause = min(pause, p.pause)
-		if p.warning.Lasts(now, markerPatience) {
+		if p.warning.Lasts(now, markerTimeout) {
 			m.Logger.Warn("a transaction marker cannot be written yet, still trying", "transactionalId", p.ending.id,
 				"partition", p.Partition, "producerId", p.ProducerID, "since", p.since)
 		}
@@ -172,29 +172,29 @@ func (m *Markers) later(pending []*pendingMarker) {
 func (m *Markers) push(node raft.NodeID, p *pendingMarker) {
 	m.mu.Lock()
 	defer m.mu.Unlock()
-	l := m.lanes[node]
-	if l == nil {
-		l = &lane{}
-		m.lanes[node] = l
+	queue := m.queues[node]
+	if queue == nil {
+		queue = &markerQueue{}
+		m.queues[node] = queue
 	}
-	l.queue = append(l.queue, p)
-	if l.inFlight < markersInFlight {
-		l.inFlight++
-		m.wg.Go(func() { m.drain(node, l) })
+	queue.queue = append(queue.queue, p)
+	if queue.inFlight < markersInFlight {
+		queue.inFlight++
+		m.wg.Go(func() { m.drain(node, queue) })
 	}
 }
 
 // drain sends the markers that are queued for a node. Markers that arrive during a request go into
 // the next one.
-func (m *Markers) drain(node raft.NodeID, l *lane) {
+func (m *Markers) drain(node raft.NodeID, queue *markerQueue) {
 	for {
 		m.mu.Lock()
-		n := min(len(l.queue), maxMarkers)
-		pending := l.queue[:n:n]
-		l.queue = l.queue[n:]
+		n := min(len(queue.queue), maxMarkers)
+		pending := queue.queue[:n:n]
+		queue.queue = queue.queue[n:]
 		if n == 0 {
-			l.queue = nil
-			l.inFlight--
+			queue.queue = nil
+			queue.inFlight--
 		}
 		m.mu.Unlock()
 		if n == 0 {

@@ -62,12 +62,12 @@ func messages() []messagetest.Example {
 		{
 			Name:    "question for committed offsets",
 			Hex:     "01e80702010203000000000000000000000000ff00000000000000000000000000000000",
-			Message: &floorsQuestion{version: 1000, topics: []cluster.TopicID{topic, {}}},
+			Message: &floorsRequest{version: 1000, topics: []cluster.TopicID{topic, {}}},
 		},
 		{
 			Name:    "committed offsets",
 			Hex:     "0102068c0101010203000000000000000000000000ff8c01e807",
-			Message: &floorsAnswer{shards: []int32{3, 70}, floors: []coordinator.CommittedFloor{{Topic: topic, Partition: 70, Offset: 500}}},
+			Message: &floorsResponse{shards: []int32{3, 70}, floors: []coordinator.CommittedFloor{{Topic: topic, Partition: 70, Offset: 500}}},
 		},
 	}
 }
@@ -78,11 +78,11 @@ func TestMessagesRefuseGarbage(t *testing.T) {
 	messagetest.Garbage(t, map[peer.Message][]string{
 		new(shareRequest):      {"", "0208016706a0060a00", "0107016706a0060a00"},
 		new(markerBatch):       {"", "01ff01", "0200"},
-		new(floorsQuestion):    {"", "01e807", "01e807ffffffff0f", "0901"},
+		new(floorsRequest):     {"", "01e807", "01e807ffffffff0f", "0901"},
 		new(deadLetterRequest): {"", "01010203", "09000000000000000000000000000000000000"},
 		new(addPartitions):     {"", "0101"},
 		new(peer.Errors):       {"", "0102", "0900"},
-		new(floorsAnswer):      {"", "01ff", "010001"},
+		new(floorsResponse):    {"", "01ff", "010001"},
 		new(shareAnswer):       {"", "0203", "0100"},
 	})
 }

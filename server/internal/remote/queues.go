@@ -21,8 +21,8 @@ import (
 const (
 	// queueInterval is how often acknowledged records are deleted.
 	queueInterval = time.Second
-	// floorsPatience is how long the offsets may be unavailable before a warning is logged.
-	floorsPatience = time.Minute
+	// floorsTimeout is how long the offsets may be unavailable before a warning is logged.
+	floorsTimeout = time.Minute
 )
 
 // Queues deletes records from queues (cleanup.policy=ack) when no group needs them any more. It
@@ -67,7 +67,7 @@ func (q *Queues) look(ctx context.Context) {
 
 // complain logs at intervals that queues are not cleaned up, because disks may fill up then.
 func (q *Queues) complain(now time.Time, err error) {
-	if q.warning.Lasts(now, floorsPatience) {
+	if q.warning.Lasts(now, floorsTimeout) {
 		q.Logger.Warn("acknowledged records cannot be deleted from queues", "err", err)
 	}
 }
@@ -93,10 +93,10 @@ func (f floors) of(p cluster.TopicPartition) log.Offset {
 // floors asks all coordinators. It returns nil and an error unless each shard has answered.
 func (q *Queues) floors(ctx context.Context, topics map[cluster.TopicID]struct{}) (floors, error) {
 	image := q.Image()
-	question := floorsQuestion{version: image.Version, topics: slices.Collect(maps.Keys(topics))}
+	request := floorsRequest{version: image.Version, topics: slices.Collect(maps.Keys(topics))}
 	asked := map[int32]bool{}
 	lowest := floors{}
-	add := func(_ raft.NodeID, answer floorsAnswer, _ error) { // after an error, its shards are missing in asked
+	add := func(_ raft.NodeID, answer floorsResponse, _ error) { // after an error, its shards are missing in asked
 		for _, s := range answer.shards {
 			asked[s] = true
 		}
@@ -107,9 +107,9 @@ func (q *Queues) floors(ctx context.Context, topics map[cluster.TopicID]struct{}
 			}
 		}
 	}
-	own, err := q.serve(ctx, q.Peers.Node(), question)
+	own, err := q.serve(ctx, q.Peers.Node(), request)
 	add(q.Peers.Node(), own, err)
-	peer.CallEach(ctx, q.Peers, q.brokers(), floorsService, question, add)
+	peer.CallEach(ctx, q.Peers, q.brokers(), floorsService, request, add)
 	shards := image.Topics[cluster.CoordinatorTopic]
 	if shards == nil || len(asked) < len(shards.Partitions) {
 		return nil, fmt.Errorf("%w: only %d shards answered", errShards, len(asked))
@@ -118,38 +118,38 @@ func (q *Queues) floors(ctx context.Context, topics map[cluster.TopicID]struct{}
 }
 
 // serve returns the floors of the shards that this node leads.
-func (q *Queues) serve(_ context.Context, _ raft.NodeID, question floorsQuestion) (answer floorsAnswer, err error) {
-	answer.shards, answer.floors = q.committed(question.topics)
+func (q *Queues) serve(_ context.Context, _ raft.NodeID, request floorsRequest) (answer floorsResponse, err error) {
+	answer.shards, answer.floors = q.committed(request.topics)
 	return answer, nil
 }
 
-const floorsService peer.Service[floorsQuestion, floorsAnswer] = peer.Floors
+const floorsService peer.Service[floorsRequest, floorsResponse] = peer.Floors
 
-// floorsQuestion asks for the lowest committed offsets in topics. A broker with older metadata must
+// floorsRequest asks for the lowest committed offsets in topics. A broker with older metadata must
 // not answer: it may not know a topic or its new partitions, nor the groups that use them.
-type floorsQuestion struct {
+type floorsRequest struct {
 	version uint64 // of the metadata
 	topics  []cluster.TopicID
 }
 
 // Fields implements peer.Message.
-func (q *floorsQuestion) Fields(f *peer.Fields) {
+func (q *floorsRequest) Fields(f *peer.Fields) {
 	f.Version(1)
 	peer.Uint(f, &q.version)
 	peer.List(f, &q.topics, 16, func(id *cluster.TopicID) { peer.ID(f, id) })
 }
 
 // RequiredMetadata names the version to package peer, also for a caller that sends no basis.
-func (q *floorsQuestion) RequiredMetadata(uint64) uint64 { return q.version }
+func (q *floorsRequest) RequiredMetadata(uint64) uint64 { return q.version }
 
-// floorsAnswer has the shards that a broker leads, and the lowest offsets that they know.
-type floorsAnswer struct {
+// floorsResponse has the shards that a broker leads, and the lowest offsets that they know.
+type floorsResponse struct {
 	shards []int32
 	floors []coordinator.CommittedFloor
 }
 
 // Fields implements peer.Message.
-func (a *floorsAnswer) Fields(f *peer.Fields) {
+func (a *floorsResponse) Fields(f *peer.Fields) {
 	f.Version(1)
 	peer.List(f, &a.shards, 1, func(s *int32) { peer.Int(f, s) })
 	peer.List(f, &a.floors, 16+2, func(c *coordinator.CommittedFloor) {

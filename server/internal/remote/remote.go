@@ -27,9 +27,9 @@ type Config struct {
 	Logger  *slog.Logger
 }
 
-// patience is how long a request for a client is repeated while its leader moves or does not
+// retryTimeout is how long a request for a client is repeated while its leader moves or does not
 // answer. After that the client has to retry.
-const patience = 2 * time.Second
+const retryTimeout = 2 * time.Second
 
 // brokers returns the ids of all registered brokers.
 func (c *Config) brokers() []raft.NodeID { return slices.Collect(maps.Keys(c.Image().Brokers)) }

@@ -101,17 +101,17 @@ func shareErrors(states []coordinator.ShareState) []error {
 	return errs
 }
 
-// send sends a request to the leaders of its partitions. For up to patience it repeats the
+// send sends a request to the leaders of its partitions. For up to retryTimeout it repeats the
 // request for partitions that have no leader or whose leader has moved.
 func (s *ShareStates) send(ctx context.Context, req shareRequest) []coordinator.ShareState {
-	ctx, cancel := context.WithTimeout(ctx, patience)
+	ctx, cancel := context.WithTimeout(ctx, retryTimeout)
 	defer cancel()
 	states := make([]coordinator.ShareState, len(req.starts))
 	left := make([]int, len(req.starts))
 	for i := range left {
 		left[i] = i
 	}
-	timers.FollowLeader(ctx, patience, func() bool {
+	timers.FollowLeader(ctx, retryTimeout, func() bool {
 		s.ask(ctx, req, left, states)
 		left = slices.DeleteFunc(left, func(i int) bool { return !errors.Is(states[i].Err, kerr.NotLeaderForPartition) })
 		return len(left) > 0

@@ -25,7 +25,7 @@ type Transactions struct {
 
 var _ handler.Transactions = (*Transactions)(nil)
 
-// AddPartitions implements handler.Transactions. It waits up to patience for a coordinator that
+// AddPartitions implements handler.Transactions. It waits up to retryTimeout for a coordinator that
 // is being elected.
 func (t *Transactions) AddPartitions(
 	ctx context.Context, transactionalID string, producerID int64, epoch int16, partitions []cluster.TopicPartition, verifyOnly bool,
@@ -37,11 +37,11 @@ func (t *Transactions) AddPartitions(
 	if !verifyOnly {
 		req.Version = implicitVersion
 	}
-	ctx, cancel := context.WithTimeout(ctx, patience)
+	ctx, cancel := context.WithTimeout(ctx, retryTimeout)
 	defer cancel()
 	var errs []error
 	answered := false
-	timers.FollowLeader(ctx, patience, func() bool {
+	timers.FollowLeader(ctx, retryTimeout, func() bool {
 		errs = t.ask(ctx, req)
 		answered = len(errs) == len(partitions) && !moved(errs)
 		return !answered

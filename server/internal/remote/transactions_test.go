@@ -78,7 +78,7 @@ func TestAddPartitionsFindsTheCoordinator(t *testing.T) {
 		leaders = []raft.NodeID{raft.NoNode}
 		began := time.Now()
 		errs = tr.AddPartitions(context.Background(), "tx", 5, 3, []cluster.TopicPartition{tp(0)}, false)
-		if !errors.Is(errs[0], kerr.CoordinatorNotAvailable) || time.Since(began) != patience {
+		if !errors.Is(errs[0], kerr.CoordinatorNotAvailable) || time.Since(began) != retryTimeout {
 			t.Errorf("without a coordinator: %v after %v", errs, time.Since(began))
 		}
 		host.Close()

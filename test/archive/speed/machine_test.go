@@ -14,7 +14,7 @@ import (
 )
 
 // A real store runs on other machines. So by default it gets the last core for itself, and keeps its
-// files in memory. The nodes and the clients get the other cores and the disk, also in the turns
+// files in memory. The nodes and the clients get the other cores and the disk, also in the passes
 // without an archive.
 var share = flag.Bool("share", false, "let SeaweedFS share all cores and the disk with the nodes")
 

@@ -24,7 +24,7 @@ var (
 	rate     = flag.Int("rate", 20_000, "records of 1 KiB per second in the load with a fixed rate")
 )
 
-// The variants take turns, so that a busy minute of the machine hits all of them.
+// The variants alternate, so that a busy minute of the machine hits all of them.
 func TestProducing(t *testing.T) {
 	for load, flags := range map[string][]string{"full speed": nil, "fixed rate": {"--rate", fmt.Sprint(*rate)}} {
 		f, names := figures{}, []string{}
@@ -47,7 +47,7 @@ func TestProducing(t *testing.T) {
 				f.add(name+" archived", 100*float64(c.offsets(partition.EarliestPendingUploadTimestamp))/float64(c.offsets(partition.LatestTimestamp)))
 			})
 		}
-		for range *turns {
+		for range *passes {
 			measure("none", nil)
 			for _, kind := range kinds() {
 				measure(kind.Name, &kind)

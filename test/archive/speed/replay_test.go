@@ -43,14 +43,14 @@ func TestReplay(t *testing.T) {
 			c.bench("produce", "--records", fmt.Sprint(*records))
 			replay := func() float64 { return c.bench("consume", "--records", fmt.Sprint(*records)).MBPerS }
 			c.Eventually("the uploads", 10*time.Minute, func(context.Context) error { return c.reaches(partition.EarliestPendingUploadTimestamp, 0.95) })
-			for range *turns {
+			for range *passes {
 				f.add("from the disks", replay())
 			}
 			_, err := exec.CommandContext(t.Context(), os.Getenv("BALSA_BINARY"), "topic", "alter", "t", "--archive-after", "1s", "-b", strings.Join(c.Brokers, ",")).Output()
 			c.Must(err)
 			c.Eventually("the files to go", 10*time.Minute, func(context.Context) error { return c.reaches(partition.EarliestLocalTimestamp, 1) })
 			unix.Sync()
-			for range *turns {
+			for range *passes {
 				f.add("plain GETs of 1 MiB", c.plainGets(s, 1<<20))
 				f.add("plain GETs of 8 MiB", c.plainGets(s, 8<<20))
 				f.add("from the archive", replay())

@@ -21,7 +21,7 @@ import (
 	"balsa/test/harness"
 )
 
-var turns = flag.Int("turns", 3, "how often each figure is measured; the median counts")
+var passes = flag.Int("turns", 3, "how often each figure is measured; the median counts")
 
 const partitions = 3
 
@@ -30,7 +30,7 @@ type cluster struct{ *fixture.Fixture }
 
 func start(t *testing.T, s *stores.Store, flags ...string) cluster {
 	t.Helper()
-	unix.Sync() // the files of the last turn
+	unix.Sync() // the files of the last pass
 	options, configs := harness.Options{Nodes: 3, Flags: append(flags, "--admin-listen", "none")}, []string{"segment.bytes=33554432"}
 	if s != nil {
 		options.Flags, options.Env, configs = slices.Concat(options.Flags, s.Flags(), []string{"--archive", s.Location}), s.Env, append(configs, "remote.storage.enable=true")
@@ -83,7 +83,7 @@ func (c cluster) offsets(timestamp int64) (sum int64) {
 	return sum
 }
 
-// figures are the values of each turn, by name.
+// figures are the values of each pass, by name.
 type figures map[string][]float64
 
 func (f figures) add(name string, value float64) { f[name] = append(f[name], value) }

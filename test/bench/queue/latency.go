@@ -24,7 +24,7 @@ type latency struct {
 	P99      float64 `json:"p99_ms"`
 	P999     float64 `json:"p999_ms"`
 	Max      float64 `json:"max_ms"`
-	// Slices has the 99th percentile of each turn, for comparison with the other systems at the
+	// Slices has the 99th percentile of each time slice, for comparison with the other systems at the
 	// same time.
 	Slices    []float64 `json:"slices_p99_ms"`
 	ServerCPU float64   `json:"server_cpu_us"`   // for each message
@@ -33,7 +33,7 @@ type latency struct {
 
 const latencySize = 1024
 
-// measureLatencies measures all systems at once: they take turns of a second or two while the
+// measureLatencies measures all systems at once: they alternate in time slices of a second or two while the
 // others are idle. So other load on the machine, which changes from minute to minute, affects all
 // of them alike.
 func measureLatencies(ctx context.Context, s *settings, dir string) (all []latency, err error) {
@@ -50,7 +50,7 @@ func measureLatencies(ctx context.Context, s *settings, dir string) (all []laten
 		}
 	}
 	for _, workers := range s.workers {
-		results, err := inTurns(ctx, s, systems, workers)
+		results, err := interleaved(ctx, s, systems, workers)
 		if err != nil {
 			return nil, err
 		}
@@ -59,21 +59,21 @@ func measureLatencies(ctx context.Context, s *settings, dir string) (all []laten
 	return all, nil
 }
 
-// inTurns measures each system with so many consumers on a queue of one shard.
-func inTurns(ctx context.Context, s *settings, systems map[string]system, workers int) ([]latency, error) {
-	turns := max(int(s.latency/s.slice), 1)
+// interleaved measures each system with so many consumers on a queue of one shard.
+func interleaved(ctx context.Context, s *settings, systems map[string]system, workers int) ([]latency, error) {
+	count := max(int(s.latency/s.slice), 1)
 	subjects := map[string]*subject{}
 	for name, sys := range systems {
-		sub, err := newSubject(ctx, s, sys, workers, turns*int(s.slice.Seconds()*float64(s.rate)))
+		sub, err := newSubject(ctx, s, sys, workers, count*int(s.slice.Seconds()*float64(s.rate)))
 		if err != nil {
 			return nil, fmt.Errorf("%s: %w", name, err)
 		}
 		subjects[name] = sub
 	}
-	if err := measure.Sleep(ctx, s.settle); err != nil { // consumers join their groups
+	if err := measure.Sleep(ctx, s.joinTime); err != nil { // consumers join their groups
 		return nil, err
 	}
-	for i := range turns {
+	for i := range count {
 		for j := range s.systems {
 			name := s.systems[(i+j)%len(s.systems)]
 			if err := subjects[name].slice(ctx, s); err != nil {
@@ -135,7 +135,7 @@ func (sub *subject) handle(body []byte) {
 	sub.tally.handle(body)
 }
 
-// slice sends for one turn, and waits until all messages are handled.
+// slice sends for one time slice, and waits until all messages are handled.
 func (sub *subject) slice(ctx context.Context, s *settings) error {
 	m, err := measure.Start(sub.pids)
 	if err != nil {

@@ -37,9 +37,9 @@ type settings struct {
 	keys      int           // of balsa's messages; 0: they have none
 	backlog   bool          // the consumers begin when the producers have ended
 	duration  time.Duration // how long each measurement produces
-	settle    time.Duration // between the start of clients and the first message
+	joinTime  time.Duration // between the start of clients and the first message
 	latency   time.Duration // how long each system is loaded to measure its latency
-	slice     time.Duration // the turns in which that happens
+	slice     time.Duration // the time slices in which that happens
 	rate      int           // messages a second while latency is measured
 	workers   []int         // consumers of the latency measurements
 	json      string
@@ -72,7 +72,7 @@ func parse() (*settings, error) {
 	flag.IntVar(&s.keys, "keys", 0, "each message to balsa has one of so many keys, at random; 0: no key")
 	flag.BoolVar(&s.backlog, "backlog", false, "the consumers wait until the producers have ended; the throughput is that of the consumers alone")
 	flag.DurationVar(&s.duration, "duration", 5*time.Second, "how long each throughput measurement produces")
-	flag.DurationVar(&s.settle, "settle", 3*time.Second, "between the start of clients and the first message")
+	flag.DurationVar(&s.joinTime, "settle", 3*time.Second, "between the start of clients and the first message")
 	flag.DurationVar(&s.latency, "latency", 60*time.Second, "how long each system is loaded to measure its latency; 0: not at all")
 	flag.DurationVar(&s.slice, "slice", 2*time.Second, "length of the turns in which that happens")
 	flag.IntVar(&s.rate, "rate", 500, "messages a second while latency is measured")

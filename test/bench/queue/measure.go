@@ -100,7 +100,7 @@ func measureThroughput(ctx context.Context, s *settings, sys system, queue strin
 		}
 		producers = append(producers, p)
 	}
-	if err := measure.Sleep(ctx, s.settle); err != nil { // consumers join their groups
+	if err := measure.Sleep(ctx, s.joinTime); err != nil { // consumers join their groups
 		return r, err
 	}
 	m, err := measure.Start(sys.pids())
@@ -190,7 +190,7 @@ func produce(ctx context.Context, s *settings, t *tally, producers []producer, s
 
 // await waits until n messages are handled. It fails if none is handled for too long.
 func (t *tally) await(ctx context.Context, messages int64) error {
-	const patience = time.Minute
+	const timeout = time.Minute
 	best, since := int64(-1), time.Now()
 	for {
 		n := t.first.Load()
@@ -199,8 +199,8 @@ func (t *tally) await(ctx context.Context, messages int64) error {
 			return nil
 		case n > best:
 			best, since = n, time.Now()
-		case time.Since(since) > patience:
-			return fmt.Errorf("%d of %d messages came, and no more for %v", n, messages, patience)
+		case time.Since(since) > timeout:
+			return fmt.Errorf("%d of %d messages came, and no more for %v", n, messages, timeout)
 		}
 		if err := measure.Sleep(ctx, time.Millisecond); err != nil {
 			return err

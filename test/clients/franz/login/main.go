@@ -107,12 +107,12 @@ func exists(dir, name string) bool {
 }
 
 func connect(login sasl.Mechanism, options ...kgo.Opt) (*kgo.Client, error) {
-	authority, err := os.ReadFile(os.Getenv("LOGIN_CA"))
+	ca, err := os.ReadFile(os.Getenv("LOGIN_CA"))
 	if err != nil {
 		return nil, err
 	}
 	roots := x509.NewCertPool()
-	if !roots.AppendCertsFromPEM(authority) {
+	if !roots.AppendCertsFromPEM(ca) {
 		return nil, errors.New("LOGIN_CA has no certificate")
 	}
 	return kgo.NewClient(append(options,

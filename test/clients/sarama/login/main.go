@@ -91,12 +91,12 @@ func run(mechanism string) error {
 }
 
 func config(mechanism string) (*sarama.Config, error) {
-	authority, err := os.ReadFile(os.Getenv("LOGIN_CA"))
+	ca, err := os.ReadFile(os.Getenv("LOGIN_CA"))
 	if err != nil {
 		return nil, err
 	}
 	roots := x509.NewCertPool()
-	roots.AppendCertsFromPEM(authority)
+	roots.AppendCertsFromPEM(ca)
 	c := sarama.NewConfig()
 	c.Version = sarama.MaxVersion
 	c.Producer.RequiredAcks, c.Producer.Idempotent, c.Net.MaxOpenRequests = sarama.WaitForAll, true, 1
