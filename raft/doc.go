@@ -19,8 +19,10 @@
 //   - After a failed fsync a replica acknowledges nothing more until its log was opened anew, see
 //     Group.TakenOut.
 //
-// hashicorp/raft was written for small commands and few groups. Four files fit it to partition
-// logs: entry_store.go, snapshot_store.go, stable_store.go and transport.go.
+// hashicorp/raft was written for small commands and few groups. This package implements its
+// interfaces on partition logs (entry_store.go, snapshot_store.go, stable_store.go, state.go,
+// transport.go). It replaces the library's heartbeats (heartbeats.go), election timers
+// (campaign.go) and pre-vote (pre_vote.go), and quiesces idle groups (idle.go).
 // docs/adr/0002-living-inside-hashicorp-raft.md lists the library's assumptions and how this
 // package meets them.
 package raft

@@ -14,8 +14,8 @@ import (
 // This file copies byte ranges of files to network connections without passing them through this
 // process.
 
-// maxChunk bounds one sendfile call, so that the connection's deadline is checked now and then.
-const maxChunk = 1 << 20
+// maxSendFileChunk bounds one sendfile call, so that the connection's deadline is checked now and then.
+const maxSendFileChunk = 1 << 20
 
 // SendFile sends n bytes of src from pos to w, and returns the number of bytes sent. It uses
 // sendfile(2) if src is an *os.File and w a TCP or Unix connection, and a buffer otherwise. The
@@ -31,7 +31,7 @@ func SendFile(w io.Writer, src io.ReaderAt, pos, n int64) (int64, error) {
 		sc = c
 	}
 	if !isFile || sc == nil {
-		return buffered(w, src, pos, n)
+		return copyBuffered(w, src, pos, n)
 	}
 	rc, err := sc.SyscallConn()
 	if err != nil {
@@ -43,7 +43,7 @@ func SendFile(w io.Writer, src io.ReaderAt, pos, n int64) (int64, error) {
 	err = rc.Write(func(out uintptr) bool {
 		for sent < n {
 			off := pos + sent
-			k, err := unix.Sendfile(int(out), in, &off, int(min(n-sent, maxChunk)))
+			k, err := unix.Sendfile(int(out), in, &off, int(min(n-sent, maxSendFileChunk)))
 			sent += int64(max(k, 0)) // with EAGAIN or EINTR, BSDs return the bytes sent so far, and Linux -1
 			switch {
 			case err == nil && k == 0:
@@ -81,7 +81,7 @@ func (b SendFileBytes) ReadAt(p []byte, off int64) (int, error) {
 	return n, nil
 }
 
-func buffered(w io.Writer, src io.ReaderAt, pos, n int64) (int64, error) {
+func copyBuffered(w io.Writer, src io.ReaderAt, pos, n int64) (int64, error) {
 	if b, ok := src.(SendFileBytes); ok { // io.Copy would allocate 32 KiB even for a few bytes
 		if pos < 0 || n < 0 || pos > int64(len(b)) {
 			return 0, io.ErrUnexpectedEOF

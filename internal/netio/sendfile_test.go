@@ -57,8 +57,8 @@ func store(t *testing.T, b []byte) *os.File {
 // TestCopy sends more than a socket's buffers hold, and more than one system call takes, with and
 // without sendfile.
 func TestCopy(t *testing.T) {
-	const pos, n = 12345, 2*maxChunk + 678
-	want := content(3 * maxChunk)
+	const pos, n = 12345, 2*maxSendFileChunk + 678
+	want := content(3 * maxSendFileChunk)
 	file := store(t, want)
 	tcpNear, tcpFar := pair(t, "tcp", "127.0.0.1:0")
 	unixNear, unixFar := pair(t, "unix", filepath.Join(t.TempDir(), "s"))
@@ -113,10 +113,10 @@ func TestCopyToNobody(t *testing.T) {
 		t.Fatal(err)
 	}
 	file := store(t, nil)
-	if err := file.Truncate(64 * maxChunk); err != nil {
+	if err := file.Truncate(64 * maxSendFileChunk); err != nil {
 		t.Fatal(err)
 	}
-	if sent, err := SendFile(near, file, 0, 64*maxChunk); err == nil {
+	if sent, err := SendFile(near, file, 0, 64*maxSendFileChunk); err == nil {
 		t.Errorf("sent %d bytes to a closed connection", sent)
 	}
 }

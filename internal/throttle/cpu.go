@@ -8,14 +8,6 @@ import (
 	"time"
 )
 
-// CPU runs work whose cost a client chooses, so that it cannot take the processors from other
-// clients.
-//
-// It runs one step of one job at a time and pauses after it, so all its jobs together use about half
-// of one processor. The job that has used the least time goes next: a cheap job waits for one or
-// two steps of costly jobs, not for all of them. Now and then the job that has waited longest goes
-// next, so that a stream of new jobs keeps nobody waiting for ever.
-
 // minPause is the shortest pause. Shorter steps add up until they reach it, because timers are not
 // more exact. maxPause keeps the jobs from standing still after a very long step.
 const (
@@ -26,7 +18,15 @@ const (
 // oldestEvery is how often the job that has waited longest gets a time slice.
 const oldestEvery = 4
 
-// CPU shares processor time among jobs. The zero value is ready. Safe for concurrent use.
+// CPU runs work whose cost a client chooses, so that it cannot take the processors from other
+// clients.
+//
+// It runs one step of one job at a time and pauses after it, so all its jobs together use about half
+// of one processor. The job that has used the least time goes next: a cheap job waits for one or
+// two steps of costly jobs, not for all of them. Now and then the job that has waited longest goes
+// next, so that a stream of new jobs keeps nobody waiting for ever.
+//
+// The zero value is ready. Safe for concurrent use.
 type CPU struct {
 	mu      sync.Mutex    // guards the fields below
 	busy    bool          // a step runs, or the pause after it lasts

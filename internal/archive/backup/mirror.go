@@ -19,20 +19,18 @@ import (
 	"balsa/internal/archive/tier"
 )
 
-// A Mirror copies an archive to another place, and encrypts it with the key of that place.
+// mirrorConcurrency is the number of objects that are on their way.
+const mirrorConcurrency = 8
+
+// ErrMirrorTarget means that the target must not be overwritten with the source.
+var ErrMirrorTarget = errors.New("wrong target")
+
+// Mirror copies an archive to another place, and encrypts it with the key of that place.
 //
 // A copy may run while the cluster writes, and may be repeated or interrupted. It takes only the
 // objects that the target lacks or that can change, and reads each back. It changes nothing in the
 // source, and deletes nothing that the target had. The target is complete after a copy during which
 // no node ran.
-
-// parallel is the number of objects that are on their way.
-const parallel = 8
-
-// ErrMirrorTarget means that the target must not be overwritten with the source.
-var ErrMirrorTarget = errors.New("wrong target")
-
-// Mirror is one copy of an archive.
 type Mirror struct {
 	From, To *store.Opened
 	// Compare also reads the objects that the target has, and replaces those that differ.
@@ -66,7 +64,7 @@ func (j *Mirror) Run(ctx context.Context) (MirrorResult, error) {
 // run copies an object before those that name it: the leases are read first and written last, and
 // the backup is listed before the segments.
 func (j *Mirror) run(ctx context.Context) error {
-	var heads heads
+	var heads archiveHeads
 	err := Retry(ctx, func() (err error) {
 		heads, err = j.begin(ctx)
 		return err
@@ -75,17 +73,17 @@ func (j *Mirror) run(ctx context.Context) error {
 		return err
 	}
 	folders := []string{Root, catalog.Root}
-	top, err := list(ctx, j.From, "")
+	top, err := listComplete(ctx, j.From, "")
 	if err != nil {
 		return err
 	}
 	j.result.Foreign = slices.DeleteFunc(top, func(name string) bool {
 		name = strings.TrimSuffix(name, "/")
-		return slices.Contains(folders, name) || name == lease.ClaimName || name == startedName || name == leasesFolder
+		return slices.Contains(folders, name) || name == lease.ClaimName || name == startedName || name == lease.LeasesFolder
 	})
 	for _, folder := range folders {
 		copies, ctx := errgroup.WithContext(ctx)
-		copies.SetLimit(parallel + 1) // one lists
+		copies.SetLimit(mirrorConcurrency + 1) // one lists
 		copies.Go(func() error { return j.copyFolder(ctx, copies, folder) })
 		if err := copies.Wait(); err != nil {
 			return err
@@ -94,8 +92,8 @@ func (j *Mirror) run(ctx context.Context) error {
 	return Retry(ctx, func() error { return j.finish(ctx, heads) })
 }
 
-// list returns the names in a folder, without the remains of uploads.
-func list(ctx context.Context, s *store.Opened, folder string) (names []string, err error) {
+// listComplete returns the names in a folder, without the remains of uploads.
+func listComplete(ctx context.Context, s *store.Opened, folder string) (names []string, err error) {
 	err = Retry(ctx, func() error {
 		names, err = s.List(ctx, folder)
 		return err
@@ -105,11 +103,11 @@ func list(ctx context.Context, s *store.Opened, folder string) (names []string, 
 
 // copyFolder starts the copies of all objects in a folder and below it.
 func (j *Mirror) copyFolder(ctx context.Context, copies *errgroup.Group, folder string) error {
-	names, err := list(ctx, j.From, folder)
+	names, err := listComplete(ctx, j.From, folder)
 	if err != nil {
 		return err
 	}
-	present, err := list(ctx, j.To, folder)
+	present, err := listComplete(ctx, j.To, folder)
 	// The inventories come before the segments are listed, or they could promise later ones.
 	names = slices.DeleteFunc(names, func(base string) bool {
 		_, isInventory := tier.ParseInventoryName(base)
@@ -146,13 +144,13 @@ func (j *Mirror) note(change func(*MirrorResult)) {
 	change(&j.result)
 }
 
-// refuse returns an ErrMirrorTarget. It is an ErrSettings too, so nothing tries again.
-func refuse(format string, args ...any) error {
-	return refusal(fmt.Sprintf(format, args...))
+// refuseTarget returns an ErrMirrorTarget. It is an ErrSettings too, so nothing tries again.
+func refuseTarget(format string, args ...any) error {
+	return targetError(fmt.Sprintf(format, args...))
 }
 
-type refusal string
+type targetError string
 
-func (r refusal) Error() string { return string(r) }
+func (r targetError) Error() string { return string(r) }
 
-func (refusal) Is(kind error) bool { return kind == ErrMirrorTarget || kind == store.ErrSettings }
+func (targetError) Is(kind error) bool { return kind == ErrMirrorTarget || kind == store.ErrSettings }

@@ -17,18 +17,17 @@ import (
 )
 
 const (
-	startedName  = "started"
-	leasesFolder = lease.LeasesFolder
+	startedName = "started"
 	// maxHeadBytes bounds an object that is not encrypted.
 	maxHeadBytes = 4 << 20
 )
 
-// heads are the objects of an archive that are never encrypted, by their names. They say whose
+// archiveHeads are the objects of an archive that are never encrypted, by their names. They say whose
 // archive it is, and how far its nodes have written.
-type heads map[string][]byte
+type archiveHeads map[string][]byte
 
-func readHeads(ctx context.Context, s *store.Opened) (heads, error) {
-	leases, err := list(ctx, s, leasesFolder)
+func readHeads(ctx context.Context, s *store.Opened) (archiveHeads, error) {
+	leases, err := listComplete(ctx, s, lease.LeasesFolder)
 	if err != nil {
 		return nil, err
 	}
@@ -36,10 +35,10 @@ func readHeads(ctx context.Context, s *store.Opened) (heads, error) {
 	for _, name := range leases {
 		// Other programs leave copies of a lease, such as node-1.json.bak.
 		if !strings.HasSuffix(name, "/") && !strings.Contains(name, ".json.") {
-			names = append(names, leasesFolder+"/"+name)
+			names = append(names, lease.LeasesFolder+"/"+name)
 		}
 	}
-	h := heads{}
+	h := archiveHeads{}
 	for _, name := range names {
 		if content, err := store.ReadAll(ctx, s.Plain, name, maxHeadBytes); err == nil {
 			h[name] = content
@@ -50,20 +49,20 @@ func readHeads(ctx context.Context, s *store.Opened) (heads, error) {
 	return h, nil
 }
 
-// position has the fields of a claim or a lease that grow when a cluster goes on.
-type position struct {
+// headPosition has the fields of a claim or a lease that grow when a cluster goes on.
+type headPosition struct {
 	Promotion struct {
 		Timeline int `json:"timeline"`
 	} `json:"promotion"`
-	Claim    *position `json:"claim"`
-	Sequence uint64    `json:"sequence"`
-	Released bool      `json:"released"`
+	Claim    *headPosition `json:"claim"`
+	Sequence uint64        `json:"sequence"`
+	Released bool          `json:"released"`
 }
 
-// parsePosition returns the zero position for a missing or damaged object, and for a token.
-func parsePosition(content []byte) (p position) {
+// parseHeadPosition returns the zero position for a missing or damaged object, and for a token.
+func parseHeadPosition(content []byte) (p headPosition) {
 	if json.Unmarshal(content, &p) != nil {
-		return position{}
+		return headPosition{}
 	}
 	if p.Claim != nil {
 		p.Promotion = p.Claim.Promotion
@@ -72,13 +71,13 @@ func parsePosition(content []byte) (p position) {
 }
 
 // after compares the timelines first, because the sequence begins anew in each.
-func (p position) after(q position) bool {
+func (p headPosition) after(q headPosition) bool {
 	return cmp.Or(cmp.Compare(p.Promotion.Timeline, q.Promotion.Timeline), cmp.Compare(p.Sequence, q.Sequence)) > 0
 }
 
 // begin checks both places, and makes the target an archive of the source's cluster. It returns the
 // heads of the source.
-func (j *Mirror) begin(ctx context.Context) (heads, error) {
+func (j *Mirror) begin(ctx context.Context) (archiveHeads, error) {
 	own, err := lease.ReadClaim(ctx, j.From)
 	if errors.Is(err, store.ErrNotFound) {
 		return nil, fmt.Errorf("%w: %s has no %s, so it is no archive", store.ErrSettings, j.From.Location, lease.ClaimName)
@@ -107,16 +106,16 @@ func (j *Mirror) begin(ctx context.Context) (heads, error) {
 	return source, j.writeHeads(ctx, source, []string{startedName}) // it keeps a restore from writing here
 }
 
-func (j *Mirror) checkTarget(ctx context.Context, own lease.Claim, source, target heads) error {
+func (j *Mirror) checkTarget(ctx context.Context, own lease.Claim, source, target archiveHeads) error {
 	to := j.To.Location
-	if from := j.From.Location; from != "" && (to == from || isIn(to, from)) {
-		return refuse("%s is the archive itself, or a part of it: choose an empty place", to)
+	if from := j.From.Location; from != "" && (to == from || isInArchive(to, from)) {
+		return refuseTarget("%s is the archive itself, or a part of it: choose an empty place", to)
 	}
 	if target[lease.ClaimName] == nil {
-		names, err := list(ctx, j.To, "")
-		for _, folder := range []string{Root, catalog.Root, leasesFolder} {
+		names, err := listComplete(ctx, j.To, "")
+		for _, folder := range []string{Root, catalog.Root, lease.LeasesFolder} {
 			if slices.Contains(names, folder+"/") {
-				return refuse("%s has a folder %s but no %s: choose an empty place", to, folder, lease.ClaimName)
+				return refuseTarget("%s has a folder %s but no %s: choose an empty place", to, folder, lease.ClaimName)
 			}
 		}
 		return err
@@ -124,32 +123,32 @@ func (j *Mirror) checkTarget(ctx context.Context, own lease.Claim, source, targe
 	// Read returns the claim also if the key is another.
 	switch found, err := lease.ReadClaim(ctx, j.To); {
 	case found.Cluster != "" && (found.Cluster != own.Cluster || found.Archive != own.Archive):
-		return refuse("%s is another archive, of cluster %s: choose an empty place", to, found.Cluster)
+		return refuseTarget("%s is another archive, of cluster %s: choose an empty place", to, found.Cluster)
 	case found.Cluster != "" && found.Key != j.To.Key:
-		return refuse("%s has a copy with another key (%s, not %s): name that key, or choose an empty place",
+		return refuseTarget("%s has a copy with another key (%s, not %s): name that key, or choose an empty place",
 			to, cmp.Or(found.Key, "none"), cmp.Or(j.To.Key, "none"))
 	case err != nil:
 		return err
 	}
 	for _, name := range slices.Sorted(maps.Keys(target)) {
-		if parsePosition(target[name]).after(parsePosition(source[name])) {
-			return refuse("the cluster has gone on writing to %s: its %s is ahead of the source's. "+
+		if parseHeadPosition(target[name]).after(parseHeadPosition(source[name])) {
+			return refuseTarget("the cluster has gone on writing to %s: its %s is ahead of the source's. "+
 				"The source is the older one, and must not overwrite it", to, name)
 		}
 	}
 	return nil
 }
 
-// isIn reports whether a place lies in one of an archive's folders.
-func isIn(place, archive string) bool {
+// isInArchive reports whether a place lies in one of an archive's folders.
+func isInArchive(place, archive string) bool {
 	archive, archiveHost, _ := strings.Cut(archive, " at ")
 	place, host, _ := strings.Cut(place, " at ")
-	return host == archiveHost && slices.ContainsFunc([]string{Root, catalog.Root, leasesFolder},
+	return host == archiveHost && slices.ContainsFunc([]string{Root, catalog.Root, lease.LeasesFolder},
 		func(folder string) bool { return strings.HasPrefix(place+"/", archive+"/"+folder+"/") })
 }
 
 // finish writes the heads that the source had at the beginning.
-func (j *Mirror) finish(ctx context.Context, source heads) error {
+func (j *Mirror) finish(ctx context.Context, source archiveHeads) error {
 	target, err := readHeads(ctx, j.To)
 	if err != nil {
 		return err
@@ -167,13 +166,13 @@ func (j *Mirror) finish(ctx context.Context, source heads) error {
 	}
 	j.result.InUse = !maps.EqualFunc(source, now, bytes.Equal)
 	for _, content := range now {
-		p := parsePosition(content)
+		p := parseHeadPosition(content)
 		j.result.InUse = j.result.InUse || p.Sequence > 0 && !p.Released
 	}
 	return j.writeHeads(ctx, source, slices.Sorted(maps.Keys(source)))
 }
 
-func (j *Mirror) writeHeads(ctx context.Context, source heads, names []string) error {
+func (j *Mirror) writeHeads(ctx context.Context, source archiveHeads, names []string) error {
 	for _, name := range names {
 		content, found := source[name]
 		if !found {

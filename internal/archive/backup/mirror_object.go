@@ -25,7 +25,7 @@ func (j *Mirror) copyObject(ctx context.Context, name string, present bool) erro
 			return err
 		}
 	}
-	var from source
+	var from sourceObject
 	err := Retry(ctx, func() error { return j.transfer(ctx, name, &from) })
 	if err != nil && !present && from.size > 0 {
 		// The object may be there unchecked, and the next copy would skip it.
@@ -47,14 +47,14 @@ func (j *Mirror) copyObject(ctx context.Context, name string, present bool) erro
 	return nil
 }
 
-// source is an object of the source. Its Err is that of the Get or of a read, never the target's.
-type source struct {
+// sourceObject is an object of the source. Its Err is that of the Get or of a read, never the target's.
+type sourceObject struct {
 	store.TrackedBody
 	size int64
 }
 
 // transfer does not let the store make the copy, because only the size of that would be checked.
-func (j *Mirror) transfer(ctx context.Context, name string, from *source) error {
+func (j *Mirror) transfer(ctx context.Context, name string, from *sourceObject) error {
 	body, size, err := j.From.Get(ctx, name, 0, store.ToEnd)
 	if from.Err = err; err != nil {
 		return err

@@ -279,7 +279,7 @@ func (h *Holder) race(ctx context.Context, l *Lease) (string, error) {
 	if _, err := h.advance(); err != nil {
 		return "", err
 	}
-	won, err := CreateClaim(ctx, h.Store, LeasesFolder+"/"+token, []byte(h.process))
+	won, err := createOnce(ctx, h.Store, LeasesFolder+"/"+token, []byte(h.process))
 	if err != nil || h.disk.knows(Version{Process: string(won)}) { // an earlier process may have crashed here
 		return token, err
 	}

@@ -20,7 +20,7 @@ import (
 const ClaimName = "cluster.json"
 
 const (
-	version = 1
+	claimVersion = 1
 	// timelineVersion is the version after a promotion. Releases without timelines refuse it.
 	timelineVersion = 2
 	maxClaimBytes   = 64 << 10
@@ -40,7 +40,7 @@ type Claim struct {
 
 // NewClaim returns the claim of a cluster on a store. random identifies the archive.
 func NewClaim(s *store.Opened, cluster string, random uint32) Claim {
-	return Claim{Version: version, Cluster: cluster, Archive: random | 1, Key: s.Key}
+	return Claim{Version: claimVersion, Cluster: cluster, Archive: random | 1, Key: s.Key}
 }
 
 // String returns the content of the object.
@@ -60,18 +60,18 @@ func ReadClaim(ctx context.Context, s *store.Opened) (c Claim, err error) {
 	if err := json.Unmarshal(bytes.TrimPrefix(b, []byte("\ufeff")), &c); err != nil || c.Cluster == "" {
 		return c, fmt.Errorf("%w: %s in %s is not balsa's: choose another place", store.ErrSettings, ClaimName, s.Location)
 	}
-	if err := c.CheckReadable(s); err != nil {
+	if err := c.checkReadable(s); err != nil {
 		return c, err
 	}
 	s.Anchor(ClaimName)
 	return c, nil
 }
 
-// CheckReadable returns store.ErrSettings unless this release and the store's key can read the
+// checkReadable returns store.ErrSettings unless this release and the store's key can read the
 // archive.
-func (c Claim) CheckReadable(s *store.Opened) error {
+func (c Claim) checkReadable(s *store.Opened) error {
 	switch {
-	case c.Version != version && c.Version != timelineVersion:
+	case c.Version != claimVersion && c.Version != timelineVersion:
 		return fmt.Errorf("%w: %s has format version %d, this balsa reads versions up to %d",
 			store.ErrSettings, s.Location, c.Version, timelineVersion)
 	case c.Key == s.Key:
@@ -106,8 +106,8 @@ func (c Claim) content() []byte { return []byte(c.String() + "\n") }
 // landingTime is how long a rival's write may take to land in a store without conditional writes.
 const landingTime = 2 * time.Second
 
-// CreateClaim writes a small object unless its name is taken, and returns the content that has won.
-func CreateClaim(ctx context.Context, s *store.Opened, name string, content []byte) ([]byte, error) {
+// createOnce writes a small object unless its name is taken, and returns the content that has won.
+func createOnce(ctx context.Context, s *store.Opened, name string, content []byte) ([]byte, error) {
 	exclusive, err := s.Create(ctx, name, content)
 	switch {
 	case err == nil && exclusive:
@@ -137,7 +137,7 @@ func TakeClaim(ctx context.Context, s *store.Opened, wanted Claim, ownFolders ..
 		if err := checkUnused(ctx, s, wanted.Cluster, ownFolders); err != nil {
 			return c, err
 		}
-		if _, err := CreateClaim(ctx, s, ClaimName, wanted.content()); err != nil {
+		if _, err := createOnce(ctx, s, ClaimName, wanted.content()); err != nil {
 			return c, err
 		}
 		c, err = ReadClaim(ctx, s)

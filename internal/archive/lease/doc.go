@@ -11,5 +11,6 @@
 // A node writes only while its last renewal is recent, and reads the lease before each renewal. So
 // it stops before the watch of a successor ends.
 //
-// The claim keeps other clusters out of an archive (claim.go).
+// The claim keeps other clusters out of an archive (claim.go). An operator's orders, such as a
+// promotion, are broker configs (order.go).
 package lease

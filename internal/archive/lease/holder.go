@@ -47,7 +47,7 @@ type State struct {
 	Version Version `json:"version,omitzero"` // of the last renewal that the store has confirmed
 	// Copy is the reason why the node is fenced; empty if it is not.
 	Copy string `json:"copy,omitempty"`
-	// CopyIn is the lease.Claim.ID of the timeline for which the node's own disk is too old. It is 0
+	// CopyIn is the Claim.ID of the timeline for which the node's own disk is too old. It is 0
 	// if the node is fenced for another reason.
 	CopyIn uint64 `json:"copy_in,omitempty"`
 	// Rival is the holder of the lease of a fenced node, as long as that may still be running.

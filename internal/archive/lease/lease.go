@@ -126,7 +126,7 @@ func ReadAll(ctx context.Context, s *store.Opened) (leases []*Lease, lost []int3
 	return leases, lost, nil
 }
 
-// ReadOrRecoverClaim is lease.ReadClaim, but takes the claim from the leases if the store has lost its object. It
+// ReadOrRecoverClaim is ReadClaim, but takes the claim from the leases if the store has lost its object. It
 // then returns lost. The archive must have had a claim before.
 func ReadOrRecoverClaim(ctx context.Context, s *store.Opened) (c Claim, lost bool, err error) {
 	c, missing := ReadClaim(ctx, s)
@@ -141,7 +141,7 @@ func ReadOrRecoverClaim(ctx context.Context, s *store.Opened) (c Claim, lost boo
 		return c, false, cmp.Or(err, missing)
 	}
 	c = latest(leases).Claim
-	return c, true, c.CheckReadable(s)
+	return c, true, c.checkReadable(s)
 }
 
 // latest returns the lease that was renewed last. It has the cluster's present settings,

@@ -33,7 +33,7 @@ func (c Claim) ID() uint64 { return uint64(c.Timeline()-1)<<32 | uint64(c.Archiv
 func (c Claim) Promote(ctx context.Context, s *store.Opened, p Promotion) (Claim, error) {
 	c.Version, c.Promotion = timelineVersion, p
 	token := fmt.Sprintf("%s/timeline-%d-%d.json", LeasesFolder, p.Timeline, c.Archive)
-	won, err := CreateClaim(ctx, s, token, c.content())
+	won, err := createOnce(ctx, s, token, c.content())
 	if err != nil {
 		return c, err
 	}

@@ -21,16 +21,16 @@ import (
 // partition that it leads or has led. The object follows the catalogs within a few seconds. The
 // nodes never act on it, so a wrong or lost inventory harms no record.
 
-const prefix = "inventory-"
+const inventoryPrefix = "inventory-"
 
-// InventoryName returns the name of a node's inventory in the store.
-func InventoryName(node raft.NodeID) string {
-	return fmt.Sprintf("%s/%s%d", catalog.Root, prefix, node)
+// inventoryName returns the name of a node's inventory in the store.
+func inventoryName(node raft.NodeID) string {
+	return fmt.Sprintf("%s/%s%d", catalog.Root, inventoryPrefix, node)
 }
 
 // ParseInventoryName returns the node of an inventory, by its base name.
 func ParseInventoryName(base string) (node raft.NodeID, ok bool) {
-	id, ok := strings.CutPrefix(base, prefix)
+	id, ok := strings.CutPrefix(base, inventoryPrefix)
 	n, err := strconv.ParseInt(id, 10, 32)
 	return raft.NodeID(n), ok && err == nil
 }
@@ -41,7 +41,7 @@ type inventory struct {
 	version  uint64 // of the metadata that has nodes and topics
 	nodes    []raft.NodeID
 	topics   []InventoryTopic
-	ranges   []archived
+	ranges   []archivedRange
 }
 
 // InventoryTopic is a topic that exists.
@@ -51,8 +51,8 @@ type InventoryTopic struct {
 	Partitions int32
 }
 
-// archived describes the segments of a partition from its log start offset on.
-type archived struct {
+// archivedRange describes the segments of a partition from its log start offset on.
+type archivedRange struct {
 	id       raft.GroupID
 	epoch    log.Epoch // of the leader
 	from, to log.Offset
@@ -61,8 +61,8 @@ type archived struct {
 	nonces uint64
 }
 
-func archivedOf(l *replica.Leader, v *replica.View) archived {
-	a := archived{id: l.ID, epoch: l.Epoch, from: v.LogStart, to: v.LogStart}
+func archivedOf(l *replica.Leader, v *replica.View) archivedRange {
+	a := archivedRange{id: l.ID, epoch: l.Epoch, from: v.LogStart, to: v.LogStart}
 	segments := v.Catalog.From(v.LogStart)
 	if len(segments) > 0 {
 		a.from, a.to = segments[0].Base, v.Catalog.End()
@@ -73,12 +73,12 @@ func archivedOf(l *replica.Leader, v *replica.View) archived {
 	return a
 }
 
-const formatVersion = 1
+const inventoryVersion = 1
 
 // Fields implements wire.Message.
 func (v *inventory) Fields(f *wire.Fields) {
 	const leastNode, leastTopic, leastRange = 1, 18, 28
-	f.Version(formatVersion)
+	f.Version(inventoryVersion)
 	wire.Int(f, &v.timeline)
 	wire.Uint(f, &v.version)
 	wire.ListOrNil(f, &v.nodes, leastNode, func(n *raft.NodeID) { wire.Int(f, n) })
@@ -87,7 +87,7 @@ func (v *inventory) Fields(f *wire.Fields) {
 		f.Str(&t.Name)
 		wire.Int(f, &t.Partitions)
 	})
-	wire.ListOrNil(f, &v.ranges, leastRange, func(a *archived) {
+	wire.ListOrNil(f, &v.ranges, leastRange, func(a *archivedRange) {
 		wire.ID(f, &a.id.Topic)
 		wire.Int(f, &a.id.Partition)
 		wire.Int(f, &a.epoch)
@@ -97,16 +97,16 @@ func (v *inventory) Fields(f *wire.Fields) {
 	})
 }
 
-// read returns the inventory of a node. Errors include store.ErrNotFound and store.ErrDamaged.
-func read(ctx context.Context, s store.Store, node raft.NodeID) (*inventory, error) {
-	body, _, err := s.Get(ctx, InventoryName(node), 0, store.ToEnd)
+// readInventory returns the inventory of a node. Errors include store.ErrNotFound and store.ErrDamaged.
+func readInventory(ctx context.Context, s store.Store, node raft.NodeID) (*inventory, error) {
+	body, _, err := s.Get(ctx, inventoryName(node), 0, store.ToEnd)
 	if err != nil {
 		return nil, err
 	}
 	defer func() { _ = body.Close() }()
 	v := new(inventory)
 	if _, _, err := object.ReadTable(body, v); err != nil {
-		return nil, fmt.Errorf("read %s: %w", InventoryName(node), err)
+		return nil, fmt.Errorf("read %s: %w", inventoryName(node), err)
 	}
 	return v, nil
 }

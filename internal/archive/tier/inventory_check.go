@@ -51,15 +51,15 @@ type InventoryResult struct {
 type checkedPartition struct {
 	id       raft.GroupID
 	name     string
-	expected archived // zero if no inventory has the partition
-	segments []found
+	expected archivedRange // zero if no inventory has the partition
+	segments []listedSegment
 }
 
 const (
 	// checkConcurrency bounds the requests at once.
 	checkConcurrency = 16
-	// attempts bounds how often a partition is checked whose inventory changes meanwhile.
-	attempts = 5
+	// checkAttempts bounds how often a partition is checked whose inventory changes meanwhile.
+	checkAttempts = 5
 )
 
 // Run checks the segments. A cluster may go on meanwhile, so before Run reports a loss it reads the
@@ -73,7 +73,7 @@ func (c *CheckInventory) Run(ctx context.Context) (*InventoryResult, error) {
 	if err != nil {
 		return nil, err
 	}
-	for attempt, due := 1, all; len(due) > 0 && attempt <= attempts; attempt++ {
+	for attempt, due := 1, all; len(due) > 0 && attempt <= checkAttempts; attempt++ {
 		for _, p := range due {
 			p.expected = v.ranges[p.id]
 		}
@@ -146,20 +146,20 @@ func (p *checkedPartition) folder() catalog.Folder {
 // list leaves out the segments that retention has released.
 func (p *checkedPartition) list(ctx context.Context, s store.Store) error {
 	names, err := s.List(ctx, string(p.folder()))
-	before := map[catalog.Object]found{}
+	before := map[catalog.Object]listedSegment{}
 	for _, f := range p.segments {
 		before[f.Object] = f
 	}
 	p.segments = nil
 	for _, name := range names {
 		if o, ok := catalog.ParseObject(name); ok && name == o.Name() && o.Base >= p.expected.from {
-			p.segments = append(p.segments, found{Object: o, next: before[o].next, err: before[o].err})
+			p.segments = append(p.segments, listedSegment{Object: o, next: before[o].next, err: before[o].err})
 		}
 	}
 	return err
 }
 
-func (c *CheckInventory) readSegment(ctx context.Context, folder catalog.Folder, f *found) error {
+func (c *CheckInventory) readSegment(ctx context.Context, folder catalog.Folder, f *listedSegment) error {
 	stored := object.Stored{Store: c.Store, Folder: folder, Segment: &catalog.Segment{Object: f.Object}}
 	table, err := readTable(ctx, c.Store, stored.Path())
 	if err == nil {
@@ -221,7 +221,7 @@ func (p *checkedPartition) gaps() []hole {
 			segments = p.segments[i+1:]
 		}
 	}
-	if len(segments) == 0 || slices.ContainsFunc(segments, func(s found) bool { return s.err != nil }) {
+	if len(segments) == 0 || slices.ContainsFunc(segments, func(s listedSegment) bool { return s.err != nil }) {
 		return nil // losses names the damage
 	}
 	return holes(segments[0].Base, segments[len(segments)-1].Base+1, segments)

@@ -11,8 +11,8 @@ import (
 	"balsa/log"
 )
 
-// found is the object of a segment that a listing has.
-type found struct {
+// listedSegment is the object of a segment that a listing has.
+type listedSegment struct {
 	catalog.Object
 	next log.Offset // 0 if the table cannot be read
 	err  error      // the object is damaged or gone
@@ -66,7 +66,7 @@ const maxChoices = 1024
 
 // hasOwn reports whether the segments of the catalog are among those that cover a range. segments
 // are ordered by their offsets. With too many remnants it takes any cover for the catalog's.
-func hasOwn(a *archived, segments []found) bool {
+func hasOwn(a *archivedRange, segments []listedSegment) bool {
 	sums := map[log.Offset]map[uint64]bool{a.from: {0: true}} // of the chains that end at an offset
 	for _, s := range segments {
 		if s.err != nil || s.next > a.to {
@@ -100,7 +100,7 @@ func hasOwn(a *archived, segments []found) bool {
 type hole struct{ from, to log.Offset }
 
 // holes returns the parts of a range that the segments lack. segments are ordered by their offsets.
-func holes(from, to log.Offset, segments []found) (all []hole) {
+func holes(from, to log.Offset, segments []listedSegment) (all []hole) {
 	for _, s := range segments {
 		if s.err != nil || s.Base >= to {
 			continue

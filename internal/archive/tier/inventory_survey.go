@@ -16,7 +16,7 @@ import (
 // survey joins the inventories of all nodes in the latest timeline.
 type survey struct {
 	newest *inventory // by the version of the metadata; nil if there is no inventory
-	ranges map[raft.GroupID]archived
+	ranges map[raft.GroupID]archivedRange
 	// losses are the inventories that are gone or damaged, and silent the nodes that have not
 	// written one in this timeline.
 	losses  []error
@@ -30,7 +30,7 @@ func takeSurvey(ctx context.Context, s store.Store, writers []raft.NodeID) (*sur
 	if err != nil {
 		return nil, err
 	}
-	v, nodes := &survey{ranges: map[raft.GroupID]archived{}, folders: names}, slices.Clone(writers)
+	v, nodes := &survey{ranges: map[raft.GroupID]archivedRange{}, folders: names}, slices.Clone(writers)
 	for _, name := range names {
 		if node, ok := ParseInventoryName(name); ok && !slices.Contains(nodes, node) {
 			nodes = append(nodes, node)
@@ -38,7 +38,7 @@ func takeSurvey(ctx context.Context, s store.Store, writers []raft.NodeID) (*sur
 	}
 	all, lost := map[raft.NodeID]*inventory{}, map[raft.NodeID]error{}
 	for _, node := range nodes {
-		one, err := read(ctx, s, node)
+		one, err := readInventory(ctx, s, node)
 		switch {
 		case store.IsLoss(err):
 			lost[node] = err
@@ -57,7 +57,7 @@ func takeSurvey(ctx context.Context, s store.Store, writers []raft.NodeID) (*sur
 	}
 	for _, node := range slices.Sorted(slices.Values(nodes)) {
 		if err := lost[node]; err != nil {
-			v.losses = append(v.losses, fmt.Errorf("%w of node %d, %s: %w", ErrNoInventory, node, InventoryName(node), err))
+			v.losses = append(v.losses, fmt.Errorf("%w of node %d, %s: %w", ErrNoInventory, node, inventoryName(node), err))
 		} else if all[node] == nil {
 			v.silent = append(v.silent, node)
 		}

@@ -140,9 +140,9 @@ func TestLostFolderAndInventory(t *testing.T) {
 	f.writer(1, 1).Finish(t.Context())
 	f.must(store.DeleteFolder(t.Context(), f.store, catalog.TopicFolder(f.leader.ID.Topic)))
 	f.expect("offsets 0 to 3 of t-0", 1)
-	f.damage(InventoryName(1), -1)
+	f.damage(inventoryName(1), -1)
 	f.expect("inventory of node 1", 1)
-	f.remove(InventoryName(1))
+	f.remove(inventoryName(1))
 	f.expect("inventory of node 1", 1)
 }
 
@@ -216,8 +216,8 @@ func TestWriterRestsAndMends(t *testing.T) {
 		defer cancel()
 		go f.writer(1, 1).Run(ctx)
 		time.Sleep(time.Hour + time.Second/2)
-		f.remove(InventoryName(1))
-		time.Sleep(checkInterval)
+		f.remove(inventoryName(1))
+		time.Sleep(inventoryCheckInterval)
 		if f.expect("", 1); puts.Load() != 2 {
 			t.Errorf("%d writes", puts.Load())
 		}
@@ -227,7 +227,7 @@ func TestWriterRestsAndMends(t *testing.T) {
 func example() *inventory {
 	return &inventory{
 		timeline: 1, version: 300, nodes: []raft.NodeID{1}, topics: []InventoryTopic{{[16]byte{7}, "t", 2}},
-		ranges: []archived{{id: raft.GroupID{Topic: [16]byte{7}, Partition: 1}, epoch: 3, from: 4, to: 9, nonces: 5}},
+		ranges: []archivedRange{{id: raft.GroupID{Topic: [16]byte{7}, Partition: 1}, epoch: 3, from: 4, to: 9, nonces: 5}},
 	}
 }
 

@@ -31,14 +31,14 @@ type InventoryConfig struct {
 }
 
 const (
-	// lookInterval is how often the catalogs are looked at.
-	lookInterval = time.Second
-	// writeInterval is the least time between two writes.
-	writeInterval = 5 * time.Second
-	// checkInterval is how often an inventory that has not changed is compared with the store's.
-	checkInterval = time.Minute
-	// subject names the inventory on the health board.
-	subject = "inventory"
+	// inventoryPollInterval is how often the catalogs are looked at.
+	inventoryPollInterval = time.Second
+	// inventoryWriteInterval is the least time between two writes.
+	inventoryWriteInterval = 5 * time.Second
+	// inventoryCheckInterval is how often an inventory that has not changed is compared with the store's.
+	inventoryCheckInterval = time.Minute
+	// inventorySubject names the inventory on the health board.
+	inventorySubject = "inventory"
 )
 
 // InventoryWriter keeps the inventory of one node. One goroutine calls Run, and then Finish.
@@ -46,7 +46,7 @@ type InventoryWriter struct {
 	InventoryConfig
 	// known includes the partitions that the node no longer leads, because their next leader may
 	// die before it writes.
-	known   map[raft.GroupID]known
+	known   map[raft.GroupID]cachedRange
 	image   *cluster.Image
 	loaded  bool      // known includes the inventory of the node's last run
 	changed bool      // since the last write
@@ -54,35 +54,35 @@ type InventoryWriter struct {
 	lastAt  time.Time // of the last attempt to write or compare
 }
 
-// known is the range of a partition, and the state from which it was computed.
-type known struct {
-	archived
+// cachedRange is the range of a partition, and the state from which it was computed.
+type cachedRange struct {
+	archivedRange
 	catalog  *catalog.Catalog
 	logStart log.Offset
 }
 
 // NewInventoryWriter returns an InventoryWriter. It makes no request.
 func NewInventoryWriter(c InventoryConfig) *InventoryWriter {
-	return &InventoryWriter{InventoryConfig: c, known: map[raft.GroupID]known{}}
+	return &InventoryWriter{InventoryConfig: c, known: map[raft.GroupID]cachedRange{}}
 }
 
 // Run works until ctx ends.
 func (w *InventoryWriter) Run(ctx context.Context) {
 	step := func() {
 		w.poll()
-		if since := time.Since(w.lastAt); w.changed && since >= writeInterval || since >= checkInterval {
+		if since := time.Since(w.lastAt); w.changed && since >= inventoryWriteInterval || since >= inventoryCheckInterval {
 			w.lastAt = time.Now()
-			w.Health.Report(health.Upload, subject, w.write(ctx))
+			w.Health.Report(health.Upload, inventorySubject, w.write(ctx))
 		}
 	}
 	step()
-	timers.Every(ctx, lookInterval, step)
+	timers.Every(ctx, inventoryPollInterval, step)
 }
 
 // Finish writes the changes that Run has left.
 func (w *InventoryWriter) Finish(ctx context.Context) {
 	if w.poll(); w.changed {
-		w.Health.Report(health.Upload, subject, w.write(ctx))
+		w.Health.Report(health.Upload, inventorySubject, w.write(ctx))
 	}
 }
 
@@ -96,11 +96,11 @@ func (w *InventoryWriter) poll() {
 		if v.Catalog == old.catalog && v.LogStart == old.logStart && l.Epoch == old.epoch {
 			continue
 		}
-		now := known{archivedOf(&l, &v), v.Catalog, v.LogStart}
+		now := cachedRange{archivedOf(&l, &v), v.Catalog, v.LogStart}
 		// The log start offset of a partition without segments moves often, as in a queue.
 		stillEmpty := old.catalog != nil && old.from == old.to && now.from == now.to
 		w.known[l.ID], w.changed = now, w.changed || now.epoch != old.epoch ||
-			!stillEmpty && now.archived != old.archived
+			!stillEmpty && now.archivedRange != old.archivedRange
 	}
 	if image := w.Image(); w.image == nil || image.Version != w.image.Version {
 		w.image, w.changed = image, true
@@ -110,7 +110,7 @@ func (w *InventoryWriter) poll() {
 // write stores the inventory if it has changed, or if the store has another one.
 func (w *InventoryWriter) write(ctx context.Context) error {
 	if !w.loaded || !w.changed {
-		stored, err := read(ctx, w.Store, w.Node)
+		stored, err := readInventory(ctx, w.Store, w.Node)
 		switch {
 		case err != nil && !store.IsLoss(err):
 			return err
@@ -122,7 +122,7 @@ func (w *InventoryWriter) write(ctx context.Context) error {
 		w.loaded, w.changed = true, true
 	}
 	content := object.AppendTable(nil, w.content())
-	if err := w.Store.Put(ctx, InventoryName(w.Node), bytes.NewReader(content), int64(len(content))); err != nil {
+	if err := w.Store.Put(ctx, inventoryName(w.Node), bytes.NewReader(content), int64(len(content))); err != nil {
 		return err
 	}
 	w.written, w.changed = content, false
@@ -133,7 +133,7 @@ func (w *InventoryWriter) write(ctx context.Context) error {
 func (w *InventoryWriter) adopt(stored *inventory) {
 	for _, a := range stored.ranges {
 		if _, led := w.known[a.id]; !led && int(stored.timeline) == w.Timeline {
-			w.known[a.id] = known{archived: a}
+			w.known[a.id] = cachedRange{archivedRange: a}
 		}
 	}
 }
@@ -148,11 +148,11 @@ func (w *InventoryWriter) content() *inventory {
 			v.topics = append(v.topics, InventoryTopic{t.ID, t.Name, int32(len(t.Partitions))})
 		}
 	}
-	maps.DeleteFunc(w.known, func(id raft.GroupID, _ known) bool { return w.image.Topics[id.Topic] == nil })
+	maps.DeleteFunc(w.known, func(id raft.GroupID, _ cachedRange) bool { return w.image.Topics[id.Topic] == nil })
 	for _, k := range w.known {
-		v.ranges = append(v.ranges, k.archived)
+		v.ranges = append(v.ranges, k.archivedRange)
 	}
-	slices.SortFunc(v.ranges, func(a, b archived) int {
+	slices.SortFunc(v.ranges, func(a, b archivedRange) int {
 		return cmp.Or(slices.Compare(a.id.Topic[:], b.id.Topic[:]), cmp.Compare(a.id.Partition, b.id.Partition))
 	})
 	return v

@@ -8,6 +8,9 @@
 //
 // An object is deleted only on evidence that its records have left the log or have another object,
 // and after a grace time. An object that the cluster merely does not know stays.
+//
+// Each node also keeps an inventory in the store, by which a reader finds that a segment is missing
+// (inventory*.go).
 package tier
 
 import (

@@ -15,20 +15,20 @@ import (
 // on.
 const clockTick = time.Second / 100
 
-// These are places in the result of stat. The manual, proc(5), numbers the same fields from 3.
-const state, utime, stime = 0, 11, 12
+// These are places in the result of procStat. The manual, proc(5), numbers the same fields from 3.
+const statState, statUtime, statStime = 0, 11, 12
 
 // ProcessCPUTime returns the user and system time that a process has used.
 func ProcessCPUTime(pid int) (time.Duration, error) {
-	fields, err := stat(pid)
+	fields, err := procStat(pid)
 	if err != nil {
 		return 0, err
 	}
 	var total time.Duration
-	for _, field := range []int{utime, stime} {
+	for _, field := range []int{statUtime, statStime} {
 		ticks, err := strconv.ParseInt(fields[field], 10, 64)
 		if err != nil {
-			return 0, fmt.Errorf("read %s: %w", path(pid, "stat"), err)
+			return 0, fmt.Errorf("read %s: %w", procPath(pid, "stat"), err)
 		}
 		total += time.Duration(ticks) * clockTick
 	}
@@ -37,27 +37,27 @@ func ProcessCPUTime(pid int) (time.Duration, error) {
 
 // ProcessStopped says whether a process is stopped by SIGSTOP.
 func ProcessStopped(pid int) (bool, error) {
-	fields, err := stat(pid)
-	return err == nil && fields[state] == "T", err
+	fields, err := procStat(pid)
+	return err == nil && fields[statState] == "T", err
 }
 
-// stat returns the fields of /proc/PID/stat that follow the program's name.
-func stat(pid int) ([]string, error) {
-	content, err := read(pid, "stat")
+// procStat returns the fields of /proc/PID/stat that follow the program's name.
+func procStat(pid int) ([]string, error) {
+	content, err := readProcFile(pid, "stat")
 	if err != nil {
 		return nil, err
 	}
 	// The name is in parentheses, and may itself contain spaces and parentheses.
 	fields := strings.Fields(string(content[bytes.LastIndexByte(content, ')')+1:]))
-	if len(fields) <= stime {
-		return nil, fmt.Errorf("unexpected content of %s", path(pid, "stat"))
+	if len(fields) <= statStime {
+		return nil, fmt.Errorf("unexpected content of %s", procPath(pid, "stat"))
 	}
 	return fields, nil
 }
 
 // ProcessField reads the line "name: number" of a file below /proc/PID. It ignores a unit after the number.
 func ProcessField(pid int, file, name string) (int64, error) {
-	content, err := read(pid, file)
+	content, err := readProcFile(pid, file)
 	if err != nil {
 		return 0, err
 	}
@@ -65,16 +65,16 @@ func ProcessField(pid int, file, name string) (int64, error) {
 		if rest, ok := strings.CutPrefix(line, name+":"); ok {
 			n, err := strconv.ParseInt(strings.Fields(rest)[0], 10, 64)
 			if err != nil {
-				return 0, fmt.Errorf("read %s of %s: %w", name, path(pid, file), err)
+				return 0, fmt.Errorf("read %s of %s: %w", name, procPath(pid, file), err)
 			}
 			return n, nil
 		}
 	}
-	return 0, fmt.Errorf("%s has no %s", path(pid, file), name)
+	return 0, fmt.Errorf("%s has no %s", procPath(pid, file), name)
 }
 
-func read(pid int, file string) ([]byte, error) {
-	return os.ReadFile(path(pid, file)) //nolint:forbidigo // /proc is on no disk, so tests need no faults
+func readProcFile(pid int, file string) ([]byte, error) {
+	return os.ReadFile(procPath(pid, file)) //nolint:forbidigo // /proc is on no disk, so tests need no faults
 }
 
-func path(pid int, file string) string { return fmt.Sprintf("/proc/%d/%s", pid, file) }
+func procPath(pid int, file string) string { return fmt.Sprintf("/proc/%d/%s", pid, file) }

@@ -61,9 +61,9 @@ func ApplyMoves(partitions []Assignment, moves []Move) {
 	}
 }
 
-// MovesBetween returns the moves that lead from before to after. Both list the same partitions in the same
+// movesBetween returns the moves that lead from before to after. Both list the same partitions in the same
 // order.
-func MovesBetween(before, after []Assignment) []Move {
+func movesBetween(before, after []Assignment) []Move {
 	var moves []Move
 	for i, p := range before {
 		if !slices.Equal(p.Replicas, after[i].Replicas) {
@@ -73,9 +73,9 @@ func MovesBetween(before, after []Assignment) []Move {
 	return moves
 }
 
-// PlanDrain plans to empty the leaving brokers, and moves nothing else. It fails if a partition has
+// planDrain plans to empty the leaving brokers, and moves nothing else. It fails if a partition has
 // more replicas than there are brokers left.
-func PlanDrain(brokers []PlanBroker, partitions []Assignment) ([]Move, error) {
+func planDrain(brokers []PlanBroker, partitions []Assignment) ([]Move, error) {
 	p := newPlanner(brokers, partitions)
 	if err := p.evacuate(); err != nil {
 		return nil, err
@@ -84,7 +84,7 @@ func PlanDrain(brokers []PlanBroker, partitions []Assignment) ([]Move, error) {
 }
 
 // PlanBalance plans to empty the leaving brokers, and to spread replicas and leaders evenly over the open
-// ones. It fails like PlanDrain.
+// ones. It fails like planDrain.
 func PlanBalance(brokers []PlanBroker, partitions []Assignment) ([]Move, error) {
 	p := newPlanner(brokers, partitions)
 	if err := p.evacuate(); err != nil {
@@ -99,29 +99,29 @@ type planner struct {
 	open    []PlanBroker // brokers that may get replicas, sorted by id
 	leaving map[int32]bool
 	rack    map[int32]string // empty when racks do not count
-	placed  []*placed
-	topics  []*topic
-	total   counts
+	placed  []*plannedPartition
+	topics  []*plannedTopic
+	total   brokerCounts
 }
 
-// counts holds the numbers of replicas and leaders of each broker.
-type counts struct{ replicas, leaders map[int32]int }
+// brokerCounts holds the numbers of replicas and leaders of each broker.
+type brokerCounts struct{ replicas, leaders map[int32]int }
 
-func newCounts() counts { return counts{map[int32]int{}, map[int32]int{}} }
+func newBrokerCounts() brokerCounts { return brokerCounts{map[int32]int{}, map[int32]int{}} }
 
-type placed struct {
+type plannedPartition struct {
 	Assignment
 	before []int32
-	topic  *topic
+	topic  *plannedTopic
 }
 
-type topic struct {
-	counts
-	partitions []*placed
+type plannedTopic struct {
+	brokerCounts
+	partitions []*plannedPartition
 }
 
 func newPlanner(brokers []PlanBroker, partitions []Assignment) *planner {
-	p := &planner{leaving: map[int32]bool{}, rack: map[int32]string{}, total: newCounts()}
+	p := &planner{leaving: map[int32]bool{}, rack: map[int32]string{}, total: newBrokerCounts()}
 	racks := true
 	for _, b := range brokers {
 		p.leaving[b.ID] = b.Leaving
@@ -140,10 +140,10 @@ func newPlanner(brokers []PlanBroker, partitions []Assignment) *planner {
 	})
 	for _, part := range sorted {
 		if n := len(p.topics); n == 0 || p.topics[n-1].partitions[0].Topic != part.Topic {
-			p.topics = append(p.topics, &topic{counts: newCounts()})
+			p.topics = append(p.topics, &plannedTopic{brokerCounts: newBrokerCounts()})
 		}
 		t := p.topics[len(p.topics)-1]
-		at := &placed{Assignment: part, before: part.Replicas, topic: t}
+		at := &plannedPartition{Assignment: part, before: part.Replicas, topic: t}
 		at.Replicas = slices.Clone(part.Replicas)
 		t.partitions, p.placed = append(t.partitions, at), append(p.placed, at)
 		for _, id := range at.Replicas {
@@ -159,10 +159,10 @@ func newPlanner(brokers []PlanBroker, partitions []Assignment) *planner {
 }
 
 // replace moves a replica from broker from to broker to.
-func (p *planner) replace(at *placed, from, to int32) {
+func (p *planner) replace(at *plannedPartition, from, to int32) {
 	i := slices.Index(at.Replicas, from)
 	at.Replicas[i] = to
-	for _, c := range []counts{p.total, at.topic.counts} {
+	for _, c := range []brokerCounts{p.total, at.topic.brokerCounts} {
 		c.replicas[from]--
 		c.replicas[to]++
 		if i == 0 {
@@ -174,7 +174,7 @@ func (p *planner) replace(at *placed, from, to int32) {
 
 // inRack counts the replicas of a partition in the rack of broker id. It leaves out the one on
 // broker except.
-func (p *planner) inRack(at *placed, id, except int32) int {
+func (p *planner) inRack(at *plannedPartition, id, except int32) int {
 	n, rack := 0, p.rack[id]
 	for _, other := range at.Replicas {
 		if rack != "" && other != except && p.rack[other] == rack {
@@ -204,7 +204,7 @@ func (p *planner) evacuate() error {
 
 // refuge returns the best broker to take over a replica: in a rack with few replicas of the
 // partition, and with few replicas itself.
-func (p *planner) refuge(at *placed, from int32) (int32, bool) {
+func (p *planner) refuge(at *plannedPartition, from int32) (int32, bool) {
 	var fit []int32
 	for _, b := range p.open {
 		if !slices.Contains(at.Replicas, b.ID) {
@@ -263,7 +263,7 @@ func PlanResize(brokers []PlanBroker, partitions []Assignment, topics []string, 
 }
 
 // shrink removes one replica: on a leaving broker, in a crowded rack, or on a broker with many.
-func (p *planner) shrink(at *placed) {
+func (p *planner) shrink(at *plannedPartition) {
 	followers := at.Replicas[1:]
 	worst := slices.MaxFunc(followers, func(a, b int32) int {
 		return cmp.Or(

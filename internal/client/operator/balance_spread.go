@@ -13,29 +13,29 @@ import (
 // later move reduces that of the totals without increasing that of the topic.
 func (p *planner) spread() {
 	for _, t := range p.topics {
-		for p.moveOne(t.partitions, t.replicas, func(*placed, int32, int32) bool { return true }) {
+		for p.moveOne(t.partitions, t.replicas, func(*plannedPartition, int32, int32) bool { return true }) {
 		}
 	}
-	for p.moveOne(p.placed, p.total.replicas, func(at *placed, from, to int32) bool {
+	for p.moveOne(p.placed, p.total.replicas, func(at *plannedPartition, from, to int32) bool {
 		return at.topic.replicas[from] > at.topic.replicas[to]
 	}) {
 	}
 }
 
-// pair is two brokers; from has more than to.
-type pair struct{ from, to int32 }
+// brokerPair is two brokers; from has more than to.
+type brokerPair struct{ from, to int32 }
 
 // unequal returns the pairs of open brokers that differ by two or more, the most unequal first.
-func (p *planner) unequal(have map[int32]int) []pair {
-	var pairs []pair
+func (p *planner) unequal(have map[int32]int) []brokerPair {
+	var pairs []brokerPair
 	for _, from := range p.open {
 		for _, to := range p.open {
 			if have[from.ID]-have[to.ID] >= 2 {
-				pairs = append(pairs, pair{from.ID, to.ID})
+				pairs = append(pairs, brokerPair{from.ID, to.ID})
 			}
 		}
 	}
-	slices.SortStableFunc(pairs, func(a, b pair) int {
+	slices.SortStableFunc(pairs, func(a, b brokerPair) int {
 		return cmp.Compare(have[b.from]-have[b.to], have[a.from]-have[a.to])
 	})
 	return pairs
@@ -43,9 +43,9 @@ func (p *planner) unequal(have map[int32]int) []pair {
 
 // moveOne moves one replica between the most unequal brokers that allow it. It returns false if no
 // replica can move. It prefers followers, since moving a leader's replica moves the leadership too.
-func (p *planner) moveOne(among []*placed, have map[int32]int, may func(at *placed, from, to int32) bool) bool {
+func (p *planner) moveOne(among []*plannedPartition, have map[int32]int, may func(at *plannedPartition, from, to int32) bool) bool {
 	for _, pair := range p.unequal(have) {
-		var best *placed
+		var best *plannedPartition
 		for _, at := range among {
 			i := slices.Index(at.Replicas, pair.from)
 			if i < 0 || slices.Contains(at.Replicas, pair.to) || !may(at, pair.from, pair.to) ||
@@ -70,10 +70,10 @@ func (p *planner) moveOne(among []*placed, have map[int32]int, may func(at *plac
 // by one at most, as far as their replicas allow.
 func (p *planner) spreadLeaders() {
 	for _, t := range p.topics {
-		for p.passOne(t.partitions, t.leaders, func(*placed, int32) bool { return true }) {
+		for p.passOne(t.partitions, t.leaders, func(*plannedPartition, int32) bool { return true }) {
 		}
 	}
-	for p.passOne(p.placed, p.total.leaders, func(at *placed, to int32) bool {
+	for p.passOne(p.placed, p.total.leaders, func(at *plannedPartition, to int32) bool {
 		return at.topic.leaders[at.Replicas[0]] > at.topic.leaders[to]
 	}) {
 	}
@@ -81,14 +81,14 @@ func (p *planner) spreadLeaders() {
 
 // handover makes a replica of a partition its preferred leader.
 type handover struct {
-	at *placed
+	at *plannedPartition
 	to int32
 }
 
 // passOne passes one leadership from a broker to one that leads at least two fewer, if need be
 // through other brokers. It returns false if there is no such way.
-func (p *planner) passOne(among []*placed, leads map[int32]int, may func(at *placed, to int32) bool) bool {
-	ledBy := map[int32][]*placed{}
+func (p *planner) passOne(among []*plannedPartition, leads map[int32]int, may func(at *plannedPartition, to int32) bool) bool {
+	ledBy := map[int32][]*plannedPartition{}
 	for _, at := range among {
 		if len(at.Replicas) > 0 {
 			ledBy[at.Replicas[0]] = append(ledBy[at.Replicas[0]], at)
@@ -109,7 +109,7 @@ func (p *planner) passOne(among []*placed, leads map[int32]int, may func(at *pla
 
 // lighter searches, breadth first, for the shortest chain of handovers from a broker to an open one
 // that leads at least two fewer. It returns the last handover first.
-func (p *planner) lighter(from int32, ledBy map[int32][]*placed, leads map[int32]int, may func(at *placed, to int32) bool) []handover {
+func (p *planner) lighter(from int32, ledBy map[int32][]*plannedPartition, leads map[int32]int, may func(at *plannedPartition, to int32) bool) []handover {
 	came := map[int32]handover{from: {}}
 	for queue := []int32{from}; len(queue) > 0; queue = queue[1:] {
 		for _, at := range ledBy[queue[0]] {
@@ -138,10 +138,10 @@ func (p *planner) isOpen(id int32) bool {
 }
 
 // prefer makes broker `to` the preferred leader.
-func (p *planner) prefer(at *placed, to int32) {
+func (p *planner) prefer(at *plannedPartition, to int32) {
 	from, i := at.Replicas[0], slices.Index(at.Replicas, to)
 	at.Replicas[0], at.Replicas[i] = to, from
-	for _, c := range []counts{p.total, at.topic.counts} {
+	for _, c := range []brokerCounts{p.total, at.topic.brokerCounts} {
 		c.leaders[from]--
 		c.leaders[to]++
 	}

@@ -120,7 +120,7 @@ func TestDrain(t *testing.T) {
 	brokers := open(1, 2, 3, 4, 5)
 	brokers[3].Leaving = true
 	brokers[0].Closed = true
-	moves, err := PlanDrain(brokers, partitions)
+	moves, err := planDrain(brokers, partitions)
 	if err != nil {
 		t.Fatal(err)
 	}
@@ -145,12 +145,12 @@ func TestDrain(t *testing.T) {
 func TestDrainImpossible(t *testing.T) {
 	brokers := open(1, 2, 3)
 	brokers[2].Leaving = true
-	_, err := PlanDrain(brokers, []Assignment{{"a", 0, []int32{1, 2}}, {"b", 7, []int32{1, 2, 3}}})
+	_, err := planDrain(brokers, []Assignment{{"a", 0, []int32{1, 2}}, {"b", 7, []int32{1, 2, 3}}})
 	if err == nil || !strings.Contains(err.Error(), "partition 7 of b has 3 replicas") {
 		t.Errorf("%v", err)
 	}
 	// A broker that nobody knows any more can be drained, too.
-	moves, err := PlanDrain([]PlanBroker{{ID: 1}, {ID: 2}, {ID: 9, Leaving: true}}, []Assignment{{"a", 0, []int32{9, 1}}})
+	moves, err := planDrain([]PlanBroker{{ID: 1}, {ID: 2}, {ID: 9, Leaving: true}}, []Assignment{{"a", 0, []int32{9, 1}}})
 	if want := []Move{{"a", 0, []int32{9, 1}, []int32{2, 1}}}; err != nil || !reflect.DeepEqual(moves, want) {
 		t.Errorf("%+v, %v", moves, err)
 	}
@@ -193,7 +193,7 @@ func TestApplyAndDiff(t *testing.T) {
 	}
 	result := slices.Clone(before)
 	ApplyMoves(result, moves)
-	if again := MovesBetween(before, result); !reflect.DeepEqual(again, moves) {
+	if again := movesBetween(before, result); !reflect.DeepEqual(again, moves) {
 		t.Errorf("%+v, want %+v", again, moves)
 	}
 	if !reflect.DeepEqual(before, clustered(2, 3, 2, 1, 2)) {
@@ -225,7 +225,7 @@ func TestRacks(t *testing.T) {
 		t.Errorf("replicas differ by %d", replicas)
 	}
 	brokers[5].Leaving = true
-	moves, err = PlanDrain(brokers, grown)
+	moves, err = planDrain(brokers, grown)
 	if err != nil {
 		t.Fatal(err)
 	}
@@ -280,7 +280,7 @@ func TestRandomClusters(t *testing.T) {
 		if replicas > 1 && topicReplicas <= 1 {
 			// This is possible when most brokers already have a replica of each partition.
 			p := newPlanner(brokers, result)
-			if p.moveOne(p.placed, p.total.replicas, func(at *placed, from, to int32) bool {
+			if p.moveOne(p.placed, p.total.replicas, func(at *plannedPartition, from, to int32) bool {
 				return at.topic.replicas[from] > at.topic.replicas[to]
 			}) {
 				t.Fatalf("seed %d: a replica could still move", seed)

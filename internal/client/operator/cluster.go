@@ -8,6 +8,7 @@
 //	tally.go, outage.go             count the partitions in trouble, and describe an outage
 //	archive.go, archived.go         judge the archive, and find the offsets that only it has
 //	layout.go, moves.go             plan and begin moves of replicas, such as a drain
+//	balance.go, balance_spread.go   choose the replicas that move, and their brokers
 //	topics.go, configs.go           create, change and delete topics
 //	marks.go, summary.go            tell the kind and the size of topics
 //	config_words.go                 order configs, and write their values for people

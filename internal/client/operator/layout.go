@@ -166,7 +166,7 @@ func (l *Layout) Known(nodes ...int32) error {
 	return nil
 }
 
-// PlanDrain marks nodes as leaving, and returns the moves that empty them. It fails if the other
+// planDrain marks nodes as leaving, and returns the moves that empty them. It fails if the other
 // nodes cannot take all replicas. A drain then consists of Cordon for each node, and Move.
 func (l *Layout) PlanDrain(nodes ...int32) ([]Move, error) {
 	for _, id := range nodes {
@@ -176,7 +176,7 @@ func (l *Layout) PlanDrain(nodes ...int32) ([]Move, error) {
 			l.Brokers = append(l.Brokers, PlanBroker{ID: id, Leaving: true})
 		}
 	}
-	return PlanDrain(l.Brokers, l.Partitions)
+	return planDrain(l.Brokers, l.Partitions)
 }
 
 // internalReplicas is the number of replicas that internal topics get as soon as there are enough
@@ -203,5 +203,5 @@ func (l *Layout) PlanGrowth() ([]Move, error) {
 		return nil, err
 	}
 	ApplyMoves(partitions, moves)
-	return MovesBetween(l.Partitions, partitions), nil
+	return movesBetween(l.Partitions, partitions), nil
 }

@@ -8,31 +8,30 @@ import (
 )
 
 // This file compiles and matches regular expressions that clients send. They are RE2, so matching
-// takes time in proportion to the size of the expression times the length of the text. Compile
-// limits the size. The largest expressions still take milliseconds for one name, so Matcher and
+// takes time in proportion to the size of the expression times the length of the text. CompilePattern limits the size. The largest expressions still take milliseconds for one name, so Matcher and
 // PatternIndex match in time slices, and PatternIndex does so in the background.
 
 const (
-	// maxLength bounds an expression, in bytes.
-	maxLength = 16 << 10
-	// maxSize bounds an expression with its repetitions written out: x{1000} counts as a thousand
+	// maxPatternLength bounds an expression, in bytes.
+	maxPatternLength = 16 << 10
+	// maxPatternSize bounds an expression with its repetitions written out: x{1000} counts as a thousand
 	// x.
-	maxSize = 16 << 10
+	maxPatternSize = 16 << 10
 )
 
 // CompilePattern returns an expression that matches whole strings only. An error of the expression itself
 // wraps a *syntax.Error.
 func CompilePattern(expression string) (*regexp.Regexp, error) {
-	if len(expression) > maxLength {
-		return nil, fmt.Errorf("longer than %d bytes", maxLength)
+	if len(expression) > maxPatternLength {
+		return nil, fmt.Errorf("longer than %d bytes", maxPatternLength)
 	}
 	// It is parsed alone first. Otherwise "a)(b" would be valid inside the parentheses below.
 	parsed, err := syntax.Parse(expression, syntax.Perl)
 	if err != nil {
 		return nil, fmt.Errorf("regular expression: %w", err)
 	}
-	if size(parsed) > maxSize {
-		return nil, fmt.Errorf("longer than %d characters with its repetitions written out", maxSize)
+	if patternSize(parsed) > maxPatternSize {
+		return nil, fmt.Errorf("longer than %d characters with its repetitions written out", maxPatternSize)
 	}
 	re, err := regexp.Compile(`\A(?:` + expression + `)\z`)
 	if err != nil {
@@ -70,18 +69,18 @@ func CheckPattern(expression string) error {
 	return nil
 }
 
-// size returns the length of an expression with its repetitions written out. It stops counting soon
-// after maxSize.
-func size(re *syntax.Regexp) int {
+// patternSize returns the length of an expression with its repetitions written out. It stops counting soon
+// after maxPatternSize.
+func patternSize(re *syntax.Regexp) int {
 	n := 1
 	if re.Op == syntax.OpLiteral {
 		n = len(re.Rune)
 	}
 	for _, sub := range re.Sub {
-		n += size(sub)
+		n += patternSize(sub)
 	}
 	if re.Op == syntax.OpRepeat {
 		n *= max(re.Min, re.Max, 1) // at most 1000
 	}
-	return min(n, maxSize+1)
+	return min(n, maxPatternSize+1)
 }

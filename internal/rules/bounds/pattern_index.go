@@ -11,10 +11,10 @@ import (
 )
 
 const (
-	// maxIndexBytes bounds the expressions of a PatternIndex. Each counts with its length and entryBytes.
+	// maxIndexBytes bounds the expressions of a PatternIndex. Each counts with its length and patternEntryBytes.
 	// Beyond the limit, the PatternIndex forgets the expression that was not asked for longest.
-	maxIndexBytes = 32 << 20
-	entryBytes    = 2 << 10
+	maxIndexBytes     = 32 << 20
+	patternEntryBytes = 2 << 10
 	// abandonAfter is how long an expression is matched after the last request about it.
 	abandonAfter = time.Minute
 	// spareNames is how many deleted names a PatternIndex keeps, besides one for each existing name.
@@ -40,8 +40,8 @@ type PatternIndex struct {
 
 	mu      sync.Mutex // guards the fields below, and those of the entries
 	names   *nameList
-	entries map[string]*entry // by expression
-	recent  list.List         // of *entry; most recently used first
+	entries map[string]*patternEntry // by expression
+	recent  list.List                // of *entry; most recently used first
 	bytes   int
 	closed  bool
 }
@@ -53,8 +53,8 @@ type nameList struct {
 	has     map[string]bool
 }
 
-// entry is the state of one expression.
-type entry struct {
+// patternEntry is the state of one expression.
+type patternEntry struct {
 	expression string
 	place      *list.Element // in PatternIndex.recent
 	asked      time.Time
@@ -70,7 +70,7 @@ type entry struct {
 }
 
 // NewPatternIndex returns a PatternIndex without expressions. Call Close at the end.
-func NewPatternIndex() *PatternIndex { return &PatternIndex{entries: map[string]*entry{}} }
+func NewPatternIndex() *PatternIndex { return &PatternIndex{entries: map[string]*patternEntry{}} }
 
 // Close ends the work in the background and waits for it.
 func (x *PatternIndex) Close() {
@@ -121,14 +121,14 @@ func (x *PatternIndex) Start(expression string, set Names) (compiled, idle <-cha
 
 // ask returns the entry of an expression, and starts its job if there is work. The caller holds
 // x.mu.
-func (x *PatternIndex) ask(expression string, set Names) *entry {
+func (x *PatternIndex) ask(expression string, set Names) *patternEntry {
 	x.learn(set)
 	e := x.entries[expression]
 	if e == nil {
-		e = &entry{expression: expression, err: ErrPatternPending, compiled: make(chan struct{})}
+		e = &patternEntry{expression: expression, err: ErrPatternPending, compiled: make(chan struct{})}
 		e.place, x.entries[expression] = x.recent.PushFront(e), e
-		for x.bytes += len(expression) + entryBytes; x.bytes > maxIndexBytes && x.recent.Len() > 1; {
-			x.forget(x.recent.Back().Value.(*entry))
+		for x.bytes += len(expression) + patternEntryBytes; x.bytes > maxIndexBytes && x.recent.Len() > 1; {
+			x.forget(x.recent.Back().Value.(*patternEntry))
 		}
 	}
 	x.recent.MoveToFront(e.place)
@@ -167,7 +167,7 @@ func (x *PatternIndex) learn(set Names) {
 }
 
 // step compares the next names with the expression of an entry. It returns false when the job ends.
-func (x *PatternIndex) step(e *entry) (more bool) {
+func (x *PatternIndex) step(e *patternEntry) (more bool) {
 	x.mu.Lock()
 	if e.of != x.names {
 		e.of, e.next, e.matched = x.names, 0, nil
@@ -199,7 +199,7 @@ func (x *PatternIndex) step(e *entry) (more bool) {
 }
 
 // done reports whether all names were compared. An invalid expression matches nothing.
-func (e *entry) done(names *nameList) bool {
+func (e *patternEntry) done(names *nameList) bool {
 	if e.err != nil {
 		return !errors.Is(e.err, ErrPatternPending)
 	}
@@ -207,11 +207,11 @@ func (e *entry) done(names *nameList) bool {
 }
 
 // forget removes an entry and ends its job. The caller holds x.mu.
-func (x *PatternIndex) forget(e *entry) {
+func (x *PatternIndex) forget(e *patternEntry) {
 	if e.cancel != nil {
 		e.cancel()
 	}
 	x.recent.Remove(e.place)
 	delete(x.entries, e.expression)
-	x.bytes -= len(e.expression) + entryBytes
+	x.bytes -= len(e.expression) + patternEntryBytes
 }

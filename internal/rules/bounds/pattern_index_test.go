@@ -75,7 +75,7 @@ func TestIndexChecks(t *testing.T) {
 
 func TestIndexIsLimited(t *testing.T) {
 	withIndex(t, func(t *testing.T, x *PatternIndex) {
-		tooLong := strings.Repeat("x", maxIndexBytes/4-entryBytes-1)
+		tooLong := strings.Repeat("x", maxIndexBytes/4-patternEntryBytes-1)
 		for i, expression := range numbered(tooLong, 5) {
 			x.Start(expression, set{})
 			synctest.Wait()

@@ -13,8 +13,8 @@ func TestCompile(t *testing.T) {
 		ok               bool
 	}{
 		{"names", "orders|payments-.*", true},
-		{"at the limit", strings.Repeat("x", maxLength), true},
-		{"too long", strings.Repeat("x", maxLength+1), false},
+		{"at the limit", strings.Repeat("x", maxPatternLength), true},
+		{"too long", strings.Repeat("x", maxPatternLength+1), false},
 		{"a repetition", "a{1000}", true},
 		{"many repetitions", strings.Repeat("a{1000}", 20), false},
 		{"nested repetitions", "((a{10}){10}){10}", true},

@@ -18,18 +18,17 @@ import (
 // franz-go does that for the requests of a group's members. Its administrative requests fail at
 // once if a group has no coordinator, or if the cached coordinator is dead.
 
-// backoff is the time between two attempts. An election takes about a second.
-const backoff = 100 * time.Millisecond
+// coordinatorBackoff is the time between two attempts. An election takes about a second.
+const coordinatorBackoff = 100 * time.Millisecond
 
-// RetryCoordinator calls ask, which sends requests about groups through client. It repeats the call while the
-// error is CoordinatorUnavailable, and starts no attempt after timeout. It returns the error of the last attempt
+// RetryCoordinator calls ask, which sends requests about groups through client. It repeats the call while CoordinatorUnavailable holds for the error, and starts no attempt after timeout. It returns the error of the last attempt
 // that ctx has not interrupted, because that error names the cause.
 func RetryCoordinator(
 	ctx context.Context, client kmsg.Requestor, timeout time.Duration, groups []string, ask func() error,
 ) error {
 	deadline := time.Now().Add(timeout)
 	err := ask()
-	for CoordinatorUnavailable(err) && time.Until(deadline) > backoff && timers.Sleep(ctx, backoff) {
+	for CoordinatorUnavailable(err) && time.Until(deadline) > coordinatorBackoff && timers.Sleep(ctx, coordinatorBackoff) {
 		ForgetDeadCoordinator(ctx, client)
 		if errors.Is(err, kerr.NotCoordinator) && len(groups) > 0 {
 			// franz-go notices a new coordinator in this answer, but not in those about share offsets.

@@ -40,7 +40,7 @@ func TestRetry(t *testing.T) {
 		"dead":         {time.Second, []error{dead, nil}, nil, once},
 		"moved":        {time.Second, []error{kerr.NotCoordinator, nil}, nil, append(once, kmsg.DescribeGroups)},
 		"no timeout":   {0, []error{missing}, missing, nil},
-		"timeout ends": {backoff * 3 / 2, []error{dead, missing}, missing, once},
+		"timeout ends": {coordinatorBackoff * 3 / 2, []error{dead, missing}, missing, once},
 		"context ends": {time.Hour, []error{missing, context.DeadlineExceeded}, missing, once},
 	} {
 		synctest.Test(t, func(t *testing.T) {

@@ -10,7 +10,7 @@ import (
 	"balsa/protocol"
 )
 
-// This file has what brokers and clients agree on about an isolated node: one that has lost contact
+// This file has the rules of brokers and clients for an isolated node: one that has lost contact
 // with the majority of its cluster. Its metadata may be old, so it must not answer that something
 // does not exist. docs/adr/0029-isolated-node.md has the rules.
 

@@ -25,8 +25,8 @@ func (o Origin) String() string {
 	return fmt.Sprintf("%x/%d@%d:%d", o.Topic, o.Partition, o.Offset, o.Sent)
 }
 
-// ParseOrigin is the inverse of String.
-func ParseOrigin(text string) (o Origin, ok bool) {
+// parseOrigin is the inverse of String.
+func parseOrigin(text string) (o Origin, ok bool) {
 	var id []byte
 	if _, err := fmt.Sscanf(text, "%x/%d@%d:%d", &id, &o.Partition, &o.Offset, &o.Sent); err != nil || len(id) != len(o.Topic) {
 		return Origin{}, false
@@ -46,7 +46,7 @@ func OriginIn[H any](headers []H, split func(H) (name string, value []byte)) (o 
 		case name == TopicHeader:
 			isLetter = len(value) > 0
 		case name == OriginHeader && isLetter:
-			return ParseOrigin(string(value))
+			return parseOrigin(string(value))
 		}
 	}
 	return Origin{}, false

@@ -6,9 +6,9 @@ import (
 )
 
 func TestWorkerError(t *testing.T) {
-	full := strings.Repeat("ä", MaxWorkerError/2)
+	full := strings.Repeat("ä", maxWorkerError/2)
 	for text, want := range map[string]string{
-		" no disk\r\n": "no disk", "caf\xe9": "caf?", full: full, full + "x": full[:MaxWorkerError-4] + "…",
+		" no disk\r\n": "no disk", "caf\xe9": "caf?", full: full, full + "x": full[:maxWorkerError-4] + "…",
 	} {
 		if got := WorkerError(text); got != want || WorkerError(got) != got {
 			t.Errorf("%q becomes %q, want %q", text, got, want)

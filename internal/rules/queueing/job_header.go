@@ -25,14 +25,14 @@ const (
 // MaxDelay is the longest delay: ten years, and some days for clocks that differ.
 const MaxDelay = 10 * 366 * 24 * time.Hour
 
-// maxValue is the length of the longest value of a delay or a priority, in bytes.
-const maxValue = 64
+// maxHeaderValue is the length of the longest value of a delay or a priority, in bytes.
+const maxHeaderValue = 64
 
-// HeaderMillis returns the number in the value of a DelayHeader or DeliverAtHeader header. It accepts spaces around
+// HeaderMillis returns the number in the value of a DelayHeader or a DeliverAtHeader. It accepts spaces around
 // it, a fraction and an exponent, as programs print floating-point numbers. It does not judge the
 // number: stored messages were not all checked.
 func HeaderMillis(name string, value []byte) (ms int64, ok bool) {
-	if len(value) > maxValue {
+	if len(value) > maxHeaderValue {
 		return 0, false
 	}
 	value = bytes.TrimSpace(value)

@@ -14,19 +14,19 @@ const leastTime = 100_000_000_000
 type HeaderChecker struct {
 	Now int64 // in ms since 1970
 
-	delay, at, priority asked
+	delay, at, priority earlierHeader
 }
 
-// asked is the value of an earlier header.
-type asked struct {
+// earlierHeader is the value of an earlier header.
+type earlierHeader struct {
 	set   bool
 	value int64
 }
 
 // conflicts notes the first value, and says whether a later one differs from it.
-func (a *asked) conflicts(value int64) bool {
+func (a *earlierHeader) conflicts(value int64) bool {
 	if !a.set {
-		*a = asked{true, value}
+		*a = earlierHeader{true, value}
 	}
 	return a.value != value
 }
@@ -45,41 +45,41 @@ func (c *HeaderChecker) Add(name, value []byte) error {
 		return c.addTime(DeliverAtHeader, value, &c.at)
 	case priority.Header:
 		level, err := priority.Parse(string(value))
-		if err != nil || len(value) > maxValue {
-			return wrong(priority.Header, value, "want high, normal or low")
+		if err != nil || len(value) > maxHeaderValue {
+			return headerError(priority.Header, value, "want high, normal or low")
 		}
 		if c.priority.conflicts(int64(level)) {
-			return wrong(priority.Header, value, repeated)
+			return headerError(priority.Header, value, repeatedHeader)
 		}
 	}
 	return nil
 }
 
-const repeated = "the message has this header twice, with different values"
+const repeatedHeader = "the message has this header twice, with different values"
 
-func (c *HeaderChecker) addTime(name string, value []byte, earlier *asked) error {
+func (c *HeaderChecker) addTime(name string, value []byte, earlier *earlierHeader) error {
 	const want = "want milliseconds since 1970, or a time with a zone such as 2030-01-31T08:00:00Z"
 	ms, ok := HeaderMillis(name, value)
 	switch {
 	case !ok && name == DelayHeader:
-		return wrong(name, value, "want milliseconds in decimal digits and without a unit, such as 60000")
+		return headerError(name, value, "want milliseconds in decimal digits and without a unit, such as 60000")
 	case !ok:
-		return wrong(name, value, want)
+		return headerError(name, value, want)
 	case name == DelayHeader && ms > MaxDelay.Milliseconds():
-		return wrong(name, value, "want milliseconds, for 10 years at most; a time belongs in "+DeliverAtHeader)
+		return headerError(name, value, "want milliseconds, for 10 years at most; a time belongs in "+DeliverAtHeader)
 	case name == DeliverAtHeader && 0 < ms && ms < leastTime:
-		return wrong(name, value, "this looks like seconds; "+want)
+		return headerError(name, value, "this looks like seconds; "+want)
 	case name == DeliverAtHeader && ms > c.Now+MaxDelay.Milliseconds():
-		return wrong(name, value, "this is more than 10 years ahead, or in micro- or nanoseconds; "+want)
+		return headerError(name, value, "this is more than 10 years ahead, or in micro- or nanoseconds; "+want)
 	case earlier.conflicts(ms):
-		return wrong(name, value, repeated)
+		return headerError(name, value, repeatedHeader)
 	case c.delay.value > 0 && c.at.value > 0:
-		return wrong(name, value, "a message can have only one of "+DelayHeader+" and "+DeliverAtHeader)
+		return headerError(name, value, "a message can have only one of "+DelayHeader+" and "+DeliverAtHeader)
 	}
 	return nil
 }
 
-func wrong(name string, value []byte, remedy string) error {
+func headerError(name string, value []byte, remedy string) error {
 	return fmt.Errorf("header %s has the value %.40q: %s", name, string(value), remedy)
 }
 

@@ -28,7 +28,7 @@ const ConfigPrefix = "share.schedule."
 // The limits of schedules. All brokers keep all schedules in memory. Package bounds has the limit
 // for the cluster.
 const (
-	MaxName     = 100     // bytes
+	maxName     = 100     // bytes
 	maxLine     = 512     // bytes of a cron line; one that lists every value has less
 	MaxBytes    = 8 << 10 // of a Definition as JSON
 	MaxPerQueue = 1000
@@ -131,8 +131,8 @@ func (d *Definition) Equal(other *Definition) bool {
 // CheckName returns an error if a schedule cannot have this name.
 func CheckName(name string) error {
 	const allowed = "abcdefghijklmnopqrstuvwxyzABCDEFGHIJKLMNOPQRSTUVWXYZ0123456789._-"
-	if strings.Trim(name, ".") == "" || len(name) > MaxName || strings.Trim(name, allowed) != "" {
-		return fmt.Errorf("%.120q is no name for a schedule: want up to %d letters, digits, '.', '_' and '-'", name, MaxName)
+	if strings.Trim(name, ".") == "" || len(name) > maxName || strings.Trim(name, allowed) != "" {
+		return fmt.Errorf("%.120q is no name for a schedule: want up to %d letters, digits, '.', '_' and '-'", name, maxName)
 	}
 	return nil
 }

@@ -66,7 +66,7 @@ type Archiver struct {
 	lease     *lease.Holder
 	health    *health.Board
 	cache     *cache.Cache
-	topics    *TopicRestorer
+	topics    *topicRestorer
 	deleted   *deletions
 	pace      *timers.Pacer
 	started   chan error    // gets the verdict on the settings, once
@@ -112,7 +112,7 @@ func Open(c Config) (*Archiver, error) {
 	if err := a.openLease(); err != nil {
 		return nil, err
 	}
-	a.topics, err = NewTopicRestorer(TopicRestorerConfig{
+	a.topics, err = newTopicRestorer(topicRestorerConfig{
 		Node: raft.NodeID(s.NodeID), FS: c.Platform.FS, Dir: filepath.Join(dir, "restore"), Archive: a.leased,
 		Resolver: c.Resolver, Image: c.Machine.Image, Health: a.health, Logger: c.Logger,
 	})

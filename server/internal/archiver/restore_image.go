@@ -21,8 +21,8 @@ const (
 	epochMargin    = 1 << 12
 )
 
-// newImage returns the metadata of a new cluster with some topics of an old one. It has no id yet.
-func newImage(old *cluster.Image, wanted func(*cluster.Topic) bool, nodes []raft.NodeID, hasArchive bool) *cluster.Image {
+// restoredImage returns the metadata of a new cluster with some topics of an old one. It has no id yet.
+func restoredImage(old *cluster.Image, wanted func(*cluster.Topic) bool, nodes []raft.NodeID, hasArchive bool) *cluster.Image {
 	image, empty := *old, cluster.NewImage()
 	image.Version, image.NextProducer = old.Version+versionMargin, old.NextProducer+producerMargin
 	image.Brokers, image.Unregistered = empty.Brokers, empty.Unregistered
@@ -44,7 +44,7 @@ func newImage(old *cluster.Image, wanted func(*cluster.Topic) bool, nodes []raft
 		}
 		t.Configs, t.Partitions = t.OwnConfigs(), slices.Clone(t.Partitions)
 		for n, p := range t.Partitions {
-			t.Partitions[n] = cluster.Partition{Replicas: place(p.Target(), nodes, placed, t.Internal())}
+			t.Partitions[n] = cluster.Partition{Replicas: placeReplicas(p.Target(), nodes, placed, t.Internal())}
 			placed++
 		}
 		image.Topics[id], image.TopicsByName[t.Name] = &t, &t
@@ -77,10 +77,10 @@ func withoutStrays[K comparable, V any](image *cluster.Image, groups map[string]
 	return kept
 }
 
-// place returns the replicas of the nth partition. It keeps its old ones if the new cluster has
+// placeReplicas returns the replicas of the nth partition. It keeps its old ones if the new cluster has
 // nodes with their ids. Otherwise it gets as many others, in turn. A shard gets the number that a
 // new cluster of this size would give it.
-func place(old, nodes []raft.NodeID, nth int, shard bool) []raft.NodeID {
+func placeReplicas(old, nodes []raft.NodeID, nth int, shard bool) []raft.NodeID {
 	count := min(len(old), len(nodes))
 	if shard {
 		count = min(cluster.CoordinatorReplicas, len(nodes))

@@ -17,7 +17,7 @@ func TestSchedulesAreRestoredOnlyWithTheirQueue(t *testing.T) {
 		old.GroupConfigs[name] = map[string]string{"share.schedule.s": "{}", "share.ordering": "key"}
 		old.Owners[name] = map[owner.Key]owner.Owner{owner.OfSchedule("s"): {}}
 	}
-	image := newImage(old, func(t *cluster.Topic) bool { return t.Name == "kept" }, []raft.NodeID{1}, false)
+	image := restoredImage(old, func(t *cluster.Topic) bool { return t.Name == "kept" }, []raft.NodeID{1}, false)
 	const want = "map[kept:map[share.ordering:key share.schedule.s:{}] left:map[share.ordering:key]]"
 	if got := fmt.Sprint(image.GroupConfigs); got != want || len(image.Owners) != 1 || len(image.Owners["kept"]) != 1 {
 		t.Errorf("configs %s, owners %v", got, image.Owners)

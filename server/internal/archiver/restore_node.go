@@ -33,8 +33,8 @@ type NodeRestore struct {
 	plan     *backup.Plan
 	settings *config.Config
 	resolver *cluster.Resolver
-	archive  uint32      // identifies the new cluster's archive
-	logs     *partitions // set by WriteLogs
+	archive  uint32        // identifies the new cluster's archive
+	logs     *restoredLogs // set by WriteLogs
 }
 
 // PlanNodeRestore plans the restore of the node with these settings. It writes nothing.
@@ -50,7 +50,7 @@ func PlanNodeRestore(ctx context.Context, at RestoreSite, plan *backup.Plan, set
 	for _, g := range plan.Groups {
 		wanted[g.Topic.ID] = true
 	}
-	n.Image = newImage(plan.Image, func(t *cluster.Topic) bool { return wanted[t.ID] }, n.Nodes, at.Archive != nil)
+	n.Image = restoredImage(plan.Image, func(t *cluster.Topic) bool { return wanted[t.ID] }, n.Nodes, at.Archive != nil)
 	if err := n.identify(ctx); err != nil {
 		return nil, err
 	}
@@ -115,7 +115,7 @@ func (n *NodeRestore) claimArchive(ctx context.Context) error {
 
 // WriteLogs writes the node's replicas and its term store to its data directory.
 func (n *NodeRestore) WriteLogs(ctx context.Context) error {
-	logs := newPartitions(n.place, n.plan, path.Join(n.settings.DataDir, partition.LogsDir))
+	logs := newRestoredLogs(n.place, n.plan, path.Join(n.settings.DataDir, partition.LogsDir))
 	defer logs.close()
 	n.logs = logs
 	shards, err := n.begin(logs)
@@ -158,7 +158,7 @@ func (n *NodeRestore) WriteLogs(ctx context.Context) error {
 }
 
 // begin creates the logs of this node's partitions, and returns the states of all shards.
-func (n *NodeRestore) begin(logs *partitions) (shards []*coordinator.Rebuild, err error) {
+func (n *NodeRestore) begin(logs *restoredLogs) (shards []*coordinator.Rebuild, err error) {
 	for _, g := range n.plan.Groups {
 		if g.Topic.Internal() {
 			var shard *coordinator.Rebuild
@@ -193,7 +193,7 @@ func (n *NodeRestore) ends() verdict.End {
 }
 
 // writeShard writes a log that has a state and no entries.
-func writeShard(logs *partitions, id raft.GroupID, last backup.End, voters []raft.NodeID, state []byte) error {
+func writeShard(logs *restoredLogs, id raft.GroupID, last backup.End, voters []raft.NodeID, state []byte) error {
 	plog, _, err := log.Open(path.Join(logs.dir, id.String()), logs.options)
 	if err != nil {
 		return err

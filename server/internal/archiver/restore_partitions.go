@@ -35,14 +35,14 @@ type RestoreSite struct {
 }
 
 const (
-	// openFiles bounds the files that are kept open between two appends.
-	openFiles = 512
-	// concurrency bounds the segments that are copied, and the logs that are finished, at once.
-	concurrency = 16
+	// restoreOpenFiles bounds the files that are kept open between two appends.
+	restoreOpenFiles = 512
+	// restoreConcurrency bounds the segments that are copied, and the logs that are finished, at once.
+	restoreConcurrency = 16
 )
 
-// partitions are the partitions that one node restores.
-type partitions struct {
+// restoredLogs are the partitions that one node restores.
+type restoredLogs struct {
 	RestoreSite
 	plan    *backup.Plan
 	dir     string // gets a directory for each log
@@ -84,16 +84,16 @@ func (r *rebuilt) Truncate(from log.Index) error {
 	return errors.Join(r.outline.Truncate(from), r.Rebuild.Truncate(from))
 }
 
-func newPartitions(at RestoreSite, plan *backup.Plan, dir string) *partitions {
-	return &partitions{
+func newRestoredLogs(at RestoreSite, plan *backup.Plan, dir string) *restoredLogs {
+	return &restoredLogs{
 		RestoreSite: at, plan: plan, dir: dir, byGroup: map[*backup.Group]*rebuilt{}, tiered: wereTiered(plan),
-		options: log.Options{FS: at.FS, Files: log.NewOpenFiles(openFiles)},
+		options: log.Options{FS: at.FS, Files: log.NewOpenFiles(restoreOpenFiles)},
 	}
 }
 
 // add creates the log of a partition. One of which the backup has nothing gets none, and begins
 // empty.
-func (p *partitions) add(
+func (p *restoredLogs) add(
 	from *backup.Group, id raft.GroupID, voters []raft.NodeID, config cluster.TopicConfig,
 ) (err error) {
 	if from.Snapshot == nil {
@@ -115,7 +115,7 @@ func (p *partitions) add(
 }
 
 // replay fills the logs. others returns the target of a group that has no log here.
-func (p *partitions) replay(ctx context.Context, others func(*backup.Group) backup.Target) error {
+func (p *restoredLogs) replay(ctx context.Context, others func(*backup.Group) backup.Target) error {
 	var groups []*backup.Group
 	for _, r := range p.all {
 		groups = append(groups, r.from)
@@ -144,7 +144,7 @@ func (p *partitions) replay(ctx context.Context, others func(*backup.Group) back
 	return p.checkLosses()
 }
 
-func (p *partitions) checkLosses() error {
+func (p *restoredLogs) checkLosses() error {
 	if p.Partial {
 		return nil
 	}
@@ -152,9 +152,9 @@ func (p *partitions) checkLosses() error {
 }
 
 // finish copies the segments of tiered partitions, and completes the logs.
-func (p *partitions) finish(ctx context.Context, judge func(raft.GroupID) verdict.Judge) error {
+func (p *restoredLogs) finish(ctx context.Context, judge func(raft.GroupID) verdict.Judge) error {
 	work, working := errgroup.WithContext(ctx)
-	work.SetLimit(concurrency)
+	work.SetLimit(restoreConcurrency)
 	for _, r := range p.all {
 		origin := partition.Origin{
 			State: r.from.State, Index: r.from.Snapshot.Index, Catalog: new(catalog.Catalog), Judge: judge(r.id), Time: p.plan.Point, Voters: r.voters,
@@ -179,7 +179,7 @@ func (p *partitions) finish(ctx context.Context, judge func(raft.GroupID) verdic
 }
 
 // close closes the logs that finish has not.
-func (p *partitions) close() {
+func (p *restoredLogs) close() {
 	for _, r := range p.all {
 		_ = r.Close() // the restore has failed, or it is closed already
 	}

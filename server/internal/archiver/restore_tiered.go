@@ -37,7 +37,7 @@ func isTiered(c *cluster.TopicConfig, was bool) bool {
 
 // checkTiered reads the segments that finish will copy, because a copy within a store checks no
 // byte. A partition begins behind its last damaged segment, on every replica.
-func (p *partitions) checkTiered(ctx context.Context) error {
+func (p *restoredLogs) checkTiered(ctx context.Context) error {
 	var groups []*backup.Group
 	for _, r := range p.all {
 		if r.tiered {
@@ -50,7 +50,7 @@ func (p *partitions) checkTiered(ctx context.Context) error {
 }
 
 // check reads a segment, unless another replica or an earlier attempt has checked and copied it.
-func (p *partitions) check(ctx context.Context, r *rebuilt, s *catalog.Segment) error {
+func (p *restoredLogs) check(ctx context.Context, r *rebuilt, s *catalog.Segment) error {
 	if _, err := p.copyOf(r, s).Table(ctx); err == nil {
 		return nil
 	}
@@ -65,12 +65,12 @@ func (p *partitions) check(ctx context.Context, r *rebuilt, s *catalog.Segment) 
 	})
 }
 
-func (p *partitions) copyOf(r *rebuilt, s *catalog.Segment) object.Stored {
+func (p *restoredLogs) copyOf(r *rebuilt, s *catalog.Segment) object.Stored {
 	return object.Stored{Store: p.Archive, Folder: catalog.FolderOf(r.id.Topic, r.id.Partition), Segment: s}
 }
 
 // copy copies a segment, unless another replica or an earlier attempt has.
-func (p *partitions) copy(ctx context.Context, r *rebuilt, s *catalog.Segment) error {
+func (p *restoredLogs) copy(ctx context.Context, r *rebuilt, s *catalog.Segment) error {
 	defer p.Progress.Add(s.Bytes)
 	return p.copySegment(ctx, p.plan.Stored(r.from, s).Path(), p.copyOf(r, s))
 }

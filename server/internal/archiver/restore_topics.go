@@ -23,8 +23,8 @@ import (
 	"balsa/server/partition"
 )
 
-// TopicRestorerConfig configures TopicRestorer. All fields are required.
-type TopicRestorerConfig struct {
+// topicRestorerConfig configures a topicRestorer. All fields are required.
+type topicRestorerConfig struct {
 	Node     raft.NodeID
 	FS       vfs.FS
 	Dir      string // for logs that are not complete; it is emptied
@@ -35,18 +35,18 @@ type TopicRestorerConfig struct {
 	Logger   *slog.Logger
 }
 
-// TopicRestorer carries out the cluster.RestoreOrders of a running node, one topic at a time. It is safe
+// topicRestorer carries out the cluster.RestoreOrders of a running node, one topic at a time. It is safe
 // for concurrent use.
-type TopicRestorer struct {
-	TopicRestorerConfig
+type topicRestorer struct {
+	topicRestorerConfig
 	wake chan struct{}
 
-	mu   sync.Mutex              // guards jobs
-	jobs map[cluster.TopicID]job // the topics that were asked for
+	mu   sync.Mutex                     // guards jobs
+	jobs map[cluster.TopicID]restoreJob // the topics that were asked for
 }
 
-// job is the restore of one topic.
-type job struct {
+// restoreJob is the restore of one topic.
+type restoreJob struct {
 	name  string
 	ready bool  // the logs are in Dir
 	final error // a failure that another attempt would repeat
@@ -59,20 +59,20 @@ func isFinal(err error) bool {
 
 var errNoTopic = errors.New("the backup of this cluster has no such topic")
 
-// NewTopicRestorer returns TopicRestorer. After a restart the work begins anew.
-func NewTopicRestorer(c TopicRestorerConfig) (*TopicRestorer, error) {
-	return &TopicRestorer{
-		TopicRestorerConfig: c, wake: make(chan struct{}, 1),
-		jobs: map[cluster.TopicID]job{},
+// newTopicRestorer returns a topicRestorer. After a restart the work begins anew.
+func newTopicRestorer(c topicRestorerConfig) (*topicRestorer, error) {
+	return &topicRestorer{
+		topicRestorerConfig: c, wake: make(chan struct{}, 1),
+		jobs: map[cluster.TopicID]restoreJob{},
 	}, c.FS.RemoveAll(c.Dir)
 }
 
 // Take implements partition.ManagerConfig.Restore.
-func (t *TopicRestorer) Take(topic *cluster.Topic, number int32, dir string) error {
+func (t *topicRestorer) Take(topic *cluster.Topic, number int32, dir string) error {
 	t.mu.Lock()
 	j, known := t.jobs[topic.ID]
 	if !known {
-		t.jobs[topic.ID] = job{name: topic.Name}
+		t.jobs[topic.ID] = restoreJob{name: topic.Name}
 	}
 	t.mu.Unlock()
 	if !known {
@@ -94,20 +94,20 @@ func (t *TopicRestorer) Take(topic *cluster.Topic, number int32, dir string) err
 	return t.FS.SyncDir(path.Dir(dir))
 }
 
-func (t *TopicRestorer) topicDir(id cluster.TopicID) string {
+func (t *topicRestorer) topicDir(id cluster.TopicID) string {
 	return path.Join(t.Dir, fmt.Sprintf("%x", id[:]))
 }
 
-// retryPause is the time between two attempts, and between two looks for deleted topics.
-const retryPause = 10 * time.Second
+// restoreRetryPause is the time between two attempts, and between two looks for deleted topics.
+const restoreRetryPause = 10 * time.Second
 
 // Run works until ctx ends. It repeats a failed restore, unless the backup lacks something. That
 // failure stays on the health board until the topic is deleted or the node restarts.
-func (t *TopicRestorer) Run(ctx context.Context) {
+func (t *topicRestorer) Run(ctx context.Context) {
 	for ctx.Err() == nil {
 		for _, topic := range t.due() {
 			err := t.restore(ctx, topic)
-			j := job{name: topic.Name, ready: err == nil}
+			j := restoreJob{name: topic.Name, ready: err == nil}
 			if isFinal(err) {
 				err = fmt.Errorf("%w; the node has given up: delete the topic, and restore it again", err)
 				j.final = err
@@ -120,7 +120,7 @@ func (t *TopicRestorer) Run(ctx context.Context) {
 		}
 		select {
 		case <-t.wake:
-		case <-time.After(retryPause):
+		case <-time.After(restoreRetryPause):
 		case <-ctx.Done():
 		}
 	}
@@ -128,10 +128,10 @@ func (t *TopicRestorer) Run(ctx context.Context) {
 
 // due returns the topics to restore. It forgets deleted ones with their failures, and renews the
 // reports of final failures.
-func (t *TopicRestorer) due() (due []*cluster.Topic) {
+func (t *topicRestorer) due() (due []*cluster.Topic) {
 	t.mu.Lock()
 	image, jobs := t.Image(), maps.Clone(t.jobs)
-	maps.DeleteFunc(t.jobs, func(id cluster.TopicID, _ job) bool { return image.Topics[id] == nil })
+	maps.DeleteFunc(t.jobs, func(id cluster.TopicID, _ restoreJob) bool { return image.Topics[id] == nil })
 	t.mu.Unlock()
 	for id, j := range jobs {
 		switch topic := image.Topics[id]; {
@@ -148,7 +148,7 @@ func (t *TopicRestorer) due() (due []*cluster.Topic) {
 }
 
 // restore writes the logs of the topic's partitions that this node founds.
-func (t *TopicRestorer) restore(ctx context.Context, topic *cluster.Topic) error {
+func (t *topicRestorer) restore(ctx context.Context, topic *cluster.Topic) error {
 	var watch sync.WaitGroup
 	defer watch.Wait()
 	ctx, cancel := context.WithCancel(ctx)
@@ -167,7 +167,7 @@ func (t *TopicRestorer) restore(ctx context.Context, topic *cluster.Topic) error
 		return err
 	}
 	at := RestoreSite{FS: t.FS, Source: t.Archive, Archive: t.Archive, Partial: order.Partial, Progress: new(atomic.Int64)}
-	logs := newPartitions(at, plan, t.topicDir(topic.ID))
+	logs := newRestoredLogs(at, plan, t.topicDir(topic.ID))
 	defer logs.close()
 	logs.rename = topic.Name
 	if err := errors.Join(t.FS.RemoveAll(logs.dir), t.add(logs, topic)); err != nil {
@@ -184,7 +184,7 @@ func (t *TopicRestorer) restore(ctx context.Context, topic *cluster.Topic) error
 	return err
 }
 
-func (t *TopicRestorer) plan(ctx context.Context, order cluster.RestoreOrder) (*backup.Plan, error) {
+func (t *topicRestorer) plan(ctx context.Context, order cluster.RestoreOrder) (*backup.Plan, error) {
 	reader, err := backup.NewReader(ctx, t.Archive, order.Point)
 	if err != nil {
 		return nil, err
@@ -196,7 +196,7 @@ func (t *TopicRestorer) plan(ctx context.Context, order cluster.RestoreOrder) (*
 	return plan, err
 }
 
-func (t *TopicRestorer) add(logs *partitions, topic *cluster.Topic) error {
+func (t *topicRestorer) add(logs *restoredLogs, topic *cluster.Topic) error {
 	config := t.Resolver.TopicConfig(t.Image(), topic)
 	voters := []raft.NodeID{t.Node}
 	for _, g := range logs.plan.Groups {

@@ -23,7 +23,7 @@ func TestAFinalFailureIsReportedAndNotRepeated(t *testing.T) {
 		image.Load().Topics[topic.ID] = topic
 		archive, _ := store.Wrap(new(storetest.Memory), "") // without a key it cannot fail
 		logger := slog.New(slog.DiscardHandler)
-		topics, err := NewTopicRestorer(TopicRestorerConfig{
+		topics, err := newTopicRestorer(topicRestorerConfig{
 			FS: vfs.NewMem(), Dir: "/restore", Archive: archive, Image: image.Load,
 			Health: health.NewBoard(logger), Logger: logger,
 		})
@@ -41,7 +41,7 @@ func TestAFinalFailureIsReportedAndNotRepeated(t *testing.T) {
 			t.Errorf("problems %v; requests %v, and %v after the first attempt", problems, archive.Counts(), requests)
 		}
 		image.Store(cluster.NewImage())
-		time.Sleep(2 * retryPause)
+		time.Sleep(2 * restoreRetryPause)
 		if problems := topics.Health.Problems(); len(problems) != 0 {
 			t.Errorf("after the deletion: %v", problems)
 		}

@@ -23,8 +23,8 @@ func (n *NodeRestore) Warnings() []string {
 // maxNamed bounds the names in one warning.
 const maxNamed = 5
 
-// named returns a text such as "topics a, b".
-func named(noun string, set map[string]bool) string {
+// nameList returns a text such as "topics a, b".
+func nameList(noun string, set map[string]bool) string {
 	names := slices.Sorted(maps.Keys(set))
 	if len(names) > 1 {
 		noun += "s"
@@ -63,15 +63,15 @@ func (n *NodeRestore) tieringWarnings() (warnings []string) {
 	case n.place.Archive == nil:
 		warnings = append(warnings, fmt.Sprintf("the new cluster has no archive, "+
 			"so %s of tiered records of %s went to the disk. "+
-			"With --archive they stay in an archive", human.Bytes(bytes), named("topic", onDisk)))
+			"With --archive they stay in an archive", human.Bytes(bytes), nameList("topic", onDisk)))
 	default:
 		warnings = append(warnings, fmt.Sprintf("%s of tiered records of %s went to the disk, because they are "+
 			"newer than the backup's last snapshot. The servers archive them again",
-			human.Bytes(bytes), named("topic", onDisk)))
+			human.Bytes(bytes), nameList("topic", onDisk)))
 	}
 	if len(bySetting) > 0 {
 		warnings = append(warnings, fmt.Sprintf("the old cluster tiered %s by its setting archive-after. "+
-			"Further records move to the new archive only if the servers have that setting", named("topic", bySetting)))
+			"Further records move to the new archive only if the servers have that setting", nameList("topic", bySetting)))
 	}
 	return warnings
 }
@@ -109,7 +109,7 @@ func (n *NodeRestore) replicaWarnings() []string {
 		return nil
 	}
 	return []string{fmt.Sprintf("the partitions of %s have fewer replicas than the new cluster has nodes. "+
-		"When it runs, add replicas with `balsa topic reassign NAME --replicas %d`", named("topic", few), want)}
+		"When it runs, add replicas with `balsa topic reassign NAME --replicas %d`", nameList("topic", few), want)}
 }
 
 // leftOutWarnings names the parts of the old metadata that the new metadata lacks, or refers to in
@@ -134,11 +134,11 @@ func leftOutWarnings(old, restored *cluster.Image) (warnings []string) {
 	}
 	if len(letters) > 0 {
 		warnings = append(warnings, fmt.Sprintf("--topics leaves out the %s, with the dead letters",
-			named("dead-letter queue", letters)))
+			nameList("dead-letter queue", letters)))
 	}
 	if len(sources) > 0 {
 		warnings = append(warnings, fmt.Sprintf("--topics leaves out %s, to which restored queues subscribe",
-			named("topic", sources)))
+			nameList("topic", sources)))
 	}
 	if len(restored.Topics) < len(old.Topics) {
 		warnings = append(warnings, "the offsets of groups in the other topics, and the schedules of other queues, "+

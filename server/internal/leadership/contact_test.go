@@ -171,7 +171,7 @@ func TestHearsay(t *testing.T) {
 		second := node(2, func(n raft.NodeID) bool { return n != 3 || time.Now().Before(death) })
 		second.table.record(3, leaderships{group: 4})
 		var routed atomic.Bool
-		first.found = func(r Routes) { routed.Store(r[3] == 2) }
+		first.found = func(r relayRoutes) { routed.Store(r[3] == 2) }
 		go first.run(t.Context())
 		time.Sleep(3*hearsayInterval + time.Millisecond)
 		if l := first.table.get(group); !routed.Load() || l.Leader != 3 || l.Epoch != 4 {

@@ -11,5 +11,6 @@
 //     it stops. The last two move leaderships (balance.go).
 //   - Contact, which tells the front ends whether this broker is isolated (contact.go). What others
 //     know about brokers that this one does not hear is hearsay (hearsay.go).
+//   - RelayTransport, which carries calls around a broken link (relay.go).
 //   - Elections, Quorum and AwaitingController, which serve the requests of administrators.
 package leadership

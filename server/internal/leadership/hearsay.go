@@ -25,7 +25,7 @@ type hearsay struct {
 	table   *Table
 	brokers func() []raft.NodeID
 	alive   func(raft.NodeID) bool // by this node's own link
-	found   func(Routes)           // gets the result of each round
+	found   func(relayRoutes)      // gets the result of each round
 }
 
 // run asks until ctx ends. It sends nothing while this node hears all brokers.
@@ -48,7 +48,7 @@ func (h *hearsay) run(ctx context.Context) {
 }
 
 func (h *hearsay) ask(ctx context.Context, witnesses []raft.NodeID, silent nodeList) {
-	routes := Routes{}
+	routes := relayRoutes{}
 	if len(silent) > 0 {
 		peer.CallEach(ctx, h.peers, witnesses, hearsayService, silent, func(witness raft.NodeID, told sightings, _ error) {
 			for _, s := range told {

@@ -59,7 +59,7 @@ func TestCallsGoAroundABrokenLink(t *testing.T) {
 		}
 	}
 	unreachable("without a route", peer.Markers)
-	first.SetRoutes(Routes{2: 3})
+	first.setRoutes(relayRoutes{2: 3})
 	if b, err := first.Call(t.Context(), 2, peer.Markers, []byte("commit")); string(b) != "commit from 1" || err != nil {
 		t.Errorf("with a route: %q, %v", b, err)
 	}

@@ -11,6 +11,13 @@ import (
 	"balsa/server/cluster"
 )
 
+// The causes with which the contexts of a Logins end; see context.Cause.
+var (
+	errUserDeleted = errors.New("the user was deleted")
+	errNewPassword = errors.New("the user has another password")
+	errTokenEnded  = errors.New("the token or access key was deleted, or has expired")
+)
+
 // Logins tells the doors of a node when a login ends. A door checks a password, a token or a key
 // once, and then keeps a connection, a session or a waiting call. Logins gives it a context that
 // ends with the user, the password or the token.
@@ -18,51 +25,44 @@ import (
 // Logins sees every change of the metadata before any request does. So a login has ended before a
 // later user of the same name has a right. It holds one entry for each user, and one for each token
 // in use.
-
-// The causes with which the contexts of a Logins end; see context.Cause.
-var (
-	ErrUserDeleted = errors.New("the user was deleted")
-	ErrNewPassword = errors.New("the user has another password")
-	ErrTokenEnded  = errors.New("the token or access key was deleted, or has expired")
-)
-
-// Logins follows the users and tokens in the metadata. Safe for concurrent use.
+//
+// Safe for concurrent use.
 type Logins struct {
 	mu     sync.Mutex
-	image  *cluster.Image    // the latest one, which requests may not see yet; guarded by mu
-	users  map[string]*user  // all of image; guarded by mu
-	tokens map[string]*token // those that a door has asked for; guarded by mu
+	image  *cluster.Image            // the latest one, which requests may not see yet; guarded by mu
+	users  map[string]*userLifetimes // all of image; guarded by mu
+	tokens map[string]*tokenLifetime // those that a door has asked for; guarded by mu
 }
 
-type user struct{ account, password life }
+type userLifetimes struct{ account, password lifetime }
 
-type token struct {
-	life
+type tokenLifetime struct {
+	lifetime
 	expiry *time.Timer // nil: the token does not expire
 }
 
-// life is the time in which a credential is valid. Its context is made on demand, because most
+// lifetime is the time in which a credential is valid. Its context is made on demand, because most
 // users never log in at this node.
-type life struct {
+type lifetime struct {
 	began  uint64 // version of the metadata
 	ctx    context.Context
 	cancel context.CancelCauseFunc
 }
 
-func (l *life) context() context.Context {
+func (l *lifetime) context() context.Context {
 	if l.ctx == nil {
 		l.ctx, l.cancel = context.WithCancelCause(context.Background())
 	}
 	return l.ctx
 }
 
-func (l *life) end(cause error) {
+func (l *lifetime) end(cause error) {
 	if l.ctx != nil {
 		l.cancel(cause)
 	}
 }
 
-func ended(cause error) context.Context {
+func endedContext(cause error) context.Context {
 	ctx, cancel := context.WithCancelCause(context.Background())
 	cancel(cause)
 	return ctx
@@ -70,7 +70,7 @@ func ended(cause error) context.Context {
 
 // NewLogins returns the Logins of an empty cluster. Pass it to cluster.Machine.Observe.
 func NewLogins() *Logins {
-	return &Logins{image: cluster.NewImage(), users: map[string]*user{}, tokens: map[string]*token{}}
+	return &Logins{image: cluster.NewImage(), users: map[string]*userLifetimes{}, tokens: map[string]*tokenLifetime{}}
 }
 
 // User returns a context that ends when a user is deleted. seen is the version of the metadata from
@@ -81,7 +81,7 @@ func (l *Logins) User(name string, seen uint64) context.Context {
 	defer l.mu.Unlock()
 	u := l.users[name]
 	if u == nil || u.account.began > seen {
-		return ended(ErrUserDeleted)
+		return endedContext(errUserDeleted)
 	}
 	return u.account.context()
 }
@@ -92,9 +92,9 @@ func (l *Logins) Password(name string, seen uint64) context.Context {
 	defer l.mu.Unlock()
 	switch u := l.users[name]; {
 	case u == nil:
-		return ended(ErrUserDeleted)
+		return endedContext(errUserDeleted)
 	case u.password.began > seen:
-		return ended(ErrNewPassword)
+		return endedContext(errNewPassword)
 	default:
 		return u.password.context()
 	}
@@ -106,13 +106,13 @@ func (l *Logins) Token(id string) context.Context {
 	l.mu.Lock()
 	defer l.mu.Unlock()
 	if l.tokens[id] == nil {
-		l.tokens[id] = &token{}
+		l.tokens[id] = &tokenLifetime{}
 		l.checkToken(id)
 	}
 	if t := l.tokens[id]; t != nil {
 		return t.context()
 	}
-	return ended(ErrTokenEnded)
+	return endedContext(errTokenEnded)
 }
 
 // Close ends the logins with tokens, and stops their timers. Call it when all doors are closed.
@@ -170,14 +170,14 @@ func sameCredential(a, b cluster.SCRAMCredential) bool {
 
 // changeUser notes that a user's credentials have changed in l.image. The caller holds l.mu.
 func (l *Logins) changeUser(name string) {
-	fresh := life{began: l.image.Version}
+	fresh := lifetime{began: l.image.Version}
 	switch u := l.users[name]; {
 	case len(l.image.SCRAM[name]) == 0:
 		l.deleteUser(name)
 	case u == nil:
-		l.users[name] = &user{account: fresh, password: fresh}
+		l.users[name] = &userLifetimes{account: fresh, password: fresh}
 	default:
-		u.password.end(ErrNewPassword)
+		u.password.end(errNewPassword)
 		u.password = fresh
 	}
 }
@@ -185,8 +185,8 @@ func (l *Logins) changeUser(name string) {
 // deleteUser ends the logins of a user, if there is one. The caller holds l.mu.
 func (l *Logins) deleteUser(name string) {
 	if u := l.users[name]; u != nil {
-		u.account.end(ErrUserDeleted)
-		u.password.end(ErrUserDeleted)
+		u.account.end(errUserDeleted)
+		u.password.end(errUserDeleted)
 		delete(l.users, name)
 	}
 }
@@ -203,7 +203,7 @@ func (l *Logins) checkToken(id string) {
 	}
 	stored, exists := l.image.Tokens[id]
 	if !exists || stored.Expired(time.Now()) {
-		t.end(ErrTokenEnded)
+		t.end(errTokenEnded)
 		delete(l.tokens, id)
 		return
 	}

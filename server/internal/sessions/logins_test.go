@@ -60,9 +60,9 @@ func TestUsersAndPasswords(t *testing.T) {
 		user, session error
 	}{
 		"another user changes":    {[]cluster.Record{password("bob", "b"), password("bob", "")}, nil, nil},
-		"a new password":          {[]cluster.Record{password("ada", "b")}, nil, ErrNewPassword},
-		"deleted":                 {[]cluster.Record{password("ada", "")}, ErrUserDeleted, ErrUserDeleted},
-		"deleted and there again": {[]cluster.Record{password("ada", ""), password("ada", "a")}, ErrUserDeleted, ErrUserDeleted},
+		"a new password":          {[]cluster.Record{password("ada", "b")}, nil, errNewPassword},
+		"deleted":                 {[]cluster.Record{password("ada", "")}, errUserDeleted, errUserDeleted},
+		"deleted and there again": {[]cluster.Record{password("ada", ""), password("ada", "a")}, errUserDeleted, errUserDeleted},
 	} {
 		t.Run(name, func(t *testing.T) {
 			n := newNode()
@@ -97,8 +97,8 @@ func TestSnapshot(t *testing.T) {
 		t.Fatal(err)
 	}
 	wantEnd(logins["same"], t, "same", nil)
-	wantEnd(logins["changed"], t, "changed", ErrUserDeleted)
-	wantEnd(logins["gone"], t, "gone", ErrUserDeleted)
+	wantEnd(logins["changed"], t, "changed", errUserDeleted)
+	wantEnd(logins["gone"], t, "gone", errUserDeleted)
 	wantEnd(behind.Password("changed", behind.version()), t, "the next login", nil)
 	wantEnd(behind.Password("new", behind.version()), t, "new", nil)
 }
@@ -115,8 +115,8 @@ func TestTokens(t *testing.T) {
 		n.apply(set("renewed", time.Hour), set("shortened", time.Hour), set("deleted", time.Hour))
 		renewed, shortened, deleted := n.Token("renewed"), n.Token("shortened"), n.Token("deleted")
 		n.apply(set("renewed", 2*time.Hour), set("shortened", time.Minute), cluster.TokenDeleted{ID: "deleted"})
-		wantEnd(deleted, t, "deleted", ErrTokenEnded)
-		wantEnd(n.Token("unknown"), t, "unknown", ErrTokenEnded)
+		wantEnd(deleted, t, "deleted", errTokenEnded)
+		wantEnd(n.Token("unknown"), t, "unknown", errTokenEnded)
 		begin := time.Now()
 		<-shortened.Done()
 		first := time.Since(begin).Round(time.Second)
