@@ -6,7 +6,7 @@ import (
 	"balsa/log/vfs"
 )
 
-// earliestFileTime is the oldest modification time that is believed. Archives and images that keep
+// earliestFileTime is the oldest modification time that is believed. Tarballs and images that keep
 // no times unpack files with one of 1970 or 1980, and so does a machine whose clock is not set.
 var earliestFileTime = time.Date(2000, 1, 1, 0, 0, 0, 0, time.UTC)
 

@@ -127,7 +127,7 @@ func TestJournaledAppendsKeepFewZeros(t *testing.T) {
 }
 
 // Several appends wait for one Sync, so the tail moves to larger buffers. Another log uses the
-// buffers that it gives back.
+// buffers that it releases.
 func TestGrowingTailSurvivesPowerCut(t *testing.T) {
 	mem := newMem(t)
 	fs := vfs.NewFault(mem, nil)

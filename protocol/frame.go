@@ -86,7 +86,7 @@ func NewFrameReader(r io.Reader, pool *bytepool.Pool, maxBytes int) *FrameReader
 // readAhead is the size of a FrameReader's buffer in bytes.
 const readAhead = 4 << 10
 
-// Rest gives back the reader's buffer until the next frame arrives. Call it when that may take long.
+// Rest releases the reader's buffer until the next frame arrives. Call it when that may take long.
 func (f *FrameReader) Rest() {
 	if f.r != nil && f.r.Buffered() == 0 {
 		f.r = nil

@@ -136,7 +136,7 @@ type ArchiveFailure struct {
 
 // Unguarded is the security that a broker has in its data, but does not enforce.
 type Unguarded struct {
-	WasSecure bool `json:"was_secure,omitempty"` // its data directory has the authority of a secure cluster
+	WasSecure bool `json:"was_secure,omitempty"` // its data directory has the CA of a secure cluster
 	ACLs      int  `json:"acls,omitempty"`       // that it ignores
 	Users     int  `json:"users,omitempty"`      // whose passwords it does not ask for
 }

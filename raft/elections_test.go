@@ -126,7 +126,7 @@ func TestBusyVoterGetsFewPreVotes(t *testing.T) {
 		}
 		time.Sleep(campaignStep)
 		if got := preVotes.Load(); got != 1 {
-			t.Errorf("it got %d questions about %d groups", got, groups)
+			t.Errorf("it got %d pre-votes for %d groups", got, groups)
 		}
 	})
 }

@@ -94,7 +94,7 @@ func (b *frameBudget) hold(c *frameReservation) {
 	c.due = time.Now().Add(pressedGrace + time.Duration(c.bytes)*time.Second/pressedRate)
 }
 
-// release gives the memory back, or ends the wait for it.
+// release frees the memory, or ends the wait for it.
 func (c *frameReservation) release() {
 	b := c.budget
 	b.mu.Lock()

@@ -68,7 +68,7 @@ func TestLateFramesMakeRoom(t *testing.T) {
 		complete.release()
 		synctest.Wait()
 		if held, waiting := common.reservations(); held+waiting != 0 || common.free != commonMemory {
-			t.Errorf("%d claims and %d free bytes at the end", held+waiting, common.free)
+			t.Errorf("%d reservations and %d free bytes at the end", held+waiting, common.free)
 		}
 	})
 }

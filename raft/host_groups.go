@@ -27,7 +27,7 @@ func (h *Host) openGroups() []*Group {
 	return slices.AppendSeq(make([]*Group, 0, len(h.groups)), maps.Values(h.groups))
 }
 
-// awaitGroup returns a group, and waits up to patience for it to open.
+// awaitGroup returns a group, and waits up to timeout for it to open.
 func (h *Host) awaitGroup(ctx context.Context, id GroupID, timeout time.Duration) (*Group, error) {
 	h.mu.Lock()
 	if g := h.groups[id]; g != nil {

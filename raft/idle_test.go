@@ -7,14 +7,14 @@ import (
 )
 
 // The library waits for an append to the target of a transfer if an entry is on its way there. That
-// append must not rest.
+// append must not quiesce.
 func TestTransferBehindAnEntryDoesNotRest(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		c, _ := newBubbleCluster(t, 3, everyAppend, Timing{})
 		defer c.stop()
 		c.write("a", 1)
 		for round := range 12 {
-			time.Sleep(time.Minute) // the group rests
+			time.Sleep(time.Minute) // the group quiesces
 			leader, to := c.leader().group, c.follower().id
 			c.pipes.isolate(to, true)
 			synctest.Wait()

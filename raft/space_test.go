@@ -33,7 +33,7 @@ func (c *testCluster) spaces(leader *testNode, own Space, want Space, others ...
 	})
 }
 
-// try proposes an entry and returns its error, or one if it takes longer than patience.
+// try proposes an entry and returns its error, or one if it takes longer than timeout.
 func (n *testNode) try(kind batch.Kind, payload []byte, timeout time.Duration) error {
 	ctx, cancel := context.WithTimeout(context.Background(), timeout)
 	defer cancel()

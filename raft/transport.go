@@ -301,7 +301,7 @@ func (t *groupTransport) remember(n NodeID, s *session, req *hraft.AppendEntries
 	}
 	if f.acked && (!resp.Success || last < f.prevIndex || s != f.ackSession) {
 		// The answer may be late, from before the node was removed and added again. The goroutine
-		// that replicates now may rest, and must ask once more.
+		// that replicates now may be quiescent, and must ask once more.
 		t.idle.wake()
 	}
 	f.ackSession, f.acked = s, resp.Success

@@ -118,7 +118,7 @@ func TestEmptyAppendsAreSuppressed(t *testing.T) {
 	}
 }
 
-// An idle group wakes none of its goroutines, however long it rests. The heartbeats of all groups
+// An idle group wakes none of its goroutines, however long it is idle. The heartbeats of all groups
 // share frames, so their number does not depend on the groups.
 func TestIdleGroupSleeps(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {

@@ -28,7 +28,7 @@ func (s *Server) newLogin(audit *access.Audit) (*login, error) {
 	return &login{server, audit}, nil
 }
 
-// newAudit returns an audit log with its own limit of lines. Each door has one for the clients that
+// newAudit returns an audit log with its own limit of lines. Each front end has one for the clients that
 // have not logged in.
 func (s *Server) newAudit() *access.Audit { return access.NewAudit(s.logger, time.Now) }
 

@@ -128,7 +128,7 @@ func (r roles) want(what, answer string, status int, has string, lacks ...string
 	}
 }
 
-// The ACLs of each role suffice for its work through every door, and for nothing more.
+// The ACLs of each role suffice for its work through every front end, and for nothing more.
 func TestRolesSuffice(t *testing.T) {
 	r := startRoles(t)
 	r.observerSeesNumbers()

@@ -1,5 +1,5 @@
 // Package human reads times, durations, sizes and numbers as people type them. Commands, settings
-// and the web console all use it, so a text means the same at every door.
+// and the web console all use it, so a text means the same at every front end.
 //
 // A text with two likely meanings is refused. Each error quotes the text and shows a valid one.
 package human

@@ -6,7 +6,7 @@ import (
 )
 
 // Gates lets only some calls of each user go on at a time. In front of a shared queue, that leaves
-// places in it for other users, however many calls one of them makes. The zero value is ready. Safe
+// slots in it for other users, however many calls one of them makes. The zero value is ready. Safe
 // for concurrent use.
 type Gates[K comparable] struct {
 	mu    sync.Mutex // guards gates, and their field calls

@@ -14,10 +14,10 @@ const RetryPause = 20 * time.Millisecond
 const ClientRetry = 10 * time.Second
 
 // FollowLeader calls ask until it returns false. Each call must look the leader up again, and returns
-// true if there is none or it has moved. FollowLeader gives up when patience has passed or ctx ends. Then
+// true if there is none or it has moved. FollowLeader gives up when timeout has passed or ctx ends. Then
 // the outcome of the last call stands.
 //
-// ask is called at least once. patience does not interrupt a call: only a deadline of ctx can.
+// ask is called at least once. timeout does not interrupt a call: only a deadline of ctx can.
 func FollowLeader(ctx context.Context, timeout time.Duration, ask func() (moved bool)) {
 	for begun := time.Now(); ask(); {
 		if time.Since(begun) >= timeout || !Sleep(ctx, RetryPause) {

@@ -14,8 +14,8 @@ func TestLeader(t *testing.T) {
 	}{
 		"found at once":    {time.Second, time.Hour, 0, 1},
 		"found later":      {time.Second, time.Hour, 3, 4},
-		"no patience":      {0, time.Hour, 9, 1},
-		"patience ends":    {2 * RetryPause, time.Hour, 9, 3},
+		"no timeout":       {0, time.Hour, 9, 1},
+		"timeout ends":     {2 * RetryPause, time.Hour, 9, 3},
 		"the context ends": {time.Second, RetryPause + RetryPause/2, 9, 2},
 	} {
 		synctest.Test(t, func(t *testing.T) {

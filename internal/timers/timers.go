@@ -1,4 +1,4 @@
-// Package timers has a sleep and a repetition that end with their context, a heap of deadlines, and
+// Package timers has a sleep and a loop that end with their context, a heap of deadlines, and
 // the rules for waiting until a wall time. The heap is for state machines that get the time as an
 // argument instead of reading a clock.
 package timers

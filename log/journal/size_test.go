@@ -145,7 +145,7 @@ func TestJournalStaysSmall(t *testing.T) {
 	}
 }
 
-// When the disk fills up, the journal gives its space back without refusing a write. It does so too
+// When the disk fills up, the journal releases its space without refusing a write. It does so too
 // if it gets so few bytes that it begins no new file.
 func TestJournalShrinks(t *testing.T) {
 	for name, goOn := range map[string]func(*fleet){

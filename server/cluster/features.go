@@ -41,7 +41,7 @@ const (
 	FeatureMetadata = "metadata.version"
 )
 
-// JobsLevel is the level of queue.version at which all brokers know fair turns, limits by key,
+// JobsLevel is the level of queue.version at which all brokers know fair queues, per-key limits,
 // priorities, schedules and delays of more than 12 hours.
 const JobsLevel = 3
 

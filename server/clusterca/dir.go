@@ -19,7 +19,7 @@ type Dir struct {
 // In returns the directory of the certificates in a data directory.
 func In(dataDir string) Dir { return Dir{vfs.OS{}, filepath.Join(dataDir, "security")} }
 
-// CAFile has the authority's certificate without its key. It may be given to clients.
+// CAFile has the CA's certificate without its key. It may be given to clients.
 func (d Dir) CAFile() string { return filepath.Join(d.Path, "ca.pem") }
 
 // NodeFile has the certificate of the node and its key. One file for both is replaced at once.
@@ -27,7 +27,7 @@ func (d Dir) NodeFile() string { return filepath.Join(d.Path, "node.pem") }
 
 func (d Dir) caKeyFile() string { return filepath.Join(d.Path, "authority.pem") }
 
-// Load returns the authority, or nil if there is none yet.
+// Load returns the CA, or nil if there is none yet.
 func (d Dir) Load() (*Authority, error) {
 	text, err := d.FS.ReadFile(d.caKeyFile())
 	if errors.Is(err, fs.ErrNotExist) {
@@ -43,7 +43,7 @@ func (d Dir) Load() (*Authority, error) {
 	return a, nil
 }
 
-// Save stores the authority. If it fails, Load returns either the previous authority or the new
+// Save stores the CA. If it fails, Load returns either the previous CA or the new
 // one.
 func (d Dir) Save(a *Authority) error {
 	text, err := a.Marshal()

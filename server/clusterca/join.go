@@ -27,15 +27,15 @@ const (
 	answerRefused = 2 // the reason
 )
 
-// ErrOtherCluster means that a node has a certificate of another authority than the token.
+// ErrOtherCluster means that a node has a certificate of another CA than the token.
 var ErrOtherCluster = errors.New("the node belongs to another cluster than the join token")
 
 // Config returns the TLS configuration with which a new node dials a node of the cluster. The
-// handshake fails unless that node has a certificate of the token's authority.
+// handshake fails unless that node has a certificate of the token's CA.
 func (t Token) Config(now func() time.Time) *tls.Config {
 	return &tls.Config{
 		MinVersion: tls.VersionTLS13, NextProtos: []string{Protocol}, Time: now,
-		// The new node knows the authority's fingerprint only, and VerifyConnection compares that.
+		// The new node knows the CA's fingerprint only, and VerifyConnection compares that.
 		InsecureSkipVerify: true, //nolint:gosec // see above
 		VerifyConnection:   func(state tls.ConnectionState) error { return t.verify(state, now()) },
 	}
@@ -68,7 +68,7 @@ type Refusal struct{ Reason string }
 
 func (r *Refusal) Error() string { return r.Reason }
 
-// Ask shows the token to a node of the cluster and returns the cluster's authority. The connection
+// Ask shows the token to a node of the cluster and returns the cluster's CA. The connection
 // must have been made with Config.
 func (t Token) Ask(conn io.ReadWriter) (*Authority, error) {
 	if err := write(conn, []byte(t.Text())); err != nil {
@@ -94,7 +94,7 @@ func (t Token) Ask(conn io.ReadWriter) (*Authority, error) {
 	return nil, errors.New("the answer to the join token makes no sense")
 }
 
-// Answer reads a token from a node that joins, and sends it the authority. A token that is refused
+// Answer reads a token from a node that joins, and sends it the CA. A token that is refused
 // is an error here, too. The connection must be encrypted, and have a time limit.
 func (a *Authority) Answer(conn io.ReadWriter, now time.Time) error {
 	request, err := read(conn, maxRequest)

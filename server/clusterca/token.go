@@ -16,8 +16,8 @@ import (
 // Token lets nodes join a cluster until it ends. It is a secret.
 //
 // It consists of a version (1 byte), the end in seconds since 1970 (4), the SHA-256 of the
-// authority's certificate (32) and a MAC over all that (16). The key of the MAC is derived from the
-// authority's key. So every node can check a token, and no node has to remember it.
+// CA's certificate (32) and a MAC over all that (16). The key of the MAC is derived from the
+// CA's key. So every node can check a token, and no node has to remember it.
 type Token struct{ raw [tokenSize]byte }
 
 const (
@@ -75,7 +75,7 @@ func (t Token) Ends() time.Time {
 	return time.Unix(int64(binary.BigEndian.Uint32(t.raw[endAt:])), 0).UTC()
 }
 
-// Of reports whether the token is for the cluster of an authority.
+// Of reports whether the token is for the cluster of a CA.
 func (t Token) Of(a *Authority) bool {
 	pin := a.fingerprint()
 	return bytes.Equal(t.raw[pinAt:macAt], pin[:])

@@ -21,7 +21,7 @@ type Security struct {
 
 	TLSCert       string `yaml:"tls-cert" koanf:"tls-cert" kafka:"ssl.keystore.location"`             // file with the certificate chain in PEM
 	TLSKey        string `yaml:"tls-key" koanf:"tls-key"`                                             // file with its private key in PEM
-	TLSClientCA   string `yaml:"tls-client-ca" koanf:"tls-client-ca" kafka:"ssl.truststore.location"` // file with the authorities of clients' certificates
+	TLSClientCA   string `yaml:"tls-client-ca" koanf:"tls-client-ca" kafka:"ssl.truststore.location"` // file with the CAs of clients' certificates
 	TLSClientAuth string `yaml:"tls-client-auth" koanf:"tls-client-auth" kafka:"ssl.client.auth"`     // none, requested, required
 	// TLSPrincipalMapping makes a user's name of the subject of a client's certificate.
 	TLSPrincipalMapping string `yaml:"tls-principal-mapping-rules" koanf:"tls-principal-mapping-rules" kafka:"ssl.principal.mapping.rules"`
@@ -56,7 +56,7 @@ type Security struct {
 	PeerTLSKey  string `yaml:"peer-tls-key" koanf:"peer-tls-key" help:"The file with its private key."`
 	PeerTLSCA   string `yaml:"peer-tls-ca" koanf:"peer-tls-ca" help:"File with the CAs of peer certificates."`
 	// PeerTLSNames recognises the certificates of brokers by their DNS names and URIs, because the
-	// authority may also sign those of clients: {id} stands for the node id, * for any one part. By
+	// CA may also sign those of clients: {id} stands for the node id, * for any one part. By
 	// default it is balsa://broker/{id}.
 	PeerTLSNames []string `yaml:"peer-tls-names" koanf:"peer-tls-names" help:"How certificates name a node: {id} is its id, * any one part. Empty: balsa://broker/{id}."`
 	// Secure makes the certificates and the first user at the first start: TLS, SASL and ACLs

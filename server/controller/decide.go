@@ -11,7 +11,7 @@ import (
 	"balsa/server/cluster"
 )
 
-// awaitOwn returns when no other request of the same user waits for the turn or has it. So a
+// awaitOwn returns when no other request of the same user waits for Controller.deciding or holds it. So a
 // request waits for at most one of each other user. Call leave when it is decided. The error is
 // ctx's.
 //

@@ -127,7 +127,7 @@ func (s *division) give(reader int, p *sharedPartition) bool {
 	return true
 }
 
-// fill assigns partitions that have too few readers, in turns, to the readers below limit. A
+// fill assigns partitions that have too few readers, round-robin, to the readers below limit. A
 // partition stays as it is if all of those readers have it already: it has a reader, and it is more
 // important to divide the other partitions fairly.
 func (s *division) fill(limit int) {

@@ -249,7 +249,7 @@ func (c *conn) reserve(n int) error {
 	return c.readWithin(frameTime(c.size)) // the wait does not count against the client
 }
 
-// releaseAfter is the time of silence after which a connection gives back its buffers and its writing
+// releaseAfter is the time of silence after which a connection releases its buffers and its writing
 // goroutine. Many clients hold connections that they rarely use.
 const releaseAfter = 10 * time.Second
 

@@ -31,7 +31,7 @@ func (c *conn) reserveDecoded(frame *protocol.Frame) error {
 	return err
 }
 
-// release gives back all memory of a request.
+// release frees all memory of a request.
 func (l *Listener) release(c *reservation) {
 	l.budget.release(c)
 	if c.decoded != nil {

@@ -53,7 +53,7 @@ func (c *conn) unmuted() error {
 	}
 }
 
-// longestHoldUp bounds how long a refused connection stays open, because it takes up a place.
+// longestHoldUp bounds how long a refused connection stays open, because it takes up a slot.
 const longestHoldUp = time.Second
 
 // holdUp keeps the connection open for a while and then closes it unserved. It counts towards the

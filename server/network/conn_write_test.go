@@ -53,7 +53,7 @@ func TestAnswersShareAWrite(t *testing.T) {
 	})
 }
 
-// A connection that is not used for a while gives back its writing goroutine and its buffers. The next
+// A connection that is not used for a while releases its writing goroutine and its buffers. The next
 // request is answered all the same, and the time limit for silence stays.
 func TestSilentConnectionsRest(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {

@@ -10,7 +10,7 @@ import (
 // little, and others still get in: at a limit the connection that kept the broker waiting longest
 // makes room, or one from the address that has most.
 
-// unhurried is how long a newcomer may keep the broker waiting before another may take its place.
+// unhurried is how long a newcomer may keep the broker waiting before another may take its slot.
 const unhurried = time.Second
 
 // newcomer is the state of a connection until its client is authenticated.

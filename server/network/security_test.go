@@ -218,7 +218,7 @@ func TestNewcomersMakeRoom(t *testing.T) {
 					t.Error("the first client had to make room")
 				}
 				secure := w.shake(third)
-				// Authenticated clients take no place.
+				// Authenticated clients take no slot.
 				if fourth := w.connect(); fourth == nil || !w.alive(second) {
 					t.Error("an authenticated client counts")
 				}

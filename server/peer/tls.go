@@ -26,7 +26,7 @@ import (
 type TLS struct {
 	Required bool
 	Names    Names
-	Files    *tlsfiles.Store // with certificate and authorities
+	Files    *tlsfiles.Store // with certificate and CAs
 	Logger   *slog.Logger
 	Now      func() time.Time // nil: time.Now
 	// Protocols are further protocols for callers without a certificate, by their ALPN names. Each
@@ -130,7 +130,7 @@ func (t *TLS) checkAt(now time.Time, chain []*x509.Certificate, node raft.NodeID
 	}
 	options := x509.VerifyOptions{
 		Roots: t.Files.Current().Authorities, Intermediates: x509.NewCertPool(), CurrentTime: now,
-		// Many authorities issue certificates for servers only. The names tell brokers from clients.
+		// Many CAs issue certificates for servers only. The names tell brokers from clients.
 		KeyUsages: []x509.ExtKeyUsage{x509.ExtKeyUsageServerAuth, x509.ExtKeyUsageClientAuth},
 	}
 	for _, c := range chain[1:] {

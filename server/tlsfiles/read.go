@@ -13,7 +13,7 @@ import (
 	"slices"
 )
 
-// maxFile bounds the size of a file in bytes. The authorities of a whole Linux system take 220 KB.
+// maxFile bounds the size of a file in bytes. The CAs of a whole Linux system take 220 KB.
 const maxFile = 4 << 20
 
 // loadCertificate reads a chain and its private key. Both may be in one file, as in Kafka's PEM key
@@ -32,7 +32,7 @@ func loadCertificate(certFile, keyFile string) (*tls.Certificate, error) {
 	if leaf < 0 {
 		return nil, fmt.Errorf("the private key in %s does not belong to the certificate in %s (%s)", keyFile, certFile, chain[0].Subject)
 	}
-	// The server's certificate must come first, but people also write the authority first.
+	// The server's certificate must come first, but people also write the CA first.
 	loaded := &tls.Certificate{PrivateKey: key, Leaf: chain[leaf], Certificate: [][]byte{chain[leaf].Raw}}
 	for i, c := range chain {
 		if i != leaf {

@@ -1,4 +1,4 @@
-// Package tlsfiles reads certificates, keys and authorities from PEM files, and again when the files
+// Package tlsfiles reads certificates, keys and CAs from PEM files, and again when the files
 // change. It also names the owners of client certificates by Kafka's rules.
 //
 // There is no polling: a handshake looks at the files if the last look was some time ago. While the
@@ -21,7 +21,7 @@ import (
 // Files names the PEM files of one side of a connection.
 type Files struct {
 	Cert, Key string // the chain and its private key, maybe in one file; empty: no certificate
-	CA        string // the authorities that sign the certificates of the other side; empty: none
+	CA        string // the CAs that sign the certificates of the other side; empty: none
 }
 
 // Loaded is the content of the files at one time. It must not be changed.

@@ -205,7 +205,7 @@ func TestEndOfCertificates(t *testing.T) {
 	}
 }
 
-// TestHandshakes: new connections see the new certificate and authorities, and sessions of clients
+// TestHandshakes: new connections see the new certificate and CAs, and sessions of clients
 // that are not trusted any more are not resumed.
 func TestHandshakes(t *testing.T) {
 	w := newWorld(t)

@@ -145,8 +145,8 @@ func eachPair(getenv func(string) string, name string, set func(key, value strin
 	return nil
 }
 
-// newTransport returns a transport with the authorities and the client certificate that the
-// variables name. Without authorities it trusts those of the machine.
+// newTransport returns a transport with the CAs and the client certificate that the
+// variables name. Without CAs it trusts those of the machine.
 func newTransport(c Config) (*http.Transport, error) {
 	names := []string{variable(c, "CERTIFICATE"), variable(c, "CLIENT_CERTIFICATE"), variable(c, "CLIENT_KEY")}
 	store, err := tlsfiles.Open(tlsfiles.Files{CA: c.Getenv(names[0]), Cert: c.Getenv(names[1]), Key: c.Getenv(names[2])}, c.Logger)

@@ -29,7 +29,7 @@ type browser struct {
 func open(t *testing.T, c *cluster, width int64) *browser {
 	t.Helper()
 	options := append(chromedp.DefaultExecAllocatorOptions[:], chromedp.NoSandbox, // it runs as root in CI
-		chromedp.Flag("ignore-certificate-errors", true)) // a secure cluster has its own authority
+		chromedp.Flag("ignore-certificate-errors", true)) // a secure cluster has its own CA
 	ctx, cancel := chromedp.NewExecAllocator(t.Context(), options...)
 	t.Cleanup(cancel)
 	ctx, cancel = chromedp.NewContext(ctx)

@@ -114,7 +114,7 @@ func (c conversation) compare(t *testing.T, file string) {
 	exchanges := c.compared()
 	got := split(transcript(exchanges, answers))
 	if len(got) != len(want) || len(got) != len(exchanges) {
-		t.Fatalf("%d answers to %d turns, %d recorded", len(got), len(exchanges), len(want))
+		t.Fatalf("%d answers to %d exchanges, %d recorded", len(got), len(exchanges), len(want))
 	}
 	for i, exchange := range exchanges {
 		name := title(exchange)
@@ -148,7 +148,7 @@ func TestDifferencesAreExchanges(t *testing.T) {
 		}
 		for name := range c.known.exchanges {
 			if !names[name] {
-				t.Errorf("%s: no turn is called %q", c.name, name)
+				t.Errorf("%s: no exchange is called %q", c.name, name)
 			}
 		}
 	}

@@ -71,7 +71,7 @@ func startIsolated(t *testing.T, commands ...string) survivor {
 	return s
 }
 
-// admitsIgnorance asks for lists and counts at every door.
+// admitsIgnorance asks for lists and counts at every front end.
 func (s survivor) admitsIgnorance(t *testing.T) {
 	t.Helper()
 	var asking sync.WaitGroup

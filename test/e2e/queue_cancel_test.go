@@ -121,7 +121,7 @@ func TestFarDelaysNeedTheirLevel(t *testing.T) {
 	ctx := within(t)
 	must(t, j.CheckDelay(ctx, queue.MaxDelay))
 	if _, ok := errors.AsType[*queue.LevelError](j.CheckDelay(ctx, queue.MaxDelay+1)); !ok {
-		t.Error("a cluster with an older broker takes a far delay")
+		t.Error("a cluster with an older broker takes a long delay")
 	}
 	upgraded.Store(true)
 	must(t, j.CheckDelay(ctx, queue.MaxFarDelay))

@@ -16,7 +16,7 @@ import (
 	"balsa/server/config"
 )
 
-// jobs is a broker with its doors for SQS and for package queue.
+// jobs is a broker with its front ends for SQS and for package queue.
 type jobs struct {
 	*testing.T
 	*queue.Queues

@@ -56,7 +56,7 @@ func saslBegun() []byte {
 }
 
 // TestHurtHandshakes opens a thousand connections whose clients never authenticate. The latency of
-// other clients must stay as it was, and new ones must get in. The test logs both, in turns with
+// other clients must stay as it was, and new ones must get in. The test logs both, alternating with
 // and without these connections.
 func TestHurtHandshakes(t *testing.T) {
 	f := fixture.New(t, fixture.Options{Name: "hurt"})

@@ -69,7 +69,7 @@ func subsets() (all []rights) {
 	return all
 }
 
-// node is the broker, with the addresses of its doors.
+// node is the broker, with the addresses of its front ends.
 type node struct {
 	binary string
 	admin  string // for Kafka clients without a user, who are super users

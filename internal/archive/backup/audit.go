@@ -52,12 +52,12 @@ func (w *Writer) auditFrom(now time.Time) int64 {
 }
 
 // auditor has the objects that the lists of all nodes name. Each step compares some hours with the
-// store: the present hour, all unchecked hours, and one older hour in turn.
+// store: the present hour, all unchecked hours, and one older hour, round-robin.
 type auditor struct {
 	*Writer
 	hours  map[string]*auditedHour
 	from   int64  // older objects are left out
-	cursor string // the hour that had the last turn
+	cursor string // the older hour that was checked last
 }
 
 // auditedHour is the auditor's knowledge of one hour.

@@ -141,7 +141,7 @@ const slowRead = 5 * time.Second
 
 var errSlow = fmt.Errorf("the store takes more than %v for a read", slowRead)
 
-// withSlot runs a request to the store when it has its turn, and reports the outcome. The request
+// withSlot runs a request to the store when a slot is free, and reports the outcome. The request
 // calls progress after each chunk.
 func (c *Cache) withSlot(ctx context.Context, subject string, request func(progress func()) error) error {
 	slow := time.AfterFunc(slowRead, func() { c.config.Health.Report(health.Read, subject, errSlow) })

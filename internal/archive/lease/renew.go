@@ -11,7 +11,7 @@ import (
 	"balsa/internal/archive/store"
 )
 
-// renewIf renews a lease that is held, if that is still needed when its turn has come.
+// renewIf renews a lease that is held, if that is still needed after the wait for other renewals.
 func (h *Holder) renewIf(ctx context.Context, needed func() bool, release bool) error {
 	if !h.State().Held {
 		return ErrNotHeld // without waiting for Acquire

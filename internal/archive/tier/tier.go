@@ -94,7 +94,7 @@ func (t *Tier) LacksSegments(id raft.GroupID) bool {
 type term struct {
 	replica.Leader
 	// The fields up to busy belong to the goroutine of Run.
-	seen      replica.View // at the last look that found nothing to do
+	seen      replica.View // at the last poll that found nothing to do
 	sealed    log.Offset   // likewise
 	idleUntil time.Time
 	pending   int64 // bytes
@@ -148,7 +148,7 @@ func (t *Tier) Run(ctx context.Context) {
 	})
 }
 
-// poll reports whether a step is due. A partition that has not changed rests until one can be due,
+// poll reports whether a step is due. A partition that has not changed is skipped until one can be due,
 // because a log that is read keeps its files open.
 func (t *Tier) poll(p *term) (due bool) {
 	now, v, sealed := time.Now(), p.View(), p.Log.SealedOffset()
@@ -193,7 +193,7 @@ func (t *Tier) next(p *term) *step {
 }
 
 // work takes the steps of a partition until none is due. It takes a slot for each, so that the
-// partitions take turns.
+// partitions are served round-robin.
 func (t *Tier) work(ctx context.Context, p *term, slots chan struct{}) {
 	defer p.busy.Store(false)
 	for {

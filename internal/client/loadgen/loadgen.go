@@ -18,8 +18,8 @@ type Load struct {
 	Records    int64         // 0: no limit
 	Duration   time.Duration // 0: no limit
 	Rate       float64       // records per second; 0: as fast as the clients take them
-	Sizes      []int         // lengths of the values, in turn
-	Partitions int32         // the records name these partitions in turn; 0: the clients choose
+	Sizes      []int         // lengths of the values, round-robin
+	Partitions int32         // the records name these partitions round-robin; 0: the clients choose
 
 	// Untimed is the number of records without a latency after each one that has it. At full speed,
 	// the clock would take processor time from the brokers.

@@ -19,7 +19,7 @@ const (
 // Counts are the records that a [Meter] has seen.
 type Counts struct {
 	Records, Bytes int64         // served, and the bytes of their values
-	Open           int64         // given up when the patience ended
+	Open           int64         // given up when the timeout ended
 	Failed         int64         // refused
 	Err            error         // of the first record that failed
 	First, Last    time.Duration // from the start of the meter to the first and the last served record

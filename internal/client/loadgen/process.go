@@ -15,7 +15,7 @@ import (
 // on.
 const clockTick = time.Second / 100
 
-// These are places in the result of procStat. The manual, proc(5), numbers the same fields from 3.
+// These are indexes in the result of procStat. The manual, proc(5), numbers the same fields from 3.
 const statState, statUtime, statStime = 0, 11, 12
 
 // ProcessCPUTime returns the user and system time that a process has used.

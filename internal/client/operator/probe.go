@@ -93,7 +93,7 @@ func (h *Health) checkLeaders(views []*kmsg.MetadataResponse) {
 			}
 		}
 	}
-	troubled := map[Partition]int{} // places in h.Troubled
+	troubled := map[Partition]int{} // indexes in h.Troubled
 	for i, t := range h.Troubled {
 		troubled[Partition{t.Topic, t.Partition}] = i
 	}

@@ -41,7 +41,7 @@ func newBusyHistory(samples []queueing.Sample, backlog int64, now time.Time) His
 	return h
 }
 
-// withoutStall takes back the verdict Stalled, for a backlog in which no message may be waiting.
+// withoutStall withdraws the trend Stalled, for a backlog in which no message may be waiting.
 func (h History) withoutStall() History {
 	if h.Trend == Stalled {
 		h.Trend, h.Since = Steady, time.Time{}

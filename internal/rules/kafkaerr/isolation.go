@@ -54,7 +54,7 @@ func MarkUnconfirmed(tags *kmsg.Tags) { tags.Set(unconfirmedTag, nil) }
 // IsUnconfirmed says whether a response is unconfirmed.
 func IsUnconfirmed(tags *kmsg.Tags) bool { return protocol.HasTag(tags, unconfirmedTag) }
 
-// metadataAttempts is how often ConfirmedMetadata asks. A client takes its brokers in turn, and then one of its
+// metadataAttempts is how often ConfirmedMetadata asks. A client takes its brokers round-robin, and then one of its
 // seeds. Among five nodes, two can be isolated.
 const metadataAttempts = 4
 

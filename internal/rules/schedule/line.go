@@ -18,7 +18,7 @@ import (
 const cronFields = cron.Minute | cron.Hour | cron.Dom | cron.Month | cron.Dow |
 	cron.Descriptor | cron.DowOrDom | cron.Extended
 
-// The places of two fields in a line, and the number of all.
+// The indexes of two fields in a line, and the number of all.
 const dayField, weekdayField, fieldCount = 2, 4, 5
 
 const (

@@ -69,7 +69,7 @@ type Archiver struct {
 	topics    *topicRestorer
 	deleted   *deletions
 	pace      *timers.Pacer
-	started   chan error    // gets the verdict on the settings, once
+	started   chan error    // gets the result of the check of the settings, once
 	led       chan struct{} // closed when the partitions have had time to elect leaders
 	opened    time.Time
 	running   atomic.Pointer[workers]   // nil without the lease

@@ -78,7 +78,7 @@ func withoutStrays[K comparable, V any](image *cluster.Image, groups map[string]
 }
 
 // placeReplicas returns the replicas of the nth partition. It keeps its old ones if the new cluster has
-// nodes with their ids. Otherwise it gets as many others, in turn. A shard gets the number that a
+// nodes with their ids. Otherwise it gets as many others, round-robin. A shard gets the number that a
 // new cluster of this size would give it.
 func placeReplicas(old, nodes []raft.NodeID, nth int, shard bool) []raft.NodeID {
 	count := min(len(old), len(nodes))

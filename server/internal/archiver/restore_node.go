@@ -123,7 +123,7 @@ func (n *NodeRestore) WriteLogs(ctx context.Context) error {
 		return err
 	}
 	// Each node replays all shards and counts the entries of all partitions, so that all come to
-	// the same verdicts.
+	// the same outcomes.
 	err = logs.replay(ctx, func(g *backup.Group) backup.Target {
 		if g.Topic.Internal() {
 			return backup.Target{Sink: shards[g.ID.Partition]}

@@ -207,7 +207,7 @@ type candidate struct {
 	place int
 }
 
-// rank orders series so that the users take turns.
+// rank orders series so that the users are served round-robin.
 func rank(keys []key, s *store, user func(key) uint32) []candidate {
 	all, ranks := make([]candidate, 0, len(keys)), map[uint32]int{}
 	for _, kept := range []bool{true, false} {

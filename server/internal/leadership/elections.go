@@ -131,17 +131,17 @@ func (e *Elections) serve(ctx context.Context, _ raft.NodeID, request election) 
 }
 
 const (
-	// leaderlessTimeout is how long preferred leaders may take to catch up. One that has just
+	// catchUpTimeout is how long preferred leaders may take to catch up. One that has just
 	// restarted needs a moment, and the leader of an idle group notices it only when it next tries
 	// to reach it.
-	leaderlessTimeout = 6 * time.Second
-	electionRetry     = 50 * time.Millisecond
+	catchUpTimeout = 6 * time.Second
+	electionRetry  = 50 * time.Millisecond
 )
 
 // elect hands over the groups that this node leads to their preferred leaders, even if a transfer
 // failed recently. It returns the groups that stayed.
 func (b *balancer) elect(ctx context.Context, groups []raft.GroupID) []raft.GroupID {
-	ctx, cancel := context.WithTimeout(ctx, leaderlessTimeout)
+	ctx, cancel := context.WithTimeout(ctx, catchUpTimeout)
 	defer cancel()
 	b.mu.Lock()
 	for _, id := range groups {

@@ -28,7 +28,7 @@ func messages() []messagetest.Example {
 		},
 		{Name: "followers that are behind", Hex: "01010203000000000000000000000000ff0e06", Message: &replicas{{raft.GroupID{Topic: topic, Partition: 7}, 3}: {}}},
 		{
-			Name: "doubts", Hex: "01010203000000000000000000000000ff0e06100000000000000004",
+			Name: "ISR request", Hex: "01010203000000000000000000000000ff0e06100000000000000004",
 			Message: &isrRequest{follower: {incarnation: 1 << 60, partitionEpoch: 2}},
 		},
 		{

@@ -120,7 +120,7 @@ func (v *View) Run(ctx context.Context, ready <-chan struct{}) {
 	wg.Wait()
 }
 
-// Learn gets the news that a starting broker has missed. It waits up to patience for the leaders of
+// Learn gets the news that a starting broker has missed. It waits up to timeout for the leaders of
 // the broker's own partitions.
 func (v *View) Learn(ctx context.Context, timeout time.Duration) {
 	v.Outages.update(ctx, v.Brokers, v.peers) // or replicas that have to join would count as in sync
@@ -129,7 +129,7 @@ func (v *View) Learn(ctx context.Context, timeout time.Duration) {
 	v.laggards.update(ctx, v.laggards.newRound(), v.Brokers(), v.peers)
 }
 
-// poll waits until done returns true, patience has passed, or ctx ends.
+// poll waits until done returns true, timeout has passed, or ctx ends.
 func poll(ctx context.Context, timeout time.Duration, done func() bool) {
 	ctx, cancel := context.WithTimeout(ctx, timeout)
 	defer cancel()

@@ -45,7 +45,7 @@ func (p placement) judge(own string, answers map[string]joinAnswer) (confirmed b
 }
 
 // strangers returns the addresses of the nodes of other clusters. The nodes of another secure
-// cluster give no answer, but their certificates come from an unknown authority.
+// cluster give no answer, but their certificates come from an unknown CA.
 func strangers(own string, answers map[string]joinAnswer, failures map[string]error) (addresses []string) {
 	for address, a := range answers {
 		if a.ClusterID != "" && a.ClusterID != own {

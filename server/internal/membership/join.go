@@ -149,7 +149,7 @@ func (j *joins) addresses(image *cluster.Image) map[raft.NodeID]string {
 	return peers
 }
 
-// run asks to join after it has seen no leader for j.patience. It repeats that until done reports
+// run asks to join after it has seen no leader for j.timeout. It repeats that until done reports
 // that this broker is registered, or ctx ends.
 func (j *joins) run(ctx context.Context, done func() bool) {
 	heard, asking := time.Now(), j.timeout == 0

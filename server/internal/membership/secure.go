@@ -41,7 +41,7 @@ type SecureNode struct {
 // renewInterval is how often a node looks at its certificate.
 const renewInterval = time.Hour
 
-// OpenSecure loads the cluster's authority, or makes one if this node begins the cluster. It fills in
+// OpenSecure loads the cluster's CA, or makes one if this node begins the cluster. It fills in
 // the settings that the configuration leaves open.
 func OpenSecure(c *config.Config, logger *slog.Logger) (*SecureNode, error) {
 	if !c.Secure {
@@ -73,7 +73,7 @@ func OpenSecure(c *config.Config, logger *slog.Logger) (*SecureNode, error) {
 	return n, nil
 }
 
-// begin stores the first password before the authority, because the authority says that the cluster
+// begin stores the first password before the CA, because the CA says that the cluster
 // has begun.
 func (n *SecureNode) begin(dataDir string) (*clusterca.Authority, error) {
 	ca, err := clusterca.New(time.Now())
@@ -87,7 +87,7 @@ func (n *SecureNode) begin(dataDir string) (*clusterca.Authority, error) {
 }
 
 // beginsCluster returns an error unless this node may begin a secure cluster. If several did, each
-// would have an authority of its own, and they would refuse one another.
+// would have a CA of its own, and they would refuse one another.
 func beginsCluster(c *config.Config) error {
 	first := slices.Min(c.Brokers())
 	switch {
@@ -104,7 +104,7 @@ func beginsCluster(c *config.Config) error {
 	return nil
 }
 
-// isSecure reports whether a node at an address has a certificate of a cluster's authority.
+// isSecure reports whether a node at an address has a certificate of a cluster's CA.
 func isSecure(address string) bool {
 	config := &tls.Config{InsecureSkipVerify: true, NextProtos: []string{clusterca.Protocol}} //nolint:gosec // any certificate is an answer
 	conn, err := tls.DialWithDialer(&net.Dialer{Timeout: time.Second}, "tcp", address, config)

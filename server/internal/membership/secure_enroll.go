@@ -19,9 +19,9 @@ import (
 	"balsa/server/config"
 )
 
-// Enroll gets the cluster's authority for a node that has none yet, from one of the nodes in Peers
+// Enroll gets the cluster's CA for a node that has none yet, from one of the nodes in Peers
 // or Join. While none of them can be reached, it waits until ctx ends. A node that has the
-// authority needs no token any more.
+// CA needs no token any more.
 func Enroll(ctx context.Context, c *config.Config, token clusterca.Token, logger *slog.Logger) error {
 	dir := clusterca.In(c.DataDir)
 	ca, err := dir.Load()

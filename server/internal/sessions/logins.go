@@ -18,7 +18,7 @@ var (
 	errTokenEnded  = errors.New("the token or access key was deleted, or has expired")
 )
 
-// Logins tells the doors of a node when a login ends. A door checks a password, a token or a key
+// Logins tells the front ends of a node when a login ends. A front end checks a password, a token or a key
 // once, and then keeps a connection, a session or a waiting call. Logins gives it a context that
 // ends with the user, the password or the token.
 //
@@ -31,7 +31,7 @@ type Logins struct {
 	mu     sync.Mutex
 	image  *cluster.Image            // the latest one, which requests may not see yet; guarded by mu
 	users  map[string]*userLifetimes // all of image; guarded by mu
-	tokens map[string]*tokenLifetime // those that a door has asked for; guarded by mu
+	tokens map[string]*tokenLifetime // those that a front end has asked for; guarded by mu
 }
 
 type userLifetimes struct{ account, password lifetime }
@@ -115,7 +115,7 @@ func (l *Logins) Token(id string) context.Context {
 	return endedContext(errTokenEnded)
 }
 
-// Close ends the logins with tokens, and stops their timers. Call it when all doors are closed.
+// Close ends the logins with tokens, and stops their timers. Call it when all front ends are closed.
 func (l *Logins) Close() {
 	l.mu.Lock()
 	defer l.mu.Unlock()

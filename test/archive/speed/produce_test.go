@@ -20,7 +20,7 @@ import (
 )
 
 var (
-	duration = flag.Duration("duration", time.Minute, "of one turn of producing")
+	duration = flag.Duration("duration", time.Minute, "of one pass of producing")
 	rate     = flag.Int("rate", 20_000, "records of 1 KiB per second in the load with a fixed rate")
 )
 

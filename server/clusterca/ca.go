@@ -19,7 +19,7 @@ import (
 )
 
 const (
-	// Clients keep the authority's certificate, so it should last longer than the cluster.
+	// Clients keep the CA's certificate, so it should last longer than the cluster.
 	caLifetime = 20 * 365 * 24 * time.Hour
 	// NodeLifetime is how long the certificate of a node is valid. See Due.
 	NodeLifetime = 90 * 24 * time.Hour
@@ -27,8 +27,7 @@ const (
 	clockSkew = 24 * time.Hour
 )
 
-// earliest is a time before the first release. A machine without a battery begins in 1970, and an
-// authority of that time would end before the cluster does.
+// earliest is a time before the first release. A machine without a battery begins in 1970, and a CA of that time would end before the cluster does.
 var earliest = time.Date(2026, 1, 1, 0, 0, 0, 0, time.UTC)
 
 // Authority signs the certificates of the nodes of one cluster.
@@ -37,7 +36,7 @@ type Authority struct {
 	key  *ecdsa.PrivateKey
 }
 
-// New makes an authority. It fails if the clock is obviously wrong.
+// New makes a CA. It fails if the clock is obviously wrong.
 func New(now time.Time) (*Authority, error) {
 	if now.Before(earliest) {
 		return nil, fmt.Errorf("the clock says %s: set it before certificates are made", now.UTC().Format(time.RFC3339))
@@ -75,7 +74,7 @@ func serialNumber() (*big.Int, error) {
 	return serial.Add(serial, lowest), nil
 }
 
-// Parse reads an authority in the format of Marshal.
+// Parse reads a CA in the format of Marshal.
 func Parse(text []byte) (*Authority, error) {
 	a := &Authority{}
 	for block, rest := pem.Decode(text); block != nil; block, rest = pem.Decode(rest) {
@@ -110,7 +109,7 @@ func (a *Authority) Marshal() ([]byte, error) {
 // Certificate returns the certificate in PEM format. Clients need it, and it is no secret.
 func (a *Authority) Certificate() []byte { return encode("CERTIFICATE", a.cert.Raw) }
 
-// Name returns the name of the authority.
+// Name returns the name of the CA.
 func (a *Authority) Name() string { return a.cert.Subject.CommonName }
 
 func (a *Authority) fingerprint() [sha256.Size]byte { return sha256.Sum256(a.cert.Raw) }
@@ -130,7 +129,7 @@ func (n Node) uri() *url.URL {
 	return &url.URL{Scheme: "balsa", Host: "broker", Path: "/" + strconv.Itoa(int(n.ID))}
 }
 
-// Issue makes a key and a certificate for a node. It returns both in PEM format, with the authority's
+// Issue makes a key and a certificate for a node. It returns both in PEM format, with the CA's
 // certificate.
 func (a *Authority) Issue(n Node, now time.Time) ([]byte, error) {
 	key, err := ecdsa.GenerateKey(elliptic.P256(), rand.Reader)
@@ -165,7 +164,7 @@ func (a *Authority) Issue(n Node, now time.Time) ([]byte, error) {
 }
 
 // Due reports whether a node needs a new certificate: the old one has passed two thirds of its
-// life, lacks a host, or is another node's or another authority's.
+// life, lacks a host, or is another node's or another CA's.
 func (a *Authority) Due(text []byte, n Node, now time.Time) bool {
 	block, _ := pem.Decode(text)
 	if block == nil {

@@ -60,7 +60,7 @@ type backlog struct {
 // timeSlice is the time slice of one connection.
 type timeSlice struct {
 	began    time.Time
-	timer    *time.Timer // gives the token back after sliceDuration
+	timer    *time.Timer // releases the token after sliceDuration
 	over     atomic.Bool // the timer has fired
 	requests int
 	// handedOn is set if the writing goroutine has the work of a request, as for all but Produce.

@@ -6,13 +6,13 @@ import (
 	"testing/synctest"
 )
 
-// fullSemaphore returns places that are all taken.
+// fullSemaphore returns a semaphore whose slots are all taken.
 func fullSemaphore(t *testing.T) *electionSemaphore {
 	t.Helper()
 	s := &electionSemaphore{}
 	for range electionSlots {
 		if !s.acquire(t.Context(), &campaign{}) {
-			t.Fatal("a free place was refused")
+			t.Fatal("a free slot was refused")
 		}
 	}
 	return s
@@ -67,7 +67,7 @@ func TestSlotsOfEndedCampaignsAreFree(t *testing.T) {
 			s.release()
 			synctest.Wait()
 			if s.taken != electionSlots-1 || len(s.waiting) != 0 {
-				t.Fatalf("%d places are taken, and %d campaigns wait", s.taken, len(s.waiting))
+				t.Fatalf("%d slots are taken, and %d campaigns wait", s.taken, len(s.waiting))
 			}
 			s.acquire(t.Context(), &campaign{})
 		}

@@ -19,7 +19,7 @@ type key struct {
 type item struct {
 	key     key
 	bytes   int64
-	place   *list.Element
+	element *list.Element
 	loaded  time.Time // zero while it loads
 	err     error
 	notify  func() // of the reader that waits; nil: it was loaded ahead
@@ -48,16 +48,16 @@ type lru struct {
 
 func (s *lru) use(it *item) {
 	if it.read {
-		s.used.MoveToBack(it.place)
+		s.used.MoveToBack(it.element)
 		return
 	}
-	s.unused.Remove(it.place)
-	it.read, it.place, s.unread = true, s.used.PushBack(it), s.unread-it.bytes
+	s.unused.Remove(it.element)
+	it.read, it.element, s.unread = true, s.used.PushBack(it), s.unread-it.bytes
 }
 
 func (s *lru) drop(it *item) {
 	s.use(it)
-	s.used.Remove(it.place)
+	s.used.Remove(it.element)
 	delete(s.items, it.key)
 	s.bytes -= it.bytes
 }
@@ -84,7 +84,7 @@ func (s *lru) add(it *item, now time.Time) (dropped []*chunkFile, ok bool) {
 	if s.bytes > 0 && s.bytes+it.bytes > s.limit {
 		return dropped, false
 	}
-	it.place, s.items[it.key] = s.unused.PushBack(it), it
+	it.element, s.items[it.key] = s.unused.PushBack(it), it
 	s.bytes, s.unread = s.bytes+it.bytes, s.unread+it.bytes
 	return dropped, true
 }

@@ -99,7 +99,7 @@ func newFrontEnds(p *pair) *frontEnds {
 	d.http.Jar, err = cookiejar.New(nil)
 	must(p.t, err)
 	d.console("/login", url.Values{"user": {p.a}, "password": {password}})
-	// Without these checks a door that refuses everything would pass.
+	// Without these checks a front end that refuses everything would pass.
 	if page := d.console("/queues", nil); !strings.Contains(page, "/logout") {
 		p.t.Fatalf("team A is not logged in to the console:\n%s", page)
 	}

@@ -35,7 +35,7 @@ func TestUsersAreServedRoundRobin(t *testing.T) {
 				got = append(got, <-entered)
 			}
 			if !slices.Equal(got, names) {
-				t.Errorf("%v wait for the turn, want %v", got, names)
+				t.Errorf("%v wait for a decision, want %v", got, names)
 			}
 		}
 		for _, name := range []string{"first", "second", "third"} {

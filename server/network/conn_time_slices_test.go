@@ -43,12 +43,12 @@ func TestOnlyBacklogsTakeTimeSlices(t *testing.T) {
 		}
 		synctest.Wait()
 		if flooded.Load() != backlogAfter || answered.Load() != n {
-			t.Errorf("without a turn: %d answers for a backlog, %d for five requests at a time", flooded.Load(), answered.Load())
+			t.Errorf("without a time slice: %d answers for a backlog, %d for five requests at a time", flooded.Load(), answered.Load())
 		}
 		<-l.timeSlices.taken
 		synctest.Wait()
 		if flooded.Load() != n || len(l.timeSlices.taken) != cap(l.timeSlices.taken)-1 {
-			t.Errorf("with turns: %d answers, and %d turns are taken", flooded.Load(), len(l.timeSlices.taken))
+			t.Errorf("with time slices: %d answers, and %d time slices are taken", flooded.Load(), len(l.timeSlices.taken))
 		}
 	})
 }
@@ -62,7 +62,7 @@ func TestTimeSlicesEnd(t *testing.T) {
 		go func() { _, _ = near.Write(bytes.Repeat(encode(versionsRequest(), 1), 10_000)) }()
 		time.Sleep(time.Second)
 		if len(l.timeSlices.taken) != 0 {
-			t.Error("the connection still has its turn")
+			t.Error("the connection still has its time slice")
 		}
 		_ = near.Close()
 		_ = l.Shutdown(t.Context())
@@ -81,7 +81,7 @@ func TestCrowdsRest(t *testing.T) {
 				b.acquire(t.Context())
 			}
 			if rested := time.Since(began); rested != want {
-				t.Errorf("with %d waiting connections the rest is %v, want %v", waiting, rested, want)
+				t.Errorf("with %d waiting connections the pause is %v, want %v", waiting, rested, want)
 			}
 		}
 	})

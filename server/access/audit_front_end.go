@@ -2,7 +2,7 @@ package access
 
 import "strings"
 
-// Refused notes that a door has refused something that is no Kafka request, such as a page or an
+// Refused notes that a front end has refused something that is no Kafka request, such as a page or an
 // action of SQS. A client that repeats it gets one line for each refusalWindow. A nil Audit notes
 // nothing.
 func (a *Audit) Refused(c Caller, action, reason string) {
