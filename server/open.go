@@ -81,7 +81,7 @@ func (s *Server) openDataDir(fs vfs.FS) error {
 	if s.security != nil && peerTLS != nil {
 		peerTLS.Protocols = map[string]func(context.Context, *tls.Conn){clusterca.Protocol: s.security.ServeJoin}
 	}
-	s.identity, err = membership.Claim(membership.NodeConfig{
+	s.identity, err = membership.OpenNode(membership.NodeConfig{
 		Settings: &s.config,
 		FS:       fs,
 		Dialer:   peer.Dialer{TLS: peerTLS, Connect: s.platform.Dial},

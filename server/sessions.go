@@ -27,7 +27,7 @@ func (s *Server) openSessions() *sessions.Store {
 		Now:     time.Now,
 	})
 	peer.Handle(s.peers, logoutsService, func(_ context.Context, _ raft.NodeID, q logoutRequest) (loggedOut, error) {
-		return loggedOut(store.Answer(sessions.Question(q))), nil
+		return loggedOut(store.Answer(sessions.LogoutRequest(q))), nil
 	})
 	return store
 }
@@ -49,7 +49,7 @@ func (s *Server) sessionKey(user string) []byte {
 }
 
 // askForLogout implements sessions.Config.Others. A node that does not answer asks by itself later.
-func (s *Server) askForLogout(ctx context.Context, q sessions.Question) (ended, sure bool) {
+func (s *Server) askForLogout(ctx context.Context, q sessions.LogoutRequest) (ended, sure bool) {
 	sure = s.isReady()
 	peer.CallEach(ctx, s.peers, s.leaders.Brokers(), logoutsService, logoutRequest(q), func(_ raft.NodeID, answer loggedOut, err error) {
 		ended = ended || err == nil && bool(answer)
@@ -60,7 +60,7 @@ func (s *Server) askForLogout(ctx context.Context, q sessions.Question) (ended, 
 const logoutsService peer.Service[logoutRequest, loggedOut] = peer.Logouts
 
 type (
-	logoutRequest sessions.Question
+	logoutRequest sessions.LogoutRequest
 	loggedOut     bool
 )
 

@@ -61,7 +61,7 @@ func (c *groupDescribeCmd) Run(ctx context.Context, std *cli.Streams) error {
 	deadline := time.Now().Add(cli.LeaderTimeout) // all groups share one wait
 	var groups []describedGroup
 	for _, name := range c.Groups {
-		cluster.Patience = time.Until(deadline)
+		cluster.LeaderTimeout = time.Until(deadline)
 		group, err := cluster.Group(ctx, name)
 		if err != nil {
 			return cli.ExplainTopicError(ctx, cluster, err)

@@ -110,7 +110,7 @@ func (c *groupResetCmd) plan(ctx context.Context, cluster *operator.Cluster) (*o
 	if err != nil {
 		return nil, nil, err
 	}
-	cluster.Patience = cli.LeaderTimeout // only for the partitions that move
+	cluster.LeaderTimeout = cli.LeaderTimeout // only for the partitions that move
 	plan, err := cluster.PlanReset(ctx, group, partitions, c.target())
 	return group, plan, err
 }

@@ -150,7 +150,7 @@ func TestOneUserLeavesRoomInTheMetadata(t *testing.T) {
 			return create(w, name, "cleanup.policy", strings.Repeat("delete,", 2000)+"delete")
 		},
 		bounds.GroupConfigs: func(w *world, name string) *string { return set("share.ordering=key")(w, name+long) },
-		bounds.Exceptions:   set("share.key.rate.for." + long + "=5/1s"),
+		bounds.Overrides:    set("share.key.rate.for." + long + "=5/1s"),
 		bounds.Filters:      set(`share.filter.t={"h":["` + long + `"]}`),
 		bounds.Schedules: func(w *world, name string) *string {
 			const daily = `={"cron":"@daily"}`

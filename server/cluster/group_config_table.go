@@ -67,7 +67,7 @@ var groupConfigs = newConfigTable([]ConfigDef{
 	},
 	{
 		Name: keylimit.ConfigInFlight + keylimit.For + "KEY", Prefix: keylimit.ConfigInFlight + keylimit.For, Type: typeString, Default: keylimit.None,
-		Feature: FeatureQueue, Level: JobsLevel, check: keyInFlight, bound: bounds.Exceptions,
+		Feature: FeatureQueue, Level: JobsLevel, check: keyInFlight, bound: bounds.Overrides,
 		Doc: "Takes the place of share.key.max.in.flight for this key. With 0 its records wait.",
 	},
 	{
@@ -76,7 +76,7 @@ var groupConfigs = newConfigTable([]ConfigDef{
 	},
 	{
 		Name: keylimit.ConfigRate + keylimit.For + "KEY", Prefix: keylimit.ConfigRate + keylimit.For, Type: typeString, Default: keylimit.None,
-		Feature: FeatureQueue, Level: JobsLevel, check: keyRate, bound: bounds.Exceptions,
+		Feature: FeatureQueue, Level: JobsLevel, check: keyRate, bound: bounds.Overrides,
 		Doc: "Takes the place of share.key.rate for this key.",
 	},
 	{

@@ -134,7 +134,7 @@ func (d *Decider) usageOf(img *Image) *usage {
 			ledgers: map[bounds.Kind]*bounds.Ledger{}, replicas: map[raft.NodeID]*bounds.Ledger{},
 		}
 		for _, kind := range []bounds.Kind{
-			bounds.TopicConfigs, bounds.GroupConfigs, bounds.Exceptions, bounds.Filters, bounds.Schedules, bounds.Owners,
+			bounds.TopicConfigs, bounds.GroupConfigs, bounds.Overrides, bounds.Filters, bounds.Schedules, bounds.Owners,
 		} {
 			d.usage.ledgers[kind] = d.Bounds.Ledger(kind)
 		}

@@ -93,7 +93,7 @@ func (a *acknowledging) noteWorker(r *Request) {
 			lock := time.Duration(a.broker.shareLockMillis(a.group, a.lock)) * time.Millisecond
 			a.broker.History.Holds(r.visit(a.group, a.member, p.topicID), lock)
 		default:
-			a.broker.History.Settled(r.visit(a.group, a.member, p.topicID))
+			a.broker.History.Acknowledged(r.visit(a.group, a.member, p.topicID))
 		}
 	}
 }

@@ -36,7 +36,7 @@ func (t *trial) mostRecords(size int) int64 {
 func (t *trial) fullSpeed(topic string, w workload, d time.Duration) load {
 	return load{
 		Load: loadgen.Load{
-			Partitions: w.partitions, Sizes: []int{w.size}, Duration: d, Records: t.mostRecords(w.size), Untimed: 63, Patience: t.drainTimeout,
+			Partitions: w.partitions, Sizes: []int{w.size}, Duration: d, Records: t.mostRecords(w.size), Untimed: 63, DrainTimeout: t.drainTimeout,
 		},
 		topic: topic, inFlight: t.inFlight,
 	}
@@ -114,7 +114,7 @@ func replay(ctx context.Context, p *peer, l load) (sample, error) {
 		return r, err
 	}
 	defer cl.Close()
-	bounded, cancel := context.WithDeadline(ctx, m.Since.Add(l.Duration+l.Patience))
+	bounded, cancel := context.WithDeadline(ctx, m.Since.Add(l.Duration+l.DrainTimeout))
 	defer cancel()
 	for r.open > 0 && bounded.Err() == nil {
 		var gap error

@@ -48,7 +48,7 @@ var limitCases = map[bounds.Kind]limitCase{
 	bounds.GroupConfigs: {adder: each(func(u *user, n int) error {
 		return u.configure(u.own(long, n), "share.ordering=key", "share.fair=true")
 	})},
-	bounds.Exceptions: {adder: each(func(u *user, n int) error {
+	bounds.Overrides: {adder: each(func(u *user, n int) error {
 		return u.configure(u.own("exceptions", n), numbered(20, "share.key.rate.for.%01000d=5/1s")...)
 	})},
 	bounds.Filters: {adder: each(func(u *user, n int) error {

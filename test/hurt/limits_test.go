@@ -85,7 +85,7 @@ func TestHurtController(t *testing.T) {
 	for i := 0; refusal == nil && i < 10; i++ {
 		refusal = a.configure(a.own(i), overrides...)
 	}
-	if !strings.Contains(fmt.Sprint(refusal), bounds.Exceptions.String()) {
+	if !strings.Contains(fmt.Sprint(refusal), bounds.Overrides.String()) {
 		t.Errorf("exceptions for ten groups: %v", refusal)
 	}
 	b.must(b.configure("b-0", overrides[:100]...))

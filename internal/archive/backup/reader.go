@@ -46,7 +46,7 @@ type Reader struct {
 // the store's key is the archive's. An archive that has lost its claim can still be read.
 func NewReader(ctx context.Context, s *store.Opened, at int64) (*Reader, error) {
 	// The leases come before all listings, so each object that they name was there by then.
-	found, err := readArchive(ctx, PatientOpened(s))
+	found, err := readArchive(ctx, RetryingOpened(s))
 	if err != nil {
 		return nil, err
 	}

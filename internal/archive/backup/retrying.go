@@ -14,12 +14,12 @@ import (
 // thousands of requests, and must not end because one of them fails.
 type retrying struct{ store.Store }
 
-// Patient returns a store that repeats failed reads as a Reader does.
-func Patient(s store.Store) store.Store { return retrying{s} }
+// Retrying returns a store that repeats failed reads as a Reader does.
+func Retrying(s store.Store) store.Store { return retrying{s} }
 
-// PatientOpened is Patient for both views of a store. Work of many reads needs it: under Retry all
+// RetryingOpened is Retrying for both views of a store. Work of many reads needs it: under Retry all
 // of them would have to succeed in a row.
-func PatientOpened(s *store.Opened) *store.Opened {
+func RetryingOpened(s *store.Opened) *store.Opened {
 	repeating := *s
 	repeating.Store, repeating.Plain = retrying{s.Store}, retrying{s.Plain}
 	return &repeating

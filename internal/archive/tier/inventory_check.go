@@ -19,8 +19,8 @@ import (
 // ErrNoInventory means that a node's inventory is gone or damaged.
 var ErrNoInventory = errors.New("the store has lost the inventory")
 
-// CheckInventory compares the segments in a store with the inventories. It changes nothing in the store.
-type CheckInventory struct {
+// InventoryCheck compares the segments in a store with the inventories. It changes nothing in the store.
+type InventoryCheck struct {
 	Store store.Store
 	// Writers are the nodes that are known to keep an inventory.
 	Writers []raft.NodeID
@@ -35,7 +35,7 @@ type CheckInventory struct {
 	Progress *atomic.Int64
 }
 
-// InventoryResult is the outcome of a CheckInventory.
+// InventoryResult is the outcome of an InventoryCheck.
 type InventoryResult struct {
 	// Known are the names of all topics in the inventory. Inventory is false if there is none.
 	Known     []string
@@ -64,7 +64,7 @@ const (
 
 // Run checks the segments. A cluster may go on meanwhile, so before Run reports a loss it reads the
 // inventories again.
-func (c *CheckInventory) Run(ctx context.Context) (*InventoryResult, error) {
+func (c *InventoryCheck) Run(ctx context.Context) (*InventoryResult, error) {
 	v, err := takeSurvey(ctx, c.Store, c.Writers)
 	if err != nil {
 		return nil, err
@@ -92,7 +92,7 @@ func (c *CheckInventory) Run(ctx context.Context) (*InventoryResult, error) {
 	return c.judge(v, all), nil
 }
 
-func (c *CheckInventory) partitions(ctx context.Context, v *survey) (all []*checkedPartition, err error) {
+func (c *InventoryCheck) partitions(ctx context.Context, v *survey) (all []*checkedPartition, err error) {
 	topics := c.Backup
 	if v.newest != nil {
 		topics = v.newest.topics
@@ -118,7 +118,7 @@ func (c *CheckInventory) partitions(ctx context.Context, v *survey) (all []*chec
 }
 
 // read lists the segments of some partitions, and reads those that it does not know yet.
-func (c *CheckInventory) read(ctx context.Context, partitions []*checkedPartition) error {
+func (c *InventoryCheck) read(ctx context.Context, partitions []*checkedPartition) error {
 	lists, listing := errgroup.WithContext(ctx)
 	lists.SetLimit(checkConcurrency)
 	for _, p := range partitions {
@@ -159,7 +159,7 @@ func (p *checkedPartition) list(ctx context.Context, s store.Store) error {
 	return err
 }
 
-func (c *CheckInventory) readSegment(ctx context.Context, folder catalog.Folder, f *listedSegment) error {
+func (c *InventoryCheck) readSegment(ctx context.Context, folder catalog.Folder, f *listedSegment) error {
 	stored := object.Stored{Store: c.Store, Folder: folder, Segment: &catalog.Segment{Object: f.Object}}
 	table, err := readTable(ctx, c.Store, stored.Path())
 	if err == nil {
@@ -227,7 +227,7 @@ func (p *checkedPartition) gaps() []hole {
 	return holes(segments[0].Base, segments[len(segments)-1].Base+1, segments)
 }
 
-func (c *CheckInventory) judge(v *survey, all []*checkedPartition) *InventoryResult {
+func (c *InventoryCheck) judge(v *survey, all []*checkedPartition) *InventoryResult {
 	r, exists := &InventoryResult{Losses: v.losses, Inventory: v.newest != nil}, map[[16]byte]bool{}
 	if r.Inventory {
 		for _, t := range v.newest.topics {

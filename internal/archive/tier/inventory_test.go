@@ -106,7 +106,7 @@ func (f *inventoryFixture) damage(name string, at int) {
 // expect fails unless the check finds one loss with a text, or none for "".
 func (f *inventoryFixture) expect(want string, writers ...raft.NodeID) *InventoryResult {
 	f.Helper()
-	c := CheckInventory{Store: f.store, Writers: writers, Skip: func(string) bool { return false }, Progress: new(atomic.Int64)}
+	c := InventoryCheck{Store: f.store, Writers: writers, Skip: func(string) bool { return false }, Progress: new(atomic.Int64)}
 	r, err := c.Run(f.Context())
 	f.must(err)
 	if got := fmt.Sprint(r.Losses); len(r.Losses) != min(len(want), 1) || !strings.Contains(got, want) {

@@ -25,12 +25,12 @@ type Load struct {
 	// the clock would take processor time from the brokers.
 	Untimed int64
 
-	// Patience is how long acknowledgements may take after Duration. Then the clients are closed, and
+	// DrainTimeout is how long acknowledgements may take after Duration. Then the clients are closed, and
 	// the meter counts their records as open. 0: no limit.
-	Patience time.Duration
+	DrainTimeout time.Duration
 }
 
-// interruptTimeout is like Load.Patience, but it begins when the context ends.
+// interruptTimeout is like Load.DrainTimeout, but it begins when the context ends.
 const interruptTimeout = 5 * time.Second
 
 // Produce spreads a load over clients, and returns when m has the outcome of every record. When ctx
@@ -46,8 +46,8 @@ func generate(ctx context.Context, clients []*kgo.Client, load Load, m *Meter, p
 			client.Close() // the only way to fail a record that a broker may have stored
 		}
 	}
-	if load.Patience > 0 {
-		defer time.AfterFunc(load.Duration+load.Patience, giveUp).Stop()
+	if load.DrainTimeout > 0 {
+		defer time.AfterFunc(load.Duration+load.DrainTimeout, giveUp).Stop()
 	}
 	running, finish := context.WithCancel(context.WithoutCancel(ctx))
 	defer finish()

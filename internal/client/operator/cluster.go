@@ -41,9 +41,9 @@ type Cluster struct {
 	Broker func(id int32) kmsg.Requestor
 	// Timeout is how long the brokers may work on one change.
 	Timeout time.Duration
-	// Patience is how long a call waits for the offsets of a partition without a leader. 0: the
+	// LeaderTimeout is how long a call waits for the offsets of a partition without a leader. 0: the
 	// offsets are unknown at once.
-	Patience time.Duration
+	LeaderTimeout time.Duration
 	// Failover is how long a call about one group waits for the group's next coordinator. Leave it 0
 	// if Client waits itself.
 	Failover time.Duration

@@ -24,7 +24,7 @@ const (
 	Owners
 	TopicConfigs
 	GroupConfigs
-	Exceptions
+	Overrides
 	Filters
 	Schedules
 	Tokens
@@ -100,7 +100,7 @@ var table = [end]Bound{
 		Name: "configs of groups", Scope: inCluster, All: 24 * mib, Bytes: true,
 		Remedy: "Remove the configs of groups that are gone",
 	},
-	Exceptions: {
+	Overrides: {
 		Name: "exceptions for single keys", Scope: inCluster, All: 24 * mib, Bytes: true,
 		Remedy: "Remove exceptions that are not needed",
 	},

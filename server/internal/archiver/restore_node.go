@@ -106,7 +106,7 @@ func (n *NodeRestore) claimArchive(ctx context.Context) error {
 	if n.place.Archive == nil {
 		return nil
 	}
-	archive := backup.PatientOpened(n.place.Archive)
+	archive := backup.RetryingOpened(n.place.Archive)
 	return backup.Retry(ctx, func() error { // for the write
 		_, err := lease.TakeClaim(ctx, archive, lease.NewClaim(archive, n.Image.ClusterID, n.archive), catalog.Root, backup.Root)
 		return err

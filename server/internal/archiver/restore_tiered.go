@@ -77,7 +77,7 @@ func (p *restoredLogs) copy(ctx context.Context, r *rebuilt, s *catalog.Segment)
 
 // copySegment repeats each read by itself, because a flaky store seldom answers all in a row.
 func (p *RestoreSite) copySegment(ctx context.Context, from string, to object.Stored) error {
-	source, archive := backup.PatientOpened(p.Source), backup.PatientOpened(p.Archive)
+	source, archive := backup.RetryingOpened(p.Source), backup.RetryingOpened(p.Archive)
 	to.Store = archive
 	if _, err := to.Table(ctx); !store.IsLoss(err) {
 		return err

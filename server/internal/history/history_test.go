@@ -157,7 +157,7 @@ func TestWorkers(t *testing.T) {
 		w.sessions = nil
 		w.pass(linger + time.Second)
 		want("cli sqs")
-		w.nodes[2].Settled(visit("cli", "d"))
+		w.nodes[2].Acknowledged(visit("cli", "d"))
 		w.pass(linger)
 		want("")
 	})

@@ -68,8 +68,8 @@ func (n *Node) Holds(v Visit, lock time.Duration) {
 	}
 }
 
-// Settled notes that a worker has acknowledged or released a message. n may be nil.
-func (n *Node) Settled(v Visit) {
+// Acknowledged notes that a worker has acknowledged or released a message. n may be nil.
+func (n *Node) Acknowledged(v Visit) {
 	if n != nil {
 		n.recent.delete(v.key())
 	}

@@ -22,7 +22,7 @@ func restarted(t *testing.T, fs vfs.FS) *Node {
 	if err := writeIdentity(fs, "/data", identity{Version: identityVersion, NodeID: 1, ClusterID: "c"}); err != nil {
 		t.Fatal(err)
 	}
-	n, err := Claim(NodeConfig{
+	n, err := OpenNode(NodeConfig{
 		Settings: &config.Config{NodeID: 1, DataDir: "/data"}, FS: fs, Image: cluster.NewImage, Logger: slog.New(slog.DiscardHandler),
 	})
 	if err != nil {

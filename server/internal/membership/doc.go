@@ -2,7 +2,7 @@
 // groups follow the metadata.
 //
 // The entry points are:
-//   - Claim, before anything else uses the data directory. Its Node knows this broker's cluster
+//   - OpenNode, before anything else uses the data directory. Its Node knows this broker's cluster
 //     (identity.go), and finds the other brokers for raft.Host (dial.go, addresses.go).
 //   - Members.Run, which asks to join (join.go), adds brokers to the metadata group
 //     (metadata_members.go), and moves the replicas of partitions (reassign.go).

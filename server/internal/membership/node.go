@@ -35,9 +35,9 @@ type Node struct {
 	names    *names
 }
 
-// Claim assigns a new data directory to this broker. It returns an error if the directory belongs
+// OpenNode assigns a new data directory to this broker. It returns an error if the directory belongs
 // to another node, or has lost data. The caller must hold the directory's lock.
-func Claim(c NodeConfig) (*Node, error) {
+func OpenNode(c NodeConfig) (*Node, error) {
 	n := &Node{
 		Dialer:   c.Dialer,
 		id:       raft.NodeID(c.Settings.NodeID),

@@ -43,7 +43,7 @@ type Config struct {
 	Lasts func(user string) context.Context
 	// Others passes a question to Store.Answer of the other nodes. ended says that one of them knows
 	// of a logout. sure is false if this node may not be connected to them yet.
-	Others  func(context.Context, Question) (ended, sure bool)
+	Others  func(context.Context, LogoutRequest) (ended, sure bool)
 	Logouts *Logouts
 	Now     func() time.Time
 }
@@ -55,8 +55,8 @@ type Name struct {
 	Begun int64  `json:"begun"` // nanoseconds since 1970
 }
 
-// Question asks another node whether a session has ended by a logout. With End it reports one.
-type Question struct {
+// LogoutRequest asks another node whether a session has ended by a logout. With End it reports one.
+type LogoutRequest struct {
 	Name
 	End bool
 }
@@ -97,7 +97,7 @@ func New(c Config) *Store {
 		c.Lasts = func(string) context.Context { return context.Background() }
 	}
 	if c.Others == nil {
-		c.Others = func(context.Context, Question) (bool, bool) { return false, true }
+		c.Others = func(context.Context, LogoutRequest) (bool, bool) { return false, true }
 	}
 	if c.Logouts == nil {
 		c.Logouts = &Logouts{}
@@ -178,9 +178,9 @@ func (s *Store) find(ctx context.Context, token string, active bool) (session Se
 		return Session{}, false
 	}
 	if ask {
-		switch ended, sure := s.config.Others(context.WithoutCancel(ctx), Question{Name: c.Name}); {
+		switch ended, sure := s.config.Others(context.WithoutCancel(ctx), LogoutRequest{Name: c.Name}); {
 		case ended:
-			s.Answer(Question{Name: c.Name, End: true})
+			s.Answer(LogoutRequest{Name: c.Name, End: true})
 		case sure:
 			s.mu.Lock()
 			found.asked = now
@@ -226,14 +226,14 @@ func (s *Store) use(token string, c claims, now time.Time, active bool) (found *
 // End ends the session of a token at all nodes.
 func (s *Store) End(ctx context.Context, token string) {
 	if c, _, ok := s.verify(token); ok {
-		q := Question{Name: c.Name, End: true}
+		q := LogoutRequest{Name: c.Name, End: true}
 		s.Answer(q)
 		s.config.Others(context.WithoutCancel(ctx), q)
 	}
 }
 
 // Answer reports whether this node knows of a logout of the session.
-func (s *Store) Answer(q Question) (ended bool) {
+func (s *Store) Answer(q LogoutRequest) (ended bool) {
 	if q.End {
 		s.config.Logouts.add(q.Name, s.config.Now())
 		s.mu.Lock()

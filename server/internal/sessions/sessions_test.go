@@ -38,7 +38,7 @@ func (c *testCluster) start(n int) {
 	c.nodes[n] = New(Config{
 		Key: func(string) []byte { return c.key }, Now: func() time.Time { return c.now },
 		Logouts: OpenLogouts(dir, c.now, slog.New(slog.DiscardHandler)),
-		Others: func(_ context.Context, q Question) (ended, sure bool) {
+		Others: func(_ context.Context, q LogoutRequest) (ended, sure bool) {
 			for other, node := range c.nodes {
 				if other != n && node != nil && node.Answer(q) {
 					ended = true
@@ -148,7 +148,7 @@ func TestLogoutsOfAUserAreBounded(t *testing.T) {
 func TestFileOfLogouts(t *testing.T) {
 	c := newCluster(t)
 	file := filepath.Join(c.dir, "0", "logouts.json")
-	c.nodes[0].Answer(Question{Name: Name{"eve", "A", c.now.UnixNano()}, End: true})
+	c.nodes[0].Answer(LogoutRequest{Name: Name{"eve", "A", c.now.UnixNano()}, End: true})
 	if text, _ := os.ReadFile(file); string(text) != `{"users":{"eve":{"begun":{"A":1800000000000000000}}}}` {
 		t.Errorf("the file has %s", text)
 	}

@@ -25,7 +25,7 @@ type archiveHeads struct {
 
 // readHeads also checks that the store's key is the archive's.
 func readHeads(ctx context.Context, s *store.Opened) (h archiveHeads, err error) {
-	s = backup.PatientOpened(s)
+	s = backup.RetryingOpened(s)
 	_, lost, err := lease.ReadOrRecoverClaim(ctx, s)
 	if lost || errors.Is(err, store.ErrNotFound) {
 		s.Anchor("")
@@ -59,8 +59,8 @@ func readHeads(ctx context.Context, s *store.Opened) (h archiveHeads, err error)
 // backup's snapshots name.
 func (v *verification) checkSegments(ctx context.Context, nodes []raft.NodeID) error {
 	read := map[string]bool{}
-	check := tier.CheckInventory{
-		Store: backup.Patient(v.request.Source), Writers: nodes, Topics: v.request.Topics, Progress: v.request.Progress,
+	check := tier.InventoryCheck{
+		Store: backup.Retrying(v.request.Source), Writers: nodes, Topics: v.request.Topics, Progress: v.request.Progress,
 		Skip: func(path string) bool { return v.Quick || read[path] },
 	}
 	if v.plan != nil {

@@ -135,7 +135,7 @@ func (c *ConsumeCmd) Connect(ctx context.Context, from Position, follow bool, pr
 		return nil, err
 	}
 	defer done()
-	cluster.Patience = cli.LeaderTimeout
+	cluster.LeaderTimeout = cli.LeaderTimeout
 	topics, err := cli.Topics(limited, cluster, c.Topics...)
 	if err != nil {
 		return nil, err
