@@ -14,6 +14,8 @@ import (
 
 const (
 	// MaxSCRAMUsers bounds the users with SCRAM credentials.
+	//
+	// Deprecated: the broker does not read it. Its refusal of a further user names the limit.
 	MaxSCRAMUsers = bounds.MaxUsers
 
 	// MinSCRAMIterations is Kafka's lower limit for the iterations of both mechanisms.

@@ -17,6 +17,8 @@ import (
 
 const (
 	// MaxTokens is how many delegation tokens one user can have, including expired ones.
+	//
+	// Deprecated: the broker does not read it. Its refusal of a further token names the limit.
 	MaxTokens = bounds.MaxUserTokens
 	// maxRenewers bounds the renewers of a token.
 	maxRenewers = 100

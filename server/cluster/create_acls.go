@@ -12,6 +12,8 @@ import (
 
 const (
 	// MaxACLs bounds the ACLs of a cluster.
+	//
+	// Deprecated: the broker does not read it. Its refusal of a further ACL names the limit.
 	MaxACLs = bounds.MaxACLs
 	// maxACLsPerRequest is the number of ACLs that one request may create or delete, as in Kafka.
 	maxACLsPerRequest = 10_000

@@ -10,6 +10,8 @@ import (
 
 // DefaultFlushMessages is the default of flush.messages: a majority fsyncs every record before it
 // is acknowledged.
+//
+// Deprecated: the broker does not read it. DescribeConfigs returns the default.
 const DefaultFlushMessages = 1
 
 const (

@@ -23,6 +23,8 @@ func (tp TopicPartition) Group() raft.GroupID {
 func (tp TopicPartition) String() string { return fmt.Sprintf("%s-%d", tp.Topic, tp.Partition) }
 
 // Compare orders by topic id, then by partition.
+//
+// Deprecated: compare Topic with TopicID.Compare, and then Partition.
 func (tp TopicPartition) Compare(other TopicPartition) int {
 	return cmp.Or(tp.Topic.Compare(other.Topic), cmp.Compare(tp.Partition, other.Partition))
 }

@@ -38,6 +38,8 @@ func code(err *kerr.Error) int16 {
 
 // ErrorResponse returns a response to a whole group request with err, in the field that the clients
 // of that request check. It returns nil if req is not a group request.
+//
+// Deprecated: send the request with server.Server.Client. The broker builds its own refusals.
 func ErrorResponse(req kmsg.Request, err *kerr.Error) kmsg.Response {
 	switch kmsg.Key(req.Key()) {
 	case kmsg.JoinGroup, kmsg.SyncGroup, kmsg.Heartbeat, kmsg.LeaveGroup, kmsg.ListGroups, kmsg.DescribeGroups, kmsg.DeleteGroups,

@@ -175,6 +175,8 @@ const (
 )
 
 // Serve accepts plaintext connections from ln without authentication. See ServeSecure.
+//
+// Deprecated: use ServeSecure with a zero Security.
 func (l *Listener) Serve(ln net.Listener) error { return l.ServeSecure(ln, Security{}) }
 
 // ServeSecure accepts connections from ln until Shutdown closes it, and then returns nil. It returns

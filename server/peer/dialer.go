@@ -21,6 +21,8 @@ type Dialer struct {
 }
 
 // Dial is Dialer.Dial on the operating system's network.
+//
+// Deprecated: use Dialer.Dial.
 func (t *TLS) Dial(ctx context.Context, address string, node raft.NodeID) (net.Conn, error) {
 	return Dialer{TLS: t}.Dial(ctx, address, node)
 }

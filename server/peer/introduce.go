@@ -9,6 +9,8 @@ import (
 )
 
 // Introduce is CallAddress on the operating system's network. t may be nil.
+//
+// Deprecated: use CallAddress.
 func Introduce[Q, A any, PQ message[Q], PA message[A]](
 	ctx context.Context, t *TLS, address string, from raft.NodeID, s Service[Q, A], request Q,
 ) (answer A, err error) {
