@@ -10,6 +10,7 @@ import (
 	"balsa/internal/archive/replica"
 	"balsa/server/cluster"
 	"balsa/server/internal/archiver"
+	"balsa/server/internal/parts"
 )
 
 // Led returns the partitions and coordinator shards that this broker leads. The simulation compares
@@ -44,10 +45,7 @@ func (s *Server) runArchive(ctx context.Context) {
 
 // raiseArchive switches cluster.FeatureArchive on. The controller first asks all brokers.
 func (s *Server) raiseArchive(ctx context.Context) error {
-	update := kmsg.NewUpdateFeaturesRequestFeatureUpdate()
-	update.Feature, update.MaxVersionLevel, update.UpgradeType = cluster.FeatureArchive, 1, 1
-	req := kmsg.NewPtrUpdateFeaturesRequest()
-	req.Version, req.FeatureUpdates = 1, append(req.FeatureUpdates, update)
+	req := parts.RaiseFeature(cluster.FeatureArchive, 1)
 	answer, err := s.control(ctx, req)
 	resp, ok := answer.(*kmsg.UpdateFeaturesResponse)
 	switch {

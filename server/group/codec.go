@@ -19,13 +19,11 @@ func encodeRecord(r record) []byte {
 // record must not be applied in part.
 func decodeRecord(b []byte) (record, error) {
 	d := wire.Decoder{B: b}
-	peek := d
-	kind, version := recordKind(peek.U8()), peek.U8()
-	if peek.Err == nil && version != recordVersion {
-		return nil, fmt.Errorf("group record of kind %d has version %d, this release reads %d", kind, version, recordVersion)
+	kind, err := wire.RecordKind(&d, "group", recordVersion)
+	if err != nil {
+		return nil, err
 	}
-	d.Err = peek.Err
-	r := readRecord(d.Fields(), kind)
+	r := readRecord(d.Fields(), recordKind(kind))
 	if err := d.End(); err != nil {
 		return nil, fmt.Errorf("decode group record of kind %d: %w", kind, err)
 	}

@@ -2,7 +2,6 @@ package group
 
 import (
 	"cmp"
-	"fmt"
 	"iter"
 	"maps"
 	"slices"
@@ -79,26 +78,9 @@ func (s *State) addOffsets(id string, g *stored, add func(record)) {
 // unchanged.
 func (s *State) Restore(snapshot []byte) error {
 	restored := NewState()
-	if snapshot == nil {
-		*s = *restored
-		return nil
-	}
-	d := wire.Decoder{B: snapshot}
-	if v := d.U8(); d.Err == nil && v != 1 && v != snapshotVersion {
-		return fmt.Errorf("group snapshot has version %d, this release reads %d", v, snapshotVersion)
-	}
-	metadata := d.Uvarint()
-	for d.Err == nil && len(d.B) > 0 {
-		b := d.Take(d.Uvarint())
-		if d.Err != nil {
-			break
-		}
-		if err := restored.Replay(b); err != nil {
-			return fmt.Errorf("restore group snapshot: %w", err)
-		}
-	}
-	if err := d.End(); err != nil {
-		return fmt.Errorf("restore group snapshot: %w", err)
+	metadata, err := wire.ReplaySnapshot(snapshot, "group", snapshotVersion, restored.Replay)
+	if err != nil {
+		return err
 	}
 	restored.metadata = max(restored.metadata, metadata)
 	*s = *restored

@@ -58,14 +58,12 @@ func encodeRecord(r record) []byte {
 // a record of a later release must not be applied in part.
 func decodeRecord(b []byte) (record, error) {
 	d := wire.Decoder{B: b}
-	peek := d
-	kind, version := recordKind(peek.U8()), peek.U8()
-	if peek.Err == nil && version != recordVersion {
-		return nil, fmt.Errorf("transaction record of kind %d has version %d, this release reads %d", kind, version, recordVersion)
+	kind, err := wire.RecordKind(&d, "transaction", recordVersion)
+	if err != nil {
+		return nil, err
 	}
-	d.Err = peek.Err
 	var r record
-	switch f := d.Fields(); kind {
+	switch f := d.Fields(); recordKind(kind) {
 	case recordTransactionChanged:
 		r = transactionChanged{}.fields(f)
 	case recordPartitionsAdded:

@@ -1,10 +1,6 @@
 package txn
 
-import (
-	"fmt"
-
-	"balsa/internal/wire"
-)
+import "balsa/internal/wire"
 
 // snapshotVersion is the first byte of a snapshot.
 const snapshotVersion = 1
@@ -33,27 +29,11 @@ func (s *State) Snapshot() []byte {
 // state is unchanged.
 func (s *State) Restore(snapshot []byte) error {
 	restored := NewState()
-	if snapshot == nil {
-		*s = *restored
-		return nil
+	metadata, err := wire.ReplaySnapshot(snapshot, "transaction", snapshotVersion, restored.Replay)
+	if err != nil {
+		return err
 	}
-	d := wire.Decoder{B: snapshot}
-	if v := d.U8(); d.Err == nil && v != snapshotVersion {
-		return fmt.Errorf("transaction snapshot has version %d, this release reads %d", v, snapshotVersion)
-	}
-	restored.metadata = d.Uvarint()
-	for d.Err == nil && len(d.B) > 0 {
-		b := d.Take(d.Uvarint())
-		if d.Err != nil {
-			break
-		}
-		if err := restored.Replay(b); err != nil {
-			return fmt.Errorf("restore transaction snapshot: %w", err)
-		}
-	}
-	if err := d.End(); err != nil {
-		return fmt.Errorf("restore transaction snapshot: %w", err)
-	}
+	restored.metadata = max(restored.metadata, metadata)
 	*s = *restored
 	return nil
 }

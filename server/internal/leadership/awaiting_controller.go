@@ -103,7 +103,7 @@ func (c *AwaitingController) groups(topics []string) []raft.GroupID {
 			continue
 		}
 		for n := range t.Partitions {
-			ids = append(ids, raft.GroupID{Topic: t.ID, Partition: int32(n)})
+			ids = append(ids, groupOf(t.ID, int32(n)))
 		}
 	}
 	return ids

@@ -156,7 +156,7 @@ func (l *laggards) suspect() {
 	for _, c := range cluster.ChangedTopics(l.seenImage, image) {
 		for n := 0; c.After != nil && n < len(c.After.Partitions); n++ {
 			for _, node := range c.After.Partitions[n].Replicas {
-				if r := (replica{raft.GroupID{Topic: c.After.ID, Partition: int32(n)}, node}); added(r, l.seenImage, image) {
+				if r := (replica{groupOf(c.After.ID, int32(n)), node}); added(r, l.seenImage, image) {
 					l.behind[r] = struct{}{}
 				}
 			}
@@ -202,7 +202,7 @@ func (l *laggards) addAll(node raft.NodeID, image *cluster.Image) {
 	for _, t := range image.Topics {
 		for n := range t.Partitions {
 			if slices.Contains(t.Partitions[n].Replicas, node) {
-				l.behind[replica{raft.GroupID{Topic: t.ID, Partition: int32(n)}, node}] = struct{}{}
+				l.behind[replica{groupOf(t.ID, int32(n)), node}] = struct{}{}
 			}
 		}
 	}

@@ -109,7 +109,7 @@ func (t *Table) serves(l raft.Leadership) bool {
 
 // Leader returns the leader of a partition, or NoNode if it is unknown.
 func (t *Table) Leader(topic cluster.TopicID, p int32) raft.Leadership {
-	return t.get(raft.GroupID{Topic: topic, Partition: p})
+	return t.get(groupOf(topic, p))
 }
 
 func (t *Table) get(id raft.GroupID) raft.Leadership {
@@ -131,7 +131,7 @@ func (t *Table) Forget(changes []cluster.TopicChange) {
 			continue
 		}
 		for n := range c.Before.Partitions {
-			delete(t.leaders, raft.GroupID{Topic: c.Before.ID, Partition: int32(n)})
+			delete(t.leaders, groupOf(c.Before.ID, int32(n)))
 		}
 	}
 }
@@ -234,4 +234,9 @@ func groupFields(f *peer.Fields, groups *map[raft.GroupID]log.Epoch) {
 		peer.Fixed32(f, &id.Partition)
 		peer.Fixed32(f, epoch)
 	})
+}
+
+// groupOf returns the Raft group of a partition.
+func groupOf(topic cluster.TopicID, partition int32) raft.GroupID {
+	return raft.GroupID{Topic: topic, Partition: partition}
 }

@@ -184,18 +184,18 @@ func (v *View) Alive(node raft.NodeID) bool { return v.relay.Reaches(node) }
 
 // InService reports whether a broker answers and its replica of a partition is in service.
 func (v *View) InService(node raft.NodeID, topic cluster.TopicID, p int32) bool {
-	return v.host.Alive(node) && !v.Outages.Has(node, raft.GroupID{Topic: topic, Partition: p})
+	return v.host.Alive(node) && !v.Outages.Has(node, groupOf(topic, p))
 }
 
 // InSync reports whether a replica is in service and has nearly all records of its leader.
 func (v *View) InSync(node raft.NodeID, topic cluster.TopicID, p int32) bool {
-	return v.InService(node, topic, p) && !v.laggards.has(node, raft.GroupID{Topic: topic, Partition: p})
+	return v.InService(node, topic, p) && !v.laggards.has(node, groupOf(topic, p))
 }
 
 // Leader returns the leader of a partition, or NoNode if it is unknown. The Table keeps the last
 // leader until there is another, but this node knows when it has stepped down itself.
 func (v *View) Leader(topic cluster.TopicID, p int32) raft.Leadership {
-	id := raft.GroupID{Topic: topic, Partition: p}
+	id := groupOf(topic, p)
 	l := v.get(id)
 	if l.Leader == v.node && !v.leads(id) {
 		return raft.Leadership{Leader: raft.NoNode, Epoch: l.Epoch}

@@ -17,6 +17,7 @@ import (
 	"balsa/server/acl"
 	"balsa/server/cluster"
 	"balsa/server/internal/owner"
+	"balsa/server/internal/parts"
 )
 
 // Groups are the groups that this node coordinates. *coordinator.Host implements it.
@@ -115,10 +116,7 @@ func (g *Registry) Enable(ctx context.Context) bool {
 	if enabled() || g.config.Now().Before(g.raiseAt) {
 		return enabled()
 	}
-	update := kmsg.NewUpdateFeaturesRequestFeatureUpdate()
-	update.Feature, update.MaxVersionLevel, update.UpgradeType = cluster.FeatureSecurity, cluster.OwnersLevel, 1
-	req := kmsg.NewPtrUpdateFeaturesRequest()
-	req.Version, req.FeatureUpdates = 1, append(req.FeatureUpdates, update)
+	req := parts.RaiseFeature(cluster.FeatureSecurity, cluster.OwnersLevel)
 	ctx, cancel := context.WithTimeout(ctx, storeTimeout)
 	defer cancel()
 	_, _ = g.config.Control(ctx, acl.Anonymous, req) // the controller logs which broker is in the way
