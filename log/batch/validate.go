@@ -39,18 +39,9 @@ type Summary struct {
 	HasHeaderPrefix bool
 }
 
-// Validate checks a batch from a producer, and trusts nothing in it. These are the requirements:
+// Validate checks a batch from a producer.
 //
-//   - b is exactly one batch of format 2, and its CRC is right.
-//   - It uses nothing that clients may not use: control and internal batches, unknown attributes.
-//   - Its records are well-formed, have the offset deltas 0..n-1 and fill it exactly.
-//   - No record has more than 100,000 headers.
-//
-// Compressed records are decompressed piece by piece and never held as a whole. As in Kafka, the
-// attribute for log append time is accepted and has no meaning: the caller sets it.
-//
-// Errors wrap ErrCorrupt, ErrInvalidRecord, ErrInvalidTimestamp, ErrUnsupportedFormat,
-// ErrUnsupportedCodec or ErrTooLarge.
+// Deprecated: use Inspect with a zero Inspection.
 func Validate(b []byte, limits Limits) (Summary, error) { return validate(b, limits, Inspection{}) }
 
 func validate(b []byte, limits Limits, in Inspection) (Summary, error) {
