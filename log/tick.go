@@ -73,8 +73,8 @@ func (l *Log) rollByAge() error {
 	return l.roll()
 }
 
-// releaseIdle frees what an idle log does not need: recent headers, preallocated space and files that were
-// not used lately. It also deletes the files of removed segments.
+// releaseIdle frees what an idle log does not need: recent headers, preallocated space and files
+// that were not used lately. It also deletes the files of removed segments.
 func (l *Log) releaseIdle(now time.Time) error {
 	l.adminMu.Lock()
 	defer l.adminMu.Unlock()

@@ -9,32 +9,33 @@ import (
 )
 
 const (
-	// campaignStep is the time between two candidates for a group: each starts an election only if those before
-	// it did not win. A candidate that did not win waits for a round. The step doubles with
-	// each round, up to campaignStepMax, because on a slow disk an election takes seconds.
+	// campaignStep is the time between two candidates for a group: each starts an election only if
+	// those before it did not win. A candidate that did not win waits for a round. The step doubles
+	// with each round, up to campaignStepMax, because on a slow disk an election takes seconds.
 	campaignStep    = 300 * time.Millisecond
 	campaignStepMax = 8 * campaignStep
 	// aliveCheck is how often a candidate checks for a living majority if no link comes up.
 	aliveCheck = time.Second
 	// yieldTimeout bounds the time for which a campaign waits for other voters that make progress.
 	yieldTimeout = time.Minute
-	// candidacyTimeout bounds the wait for a voter that has announced its candidacy, if no client waits for
-	// the group. That voter may have thousands of elections before it.
+	// candidacyTimeout bounds the wait for a voter that has announced its candidacy, if no client
+	// waits for the group. That voter may have thousands of elections before it.
 	candidacyTimeout = 10 * time.Minute
 	// wantedTimeout bounds the time for which clients wait only because a voter's node has not
 	// opened its replica yet.
 	wantedTimeout = 3 * time.Second
 )
 
-// campaign is the attempts of a replica to be elected. They go on until the group has a leader, or timeout is over. The voters try one after another, by their electionRank. All try in each round, because a candidate that lacks
-// entries cannot win.
+// campaign is the attempts of a replica to be elected. They go on until the group has a leader, or
+// timeout is over. The voters try one after another, by their electionRank. All try in each round,
+// because a candidate that lacks entries cannot win.
 //
 // A candidate ends the election before it and deposes a leader, even if it cannot win. Therefore
 // the other voters are asked first, see preVote.
 type campaign struct {
 	group        *Group
 	voters       []NodeID
-	electionRank int
+	electionRank int // the replica waits so many campaignSteps for its first attempt
 	timeout      time.Duration
 	began        time.Time
 	// awaitsOpening makes the campaign wait for voters whose nodes are opening their replicas. It
@@ -44,14 +45,18 @@ type campaign struct {
 	ctx    context.Context // ends with the campaign
 	cancel context.CancelFunc
 	wanted moment // since when clients wait for the group
-	// candidacy is set while the replica ranks first and has not tried yet, and just before and during its election. Pre-vote responses announce it. Other voters leave the election to it meanwhile, see Group.hasCandidacy.
+	// candidacy is set while the replica ranks first and has not tried yet, and just before and
+	// during its election. Pre-vote responses announce it. Other voters leave the election to it
+	// meanwhile, see Group.hasCandidacy.
 	candidacy moment
 	// news ends a wait: the replica leads, or another voter has handed it the first rank.
 	news chan struct{}
 }
 
 func (g *Group) newCampaign(voters []NodeID, rank int, timeout time.Duration) *campaign {
-	c := &campaign{group: g, voters: voters, electionRank: rank, timeout: timeout, began: time.Now(), news: make(chan struct{}, 1)}
+	c := &campaign{
+		group: g, voters: voters, electionRank: rank, timeout: timeout, began: time.Now(), news: make(chan struct{}, 1),
+	}
 	c.ctx, c.cancel = context.WithCancel(g.trans.ctx)
 	if rank == 0 {
 		c.candidacy.set()
@@ -78,7 +83,8 @@ func (c *campaign) end() {
 }
 
 // leaderKnown tells the replica's campaign, if it has one, that the group has a leader. If that is
-// another voter, the campaign ends now. Otherwise it might still wait when that leader dies, with a rank that no longer fits those of the other survivors.
+// another voter, the campaign ends now. Otherwise it might still wait when that leader dies, with a
+// rank that no longer fits those of the other survivors.
 func (g *Group) leaderKnown(leader NodeID) {
 	switch c := g.campaign.Load(); {
 	case c == nil:
@@ -164,10 +170,12 @@ func (c *campaign) attempt() outcome {
 	return refrained
 }
 
-// expectsCandidacy reports whether another voter is probably a candidate in this group, because one has just been in another. A busy node must not get a pre-vote for each of its groups.
+// expectsCandidacy reports whether another voter is probably a candidate in this group, because one
+// has just been in another. A busy node must not get a pre-vote for each of its groups.
 func (c *campaign) expectsCandidacy() bool {
 	deferred := &c.group.host.elections.deferred
-	return deferred.isSet() && !deferred.longAgo(campaignStep) && !c.candidacy.isSet() && !c.wanted.isSet() && c.honoursCandidacies()
+	return deferred.isSet() && !deferred.longAgo(campaignStep) &&
+		!c.candidacy.isSet() && !c.wanted.isSet() && c.honoursCandidacies()
 }
 
 // stillYields reports whether the campaign still waits for other voters.
@@ -206,8 +214,8 @@ func (c *campaign) runElection(after uint64) bool {
 	return true
 }
 
-// lostElectionAfter reports whether the replica has been a candidate in a later term than the given one, has
-// all answers, and does not lead.
+// lostElectionAfter reports whether the replica has been a candidate in a later term than the given
+// one, has all answers, and does not lead.
 func (g *Group) lostElectionAfter(term uint64) bool {
 	begun := g.raft.CurrentTerm() > term && len(g.trans.requests) == 0
 	return begun && !g.ballot.storing.isSet() && g.trans.askedVotes.Load() == 0 && g.raft.State() != hraft.Leader
@@ -242,7 +250,8 @@ func (c *campaign) tieBreak(step time.Duration) time.Duration {
 }
 
 // awaitMajority waits until a majority of the voters is alive. It returns false if ctx ended first.
-// A long wait suspends the candidacy, because the other voters may have a majority without this one.
+// A long wait suspends the candidacy, because the other voters may have a majority without this
+// one.
 func (c *campaign) awaitMajority(ctx context.Context) bool {
 	for {
 		linked := c.group.host.nextLink()

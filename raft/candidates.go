@@ -6,8 +6,8 @@ import (
 	hraft "github.com/hashicorp/raft"
 )
 
-// errNoVoter refuses to start an election. The library would start it, and could then lead a group in
-// which it has no vote.
+// errNoVoter refuses to start an election. The library would start it, and could then lead a group
+// in which it has no vote.
 var errNoVoter = errors.New("this replica is not a voter, as far as it knows")
 
 // prepareElection adapts a request of an election to the library, or refuses it.

@@ -31,8 +31,8 @@ func (c *campaign) urgency() urgency {
 	return leaderMissing
 }
 
-// electionSemaphore lets a limited number of campaigns go on at once. The others wait in the order of their
-// urgency, and then of their arrival. The zero value is ready.
+// electionSemaphore lets a limited number of campaigns go on at once. The others wait in the order
+// of their urgency, and then of their arrival. The zero value is ready.
 type electionSemaphore struct {
 	limit int // 0: electionSlots
 
@@ -49,8 +49,8 @@ type waiter struct {
 	admitted chan struct{}
 }
 
-// acquire waits for a slot. If it returns true, the caller must call release. It returns false if ctx
-// has ended.
+// acquire waits for a slot. If it returns true, the caller must call release. It returns false if
+// ctx has ended.
 func (s *electionSemaphore) acquire(ctx context.Context, c *campaign) bool {
 	s.mu.Lock()
 	if s.taken < cmp.Or(s.limit, electionSlots) {

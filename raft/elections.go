@@ -5,7 +5,9 @@ import (
 	"sync/atomic"
 )
 
-// elections admits the elections of a node at the pace at which they finish. If all groups started elections at once, each election would take longer than the others wait for it, and they would begin new ones.
+// elections admits the elections of a node at the pace at which they finish. If all groups started
+// elections at once, each election would take longer than the others wait for it, and they would
+// begin new ones.
 type elections struct {
 	// first is for replicas with a candidacy, later for all others. A replica that waits
 	// for another voter keeps its slot. So it must not take one from a candidate.
@@ -29,13 +31,14 @@ func (e *elections) queueOf(c *campaign) *electionSemaphore {
 	return &e.later
 }
 
-// progressing reports whether the node makes progress with its replicas and elections. Other voters wait
-// only for such a node.
+// progressing reports whether the node makes progress with its replicas and elections. Other voters
+// wait only for such a node.
 func (e *elections) progressing() bool {
 	return e.progress.isSet() && !e.progress.longAgo(stallLimit)
 }
 
-// advancing reports whether the queues of elections move, or wait for another node that is progressing.
+// advancing reports whether the queues of elections move, or wait for another node that is
+// progressing.
 func (e *elections) advancing() bool {
 	return e.progressing() || e.awaited.isSet() && !e.awaited.longAgo(stallLimit)
 }

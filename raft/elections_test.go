@@ -142,8 +142,8 @@ func TestStuckNodeHoldsNobodyUpForLong(t *testing.T) {
 			f.nodes[1].hangs.Store(true)
 			campaign()
 		}},
-		// The wait ends within 0.5 s. Then the two others may announce a candidacy at the same moment:
-		// both yield, and keep their slots for a step.
+		// The wait ends within 0.5 s. Then the two others may announce a candidacy at the same
+		// moment: both yield, and keep their slots for a step.
 		"it opens no replica": {limit: stallLimit + 3*time.Second, begin: func(f *fleet) {
 			f.nodes[1].Opening()
 			f.nodes[2].open(0, groups, 0, (*Group).CampaignIfLeaderless)

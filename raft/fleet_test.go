@@ -236,7 +236,8 @@ func (f *fleet) openQuietly(groups int) (campaign func()) {
 	f.openWith(0, groups, func(*Group) {})
 	return func() {
 		for group := range groups {
-			// The first voter begins last, or it might hand its rank to one that has no campaign yet.
+			// The first voter begins last, or it might hand its rank to one that has no campaign
+			// yet.
 			for _, id := range slices.Backward(f.voters(group)) {
 				f.nodes[id].group(group).CampaignIfLeaderless()
 			}

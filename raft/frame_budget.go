@@ -69,7 +69,9 @@ func (b *frameBudget) acquire(ctx context.Context, bytes int64, nc net.Conn) (*f
 		return c, nil
 	}
 	c.granted = make(chan struct{})
-	at, _ := slices.BinarySearchFunc(b.waiting, bytes+1, func(w *frameReservation, n int64) int { return cmp.Compare(w.bytes, n) })
+	at, _ := slices.BinarySearchFunc(b.waiting, bytes+1, func(w *frameReservation, n int64) int {
+		return cmp.Compare(w.bytes, n)
+	})
 	b.waiting = slices.Insert(b.waiting, at, c)
 	b.mu.Unlock()
 	look := time.NewTicker(pressedGrace / 2)

@@ -292,7 +292,8 @@ func (h *Host) Accepts(node NodeID) bool {
 	return h.Alive(node) && !p.beats.draining.Load()
 }
 
-// maintain saves the positions of groups that made progress, and takes out replicas whose log failed.
+// maintain saves the positions of groups that made progress, and takes out replicas whose log
+// failed.
 func (h *Host) maintain(ctx context.Context) {
 	timers.Every(ctx, time.Second, func() {
 		now := time.Now()

@@ -19,8 +19,8 @@ func idleGroup(t *testing.T) *fleet {
 	return f
 }
 
-// A follower starts an election, but nobody gets its requests for votes. Its term is later than the leader's, so
-// it refuses all heartbeats.
+// A follower starts an election, but nobody gets its requests for votes. Its term is later than the
+// leader's, so it refuses all heartbeats.
 func TestIdleLeaderLearnsOfALaterTerm(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		f := idleGroup(t)

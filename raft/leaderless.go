@@ -21,15 +21,16 @@ import (
 const (
 	// campaignTimeout ends a replica's attempts to be elected. seekLeaders starts new ones.
 	campaignTimeout = 30 * time.Second
-	// seekInterval is how often seekLeaders checks all groups. seekTimeout ends the attempts that it
-	// starts.
+	// seekInterval is how often seekLeaders checks all groups. seekTimeout ends the attempts that
+	// it starts.
 	seekInterval = time.Second
 	seekTimeout  = 3 * time.Second
 )
 
-// CampaignIfLeaderless makes this replica start an election if the group has no leader. Voters try by rank, and the preferred leader is the first. On a cold start and in a new group this
-// saves the wait for an election timeout. The election waits for voters whose nodes are still
-// opening their replicas, see Host.Opening.
+// CampaignIfLeaderless makes this replica start an election if the group has no leader. Voters try
+// by rank, and the preferred leader is the first. On a cold start and in a new group this saves the
+// wait for an election timeout. The election waits for voters whose nodes are still opening their
+// replicas, see Host.Opening.
 func (g *Group) CampaignIfLeaderless() {
 	voters := g.Voters()
 	rank := slices.Index(voters, g.host.node)
@@ -107,8 +108,8 @@ func (h *Host) seekLeaders(ctx context.Context) {
 	})
 }
 
-// seekLeader makes this replica start an election after the voters that rank before it. It returns false if the replica has
-// no vote, or if too few voters are alive.
+// seekLeader makes this replica start an election after the voters that rank before it. It returns
+// false if the replica has no vote, or if too few voters are alive.
 func (g *Group) seekLeader() bool {
 	voters := g.Voters()
 	rank := slices.Index(voters, g.host.node)

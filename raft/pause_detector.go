@@ -2,9 +2,10 @@ package raft
 
 import "time"
 
-// pauseDetector notices that a loop of this node was held up: the process was paused, or had no processor.
-// Answers of other nodes may wait unread then, so their silence means nothing. If the node gave up
-// its peers and leaderships now, it would add elections to the load that has held it up.
+// pauseDetector notices that a loop of this node was held up: the process was paused, or had no
+// processor. Answers of other nodes may wait unread then, so their silence means nothing. If the
+// node gave up its peers and leaderships now, it would add elections to the load that has held it
+// up.
 type pauseDetector struct {
 	last    time.Time // the last call
 	excused bool      // the last call did not judge

@@ -25,7 +25,8 @@ type preVoteResult struct {
 	successor NodeID
 }
 
-// preVote asks the other voters whether this replica could win an election. The library skips its own pre-vote if TimeoutNow starts the election.
+// preVote asks the other voters whether this replica could win an election. The library skips its
+// own pre-vote if TimeoutNow starts the election.
 func (c *campaign) preVote() preVoteResult {
 	g, yields := c.group, c.stillYields()
 	q := c.preVoteRequest()
@@ -35,7 +36,8 @@ func (c *campaign) preVote() preVoteResult {
 	others := slices.Collect(maps.Values(responses))
 	v := preVoteResult{successor: NoNode}
 	v.term, v.wins = own.couldWin(others, len(c.voters))
-	if !c.honoursCandidacies() || own.leader != NoNode || slices.ContainsFunc(others, func(s preVoteResponse) bool { return s.leader != NoNode }) {
+	hearsLeader := func(s preVoteResponse) bool { return s.leader != NoNode }
+	if !c.honoursCandidacies() || hearsLeader(own) || slices.ContainsFunc(others, hearsLeader) {
 		return v
 	}
 	v.defers = late && yields // that voter may lead
@@ -63,8 +65,8 @@ func (c *campaign) preVoteRequest() *preVoteRequest {
 	return &preVoteRequest{group: c.group.id, wantsVote: true, wantsCandidacy: true, wanted: c.wanted.isSet()}
 }
 
-// ask returns the responses of the other voters that answer. late is set if one that is alive did not
-// answer in time.
+// ask returns the responses of the other voters that answer. late is set if one that is alive did
+// not answer in time.
 func (c *campaign) ask(q *preVoteRequest, voters []NodeID) (responses map[NodeID]preVoteResponse, late bool) {
 	h := c.group.host
 	ctx, cancel := context.WithTimeout(c.ctx, preVoteTimeout)
@@ -92,8 +94,8 @@ func (c *campaign) ask(q *preVoteRequest, voters []NodeID) (responses map[NodeID
 }
 
 // couldWin reports whether no replica hears a leader, and a majority of the voters would vote for
-// the replica whose own response is s. A healthy leader is safe, because a majority hears it. term is the
-// latest term among the supporters: they may have voted in it already.
+// the replica whose own response is s. A healthy leader is safe, because a majority hears it. term
+// is the latest term among the supporters: they may have voted in it already.
 func (s preVoteResponse) couldWin(others []preVoteResponse, voters int) (term uint64, wins bool) {
 	if s.leader != NoNode || s.abstains {
 		return 0, false

@@ -12,8 +12,8 @@ import (
 // preVoteService answers a preVoteRequest with a preVoteResponse.
 const preVoteService uint8 = 0
 
-// preVoteRequest asks how a replica would vote. Earlier releases send only its first field or two, and
-// ignore the others. They refuse an answer with more fields than they have asked for.
+// preVoteRequest asks how a replica would vote. Earlier releases send only its first field or two,
+// and ignore the others. They refuse an answer with more fields than they have asked for.
 type preVoteRequest struct {
 	group          GroupID
 	wantsVote      bool // if not set, the answer ends after the leader
@@ -37,16 +37,17 @@ func (q *preVoteRequest) Fields(f *wire.Fields) {
 	f.Bits(&q.wantsCandidacy, &q.wanted, &q.awaitsOpening, &q.handsOver)
 }
 
-// preVoteResponse says how a replica would answer a request for its vote. If it hears a leader, the other
-// fields are zero. So are the fields that an earlier release does not send. An answer with only the
-// leader therefore counts as a vote for any candidate.
+// preVoteResponse says how a replica would answer a request for its vote. If it hears a leader, the
+// other fields are zero. So are the fields that an earlier release does not send. An answer with
+// only the leader therefore counts as a vote for any candidate.
 type preVoteResponse struct {
 	leader NodeID // the leader that it hears, or NoNode
 	// abstains is set if the replica has no vote yet, or is busy with another election.
 	abstains bool
 	term     uint64
 	end      logEnd
-	// candidacy is set if other voters should leave the election to the replica, see campaign.candidacy.
+	// candidacy is set if other voters should leave the election to the replica, see
+	// campaign.candidacy.
 	candidacy bool
 	// unopened is set if the node has no replica yet, but is opening replicas.
 	unopened bool
@@ -106,11 +107,13 @@ func (g *Group) preVoteResponse() preVoteResponse {
 		return preVoteResponse{leader: leader}
 	}
 	return preVoteResponse{
-		leader: NoNode, abstains: g.Joining() || g.ballot.busy(), term: g.raft.CurrentTerm(), end: g.logEnd(), candidacy: g.hasCandidacy(),
+		leader: NoNode, abstains: g.Joining() || g.ballot.busy(),
+		term: g.raft.CurrentTerm(), end: g.logEnd(), candidacy: g.hasCandidacy(),
 	}
 }
 
-// hasCandidacy reports whether other voters should leave the next election to this replica. The candidacy of a node that is stuck lapses.
+// hasCandidacy reports whether other voters should leave the next election to this replica. The
+// candidacy of a node that is stuck lapses.
 func (g *Group) hasCandidacy() bool {
 	c := g.campaign.Load()
 	if c == nil { // a replica that has just opened begins its campaign next

@@ -49,7 +49,9 @@ func TestPreVoteResponseOfEarlierReleases(t *testing.T) {
 	if _, wins := (preVoteResponse{leader: NoNode}).couldWin([]preVoteResponse{s}, 3); !wins {
 		t.Errorf("the answer of an earlier release is no vote: %+v", s)
 	}
-	full := wire.Append(nil, &preVoteResponse{leader: 1, abstains: true, term: 2, end: logEnd{term: 3, index: 4}, candidacy: true})
+	full := wire.Append(nil, &preVoteResponse{
+		leader: 1, abstains: true, term: 2, end: logEnd{term: 3, index: 4}, candidacy: true,
+	})
 	if got := hex.EncodeToString(full); got != "00000001"+"01"+"0000000000000002"+"0000000000000003"+"0000000000000004"+"01" {
 		t.Errorf("a pre-vote response is sent as %s", got)
 	}

@@ -30,7 +30,8 @@ func (c *conn) probe() {
 		case <-pause.C:
 		}
 		before := c.responses.Load()
-		ctx, cancel := context.WithTimeout(context.Background(), probeTimeout+time.Duration(c.unanswered.Load()/frameRate)*time.Second)
+		ctx, cancel := context.WithTimeout(context.Background(),
+			probeTimeout+time.Duration(c.unanswered.Load()/frameRate)*time.Second)
 		answer, err := c.request(ctx, frameHeartbeats, nil, nil)
 		cancel()
 		if err == nil {

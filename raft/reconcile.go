@@ -119,7 +119,10 @@ const reportTimeout = 2 * time.Second
 func (g *Group) groupView(ctx context.Context, target Target) groupView {
 	ctx, cancel := context.WithTimeout(ctx, reportTimeout)
 	defer cancel()
-	o := groupView{self: g.host.node, target: target, members: g.Members(), replicas: map[NodeID]replicaView{}, short: map[NodeID]bool{}}
+	o := groupView{
+		self: g.host.node, target: target, members: g.Members(), replicas: map[NodeID]replicaView{},
+		short: map[NodeID]bool{},
+	}
 	if c, ok := g.machine.(Compacted); ok {
 		o.compacted = c.Compacted()
 	}

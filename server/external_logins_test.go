@@ -56,7 +56,8 @@ func newOutsiders(t *testing.T, superUsers ...string) *outsiders {
 	o.server, o.logged = runServer(t, "SASL_PLAINTEXT://127.0.0.1:0 SSL://127.0.0.1:0", func(c *config.Config) {
 		c.Secure, c.SuperUsers = true, superUsers
 		c.OAuthJWKS, c.OAuthClockSkew = testenv.WritePrivateFile(t, dir, "jwks", keys), 0
-		c.TLSCert, c.TLSKey = testenv.WritePrivateFile(t, dir, "cert", cert), testenv.WritePrivateFile(t, dir, "key", certKey)
+		c.TLSCert = testenv.WritePrivateFile(t, dir, "cert", cert)
+		c.TLSKey = testenv.WritePrivateFile(t, dir, "key", certKey)
 		c.TLSClientCA, c.TLSClientAuth = testenv.WritePrivateFile(t, dir, "ca", o.ca.PEM), config.ClientAuthRequired
 		c.TLSPrincipalMapping = "RULE:^CN=chief$/admin/,RULE:^CN=guest$/ANONYMOUS/,RULE:^CN=(.*)$/$1/"
 	})
@@ -83,7 +84,8 @@ func (o *outsiders) withToken(name string) *kgo.Broker {
 }
 
 func (o *outsiders) withCertificate(name string) *kgo.Broker {
-	pair, err := tls.X509KeyPair(o.ca.Issue(o, testenv.CertOptions{Subject: pkix.Name{CommonName: name}, NotAfter: o.end}))
+	pair, err := tls.X509KeyPair(o.ca.Issue(o,
+		testenv.CertOptions{Subject: pkix.Name{CommonName: name}, NotAfter: o.end}))
 	o.check(err)
 	return o.client(1, kgo.DialTLSConfig(&tls.Config{RootCAs: o.ca.Pool(), Certificates: []tls.Certificate{pair}}))
 }

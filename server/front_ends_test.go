@@ -130,7 +130,9 @@ func (d *testFrontEnds) connect(mechanism sasl.Mechanism) net.Conn {
 }
 
 // web sends a request to the admin port, and follows no redirect.
-func (d *testFrontEnds) web(method, path string, form url.Values, change func(*http.Request)) (status int, cookies []*http.Cookie) {
+func (d *testFrontEnds) web(
+	method, path string, form url.Values, change func(*http.Request),
+) (status int, cookies []*http.Cookie) {
 	d.Helper()
 	r, err := http.NewRequestWithContext(d.Context(), method, "http://"+d.server.AdminAddr()+path, strings.NewReader(form.Encode()))
 	d.check(err)

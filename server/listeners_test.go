@@ -101,7 +101,8 @@ func TestListeners(t *testing.T) {
 	cert, key := ca.Issue(t, testenv.CertOptions{Hosts: []string{"inside", "localhost"}})
 	s, logged := runServer(t, "PLAINTEXT://127.0.0.1:0 IN://127.0.0.1:0,protocol=SSL,advertise=inside:1 OUT://127.0.0.1:0,protocol=SSL,advertise=outside:2,tls-client-auth=required",
 		func(c *config.Config) {
-			c.TLSCert, c.TLSKey = testenv.WritePrivateFile(t, dir, "cert", cert), testenv.WritePrivateFile(t, dir, "key", key)
+			c.TLSCert = testenv.WritePrivateFile(t, dir, "cert", cert)
+			c.TLSKey = testenv.WritePrivateFile(t, dir, "key", key)
 			c.TLSClientCA = testenv.WritePrivateFile(t, dir, "ca", ca.PEM)
 		})
 	cert, key = ca.Issue(t, testenv.CertOptions{Subject: pkix.Name{CommonName: "client"}})
@@ -157,7 +158,8 @@ func TestCertificateIsReplacedUnderLoad(t *testing.T) {
 	ca, dir := testenv.NewCA(t, "authority"), t.TempDir()
 	cert, key := ca.Issue(t, testenv.CertOptions{Subject: pkix.Name{CommonName: "old"}})
 	s, _ := runServer(t, "SSL://127.0.0.1:0", func(c *config.Config) {
-		c.TLSCert, c.TLSKey = testenv.WritePrivateFile(t, dir, "cert", cert), testenv.WritePrivateFile(t, dir, "key", key)
+		c.TLSCert = testenv.WritePrivateFile(t, dir, "cert", cert)
+		c.TLSKey = testenv.WritePrivateFile(t, dir, "key", key)
 	})
 	client := &tls.Config{RootCAs: ca.Pool(), ServerName: "localhost"}
 	connect := func() *tls.Conn {

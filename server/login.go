@@ -28,8 +28,8 @@ func (s *Server) newLogin(audit *access.Audit) (*login, error) {
 	return &login{server, audit}, nil
 }
 
-// newAudit returns an audit log with its own limit of lines. Each front end has one for the clients that
-// have not logged in.
+// newAudit returns an audit log with its own limit of lines. Each front end has one for the clients
+// that have not logged in.
 func (s *Server) newAudit() *access.Audit { return access.NewAudit(s.logger, time.Now) }
 
 // needsLogin says whether a front end must know who its callers are. It need not if Kafka clients

@@ -9,7 +9,10 @@ import (
 
 func messages() []messagetest.Example {
 	return []messagetest.Example{
-		{Name: "logout of the console", Hex: "010365766501410e01", Message: &logoutRequest{Name: sessions.Name{User: "eve", ID: "A", Begun: 7}, End: true}},
+		{
+			Name: "logout of the console", Hex: "010365766501410e01",
+			Message: &logoutRequest{Name: sessions.Name{User: "eve", ID: "A", Begun: 7}, End: true},
+		},
 	}
 }
 

@@ -114,8 +114,10 @@ func (s *Server) openReplicas(fs vfs.FS, leaders *leadership.Table) error {
 		FS:        fs,
 		Root:      s.config.DataDir,
 		FileBytes: s.storage.disk.JournalFile(),
-		Growth:    &journal.Growth{MostFiles: func() int { return s.storage.disk.JournalFiles(memory, s.frontEnds.descriptors.Journal) }},
-		Logger:    s.logger,
+		Growth: &journal.Growth{MostFiles: func() int {
+			return s.storage.disk.JournalFiles(memory, s.frontEnds.descriptors.Journal)
+		}},
+		Logger: s.logger,
 	})
 	if err != nil {
 		return err

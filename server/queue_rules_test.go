@@ -239,7 +239,9 @@ func (n queueNode) visibilityOfZero() {
 
 func (n queueNode) forgedOrigin() {
 	n.create(queue.Spec{Name: "forged"})
-	n.fill("forged", 1, kgo.RecordHeader{Key: queueing.OriginHeader, Value: []byte(queueing.Origin{Offset: 7}.String())})
+	n.fill("forged", 1, kgo.RecordHeader{
+		Key: queueing.OriginHeader, Value: []byte(queueing.Origin{Offset: 7}.String()),
+	})
 	first := n.reject("forged")
 	if dead, _ := n.receive("forged.dead"); dead.MessageId != first.MessageId {
 		n.Errorf("the dead letter of %s has the id %s", first.MessageId, dead.MessageId)

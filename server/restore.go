@@ -36,7 +36,9 @@ func RestoreOn(ctx context.Context, p platform.Platform, c config.Config, q *bac
 	if c.Join != "" && len(c.Peers) == 0 {
 		return nil, "", errors.New("a node that joins a cluster gets its data from that cluster: restore the nodes in peers, and start this one empty")
 	}
-	at := archiver.RestoreSite{FS: p.FS, Source: q.Source, Partial: q.Partial, Progress: cmp.Or(q.Progress, new(atomic.Int64))}
+	at := archiver.RestoreSite{
+		FS: p.FS, Source: q.Source, Partial: q.Partial, Progress: cmp.Or(q.Progress, new(atomic.Int64)),
+	}
 	if _, err := checkArchivePlace(p, &c); err != nil {
 		return nil, "", err
 	}

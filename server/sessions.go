@@ -51,9 +51,10 @@ func (s *Server) sessionKey(user string) []byte {
 // askForLogout implements sessions.Config.Others. A node that does not answer asks by itself later.
 func (s *Server) askForLogout(ctx context.Context, q sessions.LogoutRequest) (ended, sure bool) {
 	sure = s.isReady()
-	peer.CallEach(ctx, s.peers, s.leaders.Brokers(), logoutsService, logoutRequest(q), func(_ raft.NodeID, answer loggedOut, err error) {
-		ended = ended || err == nil && bool(answer)
-	})
+	peer.CallEach(ctx, s.peers, s.leaders.Brokers(), logoutsService, logoutRequest(q),
+		func(_ raft.NodeID, answer loggedOut, err error) {
+			ended = ended || err == nil && bool(answer)
+		})
 	return ended, sure
 }
 

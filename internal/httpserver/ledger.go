@@ -6,9 +6,9 @@ import (
 )
 
 // ledger bounds the memory that waits for clients. Beyond the limit it closes the connections with
-// the oldest reservations. Refusing new reservations instead would let a slow client keep the memory. Addresses
-// that hold little are spared, or a flood from one address would end the slow requests of all
-// others. Safe for concurrent use.
+// the oldest reservations. Refusing new reservations instead would let a slow client keep the
+// memory. Addresses that hold little are spared, or a flood from one address would end the slow
+// requests of all others. Safe for concurrent use.
 type ledger struct {
 	limit       int64 // in bytes; 0: none
 	sparesYoung bool  // reservations that are younger than unhurried stay, even beyond the limit
@@ -74,8 +74,9 @@ func (l *ledger) victim(now time.Time) *reservation {
 	return oldest
 }
 
-// spared returns how many bytes an address may hold without losing a reservation. That is its reserve,
-// unless the addresses within their reserves exceed the limit together. The caller holds l.mu.
+// spared returns how many bytes an address may hold without losing a reservation. That is its
+// reserve, unless the addresses within their reserves exceed the limit together. The caller holds
+// l.mu.
 func (l *ledger) spared() int64 {
 	reserve, reserved := l.limit/reserveRatio, int64(0)
 	for _, held := range l.byHost {

@@ -1,7 +1,7 @@
 package human
 
-// EditDistance returns the Levenshtein distance of a and b in bytes, which is right for ASCII names. It
-// takes time in proportion to len(a) × len(b), so the caller must limit untrusted input.
+// EditDistance returns the Levenshtein distance of a and b in bytes, which is right for ASCII
+// names. It takes time in proportion to len(a) × len(b), so the caller must limit untrusted input.
 func EditDistance(a, b string) int {
 	row := make([]int, len(b)+1)
 	for j := range row {

@@ -14,13 +14,14 @@ import (
 // This file copies byte ranges of files to network connections without passing them through this
 // process.
 
-// maxSendFileChunk bounds one sendfile call, so that the connection's deadline is checked now and then.
+// maxSendFileChunk bounds one sendfile call, so that the connection's deadline is checked now and
+// then.
 const maxSendFileChunk = 1 << 20
 
 // SendFile sends n bytes of src from pos to w, and returns the number of bytes sent. It uses
 // sendfile(2) if src is an *os.File and w a TCP or Unix connection, and a buffer otherwise. The
-// error is io.ErrUnexpectedEOF if src is too short. Write deadlines of w apply. SendFile does not use
-// the file's own position, so one file can be copied several times at once.
+// error is io.ErrUnexpectedEOF if src is too short. Write deadlines of w apply. SendFile does not
+// use the file's own position, so one file can be copied several times at once.
 func SendFile(w io.Writer, src io.ReaderAt, pos, n int64) (int64, error) {
 	f, isFile := src.(*os.File)
 	var sc syscall.Conn

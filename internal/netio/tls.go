@@ -22,7 +22,8 @@ const (
 	tlsRecordBytes = 16 << 10
 )
 
-// TLSConn is a TLS connection. Like tls.Conn it may be used by one reader and any number of writers.
+// TLSConn is a TLS connection. Like tls.Conn it may be used by one reader and any number of
+// writers.
 type TLSConn struct {
 	*tls.Conn
 	below *tlsSocket

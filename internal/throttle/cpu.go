@@ -21,10 +21,10 @@ const oldestEvery = 4
 // CPU runs work whose cost a client chooses, so that it cannot take the processors from other
 // clients.
 //
-// It runs one step of one job at a time and pauses after it, so all its jobs together use about half
-// of one processor. The job that has used the least time goes next: a cheap job waits for one or
-// two steps of costly jobs, not for all of them. Now and then the job that has waited longest goes
-// next, so that a stream of new jobs keeps nobody waiting for ever.
+// It runs one step of one job at a time and pauses after it, so all its jobs together use about
+// half of one processor. The job that has used the least time goes next: a cheap job waits for one
+// or two steps of costly jobs, not for all of them. Now and then the job that has waited longest
+// goes next, so that a stream of new jobs keeps nobody waiting for ever.
 //
 // The zero value is ready. Safe for concurrent use.
 type CPU struct {
@@ -41,8 +41,8 @@ type cpuWaiter struct {
 	ready chan struct{} // closed when the time slice begins
 }
 
-// Run calls step on the calling goroutine, once in each time slice, until it returns false. A step should
-// take about ten milliseconds at most. The job ranks as if it had used the time of handicap
+// Run calls step on the calling goroutine, once in each time slice, until it returns false. A step
+// should take about ten milliseconds at most. The job ranks as if it had used the time of handicap
 // already. If ctx ends first, Run returns its error.
 func (c *CPU) Run(ctx context.Context, handicap time.Duration, step func() (more bool)) error {
 	for used, more := handicap, true; more; {

@@ -47,7 +47,8 @@ func TestWaitingJobEndsWithItsContext(t *testing.T) {
 		synctest.Wait()
 		ctx, cancel := context.WithTimeout(t.Context(), stepTime/2)
 		defer cancel()
-		if err := c.Run(ctx, 0, func() bool { panic("it has no time slice") }); !errors.Is(err, context.DeadlineExceeded) {
+		err := c.Run(ctx, 0, func() bool { panic("it has no time slice") })
+		if !errors.Is(err, context.DeadlineExceeded) {
 			t.Errorf("got %v", err)
 		}
 		if err := c.Run(t.Context(), 0, job(1)); err != nil {

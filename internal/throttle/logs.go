@@ -9,8 +9,8 @@ import (
 // This file decides when a problem that repeats gets another line in the log. The caller passes the
 // time, and writes the line.
 
-// LogLine limits the lines about one problem. The zero value is ready. It is not safe for concurrent
-// use.
+// LogLine limits the lines about one problem. The zero value is ready. It is not safe for
+// concurrent use.
 type LogLine struct {
 	last    time.Time
 	skipped int // since last

@@ -5,17 +5,17 @@ import (
 	"time"
 )
 
-// RetryPause is the time between two attempts. A transfer of leadership takes a few milliseconds, and an
-// election about a second.
+// RetryPause is the time between two attempts. A transfer of leadership takes a few milliseconds,
+// and an election about a second.
 const RetryPause = 20 * time.Millisecond
 
-// ClientRetry is how long a broker expects a client to repeat a refused request. Clients do so within
-// about a second (retry.backoff.max.ms) or not at all.
+// ClientRetry is how long a broker expects a client to repeat a refused request. Clients do so
+// within about a second (retry.backoff.max.ms) or not at all.
 const ClientRetry = 10 * time.Second
 
-// FollowLeader calls ask until it returns false. Each call must look the leader up again, and returns
-// true if there is none or it has moved. FollowLeader gives up when timeout has passed or ctx ends. Then
-// the outcome of the last call stands.
+// FollowLeader calls ask until it returns false. Each call must look the leader up again, and
+// returns true if there is none or it has moved. FollowLeader gives up when timeout has passed or
+// ctx ends. Then the outcome of the last call stands.
 //
 // ask is called at least once. timeout does not interrupt a call: only a deadline of ctx can.
 func FollowLeader(ctx context.Context, timeout time.Duration, ask func() (moved bool)) {

@@ -63,8 +63,8 @@ func (j *Journal) commit() {
 	}
 }
 
-// fail makes the journal refuse bytes, and returns the callbacks of the next block. That block must not be
-// written: bytes before those in it are missing. The caller does not hold mu.
+// fail makes the journal refuse bytes, and returns the callbacks of the next block. That block must
+// not be written: bytes before those in it are missing. The caller does not hold mu.
 func (j *Journal) fail(err error) []func(error) {
 	j.config.Logger.Warn("the journal cannot be written to; until it can, each partition fsyncs its own file", "err", err)
 	j.mu.Lock()

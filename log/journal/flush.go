@@ -11,8 +11,8 @@ import (
 // urgentFlushes is how many logs fsync their files at once when the journal runs out of room.
 const urgentFlushes = 16
 
-// flushLoop flushes writers in time, so that the journal's files can be used again. It deletes them when
-// the node is idle, and after a failure.
+// flushLoop flushes writers in time, so that the journal's files can be used again. It deletes them
+// when the node is idle, and after a failure.
 func (j *Journal) flushLoop() {
 	ticker := time.NewTicker(idleInterval)
 	defer ticker.Stop()

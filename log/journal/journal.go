@@ -49,8 +49,8 @@ const (
 	// recently is the time in which logs count as active together.
 	recently = 100 * time.Millisecond
 
-	// idleInterval is how often the journal looks whether it is idle, and how long it pauses at least
-	// after a failed write.
+	// idleInterval is how often the journal looks whether it is idle, and how long it pauses at
+	// least after a failed write.
 	idleInterval = 15 * time.Second
 )
 

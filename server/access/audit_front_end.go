@@ -2,9 +2,9 @@ package access
 
 import "strings"
 
-// Refused notes that a front end has refused something that is no Kafka request, such as a page or an
-// action of SQS. A client that repeats it gets one line for each refusalWindow. A nil Audit notes
-// nothing.
+// Refused notes that a front end has refused something that is no Kafka request, such as a page or
+// an action of SQS. A client that repeats it gets one line for each refusalWindow. A nil Audit
+// notes nothing.
 func (a *Audit) Refused(c Caller, action, reason string) {
 	if a == nil {
 		return

@@ -194,8 +194,8 @@ func (d *Decider) alter(
 	return append(res.changes(configs), ownerRecords(res.group, before, owners)...), nil
 }
 
-// normalizeGroup gives the new configs of a group the form in which they are stored, and returns the
-// owners that the group has with them.
+// normalizeGroup gives the new configs of a group the form in which they are stored, and returns
+// the owners that the group has with them.
 func (d *Decider) normalizeGroup(
 	img *Image, group string, configs map[string]string, tags *kmsg.Tags,
 ) (map[owner.Key]owner.Owner, *failure) {

@@ -206,8 +206,10 @@ var topicConfigs = newConfigTable([]ConfigDef{
 		Doc: "The age, in ms, at which a segment rolls.",
 	},
 	{
-		Name: queueing.ExtrasConfig, Type: typeString, Default: "", Hidden: true, Feature: FeatureQueue, Level: 2, check: jsonObject,
-		Doc: "The tags of a queue, and those of its SQS attributes that have no config of their own, as a JSON object. Set by the SQS protocol.",
+		Name: queueing.ExtrasConfig, Type: typeString, Default: "", Hidden: true, Feature: FeatureQueue, Level: 2,
+		check: jsonObject,
+		Doc: "The tags of a queue, and those of its SQS attributes that have no config of their own, " +
+			"as a JSON object. Set by the SQS protocol.",
 	},
 	{
 		Name: "unclean.leader.election.enable", Type: typeBool, Default: "false", Broker: "unclean.leader.election.enable",

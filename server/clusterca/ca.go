@@ -27,7 +27,8 @@ const (
 	clockSkew = 24 * time.Hour
 )
 
-// earliest is a time before the first release. A machine without a battery begins in 1970, and a CA of that time would end before the cluster does.
+// earliest is a time before the first release. A machine without a battery begins in 1970, and a CA
+// of that time would end before the cluster does.
 var earliest = time.Date(2026, 1, 1, 0, 0, 0, 0, time.UTC)
 
 // Authority signs the certificates of the nodes of one cluster.

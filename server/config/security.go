@@ -21,7 +21,7 @@ type Security struct {
 
 	TLSCert       string `yaml:"tls-cert" koanf:"tls-cert" kafka:"ssl.keystore.location"`             // file with the certificate chain in PEM
 	TLSKey        string `yaml:"tls-key" koanf:"tls-key"`                                             // file with its private key in PEM
-	TLSClientCA   string `yaml:"tls-client-ca" koanf:"tls-client-ca" kafka:"ssl.truststore.location"` // file with the CAs of clients' certificates
+	TLSClientCA   string `yaml:"tls-client-ca" koanf:"tls-client-ca" kafka:"ssl.truststore.location"` // file with the authorities of clients' certificates
 	TLSClientAuth string `yaml:"tls-client-auth" koanf:"tls-client-auth" kafka:"ssl.client.auth"`     // none, requested, required
 	// TLSPrincipalMapping makes a user's name of the subject of a client's certificate.
 	TLSPrincipalMapping string `yaml:"tls-principal-mapping-rules" koanf:"tls-principal-mapping-rules" kafka:"ssl.principal.mapping.rules"`

@@ -221,8 +221,8 @@ func (p *messagesPage) OpenUnsearched() string {
 	return p.with(func(l *look) { l.Open = l.Unsearched })
 }
 
-// positions returns the offset at which each cursor continues. It leaves out cursors that were read to the
-// end.
+// positions returns the offset at which each cursor continues. It leaves out cursors that were read
+// to the end.
 func (r *reading) positions() positions {
 	at := positions{}
 	for _, l := range r.cursors {

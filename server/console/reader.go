@@ -177,8 +177,8 @@ func (r *reading) windowSize(l *cursor) int64 {
 	return max(1, n)
 }
 
-// first removes the first messages from the cursors, in the order of their times. The cursors continue
-// after them.
+// first removes the first messages from the cursors, in the order of their times. The cursors
+// continue after them.
 func (r *reading) first() []message {
 	var page []message
 	for len(page) < r.limit {

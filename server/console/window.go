@@ -10,9 +10,9 @@ import (
 	"balsa/log/batch"
 )
 
-// window is the part of a cursor's range that one round reads. Kafka returns records only in ascending order.
-// So a reading that begins with the newest message reads the last records of the cursor's range, and then
-// reverses them.
+// window is the part of a cursor's range that one round reads. Kafka returns records only in
+// ascending order. So a reading that begins with the newest message reads the last records of the
+// cursor's range, and then reverses them.
 type window struct {
 	*reading
 	*cursor

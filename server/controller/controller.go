@@ -134,7 +134,8 @@ func (c *Controller) Do(ctx context.Context, req kmsg.Request) (kmsg.Response, e
 	return c.DoFor(ctx, acl.Anonymous, req)
 }
 
-// DoFor is Do for a client that has authenticated. That matters for delegation tokens, and users are served round-robin.
+// DoFor is Do for a client that has authenticated. That matters for delegation tokens, and users
+// are served round-robin.
 func (c *Controller) DoFor(ctx context.Context, by acl.Principal, req kmsg.Request) (kmsg.Response, error) {
 	if !cluster.Served(req.Key()) {
 		return nil, fmt.Errorf("%w: %s", cluster.ErrNotServed, kmsg.NameForKey(req.Key()))

@@ -11,9 +11,9 @@ import (
 	"balsa/server/cluster"
 )
 
-// awaitOwn returns when no other request of the same user waits for Controller.deciding or holds it. So a
-// request waits for at most one of each other user. Call leave when it is decided. The error is
-// ctx's.
+// awaitOwn returns when no other request of the same user waits for Controller.deciding or holds
+// it. So a request waits for at most one of each other user. Call leave when it is decided. The
+// error is ctx's.
 //
 // Requests that only brokers send wait for no client here, not even for anonymous ones.
 func (c *Controller) awaitOwn(ctx context.Context, req inquiry) (leave func(), err error) {

@@ -22,7 +22,8 @@ type Host struct {
 	config Config
 	env    environments
 	// regexes has the topics of members' regular expressions, and transactionIDs matches the patterns
-	// of ListTransactions. They are throttled separately, because an id can be much longer than a name.
+	// of ListTransactions. They are throttled separately, because an id can be much longer than a
+	// name.
 	regexes        *bounds.PatternIndex
 	transactionIDs bounds.Matcher
 

@@ -35,9 +35,9 @@ func (e Extent) lag(committed int64) int64 {
 }
 
 // Lags returns the lags of the groups that this node coordinates. extents has the partitions whose
-// records are known; others do not count. The rule is that of queueing.Lag, so a group with a commit
-// in a topic also has a lag in the partitions without one. Time and memory grow with the commits,
-// not with the product of groups and partitions.
+// records are known; others do not count. The rule is that of queueing.Lag, so a group with a
+// commit in a topic also has a lag in the partitions without one. Time and memory grow with the
+// commits, not with the product of groups and partitions.
 func (h *Host) Lags(extents map[cluster.TopicPartition]Extent) []Lag {
 	unread := unreadLags(extents)
 	var lags []Lag

@@ -40,8 +40,8 @@ func (f *field) wantsHeader(done <-chan struct{}, r *batch.Record, value []byte)
 	})
 }
 
-// isTyped looks only at the last headers, where the broker puts queueing.SQSTypesHeader. So its time does
-// not grow with the number of headers.
+// isTyped looks only at the last headers, where the broker puts queueing.SQSTypesHeader. So its
+// time does not grow with the number of headers.
 func (f *field) isTyped(r *batch.Record) bool {
 	const lastHeaders, longest = 4, 32 << 10
 	return slices.ContainsFunc(r.Headers[max(len(r.Headers)-lastHeaders, 0):], func(h batch.RecordHeader) bool {

@@ -79,7 +79,8 @@ func (c *Client) route(ctx context.Context, req kmsg.Request) (kmsg.Response, er
 			return c.askCoordinator(ctx, req, id)
 		}
 	case facts.Coordinators:
-		return c.split(ctx, req, func(of parts.Part) raft.NodeID { return c.gateway.coordinator(of.Name) }, followTimeout)
+		return c.split(ctx, req, func(of parts.Part) raft.NodeID { return c.gateway.coordinator(of.Name) },
+			followTimeout)
 	case facts.Everybody:
 		return c.askEverybody(ctx, req)
 	case facts.AnyBroker:

@@ -28,7 +28,9 @@ type place func(parts.Part) raft.NodeID
 
 // split has the right brokers answer the parts of a request, and joins their responses. Parts
 // that have moved to another broker are asked for again until the timeout.
-func (c *Client) split(ctx context.Context, req kmsg.Request, at place, timeout time.Duration) (last kmsg.Response, err error) {
+func (c *Client) split(
+	ctx context.Context, req kmsg.Request, at place, timeout time.Duration,
+) (last kmsg.Response, err error) {
 	var joined, final kmsg.Response // the final parts of the attempts before the last, and of the last
 	timers.FollowLeader(ctx, timeout, func() bool {
 		if final != nil {

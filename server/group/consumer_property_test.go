@@ -38,8 +38,8 @@ type consumerModel struct {
 	rng     *rand.Rand
 	members []*modelConsumer
 	names   int
-	// neverFences groups never fence a member for being slow. Then no member works on a partition of
-	// another while it has reason to believe that it is in the group.
+	// neverFences groups never fence a member for being slow. Then no member works on a partition
+	// of another while it has reason to believe that it is in the group.
 	neverFences bool
 }
 

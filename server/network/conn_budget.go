@@ -48,13 +48,14 @@ type byteBudget struct {
 	looked  time.Time                 // when dropSlow last checked them
 }
 
-// reservation is the part of a budget that one request holds. The connection's reading goroutine owns it
-// until the request is complete, then the writing goroutine.
+// reservation is the part of a budget that one request holds. The connection's reading goroutine
+// owns it until the request is complete, then the writing goroutine.
 type reservation struct {
 	bytes int64
 	lent  int64 // the part of bytes that is from the reserve
 	watch watch
-	// decoded is the request's reservation in Listener.decoded, or nil if it has few array elements.
+	// decoded is the request's reservation in Listener.decoded, or nil if it has few array
+	// elements.
 	decoded *reservation
 }
 

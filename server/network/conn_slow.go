@@ -10,8 +10,8 @@ import (
 // request waits for other clients, and one that does not read its answers. Otherwise eight uploads
 // of 99 MiB that stop half-way would block every producer.
 const (
-	// slowAfter is how long a reservation is observed before it is judged. Requests have waited at least
-	// that long by then.
+	// slowAfter is how long a reservation is observed before it is judged. Requests have waited at
+	// least that long by then.
 	slowAfter = 5 * time.Second
 	// slowRate is the least rate at which an unfinished request must arrive, in bytes per second.
 	slowRate = 64 << 10

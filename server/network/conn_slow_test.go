@@ -34,7 +34,10 @@ func TestSlowReservationsAreDropped(t *testing.T) {
 		{"a trickle", func(*byteBudget, *reservation) {}, slowRate / 2, true},
 		{"a slow link", func(*byteBudget, *reservation) {}, 2 * slowRate, false},
 		{"records that are being written", func(b *byteBudget, c *reservation) { b.arrivedWhole(c, true) }, 0, false},
-		{"a request that waits for others", func(b *byteBudget, c *reservation) { b.arrivedWhole(c, false) }, slowRate, true},
+		{
+			"a request that waits for others",
+			func(b *byteBudget, c *reservation) { b.arrivedWhole(c, false) }, slowRate, true,
+		},
 	} {
 		t.Run(test.name, func(t *testing.T) {
 			synctest.Test(t, func(t *testing.T) {

@@ -8,17 +8,18 @@ import (
 
 // A connection with a backlog of small requests never waits for its socket. A hundred of them keep
 // all processors busy, and Go then looks for the bytes of other connections only every 10 ms. So
-// such connections run in time slices, one at a time for each two processors of the node. Other connections need no
-// time slice.
+// such connections run in time slices, one at a time for each two processors of the node. Other
+// connections need no time slice.
 const (
-	// backlogAfter is how many small requests in a row make a backlog. A streak ends when the socket has
-	// no more bytes.
+	// backlogAfter is how many small requests in a row make a backlog. A streak ends when the
+	// socket has no more bytes.
 	backlogAfter = 64
 	// sliceRequests is how many requests a connection starts in one time slice.
 	sliceRequests = 16
 	// sliceDuration ends a time slice, so that a request that waits holds up no other connection.
 	sliceDuration = time.Millisecond
-	// contendedFrom is the number of waiting connections from which on time slices are followed by an equal pause.
+	// contendedFrom is the number of waiting connections from which on time slices are followed by
+	// an equal pause.
 	contendedFrom = 8
 )
 
@@ -41,8 +42,8 @@ func (b *timeSlices) acquire(ctx context.Context) bool {
 	}
 }
 
-// release ends a time slice that took some time. Short time slices add up to one pause, because timers are not
-// exact.
+// release ends a time slice that took some time. Short time slices add up to one pause, because
+// timers are not exact.
 func (b *timeSlices) release(took time.Duration) {
 	if b.waiting.Load() < contendedFrom || b.worked.Add(int64(took)) < int64(sliceDuration) {
 		<-b.taken
@@ -74,8 +75,8 @@ func (b *backlog) read(n, room int) {
 	}
 }
 
-// takeSlice waits for a time slice before a request of size bytes, if the connection has a backlog. It does
-// not wait while the connection drains.
+// takeSlice waits for a time slice before a request of size bytes, if the connection has a backlog.
+// It does not wait while the connection drains.
 func (c *conn) takeSlice(size int) {
 	b := &c.backlog
 	if b.streak++; size > freeRequest {

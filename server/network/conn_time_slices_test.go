@@ -43,12 +43,14 @@ func TestOnlyBacklogsTakeTimeSlices(t *testing.T) {
 		}
 		synctest.Wait()
 		if flooded.Load() != backlogAfter || answered.Load() != n {
-			t.Errorf("without a time slice: %d answers for a backlog, %d for five requests at a time", flooded.Load(), answered.Load())
+			t.Errorf("without a time slice: %d answers for a backlog, %d for five requests at a time",
+				flooded.Load(), answered.Load())
 		}
 		<-l.timeSlices.taken
 		synctest.Wait()
 		if flooded.Load() != n || len(l.timeSlices.taken) != cap(l.timeSlices.taken)-1 {
-			t.Errorf("with time slices: %d answers, and %d time slices are taken", flooded.Load(), len(l.timeSlices.taken))
+			t.Errorf("with time slices: %d answers, and %d time slices are taken",
+				flooded.Load(), len(l.timeSlices.taken))
 		}
 	})
 }

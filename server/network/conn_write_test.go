@@ -53,8 +53,8 @@ func TestAnswersShareAWrite(t *testing.T) {
 	})
 }
 
-// A connection that is not used for a while releases its writing goroutine and its buffers. The next
-// request is answered all the same, and the time limit for silence stays.
+// A connection that is not used for a while releases its writing goroutine and its buffers. The
+// next request is answered all the same, and the time limit for silence stays.
 func TestSilentConnectionsRest(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		l, _ := newListener(t, newFakeBroker(), nil)

@@ -50,7 +50,7 @@ func newRecordRules(c *cluster.TopicConfig, now int64) recordRules {
 }
 
 // check returns a *RecordErrors if a record of b breaks the rules. s is the result of
-// batch.Validate. It shows whether any record is bad, so the records of a good batch are not read
+// batch.Inspect. It shows whether any record is bad, so the records of a good batch are not read
 // again.
 func (r recordRules) check(b batch.Batch, s *batch.Summary) error {
 	if !(r.keys && s.WithoutKey > 0) && !r.untimely(s.MinTimestamp) && !r.untimely(s.MaxTimestamp) {

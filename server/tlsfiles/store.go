@@ -33,8 +33,8 @@ type Loaded struct {
 const (
 	// lookEvery is how often handshakes look whether the files changed.
 	lookEvery = time.Second
-	// mtimeGranularity is the time after a change in which a file may change again without a new time of
-	// modification. So a file that has changed so recently is read again.
+	// mtimeGranularity is the time after a change in which a file may change again without a new
+	// time of modification. So a file that has changed so recently is read again.
 	mtimeGranularity = 2 * time.Second
 	// unusableTimeout is how long changed files may be unusable before an error is logged.
 	unusableTimeout = 10 * time.Second

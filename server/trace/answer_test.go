@@ -85,9 +85,11 @@ func TestVariablesForTracesComeFirst(t *testing.T) {
 	variables := map[string]string{
 		forAll + "ENDPOINT": "http://collector.invalid", forTraces + "ENDPOINT": server.URL + "/spans",
 		forAll + "HEADERS": "team=all", forTraces + "HEADERS": "team=traces", forTraces + "TIMEOUT": "60000", forAll + "COMPRESSION": "gzip",
-		forTraces + "CERTIFICATE":     testenv.WritePrivateFile(t, dir, "ca", pem.EncodeToMemory(&pem.Block{Type: "CERTIFICATE", Bytes: server.Certificate().Raw})),
-		forAll + "CLIENT_CERTIFICATE": testenv.WritePrivateFile(t, dir, "cert", cert), forTraces + "CLIENT_KEY": testenv.WritePrivateFile(t, dir, "key", key),
-		"OTEL_RESOURCE_ATTRIBUTES": "service.version=1,service.instance.id=pod",
+		forTraces + "CERTIFICATE": testenv.WritePrivateFile(t, dir, "ca",
+			pem.EncodeToMemory(&pem.Block{Type: "CERTIFICATE", Bytes: server.Certificate().Raw})),
+		forAll + "CLIENT_CERTIFICATE": testenv.WritePrivateFile(t, dir, "cert", cert),
+		forTraces + "CLIENT_KEY":      testenv.WritePrivateFile(t, dir, "key", key),
+		"OTEL_RESOURCE_ATTRIBUTES":    "service.version=1,service.instance.id=pod",
 	}
 	e, err := newExporter(Config{
 		Endpoint: config.TraceFromEnvironment, Getenv: func(name string) string { return variables[name] }, Logger: slog.New(slog.DiscardHandler),

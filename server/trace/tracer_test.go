@@ -163,11 +163,14 @@ func TestTLS(t *testing.T) {
 	server := httptest.NewTLSServer(http.HandlerFunc(func(http.ResponseWriter, *http.Request) {}))
 	defer server.Close()
 	caFile := filepath.Join(t.TempDir(), "ca.pem")
-	if err := os.WriteFile(caFile, pem.EncodeToMemory(&pem.Block{Type: "CERTIFICATE", Bytes: server.Certificate().Raw}), 0o600); err != nil {
+	caPEM := pem.EncodeToMemory(&pem.Block{Type: "CERTIFICATE", Bytes: server.Certificate().Raw})
+	if err := os.WriteFile(caFile, caPEM, 0o600); err != nil {
 		t.Fatal(err)
 	}
 	for variable, trusted := range map[string]bool{"OTEL_EXPORTER_OTLP_CERTIFICATE": true, "OTHER": false} {
-		e, err := newExporter(Config{Endpoint: server.URL, Getenv: func(name string) string { return map[string]string{variable: caFile}[name] }})
+		e, err := newExporter(Config{Endpoint: server.URL, Getenv: func(name string) string {
+			return map[string]string{variable: caFile}[name]
+		}})
 		if err != nil {
 			t.Fatal(err)
 		}

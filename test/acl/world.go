@@ -130,8 +130,8 @@ func (w *world) result(req kmsg.Request) (kmsg.Response, error) {
 	return resp, nil
 }
 
-// untilFinal sends a request until the coordinators are ready for it, and returns the answer with its
-// summary.
+// untilFinal sends a request until the coordinators are ready for it, and returns the answer with
+// its summary.
 func (w *world) untilFinal(c *connection, req kmsg.Request) (kmsg.Response, string, error) {
 	for deadline := time.Now().Add(answerTime); ; time.Sleep(100 * time.Millisecond) {
 		resp, err := c.ask(req)

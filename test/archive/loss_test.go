@@ -40,7 +40,8 @@ func TestLostObject(t *testing.T) {
 			return nil
 		})
 		s.Must(s.store.Remove(s.Within(waitTimeout), s.segments()[0]))
-		_, err := s.Admin.AlterTopicConfigs(s.Within(waitTimeout), []kadm.AlterConfig{{Name: "local.retention.ms", Value: new("1")}}, topic)
+		_, err := s.Admin.AlterTopicConfigs(s.Within(waitTimeout),
+			[]kadm.AlterConfig{{Name: "local.retention.ms", Value: new("1")}}, topic)
 		s.Must(err)
 		s.AwaitArchived(topic)
 		s.flowing(load)

@@ -82,7 +82,8 @@ func (s *suite) abandonTransaction() {
 	s.Helper()
 	cl := s.NewClient(s.Brokers, kgo.TransactionalID("abandoned"), kgo.TransactionTimeout(15*time.Minute))
 	s.Must(cl.BeginTransaction())
-	s.Must(cl.ProduceSync(s.Within(waitTimeout), &kgo.Record{Topic: "right", Value: []byte("never committed")}).FirstErr())
+	s.Must(cl.ProduceSync(s.Within(waitTimeout),
+		&kgo.Record{Topic: "right", Value: []byte("never committed")}).FirstErr())
 }
 
 func (s *suite) awaitBusy(h *shop) {
@@ -229,7 +230,9 @@ func (s *suite) checkPrices(h *shop, point time.Time) {
 	for offset := range end {
 		want[priceKey(offset)] = strconv.FormatInt(offset, 10)
 	}
-	s.Must(s.Read(s.Within(waitTimeout), "prices", func(r *kgo.Record) { got[string(r.Key)], records = string(r.Value), records+1 }))
+	s.Must(s.Read(s.Within(waitTimeout), "prices", func(r *kgo.Record) {
+		got[string(r.Key)], records = string(r.Value), records+1
+	}))
 	if !maps.Equal(got, want) || end == 0 {
 		s.Errorf("prices has %v, want %v", got, want)
 	}
@@ -345,7 +348,8 @@ func (s *suite) appendToEach(topic string) {
 	s.Helper()
 	cl := s.NewClient(s.Brokers, kgo.RecordPartitioner(kgo.ManualPartitioner()))
 	for p := range int32(shopPartitions) {
-		s.Must(cl.ProduceSync(s.Within(waitTimeout), &kgo.Record{Topic: topic, Partition: p, Value: []byte("new")}).FirstErr())
+		s.Must(cl.ProduceSync(s.Within(waitTimeout),
+			&kgo.Record{Topic: topic, Partition: p, Value: []byte("new")}).FirstErr())
 	}
 }
 

@@ -231,7 +231,8 @@ func (s *suite) fill(topic string, partitions int, records int64) *crash.Load {
 // check reads a topic from offset 0, and fails on any broken promise.
 func (s *suite) check(topic string, c *crash.Checker, opts ...kgo.Opt) *crash.Report {
 	s.Helper()
-	s.Must(s.Read(s.Within(2*waitTimeout), topic, func(r *kgo.Record) { c.Add(r.Partition, crash.Stored{Offset: r.Offset, Value: r.Value}) }, opts...))
+	s.Must(s.Read(s.Within(2*waitTimeout), topic,
+		func(r *kgo.Record) { c.Add(r.Partition, crash.Stored{Offset: r.Offset, Value: r.Value}) }, opts...))
 	report := c.Finish()
 	if report.Acknowledged == 0 {
 		s.Errorf("nothing of %s was acknowledged: the test proves nothing", topic)

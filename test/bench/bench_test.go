@@ -36,8 +36,14 @@ func TestOpenRecordsAreCounted(t *testing.T) {
 	t.Cleanup(cl.Close)
 	p.adm = kadm.NewClient(cl)
 	for name, l := range map[string]load{
-		"fixed rate": (&settings{drainTimeout: time.Millisecond}).paced("fixed", 3, 1000, []int{10}, 20*time.Millisecond),
-		"full speed": {Load: loadgen.Load{Partitions: 3, Sizes: []int{10}, Duration: 20 * time.Millisecond, DrainTimeout: time.Millisecond}, topic: "many", inFlight: 100},
+		"fixed rate": (&settings{drainTimeout: time.Millisecond}).paced("fixed", 3, 1000, []int{10},
+			20*time.Millisecond),
+		"full speed": {
+			Load: loadgen.Load{
+				Partitions: 3, Sizes: []int{10}, Duration: 20 * time.Millisecond, DrainTimeout: time.Millisecond,
+			},
+			topic: "many", inFlight: 100,
+		},
 	} {
 		t.Run(name, func(t *testing.T) {
 			ready.Store(false)

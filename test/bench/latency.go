@@ -30,7 +30,10 @@ func (t *trial) measureLatency(ctx context.Context) error {
 		if err != nil {
 			return err
 		}
-		e := loadgen.Exchange{Producers: []*kgo.Client{cl}, Consumer: consumer, Load: l.Load, Wait: t.drainTimeout, Sent: loadgen.NewMeter(), Received: loadgen.NewMeter()}
+		e := loadgen.Exchange{
+			Producers: []*kgo.Client{cl}, Consumer: consumer, Load: l.Load, Wait: t.drainTimeout,
+			Sent: loadgen.NewMeter(), Received: loadgen.NewMeter(),
+		}
 		if err := e.Run(ctx); err != nil {
 			return err
 		}

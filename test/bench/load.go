@@ -21,7 +21,9 @@ type load struct {
 // paced returns a load at a fixed rate, whose client never waits for room.
 func (s *settings) paced(topic string, partitions int32, rate int, sizes []int, duration time.Duration) load {
 	return load{
-		Load:  loadgen.Load{Partitions: partitions, Rate: float64(rate), Sizes: sizes, Duration: duration, DrainTimeout: s.drainTimeout},
+		Load: loadgen.Load{
+			Partitions: partitions, Rate: float64(rate), Sizes: sizes, Duration: duration, DrainTimeout: s.drainTimeout,
+		},
 		topic: topic, inFlight: 1 << 20,
 	}
 }

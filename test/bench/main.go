@@ -1,6 +1,6 @@
 // Command bench measures balsa beside Apache Kafka, and beside franz-go's kfake as the control: an
-// in-memory Kafka server in one process. All are measured on one machine with one client, alternately.
-// It prints Markdown tables.
+// in-memory Kafka server in one process. All are measured on one machine with one client,
+// alternately. It prints Markdown tables.
 //
 //	go run ./test/bench                         # throughput, spread and partitions
 //	go run ./test/bench -run all                # those three, java and curve

@@ -46,7 +46,9 @@ func (t *trial) measurePartitions(ctx context.Context) error {
 
 // untilHealthy records the time from the start of a change until the cluster is healthy, and its
 // memory. It returns the mean leader epoch.
-func (t *trial) untilHealthy(ctx context.Context, h *health, name string, change func(context.Context) error) (figure, error) {
+func (t *trial) untilHealthy(
+	ctx context.Context, h *health, name string, change func(context.Context) error,
+) (figure, error) {
 	bounded, cancel := context.WithTimeout(ctx, t.recovery)
 	defer cancel()
 	begun, before := time.Now(), measure.ReadTicks()

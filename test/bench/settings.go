@@ -72,7 +72,8 @@ func parse(flags *flag.FlagSet, args []string) (*settings, error) {
 	flags.DurationVar(&s.warmUp, "warm-up", 20*time.Minute, "longest warm-up of a JVM; it ends when three rounds agree within 10 %; other peers get one round; 0: none")
 	steal := flags.Float64("steal", 5, "percent of steal time above which a row is measured again and a round of the warm-up does not count; 100: no limit")
 	flags.DurationVar(&s.longestRest, "rest", 3*time.Minute, "how long a measurement waits at most until all clusters are at rest")
-	flags.DurationVar(&s.drainTimeout, "patience", 10*time.Second, "how long a measurement waits for records that are still open")
+	flags.DurationVar(&s.drainTimeout, "patience", 10*time.Second,
+		"how long a measurement waits for records that are still open")
 	spreads := flags.String("spreads", "500x1,5000x12,10000x100,5000x1000", "RECORDS_PER_SECONDxPARTITIONS of the spread measurements")
 	flags.DurationVar(&s.latency, "latency", time.Minute, "length of each measurement at a fixed rate")
 	flags.IntVar(&s.rate, "rate", 500, "records per second of the latency measurement")

@@ -12,8 +12,8 @@ import (
 	"balsa/test/bench/measure"
 )
 
-// spread is a load of records that are sent one by one to many partitions round-robin, as by services
-// with many topics.
+// spread is a load of records that are sent one by one to many partitions round-robin, as by
+// services with many topics.
 type spread struct {
 	rate       int // records per second
 	partitions int32

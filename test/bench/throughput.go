@@ -36,7 +36,8 @@ func (t *trial) mostRecords(size int) int64 {
 func (t *trial) fullSpeed(topic string, w workload, d time.Duration) load {
 	return load{
 		Load: loadgen.Load{
-			Partitions: w.partitions, Sizes: []int{w.size}, Duration: d, Records: t.mostRecords(w.size), Untimed: 63, DrainTimeout: t.drainTimeout,
+			Partitions: w.partitions, Sizes: []int{w.size}, Duration: d, Records: t.mostRecords(w.size), Untimed: 63,
+			DrainTimeout: t.drainTimeout,
 		},
 		topic: topic, inFlight: t.inFlight,
 	}

@@ -32,12 +32,17 @@ func (s *settings) rows(pass int) []row {
 	var all []row
 	if s.runs("throughput") {
 		for _, w := range s.workloads {
-			all = append(all, row{w.String(), s.passes, func(t *trial, ctx context.Context) error { return t.measureThroughput(ctx, w) }})
+			all = append(all, row{w.String(), s.passes, func(t *trial, ctx context.Context) error {
+				return t.measureThroughput(ctx, w)
+			}})
 		}
 	}
 	if s.runs("java") {
 		for _, l := range s.javaLoads() {
-			all = append(all, row{"ProducerPerformance, " + l.name, s.extraPasses, func(t *trial, ctx context.Context) error { return t.measureJava(ctx, l) }})
+			name := "ProducerPerformance, " + l.name
+			all = append(all, row{name, s.extraPasses, func(t *trial, ctx context.Context) error {
+				return t.measureJava(ctx, l)
+			}})
 		}
 	}
 	if s.runs("latency") {
@@ -48,13 +53,17 @@ func (s *settings) rows(pass int) []row {
 		if s.runs("spread") && slices.Contains(s.spreads, w) {
 			passes = s.passes
 		}
-		all = append(all, row{w.String(), passes, func(t *trial, ctx context.Context) error { return t.measureSpread(ctx, w) }})
+		all = append(all, row{w.String(), passes, func(t *trial, ctx context.Context) error {
+			return t.measureSpread(ctx, w)
+		}})
 	}
 	return slices.DeleteFunc(all, func(r row) bool { return pass >= r.passes })
 }
 
 // runTrial waits until all clusters are at rest, and then runs a measurement of a peer.
-func (c *comparison) runTrial(ctx context.Context, name string, into *results, run func(*trial, context.Context) error) error {
+func (c *comparison) runTrial(
+	ctx context.Context, name string, into *results, run func(*trial, context.Context) error,
+) error {
 	if err := c.rest(ctx); err != nil {
 		return err
 	}
@@ -69,7 +78,8 @@ func (c *comparison) runTrial(ctx context.Context, name string, into *results, r
 	}
 	c.trials++
 	return run(&trial{
-		settings: c.settings, peer: p, name: name, number: c.trials, jars: c.programs.kafka, room: free / 2 / int64(p.replicas), results: into,
+		settings: c.settings, peer: p, name: name, number: c.trials, jars: c.programs.kafka,
+		room: free / 2 / int64(p.replicas), results: into,
 	}, ctx)
 }
 

@@ -39,13 +39,22 @@ func conversations() []conversation {
 		{name: "offsets", exchanges: offsetExchanges(), known: offsetDifferences()},
 		{name: "transactions", exchanges: transactionExchanges(), known: transactionDifferences()},
 		{name: "groups", exchanges: groupExchanges(), known: groupDifferences()},
-		{name: "consumer-groups", exchanges: consumerGroupExchanges(), known: knownDifferences{exchanges: map[string]difference{
-			"ConsumerGroupDescribe v1: two: empty": {emptyWhy, `"AssignmentEpoch"`},
-		}}},
+		{
+			name: "consumer-groups", exchanges: consumerGroupExchanges(),
+			known: knownDifferences{exchanges: map[string]difference{
+				"ConsumerGroupDescribe v1: two: empty": {emptyWhy, `"AssignmentEpoch"`},
+			}},
+		},
 		{name: "records", exchanges: recordExchanges(), known: recordDifferences()},
 		{name: "streams-groups", exchanges: streamsGroupExchanges(), known: streamsGroupDifferences()},
-		{name: "authentication", exchanges: authenticationExchanges(), known: authenticationDifferences(), start: startAuthenticating},
-		{name: "security", exchanges: securityExchanges(), known: knownDifferences{exchanges: securityDifferences()}, start: startAuthorizing},
+		{
+			name: "authentication", exchanges: authenticationExchanges(), known: authenticationDifferences(),
+			start: startAuthenticating,
+		},
+		{
+			name: "security", exchanges: securityExchanges(), known: knownDifferences{exchanges: securityDifferences()},
+			start: startAuthorizing,
+		},
 	}
 }
 
@@ -83,10 +92,13 @@ func prepareCoordinators(t *testing.T) {
 	var missing bool
 	var exchanges []Exchange
 	for kind := range int8(2) {
-		find := exchange("find a coordinator", 3, kmsg.NewPtrFindCoordinatorRequest(), func(r *kmsg.FindCoordinatorRequest) {
-			r.CoordinatorKey, r.CoordinatorType = "x", kind
-		})
-		exchanges = append(exchanges, keep(find, func(r *kmsg.FindCoordinatorResponse) { missing = missing || r.ErrorCode != 0 }))
+		find := exchange("find a coordinator", 3, kmsg.NewPtrFindCoordinatorRequest(),
+			func(r *kmsg.FindCoordinatorRequest) {
+				r.CoordinatorKey, r.CoordinatorType = "x", kind
+			})
+		exchanges = append(exchanges, keep(find, func(r *kmsg.FindCoordinatorResponse) {
+			missing = missing || r.ErrorCode != 0
+		}))
 	}
 	exchanges = append(exchanges, initProducer("have ids of producers", 4, nil, nil))
 	if _, err := Play(*record, exchanges, 0); err != nil {
@@ -139,7 +151,8 @@ func (c conversation) compared() []Exchange {
 	return slices.DeleteFunc(slices.Clone(c.exchanges), func(t Exchange) bool { return t.Setup })
 }
 
-// TestDifferencesAreExchanges checks that every explained difference belongs to an existing exchange.
+// TestDifferencesAreExchanges checks that every explained difference belongs to an existing
+// exchange.
 func TestDifferencesAreExchanges(t *testing.T) {
 	for _, c := range conversations() {
 		names := map[string]bool{}

@@ -1,7 +1,7 @@
 package conversation
 
-// difference explains why balsa's answer to an exchange differs from Kafka's. Only the lines that match
-// the pattern may differ; without a pattern, all.
+// difference explains why balsa's answer to an exchange differs from Kafka's. Only the lines that
+// match the pattern may differ; without a pattern, all.
 type difference struct{ why, lines string }
 
 const (

@@ -57,9 +57,10 @@ func offsetDifferences() knownDifferences {
 }
 
 func transactionDifferences() knownDifferences {
+	produce := produceDifferences().exchanges
 	return knownDifferences{
 		exchanges: map[string]difference{
-			"Produce v12: new: write again":                 produceDifferences().exchanges["Produce v11: first batch again"],
+			"Produce v12: new: write again":                 produce["Produce v11: first batch again"],
 			"DescribeTransactions v0: open: the same twice": {onceWhy, ""},
 		},
 		everywhere: refusedBatches(),

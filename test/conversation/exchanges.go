@@ -2,12 +2,13 @@ package conversation
 
 import "github.com/twmb/franz-go/pkg/kmsg"
 
-// Exchanges returns the conversation. The answers depend on earlier exchanges, so add new exchanges at the end
-// of their part.
+// Exchanges returns the conversation. The answers depend on earlier exchanges, so add new exchanges
+// at the end of their part.
 func Exchanges() []Exchange {
 	var all []Exchange
 	for _, part := range [][]Exchange{
-		versionExchanges(), saslExchanges(), aclExchanges(), tokenExchanges(), scramExchanges(), telemetryExchanges(), topicConfigExchanges(), brokerConfigExchanges(),
+		versionExchanges(), saslExchanges(), aclExchanges(), tokenExchanges(), scramExchanges(), telemetryExchanges(),
+		topicConfigExchanges(), brokerConfigExchanges(),
 		otherConfigExchanges(), quotaExchanges(), featureExchanges(), replicaExchanges(), streamsExchanges(),
 	} {
 		all = append(all, part...)
@@ -53,9 +54,10 @@ func versionExchanges() []Exchange {
 		exchanges = append(exchanges, exchange("ApiVersions", v, kmsg.NewPtrApiVersionsRequest(), named))
 	}
 	return append(exchanges,
-		exchange("ApiVersions, bad software name", 3, kmsg.NewPtrApiVersionsRequest(), func(r *kmsg.ApiVersionsRequest) {
-			r.ClientSoftwareName, r.ClientSoftwareVersion = "not a name!", "1.0"
-		}),
+		exchange("ApiVersions, bad software name", 3, kmsg.NewPtrApiVersionsRequest(),
+			func(r *kmsg.ApiVersionsRequest) {
+				r.ClientSoftwareName, r.ClientSoftwareVersion = "not a name!", "1.0"
+			}),
 		exchange("ApiVersions of the future", 6, kmsg.NewPtrApiVersionsRequest(), named),
 	)
 }
@@ -68,9 +70,11 @@ func saslExchanges() []Exchange {
 		exchanges = append(exchanges, reconnect(exchange("SaslHandshake", v, kmsg.NewPtrSASLHandshakeRequest(), plain)))
 	}
 	for v := int16(0); v <= 2; v++ {
-		exchanges = append(exchanges, reconnect(exchange("SaslAuthenticate", v, kmsg.NewPtrSASLAuthenticateRequest(), func(r *kmsg.SASLAuthenticateRequest) {
-			r.SASLAuthBytes = []byte("\x00user\x00password")
-		})))
+		exchanges = append(exchanges,
+			reconnect(exchange("SaslAuthenticate", v, kmsg.NewPtrSASLAuthenticateRequest(),
+				func(r *kmsg.SASLAuthenticateRequest) {
+					r.SASLAuthBytes = []byte("\x00user\x00password")
+				})))
 	}
 	return exchanges
 }
@@ -104,34 +108,39 @@ func tokenExchanges() []Exchange {
 	var exchanges []Exchange
 	for v := int16(1); v <= 3; v++ {
 		exchanges = append(exchanges,
-			exchange("CreateDelegationToken", v, kmsg.NewPtrCreateDelegationTokenRequest(), func(r *kmsg.CreateDelegationTokenRequest) {
-				r.MaxLifetimeMillis = -1
-			}),
+			exchange("CreateDelegationToken", v, kmsg.NewPtrCreateDelegationTokenRequest(),
+				func(r *kmsg.CreateDelegationTokenRequest) {
+					r.MaxLifetimeMillis = -1
+				}),
 			exchange("DescribeDelegationToken", v, kmsg.NewPtrDescribeDelegationTokenRequest(), nil),
 		)
 		if v <= 2 {
 			exchanges = append(exchanges,
-				exchange("RenewDelegationToken", v, kmsg.NewPtrRenewDelegationTokenRequest(), func(r *kmsg.RenewDelegationTokenRequest) {
-					r.HMAC = []byte("none")
-				}),
-				exchange("ExpireDelegationToken", v, kmsg.NewPtrExpireDelegationTokenRequest(), func(r *kmsg.ExpireDelegationTokenRequest) {
-					r.HMAC = []byte("none")
-				}),
+				exchange("RenewDelegationToken", v, kmsg.NewPtrRenewDelegationTokenRequest(),
+					func(r *kmsg.RenewDelegationTokenRequest) {
+						r.HMAC = []byte("none")
+					}),
+				exchange("ExpireDelegationToken", v, kmsg.NewPtrExpireDelegationTokenRequest(),
+					func(r *kmsg.ExpireDelegationTokenRequest) {
+						r.HMAC = []byte("none")
+					}),
 			)
 		}
 	}
-	return append(exchanges, exchange("CreateDelegationToken for somebody else", 3, kmsg.NewPtrCreateDelegationTokenRequest(), func(r *kmsg.CreateDelegationTokenRequest) {
-		r.OwnerPrincipalType, r.OwnerPrincipalName, r.MaxLifetimeMillis = ptr("User"), ptr("alice"), -1
-	}))
+	return append(exchanges, exchange("CreateDelegationToken for somebody else", 3,
+		kmsg.NewPtrCreateDelegationTokenRequest(), func(r *kmsg.CreateDelegationTokenRequest) {
+			r.OwnerPrincipalType, r.OwnerPrincipalName, r.MaxLifetimeMillis = ptr("User"), ptr("alice"), -1
+		}))
 }
 
 func scramExchanges() []Exchange {
 	describe := func(name string, users ...string) Exchange {
-		return exchange(name, 0, kmsg.NewPtrDescribeUserSCRAMCredentialsRequest(), func(r *kmsg.DescribeUserSCRAMCredentialsRequest) {
-			for _, u := range users {
-				r.Users = append(r.Users, kmsg.DescribeUserSCRAMCredentialsRequestUser{Name: u})
-			}
-		})
+		return exchange(name, 0, kmsg.NewPtrDescribeUserSCRAMCredentialsRequest(),
+			func(r *kmsg.DescribeUserSCRAMCredentialsRequest) {
+				for _, u := range users {
+					r.Users = append(r.Users, kmsg.DescribeUserSCRAMCredentialsRequestUser{Name: u})
+				}
+			})
 	}
 	upsert := func(user string, mechanism int8, iterations int32) kmsg.AlterUserSCRAMCredentialsRequestUpsertion {
 		u := kmsg.NewAlterUserSCRAMCredentialsRequestUpsertion()
@@ -142,48 +151,56 @@ func scramExchanges() []Exchange {
 		describe("DescribeUserScramCredentials of all"),
 		describe("DescribeUserScramCredentials of some", "alice", "bob", "alice"),
 		describe("DescribeUserScramCredentials of nobody", ""),
-		exchange("AlterUserScramCredentials, refused", 0, kmsg.NewPtrAlterUserSCRAMCredentialsRequest(), func(r *kmsg.AlterUserSCRAMCredentialsRequest) {
-			r.Upsertions = append(r.Upsertions, upsert("weak", 1, 100), upsert("strange", 9, 8192), upsert("", 1, 8192), upsert("strong", 1, 1<<20))
-			r.Deletions = append(r.Deletions,
-				kmsg.AlterUserSCRAMCredentialsRequestDeletion{Name: "nobody", Mechanism: 1},
-				kmsg.AlterUserSCRAMCredentialsRequestDeletion{Name: "somebody", Mechanism: 0})
-		}),
-		exchange("AlterUserScramCredentials, twice the same", 0, kmsg.NewPtrAlterUserSCRAMCredentialsRequest(), func(r *kmsg.AlterUserSCRAMCredentialsRequest) {
-			r.Upsertions = append(r.Upsertions, upsert("alice", 1, 8192), upsert("alice", 1, 8192))
-		}),
+		exchange("AlterUserScramCredentials, refused", 0, kmsg.NewPtrAlterUserSCRAMCredentialsRequest(),
+			func(r *kmsg.AlterUserSCRAMCredentialsRequest) {
+				r.Upsertions = append(r.Upsertions,
+					upsert("weak", 1, 100), upsert("strange", 9, 8192), upsert("", 1, 8192), upsert("strong", 1, 1<<20))
+				r.Deletions = append(r.Deletions,
+					kmsg.AlterUserSCRAMCredentialsRequestDeletion{Name: "nobody", Mechanism: 1},
+					kmsg.AlterUserSCRAMCredentialsRequestDeletion{Name: "somebody", Mechanism: 0})
+			}),
+		exchange("AlterUserScramCredentials, twice the same", 0, kmsg.NewPtrAlterUserSCRAMCredentialsRequest(),
+			func(r *kmsg.AlterUserSCRAMCredentialsRequest) {
+				r.Upsertions = append(r.Upsertions, upsert("alice", 1, 8192), upsert("alice", 1, 8192))
+			}),
 	}
 }
 
 func telemetryExchanges() []Exchange {
 	return []Exchange{
-		exchange("GetTelemetrySubscriptions", 0, kmsg.NewPtrGetTelemetrySubscriptionsRequest(), func(r *kmsg.GetTelemetrySubscriptionsRequest) {
-			r.ClientInstanceID = [16]byte{1, 2, 3}
-		}),
-		exchange("PushTelemetry with another subscription", 0, kmsg.NewPtrPushTelemetryRequest(), func(r *kmsg.PushTelemetryRequest) {
-			r.ClientInstanceID, r.SubscriptionID = [16]byte{1, 2, 3}, 12345
-		}),
+		exchange("GetTelemetrySubscriptions", 0, kmsg.NewPtrGetTelemetrySubscriptionsRequest(),
+			func(r *kmsg.GetTelemetrySubscriptionsRequest) {
+				r.ClientInstanceID = [16]byte{1, 2, 3}
+			}),
+		exchange("PushTelemetry with another subscription", 0, kmsg.NewPtrPushTelemetryRequest(),
+			func(r *kmsg.PushTelemetryRequest) {
+				r.ClientInstanceID, r.SubscriptionID = [16]byte{1, 2, 3}, 12345
+			}),
 		exchange("PushTelemetry without an instance", 0, kmsg.NewPtrPushTelemetryRequest(), nil),
-		exchange("PushTelemetry of an unknown instance", 0, kmsg.NewPtrPushTelemetryRequest(), func(r *kmsg.PushTelemetryRequest) {
-			r.ClientInstanceID = [16]byte{9, 9}
-		}),
-		exchange("GetTelemetrySubscriptions too early", 0, kmsg.NewPtrGetTelemetrySubscriptionsRequest(), func(r *kmsg.GetTelemetrySubscriptionsRequest) {
-			r.ClientInstanceID = [16]byte{1, 2, 3}
-		}),
+		exchange("PushTelemetry of an unknown instance", 0, kmsg.NewPtrPushTelemetryRequest(),
+			func(r *kmsg.PushTelemetryRequest) {
+				r.ClientInstanceID = [16]byte{9, 9}
+			}),
+		exchange("GetTelemetrySubscriptions too early", 0, kmsg.NewPtrGetTelemetrySubscriptionsRequest(),
+			func(r *kmsg.GetTelemetrySubscriptionsRequest) {
+				r.ClientInstanceID = [16]byte{1, 2, 3}
+			}),
 	}
 }
 
 func replicaExchanges() []Exchange {
 	move := func(v int16) Exchange {
-		return exchange("AlterReplicaLogDirs", v, kmsg.NewPtrAlterReplicaLogDirsRequest(), func(r *kmsg.AlterReplicaLogDirsRequest) {
-			d := kmsg.NewAlterReplicaLogDirsRequestDir()
-			d.Dir = "/elsewhere"
-			for _, topic := range []string{"configured", "missing"} {
-				t := kmsg.NewAlterReplicaLogDirsRequestDirTopic()
-				t.Topic, t.Partitions = topic, []int32{0, 7}
-				d.Topics = append(d.Topics, t)
-			}
-			r.Dirs = append(r.Dirs, d)
-		})
+		return exchange("AlterReplicaLogDirs", v, kmsg.NewPtrAlterReplicaLogDirsRequest(),
+			func(r *kmsg.AlterReplicaLogDirsRequest) {
+				d := kmsg.NewAlterReplicaLogDirsRequestDir()
+				d.Dir = "/elsewhere"
+				for _, topic := range []string{"configured", "missing"} {
+					t := kmsg.NewAlterReplicaLogDirsRequestDirTopic()
+					t.Topic, t.Partitions = topic, []int32{0, 7}
+					d.Topics = append(d.Topics, t)
+				}
+				r.Dirs = append(r.Dirs, d)
+			})
 	}
 	return []Exchange{move(1), move(2)}
 }
@@ -196,11 +213,13 @@ func streamsExchanges() []Exchange {
 		exchange("streams groups off", 1, kmsg.NewPtrUpdateFeaturesRequest(), func(r *kmsg.UpdateFeaturesRequest) {
 			r.FeatureUpdates, r.TimeoutMillis = append(r.FeatureUpdates, off), 10_000
 		}),
-		exchange("StreamsGroupDescribe", 0, kmsg.NewPtrStreamsGroupDescribeRequest(), func(r *kmsg.StreamsGroupDescribeRequest) {
-			r.Groups = []string{"g", ""}
-		}),
-		exchange("StreamsGroupHeartbeat", 0, kmsg.NewPtrStreamsGroupHeartbeatRequest(), func(r *kmsg.StreamsGroupHeartbeatRequest) {
-			r.Group, r.MemberID, r.MemberEpoch = "g", "m", 3
-		}),
+		exchange("StreamsGroupDescribe", 0, kmsg.NewPtrStreamsGroupDescribeRequest(),
+			func(r *kmsg.StreamsGroupDescribeRequest) {
+				r.Groups = []string{"g", ""}
+			}),
+		exchange("StreamsGroupHeartbeat", 0, kmsg.NewPtrStreamsGroupHeartbeatRequest(),
+			func(r *kmsg.StreamsGroupHeartbeatRequest) {
+				r.Group, r.MemberID, r.MemberEpoch = "g", "m", 3
+			}),
 	}
 }

@@ -15,11 +15,15 @@ const (
 )
 
 func handshake(name string, version int16, mechanism string) Exchange {
-	return exchange(name, version, kmsg.NewPtrSASLHandshakeRequest(), func(r *kmsg.SASLHandshakeRequest) { r.Mechanism = mechanism })
+	return exchange(name, version, kmsg.NewPtrSASLHandshakeRequest(), func(r *kmsg.SASLHandshakeRequest) {
+		r.Mechanism = mechanism
+	})
 }
 
 func authenticate(name string, version int16, message string) Exchange {
-	return exchange(name, version, kmsg.NewPtrSASLAuthenticateRequest(), func(r *kmsg.SASLAuthenticateRequest) { r.SASLAuthBytes = []byte(message) })
+	return exchange(name, version, kmsg.NewPtrSASLAuthenticateRequest(), func(r *kmsg.SASLAuthenticateRequest) {
+		r.SASLAuthBytes = []byte(message)
+	})
 }
 
 // attempt is a new connection that sends SaslHandshake and messages for the mechanism.
@@ -39,7 +43,9 @@ func attempt(name, mechanism string, messages ...string) []Exchange {
 func authenticationExchanges() []Exchange {
 	versions := func(name string) Exchange { return exchange(name, 0, kmsg.NewPtrApiVersionsRequest(), nil) }
 	metadata := func(name string) Exchange {
-		return exchange(name, 9, kmsg.NewPtrMetadataRequest(), func(r *kmsg.MetadataRequest) { r.Topics = []kmsg.MetadataRequestTopic{} })
+		return exchange(name, 9, kmsg.NewPtrMetadataRequest(), func(r *kmsg.MetadataRequest) {
+			r.Topics = []kmsg.MetadataRequestTopic{}
+		})
 	}
 	groups := func(name string) Exchange { return exchange(name, 4, kmsg.NewPtrListGroupsRequest(), nil) }
 	first := versions("two ApiVersions: first")
@@ -74,12 +80,15 @@ func authenticationExchanges() []Exchange {
 	}
 
 	plain("first of two authentications", "\x00"+user+"\x00"+password)
-	exchanges = append(exchanges, handshake("authenticate again", 1, "PLAIN"), authenticate("authenticate again", 2, "\x00"+user+"\x00"+password),
+	exchanges = append(exchanges, handshake("authenticate again", 1, "PLAIN"),
+		authenticate("authenticate again", 2, "\x00"+user+"\x00"+password),
 		groups("after two authentications"), handshake("third authentication within a second", 1, "PLAIN"))
 	plain("before a change of the user", "\x00"+user+"\x00"+password)
-	exchanges = append(exchanges, handshake("change of the user", 1, "PLAIN"), authenticate("change of the user", 2, "\x00grace\x00hopper"))
+	exchanges = append(exchanges, handshake("change of the user", 1, "PLAIN"),
+		authenticate("change of the user", 2, "\x00grace\x00hopper"))
 	plain("before a change of the mechanism", "\x00"+user+"\x00"+password)
-	exchanges = append(exchanges, handshake("change of the mechanism", 1, "SCRAM-SHA-256"), authenticate("change of the mechanism", 2, "n,,n=ada,r=abc"))
+	exchanges = append(exchanges, handshake("change of the mechanism", 1, "SCRAM-SHA-256"),
+		authenticate("change of the mechanism", 2, "n,,n=ada,r=abc"))
 
 	scram := func(name string, messages ...string) {
 		exchanges = append(exchanges, attempt("SCRAM: "+name, "SCRAM-SHA-256", messages...)...)

@@ -17,7 +17,9 @@ const (
 	opSubtract = kmsg.IncrementalAlterConfigOpSubtract
 )
 
-func describeConfigs(name string, version int16, kind kmsg.ConfigResourceType, resource string, keys ...string) Exchange {
+func describeConfigs(
+	name string, version int16, kind kmsg.ConfigResourceType, resource string, keys ...string,
+) Exchange {
 	return exchange(name, version, kmsg.NewPtrDescribeConfigsRequest(), func(r *kmsg.DescribeConfigsRequest) {
 		c := kmsg.NewDescribeConfigsRequestResource()
 		c.ResourceType, c.ResourceName, c.ConfigNames = kind, resource, keys
@@ -126,7 +128,8 @@ func topicConfigExchanges() []Exchange {
 		describeConfigs("DescribeConfigs without a name", 4, onTopic, ""),
 	}
 	for _, c := range topicKeys {
-		exchanges = append(exchanges, incremental("set "+c[0]+"="+c[1], onTopic, "configured", op{opSet, c[0], ptr(c[1])}))
+		exchanges = append(exchanges,
+			incremental("set "+c[0]+"="+c[1], onTopic, "configured", op{opSet, c[0], ptr(c[1])}))
 	}
 	return append(exchanges,
 		incremental("set null", onTopic, "configured", op{opSet, "retention.ms", nil}),
@@ -184,7 +187,8 @@ func brokerConfigExchanges() []Exchange {
 
 func otherConfigExchanges() []Exchange {
 	list := func(name string, version int16, kinds ...int8) Exchange {
-		return exchange(name, version, kmsg.NewPtrListConfigResourcesRequest(), func(r *kmsg.ListConfigResourcesRequest) { r.ResourceTypes = kinds })
+		return exchange(name, version, kmsg.NewPtrListConfigResourcesRequest(),
+			func(r *kmsg.ListConfigResourcesRequest) { r.ResourceTypes = kinds })
 	}
 	return []Exchange{
 		describeConfigs("DescribeConfigs of a group", 4, onGroup, "g"),

@@ -92,7 +92,8 @@ func oddHeartbeatExchanges() []Exchange {
 func twoConsumerExchanges(at *place) []Exchange {
 	a, b := &consumer{group: "two", id: "a"}, &consumer{group: "two", id: "b"}
 	describe := func(name string, version int16, groups ...string) Exchange {
-		return exchange(name, version, kmsg.NewPtrConsumerGroupDescribeRequest(), func(r *kmsg.ConsumerGroupDescribeRequest) { r.Groups = groups })
+		return exchange(name, version, kmsg.NewPtrConsumerGroupDescribeRequest(),
+			func(r *kmsg.ConsumerGroupDescribeRequest) { r.Groups = groups })
 	}
 	commit := func(name string, epoch int32) Exchange {
 		return commitOffset(name, 9, "two", at, func(r *kmsg.OffsetCommitRequest, _ *kmsg.OffsetCommitRequestTopicPartition) {
@@ -133,17 +134,23 @@ func twoConsumerExchanges(at *place) []Exchange {
 		(&member{group: "two"}).join("two: a classic member", 9, func(r *kmsg.JoinGroupRequest) { r.Protocols[0].Name, r.Protocols[1].Name = "x", "y" }),
 		(&member{group: "two", id: "a", generation: 2}).heartbeat("two: a classic heartbeat", 4, nil),
 		(&member{group: "two", id: "a", generation: 2}).sync("two: a classic sync", 5, nil),
-		exchange("two: described as a classic group", 6, kmsg.NewPtrDescribeGroupsRequest(), func(r *kmsg.DescribeGroupsRequest) { r.Groups = []string{"two"} }),
+		exchange("two: described as a classic group", 6, kmsg.NewPtrDescribeGroupsRequest(),
+			func(r *kmsg.DescribeGroupsRequest) { r.Groups = []string{"two"} }),
 		a.heartbeat("two: other topics", func(r *kmsg.ConsumerGroupHeartbeatRequest) { r.SubscribedTopicNames = []string{"missing"} }),
 		a.heartbeat("two: a pattern as well", func(r *kmsg.ConsumerGroupHeartbeatRequest) { r.SubscribedTopicRegex = ptr("n.*") }),
 		a.heartbeat("two: a leaves", func(r *kmsg.ConsumerGroupHeartbeatRequest) { r.MemberEpoch = -1 }),
 		a.heartbeat("two: a leaves again", func(r *kmsg.ConsumerGroupHeartbeatRequest) { r.MemberEpoch = -1 }),
 		b.heartbeat("two: b is alone", nil),
-		exchange("two: delete the group", 2, kmsg.NewPtrDeleteGroupsRequest(), func(r *kmsg.DeleteGroupsRequest) { r.Groups = []string{"two"} }),
-		exchange("two: delete an offset in use", 0, kmsg.NewPtrOffsetDeleteRequest(), func(r *kmsg.OffsetDeleteRequest) {
-			r.Group = "two"
-			r.Topics = append(r.Topics, kmsg.OffsetDeleteRequestTopic{Topic: "n", Partitions: []kmsg.OffsetDeleteRequestTopicPartition{{Partition: 0}}})
+		exchange("two: delete the group", 2, kmsg.NewPtrDeleteGroupsRequest(), func(r *kmsg.DeleteGroupsRequest) {
+			r.Groups = []string{"two"}
 		}),
+		exchange("two: delete an offset in use", 0, kmsg.NewPtrOffsetDeleteRequest(),
+			func(r *kmsg.OffsetDeleteRequest) {
+				r.Group = "two"
+				r.Topics = append(r.Topics, kmsg.OffsetDeleteRequestTopic{
+					Topic: "n", Partitions: []kmsg.OffsetDeleteRequestTopicPartition{{Partition: 0}},
+				})
+			}),
 		b.heartbeat("two: b leaves", func(r *kmsg.ConsumerGroupHeartbeatRequest) { r.MemberEpoch = -1 }),
 		describe("two: empty", 1, "two"),
 	}

@@ -9,7 +9,10 @@ import (
 )
 
 // readFrom is a request to read a partition. Later versions name the topic by its id.
-func readFrom(name string, version int16, topic string, at *place, change func(*kmsg.FetchRequest, *kmsg.FetchRequestTopicPartition)) Exchange {
+func readFrom(
+	name string, version int16, topic string, at *place,
+	change func(*kmsg.FetchRequest, *kmsg.FetchRequestTopicPartition),
+) Exchange {
 	return later(name, version, kmsg.NewPtrFetchRequest(), func(r *kmsg.FetchRequest) {
 		p := kmsg.NewFetchRequestTopicPartition()
 		p.PartitionMaxBytes, p.CurrentLeaderEpoch, p.LastFetchedEpoch = 1<<20, -1, -1
@@ -39,9 +42,10 @@ func fetchExchanges() []Exchange {
 		exchanges = append(exchanges, readFrom("from 0", version, "f", &at, nil))
 	}
 	for _, offset := range []int64{1, 3, 17, 18, 19, 1 << 40, -1, -2} {
-		exchanges = append(exchanges, readFrom(fmt.Sprintf("from offset %d", offset), 11, "f", &at, func(_ *kmsg.FetchRequest, p *kmsg.FetchRequestTopicPartition) {
-			p.FetchOffset = offset
-		}))
+		exchanges = append(exchanges, readFrom(fmt.Sprintf("from offset %d", offset), 11, "f",
+			&at, func(_ *kmsg.FetchRequest, p *kmsg.FetchRequestTopicPartition) {
+				p.FetchOffset = offset
+			}))
 	}
 	exchanges = append(exchanges, fetchSizeExchanges(&at)...)
 	for _, c := range oddFetches(&at) {
@@ -52,8 +56,8 @@ func fetchExchanges() []Exchange {
 	return append(exchanges, fetchSessionExchanges(&at)...)
 }
 
-// fetchSizeExchanges test limits around the size of a batch. The broker sends the first batch whole,
-// even if it exceeds them.
+// fetchSizeExchanges test limits around the size of a batch. The broker sends the first batch
+// whole, even if it exceeds them.
 func fetchSizeExchanges(at *place) []Exchange {
 	var exchanges []Exchange
 	size := int32(len(values(3, batch.BuildOptions{})))
@@ -115,7 +119,9 @@ func oddFetches(at *place) []fetchCase {
 // fetchSessionExchanges are about incremental fetches (KIP-227).
 func fetchSessionExchanges(at *place) []Exchange {
 	var session int32
-	next := func(name string, epoch int32, topics bool, change func(*kmsg.FetchRequest, *kmsg.FetchRequestTopicPartition)) Exchange {
+	next := func(
+		name string, epoch int32, topics bool, change func(*kmsg.FetchRequest, *kmsg.FetchRequestTopicPartition),
+	) Exchange {
 		return keep(readFrom(name, 13, "f", at, func(r *kmsg.FetchRequest, p *kmsg.FetchRequestTopicPartition) {
 			r.SessionID, r.SessionEpoch = session, epoch
 			if change != nil {

@@ -6,8 +6,8 @@ import (
 	"github.com/twmb/franz-go/pkg/kmsg"
 )
 
-// groupExchanges test groups of the classic protocol with one member. With a second member, one would
-// have to wait for the other.
+// groupExchanges test groups of the classic protocol with one member. With a second member, one
+// would have to wait for the other.
 func groupExchanges() []Exchange {
 	var at place
 	exchanges := newTopic("c", 2, &at)
@@ -167,15 +167,24 @@ func staticMemberExchanges() []Exchange {
 func describeGroupExchanges() []Exchange {
 	m := &member{group: "seen"}
 	describe := func(name string, version int16, groups ...string) Exchange {
-		return exchange(name, version, kmsg.NewPtrDescribeGroupsRequest(), func(r *kmsg.DescribeGroupsRequest) { r.Groups = groups })
+		return exchange(name, version, kmsg.NewPtrDescribeGroupsRequest(), func(r *kmsg.DescribeGroupsRequest) {
+			r.Groups = groups
+		})
 	}
 	list := func(name string, version int16, states, types []string) Exchange {
-		return exchange(name, version, kmsg.NewPtrListGroupsRequest(), func(r *kmsg.ListGroupsRequest) { r.StatesFilter, r.TypesFilter = states, types })
+		return exchange(name, version, kmsg.NewPtrListGroupsRequest(), func(r *kmsg.ListGroupsRequest) {
+			r.StatesFilter, r.TypesFilter = states, types
+		})
 	}
-	del := exchange("seen: delete a group with members", 2, kmsg.NewPtrDeleteGroupsRequest(), func(r *kmsg.DeleteGroupsRequest) { r.Groups = []string{"seen"} })
-	exchanges := []Exchange{m.join("seen: join", 3, nil), describe("seen: before the assignment", 5, "seen"), m.sync("seen: sync", 3, nil), del}
+	del := exchange("seen: delete a group with members", 2, kmsg.NewPtrDeleteGroupsRequest(),
+		func(r *kmsg.DeleteGroupsRequest) { r.Groups = []string{"seen"} })
+	exchanges := []Exchange{
+		m.join("seen: join", 3, nil), describe("seen: before the assignment", 5, "seen"),
+		m.sync("seen: sync", 3, nil), del,
+	}
 	for version := int16(0); version <= 6; version++ {
-		exchanges = append(exchanges, describe("seen: stable", version, "seen"), describe("seen: unknown and none", version, "unknown", ""))
+		exchanges = append(exchanges, describe("seen: stable", version, "seen"),
+			describe("seen: unknown and none", version, "unknown", ""))
 	}
 	for version := int16(0); version <= 5; version++ {
 		exchanges = append(exchanges, list("seen: list", version, nil, nil))

@@ -23,7 +23,10 @@ func offsetExchanges() []Exchange {
 	return append(exchanges, deleteOffsetExchanges()...)
 }
 
-func commitOffset(name string, version int16, group string, at *place, change func(*kmsg.OffsetCommitRequest, *kmsg.OffsetCommitRequestTopicPartition)) Exchange {
+func commitOffset(
+	name string, version int16, group string, at *place,
+	change func(*kmsg.OffsetCommitRequest, *kmsg.OffsetCommitRequestTopicPartition),
+) Exchange {
 	return later(name, version, kmsg.NewPtrOffsetCommitRequest(), func(r *kmsg.OffsetCommitRequest) {
 		p := kmsg.NewOffsetCommitRequestTopicPartition()
 		p.Offset, p.LeaderEpoch, p.Metadata = 5, 0, ptr("m")
@@ -148,7 +151,9 @@ func deleteOffsetExchanges() []Exchange {
 		})
 	}
 	groups := func(name string, version int16, groups ...string) Exchange {
-		return exchange(name, version, kmsg.NewPtrDeleteGroupsRequest(), func(r *kmsg.DeleteGroupsRequest) { r.Groups = groups })
+		return exchange(name, version, kmsg.NewPtrDeleteGroupsRequest(), func(r *kmsg.DeleteGroupsRequest) {
+			r.Groups = groups
+		})
 	}
 	return []Exchange{
 		del("an offset that is not there", "g2", "o", 1),

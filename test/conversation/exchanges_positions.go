@@ -16,14 +16,16 @@ func positionExchanges() []Exchange {
 		exchanges = append(exchanges, writeTo("fill", 9, "l", &at, 0, values(3, batch.BuildOptions{}), nil))
 	}
 	for version := int16(1); version <= 11; version++ {
-		exchanges = append(exchanges, listOffsets("the end", version, -1, nil), listOffsets("a time", version, recordTime+1000, nil))
+		exchanges = append(exchanges, listOffsets("the end", version, -1, nil),
+			listOffsets("a time", version, recordTime+1000, nil))
 	}
 	for _, time := range []int64{-2, -3, recordTime - 1, recordTime, recordTime + 1, recordTime + 2000, recordTime + 2001} {
 		for _, isolation := range []int8{0, 1} {
-			exchanges = append(exchanges, listOffsets(fmt.Sprintf("at %d, isolation level %d", time, isolation), 7, time,
-				func(r *kmsg.ListOffsetsRequest, _ *kmsg.ListOffsetsRequestTopicPartition) {
-					r.IsolationLevel = isolation
-				}))
+			exchanges = append(exchanges,
+				listOffsets(fmt.Sprintf("at %d, isolation level %d", time, isolation), 7, time,
+					func(r *kmsg.ListOffsetsRequest, _ *kmsg.ListOffsetsRequestTopicPartition) {
+						r.IsolationLevel = isolation
+					}))
 		}
 	}
 	for _, c := range []struct {
@@ -54,7 +56,10 @@ func positionExchanges() []Exchange {
 	return append(exchanges, epochExchanges(&at)...)
 }
 
-func listOffsets(name string, version int16, time int64, change func(*kmsg.ListOffsetsRequest, *kmsg.ListOffsetsRequestTopicPartition)) Exchange {
+func listOffsets(
+	name string, version int16, time int64,
+	change func(*kmsg.ListOffsetsRequest, *kmsg.ListOffsetsRequestTopicPartition),
+) Exchange {
 	return later(name, version, kmsg.NewPtrListOffsetsRequest(), func(r *kmsg.ListOffsetsRequest) {
 		p := kmsg.NewListOffsetsRequestTopicPartition()
 		p.Timestamp, p.CurrentLeaderEpoch = time, -1
@@ -88,17 +93,18 @@ func epochExchanges(at *place) []Exchange {
 			if version != 4 && !c.differentVersions {
 				continue
 			}
-			exchanges = append(exchanges, later(c.name, version, kmsg.NewPtrOffsetForLeaderEpochRequest(), func(r *kmsg.OffsetForLeaderEpochRequest) {
-				p := kmsg.NewOffsetForLeaderEpochRequestTopicPartition()
-				p.Partition, p.CurrentLeaderEpoch, p.LeaderEpoch = c.partition, at.epoch+c.current, at.epoch+c.asked
-				if c.withoutCurrent {
-					p.CurrentLeaderEpoch = -1
-				}
-				r.ReplicaID = -1
-				r.Topics = append(r.Topics, kmsg.OffsetForLeaderEpochRequestTopic{
-					Topic: c.topic, Partitions: []kmsg.OffsetForLeaderEpochRequestTopicPartition{p},
-				})
-			}))
+			exchanges = append(exchanges, later(c.name, version, kmsg.NewPtrOffsetForLeaderEpochRequest(),
+				func(r *kmsg.OffsetForLeaderEpochRequest) {
+					p := kmsg.NewOffsetForLeaderEpochRequestTopicPartition()
+					p.Partition, p.CurrentLeaderEpoch, p.LeaderEpoch = c.partition, at.epoch+c.current, at.epoch+c.asked
+					if c.withoutCurrent {
+						p.CurrentLeaderEpoch = -1
+					}
+					r.ReplicaID = -1
+					r.Topics = append(r.Topics, kmsg.OffsetForLeaderEpochRequestTopic{
+						Topic: c.topic, Partitions: []kmsg.OffsetForLeaderEpochRequestTopicPartition{p},
+					})
+				}))
 		}
 	}
 	return exchanges

@@ -25,7 +25,10 @@ func values(n int, opts batch.BuildOptions) []byte {
 }
 
 // writeTo is a request to write records to a partition. Later versions name the topic by its id.
-func writeTo(name string, version int16, topic string, at *place, partition int32, records []byte, change func(*kmsg.ProduceRequest)) Exchange {
+func writeTo(
+	name string, version int16, topic string, at *place, partition int32, records []byte,
+	change func(*kmsg.ProduceRequest),
+) Exchange {
 	return later(name, version, kmsg.NewPtrProduceRequest(), func(r *kmsg.ProduceRequest) {
 		p := kmsg.NewProduceRequestTopicPartition()
 		p.Partition, p.Records = partition, records
@@ -42,7 +45,8 @@ func produceExchanges() []Exchange {
 	var at place
 	exchanges := newTopic("p", 2, &at)
 	for version := int16(3); version <= 13; version++ {
-		exchanges = append(exchanges, writeTo("two records", version, "p", &at, 0, values(2, batch.BuildOptions{}), nil))
+		exchanges = append(exchanges,
+			writeTo("two records", version, "p", &at, 0, values(2, batch.BuildOptions{}), nil))
 	}
 	exchanges = append(exchanges, oddProduceExchanges(&at)...)
 	exchanges = append(exchanges, codecExchanges(&at)...)
@@ -134,7 +138,8 @@ func sequenceExchanges(at *place) []Exchange {
 		records := values(b.records, batch.BuildOptions{Producer: &batch.Producer{ID: b.id, Epoch: b.epoch, Sequence: b.sequence}})
 		exchanges = append(exchanges, writeTo(b.name, 11, "p", at, 1, records, nil))
 	}
-	return append(exchanges, exchange("producers of both partitions and a missing one", 0, kmsg.NewPtrDescribeProducersRequest(), func(r *kmsg.DescribeProducersRequest) {
-		r.Topics = append(r.Topics, kmsg.DescribeProducersRequestTopic{Topic: "p", Partitions: []int32{0, 1, 2}})
-	}))
+	return append(exchanges, exchange("producers of both partitions and a missing one", 0,
+		kmsg.NewPtrDescribeProducersRequest(), func(r *kmsg.DescribeProducersRequest) {
+			r.Topics = append(r.Topics, kmsg.DescribeProducersRequestTopic{Topic: "p", Partitions: []int32{0, 1, 2}})
+		}))
 }

@@ -57,8 +57,8 @@ func describeQuotas(name string, version int16, strict bool, filters ...filter) 
 func quotaExchanges() []Exchange {
 	const produce, consume = "producer_byte_rate", "consumer_byte_rate"
 	rate := quotaOp{key: produce, value: 1e9}
-	// One exchange for each kind of entity, because the order of several entities in Kafka's answer is
-	// the order of a hash map.
+	// One exchange for each kind of entity, because the order of several entities in Kafka's answer
+	// is the order of a hash map.
 	return []Exchange{
 		describeQuotas("no quotas yet", 0, false),
 		describeQuotas("no quotas yet", 1, false),
@@ -93,14 +93,15 @@ func quotaExchanges() []Exchange {
 		alterQuotas("no entity", 1, entity{}, rate),
 		alterQuotas("empty name", 1, entity{"user", ""}, rate),
 		alterQuotas("the same quota twice", 1, entity{"client-id", "x"}, rate, quotaOp{key: produce, value: 5}),
-		exchange("the same entity twice", 1, kmsg.NewPtrAlterClientQuotasRequest(), func(r *kmsg.AlterClientQuotasRequest) {
-			for range 2 {
-				e := kmsg.NewAlterClientQuotasRequestEntry()
-				e.Entity = append(e.Entity, kmsg.AlterClientQuotasRequestEntryEntity{Type: "user", Name: ptr("v")})
-				e.Ops = append(e.Ops, kmsg.AlterClientQuotasRequestEntryOp{Key: produce, Value: 1e9})
-				r.Entries = append(r.Entries, e)
-			}
-		}),
+		exchange("the same entity twice", 1, kmsg.NewPtrAlterClientQuotasRequest(),
+			func(r *kmsg.AlterClientQuotasRequest) {
+				for range 2 {
+					e := kmsg.NewAlterClientQuotasRequestEntry()
+					e.Entity = append(e.Entity, kmsg.AlterClientQuotasRequestEntryEntity{Type: "user", Name: ptr("v")})
+					e.Ops = append(e.Ops, kmsg.AlterClientQuotasRequestEntryOp{Key: produce, Value: 1e9})
+					r.Entries = append(r.Entries, e)
+				}
+			}),
 		alterQuotas("nothing to do", 1, entity{"client-id", "x"}),
 		describeQuotas("filter by the same kind twice", 1, false, filter{"user", 2, nil}, filter{"user", 2, nil}),
 		describeQuotas("filter by address and user", 1, false, filter{"ip", 2, nil}, filter{"user", 2, nil}),
@@ -115,7 +116,9 @@ func quotaExchanges() []Exchange {
 }
 
 func featureExchanges() []Exchange {
-	update := func(name string, version int16, check bool, updates ...kmsg.UpdateFeaturesRequestFeatureUpdate) Exchange {
+	update := func(
+		name string, version int16, check bool, updates ...kmsg.UpdateFeaturesRequestFeatureUpdate,
+	) Exchange {
 		return exchange(name, version, kmsg.NewPtrUpdateFeaturesRequest(), func(r *kmsg.UpdateFeaturesRequest) {
 			r.FeatureUpdates, r.ValidateOnly, r.TimeoutMillis = updates, check, 10_000
 		})

@@ -10,12 +10,13 @@ import (
 	"balsa/log/batch"
 )
 
-// recordExchanges test unusual records, timestamps and names, and requests with a timeout that is too
-// short.
+// recordExchanges test unusual records, timestamps and names, and requests with a timeout that is
+// too short.
 func recordExchanges() []Exchange {
 	var all []Exchange
 	for _, part := range [][]Exchange{
-		newTopicExchanges(), badRecordExchanges(), timestampExchanges(), transactionalBatchExchanges(), offsetsExchanges(), deleteRecordsExchanges(), timeoutExchanges(),
+		newTopicExchanges(), badRecordExchanges(), timestampExchanges(), transactionalBatchExchanges(),
+		offsetsExchanges(), deleteRecordsExchanges(), timeoutExchanges(),
 		reservedNameExchanges(), nameListExchanges(), knownConfigExchanges(),
 	} {
 		all = append(all, part...)
@@ -105,24 +106,30 @@ func badRecordExchanges() []Exchange {
 		produceExchange("one without a key, compressed", 9, "compacted-zipped", batchOf(gzip, nil, "a", "", "c"), nil),
 		produceExchange("five without a key", 9, "compacted", batchOf(plain, nil, "", "", "c", "", "", ""), nil),
 		produceExchange("one without a key, old version", 7, "compacted", batchOf(plain, nil, "a", "", "c"), nil),
-		produceExchange("wrong offset delta", 9, "plain", patched(batchOf(plain, nil, "a", "b", "c"), func(b batch.Batch) {
-			b[len(b)-6-4-1] += 2
-		}), nil),
-		produceExchange("wrong offset delta, recompressed", 9, "zipped", patched(batchOf(plain, nil, "a", "b", "c"), func(b batch.Batch) {
-			b[len(b)-6-4-1] += 2
-		}), nil),
-		produceExchange("a record is cut off", 9, "plain", patched(batchOf(plain, nil, "a", "b", "c"), func(b batch.Batch) { b[61] += 2 }), nil),
-		produceExchange("fewer records than said", 9, "plain", patched(batchOf(plain, nil, "a", "b", "c"), func(b batch.Batch) {
-			b[countAt+3]++
-			b[lastDeltaAt+3]++
-		}), nil),
-		produceExchange("more records than said", 9, "plain", patched(batchOf(plain, nil, "a", "b", "c"), func(b batch.Batch) {
-			b[countAt+3]--
-			b[lastDeltaAt+3]--
-		}), nil),
-		produceExchange("last offset delta", 9, "plain", patched(batchOf(plain, nil, "a", "b", "c"), func(b batch.Batch) {
-			b[lastDeltaAt+3]++
-		}), nil),
+		produceExchange("wrong offset delta", 9, "plain",
+			patched(batchOf(plain, nil, "a", "b", "c"), func(b batch.Batch) {
+				b[len(b)-6-4-1] += 2
+			}), nil),
+		produceExchange("wrong offset delta, recompressed", 9, "zipped",
+			patched(batchOf(plain, nil, "a", "b", "c"), func(b batch.Batch) {
+				b[len(b)-6-4-1] += 2
+			}), nil),
+		produceExchange("a record is cut off", 9, "plain",
+			patched(batchOf(plain, nil, "a", "b", "c"), func(b batch.Batch) { b[61] += 2 }), nil),
+		produceExchange("fewer records than said", 9, "plain",
+			patched(batchOf(plain, nil, "a", "b", "c"), func(b batch.Batch) {
+				b[countAt+3]++
+				b[lastDeltaAt+3]++
+			}), nil),
+		produceExchange("more records than said", 9, "plain",
+			patched(batchOf(plain, nil, "a", "b", "c"), func(b batch.Batch) {
+				b[countAt+3]--
+				b[lastDeltaAt+3]--
+			}), nil),
+		produceExchange("last offset delta", 9, "plain",
+			patched(batchOf(plain, nil, "a", "b", "c"), func(b batch.Batch) {
+				b[lastDeltaAt+3]++
+			}), nil),
 		produceExchange("no records", 9, "plain", patched(batchOf(plain, nil, "a")[:61], func(b batch.Batch) {
 			binary.BigEndian.PutUint32(b[8:], 49)
 			b[countAt+3]--
@@ -133,11 +140,14 @@ func badRecordExchanges() []Exchange {
 		produceExchange("control batch", 9, "plain", attribute(0x20), nil),
 		produceExchange("codec 5", 9, "plain", attribute(5), nil),
 		produceExchange("gzip that is none", 9, "plain", attribute(1), nil),
-		produceExchange("wrong CRC", 9, "plain", func() []byte { b := batchOf(plain, nil, "a"); b[17]++; return b }(), nil),
+		produceExchange("wrong CRC", 9, "plain",
+			func() []byte { b := batchOf(plain, nil, "a"); b[17]++; return b }(), nil),
 		produceExchange("nothing", 9, "plain", []byte{}, nil),
 		produceExchange("two batches", 9, "plain", append(batchOf(plain, nil, "a"), batchOf(plain, nil, "b")...), nil),
-		produceExchange("magic 1", 9, "plain", func() []byte { b := batchOf(plain, nil, "a"); b[16] = 1; return b }(), nil),
-		produceExchange("magic 3", 9, "plain", func() []byte { b := batchOf(plain, nil, "a"); b[16] = 3; return b }(), nil),
+		produceExchange("magic 1", 9, "plain",
+			func() []byte { b := batchOf(plain, nil, "a"); b[16] = 1; return b }(), nil),
+		produceExchange("magic 3", 9, "plain",
+			func() []byte { b := batchOf(plain, nil, "a"); b[16] = 3; return b }(), nil),
 	}
 }
 
@@ -145,21 +155,27 @@ func timestampExchanges() []Exchange {
 	plain, appended := batch.BuildOptions{}, batch.BuildOptions{LogAppendTime: true}
 	const far = 32_503_680_000_000 // in the year 3000
 	return []Exchange{
-		produceExchange("before 1970", 9, "historic", batchOf(plain, []int64{-86_400_000, -1000, -2}, "a", "b", "c"), nil),
+		produceExchange("before 1970", 9, "historic",
+			batchOf(plain, []int64{-86_400_000, -1000, -2}, "a", "b", "c"), nil),
 		produceExchange("without a time", 9, "historic", batchOf(plain, []int64{-1, -1}, "a", "b"), nil),
 		produceExchange("across 1970", 9, "historic", batchOf(plain, []int64{-5, 0, 5}, "a", "b", "c"), nil),
-		produceExchange("the first times there are", 9, "historic", batchOf(plain, []int64{-1 << 63, -1 << 62}, "a", "b"), nil),
+		produceExchange("the first times there are", 9, "historic",
+			batchOf(plain, []int64{-1 << 63, -1 << 62}, "a", "b"), nil),
 		produceExchange("one too old", 9, "punctual", batchOf(plain, []int64{-1, 1000, -1}, "a", "b", "c"), nil),
-		produceExchange("before 1970, too old", 9, "punctual", batchOf(plain, []int64{-1000, -1, -2}, "a", "b", "c"), nil),
+		produceExchange("before 1970, too old", 9, "punctual",
+			batchOf(plain, []int64{-1000, -1, -2}, "a", "b", "c"), nil),
 		produceExchange("one too far ahead", 9, "plain", batchOf(plain, []int64{1000, far, 1000}, "a", "b", "c"), nil),
-		produceExchange("too far ahead and without a key", 9, "compacted", batchOf(plain, []int64{1000, far, 1000}, "a", "b", ""), nil),
-		produceExchange("too far ahead and without a key, one record", 9, "compacted", batchOf(plain, []int64{1000, far, 1000}, "a", "", "c"), nil),
+		produceExchange("too far ahead and without a key", 9, "compacted",
+			batchOf(plain, []int64{1000, far, 1000}, "a", "b", ""), nil),
+		produceExchange("too far ahead and without a key, one record", 9, "compacted",
+			batchOf(plain, []int64{1000, far, 1000}, "a", "", "c"), nil),
 		produceExchange("log append time", 9, "plain", batchOf(appended, nil, "a"), nil),
 		produceExchange("log append time, recompressed", 9, "zipped", batchOf(appended, nil, "a"), nil),
 		produceExchange("log append time, too far ahead", 9, "plain", batchOf(appended, []int64{far}, "a"), nil),
-		produceExchange("wrong largest timestamp", 9, "plain", patched(batchOf(plain, []int64{1000, 2000}, "a", "b"), func(b batch.Batch) {
-			binary.BigEndian.PutUint64(b[35:], 5000)
-		}), nil),
+		produceExchange("wrong largest timestamp", 9, "plain",
+			patched(batchOf(plain, []int64{1000, 2000}, "a", "b"), func(b batch.Batch) {
+				binary.BigEndian.PutUint64(b[35:], 5000)
+			}), nil),
 	}
 }
 
@@ -167,12 +183,16 @@ func transactionalBatchExchanges() []Exchange {
 	transactional := batch.BuildOptions{Transactional: true, Producer: &batch.Producer{ID: 4711}}
 	return []Exchange{
 		produceExchange("transactional batch without an id", 9, "plain", batchOf(transactional, nil, "a"), nil),
-		produceExchange("transactional batch without an id, new version", 12, "plain", batchOf(transactional, nil, "a"), nil),
-		produceExchange("transactional batch without a producer", 9, "plain", batchOf(batch.BuildOptions{Transactional: true}, nil, "a"), nil),
-		produceExchange("transactional id with an ordinary batch", 9, "plain", batchOf(batch.BuildOptions{}, nil, "a"), func(r *kmsg.ProduceRequest) {
-			r.TransactionID = ptr("nobody")
-		}),
-		produceExchange("producer without a sequence", 9, "plain", batchOf(batch.BuildOptions{Producer: &batch.Producer{ID: 4713, Sequence: -1}}, nil, "a"), nil),
+		produceExchange("transactional batch without an id, new version", 12, "plain",
+			batchOf(transactional, nil, "a"), nil),
+		produceExchange("transactional batch without a producer", 9, "plain",
+			batchOf(batch.BuildOptions{Transactional: true}, nil, "a"), nil),
+		produceExchange("transactional id with an ordinary batch", 9, "plain", batchOf(batch.BuildOptions{}, nil, "a"),
+			func(r *kmsg.ProduceRequest) {
+				r.TransactionID = ptr("nobody")
+			}),
+		produceExchange("producer without a sequence", 9, "plain",
+			batchOf(batch.BuildOptions{Producer: &batch.Producer{ID: 4713, Sequence: -1}}, nil, "a"), nil),
 	}
 }
 
@@ -235,44 +255,51 @@ func deleteRecordsExchanges() []Exchange {
 
 func timeoutExchanges() []Exchange {
 	return []Exchange{
-		produceExchange("without time", 9, "plain", batchOf(batch.BuildOptions{}, nil, "a"), func(r *kmsg.ProduceRequest) { r.TimeoutMillis = 0 }),
-		produceExchange("with a negative timeout", 9, "plain", batchOf(batch.BuildOptions{}, nil, "a"), func(r *kmsg.ProduceRequest) {
-			r.TimeoutMillis = -1
-		}),
+		produceExchange("without time", 9, "plain", batchOf(batch.BuildOptions{}, nil, "a"),
+			func(r *kmsg.ProduceRequest) { r.TimeoutMillis = 0 }),
+		produceExchange("with a negative timeout", 9, "plain", batchOf(batch.BuildOptions{}, nil, "a"),
+			func(r *kmsg.ProduceRequest) {
+				r.TimeoutMillis = -1
+			}),
 		exchange("CreateTopics without time", 7, kmsg.NewPtrCreateTopicsRequest(), func(r *kmsg.CreateTopicsRequest) {
 			r.TimeoutMillis = 0
 			t := kmsg.NewCreateTopicsRequestTopic()
 			t.Topic, t.NumPartitions, t.ReplicationFactor = "hasty", 1, 1
 			r.Topics = append(r.Topics, t)
 		}),
-		exchange("CreateTopics with a negative timeout", 7, kmsg.NewPtrCreateTopicsRequest(), func(r *kmsg.CreateTopicsRequest) {
-			r.TimeoutMillis = -1
-			t := kmsg.NewCreateTopicsRequestTopic()
-			t.Topic, t.NumPartitions, t.ReplicationFactor = "hastier", 1, 1
-			r.Topics = append(r.Topics, t)
-		}),
-		exchange("CreatePartitions without time", 3, kmsg.NewPtrCreatePartitionsRequest(), func(r *kmsg.CreatePartitionsRequest) {
-			r.TimeoutMillis = 0
-			t := kmsg.NewCreatePartitionsRequestTopic()
-			t.Topic, t.Count = "plain", 2
-			r.Topics = append(r.Topics, t)
-		}),
+		exchange("CreateTopics with a negative timeout", 7, kmsg.NewPtrCreateTopicsRequest(),
+			func(r *kmsg.CreateTopicsRequest) {
+				r.TimeoutMillis = -1
+				t := kmsg.NewCreateTopicsRequestTopic()
+				t.Topic, t.NumPartitions, t.ReplicationFactor = "hastier", 1, 1
+				r.Topics = append(r.Topics, t)
+			}),
+		exchange("CreatePartitions without time", 3, kmsg.NewPtrCreatePartitionsRequest(),
+			func(r *kmsg.CreatePartitionsRequest) {
+				r.TimeoutMillis = 0
+				t := kmsg.NewCreatePartitionsRequestTopic()
+				t.Topic, t.Count = "plain", 2
+				r.Topics = append(r.Topics, t)
+			}),
 		exchange("ElectLeaders without time", 2, kmsg.NewPtrElectLeadersRequest(), func(r *kmsg.ElectLeadersRequest) {
 			r.TimeoutMillis = 0
 			t := kmsg.NewElectLeadersRequestTopic()
 			t.Topic, t.Partitions = "plain", []int32{0}
 			r.Topics = append(r.Topics, t)
 		}),
-		exchange("AlterPartitionReassignments without time", 0, kmsg.NewPtrAlterPartitionAssignmentsRequest(), func(r *kmsg.AlterPartitionAssignmentsRequest) {
-			r.TimeoutMillis = 0
-			p := kmsg.NewAlterPartitionAssignmentsRequestTopicPartition()
-			p.Replicas = []int32{1}
-			t := kmsg.NewAlterPartitionAssignmentsRequestTopic()
-			t.Topic, t.Partitions = "plain", append(t.Partitions, p)
-			r.Topics = append(r.Topics, t)
-		}),
-		exchange("ListPartitionReassignments without time", 0, kmsg.NewPtrListPartitionReassignmentsRequest(), func(r *kmsg.ListPartitionReassignmentsRequest) { r.TimeoutMillis = 0 }),
-		exchange("UpdateFeatures without time", 1, kmsg.NewPtrUpdateFeaturesRequest(), func(r *kmsg.UpdateFeaturesRequest) { r.TimeoutMillis = 0 }),
+		exchange("AlterPartitionReassignments without time", 0, kmsg.NewPtrAlterPartitionAssignmentsRequest(),
+			func(r *kmsg.AlterPartitionAssignmentsRequest) {
+				r.TimeoutMillis = 0
+				p := kmsg.NewAlterPartitionAssignmentsRequestTopicPartition()
+				p.Replicas = []int32{1}
+				t := kmsg.NewAlterPartitionAssignmentsRequestTopic()
+				t.Topic, t.Partitions = "plain", append(t.Partitions, p)
+				r.Topics = append(r.Topics, t)
+			}),
+		exchange("ListPartitionReassignments without time", 0, kmsg.NewPtrListPartitionReassignmentsRequest(),
+			func(r *kmsg.ListPartitionReassignmentsRequest) { r.TimeoutMillis = 0 }),
+		exchange("UpdateFeatures without time", 1, kmsg.NewPtrUpdateFeaturesRequest(),
+			func(r *kmsg.UpdateFeaturesRequest) { r.TimeoutMillis = 0 }),
 		exchange("DeleteTopics without time", 5, kmsg.NewPtrDeleteTopicsRequest(), func(r *kmsg.DeleteTopicsRequest) {
 			r.TimeoutMillis, r.TopicNames = 0, []string{"punctual"}
 		}),
@@ -310,12 +337,13 @@ func nameListExchanges() []Exchange {
 func knownConfigExchanges() []Exchange {
 	var exchanges []Exchange
 	set := func(broker, name, value string) {
-		exchanges = append(exchanges, exchange("set "+name+"="+value+" of "+broker, 1, kmsg.NewPtrIncrementalAlterConfigsRequest(), func(r *kmsg.IncrementalAlterConfigsRequest) {
-			r.Resources = append(r.Resources, kmsg.IncrementalAlterConfigsRequestResource{
-				ResourceType: kmsg.ConfigResourceTypeBroker, ResourceName: broker,
-				Configs: []kmsg.IncrementalAlterConfigsRequestResourceConfig{{Name: name, Value: &value}},
-			})
-		}))
+		exchanges = append(exchanges, exchange("set "+name+"="+value+" of "+broker, 1,
+			kmsg.NewPtrIncrementalAlterConfigsRequest(), func(r *kmsg.IncrementalAlterConfigsRequest) {
+				r.Resources = append(r.Resources, kmsg.IncrementalAlterConfigsRequestResource{
+					ResourceType: kmsg.ConfigResourceTypeBroker, ResourceName: broker,
+					Configs: []kmsg.IncrementalAlterConfigsRequestResourceConfig{{Name: name, Value: &value}},
+				})
+			}))
 	}
 	for _, c := range [...]struct{ name, good, bad string }{
 		{"log.cleaner.io.buffer.size", "1048576", "x"},
@@ -325,7 +353,8 @@ func knownConfigExchanges() []Exchange {
 		set("", c.name, c.bad)
 		set("", c.name, c.good)
 		set("1", c.name, c.good)
-		exchanges = append(exchanges, describe("DescribeConfigs, "+c.name, kmsg.ConfigResourceTypeBroker, "1", []string{c.name}))
+		exchanges = append(exchanges,
+			describe("DescribeConfigs, "+c.name, kmsg.ConfigResourceTypeBroker, "1", []string{c.name}))
 	}
 	return exchanges
 }

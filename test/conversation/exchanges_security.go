@@ -122,16 +122,18 @@ func credentialExchanges() []Exchange {
 		return u
 	}
 	alter := func(name string, deletions []deletion, upsertions ...upsertion) Exchange {
-		return exchange(name, 0, kmsg.NewPtrAlterUserSCRAMCredentialsRequest(), func(r *kmsg.AlterUserSCRAMCredentialsRequest) {
-			r.Deletions, r.Upsertions = deletions, upsertions
-		})
+		return exchange(name, 0, kmsg.NewPtrAlterUserSCRAMCredentialsRequest(),
+			func(r *kmsg.AlterUserSCRAMCredentialsRequest) {
+				r.Deletions, r.Upsertions = deletions, upsertions
+			})
 	}
 	describe := func(name string, users ...string) Exchange {
-		return exchange(name, 0, kmsg.NewPtrDescribeUserSCRAMCredentialsRequest(), func(r *kmsg.DescribeUserSCRAMCredentialsRequest) {
-			for _, u := range users {
-				r.Users = append(r.Users, kmsg.DescribeUserSCRAMCredentialsRequestUser{Name: u})
-			}
-		})
+		return exchange(name, 0, kmsg.NewPtrDescribeUserSCRAMCredentialsRequest(),
+			func(r *kmsg.DescribeUserSCRAMCredentialsRequest) {
+				for _, u := range users {
+					r.Users = append(r.Users, kmsg.DescribeUserSCRAMCredentialsRequestUser{Name: u})
+				}
+			})
 	}
 	return []Exchange{
 		alter("a user", nil, set("a", 1, 4096)),

@@ -2,8 +2,8 @@ package conversation
 
 import "github.com/twmb/franz-go/pkg/kmsg"
 
-// streamsGroupExchanges are about groups of the streams protocol (KIP-1071). The application reads the
-// topic "lines" and has a store.
+// streamsGroupExchanges are about groups of the streams protocol (KIP-1071). The application reads
+// the topic "lines" and has a store.
 func streamsGroupExchanges() []Exchange {
 	lines := &place{}
 	exchanges := append(newTopic("lines", 2, lines), streamsConfigs())
@@ -17,18 +17,19 @@ func streamsGroupExchanges() []Exchange {
 // streamsConfigs makes the group assign tasks at once, so that the answers do not depend on the
 // clock.
 func streamsConfigs() Exchange {
-	return exchange("assignments at once", 1, kmsg.NewPtrIncrementalAlterConfigsRequest(), func(r *kmsg.IncrementalAlterConfigsRequest) {
-		for _, group := range []string{"app", "odd"} {
-			g := kmsg.NewIncrementalAlterConfigsRequestResource()
-			g.ResourceType, g.ResourceName = kmsg.ConfigResourceTypeGroupConfig, group
-			for _, name := range []string{"streams.initial.rebalance.delay.ms", "streams.assignment.interval.ms"} {
-				c := kmsg.NewIncrementalAlterConfigsRequestResourceConfig()
-				c.Name, c.Value = name, ptr("0")
-				g.Configs = append(g.Configs, c)
+	return exchange("assignments at once", 1, kmsg.NewPtrIncrementalAlterConfigsRequest(),
+		func(r *kmsg.IncrementalAlterConfigsRequest) {
+			for _, group := range []string{"app", "odd"} {
+				g := kmsg.NewIncrementalAlterConfigsRequestResource()
+				g.ResourceType, g.ResourceName = kmsg.ConfigResourceTypeGroupConfig, group
+				for _, name := range []string{"streams.initial.rebalance.delay.ms", "streams.assignment.interval.ms"} {
+					c := kmsg.NewIncrementalAlterConfigsRequestResourceConfig()
+					c.Name, c.Value = name, ptr("0")
+					g.Configs = append(g.Configs, c)
+				}
+				r.Resources = append(r.Resources, g)
 			}
-			r.Resources = append(r.Resources, g)
-		}
-	})
+		})
 }
 
 type streamsRequest = kmsg.StreamsGroupHeartbeatRequest
@@ -147,29 +148,33 @@ func runningStreamsExchanges() []Exchange {
 		beat("the second one's task", "b", 4, nil),
 		beat("the second one has it", "b", 4, owns(1)),
 		describeStreams("describe a group of two", "app", "nobody"),
-		exchange("describe it with its topology", 1, kmsg.NewPtrStreamsGroupDescribeRequest(), func(r *kmsg.StreamsGroupDescribeRequest) {
-			r.Groups, r.IncludeTopologyDescription = []string{"app", "nobody"}, true
-		}),
+		exchange("describe it with its topology", 1, kmsg.NewPtrStreamsGroupDescribeRequest(),
+			func(r *kmsg.StreamsGroupDescribeRequest) {
+				r.Groups, r.IncludeTopologyDescription = []string{"app", "nobody"}, true
+			}),
 		exchange("nothing new", 1, kmsg.NewPtrStreamsGroupHeartbeatRequest(), func(r *streamsRequest) {
 			r.Group, r.MemberID, r.MemberEpoch, r.EndpointInformationEpoch = "app", "b", 4, 0
 		}),
 		exchange("list streams groups", 5, kmsg.NewPtrListGroupsRequest(), func(r *kmsg.ListGroupsRequest) {
 			r.TypesFilter, r.StatesFilter = []string{"Streams"}, []string{"Stable"}
 		}),
-		exchange("describe it as a consumer group", 0, kmsg.NewPtrConsumerGroupDescribeRequest(), func(r *kmsg.ConsumerGroupDescribeRequest) {
-			r.Groups = []string{"app"}
-		}),
-		exchange("describe it as a classic group", 6, kmsg.NewPtrDescribeGroupsRequest(), func(r *kmsg.DescribeGroupsRequest) {
-			r.Groups = []string{"app"}
-		}),
+		exchange("describe it as a consumer group", 0, kmsg.NewPtrConsumerGroupDescribeRequest(),
+			func(r *kmsg.ConsumerGroupDescribeRequest) {
+				r.Groups = []string{"app"}
+			}),
+		exchange("describe it as a classic group", 6, kmsg.NewPtrDescribeGroupsRequest(),
+			func(r *kmsg.DescribeGroupsRequest) {
+				r.Groups = []string{"app"}
+			}),
 		exchange("join it as a classic member", 9, kmsg.NewPtrJoinGroupRequest(), func(r *kmsg.JoinGroupRequest) {
 			r.Group, r.SessionTimeoutMillis, r.RebalanceTimeoutMillis, r.ProtocolType = "app", 10_000, 10_000, "consumer"
 			r.Protocols = []kmsg.JoinGroupRequestProtocol{{Name: "range", Metadata: []byte{}}}
 		}),
-		exchange("join it as a consumer", 1, kmsg.NewPtrConsumerGroupHeartbeatRequest(), func(r *kmsg.ConsumerGroupHeartbeatRequest) {
-			r.Group, r.MemberID, r.RebalanceTimeoutMillis = "app", "c", 10_000
-			r.SubscribedTopicNames, r.Topics = []string{"lines"}, []kmsg.ConsumerGroupHeartbeatRequestTopic{}
-		}),
+		exchange("join it as a consumer", 1, kmsg.NewPtrConsumerGroupHeartbeatRequest(),
+			func(r *kmsg.ConsumerGroupHeartbeatRequest) {
+				r.Group, r.MemberID, r.RebalanceTimeoutMillis = "app", "c", 10_000
+				r.SubscribedTopicNames, r.Topics = []string{"lines"}, []kmsg.ConsumerGroupHeartbeatRequestTopic{}
+			}),
 	)
 }
 
@@ -223,7 +228,9 @@ func streamsTransactionExchanges(lines *place) []Exchange {
 
 func endingStreamsExchanges() []Exchange {
 	remove := func(name string) Exchange {
-		return exchange(name, 2, kmsg.NewPtrDeleteGroupsRequest(), func(r *kmsg.DeleteGroupsRequest) { r.Groups = []string{"app"} })
+		return exchange(name, 2, kmsg.NewPtrDeleteGroupsRequest(), func(r *kmsg.DeleteGroupsRequest) {
+			r.Groups = []string{"app"}
+		})
 	}
 	forget := func(name string) Exchange {
 		return exchange(name, 0, kmsg.NewPtrOffsetDeleteRequest(), func(r *kmsg.OffsetDeleteRequest) {

@@ -26,7 +26,9 @@ func transactionExchanges() []Exchange {
 	return append(exchanges, describeTransactionExchanges(&at)...)
 }
 
-func initProducer(name string, version int16, transactionalID *string, change func(*kmsg.InitProducerIDRequest)) Exchange {
+func initProducer(
+	name string, version int16, transactionalID *string, change func(*kmsg.InitProducerIDRequest),
+) Exchange {
 	return later(name, version, kmsg.NewPtrInitProducerIDRequest(), func(r *kmsg.InitProducerIDRequest) {
 		r.TransactionalID, r.TransactionTimeoutMillis, r.ProducerID, r.ProducerEpoch = transactionalID, 60_000, -1, -1
 		if change != nil {
@@ -160,11 +162,12 @@ func oldTransactionExchanges(at *place) []Exchange {
 			p.end("old: abort", version, false, nil),
 		)
 	}
-	return append(exchanges, untilStable(p.read("old: ended, read_committed", 1)), p.read("old: ended, read_uncommitted", 0))
+	return append(exchanges, untilStable(p.read("old: ended, read_committed", 1)),
+		p.read("old: ended, read_uncommitted", 0))
 }
 
-// newTransactionExchanges are about the second version of the protocol (KIP-890): each transaction has
-// an epoch of its own.
+// newTransactionExchanges are about the second version of the protocol (KIP-890): each transaction
+// has an epoch of its own.
 func newTransactionExchanges(at *place) []Exchange {
 	p := &transactor{name: "new", at: at}
 	var first, before int16 // epochs
@@ -230,7 +233,10 @@ func transactionalOffsetExchanges(at *place) []Exchange {
 		})
 	}
 	stranger := func(r *kmsg.TxnOffsetCommitRequest) { r.Group, r.MemberID, r.Generation = "none", "nobody", 4 }
-	exchanges := []Exchange{p.begin("offsets: begin"), commit("offsets: before the group is added", 3, nil), addGroup("offsets: no group", 3, "")}
+	exchanges := []Exchange{
+		p.begin("offsets: begin"), commit("offsets: before the group is added", 3, nil),
+		addGroup("offsets: no group", 3, ""),
+	}
 	for version := int16(0); version <= 4; version++ {
 		exchanges = append(exchanges,
 			addGroup("offsets: add the group", version, "tg"),
@@ -264,7 +270,9 @@ func transactionalOffsetExchanges(at *place) []Exchange {
 func describeTransactionExchanges(at *place) []Exchange {
 	p := &transactor{name: "open", at: at}
 	describe := func(name string, ids ...string) Exchange {
-		return exchange(name, 0, kmsg.NewPtrDescribeTransactionsRequest(), func(r *kmsg.DescribeTransactionsRequest) { r.TransactionalIDs = ids })
+		return exchange(name, 0, kmsg.NewPtrDescribeTransactionsRequest(), func(r *kmsg.DescribeTransactionsRequest) {
+			r.TransactionalIDs = ids
+		})
 	}
 	list := func(name string, version int16, change func(*kmsg.ListTransactionsRequest)) Exchange {
 		return later(name, version, kmsg.NewPtrListTransactionsRequest(), func(r *kmsg.ListTransactionsRequest) {
@@ -284,7 +292,8 @@ func describeTransactionExchanges(at *place) []Exchange {
 		exchanges = append(exchanges, list("open: list all", version, func(*kmsg.ListTransactionsRequest) {}))
 	}
 	for _, state := range []string{"Ongoing", "ongoing", "CompleteCommit", "Nonsense", ""} {
-		exchanges = append(exchanges, list(fmt.Sprintf("open: list state %q", state), 1, func(r *kmsg.ListTransactionsRequest) { r.StateFilters = []string{state} }))
+		exchanges = append(exchanges, list(fmt.Sprintf("open: list state %q", state), 1,
+			func(r *kmsg.ListTransactionsRequest) { r.StateFilters = []string{state} }))
 	}
 	return append(exchanges,
 		list("open: list of a producer", 1, func(r *kmsg.ListTransactionsRequest) { r.ProducerIDFilters = []int64{p.id} }),

@@ -2,8 +2,8 @@ package conversation
 
 import "github.com/twmb/franz-go/pkg/kmsg"
 
-// later is an exchange whose request contains a part of an earlier answer, such as a member id. fill
-// adds it right before the request is sent.
+// later is an exchange whose request contains a part of an earlier answer, such as a member id.
+// fill adds it right before the request is sent.
 func later[R kmsg.Request](name string, version int16, req R, fill func(R)) Exchange {
 	return Exchange{Name: name, Request: req, Version: version, Fill: func() { fill(req) }}
 }

@@ -42,8 +42,8 @@ type Exchange struct {
 	Fill      func()              // completes the request right before it is sent; may be nil
 	Keep      func(kmsg.Response) // receives the answer; may be nil
 	Setup     bool                // prepares later exchanges; its answer is not compared
-	// Again returns true if the answer is not final yet and the exchange has to be repeated. Brokers
-	// finish some operations only after their answer. May be nil.
+	// Again returns true if the answer is not final yet and the exchange has to be repeated.
+	// Brokers finish some operations only after their answer. May be nil.
 	Again func(kmsg.Response) bool
 }
 

@@ -44,7 +44,8 @@ func (g *guarded) try(team bool, words string) (string, error) {
 	if team {
 		brokers, env = g.logins, append(env, "BALSA_USER=team", "BALSA_PASSWORD=secret")
 	}
-	cmd := exec.CommandContext(g.Within(waitTimeout), balsa, append(strings.Fields(words), "--brokers", strings.Join(brokers, ","))...)
+	cmd := exec.CommandContext(g.Within(waitTimeout), balsa,
+		append(strings.Fields(words), "--brokers", strings.Join(brokers, ","))...)
 	cmd.Env = env
 	out, err := cmd.CombinedOutput()
 	return string(out), err

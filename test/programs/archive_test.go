@@ -101,7 +101,8 @@ func (s *suite) writeHistory() *history {
 		if leader > 0 {
 			topics, err := s.Admin.ListTopics(s.Within(waitTimeout), wordsInput)
 			s.Must(err)
-			s.Must(s.Cluster.Restart(s.Within(waitTimeout), s.Cluster.Node(topics[wordsInput].Partitions[0].Leader), time.Second))
+			s.Must(s.Cluster.Restart(s.Within(waitTimeout),
+				s.Cluster.Node(topics[wordsInput].Partitions[0].Leader), time.Second))
 		}
 		s.writeRun(h, long, false)
 		for _, codec := range codecs {

@@ -22,7 +22,8 @@ func TestMirrorMaker(t *testing.T) {
 	s := newSuite(t)
 	source := s.Start(s.kafka("source", 1)).Addresses()
 	adm := kadm.NewClient(s.NewClient(source))
-	_, err := adm.CreateTopic(s.Within(waitTimeout), 3, 1, map[string]*string{"retention.ms": kadm.StringPtr("123456789")}, "orders")
+	_, err := adm.CreateTopic(s.Within(waitTimeout), 3, 1,
+		map[string]*string{"retention.ms": kadm.StringPtr("123456789")}, "orders")
 	s.Must(err)
 	want := s.writeOrders(s.NewClient(source, kgo.RecordPartitioner(kgo.ManualPartitioner())), 3000)
 	offsets := kadm.Offsets{}
@@ -77,7 +78,9 @@ func TestMirrorMaker(t *testing.T) {
 			}
 		}
 	}
-	s.Eventually("copy the configuration", waitTimeout, func(ctx context.Context) error { return s.topicConfig(ctx, copied, "retention.ms", "123456789") })
+	s.Eventually("copy the configuration", waitTimeout, func(ctx context.Context) error {
+		return s.topicConfig(ctx, copied, "retention.ms", "123456789")
+	})
 	s.Eventually("copy the group's progress", waitTimeout, func(ctx context.Context) error {
 		committed, err := s.Admin.FetchOffsets(ctx, "shoppers")
 		if err != nil {

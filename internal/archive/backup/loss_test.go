@@ -229,7 +229,8 @@ func TestAPromotionNeverMixesHistories(t *testing.T) {
 	other := newFixture(t) // the copy, with other records at the same indexes
 	other.Store, other.opened, other.now = f.Store, f.opened, f.now
 	var err error
-	other.claim, err = f.claim.Promote(t.Context(), f.opened, lease.Promotion{Timeline: 2, ID: "x", Began: f.now.UnixMilli() + 1})
+	other.claim, err = f.claim.Promote(t.Context(), f.opened,
+		lease.Promotion{Timeline: 2, ID: "x", Began: f.now.UnixMilli() + 1})
 	f.Must(err)
 	if _, err := Open(t.Context(), f.opened, Latest); !errors.Is(err, ErrNoBackup) || !strings.Contains(err.Error(), "--at") {
 		t.Errorf("before the first round of the new timeline: %v", err)

@@ -79,7 +79,8 @@ func (j *Mirror) run(ctx context.Context) error {
 	}
 	j.result.Foreign = slices.DeleteFunc(top, func(name string) bool {
 		name = strings.TrimSuffix(name, "/")
-		return slices.Contains(folders, name) || name == lease.ClaimName || name == startedName || name == lease.LeasesFolder
+		return slices.Contains(folders, name) || name == lease.ClaimName || name == startedName ||
+			name == lease.LeasesFolder
 	})
 	for _, folder := range folders {
 		copies, ctx := errgroup.WithContext(ctx)

@@ -22,8 +22,8 @@ const (
 	maxHeadBytes = 4 << 20
 )
 
-// archiveHeads are the objects of an archive that are never encrypted, by their names. They say whose
-// archive it is, and how far its nodes have written.
+// archiveHeads are the objects of an archive that are never encrypted, by their names. They say
+// whose archive it is, and how far its nodes have written.
 type archiveHeads map[string][]byte
 
 func readHeads(ctx context.Context, s *store.Opened) (archiveHeads, error) {
@@ -80,7 +80,8 @@ func (p headPosition) after(q headPosition) bool {
 func (j *Mirror) begin(ctx context.Context) (archiveHeads, error) {
 	own, err := lease.ReadClaim(ctx, j.From)
 	if errors.Is(err, store.ErrNotFound) {
-		return nil, fmt.Errorf("%w: %s has no %s, so it is no archive", store.ErrSettings, j.From.Location, lease.ClaimName)
+		return nil, fmt.Errorf("%w: %s has no %s, so it is no archive",
+			store.ErrSettings, j.From.Location, lease.ClaimName)
 	}
 	if err != nil {
 		return nil, err

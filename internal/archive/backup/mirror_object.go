@@ -47,7 +47,8 @@ func (j *Mirror) copyObject(ctx context.Context, name string, present bool) erro
 	return nil
 }
 
-// sourceObject is an object of the source. Its Err is that of the Get or of a read, never the target's.
+// sourceObject is an object of the source. Its Err is that of the Get or of a read, never the
+// target's.
 type sourceObject struct {
 	store.TrackedBody
 	size int64

@@ -61,13 +61,15 @@ func (p place) get(s store.Store, name string) string {
 }
 
 func (p place) lease(timeline, sequence int, released bool) {
-	p.put(p.Plain, leaseName, fmt.Sprintf(`{"claim":{"cluster":"c","key":%q,"promotion":{"timeline":%d}},"sequence":%d,"released":%v}`,
+	p.put(p.Plain, leaseName, fmt.Sprintf(
+		`{"claim":{"cluster":"c","key":%q,"promotion":{"timeline":%d}},"sequence":%d,"released":%v}`,
 		p.Key, timeline, sequence, released))
 }
 
 func newArchive(t *testing.T, encrypted bool) place {
 	p := newPlace(t, encrypted)
-	p.put(p.Plain, lease.ClaimName, fmt.Sprintf(`{"version":1,"cluster":"c","archive":7,"key":%q,"new":18446744073709551615}`, p.Key))
+	p.put(p.Plain, lease.ClaimName,
+		fmt.Sprintf(`{"version":1,"cluster":"c","archive":7,"key":%q,"new":18446744073709551615}`, p.Key))
 	p.put(p.Plain, "started", "")
 	p.put(p.Plain, "leases/node-1.after-7", "token")
 	p.lease(0, 10, true)
@@ -99,7 +101,8 @@ func TestCopiesWithTheKeyOfTheTarget(t *testing.T) {
 				t.Errorf("%s differs", name)
 			}
 		}
-		heads := to.get(to.Plain, lease.ClaimName) + to.get(to.Plain, leaseName) + to.get(to.Plain, "leases/node-1.after-7")
+		heads := to.get(to.Plain, lease.ClaimName) + to.get(to.Plain, leaseName) +
+			to.get(to.Plain, "leases/node-1.after-7")
 		if !strings.Contains(heads, `"new":18446744073709551615`) || !strings.HasSuffix(heads, "token") ||
 			from.Key != "" && strings.Contains(heads, from.Key) || to.Key != "" && strings.Count(heads, to.Key) != 2 {
 			t.Errorf("got %s", heads)
@@ -120,7 +123,8 @@ func TestSecondCopyTakesTheChanges(t *testing.T) {
 	if r := must(run(from, to, false)); r.Copied != 2 || r.Present != 2 || r.InUse {
 		t.Errorf("got %+v", r)
 	}
-	if to.get(to, retention) != "longer" || to.get(to, later) != later || !strings.Contains(to.get(to.Plain, leaseName), `"sequence":1}`) {
+	if to.get(to, retention) != "longer" || to.get(to, later) != later ||
+		!strings.Contains(to.get(to.Plain, leaseName), `"sequence":1}`) {
 		t.Error("the target is not the source and its own older objects")
 	}
 	to.memory.Damage(segment, -1)
@@ -132,8 +136,12 @@ func TestSecondCopyTakesTheChanges(t *testing.T) {
 
 func TestRefusesATarget(t *testing.T) {
 	for want, change := range map[string]func(from, to place){
-		"of cluster d":    func(_, to place) { to.put(to.Plain, lease.ClaimName, `{"version":1,"cluster":"d","archive":7}`) },
-		"another archive": func(_, to place) { to.put(to.Plain, lease.ClaimName, `{"version":1,"cluster":"c","archive":9}`) },
+		"of cluster d": func(_, to place) {
+			to.put(to.Plain, lease.ClaimName, `{"version":1,"cluster":"d","archive":7}`)
+		},
+		"another archive": func(_, to place) {
+			to.put(to.Plain, lease.ClaimName, `{"version":1,"cluster":"c","archive":9}`)
+		},
 		"another key": func(_, to place) {
 			to.put(to.Plain, lease.ClaimName, `{"version":1,"cluster":"c","archive":7,"key":"1"}`)
 		},
@@ -148,7 +156,8 @@ func TestRefusesATarget(t *testing.T) {
 		must(run(from, to, false))
 		change(from, to)
 		before := to.Counts().Puts
-		if _, err := run(from, to, false); !errors.Is(err, backup.ErrMirrorTarget) || !strings.Contains(err.Error(), want) {
+		if _, err := run(from, to, false); !errors.Is(err, backup.ErrMirrorTarget) ||
+			!strings.Contains(err.Error(), want) {
 			t.Errorf("got %v, want %q", err, want)
 		}
 		if to.Counts().Puts != before {
@@ -165,7 +174,8 @@ func TestKeepsTheLeaseOfANodeThatStartsMeanwhile(t *testing.T) {
 		}
 		return storetest.Fault{}
 	})
-	if _, err := run(from, to, false); !errors.Is(err, backup.ErrMirrorTarget) || !strings.Contains(to.get(to.Plain, leaseName), ":11") {
+	if _, err := run(from, to, false); !errors.Is(err, backup.ErrMirrorTarget) ||
+		!strings.Contains(to.get(to.Plain, leaseName), ":11") {
 		t.Errorf("got %v and the lease %s", err, to.get(to.Plain, leaseName))
 	}
 }
@@ -197,7 +207,8 @@ func TestAWrongCopyIsNotSkippedLater(t *testing.T) {
 		}
 		return f
 	})
-	if _, err := run(from, to, false); !errors.Is(err, store.ErrDamaged) || slices.Contains(to.memory.Names(), leaseName) {
+	if _, err := run(from, to, false); !errors.Is(err, store.ErrDamaged) ||
+		slices.Contains(to.memory.Names(), leaseName) {
 		t.Errorf("got %v and %q", err, to.memory.Names())
 	}
 	to.memory.Intercept(nil)

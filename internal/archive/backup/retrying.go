@@ -17,8 +17,8 @@ type retrying struct{ store.Store }
 // Retrying returns a store that repeats failed reads as a Reader does.
 func Retrying(s store.Store) store.Store { return retrying{s} }
 
-// RetryingOpened is Retrying for both views of a store. Work of many reads needs it: under Retry all
-// of them would have to succeed in a row.
+// RetryingOpened is Retrying for both views of a store. Work of many reads needs it: under Retry
+// all of them would have to succeed in a row.
 func RetryingOpened(s *store.Opened) *store.Opened {
 	repeating := *s
 	repeating.Store, repeating.Plain = retrying{s.Store}, retrying{s.Plain}

@@ -62,7 +62,8 @@ type Cache struct {
 	// inMemory is set while the disk has no room for chunks.
 	inMemory bool
 	refused  time.Time // when the disk last had no space for a file
-	// waitingForRoom has the partitions whose readers found no room; nil while no timer runs for them.
+	// waitingForRoom has the partitions whose readers found no room; nil while no timer runs for
+	// them.
 	waitingForRoom map[catalog.Folder]func()
 }
 

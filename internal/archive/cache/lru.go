@@ -109,5 +109,6 @@ func (s *lru) shrink(bytes int64, stays func(*item) bool) (dropped []*chunkFile)
 // needed reports whether the item must stay. Many readers could otherwise drop each other's chunks
 // before any of them is read.
 func (it *item) needed(now time.Time) bool {
-	return it.loaded.IsZero() || it.readers > 0 || it.notify != nil && !it.read && it.err == nil && now.Sub(it.loaded) < unreadTimeout
+	return it.loaded.IsZero() || it.readers > 0 ||
+		it.notify != nil && !it.read && it.err == nil && now.Sub(it.loaded) < unreadTimeout
 }

@@ -16,7 +16,8 @@ import (
 // The claim says to which cluster an archive belongs, and which timeline of that cluster may write
 // to it. A cluster writes to no archive but its own.
 
-// ClaimName is the name of the claim's object. It is never encrypted, so that a wrong key can be named.
+// ClaimName is the name of the claim's object. It is never encrypted, so that a wrong key can be
+// named.
 const ClaimName = "cluster.json"
 
 const (
@@ -58,7 +59,8 @@ func ReadClaim(ctx context.Context, s *store.Opened) (c Claim, err error) {
 		return c, err
 	}
 	if err := json.Unmarshal(bytes.TrimPrefix(b, []byte("\ufeff")), &c); err != nil || c.Cluster == "" {
-		return c, fmt.Errorf("%w: %s in %s is not balsa's: choose another place", store.ErrSettings, ClaimName, s.Location)
+		return c, fmt.Errorf("%w: %s in %s is not balsa's: choose another place",
+			store.ErrSettings, ClaimName, s.Location)
 	}
 	if err := c.checkReadable(s); err != nil {
 		return c, err
@@ -98,7 +100,8 @@ func (c Claim) Write(ctx context.Context, s *store.Opened) error {
 	if err != nil || utf8.Valid(stored) && json.Valid(stored) { // another claim may have replaced it
 		return err
 	}
-	return errors.Join(fmt.Errorf("%w: the store has changed %s", store.ErrDamaged, ClaimName), s.Plain.Delete(ctx, ClaimName))
+	return errors.Join(fmt.Errorf("%w: the store has changed %s", store.ErrDamaged, ClaimName),
+		s.Plain.Delete(ctx, ClaimName))
 }
 
 func (c Claim) content() []byte { return []byte(c.String() + "\n") }
@@ -129,8 +132,8 @@ func (c Claim) Check(s *store.Opened, cluster string) error {
 		"To get that cluster's data back, use `balsa restore`", store.ErrSettings, s.Location, c.Cluster, cluster)
 }
 
-// TakeClaim makes a store the archive of a cluster, unless it is that already. It refuses the archive of
-// another cluster, even if that has lost its claim.
+// TakeClaim makes a store the archive of a cluster, unless it is that already. It refuses the
+// archive of another cluster, even if that has lost its claim.
 func TakeClaim(ctx context.Context, s *store.Opened, wanted Claim, ownFolders ...string) (Claim, error) {
 	c, err := ReadClaim(ctx, s)
 	if errors.Is(err, store.ErrNotFound) {
@@ -151,8 +154,8 @@ func TakeClaim(ctx context.Context, s *store.Opened, wanted Claim, ownFolders ..
 // startedName is an empty object that exists once a cluster has worked with the archive.
 const startedName = "started"
 
-// MarkStarted notes that the archive's cluster runs. A restore makes a cluster with the same id each
-// time, so the claim alone does not keep a second one away.
+// MarkStarted notes that the archive's cluster runs. A restore makes a cluster with the same id
+// each time, so the claim alone does not keep a second one away.
 func MarkStarted(ctx context.Context, s *store.Opened) error {
 	if started, err := HasStarted(ctx, s); started || err != nil {
 		return err
@@ -182,7 +185,8 @@ func checkUnused(ctx context.Context, s *store.Opened, cluster string, folders [
 		if c, err := ReadClaim(ctx, s); err == nil {
 			return c.Check(s, cluster)
 		}
-		return fmt.Errorf("%w: %s has a folder %s but no %s: choose an empty place", store.ErrSettings, s.Location, folder, ClaimName)
+		return fmt.Errorf("%w: %s has a folder %s but no %s: choose an empty place",
+			store.ErrSettings, s.Location, folder, ClaimName)
 	}
 	return nil
 }

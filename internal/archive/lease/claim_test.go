@@ -14,16 +14,26 @@ func TestTake(t *testing.T) {
 	for name, c := range map[string]struct {
 		object, content, key, says string
 	}{
-		"empty":              {},
-		"other files":        {object: "photos/cat.png"},
-		"its own, by hand":   {object: ClaimName, content: "\ufeff{\"version\":1,\"cluster\":\"mine\",\"archive\":5}\r\n"},
-		"another cluster's":  {object: ClaimName, content: `{"version":1,"cluster":"theirs"}`, says: "archive of cluster theirs"},
+		"empty":       {},
+		"other files": {object: "photos/cat.png"},
+		"its own, by hand": {
+			object: ClaimName, content: "\ufeff{\"version\":1,\"cluster\":\"mine\",\"archive\":5}\r\n",
+		},
+		"another cluster's": {
+			object: ClaimName, content: `{"version":1,"cluster":"theirs"}`, says: "archive of cluster theirs",
+		},
 		"without its claim":  {object: "segments/00/0/x", says: "choose an empty place"},
 		"not balsa's":        {object: ClaimName, content: `{"kind":"cluster"}`, says: "not balsa's"},
 		"of a later release": {object: ClaimName, content: `{"version":3,"cluster":"mine"}`, says: "format version 3"},
-		"no key":             {object: ClaimName, content: `{"version":1,"cluster":"mine","key":"a"}`, says: "set archive-key-file"},
-		"another key":        {object: ClaimName, content: `{"version":1,"cluster":"mine","key":"a"}`, key: "b", says: "has the key b"},
-		"a key too many":     {object: ClaimName, content: `{"version":1,"cluster":"mine"}`, key: "b", says: "not encrypted"},
+		"no key": {
+			object: ClaimName, content: `{"version":1,"cluster":"mine","key":"a"}`, says: "set archive-key-file",
+		},
+		"another key": {
+			object: ClaimName, content: `{"version":1,"cluster":"mine","key":"a"}`, key: "b", says: "has the key b",
+		},
+		"a key too many": {
+			object: ClaimName, content: `{"version":1,"cluster":"mine"}`, key: "b", says: "not encrypted",
+		},
 	} {
 		memory := storetest.New()
 		s, err := store.Wrap(memory, "")

@@ -64,7 +64,8 @@ var (
 	ErrNotHeld = errors.New("this node has no lease for the archive")
 )
 
-// Holder takes and keeps the lease of one node. One goroutine calls Acquire, Keep and Release in this order. The other methods are safe for concurrent use.
+// Holder takes and keeps the lease of one node. One goroutine calls Acquire, Keep and Release in
+// this order. The other methods are safe for concurrent use.
 type Holder struct {
 	Config
 	process string

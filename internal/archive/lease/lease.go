@@ -126,8 +126,8 @@ func ReadAll(ctx context.Context, s *store.Opened) (leases []*Lease, lost []int3
 	return leases, lost, nil
 }
 
-// ReadOrRecoverClaim is ReadClaim, but takes the claim from the leases if the store has lost its object. It
-// then returns lost. The archive must have had a claim before.
+// ReadOrRecoverClaim is ReadClaim, but takes the claim from the leases if the store has lost its
+// object. It then returns lost. The archive must have had a claim before.
 func ReadOrRecoverClaim(ctx context.Context, s *store.Opened) (c Claim, lost bool, err error) {
 	c, missing := ReadClaim(ctx, s)
 	if !errors.Is(missing, store.ErrNotFound) {

@@ -300,7 +300,8 @@ func TestALostClaimIsInTheLeases(t *testing.T) {
 		n := w.running()
 		w.memory.Lose(ClaimName)
 		time.Sleep(renewInterval)
-		if c, lost, err := ReadOrRecoverClaim(w.Context(), n.opened); c != w.claim || !lost || err != nil || n.State().Held {
+		if c, lost, err := ReadOrRecoverClaim(w.Context(), n.opened); c != w.claim || !lost ||
+			err != nil || n.State().Held {
 			w.Errorf("%+v, %v, %v; state %+v", c, lost, err, n.State())
 		}
 	})
@@ -355,7 +356,8 @@ func TestAPromotionChangesSides(t *testing.T) {
 		first := w.claim
 		for _, id := range []string{"x", "too late"} {
 			var err error
-			if w.claim, err = first.Promote(w.Context(), image.opened, Promotion{Timeline: 2, ID: id}); w.claim.Promotion.ID != "x" {
+			w.claim, err = first.Promote(w.Context(), image.opened, Promotion{Timeline: 2, ID: id})
+			if w.claim.Promotion.ID != "x" {
 				w.Errorf("%+v, %v", w.claim, err)
 			}
 		}

@@ -97,7 +97,8 @@ func (v *inventory) Fields(f *wire.Fields) {
 	})
 }
 
-// readInventory returns the inventory of a node. Errors include store.ErrNotFound and store.ErrDamaged.
+// readInventory returns the inventory of a node. Errors include store.ErrNotFound and
+// store.ErrDamaged.
 func readInventory(ctx context.Context, s store.Store, node raft.NodeID) (*inventory, error) {
 	body, _, err := s.Get(ctx, inventoryName(node), 0, store.ToEnd)
 	if err != nil {

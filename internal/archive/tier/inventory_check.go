@@ -19,7 +19,8 @@ import (
 // ErrNoInventory means that a node's inventory is gone or damaged.
 var ErrNoInventory = errors.New("the store has lost the inventory")
 
-// InventoryCheck compares the segments in a store with the inventories. It changes nothing in the store.
+// InventoryCheck compares the segments in a store with the inventories. It changes nothing in the
+// store.
 type InventoryCheck struct {
 	Store store.Store
 	// Writers are the nodes that are known to keep an inventory.

@@ -57,7 +57,8 @@ func takeSurvey(ctx context.Context, s store.Store, writers []raft.NodeID) (*sur
 	}
 	for _, node := range slices.Sorted(slices.Values(nodes)) {
 		if err := lost[node]; err != nil {
-			v.losses = append(v.losses, fmt.Errorf("%w of node %d, %s: %w", ErrNoInventory, node, inventoryName(node), err))
+			v.losses = append(v.losses,
+				fmt.Errorf("%w of node %d, %s: %w", ErrNoInventory, node, inventoryName(node), err))
 		} else if all[node] == nil {
 			v.silent = append(v.silent, node)
 		}

@@ -106,7 +106,9 @@ func (f *inventoryFixture) damage(name string, at int) {
 // expect fails unless the check finds one loss with a text, or none for "".
 func (f *inventoryFixture) expect(want string, writers ...raft.NodeID) *InventoryResult {
 	f.Helper()
-	c := InventoryCheck{Store: f.store, Writers: writers, Skip: func(string) bool { return false }, Progress: new(atomic.Int64)}
+	c := InventoryCheck{
+		Store: f.store, Writers: writers, Skip: func(string) bool { return false }, Progress: new(atomic.Int64),
+	}
 	r, err := c.Run(f.Context())
 	f.must(err)
 	if got := fmt.Sprint(r.Losses); len(r.Losses) != min(len(want), 1) || !strings.Contains(got, want) {
@@ -227,7 +229,9 @@ func TestWriterRestsAndMends(t *testing.T) {
 func example() *inventory {
 	return &inventory{
 		timeline: 1, version: 300, nodes: []raft.NodeID{1}, topics: []InventoryTopic{{[16]byte{7}, "t", 2}},
-		ranges: []archivedRange{{id: raft.GroupID{Topic: [16]byte{7}, Partition: 1}, epoch: 3, from: 4, to: 9, nonces: 5}},
+		ranges: []archivedRange{
+			{id: raft.GroupID{Topic: [16]byte{7}, Partition: 1}, epoch: 3, from: 4, to: 9, nonces: 5},
+		},
 	}
 }
 

@@ -35,7 +35,8 @@ const (
 	inventoryPollInterval = time.Second
 	// inventoryWriteInterval is the least time between two writes.
 	inventoryWriteInterval = 5 * time.Second
-	// inventoryCheckInterval is how often an inventory that has not changed is compared with the store's.
+	// inventoryCheckInterval is how often an inventory that has not changed is compared with the
+	// store's.
 	inventoryCheckInterval = time.Minute
 	// inventorySubject names the inventory on the health board.
 	inventorySubject = "inventory"
@@ -70,7 +71,8 @@ func NewInventoryWriter(c InventoryConfig) *InventoryWriter {
 func (w *InventoryWriter) Run(ctx context.Context) {
 	step := func() {
 		w.poll()
-		if since := time.Since(w.lastAt); w.changed && since >= inventoryWriteInterval || since >= inventoryCheckInterval {
+		since := time.Since(w.lastAt)
+		if w.changed && since >= inventoryWriteInterval || since >= inventoryCheckInterval {
 			w.lastAt = time.Now()
 			w.Health.Report(health.Upload, inventorySubject, w.write(ctx))
 		}

@@ -148,8 +148,8 @@ func (t *Tier) Run(ctx context.Context) {
 	})
 }
 
-// poll reports whether a step is due. A partition that has not changed is skipped until one can be due,
-// because a log that is read keeps its files open.
+// poll reports whether a step is due. A partition that has not changed is skipped until one can be
+// due, because a log that is read keeps its files open.
 func (t *Tier) poll(p *term) (due bool) {
 	now, v, sealed := time.Now(), p.View(), p.Log.SealedOffset()
 	if v == p.seen && sealed == p.sealed && now.Before(p.idleUntil) {
@@ -184,7 +184,10 @@ type step struct {
 // next returns the step that is due, or nil. Steps that free space come first.
 func (t *Tier) next(p *term) *step {
 	v := p.View()
-	for _, due := range [...]func(*term, *replica.View) *step{t.release, t.unmark, t.evict, t.deleteReleased, t.sweep, t.upload} {
+	steps := [...]func(*term, *replica.View) *step{
+		t.release, t.unmark, t.evict, t.deleteReleased, t.sweep, t.upload,
+	}
+	for _, due := range steps {
 		if s := due(p, &v); s != nil {
 			return s
 		}

@@ -25,8 +25,8 @@ type Load struct {
 	// the clock would take processor time from the brokers.
 	Untimed int64
 
-	// DrainTimeout is how long acknowledgements may take after Duration. Then the clients are closed, and
-	// the meter counts their records as open. 0: no limit.
+	// DrainTimeout is how long acknowledgements may take after Duration. Then the clients are
+	// closed, and the meter counts their records as open. 0: no limit.
 	DrainTimeout time.Duration
 }
 

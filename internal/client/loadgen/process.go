@@ -55,7 +55,8 @@ func procStat(pid int) ([]string, error) {
 	return fields, nil
 }
 
-// ProcessField reads the line "name: number" of a file below /proc/PID. It ignores a unit after the number.
+// ProcessField reads the line "name: number" of a file below /proc/PID. It ignores a unit after the
+// number.
 func ProcessField(pid int, file, name string) (int64, error) {
 	content, err := readProcFile(pid, file)
 	if err != nil {

@@ -61,8 +61,8 @@ func ApplyMoves(partitions []Assignment, moves []Move) {
 	}
 }
 
-// movesBetween returns the moves that lead from before to after. Both list the same partitions in the same
-// order.
+// movesBetween returns the moves that lead from before to after. Both list the same partitions in
+// the same order.
 func movesBetween(before, after []Assignment) []Move {
 	var moves []Move
 	for i, p := range before {
@@ -83,8 +83,8 @@ func planDrain(brokers []PlanBroker, partitions []Assignment) ([]Move, error) {
 	return p.moves(), nil
 }
 
-// PlanBalance plans to empty the leaving brokers, and to spread replicas and leaders evenly over the open
-// ones. It fails like planDrain.
+// PlanBalance plans to empty the leaving brokers, and to spread replicas and leaders evenly over
+// the open ones. It fails like planDrain.
 func PlanBalance(brokers []PlanBroker, partitions []Assignment) ([]Move, error) {
 	p := newPlanner(brokers, partitions)
 	if err := p.evacuate(); err != nil {
@@ -237,8 +237,8 @@ func (p *planner) moves() []Move {
 
 // PlanResize plans another number of replicas for all partitions of some topics. New replicas go to
 // brokers with few replicas. Surplus ones are removed from leaving brokers first, then from brokers
-// with many replicas, but never from the preferred leader. PlanResize fails if there are too few open
-// brokers.
+// with many replicas, but never from the preferred leader. PlanResize fails if there are too few
+// open brokers.
 func PlanResize(brokers []PlanBroker, partitions []Assignment, topics []string, replicas int) ([]Move, error) {
 	p := newPlanner(brokers, partitions)
 	for _, at := range p.placed {

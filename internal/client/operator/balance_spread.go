@@ -43,7 +43,9 @@ func (p *planner) unequal(have map[int32]int) []brokerPair {
 
 // moveOne moves one replica between the most unequal brokers that allow it. It returns false if no
 // replica can move. It prefers followers, since moving a leader's replica moves the leadership too.
-func (p *planner) moveOne(among []*plannedPartition, have map[int32]int, may func(at *plannedPartition, from, to int32) bool) bool {
+func (p *planner) moveOne(
+	among []*plannedPartition, have map[int32]int, may func(at *plannedPartition, from, to int32) bool,
+) bool {
 	for _, pair := range p.unequal(have) {
 		var best *plannedPartition
 		for _, at := range among {
@@ -87,7 +89,9 @@ type handover struct {
 
 // passOne passes one leadership from a broker to one that leads at least two fewer, if need be
 // through other brokers. It returns false if there is no such way.
-func (p *planner) passOne(among []*plannedPartition, leads map[int32]int, may func(at *plannedPartition, to int32) bool) bool {
+func (p *planner) passOne(
+	among []*plannedPartition, leads map[int32]int, may func(at *plannedPartition, to int32) bool,
+) bool {
 	ledBy := map[int32][]*plannedPartition{}
 	for _, at := range among {
 		if len(at.Replicas) > 0 {
@@ -109,7 +113,9 @@ func (p *planner) passOne(among []*plannedPartition, leads map[int32]int, may fu
 
 // lighter searches, breadth first, for the shortest chain of handovers from a broker to an open one
 // that leads at least two fewer. It returns the last handover first.
-func (p *planner) lighter(from int32, ledBy map[int32][]*plannedPartition, leads map[int32]int, may func(at *plannedPartition, to int32) bool) []handover {
+func (p *planner) lighter(
+	from int32, ledBy map[int32][]*plannedPartition, leads map[int32]int, may func(at *plannedPartition, to int32) bool,
+) []handover {
 	came := map[int32]handover{from: {}}
 	for queue := []int32{from}; len(queue) > 0; queue = queue[1:] {
 		for _, at := range ledBy[queue[0]] {

@@ -150,7 +150,8 @@ func TestDrainImpossible(t *testing.T) {
 		t.Errorf("%v", err)
 	}
 	// A broker that nobody knows any more can be drained, too.
-	moves, err := planDrain([]PlanBroker{{ID: 1}, {ID: 2}, {ID: 9, Leaving: true}}, []Assignment{{"a", 0, []int32{9, 1}}})
+	moves, err := planDrain([]PlanBroker{{ID: 1}, {ID: 2}, {ID: 9, Leaving: true}},
+		[]Assignment{{"a", 0, []int32{9, 1}}})
 	if want := []Move{{"a", 0, []int32{9, 1}, []int32{2, 1}}}; err != nil || !reflect.DeepEqual(moves, want) {
 		t.Errorf("%+v, %v", moves, err)
 	}
@@ -247,7 +248,8 @@ func TestRandomClusters(t *testing.T) {
 		n := 2 + random.IntN(6)
 		var brokers []PlanBroker
 		for id := range n {
-			brokers = append(brokers, PlanBroker{ID: int32(id), Closed: random.IntN(6) == 0, Leaving: random.IntN(6) == 0})
+			brokers = append(brokers,
+				PlanBroker{ID: int32(id), Closed: random.IntN(6) == 0, Leaving: random.IntN(6) == 0})
 		}
 		var partitions []Assignment
 		for topic := range 1 + random.IntN(5) {

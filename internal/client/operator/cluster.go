@@ -41,8 +41,8 @@ type Cluster struct {
 	Broker func(id int32) kmsg.Requestor
 	// Timeout is how long the brokers may work on one change.
 	Timeout time.Duration
-	// LeaderTimeout is how long a call waits for the offsets of a partition without a leader. 0: the
-	// offsets are unknown at once.
+	// LeaderTimeout is how long a call waits for the offsets of a partition without a leader. 0:
+	// the offsets are unknown at once.
 	LeaderTimeout time.Duration
 	// Failover is how long a call about one group waits for the group's next coordinator. Leave it 0
 	// if Client waits itself.

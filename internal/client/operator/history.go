@@ -147,8 +147,12 @@ func (c *Cluster) TopicHistory(ctx context.Context, topics ...string) []History 
 const activityTimeout = 3 * time.Second
 
 // askActivity returns a result for each subject. After a failure the rest stays unknown.
-func (c *Cluster) askActivity(ctx context.Context, subjects []queueing.Subject, workers bool) queueing.ActivityResponse {
-	all := queueing.ActivityResponse{Results: slices.Repeat([]queueing.Activity{{Workers: queueing.UnknownCount}}, len(subjects))}
+func (c *Cluster) askActivity(
+	ctx context.Context, subjects []queueing.Subject, workers bool,
+) queueing.ActivityResponse {
+	all := queueing.ActivityResponse{
+		Results: slices.Repeat([]queueing.Activity{{Workers: queueing.UnknownCount}}, len(subjects)),
+	}
 	for done := 0; done < len(subjects); {
 		q := queueing.ActivityRequest{Subjects: firstBatch(subjects[done:]), Workers: workers}
 		req := kmsg.NewPtrDescribeClusterRequest()
@@ -179,7 +183,8 @@ func firstBatch(subjects []queueing.Subject) []queueing.Subject {
 			overlaps = overlaps || seen[[2]string{s.Group, topic}]
 			seen[[2]string{s.Group, topic}] = true
 		}
-		if i == queueing.MaxSubjects || size > queueing.MaxActivityBytes || len(seen) > queueing.MaxSubjectTopics || overlaps {
+		if i == queueing.MaxSubjects || size > queueing.MaxActivityBytes ||
+			len(seen) > queueing.MaxSubjectTopics || overlaps {
 			return subjects[:max(i, 1)]
 		}
 	}

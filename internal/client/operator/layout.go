@@ -189,7 +189,8 @@ const internalReplicas = 3
 func (l *Layout) PlanGrowth() ([]Move, error) {
 	partitions, replicas := slices.Clone(l.Partitions), min(internalReplicas, l.Open())
 	for _, topic := range InternalTopics() {
-		if !slices.ContainsFunc(partitions, func(p Assignment) bool { return p.Topic == topic && len(p.Replicas) < replicas }) {
+		grows := func(p Assignment) bool { return p.Topic == topic && len(p.Replicas) < replicas }
+		if !slices.ContainsFunc(partitions, grows) {
 			continue
 		}
 		moves, err := PlanResize(l.Brokers, partitions, []string{topic}, replicas)

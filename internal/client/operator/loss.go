@@ -146,7 +146,8 @@ func countQueue(ctx context.Context, q *queue.Queues, name string) []queue.Stats
 	return groups
 }
 
-// unfinished returns the number of messages that the slowest group still needs, or queueing.UnknownLag.
+// unfinished returns the number of messages that the slowest group still needs, or
+// queueing.UnknownLag.
 func unfinished(groups []queue.Stats) (most int64) {
 	for _, group := range groups {
 		if group.Waiting < 0 {

@@ -90,7 +90,8 @@ func (c *Cluster) assign(ctx context.Context, moves []Move) error {
 	for _, t := range resp.Topics {
 		for _, p := range t.Partitions {
 			// An unknown partition was deleted after the plan was made.
-			if err := kafkaerr.FromCode(p.ErrorCode, p.ErrorMessage); err != nil && !errors.Is(err, kerr.UnknownTopicOrPartition) {
+			err := kafkaerr.FromCode(p.ErrorCode, p.ErrorMessage)
+			if err != nil && !errors.Is(err, kerr.UnknownTopicOrPartition) {
 				return fmt.Errorf("reassign %s: %w", Partition{t.Topic, p.Partition}, err)
 			}
 		}

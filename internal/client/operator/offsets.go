@@ -53,7 +53,8 @@ func (e Extents) Records(t *Topic) (n int64) {
 	return n
 }
 
-// Extents returns the extents of the partitions of topics. It waits up to LeaderTimeout for leaders.
+// Extents returns the extents of the partitions of topics. It waits up to LeaderTimeout for
+// leaders.
 func (c *Cluster) Extents(ctx context.Context, isolation Isolation, topics ...Topic) (Extents, error) {
 	last := time.Now().Add(c.LeaderTimeout) // no attempt starts later
 	if end, ok := ctx.Deadline(); ok && end.Add(-time.Second).Before(last) {

@@ -186,7 +186,9 @@ func (c *Cluster) CreateTopics(ctx context.Context, spec TopicSpec, names ...str
 		for _, config := range t.Configs {
 			configs[config.Name] = text(config.Value)
 		}
-		created = append(created, CreatedTopic{t.Topic, t.NumPartitions, t.ReplicationFactor, configs, kafkaerr.FromCode(t.ErrorCode, t.ErrorMessage)})
+		created = append(created, CreatedTopic{
+			t.Topic, t.NumPartitions, t.ReplicationFactor, configs, kafkaerr.FromCode(t.ErrorCode, t.ErrorMessage),
+		})
 	}
 	slices.SortFunc(created, func(a, b CreatedTopic) int { return strings.Compare(a.Name, b.Name) })
 	return slices.CompactFunc(created, func(a, b CreatedTopic) bool { return a.Name == b.Name }), nil

@@ -8,19 +8,20 @@ import (
 )
 
 // This file compiles and matches regular expressions that clients send. They are RE2, so matching
-// takes time in proportion to the size of the expression times the length of the text. CompilePattern limits the size. The largest expressions still take milliseconds for one name, so Matcher and
-// PatternIndex match in time slices, and PatternIndex does so in the background.
+// takes time in proportion to the size of the expression times the length of the text.
+// CompilePattern limits the size. The largest expressions still take milliseconds for one name, so
+// Matcher and PatternIndex match in time slices, and PatternIndex does so in the background.
 
 const (
 	// maxPatternLength bounds an expression, in bytes.
 	maxPatternLength = 16 << 10
-	// maxPatternSize bounds an expression with its repetitions written out: x{1000} counts as a thousand
-	// x.
+	// maxPatternSize bounds an expression with its repetitions written out: x{1000} counts as a
+	// thousand x.
 	maxPatternSize = 16 << 10
 )
 
-// CompilePattern returns an expression that matches whole strings only. An error of the expression itself
-// wraps a *syntax.Error.
+// CompilePattern returns an expression that matches whole strings only. An error of the expression
+// itself wraps a *syntax.Error.
 func CompilePattern(expression string) (*regexp.Regexp, error) {
 	if len(expression) > maxPatternLength {
 		return nil, fmt.Errorf("longer than %d bytes", maxPatternLength)
@@ -69,8 +70,8 @@ func CheckPattern(expression string) error {
 	return nil
 }
 
-// patternSize returns the length of an expression with its repetitions written out. It stops counting soon
-// after maxPatternSize.
+// patternSize returns the length of an expression with its repetitions written out. It stops
+// counting soon after maxPatternSize.
 func patternSize(re *syntax.Regexp) int {
 	n := 1
 	if re.Op == syntax.OpLiteral {

@@ -11,13 +11,15 @@ import (
 )
 
 const (
-	// maxIndexBytes bounds the expressions of a PatternIndex. Each counts with its length and patternEntryBytes.
-	// Beyond the limit, the PatternIndex forgets the expression that was not asked for longest.
+	// maxIndexBytes bounds the expressions of a PatternIndex. Each counts with its length and
+	// patternEntryBytes. Beyond the limit, the PatternIndex forgets the expression that was not
+	// asked for longest.
 	maxIndexBytes     = 32 << 20
 	patternEntryBytes = 2 << 10
 	// abandonAfter is how long an expression is matched after the last request about it.
 	abandonAfter = time.Minute
-	// spareNames is how many deleted names a PatternIndex keeps, besides one for each existing name.
+	// spareNames is how many deleted names a PatternIndex keeps, besides one for each existing
+	// name.
 	spareNames = 1000
 )
 
@@ -31,8 +33,8 @@ type Names interface {
 	Version() uint64
 }
 
-// PatternIndex knows which names of a changing set match expressions. It matches in the background, and
-// each name only once. So callers can use Check and Matches while they hold a lock. Safe for
+// PatternIndex knows which names of a changing set match expressions. It matches in the background,
+// and each name only once. So callers can use Check and Matches while they hold a lock. Safe for
 // concurrent use.
 type PatternIndex struct {
 	matcher Matcher
@@ -83,7 +85,8 @@ func (x *PatternIndex) Close() {
 	x.jobs.Wait()
 }
 
-// Check returns the error of CompilePattern for an expression, or ErrPatternPending. It does not wait.
+// Check returns the error of CompilePattern for an expression, or ErrPatternPending. It does not
+// wait.
 func (x *PatternIndex) Check(expression string) error {
 	x.mu.Lock()
 	defer x.mu.Unlock()

@@ -56,8 +56,9 @@ func compilesQuickly(expression string) bool {
 
 var namesUnicode = regexp.MustCompile(`[^[:ascii:]]|\\[pPx]`)
 
-// matchSome matches the first texts, as many as fit into a time slice, and at least one. It compiles the
-// expression each time, because a compiled one can take megabytes and thousands may wait for a time slice.
+// matchSome matches the first texts, as many as fit into a time slice, and at least one. It
+// compiles the expression each time, because a compiled one can take megabytes and thousands may
+// wait for a time slice.
 func matchSome(expression string, texts []string) (matches []bool, err error) {
 	began := time.Now()
 	re, err := CompilePattern(expression)

@@ -21,14 +21,16 @@ import (
 // coordinatorBackoff is the time between two attempts. An election takes about a second.
 const coordinatorBackoff = 100 * time.Millisecond
 
-// RetryCoordinator calls ask, which sends requests about groups through client. It repeats the call while CoordinatorUnavailable holds for the error, and starts no attempt after timeout. It returns the error of the last attempt
-// that ctx has not interrupted, because that error names the cause.
+// RetryCoordinator calls ask, which sends requests about groups through client. It repeats the call
+// while CoordinatorUnavailable holds for the error, and starts no attempt after timeout. It returns
+// the error of the last attempt that ctx has not interrupted, because that error names the cause.
 func RetryCoordinator(
 	ctx context.Context, client kmsg.Requestor, timeout time.Duration, groups []string, ask func() error,
 ) error {
 	deadline := time.Now().Add(timeout)
 	err := ask()
-	for CoordinatorUnavailable(err) && time.Until(deadline) > coordinatorBackoff && timers.Sleep(ctx, coordinatorBackoff) {
+	for CoordinatorUnavailable(err) && time.Until(deadline) > coordinatorBackoff &&
+		timers.Sleep(ctx, coordinatorBackoff) {
 		ForgetDeadCoordinator(ctx, client)
 		if errors.Is(err, kerr.NotCoordinator) && len(groups) > 0 {
 			// franz-go notices a new coordinator in this answer, but not in those about share offsets.
@@ -43,8 +45,8 @@ func RetryCoordinator(
 	return err
 }
 
-// CoordinatorUnavailable reports whether a request failed because its coordinator is missing, has moved, or
-// cannot be reached.
+// CoordinatorUnavailable reports whether a request failed because its coordinator is missing, has
+// moved, or cannot be reached.
 func CoordinatorUnavailable(err error) bool {
 	if errors.Is(err, context.Canceled) {
 		return false
@@ -66,8 +68,8 @@ func isUnknownBroker(err error) bool {
 	return false
 }
 
-// ForgetDeadCoordinator makes a client read the list of brokers again. franz-go keeps a cached coordinator, even
-// a dead one, until that list changes.
+// ForgetDeadCoordinator makes a client read the list of brokers again. franz-go keeps a cached
+// coordinator, even a dead one, until that list changes.
 func ForgetDeadCoordinator(ctx context.Context, client kmsg.Requestor) {
 	req := kmsg.NewPtrMetadataRequest()
 	req.Topics = []kmsg.MetadataRequestTopic{} // nil would ask for all

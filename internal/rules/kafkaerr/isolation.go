@@ -14,8 +14,8 @@ import (
 // with the majority of its cluster. Its metadata may be old, so it must not answer that something
 // does not exist. docs/adr/0029-isolated-node.md has the rules.
 
-// Isolation tells the front ends of a broker whether it is in contact with its cluster. Its methods are
-// safe for concurrent use.
+// Isolation tells the front ends of a broker whether it is in contact with its cluster. Its methods
+// are safe for concurrent use.
 type Isolation interface {
 	// Isolated says whether the node lacks a majority of the metadata's voters, or has been without a
 	// controller for longer than an election takes.
@@ -28,7 +28,8 @@ type Isolation interface {
 	Confirm(ctx context.Context) error
 }
 
-// StaysIsolated says whether a node is isolated, and stays so for the time that Confirm waits. n may be nil.
+// StaysIsolated says whether a node is isolated, and stays so for the time that Confirm waits. n
+// may be nil.
 func StaysIsolated(ctx context.Context, n Isolation) bool {
 	return n != nil && n.Isolated() && n.Confirm(ctx) != nil
 }
@@ -44,8 +45,8 @@ var ErrIsolated error = &Error{
 // clients away, but tells an observer which nodes it hears.
 const ObserverID = "balsa-observer"
 
-// unconfirmedTag marks a Metadata or ApiVersions response of a node that cannot confirm its metadata. It has
-// no value.
+// unconfirmedTag marks a Metadata or ApiVersions response of a node that cannot confirm its
+// metadata. It has no value.
 const unconfirmedTag = 10021
 
 // MarkUnconfirmed marks a response as unconfirmed.
@@ -54,14 +55,16 @@ func MarkUnconfirmed(tags *kmsg.Tags) { tags.Set(unconfirmedTag, nil) }
 // IsUnconfirmed says whether a response is unconfirmed.
 func IsUnconfirmed(tags *kmsg.Tags) bool { return protocol.HasTag(tags, unconfirmedTag) }
 
-// metadataAttempts is how often ConfirmedMetadata asks. A client takes its brokers round-robin, and then one of its
-// seeds. Among five nodes, two can be isolated.
+// metadataAttempts is how often ConfirmedMetadata asks. A client takes its brokers round-robin, and
+// then one of its seeds. Among five nodes, two can be isolated.
 const metadataAttempts = 4
 
-// ConfirmedMetadata sends a Metadata request, and repeats it while the response is unconfirmed. If none is
-// confirmed, a request for topics that the node knows gets the last response, because partitions
-// may work without a controller. Other requests fail with ErrIsolated.
-func ConfirmedMetadata(ctx context.Context, client kmsg.Requestor, req *kmsg.MetadataRequest) (*kmsg.MetadataResponse, error) {
+// ConfirmedMetadata sends a Metadata request, and repeats it while the response is unconfirmed. If
+// none is confirmed, a request for topics that the node knows gets the last response, because
+// partitions may work without a controller. Other requests fail with ErrIsolated.
+func ConfirmedMetadata(
+	ctx context.Context, client kmsg.Requestor, req *kmsg.MetadataRequest,
+) (*kmsg.MetadataResponse, error) {
 	var unconfirmed *kmsg.MetadataResponse
 	for range metadataAttempts {
 		resp, err := req.RequestWith(ctx, client)
@@ -90,10 +93,12 @@ var ErrIncomplete error = &Error{
 	Text: "the list is incomplete, because some groups have no coordinator now (COORDINATOR_NOT_AVAILABLE)",
 }
 
-// ListGroups sends a ListGroups request. The client asks the brokers that one of them has named, and an
-// isolated node names itself. So ListGroups asks once more after an error. With an error it returns the
-// groups of the brokers that have answered, or nil.
-func ListGroups(ctx context.Context, client kmsg.Requestor, req *kmsg.ListGroupsRequest) (*kmsg.ListGroupsResponse, error) {
+// ListGroups sends a ListGroups request. The client asks the brokers that one of them has named,
+// and an isolated node names itself. So ListGroups asks once more after an error. With an error it
+// returns the groups of the brokers that have answered, or nil.
+func ListGroups(
+	ctx context.Context, client kmsg.Requestor, req *kmsg.ListGroupsRequest,
+) (*kmsg.ListGroupsResponse, error) {
 	for again := true; ; again = false {
 		resp, err := req.RequestWith(ctx, client)
 		if err == nil {

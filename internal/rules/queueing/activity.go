@@ -11,7 +11,8 @@ import (
 // groups, and for the workers of queues. They are a tagged field of DescribeCluster, so a broker
 // that does not know them answers without it.
 
-// ActivityTag is an ActivityRequest in a DescribeCluster request, and an ActivityResponse in its response.
+// ActivityTag is an ActivityRequest in a DescribeCluster request, and an ActivityResponse in its
+// response.
 const ActivityTag = 10040
 
 const (
@@ -35,8 +36,8 @@ type Subject struct {
 	Topics []string
 }
 
-// ActivityRequest asks for the history of subjects. A subject gets an empty Activity if the client may not
-// describe it.
+// ActivityRequest asks for the history of subjects. A subject gets an empty Activity if the client
+// may not describe it.
 type ActivityRequest struct {
 	Subjects []Subject
 	Workers  bool // the broker also asks all nodes for the workers

@@ -14,7 +14,8 @@ func TestLimitsOfARequest(t *testing.T) {
 			"topics":   {{Topics: make([]string, MaxSubjectTopics+beyond)}},
 			"bytes":    {{Group: strings.Repeat("g", MaxActivityBytes-7+beyond)}},
 		} {
-			if _, err := ParseActivityRequest(wire.Append(nil, &ActivityRequest{Subjects: subjects})); (err != nil) != (beyond > 0) {
+			_, err := ParseActivityRequest(wire.Append(nil, &ActivityRequest{Subjects: subjects}))
+			if (err != nil) != (beyond > 0) {
 				t.Errorf("%d beyond the limit of %s: %v", beyond, name, err)
 			}
 		}

@@ -18,15 +18,16 @@ type StateQuery struct {
 	Only  State  `json:"only,omitempty"` // empty: all states
 }
 
-// States answers a StateQuery for the offsets from StateQuery.From up to Next, which is exclusive. An offset
-// that is in no run is done, or has another state than StateQuery.Only. Next is above StateQuery.From unless
-// the log ends there.
+// States answers a StateQuery for the offsets from StateQuery.From up to Next, which is exclusive.
+// An offset that is in no run is done, or has another state than StateQuery.Only. Next is above
+// StateQuery.From unless the log ends there.
 type States struct {
 	Runs []StateRun `json:"runs"` // ascending
 	Next int64      `json:"next"`
 }
 
-// StateRun is a range of offsets whose messages have the same state. Some offsets may have no record.
+// StateRun is a range of offsets whose messages have the same state. Some offsets may have no
+// record.
 type StateRun struct {
 	First int64 `json:"first"`
 	Last  int64 `json:"last"`

@@ -6,8 +6,8 @@ const DeadLetterSuffix = ".dead"
 // DeadLetterHeaderPrefix begins the names of all headers below.
 const DeadLetterHeaderPrefix = "__dlq.errors."
 
-// EarlierPrefix takes the place of DeadLetterHeaderPrefix in the headers that a record had before it became a
-// dead letter. They are from its sender, or from an earlier time that it was given up.
+// EarlierPrefix takes the place of DeadLetterHeaderPrefix in the headers that a record had before
+// it became a dead letter. They are from its sender, or from an earlier time that it was given up.
 const EarlierPrefix = "__dlq.earlier."
 
 // The headers that a broker writes at the beginning of a dead letter (KIP-1191), in this order. The

@@ -28,9 +28,9 @@ const MaxDelay = 10 * 366 * 24 * time.Hour
 // maxHeaderValue is the length of the longest value of a delay or a priority, in bytes.
 const maxHeaderValue = 64
 
-// HeaderMillis returns the number in the value of a DelayHeader or a DeliverAtHeader. It accepts spaces around
-// it, a fraction and an exponent, as programs print floating-point numbers. It does not judge the
-// number: stored messages were not all checked.
+// HeaderMillis returns the number in the value of a DelayHeader or a DeliverAtHeader. It accepts
+// spaces around it, a fraction and an exponent, as programs print floating-point numbers. It does
+// not judge the number: stored messages were not all checked.
 func HeaderMillis(name string, value []byte) (ms int64, ok bool) {
 	if len(value) > maxHeaderValue {
 		return 0, false

@@ -88,8 +88,8 @@ func IsJobHeader(name []byte) bool {
 	return string(name) == DelayHeader || string(name) == DeliverAtHeader || string(name) == priority.Header
 }
 
-// MisspeltHeader returns an error if a name is probably meant as one of the headers that a queue follows:
-// it differs in letter case, in punctuation or in its end.
+// MisspeltHeader returns an error if a name is probably meant as one of the headers that a queue
+// follows: it differs in letter case, in punctuation or in its end.
 func MisspeltHeader(name []byte) error {
 	if IsJobHeader(name) || string(name) == IDHeader {
 		return nil

@@ -102,8 +102,8 @@ func (c Calendar) period(second int64) (start, end int64) {
 	return from.Unix(), to.Unix()
 }
 
-// Due returns the tick to send at the time now, if all ticks up to done are sent or skipped. ok is false if
-// none is due. Of the ticks that are more than Grace late, only the latest is due.
+// Due returns the tick to send at the time now, if all ticks up to done are sent or skipped. ok is
+// false if none is due. Of the ticks that are more than Grace late, only the latest is due.
 func (c Calendar) Due(done, now time.Time) (tick time.Time, ok bool) {
 	tick = c.Next(done)
 	if tick.IsZero() || tick.After(now) {

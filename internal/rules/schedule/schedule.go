@@ -132,7 +132,8 @@ func (d *Definition) Equal(other *Definition) bool {
 func CheckName(name string) error {
 	const allowed = "abcdefghijklmnopqrstuvwxyzABCDEFGHIJKLMNOPQRSTUVWXYZ0123456789._-"
 	if strings.Trim(name, ".") == "" || len(name) > maxName || strings.Trim(name, allowed) != "" {
-		return fmt.Errorf("%.120q is no name for a schedule: want up to %d letters, digits, '.', '_' and '-'", name, maxName)
+		return fmt.Errorf("%.120q is no name for a schedule: want up to %d letters, digits, '.', '_' and '-'",
+			name, maxName)
 	}
 	return nil
 }

@@ -25,7 +25,8 @@ func TestCheck(t *testing.T) {
 		}
 	}
 	for name, valid := range map[string]bool{
-		"a.B_c-1": true, strings.Repeat("n", maxName): true, strings.Repeat("n", maxName+1): false, "": false, "..": false, "a b": false, "a@b": false,
+		"a.B_c-1": true, strings.Repeat("n", maxName): true, strings.Repeat("n", maxName+1): false, "": false,
+		"..": false, "a b": false, "a@b": false,
 	} {
 		if err := CheckName(name); (err == nil) != valid {
 			t.Errorf("%q: %v", name, err)

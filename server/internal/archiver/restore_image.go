@@ -21,8 +21,11 @@ const (
 	epochMargin    = 1 << 12
 )
 
-// restoredImage returns the metadata of a new cluster with some topics of an old one. It has no id yet.
-func restoredImage(old *cluster.Image, wanted func(*cluster.Topic) bool, nodes []raft.NodeID, hasArchive bool) *cluster.Image {
+// restoredImage returns the metadata of a new cluster with some topics of an old one. It has no id
+// yet.
+func restoredImage(
+	old *cluster.Image, wanted func(*cluster.Topic) bool, nodes []raft.NodeID, hasArchive bool,
+) *cluster.Image {
 	image, empty := *old, cluster.NewImage()
 	image.Version, image.NextProducer = old.Version+versionMargin, old.NextProducer+producerMargin
 	image.Brokers, image.Unregistered = empty.Brokers, empty.Unregistered
@@ -77,9 +80,9 @@ func withoutStrays[K comparable, V any](image *cluster.Image, groups map[string]
 	return kept
 }
 
-// placeReplicas returns the replicas of the nth partition. It keeps its old ones if the new cluster has
-// nodes with their ids. Otherwise it gets as many others, round-robin. A shard gets the number that a
-// new cluster of this size would give it.
+// placeReplicas returns the replicas of the nth partition. It keeps its old ones if the new cluster
+// has nodes with their ids. Otherwise it gets as many others, round-robin. A shard gets the number
+// that a new cluster of this size would give it.
 func placeReplicas(old, nodes []raft.NodeID, nth int, shard bool) []raft.NodeID {
 	count := min(len(old), len(nodes))
 	if shard {

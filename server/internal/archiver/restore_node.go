@@ -22,8 +22,8 @@ import (
 	"balsa/server/partition"
 )
 
-// NodeRestore is the restore of one node of a new cluster. All nodes compute the same metadata and the
-// same logs from the backup, without talking to each other.
+// NodeRestore is the restore of one node of a new cluster. All nodes compute the same metadata and
+// the same logs from the backup, without talking to each other.
 type NodeRestore struct {
 	// Image is the metadata of the new cluster.
 	Image *cluster.Image
@@ -38,7 +38,9 @@ type NodeRestore struct {
 }
 
 // PlanNodeRestore plans the restore of the node with these settings. It writes nothing.
-func PlanNodeRestore(ctx context.Context, at RestoreSite, plan *backup.Plan, settings *config.Config) (*NodeRestore, error) {
+func PlanNodeRestore(
+	ctx context.Context, at RestoreSite, plan *backup.Plan, settings *config.Config,
+) (*NodeRestore, error) {
 	n := &NodeRestore{place: at, plan: plan, settings: settings, resolver: cluster.NewResolver(settings)}
 	if err := plan.Incomplete(); err != nil && !at.Partial {
 		return nil, err
@@ -108,7 +110,8 @@ func (n *NodeRestore) claimArchive(ctx context.Context) error {
 	}
 	archive := backup.RetryingOpened(n.place.Archive)
 	return backup.Retry(ctx, func() error { // for the write
-		_, err := lease.TakeClaim(ctx, archive, lease.NewClaim(archive, n.Image.ClusterID, n.archive), catalog.Root, backup.Root)
+		_, err := lease.TakeClaim(ctx, archive, lease.NewClaim(archive, n.Image.ClusterID, n.archive),
+			catalog.Root, backup.Root)
 		return err
 	})
 }

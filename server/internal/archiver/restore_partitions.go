@@ -37,7 +37,8 @@ type RestoreSite struct {
 const (
 	// restoreOpenFiles bounds the files that are kept open between two appends.
 	restoreOpenFiles = 512
-	// restoreConcurrency bounds the segments that are copied, and the logs that are finished, at once.
+	// restoreConcurrency bounds the segments that are copied, and the logs that are finished, at
+	// once.
 	restoreConcurrency = 16
 )
 

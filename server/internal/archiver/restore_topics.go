@@ -35,8 +35,8 @@ type topicRestorerConfig struct {
 	Logger   *slog.Logger
 }
 
-// topicRestorer carries out the cluster.RestoreOrders of a running node, one topic at a time. It is safe
-// for concurrent use.
+// topicRestorer carries out the cluster.RestoreOrders of a running node, one topic at a time. It is
+// safe for concurrent use.
 type topicRestorer struct {
 	topicRestorerConfig
 	wake chan struct{}
@@ -166,7 +166,9 @@ func (t *topicRestorer) restore(ctx context.Context, topic *cluster.Topic) error
 	if err != nil {
 		return err
 	}
-	at := RestoreSite{FS: t.FS, Source: t.Archive, Archive: t.Archive, Partial: order.Partial, Progress: new(atomic.Int64)}
+	at := RestoreSite{
+		FS: t.FS, Source: t.Archive, Archive: t.Archive, Partial: order.Partial, Progress: new(atomic.Int64),
+	}
 	logs := newRestoredLogs(at, plan, t.topicDir(topic.ID))
 	defer logs.close()
 	logs.rename = topic.Name

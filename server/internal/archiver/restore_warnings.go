@@ -71,7 +71,8 @@ func (n *NodeRestore) tieringWarnings() (warnings []string) {
 	}
 	if len(bySetting) > 0 {
 		warnings = append(warnings, fmt.Sprintf("the old cluster tiered %s by its setting archive-after. "+
-			"Further records move to the new archive only if the servers have that setting", nameList("topic", bySetting)))
+			"Further records move to the new archive only if the servers have that setting",
+			nameList("topic", bySetting)))
 	}
 	return warnings
 }

@@ -156,7 +156,9 @@ func (w *world) ask(group string, more ...string) (result queueing.Activity) {
 	w.Helper()
 	w.mu.Unlock()
 	defer w.mu.Lock()
-	q := queueing.ActivityRequest{Subjects: []queueing.Subject{{Group: group, Topics: append(more, "t")}}, Workers: true}
+	q := queueing.ActivityRequest{
+		Subjects: []queueing.Subject{{Group: group, Topics: append(more, "t")}}, Workers: true,
+	}
 	answers := map[string]bool{}
 	for _, n := range w.nodes {
 		result = n.Answer(w.Context(), q).Results[0]

@@ -12,12 +12,12 @@ import (
 
 const inSyncService peer.Service[isrRequest, isrReport] = peer.InSync
 
-// isrRequest asks the leaders whether replicas have caught up. It is empty while all are in sync, so
-// idle partitions add nothing to a request or an answer.
+// isrRequest asks the leaders whether replicas have caught up. It is empty while all are in sync,
+// so idle partitions add nothing to a request or an answer.
 type isrRequest map[replica]isrQuery
 
-// isrQuery names the process and the assignment that a broker asks about. The leader may not know yet
-// that the node has restarted, or that the partition was reassigned.
+// isrQuery names the process and the assignment that a broker asks about. The leader may not know
+// yet that the node has restarted, or that the partition was reassigned.
 type isrQuery struct {
 	incarnation    uint64
 	partitionEpoch int32
@@ -36,8 +36,8 @@ func (d *isrRequest) Fields(f *peer.Fields) {
 // confirmations are replicas that have caught up, each with the epoch of the leader that says so.
 type confirmations map[replica]log.Epoch
 
-// isrReport is a broker's answer about the partitions that it leads. A replica that it does not name
-// keeps its state: the broker may have lost the leadership, or know nothing yet.
+// isrReport is a broker's answer about the partitions that it leads. A replica that it does not
+// name keeps its state: the broker may have lost the leadership, or know nothing yet.
 type isrReport struct {
 	behind    []replica
 	confirmed confirmations

@@ -16,7 +16,8 @@ import (
 )
 
 const (
-	// controllerTimeout is how long Confirm waits. An election after a silent death takes up to 3 s.
+	// controllerTimeout is how long Confirm waits. An election after a silent death takes up to 3
+	// s.
 	controllerTimeout = 5 * time.Second
 	// missedChecks is the number of checks without a controller after which a node is isolated. They
 	// begin when it has noticed the loss, and then an election takes under a second.

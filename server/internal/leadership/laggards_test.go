@@ -48,15 +48,16 @@ func newLagWorld(t *testing.T, network *peertest.Network) *lagWorld {
 	}
 	w.peers = network.Node(1)
 	for _, n := range []raft.NodeID{2, 3} {
-		peer.Handle(network.Node(n), inSyncService, func(_ context.Context, _ raft.NodeID, asked isrRequest) (isrReport, error) {
-			v := isrReport{slices.Collect(maps.Keys(w.answers[n])), confirmations{}}
-			for r, d := range asked {
-				if n == w.leads && (w.caughtUp == nil || w.caughtUp[r.node] == d.incarnation) {
-					v.confirmed[r] = w.epoch
+		peer.Handle(network.Node(n), inSyncService,
+			func(_ context.Context, _ raft.NodeID, asked isrRequest) (isrReport, error) {
+				v := isrReport{slices.Collect(maps.Keys(w.answers[n])), confirmations{}}
+				for r, d := range asked {
+					if n == w.leads && (w.caughtUp == nil || w.caughtUp[r.node] == d.incarnation) {
+						v.confirmed[r] = w.epoch
+					}
 				}
-			}
-			return v, nil
-		})
+				return v, nil
+			})
 	}
 	w.ask(t)
 	return w

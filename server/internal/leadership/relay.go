@@ -115,7 +115,8 @@ const (
 	relayedService peer.Service[relayedCall, relayedResponse] = peer.Relayed
 )
 
-// relayedCall is a call on its way. node is its receiver up to the third broker, and its sender after that.
+// relayedCall is a call on its way. node is its receiver up to the third broker, and its sender
+// after that.
 type relayedCall struct {
 	node    raft.NodeID
 	service uint8

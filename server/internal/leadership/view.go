@@ -94,7 +94,9 @@ func New(c Config) *View {
 		peers: c.Peers, group: c.Metadata, machine: c.Machine, alive: c.Host.Alive, leadsAny: v.leadsAny,
 		logger: c.Logger, inRound: make(chan struct{}, 1),
 	}
-	v.hearsay = &hearsay{peers: c.Peers, table: c.Table, brokers: v.Brokers, alive: c.Host.Alive, found: c.Relay.setRoutes}
+	v.hearsay = &hearsay{
+		peers: c.Peers, table: c.Table, brokers: v.Brokers, alive: c.Host.Alive, found: c.Relay.setRoutes,
+	}
 	peer.Handle(c.Peers, readIndexService, v.Contact.serve)
 	peer.Handle(c.Peers, hearsayService, v.hearsay.serve)
 	peer.Handle(c.Peers, leadersService, c.Table.serve)

@@ -49,7 +49,8 @@ func TestJoinIsRefused(t *testing.T) {
 		"another version": {request: joinRequest{Version: 2, Node: 4, PeerAddress: "four:1"}, refused: "version 2"},
 	} {
 		// As a broker does that knows only an address.
-		answer, err := peer.CallAddress(t.Context(), peer.Dialer{}, listener.Addr().String(), c.request.Node, joinService, c.request)
+		answer, err := peer.CallAddress(t.Context(), peer.Dialer{}, listener.Addr().String(), c.request.Node,
+			joinService, c.request)
 		switch {
 		case c.refused != "":
 			if err == nil || !strings.Contains(err.Error(), c.refused) {
@@ -65,7 +66,8 @@ func TestJoinIsRefused(t *testing.T) {
 		t.Errorf("joining: %v, want 3 and 4", recent)
 	}
 	ask := joinRequest{Version: 1, Node: 3, Ask: true}
-	if answer, err := peer.CallAddress(t.Context(), peer.Dialer{}, listener.Addr().String(), 9, joinService, ask); err != nil || !answer.Registered {
+	answer, err := peer.CallAddress(t.Context(), peer.Dialer{}, listener.Addr().String(), 9, joinService, ask)
+	if err != nil || !answer.Registered {
 		t.Errorf("is node 3 registered: %+v, %v", answer, err)
 	}
 	if err := checkUnknown(peer.Dialer{}, 3, []string{listener.Addr().String()}); err == nil {
@@ -79,7 +81,9 @@ func TestJoinIsRefused(t *testing.T) {
 		t.Errorf("a broker that nobody knows: %v", err)
 	}
 	image.ClusterID = ""
-	if _, err := peer.CallAddress(t.Context(), peer.Dialer{}, listener.Addr().String(), 4, joinService, joinRequest{Version: 1, Node: 4, PeerAddress: "four:1"}); err == nil {
+	_, err = peer.CallAddress(t.Context(), peer.Dialer{}, listener.Addr().String(), 4, joinService,
+		joinRequest{Version: 1, Node: 4, PeerAddress: "four:1"})
+	if err == nil {
 		t.Error("joined a cluster that does not exist yet")
 	}
 	if err := j.learn(joinAnswer{Version: 1, ClusterID: "x", Peers: map[raft.NodeID]string{7: "seven:1"}}); err != nil || j.addressOf(7, "") != "seven:1" {

@@ -35,8 +35,8 @@ type Node struct {
 	names    *names
 }
 
-// OpenNode assigns a new data directory to this broker. It returns an error if the directory belongs
-// to another node, or has lost data. The caller must hold the directory's lock.
+// OpenNode assigns a new data directory to this broker. It returns an error if the directory
+// belongs to another node, or has lost data. The caller must hold the directory's lock.
 func OpenNode(c NodeConfig) (*Node, error) {
 	n := &Node{
 		Dialer:   c.Dialer,

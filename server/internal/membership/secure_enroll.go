@@ -30,7 +30,8 @@ func Enroll(ctx context.Context, c *config.Config, token clusterca.Token, logger
 	}
 	if ca != nil {
 		if !token.Of(ca) {
-			return fmt.Errorf("the data directory %s belongs to another cluster (%s) than the join token", c.DataDir, ca.Name())
+			return fmt.Errorf("the data directory %s belongs to another cluster (%s) than the join token",
+				c.DataDir, ca.Name())
 		}
 		return nil
 	}
@@ -62,7 +63,9 @@ func Enroll(ctx context.Context, c *config.Config, token clusterca.Token, logger
 }
 
 // enroll asks one node after another.
-func enroll(ctx context.Context, addresses []string, token clusterca.Token) (ca *clusterca.Authority, refused, unreachable error) {
+func enroll(
+	ctx context.Context, addresses []string, token clusterca.Token,
+) (ca *clusterca.Authority, refused, unreachable error) {
 	for _, address := range addresses {
 		ca, err := enrollAt(ctx, address, token)
 		if err == nil {

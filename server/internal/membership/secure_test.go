@@ -102,7 +102,8 @@ func TestOtherNodesNeedAToken(t *testing.T) {
 	peers := []config.Peer{{ID: 1, Address: address}, {ID: 2, Address: closed}}
 
 	second := secureConfig(t, 2, peers...)
-	if _, err := OpenSecure(&second, logger); !errors.Is(err, ErrNoAuthority) || !strings.Contains(err.Error(), "node 1 begins the cluster") {
+	if _, err := OpenSecure(&second, logger); !errors.Is(err, ErrNoAuthority) ||
+		!strings.Contains(err.Error(), "node 1 begins the cluster") {
 		t.Errorf("%v, want ErrNoAuthority", err)
 	}
 	joins := secureConfig(t, 2)
@@ -111,7 +112,8 @@ func TestOtherNodesNeedAToken(t *testing.T) {
 		t.Errorf("%v, want ErrNoAuthority", err)
 	}
 	lost := secureConfig(t, 0, append(peers, config.Peer{ID: 0, Address: closed})...) // the data directory of the first node
-	if _, err := OpenSecure(&lost, logger); !errors.Is(err, ErrNoAuthority) || !strings.Contains(err.Error(), "belongs to a secure cluster already") {
+	if _, err := OpenSecure(&lost, logger); !errors.Is(err, ErrNoAuthority) ||
+		!strings.Contains(err.Error(), "belongs to a secure cluster already") {
 		t.Errorf("%v, want ErrNoAuthority", err)
 	}
 

@@ -94,7 +94,9 @@ func TestRedriveAllowPolicy(t *testing.T) {
 		"closed": `{\"redrivePermission\":\"denyAll\"}`,
 		"chosen": `{\"redrivePermission\":\"byQueue\",\"sourceQueueArns\":[\"arn:aws:sqs:us-east-1:000000000000:pay\"]}`,
 	} {
-		f.createTopic(name, map[string]string{queueing.ExtrasConfig: `{"attributes":{"RedriveAllowPolicy":"` + policy + `"}}`})
+		f.createTopic(name, map[string]string{
+			queueing.ExtrasConfig: `{"attributes":{"RedriveAllowPolicy":"` + policy + `"}}`,
+		})
 	}
 	f.want("denyAll", f.route("admin", "g", "closed"), "errors.deadletterqueue.topic.name cannot be closed: its RedriveAllowPolicy does not allow g")
 	f.want("another queue", f.route("admin", "jobs", "chosen"), "errors.deadletterqueue.topic.name cannot be chosen: its RedriveAllowPolicy does not allow jobs")

@@ -34,8 +34,8 @@ type Config struct {
 	Authorizer func() *acl.Authorizer
 	Configs    *cluster.Resolver
 	Groups     Groups
-	// Control answers a request to the controller, queued as a request of a user. It returns when this node
-	// has the change.
+	// Control answers a request to the controller, queued as a request of a user. It returns when
+	// this node has the change.
 	Control func(context.Context, acl.Principal, kmsg.Request) (kmsg.Response, error)
 	Now     func() time.Time
 	Logger  *slog.Logger

@@ -194,7 +194,9 @@ func withKeys(records []batch.Record) []batch.Record {
 	for i := range keyed {
 		if r := &keyed[i]; r.Key == nil {
 			r.Key = []byte(rand.Text())
-			r.Headers = slices.Concat([]batch.RecordHeader{{Key: []byte(queueing.KeylessHeader), Value: []byte("true")}}, r.Headers)
+			r.Headers = slices.Concat([]batch.RecordHeader{
+				{Key: []byte(queueing.KeylessHeader), Value: []byte("true")},
+			}, r.Headers)
 		}
 	}
 	return keyed

@@ -109,7 +109,8 @@ func TestDeadLettersOfACompactedTopic(t *testing.T) {
 		return nil
 	})
 	n, err := l.WriteDeadLetters(t.Context(), "dead", cluster.TopicPartition{}, []batch.Record{{Value: make([]byte, 2000)}, {Key: []byte("k")}})
-	if want := []string{queueing.KeylessHeader, queueing.TruncatedHeader}; n != 2 || err != nil || !slices.Equal(marks, want) {
+	want := []string{queueing.KeylessHeader, queueing.TruncatedHeader}
+	if n != 2 || err != nil || !slices.Equal(marks, want) {
 		t.Errorf("%d written, %v; headers %q, want %q", n, err, marks, want)
 	}
 	l = lettersTo(func(batch.Batch) error { return kerr.MessageTooLarge })

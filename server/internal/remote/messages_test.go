@@ -65,9 +65,12 @@ func messages() []messagetest.Example {
 			Message: &floorsRequest{version: 1000, topics: []cluster.TopicID{topic, {}}},
 		},
 		{
-			Name:    "committed offsets",
-			Hex:     "0102068c0101010203000000000000000000000000ff8c01e807",
-			Message: &floorsResponse{shards: []int32{3, 70}, floors: []coordinator.CommittedFloor{{Topic: topic, Partition: 70, Offset: 500}}},
+			Name: "committed offsets",
+			Hex:  "0102068c0101010203000000000000000000000000ff8c01e807",
+			Message: &floorsResponse{
+				shards: []int32{3, 70},
+				floors: []coordinator.CommittedFloor{{Topic: topic, Partition: 70, Offset: 500}},
+			},
 		},
 	}
 }

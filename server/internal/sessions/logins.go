@@ -18,9 +18,9 @@ var (
 	errTokenEnded  = errors.New("the token or access key was deleted, or has expired")
 )
 
-// Logins tells the front ends of a node when a login ends. A front end checks a password, a token or a key
-// once, and then keeps a connection, a session or a waiting call. Logins gives it a context that
-// ends with the user, the password or the token.
+// Logins tells the front ends of a node when a login ends. A front end checks a password, a token
+// or a key once, and then keeps a connection, a session or a waiting call. Logins gives it a
+// context that ends with the user, the password or the token.
 //
 // Logins sees every change of the metadata before any request does. So a login has ended before a
 // later user of the same name has a right. It holds one entry for each user, and one for each token
@@ -115,7 +115,8 @@ func (l *Logins) Token(id string) context.Context {
 	return endedContext(errTokenEnded)
 }
 
-// Close ends the logins with tokens, and stops their timers. Call it when all front ends are closed.
+// Close ends the logins with tokens, and stops their timers. Call it when all front ends are
+// closed.
 func (l *Logins) Close() {
 	l.mu.Lock()
 	defer l.mu.Unlock()

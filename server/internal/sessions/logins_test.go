@@ -59,10 +59,12 @@ func TestUsersAndPasswords(t *testing.T) {
 		changes       []cluster.Record
 		user, session error
 	}{
-		"another user changes":    {[]cluster.Record{password("bob", "b"), password("bob", "")}, nil, nil},
-		"a new password":          {[]cluster.Record{password("ada", "b")}, nil, errNewPassword},
-		"deleted":                 {[]cluster.Record{password("ada", "")}, errUserDeleted, errUserDeleted},
-		"deleted and there again": {[]cluster.Record{password("ada", ""), password("ada", "a")}, errUserDeleted, errUserDeleted},
+		"another user changes": {[]cluster.Record{password("bob", "b"), password("bob", "")}, nil, nil},
+		"a new password":       {[]cluster.Record{password("ada", "b")}, nil, errNewPassword},
+		"deleted":              {[]cluster.Record{password("ada", "")}, errUserDeleted, errUserDeleted},
+		"deleted and there again": {
+			[]cluster.Record{password("ada", ""), password("ada", "a")}, errUserDeleted, errUserDeleted,
+		},
 	} {
 		t.Run(name, func(t *testing.T) {
 			n := newNode()

@@ -24,8 +24,8 @@ type latency struct {
 	P99      float64 `json:"p99_ms"`
 	P999     float64 `json:"p999_ms"`
 	Max      float64 `json:"max_ms"`
-	// Slices has the 99th percentile of each time slice, for comparison with the other systems at the
-	// same time.
+	// Slices has the 99th percentile of each time slice, for comparison with the other systems at
+	// the same time.
 	Slices    []float64 `json:"slices_p99_ms"`
 	ServerCPU float64   `json:"server_cpu_us"`   // for each message
 	Switches  float64   `json:"server_switches"` // context switches of the servers for each message
@@ -33,9 +33,9 @@ type latency struct {
 
 const latencySize = 1024
 
-// measureLatencies measures all systems at once: they alternate in time slices of a second or two while the
-// others are idle. So other load on the machine, which changes from minute to minute, affects all
-// of them alike.
+// measureLatencies measures all systems at once: they alternate in time slices of a second or two
+// while the others are idle. So other load on the machine, which changes from minute to minute,
+// affects all of them alike.
 func measureLatencies(ctx context.Context, s *settings, dir string) (all []latency, err error) {
 	systems := map[string]system{}
 	defer func() {
