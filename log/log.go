@@ -48,9 +48,9 @@ func corrupt(path string, pos int64, format string, args ...any) error {
 // Log is one partition's log. All methods may be called concurrently. Reads never wait for appends
 // or fsyncs; methods that change the log exclude each other where necessary.
 //
-// Locks are taken in the order compactMu, adminMu, appendMu, syncMu, mu, then the locks of a
-// segment's index and files. Only the first four are held during I/O on the data, and readers take
-// none of them.
+// Locks are taken in the order compactMu, adminMu, appendMu, syncMu, those of a segment's indexes,
+// mu, and then those of the files. Only the first four are held during writes of the data, and
+// readers take none of them.
 type Log struct {
 	dir    string
 	fs     disk
