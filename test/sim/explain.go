@@ -8,7 +8,7 @@ import (
 	"strings"
 	"time"
 
-	"balsa/test/sim/internal/check"
+	"balsa/test/internal/check"
 	"balsa/test/sim/internal/director"
 )
 

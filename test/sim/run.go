@@ -14,7 +14,7 @@ import (
 	"syscall"
 	"time"
 
-	"balsa/test/sim/internal/check"
+	"balsa/test/internal/check"
 	"balsa/test/sim/internal/director"
 	"balsa/test/sim/internal/plan"
 )

@@ -9,9 +9,9 @@ import (
 	"testing"
 	"time"
 
-	"balsa/test/sim/internal/check"
+	"balsa/test/internal/check"
+	"balsa/test/internal/history"
 	"balsa/test/sim/internal/director"
-	"balsa/test/sim/internal/history"
 	"balsa/test/sim/internal/plan"
 )
 

@@ -13,7 +13,7 @@ import (
 
 	"balsa/internal/archive/backup"
 	"balsa/internal/archive/lease"
-	"balsa/test/sim/internal/check"
+	"balsa/test/internal/check"
 	"balsa/test/sim/internal/plan"
 	"balsa/test/sim/internal/work"
 )

@@ -25,8 +25,8 @@ import (
 	"balsa/raft"
 	"balsa/server/cluster"
 	"balsa/server/partition"
+	"balsa/test/internal/check"
 	"balsa/test/sim/internal/bucket"
-	"balsa/test/sim/internal/check"
 	"balsa/test/sim/internal/plan"
 	"balsa/test/sim/internal/work"
 )

@@ -8,7 +8,7 @@ import (
 
 	"balsa/raft"
 	"balsa/server/cluster"
-	"balsa/test/sim/internal/check"
+	"balsa/test/internal/check"
 	"balsa/test/sim/internal/plan"
 )
 

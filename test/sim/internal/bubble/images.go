@@ -10,7 +10,7 @@ import (
 	"time"
 
 	"balsa/server"
-	"balsa/test/sim/internal/check"
+	"balsa/test/internal/check"
 	"balsa/test/sim/internal/plan"
 	"balsa/test/sim/internal/work"
 )

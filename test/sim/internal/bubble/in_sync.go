@@ -11,8 +11,8 @@ import (
 	"balsa/raft"
 	"balsa/server/cluster"
 	"balsa/server/partition"
-	"balsa/test/sim/internal/check"
-	"balsa/test/sim/internal/history"
+	"balsa/test/internal/check"
+	"balsa/test/internal/history"
 )
 
 // inSync checks that a replica returns to the ISR only when it has caught up. It needs the records

@@ -12,7 +12,7 @@ import (
 	"balsa/server"
 	"balsa/server/cluster"
 	"balsa/server/partition"
-	"balsa/test/sim/internal/check"
+	"balsa/test/internal/check"
 	"balsa/test/sim/internal/plan"
 )
 

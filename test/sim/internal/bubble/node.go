@@ -16,7 +16,7 @@ import (
 	"balsa/log/vfs"
 	"balsa/server"
 	"balsa/server/config"
-	"balsa/test/sim/internal/check"
+	"balsa/test/internal/check"
 	"balsa/test/sim/internal/disk"
 	"balsa/test/sim/internal/work"
 )

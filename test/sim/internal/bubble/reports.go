@@ -17,10 +17,10 @@ import (
 	"balsa/raft"
 	"balsa/server"
 	"balsa/server/cluster"
+	"balsa/test/internal/check"
+	"balsa/test/internal/history"
 	"balsa/test/sim/internal/bucket"
-	"balsa/test/sim/internal/check"
 	"balsa/test/sim/internal/director"
-	"balsa/test/sim/internal/history"
 	"balsa/test/sim/internal/plan"
 	"balsa/test/sim/internal/work"
 )

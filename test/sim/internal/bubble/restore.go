@@ -15,8 +15,8 @@ import (
 	"balsa/log/vfs"
 	"balsa/server"
 	"balsa/server/cluster"
+	"balsa/test/internal/check"
 	"balsa/test/sim/internal/bucket"
-	"balsa/test/sim/internal/check"
 	"balsa/test/sim/internal/plan"
 	"balsa/test/sim/internal/work"
 )

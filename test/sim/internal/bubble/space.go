@@ -12,8 +12,8 @@ import (
 	"balsa/raft"
 	"balsa/server/cluster"
 	"balsa/server/partition"
-	"balsa/test/sim/internal/check"
-	"balsa/test/sim/internal/history"
+	"balsa/test/internal/check"
+	"balsa/test/internal/history"
 	"balsa/test/sim/internal/plan"
 	"balsa/test/sim/internal/work"
 )

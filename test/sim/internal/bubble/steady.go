@@ -6,7 +6,7 @@ import (
 
 	"balsa/raft"
 	"balsa/server/cluster"
-	"balsa/test/sim/internal/history"
+	"balsa/test/internal/history"
 	"balsa/test/sim/internal/plan"
 )
 

@@ -8,8 +8,8 @@ import (
 	"balsa/internal/timers"
 	"balsa/raft"
 	"balsa/server/cluster"
-	"balsa/test/sim/internal/check"
-	"balsa/test/sim/internal/history"
+	"balsa/test/internal/check"
+	"balsa/test/internal/history"
 	"balsa/test/sim/internal/plan"
 )
 

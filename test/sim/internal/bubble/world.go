@@ -17,8 +17,8 @@ import (
 
 	"balsa/server"
 	"balsa/server/cluster"
+	"balsa/test/internal/history"
 	"balsa/test/sim/internal/director"
-	"balsa/test/sim/internal/history"
 	"balsa/test/sim/internal/network"
 	"balsa/test/sim/internal/plan"
 	"balsa/test/sim/internal/work"

@@ -7,7 +7,7 @@ import (
 	"os"
 	"path/filepath"
 
-	"balsa/test/sim/internal/history"
+	"balsa/test/internal/history"
 	"balsa/test/sim/internal/plan"
 )
 

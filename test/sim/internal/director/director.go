@@ -11,8 +11,8 @@ import (
 	"sync/atomic"
 	"time"
 
-	"balsa/test/sim/internal/check"
-	"balsa/test/sim/internal/history"
+	"balsa/test/internal/check"
+	"balsa/test/internal/history"
 	"balsa/test/sim/internal/plan"
 	"balsa/test/sim/internal/work"
 )

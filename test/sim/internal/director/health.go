@@ -9,7 +9,7 @@ import (
 	"github.com/twmb/franz-go/pkg/kadm"
 	"github.com/twmb/franz-go/pkg/kmsg"
 
-	"balsa/test/sim/internal/check"
+	"balsa/test/internal/check"
 	"balsa/test/sim/internal/work"
 )
 

@@ -9,8 +9,8 @@ import (
 	"time"
 
 	"balsa/server/cluster"
-	"balsa/test/sim/internal/check"
-	"balsa/test/sim/internal/history"
+	"balsa/test/internal/check"
+	"balsa/test/internal/history"
 	"balsa/test/sim/internal/plan"
 	"balsa/test/sim/internal/work"
 )

@@ -6,7 +6,7 @@ import (
 	"sync"
 	"time"
 
-	"balsa/test/sim/internal/history"
+	"balsa/test/internal/history"
 	"balsa/test/sim/internal/plan"
 	"balsa/test/sim/internal/work"
 )

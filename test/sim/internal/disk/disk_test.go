@@ -9,7 +9,7 @@ import (
 	"time"
 
 	"balsa/log/vfs"
-	"balsa/test/sim/internal/history"
+	"balsa/test/internal/history"
 )
 
 func withFile(t *testing.T, test func(*testing.T, *Disk, *Mount, vfs.File)) {

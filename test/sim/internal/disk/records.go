@@ -4,7 +4,7 @@ import (
 	"slices"
 	"sync"
 
-	"balsa/test/sim/internal/history"
+	"balsa/test/internal/history"
 )
 
 // records knows which records were written to a disk, and which of them an fsync has covered.

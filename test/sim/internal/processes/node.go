@@ -10,8 +10,8 @@ import (
 	"time"
 
 	"balsa/test/harness"
+	"balsa/test/internal/check"
 	"balsa/test/internal/lossy"
-	"balsa/test/sim/internal/check"
 	"balsa/test/sim/internal/plan"
 )
 

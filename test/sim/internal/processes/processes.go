@@ -19,10 +19,10 @@ import (
 	"balsa/internal/platform"
 	"balsa/internal/testenv"
 	"balsa/test/harness"
+	"balsa/test/internal/check"
+	"balsa/test/internal/history"
 	"balsa/test/internal/lossy"
-	"balsa/test/sim/internal/check"
 	"balsa/test/sim/internal/director"
-	"balsa/test/sim/internal/history"
 	"balsa/test/sim/internal/plan"
 	"balsa/test/sim/internal/work"
 )

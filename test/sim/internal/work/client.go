@@ -14,7 +14,7 @@ import (
 
 	"balsa/internal/platform"
 	"balsa/internal/timers"
-	"balsa/test/sim/internal/history"
+	"balsa/test/internal/history"
 	"balsa/test/sim/internal/plan"
 )
 

@@ -11,8 +11,8 @@ import (
 	"github.com/twmb/franz-go/pkg/kgo"
 
 	"balsa/protocol/queue"
-	"balsa/test/sim/internal/check"
-	"balsa/test/sim/internal/history"
+	"balsa/test/internal/check"
+	"balsa/test/internal/history"
 	"balsa/test/sim/internal/plan"
 )
 

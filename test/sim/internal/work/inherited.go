@@ -5,7 +5,7 @@ import (
 
 	"github.com/twmb/franz-go/pkg/kgo"
 
-	"balsa/test/sim/internal/history"
+	"balsa/test/internal/history"
 	"balsa/test/sim/internal/plan"
 )
 

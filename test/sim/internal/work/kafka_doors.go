@@ -9,7 +9,7 @@ import (
 	"github.com/twmb/franz-go/pkg/kgo"
 
 	"balsa/protocol/queue"
-	"balsa/test/sim/internal/history"
+	"balsa/test/internal/history"
 )
 
 // longAgo is the Begin of a delivery whose lock may be older than the call that returns it.

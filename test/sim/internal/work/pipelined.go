@@ -15,7 +15,7 @@ import (
 
 	"balsa/internal/timers"
 	"balsa/log/batch"
-	"balsa/test/sim/internal/history"
+	"balsa/test/internal/history"
 )
 
 // pipelined is a batch of one record.

@@ -11,7 +11,7 @@ import (
 	"time"
 
 	"balsa/protocol/queue"
-	"balsa/test/sim/internal/history"
+	"balsa/test/internal/history"
 	"balsa/test/sim/internal/plan"
 )
 

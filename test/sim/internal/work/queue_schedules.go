@@ -9,7 +9,7 @@ import (
 
 	"balsa/internal/priority"
 	"balsa/protocol/queue"
-	"balsa/test/sim/internal/history"
+	"balsa/test/internal/history"
 	"balsa/test/sim/internal/plan"
 )
 

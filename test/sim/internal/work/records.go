@@ -14,7 +14,7 @@ import (
 	"github.com/twmb/franz-go/pkg/kgo"
 
 	"balsa/internal/priority"
-	"balsa/test/sim/internal/history"
+	"balsa/test/internal/history"
 	"balsa/test/sim/internal/plan"
 )
 

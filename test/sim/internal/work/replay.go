@@ -13,8 +13,8 @@ import (
 
 	"balsa/internal/client/operator"
 	"balsa/protocol/queue"
-	"balsa/test/sim/internal/check"
-	"balsa/test/sim/internal/history"
+	"balsa/test/internal/check"
+	"balsa/test/internal/history"
 	"balsa/test/sim/internal/plan"
 )
 

@@ -7,7 +7,7 @@ import (
 
 	"github.com/twmb/franz-go/pkg/kgo"
 
-	"balsa/test/sim/internal/history"
+	"balsa/test/internal/history"
 )
 
 // longJob is longer than the SQS port keeps a member without a call.

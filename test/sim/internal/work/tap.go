@@ -8,7 +8,7 @@ import (
 	"github.com/twmb/franz-go/pkg/kgo"
 	"github.com/twmb/franz-go/pkg/kmsg"
 
-	"balsa/test/sim/internal/history"
+	"balsa/test/internal/history"
 )
 
 // tap is a queue.Client that looks at the answers, which package queue hides from its callers.

@@ -13,7 +13,7 @@ import (
 	"github.com/twmb/franz-go/pkg/kmsg"
 
 	"balsa/protocol"
-	"balsa/test/sim/internal/history"
+	"balsa/test/internal/history"
 	"balsa/test/sim/internal/plan"
 )
 

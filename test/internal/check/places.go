@@ -7,7 +7,7 @@ import (
 	"slices"
 	"time"
 
-	"balsa/test/sim/internal/history"
+	"balsa/test/internal/history"
 )
 
 type place struct {

@@ -4,7 +4,7 @@ import (
 	"slices"
 	"time"
 
-	"balsa/test/sim/internal/history"
+	"balsa/test/internal/history"
 )
 
 // Replay checks a queue that keeps all its messages, and whose group is reset to the start. A Tally

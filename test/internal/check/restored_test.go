@@ -4,7 +4,7 @@ import (
 	"testing"
 	"time"
 
-	"balsa/test/sim/internal/history"
+	"balsa/test/internal/history"
 )
 
 // lossAt20 is a loss after 20 s, whose backup has the first 10 s. The restored cluster runs from 30

@@ -4,7 +4,7 @@ import (
 	"slices"
 	"time"
 
-	"balsa/test/sim/internal/history"
+	"balsa/test/internal/history"
 )
 
 // checkFreed checks that no replica has removed the message before the group was done with it.

@@ -5,7 +5,7 @@ import (
 	"time"
 
 	"balsa/internal/priority"
-	"balsa/test/sim/internal/history"
+	"balsa/test/internal/history"
 )
 
 // passes is how many more urgent messages pass a waiting level before it gets one.

@@ -3,7 +3,7 @@ package check
 import (
 	"fmt"
 
-	"balsa/test/sim/internal/history"
+	"balsa/test/internal/history"
 )
 
 // longestWait returns how many receives a job may wait in six partitions of three nodes, if it

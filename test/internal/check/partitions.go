@@ -3,7 +3,7 @@ package check
 import (
 	"slices"
 
-	"balsa/test/sim/internal/history"
+	"balsa/test/internal/history"
 )
 
 // PassedReceives is how many messages of other partitions a worker may get while a partition waits.

@@ -9,7 +9,7 @@ import (
 	"time"
 
 	"balsa/internal/priority"
-	"balsa/test/sim/internal/history"
+	"balsa/test/internal/history"
 )
 
 // parse reads events such as "1.5 alice send id=a at=0@3 outcome=unknown". The first word is the

@@ -4,7 +4,7 @@ import (
 	"testing"
 	"time"
 
-	"balsa/test/sim/internal/history"
+	"balsa/test/internal/history"
 )
 
 const stream = `

@@ -9,7 +9,7 @@ import (
 	"fmt"
 	"time"
 
-	"balsa/test/sim/internal/history"
+	"balsa/test/internal/history"
 )
 
 // Kind is a way to break a promise.

@@ -6,7 +6,7 @@ import (
 	"sort"
 	"time"
 
-	"balsa/test/sim/internal/history"
+	"balsa/test/internal/history"
 )
 
 // Stream describes a topic whose readers read only committed records.

@@ -5,7 +5,7 @@ import (
 	"strings"
 	"time"
 
-	"balsa/test/sim/internal/history"
+	"balsa/test/internal/history"
 )
 
 // alarming are parts of the errors that no fault may cause, because they tell a client that data

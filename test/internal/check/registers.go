@@ -6,7 +6,7 @@ import (
 
 	"github.com/anishathalye/porcupine"
 
-	"balsa/test/sim/internal/history"
+	"balsa/test/internal/history"
 )
 
 type register struct {

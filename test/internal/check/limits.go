@@ -6,8 +6,8 @@ import (
 	"strings"
 	"time"
 
+	"balsa/test/internal/history"
 	"balsa/test/internal/perkey"
-	"balsa/test/sim/internal/history"
 )
 
 // span is a delivery with the times that the history proves.

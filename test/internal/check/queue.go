@@ -5,7 +5,7 @@ import (
 	"slices"
 	"time"
 
-	"balsa/test/sim/internal/history"
+	"balsa/test/internal/history"
 )
 
 // Queue describes a queue that its workers have emptied.

@@ -1,6 +1,6 @@
 package check
 
-import "balsa/test/sim/internal/history"
+import "balsa/test/internal/history"
 
 // Denials checks that no node denies a topic, a queue or a group whose creation was acknowledged
 // before the question. Such things are never deleted.

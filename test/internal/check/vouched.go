@@ -4,7 +4,7 @@ import (
 	"slices"
 	"time"
 
-	"balsa/test/sim/internal/history"
+	"balsa/test/internal/history"
 )
 
 // Vouch is the report of a node that the backup is good up to a time.

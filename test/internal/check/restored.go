@@ -4,7 +4,7 @@ import (
 	"slices"
 	"time"
 
-	"balsa/test/sim/internal/history"
+	"balsa/test/internal/history"
 )
 
 // Loss describes the loss of a cluster or a topic that was then restored from the backup.

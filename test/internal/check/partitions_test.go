@@ -4,7 +4,7 @@ import (
 	"fmt"
 	"testing"
 
-	"balsa/test/sim/internal/history"
+	"balsa/test/internal/history"
 )
 
 func TestPartitionsTakeTurns(t *testing.T) {

@@ -6,7 +6,7 @@ import (
 	"strings"
 	"time"
 
-	"balsa/test/sim/internal/history"
+	"balsa/test/internal/history"
 )
 
 // rounding covers that brokers keep times in whole milliseconds.
