@@ -9,6 +9,8 @@ import (
 	"path/filepath"
 	"strings"
 	"testing"
+
+	"balsa/internal/testenv"
 )
 
 // TestGoldenFormat reads the golden logs with a parser that follows FORMAT.md and shares no code
@@ -47,7 +49,7 @@ func goldenText(t *testing.T, dir string) {
 		}
 	}
 	text := dir + ".txt"
-	if _, err := os.Stat(text); *update && os.IsNotExist(err) {
+	if _, err := os.Stat(text); testenv.Updating() && os.IsNotExist(err) {
 		if err := os.WriteFile(text, []byte(d.String()), 0o644); err != nil {
 			t.Fatal(err)
 		}

@@ -4,21 +4,19 @@ import (
 	"bytes"
 	"context"
 	"errors"
-	"flag"
 	"os"
 	"path/filepath"
 	"slices"
 	"testing"
 
+	"balsa/internal/testenv"
 	"balsa/log/batch"
 	"balsa/log/vfs"
 )
 
 // goldenVersion is the directory in testdata that the current code must write, byte for byte. Logs
-// of older versions stay there and must open.
+// of older versions stay there and must open. -update only writes the logs that are missing.
 const goldenVersion = "v3"
-
-var update = flag.Bool("update", false, "write the golden logs that are missing; those that are there are never rewritten")
 
 // golden describes a log directory in testdata/<version>.
 type golden struct {
@@ -171,7 +169,7 @@ func TestGoldenWrite(t *testing.T) {
 			g.write(t, disk, newModel())
 			wrote := logFiles(t, disk)
 			dir := filepath.Join("testdata", goldenVersion, g.name)
-			if _, err := os.Stat(dir); *update && os.IsNotExist(err) {
+			if _, err := os.Stat(dir); testenv.Updating() && os.IsNotExist(err) {
 				storeGolden(t, dir, wrote)
 			}
 			sameFiles(t, wrote, loadGolden(t, dir))

@@ -19,6 +19,7 @@ import (
 	"balsa/broker"
 	"balsa/cmd/balsa/internal/daemon"
 	"balsa/internal/human"
+	"balsa/internal/testenv"
 	"balsa/server/config"
 )
 
@@ -47,13 +48,7 @@ func TestConfigurationPage(t *testing.T) {
 		}
 		page = before + begin + table + end + after
 	}
-	if *update && !t.Failed() {
-		if err := os.WriteFile(file, []byte(page), 0o644); err != nil {
-			t.Fatal(err)
-		}
-	} else if page != string(text) {
-		t.Errorf("%s is outdated (go test ./cmd/balsa -update rewrites it), first at\n%s", file, firstDifference(page, string(text)))
-	}
+	testenv.Golden(t, file, page)
 }
 
 type configList = []kmsg.DescribeConfigsResponseResourceConfig

@@ -3,8 +3,6 @@ package main
 import (
 	"context"
 	"errors"
-	"flag"
-	"os"
 	"path/filepath"
 	"regexp"
 	"strings"
@@ -16,9 +14,8 @@ import (
 
 	"balsa/broker"
 	"balsa/cmd/balsa/internal/cli"
+	"balsa/internal/testenv"
 )
-
-var update = flag.Bool("update", false, "rewrite the golden files with what the commands print now")
 
 // kafka is an in-process Kafka of three brokers that the commands under test talk to.
 type kafka struct {
@@ -138,33 +135,5 @@ func golden(t *testing.T, name, text string) {
 	for _, u := range unstable {
 		text = u.pattern.ReplaceAllString(text, u.with)
 	}
-	file := filepath.Join("testdata", name+".golden")
-	if *update {
-		if err := os.MkdirAll("testdata", 0o755); err != nil {
-			t.Fatal(err)
-		}
-		if err := os.WriteFile(file, []byte(text), 0o644); err != nil {
-			t.Fatal(err)
-		}
-	}
-	want, err := os.ReadFile(file)
-	if err != nil {
-		t.Fatalf("%v; make it with go test ./cmd/balsa -update", err)
-	}
-	if text != string(want) {
-		t.Errorf("output differs from %s (go test ./cmd/balsa -update rewrites it), first at\n%s", file, firstDifference(text, string(want)))
-	}
-}
-
-// firstDifference returns the first lines that differ, with some lines before them.
-func firstDifference(got, want string) string {
-	g, w := strings.Split(got, "\n"), strings.Split(want, "\n")
-	i := 0
-	for i < len(g) && i < len(w) && g[i] == w[i] {
-		i++
-	}
-	at := func(lines []string) string {
-		return strings.Join(lines[min(i, len(lines)):min(i+5, len(lines))], "\n  ")
-	}
-	return "  " + strings.Join(g[max(0, i-5):i], "\n  ") + "\n got:\n  " + at(g) + "\n want:\n  " + at(w)
+	testenv.Golden(t, filepath.Join("testdata", name+".golden"), text)
 }

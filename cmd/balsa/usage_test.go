@@ -8,6 +8,7 @@ import (
 	"github.com/alecthomas/kong"
 
 	"balsa/cmd/balsa/internal/cli"
+	"balsa/internal/testenv"
 )
 
 func TestMistakesNameWhatWasMeant(t *testing.T) {
@@ -170,7 +171,7 @@ func TestParserHasOnlyTheNamedCommand(t *testing.T) {
 		words := strings.Fields(line)
 		alone, _, _ := balsa(t, "", append(words, "--help")...)
 		if amongAll, _, _ := balsa(t, "", append([]string{"help"}, words...)...); alone != amongAll {
-			t.Errorf("%v --help differs from help %[1]v at\n%s", words, firstDifference(alone, amongAll))
+			t.Errorf("%v --help differs from help %[1]v at %s", words, testenv.FirstDifference(alone, amongAll))
 		}
 	}
 }

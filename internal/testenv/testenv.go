@@ -1,7 +1,6 @@
-// Package testenv is the only way to leave out a test. With CI=true a test whose tool is missing
-// fails, and every other skip is noted for the summary of .ci/run.
-//
-// It also makes certificates for tests.
+// Package testenv runs transcripts, compares golden files, and is the only way to leave out a test.
+// With CI=true a test whose tool is missing fails, and every other skip is noted for the summary of
+// .ci/run. It also makes certificates for tests.
 package testenv
 
 import (

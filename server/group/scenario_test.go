@@ -1,10 +1,7 @@
 package group
 
 import (
-	"flag"
 	"fmt"
-	"os"
-	"path/filepath"
 	"slices"
 	"strconv"
 	"strings"
@@ -12,51 +9,15 @@ import (
 	"time"
 
 	"github.com/twmb/franz-go/pkg/kmsg"
-)
 
-var update = flag.Bool("update", false, "write what the scenarios give into their files; review the difference")
+	"balsa/internal/testenv"
+)
 
 // TestScenarios runs the transcripts in testdata. Lines that begin with "> " are commands. The
 // lines below a command are all responses that it causes, in order. See script.commands for the
 // commands.
 func TestScenarios(t *testing.T) {
-	files, err := filepath.Glob("testdata/*.txt")
-	if err != nil || len(files) == 0 {
-		t.Fatalf("no scenarios: %v", err)
-	}
-	for _, file := range files {
-		t.Run(strings.TrimSuffix(filepath.Base(file), ".txt"), func(t *testing.T) {
-			want, err := os.ReadFile(file)
-			if err != nil {
-				t.Fatal(err)
-			}
-			got := newScript(t).run(string(want))
-			if *update {
-				if err := os.WriteFile(file, []byte(got), 0o644); err != nil {
-					t.Fatal(err)
-				}
-				return
-			}
-			diff(t, string(want), got)
-		})
-	}
-}
-
-func diff(t *testing.T, want, got string) {
-	t.Helper()
-	w, g := strings.Split(want, "\n"), strings.Split(got, "\n")
-	for i := range max(len(w), len(g)) {
-		var wl, gl string
-		if i < len(w) {
-			wl = w[i]
-		}
-		if i < len(g) {
-			gl = g[i]
-		}
-		if wl != gl {
-			t.Fatalf("line %d:\nwant %q\ngot  %q\nwhole transcript:\n%s", i+1, wl, gl, got)
-		}
-	}
+	testenv.Transcripts(t, func(t *testing.T, file string) { testenv.Transcript(t, file, newScript(t).run) })
 }
 
 // actor is a client of a scenario. It remembers its member id and generation, as clients do.
@@ -77,18 +38,10 @@ func newScript(t *testing.T) *script {
 	return &script{harness: newHarness(t), actors: map[string]*actor{}}
 }
 
-func (s *script) run(text string) string {
-	for line := range strings.SplitSeq(text, "\n") {
-		command, ok := strings.CutPrefix(line, "> ")
-		switch {
-		case ok:
-			fmt.Fprintln(&s.out, line)
-			s.command(strings.Fields(command))
-		case line == "" || strings.HasPrefix(line, "#"):
-			fmt.Fprintln(&s.out, line)
-		}
-	}
-	return strings.TrimRight(s.out.String(), "\n") + "\n"
+func (s *script) run(command string, args []string) string {
+	s.out.Reset()
+	s.command(append([]string{command}, args...))
+	return s.out.String()
 }
 
 // options holds the key=value words of a command. The other words are arguments.

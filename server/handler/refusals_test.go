@@ -1,7 +1,6 @@
 package handler
 
 import (
-	"flag"
 	"fmt"
 	"hash/crc32"
 	"os"
@@ -13,6 +12,7 @@ import (
 	"github.com/twmb/franz-go/pkg/kerr"
 	"github.com/twmb/franz-go/pkg/kmsg"
 
+	"balsa/internal/testenv"
 	"balsa/server/access"
 	"balsa/server/acl"
 	"balsa/server/cluster"
@@ -21,8 +21,6 @@ import (
 	"balsa/server/internal/parts"
 	"balsa/server/txn"
 )
-
-var update = flag.Bool("update", false, "rewrite testdata/refusals.txt")
 
 // fillAll sets every field of a message but its errors. Each list gets three elements, whose names
 // are a, b and c. nth is the index of v in the list around it.
@@ -168,13 +166,9 @@ func TestRefusalsOnTheWire(t *testing.T) {
 			line += fmt.Sprintf(" v%d:%08x", version, sum.Sum32())
 		}
 		all.WriteString(line + "\n")
-		if !*update && !strings.Contains(string(stored), line+"\n") {
-			t.Errorf("%s lacks the line\n%s\nfor the responses%.3000s", file, line, shown)
+		if !testenv.Updating() && !strings.Contains(string(stored), line+"\n") {
+			t.Logf("%s lacks the line\n%s\nfor the responses%.3000s", file, line, shown)
 		}
 	}
-	if *update {
-		if err := os.WriteFile(file, []byte(all.String()), 0o600); err != nil {
-			t.Fatal(err)
-		}
-	}
+	testenv.Golden(t, file, all.String())
 }

@@ -1,46 +1,22 @@
 package share
 
 import (
-	"flag"
 	"fmt"
 	"hash/fnv"
-	"os"
-	"path/filepath"
 	"slices"
 	"strconv"
 	"strings"
 	"testing"
-)
 
-var update = flag.Bool("update", false, "write what the scenarios give into their files; review the difference")
+	"balsa/internal/testenv"
+)
 
 // TestScenarios runs the transcripts in testdata. Lines that begin with "> " are commands. The
 // lines below a command are its result, followed by the window if the command changed it. Every
 // Change is replicated at once. The broker's index chooses the records (Chooser).
 // See script.command for the commands.
 func TestScenarios(t *testing.T) {
-	files, err := filepath.Glob("testdata/*.txt")
-	if err != nil || len(files) == 0 {
-		t.Fatalf("no scenarios: %v", err)
-	}
-	for _, file := range files {
-		t.Run(strings.TrimSuffix(filepath.Base(file), ".txt"), func(t *testing.T) {
-			want, err := os.ReadFile(file)
-			if err != nil {
-				t.Fatal(err)
-			}
-			got := newScript(t).run(string(want))
-			if *update {
-				if err := os.WriteFile(file, []byte(got), 0o644); err != nil {
-					t.Fatal(err)
-				}
-				return
-			}
-			if got != string(want) {
-				t.Fatalf("want:\n%s\ngot:\n%s", want, got)
-			}
-		})
-	}
+	testenv.Transcripts(t, func(t *testing.T, file string) { testenv.Transcript(t, file, newScript(t).run) })
 }
 
 // script runs a transcript.
@@ -61,24 +37,17 @@ func newScript(t *testing.T) *script {
 	return &script{T: t, policy: policy, replicated: p, leader: l, chooser: NewChooser(l, false)}
 }
 
-func (s *script) run(text string) string {
-	for line := range strings.Lines(text) {
-		if command, ok := strings.CutPrefix(line, "> "); ok {
-			s.out.WriteString(line)
-			words := strings.Fields(command)
-			before := s.window()
-			c := s.command(words[0], words[1:])
-			if s.changed(c); c.Reset {
-				s.newChooser()
-			} else if words[0] != "acquire" {
-				s.chooser.Follow(c, 0)
-			}
-			if after := s.window(); after != before {
-				s.printf("%s", after)
-			}
-		} else if strings.HasPrefix(line, "#") || line == "\n" {
-			s.out.WriteString(line)
-		}
+func (s *script) run(command string, args []string) string {
+	s.out.Reset()
+	before := s.window()
+	c := s.command(command, args)
+	if s.changed(c); c.Reset {
+		s.newChooser()
+	} else if command != "acquire" {
+		s.chooser.Follow(c, 0)
+	}
+	if after := s.window(); after != before {
+		s.printf("%s", after)
 	}
 	return s.out.String()
 }

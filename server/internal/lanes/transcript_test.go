@@ -1,10 +1,7 @@
 package lanes
 
 import (
-	"flag"
 	"fmt"
-	"os"
-	"path/filepath"
 	"slices"
 	"strconv"
 	"strings"
@@ -12,47 +9,14 @@ import (
 
 	"balsa/internal/keylimit"
 	"balsa/internal/priority"
+	"balsa/internal/testenv"
 	"balsa/server/share"
 )
-
-var update = flag.Bool("update", false, "rewrite the transcripts")
 
 // TestTranscripts runs the lines in testdata that begin with "> ", and compares their output with the
 // lines after them. A record is shown as its key and its offset. See host.run for the commands.
 func TestTranscripts(t *testing.T) {
-	files, err := filepath.Glob("testdata/*.txt")
-	if err != nil || len(files) == 0 {
-		t.Fatalf("no transcripts: %v", err)
-	}
-	for _, file := range files {
-		t.Run(filepath.Base(file), func(t *testing.T) {
-			want, err := os.ReadFile(file)
-			if err != nil {
-				t.Fatal(err)
-			}
-			var got strings.Builder
-			h := &host{t: t}
-			for line := range strings.Lines(string(want)) {
-				if command, ok := strings.CutPrefix(line, "> "); ok {
-					words := strings.Fields(command)
-					if out := h.run(words[0], words[1:]); out != "" {
-						line += out + "\n"
-					}
-				} else if line != "\n" && line[0] != '#' {
-					continue
-				}
-				got.WriteString(line)
-			}
-			if *update {
-				err = os.WriteFile(file, []byte(got.String()), 0o600)
-			} else if got.String() != string(want) {
-				err = fmt.Errorf("want:\n%s\ngot:\n%s", want, got.String())
-			}
-			if err != nil {
-				t.Fatal(err)
-			}
-		})
-	}
+	testenv.Transcripts(t, func(t *testing.T, file string) { testenv.Transcript(t, file, (&host{t: t}).run) })
 }
 
 // host uses an Index as package delivery does, with a log in memory.

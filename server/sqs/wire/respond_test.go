@@ -4,16 +4,14 @@ import (
 	"encoding/json"
 	"encoding/xml"
 	"errors"
-	"flag"
 	"fmt"
 	"io"
 	"net/http/httptest"
-	"os"
 	"strings"
 	"testing"
-)
 
-var update = flag.Bool("update", false, "rewrite testdata/responses.txt")
+	"balsa/internal/testenv"
+)
 
 var (
 	sentOne    = SendMessageBatchResultEntry{Id: "1", MessageId: "m-1", MD5OfMessageBody: "b", MD5OfMessageAttributes: "a", MD5OfMessageSystemAttributes: "s", SequenceNumber: "00000000000000000007"}
@@ -76,19 +74,7 @@ func TestResponses(t *testing.T) {
 			show(t, &got, refused.Type, w)
 		}
 	}
-	const golden = "testdata/responses.txt"
-	if *update {
-		if err := os.WriteFile(golden, []byte(got.String()), 0o644); err != nil {
-			t.Fatal(err)
-		}
-	}
-	want, err := os.ReadFile(golden)
-	if err != nil {
-		t.Fatal(err)
-	}
-	if got.String() != string(want) {
-		t.Errorf("the responses differ from %s; run the test with -update and review the difference", golden)
-	}
+	testenv.Golden(t, "testdata/responses.txt", got.String())
 }
 
 // show writes a response to the golden file, and checks that it is well formed.

@@ -2,9 +2,7 @@ package doctor
 
 import (
 	"crypto/x509"
-	"flag"
 	"net"
-	"os"
 	"strings"
 	"syscall"
 	"testing"
@@ -16,10 +14,9 @@ import (
 	"balsa/cmd/balsa/internal/cli"
 	"balsa/cmd/balsa/internal/connect"
 	"balsa/internal/client/operator"
+	"balsa/internal/testenv"
 	"balsa/protocol"
 )
-
-var rewrite = flag.Bool("update", false, "rewrite the golden file")
 
 // A test has only addresses of its own machine, so it describes what a client elsewhere would see.
 func TestDoctorElsewhere(t *testing.T) {
@@ -72,15 +69,7 @@ func TestDoctorElsewhere(t *testing.T) {
 		user: "shop", seeds: []*visit{narrow}, nodes: []examinedNode{{id: 1, address: "10.0.0.1:9092", visit: narrow}},
 		cluster: operator.Health{Partitions: 3, Unwritable: 1, UnderReplicated: 2},
 	})
-	const golden = "testdata/elsewhere.golden"
-	if *rewrite {
-		if err := os.WriteFile(golden, []byte(text.String()), 0o644); err != nil {
-			t.Fatal(err)
-		}
-	}
-	if want, err := os.ReadFile(golden); err != nil || text.String() != string(want) {
-		t.Errorf("the diagnoses differ from %s (-update rewrites it): %v\n%s", golden, err, text.String())
-	}
+	testenv.Golden(t, "testdata/elsewhere.golden", text.String())
 }
 
 // Nodes of releases that do not tell their health look like Kafka's.
