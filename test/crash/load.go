@@ -3,13 +3,13 @@ package crash
 import (
 	"context"
 	"fmt"
-	"maps"
 	"math/rand/v2"
 	"sync"
 	"time"
 
 	"github.com/twmb/franz-go/pkg/kgo"
 
+	"balsa/test/internal/history"
 	"balsa/test/load"
 )
 
@@ -27,18 +27,17 @@ type LoadConfig struct {
 type Load struct {
 	*load.Load
 	config LoadConfig
+	began  time.Time
 
 	mu      sync.Mutex
-	acks    Acks
-	ackedAt map[Stream][]int64 // like acks, in ns since 1970
-	written map[Stream]int64
-	acked   int64 // acknowledged records
+	sends   []*history.Event // an acknowledged one no longer changes
+	acked   int64            // acknowledged records
 	outages map[*Outage]bool
 }
 
 // StartLoad starts the producers.
 func StartLoad(ctx context.Context, config LoadConfig) (*Load, error) {
-	l := &Load{config: config, acks: Acks{}, ackedAt: map[Stream][]int64{}, written: map[Stream]int64{}, outages: map[*Outage]bool{}}
+	l := &Load{config: config, began: time.Now(), outages: map[*Outage]bool{}}
 	var err error
 	l.Load, err = load.Start(ctx, load.Config{
 		Brokers: config.Brokers, Producers: config.Producers, Rate: float64(config.Rate), Writer: l.writer,
@@ -61,47 +60,30 @@ func (l *Load) writer(p *load.Producer) func() {
 }
 
 func (l *Load) produce(p *load.Producer, id ID, value []byte) {
-	s := Stream{id.Partition, id.Producer}
-	l.mu.Lock()
-	l.written[s]++
-	l.acks[s], l.ackedAt[s] = append(l.acks[s], Unacked), append(l.ackedAt[s], 0)
-	l.mu.Unlock()
-	created := time.Now()
+	send := l.sending(id, time.Now())
 	r := &kgo.Record{Topic: l.config.Topic, Partition: id.Partition, Key: fmt.Appendf(nil, "%d", id.Producer), Value: value}
-	p.Produce(id, r, func(r *kgo.Record) {
-		now := time.Now()
-		l.mu.Lock()
-		defer l.mu.Unlock()
-		l.acks[s][id.Seq], l.ackedAt[s][id.Seq] = r.Offset, now.UnixNano()
-		l.acked++
-		for o := range l.outages {
-			o.acknowledged(id.Partition, created, now)
-		}
-	})
+	p.Produce(id, r, func(r *kgo.Record) { l.acknowledged(send, r.Offset, time.Now()) })
 }
 
-// Checker returns a checker of everything that was written. Call it after Stop.
-func (l *Load) Checker() *Checker {
-	l.mu.Lock()
-	defer l.mu.Unlock()
-	return NewChecker(maps.Clone(l.acks), maps.Clone(l.written))
-}
-
-// CheckerAsOf returns a checker that misses only records that were acknowledged before a time. The
-// load may still run.
-func (l *Load) CheckerAsOf(point time.Time) *Checker {
-	l.mu.Lock()
-	defer l.mu.Unlock()
-	acks := Acks{}
-	for s, offsets := range l.acks {
-		for seq, offset := range offsets {
-			if !time.Unix(0, l.ackedAt[s][seq]).Before(point) {
-				offset = Unacked
-			}
-			acks[s] = append(acks[s], offset)
-		}
+func (l *Load) sending(id ID, now time.Time) *history.Event {
+	send := &history.Event{
+		Op: history.Send, Client: fmt.Sprint("producer-", id.Producer), Begin: now.Sub(l.began),
+		Outcome: history.Unknown, Topic: l.config.Topic, Partition: id.Partition, Offset: -1, ID: id.String(),
 	}
-	return NewChecker(acks, l.written)
+	l.mu.Lock()
+	defer l.mu.Unlock()
+	l.sends = append(l.sends, send)
+	return send
+}
+
+func (l *Load) acknowledged(send *history.Event, offset int64, now time.Time) {
+	l.mu.Lock()
+	defer l.mu.Unlock()
+	send.End, send.Outcome, send.Offset = now.Sub(l.began), history.OK, offset
+	l.acked++
+	for o := range l.outages {
+		o.acknowledged(send.Partition, l.began.Add(send.Begin), now)
+	}
 }
 
 // FirstBeyond returns the time of the first acknowledgement of a record that lies beyond the end of
@@ -109,11 +91,9 @@ func (l *Load) CheckerAsOf(point time.Time) *Checker {
 func (l *Load) FirstBeyond(ends map[int32]int64) (first time.Time) {
 	l.mu.Lock()
 	defer l.mu.Unlock()
-	for s, offsets := range l.acks {
-		for seq, offset := range offsets {
-			if at := time.Unix(0, l.ackedAt[s][seq]); offset >= ends[s.Partition] && (first.IsZero() || at.Before(first)) {
-				first = at
-			}
+	for _, e := range l.sends {
+		if at := l.began.Add(e.End); e.Offset >= ends[e.Partition] && (first.IsZero() || at.Before(first)) {
+			first = at
 		}
 	}
 	return first

@@ -10,7 +10,7 @@
 // The run also proves that the check can fail: the same output, read without isolation, must have
 // the aborted copies.
 //
-// The checker has ordinary tests. The run takes minutes and needs the build tag "eos":
+// The rules are check.CopiedInOrder. The run takes minutes and needs the build tag "eos":
 //
 //	make eos
 //	go test -tags eos ./test/eos -records 100000 -v

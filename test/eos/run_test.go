@@ -3,14 +3,19 @@
 package eos
 
 import (
+	"cmp"
 	"context"
 	"fmt"
+	"slices"
 	"strings"
 	"testing"
 	"time"
 
 	"github.com/twmb/franz-go/pkg/kadm"
 	"github.com/twmb/franz-go/pkg/kgo"
+
+	"balsa/test/internal/check"
+	"balsa/test/internal/history"
 )
 
 // TestExactlyOnce runs the proof with each of the two group protocols.
@@ -130,26 +135,51 @@ func (s *suite) members() string {
 // once, and without isolation it must not.
 func (s *suite) verify() {
 	s.Helper()
-	committed := s.read(kgo.ReadCommitted())
-	n, err := committed.Finish()
-	s.Must(err)
-	s.Logf("read_committed: %d outputs of %d inputs, each exactly once and in order", n, s.total())
-	uncommitted := s.read(kgo.ReadUncommitted())
-	n, err = uncommitted.Finish()
-	if err == nil || uncommitted.Count[Duplicate] == 0 {
-		s.Errorf("read_uncommitted shows no aborted copy among %d outputs (%v): the test proves nothing", n, err)
+	var input []*history.Event
+	for p, n := range s.inputs {
+		for seq := range n {
+			id := string(Input{int32(p), seq}.Value())
+			input = append(input, &history.Event{Op: history.Final, Partition: int32(p), Offset: seq, ID: id})
+		}
 	}
-	s.Logf("read_uncommitted: %d outputs, %d of them duplicates", n, uncommitted.Count[Duplicate])
-	if missing := uncommitted.Count[Missing] + uncommitted.Count[Phantom] + uncommitted.Count[Corrupt]; missing > 0 {
+	compare := func(output []*history.Event) *check.Report {
+		var r check.Report
+		check.CopiedInOrder(input, output, &r)
+		return &r
+	}
+	output := s.read(kgo.ReadCommitted())
+	s.Must(compare(output).Err(nil))
+	s.Logf("read_committed: %d outputs of %d inputs, each exactly once and in order", len(output), len(input))
+
+	output = s.read(kgo.ReadUncommitted())
+	s.Logf("read_uncommitted: %d outputs, %d of them duplicates", len(output), len(output)-len(input))
+	if compare(output).Count(check.Doubled) == 0 {
+		s.Error("read_uncommitted shows no aborted copy: the test proves nothing")
+	}
+	if err := compare(distinct(output)).Err(nil); err != nil {
 		s.Errorf("read_uncommitted: %v", err)
 	}
 }
 
-// read passes all output to a Checker, in log order.
-func (s *suite) read(isolation kgo.IsolationLevel) *Checker {
+// read returns all output in log order. The Key and the Count of an event name its input.
+func (s *suite) read(isolation kgo.IsolationLevel) (output []*history.Event) {
 	s.Helper()
-	c := NewChecker(s.inputs)
-	s.Must(s.Read(s.Within(10*time.Minute), outputTopic, func(r *kgo.Record) { c.Add(r.Partition, r.Offset, r.Value) },
-		kgo.FetchIsolationLevel(isolation)))
-	return c
+	s.Must(s.Read(s.Within(10*time.Minute), outputTopic, func(r *kgo.Record) {
+		in, err := ParseOutput(r.Value)
+		s.Must(err)
+		output = append(output, &history.Event{
+			Op: history.Final, Partition: r.Partition, Offset: r.Offset, ID: fmt.Sprint(r.Partition, "@", r.Offset),
+			Key: string(in.Value()), Count: int(in.Seq),
+		})
+	}, kgo.FetchIsolationLevel(isolation)))
+	return output
+}
+
+// distinct sorts output by its input, and removes the duplicates.
+func distinct(output []*history.Event) []*history.Event {
+	order := func(a, b *history.Event) int {
+		return cmp.Or(cmp.Compare(a.Partition, b.Partition), cmp.Compare(a.Count, b.Count), cmp.Compare(a.Key, b.Key))
+	}
+	slices.SortFunc(output, order)
+	return slices.CompactFunc(output, func(a, b *history.Event) bool { return order(a, b) == 0 })
 }

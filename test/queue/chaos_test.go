@@ -8,11 +8,15 @@ import (
 	"flag"
 	"fmt"
 	"math/rand/v2"
+	"slices"
 	"strconv"
 	"testing"
 	"time"
 
 	"github.com/twmb/franz-go/pkg/kgo"
+
+	"balsa/test/internal/check"
+	"balsa/test/internal/history"
 )
 
 var (
@@ -46,10 +50,11 @@ func TestChaos(t *testing.T) {
 		s.CreateTopic(deadTopic, 3, *replicas)
 		configs = append(configs, "errors.deadletterqueue.topic.name="+deadTopic)
 	}
-	c := NewChecker(int32(*limit), *deadLetters)
+	r := NewRecorder(true, func(m Message) (string, string) { return topic, keyOf(m) })
+	var limits *keyLimits
 	if withRules() {
-		c.Limits = newLimits(limitedKey)
-		for name, value := range c.Limits.configs() {
+		limits = newLimits()
+		for name, value := range limits.configs() {
 			configs = append(configs, name+"="+value)
 		}
 		firstTick := s.startSchedules()
@@ -60,19 +65,23 @@ func TestChaos(t *testing.T) {
 		}()
 	}
 	s.configureGroup(configs...)
-	f := s.hire(*workers, c, s.shareConsumer)
-	p := s.startProducers(4, *rate)
+	f := s.hire(*workers, r, s.shareConsumer)
+	p := s.startProducers(4, *rate, r)
 	started := time.Now()
-	s.workUnderFaults(f, p.count, *messages)
-	s.finish(p, c)
+	s.workUnderFaults(f, *messages)
+	s.finish(p)
 	written := p.bytes.Load()
-	t.Logf("%d messages, %d MiB, in %v under %v", p.count(), written>>20, time.Since(started).Round(time.Second), f.count)
+	t.Logf("%d messages, %d MiB, in %v under %v",
+		r.Counts().Written, written>>20, time.Since(started).Round(time.Second), f.count)
 	s.drain(f, s.open)
 	f.dismiss()
 	if *deadLetters {
-		s.readDeadLetters(c)
+		s.readDeadLetters(r)
+	} else {
+		r.AssumeDeadLetters(*limit)
 	}
-	s.verify(f, c.Finish(), Rejected, Returned, Hanging, Deadly)
+	s.verify(r.Promise(topic, *limit), limits, r.Finish()[topic])
+	s.verifyFaults(f, Rejected, Returned, Hanging, Deadly)
 	if s.Cluster != nil {
 		s.emptied(written)
 	}
@@ -80,12 +89,13 @@ func TestChaos(t *testing.T) {
 
 // workUnderFaults lets the workers work and causes faults, until enough faults have happened and
 // enough messages are written.
-func (s *suite) workUnderFaults(f *staff, written func() int64, enough int64) {
+func (s *suite) workUnderFaults(f *staff, enough int64) {
 	s.Helper()
+	counts := f.recorder.Counts
 	faulting, killed := s.killNodes()
 	disturbance, report := time.Now(), time.Now()
 	progress := pacer{since: time.Now()}
-	for over := false; !over || written() < enough; time.Sleep(50 * time.Millisecond) {
+	for over := false; !over || counts().Written < enough; time.Sleep(50 * time.Millisecond) {
 		f.attend()
 		select {
 		case <-faulting:
@@ -98,14 +108,14 @@ func (s *suite) workUnderFaults(f *staff, written func() int64, enough int64) {
 			disturbance = time.Now().Add(time.Duration(s.Rand.Int64N(int64(2*time.Minute) / int64(len(f.slots)))))
 		}
 		if time.Now().After(report) {
-			s.Logf("%d written, %d accepted, faults %v", written(), f.checker.Accepted(), f.count)
+			s.Logf("%d written, %d accepted, faults %v", counts().Written, counts().Accepted, f.count)
 			report = time.Now().Add(10 * time.Second)
 		}
-		s.Must(progress.observe(f.checker.Accepted()))
+		s.Must(progress.observe(counts().Accepted))
 	}
 	s.Must(killed.err)
 	for _, at := range killed.at {
-		f.checker.NodeKilled(at)
+		f.recorder.Disconnected(AllWorkers, at)
 	}
 	f.count["node killed"] = len(killed.at)
 }
@@ -123,12 +133,12 @@ func (s *suite) drain(f *staff, open func(context.Context) (int64, error)) {
 			return
 		}
 		if time.Since(last) > 5*time.Second {
-			s.Logf("in peace: %d messages are open (%v), %d accepted", left, err, f.checker.Accepted())
+			s.Logf("in peace: %d messages are open (%v), %d accepted", left, err, f.recorder.Counts().Accepted)
 			last = time.Now()
 		}
 		// The remaining messages may be poison, which nobody accepts. So a decrease of the open
 		// messages counts as progress.
-		s.Must(progress.observe(f.checker.Accepted() - left))
+		s.Must(progress.observe(f.recorder.Counts().Accepted - left))
 	}
 }
 
@@ -184,8 +194,8 @@ func (s *suite) killNodes() (<-chan struct{}, *nodeKills) {
 	return done, killed
 }
 
-// readDeadLetters passes the records of the dead-letter topic to the checker.
-func (s *suite) readDeadLetters(c *Checker) {
+// readDeadLetters passes the records of the dead-letter topic to the recorder.
+func (s *suite) readDeadLetters(recorder *Recorder) {
 	s.Helper()
 	s.Must(s.Read(s.Within(patience), deadTopic, func(r *kgo.Record) {
 		l, err := parseDeadLetter(r, topic, group, ParseValue)
@@ -193,7 +203,7 @@ func (s *suite) readDeadLetters(c *Checker) {
 			s.Errorf("dead letter %d/%d: %v", r.Partition, r.Offset, err)
 			return
 		}
-		c.DeadLetter(l)
+		recorder.DeadLetter(l)
 	}))
 }
 
@@ -219,30 +229,49 @@ func parseDeadLetter(r *kgo.Record, topic, group string, parse func([]byte) (Mes
 	return DeadLetter{Place{int32(partition), offset}, m, int32(count), headers[prefix+"message"]}, nil
 }
 
-// verify fails the test if a promise is broken, or if one of the intended faults did not happen.
-// poison has the kinds of messages that the producers wrote besides Plain.
-func (s *suite) verify(f *staff, r *Report, poison ...Kind) {
+// verify fails the test if the history of a queue breaks a promise. limits may be nil.
+func (s *suite) verify(promise check.Queue, limits *keyLimits, events []*history.Event) {
 	s.Helper()
-	s.Logf("%v", r)
-	s.Must(r.Err())
+	s.Must(violations(promise, limits, events).Err(events))
+	if limits == nil {
+		return
+	}
+	// A key has reached a limit if it breaks the next lower one.
+	lower := violations(promise, &keyLimits{limits.inFlight - 1, limits.rate - 1}, events)
+	atLimit, atRate := lower.Count(check.OverLimit), lower.Count(check.OverRate)
+	s.Logf("%d keys have reached their limit in flight, and %d their rate", atLimit, atRate)
+	// On a slow machine the journals may not prove a rate, nor a limit that workers of SQS reach.
+	if promise.ByMember && atLimit == 0 {
+		s.Error("no keys at their limit in flight: the test proves nothing")
+	}
+}
+
+func violations(promise check.Queue, limits *keyLimits, events []*history.Event) *check.Report {
+	if limits != nil {
+		promise.RatePeriod, events = ratePeriod, slices.Concat(limits.events(events[0].Group), events)
+	}
+	var r check.Report
+	promise.Check(events, &r)
+	return &r
+}
+
+// verifyFaults fails the test if one of the intended faults did not happen. poison has the kinds of
+// messages that the producers wrote besides Plain.
+func (s *suite) verifyFaults(f *staff, poison ...Kind) {
+	s.Helper()
+	r := f.recorder.Counts()
+	s.Logf("%+v", r)
 	happened := map[string]int64{
 		"acceptances": r.Accepted, "redeliveries": r.Redeliveries, "ended locks": r.Expired, "renewals": r.Renewals,
 		"workers that were killed": int64(f.count["worker killed"]), "workers that were paused": int64(f.count["worker paused"]),
 		"workers that died": int64(f.count["worker died"]),
 	}
-	if f.checker.Detached {
+	if !f.recorder.byMember {
 		happened["late acknowledgements"] = r.Late
-	}
-	if f.checker.Limits != nil {
-		s.Logf("%d keys have reached their limit in flight, and %d their rate", r.AtLimit, r.AtRate)
-		// On a slow machine the journals may not prove a rate, nor a limit that workers of SQS reach.
-		if !f.checker.Detached {
-			happened["keys at their limit in flight"] = r.AtLimit
-		}
 	}
 	if *deadLetters {
 		for _, k := range poison {
-			happened["dead letters: "+k.String()] = r.Buried[k]
+			happened["dead letters: "+k.String()] = r.DeadLetters[k]
 		}
 	}
 	for what, n := range happened {

@@ -2,7 +2,7 @@
 // consumer, receive messages from a queue. They accept, release, reject and renew them, keep some
 // until their locks end, and die. Meanwhile producers write, and workers and nodes are killed,
 // paused and started again. Every producer and worker records its confirmed operations. Afterwards
-// a Checker compares these records with each other and with the dead-letter topic:
+// a Recorder makes a history of these and of the dead-letter topic, and check.Queue checks it:
 //
 //   - no message is delivered again after a broker has confirmed its acceptance;
 //   - no acknowledged message is lost: each was accepted by a worker or is in the dead-letter
@@ -25,8 +25,7 @@
 // The TestBacklog tests let ten million messages wait in one partition, and check the memory of the
 // nodes and that a message behind them is delivered.
 //
-// The checker has ordinary tests with deliberate violations. The runs take minutes and need the
-// build tag "queue":
+// The runs take minutes and need the build tag "queue":
 //
 //	make queue
 //	go test -tags queue ./test/queue -run TestChaos -kills 5 -workers 12 -v

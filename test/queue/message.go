@@ -6,7 +6,6 @@ import (
 	"errors"
 	"fmt"
 	"hash/crc32"
-	"strings"
 )
 
 // Kind decides how the workers treat a message.
@@ -38,9 +37,8 @@ type Message struct {
 // Place returns a place for a message of SQS, whose clients see no offsets.
 func (m Message) Place() Place { return Place{m.Producer, m.Seq} }
 
-func (m Message) String() string {
-	return strings.TrimSpace(fmt.Sprintf("%v message %d of producer %d %s", m.Kind, m.Seq, m.Producer, m.ID))
-}
+// String returns the ID of the message in a history.
+func (m Message) String() string { return fmt.Sprintf("%v-%d-%d", m.Kind, m.Producer, m.Seq) }
 
 const (
 	valueMagic  = 0x71756575 // "queu"

@@ -18,15 +18,15 @@ var poison = map[Kind]float64{Rejected: 0.003, Returned: 0.002, Hanging: 0.0001,
 // producers send messages to the queue.
 type producers struct {
 	*load.Load
-	ledger
+	recorder *Recorder
 
 	bytes atomic.Int64 // of the acknowledged values
 }
 
 // startProducers starts n producers. Together they write rate messages per second until Stop.
-func (s *suite) startProducers(n, rate int) *producers {
+func (s *suite) startProducers(n, rate int, r *Recorder) *producers {
 	s.Helper()
-	p := &producers{ledger: newLedger()}
+	p := &producers{recorder: r}
 	partitioner := kgo.RoundRobinPartitioner()
 	if withRules() {
 		partitioner = kgo.StickyKeyPartitioner(nil)
@@ -56,13 +56,13 @@ func (p *producers) writer(producer *load.Producer) func() {
 		}
 		seq++
 		value := m.AppendValue(nil, filler[:rng.IntN(len(filler))])
-		p.give(m)
+		p.recorder.Sending(m)
 		record := &kgo.Record{Value: value}
 		if withRules() {
 			record.Key, record.Headers = []byte(keyOf(m)), []kgo.RecordHeader{{Key: priority.Header, Value: []byte(priorityOf(m))}}
 		}
 		producer.Produce(m, record, func(r *kgo.Record) {
-			_ = p.acknowledge(Place{r.Partition, r.Offset}, m) // the checker compares the places
+			p.recorder.Written(Place{r.Partition, r.Offset}, m)
 			p.bytes.Add(int64(len(value)))
 		})
 	}
@@ -78,11 +78,10 @@ func kindOf(x float64) Kind {
 	return Plain
 }
 
-// finish stops the producers and passes the written messages to the checker.
-func (s *suite) finish(p *producers, c *Checker) {
+// finish stops the producers.
+func (s *suite) finish(p *producers) {
 	s.Helper()
 	if err := p.Stop(s.Within(patience)); err != nil {
 		s.Errorf("producers: %v", err)
 	}
-	p.report(c)
 }

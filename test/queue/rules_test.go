@@ -3,7 +3,6 @@
 package queue
 
 import (
-	"cmp"
 	"context"
 	"errors"
 	"flag"
@@ -18,6 +17,8 @@ import (
 	"balsa/internal/priority"
 	"balsa/internal/rules/schedule"
 	queues "balsa/protocol/queue"
+	"balsa/test/internal/check"
+	"balsa/test/internal/history"
 )
 
 var rulesFlag = flag.Bool("rules", true, "TestChaos and TestSQS have fair turns, limits by key, priorities and schedules")
@@ -32,34 +33,52 @@ const (
 	limitedEvery          = 10
 )
 
-// limitedKey returns the key of a message if it has limits, and "" otherwise.
-func limitedKey(m Message) string {
-	if m.Seq%limitedEvery != 0 {
-		return ""
-	}
-	return "limited-" + strconv.FormatInt((m.Seq/limitedEvery+int64(m.Producer))%limitedKeys, 10)
-}
+func limitedKey(n int64) string { return "limited-" + strconv.FormatInt(n%limitedKeys, 10) }
 
 func freeKey(n int64) string { return "free-" + strconv.FormatInt(n%freeKeys, 10) }
 
-func keyOf(m Message) string { return cmp.Or(limitedKey(m), freeKey(m.Seq+int64(m.Producer))) }
+func keyOf(m Message) string {
+	if m.Seq%limitedEvery == 0 {
+		return limitedKey(m.Seq/limitedEvery + int64(m.Producer))
+	}
+	return freeKey(m.Seq + int64(m.Producer))
+}
 
 // priorityOf returns the priority of a message. Each key has messages of all levels.
 func priorityOf(m Message) string { return (priority.Low + priority.Level(m.Seq/7%3)).String() }
 
+// keyLimits are the limits of each limited key.
+type keyLimits struct {
+	inFlight int
+	rate     int // deliveries in any ratePeriod
+}
+
+const ratePeriod = 2 * time.Second
+
 // newLimits returns limits that a key reaches when it has a backlog, as after the kill of a node.
-func newLimits(key func(Message) string) *Limits {
-	const period = 2 * time.Second
-	usual := *rate * int(period.Seconds()) / limitedEvery / limitedKeys
-	return &Limits{Key: key, InFlight: 3, Rate: max(1, 3*usual), Period: period}
+func newLimits() *keyLimits {
+	usual := *rate * int(ratePeriod.Seconds()) / limitedEvery / limitedKeys
+	return &keyLimits{inFlight: 3, rate: max(1, 3*usual)}
+}
+
+// events returns the events that set the limits at the start of a history.
+func (l *keyLimits) events(group string) (events []*history.Event) {
+	for n := range int64(limitedKeys) {
+		for label, count := range map[string]int{history.InFlight: l.inFlight, history.Rate: l.rate} {
+			events = append(events, &history.Event{
+				Op: history.Limit, Outcome: history.OK, Group: group, Key: limitedKey(n), Label: label, Count: count,
+			})
+		}
+	}
+	return events
 }
 
 // configs returns the group configs for the limits. They are attributes of SQS as well.
-func (l *Limits) configs() map[string]string {
+func (l *keyLimits) configs() map[string]string {
 	configs := map[string]string{
 		keylimit.ConfigFair:     "true",
-		keylimit.ConfigInFlight: strconv.Itoa(l.InFlight),
-		keylimit.ConfigRate:     keylimit.Rate{Count: l.Rate, Per: l.Period}.String(),
+		keylimit.ConfigInFlight: strconv.Itoa(l.inFlight),
+		keylimit.ConfigRate:     keylimit.Rate{Count: l.rate, Per: ratePeriod}.String(),
 	}
 	for n := range int64(freeKeys) {
 		configs[keylimit.ConfigInFlight+keylimit.For+freeKey(n)] = keylimit.None
@@ -93,21 +112,29 @@ func (s *suite) verifyTicks(first time.Time) {
 	time.Sleep(time.Until(first))
 	last := time.Now().Truncate(time.Minute)
 	s.Eventually("have each tick once", patience, func(ctx context.Context) error {
-		ticks := map[string][]time.Time{}
+		var due, sent []*history.Event
+		expect := func(name string, tick time.Time) string {
+			id := name + "@" + tick.UTC().Format(time.RFC3339)
+			due = append(due, &history.Event{Op: history.Final, ID: id})
+			return id
+		}
+		for i := range schedules {
+			for tick := first; !tick.After(last); tick = tick.Add(time.Minute) {
+				expect("s"+strconv.Itoa(i), tick)
+			}
+		}
 		err := s.Read(ctx, tickQueue, func(r *kgo.Record) {
 			for _, h := range r.Headers {
 				if name, text, _ := strings.Cut(string(h.Value), "@"); h.Key == schedule.IDHeader {
 					tick, _ := time.Parse(time.RFC3339, text) // a wrong one is missing
-					ticks[name] = append(ticks[name], tick)
+					id := expect(name, tick)                  // a later tick must not come twice either
+					sent = append(sent, &history.Event{Op: history.Final, ID: fmt.Sprint("offset ", r.Offset), Key: id})
 				}
 			}
 		})
-		for i := range schedules {
-			if wrong := CheckTicks(ticks["s"+strconv.Itoa(i)], first, last); wrong != nil {
-				err = errors.Join(err, fmt.Errorf("schedule s%d: %w", i, wrong))
-			}
-		}
-		return err
+		var found check.Report
+		check.Copied(due, sent, &found)
+		return errors.Join(err, found.Err(nil))
 	})
 	s.Logf("%d schedules have sent %d ticks each", schedules, last.Sub(first)/time.Minute+1)
 }

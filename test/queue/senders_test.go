@@ -28,10 +28,10 @@ const (
 
 // senders send messages by SendMessageBatch.
 type senders struct {
-	ledger
-	suite   *sqsSuite
-	stop    context.CancelFunc
-	running sync.WaitGroup
+	recorder *Recorder
+	suite    *sqsSuite
+	stop     context.CancelFunc
+	running  sync.WaitGroup
 }
 
 // sender is one of the senders. Its messages have its id as their Producer.
@@ -46,10 +46,10 @@ type sender struct {
 	last   []Message // of the last call
 }
 
-// startSenders starts senders for both queues, and adds the ids of the FIFO queue's senders to
-// ordered. Together they send up to -rate messages a second until finish.
-func (s *sqsSuite) startSenders(ordered map[int32]bool) *senders {
-	all := &senders{ledger: newLedger(), suite: s}
+// startSenders starts senders for both queues. Together they send up to -rate messages a second until
+// finish.
+func (s *sqsSuite) startSenders(r *Recorder) *senders {
+	all := &senders{recorder: r, suite: s}
 	ctx, stop := context.WithCancel(s.Context())
 	all.stop = stop
 	s.Cleanup(all.finish)
@@ -57,13 +57,21 @@ func (s *sqsSuite) startSenders(ordered map[int32]bool) *senders {
 		one := &sender{senders: all, id: id, queue: standardQueue, rng: rand.New(rand.NewPCG(*seed, uint64(id))), filler: make([]byte, 1000)}
 		share := 0.75 / standardSenders // of all messages
 		if id >= standardSenders {
-			one.queue, one.fifo, ordered[id] = fifoQueue, true, true
+			one.queue, one.fifo = fifoQueue, true
 			share = 0.25 / fifoSenders
 		}
 		calls := float64(*rate) * share / ((1 + maxSent) / 2.0) // a second
 		all.running.Go(func() { load.AtRate(ctx, calls, one.send) })
 	}
 	return all
+}
+
+// routeSQS returns the queue and the message group of a sender's message.
+func routeSQS(m Message) (queue, key string) {
+	if m.Producer >= standardSenders {
+		return fifoQueue, fmt.Sprint(m.Producer)
+	}
+	return standardQueue, keyOf(m)
 }
 
 // finish stops the senders when their calls were answered.
@@ -88,7 +96,7 @@ func (s *sender) send() {
 		}
 		s.seq++
 		messages[i] = m
-		s.give(m)
+		s.recorder.Sending(m)
 	}
 	if !s.fifo {
 		// A standard queue may store a repeated message twice. So this call is not repeated. If its
@@ -117,7 +125,7 @@ func (s *sender) sendAll(messages []Message) {
 	}
 }
 
-// call sends messages and enters the stored ones in the ledger. It returns the others.
+// call sends messages and records the stored ones. It returns the others.
 func (s *sender) call(
 	messages []Message, do func(ctx context.Context, action string, request sqsclient.Fields, answer any) error,
 ) (left []Message, err error) {
@@ -144,9 +152,7 @@ func (s *sender) call(
 		i, _ := strconv.Atoi(e.Id)
 		m := messages[i]
 		m.ID, stored[i] = e.MessageId, true
-		if err := s.acknowledge(m.Place(), m); err != nil {
-			s.suite.Errorf("a repeated message: %v", err)
-		}
+		s.recorder.Written(m.Place(), m)
 	}
 	for i, m := range messages {
 		if !stored[i] {

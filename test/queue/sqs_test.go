@@ -40,34 +40,32 @@ func TestSQS(t *testing.T) {
 		s.nodes = append(s.nodes, n.SQS)
 	}
 	s.client = sqsclient.New(s.nodes...)
-	c := NewChecker(receives, true)
-	c.Detached, c.Ordered = true, map[int32]bool{}
+	r := NewRecorder(false, routeSQS)
+	var limits *keyLimits
 	var rules map[string]string
 	if withRules() {
-		c.Limits = newLimits(func(m Message) string {
-			if c.Ordered[m.Producer] {
-				return ""
-			}
-			return limitedKey(m)
-		})
+		limits = newLimits()
 		// The FIFO queue has some of the messages, and these workers take none in advance.
-		c.Limits.InFlight, c.Limits.Rate = 2, max(1, c.Limits.Rate/2)
-		rules = c.Limits.configs()
+		limits.inFlight, limits.rate = 2, max(1, limits.rate/2)
+		rules = limits.configs()
 	}
 	s.createQueues(standardQueue, standardLetters, rules)
 	s.createQueues(fifoQueue, fifoLetters, map[string]string{"FifoQueue": "true"})
-	f := s.hire(*workers, c, s.worker)
-	p := s.startSenders(c.Ordered)
+	f := s.hire(*workers, r, s.worker)
+	p := s.startSenders(r)
 	started := time.Now()
-	s.workUnderFaults(f, p.count, *sqsMessages)
+	s.workUnderFaults(f, *sqsMessages)
 	p.finish()
-	p.report(c)
-	t.Logf("%d messages in %v under %v", p.count(), time.Since(started).Round(time.Second), f.count)
+	t.Logf("%d messages in %v under %v", r.Counts().Written, time.Since(started).Round(time.Second), f.count)
 	s.drain(f, s.open)
 	f.dismiss()
-	s.readDeadLetters(c, standardQueue, standardLetters)
-	s.readDeadLetters(c, fifoQueue, fifoLetters)
-	s.verify(f, c.Finish(), Returned, Hanging, Deadly)
+	s.readDeadLetters(r, standardQueue, standardLetters)
+	s.readDeadLetters(r, fifoQueue, fifoLetters)
+	events, fifo := r.Finish(), r.Promise(fifoQueue, receives)
+	fifo.Ordered = true
+	s.verify(fifo, nil, events[fifoQueue])
+	s.verify(r.Promise(standardQueue, receives), limits, events[standardQueue])
+	s.verifyFaults(f, Returned, Hanging, Deadly)
 }
 
 // sqsSuite is a suite that uses the protocol of SQS.
@@ -113,8 +111,8 @@ func (s *sqsSuite) open(ctx context.Context) (sum int64, err error) {
 	return sum, nil
 }
 
-// readDeadLetters passes the dead letters of a queue to the checker.
-func (s *sqsSuite) readDeadLetters(c *Checker, queue, letters string) {
+// readDeadLetters records the dead letters of a queue.
+func (s *sqsSuite) readDeadLetters(recorder *Recorder, queue, letters string) {
 	s.Helper()
 	s.Must(s.Read(s.Within(patience), letters, func(r *kgo.Record) {
 		l, err := parseDeadLetter(r, queue, queue, func(v []byte) (Message, error) { return ParseText(string(v)) })
@@ -123,6 +121,6 @@ func (s *sqsSuite) readDeadLetters(c *Checker, queue, letters string) {
 			return
 		}
 		l.Place = l.Message.Place()
-		c.DeadLetter(l)
+		recorder.DeadLetter(l)
 	}))
 }

@@ -23,21 +23,21 @@ type slot struct {
 
 // staff has the workers and their journals. Only one goroutine uses it.
 type staff struct {
-	s       *suite
-	binary  string
-	client  func(slot int) []string // the worker's flags that say how it reaches the queue
-	slots   []*slot
-	started int
-	checker *Checker
-	count   map[string]int // faults by kind, also those that workers cause themselves
+	s        *suite
+	binary   string
+	client   func(slot int) []string // the worker's flags that say how it reaches the queue
+	slots    []*slot
+	started  int
+	recorder *Recorder
+	count    map[string]int // faults by kind, also those that workers cause themselves
 }
 
 // hire starts n workers.
-func (s *suite) hire(n int, c *Checker, client func(slot int) []string) *staff {
+func (s *suite) hire(n int, r *Recorder, client func(slot int) []string) *staff {
 	s.Helper()
 	binary, err := harness.BuildPackage(s.Dir, "worker", "./test/queue/worker")
 	s.Must(err)
-	f := &staff{s: s, binary: binary, client: client, checker: c, count: map[string]int{}}
+	f := &staff{s: s, binary: binary, client: client, recorder: r, count: map[string]int{}}
 	for range n {
 		f.slots = append(f.slots, &slot{})
 	}
@@ -79,7 +79,7 @@ func (f *staff) attend() {
 		switch {
 		case !running:
 			f.count[endOf(sl)]++
-			f.checker.Died(sl.worker, sl.last)
+			f.recorder.Disconnected(sl.worker, sl.last)
 			f.fill(i)
 		case !sl.wakes.IsZero() && time.Now().After(sl.wakes):
 			sl.wakes = time.Time{}
@@ -100,7 +100,7 @@ func (f *staff) read(sl *slot) {
 	f.s.Helper()
 	f.s.Must(sl.tail.Next(func(e Entry) {
 		sl.last = e.At
-		f.checker.Entry(sl.worker, e)
+		f.s.Must(f.recorder.Entry(sl.worker, e))
 	}))
 }
 
@@ -125,7 +125,7 @@ func (f *staff) disturb() {
 		return // it has just ended by itself; attend replaces it
 	}
 	f.read(sl)
-	f.checker.Died(sl.worker, at)
+	f.recorder.Disconnected(sl.worker, at)
 	f.count["worker killed"]++
 	f.fill(i)
 }

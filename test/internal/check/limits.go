@@ -7,55 +7,26 @@ import (
 	"time"
 
 	"balsa/test/internal/history"
-	"balsa/test/internal/perkey"
 )
-
-// span is a delivery with the times that the history proves.
-type span = perkey.Delivery[*history.Event]
-
-// spans returns the deliveries of the message.
-func (m *message) spans() (spans []span) {
-	margin := m.Skew + rounding
-	earliest := max(m.send.Begin, m.send.Begin+m.send.Span-margin)
-	for _, d := range m.deliveries {
-		earliest = max(earliest, d.Begin)
-		s := span{Of: d, Earliest: earliest, Latest: d.End, Held: d.Begin + d.Span - margin}
-		for _, e := range m.decisions {
-			switch {
-			case e.Count != d.Count:
-			case e.Op == history.Extend:
-				s.Held = min(s.Held, e.Begin+e.Span-margin)
-			default:
-				s.Held = min(s.Held, e.Begin)
-			}
-		}
-		for _, p := range m.purges {
-			s.Held = min(s.Held, p.Begin)
-		}
-		spans, earliest = append(spans, s), max(earliest, s.Held)
-	}
-	return spans
-}
 
 // checkLimits checks the limits by key of a group. changes are its Limit events.
 func (q Queue) checkLimits(messages []*message, changes []*history.Event, r *Report) {
-	byKey := map[string][]span{}
-	for _, m := range messages {
-		byKey[m.send.Key] = append(byKey[m.send.Key], m.spans()...)
-	}
+	byKey := spansByKey(messages)
 	for key, changes := range groupBy(changes, func(e *history.Event) string { return e.Key }) {
 		kinds := groupBy(changes, func(e *history.Event) string { return e.Label })
-		if crowd := perkey.Crowd(byKey[key], q.limitOf(kinds[history.InFlight])); crowd != nil {
-			r.Add(OverLimit, crowd[len(crowd)-1].Of, "key %s has %d messages in flight: %s", key, len(crowd), idsOf(crowd))
+		if crowd := findCrowd(byKey[key], q.limitOf(kinds[history.InFlight])); crowd != nil {
+			last := crowd[len(crowd)-1].Event
+			r.Add(OverLimit, last, "key %s has %d messages in flight: %s", key, len(crowd), idsOf(crowd))
 		}
-		if burst := perkey.Burst(byKey[key], q.RatePeriod-q.Skew-rounding, q.limitOf(kinds[history.Rate])); burst != nil {
-			r.Add(OverRate, burst[len(burst)-1].Of, "key %s has %d deliveries within %v: %s", key, len(burst), q.RatePeriod, idsOf(burst))
+		if burst := findBurst(byKey[key], q.RatePeriod-q.Skew-rounding, q.limitOf(kinds[history.Rate])); burst != nil {
+			last := burst[len(burst)-1].Event
+			r.Add(OverRate, last, "key %s has %d deliveries within %v: %s", key, len(burst), q.RatePeriod, idsOf(burst))
 		}
 	}
 }
 
 // limitOf returns the limit that some changes set, one after the other.
-func (q Queue) limitOf(changes []*history.Event) perkey.Limit {
+func (q Queue) limitOf(changes []*history.Event) keyLimit {
 	return func(from, to time.Duration) int {
 		largest := history.NoLimit
 		for _, e := range changes {
@@ -80,7 +51,7 @@ func (q Queue) limitOf(changes []*history.Event) perkey.Limit {
 func idsOf(spans []span) string {
 	var ids []string
 	for _, s := range spans {
-		ids = append(ids, s.Of.ID)
+		ids = append(ids, s.ID)
 	}
 	return strings.Join(ids, ", ")
 }
@@ -104,8 +75,8 @@ func (m *message) checkCancels() {
 			continue
 		}
 		for _, s := range m.spans() {
-			if s.Earliest > c.End || s.Held > c.End {
-				m.report.Add(AfterCancel, s.Of, "%s has %s, although %s has cancelled it", s.Of.Client, c.ID, c.Client)
+			if s.earliest > c.End || s.held > c.End {
+				m.report.Add(AfterCancel, s.Event, "%s has %s, although %s has cancelled it", s.Client, c.ID, c.Client)
 			}
 		}
 		if i := slices.IndexFunc(m.deaths, func(death *history.Event) bool { return death.Group != "" }); i >= 0 {

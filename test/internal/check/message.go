@@ -65,6 +65,10 @@ func (m *message) check() {
 	}
 	m.checkDeliveries()
 	m.checkCancels()
+	if m.Strict {
+		m.checkCounts()
+		m.checkLateDecisions()
+	}
 	for _, death := range m.deaths {
 		if death.Group != "" && !m.explains(death) {
 			m.report.Add(WrongDeath, death, "%s died in %s after %d deliveries: %s", death.ID, m.group, death.Count, death.Label)
@@ -75,10 +79,21 @@ func (m *message) check() {
 // mayBeRemoved reports whether the broker can have ended the message without a worker.
 func (m *message) mayBeRemoved() bool { return len(m.deaths) > 0 || len(m.purges) > 0 }
 
-// mayBeDone reports whether the message can have been done until a time.
-func (m *message) mayBeDone(at time.Duration) bool {
-	ends := append(of(m.decisions, history.Accept, history.Reject), m.cancels...)
-	return m.mayBeRemoved() || slices.ContainsFunc(ends, func(e *history.Event) bool { return e.Begin <= at })
+// openUntil returns the earliest time at which the message can have been done.
+func (m *message) openUntil() time.Duration {
+	at := endOfTime
+	if m.mayBeRemoved() {
+		at = 0
+	}
+	for _, e := range append(of(m.decisions, history.Accept, history.Reject), m.cancels...) {
+		at = min(at, e.Begin)
+	}
+	if m.Strict {
+		for _, d := range m.deliveries {
+			at = max(at, d.Begin)
+		}
+	}
+	return at
 }
 
 // checkDeliveries follows the message from one delivery to the next.
@@ -97,7 +112,7 @@ func (m *message) checkDeliveries() {
 		case d.Count > m.MaxDeliveries:
 			m.report.Add(Miscounted, d, "delivery %d of %s exceeds the limit", d.Count, d.ID)
 		}
-		free = max(free-m.Skew, d.Begin) + d.Span
+		free = max(max(free-m.Skew, d.Begin)+d.Span, d.Until)
 		for _, e := range m.decisions {
 			if e.Count == d.Count {
 				free = m.follow(e, free, m.deliveries[i+1:])
@@ -130,7 +145,7 @@ func (m *message) checkEnd(e *history.Event, inTime bool, later []*history.Event
 		return other.Count > e.Count && other.Begin <= e.End
 	})
 	for _, d := range later {
-		if inTime || !endedByOthers || e.Before(d) {
+		if inTime || !endedByOthers && !m.ByMember || e.Before(d) {
 			m.report.Add(AfterAccept, d, "%s got delivery %d of %s, although %s of delivery %d succeeded", d.Client, d.Count, d.ID, e.Op, e.Count)
 		}
 	}

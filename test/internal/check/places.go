@@ -34,7 +34,7 @@ type records struct {
 // locate checks that each record has one place and each place one record. It also checks that
 // consumers read only records that were sent.
 //
-// mayRepeat says whether the sends of one ID may store it again, no later than a time.
+// mayRepeat says whether several sends of one ID may store it again, no later than a time.
 func locate(events []*history.Event, mayRepeat func(sends []*history.Event, by time.Duration) bool, r *Report) *records {
 	known := &records{groupBy(of(events, history.Send), byID), map[string]place{}, map[string]bool{}}
 	ids := map[place]string{}
@@ -42,13 +42,13 @@ func locate(events []*history.Event, mayRepeat func(sends []*history.Event, by t
 		if e.Outcome != history.OK || !known.wasSent(e, r) || e.Offset < 0 {
 			continue
 		}
-		here := placeOf(e)
+		here, sends := placeOf(e), known.sends[e.ID]
 		if id, taken := ids[here]; taken && id != e.ID {
 			r.Add(Changed, e, "%v has %s for %s, and had %s before", here, e.ID, e.Client, id)
 		}
 		switch there, stored := known.places[e.ID]; {
 		case !stored || there == here:
-		case mayRepeat(known.sends[e.ID], max(storedBy(events, here), storedBy(events, there))):
+		case len(sends) > 1 && mayRepeat(sends, max(storedBy(events, here), storedBy(events, there))):
 			known.storedAgain[e.ID] = true
 		default:
 			r.Add(Doubled, e, "%s is at %v and at %v", e.ID, there, here)

@@ -24,6 +24,13 @@ type Queue struct {
 	Unique     bool // an id is taken until its message is done, whatever Window says
 	RatePeriod time.Duration
 	ConfigLag  time.Duration // until a changed limit has reached the leaders; 0: it may take any time
+
+	// ByMember says that a decision names the message and not the delivery, as in Kafka. So a late
+	// one succeeds if the member has got the message again.
+	ByMember bool
+	// Strict adds the rules of strict.go, and compares a message of an ordered queue with all earlier
+	// ones of its key. The queue must have no TTL, purge, cancellation or redrive.
+	Strict bool
 }
 
 // Check checks the events of the queue.
@@ -49,6 +56,9 @@ func (q Queue) Check(events []*history.Event, r *Report) {
 		if q.Ordered {
 			checkKeyOrder(slices.Clone(messages), r)
 		}
+		if q.Ordered && q.Strict {
+			checkKeyHolders(messages, r)
+		}
 		q.checkLimits(messages, limits[group], r)
 		q.checkTurns(messages, turns[group], r)
 		checkPartitions(messages, of(events, history.Led), r)
@@ -57,6 +67,10 @@ func (q Queue) Check(events []*history.Event, r *Report) {
 	checkConsumed(events, known, freed, r)
 	if q.Unique {
 		q.checkFreedIDs(events, r)
+	}
+	if q.Strict {
+		checkDeadLetters(of(events, history.Dead), known, r)
+		checkMessageIDs(events, r)
 	}
 	checkTallies(of(events, history.Tally), r)
 }
@@ -71,9 +85,9 @@ func (q Queue) mayRepeat(sends []*history.Event, by time.Duration, events []*his
 	}
 	purged := slices.ContainsFunc(of(events, history.Purge), func(p *history.Event) bool { return !p.Before(sends[0]) && p.Begin <= by })
 	if q.Unique {
-		return len(sends) > 1 && (purged || q.mayBeDone(sends[0], events, by))
+		return purged || q.mayBeDone(sends[0], events, by)
 	}
-	return len(sends) > 1 && (purged || by-sends[0].Begin >= q.Window-q.Skew)
+	return purged || by-sends[0].Begin >= q.Window-q.Skew
 }
 
 // checkKeyOrder checks that a message is delivered only when the earlier ones of its key are done,
@@ -81,20 +95,34 @@ func (q Queue) mayRepeat(sends []*history.Event, by time.Duration, events []*his
 func checkKeyOrder(messages []*message, r *Report) {
 	messages = slices.DeleteFunc(messages, func(m *message) bool { return !m.placed || !m.wanted })
 	slices.SortFunc(messages, func(a, b *message) int { return cmp.Compare(a.place.offset, b.place.offset) })
-	latest := map[string]*message{} // by key
+	type predecessor struct {
+		*message
+		anyOpenUntil time.Duration // the latest openUntil up to here, which ends the search
+	}
+	earlier := map[string][]predecessor{} // by key
 	for _, m := range messages {
-		before := latest[m.send.Key]
-		if len(m.deliveries) > 0 || !m.mayBeRemoved() && len(m.cancels) == 0 {
-			latest[m.send.Key] = m
-		}
+		before := earlier[m.send.Key]
 		for _, d := range m.deliveries {
-			if before == nil || before.mayBeDone(d.End) || slices.ContainsFunc(before.deliveries, func(e *history.Event) bool { return e.Client == d.Client && e.End == d.End }) {
-				continue
+			together := func(e *history.Event) bool { return sameAnswer(e, d) }
+			for i := len(before) - 1; i >= 0 && d.End < before[i].anyOpenUntil; i-- {
+				if b := before[i]; d.End < b.openUntil() && !slices.ContainsFunc(b.deliveries, together) {
+					r.Add(Reordered, d, "%s got %s of key %s while %s was not done", d.Client, d.ID, d.Key, b.send.ID)
+					return
+				}
 			}
-			r.Add(Reordered, d, "%s got %s of key %s while %s was not done", d.Client, d.ID, d.Key, before.send.ID)
+		}
+		switch {
+		case len(m.deliveries) == 0 && (m.mayBeRemoved() || len(m.cancels) > 0):
+		case m.Strict && len(before) > 0:
+			earlier[m.send.Key] = append(before, predecessor{m, max(m.openUntil(), before[len(before)-1].anyOpenUntil)})
+		default:
+			earlier[m.send.Key] = []predecessor{{m, m.openUntil()}}
 		}
 	}
 }
+
+// sameAnswer reports whether a worker got two deliveries with one call.
+func sameAnswer(a, b *history.Event) bool { return a.Client == b.Client && a.End == b.End }
 
 // checkTallies checks that all who counted a group's messages have the same number.
 func checkTallies(tallies []*history.Event, r *Report) {

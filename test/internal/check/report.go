@@ -6,7 +6,9 @@
 package check
 
 import (
+	"errors"
 	"fmt"
+	"strings"
 	"time"
 
 	"balsa/test/internal/history"
@@ -88,6 +90,31 @@ func (r *Report) Add(kind Kind, e *history.Event, format string, args ...any) {
 	if len(*r) < maxViolations {
 		*r = append(*r, Violation{kind, fmt.Sprintf(format, args...), max(e.Begin, e.End), e.Topic, e.ID})
 	}
+}
+
+// Count returns the number of violations of a kind. A report keeps only the first maxViolations.
+func (r *Report) Count(kind Kind) (n int) {
+	for _, v := range *r {
+		if v.Kind == kind {
+			n++
+		}
+	}
+	return n
+}
+
+// Err describes each violation, with the events of its record. It returns nil if there is none.
+func (r *Report) Err(events []*history.Event) error {
+	var errs []error
+	for _, v := range *r {
+		lines := []string{v.Text}
+		for _, e := range events {
+			if e.ID == v.ID && e.ID != history.Changed {
+				lines = append(lines, e.String())
+			}
+		}
+		errs = append(errs, fmt.Errorf("%s: %s", v.Kind, strings.Join(lines, "\n")))
+	}
+	return errors.Join(errs...)
 }
 
 // of returns the events of some kinds.

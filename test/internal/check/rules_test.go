@@ -26,6 +26,7 @@ func TestLimitInFlight(t *testing.T) {
 	q := Queue{Groups: oneGroup(), MaxDeliveries: 3, ConfigLag: time.Second}
 	findsAll(t, q.Check, limit+threeOfAKey,
 		plant("one too many", OverLimit, "14 w receive", early),
+		plant("a worker knows when its lock ends", OverLimit, "14 w receive", early, "span=9", "until=19"),
 		plant("a lock may have ended", "", "14 w receive", early, "at=0@0 group=g count=1 span=9", "at=0@0 group=g count=1 span=2"),
 		plant("an extension shortens a lock", "", "14 w receive", "10.5 u extend id=a group=g count=1 span=1\n"+early),
 		plant("a purge may have ended the locks", "", "14 w receive", "11.5 o purge\n"+early),

@@ -13,7 +13,7 @@ func (m *message) checkFreed(freed map[place][]*history.Event) {
 		return
 	}
 	for _, e := range freed[m.place] {
-		if !m.mayBeDone(e.End) {
+		if e.End < m.openUntil() {
 			m.report.Add(FreedEarly, m.send, "%s lacks %s at %v, when %s was not done with it",
 				e.Client, m.send.ID, e.End, m.group)
 		}

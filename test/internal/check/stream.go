@@ -15,6 +15,9 @@ type Stream struct {
 	Retention time.Duration // 0: for ever
 	Skew      time.Duration // by how much clocks differ
 	Group     string        // must have read every record; empty: there is none
+	// Complete says that the Finals are the whole topic, from which nothing was removed. Each Send
+	// names its partition, and its producer retries without limit and has no transactions.
+	Complete bool
 }
 
 // streamCheck has the indexes of one call of Stream.Check.
@@ -37,6 +40,9 @@ func (s Stream) Check(events []*history.Event, r *Report) {
 	c.checkFinal(of(events, history.Final))
 	c.checkReaders(events)
 	c.checkGroup(events)
+	if s.Complete {
+		c.checkComplete(events)
+	}
 }
 
 func (s Stream) index(events []*history.Event, r *Report) *streamCheck {
@@ -84,9 +90,12 @@ func (c *streamCheck) mayBeVisible(send *history.Event, at time.Duration) bool {
 
 func (c *streamCheck) findStored(committed map[string]bool) {
 	for id, at := range c.places {
-		if send := *c.sends[id][0]; committed[send.Txn] {
-			send.Partition, send.Offset = at.partition, at.offset
-			c.stored[at.partition] = append(c.stored[at.partition], &send)
+		if send := c.sends[id][0]; committed[send.Txn] {
+			if placeOf(send) != at {
+				send = new(*send)
+				send.Partition, send.Offset = at.partition, at.offset
+			}
+			c.stored[at.partition] = append(c.stored[at.partition], send)
 		}
 	}
 	for _, sends := range c.stored {
@@ -132,6 +141,36 @@ func (c *streamCheck) checkFinal(final []*history.Event) {
 			case c.Compacted && older != nil && older.Offset < send.Offset && older.Offset >= c.starts[partition]:
 				c.report.Add(Returned, send, "key %s has the value %s, although %s replaced it", send.Key, older.ID, send.ID)
 			}
+		}
+	}
+}
+
+// checkComplete checks that the offsets of a partition count from 0. It also checks that a partition
+// has the first records of each producer, in order, and that only unacknowledged ones remain.
+func (c *streamCheck) checkComplete(events []*history.Event) {
+	read, next := map[string]*history.Event{}, map[int32]int64{}
+	for _, e := range of(events, history.Final) {
+		if e.Offset != next[e.Partition] {
+			c.report.Add(Gap, e, "%v is read in place of offset %d", placeOf(e), next[e.Partition])
+		}
+		read[e.ID], next[e.Partition] = e, e.Offset+1
+	}
+	for partition, sends := range groupBy(of(events, history.Send), byPartition) {
+		latest := map[string]string{} // by producer: the ID
+		for _, send := range sends {
+			switch e, before := read[send.ID], latest[send.Client]; {
+			case e == nil && send.Outcome == history.OK:
+				c.report.Add(Lost, send, "%s was acknowledged at %v", send.ID, placeOf(send))
+			case e == nil:
+			case e.Partition != partition:
+				c.report.Add(Changed, e, "%s was sent to partition %d, and is at %v", e.ID, partition, placeOf(e))
+			case before == "":
+			case read[before] == nil:
+				c.report.Add(Lost, e, "%s is stored, but not %s before it", e.ID, before)
+			case read[before].Offset > e.Offset:
+				c.report.Add(Reordered, e, "%s at %v has passed %s", e.ID, placeOf(e), before)
+			}
+			latest[send.Client] = send.ID
 		}
 	}
 }
@@ -205,6 +244,23 @@ func Copied(input, output []*history.Event, r *Report) {
 			r.Add(Lost, e, "%s was not copied", e.ID)
 		case len(made) > 1:
 			r.Add(Doubled, made[1], "%s was copied as %s and as %s", e.ID, made[0].ID, made[1].ID)
+		}
+	}
+}
+
+// CopiedInOrder is Copied for a pipeline that keeps the partition and the order of each record, and
+// writes nothing else.
+func CopiedInOrder(input, output []*history.Event, r *Report) {
+	Copied(input, output, r)
+	originals, latest := groupBy(of(input, history.Final), byID), map[int32]int64{}
+	for _, e := range of(output, history.Final) {
+		switch from := originals[e.Key]; {
+		case len(from) == 0 || from[0].Partition != e.Partition:
+			r.Add(Changed, e, "%v has a copy of %s, which is no input of that partition", placeOf(e), e.Key)
+		case from[0].Offset < latest[e.Partition]:
+			r.Add(Reordered, e, "the copy of %s is behind that of offset %d", e.Key, latest[e.Partition])
+		default:
+			latest[e.Partition] = from[0].Offset
 		}
 	}
 }

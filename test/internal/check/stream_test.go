@@ -51,6 +51,29 @@ func TestStream(t *testing.T) {
 	)
 }
 
+func TestCompleteStream(t *testing.T) {
+	const unacknowledged = "9 f final id=c at=0@2\n9 f final id=d at=0@3\n"
+	findsAll(t, Stream{Complete: true}.Check, `
+1 p send id=a at=0@0
+1 p send id=b at=0@1
+1 p send id=e at=1@0
+2 p send id=c outcome=unknown
+2 p send id=d outcome=unknown
+9 f final id=a at=0@0
+9 f final id=b at=0@1
+`+unacknowledged+"9 f final id=e at=1@0",
+		plant("the unacknowledged end is missing", "", unacknowledged, ""),
+		plant("the acknowledged end is missing", Lost, "9 f final id=b at=0@1\n"+unacknowledged, ""),
+		plant("a partition is lost", Lost, "9 f final id=e at=1@0", ""),
+		plant("a sequence has a hole", Lost, unacknowledged, "9 f final id=d at=0@2\n"),
+		plant("unacknowledged records swap", Reordered, "id=c at=0@2", "id=d at=0@2", "id=d at=0@3", "id=c at=0@3"),
+		plant("a record is in another partition", Changed, "id=d at=0@3", "id=d at=2@0"),
+		plant("the first offset is not 0", Gap, "1@0", "1@1"),
+		plant("offsets repeat", Gap, unacknowledged, unacknowledged+unacknowledged),
+		plant("an acknowledgement names another offset", Doubled, "send id=e at=1@0", "send id=e at=1@1"),
+	)
+}
+
 func TestRetention(t *testing.T) {
 	const withoutA = "9 f final id=a at=0@0"
 	findsAll(t, Stream{Retention: 5 * time.Second}.Check, stream,
@@ -100,6 +123,17 @@ func TestCopied(t *testing.T) {
 	findsAll(t, func(output []*history.Event, r *Report) { Copied(input, output, r) }, "9 f final id=x key=a\n9 f final id=y key=b",
 		plant("a copy is missing", Lost, "key=b", "key=c"),
 		plant("two copies", Doubled, "key=b", "key=b\n9 f final id=z key=a"),
+	)
+}
+
+func TestCopiedInOrder(t *testing.T) {
+	input := parse(t, "9 f final id=a at=0@0\n9 f final id=b at=0@1")
+	const a, b = "9 f final key=a\n", "9 f final key=b\n"
+	findsAll(t, func(output []*history.Event, r *Report) { CopiedInOrder(input, output, r) }, a+b,
+		plant("a copy is missing", Lost, b, ""),
+		plant("the copies swap", Reordered, a+b, b+a),
+		plant("a copy has no original", Changed, b, b+"9 f final key=c"),
+		plant("a copy is in another partition", Changed, "key=b", "key=b at=1@0"),
 	)
 }
 

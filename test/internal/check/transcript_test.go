@@ -13,7 +13,7 @@ import (
 )
 
 // parse reads events such as "1.5 alice send id=a at=0@3 outcome=unknown". The first word is the
-// begin in seconds. An event takes 0.1 s, unless it has end=.
+// begin in seconds. An event takes 0.1 s, unless it has end=. A + in a text is a space.
 func parse(t *testing.T, transcript string) (events []*history.Event) {
 	t.Helper()
 	seconds := func(text string) time.Duration {
@@ -40,8 +40,12 @@ func parse(t *testing.T, transcript string) (events []*history.Event) {
 				e.End = seconds(value)
 			case "span":
 				e.Span = seconds(value)
+			case "until":
+				e.Until = seconds(value)
+			case "message":
+				e.MessageID = value
 			default:
-				*texts[name] = value
+				*texts[name] = strings.ReplaceAll(value, "+", " ")
 			}
 		}
 		events = append(events, e)
@@ -73,7 +77,7 @@ func findsAll(t *testing.T, check func([]*history.Event, *Report), sound string,
 			}
 			var r Report
 			check(parse(t, transcript), &r)
-			if found := slices.ContainsFunc(r, func(v Violation) bool { return v.Kind == f.kind }); !found && (f.kind != "" || len(r) > 0) {
+			if r.Count(f.kind) == 0 && (f.kind != "" || len(r) > 0) {
 				t.Errorf("want %q, got %+v", f.kind, r)
 			}
 		})

@@ -116,8 +116,10 @@ type Event struct {
 	Label     string
 	Txn       string
 	Receipt   string // names a delivery where Count does not
+	MessageID string // the MessageId of SQS, if the client notes it
 	Count     int
 	Span      time.Duration
+	Until     time.Duration // of a Receive, in place of Span: its lock lasts at least until then
 	Priority  priority.Level
 }
 
@@ -155,6 +157,9 @@ func (e *Event) String() string {
 	}
 	if e.Span != 0 {
 		fmt.Fprintf(&b, " span=%v", e.Span)
+	}
+	if e.Until != 0 {
+		fmt.Fprintf(&b, " until=%v", e.Until)
 	}
 	return b.String()
 }
