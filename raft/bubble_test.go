@@ -89,6 +89,14 @@ func (p *pipes) isolate(n NodeID, cut bool) {
 // the nodes' disks.
 func newBubbleCluster(t *testing.T, size int, conf log.Config, timing Timing) (*testCluster, []*vfs.Fault) {
 	t.Helper()
+	c, faults := newStoppedBubbleCluster(t, size, conf, timing)
+	for _, n := range c.nodes {
+		n.start()
+	}
+	return c, faults
+}
+
+func newStoppedBubbleCluster(t *testing.T, size int, conf log.Config, timing Timing) (*testCluster, []*vfs.Fault) {
 	c := &testCluster{
 		t: t, id: GroupID{Topic: [16]byte{9}, Partition: 1}, conf: conf, founders: size, timing: timing,
 		pipes: &pipes{listeners: map[NodeID]*pipeListener{}, cut: map[NodeID]bool{}, conns: map[net.Conn][2]NodeID{}},
@@ -99,9 +107,6 @@ func newBubbleCluster(t *testing.T, size int, conf log.Config, timing Timing) (*
 		f := vfs.NewFault(vfs.NewMem(), nil)
 		faults = append(faults, f)
 		c.nodes = append(c.nodes, &testNode{c: c, id: id, address: fmt.Sprint(id), dir: t.TempDir(), fs: f, listener: c.pipes.listen(id)})
-	}
-	for _, n := range c.nodes {
-		n.start()
 	}
 	return c, faults
 }

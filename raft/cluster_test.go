@@ -37,6 +37,8 @@ type testCluster struct {
 	// termDelay is the duration of each write to the store of terms and votes; 0 for that of the
 	// disk.
 	termDelay time.Duration
+	// dial replaces the dial of the network; it may be nil.
+	dial func(ctx context.Context, from, to NodeID) (net.Conn, error)
 }
 
 type testNode struct {
@@ -195,6 +197,9 @@ func (n *testNode) startHost() {
 		Node: n.id, Dir: n.dir, Listener: n.listener, Logger: slog.New(cmp.Or(n.c.logs, slog.DiscardHandler)), Timing: n.c.timing,
 		Space: func() Space { return Space(n.space.Load()) },
 		Dial: func(ctx context.Context, to NodeID, _ int) (net.Conn, error) {
+			if n.c.dial != nil {
+				return n.c.dial(ctx, n.id, to)
+			}
 			if n.c.pipes != nil {
 				return n.c.pipes.dial(ctx, n.id, to)
 			}
