@@ -139,7 +139,7 @@ func (s *compactSuite) readAll() error {
 	}
 	var wrong error // the first
 	next := make([]int64, len(s.writers))
-	err := s.Read(s.Within(patience), compactTopic, func(r *kgo.Record) {
+	err := s.Read(s.Within(timeout), compactTopic, func(r *kgo.Record) {
 		err := note(seen[r.Partition], string(r.Key), string(r.Headers[0].Value), r.Value)
 		if r.Offset < next[r.Partition] {
 			err = fmt.Errorf("it comes after offset %d", next[r.Partition]-1)
@@ -223,7 +223,7 @@ func (s *compactSuite) readReplica(dir string, w *keyWriter) (cleaned log.Offset
 // replicas returns the directories of a node's replicas of the topic, by partition.
 func (s *compactSuite) replicas(n *harness.Node) map[int32]string {
 	s.Helper()
-	ctx := s.Within(patience)
+	ctx := s.Within(timeout)
 	topics, err := s.Admin.ListTopics(ctx, compactTopic)
 	s.Must(err)
 	id := topics[compactTopic].ID
@@ -297,12 +297,12 @@ func TestKillDuringCompaction(t *testing.T) {
 		if len(victims) == 1 {
 			s.pause(2 * time.Second) // so that the node has to catch up through gaps
 		}
-		s.Must(s.Cluster.Restore(s.Within(patience), victims...))
+		s.Must(s.Cluster.Restore(s.Within(timeout), victims...))
 		if err := s.readAll(); err != nil {
 			t.Fatalf("round %d: %v", round, err)
 		}
 	}
-	if err := s.writing.Stop(s.Within(patience)); err != nil {
+	if err := s.writing.Stop(s.Within(timeout)); err != nil {
 		t.Errorf("producers: %v", err)
 	}
 	s.Must(s.readAll())

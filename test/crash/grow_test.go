@@ -67,10 +67,10 @@ func TestGrowAndShrink(t *testing.T) {
 	victim, _ := s.victim()
 	outage := s.load.Fault()
 	s.Must(victim.Kill())
-	lasted, err := s.load.Wait(s.Within(patience), outage)
+	lasted, err := s.load.Wait(s.Within(timeout), outage)
 	s.Must(err)
 	s.logOutages("one of the four that are left killed", lasted)
-	s.Must(s.Cluster.Restore(s.Within(patience), victim))
+	s.Must(s.Cluster.Restore(s.Within(timeout), victim))
 	s.wantOffsets(groups)
 	s.finish()
 }
@@ -110,7 +110,7 @@ func (s *suite) run(args ...string) (out string, code int) {
 	binary, err := harness.Build(s.Dir)
 	s.Must(err)
 	args = append(args, "--brokers", strings.Join(s.Cluster.Addresses(), ","))
-	text, err := exec.CommandContext(s.Within(5*patience), binary, args...).CombinedOutput()
+	text, err := exec.CommandContext(s.Within(5*timeout), binary, args...).CombinedOutput()
 	var failed *exec.ExitError
 	switch {
 	case errors.As(err, &failed):
@@ -128,7 +128,7 @@ func (s *suite) held() map[int32]int {
 	for _, n := range s.Cluster.Nodes {
 		held[n.ID] = 0
 	}
-	m, err := s.Admin.Metadata(s.Within(patience), topic, "__consumer_offsets")
+	m, err := s.Admin.Metadata(s.Within(timeout), topic, "__consumer_offsets")
 	s.Must(err)
 	m.Topics.EachPartition(func(p kadm.PartitionDetail) {
 		for _, id := range p.Replicas {
@@ -148,7 +148,7 @@ func spread(held map[int32]int) int {
 
 func (s *suite) controller() int32 {
 	s.Helper()
-	m, err := s.Admin.Metadata(s.Within(patience))
+	m, err := s.Admin.Metadata(s.Within(timeout))
 	s.Must(err)
 	return m.Controller
 }
@@ -162,7 +162,7 @@ func (s *suite) commitOffsets(n int) []string {
 		group := fmt.Sprintf("group-%d", i)
 		var offsets kadm.Offsets
 		offsets.AddOffset(topic, 0, int64(i)+1, -1)
-		responses, err := s.Admin.CommitOffsets(s.Within(patience), group, offsets)
+		responses, err := s.Admin.CommitOffsets(s.Within(timeout), group, offsets)
 		s.Must(err)
 		s.Must(responses.Error())
 		groups = append(groups, group)
@@ -175,7 +175,7 @@ func (s *suite) wantOffsets(groups []string) {
 	s.Helper()
 	for i, group := range groups {
 		var offsets kadm.OffsetResponses
-		s.Eventually("read the offsets of "+group, patience, func(ctx context.Context) (err error) { // a connection may lead to a node that was killed
+		s.Eventually("read the offsets of "+group, timeout, func(ctx context.Context) (err error) { // a connection may lead to a node that was killed
 			offsets, err = s.Admin.FetchOffsets(ctx, group)
 			return err
 		})

@@ -18,7 +18,7 @@ func TestKillOne(t *testing.T) {
 		victim, led := s.victim()
 		outage := s.load.Fault()
 		s.Must(victim.Kill()) // fails unless SIGKILL ended it
-		lasted, err := s.load.Wait(s.Within(patience), outage)
+		lasted, err := s.load.Wait(s.Within(timeout), outage)
 		if err != nil {
 			t.Fatalf("round %d, %s killed: %v", round, victim.Name, err)
 		}
@@ -38,7 +38,7 @@ func TestKillOne(t *testing.T) {
 		}
 		t.Logf("round %d: %s killed, led %d of %d partitions; longest outage %v", round, victim.Name, len(wasLed), len(lasted), Percentile(lasted, 100))
 		s.pause(time.Second)
-		s.Must(s.Cluster.Restore(s.Within(patience), victim))
+		s.Must(s.Cluster.Restore(s.Within(timeout), victim))
 	}
 	t.Logf("%d kills, %d of them of a leader", *rounds, leaderKills)
 	if leaderKills == 0 {
@@ -60,7 +60,7 @@ func TestKillAll(t *testing.T) {
 			s.Must(n.Kill())
 		}
 		restarted := time.Now()
-		s.Must(s.Cluster.Start(s.Within(patience)))
+		s.Must(s.Cluster.Start(s.Within(timeout)))
 		serving := time.Since(restarted)
 		s.flowing()
 		outages = append(outages, time.Since(restarted))

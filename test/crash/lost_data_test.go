@@ -42,7 +42,7 @@ func TestLostData(t *testing.T) {
 			s.pause(time.Second)
 			s.Must(other.Process.Start())
 		}
-		s.Must(s.Cluster.WaitServing(s.Within(patience)))
+		s.Must(s.Cluster.WaitServing(s.Within(timeout)))
 		s.flowing()
 		took := s.settled()
 		s.awaitVoters("all nodes vote", func(voters []int32) bool { return len(voters) == len(s.Cluster.Nodes) })
@@ -60,7 +60,7 @@ func (s *suite) otherSeeds(n *harness.Node) string {
 // awaitVoters waits until the metadata has the expected voters.
 func (s *suite) awaitVoters(what string, are func(voters []int32) bool) {
 	s.Helper()
-	s.Eventually(what, patience, func(ctx context.Context) error {
+	s.Eventually(what, timeout, func(ctx context.Context) error {
 		voters, err := harness.MetadataVoters(ctx, s.Client)
 		if err == nil && !are(voters) {
 			err = fmt.Errorf("%v vote on the metadata", voters)

@@ -33,13 +33,13 @@ func TestMove(t *testing.T) {
 		if round%3 == 2 {
 			s.cancel(req)
 		}
-		lasted, err := s.load.Wait(s.Within(patience), outage)
+		lasted, err := s.load.Wait(s.Within(timeout), outage)
 		if err != nil {
 			t.Fatalf("round %d, %s killed: %v", round, victim.Name, err)
 		}
 		outages = append(outages, lasted...)
 		s.pause(time.Second)
-		s.Must(s.Cluster.Restore(s.Within(patience), victim))
+		s.Must(s.Cluster.Restore(s.Within(timeout), victim))
 		took := s.settled()
 		t.Logf("round %d: %s killed; settled %v after it was back", round, victim.Name, took.Round(10*time.Millisecond))
 	}
@@ -70,7 +70,7 @@ func (s *suite) someNodes() []int32 {
 
 func (s *suite) reassign(req kadm.AlterPartitionAssignmentsReq) {
 	s.Helper()
-	responses, err := s.Admin.AlterPartitionAssignments(s.Within(patience), req)
+	responses, err := s.Admin.AlterPartitionAssignments(s.Within(timeout), req)
 	s.Must(err)
 	s.Must(responses.Error())
 }
@@ -84,7 +84,7 @@ func (s *suite) cancel(req kadm.AlterPartitionAssignmentsReq) {
 			back.CancelAssign(t, p)
 		}
 	}
-	_, err := s.Admin.AlterPartitionAssignments(s.Within(patience), back) // it fails for moves that have ended already
+	_, err := s.Admin.AlterPartitionAssignments(s.Within(timeout), back) // it fails for moves that have ended already
 	s.Must(err)
 }
 
@@ -93,7 +93,7 @@ func (s *suite) cancel(req kadm.AlterPartitionAssignmentsReq) {
 func (s *suite) settled() time.Duration {
 	s.Helper()
 	begin := time.Now()
-	s.Eventually("settle", 3*patience, func(ctx context.Context) error {
+	s.Eventually("settle", 3*timeout, func(ctx context.Context) error {
 		// Not with kadm, which sends nothing unless topics are named.
 		list, err := kmsg.NewPtrListPartitionReassignmentsRequest().RequestWith(ctx, s.Client)
 		if err != nil {

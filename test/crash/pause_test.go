@@ -27,12 +27,12 @@ func TestPause(t *testing.T) {
 		} else {
 			s.Must(victim.Signal(syscall.SIGCONT))
 		}
-		lasted, err := s.load.Wait(s.Within(patience), outage)
+		lasted, err := s.load.Wait(s.Within(timeout), outage)
 		if err != nil {
 			t.Fatalf("round %d, %s stopped: %v", round, victim.Name, err)
 		}
 		outages = append(outages, lasted...)
-		s.Must(s.Cluster.WaitServing(s.Within(patience)))
+		s.Must(s.Cluster.WaitServing(s.Within(timeout)))
 	}
 	s.logOutages("one node stopped", outages)
 	s.finish()

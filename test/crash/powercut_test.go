@@ -47,5 +47,5 @@ func powerCuts(t *testing.T, choose func(*suite) []*harness.Node) {
 func (s *suite) cutPower(disks lossy.Disks, victims []*harness.Node, total *lossy.Loss) {
 	s.Helper()
 	s.Must(disks.CutPower(victims, s.Rand, total))
-	s.Must(s.Cluster.Restore(s.Within(patience), victims...))
+	s.Must(s.Cluster.Restore(s.Within(timeout), victims...))
 }

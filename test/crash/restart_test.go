@@ -72,7 +72,7 @@ func (s *suite) fill(n int64) {
 func (s *suite) restart(n *harness.Node) (serving, writing time.Duration, io harness.IO) {
 	s.Helper()
 	start := time.Now()
-	s.Must(s.Cluster.Restore(s.Within(patience), n))
+	s.Must(s.Cluster.Restore(s.Within(timeout), n))
 	serving = time.Since(start)
 	io, err := harness.ReadIO(n.PID())
 	s.Must(err)
@@ -83,7 +83,7 @@ func (s *suite) restart(n *harness.Node) (serving, writing time.Duration, io har
 	for i := range records {
 		records[i] = &kgo.Record{Topic: topic, Partition: int32(i), Value: []byte("back")}
 	}
-	s.Must(cl.ProduceSync(s.Within(patience), records...).FirstErr())
+	s.Must(cl.ProduceSync(s.Within(timeout), records...).FirstErr())
 	return serving, time.Since(start), io
 }
 

@@ -26,8 +26,8 @@ var (
 
 const (
 	topic = "crash"
-	// patience limits every wait. No test measures time with it; the outages are reported.
-	patience = time.Minute
+	// timeout limits every wait. No test measures time with it; the outages are reported.
+	timeout = time.Minute
 )
 
 // suite is a cluster under load.
@@ -65,7 +65,7 @@ func (s *suite) startLoad() {
 // flowing waits until every partition accepts writes, and returns how long that took for each.
 func (s *suite) flowing() []time.Duration {
 	s.Helper()
-	lasted, err := s.load.Wait(s.Within(patience), s.load.Fault())
+	lasted, err := s.load.Wait(s.Within(timeout), s.load.Fault())
 	s.Must(err)
 	return lasted
 }
@@ -106,7 +106,7 @@ func (s *suite) victim() (*harness.Node, map[int32][]int32) {
 // finish ends the load, reads everything back and fails on any broken promise.
 func (s *suite) finish() {
 	s.Helper()
-	if err := s.load.Stop(s.Within(patience)); err != nil {
+	if err := s.load.Stop(s.Within(timeout)); err != nil {
 		s.Errorf("producers: %v", err)
 	}
 	c := s.load.Checker()

@@ -94,7 +94,7 @@ func (s *suite) progress() (done int64, calm bool) {
 	case wait:
 		return done, true
 	}
-	s.Fatalf("no progress for %v: %d of %d inputs are committed (%v)%s%s", patience, done, s.total(), err, s.members(), s.openTransactions())
+	s.Fatalf("no progress for %v: %d of %d inputs are committed (%v)%s%s", timeout, done, s.total(), err, s.members(), s.openTransactions())
 	return 0, false
 }
 
@@ -153,7 +153,7 @@ func (s *suite) killNode(which func(context.Context) (int32, error)) error {
 	if err != nil {
 		return err
 	}
-	return s.Cluster.Restart(s.Within(patience), n, s.Random(2*time.Second))
+	return s.Cluster.Restart(s.Within(timeout), n, s.Random(2*time.Second))
 }
 
 // hangNode stops the node that which returns for so long that others take over. When it goes on, it
@@ -170,11 +170,11 @@ func (s *suite) hangNode(which func(context.Context) (int32, error)) error {
 	if err := n.Signal(syscall.SIGCONT); err != nil {
 		return err
 	}
-	return s.Cluster.WaitServing(s.Within(patience))
+	return s.Cluster.WaitServing(s.Within(timeout))
 }
 
 func (s *suite) node(which func(context.Context) (int32, error)) (*harness.Node, error) {
-	for deadline := time.Now().Add(patience); ; time.Sleep(100 * time.Millisecond) {
+	for deadline := time.Now().Add(timeout); ; time.Sleep(100 * time.Millisecond) {
 		ctx, cancel := context.WithTimeout(s.Context(), 5*time.Second)
 		id, err := which(ctx)
 		cancel()

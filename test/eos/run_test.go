@@ -72,7 +72,7 @@ func (s *suite) drain() {
 // is its end. The transactions of killed workers must be aborted after their timeout.
 func (s *suite) closed() {
 	s.Helper()
-	s.Eventually("close all transactions", patience, func(ctx context.Context) error {
+	s.Eventually("close all transactions", timeout, func(ctx context.Context) error {
 		ends, err := s.Admin.ListEndOffsets(ctx, outputTopic)
 		if err != nil {
 			return err

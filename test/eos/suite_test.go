@@ -35,8 +35,8 @@ const (
 
 	sessionTimeout     = 6 * time.Second
 	transactionTimeout = 10 * time.Second
-	// patience limits every wait. No test measures time with it.
-	patience = 2 * time.Minute
+	// timeout limits every wait. No test measures time with it.
+	timeout = 2 * time.Minute
 	// calm is how long there may be no progress before faults stop. After the death of a worker,
 	// progress can need the end of its session and of its transaction.
 	calm = sessionTimeout + transactionTimeout + 4*time.Second
@@ -58,7 +58,7 @@ func newSuite(t *testing.T, consumer bool) *suite {
 	t.Helper()
 	s := &suite{
 		Fixture:  fixture.New(t, fixture.Options{Name: "eos", Keep: *keep, Seed: *seed}),
-		consumer: consumer, group: "eos-group", inputs: make([]int64, partitions), pacer: pacer{calm: calm, limit: patience},
+		consumer: consumer, group: "eos-group", inputs: make([]int64, partitions), pacer: pacer{calm: calm, limit: timeout},
 	}
 	var err error
 	s.worker, err = harness.BuildPackage(s.Dir, "worker", "./test/eos/worker")
@@ -71,9 +71,9 @@ func newSuite(t *testing.T, consumer bool) *suite {
 	s.producer = s.NewClient(s.Brokers,
 		kgo.RecordPartitioner(kgo.ManualPartitioner()), kgo.DefaultProduceTopic(inputTopic),
 		kgo.UnknownTopicRetries(-1), // another cluster may need time to create the topic
-		kgo.RecordDeliveryTimeout(patience),
+		kgo.RecordDeliveryTimeout(timeout),
 	)
-	_, _ = s.Admin.DeleteGroup(s.Within(patience), s.group) // another cluster may have the group of an earlier run
+	_, _ = s.Admin.DeleteGroup(s.Within(timeout), s.group) // another cluster may have the group of an earlier run
 	s.CreateTopic(inputTopic, partitions, *replicas)
 	s.CreateTopic(outputTopic, partitions, *replicas)
 	return s

@@ -44,7 +44,7 @@ func newBacklog(t *testing.T, configs ...string) *backlog {
 	}
 	b := &backlog{suite: newSuite(t), value: make([]byte, 100)}
 	b.queues = queues.New(b.NewClient(b.Brokers))
-	_, err := b.queues.Create(b.Within(patience), queues.Spec{Name: topic, Groups: []string{group}, Partitions: 1, Replicas: int16(*replicas)})
+	_, err := b.queues.Create(b.Within(timeout), queues.Spec{Name: topic, Groups: []string{group}, Partitions: 1, Replicas: int16(*replicas)})
 	b.Must(err)
 	b.configureGroup(append(configs, keylimit.ConfigFair+"=true")...)
 	return b
@@ -75,11 +75,11 @@ func TestBacklogOfABusyKey(t *testing.T) {
 		return cpu
 	}
 	began, before, worker := time.Now(), used(), b.member(5000)
-	const part = 100_000 // has patience of its own
+	const part = 100_000 // has timeout of its own
 	for left := others; left > 0; left -= part {
 		b.take(worker, min(left, part))
 	}
-	b.Must(worker.LeaveGroupContext(b.Within(patience)))
+	b.Must(worker.LeaveGroupContext(b.Within(timeout)))
 	t.Logf("%d messages of other keys were worked off in %v, with %v of the nodes' processor time",
 		others, time.Since(began).Round(time.Millisecond), used()-before)
 	b.pass(0)
@@ -111,7 +111,7 @@ func TestBacklogOfDelaysThatEnd(t *testing.T) {
 		r.Key, r.Headers = tenant(i), []kgo.RecordHeader{delay}
 	})
 	worker := b.member(5000)
-	const part = 10_000 // has patience of its own
+	const part = 10_000 // has timeout of its own
 	for left := (all + period - 1) / period; left > 0; left -= part {
 		b.take(worker, min(left, part))
 	}
@@ -128,10 +128,10 @@ func (b *backlog) restart() {
 	b.Helper()
 	for _, n := range b.Cluster.Nodes {
 		if n.Running() {
-			b.Must(n.Stop(patience))
+			b.Must(n.Stop(timeout))
 		}
 	}
-	b.Must(b.Cluster.Start(b.Within(patience)))
+	b.Must(b.Cluster.Start(b.Within(timeout)))
 	b.Logf("all nodes were restarted")
 	b.pass(0)
 }
@@ -184,7 +184,7 @@ func (b *backlog) pass(ahead int, headers ...kgo.RecordHeader) {
 		if when != next {
 			most += b.whileReading
 		}
-		sent := b.queues.Send(b.Within(patience), topic, &kgo.Record{Key: []byte(when), Value: b.value, Headers: headers})
+		sent := b.queues.Send(b.Within(timeout), topic, &kgo.Record{Key: []byte(when), Value: b.value, Headers: headers})
 		b.Must(sent.FirstErr())
 		if when == failover {
 			b.checkMemory()
@@ -206,7 +206,7 @@ const pollSize = 500
 // the number of the others.
 func (b *backlog) receiveUntil(offset int64, ahead int) (others int) {
 	b.Helper()
-	for ctx, found := b.Within(patience), false; !found && others <= ahead; {
+	for ctx, found := b.Within(timeout), false; !found && others <= ahead; {
 		messages, err := b.queues.Receive(ctx, topic, queues.ReceiveOptions{Group: group, Max: min(ahead+1, pollSize), Wait: time.Second})
 		if err != nil && ctx.Err() != nil {
 			b.Fatalf("the message at offset %d does not come: %v", offset, err)
@@ -228,7 +228,7 @@ func (b *backlog) receiveUntil(offset int64, ahead int) (others int) {
 
 func (b *backlog) leader() (leader *harness.Node) {
 	b.Helper()
-	b.Eventually("find the leader", patience, func(ctx context.Context) error {
+	b.Eventually("find the leader", timeout, func(ctx context.Context) error {
 		m, err := b.Admin.Metadata(ctx, topic)
 		if err == nil {
 			if err = m.Topics[topic].Partitions[0].Err; err == nil {

@@ -65,7 +65,7 @@ func TestChaos(t *testing.T) {
 		}()
 	}
 	s.configureGroup(configs...)
-	f := s.hire(*workers, r, s.shareConsumer)
+	f := s.startWorkers(*workers, r, s.shareConsumer)
 	p := s.startProducers(4, *rate, r)
 	started := time.Now()
 	s.workUnderFaults(f, *messages)
@@ -74,7 +74,7 @@ func TestChaos(t *testing.T) {
 	t.Logf("%d messages, %d MiB, in %v under %v",
 		r.Counts().Written, written>>20, time.Since(started).Round(time.Second), f.count)
 	s.drain(f, s.open)
-	f.dismiss()
+	f.stop()
 	if *deadLetters {
 		s.readDeadLetters(r)
 	} else {
@@ -89,14 +89,14 @@ func TestChaos(t *testing.T) {
 
 // workUnderFaults lets the workers work and causes faults, until enough faults have happened and
 // enough messages are written.
-func (s *suite) workUnderFaults(f *staff, enough int64) {
+func (s *suite) workUnderFaults(f *workerPool, enough int64) {
 	s.Helper()
 	counts := f.recorder.Counts
 	faulting, killed := s.killNodes()
 	disturbance, report := time.Now(), time.Now()
 	progress := pacer{since: time.Now()}
 	for over := false; !over || counts().Written < enough; time.Sleep(50 * time.Millisecond) {
-		f.attend()
+		f.supervise()
 		select {
 		case <-faulting:
 			over = true
@@ -121,11 +121,11 @@ func (s *suite) workUnderFaults(f *staff, enough int64) {
 }
 
 // drain waits until the workers have finished all messages, without faults. open counts the others.
-func (s *suite) drain(f *staff, open func(context.Context) (int64, error)) {
+func (s *suite) drain(f *workerPool, open func(context.Context) (int64, error)) {
 	s.Helper()
 	progress := pacer{since: time.Now()}
 	for last := time.Now(); ; time.Sleep(100 * time.Millisecond) {
-		f.attend()
+		f.supervise()
 		ctx, cancel := context.WithTimeout(s.Context(), 10*time.Second)
 		left, err := open(ctx)
 		cancel()
@@ -133,7 +133,7 @@ func (s *suite) drain(f *staff, open func(context.Context) (int64, error)) {
 			return
 		}
 		if time.Since(last) > 5*time.Second {
-			s.Logf("in peace: %d messages are open (%v), %d accepted", left, err, f.recorder.Counts().Accepted)
+			s.Logf("draining: %d messages are open (%v), %d accepted", left, err, f.recorder.Counts().Accepted)
 			last = time.Now()
 		}
 		// The remaining messages may be poison, which nobody accepts. So a decrease of the open
@@ -152,8 +152,8 @@ func (p *pacer) observe(done int64) error {
 	switch {
 	case done != p.best:
 		p.best, p.since = done, time.Now()
-	case time.Since(p.since) > patience:
-		return fmt.Errorf("no progress for %v", patience)
+	case time.Since(p.since) > timeout:
+		return fmt.Errorf("no progress for %v", timeout)
 	}
 	return nil
 }
@@ -183,7 +183,7 @@ func (s *suite) killNodes() (<-chan struct{}, *nodeKills) {
 			time.Sleep(pause)
 			n := s.Cluster.Nodes[rng.IntN(len(s.Cluster.Nodes))]
 			killed.at = append(killed.at, time.Now().UnixNano())
-			ctx, cancel := context.WithTimeout(s.Context(), patience)
+			ctx, cancel := context.WithTimeout(s.Context(), timeout)
 			killed.err = s.Cluster.Restart(ctx, n, time.Duration(rng.Int64N(int64(2*time.Second))))
 			cancel()
 			if killed.err != nil {
@@ -197,7 +197,7 @@ func (s *suite) killNodes() (<-chan struct{}, *nodeKills) {
 // readDeadLetters passes the records of the dead-letter topic to the recorder.
 func (s *suite) readDeadLetters(recorder *Recorder) {
 	s.Helper()
-	s.Must(s.Read(s.Within(patience), deadTopic, func(r *kgo.Record) {
+	s.Must(s.Read(s.Within(timeout), deadTopic, func(r *kgo.Record) {
 		l, err := parseDeadLetter(r, topic, group, ParseValue)
 		if err != nil {
 			s.Errorf("dead letter %d/%d: %v", r.Partition, r.Offset, err)
@@ -257,7 +257,7 @@ func violations(promise check.Queue, limits *keyLimits, events []*history.Event)
 
 // verifyFaults fails the test if one of the intended faults did not happen. poison has the kinds of
 // messages that the producers wrote besides Plain.
-func (s *suite) verifyFaults(f *staff, poison ...Kind) {
+func (s *suite) verifyFaults(f *workerPool, poison ...Kind) {
 	s.Helper()
 	r := f.recorder.Counts()
 	s.Logf("%+v", r)

@@ -32,20 +32,20 @@ func (s *suite) emptied(written int64) {
 		}
 		return nil
 	}
-	s.Eventually("give disk space back", patience, empty)
+	s.Eventually("give disk space back", timeout, empty)
 	s.Logf("of %d MiB the nodes have %v bytes on disk", written>>20, use)
 	for _, kill := range []bool{true, false} {
 		for _, n := range s.Cluster.Nodes {
 			if kill {
 				s.Must(n.Kill())
 			} else {
-				s.Must(n.Stop(patience))
+				s.Must(n.Stop(timeout))
 			}
 		}
-		s.Must(s.Cluster.Start(s.Within(patience)))
+		s.Must(s.Cluster.Start(s.Within(timeout)))
 		s.drained()
 		s.nothingLeft()
-		s.Eventually("have no more on disk than before the restart", patience, empty)
+		s.Eventually("have no more on disk than before the restart", timeout, empty)
 	}
 	s.Logf("after restarts: %v bytes", use)
 }

@@ -81,7 +81,7 @@ func kindOf(x float64) Kind {
 // finish stops the producers.
 func (s *suite) finish(p *producers) {
 	s.Helper()
-	if err := p.Stop(s.Within(patience)); err != nil {
+	if err := p.Stop(s.Within(timeout)); err != nil {
 		s.Errorf("producers: %v", err)
 	}
 }

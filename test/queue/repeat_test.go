@@ -59,12 +59,12 @@ func TestRepeats(t *testing.T) {
 	s.Must(killed.err)
 	last := s.NewClient(s.Brokers, kgo.DefaultProduceTopic(topic), kgo.RecordPartitioner(kgo.ManualPartitioner()))
 	for p := range int32(*partitions) { // Read needs a record at the end of each partition, which may be a hole
-		r, err := last.ProduceSync(s.Within(patience), &kgo.Record{Partition: p, Value: fmt.Append(nil, "end", p)}).First()
+		r, err := last.ProduceSync(s.Within(timeout), &kgo.Record{Partition: p, Value: fmt.Append(nil, "end", p)}).First()
 		s.Must(err)
 		places[string(r.Value)] = Place{p, r.Offset}
 	}
 	stored := 0
-	s.Must(s.Read(s.Within(patience), topic, func(r *kgo.Record) {
+	s.Must(s.Read(s.Within(timeout), topic, func(r *kgo.Record) {
 		stored++
 		if want, here := places[string(r.Value)], (Place{r.Partition, r.Offset}); want != here {
 			t.Errorf("%s is at %v, its sender was told %v", r.Value, here, want)
@@ -85,7 +85,7 @@ type repeater struct {
 }
 
 func (*repeater) options(i int) []kgo.Opt {
-	options := []kgo.Opt{kgo.DefaultProduceTopic(topic), kgo.RecordPartitioner(client.Partitioner()), kgo.ProducerLinger(0), kgo.RecordDeliveryTimeout(patience)}
+	options := []kgo.Opt{kgo.DefaultProduceTopic(topic), kgo.RecordPartitioner(client.Partitioner()), kgo.ProducerLinger(0), kgo.RecordDeliveryTimeout(timeout)}
 	if i == 0 {
 		options = append(options, kgo.DisableIdempotentWrite())
 	}

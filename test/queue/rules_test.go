@@ -97,11 +97,11 @@ const (
 func (s *suite) startSchedules() time.Time {
 	s.Helper()
 	q := queues.New(s.Client)
-	_, err := q.Create(s.Within(patience), queues.Spec{Name: tickQueue, Partitions: int32(*partitions), Replicas: int16(*replicas), NoDeadLetters: true})
+	_, err := q.Create(s.Within(timeout), queues.Spec{Name: tickQueue, Partitions: int32(*partitions), Replicas: int16(*replicas), NoDeadLetters: true})
 	s.Must(err)
 	for i := range schedules {
 		name := "s" + strconv.Itoa(i)
-		s.Must(q.SetSchedule(s.Within(patience), queues.Schedule{Name: name, Queue: tickQueue, Cron: "* * * * *", Key: name, Value: name}))
+		s.Must(q.SetSchedule(s.Within(timeout), queues.Schedule{Name: name, Queue: tickQueue, Cron: "* * * * *", Key: name, Value: name}))
 	}
 	return time.Now().Truncate(time.Minute).Add(time.Minute)
 }
@@ -111,7 +111,7 @@ func (s *suite) verifyTicks(first time.Time) {
 	s.Helper()
 	time.Sleep(time.Until(first))
 	last := time.Now().Truncate(time.Minute)
-	s.Eventually("have each tick once", patience, func(ctx context.Context) error {
+	s.Eventually("have each tick once", timeout, func(ctx context.Context) error {
 		var due, sent []*history.Event
 		expect := func(name string, tick time.Time) string {
 			id := name + "@" + tick.UTC().Format(time.RFC3339)

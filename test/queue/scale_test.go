@@ -59,13 +59,13 @@ func (s *suite) member(batch int) *kgo.Client {
 // take polls until n messages have come, and accepts them.
 func (s *suite) take(cl *kgo.Client, n int) {
 	s.Helper()
-	for ctx := s.Within(patience); n > 0; {
+	for ctx := s.Within(timeout); n > 0; {
 		fetches := cl.PollRecords(ctx, n)
 		s.Must(fetches.Err())
 		n -= fetches.NumRecords()
 		cl.MarkAcks(kgo.AckAccept)
 	}
-	s.Must(cl.FlushAcks(s.Within(patience)))
+	s.Must(cl.FlushAcks(s.Within(timeout)))
 }
 
 // TestSpread has many workers on a queue of one partition. Each must get about the same number of
@@ -101,7 +101,7 @@ func TestSpread(t *testing.T) {
 		slices.Sort(all)
 		return all
 	}
-	s.Eventually("work on all messages", patience, func(context.Context) error {
+	s.Eventually("work on all messages", timeout, func(context.Context) error {
 		sum := int64(0)
 		for _, n := range counts() {
 			sum += n
@@ -137,7 +137,7 @@ func TestInFlight(t *testing.T) {
 			break
 		}
 		cl := s.member(*inFlight / members)
-		fetches := cl.PollFetches(s.Within(patience))
+		fetches := cl.PollFetches(s.Within(timeout))
 		if err := fetches.Err(); err != nil {
 			t.Fatalf("%d members hold %d messages, the next gets none: %v", len(clients), s.acquired(), err)
 		}
@@ -198,7 +198,7 @@ func (s *suite) acquired() int64 {
 	g := kmsg.NewDescribeShareGroupOffsetsRequestGroup()
 	g.GroupID = group
 	req.Groups = append(req.Groups, g)
-	resp, err := req.RequestWith(s.Within(patience), s.Client)
+	resp, err := req.RequestWith(s.Within(timeout), s.Client)
 	s.Must(err)
 	n := int64(0)
 	for _, g := range resp.Groups {
@@ -246,11 +246,11 @@ func sum(all []int64) (total int64) {
 func (s *suite) settled() []int64 {
 	s.Helper()
 	for _, n := range s.Cluster.Nodes {
-		s.Must(s.Cluster.Restart(s.Within(patience), n, 0))
+		s.Must(s.Cluster.Restart(s.Within(timeout), n, 0))
 	}
 	cl := s.member(500)
 	s.take(cl, 10_000)
-	s.Must(cl.LeaveGroupContext(s.Within(patience)))
+	s.Must(cl.LeaveGroupContext(s.Within(timeout)))
 	return s.memory()
 }
 

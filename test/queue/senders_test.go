@@ -142,7 +142,7 @@ func (s *sender) call(
 	var answer struct {
 		Successful []struct{ Id, MessageId string }
 	}
-	ctx, cancel := context.WithTimeout(context.WithoutCancel(s.suite.Context()), patience)
+	ctx, cancel := context.WithTimeout(context.WithoutCancel(s.suite.Context()), timeout)
 	defer cancel()
 	if err := do(ctx, "SendMessageBatch", sqsclient.Fields{"QueueUrl": s.queue, "Entries": entries}, &answer); err != nil {
 		return nil, err

@@ -49,7 +49,7 @@ func TestSpaceBehindFarJobs(t *testing.T) {
 		})
 		b.drain(worker, int64((step+1)*farJobs/steps))
 		if peak = max(peak, b.largestDisk()); step%(steps/kills) == steps/kills/2 {
-			b.Must(b.Cluster.Restart(b.Within(patience), b.Cluster.Nodes[step%len(b.Cluster.Nodes)], 0))
+			b.Must(b.Cluster.Restart(b.Within(timeout), b.Cluster.Nodes[step%len(b.Cluster.Nodes)], 0))
 		}
 	}
 	b.Logf("%d MB passed in %v; a disk had %d MB at most", *passBytes/1e6, time.Since(began).Round(time.Second), peak/1e6)
@@ -57,7 +57,7 @@ func TestSpaceBehindFarJobs(t *testing.T) {
 	b.replaceDisk()
 	b.awaitFreed(farJobs * int64(len(b.value)))
 	far := 0
-	b.Must(b.Read(b.Within(patience), topic, func(r *kgo.Record) {
+	b.Must(b.Read(b.Within(timeout), topic, func(r *kgo.Record) {
 		if string(r.Key) == "far" {
 			far++
 		}
@@ -76,12 +76,12 @@ func TestNewReplicaGetsALargeState(t *testing.T) {
 	b := newBacklog(t)
 	b.write(1e6, func(int, *kgo.Record) {}) // these are deleted, so a new replica gets the leader's state
 	b.drain(b.member(5000), 0)
-	b.Must(b.queues.Subscribe(b.Within(patience), second, topic))
+	b.Must(b.queues.Subscribe(b.Within(timeout), second, topic))
 	all := *waiting * *times
 	b.write(all, func(_ int, r *kgo.Record) { r.Headers = []kgo.RecordHeader{b.farDelay()} })
 	for _, g := range []string{group, second} {
-		b.Must(b.queues.Send(b.Within(patience), topic, &kgo.Record{Value: b.value}).FirstErr())
-		got, err := b.queues.Receive(b.Within(patience), topic, queues.ReceiveOptions{Group: g, Max: 1, Wait: patience})
+		b.Must(b.queues.Send(b.Within(timeout), topic, &kgo.Record{Value: b.value}).FirstErr())
+		got, err := b.queues.Receive(b.Within(timeout), topic, queues.ReceiveOptions{Group: g, Max: 1, Wait: timeout})
 		if err != nil || len(got) != 1 {
 			t.Fatalf("group %s got %d messages, %v", g, len(got), err)
 		}
@@ -95,7 +95,7 @@ func TestNewReplicaGetsALargeState(t *testing.T) {
 // lag returns the number of messages that the group is not done with.
 func (b *backlog) lag() (lag int64) {
 	b.Helper()
-	b.Eventually("describe the group", patience, func(ctx context.Context) error {
+	b.Eventually("describe the group", timeout, func(ctx context.Context) error {
 		described, err := b.Admin.DescribeShareGroupOffsets(ctx, group)
 		if err != nil {
 			return err
@@ -113,7 +113,7 @@ func (b *backlog) lag() (lag int64) {
 // drain accepts messages until only some are left.
 func (b *backlog) drain(worker *kgo.Client, left int64) {
 	b.Helper()
-	for end := time.Now().Add(patience); time.Now().Before(end); {
+	for end := time.Now().Add(timeout); time.Now().Before(end); {
 		ctx, cancel := context.WithTimeout(b.Context(), 100*time.Millisecond)
 		n := worker.PollRecords(ctx, 5000).NumRecords()
 		cancel()
@@ -133,7 +133,7 @@ func (b *backlog) largestDisk() int64 {
 func (b *backlog) awaitFreed(live int64) {
 	b.Helper()
 	began := time.Now()
-	b.Eventually("free the finished messages", patience, func(context.Context) error {
+	b.Eventually("free the finished messages", timeout, func(context.Context) error {
 		if use := b.largestDisk(); use > live+segmentBytes/4 {
 			return fmt.Errorf("bytes on disk by node: %v", b.diskUse(topic))
 		}
@@ -159,7 +159,7 @@ func (b *backlog) replaceDisk() {
 			replicas = append(replicas, other.ID)
 		}
 	}
-	b.Eventually("let the new replica lead", 2*patience, func(ctx context.Context) error {
+	b.Eventually("let the new replica lead", 2*timeout, func(ctx context.Context) error {
 		if b.leader() == n {
 			return nil
 		}

@@ -51,14 +51,14 @@ func TestSQS(t *testing.T) {
 	}
 	s.createQueues(standardQueue, standardLetters, rules)
 	s.createQueues(fifoQueue, fifoLetters, map[string]string{"FifoQueue": "true"})
-	f := s.hire(*workers, r, s.worker)
+	f := s.startWorkers(*workers, r, s.worker)
 	p := s.startSenders(r)
 	started := time.Now()
 	s.workUnderFaults(f, *sqsMessages)
 	p.finish()
 	t.Logf("%d messages in %v under %v", r.Counts().Written, time.Since(started).Round(time.Second), f.count)
 	s.drain(f, s.open)
-	f.dismiss()
+	f.stop()
 	s.readDeadLetters(r, standardQueue, standardLetters)
 	s.readDeadLetters(r, fifoQueue, fifoLetters)
 	events, fifo := r.Finish(), r.Promise(fifoQueue, receives)
@@ -79,7 +79,7 @@ type sqsSuite struct {
 func (s *sqsSuite) createQueues(name, letters string, attributes map[string]string) {
 	s.Helper()
 	create := func(name string, attributes map[string]string) {
-		s.Must(s.client.Call(s.Within(patience), "CreateQueue", sqsclient.Fields{"QueueName": name, "Attributes": attributes}, nil))
+		s.Must(s.client.Call(s.Within(timeout), "CreateQueue", sqsclient.Fields{"QueueName": name, "Attributes": attributes}, nil))
 	}
 	create(letters, attributes)
 	all := map[string]string{
@@ -114,7 +114,7 @@ func (s *sqsSuite) open(ctx context.Context) (sum int64, err error) {
 // readDeadLetters records the dead letters of a queue.
 func (s *sqsSuite) readDeadLetters(recorder *Recorder, queue, letters string) {
 	s.Helper()
-	s.Must(s.Read(s.Within(patience), letters, func(r *kgo.Record) {
+	s.Must(s.Read(s.Within(timeout), letters, func(r *kgo.Record) {
 		l, err := parseDeadLetter(r, queue, queue, func(v []byte) (Message, error) { return ParseText(string(v)) })
 		if err != nil {
 			s.Errorf("dead letter %s %d/%d: %v", letters, r.Partition, r.Offset, err)

@@ -30,8 +30,8 @@ const (
 	topic     = "queue"
 	deadTopic = "queue-dead"
 	group     = "queue-workers"
-	// patience limits every wait. No test measures time with it.
-	patience = 2 * time.Minute
+	// timeout limits every wait. No test measures time with it.
+	timeout = 2 * time.Minute
 )
 
 // suite is a cluster with a queue topic.
@@ -74,7 +74,7 @@ func (s *suite) configureGroup(configs ...string) {
 	}
 	req := kmsg.NewPtrIncrementalAlterConfigsRequest()
 	req.Resources = append(req.Resources, res)
-	resp, err := req.RequestWith(s.Within(patience), s.Client)
+	resp, err := req.RequestWith(s.Within(timeout), s.Client)
 	s.Must(err)
 	for _, r := range resp.Resources {
 		if err := kerr.ErrorForCode(r.ErrorCode); err != nil {
@@ -130,7 +130,7 @@ func (s *suite) openFor(ctx context.Context, topic, group string) (int64, error)
 // drained waits until all messages are done for the group.
 func (s *suite) drained() {
 	s.Helper()
-	s.Eventually("decide all messages", patience, func(ctx context.Context) error {
+	s.Eventually("decide all messages", timeout, func(ctx context.Context) error {
 		if n, err := s.open(ctx); err != nil || n > 0 {
 			return fmt.Errorf("%d are open (%v)", n, err)
 		}
@@ -141,7 +141,7 @@ func (s *suite) drained() {
 // diskUse returns the bytes of a topic's files on each node.
 func (s *suite) diskUse(name string) map[int32]int64 {
 	s.Helper()
-	m, err := s.Admin.Metadata(s.Within(patience), name)
+	m, err := s.Admin.Metadata(s.Within(timeout), name)
 	s.Must(err)
 	id := m.Topics[name].ID
 	use := map[int32]int64{}

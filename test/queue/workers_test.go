@@ -21,8 +21,8 @@ type slot struct {
 	wakes  time.Time // when it has to go on, if it is paused
 }
 
-// staff has the workers and their journals. Only one goroutine uses it.
-type staff struct {
+// workerPool has the workers and their journals. Only one goroutine uses it.
+type workerPool struct {
 	s        *suite
 	binary   string
 	client   func(slot int) []string // the worker's flags that say how it reaches the queue
@@ -32,12 +32,12 @@ type staff struct {
 	count    map[string]int // faults by kind, also those that workers cause themselves
 }
 
-// hire starts n workers.
-func (s *suite) hire(n int, r *Recorder, client func(slot int) []string) *staff {
+// startWorkers starts n workers.
+func (s *suite) startWorkers(n int, r *Recorder, client func(slot int) []string) *workerPool {
 	s.Helper()
 	binary, err := harness.BuildPackage(s.Dir, "worker", "./test/queue/worker")
 	s.Must(err)
-	f := &staff{s: s, binary: binary, client: client, recorder: r, count: map[string]int{}}
+	f := &workerPool{s: s, binary: binary, client: client, recorder: r, count: map[string]int{}}
 	for range n {
 		f.slots = append(f.slots, &slot{})
 	}
@@ -54,7 +54,7 @@ func (s *suite) shareConsumer(slot int) []string {
 }
 
 // fill starts a new process in slot i.
-func (f *staff) fill(i int) {
+func (f *workerPool) fill(i int) {
 	f.s.Helper()
 	sl, n := f.slots[i], f.started
 	f.started++
@@ -70,8 +70,8 @@ func (f *staff) fill(i int) {
 	f.s.Spawn(sl.Process)
 }
 
-// attend reads the journals, wakes up paused workers, and replaces workers that have ended.
-func (f *staff) attend() {
+// supervise reads the journals, wakes up paused workers, and replaces workers that have ended.
+func (f *workerPool) supervise() {
 	f.s.Helper()
 	for i, sl := range f.slots {
 		running := sl.Running() // read before the journal, so that the journal is complete if the worker has ended
@@ -96,7 +96,7 @@ func endOf(sl *slot) string {
 	return "worker gave up"
 }
 
-func (f *staff) read(sl *slot) {
+func (f *workerPool) read(sl *slot) {
 	f.s.Helper()
 	f.s.Must(sl.tail.Next(func(e Entry) {
 		sl.last = e.At
@@ -106,7 +106,7 @@ func (f *staff) read(sl *slot) {
 
 // disturb kills a worker, or pauses it for longer than its locks last. It chooses the kind that has
 // happened less often, so that a short run has both.
-func (f *staff) disturb() {
+func (f *workerPool) disturb() {
 	f.s.Helper()
 	i := f.s.Rand.IntN(len(f.slots))
 	sl := f.slots[i]
@@ -122,7 +122,7 @@ func (f *staff) disturb() {
 	}
 	at := time.Now().UnixNano()
 	if err := sl.Kill(); err != nil {
-		return // it has just ended by itself; attend replaces it
+		return // it has just ended by itself; supervise replaces it
 	}
 	f.read(sl)
 	f.recorder.Disconnected(sl.worker, at)
@@ -130,8 +130,8 @@ func (f *staff) disturb() {
 	f.fill(i)
 }
 
-// dismiss stops the workers.
-func (f *staff) dismiss() {
+// stop stops the workers.
+func (f *workerPool) stop() {
 	f.s.Helper()
 	for _, sl := range f.slots {
 		if !sl.wakes.IsZero() {

@@ -18,7 +18,7 @@ import (
 // Client sends requests to the nodes in turn. It is safe for concurrent use.
 type Client struct {
 	nodes []string // host:port
-	turn  atomic.Uint32
+	calls atomic.Uint32
 	http  http.Client
 }
 
@@ -72,7 +72,7 @@ func (c *Client) Call(ctx context.Context, action string, request Fields, answer
 	if err != nil {
 		return fmt.Errorf("%s: %w", action, err)
 	}
-	node := c.nodes[int(c.turn.Add(1))%len(c.nodes)]
+	node := c.nodes[int(c.calls.Add(1))%len(c.nodes)]
 	r, err := http.NewRequestWithContext(ctx, http.MethodPost, "http://"+node+"/", bytes.NewReader(body))
 	if err != nil {
 		return fmt.Errorf("%s: %w", action, err)

@@ -14,8 +14,8 @@ import (
 	"balsa/test/queue"
 )
 
-// flushPatience limits the time for an acknowledgement.
-const flushPatience = 20 * time.Second
+// flushTimeout limits the time for an acknowledgement.
+const flushTimeout = 20 * time.Second
 
 // shareConsumer is a member of a share group.
 type shareConsumer struct {
@@ -84,8 +84,8 @@ func (s *shareConsumer) receive(ctx context.Context) ([]queue.Entry, error) {
 	return entries, nil
 }
 
-// settle sends acknowledgements. It fails if no answer comes.
-func (s *shareConsumer) settle(intents []intent) ([]queue.Place, error) {
+// acknowledge sends acknowledgements. It fails if no answer comes.
+func (s *shareConsumer) acknowledge(intents []intent) ([]queue.Place, error) {
 	s.mu.Lock()
 	clear(s.results)
 	s.mu.Unlock()
@@ -97,7 +97,7 @@ func (s *shareConsumer) settle(intents []intent) ([]queue.Place, error) {
 	}
 	// Not the worker's context: an acknowledgement that was sent needs its result, also when the
 	// worker has to stop.
-	ctx, cancel := context.WithTimeout(context.Background(), flushPatience)
+	ctx, cancel := context.WithTimeout(context.Background(), flushTimeout)
 	defer cancel()
 	if err := s.client.FlushAcks(ctx); err != nil {
 		return nil, fmt.Errorf("acknowledge %d messages: %w", len(intents), err)
@@ -129,7 +129,7 @@ func (s *shareConsumer) leave() error {
 	if err := s.journal.Write(queue.Entry{Event: queue.Lost, At: time.Now().UnixNano()}); err != nil {
 		return err
 	}
-	ctx, cancel := context.WithTimeout(context.Background(), flushPatience)
+	ctx, cancel := context.WithTimeout(context.Background(), flushTimeout)
 	defer cancel()
 	err := s.client.LeaveGroupContext(ctx)
 	s.client.Close()

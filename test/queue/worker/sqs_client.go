@@ -71,16 +71,16 @@ func (s *sqsClient) receive(ctx context.Context) ([]queue.Entry, error) {
 	return entries, nil
 }
 
-// settle deletes messages, or changes their visibility timeouts. It repeats a call whose answer was
+// acknowledge deletes messages, or changes their visibility timeouts. It repeats a call whose answer was
 // lost, and then the first one may have done it.
-func (s *sqsClient) settle(intents []intent) ([]queue.Place, error) {
+func (s *sqsClient) acknowledge(intents []intent) ([]queue.Place, error) {
 	byEvent := map[queue.Event][]intent{}
 	for _, in := range intents {
 		byEvent[in.event] = append(byEvent[in.event], in)
 	}
 	var confirmed []queue.Place
 	for event, all := range byEvent {
-		for _, in := range s.settleBatch(event, all) {
+		for _, in := range s.ackBatch(event, all) {
 			confirmed = append(confirmed, in.Place)
 			if event == queue.Release {
 				s.released = append(s.released, in)
@@ -100,10 +100,10 @@ func (s *sqsClient) reuse() error {
 	}
 	time.Sleep(rand.N(20 * time.Millisecond))
 	if s.isFIFO() && rand.IntN(2) == 0 {
-		s.settleBatch(queue.Accept, released)
+		s.ackBatch(queue.Accept, released)
 		return nil
 	}
-	for _, in := range s.settleBatch(queue.Release, released) {
+	for _, in := range s.ackBatch(queue.Release, released) {
 		if err := s.journal.Write(queue.Entry{Event: queue.Reused, At: time.Now().UnixNano(), Place: in.Place}); err != nil {
 			return err
 		}
@@ -113,8 +113,8 @@ func (s *sqsClient) reuse() error {
 
 func (s *sqsClient) isFIFO() bool { return strings.HasSuffix(s.topic, ".fifo") }
 
-// settleBatch does the same to all messages, and returns the intents that were confirmed.
-func (s *sqsClient) settleBatch(event queue.Event, intents []intent) (confirmed []intent) {
+// ackBatch does the same to all messages, and returns the intents that were confirmed.
+func (s *sqsClient) ackBatch(event queue.Event, intents []intent) (confirmed []intent) {
 	action, visibility := "ChangeMessageVisibilityBatch", 0
 	switch event {
 	case queue.Accept:
@@ -130,7 +130,7 @@ func (s *sqsClient) settleBatch(event queue.Event, intents []intent) (confirmed 
 		}
 	}
 	var answer struct{ Successful []struct{ Id string } }
-	ctx, cancel := context.WithTimeout(context.Background(), flushPatience)
+	ctx, cancel := context.WithTimeout(context.Background(), flushTimeout)
 	defer cancel()
 	sent := time.Now()
 	if err := s.client.Repeat(ctx, action, sqsclient.Fields{"QueueUrl": s.topic, "Entries": entries}, &answer); err != nil {

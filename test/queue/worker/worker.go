@@ -27,9 +27,9 @@ const clockError = 20 * time.Millisecond
 type client interface {
 	// receive waits shortly for messages, and returns an entry for the journal for each.
 	receive(ctx context.Context) ([]queue.Entry, error)
-	// settle carries out intents for messages of the last receive. It returns the places of the
+	// acknowledge carries out intents for messages of the last receive. It returns the places of the
 	// messages whose intents the broker has confirmed. It fails if the worker cannot go on.
-	settle(intents []intent) ([]queue.Place, error)
+	acknowledge(intents []intent) ([]queue.Place, error)
 	// leave ends the client. It holds no messages then.
 	leave() error
 }
@@ -136,7 +136,7 @@ func (w *worker) acknowledge(intents []intent) error {
 	if err := w.journal.Write(entries...); err != nil {
 		return err
 	}
-	confirmed, err := w.client.settle(intents)
+	confirmed, err := w.client.acknowledge(intents)
 	if err != nil {
 		return err
 	}
@@ -161,7 +161,7 @@ func (w *worker) renew(ctx context.Context, intents []intent) error {
 			break
 		}
 		sent := time.Now()
-		confirmed, err := w.client.settle(renewals)
+		confirmed, err := w.client.acknowledge(renewals)
 		if err != nil {
 			return err
 		}

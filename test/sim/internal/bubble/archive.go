@@ -257,13 +257,13 @@ func (a *archive) awaitOrder(ctx context.Context) bool {
 			image := a.newest().Image()
 			a.look(image)
 			excess, deleted := a.excess(image), ""
-			if keep < work.Patience {
+			if keep < work.Timeout {
 				deleted = a.ofDeletedTopic(image)
 			}
 			if excess = cmp.Or(excess, deleted); excess == "" {
 				return nil
 			}
-			if time.Since(began) > work.Patience+a.plan.Skew() {
+			if time.Since(began) > work.Timeout+a.plan.Skew() {
 				return fmt.Errorf("%s", excess)
 			}
 			time.Sleep(2 * time.Second)

@@ -72,7 +72,7 @@ func (w *World) stopNodes() (release func(), err error) {
 		}
 	}
 	runs := func(n *node) bool { return n.process() != nil }
-	if !settle(func() bool { return !slices.ContainsFunc(w.memberNodes(), runs) }) {
+	if !eventually(func() bool { return !slices.ContainsFunc(w.memberNodes(), runs) }) {
 		err = errors.New("the nodes do not stop")
 	}
 	return func() { then(true, releases...)() }, err
@@ -97,7 +97,7 @@ func (w *World) outgrow(c *work.Client, take func() *images) (*images, error) {
 	copies := take()
 	behind := func(n *node) bool { return w.archive.countWrites()[n.id] == copies.writes[n.id] }
 	if accident.Stopped {
-		settle(func() bool { return !slices.ContainsFunc(w.memberNodes(), behind) })
+		eventually(func() bool { return !slices.ContainsFunc(w.memberNodes(), behind) })
 	}
 	left := accident.Age - (c.History.Now() - copies.taken)
 	return copies, c.Witness(work.WitnessPartitions, left, max(witnessPace, left/20))

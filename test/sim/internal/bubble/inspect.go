@@ -30,12 +30,12 @@ func (w *World) inspect() {
 		time.Sleep(plan.LongestBackoff)
 	}
 	image := w.newest().Image()
-	if !settle(func() bool { return w.orphan(image) == "" }) {
+	if !eventually(func() bool { return w.orphan(image) == "" }) {
 		w.Violate(check.Leak, "%s", w.orphan(image))
 	}
 	w.Note("the cluster stops")
 	_, err := w.stopNodes()
-	if err != nil || !settle(func() bool { return w.running.Load() == 0 && leftGoroutines() == "" }) {
+	if err != nil || !eventually(func() bool { return w.running.Load() == 0 && leftGoroutines() == "" }) {
 		w.Violate(check.Leak, "goroutines outlive their programs:\n%s", leftGoroutines())
 		return
 	}

@@ -138,7 +138,7 @@ func (a *archive) sampleAnew() {
 func (a *archive) awaitVouch(c *work.Client) error {
 	now := c.History.Now()
 	vouched := func() bool { a.sampling.Lock(); defer a.sampling.Unlock(); return a.reports.newest > now }
-	if settleWithin(max(work.Patience, 2*a.plan.Skew()+time.Minute), vouched) {
+	if eventuallyWithin(max(work.Timeout, 2*a.plan.Skew()+time.Minute), vouched) {
 		return nil
 	}
 	return fmt.Errorf("no node calls the backup good up to %v", now)

@@ -55,7 +55,7 @@ func (w *World) stopAll() {
 		n.hold()
 		n.end(n.process(), false)
 	}
-	settle(func() bool { return w.running.Load() == 0 && leftGoroutines() == "" })
+	eventually(func() bool { return w.running.Load() == 0 && leftGoroutines() == "" })
 }
 
 // measureEmpty measures a cluster without topics, and then creates the topic of the plan. The cost
@@ -161,12 +161,12 @@ func (o *outage) await(what string, done func() bool) (scale.Recovery, error) {
 	return r, nil
 }
 
-// await returns the time and the traffic until done holds. It gives up after work.Patience.
+// await returns the time and the traffic until done holds. It gives up after work.Timeout.
 func (w *World) await(what string, done func() bool) (scale.Recovery, error) {
 	began, before := time.Now(), w.sentBytes()
 	for ; !done(); time.Sleep(recoveryStep) {
-		if time.Since(began) > work.Patience {
-			return scale.Recovery{}, fmt.Errorf("waited %v in vain until %s", work.Patience, what)
+		if time.Since(began) > work.Timeout {
+			return scale.Recovery{}, fmt.Errorf("waited %v in vain until %s", work.Timeout, what)
 		}
 	}
 	w.Note("%s", what)

@@ -251,11 +251,11 @@ func (w *World) RunClient(ctx context.Context, name, topic string, p work.Progra
 	<-done
 }
 
-// settle waits for at most work.Patience until done holds, and reports whether it does.
-func settle(done func() bool) bool { return settleWithin(work.Patience, done) }
+// eventually waits for at most work.Timeout until done holds, and reports whether it does.
+func eventually(done func() bool) bool { return eventuallyWithin(work.Timeout, done) }
 
-// settleWithin is settle with another limit.
-func settleWithin(limit time.Duration, done func() bool) bool {
+// eventuallyWithin is eventually with another limit.
+func eventuallyWithin(limit time.Duration, done func() bool) bool {
 	for began := time.Now(); !done(); time.Sleep(250 * time.Millisecond) {
 		if time.Since(began) > limit {
 			return false

@@ -217,7 +217,7 @@ func (d *Director) finish() error {
 
 // awaitClients waits until the writers have ended, or all clients.
 func (d *Director) awaitClients(onlyWriters bool) error {
-	for began := time.Now(); time.Since(began) < work.Patience; time.Sleep(100 * time.Millisecond) {
+	for began := time.Now(); time.Since(began) < work.Timeout; time.Sleep(100 * time.Millisecond) {
 		if len(d.Env.Running(onlyWriters)) == 0 {
 			return nil
 		}

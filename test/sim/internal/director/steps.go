@@ -11,18 +11,18 @@ import (
 	"balsa/test/sim/internal/work"
 )
 
-// momentPatience is how long a step waits for its moment. Then it is taken without.
-const momentPatience = 8 * time.Second
+// momentTimeout is how long a step waits for its moment. Then it is taken without.
+const momentTimeout = 8 * time.Second
 
 // take carries out a step, and returns when it has ended.
 func (d *Director) take(s plan.Step) {
 	actor, release := int32(0), func() {}
 	if s.When != "" {
-		patience := momentPatience
+		timeout := momentTimeout
 		if s.When == plan.Sweep { // sweeps are rare
-			patience = d.Env.Plan.Duration - 5*time.Second
+			timeout = d.Env.Plan.Duration - 5*time.Second
 		}
-		if actor, release = d.Cluster.Await(s.When, s.Topic, patience); actor != 0 {
+		if actor, release = d.Cluster.Await(s.When, s.Topic, timeout); actor != 0 {
 			d.Cover("step at", string(s.When))
 		}
 	}

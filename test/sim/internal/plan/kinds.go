@@ -10,7 +10,7 @@ const (
 	Stream       WorkKind = "stream"       // idempotent producers, readers and a consumer group
 	Transactions WorkKind = "transactions" // producers that commit and abort, and a reader
 	Pipeline     WorkKind = "pipeline"     // a group that copies a topic exactly once
-	Queue        WorkKind = "queue"        // senders, and workers at every door
+	Queue        WorkKind = "queue"        // senders, and workers of every kind of client
 	FIFO         WorkKind = "fifo"         // a FIFO queue, through SQS
 	Replay       WorkKind = "replay"       // a queue whose group is reset again and again
 	Registers    WorkKind = "registers"    // offsets and configs that several clients set and get

@@ -18,9 +18,9 @@ import (
 	"balsa/test/sim/internal/plan"
 )
 
-// Patience is how long everything may take once the faults have ended. It is longer than TCP needs
+// Timeout is how long everything may take once the faults have ended. It is longer than TCP needs
 // to notice a half-open connection.
-const Patience = 3 * time.Minute
+const Timeout = 3 * time.Minute
 
 // Client is a process of a client. Its methods are for one goroutine.
 type Client struct {
@@ -133,9 +133,9 @@ func (c *Client) done(err error) { c.proven = c.proving && err == nil }
 
 func (c *Client) sleep(d time.Duration) bool { return timers.Sleep(c.Ctx, d) }
 
-// Await calls try until it succeeds. After Patience it returns the last error.
+// Await calls try until it succeeds. After Timeout it returns the last error.
 func (c *Client) Await(what string, try func(ctx context.Context) error) error {
-	end := c.History.Now() + Patience
+	end := c.History.Now() + Timeout
 	for pause := 50 * time.Millisecond; ; pause = min(2*pause, 2*time.Second) {
 		ctx, cancel := context.WithTimeout(c.Ctx, 15*time.Second)
 		err := try(ctx)

@@ -39,16 +39,16 @@ func (*compared) CheckRestored(*Client, check.Loss, *check.Report) error { retur
 type task struct {
 	*Client    // its Topic is the queue
 	kind, name string
-	open       func(*Client) door
+	open       func(*Client) receiver
 	keys       []string
 }
 
 func (w *compared) Finish(*Client) error {
-	doors := map[string]func(*Client) door{
-		"commands": func(c *Client) door { return newReceiveDoor(c, c.Topic) },
-		"member":   newMemberDoor,
-		"sqs":      newSQSDoor,
-		kafkaKind:  func(c *Client) door { return newSingleShareDoor(c, c.Topic) },
+	receivers := map[string]func(*Client) receiver{
+		"commands": func(c *Client) receiver { return newCommandReceiver(c, c.Topic) },
+		"member":   newMemberReceiver,
+		"sqs":      newSQSReceiver,
+		kafkaKind:  func(c *Client) receiver { return newSingleShareReceiver(c, c.Topic) },
 	}
 	tasks := map[string]func(*task) error{
 		history.Wait: (*task).waits, history.InFlight: (*task).inFlight,
@@ -60,7 +60,7 @@ func (w *compared) Finish(*Client) error {
 		keys = append(keys, fmt.Sprintf("k%d-%d", i, random.Uint32()))
 	}
 	results := make(chan error)
-	for kind, open := range doors {
+	for kind, open := range receivers {
 		for name, run := range tasks {
 			go w.Administer(kind, func(c *Client) {
 				c.Work = w.Work
@@ -70,7 +70,7 @@ func (w *compared) Finish(*Client) error {
 		}
 	}
 	var err error
-	for range len(doors) * len(tasks) {
+	for range len(receivers) * len(tasks) {
 		err = errors.Join(err, <-results)
 	}
 	return err
@@ -115,7 +115,7 @@ func (t *task) waits() error {
 		if err != nil {
 			return err
 		}
-		d.settle(history.Accept, 0, deliveries)
+		d.acknowledge(history.Accept, 0, deliveries)
 		for _, m := range deliveries {
 			if len(quiet) > 0 {
 				receives++
@@ -142,7 +142,7 @@ func (t *task) inFlight() error {
 	}
 	// The next poll would accept the jobs. So one poll takes what the consumer has fetched from all
 	// leaders.
-	d := newShareDoor(t.Client, t.Topic)
+	d := newShareReceiver(t.Client, t.Topic)
 	t.sleep(joining)
 	return t.count(d, false, 0)
 }
@@ -178,9 +178,9 @@ func (t *task) sendInRounds() (err error) {
 	return err
 }
 
-// count measures the jobs of each key, and closes the door. It receives for some time and while
+// count measures the jobs of each key, and closes the receiver. It receives for some time and while
 // jobs come, or only once if that time is 0.
-func (t *task) count(d door, accepts bool, during time.Duration) (err error) {
+func (t *task) count(d receiver, accepts bool, during time.Duration) (err error) {
 	defer d.close()
 	counts := map[string]int{}
 	for end, first := t.History.Now()+during, true; err == nil && (first || t.History.Now() < end); first = false {
@@ -193,7 +193,7 @@ func (t *task) count(d door, accepts bool, during time.Duration) (err error) {
 			}
 		}
 		if accepts && len(deliveries) > 0 {
-			d.settle(history.Accept, 0, deliveries)
+			d.acknowledge(history.Accept, 0, deliveries)
 		}
 	}
 	for _, key := range t.keys {

@@ -126,7 +126,7 @@ func (q *queueWork) Start() {
 	}
 	if q.Kind == plan.FIFO || q.Has(plan.SQS) {
 		q.writers(1, "sqs-sender", q.sendBySQS)
-		q.writers(2, "sqs-worker", func(c *Client) { work(c, newSQSDoor(c)) })
+		q.writers(2, "sqs-worker", func(c *Client) { work(c, newSQSReceiver(c)) })
 	}
 	if q.Kind == plan.FIFO {
 		q.writers(1, "second-sender", q.sendBySQS)
@@ -137,13 +137,13 @@ func (q *queueWork) Start() {
 	if q.Has(plan.Rushes) {
 		receivers = 4
 	}
-	q.writers(receivers, "receiver", func(c *Client) { work(c, newReceiveDoor(c, q.Topic)) })
-	q.writers(1, "member", func(c *Client) { work(c, newMemberDoor(c)) })
+	q.writers(receivers, "receiver", func(c *Client) { work(c, newCommandReceiver(c, q.Topic)) })
+	q.writers(1, "member", func(c *Client) { work(c, newMemberReceiver(c)) })
 	if q.Has(plan.ShareConsumer) {
-		q.writers(1, "share-consumer", func(c *Client) { work(c, newShareDoor(c, q.Topic)) })
+		q.writers(1, "share-consumer", func(c *Client) { work(c, newShareReceiver(c, q.Topic)) })
 	}
 	if q.Has(plan.Filtered) {
-		q.writers(1, "filtered", func(c *Client) { work(c, newReceiveDoor(c, q.filteredGroup())) })
+		q.writers(1, "filtered", func(c *Client) { work(c, newCommandReceiver(c, q.filteredGroup())) })
 	}
 }
 
@@ -272,7 +272,7 @@ func (q *queueWork) promise() check.Queue {
 	return check.Queue{
 		Fair: spec.Fair, Unique: spec.Unique, RatePeriod: ratePeriod, ConfigLag: lag,
 		Groups: q.groups(), Ordered: spec.Ordered, MaxDeliveries: maxDeliveries, Window: spec.Window, TTL: spec.TTL, Skew: q.Plan.Skew(),
-		// The other doors fetch ahead of their workers.
+		// The other receivers fetch ahead of their workers.
 		AllSeen: q.Kind == plan.FIFO && q.Plan.Calm(),
 	}
 }

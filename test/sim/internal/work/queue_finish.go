@@ -72,15 +72,15 @@ func (q *queueWork) empty(c *Client, group string, tally bool) error {
 	}
 	worker := *c
 	worker.topic = q.topic
-	door, accepted := newReceiveDoor(&worker, group), map[string]bool{}
+	receiver, accepted := newCommandReceiver(&worker, group), map[string]bool{}
 	err = c.Await("the workers cannot empty "+group, func(ctx context.Context) error {
 		for {
-			deliveries, err := door.receive(100, 0)
+			deliveries, err := receiver.receive(100, 0)
 			for _, d := range deliveries {
 				worker.note(d.Event)
 				accepted[fmt.Sprint(d.Partition, d.Offset)] = true
 			}
-			if err = errors.Join(err, decide(&worker, door, history.Accept, 0, deliveries)); err != nil {
+			if err = errors.Join(err, decide(&worker, receiver, history.Accept, 0, deliveries)); err != nil {
 				return err
 			}
 			if len(deliveries) == 0 {

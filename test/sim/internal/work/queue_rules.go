@@ -238,16 +238,16 @@ func (q *queueWork) takeTurns(c *Client) {
 	first, err := epoch()
 	worker := *c // shares c's connections, which epoch has opened
 	worker.topic = q.topic
-	door := newReceiveDoor(&worker, q.backlogGroup())
+	receiver := newCommandReceiver(&worker, q.backlogGroup())
 	var taken []history.Event
 	for n := 0; err == nil && n == len(taken) && n < turns; n++ {
 		var deliveries []delivery
-		deliveries, err = door.receive(1, 0)
+		deliveries, err = receiver.receive(1, 0)
 		for _, d := range deliveries {
 			worker.note(d.Event)
 			taken = append(taken, d.Event)
 		}
-		err = errors.Join(err, decide(&worker, door, history.Accept, 0, deliveries))
+		err = errors.Join(err, decide(&worker, receiver, history.Accept, 0, deliveries))
 	}
 	if last, failed := epoch(); err == nil && failed == nil && last == first {
 		for _, e := range taken {

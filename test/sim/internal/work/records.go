@@ -253,7 +253,7 @@ func (t topic) sealWith(c *Client, name, key string) error {
 	}
 	for partition := range int32(t.Partitions) {
 		e := history.Event{Op: history.Send, Topic: name, ID: c.newID(), Key: key, Partition: partition, Offset: -1}
-		ctx, cancel := context.WithTimeout(c.Ctx, Patience)
+		ctx, cancel := context.WithTimeout(c.Ctx, Timeout)
 		call := c.begin(e)
 		r, err := c.Kafka().ProduceSync(ctx, c.recordOf(e)).First()
 		cancel()
@@ -270,7 +270,7 @@ func (t topic) readAll(c *Client, name string) error { return t.readUpTo(c, name
 func (t topic) readUpTo(c *Client, name, key string) error {
 	kafka := c.connect(c.consumerOptions(name)...)
 	defer kafka.Close()
-	ctx, cancel := context.WithTimeout(c.Ctx, Patience)
+	ctx, cancel := context.WithTimeout(c.Ctx, Timeout)
 	defer cancel()
 	for open := t.Partitions; open > 0; {
 		if ctx.Err() != nil {

@@ -42,8 +42,8 @@ func (q *replay) Create(c *Client) error {
 func (q *replay) Start() {
 	q.writers(1, "sender", q.sendFew)
 	q.writers(1, history.Operator+"-of-resets", q.resetOften)
-	q.readers(2, "sqs-worker", func(c *Client) { q.work(c, newSQSDoor(c)) })
-	q.readers(1, "receiver", func(c *Client) { q.work(c, newReceiveDoor(c, q.Topic)) })
+	q.readers(2, "sqs-worker", func(c *Client) { q.work(c, newSQSReceiver(c)) })
+	q.readers(1, "receiver", func(c *Client) { q.work(c, newCommandReceiver(c, q.Topic)) })
 }
 
 func (q *replay) sendFew(c *Client) {
@@ -87,9 +87,9 @@ func (q *replay) reset(c *Client) error {
 
 // work accepts most messages, and keeps all receipts. After a reset it uses them once more, while it
 // receives. So they meet the first new deliveries.
-func (q *replay) work(c *Client, d door) {
+func (q *replay) work(c *Client, d receiver) {
 	defer d.close()
-	d = lenientDoor{d}
+	d = lenientReceiver{d}
 	var kept []delivery
 	for !q.finished.Load() && c.sleep(rand.N(2*q.Pace)) {
 		var late sync.WaitGroup
@@ -115,7 +115,7 @@ func (q *replay) work(c *Client, d door) {
 }
 
 // decideLate uses an old receipt within the time of a few commits.
-func (q *replay) decideLate(c *Client, d door, m delivery) {
+func (q *replay) decideLate(c *Client, d receiver, m delivery) {
 	c.sleep(rand.N(4 * (q.Plan.Settings.Fsync + q.Plan.Settings.Latency)))
 	op, span := pick(history.Accept, history.Accept, history.Release, history.Reject, history.Extend), time.Duration(0)
 	if op == history.Extend {
@@ -126,12 +126,12 @@ func (q *replay) decideLate(c *Client, d door, m delivery) {
 	}
 }
 
-// lenientDoor does not count the refusal of a receipt as an error. An earlier attempt of the same call
+// lenientReceiver does not count the refusal of a receipt as an error. An earlier attempt of the same call
 // may have had an effect.
-type lenientDoor struct{ door }
+type lenientReceiver struct{ receiver }
 
-func (d lenientDoor) settle(op history.Op, span time.Duration, deliveries []delivery) []error {
-	results := d.door.settle(op, span, deliveries)
+func (d lenientReceiver) acknowledge(op history.Op, span time.Duration, deliveries []delivery) []error {
+	results := d.receiver.acknowledge(op, span, deliveries)
 	for i, err := range results {
 		if errors.Is(err, queue.ErrNotHeld) || err != nil && strings.Contains(err.Error(), "MessageNotInflight") {
 			results[i] = errNoAnswer

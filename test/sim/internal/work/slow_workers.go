@@ -33,14 +33,14 @@ func (q *queueWork) createBacklog(c *Client) error {
 
 func (q *queueWork) startSlowWorkers() {
 	q.writers(1, "sender", q.trickle)
-	q.writers(1, "sqs-worker", func(c *Client) { workSlowly(c, newSQSDoor(c)) })
-	q.writers(1, "receiver", func(c *Client) { workSlowly(c, newReceiveDoor(c, q.commandsGroup())) })
-	q.writers(1, "share-consumer", func(c *Client) { workSlowly(c, newSingleShareDoor(c, q.kafkaGroup())) })
+	q.writers(1, "sqs-worker", func(c *Client) { workSlowly(c, newSQSReceiver(c)) })
+	q.writers(1, "receiver", func(c *Client) { workSlowly(c, newCommandReceiver(c, q.commandsGroup())) })
+	q.writers(1, "share-consumer", func(c *Client) { workSlowly(c, newSingleShareReceiver(c, q.kafkaGroup())) })
 }
 
-// newSingleShareDoor returns a share consumer that fetches one record from each leader.
-func newSingleShareDoor(c *Client, group string) door {
-	return newShareDoor(c, group, kgo.ShareMaxRecords(1), kgo.ShareMaxRecordsStrict())
+// newSingleShareReceiver returns a share consumer that fetches one record from each leader.
+func newSingleShareReceiver(c *Client, group string) receiver {
+	return newShareReceiver(c, group, kgo.ShareMaxRecords(1), kgo.ShareMaxRecordsStrict())
 }
 
 // trickle sends a few messages to the partitions without a backlog.
@@ -52,7 +52,7 @@ func (q *queueWork) trickle(c *Client) {
 }
 
 // workSlowly takes one message at a time.
-func workSlowly(c *Client, d door) {
+func workSlowly(c *Client, d receiver) {
 	defer d.close()
 	for c.next() {
 		deliveries, err := d.receive(1, time.Second)

@@ -70,15 +70,15 @@ func offsetOf(sequenceNumber string) int64 {
 	return offset
 }
 
-// sqsDoor is a worker of SQS.
-type sqsDoor struct {
+// sqsReceiver is a worker of SQS.
+type sqsReceiver struct {
 	client *Client
 	sqs    *sqsclient.Client
 }
 
-func newSQSDoor(c *Client) door { return &sqsDoor{c, c.sqs(c.dial)} }
+func newSQSReceiver(c *Client) receiver { return &sqsReceiver{c, c.sqs(c.dial)} }
 
-func (d *sqsDoor) receive(limit int, wait time.Duration) (deliveries []delivery, err error) {
+func (d *sqsReceiver) receive(limit int, wait time.Duration) (deliveries []delivery, err error) {
 	c := d.client
 	var answer struct {
 		Messages []struct {
@@ -122,14 +122,14 @@ func (c *Client) dialImpatiently(ctx context.Context, network, address string) (
 	return conn, err
 }
 
-func (d *sqsDoor) settle(op history.Op, span time.Duration, deliveries []delivery) (results []error) {
+func (d *sqsReceiver) acknowledge(op history.Op, span time.Duration, deliveries []delivery) (results []error) {
 	for _, m := range deliveries {
-		results = append(results, d.settleOne(d.client.Ctx, op, span, m))
+		results = append(results, d.acknowledgeOne(d.client.Ctx, op, span, m))
 	}
 	return results
 }
 
-func (d *sqsDoor) settleOne(ctx context.Context, op history.Op, span time.Duration, m delivery) error {
+func (d *sqsReceiver) acknowledgeOne(ctx context.Context, op history.Op, span time.Duration, m delivery) error {
 	c := d.client
 	request := sqsclient.Fields{"QueueUrl": c.Topic, "ReceiptHandle": m.handle}
 	if op != history.Accept {
@@ -143,6 +143,6 @@ func (d *sqsDoor) settleOne(ctx context.Context, op history.Op, span time.Durati
 	return err
 }
 
-func (d *sqsDoor) can(op history.Op) bool { return op != history.Reject }
+func (d *sqsReceiver) can(op history.Op) bool { return op != history.Reject }
 
-func (d *sqsDoor) close() { d.sqs.Close() }
+func (d *sqsReceiver) close() { d.sqs.Close() }

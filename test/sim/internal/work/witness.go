@@ -38,7 +38,7 @@ func (c *Client) Witness(partitions int32, span, pace time.Duration) error {
 		e.Partition = rand.Int32N(partitions)
 		r := c.recordOf(e)
 		r.Value = history.Value(e.ID, c.Plan.Archive.SegmentBytes/3)
-		ctx, cancel := context.WithTimeout(c.Ctx, Patience)
+		ctx, cancel := context.WithTimeout(c.Ctx, Timeout)
 		call := c.begin(e)
 		err := c.Kafka().ProduceSync(ctx, r).FirstErr()
 		cancel()

@@ -10,12 +10,12 @@ import (
 	"balsa/test/sim/internal/plan"
 )
 
-// door is a way in which a worker gets messages.
-type door interface {
+// receiver is a way in which a worker gets messages.
+type receiver interface {
 	receive(limit int, wait time.Duration) ([]delivery, error)
-	// settle returns an error for each delivery, which may be nil.
-	settle(op history.Op, span time.Duration, deliveries []delivery) []error
-	// can reports whether the door has a decision. One that can extend also has delays, and lets a
+	// acknowledge returns an error for each delivery, which may be nil.
+	acknowledge(op history.Op, span time.Duration, deliveries []delivery) []error
+	// can reports whether the receiver has a decision. One that can extend also has delays, and lets a
 	// worker forget a message.
 	can(op history.Op) bool
 	close()
@@ -24,11 +24,11 @@ type door interface {
 // delivery is a message that a worker holds.
 type delivery struct {
 	history.Event
-	handle any // of the door
+	handle any // of the receiver
 }
 
 // work receives messages, and decides about them at random.
-func work(c *Client, d door) {
+func work(c *Client, d receiver) {
 	defer d.close()
 	// In a rush it does not pause while there are messages.
 	for busy := false; busy && c.Has(plan.Rushes) && c.History.Now() < c.loadEnd || c.next(); {
@@ -80,7 +80,7 @@ func work(c *Client, d door) {
 }
 
 // decide settles deliveries, and records that.
-func decide(c *Client, d door, op history.Op, span time.Duration, deliveries []delivery) (err error) {
+func decide(c *Client, d receiver, op history.Op, span time.Duration, deliveries []delivery) (err error) {
 	if len(deliveries) == 0 {
 		return nil
 	}
@@ -90,7 +90,7 @@ func decide(c *Client, d door, op history.Op, span time.Duration, deliveries []d
 			Op: op, Group: m.Group, ID: m.ID, Partition: m.Partition, Offset: m.Offset, Count: m.Count, Receipt: m.Receipt, Span: span,
 		}))
 	}
-	for i, result := range d.settle(op, span, deliveries) {
+	for i, result := range d.acknowledge(op, span, deliveries) {
 		if !errors.Is(result, errNoAnswer) {
 			err = errors.Join(err, calls[i].end(result))
 		}

@@ -15,8 +15,8 @@ import (
 // longAgo is the Begin of a delivery whose lock may be older than the call that returns it.
 const longAgo = time.Nanosecond
 
-// queueDoor is package queue.
-type queueDoor struct {
+// queueReceiver is package queue.
+type queueReceiver struct {
 	client  *Client
 	group   string
 	queues  *queue.Queues
@@ -25,18 +25,18 @@ type queueDoor struct {
 	settled func(context.Context, queue.Kind, time.Duration, ...queue.Receipt) map[queue.Receipt]error
 }
 
-// newReceiveDoor returns a worker that does what `balsa queue receive` and `ack` do.
-func newReceiveDoor(c *Client, group string) door {
+// newCommandReceiver returns a worker that does what `balsa queue receive` and `ack` do.
+func newCommandReceiver(c *Client, group string) receiver {
 	queues := c.queues()
-	return &queueDoor{client: c, group: group, queues: queues, settled: queues.Settle}
+	return &queueReceiver{client: c, group: group, queues: queues, settled: queues.Settle}
 }
 
-// newMemberDoor returns a worker that stays a member, as `balsa queue receive --exec` does.
-func newMemberDoor(c *Client) door {
-	return &queueDoor{client: c, group: c.Topic, queues: c.queues(), joins: true}
+// newMemberReceiver returns a worker that stays a member, as `balsa queue receive --exec` does.
+func newMemberReceiver(c *Client) receiver {
+	return &queueReceiver{client: c, group: c.Topic, queues: c.queues(), joins: true}
 }
 
-func (d *queueDoor) receive(limit int, wait time.Duration) (deliveries []delivery, err error) {
+func (d *queueReceiver) receive(limit int, wait time.Duration) (deliveries []delivery, err error) {
 	c := d.client
 	begin, hidden := c.History.Now(), visibility
 	var messages []queue.Message
@@ -56,7 +56,7 @@ func (d *queueDoor) receive(limit int, wait time.Duration) (deliveries []deliver
 	return deliveries, err
 }
 
-func (d *queueDoor) receiveAsMember(limit int, wait time.Duration) (_ []queue.Message, err error) {
+func (d *queueReceiver) receiveAsMember(limit int, wait time.Duration) (_ []queue.Message, err error) {
 	if d.member == nil {
 		if d.member, err = d.queues.Join(d.client.Ctx, queue.MemberConfig{Queue: d.client.Topic}); err != nil {
 			return nil, err
@@ -66,7 +66,7 @@ func (d *queueDoor) receiveAsMember(limit int, wait time.Duration) (_ []queue.Me
 	return d.member.Receive(d.client.Ctx, limit, wait)
 }
 
-func (d *queueDoor) settle(op history.Op, span time.Duration, deliveries []delivery) (results []error) {
+func (d *queueReceiver) acknowledge(op history.Op, span time.Duration, deliveries []delivery) (results []error) {
 	kinds := map[history.Op]queue.Kind{history.Accept: queue.Accept, history.Release: queue.Release, history.Reject: queue.Reject, history.Extend: queue.Renew}
 	var receipts []queue.Receipt
 	for _, m := range deliveries {
@@ -79,16 +79,16 @@ func (d *queueDoor) settle(op history.Op, span time.Duration, deliveries []deliv
 	return results
 }
 
-func (d *queueDoor) can(history.Op) bool { return true }
+func (d *queueReceiver) can(history.Op) bool { return true }
 
-func (d *queueDoor) close() {
+func (d *queueReceiver) close() {
 	if d.member != nil {
 		d.member.Close(0)
 	}
 }
 
-// shareDoor is franz-go's share consumer.
-type shareDoor struct {
+// shareReceiver is franz-go's share consumer.
+type shareReceiver struct {
 	client *Client
 	group  string
 	kafka  *kgo.Client
@@ -105,8 +105,8 @@ type arrival struct {
 	at    time.Time
 }
 
-func newShareDoor(c *Client, group string, options ...kgo.Opt) door {
-	d := &shareDoor{
+func newShareReceiver(c *Client, group string, options ...kgo.Opt) receiver {
+	d := &shareReceiver{
 		client: c, group: group,
 		results: map[int32]error{}, fetched: map[[2]int64]arrival{}, answers: map[int32]time.Time{},
 	}
@@ -115,7 +115,7 @@ func newShareDoor(c *Client, group string, options ...kgo.Opt) door {
 	return d
 }
 
-func (d *shareDoor) receive(_ int, wait time.Duration) (deliveries []delivery, err error) {
+func (d *shareReceiver) receive(_ int, wait time.Duration) (deliveries []delivery, err error) {
 	ctx, cancel := context.WithTimeout(d.client.Ctx, max(wait, time.Millisecond))
 	defer cancel()
 	fetches := d.kafka.PollFetches(ctx)
@@ -131,14 +131,14 @@ func (d *shareDoor) receive(_ int, wait time.Duration) (deliveries []delivery, e
 }
 
 // OnFetchRecordBuffered notes a delivery when the client gets it, which is before receive returns it.
-func (d *shareDoor) OnFetchRecordBuffered(r *kgo.Record) {
+func (d *shareReceiver) OnFetchRecordBuffered(r *kgo.Record) {
 	d.mu.Lock()
 	defer d.mu.Unlock()
 	d.fetched[[2]int64{int64(r.Partition), r.Offset}] = arrival{int(r.DeliveryCount()), time.Now()}
 }
 
 // acknowledged keeps the first error of each partition.
-func (d *shareDoor) acknowledged(_ *kgo.Client, results kgo.ShareAckResults) {
+func (d *shareReceiver) acknowledged(_ *kgo.Client, results kgo.ShareAckResults) {
 	d.mu.Lock()
 	defer d.mu.Unlock()
 	for _, r := range results {
@@ -149,7 +149,7 @@ func (d *shareDoor) acknowledged(_ *kgo.Client, results kgo.ShareAckResults) {
 	}
 }
 
-func (d *shareDoor) settle(op history.Op, _ time.Duration, deliveries []delivery) (results []error) {
+func (d *shareReceiver) acknowledge(op history.Op, _ time.Duration, deliveries []delivery) (results []error) {
 	statuses := map[history.Op]kgo.AckStatus{history.Accept: kgo.AckAccept, history.Release: kgo.AckRelease, history.Reject: kgo.AckReject}
 	d.mu.Lock()
 	clear(d.results)
@@ -178,7 +178,7 @@ func (d *shareDoor) settle(op history.Op, _ time.Duration, deliveries []delivery
 
 // flush repeats FlushAcks. After an error such as KAFKA_STORAGE_ERROR, franz-go keeps an
 // acknowledgement for its next request to that broker. It sends none while records wait for a poll.
-func (d *shareDoor) flush() error {
+func (d *shareReceiver) flush() error {
 	for {
 		ctx, cancel := context.WithTimeout(d.client.Ctx, requestTimeout)
 		err := d.kafka.FlushAcks(ctx)
@@ -188,6 +188,6 @@ func (d *shareDoor) flush() error {
 	}
 }
 
-func (d *shareDoor) can(op history.Op) bool { return op != history.Extend }
+func (d *shareReceiver) can(op history.Op) bool { return op != history.Extend }
 
-func (d *shareDoor) close() { d.kafka.Close() }
+func (d *shareReceiver) close() { d.kafka.Close() }
