@@ -34,24 +34,12 @@ while (($#)); do
 done
 ((${#clients[@]})) || clients=("${all[@]}")
 
-tmp=$(mktemp -d)
-readonly tmp
-cluster=0
-cleanup() {
-  ((cluster)) && "$root/scripts/cluster.sh" wipe --base-port "$base_port" --dir "$tmp/cluster" >/dev/null 2>&1
-  rm -rf "$tmp"
-}
-trap cleanup EXIT
-trap 'exit 130' INT TERM
+# shellcheck source=test/clients/lib.sh
+source "$root/test/clients/lib.sh"
 
 # start_cluster sets bootstrap to three fresh nodes.
 start_cluster() {
-  cluster=1
-  if ! "$root/scripts/cluster.sh" up --base-port "$base_port" --dir "$tmp/cluster" >"$tmp/cluster.out" 2>&1; then
-    cat "$tmp/cluster.out" >&2
-    echo "run.sh: the cluster does not start" >&2
-    exit 1
-  fi
+  cluster_up --base-port "$base_port"
   bootstrap=$(sed -n 's/^bootstrap=//p' "$tmp/cluster.out" | tail -1)
   [[ -n $bootstrap ]] || { cat "$tmp/cluster.out" >&2; echo "run.sh: cluster.sh printed no bootstrap=" >&2; exit 1; }
 }
@@ -91,11 +79,6 @@ python_venv() {
     cp "$here/python/requirements.txt" "$stamp"
 }
 
-node_modules() {
-  cmp -s "$here/kafkajs/package-lock.json" "$here/kafkajs/node_modules/.installed" && return
-  (cd "$here/kafkajs" && npm ci --no-audit --no-fund && cp package-lock.json node_modules/.installed)
-}
-
 java_classes() {
   [[ ! -e $tmp/java-built ]] || return 0
   (cd "$here/java" && rm -rf target/libs &&
@@ -128,7 +111,7 @@ setup() {
     cmd=("$here/python/.venv/bin/python" -B "$here/python/$script" "$bootstrap" "$replication")
     ;;
   kafkajs)
-    need node npm && prepare "installing Node packages" node_modules || return
+    need node npm && prepare "installing Node packages" node_modules "$here/kafkajs" || return
     cmd=(node "$here/kafkajs/scenario.js" "$bootstrap" "$replication")
     ;;
   java)
@@ -151,36 +134,14 @@ setup() {
     ((cluster)) || { echo "it needs a cluster of its own" >"$tmp/skip"; return 1; }
     need kcat go python3 node npm java mvn && prepare "building franz-go's" go_build "$here/franz/login" "$tmp/franz-login" &&
       prepare "building sarama's" go_build "$here/sarama/login" "$tmp/sarama-login" && prepare "installing Python packages" python_venv &&
-      prepare "installing Node packages" node_modules && prepare "building with Maven" java_classes || return
+      prepare "installing Node packages" node_modules "$here/kafkajs" &&
+      prepare "building with Maven" java_classes || return
     cmd=(bash "$here/login.sh" "$tmp" $((base_port + 400)))
     ;;
   esac
 }
 
-# run_client prints the client's lines and appends them to the results.
-run_client() {
-  local client=$1 code
-  if ! setup "$client"; then
-    echo "SKIP $client: $(cat "$tmp/skip")" | tee -a "$tmp/results"
-    return
-  fi
-  timeout -k 5 $client_timeout "${cmd[@]}" 2>"$tmp/stderr" | grep --line-buffered -E '^(PASS|FAIL|SKIP) ' | tee "$tmp/lines"
-  code=${PIPESTATUS[0]}
-  cat "$tmp/lines" >>"$tmp/results"
-  if ((code != 0)); then
-    tail -20 "$tmp/stderr" >&2
-    # The client died without naming the failed step.
-    grep -q '^FAIL ' "$tmp/lines" || echo "FAIL $client: ended with status $code" | tee -a "$tmp/results"
-  fi
-}
+run_client() { setup "$1" && record "$1" "${cmd[@]}"; }
 
 [[ -n $bootstrap ]] || { start_cluster && write_restart; }
-: >"$tmp/results"
-for client in "${clients[@]}"; do
-  run_client "$client"
-done
-
-count() { grep -c "^$1 " "$tmp/results"; }
-passed=$(count PASS) failed=$(count FAIL) skipped=$(count SKIP)
-echo "$passed passed, $failed failed, $skipped skipped"
-((failed == 0 && passed > 0 && (strict == 0 || skipped == 0)))
+run_clients "${clients[@]}"

@@ -30,21 +30,11 @@ while (($#)); do
 done
 ((${#clients[@]})) || clients=("${all[@]}")
 
-tmp=$(mktemp -d)
-readonly tmp
-cleanup() {
-  "$root/scripts/cluster.sh" wipe --dir "$tmp/cluster" >/dev/null 2>&1
-  rm -rf "$tmp"
-}
-trap cleanup EXIT
-trap 'exit 130' INT TERM
+# shellcheck source=test/clients/lib.sh
+source "$root/test/clients/lib.sh"
 
 start_cluster() {
-  if ! "$root/scripts/cluster.sh" up --sqs --base-port "$base_port" --dir "$tmp/cluster" >"$tmp/cluster.out" 2>&1; then
-    cat "$tmp/cluster.out" >&2
-    echo "run.sh: the cluster does not start" >&2
-    exit 1
-  fi
+  cluster_up --sqs --base-port "$base_port"
   export CLUSTER=$tmp/cluster # for clients that kill nodes
   for node in 1 2 3; do urls+=("http://127.0.0.1:$((base_port + 200 + node))"); done
 }
@@ -58,11 +48,6 @@ python_venv() {
     cp "$here/python/$1.txt" "$venv/installed.txt"
 }
 
-node_modules() {
-  cmp -s "$here/node/package-lock.json" "$here/node/node_modules/.installed" && return
-  (cd "$here/node" && npm ci --no-audit --no-fund && cp package-lock.json node_modules/.installed)
-}
-
 java_classes() { (cd "$here/java" && mvn -q -B compile dependency:copy-dependencies -DoutputDirectory=target/libs); }
 
 # prepare TOOL COMMAND... skips the current client if its language is missing or its packages cannot be fetched.
@@ -72,16 +57,7 @@ prepare() {
   "$@" >"$tmp/prepare" 2>&1 || { echo "$*: $(tail -1 "$tmp/prepare")" >"$tmp/skip"; return 1; }
 }
 
-# run NAME COMMAND... runs a program, which prints a line for each of its results.
-run() {
-  local code
-  timeout -k 5 $client_timeout "${@:2}" "${urls[@]}" 2>"$tmp/stderr" | grep --line-buffered -E '^(PASS|FAIL) ' | tee "$tmp/lines"
-  code=${PIPESTATUS[0]}
-  cat "$tmp/lines" >>"$tmp/results"
-  ((code)) || return 0
-  tail -20 "$tmp/stderr" >&2
-  grep -q '^FAIL ' "$tmp/lines" || echo "FAIL $1: ended with status $code" | tee -a "$tmp/results"
-}
+run() { record "$@" "${urls[@]}"; }
 
 # fair CLIENT checks that quiet tenants pass a noisy one.
 fair() {
@@ -106,7 +82,9 @@ run_client() {
     run "$1" "$python/query/bin/python" -B "$here/python/day.py"
     CLUSTER='' run "$1" "$python/query/bin/python" -B "$here/python/fifo.py"
     ;;
-  node) prepare node node_modules && run "$1" node "$here/node/day.mjs" && prepare python3 true && fair node ;;
+  node)
+    prepare node node_modules "$here/node" && run "$1" node "$here/node/day.mjs" && prepare python3 true && fair node
+    ;;
   java)
     prepare mvn java_classes &&
       run "$1" java -Xmx256m -XX:+UseSerialGC -XX:TieredStopAtLevel=1 -cp "$here/java/target/classes:$here/java/target/libs/*" balsa.Day
@@ -120,18 +98,8 @@ run_client() {
 }
 
 if ((install)); then
-  python_venv current && node_modules
+  python_venv current && node_modules "$here/node"
   exit
 fi
 ((${#urls[@]})) || start_cluster
-: >"$tmp/results"
-for client in "${clients[@]}"; do
-  rm -f "$tmp/skip"
-  run_client "$client"
-  [[ ! -f $tmp/skip ]] || echo "SKIP $client: $(cat "$tmp/skip")" | tee -a "$tmp/results"
-done
-
-count() { grep -c "^$1 " "$tmp/results"; }
-passed=$(count PASS) failed=$(count FAIL) skipped=$(count SKIP)
-echo "$passed passed, $failed failed, $skipped skipped"
-((failed == 0 && passed > 0 && (strict == 0 || skipped == 0)))
+run_clients "${clients[@]}"
