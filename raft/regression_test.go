@@ -12,6 +12,7 @@ import (
 	"sync/atomic"
 	"syscall"
 	"testing"
+	"testing/synctest"
 	"time"
 
 	hraft "github.com/hashicorp/raft"
@@ -315,31 +316,35 @@ func TestPeerListenerSurvivesAFailedAccept(t *testing.T) {
 // A preferred leader may open a group that was created while its node was down. It must not depose
 // the group's leader.
 func TestReturningPreferredLeaderDoesNotDepose(t *testing.T) {
-	c := newTestCluster(t, 3, everyAppend)
-	c.write("a", 3)
-	for c.leader().id == 1 {
-		_ = c.leader().group.TransferLeadership(context.Background(), 2)
-	}
-	leader := c.leader()
-	epoch := leader.group.Leadership().Epoch
-	preferred := c.nodes[0].group
-	if preferred.newCampaign(c.voters(), 0, campaignTimeout).preVote().wins {
-		t.Error("the other voters do not tell that somebody leads")
-	}
-	eventually(t, "no campaign is under way", func() bool { return preferred.campaign.Load() == nil })
-	preferred.leadership.Store(&Leadership{Leader: NoNode}) // as if it had just started
-	done := make(chan struct{})
-	go func() {
-		defer close(done)
-		campaignFirst(c, preferred, campaignTimeout)
-	}()
-	time.Sleep(100 * time.Millisecond) // by now it would have started an election
-	preferred.leadership.Store(&Leadership{Leader: leader.id, Epoch: epoch})
-	<-done
-	c.write("b", 3)
-	if now := c.leader(); now != leader || now.group.Leadership().Epoch != epoch {
-		t.Errorf("node %d led in epoch %d; now node %d leads in epoch %d", leader.id, epoch, now.id, now.group.Leadership().Epoch)
-	}
+	synctest.Test(t, func(t *testing.T) {
+		c, _ := newBubbleCluster(t, 3, everyAppend, quick)
+		defer c.stop()
+		c.write("a", 3)
+		for c.leader().id == 1 {
+			_ = c.leader().group.TransferLeadership(context.Background(), 2)
+		}
+		leader := c.leader()
+		epoch := leader.group.Leadership().Epoch
+		preferred := c.nodes[0].group
+		if preferred.newCampaign(c.voters(), 0, campaignTimeout).preVote().wins {
+			t.Error("the other voters do not tell that somebody leads")
+		}
+		eventually(t, "no campaign is under way", func() bool { return preferred.campaign.Load() == nil })
+		preferred.leadership.Store(&Leadership{Leader: NoNode}) // as if it had just started
+		done := make(chan struct{})
+		go func() {
+			defer close(done)
+			campaignFirst(c, preferred, campaignTimeout)
+		}()
+		synctest.Wait() // by now it would have stood for election
+		preferred.leadership.Store(&Leadership{Leader: leader.id, Epoch: epoch})
+		<-done
+		c.write("b", 3)
+		if now := c.leader(); now != leader || now.group.Leadership().Epoch != epoch {
+			t.Errorf("node %d led in epoch %d; now node %d leads in epoch %d",
+				leader.id, epoch, now.id, now.group.Leadership().Epoch)
+		}
+	})
 }
 
 // The library reports a failed transfer before it accepts proposals again. TransferLeadership must

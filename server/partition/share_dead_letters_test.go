@@ -8,6 +8,7 @@ import (
 	"strings"
 	"sync"
 	"testing"
+	"testing/synctest"
 	"time"
 
 	"balsa/log"
@@ -131,28 +132,30 @@ func TestDeadLettersMayExceedTheLimit(t *testing.T) {
 // A dead letter is written only after the decision to give up its record is committed. Otherwise
 // the next leader might deliver the record again although it has a dead letter.
 func TestDeadLetterWaitsForTheDecision(t *testing.T) {
-	box := &countingBox{}
-	f := newQueue(t, nil, map[string]string{"errors.deadletterqueue.topic.name": "dead"})
-	f.enqueue(value("a"))
-	f.want("first", f.receive("m", 1), "a/1")
-	release := f.holdCommits()
-	p := f.partition()
-	f.manager.DeadLetters = box
-	_, err := p.Delivery().Acknowledge(delivery.AcknowledgeArgs{
-		Group: group, Member: "m", Acks: []share.Ack{{First: 0, Last: 0, Types: []share.AckType{share.Reject}}},
+	synctest.Test(t, func(t *testing.T) {
+		box := &countingBox{}
+		f := newQueue(t, nil, map[string]string{"errors.deadletterqueue.topic.name": "dead"})
+		f.enqueue(value("a"))
+		f.want("first", f.receive("m", 1), "a/1")
+		release := f.holdCommits()
+		p := f.partition()
+		f.manager.DeadLetters = box
+		_, err := p.Delivery().Acknowledge(delivery.AcknowledgeArgs{
+			Group: group, Member: "m", Acks: []share.Ack{{First: 0, Last: 0, Types: []share.AckType{share.Reject}}},
+		})
+		f.must(err)
+		time.Sleep(50 * time.Millisecond) // the simulated clock moves only when all goroutines wait
+		box.mu.Lock()
+		if len(box.values) != 0 {
+			t.Error("the dead letter is written before its record is given up for sure")
+		}
+		box.mu.Unlock()
+		release()
+		f.wantStart(1)
+		box.mu.Lock()
+		defer box.mu.Unlock()
+		if len(box.values) != 1 {
+			t.Errorf("dead letters: %v", box.values)
+		}
 	})
-	f.must(err)
-	time.Sleep(50 * time.Millisecond) // any time passes if the code is right
-	box.mu.Lock()
-	if len(box.values) != 0 {
-		t.Error("the dead letter is written before its record is given up for sure")
-	}
-	box.mu.Unlock()
-	release()
-	f.wantStart(1)
-	box.mu.Lock()
-	defer box.mu.Unlock()
-	if len(box.values) != 1 {
-		t.Errorf("dead letters: %v", box.values)
-	}
 }
