@@ -3,11 +3,10 @@
 package compat
 
 import (
-	"encoding/json"
-	"io"
-	"net/http"
 	"slices"
 	"strings"
+
+	"balsa/test/queue/sqsclient"
 )
 
 // routing has a queue with filters, one that subscribes to a topic, and one that deduplicates.
@@ -125,22 +124,8 @@ func (u *upgrade) receiveMail() sqsMessage {
 // sqs sends a request to the first node. A cluster without users needs no signature.
 func (u *upgrade) sqs(action string, request fields) (answer sqsAnswer) {
 	u.Helper()
-	body, err := json.Marshal(request)
-	u.Must(err)
-	r, err := http.NewRequestWithContext(u.Within(patience), http.MethodPost, "http://"+u.Cluster.Nodes[0].SQS, strings.NewReader(string(body)))
-	u.Must(err)
-	r.Header.Set("Content-Type", "application/x-amz-json-1.0")
-	r.Header.Set("X-Amz-Target", "AmazonSQS."+action)
-	r.Close = true // the node restarts
-	resp, err := http.DefaultClient.Do(r)
-	u.Must(err)
-	defer resp.Body.Close()
-	body, err = io.ReadAll(resp.Body)
-	if u.Must(err); resp.StatusCode != http.StatusOK {
-		u.Fatalf("%s: %s %s", action, resp.Status, body)
-	}
-	if len(body) > 0 {
-		u.Must(json.Unmarshal(body, &answer))
-	}
+	client := sqsclient.New(u.Cluster.Nodes[0].SQS).WithTimeout(patience)
+	defer client.Close()
+	u.Must(client.Call(u.Context(), action, request, &answer))
 	return answer
 }

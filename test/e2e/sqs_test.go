@@ -1,16 +1,12 @@
 package e2e
 
 import (
-	"crypto/hmac"
-	"crypto/sha256"
 	"encoding/base64"
 	"encoding/json"
 	"fmt"
 	"io"
 	"net/http"
-	"strings"
 	"testing"
-	"time"
 
 	"github.com/twmb/franz-go/pkg/kerr"
 	"github.com/twmb/franz-go/pkg/kmsg"
@@ -18,6 +14,7 @@ import (
 	"balsa/server/access"
 	"balsa/server/acl"
 	"balsa/server/config"
+	"balsa/test/queue/sqsclient"
 )
 
 // accessKey signs requests; without an id they are not signed.
@@ -26,13 +23,8 @@ type accessKey struct{ id, secret string }
 // askSQS sends an action to a broker, and returns its status and answer.
 func askSQS(t *testing.T, address string, key accessKey, action, body string) (status int, answer map[string]any) {
 	t.Helper()
-	r, err := http.NewRequestWithContext(within(t), http.MethodPost, "http://"+address+"/", strings.NewReader(body))
+	r, err := sqsclient.NewRequest(within(t), address, sqsclient.Key{ID: key.id, Secret: key.secret}, action, body)
 	must(t, err)
-	r.Header.Set("Content-Type", "application/x-amz-json-1.0")
-	r.Header.Set("X-Amz-Target", "AmazonSQS."+action)
-	if key.id != "" {
-		key.sign(r, body)
-	}
 	resp, err := http.DefaultClient.Do(r)
 	must(t, err)
 	defer resp.Body.Close()
@@ -40,22 +32,6 @@ func askSQS(t *testing.T, address string, key accessKey, action, body string) (s
 	must(t, err)
 	must(t, json.Unmarshal(text, &answer))
 	return resp.StatusCode, answer
-}
-
-// sign signs a request with Signature Version 4.
-func (k accessKey) sign(r *http.Request, body string) {
-	const scope, signed = "/us-east-1/sqs/aws4_request", "host;x-amz-date;x-amz-target"
-	now := time.Now().UTC().Format("20060102T150405Z")
-	r.Header.Set("X-Amz-Date", now)
-	canonical := fmt.Sprintf("POST\n/\n\nhost:%s\nx-amz-date:%s\nx-amz-target:%s\n\n%s\n%x",
-		r.URL.Host, now, r.Header.Get("X-Amz-Target"), signed, sha256.Sum256([]byte(body)))
-	secret := []byte("AWS4" + k.secret)
-	for _, part := range []string{now[:8], "us-east-1", "sqs", "aws4_request", fmt.Sprintf("AWS4-HMAC-SHA256\n%s\n%s\n%x", now, now[:8]+scope, sha256.Sum256([]byte(canonical)))} {
-		mac := hmac.New(sha256.New, secret)
-		mac.Write([]byte(part))
-		secret = mac.Sum(nil)
-	}
-	r.Header.Set("Authorization", fmt.Sprintf("AWS4-HMAC-SHA256 Credential=%s/%s%s, SignedHeaders=%s, Signature=%x", k.id, now[:8], scope, signed, secret))
 }
 
 // Any node serves any queue to clients of SQS: a queue is created at one, its message sent to the

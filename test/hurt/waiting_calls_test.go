@@ -4,20 +4,17 @@ package hurt
 
 import (
 	"context"
-	"crypto/hmac"
-	"crypto/sha256"
 	"encoding/base64"
 	"errors"
 	"fmt"
 	"io"
 	"net/http"
-	"strings"
 	"sync"
-	"time"
 
 	"github.com/twmb/franz-go/pkg/kmsg"
 
 	"balsa/protocol"
+	"balsa/test/queue/sqsclient"
 )
 
 // addWaitingCalls first makes a call that waits for a second. Then it makes more calls than a user
@@ -50,28 +47,11 @@ func addWaitingCalls(u *user) adder {
 func sendSigned(
 	ctx context.Context, client *http.Client, host string, key *kmsg.CreateDelegationTokenResponse, action, body string,
 ) error {
-	r, err := http.NewRequestWithContext(ctx, http.MethodPost, "http://"+host+"/", strings.NewReader(body))
+	access := sqsclient.Key{ID: key.TokenID, Secret: base64.StdEncoding.EncodeToString(key.HMAC)}
+	r, err := sqsclient.NewRequest(ctx, host, access, action, body)
 	if err != nil {
 		return err
 	}
-	const signed = "host;x-amz-date;x-amz-target"
-	now := time.Now().UTC().Format("20060102T150405Z")
-	scope := now[:8] + "/eu/sqs/aws4_request"
-	canonical := fmt.Sprintf("POST\n/\n\nhost:%s\nx-amz-date:%s\nx-amz-target:AmazonSQS.%s\n\n%s\n%x",
-		host, now, action, signed, sha256.Sum256([]byte(body)))
-	last := fmt.Sprintf("AWS4-HMAC-SHA256\n%s\n%s\n%x", now, scope, sha256.Sum256([]byte(canonical)))
-	signature := []byte("AWS4" + base64.StdEncoding.EncodeToString(key.HMAC))
-	for _, text := range append(strings.Split(scope, "/"), last) {
-		mac := hmac.New(sha256.New, signature)
-		mac.Write([]byte(text))
-		signature = mac.Sum(nil)
-	}
-	r.Header.Set("Content-Type", "application/x-amz-json-1.0")
-	r.Header.Set("X-Amz-Date", now)
-	r.Header.Set("X-Amz-Target", "AmazonSQS."+action)
-	r.Header.Set("Authorization",
-		fmt.Sprintf("AWS4-HMAC-SHA256 Credential=%s/%s, SignedHeaders=%s, Signature=%x",
-			key.TokenID, scope, signed, signature))
 	resp, err := client.Do(r)
 	if err != nil {
 		return err

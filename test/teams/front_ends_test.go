@@ -3,11 +3,8 @@ package teams
 import (
 	"bytes"
 	"context"
-	"crypto/hmac"
-	"crypto/sha256"
 	"encoding/base64"
 	"encoding/json"
-	"fmt"
 	"io"
 	"net"
 	"net/http"
@@ -26,6 +23,7 @@ import (
 
 	"balsa/protocol"
 	"balsa/protocol/queue"
+	"balsa/test/queue/sqsclient"
 )
 
 const password = "the same for all teams"
@@ -150,22 +148,9 @@ func (d *frontEnds) sqs(action string, request fields) string {
 		body, err = json.Marshal(request)
 		must(d.pair.t, err)
 	}
-	host, now := d.pair.node.sqs, time.Now().UTC().Format("20060102T150405Z")
-	r, err := http.NewRequestWithContext(d.pair.ctx, http.MethodPost, "http://"+host+"/", bytes.NewReader(body))
+	key := sqsclient.Key{ID: d.id, Secret: d.key}
+	r, err := sqsclient.NewRequest(d.pair.ctx, d.pair.node.sqs, key, action, string(body))
 	must(d.pair.t, err)
-	const signed = "host;x-amz-date;x-amz-target"
-	scope := now[:8] + "/eu/sqs/aws4_request"
-	canonical := fmt.Sprintf("POST\n/\n\nhost:%s\nx-amz-date:%s\nx-amz-target:AmazonSQS.%s\n\n%s\n%x", host, now, action, signed, sha256.Sum256(body))
-	signature := []byte("AWS4" + d.key)
-	for _, text := range append(strings.Split(scope, "/"), fmt.Sprintf("AWS4-HMAC-SHA256\n%s\n%s\n%x", now, scope, sha256.Sum256([]byte(canonical)))) {
-		mac := hmac.New(sha256.New, signature)
-		mac.Write([]byte(text))
-		signature = mac.Sum(nil)
-	}
-	r.Header.Set("Content-Type", "application/x-amz-json-1.0")
-	r.Header.Set("X-Amz-Date", now)
-	r.Header.Set("X-Amz-Target", "AmazonSQS."+action)
-	r.Header.Set("Authorization", fmt.Sprintf("AWS4-HMAC-SHA256 Credential=%s/%s, SignedHeaders=%s, Signature=%x", d.id, scope, signed, signature))
 	return d.do(r)
 }
 

@@ -1,9 +1,8 @@
 // Package sqsclient is a small client of Amazon SQS for tests that kill nodes. It speaks the JSON
-// protocol without signatures. Unlike an SDK it lets the test see which answers were lost.
+// protocol. Unlike an SDK it lets the test see which answers were lost.
 package sqsclient
 
 import (
-	"bytes"
 	"context"
 	"encoding/json"
 	"errors"
@@ -73,12 +72,10 @@ func (c *Client) Call(ctx context.Context, action string, request Fields, answer
 		return fmt.Errorf("%s: %w", action, err)
 	}
 	node := c.nodes[int(c.calls.Add(1))%len(c.nodes)]
-	r, err := http.NewRequestWithContext(ctx, http.MethodPost, "http://"+node+"/", bytes.NewReader(body))
+	r, err := NewRequest(ctx, node, Key{}, action, string(body))
 	if err != nil {
 		return fmt.Errorf("%s: %w", action, err)
 	}
-	r.Header.Set("Content-Type", "application/x-amz-json-1.0")
-	r.Header.Set("X-Amz-Target", "AmazonSQS."+action)
 	resp, err := c.http.Do(r)
 	if err != nil {
 		return fmt.Errorf("%s: %w", action, err)
