@@ -44,7 +44,7 @@ func TestLostData(t *testing.T) {
 		}
 		s.Must(s.Cluster.WaitServing(s.Within(timeout)))
 		s.flowing()
-		took := s.settled()
+		took := s.awaitInSync()
 		s.awaitVoters("all nodes vote", func(voters []int32) bool { return len(voters) == len(s.Cluster.Nodes) })
 		t.Logf("round %d: %s lost its data; in sync again %v after all served", round, victim.Name, took.Round(10*time.Millisecond))
 	}

@@ -40,8 +40,8 @@ func TestMove(t *testing.T) {
 		outages = append(outages, lasted...)
 		s.pause(time.Second)
 		s.Must(s.Cluster.Restore(s.Within(timeout), victim))
-		took := s.settled()
-		t.Logf("round %d: %s killed; settled %v after it was back", round, victim.Name, took.Round(10*time.Millisecond))
+		took := s.awaitInSync()
+		t.Logf("round %d: %s killed; in sync %v after it was back", round, victim.Name, took.Round(10*time.Millisecond))
 	}
 	s.logOutages("one node killed during moves", outages)
 	s.finish()
@@ -88,12 +88,12 @@ func (s *suite) cancel(req kadm.AlterPartitionAssignmentsReq) {
 	s.Must(err)
 }
 
-// settled waits until no reassignment is running and every broker reports all replicas in sync. It
+// awaitInSync waits until no reassignment is running and every broker reports all replicas in sync. It
 // returns how long that took.
-func (s *suite) settled() time.Duration {
+func (s *suite) awaitInSync() time.Duration {
 	s.Helper()
 	begin := time.Now()
-	s.Eventually("settle", 3*timeout, func(ctx context.Context) error {
+	s.Eventually("be in sync", 3*timeout, func(ctx context.Context) error {
 		// Not with kadm, which sends nothing unless topics are named.
 		list, err := kmsg.NewPtrListPartitionReassignmentsRequest().RequestWith(ctx, s.Client)
 		if err != nil {

@@ -51,7 +51,7 @@ func (s *suite) chaos() (exits int) {
 			f = kinds[n%2]
 		}
 		time.Sleep(s.Random(2 * time.Second))
-		exits += s.settle()
+		exits += s.awaitProgress()
 		switch err := f.cause(); {
 		case errors.Is(err, errEnded):
 		case err != nil:
@@ -65,9 +65,9 @@ func (s *suite) chaos() (exits int) {
 	return exits
 }
 
-// settle waits until the workers can take another fault, and returns how many of them ended by
+// awaitProgress waits until the workers can take another fault, and returns how many of them ended by
 // themselves.
-func (s *suite) settle() (exits int) {
+func (s *suite) awaitProgress() (exits int) {
 	s.Helper()
 	for {
 		_, calm := s.progress()

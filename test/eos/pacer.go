@@ -21,20 +21,20 @@ type pacer struct {
 	longest time.Duration // without progress
 }
 
-// verdict is the decision of a pacer.
-type verdict uint8
+// decision is the decision of a pacer.
+type decision uint8
 
 const (
-	disturb verdict = iota // go on with faults
-	wait                   // cause no more of them
-	stuck                  // give up
+	disturb decision = iota // go on with faults
+	wait                    // cause no more of them
+	stuck                   // give up
 )
 
 // restart resets the time without progress, because there were no inputs to process.
 func (p *pacer) restart(now time.Time) { p.since, p.calmed = now, false }
 
 // observe takes the number of processed inputs. A negative number means that it is unknown.
-func (p *pacer) observe(now time.Time, done, inputs int64) verdict {
+func (p *pacer) observe(now time.Time, done, inputs int64) decision {
 	if done == inputs && done == p.best {
 		p.restart(now) // without inputs there can be no progress
 		return disturb

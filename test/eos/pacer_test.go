@@ -14,7 +14,7 @@ func TestPacerLetsSessionsEnd(t *testing.T) {
 		between = 25 * time.Second
 		inputs  = 100
 	)
-	process := func(calm time.Duration) (done int64, outcome verdict, p *pacer) {
+	process := func(calm time.Duration) (done int64, outcome decision, p *pacer) {
 		start := time.Unix(0, 0)
 		p = &pacer{calm: calm, limit: 2 * time.Minute, since: start}
 		coordinator := start // when it took over
@@ -37,11 +37,11 @@ func TestPacerLetsSessionsEnd(t *testing.T) {
 		return done, wait, p
 	}
 	if done, outcome, _ := process(time.Hour); done != 0 || outcome != stuck {
-		t.Errorf("without pauses %d inputs are processed, verdict %d: the model has not the problem", done, outcome)
+		t.Errorf("without pauses %d inputs are processed, decision %d: the model has not the problem", done, outcome)
 	}
 	done, outcome, p := process(20 * time.Second)
 	if done != inputs || outcome != disturb {
-		t.Errorf("%d of %d inputs are processed, verdict %d", done, inputs, outcome)
+		t.Errorf("%d of %d inputs are processed, decision %d", done, inputs, outcome)
 	}
 	if p.pauses == 0 || p.longest < session {
 		t.Errorf("%d pauses, longest time without progress %v", p.pauses, p.longest)
@@ -54,7 +54,7 @@ func TestPacer(t *testing.T) {
 	for _, step := range []struct {
 		at   int // seconds
 		done int64
-		want verdict
+		want decision
 	}{
 		{0, 0, disturb},
 		{19, 0, disturb},
@@ -71,7 +71,7 @@ func TestPacer(t *testing.T) {
 		{142, 6, stuck},
 	} {
 		if got := p.observe(start.Add(time.Duration(step.at)*time.Second), step.done, 7); got != step.want {
-			t.Errorf("at %d s, %d processed: verdict %d, want %d", step.at, step.done, got, step.want)
+			t.Errorf("at %d s, %d processed: decision %d, want %d", step.at, step.done, got, step.want)
 		}
 	}
 	if p.pauses != 3 || p.longest != time.Minute {
@@ -79,14 +79,14 @@ func TestPacer(t *testing.T) {
 	}
 	p.restart(start.Add(150 * time.Second))
 	if got := p.observe(start.Add(160*time.Second), 6, 7); got != disturb {
-		t.Errorf("after new inputs: verdict %d", got)
+		t.Errorf("after new inputs: decision %d", got)
 	}
 	for _, at := range []int{165, 300, 310} {
 		if got := p.observe(start.Add(time.Duration(at)*time.Second), 7, 7); got != disturb {
-			t.Errorf("at %d s, with all processed: verdict %d", at, got)
+			t.Errorf("at %d s, with all processed: decision %d", at, got)
 		}
 	}
 	if got := p.observe(start.Add(320*time.Second), 7, 8); got != disturb {
-		t.Errorf("with inputs again: verdict %d", got)
+		t.Errorf("with inputs again: decision %d", got)
 	}
 }

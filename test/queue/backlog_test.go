@@ -75,7 +75,7 @@ func TestBacklogOfABusyKey(t *testing.T) {
 		return cpu
 	}
 	began, before, worker := time.Now(), used(), b.member(5000)
-	const part = 100_000 // has timeout of its own
+	const part = 100_000 // has a timeout of its own
 	for left := others; left > 0; left -= part {
 		b.take(worker, min(left, part))
 	}
@@ -111,7 +111,7 @@ func TestBacklogOfDelaysThatEnd(t *testing.T) {
 		r.Key, r.Headers = tenant(i), []kgo.RecordHeader{delay}
 	})
 	worker := b.member(5000)
-	const part = 10_000 // has timeout of its own
+	const part = 10_000 // has a timeout of its own
 	for left := (all + period - 1) / period; left > 0; left -= part {
 		b.take(worker, min(left, part))
 	}

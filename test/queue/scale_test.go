@@ -221,10 +221,10 @@ func TestWaiting(t *testing.T) {
 	s.createQueue(*partitions)
 	s.configureGroup()
 	s.fill(*waiting)
-	few := s.settled()
+	few := s.memoryAfterRestart()
 	t.Logf("%d messages wait: memory of the nodes %v MiB", *waiting, few)
 	s.fill(*waiting * (*times - 1))
-	many := s.settled()
+	many := s.memoryAfterRestart()
 	t.Logf("%d messages wait: memory of the nodes %v MiB", *waiting**times, many)
 	// The sum over the nodes varies less than each node's memory, which depends on when Go last
 	// collected garbage. Allowed are the sparse indexes of the segments, and on each of three nodes the
@@ -242,8 +242,8 @@ func sum(all []int64) (total int64) {
 	return total
 }
 
-// settled restarts the nodes, lets the group receive some messages, and returns the nodes' memory.
-func (s *suite) settled() []int64 {
+// memoryAfterRestart restarts the nodes, lets the group receive some messages, and returns the nodes' memory.
+func (s *suite) memoryAfterRestart() []int64 {
 	s.Helper()
 	for _, n := range s.Cluster.Nodes {
 		s.Must(s.Cluster.Restart(s.Within(timeout), n, 0))

@@ -25,20 +25,20 @@ func hinders(s plan.Step) bool {
 // working leader.
 type steady struct {
 	*World
-	ended  map[*harm]int64
-	since  map[*harm]time.Duration // may lie ahead
-	tenure map[raft.GroupID]*tenure
+	ended   map[*harm]int64
+	since   map[*harm]time.Duration // may lie ahead
+	periods map[raft.GroupID]*period
 }
 
-// tenure is a span in which a leader and a majority of its replicas are well.
-type tenure struct {
+// period is a span in which a leader and a majority of its replicas are well.
+type period struct {
 	raft.Leadership
 	since time.Duration
-	event int // its history.Led; -1: the tenure has ended
+	event int // its history.Led; -1: the period has ended
 }
 
 func newSteady(w *World) *steady {
-	return &steady{w, map[*harm]int64{}, map[*harm]time.Duration{}, map[raft.GroupID]*tenure{}}
+	return &steady{w, map[*harm]int64{}, map[*harm]time.Duration{}, map[raft.GroupID]*period{}}
 }
 
 // aftermath returns how long a node may lag after its fault has ended.
@@ -90,11 +90,11 @@ func (s *steady) workingLeader(t *cluster.Topic, number int32, now time.Duration
 	return raft.Leadership{}, false
 }
 
-// follow extends or ends the tenure of a partition, or begins one.
+// follow extends or ends the period of a partition, or begins one.
 func (s *steady) follow(t *cluster.Topic, number int32, now time.Duration) {
 	id := raft.GroupID{Topic: t.ID, Partition: number}
 	leader, works := s.workingLeader(t, number, now)
-	switch last := s.tenure[id]; {
+	switch last := s.periods[id]; {
 	case !works || s.since[&s.hindrance] >= now:
 		if last != nil {
 			last.event = -1
@@ -106,7 +106,7 @@ func (s *steady) follow(t *cluster.Topic, number int32, now time.Duration) {
 		if last != nil || len(s.ended) > 0 {
 			begin += leaderNoticed
 		}
-		s.tenure[id] = &tenure{leader, now, s.Env.History.Add(history.Event{
+		s.periods[id] = &period{leader, now, s.Env.History.Add(history.Event{
 			Op: history.Led, Client: s.node(int32(leader.Leader)).name, Outcome: history.OK, Begin: begin, End: begin,
 			Topic: t.Name, Partition: number, Offset: -1,
 		})}
@@ -115,6 +115,6 @@ func (s *steady) follow(t *cluster.Topic, number int32, now time.Duration) {
 
 // hasLed reports whether a partition has had the same working leader since before a time.
 func (s *steady) hasLed(id raft.GroupID, since time.Duration) bool {
-	t := s.tenure[id]
+	t := s.periods[id]
 	return t != nil && t.event >= 0 && t.since < since
 }

@@ -17,18 +17,18 @@ const longAgo = time.Nanosecond
 
 // queueReceiver is package queue.
 type queueReceiver struct {
-	client  *Client
-	group   string
-	queues  *queue.Queues
-	member  *queue.Member // nil: each call is a member of its own
-	joins   bool
-	settled func(context.Context, queue.Kind, time.Duration, ...queue.Receipt) map[queue.Receipt]error
+	client *Client
+	group  string
+	queues *queue.Queues
+	member *queue.Member // nil: each call is a member of its own
+	joins  bool
+	ack    func(context.Context, queue.Kind, time.Duration, ...queue.Receipt) map[queue.Receipt]error
 }
 
 // newCommandReceiver returns a worker that does what `balsa queue receive` and `ack` do.
 func newCommandReceiver(c *Client, group string) receiver {
 	queues := c.queues()
-	return &queueReceiver{client: c, group: group, queues: queues, settled: queues.Settle}
+	return &queueReceiver{client: c, group: group, queues: queues, ack: queues.Settle}
 }
 
 // newMemberReceiver returns a worker that stays a member, as `balsa queue receive --exec` does.
@@ -61,7 +61,7 @@ func (d *queueReceiver) receiveAsMember(limit int, wait time.Duration) (_ []queu
 		if d.member, err = d.queues.Join(d.client.Ctx, queue.MemberConfig{Queue: d.client.Topic}); err != nil {
 			return nil, err
 		}
-		d.settled = d.member.Settle
+		d.ack = d.member.Settle
 	}
 	return d.member.Receive(d.client.Ctx, limit, wait)
 }
@@ -72,7 +72,7 @@ func (d *queueReceiver) acknowledge(op history.Op, span time.Duration, deliverie
 	for _, m := range deliveries {
 		receipts = append(receipts, m.handle.(queue.Receipt))
 	}
-	failed := d.settled(d.client.Ctx, kinds[op], span, receipts...)
+	failed := d.ack(d.client.Ctx, kinds[op], span, receipts...)
 	for _, r := range receipts {
 		results = append(results, failed[r])
 	}

@@ -14,7 +14,7 @@ import (
 )
 
 // tick is the only tick of a schedule within a run. So the value of its message tells it from all
-// others, of every kind of client.
+// others, with every kind of client.
 type tick struct {
 	schedule string
 	at       time.Time

@@ -79,7 +79,7 @@ func work(c *Client, d receiver) {
 	}
 }
 
-// decide settles deliveries, and records that.
+// decide acknowledges deliveries, and records that.
 func decide(c *Client, d receiver, op history.Op, span time.Duration, deliveries []delivery) (err error) {
 	if len(deliveries) == 0 {
 		return nil
