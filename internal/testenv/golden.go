@@ -20,8 +20,8 @@ var update = func() *bool {
 // Updating reports whether the test runs with -update.
 func Updating() bool { return *update }
 
-// Golden fails the test unless a file contains exactly got. With -update it writes the file instead,
-// unless the test has failed already.
+// Golden fails the test unless a file contains exactly got. With -update it writes the file
+// instead, unless the test has failed already.
 func Golden(t testing.TB, file, got string) {
 	t.Helper()
 	if Updating() && !t.Failed() {

@@ -175,7 +175,8 @@ func (s *suite) wantOffsets(groups []string) {
 	s.Helper()
 	for i, group := range groups {
 		var offsets kadm.OffsetResponses
-		s.Eventually("read the offsets of "+group, timeout, func(ctx context.Context) (err error) { // a connection may lead to a node that was killed
+		// A connection may lead to a node that was killed.
+		s.Eventually("read the offsets of "+group, timeout, func(ctx context.Context) (err error) {
 			offsets, err = s.Admin.FetchOffsets(ctx, group)
 			return err
 		})

@@ -88,8 +88,8 @@ func (s *suite) cancel(req kadm.AlterPartitionAssignmentsReq) {
 	s.Must(err)
 }
 
-// awaitInSync waits until no reassignment is running and every broker reports all replicas in sync. It
-// returns how long that took.
+// awaitInSync waits until no reassignment is running and every broker reports all replicas in sync.
+// It returns how long that took.
 func (s *suite) awaitInSync() time.Duration {
 	s.Helper()
 	begin := time.Now()

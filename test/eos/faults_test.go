@@ -65,8 +65,8 @@ func (s *suite) chaos() (exits int) {
 	return exits
 }
 
-// awaitProgress waits until the workers can take another fault, and returns how many of them ended by
-// themselves.
+// awaitProgress waits until the workers can take another fault, and returns how many of them ended
+// by themselves.
 func (s *suite) awaitProgress() (exits int) {
 	s.Helper()
 	for {
@@ -94,7 +94,8 @@ func (s *suite) progress() (done int64, calm bool) {
 	case wait:
 		return done, true
 	}
-	s.Fatalf("no progress for %v: %d of %d inputs are committed (%v)%s%s", timeout, done, s.total(), err, s.members(), s.openTransactions())
+	s.Fatalf("no progress for %v: %d of %d inputs are committed (%v)%s%s",
+		timeout, done, s.total(), err, s.members(), s.openTransactions())
 	return 0, false
 }
 

@@ -58,7 +58,8 @@ func newSuite(t *testing.T, consumer bool) *suite {
 	t.Helper()
 	s := &suite{
 		Fixture:  fixture.New(t, fixture.Options{Name: "eos", Keep: *keep, Seed: *seed}),
-		consumer: consumer, group: "eos-group", inputs: make([]int64, partitions), pacer: pacer{calm: calm, limit: timeout},
+		consumer: consumer, group: "eos-group", inputs: make([]int64, partitions),
+		pacer: pacer{calm: calm, limit: timeout},
 	}
 	var err error
 	s.worker, err = harness.BuildPackage(s.Dir, "worker", "./test/eos/worker")

@@ -44,7 +44,9 @@ func newBacklog(t *testing.T, configs ...string) *backlog {
 	}
 	b := &backlog{suite: newSuite(t), value: make([]byte, 100)}
 	b.queues = queues.New(b.NewClient(b.Brokers))
-	_, err := b.queues.Create(b.Within(timeout), queues.Spec{Name: topic, Groups: []string{group}, Partitions: 1, Replicas: int16(*replicas)})
+	_, err := b.queues.Create(b.Within(timeout), queues.Spec{
+		Name: topic, Groups: []string{group}, Partitions: 1, Replicas: int16(*replicas),
+	})
 	b.Must(err)
 	b.configureGroup(append(configs, keylimit.ConfigFair+"=true")...)
 	return b
@@ -184,7 +186,9 @@ func (b *backlog) pass(ahead int, headers ...kgo.RecordHeader) {
 		if when != next {
 			most += b.whileReading
 		}
-		sent := b.queues.Send(b.Within(timeout), topic, &kgo.Record{Key: []byte(when), Value: b.value, Headers: headers})
+		sent := b.queues.Send(b.Within(timeout), topic, &kgo.Record{
+			Key: []byte(when), Value: b.value, Headers: headers,
+		})
 		b.Must(sent.FirstErr())
 		if when == failover {
 			b.checkMemory()

@@ -58,8 +58,8 @@ type Counts struct {
 // AllWorkers stands for every worker in Recorder.Disconnected.
 const AllWorkers = -1
 
-// NewRecorder begins a history. For byMember see check.Queue. route returns the queue and the key of
-// a message. In the history a group has the name of its queue.
+// NewRecorder begins a history. For byMember see check.Queue. route returns the queue and the key
+// of a message. In the history a group has the name of its queue.
 func NewRecorder(byMember bool, route func(Message) (topic, key string)) *Recorder {
 	return &Recorder{
 		began: time.Now().UnixNano(), byMember: byMember, route: route,
@@ -189,8 +189,8 @@ func (r *Recorder) DeadLetter(l DeadLetter) {
 	r.counts.DeadLetters[l.Message.Kind]++
 }
 
-// AssumeDeadLetters stands in for a dead-letter topic on a cluster that has none. Nothing there shows
-// the end of a poison message, or of one that has reached the delivery limit.
+// AssumeDeadLetters stands in for a dead-letter topic on a cluster that has none. Nothing there
+// shows the end of a poison message, or of one that has reached the delivery limit.
 func (r *Recorder) AssumeDeadLetters(limit int) {
 	r.mu.Lock()
 	defer r.mu.Unlock()

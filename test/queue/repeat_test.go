@@ -59,7 +59,9 @@ func TestRepeats(t *testing.T) {
 	s.Must(killed.err)
 	last := s.NewClient(s.Brokers, kgo.DefaultProduceTopic(topic), kgo.RecordPartitioner(kgo.ManualPartitioner()))
 	for p := range int32(*partitions) { // Read needs a record at the end of each partition, which may be a hole
-		r, err := last.ProduceSync(s.Within(timeout), &kgo.Record{Partition: p, Value: fmt.Append(nil, "end", p)}).First()
+		r, err := last.ProduceSync(s.Within(timeout), &kgo.Record{
+			Partition: p, Value: fmt.Append(nil, "end", p),
+		}).First()
 		s.Must(err)
 		places[string(r.Value)] = Place{p, r.Offset}
 	}
@@ -85,7 +87,10 @@ type repeater struct {
 }
 
 func (*repeater) options(i int) []kgo.Opt {
-	options := []kgo.Opt{kgo.DefaultProduceTopic(topic), kgo.RecordPartitioner(client.Partitioner()), kgo.ProducerLinger(0), kgo.RecordDeliveryTimeout(timeout)}
+	options := []kgo.Opt{
+		kgo.DefaultProduceTopic(topic), kgo.RecordPartitioner(client.Partitioner()),
+		kgo.ProducerLinger(0), kgo.RecordDeliveryTimeout(timeout),
+	}
 	if i == 0 {
 		options = append(options, kgo.DisableIdempotentWrite())
 	}

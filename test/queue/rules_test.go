@@ -97,11 +97,15 @@ const (
 func (s *suite) startSchedules() time.Time {
 	s.Helper()
 	q := queues.New(s.Client)
-	_, err := q.Create(s.Within(timeout), queues.Spec{Name: tickQueue, Partitions: int32(*partitions), Replicas: int16(*replicas), NoDeadLetters: true})
+	_, err := q.Create(s.Within(timeout), queues.Spec{
+		Name: tickQueue, Partitions: int32(*partitions), Replicas: int16(*replicas), NoDeadLetters: true,
+	})
 	s.Must(err)
 	for i := range schedules {
 		name := "s" + strconv.Itoa(i)
-		s.Must(q.SetSchedule(s.Within(timeout), queues.Schedule{Name: name, Queue: tickQueue, Cron: "* * * * *", Key: name, Value: name}))
+		s.Must(q.SetSchedule(s.Within(timeout), queues.Schedule{
+			Name: name, Queue: tickQueue, Cron: "* * * * *", Key: name, Value: name,
+		}))
 	}
 	return time.Now().Truncate(time.Minute).Add(time.Minute)
 }

@@ -242,7 +242,8 @@ func sum(all []int64) (total int64) {
 	return total
 }
 
-// memoryAfterRestart restarts the nodes, lets the group receive some messages, and returns the nodes' memory.
+// memoryAfterRestart restarts the nodes, lets the group receive some messages, and returns the
+// nodes' memory.
 func (s *suite) memoryAfterRestart() []int64 {
 	s.Helper()
 	for _, n := range s.Cluster.Nodes {

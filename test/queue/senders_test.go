@@ -46,8 +46,8 @@ type sender struct {
 	last   []Message // of the last call
 }
 
-// startSenders starts senders for both queues. Together they send up to -rate messages a second until
-// finish.
+// startSenders starts senders for both queues. Together they send up to -rate messages a second
+// until finish.
 func (s *sqsSuite) startSenders(r *Recorder) *senders {
 	all := &senders{recorder: r, suite: s}
 	ctx, stop := context.WithCancel(s.Context())

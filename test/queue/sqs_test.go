@@ -79,7 +79,9 @@ type sqsSuite struct {
 func (s *sqsSuite) createQueues(name, letters string, attributes map[string]string) {
 	s.Helper()
 	create := func(name string, attributes map[string]string) {
-		s.Must(s.client.Call(s.Within(timeout), "CreateQueue", sqsclient.Fields{"QueueName": name, "Attributes": attributes}, nil))
+		s.Must(s.client.Call(s.Within(timeout), "CreateQueue", sqsclient.Fields{
+			"QueueName": name, "Attributes": attributes,
+		}, nil))
 	}
 	create(letters, attributes)
 	all := map[string]string{

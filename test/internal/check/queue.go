@@ -28,8 +28,8 @@ type Queue struct {
 	// ByMember says that a decision names the message and not the delivery, as in Kafka. So a late
 	// one succeeds if the member has got the message again.
 	ByMember bool
-	// Strict adds the rules of strict.go, and compares a message of an ordered queue with all earlier
-	// ones of its key. The queue must have no TTL, purge, cancellation or redrive.
+	// Strict adds the rules of strict.go, and compares a message of an ordered queue with all
+	// earlier ones of its key. The queue must have no TTL, purge, cancellation or redrive.
 	Strict bool
 }
 

@@ -65,7 +65,8 @@ func findCrowd(all []span, limit keyLimit) []span {
 			held = append(slices.DeleteFunc(held, func(h span) bool { return h.held < d.End }), d)
 			crowd = held
 		}
-		// The others were in flight when the leader decided the last one. Earlier limits do not matter.
+		// The others were in flight when the leader decided the last one. Earlier limits do not
+		// matter.
 		last := slices.MaxFunc(crowd, byEarliest)
 		if len(crowd) > limit(last.earliest, d.End) {
 			return crowd

@@ -145,8 +145,9 @@ func (c *streamCheck) checkFinal(final []*history.Event) {
 	}
 }
 
-// checkComplete checks that the offsets of a partition count from 0. It also checks that a partition
-// has the first records of each producer, in order, and that only unacknowledged ones remain.
+// checkComplete checks that the offsets of a partition count from 0. It also checks that a
+// partition has the first records of each producer, in order, and that only unacknowledged ones
+// remain.
 func (c *streamCheck) checkComplete(events []*history.Event) {
 	read, next := map[string]*history.Event{}, map[int32]int64{}
 	for _, e := range of(events, history.Final) {

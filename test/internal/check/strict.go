@@ -15,8 +15,8 @@ const (
 	reasonLimit    = "delivery count limit reached"
 )
 
-// checkCounts checks that delivery counts begin at 1, and that each dead letter has the exact reason
-// and count.
+// checkCounts checks that delivery counts begin at 1, and that each dead letter has the exact
+// reason and count.
 func (m *message) checkCounts() {
 	if len(m.deliveries) > 0 && m.deliveries[0].Count < 1 {
 		m.report.Add(Miscounted, m.deliveries[0], "%s has the delivery count %d", m.send.ID, m.deliveries[0].Count)
@@ -70,7 +70,8 @@ func checkKeyHolders(messages []*message, r *Report) {
 		for _, s := range spans {
 			locked = slices.DeleteFunc(locked, func(l span) bool { return l.held <= s.End })
 			for _, l := range locked {
-				// A paused worker may read an answer that is older than l, and whose lock has ended.
+				// A paused worker may read an answer that is older than l, and whose lock has
+				// ended.
 				if !sameAnswer(l.Event, s.Event) && (s.End < s.held || s.Begin >= l.End) {
 					r.Add(TwoHolders, s.Event, "%s got %s of key %s while %s had %s",
 						s.Client, s.ID, key, l.Client, l.ID)

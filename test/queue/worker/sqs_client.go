@@ -71,8 +71,8 @@ func (s *sqsClient) receive(ctx context.Context) ([]queue.Entry, error) {
 	return entries, nil
 }
 
-// acknowledge deletes messages, or changes their visibility timeouts. It repeats a call whose answer was
-// lost, and then the first one may have done it.
+// acknowledge deletes messages, or changes their visibility timeouts. It repeats a call whose
+// answer was lost, and then the first one may have done it.
 func (s *sqsClient) acknowledge(intents []intent) ([]queue.Place, error) {
 	byEvent := map[queue.Event][]intent{}
 	for _, in := range intents {

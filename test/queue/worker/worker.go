@@ -27,8 +27,8 @@ const clockError = 20 * time.Millisecond
 type client interface {
 	// receive waits shortly for messages, and returns an entry for the journal for each.
 	receive(ctx context.Context) ([]queue.Entry, error)
-	// acknowledge carries out intents for messages of the last receive. It returns the places of the
-	// messages whose intents the broker has confirmed. It fails if the worker cannot go on.
+	// acknowledge carries out intents for messages of the last receive. It returns the places of
+	// the messages whose intents the broker has confirmed. It fails if the worker cannot go on.
 	acknowledge(intents []intent) ([]queue.Place, error)
 	// leave ends the client. It holds no messages then.
 	leave() error

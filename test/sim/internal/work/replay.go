@@ -126,8 +126,8 @@ func (q *replay) decideLate(c *Client, d receiver, m delivery) {
 	}
 }
 
-// lenientReceiver does not count the refusal of a receipt as an error. An earlier attempt of the same call
-// may have had an effect.
+// lenientReceiver does not count the refusal of a receipt as an error. An earlier attempt of the
+// same call may have had an effect.
 type lenientReceiver struct{ receiver }
 
 func (d lenientReceiver) acknowledge(op history.Op, span time.Duration, deliveries []delivery) []error {

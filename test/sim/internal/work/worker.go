@@ -15,8 +15,8 @@ type receiver interface {
 	receive(limit int, wait time.Duration) ([]delivery, error)
 	// acknowledge returns an error for each delivery, which may be nil.
 	acknowledge(op history.Op, span time.Duration, deliveries []delivery) []error
-	// can reports whether the receiver has a decision. One that can extend also has delays, and lets a
-	// worker forget a message.
+	// can reports whether the receiver has a decision. One that can extend also has delays, and
+	// lets a worker forget a message.
 	can(op history.Op) bool
 	close()
 }
