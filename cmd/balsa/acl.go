@@ -91,7 +91,8 @@ func parseOperations(flag string, values []string, resources []operator.Resource
 		}
 		for _, resource := range resources {
 			if err := resource.Check(operation); err != nil {
-				return nil, cli.Usagef("use a command for each type of resource, or --producer and --consumer", "%s %w", flag, err)
+				return nil, cli.Usagef("use a command for each type of resource, or --producer and --consumer",
+					"%s %w", flag, err)
 			}
 		}
 		operations = append(operations, operation)
@@ -146,7 +147,9 @@ func (c *aclAddCmd) bindings() ([]acl.Binding, error) {
 	}
 	wanted := grant.ACLs()
 	if len(wanted) == 0 {
-		return nil, cli.Usagef("see `balsa acl add --help`", "nothing to add: name operations with --allow or --deny, or a role such as --producer, and resources such as --topic")
+		return nil, cli.Usagef("see `balsa acl add --help`",
+			"nothing to add: name operations with --allow or --deny, or a role such as --producer, "+
+				"and resources such as --topic")
 	}
 	return wanted, nil
 }

@@ -143,7 +143,8 @@ func printTroubled(w io.Writer, troubled []operator.Troubled) {
 			more++
 		default:
 			listed++
-			g.Add(p.Topic, int64(p.Partition), p.Problem, cli.Count(int64(p.Leader)), cli.NodeList(p.Replicas), cli.NodeList(p.ISR))
+			g.Add(p.Topic, int64(p.Partition), p.Problem, cli.Count(int64(p.Leader)),
+				cli.NodeList(p.Replicas), cli.NodeList(p.ISR))
 		}
 	}
 	if len(troubled) > 0 {

@@ -162,7 +162,8 @@ func (r *moveReport) printPlan(w io.Writer) {
 	if len(r.Moves) > 0 {
 		g := cli.NewGrid("topic", "partition", "replicas", "becomes", "to copy")
 		for _, move := range r.Moves {
-			g.Add(move.Topic, int64(move.Partition), cli.NodeList(move.From), cli.NodeList(move.To), human.Bytes(move.Bytes))
+			g.Add(move.Topic, int64(move.Partition), cli.NodeList(move.From),
+				cli.NodeList(move.To), human.Bytes(move.Bytes))
 		}
 		g.Print(w)
 	}

@@ -71,7 +71,8 @@ func (m *mover) awaitNodes(ctx context.Context, ids []int32, timeout time.Durati
 			return layout, nil
 		}
 		if time.Now().After(deadline) {
-			return nil, cli.Failf("start it with `balsa server --join`, see `balsa cluster status`", "node %s has not joined", cli.NodeList(missing))
+			return nil, cli.Failf("start it with `balsa server --join`, see `balsa cluster status`",
+				"node %s has not joined", cli.NodeList(missing))
 		}
 		if !said {
 			m.say("waiting for node %s", cli.NodeList(missing))
@@ -90,7 +91,8 @@ func (m *mover) awaitVotes(ctx context.Context, layout *operator.Layout, timeout
 		awaited, err := m.cluster.AwaitedVoters(within, layout)
 		cancel()
 		if len(awaited) > 0 {
-			err = cli.Failf("see `balsa cluster status`", "node %s has no vote on the metadata yet", cli.NodeList(awaited))
+			err = cli.Failf("see `balsa cluster status`",
+				"node %s has no vote on the metadata yet", cli.NodeList(awaited))
 		}
 		if err == nil || time.Now().After(deadline) {
 			return err
@@ -152,7 +154,8 @@ func (m *mover) electAll(ctx context.Context) error {
 			case r.Err == nil:
 				m.report.Leaders++
 			case !errors.Is(r.Err, kerr.ElectionNotNeeded):
-				failed = errors.Join(failed, fmt.Errorf("%s-%d: %w", topic, number, kafkaerr.Explained(r.Err, r.ErrMessage)))
+				failed = errors.Join(failed,
+					fmt.Errorf("%s-%d: %w", topic, number, kafkaerr.Explained(r.Err, r.ErrMessage)))
 			}
 		}
 	}
@@ -186,7 +189,8 @@ func (c *clusterDrainCmd) Run(ctx context.Context, std *cli.Streams) error {
 		}
 		moves, err := layout.PlanDrain(c.Nodes...)
 		if err != nil {
-			return cli.Failf("add a node first, or lower the topic's replication factor with `balsa topic reassign`", "%w", err)
+			return cli.Failf("add a node first, or lower the topic's replication factor with `balsa topic reassign`",
+				"%w", err)
 		}
 		if !c.Plan {
 			for _, id := range c.Nodes {

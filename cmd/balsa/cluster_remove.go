@@ -46,7 +46,8 @@ func (c *clusterRemoveCmd) Run(ctx context.Context, std *cli.Streams) error {
 			return cli.Failf("see `balsa cluster status`", "%w", err)
 		}
 		if n := layout.Held(c.Node); n > 0 {
-			return cli.Failf(fmt.Sprintf("run `balsa cluster drain %d` first", c.Node), "node %d still has %s", c.Node, human.Plural(int64(n), "replica"))
+			return cli.Failf(fmt.Sprintf("run `balsa cluster drain %d` first", c.Node),
+				"node %d still has %s", c.Node, human.Plural(int64(n), "replica"))
 		}
 		result := removed{Node: c.Node, State: "planned", Alive: layout.Alive[c.Node]}
 		if !c.Plan {

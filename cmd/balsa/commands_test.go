@@ -219,7 +219,8 @@ func TestClusterStatus(t *testing.T) {
 		t.Errorf("status %+v", status)
 	}
 	stdout, _, code := k.balsa("", "cluster", "status", "--nodes", "4")
-	if code != cli.ExitFailed || !strings.Contains(stdout, "UNHEALTHY") || !strings.Contains(stdout, "problem: 3 of 4 nodes are up") {
+	if code != cli.ExitFailed || !strings.Contains(stdout, "UNHEALTHY") ||
+		!strings.Contains(stdout, "problem: 3 of 4 nodes are up") {
 		t.Errorf("exit code %d, %s", code, stdout)
 	}
 }

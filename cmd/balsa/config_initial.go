@@ -70,7 +70,8 @@ func checkInitialRights(cfg config.Config, initial *initialConfig) error {
 	switch {
 	case len(initial.lines) == 0 || !cfg.Authorize || cfg.Secure:
 	case len(cfg.SuperUsers) == 0:
-		return cli.Usagef("set super-users, such as User:admin", "configuration: topics and queues are created by the first super user, and there is none")
+		return cli.Usagef("set super-users, such as User:admin",
+			"configuration: topics and queues are created by the first super user, and there is none")
 	case several && len(initial.Queues) > 0 && cfg.PeerTLSMode() != config.PeerTLSRequired:
 		return cli.Usagef("set peer-tls: required, or create the queues with `balsa queue create`",
 			"configuration: queues: with authorize, nodes create queues together only if they prove who they are")

@@ -29,7 +29,8 @@ func TestDeletionsAskAPersonAndWarnAScript(t *testing.T) {
 			std := cli.Streams{In: strings.NewReader(test.answer), Typed: test.answer != ""}
 			stderr, code := k.with(t.Context(), std, strings.Fields(kind+" delete x "+test.flag)...)
 			deleted := !strings.Contains(k.must("", "topic", "list"), "\nx ")
-			if deleted != test.deleted || (code == cli.ExitOK) != deleted || !strings.Contains(stderr, test.said) || test.said == "" && stderr != "" {
+			if deleted != test.deleted || (code == cli.ExitOK) != deleted ||
+				!strings.Contains(stderr, test.said) || test.said == "" && stderr != "" {
 				t.Errorf("%s, %+v: deleted %v, exit code %d: %s", kind, test, deleted, code, stderr)
 			}
 		}
@@ -41,7 +42,8 @@ func TestPurgedQueueIsDeletedWithoutAQuestion(t *testing.T) {
 	k.must("", "queue", "create", "jobs")
 	k.must("", "queue", "send", "jobs", "a", "b")
 	k.must("", "queue", "purge", "jobs", "--execute")
-	if stderr, code := k.with(t.Context(), cli.Streams{Typed: true}, "queue", "delete", "jobs"); code != cli.ExitOK || stderr != "" {
+	if stderr, code := k.with(t.Context(), cli.Streams{Typed: true}, "queue", "delete", "jobs"); code != cli.ExitOK ||
+		stderr != "" {
 		t.Errorf("exit code %d: %s", code, stderr)
 	}
 }
@@ -73,10 +75,12 @@ func TestEndOfAGroupOrSubscriptionNamesItsMessages(t *testing.T) {
 		{"group delete jobs", "group jobs with 1 message"},
 	} {
 		args := strings.Fields(step[0])
-		if stderr, code := k.with(t.Context(), cli.Streams{In: strings.NewReader("n\n"), Typed: true}, args...); code != cli.ExitFailed {
+		if stderr, code := k.with(t.Context(), cli.Streams{In: strings.NewReader("n\n"), Typed: true},
+			args...); code != cli.ExitFailed {
 			t.Errorf("%s at a terminal: exit code %d: %s", step[0], code, stderr)
 		}
-		if stderr, code := k.with(t.Context(), cli.Streams{}, args...); code != cli.ExitOK || !strings.Contains(stderr, "warning: deleting "+step[1]) {
+		if stderr, code := k.with(t.Context(), cli.Streams{}, args...); code != cli.ExitOK ||
+			!strings.Contains(stderr, "warning: deleting "+step[1]) {
 			t.Errorf("%s: exit code %d: %s", step[0], code, stderr)
 		}
 	}
@@ -88,11 +92,14 @@ func TestMessagesThatCannotBeCountedAreALoss(t *testing.T) {
 	k.cluster.ControlKey(int16(kmsg.DescribeShareGroupOffsets), func(req kmsg.Request) (kmsg.Response, error, bool) {
 		k.cluster.KeepControl()
 		resp := req.ResponseKind().(*kmsg.DescribeShareGroupOffsetsResponse)
-		resp.Groups = []kmsg.DescribeShareGroupOffsetsResponseGroup{{GroupID: "jobs", ErrorCode: kerr.UnknownServerError.Code}}
+		resp.Groups = []kmsg.DescribeShareGroupOffsetsResponseGroup{{
+			GroupID: "jobs", ErrorCode: kerr.UnknownServerError.Code,
+		}}
 		return resp, nil, true
 	})
 	for _, command := range []string{"queue unsubscribe jobs --from events", "queue delete jobs"} {
-		stderr, _ := k.with(t.Context(), cli.Streams{In: strings.NewReader("n\n"), Typed: true}, strings.Fields(command)...)
+		stderr, _ := k.with(t.Context(), cli.Streams{In: strings.NewReader("n\n"), Typed: true},
+			strings.Fields(command)...)
 		if !strings.Contains(stderr, "queue jobs with all its messages? [y/N]") {
 			t.Errorf("%s: %s", command, stderr)
 		}

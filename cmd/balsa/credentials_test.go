@@ -107,21 +107,54 @@ func TestErrorsOfConnectionsNameCauseAndRemedy(t *testing.T) {
 		want    string
 	}{
 		{"no TLS, but the port has", encrypted, "", cli.ExitUnreachable, "speaks TLS there\nhint: add --tls"},
-		{"TLS, but the port has none", plain, "--tls --timeout 500ms", cli.ExitUnreachable, "speaks no TLS there\nhint: use the port"},
-		{"unknown authority", encrypted, "--ca-file " + otherCA, cli.ExitUnreachable, "signed by \"test authority\", which is unknown here\nhint: name the cluster's CA with --ca-file"},
+		{
+			"TLS, but the port has none", plain, "--tls --timeout 500ms", cli.ExitUnreachable,
+			"speaks no TLS there\nhint: use the port",
+		},
+		{
+			"unknown authority", encrypted, "--ca-file " + otherCA, cli.ExitUnreachable,
+			"signed by \"test authority\", which is unknown here\nhint: name the cluster's CA with --ca-file",
+		},
 		{"system's authorities", encrypted, "--tls", cli.ExitUnreachable, "which is unknown here"},
-		{"another name", misnamed, "--ca-file " + elsewhereCA, cli.ExitUnreachable, "not for 127.0.0.1, only for kafka.example\nhint: use one of these names"},
+		{
+			"another name", misnamed, "--ca-file " + elsewhereCA, cli.ExitUnreachable,
+			"not for 127.0.0.1, only for kafka.example\nhint: use one of these names",
+		},
 		{"expired", expired, "--ca-file " + oldCA, cli.ExitUnreachable, "and the clock here says"},
-		{"no client certificate", mutual, "--ca-file " + ca, cli.ExitUnreachable, "wants a client certificate that it trusts (certificate required)\nhint: name one with --cert-file"},
+		{
+			"no client certificate", mutual, "--ca-file " + ca, cli.ExitUnreachable,
+			"wants a client certificate that it trusts (certificate required)\nhint: name one with --cert-file",
+		},
 		{"no such CA file", encrypted, "--ca-file " + ca + "x", cli.ExitUsage, "no such file"},
-		{"CA file without certificate", encrypted, "--ca-file " + password, cli.ExitUsage, "there is no certificate in it"},
-		{"no user", users, "", cli.ExitFailed, "wants a user (PLAIN, SCRAM-SHA-256, SCRAM-SHA-512)\nhint: name one with --as"},
+		{
+			"CA file without certificate", encrypted, "--ca-file " + password, cli.ExitUsage,
+			"there is no certificate in it",
+		},
+		{
+			"no user", users, "", cli.ExitFailed,
+			"wants a user (PLAIN, SCRAM-SHA-256, SCRAM-SHA-512)\nhint: name one with --as",
+		},
 		{"no password", users, "--as admin", cli.ExitUsage, "there is no terminal to ask at\nhint: set BALSA_PASSWORD"},
-		{"wrong password", users, "--as admin --password-file " + wrong, cli.ExitFailed, "refuses user admin: the name or the password is wrong"},
-		{"wrong mechanism", users, "--as admin --mechanism oauthbearer --password-file " + password, cli.ExitFailed, "does not take a login by OAUTHBEARER, only by PLAIN, SCRAM-SHA-256, SCRAM-SHA-512"},
-		{"unknown mechanism", users, "--as admin --mechanism GSSAPI --password-file " + password, cli.ExitUsage, "want SCRAM-SHA-512"},
-		{"user, but the port takes none", plain, "--as admin --password-file " + password, cli.ExitFailed, "takes no users, and you connect as admin"},
-		{"password as a flag", users, "--as admin --password secret", cli.ExitUsage, "others can read the flags of a process"},
+		{
+			"wrong password", users, "--as admin --password-file " + wrong, cli.ExitFailed,
+			"refuses user admin: the name or the password is wrong",
+		},
+		{
+			"wrong mechanism", users, "--as admin --mechanism oauthbearer --password-file " + password, cli.ExitFailed,
+			"does not take a login by OAUTHBEARER, only by PLAIN, SCRAM-SHA-256, SCRAM-SHA-512",
+		},
+		{
+			"unknown mechanism", users, "--as admin --mechanism GSSAPI --password-file " + password, cli.ExitUsage,
+			"want SCRAM-SHA-512",
+		},
+		{
+			"user, but the port takes none", plain, "--as admin --password-file " + password, cli.ExitFailed,
+			"takes no users, and you connect as admin",
+		},
+		{
+			"password as a flag", users, "--as admin --password secret", cli.ExitUsage,
+			"others can read the flags of a process",
+		},
 
 		{"TLS", encrypted, "--ca-file " + ca, cli.ExitOK, ""},
 		{"user", users, "--as admin --password-file " + password, cli.ExitOK, ""},

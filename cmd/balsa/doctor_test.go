@@ -137,7 +137,8 @@ func TestDoctor(t *testing.T) {
 
 func TestDoctorWithoutBroker(t *testing.T) {
 	stdout, _, code := balsa(t, "", "doctor", "--brokers", closedAddress(t))
-	if code != cli.ExitFailed || !strings.Contains(stdout, "✗ address") || !strings.Contains(stdout, "connection refused") || strings.Count(stdout, "\n") != 2 {
+	if code != cli.ExitFailed || !strings.Contains(stdout, "✗ address") ||
+		!strings.Contains(stdout, "connection refused") || strings.Count(stdout, "\n") != 2 {
 		t.Errorf("exit code %d, %s", code, stdout)
 	}
 }

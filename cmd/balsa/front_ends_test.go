@@ -26,7 +26,9 @@ type frontEnds struct {
 func openFrontEnds(t *testing.T) *frontEnds {
 	t.Helper()
 	address := freeAddress(t)
-	return &frontEnds{newBalsa(t, broker.Settings(func(c *config.Config) { c.AdminListen = address })), "http://" + address}
+	return &frontEnds{
+		newBalsa(t, broker.Settings(func(c *config.Config) { c.AdminListen = address })), "http://" + address,
+	}
 }
 
 // page returns a page of the admin port. With a form it posts that first.

@@ -135,7 +135,8 @@ func (d *describedGroup) print(w io.Writer) {
 		if member == "" {
 			member = "-"
 		}
-		offsets.Add(offset.Topic, int64(offset.Partition), cli.Count(offset.Committed), cli.Count(offset.End), cli.Count(offset.Lag), member)
+		offsets.Add(offset.Topic, int64(offset.Partition), cli.Count(offset.Committed),
+			cli.Count(offset.End), cli.Count(offset.Lag), member)
 	}
 	if len(d.Offsets) > 0 {
 		offsets.Print(w)

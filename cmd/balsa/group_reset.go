@@ -66,7 +66,8 @@ func (c *groupResetCmd) Run(ctx context.Context, std *cli.Streams) error {
 		return cli.ExplainTopicError(ctx, cluster, err)
 	}
 	if err := group.CanReset(); err != nil {
-		return cli.Failf("stop its consumers first; `balsa group describe "+safetext.Arguments(c.Group)+"` shows them", "%w", err)
+		return cli.Failf("stop its consumers first; `balsa group describe "+safetext.Arguments(c.Group)+"` shows them",
+			"%w", err)
 	}
 	if c.Execute {
 		if err := cluster.Reset(ctx, group, plan); err != nil {
@@ -150,7 +151,8 @@ func (c *groupResetCmd) partitions(ctx context.Context, cluster *operator.Cluste
 		for text := range strings.SplitSeq(list, ",") {
 			number, err := strconv.ParseInt(text, 10, 32)
 			if err != nil || !topic.Has(int32(number)) {
-				return nil, cli.Usagef("see `balsa topic describe "+name+"`", "topic %s has no partition %q", name, text)
+				return nil, cli.Usagef("see `balsa topic describe "+name+"`",
+					"topic %s has no partition %q", name, text)
 			}
 			wanted = append(wanted, operator.Partition{Topic: name, Number: int32(number)})
 		}
@@ -161,7 +163,8 @@ func (c *groupResetCmd) partitions(ctx context.Context, cluster *operator.Cluste
 func (c *groupResetCmd) print(std *cli.Streams, plan []operator.Reset) {
 	g := cli.NewGrid("topic", "partition", "committed", "new", "end", "lag")
 	for _, planned := range plan {
-		g.Add(planned.Topic, int64(planned.Partition), cli.Count(planned.Committed), cli.Count(planned.New), cli.Count(planned.End), cli.Count(planned.Lag))
+		g.Add(planned.Topic, int64(planned.Partition), cli.Count(planned.Committed),
+			cli.Count(planned.New), cli.Count(planned.End), cli.Count(planned.Lag))
 	}
 	g.Print(std.Out)
 	if c.Execute {

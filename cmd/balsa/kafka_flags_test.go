@@ -54,14 +54,16 @@ func TestCommandConfig(t *testing.T) {
 			t.Errorf("want %q, got exit code %d: %s", test.want, code, stderr)
 		}
 	}
-	p, err := connect.ReadProperties(writeFile(t, "kcat.conf", "security.protocol=sasl_ssl\nsasl.mechanisms=PLAIN\nsasl.username=ada\nsasl.password=x\nssl.ca.location="+ca))
+	p, err := connect.ReadProperties(writeFile(t, "kcat.conf",
+		"security.protocol=sasl_ssl\nsasl.mechanisms=PLAIN\nsasl.username=ada\nsasl.password=x\nssl.ca.location="+ca))
 	if err != nil || p.User != "ada" || p.Password != "x" || p.Mechanism != connect.Plain || p.CA == "" {
 		t.Errorf("the file of librdkafka is %+v, %v", p, err)
 	}
 }
 
 func TestPropertiesInJavasOwnEncoding(t *testing.T) {
-	p, err := connect.ReadProperties(writeFile(t, "client.properties", "security.protocol=SASL_PLAINTEXT\nsasl.password=gr\xfc\xdfe\n"))
+	p, err := connect.ReadProperties(writeFile(t, "client.properties",
+		"security.protocol=SASL_PLAINTEXT\nsasl.password=gr\xfc\xdfe\n"))
 	if err != nil || p.Password != "grüße" {
 		t.Errorf("got %+v, %v", p, err)
 	}
@@ -83,7 +85,8 @@ func TestKafkasFlagsAtOtherCommands(t *testing.T) {
 		"consume --topic t --offset 5":                "--from offset:N",
 		"acl --add --allow-principal User:a":          "--user alice",
 	} {
-		if _, stderr, code := balsa(t, "", strings.Fields(line)...); code != cli.ExitUsage || !strings.Contains(stderr, want) {
+		if _, stderr, code := balsa(t, "", strings.Fields(line)...); code != cli.ExitUsage ||
+			!strings.Contains(stderr, want) {
 			t.Errorf("%s: exit code %d: %s", line, code, stderr)
 		}
 	}

@@ -26,7 +26,8 @@ func refuseLongValues(command *kong.Context) error {
 			name = "--" + value.Name
 		}
 		if n := longestString(value.Target); n > protocol.MaxString {
-			return cli.Usagef("", "%s has %d bytes, and Kafka's protocol takes names and configs of at most %d", name, n, protocol.MaxString)
+			return cli.Usagef("", "%s has %d bytes, and Kafka's protocol takes names and configs of at most %d",
+				name, n, protocol.MaxString)
 		}
 	}
 	return nil

@@ -76,7 +76,8 @@ func run(ctx context.Context, args []string, std *cli.Streams) (code cli.ExitCod
 			code = cli.ExitCode(p.code)
 		}
 		if err := outputError(); err != nil && code == cli.ExitOK && !errors.Is(err, context.Canceled) {
-			code = cli.Report(std.Err, cli.Failf("the command did its work, but its output is lost", "write output: %w", err))
+			code = cli.Report(std.Err,
+				cli.Failf("the command did its work, but its output is lost", "write output: %w", err))
 		}
 	}()
 	if len(args) == 0 {

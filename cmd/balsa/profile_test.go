@@ -33,15 +33,18 @@ func TestProfileHoldsWhatCommandsNeed(t *testing.T) {
 	if _, stderr, code := balsa(t, "", "topic", "list"); code != cli.ExitOK {
 		t.Errorf("without --brokers: exit code %d, %s", code, stderr)
 	}
-	if _, stderr, code := k.balsa("", "topic", "list", "--profile", "none"); code != cli.ExitUnreachable || !strings.Contains(stderr, "speaks TLS") {
+	if _, stderr, code := k.balsa("", "topic", "list", "--profile", "none"); code != cli.ExitUnreachable ||
+		!strings.Contains(stderr, "speaks TLS") {
 		t.Errorf("--profile none: exit code %d, %s", code, stderr)
 	}
 	if !hasTerminal() {
-		if _, stderr, code := k.balsa("", "topic", "list", "--as", "bob"); code != cli.ExitUsage || !strings.Contains(stderr, "there is no password for user bob") {
+		if _, stderr, code := k.balsa("", "topic", "list", "--as", "bob"); code != cli.ExitUsage ||
+			!strings.Contains(stderr, "there is no password for user bob") {
 			t.Errorf("--as bob: exit code %d, %s", code, stderr)
 		}
 	}
-	if _, stderr, code := k.balsa("", "topic", "list", "--profile", "wrk"); code != cli.ExitUsage || !strings.Contains(stderr, "there is no profile wrk") {
+	if _, stderr, code := k.balsa("", "topic", "list", "--profile", "wrk"); code != cli.ExitUsage ||
+		!strings.Contains(stderr, "there is no profile wrk") {
 		t.Errorf("--profile wrk: exit code %d, %s", code, stderr)
 	}
 
@@ -58,7 +61,10 @@ func TestProfileHoldsWhatCommandsNeed(t *testing.T) {
 // A profile is used for its own cluster only, so plaintext clusters need no flag beside it.
 func TestProfileIsForItsClusterOnly(t *testing.T) {
 	dir := withProfiles(t)
-	p := &connect.Profile{Path: filepath.Join(dir, "default.yaml"), Brokers: []string{"kafka.example:9092"}, TLS: true, User: "admin", Password: "x"}
+	p := &connect.Profile{
+		Path: filepath.Join(dir, "default.yaml"), Brokers: []string{"kafka.example:9092"}, TLS: true, User: "admin",
+		Password: "x",
+	}
 	if err := p.Write(); err != nil {
 		t.Fatal(err)
 	}

@@ -57,13 +57,15 @@ func TestQueueCreateIsWholeOrNothing(t *testing.T) {
 		}
 		return nil, nil, false
 	})
-	if _, stderr, code = k.balsa("", "queue", "create", "jobs", "-g", "mail", "-g", "push", "--dead-letters"); code != cli.ExitFailed || !strings.Contains(stderr, "nothing is created") {
+	if _, stderr, code = k.balsa("", "queue", "create", "jobs", "-g", "mail", "-g", "push",
+		"--dead-letters"); code != cli.ExitFailed || !strings.Contains(stderr, "nothing is created") {
 		t.Errorf("exit code %d, %s", code, stderr)
 	}
 	nothing("a group that cannot be made")
 
 	// With --if-not-exists others may use the queue already.
-	if _, stderr, code = k.balsa("", "queue", "create", "jobs", "-g", "mail", "-g", "push", "--if-not-exists"); code != cli.ExitFailed || !strings.Contains(stderr, "goes on where it stopped") {
+	if _, stderr, code = k.balsa("", "queue", "create", "jobs", "-g", "mail", "-g", "push",
+		"--if-not-exists"); code != cli.ExitFailed || !strings.Contains(stderr, "goes on where it stopped") {
 		t.Errorf("exit code %d, %s", code, stderr)
 	}
 	if left := k.must("", "topic", "list"); !strings.Contains(left, "jobs") {

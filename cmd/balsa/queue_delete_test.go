@@ -18,7 +18,8 @@ func TestQueueDeleteSharedDeadLetters(t *testing.T) {
 	k.must("", "queue", "create", "mails", "-p", "1", "-r", "1", "--dead-letters=jobs.dead")
 	k.produce(letter(3, "jobs", "rejected", "", "precious"))
 	_, stderr, code := k.balsa("", "queue", "delete", "mails", "--dead-letters")
-	if code != cli.ExitFailed || !strings.Contains(stderr, "nothing deleted: the dead letters of group jobs are in jobs.dead too") {
+	if code != cli.ExitFailed ||
+		!strings.Contains(stderr, "nothing deleted: the dead letters of group jobs are in jobs.dead too") {
 		t.Errorf("exit code %d: %s", code, stderr)
 	}
 	if letters := k.must("", "queue", "dead-letters", "jobs"); !strings.Contains(letters, "precious") {

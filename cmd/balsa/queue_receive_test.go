@@ -22,7 +22,8 @@ func TestQueueAckTable(t *testing.T) {
 	k.must("", "queue", "create", "jobs", "-p", "1", "-r", "1")
 	k.must("", "queue", "send", "jobs", strings.Repeat("long", 50_000), "short")
 	table := k.must("", "queue", "receive", "jobs", "--max", "2")
-	if _, stderr, code := k.balsa(table+table, "queue", "ack", "-"); code != cli.ExitOK || stderr != "acknowledged 2 messages\n" {
+	if _, stderr, code := k.balsa(table+table, "queue", "ack", "-"); code != cli.ExitOK ||
+		stderr != "acknowledged 2 messages\n" {
 		t.Errorf("exit code %d: %s", code, stderr)
 	}
 }
@@ -39,7 +40,8 @@ func TestQueueOutputIsLost(t *testing.T) {
 	} {
 		var said strings.Builder
 		words := append([]string{"queue"}, strings.Fields(args)...)
-		code := run(t.Context(), append(words, "--brokers", strings.Join(k.cluster.ListenAddrs(), ",")), &cli.Streams{Out: fullDisk{}, Err: &said})
+		code := run(t.Context(), append(words, "--brokers", strings.Join(k.cluster.ListenAddrs(), ",")),
+			&cli.Streams{Out: fullDisk{}, Err: &said})
 		if code != cli.ExitFailed || said.String() != "balsa: error: write output: no space left on device\n" {
 			t.Errorf("%s: exit code %d: %s", args, code, said.String())
 		}
@@ -59,7 +61,8 @@ func TestReceiveFromOrdinaryTopic(t *testing.T) {
 		t.Errorf("exit code %d, %s", code, stderr)
 	}
 	k.must("", "queue", "create", "jobs", "-p", "1", "-r", "1")
-	if _, stderr, code = k.balsa("", "queue", "receive", "jobs", "--wait", "10ms"); code != cli.ExitNothing || strings.Contains(stderr, "not a queue") {
+	if _, stderr, code = k.balsa("", "queue", "receive", "jobs", "--wait", "10ms"); code != cli.ExitNothing ||
+		strings.Contains(stderr, "not a queue") {
 		t.Errorf("exit code %d, %s", code, stderr)
 	}
 }

@@ -20,7 +20,8 @@ func TestQueueRedriveFindsTheLast(t *testing.T) {
 	}
 	k.produce(append(letters, letter(210, "jobs", "rejected", "yes", "wanted"))...)
 	_, stderr, code := k.balsa("", "queue", "redrive", "jobs", "--match-key", "yes")
-	if code != cli.ExitOK || !strings.HasPrefix(stderr, "moved 1 dead letter to jobs") || !strings.HasSuffix(stderr, "left 210\n") {
+	if code != cli.ExitOK || !strings.HasPrefix(stderr, "moved 1 dead letter to jobs") ||
+		!strings.HasSuffix(stderr, "left 210\n") {
 		t.Errorf("exit code %d: %s", code, stderr)
 	}
 }

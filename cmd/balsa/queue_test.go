@@ -142,7 +142,8 @@ func TestQueueVisibilityEnds(t *testing.T) {
 		t.Errorf("received %q", second)
 	}
 	_, stderr, code := k.balsa("", "queue", "ack", first[0])
-	if code != cli.ExitFailed || !strings.Contains(stderr, "visibility timeout has ended") || !strings.Contains(stderr, "hint: ") {
+	if code != cli.ExitFailed || !strings.Contains(stderr, "visibility timeout has ended") ||
+		!strings.Contains(stderr, "hint: ") {
 		t.Errorf("exit code %d, %s", code, stderr)
 	}
 }
@@ -177,7 +178,8 @@ func TestQueueExec(t *testing.T) {
 		"queue", "receive", "jobs", "--brokers", strings.Join(k.cluster.ListenAddrs(), ","), "--max", "11", "--parallel", "3",
 		"--exec", `read n; [ $((n % 3)) -ne 0 ] || [ "$MESSAGE_DELIVERIES" -ge $((n / 3 + 1)) ]`,
 	}, &cli.Streams{In: strings.NewReader(""), Out: &out, Err: &out})
-	if code != cli.ExitFailed || !strings.HasSuffix(out.String(), "handled 11 messages, 3 failed\n") || !strings.Contains(out.String(), "delivery 2: exit status 1\n") {
+	if code != cli.ExitFailed || !strings.HasSuffix(out.String(), "handled 11 messages, 3 failed\n") ||
+		!strings.Contains(out.String(), "delivery 2: exit status 1\n") {
 		t.Errorf("exit code %d:\n%s", code, out.String())
 	}
 	_, stderr, code := k.balsa("", "queue", "receive", "jobs", "--exec", "true", "--wait", "0s")
@@ -203,7 +205,8 @@ func TestQueueExecOfNoCommand(t *testing.T) {
 	k.must("1\n2\n3\n", "queue", "send", "jobs")
 	for _, command := range []string{"rezise", "/dev/null"} {
 		_, stderr, code := k.balsa("", "queue", "receive", "jobs", "--exec", command)
-		if code != cli.ExitFailed || !strings.Contains(stderr, "cannot be found or run") || !strings.Contains(stderr, "handled 1 message, 1 failed") {
+		if code != cli.ExitFailed || !strings.Contains(stderr, "cannot be found or run") ||
+			!strings.Contains(stderr, "handled 1 message, 1 failed") {
 			t.Errorf("%s: exit code %d: %s", command, code, stderr)
 		}
 	}

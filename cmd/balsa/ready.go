@@ -30,7 +30,8 @@ func (c *readyCmd) Help() string {
 func (c *readyCmd) Run(ctx context.Context, std *cli.Streams) error {
 	host, port, err := net.SplitHostPort(c.AdminListen)
 	if err != nil {
-		return cli.Usagef("for example --admin-listen localhost:9292", "--admin-listen %q is not host:port", c.AdminListen)
+		return cli.Usagef("for example --admin-listen localhost:9292",
+			"--admin-listen %q is not host:port", c.AdminListen)
 	}
 	if ip := net.ParseIP(host); ip != nil && ip.IsUnspecified() {
 		host = ""

@@ -26,7 +26,8 @@ func TestReady(t *testing.T) {
 				t.Errorf("exit code %d, %s%s", code, out, errs)
 			}
 			status = http.StatusServiceUnavailable
-			if _, errs, code := balsa(t, "", "ready"); code != cli.ExitFailed || !strings.Contains(errs, "the node is starting") {
+			if _, errs, code := balsa(t, "", "ready"); code != cli.ExitFailed ||
+				!strings.Contains(errs, "the node is starting") {
 				t.Errorf("exit code %d, %s", code, errs)
 			}
 		})
@@ -43,7 +44,8 @@ func TestReadyCaughtUp(t *testing.T) {
 		}
 	}))
 	defer admin.Close()
-	if _, errs, code := balsa(t, "", "ready", "--caught-up", "--admin-listen", admin.Listener.Addr().String()); code != cli.ExitFailed {
+	if _, errs, code := balsa(t, "", "ready", "--caught-up", "--admin-listen",
+		admin.Listener.Addr().String()); code != cli.ExitFailed {
 		t.Errorf("exit code %d, %s", code, errs)
 	}
 }

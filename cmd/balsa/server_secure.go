@@ -61,7 +61,8 @@ type newCluster struct {
 
 // begun returns nil unless the first user has a new password that nobody knows.
 func begun(cfg config.Config, out io.Writer, logger *slog.Logger) *newCluster {
-	if !cfg.Secure || !cli.FileExists(server.AdminPasswordFile(cfg.DataDir)) && !cli.FileExists(server.NewAdminPasswordFile(cfg.DataDir)) {
+	first, renewed := server.AdminPasswordFile(cfg.DataDir), server.NewAdminPasswordFile(cfg.DataDir)
+	if !cfg.Secure || !cli.FileExists(first) && !cli.FileExists(renewed) {
 		return nil
 	}
 	return &newCluster{cfg, out, logger}
@@ -229,7 +230,8 @@ func newToken(dataDir string, valid time.Duration) (clusterca.Token, error) {
 		return clusterca.Token{}, err
 	}
 	if ca == nil {
-		return clusterca.Token{}, cli.Failf("name the data directory of a node that was started with --secure, on this machine, with --data-dir",
+		return clusterca.Token{}, cli.Failf(
+			"name the data directory of a node that was started with --secure, on this machine, with --data-dir",
 			"%s is not the data directory of a secure cluster", dataDir)
 	}
 	return ca.Token(time.Now(), valid)

@@ -180,7 +180,8 @@ func TestServerServes(t *testing.T) {
 	var output lockedBuffer
 	ended := make(chan cli.ExitCode, 1)
 	go func() {
-		ended <- run(ctx, []string{"server", "--listen", address, "--data-dir", dir}, &cli.Streams{In: strings.NewReader(""), Out: &output, Err: &output})
+		ended <- run(ctx, []string{"server", "--listen", address, "--data-dir", dir},
+			&cli.Streams{In: strings.NewReader(""), Out: &output, Err: &output})
 	}()
 	client := func(input string, args ...string) string {
 		t.Helper()
@@ -195,10 +196,12 @@ func TestServerServes(t *testing.T) {
 	if got := client("", "consume", "t", "--exit", "--format", `%k=%v\n`); got != "a=1\nb=2\n" {
 		t.Errorf("consumed %q", got)
 	}
-	if _, stderr, code := balsa(t, "", "server", "--listen", address, "--data-dir", t.TempDir()); code != cli.ExitFailed || !strings.Contains(stderr, "hint: another process listens there") {
+	if _, stderr, code := balsa(t, "", "server", "--listen", address, "--data-dir",
+		t.TempDir()); code != cli.ExitFailed || !strings.Contains(stderr, "hint: another process listens there") {
 		t.Errorf("a second server on the port: exit code %d, %s", code, stderr)
 	}
-	if _, stderr, code := balsa(t, "", "server", "--listen", "localhost:0", "--data-dir", dir); code != cli.ExitFailed || !strings.Contains(stderr, "hint: another balsa uses that data directory") {
+	if _, stderr, code := balsa(t, "", "server", "--listen", "localhost:0", "--data-dir",
+		dir); code != cli.ExitFailed || !strings.Contains(stderr, "hint: another balsa uses that data directory") {
 		t.Errorf("a second server on the data: exit code %d, %s", code, stderr)
 	}
 	stop()

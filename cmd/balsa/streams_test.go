@@ -69,7 +69,8 @@ func TestGroupCommitsOnlyWrittenRecords(t *testing.T) {
 		"fills":      {fullAfter(50_000, syscall.ENOSPC), cli.ExitFailed, "328"},
 		"readerDies": {fullAfter(50_000, syscall.EPIPE), cli.ExitReaderGone, "328"},
 	} {
-		if stderr, code := k.with(t.Context(), cli.Streams{Out: test.out}, "consume", "t", "-e", "-g", group); code != test.code {
+		if stderr, code := k.with(t.Context(), cli.Streams{Out: test.out}, "consume",
+			"t", "-e", "-g", group); code != test.code {
 			t.Errorf("%s: exit code %d: %s", group, code, stderr)
 		}
 		if next := k.must("", "consume", "t", "-g", group, "-n", "1", "-f", "%o"); next != test.next {
@@ -80,7 +81,9 @@ func TestGroupCommitsOnlyWrittenRecords(t *testing.T) {
 
 func TestInterruptEndsAConsumerWhoseReaderIsStuck(t *testing.T) {
 	k := withLines(t)
-	for flag, want := range map[string]cli.ExitCode{"--follow": cli.ExitOK, "--exit": cli.ExitInterrupted, "--max=1999": cli.ExitInterrupted} {
+	for flag, want := range map[string]cli.ExitCode{
+		"--follow": cli.ExitOK, "--exit": cli.ExitInterrupted, "--max=1999": cli.ExitInterrupted,
+	} {
 		t.Run(flag, func(t *testing.T) {
 			t.Parallel()
 			ctx, interrupt := context.WithCancel(t.Context())
@@ -109,7 +112,8 @@ func TestIdleConsumerEndsWithItsReader(t *testing.T) {
 		_, _ = reader.Read(make([]byte, 10))
 		_ = reader.Close()
 	}()
-	if stderr, code := k.with(t.Context(), cli.Streams{Out: writer}, "consume", "t"); code != cli.ExitReaderGone || stderr != "" {
+	if stderr, code := k.with(t.Context(), cli.Streams{Out: writer}, "consume", "t"); code != cli.ExitReaderGone ||
+		stderr != "" {
 		t.Errorf("exit code %d: %s", code, stderr)
 	}
 }
@@ -164,7 +168,8 @@ func TestInterruptEndsTheWaitForInput(t *testing.T) {
 			<-t.Context().Done()
 			return 0, io.EOF
 		})
-		if stderr, code := k.with(ctx, cli.Streams{In: silent}, strings.Fields(command)...); code != cli.ExitInterrupted {
+		if stderr, code := k.with(ctx, cli.Streams{In: silent},
+			strings.Fields(command)...); code != cli.ExitInterrupted {
 			t.Errorf("%s: exit code %d: %s", command, code, stderr)
 		}
 	}

@@ -107,7 +107,8 @@ func TestErrorsRepeatNoSecret(t *testing.T) {
 	dir := withProfiles(t)
 	check := func(want string, args ...string) {
 		t.Helper()
-		if _, stderr, code := balsa(t, "", args...); code == cli.ExitOK || strings.Contains(stderr, "s3cret") || !strings.Contains(stderr, want) {
+		if _, stderr, code := balsa(t, "", args...); code == cli.ExitOK ||
+			strings.Contains(stderr, "s3cret") || !strings.Contains(stderr, want) {
 			t.Errorf("%v: exit code %d, want %q without the secret in %s", args, code, want, stderr)
 		}
 	}
@@ -144,7 +145,10 @@ func oddTexts() []string {
 
 func TestProfilesKeepAnyText(t *testing.T) {
 	for _, text := range oddTexts() {
-		p := &connect.Profile{Path: filepath.Join(t.TempDir(), "p.yaml"), Name: "p", User: text, Password: text, OtherUsers: map[string]string{text: text, "b": "c"}}
+		p := &connect.Profile{
+			Path: filepath.Join(t.TempDir(), "p.yaml"), Name: "p",
+			User: text, Password: text, OtherUsers: map[string]string{text: text, "b": "c"},
+		}
 		if err := p.Write(); err != nil {
 			t.Errorf("%q: %v", text, err)
 		} else if read, err := connect.ReadProfile(p.Path); err != nil || !reflect.DeepEqual(read, p) {

@@ -151,9 +151,11 @@ func (m *measurement) print(w io.Writer, rows int) {
 	for _, r := range m.Groups[:min(rows, len(m.Groups))] {
 		emptyIn := cli.Number("-")
 		if r.EmptyIn >= 0 && r.Lag > 0 {
-			emptyIn = cli.Number(human.Roughly(time.Duration(min(r.EmptyIn, longestDrain.Seconds()) * float64(time.Second))))
+			seconds := min(r.EmptyIn, longestDrain.Seconds())
+			emptyIn = cli.Number(human.Roughly(time.Duration(seconds * float64(time.Second))))
 		}
-		g.Add(r.Group, r.Topic, cli.Number(fmt.Sprintf("%.0f", r.Done)), r.Lag, emptyIn, cli.Count(int64(r.Slowest)), r.SlowestLag)
+		g.Add(r.Group, r.Topic, cli.Number(fmt.Sprintf("%.0f", r.Done)), r.Lag,
+			emptyIn, cli.Count(int64(r.Slowest)), r.SlowestLag)
 	}
 	g.Print(w)
 	printMore(w, len(m.Groups)-rows)

@@ -34,7 +34,8 @@ func (c *topicAlterCmd) Run(ctx context.Context, std *cli.Streams) error {
 		c.Partitions = nil
 	}
 	if !changesConfigs && c.Partitions == nil {
-		return cli.Usagef("see `balsa topic alter --help`", "nothing to change: give --partitions, --config or --delete-config")
+		return cli.Usagef("see `balsa topic alter --help`",
+			"nothing to change: give --partitions, --config or --delete-config")
 	}
 	cluster, ctx, done, err := c.Operate(ctx)
 	if err != nil {
@@ -47,7 +48,9 @@ func (c *topicAlterCmd) Run(ctx context.Context, std *cli.Streams) error {
 	}
 	if c.Partitions != nil {
 		if err := topic.CanGrow(*c.Partitions); err != nil {
-			return cli.Usagef("partitions can be added, not removed: --partitions is the new total, and must be more than that", "%w", err)
+			return cli.Usagef(
+				"partitions can be added, not removed: --partitions is the new total, and must be more than that",
+				"%w", err)
 		}
 	}
 	if err := c.checkDeleted(ctx, cluster); err != nil {
@@ -94,7 +97,9 @@ func (c *topicAlterCmd) checkDeleted(ctx context.Context, cluster *operator.Clus
 	return nil
 }
 
-func (c *topicAlterCmd) alterConfigs(ctx context.Context, cluster *operator.Cluster, set map[string]*string, std *cli.Streams) error {
+func (c *topicAlterCmd) alterConfigs(
+	ctx context.Context, cluster *operator.Cluster, set map[string]*string, std *cli.Streams,
+) error {
 	changes := maps.Clone(set)
 	var said []string
 	for name, value := range set {

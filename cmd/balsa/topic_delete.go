@@ -56,7 +56,9 @@ func (c *topicDeleteCmd) Run(ctx context.Context, std *cli.Streams) error {
 }
 
 // existing returns the topics to delete. With --if-exists it leaves out the missing ones.
-func (c *topicDeleteCmd) existing(ctx context.Context, std *cli.Streams, cluster *operator.Cluster) (topics []operator.Topic, err error) {
+func (c *topicDeleteCmd) existing(
+	ctx context.Context, std *cli.Streams, cluster *operator.Cluster,
+) (topics []operator.Topic, err error) {
 	var visible []operator.Topic
 	if c.IfExists {
 		if visible, err = cluster.Topics(ctx); err != nil {

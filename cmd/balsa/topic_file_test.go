@@ -93,7 +93,8 @@ func TestImportKeepsRecordsThatRetentionWouldDelete(t *testing.T) {
 	file := strings.Replace(k.must("", "topic", "export", "t"), `"configs":{}`, `"configs":{"retention.bytes":"10"}`, 1)
 	_, stderr, code := k.balsa(file, "topic", "import", "--to", "kept")
 	head, _, _ := strings.Cut(k.must("", "topic", "export", "kept"), "\n")
-	if code != cli.ExitOK || strings.Count(stderr, "would delete imported records") != 2 || !strings.Contains(head, `{"retention.bytes":"-1","retention.ms":"-1"}`) {
+	if code != cli.ExitOK || strings.Count(stderr, "would delete imported records") != 2 ||
+		!strings.Contains(head, `{"retention.bytes":"-1","retention.ms":"-1"}`) {
 		t.Errorf("exit code %d: %s%s", code, stderr, head)
 	}
 	k.must(file, "topic", "import", "--to", "chosen", "-c", "retention.ms=1d", "-c", "retention.bytes=")
@@ -126,11 +127,13 @@ func TestImportNoticesDamage(t *testing.T) {
 			t.Errorf("want %q, got exit code %d: %s", test.want, code, stderr)
 		}
 	}
-	if _, stderr, code := k.balsa(file, "topic", "import"); code != cli.ExitFailed || !strings.Contains(stderr, "topic t exists already") {
+	if _, stderr, code := k.balsa(file, "topic", "import"); code != cli.ExitFailed ||
+		!strings.Contains(stderr, "topic t exists already") {
 		t.Errorf("into an existing topic: exit code %d: %s", code, stderr)
 	}
 	k.must("", "queue", "create", "jobs")
-	if _, stderr, code := k.balsa("", "topic", "export", "jobs"); code != cli.ExitFailed || !strings.Contains(stderr, "is a queue") {
+	if _, stderr, code := k.balsa("", "topic", "export", "jobs"); code != cli.ExitFailed ||
+		!strings.Contains(stderr, "is a queue") {
 		t.Errorf("export of a queue: exit code %d: %s", code, stderr)
 	}
 }

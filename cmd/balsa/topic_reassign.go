@@ -105,7 +105,8 @@ func (c *topicReassignCmd) plan(layout *operator.Layout) ([]operator.Move, error
 		delete(wanted, key)
 	}
 	for key := range wanted {
-		return nil, cli.Failf("list the topics with `balsa topic list`", "there is no partition %d of topic %s", key.Number, key.Topic)
+		return nil, cli.Failf("list the topics with `balsa topic list`",
+			"there is no partition %d of topic %s", key.Number, key.Topic)
 	}
 	return moves, nil
 }
@@ -181,7 +182,8 @@ func readReassignment(path string, wanted map[operator.Partition][]int32) error 
 		return cli.Usagef("it is the format of kafka-reassign-partitions", "read reassignment %s: %w", path, err)
 	}
 	if file.Version != 1 {
-		return cli.Usagef(`the file begins with {"version": 1, "partitions": [...]}`, "%s has version %d, not 1", path, file.Version)
+		return cli.Usagef(`the file begins with {"version": 1, "partitions": [...]}`,
+			"%s has version %d, not 1", path, file.Version)
 	}
 	for _, p := range file.Partitions {
 		key := operator.Partition{Topic: p.Topic, Number: p.Partition}

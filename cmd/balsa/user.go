@@ -34,7 +34,9 @@ type newPassword struct {
 }
 
 // get returns the new password, and whether the user has yet to see it.
-func (p *newPassword) get(ctx context.Context, user string, std *cli.Streams) (password string, unseen bool, err error) {
+func (p *newPassword) get(
+	ctx context.Context, user string, std *cli.Streams,
+) (password string, unseen bool, err error) {
 	switch {
 	case p.Ask && p.NewPasswordFile != "":
 		return "", false, cli.Usagef("", "--ask and --new-password-file exclude each other")
@@ -111,7 +113,10 @@ func (c *userPasswordCmd) Run(ctx context.Context, std *cli.Streams) error {
 }
 
 // changeUsers sets the passwords of users that exist, or of new ones.
-func changeUsers(ctx context.Context, c *connect.Connection, std *cli.Streams, out *cli.Format, p *newPassword, users []string, exist bool) error {
+func changeUsers(
+	ctx context.Context, c *connect.Connection, std *cli.Streams, out *cli.Format,
+	p *newPassword, users []string, exist bool,
+) error {
 	cluster, ctx, done, err := c.Operate(ctx)
 	if err != nil {
 		return err
@@ -131,7 +136,8 @@ func changeUsers(ctx context.Context, c *connect.Connection, std *cli.Streams, o
 		defer fmt.Fprintln(std.Err, "this listener asks for no password; users log in only where SASL is on, as with `balsa server --secure`")
 	}
 	if err := printChanged(std, out, results, exist); err != nil {
-		return cli.Failf("`balsa user password NAME` makes another password", "the users were changed, but their passwords cannot be shown: %w", err)
+		return cli.Failf("`balsa user password NAME` makes another password",
+			"the users were changed, but their passwords cannot be shown: %w", err)
 	}
 	return failed
 }
@@ -154,7 +160,10 @@ func printChanged(std *cli.Streams, out *cli.Format, results []changedUser, exis
 }
 
 // changeUser returns the password if it is random.
-func changeUser(ctx context.Context, c *connect.Connection, cluster *operator.Cluster, std *cli.Streams, p *newPassword, user string, exist bool) (string, error) {
+func changeUser(
+	ctx context.Context, c *connect.Connection, cluster *operator.Cluster,
+	std *cli.Streams, p *newPassword, user string, exist bool,
+) (string, error) {
 	if err := operator.CheckUserName(user); err != nil {
 		return "", cli.Usagef("", "%w", err)
 	}
@@ -254,7 +263,8 @@ func (c *userDeleteCmd) Run(ctx context.Context, std *cli.Streams) error {
 	defer done()
 	var failed error
 	if slices.Contains(c.Names, c.ConnectedUser()) {
-		return cli.Usagef("connect as another administrator with --as", "%s is the user as whom you are connected", c.ConnectedUser())
+		return cli.Usagef("connect as another administrator with --as",
+			"%s is the user as whom you are connected", c.ConnectedUser())
 	}
 	for _, user := range c.Names {
 		err := cluster.DeleteUser(ctx, user)

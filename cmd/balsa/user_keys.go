@@ -127,12 +127,14 @@ func (c *userCreateKeyCmd) create(ctx context.Context, client *kgo.Client) (acce
 		})
 		return accessKey{}, fmt.Errorf("create an access key: %w", err)
 	case errors.Is(err, kerr.PolicyViolation):
-		return accessKey{}, cli.Failf("`balsa user delete-key` deletes those that nobody uses", "user %s has %d access keys, and may have no more", owner, cluster.MaxAccessKeys)
+		return accessKey{}, cli.Failf("`balsa user delete-key` deletes those that nobody uses",
+			"user %s has %d access keys, and may have no more", owner, cluster.MaxAccessKeys)
 	case err != nil:
 		return accessKey{}, fmt.Errorf("create an access key: %w", err)
 	case resp.MaxTimestamp != cluster.Never: // an ordinary delegation token, which ends
 		_ = expireToken(ctx, client, resp.HMAC)
-		return accessKey{}, cli.Failf("upgrade all nodes to this release of balsa", "these brokers give out no access keys")
+		return accessKey{}, cli.Failf("upgrade all nodes to this release of balsa",
+			"these brokers give out no access keys")
 	}
 	return accessKey{
 		ID: resp.TokenID, Secret: base64.StdEncoding.EncodeToString(resp.HMAC), User: resp.PrincipalName,

@@ -20,7 +20,8 @@ func TestAccessKeys(t *testing.T) {
 	var output lockedBuffer
 	ended := make(chan cli.ExitCode, 1)
 	go func() {
-		ended <- run(ctx, []string{"server", "--secure", "--listen", address, "--data-dir", t.TempDir()}, &cli.Streams{In: strings.NewReader(""), Out: &output, Err: &output})
+		ended <- run(ctx, []string{"server", "--secure", "--listen", address, "--data-dir", t.TempDir()},
+			&cli.Streams{In: strings.NewReader(""), Out: &output, Err: &output})
 	}()
 	defer func() { stop(); <-ended }()
 	t.Setenv("BALSA_BROKERS", address)
@@ -71,7 +72,8 @@ func TestAccessKeys(t *testing.T) {
 		{"user delete-key --as bob " + own.ID, "only its owner or an administrator"},
 		{"user delete-key nobody", "`balsa user list-keys`"},
 	} {
-		if _, stderr, code := balsa(t, "", strings.Fields(refused.args)...); code != cli.ExitFailed || !strings.Contains(stderr, refused.want) {
+		if _, stderr, code := balsa(t, "", strings.Fields(refused.args)...); code != cli.ExitFailed ||
+			!strings.Contains(stderr, refused.want) {
 			t.Errorf("%s: exit code %d, %s", refused.args, code, stderr)
 		}
 	}
@@ -92,7 +94,8 @@ func checkSender(t *testing.T, must func(...string) string) {
 	if out := must("queue", "create", "pay", "--if-not-exists", "--as", "bob") + must("queue", "list", "--as", "bob"); strings.Count(out, "pay") != 2 {
 		t.Errorf("a sender sees\n%s", out)
 	}
-	if _, stderr, code := balsa(t, "", "queue", "create", "pay", "--if-not-exists", "--visibility", "1h", "--as", "bob"); code == cli.ExitOK {
+	if _, stderr, code := balsa(t, "", "queue", "create", "pay", "--if-not-exists",
+		"--visibility", "1h", "--as", "bob"); code == cli.ExitOK {
 		t.Errorf("a sender changes the queue: %s", stderr)
 	}
 }

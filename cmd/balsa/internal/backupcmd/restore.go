@@ -122,9 +122,13 @@ func explainNode(err error, from string) error {
 	place, _, _ := strings.Cut(from, " at ")
 	switch {
 	case errors.Is(err, server.ErrSameArchive):
-		return cli.Usagef(fmt.Sprintf("set archive to an empty place such as %s-2, here and for the servers, and name the backup with --from %s", place, place), "%w", err)
+		return cli.Usagef(fmt.Sprintf(
+			"set archive to an empty place such as %s-2, here and for the servers, and name the backup with --from %s",
+			place, place), "%w", err)
 	case errors.Is(err, server.ErrHasData), errors.Is(err, vfs.ErrLocked):
-		return cli.Usagef("a restore overwrites nothing: name an empty --data-dir. To bring topics back into a running cluster, add --running", "%w", err)
+		return cli.Usagef(
+			"a restore overwrites nothing: name an empty --data-dir. To bring topics back "+
+				"into a running cluster, add --running", "%w", err)
 	case errors.Is(err, backup.ErrIncomplete):
 		return cli.Failf(partialHint, "%w", err)
 	}

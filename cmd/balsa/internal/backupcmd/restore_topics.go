@@ -98,7 +98,9 @@ func (r *topicRestore) find(ctx context.Context, clusterID *string) (err error) 
 		return err
 	}
 	if clusterID == nil || *clusterID != r.latest.ClusterID {
-		return cli.Failf("restore a new cluster from it without --running, and copy the topic with `balsa topic export` and `import`",
+		return cli.Failf(
+			"restore a new cluster from it without --running, "+
+				"and copy the topic with `balsa topic export` and `import`",
 			"this is the backup of cluster %s, not of the cluster that answers", r.latest.ClusterID)
 	}
 	found, err := r.reader.Candidates(ctx, r.Topics, min(from, r.request.At), to)

@@ -97,7 +97,8 @@ func NotFound(kind, name string, existing []string) error {
 // WithDeletionHint changes the hint of [NotFound] for a user who wants no such topic or queue.
 func WithDeletionHint(err error) error {
 	if missing, ok := errors.AsType[*missingError](err); ok && missing.near == "" {
-		return Failf("`balsa "+missing.kind+" list` shows all "+missing.kind+"s; --if-exists makes this a success", "%w", missing)
+		return Failf("`balsa "+missing.kind+" list` shows all "+missing.kind+"s; --if-exists makes this a success",
+			"%w", missing)
 	}
 	return err
 }

@@ -84,7 +84,10 @@ func (id *Identity) blameProfile(err error) error {
 	if !ok || id.Profile == "" || failure.Code != cli.ExitUnreachable || failure.Hint == cli.IsolatedHint {
 		return err
 	}
-	return &cli.Error{Err: fmt.Errorf("%w (profile %s)", failure.Err, id.Profile), Hint: failure.Hint + LeaveProfile(id.Profile), Code: failure.Code}
+	return &cli.Error{
+		Err:  fmt.Errorf("%w (profile %s)", failure.Err, id.Profile),
+		Hint: failure.Hint + LeaveProfile(id.Profile), Code: failure.Code,
+	}
 }
 
 // LeaveProfile returns the end of a hint, which says how to connect without a profile.

@@ -182,7 +182,8 @@ func (c *Credentials) TLSConfig(p *Profile) (*tls.Config, error) {
 			return nil, cli.Usagef("", "--ca-file: %w", err)
 		}
 		if config.RootCAs, err = certificates(text); err != nil {
-			return nil, cli.Usagef("name a file with the CA certificate, in PEM format", "--ca-file %s: %w", c.CAFile, err)
+			return nil, cli.Usagef("name a file with the CA certificate, in PEM format",
+				"--ca-file %s: %w", c.CAFile, err)
 		}
 	case p.CA != "":
 		var err error
@@ -193,7 +194,9 @@ func (c *Credentials) TLSConfig(p *Profile) (*tls.Config, error) {
 	if certFile != "" {
 		pair, err := tls.LoadX509KeyPair(certFile, cmp.Or(keyFile, certFile))
 		if err != nil {
-			return nil, cli.Usagef("--cert-file and --key-file name the two parts of a client certificate, in PEM format", "client certificate: %w", err)
+			return nil, cli.Usagef(
+				"--cert-file and --key-file name the two parts of a client certificate, in PEM format",
+				"client certificate: %w", err)
 		}
 		config.Certificates = []tls.Certificate{pair}
 	}

@@ -44,7 +44,9 @@ const dialTimeout = 500 * time.Millisecond
 // NewDialer returns a dialer whose attempts end after limit. given are the addresses that the user wrote.
 // The error for any other address says that a broker advertises it.
 func NewDialer(how Connector, limit time.Duration, given ...string) *Dialer {
-	return &Dialer{Connector: how, limit: limit, given: given, timeout: dialTimeout, attempts: map[string][]*dialAttempt{}}
+	return &Dialer{
+		Connector: how, limit: limit, given: given, timeout: dialTimeout, attempts: map[string][]*dialAttempt{},
+	}
 }
 
 // DialContext has the signature of [net.Dialer.DialContext].

@@ -39,7 +39,8 @@ func Addresses(list []string) ([]string, error) {
 			continue
 		}
 		if strings.Contains(address, "@") { // the error must not repeat a password
-			return nil, cli.Usagef("write --brokers host:port; --as names the user", "a broker address cannot have a user or a password before an @")
+			return nil, cli.Usagef("write --brokers host:port; --as names the user",
+				"a broker address cannot have a user or a password before an @")
 		}
 		if host := strings.Trim(address, "[]"); !strings.Contains(address, ":") || net.ParseIP(host) != nil {
 			address = net.JoinHostPort(host, "9092")

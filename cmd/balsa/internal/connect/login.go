@@ -40,7 +40,8 @@ func (id *Identity) loginError(ctx context.Context, c Connector, address string,
 	}
 	if errors.Is(err, kerr.SaslAuthenticationFailed) {
 		if id.Mechanism == OAuthBearer {
-			return cli.Failf("get another token, or log in with a password", "%s refuses the token%s: %w", address, from, err)
+			return cli.Failf("get another token, or log in with a password",
+				"%s refuses the token%s: %w", address, from, err)
 		}
 		return id.refused(address, from)
 	}
@@ -56,9 +57,11 @@ func (id *Identity) loginError(ctx context.Context, c Connector, address string,
 	case unknown != nil && !noUsers, !c.Login && wanted == nil:
 		return nil
 	case !c.Login:
-		return cli.Failf("name one with --as USER, or a profile with --profile NAME", "%s wants a user (%s)", address, strings.Join(wanted, ", "))
+		return cli.Failf("name one with --as USER, or a profile with --profile NAME",
+			"%s wants a user (%s)", address, strings.Join(wanted, ", "))
 	case noUsers || wanted == nil:
-		return cli.Failf("leave out --as or add `--profile none`, or use the port of a listener with SASL", "%s takes no users, and you connect as %s%s", address, id.User, from)
+		return cli.Failf("leave out --as or add `--profile none`, or use the port of a listener with SASL",
+			"%s takes no users, and you connect as %s%s", address, id.User, from)
 	case !slices.Contains(wanted, id.Mechanism):
 		return cli.Failf("choose one of them with --mechanism", "%w", &mechanismError{address, id.Mechanism, wanted})
 	}
@@ -70,8 +73,10 @@ func (id *Identity) loginError(ctx context.Context, c Connector, address string,
 
 func (id *Identity) refused(address, from string) error {
 	return &cli.Error{
-		Err:  fmt.Errorf("%s refuses user %s%s: the name or the password is wrong: %w", address, id.User, from, kerr.SaslAuthenticationFailed),
-		Hint: "an administrator sets a new password with `balsa user password " + safetext.Arguments(id.User) + "`", Code: cli.ExitFailed,
+		Err: fmt.Errorf("%s refuses user %s%s: the name or the password is wrong: %w",
+			address, id.User, from, kerr.SaslAuthenticationFailed),
+		Hint: "an administrator sets a new password with `balsa user password " + safetext.Arguments(id.User) + "`",
+		Code: cli.ExitFailed,
 	}
 }
 

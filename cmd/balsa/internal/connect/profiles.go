@@ -171,7 +171,8 @@ func FindProfile(name string, brokers []string) (*Profile, error) {
 	}
 	found, err := ReadProfile(path)
 	if errors.Is(err, fs.ErrNotExist) {
-		return nil, cli.Usagef("`balsa profile list` shows the profiles, `balsa profile save` makes one", "there is no profile %s (%s)", name, path)
+		return nil, cli.Usagef("`balsa profile list` shows the profiles, `balsa profile save` makes one",
+			"there is no profile %s (%s)", name, path)
 	}
 	return found, err
 }

@@ -91,7 +91,8 @@ func (p *Profile) takeCertificates(get func(string) string) error {
 		}
 	}
 	if get("ssl.keystore.key") != "" {
-		return cli.Usagef("put the key and its certificates into the file of ssl.keystore.location", "balsa cannot read ssl.keystore.key")
+		return cli.Usagef("put the key and its certificates into the file of ssl.keystore.location",
+			"balsa cannot read ssl.keystore.key")
 	}
 	p.TLS, p.CA = true, get("ssl.truststore.certificates")
 	if location := cmp.Or(get("ssl.truststore.location"), get("ssl.ca.location")); location != "" {

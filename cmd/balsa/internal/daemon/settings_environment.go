@@ -50,7 +50,8 @@ func EnvironmentValues(environ []string) (values map[string]GivenValue, foreign 
 		case known && slices.Contains(Sections(), setting):
 			entries, err := entriesFrom(value, name)
 			if err != nil {
-				return nil, nil, cli.Usagef("write it as BALSA_QUEUES='jobs --visibility 5m; mail'", "configuration: %w", err)
+				return nil, nil, cli.Usagef("write it as BALSA_QUEUES='jobs --visibility 5m; mail'",
+					"configuration: %w", err)
 			}
 			values[setting] = GivenValue{entries, name}
 		case known:

@@ -9,7 +9,10 @@ import (
 
 func TestMisspeltVariableOfAClient(t *testing.T) {
 	var said bytes.Buffer
-	WarnOfMisspeltVariables(&cli.Streams{Err: &said}, []string{"BALSA_BROKER=x", "BALSA_BROKERS=x", "BALSA_DATA_DIR=d", "BALSA_PORT=tcp://x", "BALSA_TLS_KEY=k", "BALSA_PEERS=p"})
+	WarnOfMisspeltVariables(&cli.Streams{Err: &said}, []string{
+		"BALSA_BROKER=x", "BALSA_BROKERS=x", "BALSA_DATA_DIR=d", "BALSA_PORT=tcp://x",
+		"BALSA_TLS_KEY=k", "BALSA_PEERS=p",
+	})
 	if want := "balsa: warning: unknown environment variable BALSA_BROKER; did you mean BALSA_BROKERS?\n"; said.String() != want {
 		t.Errorf("got %q", said.String())
 	}

@@ -35,7 +35,8 @@ func ReadSettingsFile(path string) (map[string]GivenValue, error) {
 			"configuration file %s, line %d: in YAML a value without quotes cannot begin with * or @", path, line)
 	}
 	if line := cli.FirstProperty(text); err != nil && line > 0 {
-		return nil, cli.Usagef("write `name: value` in place of name=value; `balsa server --print-config` prints a file with all settings",
+		return nil, cli.Usagef(
+			"write `name: value` in place of name=value; `balsa server --print-config` prints a file with all settings",
 			"configuration file %s, line %d: this looks like a Java properties file, such as Kafka's server.properties, but balsa reads YAML", path, line)
 	}
 	return values, err
@@ -53,14 +54,16 @@ func firstUnquoted(text []byte) int {
 func parseConfig(text []byte, path string) (map[string]GivenValue, error) {
 	file, err := parser.ParseBytes(text, 0)
 	if err != nil {
-		return nil, cli.Usagef("write one `name: value` to a line, without tabs", "configuration file %s, %w", path, cli.YAMLProblem(err))
+		return nil, cli.Usagef("write one `name: value` to a line, without tabs",
+			"configuration file %s, %w", path, cli.YAMLProblem(err))
 	}
 	values := map[string]GivenValue{}
 	aliases := anchors{values: map[string]anchored{}}
 	for _, document := range file.Docs {
 		body, err := aliases.resolve(document.Body)
 		if err != nil {
-			return nil, cli.Usagef("define &NAME before *NAME, or put the value in single quotes", "configuration file %s, %w", path, err)
+			return nil, cli.Usagef("define &NAME before *NAME, or put the value in single quotes",
+				"configuration file %s, %w", path, err)
 		}
 		entries, err := topLevel(body)
 		if err != nil {
@@ -76,12 +79,15 @@ func parseConfig(text []byte, path string) (map[string]GivenValue, error) {
 				return nil, err
 			}
 			if before, twice := values[name]; twice {
-				return nil, cli.Usagef("", "configuration file %s: %s is set twice (%s, and %s)", path, name, before.place, place)
+				return nil, cli.Usagef("", "configuration file %s: %s is set twice (%s, and %s)",
+					path, name, before.place, place)
 			}
 			if slices.Contains(Sections(), name) {
 				entries, err := readEntries(entry.Value, path)
 				if err != nil {
-					return nil, cli.Usagef("write topics as `- orders --partitions 3`, or as `orders: {partitions: 3}`; queues and schedules likewise", "configuration: %s: %w", name, err)
+					return nil, cli.Usagef(
+						"write topics as `- orders --partitions 3`, or as `orders: {partitions: 3}`; "+
+							"queues and schedules likewise", "configuration: %s: %w", name, err)
 				}
 				values[name] = GivenValue{entries, place}
 				continue

@@ -49,7 +49,8 @@ func (c *adoptCmd) adopt(ctx context.Context, std *cli.Streams, q *queueClient, 
 	group := cmp.Or(c.Group, topic)
 	deadLetters, err := q.Adopt(ctx, group, topic)
 	if errors.Is(err, queue.ErrNoOwners) {
-		return cli.Failf("only brokers with --secure or --authorize need owners; `balsa doctor` shows their releases", "%w", err)
+		return cli.Failf("only brokers with --secure or --authorize need owners; `balsa doctor` shows their releases",
+			"%w", err)
 	}
 	if err != nil {
 		return q.explain(ctx, err)

@@ -119,7 +119,8 @@ func (c *CreateCmd) Run(ctx context.Context, std *cli.Streams, command *kong.Con
 // existing finds the queue for a user who may not create it, and only wants to be sure that it exists.
 // ok is false if a flag asks for more than that.
 func (c *CreateCmd) existing(ctx context.Context, q *queueClient) (found queue.Created, ok bool) {
-	if !reflect.DeepEqual(c.Spec(), queue.Spec{Name: c.Name, Partitions: c.Partitions, Replicas: c.Replicas, IfNotExists: true}) {
+	plain := queue.Spec{Name: c.Name, Partitions: c.Partitions, Replicas: c.Replicas, IfNotExists: true}
+	if !reflect.DeepEqual(c.Spec(), plain) {
 		return found, false
 	}
 	queues, _ := q.List(ctx) // after an error the caller reports the refusal
@@ -189,7 +190,9 @@ func (c *CreateCmd) explain(ctx context.Context, q *queueClient, err error) erro
 		return cli.Usagef("choose with --dead-letters=TOPIC", "%w", ambiguous)
 	}
 	if errors.Is(err, kerr.InvalidConfig) && strings.Contains(err.Error(), "cleanup.policy") {
-		return cli.Failf("Apache Kafka has no queues that delete acknowledged messages; create a topic there, and read it with `balsa queue receive`", "%w", err)
+		return cli.Failf(
+			"Apache Kafka has no queues that delete acknowledged messages; create a topic there, "+
+				"and read it with `balsa queue receive`", "%w", err)
 	}
 	if refused, ok := errors.AsType[*queue.ConfigError](err); ok && c.FlagOf(refused.Config) != "" {
 		return cli.Usagef("choose another value for "+c.FlagOf(refused.Config), "%w", err)

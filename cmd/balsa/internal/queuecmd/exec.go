@@ -70,7 +70,9 @@ type outcome struct {
 // work runs the command for each message. It ends when it is interrupted, after --max messages, or
 // when no message has come for --wait. After the first interrupt it waits for running commands.
 func (c *receiveCmd) work(ctx context.Context, std *cli.Streams, member *queue.Member) error {
-	w := &worker{receiveCmd: c, std: std, member: member, ended: make(chan outcome, c.Parallel), free: c.Parallel, left: -1}
+	w := &worker{
+		receiveCmd: c, std: std, member: member, ended: make(chan outcome, c.Parallel), free: c.Parallel, left: -1,
+	}
 	if c.Max != nil {
 		w.left = *c.Max
 	}
@@ -88,15 +90,20 @@ func (c *receiveCmd) work(ctx context.Context, std *cli.Streams, member *queue.M
 	}
 	switch {
 	case w.unrunnable != nil:
-		return cli.Failf("see the message of the shell above", "the command cannot be found or run (%w), so its messages were given back", w.unrunnable)
+		return cli.Failf("see the message of the shell above",
+			"the command cannot be found or run (%w), so its messages were given back", w.unrunnable)
 	case w.notRun >= maxNotRun:
-		return cli.Failf("see the messages of the shell above", "the command ended with 126 or 127 for %d messages in a row, so it probably cannot be found or run", w.notRun)
+		return cli.Failf("see the messages of the shell above",
+			"the command ended with 126 or 127 for %d messages in a row, so it probably cannot be found or run",
+			w.notRun)
 	case err != nil && !errors.Is(err, context.Canceled):
 		return err
 	case w.failed > 0:
 		return cli.ErrPrinted
 	case w.done+w.failed == 0 && err == nil:
-		return &cli.Error{Err: fmt.Errorf("no message came within %s", human.Roughly(c.Wait.Duration())), Code: cli.ExitNothing}
+		return &cli.Error{
+			Err: fmt.Errorf("no message came within %s", human.Roughly(c.Wait.Duration())), Code: cli.ExitNothing,
+		}
 	}
 	return nil
 }

@@ -99,7 +99,9 @@ func (c *deadLettersCmd) Run(ctx context.Context, std *cli.Streams) error {
 }
 
 // letters returns the dead letters of a queue that match, and tells if there may be more.
-func (q *queueClient) letters(ctx context.Context, std *cli.Streams, name string, filter queue.LetterFilter) ([]queue.DeadLetter, error) {
+func (q *queueClient) letters(
+	ctx context.Context, std *cli.Streams, name string, filter queue.LetterFilter,
+) ([]queue.DeadLetter, error) {
 	found, err := q.DeadLetters(ctx, name, filter)
 	for _, topic := range found.Partial {
 		fmt.Fprintf(std.Err, "looked at the oldest %d of %s\n", queue.MaxLetters, topic)

@@ -63,9 +63,11 @@ func (c *limitCmd) Run(ctx context.Context, std *cli.Streams) error {
 	case c.Key != nil && key == "": // a script's empty variable must not change the limit of all keys
 		return cli.Usagef("leave it out for the limit of all keys", "--key is empty")
 	case strings.ContainsRune(key, utf8.RuneError): // the parser of flags puts it in place of invalid bytes
-		return cli.Usagef("a flag takes only text; SetLimit of package protocol/queue takes any key", "--key %.60q is not UTF-8", key)
+		return cli.Usagef("a flag takes only text; SetLimit of package protocol/queue takes any key",
+			"--key %.60q is not UTF-8", key)
 	case len(key) > keylimit.MaxExceptionKey:
-		return cli.Usagef("", "--key has %d bytes, and the key of an override can have at most %d", len(key), keylimit.MaxExceptionKey)
+		return cli.Usagef("", "--key has %d bytes, and the key of an override can have at most %d",
+			len(key), keylimit.MaxExceptionKey)
 	case c.Reset && sets:
 		return cli.Usagef("", "--reset excludes --per-key and --rate")
 	}

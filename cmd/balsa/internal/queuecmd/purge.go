@@ -43,7 +43,8 @@ func (c *purgeCmd) Run(ctx context.Context, std *cli.Streams) error {
 		return q.explainSubscription(ctx, err)
 	}
 	if running != "" {
-		cli.Warnf(std, "%s: such jobs go on after a purge, and the next message of their key can run beside them", running)
+		cli.Warnf(std, "%s: such jobs go on after a purge, and the next message of their key can run beside them",
+			running)
 	}
 	if c.JSON() {
 		return cli.PrintJSON(std.Out, map[string]any{"queue": c.Name, "executed": c.Execute, "partitions": partitions})

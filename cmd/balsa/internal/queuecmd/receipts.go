@@ -77,7 +77,9 @@ func (c *receiptsCmd) acknowledge(ctx context.Context, std *cli.Streams, a ackno
 	failed := a.send(ctx, q, receipts...)
 	for _, receipt := range receipts {
 		if err, ok := failed[receipt]; ok {
-			summary.Failed = append(summary.Failed, failedReceipt{receipt.String(), receipt.Topic, receipt.Partition, receipt.Offset, cli.OneLine(err), err})
+			summary.Failed = append(summary.Failed, failedReceipt{
+				receipt.String(), receipt.Topic, receipt.Partition, receipt.Offset, cli.OneLine(err), err,
+			})
 		}
 	}
 	summary.Done = len(receipts) - len(failed)
@@ -143,7 +145,8 @@ func (d *acknowledgedMessages) err(std *cli.Streams, past string) error {
 	hint, _ := cli.Explain(first.err)
 	hint = cmp.Or(queueHint(first.err), hint)
 	if len(d.Failed) == 1 {
-		return cli.Failf(hint, "message %s/%d@%d not %s: %w", first.Topic, first.Partition, first.Offset, past, first.err)
+		return cli.Failf(hint, "message %s/%d@%d not %s: %w",
+			first.Topic, first.Partition, first.Offset, past, first.err)
 	}
 	for _, failed := range d.Failed {
 		fmt.Fprintf(std.Err, "message %s/%d@%d: %s\n", failed.Topic, failed.Partition, failed.Offset, failed.Error)

@@ -178,7 +178,8 @@ func (c *receiveCmd) acknowledge(ctx context.Context, member *queue.Member, mess
 	// An interrupt must not prevent this, because the messages are printed already.
 	failed := member.Settle(context.WithoutCancel(ctx), queue.Accept, 0, receipts...)
 	for _, err := range failed {
-		return cli.Failf("they are delivered again", "%s not acknowledged: %w", human.Plural(int64(len(failed)), "message"), err)
+		return cli.Failf("they are delivered again", "%s not acknowledged: %w",
+			human.Plural(int64(len(failed)), "message"), err)
 	}
 	return nil
 }
@@ -235,7 +236,10 @@ type jsonMessage struct {
 
 func printMessagesJSON(w io.Writer, messages []queue.Message) error {
 	for _, message := range messages {
-		line := jsonMessage{message.Receipt.String(), message.Deliveries, message.LockedUntil.UnixMilli(), recordcmd.NewJSON(message.Record)}
+		line := jsonMessage{
+			message.Receipt.String(), message.Deliveries, message.LockedUntil.UnixMilli(),
+			recordcmd.NewJSON(message.Record),
+		}
 		if err := recordcmd.PrintLine(w, line); err != nil {
 			return err
 		}

@@ -152,7 +152,8 @@ func (c *namedSchedule) find(ctx context.Context, q *queueClient) (found queue.S
 	case 1:
 		return found, nil
 	}
-	return found, cli.Usagef("choose one with --queue", "several queues have a schedule %s: %s", c.Name, strings.Join(queues, ", "))
+	return found, cli.Usagef("choose one with --queue", "several queues have a schedule %s: %s",
+		c.Name, strings.Join(queues, ", "))
 }
 
 type schedulePauseCmd struct{ namedSchedule }

@@ -171,7 +171,8 @@ func (c *ScheduleCreateCmd) readMessage(ctx context.Context, std *cli.Streams) e
 func warnKept(std *cli.Streams, found, asked *queue.Schedule) {
 	differences := slices.DeleteFunc(found.Differences(asked), func(name string) bool { return name == "paused" && !asked.Paused })
 	if len(differences) > 0 {
-		cli.Warnf(std, "schedule %s exists, and differs in: %s; --replace changes it", found.Name, strings.Join(differences, ", "))
+		cli.Warnf(std, "schedule %s exists, and differs in: %s; --replace changes it",
+			found.Name, strings.Join(differences, ", "))
 	}
 }
 

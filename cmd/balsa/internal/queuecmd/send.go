@@ -118,7 +118,9 @@ func (c *sendCmd) Run(ctx context.Context, std *cli.Streams) error {
 
 // chooseDelivery sets producer.Deliver. Call flush after the last message. Kafka's client is faster,
 // but cannot tell duplicates, so it sends only where there are none.
-func (c *sendCmd) chooseDelivery(ctx context.Context, q *queueClient, producer *recordcmd.ProduceCmd, tally *recordcmd.Tally) (flush func()) {
+func (c *sendCmd) chooseDelivery(
+	ctx context.Context, q *queueClient, producer *recordcmd.ProduceCmd, tally *recordcmd.Tally,
+) (flush func()) {
 	whole := context.WithoutCancel(ctx)
 	gathers := c.Key == "" && q.spreadOf(ctx, c.Name).gathers // Kafka's client would spread the messages
 	if deduplicates, known := producer.Deduplicates(ctx, q.kafka); deduplicates || !known || c.IDs || gathers {
@@ -205,7 +207,10 @@ func (c *sendCmd) check(ctx context.Context, q *queueClient, needsQueue bool) er
 
 // send sends the messages in their order. For a dash, and if there are no messages, it sends the
 // lines of standard input.
-func (c *sendCmd) send(ctx context.Context, client *kgo.Client, std *cli.Streams, producer *recordcmd.ProduceCmd, headers []kgo.RecordHeader, tally *recordcmd.Tally) error {
+func (c *sendCmd) send(
+	ctx context.Context, client *kgo.Client, std *cli.Streams, producer *recordcmd.ProduceCmd,
+	headers []kgo.RecordHeader, tally *recordcmd.Tally,
+) error {
 	if len(c.Messages) == 0 {
 		return c.sendInput(ctx, client, std, producer, headers, tally)
 	}
@@ -226,7 +231,10 @@ func (c *sendCmd) send(ctx context.Context, client *kgo.Client, std *cli.Streams
 	return nil
 }
 
-func (c *sendCmd) sendInput(ctx context.Context, client *kgo.Client, std *cli.Streams, producer *recordcmd.ProduceCmd, headers []kgo.RecordHeader, tally *recordcmd.Tally) error {
+func (c *sendCmd) sendInput(
+	ctx context.Context, client *kgo.Client, std *cli.Streams, producer *recordcmd.ProduceCmd,
+	headers []kgo.RecordHeader, tally *recordcmd.Tally,
+) error {
 	if cli.IsTerminal(std.In) && !c.Quiet {
 		fmt.Fprintln(std.Err, "type one message per line; Ctrl-D ends")
 	}
@@ -237,7 +245,9 @@ func (c *sendCmd) sendInput(ctx context.Context, client *kgo.Client, std *cli.St
 }
 
 // finish prints the summary in the words of queues.
-func (c *sendCmd) finish(std *cli.Streams, producer *recordcmd.ProduceCmd, tally *recordcmd.Tally, sendErr error) error {
+func (c *sendCmd) finish(
+	std *cli.Streams, producer *recordcmd.ProduceCmd, tally *recordcmd.Tally, sendErr error,
+) error {
 	summary := tally.Summary(c.Name)
 	if !c.JSON() && !c.Quiet && (summary.Records > 0 || summary.Duplicates == 0) {
 		id := ""

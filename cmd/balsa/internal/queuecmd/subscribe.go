@@ -110,7 +110,8 @@ func (q *queueClient) explainSubscription(ctx context.Context, err error) error 
 		return cli.Failf("`balsa queue list` shows the subscriptions", "%w", err)
 	}
 	if errors.Is(err, kerr.NonEmptyGroup) {
-		return cli.Failf("stop the share consumers of the group meanwhile; workers of balsa and SQS may go on", "%w", err)
+		return cli.Failf("stop the share consumers of the group meanwhile; workers of balsa and SQS may go on",
+			"%w", err)
 	}
 	return q.explain(ctx, err)
 }

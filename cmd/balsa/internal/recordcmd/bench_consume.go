@@ -28,7 +28,8 @@ func (c *consumeCmd) Run(ctx context.Context, std *cli.Streams) error {
 	read := ConsumeCmd{Connection: c.Connection, Topics: []string{c.Topic}}
 	progress := NewProgress()
 	limit := int32(min(c.FetchBytes, math.MaxInt32))
-	client, err := read.Connect(ctx, Position{Kind: FromStart}, false, progress, kgo.FetchMaxBytes(limit), kgo.FetchMaxPartitionBytes(limit))
+	client, err := read.Connect(ctx, Position{Kind: FromStart}, false, progress,
+		kgo.FetchMaxBytes(limit), kgo.FetchMaxPartitionBytes(limit))
 	if err != nil {
 		return err
 	}

@@ -150,7 +150,8 @@ func (o *options) report(std *cli.Streams, result *BenchResult, m *loadgen.Meter
 		result.print(std)
 	}
 	if result.Failed > 0 {
-		return cli.Failf("", "%s failed, the first because: %w", human.Plural(result.Failed, "record"), cmp.Or(m.Counts().Err, errNoAnswer))
+		return cli.Failf("", "%s failed, the first because: %w",
+			human.Plural(result.Failed, "record"), cmp.Or(m.Counts().Err, errNoAnswer))
 	}
 	return nil
 }

@@ -115,7 +115,10 @@ func (c *ConsumeCmd) Read(ctx context.Context, out io.Writer, print Printer, fro
 		return err
 	}
 	defer client.Close()
-	loop := consumeLoop{client: client, out: out, print: print, progress: progress, group: c.Group != "", left: cmp.Or(c.Max, -1), follow: follow, idleTimeout: c.IdleTimeout}
+	loop := consumeLoop{
+		client: client, out: out, print: print, progress: progress, group: c.Group != "",
+		left: cmp.Or(c.Max, -1), follow: follow, idleTimeout: c.IdleTimeout,
+	}
 	loop.stalls = stalls{client: client, cluster: c.Operator(client), progress: progress, from: from, warn: c.Stalled, before: progress.positions()}
 	err = loop.run(ctx)
 	if c.Group == "" {
@@ -128,7 +131,9 @@ func (c *ConsumeCmd) Read(ctx context.Context, out io.Writer, print Printer, fro
 }
 
 // Connect checks the topics, resolves the positions and returns a client that reads.
-func (c *ConsumeCmd) Connect(ctx context.Context, from Position, follow bool, progress *Progress, options ...kgo.Opt) (*kgo.Client, error) {
+func (c *ConsumeCmd) Connect(
+	ctx context.Context, from Position, follow bool, progress *Progress, options ...kgo.Opt,
+) (*kgo.Client, error) {
 	c.OnlyRecords = c.Group == ""
 	cluster, limited, done, err := c.Operate(ctx)
 	if err != nil {
@@ -235,7 +240,9 @@ func endOffsets(ctx context.Context, cluster *operator.Cluster, isolation operat
 }
 
 // startOffsets returns the first offset to read in each partition.
-func (c *ConsumeCmd) startOffsets(ctx context.Context, cluster *operator.Cluster, topics []operator.Topic, from Position) (map[string]map[int32]int64, error) {
+func (c *ConsumeCmd) startOffsets(
+	ctx context.Context, cluster *operator.Cluster, topics []operator.Topic, from Position,
+) (map[string]map[int32]int64, error) {
 	for _, partition := range c.Partition {
 		for _, topic := range topics {
 			if !topic.Has(partition) {

@@ -180,10 +180,12 @@ func (c *ProduceCmd) Finish(std *cli.Streams, tally *Tally, readErr error) error
 			err = &kafkaerr.Error{Err: err, Text: "this user may not write to " + c.Topic + ", nor to any other topic"}
 		}
 		if errors.Is(err, kerr.PolicyViolation) { // the client drops the broker's message
-			err = kafkaerr.Explained(err, "a limit is reached: on replicas for a new topic, on deduplication ids, or on producer ids")
+			err = kafkaerr.Explained(err,
+				"a limit is reached: on replicas for a new topic, on deduplication ids, or on producer ids")
 			hint = "`balsa doctor` and the node's log name the limit and its remedy"
 		}
-		return cli.Failf(hint, "%s not acknowledged, the first because: %w", human.Plural(summary.Failed, "record"), err)
+		return cli.Failf(hint, "%s not acknowledged, the first because: %w",
+			human.Plural(summary.Failed, "record"), err)
 	}
 	return readErr
 }

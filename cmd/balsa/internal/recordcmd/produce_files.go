@@ -54,7 +54,9 @@ func OpenInput(ctx context.Context, name string, stdin io.Reader) (io.ReadCloser
 }
 
 // sendFiles sends one file after the other. total is their size, or 0 if that is unknown.
-func (c *ProduceCmd) sendFiles(ctx context.Context, client *kgo.Client, std *cli.Streams, total int64, headers []kgo.RecordHeader, tally *Tally) error {
+func (c *ProduceCmd) sendFiles(
+	ctx context.Context, client *kgo.Client, std *cli.Streams, total int64, headers []kgo.RecordHeader, tally *Tally,
+) error {
 	var read atomic.Int64
 	// The log of a pipeline that never ends gets no progress.
 	if !c.Quiet && !c.JSON() && (total > 0 || cli.IsTerminal(std.Err) && !std.Typed) {

@@ -143,7 +143,9 @@ func (c *ProduceCmd) Record(number int, text []byte) (*kgo.Record, error) {
 		}
 		var err error
 		if record, from, err = ParseJSON(text); err != nil {
-			return nil, cli.Failf("--input json reads what `balsa consume -o json` prints; without it each line is sent as it is", "line %d: %w", number, err)
+			return nil, cli.Failf(
+				"--input json reads what `balsa consume -o json` prints; without it each line is sent as it is",
+				"line %d: %w", number, err)
 		}
 		if len(record.Key)+len(record.Value) > int(c.MaxRecord) {
 			return nil, c.tooLong(number)

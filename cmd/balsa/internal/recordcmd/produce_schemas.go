@@ -32,7 +32,9 @@ type partEncoder struct {
 
 // LoadSchemas asks the registry, if there is one, for the latest schemas of the topic. From then
 // on, Record encodes with them.
-func (c *ProduceCmd) LoadSchemas(ctx context.Context, std *cli.Streams, conn *connect.Connection, flags SchemaFlags) error {
+func (c *ProduceCmd) LoadSchemas(
+	ctx context.Context, std *cli.Streams, conn *connect.Connection, flags SchemaFlags,
+) error {
 	session, err := flags.Schemas(conn)
 	switch {
 	case err != nil:

@@ -20,7 +20,9 @@ const inputGrace = 250 * time.Millisecond
 
 // Send produces the records of an input. It returns when the input or the context ends; records may
 // still be in flight.
-func (c *ProduceCmd) Send(ctx context.Context, client *kgo.Client, input io.Reader, headers []kgo.RecordHeader, tally *Tally) error {
+func (c *ProduceCmd) Send(
+	ctx context.Context, client *kgo.Client, input io.Reader, headers []kgo.RecordHeader, tally *Tally,
+) error {
 	pieces := c.readPieces(ctx, input)
 	number, hasCR := 0, false // the first line has a carriage return
 	for {

@@ -33,7 +33,8 @@ func (c *ProduceCmd) checkTopic(ctx context.Context, std *cli.Streams, client *k
 	all, _ := kadm.NewClient(client).ListTopics(limited)
 	near := cli.Suggest(c.Topic, all.Names())
 	if near != "" && std.Typed {
-		return 0, cli.Confirm(ctx, std, fmt.Sprintf("there is no topic %s, but there is %s; create %[1]s?", c.Topic, near))
+		return 0, cli.Confirm(ctx, std,
+			fmt.Sprintf("there is no topic %s, but there is %s; create %[1]s?", c.Topic, near))
 	}
 	tally.onFirst = func() {
 		if near != "" {
@@ -59,7 +60,9 @@ type copyTarget struct {
 	highest   int32                        // of the partitions that were kept
 }
 
-func (c *ProduceCmd) newCopyTarget(ctx context.Context, std *cli.Streams, client *kgo.Client, partitions int) *copyTarget {
+func (c *ProduceCmd) newCopyTarget(
+	ctx context.Context, std *cli.Streams, client *kgo.Client, partitions int,
+) *copyTarget {
 	t := &copyTarget{std: std, topic: c.Topic, partitions: partitions, byKey: kgo.StickyKeyPartitioner(nil).ForTopic(c.Topic)}
 	// A request that names a source could be refused, but the list of all topics only leaves it
 	// out.
@@ -112,7 +115,8 @@ func (t *copyTarget) place(record *kgo.Record, from Origin) {
 		return
 	}
 	if int(from.Partition) >= t.partitions {
-		cli.Warnf(t.std, "topic %s has no partition %d, so the keys choose the partitions from here on", t.topic, from.Partition)
+		cli.Warnf(t.std, "topic %s has no partition %d, so the keys choose the partitions from here on",
+			t.topic, from.Partition)
 		t.partitions = 0
 		return
 	}

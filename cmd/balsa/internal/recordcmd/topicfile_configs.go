@@ -49,7 +49,8 @@ func (t *importedTopic) create(ctx context.Context, replicas int16) error {
 		case errors.Is(err, kerr.TopicAlreadyExists):
 			err = cli.Failf("choose another name with --to", "topic %s exists already", t.name)
 		case errors.Is(err, kerr.InvalidConfig):
-			err = cli.Failf("--config NAME=VALUE replaces a config of the file, and --config NAME= leaves it out", "create topic %s: %w", t.name, err)
+			err = cli.Failf("--config NAME=VALUE replaces a config of the file, and --config NAME= leaves it out",
+				"create topic %s: %w", t.name, err)
 		case err != nil:
 			err = fmt.Errorf("create topic %s: %w", t.name, err)
 		}

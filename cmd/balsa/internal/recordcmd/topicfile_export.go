@@ -80,7 +80,8 @@ func (c *ExportCmd) describe(ctx context.Context, cluster *operator.Cluster, top
 		return fileHead{}, err
 	}
 	if configs.HasPolicy("ack") {
-		return fileHead{}, cli.Failf("`balsa queue peek -o json` prints its messages; a backup of the data directories has all of a queue",
+		return fileHead{}, cli.Failf(
+			"`balsa queue peek -o json` prints its messages; a backup of the data directories has all of a queue",
 			"%s is a queue: a file of its records would bring back messages that are done", c.Name)
 	}
 	head := fileHead{topicFileVersion, c.Name, int32(len(topic.Partitions)), configs.Own, map[string]string{}}
@@ -109,18 +110,25 @@ func warnOfOpenTransactions(ctx context.Context, std *cli.Streams, cluster *oper
 	stable, _ := cluster.Extents(ctx, operator.Committed, topic)
 	for _, p := range topic.All() {
 		if extent, known := stable[p]; known && extent.End < all[p].End {
-			cli.Warnf(std, "partition %d has an open transaction, so the export may end at its offset %d", p.Number, extent.End)
+			cli.Warnf(std, "partition %d has an open transaction, so the export may end at its offset %d",
+				p.Number, extent.End)
 		}
 	}
 }
 
 // readTopic adds the committed records of a topic to a digest, and prints them to out.
-func readTopic(ctx context.Context, c *connect.Connection, std *cli.Streams, topic string, quiet bool, digest *topicDigest, out io.Writer, print Printer) error {
+func readTopic(
+	ctx context.Context, c *connect.Connection, std *cli.Streams, topic string, quiet bool,
+	digest *topicDigest, out io.Writer, print Printer,
+) error {
 	var read atomic.Int64
 	if !quiet {
 		defer cli.ShowProgress(ctx, std.Err, func() string { return human.Plural(read.Load(), "record") + " read" })()
 	}
-	reader := ConsumeCmd{Connection: *c, Topics: []string{topic}, Committed: true, IdleTimeout: c.Timeout + copyTimeout, Stalled: WarnOfStall(std)}
+	reader := ConsumeCmd{
+		Connection: *c, Topics: []string{topic}, Committed: true,
+		IdleTimeout: c.Timeout + copyTimeout, Stalled: WarnOfStall(std),
+	}
 	return reader.Read(ctx, out, func(w io.Writer, record *kgo.Record) error {
 		if int(record.Partition) >= len(digest.partitions) {
 			return cli.Failf("run the command again", "topic %s got more partitions meanwhile", topic)

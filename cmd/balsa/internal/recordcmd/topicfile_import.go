@@ -64,7 +64,9 @@ func (c *ImportCmd) Run(ctx context.Context, std *cli.Streams) error {
 	defer func() { _ = input.Close() }()
 	file, err := cli.Interruptible(ctx, func() (*topicFile, error) { return openTopicFile(input) })
 	if err != nil {
-		return cli.Usagef("`balsa topic export` writes such files; for the output of `balsa consume -o json` use `balsa produce --input json`", "%s: %w", name, err)
+		return cli.Usagef(
+			"`balsa topic export` writes such files; "+
+				"for the output of `balsa consume -o json` use `balsa produce --input json`", "%s: %w", name, err)
 	}
 	c.To = cmp.Or(c.To, file.head.Topic)
 	client, err := c.Dial(ctx, kgo.DefaultProduceTopic(c.To), kgo.RecordPartitioner(kgo.ManualPartitioner()), kgo.ProducerLinger(0),
@@ -82,7 +84,8 @@ func (c *ImportCmd) Run(ctx context.Context, std *cli.Streams) error {
 		err = topic.configure(ctx, std, digest)
 	}
 	if err != nil {
-		cli.Warnf(std, "topic %s is incomplete; delete it with `balsa topic delete %s` before the next try", c.To, safetext.Arguments(c.To))
+		cli.Warnf(std, "topic %s is incomplete; delete it with `balsa topic delete %s` before the next try",
+			c.To, safetext.Arguments(c.To))
 		return fmt.Errorf("import %s: %w", name, err)
 	}
 	if !c.Quiet {
@@ -93,7 +96,9 @@ func (c *ImportCmd) Run(ctx context.Context, std *cli.Streams) error {
 }
 
 // fill sends the records of the file, and checks that the topic then has exactly these.
-func (c *ImportCmd) fill(ctx context.Context, std *cli.Streams, client *kgo.Client, file *topicFile) (*topicDigest, error) {
+func (c *ImportCmd) fill(
+	ctx context.Context, std *cli.Streams, client *kgo.Client, file *topicFile,
+) (*topicDigest, error) {
 	if err := c.checkRights(ctx, client); err != nil {
 		return nil, err
 	}
@@ -117,7 +122,8 @@ func (c *ImportCmd) checkRights(ctx context.Context, client *kgo.Client) error {
 	topic, _ := cli.LookAtTopic(ctx, client, c.To, false) // sending reports an error
 	for _, operation := range []kmsg.ACLOperation{kmsg.ACLOperationWrite, kmsg.ACLOperationRead, kmsg.ACLOperationAlterConfigs} {
 		if !topic.Rights.Allow(operation) {
-			return cli.Failf(cli.RefusedHint, "an import needs the right %s on topic %s", operator.Word(operation), c.To)
+			return cli.Failf(cli.RefusedHint, "an import needs the right %s on topic %s",
+				operator.Word(operation), c.To)
 		}
 	}
 	return nil
@@ -144,6 +150,7 @@ func (c *ImportCmd) send(ctx context.Context, std *cli.Streams, client *kgo.Clie
 func (c *ImportCmd) produce(ctx context.Context, client *kgo.Client, records []*kgo.Record) error {
 	ctx, cancel := context.WithTimeout(ctx, c.Timeout+copyTimeout)
 	defer cancel()
-	results, err := cli.Interruptible(ctx, func() (kgo.ProduceResults, error) { return client.ProduceSync(ctx, records...), nil })
+	results, err := cli.Interruptible(ctx,
+		func() (kgo.ProduceResults, error) { return client.ProduceSync(ctx, records...), nil })
 	return cmp.Or(err, results.FirstErr())
 }

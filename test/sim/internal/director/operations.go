@@ -91,7 +91,8 @@ func (d *Director) flap(c *work.Client, s plan.Step, random *rand.Rand) (err err
 	set.Add(s.Topic, partition)
 	for end := time.Now().Add(s.For); len(to) > 1 && err == nil && time.Until(end) > 0; time.Sleep(time.Duration(random.Int64N(s.Value))) {
 		to[0], to[1] = to[1], to[0]
-		if err = work.OperatorOf(c.Kafka()).Move(c.Ctx, []operator.Move{{Topic: s.Topic, Number: partition, To: to}}); err == nil {
+		if err = work.OperatorOf(c.Kafka()).Move(c.Ctx,
+			[]operator.Move{{Topic: s.Topic, Number: partition, To: to}}); err == nil {
 			_, err = c.Admin().ElectLeaders(c.Ctx, kadm.ElectPreferredReplica, set)
 		}
 	}
