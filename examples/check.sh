@@ -121,7 +121,7 @@ expect "stock, upsert: 22 messages reserve 20 items" "$(wc -l <stock.out | xargs
 expect "invoices, replay from offset 0: 20 invoices over 21000 cents" "$(awk '{ sum += $4 } END { print NR, sum }' invoices/*.txt)" "20 21000"
 
 "$python" "$here/python/labels.py" print >labels.out
-expect "labels, fair turns: ada and grace are among the first 3 of 202" "$(head -n 3 labels.out | sort | xargs) $(wc -l <labels.out | xargs)" \
+expect "labels, fair queues: ada and grace are among the first 3 of 202" "$(head -n 3 labels.out | sort | xargs) $(wc -l <labels.out | xargs)" \
 	"label 1 for ada label 1 for grace label 1 for wholesaler 202"
 expect "nightly: the schedule has outlived kill -9 of the server" "$(balsa schedule list | grep -c '^nightly .* Europe/Berlin .*03:00')" 1
 balsa schedule run nightly >/dev/null

@@ -95,7 +95,7 @@ func TestScatteredReadWithoutMemory(t *testing.T) {
 	}
 	held.Release()
 	if _, _, ranges := readAll(t, l, 4<<20); ranges != 1 {
-		t.Errorf("%d pieces after memory was given back", ranges)
+		t.Errorf("%d pieces after memory was released", ranges)
 	}
 }
 

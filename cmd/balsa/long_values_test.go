@@ -12,13 +12,14 @@ func TestLongValues(t *testing.T) {
 	k, long := newBalsa(t), strings.Repeat("x", protocol.MaxString+1)
 	k.must("", "queue", "create", "jobs", "--deduplicate", "id")
 	for line, want := range map[string]string{
-		"queue send LONG m":                       "<name> has 32768 bytes",
-		"queue receive jobs --group LONG":         "--group has 32768 bytes",
-		"queue create a --group b --group LONG":   "--group has 32768 bytes",
-		"queue create a --dead-letters=LONG":      "--dead-letters has 32768 bytes",
-		"queue limit jobs --key LONG --per-key 1": "--key has 32768 bytes, and the key of an override can have at most 1024",
-		"group describe LONG":                     "has 32768 bytes",
-		"topic alter jobs --config LONG=1":        "--config has 327",
+		"queue send LONG m":                     "<name> has 32768 bytes",
+		"queue receive jobs --group LONG":       "--group has 32768 bytes",
+		"queue create a --group b --group LONG": "--group has 32768 bytes",
+		"queue create a --dead-letters=LONG":    "--dead-letters has 32768 bytes",
+		"queue limit jobs --key LONG --per-key 1": "--key has 32768 bytes, " +
+			"and the key of an override can have at most 1024",
+		"group describe LONG":              "has 32768 bytes",
+		"topic alter jobs --config LONG=1": "--config has 327",
 	} {
 		_, stderr, code := k.balsa("", strings.Fields(strings.ReplaceAll(line, "LONG", long))...)
 		if code != cli.ExitUsage || !strings.Contains(stderr, want) {

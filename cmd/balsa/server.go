@@ -101,7 +101,8 @@ One node of three:
 
 // Run serves until the context ends.
 func (c *serverCmd) Run(ctx context.Context, std *cli.Streams, parsed *kong.Context) error {
-	std = &cli.Streams{In: std.In, Out: cli.Verbatim(std.Out), Err: cli.Verbatim(std.Err)} // the logger has its own guard
+	// The logger has its own guard.
+	std = &cli.Streams{In: std.In, Out: cli.Verbatim(std.Out), Err: cli.Verbatim(std.Err)}
 	cfg, initial, err := c.load(settingFlags(parsed))
 	if err != nil {
 		return err

@@ -1,4 +1,4 @@
-"""Fair turns: a wholesaler wants 200 shipping labels, and then two customers want one each.
+"""A fair queue: a wholesaler wants 200 shipping labels, and then two customers want one each.
 
 `labels.py order` sends them, and `labels.py print` works them off. Each message names its customer in
 MessageGroupId. The customers take turns, so nobody waits for the wholesaler's backlog.

@@ -13,7 +13,7 @@ import (
 	"time"
 )
 
-// Day is 24 hours, also when summer time begins or ends.
+// Day is 24 hours, also when DST begins or ends.
 const Day = 24 * time.Hour
 
 var (

@@ -23,7 +23,7 @@ var (
 type notHeld struct{}
 
 func (notHeld) Error() string {
-	return "its visibility timeout has ended, or it was acknowledged or given back before (INVALID_RECORD_STATE)"
+	return "its visibility timeout has ended, or it was acknowledged or released before (INVALID_RECORD_STATE)"
 }
 
 func (notHeld) Unwrap() error { return kerr.InvalidRecordState }

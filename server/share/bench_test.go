@@ -192,7 +192,7 @@ func BenchmarkMemory(b *testing.B) {
 	}{
 		{"1M waiting", 1_000_000, func() *Partition { return New(0) }},
 		{"10M waiting", 10_000_000, func() *Partition { return New(0) }},
-		{"1M given back", 0, func() *Partition {
+		{"1M released", 0, func() *Partition {
 			p := New(0)
 			p.Apply(Change{Runs: []Run{{Last: 999_999, DeliveryCount: 1}}})
 			return p

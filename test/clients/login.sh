@@ -8,7 +8,7 @@ set -uo pipefail
 
 here=$(cd "$(dirname "${BASH_SOURCE[0]}")" && pwd)
 root=$(cd "$here/../.." && pwd)
-readonly here root programs=$1 base_port=$2 patience=100
+readonly here root programs=$1 base_port=$2 timeout=100
 balsa=${BALSA_BINARY:-$root/bin/balsa}
 unset BALSA_BINARY
 LOGIN_DIR=$(mktemp -d)
@@ -86,7 +86,7 @@ while read -r client mechanisms command; do
   pids+=($!)
 done < <(clients)
 # A client that ends already has failed.
-until [ -z "$(missing)" ] || ((SECONDS > patience)) || (($(jobs -r | wc -l) < ${#pids[@]})); do sleep 0.2; done
+until [ -z "$(missing)" ] || ((SECONDS > timeout)) || (($(jobs -r | wc -l) < ${#pids[@]})); do sleep 0.2; done
 for node in 1 2 3; do
   step "killing node $node" nodes kill "$node"
   sleep 1

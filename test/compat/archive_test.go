@@ -63,7 +63,7 @@ func TestArchive(t *testing.T) {
 			a.change(a.Cluster.Node(3), a.release.binary, load)
 			a.awaitVerified("point") // the release writes rounds that no lease knows
 			a.change(a.Cluster.Node(3), a.binary, load)
-			a.Must(load.Stop(a.Within(patience)))
+			a.Must(load.Stop(a.Within(timeout)))
 			a.AwaitConfirmed()
 			for _, node := range a.Cluster.Nodes {
 				a.AwaitLease(node, false)
@@ -191,7 +191,7 @@ func (a *archived) change(node *harness.Node, binary string, load *crash.Load) {
 	if binary == a.binary {
 		a.AwaitLease(node, false)
 	}
-	_, err := load.Wait(a.Within(patience), load.Fault()) // every partition takes writes
+	_, err := load.Wait(a.Within(timeout), load.Fault()) // every partition takes writes
 	a.Must(err)
 	a.write("events")
 }
@@ -201,7 +201,7 @@ func (a *archived) change(node *harness.Node, binary string, load *crash.Load) {
 func (a *archived) awaitVerified(field string) (at time.Time) {
 	a.Helper()
 	now := time.Now()
-	a.Eventually("the backup reaches the present", patience, func(context.Context) error {
+	a.Eventually("the backup reaches the present", timeout, func(context.Context) error {
 		time.Sleep(400 * time.Millisecond) // each attempt reads the whole backup
 		out, err := attempt(a.T, "", a.binary, a.from("backup", "verify", "-o", "json")...)
 		var result map[string]json.RawMessage
@@ -235,7 +235,7 @@ func (a *archived) startLoad() *crash.Load {
 
 func (a *archived) hasLoad(c *crash.Checker) {
 	a.Helper()
-	a.Must(a.Read(a.Within(patience), "load", func(r *kgo.Record) {
+	a.Must(a.Read(a.Within(timeout), "load", func(r *kgo.Record) {
 		c.Add(r.Partition, crash.Stored{Offset: r.Offset, Value: r.Value})
 	}))
 	report := c.Finish()
@@ -252,14 +252,14 @@ func (a *archived) write(topic string) {
 		records[i] = &kgo.Record{Topic: topic, Value: fmt.Append(nil, a.lines[topic])}
 		a.lines[topic]++
 	}
-	a.Must(a.Client.ProduceSync(a.Within(patience), records...).FirstErr())
+	a.Must(a.Client.ProduceSync(a.Within(timeout), records...).FirstErr())
 }
 
 // reads expects exactly the first records that write has sent to a topic.
 func (a *archived) reads(topic string, want int64) {
 	a.Helper()
 	var got int64
-	a.Must(a.Read(a.Within(patience), topic, func(r *kgo.Record) {
+	a.Must(a.Read(a.Within(timeout), topic, func(r *kgo.Record) {
 		if string(r.Value) != fmt.Sprint(got) {
 			a.Fatalf("record %d of %s is %q", got, topic, r.Value)
 		}
@@ -272,7 +272,7 @@ func (a *archived) reads(topic string, want int64) {
 
 func (a *archived) hasTopics(want ...string) {
 	a.Helper()
-	topics, err := a.Admin.ListTopics(a.Within(patience))
+	topics, err := a.Admin.ListTopics(a.Within(timeout))
 	if a.Must(err); !slices.Equal(topics.Names(), want) {
 		a.Errorf("the cluster has the topics %v, want %v", topics.Names(), want)
 	}

@@ -16,8 +16,8 @@ import (
 	"balsa/test/harness"
 )
 
-// patience limits every wait. No test measures time with it.
-const patience = 2 * time.Minute
+// timeout limits every wait. No test measures time with it.
+const timeout = 2 * time.Minute
 
 // upgrade is a cluster that a released version has filled, and whose nodes are upgraded to this
 // one.
@@ -44,7 +44,7 @@ func TestData(t *testing.T) {
 		for i, node := range u.Cluster.Nodes {
 			replace(u.Fixture, node, binary)
 			// Groups are missing from lists until they have their next coordinator.
-			u.Eventually("all stored data after the upgrade of "+node.Name, patience, func(context.Context) error {
+			u.Eventually("all stored data after the upgrade of "+node.Name, timeout, func(context.Context) error {
 				return missing(before, u.look())
 			})
 			u.addUser(node, i+2)
@@ -65,10 +65,10 @@ func replace(f *fixture.Fixture, node *harness.Node, binary string) {
 	if node.ID == 2 {
 		f.Must(node.Kill())
 	} else {
-		f.Must(node.Stop(patience))
+		f.Must(node.Stop(timeout))
 	}
 	node.Argv[0] = binary
-	f.Must(f.Cluster.Restore(f.Within(patience), node))
+	f.Must(f.Cluster.Restore(f.Within(timeout), node))
 }
 
 // addUser creates a user through an upgraded node. That brings records which the first release
@@ -79,7 +79,7 @@ func (u *upgrade) addUser(node *harness.Node, old int) {
 	user := kmsg.NewAlterUserSCRAMCredentialsRequestUpsertion()
 	user.Name, user.Mechanism, user.Iterations, user.Salt, user.SaltedPassword = "ada", 1, 4096, []byte("salt"), make([]byte, 32)
 	req.Upsertions = append(req.Upsertions, user)
-	resp, err := u.NewClient([]string{node.Address}).SeedBrokers()[0].Request(u.Within(patience), req)
+	resp, err := u.NewClient([]string{node.Address}).SeedBrokers()[0].Request(u.Within(timeout), req)
 	u.Must(err)
 	r := resp.(*kmsg.AlterUserSCRAMCredentialsResponse).Results[0]
 	got := ""
@@ -107,7 +107,7 @@ func (u *upgrade) new(args ...string) string { return u.command(u.binary, args) 
 func (u *upgrade) command(binary string, args []string) (out string) {
 	u.Helper()
 	args = append(args, "--brokers", strings.Join(u.Brokers, ","))
-	u.Eventually(strings.Join(args, " "), patience, func(context.Context) (err error) {
+	u.Eventually(strings.Join(args, " "), timeout, func(context.Context) (err error) {
 		if out, err = attempt(u.T, u.Dir, binary, args...); err != nil {
 			u.Logf("%s: %v\n%s", strings.Join(args, " "), err, out)
 		}

@@ -37,14 +37,16 @@ func newTopics(u *upgrade) *topics {
 	for range 3 {
 		u.old("produce", "compacted", u.file("compacted", 1500, 1000), "--key-separator", ":")
 	}
-	u.Must(u.Client.ProduceSync(u.Within(patience), &kgo.Record{Topic: "compacted", Key: []byte("compacted-7")}).FirstErr())
+	u.Must(u.Client.ProduceSync(u.Within(timeout),
+		&kgo.Record{Topic: "compacted", Key: []byte("compacted-7")}).FirstErr())
 	u.old("consume", "none", "--group", "readers", "--max", "50")
 
 	value := "123456"
-	_, err := u.Admin.AlterBrokerConfigs(u.Within(patience), []kadm.AlterConfig{{Op: kadm.SetConfig, Name: "log.retention.ms", Value: &value}})
+	_, err := u.Admin.AlterBrokerConfigs(u.Within(timeout),
+		[]kadm.AlterConfig{{Op: kadm.SetConfig, Name: "log.retention.ms", Value: &value}})
 	u.Must(err)
 	user := "ada"
-	_, err = u.Admin.AlterClientQuotas(u.Within(patience), []kadm.AlterClientQuotaEntry{{
+	_, err = u.Admin.AlterClientQuotas(u.Within(timeout), []kadm.AlterClientQuotaEntry{{
 		Entity: kadm.ClientQuotaEntity{{Type: "user", Name: &user}}, Ops: []kadm.AlterClientQuotaOp{{Key: "producer_byte_rate", Value: 1e9}},
 	}})
 	u.Must(err)
@@ -86,9 +88,9 @@ func (u *upgrade) latest(topic string) map[string]string {
 
 // settings are the dynamic configs of the cluster.
 func (u *upgrade) settings() string {
-	configs, err := u.Admin.DescribeBrokerConfigs(u.Within(patience))
+	configs, err := u.Admin.DescribeBrokerConfigs(u.Within(timeout))
 	u.Must(err)
-	quotas, err := u.Admin.DescribeClientQuotas(u.Within(patience), false, nil)
+	quotas, err := u.Admin.DescribeClientQuotas(u.Within(timeout), false, nil)
 	u.Must(err)
 	var all []string
 	for _, resource := range configs {
@@ -128,14 +130,14 @@ func newQueue(u *upgrade) *queue {
 	locked := receive("locked")
 	u.old("queue", "send", "jobs", "--delay", "12h", "delayed")
 	u.old("queue", "send", "jobs", "waiting 1", "waiting 2", "waiting 3")
-	u.Eventually("the rejected message becomes a dead letter", patience, func(context.Context) error {
+	u.Eventually("the rejected message becomes a dead letter", timeout, func(context.Context) error {
 		if !strings.Contains(u.old("queue", "dead-letters", "jobs", "-o", "json"), `"dead"`) {
 			return errors.New("it is not there yet")
 		}
 		return nil
 	})
 	startOffset := regexp.MustCompile(`"start_offset": (\d+)`)
-	u.Eventually("the two finished messages are deleted", patience, func(context.Context) error {
+	u.Eventually("the two finished messages are deleted", timeout, func(context.Context) error {
 		deleted := 0
 		for _, start := range startOffset.FindAllStringSubmatch(u.old("topic", "describe", "jobs", "-o", "json"), -1) {
 			n, err := strconv.Atoi(start[1])
@@ -178,9 +180,10 @@ func newTransactions(u *upgrade) *transactions {
 	for _, outcome := range []string{"committed", "aborted", "open"} {
 		last = u.NewClient(u.Brokers, kgo.TransactionalID(outcome), kgo.TransactionTimeout(10*time.Minute))
 		u.Must(last.BeginTransaction())
-		u.Must(last.ProduceSync(u.Within(patience), &kgo.Record{Topic: "transactions", Value: []byte(outcome)}).FirstErr())
+		u.Must(last.ProduceSync(u.Within(timeout),
+			&kgo.Record{Topic: "transactions", Value: []byte(outcome)}).FirstErr())
 		if outcome != "open" {
-			u.Must(last.EndTransaction(u.Within(patience), outcome == "committed"))
+			u.Must(last.EndTransaction(u.Within(timeout), outcome == "committed"))
 		}
 	}
 	return &transactions{last}
@@ -192,7 +195,7 @@ func (x *transactions) goOn(u *upgrade) {
 	if got := read(); got != "committed\n" {
 		u.Errorf("while a transaction is open, readers of committed records see %q", got)
 	}
-	u.Must(x.open.EndTransaction(u.Within(patience), kgo.TryCommit))
+	u.Must(x.open.EndTransaction(u.Within(timeout), kgo.TryCommit))
 	if got := read(); got != "committed\nopen\n" {
 		u.Errorf("after the last commit they see %q", got)
 	}

@@ -31,9 +31,9 @@ func TestQueuesWithoutOwners(t *testing.T) {
 		u.shows(message, true, "queue", "dead-letters", "jobs")
 	}
 	for i, node := range u.Cluster.Nodes {
-		u.Must(node.Stop(patience))
+		u.Must(node.Stop(timeout))
 		node.Argv[0] = u.binary
-		u.Must(u.Cluster.Restore(u.Within(patience), node))
+		u.Must(u.Cluster.Restore(u.Within(timeout), node))
 		u.new("queue", "create", fmt.Sprint("during-", i), "--partitions", "1", "--if-not-exists")
 		reject()
 	}
@@ -47,7 +47,7 @@ func TestQueuesWithoutOwners(t *testing.T) {
 // shows waits until the output of a command of this version has a text, or lacks it.
 func (u *upgrade) shows(text string, want bool, args ...string) {
 	u.Helper()
-	u.Eventually(strings.Join(args, " "), patience, func(context.Context) error {
+	u.Eventually(strings.Join(args, " "), timeout, func(context.Context) error {
 		if out := u.new(args...); strings.Contains(out, text) != want {
 			return fmt.Errorf("%q is shown: %v\n%s", text, !want, out)
 		}

@@ -46,21 +46,22 @@ func TestPeerTLS(t *testing.T) {
 				if released[node.ID] == nil {
 					released[node.ID] = node.Argv[1:]
 				}
-				f.Must(node.Stop(patience))
+				f.Must(node.Stop(timeout))
 				node.Argv = append([]string{binary}, released[node.ID]...)
 				if mode != "off" {
 					own := certificates + "/" + node.Name + ".pem"
 					node.Argv = append(node.Argv, "--peer-tls", mode, "--peer-tls-cert", own, "--peer-tls-key", own, "--peer-tls-ca", certificates+"/ca.pem")
 				}
-				f.Must(f.Cluster.Restore(f.Within(patience), node))
-				_, err := load.Wait(f.Within(patience), load.Fault()) // every partition takes writes
+				f.Must(f.Cluster.Restore(f.Within(timeout), node))
+				_, err := load.Wait(f.Within(timeout), load.Fault()) // every partition takes writes
 				f.Must(err)
 				checkPlain(f, node, mode == "required")
 			}
 		}
-		f.Must(load.Stop(f.Within(patience)))
+		f.Must(load.Stop(f.Within(timeout)))
 		checker := load.Checker()
-		f.Must(f.Read(f.Within(patience), topic, func(r *kgo.Record) { checker.Add(r.Partition, crash.Stored{Offset: r.Offset, Value: r.Value}) }))
+		f.Must(f.Read(f.Within(timeout), topic,
+			func(r *kgo.Record) { checker.Add(r.Partition, crash.Stored{Offset: r.Offset, Value: r.Value}) }))
 		report := checker.Finish()
 		f.Must(report.Err())
 		f.Logf("%d records were acknowledged, none was lost", report.Acknowledged)
@@ -89,7 +90,7 @@ func checkPlain(f *fixture.Fixture, n *harness.Node, refused bool) {
 	nc, err := net.Dial("tcp", address)
 	f.Must(err)
 	defer nc.Close()
-	ctx, cancel := context.WithTimeout(f.Context(), patience)
+	ctx, cancel := context.WithTimeout(f.Context(), timeout)
 	defer cancel()
 	_, _, err = raft.Introduce(ctx, nc, 9, 12, []byte(`{"version":1,"node":9,"ask":true}`))
 	if (err != nil) != refused || refused && !strings.Contains(err.Error(), "not encrypted") {

@@ -30,7 +30,7 @@ func rebuild(t *testing.T, r release, leaders, joiner string) {
 	f.CreateTopic(topic, 3, 3)
 	write := func() {
 		record := &kgo.Record{Topic: topic, Value: []byte("v")}
-		f.Must(f.NewClient(f.Brokers).ProduceSync(f.Within(patience), record).FirstErr())
+		f.Must(f.NewClient(f.Brokers).ProduceSync(f.Within(timeout), record).FirstErr())
 	}
 	write()
 	nodes := f.Cluster.Nodes
@@ -43,8 +43,8 @@ func rebuild(t *testing.T, r release, leaders, joiner string) {
 	f.Must(os.RemoveAll(lost.DataDir))
 	lost.Argv[0] = joiner
 	lost.Argv = append(lost.Argv, "--join", seeds[:strings.LastIndex(seeds, ",")])
-	f.Must(f.Cluster.Restore(f.Within(patience), lost))
-	run(t, "", leaders, "cluster", "status", "--wait", patience.String(), "--nodes", "3", "--brokers", nodes[0].Address)
+	f.Must(f.Cluster.Restore(f.Within(timeout), lost))
+	run(t, "", leaders, "cluster", "status", "--wait", timeout.String(), "--nodes", "3", "--brokers", nodes[0].Address)
 	f.Must(nodes[0].Kill()) // a majority now needs the rebuilt node
 	write()
 }

@@ -124,7 +124,7 @@ func (u *upgrade) receiveMail() sqsMessage {
 // sqs sends a request to the first node. A cluster without users needs no signature.
 func (u *upgrade) sqs(action string, request fields) (answer sqsAnswer) {
 	u.Helper()
-	client := sqsclient.New(u.Cluster.Nodes[0].SQS).WithTimeout(patience)
+	client := sqsclient.New(u.Cluster.Nodes[0].SQS).WithTimeout(timeout)
 	defer client.Close()
 	u.Must(client.Call(u.Context(), action, request, &answer))
 	return answer

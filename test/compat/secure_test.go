@@ -43,7 +43,9 @@ func upgradeSecure(t *testing.T, r release) {
 	u.old("acl", "add", "--user", "shop", "--deny", "write", "--topic", "sal*")
 	u.old("produce", "orders", u.file("order", 1, 0), "--as", "shop")
 	key := u.old("user", "create-key", "shop")
-	token, err := kadm.NewClient(u.clientAs(scram.Auth{User: "shop", Pass: password})).CreateDelegationToken(u.Within(patience), kadm.CreateDelegationToken{})
+	token, err := kadm.NewClient(u.clientAs(scram.Auth{
+		User: "shop", Pass: password,
+	})).CreateDelegationToken(u.Within(timeout), kadm.CreateDelegationToken{})
 	u.Must(err)
 	look := func() string {
 		return u.old("user", "list", "-o", "json") + u.old("acl", "list", "-o", "json") + u.old("user", "list-keys", "-o", "json")
@@ -53,7 +55,7 @@ func upgradeSecure(t *testing.T, r release) {
 	u.Must(u.Cluster.Close()) // kill -9
 	for i, node := range u.Cluster.Nodes {
 		if node.Running() {
-			u.Must(node.Stop(patience))
+			u.Must(node.Stop(timeout))
 		}
 		node.Argv[0] = u.binary
 		u.startAll()
@@ -62,8 +64,9 @@ func upgradeSecure(t *testing.T, r release) {
 		}
 	}
 	client := u.clientAs(scram.Auth{User: token.TokenID, Pass: base64.StdEncoding.EncodeToString(token.HMAC), IsToken: true})
-	u.Must(client.ProduceSync(u.Within(patience), &kgo.Record{Topic: "orders", Value: []byte("by token")}).FirstErr())
-	if err := client.ProduceSync(u.Within(patience), &kgo.Record{Topic: "salaries"}).FirstErr(); err == nil || !strings.Contains(err.Error(), "AUTHORIZATION") {
+	u.Must(client.ProduceSync(u.Within(timeout), &kgo.Record{Topic: "orders", Value: []byte("by token")}).FirstErr())
+	if err := client.ProduceSync(u.Within(timeout), &kgo.Record{Topic: "salaries"}).FirstErr(); err == nil ||
+		!strings.Contains(err.Error(), "AUTHORIZATION") {
 		t.Errorf("a write that an ACL denies: %v", err)
 	}
 	if got := u.new("consume", "orders", "--exit", "--as", "shop"); got != "order-0:0 \nby token\n" {
@@ -83,7 +86,7 @@ func (u *upgrade) startSecure() {
 	first := u.Cluster.Nodes[0]
 	u.Must(first.Start())
 	var token string
-	u.Eventually("the first node makes an authority", patience, func(context.Context) error {
+	u.Eventually("the first node makes an authority", timeout, func(context.Context) error {
 		token, err = attempt(u.T, u.Dir, u.release.binary, "cluster", "invite", "--data-dir", first.DataDir)
 		return err
 	})
@@ -99,7 +102,8 @@ func (u *upgrade) startAll() {
 			u.Must(node.Start())
 		}
 	}
-	u.Eventually("the cluster is healthy", patience, func(context.Context) error { // not --wait: the profile may come later
+	// Not --wait: the profile may come later.
+	u.Eventually("the cluster is healthy", timeout, func(context.Context) error {
 		_, err := attempt(u.T, u.Dir, u.release.binary, "cluster", "status", "--nodes", "3", "--brokers", strings.Join(u.Brokers, ","))
 		return err
 	})
@@ -131,7 +135,8 @@ func (u *upgrade) listQueuesWith(key string) {
 		mac.Write([]byte(text))
 		signature = mac.Sum(nil)
 	}
-	r, err := http.NewRequestWithContext(u.Within(patience), http.MethodPost, "https://"+host+"/", strings.NewReader(body))
+	r, err := http.NewRequestWithContext(u.Within(timeout), http.MethodPost,
+		"https://"+host+"/", strings.NewReader(body))
 	u.Must(err)
 	r.Header.Set("Content-Type", "application/x-www-form-urlencoded")
 	r.Header.Set("X-Amz-Date", now)

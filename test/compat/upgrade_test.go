@@ -47,22 +47,22 @@ func upgradeUnderLoad(t *testing.T, old release, binary string) {
 	workGoesOn()
 	for _, node := range f.Cluster.Nodes {
 		replace(f, node, binary)
-		run(t, "", binary, "cluster", "status", "--wait", patience.String(), "--nodes", "3", "--brokers", node.Address)
-		_, err := load.Wait(f.Within(patience), load.Fault()) // every partition takes writes
+		run(t, "", binary, "cluster", "status", "--wait", timeout.String(), "--nodes", "3", "--brokers", node.Address)
+		_, err := load.Wait(f.Within(timeout), load.Fault()) // every partition takes writes
 		f.Must(err)
 		workGoesOn()
 	}
 	transfers.check(u)
 	jobs.check(u)
-	f.Must(load.Stop(f.Within(patience)))
+	f.Must(load.Stop(f.Within(timeout)))
 	checker, stored := load.Checker(), map[place]bool{}
-	f.Must(f.Read(f.Within(patience), topic, func(r *kgo.Record) {
+	f.Must(f.Read(f.Within(timeout), topic, func(r *kgo.Record) {
 		checker.Add(r.Partition, crash.Stored{Offset: r.Offset, Value: r.Value})
 		stored[place{r.Partition, r.Offset}] = true
 	}))
 	report := checker.Finish()
 	f.Must(report.Err())
-	f.Eventually("the group reads every record", patience, func(context.Context) error { return group.missing(stored) })
+	f.Eventually("the group reads every record", timeout, func(context.Context) error { return group.missing(stored) })
 	f.Logf("%d records were acknowledged, none was lost", report.Acknowledged)
 }
 

@@ -35,7 +35,7 @@ func startLoop(f *fixture.Fixture, name string, step func(ctx context.Context, n
 	l := &loop{name: name, stop: func() { end(); wg.Wait() }}
 	wg.Go(func() {
 		for n := 0; running.Err() == nil; n++ {
-			ctx, cancel := context.WithTimeout(f.Context(), patience)
+			ctx, cancel := context.WithTimeout(f.Context(), timeout)
 			if err := step(ctx, n); err == nil {
 				l.done.Add(1)
 			} else if !errors.Is(err, errIdle) {
@@ -55,7 +55,7 @@ var errIdle = errors.New("there was nothing to do")
 func (l *loop) goesOn(f *fixture.Fixture) {
 	f.Helper()
 	want := l.done.Load() + 5
-	f.Eventually(l.name+" goes on", patience, func(context.Context) error {
+	f.Eventually(l.name+" goes on", timeout, func(context.Context) error {
 		if done := l.done.Load(); done < want {
 			return fmt.Errorf("%d of %d steps are done", done, want)
 		}
@@ -103,7 +103,7 @@ func startTransfers(f *fixture.Fixture) *transfers {
 // check reads the committed records: each transaction is there as its producer was told, and none in part.
 func (x *transfers) check(u *upgrade) {
 	x.stop()
-	u.Eventually("the transactions are whole", patience, func(context.Context) error {
+	u.Eventually("the transactions are whole", timeout, func(context.Context) error {
 		found := map[string]int{}
 		for n := range strings.FieldsSeq(u.new("consume", "transfers", "--committed", "--exit")) {
 			found[n]++
@@ -180,7 +180,7 @@ func (j *jobs) work(ctx context.Context, u *upgrade, q *queues.Queues) error {
 // check waits until the workers have had every job.
 func (j *jobs) check(u *upgrade) {
 	j.sender.stop()
-	u.Eventually("the workers get every job", patience, func(context.Context) error {
+	u.Eventually("the workers get every job", timeout, func(context.Context) error {
 		j.mu.Lock()
 		defer j.mu.Unlock()
 		for job, stored := range j.sent {

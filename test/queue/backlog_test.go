@@ -61,7 +61,7 @@ func TestBacklogOfManyKeys(t *testing.T) {
 }
 
 // TestBacklogOfABusyKey has a key at its limit. Messages of other keys lie between its messages, and
-// are worked off.
+// are drained.
 func TestBacklogOfABusyKey(t *testing.T) {
 	const busy = "busy"
 	b := newBacklog(t, keylimit.ConfigInFlight+keylimit.For+busy+"=0")
@@ -82,7 +82,7 @@ func TestBacklogOfABusyKey(t *testing.T) {
 		b.take(worker, min(left, part))
 	}
 	b.Must(worker.LeaveGroupContext(b.Within(timeout)))
-	t.Logf("%d messages of other keys were worked off in %v, with %v of the nodes' processor time",
+	t.Logf("%d messages of other keys were drained in %v, with %v of the nodes' processor time",
 		others, time.Since(began).Round(time.Millisecond), used()-before)
 	b.pass(0)
 }

@@ -21,7 +21,8 @@ import (
 	"balsa/test/internal/history"
 )
 
-var rulesFlag = flag.Bool("rules", true, "TestChaos and TestSQS have fair turns, limits by key, priorities and schedules")
+var rulesFlag = flag.Bool("rules", true,
+	"TestChaos and TestSQS have fair queues, limits by key, priorities and schedules")
 
 // withRules says whether the rules are on. Only balsa has them.
 func withRules() bool { return *rulesFlag && *seeds == "" }

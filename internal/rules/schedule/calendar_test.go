@@ -55,7 +55,7 @@ func TestNext(t *testing.T) {
 	}
 }
 
-// The rule for summer time, stated in another way: a line with fixed hours ticks when the latest wall
+// The rule for DST, stated in another way: a line with fixed hours ticks when the latest wall
 // time so far passes one of its times. The zones change by 30 minutes, by two hours, at midnight, and
 // by a whole day. 2040 is a leap year beyond the tables of all zone files.
 func TestNextAgreesWithAWalkThroughTheYear(t *testing.T) {

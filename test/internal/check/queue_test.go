@@ -28,7 +28,7 @@ func TestQueue(t *testing.T) {
 		plant("a purge takes a message", "", "6 w accept id=a group=g count=2", "6 o purge"),
 		plant("an earlier purge does not", Lost, "6 w accept id=a group=g count=2", "0.5 o purge"),
 		plant("a lock ends early", TwoHolders, "5 w receive", "3 w receive"),
-		plant("a lock is given back", "", "5 w receive", "2.5 v release id=a group=g count=1\n3 w receive"),
+		plant("a lock is released", "", "5 w receive", "2.5 v release id=a group=g count=1\n3 w receive"),
 		plant("an extension is ignored", TwoHolders, "5 w receive", "3 v extend id=a group=g count=1 span=9\n5 w receive"),
 		plant("one delivery goes to two workers", TwoHolders, "group=g count=2 span=2\n6", "group=g count=1 span=2\n6"),
 		plant("the delay of a release is ignored", TwoHolders, "12 v receive", "10 v receive"),

@@ -14,7 +14,7 @@ import (
 // always. So its effect shows only at a Tally.
 type Replay struct {
 	// Snapshots says that leaders may have read their state from a snapshot. An old receipt may then
-	// accept a message that a worker has got again and given back (ADR 12).
+	// accept a message that a worker has got again and released (ADR 12).
 	Snapshots bool
 	// LostAnswers says that a message may have been delivered although no worker has seen it.
 	LostAnswers bool

@@ -20,7 +20,7 @@ type sqsClient struct {
 	journal  *queue.Journal
 	client   *sqsclient.Client
 	receipts []receipt // of the last receive
-	released []intent  // messages of the last receive that were given back
+	released []intent  // messages of the last receive that were released
 }
 
 type receipt struct {

@@ -53,7 +53,7 @@ async function day() {
   assert.deepEqual(message.MessageAttributes, MessageAttributes)
   assert.equal(message.Attributes.ApproximateReceiveCount, '1')
 
-  // Given back, it is a dead letter, which a task moves back.
+  // Released, it is a dead letter, which a task moves back.
   await worker('ChangeMessageVisibility', { QueueUrl, ReceiptHandle: message.ReceiptHandle, VisibilityTimeout: 0 })
   const letter = await receive(letters)
   assert.equal(letter.Body, 'first 😀')

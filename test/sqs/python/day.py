@@ -54,7 +54,7 @@ def main():
     counts = admin.get_queue_attributes(QueueUrl=queue, AttributeNames=["All"])["Attributes"]
     expect("in flight", (counts["ApproximateNumberOfMessages"], counts["ApproximateNumberOfMessagesNotVisible"]), ("0", "1"))
 
-    # Given back, it comes again; given back too often, it is a dead letter.
+    # Released, it comes again; released too often, it is a dead letter.
     receipt = {"QueueUrl": queue, "ReceiptHandle": message["ReceiptHandle"]}
     worker.change_message_visibility(**receipt, VisibilityTimeout=600)
     worker.change_message_visibility(**receipt, VisibilityTimeout=0)

@@ -39,7 +39,7 @@ def main():
         worker.terminate()
         worker.stdout.read()
     if quiet < TENANTS:
-        print(f"FAIL {client} fair turns: {noisy} messages of the noisy tenant came with {quiet} of {TENANTS} quiet ones")
+        print(f"FAIL {client} fair queues: {noisy} messages of the noisy tenant came with {quiet} of {TENANTS} quiet ones")
         return 1
     print(f"PASS {client} {TENANTS} messages of quiet tenants pass a backlog of {BACKLOG}")
     return 0

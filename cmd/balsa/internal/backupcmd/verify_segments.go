@@ -60,8 +60,9 @@ func readHeads(ctx context.Context, s *store.Opened) (h archiveHeads, err error)
 func (v *verification) checkSegments(ctx context.Context, nodes []raft.NodeID) error {
 	read := map[string]bool{}
 	check := tier.InventoryCheck{
-		Store: backup.Retrying(v.request.Source), Writers: nodes, Topics: v.request.Topics, Progress: v.request.Progress,
-		Skip: func(path string) bool { return v.Quick || read[path] },
+		Store: backup.Retrying(v.request.Source), Writers: nodes, Topics: v.request.Topics,
+		Progress: v.request.Progress,
+		Skip:     func(path string) bool { return v.Quick || read[path] },
 	}
 	if v.plan != nil {
 		check.Backup = []tier.InventoryTopic{}

@@ -86,7 +86,8 @@ func (p *Profile) takeLogin(get func(string) string) {
 func (p *Profile) takeCertificates(get func(string) string) error {
 	for _, store := range []string{"ssl.truststore", "ssl.keystore"} {
 		if location := get(store + ".location"); location != "" && !strings.EqualFold(get(store+".type"), "PEM") {
-			return cli.Usagef("write the certificates in PEM format, for example with `keytool -list -rfc -keystore "+safetext.Word(location)+
+			return cli.Usagef("write the certificates in PEM format, "+
+				"for example with `keytool -list -rfc -keystore "+safetext.Word(location)+
 				"`, and set "+store+".type=PEM", "%s.location %s is a Java key store, which balsa cannot read", store, location)
 		}
 	}

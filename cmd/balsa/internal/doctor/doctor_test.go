@@ -60,7 +60,8 @@ func TestDoctorElsewhere(t *testing.T) {
 		})}},
 	})
 	judge("a user who is refused", examination{
-		user: "shop", seeds: []*visit{{address: "10.0.0.1:9092", refused: cli.Failf("an administrator sets a new password with `balsa user password shop`",
+		user: "shop", seeds: []*visit{{address: "10.0.0.1:9092", refused: cli.Failf(
+			"an administrator sets a new password with `balsa user password shop`",
 			"10.0.0.1:9092 refuses user shop: the name or the password is wrong: %w", kerr.SaslAuthenticationFailed)}},
 	})
 	narrow := served("10.0.0.1:9092", nil)

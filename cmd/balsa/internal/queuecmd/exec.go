@@ -91,7 +91,7 @@ func (c *receiveCmd) work(ctx context.Context, std *cli.Streams, member *queue.M
 	switch {
 	case w.unrunnable != nil:
 		return cli.Failf("see the message of the shell above",
-			"the command cannot be found or run (%w), so its messages were given back", w.unrunnable)
+			"the command cannot be found or run (%w), so its messages were released", w.unrunnable)
 	case w.notRun >= maxNotRun:
 		return cli.Failf("see the messages of the shell above",
 			"the command ended with 126 or 127 for %d messages in a row, so it probably cannot be found or run",

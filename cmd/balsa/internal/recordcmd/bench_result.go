@@ -58,7 +58,8 @@ func (o *options) startUsage() (usage, error) {
 
 // measure runs a load and prints its result. rate is the wanted number of records per second, or 0.
 func (o *options) measure(
-	ctx context.Context, std *cli.Streams, load string, settings map[string]any, rate float64, run func(*loadgen.Meter) error,
+	ctx context.Context, std *cli.Streams, load string, settings map[string]any, rate float64,
+	run func(*loadgen.Meter) error,
 ) error {
 	before, err := o.startUsage()
 	if err != nil {

@@ -102,7 +102,8 @@ func (t *copyTarget) warnOfAge(record *kgo.Record) {
 	retention, known := t.retention()
 	if age := time.Since(record.Timestamp); retention > 0 && age > retention {
 		deletes := map[bool]string{true: "deletes", false: "may delete"}[known]
-		cli.Warnf(t.std, "a record is %s old, and topic %s %s records after %s; `balsa topic alter %s --config retention.ms=-1` keeps them, if it is run at once",
+		cli.Warnf(t.std, "a record is %s old, and topic %s %s records after %s; "+
+			"`balsa topic alter %s --config retention.ms=-1` keeps them, if it is run at once",
 			human.Roughly(age), t.topic, deletes, human.Words(retention), safetext.Arguments(t.topic))
 		t.retention = nil
 	}
@@ -122,7 +123,8 @@ func (t *copyTarget) place(record *kgo.Record, from Origin) {
 	}
 	// A script may have changed the key, and then expects the key's own partition.
 	if t.byKey != nil && record.Key != nil && t.byKey.Partition(record, t.partitions) != int(from.Partition) {
-		cli.Warnf(t.std, "a record keeps partition %d, although its key would choose another; if the keys were changed, send them with --by-key", from.Partition)
+		cli.Warnf(t.std, "a record keeps partition %d, although its key would choose another; "+
+			"if the keys were changed, send them with --by-key", from.Partition)
 		t.byKey = nil
 	}
 	record.Partition, t.highest = from.Partition, max(t.highest, from.Partition)
@@ -142,7 +144,8 @@ func (t *copyTarget) keepsPartitionsOf(source string) bool {
 // finish warns if the target seems to have more partitions than the source had.
 func (t *copyTarget) finish() {
 	if t.guessed && int(t.highest) < t.partitions-1 {
-		cli.Warnf(t.std, "the records kept their partitions, 0 to %d, but topic %s has %d; if their old topic had fewer, send them with --by-key",
+		cli.Warnf(t.std, "the records kept their partitions, 0 to %d, but topic %s has %d; "+
+			"if their old topic had fewer, send them with --by-key",
 			t.highest, t.topic, t.partitions)
 	}
 }

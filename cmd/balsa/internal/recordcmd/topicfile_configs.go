@@ -99,7 +99,8 @@ func (t *importedTopic) configure(ctx context.Context, std *cli.Streams, stored 
 	for _, name := range exceededLimits(final, stored, time.Now()) {
 		if t.chosen[name] == nil {
 			changes[name] = new("-1")
-			cli.Warnf(std, "%s is -1, because the original %s would delete imported records; `balsa topic alter %s --config %[1]s=%[2]s` sets it",
+			cli.Warnf(std, "%s is -1, because the original %s would delete imported records; "+
+				"`balsa topic alter %s --config %[1]s=%[2]s` sets it",
 				name, final.All[name], safetext.Arguments(t.name))
 		}
 	}

@@ -23,7 +23,7 @@ const (
 	configLag = time.Second
 )
 
-// The messages have so many keys. The first two can have exceptions, and the last two far delays.
+// The messages have so many keys. The first two can have exceptions, and the last two long delays.
 const keys = 6
 
 func keyName(number int) string { return "k" + strconv.Itoa(number) }
@@ -173,7 +173,7 @@ func (q *queueWork) endRules(c *Client) (err error) {
 		await("resume the jobs that stay", func(context.Context) error { return q.resumeStaying(c) })
 	}
 	if q.Has(plan.FarDelays) || q.Has(plan.FarJobs) {
-		await("cancel the far delays", func(ctx context.Context) error { return q.cancelFar(ctx, c) })
+		await("cancel the long delays", func(ctx context.Context) error { return q.cancelFar(ctx, c) })
 	}
 	return err
 }
@@ -204,7 +204,7 @@ func (q *queueWork) cancel(c *Client, m history.Event) error {
 	return err
 }
 
-// cancelFar cancels the messages with far delays that the groups still have.
+// cancelFar cancels the messages with long delays that the groups still have.
 func (q *queueWork) cancelFar(ctx context.Context, c *Client) error {
 	far := map[string]bool{}
 	for _, e := range q.History.Of(q.Topic) {

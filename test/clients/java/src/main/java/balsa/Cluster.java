@@ -24,7 +24,7 @@ import org.apache.kafka.common.serialization.StringDeserializer;
 
 /** The cluster under test: BOOTSTRAP REPLICATION-FACTOR [RESTART], where RESTART N kills node N and starts it again. */
 final class Cluster implements AutoCloseable {
-    private static final Duration PATIENCE = Duration.ofMinutes(2);
+    private static final Duration TIMEOUT = Duration.ofMinutes(2);
 
     final Admin admin;
     private final String bootstrap;
@@ -158,9 +158,9 @@ final class Cluster implements AutoCloseable {
 
     /** Waits until a condition is true. It may throw retriable exceptions. */
     static void await(String what, Callable<Boolean> condition) throws Exception {
-        long deadline = System.nanoTime() + PATIENCE.toNanos();
+        long deadline = System.nanoTime() + TIMEOUT.toNanos();
         while (!condition.call()) {
-            check(System.nanoTime() < deadline, "%s: not within %s", what, PATIENCE);
+            check(System.nanoTime() < deadline, "%s: not within %s", what, TIMEOUT);
             Thread.sleep(20);
         }
     }

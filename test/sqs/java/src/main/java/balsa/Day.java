@@ -94,7 +94,7 @@ public final class Day {
         expect("id", message.messageId(), id);
         expect("attributes", message.messageAttributes(), attributes);
 
-        // Given back, it is a dead letter, which a task moves back.
+        // Released, it is a dead letter, which a task moves back.
         giveBack(queue, message);
         Message letter = receive(letters);
         expect("dead letter", letter.messageAttributes(), attributes);

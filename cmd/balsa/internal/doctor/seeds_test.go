@@ -14,8 +14,9 @@ import (
 
 func TestConnectRemedy(t *testing.T) {
 	for err, want := range map[error]string{
-		connect.ErrSilent: "hangs", connect.ErrNotKafka: "--listen", connect.ErrWantsTLS: "--tls", kerr.UnknownServerError: "balsa server",
-		errors.New("odd"): "--brokers", &net.OpError{Op: "dial", Err: os.ErrDeadlineExceeded}: "open port 9092",
+		connect.ErrSilent: "hangs", connect.ErrNotKafka: "--listen", connect.ErrWantsTLS: "--tls",
+		kerr.UnknownServerError: "balsa server",
+		errors.New("odd"):       "--brokers", &net.OpError{Op: "dial", Err: os.ErrDeadlineExceeded}: "open port 9092",
 	} {
 		if got := connectRemedy("db:9092", err); !strings.Contains(got, want) {
 			t.Errorf("%v: %s", err, got)
