@@ -105,7 +105,7 @@ func Explain(err error) (hint string, code ExitCode) {
 		return "", ExitInterrupted
 	}
 	if _, ok := errors.AsType[*operator.ArchiveError](err); ok {
-		return ArchiveHint, ExitFailed
+		return archiveHint, ExitFailed
 	}
 	if errors.Is(err, kafkaerr.ErrIsolated) || errors.Is(err, syscall.ECONNRESET) {
 		return IsolatedHint, ExitUnreachable
@@ -130,8 +130,9 @@ const UnreachableHint = "is a broker running there? start one with `balsa server
 // IsolatedHint is the remedy when the nodes that answer have lost their cluster.
 const IsolatedHint = "`balsa cluster status` names the nodes that are down: start them, or name others with --brokers"
 
-// ArchiveHint is the remedy when records do not come from the archive.
-const ArchiveHint = "`balsa cluster status` names the cause; newer records are on the disks, and `balsa topic describe` shows from which offset"
+// archiveHint is the remedy when records do not come from the archive.
+const archiveHint = "`balsa cluster status` names the cause; " +
+	"newer records are on the disks, and `balsa topic describe` shows from which offset"
 
 // RefusedHint is the remedy when the user lacks a right.
 const RefusedHint = "an administrator finds out why with `balsa acl explain`, and allows it with `balsa acl add`"

@@ -105,17 +105,17 @@ func (c *Connection) dialAs(ctx context.Context, id *Identity, opts []kgo.Opt) (
 		return nil, err
 	}
 	how := Connector{TLS: id.TLS, Login: id.LogsIn(), Network: c.Network, Observer: c.Observer}
-	dialer := NewDialer(how, c.Timeout, seeds...)
-	answering, errs := dialer.First(ctx, seeds)
+	dialer := newBrokerDialer(how, c.Timeout, seeds...)
+	answering, errs := dialer.first(ctx, seeds)
 	if len(answering) == 0 {
 		dialer.Close()
 		if ctx.Err() != nil {
 			return nil, ctx.Err()
 		}
-		return nil, Unreachable(seeds, errs)
+		return nil, unreachable(seeds, errs)
 	}
 	if c.Observer { // one seed only: the client would mix the views of all
-		answering = []string{how.Vantage(ctx, answering)}
+		answering = []string{how.vantage(ctx, answering)}
 	}
 	pingCtx, timedOut := context.WithTimeout(ctx, c.Timeout)
 	defer timedOut()
@@ -123,7 +123,7 @@ func (c *Connection) dialAs(ctx context.Context, id *Identity, opts []kgo.Opt) (
 	defer stop(nil)
 	base := []kgo.Opt{
 		kgo.SeedBrokers(answering...),
-		kgo.ClientID(how.ClientID()),
+		kgo.ClientID(how.clientID()),
 		kgo.Dialer(dialer.DialContext),
 		// The client takes a connection that ends at once for one to a port with TLS. The dialer
 		// has had an answer, so the broker has died since.
@@ -164,7 +164,7 @@ func (c *Connection) dialAs(ctx context.Context, id *Identity, opts []kgo.Opt) (
 	return nil, id.pingError(ctx, how, answering[0], err)
 }
 
-// reachesMajority returns connect.ErrIsolated if only isolated nodes answer. Each request would otherwise
+// reachesMajority returns errIsolated if only isolated nodes answer. Each request would otherwise
 // fail in a way of its own, and none would name the cause.
 func reachesMajority(ctx context.Context, client *kgo.Client) error {
 	onlyBrokers := &kmsg.MetadataRequest{Topics: []kmsg.MetadataRequestTopic{}}
@@ -174,7 +174,7 @@ func reachesMajority(ctx context.Context, client *kgo.Client) error {
 	}
 	_, failed := kafkaerr.ConfirmedMetadata(ctx, client, onlyBrokers)
 	if errors.Is(failed, kafkaerr.ErrIsolated) || failed != nil && err == nil {
-		return ErrIsolated
+		return errIsolated
 	}
 	return nil // the command's own requests report other errors
 }
@@ -184,10 +184,10 @@ func (id *Identity) pingError(ctx context.Context, how Connector, address string
 	if refused := id.loginError(ctx, how, address, err); refused != nil {
 		return refused
 	}
-	if IsHangUp(err) && how.Isolated(ctx, address) {
-		err = ErrIsolated
+	if IsHangUp(err) && how.isolated(ctx, address) {
+		err = errIsolated
 	}
-	return Unreachable([]string{address}, map[string]error{address: err})
+	return unreachable([]string{address}, map[string]error{address: err})
 }
 
 // Kafka returns a client, and a context that ends with the timeout. The caller calls done when

@@ -11,14 +11,14 @@ import (
 // This file opens connections to brokers. It gives up on a broker that hangs, and says why an
 // address does not work: TLS, a login or another protocol.
 
-// Dialer connects to brokers that answer. An open connection proves little, because the
+// brokerDialer connects to brokers that answer. An open connection proves little, because the
 // kernel accepts connections for a process that hangs. So the dialer sends a request of its own on
 // each new connection, see [Connector.Connect].
 //
 // A hung broker delays a command by the timeout at most. Then DialContext returns a timeout, and
 // the client tries again, with another broker if any will do. The attempt continues in the
 // background; the next call for this address takes it over.
-type Dialer struct {
+type brokerDialer struct {
 	Connector
 	limit time.Duration // of one attempt
 	given []string      // addresses that the user wrote; all others come from the cluster
@@ -41,16 +41,16 @@ type dialAttempt struct {
 // dialTimeout is how long a command waits for one broker before it tries another.
 const dialTimeout = 500 * time.Millisecond
 
-// NewDialer returns a dialer whose attempts end after limit. given are the addresses that the user wrote.
-// The error for any other address says that a broker advertises it.
-func NewDialer(how Connector, limit time.Duration, given ...string) *Dialer {
-	return &Dialer{
+// newBrokerDialer returns a dialer whose attempts end after limit. given are the addresses that the
+// user wrote. The error for any other address says that a broker advertises it.
+func newBrokerDialer(how Connector, limit time.Duration, given ...string) *brokerDialer {
+	return &brokerDialer{
 		Connector: how, limit: limit, given: given, timeout: dialTimeout, attempts: map[string][]*dialAttempt{},
 	}
 }
 
 // DialContext has the signature of [net.Dialer.DialContext].
-func (d *Dialer) DialContext(ctx context.Context, _, address string) (net.Conn, error) {
+func (d *brokerDialer) DialContext(ctx context.Context, _, address string) (net.Conn, error) {
 	attempt, wait := d.take(address)
 	timer := time.NewTimer(wait)
 	defer timer.Stop()
@@ -75,7 +75,7 @@ func (d *Dialer) DialContext(ctx context.Context, _, address string) (net.Conn, 
 
 // take returns an attempt that an earlier call left behind, or a new one, and how long to wait for
 // it.
-func (d *Dialer) take(address string) (attempt *dialAttempt, wait time.Duration) {
+func (d *brokerDialer) take(address string) (attempt *dialAttempt, wait time.Duration) {
 	d.mu.Lock()
 	defer d.mu.Unlock()
 	if left := d.attempts[address]; len(left) > 0 {
@@ -86,7 +86,7 @@ func (d *Dialer) take(address string) (attempt *dialAttempt, wait time.Duration)
 }
 
 // leave keeps an attempt for the next call.
-func (d *Dialer) leave(address string, attempt *dialAttempt) {
+func (d *brokerDialer) leave(address string, attempt *dialAttempt) {
 	d.mu.Lock()
 	defer d.mu.Unlock()
 	if d.closed {
@@ -96,7 +96,7 @@ func (d *Dialer) leave(address string, attempt *dialAttempt) {
 	d.attempts[address] = append(d.attempts[address], attempt)
 }
 
-func (d *Dialer) begin(address string) *dialAttempt {
+func (d *brokerDialer) begin(address string) *dialAttempt {
 	ctx, cancel := context.WithTimeout(context.Background(), d.limit)
 	attempt := &dialAttempt{began: time.Now(), cancel: cancel, done: make(chan struct{})}
 	go func() {
@@ -118,7 +118,7 @@ func (a *dialAttempt) abandon() {
 }
 
 // Close ends all attempts that have no caller. Connections that DialContext returned stay open.
-func (d *Dialer) Close() {
+func (d *brokerDialer) Close() {
 	d.mu.Lock()
 	defer d.mu.Unlock()
 	d.closed = true
@@ -130,9 +130,9 @@ func (d *Dialer) Close() {
 	clear(d.attempts)
 }
 
-// First asks all addresses at once. It returns them with the first one that answered in front, or
+// first asks all addresses at once. It returns them with the first one that answered in front, or
 // the error of each.
-func (d *Dialer) First(ctx context.Context, addresses []string) (ordered []string, errs map[string]error) {
+func (d *brokerDialer) first(ctx context.Context, addresses []string) (ordered []string, errs map[string]error) {
 	answered := make(chan string, len(addresses))
 	attempts := map[string]*dialAttempt{}
 	began := time.Now()
@@ -166,7 +166,7 @@ func (d *Dialer) First(ctx context.Context, addresses []string) (ordered []strin
 }
 
 // measured raises the timeout for brokers that are far away.
-func (d *Dialer) measured(answer time.Duration) {
+func (d *brokerDialer) measured(answer time.Duration) {
 	const times = 4
 	d.mu.Lock()
 	defer d.mu.Unlock()

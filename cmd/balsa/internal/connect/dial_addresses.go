@@ -10,8 +10,8 @@ import (
 	"balsa/cmd/balsa/internal/cli"
 )
 
-// Unreachable is the error when no broker answered. It names the cause for each address.
-func Unreachable(addresses []string, errs map[string]error) error {
+// unreachable is the error when no broker answered. It names the cause for each address.
+func unreachable(addresses []string, errs map[string]error) error {
 	var reasons []string
 	problem, hint := "no broker answered at ", cli.UnreachableHint
 	for i, address := range addresses {
@@ -23,7 +23,7 @@ func Unreachable(addresses []string, errs map[string]error) error {
 		if refused, ok := errors.AsType[*Refusal](TLSReason(err)); ok {
 			problem, hint = "cannot connect to ", refused.Hint
 		}
-		if errors.Is(err, ErrIsolated) {
+		if errors.Is(err, errIsolated) {
 			problem, hint = "no broker serves at ", cli.IsolatedHint
 		}
 	}
@@ -61,5 +61,5 @@ func Addresses(list []string) ([]string, error) {
 	return addresses, nil
 }
 
-// DefaultBroker is where a command connects without flags, environment and profile.
-const DefaultBroker = "localhost:9092"
+// defaultBroker is where a command connects without flags, environment and profile.
+const defaultBroker = "localhost:9092"

@@ -75,8 +75,8 @@ type Connector struct {
 	Observer bool
 }
 
-// ClientID returns the client id for the connections.
-func (c Connector) ClientID() string {
+// clientID returns the client id for the connections.
+func (c Connector) clientID() string {
 	if c.Observer {
 		return kafkaerr.ObserverID
 	}
@@ -97,8 +97,8 @@ func (c Connector) Connect(ctx context.Context, address string) (net.Conn, error
 	if err == nil {
 		return c.open(ctx, address)
 	}
-	if errors.Is(err, ErrHungUp) && c.Isolated(ctx, address) {
-		return nil, dialError(address, ErrIsolated)
+	if errors.Is(err, ErrHungUp) && c.isolated(ctx, address) {
+		return nil, dialError(address, errIsolated)
 	}
 	if c.TLS == nil && (errors.Is(err, ErrHungUp) || errors.Is(err, ErrNotKafka)) && c.speaksTLS(ctx, address) {
 		err = ErrWantsTLS
@@ -151,7 +151,7 @@ func within(ctx context.Context, conn net.Conn, talk func() error) error {
 // greet sends ApiVersions in version 0, which every broker understands, and reads the whole answer.
 // The client then uses the connection as if it were new.
 func (c Connector) greet(conn net.Conn) error {
-	_, err := exchange(conn, c.ClientID(), kmsg.NewPtrApiVersionsRequest())
+	_, err := exchange(conn, c.clientID(), kmsg.NewPtrApiVersionsRequest())
 	return err
 }
 

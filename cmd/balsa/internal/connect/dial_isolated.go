@@ -8,8 +8,8 @@ import (
 	"balsa/internal/rules/kafkaerr"
 )
 
-// ErrIsolated is the reason why a node that has lost its cluster closes connections.
-var ErrIsolated error = isolatedError{}
+// errIsolated is the reason why a node that has lost its cluster closes connections.
+var errIsolated error = isolatedError{}
 
 // isolatedError is a timeout, so that the client tries again: the outage may end.
 type isolatedError struct{ silentError }
@@ -20,8 +20,8 @@ func (isolatedError) Error() string {
 
 func (isolatedError) Unwrap() error { return kafkaerr.ErrIsolated }
 
-// Isolated asks a node whether it is isolated from its cluster. That needs no login.
-func (c Connector) Isolated(ctx context.Context, address string) bool {
+// isolated asks a node whether it is isolated from its cluster. That needs no login.
+func (c Connector) isolated(ctx context.Context, address string) bool {
 	isolated, _ := c.askIsolated(ctx, address)
 	return isolated
 }
@@ -47,10 +47,10 @@ func (c Connector) askIsolated(ctx context.Context, address string) (bool, error
 	return err == nil && kafkaerr.IsUnconfirmed(&response.UnknownTags), err
 }
 
-// Vantage returns the address from which an observer sees most of the cluster: that of a node that
+// vantage returns the address from which an observer sees most of the cluster: that of a node that
 // is not isolated, or else the first. The node at the first address must have answered.
-func (c Connector) Vantage(ctx context.Context, addresses []string) string {
-	if len(addresses) > 1 && c.Isolated(ctx, addresses[0]) {
+func (c Connector) vantage(ctx context.Context, addresses []string) string {
+	if len(addresses) > 1 && c.isolated(ctx, addresses[0]) {
 		for _, address := range addresses[1:] {
 			if isolated, err := c.askIsolated(ctx, address); err == nil && !isolated {
 				return address

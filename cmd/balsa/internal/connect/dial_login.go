@@ -18,9 +18,9 @@ func IsHangUp(err error) bool {
 	return errors.Is(err, io.EOF) || errors.Is(err, io.ErrUnexpectedEOF) || errors.Is(err, syscall.ECONNRESET) || errors.Is(err, syscall.EPIPE)
 }
 
-// WantedLogin returns the SASL mechanisms of the listener at an address, or nil if it takes no
+// wantedLogin returns the SASL mechanisms of the listener at an address, or nil if it takes no
 // users. After an error that is not known.
-func (c Connector) WantedLogin(ctx context.Context, address string) ([]string, error) {
+func (c Connector) wantedLogin(ctx context.Context, address string) ([]string, error) {
 	ctx, cancel := context.WithTimeout(ctx, probeTimeout)
 	defer cancel()
 	conn, err := c.open(ctx, address)

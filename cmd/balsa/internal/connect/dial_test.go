@@ -17,7 +17,7 @@ func TestDialerContinuesAttempts(t *testing.T) {
 	}
 	defer listener.Close()
 	address := listener.Addr().String()
-	d := NewDialer(Connector{}, time.Minute)
+	d := newBrokerDialer(Connector{}, time.Minute)
 	defer d.Close()
 	d.timeout = 0
 	_, err = d.DialContext(t.Context(), "tcp", address)

@@ -49,10 +49,10 @@ func (id *Identity) loginError(ctx context.Context, c Connector, address string,
 	if !noUsers && !IsHangUp(err) && !errors.Is(err, kerr.UnsupportedSaslMechanism) {
 		return nil
 	}
-	if IsHangUp(err) && c.Isolated(ctx, address) { // it refuses no login: it may have old passwords
+	if IsHangUp(err) && c.isolated(ctx, address) { // it refuses no login: it may have old passwords
 		return nil
 	}
-	wanted, unknown := c.WantedLogin(ctx, address)
+	wanted, unknown := c.wantedLogin(ctx, address)
 	switch {
 	case unknown != nil && !noUsers, !c.Login && wanted == nil:
 		return nil

@@ -158,7 +158,7 @@ func FindProfile(name string, brokers []string) (*Profile, error) {
 			if i := slices.IndexFunc(profiles, func(p *Profile) bool { return p.Name == DefaultProfile }); i >= 0 {
 				return profiles[i], nil
 			}
-			brokers = []string{DefaultBroker}
+			brokers = []string{defaultBroker}
 		}
 		if i := slices.IndexFunc(profiles, func(p *Profile) bool { return p.Has(brokers) }); i >= 0 {
 			return profiles[i], nil

@@ -26,9 +26,9 @@ func (c *consumeCmd) Run(ctx context.Context, std *cli.Streams) error {
 		return cli.Usagef("fill one with `balsa bench produce --topic NAME`", "--topic is missing")
 	}
 	read := ConsumeCmd{Connection: c.Connection, Topics: []string{c.Topic}}
-	progress := NewProgress()
+	progress := newReadProgress()
 	limit := int32(min(c.FetchBytes, math.MaxInt32))
-	client, err := read.Connect(ctx, Position{Kind: FromStart}, false, progress,
+	client, err := read.connect(ctx, Position{Kind: FromStart}, false, progress,
 		kgo.FetchMaxBytes(limit), kgo.FetchMaxPartitionBytes(limit))
 	if err != nil {
 		return err
@@ -41,9 +41,9 @@ func (c *consumeCmd) Run(ctx context.Context, std *cli.Streams) error {
 }
 
 // drain reads until the end.
-func (c *consumeCmd) drain(ctx context.Context, client *kgo.Client, progress *Progress, m *loadgen.Meter) error {
-	for !progress.Done() && m.Counts().Records < c.Records && (c.Duration == 0 || time.Since(m.Begin) < c.Duration) {
-		pollCtx, cancel := context.WithTimeout(ctx, PollPause)
+func (c *consumeCmd) drain(ctx context.Context, client *kgo.Client, progress *readProgress, m *loadgen.Meter) error {
+	for !progress.done() && m.Counts().Records < c.Records && (c.Duration == 0 || time.Since(m.Begin) < c.Duration) {
+		pollCtx, cancel := context.WithTimeout(ctx, pollPause)
 		fetches := client.PollFetches(pollCtx)
 		cancel()
 		if ctx.Err() != nil {
@@ -55,10 +55,10 @@ func (c *consumeCmd) drain(ctx context.Context, client *kgo.Client, progress *Pr
 			}
 		}
 		if fetches.Empty() {
-			progress.SkipGaps(ctx, client)
+			progress.skipGaps(ctx, client)
 		}
 		fetches.EachRecord(func(record *kgo.Record) {
-			if progress.Advance(record) && !record.Attrs.IsControl() {
+			if progress.advance(record) && !record.Attrs.IsControl() {
 				m.Done(len(record.Value), time.Time{}, nil)
 			}
 		})

@@ -26,7 +26,7 @@ func (c *endToEndCmd) Run(ctx context.Context, std *cli.Streams) error {
 	}
 	defer cleanup()
 	read := ConsumeCmd{Connection: c.Connection, Topics: []string{c.Topic}}
-	consumer, err := read.Connect(ctx, Position{Kind: FromEnd}, true, NewProgress())
+	consumer, err := read.connect(ctx, Position{Kind: fromEnd}, true, newReadProgress())
 	if err != nil {
 		return err
 	}

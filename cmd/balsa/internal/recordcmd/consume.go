@@ -42,8 +42,8 @@ type ConsumeCmd struct {
 	Stalled func(error) `kong:"-"`
 }
 
-// WarnOfStall returns a ConsumeCmd.Stalled that prints a warning.
-func WarnOfStall(std *cli.Streams) func(error) {
+// warnOfStall returns a ConsumeCmd.Stalled that prints a warning.
+func warnOfStall(std *cli.Streams) func(error) {
 	return func(err error) { cli.Warnf(std, "still waiting: %v; `balsa cluster status` names the cause", err) }
 }
 
@@ -91,7 +91,7 @@ func (c *ConsumeCmd) Run(ctx context.Context, std *cli.Streams) error {
 	defer signal.Stop(brokenPipe)
 	ctx, stop := context.WithCancelCause(ctx)
 	defer stop(nil)
-	c.Stalled = WarnOfStall(std)
+	c.Stalled = warnOfStall(std)
 	follow := c.Follow && !c.Exit
 	if follow {
 		go watchReader(ctx, std.Out, stop)
@@ -109,8 +109,8 @@ func (c *ConsumeCmd) Run(ctx context.Context, std *cli.Streams) error {
 // Read prints the records. A member of a group then commits the written ones and leaves, also after
 // an error.
 func (c *ConsumeCmd) Read(ctx context.Context, out io.Writer, print Printer, from Position, follow bool) error {
-	progress := NewProgress()
-	client, err := c.Connect(ctx, from, follow, progress)
+	progress := newReadProgress()
+	client, err := c.connect(ctx, from, follow, progress)
 	if err != nil {
 		return err
 	}
@@ -130,9 +130,9 @@ func (c *ConsumeCmd) Read(ctx context.Context, out io.Writer, print Printer, fro
 	return err
 }
 
-// Connect checks the topics, resolves the positions and returns a client that reads.
-func (c *ConsumeCmd) Connect(
-	ctx context.Context, from Position, follow bool, progress *Progress, options ...kgo.Opt,
+// connect checks the topics, resolves the positions and returns a client that reads.
+func (c *ConsumeCmd) connect(
+	ctx context.Context, from Position, follow bool, progress *readProgress, options ...kgo.Opt,
 ) (*kgo.Client, error) {
 	c.OnlyRecords = c.Group == ""
 	cluster, limited, done, err := c.Operate(ctx)
@@ -158,7 +158,8 @@ func (c *ConsumeCmd) Connect(
 		if progress.ends, err = endOffsets(limited, cluster, isolation, topics); err != nil {
 			return nil, fmt.Errorf("find the end of %v: %w", c.Topics, err)
 		}
-		options = append(options, kgo.KeepControlRecords(), kgo.FetchMaxWait(PollPause)) // a search for gaps waits behind a fetch
+		// A search for gaps waits behind a fetch.
+		options = append(options, kgo.KeepControlRecords(), kgo.FetchMaxWait(pollPause))
 	}
 	if c.Group == "" || !follow {
 		if progress.starts, err = c.startOffsets(limited, cluster, topics, from); err != nil {
@@ -191,7 +192,7 @@ func (c *ConsumeCmd) Connect(
 
 // groupOptions make the client commit exactly the printed records: a record is marked for commit
 // after it is written, and a rebalance waits until all polled records are marked.
-func (c *ConsumeCmd) groupOptions(progress *Progress) []kgo.Opt {
+func (c *ConsumeCmd) groupOptions(progress *readProgress) []kgo.Opt {
 	return []kgo.Opt{
 		kgo.ConsumerGroup(c.Group),
 		kgo.ConsumeTopics(c.Topics...),

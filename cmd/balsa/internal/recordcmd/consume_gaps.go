@@ -14,9 +14,9 @@ import (
 // gapTimeout limits one search for gaps. The next idle poll searches again.
 const gapTimeout = 2 * time.Second
 
-// SkipGaps moves past offsets that will deliver no record: deleted, compacted and aborted ones.
+// skipGaps moves past offsets that will deliver no record: deleted, compacted and aborted ones.
 // Otherwise a reader would wait for them, because the client reports only records.
-func (p *Progress) SkipGaps(ctx context.Context, client *kgo.Client) (moved bool) {
+func (p *readProgress) skipGaps(ctx context.Context, client *kgo.Client) (moved bool) {
 	unread := p.unread()
 	if len(unread) == 0 { // an empty list would ask for all topics
 		return false
@@ -43,7 +43,7 @@ func (p *Progress) SkipGaps(ctx context.Context, client *kgo.Client) (moved bool
 }
 
 // unread returns the next offsets of the partitions that are not read to their end.
-func (p *Progress) unread() map[string]map[int32]int64 {
+func (p *readProgress) unread() map[string]map[int32]int64 {
 	p.mu.Lock()
 	defer p.mu.Unlock()
 	unread := map[string]map[int32]int64{}
@@ -61,7 +61,7 @@ func (p *Progress) unread() map[string]map[int32]int64 {
 	return unread
 }
 
-func (p *Progress) skip(topic string, partition int32, to int64) {
+func (p *readProgress) skip(topic string, partition int32, to int64) {
 	p.mu.Lock()
 	defer p.mu.Unlock()
 	if next, ok := p.next[topic][partition]; ok {

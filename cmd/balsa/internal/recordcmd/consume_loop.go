@@ -23,7 +23,7 @@ type consumeLoop struct {
 	client      *kgo.Client
 	out         io.Writer
 	print       Printer
-	progress    *Progress
+	progress    *readProgress
 	stalls      stalls
 	group       bool
 	follow      bool
@@ -41,14 +41,14 @@ const chunkSize = 32 << 10
 // errOutput marks an error of the output, as opposed to one of a connection.
 var errOutput = errors.New("write output")
 
-// PollPause limits the wait for records when reading to the end. After a rebalance this member may
+// pollPause limits the wait for records when reading to the end. After a rebalance this member may
 // have no partition left to read, and no new record would end the wait.
-const PollPause = 200 * time.Millisecond
+const pollPause = 200 * time.Millisecond
 
 func (l *consumeLoop) run(ctx context.Context) error {
 	active := time.Now()
 	for {
-		if !l.follow && l.progress.Done() {
+		if !l.follow && l.progress.done() {
 			return nil
 		}
 		if l.left == 0 {
@@ -72,7 +72,7 @@ func (l *consumeLoop) run(ctx context.Context) error {
 			l.progress.follow(fetches)
 		}
 		l.stalls.polled(ctx, took)
-		if l.follow || !fetches.Empty() || l.progress.SkipGaps(ctx, l.client) {
+		if l.follow || !fetches.Empty() || l.progress.skipGaps(ctx, l.client) {
 			active = time.Now()
 		} else if l.idleTimeout > 0 && time.Since(active) > l.idleTimeout {
 			if l.stalls.look(ctx); l.stalls.stalled != nil {
@@ -84,7 +84,7 @@ func (l *consumeLoop) run(ctx context.Context) error {
 }
 
 func (l *consumeLoop) poll(ctx context.Context, batch int) kgo.Fetches {
-	pause := PollPause
+	pause := pollPause
 	if l.follow {
 		if pause = stallTime; l.stalls.warn == nil {
 			return l.client.PollRecords(ctx, batch)
@@ -125,7 +125,7 @@ func (l *consumeLoop) handle(ctx context.Context, fetches kgo.Fetches) error {
 		record := records.Next()
 		// When reading to the end, records that were produced after the start are not printed. So
 		// the command ends even if a producer is faster than it.
-		if !l.progress.Advance(record) {
+		if !l.progress.advance(record) {
 			continue
 		}
 		if err := l.add(record); err != nil {
@@ -166,9 +166,9 @@ func (l *consumeLoop) write() error {
 	return nil
 }
 
-// Progress has the next offset and the end of each partition that this process reads. In a group
+// readProgress has the next offset and the end of each partition that is being read. In a group
 // these partitions change.
-type Progress struct {
+type readProgress struct {
 	mu     sync.Mutex // guards all below; callbacks of the group run in their own goroutine
 	ends   map[string]map[int32]int64
 	starts map[string]map[int32]int64 // by --from; a commit of the group overrides them
@@ -176,10 +176,10 @@ type Progress struct {
 	joined bool
 }
 
-// NewProgress returns a progress without partitions.
-func NewProgress() *Progress { return &Progress{next: map[string]map[int32]int64{}} }
+// newReadProgress returns a readProgress without partitions.
+func newReadProgress() *readProgress { return &readProgress{next: map[string]map[int32]int64{}} }
 
-func (p *Progress) assign(topic string, partition int32, at int64) {
+func (p *readProgress) assign(topic string, partition int32, at int64) {
 	p.mu.Lock()
 	defer p.mu.Unlock()
 	if p.next[topic] == nil {
@@ -189,7 +189,7 @@ func (p *Progress) assign(topic string, partition int32, at int64) {
 }
 
 // join ends the first assignment. Before that, a reader cannot be done.
-func (p *Progress) join() {
+func (p *readProgress) join() {
 	p.mu.Lock()
 	defer p.mu.Unlock()
 	p.joined = true
@@ -197,7 +197,7 @@ func (p *Progress) join() {
 
 // assigned is the group's callback for new partitions. It reads the committed offsets, because a
 // partition that the group has already read to its end delivers no record that would show it.
-func (p *Progress) assigned(ctx context.Context, client *kgo.Client, partitions map[string][]int32) {
+func (p *readProgress) assigned(ctx context.Context, client *kgo.Client, partitions map[string][]int32) {
 	if p.ends == nil {
 		return
 	}
@@ -217,7 +217,7 @@ func (p *Progress) assigned(ctx context.Context, client *kgo.Client, partitions 
 	p.join()
 }
 
-func (p *Progress) lost(_ context.Context, _ *kgo.Client, partitions map[string][]int32) {
+func (p *readProgress) lost(_ context.Context, _ *kgo.Client, partitions map[string][]int32) {
 	p.mu.Lock()
 	defer p.mu.Unlock()
 	for topic, list := range partitions {
@@ -227,8 +227,8 @@ func (p *Progress) lost(_ context.Context, _ *kgo.Client, partitions map[string]
 	}
 }
 
-// Advance moves the next offset behind the record, and says whether the record lies before the end.
-func (p *Progress) Advance(record *kgo.Record) bool {
+// advance moves the next offset behind the record, and says whether the record lies before the end.
+func (p *readProgress) advance(record *kgo.Record) bool {
 	if p.ends == nil {
 		return true
 	}
@@ -240,8 +240,8 @@ func (p *Progress) Advance(record *kgo.Record) bool {
 	return record.Offset < p.ends[record.Topic][record.Partition]
 }
 
-// Done says whether every partition of this process is read to its end.
-func (p *Progress) Done() bool {
+// done says whether every partition of this process is read to its end.
+func (p *readProgress) done() bool {
 	p.mu.Lock()
 	joined := p.joined
 	p.mu.Unlock()

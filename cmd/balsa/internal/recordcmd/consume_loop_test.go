@@ -17,7 +17,7 @@ func TestMemberOutlastsTheLossOfItsSession(t *testing.T) {
 		&kgo.ErrGroupSession{Err: kerr.GroupAuthorizationFailed}: true,
 		&kgo.ErrDataLoss{}: true,
 	} {
-		loop := consumeLoop{follow: true, out: io.Discard, progress: NewProgress()}
+		loop := consumeLoop{follow: true, out: io.Discard, progress: newReadProgress()}
 		if got := loop.handle(t.Context(), kgo.NewErrFetch(err)); got != nil != ends {
 			t.Errorf("%v: got %v", err, got)
 		}

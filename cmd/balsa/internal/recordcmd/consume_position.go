@@ -16,7 +16,7 @@ type positionKind int
 // Kinds of positions.
 const (
 	FromStart positionKind = iota
-	FromEnd
+	fromEnd
 	fromOffset
 	fromTime
 )
@@ -35,7 +35,7 @@ func parsePosition(text string, now time.Time) (Position, error) {
 	case "", "start", "beginning", "earliest":
 		return Position{Kind: FromStart}, nil
 	case "end", "latest":
-		return Position{Kind: FromEnd}, nil
+		return Position{Kind: fromEnd}, nil
 	}
 	if number, ok := strings.CutPrefix(text, "offset:"); ok {
 		if offset, err := strconv.ParseInt(number, 10, 64); err == nil && offset >= 0 {
@@ -45,7 +45,7 @@ func parsePosition(text string, now time.Time) (Position, error) {
 	}
 	if number, ok := strings.CutPrefix(text, "end-"); ok {
 		if back, err := strconv.ParseInt(number, 10, 64); err == nil {
-			return Position{Kind: FromEnd, value: back}, nil
+			return Position{Kind: fromEnd, value: back}, nil
 		}
 	}
 	at, err := human.Time(strings.TrimPrefix(text, "time:"), now, human.Past)
@@ -62,7 +62,7 @@ func (p Position) resolve(start, end, atTime int64) int64 {
 	switch p.Kind {
 	case FromStart:
 		return start
-	case FromEnd:
+	case fromEnd:
 		offset = end - p.value
 	case fromOffset:
 		offset = p.value
@@ -79,7 +79,7 @@ func (p Position) resolve(start, end, atTime int64) int64 {
 // which a group has no committed offset.
 func (p Position) offset() kgo.Offset {
 	switch p.Kind {
-	case FromEnd:
+	case fromEnd:
 		return kgo.NewOffset().AtEnd().Relative(-p.value)
 	case fromOffset:
 		return kgo.NewOffset().At(p.value)

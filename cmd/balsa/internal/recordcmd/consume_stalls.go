@@ -22,7 +22,7 @@ const stallTime = 3 * time.Second
 type stalls struct {
 	client   *kgo.Client
 	cluster  *operator.Cluster
-	progress *Progress
+	progress *readProgress
 	from     Position
 	warn     func(error) // nil: the search is off
 
@@ -113,7 +113,7 @@ func (s *stalls) searchByTime(ctx context.Context, now map[operator.Partition]in
 }
 
 // positions returns the next offset of each partition; negative: unknown.
-func (p *Progress) positions() map[operator.Partition]int64 {
+func (p *readProgress) positions() map[operator.Partition]int64 {
 	p.mu.Lock()
 	defer p.mu.Unlock()
 	all := map[operator.Partition]int64{}
@@ -126,7 +126,7 @@ func (p *Progress) positions() map[operator.Partition]int64 {
 }
 
 // follow moves the next offsets behind fetched records, for a reader without an end.
-func (p *Progress) follow(fetches kgo.Fetches) {
+func (p *readProgress) follow(fetches kgo.Fetches) {
 	fetches.EachPartition(func(f kgo.FetchTopicPartition) {
 		if n := len(f.Records); n > 0 {
 			p.skip(f.Topic, f.Partition, f.Records[n-1].Offset+1)
@@ -136,7 +136,7 @@ func (p *Progress) follow(fetches kgo.Fetches) {
 
 // beginAt notes where a member of a group without an end begins in its new partitions. A partition
 // without a commit begins at from.
-func (p *Progress) beginAt(from Position, offsets map[string]map[int32]kgo.Offset) {
+func (p *readProgress) beginAt(from Position, offsets map[string]map[int32]kgo.Offset) {
 	for topic, partitions := range offsets {
 		for partition, offset := range partitions {
 			at := offset.EpochOffset().Offset

@@ -43,8 +43,8 @@ func inputSize(files []string, stdin io.Reader) (int64, error) {
 	return total, nil
 }
 
-// OpenInput opens a file, or standard input for "-". The returned name is for messages.
-func OpenInput(ctx context.Context, name string, stdin io.Reader) (io.ReadCloser, string, error) {
+// openInput opens a file, or standard input for "-". The returned name is for messages.
+func openInput(ctx context.Context, name string, stdin io.Reader) (io.ReadCloser, string, error) {
 	if name == "-" {
 		return io.NopCloser(stdin), "standard input", nil
 	}
@@ -63,7 +63,7 @@ func (c *ProduceCmd) sendFiles(
 		defer cli.ShowProgress(ctx, std.Err, func() string { return tally.progress(read.Load(), total) })()
 	}
 	for _, name := range c.Files {
-		input, name, err := OpenInput(ctx, name, std.In)
+		input, name, err := openInput(ctx, name, std.In)
 		if err != nil {
 			return err
 		}

@@ -20,8 +20,8 @@ const (
 	inputFile  = "file"  // all of a file is one record
 )
 
-// JSONOverhead is the highest number of bytes of JSON for one byte of a record, as in \u0000.
-const JSONOverhead = 6
+// jsonOverhead is the highest number of bytes of JSON for one byte of a record, as in \u0000.
+const jsonOverhead = 6
 
 // piece is a part of the input that becomes one record, or the error that ended the input.
 type piece struct {
@@ -37,7 +37,7 @@ func (c *ProduceCmd) readPieces(ctx context.Context, input io.Reader) <-chan pie
 	case inputFile:
 		split = wholeInput
 	case inputJSON:
-		limit *= JSONOverhead
+		limit *= jsonOverhead
 	}
 	if c.Input != inputFile {
 		input = cli.NewTextReader(&lineFinisher{source: input, interrupted: ctx.Err})
@@ -124,13 +124,13 @@ func (c *ProduceCmd) skips(text []byte) bool {
 	if len(bytes.TrimSpace(text)) > 0 {
 		return false
 	}
-	return c.Input == inputJSON || c.KeySeparator != "" && !bytes.Contains(text, []byte(Unescape(c.KeySeparator)))
+	return c.Input == inputJSON || c.KeySeparator != "" && !bytes.Contains(text, []byte(unescape(c.KeySeparator)))
 }
 
 // Record makes a record of a piece of the input. number is its line, for errors.
 func (c *ProduceCmd) Record(number int, text []byte) (*kgo.Record, error) {
 	record := &kgo.Record{Value: text, Partition: -1}
-	var from Origin
+	var from lineOrigin
 	switch {
 	case c.Input == inputJSON:
 		if bytes.HasPrefix(bytes.TrimSpace(text), []byte("[")) {
@@ -142,7 +142,7 @@ func (c *ProduceCmd) Record(number int, text []byte) (*kgo.Record, error) {
 				"line %d begins an object of several lines, but --input json reads one object on each line", number)
 		}
 		var err error
-		if record, from, err = ParseJSON(text); err != nil {
+		if record, from, err = parseJSON(text); err != nil {
 			return nil, cli.Failf(
 				"--input json reads what `balsa consume -o json` prints; without it each line is sent as it is",
 				"line %d: %w", number, err)
@@ -151,7 +151,7 @@ func (c *ProduceCmd) Record(number int, text []byte) (*kgo.Record, error) {
 			return nil, c.tooLong(number)
 		}
 	case c.KeySeparator != "":
-		separator := Unescape(c.KeySeparator)
+		separator := unescape(c.KeySeparator)
 		key, value, found := bytes.Cut(text, []byte(separator))
 		if !found {
 			return nil, fmt.Errorf("line %d has no key separator %q", number, separator)

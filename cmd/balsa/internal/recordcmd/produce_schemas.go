@@ -72,7 +72,7 @@ func (c *ProduceCmd) LoadSchemas(
 }
 
 // encode encodes a record of the input. number is its line.
-func (c *ProduceCmd) encode(number int, record *kgo.Record, from Origin) error {
+func (c *ProduceCmd) encode(number int, record *kgo.Record, from lineOrigin) error {
 	err := c.keys.encode(record, from.Key)
 	if err == nil {
 		err = c.values.encode(record, from.Value)
@@ -85,7 +85,7 @@ func (c *ProduceCmd) encode(number int, record *kgo.Record, from Origin) error {
 
 // encode prefers the topic's own subject to the schema that a copied record had, because the
 // record may come from another registry.
-func (e partEncoder) encode(record *kgo.Record, was Encoding) (err error) {
+func (e partEncoder) encode(record *kgo.Record, was partEncoding) (err error) {
 	if was.Raw || e.exact == nil {
 		return nil
 	}

@@ -110,7 +110,7 @@ func (t *copyTarget) warnOfAge(record *kgo.Record) {
 }
 
 // place gives a record the partition that its line names, if the record is to stay there.
-func (t *copyTarget) place(record *kgo.Record, from Origin) {
+func (t *copyTarget) place(record *kgo.Record, from lineOrigin) {
 	t.warnOfAge(record)
 	if from.Partition < 0 || t.partitions < 2 || !t.keepsPartitionsOf(from.Topic) {
 		return

@@ -68,8 +68,8 @@ func DecodedJSON(d schemas.Decoded) JSON {
 	return line
 }
 
-// Encoding is what a line of JSON says about the bytes of its key or its value.
-type Encoding struct {
+// partEncoding is what a line of JSON says about the bytes of its key or its value.
+type partEncoding struct {
 	Schema *schemas.Schema // with which they were decoded
 	Raw    bool            // they are in base64, or could not be decoded
 }

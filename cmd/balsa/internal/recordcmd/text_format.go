@@ -139,8 +139,8 @@ func escape(rest string) (char byte, used int, err error) {
 	return 0, 0, cli.Usagef(`known are \n \t \r \0 \\ \xNN`, `--format: unknown escape \%c`, rest[0])
 }
 
-// Unescape replaces the escapes of formats, such as \t for a tab. Other backslashes stay.
-func Unescape(text string) string {
+// unescape replaces the escapes of formats, such as \t for a tab. Other backslashes stay.
+func unescape(text string) string {
 	var b strings.Builder
 	for i := 0; i < len(text); i++ {
 		if text[i] == '\\' && i+1 < len(text) {

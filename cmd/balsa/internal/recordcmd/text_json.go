@@ -98,27 +98,27 @@ func (h *givenHeaders) fromObject(decoder *json.Decoder) error {
 	return nil
 }
 
-// Origin is the place from which a record was read, and how it was decoded.
-type Origin struct {
+// lineOrigin is the place from which a record was read, and how it was decoded.
+type lineOrigin struct {
 	Topic     string
 	Partition int32 // -1: the line names none, or it is a message of a queue
 
-	Key, Value Encoding
+	Key, Value partEncoding
 }
 
-// ParseJSON reads a line of `balsa consume -o json`. The record has no topic and no partition.
-func ParseJSON(line []byte) (*kgo.Record, Origin, error) {
+// parseJSON reads a line of `balsa consume -o json`. The record has no topic and no partition.
+func parseJSON(line []byte) (*kgo.Record, lineOrigin, error) {
 	var given givenRecord
 	decoder := json.NewDecoder(bytes.NewReader(line))
 	decoder.DisallowUnknownFields()
 	if err := decoder.Decode(&given); err != nil {
-		return nil, Origin{}, JSONMistake(err)
+		return nil, lineOrigin{}, jsonMistake(err)
 	}
 	if _, err := decoder.Token(); !errors.Is(err, io.EOF) {
-		return nil, Origin{}, errors.New("more follows the record")
+		return nil, lineOrigin{}, errors.New("more follows the record")
 	}
 	if given.Value == nil && given.ValueBase64 == nil {
-		return nil, Origin{}, errors.New(`no value; a record that deletes its key has "value": null`)
+		return nil, lineOrigin{}, errors.New(`no value; a record that deletes its key has "value": null`)
 	}
 	record := &kgo.Record{Key: given.KeyBase64, Value: given.ValueBase64, Headers: given.Headers, Timestamp: given.Timestamp.at, Partition: -1}
 	if record.Key == nil {
@@ -127,10 +127,10 @@ func ParseJSON(line []byte) (*kgo.Record, Origin, error) {
 	if record.Value == nil {
 		record.Value = textOfJSON(given.Value)
 	}
-	from := Origin{
+	from := lineOrigin{
 		Topic: given.Topic, Partition: -1,
-		Key:   Encoding{given.KeySchema, given.KeyBase64 != nil || given.KeyError != ""},
-		Value: Encoding{given.ValueSchema, given.ValueBase64 != nil || given.ValueError != ""},
+		Key:   partEncoding{given.KeySchema, given.KeyBase64 != nil || given.KeyError != ""},
+		Value: partEncoding{given.ValueSchema, given.ValueBase64 != nil || given.ValueError != ""},
 	}
 	if given.Partition != nil && given.Receipt == nil && given.Reason == nil {
 		from.Partition = *given.Partition
@@ -138,8 +138,8 @@ func ParseJSON(line []byte) (*kgo.Record, Origin, error) {
 	return record, from, nil
 }
 
-// JSONMistake names the field that is wrong, without the names of Go's types.
-func JSONMistake(err error) error {
+// jsonMistake names the field that is wrong, without the names of Go's types.
+func jsonMistake(err error) error {
 	if wrong, ok := errors.AsType[*json.UnmarshalTypeError](err); ok {
 		if wrong.Field == "" {
 			return fmt.Errorf("want a JSON object, not JSON of type %s", wrong.Value)

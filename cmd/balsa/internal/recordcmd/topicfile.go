@@ -167,7 +167,7 @@ func openTopicFile(r io.Reader) (*topicFile, error) {
 		return nil, err
 	}
 	f := &topicFile{lines: bufio.NewScanner(cli.NewTextReader(plain))}
-	f.lines.Buffer(nil, maxImported*JSONOverhead)
+	f.lines.Buffer(nil, maxImported*jsonOverhead)
 	switch {
 	case !f.scan() || json.Unmarshal(f.lines.Bytes(), &f.head) != nil || f.head.Version == 0:
 		return nil, cmp.Or(f.lines.Err(), errors.New("this is no export of a topic"))
@@ -200,7 +200,7 @@ func (f *topicFile) nextChunk() (records []*kgo.Record, err error) {
 		if bytes.HasPrefix(f.lines.Bytes(), []byte(endPrefix)) {
 			return records, f.readEnd()
 		}
-		record, from, err := ParseJSON(f.lines.Bytes())
+		record, from, err := parseJSON(f.lines.Bytes())
 		if err == nil && (from.Partition < 0 || from.Partition >= f.head.Partitions) {
 			err = errors.New("the topic has no such partition")
 		}
@@ -217,7 +217,7 @@ func (f *topicFile) nextChunk() (records []*kgo.Record, err error) {
 func (f *topicFile) readEnd() error {
 	var end fileEnd
 	if err := json.Unmarshal(f.lines.Bytes(), &end); err != nil {
-		return fmt.Errorf("line %d: %w", f.number, JSONMistake(err))
+		return fmt.Errorf("line %d: %w", f.number, jsonMistake(err))
 	}
 	if err := f.digest.compare(end.Partitions); err != nil {
 		return fmt.Errorf("the file was changed or damaged: %w", err)

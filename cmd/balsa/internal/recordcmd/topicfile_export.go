@@ -127,7 +127,7 @@ func readTopic(
 	}
 	reader := ConsumeCmd{
 		Connection: *c, Topics: []string{topic}, Committed: true,
-		IdleTimeout: c.Timeout + copyTimeout, Stalled: WarnOfStall(std),
+		IdleTimeout: c.Timeout + copyTimeout, Stalled: warnOfStall(std),
 	}
 	return reader.Read(ctx, out, func(w io.Writer, record *kgo.Record) error {
 		if int(record.Partition) >= len(digest.partitions) {

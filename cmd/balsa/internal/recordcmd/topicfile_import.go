@@ -57,7 +57,7 @@ func (c *ImportCmd) Run(ctx context.Context, std *cli.Streams) error {
 	if c.File == "-" && cli.IsTerminal(std.In) {
 		return cli.Usagef("see `balsa topic import --help`", "name a file, or send one to standard input")
 	}
-	input, name, err := OpenInput(ctx, c.File, std.In)
+	input, name, err := openInput(ctx, c.File, std.In)
 	if err != nil {
 		return cli.Usagef("", "%w", err)
 	}
