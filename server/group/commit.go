@@ -26,35 +26,38 @@ func (l *Leader) commitOffsets(now time.Time, req *kmsg.OffsetCommitRequest, rep
 		reply(resp)
 		return
 	}
-	// fail sets err on the partitions that have no error yet.
-	fail := func(err *kerr.Error) {
+	// finish replies, with err for the partitions that have no error yet.
+	finish := func(err *kerr.Error) {
 		for i := range resp.Topics {
 			for j := range resp.Topics[i].Partitions {
 				if p := &resp.Topics[i].Partitions[j]; p.ErrorCode == 0 {
-					p.ErrorCode = err.Code
+					p.ErrorCode = code(err)
 				}
 			}
 		}
-	}
-	err := l.validateCommit(now, req)
-	if err == nil && commitBytes(req.Group, records) > l.env.Config.MaxRecordBytes {
-		err = kerr.InvalidCommitOffsetSize
-	}
-	var written func()
-	if err == nil {
-		written, err = l.admitOffsets(now, req.Group, records)
-	}
-	if err != nil {
-		fail(err)
 		reply(resp)
+	}
+	if err := l.validateCommit(now, req); err != nil {
+		finish(err)
 		return
 	}
-	l.write(req.Group, records, true, func(_ time.Time, err *kerr.Error) {
+	l.writeOffsets(now, req.Group, records, finish)
+}
+
+// writeOffsets writes the records of a commit if the limits allow it. done gets the result.
+func (l *Leader) writeOffsets(now time.Time, group string, records []record, done func(*kerr.Error)) {
+	if commitBytes(group, records) > l.env.Config.MaxRecordBytes {
+		done(kerr.InvalidCommitOffsetSize)
+		return
+	}
+	written, err := l.admitOffsets(now, group, records)
+	if err != nil {
+		done(err)
+		return
+	}
+	l.write(group, records, true, func(_ time.Time, err *kerr.Error) {
 		written()
-		if err != nil {
-			fail(err)
-		}
-		reply(resp)
+		done(err)
 	})
 }
 

@@ -72,15 +72,10 @@ func (l *Leader) restartConsumerSession(g *consumerGroup, m *consumerMember, now
 	l.timers.Schedule(&g.live[m.id].session, now.Add(timeout))
 }
 
-func (l *Leader) removeConsumerTimers(g *consumerGroup, id string) {
-	l.cancelTimers(g.live[id])
-	delete(g.live, id)
-}
-
 // dropConsumerGroup removes a group from memory, because it is deleted or becomes a classic group.
 func (l *Leader) dropConsumerGroup(g *consumerGroup) {
 	for id := range g.live {
-		l.removeConsumerTimers(g, id)
+		l.removeTimers(g.live, id)
 	}
 	delete(l.consumers, g.id)
 }
@@ -201,7 +196,7 @@ func (c *consumerChange) do(r consumerRecord) {
 			c.leader.addConsumerTimers(g, id)
 		}
 	} else if old != nil {
-		c.leader.removeConsumerTimers(g, id)
+		c.leader.removeTimers(g.live, id)
 	}
 	c.records = append(c.records, r)
 }

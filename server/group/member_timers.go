@@ -42,7 +42,10 @@ func (l *Leader) limitRevocation(t *memberTimers, revoking bool, deadline time.T
 	}
 }
 
-func (l *Leader) cancelTimers(t *memberTimers) {
+// removeTimers cancels the timers of a member, and removes them from those of its group.
+func (l *Leader) removeTimers(live map[string]*memberTimers, id string) {
+	t := live[id]
+	delete(live, id)
 	for _, timer := range []*timers.Timer{&t.session, &t.rebalance, &t.join, &t.sync} {
 		l.timers.Cancel(timer)
 	}

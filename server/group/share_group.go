@@ -62,8 +62,8 @@ func (l *Leader) restartShareSession(g *shareGroup, id string, now time.Time) {
 
 // dropShareGroup removes a deleted group from memory.
 func (l *Leader) dropShareGroup(g *shareGroup) {
-	for _, timers := range g.live {
-		l.cancelTimers(timers)
+	for id := range g.live {
+		l.removeTimers(g.live, id)
 	}
 	l.timers.Cancel(&g.retry)
 	delete(l.shares, g.id)
@@ -116,8 +116,7 @@ func (c *shareChange) set(epoch, targetEpoch int32, topicsHash uint64) {
 func (c *shareChange) remove(id string) {
 	g := c.group
 	c.do(shareMemberRemoved{g.id, id})
-	c.leader.cancelTimers(g.live[id])
-	delete(g.live, id)
+	c.leader.removeTimers(g.live, id)
 	c.set(g.epoch+1, g.targetEpoch, hashTopics(g.subscribed(), c.leader.env.Topics()))
 }
 

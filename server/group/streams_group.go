@@ -94,15 +94,10 @@ func (l *Leader) restartStreamsSession(g *streamsGroup, id string, now time.Time
 	l.timers.Schedule(&g.live[id].session, now.Add(timeout))
 }
 
-func (l *Leader) removeStreamsTimers(g *streamsGroup, id string) {
-	l.cancelTimers(g.live[id])
-	delete(g.live, id)
-}
-
 // dropStreamsGroup removes a group from memory, because it is deleted or becomes a classic group.
 func (l *Leader) dropStreamsGroup(g *streamsGroup) {
 	for id := range g.live {
-		l.removeStreamsTimers(g, id)
+		l.removeTimers(g.live, id)
 	}
 	l.timers.Cancel(&g.gathering)
 	delete(l.streams, g.id)
@@ -232,7 +227,7 @@ func (c *streamsChange) do(r streamsRecord) {
 			c.leader.addStreamsTimers(g, id)
 		}
 	} else if old != nil {
-		c.leader.removeStreamsTimers(g, id)
+		c.leader.removeTimers(g.live, id)
 	}
 	c.records = append(c.records, r)
 }

@@ -1,6 +1,7 @@
 package group
 
 import (
+	"cmp"
 	"time"
 
 	"github.com/twmb/franz-go/pkg/kerr"
@@ -14,8 +15,7 @@ const txnCommitTopicID = 6
 // Verification is a TxnOffsetCommit whose transaction is being verified. Only the transaction's
 // coordinator knows whether the transaction is open. If the transaction ends between the
 // coordinator's answer and the commit, nothing would commit or drop the offsets. So ended is set,
-// and the commit fails. A Verification
-// belongs to the Leader that created it.
+// and the commit fails. A Verification belongs to the Leader that created it.
 type Verification struct {
 	producerID int64
 	epoch      int16
@@ -54,40 +54,25 @@ func (l *Leader) CommitTransactional(now time.Time, v *Verification, req *kmsg.T
 		reply(resp)
 		return
 	}
-	// fail sets err on the partitions that have no error yet.
-	fail := func(err *kerr.Error) {
+	// finish replies, with err for the partitions that have no error yet.
+	finish := func(err *kerr.Error) {
 		for i := range resp.Topics {
 			for j := range resp.Topics[i].Partitions {
 				if p := &resp.Topics[i].Partitions[j]; p.ErrorCode == 0 {
-					p.ErrorCode = err.Code
+					p.ErrorCode = code(err)
 				}
 			}
 		}
-	}
-	err := l.validateTransactional(req)
-	if err == nil {
-		err = l.validateProducer(v, req.ProducerEpoch)
-	}
-	if err == nil && commitBytes(req.Group, records) > l.env.Config.MaxRecordBytes {
-		err = kerr.InvalidCommitOffsetSize
-	}
-	var written func()
-	if err == nil {
-		written, err = l.admitOffsets(now, req.Group, records)
-	}
-	if err != nil {
-		fail(err)
 		reply(resp)
+	}
+	if err := cmp.Or(l.validateTransactional(req), l.validateProducer(v, req.ProducerEpoch)); err != nil {
+		finish(err)
 		return
 	}
 	count(l.committing, req.ProducerID, 1)
-	l.write(req.Group, records, true, func(_ time.Time, err *kerr.Error) {
-		written()
+	l.writeOffsets(now, req.Group, records, func(err *kerr.Error) {
 		count(l.committing, req.ProducerID, -1)
-		if err != nil {
-			fail(err)
-		}
-		reply(resp)
+		finish(err)
 	})
 }
 
