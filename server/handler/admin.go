@@ -9,6 +9,7 @@ import (
 
 	"balsa/internal/invariant"
 	"balsa/server/acl"
+	"balsa/server/internal/parts"
 )
 
 // control sends a user's request to the controller and waits for at most timeoutMillis; if that is
@@ -31,6 +32,24 @@ func control[R kmsg.Response](
 	resp, ok := answered.(R)
 	invariant.Check(ok, "controller answers %T with %T", req, answered)
 	return resp, nil
+}
+
+// controlOrRefuse is control for a request whose parts all get the error if the controller does not
+// answer.
+func controlOrRefuse[R kmsg.Response](
+	ctx context.Context, b *Broker, r *Request, req kmsg.Request, timeoutMillis int32,
+) R {
+	resp, err := control[R](ctx, b, r.Caller.Principal, req, timeoutMillis)
+	if err != nil {
+		return controlRefusal(req, err).(R)
+	}
+	return resp
+}
+
+// controlRefusal answers a whole request with the controlError of err.
+func controlRefusal(req kmsg.Request, err error) kmsg.Response {
+	code, message := controlError(err)
+	return parts.RefuseWith(req, code, message)
 }
 
 // controlError returns the error for each item of a request that the controller did not answer.

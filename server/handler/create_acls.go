@@ -15,19 +15,8 @@ var errNoAuthorizer = kafkaErrorf(kerr.SecurityDisabled, "No Authorizer is confi
 
 // createACLs answers CreateAcls.
 func (b *Broker) createACLs(ctx context.Context, r *Request, req *kmsg.CreateACLsRequest) kmsg.Response {
-	err := errNoAuthorizer
-	if b.authorizes() {
-		var resp *kmsg.CreateACLsResponse
-		if resp, err = control[*kmsg.CreateACLsResponse](ctx, b, r.Caller.Principal, req, 0); err == nil {
-			return resp
-		}
+	if !b.authorizes() {
+		return controlRefusal(req, errNoAuthorizer)
 	}
-	resp := newResponse[*kmsg.CreateACLsResponse](req)
-	resp.Results = make([]kmsg.CreateACLsResponseResult, len(req.Creations))
-	for i := range resp.Results {
-		r := kmsg.NewCreateACLsResponseResult()
-		r.ErrorCode, r.ErrorMessage = controlError(err)
-		resp.Results[i] = r
-	}
-	return resp
+	return controlOrRefuse[*kmsg.CreateACLsResponse](ctx, b, r, req, 0)
 }

@@ -32,7 +32,7 @@ func (b *Broker) createPartitions(ctx context.Context, r *Request, req *kmsg.Cre
 		limited.Topics = admitted
 		req = &limited
 	}
-	resp := b.createAdmittedPartitions(ctx, r, req)
+	resp := controlOrRefuse[*kmsg.CreatePartitionsResponse](ctx, b, r, req, req.TimeoutMillis)
 	for i := range resp.Topics {
 		if t := &resp.Topics[i]; t.ErrorCode != 0 {
 			m.refund(more[t.Topic])
@@ -45,24 +45,5 @@ func (b *Broker) createPartitions(ctx context.Context, r *Request, req *kmsg.Cre
 		resp.Topics = append(resp.Topics, t)
 	}
 	resp.ThrottleMillis = m.throttle(resp.ThrottleMillis)
-	return resp
-}
-
-// createAdmittedPartitions has the controller add the partitions that the quota admitted.
-func (b *Broker) createAdmittedPartitions(
-	ctx context.Context, r *Request, req *kmsg.CreatePartitionsRequest,
-) *kmsg.CreatePartitionsResponse {
-	resp, err := control[*kmsg.CreatePartitionsResponse](ctx, b, r.Caller.Principal, req, req.TimeoutMillis)
-	if err == nil {
-		return resp
-	}
-	resp = newResponse[*kmsg.CreatePartitionsResponse](req)
-	resp.Topics = make([]kmsg.CreatePartitionsResponseTopic, len(req.Topics))
-	for i := range req.Topics {
-		t := kmsg.NewCreatePartitionsResponseTopic()
-		t.Topic = req.Topics[i].Topic
-		t.ErrorCode, t.ErrorMessage = controlError(err)
-		resp.Topics[i] = t
-	}
 	return resp
 }

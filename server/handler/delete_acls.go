@@ -8,19 +8,8 @@ import (
 
 // deleteACLs answers DeleteAcls.
 func (b *Broker) deleteACLs(ctx context.Context, r *Request, req *kmsg.DeleteACLsRequest) kmsg.Response {
-	err := errNoAuthorizer
-	if b.authorizes() {
-		var resp *kmsg.DeleteACLsResponse
-		if resp, err = control[*kmsg.DeleteACLsResponse](ctx, b, r.Caller.Principal, req, 0); err == nil {
-			return resp
-		}
+	if !b.authorizes() {
+		return controlRefusal(req, errNoAuthorizer)
 	}
-	resp := newResponse[*kmsg.DeleteACLsResponse](req)
-	resp.Results = make([]kmsg.DeleteACLsResponseResult, len(req.Filters))
-	for i := range resp.Results {
-		r := kmsg.NewDeleteACLsResponseResult()
-		r.ErrorCode, r.ErrorMessage = controlError(err)
-		resp.Results[i] = r
-	}
-	return resp
+	return controlOrRefuse[*kmsg.DeleteACLsResponse](ctx, b, r, req, 0)
 }

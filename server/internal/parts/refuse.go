@@ -16,10 +16,19 @@ const coordinatorKeys, addPartitionsError, offsetFetchError = 4, 4, 2
 
 // Refuse answers a whole request with an error, in the places where Kafka's clients look for it.
 // That is the error of the response if it has one. Otherwise the response names the same parts as
-// the request, each with the error. The cases below are Kafka's exceptions to this rule.
+// the request, each with the error.
 func Refuse(request kmsg.Request, err *kerr.Error) kmsg.Response {
 	response := request.ResponseKind()
-	r := refusalOf(response, err)
+	return refusalOf(response, err).fill(response, request)
+}
+
+// RefuseWith is Refuse with a message of the caller's.
+func RefuseWith(request kmsg.Request, code int16, message *string) kmsg.Response {
+	return refusal{code, message}.fill(request.ResponseKind(), request)
+}
+
+// fill puts the error into an empty response. The cases are Kafka's exceptions to Refuse's rule.
+func (r refusal) fill(response kmsg.Response, request kmsg.Request) kmsg.Response {
 	whole := reflect.ValueOf(response).Elem()
 	eachPart := !whole.FieldByName("ErrorCode").IsValid()
 	switch req := request.(type) {
@@ -36,15 +45,15 @@ func Refuse(request kmsg.Request, err *kerr.Error) kmsg.Response {
 		r.set(whole)
 		eachPart = true
 		if req.Version < offsetFetchError {
-			AppendRefused(&response.(*kmsg.OffsetFetchResponse).Topics, req.Topics, err)
+			r.appendTo(whole.FieldByName("Topics"), reflect.ValueOf(req.Topics))
 		}
 	case *kmsg.JoinGroupRequest:
 		response.(*kmsg.JoinGroupResponse).MemberID = req.MemberID
 	case *kmsg.AlterUserSCRAMCredentialsRequest:
-		AddRefused(response, SCRAMUsers(req), err)
+		r.appendTo(listOf(response), reflect.ValueOf(SCRAMUsers(req)))
 	case *kmsg.AlterReplicaLogDirsRequest:
 		for _, dir := range req.Dirs {
-			AddRefused(response, dir.Topics, err)
+			r.appendTo(listOf(response), reflect.ValueOf(dir.Topics))
 		}
 	}
 	if !eachPart {
