@@ -19,12 +19,11 @@ type groupDeleteCmd struct {
 
 // Run deletes each group and reports each.
 func (c *groupDeleteCmd) Run(ctx context.Context, std *cli.Streams) error {
-	client, limited, done, err := c.Kafka(ctx)
+	cluster, limited, done, err := c.Operate(ctx)
 	if err != nil {
 		return err
 	}
 	defer done()
-	cluster := c.Operator(client)
 	var losses []string
 	for _, name := range c.Groups {
 		group, err := cluster.Group(limited, name)

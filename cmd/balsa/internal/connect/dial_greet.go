@@ -134,6 +134,18 @@ func (c Connector) handshake(ctx context.Context, conn net.Conn, address string)
 	return secured, within(ctx, conn, func() error { return secured.HandshakeContext(ctx) })
 }
 
+// probe lets talk use a connection of its own, for at most probeTimeout.
+func (c Connector) probe(ctx context.Context, address string, talk func(net.Conn) error) error {
+	ctx, cancel := context.WithTimeout(ctx, probeTimeout)
+	defer cancel()
+	conn, err := c.open(ctx, address)
+	if err != nil {
+		return err
+	}
+	defer func() { _ = conn.Close() }()
+	return within(ctx, conn, func() error { return talk(conn) })
+}
+
 // within runs a conversation that ends when the context does. A broker that says nothing until then
 // is silent.
 func within(ctx context.Context, conn net.Conn, talk func() error) error {

@@ -2,6 +2,7 @@ package connect
 
 import (
 	"context"
+	"net"
 
 	"github.com/twmb/franz-go/pkg/kmsg"
 
@@ -27,17 +28,10 @@ func (c Connector) isolated(ctx context.Context, address string) bool {
 }
 
 func (c Connector) askIsolated(ctx context.Context, address string) (bool, error) {
-	ctx, cancel := context.WithTimeout(ctx, probeTimeout)
-	defer cancel()
-	conn, err := c.open(ctx, address)
-	if err != nil {
-		return false, err
-	}
-	defer func() { _ = conn.Close() }()
 	const withTags = 3
 	request := &kmsg.ApiVersionsRequest{Version: withTags, ClientSoftwareName: "balsa-cli", ClientSoftwareVersion: "1"}
 	response := &kmsg.ApiVersionsResponse{Version: withTags}
-	err = within(ctx, conn, func() error {
+	err := c.probe(ctx, address, func(conn net.Conn) error {
 		body, err := exchange(conn, kafkaerr.ObserverID, request)
 		if err != nil {
 			return err

@@ -20,16 +20,8 @@ func IsHangUp(err error) bool {
 
 // wantedLogin returns the SASL mechanisms of the listener at an address, or nil if it takes no
 // users. After an error that is not known.
-func (c Connector) wantedLogin(ctx context.Context, address string) ([]string, error) {
-	ctx, cancel := context.WithTimeout(ctx, probeTimeout)
-	defer cancel()
-	conn, err := c.open(ctx, address)
-	if err != nil {
-		return nil, err
-	}
-	defer func() { _ = conn.Close() }()
-	var mechanisms []string
-	err = within(ctx, conn, func() error {
+func (c Connector) wantedLogin(ctx context.Context, address string) (mechanisms []string, err error) {
+	err = c.probe(ctx, address, func(conn net.Conn) error {
 		mechanisms, err = askMechanisms(conn)
 		return err
 	})
