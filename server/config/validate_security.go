@@ -1,6 +1,7 @@
 package config
 
 import (
+	"maps"
 	"net/url"
 	"regexp"
 	"slices"
@@ -70,11 +71,7 @@ func (c *Config) validateTLS(v *validation, at string, l *Listener) {
 
 // validateKafkaForms checks the settings that give options to listeners by name.
 func (c *Config) validateKafkaForms(v *validation, names map[string]bool) {
-	known := make([]string, 0, len(names))
-	for name := range names {
-		known = append(known, name)
-	}
-	slices.Sort(known)
+	known := slices.Sorted(maps.Keys(names))
 	advertised, err := ParseListeners(c.AdvertisedListeners)
 	if err != nil {
 		v.fail("advertised-listeners: %w", err)

@@ -4,6 +4,7 @@ import (
 	"context"
 	"time"
 
+	"balsa/internal/timers"
 	"balsa/server/cluster"
 )
 
@@ -13,12 +14,7 @@ const tokenInterval = time.Hour
 
 // removeTokens removes expired delegation tokens while this node leads. It returns when ctx ends.
 func (c *Controller) removeTokens(ctx context.Context) {
-	for {
-		select {
-		case <-time.After(tokenInterval):
-		case <-ctx.Done():
-			return
-		}
+	for timers.Sleep(ctx, tokenInterval) {
 		for more := true; more; {
 			l, _ := c.Machine.WatchLeadership()
 			if l.Leader != c.Broker.ID || !l.Ready {
