@@ -190,7 +190,7 @@ func (a *acquisition) nextRead(s *sharePartition, wanted share.Range) step {
 	}
 	// With read_uncommitted, the span may reach beyond the high watermark. The delivery of a record is
 	// committed only after the record, because its entry follows the record in the log.
-	to, continues := a.pieces.gap(wanted.First, a.engine.Log.ReadableEnd(false))
+	to, continues := a.pieces.unread(wanted.First, a.engine.Log.ReadableEnd(false))
 	rules, keys := s.index.Rules(), s.index.SelectsNeighbours(&a.fetch)
 	if rules.Fair {
 		to = a.engine.open.next(a.term, wanted.First, to) // open batches need no read

@@ -151,7 +151,7 @@ func (e *Engine) Tick() {
 		if s, err := e.update(group); err == nil {
 			s.index.SetMaxRuns(min(runs, e.bounds(s.index.Rules()).Runs))
 			e.countIndex(s, 0)
-			e.tidyIndex(s)
+			e.pruneIndex(s)
 			e.wakeNextFetch(s)
 		}
 	}
@@ -194,7 +194,7 @@ func (e *Engine) update(group string) (*sharePartition, error) {
 		}
 	}
 	e.partitions[group] = s
-	e.replicated.lendTo(s)
+	e.replicated.shareMemoryWith(s)
 	caughtUp := e.CaughtUp == nil || e.CaughtUp() // before the settings are read
 	changed, err := e.followConfig(s)
 	if err != nil {

@@ -173,11 +173,11 @@ func (e *Engine) proposeHighFrom(s *sharePartition) {
 	}
 }
 
-// tidyIndex frees the memory of s that no decision frees. The caller holds e.mu.
-func (e *Engine) tidyIndex(s *sharePartition) {
+// pruneIndex frees the memory of s that no decision frees. The caller holds e.mu.
+func (e *Engine) pruneIndex(s *sharePartition) {
 	now := e.Now().UnixMilli()
 	e.proposeAll(s, func() share.Change { return s.leader.ForgetCharges(now) })
-	s.index.Tidy(now)
+	s.index.Prune(now)
 }
 
 // indexNow indexes records of a group within a scope. It does nothing while a fetch of the group or

@@ -33,9 +33,9 @@ func (p *pieces) search(o log.Offset) int {
 	return i
 }
 
-// gap returns the end of the offsets from one on that no piece has, but at most end. continues says
+// unread returns the end of the offsets from one on that no piece has, but at most end. continues says
 // that a piece ends right before them.
-func (p *pieces) gap(from, end log.Offset) (to log.Offset, continues bool) {
+func (p *pieces) unread(from, end log.Offset) (to log.Offset, continues bool) {
 	i := p.search(from)
 	if i < len(p.all) {
 		end = min(end, p.all[i].batches[0].First)

@@ -146,9 +146,9 @@ func (r *replicatedState) stateOf(group string) *share.Partition {
 	return nil
 }
 
-// lendTo lets s.leader use the memory of the replicated state where both are equal, if that frees
+// shareMemoryWith lets s.leader use the memory of the replicated state where both are equal, if that frees
 // enough. The caller holds Engine.mu.
-func (r *replicatedState) lendTo(s *sharePartition) {
+func (r *replicatedState) shareMemoryWith(s *sharePartition) {
 	if !s.leader.ShouldAdopt() {
 		return
 	}

@@ -153,7 +153,7 @@ func (c *call) handle(ctx context.Context, b *Broker) Reply {
 			return c.api.answer(b, ctx, &c.Request)
 		}
 	}
-	if c.answerless() {
+	if c.expectsNoResponse() {
 		return Reply{Close: errRefused}
 	}
 	return Reply{Message: c.decision.Refused}
@@ -176,7 +176,7 @@ func (c *call) complete(reply *Reply) {
 	switch {
 	case reply.Message != nil:
 		c.decision.Complete(reply.Message)
-	case c.answerless() && reply.Close == nil:
+	case c.expectsNoResponse() && reply.Close == nil:
 		reply.Close = errRefused
 	}
 }
@@ -185,8 +185,8 @@ func (c *call) complete(reply *Reply) {
 // no answer. As in Kafka, that is the only way to tell it.
 var errRefused = errors.New("not authorized to produce with acks=0")
 
-// answerless says whether the client waits for no answer: Produce with acks=0.
-func (c *call) answerless() bool {
+// expectsNoResponse says whether the client waits for no answer: Produce with acks=0.
+func (c *call) expectsNoResponse() bool {
 	req, ok := c.Body.(*kmsg.ProduceRequest)
 	return ok && req.Acks == 0
 }

@@ -44,7 +44,7 @@ type producing struct {
 	election electionWait    // used by startProduce only
 	order    *produceOrder   // of the batches on this connection
 	waits    []produceWait
-	gaps     []produceGap
+	gaps     []sequenceGap
 	leaders  leaders
 	checks   transactionChecks // of batches that begin a transaction; used by startProduce only
 	err      error             // one partition's error, for acks=0
@@ -58,8 +58,8 @@ type produceWait struct {
 	traced           *trace.Batch
 }
 
-// produceGap is a batch that may have been refused only because an earlier one was.
-type produceGap struct {
+// sequenceGap is a batch that may have been refused only because an earlier one was.
+type sequenceGap struct {
 	batchPosition
 
 	sent sentBatch
@@ -159,7 +159,7 @@ func (p *producing) startTopic(i int, refused error) {
 			p.fail(sp, t.ID, err)
 			sp.LogStartOffset = p.logStartAfter(err, t, rp)
 			if mayFollowRefusal(err) {
-				p.gaps = append(p.gaps, produceGap{batchPosition{i, j}, sent})
+				p.gaps = append(p.gaps, sequenceGap{batchPosition{i, j}, sent})
 			}
 			continue
 		}

@@ -82,7 +82,6 @@ func rightsToA(kinds ...kmsg.ACLResourceType) *access.Rights {
 func refusals(t *testing.T, a api, version int16) []kmsg.Response {
 	const groups, ids, topics = kmsg.ACLResourceTypeGroup, kmsg.ACLResourceTypeTransactionalId, kmsg.ACLResourceTypeTopic
 	req := filledRequest(t, a.key, version)
-	//nolint:staticcheck // released programs may call both
 	all := []kmsg.Response{group.ErrorResponse(req, kerr.NotCoordinator), txn.ErrorResponse(req, kerr.NotCoordinator)}
 	for _, rights := range []*access.Rights{rightsToA(), rightsToA(groups, ids), rightsToA(groups, ids, topics)} {
 		req := filledRequest(t, a.key, version)

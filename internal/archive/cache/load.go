@@ -31,7 +31,7 @@ func (c *Cache) get(w *want, notify func()) (*item, error) {
 	}
 	if it == nil {
 		if it = c.start(w, now); it == nil {
-			c.tellLater(w.items[0].key.folder, notify)
+			c.notifyLater(w.items[0].key.folder, notify)
 			return nil, ErrLoading
 		}
 	}
@@ -44,9 +44,9 @@ func (c *Cache) get(w *want, notify func()) (*item, error) {
 	return nil, ErrLoading
 }
 
-// tellLater makes the readers of a partition try again after busyPause. All share one timer,
+// notifyLater makes the readers of a partition try again after busyPause. All share one timer,
 // because each call wakes all readers of its partition. The caller holds c.mu.
-func (c *Cache) tellLater(partition catalog.Folder, notify func()) {
+func (c *Cache) notifyLater(partition catalog.Folder, notify func()) {
 	if notify == nil {
 		return
 	}
@@ -122,7 +122,7 @@ func (c *Cache) cancel(chunk *item) {
 	c.mu.Lock()
 	defer c.mu.Unlock()
 	c.chunks.drop(chunk)
-	c.tellLater(chunk.key.folder, chunk.notify)
+	c.notifyLater(chunk.key.folder, chunk.notify)
 }
 
 func (c *Cache) finish(it *item, loaded content, err error) {

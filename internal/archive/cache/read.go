@@ -35,8 +35,8 @@ type Result struct {
 	Beyond bool
 }
 
-// position is a chunk in a partition's archive.
-type position struct {
+// cursor is a chunk in a partition's archive.
+type cursor struct {
 	segments []catalog.Segment // from the chunk's segment on
 	table    *object.SegmentTable
 	chunk    int
@@ -62,7 +62,7 @@ func (c *Cache) Read(r *Request) (Result, error) {
 func (c *Cache) pin(r *Request) (*object.SegmentTable, []*item, error) {
 	c.mu.Lock()
 	defer c.mu.Unlock()
-	at := position{segments: r.Catalog.From(r.From), ahead: 1}
+	at := cursor{segments: r.Catalog.From(r.From), ahead: 1}
 	var items []*item
 	var bytes int64
 	for ; len(items) == 0; at.chunk++ {
@@ -95,14 +95,14 @@ func (c *Cache) pin(r *Request) (*object.SegmentTable, []*item, error) {
 }
 
 // take notes that a reader has reached a chunk. The caller holds c.mu.
-func (c *Cache) take(chunk *item, at *position) {
+func (c *Cache) take(chunk *item, at *cursor) {
 	c.chunks.use(chunk)
 	at.ahead = max(at.ahead, chunk.ahead)
 }
 
 // advance makes at a chunk that exists, which may be in a later segment. It returns false at the
 // end of the archive, and if the segment's table is not loaded. The caller holds c.mu.
-func (c *Cache) advance(r *Request, at *position, notify func()) (bool, error) {
+func (c *Cache) advance(r *Request, at *cursor, notify func()) (bool, error) {
 	for at.table == nil || at.chunk >= len(at.table.Chunks) {
 		if at.table != nil {
 			at.segments, at.table = at.segments[1:], nil
@@ -124,7 +124,7 @@ func (c *Cache) advance(r *Request, at *position, notify func()) (bool, error) {
 	return true, nil
 }
 
-func (at *position) key(folder catalog.Folder) key {
+func (at *cursor) key(folder catalog.Folder) key {
 	return key{folder, at.segments[0].Object, at.chunk}
 }
 
@@ -150,7 +150,7 @@ func (c *Cache) wantTable(p *Partition, s *catalog.Segment, ahead int) *want {
 
 // wantChunks wants a chunk. Its request may load up to count chunks of the segment. The caller
 // holds c.mu.
-func (c *Cache) wantChunks(r *Request, at position, count, ahead int) *want {
+func (c *Cache) wantChunks(r *Request, at cursor, count, ahead int) *want {
 	const leastFile = 64 << 10 // bounds the number of files
 	stored, chunks := c.stored(&r.Partition, &at.segments[0]), at.table.Chunks[at.chunk:]
 	items := make([]item, min(count, len(chunks)))

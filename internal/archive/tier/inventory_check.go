@@ -66,7 +66,7 @@ const (
 // Run checks the segments. A cluster may go on meanwhile, so before Run reports a loss it reads the
 // inventories again.
 func (c *InventoryCheck) Run(ctx context.Context) (*InventoryResult, error) {
-	v, err := takeSurvey(ctx, c.Store, c.Writers)
+	v, err := joinInventories(ctx, c.Store, c.Writers)
 	if err != nil {
 		return nil, err
 	}
@@ -85,15 +85,15 @@ func (c *InventoryCheck) Run(ctx context.Context) (*InventoryResult, error) {
 		if len(due) == 0 && len(v.losses) == 0 {
 			break
 		}
-		if v, err = takeSurvey(ctx, c.Store, c.Writers); err != nil {
+		if v, err = joinInventories(ctx, c.Store, c.Writers); err != nil {
 			return nil, err
 		}
 		due = slices.DeleteFunc(due, func(p *checkedPartition) bool { return v.ranges[p.id] == p.expected })
 	}
-	return c.judge(v, all), nil
+	return c.result(v, all), nil
 }
 
-func (c *InventoryCheck) partitions(ctx context.Context, v *survey) (all []*checkedPartition, err error) {
+func (c *InventoryCheck) partitions(ctx context.Context, v *clusterInventory) (all []*checkedPartition, err error) {
 	topics := c.Backup
 	if v.newest != nil {
 		topics = v.newest.topics
@@ -228,7 +228,7 @@ func (p *checkedPartition) gaps() []hole {
 	return holes(segments[0].Base, segments[len(segments)-1].Base+1, segments)
 }
 
-func (c *InventoryCheck) judge(v *survey, all []*checkedPartition) *InventoryResult {
+func (c *InventoryCheck) result(v *clusterInventory, all []*checkedPartition) *InventoryResult {
 	r, exists := &InventoryResult{Losses: v.losses, Inventory: v.newest != nil}, map[[16]byte]bool{}
 	if r.Inventory {
 		for _, t := range v.newest.topics {

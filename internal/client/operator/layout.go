@@ -166,7 +166,7 @@ func (l *Layout) Known(nodes ...int32) error {
 	return nil
 }
 
-// planDrain marks nodes as leaving, and returns the moves that empty them. It fails if the other
+// PlanDrain marks nodes as leaving, and returns the moves that empty them. It fails if the other
 // nodes cannot take all replicas. A drain then consists of Cordon for each node, and Move.
 func (l *Layout) PlanDrain(nodes ...int32) ([]Move, error) {
 	for _, id := range nodes {

@@ -155,7 +155,7 @@ func (a *Archiver) Run(ctx context.Context, c Cluster) {
 	if a == nil {
 		return
 	}
-	peer.Handle(c.Peers, standingService, a.serveStanding)
+	peer.Handle(c.Peers, stateService, a.serveState)
 	if a.awaitCluster(ctx, c) != nil {
 		return
 	}

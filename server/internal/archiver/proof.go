@@ -23,7 +23,7 @@ type proof struct {
 }
 
 const (
-	// askInterval is how often a node asks the others for their standing.
+	// askInterval is how often a node asks the others for their state.
 	askInterval = backup.Period / 3
 	// storeInterval is how often it looks whether they write to the same place.
 	storeInterval = time.Minute

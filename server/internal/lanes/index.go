@@ -283,9 +283,9 @@ func (x *Index) exceeds(b Bounds, from share.Offset) bool {
 // Scattered says whether the caller should make a new Index, which needs less memory.
 func (x *Index) Scattered() bool { return x.late+x.returned.lateRanges() > x.bounds.Late }
 
-// Tidy drops the first records of held lanes if they have expired or were cancelled. Nothing else would
+// Prune drops the first records of held lanes if they have expired or were cancelled. Nothing else would
 // before their lanes open. Call it now and then.
-func (x *Index) Tidy(now int64) {
+func (x *Index) Prune(now int64) {
 	gone := x.gone
 	if x.gone = nil; gone == nil {
 		return

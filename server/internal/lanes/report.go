@@ -12,7 +12,7 @@ import (
 // Report says why records wait. The index knows only the hashes of keys, so Keys lacks the names: for
 // each of them, examples has the offset of a record with that key.
 func (x *Index) Report(maxKeys int, now int64) (r keylimit.Report, examples []share.Offset) {
-	x.Tidy(now)
+	x.Prune(now)
 	x.Open(now)
 	r.Full = x.Full()
 	if x.rules.Priorities {

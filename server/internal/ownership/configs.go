@@ -87,7 +87,7 @@ func (r *Rule) mayFilter(by owner.Owner, c *GroupChange) *Refusal {
 		value, set := c.Set[name]
 		switch {
 		case !isFilter || strings.TrimSpace(value) == current[name] || r.may(by, read, topic):
-		case set || r.isQueue(topic) && r.Keeps(c.Group, topic) && r.standing(by, topic) == noStanding:
+		case set || r.isQueue(topic) && r.Keeps(c.Group, topic) && r.accessLevel(by, topic) == noAccess:
 			return refusef(read, topic, "To change %s needs READ on that topic.", name)
 		}
 	}
@@ -108,7 +108,7 @@ func (r *Rule) mayChange(by owner.Owner, group string, op kmsg.ACLOperation) *Re
 		queues = r.heldTopics(group)
 	}
 	for _, queue := range queues {
-		if r.isQueue(queue) && r.standing(by, queue) == noStanding && !r.may(by, op, queue) && r.Keeps(group, queue) {
+		if r.isQueue(queue) && r.accessLevel(by, queue) == noAccess && !r.may(by, op, queue) && r.Keeps(group, queue) {
 			return refusef(read, queue, "Group %s decides what a queue keeps. To change the group needs READ or %s on that queue.", group, op)
 		}
 	}
@@ -146,6 +146,6 @@ func (r *Rule) ForeignTarget(group string) bool {
 // mayManage says whether a user may do all that commands do with a dead-letter topic on the side:
 // delete it, and set up the group of its name.
 func (r *Rule) mayManage(o owner.Owner, topic string) bool {
-	return r.may(o, remove, topic) && r.standing(o, topic) != noStanding &&
+	return r.may(o, remove, topic) && r.accessLevel(o, topic) != noAccess &&
 		(o.Super || r.by.Decide(o.User, o.Host, alterConfigs, kmsg.ACLResourceTypeGroup, topic).Allowed)
 }

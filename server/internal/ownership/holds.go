@@ -31,7 +31,7 @@ func (g *Registry) Hold(ctx context.Context, by owner.Owner, use Use, group stri
 		if group == "" || use == Commit && !queue || cluster.ValidateTopicName(topic) != nil {
 			continue
 		}
-		if queue && r.standing(by, topic) == noStanding {
+		if queue && r.accessLevel(by, topic) == noAccess {
 			return refusef(read, topic, "A queue keeps its messages for its groups. To subscribe to %s needs READ on that topic.", topic)
 		}
 		if err := g.plan(r, edit, use, hold{group, topic}); err != nil {
@@ -51,11 +51,11 @@ func (g *Registry) Hold(ctx context.Context, by owner.Owner, use Use, group stri
 func (g *Registry) plan(r *Rule, edit *owner.Edit, use Use, h hold) error {
 	key := owner.HoldOn(h.topic)
 	holder, owned := r.image.Owners[h.group][key]
-	present := noStanding
+	present := noAccess
 	if owned {
-		present = r.standing(holder, h.topic)
+		present = r.accessLevel(holder, h.topic)
 	}
-	better := r.standing(edit.By, h.topic) > present
+	better := r.accessLevel(edit.By, h.topic) > present
 	if owned && !better && holder.User == edit.By.User && !holder.Deleted && !g.isUnused(h) {
 		return nil
 	}

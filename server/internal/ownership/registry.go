@@ -101,7 +101,7 @@ func (g *Registry) Member(user owner.Owner) Member { return Member{g, user} }
 
 // MayKeep says whether the user may make a queue keep its records now.
 func (m Member) MayKeep(topic string) bool {
-	return m.registry.Rule().standing(m.user, topic) != noStanding
+	return m.registry.Rule().accessLevel(m.user, topic) != noAccess
 }
 
 // Enable raises security.version so that the metadata keeps owners, and reports whether it does.

@@ -60,25 +60,25 @@ func (r *Rule) isSubscription(group, topic string) bool {
 	return r.image.ShareFilter(group, topic) != "" && r.isGuest(group, topic)
 }
 
-// standing is how much a user may do with a topic by way of a group. More is better.
-type standing int
+// accessLevel is how much a user may do with a topic by way of a group. More is better.
+type accessLevel int
 
 const (
-	noStanding standing = iota
+	noAccess accessLevel = iota
 	// mayKeep: the user may decide what the topic keeps, because it may set the retention anyway.
 	mayKeep
 	// mayRead: the user may also get the records.
 	mayRead
 )
 
-func (r *Rule) standing(o owner.Owner, topic string) standing {
+func (r *Rule) accessLevel(o owner.Owner, topic string) accessLevel {
 	switch {
 	case r.may(o, read, topic):
 		return mayRead
 	case r.may(o, alterConfigs, topic):
 		return mayKeep
 	}
-	return noStanding
+	return noAccess
 }
 
 // Keeps says whether a group has an effect on what a queue keeps and deletes. It has while the
@@ -88,7 +88,7 @@ func (r *Rule) standing(o owner.Owner, topic string) standing {
 // has left, the first group whose workers return would delete the messages of the others.
 func (r *Rule) Keeps(group, topic string) bool {
 	holder, owned := r.image.Owners[group][owner.HoldOn(topic)]
-	if !owned || r.standing(holder, topic) != noStanding {
+	if !owned || r.accessLevel(holder, topic) != noAccess {
 		return true
 	}
 	r.indexed.Do(r.findBacked)
@@ -99,7 +99,8 @@ func (r *Rule) findBacked() {
 	r.backed = map[foundation]bool{}
 	for _, owners := range r.image.Owners {
 		for key, o := range owners {
-			if key.Kind == owner.Hold && r.standing(o, key.Topic) != noStanding || key.Kind == owner.Worker && r.may(o, read, key.Topic) {
+			if key.Kind == owner.Hold && r.accessLevel(o, key.Topic) != noAccess ||
+				key.Kind == owner.Worker && r.may(o, read, key.Topic) {
 				r.backed[foundation{key.Topic, owners[owner.HoldOn(key.Topic)].Founder}] = true
 			}
 		}

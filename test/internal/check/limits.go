@@ -111,7 +111,7 @@ func (q Queue) checkFreedIDs(events []*history.Event, r *Report) {
 			}
 		}
 		if len(groups) == len(q.Groups) {
-			r.Add(Lost, send, "%s counts as a repetition of %v, which is done", send.ID, placeOf(send))
+			r.Add(Lost, send, "%s counts as a duplicate of %v, which is done", send.ID, placeOf(send))
 		}
 	}
 }

@@ -79,7 +79,7 @@ func (q Queue) Check(events []*history.Event, r *Report) {
 // may end it, too.
 func (q Queue) mayRepeat(sends []*history.Event, by time.Duration, events []*history.Event) bool {
 	for _, e := range sends {
-		if e.Outcome == history.OK { // a late answer may name the offset of the repetition, which is never delivered
+		if e.Outcome == history.OK { // a late answer may name the offset of the duplicate, which is never delivered
 			by = max(by, e.End)
 		}
 	}

@@ -42,11 +42,13 @@ func TestQueue(t *testing.T) {
 		plant("too many deliveries", Miscounted, "group=g count=2 span=2\n13", "group=g count=4 span=2\n13"),
 		plant("the filter is ignored", Unwanted, end, "20 v receive id=c at=0@2 group=g count=1"),
 		plant("the filter is changed", "", end, "19 o filter group=g label=blue\n20 v receive id=c at=0@2 group=g count=1"),
-		plant("a repetition is stored", Doubled, "2 s send id=a at=0@0", "2 s send id=a at=0@3"),
-		plant("a repetition behind the window is stored", "", "2 s send id=a at=0@0", "62 s send id=a at=0@3"),
-		plant("a repetition without an answer is stored late", "", "2 s send id=a at=0@0", "2 s send id=a outcome=unknown\n62 v receive id=a at=0@3 group=g count=1"),
-		plant("a repetition is stored, and dies", Doubled, end, "31 f dead id=a at=0@3 group=g label=expired\n32 s send id=d at=0@4\n"+end),
-		plant("a message dies, and its repetition behind the window is accepted", "", end, end+`
+		plant("a duplicate is stored", Doubled, "2 s send id=a at=0@0", "2 s send id=a at=0@3"),
+		plant("a duplicate behind the window is stored", "", "2 s send id=a at=0@0", "62 s send id=a at=0@3"),
+		plant("a duplicate without an answer is stored late", "", "2 s send id=a at=0@0",
+			"2 s send id=a outcome=unknown\n62 v receive id=a at=0@3 group=g count=1"),
+		plant("a duplicate is stored, and dies", Doubled, end,
+			"31 f dead id=a at=0@3 group=g label=expired\n32 s send id=d at=0@4\n"+end),
+		plant("a message dies, and its duplicate behind the window is accepted", "", end, end+`
 41 s send id=d label=red outcome=unknown
 80 f dead id=d at=0@3 group=g label=expired
 110 s send id=d at=0@4 label=red

@@ -33,7 +33,7 @@ const (
 	NotLinearizable Kind = "not linearizable"
 	TwoHolders      Kind = "two holders"
 	AfterAccept     Kind = "delivered after its acknowledgement"
-	OldReceipt      Kind = "settled by an old receipt"
+	OldReceipt      Kind = "acknowledged by an old receipt"
 	Early           Kind = "delivered early"
 	Unwanted        Kind = "delivered against the filter"
 	WrongDeath      Kind = "dead letter without a reason"

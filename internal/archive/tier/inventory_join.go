@@ -13,8 +13,8 @@ import (
 	"balsa/raft"
 )
 
-// survey joins the inventories of all nodes in the latest timeline.
-type survey struct {
+// clusterInventory joins the inventories of all nodes in the latest timeline.
+type clusterInventory struct {
 	newest *inventory // by the version of the metadata; nil if there is no inventory
 	ranges map[raft.GroupID]archivedRange
 	// losses are the inventories that are gone or damaged, and silent the nodes that have not
@@ -24,13 +24,13 @@ type survey struct {
 	folders []string // in catalog.Root
 }
 
-// takeSurvey reads the inventories. writers are the nodes that are known to keep one.
-func takeSurvey(ctx context.Context, s store.Store, writers []raft.NodeID) (*survey, error) {
+// joinInventories reads the inventories. writers are the nodes that are known to keep one.
+func joinInventories(ctx context.Context, s store.Store, writers []raft.NodeID) (*clusterInventory, error) {
 	names, err := s.List(ctx, catalog.Root)
 	if err != nil {
 		return nil, err
 	}
-	v, nodes := &survey{ranges: map[raft.GroupID]archivedRange{}, folders: names}, slices.Clone(writers)
+	v, nodes := &clusterInventory{ranges: map[raft.GroupID]archivedRange{}, folders: names}, slices.Clone(writers)
 	for _, name := range names {
 		if node, ok := ParseInventoryName(name); ok && !slices.Contains(nodes, node) {
 			nodes = append(nodes, node)
@@ -75,7 +75,7 @@ func takeSurvey(ctx context.Context, s store.Store, writers []raft.NodeID) (*sur
 
 // listTopics returns the topics that have folders, for an archive that says nothing else about
 // them. It leaves out those that are marked as deleted.
-func (v *survey) listTopics(ctx context.Context, s store.Store) (topics []InventoryTopic, err error) {
+func (v *clusterInventory) listTopics(ctx context.Context, s store.Store) (topics []InventoryTopic, err error) {
 	for _, folder := range v.folders {
 		id, ok := catalog.ParseTopicFolder(folder)
 		if !ok {
