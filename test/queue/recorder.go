@@ -220,6 +220,7 @@ func (r *Recorder) Finish() map[string][]*history.Event {
 			if slices.ContainsFunc(all, d.decidedDuring) {
 				r.counts.Late++
 			}
+			d.Expiry = d.Until
 			if r.byMember {
 				r.shortenLock(d, all)
 			}

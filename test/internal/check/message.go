@@ -149,7 +149,12 @@ func (m *message) checkEnd(e *history.Event, inTime bool, later []*history.Event
 			m.report.Add(AfterAccept, d, "%s got delivery %d of %s, although %s of delivery %d succeeded", d.Client, d.Count, d.ID, e.Op, e.Count)
 		}
 	}
-	if i := slices.IndexFunc(m.deaths, func(death *history.Event) bool { return death.Group != "" }); i >= 0 && inTime && e.Op == history.Accept {
+	// A worker that has lost its lock early must not be told that it accepted a dead letter.
+	unexpired := slices.ContainsFunc(m.deliveries, func(d *history.Event) bool {
+		return d.Count == e.Count && e.Begin < d.Expiry
+	})
+	i := slices.IndexFunc(m.deaths, func(death *history.Event) bool { return death.Group != "" })
+	if i >= 0 && (inTime || unexpired) && e.Op == history.Accept {
 		m.report.Add(WrongDeath, m.deaths[i], "%s died in %s, although %s accepted it", e.ID, m.group, e.Client)
 	}
 }

@@ -63,6 +63,8 @@ func TestExactDeadLetters(t *testing.T) {
 		plant("nobody has rejected it", WrongDeath, "w reject", "w release"),
 		plant("it is accepted too late", "", "15 w reject", "25 w accept", "count=2 label=rejected", atLimit),
 		plant("it is accepted in time", WrongDeath, "w reject", "w accept", "count=2 label=rejected", atLimit),
+		plant("it is accepted during a failover", WrongDeath, "w reject", "w accept", "count=2 label=rejected", atLimit,
+			"until=20", "until=12 expiry=20"),
 		plant("it names another place", Doubled, "dead id=a at=0@0", "dead id=a at=0@1"),
 		plant("nobody has sent it", Changed, "dead id=a", "dead id=b"),
 		plant("it comes again", AfterAccept, letter, letter+"\n25 v receive id=a at=0@0 group=g count=3"),

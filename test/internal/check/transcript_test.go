@@ -40,6 +40,8 @@ func parse(t *testing.T, transcript string) (events []*history.Event) {
 				e.End = seconds(value)
 			case "span":
 				e.Span = seconds(value)
+			case "expiry":
+				e.Expiry = seconds(value)
 			case "until":
 				e.Until = seconds(value)
 			case "message":

@@ -120,6 +120,7 @@ type Event struct {
 	Count     int
 	Span      time.Duration
 	Until     time.Duration // of a Receive, in place of Span: its lock lasts at least until then
+	Expiry    time.Duration // of a Receive: its lock ends then, unless it was lost at Until or later
 	Priority  priority.Level
 }
 
@@ -160,6 +161,9 @@ func (e *Event) String() string {
 	}
 	if e.Until != 0 {
 		fmt.Fprintf(&b, " until=%v", e.Until)
+	}
+	if e.Expiry > e.Until {
+		fmt.Fprintf(&b, " expiry=%v", e.Expiry)
 	}
 	return b.String()
 }
