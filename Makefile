@@ -22,7 +22,7 @@ export CGO_ENABLED := 0
 export GOFLAGS += -trimpath -gcflags=all=-dwarf=false $(foreach p,$(COLD),'-gcflags=$(p)/...=-dwarf=false -l')
 GOBUILD := go build -ldflags "-s -w -funcalign=16 -X main.version=$(VERSION) -X main.commit=$(COMMIT)"
 TOOL    := go tool -modfile=scripts/tools/go.mod
-# Packages of our module with Go files in them; test/clients, test/bench and test/embedding have modules of their own.
+# The packages of our module. The target modules lists the other modules.
 PACKAGES := ./...
 PREFIX   ?= /usr/local
 # From conda-forge, because it has hundreds of modules to compile. GOLANGCI=path uses another one.
@@ -206,4 +206,4 @@ clean: ## remove what was built; data stays
 	rm -rf bin .bin dist
 
 help: ## list the targets
-	@awk -F ':.*## ' '/^[a-z]+:.*## / { printf "  make %-9s %s\n", $$1, $$2 }' $(MAKEFILE_LIST)
+	@awk -F ':.*## ' '/^[a-z-]+:.*## / { printf "  make %-13s %s\n", $$1, $$2 }' $(MAKEFILE_LIST)
