@@ -17,20 +17,14 @@ import (
 // At any time no two members that believe to be in the group work on the same partition. When the
 // events stop, every partition of a subscribed topic gets a subscriber.
 func TestConsumerModel(t *testing.T) {
-	seeds := 200
-	if testing.Short() {
-		seeds = 15
-	}
-	for seed := range seeds {
-		t.Run(fmt.Sprint("seed=", seed), func(t *testing.T) {
-			m := newConsumerModel(t, rand.New(rand.NewPCG(uint64(seed), 4)), seed%2 == 0)
-			for range 250 {
-				m.step()
-				m.check()
-			}
-			m.rest()
-		})
-	}
+	forEachSeed(t, 200, func(t *testing.T, seed uint64) {
+		m := newConsumerModel(t, rand.New(rand.NewPCG(seed, 4)), seed%2 == 0)
+		for range 250 {
+			m.step()
+			m.check()
+		}
+		m.rest()
+	})
 }
 
 type consumerModel struct {
@@ -118,8 +112,7 @@ func (m *consumerModel) step() {
 	case n < 88:
 		m.hold = true
 	case n < 94:
-		m.hold = false
-		m.drain()
+		m.release()
 	case n < 96:
 		m.failover()
 	case n < 98:
@@ -212,10 +205,7 @@ func (m *consumerModel) check() {
 			}
 		}
 	}
-	restored := NewState()
-	if err := restored.Restore(m.state.Snapshot()); err != nil || !bytes.Equal(restored.Snapshot(), m.state.Snapshot()) {
-		m.t.Fatalf("snapshot does not restore to the same state (%v)", err)
-	}
+	roundTrip(m.t, m.state)
 	if g != nil && m.leader.writing["g"] == 0 {
 		live := &State{groups: map[string]*stored{"g": {consumer: g.consumerState}}}
 		durable := &State{groups: map[string]*stored{"g": {consumer: m.state.groups["g"].consumer}}}
@@ -234,8 +224,7 @@ func (m *consumerModel) memberKnows(c *modelConsumer) bool {
 
 // rest stops the events and checks the final assignment.
 func (m *consumerModel) rest() {
-	m.hold = false
-	m.drain()
+	m.release()
 	for range 40 {
 		m.advance(3 * time.Second)
 		for i, c := range m.members {

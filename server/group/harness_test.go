@@ -122,16 +122,19 @@ func (h *harness) lead() {
 	if !bytes.Equal(replayed.Snapshot(), h.state.Snapshot()) {
 		h.t.Fatal("replayed state differs from the live one")
 	}
-	restored := NewState()
-	if err := restored.Restore(h.state.Snapshot()); err != nil {
-		h.t.Fatalf("restore: %v", err)
-	}
-	if !bytes.Equal(restored.Snapshot(), h.state.Snapshot()) {
-		h.t.Fatal("restored state differs from the live one")
-	}
-	h.state = restored
+	h.state = roundTrip(h.t, h.state)
 	h.leader = NewLeader(h.env(), h.state, h.now)
 	h.drain()
+}
+
+// roundTrip returns the state that a snapshot of s restores, and checks that it equals s.
+func roundTrip(t testing.TB, s *State) *State {
+	t.Helper()
+	restored := NewState()
+	if err := restored.Restore(s.Snapshot()); err != nil || !bytes.Equal(restored.Snapshot(), s.Snapshot()) {
+		t.Fatalf("snapshot does not restore to the same state (%v)", err)
+	}
+	return restored
 }
 
 // failover replaces the Leader, as after a loss of leadership. Writes in progress are lost.
@@ -162,6 +165,12 @@ func (h *harness) drain() {
 			return
 		}
 	}
+}
+
+// release stops holding commits back, and lets the held ones through.
+func (h *harness) release() {
+	h.hold = false
+	h.drain()
 }
 
 func (h *harness) commitOne() {

@@ -1,7 +1,6 @@
 package group
 
 import (
-	"bytes"
 	"strings"
 	"testing"
 )
@@ -38,8 +37,5 @@ func TestLongGroupIDsAreLeftOut(t *testing.T) {
 	if l := s.TakeLeftOut(); l.Records != 0 {
 		t.Errorf("left out again: %+v", l)
 	}
-	restored := NewState()
-	if err := restored.Restore(s.Snapshot()); err != nil || !bytes.Equal(restored.Snapshot(), s.Snapshot()) {
-		t.Errorf("another state is restored; %v", err)
-	}
+	roundTrip(t, s)
 }

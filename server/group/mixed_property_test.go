@@ -11,19 +11,13 @@ import (
 // so that its protocol changes back and forth. Leaders change and commits are slow. When the events
 // stop, every partition has exactly one member, whatever the group's protocol is.
 func TestMixedModel(t *testing.T) {
-	seeds := 150
-	if testing.Short() {
-		seeds = 15
-	}
-	for seed := range seeds {
-		t.Run(fmt.Sprint("seed=", seed), func(t *testing.T) {
-			m := &mixedModel{harness: newHarness(t), rng: rand.New(rand.NewPCG(uint64(seed), 7))}
-			for range 150 {
-				m.step()
-			}
-			m.rest()
-		})
-	}
+	forEachSeed(t, 150, func(t *testing.T, seed uint64) {
+		m := &mixedModel{harness: newHarness(t), rng: rand.New(rand.NewPCG(seed, 7))}
+		for range 150 {
+			m.step()
+		}
+		m.rest()
+	})
 }
 
 type mixedModel struct {
@@ -117,9 +111,7 @@ func (m *mixedModel) check() {
 	if g := m.leader.consumers["g"]; g != nil && len(g.members) > 0 && g.consumers() == 0 {
 		m.t.Fatal("a consumer group without a consumer")
 	}
-	if restored := NewState(); restored.Restore(m.state.Snapshot()) != nil {
-		m.t.Fatal("the snapshot cannot be restored")
-	}
+	roundTrip(m.t, m.state)
 }
 
 func (m *mixedModel) rest() {

@@ -1,7 +1,6 @@
 package group
 
 import (
-	"bytes"
 	"fmt"
 	"math/rand/v2"
 	"testing"
@@ -10,18 +9,22 @@ import (
 	"github.com/twmb/franz-go/pkg/kmsg"
 )
 
+// forEachSeed runs a subtest for each seed below n, or for the first few with -short.
+func forEachSeed(t *testing.T, n uint64, test func(t *testing.T, seed uint64)) {
+	if testing.Short() {
+		n = 15
+	}
+	for seed := range n {
+		t.Run(fmt.Sprint("seed=", seed), func(t *testing.T) { test(t, seed) })
+	}
+}
+
 // TestRandomCommands runs a shard with random requests, delays, commits and failovers, and checks
 // the invariants after each step. The name of a failed test contains its seed.
 func TestRandomCommands(t *testing.T) {
-	seeds := 300
-	if testing.Short() {
-		seeds = 15
-	}
-	for seed := range seeds {
-		t.Run(fmt.Sprint("seed=", seed), func(t *testing.T) {
-			runRandomCommands(t, rand.New(rand.NewPCG(uint64(seed), 1)), 400)
-		})
-	}
+	forEachSeed(t, 300, func(t *testing.T, seed uint64) {
+		runRandomCommands(t, rand.New(rand.NewPCG(seed, 1)), 400)
+	})
 }
 
 func FuzzCommands(f *testing.F) {
@@ -65,8 +68,7 @@ func runRandomCommands(t *testing.T, rng *rand.Rand, steps int) {
 		r.check()
 	}
 	// When the events stop, every waiting request gets a response.
-	r.hold = false
-	r.drain()
+	r.release()
 	r.advance(time.Hour)
 	for _, answer := range r.parked {
 		if *answer == nil {
@@ -100,8 +102,7 @@ func (r *random) step() {
 	case n < 90:
 		r.hold = true
 	case n < 94:
-		r.hold = false
-		r.drain()
+		r.release()
 	case n < 96:
 		if len(r.held) > 0 {
 			r.commitOne()
@@ -251,10 +252,7 @@ func (r *random) check() {
 			r.t.Fatalf("committed offset %d of partition %d became %+v", offset, partition, o)
 		}
 	}
-	restored := NewState()
-	if err := restored.Restore(r.state.Snapshot()); err != nil || !bytes.Equal(restored.Snapshot(), r.state.Snapshot()) {
-		r.t.Fatalf("snapshot does not restore to the same state (%v)", err)
-	}
+	roundTrip(r.t, r.state)
 }
 
 func (r *random) checkGroup(g *classicGroup) {

@@ -240,13 +240,7 @@ func FuzzRecord(f *testing.F) {
 		}
 		s := NewState()
 		r.apply(s)
-		restored := NewState()
-		if err := restored.Restore(s.Snapshot()); err != nil {
-			t.Fatalf("restore: %v", err)
-		}
-		if !bytes.Equal(restored.Snapshot(), s.Snapshot()) {
-			t.Fatal("restored state differs")
-		}
+		roundTrip(t, s)
 	})
 }
 

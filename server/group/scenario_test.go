@@ -119,7 +119,7 @@ func (s *script) commands() map[string]func(o options) {
 		"forget":         func(o options) { delete(s.actors, o.args[0]) },
 		"advance":        func(o options) { s.advance(time.Duration(o.millisArg()) * time.Millisecond) },
 		"hold":           func(options) { s.hold = true },
-		"release":        func(options) { s.hold = false; s.drain() },
+		"release":        func(options) { s.release() },
 		"failover":       func(options) { s.failover() },
 		"config":         s.configCommand,
 		"topic":          func(o options) { s.topics.create(o.args[0], int32(o.num("partitions", 3))) },

@@ -21,21 +21,15 @@ import (
 // with its group, and members have only initialized partitions. When the events stop, every
 // partition of a subscribed topic has a member, and offsets are as they were last set.
 func TestShareModel(t *testing.T) {
-	seeds := 200
-	if testing.Short() {
-		seeds = 15
-	}
-	for seed := range seeds {
-		t.Run(fmt.Sprint("seed=", seed), func(t *testing.T) {
-			m := newShareModel(t, rand.New(rand.NewPCG(uint64(seed), 6)))
-			for range 300 {
-				m.step()
-				m.check()
-			}
-			m.rest()
-			m.end()
-		})
-	}
+	forEachSeed(t, 200, func(t *testing.T, seed uint64) {
+		m := newShareModel(t, rand.New(rand.NewPCG(seed, 6)))
+		for range 300 {
+			m.step()
+			m.check()
+		}
+		m.rest()
+		m.end()
+	})
 }
 
 type shareModel struct {
@@ -286,10 +280,7 @@ func (m *shareModel) check() {
 			}
 		}
 	}
-	restored := NewState()
-	if err := restored.Restore(m.state.Snapshot()); err != nil || !bytes.Equal(restored.Snapshot(), m.state.Snapshot()) {
-		m.t.Fatalf("snapshot does not restore to the same state (%v)", err)
-	}
+	roundTrip(m.t, m.state)
 	for id, g := range m.leader.shares {
 		if m.leader.writing[id] > 0 {
 			continue

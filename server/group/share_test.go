@@ -431,8 +431,7 @@ func TestShareGroupType(t *testing.T) {
 			h.hold = true
 			h.commitLater(other, 0, 1)
 			h.expect("a simple group is being made", a.beat(), "COORDINATOR_LOAD_IN_PROGRESS")
-			h.hold = false
-			h.drain()
+			h.release()
 		} else {
 			c := h.consumer("c", "t")
 			c.group = other

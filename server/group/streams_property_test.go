@@ -18,26 +18,21 @@ import (
 // At any time no two members run the same task, and no process has a task twice. When the events
 // stop, every task has a member, and every stateful task has a copy.
 func TestStreamsModel(t *testing.T) {
-	seeds := 120
-	if testing.Short() {
-		seeds = 15
-	}
-	for seed := range seeds {
-		t.Run(fmt.Sprint("seed=", seed), func(t *testing.T) {
-			m := &streamsModel{harness: newHarness(t), rng: rand.New(rand.NewPCG(uint64(seed), 8))}
-			m.configs = map[string]string{
-				"g/streams.num.standby.replicas": "1", "g/streams.initial.rebalance.delay.ms": fmt.Sprint(seed % 2 * 3000),
-			}
-			for range 4 {
-				m.members = append(m.members, m.newMember())
-			}
-			for range 250 {
-				m.step()
-				m.check()
-			}
-			m.rest()
-		})
-	}
+	forEachSeed(t, 120, func(t *testing.T, seed uint64) {
+		m := &streamsModel{harness: newHarness(t), rng: rand.New(rand.NewPCG(seed, 8))}
+		m.configs = map[string]string{
+			"g/streams.num.standby.replicas":       "1",
+			"g/streams.initial.rebalance.delay.ms": fmt.Sprint(seed % 2 * 3000),
+		}
+		for range 4 {
+			m.members = append(m.members, m.newMember())
+		}
+		for range 250 {
+			m.step()
+			m.check()
+		}
+		m.rest()
+	})
 }
 
 type streamsModel struct {
@@ -83,8 +78,7 @@ func (m *streamsModel) step() {
 	case n < 87:
 		m.hold = true
 	case n < 94:
-		m.hold = false
-		m.drain()
+		m.release()
 	case n < 96:
 		m.failover()
 	case n < 98:
@@ -182,10 +176,7 @@ func (m *streamsModel) check() {
 			}
 		}
 	}
-	restored := NewState()
-	if err := restored.Restore(m.state.Snapshot()); err != nil || !bytes.Equal(restored.Snapshot(), m.state.Snapshot()) {
-		m.t.Fatalf("snapshot does not restore to the same state (%v)", err)
-	}
+	roundTrip(m.t, m.state)
 	if g != nil && m.leader.writing["g"] == 0 {
 		live := &State{groups: map[string]*stored{"g": {streams: g.streamsState}}}
 		durable := &State{groups: map[string]*stored{"g": {streams: m.state.groups["g"].streams}}}
@@ -197,8 +188,7 @@ func (m *streamsModel) check() {
 
 // rest stops the events and checks the final assignment.
 func (m *streamsModel) rest() {
-	m.hold = false
-	m.drain()
+	m.release()
 	for _, name := range []string{"t", "u"} {
 		if _, exists := m.topics.ids[name]; !exists {
 			m.topics.create(name, 2)

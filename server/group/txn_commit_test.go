@@ -181,8 +181,7 @@ func TestTransactionalCommitGuard(t *testing.T) {
 	h.expect("late", txnCode(h.txnCommitVerified(v, newTxnCommit("g", 7, 0, 0, 11))), "INVALID_TXN_STATE")
 	// The response to the end of a transaction was lost, so it is repeated with the same epochs.
 	// Meanwhile a commit of the next transaction is verified.
-	h.hold = false
-	h.drain()
+	h.release()
 	v, _ = h.leader.BeginVerification(7, 0)
 	h.expect("repeated end", h.end(7, 0, 0, true), "ok")
 	h.expect("after it", txnCode(h.txnCommitVerified(v, newTxnCommit("g", 7, 0, 0, 12))), "INVALID_TXN_STATE")
