@@ -37,6 +37,15 @@ func (f *fakeCluster) mustCreate(id raft.NodeID, name string) {
 	}
 }
 
+// deposeNextProposer elects node 2 during the next proposal, which is committed or lost.
+func (f *fakeCluster) deposeNextProposer(committed bool) {
+	f.onPropose = func(raft.NodeID) (error, bool) {
+		f.onPropose = nil
+		f.elect(2)
+		return raft.ErrLeadershipLost, committed
+	}
+}
+
 func TestClusterComesUp(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		f := newFakeCluster(t, 3)
@@ -204,11 +213,7 @@ func TestHangingLeaderTimesOut(t *testing.T) {
 func TestLostLeadershipAfterCommit(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		f := serving(t, 3)
-		f.onPropose = func(raft.NodeID) (error, bool) {
-			f.onPropose = nil
-			f.elect(2)
-			return raft.ErrLeadershipLost, true
-		}
+		f.deposeNextProposer(true)
 		f.mustCreate(1, "t")
 		n := 0
 		for _, topic := range f.node(1).Machine.Image().TopicsByName {
@@ -242,11 +247,7 @@ func TestLostLeadershipAndLateCommit(t *testing.T) {
 func TestLostLeadershipBeforeCommit(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		f := serving(t, 3)
-		f.onPropose = func(raft.NodeID) (error, bool) {
-			f.onPropose = nil
-			f.elect(2)
-			return raft.ErrLeadershipLost, false
-		}
+		f.deposeNextProposer(false)
 		f.mustCreate(1, "t")
 	})
 }
@@ -255,11 +256,7 @@ func TestLostLeadershipBeforeCommit(t *testing.T) {
 func TestLostLeadershipOfTheServingNode(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		f := serving(t, 3)
-		f.onPropose = func(raft.NodeID) (error, bool) {
-			f.onPropose = nil
-			f.elect(2)
-			return raft.ErrLeadershipLost, false
-		}
+		f.deposeNextProposer(false)
 		f.mustCreate(3, "t")
 	})
 }
@@ -355,16 +352,22 @@ func TestProducerIDsAreUnique(t *testing.T) {
 	})
 }
 
+// restart replaces a node by a new incarnation that has all entries and follows node 1.
+func (f *fakeCluster) restart(id raft.NodeID, incarnation byte) *Controller {
+	n := f.newNode(id, incarnation, len(f.nodes))
+	f.mu.Lock()
+	n.Machine.Apply(f.entries)
+	f.nodes[id-1] = n
+	f.mu.Unlock()
+	n.Machine.LeadershipChanged(raft.Leadership{Leader: 1})
+	return n
+}
+
 // TestRestartedBrokerRegistersAgain with its new incarnation.
 func TestRestartedBrokerRegistersAgain(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		f := serving(t, 3)
-		again := f.newNode(3, 99, 3)
-		f.mu.Lock()
-		again.Machine.Apply(f.entries)
-		f.nodes[2] = again
-		f.mu.Unlock()
-		again.Machine.LeadershipChanged(raft.Leadership{Leader: 1})
+		again := f.restart(3, 99)
 		stop := f.run(t.Context())
 		defer stop()
 		if err := again.WaitRegistered(t.Context()); err != nil {
@@ -393,12 +396,7 @@ func TestRemovedBrokerStaysAway(t *testing.T) {
 		if img := f.node(1).Machine.Image(); !img.Unregistered[3] || len(img.Brokers) != 2 {
 			t.Fatalf("brokers %+v", img.Brokers)
 		}
-		again := f.newNode(3, 99, 3)
-		f.mu.Lock()
-		again.Machine.Apply(f.entries)
-		f.nodes[2] = again
-		f.mu.Unlock()
-		again.Machine.LeadershipChanged(raft.Leadership{Leader: 1})
+		again := f.restart(3, 99)
 		stop = f.run(t.Context())
 		defer stop()
 		if err := again.WaitRegistered(t.Context()); err != nil || f.node(1).Machine.Image().Unregistered[3] {
