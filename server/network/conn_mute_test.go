@@ -62,8 +62,7 @@ func TestThrottledConnection(t *testing.T) {
 		t.Fatalf("throttled for %d ms, want about 100", resp.ThrottleMillis)
 	}
 	begin := time.Now()
-	c.send(2, versionsRequest())
-	c.receive()
+	c.ping(2)
 	if d := time.Since(begin); d < time.Duration(resp.ThrottleMillis-20)*time.Millisecond {
 		t.Errorf("answered after %v although muted for %d ms", d, resp.ThrottleMillis)
 	}

@@ -5,8 +5,7 @@ import "testing"
 func TestClients(t *testing.T) {
 	l, address, _ := serve(t, newFakeBroker(), nil)
 	c := dial(t, address)
-	c.send(1, versionsRequest())
-	c.receive()
+	c.ping(1)
 	open := l.Clients()
 	if len(open) != 1 || open[0].Address != c.LocalAddr().String() || open[0].User != "ANONYMOUS" || open[0].Received == 0 {
 		t.Errorf("%+v, want one from %v", open, c.LocalAddr())

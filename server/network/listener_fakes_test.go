@@ -336,6 +336,21 @@ func (c *client) receive() (correlation int32, rest []byte) {
 	return correlation, rest
 }
 
+// expect reads one response, which must have the given correlation id.
+func (c *client) expect(correlation int32) {
+	c.t.Helper()
+	if got, _ := c.receive(); got != correlation {
+		c.t.Fatalf("response %d where %d was due", got, correlation)
+	}
+}
+
+// ping checks that the connection is served.
+func (c *client) ping(correlation int32) {
+	c.t.Helper()
+	c.send(correlation, versionsRequest())
+	c.expect(correlation)
+}
+
 func receive(r io.Reader) (int32, []byte, error) {
 	var head [8]byte
 	if _, err := io.ReadFull(r, head[:]); err != nil {

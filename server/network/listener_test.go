@@ -68,9 +68,7 @@ func TestPipelining(t *testing.T) {
 		}
 	}()
 	for i := range int32(n) {
-		if got, _ := c.receive(); got != i {
-			t.Fatalf("answer %d where %d was due", got, i)
-		}
+		c.expect(i)
 	}
 }
 
@@ -85,16 +83,13 @@ func TestAnswersKeepTheirOrder(t *testing.T) {
 	c.send(2, produceRequest(-1, 10))
 	c.send(3, versionsRequest())
 	other := dial(t, address)
-	other.send(9, versionsRequest())
-	other.receive() // other connections are not held up
+	other.ping(9) // other connections are not held up
 	go func() {
 		until(func() bool { return b.holding() == 2 })
 		b.letGo()
 	}()
 	for want := int32(1); want <= 3; want++ {
-		if got, _ := c.receive(); got != want {
-			t.Fatalf("answer %d where %d was due", got, want)
-		}
+		c.expect(want)
 	}
 }
 
@@ -104,9 +99,7 @@ func TestProduceWithoutAcksSendsNothing(t *testing.T) {
 	c := dial(t, address)
 	c.send(1, produceRequest(0, 10))
 	c.send(2, versionsRequest())
-	if got, _ := c.receive(); got != 2 {
-		t.Errorf("answer %d to a produce without acks", got)
-	}
+	c.expect(2)
 	bad := produceRequest(0, 10)
 	bad.Topics[0].Topic = "none"
 	c.send(3, bad)
@@ -216,8 +209,7 @@ func TestStuckClient(t *testing.T) {
 	until(func() bool { return l.Connections() > 0 })
 	other := dial(t, address)
 	for i := range int32(20) {
-		other.send(i, versionsRequest())
-		other.receive()
+		other.ping(i)
 	}
 	other.Close()
 	until(func() bool { return l.Connections() == 0 })
@@ -273,9 +265,7 @@ func TestHalfClosed(t *testing.T) {
 		b.letGo()
 	}()
 	for want := int32(1); want <= 2; want++ {
-		if got, _ := c.receive(); got != want {
-			t.Errorf("answer %d, want %d", got, want)
-		}
+		c.expect(want)
 	}
 	c.ended()
 }
@@ -332,14 +322,9 @@ func TestMalformed(t *testing.T) {
 			if _, err := c.Write(test.in); err != nil {
 				t.Fatal(err)
 			}
-			if got, _ := c.receive(); got != 7 { // earlier requests are answered
-				t.Errorf("answer %d", got)
-			}
+			c.expect(7) // earlier requests are answered
 			c.ended()
-			other.send(8, versionsRequest())
-			if got, _ := other.receive(); got != 8 {
-				t.Errorf("the other client got answer %d", got)
-			}
+			other.ping(8)
 			until(func() bool { return strings.Contains(out.String(), "connection closed") })
 			line := out.String()
 			if !strings.Contains(line, test.reason) || !strings.Contains(line, c.LocalAddr().String()) || strings.Count(line, "level=INFO") != 1 {
@@ -376,8 +361,7 @@ func TestMaxConnections(t *testing.T) {
 	_, address, out := serve(t, newFakeBroker(), func(c *ListenerConfig) { c.MaxConnections = 2 })
 	a, b := dial(t, address), dial(t, address)
 	for _, c := range []*client{a, b} {
-		c.send(1, versionsRequest())
-		c.receive()
+		c.ping(1)
 	}
 	dial(t, address).ended()
 	dial(t, address).ended()
@@ -385,15 +369,13 @@ func TestMaxConnections(t *testing.T) {
 	if n := strings.Count(out.String(), "limit=max.connections "); n != 1 {
 		t.Errorf("said %d times:\n%s", n, out)
 	}
-	a.send(2, versionsRequest())
-	a.receive()
+	a.ping(2)
 }
 
 func TestMaxConnectionsPerIP(t *testing.T) {
 	_, address, out := serve(t, newFakeBroker(), func(c *ListenerConfig) { c.MaxConnectionsPerIP = 1 })
 	a := dial(t, address)
-	a.send(1, versionsRequest())
-	a.receive()
+	a.ping(1)
 	dial(t, address).ended()
 	until(func() bool { return strings.Contains(out.String(), "limit=max.connections.per.ip") })
 
@@ -404,8 +386,7 @@ func TestMaxConnectionsPerIP(t *testing.T) {
 	}
 	other, _ := nc.(*net.TCPConn)
 	b := &client{t, other}
-	b.send(1, versionsRequest())
-	b.receive()
+	b.ping(1)
 
 	// A closed connection makes room for another.
 	a.Close()
@@ -426,9 +407,7 @@ func TestIdleTimeout(t *testing.T) {
 	waiting := dial(t, address)
 	waiting.send(1, fetchRequest(300))
 	dial(t, address).ended()
-	if got, _ := waiting.receive(); got != 1 {
-		t.Errorf("answer %d", got)
-	}
+	waiting.expect(1)
 	waiting.ended()
 }
 
@@ -470,8 +449,7 @@ func TestQueuedBytes(t *testing.T) {
 		until(func() bool { return b.holding() == min(i+1, 2) && waitingForBytes(l.budget) == max(i-1, 0) })
 	}
 	small := dial(t, address)
-	small.send(1, versionsRequest())
-	small.receive()
+	small.ping(1)
 	clients[2].Close() // the listener notices when it grants the memory
 	b.letGo()
 	for _, i := range []int{0, 1, 3} {
@@ -546,9 +524,7 @@ func TestShutdownIsGraceful(t *testing.T) {
 	until(func() bool { return b.holding() == 1 })
 	down := make(chan error)
 	go func() { down <- l.Shutdown(context.Background()) }()
-	if got, _ := polling.receive(); got != 1 {
-		t.Errorf("answer %d", got)
-	}
+	polling.expect(1)
 	idle.ended()
 	if nc, err := net.Dial("tcp", address); err == nil {
 		nc.Close()
@@ -560,9 +536,7 @@ func TestShutdownIsGraceful(t *testing.T) {
 	default:
 	}
 	b.letGo()
-	if got, _ := producing.receive(); got != 2 {
-		t.Errorf("answer %d", got)
-	}
+	producing.expect(2)
 	if err := <-down; err != nil {
 		t.Errorf("shutdown: %v", err)
 	}
