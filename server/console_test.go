@@ -23,19 +23,13 @@ import (
 func TestConsole(t *testing.T) {
 	c := config.Default()
 	c.Listen, c.DataDir, c.Authorize, c.SuperUsers = "127.0.0.1:0", t.TempDir(), true, []string{"User:root"}
-	s, err := New(c, slog.New(slog.DiscardHandler))
-	if err != nil {
-		t.Fatal(err)
-	}
-	ended := make(chan error, 1)
-	go func() { ended <- s.Run(t.Context()) }()
-	t.Cleanup(func() { <-ended })
-	<-s.Ready()
+	s := startServer(t, c, slog.DiscardHandler)
 
 	root := s.Client(access.Caller{Principal: acl.User("root"), Host: "/127.0.0.1"})
 	salt := []byte("some salt")
 	add := kmsg.NewAlterUserSCRAMCredentialsRequestUpsertion()
 	add.Name, add.Mechanism, add.Iterations, add.Salt = "alice", 1, 4096, salt
+	var err error
 	if add.SaltedPassword, err = pbkdf2.Key(sha256.New, "secret", salt, 4096, sha256.Size); err != nil {
 		t.Fatal(err)
 	}

@@ -52,7 +52,13 @@ func runServer(t *testing.T, listeners string, change func(*config.Config)) (*Se
 		change(&c)
 	}
 	logged := &lockedBuffer{}
-	s, err := New(c, slog.New(slog.NewTextHandler(logged, nil)))
+	return startServer(t, c, slog.NewTextHandler(logged, nil)), logged
+}
+
+// startServer returns a node that is ready, and stops it at the end of the test.
+func startServer(t *testing.T, c config.Config, logs slog.Handler) *Server {
+	t.Helper()
+	s, err := New(c, slog.New(logs))
 	if err != nil {
 		t.Fatal(err)
 	}
@@ -66,7 +72,7 @@ func runServer(t *testing.T, listeners string, change func(*config.Config)) (*Se
 		}
 	})
 	<-s.Ready()
-	return s, logged
+	return s
 }
 
 // brokersSeenBy asks for the metadata over a connection, and returns the address in the answer.

@@ -38,14 +38,7 @@ type queueNode struct {
 func TestQueueRules(t *testing.T) {
 	c := config.Default()
 	c.Listen, c.SQSListen, c.AdminListen, c.DataDir = "127.0.0.1:0", "127.0.0.1:0", config.NoAddress, t.TempDir()
-	s, err := New(c, slog.New(slog.DiscardHandler))
-	if err != nil {
-		t.Fatal(err)
-	}
-	ended := make(chan error, 1)
-	go func() { ended <- s.Run(t.Context()) }()
-	t.Cleanup(func() { <-ended })
-	<-s.Ready()
+	s := startServer(t, c, slog.DiscardHandler)
 	queues := queue.New(s.Client(access.Caller{Principal: acl.Anonymous}))
 	for name, test := range map[string]func(queueNode){
 		"dead letter keeps its id": queueNode.deadLetterKeepsItsID, "shared dead letters": queueNode.sharedDeadLetters,

@@ -35,14 +35,7 @@ func startRoles(t *testing.T) roles {
 	t.Helper()
 	c := config.Default()
 	c.Listen, c.DataDir, c.Authorize, c.SuperUsers = "127.0.0.1:0", t.TempDir(), true, []string{"User:root"}
-	s, err := New(c, slog.New(slog.DiscardHandler))
-	if err != nil {
-		t.Fatal(err)
-	}
-	ended := make(chan error, 1)
-	go func() { ended <- s.Run(t.Context()) }()
-	t.Cleanup(func() { <-ended })
-	<-s.Ready()
+	s := startServer(t, c, slog.DiscardHandler)
 	r, ctx := roles{t, s}, t.Context()
 	root := r.queues("root")
 	_, pay := root.Create(ctx, queue.Spec{Name: "pay"})
