@@ -457,12 +457,7 @@ func TestFollowerBehindLogStart(t *testing.T) {
 	conf.SegmentBytes = 4096
 	c := newTestCluster(t, 3, conf)
 	c.write("a", 20)
-	var behind *testNode
-	for _, n := range c.nodes {
-		if n != c.leader() {
-			behind = n
-		}
-	}
+	behind := c.follower()
 	behind.stop()
 	c.write("b", 200)
 	c.trimAll()
@@ -510,36 +505,7 @@ func TestDivergedFollowerBehindLogStart(t *testing.T) {
 	conf.SegmentBytes = 4096
 	c := newTestCluster(t, 3, conf)
 	c.write("a", 3)
-	var diverged *testNode
-	for _, n := range c.nodes {
-		if n != c.leader() {
-			diverged = n
-		}
-	}
-	eventually(t, "the follower has all", func() bool { return diverged.plog.LastIndex() == c.leader().plog.LastIndex() })
-	diverged.stop()
-	// Append uncommitted entries that no other node has, until after the future log start.
-	plog, _, err := log.Open("log", log.Options{FS: diverged.fs, Syncer: NewSyncer(1), Config: conf, Now: time.Now})
-	if err != nil {
-		t.Fatal(err)
-	}
-	for range 300 {
-		b := batch.Build([][]byte{[]byte("lost")}, 1)
-		if err := plog.Append([]batch.Batch{b}, []log.Epoch{plog.LastEpoch()}, log.FlushNow); err != nil {
-			t.Fatal(err)
-		}
-	}
-	if err := plog.Close(); err != nil {
-		t.Fatal(err)
-	}
-	leader := c.leader()
-	ctx, cancel := context.WithTimeout(context.Background(), 5*time.Second)
-	defer cancel()
-	for _, n := range c.nodes {
-		if n != leader && n != diverged {
-			_ = leader.group.TransferLeadership(ctx, n.id) // so that the next term is later than that of the lost entries
-		}
-	}
+	diverged := c.divergedBehind(300) // until after the future log start
 	c.write("b", 200)
 	c.trimAll()
 	diverged.start()
