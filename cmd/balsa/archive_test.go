@@ -60,10 +60,7 @@ func TestArchiveAfterMistakes(t *testing.T) {
 		"create t --archive-after 1M":                         "minutes or months",
 		"create t --archive-after 1h -c local.retention.ms=5": "both set local.retention.ms",
 	} {
-		if _, stderr, code := k.balsa("", strings.Fields("topic "+args)...); code == cli.ExitOK ||
-			!strings.Contains(stderr, want) {
-			t.Errorf("%s: exit code %d, %s", args, code, stderr)
-		}
+		k.try("", strings.Fields("topic "+args)...).fails(want)
 	}
 }
 
@@ -148,8 +145,8 @@ func testWaitingReaders(t *testing.T, k *kafka) {
 			ctx, cancel := context.WithTimeout(t.Context(), time.Minute)
 			defer cancel()
 			errs := &endOn{end: cancel}
-			run(ctx, strings.Fields(args+" --brokers "+k.brokers),
-				&cli.Streams{In: strings.NewReader(""), Out: io.Discard, Err: errs})
+			std := &cli.Streams{In: strings.NewReader(""), Out: io.Discard, Err: errs}
+			run(ctx, strings.Fields(args+" --brokers "+k.brokers), std)
 			if !strings.Contains(errs.String(), stalled) {
 				t.Error(errs.String())
 			}
@@ -161,8 +158,8 @@ func testWaitingReaders(t *testing.T, k *kafka) {
 			Connection: connect.Connection{Brokers: []string{k.brokers}, Timeout: time.Minute}, Topics: []string{"t"},
 			IdleTimeout: time.Millisecond, Stalled: func(error) {},
 		}
-		if err := c.Read(t.Context(), io.Discard, recordcmd.PrintJSON, recordcmd.Position{}, false); err == nil ||
-			!strings.Contains(err.Error(), stalled) {
+		err := c.Read(t.Context(), io.Discard, recordcmd.PrintJSON, recordcmd.Position{}, false)
+		if err == nil || !strings.Contains(err.Error(), stalled) {
 			t.Error(err)
 		}
 	})

@@ -8,7 +8,6 @@ import (
 
 	"github.com/twmb/franz-go/pkg/kfake"
 
-	"balsa/cmd/balsa/internal/cli"
 	"balsa/cmd/balsa/internal/recordcmd"
 )
 
@@ -61,9 +60,6 @@ func TestBenchMistakes(t *testing.T) {
 		"--rate":                  {"produce", "--rate=-1"},
 		"process 999999999":       {"produce", "--topic", "t", "--server-pids", "999999999"},
 	} {
-		_, stderr, code := k.balsa("", append([]string{"bench"}, args...)...)
-		if code == cli.ExitOK || !strings.Contains(stderr, want) {
-			t.Errorf("bench %v: exit code %d, %s", args, code, stderr)
-		}
+		k.try("", append([]string{"bench"}, args...)...).fails(want)
 	}
 }

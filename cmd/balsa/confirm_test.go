@@ -42,8 +42,8 @@ func TestPurgedQueueIsDeletedWithoutAQuestion(t *testing.T) {
 	k.must("", "queue", "create", "jobs")
 	k.must("", "queue", "send", "jobs", "a", "b")
 	k.must("", "queue", "purge", "jobs", "--execute")
-	if stderr, code := k.with(t.Context(), cli.Streams{Typed: true}, "queue", "delete", "jobs"); code != cli.ExitOK ||
-		stderr != "" {
+	stderr, code := k.with(t.Context(), cli.Streams{Typed: true}, "queue", "delete", "jobs")
+	if code != cli.ExitOK || stderr != "" {
 		t.Errorf("exit code %d: %s", code, stderr)
 	}
 }
@@ -75,14 +75,11 @@ func TestEndOfAGroupOrSubscriptionNamesItsMessages(t *testing.T) {
 		{"group delete jobs", "group jobs with 1 message"},
 	} {
 		args := strings.Fields(step[0])
-		if stderr, code := k.with(t.Context(), cli.Streams{In: strings.NewReader("n\n"), Typed: true},
-			args...); code != cli.ExitFailed {
+		stderr, code := k.with(t.Context(), cli.Streams{In: strings.NewReader("n\n"), Typed: true}, args...)
+		if code != cli.ExitFailed {
 			t.Errorf("%s at a terminal: exit code %d: %s", step[0], code, stderr)
 		}
-		if stderr, code := k.with(t.Context(), cli.Streams{}, args...); code != cli.ExitOK ||
-			!strings.Contains(stderr, "warning: deleting "+step[1]) {
-			t.Errorf("%s: exit code %d: %s", step[0], code, stderr)
-		}
+		k.try("", args...).exits(cli.ExitOK, "warning: deleting "+step[1])
 	}
 }
 
@@ -92,14 +89,14 @@ func TestMessagesThatCannotBeCountedAreALoss(t *testing.T) {
 	k.cluster.ControlKey(int16(kmsg.DescribeShareGroupOffsets), func(req kmsg.Request) (kmsg.Response, error, bool) {
 		k.cluster.KeepControl()
 		resp := req.ResponseKind().(*kmsg.DescribeShareGroupOffsetsResponse)
-		resp.Groups = []kmsg.DescribeShareGroupOffsetsResponseGroup{{
-			GroupID: "jobs", ErrorCode: kerr.UnknownServerError.Code,
-		}}
+		resp.Groups = []kmsg.DescribeShareGroupOffsetsResponseGroup{
+			{GroupID: "jobs", ErrorCode: kerr.UnknownServerError.Code},
+		}
 		return resp, nil, true
 	})
 	for _, command := range []string{"queue unsubscribe jobs --from events", "queue delete jobs"} {
-		stderr, _ := k.with(t.Context(), cli.Streams{In: strings.NewReader("n\n"), Typed: true},
-			strings.Fields(command)...)
+		no := cli.Streams{In: strings.NewReader("n\n"), Typed: true}
+		stderr, _ := k.with(t.Context(), no, strings.Fields(command)...)
 		if !strings.Contains(stderr, "queue jobs with all its messages? [y/N]") {
 			t.Errorf("%s: %s", command, stderr)
 		}

@@ -50,11 +50,12 @@ func TestExportGivesUpOnASilentCluster(t *testing.T) {
 	ctx, cancel := context.WithTimeout(t.Context(), 10*time.Second)
 	defer cancel()
 	c := recordcmd.ConsumeCmd{
-		Connection: connect.Connection{Brokers: strings.Split(k.brokers, ","), Timeout: 5 * time.Second},
-		Topics:     []string{"t"}, IdleTimeout: time.Millisecond,
+		Connection:  connect.Connection{Brokers: strings.Split(k.brokers, ","), Timeout: 5 * time.Second},
+		Topics:      []string{"t"},
+		IdleTimeout: time.Millisecond,
 	}
-	if err := c.Read(ctx, io.Discard, recordcmd.PrintJSON, recordcmd.Position{}, false); err == nil ||
-		!strings.Contains(err.Error(), "no record came") {
+	err := c.Read(ctx, io.Discard, recordcmd.PrintJSON, recordcmd.Position{}, false)
+	if err == nil || !strings.Contains(err.Error(), "no record came") {
 		t.Errorf("got %v", err)
 	}
 }

@@ -69,10 +69,7 @@ func TestLoginThatEndsWithAReset(t *testing.T) {
 	front := newHungBroker(t, newKafka(t, kfake.EnableSASL(), kfake.Superuser(connect.SCRAM256, "older", "s3cret")))
 	front.resume()
 	t.Setenv("BALSA_PASSWORD", "s3cret")
-	if _, stderr, code := balsa(t, "", "topic", "list", "--brokers",
-		front.address, "--as", "older"); code != cli.ExitOK {
-		t.Errorf("exit code %d: %s", code, stderr)
-	}
+	try(t, "", "topic", "list", "--brokers", front.address, "--as", "older").exits(cli.ExitOK)
 }
 
 // A broker that dies just after a connection was made loses no records.
@@ -143,9 +140,6 @@ func TestUnreachableAdvertisedAddress(t *testing.T) {
 		resp.Brokers = append(resp.Brokers, broker)
 		return resp, nil, true
 	})
-	_, stderr, code := k.balsa("", "topic", "create", "log", "--timeout", "1s")
-	if code != cli.ExitUnreachable || !strings.Contains(stderr, "broker at 127.0.0.1:1, which cannot be reached") ||
-		!strings.Contains(stderr, "--advertise") {
-		t.Errorf("exit code %d, %s", code, stderr)
-	}
+	k.try("", "topic", "create", "log", "--timeout", "1s").
+		exits(cli.ExitUnreachable, "broker at 127.0.0.1:1, which cannot be reached", "--advertise")
 }

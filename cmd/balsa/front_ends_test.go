@@ -26,9 +26,8 @@ type frontEnds struct {
 func openFrontEnds(t *testing.T) *frontEnds {
 	t.Helper()
 	address := freeAddress(t)
-	return &frontEnds{
-		newBalsa(t, broker.Settings(func(c *config.Config) { c.AdminListen = address })), "http://" + address,
-	}
+	k := newBalsa(t, broker.Settings(func(c *config.Config) { c.AdminListen = address }))
+	return &frontEnds{k, "http://" + address}
 }
 
 // page returns a page of the admin port. With a form it posts that first.

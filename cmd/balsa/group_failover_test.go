@@ -47,10 +47,7 @@ func TestGroupCommandsWaitForACoordinator(t *testing.T) {
 		}
 	}
 	lookups.Store(1000)
-	_, stderr, code := k.balsa("", "group", "describe", "billing", "--timeout", "2s")
-	if code == cli.ExitOK || !strings.Contains(stderr, "COORDINATOR_NOT_AVAILABLE") {
-		t.Errorf("without a coordinator: exit code %d\n%s", code, stderr)
-	}
+	k.try("", "group", "describe", "billing", "--timeout", "2s").exits(cli.ExitFailed, "COORDINATOR_NOT_AVAILABLE")
 }
 
 func TestGroupListOutlivesABroker(t *testing.T) {

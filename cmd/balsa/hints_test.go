@@ -46,9 +46,7 @@ func TestMessagesOfAnOrdinaryDay(t *testing.T) {
 		for i := range args {
 			args[i] = strings.ReplaceAll(args[i], "_", " ")
 		}
-		if _, stderr, code := k.balsa("", args...); code != test.code || !strings.Contains(stderr, test.want) {
-			t.Errorf("%s: exit code %d: %s", test.command, code, stderr)
-		}
+		k.try("", args...).exits(test.code, test.want)
 	}
 }
 

@@ -85,9 +85,6 @@ func TestKafkasFlagsAtOtherCommands(t *testing.T) {
 		"consume --topic t --offset 5":                "--from offset:N",
 		"acl --add --allow-principal User:a":          "--user alice",
 	} {
-		if _, stderr, code := balsa(t, "", strings.Fields(line)...); code != cli.ExitUsage ||
-			!strings.Contains(stderr, want) {
-			t.Errorf("%s: exit code %d: %s", line, code, stderr)
-		}
+		try(t, "", strings.Fields(line)...).exits(cli.ExitUsage, want)
 	}
 }

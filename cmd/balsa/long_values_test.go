@@ -21,10 +21,7 @@ func TestLongValues(t *testing.T) {
 		"group describe LONG":              "has 32768 bytes",
 		"topic alter jobs --config LONG=1": "--config has 327",
 	} {
-		_, stderr, code := k.balsa("", strings.Fields(strings.ReplaceAll(line, "LONG", long))...)
-		if code != cli.ExitUsage || !strings.Contains(stderr, want) {
-			t.Errorf("%s: exit code %d, %.300q, want %q", line, code, stderr, want)
-		}
+		k.try("", strings.Fields(strings.ReplaceAll(line, "LONG", long))...).exits(cli.ExitUsage, want)
 	}
 	if _, stderr, _ := k.balsa("", "queue", "send", long[1:], "m"); strings.Contains(stderr, "Kafka's protocol") {
 		t.Errorf("a name at the limit: %.300q", stderr)

@@ -63,14 +63,9 @@ func TestWholeFiles(t *testing.T) {
 	if got := k.must("", "consume", "t", "-e", "--from", "end-3", "-f", `%S;`); got != "14;3;0;" && got != "0;3;14;" {
 		t.Errorf("sizes %s", got)
 	}
-	if _, stderr, code := k.balsa("", "produce", "t", files[0], folder); code != cli.ExitUsage ||
-		!strings.Contains(stderr, "directory") {
-		t.Errorf("exit code %d: %s", code, stderr)
-	}
-	if _, stderr, code := k.balsa("12345", "produce", "t", "-i", "file", "--max-record", "4"); code != cli.ExitFailed ||
-		!strings.Contains(stderr, "the file is longer than 4 bytes") {
-		t.Errorf("exit code %d: %s", code, stderr)
-	}
+	k.try("", "produce", "t", files[0], folder).exits(cli.ExitUsage, "directory")
+	k.try("12345", "produce", "t", "-i", "file", "--max-record", "4").
+		exits(cli.ExitFailed, "the file is longer than 4 bytes")
 }
 
 func TestHeadersAsPeopleWriteThem(t *testing.T) {
@@ -109,8 +104,8 @@ func TestProduceWarnsOfRecordsThatRetentionDeletes(t *testing.T) {
 	k.must("", "topic", "create", "table", "-c", "cleanup.policy=compact")
 	old := strings.Repeat(`{"key":"k","value":"x","timestamp":"8d ago"}`+"\n", 2)
 	for topic, want := range map[string]int{"week": 1, "new": 1, "ever": 0, "table": 0} {
-		if _, stderr, code := k.balsa(old, "produce", topic, "-i", "json"); code != cli.ExitOK ||
-			strings.Count(stderr, "deletes records after 7 days") != want {
+		_, stderr, code := k.balsa(old, "produce", topic, "-i", "json")
+		if code != cli.ExitOK || strings.Count(stderr, "deletes records after 7 days") != want {
 			t.Errorf("%s: exit code %d: %s", topic, code, stderr)
 		}
 	}

@@ -30,23 +30,12 @@ func TestProfileHoldsWhatCommandsNeed(t *testing.T) {
 	k.must("", "topic", "list")
 	k.must("", "topic", "list", "--as", "alice")
 	k.must("", "topic", "list", "--profile", filepath.Join(dir, "default.yaml"))
-	if _, stderr, code := balsa(t, "", "topic", "list"); code != cli.ExitOK {
-		t.Errorf("without --brokers: exit code %d, %s", code, stderr)
-	}
-	if _, stderr, code := k.balsa("", "topic", "list", "--profile", "none"); code != cli.ExitUnreachable ||
-		!strings.Contains(stderr, "speaks TLS") {
-		t.Errorf("--profile none: exit code %d, %s", code, stderr)
-	}
+	try(t, "", "topic", "list").exits(cli.ExitOK) // without --brokers
+	k.try("", "topic", "list", "--profile", "none").exits(cli.ExitUnreachable, "speaks TLS")
 	if !hasTerminal() {
-		if _, stderr, code := k.balsa("", "topic", "list", "--as", "bob"); code != cli.ExitUsage ||
-			!strings.Contains(stderr, "there is no password for user bob") {
-			t.Errorf("--as bob: exit code %d, %s", code, stderr)
-		}
+		k.try("", "topic", "list", "--as", "bob").exits(cli.ExitUsage, "there is no password for user bob")
 	}
-	if _, stderr, code := k.balsa("", "topic", "list", "--profile", "wrk"); code != cli.ExitUsage ||
-		!strings.Contains(stderr, "there is no profile wrk") {
-		t.Errorf("--profile wrk: exit code %d, %s", code, stderr)
-	}
+	k.try("", "topic", "list", "--profile", "wrk").exits(cli.ExitUsage, "there is no profile wrk")
 
 	out, _, _ := balsa(t, "", "profile", "list", "-o", "json")
 	if strings.Contains(out, "s3cret") || !strings.Contains(out, `"admin"`) {
@@ -62,8 +51,8 @@ func TestProfileHoldsWhatCommandsNeed(t *testing.T) {
 func TestProfileIsForItsClusterOnly(t *testing.T) {
 	dir := withProfiles(t)
 	p := &connect.Profile{
-		Path: filepath.Join(dir, "default.yaml"), Brokers: []string{"kafka.example:9092"}, TLS: true, User: "admin",
-		Password: "x",
+		Path: filepath.Join(dir, "default.yaml"), Brokers: []string{"kafka.example:9092"},
+		TLS: true, User: "admin", Password: "x",
 	}
 	if err := p.Write(); err != nil {
 		t.Fatal(err)

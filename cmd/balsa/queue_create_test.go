@@ -36,15 +36,10 @@ func TestQueueCreateIsWholeOrNothing(t *testing.T) {
 		}
 		return resp, nil, len(resp.Resources) > 0
 	})
-	_, stderr, code := k.balsa("", "queue", "create", "jobs", "--dead-letters", "--visibility", "1ms")
-	if code != cli.ExitUsage || !strings.Contains(stderr, "--visibility") {
-		t.Errorf("exit code %d, %s", code, stderr)
-	}
+	k.try("", "queue", "create", "jobs", "--dead-letters", "--visibility", "1ms").exits(cli.ExitUsage, "--visibility")
 	nothing("a visibility that is too short")
 	k.must("", "topic", "create", "log")
-	if _, stderr, code = k.balsa("", "queue", "create", "log", "--dead-letters"); code != cli.ExitFailed {
-		t.Errorf("exit code %d, %s", code, stderr)
-	}
+	k.try("", "queue", "create", "log", "--dead-letters").exits(cli.ExitFailed)
 	k.must("", "topic", "delete", "log")
 	nothing("a topic of that name")
 
@@ -57,17 +52,13 @@ func TestQueueCreateIsWholeOrNothing(t *testing.T) {
 		}
 		return nil, nil, false
 	})
-	if _, stderr, code = k.balsa("", "queue", "create", "jobs", "-g", "mail", "-g", "push",
-		"--dead-letters"); code != cli.ExitFailed || !strings.Contains(stderr, "nothing is created") {
-		t.Errorf("exit code %d, %s", code, stderr)
-	}
+	k.try("", "queue", "create", "jobs", "-g", "mail", "-g", "push", "--dead-letters").
+		exits(cli.ExitFailed, "nothing is created")
 	nothing("a group that cannot be made")
 
 	// With --if-not-exists others may use the queue already.
-	if _, stderr, code = k.balsa("", "queue", "create", "jobs", "-g", "mail", "-g", "push",
-		"--if-not-exists"); code != cli.ExitFailed || !strings.Contains(stderr, "goes on where it stopped") {
-		t.Errorf("exit code %d, %s", code, stderr)
-	}
+	k.try("", "queue", "create", "jobs", "-g", "mail", "-g", "push", "--if-not-exists").
+		exits(cli.ExitFailed, "goes on where it stopped")
 	if left := k.must("", "topic", "list"); !strings.Contains(left, "jobs") {
 		t.Errorf("the queue was deleted: %s", left)
 	}

@@ -17,11 +17,8 @@ func TestQueueDeleteSharedDeadLetters(t *testing.T) {
 	k.must("", "queue", "create", "jobs", "-p", "1", "-r", "1", "--dead-letters")
 	k.must("", "queue", "create", "mails", "-p", "1", "-r", "1", "--dead-letters=jobs.dead")
 	k.produce(letter(3, "jobs", "rejected", "", "precious"))
-	_, stderr, code := k.balsa("", "queue", "delete", "mails", "--dead-letters")
-	if code != cli.ExitFailed ||
-		!strings.Contains(stderr, "nothing deleted: the dead letters of group jobs are in jobs.dead too") {
-		t.Errorf("exit code %d: %s", code, stderr)
-	}
+	k.try("", "queue", "delete", "mails", "--dead-letters").
+		exits(cli.ExitFailed, "nothing deleted: the dead letters of group jobs are in jobs.dead too")
 	if letters := k.must("", "queue", "dead-letters", "jobs"); !strings.Contains(letters, "precious") {
 		t.Errorf("dead letters:\n%s", letters)
 	}
@@ -65,10 +62,8 @@ func TestQueueDeleteWithMembers(t *testing.T) {
 		if resp, err := join.RequestWith(t.Context(), client); err != nil || resp.ErrorCode != 0 {
 			t.Fatal(resp, err)
 		}
-		_, stderr, code := k.balsa("", "queue", "delete", "news", "--dead-letters")
-		if code != cli.ExitFailed || !strings.Contains(stderr, "nothing deleted: group "+group+": NON_EMPTY_GROUP") {
-			t.Errorf("exit code %d: %s", code, stderr)
-		}
+		k.try("", "queue", "delete", "news", "--dead-letters").
+			exits(cli.ExitFailed, "nothing deleted: group "+group+": NON_EMPTY_GROUP")
 		var queues []queue.Info
 		if decode(t, k.must("", "queue", "list", "-o", "json"), &queues); len(queues) != 2 || len(queues[0].Groups) != 2 {
 			t.Errorf("left are %+v", queues)

@@ -71,8 +71,5 @@ func TestPeekWithoutStates(t *testing.T) {
 	if got := k.must("", "queue", "peek", "jobs", "--key", "b"); strings.Count(got, "unknown") != 1 {
 		t.Errorf("by key: %s", got)
 	}
-	_, stderr, code := k.balsa("", "queue", "peek", "jobs", "--state", "waiting")
-	if code == cli.ExitOK || !strings.Contains(stderr, "does not tell the states") {
-		t.Errorf("by state: exit code %d, %s", code, stderr)
-	}
+	k.try("", "queue", "peek", "jobs", "--state", "waiting").exits(cli.ExitFailed, "does not tell the states")
 }

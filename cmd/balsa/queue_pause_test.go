@@ -3,6 +3,8 @@ package main
 import (
 	"strings"
 	"testing"
+
+	"balsa/cmd/balsa/internal/cli"
 )
 
 func TestQueuePause(t *testing.T) {
@@ -69,7 +71,5 @@ func TestResumeKeepsThePauseOfASubscriber(t *testing.T) {
 	k.must("", "queue", "create", "b", "-p", "1", "--no-dead-letters")
 	k.must("", "queue", "subscribe", "b", "--to", "a")
 	k.must("", "queue", "pause", "b")
-	if _, stderr, code := k.balsa("", "queue", "resume", "a"); code == 0 || !strings.Contains(stderr, "still paused") {
-		t.Errorf("exit code %d: %s", code, stderr)
-	}
+	k.try("", "queue", "resume", "a").exits(cli.ExitFailed, "still paused")
 }

@@ -36,8 +36,8 @@ func TestQueuePeekDeleted(t *testing.T) {
 		}
 		return nil, nil, false
 	})
-	if _, stderr, code := k.balsa("", "queue", "peek", "jobs"); code != cli.ExitOK ||
-		stderr != "no messages\n" || !done {
+	_, stderr, code := k.balsa("", "queue", "peek", "jobs")
+	if code != cli.ExitOK || stderr != "no messages\n" || !done {
 		t.Errorf("exit code %d: %s", code, stderr)
 	}
 }

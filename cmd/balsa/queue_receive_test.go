@@ -22,8 +22,8 @@ func TestQueueAckTable(t *testing.T) {
 	k.must("", "queue", "create", "jobs", "-p", "1", "-r", "1")
 	k.must("", "queue", "send", "jobs", strings.Repeat("long", 50_000), "short")
 	table := k.must("", "queue", "receive", "jobs", "--max", "2")
-	if _, stderr, code := k.balsa(table+table, "queue", "ack", "-"); code != cli.ExitOK ||
-		stderr != "acknowledged 2 messages\n" {
+	_, stderr, code := k.balsa(table+table, "queue", "ack", "-")
+	if code != cli.ExitOK || stderr != "acknowledged 2 messages\n" {
 		t.Errorf("exit code %d: %s", code, stderr)
 	}
 }
@@ -38,12 +38,9 @@ func TestQueueOutputIsLost(t *testing.T) {
 		"receive jobs --ack", "receive jobs --ack -o json", "receive jobs --ack -f %v", "peek jobs", "peek jobs -o json", "dead-letters jobs",
 		"dead-letters jobs -o json", "redrive jobs --plan",
 	} {
-		var said strings.Builder
-		words := append([]string{"queue"}, strings.Fields(args)...)
-		code := run(t.Context(), append(words, "--brokers", strings.Join(k.cluster.ListenAddrs(), ",")),
-			&cli.Streams{Out: fullDisk{}, Err: &said})
-		if code != cli.ExitFailed || said.String() != "balsa: error: write output: no space left on device\n" {
-			t.Errorf("%s: exit code %d: %s", args, code, said.String())
+		stderr, code := k.with(t.Context(), cli.Streams{Out: fullDisk{}}, strings.Fields("queue "+args)...)
+		if code != cli.ExitFailed || stderr != "balsa: error: write output: no space left on device\n" {
+			t.Errorf("%s: exit code %d: %s", args, code, stderr)
 		}
 	}
 	var stats []queue.Stats
@@ -56,13 +53,10 @@ func TestQueueOutputIsLost(t *testing.T) {
 func TestReceiveFromOrdinaryTopic(t *testing.T) {
 	k := newQueues(t, kfake.SeedTopics(1, "log"))
 	k.must("old\n", "produce", "log")
-	_, stderr, code := k.balsa("", "queue", "receive", "log", "--wait", "10ms")
-	if code != cli.ExitNothing || !strings.Contains(stderr, "topic log is not a queue") {
-		t.Errorf("exit code %d, %s", code, stderr)
-	}
+	k.try("", "queue", "receive", "log", "--wait", "10ms").exits(cli.ExitNothing, "topic log is not a queue")
 	k.must("", "queue", "create", "jobs", "-p", "1", "-r", "1")
-	if _, stderr, code = k.balsa("", "queue", "receive", "jobs", "--wait", "10ms"); code != cli.ExitNothing ||
-		strings.Contains(stderr, "not a queue") {
+	_, stderr, code := k.balsa("", "queue", "receive", "jobs", "--wait", "10ms")
+	if code != cli.ExitNothing || strings.Contains(stderr, "not a queue") {
 		t.Errorf("exit code %d, %s", code, stderr)
 	}
 }

@@ -35,10 +35,7 @@ func TestQueueRedriveTruncated(t *testing.T) {
 	truncated.Headers = append(truncated.Headers, kgo.RecordHeader{Key: "__dlq.errors.truncated", Value: []byte("true")})
 	k.produce(truncated, letter(4, "jobs", "rejected", "", "whole"))
 	for _, test := range []struct{ plan, want string }{{"--plan", "1 dead letter would be moved to jobs\n"}, {"--plan=false", ", left 1\n"}} {
-		_, stderr, code := k.balsa("", "queue", "redrive", "jobs", test.plan)
-		if code != cli.ExitOK || !strings.Contains(stderr, test.want+"1 dead letter cannot be moved: ") {
-			t.Errorf("%s: exit code %d: %s", test.plan, code, stderr)
-		}
+		k.try("", "queue", "redrive", "jobs", test.plan).exits(cli.ExitOK, test.want+"1 dead letter cannot be moved: ")
 	}
 	if got := k.must("", "queue", "receive", "jobs", "--max", "9", "--format", `%v\n`); got != "whole\n" {
 		t.Errorf("received %q", got)

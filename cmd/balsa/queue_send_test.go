@@ -12,10 +12,7 @@ import (
 // Sending to a mistyped name must not create a topic, because nobody would receive its messages.
 func TestQueueSendMakesNoTopic(t *testing.T) {
 	k := newQueues(t, kfake.AllowAutoTopicCreation())
-	_, stderr, code := k.balsa("", "queue", "send", "jbos", "x")
-	if code != cli.ExitFailed || !strings.Contains(stderr, "queue jbos does not exist") {
-		t.Errorf("exit code %d: %s", code, stderr)
-	}
+	k.try("", "queue", "send", "jbos", "x").exits(cli.ExitFailed, "queue jbos does not exist")
 	if topics := k.must("", "topic", "list"); strings.Contains(topics, "jbos") {
 		t.Errorf("topics:\n%s", topics)
 	}

@@ -141,11 +141,7 @@ func TestQueueVisibilityEnds(t *testing.T) {
 	if second != "2 one" {
 		t.Errorf("received %q", second)
 	}
-	_, stderr, code := k.balsa("", "queue", "ack", first[0])
-	if code != cli.ExitFailed || !strings.Contains(stderr, "visibility timeout has ended") ||
-		!strings.Contains(stderr, "hint: ") {
-		t.Errorf("exit code %d, %s", code, stderr)
-	}
+	k.try("", "queue", "ack", first[0]).exits(cli.ExitFailed, "visibility timeout has ended", "hint: ")
 }
 
 func TestQueueFanOut(t *testing.T) {
@@ -182,10 +178,7 @@ func TestQueueExec(t *testing.T) {
 		!strings.Contains(out.String(), "delivery 2: exit status 1\n") {
 		t.Errorf("exit code %d:\n%s", code, out.String())
 	}
-	_, stderr, code := k.balsa("", "queue", "receive", "jobs", "--exec", "true", "--wait", "0s")
-	if code != cli.ExitNothing || !strings.Contains(stderr, "no message came") {
-		t.Errorf("exit code %d: %s", code, stderr)
-	}
+	k.try("", "queue", "receive", "jobs", "--exec", "true", "--wait", "0s").exits(cli.ExitNothing, "no message came")
 }
 
 // A command that cannot be found does not count as a delivery of its message.
@@ -204,11 +197,8 @@ func TestQueueExecOfNoCommand(t *testing.T) {
 	k.must("", "queue", "create", "jobs", "-p", "1", "-r", "1")
 	k.must("1\n2\n3\n", "queue", "send", "jobs")
 	for _, command := range []string{"rezise", "/dev/null"} {
-		_, stderr, code := k.balsa("", "queue", "receive", "jobs", "--exec", command)
-		if code != cli.ExitFailed || !strings.Contains(stderr, "cannot be found or run") ||
-			!strings.Contains(stderr, "handled 1 message, 1 failed") {
-			t.Errorf("%s: exit code %d: %s", command, code, stderr)
-		}
+		k.try("", "queue", "receive", "jobs", "--exec", command).
+			exits(cli.ExitFailed, "cannot be found or run", "handled 1 message, 1 failed")
 	}
 	if n := returned.Load(); n != 2 {
 		t.Errorf("%d messages were returned without a delivery, want 2", n)
@@ -246,10 +236,8 @@ func TestQueueExecExtends(t *testing.T) {
 	}))
 	k.must("", "queue", "create", "jobs", "-p", "1", "-r", "1")
 	k.must("", "queue", "send", "jobs", "one")
-	_, stderr, code := k.balsa("", "queue", "receive", "jobs", "--max", "1", "--exec", "sleep 2.5")
-	if code != cli.ExitOK || !strings.Contains(stderr, "handled 1 message, 0 failed") {
-		t.Errorf("exit code %d: %s", code, stderr)
-	}
+	k.try("", "queue", "receive", "jobs", "--max", "1", "--exec", "sleep 2.5").
+		exits(cli.ExitOK, "handled 1 message, 0 failed")
 }
 
 // letter is a record of a dead-letter topic.

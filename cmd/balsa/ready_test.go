@@ -3,7 +3,6 @@ package main
 import (
 	"net/http"
 	"net/http/httptest"
-	"strings"
 	"testing"
 
 	"balsa/cmd/balsa/internal/cli"
@@ -26,15 +25,10 @@ func TestReady(t *testing.T) {
 				t.Errorf("exit code %d, %s%s", code, out, errs)
 			}
 			status = http.StatusServiceUnavailable
-			if _, errs, code := balsa(t, "", "ready"); code != cli.ExitFailed ||
-				!strings.Contains(errs, "the node is starting") {
-				t.Errorf("exit code %d, %s", code, errs)
-			}
+			try(t, "", "ready").exits(cli.ExitFailed, "the node is starting")
 		})
 	}
-	if _, errs, code := balsa(t, "", "ready", "--admin-listen", "127.0.0.1:1"); code != cli.ExitUnreachable {
-		t.Errorf("without a server: exit code %d, %s", code, errs)
-	}
+	try(t, "", "ready", "--admin-listen", "127.0.0.1:1").exits(cli.ExitUnreachable)
 }
 
 func TestReadyCaughtUp(t *testing.T) {
@@ -44,8 +38,5 @@ func TestReadyCaughtUp(t *testing.T) {
 		}
 	}))
 	defer admin.Close()
-	if _, errs, code := balsa(t, "", "ready", "--caught-up", "--admin-listen",
-		admin.Listener.Addr().String()); code != cli.ExitFailed {
-		t.Errorf("exit code %d, %s", code, errs)
-	}
+	try(t, "", "ready", "--caught-up", "--admin-listen", admin.Listener.Addr().String()).exits(cli.ExitFailed)
 }

@@ -142,8 +142,8 @@ func TestRestoreChoosesAmongNamesakes(t *testing.T) {
 	b.do("topic delete orders --yes")
 	b.awaitBackup()
 	said := b.restore("--topics orders", cli.ExitFailed, "with 2 records", "with 1 record", "nothing was restored")
-	b.restore("--topics orders --at "+regexp.MustCompile(`--at (\S+) .* 1 record`).FindStringSubmatch(said)[1],
-		cli.ExitOK)
+	suggested := regexp.MustCompile(`--at (\S+) .* 1 record`).FindStringSubmatch(said)[1]
+	b.restore("--topics orders --at "+suggested, cli.ExitOK)
 	b.checkRecords("orders", "late")
 }
 
@@ -283,8 +283,8 @@ func TestRestoreNamesTieredRecordsThatNoSnapshotHas(t *testing.T) {
 		b.produce(&kgo.Record{Topic: "t", Value: noise(600 << 10), Timestamp: time.Now()})
 	}
 	b.awaitBackup()
-	b.offline("restore --data-dir "+t.TempDir(), cli.ExitOK, "has no archive",
-		"tiered records of topic t went to the disk")
+	b.offline("restore --data-dir "+t.TempDir(), cli.ExitOK,
+		"has no archive", "tiered records of topic t went to the disk")
 	b.offline("restore --archive "+t.TempDir()+" --data-dir "+t.TempDir(), cli.ExitOK, "The servers archive them again")
 }
 

@@ -5,6 +5,7 @@ import (
 	"errors"
 	"path/filepath"
 	"regexp"
+	"slices"
 	"strings"
 	"testing"
 	"time"
@@ -85,6 +86,51 @@ func balsa(t *testing.T, input string, args ...string) (stdout, stderr string, c
 		t.Fatalf("balsa %s did not end", strings.Join(args, " "))
 	}
 	return out.String(), errs.String(), code
+}
+
+// background starts a command, and returns its two outputs as one and a channel for its exit code.
+func background(ctx context.Context, args ...string) (*lockedBuffer, <-chan cli.ExitCode) {
+	output, ended := new(lockedBuffer), make(chan cli.ExitCode, 1)
+	go func() { ended <- run(ctx, args, &cli.Streams{In: strings.NewReader(""), Out: output, Err: output}) }()
+	return output, ended
+}
+
+// outcome is how a command has ended.
+type outcome struct {
+	t       *testing.T
+	command string
+	stderr  string
+	code    cli.ExitCode
+}
+
+// try runs a command whose exit code and standard error are to be checked.
+func try(t *testing.T, input string, args ...string) outcome {
+	t.Helper()
+	_, stderr, code := balsa(t, input, args...)
+	return outcome{t, strings.Join(args, " "), stderr, code}
+}
+
+func (k *kafka) try(input string, args ...string) outcome {
+	k.Helper()
+	return try(k.T, input, append(args, "--brokers", k.brokers)...)
+}
+
+// exits checks the exit code, and that standard error contains each of the texts.
+func (o outcome) exits(code cli.ExitCode, texts ...string) {
+	o.t.Helper()
+	missing := func(text string) bool { return !strings.Contains(o.stderr, text) }
+	if o.code != code || slices.ContainsFunc(texts, missing) {
+		o.t.Errorf("balsa %.300s: exit code %d, want %d and %q in:\n%.2000s", o.command, o.code, code, texts, o.stderr)
+	}
+}
+
+// fails is like exits, for any exit code but that of success.
+func (o outcome) fails(texts ...string) {
+	o.t.Helper()
+	if o.code == cli.ExitOK {
+		o.t.Errorf("balsa %s succeeds", o.command)
+	}
+	o.exits(o.code, texts...)
 }
 
 // transcript collects commands with their output.

@@ -102,8 +102,8 @@ schedules:
 	} {
 		var text strings.Builder
 		_, err := load(t, file)
-		if code := cli.Report(&text, err); code != cli.ExitUsage ||
-			!regexp.MustCompile(want).MatchString(text.String()) {
+		code := cli.Report(&text, err)
+		if code != cli.ExitUsage || !regexp.MustCompile(want).MatchString(text.String()) {
 			t.Errorf("%s\ngives %s, want %s", file, text.String(), want)
 		}
 	}

@@ -88,18 +88,15 @@ func TestInvite(t *testing.T) {
 	cfg := beginCluster(t)
 	stdout, stderr, code := balsa(t, "", "cluster", "invite", "--data-dir", cfg.DataDir, "--valid", "2h")
 	token, err := clusterca.ParseToken(stdout)
-	if code != cli.ExitOK || err != nil || time.Until(token.Ends()) > 2*time.Hour ||
-		time.Until(token.Ends()) < time.Hour {
+	if code != cli.ExitOK || err != nil ||
+		time.Until(token.Ends()) > 2*time.Hour || time.Until(token.Ends()) < time.Hour {
 		t.Errorf("exit code %d, %v: %s%s", code, err, stdout, stderr)
 	}
 	for _, test := range []struct{ flags, want string }{
 		{"--data-dir " + t.TempDir(), "is not the data directory of a secure cluster"},
 		{"--data-dir " + cfg.DataDir + " --valid 0s", "want a time"},
 	} {
-		if _, stderr, code := balsa(t, "", strings.Fields("cluster invite "+test.flags)...); code == cli.ExitOK ||
-			!strings.Contains(stderr, test.want) {
-			t.Errorf("%s: exit code %d, %s", test.flags, code, stderr)
-		}
+		try(t, "", strings.Fields("cluster invite "+test.flags)...).fails(test.want)
 	}
 	// A log is no place for a token.
 	cfg.PeerListen = "127.0.0.1:1"
@@ -116,11 +113,8 @@ func TestServerWithoutToken(t *testing.T) {
 		{"balsa-join-x", "was all of it copied?"},
 	} {
 		t.Setenv(joinVariable, test.token)
-		_, stderr, code := balsa(t, "", "server", "--secure", "--node-id", "2", "--data-dir", t.TempDir(), "--join", "127.0.0.1:1", "--listen", "127.0.0.1:0")
-		if code == cli.ExitOK || !strings.Contains(stderr, test.want) ||
-			!strings.Contains(stderr, "balsa cluster invite") {
-			t.Errorf("exit code %d, %s", code, stderr)
-		}
+		args := strings.Fields("server --secure --node-id 2 --join 127.0.0.1:1 --listen 127.0.0.1:0")
+		try(t, "", append(args, "--data-dir", t.TempDir())...).fails(test.want, "balsa cluster invite")
 	}
 }
 

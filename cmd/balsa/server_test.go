@@ -164,10 +164,7 @@ func TestServerRefusesBadSettings(t *testing.T) {
 		{"--peers", "2@localhost:1"},
 		{"--config", "/does/not/exist.yaml"},
 	} {
-		_, stderr, code := balsa(t, "", append([]string{"server"}, args...)...)
-		if code != cli.ExitUsage || !strings.Contains(stderr, "hint: ") {
-			t.Errorf("balsa server %s: exit code %d, %s", strings.Join(args, " "), code, stderr)
-		}
+		try(t, "", append([]string{"server"}, args...)...).exits(cli.ExitUsage, "hint: ")
 	}
 }
 
@@ -177,12 +174,7 @@ func TestServerServes(t *testing.T) {
 	address, dir := freeAddress(t), t.TempDir()
 	ctx, stop := context.WithCancel(t.Context())
 	defer stop()
-	var output lockedBuffer
-	ended := make(chan cli.ExitCode, 1)
-	go func() {
-		ended <- run(ctx, []string{"server", "--listen", address, "--data-dir", dir},
-			&cli.Streams{In: strings.NewReader(""), Out: &output, Err: &output})
-	}()
+	output, ended := background(ctx, "server", "--listen", address, "--data-dir", dir)
 	client := func(input string, args ...string) string {
 		t.Helper()
 		stdout, stderr, code := balsa(t, input, append(args, "--brokers", address)...)
@@ -196,14 +188,10 @@ func TestServerServes(t *testing.T) {
 	if got := client("", "consume", "t", "--exit", "--format", `%k=%v\n`); got != "a=1\nb=2\n" {
 		t.Errorf("consumed %q", got)
 	}
-	if _, stderr, code := balsa(t, "", "server", "--listen", address, "--data-dir",
-		t.TempDir()); code != cli.ExitFailed || !strings.Contains(stderr, "hint: another process listens there") {
-		t.Errorf("a second server on the port: exit code %d, %s", code, stderr)
-	}
-	if _, stderr, code := balsa(t, "", "server", "--listen", "localhost:0", "--data-dir",
-		dir); code != cli.ExitFailed || !strings.Contains(stderr, "hint: another balsa uses that data directory") {
-		t.Errorf("a second server on the data: exit code %d, %s", code, stderr)
-	}
+	try(t, "", "server", "--listen", address, "--data-dir", t.TempDir()).
+		exits(cli.ExitFailed, "hint: another process listens there")
+	try(t, "", "server", "--listen", "localhost:0", "--data-dir", dir).
+		exits(cli.ExitFailed, "hint: another balsa uses that data directory")
 	stop()
 	if code := <-ended; code != cli.ExitOK {
 		t.Errorf("the server ended with exit code %d:\n%s", code, output.String())

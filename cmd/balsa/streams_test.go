@@ -69,8 +69,8 @@ func TestGroupCommitsOnlyWrittenRecords(t *testing.T) {
 		"fills":      {fullAfter(50_000, syscall.ENOSPC), cli.ExitFailed, "328"},
 		"readerDies": {fullAfter(50_000, syscall.EPIPE), cli.ExitReaderGone, "328"},
 	} {
-		if stderr, code := k.with(t.Context(), cli.Streams{Out: test.out}, "consume",
-			"t", "-e", "-g", group); code != test.code {
+		stderr, code := k.with(t.Context(), cli.Streams{Out: test.out}, "consume", "t", "-e", "-g", group)
+		if code != test.code {
 			t.Errorf("%s: exit code %d: %s", group, code, stderr)
 		}
 		if next := k.must("", "consume", "t", "-g", group, "-n", "1", "-f", "%o"); next != test.next {
@@ -112,8 +112,8 @@ func TestIdleConsumerEndsWithItsReader(t *testing.T) {
 		_, _ = reader.Read(make([]byte, 10))
 		_ = reader.Close()
 	}()
-	if stderr, code := k.with(t.Context(), cli.Streams{Out: writer}, "consume", "t"); code != cli.ExitReaderGone ||
-		stderr != "" {
+	stderr, code := k.with(t.Context(), cli.Streams{Out: writer}, "consume", "t")
+	if code != cli.ExitReaderGone || stderr != "" {
 		t.Errorf("exit code %d: %s", code, stderr)
 	}
 }
@@ -168,8 +168,8 @@ func TestInterruptEndsTheWaitForInput(t *testing.T) {
 			<-t.Context().Done()
 			return 0, io.EOF
 		})
-		if stderr, code := k.with(ctx, cli.Streams{In: silent},
-			strings.Fields(command)...); code != cli.ExitInterrupted {
+		stderr, code := k.with(ctx, cli.Streams{In: silent}, strings.Fields(command)...)
+		if code != cli.ExitInterrupted {
 			t.Errorf("%s: exit code %d: %s", command, code, stderr)
 		}
 	}

@@ -107,8 +107,8 @@ func TestErrorsRepeatNoSecret(t *testing.T) {
 	dir := withProfiles(t)
 	check := func(want string, args ...string) {
 		t.Helper()
-		if _, stderr, code := balsa(t, "", args...); code == cli.ExitOK ||
-			strings.Contains(stderr, "s3cret") || !strings.Contains(stderr, want) {
+		_, stderr, code := balsa(t, "", args...)
+		if code == cli.ExitOK || strings.Contains(stderr, "s3cret") || !strings.Contains(stderr, want) {
 			t.Errorf("%v: exit code %d, want %q without the secret in %s", args, code, want, stderr)
 		}
 	}

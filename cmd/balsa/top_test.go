@@ -55,9 +55,7 @@ func TestTop(t *testing.T) {
 	if text := k.must("", "top", "-i", "100ms", "-n", "2"); strings.Count(text, "WRITTEN/S") != 2 || strings.Contains(text, "\x1b") {
 		t.Errorf("not a terminal: %q", text)
 	}
-	if _, stderr, code := k.balsa("", "top", "--interval", "0s"); code != cli.ExitUsage {
-		t.Errorf("exit code %d, %s", code, stderr)
-	}
+	k.try("", "top", "--interval", "0s").exits(cli.ExitUsage)
 }
 
 // Apache Kafka names the partitions of a share group before the group has a start offset in them.

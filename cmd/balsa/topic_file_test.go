@@ -127,13 +127,7 @@ func TestImportNoticesDamage(t *testing.T) {
 			t.Errorf("want %q, got exit code %d: %s", test.want, code, stderr)
 		}
 	}
-	if _, stderr, code := k.balsa(file, "topic", "import"); code != cli.ExitFailed ||
-		!strings.Contains(stderr, "topic t exists already") {
-		t.Errorf("into an existing topic: exit code %d: %s", code, stderr)
-	}
+	k.try(file, "topic", "import").exits(cli.ExitFailed, "topic t exists already")
 	k.must("", "queue", "create", "jobs")
-	if _, stderr, code := k.balsa("", "topic", "export", "jobs"); code != cli.ExitFailed ||
-		!strings.Contains(stderr, "is a queue") {
-		t.Errorf("export of a queue: exit code %d: %s", code, stderr)
-	}
+	k.try("", "topic", "export", "jobs").exits(cli.ExitFailed, "is a queue")
 }

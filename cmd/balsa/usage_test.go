@@ -64,11 +64,8 @@ func TestUnreachableBroker(t *testing.T) {
 		{"queue", "list"},
 		{"queue", "receive", "x"},
 	} {
-		_, stderr, code := balsa(t, "line\n", append(args, "--brokers", "127.0.0.1:1", "--timeout", "2s")...)
-		if code != cli.ExitUnreachable || !strings.Contains(stderr, "127.0.0.1:1") ||
-			!strings.Contains(stderr, "hint: is a broker running there?") {
-			t.Errorf("balsa %s: exit code %d, %s", strings.Join(args, " "), code, stderr)
-		}
+		try(t, "line\n", append(args, "--brokers", "127.0.0.1:1", "--timeout", "2s")...).
+			exits(cli.ExitUnreachable, "127.0.0.1:1", "hint: is a broker running there?")
 	}
 }
 
@@ -115,14 +112,12 @@ func TestHelpAndVersionAsPeopleAskForThem(t *testing.T) {
 		{"version", "topic list --version"},
 	} {
 		asked, stderr, code := balsa(t, "", strings.Fields(pair[0])...)
-		if want, _, _ := balsa(t, "", strings.Fields(pair[1])...); asked != want ||
-			want == "" || code != cli.ExitOK || stderr != "" {
+		want, _, _ := balsa(t, "", strings.Fields(pair[1])...)
+		if asked != want || want == "" || code != cli.ExitOK || stderr != "" {
 			t.Errorf("balsa %s: exit code %d\n%s%s\nwant what %s prints:\n%s", pair[0], code, asked, stderr, pair[1], want)
 		}
 	}
-	if _, stderr, code := balsa(t, "", "help", "topci"); code != cli.ExitUsage || !strings.Contains(stderr, "topci") {
-		t.Errorf("exit code %d: %s", code, stderr)
-	}
+	try(t, "", "help", "topci").exits(cli.ExitUsage, "topci")
 }
 
 func TestNoArgumentsShowsHelp(t *testing.T) {

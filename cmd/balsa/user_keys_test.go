@@ -17,12 +17,7 @@ func TestAccessKeys(t *testing.T) {
 	profiles, address := withProfiles(t), freeAddress(t)
 	ctx, stop := context.WithCancel(t.Context())
 	defer stop()
-	var output lockedBuffer
-	ended := make(chan cli.ExitCode, 1)
-	go func() {
-		ended <- run(ctx, []string{"server", "--secure", "--listen", address, "--data-dir", t.TempDir()},
-			&cli.Streams{In: strings.NewReader(""), Out: &output, Err: &output})
-	}()
+	output, ended := background(ctx, "server", "--secure", "--listen", address, "--data-dir", t.TempDir())
 	defer func() { stop(); <-ended }()
 	t.Setenv("BALSA_BROKERS", address)
 	must := func(args ...string) string {
@@ -41,7 +36,7 @@ func TestAccessKeys(t *testing.T) {
 	if keys := must("user", "list-keys"); code != cli.ExitFailed || keys != "" {
 		t.Errorf("a key whose secret is lost: exit code %d: %s%s", code, stderr, keys)
 	}
-	checkFewRights(k, &output)
+	checkFewRights(k, output)
 
 	variables := must("user", "create-key", "ada")
 	for _, want := range []string{
@@ -72,10 +67,7 @@ func TestAccessKeys(t *testing.T) {
 		{"user delete-key --as bob " + own.ID, "only its owner or an administrator"},
 		{"user delete-key nobody", "`balsa user list-keys`"},
 	} {
-		if _, stderr, code := balsa(t, "", strings.Fields(refused.args)...); code != cli.ExitFailed ||
-			!strings.Contains(stderr, refused.want) {
-			t.Errorf("%s: exit code %d, %s", refused.args, code, stderr)
-		}
+		try(t, "", strings.Fields(refused.args)...).exits(cli.ExitFailed, refused.want)
 	}
 	t.Run("sender", func(t *testing.T) { checkSender(t, must) }) // here, to start no second secure server
 	must("user", "delete-key", own.ID)
@@ -94,10 +86,7 @@ func checkSender(t *testing.T, must func(...string) string) {
 	if out := must("queue", "create", "pay", "--if-not-exists", "--as", "bob") + must("queue", "list", "--as", "bob"); strings.Count(out, "pay") != 2 {
 		t.Errorf("a sender sees\n%s", out)
 	}
-	if _, stderr, code := balsa(t, "", "queue", "create", "pay", "--if-not-exists",
-		"--visibility", "1h", "--as", "bob"); code == cli.ExitOK {
-		t.Errorf("a sender changes the queue: %s", stderr)
-	}
+	try(t, "", "queue", "create", "pay", "--if-not-exists", "--visibility", "1h", "--as", "bob").exits(cli.ExitFailed)
 }
 
 // checkFewRights lets bob write to a secure server whose log is output, and takes his rights again.
@@ -106,11 +95,10 @@ func checkFewRights(k *kafka, output *lockedBuffer) {
 	k.must("", "acl", "add", "--user", "bob", "--producer", "--topic", "copy*")
 	defer k.must("", "acl", "remove", "--user", "bob")
 	k.must("", "topic", "create", "copy", "-p", "2")
+	const old = `{"topic":"secret","partition":1,"timestamp":"8d ago","value":"x"}`
 	for _, topic := range []string{"copy", "copy-new"} {
-		_, stderr, code := k.balsa(`{"topic":"secret","partition":1,"timestamp":"8d ago","value":"x"}`, "produce", topic, "-i", "json", "--as", "bob")
-		if code != cli.ExitOK || !strings.Contains(stderr, "may delete records after 7 days") {
-			k.Errorf("produce %s: exit code %d: %s", topic, code, stderr)
-		}
+		k.try(old, "produce", topic, "-i", "json", "--as", "bob").
+			exits(cli.ExitOK, "may delete records after 7 days")
 	}
 	if strings.Contains(output.String(), `refused="DESCRIBE`) {
 		k.Errorf("the audit log has refusals:\n%s", output.String())
