@@ -169,6 +169,7 @@ var unstable = []struct {
 	{regexp.MustCompile(`\bAg[\w-]{28,}`), "RECEIPT"},
 	{regexp.MustCompile(`"locked_until":\d+`), `"locked_until":0`},
 	{regexp.MustCompile(`\d+d\d+h`), "1d1h"},
+	{regexp.MustCompile(`OLDEST +`), "OLDEST  "}, // the column is as wide as the age
 	{regexp.MustCompile(`[\d-]{10} [\d:]{8} [+-]\d\d:\d\d`), "LOCAL-TIME"},
 	{regexp.MustCompile(`only now\): [A-Z2-7]{26}`), "only now): RANDOM"},
 	{regexp.MustCompile(`"password": "[A-Z2-7]{26}"`), `"password": "RANDOM"`},
