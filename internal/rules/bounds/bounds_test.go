@@ -114,7 +114,7 @@ func TestTally(t *testing.T) {
 
 // The table in the manual has each limit with its numbers.
 func TestManual(t *testing.T) {
-	page, err := os.ReadFile("../../docs/configuration.md")
+	page, err := os.ReadFile("../../../docs/configuration.md")
 	if err != nil {
 		t.Fatal(err)
 	}
