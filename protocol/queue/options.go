@@ -44,7 +44,7 @@ func topicOptions() []option {
 		{"ttl", ConfigRetention, spelling{showMillis, parseTTL}, "How long a message waits at most"},
 		{"delay", ConfigDelay, duration("0"), "Delay of messages that ask for none"},
 		{"deduplicate", ConfigDeduplication, optional(showName), "Store a repeated id or content only once"},
-		{"window", ConfigWindow, duration("300000"), "How long deduplicate recognises repetitions"},
+		{"window", ConfigWindow, duration("300000"), "How long deduplicate recognises duplicates"},
 		{"unique", ConfigUntil, toggle(untilDone), "An id is taken until its message is done"},
 	}
 }
@@ -58,7 +58,7 @@ func groupOptions(queue string) []option {
 		{"per-key", keylimit.ConfigInFlight, optional(showPerKey), "Messages of a key in flight at most"},
 		{"rate", keylimit.ConfigRate, optional(showRate), "Rate limit of each key, such as 100/1m"},
 		{"ordered", ConfigOrdering, toggle("key"), "Messages of a key go in order, one at a time"},
-		{"fair", keylimit.ConfigFair, toggle("true"), "Keys take turns"},
+		{"fair", keylimit.ConfigFair, toggle("true"), "Keys are served round-robin"},
 		{"filter", ConfigFilter + queue, optional(showFilter), "The messages that the group gets; {} is all"},
 	}
 }

@@ -46,7 +46,8 @@ var groupConfigs = newConfigTable([]ConfigDef{
 	},
 	{
 		Name: keylimit.ConfigFair, Type: typeBool, Default: "false", Hidden: true, Feature: FeatureQueue, Level: JobsLevel,
-		Doc: "Whether the keys of waiting records take turns, so that a key with many records does not hold up the others.",
+		Doc: "Whether the keys of waiting records are served round-robin, " +
+			"so that a key with many records does not hold up the others.",
 	},
 	{
 		Name: "share.filter.TOPIC", Prefix: ShareFilterPrefix, Type: typeString, Default: "{}", Feature: FeatureQueue, Level: 2, check: filterPolicy,

@@ -29,7 +29,8 @@ func checkOverrides(configs map[string]string) *failure {
 			return failf(kerr.InvalidConfig, "The key of %.60s... has %d bytes, the limit is %d.", name, len(key), keylimit.MaxExceptionKey)
 		}
 		if n++; n > keylimit.MaxExceptions {
-			return failf(kerr.InvalidConfig, "A group can have %d exceptions for single keys. Remove some that are not needed.", keylimit.MaxExceptions)
+			return failf(kerr.InvalidConfig, "A group can have %d per-key overrides. Remove some that are not needed.",
+				keylimit.MaxExceptions)
 		}
 	}
 	return nil

@@ -140,7 +140,9 @@ var topicConfigs = newConfigTable([]ConfigDef{
 	},
 	{
 		Name: "queue.deduplication.until", Type: typeString, Default: "window", Hidden: true, Feature: FeatureQueue, Level: JobsLevel, check: oneOf("window", "done"),
-		Doc: "How long queue.deduplication recognises the repetitions of a record. window: for queue.deduplication.window.ms. done: until all share groups have acknowledged it or given it up, however long that takes.",
+		Doc: "How long queue.deduplication recognises the duplicates of a record. " +
+			"window: for queue.deduplication.window.ms. " +
+			"done: until all share groups have acknowledged it or given it up, however long that takes.",
 	},
 	{
 		Name: "queue.deduplication.window.ms", Type: typeLong, Default: "300000", Feature: FeatureQueue, check: between(1, maxWindowMs),

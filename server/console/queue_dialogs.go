@@ -20,7 +20,10 @@ func (v *visit) createQueue() error {
 		{Name: "letters", Label: "Keep messages that are given up as dead letters", Kind: "checkbox", Value: "on"},
 		{Name: "ordered", Label: "Deliver messages with the same key in order, one at a time", Kind: "checkbox"},
 		{Name: "unique", Label: "Store no message while one with the same deduplication id is not done", Kind: "checkbox"},
-		{Name: "fair", Label: "Let keys take turns, so that a busy key does not hold up the others", Kind: "checkbox"},
+		{
+			Name: "fair", Label: "Serve keys round-robin, so that a busy key does not hold up the others",
+			Kind: "checkbox",
+		},
 	}, limitFields(queue.Limit{}))
 	return v.ask(d, func(form url.Values) (string, error) {
 		spec, err := readQueue(form)

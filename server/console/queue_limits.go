@@ -93,9 +93,10 @@ func (v *visit) changeLimit() error {
 	}
 	switch {
 	case query.Has("new"):
-		d.Title, d.Fields = "New exception", append([]field{{Name: "for", Label: "Key", Required: true}}, d.Fields...)
+		d.Title, d.Fields = "New override", append([]field{{Name: "for", Label: "Key", Required: true}}, d.Fields...)
 	case limit.Key != "":
-		d.Title, d.Fields = "Exception for "+safetext.Line(limit.Key), append(d.Fields, field{Name: "remove", Label: "Remove this exception", Kind: "checkbox"})
+		d.Title = "Override for " + safetext.Line(limit.Key)
+		d.Fields = append(d.Fields, field{Name: "remove", Label: "Remove this override", Kind: "checkbox"})
 	}
 	return v.ask(d, func(form url.Values) (string, error) {
 		if form.Has("remove") {
@@ -103,7 +104,7 @@ func (v *visit) changeLimit() error {
 		}
 		if query.Has("new") {
 			if limit.Key = form.Get("for"); limit.Key == "" {
-				return "", badInput("An exception needs a key", "")
+				return "", badInput("An override needs a key", "")
 			}
 		}
 		return back, v.saveLimit(name, limit, form)
@@ -131,7 +132,7 @@ func (v *visit) saveLimit(name string, shown queue.Limit, form url.Values) error
 	case l.PerKey != "" || l.Rate != "":
 		return v.cluster.Queues.SetLimit(v.r.Context(), name, l)
 	case shown.PerKey == "":
-		return badInput("An exception needs a limit", "Write a number of messages in flight, a rate, or none.")
+		return badInput("An override needs a limit", "Write a number of messages in flight, a rate, or none.")
 	}
 	return nil
 }

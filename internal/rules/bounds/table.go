@@ -101,8 +101,8 @@ var table = [end]Bound{
 		Remedy: "Remove the configs of groups that are gone",
 	},
 	Overrides: {
-		Name: "exceptions for single keys", Scope: inCluster, All: 24 * mib, Bytes: true,
-		Remedy: "Remove exceptions that are not needed",
+		Name: "per-key overrides", Scope: inCluster, All: 24 * mib, Bytes: true,
+		Remedy: "Remove overrides that are not needed",
 	},
 	Filters: {
 		Name: "filters", Scope: inCluster, All: 12 * mib, Bytes: true,
