@@ -5,6 +5,7 @@ package queue
 import (
 	"context"
 	"encoding/binary"
+	"errors"
 	"flag"
 	"fmt"
 	"slices"
@@ -137,11 +138,7 @@ func TestInFlight(t *testing.T) {
 			break
 		}
 		cl := s.member(*inFlight / members)
-		fetches := cl.PollFetches(s.Within(timeout))
-		if err := fetches.Err(); err != nil {
-			t.Fatalf("%d members hold %d messages, the next gets none: %v", len(clients), s.acquired(), err)
-		}
-		clients, held = append(clients, cl), append(held, fetches.Records())
+		clients, held = append(clients, cl), append(held, s.pollUnlessAllHeld(cl))
 	}
 	n := s.acquired()
 	t.Logf("%d messages are in flight with %d members after %v; memory of the nodes: %v before, %v now (MiB)",
@@ -166,6 +163,23 @@ func TestInFlight(t *testing.T) {
 		s.take(s.member(1000), rest)
 	}
 	s.drained()
+}
+
+// pollUnlessAllHeld returns the messages of one poll. It returns none if all messages are in flight,
+// because an earlier member may have prefetched the last ones.
+func (s *suite) pollUnlessAllHeld(cl *kgo.Client) []*kgo.Record {
+	s.Helper()
+	for ctx := s.Within(timeout); ctx.Err() == nil; {
+		fetches := cl.PollFetches(s.Within(time.Second))
+		if err := fetches.Err(); !errors.Is(err, context.DeadlineExceeded) {
+			s.Must(err)
+		}
+		if fetches.NumRecords() > 0 || s.acquired() == int64(*inFlight) {
+			return fetches.Records()
+		}
+	}
+	s.Fatalf("only %d messages are in flight, but a new member gets none", s.acquired())
+	return nil
 }
 
 // acknowledgeHeld accepts the messages at odd, or at even, offsets. All members do it at the same
