@@ -81,16 +81,23 @@ var only = []struct {
 	},
 }
 
-// narrow lists packages that know only these others, besides the small parts and the shared rules.
-// So they can be used, tested or replaced without the rest.
+// narrow lists packages that know only these others of the module, so that they can be used, tested
+// or replaced without the rest.
 var narrow = map[string][]string{
 	// It must work with a cluster that it knows only by Kafka's requests.
-	"internal/client/operator": {"protocol", "protocol/queue", "server/acl"},
-	"protocol/queue":           {"protocol", "log/batch", "server/share"},
+	"internal/client/operator": {
+		"internal/human", "internal/keylimit", "internal/rules/kafkaerr", "internal/rules/queueing",
+		"internal/safetext", "internal/timers", "internal/wire", "protocol", "protocol/queue", "server/acl",
+	},
+	"protocol/queue": {
+		"internal/human", "internal/keylimit", "internal/priority", "internal/rules/kafkaerr",
+		"internal/rules/queueing", "internal/rules/schedule", "internal/timers",
+		"log/batch", "protocol", "server/share",
+	},
 	// It reads the table of the handlers, but calls them only through an interface.
 	"server/gateway": {
 		"raft", "server/access", "server/cluster", "server/handler", "server/internal/facts", "server/internal/parts",
-		"server/peer",
+		"server/peer", "internal/timers",
 	},
 }
 
@@ -184,16 +191,13 @@ func (s *source) imports() []string {
 }
 
 func TestNarrowPackages(t *testing.T) {
-	l := readLayers(t)
 	for _, s := range load(t) {
 		allowed, isNarrow := narrow[s.pkg]
 		if !isNarrow || s.test {
 			continue
 		}
 		for _, imported := range s.imports() {
-			local, ours := strings.CutPrefix(imported, module+"/")
-			entry := l.entryOf(local)
-			if ours && entry != "internal/..." && entry != "internal/rules/..." && !slices.Contains(allowed, local) {
+			if local, ours := strings.CutPrefix(imported, module+"/"); ours && !slices.Contains(allowed, local) {
 				t.Errorf("%s imports %s: package %s may know only %v", s.path, local, s.pkg, allowed)
 			}
 		}
