@@ -48,7 +48,7 @@ func (c *ProduceCmd) readPieces(ctx context.Context, input io.Reader) <-chan pie
 		number := 1
 		scanner := bufio.NewScanner(input)
 		scanner.Buffer(make([]byte, 0, min(limit+3, 64<<10)), limit+3) // the line, its end, and one byte that shows that it is too long
-		var last []byte                                                // what the scanner has looked at last
+		var last []byte                                                // the scanner's latest input
 		scanner.Split(func(data []byte, atEOF bool) (int, []byte, error) {
 			last = data
 			return split(data, atEOF && ctx.Err() == nil) // after an interrupt, a rest is only a part of a record
