@@ -73,6 +73,8 @@ func kafkaCommand(jars string, cluster *harness.Cluster, n *harness.Node, secure
 		// By default a deleted topic stays for a minute. It would fill the disk, and its removal
 		// would disturb the next measurement.
 		"log.segment.delete.delay.ms=1000", "log.initial.task.delay.ms=1000",
+		// The tails measurement waits for retention.
+		"log.retention.check.interval.ms=5000",
 	}
 	for _, replicated := range []string{"default", "offsets.topic", "transaction.state.log", "share.coordinator.state.topic"} {
 		settings = append(settings, fmt.Sprintf("%s.replication.factor=%d", replicated, len(voters)))

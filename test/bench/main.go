@@ -3,12 +3,13 @@
 // alternately. It prints Markdown tables.
 //
 //	go run ./test/bench                         # throughput, spread and partitions
-//	go run ./test/bench -run all                # those three, java and curve
+//	go run ./test/bench -run all                # those three, java, curve and tails
 //	go run ./test/bench -run throughput         # full speed beside the disk's limit, and replay
 //	go run ./test/bench -run spread             # single records at fixed rates
 //	go run ./test/bench -run partitions         # create 10,000 partitions, and kill all nodes
 //	go run ./test/bench -run java               # with Kafka's own ProducerPerformance
 //	go run ./test/bench -run curve -chart a.svg # latency over load
+//	go run ./test/bench -run tails              # a quiet partition beside deletion, catch-up and more
 //	go run ./test/bench -run latency            # of one partition, also until consumed
 //	go run ./test/bench -run idle               # the cost of 1,000 idle partitions
 //	go run ./test/bench -run topics             # the cost of one more topic beside many others

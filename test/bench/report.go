@@ -19,7 +19,7 @@ type results struct {
 	warmUps   map[string][]warmth // by cluster
 	restless  int                 // trials that began before all clusters were at rest
 
-	fullSpeed, java, partitions table
+	fullSpeed, java, tails, partitions table
 }
 
 func (r *results) add(workload, peer string, one sample) {
@@ -46,6 +46,7 @@ func (r *results) merge(other *results) {
 	}
 	r.fullSpeed.merge(&other.fullSpeed)
 	r.java.merge(&other.java)
+	r.tails.merge(&other.tails)
 	r.partitions.merge(&other.partitions)
 }
 
@@ -56,7 +57,7 @@ func (r *results) steal() (most float64) {
 			most = max(most, highestSteal(samples))
 		}
 	}
-	for _, t := range []table{r.fullSpeed, r.java, r.partitions} {
+	for _, t := range []table{r.fullSpeed, r.java, r.tails, r.partitions} {
 		for _, figures := range t.figures {
 			most = max(most, highestSteal(figures))
 		}
@@ -81,6 +82,10 @@ func (r *results) report(out io.Writer, s *settings) {
 			"The first third of the records warms the client up, and counts only for the processor time.\n"+
 			"Latencies begin at the call of send, and the tool's percentiles are whole ms.",
 		strings.TrimSpace(javaProperties+" "+s.javaExtra), javaFullSpeed, javaFixedRate))
+	r.tails.print(out, "tails", s.peers, fmt.Sprintf(
+		"Latency in ms of %d records/s on one partition, during an event but for at least %v. The event's topic has\n"+
+			"%d MB in %d partitions, or %d new partitions.",
+		s.rate, s.window, s.eventBytes/1e6, otherPartitions, newPartitions))
 	r.partitions.print(out, "many partitions", s.peers, fmt.Sprintf(
 		"Healthy: every node names a leader and a full ISR for each partition, and each leader answers ListOffsets.\n"+
 			"Leader epochs and resident memory are read %v later. Kafka's first leader epoch is 0.\n"+

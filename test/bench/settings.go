@@ -37,8 +37,11 @@ type settings struct {
 	rate            int           // records per second of the latency measurement
 	rates           []int         // of the curve
 	chart           string
-	javaExtra       string // properties of the producer
-	topics          int    // of the partitions measurement
+	events          []string      // of the tails measurement
+	eventBytes      int64         // of the topic to which an event happens
+	window          time.Duration // least length of the load beside an event
+	javaExtra       string        // properties of the producer
+	topics          int           // of the partitions measurement
 	topicParts      int
 	partitionPasses int
 	recovery        time.Duration // how long those topics may take to become healthy
@@ -54,7 +57,7 @@ type settings struct {
 }
 
 // together are the measurements that can be combined, and togetherPeers is their default.
-var together = []string{"throughput", "spread", "partitions", "java", "curve", "latency"}
+var together = []string{"throughput", "spread", "partitions", "java", "curve", "tails", "latency"}
 
 const togetherPeers = "balsa-3,kafka-3,kafka-3-fsync"
 
@@ -76,7 +79,8 @@ func parse(flags *flag.FlagSet, args []string) (*settings, error) {
 		"how long a measurement waits for records that are still open")
 	spreads := flags.String("spreads", "500x1,5000x12,10000x100,5000x1000", "RECORDS_PER_SECONDxPARTITIONS of the spread measurements")
 	flags.DurationVar(&s.latency, "latency", time.Minute, "length of each measurement at a fixed rate")
-	flags.IntVar(&s.rate, "rate", 500, "records per second of the latency measurement")
+	flags.IntVar(&s.rate, "rate", 500, "records per second of the latency and tails measurements")
+	s.declareEvents(flags)
 	rates := flags.String("rates", "1000,2000,5000,10000,20000,50000", "records per second of the curve")
 	flags.StringVar(&s.chart, "chart", filepath.Join(os.TempDir(), "balsa-latency.svg"), "file for the chart of the curve")
 	workloads := flags.String("workloads", "12x1024,12x100", "PARTITIONSxVALUE_BYTES of the measurements at full speed")
@@ -183,6 +187,10 @@ func (s *settings) forSQS() bool { return s.runs("sqs") || s.runs("polls") || s.
 func (s *settings) measures(peer string) bool {
 	if s.forSQS() {
 		return peer == elasticMQ || isBalsa(peer)
+	}
+	if cluster, _ := clusterOf(peer); s.runs("tails") { // its events need three nodes, without TLS
+		kind, _, _ := strings.Cut(cluster, "@")
+		return strings.HasSuffix(kind, "-3")
 	}
 	if kind, _, _ := strings.Cut(peer, "@"); s.runs("java") && strings.HasSuffix(kind, "-tls") {
 		return false

@@ -28,7 +28,7 @@ func leastStolen[T any](limit float64, attempt func() (outcome T, steal float64,
 }
 
 // rotated returns the order of the peers in a pass. Each pass begins one peer later.
-func rotated(peers []string, pass int) []string {
+func rotated[T any](peers []T, pass int) []T {
 	if len(peers) == 0 {
 		return nil
 	}

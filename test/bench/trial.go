@@ -15,6 +15,7 @@ type trial struct {
 	name    string
 	number  int    // unique in the run
 	jars    string // class path of Apache Kafka
+	binary  string // of balsa, for its clients
 	room    int64  // bytes that a replica of one topic may take on the disk
 	results *results
 }
@@ -48,6 +49,13 @@ func (s *settings) rows(pass int) []row {
 	if s.runs("latency") {
 		all = append(all, row{"latency", s.passes, (*trial).measureLatency})
 	}
+	for _, e := range events {
+		if s.runs("tails") && slices.Contains(s.events, e.name) {
+			all = append(all, row{"tail beside " + e.name, s.passes, func(t *trial, ctx context.Context) error {
+				return t.measureTail(ctx, e)
+			}})
+		}
+	}
 	for _, w := range s.fixedRates() {
 		passes := s.extraPasses
 		if s.runs("spread") && slices.Contains(s.spreads, w) {
@@ -79,7 +87,7 @@ func (c *comparison) runTrial(
 	c.trials++
 	return run(&trial{
 		settings: c.settings, peer: p, name: name, number: c.trials, jars: c.programs.kafka,
-		room: free / 2 / int64(p.replicas), results: into,
+		room: free / 2 / int64(p.replicas), results: into, binary: c.programs.balsa,
 	}, ctx)
 }
 
