@@ -1,0 +1,68 @@
+package throttle
+
+import (
+	"context"
+	"sync"
+	"sync/atomic"
+	"time"
+
+	"balsa/internal/timers"
+)
+
+const (
+	// diskShare is the inverse of the part of the time that background work may take.
+	diskShare = 3
+	// contendedFor is how long background work yields after a write of a client.
+	contendedFor = time.Second
+	// longestYield bounds one pause, so that a disk that has hung does not delay the work for ever.
+	longestYield = 200 * time.Millisecond
+)
+
+// Disk is a node's budget for disk work that no client waits for, such as deletion and compaction.
+// The work goes in short steps, and calls Yield after each. While clients write, all steps together
+// get a third of the time. The budget counts time instead of bytes, so it suits any disk.
+//
+// It is safe for concurrent use. A nil Disk never pauses.
+type Disk struct {
+	scarce  func() bool
+	created time.Time
+	until   atomic.Int64 // the end of the contention, as the time since created
+
+	mu   sync.Mutex
+	paid time.Time // when the pauses for all steps so far are over
+}
+
+// NewDisk returns a budget. scarce reports whether the disk is running full, and must not block.
+func NewDisk(scarce func() bool) *Disk { return &Disk{scarce: scarce, created: time.Now()} }
+
+// Foreground notes a write for which a client waits.
+func (d *Disk) Foreground() {
+	if d != nil {
+		d.until.Store(int64(time.Since(d.created) + contendedFor))
+	}
+}
+
+// Scarce reports whether the disk is running full. Background work frees space, so it does not yield
+// then.
+func (d *Disk) Scarce() bool { return d != nil && d.scarce() }
+
+// Contended reports whether background work has to yield.
+func (d *Disk) Contended() bool {
+	return d != nil && int64(time.Since(d.created)) < d.until.Load() && !d.scarce()
+}
+
+// Yield pauses after a step that began at the given time. It returns early if ctx ends. The caller
+// must hold no lock that appends or reads need.
+func (d *Disk) Yield(ctx context.Context, began time.Time) {
+	if !d.Contended() {
+		return
+	}
+	now := time.Now()
+	d.mu.Lock()
+	took := now.Sub(began)
+	owed := max(d.paid.Sub(now), -took) // by the steps of other work
+	pause := min(owed+diskShare*took, longestYield)
+	d.paid = now.Add(pause)
+	d.mu.Unlock()
+	timers.Sleep(ctx, pause)
+}
