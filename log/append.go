@@ -21,7 +21,7 @@ const (
 	FlushByCaller                  // when the caller calls Sync; it may append more meanwhile
 )
 
-// Append writes batches at the end of the log, all with one system call (pwritev) to one file.
+// Append writes batches at the end of the log, all to one file and with one write.
 // Before that it sets the base offset and epoch of each batch in place. epochs[i] is the epoch of
 // batches[i], never lower than the one before. Internal batches, except gaps, consume no offset.
 //
@@ -46,7 +46,7 @@ func (l *Log) Append(batches []batch.Batch, epochs []Epoch, flush Flush) error {
 	if err != nil {
 		return fmt.Errorf("append to %s: %w", l.dir, err)
 	}
-	if err := l.write(s, total); err != nil {
+	if err := l.write(s, total, flush); err != nil {
 		return fmt.Errorf("append to %s: %w", l.dir, err)
 	}
 	l.publish(s, total, batches, flush)
@@ -150,17 +150,27 @@ func (l *Log) activeState() (*segment, int64, Config) {
 	return l.active(), l.active().size, l.config
 }
 
-// write writes the batches at the end of the active segment s. If it fails it restores the end of
-// the file.
-func (l *Log) write(s *segment, total int64) error {
+// write writes the batches at the end of the active segment s, or to its write buffer. If it fails it
+// restores the end of the file.
+func (l *Log) write(s *segment, total int64, flush Flush) error {
 	h, err := s.data.acquire()
 	if err != nil {
 		return err
 	}
 	defer h.release()
-	pos := l.slots[0].pos
+	defer func() { clear(l.bufs) }() // the batches are not retained
+	pos, buffered := l.slots[0].pos, l.mayBuffer(s, total, flush)
+	if !buffered || h.buffer.before(pos)+total > maxBuffered {
+		if err := h.flush(); err != nil {
+			return err
+		}
+	}
+	if buffered {
+		h.writeLater(l.bufs, pos)
+		l.preallocated.left = max(l.preallocated.left-total, 0)
+		return nil
+	}
 	err = s.data.keepTime(l.untimed(s) && l.appendsNoRecords(), func() error { return l.writeAt(h, pos, total) })
-	clear(l.bufs) // the batches are not retained
 	if err == nil {
 		return nil
 	}

@@ -5,6 +5,7 @@ import (
 	"errors"
 	"fmt"
 	"math"
+	"time"
 
 	"balsa/log/batch"
 )
@@ -163,7 +164,14 @@ type segmentWriter struct {
 
 	data, index       []byte // buffers that were not written yet
 	dataPos, indexPos int64  // their positions in the files
+	syncedPos         int64  // up to which the data was fsynced
 }
+
+// Bytes between two fsyncs of a compacted segment, while clients write and while they do not.
+const (
+	contendedSyncStep = 2 << 20
+	idleSyncStep      = 32 << 20
+)
 
 // newWriter creates the files under a name that no segment has. They do not belong to the log
 // before the checkpoint refers to them.
@@ -245,7 +253,34 @@ func (w *segmentWriter) flush() error {
 		return err
 	}
 	w.c.done.BytesWritten += int64(n)
+	if err := w.writeBack(); err != nil {
+		return err
+	}
 	return w.c.throttle(w.ctx, n)
+}
+
+// writeBack fsyncs the data in steps, and yields after each. One fsync of a whole segment would
+// stall those of all other logs.
+func (w *segmentWriter) writeBack() error {
+	budget, step := w.c.log.budget, int64(idleSyncStep)
+	if budget.Contended() {
+		step = contendedSyncStep
+	}
+	if w.dataPos-w.syncedPos < step {
+		return nil
+	}
+	defer budget.Yield(w.ctx, time.Now())
+	w.syncedPos = w.dataPos
+	return w.sync(&w.segment.data)
+}
+
+func (w *segmentWriter) sync(f *lazyFile) error {
+	h, err := f.acquire()
+	if err != nil {
+		return err
+	}
+	defer h.release()
+	return w.c.log.syncer.Sync(h)
 }
 
 func writeTo(f *lazyFile, buf *[]byte, pos *int64) error {
@@ -279,13 +314,7 @@ func (w *segmentWriter) finish(g group, upTo Offset) error {
 		return err
 	}
 	for _, f := range []*lazyFile{&s.data, &s.index.file} {
-		h, err := f.acquire()
-		if err != nil {
-			return err
-		}
-		err = w.c.log.syncer.Sync(h)
-		h.release()
-		if err != nil {
+		if err := w.sync(f); err != nil {
 			return err
 		}
 	}

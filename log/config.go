@@ -4,6 +4,7 @@ import (
 	"math"
 	"time"
 
+	"balsa/internal/throttle"
 	"balsa/log/journal"
 	"balsa/log/vfs"
 )
@@ -72,6 +73,8 @@ type Options struct {
 	// Journal makes small appends durable with one fsync for all logs of a node. dir must be in its
 	// data directory. nil: the log fsyncs its own files.
 	Journal *journal.Journal
+	// Budget makes compaction yield to the appends of all logs of a node. nil: it runs at full speed.
+	Budget *throttle.Disk
 }
 
 func (o Options) withDefaults() Options {

@@ -11,8 +11,9 @@ import (
 // handle is an open file with a count of its users. The last one to release it closes it.
 type handle struct {
 	vfs.File
-	owner *lazyFile
-	users atomic.Int32
+	owner  *lazyFile
+	users  atomic.Int32
+	buffer writeBuffer // used only for the data of the active segment
 
 	writes atomic.Int64 // writes begun, including truncations
 	synced atomic.Int64 // how many of the writes an fsync has covered
@@ -27,6 +28,17 @@ func (h *handle) release() {
 	h.owner.disk.files.released()
 }
 
+// ReadAt also reads the bytes in the write buffer.
+func (h *handle) ReadAt(p []byte, off int64) (int, error) { return h.buffer.readAt(h.File, p, off) }
+
+// writeLater appends to the write buffer. The caller must flush it before it writes to the file.
+func (h *handle) writeLater(bufs [][]byte, off int64) {
+	h.buffer.add(bufs, off)
+	h.writes.Add(1) // only now: a Sync that counts the write must find its bytes
+}
+
+func (h *handle) flush() error { return h.buffer.flush(h.File) }
+
 // WriteAt counts the write for durable, as WritevAt and Truncate do.
 func (h *handle) WriteAt(p []byte, off int64) (int, error) {
 	h.writes.Add(1)
@@ -40,15 +52,26 @@ func (h *handle) WritevAt(bufs [][]byte, off int64) (int, error) {
 
 func (h *handle) Truncate(size int64) error {
 	h.writes.Add(1)
+	if err := h.flush(); err != nil {
+		return err
+	}
 	return h.File.Truncate(size)
 }
 
 // cutZeros truncates the file to size, behind which there are only zeros. It is not counted as a
 // write: the zeros may come back after a crash, so the file may be closed without an fsync.
-func (h *handle) cutZeros(size int64) error { return h.File.Truncate(size) }
+func (h *handle) cutZeros(size int64) error {
+	if err := h.flush(); err != nil {
+		return err
+	}
+	return h.File.Truncate(size)
+}
 
 func (h *handle) Sync() error {
 	covered := h.writes.Load()
+	if err := h.flush(); err != nil {
+		return err
+	}
 	if err := h.File.Sync(); err != nil {
 		return err
 	}
@@ -95,6 +118,17 @@ func (f *lazyFile) acquire() (*handle, error) {
 		f.disk.files.trim()
 	}
 	return h, err
+}
+
+// acquireIfOpen is acquire, but returns nil if the file is closed, and does not keep it from being
+// closed as idle.
+func (f *lazyFile) acquireIfOpen() *handle {
+	f.mu.Lock()
+	defer f.mu.Unlock()
+	if f.h != nil {
+		f.h.users.Add(1)
+	}
+	return f.h
 }
 
 func (f *lazyFile) open() (h *handle, opened bool, err error) {

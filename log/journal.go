@@ -4,16 +4,12 @@ import (
 	"path"
 	"time"
 
-	"balsa/internal/bytepool"
 	"balsa/log/batch"
 )
 
 // maxJournaled is the most bytes that a log hands to the journal at once. Larger appends fsync
 // their segment, so that no large byte is written twice.
 const maxJournaled = 64 << 10
-
-// tails has the memory of Log.tail. A log needs it only from an append to the next Sync.
-var tails bytepool.Pool
 
 // SyncByJournal makes everything appended before the call durable by the node's journal, and then
 // calls done, which must not block. If it returns false, or if done gets an error, the caller must
@@ -62,20 +58,23 @@ func (l *Log) keepTail(batches []batch.Batch, total int64, flush Flush) {
 		l.dropTail()
 		return
 	}
-	if size := len(l.tail) + int(total); size > cap(l.tail) {
-		larger := append(tails.Get(size)[:0], l.tail...)
-		l.dropTail()
-		l.tail = larger
-	}
 	for _, b := range batches {
-		l.tail = append(l.tail, b...)
+		l.tail = appendPooled(l.tail, b)
 	}
 }
 
 // dropTail forgets the tail. The caller holds mu.
 func (l *Log) dropTail() {
-	tails.Put(l.tail)
+	buffers.Put(l.tail)
 	l.tail = nil
+}
+
+// syncForJournal fsyncs the active segment, because the journal needs its space again.
+func (l *Log) syncForJournal() error {
+	if err := l.flushBuffer(); err != nil {
+		return err
+	}
+	return l.syncData(false)
 }
 
 // leaveJournal makes everything durable in the log's own files, and voids the log's records in the

@@ -66,15 +66,15 @@ func TestOnlySmallAppendsAreJournaled(t *testing.T) {
 	}
 }
 
-// Zeros make only the fsyncs of a segment cheaper. An append of a block or more writes none while
-// the journal saves these fsyncs.
-func TestJournaledAppendsOfABlockWriteNoZeros(t *testing.T) {
+// Zeros make only the fsyncs of a segment cheaper. An append writes none while the journal saves
+// these fsyncs.
+func TestJournaledAppendsWriteNoZeros(t *testing.T) {
 	for _, c := range []struct {
 		size             int
 		journaled, zeros bool
 	}{
-		{blockSize - 200, true, true},
-		{blockSize, true, false},
+		{200, true, false},
+		{maxBufferedAppend, true, false},
 		{blockSize, false, true},
 	} {
 		fs := vfs.NewFault(newMem(t), nil)
@@ -109,23 +109,6 @@ func TestJournaledAppendsOfABlockWriteNoZeros(t *testing.T) {
 	}
 }
 
-func TestJournaledAppendsKeepFewZeros(t *testing.T) {
-	fs := newMem(t)
-	l := openJournaled(t, fs, Config{})
-	for range 300 {
-		if err := l.Append([]batch.Batch{batch.Build([][]byte{make([]byte, 1000)}, 1)}, []Epoch{1}, FlushNow); err != nil {
-			t.Fatal(err)
-		}
-		file, err := fs.ReadFile(files(t, fs, dataSuffix)[0])
-		if zeros := int64(len(file)) - l.Size(); err != nil || zeros > maxPreallocatedJournaled {
-			t.Fatalf("%d zeros behind %d bytes: %v", zeros, l.Size(), err)
-		}
-	}
-	if err := l.Close(); err != nil {
-		t.Error(err)
-	}
-}
-
 // Several appends wait for one Sync, so the tail moves to larger buffers. Another log uses the
 // buffers that it releases.
 func TestGrowingTailSurvivesPowerCut(t *testing.T) {
@@ -141,9 +124,9 @@ func TestGrowingTailSurvivesPowerCut(t *testing.T) {
 		}
 		want = append(want, b...)
 		for size := blockSize; size <= maxJournaled; size *= 2 {
-			other := tails.Get(size)
+			other := buffers.Get(size)
 			clear(other)
-			tails.Put(other)
+			buffers.Put(other)
 		}
 	}
 	if err := l.Sync(); err != nil || fs.Count(vfs.OpSync).Ops != 0 {

@@ -8,6 +8,7 @@ import (
 	"sync/atomic"
 	"time"
 
+	"balsa/internal/throttle"
 	"balsa/log/batch"
 	"balsa/log/journal"
 )
@@ -57,6 +58,7 @@ type Log struct {
 	syncer Syncer
 	now    func() time.Time
 	memory *Memory
+	budget *throttle.Disk // may be nil
 	// journal makes small appends durable: see SyncByJournal. nil: every Sync fsyncs the segment.
 	journal *journal.Writer
 

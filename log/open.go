@@ -18,7 +18,10 @@ import (
 func Open(dir string, opts Options) (*Log, Checkpoint, error) {
 	opts = opts.withDefaults()
 	dir = path.Clean(dir)
-	l := &Log{dir: dir, fs: disk{opts.FS, opts.Files}, syncer: opts.Syncer, now: opts.Now, config: opts.Config, memory: opts.Memory}
+	l := &Log{
+		dir: dir, fs: disk{opts.FS, opts.Files}, syncer: opts.Syncer, now: opts.Now, config: opts.Config,
+		memory: opts.Memory, budget: opts.Budget,
+	}
 	c, err := l.open(opts.Journal)
 	if err != nil {
 		for _, s := range l.segments {
@@ -35,7 +38,7 @@ func (l *Log) open(j *journal.Journal) (Checkpoint, error) {
 		return Checkpoint{}, err
 	}
 	var err error
-	if l.journal, err = j.Writer(l.dir, func() error { return l.syncData(false) }); err != nil {
+	if l.journal, err = j.Writer(l.dir, l.syncForJournal); err != nil {
 		if errors.Is(err, journal.ErrCorrupt) {
 			return Checkpoint{}, fmt.Errorf("%w: %w", ErrCorrupt, err)
 		}

@@ -13,14 +13,10 @@ import (
 const (
 	// smallAppend is the size in bytes from which an append preallocates nothing. Zeros would
 	// double the bytes that it writes, and the inode update that they save is small beside a write
-	// of that size. While the journal saves the fsyncs, the limit is blockSize.
+	// of that size.
 	smallAppend = 16 << 10
 	// maxPreallocated is the most zeros that a file has behind its data, in bytes.
 	maxPreallocated = 256 << 10
-	// maxPreallocatedJournaled takes its place while the journal saves the fsyncs. Zeros then only
-	// make appends cheaper for the kernel. With more, a thousand logs that grow at the same pace
-	// would fill the page cache and the disk's queue with zeros at the same moment.
-	maxPreallocatedJournaled = 16 << 10
 	// blockSize is the smallest unit in which file systems give space to a file, in bytes. Zeros up
 	// to the end of a block take no space.
 	blockSize = 4 << 10
@@ -48,7 +44,7 @@ type preallocation struct {
 // records occupies one block.
 func (l *Log) zerosBehind(pos, total int64) int64 {
 	p := &l.preallocated
-	if total >= smallAppend || total >= blockSize && l.usesJournal.Load() {
+	if total >= smallAppend || l.usesJournal.Load() { // zeros help only an fsync of the segment
 		return 0
 	}
 	p.smallBytes += total
@@ -56,11 +52,7 @@ func (l *Log) zerosBehind(pos, total int64) int64 {
 		return 0
 	}
 	_, _, config := l.activeState()
-	most := int64(maxPreallocated)
-	if l.usesJournal.Load() {
-		most = maxPreallocatedJournaled
-	}
-	end := pos + total + min(2*p.smallBytes, most-blockSize)
+	end := pos + total + min(2*p.smallBytes, maxPreallocated-blockSize)
 	end = min((end+blockSize-1)/blockSize*blockSize, config.SegmentBytes)
 	p.smallBytes = 0
 	return max(end-pos-total, 0)

@@ -147,7 +147,16 @@ func (s *spans) open() (Slice, error) {
 			out.Release()
 			return Slice{}, err
 		}
-		out.Ranges = append(out.Ranges, Range{File: h.File, Pos: sp.pos, Len: sp.len, h: h})
+		// Only the bytes in the file can leave by sendfile. The last range releases the handle.
+		buffered := min(h.buffer.before(sp.pos+sp.len), sp.len)
+		written := sp.len - buffered
+		if written > 0 {
+			out.Ranges = append(out.Ranges, Range{File: h.File, Pos: sp.pos, Len: written})
+		}
+		if buffered > 0 {
+			out.Ranges = append(out.Ranges, Range{File: h, Pos: sp.pos + written, Len: buffered})
+		}
+		out.Ranges[len(out.Ranges)-1].h = h
 	}
 	return out, nil
 }

@@ -31,8 +31,8 @@ type idleness struct {
 }
 
 // Tick does the housekeeping that depends on time: it rolls the active segment by age, starts
-// background flushes, deletes files and frees the caches of an idle log. Call it every few
-// seconds. It returns quickly if nothing is due.
+// background fsyncs, empties the write buffer, deletes files and frees the caches of an idle log.
+// Call it every few seconds. It returns quickly if nothing is due.
 func (l *Log) Tick(now time.Time) error {
 	if err := l.usable(); err != nil {
 		return err
@@ -53,7 +53,7 @@ func (l *Log) Tick(now time.Time) error {
 			return l.fail(err)
 		}
 	}
-	return l.releaseIdle(now)
+	return errors.Join(l.flushBuffer(), l.releaseIdle(now))
 }
 
 // rollByAge rolls the active segment when its first record is older than segment.ms.

@@ -17,10 +17,10 @@ type Writer struct {
 	period uint64       // when the log last asked for an fsync, see activity
 }
 
-// Write makes data durable, and then calls done. The log has already written data to the file name
-// at position at. If Write returns false, or if done gets an error, the log must fsync the file
-// itself. The calls of done have the order of the calls of Write. done must not block. Write does
-// not retain data.
+// Write makes data durable, and then calls done. data belongs to the file name at position at,
+// and the log writes it there before its next fsync. If Write returns false, or if done gets an
+// error, the log must fsync the file itself. The calls of done have the order of the calls of Write.
+// done must not block. Write does not retain data.
 func (w *Writer) Write(name string, at int64, data []byte, done func(error)) bool {
 	if w == nil {
 		return false
