@@ -65,7 +65,7 @@ func newStuckTransfer(t *testing.T) *stuckTransfer {
 	s.disk = faults[s.from.id-1]
 	c.pipes.isolate(s.to.id, true)
 	synctest.Wait()
-	for range 2200 { // more than the log has headers in memory
+	for range 2200 + mostAppendEntries { // one append leaves more than the log has headers in memory
 		if err := s.from.group.raft.Barrier(0).Error(); err != nil {
 			t.Fatal(err)
 		}

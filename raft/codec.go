@@ -69,6 +69,9 @@ type appendHeader struct {
 	reserve bool
 }
 
+// lastIndex returns the index of the request's last entry.
+func (h *appendHeader) lastIndex() uint64 { return h.prevIndex + uint64(h.count) }
+
 const appendHeaderLen = groupIDLen + 8 + 8 + 8 + 8 + 4 + 8 + 1
 
 // Fields implements wire.Message.

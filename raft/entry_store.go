@@ -10,6 +10,7 @@ import (
 	hraft "github.com/hashicorp/raft"
 
 	"balsa/internal/invariant"
+	"balsa/internal/throttle"
 	"balsa/log"
 	"balsa/log/batch"
 )
@@ -37,6 +38,9 @@ type entryStore struct {
 	// changing is called before a change of members is stored, see Group.checkMembersStored. It may
 	// be nil.
 	changing func()
+	// lastChange is the last entry of the latest append that had a change of members.
+	lastChange atomic.Uint64
+	budget     *throttle.Disk // may be nil
 	// stopped refuses all further appends, see Group.memberChangeLost.
 	stopped atomic.Bool
 	// removed is called after entries were removed, see Group.correctLastEntry. It may be nil.
@@ -162,8 +166,11 @@ func (s *entryStore) store(logs []*hraft.Log) error {
 	if s.stopped.Load() {
 		return ErrClosed
 	}
-	if s.changing != nil && slices.ContainsFunc(logs, changesMembers) {
-		s.changing()
+	if slices.ContainsFunc(logs, changesMembers) {
+		s.lastChange.Store(logs[len(logs)-1].Index)
+		if s.changing != nil {
+			s.changing()
+		}
 	}
 	if s.storing != nil {
 		s.storing(logs[len(logs)-1].Index)
@@ -192,8 +199,9 @@ func (s *entryStore) store(logs []*hraft.Log) error {
 	} else {
 		s.checkDurable(last)
 	}
-	if s.appended != nil {
-		if n := recordBytes(a.batches); n > 0 {
+	if n := recordBytes(a.batches); n > 0 {
+		s.budget.Foreground()
+		if s.appended != nil {
 			s.appended(n)
 		}
 	}

@@ -44,7 +44,9 @@ type HostConfig struct {
 	Cluster func() string
 	// Space returns how much may still be written to the disk. It is called for each append and
 	// must not block. nil means that space is always ample.
-	Space  func() Space
+	Space func() Space
+	// Budget learns of appends, and makes checkpoints yield to them. It may be nil.
+	Budget *throttle.Disk
 	Logger *slog.Logger
 	Timing Timing
 }
@@ -77,6 +79,8 @@ type Host struct {
 	throttle     rateLimiter
 	commits      histogram.Histogram
 	elections    elections
+	deferral     deferral
+	budget       *throttle.Disk // may be nil
 
 	ctx      context.Context
 	cancel   context.CancelFunc
@@ -108,7 +112,7 @@ func NewHost(c HostConfig) (*Host, error) {
 	h := &Host{
 		node: c.Node, logger: c.Logger, timing: c.Timing.withDefaults(), dial: c.Dial, secure: c.Secure, identify: c.Identify, stable: stable,
 		cluster: c.Cluster, space: c.Space, listener: c.Listener, groups: map[GroupID]*Group{}, awaited: map[GroupID]*awaitedGroup{}, linked: make(chan struct{}), peers: map[NodeID]*peer{},
-		services: map[uint8]Service{}, frames: newFrameBudgets(), large: newLargePositions(),
+		services: map[uint8]Service{}, frames: newFrameBudgets(), large: newLargePositions(), budget: c.Budget,
 	}
 	if h.space == nil {
 		h.space = func() Space { return SpaceAmple }
@@ -308,8 +312,12 @@ func (h *Host) maintain(ctx context.Context) {
 			if !g.checkpointDue(now) {
 				continue
 			}
+			began := time.Now()
 			if err := g.Checkpoint(); err != nil && ctx.Err() == nil {
 				h.logger.Error("checkpoint failed", "group", g.id, "err", err)
+			}
+			if began.Sub(now) < checkpointAge { // later, other groups are overdue
+				h.budget.Yield(ctx, began)
 			}
 		}
 	})

@@ -136,9 +136,6 @@ func TestEntriesThatCouldNotBeStoredAreSentAgain(t *testing.T) {
 	c.same(c.write("a", 3))
 	leader, full := c.leader(), c.follower()
 	full.space.Store(uint32(SpaceCritical))
-	if err := leader.group.Propose(batch.KindData, oneRecord("b")).Wait(t.Context()); err != nil {
-		t.Fatal(err)
-	}
 	send := func(first log.Index) (resp hraft.AppendEntriesResponse, err error) {
 		var before, next hraft.Log
 		for l, i := range map[*hraft.Log]log.Index{&before: first - 1, &next: first} {
@@ -152,12 +149,15 @@ func TestEntriesThatCouldNotBeStoredAreSentAgain(t *testing.T) {
 		}, &resp)
 		return resp, err
 	}
+	if resp, err := send(leader.plog.LastIndex()); err != nil || !resp.Success {
+		t.Errorf("what it has is answered %+v, %v", resp, err)
+	}
+	if err := leader.group.Propose(batch.KindData, oneRecord("b")).Wait(t.Context()); err != nil {
+		t.Fatal(err)
+	}
 	last := leader.plog.LastIndex()
 	if resp, err := send(last); err == nil {
 		t.Errorf("what could not be stored is answered %+v", resp)
-	}
-	if resp, err := send(last - 1); err != nil || !resp.Success {
-		t.Errorf("what it has is answered %+v, %v", resp, err)
 	}
 	full.space.Store(uint32(SpaceAmple))
 	if resp, err := send(last); err != nil || !resp.Success {

@@ -72,7 +72,7 @@ func positionSum(position []byte) []byte {
 
 // sendSnapshot sends a request to install a position, and returns the answer.
 func (t *groupTransport) sendSnapshot(p *peer, r snapshotRequest) ([]byte, error) {
-	class, large := dataClass(t.group), t.host.large
+	class, large := bulkClass(t.group), t.host.large
 	if len(r.snapshot) <= large.from {
 		return p.request(t.ctx, class, frameSnapshot, wire.Append(nil, &r))
 	}

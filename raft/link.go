@@ -15,12 +15,13 @@ import (
 	"balsa/log"
 )
 
-// Each connection of a link has a class, so that votes and heartbeats never wait behind a megabyte
-// of records.
+// Each connection of a link has a class, so that votes, heartbeats and small appends never wait
+// behind a megabyte of records.
 const (
 	classControl = 0 // heartbeats and votes
-	classData    = 1 // the first of the classes for appends and calls, see appendClass
-	linkClasses  = 3
+	classData    = 1 // small appends; calls use this class and all later ones
+	classBulk    = 2 // the first of the classes for large appends and positions
+	linkClasses  = 4
 )
 
 const (

@@ -104,7 +104,7 @@ func (g *Group) prepare(c GroupConfig) (*entryStore, error) {
 	store := &entryStore{
 		plog: c.Log, disk: &g.disk, logger: g.logger, failed: g.appendFailed, space: g.host.space,
 		leadsOthers: g.leadsOthers, parallel: newParallelSync(c.Log, &g.disk, g.appendFailed), appended: c.Appended,
-		memberChangeLost: g.memberChangeLost, handled: g.handled,
+		memberChangeLost: g.memberChangeLost, handled: g.handled, budget: g.host.budget,
 	}
 	g.state = &replicaState{plog: c.Log, store: store, machine: c.Machine, needPayload: c.NeedPayload, cut: cut{planned: &g.host.cutTime}}
 	if err := g.state.restore(start); err != nil {
@@ -139,7 +139,7 @@ func (h *Host) startGroup(g *Group, conf *hraft.Config, logs hraft.LogStore, sta
 	}
 	g.trans = newGroupTransport(h, g.id, g.plog, store, &g.disk)
 	if store != nil {
-		store.storing = g.trans.storing
+		store.storing = g.trans.idle.storing
 	}
 	logs, snaps = brakedLogs{logs, &g.trans.brake}, brakedSnapshots{snaps, &g.trans.brake}
 	g.votes = stable

@@ -33,6 +33,7 @@ type session struct {
 	conns       [linkClasses]*conn
 	incarnation uint64
 	done        chan struct{} // closed when any connection broke
+	window      congestionWindow
 }
 
 // responses returns how many responses have come over the session.
@@ -221,7 +222,7 @@ func (p *peer) request(ctx context.Context, class int, typ frameType, body []byt
 	return s.conns[class].request(ctx, typ, body, nil)
 }
 
-func dataClass(g GroupID) int { return classData + int(g.hash()%(linkClasses-classData)) }
+func bulkClass(g GroupID) int { return classBulk + int(g.hash()%(linkClasses-classBulk)) }
 
 // appendClass returns the class for an append with the given number of record bytes. Small appends
 // of all groups share a connection, because then more of them leave with one system call.
@@ -229,5 +230,5 @@ func appendClass(g GroupID, records int64) int {
 	if records < smallFrame {
 		return classData
 	}
-	return dataClass(g)
+	return bulkClass(g)
 }

@@ -51,8 +51,7 @@ const metadataCommit = 20 * time.Millisecond
 // maxAppendEntries is how many entries the library writes, sends and applies at once. It allocates
 // five lists of this length for each entry that comes alone. With a length of 256 they were more
 // than half of the garbage of small writes to many partitions. The smaller value limits throughput
-// only if a partition has more batches in flight, or a follower that is far away catches up with
-// tiny ones.
+// only if a partition has more batches in flight. Followers get more at once, see groupTransport.extent.
 const maxAppendEntries = 64
 
 // mostAppendEntries is the largest value that the library accepts, so no leader sends more entries

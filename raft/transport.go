@@ -60,7 +60,8 @@ type followerState struct {
 	term, prevIndex, prevTerm, commit uint64
 	ackedAt, caughtUpAt               time.Time
 
-	catchUp catchUp
+	catchUp  catchUp
+	neededAt time.Time // see checkSpare
 
 	position   uint64    // the index of the last position that was sent to the follower
 	positionAt time.Time // when it was sent

@@ -29,14 +29,13 @@ func TestCommitIndexStaysWithinTheRequest(t *testing.T) {
 			}
 			rest = append(rest, &l)
 		}
-		h := appendHeader{group: c.id, term: 1, prevIndex: tt.prev, batches: true}
-		_, records, sent, err := n.group.trans.chunk(&h, tt.commit, rest)
-		if err != nil {
+		k := chunk{entries: rest, header: appendHeader{group: c.id, term: 1, prevIndex: tt.prev, batches: true}}
+		if err := n.group.trans.fill(&k, NoNode, tt.commit); err != nil {
 			t.Fatal(err)
 		}
-		records.Release()
-		if h.commitIndex != tt.want || sent != int(tt.entries) {
-			t.Errorf("%+v: commit index %d with %d entries", tt, h.commitIndex, sent)
+		k.records.Release()
+		if h := k.header; h.commitIndex != tt.want || h.count != uint32(tt.entries) {
+			t.Errorf("%+v: commit index %d with %d entries", tt, h.commitIndex, h.count)
 		}
 	}
 }
@@ -65,11 +64,11 @@ func TestAppendsAreSplitByBytes(t *testing.T) {
 	}
 	requests := 0
 	for len(rest) > 0 {
-		h := appendHeader{group: c.id, batches: true}
-		_, records, sent, err := n.group.trans.chunk(&h, 0, rest)
-		if err != nil {
+		k := chunk{entries: rest, header: appendHeader{group: c.id, prevIndex: rest[0].Index - 1, batches: true}}
+		if err := n.group.trans.fill(&k, NoNode, 0); err != nil {
 			t.Fatal(err)
 		}
+		records, sent := k.records, k.header.count
 		if records.Bytes > requestBytes || sent == 0 {
 			t.Errorf("a request of %d entries and %d bytes", sent, records.Bytes)
 		}

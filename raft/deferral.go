@@ -1,0 +1,130 @@
+package raft
+
+import (
+	"runtime"
+	"sync"
+	"sync/atomic"
+	"time"
+
+	hraft "github.com/hashicorp/raft"
+)
+
+const (
+	// deferralPeriod is the longest delay of an append to a spare follower.
+	deferralPeriod = 50 * time.Millisecond
+	// busyAppends is the number of appends per second and core from which a node is busy. They take
+	// about a fifth of the core. Each smallFrame bytes count as one more append.
+	busyAppends = 500
+	// neededFor is how long a follower gets its appends at once after a commit had to wait for it.
+	neededFor = 2 * time.Second
+)
+
+// deferral saves processor time on a busy node. A commit needs only the fastest followers. The
+// others are spare: they get their appends once in a period, so these are fewer and larger, and
+// share their system calls and fsyncs. The zero value is ready.
+type deferral struct {
+	period atomic.Pointer[busyPeriod] // nil while the node is not busy
+
+	mu      sync.Mutex // guards the measurements of the current period
+	began   time.Time
+	appends int64
+	trips   map[NodeID]roundTrips
+}
+
+type roundTrips struct {
+	count int
+	total time.Duration
+}
+
+// busyPeriod is a period in which appends are deferred. It does not change, so two followers never
+// leave a commit to each other.
+type busyPeriod struct {
+	over chan struct{}
+	trip map[NodeID]time.Duration // the mean round trip of each node that answered in the period before
+}
+
+// observe notes an append that a node has acknowledged.
+func (d *deferral) observe(node NodeID, bytes int64, sent, answered time.Time) {
+	d.mu.Lock()
+	defer d.mu.Unlock()
+	if answered.Sub(d.began) >= deferralPeriod && d.period.Load() == nil {
+		d.beginPeriod(answered)
+	}
+	t := d.trips[node]
+	d.trips[node] = roundTrips{t.count + 1, t.total + answered.Sub(sent)}
+	d.appends += 1 + bytes/smallFrame
+}
+
+// beginPeriod decides by the last period whether the next is busy. The caller holds mu.
+func (d *deferral) beginPeriod(now time.Time) {
+	trips, rate := d.trips, float64(d.appends)/now.Sub(d.began).Seconds()
+	d.began, d.appends, d.trips = now, 0, map[NodeID]roundTrips{}
+	if rate < float64(busyAppends*runtime.GOMAXPROCS(0)) {
+		d.period.Store(nil)
+		return
+	}
+	p := &busyPeriod{over: make(chan struct{}), trip: map[NodeID]time.Duration{}}
+	for node, t := range trips {
+		p.trip[node] = t.total / time.Duration(t.count)
+	}
+	d.period.Store(p)
+	time.AfterFunc(deferralPeriod, func() {
+		d.mu.Lock()
+		defer d.mu.Unlock()
+		d.beginPeriod(time.Now())
+		close(p.over)
+	})
+}
+
+// deferAppend waits for the end of the period if node is a spare follower. It returns for how long.
+func (t *groupTransport) deferAppend(node NodeID, c *chunk) time.Duration {
+	p := t.host.deferral.period.Load()
+	large := c.header.count >= maxAppendEntries || c.records.Bytes >= requestBytes/4
+	if p == nil || large || t.idle.disabled.Load() || !t.isSpare(node, c.header.term, p) {
+		return 0
+	}
+	began := time.Now()
+	<-p.over
+	return time.Since(began)
+}
+
+// isSpare reports whether this leader has a majority with followers that are faster than node.
+func (t *groupTransport) isSpare(node NodeID, term uint64, p *busyPeriod) bool {
+	r := t.started.Load()
+	if r == nil {
+		return false
+	}
+	members := r.GetConfiguration().Configuration().Servers
+	t.mu.Lock()
+	defer t.mu.Unlock()
+	voters, ahead := 0, 0
+	for _, member := range members {
+		if member.Suffrage != hraft.Voter {
+			continue
+		}
+		voters++
+		n := parseNode(string(member.ID))
+		trip, answers := p.trip[n]
+		if n == t.host.node || answers && trip < p.trip[node] && t.followers[n].follows(term) {
+			ahead++
+		}
+	}
+	f := t.followers[node]
+	return ahead > voters/2 && f.follows(term) && time.Since(f.neededAt) > neededFor
+}
+
+// follows reports whether a follower has caught up and acknowledges appends of a term. f may be nil.
+func (f *followerState) follows(term uint64) bool {
+	return f != nil && f.acked && f.term == term && f.catchUp.done
+}
+
+// checkSpare is called when node has acknowledged an entry that was deferred for a time. If the faster
+// followers have not committed it despite their head start, one of them has stalled or failed.
+func (t *groupTransport) checkSpare(node NodeID, index uint64, deferred time.Duration) {
+	if deferred < deferralPeriod/2 || t.started.Load().CommitIndex() >= index {
+		return
+	}
+	t.mu.Lock()
+	defer t.mu.Unlock()
+	t.follower(node).neededAt = time.Now()
+}
