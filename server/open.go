@@ -11,6 +11,7 @@ import (
 	"github.com/twmb/franz-go/pkg/kmsg"
 
 	"balsa/internal/histogram"
+	"balsa/internal/throttle"
 	"balsa/log"
 	"balsa/log/journal"
 	"balsa/log/vfs"
@@ -74,6 +75,7 @@ func (s *Server) openDataDir(fs vfs.FS) error {
 	}
 	s.storage.lock = lock
 	s.storage.disk = resources.NewDisk(dir, s.platform.DiskUsage, s.logger.With("node", s.config.NodeID))
+	s.storage.budget = throttle.NewDisk(s.storage.disk.Scarce)
 	peerTLS, err := membership.PeerTLS(&s.config, s.logger)
 	if err != nil {
 		return err
@@ -108,6 +110,10 @@ func (s *Server) openReplicas(fs vfs.FS, leaders *leadership.Table) error {
 	if err := s.openCoordinator(reach); err != nil {
 		return err
 	}
+	if _, ok := fs.(vfs.OS); ok {
+		s.storage.trash = resources.NewTrash(s.config.DataDir, s.storage.budget, s.logger)
+		fs = s.storage.trash
+	}
 	var err error
 	memory := resources.Memory()
 	s.storage.journal, err = journal.Open(journal.Config{
@@ -131,6 +137,7 @@ func (s *Server) openReplicas(fs vfs.FS, leaders *leadership.Table) error {
 		OpenFiles:         log.NewOpenFiles(s.frontEnds.descriptors.Segments),
 		Syncer:            s.storage.syncer,
 		Journal:           s.storage.journal,
+		Budget:            s.storage.budget,
 		Host:              s.host,
 		Call:              s.peers.CallEncoded,
 		Resolver:          s.resolver,

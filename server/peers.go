@@ -32,6 +32,7 @@ func (s *Server) openHost() error {
 		Identify: s.identity.Dialer.TLS.Identify,
 		Cluster:  s.identity.ClusterID,
 		Space:    s.storage.disk.Space,
+		Budget:   s.storage.budget,
 		Timing:   raftTiming(&s.config),
 		Logger:   s.logger,
 	})

@@ -46,6 +46,9 @@ func (s *Server) Run(ctx context.Context) error {
 	wg.Go(func() { s.members.Run(background) })
 	wg.Go(func() { s.remote.Queues.Run(background) })
 	wg.Go(func() { s.storage.disk.Run(background) })
+	if s.storage.trash != nil {
+		wg.Go(func() { s.storage.trash.Run(background) })
+	}
 	wg.Go(func() { timers.Every(background, syncsInterval, s.storage.syncs.Mark) })
 	wg.Go(func() { s.runArchive(background) })
 	wg.Go(func() { s.guard.run(background) })

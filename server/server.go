@@ -10,6 +10,7 @@ import (
 	"balsa/internal/histogram"
 	"balsa/internal/platform"
 	"balsa/internal/rules/bounds"
+	"balsa/internal/throttle"
 	"balsa/log/journal"
 	"balsa/raft"
 	"balsa/server/access"
@@ -80,6 +81,8 @@ type Server struct {
 type storage struct {
 	lock    io.Closer
 	disk    *resources.Disk
+	budget  *throttle.Disk
+	trash   *resources.Trash // nil on a simulated disk
 	journal *journal.Journal
 	syncer  *raft.Syncer
 	syncs   *histogram.Recent // of journal and syncer

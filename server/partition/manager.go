@@ -38,8 +38,8 @@ type Shards interface {
 	Detach(shard int32)
 }
 
-// ManagerConfig configures a Manager. All fields but OpenFiles, Journal, Call, QueueSegmentBytes,
-// OnLeadership, Verdict, Bounds, Archive and Restore are required.
+// ManagerConfig configures a Manager. All fields but OpenFiles, Journal, Budget, Call,
+// QueueSegmentBytes, OnLeadership, Verdict, Bounds, Archive and Restore are required.
 type ManagerConfig struct {
 	Node           raft.NodeID
 	Dir            string // the data directory
@@ -47,6 +47,7 @@ type ManagerConfig struct {
 	OpenFiles      *log.OpenFiles // nil: no limit
 	Syncer         log.Syncer
 	Journal        *journal.Journal // nil: each log fsyncs its own files
+	Budget         *throttle.Disk   // nil: background work does not yield to appends
 	Host           *raft.Host
 	Call           peer.CallFunc // nil: Host.Call, which sends no basis
 	Resolver       *cluster.Resolver

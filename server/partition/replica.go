@@ -54,7 +54,8 @@ func (m *Manager) open(id raft.GroupID, t *cluster.Topic) (*localReplica, error)
 		return nil, err
 	}
 	plog, checkpoint, err := log.Open(r.dir, log.Options{
-		FS: m.FS, Syncer: m.Syncer, Config: config, Now: m.Now, Memory: m.reads, Files: m.OpenFiles, Journal: m.Journal,
+		FS: m.FS, Syncer: m.Syncer, Config: config, Now: m.Now, Memory: m.reads, Files: m.OpenFiles,
+		Journal: m.Journal, Budget: m.Budget,
 	})
 	if err != nil {
 		return nil, fmt.Errorf("open log of %s-%d: %w", t.Name, id.Partition, err)

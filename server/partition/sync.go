@@ -2,7 +2,9 @@ package partition
 
 import (
 	"errors"
+	"runtime"
 	"sync"
+	"time"
 
 	"balsa/raft"
 	"balsa/server/cluster"
@@ -11,6 +13,10 @@ import (
 // openConcurrency is the number of replicas that are opened at a time. Each needs a thread for its
 // system calls. With many more, these threads would leave too little time for heartbeats.
 const openConcurrency = 16
+
+// gentleOpening is for how long new replicas yield to appends. It is short, because their creator and
+// all later changes of the metadata wait for them.
+const gentleOpening = time.Second
 
 // Sync makes the local replicas follow the cluster's metadata. It opens the replicas that image
 // assigns to this node, removes all others, and applies changed topic configurations. An image
@@ -90,10 +96,18 @@ func (m *Manager) openAll(image *cluster.Image, ids []raft.GroupID) {
 		return
 	}
 	defer m.Host.Opening()()
-	_ = inParallel(openConcurrency, ids, func(id raft.GroupID) error {
+	open := func(id raft.GroupID) error {
 		m.openOne(image, id)
 		return nil
-	})
+	}
+	// Each replica takes several fsyncs, so few are opened at a time while clients write.
+	began := m.Now()
+	for len(ids) > 0 && m.caughtUp.Load() && m.Budget.Contended() && m.Now().Sub(began) < gentleOpening {
+		few := ids[:min(len(ids), runtime.GOMAXPROCS(0), openConcurrency)]
+		_ = inParallel(len(few), few, open)
+		ids = ids[len(few):]
+	}
+	_ = inParallel(openConcurrency, ids, open)
 }
 
 func (m *Manager) openOne(image *cluster.Image, id raft.GroupID) {

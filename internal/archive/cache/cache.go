@@ -16,19 +16,21 @@ import (
 	"balsa/internal/archive/health"
 	"balsa/internal/archive/store"
 	"balsa/internal/bytepool"
+	"balsa/internal/throttle"
 	"balsa/log/vfs"
 )
 
 // ErrLoading means that the records are on their way from the store. Request.Loaded will be called.
 var ErrLoading = errors.New("the records are being read from the archive")
 
-// Config configures a Cache. All fields are required.
+// Config configures a Cache. All fields but Budget are required.
 type Config struct {
 	Store  store.Store
 	FS     vfs.FS
 	Dir    string // for the files; New empties it
 	Bytes  int64  // of the files together; one chunk may exceed it
 	Health *health.Board
+	Budget *throttle.Disk // makes the writes of the files yield to appends
 }
 
 const (

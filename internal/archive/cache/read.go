@@ -2,6 +2,7 @@ package cache
 
 import (
 	"context"
+	"time"
 
 	"balsa/internal/archive/catalog"
 	"balsa/internal/archive/object"
@@ -182,6 +183,7 @@ func (c *Cache) download(
 			loaded(content{file: chunkInMemory(entries)})
 			return nil
 		}
+		defer c.config.Budget.Yield(ctx, time.Now())
 		file, err := c.write(entries)
 		if err == nil {
 			loaded(content{file: file})

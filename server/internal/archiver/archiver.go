@@ -23,6 +23,7 @@ import (
 	"balsa/internal/archive/replica"
 	"balsa/internal/archive/store"
 	"balsa/internal/platform"
+	"balsa/internal/throttle"
 	"balsa/internal/timers"
 	"balsa/raft"
 	"balsa/server/cluster"
@@ -38,6 +39,7 @@ const dirName = "archive"
 type Config struct {
 	Settings *config.Config
 	Platform platform.Platform
+	Budget   *throttle.Disk // for the cache; may be nil
 	Machine  *cluster.Machine
 	Resolver *cluster.Resolver
 	Leaders  func() []replica.Leader // is not called before Run or Status
@@ -119,7 +121,10 @@ func Open(c Config) (*Archiver, error) {
 	if err != nil {
 		return nil, err
 	}
-	a.cache, err = cache.New(cache.Config{Store: opened, FS: c.Platform.FS, Dir: filepath.Join(dir, "cache"), Bytes: s.ArchiveCacheBytes, Health: a.health})
+	a.cache, err = cache.New(cache.Config{
+		Store: opened, FS: c.Platform.FS, Dir: filepath.Join(dir, "cache"), Bytes: s.ArchiveCacheBytes,
+		Health: a.health, Budget: c.Budget,
+	})
 	if err != nil {
 		return nil, err
 	}

@@ -22,7 +22,7 @@ const (
 	// minQueueSegment is the least that QueueSegment returns.
 	minQueueSegment = 1 << 20
 	// The journal may grow to mostJournalFiles, which are as large as the reserve together, while
-	// more than roomyReserves times the reserve is free.
+	// more than roomyReserves times the reserve is free. With less, space is scarce.
 	mostJournalFiles = 64
 	roomyReserves    = 8
 )
@@ -35,6 +35,7 @@ type Disk struct {
 	logger  *slog.Logger
 	last    atomic.Uint32 // the raft.Space found by the last check
 	near    atomic.Bool   // the reserve may be reached before the next regular check
+	scarce  atomic.Bool   // see Scarce
 	cache   Cache         // nil if there is none
 
 	mu       sync.Mutex
@@ -137,6 +138,9 @@ func (d *Disk) Space() raft.Space {
 	return s
 }
 
+// Scarce reports whether the last check found the disk running full. It does not touch the disk.
+func (d *Disk) Scarce() bool { return d.scarce.Load() }
+
 // WasFull says whether the last check found no space for producers. It does not touch the disk.
 func (d *Disk) WasFull() bool { return raft.Space(d.last.Load()) != raft.SpaceAmple }
 
@@ -165,6 +169,7 @@ func (d *Disk) look(regular bool) (raft.Space, error) {
 	}
 	s := spaceFor(total, usable)
 	d.near.Store(usable < reserveOf(total)+diskReserve)
+	d.scarce.Store(usable <= roomyReserves*reserveOf(total))
 	was := raft.Space(d.last.Swap(uint32(s)))
 	switch {
 	case s == was:
