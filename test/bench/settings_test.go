@@ -12,15 +12,19 @@ func parseLine(line string) (*settings, error) {
 }
 
 func TestRows(t *testing.T) {
-	s, err := parseLine("-run all -workloads 12x100 -spreads 5000x1000,5000x12 -rates 5000,1000")
+	s, err := parseLine("-run all -workloads 12x100 -spreads 5000x1000,5000x12 -rates 5000,1000 -events deletion")
 	if err != nil {
 		t.Fatal(err)
 	}
 	first := []string{
 		"100 B over 12 partitions", "ProducerPerformance, 100 B over 12 partitions", "ProducerPerformance, 5,000/s over 12 partitions",
+		"tail beside deletion",
 		"1,000/s over 12 partitions", "5,000/s over 12 partitions", "5,000/s over 1,000 partitions",
 	}
-	later := []string{"100 B over 12 partitions", "5,000/s over 12 partitions", "5,000/s over 1,000 partitions"}
+	later := []string{
+		"100 B over 12 partitions", "tail beside deletion", "5,000/s over 12 partitions",
+		"5,000/s over 1,000 partitions",
+	}
 	for pass, want := range [][]string{first, later, later, nil} {
 		var got []string
 		for _, row := range s.rows(pass) {

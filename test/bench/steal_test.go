@@ -49,7 +49,7 @@ func TestRotated(t *testing.T) {
 			t.Errorf("pass %d: got %s, want %s", pass, got, want)
 		}
 	}
-	if got := rotated(nil, 1); got != nil {
+	if got := rotated[string](nil, 1); got != nil {
 		t.Errorf("got %q without peers", got)
 	}
 }
