@@ -3,6 +3,6 @@
 // Raft index, and reports which of them are durable. It does not know Raft's protocol, the network
 // or topics.
 //
-// FORMAT.md describes the files and the traces of a crash. Records are never cached in memory; only
-// the most recent batch headers are.
+// FORMAT.md describes the files and the traces of a crash. Only the most recent batch headers are in
+// memory, and small appends that wait to be written together.
 package log
