@@ -160,7 +160,7 @@ func (l *Log) write(s *segment, total int64, flush Flush) error {
 	defer h.release()
 	defer func() { clear(l.bufs) }() // the batches are not retained
 	pos, buffered := l.slots[0].pos, l.mayBuffer(s, total, flush)
-	if !buffered || h.buffer.before(pos)+total > maxBuffered {
+	if !buffered || !h.buffer.takes(pos, total) {
 		if err := h.flush(); err != nil {
 			return err
 		}

@@ -21,7 +21,9 @@ func (l *Log) Close() error {
 		return nil
 	}
 	err := l.Failed()
-	if err == nil && !l.discarded.Load() {
+	if l.discarded.Load() {
+		_ = l.flushBuffer() // in case the directory stays, see Discard
+	} else if err == nil {
 		err = l.closeCleanly()
 	}
 	l.mu.Lock()

@@ -69,7 +69,7 @@ func (l *Log) dropTail() {
 	l.tail = nil
 }
 
-// syncForJournal fsyncs the active segment, because the journal needs its space again.
+// syncForJournal fsyncs the active segment, so that the journal can drop the log's bytes.
 func (l *Log) syncForJournal() error {
 	if err := l.flushBuffer(); err != nil {
 		return err
@@ -84,7 +84,7 @@ func (l *Log) leaveJournal() error {
 	if l.journal == nil {
 		return nil
 	}
-	if err := l.syncData(false); err != nil {
+	if err := l.syncForJournal(); err != nil {
 		return err
 	}
 	return l.journal.Forget()

@@ -15,6 +15,9 @@ import (
 // crash does no harm and any loss is noticed. For example, a seal without a next segment means that
 // files were lost.
 func (l *Log) roll() error {
+	if err := l.flushBuffer(); err != nil {
+		return err
+	}
 	if l.preallocated.longerOnDisk {
 		if err := l.cutPreallocated(); err != nil {
 			return err

@@ -53,7 +53,10 @@ func (l *Log) Tick(now time.Time) error {
 			return l.fail(err)
 		}
 	}
-	return errors.Join(l.flushBuffer(), l.releaseIdle(now))
+	if err := l.flushBuffer(); err != nil && !noSpace(err) { // on a full disk, the rest may free space
+		return err
+	}
+	return l.releaseIdle(now)
 }
 
 // rollByAge rolls the active segment when its first record is older than segment.ms.

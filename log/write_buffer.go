@@ -3,6 +3,7 @@ package log
 import (
 	"io"
 	"sync"
+	"sync/atomic"
 
 	"balsa/internal/bytepool"
 	"balsa/log/vfs"
@@ -32,7 +33,8 @@ func appendPooled(to, b []byte) []byte {
 // writeBuffer holds the last bytes of a segment until they are written to its file together. The
 // journal makes them durable meanwhile, and followers and consumers read them from here.
 type writeBuffer struct {
-	writing sync.Mutex // held to change the buffer, also during its write
+	writing sync.Mutex  // held to change the buffer, also during its write
+	failed  atomic.Bool // the last write of the buffer failed
 
 	mu   sync.RWMutex // guards pos and data against readers; never held during I/O
 	pos  int64        // of data in the file
@@ -60,7 +62,8 @@ func (b *writeBuffer) flush(f vfs.File) error {
 	if len(b.data) == 0 {
 		return nil
 	}
-	if _, err := f.WriteAt(b.data, b.pos); err != nil {
+	_, err := f.WriteAt(b.data, b.pos)
+	if b.failed.Store(err != nil); err != nil {
 		return err
 	}
 	b.mu.Lock()
@@ -68,6 +71,11 @@ func (b *writeBuffer) flush(f vfs.File) error {
 	buffers.Put(b.data)
 	b.data = nil
 	return nil
+}
+
+// takes reports whether an append of n bytes at pos needs no flush first.
+func (b *writeBuffer) takes(pos, n int64) bool {
+	return b.before(pos)+n <= maxBuffered && !b.failed.Load()
 }
 
 // before returns how many of the bytes before position end are in the buffer.
@@ -108,12 +116,12 @@ func (l *Log) mayBuffer(s *segment, total int64, flush Flush) bool {
 	case s.maxTimestamp < 0:
 		return false // retention goes by the time of the file
 	default:
-		return !l.budget.Scarce() // only a write tells whether the disk has space
+		return !l.budget.RunsFull() // only a write tells whether the disk has space
 	}
 }
 
-// flushBuffer writes the write buffer to the active segment. If the disk is full, the log stays
-// readable, and a later call tries again.
+// flushBuffer writes the write buffer to the active segment. An fsync would do that too, but make the
+// log fail if the disk is full. Here the log stays readable, and a later call tries again.
 func (l *Log) flushBuffer() error {
 	s, size, _ := l.activeState()
 	h := s.data.acquireIfOpen() // a file with buffered bytes is open

@@ -92,7 +92,7 @@ func TestAppendsThatAreWrittenAtOnce(t *testing.T) {
 		size      int
 		timestamp int64
 		flush     Flush
-		scarce    bool
+		runsFull  bool
 	}{
 		"large":           {maxBufferedAppend, 1, FlushNow, false},
 		"without fsync":   {10, 1, FlushAsConfigured, false},
@@ -101,7 +101,7 @@ func TestAppendsThatAreWrittenAtOnce(t *testing.T) {
 	} {
 		b := newBufferedLog(t, c.timestamp)
 		first := b.add(10, c.timestamp, FlushNow)
-		b.budget = throttle.NewDisk(func() bool { return c.scarce })
+		b.budget = throttle.NewDisk(func() bool { return c.runsFull })
 		if err := errors.Join(first, b.add(c.size, c.timestamp, c.flush)); err != nil || !b.inFile() {
 			t.Errorf("%s: the file lacks bytes: %v", name, err)
 		}
@@ -114,7 +114,11 @@ func TestFullDiskKeepsTheWriteBuffer(t *testing.T) {
 		t.Fatal(err)
 	}
 	b.disk.Inject(vfs.Fail(vfs.OpWrite).On("*.log").With(vfs.ErrNoSpace).Half())
-	for _, err := range []error{b.add(maxBuffered, 1, FlushNow), b.Tick(time.Now()), b.syncForJournal()} {
+	if err := b.Tick(time.Now()); err != nil {
+		t.Errorf("the housekeeping stops: %v", err)
+	}
+	_, roll := b.RollDrained(b.NextOffset(), 0)
+	for _, err := range []error{b.add(1, 1, FlushNow), roll, b.TruncateSuffix(2), b.syncForJournal()} {
 		if !errors.Is(err, vfs.ErrNoSpace) || b.Failed() != nil {
 			t.Errorf("got %v, and the log has failed with %v", err, b.Failed())
 		}

@@ -13,8 +13,10 @@ const (
 	congestedTrip = 3
 	// shortestFor is how long the shortest round trip is remembered at least.
 	shortestFor = time.Minute
-	// An append waits for the window for liveWait at most, so a replica that hangs cannot block the
-	// others. No commit waits for a replica that catches up, so its appends may wait for catchUpWait.
+	// slotTimeout is how long an append counts as in flight, so that one that hangs blocks no others.
+	slotTimeout = 100 * time.Millisecond
+	// An append waits for the window for liveWait at most. It may wait for catchUpWait if its follower
+	// is catching up, and no commit needs that follower.
 	liveWait    = 25 * time.Millisecond
 	catchUpWait = 500 * time.Millisecond
 )
@@ -23,25 +25,35 @@ const (
 // fill the queues of its disk and processor, and the small appends of quiet partitions would wait
 // behind them. An append that waits here takes later entries along, so less work remains.
 //
-// As in TCP Vegas, the window grows while round trips stay short. So it does not limit a node that
-// is distant, or whose disk is slow but works in parallel. The zero value is ready.
+// As in TCP Vegas, the window grows while round trips stay short. So distance and slow fsyncs
+// do not limit it, because the shortest round trip includes them. The zero value is ready.
 type congestionWindow struct {
 	mu       sync.Mutex
 	inFlight int
 	extra    int // by how much the window exceeds its least size
 	waiting  []chan struct{}
 
-	// The shortest round trips of appends with an fsync, since rotated and before; 0: there was none.
-	shortest, before time.Duration
-	rotated          time.Time
+	shortest time.Duration // of the round trips since rotated; 0: there was none
+	before   time.Duration // the same for the interval before
+	rotated  time.Time
 }
 
 // leastWindow lets large appends use half of the cores, if the other node is like this one.
 func leastWindow() int { return max(runtime.GOMAXPROCS(0)/2, 1) }
 
-// acquire waits until the window has room, or for a timeout. It reports whether it has waited. The
-// caller must call release.
-func (w *congestionWindow) acquire(timeout time.Duration) (waited bool) {
+// acquire waits until the window has room, or for a timeout. The caller must call release when
+// its append has ended.
+func (w *congestionWindow) acquire(timeout time.Duration) (release func(), waited bool) {
+	waited = w.enter(timeout)
+	began, expiry := time.Now(), time.AfterFunc(slotTimeout, func() { w.leave(slotTimeout) })
+	return func() {
+		if expiry.Stop() {
+			w.leave(time.Since(began))
+		}
+	}, waited
+}
+
+func (w *congestionWindow) enter(timeout time.Duration) (waited bool) {
 	w.mu.Lock()
 	if w.inFlight < leastWindow()+w.extra {
 		w.inFlight++
@@ -66,8 +78,8 @@ func (w *congestionWindow) acquire(timeout time.Duration) (waited bool) {
 	return true
 }
 
-// release ends an append that has taken a time, and adapts the window to it.
-func (w *congestionWindow) release(trip time.Duration) {
+// leave frees the slot of an append, and adapts the window to its round trip.
+func (w *congestionWindow) leave(trip time.Duration) {
 	w.mu.Lock()
 	defer w.mu.Unlock()
 	least := leastWindow()
@@ -102,10 +114,13 @@ func shorter(a, b time.Duration) time.Duration {
 }
 
 // windowTimeout returns how long an append to node may wait for the window.
-func (t *groupTransport) windowTimeout(node NodeID, h *appendHeader) time.Duration {
+func (t *groupTransport) windowTimeout(node NodeID, term uint64) time.Duration {
 	t.mu.Lock()
 	defer t.mu.Unlock()
-	if committed := h.commitIndex == h.lastIndex(); committed && !t.followers[node].follows(h.term) {
+	keepsUp := func(_ NodeID, f *followerState) bool {
+		return f.prevIndex >= t.lastIndex() || time.Since(f.ackedAt) < catchUpWait
+	}
+	if !t.followers[node].follows(term) && t.hasMajority(term, keepsUp) {
 		return catchUpWait
 	}
 	return liveWait

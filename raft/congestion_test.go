@@ -18,13 +18,13 @@ func meanInFlight(partitions int, trip func(inFlight int) time.Duration) int {
 	for range partitions {
 		senders.Go(func() {
 			for range appends {
-				w.acquire(time.Hour)
+				release, _ := w.acquire(time.Hour)
 				w.mu.Lock()
 				took := trip(w.inFlight)
 				sum += w.inFlight
 				w.mu.Unlock()
 				time.Sleep(took)
-				w.release(took)
+				release()
 			}
 		})
 	}
@@ -56,11 +56,35 @@ func TestHangingAppendsDoNotCloseTheWindow(t *testing.T) {
 		if took := time.Since(began); took != liveWait {
 			t.Errorf("waited for %v", took)
 		}
-		for range leastWindow() + 1 {
-			w.release(time.Second)
+		release, _ := w.acquire(catchUpWait)
+		if took := time.Since(began); took > liveWait+slotTimeout {
+			t.Errorf("the slots were held for %v", took)
 		}
+		time.Sleep(2 * slotTimeout)
+		release()
 		if w.inFlight != 0 || len(w.waiting) != 0 {
 			t.Errorf("%d appends are left in flight, and %d wait", w.inFlight, len(w.waiting))
+		}
+	})
+}
+
+func TestFollowerThatCommitsNeedDoesNotWaitLong(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		s, _ := newShipping(t)
+		g := s.nodes[1].group(0)
+		s.delay[3].Store(-1)
+		s.commit()
+		g.trans.mu.Lock()
+		g.trans.followers[3].catchUp.done = false
+		g.trans.mu.Unlock()
+		if got := g.trans.windowTimeout(3, g.raft.CurrentTerm()); got != catchUpWait {
+			t.Errorf("beside a healthy follower it waits for %v", got)
+		}
+		s.delay[2].Store(-1)
+		g.raft.Barrier(0)
+		time.Sleep(catchUpWait)
+		if got := g.trans.windowTimeout(3, g.raft.CurrentTerm()); got != liveWait {
+			t.Errorf("beside a silent follower it waits for %v", got)
 		}
 	})
 }

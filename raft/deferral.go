@@ -5,8 +5,6 @@ import (
 	"sync"
 	"sync/atomic"
 	"time"
-
-	hraft "github.com/hashicorp/raft"
 )
 
 const (
@@ -90,35 +88,17 @@ func (t *groupTransport) deferAppend(node NodeID, c *chunk) time.Duration {
 
 // isSpare reports whether this leader has a majority with followers that are faster than node.
 func (t *groupTransport) isSpare(node NodeID, term uint64, p *busyPeriod) bool {
-	r := t.started.Load()
-	if r == nil {
-		return false
+	faster := func(n NodeID, _ *followerState) bool {
+		trip, answers := p.trip[n]
+		return answers && trip < p.trip[node]
 	}
-	members := r.GetConfiguration().Configuration().Servers
 	t.mu.Lock()
 	defer t.mu.Unlock()
-	voters, ahead := 0, 0
-	for _, member := range members {
-		if member.Suffrage != hraft.Voter {
-			continue
-		}
-		voters++
-		n := parseNode(string(member.ID))
-		trip, answers := p.trip[n]
-		if n == t.host.node || answers && trip < p.trip[node] && t.followers[n].follows(term) {
-			ahead++
-		}
-	}
 	f := t.followers[node]
-	return ahead > voters/2 && f.follows(term) && time.Since(f.neededAt) > neededFor
+	return f.follows(term) && time.Since(f.neededAt) > neededFor && t.hasMajority(term, faster)
 }
 
-// follows reports whether a follower has caught up and acknowledges appends of a term. f may be nil.
-func (f *followerState) follows(term uint64) bool {
-	return f != nil && f.acked && f.term == term && f.catchUp.done
-}
-
-// checkSpare is called when node has acknowledged an entry that was deferred for a time. If the faster
+// checkSpare is called when node has acknowledged an entry. If that was deferred, and the faster
 // followers have not committed it despite their head start, one of them has stalled or failed.
 func (t *groupTransport) checkSpare(node NodeID, index uint64, deferred time.Duration) {
 	if deferred < deferralPeriod/2 || t.started.Load().CommitIndex() >= index {

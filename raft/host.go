@@ -130,7 +130,8 @@ func NewHost(c HostConfig) (*Host, error) {
 	h.services[preVoteService] = h.servePreVote
 	h.services[memberService] = h.serveMember
 	h.running.Go(func() { h.events.run(h.ctx) })
-	h.running.Go(func() { h.maintain(h.ctx) })
+	h.running.Go(func() { timers.Every(h.ctx, time.Second, h.takeOutFailed) })
+	h.running.Go(func() { timers.Every(h.ctx, time.Second, h.saveCheckpoints) })
 	h.running.Go(func() { h.seekLeaders(h.ctx) })
 	if h.listener != nil {
 		h.running.Go(h.accept)
@@ -296,31 +297,33 @@ func (h *Host) Accepts(node NodeID) bool {
 	return h.Alive(node) && !p.beats.draining.Load()
 }
 
-// maintain saves the positions of groups that made progress, and takes out replicas whose log
-// failed.
-func (h *Host) maintain(ctx context.Context) {
-	timers.Every(ctx, time.Second, func() {
-		now := time.Now()
-		for _, g := range h.openGroups() {
-			if g.plog == nil {
-				continue
-			}
-			if err := g.plog.Failed(); err != nil {
-				g.takeOut(err) // without new entries nothing else would notice
-				continue
-			}
-			if !g.checkpointDue(now) {
-				continue
-			}
-			began := time.Now()
-			if err := g.Checkpoint(); err != nil && ctx.Err() == nil {
-				h.logger.Error("checkpoint failed", "group", g.id, "err", err)
-			}
-			if began.Sub(now) < checkpointAge { // later, other groups are overdue
-				h.budget.Yield(ctx, began)
-			}
+// takeOutFailed takes out replicas whose log failed. Without new entries nothing else would notice.
+func (h *Host) takeOutFailed() {
+	for _, g := range h.openGroups() {
+		if g.plog == nil {
+			continue
 		}
-	})
+		if err := g.plog.Failed(); err != nil {
+			g.takeOut(err)
+		}
+	}
+}
+
+// saveCheckpoints saves the positions of groups that made progress.
+func (h *Host) saveCheckpoints() {
+	now := time.Now()
+	for _, g := range h.openGroups() {
+		if g.plog == nil || g.plog.Failed() != nil || g.trans.ctx.Err() != nil || !g.checkpointDue(now) {
+			continue
+		}
+		began := time.Now()
+		if err := g.Checkpoint(); err != nil && g.trans.ctx.Err() == nil {
+			h.logger.Error("checkpoint failed", "group", g.id, "err", err)
+		}
+		if began.Sub(now) < checkpointAge { // after that, other groups are overdue
+			h.budget.Yield(h.ctx, began)
+		}
+	}
 }
 
 // Close stops all groups and connections.

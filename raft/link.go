@@ -16,7 +16,7 @@ import (
 )
 
 // Each connection of a link has a class, so that votes, heartbeats and small appends never wait
-// behind a megabyte of records.
+// behind a large append.
 const (
 	classControl = 0 // heartbeats and votes
 	classData    = 1 // small appends; calls use this class and all later ones

@@ -3,6 +3,8 @@ package raft
 import (
 	"time"
 
+	hraft "github.com/hashicorp/raft"
+
 	"balsa/log"
 )
 
@@ -113,4 +115,38 @@ func (t *groupTransport) describe(into *Progress, last uint64, now time.Time) {
 	if f.acked && s != nil && f.ackSession == s && f.prevIndex >= last {
 		into.LastContact, into.LastCaughtUp = now, now
 	}
+}
+
+// follows reports whether a follower has caught up and acknowledges appends of a term. f may be nil.
+func (f *followerState) follows(term uint64) bool {
+	return f != nil && f.acked && f.term == term && f.catchUp.done
+}
+
+// hasMajority reports whether this leader has a majority with the voters that follow it in a term and
+// meet a condition. The caller holds t.mu.
+func (t *groupTransport) hasMajority(term uint64, meets func(NodeID, *followerState) bool) bool {
+	r := t.started.Load()
+	if r == nil {
+		return false
+	}
+	voters, counted := 0, 0
+	for _, member := range r.GetConfiguration().Configuration().Servers {
+		if member.Suffrage != hraft.Voter {
+			continue
+		}
+		voters++
+		n := parseNode(string(member.ID))
+		if f := t.followers[n]; n == t.host.node || f.follows(term) && meets(n, f) {
+			counted++
+		}
+	}
+	return counted > voters/2
+}
+
+// acknowledged reports whether node has acknowledged its last append, and that was of a term.
+func (t *groupTransport) acknowledged(node NodeID, term uint64) bool {
+	t.mu.Lock()
+	defer t.mu.Unlock()
+	f := t.followers[node]
+	return f != nil && f.acked && f.term == term
 }

@@ -64,23 +64,22 @@ func (t *groupTransport) sendChunk(s *session, n NodeID, c *chunk, commit uint64
 			return err
 		}
 	}
-	t.throttleTo(t.ctx, n, c.records.Bytes)
-	large := c.records.Bytes >= smallFrame
-	waited := large && s.window.acquire(t.windowTimeout(n, &c.header))
-	sent := time.Now()
-	if large {
-		defer func() { s.window.release(time.Since(sent)) }()
-	}
-	if waited {
-		if err := t.fill(c, n, commit); err != nil {
-			return err
+	throttled := t.throttleTo(t.ctx, n, c.records.Bytes)
+	if c.records.Bytes >= smallFrame {
+		release, waited := s.window.acquire(t.windowTimeout(n, c.header.term))
+		defer release()
+		if waited && !throttled {
+			if err := t.fill(c, n, commit); err != nil {
+				return err
+			}
 		}
 	}
+	sent := time.Now()
 	if err := t.exchange(s, n, c, resp); err != nil || !resp.Success {
 		return err
 	}
 	answered := time.Now()
-	if t.plog.FlushesEveryAppend() {
+	if hadThem := resp.LastLog >= c.header.lastIndex(); !hadThem && t.plog.FlushesEveryAppend() {
 		s.window.observe(sent, answered)
 	}
 	t.host.deferral.observe(n, c.records.Bytes, sent, answered)
@@ -135,6 +134,9 @@ func (t *groupTransport) extent(c *chunk, n NodeID) uint64 {
 	// A change of members that is not committed must pass holdBackRemoval.
 	if last <= chosen || t.store.lastChange.Load() > max(chosen, r.CommitIndex()) {
 		return chosen
+	}
+	if !t.acknowledged(n, c.header.term) {
+		return chosen // the library may be searching for the place where the logs agree
 	}
 	if member, _ := t.isMember(n); !member || !t.leadsIn(c.header.term) {
 		return chosen

@@ -139,6 +139,8 @@ func TestExtent(t *testing.T) {
 		check("a member", 3, term, last)
 		check("no member", 4, term, 1)
 		check("an earlier term", 3, term-1, 1)
+		g.trans.remember(3, nil, &hraft.AppendEntriesRequest{Term: term}, &hraft.AppendEntriesResponse{}, time.Now())
+		check("after a refusal", 3, term, 1)
 		s.delay[2].Store(-1)
 		g.raft.RemoveServer("3", 0, 0)
 		time.Sleep(time.Millisecond)

@@ -46,17 +46,19 @@ func (t *rateLimiter) reserve(now time.Time, n int64) time.Duration {
 	return wait
 }
 
-// throttleTo waits until node may be sent n more bytes, if it is a learner.
-func (t *groupTransport) throttleTo(ctx context.Context, node NodeID, n int64) {
+// throttleTo waits until node may be sent n more bytes, if it is a learner. It reports whether
+// the limit applies.
+func (t *groupTransport) throttleTo(ctx context.Context, node NodeID, n int64) bool {
 	if t.host.throttle.rate.Load() == 0 {
-		return
+		return false
 	}
 	if member, voter := t.isMember(node); !member || voter {
-		return
+		return false
 	}
 	if wait := t.host.throttle.reserve(time.Now(), n); wait > 0 {
 		timers.Sleep(ctx, min(wait, throttleMost))
 	}
+	return true
 }
 
 // throttleMost bounds one wait. So a replica is not delayed for long after its promotion, and an

@@ -75,7 +75,10 @@ func (s *Server) openDataDir(fs vfs.FS) error {
 	}
 	s.storage.lock = lock
 	s.storage.disk = resources.NewDisk(dir, s.platform.DiskUsage, s.logger.With("node", s.config.NodeID))
-	s.storage.budget = throttle.NewDisk(s.storage.disk.Scarce)
+	s.storage.budget = throttle.NewDisk(s.storage.disk.RunsFull)
+	if _, ok := fs.(vfs.OS); ok {
+		s.storage.trash = resources.OpenTrash(dir, s.storage.budget, s.logger)
+	}
 	peerTLS, err := membership.PeerTLS(&s.config, s.logger)
 	if err != nil {
 		return err
@@ -110,8 +113,7 @@ func (s *Server) openReplicas(fs vfs.FS, leaders *leadership.Table) error {
 	if err := s.openCoordinator(reach); err != nil {
 		return err
 	}
-	if _, ok := fs.(vfs.OS); ok {
-		s.storage.trash = resources.NewTrash(s.config.DataDir, s.storage.budget, s.logger)
+	if s.storage.trash != nil {
 		fs = s.storage.trash
 	}
 	var err error

@@ -10,7 +10,7 @@ import (
 )
 
 const (
-	// diskShare is the inverse of the part of the time that background work may take.
+	// Background work gets 1/diskShare of the time.
 	diskShare = 3
 	// contendedFor is how long background work yields after a write of a client.
 	contendedFor = time.Second
@@ -18,22 +18,23 @@ const (
 	longestYield = 200 * time.Millisecond
 )
 
-// Disk is a node's budget for disk work that no client waits for, such as deletion and compaction.
+// Disk is a node's budget for background work on the disk, such as deletion and compaction.
 // The work goes in short steps, and calls Yield after each. While clients write, all steps together
-// get a third of the time. The budget counts time instead of bytes, so it suits any disk.
+// get a third of the time, or more if they are very slow. The budget counts time instead of bytes,
+// so it suits any disk.
 //
 // It is safe for concurrent use. A nil Disk never pauses.
 type Disk struct {
-	scarce  func() bool
-	created time.Time
-	until   atomic.Int64 // the end of the contention, as the time since created
+	runsFull func() bool
+	created  time.Time
+	until    atomic.Int64 // the end of the contention, as the time since created
 
 	mu   sync.Mutex
 	paid time.Time // when the pauses for all steps so far are over
 }
 
-// NewDisk returns a budget. scarce reports whether the disk is running full, and must not block.
-func NewDisk(scarce func() bool) *Disk { return &Disk{scarce: scarce, created: time.Now()} }
+// NewDisk returns a budget. runsFull reports whether the disk is running full, and must not block.
+func NewDisk(runsFull func() bool) *Disk { return &Disk{runsFull: runsFull, created: time.Now()} }
 
 // Foreground notes a write for which a client waits.
 func (d *Disk) Foreground() {
@@ -42,13 +43,13 @@ func (d *Disk) Foreground() {
 	}
 }
 
-// Scarce reports whether the disk is running full. Background work frees space, so it does not yield
+// RunsFull reports whether the disk is running full. Background work frees space, so it does not yield
 // then.
-func (d *Disk) Scarce() bool { return d != nil && d.scarce() }
+func (d *Disk) RunsFull() bool { return d != nil && d.runsFull() }
 
 // Contended reports whether background work has to yield.
 func (d *Disk) Contended() bool {
-	return d != nil && int64(time.Since(d.created)) < d.until.Load() && !d.scarce()
+	return d != nil && int64(time.Since(d.created)) < d.until.Load() && !d.runsFull()
 }
 
 // Yield pauses after a step that began at the given time. It returns early if ctx ends. The caller

@@ -10,17 +10,17 @@ import (
 func TestDiskSharesTheTime(t *testing.T) {
 	const steps, step = 100, 5 * time.Millisecond
 	for name, c := range map[string]struct {
-		workers        int
-		writes, scarce bool
-		want           time.Duration
+		workers          int
+		writes, runsFull bool
+		want             time.Duration
 	}{
 		"no client writes":   {workers: 1, want: steps * step},
 		"clients write":      {workers: 1, writes: true, want: diskShare * steps * step},
 		"one budget for all": {workers: 4, writes: true, want: 4 * diskShare * steps * step},
-		"the disk runs full": {workers: 4, writes: true, scarce: true, want: steps * step},
+		"the disk runs full": {workers: 4, writes: true, runsFull: true, want: steps * step},
 	} {
 		synctest.Test(t, func(t *testing.T) {
-			d, start := NewDisk(func() bool { return c.scarce }), time.Now()
+			d, start := NewDisk(func() bool { return c.runsFull }), time.Now()
 			var workers sync.WaitGroup
 			for range c.workers {
 				workers.Go(func() {

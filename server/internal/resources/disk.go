@@ -22,7 +22,7 @@ const (
 	// minQueueSegment is the least that QueueSegment returns.
 	minQueueSegment = 1 << 20
 	// The journal may grow to mostJournalFiles, which are as large as the reserve together, while
-	// more than roomyReserves times the reserve is free. With less, space is scarce.
+	// more than roomyReserves times the reserve is free. With less, the disk runs full.
 	mostJournalFiles = 64
 	roomyReserves    = 8
 )
@@ -30,13 +30,13 @@ const (
 // Disk watches the free space on the file system of the data directory. It is safe for
 // concurrent use.
 type Disk struct {
-	dir     string
-	measure platform.DiskUsage
-	logger  *slog.Logger
-	last    atomic.Uint32 // the raft.Space found by the last check
-	near    atomic.Bool   // the reserve may be reached before the next regular check
-	scarce  atomic.Bool   // see Scarce
-	cache   Cache         // nil if there is none
+	dir      string
+	measure  platform.DiskUsage
+	logger   *slog.Logger
+	last     atomic.Uint32 // the raft.Space found by the last check
+	near     atomic.Bool   // the reserve may be reached before the next regular check
+	runsFull atomic.Bool   // see RunsFull
+	cache    Cache         // nil if there is none
 
 	mu       sync.Mutex
 	forecast diskForecast // guarded by mu
@@ -57,7 +57,10 @@ func (d *Disk) SetCache(c Cache) { d.cache = c }
 
 // NewDisk returns a Disk for a data directory.
 func NewDisk(dir string, measure platform.DiskUsage, logger *slog.Logger) *Disk {
-	return &Disk{dir: dir, measure: measure, logger: logger}
+	d := &Disk{dir: dir, measure: measure, logger: logger}
+	total, usable, err := d.usage()
+	d.runsFull.Store(err == nil && !isRoomy(total, usable))
+	return d
 }
 
 // usage returns the size of the file system and the bytes that can still be written.
@@ -71,6 +74,8 @@ func (d *Disk) ForClients() (total, usable int64, err error) {
 }
 
 func reserveOf(total int64) int64 { return min(diskReserve, total/diskReserveFraction) }
+
+func isRoomy(total, usable int64) bool { return usable > roomyReserves*reserveOf(total) }
 
 // spaceFor divides the reserve: one half is for dead letters, a quarter for entries on their way to
 // a follower, and a quarter for internal entries.
@@ -115,7 +120,7 @@ func (d *Disk) JournalFile() int64 {
 func (d *Disk) JournalFiles(memory int64, descriptors int) int {
 	total, usable, err := d.usage()
 	reserve := reserveOf(total)
-	if err != nil || usable <= roomyReserves*reserve {
+	if err != nil || !isRoomy(total, usable) {
 		return 0
 	}
 	files := int64(min(mostJournalFiles, descriptors))
@@ -138,8 +143,8 @@ func (d *Disk) Space() raft.Space {
 	return s
 }
 
-// Scarce reports whether the last check found the disk running full. It does not touch the disk.
-func (d *Disk) Scarce() bool { return d.scarce.Load() }
+// RunsFull reports whether the last check found the disk running full. It does not touch the disk.
+func (d *Disk) RunsFull() bool { return d.runsFull.Load() }
 
 // WasFull says whether the last check found no space for producers. It does not touch the disk.
 func (d *Disk) WasFull() bool { return raft.Space(d.last.Load()) != raft.SpaceAmple }
@@ -169,7 +174,7 @@ func (d *Disk) look(regular bool) (raft.Space, error) {
 	}
 	s := spaceFor(total, usable)
 	d.near.Store(usable < reserveOf(total)+diskReserve)
-	d.scarce.Store(usable <= roomyReserves*reserveOf(total))
+	d.runsFull.Store(!isRoomy(total, usable))
 	was := raft.Space(d.last.Swap(uint32(s)))
 	switch {
 	case s == was:

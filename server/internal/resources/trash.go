@@ -18,16 +18,17 @@ import (
 )
 
 const (
-	// TrashDir is the name of the trash in the data directory.
-	TrashDir = "trash"
+	// trashDir is the name of the trash in the data directory.
+	trashDir = "logs.deleted"
 	// shrinkStep is how many bytes of a file are freed at once. Files are cut at multiples of it: a cut
 	// within a large page zeroes the page's rest, which sendfile may have left in a socket.
 	shrinkStep = 8 << 20
 	// smallFile is the size up to which a file is deleted at once.
 	smallFile = 1 << 20
-	// overdueAfter is how long one pass through the trash yields at most. So deletion keeps up
-	// with producers.
+	// A pass through the trash that has taken overdueAfter may be slower than the producers. It goes on
+	// with larger steps and without pauses.
 	overdueAfter = time.Minute
+	overdueStep  = 16 * shrinkStep
 	// trashRetry is the pause after a failed deletion.
 	trashRetry = 10 * time.Second
 )
@@ -48,43 +49,43 @@ type Trash struct {
 	moving sync.RWMutex
 }
 
-// NewTrash returns the trash of a data directory.
-func NewTrash(dataDir string, budget *throttle.Disk, logger *slog.Logger) *Trash {
-	return &Trash{dir: filepath.Join(dataDir, TrashDir), budget: budget, logger: logger, added: make(chan struct{}, 1)}
+// OpenTrash returns the trash of a data directory. If the disk is running full it first empties it,
+// because the node may need that space to start.
+func OpenTrash(dataDir string, budget *throttle.Disk, logger *slog.Logger) *Trash {
+	t := &Trash{dir: filepath.Join(dataDir, trashDir), budget: budget, logger: logger, added: make(chan struct{}, 1)}
+	if budget.RunsFull() {
+		_ = os.RemoveAll(t.dir) // Run tries again, and reports the error
+	}
+	return t
 }
 
 // Remove implements vfs.FS.
 func (t *Trash) Remove(path string) error {
-	if info, err := os.Lstat(path); err == nil && !info.IsDir() && info.Size() > smallFile && t.move(path) {
-		return nil
+	if info, err := os.Lstat(path); err != nil || info.IsDir() || info.Size() <= smallFile {
+		return os.Remove(path)
 	}
-	return t.OS.Remove(path)
+	return t.RemoveAll(path)
 }
 
 // RemoveAll implements vfs.FS.
 func (t *Trash) RemoveAll(path string) error {
-	if _, err := os.Lstat(path); err == nil && t.move(path) {
-		return nil
+	if _, err := os.Lstat(path); err != nil || t.budget.RunsFull() {
+		return os.RemoveAll(path)
 	}
-	return t.OS.RemoveAll(path)
-}
-
-// move moves a file or directory to the trash, and reports whether it is gone from path.
-func (t *Trash) move(path string) bool {
 	t.moving.RLock()
 	defer t.moving.RUnlock()
 	to := filepath.Join(t.dir, filepath.Base(path)+"."+rand.Text())
-	if t.budget.Scarce() || t.MkdirAll(t.dir) != nil || t.Rename(path, to) != nil {
-		return false
+	if t.MkdirAll(t.dir) != nil || t.Rename(path, to) != nil {
+		return os.RemoveAll(path)
 	}
-	if t.SyncDir(filepath.Dir(path)) != nil {
-		_ = t.OS.RemoveAll(to) // it must not shrink, see moving
+	if err := t.SyncDir(filepath.Dir(path)); err != nil {
+		return errors.Join(err, os.RemoveAll(to)) // it must not shrink, see moving
 	}
 	select {
 	case t.added <- struct{}{}:
 	default:
 	}
-	return true
+	return nil
 }
 
 // Run empties the trash until ctx ends. It begins with the files that the last process has left.
@@ -110,25 +111,23 @@ func (t *Trash) empty(ctx context.Context) error {
 	if errors.Is(err, fs.ErrNotExist) {
 		return nil
 	}
-	overdue := time.Now().Add(overdueAfter)
-	step := func(work func() error) error {
-		began := time.Now()
-		err := work()
-		if began.Before(overdue) {
-			t.budget.Yield(ctx, began)
-		}
-		return cmp.Or(err, ctx.Err())
-	}
-	return cmp.Or(deleteEach(t.dir, entries, step), err)
+	pass := trashPass{yield: t.budget.Yield, runsFull: t.budget.RunsFull, overdue: time.Now().Add(overdueAfter)}
+	return cmp.Or(pass.deleteEach(ctx, t.dir, entries), err)
 }
 
-// deleteEach deletes entries of a directory, and passes each piece of that work to step. It goes on
-// after an error, unless that is context.Canceled, and returns the first.
-func deleteEach(dir string, entries []fs.DirEntry, step func(work func() error) error) (first error) {
+// trashPass deletes files in steps.
+type trashPass struct {
+	yield    func(ctx context.Context, began time.Time)
+	runsFull func() bool
+	overdue  time.Time
+}
+
+// deleteEach deletes entries of a directory. It goes on after an error, and returns the first.
+func (p *trashPass) deleteEach(ctx context.Context, dir string, entries []fs.DirEntry) (first error) {
 	for _, entry := range entries {
-		err := deleteEntry(filepath.Join(dir, entry.Name()), entry, step)
-		if errors.Is(err, context.Canceled) {
-			return err
+		err := p.delete(ctx, filepath.Join(dir, entry.Name()), entry)
+		if ctx.Err() != nil {
+			return ctx.Err()
 		}
 		if !errors.Is(err, fs.ErrNotExist) { // an operator may empty the trash
 			first = cmp.Or(first, err)
@@ -137,24 +136,21 @@ func deleteEach(dir string, entries []fs.DirEntry, step func(work func() error) 
 	return first
 }
 
-func deleteEntry(path string, entry fs.DirEntry, step func(work func() error) error) error {
+func (p *trashPass) delete(ctx context.Context, path string, entry fs.DirEntry) error {
 	switch {
 	case entry.IsDir():
 		entries, err := os.ReadDir(path)
-		if err = cmp.Or(err, deleteEach(path, entries, step)); err != nil {
+		if err = cmp.Or(err, p.deleteEach(ctx, path, entries)); err != nil {
 			return err
 		}
 	case entry.Type().IsRegular():
-		// A file that cannot shrink is deleted in one step.
-		if err := shrink(path, step); errors.Is(err, context.Canceled) {
-			return err
-		}
+		_ = p.shrink(ctx, path) // a file that cannot shrink is deleted in one step
 	}
-	return step(func() error { return os.Remove(path) })
+	return p.step(ctx, func() error { return os.Remove(path) })
 }
 
 // shrink cuts a file down to its last step, unless anybody can still read it.
-func shrink(path string, step func(work func() error) error) error {
+func (p *trashPass) shrink(ctx context.Context, path string) error {
 	f, err := os.OpenFile(path, os.O_RDWR, 0)
 	if err != nil {
 		return err
@@ -164,9 +160,31 @@ func shrink(path string, step func(work func() error) error) error {
 	if err != nil || info.Size() <= shrinkStep || !isLastUse(f) {
 		return err
 	}
-	for size := (info.Size() - 1) / shrinkStep * shrinkStep; size > 0 && err == nil; size -= shrinkStep {
+	for size := p.nextSize(info.Size()); size > 0 && err == nil; size = p.nextSize(size) {
 		// A file system with a journal frees the blocks at the next fsync, whoever calls it.
-		err = step(func() error { return cmp.Or(f.Truncate(size), f.Sync()) })
+		err = p.step(ctx, func() error { return cmp.Or(f.Truncate(size), f.Sync()) })
 	}
 	return err
+}
+
+// nextSize returns the size of a file after one more step.
+func (p *trashPass) nextSize(size int64) int64 {
+	switch {
+	case p.runsFull():
+		return 0
+	case time.Now().After(p.overdue):
+		return (size - 1) / overdueStep * overdueStep
+	default:
+		return (size - 1) / shrinkStep * shrinkStep
+	}
+}
+
+func (p *trashPass) step(ctx context.Context, work func() error) error {
+	if err := ctx.Err(); err != nil {
+		return err
+	}
+	if began := time.Now(); began.Before(p.overdue) {
+		defer p.yield(ctx, began)
+	}
+	return work()
 }

@@ -9,6 +9,7 @@ import (
 	"slices"
 	"testing"
 	"testing/synctest"
+	"time"
 
 	"balsa/internal/throttle"
 )
@@ -16,12 +17,12 @@ import (
 const segmentSize = 3*shrinkStep + 1
 
 // trashWithSegment returns a trash, and the path of a large file in its data directory.
-func trashWithSegment(t *testing.T, scarce bool) (*Trash, string) {
+func trashWithSegment(t *testing.T, runsFull bool) (*Trash, string) {
 	t.Helper()
 	dir := t.TempDir()
 	file := filepath.Join(dir, "log", "segment")
 	noError(t, os.Mkdir(filepath.Dir(file), 0o700), os.WriteFile(file, nil, 0o600), os.Truncate(file, segmentSize))
-	return NewTrash(dir, throttle.NewDisk(func() bool { return scarce }), slog.New(slog.DiscardHandler)), file
+	return OpenTrash(dir, throttle.NewDisk(func() bool { return runsFull }), slog.New(slog.DiscardHandler)), file
 }
 
 func noError(t *testing.T, errs ...error) {
@@ -46,20 +47,41 @@ func (t *Trash) content() []os.DirEntry {
 }
 
 func TestTrashFreesAFileInSteps(t *testing.T) {
-	trash, file := trashWithSegment(t, false)
-	noError(t, trash.Remove(file))
-	entries := trash.content()
-	if len(entries) != 1 || sizeOf(file) != -1 {
-		t.Fatalf("the trash has %v, and the file %d bytes", entries, sizeOf(file))
+	for name, c := range map[string]struct {
+		runsFull bool
+		dueIn    time.Duration
+		want     []int64 // the size at each pause
+	}{
+		"in time":            {false, time.Hour, []int64{3 * shrinkStep, 2 * shrinkStep, shrinkStep, -1}},
+		"the disk runs full": {true, time.Hour, []int64{-1}},
+		"overdue":            {false, -time.Hour, nil},
+	} {
+		trash, file := trashWithSegment(t, false)
+		noError(t, trash.Remove(file))
+		entries := trash.content()
+		if len(entries) != 1 || sizeOf(file) != -1 {
+			t.Fatalf("the trash has %v, and the file %d bytes", entries, sizeOf(file))
+		}
+		file = filepath.Join(trash.dir, entries[0].Name())
+		var sizes []int64
+		pass := trashPass{
+			yield:    func(context.Context, time.Time) { sizes = append(sizes, sizeOf(file)) },
+			runsFull: func() bool { return c.runsFull }, overdue: time.Now().Add(c.dueIn),
+		}
+		noError(t, pass.deleteEach(t.Context(), trash.dir, entries))
+		if !slices.Equal(sizes, c.want) || sizeOf(file) != -1 {
+			t.Errorf("%s: sizes %v and then %d, want %v", name, sizes, sizeOf(file), c.want)
+		}
 	}
-	var sizes []int64
-	noError(t, deleteEach(trash.dir, entries, func(work func() error) error {
-		err := work()
-		sizes = append(sizes, sizeOf(filepath.Join(trash.dir, entries[0].Name())))
-		return err
-	}))
-	if want := []int64{3 * shrinkStep, 2 * shrinkStep, shrinkStep, -1}; !slices.Equal(sizes, want) {
-		t.Errorf("sizes after each step: %v, want %v", sizes, want)
+}
+
+func TestTrashIsEmptiedBeforeAStartOnAFullDisk(t *testing.T) {
+	before, file := trashWithSegment(t, false)
+	noError(t, before.Remove(file))
+	disk := NewDisk("", func(string) (int64, int64, error) { return 1 << 40, 1 << 30, nil }, before.logger)
+	trash := OpenTrash(filepath.Dir(before.dir), throttle.NewDisk(disk.RunsFull), before.logger)
+	if len(trash.content()) > 0 {
+		t.Errorf("the trash keeps %v", trash.content())
 	}
 }
 
@@ -89,13 +111,13 @@ func TestTrashSparesTheTargetsOfLinks(t *testing.T) {
 }
 
 func TestTrashDeletesAtOnce(t *testing.T) {
-	for _, scarce := range []bool{true, false} {
-		trash, file := trashWithSegment(t, scarce)
-		if !scarce {
+	for _, runsFull := range []bool{true, false} {
+		trash, file := trashWithSegment(t, runsFull)
+		if !runsFull {
 			noError(t, os.WriteFile(trash.dir, nil, 0o600)) // nothing can be moved there
 		}
 		if noError(t, trash.Remove(file)); sizeOf(file) != -1 || len(trash.content()) > 0 {
-			t.Errorf("scarce %v: the file has %d bytes, and the trash %v", scarce, sizeOf(file), trash.content())
+			t.Errorf("runs full %v: the file has %d bytes, and the trash %v", runsFull, sizeOf(file), trash.content())
 		}
 	}
 }
@@ -104,7 +126,7 @@ func TestTrashIsEmptiedAtTheStartAndLater(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		before, file := trashWithSegment(t, false)
 		noError(t, before.Remove(file))
-		trash := NewTrash(filepath.Dir(before.dir), nil, before.logger)
+		trash := OpenTrash(filepath.Dir(before.dir), nil, before.logger)
 		ctx, stop := context.WithCancel(t.Context())
 		defer stop()
 		go trash.Run(ctx)
