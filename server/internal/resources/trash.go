@@ -75,10 +75,10 @@ func (t *Trash) RemoveAll(path string) error {
 	t.moving.RLock()
 	defer t.moving.RUnlock()
 	to := filepath.Join(t.dir, filepath.Base(path)+"."+rand.Text())
-	if t.MkdirAll(t.dir) != nil || t.Rename(path, to) != nil {
+	if t.create() != nil || t.Rename(path, to) != nil {
 		return os.RemoveAll(path)
 	}
-	if err := t.SyncDir(filepath.Dir(path)); err != nil {
+	if err := cmp.Or(t.SyncDir(t.dir), t.SyncDir(filepath.Dir(path))); err != nil {
 		return errors.Join(err, os.RemoveAll(to)) // it must not shrink, see moving
 	}
 	select {
@@ -86,6 +86,14 @@ func (t *Trash) RemoveAll(path string) error {
 	default:
 	}
 	return nil
+}
+
+// create creates the trash's directory durably, unless it exists.
+func (t *Trash) create() error {
+	if exists, err := t.Exists(t.dir); exists || err != nil {
+		return err
+	}
+	return cmp.Or(t.MkdirAll(t.dir), t.SyncDir(filepath.Dir(t.dir)))
 }
 
 // Run empties the trash until ctx ends. It begins with the files that the last process has left.
@@ -110,6 +118,9 @@ func (t *Trash) empty(ctx context.Context) error {
 	t.moving.Unlock()
 	if errors.Is(err, fs.ErrNotExist) {
 		return nil
+	}
+	if err := t.SyncDir(t.dir); err != nil { // the last process may have ended during a move
+		return err
 	}
 	pass := trashPass{yield: t.budget.Yield, runsFull: t.budget.RunsFull, overdue: time.Now().Add(overdueAfter)}
 	return cmp.Or(pass.deleteEach(ctx, t.dir, entries), err)
