@@ -8,6 +8,8 @@ import (
 	"time"
 
 	"balsa/log/batch"
+	"balsa/log/journal"
+	"balsa/log/vfs"
 	"balsa/raft"
 	"balsa/server/cluster"
 	"balsa/server/partition"
@@ -87,7 +89,11 @@ func (c *inSync) lookAt(r replica, topic string, now time.Duration, added bool) 
 		if delete(c.seenOut, v); !wasOut || out < since || now-out > 2*lookInterval {
 			continue
 		}
-		if has, needs := c.node(int32(r.node)).logEnd(r.group), c.acknowledgedEnd(topic, r.group.Partition, since); has < needs {
+		files, needs := c.node(int32(r.node)).disk.Files(), c.acknowledgedEnd(topic, r.group.Partition, since)
+		if logEnd(files, r.group) >= needs {
+			continue // which saves the copy
+		}
+		if has := logEnd(replayed(files), r.group); has < needs {
 			c.Violate(check.FalseSync, "node %d takes node %d back into the ISR of %s/%d, although its log ends at %d and not at %d",
 				n.id, r.node, topic, r.group.Partition, has, needs)
 		}
@@ -105,9 +111,18 @@ func (w *World) acknowledgedEnd(topic string, partition int32, before time.Durat
 	return end
 }
 
+// replayed returns a copy of a node's files in which the segments also have the bytes of the journal.
+func replayed(files *vfs.Mem) *vfs.Mem {
+	files = files.Kill()
+	if j, err := journal.Open(journal.Config{FS: files, Root: "."}); err == nil {
+		_ = j.Close() // after an error the segments lack records, which the caller reports
+	}
+	return files
+}
+
 // logEnd returns the offset behind the last batch in the files of a replica.
-func (n *node) logEnd(id raft.GroupID) (end int64) {
-	files, dir := n.disk.Files(), path.Join(partition.LogsDir, id.String())
+func logEnd(files *vfs.Mem, id raft.GroupID) (end int64) {
+	dir := path.Join(partition.LogsDir, id.String())
 	names, _ := files.ReadDir(dir)
 	for _, name := range names {
 		base, isSegment := strings.CutSuffix(name, ".log")
