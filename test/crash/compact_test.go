@@ -21,6 +21,8 @@ import (
 
 	"balsa/log"
 	"balsa/log/batch"
+	"balsa/log/journal"
+	"balsa/log/vfs"
 	"balsa/test/harness"
 	"balsa/test/load"
 )
@@ -178,6 +180,15 @@ func note(seen map[string]int, key, header string, value []byte) error {
 	return nil
 }
 
+// replayJournal completes the segments of a killed node, as its next start would.
+func replayJournal(dataDir string) error {
+	j, err := journal.Open(journal.Config{FS: vfs.OS{}, Root: dataDir})
+	if err != nil {
+		return err
+	}
+	return j.Close()
+}
+
 // readReplica reads a replica from the disk of a stopped node. It returns up to which offset the
 // replica is compacted, and the number of keys without any record left.
 func (s *compactSuite) readReplica(dir string, w *keyWriter) (cleaned log.Offset, gone int, err error) {
@@ -309,6 +320,7 @@ func TestKillDuringCompaction(t *testing.T) {
 	time.Sleep(3 * time.Second) // a follower hears only a moment later that the last records are committed
 	for _, n := range s.Cluster.Nodes {
 		s.Must(n.Kill())
+		s.Must(replayJournal(n.DataDir))
 	}
 	total, absent := 0, 0
 	for _, n := range s.Cluster.Nodes {

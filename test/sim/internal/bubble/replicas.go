@@ -10,6 +10,7 @@ import (
 
 	"balsa/log"
 	"balsa/log/batch"
+	"balsa/log/vfs"
 	"balsa/raft"
 	"balsa/server/cluster"
 	"balsa/server/partition"
@@ -17,12 +18,15 @@ import (
 
 // logEnds returns the end of the longest log of each partition.
 func (w *World) logEnds(image *cluster.Image) map[raft.GroupID]int64 {
-	ends := map[raft.GroupID]int64{}
+	ends, disks := map[raft.GroupID]int64{}, map[raft.NodeID]*vfs.Mem{}
 	for _, topic := range image.Topics {
 		for number, p := range topic.Partitions {
 			id := raft.GroupID{Topic: topic.ID, Partition: int32(number)}
 			for _, replica := range p.Replicas {
-				ends[id] = max(ends[id], w.node(int32(replica)).logEnd(id))
+				if disks[replica] == nil {
+					disks[replica] = replayed(w.node(int32(replica)).disk.Files())
+				}
+				ends[id] = max(ends[id], logEnd(disks[replica], id))
 			}
 		}
 	}
