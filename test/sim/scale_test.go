@@ -19,7 +19,7 @@ func TestScale(t *testing.T) {
 	}
 	t.Log("\n" + scale.Table(runs))
 	for _, f := range runs {
-		if want := 6 * (f.Nodes - 1); int(f.Connections+0.5) != want {
+		if want := 8 * (f.Nodes - 1); int(f.Connections+0.5) != want {
 			t.Errorf("%d nodes: a node has %.1f connections, want %d", f.Nodes, f.Connections, want)
 		}
 		if f.Empty.Bytes <= 0 || f.Idle.Bytes <= f.Empty.Bytes || f.NewTopic <= 0 || f.Memory <= 0 {
