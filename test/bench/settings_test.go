@@ -18,12 +18,13 @@ func TestRows(t *testing.T) {
 	}
 	first := []string{
 		"100 B over 12 partitions", "ProducerPerformance, 100 B over 12 partitions", "ProducerPerformance, 5,000/s over 12 partitions",
-		"tail beside deletion",
 		"1,000/s over 12 partitions", "5,000/s over 12 partitions", "5,000/s over 1,000 partitions",
+		"tail beside deletion",
 	}
 	later := []string{
-		"100 B over 12 partitions", "tail beside deletion", "5,000/s over 12 partitions",
+		"100 B over 12 partitions", "5,000/s over 12 partitions",
 		"5,000/s over 1,000 partitions",
+		"tail beside deletion",
 	}
 	for pass, want := range [][]string{first, later, later, nil} {
 		var got []string

@@ -22,12 +22,13 @@ var events = []event{
 	{"deletion", (*scene).deletion},
 	{"retention", (*scene).retention},
 	{"compaction", (*scene).compaction},
-	{"return", (*scene).nodeReturns},
-	{"small-batches", (*scene).smallBatches},
 	{"reassignment", (*scene).reassignment},
 	{"replay", (*scene).coldReplay},
 	{"producer", (*scene).fastProducer},
 	{"creation", (*scene).creation},
+	// These come last, because a JVM is cold after its restart.
+	{"return", (*scene).nodeReturns},
+	{"small-batches", (*scene).smallBatches},
 }
 
 func eventNames() (names []string) {

@@ -49,13 +49,6 @@ func (s *settings) rows(pass int) []row {
 	if s.runs("latency") {
 		all = append(all, row{"latency", s.passes, (*trial).measureLatency})
 	}
-	for _, e := range events {
-		if s.runs("tails") && slices.Contains(s.events, e.name) {
-			all = append(all, row{"tail beside " + e.name, s.passes, func(t *trial, ctx context.Context) error {
-				return t.measureTail(ctx, e)
-			}})
-		}
-	}
 	for _, w := range s.fixedRates() {
 		passes := s.extraPasses
 		if s.runs("spread") && slices.Contains(s.spreads, w) {
@@ -64,6 +57,13 @@ func (s *settings) rows(pass int) []row {
 		all = append(all, row{w.String(), passes, func(t *trial, ctx context.Context) error {
 			return t.measureSpread(ctx, w)
 		}})
+	}
+	for _, e := range events {
+		if s.runs("tails") && slices.Contains(s.events, e.name) {
+			all = append(all, row{"tail beside " + e.name, s.passes, func(t *trial, ctx context.Context) error {
+				return t.measureTail(ctx, e)
+			}})
+		}
 	}
 	return slices.DeleteFunc(all, func(r row) bool { return pass >= r.passes })
 }
