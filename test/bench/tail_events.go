@@ -100,7 +100,7 @@ func (s *scene) catchUp(ctx context.Context, fill func(context.Context) error) (
 	}
 	i := int(topics[s.quiet].Partitions[0].Leader) % len(s.cluster.Nodes) // the node after the leader
 	node := s.cluster.Nodes[i]
-	if err := node.Stop(readyTimeout); err != nil {
+	if err := node.Stop(readyTimeout); err != nil && node.Running() { // a JVM exits with 143
 		return nil, err
 	}
 	return func() error {
