@@ -62,6 +62,8 @@ func TestHangingAppendsDoNotCloseTheWindow(t *testing.T) {
 		}
 		time.Sleep(2 * slotTimeout)
 		release()
+		w.mu.Lock()
+		defer w.mu.Unlock()
 		if w.inFlight != 0 || len(w.waiting) != 0 {
 			t.Errorf("%d appends are left in flight, and %d wait", w.inFlight, len(w.waiting))
 		}

@@ -51,11 +51,11 @@ func (s *shipping) commit() time.Duration {
 }
 
 // commitFor commits entries for some periods, and returns the time of the slowest.
-func (s *shipping) commitFor(periods time.Duration) (slowest time.Duration) {
+func (s *shipping) commitFor(periods int) (slowest time.Duration) {
 	s.t.Helper()
 	s.appends[2].Store(0)
 	s.appends[3].Store(0)
-	for began := time.Now(); time.Since(began) < periods*deferralPeriod; {
+	for began := time.Now(); time.Since(began) < time.Duration(periods)*deferralPeriod; {
 		slowest = max(slowest, s.commit())
 	}
 	return slowest

@@ -54,7 +54,7 @@ type Trash struct {
 func OpenTrash(dataDir string, budget *throttle.Disk, logger *slog.Logger) *Trash {
 	t := &Trash{dir: filepath.Join(dataDir, trashDir), budget: budget, logger: logger, added: make(chan struct{}, 1)}
 	if budget.RunsFull() {
-		_ = os.RemoveAll(t.dir) // Run tries again, and reports the error
+		_ = t.OS.RemoveAll(t.dir) // Run tries again, and reports the error
 	}
 	return t
 }
@@ -62,7 +62,7 @@ func OpenTrash(dataDir string, budget *throttle.Disk, logger *slog.Logger) *Tras
 // Remove implements vfs.FS.
 func (t *Trash) Remove(path string) error {
 	if info, err := os.Lstat(path); err != nil || info.IsDir() || info.Size() <= smallFile {
-		return os.Remove(path)
+		return t.OS.Remove(path)
 	}
 	return t.RemoveAll(path)
 }
@@ -70,16 +70,16 @@ func (t *Trash) Remove(path string) error {
 // RemoveAll implements vfs.FS.
 func (t *Trash) RemoveAll(path string) error {
 	if _, err := os.Lstat(path); err != nil || t.budget.RunsFull() {
-		return os.RemoveAll(path)
+		return t.OS.RemoveAll(path)
 	}
 	t.moving.RLock()
 	defer t.moving.RUnlock()
 	to := filepath.Join(t.dir, filepath.Base(path)+"."+rand.Text())
 	if t.create() != nil || t.Rename(path, to) != nil {
-		return os.RemoveAll(path)
+		return t.OS.RemoveAll(path)
 	}
 	if err := cmp.Or(t.SyncDir(t.dir), t.SyncDir(filepath.Dir(path))); err != nil {
-		return errors.Join(err, os.RemoveAll(to)) // it must not shrink, see moving
+		return errors.Join(err, t.OS.RemoveAll(to)) // it must not shrink, see moving
 	}
 	select {
 	case t.added <- struct{}{}:
@@ -157,21 +157,21 @@ func (p *trashPass) delete(ctx context.Context, path string, entry fs.DirEntry) 
 	case entry.Type().IsRegular():
 		_ = p.shrink(ctx, path) // a file that cannot shrink is deleted in one step
 	}
-	return p.step(ctx, func() error { return os.Remove(path) })
+	return p.step(ctx, func() error { return vfs.OS{}.Remove(path) })
 }
 
 // shrink cuts a file down to its last step, unless anybody can still read it.
 func (p *trashPass) shrink(ctx context.Context, path string) error {
-	f, err := os.OpenFile(path, os.O_RDWR, 0)
+	f, err := vfs.OS{}.OpenFile(path, false)
 	if err != nil {
 		return err
 	}
-	defer f.Close()
-	info, err := f.Stat()
-	if err != nil || info.Size() <= shrinkStep || !isLastUse(f) {
+	defer func() { _ = f.Close() }() // the file is deleted next
+	size, err := f.Size()
+	if err != nil || size <= shrinkStep || !isLastUse(vfs.OSFile(f)) {
 		return err
 	}
-	for size := p.nextSize(info.Size()); size > 0 && err == nil; size = p.nextSize(size) {
+	for size = p.nextSize(size); size > 0 && err == nil; size = p.nextSize(size) {
 		// A file system with a journal frees the blocks at the next fsync, whoever calls it.
 		err = p.step(ctx, func() error { return cmp.Or(f.Truncate(size), f.Sync()) })
 	}
