@@ -8,6 +8,7 @@ import (
 	"github.com/twmb/franz-go/pkg/kadm"
 
 	"balsa/internal/platform"
+	"balsa/internal/testenv"
 )
 
 func TestDeletedTopicPassesThroughTheTrash(t *testing.T) {
@@ -15,7 +16,7 @@ func TestDeletedTopicPassesThroughTheTrash(t *testing.T) {
 	c := start(t, 1)
 	dir := c.Nodes[0].DataDir
 	if _, free, err := platform.OS().DiskUsage(dir); err != nil || free < 3<<30 {
-		t.Skip("a disk that is running full has no trash")
+		testenv.Skip(t, "a disk that is running full has no trash")
 	}
 	createTopic(t, c, "gone", 6)
 	_, err := kadm.NewClient(client(t, c)).DeleteTopic(within(t), "gone")
