@@ -271,16 +271,7 @@ func (w *segmentWriter) writeBack() error {
 	}
 	defer budget.Yield(w.ctx, time.Now())
 	w.syncedPos = w.dataPos
-	return w.sync(&w.segment.data)
-}
-
-func (w *segmentWriter) sync(f *lazyFile) error {
-	h, err := f.acquire()
-	if err != nil {
-		return err
-	}
-	defer h.release()
-	return w.c.log.syncer.Sync(h)
+	return w.segment.data.sync(w.c.log.syncer)
 }
 
 func writeTo(f *lazyFile, buf *[]byte, pos *int64) error {
@@ -314,7 +305,7 @@ func (w *segmentWriter) finish(g group, upTo Offset) error {
 		return err
 	}
 	for _, f := range []*lazyFile{&s.data, &s.index.file} {
-		if err := w.sync(f); err != nil {
+		if err := f.sync(w.c.log.syncer); err != nil {
 			return err
 		}
 	}

@@ -150,6 +150,16 @@ func (f *lazyFile) open() (h *handle, opened bool, err error) {
 	return f.h, opened, nil
 }
 
+// sync fsyncs the file, and opens it if necessary.
+func (f *lazyFile) sync(syncer Syncer) error {
+	h, err := f.acquire()
+	if err != nil {
+		return err
+	}
+	defer h.release()
+	return syncer.Sync(h)
+}
+
 // adopt makes file the open one. The caller holds mu.
 func (f *lazyFile) adopt(file vfs.File) {
 	f.h = &handle{File: file, owner: f}

@@ -33,13 +33,7 @@ func (l *Log) syncData(sizeToo bool) error {
 		l.journal.Settled()
 		return nil
 	}
-	h, err := s.data.acquire()
-	if err != nil {
-		return l.fail(err)
-	}
-	err = l.syncer.Sync(h)
-	h.release()
-	if err != nil {
+	if err := s.data.sync(l.syncer); err != nil {
 		return l.fail(err)
 	}
 	l.journal.Settled()

@@ -117,9 +117,12 @@ func (t *groupTransport) describe(into *Progress, last uint64, now time.Time) {
 	}
 }
 
+// ackedIn reports whether a follower has acknowledged its last append, in a term. f may be nil.
+func (f *followerState) ackedIn(term uint64) bool { return f != nil && f.acked && f.term == term }
+
 // follows reports whether a follower has caught up and acknowledges appends of a term. f may be nil.
 func (f *followerState) follows(term uint64) bool {
-	return f != nil && f.acked && f.term == term && f.catchUp.done
+	return f.ackedIn(term) && f.catchUp.done
 }
 
 // hasMajority reports whether this leader has a majority with the voters that follow it in a term and
@@ -143,10 +146,9 @@ func (t *groupTransport) hasMajority(term uint64, meets func(NodeID, *followerSt
 	return counted > voters/2
 }
 
-// acknowledged reports whether node has acknowledged its last append, and that was of a term.
+// acknowledged is ackedIn for a node.
 func (t *groupTransport) acknowledged(node NodeID, term uint64) bool {
 	t.mu.Lock()
 	defer t.mu.Unlock()
-	f := t.followers[node]
-	return f != nil && f.acked && f.term == term
+	return t.followers[node].ackedIn(term)
 }

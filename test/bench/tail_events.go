@@ -56,12 +56,7 @@ func (s *scene) rolls(ctx context.Context) (func() error, error) {
 }
 
 func (s *scene) creation(ctx context.Context) (func() error, error) {
-	return func() error {
-		if err := s.createTopic(ctx, s.other, newPartitions); err != nil {
-			return err
-		}
-		return s.awaitHealth(ctx, newPartitions)
-	}, nil
+	return func() error { return s.create(ctx, newPartitions) }, nil
 }
 
 func (s *scene) deletion(ctx context.Context) (func() error, error) {
@@ -95,7 +90,7 @@ func (s *scene) smallBatches(ctx context.Context) (func() error, error) {
 // catchUp starts a follower of the quiet partition that was down during fill.
 func (s *scene) catchUp(ctx context.Context, fill func(context.Context) error) (func() error, error) {
 	topics, err := s.adm.ListTopics(ctx, s.quiet)
-	if err = cmp.Or(err, s.create(ctx)); err != nil {
+	if err = cmp.Or(err, s.create(ctx, otherPartitions)); err != nil {
 		return nil, err
 	}
 	i := int(topics[s.quiet].Partitions[0].Leader) % len(s.cluster.Nodes) // the node after the leader
@@ -114,7 +109,7 @@ func (s *scene) catchUp(ctx context.Context, fill func(context.Context) error) (
 
 // reassignment gives each partition of the other topic one more replica.
 func (s *scene) reassignment(ctx context.Context) (func() error, error) {
-	if err := s.create(ctx); err != nil {
+	if err := s.create(ctx, otherPartitions); err != nil {
 		return nil, err
 	}
 	if err := s.reassign(ctx, s.replicas-1); err != nil {
@@ -139,5 +134,5 @@ func (s *scene) fastProducer(ctx context.Context) (func() error, error) {
 			s.note(&s.results.tails, "producer, its MB/s", figure{value: megabytes})
 		}
 		return err
-	}, s.create(ctx)
+	}, s.create(ctx, otherPartitions)
 }

@@ -38,22 +38,22 @@ func (s *scene) runClient(ctx context.Context, args ...string) (float64, error) 
 		return 0, fmt.Errorf("balsa bench %s: %w", args[0], err)
 	}
 	var result struct {
-		Bytes, Seconds float64
+		Megabytes float64 `json:"mb_per_second"`
 	}
 	err = json.Unmarshal(out, &result)
-	return result.Bytes / 1e6 / result.Seconds, err
+	return result.Megabytes, err
 }
 
 // create creates the other topic, and waits until it is healthy.
-func (s *scene) create(ctx context.Context) error {
-	if err := s.createTopic(ctx, s.other, otherPartitions); err != nil {
+func (s *scene) create(ctx context.Context, partitions int) error {
+	if err := s.createTopic(ctx, s.other, int32(partitions)); err != nil {
 		return err
 	}
-	return s.awaitHealth(ctx, otherPartitions)
+	return s.awaitHealth(ctx, partitions)
 }
 
 func (s *scene) createFilled(ctx context.Context) error {
-	if err := s.create(ctx); err != nil {
+	if err := s.create(ctx, otherPartitions); err != nil {
 		return err
 	}
 	return s.fill(ctx)

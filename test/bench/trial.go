@@ -27,7 +27,7 @@ type row struct {
 	run    func(*trial, context.Context) error
 }
 
-// rows returns the measurements of a pass in their order. Those that can overload a peer come late.
+// rows returns the measurements of a pass in their order. Loads that can overload a peer come late.
 // The first pass is 0.
 func (s *settings) rows(pass int) []row {
 	var all []row

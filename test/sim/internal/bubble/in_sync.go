@@ -112,10 +112,11 @@ func (w *World) acknowledgedEnd(topic string, partition int32, before time.Durat
 }
 
 // replayed returns a copy of a node's files in which the segments also have the bytes of the journal.
+// If the replay fails, they may lack some.
 func replayed(files *vfs.Mem) *vfs.Mem {
 	files = files.Kill()
 	if j, err := journal.Open(journal.Config{FS: files, Root: "."}); err == nil {
-		_ = j.Close() // after an error the segments lack records, which the caller reports
+		_ = j.Close() // Open has done the work
 	}
 	return files
 }

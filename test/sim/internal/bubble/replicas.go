@@ -34,7 +34,7 @@ func (w *World) logEnds(image *cluster.Image) map[raft.GroupID]int64 {
 }
 
 // compareReplicas checks that the replicas of a partition have the same bytes, and reach an
-// offset. What a leader writes while the cluster stops may be missing from the others.
+// offset. Followers may lack the entries that a leader writes while the cluster stops.
 func (w *World) compareReplicas(id raft.GroupID, replicas []raft.NodeID, end int64, policy string) error {
 	var first *log.Log
 	for _, replica := range replicas {
