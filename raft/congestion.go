@@ -113,15 +113,22 @@ func shorter(a, b time.Duration) time.Duration {
 	return min(a, b)
 }
 
-// windowTimeout returns how long an append to node may wait for the window.
-func (t *groupTransport) windowTimeout(node NodeID, term uint64) time.Duration {
+// windowTimeout returns how long an append to node may wait for the window. 0 means that it bypasses it.
+func (t *groupTransport) windowTimeout(node NodeID, term uint64, bytes int64) time.Duration {
+	if bytes < smallFrame {
+		return 0
+	}
 	t.mu.Lock()
 	defer t.mu.Unlock()
 	keepsUp := func(_ NodeID, f *followerState) bool {
 		return f.prevIndex >= t.lastIndex() || time.Since(f.ackedAt) < catchUpWait
 	}
-	if !t.followers[node].follows(term) && t.hasMajority(term, keepsUp) {
+	switch {
+	case !t.followers[node].follows(term) && t.hasMajority(term, keepsUp):
 		return catchUpWait
+	case t.host.quiet.recent():
+		return liveWait
+	default:
+		return 0
 	}
-	return liveWait
 }

@@ -86,7 +86,8 @@ func (t *groupTransport) deferAppend(node NodeID, c *chunk) time.Duration {
 	return time.Since(began)
 }
 
-// isSpare reports whether this leader has a majority with followers that are faster than node.
+// isSpare reports whether this leader has a majority with followers that are faster than node. If the
+// partition's appends are more than a period apart, no follower is spare: a delay would merge nothing.
 func (t *groupTransport) isSpare(node NodeID, term uint64, p *busyPeriod) bool {
 	faster := func(n NodeID, _ *followerState) bool {
 		trip, answers := p.trip[n]
@@ -95,7 +96,8 @@ func (t *groupTransport) isSpare(node NodeID, term uint64, p *busyPeriod) bool {
 	t.mu.Lock()
 	defer t.mu.Unlock()
 	f := t.followers[node]
-	return f.follows(term) && time.Since(f.neededAt) > neededFor && t.hasMajority(term, faster)
+	return f.follows(term) && time.Since(f.ackedAt) < deferralPeriod && time.Since(f.neededAt) > neededFor &&
+		t.hasMajority(term, faster)
 }
 
 // checkSpare is called when node has acknowledged an entry. If that was deferred, and the faster

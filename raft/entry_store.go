@@ -10,7 +10,6 @@ import (
 	hraft "github.com/hashicorp/raft"
 
 	"balsa/internal/invariant"
-	"balsa/internal/throttle"
 	"balsa/log"
 	"balsa/log/batch"
 )
@@ -29,7 +28,7 @@ type entryStore struct {
 	// replicated, see parallelSync.
 	leadsOthers func() bool
 	parallel    *parallelSync
-	appended    func(bytes int64) // see GroupConfig.Appended; may be nil
+	appended    func(bytes int64) // called after each append with the bytes of its records; may be nil
 	storing     func(last uint64) // called before each append with its last entry; may be nil
 	// memberChangeLost is called when a change of members could not be stored, see
 	// Group.memberChangeLost. It may be nil.
@@ -40,7 +39,6 @@ type entryStore struct {
 	changing func()
 	// lastChange is the last entry of the latest append that had a change of members.
 	lastChange atomic.Uint64
-	budget     *throttle.Disk // may be nil
 	// stopped refuses all further appends, see Group.memberChangeLost.
 	stopped atomic.Bool
 	// removed is called after entries were removed, see Group.correctLastEntry. It may be nil.
@@ -199,11 +197,8 @@ func (s *entryStore) store(logs []*hraft.Log) error {
 	} else {
 		s.checkDurable(last)
 	}
-	if n := recordBytes(a.batches); n > 0 {
-		s.budget.Foreground()
-		if s.appended != nil {
-			s.appended(n)
-		}
+	if s.appended != nil {
+		s.appended(recordBytes(a.batches))
 	}
 	return nil
 }

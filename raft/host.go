@@ -80,6 +80,7 @@ type Host struct {
 	commits      histogram.Histogram
 	elections    elections
 	deferral     deferral
+	quiet        quietWrites
 	budget       *throttle.Disk // may be nil
 
 	ctx      context.Context

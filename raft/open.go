@@ -103,8 +103,8 @@ func (g *Group) prepare(c GroupConfig) (*entryStore, error) {
 	}
 	store := &entryStore{
 		plog: c.Log, disk: &g.disk, logger: g.logger, failed: g.appendFailed, space: g.host.space,
-		leadsOthers: g.leadsOthers, parallel: newParallelSync(c.Log, &g.disk, g.appendFailed), appended: c.Appended,
-		memberChangeLost: g.memberChangeLost, handled: g.handled, budget: g.host.budget,
+		leadsOthers: g.leadsOthers, parallel: newParallelSync(c.Log, &g.disk, g.appendFailed),
+		memberChangeLost: g.memberChangeLost, handled: g.handled, appended: g.host.afterAppend(c.Appended),
 	}
 	g.state = &replicaState{plog: c.Log, store: store, machine: c.Machine, needPayload: c.NeedPayload, cut: cut{planned: &g.host.cutTime}}
 	if err := g.state.restore(start); err != nil {
@@ -115,6 +115,21 @@ func (g *Group) prepare(c GroupConfig) (*entryStore, error) {
 	g.fsm, g.proposals.store = g.state, store
 	store.removed, store.changing = g.correctLastEntry, g.checkMembersStored
 	return store, nil
+}
+
+// afterAppend returns entryStore.appended for a replica. notify is GroupConfig.Appended.
+func (h *Host) afterAppend(notify func(bytes int64)) func(bytes int64) {
+	observe := h.quiet.observer()
+	return func(bytes int64) {
+		observe(bytes)
+		if bytes == 0 {
+			return
+		}
+		h.budget.Foreground()
+		if notify != nil {
+			notify(bytes)
+		}
+	}
 }
 
 // handled returns the last committed entry that the library has processed; 0 before the library has

@@ -136,7 +136,7 @@ func TestAppendedIsToldBeforeCommit(t *testing.T) {
 	c.write("a", 1)
 	leader := c.leader()
 	told := make(chan int64, 10)
-	leader.group.state.store.appended = func(n int64) { told <- n }
+	leader.group.state.store.appended = leader.group.host.afterAppend(func(n int64) { told <- n })
 	release := holdSyncs(t, faults...)
 	b := batch.Build([][]byte{[]byte("x")}, 1)
 	size := int64(len(b))

@@ -65,8 +65,8 @@ func (t *groupTransport) sendChunk(s *session, n NodeID, c *chunk, commit uint64
 		}
 	}
 	throttled := t.throttleTo(t.ctx, n, c.records.Bytes)
-	if c.records.Bytes >= smallFrame {
-		release, waited := s.window.acquire(t.windowTimeout(n, c.header.term))
+	if timeout := t.windowTimeout(n, c.header.term, c.records.Bytes); timeout > 0 {
+		release, waited := s.window.acquire(timeout)
 		defer release()
 		if waited && !throttled {
 			if err := t.fill(c, n, commit); err != nil {

@@ -33,7 +33,7 @@ func newShipping(t *testing.T) (s *shipping, trip time.Duration) {
 		}
 		s.appends[r.to].Add(1)
 		delay := time.Duration(s.delay[r.to].Load())
-		time.Sleep(delay)
+		timers.Sleep(t.Context(), delay)
 		return delay < 0
 	})
 	return s, trip
@@ -85,6 +85,23 @@ func TestSpareFollowerGetsFewAppendsWhileTheLeaderIsBusy(t *testing.T) {
 		s.commit()
 		time.Sleep(trip)
 		s.checkReplicated()
+	})
+}
+
+func TestRareAppendsAreNotDeferred(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		s, trip := newShipping(t)
+		others := &s.nodes[1].deferral
+		go timers.Every(t.Context(), trip, func() {
+			others.observe(2, 0, time.Now().Add(-trip), time.Now())
+			others.observe(3, 0, time.Now().Add(-2*trip), time.Now())
+		})
+		for range 3 {
+			time.Sleep(deferralPeriod * 7 / 3)
+			s.commit()
+			time.Sleep(trip)
+			s.checkReplicated()
+		}
 	})
 }
 
