@@ -7,6 +7,7 @@ import (
 	"time"
 
 	"balsa/test/bench/measure"
+	"balsa/test/harness"
 )
 
 // event is something ordinary that happens on a cluster, and may stall a quiet partition.
@@ -122,7 +123,7 @@ func (s *scene) coldReplay(ctx context.Context) (func() error, error) {
 	return func() error {
 		_, err := s.runClient(ctx, "consume", "--records", strconv.FormatInt(s.eventBytes/pacedSize, 10))
 		return err
-	}, cmp.Or(s.createFilled(ctx), syncDisk(s.dir), evict(s.dir))
+	}, cmp.Or(s.createFilled(ctx), harness.Evict(s.dir))
 }
 
 // fastProducer also records the producer's speed.

@@ -4,19 +4,15 @@ import (
 	"cmp"
 	"context"
 	"encoding/json"
-	"errors"
 	"fmt"
-	"io/fs"
 	"os"
 	"os/exec"
-	"path/filepath"
 	"slices"
 	"strconv"
 	"strings"
 
 	"github.com/twmb/franz-go/pkg/kadm"
 	"github.com/twmb/franz-go/pkg/kgo"
-	"golang.org/x/sys/unix"
 
 	"balsa/test/bench/measure"
 )
@@ -163,18 +159,4 @@ func poll(ctx context.Context, done func() (bool, error)) error {
 			return err
 		}
 	}
-}
-
-// evict drops the clean pages of all files below dir from the page cache.
-func evict(dir string) error {
-	return filepath.WalkDir(dir, func(path string, _ fs.DirEntry, _ error) error {
-		f, err := os.Open(path)
-		if errors.Is(err, fs.ErrNotExist) {
-			return nil
-		} else if err != nil {
-			return err
-		}
-		defer f.Close()
-		return unix.Fadvise(int(f.Fd()), 0, 0, unix.FADV_DONTNEED)
-	})
 }

@@ -4,15 +4,10 @@ package crash
 
 import (
 	"flag"
-	"fmt"
-	"io/fs"
-	"os"
-	"path/filepath"
 	"testing"
 	"time"
 
 	"github.com/twmb/franz-go/pkg/kgo"
-	"golang.org/x/sys/unix"
 
 	"balsa/test/harness"
 )
@@ -33,7 +28,7 @@ func TestRestart(t *testing.T) {
 	s.Must(node.Kill()) // not Stop, because a clean shutdown makes the start faster
 	for _, cold := range []bool{false, true} {
 		if cold {
-			s.Must(dropPages(node.DataDir))
+			s.Must(harness.Evict(node.DataDir))
 		}
 		serving, writing, io := s.restart(node)
 		t.Logf("%d MiB in %d partitions, page cache cold: %v: serving after %v, every partition written to after %v; "+
@@ -85,22 +80,4 @@ func (s *suite) restart(n *harness.Node) (serving, writing time.Duration, io har
 	}
 	s.Must(cl.ProduceSync(s.Within(timeout), records...).FirstErr())
 	return serving, time.Since(start), io
-}
-
-// dropPages takes the files below dir out of the page cache.
-func dropPages(dir string) error {
-	return filepath.WalkDir(dir, func(path string, d fs.DirEntry, err error) error {
-		if err != nil || !d.Type().IsRegular() {
-			return err
-		}
-		f, err := os.Open(path)
-		if err != nil {
-			return err
-		}
-		defer f.Close()
-		if err := f.Sync(); err != nil { // a dirty page cannot be dropped
-			return fmt.Errorf("sync %s: %w", path, err)
-		}
-		return unix.Fadvise(int(f.Fd()), 0, 0, unix.FADV_DONTNEED)
-	})
 }

@@ -15,7 +15,6 @@ import (
 
 	"github.com/twmb/franz-go/pkg/kgo"
 	"github.com/twmb/franz-go/pkg/kmsg"
-	"golang.org/x/sys/unix"
 
 	"balsa/test/harness"
 )
@@ -296,7 +295,7 @@ func TestColdFetchLeavesBySendfile(t *testing.T) {
 			eventually(t, "every node has all", func() bool { return allStored(t, c, id, batches) })
 			for _, n := range c.Nodes {
 				must(t, n.Kill())
-				evict(t, n, id)
+				must(t, harness.Evict(n.DataDir))
 			}
 			must(t, c.Start(within(t)))
 			m := &meter{}
@@ -354,18 +353,6 @@ func diskRead(t *testing.T, c *harness.Cluster) int64 {
 		total += used.DiskRead
 	}
 	return total
-}
-
-// evict drops a topic's segments from the page cache. That works because they are durable. A file
-// system in memory keeps them, but the brokers have not read them since their restart either.
-func evict(t *testing.T, n *harness.Node, topicID string) {
-	t.Helper()
-	for _, name := range segments(t, n, topicID) {
-		f, err := os.Open(name)
-		must(t, err)
-		must(t, unix.Fadvise(int(f.Fd()), 0, 0, unix.FADV_DONTNEED))
-		must(t, f.Close())
-	}
 }
 
 // segments returns the paths of the segments of a topic's only partition on a node, at least one.
