@@ -14,6 +14,7 @@ import (
 	"balsa/internal/archive/object"
 	"balsa/internal/archive/store"
 	"balsa/internal/archive/store/storetest"
+	"balsa/internal/throttle"
 	"balsa/log"
 	"balsa/log/batch"
 	"balsa/log/vfs"
@@ -252,5 +253,20 @@ func TestADeletedFolderIsMadeAgain(t *testing.T) {
 		f.skim(0)
 		f.must(f.fs.RemoveAll("cache"))
 		f.skim(7)
+	})
+}
+
+func TestWritesYieldToClients(t *testing.T) {
+	run(t, 1, 8<<20, func(f *fixture) {
+		const write = 10 * time.Millisecond
+		f.fs.Inject(vfs.Delay(write, vfs.OpWrite))
+		f.cache.config.Budget = throttle.NewDisk(func() bool { return false })
+		f.cache.config.Budget.Foreground()
+		f.skim(0)
+		began := time.Now()
+		f.cache.config.Budget.Yield(f.Context(), began) // it waits for the pauses that the cache owes
+		if owed := time.Since(began); owed < 2*write {
+			f.Errorf("a write of %v is followed by a pause of %v", write, owed)
+		}
 	})
 }
