@@ -95,6 +95,7 @@ func (p *Partition) read(from, limit log.Offset, maxBytes int, minOne, committed
 }
 
 func (p *Partition) readLocal(from, limit log.Offset, maxBytes int, minOne, committed bool) (log.Slice, []log.AbortedTxn, error) {
+	p.eviction.read.Store(true)
 	if committed {
 		return p.plog.ReadCommitted(from, limit, maxBytes, minOne)
 	}

@@ -87,6 +87,9 @@ func (m *machine) Apply(entries []raft.Entry) {
 	m.p.hw.Store(int64(hw))
 	m.p.lso.Store(int64(stable))
 	m.mu.Unlock()
+	if bytes > 0 {
+		m.p.evictApplied(entries[len(entries)-1].Index, bytes)
+	}
 	if moved {
 		m.p.wakeAll()
 		return

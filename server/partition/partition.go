@@ -45,6 +45,7 @@ type Partition struct {
 	changes  *atomic.Uint64                  // see Changes
 	catalog  atomic.Pointer[catalog.Catalog] // the archived segments; see archived
 	cache    *cache.Cache                    // reads them; nil: this node has no archive
+	eviction eviction
 	waiters  waiters
 	delivery *delivery.Engine // delivers records to share groups
 
