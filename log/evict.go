@@ -6,16 +6,18 @@ import "balsa/log/vfs"
 const largestFolio = 2 << 20
 
 // Evict advises the operating system to drop the entries from first up to end from its page cache.
-// They stay readable. Both bounds are rounded down, and bytes that wait for an fsync of their segment
-// stay cached. It has an effect only on Linux.
-func (l *Log) Evict(first, end Index) {
+// They stay readable. Both bounds are rounded down. It has an effect only on Linux.
+//
+// Bytes that wait for an fsync of their segment stay cached. So Evict returns the entry at which the
+// next call should begin.
+func (l *Log) Evict(first, end Index) (next Index) {
 	v, err := l.view()
 	if err != nil {
-		return
+		return first
 	}
 	first = max(first, v.firstIndex())
 	if first >= end {
-		return
+		return first
 	}
 	last := v.byIndex(end)
 	for k := v.byIndex(first); k <= last; k++ {
@@ -24,11 +26,16 @@ func (l *Log) Evict(first, end Index) {
 		if k == last {
 			to = l.folioOf(s, end)
 		}
-		l.evictBytes(s, l.folioOf(s, first), to)
+		synced := l.syncedBytes(s)
+		s.evict(l.folioOf(s, first), min(to, synced))
+		if synced < to {
+			return max(first, s.baseIndex)
+		}
 	}
+	return end
 }
 
-// folioOf returns the start of a folio at or before entry i in s, or 0 if it finds none. It uses only
+// folioOf returns the start of a folio at or before entry i in s, or 0 if it finds none. It asks
 // the index, because a read of the segment would load pages again.
 func (l *Log) folioOf(s *segment, i Index) int64 {
 	if i <= s.baseIndex {
@@ -41,12 +48,18 @@ func (l *Log) folioOf(s *segment, i Index) int64 {
 	return int64(e.pos) / largestFolio * largestFolio
 }
 
-func (l *Log) evictBytes(s *segment, from, to int64) {
+// syncedBytes returns how many bytes of s were fsynced in its file.
+func (l *Log) syncedBytes(s *segment) int64 {
 	l.mu.RLock()
+	defer l.mu.RUnlock()
 	if !l.closed && s == l.active() {
-		to = min(to, l.synced) // the kernel would write dirty pages, and keep them anyway
+		return l.synced
 	}
-	l.mu.RUnlock()
+	return s.size
+}
+
+// evict evicts the bytes between two positions, if the segment's file is open.
+func (s *segment) evict(from, to int64) {
 	h := s.data.acquireIfOpen()
 	if h == nil {
 		return

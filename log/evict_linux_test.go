@@ -37,3 +37,26 @@ func TestEvictDropsOnlyItsEntries(t *testing.T) {
 	}
 	l.Evict(1, entries)
 }
+
+func TestEvictReturnsToBytesThatWereDirty(t *testing.T) {
+	const entries, size = 20, 1 << 20
+	l, _, err := Open(t.TempDir(), Options{})
+	if err != nil {
+		t.Fatal(err)
+	}
+	defer l.Close()
+	b, next := batch.Build([][]byte{make([]byte, size)}, 1), l.FirstIndex()
+	for range entries {
+		if err := l.Append([]batch.Batch{b}, []Epoch{1}, FlushByCaller); err != nil {
+			t.Fatal(err)
+		}
+		next = l.Evict(next, l.LastIndex())
+	}
+	if err := l.Sync(); err != nil {
+		t.Fatal(err)
+	}
+	next = l.Evict(next, entries)
+	if left := testenv.CachedBytes(t, l.Dir()+"/*.log"); next != entries || left > 2*largestFolio {
+		t.Errorf("%d bytes are cached, and the next call begins at entry %d", left, next)
+	}
+}

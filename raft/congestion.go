@@ -113,7 +113,8 @@ func shorter(a, b time.Duration) time.Duration {
 	return min(a, b)
 }
 
-// windowTimeout returns how long an append to node may wait for the window. 0 means that it bypasses it.
+// windowTimeout returns how long an append to node may wait for the window. 0 means that the append
+// bypasses the window.
 func (t *groupTransport) windowTimeout(node NodeID, term uint64, bytes int64) time.Duration {
 	if bytes < smallFrame {
 		return 0

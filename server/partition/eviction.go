@@ -22,38 +22,39 @@ type eviction struct {
 	read atomic.Bool // a client has read since the last step
 
 	// Only the state machine's goroutine uses the fields below.
-	readAt     time.Time
-	bytes      int64     // applied since the last step
-	first, end log.Index // the entries of the last step; first is 0 if they stay cached
+	readAt  time.Time
+	bytes   int64     // applied since the last step
+	stepEnd log.Index // the entry after the last step
+	next    log.Index // the first entry that is still to be evicted; 0 before the first step
 }
 
-// step ends a step at entry last. It returns the entries of the step before, if they are to be evicted.
-func (e *eviction) step(last log.Index, needed bool, now time.Time) (first, end log.Index, evict bool) {
+// step ends a step at entry last, and evicts the steps before it. evict is log.Log.Evict.
+func (e *eviction) step(last log.Index, needed bool, now time.Time, evict func(first, end log.Index) log.Index) {
 	if e.read.Swap(false) {
 		e.readAt = now
 	}
-	first, end = e.first, e.end
-	e.bytes, e.first, e.end = 0, e.end, last+1
-	if needed || now.Sub(e.readAt) < cachedAfterRead {
-		e.first = 0
-		return 0, 0, false
+	if e.next == 0 || needed || now.Sub(e.readAt) < cachedAfterRead {
+		e.next = last + 1
+	} else {
+		e.next = evict(e.next, e.stepEnd)
 	}
-	return first, end, first > 0
+	e.bytes, e.stepEnd = 0, last+1
 }
 
-// evictApplied is called after the entries up to last were applied. Their records had so many bytes.
+// evictApplied is called after the entries up to last were applied. bytes is the size of their records.
 func (p *Partition) evictApplied(last log.Index, bytes int64) {
-	if p.eviction.bytes += bytes; p.eviction.bytes < evictionStep {
-		return
-	}
-	if first, end, evict := p.eviction.step(last, p.needsCache(), p.now()); evict {
-		p.plog.Evict(first, end)
+	if p.eviction.bytes += bytes; p.eviction.bytes >= evictionStep {
+		p.eviction.step(last, p.needsCache(), p.now(), p.plog.Evict)
 	}
 }
 
 // needsCache reports whether this replica is likely to read its records again. Followers do so to
-// compact a topic, or to reclaim the space of a queue.
+// compact a topic, or to reclaim the space of a queue. With deduplication, producers wait until a new
+// leader has read the recent ids.
 func (p *Partition) needsCache() bool {
+	if c := p.config.Load(); c.CleanupCompact || c.DeduplicateIDs || p.IsQueue() {
+		return true
+	}
 	leader := p.Leadership().Leader
-	return leader == raft.NoNode || leader == p.group.Load().Host() || p.config.Load().CleanupCompact || p.IsQueue()
+	return leader == raft.NoNode || leader == p.group.Load().Host()
 }

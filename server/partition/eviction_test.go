@@ -29,8 +29,12 @@ func TestEvictionSparesWhatMayBeRead(t *testing.T) {
 		now = now.Add(step.after)
 		e.read.Store(step.read)
 		last := log.Index(10 * (i + 1))
-		first, end, evict := e.step(last, step.needed, now)
-		if evict != step.evict || evict && (first != last-19 || end != last-9) {
+		var first, end log.Index
+		e.step(last, step.needed, now, func(from, to log.Index) log.Index {
+			first, end = from, to
+			return to
+		})
+		if evict := first < end; evict != step.evict || evict && (first != last-19 || end != last-9) {
 			t.Errorf("%s: evict is %t, for entries %d to %d of %d", step.what, evict, first, end, last)
 		}
 	}

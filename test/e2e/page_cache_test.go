@@ -11,19 +11,29 @@ import (
 
 func TestFollowersLeaveThePageCacheToLeaders(t *testing.T) {
 	c := start(t, 3)
-	createTopic(t, c, "events", 1)
-	id, written := topicID(t, c, "events"), int64(0)
-	for range 6 {
-		written += fill(t, c, "events", largeValue)
-		eventually(t, "every node has all", func() bool { return allStored(t, c, id, written) })
-	}
-	eventually(t, "one node has cached most records, and two have not", func() bool {
-		caching := 0
-		for _, n := range c.Nodes {
-			if testenv.CachedBytes(t, filepath.Join(n.DataDir, "logs", id+"-0", "*.log")) > written/2 {
-				caching++
-			}
+	for _, topic := range []struct {
+		name    string
+		config  []string
+		caching int // nodes that keep most records
+	}{
+		{"stream", nil, 1},
+		{"no-fsync", []string{"flush.messages", "1000000"}, 1},
+		{"queue", []string{"cleanup.policy", "ack"}, 3},
+	} {
+		createTopic(t, c, topic.name, 1, topic.config...)
+		id, written := topicID(t, c, topic.name), int64(0)
+		for range 6 {
+			written += fill(t, c, topic.name, largeValue)
+			eventually(t, "every node has all", func() bool { return allStored(t, c, id, written) })
 		}
-		return caching == 1
-	})
+		eventually(t, "the right number of nodes cache "+topic.name, func() bool {
+			caching := 0
+			for _, n := range c.Nodes {
+				if testenv.CachedBytes(t, filepath.Join(n.DataDir, "logs", id+"-0", "*.log")) > written/2 {
+					caching++
+				}
+			}
+			return caching == topic.caching
+		})
+	}
 }
