@@ -32,11 +32,11 @@ func CachedBytes(t testing.TB, pattern string) (bytes int64) {
 }
 
 func cachedPages(path string) (cached int64, err error) {
-	f, err := os.Open(path)
+	f, err := os.Open(path) //nolint:forbidigo // only real files have pages
 	if err != nil {
 		return 0, err
 	}
-	defer f.Close()
+	defer func() { _ = f.Close() }() // it was only read
 	info, err := f.Stat()
 	if err != nil || info.Size() == 0 {
 		return 0, err
