@@ -84,17 +84,19 @@ func (w *keyWriter) known() map[string]int {
 
 // judge checks the latest values that a reader from offset 0 has found. acked has the acknowledged
 // writes at the time when it began. It is an error if one of them is missing, or if an older value
-// came back.
+// came back. Keys with a later write are not judged: compaction may have replaced the acknowledged
+// record by one behind the offset at which the reader stopped.
 func (w *keyWriter) judge(seen, acked map[string]int) error {
 	w.mu.Lock()
 	defer w.mu.Unlock()
 	var errs []error
 	for key, n := range acked {
-		got, ok := seen[key]
-		deleted := w.written[key]/deleteEvery*deleteEvery >= n // deleted at write n or later: the tombstone may be gone already
-		if ok && got < n || !ok && !deleted {
-			errs = append(errs, fmt.Errorf("key %s: write %d was acknowledged of %d; a reader from offset 0 knows %d (%v)",
-				key, n, w.written[key], got, ok))
+		if w.written[key] > n {
+			continue
+		}
+		if got, ok := seen[key]; ok && got < n || !ok && !deletes(n) { // a tombstone may be gone already
+			errs = append(errs, fmt.Errorf("key %s: write %d was acknowledged; a reader from offset 0 knows %d (%v)",
+				key, n, got, ok))
 		}
 	}
 	return errors.Join(errs...)
