@@ -10,6 +10,7 @@ import (
 	"syscall"
 	"time"
 
+	"balsa/internal/netio"
 	"balsa/internal/timers"
 )
 
@@ -186,6 +187,7 @@ func (p *peer) dial(ctx context.Context, class uint8, failed int) (*conn, uint64
 	if err != nil {
 		return nil, 0, err
 	}
+	netio.DiscardOnClose(nc) // a request that its caller has given up must not arrive when the network heals
 	c, incarnation, err := p.greet(nc, class)
 	if err != nil {
 		p.host.warnConn(time.Now(), "could not greet a peer", nc.RemoteAddr().String(), err, "peer", p.node)

@@ -13,6 +13,7 @@ import (
 	"balsa/protocol"
 	"balsa/server/access"
 	"balsa/server/acl"
+	"balsa/server/internal/facts"
 )
 
 // Request is one decoded request.
@@ -145,6 +146,11 @@ func (c *call) handle(ctx context.Context, b *Broker) Reply {
 		return Reply{Close: err}
 	}
 	if c.decision.Refused == nil && c.api.answer != nil {
+		if c.api.is.Has(facts.Awaited) {
+			var stop func()
+			ctx, stop = b.untilAbandoned(ctx, c.Waiting)
+			defer stop()
+		}
 		if err := c.checkContact(ctx, b); err != nil {
 			return Reply{Close: err}
 		}

@@ -48,6 +48,26 @@ func (c *call) checkContact(ctx context.Context, b *Broker) error {
 	return nil
 }
 
+// untilAbandoned returns the context for a change of the metadata. It ends when the client has
+// disconnected and this broker is isolated. The client may go on with another broker then. If this one
+// made the change after its return, it would undo what the client has done since.
+func (b *Broker) untilAbandoned(ctx, waiting context.Context) (_ context.Context, stop func()) {
+	const interval = 100 * time.Millisecond
+	ctx, cancel := context.WithCancel(ctx)
+	unwatch := context.AfterFunc(waiting, func() {
+		defer cancel()
+		for !b.isolated() {
+			if !timers.Sleep(ctx, interval) {
+				return
+			}
+		}
+	})
+	return ctx, func() {
+		unwatch()
+		cancel()
+	}
+}
+
 // doubtsRefusal says whether the request was refused by ACLs that may be old. Clients give up after
 // such an answer.
 func (c *call) doubtsRefusal(ctx context.Context, b *Broker) bool {

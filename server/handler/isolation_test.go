@@ -6,6 +6,7 @@ import (
 	"fmt"
 	"testing"
 	"testing/synctest"
+	"time"
 
 	"github.com/twmb/franz-go/pkg/kerr"
 	"github.com/twmb/franz-go/pkg/kmsg"
@@ -209,6 +210,25 @@ func TestListsSayThatAShardIsMissing(t *testing.T) {
 			if groups.ErrorCode != want || transactions.ErrorCode != want {
 				t.Errorf("with leader %d: errors %d and %d, want %d", leader, groups.ErrorCode, transactions.ErrorCode, want)
 			}
+		}
+	})
+}
+
+func TestOnlyAnIsolatedBrokerDropsAbandonedChanges(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		for _, c := range []struct{ isolated, left bool }{{false, false}, {false, true}, {true, false}, {true, true}} {
+			b := &Broker{Isolation: &fakeContact{isolated: c.isolated}}
+			waiting, leave := context.WithCancel(t.Context())
+			ctx, stop := b.untilAbandoned(t.Context(), waiting)
+			if c.left {
+				leave()
+			}
+			time.Sleep(time.Second)
+			if dropped := ctx.Err() != nil; dropped != (c.isolated && c.left) {
+				t.Errorf("%+v: dropped is %t", c, dropped)
+			}
+			stop()
+			leave()
 		}
 	})
 }

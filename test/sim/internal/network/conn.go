@@ -19,6 +19,7 @@ type conn struct {
 
 	reading, writing sync.Mutex // each is held during a call
 	closed           atomic.Bool
+	discards         atomic.Bool // see SetLinger
 }
 
 func (c *conn) Read(b []byte) (int, error) {
@@ -52,11 +53,20 @@ func (c *conn) Close() error {
 	if c.closed.Swap(true) {
 		return c.describe("close", net.ErrClosed)
 	}
+	if c.discards.Load() {
+		c.out.discardIfCut()
+	}
 	c.out.closeWrite()
 	c.in.closeRead()
 	c.host.network.mu.Lock()
 	defer c.host.network.mu.Unlock()
 	delete(c.host.network.conns, c.number)
+	return nil
+}
+
+// SetLinger is that of net.TCPConn: with 0, nothing is retransmitted after Close.
+func (c *conn) SetLinger(seconds int) error {
+	c.discards.Store(seconds == 0)
 	return nil
 }
 

@@ -162,6 +162,15 @@ func (p *pipe) send(data []byte, now time.Duration) {
 	}
 }
 
+// discardIfCut loses the packets that wait for a cut link to heal.
+func (p *pipe) discardIfCut() {
+	p.mu.Lock()
+	defer p.mu.Unlock()
+	if p.link.cuts.Load() > 0 {
+		p.packets, p.unread = nil, 0
+	}
+}
+
 func (p *pipe) closeWrite() {
 	p.mu.Lock()
 	defer p.mu.Unlock()
