@@ -45,7 +45,10 @@ func TestArchiveOfFormatVersion1Restores(t *testing.T) {
 	tell(t, []step{
 		{fmt.Sprintf(`export BALSA_DATA_DIR=%s BALSA_ARCHIVE=%s BALSA_LISTEN=127.0.0.1:%d BALSA_BROKERS=127.0.0.1:%[3]d BALSA_ADMIN_LISTEN=none
 			trap 'kill $(jobs -p); wait' EXIT`, t.TempDir(), t.TempDir(), ports[0]), ""},
-		{"balsa restore --from internal/archive/testdata/version-1 | grep -o '4 topics.*'", "4 topics, 4 partitions, as of 2026-12-28T08:48:42.63Z"},
+		{
+			"balsa restore --from internal/archive/testdata/version-1 2>&1 | grep -o '4 topics.*'",
+			"4 topics, 4 partitions, as of 2026-12-28T08:48:42.63Z",
+		},
 		{"balsa server 2>/dev/null & balsa cluster status --wait 2m", "..."},
 		{"balsa consume tiered --exit | cmp - <(seq 2001)", ""},
 		{"balsa consume keys --exit", "v"},
