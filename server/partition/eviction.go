@@ -43,18 +43,19 @@ func (e *eviction) step(last log.Index, needed bool, now time.Time, evict func(f
 
 // evictApplied is called after the entries up to last were applied. bytes is the size of their records.
 func (p *Partition) evictApplied(last log.Index, bytes int64) {
-	if p.eviction.bytes += bytes; p.eviction.bytes >= evictionStep {
-		p.eviction.step(last, p.needsCache(), p.now(), p.plog.Evict)
+	g := p.group.Load() // nil while the replica opens, and in a Rebuild
+	if p.eviction.bytes += bytes; g == nil || p.eviction.bytes < evictionStep {
+		return
 	}
+	leader := g.Leadership().Leader
+	follows := leader != raft.NoNode && leader != g.Host()
+	p.eviction.step(last, !follows || p.needsCache(), p.now(), p.plog.Evict)
 }
 
-// needsCache reports whether this replica is likely to read its records again. Followers do so to
+// needsCache reports whether a follower is likely to read its records again. It does so to
 // compact a topic, or to reclaim the space of a queue. With deduplication, producers wait until a new
 // leader has read the recent ids.
 func (p *Partition) needsCache() bool {
-	if c := p.config.Load(); c.CleanupCompact || c.DeduplicateIDs || p.IsQueue() {
-		return true
-	}
-	leader := p.Leadership().Leader
-	return leader == raft.NoNode || leader == p.group.Load().Host()
+	c := p.config.Load()
+	return c.CleanupCompact || c.DeduplicateIDs || p.IsQueue()
 }
