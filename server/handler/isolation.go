@@ -50,7 +50,7 @@ func (c *call) checkContact(ctx context.Context, b *Broker) error {
 
 // untilAbandoned returns the context for a change of the metadata. It ends when the client has
 // disconnected and this broker is isolated. The client may go on with another broker then. If this one
-// made the change after its return, it would undo what the client has done since.
+// made the change after its return, it would undo the client's later changes.
 func (b *Broker) untilAbandoned(ctx, waiting context.Context) (_ context.Context, stop func()) {
 	const interval = 100 * time.Millisecond
 	ctx, cancel := context.WithCancel(ctx)

@@ -15,6 +15,7 @@ import (
 	"syscall"
 	"time"
 
+	"balsa/internal/netio"
 	"balsa/internal/timers"
 	"balsa/log/vfs"
 )
@@ -64,8 +65,8 @@ func newHTTPTransport(profileBundle string) (*http.Transport, error) {
 // an orderly end in the middle of an unsigned PUT for the end of the body, and stores the part.
 func dial(ctx context.Context, network, address string) (net.Conn, error) {
 	conn, err := (&net.Dialer{Timeout: stallLimit}).DialContext(ctx, network, address)
-	if tcp, ok := conn.(*net.TCPConn); ok {
-		_ = tcp.SetLinger(0)
+	if err == nil {
+		netio.DiscardOnClose(conn)
 	}
 	return conn, err
 }
