@@ -29,8 +29,8 @@ const (
 	// FeatureQueue is queue.version, which only balsa has. It allows the configs that name it as
 	// their ConfigDef.Feature: level 1 those of topics, and level 2 the filters of share groups. A
 	// request that sets one raises it, if all brokers support it. At level 2 they also check
-	// protocol.TagDelivery, and can read share.Run.FirstSecond. For levels 3 and 4 see JobsLevel
-	// and PauseLevel.
+	// protocol.TagDelivery, and can read share.Run.FirstSecond. For later levels see JobsLevel,
+	// PauseLevel and RoutingLevel.
 	FeatureQueue = "queue.version"
 	// FeatureArchive is archive.version, which only balsa has. Level 1 means that the cluster has
 	// an archive, so partitions may have a list of archived segments. A broker with the setting
@@ -49,6 +49,10 @@ const JobsLevel = 3
 // fields of schedules, and queues whose acknowledged messages are freed in the middle of the log.
 const PauseLevel = 4
 
+// RoutingLevel is the level of queue.version at which all brokers know exchanges and bindings, the
+// time to live of single messages, limits of length and numeric priorities.
+const RoutingLevel = 5
+
 // Feature is a feature with the levels that this release supports. New clusters begin with the
 // Default level.
 type Feature struct {
@@ -63,7 +67,7 @@ func SupportedFeatures() []Feature {
 		{FeatureArchive, 0, 1, 0},
 		{FeatureGroup, 0, 1, 1},
 		{FeatureMetadata, 7, 30, 30},
-		{FeatureQueue, 0, PauseLevel, PauseLevel},
+		{FeatureQueue, 0, RoutingLevel, RoutingLevel},
 		{FeatureSecurity, 0, OwnersLevel, 1},
 		{FeatureShare, 0, 1, 1},
 		{FeatureStreams, 0, 1, 1},

@@ -18,9 +18,14 @@ const (
 	DelayHeader = "balsa.delay.ms"
 	// DeliverAtHeader is the time of the delivery: in ms since 1970, or as in RFC 3339.
 	DeliverAtHeader = "balsa.deliver.at"
+	// TTLHeader is how long a message may wait once it is available, in ms.
+	TTLHeader = "balsa.ttl.ms"
 	// IDHeader is the id by which a queue deduplicates messages.
 	IDHeader = "balsa.deduplication.id"
 )
+
+// ConfigMaxPriority is the topic config that gives a queue strict priorities from 0 to its value.
+const ConfigMaxPriority = "queue.max.priority"
 
 // MaxDelay is the longest delay: ten years, and some days for clocks that differ.
 const MaxDelay = 10 * 366 * 24 * time.Hour

@@ -1,0 +1,30 @@
+package queueing
+
+import (
+	"errors"
+	"strings"
+
+	"github.com/twmb/franz-go/pkg/kerr"
+)
+
+// The topic configs that limit the length of a queue. Only waiting messages count.
+const (
+	ConfigMaxMessages = "queue.max.messages"
+	ConfigMaxBytes    = "queue.max.bytes" // of the messages' values
+	ConfigOverflow    = "queue.overflow"
+)
+
+// The values of ConfigOverflow. They have RabbitMQ's names.
+const (
+	DropHead         = "drop-head"          // give up the oldest messages
+	RejectPublish    = "reject-publish"     // refuse new messages
+	RejectPublishDLX = "reject-publish-dlx" // refuse new messages, and dead-letter them
+)
+
+// OverflowReason is the ReasonHeader of a message that a full queue has given up or refused.
+const OverflowReason = "queue is full"
+
+// IsFull says whether a queue has refused a message because of its length.
+func IsFull(err error) bool {
+	return errors.Is(err, kerr.PolicyViolation) && strings.Contains(err.Error(), OverflowReason)
+}
