@@ -5,6 +5,7 @@ import (
 	"sync/atomic"
 	"time"
 
+	"balsa/internal/rules/routing"
 	"balsa/server/access"
 	"balsa/server/acl"
 	"balsa/server/cluster"
@@ -53,6 +54,9 @@ func (g *guard) run(ctx context.Context) {
 func (g *guard) keeps(group, topic string) bool {
 	return g.owners == nil || g.owners.Rule().Keeps(group, topic)
 }
+
+// allows says whether this broker copies messages along a binding or another link.
+func (g *guard) allows(l routing.Link) bool { return g.owners.Allows(l) }
 
 // verdict returns the rights with which this broker acts for a share group on a topic.
 func (g *guard) verdict(image *cluster.Image, group, topic string) owner.Verdict {

@@ -144,7 +144,7 @@ func (s *Server) openReplicas(fs vfs.FS, leaders *leadership.Table) error {
 		Call:              s.peers.CallEncoded,
 		Resolver:          s.resolver,
 		Shards:            s.coordinator,
-		DeadLetters:       &remote.DeadLetters{Config: reach},
+		DeadLetters:       &remote.DeadLetters{Config: reach, Recent: s.recentMetadata, Allows: s.guard.allows},
 		RetentionCheck:    s.config.RetentionCheck,
 		Rejoining:         s.identity.Joining(),
 		QueueSegmentBytes: s.storage.disk.QueueSegment(),
@@ -216,6 +216,9 @@ func (s *Server) watchBrokers(leaders *leadership.Table) {
 func (s *Server) control(ctx context.Context, req kmsg.Request) (kmsg.Response, error) {
 	return s.leaders.Control.Do(ctx, req)
 }
+
+// recentMetadata is leadership.Contact.Recent.
+func (s *Server) recentMetadata(ctx context.Context) error { return s.leaders.Contact.Recent(ctx) }
 
 // leadershipChanged tells the rest of the node that a local replica has another leader.
 func (s *Server) leadershipChanged(id raft.GroupID, l raft.Leadership) {

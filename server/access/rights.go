@@ -20,6 +20,9 @@ type Caller struct {
 	// Token says that the caller authenticated with a delegation token. Such a caller may not
 	// manage tokens.
 	Token bool
+	// Routed says that a front end sends messages that an exchange has routed. It has checked the
+	// rights of the caller and of the bindings' owners, so the caller may write to any topic.
+	Routed bool
 }
 
 // Rights decides which operations a caller may run in one request. Nil Rights allow everything. Not
@@ -60,6 +63,10 @@ func NewRights(c Caller, by *acl.Authorizer) *Rights {
 // May says whether the caller may run an operation on a resource.
 func (r *Rights) May(op kmsg.ACLOperation, kind kmsg.ACLResourceType, name string) bool {
 	if r == nil || r.by == nil {
+		return true
+	}
+	writes := op == kmsg.ACLOperationWrite || op == kmsg.ACLOperationDescribe
+	if r.caller.Routed && writes && kind == kmsg.ACLResourceTypeTopic {
 		return true
 	}
 	decide := func() bool { return r.by.Decide(r.caller.Principal, r.host, op, kind, name).Allowed }

@@ -160,5 +160,5 @@ func (img *Image) disown(deleted map[acl.Principal]bool) (records []Record) {
 		}
 		records = append(records, ownerRecords(group, nil, changed)...)
 	}
-	return records
+	return append(records, routingRecords(img.Routing.Disown(deleted))...)
 }

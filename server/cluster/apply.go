@@ -112,6 +112,8 @@ func (b *builder) apply(r Record) {
 	case ownerChanged:
 		own(&b.image.Owners, &b.ownOwners)
 		change(b.image.Owners, b.ownOwnersOf, r.group, r.key, r.owner)
+	case routingChanged:
+		b.image.Routing = b.image.Routing.Apply(r.change)
 	default:
 		invariant.Check(false, "unknown record %T", r)
 	}

@@ -12,6 +12,8 @@ import (
 	"github.com/twmb/franz-go/pkg/kmsg"
 
 	"balsa/internal/rules/bounds"
+	"balsa/internal/rules/routing"
+	"balsa/protocol"
 	"balsa/raft"
 	"balsa/server/acl"
 	"balsa/server/config"
@@ -125,6 +127,9 @@ func (d *Decider) answer(img *Image, req kmsg.Request, by acl.Principal, old *Ol
 	case *kmsg.AlterConfigsRequest:
 		return d.alterConfigs(img, req), nil
 	case *kmsg.IncrementalAlterConfigsRequest:
+		if protocol.HasTag(&req.UnknownTags, routing.Tag) {
+			return d.alterRouting(img, req, old)
+		}
 		return d.incrementalAlterConfigs(img, req), nil
 	case *kmsg.AlterClientQuotasRequest:
 		return d.alterClientQuotas(img, req), nil

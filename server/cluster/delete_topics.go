@@ -1,6 +1,8 @@
 package cluster
 
 import (
+	"slices"
+
 	"github.com/twmb/franz-go/pkg/kerr"
 	"github.com/twmb/franz-go/pkg/kmsg"
 )
@@ -19,6 +21,7 @@ func (d *Decider) deleteTopics(img *Image, req *kmsg.DeleteTopicsRequest) Decisi
 	}
 	duplicates := countDeletes(img, wanted)
 	var records []Record
+	var deleted []string
 	for i := range wanted {
 		id, f := d.topicToDelete(img, req.Version, &wanted[i])
 		if f == nil && duplicates[id] > 1 {
@@ -29,12 +32,24 @@ func (d *Decider) deleteTopics(img *Image, req *kmsg.DeleteTopicsRequest) Decisi
 		if f == nil {
 			name := img.Topics[id].Name
 			r.Topic, r.TopicID = &name, id
-			records = append(records, TopicDeleted{ID: id})
-			records = append(records, img.deleteSchedules(name)...)
+			records = append(records, img.topicDeletion(img.Topics[id])...)
+			deleted = append(deleted, name)
 		}
 		resp.Topics = append(resp.Topics, r)
 	}
+	records = append(records, routingRecords(img.Routing.TopicsDeleted(deleted))...)
 	return Decision{Records: records, Response: resp}
+}
+
+// topicDeletion returns the records that delete a topic and its schedules. A declared queue also
+// loses the configs and owners of its group, because no client would remove them.
+func (img *Image) topicDeletion(t *Topic) []Record {
+	records := []Record{TopicDeleted{ID: t.ID}}
+	if img.Routing.Queue(t.Name) == nil {
+		return append(records, img.deleteSchedules(t.Name)...)
+	}
+	group := resource{scope: ScopeGroup, group: t.Name, set: img.GroupConfigs[t.Name]}
+	return slices.Concat(records, group.changes(nil), ownerRecords(t.Name, img.Owners[t.Name], nil))
 }
 
 // countDeletes counts the occurrences of each topic in the request, by name or id.

@@ -119,8 +119,7 @@ func securityLevel(records []Record) int16 {
 	return 0
 }
 
-// queueLevel returns the level of queue.version that brokers need for the configs that the records
-// set.
+// queueLevel returns the level of queue.version that brokers need for the records.
 func queueLevel(records []Record) (level int16) {
 	need := func(table *configTable, name string) {
 		if d := table.find(name); d != nil && d.Feature == FeatureQueue {
@@ -129,6 +128,8 @@ func queueLevel(records []Record) (level int16) {
 	}
 	for _, r := range records {
 		switch r := r.(type) {
+		case routingChanged:
+			level = max(level, RoutingLevel)
 		case TopicCreated:
 			for name := range r.Topic.Configs {
 				need(topicConfigs, name)

@@ -14,6 +14,7 @@ import (
 	"slices"
 	"strings"
 
+	"balsa/internal/rules/routing"
 	"balsa/raft"
 	"balsa/server/acl"
 	"balsa/server/internal/owner"
@@ -84,6 +85,8 @@ type Image struct {
 	Tokens       map[string]DelegationToken          // by id; includes expired ones, until they are removed
 	// Owners has the users for whom the broker acts on the holds and routes of groups, by group.
 	Owners map[string]map[owner.Key]owner.Owner
+	// Routing has the exchanges, bindings, declared queues and consumers of AMQP.
+	Routing routing.Topology
 
 	last *history // what the last entry changed; nil: unknown
 }

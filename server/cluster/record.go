@@ -35,6 +35,9 @@ const (
 
 	// Written only with OwnersLevel.
 	kindOwnerChanged recordKind = 17
+
+	// Written only with RoutingLevel.
+	kindRoutingChanged recordKind = 18
 )
 
 // ClusterIDSet sets the id of the cluster. The first leader does that, once.

@@ -42,6 +42,7 @@ func layoutOf(kind recordKind, version byte) layout {
 		kindTokenSet:             TokenSet{},
 		kindTokenDeleted:         TokenDeleted{},
 		kindOwnerChanged:         ownerChanged{},
+		kindRoutingChanged:       routingChanged{},
 	}
 	if version != recordVersion || int(kind) >= len(layouts) {
 		return nil

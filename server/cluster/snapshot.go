@@ -5,6 +5,7 @@ import (
 	"maps"
 	"slices"
 
+	"balsa/internal/rules/routing"
 	"balsa/internal/wire"
 )
 
@@ -83,6 +84,9 @@ func (img *Image) records() []Record {
 			records = append(records, QuotaChanged{Entity: entity, Key: key, Value: &v})
 		}
 	}
+	for e := range img.Routing.All() {
+		records = append(records, routingChanged{routing.Change{Entry: e}})
+	}
 	return img.securityRecords(records)
 }
 
@@ -146,7 +150,8 @@ func restorable(records []Record) error {
 			if r.Scope == ScopeTopic {
 				return fmt.Errorf("%w: a topic's config apart from its topic", ErrCorrupt)
 			}
-		case BrokerRegistered, BrokerUnregistered, FeatureSet, QuotaChanged, ACLsCreated, SCRAMChanged, TokenSet, ownerChanged:
+		case BrokerRegistered, BrokerUnregistered, FeatureSet, QuotaChanged, ACLsCreated, SCRAMChanged, TokenSet,
+			ownerChanged, routingChanged:
 		default:
 			return fmt.Errorf("%w: a %T in a snapshot", ErrCorrupt, r)
 		}

@@ -93,6 +93,10 @@ func (img *Image) countAll(kind bounds.Kind, l *bounds.Ledger) {
 		for _, t := range img.Tokens {
 			l.Add(t.user(), t.count())
 		}
+	case bounds.Routing:
+		for size := range img.Routing.Sizes() {
+			l.Add(size.User, size.Bytes)
+		}
 	case bounds.ACLs:
 		for b := range img.ACLs.All() {
 			n += aclCount(b)

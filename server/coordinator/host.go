@@ -94,9 +94,28 @@ func (h *Host) TopicsDeleted() {
 	if before != nil && !anyDeleted(before, now) {
 		return
 	}
+	declared := deletedQueues(before, now)
 	for _, s := range h.allShards() {
-		s.withLeader(func(l *group.Leader, now time.Time) { l.DeleteOrphans(now) })
+		s.withLeader(func(l *group.Leader, now time.Time) {
+			l.DeleteOrphans(now)
+			for _, queue := range declared {
+				l.DeleteQueueGroup(queue)
+			}
+		})
 	}
+}
+
+// deletedQueues returns the topics of the queues that were declared over AMQP, and are deleted.
+func deletedQueues(before, now *cluster.Image) (topics []string) {
+	if before == nil {
+		return nil
+	}
+	for _, c := range cluster.ChangedTopics(before, now) {
+		if c.After == nil && before.Routing.Queue(c.Before.Name) != nil {
+			topics = append(topics, c.Before.Name)
+		}
+	}
+	return topics
 }
 
 func anyDeleted(before, now *cluster.Image) bool {

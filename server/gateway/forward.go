@@ -9,6 +9,7 @@ import (
 	"github.com/twmb/franz-go/pkg/kmsg"
 
 	"balsa/internal/timers"
+	"balsa/internal/wire"
 	"balsa/raft"
 	"balsa/server/access"
 	"balsa/server/peer"
@@ -32,7 +33,7 @@ func (r *request) Fields(f *peer.Fields) {
 	f.Str(&r.caller.Host)
 	f.Str(&r.caller.Listener)
 	f.Str(&r.caller.ClientID)
-	f.Bool(&r.caller.Token)
+	(*wire.Fields)(f).Bits(&r.caller.Token, &r.caller.Routed) // earlier releases ignore Routed, and check the ACLs
 	peer.Int(f, &r.key)
 	peer.Int(f, &r.version)
 	peer.Int(f, &r.timeout)

@@ -127,6 +127,14 @@ func (l *Leader) deleteShareGroup(id string, done func(err *kerr.Error)) {
 	}
 }
 
+// DeleteQueueGroup deletes the share group with the name of a deleted queue, unless it has members or
+// the queue exists again. It is for queues that the broker deletes by itself.
+func (l *Leader) DeleteQueueGroup(queue string) {
+	if _, _, exists := l.env.Topics().ByName(queue); !exists && !l.metadataLags() {
+		l.deleteShareGroup(queue, func(*kerr.Error) {})
+	}
+}
+
 // topics returns the topics in which the group may have share partitions.
 func (g *shareGroup) topics() []topicID {
 	all := assignment{}

@@ -5,12 +5,16 @@ import (
 
 	"github.com/twmb/franz-go/pkg/kmsg"
 
+	"balsa/internal/rules/routing"
 	"balsa/protocol"
 )
 
 // incrementalAlterConfigs answers IncrementalAlterConfigs. The levels of this broker's loggers are
 // changed here, all other configs by the controller.
 func (b *Broker) incrementalAlterConfigs(ctx context.Context, r *Request, req *kmsg.IncrementalAlterConfigsRequest) kmsg.Response {
+	if protocol.HasTag(&req.UnknownTags, routing.Tag) {
+		return b.alterRouting(ctx, r, req)
+	}
 	var local []kmsg.IncrementalAlterConfigsResponseResource
 	adopted := map[string]bool{}                                                                   // by group
 	replicated := &kmsg.IncrementalAlterConfigsRequest{Version: 1, ValidateOnly: req.ValidateOnly} // the first with tagged fields

@@ -1,6 +1,7 @@
 package partition
 
 import (
+	"cmp"
 	"context"
 	"errors"
 	"fmt"
@@ -10,6 +11,7 @@ import (
 
 	"balsa/internal/archive/cache"
 	"balsa/internal/keylimit"
+	"balsa/internal/rules/routing"
 	"balsa/log"
 	"balsa/log/batch"
 	"balsa/raft"
@@ -62,6 +64,9 @@ func (m *Manager) groupConfig(p *Partition, group string) delivery.GroupConfig {
 		DeadLetterTopic: c.DeadLetterTopic, DeadLetterCopies: c.DeadLetterCopies,
 		Filter: image.ShareFilter(group, p.Topic), Fair: c.Fair, Limits: keylimit.Read(image.GroupConfigs[group]),
 		Paused: keylimit.Paused(image.GroupConfigs[group], p.Topic),
+	}
+	if _, _, ok := image.Routing.Queue(p.Topic).DeadLetterExchange(); ok && group == p.Topic {
+		config.DeadLetterTopic = cmp.Or(config.DeadLetterTopic, routing.ToExchange)
 	}
 	if m.Verdict != nil {
 		config.Verdict = m.Verdict(image, group, p.Topic)

@@ -27,6 +27,7 @@ const (
 	Overrides
 	Filters
 	Schedules
+	Routing
 	Tokens
 	ACLs
 	Users
@@ -48,6 +49,8 @@ const (
 	ShareSessions
 	SessionPartitions
 	WaitingCalls
+	AMQPChannels
+	AMQPMessages
 	end
 )
 
@@ -111,6 +114,10 @@ var table = [end]Bound{
 	Schedules: {
 		Name: "schedules", Scope: inCluster, All: 12_000,
 		Remedy: "Delete schedules that are not needed",
+	},
+	Routing: {
+		Name: "AMQP exchanges, queues, bindings and consumers", Scope: inCluster, All: 120 * mib, Bytes: true,
+		Remedy: "Delete those that are not needed",
 	},
 	Tokens: {
 		Name: "delegation tokens and access keys", Scope: inCluster, All: MaxUserTokens / 5 * 6,
@@ -195,6 +202,14 @@ var table = [end]Bound{
 	WaitingCalls: {
 		Name: "calls that wait for messages", Scope: atNode, All: 60_000,
 		Remedy: "Spread the workers over more nodes, or raise max-connections if it is this limit",
+	},
+	AMQPChannels: {
+		Name: "AMQP channels and consumers", Scope: atNode, All: 480 * mib, Bytes: true,
+		Remedy: "Close channels that are not needed",
+	},
+	AMQPMessages: {
+		Name: "AMQP messages on their way", Scope: atNode, All: 360 * mib, Bytes: true,
+		Remedy: "Use a lower prefetch count, or smaller transactions",
 	},
 }
 

@@ -7,6 +7,7 @@ import (
 
 	"github.com/twmb/franz-go/pkg/kmsg"
 
+	"balsa/internal/rules/routing"
 	"balsa/raft"
 	"balsa/server/acl"
 	"balsa/server/controller"
@@ -56,6 +57,8 @@ func (c *AwaitingController) DoFor(ctx context.Context, by acl.Principal, req km
 				created = append(created, resp.Topics[i].Topic)
 			}
 		}
+	case *kmsg.IncrementalAlterConfigsResponse:
+		created, changed = declaredQueues(req.(*kmsg.IncrementalAlterConfigsRequest)), true
 	default:
 		changed = true // no need to look for errors: waiting after a failed request costs little
 	}
@@ -66,6 +69,16 @@ func (c *AwaitingController) DoFor(ctx context.Context, by acl.Principal, req km
 		c.view.await(ctx, c.groups(created))
 	}
 	return resp, nil
+}
+
+// declaredQueues returns the topics of the queues that a request declares.
+func declaredQueues(req *kmsg.IncrementalAlterConfigsRequest) (topics []string) {
+	for _, op := range routing.OperationsIn(req) {
+		if q, ok := op.Entry.(*routing.Queue); ok && (op.Verb == routing.Declare || op.Verb == routing.SetPolicy) {
+			topics = append(topics, q.Name.Topic())
+		}
+	}
+	return topics
 }
 
 const metadataService peer.Service[metadataVersion, peer.Empty] = peer.Metadata

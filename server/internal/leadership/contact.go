@@ -52,6 +52,8 @@ type Contact struct {
 	rounds    atomic.Uint64 // of Confirm that have begun
 	inRound   chan struct{} // holds a token during a round; guards confirmed
 	confirmed uint64        // the last round that succeeded
+
+	confirmedAt atomic.Pointer[time.Time] // when that round began
 }
 
 var _ kafkaerr.Isolation = (*Contact)(nil)
@@ -122,9 +124,10 @@ func (c *Contact) Confirm(ctx context.Context) error {
 		if ok || c.lasting.Load() && c.Isolated() {
 			return false
 		}
-		round := c.rounds.Add(1)
+		round, began := c.rounds.Add(1), time.Now()
 		if ok = c.catchUp(ctx); ok {
 			c.confirmed = round
+			c.confirmedAt.Store(&began)
 		}
 		return !ok
 	})
@@ -132,6 +135,19 @@ func (c *Contact) Confirm(ctx context.Context) error {
 		return kafkaerr.ErrIsolated
 	}
 	return nil
+}
+
+// recentTime is shorter than electionWait, for which a change waits for a broker that does not
+// answer.
+const recentTime = time.Second
+
+// Recent is Confirm, unless a round has begun within recentTime. It is cheap enough for each
+// message. A broker that was paused or cut off does not go on with old bindings.
+func (c *Contact) Recent(ctx context.Context) error {
+	if at := c.confirmedAt.Load(); at != nil && time.Since(*at) < recentTime {
+		return nil
+	}
+	return c.Confirm(ctx)
 }
 
 // catchUp asks the controller for its version of the metadata, and waits until this node has it.

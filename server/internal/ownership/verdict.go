@@ -6,6 +6,7 @@ import (
 	"github.com/twmb/franz-go/pkg/kmsg"
 
 	"balsa/internal/rules/queueing"
+	"balsa/internal/rules/routing"
 	"balsa/server/cluster"
 	"balsa/server/internal/owner"
 )
@@ -21,6 +22,11 @@ func (r *Rule) Verdict(group, topic string) owner.Verdict {
 	v := owner.Verdict{Dormant: dormant, Expires: dormant}
 	target := r.route(group)
 	if target == "" {
+		if q := r.image.Routing.Queue(topic); q != nil && group == topic {
+			if link, ok := routing.LinkOf(q); ok {
+				v.Blocked = r.Dormant(link)
+			}
+		}
 		return v
 	}
 	if v.Blocked = r.unreadable(group, topic); v.Blocked != "" {

@@ -12,6 +12,8 @@ import (
 	"github.com/twmb/franz-go/pkg/kmsg"
 
 	"balsa/internal/rules/queueing"
+	"balsa/internal/rules/routing"
+	"balsa/internal/throttle"
 	"balsa/internal/timers"
 	"balsa/log/batch"
 	"balsa/raft"
@@ -32,7 +34,15 @@ const (
 )
 
 // DeadLetters writes dead letters to their topics (partition.DeadLetters).
-type DeadLetters struct{ Config }
+type DeadLetters struct {
+	Config
+
+	// These two are only for dead-letter exchanges.
+	Recent func(context.Context) error // leadership.Contact.Recent
+	Allows func(routing.Link) bool     // ownership.Registry.Allows
+
+	drops throttle.LogLines[struct{}]
+}
 
 var _ partition.DeadLetters = (*DeadLetters)(nil)
 
@@ -41,13 +51,31 @@ var _ partition.DeadLetters = (*DeadLetters)(nil)
 func (l *DeadLetters) WriteDeadLetters(
 	ctx context.Context, topic string, from cluster.TopicPartition, records []batch.Record,
 ) (written int, err error) {
+	if topic == routing.ToExchange {
+		if err := l.writeToExchange(ctx, from, records); err != nil {
+			return 0, err
+		}
+		return len(records), nil
+	}
 	ctx, cancel := context.WithTimeout(ctx, deadLetterTimeout)
 	defer cancel()
 	t, err := l.topic(ctx, topic)
 	if err != nil {
 		return 0, err
 	}
-	to := cluster.TopicPartition{Topic: t.ID, Partition: from.Partition % int32(len(t.Partitions))}
+	return l.write(ctx, t, from, records)
+}
+
+// partitionFor returns the partition of a topic that gets the dead letters of another partition.
+func partitionFor(t *cluster.Topic, from cluster.TopicPartition) cluster.TopicPartition {
+	return cluster.TopicPartition{Topic: t.ID, Partition: from.Partition % int32(len(t.Partitions))}
+}
+
+// write writes dead letters to an existing topic.
+func (l *DeadLetters) write(
+	ctx context.Context, t *cluster.Topic, from cluster.TopicPartition, records []batch.Record,
+) (written int, err error) {
+	topic, to := t.Name, partitionFor(t, from)
 	most, keyed, cut := len(records), false, false // after a refusal, the next attempt changes one of them
 	for written < len(records) {
 		letters := records[written:]

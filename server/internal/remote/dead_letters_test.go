@@ -25,7 +25,7 @@ func lettersTo(leader func(batch.Batch) error) *DeadLetters {
 	peer.Handle(network.Node(2), deadLettersService, func(_ context.Context, _ raft.NodeID, req deadLetterRequest) (peer.Errors, error) {
 		return peer.Errors{leader(req.batch)}, nil
 	})
-	return &DeadLetters{Config{
+	return &DeadLetters{Config: Config{
 		Peers: network.Node(1), Image: func() *cluster.Image { return image }, Logger: slog.New(slog.DiscardHandler),
 		Leader: func(cluster.TopicID, int32) raft.Leadership { return raft.Leadership{Leader: 2} },
 	}}

@@ -1,0 +1,260 @@
+package routing
+
+import (
+	"cmp"
+	"fmt"
+	"math"
+	"slices"
+	"strconv"
+	"time"
+
+	"balsa/internal/amqp"
+	"balsa/internal/rules/queueing"
+)
+
+// The arguments of queues that have an effect. Others are stored and ignored, as in RabbitMQ.
+const (
+	ArgQueueType          = "x-queue-type"
+	ArgMessageTTL         = "x-message-ttl"
+	ArgExpires            = "x-expires"
+	ArgDeadLetterExchange = "x-dead-letter-exchange"
+	ArgDeadLetterKey      = "x-dead-letter-routing-key"
+	ArgMaxLength          = "x-max-length"
+	ArgMaxBytes           = "x-max-length-bytes"
+	ArgOverflow           = "x-overflow"
+	ArgMaxPriority        = "x-max-priority"
+	ArgDeliveryLimit      = "x-delivery-limit"
+	ArgSingleActive       = "x-single-active-consumer"
+)
+
+// The arguments of exchanges and bindings.
+const (
+	ArgAlternate   = "alternate-exchange"
+	ArgDelayedType = "x-delayed-type"
+	ArgMatch       = "x-match"
+)
+
+// The values of ArgQueueType. All queues are replicated alike. The type only chooses RabbitMQ's
+// rules for delivery limits and priorities.
+const (
+	classic = "classic"
+	quorum  = "quorum"
+)
+
+const (
+	// MaxMessageBytes is the size of the largest body, as RabbitMQ's max_message_size.
+	MaxMessageBytes = 16 << 20
+	// maxRecordBytes leaves room for the properties.
+	maxRecordBytes = MaxMessageBytes + 1<<20
+	// maxMillis bounds a time to live: ten years.
+	maxMillis = 10 * 365 * 24 * 3600 * 1000
+	// quorumRedeliveries is the default of ArgDeliveryLimit in a quorum queue.
+	quorumRedeliveries = 20
+	// noDeliveryLimit is a share.delivery.count.limit that stands for none.
+	noDeliveryLimit = 1_000_000
+)
+
+// argumentRule checks the value of an argument. check returns the fault, or "".
+type argumentRule struct {
+	name  string
+	check func(value any) string
+}
+
+var queueArguments = []argumentRule{
+	{ArgExpires, integer(1, maxMillis)},
+	{ArgMessageTTL, integer(0, maxMillis)},
+	{ArgDeadLetterExchange, shortString},
+	{ArgDeadLetterKey, shortString},
+	{ArgMaxLength, integer(0, math.MaxInt64)},
+	{ArgMaxBytes, integer(0, math.MaxInt64)},
+	{ArgMaxPriority, integer(0, math.MaxUint8)},
+	{ArgOverflow, oneOf(queueing.DropHead, queueing.RejectPublish, queueing.RejectPublishDLX)},
+	{ArgSingleActive, oneOf(true, false)},
+	{ArgDeliveryLimit, integer(math.MinInt64, math.MaxInt64)},
+	{ArgQueueType, oneOf(classic, quorum)},
+}
+
+var exchangeArguments = []argumentRule{{ArgAlternate, shortString}}
+
+func integer(least, most int64) func(any) string {
+	return func(value any) string {
+		switch n, ok := amqp.Int(value); {
+		case !ok:
+			return "want an integer, got " + amqp.TypeName(value)
+		case n < least:
+			return fmt.Sprintf("want at least %d, got %d", least, n)
+		case n > most:
+			return fmt.Sprintf("want at most %d, got %d", most, n)
+		}
+		return ""
+	}
+}
+
+func shortString(value any) string {
+	if s, ok := value.(string); !ok || len(s) > amqp.MaxShortString {
+		return fmt.Sprintf("want a string of up to %d bytes, got %s", amqp.MaxShortString, amqp.TypeName(value))
+	}
+	return ""
+}
+
+func oneOf(allowed ...any) func(any) string {
+	return func(value any) string {
+		if slices.Contains(allowed, value) {
+			return ""
+		}
+		return fmt.Sprintf("want one of %v, got %s '%s'", allowed, amqp.TypeName(value), amqp.Text(value))
+	}
+}
+
+func checkArguments(subject string, rules []argumentRule, tables ...amqp.Table) *amqp.Error {
+	for _, t := range tables {
+		if size := len(t.Encode()); size > MaxArguments {
+			return failed("the arguments for %s have %d bytes, at most %d are allowed", subject, size, MaxArguments)
+		}
+		for _, rule := range rules {
+			if value, ok := t.Get(rule.name); ok && rule.check(value) != "" {
+				return failed("invalid arg '%s' for %s: %s", rule.name, subject, rule.check(value))
+			}
+		}
+	}
+	return nil
+}
+
+func failed(format string, args ...any) *amqp.Error {
+	return amqp.Errorf(amqp.PreconditionFailed, format, args...)
+}
+
+func (q *Queue) check() *amqp.Error {
+	subject := q.Name.AsQueue()
+	if q.kind() == "stream" {
+		return failed("%s cannot have the type stream: bind the exchange to a topic, and read that with "+
+			"a Kafka client", subject)
+	}
+	if err := checkArguments(subject, queueArguments, q.Arguments, q.Policy); err != nil {
+		return err
+	}
+	_, _, routes := q.DeadLetterExchange()
+	if _, keyed := q.Arguments.Get(ArgDeadLetterKey); keyed && !routes {
+		return failed("invalid arg '%s' for %s: routing_key_but_no_dlx_defined", ArgDeadLetterKey, subject)
+	}
+	switch {
+	case !q.Quorum():
+	case q.AutoDelete:
+		return failed("invalid property 'auto-delete' for %s", subject)
+	case q.Exclusive != Holder{}:
+		return failed("invalid property 'exclusive-owner' for %s", subject)
+	case !q.Durable:
+		return failed("invalid property 'non-durable' for %s", subject)
+	}
+	return nil
+}
+
+func (e *Exchange) check() *amqp.Error {
+	if !slices.Contains([]string{Direct, Fanout, Topic, Headers}, e.routesAs()) {
+		if e.Type == Delayed {
+			return failed("Invalid argument, '%s' must be an existing exchange type", ArgDelayedType)
+		}
+		return failed("invalid exchange type '%s'", e.Type)
+	}
+	return checkArguments(e.Name.AsExchange(), exchangeArguments, e.Arguments, e.Policy)
+}
+
+// routesAs returns the type whose rule matches the bindings.
+func (e *Exchange) routesAs() string {
+	if e.Type == Delayed {
+		kind, _ := amqp.Lookup[string](e.Arguments, ArgDelayedType)
+		return kind
+	}
+	return e.Type
+}
+
+// Alternate returns the exchange for the messages that no binding matches.
+func (e *Exchange) Alternate() (_ Name, ok bool) {
+	name, ok := setting[string](e.Arguments, e.Policy, ArgAlternate)
+	return e.Name.Sibling(name), ok
+}
+
+// setting returns the value of an argument, or else that of the policy.
+func setting[T any](arguments, policy amqp.Table, name string) (value T, ok bool) {
+	if value, ok = amqp.Lookup[T](arguments, name); ok {
+		return value, true
+	}
+	return amqp.Lookup[T](policy, name)
+}
+
+// limit returns the lower one of an argument and the policy. A negative limit is none.
+func (q *Queue) limit(name string) (n int64, ok bool) {
+	own, declared := q.Arguments.Int(name)
+	if n, ok = q.Policy.Int(name); declared && (!ok || n < 0 || 0 <= own && own < n) {
+		return own, true
+	}
+	return n, ok
+}
+
+func (q *Queue) kind() string {
+	kind, _ := amqp.Lookup[string](q.Arguments, ArgQueueType)
+	return cmp.Or(kind, classic)
+}
+
+// Quorum says whether the queue was declared as a quorum queue. q may be nil.
+func (q *Queue) Quorum() bool { return q != nil && q.kind() == quorum }
+
+// SingleActive says whether only one consumer at a time gets messages. q may be nil.
+func (q *Queue) SingleActive() (single bool) {
+	if q != nil {
+		single, _ = amqp.Lookup[bool](q.Arguments, ArgSingleActive)
+	}
+	return single
+}
+
+// Expires returns how long the queue may be unused; 0: for ever. q may be nil.
+func (q *Queue) Expires() time.Duration {
+	if q == nil {
+		return 0
+	}
+	ms, _ := q.limit(ArgExpires)
+	return time.Duration(ms) * time.Millisecond
+}
+
+// DeadLetterExchange returns the exchange for dead letters. routingKey is nil if they keep theirs.
+// q may be nil.
+func (q *Queue) DeadLetterExchange() (exchange Name, routingKey *string, ok bool) {
+	if q == nil {
+		return Name{}, nil, false
+	}
+	if own, set := setting[string](q.Arguments, q.Policy, ArgDeadLetterKey); set {
+		routingKey = &own
+	}
+	name, ok := setting[string](q.Arguments, q.Policy, ArgDeadLetterExchange)
+	return q.Name.Sibling(name), routingKey, ok
+}
+
+// Configs returns the configs that make a topic and its share group behave as declared.
+func (q *Queue) Configs() (topic, group map[string]string) {
+	topic = map[string]string{"cleanup.policy": "ack", "max.message.bytes": strconv.Itoa(maxRecordBytes)}
+	if ms, ok := q.limit(ArgMessageTTL); ok {
+		topic["cleanup.policy"], topic["retention.ms"] = "ack,delete", strconv.FormatInt(ms, 10)
+		topic["retention.bytes"] = "-1" // a broker's default must not delete messages
+	}
+	if n, ok := q.limit(ArgMaxLength); ok {
+		topic[queueing.ConfigMaxMessages] = strconv.FormatInt(n, 10)
+	}
+	if n, ok := q.limit(ArgMaxBytes); ok {
+		topic[queueing.ConfigMaxBytes] = strconv.FormatInt(n, 10)
+	}
+	if overflow, ok := setting[string](q.Arguments, q.Policy, ArgOverflow); ok {
+		topic[queueing.ConfigOverflow] = overflow
+	}
+	if n, _ := q.limit(ArgMaxPriority); n > 0 {
+		topic[queueing.ConfigMaxPriority] = strconv.FormatInt(n, 10)
+	}
+	deliveries := int64(noDeliveryLimit)
+	if n, ok := q.limit(ArgDeliveryLimit); ok && n >= 0 {
+		deliveries = min(n, noDeliveryLimit-1) + 1 // RabbitMQ counts only the repeated ones
+	} else if !ok && q.Quorum() {
+		deliveries = quorumRedeliveries + 1
+	}
+	return topic, map[string]string{
+		"share.auto.offset.reset": "earliest", "share.delivery.count.limit": strconv.FormatInt(deliveries, 10),
+	}
+}

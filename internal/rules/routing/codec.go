@@ -1,0 +1,122 @@
+package routing
+
+import (
+	"fmt"
+
+	"balsa/internal/amqp"
+	"balsa/internal/wire"
+)
+
+// The layouts of a Change and its entries are stored: see server/cluster/FORMAT.md.
+
+// Fields implements wire.Message.
+func (c *Change) Fields(f *wire.Fields) {
+	f.Bool(&c.Removed)
+	entryFields(f, &c.Entry)
+}
+
+func entryFields(f *wire.Fields, e *Entry) {
+	var kind byte
+	if !f.Reading() {
+		kind = (*e).key()[0]
+	}
+	if wire.Byte(f, &kind); f.Reading() {
+		switch kind {
+		case exchangeKind:
+			*e = new(Exchange)
+		case queueKind:
+			*e = new(Queue)
+		case bindingKind:
+			*e = new(Binding)
+		case consumerKind:
+			*e = new(Consumer)
+		default:
+			f.Fail(fmt.Errorf("unknown kind of entry %q", kind))
+			return
+		}
+	}
+	(*e).Fields(f)
+}
+
+// Fields implements wire.Message.
+func (e *Exchange) Fields(f *wire.Fields) {
+	nameFields(f, &e.Name.VHost, &e.Name.Name, &e.Type)
+	flagFields(f, &e.Durable, &e.AutoDelete, &e.Internal)
+	tableFields(f, &e.Arguments)
+	tableFields(f, &e.Policy)
+	e.Owner.fields(f)
+}
+
+// Fields implements wire.Message.
+func (q *Queue) Fields(f *wire.Fields) {
+	nameFields(f, &q.Name.VHost, &q.Name.Name)
+	flagFields(f, &q.Durable, &q.AutoDelete)
+	q.Exclusive.Fields(f)
+	tableFields(f, &q.Arguments)
+	tableFields(f, &q.Policy)
+	q.Owner.fields(f)
+	wire.Fixed64(f, &q.Used)
+}
+
+// Fields implements wire.Message.
+func (b *Binding) Fields(f *wire.Fields) {
+	nameFields(f, &b.Source.VHost, &b.Source.Name, &b.Destination, &b.Key)
+	flagFields(f, &b.ToExchange)
+	tableFields(f, &b.Arguments)
+	b.Owner.fields(f)
+}
+
+// Fields implements wire.Message.
+func (c *Consumer) Fields(f *wire.Fields) {
+	nameFields(f, &c.Queue.VHost, &c.Queue.Name)
+	c.ID.Fields(f)
+	flagFields(f, &c.Exclusive)
+	wire.Uint(f, &c.Rank)
+	c.Owner.fields(f)
+}
+
+// Fields implements wire.Message.
+func (h *Holder) Fields(f *wire.Fields) {
+	wire.Int(f, &h.Process.Node)
+	wire.ID(f, &h.Process.Incarnation)
+	wire.Uint(f, &h.Number)
+}
+
+func (o *Owner) fields(f *wire.Fields) {
+	f.Str(&o.User.Type)
+	f.Str(&o.User.Name)
+	f.Str(&o.Host)
+	flagFields(f, &o.Super, &o.Deleted)
+}
+
+func flagFields(f *wire.Fields, flags ...*bool) {
+	if unknown := f.Bits(flags...); unknown != 0 {
+		f.Fail(fmt.Errorf("unknown flags %#x", unknown))
+	}
+}
+
+func nameFields(f *wire.Fields, names ...*string) {
+	for _, name := range names {
+		if f.Str(name); len(*name) > amqp.MaxShortString {
+			f.Fail(fmt.Errorf("the name %.40q... is longer than %d bytes", *name, amqp.MaxShortString))
+		}
+	}
+}
+
+// MaxArguments bounds an encoded table of arguments, in bytes.
+const MaxArguments = 16 << 10
+
+func tableFields(f *wire.Fields, t *amqp.Table) {
+	b := t.Encode()
+	if wire.Bytes(f, &b); !f.Reading() {
+		return
+	}
+	if len(b) > MaxArguments {
+		f.Fail(fmt.Errorf("arguments have %d bytes, at most %d are allowed", len(b), MaxArguments))
+		return
+	}
+	var err error
+	if *t, err = amqp.DecodeTable(b); err != nil {
+		f.Fail(fmt.Errorf("arguments: %w", err))
+	}
+}

@@ -1,0 +1,364 @@
+package routing
+
+import (
+	"bytes"
+	"cmp"
+	"strings"
+
+	"balsa/internal/amqp"
+	"balsa/internal/wire"
+)
+
+// Verb says what an Operation does with its entry. The numbers are sent to other brokers.
+type Verb uint8
+
+// The verbs. Each may be repeated without harm.
+const (
+	// Declare adds an entry, or checks that the existing one is equivalent.
+	Declare Verb = iota
+	// Verify is Declare for a user who may not add the entry.
+	Verify
+	// Delete removes an entry, with all entries that depend on it. A missing entry is no error.
+	Delete
+	// DeleteUnused is Delete for an exchange without bindings, or a queue without consumers.
+	DeleteUnused
+	// SetPolicy is Declare, and also replaces the Policy of an existing exchange or queue.
+	SetPolicy
+	// Use restarts the time of x-expires. Only brokers may send it.
+	Use
+	// Expire deletes a temporary queue, unless it was used or declared anew since the entry was read.
+	// Only brokers may send it.
+	Expire
+)
+
+// Operation is a request to change the topology.
+type Operation struct {
+	Verb       Verb
+	Entry      Entry
+	Connection Holder // that asks; it matters for exclusive queues
+}
+
+// TopicKind says whether a topic exists, and what it is.
+type TopicKind uint8
+
+// The kinds of topics.
+const (
+	NoTopic TopicKind = iota
+	QueueTopic
+	StreamTopic
+)
+
+// State is the metadata that routing depends on.
+type State struct {
+	Topology
+
+	Kind    func(topic string) TopicKind
+	Version uint64
+}
+
+// Plan is the effect of an Operation. The controller keeps the topic of each added or changed Queue
+// in line with Queue.Configs.
+type Plan struct {
+	Changes     []Change
+	DeleteTopic string
+}
+
+// Empty says whether the operation changes nothing.
+func (p Plan) Empty() bool { return len(p.Changes) == 0 && p.DeleteTopic == "" }
+
+// planner builds a Plan. Its State has the changes so far.
+type planner struct {
+	State
+	Plan
+	Operation
+}
+
+// Decide returns the effect of an operation, or the reason to refuse it.
+func (s State) Decide(op Operation) (Plan, *amqp.Error) {
+	p := planner{State: s, Operation: op}
+	var err *amqp.Error
+	switch e := op.Entry.(type) {
+	case *Exchange:
+		err = p.exchange(e)
+	case *Queue:
+		err = p.queue(e)
+	case *Binding:
+		err = p.binding(e)
+	case *Consumer:
+		err = p.consumer(e)
+	}
+	return p.Plan, err
+}
+
+// TopicsDeleted returns the changes that remove all entries of some queues or streams.
+func (t Topology) TopicsDeleted(topics []string) []Change {
+	p := planner{State: State{Topology: t}}
+	for _, topic := range topics {
+		p.removeQueue(topic)
+	}
+	return p.Changes
+}
+
+// Reach refuses a queue or stream that does not exist, or that is exclusive to another connection.
+func (s State) Reach(queue Name, connection Holder) *amqp.Error {
+	topic := queue.Topic()
+	if s.Kind(topic) == NoTopic {
+		return amqp.Errorf(amqp.NotFound, "no %s", queue.AsQueue())
+	}
+	if q := s.Queue(topic); q != nil && q.Exclusive != (Holder{}) && q.Exclusive != connection {
+		return locked(queue)
+	}
+	return nil
+}
+
+// ReachQueue is Reach, and also refuses a stream.
+func (s State) ReachQueue(queue Name, connection Holder) *amqp.Error {
+	if s.Kind(queue.Topic()) == StreamTopic {
+		return failed("%s is the stream %s: you can only bind it and publish to it", queue.AsQueue(), queue.Topic())
+	}
+	return s.Reach(queue, connection)
+}
+
+// NoExchange returns the error for an exchange that does not exist.
+func NoExchange(n Name) *amqp.Error { return amqp.Errorf(amqp.NotFound, "no %s", n.AsExchange()) }
+
+// ErrDefaultExchange refuses to declare, delete or bind the exchange without a name.
+var ErrDefaultExchange = amqp.Errorf(amqp.AccessRefused, "operation not permitted on the default exchange")
+
+func (v Verb) deletes() bool { return v == Delete || v == DeleteUnused }
+
+func (p *planner) change(c Change) {
+	p.Changes, p.Topology = append(p.Changes, c), p.Apply(c)
+}
+
+// put stores an entry, unless the topology has an equal one.
+func (p *planner) put(e Entry) {
+	if old := at[Entry](p.Topology, e.key()); old == nil || !bytes.Equal(wire.Append(nil, old), wire.Append(nil, e)) {
+		p.change(Change{Entry: e})
+	}
+}
+
+// remove removes an entry, and says whether it was there.
+func (p *planner) remove(e Entry) bool {
+	found := p.Has(e)
+	if found {
+		p.change(Change{Entry: e, Removed: true})
+	}
+	return found
+}
+
+// successor returns the owner of an entry that is declared again. The latest user takes over, so a
+// program that gets a new user keeps its routes when the old user is deleted.
+func (p *planner) successor(current Owner) Owner {
+	next := p.Entry.owner()
+	if p.Verb == SetPolicy || p.Verb == Declare && !current.Super && (next.User != current.User || current.Deleted) {
+		return next
+	}
+	return current
+}
+
+func (p *planner) exchange(e *Exchange) *amqp.Error {
+	current, reserved := p.Exchange(e.Name), strings.HasPrefix(e.Name.Name, ReservedPrefix)
+	switch {
+	case e.Name.Name == "":
+		return ErrDefaultExchange
+	case p.Verb.deletes() && reserved:
+		return amqp.Errorf(amqp.AccessRefused, "deletion of system %s not allowed", e.Name.AsExchange())
+	case p.Verb == DeleteUnused && p.hasBelow(e.Name.key(bindingKind)):
+		return failed("%s in use", e.Name.AsExchange())
+	case p.Verb.deletes():
+		p.removeExchange(e.Name)
+		return nil
+	case e.check() != nil:
+		return e.check()
+	case reserved && (current == nil || len(e.Policy) > 0):
+		return amqp.Errorf(amqp.AccessRefused, "exchange name '%s' contains reserved prefix 'amq.*'", e.Name.Name)
+	case current == nil && p.Verb == Verify:
+		return NoExchange(e.Name)
+	case current == nil:
+		p.put(e)
+		return nil
+	}
+	if err := e.differsFrom(current); err != nil || reserved {
+		return err
+	}
+	p.put(edited(current, func(next *Exchange) {
+		if p.Verb == SetPolicy {
+			next.Policy, next.Owner = e.Policy, e.Owner
+		} else if _, routes := e.Alternate(); routes {
+			next.Owner = p.successor(next.Owner)
+		}
+	}))
+	return nil
+}
+
+func (p *planner) removeExchange(n Name) {
+	p.remove(&Exchange{Name: n})
+	for _, kind := range []byte{bindingKind, toExchangeKind} {
+		for b := range below[*Binding](p.Topology, n.key(kind)) {
+			p.unbind(b)
+		}
+	}
+}
+
+func (p *planner) queue(q *Queue) *amqp.Error {
+	topic := q.Name.Topic()
+	current := p.Queue(topic)
+	switch p.Verb {
+	case Use:
+		p.use(current)
+	case Expire:
+		unused := q.Exclusive != Holder{} || !p.InUse(topic)
+		if current != nil && current.Used == q.Used && current.Exclusive == q.Exclusive && unused {
+			p.removeQueue(topic)
+		}
+	case Delete, DeleteUnused:
+		if p.Kind(topic) == NoTopic {
+			return nil
+		}
+		if err := p.ReachQueue(q.Name, p.Connection); err != nil {
+			return err
+		}
+		if p.Verb == DeleteUnused && p.InUse(topic) {
+			return failed("%s in use", q.Name.AsQueue())
+		}
+		p.removeQueue(topic)
+	default:
+		return p.declareQueue(q, current)
+	}
+	return nil
+}
+
+func (p *planner) declareQueue(q, current *Queue) *amqp.Error {
+	if p.Kind(q.Name.Topic()) == NoTopic && p.Verb != Verify {
+		if err := q.check(); err != nil {
+			return err
+		}
+		p.put(edited(q, func(q *Queue) { q.Used = p.Version }))
+		return nil
+	}
+	if err := p.ReachQueue(q.Name, p.Connection); err != nil {
+		return err
+	}
+	if current == nil { // another front end has created the queue, so it would not follow any argument
+		if len(q.Policy) > 0 {
+			return failed("%s takes no policy, because it was not declared over AMQP", q.Name.AsQueue())
+		}
+		plain := &Queue{Durable: q.Durable, Arguments: amqp.Table{}.With(ArgQueueType, q.kind())}
+		return cmp.Or(q.check(), q.differsFrom(plain))
+	}
+	next := edited(current, func(next *Queue) {
+		if p.Verb == SetPolicy {
+			next.Policy, next.Owner = q.Policy, q.Owner
+		} else if _, _, routes := q.DeadLetterExchange(); routes {
+			next.Owner = p.successor(next.Owner)
+		}
+	})
+	if err := cmp.Or(checkArguments(q.Name.AsQueue(), nil, q.Arguments), q.differsFrom(current), next.check()); err != nil {
+		return err
+	}
+	p.put(next)
+	return nil
+}
+
+func (p *planner) use(q *Queue) {
+	if q.Expires() > 0 {
+		p.put(edited(q, func(q *Queue) { q.Used = p.Version }))
+	}
+}
+
+func (p *planner) removeQueue(topic string) {
+	p.DeleteTopic = topic
+	if q := p.Queue(topic); q != nil {
+		p.remove(q)
+	}
+	for c := range p.ConsumersOf(topic) {
+		p.remove(c)
+	}
+	for b := range p.BindingsTo(topic) {
+		p.unbind(b)
+	}
+}
+
+func (p *planner) binding(b *Binding) *amqp.Error {
+	if b.Source.Name == "" || b.ToExchange && b.Destination == "" {
+		return ErrDefaultExchange
+	}
+	var unreachable *amqp.Error
+	if !b.ToExchange {
+		unreachable = p.Reach(b.Target(), p.Connection)
+	} else if p.Exchange(b.Target()) == nil {
+		unreachable = NoExchange(b.Target())
+	}
+	if p.Verb.deletes() {
+		if unreachable != nil && unreachable.Code != amqp.NotFound {
+			return unreachable
+		}
+		p.unbind(b)
+		return nil
+	}
+	source := p.Exchange(b.Source)
+	if source == nil {
+		return NoExchange(b.Source)
+	}
+	var rules []argumentRule
+	if source.routesAs() == Headers {
+		rules = []argumentRule{{ArgMatch, oneOf("all", "any", "all-with-x", "any-with-x")}}
+	}
+	if err := cmp.Or(unreachable, checkArguments("a binding", rules, b.Arguments)); err != nil {
+		return err
+	}
+	switch current := at[*Binding](p.Topology, b.key()); {
+	case current != nil:
+		p.put(current.withOwner(p.successor(current.Owner)))
+	case p.Verb == Verify:
+		return amqp.Errorf(amqp.NotFound, "no binding of '%s' to %s", b.Destination, b.Source.AsExchange())
+	default:
+		p.put(b)
+	}
+	return nil
+}
+
+// unbind removes a binding. An auto-delete exchange goes with its last one.
+func (p *planner) unbind(b *Binding) {
+	if !p.remove(b) {
+		return
+	}
+	if source := p.Exchange(b.Source); source != nil && source.AutoDelete && !p.hasBelow(b.Source.key(bindingKind)) {
+		p.removeExchange(b.Source)
+	}
+}
+
+func (p *planner) consumer(c *Consumer) *amqp.Error {
+	topic := c.Queue.Topic()
+	q := p.Queue(topic)
+	if p.Verb.deletes() {
+		switch {
+		case !p.remove(c) || q == nil || p.InUse(topic):
+		case q.AutoDelete:
+			p.removeQueue(topic)
+		default:
+			p.use(q)
+		}
+		return nil
+	}
+	if err := p.ReachQueue(c.Queue, p.Connection); err != nil || p.Has(c) {
+		return err
+	}
+	inUse := amqp.Errorf(amqp.AccessRefused, "%s in exclusive use", c.Queue.AsQueue())
+	if c.Exclusive && q.SingleActive() {
+		return inUse
+	}
+	var rank uint64
+	for other := range p.ConsumersOf(topic) {
+		if c.Exclusive || other.Exclusive {
+			return inUse
+		}
+		if !q.SingleActive() {
+			break // an exclusive consumer would be the only one
+		}
+		rank = max(rank, other.Rank+1)
+	}
+	p.put(edited(c, func(c *Consumer) { c.Rank = rank }))
+	return nil
+}

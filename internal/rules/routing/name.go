@@ -1,0 +1,76 @@
+// Package routing has the rules of RabbitMQ's model: exchanges, bindings, declared queues and their
+// consumers, and the form of its messages as records. See docs/adr/0036-amqp.md.
+//
+// A Topology is part of the cluster's metadata. State.Decide turns an Operation into Changes, the
+// controller replicates them, and every node routes by its own copy (Topology.Route). Only Do and
+// Describe do I/O, and nothing reads a clock.
+package routing
+
+import (
+	"crypto/sha256"
+	"encoding/hex"
+	"fmt"
+	"strings"
+)
+
+// DefaultVHost is the virtual host whose queues have the names of their topics.
+const DefaultVHost = "/"
+
+// ReservedPrefix begins the names that only the broker gives.
+const ReservedPrefix = "amq."
+
+// Name is the name of a queue or an exchange. Both parts may have any bytes.
+type Name struct{ VHost, Name string }
+
+const (
+	vhostSeparator = "--"
+	hashSeparator  = "---"
+	maxTopicName   = 249
+	hashBytes      = 8
+)
+
+// Topic returns the topic of a queue. For an exchange, it is the topic name by which ACLs refer
+// to it. Different names have different topics:
+//
+//	/     jobs      jobs
+//	shop  jobs      shop--jobs
+//	shop  ann@home  shop--ann_home---d38b0b4c1e6a7f02
+func (n Name) Topic() string {
+	topic, plain := n.Name, isPlain(n.Name)
+	if n.VHost != DefaultVHost {
+		topic = n.VHost + vhostSeparator + n.Name
+		plain = plain && isPlain(n.VHost) && !strings.Contains(topic, hashSeparator)
+	}
+	if plain && len(topic) <= maxTopicName {
+		return topic
+	}
+	topic = strings.Map(func(r rune) rune {
+		if isIllegal(r) {
+			return '_'
+		}
+		return r
+	}, topic)
+	sum := sha256.Sum256(n.key(0))
+	suffix := hashSeparator + hex.EncodeToString(sum[:hashBytes])
+	return topic[:min(len(topic), maxTopicName-len(suffix))] + suffix
+}
+
+// isPlain says whether a name can stand in a topic's name as it is. Kafka's internal topics begin
+// with two underscores.
+func isPlain(name string) bool {
+	return name != "" && name != "." && name != ".." && !strings.HasPrefix(name, "__") &&
+		!strings.Contains(name, vhostSeparator) && !strings.ContainsFunc(name, isIllegal)
+}
+
+func isIllegal(r rune) bool {
+	return (r < 'a' || r > 'z') && (r < 'A' || r > 'Z') && (r < '0' || r > '9') && r != '.' && r != '_' && r != '-'
+}
+
+// Sibling returns another name in the same virtual host.
+func (n Name) Sibling(name string) Name { return Name{n.VHost, name} }
+
+// AsQueue describes a queue in an error.
+func (n Name) AsQueue() string { return fmt.Sprintf("queue '%s' in vhost '%s'", n.Name, n.VHost) }
+
+// AsExchange describes an exchange in an error.
+func (n Name) AsExchange() string { return fmt.Sprintf("exchange '%s' in vhost '%s'", n.Name, n.VHost) }

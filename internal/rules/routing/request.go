@@ -1,0 +1,146 @@
+package routing
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"slices"
+
+	"github.com/twmb/franz-go/pkg/kmsg"
+
+	"balsa/internal/amqp"
+	"balsa/internal/rules/kafkaerr"
+	"balsa/internal/wire"
+	"balsa/protocol"
+)
+
+// Tag is the tagged field by which the topology is changed and read with Kafka's requests. In
+// IncrementalAlterConfigs it has Operations, and in the response Results. In DescribeCluster it has
+// no value, and in the response Entries.
+const Tag = 10040
+
+// MaxOperations bounds the operations of one request.
+const MaxOperations = 128
+
+// Operations are decided in order. Each succeeds or fails by itself.
+type Operations []Operation
+
+// Results has nil or an error for each of some Operations.
+type Results []*amqp.Error
+
+// Entries are the entries that a user may see.
+type Entries []Entry
+
+// ErrUnsupported means that a broker does not know Tag.
+var ErrUnsupported = errors.New("exchanges and bindings need a later release of balsa on every broker")
+
+// Fields implements wire.Message.
+func (o *Operations) Fields(f *wire.Fields) {
+	f.Version(1)
+	n := len(*o)
+	if wire.Byte(f, &n); n > MaxOperations {
+		f.Fail(fmt.Errorf("%d operations, at most %d are allowed", n, MaxOperations))
+	}
+	if f.Reading() {
+		*o = make(Operations, n)
+	}
+	for i := range *o {
+		op := &(*o)[i]
+		if wire.Byte(f, &op.Verb); op.Verb > Expire {
+			f.Fail(fmt.Errorf("unknown verb %d", op.Verb))
+		}
+		entryFields(f, &op.Entry)
+		op.Connection.Fields(f)
+	}
+}
+
+// Fields implements wire.Message.
+func (r *Results) Fields(f *wire.Fields) {
+	f.Version(1)
+	wire.List(f, (*[]*amqp.Error)(r), 1, func(result **amqp.Error) {
+		wire.Pointer(f, result, func(err *amqp.Error) {
+			wire.Uint(f, &err.Code)
+			f.Str(&err.Text)
+		})
+	})
+}
+
+// Fields implements wire.Message.
+func (e *Entries) Fields(f *wire.Fields) {
+	f.Version(1)
+	wire.List(f, (*[]Entry)(e), 1, func(entry *Entry) { entryFields(f, entry) })
+}
+
+// ForBrokers says whether only a broker may send the operation, because it speaks of connections.
+func (op Operation) ForBrokers() bool {
+	q, isQueue := op.Entry.(*Queue)
+	_, isConsumer := op.Entry.(*Consumer)
+	return op.Verb >= Use || isConsumer || op.Connection != Holder{} || isQueue && q.Exclusive != Holder{}
+}
+
+// OperationsIn returns the operations of a request; none if they are malformed.
+func OperationsIn(req *kmsg.IncrementalAlterConfigsRequest) (ops Operations) {
+	if readTag(&req.UnknownTags, &ops) != nil {
+		return nil
+	}
+	return ops
+}
+
+// Send sends a request to a cluster. Do takes the method Request of a client.
+type Send func(context.Context, kmsg.Request) (kmsg.Response, error)
+
+// Do has a cluster decide operations. When it returns, all live brokers route by the result. After
+// an error, the operations that have no result may have taken effect. So may those whose result is
+// amqp.InternalError.
+func Do(ctx context.Context, send Send, ops ...Operation) (all Results, _ error) {
+	for chunk := range slices.Chunk(Operations(ops), MaxOperations) {
+		req := &kmsg.IncrementalAlterConfigsRequest{Version: 1}
+		value := wire.Append(nil, &chunk)
+		if err := wire.Decode(value, new(Operations)); err != nil {
+			return all, err
+		}
+		req.UnknownTags.Set(Tag, value)
+		resp, err := send(ctx, req)
+		if err != nil {
+			return all, err
+		}
+		var results Results
+		if err := readTag(&resp.(*kmsg.IncrementalAlterConfigsResponse).UnknownTags, &results); err != nil {
+			return all, err
+		}
+		if len(results) != len(chunk) {
+			return all, fmt.Errorf("the broker has %d results for %d operations", len(results), len(chunk))
+		}
+		all = append(all, results...)
+	}
+	return all, nil
+}
+
+// Describe returns the part of a cluster's topology that the user may see.
+func Describe(ctx context.Context, send Send) (t Topology, _ error) {
+	req := kmsg.NewPtrDescribeClusterRequest()
+	req.UnknownTags.Set(Tag, nil)
+	answer, err := send(ctx, req)
+	if err != nil {
+		return t, err
+	}
+	resp := answer.(*kmsg.DescribeClusterResponse)
+	if err := kafkaerr.FromCode(resp.ErrorCode, resp.ErrorMessage); err != nil {
+		return t, err
+	}
+	var entries Entries
+	if err := readTag(&resp.UnknownTags, &entries); err != nil {
+		return t, err
+	}
+	for _, e := range entries {
+		t = t.Apply(Change{Entry: e})
+	}
+	return t, nil
+}
+
+func readTag(tags *kmsg.Tags, m wire.Message) error {
+	if !protocol.HasTag(tags, Tag) {
+		return ErrUnsupported
+	}
+	return wire.Decode(protocol.BytesTag(tags, Tag), m)
+}

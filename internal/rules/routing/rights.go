@@ -1,0 +1,152 @@
+package routing
+
+import (
+	"github.com/twmb/franz-go/pkg/kmsg"
+
+	"balsa/internal/amqp"
+)
+
+// Rights are those of a user. *access.Rights implements them.
+type Rights interface {
+	May(op kmsg.ACLOperation, kind kmsg.ACLResourceType, name string) bool
+	MayCluster(op kmsg.ACLOperation) bool
+	// Need is May, and notes a refusal for the audit log.
+	Need(op kmsg.ACLOperation, kind kmsg.ACLResourceType, name string) bool
+}
+
+// Right is an operation on a queue or an exchange. ACLs name both as topics, by Name.Topic.
+type Right struct {
+	Operation kmsg.ACLOperation
+	On        Name
+	Group     bool // on the share group of the queue
+}
+
+// May returns a Right on a queue or an exchange.
+func May(op kmsg.ACLOperation, on Name) Right { return Right{Operation: op, On: on} }
+
+// ToConsume returns the rights of a queue's worker.
+func ToConsume(queue Name) []Right {
+	return []Right{May(kmsg.ACLOperationRead, queue), {kmsg.ACLOperationRead, queue, true}}
+}
+
+func (r Right) resource() (kind kmsg.ACLResourceType, word string) {
+	if r.Group {
+		return kmsg.ACLResourceTypeGroup, "group"
+	}
+	return kmsg.ACLResourceTypeTopic, "topic"
+}
+
+// lacking returns the first right that a user does not have, or nil.
+func lacking(user Rights, needed ...Right) *Right {
+	for i, r := range needed {
+		kind, _ := r.resource()
+		createsAny := r.Operation == kmsg.ACLOperationCreate && user.MayCluster(r.Operation)
+		if !createsAny && !user.May(r.Operation, kind, r.On.Topic()) {
+			return &needed[i]
+		}
+	}
+	return nil
+}
+
+// Require refuses a user who lacks one of some rights.
+func Require(user Rights, needed ...Right) *amqp.Error {
+	r := lacking(user, needed...)
+	if r == nil {
+		return nil
+	}
+	kind, word := r.resource()
+	user.Need(r.Operation, kind, r.On.Topic())
+	return amqp.Errorf(amqp.AccessRefused, "access to '%s' in vhost '%s' refused: it needs %s on %s %s",
+		r.On.Name, r.On.VHost, r.Operation, word, r.On.Topic())
+}
+
+// Authorize refuses an operation that a user may not run. Otherwise it returns the operation to
+// decide, with the user as the entry's owner. Programs declare everything that they use, so a user
+// who may see an existing entry may declare it again.
+func (s State) Authorize(op Operation, user Rights, by Owner) (Operation, *amqp.Error) {
+	op.Entry = op.Entry.withOwner(by)
+	needed, exists := neededFor(op), s.Has(op.Entry)
+	switch e := op.Entry.(type) {
+	case *Exchange:
+		exists = s.Exchange(e.Name) != nil
+	case *Queue:
+		exists = s.Kind(e.Name.Topic()) != NoTopic
+	}
+	if (op.Verb == Declare || op.Verb == Verify) && exists && lacking(user, needed...) != nil && Visible(op.Entry, user) {
+		op.Verb = Verify
+		return op, nil
+	}
+	return op, Require(user, needed...)
+}
+
+// neededFor returns the rights for an operation. As in RabbitMQ, a route needs the rights to read
+// its source and to write to its destination.
+func neededFor(op Operation) (needed []Right) {
+	manage := func(n Name) []Right {
+		switch {
+		case op.Verb.deletes():
+			return []Right{May(kmsg.ACLOperationDelete, n)}
+		case op.Verb == SetPolicy:
+			return []Right{May(kmsg.ACLOperationCreate, n), May(kmsg.ACLOperationAlterConfigs, n)}
+		}
+		return []Right{May(kmsg.ACLOperationCreate, n)}
+	}
+	switch e := op.Entry.(type) {
+	case *Exchange:
+		needed = manage(e.Name)
+	case *Queue:
+		if needed = manage(e.Name); !op.Verb.deletes() {
+			needed = append(append(needed, ToConsume(e.Name)...), Right{kmsg.ACLOperationAlterConfigs, e.Name, true})
+		}
+	case *Consumer:
+		needed = ToConsume(e.Queue)
+	}
+	if l, ok := LinkOf(op.Entry); ok {
+		needed = append(needed, May(kmsg.ACLOperationRead, l.From))
+		if l.To.Name != "" {
+			needed = append(needed, May(kmsg.ACLOperationWrite, l.To))
+		}
+	}
+	return needed
+}
+
+// Link is a step on which the broker copies messages for an owner.
+type Link struct {
+	From, To Name
+	Owner    Owner
+}
+
+// LinkOf returns the link of a binding, an alternate exchange or a dead-letter exchange. To has no
+// name if that is the default exchange, and each message names its queue.
+func LinkOf(entry Entry) (_ Link, ok bool) {
+	switch e := entry.(type) {
+	case *Binding:
+		return Link{e.Source, e.Target(), e.Owner}, true
+	case *Exchange:
+		to, ok := e.Alternate()
+		return Link{e.Name, to, e.Owner}, ok
+	case *Queue:
+		to, routingKey, ok := e.DeadLetterExchange()
+		if to.Name == "" && routingKey != nil {
+			to.Name = *routingKey
+		}
+		return Link{e.Name, to, e.Owner}, ok
+	}
+	return Link{}, false
+}
+
+// Visible says whether a user may see an entry.
+func Visible(entry Entry, user Rights) bool {
+	sees := func(n Name) bool { return lacking(user, May(kmsg.ACLOperationDescribe, n)) == nil }
+	switch e := entry.(type) {
+	case *Exchange:
+		return sees(e.Name)
+	case *Queue:
+		return sees(e.Name)
+	case *Binding:
+		return sees(e.Source) && sees(e.Target())
+	case *Consumer:
+		return sees(e.Queue)
+	}
+	return false
+}

@@ -1,0 +1,205 @@
+package routing
+
+import (
+	"iter"
+
+	iradix "github.com/hashicorp/go-immutable-radix"
+
+	"balsa/internal/rules/bounds"
+	"balsa/internal/wire"
+	"balsa/server/acl"
+)
+
+// Topology has the exchanges, bindings, declared queues and consumers of a cluster. It is immutable,
+// and a change shares nearly all memory with its predecessor. The zero value is empty. Two
+// topologies that are == have the same entries.
+type Topology struct{ tree *iradix.Tree }
+
+// Change adds, replaces or removes an entry.
+type Change struct {
+	Entry   Entry
+	Removed bool
+}
+
+// Apply returns the topology after a change.
+func (t Topology) Apply(c Change) Topology {
+	if t.tree == nil {
+		t.tree = iradix.New()
+	}
+	txn, keys := t.tree.Txn(), []key{c.Entry.key()}
+	if old, ok := txn.Get(keys[0]); ok {
+		addSize(txn, old.(Entry), -1)
+	}
+	if !c.Removed {
+		addSize(txn, c.Entry, 1)
+	}
+	if b, ok := c.Entry.(*Binding); ok {
+		keys = append(keys, append(b.targetKey(), keys[0]...))
+	}
+	for _, k := range keys {
+		if c.Removed {
+			txn.Delete(k)
+		} else {
+			txn.Insert(k, c.Entry)
+		}
+	}
+	if t.tree = txn.CommitOnly(); t.tree.Len() == 0 {
+		return Topology{}
+	}
+	return t
+}
+
+// Size is the memory of one user's entries, by estimate.
+type Size struct {
+	User  string // as in package bounds
+	Bytes int64
+}
+
+// sizeOf estimates the nodes of the tree, and the decoded form of the entry.
+func sizeOf(e Entry) Size {
+	const nodeBytes, decodedRatio = 512, 6
+	return Size{bounds.Caller(e.owner().User), int64(nodeBytes + decodedRatio*len(wire.Append(nil, e)))}
+}
+
+func addSize(txn *iradix.Txn, e Entry, sign int64) {
+	size := sizeOf(e)
+	size.Bytes *= sign
+	k := newKey(sizeKind, size.User)
+	if before, ok := txn.Get(k); ok {
+		size.Bytes += before.(Size).Bytes
+	}
+	if size.Bytes == 0 {
+		txn.Delete(k)
+	} else {
+		txn.Insert(k, size)
+	}
+}
+
+// Sizes yields the size of each user's entries.
+func (t Topology) Sizes() iter.Seq[Size] { return below[Size](t, key{sizeKind}) }
+
+// Growth returns how much a change adds for the owner of its entry.
+func (t Topology) Growth(c Change) Size {
+	if c.Removed {
+		return Size{}
+	}
+	size := sizeOf(c.Entry)
+	if old := at[Entry](t, c.Entry.key()); old != nil && sizeOf(old).User == size.User {
+		size.Bytes -= sizeOf(old).Bytes
+	}
+	return size
+}
+
+func at[V any](t Topology, k key) (value V) {
+	if t.tree != nil {
+		v, _ := t.tree.Get(k)
+		value, _ = v.(V)
+	}
+	return value
+}
+
+// below yields the values whose keys have a prefix.
+func below[V any](t Topology, prefix key) iter.Seq[V] {
+	return func(yield func(V) bool) {
+		if t.tree != nil {
+			t.tree.Root().WalkPrefix(prefix, func(_ []byte, v any) (stop bool) { return !yield(v.(V)) })
+		}
+	}
+}
+
+func (t Topology) hasBelow(prefix key) bool {
+	for range below[any](t, prefix) {
+		return true
+	}
+	return false
+}
+
+// All yields all entries: exchanges, queues, bindings and consumers, each in a fixed order.
+func (t Topology) All() iter.Seq[Entry] {
+	return func(yield func(Entry) bool) {
+		for _, kind := range []byte{exchangeKind, queueKind, bindingKind, consumerKind} {
+			for e := range below[Entry](t, key{kind}) {
+				if !yield(e) {
+					return
+				}
+			}
+		}
+	}
+}
+
+// Exchanges yields the declared exchanges, without those that every virtual host has.
+func (t Topology) Exchanges() iter.Seq[*Exchange] { return below[*Exchange](t, key{exchangeKind}) }
+
+// Queues yields the declared queues.
+func (t Topology) Queues() iter.Seq[*Queue] { return below[*Queue](t, key{queueKind}) }
+
+// Bindings yields all bindings.
+func (t Topology) Bindings() iter.Seq[*Binding] { return below[*Binding](t, key{bindingKind}) }
+
+// Consumers yields all consumers.
+func (t Topology) Consumers() iter.Seq[*Consumer] { return below[*Consumer](t, key{consumerKind}) }
+
+// BindingsFrom yields the bindings whose source is an exchange.
+func (t Topology) BindingsFrom(exchange Name) iter.Seq[*Binding] {
+	return below[*Binding](t, exchange.key(bindingKind))
+}
+
+// BindingsTo yields the bindings whose destination is a queue or a stream.
+func (t Topology) BindingsTo(topic string) iter.Seq[*Binding] {
+	return below[*Binding](t, newKey(toTopicKind, topic))
+}
+
+// ConsumersOf yields the consumers of a queue.
+func (t Topology) ConsumersOf(topic string) iter.Seq[*Consumer] {
+	return below[*Consumer](t, newKey(consumerKind, topic))
+}
+
+// InUse says whether a queue has consumers.
+func (t Topology) InUse(topic string) bool { return t.hasBelow(newKey(consumerKind, topic)) }
+
+// Has says whether the topology has an entry with the identity of e.
+func (t Topology) Has(e Entry) bool { return at[Entry](t, e.key()) != nil }
+
+// Queue returns the declaration of a topic, or nil.
+func (t Topology) Queue(topic string) *Queue { return at[*Queue](t, newKey(queueKind, topic)) }
+
+// Exchange returns an exchange, or nil.
+func (t Topology) Exchange(n Name) *Exchange {
+	builtIn := func(kind string) *Exchange { return &Exchange{Name: n, Type: kind, Durable: true} }
+	switch n.Name {
+	case "", "amq.direct":
+		return builtIn(Direct)
+	case "amq.fanout":
+		return builtIn(Fanout)
+	case "amq.topic":
+		return builtIn(Topic)
+	case "amq.headers", "amq.match":
+		return builtIn(Headers)
+	}
+	return at[*Exchange](t, n.key(exchangeKind))
+}
+
+// Active says whether a consumer gets messages. In a queue with x-single-active-consumer, only the
+// oldest one does.
+func (t Topology) Active(c *Consumer) bool {
+	topic, stored := c.Queue.Topic(), at[*Consumer](t, c.key())
+	if stored != nil && t.Queue(topic).SingleActive() {
+		for other := range t.ConsumersOf(topic) {
+			if other.Rank < stored.Rank {
+				return false
+			}
+		}
+	}
+	return stored != nil
+}
+
+// Disown returns the changes that mark deleted users wherever they are owners.
+func (t Topology) Disown(deleted map[acl.Principal]bool) (changes []Change) {
+	for e := range t.All() {
+		if o := e.owner(); deleted[o.User] && !o.Super && !o.Deleted {
+			o.Deleted = true
+			changes = append(changes, Change{Entry: e.withOwner(o)})
+		}
+	}
+	return changes
+}

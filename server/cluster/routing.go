@@ -1,0 +1,158 @@
+package cluster
+
+import (
+	"maps"
+
+	"github.com/twmb/franz-go/pkg/kerr"
+	"github.com/twmb/franz-go/pkg/kmsg"
+
+	"balsa/internal/amqp"
+	"balsa/internal/rules/bounds"
+	"balsa/internal/rules/routing"
+	"balsa/internal/wire"
+	"balsa/protocol"
+)
+
+// routingChanged adds, replaces or removes an entry of Image.Routing.
+type routingChanged struct{ change routing.Change }
+
+func (routingChanged) kind() recordKind { return kindRoutingChanged }
+
+func (r routingChanged) fields(f *wire.Fields) Record {
+	r.change.Fields(f)
+	return r
+}
+
+func routingRecords(changes []routing.Change) []Record {
+	records := make([]Record, len(changes))
+	for i, c := range changes {
+		records[i] = routingChanged{c}
+	}
+	return records
+}
+
+// Routing returns the topology of an image, with the kinds of its topics.
+func (r *Resolver) Routing(img *Image) routing.State {
+	return routing.State{Topology: img.Routing, Version: img.Version, Kind: func(topic string) routing.TopicKind {
+		switch {
+		case img.TopicsByName[topic] == nil:
+			return routing.NoTopic
+		case r.IsQueue(img, topic):
+			return routing.QueueTopic
+		}
+		return routing.StreamTopic
+	}}
+}
+
+// alterRouting answers the routing.Operations of a request. The handler has checked their rights.
+func (d *Decider) alterRouting(img *Image, req *kmsg.IncrementalAlterConfigsRequest, old *OldBroker) (Decision, error) {
+	var ops routing.Operations
+	if err := wire.Decode(protocol.BytesTag(&req.UnknownTags, routing.Tag), &ops); err != nil {
+		return Decision{}, failf(kerr.InvalidRequest, "%v", err)
+	}
+	c := creation{img: img, loads: d.countLoads(img), left: MaxPartitionsPerRequest}
+	results := make(routing.Results, len(ops))
+	var all []Record
+	for i, op := range ops {
+		if old != nil {
+			results[i] = amqp.Errorf(amqp.NotImplemented, "%s", old.failure().message)
+			continue
+		}
+		plan, refused := d.resolver.Routing(c.img).Decide(op)
+		if results[i] = refused; refused != nil {
+			continue
+		}
+		records, f := d.carryOut(&c, op, plan)
+		if f != nil {
+			results[i] = amqp.Errorf(amqp.PreconditionFailed, "%s", f.message)
+			continue
+		}
+		if all = append(all, records...); i+1 < len(ops) {
+			c.img = c.img.Apply(img.Version, records)
+		}
+	}
+	resp := req.ResponseKind().(*kmsg.IncrementalAlterConfigsResponse)
+	resp.UnknownTags.Set(routing.Tag, wire.Append(nil, &results))
+	return Decision{Records: all, Response: resp}, nil
+}
+
+// carryOut returns the records of a plan. A queue's topic, group configs and declaration come and go
+// in one entry, so a failure leaves no part of it behind.
+func (d *Decider) carryOut(c *creation, op routing.Operation, plan routing.Plan) (records []Record, f *failure) {
+	if t := c.img.TopicsByName[plan.DeleteTopic]; t != nil {
+		if _, asked := op.Entry.(*routing.Queue); asked && op.Verb != routing.Expire && !d.Config.DeleteTopics {
+			return nil, failf(kerr.TopicDeletionDisabled, "Topic deletion is disabled.")
+		}
+		records = c.img.topicDeletion(t)
+	}
+	for _, change := range plan.Changes {
+		growth := c.img.Routing.Growth(change)
+		if f := d.budget.take(charge{d.budget.ledger(bounds.Routing), growth.User, growth.Bytes}); f != nil {
+			return nil, f
+		}
+		if q, ok := change.Entry.(*routing.Queue); ok && !change.Removed {
+			if records, f = d.configureQueue(c, q); f != nil {
+				return nil, f
+			}
+		}
+	}
+	return append(records, routingRecords(plan.Changes)...), nil
+}
+
+// configureQueue returns the records that give a declared queue its topic and its configs.
+func (d *Decider) configureQueue(c *creation, q *routing.Queue) (records []Record, f *failure) {
+	name := q.Name.Topic()
+	topic, group := q.Configs()
+	var oldTopic, oldGroup map[string]string
+	if before := c.img.Routing.Queue(name); before != nil {
+		oldTopic, oldGroup = before.Configs()
+		records, f = d.reconfigure(c.img, resourceKey{kmsg.ConfigResourceTypeTopic, name}, oldTopic, topic)
+	} else {
+		records, f = d.createQueue(c, q, topic)
+	}
+	if f != nil {
+		return nil, f
+	}
+	more, f := d.reconfigure(c.img, resourceKey{kmsg.ConfigResourceTypeGroupConfig, name}, oldGroup, group)
+	return append(records, more...), f
+}
+
+// createQueue returns the record that creates the topic of a queue. An exclusive queue ends with its
+// connection, so it has one replica, on that node.
+func (d *Decider) createQueue(c *creation, q *routing.Queue, configs map[string]string) ([]Record, *failure) {
+	asked := kmsg.CreateTopicsRequestTopic{Topic: q.Name.Topic(), NumPartitions: 1, ReplicationFactor: -1}
+	if q.Exclusive != (routing.Holder{}) {
+		asked.NumPartitions = -1
+		asked.ReplicaAssignment = []kmsg.CreateTopicsRequestTopicReplicaAssignment{
+			{Replicas: []int32{q.Exclusive.Process.Node}},
+		}
+	}
+	for name, value := range configs {
+		asked.Configs = append(asked.Configs, kmsg.CreateTopicsRequestTopicConfig{Name: name, Value: &value})
+	}
+	c.names.byKey = map[string]string{} // unlike Kafka, RabbitMQ allows both a.b and a_b
+	t, f := d.newTopic(c, &asked)
+	if f != nil {
+		return nil, f
+	}
+	return []Record{TopicCreated{*t}}, nil
+}
+
+// reconfigure applies the difference between two sets of configs. So an operator's changes to other
+// configs stay.
+func (d *Decider) reconfigure(img *Image, key resourceKey, before, after map[string]string) ([]Record, *failure) {
+	if maps.Equal(before, after) {
+		return nil, nil
+	}
+	return d.alter(img, key, 1, new(kmsg.Tags), func(res resource) (map[string]string, *failure) {
+		configs := map[string]string{}
+		maps.Copy(configs, res.set)
+		maps.DeleteFunc(configs, func(name, _ string) bool { return before[name] != "" && after[name] == "" })
+		for name, value := range after {
+			if before[name] != value {
+				configs[name] = value
+			}
+		}
+		return configs, nil
+	})
+}

@@ -1,0 +1,143 @@
+package remote
+
+import (
+	"context"
+	"fmt"
+	"maps"
+	"slices"
+	"strings"
+	"time"
+
+	"github.com/twmb/franz-go/pkg/kerr"
+	"github.com/twmb/franz-go/pkg/kgo"
+
+	"balsa/internal/rules/queueing"
+	"balsa/internal/rules/routing"
+	"balsa/log/batch"
+	"balsa/raft"
+	"balsa/server/cluster"
+	"balsa/server/share"
+)
+
+// writeToExchange routes the dead letters of a queue through its dead-letter exchange. After an
+// error all of them are written again, so some queues may get them twice.
+func (l *DeadLetters) writeToExchange(ctx context.Context, from cluster.TopicPartition, letters []batch.Record) error {
+	if err := l.Recent(ctx); err != nil {
+		return err
+	}
+	image := l.Image()
+	source := image.Topics[from.Topic]
+	if source == nil {
+		return nil
+	}
+	byTopic := map[string][]batch.Record{}
+	for i := range letters {
+		if err := l.route(image, image.Routing.Queue(source.Name), &letters[i], byTopic); err != nil {
+			return err
+		}
+	}
+	topics := slices.Sorted(maps.Keys(byTopic))
+	for _, name := range topics { // or the other queues would get copies at each attempt
+		to := partitionFor(image.TopicsByName[name], from)
+		if leader := l.Leader(to.Topic, to.Partition).Leader; leader == raft.NoNode || !l.Alive(leader) {
+			return fmt.Errorf("write dead letters to %s: %w", name, kerr.LeaderNotAvailable)
+		}
+	}
+	for _, name := range topics {
+		if _, err := l.write(ctx, image.TopicsByName[name], from, byTopic[name]); err != nil {
+			return err
+		}
+	}
+	return nil
+}
+
+// route adds a dead letter to the records of its destinations.
+func (l *DeadLetters) route(
+	image *cluster.Image, q *routing.Queue, letter *batch.Record, byTopic map[string][]batch.Record,
+) error {
+	name, _, ok := q.DeadLetterExchange()
+	if !ok {
+		return nil // its policy has just changed
+	}
+	exchange := image.Routing.Exchange(name)
+	if exchange == nil {
+		l.warnOfDrop(q, "the exchange does not exist")
+		return nil
+	}
+	m, death, origin := readLetter(q, letter)
+	route, refused := image.Routing.Route(exchange, &m, m.Die(death), l.Allows)
+	if refused != nil {
+		return refused
+	}
+	record, dropped := m.Record(route), "no binding matches"
+	for _, queue := range route.Queues {
+		t := image.TopicsByName[name.Sibling(queue).Topic()]
+		switch link := (routing.Link{From: q.Name, To: name.Sibling(queue), Owner: q.Owner}); {
+		case t == nil:
+		case name.Name == "" && !l.Allows(link):
+			route.Dormant = append(route.Dormant, link)
+		case m.Cycles(queue):
+			l.warnOfDrop(q, "they would circle for ever through "+queue)
+			dropped = ""
+		default:
+			r := m.WithPriority(record, image.Routing.Queue(t.Name), t.Configs[queueing.ConfigMaxPriority] != "")
+			byTopic[t.Name], dropped = append(byTopic[t.Name], withOrigin(origin, &r, letter.Timestamp)), ""
+		}
+	}
+	switch {
+	case dropped == "":
+	case len(route.Dormant) > 0: // a mistake in an ACL must not lose messages
+		return fmt.Errorf("the owner of the route to '%s' lacks a right", route.Dormant[0].To.Name)
+	default:
+		l.warnOfDrop(q, dropped)
+	}
+	return nil
+}
+
+func (l *DeadLetters) warnOfDrop(q *routing.Queue, reason string) {
+	if skipped, due := l.drops.Due(struct{}{}, time.Now(), time.Minute); due {
+		exchange, _, _ := q.DeadLetterExchange()
+		l.Logger.Warn("a dead-letter exchange drops messages", "vhost", q.Name.VHost, "queue", q.Name.Name,
+			"exchange", exchange.Name, "reason", reason, "earlier", skipped)
+	}
+}
+
+// readLetter returns the message in a dead letter, its death, and the headers that tell its origin.
+func readLetter(q *routing.Queue, letter *batch.Record) (_ routing.Message, _ routing.Death, origin []batch.RecordHeader) {
+	death := routing.Death{Queue: q, Time: time.UnixMilli(letter.Timestamp)}
+	record := kgo.Record{Key: letter.Key, Value: letter.Value}
+	for _, h := range letter.Headers {
+		switch name := string(h.Key); {
+		case strings.HasPrefix(name, queueing.DeadLetterHeaderPrefix):
+			if origin = append(origin, h); name == queueing.ReasonHeader {
+				death.Reason = deathReason(string(h.Value))
+			}
+		case strings.HasPrefix(name, queueing.EarlierPrefix):
+			death.Again = true
+		default:
+			record.Headers = append(record.Headers, kgo.RecordHeader{Key: name, Value: h.Value})
+		}
+	}
+	return routing.MessageOf(&record, q.Name.Name), death, origin
+}
+
+func deathReason(header string) string {
+	switch header {
+	case share.Expired.String():
+		return routing.Expired
+	case share.DeliveryLimit.String():
+		return routing.DeliveryLimit
+	case queueing.OverflowReason:
+		return routing.MaxLength
+	}
+	return routing.Rejected
+}
+
+// withOrigin returns a record behind the headers of its origin, which a redrive needs.
+func withOrigin(origin []batch.RecordHeader, r *kgo.Record, timestamp int64) batch.Record {
+	letter := batch.Record{Timestamp: timestamp, Key: r.Key, Value: r.Value, Headers: slices.Clone(origin)}
+	for _, h := range r.Headers {
+		letter.Headers = append(letter.Headers, batch.RecordHeader{Key: []byte(h.Key), Value: h.Value})
+	}
+	return letter
+}
