@@ -42,7 +42,7 @@ var groupConfigs = newConfigTable([]ConfigDef{
 	},
 	{
 		Name: "share.delivery.count.limit", Type: typeInt, Default: "5", Broker: "group.share.delivery.count.limit", check: between(1, 1_000_000),
-		Doc: "Maximum deliveries of a record.",
+		Doc: "Maximum deliveries of a record; above 32767: no limit.",
 	},
 	{
 		Name: keylimit.ConfigFair, Type: typeBool, Default: "false", Hidden: true, Feature: FeatureQueue, Level: JobsLevel,

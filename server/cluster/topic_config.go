@@ -7,6 +7,7 @@ import (
 	"strings"
 
 	"balsa/internal/invariant"
+	"balsa/internal/rules/queueing"
 )
 
 // TopicConfig is the effective configuration of a topic on one broker. The topic's own configs come
@@ -42,6 +43,10 @@ type TopicConfig struct {
 	IgnoreInvalidHeaders   bool    // queue.invalid.headers is ignore
 	DeduplicateUntilDone   bool    // queue.deduplication.until is done
 	DeduplicationWindowMs  int64   // queue.deduplication.window.ms
+	MaxWaiting             int64   // queue.max.messages
+	MaxWaitingBytes        int64   // queue.max.bytes
+	Overflow               string  // queue.overflow
+	MaxPriority            uint8   // queue.max.priority
 
 	// Tiered is remote.storage.enable. It is false for compacted topics and queues.
 	Tiered bool
@@ -98,6 +103,10 @@ func (r *Resolver) TopicConfig(img *Image, t *Topic) TopicConfig {
 		IgnoreInvalidHeaders:   get("queue.invalid.headers") == "ignore",
 		DeduplicateUntilDone:   get("queue.deduplication.until") == "done",
 		DeduplicationWindowMs:  number("queue.deduplication.window.ms"),
+		MaxWaiting:             number(queueing.ConfigMaxMessages),
+		MaxWaitingBytes:        number(queueing.ConfigMaxBytes),
+		Overflow:               strings.TrimSpace(get(queueing.ConfigOverflow)),
+		MaxPriority:            uint8(number(queueing.ConfigMaxPriority)),
 		Tiered:                 r.isTiered(img, t),
 		LocalRetentionMs:       number("local.retention.ms"),
 		LocalRetentionBytes:    number("local.retention.bytes"),

@@ -159,6 +159,27 @@ var topicConfigs = newConfigTable([]ConfigDef{
 		Doc: "In a queue: whether a record with an invalid delay or priority is refused, or stored with a warning.",
 	},
 	{
+		Name: queueing.ConfigMaxBytes, Type: typeLong, Default: "-1", Hidden: true,
+		Feature: FeatureQueue, Level: RoutingLevel, check: atLeast(-1),
+		Doc: "Like queue.max.messages, for the bytes of their values.",
+	},
+	{
+		Name: queueing.ConfigMaxMessages, Type: typeLong, Default: "-1", Hidden: true,
+		Feature: FeatureQueue, Level: RoutingLevel, check: atLeast(-1),
+		Doc: "Maximum waiting messages per partition and group; -1: no limit.",
+	},
+	{
+		Name: queueing.ConfigMaxPriority, Type: typeInt, Default: "0", Hidden: true,
+		Feature: FeatureQueue, Level: RoutingLevel, check: between(0, 255),
+		Doc: "Makes priorities strict, and numbers up to this one; at most 255.",
+	},
+	{
+		Name: queueing.ConfigOverflow, Type: typeString, Default: queueing.DropHead, Hidden: true,
+		Feature: FeatureQueue, Level: RoutingLevel,
+		check: oneOf(queueing.DropHead, queueing.RejectPublish, queueing.RejectPublishDLX),
+		Doc:   "For a full queue: drop-head, reject-publish or reject-publish-dlx.",
+	},
+	{
 		Name: configCopyDisable, Type: typeBool, Default: "false",
 		Doc: "Stops tiering. Archived records stay readable.",
 	},
