@@ -192,7 +192,7 @@ func (a *acquisition) nextRead(s *sharePartition, wanted share.Range) step {
 	// committed only after the record, because its entry follows the record in the log.
 	to, continues := a.pieces.unread(wanted.First, a.engine.Log.ReadableEnd(false))
 	rules, keys := s.index.Rules(), s.index.SelectsNeighbours(&a.fetch)
-	if rules.Fair {
+	if a.cuts() {
 		to = a.engine.open.next(a.term, wanted.First, to) // open batches need no read
 	}
 	switch {
@@ -278,7 +278,7 @@ func (a *acquisition) finish() {
 	}
 	r := &a.out.records
 	r.Acquired = a.fetch.Acquired()
-	if a.index.Rules().Fair {
+	if a.cuts() {
 		r.Records = a.pieces.records(r.Acquired, a.cut)
 	} else {
 		r.Records = a.pieces.records(r.Acquired, nil)

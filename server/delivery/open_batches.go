@@ -166,10 +166,14 @@ func (o *openBatches) closeIf(closes func(*openBatch) bool) {
 	})
 }
 
+// cuts says whether the response leaves out the records of a batch that it has not acquired. A
+// detached member often asks for only a few records at a time.
+func (a *acquisition) cuts() bool { return a.index.Rules().Fair || share.Detached(a.args.Member) }
+
 // reopen adds the open batch with an offset to the pieces of an acquisition. It returns false if there
 // is none, or no memory for it. The caller holds Engine.mu.
 func (a *acquisition) reopen(offset log.Offset) bool {
-	if !a.index.Rules().Fair || a.args.MinBytes > 1 || a.pieces.bytes >= a.args.MaxBytes+maxExcessBytes {
+	if !a.cuts() || a.args.MinBytes > 1 || a.pieces.bytes >= a.args.MaxBytes+maxExcessBytes {
 		return false
 	}
 	b := a.engine.open.find(a.term, offset, a.engine.Now())
@@ -186,8 +190,9 @@ const (
 	cutRecords = 32
 )
 
-// cut returns batch i of a piece with only its acquired records, if they are less than a quarter, or if
-// the batch is open anyway. acquired begins with the first range in that batch.
+// cut returns batch i of a piece with only its acquired records, if they are at most half (in a
+// fair group, less than a quarter), or if the batch is open anyway.
+// acquired begins with the first range in that batch.
 func (a *acquisition) cut(piece *scanned, i int, acquired []share.Acquisition) []byte {
 	stored, b := batch.Batch(piece.batch(i)), piece.batches[i]
 	var ranges [][2]log.Offset
@@ -198,7 +203,8 @@ func (a *acquisition) cut(piece *scanned, i int, acquired []share.Acquisition) [
 	}
 	h := stored.Header()
 	small := len(stored) < cutFrom && (h.Codec() == batch.CodecNone || h.Count < cutRecords)
-	if piece.open == nil && (small || 4*n >= b.Last-b.First+1) {
+	all := b.Last - b.First + 1
+	if piece.open == nil && (small || 2*n > all || a.index.Rules().Fair && 4*n >= all) {
 		return stored
 	}
 	inflated, err := a.inflate(piece, i, int64(n))
