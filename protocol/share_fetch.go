@@ -36,6 +36,7 @@ type ShareFetchPartition struct {
 	Acquired                []AcquiredRecords
 	StateEpoch              int64             // TagStateEpoch; 0: none
 	Unsent                  []AcquiredRecords // TagUnsent
+	MaxPriority             uint8             // TagMaxPriority; 0: none
 }
 
 // AcquiredRecords is a range of acquired records and how often they have been delivered.
@@ -115,6 +116,11 @@ func (e *shareFetchEncoder) partitionTags(p *ShareFetchPartition) {
 		e.int64(a.FirstOffset)
 		e.int64(a.LastOffset)
 		e.int16(a.DeliveryCount)
+	}
+	if p.MaxPriority != 0 {
+		e.dst[count]++
+		e.dst = append(binary.AppendUvarint(e.dst, TagMaxPriority), 8)
+		e.int64(int64(p.MaxPriority))
 	}
 }
 

@@ -39,6 +39,10 @@ const (
 	// TagWorkerError, in a ShareAcknowledge request, says why records are released or rejected, as
 	// text. Their dead letters get its first 1,000 bytes.
 	TagWorkerError = 10004
+	// TagPurge, in a ShareAcknowledge request, discards all waiting records of the named partitions. It
+	// has no value, and needs level 5 of queue.version. In each partition of the response it is their
+	// number: int64.
+	TagPurge = 10005
 	// TagDelivery, in a batch of acknowledgements, is the delivery count with which the member received
 	// the records: int16. The broker refuses the batch if one of them was delivered again since. Brokers
 	// with a queue.version below 2 may ignore it.
@@ -55,6 +59,9 @@ const (
 	// TagUnsent, in a partition of a ShareFetch response, lists records that may be locked for the
 	// member although the response lacks them. UnsentTag decodes them. Only detached members get it.
 	TagUnsent = 10001
+	// TagMaxPriority, in the same place, is the highest priority if the records have numeric ones:
+	// int64. Only detached members get it.
+	TagMaxPriority = 10002
 
 	// These are counts of records for a partition in a DescribeShareGroupOffsets response:
 	// acquired, delayed, and waiting for their dead letter to be written. Each is an int64.

@@ -4,6 +4,7 @@ package priority
 import (
 	"bytes"
 	"fmt"
+	"math"
 )
 
 // Header is the header of a record that names its priority.
@@ -49,4 +50,23 @@ func Parse(text string) (Level, error) {
 		return Normal, fmt.Errorf("%.40q is no priority: want high, normal or low", text)
 	}
 	return level, nil
+}
+
+// Rank returns the priority that the value of a Header has in a queue with numeric priorities.
+// "high" and numbers above 255 are 255. "normal" and "low" are 0, as a missing header is. Other
+// values are 0 too, and not ok.
+func Rank(value []byte) (rank uint8, ok bool) {
+	value = bytes.TrimSpace(value)
+	n := 0
+	for _, c := range value {
+		if c < '0' || c > '9' {
+			level := Of(value)
+			if level == High {
+				return math.MaxUint8, true
+			}
+			return 0, level == Low || bytes.EqualFold(value, []byte("normal"))
+		}
+		n = min(10*n+int(c-'0'), math.MaxUint8)
+	}
+	return uint8(n), len(value) > 0
 }

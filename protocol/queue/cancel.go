@@ -147,20 +147,30 @@ func refusedCancel(err error) error {
 func (q *Queues) cancelAt(ctx context.Context, leader int32, topicID [16]byte, group string, at Place) error {
 	p := kmsg.NewShareAcknowledgeRequestTopicPartition()
 	p.Partition, p.AcknowledgementBatches = at.Partition, batches(Accept, []Receipt{{Offset: at.Offset}})
+	_, err := q.acknowledgeTagged(ctx, leader, topicID, group, p, protocol.TagCancel)
+	return err
+}
+
+// acknowledgeTagged sends a ShareAcknowledge with a tagged field for one partition, as a new member.
+// It returns the tagged fields of the partition's answer.
+func (q *Queues) acknowledgeTagged(
+	ctx context.Context, leader int32, topicID [16]byte, group string,
+	p kmsg.ShareAcknowledgeRequestTopicPartition, tag uint32,
+) (*kmsg.Tags, error) {
 	t := kmsg.NewShareAcknowledgeRequestTopic()
 	t.TopicID, t.Partitions = topicID, append(t.Partitions, p)
 	req := kmsg.NewPtrShareAcknowledgeRequest()
 	req.GroupID, req.MemberID, req.Topics = &group, kmsg.StringPtr(newID()), append(req.Topics, t)
-	req.UnknownTags.Set(protocol.TagCancel, nil)
+	req.UnknownTags.Set(tag, nil)
 	resp, err := request[*kmsg.ShareAcknowledgeResponse](ctx, q.broker(leader), req)
 	switch {
 	case err != nil:
-		return fmt.Errorf("ask node %d: %w", leader, err)
+		return nil, fmt.Errorf("ask node %d: %w", leader, err)
 	case resp.ErrorCode != 0:
-		return kafkaerr.FromCode(resp.ErrorCode, resp.ErrorMessage)
+		return nil, kafkaerr.FromCode(resp.ErrorCode, resp.ErrorMessage)
 	case len(resp.Topics) != 1 || len(resp.Topics[0].Partitions) != 1:
-		return fmt.Errorf("the answer of node %d names no partition", leader)
+		return nil, fmt.Errorf("the answer of node %d names no partition", leader)
 	}
 	answer := &resp.Topics[0].Partitions[0]
-	return kafkaerr.FromCode(answer.ErrorCode, answer.ErrorMessage)
+	return &answer.UnknownTags, kafkaerr.FromCode(answer.ErrorCode, answer.ErrorMessage)
 }

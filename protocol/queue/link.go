@@ -193,7 +193,9 @@ func (m *Member) acquired(
 				err = fmt.Errorf("read records of %v: %w", from, failed)
 			}
 			found, missing := match(p.AcquiredRecords, records, failed == nil)
+			maxPriority, _ := protocol.CountTag(&p.UnknownTags, protocol.TagMaxPriority)
 			for k := range found {
+				found[k].maxPriority = uint8(maxPriority)
 				found[k].LockedUntil, found[k].Receipt = lockedUntil, m.Receipt(found[k])
 				found[k].Receipt.TopicID = shortID(resp.Topics[i].TopicID)
 			}

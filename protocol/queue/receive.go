@@ -25,6 +25,8 @@ type Message struct {
 	// in the first delivery, and if the broker does not know it.
 	FirstReceived time.Time
 	Receipt       Receipt
+
+	maxPriority uint8 // protocol.TagMaxPriority
 }
 
 // answer is the result of a poll.

@@ -13,6 +13,7 @@ import (
 	"github.com/twmb/franz-go/pkg/kmsg"
 
 	"balsa/internal/rules/kafkaerr"
+	"balsa/internal/rules/queueing"
 	"balsa/log/batch"
 	"balsa/protocol"
 )
@@ -58,6 +59,7 @@ func (q *Queues) sendTogether(ctx context.Context, queue string, calls []*sendCa
 type stored struct {
 	first    int64 // offset of the first message; -1 if it is unknown
 	repeated []protocol.Repeated
+	refused  []kmsg.ProduceResponseTopicPartitionErrorRecord // because of which the batch was not stored
 }
 
 // setResults sets the results of messages that were sent in one batch. A message that was not
@@ -156,6 +158,12 @@ func (r *sendRound) sendTo(ctx context.Context, t topic, partition int32, messag
 		if err != nil {
 			r.producer.refused(to, numbers, isForMessage(err))
 		}
+		if queueing.IsFull(err) {
+			if rest := failRefused(messages, answer); len(rest) < len(messages) {
+				messages = rest
+				continue
+			}
+		}
 		switch {
 		case isForMessage(err) && n > 1:
 			most = n / 2
@@ -167,6 +175,21 @@ func (r *sendRound) sendTo(ctx context.Context, t topic, partition int32, messag
 		messages = messages[n:]
 		most = min(2*most, len(messages))
 	}
+}
+
+// failRefused sets the results of the messages that a full queue has named, and returns the others.
+func failRefused(messages []*outgoing, answer stored) (rest []*outgoing) {
+	err := kafkaerr.FromCode(kerr.PolicyViolation.Code, new(queueing.OverflowReason))
+	refused := answer.refused
+	for i, m := range messages {
+		if len(refused) > 0 && int(refused[0].RelativeOffset) == i {
+			setResults(messages[i:i+1], stored{first: -1}, err)
+			refused = refused[1:]
+		} else {
+			rest = append(rest, m)
+		}
+	}
+	return rest
 }
 
 // firstBatch returns how many of the messages go into the next batch.
@@ -183,6 +206,9 @@ func firstBatch(messages []*outgoing) int {
 // isForMessage says whether a batch was refused because of one of its messages, or its size. Then it was
 // not stored. After any other error nobody knows, or the producer is not valid any more.
 func isForMessage(err error) bool {
+	if queueing.IsFull(err) {
+		return true
+	}
 	return slices.ContainsFunc([]error{kerr.InvalidRecord, kerr.InvalidTimestamp, kerr.MessageTooLarge, kerr.RecordListTooLarge, batch.ErrTooLarge},
 		func(target error) bool { return errors.Is(err, target) })
 }
@@ -244,6 +270,9 @@ func (r *sendRound) produce(ctx context.Context, t topic, partition int32, b bat
 	if answer.ErrorCode == kerr.DuplicateSequenceNumber.Code { // it was stored so long ago that its offset is forgotten
 		return unknown, nil
 	}
-	result := stored{answer.BaseOffset, protocol.RepeatedTag(&answer.UnknownTags, protocol.TagRepeated)}
+	result := stored{
+		first: answer.BaseOffset, refused: answer.ErrorRecords,
+		repeated: protocol.RepeatedTag(&answer.UnknownTags, protocol.TagRepeated),
+	}
 	return result, kafkaerr.FromCode(answer.ErrorCode, answer.ErrorMessage)
 }

@@ -46,7 +46,7 @@ const ConfigDeadLetterTopic = "errors.deadletterqueue.topic.name"
 type ShareConfig struct {
 	Start            ShareStart    // share.auto.offset.reset
 	LockDuration     time.Duration // share.record.lock.duration.ms: the visibility timeout
-	DeliveryLimit    int16         // share.delivery.count.limit
+	DeliveryLimit    int16         // share.delivery.count.limit; 0: none
 	MaxLocks         int           // share.partition.max.record.locks
 	Renew            bool          // share.renew.acknowledge.enable
 	ReadCommitted    bool          // share.isolation.level is read_committed
@@ -80,6 +80,9 @@ func (r *Resolver) ShareConfig(img *Image, group string, queue bool) ShareConfig
 		Fair:             isTrue(get(keylimit.ConfigFair)),
 		DeadLetterTopic:  get(ConfigDeadLetterTopic),
 		DeadLetterCopies: isTrue(get("errors.deadletterqueue.copy.record.enable")),
+	}
+	if number("share.delivery.count.limit") > math.MaxInt16 && img.Feature(FeatureQueue) >= RoutingLevel {
+		c.DeliveryLimit = 0
 	}
 	if _, set := img.GroupConfigs[group][shareAutoOffsetReset]; queue && !set {
 		c.Start = ShareStart{Earliest: true}

@@ -22,6 +22,8 @@ type AcknowledgeArgs struct {
 	Keep bool
 	// Cancel makes this a call of Engine.Cancel for the first offset in Acks.
 	Cancel bool
+	// Purge discards all waiting records in place of Acks: see Decision.Purged.
+	Purge bool
 	// Error says why the member releases or rejects the records; empty: it does not say.
 	Error string
 }
@@ -33,6 +35,9 @@ type AcknowledgeArgs struct {
 // INVALID_REQUEST for malformed acknowledgements; NOT_LEADER_OR_FOLLOWER, GROUP_ID_NOT_FOUND,
 // KAFKA_STORAGE_ERROR.
 func (e *Engine) Acknowledge(a AcknowledgeArgs) (*Decision, error) {
+	if a.Purge {
+		return e.purge(a.Group)
+	}
 	if a.Cancel && len(a.Acks) > 0 {
 		return e.Cancel(a.Group, a.Acks[0].First)
 	}

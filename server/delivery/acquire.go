@@ -34,6 +34,8 @@ type Records struct {
 	Acquired []share.Acquisition
 	// StateEpoch changes when the group's offsets are reset. Delivery counts then begin anew.
 	StateEpoch int64
+	// MaxPriority is the highest numeric priority of the group; 0: it has none.
+	MaxPriority uint8
 }
 
 // Delivery has records that were acquired for a member. The decision may not be committed yet.

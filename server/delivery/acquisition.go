@@ -62,6 +62,8 @@ type acquisition struct {
 	term   raft.Leadership // in which the call began
 	end    log.Offset      // of the records that it looks at
 
+	censusSteps int // that it has waited for
+
 	feeder    indexFeeder
 	index     *lanes.Index // that selects its records; nil before the first selection
 	fetch     lanes.Fetch
@@ -129,9 +131,16 @@ func (a *acquisition) decide() (step, error) {
 		if found, ok := f.reuse(e, &a.args); ok {
 			a.keep(found)
 		}
+		e.enforce(s) // a filter may have kept the census from these records
 	}
 	switch {
 	case s.config.Paused:
+		return step{state: finished}, nil
+	case s.census.isBehind(): // the next record may have expired
+		f.pending = indexRead{}
+		if a.censusSteps++; a.censusSteps < maxCensusSteps {
+			return step{state: deciding}, nil
+		}
 		return step{state: finished}, nil
 	case s.leader.Counts().Acquired >= int64(s.policy.MaxLocks):
 		return step{state: finished}, e.reportLimit(s, a.args.OverLimit)
@@ -157,6 +166,9 @@ func (a *acquisition) acquire(s *sharePartition) step {
 	}
 	selected := s.index.Select(&a.fetch, args, &a.pieces)
 	a.out.count += countRecords(selected.Acquired)
+	if len(selected.Acquired) > 0 && args.Now < s.idleUntil {
+		s.idleUntil = args.Now + graceMs // the member is about to fetch again
+	}
 	a.out.records.StateEpoch, a.out.alone = s.epoch, selected.Outcome == lanes.Isolated
 	next := step{state: finished}
 	switch {
@@ -205,7 +217,8 @@ func (a *acquisition) nextRead(s *sharePartition, wanted share.Range) step {
 	}
 	next := step{state: reading, bytes: min(a.readBytes, max(a.pieces.bytesLeft, 0))}
 	next.span = readSpan{
-		from: wanted.First, to: to, committed: s.config.ReadCommitted, keys: keys, priorities: keys && rules.Priorities,
+		from: wanted.First, to: to, committed: s.config.ReadCommitted,
+		keys: keys, priorities: keys && rules.Prioritized(),
 	}
 	if next.span.empty() {
 		return step{state: finished}
@@ -277,7 +290,7 @@ func (a *acquisition) finish() {
 		a.out.proposals = append(a.out.proposals, d.propose())
 	}
 	r := &a.out.records
-	r.Acquired = a.fetch.Acquired()
+	r.Acquired, r.MaxPriority = a.fetch.Acquired(), a.index.Rules().MaxRank
 	if a.cuts() {
 		r.Records = a.pieces.records(r.Acquired, a.cut)
 	} else {

@@ -72,6 +72,7 @@ func (e *Engine) followClock(s *sharePartition, now time.Time) {
 	if step == 0 {
 		return
 	}
+	s.census = nil // its deadlines are by the old clock
 	e.moveCharges(s, func(share.Charge) int64 { return step.Milliseconds() })
 	if s.leader.NextDeadline() == 0 {
 		return

@@ -39,8 +39,8 @@ func (w *letterCollector) letter(rec *batch.Record, run *share.Run) batch.Record
 	}
 	letter.Key, letter.Value = clone(rec.Key), clone(rec.Value)
 	for _, h := range rec.Headers {
-		if h := string(h.Key); h == DeliverAtHeader || h == DelayHeader {
-			continue // a delay must not apply to the dead letter, nor to the record if it is sent back
+		if h := string(h.Key); h == DeliverAtHeader || h == DelayHeader || h == queueing.TTLHeader {
+			continue // these must not apply to the dead letter, nor to the record if it is sent back
 		}
 		key := clone(h.Key)
 		if name, ok := bytes.CutPrefix(key, []byte(queueing.DeadLetterHeaderPrefix)); ok {

@@ -12,7 +12,11 @@ import (
 type Decision struct {
 	proposals []Proposal
 	deferred  *deferredDecisions // a part that was not proposed yet; nil: none
+	purged    int64
 }
+
+// Purged returns the number of records that AcknowledgeArgs.Purge has discarded.
+func (d *Decision) Purged() int64 { return d.purged }
 
 // Wait returns nil when the decision is committed. Errors: NOT_LEADER_OR_FOLLOWER,
 // KAFKA_STORAGE_ERROR, or REQUEST_TIMED_OUT if ctx ends first.
@@ -54,9 +58,10 @@ func (e *Engine) propose(s *sharePartition, c share.Change) Proposal {
 	return p
 }
 
-// follow applies a change to the index and to the workers' errors. The caller holds e.mu.
+// follow applies a change to the index, the census and the workers' errors. The caller holds e.mu.
 func (e *Engine) follow(s *sharePartition, c share.Change) {
 	s.index.Follow(c, e.Now().UnixMilli())
+	s.census.follow(c)
 	s.errors.follow(c, s.leader.Start())
 }
 

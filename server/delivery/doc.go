@@ -20,6 +20,7 @@
 //     while the record is produced, HandOff acquires it at once.
 //   - Acknowledge accepts, releases or rejects the record, or renews its lock.
 //   - If the lock ends first, a timer makes the record available again (timerFired).
+//   - If the record waits for too long, or the queue is full, enforce gives it up.
 //   - If the record is given up, writeDeadLetters copies it to the dead-letter topic.
 //
 // Each decision is an entry in the partition's log, and its client is answered when the entry is

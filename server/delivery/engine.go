@@ -11,6 +11,7 @@ import (
 
 	"balsa/internal/keylimit"
 	"balsa/internal/rules/bounds"
+	"balsa/internal/rules/queueing"
 	"balsa/internal/throttle"
 	"balsa/log"
 	"balsa/log/batch"
@@ -71,6 +72,7 @@ type GroupConfig struct {
 	Fair             bool             // share.fair
 	Paused           bool             // share.paused: the group gets no records
 	Limits           *keylimit.Limits // nil: keys have none
+	Queue            queueing.Rules   // of the topic
 	// Verdict has the rights of the group's owners, for whom the broker acts.
 	Verdict owner.Verdict
 }
@@ -86,6 +88,7 @@ type Engine struct {
 	rights       rightsCache
 	jumps        clockJumps
 	open         openBatches
+	ttls         ttlMark
 	urgentSeen   atomic.Int64                // when a record with high priority last waited, in ms since 1970
 	warnings     throttle.LogLines[struct{}] // see checkHeaders
 	bounds       func(lanes.Rules) lanes.Bounds
@@ -100,6 +103,7 @@ type Engine struct {
 	closed     bool                       // a late request may still find this replica leading
 	partitions map[string]*sharePartition // by group
 	requests   map[string]stateRequest    // by group: those in flight, and some that have ended
+	admitted   []admittedRecord           // proposed, and perhaps not committed; ascending
 }
 
 // New returns an Engine without share groups. Its work in the background ends with life.
@@ -152,6 +156,7 @@ func (e *Engine) Tick() {
 			s.index.SetMaxRuns(min(runs, e.bounds(s.index.Rules()).Runs))
 			e.countIndex(s, 0)
 			e.pruneIndex(s)
+			s.census.prune()
 			e.wakeNextFetch(s)
 		}
 	}
@@ -167,7 +172,7 @@ func (e *Engine) checkTerm() error {
 	}
 	if term != e.term {
 		e.dropAll()
-		e.term = term
+		e.term, e.admitted = term, nil
 	}
 	return nil
 }
@@ -220,6 +225,10 @@ func (e *Engine) update(group string) (*sharePartition, error) {
 	if e.endWaits(s, now.UnixMilli()); changed && !restored {
 		e.wakeNextFetch(s) // a limit may have been raised
 	}
+	if caughtUp {
+		e.updateCensus(s)
+		e.enforce(s)
+	}
 	return s, nil
 }
 
@@ -271,12 +280,12 @@ func (e *Engine) endWaits(s *sharePartition, now int64) {
 	}
 }
 
-// setTimer sets the timer to the next end of a lock, a delay or a wait for a rate. The caller holds
-// e.mu.
+// setTimer sets the timer to the next end of a lock, a delay, a time to live or a wait for a rate.
+// The caller holds e.mu.
 func (e *Engine) setTimer(s *sharePartition) {
-	next := s.leader.NextDeadline()
-	if alarm := s.index.NextAlarm(); next == 0 || alarm != 0 && alarm < next {
-		next = alarm
+	next := earliest(s.leader.NextDeadline(), s.index.NextAlarm())
+	if s.census != nil && !s.refused() {
+		next = earliest(next, s.census.nextAlarm())
 	}
 	if next == s.timerAt {
 		return
@@ -292,6 +301,14 @@ func (e *Engine) setTimer(s *sharePartition) {
 	// it. The timer does not notice if the clock is set, but Tick does.
 	wait := max(time.UnixMilli(next).Sub(e.Now()), time.Millisecond)
 	s.timer = time.AfterFunc(wait, func() { e.timerFired(s) })
+}
+
+// earliest returns the earlier of two times, of which 0 means never.
+func earliest(a, b int64) int64 {
+	if a == 0 || b != 0 && b < a {
+		return b
+	}
+	return a
 }
 
 // timerFired ends the locks and delays of s that are due.

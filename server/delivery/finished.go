@@ -3,7 +3,7 @@ package delivery
 import "balsa/server/share"
 
 // countFinished counts the records that workers finish with an entry, before it is applied. Records
-// that are purged, cancelled, expired or filtered out do not count. The caller holds r.mu.
+// that are purged, cancelled, expired, dropped or filtered out do not count. The caller holds r.mu.
 func (r *replicatedState) countFinished(e *entry) {
 	s := r.groups[e.group]
 	if s == nil || e.op == opDelete {
@@ -13,7 +13,8 @@ func (r *replicatedState) countFinished(e *entry) {
 	n := int64(0)
 	for _, run := range e.change.Runs {
 		switch {
-		case run.State == share.Acknowledged, run.State == share.Archiving && run.Reason != share.Expired:
+		case run.State == share.Acknowledged,
+			run.State == share.Archiving && (run.Reason == share.Rejected || run.Reason == share.DeliveryLimit):
 			n += run.Len()
 		case run.State == share.Archived && run.First < s.End(): // given up without a dead letter
 			if before, _ := s.At(run.First); before.State == share.Acquired {

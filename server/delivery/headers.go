@@ -13,7 +13,7 @@ const headerWarningInterval = time.Hour
 // checkHeaders logs a stored record whose delay or priority is invalid. Earlier releases stored such
 // records, and queue.invalid.headers allows them. The broker got the record at the time received.
 func (e *Engine) checkHeaders(rec *batch.Record, received int64) {
-	c := queueing.HeaderChecker{Now: received}
+	c := queueing.HeaderChecker{Now: received, Ranks: true}
 	for _, h := range rec.Headers {
 		err := c.Add(h.Key, h.Value)
 		if err == nil {

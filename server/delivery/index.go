@@ -42,6 +42,9 @@ func (e *Engine) updateIndex(s *sharePartition, changed bool, now time.Time) (li
 	rules := lanes.Rules{
 		Fair: c.Fair, Ordered: c.Policy.Ordered, Limited: c.Limits != nil, Priorities: e.IsQueue() && !c.Policy.Ordered, Filtered: s.filter != nil,
 	}
+	if rules.Priorities && c.Queue.MaxPriority > 0 {
+		rules.Priorities, rules.MaxRank = false, c.Queue.MaxPriority
+	}
 	if s.index == nil || s.index.Rules() != rules || s.index.Scattered() {
 		s.index = lanes.New(s.leader, rules, e.bounds(rules))
 	}
@@ -87,7 +90,10 @@ func (e *Engine) nextIndexRead(s *sharePartition, scope indexScope, end log.Offs
 		return indexRead{}
 	}
 	rules := s.index.Rules()
-	span := readSpan{from: need.From, to: need.To, committed: s.config.ReadCommitted, keys: rules.Keyed(), priorities: rules.Priorities}
+	span := readSpan{
+		from: need.From, to: need.To, committed: s.config.ReadCommitted,
+		keys: rules.Keyed(), priorities: rules.Prioritized(),
+	}
 	if need.Kind == lanes.InFlight {
 		span.committed = false // the group may have had another isolation level then
 	} else {
@@ -168,6 +174,9 @@ func (e *Engine) proposeHighFrom(s *sharePartition) {
 	}
 	// An uncommitted record may be replaced by one with high priority.
 	from := max(min(s.index.HighFrom(), e.Log.HighWatermark()), s.leader.Start(), 1)
+	if s.leader.Start() < e.ttls.end() {
+		from = min(from, s.leader.HighFrom()) // a new leader has to find the records with a time to live
+	}
 	if stored := s.leader.HighFrom(); from < stored || from >= stored+highFromStep {
 		e.propose(s, s.leader.SetHighFrom(from))
 	}

@@ -87,4 +87,4 @@ func (f *indexFeeder) reuse(e *Engine, args *AcquireArgs) (_ scanned, ok bool) {
 }
 
 // readsAhead says whether an index needs all records before it can select.
-func readsAhead(rules lanes.Rules) bool { return rules.Priorities || rules.Fair }
+func readsAhead(rules lanes.Rules) bool { return rules.Prioritized() || rules.Fair }

@@ -52,7 +52,7 @@ func (e *Engine) countIndex(s *sharePartition, step int) {
 	if e.Indexes == nil || s.index == nil {
 		return
 	}
-	if n := s.index.Memory(); max(n-s.counted, s.counted-n) >= step {
+	if n := s.index.Memory() + s.census.memory(); max(n-s.counted, s.counted-n) >= step {
 		if s.memory == nil {
 			s.memory = e.Indexes.Open("")
 		}

@@ -50,7 +50,9 @@ func openStored(stored batch.Batch, b share.Batch) (*openBatch, error) {
 	open.Records = roomForRecords(new(stored.Header()))
 	var err error
 	open.inflated, err = open.stored.Inflate(batch.DefaultMaxInflate, func(r *batch.Record) {
-		open.Records = append(open.Records, share.Record{Offset: r.Offset, Key: lanes.KeyHash(r.Key), Priority: priorityOf(r)})
+		found := share.Record{Offset: r.Offset, Key: lanes.KeyHash(r.Key)}
+		found.Priority, found.Rank = priorityOf(r)
+		open.Records = append(open.Records, found)
 	})
 	return open, err
 }

@@ -60,6 +60,7 @@ type readSpan struct {
 	buffer     []byte         // empty, with room for the batches; nil: scan makes one
 	checker    *Engine        // logs invalid delays and priorities; set with delays
 	marks      bool           // filter marks the unwanted records before unread
+	ttls       *ttlMark       // learns of records with a time to live; set by scan
 }
 
 func (s *readSpan) empty() bool { return s.from >= s.to }
@@ -92,6 +93,7 @@ func (e *Engine) scan(s log.Slice, aborted []log.AbortedTxn, span readSpan) (sca
 		return scanned{}, storageError(err)
 	}
 	found := scanned{data: data}
+	span.ttls = &e.ttls
 	if s.Bytes == 0 {
 		return found, e.skipHole(&found, span.from, span.to-1, 0)
 	}
@@ -168,8 +170,8 @@ func isAborted(h *batch.Header, aborted []log.AbortedTxn) bool {
 	})
 }
 
-// mayHaveRules returns false if no record of the batch has a header for a delay or a priority. It
-// does not decode the records.
+// mayHaveRules returns false if no record of the batch has a header for a delay, a priority or a
+// time to live. It does not decode the records.
 func mayHaveRules(b batch.Batch, h *batch.Header) bool {
 	if h.Codec() != batch.CodecNone {
 		return true
@@ -179,7 +181,9 @@ func mayHaveRules(b batch.Batch, h *batch.Header) bool {
 		if i < 0 {
 			return false
 		}
-		if rest = rest[i:]; bytes.HasPrefix(rest, []byte(delayPrefix)) || bytes.HasPrefix(rest, []byte(priority.Header)) {
+		rest = rest[i:]
+		if bytes.HasPrefix(rest, []byte(delayPrefix)) || bytes.HasPrefix(rest, []byte(priority.Header)) ||
+			bytes.HasPrefix(rest, []byte(queueing.TTLHeader)) {
 			return true
 		}
 	}
@@ -211,10 +215,13 @@ func parseRecords(b batch.Batch, h *batch.Header, span readSpan) ([]share.Record
 			found.Key = lanes.KeyHash(rec.Key)
 		}
 		if span.priorities {
-			found.Priority = priorityOf(&rec)
+			found.Priority, found.Rank = priorityOf(&rec)
 		}
 		if span.delays && (!span.onlyDates || hasDate(&rec)) {
 			found.DeliverAt = min(deliverAt(&rec, received, span.delay), received+span.longest)
+		}
+		if _, ok := ttlOf(&rec); ok && span.ttls != nil {
+			span.ttls.raise(h.NextOffset())
 		}
 		if span.checker != nil {
 			span.checker.checkHeaders(&rec, received)
@@ -229,14 +236,15 @@ func parseRecords(b batch.Batch, h *batch.Header, span readSpan) ([]share.Record
 
 func storageError(err error) error { return fmt.Errorf("%w: %w", kerr.KafkaStorageError, err) }
 
-// priorityOf returns the priority of a record.
-func priorityOf(rec *batch.Record) priority.Level {
+// priorityOf returns the priority of a record, as a level and as a number.
+func priorityOf(rec *batch.Record) (priority.Level, uint8) {
 	for _, h := range rec.Headers {
 		if string(h.Key) == priority.Header {
-			return priority.Of(h.Value)
+			rank, _ := priority.Rank(h.Value)
+			return priority.Of(h.Value), rank
 		}
 	}
-	return priority.Normal
+	return priority.Normal, 0
 }
 
 func hasDate(rec *batch.Record) bool {

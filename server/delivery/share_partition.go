@@ -44,6 +44,10 @@ type sharePartition struct {
 	snapshot Proposal           // the last opSnapshot; nil: none
 	errors   workerErrors
 
+	census    *census // nil while no record can expire and the queue has no limit of length
+	idleUntil int64   // until then a member counts as idle, in ms since 1970: see queueing.Grace
+	searched  bool    // a count has looked for records with a time to live
+
 	memory  *bounds.Account // of index; nil before the first countIndex
 	counted int             // the amount of memory
 	crowded bool            // the group's user is at the limit for indexes
@@ -126,6 +130,7 @@ func (s *sharePartition) refused() bool {
 // stop drops s.leader and stops the timer.
 func (s *sharePartition) stop() {
 	s.leader, s.index, s.timerAt = nil, nil, 0
+	s.census = nil
 	s.errors.clear()
 	s.memory.Close()
 	s.counted = 0

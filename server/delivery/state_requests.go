@@ -125,6 +125,7 @@ func (e *Engine) Progress(group string, maxRanges int) (Progress, error) {
 	if err != nil {
 		return Progress{}, err
 	}
+	e.awaitEnforced(group)
 	s := e.replicated.stateOf(group)
 	if s == nil {
 		return Progress{}, kerr.GroupIDNotFound

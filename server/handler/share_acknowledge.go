@@ -89,6 +89,7 @@ type acknowledging struct {
 	delay         time.Duration  // before released records are available again
 	unseen        bool           // released records do not count as delivered
 	cancel        bool           // the records wait, and are not to be delivered; see protocol.TagCancel
+	purge         bool           // see protocol.TagPurge
 	keep          bool           // nobody waits for the outcome soon; see delivery.AcknowledgeArgs
 	workerError   string         // why the records are released or rejected
 	election      *electionWait
@@ -182,12 +183,12 @@ func (a *acknowledging) start(waiting context.Context, img *cluster.Image) {
 // for.
 func (a *acknowledging) change(waiting context.Context, t *cluster.Topic, p *acknowledged) (ShareChange, error) {
 	r, err := a.election.awaitReplica(waiting, a.broker, t, p.Partition)
-	if err != nil || len(p.acks) == 0 {
+	if err != nil || len(p.acks) == 0 && !a.purge {
 		return nil, err
 	}
 	return r.ShareAcknowledge(delivery.AcknowledgeArgs{
 		Group: a.group, Member: a.member, Acks: p.acks, Lock: a.lock, Delay: a.delay, Keep: a.keep, Cancel: a.cancel,
-		Error: a.workerError,
+		Error: a.workerError, Purge: a.purge,
 	})
 }
 
@@ -255,6 +256,11 @@ func (b *Broker) beginAcknowledge(r *Request, req *kmsg.ShareAcknowledgeRequest)
 	if a.cancel = protocol.HasTag(&req.UnknownTags, protocol.TagCancel); a.cancel && b.Metadata.Image().Feature(cluster.FeatureQueue) < cluster.JobsLevel {
 		return nil, nil, fmt.Errorf("%w: cancelling needs level %d of %s", kerr.UnsupportedVersion, cluster.JobsLevel, cluster.FeatureQueue)
 	}
+	a.purge = protocol.HasTag(&req.UnknownTags, protocol.TagPurge)
+	if a.purge && b.Metadata.Image().Feature(cluster.FeatureQueue) < cluster.RoutingLevel {
+		return nil, nil, fmt.Errorf("%w: purging needs level %d of %s",
+			kerr.UnsupportedVersion, cluster.RoutingLevel, cluster.FeatureQueue)
+	}
 	for i := range req.Topics {
 		t := &req.Topics[i]
 		for j := range t.Partitions {
@@ -294,6 +300,9 @@ func (a *acknowledging) answer(resp *kmsg.ShareAcknowledgeResponse) {
 		rp := kmsg.NewShareAcknowledgeResponseTopicPartition()
 		rp.Partition, rp.ErrorCode, rp.ErrorMessage = p.Partition, p.code(), errorMessage(p.err)
 		rp.CurrentLeader.LeaderID, rp.CurrentLeader.LeaderEpoch = -1, -1
+		if d, ok := p.change.(*delivery.Decision); ok && a.purge && p.err == nil {
+			protocol.SetCountTag(&rp.UnknownTags, protocol.TagPurge, d.Purged())
+		}
 		if isNotLeader(rp.ErrorCode) {
 			rp.CurrentLeader.LeaderID, rp.CurrentLeader.LeaderEpoch = who.otherLeader(p.topicID, p.Partition)
 		}

@@ -370,7 +370,7 @@ func (f *shareFetching) wait(ctx context.Context) {
 			continue
 		}
 		if share.Detached(f.member) {
-			r.response.StateEpoch = got.StateEpoch
+			r.response.StateEpoch, r.response.MaxPriority = got.StateEpoch, got.MaxPriority
 		}
 		r.records = got.Records
 		r.response.RecordBytes = int32(len(got.Records))

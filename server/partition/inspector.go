@@ -17,7 +17,8 @@ import (
 type inspector struct {
 	*placement
 
-	now int64 // in ms since 1970
+	now  int64 // in ms since 1970
+	ttls bool  // the topic follows queueing.TTLHeader
 
 	// These are about the present record.
 	headers queueing.HeaderChecker
@@ -29,6 +30,7 @@ type inspector struct {
 	invalid   RecordErrors
 	misspelt  error // of the first such header
 	asks      bool  // some record asks for a delay or a priority
+	hasTTL    bool  // some record has a time to live
 	misplaced keylimit.Misplaced
 }
 
@@ -39,7 +41,11 @@ func (p *Partition) newInspector() *inspector {
 	if !rules.shared && !p.IsQueue() {
 		return nil
 	}
-	return &inspector{placement: rules, now: now.UnixMilli(), headers: queueing.HeaderChecker{Now: now.UnixMilli()}}
+	queue := p.queueRules()
+	return &inspector{
+		placement: rules, now: now.UnixMilli(), ttls: queue.Enabled,
+		headers: queueing.HeaderChecker{Now: now.UnixMilli(), Ranks: queue.MaxPriority > 0},
+	}
 }
 
 // inspection returns the parts of the records that in needs. in may be nil.
@@ -55,6 +61,10 @@ func (in *inspector) Header(key, value []byte) {
 	switch {
 	case queueing.IsJobHeader(key):
 		if in.asks = true; in.wrong == nil {
+			in.wrong = in.headers.Add(key, value)
+		}
+	case in.ttls && string(key) == queueing.TTLHeader:
+		if in.hasTTL = true; in.wrong == nil {
 			in.wrong = in.headers.Add(key, value)
 		}
 	case string(key) == DeduplicationHeader:
@@ -86,7 +96,8 @@ func (in *inspector) Record(index int32, key []byte) {
 	case in.keyless && in.partition != 0:
 		in.misplaced.Keyless++
 	}
-	in.headers, in.wrong, in.hasID, in.isRun = queueing.HeaderChecker{Now: in.now}, nil, false, false
+	in.headers = queueing.HeaderChecker{Now: in.now, Ranks: in.headers.Ranks}
+	in.wrong, in.hasID, in.isRun = nil, false, false
 }
 
 // warningInterval is the least time between two lines about one problem of a topic.

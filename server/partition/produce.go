@@ -26,6 +26,9 @@ type Append struct {
 	dropped   *duplicates    // nil if all records are new
 	marker    *Marker        // nil for a batch of records
 
+	enforces bool // Wait calls enforceRules
+	hasTTL   bool // a record has a time to live of its own
+
 	once sync.Once
 	base log.Offset // set by once, when the proposal has settled
 }
@@ -48,7 +51,7 @@ type Produced struct {
 //
 // Errors: NOT_LEADER_OR_FOLLOWER, CORRUPT_MESSAGE, INVALID_RECORD, MESSAGE_TOO_LARGE,
 // INVALID_TIMESTAMP, OUT_OF_ORDER_SEQUENCE_NUMBER, INVALID_PRODUCER_EPOCH, INVALID_TXN_STATE,
-// KAFKA_STORAGE_ERROR, and POLICY_VIOLATION at a limit of package bounds.
+// KAFKA_STORAGE_ERROR, and POLICY_VIOLATION at a limit of package bounds or from a full queue.
 func (p *Partition) Produce(b batch.Batch, v *Verification) (*Append, error) {
 	return p.ProduceFrom("", b, v, nil)
 }
@@ -106,6 +109,9 @@ func (p *Partition) produce(b batch.Batch, v *Verification, opts produceOptions)
 		opts.inspector = p.newInspector()
 	}
 	a, err := p.checkAndPropose(b, v, opts)
+	if full, ok := errors.AsType[*fullError](err); ok {
+		return nil, p.refuseFull(g, l, full)
+	}
 	if errors.Is(err, kerr.OutOfOrderSequenceNumber) {
 		return nil, p.confirmRefusal(g, l, err)
 	}
@@ -154,6 +160,11 @@ func (p *Partition) checkAndPropose(b batch.Batch, v *Verification, opts produce
 		if earlier, err := p.machine.admitBatch(a, v); err != nil || earlier != nil {
 			return earlier, err
 		}
+	}
+	if err := p.admitToQueue(a, opts); err != nil {
+		return nil, err
+	}
+	if h.ProducerID >= 0 {
 		v.batchAppended()
 	}
 	p.propose(g, l, a)
@@ -267,7 +278,9 @@ func (a *Append) Wait(ctx context.Context) (Produced, error) {
 	if err := a.proposal.Wait(ctx); err != nil {
 		return Produced{}, produceError(err)
 	}
-	a.resolve()
+	if a.resolve(); a.enforces {
+		a.enforceRules()
+	}
 	r := Produced{BaseOffset: a.base, LogAppendTime: -1, LogStartOffset: start}
 	if a.header.IsLogAppendTime() {
 		r.LogAppendTime = a.header.MaxTimestamp

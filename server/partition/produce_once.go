@@ -128,6 +128,9 @@ func (p *Partition) produceNew(
 			return earlier, nil, err
 		}
 	}
+	if err := p.admitToQueue(a, opts); err != nil {
+		return nil, nil, err
+	}
 	if p.propose(g, l, a); !a.proposal.Failed() {
 		d.propose(a, ids, &found)
 	}

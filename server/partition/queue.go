@@ -4,6 +4,7 @@ import (
 	"encoding/binary"
 	"math"
 
+	"balsa/internal/rules/queueing"
 	"balsa/log"
 	"balsa/log/batch"
 	"balsa/raft"
@@ -122,7 +123,7 @@ func (p *Partition) ExpireQueue() {
 	excess := p.retentionPoint(-1, c.RetentionBytes, p.now())
 	args := delivery.ExpireArgs{Excess: max(excess, p.logStartOffset())}
 	if c.RetentionMs >= 0 {
-		args.Oldest = p.delivery.Ago(milliseconds(c.RetentionMs))
+		args.Oldest = p.delivery.Ago(max(milliseconds(c.RetentionMs), queueing.Grace))
 		args.Old = p.receivedBefore(args.Oldest)
 	}
 	p.proposeStart(g, l.Epoch, p.withoutKept(p.delivery.Expire(args)))

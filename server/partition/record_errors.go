@@ -16,7 +16,7 @@ const maxRecordErrors = 1000
 // it, a producer can tell the sender of each record whether that record was bad.
 type RecordErrors struct {
 	Records []RecordError // in the order of the batch, the first maxRecordErrors of them
-	Cause   *kerr.Error   // INVALID_RECORD, or INVALID_TIMESTAMP if the timestamp of any record is wrong
+	Cause   *kerr.Error   // INVALID_RECORD; INVALID_TIMESTAMP if any is wrong; POLICY_VIOLATION if a queue is full
 	total   int           // number of bad records
 	count   int32         // number of records in the batch
 }

@@ -12,7 +12,8 @@ type Record struct {
 	Key       uint64 // hash of the record's key; 0: no key
 	DeliverAt int64  // earliest time of delivery; 0: at once
 	Priority  priority.Level
-	Unwanted  bool // the group's filter does not match it; only the host looks at this
+	Rank      uint8 // the priority as a number: see priority.Rank
+	Unwanted  bool  // the group's filter does not match it; only the host looks at this
 }
 
 // Batch is a range of offsets that the host read from the log.

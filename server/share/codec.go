@@ -282,7 +282,7 @@ func (d *runDecoder) run() Run {
 		r.DeliveryCount, r.Until, r.Member = d.count(), d.until(), d.member()
 	case r.State == Archiving:
 		r.DeliveryCount, r.Reason = d.count(), Reason(d.U8())
-		if r.Reason > Expired {
+		if r.Reason > Overflow {
 			d.Fail(fmt.Errorf("unknown reason %d", r.Reason))
 		}
 	}

@@ -28,6 +28,7 @@
 //	Acknowledge            from Acquired to Acknowledged; or it is released, or given up
 //	Tick, ReleaseMember    from Acquired: released, because the lock or the session has ended
 //	ExpireBelow            from Available: given up at the end of its retention
+//	GiveUp                 from Available: its time to live is over, or the queue is full
 //	GiveUpExhausted        from Available: given up, because the delivery limit was lowered
 //	DeadLettersWritten     from Archiving to Archived
 //

@@ -15,6 +15,22 @@ func (r Run) givenUp(policy Policy, why Reason) Run {
 	return r.normalized()
 }
 
+// GiveUp gives up the Available records in ascending ranges. Offsets between End and a range enter
+// the window as Available. The host proposes the Changes in order.
+func (l *Leader) GiveUp(ranges []Range, policy Policy, why Reason) []Change {
+	var runs []Run
+	for _, part := range ranges {
+		for next := part.First; next <= part.Last; {
+			r := l.At(next)
+			if r.State == Available {
+				runs = append(runs, r.withRange(next, min(r.Last, part.Last)).givenUp(policy, why))
+			}
+			next = r.Last + 1
+		}
+	}
+	return l.setAll(runs)
+}
+
 // GiveUpExhausted gives up the Available records that have reached the delivery limit. There are such
 // records only after the limit was lowered. It takes time proportional to the number of runs. The host
 // proposes the Changes in order.

@@ -3,6 +3,7 @@ package share
 import (
 	"strings"
 
+	"balsa/internal/rules/queueing"
 	"balsa/log/batch"
 )
 
@@ -58,6 +59,8 @@ const (
 	DeliveryLimit
 	// Expired: it was still undecided at the end of its retention.
 	Expired
+	// Overflow: it was the oldest record of a full queue. It needs level 5 of queue.version.
+	Overflow
 )
 
 // String returns the text for the dead letter's header (__dlq.errors.message).
@@ -69,6 +72,8 @@ func (r Reason) String() string {
 		return "delivery count limit reached"
 	case Expired:
 		return "expired"
+	case Overflow:
+		return queueing.OverflowReason
 	}
 	return "unknown"
 }

@@ -9,6 +9,7 @@ import (
 	"github.com/twmb/franz-go/pkg/kerr"
 
 	"balsa/internal/rules/bounds"
+	"balsa/internal/rules/queueing"
 	"balsa/protocol/queue"
 	"balsa/server/sigv4"
 	"balsa/server/sqs/wire"
@@ -39,7 +40,7 @@ func refusal(err error) *wire.Error {
 	if isOldBroker(err, code) {
 		return wire.ServiceUnavailable.With("Some brokers run an earlier release, which cannot store this. Upgrade them, and try again: %v", err)
 	}
-	if code == kerr.PolicyViolation && bounds.IsRefusal(err.Error()) {
+	if code == kerr.PolicyViolation && bounds.IsRefusal(err.Error()) || queueing.IsFull(err) {
 		return wire.OverLimit.With("%v", err)
 	}
 	switch code {

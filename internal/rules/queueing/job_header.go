@@ -55,3 +55,9 @@ func HeaderMillis(name string, value []byte) (ms int64, ok bool) {
 	t, err := time.Parse(time.RFC3339, string(bytes.Replace(value, []byte(" "), []byte("T"), 1)))
 	return t.UnixMilli(), err == nil
 }
+
+// TTLMillis returns the number in the value of a TTLHeader. ok is false if it is invalid.
+func TTLMillis(value []byte) (ms int64, ok bool) {
+	ms, ok = HeaderMillis(TTLHeader, value)
+	return ms, ok && 0 <= ms && ms <= MaxDelay.Milliseconds()
+}

@@ -12,9 +12,10 @@ const leastTime = 100_000_000_000
 
 // HeaderChecker checks the headers of one message. Make a new one for each message.
 type HeaderChecker struct {
-	Now int64 // in ms since 1970
+	Now   int64 // in ms since 1970
+	Ranks bool  // a priority may be a number: see ConfigMaxPriority
 
-	delay, at, priority earlierHeader
+	delay, at, priority, ttl earlierHeader
 }
 
 // earlierHeader is the value of an earlier header.
@@ -31,7 +32,7 @@ func (a *earlierHeader) conflicts(value int64) bool {
 	return a.value != value
 }
 
-// Add returns an error if a header asks for a delay or a priority in a form that a queue cannot
+// Add returns an error if a header asks for a delay, priority or time to live that a queue cannot
 // follow, or contradicts an earlier header. The error names the header, the value and the right form.
 // A null value asks for nothing. A delay or a time in the past means "now".
 func (c *HeaderChecker) Add(name, value []byte) error {
@@ -43,7 +44,12 @@ func (c *HeaderChecker) Add(name, value []byte) error {
 		return c.addTime(DelayHeader, value, &c.delay)
 	case DeliverAtHeader:
 		return c.addTime(DeliverAtHeader, value, &c.at)
+	case TTLHeader:
+		return c.addTTL(value)
 	case priority.Header:
+		if c.Ranks {
+			return c.addRank(value)
+		}
 		level, err := priority.Parse(string(value))
 		if err != nil || len(value) > maxHeaderValue {
 			return headerError(priority.Header, value, "want high, normal or low")
@@ -79,6 +85,28 @@ func (c *HeaderChecker) addTime(name string, value []byte, earlier *earlierHeade
 	return nil
 }
 
+func (c *HeaderChecker) addTTL(value []byte) error {
+	ms, ok := TTLMillis(value)
+	switch {
+	case !ok:
+		return headerError(TTLHeader, value, "want milliseconds without a unit, from 0 to 10 years, such as 60000")
+	case c.ttl.conflicts(ms):
+		return headerError(TTLHeader, value, repeatedHeader)
+	}
+	return nil
+}
+
+func (c *HeaderChecker) addRank(value []byte) error {
+	rank, ok := priority.Rank(value)
+	switch {
+	case !ok || len(value) > maxHeaderValue:
+		return headerError(priority.Header, value, "want a number from 0 to 255, or high, normal or low")
+	case c.priority.conflicts(int64(rank)):
+		return headerError(priority.Header, value, repeatedHeader)
+	}
+	return nil
+}
+
 func headerError(name string, value []byte, remedy string) error {
 	return fmt.Errorf("header %s has the value %.40q: %s", name, string(value), remedy)
 }
@@ -91,7 +119,7 @@ func IsJobHeader(name []byte) bool {
 // MisspeltHeader returns an error if a name is probably meant as one of the headers that a queue
 // follows: it differs in letter case, in punctuation or in its end.
 func MisspeltHeader(name []byte) error {
-	if IsJobHeader(name) || string(name) == IDHeader {
+	if IsJobHeader(name) || string(name) == IDHeader || string(name) == TTLHeader {
 		return nil
 	}
 	var buffer [32]byte
@@ -111,6 +139,8 @@ func MisspeltHeader(name []byte) error {
 		meant = DelayHeader
 	case begins("deliverat"), begins("deliveryat"), begins("deliverafter"), begins("deliverytime"):
 		meant = DeliverAtHeader
+	case begins("ttl"):
+		meant = TTLHeader
 	case begins("prio"):
 		meant = priority.Header
 	case begins("dedup"):

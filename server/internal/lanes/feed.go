@@ -42,9 +42,12 @@ func (x *Index) Need(end share.Offset, now int64) Need {
 	}
 	if !x.returned.empty() && x.returned.first().First < end {
 		r := x.returned.first()
-		return Need{From: r.First, To: min(r.Last+1, end), Kind: Returned, Urgent: x.rules.Priorities}
+		return Need{From: r.First, To: min(r.Last+1, end), Kind: Returned, Urgent: x.rules.Prioritized()}
 	}
 	full := x.Full()
+	if x.rules.MaxRank > 0 && x.next < end && !full {
+		return Need{From: x.next, To: end, Kind: Unread, Urgent: true}
+	}
 	if x.rules.Priorities && x.prescanned < end {
 		if x.prescanned == x.next && !full {
 			return Need{From: x.next, To: end, Kind: Unread, Urgent: true}
@@ -262,7 +265,7 @@ func (f *feeding) alike(r share.Record, offsets share.Range) {
 		f.delayed, delayed = append(f.delayed, r), true
 	}
 	if offsets = f.unlisted(r, offsets); offsets.First <= offsets.Last && (!delayed || f.keepsOrder(r.Key)) {
-		f.add(f.levelOf(r.Priority), r.Key, offsets, f.now)
+		f.add(f.levelFor(r), r.Key, offsets, f.now)
 	}
 }
 

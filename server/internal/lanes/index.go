@@ -18,10 +18,16 @@ type Rules struct {
 	// Filtered says that the group does not want all records. The index then never prescans,
 	// because the window would count the unwanted records before the prescanned ones as waiting.
 	Filtered bool
+	// MaxRank, unless it is 0, gives records strict priorities up to this share.Record.Rank. It
+	// excludes Priorities and Ordered.
+	MaxRank uint8
 }
 
 // Keyed says whether the index needs the keys of records.
 func (r Rules) Keyed() bool { return r.Fair || r.holdsKeys() }
+
+// Prioritized says whether the index needs the priorities of records.
+func (r Rules) Prioritized() bool { return r.Priorities || r.MaxRank > 0 }
 
 // holdsKeys says whether a key may have to wait although workers are free.
 func (r Rules) holdsKeys() bool { return r.Ordered || r.Limited }
@@ -55,7 +61,7 @@ type Index struct {
 	// crowded means that all indexes of the node together are at their limit: see SetCrowded.
 	crowded bool
 
-	levels  [3]level // the most urgent first
+	levels  []level // the most urgent first
 	turns   turns
 	fetches uint32 // the last Fetch.number
 	inHighs bool   // the last record that was delivered had high priority
@@ -114,6 +120,7 @@ func New(leader *share.Leader, rules Rules, bounds Bounds) *Index {
 		limits: limits{usual: keylimit.Limit{InFlight: keylimit.Unlimited}},
 		alarms: heap[alarm]{less: func(a, b alarm) bool { return a.at < b.at }},
 	}
+	x.levels = make([]level, max(int(priority.High-priority.Low), int(rules.MaxRank))+1)
 	for i := range x.levels {
 		x.levels[i].heap = heap[*lane]{
 			less:  func(a, b *lane) bool { return a.load < b.load || a.load == b.load && a.rank < b.rank },
@@ -143,6 +150,14 @@ func (x *Index) levelOf(p priority.Level) *level {
 		p = priority.Normal
 	}
 	return &x.levels[priority.High-p]
+}
+
+// levelFor returns the level of a record.
+func (x *Index) levelFor(r share.Record) *level {
+	if most := x.rules.MaxRank; most > 0 {
+		return &x.levels[most-min(r.Rank, most)]
+	}
+	return x.levelOf(r.Priority)
 }
 
 // add adds waiting records to their lane.

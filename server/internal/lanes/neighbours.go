@@ -121,7 +121,7 @@ func (s *selector) neighbours(v *level, b *share.Batch, most int32) (chosen []sh
 			at = s.leader.At(r.Offset)
 		}
 		waits := at.State == share.Available && at.Until == 0 && at.DeliveryCount == 0
-		if !waits || s.levelOf(r.Priority) != v || s.load(r.Key) > heavy ||
+		if !waits || s.levelFor(r) != v || s.load(r.Key) > heavy ||
 			!s.countNeighbour(v.lanes[r.Key], r.Offset, most) {
 			continue
 		}

@@ -202,6 +202,7 @@ func (s *selector) nextTurn() (t turn, ok bool) {
 
 // levelTurn returns the turn of the most urgent level with an open lane, unless a less urgent one has
 // been overtaken too often. That never delays the first of some records with high priority.
+// With Rules.MaxRank the most urgent level always goes first.
 func (s *selector) levelTurn() (t turn) {
 	for i := range s.levels {
 		v := &s.levels[i]
@@ -209,7 +210,7 @@ func (s *selector) levelTurn() (t turn) {
 		case len(v.lanes) == 0:
 			v.overtaken = 0
 		case l == nil:
-		case t.lane == nil && i == 0 && !s.inHighs:
+		case s.rules.MaxRank > 0, t.lane == nil && i == 0 && !s.inHighs:
 			return turn{v, l, math.MaxInt32}
 		case t.lane == nil:
 			t = turn{v, l, math.MaxInt32}

@@ -1,0 +1,100 @@
+package partition
+
+import (
+	"context"
+	"slices"
+
+	"github.com/twmb/franz-go/pkg/kerr"
+
+	"balsa/internal/rules/queueing"
+	"balsa/log"
+	"balsa/log/batch"
+	"balsa/raft"
+	"balsa/server/cluster"
+)
+
+// shortTTL is the time to live, in ms, below which each produce sets the timer of expiry. The
+// periodic work on queues is in time for a longer one.
+const shortTTL = 5000
+
+// queueRules returns the rules that the topic sets for all its share groups.
+func (p *Partition) queueRules() queueing.Rules {
+	c := p.config.Load()
+	if !c.CleanupAck || p.image().Feature(cluster.FeatureQueue) < cluster.RoutingLevel {
+		return queueing.Rules{}
+	}
+	rules := queueing.Rules{
+		Enabled: true, TTL: -1, MaxMessages: c.MaxWaiting, MaxBytes: c.MaxWaitingBytes,
+		Overflow: c.Overflow, MaxPriority: c.MaxPriority,
+	}
+	if c.CleanupDelete {
+		rules.TTL = milliseconds(c.RetentionMs).Milliseconds()
+	}
+	return rules
+}
+
+// fullError refuses a batch, and names the records that the queue has no room for.
+type fullError struct {
+	records RecordErrors
+	batch   batch.Batch
+	refused []queueing.Refusal
+}
+
+func (e *fullError) Error() string { return e.records.Error() }
+func (e *fullError) Unwrap() error { return &e.records }
+
+// admitToQueue refuses a batch if the queue is full. It follows admitBatch, so the retry of a stored
+// batch is never refused. The caller holds p.mu, and proposes the batch next.
+func (p *Partition) admitToQueue(a *Append, opts produceOptions) error {
+	rules := p.queueRules()
+	a.hasTTL = opts.inspector != nil && opts.inspector.hasTTL
+	a.enforces = rules.Enabled && (a.hasTTL || rules.Limited() || 0 <= rules.TTL && rules.TTL < shortTTL)
+	if !a.enforces {
+		return nil
+	}
+	most := maxRecordErrors
+	if opts.fromBroker {
+		most = 0
+	}
+	refused, err := p.delivery.Admit(a.batch, p.next, rules, most)
+	if len(refused) > 0 {
+		records := RecordErrors{Cause: kerr.PolicyViolation, total: len(refused), count: a.header.Count}
+		for _, r := range refused {
+			records.Records = append(records.Records, RecordError{r.Index, queueing.OverflowReason})
+		}
+		err = &fullError{records, a.batch, refused}
+	}
+	if err != nil {
+		m, id := p.machine, a.header.ProducerID
+		m.mu.Lock()
+		defer m.mu.Unlock()
+		m.setInFlight(id, slices.DeleteFunc(m.inFlight[id], func(other *Append) bool { return other == a }))
+	}
+	return err
+}
+
+// refuseFull returns the error for a refused batch, and writes its dead letters if queue.overflow
+// asks for that. A deposed leader must not refuse it: its successor may have stored the batch.
+func (p *Partition) refuseFull(g *raft.Group, l raft.Leadership, full *fullError) error {
+	if err := p.confirmRefusal(g, l, nil); err != nil {
+		return err
+	}
+	if p.config.Load().Overflow != queueing.RejectPublishDLX {
+		return full
+	}
+	ctx, cancel := context.WithTimeout(p.life, readyTimeout)
+	defer cancel()
+	if err := p.delivery.DeadLetterRefused(ctx, full.batch, full.refused); err != nil {
+		p.warn("cannot write dead letters for the messages that a full queue has refused", "err", err)
+	}
+	return full
+}
+
+// enforceRules applies the queue's rules to a batch that is committed.
+func (a *Append) enforceRules() {
+	var ttlEnd log.Offset
+	if a.hasTTL {
+		ttlEnd = a.base + log.Offset(a.header.LastOffsetDelta) + 1
+	}
+	a.partition.delivery.Enforce(ttlEnd)
+}
