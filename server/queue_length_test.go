@@ -136,6 +136,10 @@ func (n queueNode) timeToLive() {
 	n.wantValues("ttl.dead", "0", "30")
 	n.wantValues("ttl", "stays", "134217728000")
 
+	n.sqs("SendMessage", `{"QueueUrl":"ttl","MessageBody":"sqs",
+		"MessageAttributes":{"balsa.ttl.ms":{"DataType":"Number","StringValue":"1"}}}`)
+	n.wantValues("ttl.dead", "sqs")
+
 	zero := map[string]string{queue.ConfigCleanupPolicy: "ack,delete", "retention.ms": "0"}
 	n.create(queue.Spec{Name: "zero", Configs: zero}, "a")
 	n.wantWaiting("zero", 0)
@@ -162,4 +166,14 @@ func (n queueNode) numericPriorities() {
 	n.create(queue.Spec{Name: "ranks", Configs: map[string]string{queueing.ConfigMaxPriority: "5"}}, "none")
 	n.must(n.sendWith("ranks", priority.Header, "low", "1", "5", "200", "0", "high", "3").FirstErr())
 	n.wantValues("ranks", "5", "200", "high", "3", "1", "none", "low", "0")
+
+	n.must(n.sendWith("ranks", priority.Header, "4").FirstErr())
+	n.reject("ranks")
+	for n.stats("ranks").DeadLetters == 0 {
+		time.Sleep(time.Millisecond)
+	}
+	n.must(n.sendWith("ranks", priority.Header, "2").FirstErr())
+	_, err := n.queues.Redrive(n.Context(), "ranks", queue.RedriveOptions{})
+	n.must(err)
+	n.wantValues("ranks", "4", "2")
 }

@@ -4,7 +4,10 @@ import (
 	"context"
 	"fmt"
 	"slices"
+	"strconv"
 	"time"
+
+	"balsa/internal/rules/queueing"
 
 	"github.com/twmb/franz-go/pkg/kgo"
 	"github.com/twmb/franz-go/pkg/kmsg"
@@ -82,12 +85,15 @@ type deduplicating struct {
 	ids     bool
 	content bool // of messages without an id
 	unique  bool // until the first message is done, not within a window
+	ranks   bool // the queue has numeric priorities, which a redrive keeps
 }
 
 func (q *Queues) deduplicationOf(ctx context.Context, queue string) (deduplicating, error) {
-	all, err := q.configs(ctx, kmsg.ConfigResourceTypeTopic, []string{queue}, ConfigDeduplication, ConfigUntil)
+	all, err := q.configs(ctx, kmsg.ConfigResourceTypeTopic, []string{queue},
+		ConfigDeduplication, ConfigUntil, queueing.ConfigMaxPriority)
 	configs, known := all[queue]
 	by := configs[ConfigDeduplication]
 	ids := by != "" && by != "none"
-	return deduplicating{known, ids, by == DeduplicateContent, ids && configs[ConfigUntil] == untilDone}, err
+	ranks, _ := strconv.Atoi(configs[queueing.ConfigMaxPriority]) // 0 if it is not set
+	return deduplicating{known, ids, by == DeduplicateContent, ids && configs[ConfigUntil] == untilDone, ranks > 0}, err
 }

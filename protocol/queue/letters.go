@@ -80,9 +80,12 @@ func letterNumber(text string) int64 {
 
 // Message returns the original message, as Redrive sends it again: without the headers of the dead
 // letter, and without the delay, which has passed. A priority that a queue would refuse is left out too.
-func (l *DeadLetter) Message() *kgo.Record {
+func (l *DeadLetter) Message() *kgo.Record { return l.message(false) }
+
+// message is Message. ranks says that the queue has numeric priorities.
+func (l *DeadLetter) message(ranks bool) *kgo.Record {
 	record := &kgo.Record{Topic: l.Queue, Key: l.Record.Key, Value: l.Record.Value}
-	var checker queueing.HeaderChecker
+	checker := queueing.HeaderChecker{Ranks: ranks}
 	for _, header := range l.Record.Headers {
 		if checker.Add([]byte(header.Key), header.Value) != nil {
 			continue

@@ -27,7 +27,7 @@ func (r *redrive) deduplicates(ctx context.Context, queue string) (deduplicating
 // would take it for the message that died, so there it gets the letter's place as its id. So does a
 // message without an id. Either way, a redrive that is repeated after a crash sends the same id again.
 func (r *redrive) message(l *DeadLetter, d deduplicating) (record *kgo.Record, renewed bool) {
-	if record = l.Message(); r.Edit != nil {
+	if record = l.message(d.ranks); r.Edit != nil {
 		r.Edit(record)
 	}
 	id, named := headerOf(record.Headers, deduplicationHeader)

@@ -54,3 +54,15 @@ func TestQueueConfigs(t *testing.T) {
 		}
 	}
 }
+
+func TestNoDeliveryLimit(t *testing.T) {
+	c := config.Default()
+	r, img := NewResolver(&c), NewImage()
+	img.Features[FeatureQueue] = RoutingLevel
+	for value, want := range map[string]int16{"32767": 32767, "32768": 0} {
+		img.GroupConfigs["g"] = map[string]string{"share.delivery.count.limit": value}
+		if got := r.ShareConfig(img, "g", true).DeliveryLimit; got != want {
+			t.Errorf("%s is the limit %d, want %d", value, got, want)
+		}
+	}
+}

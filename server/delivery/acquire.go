@@ -92,6 +92,7 @@ func (d *Delivery) Wait(ctx context.Context) (Records, error) {
 // KAFKA_STORAGE_ERROR, FENCED_STATE_EPOCH for args.StateEpoch, POLICY_VIOLATION for args.OverLimit.
 func (e *Engine) Acquire(args AcquireArgs) (*Delivery, error) {
 	e.mu.Lock()
+	e.noteFetch(args.Group)
 	s, err := e.update(args.Group)
 	if err != nil || !e.Log.HasSpace() {
 		e.mu.Unlock()

@@ -36,7 +36,11 @@ func (e *Engine) Admit(b batch.Batch, base log.Offset, rules queueing.Rules, mos
 	})
 	var lengths []groupLength
 	for _, group := range e.replicated.ids() {
-		if s := e.partitions[group]; s != nil && e.waiting.count(group) > 0 {
+		s := e.partitions[group]
+		if s == nil {
+			s, _ = e.update(group) // for noteFetch; nil after an error
+		}
+		if s != nil && e.waiting.count(group) > 0 {
 			s.idleUntil = e.Now().UnixMilli() + graceMs
 		}
 		if !rules.Rejects() || most == 0 {
@@ -52,7 +56,9 @@ func (e *Engine) Admit(b batch.Batch, base log.Offset, rules queueing.Rules, mos
 			lengths = append(lengths, groupLength{group, e.expectedLength(s, committed)})
 		}
 	}
+	end := base + log.Offset(b.Header().LastOffsetDelta) + 1
 	if !rules.Rejects() {
+		e.admittedEnd = end
 		return nil, nil
 	}
 	records, err := e.undelayed(b, base)
@@ -61,7 +67,7 @@ func (e *Engine) Admit(b batch.Batch, base log.Offset, rules queueing.Rules, mos
 	}
 	refused := refusals(records, base, lengths, rules, most)
 	if len(refused) == 0 {
-		e.admitted = append(e.admitted, records...)
+		e.admitted, e.admittedEnd = append(e.admitted, records...), end
 	}
 	return refused, nil
 }

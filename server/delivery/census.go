@@ -24,7 +24,6 @@ type census struct {
 	// readAt is when to read on, in ms since 1970; 0: when there are new records.
 	readAt int64
 	behind bool // there is more to read or to give up than one step may
-	costly bool // the filter is left to the background
 
 	decisions int      // that gave up records
 	last      Proposal // of the last one; nil: none

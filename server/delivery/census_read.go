@@ -62,11 +62,8 @@ func (e *Engine) readCensus(s *sharePartition, now int64) (more bool, err error)
 		}
 	}
 	// The index goes first. It finds the records that are delayed, aborted or unwanted.
-	if !c.costly || !s.indexing {
-		if more, err = e.indexLocked(s, c.next+1); err != nil {
-			return false, err
-		}
-		c.costly = !more && s.filter != nil && s.index.Fed() <= c.next
+	if more, err = e.indexLocked(s, c.next+1); err != nil {
+		return false, err
 	}
 	to := min(s.index.Fed(), end)
 	if to <= c.next {
@@ -85,18 +82,18 @@ func (e *Engine) readCensus(s *sharePartition, now int64) (more bool, err error)
 // indexLocked reads one piece for the index, unless that has all records below an offset. It leaves
 // a costly filter to the background. The caller holds e.mu.
 func (e *Engine) indexLocked(s *sharePartition, below log.Offset) (fed bool, err error) {
-	scope := indexScope{below: below}
-	read := e.nextIndexRead(s, scope, e.Log.ReadableEnd(s.config.ReadCommitted))
-	if read.index == nil {
+	read := e.nextIndexRead(s, indexScope{below: below}, e.Log.ReadableEnd(s.config.ReadCommitted))
+	if read.index == nil || s.filter != nil && s.indexing {
 		return false, nil
 	}
-	found, err := e.readForIndex(&read, maxReadBytes, &cpuBudget{left: requestBudget})
+	budget := cpuBudget{left: requestBudget, perByte: requestBudgetPerByte}
+	found, err := e.readForIndex(&read, maxReadBytes, &budget)
 	if err != nil {
 		return false, err
 	}
 	defer e.recycle(&found)
-	if fed = e.feed(s, &read, &found); !fed {
-		e.indexLater(s, scope)
+	if fed = e.feed(s, &read, &found); budget.spent {
+		e.indexLater(s, indexScope{below: read.span.to})
 	}
 	return fed, nil
 }
@@ -166,6 +163,14 @@ func (s *sharePartition) stretchesOf(b batch.Batch, span *readSpan) (all []stret
 		}
 	}
 	return all, r.Err()
+}
+
+// noteFetch makes a member count as idle if its fetch arrives while records are being committed. It
+// may have been between two polls when they were produced. The caller holds e.mu.
+func (e *Engine) noteFetch(group string) {
+	if s := e.partitions[group]; s != nil && e.Log.HighWatermark() < e.admittedEnd {
+		s.idleUntil = e.Now().UnixMilli() + graceMs
+	}
 }
 
 // deadlineOf returns when a record expires; 0: never. Its time to live begins after its delay.

@@ -98,12 +98,13 @@ type Engine struct {
 	life       context.Context
 	background sync.WaitGroup
 
-	mu         sync.Mutex                 // held from a decision to its proposal, to keep them in order; guards the fields below
-	term       raft.Leadership            // the term to which the fields below belong
-	closed     bool                       // a late request may still find this replica leading
-	partitions map[string]*sharePartition // by group
-	requests   map[string]stateRequest    // by group: those in flight, and some that have ended
-	admitted   []admittedRecord           // proposed, and perhaps not committed; ascending
+	mu          sync.Mutex                 // held from a decision to its proposal, to keep them in order; guards the fields below
+	term        raft.Leadership            // the term to which the fields below belong
+	closed      bool                       // a late request may still find this replica leading
+	partitions  map[string]*sharePartition // by group
+	requests    map[string]stateRequest    // by group: those in flight, and some that have ended
+	admitted    []admittedRecord           // proposed, and perhaps not committed; ascending
+	admittedEnd log.Offset                 // the offset after the last batch that Admit has admitted
 }
 
 // New returns an Engine without share groups. Its work in the background ends with life.
@@ -172,7 +173,7 @@ func (e *Engine) checkTerm() error {
 	}
 	if term != e.term {
 		e.dropAll()
-		e.term, e.admitted = term, nil
+		e.term, e.admitted, e.admittedEnd = term, nil, 0
 	}
 	return nil
 }

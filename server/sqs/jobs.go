@@ -135,8 +135,21 @@ const (
 	deliverAtAttribute = queueing.DeliverAtHeader // ms since 1970
 )
 
-func isDelay(attribute string) bool {
-	return attribute == delayAttribute || attribute == deliverAtAttribute
+// isTiming says whether an attribute sets a delay or a time to live.
+func isTiming(attribute string) bool {
+	return attribute == delayAttribute || attribute == deliverAtAttribute || attribute == queueing.TTLHeader
+}
+
+// checkTTL checks the attribute with a message's time to live.
+func checkTTL(m *outgoing) *wire.Error {
+	a, ok := m.MessageAttributes[queueing.TTLHeader]
+	if !ok {
+		return nil
+	}
+	if err := new(queueing.HeaderChecker).AddTyped(queueing.TTLHeader, a.StringValue); err != nil {
+		return wire.InvalidParameterValue.With("A message attribute is invalid: %v.", err)
+	}
+	return nil
 }
 
 // checkPriority checks the attribute with a message's priority.

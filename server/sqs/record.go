@@ -1,6 +1,7 @@
 package sqs
 
 import (
+	"cmp"
 	"encoding/base64"
 	"encoding/json"
 	"maps"
@@ -46,7 +47,7 @@ func recordOf(m *outgoing, t topic, now time.Time) (*kgo.Record, *wire.Error) {
 	if limit := t.extras.number(attrMaxSize); size > limit {
 		return nil, wire.InvalidParameterValue.With("One or more parameters are invalid. Reason: Message must be shorter than %d bytes.", limit)
 	}
-	if refused := t.checkPriority(m); refused != nil {
+	if refused := cmp.Or(t.checkPriority(m), checkTTL(m)); refused != nil {
 		return nil, refused
 	}
 	record := &kgo.Record{Value: []byte(m.MessageBody), Timestamp: now}
@@ -60,7 +61,7 @@ func recordOf(m *outgoing, t topic, now time.Time) (*kgo.Record, *wire.Error) {
 		if a.IsBinary() {
 			value = a.BinaryValue
 		}
-		if a.DataType != "String" && !isDelay(name) {
+		if a.DataType != "String" && !isTiming(name) {
 			types[name] = a.DataType
 		}
 		record.Headers = append(record.Headers, kgo.RecordHeader{Key: name, Value: value})
@@ -106,7 +107,7 @@ func checkMessage(m *outgoing) (size int, refused *wire.Error) {
 	}
 	size = len(m.MessageBody)
 	for name, a := range m.MessageAttributes {
-		if isReserved(name) && !isDelay(name) {
+		if isReserved(name) && !isTiming(name) {
 			return 0, wire.InvalidParameterValue.With("Invalid message (user) attribute name '%s'. It can't start with %s.", name, strings.Join(reserved(), " or "))
 		}
 		size += len(name) + len(a.DataType) + len(a.StringValue) + len(a.BinaryValue)

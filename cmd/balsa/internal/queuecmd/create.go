@@ -38,6 +38,7 @@ type CreateCmd struct {
 	Window        cli.Period   `placeholder:"DURATION" help:"How long repeated messages are recognised (default: the broker's, 5m)."`
 	Unique        bool         `help:"Store no message while one with the same id is not done, however long that takes."`
 	Fair          bool         `help:"Serve keys round-robin, so that a busy key does not hold up the others."`
+	waitingRules
 	keyLimits
 	messageFilter
 	IfNotExists bool `help:"Succeed if the queue exists already. Missing groups are created, and the groups' configs are set. Other flags that differ from the queue get a warning."`
@@ -149,7 +150,7 @@ func (c *CreateCmd) ZeroNotes(command *kong.Context) []string {
 
 // Check returns the first mistake in the flags. It asks no broker.
 func (c *CreateCmd) Check() error {
-	if err := cmp.Or(c.messageFilter.check(), c.keyLimits.check()); err != nil {
+	if err := cmp.Or(c.messageFilter.check(), c.keyLimits.check(), c.waitingRules.check()); err != nil {
 		return err
 	}
 	switch {
@@ -176,7 +177,7 @@ func (c *CreateCmd) Spec() queue.Spec {
 		MaxDeliveries: c.MaxDeliveries, MaxInFlight: c.MaxInFlight, Ordered: c.Ordered, TTL: c.TTL.Duration(),
 		DeadLetters: c.DeadLetters.name, NoDeadLetters: c.NoDeadLetters, IfNotExists: c.IfNotExists,
 		Deduplicate: c.Deduplicate, Window: c.Window.Duration(), Filter: c.policy(),
-		Unique: c.Unique, Fair: c.Fair, PerKey: c.PerKey, Rate: c.Rate,
+		Unique: c.Unique, Fair: c.Fair, PerKey: c.PerKey, Rate: c.Rate, Configs: c.topicConfigs(),
 	}
 	if c.DeadLetters.set && spec.DeadLetters == "" {
 		spec.DeadLetters = c.Name + queue.DeadLetterSuffix

@@ -4,6 +4,7 @@ import (
 	"context"
 	"errors"
 	"fmt"
+	"strconv"
 	"time"
 
 	"github.com/twmb/franz-go/pkg/kgo"
@@ -27,7 +28,8 @@ type sendCmd struct {
 	Header       []string    `short:"H" sep:"none" placeholder:"NAME=VALUE" unbounded:"" help:"Header for all messages, may be repeated."`
 	Delay        *cli.Period `xor:"when" placeholder:"DURATION" help:"Deliver the messages after this time, such as 15m or 365d; up to 10 years."`
 	At           string      `xor:"when" placeholder:"TIME" help:"Deliver the messages at a time, such as 18:30, 2026-01-31 08:00 or the output of date +%s."`
-	Priority     string      `placeholder:"high|normal|low" help:"How urgent the messages are; more urgent ones are delivered first."`
+	Priority     string      `placeholder:"high|normal|low" help:"Urgent ones go first; a number with --max-priority."`
+	TTL          *cli.Period `name:"ttl" placeholder:"DURATION" help:"How long the messages wait at most."`
 	ID           string      `name:"deduplication-id" placeholder:"ID" unbounded:"" help:"Id of the message; a queue with --deduplicate or --unique stores it only once."`
 	IDs          bool        `name:"ids" help:"Print the id of each message, for queue cancel, and the beginning of its value."`
 	Quiet        bool        `short:"q" help:"No summary. Duplicates are still reported."`
@@ -69,12 +71,8 @@ func (c *sendCmd) Run(ctx context.Context, std *cli.Streams) error {
 		}
 		headers = append(headers, queue.DeduplicationID(c.ID))
 	}
-	if c.Priority != "" {
-		priority, err := queue.ParsePriority(c.Priority)
-		if err != nil {
-			return cli.Usagef("", "--priority: %w", err)
-		}
-		headers = append(headers, priority.Header())
+	if headers, err = c.addRules(headers); err != nil {
+		return err
 	}
 	later, err := c.when(time.Now())
 	if err != nil {
@@ -101,7 +99,7 @@ func (c *sendCmd) Run(ctx context.Context, std *cli.Streams) error {
 		return err
 	}
 	defer q.close()
-	if err := c.check(ctx, q, c.due != "" || c.Priority != ""); err != nil {
+	if err := c.check(ctx, q, c.due != "" || c.Priority != "" || c.TTL != nil); err != nil {
 		return err
 	}
 	for _, note := range q.Ineffective(ctx, c.Name, headers) {
@@ -178,9 +176,36 @@ func (c *sendCmd) when(now time.Time) ([]kgo.RecordHeader, error) {
 	return []kgo.RecordHeader{queue.DeliverAt(at)}, nil
 }
 
+// addRules appends the headers for --ttl and --priority.
+func (c *sendCmd) addRules(headers []kgo.RecordHeader) ([]kgo.RecordHeader, error) {
+	if c.TTL != nil {
+		ms := strconv.AppendInt(nil, c.TTL.Duration().Milliseconds(), 10)
+		if _, ok := queueing.TTLMillis(ms); !ok {
+			return nil, cli.Usagef("", "--ttl can be 10 years at most")
+		}
+		headers = append(headers, kgo.RecordHeader{Key: queueing.TTLHeader, Value: ms})
+	}
+	if c.hasRank() {
+		headers = append(headers, kgo.RecordHeader{Key: queue.Normal.Header().Key, Value: []byte(c.Priority)})
+	} else if c.Priority != "" {
+		priority, err := queue.ParsePriority(c.Priority)
+		if err != nil {
+			return nil, cli.Usagef("", "--priority: %w", err)
+		}
+		headers = append(headers, priority.Header())
+	}
+	return headers, nil
+}
+
+// hasRank says whether --priority is a number.
+func (c *sendCmd) hasRank() bool {
+	_, err := strconv.ParseUint(c.Priority, 10, 8)
+	return err == nil
+}
+
 // checkHeaders refuses a --header that contradicts another flag. It sets c.ahead for a delay in a header.
 func (c *sendCmd) checkHeaders(headers []kgo.RecordHeader) error {
-	checker := queueing.HeaderChecker{Now: time.Now().UnixMilli()}
+	checker := queueing.HeaderChecker{Now: time.Now().UnixMilli(), Ranks: c.hasRank()}
 	for _, h := range headers {
 		if err := checker.Add([]byte(h.Key), h.Value); err != nil {
 			return cli.Usagef("give it only once, as a flag or as a header", "%w", err)
