@@ -75,7 +75,8 @@ func (n queueNode) dropHead() {
 	n.create(queue.Spec{Name: "drop", Configs: map[string]string{queueing.ConfigMaxMessages: "2"}}, "a", "b", "c")
 	n.wantWaiting("drop", 2)
 	n.wantValues("drop", "b", "c")
-	if letter := queue.ParseDeadLetter(n.wantValues("drop.dead", "a")[0].Record); letter.Reason != queueing.OverflowReason {
+	letter := queue.ParseDeadLetter(n.wantValues("drop.dead", "a")[0].Record)
+	if letter.Reason != queueing.OverflowReason {
 		n.Errorf("the reason is %q", letter.Reason)
 	}
 }
@@ -91,7 +92,8 @@ func (n queueNode) rejectPublish() {
 			n.Errorf("message %d: %v", i, r.Err)
 		}
 	}
-	if w := n.call("SendMessage", `{"QueueUrl":"full","MessageBody":"e"}`); !strings.Contains(w.Body.String(), "OverLimit") {
+	w := n.call("SendMessage", `{"QueueUrl":"full","MessageBody":"e"}`)
+	if !strings.Contains(w.Body.String(), "OverLimit") {
 		n.Errorf("SQS answers %s", w.Body)
 	}
 	n.wantValues("refused", "bb", "d", "e")

@@ -321,6 +321,7 @@ func TestTopicConfigDefaults(t *testing.T) {
 		FlushMessages: 1, FlushMs: 1000, MaxMessageBytes: 1048588, Compression: "producer", TimestampBeforeMaxMs: math.MaxInt64, TimestampAfterMaxMs: 3_600_000,
 		MinInsyncReplicas: 1, DeleteRetentionMs: 86_400_000, MaxCompactionLagMs: math.MaxInt64, DeduplicationWindowMs: 300_000, MinCleanableDirtyRatio: 0.5,
 		LocalRetentionMs: -2, LocalRetentionBytes: -2, FileDeleteDelayMs: 60_000,
+		MaxWaiting: -1, MaxWaitingBytes: -1, Overflow: "drop-head",
 	}
 	if got != want || !got.FlushEveryAppend() {
 		t.Errorf("got  %+v\nwant %+v", got, want)

@@ -36,8 +36,9 @@ func TestDescribeTopic(t *testing.T) {
 		w := newWorld(t, 1)
 		w.create("t", 1, 1, "retention.ms", "5")
 		r := describe(w, version, onTopic, "t")
-		if r.ErrorCode != 0 || len(r.Configs) != len(topicConfigs.sorted)-5 {
-			t.Fatalf("code %d, %d configs, want all %d but the five hidden ones", r.ErrorCode, len(r.Configs), len(topicConfigs.sorted))
+		if r.ErrorCode != 0 || len(r.Configs) != len(topicConfigs.sorted)-9 {
+			t.Fatalf("code %d, %d configs, want all %d but the nine hidden ones",
+				r.ErrorCode, len(r.Configs), len(topicConfigs.sorted))
 		}
 		for _, c := range r.Configs {
 			if c.Value == nil || c.ReadOnly || c.IsSensitive ||

@@ -50,7 +50,7 @@ func (e *Engine) Admit(b batch.Batch, base log.Offset, rules queueing.Rules, mos
 		case errors.Is(err, kerr.GroupIDNotFound):
 		case err != nil:
 			return nil, err
-		case s.census.isBehind():
+		case s.census.isBehind(), e.CaughtUp != nil && !e.CaughtUp():
 			return nil, fmt.Errorf("%w: the waiting messages are being counted", kerr.KafkaStorageError)
 		case s.census != nil:
 			lengths = append(lengths, groupLength{group, e.expectedLength(s, committed)})
@@ -165,7 +165,8 @@ func (w *letterCollector) addRefused(b batch.Batch, offsets []log.Offset) (err e
 	defer r.Close()
 	for r.Next() {
 		rec := r.Record()
-		if _, found := slices.BinarySearch(offsets, rec.Offset); !found || policy != nil && !budget.wants(policy, &rec) {
+		_, found := slices.BinarySearch(offsets, rec.Offset)
+		if !found || policy != nil && !budget.wants(policy, &rec) {
 			continue
 		}
 		letter := w.letter(&rec, &share.Run{Reason: share.Overflow})

@@ -82,7 +82,8 @@ func (c *census) add(s stretch) {
 		c.blocks.ReplaceOrInsert(b)
 	}
 	c.packed -= cap(b.packed)
-	for _, field := range [...]int64{int64(s.First - b.Last), int64(s.Last - s.First), s.deadline - b.deadline, s.size} {
+	fields := [...]int64{int64(s.First - b.Last), int64(s.Last - s.First), s.deadline - b.deadline, s.size}
+	for _, field := range fields {
 		b.packed = binary.AppendVarint(b.packed, field)
 	}
 	c.packed += cap(b.packed)

@@ -27,6 +27,9 @@ func (p *Partition) queueRules() queueing.Rules {
 		Enabled: true, TTL: -1, MaxMessages: c.MaxWaiting, MaxBytes: c.MaxWaitingBytes,
 		Overflow: c.Overflow, MaxPriority: c.MaxPriority,
 	}
+	if c.Overflow == "" { // a caller of SetConfig has left the limits unset
+		rules.MaxMessages, rules.MaxBytes = -1, -1
+	}
 	if c.CleanupDelete {
 		rules.TTL = milliseconds(c.RetentionMs).Milliseconds()
 	}

@@ -15,6 +15,7 @@ func TestFullQueueAcceptsARetry(t *testing.T) {
 			"queue.deduplication": deduplication,
 		}, nil)
 		f.image.Features[cluster.FeatureQueue] = cluster.RoutingLevel
+		f.manager.CaughtUp()
 		send := func(sequence int32, text string) error {
 			options := batch.BuildOptions{Producer: &batch.Producer{ID: 7, Sequence: sequence}}
 			b, err := batch.BuildRecords([]batch.Record{value(text)}, options)

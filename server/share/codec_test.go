@@ -115,7 +115,7 @@ func TestDecodeRefuses(t *testing.T) {
 		"an unknown state":          "01 00 05 01 00 00 05",
 		"a delayed archived":        "01 00 05 01 00 00 84",
 		"a delay that is over":      "01 00 05 01 00 00 80 00 00",
-		"an unknown reason":         "01 00 05 01 00 00 03 00 03",
+		"an unknown reason":         "01 00 05 01 00 00 03 00 04",
 		"a delivery count":          "01 00 05 01 00 00 00 808002",
 		"a first time for archived": "01 00 05 01 00 00 44 02",
 		"a first time of nothing":   "01 00 05 01 00 00 40 00 02",

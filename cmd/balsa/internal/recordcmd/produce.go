@@ -181,7 +181,7 @@ func (c *ProduceCmd) Finish(std *cli.Streams, tally *Tally, readErr error) error
 		}
 		if errors.Is(err, kerr.PolicyViolation) { // the client drops the broker's message
 			err = kafkaerr.Explained(err,
-				"a limit is reached: on replicas for a new topic, on deduplication ids, or on producer ids")
+				"a limit is reached: on a queue's length, replicas, deduplication ids or producer ids")
 			hint = "`balsa doctor` and the node's log name the limit and its remedy"
 		}
 		return cli.Failf(hint, "%s not acknowledged, the first because: %w",
