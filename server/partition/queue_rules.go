@@ -82,6 +82,7 @@ func (p *Partition) refuseFull(g *raft.Group, l raft.Leadership, full *fullError
 	if err := p.confirmRefusal(g, l, nil); err != nil {
 		return err
 	}
+	p.warn("a full queue refuses messages: add workers, or raise queue.max.messages or queue.max.bytes")
 	if p.config.Load().Overflow != queueing.RejectPublishDLX {
 		return full
 	}
