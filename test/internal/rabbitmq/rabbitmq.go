@@ -1,0 +1,91 @@
+// Package rabbitmq starts a real RabbitMQ for a test: one node on loopback, without plugins. The
+// environment variable RABBITMQ names the conda prefix that has the package rabbitmq-server.
+package rabbitmq
+
+import (
+	"crypto/rand"
+	"fmt"
+	"net"
+	"os"
+	"path/filepath"
+	"testing"
+	"time"
+
+	"balsa/internal/testenv"
+	"balsa/test/harness"
+)
+
+const startTimeout = 3 * time.Minute
+
+// Start returns the host:port of a new RabbitMQ, which ends with the test. The user is guest, with
+// the password guest.
+func Start(t testing.TB) string {
+	t.Helper()
+	prefix := os.Getenv("RABBITMQ")
+	if prefix == "" {
+		testenv.Missing(t, "RABBITMQ does not name a conda prefix with rabbitmq-server")
+	}
+	ports, err := harness.FreePorts(3)
+	if err != nil {
+		t.Fatal(err)
+	}
+	dir, erlang := t.TempDir(), filepath.Join(prefix, "lib", "erlang", "bin")
+	file := func(name, content string) string { return testenv.WritePrivateFile(t, dir, name, []byte(content)) }
+	file(".erlang.cookie", rand.Text())
+	// Erlang would otherwise start its name server as a daemon, which outlives the test.
+	serve(t, ports[0], &harness.Process{
+		Name: "epmd",
+		Argv: []string{filepath.Join(erlang, "epmd"), "-port", fmt.Sprint(ports[0]), "-address", "127.0.0.1"},
+		Log:  filepath.Join(dir, "epmd.log"),
+	})
+	return serve(t, ports[1], &harness.Process{
+		Name: "RabbitMQ",
+		Argv: []string{filepath.Join(prefix, "lib", "rabbitmq", "sbin", "rabbitmq-server")},
+		Log:  filepath.Join(dir, "rabbitmq.log"),
+		Env: []string{
+			"HOME=" + dir,
+			"LANG=C.UTF-8",
+			"PATH=" + erlang + string(os.PathListSeparator) + os.Getenv("PATH"),
+			"ERL_CRASH_DUMP_SECONDS=0",
+			"ERL_EPMD_ADDRESS=127.0.0.1",
+			fmt.Sprint("ERL_EPMD_PORT=", ports[0]),
+			fmt.Sprint("RABBITMQ_NODE_PORT=", ports[1]),
+			fmt.Sprint("RABBITMQ_DIST_PORT=", ports[2]),
+			"RABBITMQ_NODENAME=rabbit@localhost",
+			"RABBITMQ_NODE_IP_ADDRESS=127.0.0.1",
+			"RABBITMQ_MNESIA_BASE=" + filepath.Join(dir, "data"),
+			"RABBITMQ_LOG_BASE=" + filepath.Join(dir, "log"),
+			"RABBITMQ_CONFIG_FILE=" + file("rabbitmq.conf", "log.file.level = warning\n"),
+			"RABBITMQ_ENABLED_PLUGINS_FILE=" + file("enabled_plugins", "[].\n"),
+			"RABBITMQ_CONF_ENV_FILE=" + os.DevNull,
+			// Busy waiting takes the cores from other tests.
+			"RABBITMQ_SERVER_ADDITIONAL_ERL_ARGS=+sbwt none +sbwtdcpu none +sbwtdio none " +
+				"-kernel inet_dist_use_interface {127,0,0,1}",
+			"RUNNING_UNDER_SYSTEMD=true", // the script replaces itself with the server, so Kill reaches the server
+		},
+	})
+}
+
+// serve starts a process, and returns its address once it listens.
+func serve(t testing.TB, port int, p *harness.Process) string {
+	t.Helper()
+	if err := p.Start(); err != nil {
+		t.Fatal(err)
+	}
+	t.Cleanup(func() {
+		if err := p.Kill(); err != nil {
+			t.Error(err)
+		}
+	})
+	address := fmt.Sprint("127.0.0.1:", port)
+	for deadline := time.Now().Add(startTimeout); ; time.Sleep(50 * time.Millisecond) {
+		conn, err := net.Dial("tcp", address)
+		if err == nil {
+			_ = conn.Close()
+			return address
+		}
+		if !p.Running() || time.Now().After(deadline) {
+			t.Fatalf("%s does not listen: %v\n%s", p.Name, err, p.LastLines(20))
+		}
+	}
+}
