@@ -56,7 +56,7 @@ func (a answer) String() string {
 
 // lane returns a sort key. Only answers with the same key have a fixed order.
 func (a answer) lane() string {
-	toPublisher := slices.Contains([]string{"basic.ack", "basic.nack", "basic.return"}, a.words[0])
+	toPublisher := slices.Contains([]string{"basic.ack", "basic.nack", "basic.return", "tx.commit-ok"}, a.words[0])
 	return fmt.Sprintf("%s %05d %t", a.conn.name, a.channel, toPublisher)
 }
 

@@ -41,8 +41,8 @@
 //
 // All fields are compared, except the broker's properties other than its capabilities. Keys of
 // tables and mechanisms are sorted, a recent time is time(now), and a confirm with "multiple" is
-// one confirm for each message. The frames of a step are sorted by channel, and a channel's returns
-// and confirms follow its other frames.
+// one confirm for each message. The frames of a step are sorted by channel, and a channel's returns,
+// confirms and tx.commit-ok follow its other frames.
 //
 // A situation with a line "differs ID" states a deliberate difference. It has lines for one broker
 // only, which start with "<balsa", "<rabbitmq", ">balsa" or ">rabbitmq".

@@ -161,7 +161,7 @@ func (d *decoder) method() []string {
 	for _, field := range strings.Fields(methods[i].fields) {
 		name, kind, _ := strings.Cut(field, ":")
 		if kind != "" {
-			if value := d.field(kind); value != `""` {
+			if value := d.field(kind); value != `""` && (name != "_" || value != "0") {
 				words = append(words, name+"="+normalize(name, value))
 			}
 			continue
