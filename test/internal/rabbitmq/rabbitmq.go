@@ -13,6 +13,7 @@ import (
 
 	"balsa/internal/testenv"
 	"balsa/test/harness"
+	"balsa/test/internal/amqpscript"
 )
 
 const startTimeout = 3 * time.Minute
@@ -38,7 +39,7 @@ func Start(t testing.TB) string {
 		Argv: []string{filepath.Join(erlang, "epmd"), "-port", fmt.Sprint(ports[0]), "-address", "127.0.0.1"},
 		Log:  filepath.Join(dir, "epmd.log"),
 	})
-	return serve(t, ports[1], &harness.Process{
+	address := serve(t, ports[1], &harness.Process{
 		Name: "RabbitMQ",
 		Argv: []string{filepath.Join(prefix, "lib", "rabbitmq", "sbin", "rabbitmq-server")},
 		Log:  filepath.Join(dir, "rabbitmq.log"),
@@ -64,6 +65,28 @@ func Start(t testing.TB) string {
 			"RUNNING_UNDER_SYSTEMD=true", // the script replaces itself with the server, so Kill reaches the server
 		},
 	})
+	awaitRunning(t, address)
+	return address
+}
+
+const probe = `=== delete an empty queue
+> queue.declare queue=~q durable
+< queue.declare-ok queue=~q messages=0 consumers=0
+> until queue.delete-ok queue.delete queue=~q if-empty
+< queue.delete-ok messages=0`
+
+// awaitRunning waits until the node deletes queues properly. RabbitMQ accepts connections before it
+// counts itself as running, and until then queue.delete treats every queue as crashed.
+func awaitRunning(t testing.TB, address string) {
+	t.Helper()
+	situations, err := amqpscript.Parse(probe)
+	if err != nil {
+		t.Fatal(err)
+	}
+	b := amqpscript.Broker{Name: amqpscript.RabbitMQ, Addresses: []string{address}, Timeout: startTimeout}
+	if err := b.Play(situations[0]); err != nil {
+		t.Fatalf("wait for RabbitMQ: %v", err)
+	}
 }
 
 // serve starts a process, and returns its address once it listens.
