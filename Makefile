@@ -80,8 +80,8 @@ $(CURDIR)/.bin/helm-$(HELM_VERSION)/bin/helm:
 packages-test: ## install each package in a throwaway copy of this machine and use it (needs root)
 	deploy/test.sh
 
-run: build ## serve on localhost:9092, SQS clients on :9324, probes and metrics on :9292, data in ./data
-	./bin/balsa server --sqs-listen localhost:9324
+run: build ## serve on localhost:9092, SQS clients on :9324, AMQP on :5672, probes and metrics on :9292, data in ./data
+	./bin/balsa server --sqs-listen localhost:9324 --amqp-listen localhost:5672
 
 # Many tests wait for elections and timeouts, so more of them run at once than there are cores.
 AT_ONCE := -p 3 -parallel 4

@@ -1,11 +1,14 @@
 package server
 
 import (
+	"slices"
+
 	"balsa/internal/httpserver"
 	"balsa/server/config"
 	"balsa/server/delivery"
 	"balsa/server/gateway"
 	"balsa/server/handler"
+	"balsa/server/internal/amqpserver"
 	"balsa/server/internal/resources"
 	"balsa/server/network"
 	"balsa/server/sqs"
@@ -21,6 +24,17 @@ type frontEnds struct {
 	sqs         *httpserver.Server // nil without config.SQSListen
 	sqsHandler  *sqs.Handler       // likewise
 	admin       *httpserver.Server // for administrators, probes and Prometheus; nil: there is none
+
+	amqp         *amqpserver.Server
+	amqpListener *clientListener // nil without config.AMQPListen
+}
+
+// allListeners returns the listeners for clients of Kafka and AMQP.
+func (f *frontEnds) allListeners() []*clientListener {
+	if f.amqpListener == nil {
+		return f.listeners
+	}
+	return append(slices.Clip(f.listeners), f.amqpListener)
 }
 
 // shareMemory bounds the bytes of records that share fetches hold in memory on this node.

@@ -17,7 +17,7 @@ import (
 	"balsa/server/tlsfiles"
 )
 
-// clientListener is a listener for Kafka clients with its open sockets.
+// clientListener is a listener for clients with its open sockets.
 type clientListener struct {
 	config.Listener
 	sockets  []net.Listener // at least one
@@ -94,25 +94,30 @@ func (s *Server) principalOf(c *x509.Certificate, mapping *tlsfiles.Mapping, sas
 func (s *Server) warnOfStrangers() {
 	var open []string
 	for _, l := range s.frontEnds.listeners {
-		if l.Authenticates() {
-			continue
-		}
-		for _, socket := range l.sockets {
-			if at, ok := socket.Addr().(*net.TCPAddr); ok && !at.IP.IsLoopback() && !slices.Contains(open, l.Address) {
-				open = append(open, l.Address)
-			}
+		if !l.Authenticates() && !l.isLocal() {
+			open = append(open, l.Address)
 		}
 	}
 	if len(open) > 0 {
-		s.logger.Warn("everybody who reaches this address may read, change and delete all topics, because clients need no authentication: "+
-			"begin with --secure, or see docs/security.md", "addresses", open)
+		s.logger.Warn(openToStrangers, "addresses", open)
 	}
+}
+
+const openToStrangers = "everybody who reaches this address may read, change and delete all topics, " +
+	"because clients need no authentication: begin with --secure, or see docs/security.md"
+
+// isLocal says whether only this machine reaches the listener.
+func (l *clientListener) isLocal() bool {
+	return !slices.ContainsFunc(l.sockets, func(socket net.Listener) bool {
+		at, ok := socket.Addr().(*net.TCPAddr)
+		return ok && !at.IP.IsLoopback()
+	})
 }
 
 // closeListeners closes the sockets, unless the network listener did so.
 func (s *Server) closeListeners() error {
 	var errs error
-	for _, l := range s.frontEnds.listeners {
+	for _, l := range s.frontEnds.allListeners() {
 		for _, socket := range l.sockets {
 			if err := socket.Close(); !errors.Is(err, net.ErrClosed) {
 				errs = errors.Join(errs, err)
@@ -126,15 +131,15 @@ func (s *Server) closeListeners() error {
 // accept no more.
 func (s *Server) serveClients() <-chan error {
 	sockets := 0
-	for _, l := range s.frontEnds.listeners {
+	for _, l := range s.frontEnds.allListeners() {
 		sockets += len(l.sockets)
 	}
 	failed := make(chan error, sockets+2) // at most two for clients of SQS, see listen
-	for _, l := range s.frontEnds.listeners {
+	for _, l := range s.frontEnds.allListeners() {
 		for _, socket := range l.sockets {
 			go func() {
 				if err := s.frontEnds.kafka.ServeSecure(socket, l.security); err != nil {
-					failed <- fmt.Errorf("serve Kafka clients: %w", err)
+					failed <- fmt.Errorf("serve clients: %w", err)
 				}
 			}()
 		}

@@ -12,7 +12,7 @@ import (
 	"balsa/server/sasl"
 )
 
-// login checks the passwords of people who come by HTTP. They are those of the cluster's SCRAM
+// login checks the passwords of clients of HTTP and AMQP. They are those of the cluster's SCRAM
 // users.
 type login struct {
 	server *sasl.Server

@@ -60,6 +60,9 @@ func (s *Server) open() error {
 	if err := s.openSQS(); err != nil {
 		return err
 	}
+	if err := s.openAMQP(); err != nil {
+		return err
+	}
 	return s.openAdmin()
 }
 

@@ -66,6 +66,9 @@ func (r *Reader) Next() (Frame, error) {
 	head := r.buffer[r.start:]
 	f := Frame{Type: FrameType(head[0]), Channel: binary.BigEndian.Uint16(head[1:])}
 	size := int64(binary.BigEndian.Uint32(head[3:]))
+	if (f.Type < FrameMethod || f.Type > FrameBody) && f.Type != FrameHeartbeat {
+		return f, Errorf(FrameError, "a frame has the unknown type %d", f.Type)
+	}
 	if size > int64(r.Limit) {
 		return f, Errorf(FrameError, "a frame of %d bytes exceeds the limit of %d", size, r.Limit)
 	}

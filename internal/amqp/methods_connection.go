@@ -1,5 +1,7 @@
 package amqp
 
+import "strings"
+
 // ConnectionStart is connection.start.
 type ConnectionStart struct {
 	Properties Table
@@ -28,6 +30,21 @@ func (m *ConnectionStartOK) fields(c *coder) {
 	c.shortStrings(&m.Mechanism)
 	c.longString(&m.Response)
 	c.shortStrings(&m.Locale)
+}
+
+// Credentials returns the user and the password of the mechanisms PLAIN and AMQPLAIN. Both are empty
+// if the response is malformed.
+func (m *ConnectionStartOK) Credentials() (user, password string) {
+	if m.Mechanism == "AMQPLAIN" { // a table without its length
+		var c coder
+		c.longString(&m.Response)
+		t, _ := DecodeTable(c.b)
+		user, _ = Lookup[string](t, "LOGIN")
+		password, _ = Lookup[string](t, "PASSWORD")
+	} else if parts := strings.SplitN(m.Response, "\x00", 3); len(parts) == 3 {
+		user, password = parts[1], parts[2]
+	}
+	return user, password
 }
 
 // ConnectionOpen is connection.open.

@@ -82,6 +82,13 @@ func (p *Properties) SetHeaders(t Table) {
 	p.headers = t
 }
 
+// Encode returns the payload of a header frame, with a body size of 0.
+func (p *Properties) Encode() []byte {
+	var c coder
+	c.header(new(uint64), p)
+	return c.b
+}
+
 // DecodeHeader reads the payload of a header frame into p, and returns the size of the body.
 func DecodeHeader(payload []byte, p *Properties) (size uint64, _ *Error) {
 	c := coder{b: payload, reading: true}

@@ -1,6 +1,7 @@
 package queue
 
 import (
+	"cmp"
 	"context"
 	"encoding/binary"
 	"fmt"
@@ -133,7 +134,7 @@ func (m *Member) namePartitions(req *kmsg.ShareFetchRequest, partitions []source
 func (m *Member) fetchRequest(epoch int32) *kmsg.ShareFetchRequest {
 	req := kmsg.NewPtrShareFetchRequest()
 	req.GroupID, req.MemberID, req.ShareSessionEpoch = &m.config.Group, &m.id, epoch
-	req.MinBytes, req.MaxBytes = 1, maxFetchBytes
+	req.MinBytes, req.MaxBytes = 1, cmp.Or(m.config.MaxBytes, maxFetchBytes)
 	req.ShareAcquireMode = 1 // no more records than MaxRecords
 	return req
 }

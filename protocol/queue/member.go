@@ -27,6 +27,12 @@ type MemberConfig struct {
 	// KeyLimit is how many messages of one key an ordered queue delivers together, in order; 0: one. No
 	// other member gets messages of the key while this one holds any of them.
 	KeyLimit int
+	// MaxBytes limits one fetch, unless a single batch is larger; 0: 32 MiB.
+	MaxBytes int32
+	// Replaceable makes Receive fail with a Temporary error if a leader may have locked messages that it
+	// could not send. Leave then releases them, and the caller goes on with a new member. Otherwise
+	// such messages wait until their locks end.
+	Replaceable bool
 
 	pooled    bool // the member belongs to a Pool, so the group has read the queue already
 	overLimit bool // fetches have protocol.TagWantOverLimit

@@ -32,6 +32,9 @@ type target struct {
 // producerLife is how long an idle producer is kept. Brokers forget one after a day.
 const producerLife = time.Hour
 
+// maxTargets bounds the partitions that a producer remembers. Their queues may be long gone.
+const maxTargets = 10_000
+
 // producer returns an idle producer, or a new one. It returns nil if the brokers refuse that: a
 // client that may write to no topic gets no producer, and learns from the answer to its messages why.
 func (q *Queues) producer(ctx context.Context) (*producer, error) {
@@ -62,7 +65,7 @@ func (q *Queues) producer(ctx context.Context) (*producer, error) {
 
 // release keeps a producer for the next round.
 func (q *Queues) release(p *producer) {
-	if p == nil || p.failed {
+	if p == nil || p.failed || len(p.next) > maxTargets {
 		return
 	}
 	q.mu.Lock()

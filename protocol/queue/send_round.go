@@ -232,7 +232,11 @@ func (r *sendRound) sendBatch(ctx context.Context, t *topic, partition int32, me
 	err = r.retry(ctx, func() (err error) {
 		if answer, err = r.produce(ctx, *t, partition, b); err != nil && Temporary(err) {
 			unsure = true
-			if now, missing := r.topic(ctx, r.queue); missing == nil {
+			now, failed := r.topic(ctx, r.queue)
+			if _, deleted := errors.AsType[*NotFoundError](failed); deleted {
+				return failed
+			}
+			if failed == nil {
 				*t = now
 			}
 		}

@@ -116,9 +116,9 @@ func (m *Member) strand(since int, receipts []Receipt) {
 	}
 }
 
-// retired reports whether a Pool must replace the member.
+// retired reports whether the member must be replaced.
 func (m *Member) retired() bool {
-	return m.config.pooled && (m.stranded.any() || m.stranded.reset.Load())
+	return (m.config.pooled || m.config.Replaceable) && (m.stranded.any() || m.stranded.reset.Load())
 }
 
 // returnStranded returns messages of a closed member, and waits for that for releaseTime at most. Its

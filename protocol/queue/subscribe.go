@@ -50,12 +50,12 @@ func (q *Queues) Subscribe(ctx context.Context, group, topic string) error {
 	}
 	s := subscription{queues: q, group: group, topic: topic, id: newID()}
 	defer s.leave(ctx)
-	for {
+	for pause := time.Millisecond; ; pause = min(2*pause, retryPause) { // it usually takes two commits
 		done, err := s.attempt(ctx, t)
 		if done || err != nil && !Temporary(err) {
 			return err
 		}
-		if !timers.Sleep(ctx, retryPause) {
+		if !timers.Sleep(ctx, pause) {
 			return fmt.Errorf("subscribe group %s to %s: its coordinator assigns no partitions: %w", group, topic, cmp.Or(err, ctx.Err()))
 		}
 	}

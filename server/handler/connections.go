@@ -11,18 +11,34 @@ func (s *Session) countConnection() error {
 		return nil
 	}
 	user := bounds.Caller(s.Caller("").Principal)
-	if user != "" { // package network has the limit for all
-		b.connections.SetLimit(int64(b.MaxConnections()))
-		if err := b.connections.Take(user, 1); err != nil {
-			return err
-		}
+	if err := b.countConnection(user); err != nil {
+		return err
 	}
 	s.counted, s.user = true, user
 	return nil
 }
 
-func (s *Session) uncountConnection() {
-	if s.user != "" {
-		s.dispatcher.broker.connections.Add(s.user, -1)
+func (s *Session) uncountConnection() { s.dispatcher.broker.uncountConnection(s.user) }
+
+// CountConnection counts a connection of another protocol for its user, until uncount is called. It
+// fails at the user's limit.
+func (d *Dispatcher) CountConnection(user string) (uncount func(), err error) {
+	if err := d.broker.countConnection(user); err != nil {
+		return nil, err
+	}
+	return func() { d.broker.uncountConnection(user) }, nil
+}
+
+func (b *Broker) countConnection(user string) error {
+	if user == "" || b.MaxConnections == nil { // package network has the limit for all
+		return nil
+	}
+	b.connections.SetLimit(int64(b.MaxConnections()))
+	return b.connections.Take(user, 1)
+}
+
+func (b *Broker) uncountConnection(user string) {
+	if user != "" && b.MaxConnections != nil {
+		b.connections.Add(user, -1)
 	}
 }

@@ -271,9 +271,12 @@ func (l *Listener) start(c *conn, wait time.Duration) {
 		l.addNewcomer(c)
 	}
 	l.wg.Go(func() {
-		if wait > 0 {
+		switch {
+		case wait > 0:
 			c.holdUp(wait)
-		} else {
+		case c.security.Protocol != nil:
+			c.serveProtocol()
+		default:
 			c.serve()
 		}
 		l.mu.Lock()

@@ -125,9 +125,12 @@ func (l *Listener) forgetNewcomer(c *conn) {
 // greetAuthenticated makes a newcomer an ordinary connection once its client is authenticated. Only
 // the reading goroutine calls it.
 func (c *conn) greetAuthenticated() {
-	if !c.newcomer.is || !c.session.Authenticated() {
-		return
+	if c.newcomer.is && c.session.Authenticated() {
+		c.endNewcomer()
 	}
+}
+
+func (c *conn) endNewcomer() {
 	c.newcomer.is = false
 	c.listener.mu.Lock()
 	defer c.listener.mu.Unlock()

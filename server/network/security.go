@@ -10,6 +10,7 @@ import (
 	"os"
 	"strings"
 
+	"balsa/internal/netio"
 	"balsa/server/acl"
 	"balsa/server/handler"
 )
@@ -23,10 +24,14 @@ type Security struct {
 	// certificates name nobody.
 	Principal  func(*x509.Certificate) (acl.Principal, error)
 	Mechanisms []string // of SASL; nil: clients need not authenticate with it
+	// Protocol serves the connections, and authenticates their clients. Nil: they speak Kafka's.
+	Protocol func(*netio.Accepted)
 }
 
 // authenticates reports whether clients have to do something before they may send requests.
-func (s *Security) authenticates() bool { return s.TLS != nil || len(s.Mechanisms) > 0 }
+func (s *Security) authenticates() bool {
+	return s.TLS != nil || len(s.Mechanisms) > 0 || s.Protocol != nil
+}
 
 var errLate = errors.New("the client did not authenticate in time")
 
@@ -58,6 +63,8 @@ func (c *conn) logRefused(err error) {
 	switch plain, isPlain := errors.AsType[tls.RecordHeaderError](err); {
 	case c.late.Load():
 		args = []any{"reason", errLate}
+	case isPlain && plain.Conn != nil && c.security.Protocol != nil:
+		level, message, args = slog.LevelWarn, "a client speaks plaintext to the AMQP port: use amqps:// there", nil
 	case isPlain && plain.Conn != nil:
 		level, message = slog.LevelWarn, "a client speaks plaintext to a listener with TLS: set security.protocol=SSL or SASL_SSL there"
 		args = nil

@@ -43,6 +43,8 @@ const (
 	HistoryRound  = 33 // adds a sample of the whole cluster to a broker's history
 	HistoryCopy   = 34 // returns a broker's history
 	Workers       = 35 // lists the clients of a broker that work for some share groups
+
+	Replies = 40 // passes direct replies of AMQP to their requesters
 )
 
 // rules are the limits and the requirements of a service's calls. Both sides apply them.
@@ -90,6 +92,8 @@ var services = [...]rules{
 	HistoryRound:  {"HistoryRound", 2 * time.Second, lists, liveProcess},
 	HistoryCopy:   {"HistoryCopy", 5 * time.Second, small, liveProcess},
 	Workers:       {"Workers", time.Second, lists, liveProcess},
+
+	Replies: {"Replies", 5 * time.Second, lists, fenced},
 }
 
 // MayRelay says whether a third broker may pass on the calls with this number. That holds for the
@@ -97,7 +101,7 @@ var services = [...]rules{
 func MayRelay(number uint8) bool {
 	switch number % enveloped {
 	case Markers, Transactions, ShareStates, DeadLetters, Floors, Requests, Extents,
-		HistoryReport, HistoryRound, HistoryCopy, Workers:
+		HistoryReport, HistoryRound, HistoryCopy, Workers, Replies:
 		return true
 	}
 	return false

@@ -204,11 +204,11 @@ var table = [end]Bound{
 		Remedy: "Spread the workers over more nodes, or raise max-connections if it is this limit",
 	},
 	AMQPChannels: {
-		Name: "AMQP channels and consumers", Scope: atNode, All: 480 * mib, Bytes: true,
-		Remedy: "Close channels that are not needed",
+		Name: "AMQP channels, consumers and unacknowledged messages", Scope: atNode, All: 480 * mib, Bytes: true,
+		Remedy: "Close channels, or set a prefetch count",
 	},
 	AMQPMessages: {
-		Name: "AMQP messages on their way", Scope: atNode, All: 360 * mib, Bytes: true,
+		Name: "buffered AMQP messages of one direction", Scope: atNode, All: 120 * mib, Bytes: true,
 		Remedy: "Use a lower prefetch count, or smaller transactions",
 	},
 }

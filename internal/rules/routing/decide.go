@@ -103,7 +103,7 @@ func (t Topology) TopicsDeleted(topics []string) []Change {
 func (s State) Reach(queue Name, connection Holder) *amqp.Error {
 	topic := queue.Topic()
 	if s.Kind(topic) == NoTopic {
-		return amqp.Errorf(amqp.NotFound, "no %s", queue.AsQueue())
+		return NoQueue(queue)
 	}
 	if q := s.Queue(topic); q != nil && q.Exclusive != (Holder{}) && q.Exclusive != connection {
 		return locked(queue)
@@ -118,6 +118,16 @@ func (s State) ReachQueue(queue Name, connection Holder) *amqp.Error {
 	}
 	return s.Reach(queue, connection)
 }
+
+// NoQueue returns the error for a queue that does not exist.
+func NoQueue(n Name) *amqp.Error { return amqp.Errorf(amqp.NotFound, "no %s", n.AsQueue()) }
+
+// IsExcluded says whether an exclusive queue or consumer has caused an error. err may be nil.
+func IsExcluded(err *amqp.Error) bool {
+	return err != nil && (err.Code == amqp.ResourceLocked || strings.HasSuffix(err.Text, inExclusiveUse))
+}
+
+const inExclusiveUse = "in exclusive use"
 
 // NoExchange returns the error for an exchange that does not exist.
 func NoExchange(n Name) *amqp.Error { return amqp.Errorf(amqp.NotFound, "no %s", n.AsExchange()) }
@@ -345,7 +355,7 @@ func (p *planner) consumer(c *Consumer) *amqp.Error {
 	if err := p.ReachQueue(c.Queue, p.Connection); err != nil || p.Has(c) {
 		return err
 	}
-	inUse := amqp.Errorf(amqp.AccessRefused, "%s in exclusive use", c.Queue.AsQueue())
+	inUse := amqp.Errorf(amqp.AccessRefused, "%s %s", c.Queue.AsQueue(), inExclusiveUse)
 	if c.Exclusive && q.SingleActive() {
 		return inUse
 	}

@@ -1,0 +1,96 @@
+package server
+
+import (
+	"context"
+	"fmt"
+
+	"balsa/internal/rules/routing"
+	"balsa/protocol/queue"
+	"balsa/server/access"
+	"balsa/server/internal/amqpserver"
+	"balsa/server/network"
+)
+
+// openAMQP creates the front end for clients of RabbitMQ, and opens its sockets if it has an address.
+// They have the TLS settings of the first listener for Kafka clients.
+func (s *Server) openAMQP() error {
+	c, first := s.amqpConfig(), s.frontEnds.listeners[0]
+	if s.config.AMQPListen == "" {
+		s.frontEnds.amqp = amqpserver.New(c)
+		return nil
+	}
+	if s.needsLogin() {
+		login, err := s.newLogin(s.newAudit())
+		if err != nil {
+			return err
+		}
+		c.Password = func(ctx context.Context, from access.Caller, name, password string) (amqpserver.Login, error) {
+			lasts := s.guard.logins.User(name, s.Image().Version)
+			user, err := login.check(ctx, from, name, password)
+			return amqpserver.Login{User: user, Lasts: lasts}, err
+		}
+	}
+	if !first.SASL() { // with SASL, a certificate alone is no login
+		c.Certificate = first.security.Principal
+	}
+	s.frontEnds.amqp = amqpserver.New(c)
+	sockets, err := listen(s.platform, s.config.AMQPListen, s.logger)
+	if err != nil {
+		return fmt.Errorf("amqp-listen: %w", err)
+	}
+	s.frontEnds.amqpListener = &clientListener{
+		sockets:  sockets,
+		security: network.Security{Listener: "AMQP", TLS: first.security.TLS, Protocol: s.frontEnds.amqp.Serve},
+	}
+	if !s.needsLogin() && !s.frontEnds.amqpListener.isLocal() {
+		s.logger.Warn(openToStrangers, "addresses", []string{s.config.AMQPListen})
+	}
+	return nil
+}
+
+func (s *Server) amqpConfig() amqpserver.Config {
+	clients := newPerCaller(func(caller access.Caller) *amqpserver.Client {
+		own := s.Client(caller)
+		caller.Routed = s.config.Authorize
+		return &amqpserver.Client{Send: own.Request, Queues: queue.New(own), Routed: queue.New(s.Client(caller))}
+	})
+	var rights access.Cache
+	return amqpserver.Config{
+		Process:  routing.Process{Node: int32(s.node), Incarnation: s.controller.Broker.Incarnation},
+		Version:  func() string { return s.Version },
+		Machine:  s.machine,
+		Resolver: s.resolver,
+		Contact:  s.leaders.Contact,
+		Alive:    s.leaders.Alive,
+		Peers:    s.peers,
+		Control:  s.control,
+		Client:   func(c access.Caller) *amqpserver.Client { return clients.of(anyHost(c, s.config.Authorize)) },
+		Rights: func(c access.Caller) *access.Rights {
+			if s.guard.authorizer == nil {
+				return nil
+			}
+			return rights.Rights(c, s.guard.authorizer(), s.Image())
+		},
+		Owners: s.guard.owners,
+		Audit:  s.guard.audit,
+		Bounds: s.bounds,
+		Logger: s.logger,
+	}
+}
+
+// AMQPAddr returns the address at which clients of RabbitMQ reach this broker; empty without
+// config.AMQPListen.
+func (s *Server) AMQPAddr() string {
+	if l := s.frontEnds.amqpListener; l != nil {
+		return l.sockets[0].Addr().String()
+	}
+	return ""
+}
+
+// stopAMQP closes the connections of AMQP while the node still leads its exclusive queues. It leaves
+// most of the grace period to the hand-over.
+func (s *Server) stopAMQP(grace context.Context) {
+	ctx, cancel := context.WithTimeout(grace, s.config.ShutdownGrace/3)
+	defer cancel()
+	s.frontEnds.amqp.Shutdown(ctx)
+}

@@ -1,0 +1,103 @@
+package amqpserver
+
+import (
+	"time"
+
+	"balsa/internal/amqp"
+	"balsa/internal/rules/routing"
+)
+
+// bodyTimeout is how long a client may take for a large body. Its memory is reserved meanwhile.
+const bodyTimeout = 5 * time.Minute
+
+// assembly puts a published message together from its frames.
+type assembly struct {
+	command // basic.publish; its method is nil between two messages
+
+	missing uint64 // bytes of the body; 0: the header is next
+	late    *time.Timer
+}
+
+// handleFrame handles a frame of the channel. Only the reader calls it.
+func (ch *channel) handleFrame(f amqp.Frame, cmd *command) *amqp.Error {
+	a := &ch.assembly
+	if a.method == nil {
+		return ch.handleMethod(f, cmd)
+	}
+	cmd.id = a.id
+	var err *amqp.Error
+	if a.missing == 0 {
+		err = ch.handleHeader(f)
+	} else {
+		err = a.addBody(f)
+	}
+	if err != nil || a.missing > 0 {
+		return err
+	}
+	if a.late != nil {
+		a.late.Stop()
+	}
+	if a.publishing != nil {
+		ch.submit(a.command)
+	}
+	*a = assembly{}
+	return nil
+}
+
+func (ch *channel) handleMethod(f amqp.Frame, cmd *command) *amqp.Error {
+	switch cmd.method.(type) {
+	case nil:
+		return amqp.Errorf(amqp.UnexpectedFrame, "expected method frame, got non method frame instead")
+	case *amqp.BasicPublish:
+		ch.assembly.command = *cmd
+	case *amqp.ChannelCloseOK: // at once, because channel.open may follow
+		ch.forgetIfClosing()
+	default:
+		cmd.bytes = commandBytes + decodedRatio*len(f.Payload)
+		if err := ch.conn.reserve(cmd.bytes); err != nil {
+			return err
+		}
+		ch.submit(*cmd)
+	}
+	return nil
+}
+
+func (ch *channel) handleHeader(f amqp.Frame) (err *amqp.Error) {
+	if f.Type != amqp.FrameHeader {
+		return amqp.Errorf(amqp.UnexpectedFrame,
+			"expected content header for class 60, got non content header frame instead")
+	}
+	a, p := &ch.assembly, &publishing{channel: ch}
+	if a.missing, err = amqp.DecodeHeader(f.Payload, &p.Properties); err != nil {
+		return err
+	}
+	if a.missing > routing.MaxMessageBytes { // its body is skipped
+		ch.conn.mu.Lock()
+		defer ch.conn.mu.Unlock()
+		ch.failLater(failed("message size %d is larger than configured max size %d",
+			a.missing, routing.MaxMessageBytes), a.id)
+		return nil
+	}
+	p.bytes = commandBytes + decodedRatio*len(f.Payload) + int(a.missing)
+	if err := ch.conn.reserve(p.bytes); err != nil {
+		return err
+	}
+	p.Body = make([]byte, 0, a.missing)
+	if a.publishing, a.bytes = p, p.bytes; p.bytes > freeBytes {
+		a.late = time.AfterFunc(bodyTimeout, ch.conn.cut)
+	}
+	return nil
+}
+
+func (a *assembly) addBody(f amqp.Frame) *amqp.Error {
+	if f.Type != amqp.FrameBody {
+		return amqp.Errorf(amqp.UnexpectedFrame, "expected content body, got non content body frame instead")
+	}
+	if uint64(len(f.Payload)) > a.missing {
+		return amqp.Errorf(amqp.FrameError, "a body is longer than its header says")
+	}
+	if a.missing -= uint64(len(f.Payload)); a.publishing != nil {
+		a.publishing.Body = append(a.publishing.Body, f.Payload...)
+	}
+	return nil
+}

@@ -1,0 +1,145 @@
+package amqpserver
+
+import (
+	"cmp"
+	"strings"
+	"time"
+
+	"balsa/internal/amqp"
+	"balsa/internal/rules/routing"
+	"balsa/internal/timers"
+	"balsa/raft"
+	"balsa/server/access"
+)
+
+// operation is a change of the topology that waits for the controller.
+type operation struct {
+	routing.Operation
+
+	result chan<- *amqp.Error
+}
+
+// do has the controller decide some operations, and returns the first error. client is nil for the
+// broker's own. Concurrent calls share an entry of the metadata.
+func (s *Server) do(client *Client, ops ...routing.Operation) (err *amqp.Error) {
+	results := make(chan *amqp.Error, len(ops))
+	for _, op := range ops {
+		s.operations.add(client, operation{op, results})
+	}
+	for range ops {
+		err = cmp.Or(err, <-results)
+	}
+	return err
+}
+
+// cleanUp removes consumers or temporary queues. If that fails, a later sweep removes them.
+func (s *Server) cleanUp(ops []routing.Operation) {
+	if len(ops) == 0 || s.Contact.Isolated() {
+		return
+	}
+	if err := s.do(nil, ops...); err != nil && s.life.Err() == nil {
+		s.notice("cannot remove AMQP consumers or temporary queues, will try again", "err", err)
+	}
+}
+
+func (s *Server) decide(client *Client, batch []operation) {
+	send, ops := s.Control, make([]routing.Operation, len(batch))
+	if client != nil {
+		send = client.Send
+	}
+	for i, op := range batch {
+		ops[i] = op.Operation
+	}
+	results, err := routing.Do(s.life, send, ops...)
+	for i, op := range batch {
+		if i < len(results) {
+			op.result <- results[i]
+		} else {
+			op.result <- amqp.Errorf(amqp.InternalError, "%v", err)
+		}
+	}
+}
+
+// change runs an operation for the client. Programs repeat their declarations often, so this node
+// answers by itself if nothing changes.
+func (c *conn) change(verb routing.Verb, entry routing.Entry) *amqp.Error {
+	s := c.server
+	state, err := s.recentState()
+	if err != nil {
+		return err
+	}
+	rights := s.Rights(c.caller)
+	op, err := state.Authorize(routing.Operation{Verb: verb, Entry: entry, Connection: c.id},
+		rights, s.Owners.RoutingOwner(c.caller.Principal, c.caller.Host))
+	if err != nil {
+		c.audit(rights)
+		return err
+	}
+	if plan, err := state.Decide(op); err != nil || plan.Empty() {
+		return err
+	}
+	if _, isConsumer := entry.(*routing.Consumer); isConsumer {
+		return s.do(nil, op) // in one order with its removal
+	}
+	return s.do(c.client, op)
+}
+
+// require refuses a client that lacks one of some rights.
+func (c *conn) require(needed ...routing.Right) *amqp.Error {
+	rights := c.server.Rights(c.caller)
+	if rights == nil {
+		return nil
+	}
+	defer c.audit(rights)
+	return routing.Require(rights, needed...)
+}
+
+func (c *conn) audit(rights *access.Rights) {
+	for _, refused := range rights.Refused() {
+		c.server.Audit.Refused(c.caller, "AMQP", refused.String())
+	}
+}
+
+var lineEnds = strings.NewReplacer("\n", "", "\r", "")
+
+// nameOf returns the name of a queue or an exchange. RabbitMQ drops line ends from names.
+func (c *conn) nameOf(name string) routing.Name {
+	return routing.Name{VHost: c.vhost, Name: lineEnds.Replace(name)}
+}
+
+// awaitSweep waits while a queue is held by a process that seems dead. A client that comes back
+// after a failover would otherwise be locked out by its own earlier connection, or lose its
+// auto-delete queue with its earlier consumer.
+func (c *conn) awaitSweep(topic string) {
+	s := c.server
+	timers.FollowLeader(c.alive, 2*deadAfter, func() bool {
+		image := s.Machine.Image()
+		doubtful := func(h routing.Holder) bool {
+			return hasEnded(image, h.Process) || !s.Alive(raft.NodeID(h.Process.Node))
+		}
+		q := image.Routing.Queue(topic)
+		if q != nil && q.Exclusive != (routing.Holder{}) {
+			return doubtful(q.Exclusive)
+		}
+		for other := range image.Routing.ConsumersOf(topic) {
+			if matters := other.Exclusive || q != nil && q.AutoDelete; !matters || !doubtful(other.ID) {
+				return false
+			}
+		}
+		return image.Routing.InUse(topic)
+	})
+}
+
+// releaseTime is how long a declaration that another connection excludes is repeated. Its holder may just have
+// disconnected from another node.
+const releaseTime = 250 * time.Millisecond
+
+// declare is change for a queue or a consumer that another connection may exclude.
+func (c *conn) declare(queue routing.Name, entry routing.Entry) (err *amqp.Error) {
+	timers.FollowLeader(c.alive, releaseTime, func() bool {
+		c.awaitSweep(queue.Topic())
+		err = c.change(routing.Declare, entry)
+		return routing.IsExcluded(err)
+	})
+	return err
+}

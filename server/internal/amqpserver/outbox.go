@@ -1,0 +1,117 @@
+package amqpserver
+
+import (
+	"errors"
+	"time"
+
+	"github.com/twmb/franz-go/pkg/kerr"
+	"github.com/twmb/franz-go/pkg/kgo"
+
+	"balsa/internal/amqp"
+	"balsa/internal/rules/queueing"
+	"balsa/internal/rules/routing"
+	"balsa/internal/timers"
+	"balsa/protocol/queue"
+)
+
+// outboxKey names an outbox: the messages of one caller that wait for one queue. An outbox sends
+// one batch at a time, which keeps their order.
+type outboxKey struct {
+	client *Client
+	topic  string
+}
+
+// outgoing is the copy of a message for one queue.
+type outgoing struct {
+	*publishing
+
+	record *kgo.Record
+	queue  string
+}
+
+// fullDiskPause is the pause between two attempts to write to a full disk.
+const fullDiskPause = 250 * time.Millisecond
+
+// store sends a batch to its queue. While a disk is full, it keeps the messages and blocks their
+// connections.
+func (s *Server) store(key outboxKey, batch []outgoing) {
+	if batch = s.tryStore(key, batch); len(batch) == 0 {
+		return
+	}
+	s.counts.fullDisks.Add(1)
+	defer s.counts.fullDisks.Add(-1)
+	blocked := map[*conn]bool{}
+	for len(batch) > 0 {
+		batch = append(batch, s.outboxes.drain(key)...)
+		for _, o := range batch {
+			if c := o.channel.conn; !blocked[c] {
+				blocked[c] = true
+				c.block(1)
+			}
+		}
+		timers.Sleep(s.life, fullDiskPause)
+		batch = s.tryStore(key, batch)
+	}
+	for c := range blocked {
+		c.block(-1)
+	}
+}
+
+// tryStore sends a batch once, and returns the messages that wait for disk space.
+func (s *Server) tryStore(key outboxKey, batch []outgoing) (waiting []outgoing) {
+	records := make([]*kgo.Record, len(batch))
+	for i, o := range batch {
+		records[i] = o.record
+	}
+	results := key.client.Routed.Send(s.life, key.topic, records...)
+	for i := 0; i < len(batch); {
+		ch, freed := batch[i].channel, 0
+		ch.conn.mu.Lock()
+		for ; i < len(batch) && batch[i].channel == ch; i++ {
+			if err := results[i].Err; errors.Is(err, kerr.KafkaStorageError) && ch.conn.alive.Err() == nil {
+				waiting = append(waiting, batch[i])
+			} else {
+				batch[i].finish(err)
+				freed += batch[i].bytes
+			}
+		}
+		ch.flushConfirms()
+		ch.conn.endSending(freed)
+		ch.conn.mu.Unlock()
+	}
+	return waiting
+}
+
+// finish handles the answer of the queue. A publisher learns of every failure, except that of a full
+// queue without confirms. The caller holds conn.mu.
+func (o outgoing) finish(err error) {
+	defer o.answered()
+	ch := o.channel
+	switch {
+	case err == nil:
+		o.routed = true
+	case isNotFound(err): // the queue was deleted meanwhile
+	case queueing.IsFull(err):
+		o.refused = true
+	default:
+		o.refused = true
+		reason := queueError(routing.Name{VHost: ch.conn.vhost, Name: o.queue}, err)
+		ch.server.notice("cannot store a message of an AMQP client", "peer", ch.conn.address(), "reason", reason)
+		if o.sequence == 0 || !queue.Temporary(err) {
+			ch.failLater(reason, publishID)
+		}
+	}
+}
+
+// block changes the number of outboxes in which the connection waits for disk space.
+func (c *conn) block(n int) {
+	c.mu.Lock()
+	defer c.mu.Unlock()
+	switch c.blockedBy += n; {
+	case !c.wantsBlocked:
+	case c.blockedBy == n:
+		c.send(0, &amqp.ConnectionBlocked{Reason: "low on disk"})
+	case c.blockedBy == 0:
+		c.send(0, &amqp.ConnectionUnblocked{})
+	}
+}

@@ -1,0 +1,128 @@
+package amqpserver
+
+import (
+	"container/list"
+
+	"github.com/twmb/franz-go/pkg/kmsg"
+
+	"balsa/internal/amqp"
+	"balsa/internal/rules/queueing"
+	"balsa/internal/rules/routing"
+)
+
+var publishID = amqp.IDOf(&amqp.BasicPublish{})
+
+// publishing is a published message, until all its queues have answered.
+type publishing struct {
+	routing.Message
+
+	channel   *channel
+	bytes     int
+	mandatory bool
+	route     routing.Route
+
+	// Guarded by conn.mu:
+	sequence uint64 // of its confirm; 0: it gets none
+	element  *list.Element
+	pending  int  // answers that it waits for
+	routed   bool // some destination exists
+	refused  bool // some destination lacks it
+}
+
+func (ch *channel) publish(m *amqp.BasicPublish, p *publishing) *amqp.Error {
+	if m.Immediate {
+		return amqp.Errorf(amqp.NotImplemented, "immediate=true")
+	}
+	p.Exchange, p.Key, p.mandatory = m.Exchange, m.Key, m.Mandatory
+	if err := ch.checkProperties(p); err != nil {
+		return err
+	}
+	if err := ch.conn.route(p); err != nil {
+		return err
+	}
+	if ch.tx != nil {
+		ch.deferPublish(p)
+	} else {
+		ch.forward(p)
+	}
+	return nil
+}
+
+func (ch *channel) checkProperties(p *publishing) *amqp.Error {
+	if user := p.Properties.Get(amqp.UserID); p.Properties.Has(amqp.UserID) && user != ch.conn.userName {
+		return failed("user_id property set to '%s' but authenticated user was '%s'", user, ch.conn.userName)
+	}
+	if p.Properties.Get(amqp.ReplyTo) == replyQueue {
+		if ch.replyAddress == "" {
+			return failed("fast reply consumer does not exist")
+		}
+		p.Properties.Set(amqp.ReplyTo, ch.replyAddress)
+	}
+	return p.Check()
+}
+
+// route checks the publisher's rights, and finds the queues of a message. A named exchange needs
+// the right to write to it. The default exchange needs that right for each queue.
+func (c *conn) route(p *publishing) *amqp.Error {
+	s, name := c.server, routing.Name{VHost: c.vhost, Name: p.Exchange}
+	keys, err := p.TakeKeys()
+	if _, direct := requesterNode(&p.Message); err != nil || direct {
+		return err
+	}
+	if s.Contact.Recent(s.life) != nil {
+		return errIsolated
+	}
+	written := []string{p.Exchange}
+	if p.Exchange == "" {
+		written = keys
+	}
+	for _, resource := range written {
+		if err := c.require(routing.May(kmsg.ACLOperationWrite, name.Sibling(resource))); err != nil {
+			return err
+		}
+	}
+	topology := s.Machine.Image().Routing
+	exchange := topology.Exchange(name)
+	if exchange == nil {
+		return routing.NoExchange(name)
+	}
+	if exchange.Internal {
+		return amqp.Errorf(amqp.AccessRefused, "cannot publish to internal %s", name.AsExchange())
+	}
+	if p.route, err = topology.Route(exchange, &p.Message, keys, s.Owners.Allows); len(p.route.Dormant) > 0 {
+		s.notice("a binding routes nothing, because its owner lacks a right: see `balsa doctor`",
+			"vhost", c.vhost, "exchange", p.route.Dormant[0].From.Name, "destination", p.route.Dormant[0].To.Name)
+	}
+	return err
+}
+
+// forward hands a routed message to the outboxes of its queues.
+func (ch *channel) forward(p *publishing) {
+	c, s := ch.conn, ch.server
+	s.counts.published.Add(1)
+	image, record := s.Machine.Image(), p.Record(p.route)
+	c.mu.Lock()
+	defer c.mu.Unlock()
+	ch.confirms.add(p)
+	p.pending++ // so that no answer is the last one before the loop ends
+	if node, direct := requesterNode(&p.Message); direct {
+		c.beginSending(p.bytes)
+		p.pending++
+		s.replies.add(node, p)
+	}
+	for _, queue := range p.route.Queues {
+		t := image.TopicsByName[routing.Name{VHost: c.vhost, Name: queue}.Topic()]
+		if t == nil {
+			continue
+		}
+		own := record
+		if p.Properties.Has(amqp.Priority) {
+			own = p.WithPriority(record, image.Routing.Queue(t.Name), t.Configs[queueing.ConfigMaxPriority] != "")
+		}
+		c.beginSending(p.bytes)
+		p.pending++
+		s.outboxes.add(outboxKey{c.client, t.Name}, outgoing{p, &own, queue})
+	}
+	p.answered()
+	ch.flushConfirms()
+}

@@ -1,0 +1,176 @@
+package amqpserver
+
+import (
+	"context"
+	"fmt"
+	"strconv"
+	"strings"
+
+	"balsa/internal/amqp"
+	"balsa/internal/rules/routing"
+	"balsa/internal/wire"
+	"balsa/raft"
+	"balsa/server/peer"
+)
+
+// replyQueue is the pseudo-queue of direct reply-to. Its consumer gets the address
+// "amq.rabbitmq.reply-to.NODE.SECRET". Replies go straight to that node, and are not stored. Knowing
+// the address is the right to reply.
+const replyQueue = "amq.rabbitmq.reply-to"
+
+func (ch *channel) consumeReplies(tag string, noAck bool) *amqp.Error {
+	switch {
+	case ch.replyAddress != "":
+		return failed("reply consumer already set")
+	case !noAck:
+		return failed("reply consumer cannot acknowledge")
+	}
+	ch.setReplies(tag, uniqueName(fmt.Sprintf("%s.%d.", replyQueue, ch.server.Process.Node)))
+	return nil
+}
+
+func (ch *channel) stopReplies() { ch.setReplies("", "") }
+
+func (ch *channel) setReplies(tag, address string) {
+	s := ch.server
+	ch.conn.mu.Lock()
+	defer ch.conn.mu.Unlock()
+	s.mu.Lock()
+	defer s.mu.Unlock()
+	delete(s.requesters, ch.replyAddress)
+	if ch.replyTag, ch.replyAddress = tag, address; address != "" {
+		s.requesters[address] = ch
+	}
+}
+
+// requesterNode returns the node that a message goes to, if it is a direct reply.
+func requesterNode(m *routing.Message) (_ raft.NodeID, direct bool) {
+	rest, direct := strings.CutPrefix(m.Key, replyQueue+".")
+	if !direct || m.Exchange != "" {
+		return raft.NoNode, false
+	}
+	digits, _, _ := strings.Cut(rest, ".")
+	node, err := strconv.ParseInt(digits, 10, 32)
+	return raft.NodeID(node), err == nil
+}
+
+// findRequester answers the declaration by which a server checks that its requester is still there.
+func (c *conn) findRequester(address string) *amqp.Error {
+	if address == replyQueue {
+		return nil
+	}
+	if node, ok := requesterNode(&routing.Message{Key: address}); ok && c.server.Alive(node) {
+		outcomes, err := c.server.callRequesters(node, replies{{vhost: c.vhost, address: address}})
+		if err != nil || outcomes[0] != noRequester {
+			return queueError(c.nameOf(address), err)
+		}
+	}
+	return routing.NoQueue(c.nameOf(address))
+}
+
+// maxReplyBytes bounds one call, unless a single reply is larger.
+const maxReplyBytes = 1 << 20
+
+// sendReplies passes direct replies to the node of their requesters.
+func (s *Server) sendReplies(node raft.NodeID, batch []*publishing) {
+	for len(batch) > 0 {
+		var request replies
+		for bytes := 0; len(request) < len(batch) && bytes < maxReplyBytes; {
+			p := batch[len(request)]
+			request = append(request, reply{p.channel.conn.vhost, p.Key, p.Properties.Encode(), p.Body})
+			bytes += p.bytes
+		}
+		outcomes, err := s.callRequesters(node, request)
+		for i, p := range batch[:len(request)] {
+			c := p.channel.conn
+			c.mu.Lock()
+			p.routed, p.refused = err == nil && outcomes[i] == replied, err != nil || outcomes[i] == noRoom
+			p.answered()
+			p.channel.flushConfirms()
+			c.endSending(p.bytes)
+			c.mu.Unlock()
+		}
+		batch = batch[len(request):]
+	}
+}
+
+func (s *Server) callRequesters(node raft.NodeID, request replies) (replyOutcomes, error) {
+	if _, known := s.Machine.Image().Brokers[node]; !known {
+		return make(replyOutcomes, len(request)), nil
+	}
+	outcomes, err := peer.Call(s.life, s.Peers, node, repliesService, request)
+	if err == nil && len(outcomes) != len(request) {
+		err = peer.ErrMalformed
+	}
+	return outcomes, err
+}
+
+func (s *Server) serveReplies(_ context.Context, _ raft.NodeID, request replies) (replyOutcomes, error) {
+	outcomes := make(replyOutcomes, len(request))
+	for i, r := range request {
+		s.mu.Lock()
+		ch := s.requesters[r.address]
+		s.mu.Unlock()
+		if ch != nil && ch.conn.vhost == r.vhost {
+			outcomes[i] = ch.deliverReply(r)
+		}
+	}
+	return outcomes, nil
+}
+
+func (ch *channel) deliverReply(r reply) (outcome byte) {
+	if r.header == nil {
+		return replied
+	}
+	content := routing.Message{Body: r.body}
+	_, err := amqp.DecodeHeader(r.header, &content.Properties)
+	ch.conn.mu.Lock()
+	defer ch.conn.mu.Unlock()
+	switch {
+	case err != nil || ch.replyTag == "":
+		return noRequester
+	case !ch.conn.hasOutputRoom(len(r.body)):
+		return noRoom
+	}
+	ch.server.counts.delivered.Add(1)
+	m := &amqp.BasicDeliver{Consumer: ch.replyTag, Tag: ch.unacked.nextTag(), Key: r.address}
+	ch.conn.sendContent(ch.number, m, &content)
+	return replied
+}
+
+const repliesService peer.Service[replies, replyOutcomes] = peer.Replies
+
+// reply is a direct reply. Without a header, it only asks whether the requester is there.
+type reply struct {
+	vhost, address string
+	header, body   []byte
+}
+
+type (
+	replies       []reply
+	replyOutcomes []byte
+)
+
+// The outcomes of a reply.
+const (
+	noRequester byte = iota
+	replied
+	noRoom
+)
+
+// Fields implements peer.Message.
+func (r *replies) Fields(f *peer.Fields) {
+	f.Version(1)
+	peer.List(f, (*[]reply)(r), 4, func(r *reply) {
+		f.Str(&r.vhost)
+		f.Str(&r.address)
+		wire.Bytes((*wire.Fields)(f), &r.header)
+		wire.Bytes((*wire.Fields)(f), &r.body)
+	})
+}
+
+// Fields implements peer.Message.
+func (o *replyOutcomes) Fields(f *peer.Fields) {
+	f.Version(1)
+	wire.Bytes((*wire.Fields)(f), o)
+}

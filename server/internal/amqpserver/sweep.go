@@ -1,0 +1,120 @@
+package amqpserver
+
+import (
+	"time"
+
+	"balsa/internal/amqp"
+	"balsa/internal/rules/routing"
+	"balsa/raft"
+	"balsa/server/cluster"
+)
+
+const (
+	sweepInterval = 500 * time.Millisecond
+	// deadAfter is how long a node must be unreachable before it loses its consumers and exclusive
+	// queues.
+	deadAfter = 5 * time.Second
+)
+
+// sweeper finds the consumers and temporary queues that must go. Each node looks after its own, whose
+// removal may have failed. The controller also looks after those of dead processes, and x-expires.
+// A new controller starts all times anew, which removes nothing early.
+type sweeper struct {
+	own   routing.Process
+	holds func(routing.Holder) bool // says whether a holder of this process exists
+	alive func(raft.NodeID) bool
+
+	silent stopwatch[routing.Process]
+	unused stopwatch[*routing.Queue] // each use replaces the entry
+}
+
+// stopwatch measures for how long keys have been named in every sweep.
+type stopwatch[K comparable] struct{ before, current map[K]time.Time }
+
+func (w *stopwatch[K]) beginSweep() { w.before, w.current = w.current, map[K]time.Time{} }
+
+func (w *stopwatch[K]) elapsed(key K, now time.Time) time.Duration {
+	since, known := w.before[key]
+	if !known {
+		since = now
+	}
+	w.current[key] = since
+	return now.Sub(since)
+}
+
+func (s *Server) sweep(w *sweeper) {
+	l, _ := s.Machine.WatchLeadership()
+	controls := l.Ready && l.Leader == raft.NodeID(s.Process.Node)
+	s.cleanUp(w.due(s.Machine.Image(), controls, time.Now()))
+	s.uses.Range(func(topic, next any) bool {
+		if time.Now().After(next.(time.Time)) {
+			s.uses.CompareAndDelete(topic, next)
+		}
+		return true
+	})
+}
+
+func (s *Server) holds(h routing.Holder) bool {
+	s.mu.Lock()
+	defer s.mu.Unlock()
+	_, consumes := s.consumers[h.Number]
+	return consumes || s.conns[h.Number] != nil
+}
+
+// hasEnded says whether a process has a successor, or its node has left the cluster.
+func hasEnded(image *cluster.Image, p routing.Process) bool {
+	return image.Brokers[raft.NodeID(p.Node)].Incarnation != p.Incarnation
+}
+
+// due returns the operations of one sweep. controls says whether this node is the controller.
+func (w *sweeper) due(image *cluster.Image, controls bool, now time.Time) (ops []routing.Operation) {
+	w.silent.beginSweep()
+	w.unused.beginSweep()
+	gone := func(h routing.Holder, ordered bool) bool {
+		switch ended := hasEnded(image, h.Process); {
+		case h.Process == w.own:
+			return !w.holds(h)
+		case !controls || !ended && w.alive(raft.NodeID(h.Process.Node)):
+			return false
+		case ordered: // its messages must be back before the next consumer begins
+			return w.silent.elapsed(h.Process, now) >= lockTime
+		default:
+			return w.silent.elapsed(h.Process, now) >= deadAfter || ended
+		}
+	}
+	t := image.Routing
+	for q := range t.Queues() {
+		expires := q.Expires()
+		if q.Exclusive != (routing.Holder{}) && gone(q.Exclusive, false) ||
+			controls && expires > 0 && !t.InUse(q.Name.Topic()) && w.unused.elapsed(q, now) >= expires+useInterval(q) {
+			ops = append(ops, routing.Operation{Verb: routing.Expire, Entry: q})
+		}
+	}
+	for c := range t.Consumers() {
+		if gone(c.ID, false) && (!t.Queue(c.Queue.Topic()).SingleActive() || gone(c.ID, true)) {
+			ops = append(ops, routing.Operation{Verb: routing.Delete, Entry: c})
+		}
+	}
+	return ops
+}
+
+// useInterval is how often a node stores that a queue with x-expires is used. The queue lives longer
+// by as much.
+func useInterval(q *routing.Queue) time.Duration { return min(q.Expires()/4, time.Minute) }
+
+// use restarts the time of a queue's x-expires.
+func (s *Server) use(name routing.Name) *amqp.Error {
+	state, topic, now := s.state(), name.Topic(), time.Now()
+	q := state.Queue(topic)
+	if q.Expires() == 0 || state.InUse(topic) {
+		return nil
+	}
+	if next, ok := s.uses.Load(topic); ok && now.Before(next.(time.Time)) {
+		return nil
+	}
+	err := s.do(nil, routing.Operation{Verb: routing.Use, Entry: q})
+	if err == nil {
+		s.uses.Store(topic, now.Add(useInterval(q)))
+	}
+	return err
+}

@@ -1,0 +1,81 @@
+package amqpserver
+
+import "balsa/internal/amqp"
+
+// transaction has the publishes and acknowledgements that wait for tx.commit. As in RabbitMQ, a
+// commit that fails may have taken effect in part.
+type transaction struct {
+	publishes []*publishing
+	acks      []settlement
+	bytes     int // reserved for the publishes
+}
+
+var errNoTransaction = failed("channel is not transactional")
+
+func (ch *channel) selectTransactions() *amqp.Error {
+	ch.conn.mu.Lock()
+	defer ch.conn.mu.Unlock()
+	if ch.confirms.selected {
+		return failed("cannot switch from confirm to tx mode")
+	}
+	if ch.tx == nil {
+		ch.awaitPublishes()
+		ch.tx, ch.confirms.refusals = new(transaction), 0
+	}
+	return nil
+}
+
+func (ch *channel) deferPublish(p *publishing) {
+	const nameBytes = 16
+	ch.conn.mu.Lock()
+	defer ch.conn.mu.Unlock()
+	bytes := p.bytes + nameBytes*cap(p.route.Queues)
+	ch.conn.countReserved(bytes)
+	ch.tx.publishes, ch.tx.bytes = append(ch.tx.publishes, p), ch.tx.bytes+bytes
+}
+
+// commit stores the publishes before the acknowledgements. So a failure in between repeats a
+// message, and loses none.
+func (ch *channel) commit() *amqp.Error {
+	if ch.tx == nil {
+		return errNoTransaction
+	}
+	defer ch.endTransaction()
+	for _, p := range ch.tx.publishes {
+		ch.forward(p)
+	}
+	ch.conn.mu.Lock()
+	ch.awaitPublishes()
+	refused := ch.confirms.refusals > 0
+	if !refused {
+		ch.finish(ch.tx.acks)
+	}
+	ch.conn.mu.Unlock()
+	if refused {
+		return failed("partial tx completion")
+	}
+	ch.server.settlements.wait(ch.server.life, ch)
+	return nil
+}
+
+func (ch *channel) rollBack() *amqp.Error {
+	if ch.tx == nil {
+		return errNoTransaction
+	}
+	ch.endTransaction()
+	return nil
+}
+
+// endTransaction forgets the open transaction, if there is one.
+func (ch *channel) endTransaction() {
+	if ch.tx == nil {
+		return
+	}
+	ch.conn.mu.Lock()
+	defer ch.conn.mu.Unlock()
+	for _, ack := range ch.tx.acks {
+		ack.inTransaction = false
+	}
+	ch.conn.countReserved(-ch.tx.bytes)
+	*ch.tx = transaction{}
+}

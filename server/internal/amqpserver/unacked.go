@@ -1,0 +1,63 @@
+package amqpserver
+
+import (
+	"cmp"
+	"slices"
+	"time"
+
+	"balsa/protocol/queue"
+)
+
+// delivery is a message that a channel has delivered. conn.mu guards its fields that change.
+type delivery struct {
+	tag      uint64
+	receipt  queue.Receipt
+	consumer *consumer // whose prefetch it uses; nil: none
+
+	lockedUntil   time.Time // zero: the message is gone, so there is no lock to renew
+	inTransaction bool      // it is acknowledged, but not committed
+	done          bool
+}
+
+// unacked has the deliveries of a channel that wait for an acknowledgement.
+type unacked struct {
+	lastTag uint64
+	list    []*delivery // by tag; up to half of them may be done
+	count   int         // of those that are not done
+}
+
+func (u *unacked) nextTag() uint64 {
+	u.lastTag++
+	return u.lastTag
+}
+
+func (u *unacked) add(d *delivery) {
+	u.list = append(u.list, d)
+	u.count++
+}
+
+// find returns the deliveries that an acknowledgement names. With multiple, tag 0 names all.
+func (u *unacked) find(tag uint64, multiple bool) (found []*delivery, ok bool) {
+	answered := func(d *delivery) bool { return d.done || d.inTransaction }
+	named := u.list
+	if tag != 0 || !multiple {
+		i, ok := slices.BinarySearchFunc(u.list, tag, func(d *delivery, tag uint64) int { return cmp.Compare(d.tag, tag) })
+		if !ok || answered(u.list[i]) {
+			return nil, false
+		}
+		if named = u.list[:i+1]; !multiple {
+			named = named[i:]
+		}
+	}
+	return slices.DeleteFunc(slices.Clone(named), answered), true
+}
+
+func (u *unacked) remove(d *delivery) {
+	d.done = true
+	for u.count--; len(u.list) > 0 && u.list[0].done; {
+		u.list[0], u.list = nil, u.list[1:]
+	}
+	if len(u.list) > 2*u.count {
+		u.list = slices.DeleteFunc(u.list, func(d *delivery) bool { return d.done })
+	}
+}
