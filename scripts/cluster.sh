@@ -1,7 +1,7 @@
 #!/usr/bin/env bash
 # A balsa cluster on this machine, for trying and testing. Each node has its own process, data directory and log file.
 #
-#   scripts/cluster.sh up [--nodes N] [--base-port P] [--dir D] [--secure] [--sqs] [-- SERVER FLAGS...]
+#   scripts/cluster.sh up [--nodes N] [--base-port P] [--dir D] [--secure] [--sqs] [--amqp] [-- SERVER FLAGS...]
 #   scripts/cluster.sh down | status | wipe          stop all nodes | show health | stop all and delete the data
 #   scripts/cluster.sh kill N | stop N | start N     kill -9 | SIGTERM and wait | start again and wait
 #   scripts/cluster.sh add | remove N                one node more, with its share of the partitions | drain, remove and stop one
@@ -10,6 +10,7 @@
 # `up` prints bootstrap=host:port,... when the cluster serves, and nothing else on standard output. Node N listens for
 # clients on 127.0.0.1:(P+N) and for the other nodes on 127.0.0.1:(P+100+N). The defaults are 3 nodes, 19090, .cluster.
 # With --sqs, node N also serves clients of Amazon SQS, on 127.0.0.1:(P+200+N). Its admin port is 127.0.0.1:(P+300+N).
+# With --amqp, node N also serves clients of RabbitMQ, on 127.0.0.1:(P+400+N).
 # With --secure, clients need TLS and a user. Commands of balsa connect as the user admin: `up` keeps its password in the
 # profile cluster-P, and `wipe` deletes it.
 # If the directory has a cluster already, `up` starts it again with the nodes, ports and flags that it had. The binary
@@ -35,6 +36,7 @@ removed=()
 base_port=
 secure=
 sqs=
+amqp=
 dir=.cluster
 server_flags=()
 while [ $# -gt 0 ]; do
@@ -65,6 +67,10 @@ while [ $# -gt 0 ]; do
 		sqs=1
 		shift
 		;;
+	--amqp)
+		amqp=1
+		shift
+		;;
 	--)
 		shift
 		server_flags=("$@")
@@ -91,6 +97,7 @@ load() {
 		base_port) base_port=$value ;;
 		secure) secure=$value ;;
 		sqs) sqs=$value ;;
+		amqp) amqp=$value ;;
 		flag) server_flags+=("$value") ;;
 		esac
 	done <"$state"
@@ -184,6 +191,7 @@ launch() {
 	((i <= initial)) || others=(--join "$(seeds "$i")")
 	others+=(--admin-listen "127.0.0.1:$((base_port + 300 + i))")
 	[ -z "$sqs" ] || others+=(--sqs-listen "127.0.0.1:$((base_port + 200 + i))")
+	[ -z "$amqp" ] || others+=(--amqp-listen "127.0.0.1:$((base_port + 400 + i))")
 	if [ -n "$secure" ]; then
 		others+=(--secure)
 		BALSA_JOIN_TOKEN=$(token_for "$i") # not an argument, which others on this machine can read
@@ -286,7 +294,7 @@ up() {
 	[ ${#flags[@]} -eq 0 ] || server_flags=("${flags[@]}")
 	build
 	{
-		printf '%s\n' "nodes=$nodes" "initial=$initial" "base_port=$base_port" "secure=$secure" "sqs=$sqs"
+		printf '%s\n' "nodes=$nodes" "initial=$initial" "base_port=$base_port" "secure=$secure" "sqs=$sqs" "amqp=$amqp"
 		for value in ${removed[@]+"${removed[@]}"}; do echo "removed=$value"; done
 		for value in ${server_flags[@]+"${server_flags[@]}"}; do echo "flag=$value"; done
 	} >"$state"
