@@ -23,8 +23,9 @@ import (
 type balsa struct {
 	*harness.Cluster
 
-	keys int  // each message has one of so many keys; 0: none
-	fair bool // the keys take turns
+	keys int      // each message has one of so many keys; 0: none
+	fair bool     // the keys take turns
+	amqp []string // if set, the address at which each node serves AMQP
 }
 
 // startBalsa starts the nodes of b. An empty binary means the one of this checkout.
@@ -37,6 +38,9 @@ func startBalsa(ctx context.Context, dir, binary string, b *balsa) (_ system, er
 	cluster, err := harness.New(harness.Options{Binary: binary, Dir: dir, Nodes: 3, Flags: []string{"--log-level", "warn"}})
 	if err != nil {
 		return nil, err
+	}
+	for i, address := range b.amqp {
+		cluster.Nodes[i].Argv = append(cluster.Nodes[i].Argv, "--amqp-listen", address)
 	}
 	if err := cluster.Start(ctx); err != nil {
 		return nil, errors.Join(err, cluster.Close())

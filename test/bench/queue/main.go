@@ -6,6 +6,10 @@
 //	scripts/queue-bench.sh                         # installs RabbitMQ if need be, and measures
 //	cd test/bench/queue && go run . -systems balsa,nats -workloads 1x100 -passes 1
 //	scripts/queue-bench.sh -systems balsa,balsa-fair,balsa@/path/to/older/balsa -keys 10000 -latency 0
+//
+// The subcommand amqp measures balsa and RabbitMQ through AMQP, mostly with RabbitMQ's PerfTest.
+//
+//	scripts/amqp-bench.sh -systems balsa -measure throughput,latency -duration 10s
 package main
 
 import (
@@ -48,17 +52,23 @@ type settings struct {
 }
 
 func main() {
-	s, err := parse()
-	if err != nil {
-		fmt.Fprintln(os.Stderr, "queue:", err)
-		os.Exit(2)
-	}
 	ctx, stop := signal.NotifyContext(context.Background(), syscall.SIGINT, syscall.SIGTERM)
 	defer stop()
-	if err := bench(ctx, s); err != nil {
+	if err := runCommand(ctx); err != nil {
 		fmt.Fprintln(os.Stderr, "queue:", err)
 		os.Exit(1)
 	}
+}
+
+func runCommand(ctx context.Context) error {
+	if len(os.Args) > 1 && os.Args[1] == "amqp" {
+		return benchAMQP(ctx, os.Args[2:])
+	}
+	s, err := parse()
+	if err != nil {
+		return err
+	}
+	return bench(ctx, s)
 }
 
 func parse() (*settings, error) {

@@ -24,7 +24,7 @@ type rabbitMQ struct {
 
 const rabbitCookie = "balsa-bench-queue"
 
-func startRabbitMQ(ctx context.Context, dir string) (system, error) {
+func startRabbitMQ(ctx context.Context, dir string) (*rabbitMQ, error) {
 	scripts := os.Getenv("RABBITMQ_SBIN")
 	if scripts == "" {
 		return nil, errors.New("RABBITMQ_SBIN does not name the folder of rabbitmq-server; scripts/queue-bench.sh installs RabbitMQ and sets it")
@@ -111,7 +111,11 @@ func (r *rabbitMQ) pids() []int { return r.processes.pids()[1:] }
 func (r *rabbitMQ) stop() error { return r.kill() }
 
 func (r *rabbitMQ) dial(n int) (*amqp.Connection, *amqp.Channel, error) {
-	conn, err := amqp.Dial("amqp://guest:guest@" + r.addresses[n%len(r.addresses)])
+	return dialAMQP("amqp://guest:guest@" + r.addresses[n%len(r.addresses)])
+}
+
+func dialAMQP(url string) (*amqp.Connection, *amqp.Channel, error) {
+	conn, err := amqp.Dial(url)
 	if err != nil {
 		return nil, nil, err
 	}

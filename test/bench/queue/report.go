@@ -84,7 +84,11 @@ func (r *results) of(name string, w workload) (all []throughput) {
 
 // machine describes the machine, the time and the versions of the systems.
 func machine() string {
-	return fmt.Sprintf("%s; RabbitMQ %s, NATS %s", measure.Machine(),
-		measure.Output(filepath.Join(os.Getenv("RABBITMQ_SBIN"), "rabbitmqctl"), "version"),
+	return fmt.Sprintf("%s, NATS %s", machineAndRabbitMQ(),
 		measure.Output("go", "list", "-m", "-f", "{{.Version}}", "github.com/nats-io/nats-server/v2"))
+}
+
+func machineAndRabbitMQ() string {
+	return fmt.Sprintf("%s; RabbitMQ %s", measure.Machine(),
+		measure.Output(filepath.Join(os.Getenv("RABBITMQ_SBIN"), "rabbitmqctl"), "version"))
 }
