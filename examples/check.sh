@@ -34,8 +34,9 @@ cleanup() {
 trap cleanup EXIT
 
 export BALSA_BINARY=${BALSA_BINARY:-$here/../bin/balsa}
-port=${SHOP_BASE_PORT:-19490}
+port=${SHOP_BASE_PORT:-19590}
 export BALSA_BROKERS=127.0.0.1:$((port + 1)) AWS_ENDPOINT_URL_SQS=http://127.0.0.1:$((port + 201)) BALSA_PROFILE=none
+export AMQP_URL=amqp://127.0.0.1:$((port + 401))
 mkdir "$work/bin"
 ln -s "$BALSA_BINARY" "$work/bin/balsa"
 (cd "$here" && go build -o "$work/bin" ./...)
@@ -75,7 +76,7 @@ group_has_read_all() { balsa group describe "$1" | grep -E 'lag 0$' >/dev/null; 
 query() { "$python" -c 'import sqlite3, sys; print(*sqlite3.connect(sys.argv[1]).execute(sys.argv[2]))' "$@"; }
 order_ids() { awk -v field="$2" '{ print $field }' "$1" | sort -n | xargs; }
 
-cluster up --nodes 1 --sqs --base-port "$port" >/dev/null 2>&1
+cluster up --nodes 1 --sqs --amqp --base-port "$port" >/dev/null 2>&1
 "$here/setup.sh" >/dev/null
 "$here/nightly.sh" >/dev/null
 "$python" "$here/python/labels.py" order
@@ -93,7 +94,7 @@ expect "checkout: after kill -9 of the server, the topic has 20 orders and a rep
 
 # each FUNCTION: calls it with the name and the command of each background program.
 each() {
-	for name in push payment stock; do "$1" $name "$python" "$here/python/$name.py"; done
+	for name in push payment stock points; do "$1" $name "$python" "$here/python/$name.py"; done
 	for name in mail invoices; do "$1" $name $name; done
 }
 crash_at_10() {
@@ -108,7 +109,7 @@ crashing=()
 each crash_at_10
 for pid in "${crashing[@]}"; do wait "$pid"; done
 each start
-for queue in push payment stock mail; do await queue_is_empty $queue; done
+for queue in push payment stock points mail; do await queue_is_empty $queue; done
 await group_has_read_all invoices
 
 expect "push, at most once: the notice of order 10 is lost" "$(order_ids push.out 5)" "$({ seq 20 | grep -vx 10; echo 5; } | sort -n | xargs)"
@@ -118,6 +119,9 @@ expect "payment, idempotency key: two repeated messages are recognised" "$(grep 
 expect "payment: each order is charged once" "$(query payment.db 'SELECT * FROM balances ORDER BY 1')" "('ada', 6300) ('grace', 7000) ('linus', 7700)"
 expect "stock, upsert: 22 messages reserve 20 items" "$(wc -l <stock.out | xargs) $(query stock.db 'SELECT item, count(*) FROM reservations GROUP BY 1')" \
 	"22 ('chair', 10) ('lamp', 10)"
+expect "points, AMQP: order 10 is redelivered" "$(grep redelivered points.out)" "order 10: 10 points, redelivered"
+expect "points: 22 messages earn the points of 20 orders" \
+	"$(wc -l <points.out | xargs) $(query points.db 'SELECT count(*), sum(points) FROM points')" "22 (20, 210)"
 expect "invoices, replay from offset 0: 20 invoices over 21000 cents" "$(awk '{ sum += $4 } END { print NR, sum }' invoices/*.txt)" "20 21000"
 
 "$python" "$here/python/labels.py" print >labels.out

@@ -1,4 +1,4 @@
-"""The parts that the Python programs of the shop share. They use balsa as Amazon SQS."""
+"""The parts that the Python programs of the shop share. Most use balsa as Amazon SQS."""
 
 import json
 import os
