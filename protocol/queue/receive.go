@@ -114,14 +114,14 @@ func (m *Member) awaitDeletion(ctx context.Context) error {
 }
 
 // attempt asks the leaders once, and puts the messages into the buffer. With fetchFirst it fetches
-// without waiting before it polls.
+// without waiting before it polls, except before a long wait at a single leader.
 func (m *Member) attempt(ctx context.Context, limit int, fetchFirst bool, deadline time.Time) error {
 	m.takeAnswers()
 	if len(m.buffer) > 0 {
 		return nil
 	}
 	links := m.leaders()
-	if fetchFirst {
+	if pollSuffices := len(links) == 1 && time.Until(deadline) > pollTime; fetchFirst && !pollSuffices {
 		if err := m.fetchNow(ctx, links, limit); err != nil || len(m.buffer) > 0 {
 			return err
 		}

@@ -39,6 +39,9 @@ func (m *Message) Die(d Death) (keys []string) {
 	if d.Again {
 		history, _ = amqp.Lookup[[]any](headers, deathHeader)
 	}
+	if len(history) > 0 && !routedBy(history[0], keys) {
+		keys = keys[:1] // a dead-letter routing key has replaced those of CC
+	}
 	describe := func(prefix string) {
 		headers = headers.With(prefix+"exchange", m.Exchange).With(prefix+"queue", queue).With(prefix+"reason", d.Reason)
 	}
@@ -55,7 +58,7 @@ func (m *Message) Die(d Death) (keys []string) {
 
 	exchange, routingKey, _ := d.Queue.DeadLetterExchange()
 	if m.Exchange = exchange.Name; routingKey != nil {
-		m.Key, keys, headers = *routingKey, []string{*routingKey}, headers.Without("CC")
+		m.Key, keys = *routingKey, []string{*routingKey}
 	}
 	m.Properties.SetHeaders(headers)
 	m.Properties.Remove(amqp.Expiration)
@@ -79,6 +82,13 @@ func (m *Message) deathEntry(d Death, keys []string) amqp.Table {
 		return entry.With("original-expiration", m.Properties.Get(amqp.Expiration))
 	}
 	return entry
+}
+
+// routedBy says whether an entry of x-death has just these routing keys.
+func routedBy(entry any, keys []string) bool {
+	t, _ := entry.(amqp.Table)
+	earlier, _ := amqp.Lookup[[]any](t, "routing-keys")
+	return slices.EqualFunc(earlier, keys, func(a any, b string) bool { return a == b })
 }
 
 // cause identifies an entry of x-death.

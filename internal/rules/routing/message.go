@@ -9,6 +9,7 @@ import (
 	"github.com/twmb/franz-go/pkg/kgo"
 
 	"balsa/internal/amqp"
+	"balsa/internal/distinct"
 	"balsa/internal/priority"
 	"balsa/internal/rules/queueing"
 )
@@ -113,7 +114,11 @@ func (m *Message) Record(route Route) kgo.Record {
 		}
 	}
 	var typed amqp.Table
+	names := distinct.Set[string]{}
 	for _, f := range p.Headers() {
+		if !names.Add(f.Name) {
+			continue
+		}
 		if ms := delayIn(f); ms > 0 && route.Delayed {
 			add(queueing.DelayHeader, strconv.AppendInt(nil, ms, 10))
 			f.Value = -ms // so that it is not delayed again if its consumer publishes it

@@ -149,6 +149,7 @@ func (c *conn) handleFrame(f amqp.Frame, cmd *command) *amqp.Error {
 	}
 	switch cmd.method.(type) {
 	case *amqp.ChannelOpen:
+		cmd.id = 0 // RabbitMQ names no method at the limit
 		return c.openChannel(f.Channel)
 	case *amqp.ChannelCloseOK: // both sides have closed at once
 		return nil

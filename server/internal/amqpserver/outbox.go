@@ -2,6 +2,7 @@ package amqpserver
 
 import (
 	"errors"
+	"strconv"
 	"time"
 
 	"github.com/twmb/franz-go/pkg/kerr"
@@ -32,12 +33,41 @@ type outgoing struct {
 // fullDiskPause is the pause between two attempts to write to a full disk.
 const fullDiskPause = 250 * time.Millisecond
 
-// store sends a batch to its queue. While a disk is full, it keeps the messages and blocks their
-// connections.
+// store sends a batch to its queue.
 func (s *Server) store(key outboxKey, batch []outgoing) {
-	if batch = s.tryStore(key, batch); len(batch) == 0 {
-		return
+	for size := s.portion(key.topic, batch); len(batch) > 0; {
+		n := min(size, len(batch))
+		if waiting := s.tryStore(key, batch[:n]); len(waiting) > 0 {
+			s.storeBlocked(key, append(waiting, batch[n:]...))
+			return
+		}
+		batch = batch[n:]
 	}
+}
+
+// maxPortions bounds the requests for one batch, so that a very short queue cannot slow its publishers
+// down to one message for each commit.
+const maxPortions = 128
+
+// portion returns how many messages of a batch are sent at once. A burst would overflow a short queue
+// although its consumers are ready. So they get time to fetch after each third of its length.
+func (s *Server) portion(topic string, batch []outgoing) int {
+	image, n := s.Machine.Image(), len(batch)
+	t := image.TopicsByName[topic]
+	if t == nil || n == 1 || !image.Routing.InUse(topic) {
+		return n
+	}
+	if most, err := strconv.Atoi(t.Configs[queueing.ConfigMaxMessages]); err == nil {
+		n = min(n, most/3)
+	}
+	if most, err := strconv.Atoi(t.Configs[queueing.ConfigMaxBytes]); err == nil {
+		n = min(n, most/3/max(len(batch[0].Body), 1))
+	}
+	return max(n, 1+len(batch)/maxPortions)
+}
+
+// storeBlocked keeps messages while a disk is full, and blocks their connections meanwhile.
+func (s *Server) storeBlocked(key outboxKey, batch []outgoing) {
 	s.counts.fullDisks.Add(1)
 	defer s.counts.fullDisks.Add(-1)
 	blocked := map[*conn]bool{}
