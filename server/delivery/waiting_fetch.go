@@ -4,6 +4,7 @@ import (
 	"math"
 	"sync"
 	"sync/atomic"
+	"time"
 
 	"balsa/server/internal/lanes"
 )
@@ -11,10 +12,11 @@ import (
 // WaitingFetch wakes a ShareFetch that waits for records. It can wait for several partitions. It
 // uses no goroutine and no timer.
 type WaitingFetch struct {
-	c        chan struct{}
-	minBytes int64
-	missing  atomic.Int64 // minBytes less the bytes that were written meanwhile
-	offer    offer
+	c         chan struct{}
+	minBytes  int64
+	missing   atomic.Int64 // minBytes less the bytes that were written meanwhile
+	offer     offer
+	idleSince time.Time
 }
 
 // NewWaitingFetch returns a WaitingFetch that sends a value to c when a partition may have records
@@ -25,6 +27,10 @@ func NewWaitingFetch(c chan struct{}, minBytes int64) *WaitingFetch {
 	f.missing.Store(f.minBytes)
 	return f
 }
+
+// SetIdleSince tells when the fetch's member last got records. The member that was idle longest gets
+// the next ones. Call it before Engine.Watch.
+func (f *WaitingFetch) SetIdleSince(t time.Time) { f.idleSince = t }
 
 // C returns the channel that gets a value when the fetch should try to acquire records again.
 func (f *WaitingFetch) C() <-chan struct{} { return f.c }

@@ -2,6 +2,7 @@ package delivery
 
 import (
 	"slices"
+	"sort"
 	"sync"
 	"sync/atomic"
 
@@ -23,8 +24,8 @@ type waitingFetches struct {
 
 // waitingGroup holds the waiting fetches of one group.
 type waitingGroup struct {
-	committed bool // the group reads only committed records
-	fetches   map[*WaitingFetch]struct{}
+	committed bool            // the group reads only committed records
+	fetches   []*WaitingFetch // by idleSince, so idle members get records round-robin
 }
 
 // handOff is a batch that waiting fetches acquired as a whole before it was written. Its append
@@ -52,10 +53,11 @@ func (w *waitingFetches) add(group string, committed bool, f *WaitingFetch) {
 	}
 	g := w.groups[group]
 	if g == nil {
-		g = &waitingGroup{fetches: map[*WaitingFetch]struct{}{}}
+		g = new(waitingGroup)
 		w.groups[group] = g
 	}
-	g.committed, g.fetches[f] = committed, struct{}{}
+	at := sort.Search(len(g.fetches), func(i int) bool { return g.fetches[i].idleSince.After(f.idleSince) })
+	g.committed, g.fetches = committed, slices.Insert(g.fetches, at, f)
 	w.total.Add(1)
 }
 
@@ -66,11 +68,12 @@ func (w *waitingFetches) remove(group string, f *WaitingFetch) {
 	if g == nil {
 		return
 	}
-	if _, there := g.fetches[f]; !there {
+	at := slices.Index(g.fetches, f)
+	if at < 0 {
 		return
 	}
 	w.total.Add(-1)
-	if delete(g.fetches, f); len(g.fetches) == 0 {
+	if g.fetches = slices.Delete(g.fetches, at, at+1); len(g.fetches) == 0 {
 		delete(w.groups, group)
 	}
 }
@@ -98,7 +101,7 @@ func (w *waitingFetches) candidates() map[string]*WaitingFetch {
 		if g.committed {
 			continue
 		}
-		for f := range g.fetches {
+		for _, f := range g.fetches {
 			found[id] = f
 			if len(f.c) == 0 && f.offer.isOpen() {
 				break
@@ -216,12 +219,11 @@ func (w *waitingFetches) wake(group string, bytes int64) {
 	}
 }
 
-// wakeNext wakes one fetch that is asleep. The order of a map is random, so in the long run all
-// fetches get as many records. In addition, every fetch that waits for more than one byte counts
-// the new bytes, and wakes when it has enough.
+// wakeNext wakes the first fetch that is asleep. In addition, every fetch that waits for more than
+// one byte counts the new bytes, and wakes when it has enough.
 func (g *waitingGroup) wakeNext(bytes int64) {
 	woken := false
-	for f := range g.fetches {
+	for _, f := range g.fetches {
 		switch {
 		case f.minBytes > 1 && bytes == UnknownBytes:
 			f.wake()
@@ -239,7 +241,7 @@ func (w *waitingFetches) wakeAll(group string) {
 	defer w.mu.Unlock()
 	for id, g := range w.groups {
 		if group == "" || id == group {
-			for f := range g.fetches {
+			for _, f := range g.fetches {
 				f.wake()
 			}
 		}

@@ -181,6 +181,9 @@ func (f *shareFetching) wantsRecords() bool { return f.req.MaxRecords > 0 && f.m
 // request can be answered, with or without records.
 func (f *shareFetching) acquireOrWait(waiting context.Context, timeout <-chan time.Time) (done bool) {
 	w := f.broker.Partitions.NewWaitingFetch(int64(f.minBytes))
+	if ranked, ok := w.(*delivery.WaitingFetch); ok {
+		ranked.SetIdleSince(f.context.idleSince)
+	}
 	f.findReplicas(waiting)
 	// Watching begins before acquire, so that no record that becomes available after it is missed.
 	for i := range f.results {

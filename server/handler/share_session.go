@@ -29,8 +29,9 @@ type shareSession struct {
 	user  string        // for whom it counts in the limits
 	ended chan struct{} // closed at its end
 
-	client   Client
-	lastUsed time.Time
+	client    Client
+	lastUsed  time.Time
+	idleSince time.Time // its last response with records, or its beginning
 
 	backlogVersion int64     // see shareContext.backlogMoves
 	backlogChanged time.Time // when a fetch first saw that version
@@ -138,6 +139,7 @@ type shareContext struct {
 	cache      *shareSessionCache
 	session    *shareSession
 	partitions []shareTarget // to acquire records from
+	idleSince  time.Time
 }
 
 // shareTarget is a partition of a session, with the error in the last response that named it.
@@ -162,7 +164,9 @@ func (c *shareContext) noteResponse(results []shareFetched) (include []bool) {
 		}
 		include[i] = include[i] || p.unnamed || p.lastError != 0 // also to tell that an error is gone
 		p.unnamed, p.lastError = false, a.ErrorCode
-		p.acquired = p.acquired || len(a.Acquired) > 0
+		if len(a.Acquired) > 0 {
+			p.acquired, c.session.idleSince = true, c.cache.limits.now()
+		}
 	}
 	return include
 }

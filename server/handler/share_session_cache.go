@@ -104,6 +104,7 @@ func (s *shareSessionCache) open(
 	}
 	session.epoch, session.lastUsed = nextSessionEpoch(session.epoch), s.limits.now()
 	c = &shareContext{cache: s, session: session, partitions: make([]shareTarget, len(session.order))}
+	c.idleSince = session.idleSince
 	for i, p := range session.order {
 		c.partitions[i] = shareTarget{p.TopicPartition, p.lastError}
 	}
@@ -229,7 +230,7 @@ func (s *shareSessionCache) create(
 	}
 	session := &shareSession{
 		shareKey: key, owner: owner, user: by.user, client: by.client, ended: make(chan struct{}),
-		byKey: make(map[cluster.TopicPartition]*sharePartition, len(partitions)),
+		byKey: make(map[cluster.TopicPartition]*sharePartition, len(partitions)), idleSince: s.limits.now(),
 	}
 	s.resize(session, func() { session.add(partitions) })
 	s.sessions[key] = append(s.sessions[key], session)
